@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 
-from harness import USER, Skip, check, equal, test
+from harness import TOP, USER, Skip, check, equal, test
 
 COMMANDS = ["sbatch", "salloc", "srun", "squeue", "sinfo", "scancel", "scontrol", "sacct", "sdiag", "sacctmgr", "sshare", "sprio"]
 
@@ -44,3 +44,15 @@ def test_installed(t):
     job = c.sbatch("-o", "out", "--wrap", "srun hostname", user=USER)
     equal(c.wait_ended(job)[job][:2], ("COMPLETED", "0:0"), "a job of the installed cluster")
     c.run("muster", "replay", os.path.join(c.dir, "state", "c1")).ok()
+
+
+@test(build="plain")
+def test_quickstart(t):
+    """The README's first command, from a shell that has no variable but PATH."""
+    where = os.path.join(t.dir, "c")
+    t.after.append(lambda: subprocess.run([os.path.join(TOP, "deploy/local-cluster"), "down", where], stdout=subprocess.DEVNULL, check=True))
+    ran = subprocess.run([os.path.join(TOP, "deploy/quickstart"), where], env={k: os.environ[k] for k in ("PATH", "MUSTER_BUILD")},
+                         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    equal(ran.returncode, 0, "deploy/quickstart: " + ran.stdout[-1000:])
+    for words in ("Submitted batch job 1", "Hello from n", "COMPLETED", "local-cluster down " + where):
+        check(words in ran.stdout, "%r is not in %s", words, ran.stdout)
