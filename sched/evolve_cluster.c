@@ -540,7 +540,7 @@ static void purge(struct sch_ev *ev)
 int sch__evolve_tick(struct sch_ev *ev)
 {
 	ev->st->cluster->last_tick_usec = ev->now;
-	if (ev->st->cluster->level >= 2) /* A rule changed by the level, as such rules are. */
+	if (sch__since(ev->st, MU_LEVEL_PROBE)) /* A rule changed by the level, as such rules are. */
 		ev->st->cluster->probe++;
 	sch__errands_move(ev, NULL);
 	sch__resv_tick(ev);
@@ -553,7 +553,7 @@ int sch__evolve_tick(struct sch_ev *ev)
 	return 0;
 }
 
-#if MU_LEVEL >= 2
+#if MU_LEVEL >= MU_LEVEL_PROBE
 int sch__evolve_level_probe(struct sch_ev *ev)
 {
 	if (!ev->author->operator_)

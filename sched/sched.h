@@ -17,10 +17,11 @@
 #include "proto/base/hash.h"
 #include "proto/event.pb-c.h"
 #include "proto/orders.pb-c.h"
+#include "proto/version.h"
 #include "proto/why.pb-c.h"
 #include "proto/wire.pb-c.h"
 
-#define SCH_PLANNER_VERSION 9u
+#define SCH_PLANNER_VERSION 10u
 
 struct sch_state;
 

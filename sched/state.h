@@ -263,6 +263,7 @@ struct sch_part {
 /* Accounts, users, associations, QOS and what follows from them. */
 #include "sched/account.h"
 #include "sched/array.h"
+#include "sched/level.h"
 #include "sched/resv.h"
 
 /* How many licences of a name there are, and how many running jobs hold. Derived. */
@@ -381,6 +382,12 @@ struct sch_state {
 	size_t touched_count, touched_cap;
 	struct sch_scratch *scratch;
 };
+
+/* Whether the rule that comes with LEVEL (sched/level.h) holds in ST. */
+static inline bool sch__since(const struct sch_state *st, uint32_t level)
+{
+	return st->cluster->level >= level;
+}
 
 /* The event being folded. */
 struct sch_ev {

@@ -505,6 +505,33 @@ static void own_event(struct ctl *c, Mu__Event *event)
 	ctl_propose_flush(c, true);
 }
 
+static void log_level(struct ctl *c, uint64_t replica, uint32_t level)
+{
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__ReplicaLevel r = MU__REPLICA_LEVEL__INIT;
+
+	r.has_replica = r.has_level = 1;
+	r.replica = replica;
+	r.level = level;
+	event.kind_case = MU__EVENT__KIND_REPLICA_LEVEL;
+	event.replica_level = &r;
+	own_event(c, &event);
+}
+
+/* State remembers voters that were removed, and would wait for their word for ever. All present ones know
+ * LEVEL, so whoever is below it has gone: the leader speaks for one of them. False when there is none. */
+static bool speak_for_gone(struct ctl *c, uint32_t level)
+{
+	const Mu__ClusterRow *row = sch_cluster(c->st);
+
+	for (size_t i = 0; i < row->n_voter; i++)
+		if (row->voter[i]->level < level) {
+			log_level(c, row->voter[i]->replica, level);
+			return true;
+		}
+	return false;
+}
+
 /* The leader logs which level each voter's program knows, and raises the State's level when all know more. */
 void ctl_level_housekeeping(struct ctl *c)
 {
@@ -524,21 +551,13 @@ void ctl_level_housekeeping(struct ctl *c)
 		if (!m[i].voter)
 			continue;
 		if (level && level != known) {
-			Mu__Event event = MU__EVENT__INIT;
-			Mu__ReplicaLevel r = MU__REPLICA_LEVEL__INIT;
-
-			r.has_replica = r.has_level = 1;
-			r.replica = m[i].id;
-			r.level = level;
-			event.kind_case = MU__EVENT__KIND_REPLICA_LEVEL;
-			event.replica_level = &r;
-			own_event(c, &event);
+			log_level(c, m[i].id, level);
 			return;
 		}
 		if (known < lowest)
 			lowest = known;
 	}
-	if (lowest != UINT32_MAX && lowest > sch_level(c->st)) {
+	if (lowest != UINT32_MAX && lowest > sch_level(c->st) && !speak_for_gone(c, lowest)) {
 		Mu__Event event = MU__EVENT__INIT;
 		Mu__LevelRaised r = MU__LEVEL_RAISED__INIT;
 

@@ -109,7 +109,7 @@ static void found(struct bench *b, uint32_t nodes)
 	f.has_cluster_id = 1;
 	f.cluster_id.data = (uint8_t *)"0123456789abcdef";
 	f.cluster_id.len = 16;
-	SET(&f, level, 1);
+	SET(&f, level, MU_LEVEL);
 	e.kind_case = MU__EVENT__KIND_FOUNDED;
 	e.founded = &f;
 	e.author = author();

@@ -72,3 +72,22 @@ def test_upgrade(t):
         c.check_history()
         t.say("order %s: no divergence, downgrade refused", " ".join(order))
         c.down()
+
+
+@test(sizes="ci full", build="plain", seconds=600)
+def test_upgrade_after_removal(t):
+    """A controller that was removed never reports the next level: it must not be waited for."""
+    level = own_level()
+    new = next_build(level + 1)
+    c = t.cluster(nodes=1, settings=FAST)
+    wait_until("the levels of all three", 30, lambda: c.run("muster", "log", "dump").out.count("replica_level") >= 3)
+    c.stop("c3")
+    wait_until("the removal", 30, lambda: c.run("muster", "controller", "remove", "c3").code == 0)
+    for name in ("c1", "c2"):
+        c.stop(name)
+        use(c, name, new)
+        c.start(name)
+        c.leader(30)
+    wait_until("level %d" % (level + 1), 30, lambda: level_of(c, c.leader()) == level + 1)
+    c.check_equal()
+    c.down()

@@ -217,7 +217,7 @@ static void found(struct server *s, struct log_part *parts, size_t *count)
 	f.name = (char *)"vopr";
 	f.has_cluster_id = 1;
 	f.cluster_id = (ProtobufCBinaryData){16, (uint8_t *)"0123456789abcdef"};
-	SET(&f, level, 1);
+	SET(&f, level, MU_LEVEL);
 	e.kind_case = MU__EVENT__KIND_FOUNDED;
 	e.founded = &f;
 	add_part(s, &e, parts, count);

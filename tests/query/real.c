@@ -84,7 +84,7 @@ static void found(struct real *r, unsigned nodes, unsigned cpus, unsigned silenc
 	e->author->verifier = "controller";
 	f->name = "view";
 	SET(f, cluster_id, ((ProtobufCBinaryData){16, (uint8_t *)"0123456789abcdef"}));
-	SET(f, level, 1);
+	SET(f, level, MU_LEVEL);
 	if (mu_conf_parse("muster.conf", text, NULL, NULL, NULL, &r->arena, &f->config, &err)) {
 		fprintf(stderr, "%s\n", err.text);
 		abort();

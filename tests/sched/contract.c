@@ -154,7 +154,7 @@ static void levels(void)
 	SET(&r, replica, 1);
 	SET(&r, level, MU_LEVEL - 1);
 	check(h_apply(&h, &e) == 0, "a controller reports its level");
-#if MU_LEVEL >= 2
+#if MU_LEVEL >= MU_LEVEL_PROBE
 	Mu__LevelProbe probe = MU__LEVEL_PROBE__INIT;
 	Mu__Event p = MU__EVENT__INIT;
 	SET(&probe, value, 7);
@@ -162,10 +162,10 @@ static void levels(void)
 	p.level_probe = &probe;
 	p.author = controller();
 	check(h_apply(&h, &p) == MU_EVOID, "an event of the next level is void before it");
-	check(raise_level(&h, 2) == MU_EVOID, "no level before every controller has reported it");
-	SET(&r, level, 2);
+	check(raise_level(&h, MU_LEVEL) == MU_EVOID, "no level before every controller has reported it");
+	SET(&r, level, MU_LEVEL);
 	h_apply(&h, &e);
-	check(raise_level(&h, 2) == 0 && sch_level(h.st) == 2, "then it is raised");
+	check(raise_level(&h, MU_LEVEL) == 0 && sch_level(h.st) == MU_LEVEL, "then it is raised");
 	check(h_apply(&h, &p) == 0 && sch_cluster(h.st)->probe == 7, "and the event is known");
 #else
 	Mu__LevelProbe probe = MU__LEVEL_PROBE__INIT;

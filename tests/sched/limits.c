@@ -122,7 +122,7 @@ static void found(struct world *w)
 		h_fail(&w->h, "%s", err.text);
 	f->has_cluster_id = 1;
 	f->cluster_id = (ProtobufCBinaryData){16, (uint8_t *)"0123456789abcdef"};
-	SET(f, level, 1);
+	SET(f, level, MU_LEVEL);
 	h_apply(&w->h, e);
 	for (int i = 1; i <= 3; i++) {
 		e = event(w, MU__EVENT__KIND_NODE_REGISTERED, false, 99);

@@ -23,11 +23,11 @@ executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, i
 sched_contract = executable('sched_contract', 'contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched contract', sched_contract, suite: 'sched')
 # The same promises of a build that knows the next level.
-sched_contract2 = executable('sched_contract_level2', 'contract.c', 'harness.c', sched_src, c_args: ['-DMU_LEVEL=2u'],
+sched_contract_next = executable('sched_contract_next', 'contract.c', 'harness.c', sched_src, c_args: ['-DMU_LEVEL=MU_LEVEL_PROBE'],
   dependencies: [base_dep, pb_dep, proto_dep], include_directories: root_inc)
-test('sched contract level 2', sched_contract2, suite: 'sched')
+test('sched contract next level', sched_contract_next, suite: 'sched')
 # Recorded streams of events fold to the same digest for ever. A folder per State level.
-sched_logs = run_command('sh', '-c', 'ls ' + meson.project_source_root() / 'tests/logs/1' + '/*.log', check: true).stdout().strip().split('\n')
+sched_logs = run_command('sh', '-c', 'ls ' + meson.project_source_root() / 'tests/logs' + '/*/*.log', check: true).stdout().strip().split('\n')
 test('sched recorded logs', scenario, args: ['--replay'] + sched_logs, suite: 'sched')
 # Decisions captured out of archives are made again, as long as the planner's version is theirs.
 test('sched captures', scenario, args: ['--replay'] + files('../logs/1/pass.cap', '../logs/1/job.cap'), suite: 'sched')

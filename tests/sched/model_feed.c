@@ -176,7 +176,7 @@ static void found(struct world *w)
 	mu_buf_free(&text);
 	f->has_cluster_id = 1;
 	f->cluster_id = (ProtobufCBinaryData){16, (uint8_t *)"0123456789abcdef"};
-	SET(f, level, 1);
+	SET(f, level, MU_LEVEL);
 	if (!w->h.failure[0] && h_apply(&w->h, e))
 		h_fail(&w->h, "%s", w->h.verdict.text);
 	for (unsigned i = 0; i < NODES && !w->h.failure[0]; i++) {

@@ -125,7 +125,7 @@ static void found(struct world *w)
 	e->founded->has_cluster_id = 1;
 	e->founded->cluster_id.data = (uint8_t *)"0123456789abcdef";
 	e->founded->cluster_id.len = 16;
-	SET(e->founded, level, 1);
+	SET(e->founded, level, MU_LEVEL);
 	h_apply(&w->h, e);
 	for (uint32_t i = 0; i < w->nodes; i++) {
 		e = blank(w, MU__EVENT__KIND_NODE_REGISTERED);

@@ -190,7 +190,7 @@ static void founding(struct world *w, Mu__Event *e)
 	e->founded->has_cluster_id = 1;
 	e->founded->cluster_id.data = (uint8_t *)"0123456789abcdef";
 	e->founded->cluster_id.len = 16;
-	SET(e->founded, level, 1);
+	SET(e->founded, level, MU_LEVEL);
 }
 
 static Mu__GresAsk **gpus(struct world *w, uint32_t count)

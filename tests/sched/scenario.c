@@ -8,6 +8,7 @@
  *   gres NodeName=n1 Name=gpu Cores=0-3 ...     a line of gres.conf
  *   submit user=alice [op] -n2 -t10 --mem=100 ... [: -n1 ...]   sbatch's option words
  *   (jobs are 12, or tasks of an array 12_3 and 12_[1-4]; update 12 throttle=N)
+ *   found level=N · level N     founded by an older program; all controllers know a later one
  *   tick SECONDS · decide [slices] · leader · heard all|n1,n2
  *   end JOB [exit=N] [signal=N] [oom=N]                         the batch script ends and every node has
  * suspend JOB[,JOB] · resume JOB[,JOB]
@@ -126,8 +127,6 @@ Mu__Event *story_event(struct story *s, Mu__Event__KindCase kind)
 	mu_put_be64(e->request->nonce.data, ++s->h.request);
 	return e;
 }
-
-static bool found(struct story *s, bool silent);
 
 /* Admission and fold, as a controller would. */
 bool story_ask(struct story *s, Mu__Event *e)
@@ -322,8 +321,10 @@ static bool registers(struct story *s, const char *name, const char *boot, char 
 	return story_ask(s, e);
 }
 
-static bool found(struct story *s, bool silent)
+static bool found(struct story *s, char **word)
 {
+	const char *level = story_value(word, "level");
+	bool silent = flag(word, "silent");
 	s->founded = true;
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_FOUNDED);
 	Mu__Founded *f = e->founded = mu_arena_alloc(&s->arena, sizeof(*f));
@@ -334,7 +335,7 @@ static bool found(struct story *s, bool silent)
 	f->has_cluster_id = 1;
 	f->cluster_id.data = (uint8_t *)"0123456789abcdef";
 	f->cluster_id.len = 16;
-	SET(f, level, 1);
+	SET(f, level, level ? (uint32_t)strtoul(level, NULL, 10) : MU_LEVEL);
 	int refused = s->refused;
 	s->refused = 0;
 	bool ok = f->config && lead(s, e);
@@ -774,6 +775,15 @@ static bool act_found(struct story *s, char **word)
 	return true; /* Done before any act. */
 }
 
+static bool act_level(struct story *s, char **word)
+{
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_LEVEL_RAISED);
+	e->level_raised = mu_arena_alloc(&s->arena, sizeof(*e->level_raised));
+	mu__level_raised__init(e->level_raised);
+	SET(e->level_raised, level, (uint32_t)strtoul(word[0], NULL, 10));
+	return lead(s, e);
+}
+
 /* ---- lines ---- */
 
 static const struct {
@@ -792,6 +802,7 @@ static const struct {
     {"user", act_user, false},	     {"qos", act_qos, false},	    {"resv", act_resv, false},
     {"remove", act_remove, false},   {"expect", act_expect, false}, {"budget", act_budget, false},
     {"suspend", act_suspend, false}, {"resume", act_resume, false}, {"reconfigure", act_reconfigure, false},
+    {"level", act_level, false},
 };
 
 static bool run_line(struct story *s, char *line)
@@ -813,7 +824,7 @@ static bool run_line(struct story *s, char *line)
 	for (size_t i = 0; i < sizeof(acts) / sizeof(acts[0]); i++) {
 		if (strcmp(acts[i].word, first[0]) != 0)
 			continue;
-		if (!acts[i].before && !s->founded && !found(s, flag(first, "silent")))
+		if (!acts[i].before && !s->founded && !found(s, first))
 			return false;
 		if (!first[1])
 			first[1] = first[2] = NULL;
