@@ -169,7 +169,7 @@ void sch__caps_compile(struct sch_state *st, struct sch_caps *c, const Mu__Limit
 int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const Mu__AccountsChanged *c,
 			struct mu_err *err);
 
-/* limit.c */
+/* demand.c, tally.c, limit.c */
 void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 struct sch_demand *ret);
 void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,

@@ -1,0 +1,262 @@
+/* sched/tally.c: what jobs hold, counted where limits look. All of it is derived from the rows of jobs. */
+#include "sched/tally.h"
+
+#include <assert.h>
+
+/* ---- where a job counts ---- */
+
+static uint32_t qos_spots(struct sch_qos *q, const char *user, const char *account, struct sch_spot *v)
+{
+	uint32_t n = 0;
+	if (!q)
+		return 0;
+	v[n++] = (struct sch_spot){.kind = 'Q',
+				   .id = q->row->id,
+				   .tally = &q->tally,
+				   .caps = &q->caps,
+				   .usage = &q->usage,
+				   .rec = &q->rec,
+				   .qos = q};
+	if (user)
+		v[n++] = (struct sch_spot){.kind = 'U',
+					   .id = q->row->id,
+					   .name = user,
+					   .tally = mu_map_get_str(&q->by_user, user),
+					   .caps = &q->caps,
+					   .qos = q};
+	if (account)
+		v[n++] = (struct sch_spot){.kind = 'C',
+					   .id = q->row->id,
+					   .name = account,
+					   .tally = mu_map_get_str(&q->by_account, account),
+					   .caps = &q->caps,
+					   .qos = q};
+	return n;
+}
+
+uint32_t sch__spots(const struct sch_state *st, uint32_t assoc, const char *qos, const char *part_qos,
+		    const char *user, const char *account, struct sch_spot *v)
+{
+	struct sch_qos *own = sch__qos(st, qos), *part = sch__qos(st, part_qos);
+	uint32_t n = 0;
+	if (part == own)
+		part = NULL;
+	if (sch__qos_flag(own, "OverPartQOS")) {
+		n += qos_spots(own, user, account, v + n);
+		n += qos_spots(part, user, account, v + n);
+	} else {
+		n += qos_spots(part, user, account, v + n);
+		n += qos_spots(own, user, account, v + n);
+	}
+	bool leaf = true;
+	for (struct sch_assoc *a = sch__assoc(st, assoc); a && n < SCH_SPOTS; a = a->parent, leaf = false)
+		v[n++] = (struct sch_spot){.kind = 'A',
+					   .id = a->row->id,
+					   .tally = &a->tally,
+					   .caps = &a->caps,
+					   .usage = &a->usage,
+					   .rec = &a->rec,
+					   .leaf = leaf};
+	return n;
+}
+
+static struct sch_tally *tally_of(struct sch_state *st, struct sch_spot *s)
+{
+	if (s->tally)
+		return s->tally;
+	s->tally = sch__alloc(st, sizeof(*s->tally));
+	mu_map_put_str(s->kind == 'U' ? &s->qos->by_user : &s->qos->by_account, s->name, s->tally);
+	return s->tally;
+}
+
+static void tally_drop(struct sch_state *st, struct sch_spot *s)
+{
+	struct sch_tally *t = s->tally;
+	if (s->usage || t->jobs || t->submits)
+		return;
+	mu_map_del_str(s->kind == 'U' ? &s->qos->by_user : &s->qos->by_account, s->name);
+	sch__free(st, t->item, t->count * sizeof(t->item[0]));
+	sch__free(st, t, sizeof(*t));
+}
+
+void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	uint32_t size = sch__job_size(j);
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), NULL, sch__text(j->who->user),
+				sch__text(j->account), v);
+	for (uint32_t i = 0; i < n; i++) {
+		struct sch_tally *t = tally_of(st, &v[i]);
+		assert(sign > 0 || t->submits >= size);
+		t->submits = sign > 0 ? t->submits + size : t->submits - size;
+		tally_drop(st, &v[i]);
+	}
+}
+
+static int64_t end_sec(int64_t now_usec, int64_t limit_sec)
+{
+	return now_usec / SCH_USEC + (limit_sec < 0 ? SCH_UNLIMITED_SEC : limit_sec);
+}
+
+/* Amounts are thousandths; of memory the unit itself, which is large. */
+static uint64_t rate(uint32_t tres, int64_t held, uint32_t factor_milli)
+{
+	return mu_fixed_muldiv((uint64_t)held, factor_milli, tres == SCH_TRES_MEM ? 1000 : 1);
+}
+
+/* What of T moves with time. */
+static void tally_pace(struct sch_tally *t, const struct sch_demand *d, uint32_t factor, int64_t end,
+		       int sign)
+{
+	for (uint32_t i = 0; i < t->count; i++) {
+		if (!d->v[i])
+			continue;
+		t->item[i].end += (__int128)end * d->v[i] * sign;
+		if (sign > 0)
+			t->item[i].rate += rate(i, d->v[i], factor);
+		else
+			t->item[i].rate -= rate(i, d->v[i], factor);
+	}
+}
+
+static void tally_add(struct sch_state *st, struct sch_tally *t, const struct sch_demand *d, uint32_t factor,
+		      int64_t end, int sign)
+{
+	uint32_t count = st->accounts.tres_count;
+	if (t->count < count) {
+		t->item = sch__grow(st, t->item, t->count * sizeof(t->item[0]), count * sizeof(t->item[0]));
+		t->count = count;
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		if (!d->v[i])
+			continue;
+		t->item[i].used += sign * d->v[i];
+		assert(t->item[i].used >= 0);
+	}
+	tally_pace(t, d, factor, end, sign);
+	assert(sign > 0 || t->jobs > 0);
+	t->jobs += (uint32_t)sign;
+}
+
+/* What the start fixes: it must be the same when the job leaves. */
+static void fix(struct sch_state *st, struct sch_job *j)
+{
+	const struct sch_part *p = sch__part(st, sch__text(j->partition));
+	const struct sch_qos *q = sch__qos(st, sch__text(j->qos));
+	struct sch_demand d;
+	sch__demand_allocs(st, p, j->run->alloc, j->run->alloc_count, &d);
+	j->run->billing = (uint64_t)d.v[SCH_TRES_BILLING];
+	j->run->usage_factor_milli = q && q->row->has_usage_factor_milli ? q->row->usage_factor_milli : 1000;
+	sch__str_set(st, &j->run->part_qos, p ? p->row->conf->qos : NULL);
+}
+
+void sch__count_running(struct sch_state *st, struct sch_job *j, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+	assert(j->tallied == (sign < 0));
+	j->tallied = sign > 0;
+	if (sign > 0)
+		sch__demand_know(st, j);
+	if (sign > 0 && !st->loading)
+		fix(st, j);
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), sch__text(j->run->part_qos),
+				sch__text(j->who->user), sch__text(j->account), v);
+	sch__demand_running(st, j, &d);
+	for (uint32_t i = 0; i < n; i++) {
+		struct sch_tally *t = tally_of(st, &v[i]);
+		if (v[i].usage && !st->loading) {
+			sch__usage_settle(st, v[i].usage, t,
+					  v[i].kind == 'A' || !sch__qos_flag(v[i].qos, "NoDecay"));
+			sch__touch(st, v[i].rec);
+		}
+		tally_add(st, t, &d, j->run->usage_factor_milli,
+			  end_sec(sch__run_since(j), j->time_limit_sec), sign);
+		tally_drop(st, &v[i]);
+	}
+	if (sign < 0 && !st->loading && st->accounts.policy.limits)
+		sch__wake(st); /* Limits let go at the end, before any node does. */
+}
+
+void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+	assert(j->tallied);
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), sch__text(j->run->part_qos),
+				sch__text(j->who->user), sch__text(j->account), v);
+	sch__demand_running(st, j, &d);
+	for (uint32_t i = 0; i < n; i++) {
+		struct sch_tally *t = v[i].tally;
+		assert(t);
+		if (v[i].usage && !st->loading) {
+			sch__usage_settle(st, v[i].usage, t,
+					  v[i].kind == 'A' || !sch__qos_flag(v[i].qos, "NoDecay"));
+			sch__touch(st, v[i].rec);
+		}
+		tally_pace(t, &d, j->run->usage_factor_milli, end_sec(sch__run_since(j), j->time_limit_sec),
+			   -sign);
+		for (uint32_t k = 0; k < t->count; k++)
+			t->item[k].still += sign * d.v[k];
+	}
+}
+
+int64_t sch__tally_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_usec)
+{
+	if (!t || tres >= t->count)
+		return 0;
+	__int128 ahead =
+	    t->item[tres].end - (__int128)(t->item[tres].used - t->item[tres].still) * (now_usec / SCH_USEC);
+	return ahead < 0 ? 0 : ahead > INT64_MAX ? INT64_MAX : (int64_t)ahead;
+}
+
+/* ---- what a pass has given ---- */
+
+static size_t extra_key(const struct sch_spot *s, uint8_t key[SCH_KEY_MAX])
+{
+	size_t len = s->name ? strlen(s->name) : 0;
+	len = len < SCH_KEY_MAX - 5 ? len : SCH_KEY_MAX - 5;
+	key[0] = (uint8_t)s->kind;
+	mu_put_be32(key + 1, s->id);
+	if (len)
+		memcpy(key + 5, s->name, len);
+	return 5 + len;
+}
+
+const struct sch_tally *sch__extra_of(const struct sch_extra *extra, const struct sch_spot *s)
+{
+	uint8_t key[SCH_KEY_MAX];
+	if (!extra || !extra->tally.count)
+		return NULL;
+	size_t len = extra_key(s, key);
+	return mu_map_get(&extra->tally, key, len);
+}
+
+void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+		     const struct sch_demand *d, int64_t limit_sec, int sign, struct sch_extra *extra)
+{
+	struct sch_spot v[SCH_SPOTS];
+	uint8_t key[SCH_KEY_MAX];
+	if (!st->accounts.policy.limits)
+		return;
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
+				sch__text(j->account), v);
+	int64_t end = end_sec(st->cluster->now_usec, limit_sec);
+	for (uint32_t i = 0; i < n; i++) {
+		size_t len = extra_key(&v[i], key);
+		struct sch_tally *t = mu_map_get(&extra->tally, key, len);
+		if (!t) {
+			t = mu_arena_alloc(extra->arena, sizeof(*t));
+			memset(t, 0, sizeof(*t));
+			t->count = SCH_TRES_MAX;
+			t->item = mu_arena_alloc(extra->arena, SCH_TRES_MAX * sizeof(t->item[0]));
+			memset(t->item, 0, SCH_TRES_MAX * sizeof(t->item[0]));
+			mu_map_put(&extra->tally, key, len, t);
+		}
+		t->jobs += (uint32_t)sign;
+		for (uint32_t k = 0; k < st->accounts.tres_count; k++) {
+			t->item[k].used += sign * d->v[k];
+			t->item[k].end += (__int128)end * sign * d->v[k];
+		}
+	}
+}
