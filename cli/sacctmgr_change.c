@@ -133,6 +133,30 @@ static int milli(const char *what, const char *text, uint32_t *ret, struct mu_er
 	return 0;
 }
 
+/* Gives each of the COUNT flags of a QOS its one spelling; fails at a word that is none. */
+static int spell_flags(char **flag, size_t count, struct mu_err *err)
+{
+	static const char *const known[] = {
+#define MU_QOS_FLAG(name) #name,
+#include "proto/qosflags.def"
+	    NULL};
+	static const char all[] =
+#define MU_QOS_FLAG(name) " " #name
+#include "proto/qosflags.def"
+	    ;
+
+	for (size_t i = 0; i < count; i++) {
+		const char *const *word = known;
+
+		while (*word && strcasecmp(*word, flag[i]) != 0)
+			word++;
+		if (!*word)
+			return mu_fail(err, MU_EINVAL, "Unknown QOS flag '%.32s'; there are%s", flag[i], all);
+		flag[i] = (char *)*word;
+	}
+	return 0;
+}
+
 /* LIST changed by what the word says: =, +=, -=. "" and -1 empty it. */
 static char **list_value(struct mgr *m, char *const *old, size_t n_old, const struct mgr_word *w, size_t *ret)
 {
@@ -411,6 +435,7 @@ static int qos_fields(struct mgr *m, Mu__QosPut *p, const Mu__QosRow *old, bool 
 		case F_FLAGS:
 			p->has_set_flags = p->set_flags = 1;
 			p->flag = list_value(m, old ? old->flag : NULL, old ? old->n_flag : 0, w, &p->n_flag);
+			rc = spell_flags(p->flag, p->n_flag, err);
 			break;
 		case F_PREEMPT:
 			p->has_set_preempt = p->set_preempt = 1;

@@ -22,6 +22,7 @@ struct sch_node;
  * others come with the names of devices. 32 are twice what any site lists. */
 enum { SCH_TRES_CPU, SCH_TRES_MEM, SCH_TRES_NODE, SCH_TRES_BILLING, SCH_TRES_WALL, SCH_TRES_FIXED };
 enum { SCH_TRES_MAX = 32 };
+#define SCH_TRES_LICENCE "license/"
 /* Depth of the tree of accounts, changes in one event (some 100 bytes each), associations of a cluster. */
 enum { SCH_TREE_DEPTH_MAX = 64, SCH_CHANGES_MAX = 1000, SCH_ASSOCS_MAX = 100000 };
 #define SCH_SHARES_PARENT 2147483647u
@@ -84,7 +85,10 @@ struct sch_assoc {
 	struct sch_caps caps;
 	struct sch_tally tally;
 	struct sch_usage usage;
-	uint64_t level_fs; /* as last computed */
+};
+enum sch_qos_flag {
+#define MU_QOS_FLAG(name) QOS_##name,
+#include "proto/qosflags.def"
 };
 struct sch_qos {
 	struct sch_rec rec;
@@ -101,6 +105,14 @@ enum sch_weight { SCH_W_AGE, SCH_W_ASSOC, SCH_W_FAIR, SCH_W_SIZE, SCH_W_PART, SC
 struct sch_policy {
 	bool associations, limits, safe, qos, multifactor;
 	bool favor_small, accrue_always, small_relative, no_normal_part, no_normal_qos, no_normal_assoc;
+	bool no_normal_tres;
+	bool flags; /* some QOS has any */
+	enum {
+		SCH_BILL_SUM,
+		SCH_BILL_MAX,
+		SCH_BILL_MAX_AND_GRES
+	} bill;		   /* PriorityFlags=MAX_TRES, MAX_TRES_GRES */
+	uint32_t licences; /* a bit for each resource that is a licence and named in AccountingStorageTRES */
 	uint64_t weight[SCH_WEIGHTS];
 	uint64_t tres_weight[SCH_TRES_MAX];
 	int64_t max_age_usec, half_life_usec, calc_usec;
@@ -166,6 +178,8 @@ struct sch_qos *sch__qos_build(struct sch_state *st, Mu__QosRow *row);
 void sch__caps_compile(struct sch_state *st, struct sch_caps *c, const Mu__Limits *l);
 
 /* account_change.c */
+/* Whether USER is a coordinator of ACCOUNT or of one above it. Either may be NULL. */
+bool sch__coordinates(const struct sch_state *st, const char *user, const char *account);
 int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const Mu__AccountsChanged *c,
 			struct mu_err *err);
 
@@ -175,13 +189,17 @@ void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, co
 void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 		      Mu__AllocNode *const *rows, size_t count, struct sch_demand *ret);
 struct sch_alloc;
-void sch__demand_allocs(const struct sch_state *st, const struct sch_part *p, const struct sch_alloc *a,
-			uint32_t count, struct sch_demand *ret);
+void sch__demand_allocs(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			const struct sch_alloc *a, uint32_t count, struct sch_demand *ret);
 void sch__demand_running(const struct sch_state *st, const struct sch_job *j, struct sch_demand *ret);
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign);
 void sch__count_running(struct sch_state *st, struct sch_job *j, int sign);
 /* While J, which is counted, is suspended: what it holds counts for limits, and no usage grows of it. */
 void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign);
+/* Takes all jobs out of the tallies, and puts them in again: around whatever changes where a job counts or
+ * what is counted of it, such as a new QOS that a partition names already. No row changes; no job may
+ * between. */
+void sch__count_all(struct sch_state *st, int sign);
 /* What a pass has given on top of State. Zeroed; memory is the arena's, the map is cleared by its owner. */
 struct sch_extra {
 	struct mu_map tally;
@@ -221,6 +239,15 @@ int64_t sch__limits_due(const struct sch_state *st);
 /* Refuses a submission beyond a submit limit, or one that could never run where QOS says DenyOnLimit. */
 int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
 		      const Mu__Author *a, struct mu_err *err);
+/* Shortens the time of a job that names none to what MaxWall and MaxTRESMins allow it. */
+void sch__limit_time(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *w);
+/* Whether GrpTRESMins are used up anywhere under running jobs, and under J. With "safe" nobody is ended. */
+bool sch__limits_spent(const struct sch_state *st);
+bool sch__limit_spent(const struct sch_state *st, const struct sch_job *j);
+/* Whether J's fair-share factor is below what its QOS insists on. */
+bool sch__below_threshold(const struct sch_state *st, const struct sch_job *j);
+bool sch__want_flag(const struct sch_state *st, const struct sch_want *w,
+		    enum sch_qos_flag flag); /* of its QOS */
 /* Account, association and QOS of a submission; defaults filled in. */
 int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *a,
 			 struct sch_want *w, struct mu_err *err);
@@ -234,9 +261,17 @@ void sch__policy_node(struct sch_state *st, const struct sch_node *n, int sign);
 void sch__usage_at(const struct sch_state *st, const struct sch_usage *u, const struct sch_tally *t,
 		   bool decays, int64_t now, uint64_t *ret, uint32_t count);
 void sch__usage_settle(struct sch_state *st, struct sch_usage *u, const struct sch_tally *t, bool decays);
-bool sch__qos_flag(const struct sch_qos *q, const char *flag);
+bool sch__qos_flag(const struct sch_qos *q, enum sch_qos_flag flag); /* Q may be NULL */
+bool sch__job_flag(const struct sch_state *st, const struct sch_job *j,
+		   enum sch_qos_flag flag); /* of its QOS */
 void sch__usage_settle_all(struct sch_state *st);
 void sch__fair(struct sch_state *st); /* all fair-share factors anew */
+/* Of an association among those with whom it shares, now: its part of the shares and of the usage in 2^-32,
+ * and the one over the other in 2^-16 (UINT64_MAX without usage). With Fairshare=parent, the parent's. */
+struct sch_standing {
+	uint64_t shares, usage, level;
+};
+struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a);
 
 /* factor.c */
 struct sch_factors {

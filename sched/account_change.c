@@ -63,16 +63,21 @@ static bool has_assoc(struct outlook *o, const char *account, const char *user, 
 
 /* ---- rights ---- */
 
-static bool coordinates(const struct outlook *o, const char *account)
+bool sch__coordinates(const struct sch_state *st, const char *user, const char *account)
 {
-	const struct sch_assoc *a = sch__assoc_at(o->st, account, NULL, NULL);
-	for (; a && o->author->user; a = a->parent) {
-		const struct sch_account *acct = sch__account(o->st, a->row->account);
+	const struct sch_assoc *a = user && account ? sch__assoc_at(st, account, NULL, NULL) : NULL;
+	for (; a; a = a->parent) {
+		const struct sch_account *acct = sch__account(st, a->row->account);
 		for (size_t i = 0; acct && i < acct->row->n_coordinator; i++)
-			if (strcmp(acct->row->coordinator[i], o->author->user) == 0)
+			if (strcmp(acct->row->coordinator[i], user) == 0)
 				return true;
 	}
 	return false;
+}
+
+static bool coordinates(const struct outlook *o, const char *account)
+{
+	return sch__coordinates(o->st, o->author->user, account);
 }
 
 static bool coordinates_any(const struct outlook *o)
@@ -750,15 +755,30 @@ static void apply(struct sch_ev *ev, const Mu__AccountsChange *c)
 	}
 }
 
+/* Partitions, and jobs that were requeued, may name a QOS before it is there. */
+static bool makes_qos(const struct sch_state *st, const Mu__AccountsChanged *c)
+{
+	for (size_t i = 0; i < c->n_change; i++)
+		if (c->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS &&
+		    !sch__qos(st, c->change[i]->qos->name))
+			return true;
+	return false;
+}
+
 int sch__evolve_accounts_changed(struct sch_ev *ev)
 {
 	const Mu__AccountsChanged *c = ev->event->accounts_changed;
 	int rc = sch__accounts_check(ev->st, ev->author, c, &ev->err);
 	if (rc)
 		return rc;
+	bool recount = makes_qos(ev->st, c);
+	if (recount)
+		sch__count_all(ev->st, -1);
 	for (size_t i = 0; i < c->n_change; i++)
 		apply(ev, c->change[i]);
 	sch__accounts_tree(ev->st);
+	if (recount)
+		sch__count_all(ev->st, 1);
 	sch__fair(ev->st);
 	sch__wake(ev->st);
 	return 0;

@@ -96,9 +96,7 @@ static int admit_jobs(const struct sch_state *st, const Mu__Event *e, const uint
 		const struct sch_job *j = a	      ? sch__array_each(st, a, &at)
 					  : i < count ? sch__job(st, named)
 						      : NULL;
-		int rc = !j							 ? MU_EJOBID
-			 : e->author->operator_ || e->author->uid == j->who->uid ? 0
-										 : MU_EPERM;
+		int rc = !j ? MU_EJOBID : sch__may_stop(st, e->author, j) ? 0 : MU_EPERM;
 		if (!rc)
 			return 0;
 		first = first ? first : rc;

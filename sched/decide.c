@@ -41,6 +41,15 @@ static void lose_nodes(struct sch_pass *p)
 	}
 }
 
+static void stop(struct sch_pass *p, const struct sch_job *j, uint32_t cause)
+{
+	Mu__Stop *s = mu_arena_alloc(p->arena, sizeof(*s));
+	mu__stop__init(s);
+	SCH_SET(s, job, j->id);
+	SCH_SET(s, cause, cause);
+	sch__pass_add(p, &p->stop, s, 10);
+}
+
 static void stop_jobs(struct sch_pass *p)
 {
 	const uint8_t *key = NULL;
@@ -49,17 +58,24 @@ static void stop_jobs(struct sch_pass *p)
 	for (struct sch_job *j = mu_map_seek(&st->due, NULL, 0, 0, &key, &len);
 	     j && j->due_key <= st->cluster->now_usec && !sch__pass_exhausted(p);
 	     j = mu_map_seek(&st->due, key, len, 1, &key, &len)) {
-		Mu__Stop *s = mu_arena_alloc(p->arena, sizeof(*s));
-		mu__stop__init(s);
-		SCH_SET(s, job, j->id);
 		bool preempted = j->run && j->run->preempt_end_usec == j->due_key;
-		SCH_SET(s, cause,
-			j->state == JOB_PENDING ? END_DEADLINE
-			: preempted		? END_PREEMPT
-						: END_TIME_LIMIT);
-		sch__pass_add(p, &p->stop, s, 10);
+		stop(p, j, j->state == JOB_PENDING ? END_DEADLINE : preempted ? END_PREEMPT : END_TIME_LIMIT);
 		p->steps++;
 	}
+}
+
+/* Once a pass. Those for whom the slice has no room are the next pass's, which the ends make due. */
+static void stop_spent(struct sch_pass *p)
+{
+	const struct mu_map *running = &p->st->running;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	if (p->st->cluster->cursor || !sch__limits_spent(p->st))
+		return;
+	for (const struct sch_job *j = mu_map_seek(running, NULL, 0, 0, &key, &len);
+	     j && p->bytes < SCH_SLICE_BYTES; j = mu_map_seek(running, key, len, 1, &key, &len), p->steps++)
+		if (sch__limit_spent(p->st, j))
+			stop(p, j, END_TIME_LIMIT);
 }
 
 /* ---- reasons ---- */
@@ -220,7 +236,10 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 	struct sch_attempt *a = p->attempt[shape->id];
 	int64_t moment = sch__switch_moment(p->st, j);
 	uint32_t switches = moment > p->st->cluster->now_usec ? shape->switches : 0;
-	while (a && (a->part != part || a->need.switches != switches ||
+	const Mu__PartitionConf *c = part->row->conf;
+	uint32_t max_nodes =
+	    c->has_max_nodes && !sch__job_flag(p->st, j, QOS_PartitionMaxNodes) ? c->max_nodes : 0;
+	while (a && (a->part != part || a->need.max_nodes != max_nodes || a->need.switches != switches ||
 		     (p->personal && a->need.uid != j->who->uid)))
 		a = a->next;
 	if (a)
@@ -231,6 +250,7 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 	p->attempt[shape->id] = a;
 	sch__need(p->st, shape, part, j->who->uid, &a->need);
 	a->need.switches = switches;
+	a->need.max_nodes = max_nodes;
 	sch__pass_add(p, &p->attempts, a, 0);
 	judge(p, a);
 	return a;
@@ -433,7 +453,9 @@ static bool visit_reserved(struct sch_pass *p, struct sch_lane *l, struct sch_at
 
 uint32_t sch__pass_never(const struct sch_pass *p, const struct sch_part *part, const struct sch_job *j)
 {
-	uint32_t reason = sch__waits_for_fence(p->st, j) ? REASON_Cleaning : sch__part_reason(j, part);
+	uint32_t reason = sch__waits_for_fence(p->st, j) ? REASON_Cleaning : sch__part_reason(p->st, j, part);
+	if (!reason && sch__below_threshold(p->st, j))
+		reason = REASON_QOSUsageThreshold;
 	if (!reason && !sch__pass_array_room(p, j))
 		reason = REASON_JobArrayTaskLimit;
 	return reason ? reason : account_reason(p, part, j);
@@ -777,6 +799,7 @@ int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_aren
 	open_pass(&p, st, budget_steps, arena);
 	lose_nodes(&p);
 	stop_jobs(&p);
+	stop_spent(&p);
 	open_plans(&p);
 	open_lanes(&p);
 	walk(&p);

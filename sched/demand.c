@@ -40,6 +40,17 @@ void sch__demand_know(struct sch_state *st, const struct sch_job *j)
 		}
 }
 
+static void want_licences(const struct sch_state *st, struct sch_demand *d, const char *text)
+{
+	for (uint32_t i = 0; text && i < st->accounts.tres_count; i++) {
+		if (!(st->accounts.policy.licences >> i & 1))
+			continue;
+		const char *name = st->accounts.tres_name[i] + strlen(SCH_TRES_LICENCE);
+		d->v[i] =
+		    sch__lic_asked(text, &(struct sch_lic_ask){.name = name, .len = (uint32_t)strlen(name)});
+	}
+}
+
 static void want_plain(struct sch_demand *d, int64_t nodes, int64_t cpus, int64_t mem)
 {
 	d->v[SCH_TRES_CPU] = cpus;
@@ -59,11 +70,11 @@ static const char *extra_value(const Mu__PartitionConf *c, const char *key)
 	return NULL;
 }
 
-/* "0.25" in thousandths. */
-static uint64_t milli(const char *text, const char **ret_end)
+/* "0.25" in parts of which ONE, a power of ten, make a whole. */
+static uint64_t decimal(const char *text, uint64_t one, const char **ret_end)
 {
 	char *end;
-	uint64_t v = strtoull(text, &end, 10) * 1000, place = 100;
+	uint64_t v = strtoull(text, &end, 10) * one, place = one / 10;
 	if (*end == '.')
 		for (end++; *end >= '0' && *end <= '9'; end++, place /= 10)
 			v += (uint64_t)(*end - '0') * place;
@@ -71,12 +82,20 @@ static uint64_t milli(const char *text, const char **ret_end)
 	return v;
 }
 
+/* Whether the resource NAME is billed on top of the others; of the rest the dearest alone is. */
+static bool adds_up(const struct sch_state *st, const char *name)
+{
+	const struct sch_policy *p = &st->accounts.policy;
+	return p->bill == SCH_BILL_SUM || strncmp(name, SCH_TRES_LICENCE, strlen(SCH_TRES_LICENCE)) == 0 ||
+	       (p->bill == SCH_BILL_MAX_AND_GRES && strncmp(name, "gres/", 5) == 0);
+}
+
 /* TRESBillingWeights=CPU=1.0,Mem=0.25G,GRES/gpu=2.0 of the partition; without them a job is billed its CPUs.
  */
 static uint64_t billing(const struct sch_state *st, const struct sch_part *p, const struct sch_demand *d)
 {
 	const char *text = p ? extra_value(p->row->conf, "TRESBillingWeights") : NULL;
-	uint64_t sum = 0;
+	uint64_t sum = 0, most = 0, one = sch__since(st, SCH_LEVEL_SHARES) ? 1000000000 : 1000;
 	if (!text || !*text)
 		return (uint64_t)d->v[SCH_TRES_CPU];
 	while (*text) {
@@ -88,17 +107,21 @@ static uint64_t billing(const struct sch_state *st, const struct sch_part *p, co
 				name[i] = (char)(text[i] >= 'A' && text[i] <= 'Z' ? text[i] + 32 : text[i]);
 			name[k] = 0;
 			uint32_t tres = sch__tres_known(st, name);
-			uint64_t weight = milli(text + k + 1, &end);
+			uint64_t weight = decimal(text + k + 1, one, &end);
 			uint64_t unit = tres != SCH_TRES_MEM	     ? 1
 					: *end == 'G' || *end == 'g' ? 1024
 					: *end == 'T' || *end == 't' ? 1024 * 1024
 								     : 1;
-			if (tres < SCH_TRES_MAX)
-				sum = mu_fixed_add(sum, mu_fixed_muldiv(weight, (uint64_t)d->v[tres], unit));
+			uint64_t cost =
+			    tres < SCH_TRES_MAX ? mu_fixed_muldiv(weight, (uint64_t)d->v[tres], unit) : 0;
+			if (adds_up(st, name))
+				sum = mu_fixed_add(sum, cost);
+			else if (cost > most)
+				most = cost;
 		}
 		text += n + (text[n] == ',');
 	}
-	return sum / 1000;
+	return mu_fixed_add(sum, most) / one;
 }
 
 static void bill(const struct sch_state *st, const struct sch_part *p, struct sch_demand *d)
@@ -126,6 +149,7 @@ void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, co
 	if (j->shape && j->shape->job_gpus)
 		want_gres(st, ret, "gpu", sch__text(j->shape->job_gpu_type), j->shape->job_gpus,
 			  (j->shape->job_gpus + nodes - 1) / nodes);
+	want_licences(st, ret, sch__text(j->licenses));
 	bill(st, p, ret);
 }
 
@@ -148,6 +172,7 @@ void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const
 	if (w->job_gpus)
 		want_gres(st, ret, "gpu", spec->n_gres_job ? spec->gres_job[0]->type : NULL, w->job_gpus,
 			  (w->job_gpus + nodes - 1) / nodes);
+	want_licences(st, ret, spec->licenses);
 	bill(st, w->part[0], ret);
 }
 
@@ -174,6 +199,7 @@ void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const
 			want_gres(st, ret, rows[i]->gres[g]->name, rows[i]->gres[g]->type,
 				  (int64_t)rows[i]->gres[g]->count, (int64_t)rows[i]->gres[g]->count);
 	}
+	want_licences(st, ret, sch__text(j->licenses));
 	bill(st, p, ret);
 }
 
@@ -189,15 +215,17 @@ static void demand_allocs(const struct sch_state *st, const struct sch_alloc *a,
 	}
 }
 
-void sch__demand_allocs(const struct sch_state *st, const struct sch_part *p, const struct sch_alloc *a,
-			uint32_t count, struct sch_demand *ret)
+void sch__demand_allocs(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			const struct sch_alloc *a, uint32_t count, struct sch_demand *ret)
 {
 	demand_allocs(st, a, count, ret);
+	want_licences(st, ret, sch__text(j->licenses));
 	bill(st, p, ret);
 }
 
 void sch__demand_running(const struct sch_state *st, const struct sch_job *j, struct sch_demand *ret)
 {
 	demand_allocs(st, j->run->alloc, j->run->alloc_count, ret);
+	want_licences(st, ret, sch__text(j->licenses));
 	ret->v[SCH_TRES_BILLING] = ret->node[SCH_TRES_BILLING] = (int64_t)j->run->billing;
 }

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
+#include "proto/conf.h"
 #include "proto/conf_fold.h"
 #include "proto/hostlist.h"
 #include "proto/version.h"
@@ -188,11 +189,28 @@ static void drop_part(struct sch_state *st, struct sch_part *p)
 	sch__gone(st, &p->rec);
 }
 
+/* Whether jobs count elsewhere once a partition is as CONF says. Counting all anew is dear. */
+static bool moves_jobs(const struct sch_state *st, const Mu__PartitionConf *conf)
+{
+	const struct sch_part *p = sch__part(st, conf->name);
+	return !sch__same(p ? p->row->conf->qos : NULL, conf->qos);
+}
+
+static bool counts_otherwise(const struct sch_state *st, const Mu__Config *c)
+{
+	const char *key = "AccountingStorageTRES";
+	bool yes = !sch__same(mu_conf_get(sch__conf(st), key, ""), mu_conf_get(c, key, ""));
+	for (size_t i = 0; i < c->n_partition && !yes; i++)
+		yes = moves_jobs(st, c->partition[i]);
+	return yes;
+}
+
 /* KEPT is what came, which the row keeps; C is the same with every node spelt out. */
 static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config *c)
 {
 	struct sch_state *st = ev->st;
 	struct mu_map kept = {0};
+	bool recount = st->jobs.count && counts_otherwise(st, c);
 	mu__config_row__free_unpacked(st->config.row, NULL);
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
 	row.config = kept_config;
@@ -204,6 +222,8 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__usage_settle_all(st); /* By the rules up to now. */
 	sch__config_derive(st);
 	set_nodes(st, c);
+	if (recount)
+		sch__count_all(st, -1);
 	for (size_t i = 0; i < c->n_partition; i++)
 		mu_map_put_str(&kept, c->partition[i]->name, c);
 	for (uint32_t i = 0; i < st->part_count; i++)
@@ -215,6 +235,8 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__parts_order(st);
 	sch__rank_all(st);
 	sch__policy(st);
+	if (recount)
+		sch__count_all(st, 1);
 	sch__due_again(st);
 	if (st->cluster->next_job_id < c->first_job_id)
 		st->cluster->next_job_id = c->first_job_id;
@@ -429,6 +451,9 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 		return rc;
 	if (merged.is_default && u->conf->is_default)
 		one_default(st, p);
+	bool recount = moves_jobs(st, &merged);
+	if (recount)
+		sch__count_all(st, -1);
 	if (u->remove)
 		drop_part(st, p);
 	else
@@ -442,6 +467,8 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 	sch__due_again(st);
 	sch__resvs_derive(st);
 	sch__policy(st);
+	if (recount)
+		sch__count_all(st, 1);
 	sch__pass_restart(st);
 	return 0;
 }
@@ -493,7 +520,12 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 		if (c->voter[i]->level < l->level)
 			return mu_fail(&ev->err, MU_EVOID, "A controller has not reported level %u yet",
 				       l->level);
+	sch__usage_settle_all(ev->st); /* By the rules up to now. */
+	sch__count_all(ev->st, -1);
 	c->level = l->level;
+	sch__policy(ev->st);
+	sch__count_all(ev->st, 1);
+	sch__pass_restart(ev->st);
 	return 0;
 }
 

@@ -188,7 +188,7 @@ static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 	if (!ok)
 		return false;
 	struct sch_demand d;
-	sch__demand_allocs(st, b->p, b->a, b->count, &d);
+	sch__demand_allocs(st, b->j, b->p, b->a, b->count, &d);
 	if (b->s->has_limit_sec && sch__job_limit_may(b->j, b->p, b->s->limit_sec))
 		b->shorter_sec = b->s->limit_sec;
 	int64_t length = sch__length(b->shorter_sec ? b->shorter_sec : sch__job_limit_in(b->j, b->p));

@@ -9,6 +9,13 @@ bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)
 	return ev->author->operator_ || ev->author->uid == j->who->uid;
 }
 
+bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j)
+{
+	return a->operator_ || a->uid == j->who->uid ||
+	       (sch__since(st, SCH_LEVEL_ACCESS) && j->assoc &&
+		sch__coordinates(st, a->user, sch__text(j->account)));
+}
+
 /* ---- submission ---- */
 
 static void part_refs(struct sch_state *st, const struct sch_job *j, int sign)
@@ -44,6 +51,8 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 		parts[i] = w->part[i]->row->conf->name;
 	spec->n_partition = w->part_count;
 	spec->partition = parts;
+	if (w->limit_cut)
+		SCH_SET(spec, time_limit_sec, w->time_limit_sec);
 	if (!w->own_spec)
 		spec->has_core_spec = spec->has_thread_spec = 0; /* Not for jobs to say. */
 	struct sch_shape *shape = sch__shape(st, spec, w);
@@ -327,7 +336,7 @@ static int each_job(struct sch_ev *ev, const uint32_t *id, size_t count, Mu__Arr
 static int check_signal(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	const Mu__JobSignal *s = ev->event->job_signal;
-	if (!sch__may_act(ev, j))
+	if (!sch__may_stop(ev->st, ev->author, j))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
 		return sch__refuse(err, MU_EALREADYDONE);
@@ -390,7 +399,7 @@ int sch__evolve_job_signal(struct sch_ev *ev)
 static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	const Mu__JobHold *h = ev->event->job_hold;
-	if (!sch__may_act(ev, j))
+	if (!sch__may_stop(ev->st, ev->author, j))
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
 		return sch__refuse(err, MU_EALREADYDONE);
@@ -457,7 +466,7 @@ bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
 
 static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
-	if (!sch__may_act(ev, j))
+	if (!sch__may_stop(ev->st, ev->author, j))
 		return sch__refuse(err, MU_EPERM);
 	if (j->state == JOB_PENDING)
 		return sch__refuse(err, MU_EPENDING);

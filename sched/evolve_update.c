@@ -61,6 +61,7 @@ struct change {
 	Mu__JobSpec spec;    /* fields that change, with what follows from the job itself */
 	Mu__JobSpec *merged; /* the job's spec afterwards */
 	struct sch_want want;
+	uint32_t tasks; /* how many jobs it is about */
 	bool resolved; /* WANT is filled */
 	bool *keep;    /* of a job that runs: the nodes that it does not give back; NULL: all */
 };
@@ -235,6 +236,24 @@ static int check_shrink(struct sch_ev *ev, const struct sch_job *j, struct chang
 	return sch__shrink_check(ev, j, count, nodes, &c->keep, err);
 }
 
+/* Into another account, QOS or partition a job gets only as a new one would. */
+static int check_move(struct sch_ev *ev, const struct sch_job *j, const struct change *c,
+		      const Mu__Author *owner, struct mu_err *err)
+{
+	struct sch_want w = c->want;
+	bool moves = w.assoc != j->assoc || !sch__same(w.qos, sch__text(j->qos)) ||
+		     w.part_count != j->shape->part_count;
+	for (uint32_t i = 0; i < w.part_count && !moves; i++)
+		moves = !sch__same(w.part[i]->row->conf->name, j->shape->part[i]->text);
+	if (!moves || ev->author->operator_ || !sch__since(ev->st, SCH_LEVEL_LIMITS))
+		return 0;
+	w.tasks = c->tasks;
+	sch__count_submit(ev->st, j, -1); /* It is not in its own way. */
+	int rc = sch__limit_submit(ev->st, c->merged, &w, owner, err);
+	sch__count_submit(ev->st, j, 1);
+	return rc;
+}
+
 static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct mu_err *err)
 {
 	bool plain;
@@ -257,7 +276,8 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	owner.uid = ev->author->operator_ ? ev->author->uid : j->who->uid;
 	owner.user = (char *)sch__text(j->who->user); /* Whose account it is. */
 	c->resolved = true;
-	return sch__resolve(ev->st, c->merged, &owner, ev->arena, &c->want, err);
+	rc = sch__resolve(ev->st, c->merged, &owner, ev->arena, &c->want, err);
+	return rc ? rc : check_move(ev, j, c, &owner, err);
 }
 
 static void set_limit(struct sch_ev *ev, struct sch_job *j, int64_t limit_sec)
@@ -310,6 +330,8 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	}
 	if (rank && (j->priority || s->has_priority || s->has_hold))
 		priority = sch__priority(st, j, c->merged, ev->author->operator_);
+	else if (c->resolved && j->priority && !j->priority_fixed && sch__since(st, SCH_LEVEL_SHARES))
+		priority = sch__priority_plain(st, j, c->merged); /* QOS, partition and size are factors. */
 	rename_job(st, j, c);
 	if (depends)
 		sch__depend_new(ev, j, c->merged, NULL, 0);
@@ -338,7 +360,8 @@ static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 
 static int update_one(struct sch_ev *ev, struct sch_target *t, const Mu__JobUpdate *u, struct mu_err *err)
 {
-	struct change c = {.asked = u, .spec = *u->spec};
+	struct change c = {
+	    .asked = u, .spec = *u->spec, .tasks = t->part.total ? t->part.total : sch__job_size(t->job)};
 	struct mu_arena own = {0}, *was = ev->arena;
 	ev->arena = &own; /* There may be very many. */
 	int rc = check(ev, t->job, &c, err);

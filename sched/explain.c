@@ -49,21 +49,6 @@ static uint32_t shares_of(const struct sch_assoc *a)
 	return a->row->has_shares ? a->row->shares : 1;
 }
 
-static void among_siblings(const struct sch_state *st, const struct sch_assoc *a, uint64_t own,
-			   Mu__ShareRow *row)
-{
-	uint64_t shares = 0, usage = 0;
-	for (uint32_t i = 0; a->parent && i < a->parent->child_count; i++) {
-		const struct sch_assoc *s = a->parent->child[i];
-		shares += shares_of(s) == SCH_SHARES_PARENT ? 0 : shares_of(s);
-		usage = mu_fixed_add(usage, raw(st, s));
-	}
-	SCH_SET(row, norm_shares,
-		!a->parent || shares_of(a) == SCH_SHARES_PARENT ? MU_FIXED_ONE
-								: mu_fixed_ratio(shares_of(a), shares));
-	SCH_SET(row, effective_usage, a->parent ? mu_fixed_ratio(own, usage) : MU_FIXED_ONE);
-}
-
 int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_arena *arena, Mu__ShareRow **ret)
 {
 	uint64_t amount[SCH_TRES_MAX];
@@ -84,9 +69,11 @@ int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_aren
 	SCH_SET(row, raw_usage_sec, own / 1000);
 	SCH_SET(row, norm_usage, mu_fixed_ratio(own, raw(st, st->accounts.tree[0])));
 	SCH_SET(row, fair, a->row->fair);
-	SCH_SET(row, level_fs, a->level_fs);
 	row->limits = a->row->limits;
-	among_siblings(st, a, own, row);
+	struct sch_standing standing = sch__standing(st, a);
+	SCH_SET(row, norm_shares, standing.shares);
+	SCH_SET(row, effective_usage, standing.usage);
+	SCH_SET(row, level_fs, standing.level);
 	minutes(st, a, amount, row, arena);
 	*ret = row;
 	return 0;

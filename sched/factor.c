@@ -55,9 +55,9 @@ static uint64_t tres_parts(const struct sch_state *st, const struct sch_demand *
 	const struct sch_policy *p = &st->accounts.policy;
 	uint64_t sum = 0;
 	for (uint32_t i = 0; i < SCH_TRES_MAX; i++) {
-		ret[i] = p->tres_weight[i]
-			     ? weigh(p->tres_weight[i], mu_fixed_ratio((uint64_t)d->v[i], p->total[i]))
-			     : 0;
+		ret[i] = p->tres_weight[i] ? weigh(p->tres_weight[i],
+						   normal((uint64_t)d->v[i], p->total[i], p->no_normal_tres))
+					   : 0;
 		sum += ret[i];
 	}
 	return sum;
@@ -92,6 +92,14 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 
 /* ---- anew, from time to time ---- */
 
+/* Something ran since the factors were made: sshare shows them, also while nobody waits. */
+static bool usage_moves(const struct sch_state *st)
+{
+	const struct sch_assoc *root = st->accounts.tree_count ? st->accounts.tree[0] : NULL;
+	return sch__since(st, SCH_LEVEL_SHARES) && root &&
+	       (root->tally.jobs || root->usage.usec > st->cluster->priority_usec);
+}
+
 int64_t sch__priorities_due(const struct sch_state *st)
 {
 	const struct sch_policy *p = &st->accounts.policy;
@@ -99,7 +107,7 @@ int64_t sch__priorities_due(const struct sch_state *st)
 		return 0;
 	if (st->cluster->priority_cursor)
 		return st->cluster->now_usec;
-	if (!st->pending)
+	if (!st->pending && !usage_moves(st))
 		return 0;
 	return st->cluster->priority_usec + (p->calc_usec > SCH_USEC ? p->calc_usec : SCH_USEC);
 }
@@ -128,6 +136,8 @@ void sch__priorities_tick(struct sch_ev *ev)
 	if (!c->priority_cursor) {
 		c->priority_usec = ev->now;
 		sch__fair(st);
+		if (st->accounts.policy.flags && sch__since(st, SCH_LEVEL_LIMITS))
+			sch__wake(st); /* A UsageThreshold may let go. */
 	}
 	uint64_t id = 0;
 	struct sch_job *j = mu_map_next_u64(&st->jobs, (uint64_t)c->priority_cursor + 1, &id);

@@ -86,14 +86,17 @@ static void read_maxima(struct sch_state *st)
 	const uint8_t *key = NULL;
 	size_t len = 0;
 	p->part_max = p->qos_max = p->assoc_max = 0;
+	p->flags = false;
 	for (uint32_t i = 0; i < st->part_count; i++) {
 		const Mu__PartitionConf *c = st->part[i]->row->conf;
 		uint32_t f = c->has_priority_job_factor ? c->priority_job_factor : 1;
 		p->part_max = f > p->part_max ? f : p->part_max;
 	}
 	for (struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); q;
-	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
+	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len)) {
 		p->qos_max = q->row->priority > p->qos_max ? q->row->priority : p->qos_max;
+		p->flags = p->flags || q->row->n_flag;
+	}
 	for (uint32_t i = 0; i < st->accounts.tree_count; i++)
 		if (st->accounts.tree[i]->row->priority > p->assoc_max)
 			p->assoc_max = st->accounts.tree[i]->row->priority;
@@ -101,6 +104,26 @@ static void read_maxima(struct sch_state *st)
 	p->total[SCH_TRES_NODE] = st->node_count;
 	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__policy_node(st, st->node[i], 1);
+}
+
+/* Only those licences are counted that the site names: there may be many more than there are numbers. */
+static void read_licences(struct sch_state *st, const char *text)
+{
+	struct sch_policy *p = &st->accounts.policy;
+	p->licences = 0;
+	for (size_t n; *text; text += n + (text[n] == ',')) {
+		char name[SCH_TRES_NAME] = "";
+		n = strcspn(text, ",");
+		if (n >= sizeof(name) || strncmp(text, SCH_TRES_LICENCE, strlen(SCH_TRES_LICENCE)) != 0)
+			continue;
+		memcpy(name, text, n);
+		const struct sch_lic *lic = mu_map_get_str(&st->lics, name + strlen(SCH_TRES_LICENCE));
+		uint32_t tres = sch__tres(st, name);
+		if (tres == SCH_TRES_MAX)
+			continue;
+		p->licences |= UINT32_C(1) << tres;
+		p->total[tres] = lic ? lic->total : 0;
+	}
 }
 
 void sch__policy(struct sch_state *st)
@@ -134,6 +157,14 @@ void sch__policy(struct sch_state *st)
 			p->reset = i;
 	read_weights(st, c);
 	read_maxima(st);
+	if (sch__since(st, SCH_LEVEL_SHARES)) {
+		p->no_normal_tres =
+		    sch__has_word(flags, "NO_NORMAL_ALL") || sch__has_word(flags, "NO_NORMAL_TRES");
+		p->bill = sch__has_word(flags, "MAX_TRES_GRES") ? SCH_BILL_MAX_AND_GRES
+			  : sch__has_word(flags, "MAX_TRES")	? SCH_BILL_MAX
+								: SCH_BILL_SUM;
+		read_licences(st, mu_conf_get(c, "AccountingStorageTRES", ""));
+	}
 	sch__limits_timed(st);
 }
 
@@ -228,12 +259,21 @@ void sch__usage_settle(struct sch_state *st, struct sch_usage *u, const struct s
 		memcpy(u->amount, amount, count * sizeof(amount[0]));
 }
 
-bool sch__qos_flag(const struct sch_qos *q, const char *flag)
+bool sch__qos_flag(const struct sch_qos *q, enum sch_qos_flag flag)
 {
+	static const char *const words[] = {
+#define MU_QOS_FLAG(name) #name,
+#include "proto/qosflags.def"
+	};
 	for (size_t i = 0; q && i < q->row->n_flag; i++)
-		if (strcasecmp(q->row->flag[i], flag) == 0)
+		if (strcasecmp(q->row->flag[i], words[flag]) == 0)
 			return true;
 	return false;
+}
+
+bool sch__job_flag(const struct sch_state *st, const struct sch_job *j, enum sch_qos_flag flag)
+{
+	return st->accounts.policy.flags && sch__qos_flag(sch__qos(st, sch__text(j->qos)), flag);
 }
 
 void sch__usage_settle_all(struct sch_state *st)
@@ -247,7 +287,7 @@ void sch__usage_settle_all(struct sch_state *st)
 	}
 	for (struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); q;
 	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len)) {
-		sch__usage_settle(st, &q->usage, &q->tally, !sch__qos_flag(q, "NoDecay"));
+		sch__usage_settle(st, &q->usage, &q->tally, !sch__qos_flag(q, QOS_NoDecay));
 		sch__touch(st, &q->rec);
 	}
 }
@@ -297,29 +337,76 @@ static int by_level(const void *x, const void *y)
 	return a->a->order < b->a->order ? -1 : a->a->order > b->a->order;
 }
 
+static bool is_user(const struct sch_assoc *a)
+{
+	return a->row->user && *a->row->user;
+}
+
+/* An account with Fairshare=parent is no level of the tree: its children stand beside its siblings. */
+static bool is_dissolved(const struct sch_state *st, const struct sch_assoc *a)
+{
+	return shares_of(a) == SCH_SHARES_PARENT && a->parent && !is_user(a) &&
+	       sch__since(st, SCH_LEVEL_SHARES);
+}
+
+/* Those that share what PARENT has; returns how many. RET may be NULL. As deep as the tree at most. */
+static size_t sharers(const struct sch_state *st, const struct sch_assoc *parent, struct fair *ret)
+{
+	size_t n = 0;
+	for (uint32_t i = 0; i < parent->child_count; i++) {
+		struct sch_assoc *c = parent->child[i];
+		if (is_dissolved(st, c)) {
+			n += sharers(st, c, ret ? ret + n : NULL);
+			continue;
+		}
+		if (ret)
+			ret[n] = (struct fair){.a = c, .usage = usage_of(st, c)};
+		n++;
+	}
+	return n;
+}
+
+static void sum_up(const struct fair *v, size_t n, uint64_t *ret_shares, uint64_t *ret_usage)
+{
+	*ret_shares = *ret_usage = 0;
+	for (size_t i = 0; i < n; i++) {
+		*ret_usage = mu_fixed_add(*ret_usage, v[i].usage);
+		*ret_shares += shares_of(v[i].a) == SCH_SHARES_PARENT ? 0 : shares_of(v[i].a);
+	}
+}
+
 /* Children of one parent, with their levels. */
 static size_t children(const struct sch_state *st, const struct sch_assoc *parent, bool none, uint64_t above,
 		       struct fair *ret)
 {
-	uint64_t shares = 0, usage = 0;
-	for (uint32_t i = 0; i < parent->child_count; i++) {
-		struct sch_assoc *c = parent->child[i];
-		ret[i] = (struct fair){.a = c, .usage = usage_of(st, c), .none = none};
-		usage = mu_fixed_add(usage, ret[i].usage);
-		shares += shares_of(c) == SCH_SHARES_PARENT ? 0 : shares_of(c);
-	}
-	for (uint32_t i = 0; i < parent->child_count; i++) {
+	uint64_t shares, usage;
+	size_t n = sharers(st, parent, ret);
+	sum_up(ret, n, &shares, &usage);
+	for (size_t i = 0; i < n; i++) {
 		uint32_t own = shares_of(ret[i].a);
 		ret[i].level = own == SCH_SHARES_PARENT ? above : level_of(own, shares, ret[i].usage, usage);
-		ret[i].none = ret[i].none || own == 0;
-		ret[i].a->level_fs = ret[i].level;
+		ret[i].none = none || own == 0;
 	}
-	return parent->child_count;
+	return n;
 }
 
-static bool is_user(const struct sch_assoc *a)
+struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a)
 {
-	return a->row->user && *a->row->user;
+	struct mu_arena arena = {0};
+	uint64_t shares, usage;
+	while (a->parent && shares_of(a) == SCH_SHARES_PARENT)
+		a = a->parent;
+	const struct sch_assoc *parent = a->parent;
+	if (!parent)
+		return (struct sch_standing){MU_FIXED_ONE, MU_FIXED_ONE, UINT64_MAX};
+	while (is_dissolved(st, parent))
+		parent = parent->parent;
+	struct fair *v = mu_arena_alloc(&arena, sharers(st, parent, NULL) * sizeof(*v));
+	sum_up(v, sharers(st, parent, v), &shares, &usage);
+	mu_arena_free(&arena);
+	uint64_t own = usage_of(st, a);
+	return (struct sch_standing){mu_fixed_ratio(shares_of(a), shares), mu_fixed_ratio(own, usage),
+				     level_of(shares_of(a), shares, own, usage)};
 }
 
 static void set_fair(struct sch_state *st, struct sch_assoc *a, uint64_t fair)
@@ -343,7 +430,7 @@ static void rank_level(struct sch_state *st, struct fair *list, size_t n, struct
 			end++;
 		uint64_t rank = r->users - r->seen; /* Equal ones share it. */
 		for (size_t k = i; k < end; k++) {
-			below += is_user(list[k].a) ? 0 : list[k].a->child_count;
+			below += sharers(st, list[k].a, NULL);
 			if (!is_user(list[k].a))
 				continue;
 			set_fair(st, list[k].a, list[k].none ? 0 : mu_fixed_ratio(rank, r->users));

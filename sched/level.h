@@ -10,6 +10,12 @@ enum sch_level {
 	/* Of limits the first in the order of limit.c holds, of groups too; a partition's QOS counts
 	 * submissions; flags and factors of a QOS act; an update is judged as a submission is. */
 	SCH_LEVEL_LIMITS = 2,
+	/* A job that names several partitions keeps those that are open to it; coordinators act on the jobs
+	 * of their accounts. */
+	SCH_LEVEL_ACCESS = 2,
+	/* Billing by the largest resource and by fine weights; licences as resources; accounts that share
+	 * with their parent; factors that follow usage while nobody waits. */
+	SCH_LEVEL_SHARES = 2,
 };
 
 #endif

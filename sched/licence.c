@@ -107,8 +107,7 @@ uint32_t sch__lic_parse(const char *text, struct mu_arena *arena, struct sch_lic
 	return n;
 }
 
-/* How many of ASK the jobs that wish for them in TEXT are given. */
-static uint32_t asked(const char *text, const struct sch_lic_ask *ask)
+uint32_t sch__lic_asked(const char *text, const struct sch_lic_ask *ask)
 {
 	const char *name;
 	size_t len;
@@ -121,7 +120,7 @@ static uint32_t asked(const char *text, const struct sch_lic_ask *ask)
 
 uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask)
 {
-	return j->licenses ? asked(j->licenses->text, ask) : 0;
+	return j->licenses ? sch__lic_asked(j->licenses->text, ask) : 0;
 }
 
 void sch__lic_count(struct sch_state *st, const struct sch_job *j, int sign)
@@ -145,7 +144,7 @@ static uint32_t kept(const struct sch_state *st, const struct sch_lic_ask *ask, 
 {
 	uint32_t sum = 0;
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
-		uint32_t has = asked(r->row->licenses, ask), used = 0;
+		uint32_t has = sch__lic_asked(r->row->licenses, ask), used = 0;
 		const uint8_t *key = NULL;
 		size_t len = 0;
 		if (!has || !sch__resv_bars(r, in, st->cluster->now_usec, from, until))

@@ -1,8 +1,9 @@
 /* sched/limit.c: the limits of associations and QOS.
  *
- * Of limits per job, per node and of the wall the first that says something holds, in this order: partition's
- * QOS, job's QOS (the other way round with its flag OverPartQOS), the user's association, accounts upwards.
- * Limits of a group hold at every level at once. */
+ * Of each limit the first that says something holds, in this order: partition's QOS, job's QOS (the other way
+ * round with its flag OverPartQOS), the user's association, accounts upwards. But limits of a group of which
+ * no QOS speaks hold at every level of the tree at once. Source: Slurm's page "Resource Limits", Hierarchy.
+ */
 #include "sched/tally.h"
 
 #define MINUTE_USEC (60 * SCH_USEC)
@@ -38,10 +39,49 @@ struct asked {
 	int64_t limit_sec; /* -1: none given, or unlimited */
 	bool limit_given;
 	const struct sch_extra *extra;
+	const struct sch_qos *qos;   /* the job's own; NULL before its factors act */
+	const struct sch_spot *v;    /* where it counts */
 	uint32_t seen[SCH_LIMITS];   /* resources for which a limit of the job has been found: one bit each */
 	const struct sch_spot *spot; /* where the limit lies that holds, */
 	struct sch_cap cap;	     /* and which it is */
 };
+
+/* From now on Q is about a job of QOS that counts at V. */
+static void ask_at(struct asked *q, const char *qos, const struct sch_spot *v)
+{
+	q->qos = sch__since(q->st, SCH_LEVEL_LIMITS) ? sch__qos(q->st, qos) : NULL;
+	q->v = v;
+}
+
+static bool says(const struct sch_caps *caps, uint32_t limit, uint32_t tres)
+{
+	for (uint32_t i = 0; i < caps->count; i++)
+		if (caps->v[i].limit == limit && caps->v[i].tres == tres)
+			return true;
+	return caps->plain[limit] >= 0;
+}
+
+/* Whether a QOS before S has a word of its own on LIMIT, of TRES where it is one by resource. */
+static bool overruled(const struct asked *q, const struct sch_spot *s, uint32_t limit, uint32_t tres)
+{
+	for (const struct sch_spot *k = q->v; k < s && sch__since(q->st, SCH_LEVEL_LIMITS); k++)
+		if (k->kind == 'Q' && k->qos != s->qos && says(k->caps, limit, tres))
+			return true;
+	return false;
+}
+
+/* The Ith limit by resource of S, as it is for this job: LimitFactor stretches what associations may hold. */
+static struct sch_cap cap_at(const struct asked *q, const struct sch_spot *s, uint32_t i)
+{
+	struct sch_cap c = s->caps->v[i];
+	uint32_t factor = q->qos && s->kind == 'A' ? q->qos->row->limit_factor_milli : 0;
+	if (factor && (c.limit == SCH_LIMIT_GRP_TRES || c.limit == SCH_LIMIT_MAX_TRES_JOB ||
+		       c.limit == SCH_LIMIT_MAX_TRES_NODE)) {
+		uint64_t count = mu_fixed_muldiv((uint64_t)c.count, factor, 1000);
+		c.count = count < INT64_MAX ? (int64_t)count : INT64_MAX;
+	}
+	return c;
+}
 
 /* The limit that holds, noted for those who ask which. */
 static uint32_t holds(struct asked *q, const struct sch_spot *s, uint32_t limit, uint32_t tres, int64_t count)
@@ -72,7 +112,7 @@ static uint32_t job_alone(struct asked *q, const struct sch_spot *s)
 	if (wall >= 0 && first(q, SCH_LIMIT_MAX_WALL, SCH_TRES_MAX) && q->limit_given && seconds(q) > wall)
 		return holds(q, s, SCH_LIMIT_MAX_WALL, SCH_TRES_MAX, wall);
 	for (uint32_t i = 0; i < s->caps->count; i++) {
-		const struct sch_cap *c = &s->caps->v[i];
+		const struct sch_cap cap = cap_at(q, s, i), *c = &cap;
 		bool over;
 		if (c->limit == SCH_LIMIT_MAX_TRES_JOB)
 			over = q->d->v[c->tres] > c->count;
@@ -106,8 +146,12 @@ static __int128 ahead(const struct asked *q, const struct sch_spot *s, const str
 		      uint32_t tres)
 {
 	int64_t now = q->st->cluster->limits_usec;
-	return (__int128)sch__tally_ahead(s->tally, tres, now) + sch__tally_ahead(more, tres, now) +
-	       (__int128)q->d->v[tres] * seconds(q);
+	__int128 own = (__int128)q->d->v[tres] * seconds(q);
+	if (q->st->accounts.policy.safe && sch__qos_flag(q->qos, QOS_UsageFactorSafe) &&
+	    q->qos->row->has_usage_factor_milli)
+		own = mu_fixed_muldiv(own < UINT64_MAX ? (uint64_t)own : UINT64_MAX,
+				      q->qos->row->usage_factor_milli, 1000);
+	return own + sch__tally_ahead(s->tally, tres, now) + sch__tally_ahead(more, tres, now);
 }
 
 static bool over_minutes(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,
@@ -118,7 +162,7 @@ static bool over_minutes(const struct asked *q, const struct sch_spot *s, const 
 	if (!s->usage || !q->d->v[tres])
 		return false;
 	sch__usage_at(q->st, s->usage, s->tally ? s->tally : &none,
-		      s->kind == 'A' || !sch__qos_flag(s->qos, "NoDecay"), q->st->cluster->limits_usec,
+		      s->kind == 'A' || !sch__qos_flag(s->qos, QOS_NoDecay), q->st->cluster->limits_usec,
 		      amount, tres + 1);
 	__int128 sec = tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000;
 	if (sec >= (__int128)minutes * 60)
@@ -152,6 +196,16 @@ static bool cap_over(const struct asked *q, const struct sch_spot *s, const stru
 	}
 }
 
+static uint32_t group_tres(struct asked *q, const struct sch_spot *s, const struct sch_tally *more)
+{
+	for (uint32_t i = 0; i < s->caps->count; i++) {
+		struct sch_cap c = cap_at(q, s, i);
+		if (cap_over(q, s, more, &c) && !overruled(q, s, c.limit, c.tres))
+			return holds(q, s, c.limit, c.tres, c.count);
+	}
+	return REASON_None;
+}
+
 /* Of a group: each level must have room. */
 static uint32_t group(struct asked *q, const struct sch_spot *s)
 {
@@ -165,17 +219,16 @@ static uint32_t group(struct asked *q, const struct sch_spot *s)
 	const struct sch_tally *more = sch__extra_of(q->extra, s);
 	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
 		int64_t cap = s->caps->plain[counts[i].limit];
-		if (s->kind == counts[i].kind && cap >= 0 && running(s, more) >= cap)
+		if (s->kind == counts[i].kind && cap >= 0 && running(s, more) >= cap &&
+		    !overruled(q, s, counts[i].limit, SCH_TRES_MAX))
 			return holds(q, s, counts[i].limit, SCH_TRES_MAX, cap);
 	}
 	int64_t wall = s->caps->plain[SCH_LIMIT_GRP_WALL];
 	if (wall >= 0 && (s->kind == 'A' || s->kind == 'Q') &&
-	    over_minutes(q, s, more, SCH_TRES_WALL, wall / 60))
+	    over_minutes(q, s, more, SCH_TRES_WALL, wall / 60) &&
+	    !overruled(q, s, SCH_LIMIT_GRP_WALL, SCH_TRES_MAX))
 		return holds(q, s, SCH_LIMIT_GRP_WALL, SCH_TRES_MAX, wall);
-	for (uint32_t i = 0; i < s->caps->count; i++)
-		if (cap_over(q, s, more, &s->caps->v[i]))
-			return holds(q, s, s->caps->v[i].limit, s->caps->v[i].tres, s->caps->v[i].count);
-	return REASON_None;
+	return group_tres(q, s, more);
 }
 
 /* MaxJobs of a user's association: the nearest upwards that says so. */
@@ -189,7 +242,8 @@ static uint32_t own_jobs(struct asked *q, const struct sch_spot *v, uint32_t n)
 		int64_t cap = v[i].caps->plain[SCH_LIMIT_MAX_JOBS];
 		if (cap < 0)
 			continue;
-		if (running(leaf, sch__extra_of(q->extra, leaf)) < cap)
+		if (running(leaf, sch__extra_of(q->extra, leaf)) < cap ||
+		    overruled(q, leaf, SCH_LIMIT_MAX_JOBS_USER, SCH_TRES_MAX))
 			return REASON_None;
 		return holds(q, leaf, SCH_LIMIT_MAX_JOBS, SCH_TRES_MAX, cap);
 	}
@@ -221,7 +275,70 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
 		return REASON_None;
 	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
 				sch__text(j->account), v);
+	ask_at(&q, sch__text(j->qos), v);
 	return look(&q, v, n);
+}
+
+bool sch__below_threshold(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!sch__job_flag(st, j, QOS_EnforceUsageThreshold) || !sch__since(st, SCH_LEVEL_LIMITS))
+		return false;
+	const struct sch_assoc *a = sch__assoc(st, j->assoc);
+	uint64_t least_milli = sch__qos(st, sch__text(j->qos))->row->usage_threshold_milli;
+	return a && a->row->fair < least_milli * MU_FIXED_ONE / 1000;
+}
+
+/* ---- minutes that run out under jobs ---- */
+
+static bool spent_at(const struct asked *q, const struct sch_spot *s)
+{
+	for (uint32_t i = 0; i < s->caps->count; i++) {
+		const struct sch_cap *c = &s->caps->v[i];
+		if (c->limit == SCH_LIMIT_GRP_TRES_MINS && over_minutes(q, s, NULL, c->tres, c->count) &&
+		    !overruled(q, s, c->limit, c->tres))
+			return true;
+	}
+	return false;
+}
+
+/* Whether the jobs at S hold something of which it has no minutes left. */
+static bool spends(const struct sch_state *st, struct sch_spot s)
+{
+	if (!s.tally->jobs || !s.caps->count)
+		return false;
+	struct sch_demand d = {0};
+	for (uint32_t i = 0; i < s.tally->count; i++)
+		d.v[i] = s.tally->item[i].used;
+	return spent_at(&(struct asked){.st = st, .d = &d, .v = &s}, &s);
+}
+
+bool sch__limits_spent(const struct sch_state *st)
+{
+	const struct sch_accounts *c = &st->accounts;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	bool any = false;
+	if (!c->timed || c->policy.safe)
+		return false;
+	for (uint32_t i = 0; i < c->tree_count && !any; i++)
+		any = spends(st, sch__assoc_spot(c->tree[i]));
+	for (struct sch_qos *q = mu_map_seek(&c->qos, NULL, 0, 0, &key, &len); q && !any;
+	     q = mu_map_seek(&c->qos, key, len, 1, &key, &len))
+		any = spends(st, sch__qos_spot(q));
+	return any;
+}
+
+bool sch__limit_spent(const struct sch_state *st, const struct sch_job *j)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+	struct asked q = {.st = st, .d = &d, .v = v};
+	uint32_t n = sch__run_spots(st, j, v);
+	sch__demand_running(st, j, &d);
+	for (uint32_t i = 0; i < n; i++)
+		if (spent_at(&q, &v[i]))
+			return true;
+	return false;
 }
 
 /* ---- for those who ask ---- */
@@ -282,7 +399,7 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 	case SCH_LIMIT_GRP_TRES_MINS:
 	case SCH_LIMIT_GRP_WALL:
 		sch__usage_at(q->st, s->usage, s->tally ? s->tally : &none,
-			      s->kind == 'A' || !sch__qos_flag(s->qos, "NoDecay"),
+			      s->kind == 'A' || !sch__qos_flag(s->qos, QOS_NoDecay),
 			      q->st->cluster->limits_usec, amount, tres + 1);
 		ret->used = (int64_t)((tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000) / 60);
 		ret->wanted = mu_fixed_muldiv((uint64_t)q->d->v[tres], (uint64_t)seconds(q), 60);
@@ -326,6 +443,7 @@ uint32_t sch__limit_blame(const struct sch_state *st, const struct sch_job *j, c
 	sch__demand_waiting(st, j, p, &d);
 	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
 				sch__text(j->account), v);
+	ask_at(&q, sch__text(j->qos), v);
 	uint32_t reason = look(&q, v, n);
 	mu_map_clear(&extra.tally);
 	mu_arena_free(&arena);
@@ -350,8 +468,7 @@ uint32_t sch__limit_blame(const struct sch_state *st, const struct sch_job *j, c
 bool sch__limit_counts(const struct sch_state *st, const struct sch_job *j, const struct sch_blame *b)
 {
 	struct sch_spot v[SCH_SPOTS];
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), sch__text(j->run->part_qos),
-				sch__text(j->who->user), sch__text(j->account), v);
+	uint32_t n = sch__run_spots(st, j, v);
 	for (uint32_t i = 0; i < n; i++)
 		if (v[i].kind == b->kind && v[i].id == b->id &&
 		    (v[i].kind == 'A' || v[i].kind == 'Q' || sch__same(v[i].name, b->whose)))
@@ -410,40 +527,65 @@ void sch__limits_time(struct sch_state *st, int64_t before_usec)
 
 int64_t sch__limits_due(const struct sch_state *st)
 {
-	return st->accounts.timed && st->pending ? minute(st->cluster->now_usec) + MINUTE_USEC : 0;
+	bool anybody = st->pending || (st->live_running && !st->accounts.policy.safe);
+	return st->accounts.timed && anybody ? minute(st->cluster->now_usec) + MINUTE_USEC : 0;
 }
 
 /* ---- submission ---- */
 
 /* MORE jobs: each task of an array counts. */
-static uint32_t submits(const struct sch_spot *v, uint32_t n, uint64_t more)
+static uint32_t submits(const struct asked *q, uint32_t n, int64_t more)
 {
 	const struct sch_spot *leaf = NULL;
 	bool own = false;
-	for (uint32_t i = 0; i < n; i++) {
-		const struct sch_spot *s = &v[i];
-		int64_t count = (int64_t)((s->tally ? s->tally->submits : 0) + more - 1);
+	for (const struct sch_spot *s = q->v; s < q->v + n; s++) {
 		const int64_t *cap = s->caps->plain;
-		if (s->kind == 'Q' && cap[SCH_LIMIT_GRP_SUBMIT] >= 0 && count >= cap[SCH_LIMIT_GRP_SUBMIT])
-			return REASON_QOSGrpSubmitJobsLimit;
-		if (s->kind == 'U' && cap[SCH_LIMIT_MAX_SUBMIT_USER] >= 0 &&
-		    count >= cap[SCH_LIMIT_MAX_SUBMIT_USER])
-			return REASON_QOSMaxSubmitJobPerUserLimit;
-		if (s->kind == 'C' && cap[SCH_LIMIT_MAX_SUBMIT_ACCOUNT] >= 0 &&
-		    count >= cap[SCH_LIMIT_MAX_SUBMIT_ACCOUNT])
-			return REASON_QOSMaxSubmitJobPerAccountLimit;
+		uint32_t limit = s->kind == 'U'	  ? SCH_LIMIT_MAX_SUBMIT_USER
+				 : s->kind == 'C' ? SCH_LIMIT_MAX_SUBMIT_ACCOUNT
+						  : SCH_LIMIT_GRP_SUBMIT;
+		if (cap[limit] >= 0 && (s->tally ? s->tally->submits : 0) + more > cap[limit] &&
+		    !overruled(q, s, limit, SCH_TRES_MAX))
+			return reason_of(q->st, s, limit, SCH_TRES_MAX);
 		if (s->kind != 'A')
 			continue;
 		leaf = leaf ? leaf : s;
-		if (cap[SCH_LIMIT_GRP_SUBMIT] >= 0 && count >= cap[SCH_LIMIT_GRP_SUBMIT])
-			return REASON_AssocGrpSubmitJobsLimit;
-		if (!own && cap[SCH_LIMIT_MAX_SUBMIT] >= 0) {
-			own = true;
-			if ((int64_t)(leaf->tally->submits + more - 1) >= cap[SCH_LIMIT_MAX_SUBMIT])
-				return REASON_AssocMaxSubmitJobLimit;
-		}
+		if (own || cap[SCH_LIMIT_MAX_SUBMIT] < 0)
+			continue;
+		own = true;
+		if (leaf->tally->submits + more > cap[SCH_LIMIT_MAX_SUBMIT] &&
+		    !overruled(q, leaf, SCH_LIMIT_MAX_SUBMIT_USER, SCH_TRES_MAX))
+			return REASON_AssocMaxSubmitJobLimit;
 	}
 	return REASON_None;
+}
+
+/* More than a whole group may ever hold is no matter of waiting either. */
+static uint32_t beyond_group(const struct asked *q, const struct sch_spot *s)
+{
+	struct sch_spot idle = *s;
+	idle.tally = NULL;
+	for (uint32_t i = 0; i < s->caps->count; i++) {
+		struct sch_cap c = cap_at(q, s, i);
+		if ((c.limit == SCH_LIMIT_GRP_TRES || sch__since(q->st, SCH_LEVEL_LIMITS)) &&
+		    cap_over(q, &idle, NULL, &c) && !overruled(q, s, c.limit, c.tres))
+			return reason_of(q->st, s, c.limit, c.tres);
+	}
+	return REASON_None;
+}
+
+/* What DenyOnLimit refuses: the job could not run if there were no other. */
+static uint32_t denied(struct asked *q, uint32_t n)
+{
+	uint32_t reason = REASON_None;
+	bool deny = false;
+	for (uint32_t i = 0; i < n; i++)
+		deny = deny || sch__qos_flag(q->v[i].qos, QOS_DenyOnLimit);
+	for (uint32_t i = 0; i < n && deny && !reason; i++)
+		if (q->v[i].kind == 'A' || q->v[i].kind == 'Q')
+			reason = job_alone(q, &q->v[i]);
+	for (uint32_t i = 0; i < n && deny && !reason; i++)
+		reason = beyond_group(q, &q->v[i]);
+	return reason;
 }
 
 int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
@@ -451,28 +593,54 @@ int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const
 {
 	struct sch_spot v[SCH_SPOTS];
 	struct sch_demand d;
+	uint32_t reason = REASON_None, parts = sch__since(st, SCH_LEVEL_LIMITS) ? w->part_count : 1;
 	if (!st->accounts.policy.limits)
 		return 0;
-	uint32_t n = sch__spots(st, w->assoc, w->qos, w->part[0]->row->conf->qos, a->user, w->account, v);
-	uint32_t reason = submits(v, n, w->tasks ? w->tasks : 1);
-	bool deny = sch__qos_flag(sch__qos(st, w->qos), "DenyOnLimit") ||
-		    sch__qos_flag(sch__qos(st, w->part[0]->row->conf->qos), "DenyOnLimit");
-	struct asked q = {
-	    .st = st, .d = &d, .limit_sec = w->time_limit_sec, .limit_given = spec->has_time_limit_sec};
 	sch__demand_spec(st, spec, w, &d);
-	for (uint32_t i = 0; i < n && deny && !reason; i++)
-		if (v[i].kind == 'A' || v[i].kind == 'Q')
-			reason = job_alone(&q, &v[i]);
-	/* More than the whole group may ever hold is no matter of waiting either. */
-	for (uint32_t i = 0; i < n && deny && !reason; i++)
-		for (uint32_t k = 0; k < v[i].caps->count && !reason; k++)
-			if (v[i].caps->v[k].limit == SCH_LIMIT_GRP_TRES &&
-			    (v[i].kind == 'A' || v[i].kind == 'Q') &&
-			    d.v[v[i].caps->v[k].tres] > v[i].caps->v[k].count)
-				reason = reason_of(st, &v[i], SCH_LIMIT_GRP_TRES, v[i].caps->v[k].tres);
+	for (uint32_t i = 0; i < parts && !reason; i++) {
+		struct asked q = {.st = st,
+				  .d = &d,
+				  .limit_sec = w->time_limit_sec,
+				  .limit_given = spec->has_time_limit_sec};
+		uint32_t n =
+		    sch__spots(st, w->assoc, w->qos, w->part[i]->row->conf->qos, a->user, w->account, v);
+		ask_at(&q, w->qos, v);
+		reason = submits(&q, n, w->tasks ? w->tasks : 1);
+		reason = reason ? reason : denied(&q, n);
+	}
 	return reason
 		   ? mu_fail(err, MU_EPOLICY, "%s: %s", mu_strerror(MU_EPOLICY), mu_job_reason_word(reason))
 		   : 0;
+}
+
+static void cut_to(struct sch_want *w, int64_t limit_sec)
+{
+	if (limit_sec <= 0 || limit_sec > SCH_UNLIMITED_SEC ||
+	    (w->time_limit_sec >= 0 && w->time_limit_sec <= limit_sec))
+		return;
+	w->time_limit_sec = limit_sec;
+	w->limit_cut = true;
+}
+
+void sch__limit_time(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *w)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+	struct asked q = {.st = st};
+	/* With a deadline or several partitions only the start knows how long it may be. */
+	if (spec->has_time_limit_sec || spec->deadline_usec || w->part_count > 1 ||
+	    !st->accounts.policy.limits || !sch__since(st, SCH_LEVEL_LIMITS))
+		return;
+	cut_to(w, sch__limit_wall(st, w->assoc, w->qos, w->part[0]));
+	sch__demand_spec(st, spec, w, &d);
+	uint32_t n = sch__spots(st, w->assoc, w->qos, w->part[0]->row->conf->qos, NULL, NULL, v);
+	for (uint32_t i = 0; i < n; i++)
+		for (uint32_t k = 0; k < v[i].caps->count; k++) {
+			const struct sch_cap *c = &v[i].caps->v[k];
+			if (c->limit == SCH_LIMIT_MAX_TRES_MINS_JOB && first(&q, c->limit, c->tres) &&
+			    d.v[c->tres] > 0)
+				cut_to(w, c->count / d.v[c->tres] * 60);
+		}
 }
 
 static bool listed(char *const *list, size_t n, const char *word)
@@ -492,6 +660,11 @@ static const char *default_qos(const struct sch_assoc *a, const struct sch_assoc
 	if (allowed && allowed->row->n_qos == 1)
 		return allowed->row->qos[0];
 	return "normal";
+}
+
+bool sch__want_flag(const struct sch_state *st, const struct sch_want *w, enum sch_qos_flag flag)
+{
+	return sch__since(st, SCH_LEVEL_LIMITS) && sch__qos_flag(sch__qos(st, w->qos), flag);
 }
 
 int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *a,
@@ -515,5 +688,9 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 		return sch__refuse(err, MU_EQOS);
 	if (p->qos && allowed && !listed(allowed->row->qos, allowed->row->n_qos, w->qos))
 		return sch__refuse(err, MU_EQOS);
+	if (sch__want_flag(st, w, QOS_RequiresReservation) && !(spec->reservation && *spec->reservation))
+		return mu_fail(err, MU_EQOS,
+			       "%s: QOS %s is for jobs in a reservation; name one with --reservation",
+			       mu_strerror(MU_EQOS), w->qos);
 	return 0;
 }

@@ -207,16 +207,17 @@ void sch__fold_allocs(Mu__Start *s, struct mu_arena *arena)
 	s->n_alloc = out;
 }
 
-uint32_t sch__part_reason(const struct sch_job *j, const struct sch_part *part)
+uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part)
 {
 	const Mu__PartitionConf *c = part->row->conf;
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__job_limit_in(j, part);
 	if (j->who->uid == 0)
 		return REASON_None;
-	if (max >= 0 && (limit < 0 || limit > max))
+	if (max >= 0 && (limit < 0 || limit > max) && !sch__job_flag(st, j, QOS_PartitionTimeLimit))
 		return REASON_PartitionTimeLimit;
-	if ((c->has_max_nodes && j->nodes_min > c->max_nodes) ||
-	    (j->nodes_max && j->nodes_max < c->min_nodes))
+	if ((c->has_max_nodes && j->nodes_min > c->max_nodes &&
+	     !sch__job_flag(st, j, QOS_PartitionMaxNodes)) ||
+	    (j->nodes_max && j->nodes_max < c->min_nodes && !sch__job_flag(st, j, QOS_PartitionMinNodes)))
 		return REASON_PartitionNodeLimit;
 	return REASON_None;
 }

@@ -15,6 +15,16 @@ static int64_t computed(const struct sch_state *st, const struct sch_job *j, con
 	return f.priority;
 }
 
+static uint32_t bounded(int64_t p)
+{
+	return p < 1 ? 1 : p > UINT32_MAX - 2 ? UINT32_MAX - 2 : (uint32_t)p;
+}
+
+uint32_t sch__priority_plain(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec)
+{
+	return bounded(computed(st, j, spec));
+}
+
 uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec, bool operator)
 {
 	j->priority_fixed = false;
@@ -29,5 +39,5 @@ uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__
 		p = (int64_t)spec->priority - spec->nice; /* Anyone may lower his own. */
 		j->priority_fixed = true;
 	}
-	return p < 1 ? 1 : p > UINT32_MAX - 2 ? UINT32_MAX - 2 : (uint32_t)p;
+	return bounded(p);
 }

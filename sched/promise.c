@@ -128,6 +128,8 @@ bool sch__pass_may_plan(const struct sch_pass *p, const struct sch_job *j, const
 	 * nobody is newly promised what the next tasks of an array before it will want. */
 	if (j->tasks && !c->bf_max_array)
 		return false;
+	if (c->backfill && sch__job_flag(p->st, j, QOS_NoReserve))
+		return false;
 	return planned || (!behind && !over_share(p, j, part));
 }
 

@@ -337,27 +337,30 @@ int sch__rights(const Mu__JobSpec *spec, const Mu__Author *author, struct mu_err
 
 /* ---- size against limits and nodes ---- */
 
-int sch__part_limits(const struct sch_part *p, const Mu__JobSpec *spec, const struct sch_want *w,
-		     const Mu__Author *author)
+int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+		     const struct sch_want *w, const Mu__Author *author)
 {
 	const Mu__PartitionConf *c = p->row->conf;
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__part_limit(p, spec);
 	if (author->operator_ && author->uid == 0)
 		return 0;
-	if (max >= 0 && (limit < 0 || limit > max))
+	if (max >= 0 && (limit < 0 || limit > max) && !sch__want_flag(st, w, QOS_PartitionTimeLimit))
 		return MU_ETIMELIMIT;
-	if ((c->has_max_nodes && w->nodes_min > c->max_nodes) ||
-	    (w->nodes_max && w->nodes_max < c->min_nodes))
+	if ((c->has_max_nodes && w->nodes_min > c->max_nodes &&
+	     !sch__want_flag(st, w, QOS_PartitionMaxNodes)) ||
+	    (w->nodes_max && w->nodes_max < c->min_nodes && !sch__want_flag(st, w, QOS_PartitionMinNodes)))
 		return MU_ENODECOUNT;
 	return 0;
 }
 
 int sch__part_size(const struct sch_state *st, const struct sch_part *p, const struct sch_shape *shape,
-		   struct mu_arena *arena, struct mu_err *err)
+		   const struct sch_want *w, struct mu_arena *arena, struct mu_err *err)
 {
 	struct sch_need need;
 	struct mu_bits nodes = {0}, required = {0};
 	sch__need(st, shape, p, 0, &need);
+	if (sch__want_flag(st, w, QOS_PartitionMaxNodes))
+		need.max_nodes = 0;
 	int rc = sch__filter(st, &need, p, arena, &nodes, &required, err);
 	if (!rc)
 		rc = sch__feasible(st, &need, p, &nodes, &required);
@@ -418,9 +421,9 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 		const struct sch_part *p = w->part[i];
 		int rc = part_open(p, spec, author, w->account, w->qos, arena);
 		if (!rc && st->config.enforce != SCH_ENFORCE_NO)
-			rc = sch__part_limits(p, spec, w, author);
+			rc = sch__part_limits(st, p, spec, w, author);
 		if (!rc)
-			rc = sch__part_size(st, p, &shape, arena, &why);
+			rc = sch__part_size(st, p, &shape, w, arena, &why);
 		if (rc == MU_ENODECOUNT && shape.nodes_min > mu_bits_count(&p->nodes))
 			rc = MU_ENODECONFIG; /* No limit that could be raised: there are not so many. */
 		if (rc == MU_ENODECOUNT && st->config.enforce == SCH_ENFORCE_NO)
@@ -433,8 +436,8 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	return refused ? sch__refuse(err, first) : 0;
 }
 
-int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
-		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+		   struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
 {
 	struct sch_want w = {.qos = spec->qos && *spec->qos ? spec->qos : "normal",
 			     .exclusive = spec->exclusive,
@@ -492,6 +495,31 @@ int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	uint64_t cpus = tasks * w.cpus_per_task, by_gpus = sch__gpus_total(spec, &w) * spec->cpus_per_gpu;
 	cpus = cpus < by_gpus ? by_gpus : cpus;
 	w.cpus_total = cpus > UINT32_MAX ? UINT32_MAX : (uint32_t)cpus;
+	sch__limit_time(st, spec, &w);
 	*ret = w;
 	return 0;
+}
+
+/* One partition that takes the job is enough. It must not wait in the others: a pass asks nobody's rights. */
+int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+{
+	char *open[SCH_PARTS_PER_JOB];
+	int rc = resolve(st, spec, author, arena, ret, err);
+	if (rc || ret->part_count == 1 || !sch__since(st, SCH_LEVEL_ACCESS))
+		return rc;
+	Mu__JobSpec fewer = *spec;
+	fewer.partition = open;
+	fewer.n_partition = 0;
+	for (uint32_t i = 0; i < ret->part_count; i++) {
+		char *name = ret->part[i]->row->conf->name;
+		if (!part_open(ret->part[i], spec, author, ret->account, ret->qos, arena) &&
+		    (!st->accounts.policy.associations ||
+		     sch__assoc_for(st, ret->account, author->user, name)))
+			open[fewer.n_partition++] = name;
+	}
+	if (!fewer.n_partition)
+		return sch__refuse(err, MU_EACCOUNT);
+	/* Defaults are those of the first, which may be another now. Each round has fewer, so this ends. */
+	return fewer.n_partition < ret->part_count ? sch__resolve(st, &fewer, author, arena, ret, err) : 0;
 }

@@ -648,6 +648,8 @@ struct sch_part *sch__first_part(const struct sch_state *st, const struct sch_jo
 /* priority.c */
 /* Also says in J whether the number was given by hand. */
 uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec, bool operator);
+/* What J has that is neither held nor given a number by anybody. */
+uint32_t sch__priority_plain(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec);
 
 /* resolve.c: from a spec to what a job needs, with every refusal */
 struct sch_want {
@@ -659,6 +661,7 @@ struct sch_want {
 	enum sch_mem_kind mem_kind;	    /* as asked */
 	uint64_t mem_mib;
 	bool exclusive, own_spec;
+	bool limit_cut; /* it names no time, and has what its QOS or account allows as if it had named that */
 	const char *qos, *account;
 	uint32_t assoc;
 	uint32_t job_gpus;
@@ -668,10 +671,10 @@ struct sch_want {
 int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
 		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err);
 /* The code of what in P's limits, or in its nodes, the job can never meet; 0 when it fits. */
-int sch__part_limits(const struct sch_part *p, const Mu__JobSpec *spec, const struct sch_want *w,
-		     const Mu__Author *author);
+int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+		     const struct sch_want *w, const Mu__Author *author);
 int sch__part_size(const struct sch_state *st, const struct sch_part *p, const struct sch_shape *shape,
-		   struct mu_arena *arena, struct mu_err *err);
+		   const struct sch_want *w, struct mu_arena *arena, struct mu_err *err);
 /* Refuses what a submission may not ask of AUTHOR's job. */
 int sch__rights(const Mu__JobSpec *spec, const Mu__Author *author, struct mu_err *err);
 /* A shape of ARENA's memory, for one question. */
@@ -858,7 +861,10 @@ bool sch__depend_kills(const struct sch_state *st, const struct sch_job *j);
 void sch__waiting_reason(struct sch_ev *ev, struct sch_job *j);
 
 /* evolve_job.c, evolve_attempt.c: shared between events */
-bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j);
+bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j); /* its owner, and operators */
+/* Coordinators of its account may cancel, hold and requeue it too. They may not change it: its files are
+ * opened with its owner's rights. */
+bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j);
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec);
 bool sch__has_word(const char *list, const char *word); /* cluster.c: LIST of words between commas */
 /* SHORTER_SEC: a limit below the one it asked for; 0: none. FROM: the moment from which it is counted. */
@@ -931,6 +937,7 @@ int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *
 uint32_t sch__lic_parse(const char *text, struct mu_arena *arena,
 			struct sch_lic_ask **ret); /* names borrowed */
 uint32_t sch__lic_of(const struct sch_job *j, const struct sch_lic_ask *ask);
+uint32_t sch__lic_asked(const char *text, const struct sch_lic_ask *ask); /* the same of a list, as written */
 void sch__lic_count(struct sch_state *st, const struct sch_job *j, int sign); /* J's state changes */
 /* How many of ASK are taken; NULL: as State has it. */
 typedef uint64_t (*sch_lic_taken)(void *arg, const struct sch_lic_ask *ask);

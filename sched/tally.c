@@ -5,18 +5,33 @@
 
 /* ---- where a job counts ---- */
 
+struct sch_spot sch__assoc_spot(struct sch_assoc *a)
+{
+	return (struct sch_spot){.kind = 'A',
+				 .id = a->row->id,
+				 .tally = &a->tally,
+				 .caps = &a->caps,
+				 .usage = &a->usage,
+				 .rec = &a->rec};
+}
+
+struct sch_spot sch__qos_spot(struct sch_qos *q)
+{
+	return (struct sch_spot){.kind = 'Q',
+				 .id = q->row->id,
+				 .tally = &q->tally,
+				 .caps = &q->caps,
+				 .usage = &q->usage,
+				 .rec = &q->rec,
+				 .qos = q};
+}
+
 static uint32_t qos_spots(struct sch_qos *q, const char *user, const char *account, struct sch_spot *v)
 {
 	uint32_t n = 0;
 	if (!q)
 		return 0;
-	v[n++] = (struct sch_spot){.kind = 'Q',
-				   .id = q->row->id,
-				   .tally = &q->tally,
-				   .caps = &q->caps,
-				   .usage = &q->usage,
-				   .rec = &q->rec,
-				   .qos = q};
+	v[n++] = sch__qos_spot(q);
 	if (user)
 		v[n++] = (struct sch_spot){.kind = 'U',
 					   .id = q->row->id,
@@ -41,22 +56,15 @@ uint32_t sch__spots(const struct sch_state *st, uint32_t assoc, const char *qos,
 	uint32_t n = 0;
 	if (part == own)
 		part = NULL;
-	if (sch__qos_flag(own, "OverPartQOS")) {
+	if (sch__qos_flag(own, QOS_OverPartQOS)) {
 		n += qos_spots(own, user, account, v + n);
 		n += qos_spots(part, user, account, v + n);
 	} else {
 		n += qos_spots(part, user, account, v + n);
 		n += qos_spots(own, user, account, v + n);
 	}
-	bool leaf = true;
-	for (struct sch_assoc *a = sch__assoc(st, assoc); a && n < SCH_SPOTS; a = a->parent, leaf = false)
-		v[n++] = (struct sch_spot){.kind = 'A',
-					   .id = a->row->id,
-					   .tally = &a->tally,
-					   .caps = &a->caps,
-					   .usage = &a->usage,
-					   .rec = &a->rec,
-					   .leaf = leaf};
+	for (struct sch_assoc *a = sch__assoc(st, assoc); a && n < SCH_SPOTS; a = a->parent)
+		v[n++] = sch__assoc_spot(a);
 	return n;
 }
 
@@ -79,17 +87,36 @@ static void tally_drop(struct sch_state *st, struct sch_spot *s)
 	sch__free(st, t, sizeof(*t));
 }
 
-void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
+static void add_submits(struct sch_state *st, struct sch_spot *v, uint32_t n, uint32_t size, int sign)
 {
-	struct sch_spot v[SCH_SPOTS];
-	uint32_t size = sch__job_size(j);
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), NULL, sch__text(j->who->user),
-				sch__text(j->account), v);
 	for (uint32_t i = 0; i < n; i++) {
 		struct sch_tally *t = tally_of(st, &v[i]);
 		assert(sign > 0 || t->submits >= size);
 		t->submits = sign > 0 ? t->submits + size : t->submits - size;
 		tally_drop(st, &v[i]);
+	}
+}
+
+static struct sch_qos *qos_of_part(const struct sch_state *st, const struct sch_str *name)
+{
+	const struct sch_part *p = sch__part(st, name->text);
+	return p ? sch__qos(st, p->row->conf->qos) : NULL;
+}
+
+/* Beside its own QOS a job counts in that of each partition which it names, once in each. */
+void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	const char *qos = sch__text(j->qos), *user = sch__text(j->who->user),
+		   *account = sch__text(j->account);
+	add_submits(st, v, sch__spots(st, j->assoc, qos, NULL, user, account, v), sch__job_size(j), sign);
+	for (uint32_t i = 0; i < j->shape->part_count && sch__since(st, SCH_LEVEL_LIMITS); i++) {
+		struct sch_qos *q = qos_of_part(st, j->shape->part[i]);
+		bool fresh = q && !sch__same(q->row->name, qos);
+		for (uint32_t k = 0; k < i && fresh; k++)
+			fresh = q != qos_of_part(st, j->shape->part[k]);
+		if (fresh)
+			add_submits(st, v, qos_spots(q, user, account, v), sch__job_size(j), sign);
 	}
 }
 
@@ -144,60 +171,94 @@ static void fix(struct sch_state *st, struct sch_job *j)
 	const struct sch_part *p = sch__part(st, sch__text(j->partition));
 	const struct sch_qos *q = sch__qos(st, sch__text(j->qos));
 	struct sch_demand d;
-	sch__demand_allocs(st, p, j->run->alloc, j->run->alloc_count, &d);
+	sch__demand_allocs(st, j, p, j->run->alloc, j->run->alloc_count, &d);
 	j->run->billing = (uint64_t)d.v[SCH_TRES_BILLING];
 	j->run->usage_factor_milli = q && q->row->has_usage_factor_milli ? q->row->usage_factor_milli : 1000;
 	sch__str_set(st, &j->run->part_qos, p ? p->row->conf->qos : NULL);
 }
 
-void sch__count_running(struct sch_state *st, struct sch_job *j, int sign)
+uint32_t sch__run_spots(const struct sch_state *st, const struct sch_job *j, struct sch_spot *v)
+{
+	return sch__spots(st, j->assoc, sch__text(j->qos), sch__text(j->run->part_qos),
+			  sch__text(j->who->user), sch__text(j->account), v);
+}
+
+/* Usage where J counts is brought up to now, before the pace of it changes. */
+static void settle(struct sch_state *st, const struct sch_job *j)
+{
+	struct sch_spot v[SCH_SPOTS];
+	uint32_t n = st->loading ? 0 : sch__run_spots(st, j, v);
+	for (uint32_t i = 0; i < n; i++) {
+		if (!v[i].usage)
+			continue;
+		sch__usage_settle(st, v[i].usage, v[i].tally, !sch__qos_flag(v[i].qos, QOS_NoDecay));
+		sch__touch(st, v[i].rec);
+	}
+}
+
+static void add_running(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	struct sch_spot v[SCH_SPOTS];
 	struct sch_demand d;
+	uint32_t n = sch__run_spots(st, j, v);
+	sch__demand_running(st, j, &d);
+	for (uint32_t i = 0; i < n; i++) {
+		tally_add(st, tally_of(st, &v[i]), &d, j->run->usage_factor_milli,
+			  end_sec(sch__run_since(j), j->time_limit_sec), sign);
+		tally_drop(st, &v[i]);
+	}
+}
+
+static void add_pause(struct sch_state *st, const struct sch_job *j, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+	uint32_t n = sch__run_spots(st, j, v);
+	sch__demand_running(st, j, &d);
+	for (uint32_t i = 0; i < n; i++) {
+		struct sch_tally *t = v[i].tally;
+		assert(t);
+		tally_pace(t, &d, j->run->usage_factor_milli, end_sec(sch__run_since(j), j->time_limit_sec),
+			   -sign);
+		for (uint32_t k = 0; k < t->count; k++)
+			t->item[k].still += sign * d.v[k];
+	}
+}
+
+void sch__count_running(struct sch_state *st, struct sch_job *j, int sign)
+{
 	assert(j->tallied == (sign < 0));
 	j->tallied = sign > 0;
 	if (sign > 0)
 		sch__demand_know(st, j);
 	if (sign > 0 && !st->loading)
 		fix(st, j);
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), sch__text(j->run->part_qos),
-				sch__text(j->who->user), sch__text(j->account), v);
-	sch__demand_running(st, j, &d);
-	for (uint32_t i = 0; i < n; i++) {
-		struct sch_tally *t = tally_of(st, &v[i]);
-		if (v[i].usage && !st->loading) {
-			sch__usage_settle(st, v[i].usage, t,
-					  v[i].kind == 'A' || !sch__qos_flag(v[i].qos, "NoDecay"));
-			sch__touch(st, v[i].rec);
-		}
-		tally_add(st, t, &d, j->run->usage_factor_milli,
-			  end_sec(sch__run_since(j), j->time_limit_sec), sign);
-		tally_drop(st, &v[i]);
-	}
+	settle(st, j);
+	add_running(st, j, sign);
 	if (sign < 0 && !st->loading && st->accounts.policy.limits)
 		sch__wake(st); /* Limits let go at the end, before any node does. */
 }
 
 void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign)
 {
-	struct sch_spot v[SCH_SPOTS];
-	struct sch_demand d;
 	assert(j->tallied);
-	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), sch__text(j->run->part_qos),
-				sch__text(j->who->user), sch__text(j->account), v);
-	sch__demand_running(st, j, &d);
-	for (uint32_t i = 0; i < n; i++) {
-		struct sch_tally *t = v[i].tally;
-		assert(t);
-		if (v[i].usage && !st->loading) {
-			sch__usage_settle(st, v[i].usage, t,
-					  v[i].kind == 'A' || !sch__qos_flag(v[i].qos, "NoDecay"));
-			sch__touch(st, v[i].rec);
-		}
-		tally_pace(t, &d, j->run->usage_factor_milli, end_sec(sch__run_since(j), j->time_limit_sec),
-			   -sign);
-		for (uint32_t k = 0; k < t->count; k++)
-			t->item[k].still += sign * d.v[k];
+	settle(st, j);
+	add_pause(st, j, sign);
+}
+
+void sch__count_all(struct sch_state *st, int sign)
+{
+	uint64_t id = 0;
+	for (const struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
+	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
+		if (!mu_job_state_ended(j->state))
+			sch__count_submit(st, j, sign);
+		if (j->state == JOB_SUSPENDED && sign < 0)
+			add_pause(st, j, sign);
+		if (j->tallied)
+			add_running(st, j, sign);
+		if (j->state == JOB_SUSPENDED && sign > 0)
+			add_pause(st, j, sign);
 	}
 }
 

@@ -17,14 +17,17 @@ struct sch_spot {
 	struct sch_usage *usage; /* of A and Q */
 	struct sch_rec *rec;
 	struct sch_qos *qos;
-	bool leaf;
 };
 enum { SCH_SPOTS = SCH_TREE_DEPTH_MAX + 2 + 6 };
 
+struct sch_spot sch__assoc_spot(struct sch_assoc *a);
+struct sch_spot sch__qos_spot(struct sch_qos *q);
 /* Fills V, of SCH_SPOTS places, with where such a job counts, in the order in which limits hold; returns how
  * many. Names may be NULL or nobody's. */
 uint32_t sch__spots(const struct sch_state *st, uint32_t assoc, const char *qos, const char *part_qos,
 		    const char *user, const char *account, struct sch_spot *v);
+/* The same for a job that runs or ran. */
+uint32_t sch__run_spots(const struct sch_state *st, const struct sch_job *j, struct sch_spot *v);
 /* What a pass has given at S; NULL: nothing. */
 const struct sch_tally *sch__extra_of(const struct sch_extra *extra, const struct sch_spot *s);
 

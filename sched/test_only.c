@@ -67,9 +67,9 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	int why = 0; /* what keeps the job out of a partition for good, where it waits for nothing else */
 	for (uint32_t i = 0; i < want.part_count; i++) {
 		struct answer a = {0};
-		rc = sch__part_limits(want.part[i], spec, &want, event->author);
+		rc = sch__part_limits(st, want.part[i], spec, &want, event->author);
 		if (!rc)
-			rc = sch__part_size(st, want.part[i], &shape, arena, NULL);
+			rc = sch__part_size(st, want.part[i], &shape, &want, arena, NULL);
 		if (rc) {
 			why = why ? why : rc;
 			continue;

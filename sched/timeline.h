@@ -124,7 +124,7 @@ int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p);
 /* Whether J may start with LIMIT_SEC instead of its own limit. */
 bool sch__job_limit_may(const struct sch_job *j, const struct sch_part *p, int64_t limit_sec);
 /* What of P's limits keeps J waiting; whether it waits for what is left of its last run. */
-uint32_t sch__part_reason(const struct sch_job *j, const struct sch_part *p);
+uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p);
 bool sch__waits_for_fence(const struct sch_state *st, const struct sch_job *j);
 
 #endif

@@ -158,7 +158,7 @@ bool act_user(struct story *s, char **word)
 }
 
 /* qos NAME [priority=N] [flags=LIST] [usagefactor=MILLI] [preempt=LIST] [preemptmode=MODE] [grace=SEC]
- * [exempt=SEC] [limits] */
+ * [exempt=SEC] [limitfactor=MILLI] [threshold=MILLI] [limits] */
 bool act_qos(struct story *s, char **word)
 {
 	Mu__AccountsChange *one = change(s, MU__ACCOUNTS_CHANGE__KIND_QOS);
@@ -170,6 +170,10 @@ bool act_qos(struct story *s, char **word)
 		SET(q, priority, (uint32_t)strtoul(story_value(word, "priority"), NULL, 10));
 	if (story_value(word, "usagefactor"))
 		SET(q, usage_factor_milli, (uint32_t)strtoul(story_value(word, "usagefactor"), NULL, 10));
+	if (story_value(word, "limitfactor"))
+		SET(q, limit_factor_milli, (uint32_t)strtoul(story_value(word, "limitfactor"), NULL, 10));
+	if (story_value(word, "threshold"))
+		SET(q, usage_threshold_milli, (uint32_t)strtoul(story_value(word, "threshold"), NULL, 10));
 	if (story_value(word, "preempt")) {
 		SET(q, set_preempt, 1);
 		q->preempt = list_of(s, story_value(word, "preempt"), &q->n_preempt);

@@ -127,7 +127,8 @@ class Cluster:
         self.rank([(float("inf"), self.root)], now, sum(g.user is not None for g in self.groups.values()), 0)
 
     def tick(self, now):
-        if self.waiting and now >= self.renewed + CALC:
+        used = self.running or (self.root.since or 0) > self.renewed
+        if (self.waiting or used) and now >= self.renewed + CALC:
             self.renewed = now
             self.order(now)
             self.fresh = True
@@ -153,16 +154,16 @@ class Cluster:
     # ---- who may, and where ----
 
     def allowed(self, job, gpus):
+        jobs, cpus, most = self.qos  # Where the QOS has a word, associations have none.
         for group in job.group.up():
             cap = group.cap
-            if group.user and cap["jobs"] >= 0 and group.held["jobs"] >= cap["jobs"]:
+            if group.user and jobs < 0 and cap["jobs"] >= 0 and group.held["jobs"] >= cap["jobs"]:
                 return False
             if not group.user and ((cap["jobs"] >= 0 and group.held["jobs"] >= cap["jobs"]) or
                                    (cap["cpus"] >= 0 and group.held["cpus"] + job.cpus > cap["cpus"]) or
-                                   (cap["gpus"] >= 0 and gpus and group.held["gpus"] + gpus > cap["gpus"])):
+                                   (most < 0 and cap["gpus"] >= 0 and gpus and group.held["gpus"] + gpus > cap["gpus"])):
                 return False
         mine = [r for r in self.running if r.user == job.user]
-        jobs, cpus, most = self.qos
         return not ((jobs >= 0 and len(mine) >= jobs) or (cpus >= 0 and sum(r.cpus for r in mine) + job.cpus > cpus) or
                     (most >= 0 and gpus and sum(r.gpus * len(r.got) for r in self.running) + gpus > most))
 
