@@ -15,6 +15,7 @@
  *   agent_prog.c     prolog, epilog, health check: the site's programs
  *   agent_look.c     what the steps here use now, for sstat
  *   agent_errand.c   programs for jobs that need not be here: PrologSlurmctld, EpilogSlurmctld
+ *   agent_lost.c     FenceProgram, for other nodes
  *   agent_mail.c     what a job's owner is told by mail
  *   agent_container.c  containers of steps: oci.conf, what is left of them
  *   agent_private.c  folders of a job's own in place of /tmp
@@ -137,6 +138,7 @@ struct agent_attempt {
 struct agent_client;
 struct agent_prog;
 struct agent_errand;
+struct agent_lost;
 
 /* A script or environment that was fetched lately: jobs of one array, or one loop, have the same. */
 struct agent_blob {
@@ -186,6 +188,7 @@ struct agent {
 	size_t client_count, holder_count;
 	struct agent_prog *prog;
 	struct agent_errand *errand;
+	struct agent_lost *lost;
 	size_t prog_count;
 	bool health_running, health_done;
 	int64_t health_boot_usec; /* when the next check is due */
@@ -252,6 +255,7 @@ enum agent_prog_kind {
 	AGENT_MAIL,
 	AGENT_REMOVE,
 	AGENT_CLEAR,
+	AGENT_FENCE,
 	AGENT_PROLOG_CTLD, /* as SlurmUser */
 	AGENT_EPILOG_CTLD
 };
@@ -267,6 +271,9 @@ int agent_prog_remove(struct agent *a, const struct agent_attempt *t, const char
 /* Runs PROGRAM DIR STEP clear; agent_attempt_settle is called when that is over. */
 int agent_prog_clear(struct agent *a, const struct agent_attempt *t, const char *program, const char *dir,
 		     const char *step, struct mu_err *err);
+/* Runs FenceProgram NODE; agent_lost_ended is called for L when that is over. RET_RUNNING as above. */
+int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *node, bool *ret_running,
+		     struct mu_err *err);
 bool agent_prog_reaped(struct agent *a, pid_t pid, int status); /* false: it was none of these */
 void agent_prog_timer(struct agent *a);
 int64_t agent_prog_due(struct agent *a);
@@ -380,6 +387,15 @@ void agent_bind_copy(Mu__StepOrder *to, const Mu__StepOrder *from);
 
 /* agent_attach.c: answers C's sattach and passes its connection on; C is done with. */
 void agent_attach_take(struct agent *a, struct agent_client *c);
+
+/* agent_lost.c */
+void agent_lost_apply(struct agent *a, const Mu__OrderSet *set);
+/* Starts what is due. Only right after a controller's answer: nobody is switched off by old orders. */
+void agent_lost_start(struct agent *a);
+void agent_lost_ended(struct agent_lost *l, bool off);
+/* The word on one node that is off, lent until the next orders; NULL: there is none. */
+Mu__NodeFenced *agent_lost_report(struct agent *a);
+void agent_lost_told(struct agent *a, bool done);
 
 /* agent_errand.c */
 void agent_errands_apply(struct agent *a, const Mu__OrderSet *set);

@@ -647,6 +647,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		act(a, set, &todo[i], may_start);
 	if (may_start)
 		agent_errands_apply(a, set);
+	agent_lost_apply(a, set);
 	a->looked = true;
 	/* What could not be started yet must come again: the base stays unknown. */
 	a->base_digest_len = may_start && set->digest.len <= sizeof a->base_digest ? set->digest.len : 0;

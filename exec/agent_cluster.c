@@ -150,6 +150,8 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set)
 		agent_apply(a, set);
 	else
 		a->looked = true;
+	if (a->registered && !a->config_wanted && set->pos >= a->base_pos)
+		agent_lost_start(a);
 }
 
 static void take_registered(struct agent *a, const Mu__Reply *reply)
@@ -292,7 +294,8 @@ static void ask_report(struct agent *a)
 	if (report.n_steps)
 		a->steps_told_usec = now;
 	agent_errands_report(a, &report, &arena);
-	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0)
+	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0 &&
+	    !(report.fenced = agent_lost_report(a)))
 		return;
 	r.ask_case = MU__REQUEST__ASK_REPORT;
 	r.report = &report;
@@ -361,6 +364,7 @@ static void take_report_answer(struct agent *a)
 		diag_error("report: %s%s", err.text, done ? " (dropped)" : "");
 	a->report_again_usec = done ? 0 : exe_boot_usec() + AGENT_RETRY_USEC;
 	agent_errands_told(a, done);
+	agent_lost_told(a, done);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		settle_steps(t, done);
 		agent_steps_prune(t);

@@ -27,6 +27,7 @@ enum {
 	FILES_MAX = 64,
 	ENV_MAX = 160,
 	HEALTH_LIMIT_SEC = 60,
+	FENCE_LIMIT_SEC = 300,
 	CLEAR_LIMIT_SEC = 60
 };
 
@@ -43,6 +44,7 @@ struct agent_prog {
 	int64_t deadline_boot_usec; /* 0: none */
 	bool late;
 	struct agent_errand *errand; /* it is one; NULL: not so */
+	struct agent_lost *lost;     /* whom it fences */
 	char *user;		     /* whose it is, where that is not the agent's: SlurmUser */
 	uid_t uid;
 	gid_t gid;
@@ -57,6 +59,7 @@ static const struct {
 		[AGENT_MAIL] = {"MailProg", "mail"},
 		[AGENT_REMOVE] = {"rm", "remove"},
 		[AGENT_CLEAR] = {"container", "clear"},
+		[AGENT_FENCE] = {"FenceProgram", "fence"},
 		[AGENT_PROLOG_CTLD] = {"PrologSlurmctld", "prolog_slurmctld"},
 		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld"}};
 
@@ -137,6 +140,8 @@ static int64_t limit_usec(const struct agent *a, enum agent_prog_kind kind)
 	int64_t sec = (int64_t)strtoul(mu_conf_get(a->live, "PrologEpilogTimeout", "65534"), NULL, 10);
 	if (kind == AGENT_HEALTH)
 		sec = HEALTH_LIMIT_SEC;
+	if (kind == AGENT_FENCE)
+		sec = FENCE_LIMIT_SEC;
 	if (kind == AGENT_CLEAR)
 		sec = CLEAR_LIMIT_SEC;
 	if (kind == AGENT_REMOVE || kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD)
@@ -272,6 +277,18 @@ int agent_prog_clear(struct agent *a, const struct agent_attempt *t, const char 
 	return prog_run(a, p, &running, err);
 }
 
+int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *node, bool *ret_running,
+		     struct mu_err *err)
+{
+	struct agent_prog *p = prog_new(a, AGENT_FENCE, NULL, mu_conf_get(a->live, "FenceProgram", ""), err);
+	*ret_running = false;
+	if (!p)
+		return err->code;
+	p->lost = l;
+	p->argv[1] = mu_arena_strdup(&p->arena, node);
+	return prog_run(a, p, ret_running, err);
+}
+
 /* ---- ending ---- */
 
 static void finished(struct agent *a, struct agent_prog *p, bool good, int status, const char *detail)
@@ -283,6 +300,8 @@ static void finished(struct agent *a, struct agent_prog *p, bool good, int statu
 	if (p->errand)
 		agent_errand_ended(a, p->errand, WIFEXITED(status) ? WEXITSTATUS(status) : !good,
 				   WIFSIGNALED(status) ? WTERMSIG(status) : 0, good ? NULL : detail);
+	else if (p->lost)
+		agent_lost_ended(p->lost, good);
 	else if (t && p->kind == AGENT_PROLOG)
 		agent_attempt_prolog_ended(a, t, good, detail);
 	else if (t && p->kind == AGENT_EPILOG)
@@ -315,8 +334,8 @@ bool agent_prog_reaped(struct agent *a, pid_t pid, int status)
 		good = false;
 		snprintf(detail, sizeof detail, "%s", err.text);
 	} else if (p->late) {
-		snprintf(detail, sizeof detail, "%s=%.300s took longer than PrologEpilogTimeout",
-			 kind_row[p->kind].word, p->file[p->at]);
+		snprintf(detail, sizeof detail, "%s=%.300s took longer than %s", kind_row[p->kind].word,
+			 p->file[p->at], p->lost ? "five minutes" : "PrologEpilogTimeout");
 	} else if (!good && WIFEXITED(status)) {
 		snprintf(detail, sizeof detail, "%s=%.300s ended with exit code %d", kind_row[p->kind].word,
 			 p->file[p->at], WEXITSTATUS(status));

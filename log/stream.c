@@ -312,9 +312,21 @@ static int connect_until(int fd, const struct sockaddr *sa, socklen_t len, int64
 	return error ? -1 : 0;
 }
 
+/* A node without power closes nothing, and its job may go on: it is given up after ten minutes, twice what
+ * controllers wait by default. */
+static void tune_tcp(int fd)
+{
+	int one = 1, pause_sec = 60, probes = 9;
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+	setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
+	setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &pause_sec, sizeof pause_sec);
+	setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &pause_sec, sizeof pause_sec);
+	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
+}
+
 static int connect_one(int family, const struct sockaddr *sa, socklen_t len, int64_t deadline, int *ret_fd)
 {
-	int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), one = 1;
+	int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return -1;
 	if (connect_until(fd, sa, len, deadline) < 0 ||
@@ -325,7 +337,7 @@ static int connect_one(int family, const struct sockaddr *sa, socklen_t len, int
 		return -1;
 	}
 	if (family != AF_UNIX)
-		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+		tune_tcp(fd);
 	*ret_fd = fd;
 	return 0;
 }

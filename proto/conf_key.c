@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/base/bits.h"
 #include "proto/conf_impl.h"
 #include "proto/keep.h"
 #include "proto/units.h"
@@ -562,6 +563,19 @@ static void fill_fields(struct conf *c)
 	config->priority_type = (char *)conf__value(c, "PriorityType");
 }
 
+static int check_exit_codes(struct conf *c, const char *key)
+{
+	struct mu_bits codes = {0};
+	const char *text = conf__value(c, key);
+	bool bad = strcmp(text, "(null)") != 0 &&
+		   (mu_bits_parse(&codes, text, UINT8_MAX) || mu_bits_test(&codes, 0));
+	mu_bits_free(&codes);
+	return bad ? conf__fail(c, MU_EINVAL,
+				"%s is \"%.64s\", but must be exit codes from 1 to 255, such as 1-9,18", key,
+				text)
+		   : 0;
+}
+
 /* What PreemptParameters may say. */
 static int check_preempt(struct conf *c)
 {
@@ -663,6 +677,10 @@ int conf__finish_keys(struct conf *c)
 	int rc = check_pairs(c);
 	if (!rc)
 		rc = check_preempt(c);
+	if (!rc)
+		rc = check_exit_codes(c, "RequeueExit");
+	if (!rc)
+		rc = check_exit_codes(c, "RequeueExitHold");
 	if (!rc)
 		rc = finish_hosts(c);
 	if (rc)

@@ -613,7 +613,9 @@ static void put_qos(struct sch_ev *ev, const Mu__QosPut *p)
 		row.description = p->description ? p->description : p->name;
 		SCH_SET(&row, id, ++st->cluster->next_qos_id);
 		SCH_SET(&row, created_usec, ev->now);
+		sch__count_all(st, -1); /* Partitions, and jobs that were requeued, may name it already. */
 		q = sch__qos_build(st, sch__copy_message(&row.base));
+		sch__count_all(st, 1);
 	}
 	Mu__QosRow *r = q->row;
 	if (p->description)
@@ -755,30 +757,15 @@ static void apply(struct sch_ev *ev, const Mu__AccountsChange *c)
 	}
 }
 
-/* Partitions, and jobs that were requeued, may name a QOS before it is there. */
-static bool makes_qos(const struct sch_state *st, const Mu__AccountsChanged *c)
-{
-	for (size_t i = 0; i < c->n_change; i++)
-		if (c->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS &&
-		    !sch__qos(st, c->change[i]->qos->name))
-			return true;
-	return false;
-}
-
 int sch__evolve_accounts_changed(struct sch_ev *ev)
 {
 	const Mu__AccountsChanged *c = ev->event->accounts_changed;
 	int rc = sch__accounts_check(ev->st, ev->author, c, &ev->err);
 	if (rc)
 		return rc;
-	bool recount = makes_qos(ev->st, c);
-	if (recount)
-		sch__count_all(ev->st, -1);
 	for (size_t i = 0; i < c->n_change; i++)
 		apply(ev, c->change[i]);
 	sch__accounts_tree(ev->st);
-	if (recount)
-		sch__count_all(ev->st, 1);
 	sch__fair(ev->st);
 	sch__wake(ev->st);
 	return 0;

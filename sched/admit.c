@@ -120,6 +120,8 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 		return admit_partition(event->partition_update, err);
 	case MU__EVENT__KIND_NODE_UPDATE:
 		return admit_node(event->node_update, err);
+	case MU__EVENT__KIND_NODE_FENCED:
+		return sch__fence_check(st, event->author->node, event->node_fenced, err);
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 		return sch__accounts_check(st, event->author, event->accounts_changed, err);
 	case MU__EVENT__KIND_JOB_SIGNAL:

@@ -1,12 +1,14 @@
 /* sched/evolve_attempt.c: the life of an attempt: its start, what nodes report of its end, what becomes of
  * the job. */
 #include "sched/errand.h"
+#include "sched/job.h"
 #include "sched/preempt.h"
 #include "sched/timeline.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/conf.h"
 #include "proto/hostlist.h"
 
 /* ---- small transitions ---- */
@@ -209,6 +211,7 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	bool prolog = j->reason == REASON_Prolog;
 	/* An operator who released it has forgiven the failures that its reason may still name. */
 	bool launch = j->launch_failures && (prolog || j->reason == REASON_JobLaunchFailure);
+	bool wronged = j->requeue_after && j->end_state == JOB_NODE_FAIL;
 	bool too_often = j->requeue_after && failed_too_often(ev, j, launch);
 	sch__job_set_state(st, j, JOB_PENDING);
 	nodes_completing(st, j);
@@ -243,6 +246,9 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 		hold_failed(ev, j);
 	} else if (launch) {
 		after_launch_failure(ev, j, prolog);
+	} else if (wronged && !j->priority_fixed && sch__since(st, SCH_LEVEL_FAULTS)) {
+		j->priority = SCH_PRIORITY_FIRST;
+		j->priority_fixed = true;
 	}
 	j->hold_after = false;
 	sch__queue_in(st, j);
@@ -316,6 +322,10 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	struct sch_state *st = ev->st;
 	sch__queue_out(st, j);
 	sch__due_clear(st, j);
+	if (j->priority == SCH_PRIORITY_FIRST) {
+		j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, ev->arena));
+		j->priority_fixed = false;
+	}
 	struct sch_run *run = fresh_run(st, j);
 	run->alloc = alloc;
 	run->alloc_count = run->open = count;
@@ -367,6 +377,8 @@ void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch
 	struct sch_alloc *a = sch__alloc_on(j, j->attempt, n);
 	if (!a || a->lost || a->released)
 		return;
+	if (sch__shrink_failed(ev, j, a))
+		a = sch__alloc_on(j, j->attempt, n);
 	a->lost = true;
 	if (sch__is_left(j, a)) { /* It goes on elsewhere. */
 		sch__hold_leave(ev->st, j, a, false);
@@ -590,6 +602,27 @@ static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_n
 	return JOB_FAILED;
 }
 
+static bool names_code(const struct sch_state *st, const char *key, int32_t code)
+{
+	struct mu_bits codes = {0};
+	bool yes = !mu_bits_parse(&codes, mu_conf_get(sch__conf(st), key, ""), UINT8_MAX) &&
+		   mu_bits_test(&codes, (uint32_t)code);
+	mu_bits_free(&codes);
+	return yes;
+}
+
+/* RequeueExit and RequeueExitHold: codes by which a script asks to run again. */
+static void requeue_by_code(const struct sch_state *st, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	if (!sch__since(st, SCH_LEVEL_FAULTS) || e->exit_signal)
+		return;
+	bool hold = names_code(st, "RequeueExitHold", e->exit_code);
+	if ((!hold && !names_code(st, "RequeueExit", e->exit_code)) || !sch__job_requeues(st, j))
+		return;
+	j->requeue_after = true;
+	j->hold_after = j->special_exit = hold;
+}
+
 /* The batch host's word ends the job; another node's does only when it could not do its part. */
 static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
 {
@@ -609,6 +642,8 @@ static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 		sch__preempt_end(ev, j);
 		return;
 	}
+	if (end == JOB_FAILED && !broke)
+		requeue_by_code(ev->st, j, e);
 	sch__job_ending(ev, j, end);
 }
 

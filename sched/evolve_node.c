@@ -421,16 +421,6 @@ int sch__evolve_node_update(struct sch_ev *ev)
 	return 0;
 }
 
-int sch__evolve_node_fenced(struct sch_ev *ev)
-{
-	struct sch_node *n = sch__node(ev->st, ev->event->node_fenced->node);
-	if (!n)
-		return sch__refuse(&ev->err, MU_ENODENAME);
-	sch__node_release_all(ev, n);
-	sch__touch(ev->st, &n->rec);
-	return 0;
-}
-
 int sch__evolve_node_enrolled(struct sch_ev *ev)
 {
 	const Mu__NodeEnrolled *e = ev->event->node_enrolled;

@@ -39,5 +39,7 @@ void sch__job_rank(struct sch_ev *ev, struct sch_job *j, uint32_t priority, bool
 int sch__shrink_check(struct sch_ev *ev, const struct sch_job *j, uint32_t count, const char *nodes,
 		      bool **ret_keep, struct mu_err *err);
 void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep);
+/* The node of A has failed. True when J goes on without it, as --no-kill asks: A has moved to what J left. */
+bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);
 
 #endif

@@ -16,6 +16,8 @@ enum sch_level {
 	/* Billing by the largest resource and by fine weights; licences as resources; accounts that share
 	 * with their parent; factors that follow usage while nobody waits. */
 	SCH_LEVEL_SHARES = 2,
+	/* --no-kill, FenceProgram and RequeueExit act; a job that a node has failed goes first. */
+	SCH_LEVEL_FAULTS = 2,
 };
 
 #endif

@@ -217,6 +217,7 @@ int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *ar
 			set->attempt[set->n_attempt++] = order(st, n, h, arena);
 	}
 	sch__errand_orders(st, n, errand_order, arena, set);
+	sch__fence_orders(st, n, arena, set);
 	const Mu__Config *c = sch__conf(st);
 	set->has_config_hash = c->has_source_hash;
 	set->config_hash = c->source_hash;

@@ -50,7 +50,8 @@ enum sch_preempt_how sch__preempt_way(const struct sch_state *st, const struct s
 	} else if (st->config.preempt_by == SCH_BY_QOS) {
 		const struct sch_qos *mine = sch__qos(st, sch__text(v->qos)),
 				     *theirs = sch__qos(st, sch__text(j->qos));
-		bool same = mine == theirs && sch__preempt_within(st, theirs) && v->priority < j->priority;
+		bool same = mine == theirs && sch__preempt_within(st, theirs) && v->priority < j->priority &&
+			    j->priority != SCH_PRIORITY_FIRST;
 		if (!mine || !theirs || !(same || named(theirs, mine->row->name)))
 			return SCH_PREEMPT_OFF;
 		how = sch__preempt_mode(mine->row->preempt_mode, how);

@@ -117,3 +117,18 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	sch__touch(st, &j->rec);
 	sch__wake(st);
 }
+
+bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)
+{
+	struct mu_err why = {0};
+	bool *keep;
+	if (!sch__since(ev->st, SCH_LEVEL_FAULTS) || sch__is_left(j, a) || a == &j->run->alloc[0] ||
+	    !sch__spec_open(j->spec, ev->arena)->no_kill ||
+	    sch__shrink_check(ev, j, j->run->alloc_count, NULL, &keep, &why))
+		return false;
+	keep[a - j->run->alloc] = false;
+	sch__str_set(ev->st, &j->run->note,
+		     mu_arena_printf(ev->arena, "goes on without node %s, which failed", a->name->text));
+	sch__shrink(ev, j, keep);
+	return true;
+}

@@ -648,8 +648,17 @@ struct sch_part *sch__first_part(const struct sch_state *st, const struct sch_jo
 /* priority.c */
 /* Also says in J whether the number was given by hand. */
 uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec, bool operator);
+/* Above every number that is computed or set: of a job that a node has failed, until it starts again. */
+#define SCH_PRIORITY_FIRST (UINT32_MAX - 1)
 /* What J has that is neither held nor given a number by anybody. */
 uint32_t sch__priority_plain(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec);
+
+/* fence.c */
+/* Puts into SET, in ARENA, the nodes that N is to fence. */
+void sch__fence_orders(const struct sch_state *st, const struct sch_node *n, struct mu_arena *arena,
+		       Mu__OrderSet *set);
+/* 0 when F is what the node BY is ordered to do; MU_EPERM when it fences nobody, else MU_EVOID. */
+int sch__fence_check(const struct sch_state *st, const char *by, const Mu__NodeFenced *f, struct mu_err *err);
 
 /* resolve.c: from a spec to what a job needs, with every refusal */
 struct sch_want {

@@ -517,8 +517,6 @@ static bool client_event(const Mu__Event *event)
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		return true;
-	case MU__EVENT__KIND_NODE_FENCED:
-		return event->author && event->author->operator_;
 	default:
 		return false;
 	}
@@ -546,6 +544,12 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__ReportAsk *ask = req->request->report;
 
+	if (ask->fenced) { /* It comes alone. */
+		event->kind_case = MU__EVENT__KIND_NODE_FENCED;
+		event->node_fenced = ask->fenced;
+		lead_one(c, req, event);
+		return;
+	}
 	for (size_t i = 0; i < ask->n_ended; i++)
 		if (!speaks_for(req, ask->ended[i]->node)) {
 			ctl_req_fail(c, req, MU_EPERM, "A node reports only what ended on itself.");

@@ -254,6 +254,9 @@ static bool expect_orders(struct story *s, char **word)
 			return wrong(s, "%s is ordered, not %s", have, *w ? *w : "nothing");
 		w++;
 	}
+	for (size_t i = 0; i < set->n_fence; i++, w++)
+		if (!*w || strcmp(*w, mu_arena_printf(&s->arena, "%s:fence", set->fence[i]->node)) != 0)
+			return wrong(s, "%s is to be fenced", set->fence[i]->node);
 	return !*w || strcmp(*w, "nothing") == 0 || wrong(s, "%s is not ordered", *w);
 }
 

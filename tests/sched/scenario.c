@@ -9,6 +9,7 @@
  *   submit user=alice [op] -n2 -t10 --mem=100 ... [: -n1 ...]   sbatch's option words
  *   (jobs are 12, or tasks of an array 12_3 and 12_[1-4]; update 12 throttle=N)
  *   found level=N · level N     founded by an older program; all controllers know a later one
+ *   node n1 fenced by=n2 lost=SEC     n2 has run FenceProgram for n1, which was given up then
  *   tick SECONDS · decide [slices] · leader · heard all|n1,n2
  *   end JOB [exit=N] [signal=N] [oom=N]                         the batch script ends and every node has
  * suspend JOB[,JOB] · resume JOB[,JOB]
@@ -678,7 +679,12 @@ static bool act_node(struct story *s, char **word)
 		e->node_fenced = mu_arena_alloc(&s->arena, sizeof(*e->node_fenced));
 		mu__node_fenced__init(e->node_fenced);
 		e->node_fenced->node = mu_arena_strdup(&s->arena, word[0]);
-		return lead(s, e);
+		if (!story_value(word, "by")) /* By whomever: the story is about what follows. */
+			return !h_apply(&s->h, e) || wrong(s, "%s", s->h.verdict.text);
+		SET(e->node_fenced, lost_usec, s->start_usec + (int64_t)number(word, "lost", 0) * 1000000);
+		e->author = story_author(s, word);
+		e->author->node = (char *)story_value(word, "by");
+		return story_ask(s, e);
 	}
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_NODE_UPDATE);
 	Mu__NodeUpdate *u = e->node_update = mu_arena_alloc(&s->arena, sizeof(*u));

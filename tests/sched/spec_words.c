@@ -59,6 +59,7 @@ TEXT(set_comment, comment)
 SWITCH(set_hold, hold, 1)
 SWITCH(set_requeue, requeue, 1)
 SWITCH(set_no_requeue, requeue, 0)
+SWITCH(set_no_kill, no_kill, 1)
 SWITCH(set_exclusive, exclusive, 1)
 SWITCH(set_contiguous, contiguous, 1)
 SWITCH(set_spread, spread_job, 1)
@@ -191,6 +192,7 @@ static const struct word_of words[] = {
     {"--nice", NULL, set_nice, true},
     {"--requeue", NULL, set_requeue, false},
     {"--no-requeue", NULL, set_no_requeue, false},
+    {"--no-kill", NULL, set_no_kill, false},
     {"--ntasks-per-node", NULL, set_per_node, true},
     {"--job-name", "-J", set_name, true},
     {"--account", "-A", set_account, true},
