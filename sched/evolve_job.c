@@ -431,7 +431,8 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	const Mu__JobHold *h = ev->event->job_hold;
 	Mu__JobSpec spec = *sch__spec_open(j->spec, ev->arena);
 	if (!h->release) {
-		sch__job_rank(ev, j, 0, h->by_admin && ev->author->operator_);
+		bool stays = j->held_by_admin && sch__since(ev->st, SCH_LEVEL_HOLDS);
+		sch__job_rank(ev, j, 0, ev->author->operator_ ? h->by_admin : stays);
 		return;
 	}
 	if (j->priority)
@@ -472,6 +473,8 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return sch__refuse(err, MU_EPENDING);
 	if (ev->event->job_requeue->incomplete && j->state == JOB_COMPLETED)
 		return sch__refuse(err, MU_EALREADYDONE);
+	if (j->held_by_admin && !ev->author->operator_ && sch__since(ev->st, SCH_LEVEL_HOLDS))
+		return sch__refuse(err, MU_EPERM);
 	if (!sch__job_requeues(ev->st, j))
 		return sch__refuse(err, MU_EDISABLED);
 	for (uint32_t k = 0; k < j->het_count; k++)
@@ -509,11 +512,19 @@ int sch__evolve_job_requeue(struct sch_ev *ev)
 			act_requeue);
 }
 
+uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec)
+{
+	return !j->priority || j->priority_fixed ? j->priority : sch__priority_plain(st, j, spec);
+}
+
 /* SPEC, J's own with another nice value, and the priority that follows. */
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec)
 {
 	sch__job_swap_spec(ev->st, j, spec);
-	sch__job_rank(ev, j, sch__priority(ev->st, j, spec, true), false);
+	bool since = sch__since(ev->st, SCH_LEVEL_HOLDS);
+	sch__job_rank(ev, j,
+		      since ? sch__job_priority_again(ev->st, j, spec) : sch__priority(ev->st, j, spec, true),
+		      false);
 }
 
 /* ---- suspend and resume ---- */

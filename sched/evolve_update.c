@@ -128,6 +128,8 @@ static int check_rights(const struct sch_ev *ev, const struct sch_job *j, const 
 		      (u->time_limit_sec < 0 || u->time_limit_sec > j->time_limit_sec);
 	if (longer || (u->has_nice && u->nice < 0))
 		return sch__refuse(err, MU_EPERM);
+	if (u->has_hold && j->held_by_admin && sch__since(ev->st, SCH_LEVEL_HOLDS))
+		return sch__refuse(err, MU_EPERM);
 	if (u->has_priority && (u->priority > j->priority || j->held_by_admin))
 		return sch__refuse(err, MU_EPERM);
 	return 0;
@@ -306,6 +308,26 @@ static void rename_job(struct sch_state *st, struct sch_job *j, const struct cha
 	sch__name_index(st, j, true);
 }
 
+static uint32_t new_priority(struct sch_ev *ev, struct sch_job *j, const struct change *c)
+{
+	Mu__JobSpec spec = *c->merged;
+	if (sch__since(ev->st, SCH_LEVEL_HOLDS)) {
+		if (!c->spec.has_priority && !c->spec.has_hold)
+			return sch__job_priority_again(ev->st, j, &spec);
+		spec.hold = c->spec.hold;
+		spec.has_priority = c->spec.has_priority;
+	}
+	return sch__priority(ev->st, j, &spec, ev->author->operator_);
+}
+
+/* Whose hold it is, should J be held after the change. */
+static bool admin_holds(const struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *s)
+{
+	if (!s->has_priority && !s->has_hold && sch__since(ev->st, SCH_LEVEL_HOLDS))
+		return j->held_by_admin;
+	return ev->author->operator_ && ev->author->uid != j->who->uid;
+}
+
 static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	struct sch_state *st = ev->st;
@@ -329,7 +351,7 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 		sch__job_swap_spec(st, j, c->merged);
 	}
 	if (rank && (j->priority || s->has_priority || s->has_hold))
-		priority = sch__priority(st, j, c->merged, ev->author->operator_);
+		priority = new_priority(ev, j, c);
 	else if (c->resolved && j->priority && !j->priority_fixed && sch__since(st, SCH_LEVEL_SHARES))
 		priority = sch__priority_plain(st, j, c->merged); /* QOS, partition and size are factors. */
 	rename_job(st, j, c);
@@ -338,7 +360,7 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	sch__waiting_reason(ev, j);
 	sch__queue_in(st, j);
 	sch__due_set(st, j);
-	sch__job_rank(ev, j, priority, ev->author->operator_ && ev->author->uid != j->who->uid);
+	sch__job_rank(ev, j, priority, admin_holds(ev, j, s));
 	if (depends)
 		sch__depend_apart(ev, j, NULL, 0);
 }

@@ -106,6 +106,9 @@ int sch__submission_check(const struct sch_state *st, const Mu__Submitted *s, co
 		if (i && (spec->batch || spec->script_hash.len))
 			return mu_fail(err, MU_EINVAL,
 				       "Only the first component of a heterogeneous job has a script");
+		if ((spec->site_factor || !sch__same(spec->admin_comment, NULL)) && !author->operator_ &&
+		    sch__since(st, SCH_LEVEL_HOLDS))
+			return sch__refuse(err, MU_EPERM);
 		rc = sch__rights(spec, author, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);

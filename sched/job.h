@@ -42,4 +42,8 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep);
 /* The node of A has failed. True when J goes on without it, as --no-kill asks: A has moved to what J left. */
 bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);
 
+/* J's priority once SPEC has another nice value or site factor. A hold and a number given by hand stay as J
+ * has them: what SPEC says of them may have been lifted since, or never granted. */
+uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec);
+
 #endif

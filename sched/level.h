@@ -7,6 +7,20 @@
 #define SCHED_LEVEL_H
 
 enum sch_level {
+	/* An administrator's hold is his to lift; what a submission said of hold and priority does not come
+	   back. */
+	SCH_LEVEL_HOLDS = 2,
+	/* A dependency may be changed to any job that makes no ring; new names and dependencies act at once.
+	 */
+	SCH_LEVEL_DEPENDS = 2,
+	/* A job that is over waits again only where all that it names is still there. */
+	SCH_LEVEL_NAMED = 2,
+	/* Every flag and field of a reservation acts or is refused. */
+	SCH_LEVEL_RESVS = 2,
+	/* A deadline counts with --time-min; select/linear gives whole nodes. */
+	SCH_LEVEL_STARTS = 2,
+	/* A coordinator rules below his account; neither accounts nor preemption make rings. */
+	SCH_LEVEL_TREE = 2,
 	/* Of limits the first in the order of limit.c holds, of groups too; a partition's QOS counts
 	 * submissions; flags and factors of a QOS act; an update is judged as a submission is. */
 	SCH_LEVEL_LIMITS = 2,

@@ -13,6 +13,12 @@ static bool alike(const struct sch_job *a, const struct sch_job *b)
 	       sch__same(sch__text(a->qos), sch__text(b->qos));
 }
 
+/* No nice value moves a priority that was given by hand. */
+static bool fixed(const struct sch_state *st, const struct sch_job *j)
+{
+	return j->priority_fixed && sch__since(st, SCH_LEVEL_HOLDS);
+}
+
 static int64_t clip(int64_t nice)
 {
 	return nice > NICE_MOST ? NICE_MOST : nice < -NICE_MOST ? -NICE_MOST : nice;
@@ -37,6 +43,9 @@ static int check(struct sch_ev *ev, const struct sch_job *j, struct mu_err *err)
 		return sch__refuse(err, MU_EPERM);
 	if (j->state != JOB_PENDING)
 		return sch__refuse(err, MU_ENOTPENDING);
+	if (fixed(ev->st, j))
+		return mu_fail(err, MU_EDISABLED, "%s: the job's priority was set by hand",
+			       mu_strerror(MU_EDISABLED));
 	if (!alike(j, j))
 		return mu_fail(err, MU_EDISABLED,
 			       "%s: the job is held, or waits in several partitions, or not yet in any",
@@ -58,7 +67,7 @@ static void top(struct sch_ev *ev, struct sch_job *j, const uint32_t *done, size
 		count = 0;
 		for (struct sch_job *k = mu_map_next_u64(&p->queue, 0, &key); k && k != j;
 		     k = mu_map_next_u64(&p->queue, key + 1, &key)) {
-			bool skip = !alike(j, k);
+			bool skip = !alike(j, k) || fixed(ev->st, k);
 			for (size_t i = 0; i < done_count && !skip; i++)
 				skip = done[i] == k->id;
 			if (skip)

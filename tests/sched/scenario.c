@@ -10,7 +10,7 @@
  *   (jobs are 12, or tasks of an array 12_3 and 12_[1-4]; update 12 throttle=N)
  *   found level=N · level N     founded by an older program; all controllers know a later one
  *   node n1 fenced by=n2 lost=SEC     n2 has run FenceProgram for n1, which was given up then
- *   tick SECONDS · decide [slices] · leader · heard all|n1,n2
+ *   tick SECONDS · decide [slices] · leader · heard all|n1,n2 · top JOB[,JOB]
  *   end JOB [exit=N] [signal=N] [oom=N]                         the batch script ends and every node has
  * suspend JOB[,JOB] · resume JOB[,JOB]
  * released report JOB NODE [batch] [exit=N] [signal=N] [cause=WORD] [detail=TEXT] [released] [attempt=N] node
@@ -462,6 +462,18 @@ static bool act_release(struct story *s, char **word)
 	return hold(s, word, true);
 }
 
+static bool act_top(struct story *s, char **word)
+{
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_JOB_TOP);
+	struct named n = ids(s, word[0]);
+	e->job_top = mu_arena_alloc(&s->arena, sizeof(*e->job_top));
+	mu__job_top__init(e->job_top);
+	e->job_top->job = n.id;
+	e->job_top->n_job = n.count;
+	e->author = story_author(s, word);
+	return story_ask(s, e);
+}
+
 static bool act_requeue(struct story *s, char **word)
 {
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_JOB_REQUEUE);
@@ -797,18 +809,42 @@ static const struct {
 	bool (*act)(struct story *, char **);
 	bool before; /* belongs before the founding */
 } acts[] = {
-    {"gres", act_gres, true},	     {"nodes", act_nodes, true},    {"partition", act_partition, true},
-    {"config", act_config, true},    {"switch", act_switch, true},  {"found", act_found, false},
-    {"submit", act_submit, false},   {"tick", act_tick, false},	    {"decide", act_decide, false},
-    {"leader", act_leader, false},   {"heard", act_heard, false},   {"end", act_end, false},
-    {"report", act_report, false},   {"errand", act_errand, false},   {"node", act_node, false},	    {"cancel", act_signal, false},
-    {"signal", act_signal, false},   {"hold", act_hold, false},	    {"release", act_release, false},
-    {"requeue", act_requeue, false}, {"update", act_update, false}, {"part", act_part, false},
-    {"again", act_again, false},     {"show", act_show, false},	    {"account", act_account, false},
-    {"user", act_user, false},	     {"qos", act_qos, false},	    {"resv", act_resv, false},
-    {"remove", act_remove, false},   {"expect", act_expect, false}, {"budget", act_budget, false},
-    {"suspend", act_suspend, false}, {"resume", act_resume, false}, {"reconfigure", act_reconfigure, false},
+    {"gres", act_gres, true},
+    {"nodes", act_nodes, true},
+    {"partition", act_partition, true},
+    {"config", act_config, true},
+    {"switch", act_switch, true},
+    {"found", act_found, false},
+    {"submit", act_submit, false},
+    {"tick", act_tick, false},
+    {"decide", act_decide, false},
+    {"leader", act_leader, false},
+    {"heard", act_heard, false},
+    {"end", act_end, false},
+    {"report", act_report, false},
+    {"errand", act_errand, false},
+    {"node", act_node, false},
+    {"cancel", act_signal, false},
+    {"signal", act_signal, false},
+    {"hold", act_hold, false},
+    {"release", act_release, false},
+    {"requeue", act_requeue, false},
+    {"update", act_update, false},
+    {"part", act_part, false},
+    {"again", act_again, false},
+    {"show", act_show, false},
+    {"account", act_account, false},
+    {"user", act_user, false},
+    {"qos", act_qos, false},
+    {"resv", act_resv, false},
+    {"remove", act_remove, false},
+    {"expect", act_expect, false},
+    {"budget", act_budget, false},
+    {"suspend", act_suspend, false},
+    {"resume", act_resume, false},
+    {"reconfigure", act_reconfigure, false},
     {"level", act_level, false},
+    {"top", act_top, false},
 };
 
 static bool run_line(struct story *s, char *line)
