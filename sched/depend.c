@@ -306,7 +306,6 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 {
 	struct mu_depends d = {0};
 	struct mu_err err = {0};
-	sch__depend_index(ev->st, j, false);
 	sch__depend_clear(ev->st, j);
 	if (!spec->dependency || mu_depends_parse(spec->dependency, ev->arena, &d, &err) || !d.count)
 		return;
@@ -551,6 +550,51 @@ static void children_of(struct sch_ev *ev, const struct sch_job *p)
 		add_next(ev, &l, p);
 	for (size_t i = 0; i < l.count; i++)
 		sch__depend_again(ev, l.v[i]);
+}
+
+void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name_key)
+{
+	struct jobs l = {0};
+	struct sch_job was = *j;
+	was.name_key = old_name_key;
+	add_job(ev, &l, j);
+	add_next(ev, &l, &was);
+	for (size_t i = 0; i < l.count; i++)
+		sch__depend_again(ev, l.v[i]);
+}
+
+/* Adds those that wait for the job ID, unless SEEN has it. */
+static void reach(struct sch_ev *ev, struct jobs *l, struct mu_map *seen, uint32_t id)
+{
+	if (mu_map_get_u64(seen, id))
+		return;
+	mu_map_put_u64(seen, id, ev);
+	add_children(ev, l, id);
+}
+
+/* J cannot start without its components, nor its array end without J. */
+static void reach_kin(struct sch_ev *ev, struct jobs *l, struct mu_map *seen, const struct sch_job *j)
+{
+	reach(ev, l, seen, j->id);
+	for (uint32_t k = 0; k < sch__het_size(j); k++)
+		reach(ev, l, seen, sch__job_kin(j) + k);
+}
+
+bool sch__depends_ring(struct sch_ev *ev, const struct sch_job *j, const char *text)
+{
+	struct mu_depends d;
+	struct mu_map seen = {0};
+	struct jobs l = {0};
+	bool ring = false;
+	if (mu_depends_parse(text, ev->arena, &d, NULL))
+		return false;
+	reach_kin(ev, &l, &seen, j);
+	for (size_t i = 0; i < l.count; i++)
+		reach_kin(ev, &l, &seen, l.v[i]);
+	for (size_t i = 0; i < d.count && !ring; i++)
+		ring = d.item[i].kind != MU_DEPEND_SINGLETON && mu_map_get_u64(&seen, d.item[i].job);
+	mu_map_clear(&seen);
+	return ring;
 }
 
 /* A cancelled child may have children: they take their turn, however long the chain. */

@@ -135,7 +135,16 @@ static int check_rights(const struct sch_ev *ev, const struct sch_job *j, const 
 	return 0;
 }
 
-static int check_values(const struct sch_ev *ev, const struct sch_job *j, const struct change *c,
+static int check_depends(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *u, struct mu_err *err)
+{
+	bool any = sch__since(ev->st, SCH_LEVEL_DEPENDS);
+	if (any && sch__depends_ring(ev, j, u->dependency))
+		return mu_fail(err, MU_EDEPENDENCY, "%s: job %u would wait for itself",
+			       mu_strerror(MU_EDEPENDENCY), j->id);
+	return sch__depends_check(ev->st, u, any ? UINT32_MAX : sch__job_kin(j), NULL, 0, ev->arena, err);
+}
+
+static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct change *c,
 			struct mu_err *err)
 {
 	const Mu__JobSpec *u = &c->spec;
@@ -151,9 +160,7 @@ static int check_values(const struct sch_ev *ev, const struct sch_job *j, const 
 	if (mu__job_spec__get_packed_size(c->merged) > SCH_SPEC_BYTES_MAX)
 		return mu_fail(err, MU_ELIMIT, "The job's options take more than %u bytes",
 			       SCH_SPEC_BYTES_MAX);
-	return u->dependency && *u->dependency
-		   ? sch__depends_check(ev->st, u, sch__job_kin(j), NULL, 0, ev->arena, err)
-		   : 0;
+	return u->dependency && *u->dependency ? check_depends(ev, j, u, err) : 0;
 }
 
 /* What is said relative to the job itself becomes fields like the others. */
@@ -339,6 +346,8 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 		rank = true;
 	sch__queue_out(st, j);
 	sch__due_clear(st, j);
+	if (depends) /* While the spec still says under which jobs it stands. */
+		sch__depend_index(st, j, false);
 	if (s->has_begin_usec || c->asked->begin_now)
 		j->eligible_usec = !c->asked->begin_now && s->begin_usec > ev->now ? s->begin_usec : ev->now;
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
@@ -363,6 +372,8 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	sch__job_rank(ev, j, priority, admin_holds(ev, j, s));
 	if (depends)
 		sch__depend_apart(ev, j, NULL, 0);
+	if (depends && sch__since(st, SCH_LEVEL_DEPENDS))
+		sch__depend_kill(ev, j);
 }
 
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
@@ -388,8 +399,13 @@ static int update_one(struct sch_ev *ev, struct sch_target *t, const Mu__JobUpda
 	ev->arena = &own; /* There may be very many. */
 	int rc = check(ev, t->job, &c, err);
 	struct sch_job *j = rc ? NULL : sch__target_narrow(ev, t, err);
+	uint64_t name_key = t->job->name_key;
 	if (j)
 		act(ev, j, &c);
+	if (j && j->name_key != name_key && sch__since(ev->st, SCH_LEVEL_DEPENDS))
+		sch__depend_renamed(ev, j, name_key);
+	ev->parent = NULL; /* It may lie in OWN. */
+	ev->parent_cap = 0;
 	ev->arena = was;
 	mu_arena_free(&own);
 	return j ? 0 : err->code;

@@ -853,6 +853,10 @@ enum sch_depend sch__depend(const struct sch_job *j);
 int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t below,
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
 		       struct mu_err *err);
+/* Would J wait for itself, by way of others or not, with the dependency TEXT? */
+bool sch__depends_ring(struct sch_ev *ev, const struct sch_job *j, const char *text);
+/* J, in all indexes, has another name in its spec: singletons of both names are looked at. */
+void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name_key);
 void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
 		     Mu__ResolvedParent *const *resolved, size_t count);
 /* Of an array: tasks whose counterparts (aftercorr) have ended leave the others. J is in all indexes. */
