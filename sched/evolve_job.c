@@ -465,6 +465,20 @@ bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
 	return yes;
 }
 
+/* Partitions and reservations count the jobs that name them, but not those that are over: one that went and
+ * came again under a waiting job would not know of it. */
+static int check_named(const struct sch_state *st, const struct sch_job *j, struct mu_err *err)
+{
+	struct sch_resv_asker who;
+	if (!mu_job_state_ended(j->state))
+		return 0;
+	for (uint32_t i = 0; i < j->shape->part_count; i++)
+		if (!sch__part(st, j->shape->part[i]->text))
+			return sch__refuse(err, MU_EPARTITION);
+	sch__resv_asker(j, &who);
+	return sch__resv_check(st, sch__text(j->resv_want), &who, err);
+}
+
 static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 {
 	if (!sch__may_stop(ev->st, ev->author, j))
@@ -480,6 +494,11 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 	for (uint32_t k = 0; k < j->het_count; k++)
 		if (!sch__het_part(ev->st, j, k))
 			return sch__refuse(err, MU_EJOBID); /* Part of it is history. */
+	for (uint32_t k = 0; k < sch__het_size(j) && sch__since(ev->st, SCH_LEVEL_NAMED); k++) {
+		int rc = check_named(ev->st, sch__het_part(ev->st, j, k), err);
+		if (rc)
+			return rc;
+	}
 	if (!sch__first_part(ev->st, j))
 		return sch__refuse(err, MU_EPARTITION);
 	return 0;
