@@ -15,6 +15,8 @@ struct outlook {
 	const Mu__Author *author;
 	unsigned level;
 	struct mu_map known;
+	struct mu_map parents;	/* by account: the name of its new parent */
+	struct mu_map preempts; /* by QOS: the change that has its new list */
 	uint32_t assocs; /* made */
 	bool moved;
 	struct mu_arena arena;
@@ -96,6 +98,17 @@ static bool coordinates_any(const struct outlook *o)
 static bool may_in(const struct outlook *o, const char *account, const char *parent)
 {
 	return o->level > 0 || coordinates(o, account) || (parent && coordinates(o, parent));
+}
+
+/* An account's own limits, shares and place are given from above: by who coordinates where it hangs, and
+ * where it will. */
+static bool may_put(const struct outlook *o, const Mu__AssocPut *p)
+{
+	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, NULL, NULL);
+	if (o->level > 0 || !own || (p->user && *p->user) || !sch__since(o->st, SCH_LEVEL_TREE))
+		return may_in(o, p->account, p->parent);
+	return own->parent && coordinates(o, own->parent->row->account) &&
+	       (!p->parent || coordinates(o, p->parent));
 }
 
 /* ---- checks ---- */
@@ -191,6 +204,17 @@ static unsigned depth_of(const struct sch_assoc *a)
 	return n;
 }
 
+/* Will ACCOUNT be TOP or lie below it, after the changes so far? Too deep to tell is yes. */
+static bool will_be_below(const struct outlook *o, const char *account, const char *top)
+{
+	for (unsigned i = 0; account && i <= SCH_TREE_DEPTH_MAX && strcmp(account, top) != 0; i++) {
+		const struct sch_assoc *a = sch__assoc_at(o->st, account, NULL, NULL);
+		const char *parent = mu_map_get_str(&o->parents, account);
+		account = parent ? parent : a ? a->row->parent : NULL;
+	}
+	return account != NULL;
+}
+
 static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, NULL, NULL);
@@ -203,6 +227,9 @@ static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 		return mu_fail(o->err, MU_EACCOUNT, "There is no parent account %s", p->parent);
 	if (depth_of(above) >= SCH_TREE_DEPTH_MAX)
 		return mu_fail(o->err, MU_ELIMIT, "Accounts lie at most %d deep", SCH_TREE_DEPTH_MAX);
+	if (sch__since(o->st, SCH_LEVEL_TREE) && will_be_below(o, p->parent, p->account))
+		return mu_fail(o->err, MU_EINVAL, "Account %s cannot move below %s", p->account, p->parent);
+	mu_map_put_str(&o->parents, p->account, p->parent);
 	if (!there)
 		return 0;
 	if (o->moved || (own && above && below(above, own)) ||
@@ -228,7 +255,7 @@ static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
 		return mu_fail(o->err, MU_EACCOUNT, "Account %s has no association", p->account);
 	if (p->partition && strlen(p->partition) > 200)
 		return sch__refuse(o->err, MU_EPARTITION);
-	if (!may_in(o, p->account, p->parent))
+	if (!may_put(o, p))
 		return sch__refuse(o->err, MU_EPERM);
 	if (!there && o->st->accounts.assoc.count + ++o->assocs > SCH_ASSOCS_MAX)
 		return mu_fail(o->err, MU_ELIMIT, "A cluster has at most %d associations", SCH_ASSOCS_MAX);
@@ -246,6 +273,28 @@ static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
 	return rc;
 }
 
+/* Would jobs of P's QOS give way to those that give way to them, and so on for ever? */
+static bool preempts_itself(struct outlook *o, const Mu__QosPut *p)
+{
+	struct mu_map seen = {0}, open = {0};
+	mu_map_put_str(&o->preempts, p->name, (void *)p);
+	for (const char *name = p->name; name; name = mu_map_seek(&open, NULL, 0, 0, NULL, NULL)) {
+		const Mu__QosPut *put = mu_map_get_str(&o->preempts, name);
+		const struct sch_qos *q = sch__qos(o->st, name);
+		size_t count = put ? put->n_preempt : q ? q->row->n_preempt : 0;
+		mu_map_del_str(&open, name);
+		for (size_t i = 0; i < count; i++) {
+			char *next = put ? put->preempt[i] : q->row->preempt[i];
+			if (!mu_map_put_str(&seen, next, next))
+				mu_map_put_str(&open, next, next);
+		}
+	}
+	bool ring = mu_map_get_str(&seen, p->name) != NULL;
+	mu_map_clear(&seen);
+	mu_map_clear(&open);
+	return ring;
+}
+
 static int check_qos(struct outlook *o, const Mu__QosPut *p)
 {
 	if (!name_good(p->name))
@@ -257,6 +306,9 @@ static int check_qos(struct outlook *o, const Mu__QosPut *p)
 	for (size_t i = 0; i < p->n_preempt; i++)
 		if (!has_qos(o, p->preempt[i]))
 			return sch__refuse(o->err, MU_EQOS);
+	if (p->set_preempt && sch__since(o->st, SCH_LEVEL_TREE) && preempts_itself(o, p))
+		return mu_fail(o->err, MU_EINVAL, "QOS %s would preempt itself: preemption makes no loop",
+			       p->name);
 	if (p->preempt_mode && strcasecmp(p->preempt_mode, "cluster") &&
 	    mu_preempt_mode_check(p->preempt_mode, o->err))
 		return o->err ? o->err->code : MU_EINVAL;
@@ -378,6 +430,8 @@ int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const M
 	for (size_t i = 0; i < c->n_change && !rc; i++)
 		rc = check_change(&o, c->change[i]);
 	mu_map_clear(&o.known);
+	mu_map_clear(&o.parents);
+	mu_map_clear(&o.preempts);
 	mu_arena_free(&o.arena);
 	return rc;
 }
