@@ -273,7 +273,7 @@ static void block(struct sch_pass *p, struct sch_lane *l, struct sch_attempt *a,
 	bool named = mu_bits_next(&a->required, 0) != UINT32_MAX;
 	bool behind = mu_bits_intersects(named ? &a->required : &a->nodes, &p->kept);
 	bool by_name = j->shape->required && mu_bits_count(&a->required) >= j->shape->nodes_min;
-	if (p->in && !sch__resv_flag(p->in, RESV_FLAG_FLEX))
+	if (sch__resv_confines(p->st, p->in))
 		by_name = true; /* In a reservation it keeps that one's nodes. */
 	const struct mu_bits *keep = !by_name ? &l->part->nodes : named ? &a->required : &p->in->nodes;
 	behind = behind || l->blocked;
@@ -429,9 +429,12 @@ static bool visit_reserved(struct sch_pass *p, struct sch_lane *l, struct sch_at
 	uint32_t n = sch__resv_choices(p->st, j, choice), why = n ? REASON_None : REASON_Reservation;
 	bool first = sch__first_part(p->st, j) == l->part, started = false;
 	p->steps += p->st->resvs.count;
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
+		if (!choice[i]) /* It does not wait for a magnetic one, which it never asked for. */
+			why = REASON_None;
 		if (try_in(p, l, a, j, choice[i], &why, &started))
 			return started;
+	}
 	const char *kept = NULL;
 	if (!why)
 		kept = sch__resv_kept(p->st, &a->need, a->part, &a->nodes, &a->required, p->in,

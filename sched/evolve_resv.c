@@ -27,6 +27,11 @@ struct plan { /* a reservation that is being made or changed */
 	struct mu_err *err;
 };
 
+static bool strict(const struct plan *p)
+{
+	return sch__since(p->st, SCH_LEVEL_RESVS);
+}
+
 /* Do times of the wanted one and of R meet? */
 static bool times_meet(const struct plan *p, const struct sch_resv *r)
 {
@@ -46,7 +51,10 @@ static void taken_by_others(const struct plan *p, const struct sch_node *n, bool
 		return;
 	for (const struct sch_resv *r = sch__resv_next(p->st, NULL); r && !*ret_whole;
 	     r = sch__resv_next(p->st, r)) {
-		/* One that may be overlapped keeps its nodes from jobs, not from reservations. */
+		/* One that was laid over it does not keep it from changing where it is already. */
+		if (strict(p) && p->old && mu_bits_test(&p->old->nodes, n->rank) &&
+		    sch__resv_flag(r, RESV_FLAG_MAINT | RESV_FLAG_OVERLAP))
+			continue;
 		if (r == p->old || !mu_bits_test(&r->nodes, n->rank) || !times_meet(p, r))
 			continue;
 		*ret_whole = r->part_count == 0;
@@ -131,10 +139,15 @@ static const struct sch_part *part_of(const struct plan *p)
 	return st->part_count ? st->part[0] : NULL;
 }
 
-static bool suits(const struct plan *p, const struct sch_node *n)
+static bool has_features(const struct plan *p, const struct sch_node *n)
 {
 	const char *features = p->want.row->features;
-	return n->usable && (!given(features) || sch__features_match(features, n, SCH_ANY_CHOICE));
+	return !given(features) || sch__features_match(features, n, SCH_ANY_CHOICE);
+}
+
+static bool suits(const struct plan *p, const struct sch_node *n)
+{
+	return n->usable && has_features(p, n);
 }
 
 static char *fold(const struct plan *p, const struct mu_bits *nodes)
@@ -150,21 +163,44 @@ static char *fold(const struct plan *p, const struct mu_bits *nodes)
 	return text;
 }
 
-/* Nodes that nobody uses first, then by rank. */
-static int choose_nodes(struct plan *p, struct mu_bits *ret)
+enum liking { OWN_BUSY, OWN_IDLE, IDLE, BUSY, UNFIT };
+
+/* It keeps what it has, above all where jobs run; of others it takes those that nobody uses. */
+static enum liking liking(const struct plan *p, const struct sch_node *n)
+{
+	if (strict(p) && p->old && mu_bits_test(&p->old->nodes, n->rank) && has_features(p, n))
+		return n->hold_count ? OWN_BUSY : OWN_IDLE;
+	return !suits(p, n) ? UNFIT : n->hold_count ? BUSY : IDLE;
+}
+
+/* NodeCnt nodes into NODES: of those in it where they are NAMED, else of the partition. */
+static int choose_nodes(struct plan *p, struct mu_bits *nodes, bool named)
 {
 	const struct sch_part *part = part_of(p);
+	const struct mu_bits *from = named || !part ? nodes : &part->nodes;
+	struct mu_bits got = {0};
 	uint32_t left = p->want.row->node_cnt;
-	for (int busy = 0; busy < 2 && part; busy++)
-		for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX && left;
-		     r = mu_bits_next(&part->nodes, r + 1)) {
+	for (enum liking turn = OWN_BUSY; turn < UNFIT; turn++)
+		for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left;
+		     r = mu_bits_next(from, r + 1)) {
 			const struct sch_node *n = p->st->by_rank[r];
-			if ((n->hold_count > 0) != busy || !suits(p, n) || !free_whole(p, n))
+			if (liking(p, n) != turn || !free_whole(p, n))
 				continue;
-			mu_bits_set(ret, r);
+			mu_bits_set(&got, r);
 			left--;
 		}
+	mu_bits_copy(nodes, &got);
+	mu_bits_free(&got);
 	return left ? nodes_busy(p) : 0;
+}
+
+/* Of named NODES those with the features are meant. */
+static int keep_featured(const struct plan *p, struct mu_bits *nodes)
+{
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		if (!has_features(p, p->st->by_rank[r]))
+			mu_bits_clear(nodes, r);
+	return mu_bits_count(nodes) ? 0 : sch__refuse(p->err, MU_ENODECONFIG);
 }
 
 static int named_nodes(struct plan *p, struct mu_bits *ret)
@@ -225,16 +261,21 @@ static int find_nodes(struct plan *p)
 	int rc = 0;
 	if (named)
 		rc = named_nodes(p, &nodes);
+	if (!rc && named && given(w->features) && strict(p))
+		rc = keep_featured(p, &nodes);
+	bool counted = !named || (strict(p) && w->node_cnt != mu_bits_count(&nodes));
 	if (!rc && w->core_cnt)
 		rc = set_cores(p, &nodes, named);
-	else if (!rc && !named && w->node_cnt)
-		rc = choose_nodes(p, &nodes);
+	else if (!rc && counted && w->node_cnt)
+		rc = choose_nodes(p, &nodes, named);
 	else if (!rc)
 		for (uint32_t r = mu_bits_next(&nodes, 0); r != UINT32_MAX && !rc;
 		     r = mu_bits_next(&nodes, r + 1))
 			rc = free_whole(p, p->st->by_rank[r]) ? 0 : nodes_busy(p);
 	if (!rc && (named || w->core_cnt || w->node_cnt))
 		w->nodes = fold(p, &nodes);
+	if (strict(p)) /* That its nodes were named may be its only flag. */
+		w->has_flags = w->flags != 0;
 	mu_bits_free(&nodes);
 	return rc;
 }
@@ -263,6 +304,48 @@ static int check_words(const struct plan *p, const Mu__ReservationRow *w)
 	return given(w->licenses) ? sch__lic_check(st, w->licenses, p->err) : 0;
 }
 
+/* Why words of the change would have no effect, or one that nobody meant; NULL: they go together. */
+static const char *clash(const struct plan *p, const Mu__ReservationChanged *c)
+{
+	const Mu__ReservationRow *w = p->want.row, *old = p->old ? p->old->row : NULL;
+	bool named = given(c->row->nodes) || w->flags & RESV_FLAG_SPEC_NODES;
+	bool all = given(c->row->nodes) && strcasecmp(c->row->nodes, "ALL") == 0;
+	bool follows = old && old->flags & RESV_FLAG_PART_NODES && !given(c->row->nodes);
+	if (w->flags & (RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN) && (named || !w->node_cnt))
+		return "REPLACE and REPLACE_DOWN go with NodeCnt, not with Nodes";
+	if (w->flags & RESV_FLAG_PART_NODES &&
+	    (!(all || follows) || w->node_cnt || w->core_cnt || given(w->features)))
+		return "PART_NODES goes with Nodes=ALL and PartitionName alone";
+	if (w->flags & RESV_FLAG_TIME_FLOAT &&
+	    (w->flags & (repeats | RESV_FLAG_PURGE_COMP) || c->row->has_end_usec))
+		return "TIME_FLOAT goes with a Duration: not with EndTime, PURGE_COMP or a flag that repeats";
+	if (old && (old->flags ^ w->flags) & RESV_FLAG_TIME_FLOAT)
+		return "TIME_FLOAT cannot be added to a reservation or taken from it";
+	if (old && p->old->jobs && old->active && w->start_usec != old->start_usec)
+		return "StartTime cannot change while jobs run in the reservation";
+	if (given(c->row->features) && (strchr(w->features, '*') || strchr(w->features, '[')))
+		return "Features of a reservation take neither counts nor brackets";
+	return NULL;
+}
+
+/* With those of all others whose times it meets, its licences must be there. */
+static int check_licences(const struct plan *p)
+{
+	struct sch_lic_ask *ask;
+	uint32_t count = sch__lic_parse(p->want.row->licenses, p->arena, &ask);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct sch_lic *lic = mu_map_get(&p->st->lics, ask[i].name, ask[i].len);
+		uint64_t sum = ask[i].count;
+		for (const struct sch_resv *r = sch__resv_next(p->st, NULL); r; r = sch__resv_next(p->st, r))
+			if (r != p->old && given(r->row->licenses) && times_meet(p, r))
+				sum += sch__lic_asked(r->row->licenses, &ask[i]);
+		if (!lic || sum > lic->total)
+			return mu_fail(p->err, MU_ELICENSE, "%s: other reservations keep %.*s at that time",
+				       mu_strerror(MU_ELICENSE), (int)ask[i].len, ask[i].name);
+	}
+	return 0;
+}
+
 static int check_times(const struct plan *p, Mu__ReservationRow *w, const Mu__ReservationChanged *c)
 {
 	int64_t now = p->st->cluster->now_usec, length = c->duration_sec < 0 ? YEAR_SEC : c->duration_sec;
@@ -271,9 +354,12 @@ static int check_times(const struct plan *p, Mu__ReservationRow *w, const Mu__Re
 		return mu_fail(p->err, MU_EINVAL, "Invalid time value");
 	if (c->has_duration_sec && !c->row->has_end_usec)
 		SCH_SET(w, end_usec, w->start_usec + length * SCH_USEC);
+	else if (p->old && !c->row->has_end_usec && strict(p)) /* It moves, and is as long as it was. */
+		SCH_SET(w, end_usec, w->start_usec + p->old->row->end_usec - p->old->row->start_usec);
 	if (c->row->has_start_usec && w->flags & RESV_FLAG_TIME_FLOAT)
 		SCH_SET(w, float_usec, w->start_usec > now ? w->start_usec - now : 0);
-	if (w->end_usec <= w->start_usec || w->end_usec <= now)
+	bool floats = w->flags & RESV_FLAG_TIME_FLOAT && strict(p);
+	if (w->end_usec <= w->start_usec || (w->end_usec <= now && !floats))
 		return mu_fail(p->err, MU_EINVAL, "Invalid time value");
 	if ((w->flags & repeats) & ((w->flags & repeats) - 1))
 		return mu_fail(p->err, MU_EINVAL, "A reservation repeats in one way only");
@@ -363,10 +449,23 @@ static bool changes_place(const struct plan *p, const Mu__ReservationChanged *c)
 	const Mu__ReservationRow *r = c->row, *w = p->want.row;
 	bool same = p->old && !given(r->nodes) && !r->has_node_cnt && !r->has_core_cnt &&
 		    !given(r->partition) && !given(r->features);
+	if (p->old && w->flags & repeats & ~p->old->row->flags && strict(p))
+		return true;
 	if (same && w->start_usec >= p->old->row->start_usec && w->end_usec <= p->old->row->end_usec)
 		return false;
 	return c->create || given(r->nodes) || r->has_node_cnt || r->has_core_cnt || r->has_start_usec ||
 	       r->has_end_usec || c->has_duration_sec || given(r->partition) || given(r->features);
+}
+
+/* Nodes that the cluster chose, or that follow a partition, do not become named ones by a change. */
+static void unname(struct plan *p, const Mu__ReservationChanged *c)
+{
+	Mu__ReservationRow *w = p->want.row;
+	const uint64_t stay = RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES | RESV_FLAG_STATIC;
+	if (w->flags & RESV_FLAG_PART_NODES)
+		w->nodes = (char *)"ALL";
+	else if (!given(c->row->nodes) && w->node_cnt && !w->core_cnt && !(w->flags & stay))
+		w->nodes = NULL;
 }
 
 static int check(struct plan *p, const Mu__ReservationChanged *c)
@@ -384,7 +483,17 @@ static int check(struct plan *p, const Mu__ReservationChanged *c)
 		return mu_fail(p->err, MU_EINVAL, "A reservation's name has no blanks and none of , = /");
 	if (!given(w->nodes) && !w->node_cnt && !w->core_cnt && !given(w->licenses))
 		return mu_fail(p->err, MU_EINVAL, "Nodes, NodeCnt, CoreCnt or Licenses must be specified");
-	return changes_place(p, c) ? find_nodes(p) : 0;
+	bool moves = changes_place(p, c);
+	if (strict(p)) {
+		const char *why = clash(p, c);
+		if (why)
+			return mu_fail(p->err, MU_EINVAL, "%s", why);
+		if (moves)
+			unname(p, c);
+		if ((moves || given(c->row->licenses)) && !(w->flags & (RESV_FLAG_MAINT | RESV_FLAG_OVERLAP)))
+			rc = check_licences(p);
+	}
+	return !rc && moves ? find_nodes(p) : rc;
 }
 
 /* Jobs that run in it end with it. */
@@ -565,9 +674,16 @@ static bool find_other(struct plan *p, const struct sch_resv *r, uint32_t *ret_o
 	return false;
 }
 
-static bool replaces(const struct sch_resv *r)
+/* Whole nodes that the cluster chose are replaced unasked, but for a maintenance, in which they are meant to
+ * go down. */
+static bool replaces(const struct plan *p)
 {
-	return sch__resv_flag(r, RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN) &&
+	const struct sch_resv *r = p->old;
+	bool unasked = strict(p) && r->row->node_cnt && !r->row->core_cnt &&
+		       !sch__resv_flag(r, RESV_FLAG_STATIC | RESV_FLAG_MAINT | RESV_FLAG_PART_NODES);
+	bool ticks =
+	    sch__resv_flag(r, RESV_FLAG_TIME_FLOAT) ? strict(p) : r->row->end_usec > p->st->cluster->now_usec;
+	return ticks && (unasked || sch__resv_flag(r, RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN)) &&
 	       !sch__resv_flag(r, RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES);
 }
 
@@ -576,7 +692,7 @@ bool sch__resv_replace_due(const struct sch_state *st)
 	uint32_t out, in;
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
 		struct plan p = {.st = st, .want = {.row = r->row}, .old = r};
-		if (replaces(r) && find_other(&p, r, &out, &in))
+		if (replaces(&p) && find_other(&p, r, &out, &in))
 			return true;
 	}
 	return false;
@@ -587,7 +703,7 @@ static void replace_nodes(struct sch_ev *ev, struct sch_resv *r)
 	struct plan p = {.st = ev->st, .want = {.row = r->row}, .old = r, .arena = ev->arena};
 	uint32_t out, in;
 	bool any = false;
-	for (uint32_t i = 0; i < ev->st->node_count && replaces(r) && find_other(&p, r, &out, &in); i++) {
+	for (uint32_t i = 0; i < ev->st->node_count && replaces(&p) && find_other(&p, r, &out, &in); i++) {
 		mu_bits_clear(&r->nodes, out);
 		mu_bits_set(&r->nodes, in);
 		any = true;
@@ -604,8 +720,10 @@ static void one_tick(struct sch_ev *ev, struct sch_resv *r)
 {
 	struct sch_state *st = ev->st;
 	Mu__ReservationRow *w = r->row;
-	if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
+	if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT)) {
+		replace_nodes(ev, r);
 		return;
+	}
 	bool purge = sch__resv_flag(r, RESV_FLAG_PURGE_COMP) && w->idle_usec &&
 		     w->idle_usec + w->purge_sec * SCH_USEC <= ev->now;
 	if (purge || w->end_usec <= ev->now) {

@@ -150,7 +150,7 @@ void sch__pass_reserve(struct sch_pass *p, struct sch_attempt *a, struct sch_job
 	sch__pass_look_as(p, j);
 	mu_bits_copy(&nodes, &a->nodes);
 	mu_bits_and(&nodes, &p->st->usable);
-	if (p->in && !sch__resv_flag(p->in, RESV_FLAG_FLEX))
+	if (sch__resv_confines(p->st, p->in))
 		mu_bits_and(&nodes, &p->in->nodes);
 	bool first = p->reserved == 0;
 	uint32_t count = planned ? standing(p, a, j, length) : 0;

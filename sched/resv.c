@@ -234,6 +234,9 @@ int sch__resv_check(const struct sch_state *st, const char *names, const struct 
 		const struct sch_resv *r = sch__resv(st, name);
 		if (!r)
 			return sch__refuse(err, MU_ERESERVATION);
+		if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT) && sch__since(st, SCH_LEVEL_RESVS))
+			return mu_fail(err, MU_ERESERVATION, "%s: no job runs in one with TIME_FLOAT",
+				       mu_strerror(MU_ERESERVATION));
 		if (!sch__resv_open_to(st, r, a))
 			return sch__refuse(err, MU_EPERM);
 		p += len + (p[len] == ',');
@@ -309,12 +312,18 @@ static bool prevails(const struct sch_resv *in)
 	return in && sch__resv_flag(in, RESV_FLAG_MAINT | RESV_FLAG_OVERLAP);
 }
 
+bool sch__resv_confines(const struct sch_state *st, const struct sch_resv *in)
+{
+	uint64_t loose = RESV_FLAG_FLEX | (sch__since(st, SCH_LEVEL_RESVS) ? RESV_FLAG_ANY_NODES : 0);
+	return in && !sch__resv_flag(in, loose) && mu_bits_next(&in->nodes, 0) != UINT32_MAX;
+}
+
 bool sch__resv_mask(const struct sch_state *st, const struct sch_resv *in, int64_t from, int64_t until,
 		    struct mu_bits *nodes)
 {
 	uint32_t before = mu_bits_count(nodes);
 	int64_t now = st->cluster->now_usec;
-	if (in && !sch__resv_flag(in, RESV_FLAG_FLEX) && mu_bits_next(&in->nodes, 0) != UINT32_MAX)
+	if (sch__resv_confines(st, in))
 		for (uint32_t i = 0; i < nodes->words; i++)
 			nodes->word[i] &= i < in->nodes.words ? in->nodes.word[i] : 0;
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
@@ -351,7 +360,7 @@ void sch__resv_cpus(const struct sch_state *st, const struct sch_resv *in, const
 		return;
 	if (prevails(in))
 		mu_bits_andnot(ret, &own->cpu);
-	for (uint32_t c = 0; c < n->row->cpus && !sch__resv_flag(in, RESV_FLAG_FLEX); c++)
+	for (uint32_t c = 0; c < n->row->cpus && sch__resv_confines(st, in); c++)
 		if (!mu_bits_test(&own->cpu, c))
 			mu_bits_set(ret, c);
 }

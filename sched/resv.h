@@ -62,6 +62,8 @@ int sch__resv_check(const struct sch_state *st, const char *names, const struct 
 bool sch__resv_time(const struct sch_resv *r, int64_t now, uint32_t k, int64_t *ret_from, int64_t *ret_until);
 bool sch__resv_meets(const struct sch_resv *r, int64_t now, int64_t from, int64_t until);
 
+/* Must a job in IN (may be NULL) keep to its nodes and cores? */
+bool sch__resv_confines(const struct sch_state *st, const struct sch_resv *in);
 /* May a job that runs in IN (NULL: in none) for the span use what R keeps? */
 bool sch__resv_bars(const struct sch_resv *r, const struct sch_resv *in, int64_t now, int64_t from,
 		    int64_t until);

@@ -340,7 +340,7 @@ static void open_wishes(struct sch_group *g)
 		m->length_usec = sch__length(sch__job_limit_in(m->j, m->a->part));
 		mu_bits_copy(&m->among, &m->a->nodes);
 		mu_bits_and(&m->among, &p->st->usable);
-		if (m->in && !sch__resv_flag(m->in, RESV_FLAG_FLEX))
+		if (sch__resv_confines(p->st, m->in))
 			mu_bits_and(&m->among, &m->in->nodes);
 		if (sch__pass_plan_of(p, m->j)) {
 			uint32_t count = sch__plan_picks(p->st, m->j, p->arena, p->pick);
