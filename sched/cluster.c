@@ -297,6 +297,7 @@ void sch__config_derive(struct sch_state *st)
 	scheduler_derive(&st->config, c);
 	preempt_derive(&st->config, c);
 	sch__lic_config(st);
+	st->config.linear = contains(mu_conf_get(c, "SelectType", ""), "linear");
 	st->config.by_socket = contains(c->select_type_parameters, "CR_SOCKET");
 	st->config.by_core = !st->config.by_socket && !contains(c->select_type_parameters, "CR_CPU");
 	st->config.lln = contains(c->select_type_parameters, "CR_LLN");

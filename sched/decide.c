@@ -362,12 +362,23 @@ static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch
 	return count;
 }
 
-/* The same for its limit or, where --time-min allows it, for the longest of shorter ones, to the minute. */
+/* The minutes that are left of J's reservation, in seconds, where only --time-min lets it in; else 0. */
+static int64_t resv_rest_sec(const struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j)
+{
+	if (!p->in || !j->resv_want || !j->limit_given)
+		return 0;
+	int64_t left = (sch__resv_job_end(p->st, p->in) - p->st->cluster->now_usec) / SCH_USEC / 60 * 60;
+	return sch__job_limit_may(j, a->part, left) ? left : 0;
+}
+
+/* As choose_for, for its limit or, where --time-min allows it, for the longest of shorter ones, to the
+ * minute. */
 static uint32_t choose_now(struct sch_pass *p, struct sch_attempt *a, struct sch_job *j)
 {
-	int64_t most = sch__job_limit_in(j, a->part), least = j->time_min_sec;
+	int64_t rest = resv_rest_sec(p, a, j);
+	int64_t most = rest ? rest : sch__job_limit_in(j, a->part), least = j->time_min_sec;
 	uint32_t count = choose_for(p, a, j, most);
-	p->limit_sec = 0;
+	p->limit_sec = count ? rest : 0;
 	if (count || a->failed || !p->st->config.backfill || !sch__job_limit_may(j, a->part, least) ||
 	    !choose_for(p, a, j, least))
 		return count;
@@ -397,8 +408,9 @@ static bool try_in(struct sch_pass *p, struct sch_lane *l, struct sch_attempt *a
 {
 	struct sch_veil veil = {0};
 	int64_t now = p->st->cluster->now_usec, length = sch__length(sch__job_limit_in(j, a->part));
-	uint32_t reason = sch__resv_reason(p->st, j, in, now, length), count = 0;
 	p->in = in;
+	int64_t rest = resv_rest_sec(p, a, j);
+	uint32_t reason = sch__resv_reason(p->st, j, in, now, rest ? rest * SCH_USEC : length), count = 0;
 	length = sch__resv_length(p->st, in, now, length);
 	if (!reason && j->licenses) {
 		sch__pass_line(p);
@@ -417,6 +429,8 @@ static bool try_in(struct sch_pass *p, struct sch_lane *l, struct sch_attempt *a
 		if (p->line)
 			p->line->veiled = false;
 	}
+	if (rest && !count && !reason) /* Plans and preemption know only its whole limit. */
+		reason = REASON_Reservation;
 	*why = *why ? *why : reason;
 	return count > 0;
 }

@@ -526,6 +526,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	sch__policy(ev->st);
 	sch__count_all(ev->st, 1);
 	sch__pass_restart(ev->st);
+	sch__due_again(ev->st); /* Deadlines count by the level. */
 	return 0;
 }
 

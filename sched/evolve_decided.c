@@ -176,6 +176,16 @@ static bool begin_may(const struct begins *g, const struct begin *b)
 	       (b->in || !b->s->reservation || !*b->s->reservation);
 }
 
+/* With --time-min a job gets the whole minutes that are left until its deadline. */
+static void meet_deadline(const struct sch_ev *ev, struct begin *b)
+{
+	const struct sch_job *j = b->j;
+	int64_t left = (j->deadline_usec - ev->now) / SCH_USEC / 60 * 60;
+	left = left < j->time_min_sec ? j->time_min_sec : left;
+	if (sch__job_limit_may(j, b->p, left) && (b->shorter_sec ? left < b->shorter_sec : j->limit_given))
+		b->shorter_sec = left;
+}
+
 /* Looks at one component, behind those before it; its places are G's to free whatever it says. */
 static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 {
@@ -191,6 +201,8 @@ static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 	sch__demand_allocs(st, b->j, b->p, b->a, b->count, &d);
 	if (b->s->has_limit_sec && sch__job_limit_may(b->j, b->p, b->s->limit_sec))
 		b->shorter_sec = b->s->limit_sec;
+	if (b->j->deadline_usec && sch__since(st, SCH_LEVEL_STARTS))
+		meet_deadline(ev, b);
 	int64_t length = sch__length(b->shorter_sec ? b->shorter_sec : sch__job_limit_in(b->j, b->p));
 	if (sch__limit_start(st, b->j, b->p, &d, b->j->time_limit_sec, g->several ? &g->extra : NULL) ||
 	    !sch__resv_permits(st, b->j, b->in, b->a, b->count, moment, length) ||

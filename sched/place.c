@@ -49,7 +49,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 				 .socket_cap = c->max_cpus_socket ? c->max_cpus_socket : UINT32_MAX};
 	ret->careful = c->max_cpus_node || c->max_cpus_socket || sch__personal(st);
 	ret->share = ret->share_full = sch__share_most(p, shape);
-	ret->exclusive = (shape->exclusive && ret->share == 1) ||
+	bool whole = shape->exclusive || (st->config.linear && sch__since(st, SCH_LEVEL_STARTS));
+	ret->exclusive = (whole && ret->share == 1) ||
 			 (c->oversubscribe && strcasecmp(c->oversubscribe, "EXCLUSIVE") == 0);
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
 	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);

@@ -298,6 +298,7 @@ struct sch_config_rec {
 	bool by_core, by_socket, memory, lln, one_task_per_core, near; /* SelectTypeParameters */
 	bool spec_usage;					       /* AllowSpecResourcesUsage */
 	enum { SCH_ENFORCE_NO, SCH_ENFORCE_ANY, SCH_ENFORCE_ALL } enforce;
+	bool linear;		      /* SelectType */
 	bool backfill;		      /* SchedulerType */
 	bool serial_at_end, user_top; /* SchedulerParameters: pack_serial_at_end, enable_user_top */
 	uint32_t bf_max_job, bf_max_user, bf_max_part,
