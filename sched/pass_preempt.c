@@ -341,6 +341,18 @@ static bool yields_to_all(const struct hunt *h, const struct sch_victim *v)
 	return true;
 }
 
+/* A hunt does not see which cores are reserved: it keeps off the nodes that have any. */
+static void spare_cores(struct hunt *h)
+{
+	const struct sch_state *st = h->p->st;
+	int64_t now = st->cluster->now_usec, last = now;
+	for (uint32_t i = 0; i < h->count; i++)
+		last = h->v[i]->gone_usec > last ? h->v[i]->gone_usec : last;
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
+		if (r->part_count && sch__resv_meets(r, now, now, last + h->length))
+			mu_bits_andnot(&h->nodes, &r->nodes);
+}
+
 static void open_hunt(struct hunt *h, struct sch_prey *g)
 {
 	struct sch_pass *p = h->p;
@@ -369,6 +381,7 @@ static void open_hunt(struct hunt *h, struct sch_prey *g)
 	if (!h->group)
 		mu_bits_and(&h->nodes, &h->a->nodes);
 	mu_bits_and(&h->nodes, &p->st->usable);
+	spare_cores(h);
 }
 
 /* The limits of accounts count what is held: of whole cores that is known only now. */
@@ -439,7 +452,7 @@ enum sch_hunt sch__pass_preempt(struct sch_pass *p, struct sch_attempt *a, struc
 			 .who_count = 1,
 			 .length = sch__length(sch__job_limit_in(j, a->part))};
 	bool helps;
-	if (st->config.preempt_by == SCH_BY_NOTHING || j->plan_claim || p->in || sch__resv_parts(st) ||
+	if (st->config.preempt_by == SCH_BY_NOTHING || j->plan_claim || p->in ||
 	    (a->hunted && j->reason != REASON_None && a->hunted_qos == j->qos &&
 	     a->hunted_priority >= j->priority && h.length >= a->hunted_usec))
 		return SCH_HUNT_NOTHING;
@@ -459,7 +472,7 @@ enum sch_hunt sch__pass_preempt_group(struct sch_pass *p, const struct sch_hunte
 	struct hunt h = {
 	    .p = p, .a = who[0].attempt, .j = who[0].job, .who = who, .who_count = count, .group = g};
 	bool helps;
-	if (p->st->config.preempt_by == SCH_BY_NOTHING || h.j->plan_claim || sch__resv_parts(p->st))
+	if (p->st->config.preempt_by == SCH_BY_NOTHING || h.j->plan_claim)
 		return SCH_HUNT_NOTHING;
 	for (uint32_t k = 0; k < count; k++) {
 		int64_t length = sch__length(sch__job_limit_in(who[k].job, who[k].attempt->part));
