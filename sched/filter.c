@@ -27,6 +27,22 @@ int sch__name_bits(const struct sch_state *st, const char *list, struct mu_arena
 	return 0;
 }
 
+/* A node that has left the cluster since the job was submitted is excluded well enough. */
+static int exclude(const struct sch_state *st, const char *list, struct mu_arena *arena,
+		   struct mu_bits *nodes, struct mu_err *err)
+{
+	char **names;
+	size_t count;
+	if (mu_hostlist_expand(list, SCH_NODES_MAX, arena, &names, &count, err))
+		return sch__refuse(err, MU_ENODENAME);
+	for (size_t i = 0; i < count; i++) {
+		const struct sch_node *n = sch__node(st, names[i]);
+		if (n)
+			mu_bits_clear(nodes, n->rank);
+	}
+	return 0;
+}
+
 int sch__filter(const struct sch_state *st, const struct sch_need *need, const struct sch_part *p,
 		struct mu_arena *arena, struct mu_bits *ret_nodes, struct mu_bits *ret_required,
 		struct mu_err *err)
@@ -39,12 +55,8 @@ int sch__filter(const struct sch_state *st, const struct sch_need *need, const s
 		if (sch__node_serves(need, c->sample))
 			mu_bits_or(ret_nodes, &c->nodes);
 	mu_bits_and(ret_nodes, &p->nodes);
-	if (need->shape->excluded) {
-		struct mu_bits out = {0};
-		rc = sch__name_bits(st, need->shape->excluded->text, arena, &out, err);
-		mu_bits_andnot(ret_nodes, &out);
-		mu_bits_free(&out);
-	}
+	if (need->shape->excluded)
+		rc = exclude(st, need->shape->excluded->text, arena, ret_nodes, err);
 	if (need->shape->required && !rc)
 		rc = sch__name_bits(st, need->shape->required->text, arena, ret_required, err);
 	return rc;

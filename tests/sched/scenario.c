@@ -10,7 +10,8 @@
  *   (jobs are 12, or tasks of an array 12_3 and 12_[1-4]; update 12 throttle=N)
  *   found level=N · level N     founded by an older program; all controllers know a later one
  *   node n1 fenced by=n2 lost=SEC     n2 has run FenceProgram for n1, which was given up then
- *   tick SECONDS · decide [slices] · leader · heard all|n1,n2 · top JOB[,JOB]
+ *   tick SECONDS · decide [slices] · leader · heard all|n1,n2
+ *   top JOB[,JOB] · reconfigure without_last                    its last node leaves the cluster
  *   end JOB [exit=N] [signal=N] [oom=N]                         the batch script ends and every node has
  * suspend JOB[,JOB] · resume JOB[,JOB]
  * released report JOB NODE [batch] [exit=N] [signal=N] [cause=WORD] [detail=TEXT] [released] [attempt=N] node
@@ -353,6 +354,8 @@ static bool act_reconfigure(struct story *s, char **word)
 	mu__config_set__init(set);
 	e->author = story_author(s, word);
 	set->config = parse_conf(s);
+	if (set->config && set->config->n_node && flag(word, "without_last"))
+		set->config->n_node--;
 	for (size_t i = 0; set->config && i < set->config->n_node; i++)
 		SET(set->config->node[i], real_memory_mib,
 		    number(word, "mem", set->config->node[i]->real_memory_mib));
