@@ -10,9 +10,25 @@ struct answer {
 	const struct sch_part *part;
 };
 
+/* The first moment from FROM on at which a job of LENGTH (0: it ends with the reservation) may start in IN;
+ * 0: none. */
+static int64_t opens(const struct sch_state *st, const struct sch_resv *in, int64_t from, int64_t length)
+{
+	int64_t begin, end, last = sch__resv_job_end(st, in);
+	if (!in || sch__resv_flag(in, RESV_FLAG_FLEX))
+		return from;
+	for (uint32_t k = 0;
+	     k < SCH_RESV_TIMES_MAX && sch__resv_time(in, st->cluster->now_usec, k, &begin, &end); k++) {
+		int64_t at = begin > from ? begin : from;
+		if (at < end && (!last || at + length <= end + last - in->row->end_usec))
+			return at;
+	}
+	return 0;
+}
+
 static void ask_part(struct sch_line *line, const struct sch_shape *shape, const struct sch_part *p,
-		     uint32_t uid, int64_t length, struct mu_arena *arena, struct sch_pick *pick,
-		     struct answer *ret)
+		     uint32_t uid, int64_t from, int64_t length, struct mu_arena *arena,
+		     struct sch_pick *pick, struct answer *ret)
 {
 	const struct sch_state *st = line->st;
 	struct sch_need need;
@@ -22,13 +38,20 @@ static void ask_part(struct sch_line *line, const struct sch_shape *shape, const
 	ret->part = p;
 	if (p->state == SCH_PART_UP && sch__filter(st, &need, p, arena, &nodes, &required, NULL) == 0) {
 		const struct sch_resv *in = line->in;
-		for (uint32_t i = 0; in && !sch__resv_flag(in, RESV_FLAG_FLEX) && i < nodes.words; i++)
+		for (uint32_t i = 0; sch__resv_confines(st, in) && i < nodes.words; i++)
 			nodes.word[i] &= i < in->nodes.words ? in->nodes.word[i] : 0;
 		for (uint32_t i = 0; i < nodes.words; i++)
 			nodes.word[i] &= i < st->usable.words ? st->usable.word[i] : 0;
-		ret->start_usec = now;
-		ret->count = sch__line_choose(line, &need, &nodes, &required, now, now + length, pick);
-		if (!ret->count)
+		/* The last try is behind all that is known, so that there is an answer. */
+		for (uint32_t i = 0; from && !ret->count; i++) {
+			while (i >= SCH_PLAN_TRIES && sch__line_after(line, from))
+				from = sch__line_after(line, from);
+			ret->start_usec = from;
+			ret->count =
+			    sch__line_choose(line, &need, &nodes, &required, from, from + length, pick);
+			from = from > now ? sch__line_after(line, from) : 0;
+		}
+		if (!ret->count && ret->start_usec == now)
 			ret->start_usec = sch__line_earliest(line, &need, &nodes, &required, length,
 							     INT64_MAX, pick, &ret->count);
 	}
@@ -64,6 +87,12 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	sch__line_init(&line, &rooms, arena, &steps);
 	line.in = sch__resv(st, spec->reservation);
 	line.licenses = spec->licenses && *spec->licenses ? spec->licenses : NULL;
+	int64_t least_sec = spec->time_min_sec > 0 ? spec->time_min_sec : spec->time_limit_sec;
+	int64_t from = opens(st, line.in, spec->begin_usec > line.now_usec ? spec->begin_usec : line.now_usec,
+			     spec->has_time_limit_sec ? sch__length(least_sec) : 0);
+	if (!from)
+		return mu_fail(err, MU_ERESERVATION, "%s: it ends before the job would",
+			       mu_strerror(MU_ERESERVATION));
 	int why = 0; /* what keeps the job out of a partition for good, where it waits for nothing else */
 	for (uint32_t i = 0; i < want.part_count; i++) {
 		struct answer a = {0};
@@ -75,7 +104,8 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 			continue;
 		}
 		int64_t length = sch__length(sch__part_limit(want.part[i], spec));
-		ask_part(&line, &shape, want.part[i], event->author->uid, length, arena, pick, &a);
+		ask_part(&line, &shape, want.part[i], event->author->uid, from,
+			 sch__resv_length(st, line.in, from, length), arena, pick, &a);
 		if (!a.count || (best.count && a.start_usec >= best.start_usec))
 			continue;
 		best = a;
@@ -88,8 +118,7 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	mu_hostlist_fold_sorted(names, best.count, &buf);
 	ret->nodes = mu_arena_strdup(arena, (const char *)buf.data);
 	mu_buf_free(&buf);
-	int64_t begin = spec->begin_usec > best.start_usec ? spec->begin_usec : best.start_usec;
-	SCH_SET(ret, start_usec, begin);
+	SCH_SET(ret, start_usec, best.start_usec);
 	SCH_SET(ret, cpus, best.cpus);
 	SCH_SET(ret, job, st->cluster->next_job_id);
 	ret->partition = best.part->row->conf->name;
