@@ -361,36 +361,80 @@ static int invalid(struct change *c, const char *key, const char *value)
 	return mu_fail(c->err, MU_EINVAL, "Invalid %s: %s", key, value);
 }
 
-/* A list that replaces the old one, or is added to it or taken from it. */
-static void list_value(struct change *c, const char *value, char sign, char *const *had, size_t had_count,
-		       char ***ret, size_t *ret_count, bool *ret_deny)
+/* Names that are let in, or kept out. */
+struct people {
+	char **name;
+	size_t count;
+	bool deny;
+};
+
+/* Replaces LIST, or changes it: a minus takes a name from those let in, or adds it to those kept out. */
+static int list_value(struct change *c, const char *value, char sign, struct people *list)
 {
 	struct mu_arena *a = &c->s->cli->arena;
-	size_t n;
-	char **words = cli_split(a, value, &n);
+	size_t n, count = sign ? list->count : 0;
+	char **words = cli_split(a, value, &n), **v = mu_arena_alloc(a, (n + count + 1) * sizeof *v);
+	bool deny = count ? list->deny : sign == '-' || *value == '-';
 
-	*ret = mu_arena_alloc(a, (n + had_count + 1) * sizeof **ret);
-	*ret_count = 0;
-	for (size_t i = 0; sign && i < had_count; i++) {
-		bool gone = false;
+	if (count)
+		memcpy(v, list->name, count * sizeof *v);
+	for (size_t i = 0; i < n; i++) {
+		char *name = words[i] + (words[i][0] == '-' || words[i][0] == '+');
+		bool joins = (sign == '-' || words[i][0] == '-') == deny;
+		size_t k = 0;
 
-		for (size_t k = 0; k < n; k++)
-			gone = gone || strcmp(words[k], had[i]) == 0;
-		if (!gone)
-			(*ret)[(*ret_count)++] = had[i];
+		while (k < count && strcmp(v[k], name) != 0)
+			k++;
+		if (!joins && k == count)
+			return mu_fail(c->err, MU_EINVAL,
+				       "%s is not among those %s, and a list names only these", name,
+				       deny ? "kept out" : "let in");
+		if (!joins)
+			memmove(v + k, v + k + 1, (--count - k) * sizeof *v);
+		else if (k == count)
+			v[count++] = name;
 	}
-	for (size_t i = 0; sign != '-' && i < n; i++) {
-		*ret_deny = words[i][0] == '-';
-		(*ret)[(*ret_count)++] = words[i] + (words[i][0] == '-' || words[i][0] == '+');
-	}
+	*list = (struct people){v, count, deny};
+	return 0;
+}
+
+static int set_users(struct change *c, const char *value, char sign)
+{
+	const Mu__ReservationRow *had = c->old && !c->event->set_users ? c->old : c->row;
+	struct people list = {had->user, had->n_user, had->deny_users};
+	int rc = list_value(c, value, sign, &list);
+
+	c->event->has_set_users = c->event->set_users = c->row->has_deny_users = 1;
+	c->row->user = list.name;
+	c->row->n_user = list.count;
+	c->row->deny_users = list.deny;
+	return rc;
+}
+
+static int set_accounts(struct change *c, const char *value, char sign)
+{
+	const Mu__ReservationRow *had = c->old && !c->event->set_accounts ? c->old : c->row;
+	struct people list = {had->account, had->n_account, had->deny_accounts};
+	int rc = list_value(c, value, sign, &list);
+
+	c->event->has_set_accounts = c->event->set_accounts = c->row->has_deny_accounts = 1;
+	c->row->account = list.name;
+	c->row->n_account = list.count;
+	c->row->deny_accounts = list.deny;
+	return rc;
 }
 
 static int set_groups(struct change *c, const char *value, char sign)
 {
-	bool deny = false;
+	const Mu__ReservationRow *had = c->old && !c->event->set_groups ? c->old : c->row;
+	struct people list = {had->group, had->n_group, false};
+	int rc = list_value(c, value, sign, &list);
 
-	list_value(c, value, sign, c->old ? c->old->group : NULL, c->old ? c->old->n_group : 0,
-		   &c->row->group, &c->row->n_group, &deny);
+	if (rc || list.deny)
+		return rc ? rc : mu_fail(c->err, MU_EINVAL, "Groups can be let in, not kept out");
+	c->row->group = list.name;
+	c->row->n_group = list.count;
+	c->row->n_gid = 0;
 	c->row->gid = mu_arena_alloc(&c->s->cli->arena, (c->row->n_group + 1) * sizeof *c->row->gid);
 	for (size_t i = 0; i < c->row->n_group; i++) {
 		struct group group, *g = NULL;
@@ -412,32 +456,24 @@ static int set_flags(struct change *c, const char *value, char sign)
 	const uint64_t own = RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES;
 	size_t n;
 	char **words = cli_split(&c->s->cli->arena, value, &n);
-	uint64_t flags = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		char *word = words[i], *more = strchr(word, '=');
-		char how = *word == '+' || *word == '-' ? *word++ : 0;
+		char how = *word == '+' || *word == '-' ? *word++ : sign;
 		uint64_t flag = mu_resv_flag_parse(word, more ? (size_t)(more - word) : strlen(word));
 
-		if (!flag || (more && flag != RESV_FLAG_PURGE_COMP))
+		if (strcasecmp(word, "LICENSE_ONLY") == 0)
+			flag = RESV_FLAG_ANY_NODES;
+		if (!flag || flag & own || (more && flag != RESV_FLAG_PURGE_COMP))
 			return invalid(c, "flag", words[i]);
 		if (more && mu_span_parse(more + 1, &c->row->purge_sec, NULL))
 			return invalid(c, "PURGE_COMP", more + 1);
 		c->row->has_purge_sec = c->row->has_purge_sec || more != NULL;
-		sign = how ? how : sign;
-		flags |= flag;
+		c->row->flags |= how == '-' ? 0 : flag;
+		c->event->flags_clear |= how == '-' ? flag : flag & repeats ? repeats : 0;
 	}
 	c->event->has_flags_clear = c->row->has_flags = 1;
-	if (sign == '-') {
-		c->event->flags_clear |= flags;
-		return 0;
-	}
-	if (!sign)
-		c->event->flags_clear = ~own;
-	else if (flags & repeats)
-		c->event->flags_clear |= repeats;
-	c->row->flags |= flags;
-	return 0;
+	return n ? 0 : invalid(c, "flag", "none is named; Flags-= takes flags away");
 }
 
 static int set_nodes(struct change *c, const char *value, char sign)
@@ -447,6 +483,8 @@ static int set_nodes(struct change *c, const char *value, char sign)
 	char **had = NULL, **named, **all;
 	size_t had_count = 0, n, count = 0;
 
+	if (!*value)
+		return invalid(c, "node list", "it is empty; NodeCnt= lets the cluster choose");
 	c->place = true;
 	c->row->nodes = (char *)value;
 	if (!sign)
@@ -546,6 +584,8 @@ static int set_duration(struct change *c, const char *value, char sign)
 		int64_t had = c->old ? (c->old->end_usec - c->old->start_usec) / 1000000 : 0;
 
 		sec = sign == '+' ? had + sec : had - sec;
+		if (sec <= 0)
+			return invalid(c, "duration", "nothing would be left");
 	}
 	c->event->has_duration_sec = 1;
 	c->event->duration_sec = sec;
@@ -564,7 +604,6 @@ static int set_key(struct change *c, const char *key, const char *value, char si
 	Mu__ReservationRow *r = c->row;
 	const Mu__ReservationRow *old = c->old;
 	int64_t now = cli_now_usec();
-	bool deny = false;
 
 	if (is(key, "StartTime", 1))
 		return set_time(c, "start time", value, sign, now, old ? old->start_usec : now,
@@ -576,14 +615,22 @@ static int set_key(struct change *c, const char *key, const char *value, char si
 		return set_duration(c, value, sign);
 	if (is(key, "Nodes", 5) || strcasecmp(key, "NodeList") == 0)
 		return set_nodes(c, value, sign);
+	if (is(key, "Flags", 2))
+		return set_flags(c, value, sign);
+	if (is(key, "Groups", 1))
+		return set_groups(c, value, sign);
+	if (is(key, "Users", 1))
+		return set_users(c, value, sign);
+	if (is(key, "Accounts", 1))
+		return set_accounts(c, value, sign);
+	if (sign)
+		return mu_fail(c->err, MU_EINVAL, "%s takes =, not %c=", key, sign);
 	if (is(key, "NodeCnt", 5))
 		return set_number(c, "node count", value, &r->node_cnt, &r->has_node_cnt);
 	if (is(key, "CoreCnt", 4))
 		return set_number(c, "core count", value, &r->core_cnt, &r->has_core_cnt);
 	if (is(key, "TRES", 1))
 		return set_tres(c, value);
-	if (is(key, "Flags", 2))
-		return set_flags(c, value, sign);
 	if (is(key, "Features", 2)) {
 		r->features = (char *)value;
 		return 0;
@@ -599,22 +646,6 @@ static int set_key(struct change *c, const char *key, const char *value, char si
 	}
 	if (is(key, "Comment", 3)) {
 		r->comment = (char *)value;
-		return 0;
-	}
-	if (is(key, "Groups", 1))
-		return set_groups(c, value, sign);
-	if (is(key, "Users", 1)) {
-		list_value(c, value, sign, old ? old->user : NULL, old ? old->n_user : 0, &r->user,
-			   &r->n_user, &deny);
-		c->event->has_set_users = c->event->set_users = r->has_deny_users = 1;
-		r->deny_users = sign ? old && old->deny_users : deny;
-		return 0;
-	}
-	if (is(key, "Accounts", 1)) {
-		list_value(c, value, sign, old ? old->account : NULL, old ? old->n_account : 0, &r->account,
-			   &r->n_account, &deny);
-		c->event->has_set_accounts = c->event->set_accounts = r->has_deny_accounts = 1;
-		r->deny_accounts = sign ? old && old->deny_accounts : deny;
 		return 0;
 	}
 	if (is(key, "BurstBuffer", 1) || is(key, "Watts", 1) || is(key, "MaxStartDelay", 1))
@@ -688,6 +719,8 @@ int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, 
 		if (strncasecmp(key, "Reservation", 11) == 0 && equals)
 			continue;
 		if (strcasecmp(key, "SKIP") == 0) {
+			if (create || count > 2)
+				rc = mu_fail(&err, MU_EINVAL, "Skip is an update by itself");
 			event.has_skip = event.skip = 1;
 			continue;
 		}
@@ -704,6 +737,8 @@ int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, 
 		fprintf(stderr, "No reservation %s.\n", create ? "created" : "update");
 		return 1;
 	}
+	if (create && !c.place && row.partition && *row.partition)
+		set_nodes(&c, "ALL", 0);
 	if (create && missing(&c)) {
 		cli_error(s->cli, "%s  No reservation created.", missing(&c));
 		return 1;

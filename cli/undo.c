@@ -640,6 +640,25 @@ static int held(struct undo *u, struct mu_err *err)
 
 /* ---- reservations ---- */
 
+/* Makes BACK ask for WAS as an operator would have. */
+static void reserve_again(Mu__ReservationChanged *back, Mu__ReservationRow *was)
+{
+	was->has_id = was->has_active = was->has_idle_usec = 0;
+	back->row = was;
+	back->has_create = back->create = back->has_set_users = back->set_users = 1;
+	back->has_set_accounts = back->set_accounts = back->has_set_groups = back->set_groups = 1;
+	if (was->flags & (RESV_FLAG_PART_NODES | RESV_FLAG_ALL_NODES))
+		was->nodes = (char *)"ALL";
+	else if (was->node_cnt && !(was->flags & RESV_FLAG_SPEC_NODES))
+		was->nodes = NULL;
+	if (was->flags & RESV_FLAG_TIME_FLOAT) {
+		back->has_duration_sec = 1;
+		back->duration_sec = (was->end_usec - was->start_usec) / 1000000;
+		was->start_usec = cli_now_usec() + was->float_usec;
+		was->has_end_usec = 0;
+	}
+}
+
 static int reservation(struct undo *u, struct mu_err *err)
 {
 	static const char *const key[] = {"name", NULL};
@@ -667,10 +686,7 @@ static int reservation(struct undo *u, struct mu_err *err)
 		back->has_remove = back->remove = 1;
 		step_event(u, MU__EVENT__KIND_RESERVATION_CHANGED, mu_arena_printf(&u->c->arena, "reservation %s removed", name))->reservation_changed = back;
 	} else if (did->remove && was && was->end_usec > cli_now_usec()) {
-		was->has_id = was->has_active = 0;
-		was->has_idle_usec = 0;
-		back->row = was;
-		back->has_create = back->create = 1;
+		reserve_again(back, was);
 		step_event(u, MU__EVENT__KIND_RESERVATION_CHANGED, mu_arena_printf(&u->c->arena, "reservation %s made again", name))->reservation_changed = back;
 	} else {
 		CANNOT(u, "reservation %s: %s", name, did->remove ? "its time is over" : "set it back with scontrol update, by what muster diff shows");
