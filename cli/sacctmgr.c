@@ -38,6 +38,10 @@ static const struct {
 	      {"GrpCPURunMins", "GrpTRESRunMins", "cpu"},
 	      {"MaxCPUs", "MaxTRES", "cpu"},
 	      {"MaxNodes", "MaxTRES", "node"},
+	      {"GrpMem", "GrpTRES", "mem"},
+	      {"MaxCPUsPerJob", "MaxTRES", "cpu"},
+	      {"MaxNodesPerJob", "MaxTRES", "node"},
+	      {"MaxCPUMinsPerJob", "MaxTRESMins", "cpu"},
 	      {"MaxCPUMins", "MaxTRESMins", "cpu"}};
 
 /* Is KEY one of NAMES, or (0) the beginning of one (1)? 2: neither. */
@@ -413,6 +417,23 @@ int mgr_send(struct mgr *m, struct mu_err *err)
 
 /* ---- words ---- */
 
+enum verb {
+	V_ADD = 1,
+	V_LIST,
+	V_MODIFY,
+	V_DELETE,
+	V_DUMP,
+	V_LOAD,
+	V_PING,
+	V_VERSION,
+	V_HELP,
+	V_RECONFIGURE,
+	V_ASSOCIATIONS,
+	V_ARCHIVE,
+	V_MODE,
+	V_END
+};
+
 static const struct {
 	enum mgr_field field;
 	const char *names;
@@ -447,9 +468,39 @@ static const struct {
 	      {F_START, "Start"},
 	      {F_ID, "IDs"},
 	      {F_FILE, "File"},
-	      {F_IGNORED,
-	       "WithDeleted WithSubAccounts WithRawQOSLevel WOPInfo WOPLimits OnlyDefaults End Action Actor "
-	       "Classification DefaultWCKey WCKeys NewName WithClusters"}};
+	      {F_SUB_ACCOUNTS, "WithSubAccounts"},
+	      {F_ONLY_DEFAULTS, "OnlyDefaults"},
+	      {F_WCKEY, "DefaultWCKey WCKeys"},
+	      {F_IGNORED, "WithDeleted WithRawQOSLevel WOPInfo WOPLimits WithClusters"},
+	      {F_ABSENT, "End Action Actor Classification NewName"}};
+
+#define BIT(name) (UINT64_C(1) << F_##name)
+#define LIMITS (BIT(LIMIT) | BIT(LEGACY) | BIT(PRIORITY) | BIT(RAW_USAGE))
+#define OF_ASSOC (LIMITS | BIT(SHARES) | BIT(QOS) | BIT(DEFAULT_QOS) | BIT(COMMENT))
+#define OF_QOS                                                                                    \
+	(LIMITS | BIT(DESCRIPTION) | BIT(FLAGS) | BIT(GRACE) | BIT(PREEMPT) | BIT(PREEMPT_MODE) | \
+	 BIT(EXEMPT) | BIT(USAGE_FACTOR) | BIT(USAGE_THRESHOLD) | BIT(LIMIT_FACTOR))
+#define OF_ACCOUNT (BIT(DESCRIPTION) | BIT(ORGANIZATION) | BIT(PARENT))
+#define OF_USER (BIT(DEFAULT_ACCOUNT) | BIT(ADMIN))
+#define PLACE (BIT(USER) | BIT(ACCOUNT) | BIT(PARTITION))
+#define AMONG (PLACE | BIT(PARENT) | BIT(QOS) | BIT(ID) | BIT(SUB_ACCOUNTS) | BIT(ONLY_DEFAULTS))
+#define SWITCHES (BIT(WITH_ASSOC) | BIT(WITH_COORD) | BIT(TREE) | BIT(IGNORED))
+
+/* The words that are acted on, beside names and Cluster. Any other is refused: a condition that was passed
+ * over would let a change reach everybody. */
+static const struct {
+	uint64_t names;	  /* what says which one is added or deleted */
+	uint64_t chooses; /* further conditions, of modify and list */
+	uint64_t sets;
+} takes[MGR_WCKEY + 1] = {
+    [MGR_ACCOUNT] = {BIT(ACCOUNT), AMONG | OF_ACCOUNT, OF_ASSOC | OF_ACCOUNT},
+    [MGR_ASSOC] = {PLACE, AMONG, 0},
+    [MGR_CLUSTER] = {0, 0, OF_ASSOC},
+    [MGR_COORDINATOR] = {BIT(ACCOUNT) | BIT(USER), 0, 0},
+    [MGR_EVENT] = {0, BIT(START), 0},
+    [MGR_QOS] = {BIT(QOS), BIT(DESCRIPTION), OF_QOS},
+    [MGR_USER] = {PLACE, AMONG | OF_USER, OF_ASSOC | OF_USER},
+};
 
 /* Which field the first LEN bytes of KEY name. */
 static enum mgr_field field_of(const char *key, size_t len, bool qos, unsigned *ret_limit)
@@ -479,21 +530,46 @@ static enum mgr_field field_of(const char *key, size_t len, bool qos, unsigned *
 	return count == 1 && !many && *ret_limit == mgr_limits ? found : F_UNKNOWN;
 }
 
-/* A word without "=": a switch, or the name of what is meant. */
-static bool bare(struct mgr *m, const char *word, enum mgr_entity e, bool set)
+struct mgr_word mgr_word_of(const char *key, size_t len, const char *value, bool qos)
 {
-	struct mgr_word *w = &m->word[m->words];
-	unsigned limit;
-	enum mgr_field f = field_of(word, strlen(word), e == MGR_QOS, &limit);
+	struct mgr_word w = {.sign = '=', .value = value};
 
-	if (f == F_WITH_ASSOC || f == F_WITH_COORD || f == F_TREE || (f == F_IGNORED && strlen(word) > 4)) {
-		*w = (struct mgr_word){.field = f, .sign = '=', .value = ""};
-		m->words++;
-		return true;
+	if (len && (key[len - 1] == '+' || key[len - 1] == '-'))
+		w.sign = key[--len];
+	w.field = field_of(key, len, qos, &w.limit);
+	return w;
+}
+
+/* Only lists are added to and taken from. */
+static bool among(const struct mgr_word *w, uint64_t these)
+{
+	return (w->sign == '=' ? these : these & (BIT(QOS) | BIT(FLAGS) | BIT(PREEMPT))) >> w->field & 1;
+}
+
+bool mgr_word_sets(const struct mgr_word *w, bool qos)
+{
+	return among(w, qos ? OF_QOS : OF_ASSOC);
+}
+
+int mgr_admin_level(const char *text)
+{
+	static const char *const levels[] = {"None", "Operator", "Administrator SuperUser"};
+
+	for (int i = 0; i < 3 && *text; i++) {
+		if (match(levels[i], text, strlen(text)) < 2)
+			return i;
 	}
-	*w = (struct mgr_word){.field = F_NAME, .sign = '=', .value = word, .set = set};
-	m->words++;
-	return true;
+	return -1;
+}
+
+/* A word without "=": a switch of a listing, or the name of what is meant. */
+static struct mgr_word bare(const char *word, bool listing)
+{
+	struct mgr_word w = mgr_word_of(word, strlen(word), "", false);
+
+	if (listing && strlen(word) >= 4 && among(&w, SWITCHES | BIT(SUB_ACCOUNTS) | BIT(ONLY_DEFAULTS)))
+		return w;
+	return (struct mgr_word){.field = F_NAME, .sign = '=', .value = word};
 }
 
 static const char *unquote(struct mgr *m, const char *value)
@@ -505,9 +581,20 @@ static const char *unquote(struct mgr *m, const char *value)
 	return value;
 }
 
-static int parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, bool modify, struct mu_err *err)
+static uint64_t taken(enum mgr_entity e, enum verb v, bool set)
 {
-	bool set = false;
+	uint64_t names = BIT(NAME) | BIT(CLUSTER) | takes[e].names;
+
+	if (set)
+		return takes[e].sets;
+	if (v == V_ADD || v == V_DELETE)
+		return names | (v == V_ADD ? takes[e].sets : 0);
+	return names | takes[e].chooses | (v == V_LIST ? SWITCHES | BIT(FORMAT) : 0);
+}
+
+static int parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum verb v, struct mu_err *err)
+{
+	bool set = false, modify = v == V_MODIFY;
 
 	for (size_t i = 0; i < n; i++) {
 		size_t len = strcspn(words[i], "=");
@@ -520,18 +607,17 @@ static int parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, bool 
 			      strcasecmp(words[i], "set") == 0; /* "add ... set": only a manner of speaking */
 			continue;
 		}
-		if (!words[i][len]) {
-			bare(m, words[i], e, set);
-			continue;
-		}
-		w->sign =
-		    len && (words[i][len - 1] == '+' || words[i][len - 1] == '-') ? words[i][len - 1] : '=';
-		w->field = field_of(words[i], len - (w->sign != '='), e == MGR_QOS, &w->limit);
-		w->value = unquote(m, words[i] + len + 1);
+		*w = words[i][len] ? mgr_word_of(words[i], len, unquote(m, words[i] + len + 1), e == MGR_QOS)
+				   : bare(words[i], v == V_LIST);
 		w->set = set;
 		if (w->field == F_UNKNOWN)
 			return mu_fail(err, MU_EINVAL, " Unknown %s: %s", modify ? "option" : "condition",
 				       words[i]);
+		if (!among(w, taken(e, v, set)))
+			return mu_fail(err, MU_EINVAL, " Not supported in this place: %s", words[i]);
+		if (w->field == F_ADMIN && mgr_admin_level(w->value) < 0)
+			return mu_fail(err, MU_EINVAL,
+				       " AdminLevel is None, Operator or Administrator, not '%s'", w->value);
 		m->words++;
 	}
 	return 0;
@@ -564,6 +650,8 @@ bool mgr_listed(const struct mgr *m, enum mgr_field field, const char *name)
 		if (w->field != field || w->set)
 			continue;
 		any = true;
+		if (!len && !*w->value)
+			return true;
 		for (const char *p = w->value; *p;) {
 			size_t k = strcspn(p, ",");
 			if (k == len && strncasecmp(p, name ? name : "", k) == 0)
@@ -615,22 +703,6 @@ static int no_entity(const char *verb, const char *list)
 	return 1;
 }
 
-enum verb {
-	V_ADD = 1,
-	V_LIST,
-	V_MODIFY,
-	V_DELETE,
-	V_DUMP,
-	V_LOAD,
-	V_PING,
-	V_VERSION,
-	V_HELP,
-	V_RECONFIGURE,
-	V_ASSOCIATIONS,
-	V_ARCHIVE,
-	V_MODE,
-	V_END
-};
 static const struct {
 	enum verb v;
 	const char *names;
@@ -714,8 +786,13 @@ static int on_entity(struct mgr *m, enum verb v, char **words, size_t n)
 				 : v == V_MODIFY ? "modify"
 						 : "delete",
 				 "\"Account\", \"Cluster\", \"Coordinator\", \"QOS\", or \"User\"");
-	if (parse(m, words + 1, n - 1, e, v == V_MODIFY, &err) || mgr_load(m, &err))
+	if (parse(m, words + 1, n - 1, e, v, &err) || mgr_load(m, &err))
 		return say_error(m, &err);
+	if (v != V_LIST && !mgr_listed(m, F_CLUSTER, m->cli->conf.cluster)) {
+		cli_error(m->cli, "A cluster's accounts live in its own log: only %s can be managed here",
+			  m->cli->conf.cluster);
+		return 1;
+	}
 	switch (v) {
 	case V_ADD:
 		return mgr_add(m, e);

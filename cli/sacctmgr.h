@@ -55,7 +55,11 @@ enum mgr_field {
 	F_TREE,
 	F_START,
 	F_ID,
-	F_IGNORED,
+	F_SUB_ACCOUNTS,
+	F_ONLY_DEFAULTS,
+	F_WCKEY,
+	F_IGNORED, /* switches of listings that are taken and change nothing */
+	F_ABSENT,  /* known, and refused wherever it stands */
 	F_LIMIT,
 	F_LEGACY,
 	F_FILE,
@@ -87,6 +91,13 @@ struct mgr {
 
 /* ---- words (sacctmgr.c) ---- */
 const struct mgr_word *mgr_find(const struct mgr *m, enum mgr_field field, bool set); /* the last one; NULL */
+/* KEY, which may end in + or -, and VALUE (borrowed) as a word about a QOS or else; F_UNKNOWN where it is
+ * none. */
+struct mgr_word mgr_word_of(const char *key, size_t len, const char *value, bool qos);
+/* Is it something that an association has, or a QOS, with a sign that goes with it? */
+bool mgr_word_sets(const struct mgr_word *w, bool qos);
+/* 0 to 2 for None, Operator and Administrator, or the beginning of one; -1 for any other TEXT. */
+int mgr_admin_level(const char *text);
 const char *mgr_value(const struct mgr *m, enum mgr_field field, bool set);
 bool mgr_listed(const struct mgr *m, enum mgr_field field, const char *name); /* no such word: yes */
 int mgr_load(struct mgr *m, struct mu_err *err);
@@ -111,6 +122,12 @@ Mu__AccountsChange *mgr_change(struct mgr *m, Mu__AccountsChange__KindCase kind)
 bool mgr_confirm(struct mgr *m); /* the question, unless -i */
 /* Sends what was collected, 1,000 changes at a time. */
 int mgr_send(struct mgr *m, struct mu_err *err);
+/* Puts into P what the words behind "set" say, or without SET the others; *RET_ANY when they say anything.
+ * Lists are changed from those of HELD or OLD, which may be NULL. Fails at a value that does not read. */
+int mgr_assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *held, bool set, bool *ret_any,
+		     struct mu_err *err);
+int mgr_qos_fields(struct mgr *m, Mu__QosPut *p, const Mu__QosRow *old, bool set, bool *ret_any,
+		   struct mu_err *err);
 int mgr_add(struct mgr *m, enum mgr_entity e);
 int mgr_modify(struct mgr *m, enum mgr_entity e);
 int mgr_delete(struct mgr *m, enum mgr_entity e);

@@ -112,7 +112,7 @@ static int shares(const char *text, uint32_t *ret, struct mu_err *err)
 		*ret = 1;
 		return 0;
 	}
-	int rc = mu_number_parse("Fairshare", text, 0, 2147483646, &n, err);
+	int rc = mu_number_parse("Fairshare", text, 0, 2147483647, &n, err);
 	*ret = (uint32_t)n;
 	return rc;
 }
@@ -175,6 +175,8 @@ static char **list_value(struct mgr *m, char *const *old, size_t n_old, const st
 		char *name = named[i] + (named[i][0] == '+' || named[i][0] == '-');
 		size_t k = 0;
 
+		if (name != named[i])
+			take = named[i][0] == '-';
 		while (k < count && strcasecmp(list[k], name) != 0)
 			k++;
 		if (take && k < count) {
@@ -188,12 +190,9 @@ static char **list_value(struct mgr *m, char *const *old, size_t n_old, const st
 	return list;
 }
 
-/* Fields of an association among the words into P; *RET_ANY when there were any. OLD may be NULL. */
-static int assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *old, bool set, bool *ret_any,
-			struct mu_err *err)
+int mgr_assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *held, bool set, bool *ret_any,
+		     struct mu_err *err)
 {
-	/* += and -= change the list that holds there, which may be that of an account above. */
-	const Mu__AssocRow *held = mgr_qos_holder(m, old ? old : mgr_assoc(m, p->account, NULL, NULL));
 	int rc = 0;
 	int64_t n;
 
@@ -201,7 +200,6 @@ static int assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *old,
 		const struct mgr_word *w = &m->word[i];
 		if (w->set != set)
 			continue;
-		*ret_any = true;
 		switch (w->field) {
 		case F_SHARES:
 			p->has_shares = 1;
@@ -214,8 +212,16 @@ static int assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *old,
 			p->priority = (uint32_t)n;
 			break;
 		case F_QOS:
+			if (!p->set_qos && held) {
+				p->qos = held->qos;
+				p->n_qos = held->n_qos;
+			}
 			p->has_set_qos = p->set_qos = 1;
-			p->qos = list_value(m, held ? held->qos : NULL, held ? held->n_qos : 0, w, &p->n_qos);
+			p->qos = list_value(m, p->qos, p->n_qos, w, &p->n_qos);
+			if (p->account && !p->n_qos && *w->value && strcmp(w->value, "-1") != 0)
+				rc = mu_fail(
+				    err, MU_EQOS,
+				    "No QOS would be left, and so those of the account above would hold");
 			for (size_t k = 0; k < p->n_qos && !rc; k++)
 				if (!mgr_qos(m, p->qos[k]))
 					rc = mu_fail(
@@ -242,13 +248,23 @@ static int assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *old,
 			rc = mgr_limit_set(m, &p->limits, w, err);
 			break;
 		default:
-			*ret_any = *ret_any && i > 0 && false;
 			break;
 		}
 	}
 	*ret_any = p->has_shares || p->has_priority || p->has_set_qos || p->default_qos || p->comment ||
 		   p->parent || p->has_reset_usage || p->limits;
 	return rc;
+}
+
+/* += and -= change the list that holds at OLD (may be NULL), which may be that of an account above. */
+static int assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *old, bool set, bool *ret_any,
+			struct mu_err *err)
+{
+	const char *above = p->user ? p->account : mgr_value(m, F_PARENT, set);
+
+	if (!old)
+		old = mgr_assoc(m, above ? above : "root", NULL, NULL);
+	return mgr_assoc_fields(m, p, mgr_qos_holder(m, old), set, ret_any, err);
 }
 
 static Mu__AssocPut *new_assoc(struct mgr *m, const char *account, const char *user, const char *partition)
@@ -381,9 +397,9 @@ static int add_user(struct mgr *m)
 			c->user->name = names[i];
 			c->user->has_create = c->user->create = 1;
 			c->user->default_account = (char *)(own ? own : n_acct ? acct[0] : NULL);
-			if (admin && strncasecmp(admin, "none", 1) != 0) {
+			if (admin && mgr_admin_level(admin) > 0) {
 				c->user->has_admin = 1;
-				c->user->admin = strncasecmp(admin, "operator", 1) == 0 ? 1 : 2;
+				c->user->admin = (uint32_t)mgr_admin_level(admin);
 			}
 		}
 		for (size_t k = 0; k < n_acct; k++) {
@@ -411,8 +427,8 @@ static int add_user(struct mgr *m)
 
 /* ---- QOS ---- */
 
-static int qos_fields(struct mgr *m, Mu__QosPut *p, const Mu__QosRow *old, bool set, bool *ret_any,
-		      struct mu_err *err)
+int mgr_qos_fields(struct mgr *m, Mu__QosPut *p, const Mu__QosRow *old, bool set, bool *ret_any,
+		   struct mu_err *err)
 {
 	int rc = 0;
 	int64_t n;
@@ -471,6 +487,8 @@ static int qos_fields(struct mgr *m, Mu__QosPut *p, const Mu__QosRow *old, bool 
 			break;
 		case F_RAW_USAGE:
 			p->has_reset_usage = p->reset_usage = 1;
+			if (strcmp(w->value, "0") != 0)
+				rc = mu_fail(err, MU_EINVAL, "RawUsage can only be set to 0");
 			break;
 		case F_LIMIT:
 		case F_LEGACY:
@@ -507,7 +525,7 @@ static int add_qos(struct mgr *m)
 		mu__qos_put__init(c->qos);
 		c->qos->name = names[i];
 		c->qos->has_create = c->qos->create = 1;
-		if (qos_fields(m, c->qos, NULL, false, &any, &err))
+		if (mgr_qos_fields(m, c->qos, NULL, false, &any, &err))
 			return fail(m, &err);
 	}
 	if (!fresh)
@@ -604,9 +622,7 @@ static bool chosen(const struct mgr *m, const Mu__AssocRow *a, bool users)
 		return false;
 	if (!users && !mgr_listed(m, F_NAME, a->account))
 		return false;
-	return mgr_listed(m, F_ACCOUNT, a->account) && mgr_listed(m, F_CLUSTER, cluster(m)) &&
-	       mgr_listed(m, F_PARTITION, a->partition) &&
-	       mgr_listed(m, F_PARENT, a->parent ? a->parent : "root");
+	return mgr_assoc_wanted(m, a);
 }
 
 static int modified(struct mgr *m, const char *what)
@@ -647,8 +663,7 @@ static int modify_account(struct mgr *m)
 	size_t n = 0, own = 0;
 
 	for (size_t i = 0; i < m->accounts && (desc || org); i++) {
-		if (!mgr_listed(m, F_NAME, m->account[i]->name) ||
-		    !mgr_listed(m, F_ACCOUNT, m->account[i]->name))
+		if (!mgr_account_wanted(m, m->account[i]))
 			continue;
 		if (!own++)
 			mgr_say(m, " Modified accounts...\n");
@@ -673,7 +688,7 @@ static int modify_user(struct mgr *m)
 
 	for (size_t i = 0; i < m->users && (admin || own); i++) {
 		const char *name = m->user[i]->name;
-		if (!mgr_listed(m, F_NAME, name) || !mgr_listed(m, F_USER, name))
+		if (!mgr_user_wanted(m, m->user[i]))
 			continue;
 		if (own && !mgr_assoc(m, own, name, NULL)) {
 			fprintf(stderr, " User '%s' has no association with account '%s'; add it first\n",
@@ -689,9 +704,7 @@ static int modify_user(struct mgr *m)
 		c->user->name = (char *)name;
 		c->user->default_account = (char *)own;
 		c->user->has_admin = admin != NULL;
-		c->user->admin = !admin || strncasecmp(admin, "none", 1) == 0 ? 0
-				 : strncasecmp(admin, "operator", 1) == 0     ? 1
-									      : 2;
+		c->user->admin = admin ? (uint32_t)mgr_admin_level(admin) : 0;
 	}
 	if (modify_assocs(m, true, &n, &err))
 		return fail(m, &err);
@@ -705,12 +718,12 @@ static int modify_qos(struct mgr *m)
 
 	for (size_t i = 0; i < m->qoses; i++) {
 		bool any = false;
-		if (!mgr_listed(m, F_NAME, m->qos[i]->name) || !mgr_listed(m, F_QOS, m->qos[i]->name))
+		if (!mgr_qos_wanted(m, m->qos[i]))
 			continue;
 		Mu__QosPut *p = mu_arena_alloc(&m->cli->arena, sizeof *p);
 		mu__qos_put__init(p);
 		p->name = m->qos[i]->name;
-		if (qos_fields(m, p, m->qos[i], true, &any, &err))
+		if (mgr_qos_fields(m, p, m->qos[i], true, &any, &err))
 			return fail(m, &err);
 		if (!any)
 			continue;
@@ -902,12 +915,11 @@ static int delete_account(struct mgr *m)
 
 static int delete_user(struct mgr *m)
 {
-	size_t n, n_acct;
+	size_t n;
 	const char *given = mgr_value(m, F_ACCOUNT, false), *part = mgr_value(m, F_PARTITION, false);
 	char **names = names_of(m, F_USER, &n);
 
-	(void)cli_split(&m->cli->arena, given ? given : "", &n_acct);
-	for (size_t i = 0; i < n && !n_acct && !part; i++) {
+	for (size_t i = 0; i < n && !given && !part; i++) {
 		if (!mgr_user(m, names[i]))
 			continue;
 		if (!m->changes)
@@ -915,7 +927,7 @@ static int delete_user(struct mgr *m)
 		mgr_say(m, "  %s\n", names[i]);
 		new_remove(m)->user = names[i];
 	}
-	for (size_t i = 0; i < m->assocs && (n_acct || part) && n; i++) {
+	for (size_t i = 0; i < m->assocs && (given || part) && n; i++) {
 		const Mu__AssocRow *a = m->assoc[i];
 		if (!chosen(m, a, true))
 			continue;

@@ -32,6 +32,19 @@ static void list_out(FILE *f, const char *name, char *const *list, size_t n)
 	mu_buf_free(&text);
 }
 
+/* In the quotes that TEXT (may be NULL) does not have itself. */
+static void text_out(FILE *f, const char *name, const char *text)
+{
+	char quote = text && strchr(text, '\'') ? '"' : '\'';
+
+	fprintf(f, ":%s=%c%s%c", name, quote, text ? text : "", quote);
+}
+
+static void milli_out(FILE *f, const char *name, uint32_t milli)
+{
+	fprintf(f, ":%s=%u.%03u", name, milli / 1000, milli % 1000);
+}
+
 static void assoc_out(FILE *f, const Mu__AssocRow *a)
 {
 	if (a->has_shares && a->shares == 2147483647u)
@@ -43,13 +56,16 @@ static void assoc_out(FILE *f, const Mu__AssocRow *a)
 	list_out(f, "QOS", a->qos, a->n_qos);
 	if (a->default_qos)
 		fprintf(f, ":DefaultQOS='%s'", a->default_qos);
+	if (a->comment)
+		text_out(f, "Comment", a->comment);
 	limits_out(f, a->limits);
 	fputc('\n', f);
 }
 
 static void qos_out(FILE *f, const Mu__QosRow *q)
 {
-	fprintf(f, "QOS - '%s':Description='%s'", q->name, q->description ? q->description : "");
+	fprintf(f, "QOS - '%s'", q->name);
+	text_out(f, "Description", q->description);
 	if (q->priority)
 		fprintf(f, ":Priority=%u", q->priority);
 	list_out(f, "Flags", q->flag, q->n_flag);
@@ -59,8 +75,17 @@ static void qos_out(FILE *f, const Mu__QosRow *q)
 	if (q->grace_sec)
 		fprintf(f, ":GraceTime=%lld", (long long)q->grace_sec);
 	if (q->has_usage_factor_milli)
-		fprintf(f, ":UsageFactor=%u.%03u", q->usage_factor_milli / 1000,
-			q->usage_factor_milli % 1000);
+		milli_out(f, "UsageFactor", q->usage_factor_milli);
+	if (q->usage_threshold_milli)
+		milli_out(f, "UsageThreshold", q->usage_threshold_milli);
+	if (q->limit_factor_milli)
+		milli_out(f, "LimitFactor", q->limit_factor_milli);
+	if (q->has_exempt_sec && q->exempt_sec >= 0) {
+		char span[32];
+
+		mu_span_print(q->exempt_sec, 0, span);
+		text_out(f, "PreemptExemptTime", span);
+	}
 	limits_out(f, q->limits);
 	fputc('\n', f);
 }
@@ -109,9 +134,9 @@ static void below(FILE *f, const struct mgr *m, const char *account, int depth)
 			continue;
 		}
 		const Mu__AccountRow *row = mgr_account(m, a->account);
-		fprintf(f, "Account - '%s':Description='%s':Organization='%s'", a->account,
-			row && row->description ? row->description : "",
-			row && row->organization ? row->organization : "");
+		fprintf(f, "Account - '%s'", a->account);
+		text_out(f, "Description", row ? row->description : NULL);
+		text_out(f, "Organization", row ? row->organization : NULL);
 		assoc_out(f, a);
 	}
 	for (size_t i = 0; i < m->assocs && depth < 100; i++) {
@@ -176,9 +201,9 @@ int mgr_dump(struct mgr *m, char **words, size_t n)
 struct loading {
 	struct mgr *m;
 	const char *file, *parent;
-	unsigned line;
-	Mu__AccountsChange *coordinates[1024];
-	size_t coordinate_count;
+	bool renamed;	   /* the file is meant for this cluster, whichever it names */
+	bool wckeys;	   /* some were passed over */
+	struct mgr *later; /* changes that may name what a later line makes */
 	char **known; /* what a dump would write now: each line behind the name of its parent, in order */
 	size_t known_count;
 };
@@ -230,247 +255,273 @@ static int learn(struct loading *l, struct mu_err *err)
 	return 0;
 }
 
-static char *field_value(struct loading *l, char **cursor, char **ret_key)
+/* A colon ends a value, but not within a time (1:00:00) or before the type of a device (gres/gpu:a100=2). */
+static char *bare_end(char *value)
 {
-	char *key = *cursor;
-	size_t len = strcspn(key, "=:");
-	char *value;
+	bool device = false;
 
-	*ret_key = key;
-	if (key[len] != '=') {
-		*cursor = key + len + (key[len] == ':');
-		key[len] = 0;
-		return mu_arena_strdup(&l->m->cli->arena, "");
+	for (;; value++) {
+		device = strncmp(value, "gres/", 5) == 0 || (device && *value != '=');
+		if (!*value || (*value == ':' && !device && (value[1] < '0' || value[1] > '9')))
+			return value;
 	}
-	key[len] = 0;
-	value = key + len + 1;
+}
+
+/* Cuts the value at *CURSOR out of its line, and moves on. NULL: its quote does not end. */
+static char *next_value(char **cursor)
+{
+	char *value = *cursor, *end = bare_end(value);
+
 	if (*value == '\'' || *value == '"') {
 		char quote = *value++;
-		char *end = strchr(value, quote);
+
+		for (end = strchr(value, quote); end && end[1] && end[1] != ':';)
+			end = strchr(end + 1, quote);
 		if (!end)
 			return NULL;
-		*end = 0;
-		*cursor = end + 1 + (end[1] == ':');
-		return value;
+		*end++ = 0;
 	}
-	len = strcspn(value, ":");
-	*cursor = value + len + (value[len] == ':');
-	value[len] = 0;
+	*cursor = end + (*end == ':');
+	*end = 0;
 	return value;
 }
 
-static int bad(const struct loading *l, struct mu_err *err, const char *what)
+static void coordinate(struct loading *l, char *user, const char *accounts)
 {
-	return mu_fail(err, MU_ESYNTAX, "%s:%u: %s", l->file, l->line, what);
+	struct mu_arena *arena = &l->m->cli->arena;
+	size_t n;
+	char **name = cli_split(arena, accounts, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		Mu__AccountPut a = MU__ACCOUNT_PUT__INIT;
+
+		a.name = name[i];
+		a.coordinator_add = mu_arena_dup(arena, &user, sizeof user);
+		a.n_coordinator_add = 1;
+		mgr_change(l->later, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)->account =
+		    mu_arena_dup(arena, &a, sizeof a);
+	}
 }
 
-/* A limit, or a list, or a number of the association. */
-static int assoc_field(struct loading *l, Mu__AssocPut *p, const char *key, const char *value,
-		       struct mu_err *err)
+static bool belongs(const struct mgr_word *w, enum mgr_entity e)
 {
-	bool many;
-	struct mgr_word w = {.field = F_LIMIT, .sign = '=', .value = value};
-
-	if (strcasecmp(key, "Fairshare") == 0 || strcasecmp(key, "Shares") == 0) {
-		p->has_shares = 1;
-		p->shares =
-		    strcasecmp(value, "parent") == 0 ? 2147483647u : (uint32_t)strtoul(value, NULL, 10);
-		return 0;
-	}
-	if (strcasecmp(key, "Priority") == 0) {
-		p->has_priority = 1;
-		p->priority = (uint32_t)strtoul(value, NULL, 10);
-		return 0;
-	}
-	if (strcasecmp(key, "QOS") == 0) {
-		p->has_set_qos = p->set_qos = 1;
-		p->qos = cli_split(&l->m->cli->arena, value, &p->n_qos);
-		return 0;
-	}
-	if (strcasecmp(key, "DefaultQOS") == 0) {
-		p->default_qos = (char *)value;
-		return 0;
-	}
-	w.limit = mgr_limit_of(key, strlen(key), false, &many);
-	if (w.limit == mgr_limits)
-		return bad(l, err, mu_arena_printf(&l->m->cli->arena, "unknown field '%s'", key));
-	return mgr_limit_set(l->m, &p->limits, &w, err);
+	if (w->field == F_DEFAULT_ACCOUNT || w->field == F_PARTITION || w->field == F_WCKEY)
+		return e == MGR_USER;
+	if (w->field == F_ADMIN)
+		return e == MGR_USER && mgr_admin_level(w->value) >= 0;
+	if (e == MGR_ACCOUNT && (w->field == F_DESCRIPTION || w->field == F_ORGANIZATION))
+		return true;
+	return mgr_word_sets(w, e == MGR_QOS);
 }
 
-static Mu__AssocPut *assoc_put(struct loading *l, const char *account, const char *user)
+/* The fields of a line become the words of a command, and so mean the same. */
+static int read_fields(struct loading *l, enum mgr_entity e, char *name, char *rest, struct mu_err *err)
 {
-	Mu__AssocPut *p = mu_arena_alloc(&l->m->cli->arena, sizeof *p);
+	struct mgr *m = l->m;
 
-	mu__assoc_put__init(p);
-	p->account = (char *)account;
-	p->user = (char *)user;
-	p->has_create = p->create = 1;
-	return p;
+	for (m->words = 0; *rest;) {
+		const char *key = rest;
+		size_t len = strcspn(key, "=:");
+
+		if (key[len] != '=' || m->words == MGR_WORDS_MAX)
+			return mu_fail(err, MU_ESYNTAX, "a line is written KIND - 'name':Field=value");
+		rest[len] = 0;
+		rest += len + 1;
+		struct mgr_word w = mgr_word_of(key, len, next_value(&rest), e == MGR_QOS);
+
+		if (!w.value)
+			return mu_fail(err, MU_ESYNTAX, "a quote does not end");
+		if (e == MGR_USER && strcasecmp(key, "Coordinator") == 0)
+			coordinate(l, name, w.value);
+		else if (belongs(&w, e))
+			m->word[m->words++] = w;
+		else
+			return mu_fail(err, MU_ESYNTAX, "unknown field '%s=%s'", key, w.value);
+		l->wckeys = l->wckeys || w.field == F_WCKEY;
+	}
+	return 0;
 }
 
-static int load_qos(struct loading *l, char *name, char *rest, struct mu_err *err)
+/* The rows follow the file as far as later lines ask them: which QOS there are, and which hold at an account.
+ */
+static void note_account(struct mgr *m, const Mu__AssocPut *p)
 {
-	Mu__QosPut *q = mu_arena_alloc(&l->m->cli->arena, sizeof *q);
-	struct mgr_word w = {.field = F_LIMIT, .sign = '='};
-	char *key, *value;
-	bool many;
-	int rc = 0;
+	Mu__AssocRow *row = mgr_assoc(m, p->account, NULL, NULL), fresh = MU__ASSOC_ROW__INIT;
 
-	mu__qos_put__init(q);
-	q->name = name;
-	q->has_create = q->create = 1;
-	while (*rest && !rc) {
-		value = field_value(l, &rest, &key);
-		if (!value)
-			return bad(l, err, "a quote does not end");
-		if (strcasecmp(key, "Description") == 0) {
-			q->description = value;
-		} else if (strcasecmp(key, "Priority") == 0) {
-			q->has_priority = 1;
-			q->priority = (uint32_t)strtoul(value, NULL, 10);
-		} else if (strcasecmp(key, "Flags") == 0) {
-			q->has_set_flags = q->set_flags = 1;
-			q->flag = cli_split(&l->m->cli->arena, value, &q->n_flag);
-		} else if (strcasecmp(key, "Preempt") == 0) {
-			q->has_set_preempt = q->set_preempt = 1;
-			q->preempt = cli_split(&l->m->cli->arena, value, &q->n_preempt);
-		} else if (strcasecmp(key, "PreemptMode") == 0) {
-			q->preempt_mode = value;
-		} else if (strcasecmp(key, "GraceTime") == 0) {
-			q->has_grace_sec = 1;
-			q->grace_sec = strtoll(value, NULL, 10);
-		} else if (strcasecmp(key, "UsageFactor") == 0) {
-			q->has_usage_factor_milli = 1;
-			q->usage_factor_milli = (uint32_t)(strtod(value, NULL) * 1000 + 0.5);
-		} else {
-			w.value = value;
-			w.limit = mgr_limit_of(key, strlen(key), true, &many);
-			rc = w.limit == mgr_limits
-				 ? bad(l, err, mu_arena_printf(&l->m->cli->arena, "unknown field '%s'", key))
-				 : mgr_limit_set(l->m, &q->limits, &w, err);
-		}
+	if (!row)
+		row = m->assoc[m->assocs++] = mu_arena_dup(&m->cli->arena, &fresh, sizeof fresh);
+	row->account = p->account;
+	if (p->parent)
+		row->parent = p->parent;
+	if (p->set_qos) {
+		row->qos = p->qos;
+		row->n_qos = p->n_qos;
 	}
-	if (!rc)
-		mgr_change(l->m, MU__ACCOUNTS_CHANGE__KIND_QOS)->qos = q;
+}
+
+/* LIST of COUNT pointers, with room for one more for each line of TEXT. */
+static void *widened(struct mgr *m, const void *list, size_t count, const char *text)
+{
+	size_t room = count + 1;
+
+	for (; *text; text++)
+		room += *text == '\n';
+	void *wide = mu_arena_alloc(&m->cli->arena, room * sizeof(void *));
+	return count ? memcpy(wide, list, count * sizeof(void *)) : wide;
+}
+
+static int load_assoc(struct loading *l, const char *account, char *user, struct mu_err *err)
+{
+	struct mgr *m = l->m;
+	Mu__AssocPut p = MU__ASSOC_PUT__INIT;
+	const Mu__AssocRow *old = mgr_assoc(m, account, NULL, NULL);
+	bool any;
+
+	p.account = (char *)account;
+	p.user = user;
+	p.partition = (char *)mgr_value(m, F_PARTITION, false);
+	p.has_create = p.create = 1;
+	if (!user && (!old || strcmp(old->parent ? old->parent : "root", l->parent) != 0))
+		p.parent = (char *)l->parent;
+	int rc =
+	    mgr_assoc_fields(m, &p, mgr_qos_holder(m, mgr_assoc(m, l->parent, NULL, NULL)), false, &any, err);
+
+	if (!user)
+		note_account(m, &p);
+	mgr_change(m, MU__ACCOUNTS_CHANGE__KIND_ASSOC)->assoc = mu_arena_dup(&m->cli->arena, &p, sizeof p);
 	return rc;
 }
 
-static int load_account(struct loading *l, char *name, char *rest, bool cluster, struct mu_err *err)
+/* It is made now and gets its fields last: it may preempt one of a later line. */
+static int load_qos(struct loading *l, char *name, struct mu_err *err)
 {
-	Mu__AccountPut *a = mu_arena_alloc(&l->m->cli->arena, sizeof *a);
-	Mu__AssocPut *p = assoc_put(l, cluster ? "root" : name, NULL);
-	char *key, *value;
-	int rc = 0;
+	struct mgr *m = l->m;
+	struct mu_arena *arena = &m->cli->arena;
+	Mu__QosPut q = MU__QOS_PUT__INIT;
+	Mu__QosRow row = MU__QOS_ROW__INIT;
+	bool any = false;
 
-	mu__account_put__init(a);
-	a->name = name;
-	a->has_create = a->create = 1;
-	while (*rest && !rc) {
-		value = field_value(l, &rest, &key);
-		if (!value)
-			return bad(l, err, "a quote does not end");
-		if (strcasecmp(key, "Description") == 0)
-			a->description = value;
-		else if (strcasecmp(key, "Organization") == 0)
-			a->organization = value;
-		else
-			rc = assoc_field(l, p, key, value, err);
+	q.name = row.name = name;
+	q.has_create = q.create = 1;
+	if (!mgr_qos(m, name)) {
+		m->qos[m->qoses++] = mu_arena_dup(arena, &row, sizeof row);
+		mgr_change(m, MU__ACCOUNTS_CHANGE__KIND_QOS)->qos = mu_arena_dup(arena, &q, sizeof q);
 	}
-	if (rc)
-		return rc;
-	if (!cluster) {
-		mgr_change(l->m, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)->account = a;
-		const Mu__AssocRow *old = mgr_assoc(l->m, name, NULL, NULL);
-		if (!old || strcmp(old->parent ? old->parent : "root", l->parent) != 0)
-			p->parent = (char *)l->parent;
-	}
-	mgr_change(l->m, MU__ACCOUNTS_CHANGE__KIND_ASSOC)->assoc = p;
-	return 0;
+	int rc = mgr_qos_fields(m, &q, mgr_qos(m, name), false, &any, err);
+
+	mgr_change(l->later, MU__ACCOUNTS_CHANGE__KIND_QOS)->qos = mu_arena_dup(arena, &q, sizeof q);
+	return rc;
 }
 
-static int load_user(struct loading *l, char *name, char *rest, struct mu_err *err)
+static int load_account(struct loading *l, char *name, struct mu_err *err)
 {
-	Mu__UserPut *u = mu_arena_alloc(&l->m->cli->arena, sizeof *u);
-	Mu__AssocPut *p = assoc_put(l, l->parent, name);
-	const Mu__UserRow *old = mgr_user(l->m, name);
-	char *key, *value;
-	int rc = 0;
+	Mu__AccountPut a = MU__ACCOUNT_PUT__INIT;
 
-	mu__user_put__init(u);
-	u->name = name;
-	u->has_create = u->create = 1;
-	while (*rest && !rc) {
-		value = field_value(l, &rest, &key);
-		if (!value)
-			return bad(l, err, "a quote does not end");
-		if (strcasecmp(key, "DefaultAccount") == 0) {
-			if (strcmp(value, l->parent) == 0) /* Others are there later in the file. */
-				u->default_account = value;
-		} else if (strcasecmp(key, "AdminLevel") == 0) {
-			unsigned level = strncasecmp(value, "o", 1) == 0   ? 1
-					 : strncasecmp(value, "a", 1) == 0 ? 2
-									   : 0;
-			u->has_admin = !old || old->admin != level;
-			u->admin = level;
-		} else if (strcasecmp(key, "Partition") == 0) {
-			p->partition = value;
-		} else if (strcasecmp(key, "Coordinator") == 0) {
-			size_t n;
-			char **accounts = cli_split(&l->m->cli->arena, value, &n);
-			for (size_t i = 0; i < n && l->coordinate_count < 1024; i++) {
-				Mu__AccountsChange *c = mu_arena_alloc(&l->m->cli->arena, sizeof *c);
-				mu__accounts_change__init(c);
-				c->kind_case = MU__ACCOUNTS_CHANGE__KIND_ACCOUNT;
-				c->account = mu_arena_alloc(&l->m->cli->arena, sizeof *c->account);
-				mu__account_put__init(c->account);
-				c->account->name = accounts[i];
-				c->account->coordinator_add =
-				    mu_arena_alloc(&l->m->cli->arena, sizeof(char *));
-				c->account->coordinator_add[0] = name;
-				c->account->n_coordinator_add = 1;
-				l->coordinates[l->coordinate_count++] = c;
-			}
-		} else if (strncasecmp(key, "Default", 7) != 0 || strcasecmp(key, "DefaultQOS") == 0) {
-			rc = assoc_field(l, p, key, value, err);
-		}
+	a.name = name;
+	a.has_create = a.create = 1;
+	a.description = (char *)mgr_value(l->m, F_DESCRIPTION, false);
+	a.organization = (char *)mgr_value(l->m, F_ORGANIZATION, false);
+	mgr_change(l->m, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT)->account =
+	    mu_arena_dup(&l->m->cli->arena, &a, sizeof a);
+	return load_assoc(l, name, NULL, err);
+}
+
+static int load_user(struct loading *l, char *name, struct mu_err *err)
+{
+	struct mgr *m = l->m;
+	struct mu_arena *arena = &m->cli->arena;
+	Mu__UserPut u = MU__USER_PUT__INIT;
+	const Mu__UserRow *old = mgr_user(m, name);
+	const char *admin = mgr_value(m, F_ADMIN, false), *own = mgr_value(m, F_DEFAULT_ACCOUNT, false);
+
+	u.name = name;
+	if (!old) { /* Where no line says which, the first account is the default. */
+		Mu__UserRow row = MU__USER_ROW__INIT;
+
+		row.name = name;
+		row.default_account = u.default_account = (char *)l->parent;
+		old = m->user[m->users++] = mu_arena_dup(arena, &row, sizeof row);
+		u.has_create = u.create = 1;
+		mgr_change(m, MU__ACCOUNTS_CHANGE__KIND_USER)->user = mu_arena_dup(arena, &u, sizeof u);
 	}
-	if (rc)
-		return rc;
-	mgr_change(l->m, MU__ACCOUNTS_CHANGE__KIND_USER)->user = u;
-	mgr_change(l->m, MU__ACCOUNTS_CHANGE__KIND_ASSOC)->assoc = p;
-	return 0;
+	u.admin = admin ? (uint32_t)mgr_admin_level(admin) : old->admin;
+	u.has_admin = u.admin != old->admin;
+	u.default_account =
+	    own && !(old->default_account && strcmp(own, old->default_account) == 0) ? (char *)own : NULL;
+	if (u.has_admin || u.default_account)
+		mgr_change(l->later, MU__ACCOUNTS_CHANGE__KIND_USER)->user =
+		    mu_arena_dup(arena, &u, sizeof u);
+	return load_assoc(l, l->parent, name, err);
+}
+
+static int load_cluster(struct loading *l, char *name, struct mu_err *err)
+{
+	const char *own = l->m->cli->conf.cluster;
+
+	if (!l->renamed && strcmp(name, own) != 0)
+		return mu_fail(err, MU_EINVAL,
+			       "the cluster here is %s; Cluster=%s loads the file all the same", own, own);
+	l->parent = "root";
+	return load_assoc(l, "root", NULL, err);
 }
 
 static int load_line(struct loading *l, char *line, struct mu_err *err)
 {
-	char *dash = strstr(line, " - "), *name, *end, *rest;
+	static const struct {
+		const char *word;
+		enum mgr_entity e;
+		int (*load)(struct loading *l, char *name, struct mu_err *err);
+	} kinds[] = {{"QOS", MGR_QOS, load_qos},
+		     {"Cluster", MGR_CLUSTER, load_cluster},
+		     {"Account", MGR_ACCOUNT, load_account},
+		     {"Project", MGR_ACCOUNT, load_account},
+		     {"User", MGR_USER, load_user}};
 
-	line[strcspn(line, "\r\n")] = 0;
+	line += strspn(line, " \t");
+	for (size_t len = strlen(line); len && strchr(" \t\r", line[len - 1]);)
+		line[--len] = 0;
 	if (!*line || *line == '#' || is_known(l, line))
 		return 0;
-	if (!dash || (dash[3] != '\'' && dash[3] != '"') || !(end = strchr(dash + 4, dash[3])))
-		return bad(l, err, "a line is written KIND - 'name':Field=value");
-	*dash = *end = 0;
-	name = dash + 4;
-	rest = end + 1 + (end[1] == ':');
+	char *dash = strstr(line, " - "), *rest = dash ? dash + 3 : NULL,
+	     *name = rest ? next_value(&rest) : NULL;
+
+	if (!name)
+		return mu_fail(err, MU_ESYNTAX, "a line is written KIND - 'name':Field=value");
+	*dash = 0;
 	if (strcasecmp(line, "Parent") == 0) {
 		l->parent = name;
 		return 0;
 	}
-	if (strcasecmp(line, "QOS") == 0)
-		return load_qos(l, name, rest, err);
-	if (strcasecmp(line, "Account") == 0 || strcasecmp(line, "Project") == 0)
-		return load_account(l, name, rest, false, err);
-	if (strcasecmp(line, "User") == 0)
-		return load_user(l, name, rest, err);
-	if (strcasecmp(line, "Cluster") != 0)
-		return bad(l, err,
-			   "Misformatted line: only QOS, Cluster, Parent, Account and User begin one");
-	if (strcmp(name, l->m->cli->conf.cluster) != 0)
-		return bad(
-		    l, err,
-		    mu_arena_printf(&l->m->cli->arena, "the cluster here is %s", l->m->cli->conf.cluster));
-	return load_account(l, name, rest, true, err);
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+		if (strcasecmp(line, kinds[i].word) != 0)
+			continue;
+		int rc = read_fields(l, kinds[i].e, name, rest, err);
+		return rc ? rc : kinds[i].load(l, name, err);
+	}
+	return mu_fail(err, MU_ESYNTAX,
+		       "Misformatted line: only QOS, Cluster, Parent, Account and User begin one");
+}
+
+static int load_text(struct loading *l, char *text, struct mu_err *err)
+{
+	struct mgr *m = l->m;
+
+	l->later = mu_arena_dup(&m->cli->arena, m, sizeof *m);
+	m->assoc = widened(m, m->assoc, m->assocs, text);
+	m->user = widened(m, m->user, m->users, text);
+	m->qos = widened(m, m->qos, m->qoses, text);
+	for (unsigned line = 1; text; line++) {
+		struct mu_err why = {0};
+		int rc = load_line(l, strsep(&text, "\n"), &why);
+
+		if (rc)
+			return mu_fail(err, rc, "%s:%u: %s", l->file, line, why.text);
+	}
+	for (size_t i = 0; i < l->later->changes; i++)
+		*mgr_change(m, l->later->change[i]->kind_case) = *l->later->change[i];
+	if (l->wckeys)
+		fprintf(stderr, " WCKeys and DefaultWCKey are not loaded: wckeys are words of jobs alone\n");
+	return 0;
 }
 
 int mgr_read(struct mgr *m, char **words, size_t n)
@@ -493,6 +544,12 @@ int mgr_read(struct mgr *m, char **words, size_t n)
 				     "load clean is not part of this version: delete the accounts first");
 		else if (!words[i][k])
 			l->file = words[i];
+		else if (strncasecmp(words[i], "cluster", k) == 0 &&
+			 strcmp(words[i] + k + 1, m->cli->conf.cluster) == 0)
+			l->renamed = true;
+		else
+			rc = mu_fail(&err, MU_EINVAL, "load takes File= and Cluster=%s, not %s",
+				     m->cli->conf.cluster, words[i]);
 	}
 	if (!rc && !l->file)
 		rc = mu_fail(&err, MU_EINVAL, "No filename was given: load file=NAME");
@@ -500,18 +557,8 @@ int mgr_read(struct mgr *m, char **words, size_t n)
 		rc = cli_read_file(l->file, 64 << 20, &m->cli->arena, &text, &len, &err);
 	if (!rc)
 		rc = learn(l, &err);
-	for (char *line = text; !rc && line && *line;) {
-		char *next = strchr(line, '\n');
-		if (next)
-			*next++ = 0;
-		l->line++;
-		rc = load_line(l, line, &err);
-		line = next;
-	}
-	for (size_t i = 0; i < l->coordinate_count && !rc; i++) {
-		Mu__AccountsChange *c = mgr_change(m, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT);
-		*c = *l->coordinates[i];
-	}
+	if (!rc)
+		rc = load_text(l, text, &err);
 	if (rc) {
 		cli_error(m->cli, "%s", err.text);
 		return 1;

@@ -441,15 +441,65 @@ static int close_list(struct listing *l)
 	return 0;
 }
 
+/* Is A's account among those that FIELD names, or with WithSubAccounts one above it? */
+static bool account_listed(const struct mgr *m, enum mgr_field field, const Mu__AssocRow *a)
+{
+	const char *name = a->account;
+
+	for (int i = 0; i < 100 && !mgr_listed(m, field, name); i++) {
+		a = mgr_find(m, F_SUB_ACCOUNTS, false) ? mgr_assoc(m, name, NULL, NULL) : NULL;
+		if (!a || strcmp(name, "root") == 0)
+			return false;
+		name = a->parent ? a->parent : "root";
+	}
+	return true;
+}
+
+static bool qos_listed(const struct mgr *m, const Mu__AssocRow *a)
+{
+	bool yes = !mgr_find(m, F_QOS, false);
+	const Mu__AssocRow *held = yes ? NULL : mgr_qos_holder(m, a);
+
+	for (size_t i = 0; held && i < held->n_qos && !yes; i++)
+		yes = mgr_listed(m, F_QOS, held->qos[i]);
+	return yes;
+}
+
+/* U may be NULL: the association of an account. */
+static bool user_fits(const struct mgr *m, const Mu__UserRow *u)
+{
+	const char *admin = mgr_value(m, F_ADMIN, false);
+
+	return mgr_listed(m, F_DEFAULT_ACCOUNT, u ? u->default_account : NULL) &&
+	       (!admin || (u && (int)u->admin == mgr_admin_level(admin)));
+}
+
+/* Conditions about the user and the account of A. */
+static bool owners_fit(const struct mgr *m, const Mu__AssocRow *a)
+{
+	const Mu__UserRow *u = mgr_user(m, a->user);
+	const Mu__AccountRow *row = mgr_account(m, a->account);
+
+	if (mgr_find(m, F_ONLY_DEFAULTS, false) &&
+	    !(u && u->default_account && strcmp(u->default_account, a->account) == 0))
+		return false;
+	return user_fits(m, u) && mgr_listed(m, F_DESCRIPTION, row ? row->description : NULL) &&
+	       mgr_listed(m, F_ORGANIZATION, row ? row->organization : NULL);
+}
+
 bool mgr_assoc_wanted(const struct mgr *m, const Mu__AssocRow *a)
 {
-	const char *ids = mgr_value(m, F_ID, false);
+	bool hangs = !(a->user && *a->user) && strcmp(a->account, "root") != 0;
+	char id[16];
 
-	return mgr_listed(m, F_ACCOUNT, a->account) && mgr_listed(m, F_USER, a->user ? a->user : "") &&
-	       mgr_listed(m, F_PARTITION, a->partition ? a->partition : "") &&
-	       mgr_listed(m, F_CLUSTER, m->cli->conf.cluster) &&
-	       mgr_listed(m, F_PARENT, a->parent ? a->parent : "root") &&
-	       (!ids || strtoul(ids, NULL, 10) == a->id);
+	snprintf(id, sizeof id, "%u", a->id);
+	return account_listed(m, F_ACCOUNT, a) && mgr_listed(m, F_USER, a->user) &&
+	       mgr_listed(m, F_PARTITION, a->partition) && mgr_listed(m, F_CLUSTER, m->cli->conf.cluster) &&
+	       mgr_listed(m, F_PARENT,
+			  !hangs      ? ""
+			  : a->parent ? a->parent
+				      : "root") &&
+	       mgr_listed(m, F_ID, id) && qos_listed(m, a) && owners_fit(m, a);
 }
 
 #define ASSOC_FORMAT                                                                                   \
@@ -470,7 +520,7 @@ static int list_assocs(struct mgr *m, const char *fallback, bool users, bool acc
 		if (!mgr_assoc_wanted(m, a) || (user ? !users : !accounts))
 			continue;
 		if ((users && !accounts && !mgr_listed(m, F_NAME, a->user)) ||
-		    (accounts && !users && !mgr_listed(m, F_NAME, a->account)))
+		    (accounts && !account_listed(m, F_NAME, a)))
 			continue;
 		put(&l, &(struct cli_mgr_cell){.m = m,
 					       .assoc = a,
@@ -492,7 +542,14 @@ static bool with_assoc(const struct mgr *m)
 
 bool mgr_account_wanted(const struct mgr *m, const Mu__AccountRow *a)
 {
-	return mgr_listed(m, F_NAME, a->name) && mgr_listed(m, F_ACCOUNT, a->name);
+	for (size_t k = 0; k < m->assocs; k++) {
+		const Mu__AssocRow *place = m->assoc[k];
+
+		if (strcmp(place->account, a->name) == 0 && account_listed(m, F_NAME, place) &&
+		    mgr_assoc_wanted(m, place))
+			return true;
+	}
+	return false;
 }
 
 static int list_accounts(struct mgr *m)
@@ -519,13 +576,13 @@ static int list_accounts(struct mgr *m)
 
 bool mgr_user_wanted(const struct mgr *m, const Mu__UserRow *u)
 {
-	bool in = !mgr_find(m, F_ACCOUNT, false);
+	bool in = !mgr_find(m, F_ACCOUNT, false) && !mgr_find(m, F_PARTITION, false) &&
+		  !mgr_find(m, F_QOS, false) && !mgr_find(m, F_PARENT, false) && !mgr_find(m, F_ID, false);
 
 	for (size_t k = 0; k < m->assocs && !in; k++)
 		in = m->assoc[k]->user && strcmp(m->assoc[k]->user, u->name) == 0 &&
-		     mgr_listed(m, F_ACCOUNT, m->assoc[k]->account);
-	return in && mgr_listed(m, F_NAME, u->name) && mgr_listed(m, F_USER, u->name) &&
-	       mgr_listed(m, F_DEFAULT_ACCOUNT, u->default_account);
+		     mgr_assoc_wanted(m, m->assoc[k]);
+	return in && mgr_listed(m, F_NAME, u->name) && mgr_listed(m, F_USER, u->name) && user_fits(m, u);
 }
 
 static int list_users(struct mgr *m)
@@ -551,7 +608,8 @@ static int list_users(struct mgr *m)
 
 bool mgr_qos_wanted(const struct mgr *m, const Mu__QosRow *q)
 {
-	return mgr_listed(m, F_NAME, q->name) && mgr_listed(m, F_QOS, q->name);
+	return mgr_listed(m, F_NAME, q->name) && mgr_listed(m, F_QOS, q->name) &&
+	       mgr_listed(m, F_DESCRIPTION, q->description);
 }
 
 static int list_qos(struct mgr *m)

@@ -27,3 +27,52 @@ def test_admin_reservations(t):
     c.run("scontrol", "delete", "reservation=r").ok()
     c.run("muster", "undo", last(c, "reservation_changed"), "--apply").ok()
     check("Users=-daemon,-sys " in c.run("scontrol", "show", "reservation").ok().out, "it is not made again")
+
+
+SITE = """QOS - 'high':Preempt='low':PreemptExemptTime=00:05:00:LimitFactor=2
+QOS - low
+Cluster - 'elsewhere':Fairshare=1:QOS='normal'
+Parent - root
+Account - bio:Description='Ann's lab':Organization='life':GrpTRES=cpu=8,gres/gpu:a100=2:MaxNodesPerJob=2:QOS='+low'
+Account - class:Fairshare=2147483647
+Parent - 'bio'
+User - 'ann':DefaultAccount='class':DefaultWCKey='x':WCKeys='x':Coordinator='class':QOS='+high,-normal':MaxWallDurationPerJob=60
+Parent - 'class'
+User - ann
+User - bob
+"""
+
+
+@test(build="plain")
+def test_admin_accounts(t):
+    c = t.cluster(controllers=1, nodes=1)
+
+    def do(line):
+        return c.run("sacctmgr", "-i", "-n", "-P", *line.split())
+
+    def shows(line, rows):
+        equal(do("show " + line).ok().out.split(), rows, line)
+
+    file = os.path.join(c.home, "site.cfg")
+    with open(file, "w") as f:
+        f.write(SITE)
+    do("load " + file).refused("site.cfg:3: the cluster here is")
+    do("load %s cluster=%s" % (file, do("show cluster format=cluster").out)).ok()
+    shows("assoc qos=high format=user,qos,maxwall", ["ann|low,high|01:00:00"])
+    shows("account bio withassoc user= format=grptres,maxtres", ["cpu=8,gres/gpu:a100=2|node=2"])
+    shows("assoc onlydefaults format=account,user", ["root|root", "class|ann", "class|bob"])
+    do("dump file=" + file).ok()
+    check(":LimitFactor=2.000:PreemptExemptTime='00:05:00'" in open(file).read(), "the dump: %s", open(file).read())
+    # No condition is passed over.
+    do("modify user where account=bio set adminlevel=operator").ok()
+    shows("user adminlevel=operator format=user", ["ann"])
+    do("modify account class set maxjobs=3").ok()
+    do("modify account where organization=life set maxjobs=5").ok()
+    shows("assoc account=root withsubaccounts user= format=account,maxjobs", ["root|", "bio|5", "class|3"])
+    for line, piece in (("modify user where maxjobs=3 set maxjobs=4", "maxjobs=3"), ("modify user bob set maxjobs+=1", "maxjobs+=1"),
+                        ("modify user bob set adminlevel=user", "AdminLevel is"), ("delete user bob cluster=other", "its own log"),
+                        ("delete account class user=bob", "user=bob"), ("modify user bob set qos-=normal", "No QOS would be left")):
+        do(line).refused(piece)
+    with open(file, "w") as f:
+        f.write("Parent - bio\nAccount - child\nParent - child\nAccount - bio\n")
+    do("load " + file).refused("cannot move below")
