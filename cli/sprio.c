@@ -162,6 +162,56 @@ static int read_query(struct cli *c, const struct cli_args *args, Mu__Query *ask
 	return 0;
 }
 
+/* ---- order ---- */
+
+struct line {
+	void *row;
+	const char *text; /* of the column that is sorted by */
+	size_t at;
+	int way;
+};
+
+static int by_column(const void *a, const void *b)
+{
+	const struct line *x = a, *y = b;
+	char *x_end, *y_end;
+	double p = strtod(x->text, &x_end), q = strtod(y->text, &y_end);
+	int d = *x_end && *y_end   ? strcmp(x->text, y->text)
+		: *x_end || *y_end ? !*y_end - !*x_end
+				   : (p > q) - (p < q);
+
+	return d ? d * x->way : (x->at > y->at) - (x->at < y->at);
+}
+
+/* By the last of KEYS first: what is equal keeps its order. */
+static int sort_rows(struct cli *c, const char *keys, void **rows, size_t n, struct mu_err *err)
+{
+	struct line *v = mu_arena_alloc(&c->arena, (n + 1) * sizeof *v);
+
+	for (size_t k = strlen(keys); k-- > 0;) {
+		const struct cli_column *column = columns;
+
+		if (strchr(",+-", keys[k]))
+			continue;
+		while (column < columns + set.count && column->letter != keys[k])
+			column++;
+		if (column == columns + set.count)
+			return mu_fail(err, MU_EINVAL, "Invalid sort specification: %c", keys[k]);
+		for (size_t i = 0; i < n; i++) {
+			struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
+
+			column->get(&(struct cli_cell){.prio = rows[i], .arena = &c->arena}, &text);
+			v[i] = (struct line){rows[i],
+					     mu_arena_strdup(&c->arena, text.len ? (char *)text.data : ""), i,
+					     k && keys[k - 1] == '-' ? -1 : 1};
+		}
+		qsort(v, n, sizeof *v, by_column);
+		for (size_t i = 0; i < n; i++)
+			rows[i] = v[i].row;
+	}
+	return 0;
+}
+
 int cli_sprio(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -198,6 +248,8 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	}
 	if (!rc && !cli_args_has(&args, OPT_prio_weights))
 		rc = cli_query_all(c, &ask, &mu__priority_row__descriptor, &rows, &n, &err);
+	if (!rc && cli_args_has(&args, OPT_prio_sort))
+		rc = sort_rows(c, cli_args_value(&args, OPT_prio_sort), rows, n, &err);
 	if (rc) {
 		cli_error(c, "%s", err.text);
 		return 1;

@@ -76,3 +76,13 @@ def test_admin_accounts(t):
     with open(file, "w") as f:
         f.write("Parent - bio\nAccount - child\nParent - child\nAccount - bio\n")
     do("load " + file).refused("cannot move below")
+
+
+@test(build="plain")
+def test_admin_sprio_sorts(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"PriorityType": "priority/multifactor"})
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=still").ok()
+    for nice in (9, 100, 20):
+        c.sbatch("--nice=%d" % nice, "--wrap", "true", user=USER)
+    equal(c.run("sprio", "-h", "-o", "%N", "--sort=u,-N").ok().out.split(), ["100", "20", "9"], "by user, then nice downwards")
+    c.run("sprio", "--sort=z").refused("Invalid sort")
