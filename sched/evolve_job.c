@@ -475,6 +475,10 @@ static int check_named(const struct sch_state *st, const struct sch_job *j, stru
 	for (uint32_t i = 0; i < j->shape->part_count; i++)
 		if (!sch__part(st, j->shape->part[i]->text))
 			return sch__refuse(err, MU_EPARTITION);
+	if (sch__depend(j) != SCH_DEPEND_MET) /* Nor has anybody told it what became of other jobs. */
+		return mu_fail(err, MU_EDEPENDENCY,
+			       "%s: job %u ended before its dependency was met; submit it anew",
+			       mu_strerror(MU_EDEPENDENCY), j->id);
 	sch__resv_asker(j, &who);
 	return sch__resv_check(st, sch__text(j->resv_want), &who, err);
 }
