@@ -207,7 +207,7 @@ static unsigned depth_of(const struct sch_assoc *a)
 /* Will ACCOUNT be TOP or lie below it, after the changes so far? Too deep to tell is yes. */
 static bool will_be_below(const struct outlook *o, const char *account, const char *top)
 {
-	for (unsigned i = 0; account && i <= SCH_TREE_DEPTH_MAX && strcmp(account, top) != 0; i++) {
+	for (unsigned i = 0; account && i + 1 < SCH_TREE_DEPTH_MAX && strcmp(account, top) != 0; i++) {
 		const struct sch_assoc *a = sch__assoc_at(o->st, account, NULL, NULL);
 		const char *parent = mu_map_get_str(&o->parents, account);
 		account = parent ? parent : a ? a->row->parent : NULL;
@@ -237,7 +237,23 @@ static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 		return mu_fail(o->err, MU_EINVAL, "Account %s cannot move below %s%s", p->account, p->parent,
 			       o->moved ? " in the same request as another move" : "");
 	o->moved = true;
+	will(o, 'c', p->parent, true);
 	return 0;
+}
+
+/* An account that moves takes those below it along, old and new. */
+static int check_depth(const struct outlook *o)
+{
+	const struct sch_accounts *c = &o->st->accounts;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	bool deep = false;
+	for (uint32_t i = 0; i < c->tree_count && !deep; i++)
+		deep = will_be_below(o, c->tree[i]->row->parent, "");
+	for (const char *parent = mu_map_seek(&o->parents, NULL, 0, 0, &key, &len); parent && !deep;
+	     parent = mu_map_seek(&o->parents, key, len, 1, &key, &len))
+		deep = will_be_below(o, parent, "");
+	return deep ? mu_fail(o->err, MU_ELIMIT, "Accounts lie at most %d deep", SCH_TREE_DEPTH_MAX) : 0;
 }
 
 static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
@@ -429,6 +445,8 @@ int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const M
 		     : mu_fail(err, MU_ELIMIT, "One request makes 1 to %d changes", SCH_CHANGES_MAX);
 	for (size_t i = 0; i < c->n_change && !rc; i++)
 		rc = check_change(&o, c->change[i]);
+	if (!rc && o.moved && sch__since(st, SCH_LEVEL_TREE))
+		rc = check_depth(&o);
 	mu_map_clear(&o.known);
 	mu_map_clear(&o.parents);
 	mu_map_clear(&o.preempts);

@@ -265,16 +265,19 @@ static void start(struct sch_ev *ev, const Mu__Start *s, int64_t decided_usec)
 
 /* ---- the rest ---- */
 
-static void reason(struct sch_ev *ev, const Mu__ReasonSet *r)
+/* True when the next pass may have another word: a newcomer does not see the licences of plans behind it. */
+static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 {
 	struct sch_job *j = sch__job(ev->st, r->job);
 	if (!j || j->state != JOB_PENDING || !sch__waits(ev->st, j) || r->reason >= SCH_REASONS ||
 	    r->reason == REASON_BeginTime)
-		return;
+		return false;
+	bool again = j->reason == REASON_None && j->licenses && sch__since(ev->st, SCH_LEVEL_SHARES);
 	sch__reason(ev->st, j, r->reason, r->detail);
 	if (r->reason != REASON_None)
 		j->last_sched_usec = ev->now;
 	sch__touch(ev->st, &j->rec);
+	return again;
 }
 
 /* True when a plan that stood is another one now: what it kept may serve others. */
@@ -380,9 +383,9 @@ int sch__evolve_decided(struct sch_ev *ev)
 		resume(ev, d->resume[i]);
 	for (size_t i = 0; i < d->n_start; i++)
 		start(ev, d->start[i], d->now_usec);
-	for (size_t i = 0; i < d->n_reason; i++)
-		reason(ev, d->reason[i]);
 	bool moved = false;
+	for (size_t i = 0; i < d->n_reason; i++)
+		moved = reason(ev, d->reason[i]) || moved;
 	for (size_t i = 0; i < d->n_plan; i++)
 		moved = plan(ev, d->plan[i]) || moved;
 	hand_over(ev, d);

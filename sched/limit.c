@@ -362,7 +362,7 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 	static const struct sch_tally none;
 	uint64_t amount[SCH_TRES_MAX];
 	uint32_t tres = c->tres == SCH_TRES_MAX ? SCH_TRES_WALL : c->tres;
-	__int128 ahead_sec = sch__tally_ahead(s->tally, tres, q->st->cluster->limits_usec);
+	int64_t ahead_sec = sch__tally_ahead(s->tally, tres, q->st->cluster->limits_usec);
 	ret->wanted = q->d->v[tres];
 	ret->used = held(s, NULL, tres);
 	switch (c->limit) {
@@ -393,7 +393,7 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 	case SCH_LIMIT_GRP_TRES_RUN_MINS:
 	case SCH_LIMIT_MAX_TRES_RUN_MINS_USER:
 	case SCH_LIMIT_MAX_TRES_RUN_MINS_ACCOUNT:
-		ret->used = (int64_t)(ahead_sec / 60);
+		ret->used = ahead_sec / 60;
 		ret->wanted = mu_fixed_muldiv((uint64_t)q->d->v[tres], (uint64_t)seconds(q), 60);
 		break;
 	case SCH_LIMIT_GRP_TRES_MINS:

@@ -3,10 +3,12 @@ sched_test_deps = [base_dep, pb_dep, proto_dep, sched_dep]
 scenario = executable('scenario', 'scenario.c', 'spec_words.c', 'account_words.c', 'resv_words.c', 'looks.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
 test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched')
-sched_property = executable('sched_property', 'property.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
+sched_property = executable('sched_property', 'property.c', 'draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched property', sched_property, suite: 'sched', timeout: 60)
 # Tasks that leave their array's row while it has a plan for GPUs.
 test('sched property 292', sched_property, args: ['292'], suite: 'sched')
+# An account that moves below one which the same request removes.
+test('sched property 91', sched_property, args: ['91'], suite: 'sched')
 sched_limits = executable('sched_limits', 'limits.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched limits', sched_limits, suite: 'sched', timeout: 60)
 # Whole passes over State at once: here a job that ended, and held its nodes still, once woke nobody.

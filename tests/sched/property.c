@@ -8,6 +8,7 @@
 
 #include "proto/base/map.h"
 #include "proto/states.h"
+#include "tests/sched/draw_accounts.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
 
@@ -22,6 +23,7 @@ struct world {
 	bool personal; /* some jobs share nodes with their own user's only */
 	bool sharing;  /* some share CPUs */
 	bool shrinks;  /* jobs that run give nodes back */
+	bool accounts; /* they and their limits come and go; jobs outlive nodes */
 };
 
 static char *node_name(struct world *w)
@@ -92,6 +94,8 @@ static Mu__PartitionConf *random_part(struct world *w, uint32_t i)
 		SET(p, max_cpus_node, 1 + below(w, 4));
 	SET(p, exclusive_user, w->personal && chance(w, 20));
 	SET(p, lln, chance(w, 20));
+	if (w->accounts && chance(w, 50))
+		p->qos = draw_qos(&w->seed);
 	return p;
 }
 
@@ -177,6 +181,8 @@ static Mu__Config *random_config(struct world *w)
 	}
 	if (chance(w, 50))
 		draw_preemption(w, c);
+	if (w->accounts)
+		draw_policy(&w->seed, &w->arena, c);
 	return c;
 }
 
@@ -317,6 +323,11 @@ static Mu__JobSpec *random_spec(struct world *w)
 	}
 	if (chance(w, 20))
 		SET(s, requeue, chance(w, 50));
+	if (w->accounts) {
+		SET(s, no_kill, chance(w, 50));
+		s->qos = chance(w, 30) ? draw_qos(&w->seed) : NULL;
+		s->licenses = chance(w, 20) ? (char *)"cad" : NULL;
+	}
 	return s;
 }
 
@@ -714,7 +725,9 @@ static void one_event(struct world *w)
 {
 	Mu__Event *e = blank(w);
 	uint32_t dice = below(w, 100);
-	if (dice < 30)
+	if (w->accounts && chance(w, 15))
+		draw_accounts(&w->seed, &w->arena, false, e);
+	else if (dice < 30)
 		submit(w, e);
 	else if (dice < 50)
 		attempt_ended(w, e);
@@ -754,10 +767,16 @@ static void open_world(struct world *w, uint64_t seed)
 	w->personal = chance(w, 30);
 	w->sharing = seed % 3 == 0;
 	w->shrinks = seed % 2;
+	w->accounts = seed % 5 == 1;
 	w->config = random_config(w);
 	Mu__Event *e = blank(w);
 	founding(w, e);
 	h_apply(&w->h, e);
+	if (w->accounts) {
+		e = blank(w);
+		draw_accounts(&w->seed, &w->arena, true, e);
+		h_apply(&w->h, e);
+	}
 	for (uint32_t i = 0; i < w->nodes; i++) {
 		e = blank(w);
 		registered(w, e);
