@@ -6,6 +6,7 @@
 #include "cli/filter.h"
 #include "cli/model.h"
 #include "cli/option.h"
+#include "cli/sshare_explain.h"
 
 #define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
 
@@ -260,12 +261,16 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 		rc = cli_check_clusters(c, &args, &err);
 	if (!rc)
 		rc = cli_take_at(c, &args, &err);
+	c->pin =
+	    c->pin || cli_args_has(&args, OPT_share_explain); /* The jobs are those of the same moment. */
 	if (!rc)
 		rc = cli_query_all(c, &ask, &mu__share_row__descriptor, &rows, &n, &err);
 	if (rc) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	if (cli_args_has(&args, OPT_share_explain))
+		return cli_sshare_explain(c, &args, (Mu__ShareRow *const *)rows, n);
 	if (cli_args_has(&args, OPT_mgr_parsable) || cli_args_has(&args, OPT_mgr_parsable2))
 		style =
 		    (struct cli_acct_style){.delimiter = "|", .trail = cli_args_has(&args, OPT_mgr_parsable)};

@@ -264,6 +264,8 @@ void sch__usage_settle(struct sch_state *st, struct sch_usage *u, const struct s
 bool sch__qos_flag(const struct sch_qos *q, enum sch_qos_flag flag); /* Q may be NULL */
 bool sch__job_flag(const struct sch_state *st, const struct sch_job *j,
 		   enum sch_qos_flag flag); /* of its QOS */
+/* The last reset of all usage and the next; both 0 without PriorityUsageResetPeriod. */
+void sch__usage_period(const struct sch_state *st, int64_t *ret_from_usec, int64_t *ret_until_usec);
 void sch__usage_settle_all(struct sch_state *st);
 void sch__fair(struct sch_state *st); /* all fair-share factors anew */
 /* Of an association among those with whom it shares, now: its part of the shares and of the usage in 2^-32,

@@ -75,6 +75,12 @@ int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_aren
 	SCH_SET(row, effective_usage, standing.usage);
 	SCH_SET(row, level_fs, standing.level);
 	minutes(st, a, amount, row, arena);
+	if (!a->parent) {
+		SCH_SET(row, now_usec, st->cluster->now_usec);
+		SCH_SET(row, half_life_usec, st->accounts.policy.half_life_usec);
+		sch__usage_period(st, &row->reset_usec, &row->next_reset_usec);
+		row->has_reset_usec = row->has_next_reset_usec = 1;
+	}
 	*ret = row;
 	return 0;
 }

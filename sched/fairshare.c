@@ -215,6 +215,14 @@ static int64_t period_start(const struct sch_policy *p, int64_t now)
 	return day * 86400 * SCH_USEC;
 }
 
+void sch__usage_period(const struct sch_state *st, int64_t *ret_from_usec, int64_t *ret_until_usec)
+{
+	const struct sch_policy *p = &st->accounts.policy;
+	*ret_from_usec = *ret_until_usec = period_start(p, st->cluster->now_usec);
+	while (*ret_from_usec && period_start(p, *ret_until_usec) == *ret_from_usec) /* A year at most. */
+		*ret_until_usec += 86400 * SCH_USEC;
+}
+
 /* What the items FIRST..END - 1 come to at NOW. */
 static void usage_at(const struct sch_state *st, const struct sch_usage *u, const struct sch_tally *t,
 		     bool decays, int64_t now, uint64_t *ret, uint32_t first, uint32_t end)
