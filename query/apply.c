@@ -106,6 +106,7 @@ void view__config_changed(struct view *v, struct mu_view config_row)
 		unsigned bit;
 	} kinds[] = {{"jobs", VIEW_PRIVATE_JOBS},
 		     {"nodes", VIEW_PRIVATE_NODES},
+		     {"partitions", VIEW_PRIVATE_PARTITIONS},
 		     {"accounts", VIEW_PRIVATE_ACCOUNTS},
 		     {"users", VIEW_PRIVATE_USERS},
 		     {"usage", VIEW_PRIVATE_USAGE},

@@ -414,6 +414,8 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_NODES:
 		return answer_nodes(a);
 	case MU__WHAT__WHAT_PARTITIONS:
+		if (answer_hides(a, VIEW_PRIVATE_PARTITIONS))
+			return 0;
 		return answer_all(a, SCH_ROW_PARTITION, add_partition);
 	case MU__WHAT__WHAT_CONFIG:
 		return answer_all(a, SCH_ROW_CONFIG, add_any);
@@ -455,13 +457,15 @@ static int answer_what(struct answer *a)
 /* Node filters are host lists; the names are kept as a set. */
 static int expand_nodes(struct answer *a)
 {
+	size_t left = ANSWER_HOSTS_MAX;
+
 	for (size_t i = 0; i < a->query->n_node; i++) {
 		char **names;
 		size_t count;
-		int code =
-		    mu_hostlist_expand(a->query->node[i], ANSWER_HOSTS_MAX, a->arena, &names, &count, a->err);
+		int code = mu_hostlist_expand(a->query->node[i], left, a->arena, &names, &count, a->err);
 		if (code)
 			return code;
+		left -= count;
 		for (size_t k = 0; k < count; k++)
 			mu_map_put_str(&a->nodes, names[k], names);
 	}

@@ -142,7 +142,8 @@ enum view_private {
 	VIEW_PRIVATE_USERS = 8,
 	VIEW_PRIVATE_USAGE = 16,
 	VIEW_PRIVATE_RESERVATIONS = 32,
-	VIEW_PRIVATE_EVENTS = 64
+	VIEW_PRIVATE_EVENTS = 64,
+	VIEW_PRIVATE_PARTITIONS = 128
 };
 
 /* Rows and history records of the batch being built: seen before they are written. */

@@ -8,6 +8,7 @@
 #include "log/diag.h"
 #include "log/ctld/follow.h"
 #include "log/ctld/nodekeys.h"
+#include "log/ctld/rights.h"
 #include "proto/pb.h"
 #include "proto/version.h"
 
@@ -126,6 +127,12 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	req->author = author_of(c, req, &err);
 	if (!req->author) {
 		ctl_req_fail(c, req, MU_EUSER, err.text);
+		return;
+	}
+	code = ctl_rights(req->author, req->request, &err);
+	if (code) {
+		atomic_fetch_add(&c->n.refused_admit, 1);
+		ctl_req_fail(c, req, code, err.text);
 		return;
 	}
 	ctl_req_hash(req);

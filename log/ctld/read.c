@@ -227,7 +227,7 @@ static void answer_receipt(struct ctl *c, struct ctl_req *req)
 	int64_t usec;
 	bool known;
 
-	(void)view_wait(c->view, pos, READ_WAIT_MSEC);
+	(void)view_wait(c->view, req->pos, READ_WAIT_MSEC); /* Not for POS, which may never come. */
 	int code = pos > 1 ? view_mark(c->view, pos - 1, &first, &digest, &known, &usec, &err) : 0;
 	if (!code)
 		code = view_entry_get(c->view, pos, &raw, &chain, &err);
@@ -289,10 +289,6 @@ static void answer_log(struct ctl *c, struct ctl_req *req)
 	size_t bytes = 0, cap = 0, max = ask->max_bytes && ask->max_bytes < LOG_PAGE_BYTES ? ask->max_bytes : LOG_PAGE_BYTES;
 	uint64_t pos = ask->from ? ask->from : view_archive_first(c->view), last = ask->to ? ask->to : UINT64_MAX;
 
-	if (!req->author->operator_) {
-		ctl_req_fail(c, req, MU_EPERM, NULL);
-		return;
-	}
 	if (ask->wait_msec)
 		(void)view_wait(c->view, pos < req->pos ? pos : req->pos, READ_WAIT_MSEC);
 	/* What was asked for may reach before what is kept: then the word on the cut goes with it. */
@@ -485,6 +481,8 @@ static void release(struct ctl *c, struct ctl_req *list, uint64_t pos, int64_t a
 			ctl_req_fail(c, req, MU_EPERM, NULL);
 			continue;
 		}
+		if (req->request->ask_case == MU__REQUEST__ASK_QUERY) /* PrivateData yields to AdminLevel. */
+			req->author->operator_ = sch_is_operator(c->st, req->author);
 		req->pos = pos;
 		req->deadline_msec = age_msec ? -age_msec : 0;
 		ctl_read_query(c, old ? answer_old_blob : answer, req);

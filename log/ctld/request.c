@@ -322,7 +322,8 @@ static int take_blob(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask, pro
 			return mu_fail(err, MU_EBUSY, "The log cannot take the %s now.", what);
 		return 0;
 	}
-	/* Who submits again what the log has once (muster undo) names it only: rare enough to look on the disk. */
+	/* Root or SlurmUser (rights.c) names what the log has already (muster undo): rare enough to look on
+	 * the disk. */
 	MU_CLEANUP(mu_buf_free) struct mu_buf stored = {0};
 	if (blob_known(c, hash->data) || view_blob_get(c->view, hash->data, &stored, err) == 0)
 		return 0;

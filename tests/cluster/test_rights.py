@@ -1,0 +1,88 @@
+"""What a user with a client of his own, an operator, and whoever holds a node's key must not get."""
+import ctypes
+import ctypes.util
+import hashlib
+import os
+import pwd
+import struct
+import time
+
+import wire
+from harness import equal, test
+from wire import field, fields, one
+
+SUBMIT, KILL, QUERY, WAIT, REPORT = 10, 11, 20, 23, 42
+JOBS, CONFIG = 1, 5
+SCRIPT, ENVIRONMENT = 61, 62
+ELIMIT, EPERM = -7, -17
+
+
+def blake(data):
+    return hashlib.blake2b(data, digest_size=32).digest()
+
+
+def code_of(peer, envelope):
+    with peer:
+        code = one(fields(one(fields(peer.greet().ask(envelope)), 2, b"")), 1)
+    return code >> 1 ^ -(code & 1)
+
+
+def as_user(c, body):
+    os.seteuid(pwd.getpwnam("nobody").pw_uid)
+    try:
+        peer = wire.Peer(c.socket("c1"))
+    finally:
+        os.seteuid(0)
+    return code_of(peer, wire.envelope(body))
+
+
+def as_node(c, body):
+    with open(os.path.join(c.dir, "keys", "node.n1.secret")) as f:
+        secret = bytes.fromhex(f.read())
+    now, signature = time.time_ns() // 1000, ctypes.create_string_buffer(64)
+    mark = blake(b"muster-request-1\0" + struct.pack("<I2sq", 2, b"n1", now) + bytes(32) + blake(body))
+    ctypes.CDLL(ctypes.util.find_library("sodium")).crypto_sign_detached(signature, None, mark, ctypes.c_ulonglong(32), secret)
+    return code_of(wire.Peer(c.socket("c1")), wire.envelope(body) + field(4, "n1") + field(5, now) + field(6, signature.raw))
+
+
+def submission(script, spec=b"", more=b""):
+    """Of a held batch job."""
+    spec = field(50, 1) + field(60, 1) + field(65, "/") + field(SCRIPT, blake(script)) + spec
+    return field(SUBMIT, field(1, spec) + field(2, field(1, blake(script)) + field(2, script)) + more)
+
+
+@test(build="plain")
+def test_forged_requests(t):
+    """A hash opens nobody's script, a node is not root, and a small question takes little memory."""
+    c = t.cluster(controllers=1, nodes=1)
+    secret, own = "#!/bin/sh\n# secret\n", b"#!/bin/sh\n"
+    job, theirs = int(c.sbatch("-H", c.script(secret))), blake(secret.encode())
+    cases = [
+        ("his own script", as_user, submission(own), 0),
+        ("another's script", as_user, submission(own, field(SCRIPT, theirs)), EPERM),
+        ("as an environment", as_user, submission(own, field(ENVIRONMENT, theirs)), EPERM),
+        ("in a component", as_user, submission(own, more=field(4, field(50, 1) + field(ENVIRONMENT, theirs))), EPERM),
+        ("as a piece", as_user, submission(b"\1muster-pieces-1\n" + theirs), EPERM),
+        ("a user's report", as_user, field(REPORT, field(2, field(1, job))), EPERM),
+        ("many long node lists", as_user, field(QUERY, field(1, JOBS) + field(10, "n[1-60000]") * 2), ELIMIT),
+        ("a node's configuration", as_node, field(QUERY, field(1, CONFIG)), 0),
+        ("a node's job", as_node, submission(own), EPERM),
+        ("the key of root's job", as_node, field(WAIT, field(1, job) + field(4, 1)), EPERM),
+        ("a node's scancel", as_node, field(KILL, field(1, field(1, job))), EPERM),
+    ]
+    seen = [(what, ask(c, body), code) for what, ask, body, code in cases]
+    equal([row for row in seen if row[1] != row[2]], [], "wrong answers (what, seen, expected)")
+
+
+@test(build="plain")
+def test_operator_by_row(t):
+    """AdminLevel opens what PrivateData hides, but gives no way to be root on the nodes."""
+    c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "jobs,partitions"})
+    job = c.sbatch("-H", "--wrap", "true")
+    c.run("sacctmgr", "-i", "add", "user", "daemon", "account=root", "adminlevel=operator").ok()
+    c.run("scontrol", "reconfigure", user="daemon").refused("permission denied")
+    c.run("muster", "node", "enroll", "n1", os.path.join(c.dir, "keys", "cluster.pub"), user="daemon").refused("permission denied")
+    for user, jobs, partitions in (("nobody", [], []), ("daemon", [str(job)], ["debug"])):
+        equal(c.run("squeue", "-ho", "%i", user=user).out.split(), jobs, "jobs for " + user)
+        equal(c.run("sinfo", "-ho", "%R", user=user).out.split(), partitions, "partitions for " + user)
+    c.sbatch("-H", "--wrap", "true", user="nobody")
