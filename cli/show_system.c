@@ -96,7 +96,7 @@ static size_t core_keys(struct mu_arena *a, const Mu__Config *c, struct pair *ou
 	return n;
 }
 
-/* "setdebug" and "setdebugflags" hold until a controller starts anew, and are each controller's own: shown is
+/* "setdebug" and "setdebugflags" hold until a reconfigure or a start, and are each controller's own: shown is
  * what the one says that answers. */
 static size_t present_debug(struct scontrol *s, struct pair *out)
 {

@@ -193,6 +193,8 @@ void diag_flags_print(char *out, size_t len)
 
 int diag_flag(const char *name)
 {
+	if (!atomic_load(&flags_now)) /* Asked for each request. */
+		return 0;
 	int bit = flag_find(name, strlen(name));
 	return bit >= 0 && (atomic_load(&flags_now) >> bit & 1);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/ctld/nodekeys.h"
+#include "log/ctld/trace.h"
 #include "log/diag.h"
 #include "proto/conf_fold.h"
 #include "proto/pb.h"
@@ -73,6 +74,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	c->chain = *chain;
 	ctl_project_push(c, pos, entry, &c->changes);
 	ctl_poll_changes(c, &c->changes);
+	ctl_trace_entry(c, pos);
 	ctl_node_keys_follow(c->st, &c->changes);
 	atomic_store(&c->founded, sch_founded(c->st));
 	ctl_pass_end(c, pos, c->passing);

@@ -36,6 +36,11 @@ static void count_slice(struct ctl *c, const Mu__Decided *d, uint64_t usec)
 	if (d && d->cursor_out)
 		return;
 	sch_counts(c->st, &k);
+	if (diag_flag("Backfill"))
+		diag_info("Backfill: a pass took %llu us; before its last slice %llu jobs waited, %llu with "
+			  "a planned start.",
+			  (unsigned long long)pass_usec, (unsigned long long)k.jobs_pending,
+			  (unsigned long long)k.jobs_planned);
 	atomic_fetch_add(&c->n.passes, 1);
 	atomic_store(&c->n.pass_usec_last, pass_usec);
 	atomic_store(&c->n.pass_depth, k.jobs_pending);

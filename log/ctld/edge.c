@@ -9,6 +9,7 @@
 #include "log/ctld/follow.h"
 #include "log/ctld/nodekeys.h"
 #include "log/ctld/rights.h"
+#include "log/ctld/trace.h"
 #include "proto/pb.h"
 #include "proto/version.h"
 
@@ -129,6 +130,7 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		ctl_req_fail(c, req, MU_EUSER, err.text);
 		return;
 	}
+	ctl_trace_request(req);
 	code = ctl_rights(req->author, req->request, &err);
 	if (code) {
 		atomic_fetch_add(&c->n.refused_admit, 1);

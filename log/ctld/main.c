@@ -15,6 +15,7 @@
 #include "log/ctld/follow.h"
 #include "log/ctld/nodekeys.h"
 #include "log/ctld/setup.h"
+#include "log/ctld/trace.h"
 #include "log/diag.h"
 #include "proto/conf.h"
 #include "proto/version.h"
@@ -118,7 +119,7 @@ static int check_only(struct ctl *c)
 	struct mu_err err = {0};
 	const char *path = ctl_conf_path(c->opt.conf_path);
 
-	if (ctl_load_conf(path, &c->conf_arena, &c->conf, &err)) {
+	if (ctl_load_conf(path, &c->conf_arena, &c->conf, &err) || ctl_trace_flags(c->conf, &err)) {
 		fprintf(stderr, "musterd: error: %s\n", err.text);
 		return 1;
 	}
@@ -170,7 +171,8 @@ static void write_pid(const struct ctl *c)
 static void open_diag(struct ctl *c)
 {
 	const char *file = mu_conf_get(c->conf, "SlurmctldLogFile", NULL), *word = mu_conf_get(c->conf, "SlurmctldDebug", "info");
-	const char *flags = mu_conf_get(c->conf, "DebugFlags", NULL), *at;
+	const char *at;
+	struct mu_err err = {0};
 	enum diag_level level = DIAG_INFO;
 	char *path = NULL;
 
@@ -185,8 +187,8 @@ static void open_diag(struct ctl *c)
 	}
 	if (diag_open(c->opt.follower ? "muster-follower" : "musterd", path, level > DIAG_DEBUG5 ? DIAG_DEBUG5 : level, c->opt.foreground && c->opt.verbose))
 		diag_fatal("The file %s of SlurmctldLogFile cannot be written: %m.", path);
-	if (flags && strcmp(flags, "(null)") && *flags && diag_set_flags(flags))
-		diag_fatal("DebugFlags=%s holds a flag that is not known.", flags);
+	if (ctl_trace_flags(c->conf, &err))
+		diag_fatal("%s", err.text);
 }
 
 static void on_tick(uv_timer_t *t)

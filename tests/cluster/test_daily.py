@@ -263,3 +263,17 @@ def test_requeued(t):
     check('"nodes": "",' in c.run("sacct", "-X", "--json", "-j", job).ok().out, "JSON of a requeued job has nodes")
     c.run("scancel", job).ok()
     wait_until("its end", 10, lambda: " NodeList=(null)\n" in c.run("scontrol", "show", "job", job).ok().out)
+
+
+@test(build="plain")
+def test_debug_flags(t):
+    """DebugFlags are checked, come with scontrol reconfigure as the level does, and make the controller say more."""
+    c = t.cluster(controllers=1, nodes=1)
+    text = c.read(c.dir + "/muster.conf")
+    c.run("musterd", "-t", "-f", c.script(text + "DebugFlags=nosuch\n", "../bad.conf")).refused("DebugFlags=nosuch")
+    c.script(text.replace("SlurmctldDebug=verbose", "SlurmctldDebug=debug") + "DebugFlags=TraceJobs,AuditRPCs,Agent,Backfill,Raft\n", "../muster.conf")
+    c.run("scontrol", "reconfigure").ok()
+    check("SlurmctldDebug          = debug\n" in c.run("scontrol", "show", "config").out, "the level after reconfigure")
+    c.run("sbatch", "--wait", "--wrap", "true").ok()
+    for line in ("JobId=1 is RUNNING", "user root asks for submit", "node n1 asks for report", "Backfill: ", "Raft: "):
+        wait_until(line, 10, lambda: line in c.read(c.dir + "/log/c1.log"))
