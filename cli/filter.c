@@ -120,6 +120,27 @@ int cli_filter_states(struct cli *c, const char *states, Mu__Query *query, struc
 	return 0;
 }
 
+/* The NodeName for WORD, which is one, or a NodeHostname, or "localhost"; NULL: there is none. */
+static char *node_called(void *const *rows, size_t count, const char *word)
+{
+	char here[256] = "", *by_host = NULL;
+	const char *host = word;
+
+	if (strcmp(word, "localhost") == 0 && gethostname(here, sizeof here - 1) == 0) {
+		here[strcspn(here, ".")] = 0;
+		host = here;
+	}
+	for (size_t i = 0; i < count; i++) {
+		const Mu__NodeRow *n = rows[i];
+
+		if (strcmp(n->name, word) == 0)
+			return n->name;
+		if (!by_host && strcmp(n->conf && n->conf->hostname ? n->conf->hostname : n->name, host) == 0)
+			by_host = n->name;
+	}
+	return by_host;
+}
+
 int cli_filter_nodes(struct cli *c, const char *list, bool must_exist, Mu__Query *query, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
@@ -137,12 +158,11 @@ int cli_filter_nodes(struct cli *c, const char *list, bool must_exist, Mu__Query
 		if (rc)
 			return rc;
 		for (size_t i = 0; i < count; i++) {
-			bool found = false;
+			char *name = node_called(rows, n_rows, names[i]);
 
-			for (size_t k = 0; k < n_rows && !found; k++)
-				found = strcmp(((Mu__NodeRow *)rows[k])->name, names[i]) == 0;
-			if (!found)
+			if (!name)
 				return mu_fail(err, MU_ENODENAME, "Invalid node name %s", names[i]);
+			names[i] = name;
 		}
 	}
 	query->node = names;

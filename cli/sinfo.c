@@ -68,6 +68,7 @@ static bool known_state(const char *w)
 	return false;
 }
 
+/* A drain is a flag beside the state: a drained node is idle too. */
 static bool in_state(const Mu__NodeRow *n, const char *w)
 {
 	uint32_t base = cli_node_shown_base(n);
@@ -76,11 +77,11 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 	if (is_word(w, "all", NULL))
 		return true;
 	if (is_word(w, "idle", NULL))
-		return base == NODE_IDLE && !drain && !(n->flags & NODE_FLAG_COMPLETING);
+		return base == NODE_IDLE && !(n->flags & NODE_FLAG_COMPLETING);
 	if (is_word(w, "alloc", "allocated"))
-		return base == NODE_ALLOCATED && !drain;
+		return base == NODE_ALLOCATED;
 	if (is_word(w, "mix", "mixed"))
-		return base == NODE_MIXED && !drain;
+		return base == NODE_MIXED;
 	if (is_word(w, "down", NULL))
 		return base == NODE_DOWN;
 	if (is_word(w, "drain", NULL))

@@ -234,6 +234,14 @@ static bool wanted(const struct squeue *q, const Mu__JobRow *j)
 	return true;
 }
 
+static bool partition_wanted(const struct squeue *q, const char *name)
+{
+	for (size_t i = 0; i < q->query.n_partition; i++)
+		if (strcmp(q->query.partition[i], name) == 0)
+			return true;
+	return !q->query.n_partition;
+}
+
 static bool step_wanted(const struct squeue *q, const Mu__JobRow *job, const Mu__StepRow *s)
 {
 	if (!q->ids)
@@ -274,7 +282,8 @@ static void print_job(const struct squeue *q, const Mu__JobRow *j, struct mu_buf
 	}
 	for (size_t i = 0; i < s->n_partition; i++) {
 		cell.partition = s->partition[i];
-		cli_table_row(&q->format, &cell, out);
+		if (partition_wanted(q, cell.partition))
+			cli_table_row(&q->format, &cell, out);
 	}
 }
 
@@ -423,6 +432,8 @@ static int list_steps(struct squeue *q)
 	ask.what = MU__WHAT__WHAT_STEPS;
 	ask.job = q->query.job;
 	ask.n_job = q->query.n_job;
+	ask.node = q->query.node;
+	ask.n_node = q->query.n_node;
 	if (cli_query_all(q->cli, &ask, &mu__step_row__descriptor, &steps, &n_steps, &err))
 		return load_error(q->cli, &err);
 	if (!cli_args_has(q->args, OPT_noheader))
@@ -510,7 +521,7 @@ static int read_states(struct squeue *q, struct mu_err *err)
 					 JOB_STAGE_OUT,	  JOB_RESIZING,	    JOB_SPECIAL_EXIT};
 	const char *states = cli_args_value(q->args, OPT_list_states);
 
-	if (q->start) {
+	if (q->start && !states) {
 		q->query.n_state = 1;
 		q->query.state = mu_arena_dup(&q->cli->arena, shown, sizeof shown[0]);
 		return 0;
