@@ -37,17 +37,17 @@ static int find_user(uint32_t uid, struct auth_user *u, struct mu_buf *scratch, 
 	return 0;
 }
 
-static void find_group(struct auth_user *u, struct mu_buf *scratch)
+static void find_group(uint32_t gid, struct mu_buf *scratch, char ret[AUTH_NAME_BYTES])
 {
 	struct group gr, *found = NULL;
 	int r;
-	while ((r = getgrgid_r(u->gid, &gr, (char *)scratch->data, scratch->len, &found)) == ERANGE &&
+	while ((r = getgrgid_r(gid, &gr, (char *)scratch->data, scratch->len, &found)) == ERANGE &&
 	       scratch->len < SCRATCH_MOST)
 		mu_buf_grow(scratch, scratch->len);
-	if (r == 0 && found && strlen(gr.gr_name) < sizeof u->group)
-		snprintf(u->group, sizeof u->group, "%s", gr.gr_name);
+	if (r == 0 && found && strlen(gr.gr_name) < AUTH_NAME_BYTES)
+		snprintf(ret, AUTH_NAME_BYTES, "%s", gr.gr_name);
 	else
-		snprintf(u->group, sizeof u->group, "%u", u->gid);
+		snprintf(ret, AUTH_NAME_BYTES, "%u", gid);
 }
 
 int auth_user_lookup(uint32_t uid, struct auth_user *ret, struct mu_err *err)
@@ -62,19 +62,19 @@ int auth_user_lookup(uint32_t uid, struct auth_user *ret, struct mu_err *err)
 	if (hit)
 		return 0;
 	struct auth_user u = {0};
-	struct mu_buf scratch = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf scratch = {0};
 	int code = find_user(uid, &u, &scratch, err);
-	if (!code)
-		find_group(&u, &scratch);
-	mu_buf_free(&scratch);
 	if (code)
 		return code;
+	find_group(u.gid, &scratch, u.group);
 	gid_t groups[AUTH_GROUPS_MAX];
 	int n = AUTH_GROUPS_MAX;
 	getgrouplist(u.user, u.gid, groups, &n);
 	u.group_count = n < AUTH_GROUPS_MAX ? (unsigned)n : AUTH_GROUPS_MAX;
-	for (unsigned i = 0; i < u.group_count; i++)
+	for (unsigned i = 0; i < u.group_count; i++) {
 		u.groups[i] = groups[i];
+		find_group(groups[i], &scratch, u.group_names[i]);
+	}
 	pthread_mutex_lock(&lock);
 	cache[at].uid = uid;
 	cache[at].until_usec = now + FRESH_SEC * INT64_C(1000000);

@@ -109,6 +109,7 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 	int rc = check_author(event, err);
 	if (rc)
 		return rc;
+	sch__keep_allowed_groups(st, event->author);
 	if (event->request && sch__answer_find(st, event->request))
 		return 0; /* Evolve gives the first answer again. */
 	if (sch__answer_stale(st, event->request))

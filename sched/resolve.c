@@ -30,6 +30,21 @@ static bool group_allowed(const Mu__PartitionConf *c, const Mu__Author *a)
 	return false;
 }
 
+void sch__keep_allowed_groups(const struct sch_state *st, Mu__Author *a)
+{
+	size_t kept = 0;
+	for (size_t i = 0; i < a->n_group_name; i++) {
+		bool named = false;
+		for (uint32_t k = 0; k < st->part_count && !named; k++) {
+			const Mu__PartitionConf *c = st->part[k]->row->conf;
+			named = listed(c->allow_groups, c->n_allow_groups, a->group_name[i]);
+		}
+		if (named)
+			a->group_name[kept++] = a->group_name[i];
+	}
+	a->n_group_name = kept;
+}
+
 /* AllocNodes: hosts from which the partition takes jobs. Who does not say where he is comes from anywhere. */
 static bool host_allowed(const Mu__PartitionConf *c, const char *host, struct mu_arena *arena)
 {

@@ -678,6 +678,9 @@ struct sch_want {
 	bool tasks_by_gpus; /* the number of tasks follows from them */
 	uint32_t tasks;	    /* of an array; else 1 */
 };
+/* Leaves A only the names of groups that some AllowGroups has: the others would lie in the log for nothing.
+ */
+void sch__keep_allowed_groups(const struct sch_state *st, Mu__Author *a);
 int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
 		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err);
 /* The code of what in P's limits, or in its nodes, the job can never meet; 0 when it fits. */

@@ -49,6 +49,15 @@ static Mu__Author *author_of(struct ctl *c, struct ctl_req *req, struct mu_err *
 	a->group = mu_arena_strdup(&req->arena, user.group);
 	a->n_groups = user.group_count;
 	a->groups = mu_arena_dup(&req->arena, user.groups, user.group_count * sizeof *a->groups);
+	a->n_group_name = user.group_count; /* Admission keeps those that matter. */
+	a->group_name = mu_arena_alloc(&req->arena, user.group_count * sizeof *a->group_name);
+	for (unsigned i = 0; i < user.group_count; i++) {
+		a->group_name[i] = mu_arena_strdup(&req->arena, user.group_names[i]);
+		if (user.groups[i] != req->who.gid)
+			continue;
+		a->gid = req->who.gid; /* He may have chosen another of his groups, by newgrp or sg. */
+		a->group = a->group_name[i];
+	}
 	a->has_operator_ = a->operator_ = a->uid == 0 || a->uid == c->slurm_uid;
 	return a;
 }
