@@ -191,6 +191,7 @@ static int control_all(struct scontrol *s, const char *verb, const char *arg)
  * one that is furthest. Nobody stops for it: the one that led follows. */
 static int takeover(struct scontrol *s, char **words, size_t count)
 {
+	enum { TAKEOVER_TRIES = 4 };
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__MemberAsk ask = MU__MEMBER_ASK__INIT;
 	struct mu_err err = {0};
@@ -208,7 +209,14 @@ static int takeover(struct scontrol *s, char **words, size_t count)
 		ask.name = words[0];
 	request.ask_case = MU__REQUEST__ASK_MEMBER;
 	request.member = &ask;
-	if (cli_ask_done(s->cli, &request, NULL, &err)) {
+	/* The leader waits for one election's time only, and a single slow sync of the heir takes that. */
+	int rc = MU_ETIMEOUT;
+	for (int i = 0; i < TAKEOVER_TRIES && rc == MU_ETIMEOUT; i++) {
+		Mu__Request fresh = request;
+
+		rc = cli_ask_done(s->cli, &fresh, NULL, &err);
+	}
+	if (rc) {
 		fprintf(stderr, "slurm_takeover error: %s\n", err.text);
 		return 1;
 	}

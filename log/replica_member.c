@@ -292,7 +292,8 @@ static void transferred(struct raft_transfer *req)
 int replica_transfer_begin(struct log_replica *r, uint64_t to)
 {
 	const struct raft_configuration *c = &r->raft.configuration;
-	for (unsigned i = 0; !to && i < c->n; i++) {
+	bool anyone = !to;
+	for (unsigned i = 0; anyone && i < c->n; i++) {
 		uint64_t id = c->servers[i].id;
 		if (c->servers[i].role == RAFT_VOTER && id != r->self.id && replica_is_up(r, id) &&
 		    (!to || log_guard_match(r->guard, id) > log_guard_match(r->guard, to)))
