@@ -36,6 +36,7 @@ enum {
 	CTL_BLOB_MAX = 16 * 1024 * 1024,     /* scripts and environments above are refused */
 	CTL_PROJECT_MAX = 64 * 1024 * 1024,  /* bytes waiting for the projector before requests are refused as busy */
 	CTL_IN_FLIGHT = 8,                   /* entries proposed and not yet committed */
+	CTL_USER_SLOTS = 1024,               /* users are counted by uid modulo this; each has a quarter of all requests */
 	CTL_REQUEST_SEC = 12,                /* a request that found no leader for so long is answered */
 	CTL_VERDICT_RING = 64,               /* entries whose verdicts are kept for their proposers; > CTL_IN_FLIGHT */
 	CTL_DIGEST_EVERY = 1024,
@@ -81,6 +82,7 @@ struct ctl_req {
 	struct wire_call *call;   /* answered here when not NULL */
 	struct log_reply_to *peer; /* else answered there */
 	struct auth_who who;
+	_Atomic unsigned *counted; /* its place in ctl.requests_of; NULL: none */
 	int64_t deadline_msec;    /* monotonic */
 	unsigned parts_left;      /* events of it not yet committed */
 	int code;                 /* worst verdict so far */
@@ -151,7 +153,7 @@ struct ctl_wait {
 struct ctl_options {
 	const char *conf_path;
 	char name[64];
-	bool foreground, check, follower;
+	bool foreground, check, clean, follower;
 	uint64_t void_pos; /* --void: let that position be passed over */
 	const char *void_chain;
 	int verbose;
@@ -210,6 +212,7 @@ struct ctl {
 	struct ctl_req *waiting, **waiting_tail; /* no leader, or to be tried again */
 	struct mu_map flying;                    /* request id -> the request whose events are proposed and not settled */
 	_Atomic unsigned requests;               /* all ctl_req alive */
+	_Atomic unsigned requests_of[CTL_USER_SLOTS]; /* of them, those of ordinary users who came here themselves */
 
 	uint64_t poll_serial;
 	struct mu_map polls_due; /* deadline and serial -> struct ctl_poll * */

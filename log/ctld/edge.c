@@ -62,6 +62,15 @@ static Mu__Author *author_of(struct ctl *c, struct ctl_req *req, struct mu_err *
 	return a;
 }
 
+/* The wire shares its places among the users of this host; who comes over the network is known only here. */
+static bool within_share(struct ctl *c, struct ctl_req *req)
+{
+	if (req->author->node || req->author->operator_)
+		return true;
+	req->counted = &c->requests_of[req->author->uid % CTL_USER_SLOTS];
+	return atomic_fetch_add(req->counted, 1) < CTL_REQUESTS_MAX / 4;
+}
+
 static void to_core(struct ctl *c, void *arg)
 {
 	ctl_req_dispatch(c, arg);
@@ -137,6 +146,11 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	req->author = author_of(c, req, &err);
 	if (!req->author) {
 		ctl_req_fail(c, req, MU_EUSER, err.text);
+		return;
+	}
+	if (!within_share(c, req)) {
+		atomic_fetch_add(&c->n.refused_busy, 1);
+		ctl_req_fail(c, req, MU_EBUSY, "The controller has too many requests of yours; try again");
 		return;
 	}
 	ctl_trace_request(req);

@@ -27,7 +27,7 @@ static const char USAGE[] =
 	"  -n NAME       this controller's name in SlurmctldHost (default: the host's name)\n"
 	"  -t            only check the configuration with its companion files, and say what is wrong\n"
 	"  -v            more messages; repeat for more\n"
-	"  -c            start clean: refused, because the queue lives in the replicated log;\n"
+	"  -c            start clean: refused where there is a log, in which the queue lives;\n"
 	"                to forget a cluster remove StateSaveLocation on every controller\n"
 	"  --void POS --chain HASH  on a controller that died twice at position POS and stays down: pass over it\n"
 	"                from the next start on; the cluster goes on when a majority does\n"
@@ -37,8 +37,11 @@ static const char USAGE[] =
 	"  -h, --help    show this help\n"
 	"  -V, --version print the version and exit\n";
 
-static void start_clean_refused(void)
+/* -c: a first start is clean by itself. */
+static void insist_on_clean(struct ctl *c)
 {
+	if (c->opt.follower || access(mu_arena_printf(&c->conf_arena, "%s/identity", c->raft_dir), F_OK))
+		return;
 	fprintf(stderr, "musterd: error: -c would forget every job of the cluster and is refused; to found a new cluster remove "
 			"StateSaveLocation on all controllers first\n");
 	exit(1);
@@ -74,7 +77,7 @@ static void options(struct ctl *c, int argc, char **argv)
 			c->opt.verbose++;
 			break;
 		case 'c':
-			start_clean_refused();
+			c->opt.clean = true;
 			break;
 		case 1:
 			c->opt.clock_skew_usec = strtoll(optarg, NULL, 10) * 1000000;
@@ -368,6 +371,8 @@ int main(int argc, char **argv)
 		fprintf(stderr, "musterd: fatal: %s\n", err.text);
 		return 1;
 	}
+	if (c->opt.clean)
+		insist_on_clean(c);
 	if (c->opt.void_pos)
 		return pass_over(c);
 	if (!c->opt.foreground)

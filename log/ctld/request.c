@@ -23,6 +23,8 @@ struct ctl_req *ctl_req_new(void)
 
 void ctl_req_free(struct ctl *c, struct ctl_req *req)
 {
+	if (req->counted)
+		atomic_fetch_sub(req->counted, 1);
 	mu_arena_free(&req->arena);
 	free(req);
 	atomic_fetch_sub(&c->requests, 1);

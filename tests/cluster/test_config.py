@@ -60,3 +60,14 @@ def test_slurm_user(t):
         c.stop("c1")
         c.start("c1")
         c.leader()
+
+
+@test(build="plain")
+def test_start_clean(t):
+    """-c, as guides have it for a first start, forgets nothing."""
+    c = t.cluster(controllers=1, nodes=1)
+    c.stop("c1")
+    words = ["musterd", "-D", "-c", "-f", os.path.join(c.dir, "muster.conf"), "-n", "c1"]
+    c.run(*words).refused("would forget every job")
+    os.rename(os.path.join(c.dir, "state", "c1"), os.path.join(c.dir, "state", "old"))
+    equal(c.run(*words, timeout=1).code, None, "the end of a controller without a log")
