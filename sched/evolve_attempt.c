@@ -239,9 +239,9 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	sch__reason(st, j, REASON_None, NULL);
 	if (j->priority == 0 || j->hold_after) {
 		j->priority = 0;
-		j->held_by_admin = false;
+		j->held_by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
 		j->eligible_usec = 0;
-		sch__reason(st, j, REASON_JobHeldUser, NULL);
+		sch__reason(st, j, j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
 	} else if (too_often) {
 		hold_failed(ev, j);
 	} else if (launch) {

@@ -403,7 +403,7 @@ static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
 		return sch__refuse(err, MU_EALREADYDONE);
-	if (j->state != JOB_PENDING)
+	if (j->state != JOB_PENDING && !sch__since(ev->st, SCH_LEVEL_HOLDS))
 		return sch__refuse(err, MU_ENOTPENDING);
 	if (h->release && j->priority == 0 && j->held_by_admin && !ev->author->operator_)
 		return sch__refuse(err, MU_EPERM);
@@ -413,17 +413,22 @@ static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
 void sch__job_rank(struct sch_ev *ev, struct sch_job *j, uint32_t priority, bool by_admin)
 {
 	struct sch_state *st = ev->st;
+	j->held_by_admin = priority == 0 && by_admin;
+	sch__touch(st, &j->rec);
+	if (j->state != JOB_PENDING) { /* It runs on; a hold is for when it waits again. */
+		j->priority = priority;
+		sch__wake(st);
+		return;
+	}
 	sch__queue_out(st, j);
 	if (priority == 0)
 		j->eligible_usec = j->eligible_usec > ev->now ? j->eligible_usec : 0;
 	else if (j->eligible_usec == 0)
 		j->eligible_usec = ev->now;
 	j->priority = priority;
-	j->held_by_admin = priority == 0 && by_admin;
 	j->special_exit = j->special_exit && priority == 0;
 	sch__waiting_reason(ev, j);
 	sch__queue_in(st, j);
-	sch__touch(st, &j->rec);
 }
 
 static void act_hold(struct sch_ev *ev, struct sch_job *j)

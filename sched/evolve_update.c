@@ -276,6 +276,8 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	if (rc)
 		return rc;
 	merge(ev, c, old);
+	if (cleared(c->asked, F_LIMIT) && !ev->author->operator_ && sch__since(ev->st, SCH_LEVEL_HOLDS))
+		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
 	rc = check_rights(ev, j, &c->spec, err);
 	rc = rc ? rc : check_fields(ev, j, c, &plain, err);
 	rc = rc ? rc : check_values(ev, j, c, err);

@@ -8,7 +8,7 @@
 
 enum sch_level {
 	/* An administrator's hold is his to lift; what a submission said of hold and priority does not come
-	   back. */
+	 * back; a job that runs can be held for when it waits again. */
 	SCH_LEVEL_HOLDS = 2,
 	/* A dependency may be changed to any job that makes no ring; new names and dependencies act at once.
 	 */
