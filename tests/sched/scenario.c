@@ -46,7 +46,6 @@
 #include "proto/conf.h"
 #include "proto/hostlist.h"
 #include "proto/states.h"
-#include "sched/sim/capture.h"
 #include "tests/sched/story.h"
 
 bool wrong(struct story *s, const char *format, ...)
@@ -908,78 +907,11 @@ static void close_story(struct story *s)
 	mu_buf_free(&s->gres);
 }
 
-/* ---- recorded streams: "MUL1", then per event be64 time, be32 length, bytes; at the end be64 0, be32 0 and
- * the digest ---- */
-
 static bool record(const char *scenario, const char *out)
 {
 	struct story s;
-	uint8_t head[12];
-	bool ok = run_file(&s, scenario);
-	FILE *f = ok ? fopen(out, "we") : NULL;
-	if (f) {
-		fwrite("MUL1", 1, 4, f);
-		for (size_t i = 0; i < s.h.count; i++) {
-			mu_put_be64(head, (uint64_t)s.h.event[i].time_usec);
-			mu_put_be32(head + 8, (uint32_t)s.h.event[i].len);
-			fwrite(head, 1, sizeof(head), f);
-			fwrite(s.h.event[i].bytes, 1, s.h.event[i].len, f);
-		}
-		memset(head, 0, sizeof(head));
-		fwrite(head, 1, sizeof(head), f);
-		fwrite(s.h.event[s.h.count - 1].digest.b, 1, MU_HASH_BYTES, f);
-		ok = fclose(f) == 0;
-	}
+	bool ok = run_file(&s, scenario) && story_record(&s.h, out);
 	close_story(&s);
-	return ok && f;
-}
-
-/* A capture: 1 equal, 0 different, -1 the file is none. */
-static int replay_capture(const char *path)
-{
-	static uint8_t bytes[1024 * 1024];
-	struct mu_arena arena = {0};
-	struct mu_err err = {0};
-	Mu__Event *recorded, *again;
-	bool equal = false;
-	FILE *f = fopen(path, "re");
-	size_t len = f ? fread(bytes, 1, sizeof(bytes), f) : 0;
-	if (f)
-		fclose(f);
-	if (!sch_capture_is(bytes, len))
-		return -1;
-	int code = sch_capture_check(bytes, len, &arena, &equal, &recorded, &again, &err);
-	mu_arena_free(&arena);
-	printf("%s %s: a capture%s%s\n", equal || code == MU_EVERSION ? "ok" : "FAILED", path,
-	       code ? ": " : "", err.text);
-	return equal || code == MU_EVERSION;
-}
-
-static bool replay(const char *path)
-{
-	int captured = replay_capture(path);
-	if (captured >= 0)
-		return captured;
-	static uint8_t bytes[256 * 1024];
-	uint8_t head[12];
-	struct mu_hash want, have;
-	struct harness h;
-	FILE *f = fopen(path, "re");
-	h_open(&h, false);
-	bool ok = f && fread(head, 1, 4, f) == 4 && memcmp(head, "MUL1", 4) == 0;
-	while (ok && fread(head, 1, sizeof(head), f) == sizeof(head) && mu_get_be64(head)) {
-		uint32_t len = mu_get_be32(head + 8);
-		h.now_usec = (int64_t)mu_get_be64(head);
-		ok = len <= sizeof(bytes) && fread(bytes, 1, len, f) == len &&
-		     h_apply_bytes(&h, bytes, len) != MU_EVERSION;
-	}
-	ok = ok && fread(want.b, 1, sizeof(want.b), f) == sizeof(want.b);
-	sch_digest(h.st, &have);
-	ok = ok && memcmp(&want, &have, sizeof(want)) == 0;
-	printf("%s %s: %zu events\n", ok ? "ok" : "FAILED", path, h.count);
-	if (f)
-		fclose(f);
-	h_close(&h);
 	return ok;
 }
 
@@ -990,7 +922,7 @@ int main(int argc, char **argv)
 		return record(argv[2], argv[3]) ? 0 : 1;
 	if (argc > 1 && strcmp(argv[1], "--replay") == 0) {
 		for (int i = 2; i < argc; i++)
-			ok = replay(argv[i]) && ok;
+			ok = story_replay(argv[i]) && ok;
 		return ok ? 0 : 1;
 	}
 	for (int i = 1; i < argc; i++) {

@@ -38,6 +38,9 @@ bool act_account(struct story *s, char **word);
 bool act_user(struct story *s, char **word);
 bool act_qos(struct story *s, char **word);
 bool act_remove(struct story *s, char **word);
+/* recorded.c */
+bool story_record(const struct harness *h, const char *path);
+bool story_replay(const char *path); /* a stream to its digest, or a capture; says how it went */
 /* resv_words.c */
 bool act_resv(struct story *s, char **word);
 bool expect_resv(struct story *s, char **word);
