@@ -126,6 +126,9 @@ int conf__finish_topology(struct conf *c)
 	if (rc && rc != MU_ENOENT)
 		return rc;
 	rc = 0;
+	if (is(plugin, "topology/3d_torus"))
+		conf__note(c, "TopologyPlugin",
+			   "topology/3d_torus has no effect; nodes are chosen as if flat");
 	if (drawn && !c->switches.count)
 		conf__note(c, "TopologyPlugin",
 			   "no SwitchName or BlockName line draws it; nodes are chosen as if flat");

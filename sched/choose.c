@@ -36,6 +36,10 @@ static struct goal goal_of(const struct sch_need *need)
 			 .gpus = s->job_gpus,
 			 .min = s->nodes_min,
 			 .max = s->nodes_max ? s->nodes_max : UINT32_MAX};
+	if (g.min < need->min_nodes) {
+		g.min = need->min_nodes;
+		g.tasks = g.tasks > g.min ? g.tasks : g.min;
+	}
 	if (need->max_nodes && g.max > need->max_nodes)
 		g.max = need->max_nodes > g.min ? need->max_nodes : g.min;
 	if (g.gpus)
@@ -252,8 +256,16 @@ static void slide(struct search *c, uint32_t count)
 	c->count = count;
 }
 
-/* Neighbours in the order of the configuration, the first that do. */
-static bool neighbours(struct search *c)
+/* The others do without the first. */
+static bool first_is_spare(const struct search *c)
+{
+	return c->count > c->goal.want && !mu_bits_test(c->required, c->pick[0].node->rank) &&
+	       c->tasks - c->pick[0].tasks >= c->goal.tasks && c->gpus - c->pick[0].gpus >= c->goal.gpus;
+}
+
+/* The first neighbours that do and are as many as wanted. *most rises to the number of fewer that would do.
+ */
+static bool first_run(struct search *c, uint32_t *most)
 {
 	const struct sch_state *st = c->o->st;
 	uint32_t needed = mu_bits_count(c->required), inside = 0;
@@ -269,10 +281,28 @@ static bool neighbours(struct search *c)
 			inside -= mu_bits_test(c->required, c->pick[0].node->rank);
 			slide(c, c->count - 1);
 		}
-		if (enough(c) && inside == needed)
+		if (!enough(c) || inside != needed)
+			continue;
+		while (sch__since(st, SCH_LEVEL_PLACES) && first_is_spare(c))
+			slide(c, c->count - 1);
+		if (done(c))
 			return true;
+		*most = c->count > *most ? c->count : *most;
 	}
 	return false;
+}
+
+/* Neighbours in the order of the configuration: of a range as many as can be had. */
+static bool neighbours(struct search *c)
+{
+	uint32_t most = 0;
+	if (!sch__since(c->o->st, SCH_LEVEL_PLACES)) /* Evolve asks, too, whether a job could ever run. */
+		c->goal.want = c->goal.min;
+	if (first_run(c, &most))
+		return true;
+	slide(c, 0);
+	c->goal.want = most;
+	return most && first_run(c, &most);
 }
 
 /* ---- below few switches ---- */
@@ -535,7 +565,7 @@ static bool fill(struct search *c, uint32_t *hint)
 		return best_of_all(c, by_room);
 	if (c->need->emptiest)
 		return best_of_all(c, by_idle);
-	if (!c->fixed && s->ntasks == 1 && s->cpus_per_task == 1 && s->nodes_min == 1 &&
+	if (!c->fixed && s->ntasks == 1 && s->cpus_per_task == 1 && c->goal.want == 1 &&
 	    c->o->st->config.serial_at_end)
 		return last(c);
 	if (!c->fixed && c->goal.min <= 1 && c->goal.want <= 1) {
@@ -571,9 +601,9 @@ static void prefer(struct search *c, struct mu_bits *some)
 	c->candidates = some;
 }
 
-static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
-		       const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
-		       uint64_t *steps, struct sch_pick *ret)
+static uint32_t choose_among(const struct sch_need *need, const struct sch_overlay *o,
+			     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
+			     uint64_t *steps, struct sch_pick *ret)
 {
 	const struct sch_shape *s = need->shape;
 	uint32_t choices = s->features ? s->feature_kind.choices : 0, each = choices ? choices : 1, count = 0;
@@ -602,6 +632,50 @@ static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
 	return count;
 }
 
+static bool has_islands(const struct sch_state *st)
+{
+	return st->islands && sch__since(st, SCH_LEVEL_PLACES);
+}
+
+/* The CANDIDATES below the switch TOP; for switch_count, those below none. */
+static void island(const struct sch_state *st, uint32_t top, const struct mu_bits *candidates,
+		   struct mu_bits *ret)
+{
+	for (uint32_t r = mu_bits_next(candidates, 0); r != UINT32_MAX; r = mu_bits_next(candidates, r + 1)) {
+		uint32_t leaf = st->by_rank[r]->leaf;
+		if (top < st->switch_count ? mu_bits_test(&st->switches[top].leaves, leaf) : leaf > top)
+			mu_bits_set(ret, r);
+	}
+}
+
+/* Nodes that reach each other: of the first island that gives as many as wanted, else of that with most. */
+static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
+		       const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
+		       uint64_t *steps, struct sch_pick *ret)
+{
+	const struct sch_state *st = o->st;
+	uint32_t count = choose_among(need, o, candidates, required, hint, steps, ret), most = 0;
+	if (count <= 1 || !has_islands(st))
+		return count;
+	struct mu_bits best = {0};
+	for (uint32_t top = 0; top <= st->switch_count && most < goal_of(need).want; top++) {
+		struct mu_bits some = {0};
+		if (top < st->switch_count && st->switches[top].below)
+			continue;
+		island(st, top, candidates, &some);
+		*steps += st->node_count / SCH_PASSED_PER_STEP;
+		count = choose_among(need, o, &some, required, NULL, steps, ret);
+		if (count > most) {
+			most = count;
+			mu_bits_copy(&best, &some);
+		}
+		mu_bits_free(&some);
+	}
+	count = most ? choose_among(need, o, &best, required, NULL, steps, ret) : 0;
+	mu_bits_free(&best);
+	return count;
+}
+
 /* Who shares goes where it has its CPUs alone, on whichever nodes, else where the fewest are that it shares
  * with: one by one up to so many. */
 uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
@@ -619,12 +693,12 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 	return fewer ? fewer : choose(need, o, candidates, required, NULL, steps, ret);
 }
 
-/* Where sums over kinds of nodes do not tell: neighbours, and kinds that are counted. */
+/* Where sums over kinds of nodes do not tell: neighbours, islands, and kinds that are counted. */
 int sch__possible(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
 		  const struct mu_bits *required)
 {
 	const struct sch_shape *s = need->shape;
-	if (!s->contiguous && !(s->features && s->feature_kind.groups))
+	if (!s->contiguous && !has_islands(st) && !(s->features && s->feature_kind.groups))
 		return 0;
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	struct sch_room empty = {.gres = none};
@@ -637,6 +711,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 		o.room[i] = &empty;
 	struct sch_need by_itself = *need; /* Nobody else is there. */
 	by_itself.careful = false;
+	by_itself.switches = 0; /* That wish ends by itself. */
 	uint32_t count = sch__choose(&by_itself, &o, nodes, required, NULL, &steps, pick);
 	free(pick);
 	free(o.room);

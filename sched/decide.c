@@ -239,8 +239,11 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 	const Mu__PartitionConf *c = part->row->conf;
 	uint32_t max_nodes =
 	    c->has_max_nodes && !sch__job_flag(p->st, j, QOS_PartitionMaxNodes) ? c->max_nodes : 0;
-	while (a && (a->part != part || a->need.max_nodes != max_nodes || a->need.switches != switches ||
-		     (p->personal && a->need.uid != j->who->uid)))
+	uint32_t min_nodes =
+	    j->who->uid && c->min_nodes > 1 && !sch__job_flag(p->st, j, QOS_PartitionMinNodes) ? c->min_nodes
+											       : 0;
+	while (a && (a->part != part || a->need.min_nodes != min_nodes || a->need.max_nodes != max_nodes ||
+		     a->need.switches != switches || (p->personal && a->need.uid != j->who->uid)))
 		a = a->next;
 	if (a)
 		return a;
@@ -251,6 +254,7 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 	sch__need(p->st, shape, part, j->who->uid, &a->need);
 	a->need.switches = switches;
 	a->need.max_nodes = max_nodes;
+	a->need.min_nodes = min_nodes;
 	sch__pass_add(p, &p->attempts, a, 0);
 	judge(p, a);
 	return a;

@@ -179,6 +179,9 @@ int sch__feasible(const struct sch_state *st, const struct sch_need *need, const
 		return MU_ENODECOUNT;
 	if (mu_bits_next(nodes, 0) == UINT32_MAX)
 		return blame(st, need, p);
+	if (need->min_nodes > s->nodes_min &&
+	    (need->min_nodes > mu_bits_count(nodes) || (s->job_gpus && need->min_nodes > s->job_gpus)))
+		return MU_ENODECOUNT;
 	uint32_t choices = s->features ? s->feature_kind.choices : 0;
 	int rc = choices ? MU_ENODECONFIG : room_for(st, need, nodes);
 	for (uint32_t i = 0; i < choices && rc; i++) {

@@ -32,6 +32,8 @@ enum sch_level {
 	SCH_LEVEL_SHARES = 2,
 	/* --no-kill, FenceProgram and RequeueExit act; a job that a node has failed goes first. */
 	SCH_LEVEL_FAULTS = 2,
+	/* A job stays below connected switches; tasks go with their GPUs, and memory with every CPU given. */
+	SCH_LEVEL_PLACES = 2,
 };
 
 #endif

@@ -228,6 +228,7 @@ struct sch_class {
 struct sch_switch {
 	struct mu_bits leaves; /* by number, from 1 */
 	uint32_t level;	       /* 0: a leaf */
+	bool below;	       /* another switch names it */
 };
 struct sch_node {
 	struct sch_rec rec;
@@ -367,6 +368,7 @@ struct sch_state {
 	uint32_t shape_id_cap;
 	struct sch_switch *switches;
 	uint32_t switch_count;
+	bool islands;		    /* no switch of the tree has all nodes below it */
 	struct mu_map exempts;	    /* be64 moment, be32 id: running jobs that may then be preempted */
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
 	struct mu_map switch_waits; /* be64 moment, be32 id: waiting jobs that then take any switches */
@@ -708,6 +710,7 @@ struct sch_need { /* a shape in one partition */
 	bool exclusive, by_core, by_socket, memory;
 	bool emptiest;		 /* the nodes with the most idle CPUs come first */
 	uint32_t max_nodes;	 /* of the partition; 0: no bound */
+	uint32_t min_nodes;	 /* likewise, where it binds the job */
 	uint32_t tasks_per_core; /* 0: as its threads allow */
 	uint32_t node_gpus, task_gpus, cpus_per_gpu;
 	uint32_t switches; /* leaf switches at most; 0: any */

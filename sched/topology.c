@@ -10,6 +10,7 @@ void sch__topology_free(struct sch_state *st)
 	sch__free(st, st->switches, st->switch_count * sizeof(st->switches[0]));
 	st->switches = NULL;
 	st->switch_count = 0;
+	st->islands = false;
 }
 
 /* Every node is below one leaf: its number from 1, and one more for those that no switch names. */
@@ -48,6 +49,7 @@ static bool gather(struct sch_state *st, const Mu__Config *c, uint32_t at, struc
 		uint32_t below = find(c, names[i]);
 		if (below == UINT32_MAX || below == at)
 			continue;
+		st->switches[below].below = true;
 		mu_bits_or(&s->leaves, &st->switches[below].leaves);
 		if (s->level <= st->switches[below].level && st->switches[below].level < SCH_SWITCH_LEVELS)
 			s->level = st->switches[below].level + 1;
@@ -65,6 +67,14 @@ static void wait_again(struct sch_state *st)
 		if (j->shape && j->shape->switches && sch__ready(j))
 			sch__switch_wait_in(st, j);
 	}
+}
+
+static bool has_all(const struct sch_state *st, const struct sch_switch *s)
+{
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (!mu_bits_test(&s->leaves, st->node[i]->leaf))
+			return false;
+	return true;
 }
 
 static void draw(struct sch_state *st)
@@ -91,6 +101,9 @@ static void draw(struct sch_state *st)
 		for (uint32_t i = 0; i < st->switch_count; i++)
 			more = gather(st, c, i, &arena) || more;
 	}
+	st->islands = !c->topology[0]->block;
+	for (uint32_t i = 0; i < st->switch_count && st->islands; i++)
+		st->islands = !has_all(st, &st->switches[i]);
 	mu_arena_free(&arena);
 }
 
