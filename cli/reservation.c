@@ -398,12 +398,28 @@ static int list_value(struct change *c, const char *value, char sign, struct peo
 	return 0;
 }
 
+/* Those that the reservation has already may have left the site since. */
+static int check_user(struct change *c, char **name)
+{
+	uint32_t uid;
+
+	for (size_t i = 0; c->old && i < c->old->n_user; i++)
+		if (strcmp(c->old->user[i], *name) == 0)
+			return 0;
+	int rc = cli_user_id(*name, &uid, c->err);
+	if (!rc && !(*name)[strspn(*name, "0123456789")])
+		*name = (char *)cli_user_name(&c->s->cli->arena, uid);
+	return rc;
+}
+
 static int set_users(struct change *c, const char *value, char sign)
 {
 	const Mu__ReservationRow *had = c->old && !c->event->set_users ? c->old : c->row;
 	struct people list = {had->user, had->n_user, had->deny_users};
 	int rc = list_value(c, value, sign, &list);
 
+	for (size_t i = 0; i < list.count && !rc; i++)
+		rc = check_user(c, &list.name[i]);
 	c->event->has_set_users = c->event->set_users = c->row->has_deny_users = 1;
 	c->row->user = list.name;
 	c->row->n_user = list.count;
@@ -535,9 +551,10 @@ static int set_tres(struct change *c, const char *value)
 
 		if (!eq)
 			return invalid(c, "TRES", value);
-		if (strncasecmp(words[i], "cpu=", 4) == 0)
+		if (strncasecmp(words[i], "cpu=", 4) == 0) {
+			c->row->has_counts_cpus = c->row->counts_cpus = 1;
 			rc = set_number(c, "cpu", eq + 1, &c->row->core_cnt, &c->row->has_core_cnt);
-		else if (strncasecmp(words[i], "node=", 5) == 0)
+		} else if (strncasecmp(words[i], "node=", 5) == 0)
 			rc = set_number(c, "node", eq + 1, &c->row->node_cnt, &c->row->has_node_cnt);
 		else if (strncasecmp(words[i], "license/", 8) == 0)
 			c->row->licenses = mu_arena_printf(

@@ -95,7 +95,7 @@ static bool free_whole(const struct plan *p, const struct sch_node *n)
 static Mu__ResvCores *cut_cores(const struct plan *p, const struct sch_node *n, uint32_t *left)
 {
 	struct mu_bits taken = {0}, got = {0};
-	uint32_t tpc = sch__tpc(n);
+	uint32_t tpc = sch__tpc(n), worth = p->want.row->counts_cpus ? tpc : 1;
 	bool whole;
 	Mu__ResvCores *c = NULL;
 	taken_by_others(p, n, &whole, &taken);
@@ -106,7 +106,8 @@ static Mu__ResvCores *cut_cores(const struct plan *p, const struct sch_node *n, 
 			free = free && !mu_bits_test(&taken, b + t);
 		for (uint32_t t = 0; t < tpc && free; t++)
 			mu_bits_set(&got, b + t);
-		*left -= free;
+		if (free)
+			*left -= worth < *left ? worth : *left;
 	}
 	if (mu_bits_count(&got)) {
 		size_t len = mu_bits_print(&got, NULL, 0);
@@ -219,7 +220,9 @@ static int named_nodes(struct plan *p, struct mu_bits *ret)
 			return sch__refuse(p->err, MU_EPARTITION);
 		return 0;
 	}
-	w->flags |= RESV_FLAG_SPEC_NODES;
+	/* Cores that the cluster chose stay on their nodes, which nobody has named by that. */
+	if (!(strict(p) && w->core_cnt && p->old && w->nodes == p->old->row->nodes))
+		w->flags |= RESV_FLAG_SPEC_NODES;
 	return sch__name_bits(p->st, w->nodes, p->arena, ret, p->err);
 }
 
@@ -230,6 +233,12 @@ static int set_cores(struct plan *p, struct mu_bits *nodes, bool named)
 	const struct mu_bits *from = named ? nodes : part ? &part->nodes : nodes;
 	struct mu_bits got = {0};
 	uint32_t left = w->core_cnt, cap = mu_bits_count(from), most = w->node_cnt ? w->node_cnt : UINT32_MAX;
+	if (strict(p) && !w->node_cnt && w->flags & RESV_FLAG_SPEC_NODES) {
+		if (left < cap)
+			return mu_fail(p->err, MU_EINVAL,
+				       "CoreCnt is spread over Nodes: it takes at least one for each");
+		most = cap;
+	}
 	w->cores = mu_arena_alloc(p->arena, (cap + 1) * sizeof(w->cores[0]));
 	w->n_cores = 0;
 	for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left && w->n_cores < most;
@@ -428,6 +437,7 @@ static void merged(struct plan *p, const Mu__ReservationChanged *c)
 		w->nodes = NULL;
 		w->has_node_cnt = w->has_core_cnt = 0;
 		w->node_cnt = w->core_cnt = 0;
+		w->has_counts_cpus = w->counts_cpus = 0;
 		w->n_cores = 0;
 		flags &= ~(RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES);
 	}
@@ -435,6 +445,7 @@ static void merged(struct plan *p, const Mu__ReservationChanged *c)
 	from.n_user = from.n_account = from.n_group = from.n_gid = from.n_cores = 0;
 	from.has_deny_users = from.has_deny_accounts = from.has_id = from.has_active = from.has_idle_usec = 0;
 	from.creator = NULL;
+	from.has_counts_cpus = from.counts_cpus && from.has_core_cnt && strict(p);
 	sch__merge(&w->base, &from.base);
 	SCH_SET(w, flags, flags);
 	merge_lists(w, c);

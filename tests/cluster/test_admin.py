@@ -11,6 +11,7 @@ def test_admin_reservations(t):
     part = c.run("sinfo", "-h", "-o", "%R").ok().out.split()[0]
     create = ["scontrol", "create", "reservation=r", "StartTime=2099-01-01", "Duration=60", "PartitionName=" + part]
     c.run(*create, "Users=root,-daemon").refused("daemon is not among those let in")
+    c.run(*create, "Users=nosuchuser").refused("Invalid user")
     c.run(*create, "Groups=-root").refused("not kept out")
     c.run(*create, "Users-=daemon,bin", "Flags=MAINT,DAILY").ok()
     update = ["scontrol", "update", "reservation=r"]

@@ -62,6 +62,8 @@ bool act_resv(struct story *s, char **word)
 		SET(r, node_cnt, (uint32_t)number(word, "nodecnt"));
 	if (story_value(word, "corecnt"))
 		SET(r, core_cnt, (uint32_t)number(word, "corecnt"));
+	if (has_word(word, "cpus"))
+		SET(r, counts_cpus, 1);
 	if (story_value(word, "purge"))
 		SET(r, purge_sec, number(word, "purge"));
 	r->nodes = mu_arena_strdup(&s->arena, story_value(word, "nodes"));
