@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "proto/conf.h"
+#include "sched/timeline.h"
 
 enum { OPEN = 'u', DONE = 'f', NEVER = 'x' };
 
@@ -218,6 +219,80 @@ enum sch_depend sch__depend(const struct sch_job *j)
 	if (!j->depend_count || (j->depend_any ? done > 0 : !open && !never))
 		return SCH_DEPEND_MET;
 	return (j->depend_any ? !open : never > 0) ? SCH_DEPEND_NEVER : SCH_DEPEND_OPEN;
+}
+
+/* ---- foresight, for a job that is not submitted ---- */
+
+static int64_t later(int64_t a, int64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* One that waits without a plan is taken to start as soon as it may. */
+static int64_t job_moment(const struct sch_job *p, const struct mu_depend *item, int64_t now)
+{
+	bool waits = p->state == JOB_PENDING;
+	int64_t start = waits ? later(now, later(p->plan_start_usec, p->eligible_usec)) : p->start_usec;
+	if (item->kind == MU_DEPEND_AFTER)
+		return later(now, start + (int64_t)item->minutes * 60 * SCH_USEC);
+	if (!waits && !sch__lives(p))
+		return now;
+	return later(now, (waits ? start : sch__run_since(p)) + sch__length(p->time_limit_sec));
+}
+
+static int64_t name_moment(const struct sch_state *st, const char *name, uint32_t uid,
+			   const struct mu_depend *item)
+{
+	int64_t now = st->cluster->now_usec, moment = now;
+	struct mu_hash hash;
+	uint8_t key[20] = {0};
+	const uint8_t *at = NULL;
+	size_t len = 0;
+	mu_hash_bytes(name, strlen(name), &hash);
+	mu_put_be32(key, uid);
+	memcpy(key + 4, hash.b, 8);
+	for (const struct sch_job *p = mu_map_seek(&st->named, key, sizeof(key), 0, &at, &len);
+	     p && memcmp(at, key, 12) == 0; p = mu_map_seek(&st->named, at, len, 1, &at, &len))
+		moment = later(moment, job_moment(p, item, now));
+	return moment;
+}
+
+/* INT64_MAX: never. */
+static int64_t item_moment(const struct sch_state *st, const Mu__Submitted *s, const struct mu_depend *item)
+{
+	const struct sch_array *a = sch__array(st, item->job);
+	const struct sch_job *p =
+	    a && item->has_task ? sch__array_task(st, a, item->task) : sch__job(st, item->job);
+	const Mu__ResolvedParent *r = answer_of(item, s->resolved, s->n_resolved);
+	int64_t now = st->cluster->now_usec, moment = now, due = 0;
+	bool apart = item->kind == MU_DEPEND_AFTERCORR && !item->has_task && s->spec->array;
+	if (a && !item->has_task) {
+		struct sch_array_at at = {0};
+		for (p = sch__array_each(st, a, &at); p; p = sch__array_each(st, a, &at))
+			moment = later(moment, job_moment(p, item, now));
+		return !apart && look_at_array(a, item, now, &due) == NEVER ? INT64_MAX : moment;
+	}
+	uint32_t state = p ? p->state : r && !apart ? r->state : JOB_PENDING;
+	if (mu_job_state_ended(state) && by_end(item->kind, state) == NEVER)
+		return INT64_MAX;
+	return p ? job_moment(p, item, now) : now;
+}
+
+int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
+			    struct mu_arena *arena)
+{
+	struct mu_depends d;
+	int64_t moment = st->cluster->now_usec;
+	if (!s->spec->dependency || mu_depends_parse(s->spec->dependency, arena, &d, NULL))
+		return moment;
+	for (size_t i = 0; i < d.count; i++) {
+		int64_t at = d.item[i].kind == MU_DEPEND_SINGLETON
+				 ? name_moment(st, s->spec->name ? s->spec->name : "", uid, &d.item[i])
+				 : item_moment(st, s, &d.item[i]);
+		if (i == 0 || (d.any ? at < moment : at > moment))
+			moment = at;
+	}
+	return moment == INT64_MAX ? 0 : moment;
 }
 
 /* ---- indexes ---- */

@@ -857,6 +857,10 @@ enum sch_depend { SCH_DEPEND_MET, SCH_DEPEND_OPEN, SCH_DEPEND_NEVER };
 enum sch_depend sch__depend(const struct sch_job *j);
 /* Every job named is in State or among RESOLVED, has an id below BELOW, and the kinds are known: 0 or
  * MU_EDEPENDENCY. */
+/* When the dependencies of a submission by UID would be met, if every job runs to its limit: now or later. 0:
+ * never. */
+int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
+			    struct mu_arena *arena);
 int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t below,
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
 		       struct mu_err *err);

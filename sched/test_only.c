@@ -27,14 +27,18 @@ static int64_t opens(const struct sch_state *st, const struct sch_resv *in, int6
 }
 
 static void ask_part(struct sch_line *line, const struct sch_shape *shape, const struct sch_part *p,
-		     uint32_t uid, int64_t from, int64_t length, struct mu_arena *arena,
-		     struct sch_pick *pick, struct answer *ret)
+		     const struct sch_want *want, uint32_t uid, int64_t from, int64_t length,
+		     struct mu_arena *arena, struct sch_pick *pick, struct answer *ret)
 {
 	const struct sch_state *st = line->st;
 	struct sch_need need;
 	struct mu_bits nodes = {0}, required = {0};
 	int64_t now = line->now_usec;
 	sch__need(st, shape, p, uid, &need);
+	if (uid && !sch__want_flag(st, want, QOS_PartitionMinNodes))
+		need.min_nodes = p->row->conf->min_nodes;
+	if (sch__want_flag(st, want, QOS_PartitionMaxNodes))
+		need.max_nodes = 0;
 	ret->part = p;
 	if (p->state == SCH_PART_UP && sch__filter(st, &need, p, arena, &nodes, &required, NULL) == 0) {
 		const struct sch_resv *in = line->in;
@@ -64,16 +68,14 @@ static void ask_part(struct sch_line *line, const struct sch_shape *shape, const
 	mu_bits_free(&required);
 }
 
-int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena, Mu__Reply *ret,
-		  struct mu_err *err)
+/* The answer for a start in IN (NULL: in no reservation), not before READY. */
+static int ask_in(const struct sch_state *st, const Mu__Event *event, const struct sch_resv *in,
+		  int64_t ready, struct mu_arena *arena, Mu__Reply *ret, struct mu_err *err)
 {
-	const Mu__JobSpec *spec =
-	    event->kind_case == MU__EVENT__KIND_SUBMITTED ? event->submitted->spec : NULL;
+	const Mu__JobSpec *spec = event->submitted->spec;
 	struct sch_want want;
 	struct sch_shape shape;
 	struct answer best = {0};
-	if (!spec || !event->author)
-		return mu_fail(err, MU_EINVAL, "A submission without a job");
 	int rc = sch__resolve(st, spec, event->author, arena, &want, err);
 	if (rc)
 		return rc;
@@ -85,10 +87,10 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	uint64_t steps = 0;
 	sch__overlay_init(&rooms, st, arena);
 	sch__line_init(&line, &rooms, arena, &steps);
-	line.in = sch__resv(st, spec->reservation);
+	line.in = in;
 	line.licenses = spec->licenses && *spec->licenses ? spec->licenses : NULL;
 	int64_t least_sec = spec->time_min_sec > 0 ? spec->time_min_sec : spec->time_limit_sec;
-	int64_t from = opens(st, line.in, spec->begin_usec > line.now_usec ? spec->begin_usec : line.now_usec,
+	int64_t from = opens(st, line.in, spec->begin_usec > ready ? spec->begin_usec : ready,
 			     spec->has_time_limit_sec ? sch__length(least_sec) : 0);
 	if (!from)
 		return mu_fail(err, MU_ERESERVATION, "%s: it ends before the job would",
@@ -104,7 +106,7 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 			continue;
 		}
 		int64_t length = sch__length(sch__part_limit(want.part[i], spec));
-		ask_part(&line, &shape, want.part[i], event->author->uid, from,
+		ask_part(&line, &shape, want.part[i], &want, event->author->uid, from,
 			 sch__resv_length(st, line.in, from, length), arena, pick, &a);
 		if (!a.count || (best.count && a.start_usec >= best.start_usec))
 			continue;
@@ -123,4 +125,31 @@ int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_
 	SCH_SET(ret, job, st->cluster->next_job_id);
 	ret->partition = best.part->row->conf->name;
 	return 0;
+}
+
+int sch_test_only(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena, Mu__Reply *ret,
+		  struct mu_err *err)
+{
+	if (event->kind_case != MU__EVENT__KIND_SUBMITTED || !event->submitted->spec || !event->author)
+		return mu_fail(err, MU_EINVAL, "A submission without a job");
+	const char *names = event->submitted->spec->reservation;
+	int64_t ready = sch__depends_moment(st, event->submitted, event->author->uid, arena);
+	if (!ready)
+		return mu_fail(err, MU_EDEPENDENCY, "%s: it can never be met", mu_strerror(MU_EDEPENDENCY));
+	if (!names || !*names)
+		return ask_in(st, event, NULL, ready, arena, ret, err);
+	const char *list = mu_arena_printf(arena, ",%s,", names);
+	struct mu_err why = {0};
+	bool found = false;
+	sch__refuse(&why, MU_ERESERVATION);
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
+		Mu__Reply one = *ret;
+		if (!strstr(list, mu_arena_printf(arena, ",%s,", r->row->name)) ||
+		    ask_in(st, event, r, ready, arena, &one, &why))
+			continue;
+		if (!found || one.start_usec < ret->start_usec)
+			*ret = one;
+		found = true;
+	}
+	return found ? 0 : mu_fail(err, why.code, "%s", why.text);
 }

@@ -8,6 +8,7 @@
  *   gres NodeName=n1 Name=gpu Cores=0-3 ...     a line of gres.conf
  *   submit user=alice [op] -n2 -t10 --mem=100 ... [: -n1 ...]   sbatch's option words
  *   (jobs are 12, or tasks of an array 12_3 and 12_[1-4]; update 12 throttle=N)
+ *   submit ... would=SEC        --test-only: it would start then
  *   found level=N · level N     founded by an older program; all controllers know a later one
  *   node n1 fenced by=n2 lost=SEC     n2 has run FenceProgram for n1, which was given up then
  *   tick SECONDS · decide [slices] · leader · heard all|n1,n2
@@ -363,6 +364,17 @@ static bool act_reconfigure(struct story *s, char **word)
 
 /* ---- jobs ---- */
 
+static bool test_only(struct story *s, Mu__Event *e, int64_t start_sec)
+{
+	Mu__Reply reply = MU__REPLY__INIT;
+	int rc = sch_admit(s->h.st, e, NULL);
+	rc = rc ? rc : sch_test_only(s->h.st, e, &s->arena, &reply, NULL);
+	if (rc != s->refused)
+		return wrong(s, "gave %s instead of %s", mu_errname(rc), mu_errname(s->refused));
+	long long sec = (reply.start_usec - s->start_usec) / 1000000;
+	return rc || sec == start_sec || wrong(s, "would start at %lld", sec);
+}
+
 static bool act_submit(struct story *s, char **word)
 {
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_SUBMITTED);
@@ -386,6 +398,8 @@ static bool act_submit(struct story *s, char **word)
 	}
 	if (!flag(word, "interactive"))
 		SET(e->submitted->spec, batch, 1);
+	if (story_value(word, "would"))
+		return test_only(s, e, (int64_t)number(word, "would", 0));
 	return story_ask(s, e);
 }
 
