@@ -135,13 +135,20 @@ static int check_rights(const struct sch_ev *ev, const struct sch_job *j, const 
 	return 0;
 }
 
+/* How many answers of history count. */
+static size_t answers(const struct sch_ev *ev)
+{
+	return sch__since(ev->st, SCH_LEVEL_DEPENDS) ? ev->event->job_update->n_resolved : 0;
+}
+
 static int check_depends(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *u, struct mu_err *err)
 {
 	bool any = sch__since(ev->st, SCH_LEVEL_DEPENDS);
 	if (any && sch__depends_ring(ev, j, u->dependency))
 		return mu_fail(err, MU_EDEPENDENCY, "%s: job %u would wait for itself",
 			       mu_strerror(MU_EDEPENDENCY), j->id);
-	return sch__depends_check(ev->st, u, any ? UINT32_MAX : sch__job_kin(j), NULL, 0, ev->arena, err);
+	return sch__depends_check(ev->st, u, any ? UINT32_MAX : sch__job_kin(j),
+				  ev->event->job_update->resolved, answers(ev), ev->arena, err);
 }
 
 static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct change *c,
@@ -163,8 +170,17 @@ static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct
 	return u->dependency && *u->dependency ? check_depends(ev, j, u, err) : 0;
 }
 
+/* The moment from which J's limit counts, if it runs from now on. */
+static int64_t counts_from(const struct sch_ev *ev, const struct sch_job *j)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_END_TIME))
+		return j->start_usec;
+	return sch__run_since(j) + (j->state == JOB_SUSPENDED ? ev->now - j->run->suspend_usec : 0);
+}
+
 /* What is said relative to the job itself becomes fields like the others. */
-static int relative(const struct sch_job *j, struct change *c, const Mu__JobSpec *now, struct mu_err *err)
+static int relative(const struct sch_ev *ev, const struct sch_job *j, struct change *c,
+		    const Mu__JobSpec *now, struct mu_err *err)
 {
 	const Mu__JobUpdate *u = c->asked;
 	Mu__JobSpec *s = &c->spec;
@@ -178,10 +194,10 @@ static int relative(const struct sch_job *j, struct change *c, const Mu__JobSpec
 	if (u->has_end_usec) {
 		if (j->state == JOB_PENDING)
 			return sch__refuse(err, MU_EPENDING);
-		if (u->end_usec <= j->start_usec)
+		if (u->end_usec <= counts_from(ev, j))
 			return sch__refuse(err, MU_ETIMELIMIT);
 		s->has_time_limit_sec = 1;
-		s->time_limit_sec = (u->end_usec - j->start_usec + SCH_USEC - 1) / SCH_USEC;
+		s->time_limit_sec = (u->end_usec - counts_from(ev, j) + SCH_USEC - 1) / SCH_USEC;
 	}
 	if (u->has_cpus) {
 		uint32_t each = s->has_cpus_per_task ? s->cpus_per_task : now->cpus_per_task;
@@ -272,7 +288,7 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		return sch__refuse(err, MU_EALREADYDONE);
 	const Mu__JobSpec *old = sch__spec_open(j->spec, ev->arena);
 	int rc = check_shrink(ev, j, c, err);
-	rc = rc ? rc : relative(j, c, old, err);
+	rc = rc ? rc : relative(ev, j, c, old, err);
 	if (rc)
 		return rc;
 	merge(ev, c, old);
@@ -367,13 +383,13 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 		priority = sch__priority_plain(st, j, c->merged); /* QOS, partition and size are factors. */
 	rename_job(st, j, c);
 	if (depends)
-		sch__depend_new(ev, j, c->merged, NULL, 0);
+		sch__depend_new(ev, j, c->merged, c->asked->resolved, answers(ev));
 	sch__waiting_reason(ev, j);
 	sch__queue_in(st, j);
 	sch__due_set(st, j);
 	sch__job_rank(ev, j, priority, admin_holds(ev, j, s));
 	if (depends)
-		sch__depend_apart(ev, j, NULL, 0);
+		sch__depend_apart(ev, j, c->asked->resolved, answers(ev));
 	if (depends && sch__since(st, SCH_LEVEL_DEPENDS))
 		sch__depend_kill(ev, j);
 }

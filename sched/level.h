@@ -34,6 +34,8 @@ enum sch_level {
 	SCH_LEVEL_FAULTS = 2,
 	/* A job stays below connected switches; tasks go with their GPUs, and memory with every CPU given. */
 	SCH_LEVEL_PLACES = 2,
+	/* A new EndTime allows for the time that the job stood still. */
+	SCH_LEVEL_END_TIME = 2,
 };
 
 #endif

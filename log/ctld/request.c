@@ -505,6 +505,24 @@ static void lead_one(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		propose_or_wait(c, req, event);
 }
 
+/* A new dependency is answered as that of a submission is, never by the client. */
+static void lead_update(struct ctl *c, struct ctl_req *req, Mu__Event *event)
+{
+	Mu__Submitted like = MU__SUBMITTED__INIT;
+	struct mu_err err = {0};
+
+	like.spec = event->job_update->spec;
+	int code = like.spec ? ctl_resolve(c, req, &like, &err) : 0;
+	if (code == CTL_LATER)
+		return;
+	event->job_update->resolved = like.resolved;
+	event->job_update->n_resolved = like.n_resolved;
+	if (code)
+		refuse(c, req, code, &err);
+	else
+		lead_one(c, req, event);
+}
+
 /* Which events a client may hand in as they are; who may is admission's question. */
 static bool client_event(const Mu__Event *event)
 {
@@ -677,6 +695,8 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		r->event->event->request = r->id;
 		if (!client_event(r->event->event))
 			ctl_req_fail(c, req, MU_EPERM, NULL);
+		else if (r->event->event->kind_case == MU__EVENT__KIND_JOB_UPDATE)
+			lead_update(c, req, r->event->event);
 		else
 			lead_one(c, req, r->event->event);
 		return;

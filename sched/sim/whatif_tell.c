@@ -142,16 +142,21 @@ static void spec(struct translation *t, Mu__JobSpec *s)
 	}
 }
 
+static void parents(struct translation *t, Mu__ResolvedParent **resolved, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		uint32_t id = family_of(t->w, resolved[i]->job);
+		t->changed = t->changed || id != resolved[i]->job;
+		resolved[i]->job = id;
+	}
+}
+
 static bool submitted(struct translation *t, Mu__Submitted *s)
 {
 	spec(t, s->spec);
 	for (size_t i = 0; i < s->n_component; i++)
 		spec(t, s->component[i]);
-	for (size_t i = 0; i < s->n_resolved; i++) {
-		uint32_t id = family_of(t->w, s->resolved[i]->job);
-		t->changed = t->changed || id != s->resolved[i]->job;
-		s->resolved[i]->job = id;
-	}
+	parents(t, s->resolved, s->n_resolved);
 	return true;
 }
 
@@ -166,6 +171,7 @@ static bool updated(struct translation *t, Mu__JobUpdate *u)
 	if (array)
 		u->tasks = mu_arena_printf(&t->w->event, "%u", task);
 	spec(t, u->spec);
+	parents(t, u->resolved, u->n_resolved);
 	return true;
 }
 

@@ -87,6 +87,9 @@ def test_old_parents(t):
     wait_until("task 3 ends", 30, lambda: "COMPLETED" in c.run("sacct", "-XnP", "-j", "%d_3" % each, "-o", "State").ok().out)
     equal(c.run("squeue", "-h", "-j", "%d_2" % each, "-o", "%r").ok().out.strip(), "DependencyNeverSatisfied", "the task whose counterpart failed")
     c.run("sbatch", *small, "-d", "afterok:999999", "--wrap", "true", user=USER).refused("dependency")
+    late = c.sbatch(*small, "-d", "afterany:%d" % each, "--wrap", "true", user=USER)
+    c.run("scontrol", "update", "job=%d" % late, "Dependency=afterok:%d" % good, user=USER).ok()
+    equal(c.wait_ended(late)[late][0], "COMPLETED", "the job that was given an old parent")
     c.run("scancel", each).ok()
 
 

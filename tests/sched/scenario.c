@@ -561,6 +561,14 @@ static bool act_update(struct story *s, char **word)
 		SET(e->job_update, end_usec, s->h.now_usec + (int64_t)number(word, "end", 0) * 1000000);
 	if (story_value(word, "cpus"))
 		SET(e->job_update, cpus, (uint32_t)number(word, "cpus", 1));
+	if (story_value(word, "completed")) { /* History says so of that job. */
+		Mu__ResolvedParent *r = mu_arena_alloc(&s->arena, sizeof(*r));
+		mu__resolved_parent__init(r);
+		SET(r, job, (uint32_t)number(word, "completed", 0));
+		SET(r, state, JOB_COMPLETED);
+		e->job_update->resolved = mu_arena_dup(&s->arena, &r, sizeof(r));
+		e->job_update->n_resolved = 1;
+	}
 	SET(e->job_update, accrue_again, flag(word, "accrue"));
 	e->job_update->clear =
 	    field_numbers(s, &mu__job_spec__descriptor, story_value(word, "clear"), &e->job_update->n_clear);
