@@ -111,6 +111,43 @@ static bool may_put(const struct outlook *o, const Mu__AssocPut *p)
 	       (!p->parent || coordinates(o, p->parent));
 }
 
+/* The list of A, or the one that it inherits, has QOS; without any list all are allowed. */
+static bool allows(const struct sch_assoc *a, const char *qos)
+{
+	while (a && !a->row->n_qos)
+		a = a->parent;
+	for (size_t i = 0; a && i < a->row->n_qos; i++)
+		if (strcmp(a->row->qos[i], qos) == 0)
+			return true;
+	return !a;
+}
+
+/* A coordinator hands on what an account of his has, there or above, and may leave what others have granted.
+ */
+static bool may_grant(const struct outlook *o, const Mu__AssocPut *p, const char *qos)
+{
+	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, p->user, p->partition);
+	const struct sch_assoc *a = sch__assoc_at(o->st, p->account, NULL, NULL);
+	if (o->level > 0 || !sch__since(o->st, SCH_LEVEL_TREE) || (own && allows(own, qos)))
+		return true;
+	for (a = a ? a : sch__assoc_at(o->st, p->parent, NULL, NULL); a && coordinates(o, a->row->account);
+	     a = a->parent)
+		if (allows(a, qos))
+			return true;
+	return false;
+}
+
+static int check_grants(const struct outlook *o, const Mu__AssocPut *p)
+{
+	for (size_t i = 0; i <= p->n_qos; i++) {
+		const char *qos = i < p->n_qos ? p->qos[i] : p->default_qos;
+		if (qos && *qos && !may_grant(o, p, qos))
+			return mu_fail(o->err, MU_EPERM, "%s: the coordinator's account has no QOS %s",
+				       mu_strerror(MU_EPERM), qos);
+	}
+	return 0;
+}
+
 /* ---- checks ---- */
 
 static bool name_good(const char *name)
@@ -281,6 +318,7 @@ static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
 	if (p->default_qos && *p->default_qos && !has_qos(o, p->default_qos))
 		return sch__refuse(o->err, MU_EQOS);
 	int rc = check_limits(o, p->limits);
+	rc = rc ? rc : check_grants(o, p);
 	if (!rc && p->parent && *p->parent)
 		rc = check_parent(o, p, there);
 	will(o, 's', place(o, p->account, p->user, p->partition), true);
