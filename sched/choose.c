@@ -629,6 +629,8 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 			count = c.count;
 		mu_bits_free(&some);
 	}
+	for (uint32_t i = 0; i < count && need->tasks_per_gpu && s->job_gpus; i++)
+		ret[i].tasks = ret[i].gpus * need->tasks_per_gpu;
 	return count;
 }
 

@@ -21,6 +21,8 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 		ret->task_gpus += is_gpu(&s->task_ask[i]) ? (uint32_t)s->task_ask[i].count : 0;
 	if (!ret->node_gpus && !ret->task_gpus && !s->job_gpus)
 		return;
+	if (ret->exact && (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks))
+		ret->tasks_per_gpu = s->tasks_per_gpu;
 	ret->cpus_per_gpu = s->cpus_per_gpu;
 	if (!ret->cpus_per_gpu && !s->cpus_given)
 		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, "DefCpuPerGPU");
@@ -54,6 +56,7 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 			 (c->oversubscribe && strcasecmp(c->oversubscribe, "EXCLUSIVE") == 0);
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
 	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);
+	ret->exact = sch__since(st, SCH_LEVEL_PLACES);
 	need_gpus(st, p, ret);
 }
 
@@ -216,6 +219,19 @@ static uint32_t gres_tasks(const struct sch_need *need, const struct sch_node *n
 	return tasks;
 }
 
+/* Of TASKS those that stay where there is memory for CPUS: it goes with CPUs that no task uses as well. */
+static uint64_t mem_tasks(const struct sch_need *need, const struct sch_node *n, uint64_t cpus,
+			  uint64_t tasks)
+{
+	uint64_t cores = cpus / cpus_per_core(need, n);
+	if (need->exclusive && need->by_core)
+		return cores >= cpus_given(need, n) / n->tpc ? UINT64_MAX : 0;
+	if (cpus < need->shape->mincpus)
+		return 0;
+	bool bound = need->tasks_per_core && (need->by_core || need->by_socket);
+	return bound && tasks / need->tasks_per_core >= cores ? cores * need->tasks_per_core : tasks;
+}
+
 /* Lowers what *RET could have to what memory allows. */
 static void mem_fits(const struct sch_need *need, const struct sch_node *n, const struct sch_room *r,
 		     struct sch_pick *ret)
@@ -242,6 +258,8 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		tasks = need->exclusive ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need);
 		if (need->shape->overcommit && tasks)
 			tasks = UINT64_MAX;
+		if (need->exact)
+			tasks = mem_tasks(need, n, cpus, tasks);
 		if (need->cpus_per_gpu && !need->exclusive)
 			gpus = cpus / need->cpus_per_gpu;
 		if (need->node_gpus > gpus)
@@ -581,6 +599,15 @@ static bool devices_held(const struct sch_node *n, const struct sch_room *r)
 	return false;
 }
 
+/* --ntasks-per-gpu: no task without its GPU, and no GPU of the job's count without its tasks. */
+static void pair_up(const struct sch_need *need, struct sch_pick *p)
+{
+	if (p->gpus > p->tasks / need->tasks_per_gpu)
+		p->gpus = p->tasks / need->tasks_per_gpu;
+	uint64_t most = gpus_on(need, p->tasks, p->gpus) * need->tasks_per_gpu;
+	p->tasks = most < p->tasks ? (uint32_t)most : p->tasks;
+}
+
 static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, const struct sch_room *r)
 {
 	const struct sch_shape *s = need->shape;
@@ -612,8 +639,12 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	}
 	if (p.tasks)
 		mem_fits(need, n, r, &p);
+	if (need->near && need->exact && p.gpus > s->job_gpus) /* CPUs near the others are of no use. */
+		p.gpus = s->job_gpus;
 	if (need->near && p.tasks)
 		keep_near(need, r, &p);
+	if (need->tasks_per_gpu)
+		pair_up(need, &p);
 	if (!p.tasks || (s->job_gpus && !p.gpus))
 		p.tasks = p.gpus = 0;
 	return p;

@@ -301,6 +301,17 @@ static int plain_features(const struct sch_state *st, const char *option, const 
 		   : 0;
 }
 
+/* The job has at least NODES, more than was thought: tasks that nobody counted follow. */
+static void more_nodes(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t nodes,
+		       struct sch_want *w)
+{
+	if (w->tasks_by_gpus && sch__since(st, SCH_LEVEL_PLACES))
+		w->ntasks = spec->n_gres_job ? w->ntasks : w->ntasks / w->nodes_min * nodes;
+	else if (!spec->has_ntasks)
+		w->ntasks = nodes * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	w->nodes_min = nodes;
+}
+
 /* Nodes that --constraint counts are nodes of the job. */
 static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *ret,
 			 struct mu_err *err)
@@ -321,9 +332,7 @@ static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, st
 		return 0;
 	if (ret->nodes_max && ret->nodes_max < kind.nodes)
 		return sch__refuse(err, MU_ENODECOUNT);
-	ret->nodes_min = kind.nodes;
-	if (!spec->has_ntasks)
-		ret->ntasks = kind.nodes * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	more_nodes(st, spec, kind.nodes, ret);
 	return 0;
 }
 
@@ -484,9 +493,7 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	if (required > w.nodes_min) {
 		if (w.nodes_max && required > w.nodes_max)
 			return sch__refuse(err, MU_ENODECOUNT);
-		w.nodes_min = required;
-		if (!spec->has_ntasks)
-			w.ntasks = required * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+		more_nodes(st, spec, required, &w);
 		w.ntasks = w.ntasks < required ? required : w.ntasks;
 	}
 	rc = sch__account_resolve(st, spec, author, &w, err);

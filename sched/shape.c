@@ -47,7 +47,8 @@ static void canonical(const Mu__JobSpec *spec, const struct sch_want *want, Mu__
 	SCH_SET(ret, switches, spec->switches);
 	SCH_SET(ret, switches_wait_sec, spec->switches_wait_sec);
 	SCH_SET(ret, use_min_nodes, spec->use_min_nodes);
-	SCH_SET(ret, requeue, sch__grows(spec, want)); /* Two that only the key knows. */
+	SCH_SET(ret, requeue, sch__grows(spec, want)); /* Three that only the key knows. */
+	SCH_SET(ret, priority, spec->ntasks_per_gpu);
 	SCH_SET(ret, no_kill, spec->has_cpus_per_task);
 	ret->features = spec->features;
 	ret->prefer = spec->prefer;
@@ -71,6 +72,7 @@ void sch__shape_plain(const Mu__JobSpec *spec, const struct sch_want *w, struct 
 	ret->tasks_per_node = spec->ntasks_per_node;
 	ret->tasks_per_socket = spec->ntasks_per_socket;
 	ret->tasks_per_core = spec->ntasks_per_core;
+	ret->tasks_per_gpu = spec->ntasks_per_gpu;
 	ret->mincpus = spec->mincpus;
 	ret->sockets = spec->sockets_per_node;
 	ret->cores = spec->cores_per_socket;

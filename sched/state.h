@@ -72,6 +72,7 @@ struct sch_shape {
 	uint32_t mincpus, sockets, cores, threads;
 	uint64_t mem_mib, tmp_mib;
 	enum sch_mem_kind mem_kind;
+	uint32_t tasks_per_gpu;
 	bool exclusive, overcommit, contiguous, spread;
 	bool fewest;	     /* of a range of nodes the least, not the most */
 	bool grows;	     /* tasks follow from the number of nodes */
@@ -716,6 +717,8 @@ struct sch_need { /* a shape in one partition */
 	uint32_t switches; /* leaf switches at most; 0: any */
 	bool near;	   /* only CPUs near its devices */
 	bool careful;	   /* company matters: see sch__fit_in */
+	bool exact;	   /* SCH_LEVEL_PLACES holds */
+	uint32_t tasks_per_gpu; /* on each node; 0: any */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;
