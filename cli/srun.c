@@ -169,24 +169,6 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	return 0;
 }
 
-static void fill_streams(Mu__StepAsk *ask, const Mu__JobSpec *spec)
-{
-	if (spec->std_in.len) {
-		ask->has_std_in = 1;
-		ask->std_in = spec->std_in;
-	}
-	if (spec->std_out.len) {
-		ask->has_std_out = 1;
-		ask->std_out = spec->std_out;
-	}
-	if (spec->std_err.len) {
-		ask->has_std_err = 1;
-		ask->std_err = spec->std_err;
-	}
-	ask->has_open_append = spec->has_open_append;
-	ask->open_append = spec->open_append;
-}
-
 static int expand(struct srun *s, const char *list, char ***ret, size_t *ret_count, struct mu_err *err)
 {
 	return list ? mu_hostlist_expand(list, HOSTS_MAX, &s->cli->arena, ret, ret_count, err) : 0;
@@ -331,9 +313,10 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 		rc = read_programs(s, ask->ntasks, err);
 	if (!rc)
 		rc = fill_words(s, ask, spec, err);
+	if (!rc)
+		rc = srun_files_ask(s, ask, spec, err);
 	if (rc)
 		return rc;
-	fill_streams(ask, spec);
 	if (cli_args_has(args, OPT_pty)) {
 		struct winsize size = {0};
 
@@ -696,7 +679,11 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 	if (rc)
 		return 1;
 	say_launch(s);
-	rc = srun_stream(s);
+	for (size_t k = 0; k <= s->parts && !rc; k++)
+		rc = srun_files_open(k ? &s->part[k - 1] : s, &err);
+	if (rc)
+		cli_error(s->cli, "%s", err.text);
+	rc = rc ? 1 : srun_stream(s);
 	srun_hang_up(s);
 	run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "srun_epilog");
 	return rc;

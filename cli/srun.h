@@ -20,8 +20,19 @@ struct srun_conn {
 	bool over, lost;
 };
 
+/* Where the tasks' standard output, or error, goes. Zeroed: that of all tasks to srun's own. */
+struct srun_sink {
+	int file; /* 0: none */
+	bool one_task, broken;
+	uint32_t task;
+	int partial; /* the task of an unfinished line, counted from 1 */
+};
+
 struct srun {
 	struct cli *cli;
+	int input; /* the descriptor that the tasks' input is read from */
+	struct srun_sink sink[2];
+	bool append;
 	const struct cli_args *args;
 	struct cli_job job;
 	struct srun_conn *conn;
@@ -49,6 +60,12 @@ int srun_stream(struct srun *s);
 
 /* Closes all of S's connections. */
 void srun_hang_up(struct srun *s);
+
+/* Puts SPEC's input and outputs into ASK, whose tasks and folder are known. MU_EIO where it is plain already
+ * that a file cannot be opened. */
+int srun_files_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err);
+/* Opens the files that S's grant names, for the rest of the process's life. 0 or MU_EIO. */
+int srun_files_open(struct srun *s, struct mu_err *err);
 
 /* ---- between srun.c and srun_het.c ---- */
 int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,

@@ -40,10 +40,10 @@ struct io {
 	bool kill_all; /* a task failed and -K was given */
 	uint16_t stdin_channel;
 	int label_width;
-	int partial[2]; /* channel + 1 of an unfinished line on standard output and error */
 	int only[2];	/* --output-filter, --error-filter: this task, ONLY_ALL or ONLY_NONE */
 	bool left;	/* sattach was told to go */
-	bool broken[2]; /* nobody reads it any more */
+	struct srun_sink own[2];
+	bool output_lost;
 	bool abort_told;
 	struct ended *task;
 	uint32_t tasks, tasks_over;
@@ -60,21 +60,26 @@ static void send_signal(struct io *io, int number);
 
 /* As in a pipe on one host the tasks get SIGPIPE once nobody reads their output, and those that ignore it go
  * on. */
-static void reader_gone(struct io *io, int which, int cause)
+static void reader_gone(struct io *io, const struct srun_sink *to, int cause)
 {
-	if (which || cause != EPIPE)
+	if (to == &io->own[1] || cause == EBADF)
 		return;
+	if (cause != EPIPE) {
+		cli_error(io->cli, "The tasks' output cannot be written: %s", strerror(cause));
+		io->output_lost = true;
+		return;
+	}
 	if (io->srun->joins)
 		io->left = true;
 	else
 		send_signal(io, SIGPIPE);
 }
 
-static void put_all(struct io *io, int which, const uint8_t *data, size_t len)
+static void put_all(struct io *io, struct srun_sink *to, const uint8_t *data, size_t len)
 {
-	int fd = which ? STDERR_FILENO : STDOUT_FILENO;
+	int fd = to->file;
 
-	while (len && !io->broken[which]) {
+	while (len && !to->broken) {
 		ssize_t n = write(fd, data, len);
 
 		if (n < 0 && errno == EINTR)
@@ -86,8 +91,8 @@ static void put_all(struct io *io, int which, const uint8_t *data, size_t len)
 			continue;
 		}
 		if (n < 0) {
-			io->broken[which] = true;
-			reader_gone(io, which, errno);
+			to->broken = true;
+			reader_gone(io, to, errno);
 			return;
 		}
 		data += n;
@@ -96,7 +101,7 @@ static void put_all(struct io *io, int which, const uint8_t *data, size_t len)
 }
 
 /* In a step over components of a heterogeneous job the component's number comes first. */
-static void put_labelled(struct io *io, const struct srun *of, int which, uint16_t channel,
+static void put_labelled(struct io *io, const struct srun *of, struct srun_sink *to, uint16_t channel,
 			 const uint8_t *data, size_t len)
 {
 	char label[32];
@@ -109,12 +114,12 @@ static void put_labelled(struct io *io, const struct srun *of, int which, uint16
 		size_t part = newline ? (size_t)(newline - data) + 1 : len;
 
 		/* Another task's line begins: the unfinished one ends here. */
-		if (io->partial[which] && io->partial[which] != channel + 1)
-			put_all(io, which, (const uint8_t *)"\n", 1);
-		if (io->partial[which] != channel + 1)
-			put_all(io, which, (const uint8_t *)label, (size_t)n);
-		put_all(io, which, data, part);
-		io->partial[which] = newline ? 0 : channel + 1;
+		if (to->partial && to->partial != channel + 1)
+			put_all(io, to, (const uint8_t *)"\n", 1);
+		if (to->partial != channel + 1)
+			put_all(io, to, (const uint8_t *)label, (size_t)n);
+		put_all(io, to, data, part);
+		to->partial = newline ? 0 : channel + 1;
 		data += part;
 		len -= part;
 	}
@@ -122,16 +127,18 @@ static void put_labelled(struct io *io, const struct srun *of, int which, uint16
 
 static int take_output(struct io *io, struct srun_conn *c, int which, const struct stream_frame *f)
 {
+	struct srun_sink *asked = &c->of->sink[which], *to = asked->file ? asked : &io->own[which];
 	uint32_t grant;
 
 	if (stream_received(&c->out, (uint32_t)f->payload.len))
 		return MU_EPROTO;
-	if (io->only[which] != ONLY_ALL && io->only[which] != f->channel)
+	if ((io->only[which] != ONLY_ALL && io->only[which] != f->channel) ||
+	    (asked->one_task && asked->task != f->channel))
 		;
 	else if (io->label)
-		put_labelled(io, c->of, which, f->channel, f->payload.data, f->payload.len);
+		put_labelled(io, c->of, to, f->channel, f->payload.data, f->payload.len);
 	else
-		put_all(io, which, f->payload.data, f->payload.len);
+		put_all(io, to, f->payload.data, f->payload.len);
 	grant = stream_consumed(&c->out, (uint32_t)f->payload.len);
 	if (grant)
 		stream_put_u32(&c->to_send, STREAM_CREDIT_GRANT, 0, grant);
@@ -267,7 +274,7 @@ static int exit_code(struct io *io)
 		io->srun->signal = io->step_signal;
 		highest = io->step_signal ? 128 + io->step_signal : io->step_code ? io->step_code : 1;
 	}
-	return highest;
+	return highest ? highest : io->output_lost;
 }
 
 /* ---- signals ---- */
@@ -434,7 +441,7 @@ static void take_stdin(struct io *io)
 {
 	uint8_t chunk[READ_BYTES];
 	uint32_t may = stdin_room(io);
-	ssize_t n = read(STDIN_FILENO, chunk, may < sizeof chunk ? may : sizeof chunk);
+	ssize_t n = read(io->srun->input, chunk, may < sizeof chunk ? may : sizeof chunk);
 
 	if (n < 0 && (errno == EINTR || errno == EAGAIN))
 		return;
@@ -452,13 +459,13 @@ static void choose_stdin(struct io *io)
 	const char *how = cli_args_value(io->srun->args, io->srun->joins ? OPT_attach_input : OPT_input);
 
 	io->stdin_channel = STREAM_ALL;
-	io->stdin_open = !how || strcmp(how, "all") == 0;
+	io->stdin_open = !how || io->srun->input || strcmp(how, "all") == 0;
 	if (how && *how && strspn(how, "0123456789") == strlen(how)) {
 		io->stdin_channel = (uint16_t)strtoul(how, NULL, 10);
 		io->stdin_open = true;
 	}
 	/* A closed descriptor is an end of file, not an error. */
-	if (io->stdin_open && fcntl(STDIN_FILENO, F_GETFD) < 0) {
+	if (io->stdin_open && fcntl(io->srun->input, F_GETFD) < 0) {
 		io->stdin_open = false;
 		if (!io->srun->joins)
 			send_stdin(io, NULL, 0);
@@ -515,6 +522,13 @@ static void tell_abort(struct io *io, const struct stream_frame *f)
 		io->cli->conf.kill_wait_sec + 2);
 }
 
+static void put_line(struct io *io, struct srun_sink *to, struct mu_view text)
+{
+	put_all(io, to, text.data, text.len);
+	if (!text.len || text.data[text.len - 1] != '\n')
+		put_all(io, to, (const uint8_t *)"\n", 1);
+}
+
 static int take_frame(struct io *io, struct srun_conn *c, const struct stream_frame *f)
 {
 	uint32_t bytes;
@@ -532,15 +546,12 @@ static int take_frame(struct io *io, struct srun_conn *c, const struct stream_fr
 	case STREAM_STEP_ENDED:
 		take_step_end(io, c, f);
 		return 0;
-	case STREAM_TEXT: {
+	case STREAM_TEXT:
 		tell_abort(io, f);
-		bool ends = f->payload.len && f->payload.data[f->payload.len - 1] == '\n';
-
-		put_all(io, 1, f->payload.data, f->payload.len);
-		if (!ends)
-			put_all(io, 1, (const uint8_t *)"\n", 1);
+		put_line(io, &io->own[1], f->payload);
+		if (c->of->sink[1].file)
+			put_line(io, &c->of->sink[1], f->payload);
 		return 0;
-	}
 	case STREAM_PMI:
 		return take_pmi(io, c, f);
 	case STREAM_PING:
@@ -705,7 +716,7 @@ static void loop(struct io *io)
 		}
 		p[s->conns] = (struct pollfd){io->signals, POLLIN, 0};
 		p[s->conns + 1] =
-		    (struct pollfd){io->stdin_open && stdin_room(io) ? STDIN_FILENO : -1, POLLIN, 0};
+		    (struct pollfd){io->stdin_open && stdin_room(io) ? s->input : -1, POLLIN, 0};
 		if (poll(p, s->conns + 3 + s->parts, timeout) < 0 && errno != EINTR)
 			break;
 		for (size_t k = 0; k <= s->parts; k++)
@@ -746,6 +757,7 @@ int srun_stream(struct srun *s)
 	struct io io = {
 	    .srun = s,
 	    .cli = s->cli,
+	    .own = {{.file = STDOUT_FILENO}, {.file = STDERR_FILENO}},
 	};
 	const char *wait = cli_args_value(s->args, OPT_wait_step);
 	uint32_t most;

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "exec/agent.h"
+#include "exec/pattern.h"
 #include "exec/shepherd.h"
 #include "exec/spool.h"
 #include "log/diag.h"
@@ -140,6 +141,30 @@ static bool is_word(const ProtobufCBinaryData *b, const char *word)
 	return b->len == strlen(word) && memcmp(b->data, word, b->len) == 0;
 }
 
+/* A file for all tasks is srun's to open: nodes would cut off what others have written, and need not see it
+ * at all. Components of one step may each read another file, and srun has one input. */
+static bool is_sruns(const Mu__StepAsk *ask, const ProtobufCBinaryData *name)
+{
+	char text[4096];
+	if (!ask->srun_files || !name->len || is_word(name, "all") || is_word(name, "none"))
+		return false;
+	snprintf(text, sizeof text, "%.*s", (int)name->len, (const char *)name->data);
+	if (name == &ask->std_in && (ask->as_parts || !text[strspn(text, "0123456789")]))
+		return false;
+	return exe_pattern_shared(text);
+}
+
+static bool path_for_srun(const struct agent_placing *p, const Mu__StepOrder *o,
+			  const ProtobufCBinaryData *name, ProtobufCBinaryData *ret)
+{
+	char path[4096];
+	if (!is_sruns(p->ask, name))
+		return false;
+	exe_pattern_path(o, 0, name, path);
+	*ret = (ProtobufCBinaryData){strlen(path), (uint8_t *)mu_arena_strdup(p->arena, path)};
+	return true;
+}
+
 static void put_streams(Mu__StepOrder *o, const Mu__StepAsk *ask)
 {
 	static uint8_t null_path[] = "/dev/null";
@@ -148,14 +173,16 @@ static void put_streams(Mu__StepOrder *o, const Mu__StepAsk *ask)
 	ProtobufCBinaryData *to[] = {&o->std_out, &o->std_err};
 	o->has_std_in = o->has_std_out = o->has_std_err = o->has_no_stdin = 1;
 	for (size_t i = 0; i < 2; i++)
-		if (from[i]->len && !is_word(from[i], "all"))
+		if (from[i]->len && !is_word(from[i], "all") && !is_sruns(ask, from[i]))
 			*to[i] = is_word(from[i], "none") ? none : *from[i];
+	o->has_err_to_srun = o->err_to_srun = ask->std_err.len && !o->std_err.len;
 	o->no_stdin = is_word(&ask->std_in, "none");
 	size_t digits = 0;
 	while (digits < ask->std_in.len && ask->std_in.data[digits] >= '0' && ask->std_in.data[digits] <= '9')
 		o->stdin_task = o->stdin_task * 10 + (uint32_t)(ask->std_in.data[digits++] - '0');
 	o->has_stdin_task = digits > 0 && digits == ask->std_in.len;
-	if (ask->std_in.len && !o->has_stdin_task && !o->no_stdin && !is_word(&ask->std_in, "all"))
+	if (ask->std_in.len && !o->has_stdin_task && !o->no_stdin && !is_word(&ask->std_in, "all") &&
+	    !is_sruns(ask, &ask->std_in))
 		o->std_in = ask->std_in;
 }
 
@@ -299,13 +326,16 @@ static void take_number(struct agent_attempt *t, uint32_t step)
 }
 
 static void answer_granted(const struct agent *a, struct agent_client *c, const struct agent_placing *p,
-			   uint32_t step, bool parts)
+			   const Mu__StepOrder *o, bool parts)
 {
 	Mu__StepGranted m = MU__STEP_GRANTED__INIT;
 	size_t n = p->n_part;
 	m.has_job = m.has_step = 1;
 	m.job = p->t->order->job;
-	m.step = step;
+	m.step = o->step;
+	m.has_std_in = path_for_srun(p, o, &p->ask->std_in, &m.std_in);
+	m.has_std_out = path_for_srun(p, o, &p->ask->std_out, &m.std_out);
+	m.has_std_err = path_for_srun(p, o, &p->ask->std_err, &m.std_err);
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
 	m.wait_sec = (uint32_t)strtoul(mu_conf_get(a->live, "WaitTime", "0"), NULL, 10);
@@ -377,7 +407,7 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 	o->is_part = is_part;
 	o->leftover =
 	    (ProtobufCBinaryData){c->reader.in.len - c->reader.used, c->reader.in.data + c->reader.used};
-	answer_granted(a, c, p, step, false);
+	answer_granted(a, c, p, o, false);
 	struct agent_step *s, *lead = step_of(t, step, true);
 	if (agent_launch_step(a, t, o, arena, c->fd, &s, &err)) {
 		Mu__StepEnded e = MU__STEP_ENDED__INIT;
@@ -430,7 +460,7 @@ static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_c
 		mu__container_order__init(o->container);
 		o->container->bundle = p->ask->container;
 	}
-	answer_granted(a, c, p, step, true);
+	answer_granted(a, c, p, o, true);
 	agent_lead_add(t, o, arena, p->part, p->n_part);
 	return true;
 }

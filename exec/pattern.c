@@ -94,3 +94,37 @@ void exe_pattern_expand(const char *pattern, const char *work_dir, const struct 
 			mu_buf_add(out, p, 1);
 	}
 }
+
+bool exe_pattern_shared(const char *pattern)
+{
+	if (strchr(pattern, '\\'))
+		return true;
+	for (const char *p = strchr(pattern, '%'); p; p = strchr(p + 1, '%')) {
+		p += 1 + strspn(p + 1, "0123456789");
+		if (!*p)
+			break;
+		if (strchr("tnN", *p))
+			return false;
+	}
+	return true;
+}
+
+void exe_pattern_path(const Mu__StepOrder *o, uint32_t task, const ProtobufCBinaryData *pattern,
+		      char out[4096])
+{
+	struct exe_pattern_words w = {.job = o->job,
+				      .step = o->step,
+				      .task = task,
+				      .node_index = o->node_index,
+				      .user = o->user ? o->user : "",
+				      .job_name = o->job_name ? o->job_name : "",
+				      .node = o->node ? o->node : "",
+				      .has_array = o->has_array,
+				      .array_job = o->array_job,
+				      .array_task = o->array_task};
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0}, path = {0};
+	mu_buf_add(&text, pattern->data, pattern->len);
+	mu_buf_add(&dir, o->work_dir.data, o->work_dir.len);
+	exe_pattern_expand((const char *)text.data, dir.len ? (const char *)dir.data : NULL, &w, &path);
+	snprintf(out, 4096, "%s", (const char *)path.data);
+}

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "exec/shepherd.pb-c.h"
 #include "proto/base/buf.h"
 
 struct exe_pattern_words {
@@ -20,5 +21,11 @@ struct exe_pattern_words {
  * An unknown letter stays as it is. A relative result is put behind WORK_DIR. */
 void exe_pattern_expand(const char *pattern, const char *work_dir, const struct exe_pattern_words *w,
 			struct mu_buf *out);
+
+/* Is it one name for all tasks on all nodes? */
+bool exe_pattern_shared(const char *pattern);
+/* PATTERN, which is not empty, for TASK of the step O. */
+void exe_pattern_path(const Mu__StepOrder *o, uint32_t task, const ProtobufCBinaryData *pattern,
+		      char out[4096]);
 
 #endif

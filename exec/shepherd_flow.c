@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -81,13 +82,34 @@ bool shep_flow_wants(const struct shep_step *s, const struct shep_flow *f)
 	if (f->fd < 0)
 		return false;
 	/* Where nobody listens the bytes are read and dropped: srun's end has begun the step's. */
-	return !listened(s) || (f->due == 0 && room(s) > 0);
+	return f->to_file || !listened(s) || (f->due == 0 && room(s) > 0);
+}
+
+static void emit_to_file(struct shep_step *s, const struct shep_task *t, struct shep_flow *f)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	int width = snprintf(NULL, 0, "%u", s->order->step_ntasks ? s->order->step_ntasks - 1 : 0);
+	for (size_t at = 0, len; at < f->due; at += len) {
+		const uint8_t *line = f->held.data + at, *end = memchr(line, '\n', f->due - at);
+		len = end ? (size_t)(end - line) + 1 : f->due - at;
+		if (!f->mid_line)
+			mu_buf_printf(&out, "%*u: ", width, t->number);
+		mu_buf_add(&out, line, len);
+		f->mid_line = !end;
+	}
+	if (!shep_write_as_user(s, f->file, &out))
+		shep_fail(s, END_NONE, "output was lost: its file cannot be written");
+	f->held.len -= f->due;
+	memmove(f->held.data, f->held.data + f->due, f->held.len);
+	f->due = 0;
 }
 
 /* Sends what is due and what credit allows. A line that is cut keeps the others back, so that lines stay
  * whole. */
 static void emit(struct shep_step *s, struct shep_task *t, struct shep_flow *f)
 {
+	if (f->due && f->to_file)
+		emit_to_file(s, t, f);
 	if (f->due == 0 || (s->cut && s->cut != f && listened(s)))
 		return;
 	size_t len = f->due;

@@ -93,28 +93,13 @@ static int open_as_user(const Mu__StepOrder *o, const char *what, const char *pa
 	return code;
 }
 
-/* ---- files ---- */
-
-static void expand(const struct shep_step *s, const struct shep_task *t, const ProtobufCBinaryData *pattern,
-		   char out[4096])
+bool shep_write_as_user(const struct shep_step *s, int fd, const struct mu_buf *bytes)
 {
-	const Mu__StepOrder *o = s->order;
-	struct exe_pattern_words w = {.job = o->job,
-				      .step = o->step,
-				      .task = t->number,
-				      .node_index = o->node_index,
-				      .user = o->user ? o->user : "",
-				      .job_name = o->job_name ? o->job_name : "",
-				      .node = o->node ? o->node : "",
-				      .has_array = o->has_array,
-				      .array_job = o->array_job,
-				      .array_task = o->array_task};
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0}, path = {0};
-	mu_buf_add(&text, pattern->data, pattern->len);
-	mu_buf_add(&dir, o->work_dir.data, o->work_dir.len);
-	exe_pattern_expand((const char *)text.data, dir.len ? (const char *)dir.data : NULL, &w, &path);
-	snprintf(out, 4096, "%s", (const char *)path.data);
+	bool good = become(s->order, true) == 0 && write(fd, bytes->data, bytes->len) == (ssize_t)bytes->len;
+	return become(s->order, false) == 0 && good;
 }
+
+/* ---- files ---- */
 
 static int open_output(struct shep_step *s, const struct shep_task *t, const char *what,
 		       const ProtobufCBinaryData *pattern, const char *path, int *ret_fd, struct mu_err *err)
@@ -123,7 +108,7 @@ static int open_output(struct shep_step *s, const struct shep_task *t, const cha
 	char first[4096];
 	bool fresh = !s->order->open_append;
 	if (t != &s->task[0]) {
-		expand(s, &s->task[0], pattern, first);
+		exe_pattern_path(s->order, s->task[0].number, pattern, first);
 		fresh = fresh && strcmp(first, path) != 0;
 	}
 	int flags = O_WRONLY | O_CREAT | O_APPEND | (fresh ? O_TRUNC : 0);
@@ -138,7 +123,8 @@ static int open_output(struct shep_step *s, const struct shep_task *t, const cha
 }
 
 /* A pipe whose task end is RET_TASK and whose end here is non-blocking. */
-static int make_pipe(bool task_writes, int *ret_task, int *ret_here, struct mu_err *err)
+static int make_pipe(const Mu__StepOrder *o, bool task_writes, int *ret_task, int *ret_here,
+		     struct mu_err *err)
 {
 	int fd[2];
 	if (pipe2(fd, O_CLOEXEC))
@@ -146,6 +132,9 @@ static int make_pipe(bool task_writes, int *ret_task, int *ret_here, struct mu_e
 	*ret_task = fd[task_writes];
 	*ret_here = fd[!task_writes];
 	fcntl(*ret_here, F_SETFL, O_NONBLOCK);
+	/* /dev/stdout and its like open the pipe anew, which only its owner may. */
+	if (getuid() == 0 && fchown(fd[0], o->uid, o->gid))
+		return mu_fail(err, MU_EIO, "cannot give a pipe away: %s", strerror(errno));
 	return 0;
 }
 
@@ -155,11 +144,11 @@ static int open_input(struct shep_step *s, struct shep_task *t, struct task_file
 	char path[4096];
 	bool here = s->srun_there && !o->no_stdin && (!o->has_stdin_task || o->stdin_task == t->number);
 	if (o->std_in.len) {
-		expand(s, t, &o->std_in, path);
+		exe_pattern_path(s->order, t->number, &o->std_in, path);
 		return open_as_user(o, "standard input", path, O_RDONLY, &f->in, err);
 	}
 	if (here)
-		return make_pipe(false, &f->in, &t->in_fd, err);
+		return make_pipe(o, false, &f->in, &t->in_fd, err);
 	f->in = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	return f->in < 0 ? mu_fail(err, MU_EIO, "/dev/null: %s", strerror(errno)) : 0;
 }
@@ -171,11 +160,11 @@ static int open_one(struct shep_step *s, struct shep_task *t, const char *what,
 {
 	path[0] = 0;
 	if (pattern->len) {
-		expand(s, t, pattern, path);
+		exe_pattern_path(s->order, t->number, pattern, path);
 		return open_output(s, t, what, pattern, path, ret_fd, err);
 	}
 	if (s->srun_there)
-		return make_pipe(true, ret_fd, &flow->fd, err);
+		return make_pipe(s->order, true, ret_fd, &flow->fd, err);
 	*ret_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
 	return *ret_fd < 0 ? mu_fail(err, MU_EIO, "/dev/null: %s", strerror(errno)) : 0;
 }
@@ -223,13 +212,25 @@ static int open_files(struct shep_step *s, struct shep_task *t, struct task_file
 	if (code)
 		return code;
 	if (o->std_err.len)
-		expand(s, t, &o->std_err, path);
-	if (f->out_path[0] && (!o->std_err.len || strcmp(path, f->out_path) == 0)) {
+		exe_pattern_path(s->order, t->number, &o->std_err, path);
+	if (f->out_path[0] && !o->err_to_srun && (!o->std_err.len || strcmp(path, f->out_path) == 0)) {
 		f->err = fcntl(f->out, F_DUPFD_CLOEXEC, 0);
 		return f->err < 0 ? mu_fail(err, MU_EIO, "cannot share the output file: %s", strerror(errno))
 				  : 0;
 	}
 	return open_one(s, t, "standard error", &o->std_err, &t->err, path, &f->err, err);
+}
+
+/* Lines for a file get their labels from us: the task writes into a pipe in place of *FD. */
+static int label_file(struct shep_step *s, struct shep_flow *flow, int *fd, struct mu_err *err)
+{
+	struct stat st;
+	if (!s->order->label || fstat(*fd, &st) || !S_ISREG(st.st_mode))
+		return 0;
+	flow->to_file = true;
+	flow->file = *fd;
+	*fd = -1;
+	return make_pipe(s->order, true, fd, &flow->fd, err);
 }
 
 static void close_files(struct task_files *f)
@@ -591,6 +592,10 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 		code = open_files(s, t, &f, err);
 		s->files_failed = code != 0;
 	}
+	if (code == 0)
+		code = label_file(s, &t->out, &f.out, err);
+	if (code == 0)
+		code = label_file(s, &t->err, &f.err, err);
 	if (code == 0 && pipe2(launch, O_CLOEXEC))
 		code = mu_fail(err, MU_EIO, "cannot make a pipe: %s", strerror(errno));
 	if (code) {
@@ -617,8 +622,8 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 		t->launch_fd = launch[0];
 		fcntl(t->launch_fd, F_SETFL, O_NONBLOCK);
 		s->tasks_live++;
-		if (s->say_fd < 0 && (s->order->std_err.len || f.out_path[0]))
-			s->say_fd = fcntl(f.err, F_DUPFD_CLOEXEC, 6);
+		if (s->say_fd < 0 && !s->order->err_to_srun && (s->order->std_err.len || f.out_path[0]))
+			s->say_fd = fcntl(t->err.to_file ? t->err.file : f.err, F_DUPFD_CLOEXEC, 6);
 	} else {
 		close(launch[0]);
 		code =

@@ -39,6 +39,8 @@ struct shep_flow {
 	struct mu_buf held;
 	int64_t held_since_usec;
 	size_t due; /* bytes of HELD that wait for credit only */
+	bool to_file, mid_line; /* with labels into FILE, not to srun; the last line there is unfinished */
+	int file;
 };
 
 struct shep_use {
@@ -196,6 +198,8 @@ int shep_spawn(struct shep_step *s, struct mu_err *err);
 int shep_epilog_start(struct shep_step *s, struct shep_task *t);
 /* In a child: signals as usual, a session of its own, the user for good. 0, or it cannot. */
 int shep_as_user(const struct shep_step *s);
+/* Writes to a file within the user's quota, which root is not held to. False: not all of it. */
+bool shep_write_as_user(const struct shep_step *s, int fd, const struct mu_buf *bytes);
 /* The child's word on its launch, or the end of file that means success. */
 void shep_launch_read(struct shep_step *s, struct shep_task *t);
 
