@@ -16,6 +16,7 @@
 #include "cli/spec.h"
 #include "cli/srun.h"
 #include "proto/pb.h"
+#include "proto/states.h"
 #include "proto/usage.h"
 
 enum { READ_BYTES = 64 * 1024, OUT_MAX = 128 * 1024, TASKS_MAX = 65536, SECOND_MSEC = 1000 };
@@ -51,6 +52,7 @@ struct io {
 	unsigned interrupts;
 	int64_t wait_sec;
 	int step_code, step_signal;
+	uint32_t cause; /* as the first node told that had one */
 	const char *detail;
 };
 
@@ -185,6 +187,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 		return;
 	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;
 	io->step_signal = m->exit_signal > io->step_signal ? m->exit_signal : io->step_signal;
+	if (io->cause == END_NONE)
+		io->cause = m->cause;
 	if (m->detail && *m->detail)
 		io->detail = m->detail;
 	if (m->usage)
@@ -274,7 +278,9 @@ static int exit_code(struct io *io)
 		io->srun->signal = io->step_signal;
 		highest = io->step_signal ? 128 + io->step_signal : io->step_code ? io->step_code : 1;
 	}
-	return highest ? highest : io->output_lost;
+	if (io->cause == END_OOM)
+		io->srun->signal = io->step_signal;
+	return highest ? highest : io->output_lost || io->cause == END_OOM;
 }
 
 /* ---- signals ---- */
@@ -743,7 +749,10 @@ static void tell_manager(const struct io *io, struct srun *s, int code)
 	if (s->manager < 0)
 		return;
 	m.has_exit_code = m.has_exit_signal = 1;
-	m.exit_code = code > 128 && io->step_signal ? 0 : code;
+	m.has_cause = 1;
+	m.cause = io->cause;
+	m.detail = (char *)io->detail;
+	m.exit_code = io->cause == END_OOM ? 0 : io->step_signal ? io->step_code : code;
 	m.exit_signal = io->step_signal;
 	m.usage = &s->usage;
 	mu_pb_pack(&m.base, &body);

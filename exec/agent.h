@@ -92,7 +92,7 @@ struct agent_step {
 	bool lead_here; /* its part on this node was started and counts by itself */
 	Mu__StepPart **part; /* of a lead, in ARENA */
 	size_t n_part;
-	int64_t unled_boot_usec; /* a lead whose srun has not come again since a restart ends then; 0: it is led */
+	int64_t unled_boot_usec; /* a lead whose srun has not come again since a restart, or whose job ends, ends then; 0: not so */
 	bool looked_at;	     /* its shepherd was asked what it uses */
 	Mu__StepState *look; /* its answer, in LOOK_ARENA */
 	struct mu_arena look_arena;
@@ -123,6 +123,7 @@ struct agent_attempt {
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */
 	int64_t blob_since_usec;
 	uint32_t blob_failures;
+	uint32_t end_by_uid; /* who ended it */
 	bool steps_changed, report_sent, extern_told;
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */
@@ -314,6 +315,8 @@ void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinar
  * least 1 otherwise. */
 int64_t agent_limit_left_sec(const struct agent_attempt *t);
 int64_t agent_time_left_sec(const struct agent_attempt *t);
+/* A step may feel its job's end through its srun before it is told: END, just come, gets the job's cause then. */
+void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end);
 
 /* agent_spare.c */
 /* Asks the shepherd of S, just started, to stay when its step is over. */
@@ -468,6 +471,8 @@ struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order,
 				  Mu__StepPart **part, size_t count);
 /* Takes up the lead that an earlier agent left in DIR; its srun has AGENT_HOLD_GRACE_USEC to come again. */
 void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *word);
+/* T ends for CAUSE. Its leads do so AT_ONCE, or when their sruns have told what the tasks used, within KillWait. */
+void agent_leads_end(struct agent *a, struct agent_attempt *t, uint32_t cause, bool at_once);
 /* USAGE may be NULL; it is copied. */
 void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code, int exit_signal,
 		    uint32_t cause, uint32_t by_uid, const Mu__Usage *usage);

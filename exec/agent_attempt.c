@@ -189,6 +189,8 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t)
 		e->exit_code = t->record->release_code & 0xff;
 	if (!batch && e->cause == END_NONE && t->record->release_code > 0xff)
 		e->exit_signal = t->record->release_code >> 8;
+	if (!batch && e->exit_signal == EXE_OOM_SIGNAL)
+		e->cause = END_OOM;
 	if (!e->detail && t->record->ended)
 		e->detail = t->record->ended->detail;
 	e->drain = t->record->drain;
@@ -295,10 +297,9 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 		if (t->steps_live)
 			agent_attempt_save(t, false);
 		agent_hold_over(a, t, cause);
-		for (struct agent_step *s = t->step; s; s = s->next)
-			if (s->lead && !s->ended)
-				agent_lead_end(t, s, 0, 15, cause == END_NONE ? END_JOB_OVER : cause, by_uid,
-					       NULL);
+		t->end_by_uid = by_uid;
+		/* Other nodes hear of a lost holder only when this one has told its end. */
+		agent_leads_end(a, t, cause, at_once || t->unheld_boot_usec);
 		diag_info("job %u attempt %u: ending it: %s", t->order->job, t->order->attempt,
 			  mu_end_cause_word(cause));
 	}

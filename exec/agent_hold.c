@@ -106,7 +106,7 @@ void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const
 		return;
 	}
 	struct agent_step *s = add_lead(t, r->order, arena, r->part, r->n_part);
-	s->unled_boot_usec = exe_boot_usec() + AGENT_HOLD_GRACE_USEC;
+	s->unled_boot_usec = exe_boot_usec() + (t->record->ending ? 0 : AGENT_HOLD_GRACE_USEC);
 	if (r->order->step < MU_STEP_BATCH && r->order->step >= t->record->next_step) {
 		t->record->has_next_step = 1;
 		t->record->next_step = r->order->step + 1;
@@ -131,6 +131,7 @@ void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code
 		mu_usage_merge(end->usage, usage, NULL, &s->arena);
 		mu_usage_sum_up(end->usage, (uint32_t)s->order->n_task);
 	}
+	agent_end_with_job(t, end);
 	s->end = end;
 	s->ended = true;
 	s->unled_boot_usec = 0;
@@ -140,6 +141,20 @@ void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code
 	agent_attempt_save_step(t, s->order->step);
 	record_path(t, s->order->step, path);
 	unlink(path);
+}
+
+void agent_leads_end(struct agent *a, struct agent_attempt *t, uint32_t cause, bool at_once)
+{
+	for (struct agent_step *s = t->step; s; s = s->next) {
+		if (!s->lead || s->ended)
+			continue;
+		if (at_once || s->unled_boot_usec || !exe_cause_is_everywhere(cause))
+			agent_lead_end(t, s, 0, 15, cause == END_NONE ? END_JOB_OVER : cause, t->end_by_uid,
+				       NULL);
+		else
+			s->unled_boot_usec =
+			    exe_boot_usec() + (int64_t)a->kill_wait_sec * 1000000 + EXE_LAST_WORDS_USEC;
+	}
 }
 
 static struct agent_step *lead_of(struct agent_attempt *t, uint32_t step)
@@ -163,7 +178,7 @@ bool agent_hold_lead(struct agent *a, struct agent_client *c)
 	struct agent_step *s = t ? lead_of(t, ask->step) : NULL;
 	if (!t)
 		return false;
-	if (!s || !s->unled_boot_usec) {
+	if (!s || !s->unled_boot_usec || t->phase == EXE_ENDING) {
 		agent_refuse(c->fd, MU_EJOBID, false, "the step is not led from here");
 		return false;
 	}
@@ -180,8 +195,7 @@ void agent_hold_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot
 {
 	bool some = false;
 	for (struct agent_step *s = t->step; s; s = s->next)
-		if (s->lead && !s->ended && s->unled_boot_usec &&
-		    (now_boot_usec >= s->unled_boot_usec || t->phase == EXE_ENDING)) {
+		if (s->lead && !s->ended && s->unled_boot_usec && now_boot_usec >= s->unled_boot_usec) {
 			agent_lead_end(t, s, 0, 9, END_CANCEL, t->order->uid, NULL);
 			some = true;
 		}
@@ -193,10 +207,8 @@ int64_t agent_hold_due(const struct agent_attempt *t)
 {
 	int64_t due = INT64_MAX;
 	for (const struct agent_step *s = t->step; s; s = s->next)
-		if (s->lead && !s->ended && s->unled_boot_usec) {
-			int64_t then = t->phase == EXE_ENDING ? 0 : s->unled_boot_usec;
-			due = then < due ? then : due;
-		}
+		if (s->lead && !s->ended && s->unled_boot_usec)
+			due = s->unled_boot_usec < due ? s->unled_boot_usec : due;
 	return due;
 }
 
@@ -219,8 +231,16 @@ static void step_done(struct agent_attempt *t, struct agent_step *s, const struc
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__StepEnded *m = (Mu__StepEnded *)mu_pb_unpack(&mu__step_ended__descriptor, f->payload.data,
 							       f->payload.len, &arena);
-	if (m)
-		agent_lead_end(t, s, m->exit_code & 0xff, m->exit_signal & 0x7f, END_NONE, 0, m->usage);
+	if (!m)
+		return;
+	/* This is the user's word: nothing in it is laid to a node or to another person. */
+	bool known = m->cause == END_OOM || exe_cause_is_everywhere(m->cause);
+	agent_lead_end(t, s, m->exit_code & 0xff, m->exit_signal & 0x7f, known ? m->cause : END_NONE,
+		       t->order->uid, m->usage);
+	if (m->detail)
+		s->end->detail = mu_arena_printf(&s->arena, "%.*s", MU_ERR_TEXT, m->detail);
+	for (char *p = s->end->detail; p && *p; p++)
+		*p = *p < ' ' || *p > '~' ? '?' : *p;
 }
 
 void agent_hold_frame(struct agent *a, struct agent_client *c, const struct stream_frame *f)

@@ -117,6 +117,21 @@ int64_t agent_time_left_sec(const struct agent_attempt *t)
 	return t->order->over_time_sec == UINT32_MAX ? 0 : left_sec(t, t->order->over_time_sec);
 }
 
+void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end)
+{
+	if (end->cause == END_NONE ? !end->exit_code && !end->exit_signal : end->cause != END_CANCEL)
+		return;
+	int64_t ran_usec = exe_boot_usec() - t->record->begin_mono_usec - t->order->suspended_usec -
+			   (exe_wall_usec() - end->end_usec);
+	if (t->record->ending && exe_cause_is_everywhere(t->record->end_cause)) {
+		end->cause = t->record->end_cause;
+		end->by_uid = t->end_by_uid;
+	} else if (agent_time_left_sec(t) &&
+		   ran_usec / 1000000 >= t->order->time_limit_sec + t->order->over_time_sec) {
+		end->cause = END_TIME_LIMIT;
+	}
+}
+
 void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 {
 	*ret = (struct exe_env_words){.inventory = (struct exe_inventory *)&a->inventory,
@@ -395,6 +410,8 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 			diag_error("job %u step %s: %s", t->order->job, word, err.text);
 		agent_container_clear(a, t, s);
 	}
+	if (code == 0 && s->pid >= 0 && s->order->step != MU_STEP_BATCH)
+		agent_end_with_job(t, s->end);
 	if (code == 0)
 		agent_spare_keep(t, s);
 	if (s->control >= 0)

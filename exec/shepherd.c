@@ -31,9 +31,8 @@ enum {
 	CLEAR_PAUSE_MSEC = 5,
 	CLEAR_PAUSE_MAX_MSEC = 500,
 	IDLE_MSEC = 60000,
-	STAY_TASKS_MAX = 64,	 /* beyond them another step gets another shepherd: this one has grown */
-	OOM_STATUS_SIGNAL = 125, /* shown as 0:125, Slurm's exit for a step that ran out of memory */
-	IO_STATUS_SIGNAL = 53	 /* 0:53: its files could not be opened */
+	STAY_TASKS_MAX = 64,  /* beyond them another step gets another shepherd: this one has grown */
+	IO_STATUS_SIGNAL = 53 /* 0:53: its files could not be opened */
 };
 
 /* ---- what is said ---- */
@@ -112,8 +111,10 @@ void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once
 		exe_cgroup_signal(&s->host, s->order->cgroup, SIGCONT);
 		shep_signal(s, SIGTERM, false);
 	}
-	if (at_once)
+	if (at_once) {
 		s->phase = SHEP_CLEARING;
+		s->kill_boot_usec = 0;
+	}
 }
 
 static uint32_t oom_count(struct shep_step *s)
@@ -132,7 +133,7 @@ static void task_ended(struct shep_step *s, struct shep_task *t, int status)
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL) {
 		uint32_t kills = oom_count(s);
 		t->oom = kills > s->oom_seen;
-		s->oom_seen = kills;
+		s->oom_seen += t->oom;
 	}
 	if (s->order->n_task_epilog == 0 || s->phase >= SHEP_CLEARING || shep_epilog_start(s, t))
 		task_over(s, t);
@@ -192,10 +193,11 @@ static void judge_memory(struct shep_step *s, const Mu__Usage *usage, Mu__StepEn
 	shep_say(s,
 		 "Detected %u oom_kill event%s in StepId=%u.%s. Some of the step tasks have been OOM Killed.",
 		 usage->oom_kills, usage->oom_kills == 1 ? "" : "s", s->order->job, s->word);
+	shep_oom_name(s, usage->oom_kills);
 	if (end->cause == END_NONE) {
 		end->cause = END_OOM;
 		end->exit_code = 0;
-		end->exit_signal = OOM_STATUS_SIGNAL;
+		end->exit_signal = EXE_OOM_SIGNAL;
 	}
 }
 
@@ -268,6 +270,8 @@ static void finish(struct shep_step *s)
 		m.exit_signal = end.exit_signal;
 		m.detail = end.detail;
 		m.usage = &usage;
+		m.has_cause = 1;
+		m.cause = end.cause;
 		MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
 		mu_pb_pack(&m.base, &b);
 		if (s->srun.fd >= 0)
@@ -315,6 +319,26 @@ static int timeout_msec(struct shep_step *s)
 	return due > now ? (int)((due - now + 999) / 1000) : 0;
 }
 
+static void kill_but_srun(void *arg, pid_t pid)
+{
+	char name[32];
+	if (shep_read_proc(pid, "comm", name, sizeof name) && strcmp(name, "srun\n") == 0)
+		*(bool *)arg = true;
+	else
+		kill(pid, SIGKILL);
+}
+
+/* A script that is ended mostly dies at once, while its steps have KillWait. Their sruns stay as long: what
+ * the tasks say last, and what they used, goes through them. True while there is one. */
+static bool spare_sruns(struct shep_step *s, int64_t now_boot_usec)
+{
+	bool some = false;
+	if (s->order->step == MU_STEP_BATCH && exe_cause_is_everywhere(s->cause) && s->kill_boot_usec &&
+	    now_boot_usec < s->kill_boot_usec + EXE_LAST_WORDS_USEC)
+		exe_cgroup_each(&s->host, s->order->cgroup, kill_but_srun, &some);
+	return some;
+}
+
 static void act_on_time(struct shep_step *s)
 {
 	int64_t now = exe_boot_usec();
@@ -327,8 +351,8 @@ static void act_on_time(struct shep_step *s)
 	bool waits = s->clear_pid && now < s->clear_boot_usec;
 	if (s->phase == SHEP_CLEARING && !waits) {
 		s->clear_rounds++;
-		if (exe_cgroup_kill_once(&s->host, s->order->cgroup) == 0 && s->tasks_live == 0 &&
-		    !shep_container_clearing(s))
+		if (!spare_sruns(s, now) && exe_cgroup_kill_once(&s->host, s->order->cgroup) == 0 &&
+		    s->tasks_live == 0 && !shep_container_clearing(s))
 			s->phase = SHEP_DRAINING;
 	}
 	if (s->phase == SHEP_DRAINING && shep_flow_drained(s)) {

@@ -14,7 +14,10 @@
 #ifndef EXEC_SHEPHERD_H
 #define EXEC_SHEPHERD_H
 
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "proto/states.h"
 
 enum { EXE_FD_CONTROL = 3, EXE_FD_LOCK = 4, EXE_FD_STREAM = 5, EXE_FD_PMIX = 3 /* of muster-pmix */ };
 
@@ -40,5 +43,16 @@ enum exe_shepherd_kind {
 
 /* "batch", "extern" or the number. OUT has 16 bytes. */
 void exe_step_word(uint32_t step, char out[16]);
+
+enum {
+	EXE_OOM_SIGNAL = 125,	      /* shown as 0:125, Slurm's exit for a step that ran out of memory */
+	EXE_LAST_WORDS_USEC = 2000000 /* beyond KillWait, for an srun to hear and tell how its step ended */
+};
+/* Do all nodes of a job end its steps for CAUSE by themselves? Only then is it worth waiting for that. */
+static inline bool exe_cause_is_everywhere(uint32_t cause)
+{
+	return cause == END_CANCEL || cause == END_TIME_LIMIT || cause == END_PREEMPT ||
+	       cause == END_REQUEUE || cause == END_DEADLINE;
+}
 
 #endif

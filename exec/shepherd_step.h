@@ -57,6 +57,8 @@ struct shep_task {
 	int status;	  /* wait status */
 	pid_t epilog_pid; /* 0: none runs */
 	bool oom;
+	pid_t largest; /* of all its processes that were looked at */
+	uint64_t largest_pages;
 	struct shep_pmi *pmi; /* NULL: none */
 	char **pmix_env;      /* what muster-pmix wants it to be started with */
 	size_t pmix_env_count;
@@ -182,7 +184,14 @@ void shep_group_usage(const struct shep_step *s, bool brief, struct exe_cgroup_u
  */
 void shep_group_over(struct shep_step *s, bool stays);
 
+/* shepherd_oom.c */
+/* Names the last of the KILLS processes that the kernel killed for memory, and its task, in the step's detail, as
+ * far as they can be known. Usage has been counted. */
+void shep_oom_name(struct shep_step *s, uint32_t kills);
+
 /* shepherd_usage.c */
+/* The beginning of /proc/PID/FILE as a text; its length, 0 where the process is gone. */
+size_t shep_read_proc(pid_t pid, const char *file, char *out, size_t cap);
 /* What was used so far; RET borrows from S until the next call. */
 void shep_usage(struct shep_step *s, Mu__Usage *ret);
 /* Waits for one process that has ended, without blocking, and counts what it used. Its id, or 0. */

@@ -16,7 +16,7 @@
 
 enum { SAMPLE_FIRST_USEC = 20000, SAMPLE_LAST_USEC = 30000000, STAT_FIELDS = 24 };
 
-static size_t read_proc(pid_t pid, const char *file, char *out, size_t cap)
+size_t shep_read_proc(pid_t pid, const char *file, char *out, size_t cap)
 {
 	char path[64];
 	snprintf(path, sizeof path, "/proc/%d/%s", pid, file);
@@ -37,7 +37,7 @@ static uint64_t number_after(const char *text, const char *word)
 static void add_io(pid_t pid, struct shep_use *use)
 {
 	char text[512];
-	if (read_proc(pid, "io", text, sizeof text) == 0)
+	if (shep_read_proc(pid, "io", text, sizeof text) == 0)
 		return;
 	use->read_bytes += number_after(text, "rchar: ");
 	use->write_bytes += number_after(text, "wchar: ");
@@ -47,7 +47,7 @@ static void add_io(pid_t pid, struct shep_use *use)
 static bool read_stat(pid_t pid, uint64_t field[STAT_FIELDS + 1])
 {
 	char text[1024];
-	if (read_proc(pid, "stat", text, sizeof text) == 0)
+	if (shep_read_proc(pid, "stat", text, sizeof text) == 0)
 		return false;
 	const char *p = strrchr(text, ')');
 	if (!p || p[1] != ' ' || !p[2])
@@ -97,9 +97,13 @@ static void look_at(void *arg, pid_t pid)
 	t->now.pages += f[12] + f[13];
 	t->now.vm_kib += f[23] / 1024;
 	t->now.rss_kib += f[24] * (uint64_t)(sysconf(_SC_PAGESIZE) / 1024);
+	if (f[24] > t->largest_pages) {
+		t->largest_pages = f[24];
+		t->largest = pid;
+	}
 	add_io(pid, &t->now);
 	look_at_gpus(s, pid, &t->now);
-	if (read_proc(pid, "status", status, sizeof status)) {
+	if (shep_read_proc(pid, "status", status, sizeof status)) {
 		t->peak.rss_kib = most(t->peak.rss_kib, number_after(status, "VmHWM:"));
 		t->peak.vm_kib = most(t->peak.vm_kib, number_after(status, "VmPeak:"));
 	}

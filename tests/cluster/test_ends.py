@@ -89,7 +89,8 @@ def test_ends(t):
     unmet.check("its dependency cannot be met")
     c.run("sbatch", c.script("#!/bin/sh\r\ntrue\r\n", "dos")).refused("DOS line breaks")
 
-    for how, words in (("srun: exit 3", ("sh", "-c", "exit 3")), ("srun: a task dies of SIGKILL", ("sh", "-c", "kill -9 $$"))):
+    for how, words in (("srun: exit 3", ("sh", "-c", "exit 3")), ("srun: a task dies of SIGKILL", ("sh", "-c", "kill -9 $$")),
+                       ("srun: a task is over its memory", ("python3", "-c", EAT))):
         name = re.sub("[^a-z]", "", how)
         code = c.run("srun", "-n1", "--mem", "60", "-J", name, *words).code
         job = wait_until("srun's job", 30, lambda: c.run("sacct", "-X", "-n", "-P", "--name", name, "-o", "JobID").ok().out.strip())

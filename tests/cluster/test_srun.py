@@ -24,3 +24,32 @@ def test_srun_files(t):
     equal(said(c, "echo a | srun sh -c 'cat /dev/stdin >/dev/stdout'"), ["a"], "streams by their names")
     sh(c, "srun -o /no/such true").refused("Could not open stdout file")
     sh(c, "srun -o /dev/full echo a").refused("No space left")
+
+
+def step_of(c, job, columns):
+    """The accounts of the job's first step, once it has ended."""
+    def ended():
+        row = c.run("sacct", "-nP", "-j", "%s.0" % job, "-o", "State," + columns).ok().out.splitlines()[-1].split("|")
+        return row if row[0] != "RUNNING" else None
+    c.wait_ended(int(job))
+    return wait_until("the step's end", 30, ended)
+
+
+@test()
+def test_srun_ends(t):
+    """A step on several nodes tells why it ended, whom the kernel killed, and after a cancel its last words and what it used."""
+    c = t.cluster(controllers=1, nodes=2)
+    eat = "import time; x = b'x' * (20 << 20); time.sleep(0.7); x *= 20"
+    done = c.run("srun", "-N2", "--ntasks-per-node=2", "--mem=80", "sh", "-c", 'echo $SLURM_JOB_ID; [ $SLURM_PROCID != 3 ] || python3 -c "%s"; true' % eat, user=USER)
+    job = done.refused("oom_kill").out.split()[0]
+    equal(step_of(c, job, "ExitCode"), ["OUT_OF_MEMORY", "0:125"], "a child over its memory")
+    trail = c.run("scontrol", "show", "job", job, "--trail").ok().out
+    if c.run("dmesg").code == 0:
+        check(re.search(r"python3\[[0-9]+\] of task 3 on n2 was", trail), "the trail is %r", trail)
+    task = c.script("#!/bin/sh\ntrap 'trap \"\" TERM; sleep 0.3; echo saved; exit 1' TERM\ntouch up$SLURM_PROCID\nwhile :; do sleep 1; done\n")
+    job = c.sbatch("-N2", "-o", "last", "--wrap", "srun %s; true" % task, user=USER)
+    c.read("up0", 60), c.read("up1", 60)
+    c.run("scancel", job).ok()
+    state, rss = step_of(c, job, "MaxRSS")
+    check(state.startswith("CANCELLED") and rss, "the cancelled step is %s and used %r", state, rss)
+    equal(c.read("last").count("saved"), 2, "last words")
