@@ -58,6 +58,26 @@ static void put_counts(struct salloc *s, const char *name, bool tasks)
 	put(name, text.data ? (char *)text.data : "");
 }
 
+/* What the job's steps take over, as they do from a batch job. */
+static void put_for_steps(const Mu__JobSpec *spec)
+{
+	static const struct {
+		const char *option, *variable;
+	} row[] = {{"distribution", "SLURM_DISTRIBUTION"},   {"gpus", "SLURM_GPUS"},
+		   {"gpus-per-node", "SLURM_GPUS_PER_NODE"}, {"gpus-per-task", "SLURM_GPUS_PER_TASK"},
+		   {"gpu-bind", "SLURM_GPU_BIND"},	     {"mem-bind", "SLURM_MEM_BIND"},
+		   {"tres-bind", "SLURM_TRES_BIND"},	     {"cpus-per-gpu", "SLURM_CPUS_PER_GPU"},
+		   {"mem-per-gpu", "SLURM_MEM_PER_GPU"},     {"acctg-freq", "SLURM_ACCTG_FREQ"}};
+
+	for (size_t i = 0; i < spec->n_hint; i++)
+		for (size_t k = 0; k < sizeof row / sizeof *row; k++)
+			if (strcmp(spec->hint[i]->name, row[k].option) == 0)
+				put(row[k].variable, spec->hint[i]->value);
+	put("SLURM_OVERCOMMIT", spec->overcommit ? "1" : NULL);
+	put("SLURM_GRES_FLAGS", spec->task_sharing ? "allow-task-sharing" : NULL);
+	put("SLURM_CONTAINER", spec->container);
+}
+
 static void put_variables(struct salloc *s)
 {
 	const Mu__JobRow *row = s->a.job.row;
@@ -85,6 +105,7 @@ static void put_variables(struct salloc *s)
 		put_number(s, "SLURM_MEM_PER_CPU", (int64_t)row->mem_cpu_mib);
 	else if (row->mem_node_mib)
 		put_number(s, "SLURM_MEM_PER_NODE", (int64_t)row->mem_node_mib);
+	put_for_steps(spec);
 	put("SLURM_JOB_NAME", spec->name);
 	put("SLURM_JOB_PARTITION", row->partition);
 	put("SLURM_JOB_ACCOUNT", row->account);

@@ -90,6 +90,7 @@ static int copy(struct cli *c, const struct cli_args *args, const struct cli_job
 
 	while (count < WORDS_MAX && words[count])
 		count++;
+	unsetenv("SLURM_CONTAINER"); /* the file is for the node itself */
 	rc = cli_srun(&srun, count, words);
 	cli_done(&srun);
 	return rc;

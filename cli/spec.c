@@ -613,44 +613,24 @@ static uint32_t tasks_each(const Mu__JobSpec *spec)
 	return 0;
 }
 
-/* A step is placed on nodes that are known: counts per job or task become counts per node. */
-static int flatten_gpus(struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+void cli_spec_step(Mu__JobSpec *spec)
 {
-	uint64_t nodes = spec->has_nodes_min ? spec->nodes_min : 1, times = tasks_each(spec);
-	Mu__GresAsk *ask = spec->n_gres_job    ? spec->gres_job[0]
-			   : spec->n_gres_task ? spec->gres_task[0]
-					       : NULL;
+	uint64_t gpus = (uint64_t)count_gpus(spec->gres_task, spec->n_gres_task), tasks = 1;
 
-	if (!ask || spec->n_gres)
-		return 0;
-	if (spec->n_gres_job ? ask->count % nodes != 0 : times == 0)
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "The GPUs of a step cannot be spread evenly over its nodes; use --gpus-per-node");
-	ask->count = spec->n_gres_job ? ask->count / nodes : ask->count * times;
-	spec->gres = mu_arena_dup(arena, &ask, sizeof(ask));
-	spec->n_gres = 1;
-	return 0;
-}
-
-int cli_spec_step(struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
-{
-	int rc = flatten_gpus(arena, spec, err);
-	uint64_t gpus = (uint64_t)count_gpus(spec->gres, spec->n_gres);
-
-	if (rc || !gpus)
-		return rc;
-	if (spec->cpus_per_gpu && tasks_each(spec)) {
-		uint64_t cpus = spec->cpus_per_gpu * gpus / tasks_each(spec);
+	if (!gpus) {
+		gpus = (uint64_t)count_gpus(spec->gres, spec->n_gres);
+		tasks = tasks_each(spec);
+	}
+	if (!gpus) {
+		gpus = (uint64_t)count_gpus(spec->gres_job, spec->n_gres_job);
+		tasks = spec->ntasks ? spec->ntasks : spec->nodes_min ? spec->nodes_min : 1;
+	}
+	if (spec->cpus_per_gpu && gpus && tasks) {
+		uint64_t cpus = spec->cpus_per_gpu * gpus / tasks;
 
 		spec->has_cpus_per_task = 1;
 		spec->cpus_per_task = cpus ? (uint32_t)cpus : 1;
 	}
-	if (spec->has_mem_gpu_mib) {
-		spec->has_mem_node_mib = 1;
-		spec->mem_node_mib = spec->mem_gpu_mib * gpus;
-	}
-	return 0;
 }
 
 /* What kind of program it is says how many threads of a core and tasks of a socket it can use. */
@@ -744,6 +724,21 @@ static int check_text(const struct cli_given *g, struct mu_err *err)
 	return 0;
 }
 
+/* A list of nodes with a slash in it is a file that has the list. */
+static int hosts_of_file(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec,
+			 struct mu_err *err)
+{
+	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
+	char **names;
+	size_t count;
+	int rc = cli_host_file(g->value, arena, &names, &count, err);
+
+	if (rc || !count)
+		return rc;
+	mu_hostlist_fold((const char *const *)names, count, &list);
+	return cli_field_set(&spec->base, g->option, mu_arena_strdup(arena, (char *)list.data), arena, err);
+}
+
 int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
 {
 	for (size_t i = 0; i < args->count; i++) {
@@ -761,6 +756,8 @@ int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 			rc = set_own(g, arena, spec, err);
 			if (!rc && is_remembered(g->option->id))
 				add_hint(g->option, g->value, arena, spec);
+		} else if (g->option->kind == MU_KIND_HOSTS && strchr(g->value, '/')) {
+			rc = hosts_of_file(g, arena, spec, err);
 		} else {
 			rc = cli_field_set(&spec->base, g->option, g->value, arena, err);
 		}

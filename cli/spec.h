@@ -10,9 +10,8 @@
  * together. 0, or a code with one sentence that names option and value. */
 int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err);
 
-/* The same for a step in a job: counts of GPUs per job or task, CPUs and memory per GPU become counts per
- * node and task where that is exact. */
-int cli_spec_step(struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err);
+/* For a step in a job: CPUs per GPU become CPUs per task. */
+void cli_spec_step(Mu__JobSpec *spec);
 
 /* The names in a file, divided by blanks, commas or lines, in their order and as often as they are there. */
 int cli_host_file(const char *path, struct mu_arena *arena, char ***ret, size_t *ret_count,

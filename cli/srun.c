@@ -69,18 +69,61 @@ static bool from_job(const struct cli_given *g)
 	case OPT_mpi:
 	case OPT_propagate:
 	case OPT_overcommit:
+	case OPT_prolog:
+	case OPT_epilog:
+	case OPT_task_prolog:
+	case OPT_task_epilog:
+	case OPT_container:
+	case OPT_acctg_freq:
 		return true;
 	default:
 		return false;
 	}
 }
 
+static bool on_line(const struct cli_args *args, int option)
+{
+	const struct cli_given *g = cli_args_last(args, option);
+
+	return g && g->level == CLI_LINE;
+}
+
+static bool asks_for_devices(const struct cli_args *args)
+{
+	return on_line(args, OPT_gpus) || on_line(args, OPT_gpus_per_node) || on_line(args, OPT_gres) ||
+	       on_line(args, OPT_gpus_per_task);
+}
+
+/* A job tells "plane=4" in two variables. */
+static void join_plane(struct cli_args *args, struct mu_arena *arena)
+{
+	const char *size = getenv("SLURM_DIST_PLANESIZE");
+
+	for (size_t i = 0; size && i < args->count; i++)
+		if (args->given[i].option->id == OPT_distribution &&
+		    strcasecmp(args->given[i].value, "plane") == 0)
+			args->given[i].value = mu_arena_printf(arena, "plane=%s", size);
+}
+
 static void drop_job_variables(struct cli_args *args)
 {
+	/* The job's number of tasks is for all of its nodes, and for as many on each as it said. */
+	bool recount = on_line(args, OPT_ntasks_per_node) ||
+		       (on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
+	/* Steps that stand side by side must not all begin at the job's first GPU. */
+	bool share = !asks_for_devices(args) && !cli_args_has(args, OPT_overlap) &&
+		     !cli_args_has(args, OPT_external_launcher) &&
+		     (cli_args_has(args, OPT_exact) || on_line(args, OPT_exclusive) ||
+		      cli_args_has(args, OPT_cpus_per_task));
 	size_t kept = 0;
 
 	for (size_t i = 0; i < args->count; i++) {
-		if (args->given[i].level == CLI_LINE || from_job(&args->given[i]))
+		const struct cli_given *g = &args->given[i];
+		bool stays = g->option->id == OPT_ntasks	  ? !recount
+			     : g->option->id == OPT_gpus_per_task ? share
+								  : from_job(g);
+
+		if (g->level == CLI_LINE || stays)
 			args->given[kept++] = args->given[i];
 	}
 	args->count = kept;
@@ -177,13 +220,32 @@ static int expand(struct srun *s, const char *list, char ***ret, size_t *ret_cou
 /* A host for each task, in order. */
 static int fill_hosts(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
 {
-	const char *path = cli_spec_by_file(s->args, true);
+	const char *path = cli_spec_by_file(s->args, true), *list = cli_args_value(s->args, OPT_nodelist);
 
+	if (!path && list && !strchr(list, '/'))
+		return expand(s, list, &ask->host, &ask->n_host, err);
+	path = path ? path : list;
 	if (!path)
 		return mu_fail(
 		    err, MU_EINVAL,
-		    "--distribution=arbitrary needs SLURM_HOSTFILE, a file with a host for each task");
+		    "--distribution=arbitrary needs SLURM_HOSTFILE or --nodelist with a host for each task");
 	return cli_host_file(path, &s->cli->arena, &ask->host, &ask->n_host, err);
+}
+
+/* --distribution=arbitrary with a list of nodes: a task for each name, unless -n says otherwise. */
+static int count_hosts(struct srun *s, Mu__JobSpec *spec, struct mu_err *err)
+{
+	const char *how = cli_args_value(s->args, OPT_distribution);
+	Mu__StepAsk ask = MU__STEP_ASK__INIT;
+
+	if (!how || strncasecmp(how, "arbitrary", 9) != 0 || !on_line(s->args, OPT_nodelist) ||
+	    on_line(s->args, OPT_ntasks))
+		return 0;
+	int rc = fill_hosts(s, &ask, err);
+
+	spec->has_ntasks = 1;
+	spec->ntasks = (uint32_t)ask.n_host;
+	return rc;
 }
 
 static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
@@ -217,6 +279,8 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 		ask->ntasks = spec->ntasks > n ? spec->ntasks : n;
 	if (!tasks_asked && !nodes_asked && ask->n_nodes_required)
 		ask->ntasks = n * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	if (ask->n_host && ask->n_nodes_required && spec->has_ntasks)
+		ask->ntasks = spec->ntasks;
 	/* What the job has is no wish for all of its nodes. */
 	if (!nodes_asked && ask->ntasks < n)
 		n = ask->ntasks;
@@ -295,6 +359,46 @@ static int fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spe
 	return rc;
 }
 
+/* Of several counts of one resource that for each node holds, then that for each task. */
+static void add_devices(Mu__StepAsk *ask, Mu__GresAsk **list, size_t count, Mu__GresPer per)
+{
+	size_t before = ask->n_gres;
+
+	for (size_t i = 0; i < count; i++) {
+		bool known = false;
+
+		for (size_t k = 0; k < before; k++)
+			known = known || strcmp(ask->gres[k]->name, list[i]->name) == 0;
+		if (known)
+			continue;
+		ask->gres[ask->n_gres++] = list[i];
+		ask->gres_per[ask->n_gres_per++] = per;
+	}
+}
+
+static void fill_devices(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec)
+{
+	struct mu_arena *a = &s->cli->arena;
+	size_t most = spec->n_gres + spec->n_gres_task + spec->n_gres_job + 1;
+	const char *word = cli_args_value(s->args, OPT_gres);
+
+	ask->gres = mu_arena_alloc(a, most * sizeof *ask->gres);
+	ask->gres_per = mu_arena_alloc(a, most * sizeof *ask->gres_per);
+	add_devices(ask, spec->gres, spec->n_gres, MU__GRES_PER__GRES_PER_NODE);
+	add_devices(ask, spec->gres_task, spec->n_gres_task, MU__GRES_PER__GRES_PER_TASK);
+	add_devices(ask, spec->gres_job, spec->n_gres_job, MU__GRES_PER__GRES_PER_STEP);
+	ask->has_mem_gpu_mib = ask->n_gres && spec->has_mem_gpu_mib;
+	ask->mem_gpu_mib = spec->mem_gpu_mib;
+	if (ask->n_gres || !word || strcasecmp(word, "none") != 0)
+		return;
+	/* Who asks for nothing gets all. */
+	Mu__GresAsk *none = ask->gres[ask->n_gres++] = mu_arena_alloc(a, sizeof *none);
+
+	mu__gres_ask__init(none);
+	none->name = (char *)"gpu";
+	none->has_count = 1;
+}
+
 int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,
 		  struct mu_err *err)
 {
@@ -336,8 +440,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->mem_mib = spec->mem_node_mib;
 	ask->has_mem_cpu_mib = spec->has_mem_cpu_mib;
 	ask->mem_cpu_mib = spec->mem_cpu_mib;
-	ask->gres = spec->gres;
-	ask->n_gres = spec->n_gres;
+	fill_devices(s, ask, spec);
 	ask->has_overlap = ask->has_exact = ask->has_exclusive = ask->has_label = ask->has_unbuffered = 1;
 	ask->has_kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit);
 	/* mpirun and its like divide what the job has among the tasks that they start, beside other steps. */
@@ -462,7 +565,9 @@ static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 
 bool srun_wait(struct srun *s, const Mu__StepAsk *ask, struct srun_patience *p)
 {
-	if (ask->immediate)
+	const char *seconds = cli_args_value(s->args, OPT_immediate);
+
+	if (ask->immediate && p->waited_msec / 1000 >= (seconds ? strtoul(seconds, NULL, 10) : 0))
 		return false;
 	if (!p->told && !s->cli->quiet)
 		cli_say(s->cli, "Job %u step creation temporarily disabled, retrying (%s)", s->job.job,
@@ -470,6 +575,7 @@ bool srun_wait(struct srun *s, const Mu__StepAsk *ask, struct srun_patience *p)
 	p->told = true;
 	p->msec = p->msec ? p->msec : RETRY_FIRST_MSEC;
 	nanosleep(&(struct timespec){.tv_sec = p->msec / 1000, .tv_nsec = p->msec % 1000 * 1000000L}, NULL);
+	p->waited_msec += p->msec;
 	p->msec = p->msec * 2 < RETRY_LAST_MSEC ? p->msec * 2 : RETRY_LAST_MSEC;
 	return true;
 }
@@ -760,22 +866,13 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 	return rc;
 }
 
-static bool on_line(const struct cli_args *args, int option)
-{
-	const struct cli_given *g = cli_args_last(args, option);
-
-	return g && g->level == CLI_LINE;
-}
-
 /* How a task is bound to devices is in its environment. What the job around said of it stands until this step
  * asks for devices of its own. */
 static void tell_task(const struct cli_args *args, int option, const char *name)
 {
 	const struct cli_given *g = cli_args_last(args, option);
-	bool own = on_line(args, OPT_gpus) || on_line(args, OPT_gpus_per_node) || on_line(args, OPT_gres) ||
-		   on_line(args, OPT_gpus_per_task);
 
-	if (g && g->value && (g->level == CLI_LINE || !own))
+	if (g && g->value && (g->level == CLI_LINE || !asks_for_devices(args)))
 		setenv(name, g->value, 1);
 	else
 		unsetenv(name);
@@ -802,11 +899,14 @@ int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, 
 	cli_args_environment(ret_args, MU_SRUN, of_group, &c->arena);
 	cli_args_append(ret_args, args, CLI_LINE, NULL, 0, &c->arena);
 	drop_job_variables(ret_args);
+	join_plane(ret_args, &c->arena);
 	int rc = cli_spec_make(ret_args, &c->arena, spec, err);
 
-	if (!rc)
-		cli_spec_nodes(c, ret_args, spec);
-	return rc ? rc : cli_spec_step(&c->arena, spec, err);
+	if (rc)
+		return rc;
+	cli_spec_nodes(c, ret_args, spec);
+	cli_spec_step(spec);
+	return 0;
 }
 
 int cli_srun(struct cli *c, int argc, char **argv)
@@ -823,6 +923,7 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		printf("MPI plugin types are...\n\tnone\n\tpmi2\n\tpmix\n");
 		return 0;
 	}
+	join_plane(&args, &c->arena);
 	rc = check(&s, &err);
 	if (!rc)
 		rc = check_numbers(&s, &err);
@@ -843,9 +944,11 @@ int cli_srun(struct cli *c, int argc, char **argv)
 	if (!rc && !s.job.job)
 		rc = cli_spec_hosts(&args, true, &c->arena, &spec, &err);
 	if (!rc)
+		rc = count_hosts(&s, &spec, &err);
+	if (!rc)
 		cli_spec_nodes(c, &args, &spec);
 	if (!rc && s.job.job)
-		rc = cli_spec_step(&c->arena, &spec, &err);
+		cli_spec_step(&spec);
 	if (!rc)
 		rc = cli_conf_read(&c->arena, &c->conf, &err);
 	if (rc) {

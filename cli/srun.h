@@ -79,6 +79,7 @@ int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, M
  */
 struct srun_patience {
 	unsigned msec;
+	uint64_t waited_msec;
 	bool told;
 };
 bool srun_wait(struct srun *s, const Mu__StepAsk *ask, struct srun_patience *p);

@@ -89,48 +89,75 @@ static void look(const struct agent_placing *p, uint32_t node, struct mu_bits *r
 
 /* ---- devices ---- */
 
-static int place_one_gres(struct agent_placing *p, uint32_t node, const Mu__GresAsk *ask, Mu__GresGot *got,
-			  struct mu_err *err)
+static Mu__GresPer per_of(const struct agent_placing *p, size_t i)
+{
+	return i < p->ask->n_gres_per ? p->ask->gres_per[i] : MU__GRES_PER__GRES_PER_NODE;
+}
+
+static uint32_t count_of(const Mu__GresAsk *ask)
+{
+	return !ask->has_count ? 1 : ask->count < UINT32_MAX ? (uint32_t)ask->count : UINT32_MAX;
+}
+
+/* The count that is for the step as a whole; 0: there is none. */
+static uint32_t units_in_all(const struct agent_placing *p)
+{
+	for (size_t i = 0; i < p->ask->n_gres; i++)
+		if (per_of(p, i) == MU__GRES_PER__GRES_PER_STEP)
+			return count_of(p->ask->gres[i]);
+	return 0;
+}
+
+/* Lists in INDEX the units of NODE that suit ASK, NOW only the free ones, and gives their number. */
+static uint32_t find_units(const struct agent_placing *p, uint32_t node, const Mu__GresAsk *ask, bool now,
+			   uint32_t index[EXE_GRES_UNITS_MAX])
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
-	uint64_t total = 0, want = ask->has_count ? ask->count : 1;
-	got->name = ask->name;
-	got->type = ask->type;
+	uint32_t count = 0;
 	for (size_t g = 0; g < n->n_gres; g++) {
 		const Mu__GresGot *have = n->gres[g];
 		if (!have->name || !ask->name || strcmp(have->name, ask->name) != 0 ||
 		    (ask->type && ask->type[0] && (!have->type || strcmp(have->type, ask->type) != 0)))
 			continue;
-		total += have->n_index;
-		got->index = got->index ? got->index
-					: mu_arena_alloc(p->arena, EXE_GRES_UNITS_MAX * sizeof *got->index);
-		for (size_t i = 0;
-		     i < have->n_index && got->n_index < want && got->n_index < EXE_GRES_UNITS_MAX; i++)
-			if (p->overlap || !unit_is_taken(p, node, have->name, have->index[i]))
-				got->index[got->n_index++] = have->index[i];
+		for (size_t i = 0; i < have->n_index && count < EXE_GRES_UNITS_MAX; i++)
+			if (!now || p->overlap || !unit_is_taken(p, node, have->name, have->index[i]))
+				index[count++] = have->index[i];
 	}
-	got->has_count = 1;
-	got->count = got->n_index;
-	if (want > total)
-		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
-	return got->n_index < want ? busy(p, err) : 0;
+	return count;
 }
 
-static int place_gres(struct agent_placing *p, uint32_t node, Mu__StepPart *ret, struct mu_err *err)
+/* The devices of PART, whose tasks are known; SHARE of those that are counted for the step as a whole. */
+static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu__StepPart *part,
+		      struct mu_err *err)
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
-	ret->gres = n->gres;
-	ret->n_gres = n->n_gres;
+	uint32_t index[EXE_GRES_UNITS_MAX];
+	part->gres = n->gres;
+	part->n_gres = n->n_gres;
 	if (p->ask->n_gres == 0)
 		return 0;
-	ret->gres = mu_arena_alloc(p->arena, p->ask->n_gres * sizeof *ret->gres);
-	ret->n_gres = p->ask->n_gres;
+	part->gres = mu_arena_alloc(p->arena, p->ask->n_gres * sizeof *part->gres);
+	part->n_gres = 0;
 	for (size_t i = 0; i < p->ask->n_gres; i++) {
-		ret->gres[i] = mu_arena_alloc(p->arena, sizeof **ret->gres);
-		mu__gres_got__init(ret->gres[i]);
-		int code = place_one_gres(p, node, p->ask->gres[i], ret->gres[i], err);
-		if (code)
-			return code;
+		const Mu__GresAsk *ask = p->ask->gres[i];
+		uint64_t want = per_of(p, i) == MU__GRES_PER__GRES_PER_STEP ? share : count_of(ask);
+		if (per_of(p, i) == MU__GRES_PER__GRES_PER_TASK)
+			want *= part->n_task;
+		if (want == 0)
+			continue;
+		if (want > find_units(p, node, ask, false, index))
+			return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
+		if (want > find_units(p, node, ask, true, index))
+			return busy(p, err);
+		Mu__GresGot *got = part->gres[part->n_gres++] = mu_arena_alloc(p->arena, sizeof *got);
+		mu__gres_got__init(got);
+		got->name = ask->name;
+		got->type = ask->type;
+		got->has_count = 1;
+		got->count = got->n_index = want;
+		got->index = mu_arena_dup(p->arena, index, want * sizeof *index);
+		if (strcmp(ask->name, "gpu") == 0)
+			part->mem_mib += want * p->ask->mem_gpu_mib;
 	}
 	return 0;
 }
@@ -139,7 +166,9 @@ static int place_gres(struct agent_placing *p, uint32_t node, Mu__StepPart *ret,
 
 /* What a node could take: in all, and now. */
 struct room {
-	uint32_t all, now; /* CPUs; now: 0 when another step is in the way */
+	uint32_t all, now;		      /* CPUs; now: 0 when another step is in the way */
+	uint32_t units_all, units_now, share; /* of the devices that are counted for the step as a whole */
+	int lack; /* the code for what it has less of than its CPUs would need; 0: nothing */
 	bool wanted, chosen;
 };
 
@@ -148,12 +177,29 @@ static uint32_t cpus_each(const struct agent_placing *p)
 	return p->ask->has_cpus_per_task && p->ask->cpus_per_task ? p->ask->cpus_per_task : 1;
 }
 
-/* 0, or a hard refusal: what the node can never give. */
-static int look_at(struct agent_placing *p, uint32_t node, struct room *r, struct mu_err *err)
+/* Of CPUS on NODE, those for whose tasks there are devices. */
+static uint32_t with_devices(const struct agent_placing *p, uint32_t node, bool now, uint32_t cpus,
+			     uint32_t *ret_units)
+{
+	uint32_t index[EXE_GRES_UNITS_MAX];
+	for (size_t i = 0; i < p->ask->n_gres; i++) {
+		uint32_t want = count_of(p->ask->gres[i]),
+			 have = find_units(p, node, p->ask->gres[i], now, index);
+		if (per_of(p, i) == MU__GRES_PER__GRES_PER_STEP)
+			*ret_units = have;
+		else if (have < want)
+			cpus = 0;
+		else if (per_of(p, i) == MU__GRES_PER__GRES_PER_TASK && want &&
+			 have / want < cpus / cpus_each(p))
+			cpus = have / want * cpus_each(p);
+	}
+	return cpus;
+}
+
+static void look_at(const struct agent_placing *p, uint32_t node, struct room *r)
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
 	struct mu_bits all = {0}, free = {0};
-	Mu__StepPart trial = MU__STEP_PART__INIT;
 	uint64_t used, mem = p->ask->mem_mib ? p->ask->mem_mib : p->ask->mem_cpu_mib * cpus_each(p);
 	mu_bits_parse(&all, n->cpu_list ? n->cpu_list : "", EXE_CPUS_MAX);
 	look(p, node, &free, &used);
@@ -163,18 +209,18 @@ static int look_at(struct agent_placing *p, uint32_t node, struct room *r, struc
 		r->now = 0;
 	mu_bits_free(&all);
 	mu_bits_free(&free);
-	if (n->mem_mib && mem > n->mem_mib)
-		return mu_fail(err, MU_ESTEPMEMORY, "%s", mu_strerror(MU_ESTEPMEMORY));
+	if (n->mem_mib && mem > n->mem_mib) {
+		r->all = r->now = 0;
+		r->lack = MU_ESTEPMEMORY;
+		return;
+	}
 	if (!p->overlap && mem && n->mem_mib && used + mem > n->mem_mib)
 		r->now = 0;
-	bool was_busy = p->busy;
-	int code = place_gres(p, node, &trial, err);
-	if (code && p->busy && !was_busy) {
-		r->now = 0;
-		code = 0;
-	}
-	p->busy = was_busy;
-	return code;
+	uint32_t usable = with_devices(p, node, false, r->all, &r->units_all);
+	if (usable < r->all || r->units_all < units_in_all(p))
+		r->lack = MU_EGRES;
+	r->all = usable;
+	r->now = with_devices(p, node, true, r->now, &r->units_now);
 }
 
 static bool named(char *const *list, size_t count, const char *name)
@@ -214,14 +260,15 @@ static uint32_t tasks_in(const struct agent_placing *p, uint32_t cpus)
 	return p->ask->ntasks_per_node && n > p->ask->ntasks_per_node ? p->ask->ntasks_per_node : n;
 }
 
-/* Marks the nodes, those required first; true when they hold the step. NOW: beside the other steps. */
-static bool choose(const struct agent_placing *p, struct room *room, uint32_t count, uint32_t least,
-		   uint32_t most, bool now)
+/* Marks the nodes, those required first, of the others only such as have EACH of the devices that are counted
+ * for the whole step; true when they hold the step. NOW: beside the other steps. */
+static bool choose_with(const struct agent_placing *p, struct room *room, uint32_t least, uint32_t most,
+			uint32_t each, bool now)
 {
 	const Mu__AttemptOrder *o = p->t->order;
-	uint32_t chosen = 0;
-	uint64_t fit = 0;
-	for (uint32_t i = 0; i < count; i++) {
+	uint32_t chosen = 0, want = units_in_all(p);
+	uint64_t fit = 0, units = 0;
+	for (uint32_t i = 0; i < o->n_alloc; i++) {
 		room[i].chosen = named(p->ask->nodes_required, p->ask->n_nodes_required, o->alloc[i]->node);
 		if (!room[i].chosen)
 			continue;
@@ -229,17 +276,48 @@ static bool choose(const struct agent_placing *p, struct room *room, uint32_t co
 		if (n == 0)
 			return false;
 		fit += n;
+		units += now ? room[i].units_now : room[i].units_all;
 		chosen++;
 	}
-	for (uint32_t i = 0; i < count && (chosen < least || (fit < p->tasks && chosen < most)); i++) {
-		uint32_t n = tasks_in(p, now ? room[i].now : room[i].all);
-		if (!room[i].wanted || room[i].chosen || n == 0)
+	for (uint32_t i = 0; i < o->n_alloc; i++) {
+		uint32_t n = tasks_in(p, now ? room[i].now : room[i].all),
+			 have = now ? room[i].units_now : room[i].units_all;
+		bool needed = fit < p->tasks || (units < want && chosen < p->tasks);
+		if (chosen >= least && (!needed || chosen >= most))
+			break;
+		if (!room[i].wanted || room[i].chosen || n == 0 || have < each)
 			continue;
 		room[i].chosen = true;
 		fit += n;
+		units += have;
 		chosen++;
 	}
-	return chosen >= least && fit >= p->tasks;
+	return chosen >= least && fit >= p->tasks && units >= want;
+}
+
+/* Nodes with an even share of the devices are tried first: else one with few could take the place of one that
+ * has enough. */
+static bool choose(const struct agent_placing *p, struct room *room, uint32_t least, uint32_t most, bool now)
+{
+	uint32_t want = units_in_all(p), even = want / least + (want % least != 0);
+	return choose_with(p, room, least, most, even, now) ||
+	       (even > 1 && choose_with(p, room, least, most, 1, now));
+}
+
+/* Deals the devices that are counted for the whole step to the nodes with tasks, one by one. False: some are
+ * left over. */
+static bool deal(const struct agent_placing *p, struct room *room, uint32_t count,
+		 const struct mu_layout *layout)
+{
+	uint32_t left = units_in_all(p);
+	for (uint32_t round = 0; left && round < EXE_GRES_UNITS_MAX; round++)
+		for (uint32_t i = 0, index = 0; left && i < count; i++)
+			if (room[i].chosen && layout->tasks_on[index++] &&
+			    room[i].share < room[i].units_now) {
+				room[i].share++;
+				left--;
+			}
+	return left == 0;
 }
 
 /* ---- the tasks ---- */
@@ -293,7 +371,7 @@ static int lay_out(struct agent_placing *p, const struct room *room, uint32_t co
 }
 
 static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_layout *layout, uint32_t index,
-		     Mu__StepPart *ret, struct mu_err *err)
+		     uint32_t share, Mu__StepPart *ret, struct mu_err *err)
 {
 	const Mu__AttemptOrder *o = p->t->order;
 	struct mu_bits have = {0}, got = {0};
@@ -323,6 +401,9 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 	ret->has_cpus = ret->has_mem_mib = 1;
 	ret->cpus = n;
 	ret->mem_mib = p->ask->mem_mib ? p->ask->mem_mib : p->ask->mem_cpu_mib * n;
+	int code = place_gres(p, node, share, ret, err);
+	if (code)
+		return code;
 	uint64_t most = o->alloc[node]->mem_mib;
 	if (most && ret->mem_mib > most)
 		return mu_fail(err, MU_ESTEPMEMORY, "%s", mu_strerror(MU_ESTEPMEMORY));
@@ -332,7 +413,7 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 		return mu_fail(err, MU_ELIMIT,
 			       "%u tasks are more than the %d that one node may run in a step", tasks,
 			       TASKS_MAX);
-	return place_gres(p, node, ret, err);
+	return 0;
 }
 
 /* "(vector,(0,2,4))": from node 0 on, two nodes with four tasks each, and so on in the order of the tasks.
@@ -361,7 +442,7 @@ static char *print_mapping(struct agent_placing *p, const struct mu_layout *layo
 	return b.len < MAPPING_MAX ? mu_arena_strdup(p->arena, (char *)b.data) : NULL;
 }
 
-static int fill_parts(struct agent_placing *p, const struct room *room, uint32_t count, struct mu_err *err)
+static int fill_parts(struct agent_placing *p, struct room *room, uint32_t count, struct mu_err *err)
 {
 	struct mu_layout layout;
 	MU_CLEANUP(mu_buf_free) struct mu_buf folded = {0}, counts = {0};
@@ -369,13 +450,15 @@ static int fill_parts(struct agent_placing *p, const struct room *room, uint32_t
 	uint32_t *tasks = mu_arena_alloc(p->arena, (count + 1) * sizeof *tasks), index = 0;
 	uint32_t *place = mu_arena_alloc(p->arena, (count + 1) * sizeof *place);
 	int code = lay_out(p, room, count, &layout, err);
+	if (code == 0 && !deal(p, room, count, &layout))
+		code = mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
 	p->part = mu_arena_alloc(p->arena, (count + 1) * sizeof *p->part);
 	for (uint32_t i = 0; code == 0 && i < count; i++) {
 		if (!room[i].chosen)
 			continue;
 		if (layout.tasks_on[index]) { /* a node without a task is no node of the step */
 			Mu__StepPart *part = mu_arena_alloc(p->arena, sizeof *part);
-			code = fill_part(p, i, &layout, index, part, err);
+			code = fill_part(p, i, &layout, index, room[i].share, part, err);
 			place[index] = (uint32_t)p->n_part;
 			names[p->n_part] = part->node;
 			tasks[p->n_part] = layout.tasks_on[index];
@@ -412,17 +495,23 @@ int agent_place(struct agent_placing *p, struct mu_err *err)
 		return mu_fail(err, MU_ELIMIT, "%u tasks are more than the %d that a step may have", p->tasks,
 			       ALL_TASKS_MAX);
 	struct room *room = mu_arena_alloc(p->arena, (count + 1) * sizeof *room);
-	int code = check_names(p, err);
+	int code = check_names(p, err), lack = MU_ECPUCOUNT;
 	for (uint32_t i = 0; code == 0 && i < count; i++) {
 		room[i].wanted = i >= ask->relative &&
 				 !named(ask->nodes_excluded, ask->n_nodes_excluded, o->alloc[i]->node);
 		if (!room[i].wanted)
 			continue;
 		candidates++;
-		code = look_at(p, i, &room[i], err);
+		look_at(p, i, &room[i]);
+		lack = room[i].lack ? room[i].lack : lack;
 	}
 	if (code)
 		return code;
+	/* The job's number of nodes is no wish for those that the step leaves out, or has no device for. */
+	if (!ask->nodes_asked && candidates && least > candidates)
+		least = candidates;
+	if (!ask->nodes_asked && units_in_all(p) && least > units_in_all(p))
+		least = units_in_all(p);
 	uint32_t most = ask->has_nodes_max && ask->nodes_max >= least ? ask->nodes_max
 			: ask->nodes_asked			      ? least
 								      : count;
@@ -431,9 +520,9 @@ int agent_place(struct agent_placing *p, struct mu_err *err)
 			       "Requested node configuration is not available: %u nodes are asked for and "
 			       "job %u has %u to give",
 			       least, o->job, candidates);
-	if (!choose(p, room, count, least, most, false))
-		return mu_fail(err, MU_ECPUCOUNT, "%s", mu_strerror(MU_ECPUCOUNT));
-	if (!choose(p, room, count, least, most, true))
+	if (!choose(p, room, least, most, false))
+		return mu_fail(err, lack, "%s", mu_strerror(lack));
+	if (!choose(p, room, least, most, true))
 		return busy(p, err);
 	return fill_parts(p, room, count, err);
 }

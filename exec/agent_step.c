@@ -425,6 +425,32 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 		lead->lead_here = true;
 }
 
+static bool same_text(const char *a, const char *b)
+{
+	return strcmp(a ? a : "", b ? b : "") == 0;
+}
+
+/* The devices of all parts by kind, for the accounts. */
+static void sum_gres(Mu__StepOrder *o, const struct agent_placing *p)
+{
+	size_t most = 1;
+	for (size_t i = 0; i < p->n_part; i++)
+		most += p->part[i]->n_gres;
+	o->gres = mu_arena_alloc(p->arena, most * sizeof *o->gres);
+	for (size_t i = 0; i < p->n_part; i++)
+		for (size_t g = 0; g < p->part[i]->n_gres; g++) {
+			const Mu__GresGot *got = p->part[i]->gres[g];
+			size_t k = 0;
+			while (k < o->n_gres && !(same_text(o->gres[k]->name, got->name) &&
+						  same_text(o->gres[k]->type, got->type)))
+				k++;
+			if (k < o->n_gres)
+				o->gres[k]->count += got->count;
+			else
+				o->gres[o->n_gres++] = mu_arena_dup(p->arena, got, sizeof *got);
+		}
+}
+
 /* True when C stays. */
 static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_client *c,
 			struct agent_placing *p, struct mu_arena arena)
@@ -453,8 +479,7 @@ static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_c
 		o->cpus_count += p->part[i]->cpus;
 		o->mem_mib += p->part[i]->mem_mib;
 	}
-	o->gres = p->part[0]->gres;
-	o->n_gres = p->part[0]->n_gres;
+	sum_gres(o, p);
 	if (p->ask->container && p->ask->container[0]) {
 		o->container = mu_arena_alloc(&arena, sizeof *o->container);
 		mu__container_order__init(o->container);

@@ -234,7 +234,7 @@ static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const
 		w->gpus = gpu_list(arena, o->here->gres, o->here->n_gres, &w->gpu_count);
 		fill_visible(w, o->here->gres, o->here->n_gres, arena);
 	}
-	if (step && step->n_gres) {
+	if (step && (step->n_gres || step->gres_counted)) {
 		w->step_gpus = gpu_list(arena, step->gres, step->n_gres, &w->gpu_count);
 		fill_visible(w, step->gres, step->n_gres, arena);
 	}
@@ -259,6 +259,18 @@ static void put_table(struct env_list *l, const Mu__AttemptOrder *o, const struc
 		put_##kind(l, #name, expression);
 #include "exec/env.def"
 #undef EXE_ENV
+}
+
+/* What srun saw of GPUs says nothing of a step that has none. */
+static void drop_gpus(struct env_list *l)
+{
+	static const char *const name[] = {"CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES",
+					   "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
+					   "ZE_AFFINITY_MASK",	   "SLURM_STEP_GPUS"};
+	for (size_t k = 0; k < sizeof name / sizeof *name; k++)
+		for (size_t i = l->count; i-- > 0;)
+			if (same_name(&l->word[i], name[k], strlen(name[k])))
+				l->word[i] = l->word[--l->count];
 }
 
 static void put_variable(void *arg, const char *name, const char *value)
@@ -339,6 +351,8 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	fill_words(&w, o, step, arena);
 	if (from)
 		w.submit_dir = mu_arena_strdup(arena, from);
+	if (step && step->gres_counted && !w.step_gpus)
+		drop_gpus(&l);
 	put_table(&l, o, &w, step);
 	for (uint32_t k = 0; k < o->n_het; k++)
 		mu_het_variables(o->het[k], k, arena, put_variable, &l);

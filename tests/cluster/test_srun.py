@@ -53,3 +53,21 @@ def test_srun_ends(t):
     state, rss = step_of(c, job, "MaxRSS")
     check(state.startswith("CANCELLED") and rss, "the cancelled step is %s and used %r", state, rss)
     equal(c.read("last").count("saved"), 2, "last words")
+
+
+@test()
+def test_srun_shapes(t):
+    """Steps that take less than their job has, of nodes, tasks and GPUs."""
+    c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=2)
+    rows = (("", "n1:0,1 n1:0,1 n2:0,1 n2:0,1"), ("-N1", "n1:0,1 n1:0,1"), ("--ntasks-per-node=1", "n1:0,1 n2:0,1"),
+            ("-n1 --gpus=1", "n1:0"), ("-n2 -m block --gpus=3", "n1:0,1 n2:0"), ("-n3 --gpus-per-task=1", "n1:0 n1:1 n2:0"),
+            ("-n1 --gres=none", "n1:"), ("-n1 --gpus=3", ""), ("-n2 -x ./first", "n2:0,1 n2:0,1"), ("-m arbitrary -w n2,n1,n2", "n1:0,1 n2:0,1 n2:0,1"))
+    c.script("n1\n", "first")
+    task = c.script("#!/bin/sh\necho $SLURMD_NODENAME:$CUDA_VISIBLE_DEVICES\n", "task")
+    job = c.sbatch("-N2", "--ntasks-per-node=2", "--gpus=4", "-m", "plane=2", "-o", "out", "-e", "err", "--wrap",
+                   "".join("echo $(srun %s %s | sort)\n" % (words, task) for words, _ in rows), user=USER)
+    check("gres/gpu=4" in step_of(c, job, "AllocTRES")[1], "the GPUs of all nodes are not in the accounts")
+    equal(c.read("out").splitlines(), [want for _, want in rows], "the steps (%s)" % c.read("err"))
+    c.script("#!/bin/sh\necho $SLURM_STEP_GPUS; touch at$SLURM_STEP_ID; until [ -e at0 -a -e at1 ]; do sleep 0.1; done\n", "meet")
+    equal(said(c, "salloc -N1 -n2 --gpus-per-task=1 sh -c 'srun -n1 --exact ./meet & srun -n1 --exact ./meet; wait'"), ["0", "1"], "GPUs side by side")
+    sh(c, "salloc sh -c 'srun sh -c \"echo; sleep 0.3\" | { read a; srun --immediate=50 true; }'").ok()
