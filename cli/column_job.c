@@ -964,7 +964,7 @@ GET(step_state)
 }
 GET(step_limit)
 {
-	mu_buf_str(out, "UNLIMITED");
+	put_span(out, c->step->time_limit_sec ? c->step->time_limit_sec : MU_UNLIMITED_SEC);
 }
 GET(step_time)
 {

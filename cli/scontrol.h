@@ -41,6 +41,8 @@ struct scontrol_pair {
 /* Does KEY name NAME? Its first letters will do, at least LEAST of them. */
 bool scontrol_is_key(const char *key, const char *name, size_t least);
 int scontrol_update_jobs(struct scontrol *s, const struct scontrol_pair *pairs, size_t count);
+/* "update StepId=...": gives the exit code. */
+int scontrol_update_step(struct scontrol *s, const struct scontrol_pair *pairs, size_t count);
 /* Where ID runs, after its nodes were changed: writes slurm_job_N_resize.sh and .csh into the working directory and
  * says so (cli/resize.c). Exit code. */
 int scontrol_resized(struct scontrol *s, const struct cli_job_id *id);

@@ -471,8 +471,9 @@ static void show_one_step(struct scontrol *s, const Mu__StepRow *row, const Mu__
 		mu_buf_printf(&r.out, "StepId=%u.%u", row->job, row->step);
 	if (job)
 		mu_buf_printf(&r.out, " UserId=%u", job->uid);
-	mu_buf_printf(&r.out, " StartTime=%s TimeLimit=UNLIMITED",
-		      date_of(&s->cli->arena, row->start_usec, "Unknown"));
+	mu_buf_printf(&r.out, " StartTime=%s TimeLimit=%s",
+		      date_of(&s->cli->arena, row->start_usec, "Unknown"),
+		      span_of(&s->cli->arena, row->time_limit_sec > 0, row->time_limit_sec, "UNLIMITED"));
 	line(&r);
 	mu_buf_printf(&r.out, "State=%s Partition=%s NodeList=%s Gres=", mu_job_state_long(row->state),
 		      or_null(job ? job->partition : NULL), or_null(row->node_list));
@@ -500,13 +501,13 @@ static int show_steps(struct scontrol *s, char **words, size_t count)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
-	struct cli_job_id *id;
-	size_t ids, n, n_jobs = 0, shown = 0;
+	struct cli_job_id *id = NULL;
+	size_t ids = 0, n, n_jobs = 0, shown = 0;
 	struct cli_model m = {0};
 	Mu__JobRow **jobs = NULL;
 	void **rows;
 
-	if (scontrol_ids(s, words, count, &id, &ids, &err))
+	if (count && scontrol_ids(s, words, count, &id, &ids, &err))
 		return show_load_error(s, "job_step_get", &err);
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_STEPS;

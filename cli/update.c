@@ -302,11 +302,10 @@ static int change_partition(struct scontrol *s, const struct scontrol_pair *pair
 
 static int refuse(struct scontrol *s, const char *verb)
 {
-	cli_error(
-	    s->cli,
-	    "%s knows JobId=, NodeName=, PartitionName= and ReservationName=; steps and licenses cannot be "
-	    "changed",
-	    verb);
+	cli_error(s->cli,
+		  "%s knows JobId=, NodeName=, PartitionName= and ReservationName=, update also StepId=; "
+		  "licenses cannot be changed",
+		  verb);
 	return 1;
 }
 
@@ -361,7 +360,7 @@ int scontrol_update(struct scontrol *s, char **words, size_t count)
 		if (strcasecmp(pairs[i].key, "JobName") == 0 && pairs[i].value)
 			return scontrol_update_jobs(s, pairs, count);
 		if (strcasecmp(pairs[i].key, "StepId") == 0)
-			break;
+			return scontrol_update_step(s, pairs, count);
 		if (scontrol_is_key(pairs[i].key, "NodeName", 3) && pairs[i].value)
 			return update_nodes(s, pairs, count);
 		if (scontrol_is_key(pairs[i].key, "PartitionName", 3) && pairs[i].value)

@@ -6,6 +6,7 @@
  *   agent_launch.c   limits, script and order of a step; its shepherd
  *   agent_spare.c    shepherds that wait for another step
  *   agent_suspend.c  attempts that stand still
+ *   agent_limit.c    time limits of steps that run
  *   agent_resize.c   attempts that gave nodes back
  *   agent_recover.c  what an earlier agent left in the spool and in control groups
  *   agent_step.c     srun and salloc: connections, requests, grants: the step manager
@@ -400,6 +401,11 @@ void agent_lost_ended(struct agent_lost *l, bool off);
 Mu__NodeFenced *agent_lost_report(struct agent *a);
 void agent_lost_told(struct agent *a, bool done);
 
+/* agent_limit.c */
+void agent_limit_steps(struct agent_attempt *t);	   /* tells its shepherds their limits anew */
+void agent_limit_own(Mu__StepOrder *o, int64_t limit_sec); /* as a client said it; 0 or less: none */
+void agent_limit_take(struct agent *a, struct agent_client *c); /* answers C's scontrol; C is done with */
+
 /* agent_errand.c */
 void agent_errands_apply(struct agent *a, const Mu__OrderSet *set);
 /* The program of E has ended. DETAIL, where it failed, is copied. */
@@ -469,6 +475,7 @@ void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause); 
 /* A lead with its parts; ORDER lies in ARENA, which the step takes over. */
 struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena arena,
 				  Mu__StepPart **part, size_t count);
+void agent_lead_save(const struct agent_attempt *t, const struct agent_step *s); /* for the next agent */
 /* Takes up the lead that an earlier agent left in DIR; its srun has AGENT_HOLD_GRACE_USEC to come again. */
 void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *word);
 /* T ends for CAUSE. Its leads do so AT_ONCE, or when their sruns have told what the tasks used, within KillWait. */

@@ -557,14 +557,8 @@ static void follow_limit(struct agent *a, struct agent_attempt *t, const Mu__Att
 	t->record->order->has_over_time_sec = 1;
 	t->record->order->over_time_sec = order->over_time_sec;
 	agent_attempt_save(t, false);
-	int64_t left = agent_time_left_sec(t);
 	agent_attempt_limits(t);
-	for (struct agent_step *s = t->step; s; s = s->next)
-		if (!s->ended) {
-			int64_t gone = (exe_wall_usec() - s->order->start_usec) / 1000000;
-			exe_herd_put_limit(&s->out, left ? left + gone : 0);
-			agent_step_flush(s);
-		}
+	agent_limit_steps(t);
 }
 
 /* All other nodes are ready: what waited for them begins. */

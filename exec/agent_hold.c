@@ -54,8 +54,8 @@ void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause)
 
 /* ---- leads ---- */
 
-static struct agent_step *add_lead(struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena arena,
-				   Mu__StepPart **part, size_t count)
+struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena arena,
+				  Mu__StepPart **part, size_t count)
 {
 	struct agent_step *s = agent_step_add(t, order, arena);
 	s->lead = true;
@@ -72,15 +72,15 @@ static void record_path(const struct agent_attempt *t, uint32_t step, char out[4
 	snprintf(out, 4200, "%s/step_%s.lead", t->dir, word);
 }
 
-struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena arena,
-				  Mu__StepPart **part, size_t count)
+void agent_lead_save(const struct agent_attempt *t, const struct agent_step *s)
 {
+	Mu__StepOrder *order = s->order;
 	Mu__LeadRecord r = MU__LEAD_RECORD__INIT;
 	struct mu_err err = {0};
 	char path[4200];
 	r.order = order;
-	r.part = part;
-	r.n_part = count;
+	r.part = s->part;
+	r.n_part = s->n_part;
 	record_path(t, order->step, path);
 	int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	/* Without it a restarted agent knows less; the step runs all the same. */
@@ -88,7 +88,6 @@ struct agent_step *agent_lead_add(struct agent_attempt *t, Mu__StepOrder *order,
 		diag_error("job %u step %u: %s", t->order->job, order->step, err.text);
 	if (dir >= 0)
 		close(dir);
-	return add_lead(t, order, arena, part, count);
 }
 
 void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const char *word)
@@ -105,7 +104,7 @@ void agent_lead_recover(struct agent *a, struct agent_attempt *t, int dir, const
 		mu_arena_free(&arena);
 		return;
 	}
-	struct agent_step *s = add_lead(t, r->order, arena, r->part, r->n_part);
+	struct agent_step *s = agent_lead_add(t, r->order, arena, r->part, r->n_part);
 	s->unled_boot_usec = exe_boot_usec() + (t->record->ending ? 0 : AGENT_HOLD_GRACE_USEC);
 	if (r->order->step < MU_STEP_BATCH && r->order->step >= t->record->next_step) {
 		t->record->has_next_step = 1;

@@ -274,6 +274,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->gres_counted = ask->n_gres > 0;
 	if (ask->time_limit_sec > 0 && (o->time_limit_sec == 0 || ask->time_limit_sec < o->time_limit_sec))
 		o->time_limit_sec = ask->time_limit_sec;
+	agent_limit_own(o, ask->time_limit_sec);
 	put_streams(o, ask);
 	o->has_pty = o->has_rows = o->has_columns = 1;
 	o->pty = ask->pty;
@@ -486,7 +487,7 @@ static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_c
 		o->container->bundle = p->ask->container;
 	}
 	answer_granted(a, c, p, o, true);
-	agent_lead_add(t, o, arena, p->part, p->n_part);
+	agent_lead_save(t, agent_lead_add(t, o, arena, p->part, p->n_part));
 	return true;
 }
 
@@ -618,13 +619,17 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 	if (f->kind == STREAM_PROOF)
 		return take_proof(c, f);
 	if (f->kind != STREAM_STEP_ASK && f->kind != STREAM_HOLD && f->kind != STREAM_USAGE_ASK &&
-	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD)
+	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD && f->kind != STREAM_LIMIT)
 		return false;
 	int whole = stream_join(&c->ask, f);
 	if (whole == 0)
 		return true;
 	if (whole == 1 && f->kind == STREAM_ATTACH) {
 		agent_attach_take(a, c);
+		return false;
+	}
+	if (whole == 1 && f->kind == STREAM_LIMIT) {
+		agent_limit_take(a, c);
 		return false;
 	}
 	bool stays = whole == 1 && (f->kind == STREAM_HOLD	  ? take_hold(a, c)

@@ -2,7 +2,6 @@
  * batch script alike; shepherds live outside of it and go on. The kernel keeps it so while no agent is there,
  * and the record says it to the next one. */
 #include "exec/agent.h"
-#include "exec/herd.h"
 #include "exec/spool.h"
 #include "log/diag.h"
 
@@ -13,24 +12,12 @@ static void freeze(struct agent *a, struct agent_attempt *t, bool frozen)
 		diag_error("job %u: %s", t->order->job, err.text);
 }
 
-/* A step's own limit stands still as the job's does. */
-static void limit_steps(struct agent_attempt *t)
-{
-	for (struct agent_step *s = t->step; s; s = s->next) {
-		int64_t more = (t->order->suspended_usec - s->order->suspended_before_usec) / 1000000;
-		if (s->ended || s->lead || s->order->time_limit_sec <= 0)
-			continue;
-		exe_herd_put_limit(&s->out, t->order->suspended ? 0 : s->order->time_limit_sec + more);
-		agent_step_flush(s);
-	}
-}
-
 void agent_suspend_apply(struct agent *a, struct agent_attempt *t)
 {
 	if (!t->order->suspended || t->phase != EXE_RUNNING)
 		return;
 	freeze(a, t, true);
-	limit_steps(t);
+	agent_limit_steps(t);
 }
 
 void agent_suspend_follow(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
@@ -48,7 +35,7 @@ void agent_suspend_follow(struct agent *a, struct agent_attempt *t, const Mu__At
 		return;
 	freeze(a, t, stands);
 	agent_attempt_limits(t);
-	limit_steps(t);
+	agent_limit_steps(t);
 	if (stands != stood)
 		diag_info("job %u: %s", t->order->job, stands ? "suspended" : "goes on");
 }

@@ -71,3 +71,40 @@ def test_srun_shapes(t):
     c.script("#!/bin/sh\necho $SLURM_STEP_GPUS; touch at$SLURM_STEP_ID; until [ -e at0 -a -e at1 ]; do sleep 0.1; done\n", "meet")
     equal(said(c, "salloc -N1 -n2 --gpus-per-task=1 sh -c 'srun -n1 --exact ./meet & srun -n1 --exact ./meet; wait'"), ["0", "1"], "GPUs side by side")
     sh(c, "salloc sh -c 'srun sh -c \"echo; sleep 0.3\" | { read a; srun --immediate=50 true; }'").ok()
+
+
+def limited(c, job_words, step_words, name):
+    job = c.sbatch("-N2", job_words, "-o", "/dev/null", "--wrap", "srun %s sh -c 'touch %s$SLURM_PROCID; sleep 600'; true" % (step_words, name), user=USER)
+    c.read(name + "0", 60), c.read(name + "1", 60)
+    return job
+
+
+@test()
+def test_srun_update(t):
+    """A step's own limit is shown, and changed by its owner."""
+    c = t.cluster(controllers=1, nodes=2)
+    job = limited(c, "-t30", "-t5", "up")
+    c.run("scontrol", "update", "StepId=%d.0" % job, "TimeLimit=9", user="daemon").refused()
+    c.run("scontrol", "update", "StepId=%d.1" % job, "TimeLimit=9", user=USER).refused("Invalid job id")
+    c.run("scontrol", "update", "StepId=%d" % job, "TimeLimit+=2", user=USER).ok()
+    wait_until("the new limit", 30, lambda: "TimeLimit=00:07:00" in c.run("scontrol", "show", "step").ok().out)
+    c.run("scancel", job).ok()
+
+
+@test(sizes="full", seconds=300)
+def test_srun_limits(t):
+    """Limits of steps and of jobs run out as they were last set, whatever happened to the other one."""
+    c = t.cluster(controllers=1, nodes=2, cpus=4)
+    longer = limited(c, "-t1", "", "longer")
+    c.run("scontrol", "update", "JobId=%d" % longer, "TimeLimit=9").ok()
+    c.run("scontrol", "suspend", longer).ok()
+    c.run("scontrol", "resume", longer).ok()
+    own, cut, whole = limited(c, "-t8", "-t1", "own"), limited(c, "-t8", "", "cut"), limited(c, "-t1", "", "whole")
+    c.run("scontrol", "update", "JobId=%d" % own, "TimeLimit=9").ok()
+    c.run("scontrol", "update", "StepId=%d.0" % cut, "TimeLimit=1").ok()
+    c.wait_ended(own, cut, whole, seconds=150)
+    for job in (own, cut, whole):
+        state, rss = step_of(c, job, "MaxRSS")
+        check(state == "TIMEOUT" and rss, "the step of job %d is %s and used %r", job, state, rss)
+    equal(c.states(longer)[longer][0], "RUNNING", "the job that was given more time")
+    c.run("scancel", longer).ok()
