@@ -95,7 +95,7 @@ int cli_environment_make(const char *export_text, char *const *list, struct mu_b
 		size_t name = strcspn(*e, "=");
 		bool replaced = false;
 
-		if ((!all && !is_ours(*e)) || is_token(*e))
+		if ((!all && !is_ours(*e)) || is_token(*e) || strncmp(*e, "SLURM_PRIO_PROCESS=", 19) == 0)
 			continue;
 		for (size_t at = 0; at < set.len; at += strlen((char *)set.data + at) + 1) {
 			if (strncmp((char *)set.data + at, *e, name + 1) == 0)
@@ -169,6 +169,7 @@ void cli_environment_limits(const char *propagate, struct mu_buf *out)
 			mu_buf_printf(out, "SLURM_RLIMIT_%s=%s%llu%c", row[i].name, propagate ? "U" : "",
 				      (unsigned long long)limit.rlim_cur, 0);
 	}
+	mu_buf_printf(out, "SLURM_PRIO_PROCESS=%d%c", getpriority(PRIO_PROCESS, 0), 0);
 }
 
 char *cli_find_program(struct mu_arena *arena, const char *name)

@@ -57,7 +57,8 @@ int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char 
 /* Appends NAME=VALUE NUL ... to OUT as --export asks (NULL: ALL) of ENVIRON. */
 int cli_environment_make(const char *export_text, char *const *environ_list, struct mu_buf *out,
 			 struct mu_err *err);
-/* Appends the limits of this process (ulimit), each as SLURM_RLIMIT_NAME=NUMBER NUL; the node sets them
+/* Appends how nice this process is, as SLURM_PRIO_PROCESS,
+ * and its limits (ulimit), each as SLURM_RLIMIT_NAME=NUMBER NUL; the node sets them
  * again. */
 void cli_environment_limits(const char *propagate, struct mu_buf *out);
 /* 0, or MU_EINVAL naming the word of --propagate that is no limit. */

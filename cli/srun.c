@@ -460,6 +460,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->umask = mask;
 	ask->immediate = cli_args_has(args, OPT_immediate);
 	ask->container = spec->container;
+	ask->acctg_freq = (char *)cli_args_value(args, OPT_acctg_freq);
 	ask->has_time_limit_sec = spec->has_time_limit_sec;
 	ask->time_limit_sec = spec->time_limit_sec;
 	/* The name in the environment is the job's, not this step's. */

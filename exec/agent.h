@@ -303,6 +303,8 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 /* With PrologFlags=Contain an allocation has a step of its own as long as it lives. False: not here. */
 bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over, Mu__StepRow *ret);
 void agent_order_limits(Mu__StepOrder *o, const struct exe_cgroup_limits *limits, struct mu_arena *arena);
+/* LIST as JobAcctGatherFrequency has it; nothing changes where it is NULL or silent about tasks. */
+void agent_order_sampling(Mu__StepOrder *o, const char *list);
 Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt *t, uint32_t step,
 			       struct mu_arena *arena);
 /* The groups' limits of what HERE gives, in ARENA. */
@@ -490,7 +492,7 @@ struct agent_placing {
 	const struct agent_attempt *t;
 	struct mu_arena *arena;
 	bool exact, overlap, busy; /* busy: waiting may help */
-	uint32_t tasks;
+	uint32_t tasks, node_tasks_max;
 	Mu__StepPart **part; /* in the order of the allocation */
 	size_t n_part;
 	Mu__StepWhole *whole; /* without a step's number */

@@ -268,6 +268,8 @@ void agent_hold_lost(struct agent *a, struct agent_client *c)
 	if (!t || c->kind != AGENT_HOLDS || t->phase != EXE_RUNNING)
 		return;
 	/* A process of this host is gone for good; a connection to another host may come again. */
-	t->unheld_boot_usec = exe_boot_usec() + (c->remote ? AGENT_HOLD_GRACE_USEC : 0);
+	int64_t grace_usec = a->live->inactive_limit_sec ? (int64_t)a->live->inactive_limit_sec * 1000000
+							 : AGENT_HOLD_GRACE_USEC;
+	t->unheld_boot_usec = exe_boot_usec() + (c->remote ? grace_usec : 0);
 	diag_info("job %u: the command that held its allocation is gone", c->job);
 }

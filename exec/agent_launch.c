@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -166,6 +167,30 @@ void agent_order_limits(Mu__StepOrder *o, const struct exe_cgroup_limits *limits
 	o->n_device = limits->device_count;
 }
 
+void agent_order_sampling(Mu__StepOrder *o, const char *list)
+{
+	const char *task = list ? strcasestr(list, "task=") : NULL, *number = task ? task + 5 : list;
+	if (!number || *number < '0' || *number > '9')
+		return;
+	o->has_sample_sec = 1;
+	o->sample_sec = (uint32_t)strtoul(number, NULL, 10);
+}
+
+static void order_nice(const struct agent *a, Mu__StepOrder *o)
+{
+	static const char name[] = "SLURM_PRIO_PROCESS=";
+	long how = strtol(mu_conf_get(a->live, "PropagatePrioProcess", "0"), NULL, 10);
+	if (how == 0)
+		return;
+	o->has_nice = 1;
+	o->nice = getpriority(PRIO_PROCESS, 0) + (how == 2);
+	for (size_t i = 0; i < o->n_env; i++)
+		if (o->env[i].len >= sizeof name && memcmp(o->env[i].data, name, sizeof name - 1) == 0) {
+			long asked = strtol((char *)o->env[i].data + sizeof name - 1, NULL, 10);
+			o->nice = asked > o->nice && asked <= PRIO_MAX ? (int32_t)asked : o->nice;
+		}
+}
+
 /* What every step of the attempt shares. */
 Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt *t, uint32_t step,
 			       struct mu_arena *arena)
@@ -201,6 +226,10 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->start_usec = exe_wall_usec();
 	o->has_pids_max = 1;
 	o->pids_max = a->pids_max;
+	agent_order_sampling(o, mu_conf_get(a->live, "JobAcctGatherFrequency", NULL));
+	for (size_t i = 0; job->spec && i < job->spec->n_hint; i++)
+		if (job->spec->hint[i]->name && strcmp(job->spec->hint[i]->name, "acctg-freq") == 0)
+			agent_order_sampling(o, job->spec->hint[i]->value);
 	agent_private_order(a, t, o, arena);
 	return o;
 }
@@ -259,7 +288,7 @@ static void batch_files(struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *sp
 }
 
 /* --get-user-env, which --export=NONE asks for too. */
-static void login_order(Mu__StepOrder *o, const Mu__JobSpec *spec)
+static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *spec)
 {
 	const char *text = spec->export && strcasecmp(spec->export, "NONE") == 0 ? "" : NULL;
 	struct mu_login login;
@@ -270,6 +299,8 @@ static void login_order(Mu__StepOrder *o, const Mu__JobSpec *spec)
 		return;
 	o->has_login_sec = o->has_login_plain = o->has_login_defaults = 1;
 	o->login_sec = login.sec;
+	if (*text < '0' || *text > '9')
+		o->login_sec = (uint32_t)strtoul(mu_conf_get(a->live, "GetEnvTimeout", "8"), NULL, 10);
 	o->login_plain = login.plain;
 }
 
@@ -301,7 +332,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, struct mu_err *
 	for (size_t i = 0; i < spec->n_argv; i++)
 		o->argv[i + 1] = spec->argv[i];
 	o->n_argv = spec->n_argv + 1;
-	login_order(o, spec);
+	login_order(a, o, spec);
 	words.ret_defaults = &o->login_defaults;
 	exe_env_build(job, &words, NULL, (struct mu_view){t->env.data, t->env.len}, &arena, &o->env,
 		      &o->n_env);
@@ -349,6 +380,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	pid_t pid;
 	int control, code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
+	order_nice(a, order);
 	exe_step_word(order->step, word);
 	snprintf(name, sizeof name, "step_%s.order", word);
 	if (dir >= 0)

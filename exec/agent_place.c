@@ -409,6 +409,10 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 		return mu_fail(err, MU_ESTEPMEMORY, "%s", mu_strerror(MU_ESTEPMEMORY));
 	if (!p->overlap && ret->mem_mib && most && used + ret->mem_mib > most)
 		return busy(p, err);
+	if (tasks > p->node_tasks_max)
+		return mu_fail(err, MU_ELIMIT,
+			       "Task count specification invalid: %u tasks on %s, and MaxTasksPerNode is %u",
+			       tasks, ret->node, p->node_tasks_max);
 	if (tasks > TASKS_MAX)
 		return mu_fail(err, MU_ELIMIT,
 			       "%u tasks are more than the %d that one node may run in a step", tasks,
@@ -575,7 +579,7 @@ int agent_place_part(struct agent_placing *p, struct mu_err *err)
 	uint32_t node = o->node_index;
 	if (!p->ask->whole || !part->node || node >= o->n_alloc ||
 	    strcmp(part->node, o->alloc[node]->node) != 0 || part->n_task == 0 || part->n_task > TASKS_MAX ||
-	    p->ask->whole->step >= MU_STEP_BATCH || p->ask->n_argv == 0)
+	    part->n_task > p->node_tasks_max || p->ask->whole->step >= MU_STEP_BATCH || p->ask->n_argv == 0)
 		return mu_fail(err, MU_EINVAL, "the part of a step that was sent here is malformed");
 	for (size_t i = 0; i < part->n_task; i++)
 		if (part->task[i] >= ALL_TASKS_MAX || (i && part->task[i] <= part->task[i - 1]))

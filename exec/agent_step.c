@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/random.h>
@@ -275,6 +276,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	if (ask->time_limit_sec > 0 && (o->time_limit_sec == 0 || ask->time_limit_sec < o->time_limit_sec))
 		o->time_limit_sec = ask->time_limit_sec;
 	agent_limit_own(o, ask->time_limit_sec);
+	agent_order_sampling(o, ask->acctg_freq);
 	put_streams(o, ask);
 	o->has_pty = o->has_rows = o->has_columns = 1;
 	o->pty = ask->pty;
@@ -366,6 +368,19 @@ static void answer_number(struct agent_client *c, const struct agent_attempt *t)
 	agent_send(c->fd, STREAM_GRANTED, &m.base);
 }
 
+/* An address of srun's host that all tasks can reach: programs meet at it. NULL: none is known. */
+static char *srun_address(const struct agent *a, const struct agent_client *c, struct mu_arena *arena)
+{
+	struct sockaddr_storage room;
+	struct sockaddr *addr = (struct sockaddr *)&room;
+	socklen_t len = sizeof room;
+	char text[NI_MAXHOST];
+	if ((c->remote ? getpeername(c->fd, addr, &len) : getsockname(a->tcp_listener, addr, &len)) ||
+	    getnameinfo(addr, len, text, sizeof text, NULL, 0, NI_NUMERICHOST))
+		return NULL;
+	return mu_arena_strdup(arena, text);
+}
+
 /* A step, or its part, on this node: its shepherd takes the connection over. */
 static void start_here(struct agent *a, struct agent_attempt *t, struct agent_client *c,
 		       struct agent_placing *p, struct mu_arena arena)
@@ -393,6 +408,7 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 	uint32_t step = is_part ? p->whole->step : t->record->next_step;
 	Mu__StepOrder *o = order_for(a, t, p, step);
 	put_part(o, part);
+	o->srun_addr = srun_address(a, c, &arena);
 	agent_bind_copy(o, &binding);
 	agent_order_limits(o, &limits, &arena);
 	code = agent_container_order(a, t, o, p->ask->container, p->ask->work_dir, &arena, &err);
@@ -547,6 +563,8 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 					  .arena = &arena,
 					  .overlap = ask->overlap,
 					  .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task};
+		p.node_tasks_max =
+		    (uint32_t)strtoul(mu_conf_get(a->live, "MaxTasksPerNode", "512"), NULL, 10);
 		int code = ask->part ? agent_place_part(&p, &err) : agent_place(&p, &err);
 		bool here =
 		    ask->part || (p.n_part == 1 && !ask->as_parts && strcmp(p.part[0]->node, a->node) == 0);

@@ -323,11 +323,14 @@ static int exec_along_path(struct shep_plan *p)
 		int dir_len = (int)(end - path);
 		snprintf(full, sizeof full, "%.*s/%s", dir_len ? dir_len : 1, dir_len ? path : ".", name);
 		execve(full, p->argv, p->env);
-		if (errno != ENOENT && errno != ENOTDIR)
-			worst = errno;
+		int error = errno;
+		if (access(full, F_OK) ==
+		    0) /* a folder that may not be searched says nothing of the program */
+			worst = error;
 		path = *end ? end + 1 : NULL;
 	}
-	return worst;
+	execve(name, p->argv, p->env); /* srun a.out: the working directory comes last */
+	return worst == ENOENT && access(name, F_OK) == 0 ? errno : worst;
 }
 
 /* "0-3,8" of host CPUs, as the agent wrote it. */
@@ -402,6 +405,18 @@ int shep_as_user(const struct shep_step *s)
 	return become_for_good(s->order, &p) >= 0;
 }
 
+/* The submitter's TMPDIR need not be there on a node. */
+static void make_tmpdir(struct shep_plan *p)
+{
+	for (char **e = p->env; *e; e++)
+		if (strncmp(*e, "TMPDIR=/", 8) == 0 && mkdir(*e + 7, 0700) && errno != EEXIST) {
+			dprintf(2, "slurmstepd: error: Unable to create TMPDIR [%s]: %s\n", *e + 7,
+				strerror(errno));
+			dprintf(2, "slurmstepd: error: Setting TMPDIR to /tmp\n");
+			*e = "TMPDIR=/tmp";
+		}
+}
+
 static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, const struct task_files *f,
 		      int launch_fd)
 {
@@ -428,6 +443,8 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 		if (chdir("/tmp"))
 			child_say("chdir(): ", "/tmp", strerror(errno));
 	}
+	if (o->has_nice)
+		setpriority(PRIO_PROCESS, 0, o->nice);
 	child_bind(s, index);
 	child_bind_memory(s, index);
 	if (o->gpu_verbose && index < o->n_task_gpus)
@@ -438,6 +455,8 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 		shep_task_prologs(s, p);
 	if (o->container)
 		shep_container_enter(s, index, p, launch_fd);
+	else
+		make_tmpdir(p);
 	int error = exec_along_path(p);
 	child_say("execve(): ", p->argv[0], strerror(error));
 	_exit(error == ENOENT || error == EACCES ? error : 126);

@@ -14,7 +14,7 @@
 #include "proto/pb.h"
 #include "proto/usage.h"
 
-enum { SAMPLE_FIRST_USEC = 20000, SAMPLE_LAST_USEC = 30000000, STAT_FIELDS = 24 };
+enum { SAMPLE_FIRST_USEC = 20000, STAT_FIELDS = 24 };
 
 size_t shep_read_proc(pid_t pid, const char *file, char *out, size_t cap)
 {
@@ -135,7 +135,7 @@ void shep_usage_gpus(struct shep_step *s, struct mu_view bytes)
 
 int64_t shep_usage_due(const struct shep_step *s)
 {
-	return s->phase == SHEP_RUNNING ? s->sample_boot_usec : INT64_MAX;
+	return s->phase == SHEP_RUNNING && s->order->sample_sec ? s->sample_boot_usec : INT64_MAX;
 }
 
 void shep_usage_timer(struct shep_step *s, int64_t now_boot_usec)
@@ -145,8 +145,8 @@ void shep_usage_timer(struct shep_step *s, int64_t now_boot_usec)
 	if (s->sample_boot_usec)
 		sample(s);
 	s->sample_pause_usec = s->sample_pause_usec ? 2 * s->sample_pause_usec : SAMPLE_FIRST_USEC;
-	if (s->sample_pause_usec > SAMPLE_LAST_USEC)
-		s->sample_pause_usec = SAMPLE_LAST_USEC;
+	if (s->sample_pause_usec > (int64_t)s->order->sample_sec * 1000000)
+		s->sample_pause_usec = (int64_t)s->order->sample_sec * 1000000;
 	s->sample_boot_usec = now_boot_usec + s->sample_pause_usec;
 }
 

@@ -108,3 +108,17 @@ def test_srun_limits(t):
         check(state == "TIMEOUT" and rss, "the step of job %d is %s and used %r", job, state, rss)
     equal(c.states(longer)[longer][0], "RUNNING", "the job that was given more time")
     c.run("scancel", longer).ok()
+
+
+@test()
+def test_srun_surroundings(t):
+    """What the configuration says of tasks; TMPDIR; a program in the working directory."""
+    c = t.cluster(controllers=1, nodes=1, settings={"PropagatePrioProcess": "1", "MaxTasksPerNode": "3", "JobAcctGatherFrequency": "task=0"})
+    equal(said(c, "SLURM_PRIO_PROCESS=-5 nice -n 19 srun nice"), ["19"], "how nice a task is")
+    sh(c, "srun -O -n4 true").refused("MaxTasksPerNode")
+    c.script("#!/bin/sh\nls -d $TMPDIR\n", "mine")
+    equal(said(c, "TMPDIR=$PWD/new srun mine; TMPDIR=/no/such srun mine"), ["/tmp", c.home + "/new"], "TMPDIR")
+    c.script("import mmap, os, time\nx = mmap.mmap(-1, 1 << 30); print(os.environ['SLURM_JOB_ID']); time.sleep(1.2)\n", "wide.py")
+    for words, seen in (("", False), ("--acctg-freq=task=1", True)):
+        size = step_of(c, said(c, "srun %s python3 wide.py" % words)[0], "MaxVMSize")[1]
+        equal(float(size[:-1]) * 1024 ** "KMG".index(size[-1]) >= 1 << 20, seen, "whether address space was sampled (%s)" % size)

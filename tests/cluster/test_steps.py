@@ -184,7 +184,7 @@ def test_nodes(t):
 @test()
 def test_other_host(t):
     """A client that has no agent's socket comes over TCP and proves that it knows the job's key."""
-    c = t.cluster(controllers=1, nodes=2)
+    c = t.cluster(controllers=1, nodes=2, settings={"InactiveLimit": "1"})
     away = os.path.join(c.dir, "away")
     os.makedirs(away)
     os.chmod(away, 0o755)
@@ -199,6 +199,8 @@ def test_other_host(t):
     equal(sorted(c.run("srun", "-N2", "sh", "-c", "echo $SLURMD_NODENAME", user=USER, env=env).ok().out.split()), ["n1", "n2"], "srun from another host")
     done = c.run("salloc", "-N2", "srun", "-l", "echo", "here", user=USER, env=env).ok()
     equal(sorted(done.out.splitlines()), ["0: here", "1: here"], "salloc from another host")
+    lost = job_of(c.run("salloc", "sh", "-c", "kill -9 $PPID", user=USER, env=env).err)
+    equal(settle(c, lost, 25)[0], "CANCELLED", "an allocation whose holder is lost, after InactiveLimit")
     kept = job_of(c.run("salloc", "--no-shell", "-n1", user=USER, env=env).ok().err)
     check(c.run("srun", "--jobid=%d" % kept, "true", user="daemon", env=env).code != 0, "another user's step was started")
     c.run("scancel", kept, user=USER).ok()
