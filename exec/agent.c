@@ -503,6 +503,8 @@ static int timeout_msec(struct agent *a)
 {
 	int64_t now = exe_boot_usec(), due = agent_attempts_due(a), other = agent_cluster_due(a);
 	due = other < due ? other : due;
+	other = agent_shm_due(a);
+	due = other < due ? other : due;
 	other = agent_prog_due(a);
 	due = other < due ? other : due;
 	other = agent_gpu_due(a);
@@ -585,6 +587,7 @@ static void turn(struct agent *a, struct slots *p)
 	agent_look_turn(a);
 	agent_attempts_timer(a);
 	agent_prog_timer(a);
+	agent_shm_timer(a);
 	agent_gpu_timer(a);
 	agent_cluster_turn(a);
 }

@@ -20,6 +20,7 @@
  *   agent_mail.c     what a job's owner is told by mail
  *   agent_container.c  containers of steps: oci.conf, what is left of them
  *   agent_private.c  folders of a job's own in place of /tmp
+ *   agent_shm.c      shared memory that jobs leave behind
  *   agent_gpu.c      the watcher of GPUs: faults, use
  *   agent_hold.c     allocations and steps on several nodes that live as long as a client's connection
  * One thread holds all of it; the link threads know only bytes. */
@@ -192,6 +193,8 @@ struct agent {
 	struct agent_errand *errand;
 	struct agent_lost *lost;
 	size_t prog_count;
+	struct agent_shm *shm; /* one for each user whose leavings wait */
+	int64_t shm_boot_usec;
 	bool health_running, health_done;
 	int64_t health_boot_usec; /* when the next check is due */
 	int listener, tcp_listener, signal_fd, wake_fd;
@@ -436,6 +439,12 @@ int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *
 void agent_private_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,
 			 struct mu_arena *arena);
 bool agent_private_remove(struct agent *a, struct agent_attempt *t); /* true: it goes on, T waits for it */
+
+/* agent_shm.c */
+/* T has ended: the shared memory that it left goes now, or by the timer when its user has left the node. */
+void agent_shm_after(struct agent *a, const struct agent_attempt *t);
+void agent_shm_timer(struct agent *a);
+int64_t agent_shm_due(const struct agent *a);
 
 /* agent_container.c */
 /* Puts the container of BUNDLE, relative to WORK_DIR, into O, whose devices are known; nothing where BUNDLE is NULL

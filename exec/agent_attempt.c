@@ -263,6 +263,7 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 		return;
 	t->record->ended = describe_end(a, t);
 	t->phase = EXE_ENDED;
+	agent_shm_after(a, t);
 	agent_attempt_save(t, false); /* forced to disk where the report of it must wait */
 	const Mu__AttemptEnded *e = t->record->ended;
 	agent_mail_end(a, t, e);

@@ -2,11 +2,13 @@
 
 Each test runs in a process of its own, with its own seeded draw, below its own directory; when it ends its clusters are taken down and
 whatever is left of them (process, cgroup, mount, namespace, socket folder) fails it too."""
+import contextlib
 import importlib.machinery
 import importlib.util
 import os
 import pwd
 import random
+import re
 import shutil
 import signal
 import statistics
@@ -84,6 +86,22 @@ def wait_until(what, seconds, condition, pause=0.1):
         time.sleep(pause)
 
 
+def shared_memory():
+    """{what: uid} of the host's System V segments and files in /dev/shm."""
+    found = {}
+    with contextlib.suppress(OSError), open("/proc/sysvipc/shm") as f:
+        found = {"segment " + line.split()[1]: int(line.split()[7]) for line in list(f)[1:]}
+    return dict(found, **owners("/dev/shm"))
+
+
+def owners(folder):
+    found = {}
+    for entry in os.scandir(folder):
+        with contextlib.suppress(OSError):
+            found[entry.path] = entry.stat(follow_symlinks=False).st_uid
+    return found
+
+
 class Result:
     """What a command did."""
 
@@ -110,6 +128,7 @@ class Cluster:
         self.dir = os.path.join(test.dir, label)
         self.home = os.path.join(self.dir, "home")
         options.setdefault("settings", {})
+        self.users = set()
         self.waiting = options.pop("wait", 60)
         conf = options.pop("conf", None)
         start = options.pop("start", True)
@@ -125,6 +144,7 @@ class Cluster:
     def run(self, *words, user=None, stdin=None, timeout=60, cwd=None, env=None):
         """Runs a command of the cluster; gives its Result. A time-out is exit code None."""
         words = [str(w) for w in words]
+        self.users.add(user)
         full = ["setpriv", "--reuid", user, "--regid", str(pwd.getpwnam(user).pw_gid), "--init-groups"] + words if user else words
         began = time.monotonic()
         child = subprocess.Popen(full, env=dict(local.environment(self.c), **(env or {})), cwd=cwd or self.home, text=True,
@@ -286,6 +306,16 @@ class Cluster:
 
     # -- what it leaves behind
 
+    def unclean(self):
+        """Groups of jobs, and so their processes, on nodes that are called idle. Taking the cluster down would sweep them away unseen."""
+        groups = [m for m in (re.search(r"/([^/]+)/job_[0-9_]+$", g) for g in local.cgroups(self.c)) if m]
+        if not groups or not self.up_controllers():
+            return []
+        idle = self.run("sinfo", "-h", "-N", "-o", "%N:%t", timeout=10).out.split()
+        groups = [m for m in groups if m[1] + ":idle" in idle and local.child_of(self.c, m[1])]
+        suspended = groups and self.run("squeue", "-h", "-t", "suspended", timeout=10).out
+        return [] if suspended else ["cgroup " + m.string for m in groups]
+
     def errors(self):
         """Lines of the daemons' own words that no run should have: sanitizers' reports, assertions, crashes."""
         found = []
@@ -308,6 +338,7 @@ class Test:
         self.keep = keep
         self.clusters = []
         self.after = []
+        self.shared_before = shared_memory()
         self.dir = "/tmp/muster-test-%d-%s" % (os.getpid(), self.name[:24])
         os.makedirs(self.dir)
         os.chmod(self.dir, 0o755)
@@ -317,6 +348,19 @@ class Test:
 
     def cluster(self, label="c", **options):
         return Cluster(self, label, **options)
+
+    def check_clean(self):
+        """While the agents still run: they have left nothing of jobs that are over. Shared memory may stay while its user has a process."""
+        users = {pwd.getpwnam(user).pw_uid for cluster in self.clusters for user in cluster.users if user}
+        end = time.monotonic() + 20 * SLOW
+        while True:
+            gone = users - set(owners("/proc").values())
+            left = [what for what, uid in shared_memory().items() if uid in gone and what not in self.shared_before]
+            left += [what for cluster in self.clusters for what in cluster.unclean()]
+            if not left:
+                return
+            check(time.monotonic() < end, "left of jobs that are over: %s", ", ".join(left))
+            time.sleep(0.2)
 
     def leftovers(self):
         """What is still there of this test's clusters."""
@@ -383,6 +427,7 @@ def run_one(function, seed, keep):
     cause = ""
     try:
         function(test)
+        test.check_clean()
         for cluster in test.clusters:
             cluster.check_history() if local.child_of(cluster.c, cluster.controllers()[0]) else None
     except Skip as reason:

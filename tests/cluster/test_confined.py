@@ -3,7 +3,7 @@ import os
 import pwd
 import subprocess
 
-from harness import USER, check, equal, local, test, wait_until
+from harness import USER, check, equal, local, shared_memory, test, wait_until
 from test_steps import settle
 
 TRIES = """#!/usr/bin/python3
@@ -119,3 +119,19 @@ def test_propagate(t):
     equal(limits("--propagate=NOFILE")[0], "321", "one that is asked for")
     check(limits("--propagate=RLIMIT_CORE")[0] != "321", "one that is not")
     c.run("srun", "--propagate=SIDEWAYS", "true").refused("SIDEWAYS is no limit")
+
+
+@test()
+def test_shared_memory(t):
+    """What a job leaves in shared memory stays for its user's other job, and goes with the last one."""
+    c = t.cluster(controllers=1, nodes=1, cpus=2)
+    user, folder = "lp", "/dev/shm/" + os.path.basename(t.dir)  # No other test has processes of this user.
+    other = c.sbatch("-o", "other", "--wrap", "touch kept; sleep 300", user=user)
+    c.read("kept", 60)
+    done = c.run("srun", "sh", "-ec", "mkdir %s; ln -s $PWD %s/link; ipcmk -M 4096" % (folder, folder), user=user).ok()
+    made = {folder, "segment " + done.out.split()[-1]}
+    settle(c, other + 1)
+    check(made <= set(shared_memory()), "shared memory was taken from a user who still has a job")
+    c.run("scancel", other).ok()
+    wait_until("shared memory to be gone", 60, lambda: not made & set(shared_memory()))
+    c.read("kept")
