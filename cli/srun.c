@@ -468,6 +468,8 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	if (!ask->name && ask->multi_prog)
 		ask->name = (char *)base_name(s->args->words[0]);
 	rc = fill_binding(s, ask, spec, err);
+	if (!rc)
+		rc = srun_image_ask(s, ask, err);
 	if (rc)
 		return rc;
 	mu_buf_str(&text, "srun");

@@ -67,6 +67,9 @@ int srun_files_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, st
 /* Opens the files that S's grant names, for the rest of the process's life. 0 or MU_EIO. */
 int srun_files_open(struct srun *s, struct mu_err *err);
 
+/* Puts the image that S's options name, if any, into ASK. MU_EINVAL where they do not go together. */
+int srun_image_ask(struct srun *s, Mu__StepAsk *ask, struct mu_err *err);
+
 /* ---- between srun.c and srun_het.c ---- */
 int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,
 		  struct mu_err *err);

@@ -129,7 +129,7 @@ struct agent_attempt {
 	bool steps_changed, report_sent, extern_told;
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */
-	bool private_removed;
+	bool private_removed, images_removed;
 	bool prog_running;	     /* its prolog or epilog */
 	unsigned clearing;	     /* programs that take away what containers left */
 	Mu__AttemptEnded *early;     /* its end, while something of it is still there; in ARENA */
@@ -452,6 +452,7 @@ int64_t agent_shm_due(const struct agent *a);
 int agent_container_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,
 			  const char *bundle, ProtobufCBinaryData work_dir, struct mu_arena *arena,
 			  struct mu_err *err);
+bool agent_images_remove(struct agent *a, struct agent_attempt *t); /* true: it goes on, T waits for it */
 /* The shepherd of S was killed: what its containers left is taken away, T waits for it. */
 void agent_container_clear(struct agent *a, struct agent_attempt *t, const struct agent_step *s);
 

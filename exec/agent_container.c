@@ -32,6 +32,7 @@ static const struct {
 	       {"DisableHooks", TEXT, offsetof(Mu__ContainerOrder, disable_hooks)},
 	       {"EnvExclude", REGEX, offsetof(Mu__ContainerOrder, env_exclude)},
 	       {"IgnoreFileConfigJson", YES, offsetof(Mu__ContainerOrder, ignore_config)},
+	       {"ImageImport", TEXT, offsetof(Mu__ContainerOrder, import)},
 	       {"MountSpoolDir", PATTERN, offsetof(Mu__ContainerOrder, spool_at)},
 	       {"RunTimeCreate", PATTERN, offsetof(Mu__ContainerOrder, create)},
 	       {"RunTimeDelete", PATTERN, offsetof(Mu__ContainerOrder, delete_)},
@@ -233,4 +234,18 @@ void agent_container_clear(struct agent *a, struct agent_attempt *t, const struc
 		diag_error("%s step %s: its container: %s", t->name, word, err.text);
 	else
 		t->clearing++;
+}
+
+bool agent_images_remove(struct agent *a, struct agent_attempt *t)
+{
+	char path[sizeof t->dir + 8];
+	struct mu_err err = {0};
+	snprintf(path, sizeof path, "%s/images", t->dir);
+	if (t->images_removed || access(path, F_OK))
+		return false;
+	t->images_removed = true;
+	t->prog_running = agent_prog_remove(a, t, path, &err) == 0;
+	if (!t->prog_running)
+		diag_error("%s: %s", t->name, err.text);
+	return t->prog_running;
 }

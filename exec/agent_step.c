@@ -417,6 +417,11 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 		mu_arena_free(&arena);
 		return;
 	}
+	if (o->container && p->ask->image) {
+		o->container->image = p->ask->image;
+		o->container->bundle = p->ask->container;
+		o->container->ignore_config = false;
+	}
 	if (!is_part)
 		take_number(t, step);
 	put_program(a, o, p);

@@ -1,6 +1,7 @@
 /* exec/bundle.c: see the header. */
 #include "exec/bundle.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* ---- patterns ---- */
@@ -271,4 +272,52 @@ int exe_bundle_fill(struct exe_json *config, const struct exe_bundle *b, struct 
 		exe_json_add(mounts, bind_mount(arena, b->spool, b->spool_at, "bind,ro,nosuid,nodev"));
 	drop_hooks(config, b->disable_hooks, arena);
 	return 0;
+}
+
+/* ---- without a bundle ---- */
+
+void exe_bundle_mount(struct exe_json *config, const char *word, const char *dir, struct mu_arena *arena)
+{
+	char *rest =
+	    word[0] == '/' ? mu_arena_strdup(arena, word) : mu_arena_printf(arena, "%s/%s", dir, word);
+	const char *from = strsep(&rest, ":"), *to = strsep(&rest, ":");
+	char *options = mu_arena_printf(arena, "rbind,%s", rest ? rest : "");
+	for (char *p = options; (p = strchr(p, '+'));)
+		*p = ',';
+	exe_json_add(exe_json_need(arena, config, "mounts", EXE_JSON_LIST),
+		     bind_mount(arena, from, to && *to ? to : from, options));
+}
+
+static void keep_id(struct exe_json *config, const char *id, const char *mappings, uint32_t value,
+		    struct mu_arena *arena)
+{
+	struct exe_json *same = map(arena, value);
+	exe_json_put(arena, same->child, "containerID", number(arena, value));
+	exe_json_put(arena, exe_json_get(config, "linux"), mappings, same);
+	exe_json_put(arena, exe_json_get(exe_json_get(config, "process"), "user"), id, number(arena, value));
+}
+
+struct exe_json *exe_bundle_plain(const char *root, bool read_only, bool as_user, uint32_t uid, uint32_t gid,
+				  struct mu_arena *arena)
+{
+	static const char text[] =
+	    "{\"ociVersion\":\"1.0.2\",\"process\":{\"cwd\":\"/\",\"user\":{}},\"root\":{},"
+	    "\"linux\":{\"namespaces\":[{\"type\":\"mount\"},{\"type\":\"user\"}]},\"mounts\":["
+	    "{\"destination\":\"/dev\",\"type\":\"tmpfs\",\"source\":\"tmpfs\"},"
+	    "{\"destination\":\"/dev/pts\",\"type\":\"devpts\",\"source\":\"devpts\","
+	    "\"options\":[\"newinstance\",\"ptmxmode=0666\"]}]}";
+	static const char *const shared[] = {"/proc", "/sys", "/dev/shm"};
+	struct exe_json *config;
+	if (exe_json_parse((struct mu_view){(const uint8_t *)text, sizeof text - 1}, arena, &config, NULL))
+		abort();
+	exe_json_put(arena, exe_json_get(config, "root"), "path", string(arena, root));
+	exe_json_put(arena, exe_json_get(config, "root"), "readonly",
+		     exe_json_new(arena, EXE_JSON_SCALAR, read_only ? "true" : "false"));
+	for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
+		exe_bundle_mount(config, shared[i], "", arena);
+	if (as_user) {
+		keep_id(config, "uid", "uidMappings", uid, arena);
+		keep_id(config, "gid", "gidMappings", gid, arena);
+	}
+	return config;
 }

@@ -43,6 +43,12 @@ struct exe_bundle {
  * borrows nothing. 0, or MU_EINVAL. */
 int exe_bundle_fill(struct exe_json *config, const struct exe_bundle *b, struct mu_arena *arena,
 		    struct mu_err *err);
+/* The config.json of a container that has nothing of its own but the root ROOT: processes, network, host name and
+ * shared memory are the node's, as MPI needs them. AS_USER: UID and GID stay what they are inside. */
+struct exe_json *exe_bundle_plain(const char *root, bool read_only, bool as_user, uint32_t uid, uint32_t gid,
+				  struct mu_arena *arena);
+/* Adds the mount FROM[:TO[:FLAG+FLAG]] to CONFIG; a relative FROM lies in DIR. */
+void exe_bundle_mount(struct exe_json *config, const char *word, const char *dir, struct mu_arena *arena);
 /* The root's folder, absolute; NULL where CONFIG has none. */
 char *exe_bundle_root(const struct exe_json *config, const char *path, struct mu_arena *arena);
 /* Does the container see something of the node at PATH: is it, or a folder above it, a mount of CONFIG? */

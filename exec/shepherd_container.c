@@ -79,17 +79,21 @@ static void box_open(struct box *b, struct shep_step *s, const struct shep_task 
 		b->words.bundle = b->dir;
 }
 
-int shep_container_folder(const struct shep_step *s, const struct shep_task *t, struct mu_err *err)
+static int users_folder(const struct shep_step *s, const char *name, struct mu_err *err)
 {
-	char name[48];
-	folder_name(s, t, name);
-	if (s->order->container->path)
-		return 0;
 	if (mkdirat(s->dir, name, 0700) && errno != EEXIST)
 		return mu_fail(err, MU_EIO, "folder %s: %s", name, strerror(errno));
 	if (getuid() == 0 && fchownat(s->dir, name, s->order->uid, s->order->gid, AT_SYMLINK_NOFOLLOW))
 		return mu_fail(err, MU_EIO, "folder %s: %s", name, strerror(errno));
 	return 0;
+}
+
+int shep_container_folder(const struct shep_step *s, const struct shep_task *t, struct mu_err *err)
+{
+	char name[48];
+	int code = s->order->container->image ? users_folder(s, "images", err) : 0;
+	folder_name(s, t, name);
+	return code || s->order->container->path ? code : users_folder(s, name, err);
 }
 
 /* ---- the copy; as the user from here on ---- */
@@ -199,24 +203,35 @@ static int write_script(struct box *b, int dir, struct shep_plan *p, const char 
 	return code;
 }
 
-static int write_config(struct box *b, int dir, struct shep_plan *p, char **env, const char *seen_at,
-			bool terminal, struct mu_err *err)
+static int read_config(struct box *b, struct exe_json **ret, struct mu_err *err)
 {
-	const Mu__StepOrder *o = b->s->order;
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, out = {0};
-	struct exe_json *config;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	int from = open_folder(b->o->bundle, err);
 	int code = from < 0 ? MU_EIO : exe_spool_read(from, "config.json", &text, err);
 	if (from >= 0)
 		close(from);
 	if (code == 0)
-		code = exe_json_parse((struct mu_view){text.data, text.len}, b->arena, &config, err);
+		code = exe_json_parse((struct mu_view){text.data, text.len}, b->arena, ret, err);
 	if (code)
 		return mu_wrap(err, "bundle %s", b->o->bundle), code;
+	return 0;
+}
+
+static int write_config(struct box *b, int dir, struct shep_plan *p, char **env, const char *seen_at,
+			bool terminal, struct mu_err *err)
+{
+	const Mu__StepOrder *o = b->s->order;
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct exe_json *config = NULL;
+	const Mu__ImageAsk *image = b->o->image;
+	int code = image ? shep_image_config(b->s, p, env, &config, err) : read_config(b, &config, err);
+	if (code)
+		return code;
 	struct exe_bundle bundle = {.path = b->o->bundle,
 				    .argv = p->argv,
 				    .env = env,
-				    .work_dir = work_dir(b, config, p->work_dir),
+				    .work_dir = image && image->work_dir ? image->work_dir
+									 : work_dir(b, config, p->work_dir),
 				    .node = o->node,
 				    .uid = o->uid,
 				    .gid = o->gid,

@@ -233,6 +233,13 @@ void shep_container_clear(struct shep_step *s);
 /* Starts that in a child, once; true while it runs, within CLEAR_SEC. */
 bool shep_container_clearing(struct shep_step *s);
 
+/* shepherd_image.c: in a child that is the user */
+/* Unpacks the step's image unless another task has, which it waits for, and gives its config.json in the step's
+ * arena. ENV loses what the image overrides. 0, or a code with a sentence. */
+struct exe_json;
+int shep_image_config(struct shep_step *s, const struct shep_plan *plan, char **env, struct exe_json **ret,
+		      struct mu_err *err);
+
 /* shepherd_flow.c */
 void shep_flow_open(struct shep_step *s, int fd);
 bool shep_flow_wants(const struct shep_step *s, const struct shep_flow *f);

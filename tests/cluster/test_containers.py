@@ -245,3 +245,28 @@ def test_container_create(t):
         f.write("RunTimeFly=x\n")
     refused = c.run("srun", "--container=" + path, "true", user=USER)
     check(refused.code != 0 and "unknown key RunTimeFly" in refused.err, "a wrong key: %r", refused.err)
+
+
+@test()
+def test_container_image(t):
+    """An archive, an image that the site fetches, one by its name; mounts, folder and variables; gone with the job."""
+    path = bundle(t)
+    begin = runtime(t, path)
+    c = t.cluster(controllers=1, nodes=1, cpus=2)
+    kept = oci(c, t, begin + "--log=%m/log ", more='ImageImport="echo fetching $1; tar -xf %s/root.tar -C $2"\n' % c.home)
+    c.run("sh", "-ec", "cd %s/rootfs; mkdir etc; printf 'A=image\\nB=image\\n' >etc/environment; tar -cf %s/root.tar ." % (path, c.home)).ok()
+    script = c.script("""#!/bin/sh -e
+export A=mine B=mine
+run="srun --container-mounts=/usr,.:/data"
+$run -n1 --container-image=root.tar --container-env=B --container-workdir=/data sh -c 'echo $A $B $(id -u) *.tar'
+$run -n2 --container-image=far/away:1 --container-name=box sh -c 'touch /inside/$SLURM_PROCID'
+$run -n1 --container-name=box --container-readonly sh -c 'touch /inside/no; echo /inside/*'
+$run -n1 --container-name=other true || echo unknown
+""")
+    done = c.run("salloc", "-n2", script, user=USER).ok()
+    equal(done.out.splitlines(), ["image mine 0 root.tar", "/inside/0 /inside/1", "unknown"], "what the steps said")
+    equal(done.err.count("fetching far/away:1"), 1, "imports for two tasks")
+    check("warning" not in done.err, "the runtime said %r", done.err)
+    c.run("srun", "--container-mounts=/usr", "true").refused("needs --container-image")
+    nothing_left(c, kept)
+    wait_until("the images to be gone", 60, lambda: not any("images" in names for _, names, _ in os.walk(c.dir)))
