@@ -12,7 +12,7 @@ import sys
 from harness import TOP, Skip, check, local
 
 TOOLS = ("bash", "sh", "cat", "sleep", "true", "false", "echo", "kill", "mkdir", "mount", "ls", "date", "seq", "env", "rm", "mv", "setpriv", "grep",
-         "nsenter", "id", "hostname", "chmod")
+         "nsenter", "id", "hostname", "chmod", "setsid")
 INIT = """#!/bin/bash
 export PATH=/usr/bin:/bin HOME=/root LANG=C.UTF-8
 mount -t proc proc /proc

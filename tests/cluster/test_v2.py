@@ -1,19 +1,60 @@
-"""The node's limits where cgroup v2 is all there is: the tests of test_node.py in a guest."""
+"""The node's limits where cgroup v2 is all there is: twelve jobs in a guest, and at full counts the tests of test_node.py too."""
 import os
 
 import guest
-from harness import check, test
+from harness import USER, check, equal, local, test, wait_until
 
-INSIDE = ("memory", "affinity", "devices", "signals", "shepherd_killed")
+MORE = ("memory", "affinity", "devices", "signals", "shepherd_killed")
+EAT = "python3 -c 'x = b\"x\" * (300 << 20)'"
+OPEN = "n=0; for d in ../dev/n1-gpu*; do if (: <$d); then n=$((n + 1)); fi; done; echo $n"
+# Name, options, script, state, output.
+TWELVE = (("hello", "", "echo hello", "COMPLETED", "hello"),
+          ("steps", "", "srun echo a; srun false; srun echo b", "COMPLETED", "a b"),
+          ("cpus", "", "grep -c 'Cpus_allowed_list:.[0-9]*$' /proc/self/status", "COMPLETED", "1"),
+          ("fork-bomb", "", "for i in $(seq 99); do sleep 900 & done; echo all", "FAILED", ""),
+          ("oom", "", EAT, "OUT_OF_MEMORY", ""),
+          ("oom-step", "", "srun --mem=30 %s; echo $?; srun --mem=30 echo next" % EAT, "COMPLETED", "137 next"),
+          ("no-device", "", OPEN, "COMPLETED", "0"),
+          ("device", "--gres=gpu:1", OPEN + "; srun --gres=none sh -c '%s'" % OPEN, "COMPLETED", "1 0"),
+          ("daemon", "", "(setsid sleep 900 &); echo left", "COMPLETED", "left"),
+          ("way-out", "", "for f in /sys/fs/cgroup/cgroup.procs /sys/fs/cgroup/*/cgroup.procs; do (echo 0 >$f) && echo out; done; kill -9 $PPID", "FAILED", ""),
+          ("kill", "", "trap '' TERM; echo >deaf; sleep 900", "CANCELLED", ""),
+          ("freeze", "", "echo >awake; until [ -e go ]; do sleep 0.2; done; echo thawed", "COMPLETED", "thawed"))
+
+
+def frozen(c, job):
+    groups = [g for g in local.cgroups(c.c) if g.endswith("/job_%d_1" % job)]
+    files = [os.path.join(g, name) for g in groups for name in ("freezer.state", "cgroup.events")]
+    return any(line in ("FROZEN\n", "frozen 1\n") for path in files if os.path.exists(path) for line in open(path))
+
+
+@test()
+def test_twelve_jobs(t):
+    """All that control groups do for jobs, under whichever version the host has."""
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1", "MusterPidsMax": "40"})
+    job = {name: c.sbatch("-J", name, "--mem=150", "-o", name, "-e", name + ".err", *words.split(), "--wrap", script, user=USER)
+           for name, words, script, _, _ in TWELVE}
+    c.read("deaf", 60)
+    c.run("scancel", job["kill"]).ok()
+    c.read("awake", 60)
+    c.run("scontrol", "suspend", job["freeze"]).ok()
+    wait_until("the freezer", 30, lambda: frozen(c, job["freeze"]))
+    c.script("", "go")
+    c.run("scontrol", "resume", job["freeze"]).ok()
+    rows = c.wait_ended(*job.values())
+    for name, _, _, state, said in TWELVE:
+        equal((rows[job[name]][0], c.read(name).split()), (state, said.split()), "%s (%s)" % (name, c.read(name + ".err")))
+    wait_until("their groups to be gone", 30, lambda: not [g for g in local.cgroups(c.c) if "/job_" in g])
 
 
 @test(sizes="ci full", build="plain", seconds=600)
 def test_guest_v2(t):
-    lines = guest.run(t, INSIDE, os.environ["MUSTER_BUILD"], 540)
+    inside = ("twelve_jobs",) + (MORE if os.environ["MUSTER_TEST_SIZE"] == "full" else ())
+    lines = guest.run(t, inside, os.environ["MUSTER_BUILD"], 540)
     verdicts = {line.split()[1]: line.split()[0] for line in lines if line.startswith(("PASS ", "FAIL ", "SKIP "))}
-    if set(verdicts) != set(INSIDE) or "FAIL" in verdicts.values():
+    if set(verdicts) != set(inside) or "FAIL" in verdicts.values():
         print("\n".join("    guest| " + line for line in lines[-80:]))
-    check(set(verdicts) == set(INSIDE), "the guest ran only %s", sorted(verdicts))
+    check(set(verdicts) == set(inside), "the guest ran only %s", sorted(verdicts))
     check(set(verdicts.values()) <= {"PASS", "SKIP"} and "PASS" in verdicts.values(), "in the guest: %s", verdicts)
     t.say("%s; %s", next((line for line in lines if line.startswith("guest: kernel")), "?"),
           " ".join("%s %s" % item for item in sorted(verdicts.items())))
