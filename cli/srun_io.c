@@ -443,6 +443,14 @@ static uint32_t stdin_room(const struct io *io)
 	return least == UINT32_MAX ? 0 : least;
 }
 
+/* What is typed is then the shell's, and to read it would stop us. */
+static bool in_background(const struct io *io)
+{
+	pid_t front = io->stdin_open ? tcgetpgrp(io->srun->input) : -1;
+
+	return front > 0 && front != getpgrp();
+}
+
 static void take_stdin(struct io *io)
 {
 	uint8_t chunk[READ_BYTES];
@@ -702,6 +710,10 @@ static void loop(struct io *io)
 		take_frames(io, &s->conn[i]); /* what came with the grant */
 	while (io->open && !io->left) {
 		int timeout = time_left(io);
+		bool away = in_background(io);
+
+		if (away && (timeout < 0 || timeout > SECOND_MSEC / 4)) /* no signal says when that is over */
+			timeout = SECOND_MSEC / 4;
 
 		for (size_t k = 0; k <= s->parts; k++) {
 			struct srun *of = k ? &s->part[k - 1] : s;
@@ -722,7 +734,7 @@ static void loop(struct io *io)
 		}
 		p[s->conns] = (struct pollfd){io->signals, POLLIN, 0};
 		p[s->conns + 1] =
-		    (struct pollfd){io->stdin_open && stdin_room(io) ? s->input : -1, POLLIN, 0};
+		    (struct pollfd){io->stdin_open && stdin_room(io) && !away ? s->input : -1, POLLIN, 0};
 		if (poll(p, s->conns + 3 + s->parts, timeout) < 0 && errno != EINTR)
 			break;
 		for (size_t k = 0; k <= s->parts; k++)
@@ -730,7 +742,7 @@ static void loop(struct io *io)
 				manager_gone(k ? &s->part[k - 1] : s);
 		if (p[s->conns].revents)
 			take_signals(io);
-		if (p[s->conns + 1].revents)
+		if (p[s->conns + 1].revents && !in_background(io))
 			take_stdin(io);
 		for (size_t i = 0; i < s->conns; i++)
 			serve(io, &s->conn[i], p[i].revents);

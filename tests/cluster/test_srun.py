@@ -22,6 +22,8 @@ def test_srun_files(t):
     equal(said(c, "echo a >in; echo b >more; srun -N2 -i in -o more --open-mode=append cat; cat more"), ["a", "a", "b"], "from a file to another's end")
     equal(said(c, "srun -N2 -n3 -o 1 printenv SLURM_PROCID"), ["1"], "one task's output")
     equal(said(c, "echo a | srun sh -c 'cat /dev/stdin >/dev/stdout'"), ["a"], "streams by their names")
+    screen = c.run("script", "-qec", "bash -mc 'srun sleep 0.2 & wait $!; echo code $?'", "/dev/null", stdin="typed\n").out
+    check("code 0" in screen, "in the background of a terminal: %r", screen)
     sh(c, "srun -o /no/such true").refused("Could not open stdout file")
     sh(c, "srun -o /dev/full echo a").refused("No space left")
 
