@@ -49,6 +49,7 @@ struct io {
 	struct ended *task;
 	uint32_t tasks, tasks_over;
 	int64_t interrupt_msec, first_end_msec;
+	int64_t give_up_msec; /* when nodes that have not ended their part are lost; 0: never */
 	unsigned interrupts;
 	int64_t wait_sec;
 	int step_code, step_signal;
@@ -189,6 +190,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	io->step_signal = m->exit_signal > io->step_signal ? m->exit_signal : io->step_signal;
 	if (io->cause == END_NONE)
 		io->cause = m->cause;
+	if (m->cause == END_GIVEN_BACK)
+		io->give_up_msec = cli_mono_msec() + (io->cli->conf.kill_wait_sec + 5) * (int64_t)SECOND_MSEC;
 	if (m->detail && *m->detail)
 		io->detail = m->detail;
 	if (m->usage)
@@ -691,6 +694,15 @@ static int time_left(struct io *io)
 	return -1;
 }
 
+/* The job goes on without a node of this step. If that one has failed, its part will never be told. */
+static void give_up(struct io *io)
+{
+	if (!io->give_up_msec || cli_mono_msec() < io->give_up_msec)
+		return;
+	for (size_t i = 0; i < io->srun->conns; i++)
+		close_conn(io, &io->srun->conn[i], true);
+}
+
 static void serve(struct io *io, struct srun_conn *c, short events)
 {
 	if (c->over || c->lost)
@@ -712,7 +724,8 @@ static void loop(struct io *io)
 		int timeout = time_left(io);
 		bool away = in_background(io);
 
-		if (away && (timeout < 0 || timeout > SECOND_MSEC / 4)) /* no signal says when that is over */
+		/* No signal says when either is over. */
+		if ((away || io->give_up_msec) && (timeout < 0 || timeout > SECOND_MSEC / 4))
 			timeout = SECOND_MSEC / 4;
 
 		for (size_t k = 0; k <= s->parts; k++) {
@@ -746,6 +759,7 @@ static void loop(struct io *io)
 			take_stdin(io);
 		for (size_t i = 0; i < s->conns; i++)
 			serve(io, &s->conn[i], p[i].revents);
+		give_up(io);
 	}
 	tell_failures(io);
 }
