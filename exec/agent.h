@@ -169,6 +169,7 @@ struct agent {
 	int verbose;
 	char private_base[2048], private_dirs[1024]; /* "": jobs share the host's folders */
 	bool private_auto;
+	uint64_t private_mib; /* Size=; 0: whatever BasePath has room for */
 	uint32_t pids_max; /* of a job; 0: no limit */
 	const char *conf_option;
 	struct mu_arena conf_arena;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "log/diag.h"
 #include "proto/conf.h"
 #include "proto/hostlist.h"
+#include "proto/units.h"
 
 enum { CONF_MAX = 1 << 20, NODES_MAX = 65536 };
 
@@ -31,9 +33,9 @@ static bool names_this_node(const struct agent *a, const char *list)
 }
 
 /* One line: KEY=VALUE pairs divided by blanks. A line with NodeName= is for those nodes. */
-static void take_line(struct agent *a, char *line)
+static int take_line(struct agent *a, char *line, struct mu_err *err)
 {
-	char *base = NULL, *dirs = NULL, *save = NULL;
+	char *base = NULL, *dirs = NULL, *size = NULL, *save = NULL;
 	bool mine = true;
 	line[strcspn(line, "#\r")] = 0;
 	for (char *word = strtok_r(line, " \t", &save); word; word = strtok_r(NULL, " \t", &save)) {
@@ -43,6 +45,8 @@ static void take_line(struct agent *a, char *line)
 			base = word + 9;
 		else if (strncasecmp(word, "Dirs=", 5) == 0)
 			dirs = word + 5;
+		else if (strncasecmp(word, "Size=", 5) == 0)
+			size = word + 5;
 		else if (strncasecmp(word, "AutoBasePath=", 13) == 0)
 			a->private_auto =
 			    strcasecmp(word + 13, "true") == 0 || strcasecmp(word + 13, "yes") == 0;
@@ -51,13 +55,16 @@ static void take_line(struct agent *a, char *line)
 		snprintf(a->private_base, sizeof a->private_base, "%s", base);
 	if (mine && dirs)
 		snprintf(a->private_dirs, sizeof a->private_dirs, "%s", dirs);
+	return mine && size ? mu_mem_parse(size, &a->private_mib, err) : 0;
 }
 
 int agent_private_read(struct agent *a, struct mu_err *err)
 {
 	char path[sizeof a->conf_path + 32], *text, *save = NULL;
 	const char *slash = strrchr(a->conf_path, '/');
+	int code = 0;
 	a->private_base[0] = 0;
+	a->private_mib = 0;
 	snprintf(a->private_dirs, sizeof a->private_dirs, "/tmp,/dev/shm");
 	if (strcmp(mu_conf_get(a->config, "JobContainerType", ""), "job_container/tmpfs") != 0)
 		return 0;
@@ -67,10 +74,12 @@ int agent_private_read(struct agent *a, struct mu_err *err)
 	ssize_t n = text ? read(fd, text, CONF_MAX) : -1;
 	if (fd >= 0)
 		close(fd);
-	for (char *line = n > 0 ? strtok_r(text, "\n", &save) : NULL; line;
+	for (char *line = n > 0 ? strtok_r(text, "\n", &save) : NULL; line && !code;
 	     line = strtok_r(NULL, "\n", &save))
-		take_line(a, line);
+		code = take_line(a, line, err);
 	free(text);
+	if (code)
+		return mu_wrap(err, "Size in %s", path);
 	if (a->private_base[0] != '/')
 		return mu_fail(err, MU_EINVAL,
 			       "JobContainerType=job_container/tmpfs needs %s with BasePath=/...", path);
@@ -89,13 +98,21 @@ static void folder_of(const struct agent *a, const struct agent_attempt *t, cons
 	out[used] = 0;
 }
 
+/* With Size= the job's folder is a file system of its own, so that filling it harms nobody else. */
+static int bound(const struct agent *a, const char *path)
+{
+	char words[64];
+	snprintf(words, sizeof words, "mode=700,size=%llum", (unsigned long long)a->private_mib);
+	return a->private_mib ? mount("muster", path, "tmpfs", MS_NOSUID | MS_NODEV, words) : 0;
+}
+
 int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *err)
 {
 	char path[4096];
 	if (!a->private_base[0])
 		return 0;
 	snprintf(path, sizeof path, "%s/%s", a->private_base, t->name);
-	if (mkdir(path, 0700) && errno != EEXIST)
+	if (mkdir(path, 0700) ? errno != EEXIST : bound(a, path))
 		return mu_fail(err, MU_EIO, "private folder %s: %s", path, strerror(errno));
 	for (const char *p = a->private_dirs; *p; p += strspn(p, ",")) {
 		size_t len = strcspn(p, ",");
@@ -134,6 +151,7 @@ bool agent_private_remove(struct agent *a, struct agent_attempt *t)
 	if (!a->private_base[0] || t->private_removed || lstat(path, &st))
 		return false;
 	t->private_removed = true;
+	umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW); /* It may have been made under another Size=. */
 	if (agent_prog_remove(a, t, path, &err)) {
 		diag_error("%s: %s", t->name, err.text);
 		return false;

@@ -106,6 +106,24 @@ def test_private(t):
 
 
 @test()
+def test_private_filled(t):
+    """With Size= a job fills its own folder and nobody else's."""
+    base = os.path.join(t.dir, "base")
+    c = t.cluster(controllers=1, nodes=1, cpus=2, settings={"JobContainerType": "job_container/tmpfs"}, start=False)
+    with open(os.path.join(c.dir, "job_container.conf"), "w") as f:
+        f.write("AutoBasePath=true BasePath=%s Dirs=/var/tmp Size=8M\n" % base)
+    local.up(c.c, None, 60)
+    job = c.sbatch("-o", "out", "--wrap", "head -c 99M /dev/zero >/var/tmp/all; wc -c </var/tmp/all; touch full; sleep 300", user=USER)
+    c.read("full", 60)
+    check("No space left" in c.read("out") and str(8 << 20) in c.read("out"), "it wrote %r", c.read("out"))
+    c.run("srun", "sh", "-c", "head -c 7M /dev/zero >/var/tmp/mine", user="daemon").ok()
+    c.kill("n1")
+    c.start("n1")
+    c.run("scancel", job, user=USER).ok()
+    wait_until("the folders to be gone", 60, lambda: not os.listdir(base))
+
+
+@test()
 def test_propagate(t):
     """Limits come along as --propagate and PropagateResourceLimits say."""
     c = t.cluster(controllers=1, nodes=1, settings={"PropagateResourceLimits": "CORE"})
