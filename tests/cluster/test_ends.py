@@ -8,6 +8,7 @@ from harness import TOP, USER, check, equal, local, test, wait_until
 
 PAGE = os.path.join(TOP, "cli", "man", "muster-ends.7")
 EAT = "import sys; x = bytearray(300 << 20); sys.exit(0)"
+SURVIVED = "SIGCHLD SIGCONT SIGSTOP SIGTSTP SIGTTIN SIGTTOU SIGURG SIGWINCH".split()
 
 
 def table():
@@ -69,13 +70,13 @@ def test_ends(t):
     ran = {"exit 0": Batch(c, *mem, "--wrap", "exit 0"),
            "exit 7": Batch(c, *mem, "--wrap", "exit 7"),
            "a step fails, the script does not": Batch(c, *mem, "--wrap", "srun sh -c 'exit 5'; exit 0"),
-           "the script dies of SIGKILL": Batch(c, *mem, "--wrap", "kill -9 $$"),
-           "the script dies of SIGSEGV": Batch(c, *mem, "--wrap", "kill -11 $$"),
            "the script is over its memory": Batch(c, *mem, "--wrap", "exec python3 -c '%s'" % EAT),
            "a child is, the script exits 0": Batch(c, *mem, "--wrap", "python3 -c '%s'; exit 0" % EAT),
            "a step's task is": Batch(c, *mem, "--wrap", "exec srun python3 -c '%s'" % EAT),
            "output folder missing": Batch(c, *mem, "-o", "/no/such/folder/out", "--wrap", "true"),
            "interpreter missing": Batch(c, *mem, c.script("#!/no/such/interpreter\n", "lacks"))}
+    for fatal in sorted(s for s in signal.Signals if s < signal.SIGRTMIN and s.name not in SURVIVED):
+        ran["the script dies of " + fatal.name] = Batch(c, *mem, "--wrap", "ulimit -c 0; kill -%d $$" % fatal)
     waits = Batch(c, *mem, "-H", "--wrap", "true")
     c.run("scancel", waits.job).ok()
     cancelled = Batch(c, *mem, "--wrap", "echo >begun; sleep 300")
