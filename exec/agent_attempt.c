@@ -294,8 +294,9 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 		t->record->end_cause = cause;
 		agent_suspend_over(a, t);
 		t->wants_script = t->wants_env = false;
-		/* Without a step left it is over in a moment, and saved then. */
-		if (t->steps_live)
+		/* Without a step left it is over in a moment, and saved then. But a holder that is told
+		 * goes, and would not say it again to another agent. */
+		if (t->steps_live || t->record->claimed)
 			agent_attempt_save(t, false);
 		agent_hold_over(a, t, cause);
 		t->end_by_uid = by_uid;
