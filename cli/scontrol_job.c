@@ -42,7 +42,7 @@ int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_
 				return mu_fail(err, MU_EJOBID, "Invalid job id specified for job %s", word);
 		}
 	}
-	if (!n)
+	if (count && !n)
 		return mu_fail(err, MU_EJOBID, "Invalid job id specified");
 	*ret = id;
 	*ret_count = n;
