@@ -103,6 +103,7 @@ int cli_turn_to(struct cli *c, const char *cluster, struct mu_err *err)
 	c->has_conf = true;
 	c->age_told = false;
 	c->followed = NULL;
+	c->pinned = NULL; /* A position is one of one log. */
 	if (strcasecmp(cluster, conf.cluster) == 0) {
 		open_to(c);
 		return 0;
@@ -434,6 +435,8 @@ static void take_moment(struct cli *c, const Mu__Rows *rows)
 	c->now_usec = rows->now_usec;
 	if (!past)
 		c->now_usec = cli_now_usec() > c->now_usec ? cli_now_usec() : c->now_usec;
+	else if (*c->at == '=')
+		c->now_usec = strtoll(c->at + 1, NULL, 10);
 	if (c->pinned_now_usec)
 		c->now_usec = c->pinned_now_usec;
 	if (!c->pin)
