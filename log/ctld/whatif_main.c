@@ -16,9 +16,10 @@ static const char USAGE[] =
     "host's is.\n"
     "  --from TIME              beginning: a date (\"yesterday 15:00\", -3days, 2026-10-01) or @POSITION\n"
     "  --to TIME                end of the submissions that are reported (default: now)\n"
-    "  --set KEY=VALUE          another value of a key of the configuration; may be repeated\n"
+    "  --set KEY=VALUE...       another value of a key of the configuration; may be repeated\n"
     "  --conf FILE              another configuration as a whole\n"
-    "  --add-nodes LIST=LIKE    more nodes, like one that there is, in its partitions; may be repeated\n"
+    "  --add-nodes LIST[=LIKE]  more nodes, like LIKE (default: the last), in its partitions; may be "
+    "repeated\n"
     "  --drop-reservation NAME  as if there were no such reservation; jobs that asked for it ask for none; "
     "may be repeated\n"
     "  --json                   all accounts and shapes, digests and counts as JSON\n"
@@ -44,15 +45,16 @@ static int die(const struct mu_err *err)
 static void options(struct args *a, int argc, char **argv)
 {
 	struct whatif_rules *r = &a->rules;
-	const struct ctl_word words[] = {{"from", .text = &a->from},
-					 {"to", .text = &a->to},
-					 {"set", .list = a->set, .count = &r->set_count, .max = LIST_MAX},
-					 {"conf", .text = &r->conf},
-					 {"add-nodes", .list = a->add, .count = &r->add_count, .max = LIST_MAX},
-					 {"drop-reservation", .list = a->drop, .count = &r->drop_count, .max = LIST_MAX},
-					 {"json", .flag = &a->json},
-					 {"svg", .text = &a->svg},
-					 {"name", .text = &a->name}};
+	const struct ctl_word words[] = {
+	    {"from", .text = &a->from},
+	    {"to", .text = &a->to},
+	    {"set", .list = a->set, .count = &r->set_count, .max = LIST_MAX, .pairs = true},
+	    {"conf", .text = &r->conf},
+	    {"add-nodes", .list = a->add, .count = &r->add_count, .max = LIST_MAX},
+	    {"drop-reservation", .list = a->drop, .count = &r->drop_count, .max = LIST_MAX},
+	    {"json", .flag = &a->json},
+	    {"svg", .text = &a->svg},
+	    {"name", .text = &a->name}};
 
 	ctl_words("whatif", USAGE, words, sizeof words / sizeof *words, &a->file, &a->dir, argc, argv);
 	r->set = a->set;
@@ -68,6 +70,9 @@ static int tell(const struct args *a, struct view *v, int64_t from, int64_t to)
 	struct mu_err err = {0};
 	int code = whatif_tell(v, &a->rules, from, to, &run, &err);
 
+	if (!code && a->rules.drop_count && !sch_whatif_figures(run.w)->dropped)
+		code = mu_fail(&err, MU_ENOENT,
+			       "--drop-reservation: there was no reservation %s in that period", a->drop[0]);
 	if (!code) {
 		whatif_sum(&run, &arena, &g);
 		if (a->json)

@@ -101,7 +101,7 @@ static int set_one(Mu__Config *c, struct mu_arena *arena, const char *line, stru
 {
 	static const char *const rows[] = {"NodeName",	  "PartitionName", "SlurmctldHost",
 					   "ClusterName", "Include",	   "NodeSet"};
-	Mu__Config *base = NULL, *with = NULL;
+	Mu__Config *base = NULL, *old = NULL, *with = NULL;
 	size_t len = strcspn(line, "=");
 
 	if (!len || !line[len])
@@ -116,9 +116,14 @@ static int set_one(Mu__Config *c, struct mu_arena *arena, const char *line, stru
 		code = parse_key(line, arena, &with, err);
 	if (code)
 		return code;
+	/* A key that is set back to its default differs only from what it was. */
+	const char *key = mu_arena_printf(arena, "%.*s", (int)len, line), *was = mu_conf_get(c, key, NULL);
+	if (!was || parse_key(mu_arena_printf(arena, "%s=%s", key, was), arena, &old, &(struct mu_err){0}))
+		old = base;
 	for (unsigned i = 0; i < mu__config__descriptor.n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &mu__config__descriptor.fields[i];
-		if (f->id >= 20 && f->label == PROTOBUF_C_LABEL_OPTIONAL && !same_field(f, base, with))
+		if (f->id >= 20 && f->label == PROTOBUF_C_LABEL_OPTIONAL &&
+		    !(same_field(f, base, with) && same_field(f, old, with)))
 			take_field(f, with, c);
 	}
 	for (size_t i = 0; i < with->n_key; i++)
@@ -163,13 +168,13 @@ static int add_nodes(Mu__Config *c, struct mu_arena *arena, const char *word, st
 	char *list = mu_arena_strdup(arena, word), **names;
 	size_t count;
 
-	if (!equals || equals == word || !equals[1])
+	if (!*word || isdigit((unsigned char)*word) || equals == word || (equals && !equals[1]) || !c->n_node)
 		return mu_fail(err, MU_EINVAL,
-			       "--add-nodes takes LIST=LIKE: names of new nodes, and a node that they are "
+			       "--add-nodes takes LIST[=LIKE]: names of new nodes, and a node that they are "
 			       "like; not \"%s\"",
 			       word);
-	list[equals - word] = 0;
-	const Mu__NodeConf *like = node_named(c, equals + 1);
+	list[strcspn(list, "=")] = 0;
+	const Mu__NodeConf *like = equals ? node_named(c, equals + 1) : c->node[c->n_node - 1];
 	if (!like)
 		return mu_fail(err, MU_ENODENAME, "--add-nodes: there is no node %s to be like", equals + 1);
 	int code = mu_hostlist_expand(list, NODES_MAX, arena, &names, &count, err);

@@ -5,6 +5,7 @@
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { WORD_FIRST = 256 }; /* above every letter */
 
@@ -22,6 +23,12 @@ static void take(const char *verb, const struct ctl_word *w, const char *value)
 		}
 		w->list[(*w->count)++] = value;
 	}
+}
+
+/* Neither an option nor a path. */
+static bool is_pair(const char *word)
+{
+	return word[strcspn(word, "=-/")] == '=';
 }
 
 void ctl_words(const char *verb, const char *usage, const struct ctl_word *table, size_t count,
@@ -43,10 +50,14 @@ void ctl_words(const char *verb, const char *usage, const struct ctl_word *table
 			fprintf(stderr, "Try \"muster %s --help\" for more information\n", verb);
 			exit(1);
 		}
-		if (o == 'f')
+		if (o == 'f') {
 			*file = optarg;
-		else
-			take(verb, &table[o - WORD_FIRST], optarg);
+			continue;
+		}
+		const struct ctl_word *w = &table[o - WORD_FIRST];
+		take(verb, w, optarg);
+		while (w->pairs && optind < argc && is_pair(argv[optind]))
+			take(verb, w, argv[optind++]);
 	}
 	if (dir && optind < argc)
 		*dir = argv[optind++];

@@ -12,6 +12,7 @@ struct ctl_word {
 	bool *flag;	   /* it takes none */
 	const char **list; /* its values, each time it is given: COUNT of them, at most MAX */
 	size_t *count, max;
+	bool pairs; /* of a list: KEY=VALUE words behind its value are values too */
 };
 enum { CTL_WORDS_MAX = 32 };
 

@@ -360,6 +360,8 @@ int sch_whatif_entry(struct sch_whatif *w, uint64_t pos, int64_t time_usec, cons
 		return rc;
 	close_entry(w, true);
 	whatif__after_pauses(w);
+	if (w->now_usec > w->to_usec)
+		whatif__count_up(w);
 	if (w->config_new)
 		rc = whatif__register(w, err);
 	if (!rc)
@@ -405,6 +407,7 @@ static int drop_reservations(struct sch_whatif *w, struct mu_err *err)
 		Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_RESERVATION_CHANGED, "socket");
 		if (!sch__resv(w->b, w->change->drop[i]))
 			continue;
+		w->f.dropped++;
 		e->reservation_changed = mu_arena_alloc(&w->event, sizeof(*e->reservation_changed));
 		mu__reservation_changed__init(e->reservation_changed);
 		e->reservation_changed->row = mu_arena_alloc(&w->event, sizeof(*e->reservation_changed->row));
@@ -449,6 +452,7 @@ int sch_whatif_finish(struct sch_whatif *w, struct mu_err *err)
 	int rc = 0;
 	w->slice_at = w->slice_count;
 	w->decided_ready = false;
+	whatif__count_up(w);
 	if (!whatif__different(w))
 		return 0;
 	rc = own_passes(w, err);
@@ -457,6 +461,5 @@ int sch_whatif_finish(struct sch_whatif *w, struct mu_err *err)
 		idle = w->heap_count ? 0 : idle + 1;
 		rc = whatif__fire_next(w, INT64_MAX, &fired, err);
 	}
-	whatif__capacity(w);
 	return rc;
 }

@@ -44,6 +44,7 @@ struct sch_whatif_figures {
 	uint64_t moved;		   /* attempts that began at another moment or elsewhere */
 	uint64_t assumed, endless; /* attempts whose run time is assumed; of them, those that nothing ended */
 	uint32_t refused;	   /* submissions that the other rules refuse */
+	uint32_t dropped;	   /* reservations, and changes of them, that were left out */
 	uint64_t different;	   /* position of the first difference; 0: none */
 };
 struct sch_whatif_change {

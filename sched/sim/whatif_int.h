@@ -87,6 +87,7 @@ struct sch_whatif {
 	uint64_t serial;
 	int64_t now_usec, cpus_from_usec;
 	uint64_t cpus_a, cpus_b;
+	bool counted;	  /* use and capacity are summed up: what comes later is not of the period */
 	uint32_t waiting; /* jobs of the period that wait, in both */
 	struct whatif_tale *firing;
 	struct whatif_tale *paused; /* suspended or resumed in the entry at hand, in either */
@@ -136,5 +137,7 @@ void whatif__first_sight(struct sch_whatif *w, const struct sch_job *j); /* at t
 /* Attempts that only the other history sees through get an end. */
 void whatif__under_way(struct sch_whatif *w);
 void whatif__capacity(struct sch_whatif *w); /* CPUs there, up to now; anew from now on */
+/* The period, or what is recorded of it, is over: what still runs counts up to here, in both. Idempotent. */
+void whatif__count_up(struct sch_whatif *w);
 
 #endif

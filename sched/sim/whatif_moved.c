@@ -142,7 +142,14 @@ static uint64_t within(const struct sch_whatif *w, int64_t from, int64_t until)
 {
 	from = from > w->from_usec ? from : w->from_usec;
 	until = until < w->to_usec ? until : w->to_usec;
-	return until > from ? (uint64_t)(until - from) : 0;
+	return until > from && !w->counted ? (uint64_t)(until - from) : 0;
+}
+
+static void count_run(const struct sch_whatif *w, struct whatif_now *now, struct sch_whatif_side *side)
+{
+	if (now->attempt && !now->still)
+		side->busy_cpu_usec += now->cpus * within(w, now->since_usec, w->now_usec);
+	now->since_usec = w->now_usec;
 }
 
 /* Suspended, or going on: a moved attempt has the rest of its run still before it. */
@@ -153,10 +160,8 @@ static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	struct whatif_attempt *of = whatif__attempt(t, j->attempt);
 	if (now->still == (j->state == JOB_SUSPENDED))
 		return;
+	count_run(w, now, side);
 	now->still = !now->still;
-	if (now->still)
-		side->busy_cpu_usec += now->cpus * within(w, now->since_usec, w->now_usec);
-	now->since_usec = w->now_usec;
 	if (of && of->told != WHATIF_MOVED) {
 		t->next_paused = t->paused ? t->next_paused : w->paused;
 		w->paused = t->paused ? w->paused : t;
@@ -197,6 +202,10 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 		now->still = false;
 		if (other)
 			left(w, t, j);
+	}
+	if (runs && now->attempt && now->cpus != j->cpus_total) { /* It gave nodes back. */
+		count_run(w, now, side);
+		now->cpus = j->cpus_total;
 	}
 	if (runs && now->attempt)
 		pause(w, t, j, other);
@@ -305,6 +314,20 @@ void whatif__capacity(struct sch_whatif *w)
 	w->cpus_from_usec = w->now_usec;
 	w->cpus_a = cpus_of(w->a);
 	w->cpus_b = cpus_of(w->b);
+}
+
+void whatif__count_up(struct sch_whatif *w)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	if (w->counted)
+		return;
+	for (struct whatif_tale *t; (t = mu_map_seek(&w->tales, key, len, key != NULL, &key, &len));) {
+		count_run(w, &t->real, &w->f.real);
+		count_run(w, &t->other, &w->f.other);
+	}
+	whatif__capacity(w);
+	w->counted = true;
 }
 
 /* ---- what was said of it comes now ---- */

@@ -337,6 +337,9 @@ bool whatif__translate(struct sch_whatif *w, Mu__Event *e, uint64_t pos, uint32_
 		break;
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		there = !e->reservation_changed->row || !names_dropped(w, e->reservation_changed->row->name);
+		if (e->reservation_changed->create) /* The verdict tells a name that was made up. */
+			there = there && !names_dropped(w, real->text);
+		w->f.dropped += !there;
 		break;
 	default:
 		break;
