@@ -78,8 +78,9 @@ static int look(void *arg, uint64_t pos, int64_t time_usec, const struct mu_view
 }
 
 /* The position at which JOB was last started, and the one at which it was submitted; 0 where it was not, or
- * where nobody knows. */
-static int places(struct view *v, uint32_t job, uint64_t *ret_start, uint64_t *ret_submit, struct mu_err *err)
+ * where nobody knows. *RET_ARRAY: its array, or 0. */
+static int places(struct view *v, uint32_t job, uint64_t *ret_start, uint64_t *ret_submit,
+		  uint32_t *ret_array, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf page = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf cursor = {0};
@@ -104,6 +105,7 @@ static int places(struct view *v, uint32_t job, uint64_t *ret_start, uint64_t *r
 	if (!code) {
 		*ret_start = j->start_pos;
 		*ret_submit = j->submit_pos;
+		*ret_array = j->array_job;
 	}
 	sch_state_free(st);
 	return code;
@@ -112,11 +114,18 @@ static int places(struct view *v, uint32_t job, uint64_t *ret_start, uint64_t *r
 static int find_job(struct view *v, uint32_t job, struct search *s, struct mu_err *err)
 {
 	uint64_t start = 0, submit = 0, first = view_archive_first(v);
-	int code = places(v, job, &start, &submit, err);
+	uint32_t array = 0;
+	int code = places(v, job, &start, &submit, &array, err);
 
 	s->job = job;
-	if (!code && start)
+	if (!code && start) {
+		code = hist_entries(v, start, start, look, s, err);
+		if (code || s->found || !array)
+			return code;
+		s->job = array; /* A task gets its id as it starts: the decision names the row in which it
+				   waited. */
 		return hist_entries(v, start, start, look, s, err);
+	}
 	for (uint64_t pos = view_pos(v); !code && !s->found && pos >= submit && pos >= first && pos; pos--)
 		code = hist_entries(v, pos, pos, look, s, err);
 	return code;

@@ -383,7 +383,8 @@ static int check_basis(struct capture *c, const struct sch_state *basis)
 	return 0;
 }
 
-/* New names for all that is left, and the decision over it, which must be the old one but for the names. */
+/* New names for all that is left, and the decision over it, which must be the old one but for the names and
+ * the steps that it took: nodes that have lost their paths are alike, and looked at once. */
 static int finish(struct capture *c, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf was = {0};
@@ -410,13 +411,15 @@ static int finish(struct capture *c, struct mu_buf *out)
 		code = decide(st, c->recorded->decided, &c->arena, &after);
 	if (!code && before && after) {
 		sch_names_visit(names, SCH_NAMES_RENAME, &before->decided->base, &c->arena);
-		mu_pb_pack(&before->base, &was);
-		mu_pb_pack(&after->base, &is);
+		(void)what_counts(before, 0, &c->arena, &was);
+		(void)what_counts(after, 0, &c->arena, &is);
 	}
 	if (!code && (!is.len || was.len != is.len || memcmp(was.data, is.data, is.len)))
 		code = mu_fail(c->err, MU_EINTERNAL,
 			       "with other names this comes out otherwise; nothing was captured");
 	if (!code) {
+		mu_buf_reset(&is);
+		mu_pb_pack(&after->base, &is);
 		uint8_t *head = mu_buf_grow(out, HEAD);
 		head[0] = DECISION;
 		mu_put_be32(head + 1, (uint32_t)is.len);
