@@ -386,8 +386,11 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 		       cluster ? cluster : "");
 	}
 	fflush(stdout);
+	const char *receipt = cli_args_value(args, OPT_receipt);
+	if (!receipt || !*receipt)
+		receipt = mu_arena_printf(&c->arena, "slurm-%u.receipt", reply->job);
 	if (cli_args_has(args, OPT_receipt) &&
-	    receipt_write(c, cli_args_value(args, OPT_receipt), reply->job, reply->pos, spec->script_hash))
+	    receipt_write(c, receipt, reply->job, reply->pos, spec->script_hash))
 		return 1;
 	return cli_args_has(args, OPT_wait) ? wait_for(c, reply->job) : 0;
 }

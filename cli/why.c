@@ -221,6 +221,8 @@ int muster_why(struct cli *c, size_t count, char **words)
 
 	if (left < 0)
 		return 1;
+	if (left == 2 && help && !*help)
+		help = words[--left];
 	if (left != 1) {
 		cli_error(
 		    c,

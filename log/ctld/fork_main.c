@@ -33,7 +33,7 @@ static const char USAGE[] =
     "the clock, for as long as they really did where history knows it, else to their limit; no process, "
     "mail, prolog or fence\n"
     "is started. `. DIR/env.sh` points the commands at it.\n"
-    "  --at TIME       a date or @POSITION (default: now)\n"
+    "  --at TIME       a date or @POSITION (default: now); with it DIR may be left out: muster-fork\n"
     "  --from ARCHIVE  a backup, or a controller's StateSaveLocation; else the controller of this host is "
     "asked, which needs\n"
     "                  an administrator\n"
@@ -366,6 +366,8 @@ int fork_main(int argc, char **argv)
 
 	ctl_words("fork", USAGE, words, again || ends ? 0 : 2, &file, &dir, argc - (again || ends),
 		  argv + (again || ends));
+	if (!dir && at)
+		dir = "muster-fork";
 	if (!dir) {
 		fputs(USAGE, stderr);
 		return 1;

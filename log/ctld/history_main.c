@@ -21,33 +21,35 @@
 #include "query/keep.h"
 
 static const char USAGE[] =
-	"Usage: muster-history VERB [DIR] [OPTIONS...]\n"
-	"  replay [DIR]              fold the archive and print the position, digest and chain it reaches\n"
-	"  audit replay [DIR]        decide every recorded pass again and compare, byte for byte; also a file of capture\n"
-	"  capture JOB|@POS FILE     one decision, with what it needs and without names: capture --help\n"
-	"  sim ...                   run the scheduler in virtual time over a workload: sim --help\n"
-	"  whatif ...                what would have been under other rules: whatif --help\n"
-	"  bisect ...                which event changed what jobs wait: bisect --help\n"
-	"  archive export|import ... history into a file, and back for reading: archive --help\n"
-	"  fork DIR                  the cluster as it was, as a sandbox with played nodes: fork --help\n"
-	"  restore BACKUP DIR        make a controller's directory out of a backup: restore --help\n"
-	"  log verify [DIR]          recompute the hash chain; names the first position that is wrong\n"
-	"  log dump [DIR]            print every entry, a line for each part\n"
-	"  log tail [DIR]            print the last entries\n"
-	"  controller recover DIR    make a cluster of one out of DIR after the others are lost for ever\n"
-	"DIR is a controller's StateSaveLocation; without it the configuration says where this host's is.\n"
-	"  --from POS, --to POS      the positions to look at (default: all)\n"
-	"  -n COUNT                  entries that tail prints (default 10)\n"
-	"  --name NAME               the controller's name (default: the last part of DIR, else the host's name)\n"
-	"  --json                    JSON lines\n"
-	"  --i-have-lost-the-others  needed by recover\n"
-	"  -f FILE                   configuration file\n"
-	"\nHelp options:\n"
-	"  -h, --help                show this help\n"
-	"  -V, --version             print the version and exit\n";
+    "Usage: muster-history VERB [DIR] [OPTIONS...]\n"
+    "  replay [DIR]              fold the archive and print the position, digest and chain it reaches\n"
+    "  audit replay [DIR]        decide every recorded pass again and compare, byte for byte; also a file of "
+    "capture\n"
+    "  capture JOB|@POS FILE     one decision, with what it needs and without names: capture --help\n"
+    "  sim ...                   run the scheduler in virtual time over a workload: sim --help\n"
+    "  whatif ...                what would have been under other rules: whatif --help\n"
+    "  bisect ...                which event changed what jobs wait: bisect --help\n"
+    "  archive export|import ... history into a file, and back for reading: archive --help\n"
+    "  fork DIR                  the cluster as it was, as a sandbox with played nodes: fork --help\n"
+    "  restore BACKUP DIR        make a controller's directory out of a backup: restore --help\n"
+    "  log verify [DIR]          recompute the hash chain; names the first position that is wrong\n"
+    "  log dump [DIR]            print every entry, a line for each part\n"
+    "  log tail [DIR]            print the last entries\n"
+    "  controller recover DIR    make a cluster of one out of DIR after the others are lost for ever\n"
+    "DIR is a controller's StateSaveLocation; without it the configuration says where this host's is.\n"
+    "  --from A, --to B          what to look at, each a time or @POSITION (default: all)\n"
+    "  -n COUNT                  entries that tail prints (default 10)\n"
+    "  --name NAME               the controller's name (default: the last part of DIR, else the host's "
+    "name)\n"
+    "  --json                    JSON lines\n"
+    "  --i-have-lost-the-others  needed by recover\n"
+    "  -f FILE                   configuration file\n"
+    "\nHelp options:\n"
+    "  -h, --help                show this help\n"
+    "  -V, --version             print the version and exit\n";
 
 struct args {
-	const char *conf, *dir, *name;
+	const char *conf, *dir, *name, *from_text, *to_text;
 	uint64_t from, to, count;
 	bool json, lost;
 };
@@ -64,16 +66,46 @@ static int print_line(void *arg, const char *text, size_t len)
 	return fwrite(text, 1, len, stdout) == len ? 0 : MU_EIO;
 }
 
-static int open_view(const struct args *a, struct view **ret, struct mu_err *err)
+/* "@N", "N", or a time: FIRST the first entry that is not before it, else the last that is not behind it. */
+static int read_pos(struct view *v, const char *text, bool first, uint64_t *ret, struct mu_err *err)
+{
+	int64_t n = 0;
+	int code;
+
+	if (*text == '@' || !text[strspn(text, "0123456789")]) {
+		code =
+		    mu_number_parse(first ? "--from" : "--to", text + (*text == '@'), 0, INT64_MAX, &n, err);
+		*ret = (uint64_t)n;
+		return code;
+	}
+	code = whatif_moment(v, text, &n, err);
+	if (!code)
+		code = view_pos_at(v, n - first, ret, err);
+	if (code)
+		return code;
+	*ret += first;
+	if (!*ret || *ret > view_pos(v))
+		return mu_fail(err, MU_ENOENT, "nothing is recorded %s %s", first ? "since" : "up to", text);
+	return 0;
+}
+
+/* Also finds the positions of A. */
+static int open_view(struct args *a, struct view **ret, struct mu_err *err)
 {
 	struct mu_arena arena = {0};
 	int code = ctl_archive_open(a->dir, NULL, NULL, &arena, ret, err);
 
+	if (!code && a->from_text)
+		code = read_pos(*ret, a->from_text, true, &a->from, err);
+	if (!code && a->to_text)
+		code = read_pos(*ret, a->to_text, false, &a->to, err);
+	if (!code && a->to && a->to < a->from)
+		code = mu_fail(err, MU_EINVAL, "nothing is recorded between --from and --to");
 	mu_arena_free(&arena);
 	return code;
 }
 
-static int replay(const struct args *a)
+static int replay(struct args *a)
 {
 	char digest[65], chain[65];
 	struct hist_replay r = {0};
@@ -102,7 +134,7 @@ static int replay(const struct args *a)
 	return 0;
 }
 
-static int audit(const struct args *a)
+static int audit(struct args *a)
 {
 	struct mu_buf difference = {0};
 	struct hist_audit r = {0};
@@ -161,14 +193,17 @@ static int verify_cut(const struct args *a, struct view *v, struct mu_err *err)
 		(void)mu_wrap(err, "Checking who signed the archive's cut");
 	}
 	if (!code)
-		printf("entries up to position %llu are no longer kept: %s, configured by %s at position %llu; signed by the cluster\n",
-		       (unsigned long long)cut->pos, cut->rule, cut->author && *cut->author ? cut->author : "the founding",
-		       (unsigned long long)cut->conf_pos);
+		fprintf(a->json ? stderr : stdout,
+			"entries up to position %llu are no longer kept: %s, configured by %s at position "
+			"%llu; signed by the cluster\n",
+			(unsigned long long)cut->pos, cut->rule,
+			cut->author && *cut->author ? cut->author : "the founding",
+			(unsigned long long)cut->conf_pos);
 	mu_arena_free(&arena);
 	return code;
 }
 
-static int verify(const struct args *a)
+static int verify(struct args *a)
 {
 	struct mu_err err = {0};
 	struct view *v = NULL;
@@ -187,16 +222,17 @@ static int verify(const struct args *a)
 	}
 	if (code)
 		return die(&err);
-	printf("the chain is whole up to position %llu\n", (unsigned long long)(a->to ? a->to : last));
+	printf(a->json ? "{\"whole\":true,\"pos\":%llu}\n" : "the chain is whole up to position %llu\n",
+	       (unsigned long long)(a->to ? a->to : last));
 	return 0;
 }
 
-static int dump(const struct args *a, bool tail)
+static int dump(struct args *a, bool tail)
 {
 	struct mu_err err = {0};
 	struct view *v = NULL;
-	uint64_t from = a->from, last;
 	int code = open_view(a, &v, &err);
+	uint64_t from = a->from, last;
 
 	if (!code && tail) {
 		last = view_pos(v);
@@ -268,10 +304,10 @@ static void options(struct args *a, int argc, char **argv)
 	while ((o = getopt_long(argc, argv, "f:n:hV", longs, NULL)) != -1) {
 		switch (o) {
 		case 1:
-			a->from = number("--from", optarg);
+			a->from_text = optarg;
 			break;
 		case 2:
-			a->to = number("--to", optarg);
+			a->to_text = optarg;
 			break;
 		case 3:
 			a->name = optarg;

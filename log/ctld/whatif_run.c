@@ -35,12 +35,15 @@ int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu
 {
 	const struct mu_zone zone = {.local = local_seconds, .breakdown = broken_down};
 	struct mu_hash chain, digest;
+	struct timespec now;
 	bool known;
 	int64_t pos;
 	int code;
 
+	(void)clock_gettime(CLOCK_REALTIME, &now);
 	if (*text != '@')
-		return mu_date_parse(text, (int64_t)time(NULL) * 1000000, 0, &zone, ret_usec, err);
+		return mu_date_parse(text, (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000, 0, &zone,
+				     ret_usec, err);
 	code = mu_number_parse("the position", text + 1, 1, INT64_MAX, &pos, err);
 	return code ? code : view_mark(v, (uint64_t)pos, &chain, &digest, &known, ret_usec, err);
 }
