@@ -90,8 +90,10 @@ int view__apply(struct view_batch *b, const struct view_entry *entry, struct mu_
 				       "a row of kind %u is unknown to this version of the view",
 				       row->key.kind);
 		put_row(b, row);
-		/* Only these two kinds are looked up again while the batch is being built. */
-		if (row->key.kind == SCH_ROW_JOB || row->key.kind == SCH_ROW_STEP)
+		/* Only these kinds are looked up again while the batch is being built. */
+		if (row->key.kind == SCH_ROW_JOB || row->key.kind == SCH_ROW_STEP ||
+		    row->key.kind == SCH_ROW_USER || row->key.kind == SCH_ROW_NODE ||
+		    row->key.kind == SCH_ROW_RESERVATION)
 			view__pending_put(b, row->key.kind, row->key.bytes, row->key.len, row->row,
 					  row->gone);
 	}

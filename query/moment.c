@@ -20,6 +20,7 @@ enum { /* fields of rows and events, see proto/rows.proto, proto/event.proto, pr
        NODE_BASE = 30,
        NODE_FLAGS = 31,
        JOB_SUBMIT_POS = 71,
+       USER_ADMIN = 3,
        RESV_IDLE = 23,
        ANSWER_NONCE = 2,
        ANSWER_CODE = 3,
@@ -226,16 +227,28 @@ static void event_face(struct mu_view event, struct face *ret)
 	}
 }
 
+/* By the controller's word, or by the user's row. */
+static bool is_operator(struct view_batch *b, struct mu_view author)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
+	struct mu_view name = pick_bytes(author, AUTHOR_USER), row = {0};
+
+	if (pick_number(author, AUTHOR_OPERATOR))
+		return true;
+	return name.len && name.len <= SCH_KEY_MAX &&
+	       view__row(b, SCH_ROW_USER, name.data, name.len, &hold, &row, NULL) > 0 &&
+	       pick_number(row, USER_ADMIN);
+}
+
 /* What people do to the cluster: configuration, nodes, partitions, accounts; and to jobs as operators. */
-static bool is_act(const struct face *e)
+static bool is_act(struct view_batch *b, const struct face *e)
 {
 	bool by_node = pick_bytes(e->author, AUTHOR_NODE).len > 0;
-	bool by_operator = pick_number(e->author, AUTHOR_OPERATOR) != 0;
 
 	if (by_node || pick_equals(pick_bytes(e->author, AUTHOR_VERIFIER), "controller"))
 		return false;
 	return e->kind == 11 || (e->kind >= 50 && e->kind <= 59) ||
-	       (e->kind >= 31 && e->kind <= 39 && by_operator);
+	       (e->kind >= 31 && e->kind <= 39 && is_operator(b, e->author));
 }
 
 /* The answer that the entry's rows keep for a request. */
@@ -265,7 +278,7 @@ static void act(struct view_batch *b, const struct view_entry *entry, uint32_t p
 	struct face e;
 
 	event_face(entry->parts[part].bytes, &e);
-	if (!is_act(&e))
+	if (!is_act(b, &e))
 		return;
 	struct mu_view answer = answer_to(entry, pick_bytes(e.request, REQUEST_NONCE));
 	uint64_t code = pick_number(answer, ANSWER_CODE);

@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "log/auth.h"
+#include "log/ctld/denied.h"
 #include "log/ctld/stamp.h"
 #include "log/replica.h"
 #include "log/wire.h"
@@ -204,6 +205,7 @@ struct ctl {
 	bool decided_in_flight, tick_in_flight, level_in_flight, founded_in_flight;
 	uint64_t decide_void_pos; /* nothing to decide over this position */
 	struct ctl_verdicts ring[CTL_VERDICT_RING];
+	struct ctl_denied denied;
 	struct mu_hash blob_held[CTL_BLOBS_HELD]; /* blobs committed lately, by their first bytes; for a while (keep.c) */
 	struct sch_changes changes;
 	struct mu_arena scratch;

@@ -382,6 +382,29 @@ static void refuse(struct ctl *c, struct ctl_req *req, int code, const struct mu
 	ctl_req_fail(c, req, code, err->text);
 }
 
+/* An act without the right to it is refused by way of the log. Its id there is ours: under one that the asker
+ * has used before it would pass for done. */
+static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *event, int code,
+		       const struct mu_err *err)
+{
+	Mu__RequestId id = MU__REQUEST_ID__INIT;
+	Mu__Event kept = *event;
+	uint8_t nonce[16];
+
+	if (c->disk_low || !ctl_denied_keep(&c->denied, event, code, ctl_mono_msec())) {
+		refuse(c, req, code, err);
+		return;
+	}
+	if (getrandom(nonce, sizeof nonce, 0) != sizeof nonce)
+		diag_fatal("The kernel gives no random bytes.");
+	id.has_birth_usec = id.has_nonce = 1;
+	id.birth_usec = sch_now_usec(c->st);
+	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
+	kept.request = &id;
+	atomic_fetch_add(&c->n.refused_admit, 1);
+	propose_or_wait(c, req, &kept);
+}
+
 /* The job goes into the log behind its script and environment. */
 static void submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
@@ -500,7 +523,7 @@ static void lead_one(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	int code = sch_admit(c->st, event, &err);
 
 	if (code)
-		refuse(c, req, code, &err);
+		refuse_act(c, req, event, code, &err);
 	else
 		propose_or_wait(c, req, event);
 }
