@@ -307,6 +307,42 @@ static int read_key(struct sreport *s, char *word, struct mu_err *err)
 	return mu_fail(err, MU_EINVAL, "Unknown condition: %.*s", (int)len, word);
 }
 
+static bool is_tres(const char *name)
+{
+	static const char *const plain[] = {"cpu", "mem", "node", "billing", "energy"};
+
+	for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
+		if (strcasecmp(plain[i], name) == 0)
+			return true;
+	return strncasecmp(name, "gres/", 5) == 0;
+}
+
+/* -T ALL: whatever the rows have. */
+static int all_tres(struct sreport *s, struct mu_err *err)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
+
+	if (strcasecmp(s->sums.tres[0], "all") != 0)
+		return 0;
+	s->sums.tres = mu_arena_alloc(&s->cli->arena, REPORT_TRES_MAX * sizeof *s->sums.tres);
+	s->sums.tres[0] = (char *)"cpu";
+	mu_map_put_str(&seen, "cpu", s);
+	for (size_t i = 0; i < s->rows.count; i++)
+		for (size_t k = 0; k < s->rows.row[i]->n_used; k++) {
+			char *name = s->rows.row[i]->used[k]->name;
+			bool of_nodes =
+			    s->kind == K_CLUSTER || s->kind == K_NODES || s->kind == K_RESERVATION;
+			if ((of_nodes && s->rows.row[i]->kind == ROW_JOBS) || mu_map_put_str(&seen, name, s))
+				continue;
+			if (s->sums.tress == REPORT_TRES_MAX)
+				return mu_fail(err, MU_ELIMIT,
+					       "There are more than %d resources: name some with -T",
+					       REPORT_TRES_MAX);
+			s->sums.tres[s->sums.tress++] = name;
+		}
+	return 0;
+}
+
 static int read_options(struct sreport *s, struct mu_err *err)
 {
 	const char *unit = cli_args_value(s->args, OPT_report_time), *tres = cli_args_value(s->args, OPT_report_tres);
@@ -315,7 +351,7 @@ static int read_options(struct sreport *s, struct mu_err *err)
 	s->unit = U_MINUTES;
 	s->unit_heading = "Minutes";
 	for (size_t i = 0; unit && i < sizeof units / sizeof *units; i++)
-		if (strcasecmp(units[i].word, unit) == 0) {
+		if (*unit && strncasecmp(units[i].word, unit, strlen(unit)) == 0) {
 			s->unit = units[i].unit;
 			s->unit_heading = units[i].heading;
 			unit = NULL;
@@ -325,6 +361,12 @@ static int read_options(struct sreport *s, struct mu_err *err)
 	s->sums.tres = cli_split(&s->cli->arena, tres ? tres : "cpu", &s->sums.tress);
 	if (!s->sums.tress || s->sums.tress > REPORT_TRES_MAX)
 		return mu_fail(err, MU_EINVAL, "Between 1 and %d resources can be reported at once", REPORT_TRES_MAX);
+	for (size_t i = 0; i < s->sums.tress; i++)
+		if (!is_tres(s->sums.tres[i]) && strcasecmp(tres, "all") != 0)
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "Invalid TRES: %s (cpu, mem, node, billing, energy, gres/NAME[:TYPE], or ALL)",
+			    s->sums.tres[i]);
 	if (plain || bare)
 		s->style = (struct cli_acct_style){.delimiter = "|", .trail = !bare};
 	return s->prices_path ? report_prices_read(s->cli, s->prices_path, &s->price, &s->prices, err) : 0;
@@ -467,6 +509,20 @@ static void print_tree(struct sreport *s, const char *account, int depth, const 
 		if (parent && strcmp(parent, account) == 0)
 			print_tree(s, a->account, depth + 1, v, n);
 	}
+}
+
+/* What accounts used that are no more stands below root. */
+static void print_removed(struct sreport *s, const struct report_group *v, size_t n)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
+
+	mu_map_put_str(&seen, "root", s);
+	for (size_t i = 0; i < s->rows.assocs; i++)
+		if (s->rows.assoc[i]->account && !s->rows.assoc[i]->user)
+			mu_map_put_str(&seen, s->rows.assoc[i]->account, s);
+	for (size_t i = 0; i < n; i++)
+		if (!mu_map_put_str(&seen, v[i].key[BY_ACCOUNT], s))
+			print_tree(s, v[i].key[BY_ACCOUNT], 1, v, n);
 }
 
 static int by_user(const void *a, const void *b)
@@ -651,6 +707,7 @@ static void print_lines(struct sreport *s)
 	case K_TREE:
 		v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
 		print_tree(s, "root", 0, v, n);
+		print_removed(s, v, n);
 		break;
 	case K_GROUPS:
 		print_groups(s);
@@ -701,7 +758,8 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	struct sreport s = {.cli = c, .args = args, .top = TOP_DEFAULT};
 	struct mu_err err = {0};
 
-	if (prepare(&s, &err) || report_rows_load(c, s.from, s.to, s.price, s.prices, &s.rows, &err)) {
+	if (prepare(&s, &err) || report_rows_load(c, s.from, s.to, s.price, s.prices, &s.rows, &err) ||
+	    all_tres(&s, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}

@@ -62,6 +62,9 @@ int answer_life(struct answer *a, uint32_t job, const char *node, uint64_t after
  * empty row: it went. A non-zero return ends the walk and is returned. */
 typedef int (*answer_resv_sink)(void *arg, const char *name, int64_t usec, struct mu_view row);
 int answer_resv_lives(struct answer *a, size_t max, answer_resv_sink sink, void *arg);
+/* Tells SINK the name of each node that there was up to the answer's moment, once or more, with an empty row.
+ */
+int answer_node_names(struct answer *a, source_sink sink, void *arg);
 /* Fills in what brought M about, out of its entry; FIRST: it is the job's first. */
 int answer_cause(struct answer *a, Mu__Moment *m, uint32_t job, const char *node, bool first);
 /* plan.c */

@@ -1,8 +1,8 @@
-/* query/moment.c: the index of lives: when a job's, a node's or a reservation's state changed, and what people did to the
- * cluster. Written with each entry's rows, read by why, --history and audit.
+/* query/moment.c: the index of lives: when a job's, a node's or a reservation's state changed, and what
+ * people did to the cluster. Written with each entry's rows, read by why, --history and audit.
  *
  *   'J' be32 job, be64 pos -> i64 usec, JobRow of a few fields
- *   'N' node NUL, be64 pos -> i64 usec, NodeRow of a few fields
+ *   'N' node NUL, be64 pos -> i64 usec, NodeRow of a few fields; FUTURE, with what it had: it went
  *   'V' reservation NUL, be64 pos -> i64 usec, ReservationRow; nothing more: it went
  *   'X' be64 usec, be64 pos, be32 part -> Moment of a few fields
  *   'Z' be64 pos, be32 part -> Moment of a code and its sentence: a request that changed nothing
@@ -19,6 +19,7 @@
 enum { /* fields of rows and events, see proto/rows.proto, proto/event.proto, proto/why.proto */
        NODE_BASE = 30,
        NODE_FLAGS = 31,
+       NODE_REASON = 32,
        JOB_SUBMIT_POS = 71,
        USER_ADMIN = 3,
        RESV_IDLE = 23,
@@ -166,6 +167,28 @@ static int node_moment(struct view_batch *b, const struct view_entry *entry, con
 		if (found && same(&was, &is))
 			return 0;
 	}
+	put(b, key, name_key(key, 'N', row->key.bytes, row->key.len, entry->pos), entry, &is);
+	return 0;
+}
+
+/* No row tells any more what the node had, and reports of its time need it: CPUs, memory, devices. */
+static int node_went(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,
+		     struct mu_err *err)
+{
+	static const uint32_t had[] = {10, 14, 16};
+	static const char why[] = "removed from the configuration";
+	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf is = {0};
+	struct mu_view before = {0};
+	uint8_t key[VIEW_KEY_MAX + 16];
+	int found = view__row(b, SCH_ROW_NODE, row->key.bytes, row->key.len, &hold, &before, err);
+
+	mu_map_del(&b->line->node_faces, row->key.bytes, row->key.len);
+	if (found <= 0 || !entry->header.data)
+		return found < 0 ? found : 0;
+	face_of(before, had, sizeof had / sizeof *had, &is);
+	pick_put_number(&is, NODE_BASE, NODE_FUTURE);
+	pick_put_bytes(&is, NODE_REASON, (struct mu_view){(const uint8_t *)why, sizeof why - 1});
 	put(b, key, name_key(key, 'N', row->key.bytes, row->key.len, entry->pos), entry, &is);
 	return 0;
 }
@@ -343,6 +366,8 @@ int view__moments(struct view_batch *b, const struct view_entry *entry, struct m
 		const struct view_row *row = &entry->rows[i];
 		if (row->key.kind == SCH_ROW_RESERVATION && entry->header.data)
 			code = resv_moment(b, entry, row, err);
+		else if (row->key.kind == SCH_ROW_NODE && row->gone)
+			code = node_went(b, entry, row, err);
 		if (row->gone)
 			continue;
 		/* Where a whole State came, filling in tells how its jobs came to be what they are. */
@@ -593,6 +618,23 @@ int answer_resv_lives(struct answer *a, size_t max, answer_resv_sink sink, void 
 			    (struct mu_view){value.data + 8, value.len - 8});
 	}
 	return code ? code : view__scan_end(&scan, "reading the lives of reservations", a->err);
+}
+
+int answer_node_names(struct answer *a, source_sink sink, void *arg)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	uint8_t from[1] = {'N'}, to[1] = {'N' + 1};
+	int code = 0;
+
+	view__scan(a->source.v, a->source.snapshot, VIEW_INDEX, (struct mu_view){from, 1},
+		   (struct mu_view){to, 1}, &scan);
+	for (; view__scan_valid(&scan) && code == 0; view__scan_next(&scan)) {
+		struct mu_view key = view__scan_key(&scan);
+		if (key.len > 1 + 1 + 8 && mu_get_be64(key.data + key.len - 8) <= a->source.pos)
+			code = sink(arg, (struct mu_view){key.data + 1, key.len - (1 + 1 + 8)},
+				    (struct mu_view){0}, a->err);
+	}
+	return code ? code : view__scan_end(&scan, "reading the lives of nodes", a->err);
 }
 
 int answer_moments(struct answer *a)

@@ -3,11 +3,11 @@
  *
  * A job holds what it was allocated from its start to its end, but for the time in which it is suspended; a
  * second belongs to the window in which it begins. So windows that meet add up, and each job's seconds are
- * computed once: whatever they are grouped by, the sums are the same. A node reports from when it was first
- * known; it is down while its state is DOWN or UNKNOWN, drained or failing, as far as no job holds it then.
+ * computed once: whatever they are grouped by, the sums are the same. A node reports for as long as it was
+ * there; it is down while its state is DOWN or UNKNOWN, drained or failing, as far as no job holds it then.
  *
- * A device that a job holds is unused while no step of the job has it. A batch script may use devices itself: where
- * no step of a batch job was ever given one, they count as used by the script. */
+ * A device that a job holds is unused while no step of the job has it. A batch script may use devices itself:
+ * where no step of a batch job was ever given one, they count as used by the script. */
 #include "query/answer.h"
 
 #include <stdio.h>
@@ -26,9 +26,10 @@ struct down {
 };
 struct node {
 	char *name;
-	int64_t since;
+	int64_t known; /* seconds of the window in which it was there */
 	struct down *down;
 	size_t downs;
+	bool went;
 	Mu__NodeRow *row;
 	Mu__UsageRow *use;    /* what jobs held of it */
 	Mu__UsageRow *hidden; /* of that, while it was down */
@@ -214,12 +215,20 @@ static int node_life(struct usage *u, struct node *n)
 	size_t count;
 	int code = answer_life(u->a, 0, n->name, 0, NODE_LIFE_MAX, &life, &count);
 
-	n->since = count ? floor_sec(life[0]->time_usec) : u->from;
+	if (code)
+		return code;
+	if (!count && n->row && n->row->base_state != NODE_FUTURE)
+		n->known = overlap(0, 0, u->from, u->to);
+	if (count && !n->row)
+		n->row = life[count - 1]->node;
 	n->down = mu_arena_alloc(u->a->arena, (count + 1) * sizeof *n->down);
 	for (size_t i = 0; i < count; i++) {
 		int64_t at = floor_sec(life[i]->time_usec);
 		bool down = life[i]->node && is_down(life[i]->node);
 		bool open = n->downs && n->down[n->downs - 1].to == INT64_MAX;
+		if (life[i]->node && life[i]->node->base_state != NODE_FUTURE)
+			n->known += overlap(life[i]->time_usec, i + 1 < count ? life[i + 1]->time_usec : 0,
+					    u->from, u->to);
 		if (down && !open)
 			n->down[n->downs++] = (struct down){at, INT64_MAX};
 		else if (!down && open)
@@ -231,12 +240,17 @@ static int node_life(struct usage *u, struct node *n)
 static int add_node(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	struct usage *u = arg;
-	struct node *n = mu_arena_alloc(u->a->arena, sizeof *n);
 
 	(void)err;
+	if (mu_map_get(&u->node, key.data, key.len))
+		return 0;
+	struct node *n = mu_arena_alloc(u->a->arena, sizeof *n);
 	n->name = mu_arena_alloc(u->a->arena, key.len + 1);
 	memcpy(n->name, key.data, key.len);
-	n->row = (Mu__NodeRow *)mu_pb_unpack(&mu__node_row__descriptor, row.data, row.len, u->a->arena);
+	n->went = !row.len;
+	if (!n->went)
+		n->row =
+		    (Mu__NodeRow *)mu_pb_unpack(&mu__node_row__descriptor, row.data, row.len, u->a->arena);
 	n->use = row_new(u, 2);
 	n->use->node = n->name;
 	n->hidden = row_new(u, 0);
@@ -282,8 +296,7 @@ static void node_tres(struct usage *u, const struct node *n, const char *tres, i
 static void node_totals(struct usage *u, const struct node *n, Mu__UsageRow *total, Mu__UsageRow *away)
 {
 	const Mu__NodeRow *row = n->row;
-	int64_t from = n->since > u->from ? n->since : u->from, down = 0;
-	int64_t known = u->to > from ? u->to - from : 0;
+	int64_t from = u->from, known = n->known, down = 0;
 	char text[300];
 
 	for (size_t i = 0; i < n->downs; i++) {
@@ -291,7 +304,7 @@ static void node_totals(struct usage *u, const struct node *n, Mu__UsageRow *tot
 		int64_t y = n->down[i].to < u->to ? n->down[i].to : u->to;
 		down += y > x ? y - x : 0;
 	}
-	if (!row || row->base_state == NODE_FUTURE)
+	if (!row || !row->cpus || !known)
 		return;
 	node_tres(u, n, "cpu", row->cpus, known, down, total, away);
 	node_tres(u, n, "mem", (int64_t)row->real_memory_mib, known, down, total, away);
@@ -605,7 +618,8 @@ static int send_all(struct usage *u)
 	for (struct node *n = mu_map_seek(&u->node, NULL, 0, 0, &key, &len); n && !code;
 	     n = mu_map_seek(&u->node, key, len, 1, &key, &len)) {
 		node_totals(u, n, total, away);
-		code = send(u->a, n->use);
+		if (!n->went || n->known)
+			code = send(u->a, n->use);
 	}
 	key = NULL;
 	for (Mu__UsageRow *r = mu_map_seek(&u->resv, NULL, 0, 0, &key, &len); r && !code;
@@ -639,6 +653,8 @@ int answer_usage(struct answer *a)
 	a->each_arg = &u;
 	code = source_each(&a->source, SCH_ROW_NODE, (struct mu_view){0}, (struct mu_view){0}, add_node, &u,
 			   a->err);
+	if (!code)
+		code = answer_node_names(a, add_node, &u);
 	const uint8_t *key = NULL;
 	size_t len = 0;
 	for (struct node *n = mu_map_seek(&u.node, NULL, 0, 0, &key, &len); n && !code;
