@@ -70,9 +70,11 @@ int64_t cli_job_end(const Mu__JobRow *job);
 int32_t cli_job_exit_signal(const Mu__JobRow *job);
 /* "Resources", or "ReqNodeNotAvail, UnavailableNodes:n1" when FULL. */
 void cli_job_reason(const Mu__JobRow *job, bool full, struct mu_buf *out);
-/* "cpu=1,mem=100M,node=1,billing=1,gres/gpu=2": id order, or sorted by name for accounting. HELD: what is
- * allocated. */
-void cli_job_tres(const Mu__JobRow *job, bool held, bool by_name, struct mu_buf *out);
+/* "cpu=1,mem=100M,node=1,billing=1,gres/gpu=2": id order, or with the cell ACCT of accounting by name and in
+ * its unit. HELD: what is allocated. */
+void cli_job_tres(const Mu__JobRow *job, bool held, const struct cli_cell *acct, struct mu_buf *out);
+/* Megabytes as "100M", "4G"; in the unit that C asks for with --units or --noconvert. */
+void cli_put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib);
 const char *cli_job_hint(const Mu__JobSpec *s,
 			 const char *name); /* an option that was kept; NULL: not given */
 /* "YES": it asked to share CPUs, or does. */

@@ -124,6 +124,14 @@ GET(comment)
 {
 	text(out, is_step(c) ? "" : SPEC->comment);
 }
+GET(extra)
+{
+	text(out, is_step(c) ? "" : cli_job_hint(SPEC, "extra"));
+}
+GET(mcs_label)
+{
+	text(out, is_step(c) ? "" : cli_job_hint(SPEC, "mcs-label"));
+}
 GET(cluster)
 {
 	text(out, c->cluster);
@@ -195,9 +203,16 @@ GET(req_freq)
 {
 	text(out, is_step(c) ? (c->step->step < MU_STEP_BATCH ? "Unknown" : "0") : "Unknown");
 }
+/* The row has it in the sentence of its end alone: "node NAME failed". */
 GET(failed_node)
 {
-	text(out, "");
+	const char *said = c->job->end_detail;
+
+	if (is_step(c) || !said || strncmp(said, "node ", 5) != 0)
+		return;
+	size_t len = strcspn(said + 5, " ");
+	if (strcmp(said + 5 + len, " failed") == 0)
+		mu_buf_add(out, said + 5, len);
 }
 GET(alloc_cpus)
 {
@@ -412,8 +427,12 @@ GET(planned_cpu_raw)
 		mu_buf_printf(out, "%" PRId64, planned_cpu_sec(c));
 }
 
-/* Megabytes as "100M", "4G"; in the unit asked for with --units. */
-static void put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib)
+static void put_in_unit(struct mu_buf *out, uint64_t amount, uint64_t unit, char letter)
+{
+	mu_buf_printf(out, "%.*f%c", amount % unit ? 2 : 0, (double)amount / (double)unit, letter);
+}
+
+void cli_put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib)
 {
 	static const char units[] = "KMGTP";
 	const char *u = c->unit ? strchr(units, c->unit) : NULL;
@@ -425,12 +444,7 @@ static void put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib)
 	} else if (u == units) {
 		mu_buf_printf(out, "%" PRIu64 "K", mib * 1024);
 	} else {
-		uint64_t unit = UINT64_C(1) << (10 * (u - units - 1));
-
-		mu_buf_printf(out, "%" PRIu64, mib / unit);
-		if (mib % unit)
-			mu_buf_printf(out, ".%02" PRIu64, mib % unit * 100 / unit);
-		mu_buf_printf(out, "%c", *u);
+		put_in_unit(out, mib, UINT64_C(1) << (10 * (u - units - 1)), *u);
 	}
 }
 
@@ -439,7 +453,6 @@ static void put_kib(const struct cli_cell *c, struct mu_buf *out, uint64_t kib)
 {
 	static const char units[] = "KMGTP";
 	const char *u = c->unit ? strchr(units, c->unit) : units;
-	uint64_t unit;
 
 	if (!kib) {
 		mu_buf_str(out, "0");
@@ -449,11 +462,7 @@ static void put_kib(const struct cli_cell *c, struct mu_buf *out, uint64_t kib)
 		u = units;
 	else if (!c->unit && kib >= 1024 * 1024 && kib % 1024 == 0)
 		u = units + 1;
-	unit = UINT64_C(1) << (10 * (u - units));
-	mu_buf_printf(out, "%" PRIu64, kib / unit);
-	if (kib % unit)
-		mu_buf_printf(out, ".%02" PRIu64, kib % unit * 100 / unit);
-	mu_buf_printf(out, "%c", *u);
+	put_in_unit(out, kib, UINT64_C(1) << (10 * (u - units)), *u);
 }
 
 GET(req_mem)
@@ -461,22 +470,22 @@ GET(req_mem)
 	uint64_t nodes = c->job->nodes_min ? c->job->nodes_min : 1;
 
 	if (!is_step(c))
-		put_mem(c, out,
-			c->job->mem_cpu_mib ? c->job->mem_cpu_mib * c->job->cpus_total
-					    : c->job->mem_node_mib * nodes);
+		cli_put_mem(c, out,
+			    c->job->mem_cpu_mib ? c->job->mem_cpu_mib * c->job->cpus_total
+						: c->job->mem_node_mib * nodes);
 }
 
 GET(req_tres)
 {
 	if (!is_step(c))
-		cli_job_tres(c->job, false, true, out);
+		cli_job_tres(c->job, false, c, out);
 }
 
 GET(alloc_tres)
 {
 	if (!is_step(c)) {
 		if (started(c))
-			cli_job_tres(c->job, true, true, out);
+			cli_job_tres(c->job, true, c, out);
 		return;
 	}
 	mu_buf_printf(out, "cpu=%u", c->step->cpus);
@@ -484,7 +493,7 @@ GET(alloc_tres)
 		mu_buf_printf(out, ",gres/%s=%" PRIu64, c->step->gres[i]->name, c->step->gres[i]->count);
 	if (c->step->mem_mib) {
 		mu_buf_str(out, ",mem=");
-		put_mem(&(struct cli_cell){0}, out, c->step->mem_mib);
+		cli_put_mem(c, out, c->step->mem_mib);
 	}
 	mu_buf_printf(out, ",node=%u", c->step->node_count ? c->step->node_count : 1);
 }

@@ -259,27 +259,23 @@ static void job_gres(const Mu__JobRow *j, bool held, struct mu_buf *out)
 		asked_gres(s->gres_job, s->n_gres_job, 1, out);
 }
 
-void cli_job_tres(const Mu__JobRow *j, bool held, bool by_name, struct mu_buf *out)
+void cli_job_tres(const Mu__JobRow *j, bool held, const struct cli_cell *acct, struct mu_buf *out)
 {
 	struct mu_buf gres MU_CLEANUP(mu_buf_free) = {0};
-	uint64_t mem = job_memory(j, held);
-	char size[24];
+	struct mu_buf mem MU_CLEANUP(mu_buf_free) = {0};
+	uint64_t mib = job_memory(j, held), billing = j->billing ? j->billing : j->cpus_total;
 
-	mu_mem_print(mem, 0, size);
+	mu_buf_str(&gres, "");
 	job_gres(j, held, &gres);
-	if (by_name) {
-		mu_buf_printf(out, "billing=%u,cpu=%u%s", j->cpus_total, j->cpus_total,
-			      gres.data ? (char *)gres.data : "");
-		if (mem)
-			mu_buf_printf(out, ",mem=%s", size);
-		mu_buf_printf(out, ",node=%u", job_nodes(j));
-	} else {
-		mu_buf_printf(out, "cpu=%u", j->cpus_total);
-		if (mem)
-			mu_buf_printf(out, ",mem=%s", size);
-		mu_buf_printf(out, ",node=%u,billing=%u%s", job_nodes(j), j->cpus_total,
-			      gres.data ? (char *)gres.data : "");
-	}
+	mu_buf_str(&mem, mib ? ",mem=" : "");
+	if (mib)
+		cli_put_mem(acct ? acct : &(struct cli_cell){0}, &mem, mib);
+	if (acct)
+		mu_buf_printf(out, "billing=%" PRIu64 ",cpu=%u%s%s,node=%u", billing, j->cpus_total,
+			      (char *)gres.data, (char *)mem.data, job_nodes(j));
+	else
+		mu_buf_printf(out, "cpu=%u%s,node=%u,billing=%" PRIu64 "%s", j->cpus_total, (char *)mem.data,
+			      job_nodes(j), billing, (char *)gres.data);
 }
 
 /* A pattern's letter for the batch step of JOB; NULL when only the node knows. */
@@ -867,7 +863,7 @@ GET(tres_alloc)
 	if (c->job->state == JOB_PENDING)
 		mu_buf_str(out, "N/A");
 	else
-		cli_job_tres(c->job, true, false, out);
+		cli_job_tres(c->job, true, NULL, out);
 }
 
 GET(gres)

@@ -269,11 +269,11 @@ static void job_request(struct cli_json *j, const Mu__JobRow *job, const Mu__Job
 	json_bool(j, "batch_flag", s->batch);
 	json_bool(j, "hold", job->priority == 0 && job->state == JOB_PENDING);
 	json_text(j, "mail_user", s->mail_user);
-	cli_job_tres(job, false, false, &text);
+	cli_job_tres(job, false, NULL, &text);
 	with(j, "tres_req_str", &text);
 	mu_buf_reset(&text);
 	if (job->n_alloc || job->node_count)
-		cli_job_tres(job, true, false, &text);
+		cli_job_tres(job, true, NULL, &text);
 	with(j, "tres_alloc_str", &text);
 	mu_buf_reset(&text);
 	cli_gres_text(s->gres, s->n_gres, "gres:", &text);
@@ -505,7 +505,7 @@ static void tres_list(struct cli_json *j, const char *name, const Mu__JobRow *jo
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	char *rest, *pair;
 
-	cli_job_tres(job, is_held, false, &text);
+	cli_job_tres(job, is_held, NULL, &text);
 	rest = (char *)text.data;
 	json_array(j, name);
 	while (rest && (pair = strsep(&rest, ","))) {

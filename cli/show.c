@@ -141,7 +141,7 @@ static void job_place(struct scontrol *sc, struct record *r, const Mu__JobRow *j
 		      star(a, s->cores_per_socket), star(a, s->threads_per_core));
 	line(r);
 	mu_buf_str(o, "TRES=");
-	cli_job_tres(j, !waits && j->node_count, false, o);
+	cli_job_tres(j, !waits && j->node_count, NULL, o);
 	line(r);
 	mu_buf_printf(o, "Socks/Node=%s NtasksPerN:B:S:C=%u:0:%s:%s ", star(a, s->sockets_per_node),
 		      s->ntasks_per_node, star(a, s->ntasks_per_socket), star(a, s->ntasks_per_core));

@@ -38,10 +38,15 @@ static bool in_window(const struct answer *a, const struct pick_job *job)
 			if (job->state == state)
 				return true;
 		} else if (state == JOB_PENDING) {
-			if (overlaps(a, born, job->start_usec ? job->start_usec : job->end_usec))
+			/* While an earlier run lasted the job did not wait for this one. */
+			int64_t since = job->restarts && job->eligible_usec ? job->eligible_usec : born;
+			if (overlaps(a, since, job->start_usec ? job->start_usec : job->end_usec))
 				return true;
 		} else if (state == JOB_RUNNING || state == JOB_SUSPENDED) {
-			if (job->start_usec && overlaps(a, job->start_usec, job->end_usec))
+			/* Of its pauses a row knows only when the last one began or ended. */
+			bool resumed = state == JOB_SUSPENDED && job->state == JOB_RUNNING;
+			if (job->start_usec && (state == JOB_RUNNING || job->suspend_usec) &&
+			    overlaps(a, job->start_usec, resumed ? job->suspend_usec : job->end_usec))
 				return true;
 		} else if (job->state == state) {
 			if (!mu_job_state_ended(state) ? overlaps(a, born, 0)

@@ -30,6 +30,7 @@ enum { /* fields of JobRow and JobSpec, see proto/rows.proto and proto/spec.prot
        JOB_HET_COUNT = 152,
        JOB_SPECIAL_EXIT_FLAG = 166,
        JOB_RESIZES = 169,
+       JOB_SUSPEND = 160,
        JOB_RESIZED = 170,
        JOB_ERRANDS = 180,
        SPEC_ENV_HASH = 62,
@@ -167,6 +168,9 @@ void pick_job_head(struct mu_view row, uint32_t last, struct pick_job *ret)
 			break;
 		case JOB_RESIZES:
 			ret->resizes = (uint32_t)f.value;
+			break;
+		case JOB_SUSPEND:
+			ret->suspend_usec = (int64_t)f.value;
 			break;
 		case JOB_RESIZED:
 			ret->resize_usec = (int64_t)f.value;

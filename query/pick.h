@@ -38,6 +38,7 @@ struct pick_job {
 	struct mu_view user, partition, account, qos, spec, node_list;
 	int64_t submit_usec, eligible_usec, start_usec, end_usec;
 	int64_t resize_usec; /* when it last gave nodes back: what it has left is counted from then */
+	int64_t suspend_usec; /* when it was last suspended or resumed; 0: never */
 	uint32_t resizes;
 	uint64_t end_pos;
 	bool special_exit;
