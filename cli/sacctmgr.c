@@ -484,6 +484,7 @@ static const struct {
 #define OF_USER (BIT(DEFAULT_ACCOUNT) | BIT(ADMIN))
 #define PLACE (BIT(USER) | BIT(ACCOUNT) | BIT(PARTITION))
 #define AMONG (PLACE | BIT(PARENT) | BIT(QOS) | BIT(ID) | BIT(SUB_ACCOUNTS) | BIT(ONLY_DEFAULTS))
+#define WINDOW (BIT(START) | BIT(END))
 #define SWITCHES (BIT(WITH_ASSOC) | BIT(WITH_COORD) | BIT(TREE) | BIT(IGNORED))
 
 /* The words that are acted on, beside names and Cluster. Any other is refused: a condition that was passed
@@ -497,10 +498,30 @@ static const struct {
     [MGR_ASSOC] = {PLACE, AMONG, 0},
     [MGR_CLUSTER] = {0, 0, OF_ASSOC},
     [MGR_COORDINATOR] = {BIT(ACCOUNT) | BIT(USER), 0, 0},
-    [MGR_EVENT] = {0, BIT(START), 0},
+    [MGR_EVENT] = {0, WINDOW | BIT(NODE) | BIT(STATE) | BIT(REASON) | BIT(USER) | BIT(EVENT), 0},
+    [MGR_TRANSACTION] = {0, WINDOW | BIT(ACTION) | BIT(ACTOR) | BIT(ACCOUNT) | BIT(USER) | BIT(ID), 0},
     [MGR_QOS] = {BIT(QOS), BIT(DESCRIPTION), OF_QOS},
     [MGR_USER] = {PLACE, AMONG | OF_USER, OF_ASSOC | OF_USER},
 };
+
+/* Conditions on what happened. They come first, and only there, so that they make no short word ambiguous. */
+static enum mgr_field past_field_of(const char *key, size_t len, enum mgr_entity e)
+{
+	static const struct {
+		enum mgr_entity e;
+		enum mgr_field field;
+		const char *names;
+	} past[] = {{MGR_TRANSACTION, F_END, "End"},	 {MGR_TRANSACTION, F_ACTION, "Action"},
+		    {MGR_TRANSACTION, F_ACTOR, "Actor"}, {MGR_EVENT, F_START, "Start"},
+		    {MGR_EVENT, F_END, "End"},		 {MGR_EVENT, F_NODE, "Nodes NodeName"},
+		    {MGR_EVENT, F_STATE, "States"},	 {MGR_EVENT, F_REASON, "Reason"},
+		    {MGR_EVENT, F_EVENT, "Event"},	 {MGR_EVENT, F_IGNORED, "All_Time"}};
+
+	for (size_t i = 0; i < sizeof past / sizeof *past; i++)
+		if (past[i].e == e && len >= 3 && match(past[i].names, key, len) < 2)
+			return past[i].field;
+	return F_UNKNOWN;
+}
 
 /* Which field the first LEN bytes of KEY name. */
 static enum mgr_field field_of(const char *key, size_t len, bool qos, unsigned *ret_limit)
@@ -609,6 +630,9 @@ static int parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum 
 		}
 		*w = words[i][len] ? mgr_word_of(words[i], len, unquote(m, words[i] + len + 1), e == MGR_QOS)
 				   : bare(words[i], v == V_LIST);
+		enum mgr_field past = past_field_of(words[i], len, e);
+		if (past != F_UNKNOWN && (words[i][len] || past == F_IGNORED))
+			w->field = past;
 		w->set = set;
 		if (w->field == F_UNKNOWN)
 			return mu_fail(err, MU_EINVAL, " Unknown %s: %s", modify ? "option" : "condition",

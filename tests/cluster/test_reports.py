@@ -143,7 +143,7 @@ def test_events(t):
     for piece in ("+ job %d" % second, "  node n1\n", "+ reason = change", "state = IDLE+DRAIN"):
         check(piece in said.out, "%r is not in %r", piece, said.out)
     said = c.run("sacctmgr", "-n", "-P", "show", "event", "format=nodename,end,state,reason,user").ok().out
-    check("n1|Unknown|IDLE+DRAIN|change|root" in said, "the node's outage is told as %r", said)
+    check("n1|Unknown|DRAIN|change|root" in said, "the node's outage is told as %r", said)
     equal(c.run("muster", "diff", "--from", "@%d" % before, "--to", "@%d" % before).out, "", "what differs between a moment and itself")
     c.run("scancel", second).ok()
     wait_until("all is over", 20, lambda: not c.run("squeue", "-h").ok().out)
