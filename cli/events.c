@@ -24,6 +24,11 @@ struct events {
 	uint64_t from, to;
 	const char *kinds, *users, *node;
 	uint32_t job;
+	struct {
+		uint64_t pos;
+		uint32_t part;
+	} * cause; /* of its moments: a submission does not name the job, nor does the start of a task */
+	size_t causes;
 	bool json, follow;
 	uint64_t left; /* lines still to be printed; 0: no bound */
 	bool bounded;
@@ -63,12 +68,15 @@ static bool mentions(const ProtobufCMessage *m, uint32_t job, const char *node, 
 	return false;
 }
 
-static bool wanted(const struct events *v, const Mu__Event *e)
+static bool wanted(const struct events *v, uint64_t pos, uint32_t part, const Mu__Event *e)
 {
 	if (v->kinds && !cli_in_list(v->kinds, life_event(e->kind_case)))
 		return false;
 	if (v->users && (!e->author || !e->author->user || !cli_in_list(v->users, e->author->user)))
 		return false;
+	for (size_t i = 0; i < v->causes; i++)
+		if (v->cause[i].pos == pos && v->cause[i].part == part)
+			return true;
 	return (!v->job && !v->node) || mentions(&e->base, v->job, v->node, 0);
 }
 
@@ -142,7 +150,7 @@ static int take_entry(struct events *v, uint64_t pos, ProtobufCBinaryData raw, c
 			continue;
 		const Mu__Event *event = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, part.bytes.data,
 								   part.bytes.len, &v->cli->arena);
-		if (!event || !wanted(v, event))
+		if (!event || !wanted(v, pos, n, event))
 			continue;
 		print_event(v, pos, n, e.time_usec, event, refusal_of(log, pos, n));
 		v->left -= v->bounded;
@@ -209,6 +217,20 @@ static int read_from(struct events *v, const char *from, struct mu_err *err)
 	return muster_place(v->cli, "--from", from, true, &v->from, err);
 }
 
+static int read_job(struct events *v, const char *word)
+{
+	void **rows;
+
+	if (life_id(v->cli, word, true, &v->job) || life_moments(v->cli, v->job, &rows, &v->causes))
+		return 1;
+	v->cause = mu_arena_alloc(&v->cli->arena, (v->causes + 1) * sizeof *v->cause);
+	for (size_t i = 0; i < v->causes; i++) {
+		v->cause[i].pos = ((Mu__Moment *)rows[i])->pos;
+		v->cause[i].part = ((Mu__Moment *)rows[i])->part;
+	}
+	return 0;
+}
+
 int muster_events(struct cli *c, size_t count, char **words)
 {
 	const char *from = NULL, *to = NULL, *kind = NULL, *user = NULL, *job = NULL, *node = NULL,
@@ -238,7 +260,7 @@ int muster_events(struct cli *c, size_t count, char **words)
 	v.node = node;
 	v.json = json != NULL;
 	v.follow = follow != NULL;
-	if (job && life_id(c, job, true, &v.job))
+	if (job && read_job(&v, job))
 		return 1;
 	v.bounded = limit != NULL;
 	v.left = limit ? strtoull(limit, NULL, 10) : 0;

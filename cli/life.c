@@ -166,16 +166,49 @@ static void job_words(const Mu__JobRow *j, const Mu__JobRow *before, struct mu_b
 		mu_buf_printf(out, " Partition=%s", j->partition);
 }
 
+int life_moments(struct cli *c, uint32_t job, void ***ret, size_t *ret_count)
+{
+	Mu__Query query = MU__QUERY__INIT, acct = MU__QUERY__INIT;
+	struct mu_err err = {0};
+	uint32_t array = 0;
+	void **rows;
+	size_t n = 0, before = 0;
+
+	query.job = acct.job = &job;
+	query.n_job = acct.n_job = 1;
+	if (ask(c, &query, ret, ret_count))
+		return 1;
+	if (!*ret_count || ((Mu__Moment *)**ret)->event == MU__EVENT__KIND_SUBMITTED)
+		return 0;
+	acct.has_what = 1;
+	acct.what = MU__WHAT__WHAT_ACCT;
+	if (!cli_query_all(c, &acct, &mu__hist_row__descriptor, &rows, &n, &err) && n &&
+	    ((Mu__HistRow *)*rows)->job)
+		array = ((Mu__HistRow *)*rows)->job->array_job;
+	if (!array || array == job)
+		return 0;
+	query = (Mu__Query)MU__QUERY__INIT;
+	query.job = &array;
+	query.n_job = 1;
+	if (ask(c, &query, &rows, &n))
+		return 1;
+	while (before < n && ((Mu__Moment *)rows[before])->pos < ((Mu__Moment *)**ret)->pos)
+		before++;
+	void **all = mu_arena_alloc(&c->arena, (before + *ret_count) * sizeof *all);
+	for (size_t i = 0; i < before + *ret_count; i++)
+		all[i] = i < before ? rows[i] : (*ret)[i - before];
+	*ret = all;
+	*ret_count += before;
+	return 0;
+}
+
 int life_job(struct cli *c, uint32_t job, bool json, FILE *out)
 {
-	Mu__Query query = MU__QUERY__INIT;
 	const Mu__JobRow *before = NULL;
 	void **rows;
 	size_t n;
 
-	query.job = &job;
-	query.n_job = 1;
-	if (ask(c, &query, &rows, &n))
+	if (life_moments(c, job, &rows, &n))
 		return 1;
 	if (!n) {
 		fprintf(stderr, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));

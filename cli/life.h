@@ -14,6 +14,9 @@ void life_cause(const Mu__Moment *moment, struct mu_buf *out);
 int life_id(struct cli *c, const char *word, bool alone, uint32_t *ret);
 /* The same of one that has been read already. */
 int life_task(struct cli *c, const struct cli_job_id *id, bool alone, uint32_t *ret);
+/* The moments (Mu__Moment) of JOB in C's arena; those of a task of an array begin with the time in which it
+ * waited with the others. 0, or 1 with a sentence printed. */
+int life_moments(struct cli *c, uint32_t job, void ***ret, size_t *ret_count);
 /* scontrol show job N --history, show node X --history: lines, or one JSON object each. Exit code. */
 int life_job(struct cli *c, uint32_t job, bool json, FILE *out);
 int life_node(struct cli *c, const char *node, bool json, FILE *out);
