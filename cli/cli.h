@@ -42,6 +42,7 @@ struct cli_conf {
 
 struct wire_client;
 struct cli_page;
+struct cli_model;
 /* The command's context. Zeroed but for name and command. */
 struct cli {
 	const char *name; /* as shown: "squeue" */
@@ -62,6 +63,7 @@ struct cli {
 	int64_t now_usec; /* cluster time of the last answer, else the host's */
 	unsigned model;	  /* of --json and --yaml: 41 for v0.0.41; 0: not read yet */
 	bool yaml;
+	struct cli_model *list; /* that cli_model_list has opened; NULL: none */
 	int argc; /* the words of the command line, behind the name */
 	char **argv;
 	/* Every answer of one showing is of one position and moment (with --json and --as-of). */

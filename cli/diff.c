@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/dump.h"
+#include "cli/model.h"
 #include "cli/muster.h"
 #include "proto/account.pb-c.h"
 #include "proto/states.h"
@@ -35,6 +36,7 @@ static const struct what {
     {MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, "job", NULL},
     {MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, "node", NULL},
     {MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, "partition", NOISE("order")},
+    {MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, "reservation", NOISE("idle")},
     {MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, "configuration",
      NOISE("since_", "source_hash", "config.source_hash", "author")},
     {MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, "account", NOISE("created_usec")},
@@ -80,6 +82,8 @@ static const char *name_of(struct cli *c, const struct what *w, const void *row)
 							     : "";
 	case MU__WHAT__WHAT_ACCOUNTS:
 		return ((const Mu__AccountRow *)row)->name;
+	case MU__WHAT__WHAT_RESERVATIONS:
+		return ((const Mu__ReservationRow *)row)->name;
 	case MU__WHAT__WHAT_USERS:
 		return ((const Mu__UserRow *)row)->name;
 	case MU__WHAT__WHAT_QOS:
@@ -191,13 +195,53 @@ static size_t print_changes(const struct what *w, const struct thing *a, const s
 	return n != 0;
 }
 
-static size_t compare(const struct what *w, const struct side *a, const struct side *b)
+static bool says(const struct thing *t, char *line)
+{
+	return t && bsearch(&line, t->line, t->lines, sizeof *t->line, by_text);
+}
+
+/* What is said of T and not of OTHER; either may be NULL. Counts it, and writes it where there is J. */
+static size_t only(struct cli_json *j, const struct thing *t, const struct thing *other)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; t && i < t->lines; i++) {
+		if (says(other, t->line[i]))
+			continue;
+		if (j)
+			json_text(j, NULL, t->line[i]);
+		n++;
+	}
+	return n;
+}
+
+static size_t put_change(struct cli_json *j, const struct what *w, const struct thing *a,
+			 const struct thing *b)
+{
+	if (a && b && !only(NULL, a, b) && !only(NULL, b, a))
+		return 0;
+	json_object(j, NULL);
+	json_text(j, "kind", w->word);
+	json_text(j, "name", a ? a->name : b->name);
+	json_text(j, "change", !a ? "came" : !b ? "went" : "changed");
+	json_array(j, "was");
+	only(j, a, b);
+	json_array_end(j);
+	json_array(j, "is");
+	only(j, b, a);
+	json_array_end(j);
+	json_object_end(j);
+	return 1;
+}
+
+static size_t compare(struct cli_json *j, const struct what *w, const struct side *a, const struct side *b)
 {
 	size_t i = 0, k = 0, n = 0;
 
 	while (i < a->count || k < b->count) {
 		int d = i == a->count ? 1 : k == b->count ? -1 : by_name(&a->v[i], &b->v[k]);
-		n += d < 0   ? print_whole(w, &a->v[i], '-')
+		n += j	     ? put_change(j, w, d <= 0 ? &a->v[i] : NULL, d >= 0 ? &b->v[k] : NULL)
+		     : d < 0 ? print_whole(w, &a->v[i], '-')
 		     : d > 0 ? print_whole(w, &b->v[k], '+')
 			     : print_changes(w, &a->v[i], &b->v[k]);
 		i += d <= 0;
@@ -208,8 +252,9 @@ static size_t compare(const struct what *w, const struct side *a, const struct s
 
 int muster_diff(struct cli *c, size_t count, char **words)
 {
-	const char *from = NULL, *to = NULL, *a, *b = NULL;
-	const struct muster_word list[] = {{"from", MUSTER_VALUE, &from}, {"to", MUSTER_VALUE, &to}};
+	const char *from = NULL, *to = NULL, *json = NULL, *a, *b = NULL;
+	const struct muster_word list[] = {
+	    {"from", MUSTER_VALUE, &from}, {"to", MUSTER_VALUE, &to}, {"json", MUSTER_FLAG, &json}};
 	struct mu_err err = {0};
 	size_t differ = 0;
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list), rc;
@@ -217,7 +262,7 @@ int muster_diff(struct cli *c, size_t count, char **words)
 	if (left < 0)
 		return 1;
 	if (left || !from) {
-		cli_error(c, "usage: muster diff --from TIME|@POS [--to TIME|@POS]");
+		cli_error(c, "usage: muster diff --from TIME|@POS [--to TIME|@POS] [--json]");
 		return 1;
 	}
 	rc = cli_set_at(c, from, &err);
@@ -232,11 +277,12 @@ int muster_diff(struct cli *c, size_t count, char **words)
 		if (!rc)
 			rc = load(c, &whats[i], b, &is, &err);
 		if (!rc)
-			differ += compare(&whats[i], &was, &is);
+			differ += compare(json ? cli_model_list(c, "changes") : NULL, &whats[i], &was, &is);
 	}
 	if (rc) {
 		cli_error(c, "%s", err.text);
-		return 2;
+		return cli_model_list_end(c, 2);
 	}
+	cli_model_list_end(c, 0);
 	return differ != 0;
 }

@@ -166,9 +166,8 @@ static void json_value(struct cli_json *j, const char *name, const ProtobufCFiel
 	}
 }
 
-void cli_dump_json(struct cli_json *j, const char *name, const ProtobufCMessage *m)
+void cli_dump_members(struct cli_json *j, const ProtobufCMessage *m)
 {
-	json_object(j, name);
 	for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
 		const void *v;
@@ -186,6 +185,12 @@ void cli_dump_json(struct cli_json *j, const char *name, const ProtobufCMessage 
 			json_value(j, NULL, f, (const char *)v + k * width(f));
 		json_array_end(j);
 	}
+}
+
+void cli_dump_json(struct cli_json *j, const char *name, const ProtobufCMessage *m)
+{
+	json_object(j, name);
+	cli_dump_members(j, m);
 	json_object_end(j);
 }
 

@@ -9,6 +9,7 @@
 #include "cli/array.h"
 #include "cli/dump.h"
 #include "cli/filter.h"
+#include "cli/model.h"
 #include "cli/muster.h"
 #include "cli/scontrol.h"
 #include "proto/event.pb-c.h"
@@ -357,7 +358,7 @@ static void plan_words(uint32_t state, uint32_t reason, int64_t start, struct mu
 	}
 }
 
-int scontrol_plan(struct cli *c, Mu__Config *config)
+int scontrol_plan(struct cli *c, Mu__Config *config, bool model)
 {
 	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
@@ -371,6 +372,8 @@ int scontrol_plan(struct cli *c, Mu__Config *config)
 		fprintf(stderr, "slurm_reconfigure error: %s\n", err.text);
 		return 1;
 	}
+	if (model)
+		return cli_model_messages(c, "jobs", rows, n);
 	printf(n ? "%zu jobs would stand otherwise:\n" : "Nothing would change in the queue.\n", n);
 	for (size_t i = 0; i < n; i++) {
 		const Mu__PlanRow *r = rows[i];

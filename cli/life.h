@@ -20,7 +20,8 @@ int life_moments(struct cli *c, uint32_t job, void ***ret, size_t *ret_count);
 /* scontrol show job N --history, show node X --history: lines, or one JSON object each. Exit code. */
 int life_job(struct cli *c, uint32_t job, bool json, FILE *out);
 int life_node(struct cli *c, const char *node, bool json, FILE *out);
-/* scontrol show job N --trail (cli/trail.c): what was done to its processes, by whom, and how they ended. */
-int life_trail(struct cli *c, uint32_t job, FILE *out);
+/* scontrol show job N --trail (cli/trail.c): what was done to its processes, by whom, and how they ended.
+ * With JSON into the list that cli_model_list_end prints. */
+int life_trail(struct cli *c, uint32_t job, bool json, FILE *out);
 
 #endif

@@ -246,7 +246,9 @@ int muster_log(struct cli *c, size_t count, char **words)
 		char chain[2 * MU_HASH_BYTES + 1];
 
 		mu_hash_print(&v.chain, chain);
-		printf("the chain holds up to @%" PRIu64 ": %s\n", v.pages.from - 1, chain);
+		printf(v.json ? "{\"whole\":true,\"pos\":%" PRIu64 ",\"chain\":\"%s\"}\n"
+			      : "the chain holds up to @%" PRIu64 ": %s\n",
+		       v.pages.from - 1, chain);
 	}
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* cli/model.c: rows as JSON or YAML: arrays for states, triples for numbers that may be missing. */
 #include "cli/model.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,8 @@
 
 #include "cli/array.h"
 #include "cli/column.h"
+#include "cli/dump.h"
+#include "cli/filter.h"
 #include "cli/model_parts.h"
 #include "cli/option.h"
 #include "proto/states.h"
@@ -132,6 +135,63 @@ int cli_model_end(struct cli_model *m)
 	fwrite(m->out.data, 1, m->out.len, stdout);
 	mu_buf_free(&m->out);
 	return 0;
+}
+
+struct cli_json *cli_model_list(struct cli *c, const char *name)
+{
+	if (!c->list) {
+		c->list = mu_arena_alloc(&c->arena, sizeof *c->list);
+		cli_model_begin(c, c->list);
+		json_array(&c->list->json, name);
+	}
+	return &c->list->json;
+}
+
+int cli_model_list_end(struct cli *c, int code)
+{
+	struct cli_model *m = c->list;
+
+	c->list = NULL;
+	if (m && code && !m->json.some) {
+		mu_buf_free(&m->out);
+	} else if (m) {
+		json_array_end(&m->json);
+		cli_model_end(m);
+	}
+	return code;
+}
+
+int cli_model_messages(struct cli *c, const char *name, void *const *message, size_t count)
+{
+	struct cli_json *j = cli_model_list(c, name);
+
+	for (size_t i = 0; i < count; i++)
+		cli_dump_json(j, NULL, message[i]);
+	return cli_model_list_end(c, 0);
+}
+
+void cli_model_columns(struct cli_json *j, const struct cli_format *format, const struct cli_cell *cell,
+		       const char *numbers)
+{
+	for (size_t i = 0; i < format->count; i++) {
+		struct mu_buf value MU_CLEANUP(mu_buf_free) = {0};
+		char name[64];
+
+		snprintf(name, sizeof name, "%s", format->item[i].column->name);
+		for (char *p = name; *p; p++)
+			*p = (char)tolower((unsigned char)*p);
+		mu_buf_str(&value, "");
+		format->item[i].column->get(cell, &value);
+		const char *text = (char *)value.data;
+		if (!cli_in_list(numbers, name))
+			json_text(j, name, text);
+		else if (!value.len)
+			json_null(j, name);
+		else if (strchr(text, '.'))
+			json_real(j, name, strtod(text, NULL));
+		else
+			json_number(j, name, strtoll(text, NULL, 10));
+	}
 }
 
 static void path(struct cli_json *j, const char *name, const Mu__JobRow *job, ProtobufCBinaryData pattern,

@@ -22,6 +22,19 @@ int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *er
 bool cli_model_wanted(const struct cli_args *args);
 void cli_model_begin(struct cli *c, struct cli_model *m);
 int cli_model_end(struct cli_model *m);
+/* An answer that is the one array NAME. The first call opens it, later ones go on with it, also for another
+ * cluster. The writer is borrowed until cli_model_list_end, which prints the answer where the exit code CODE
+ * is 0, or where it has members; it does nothing where none is open, and returns CODE. */
+struct cli_json *cli_model_list(struct cli *c, const char *name);
+int cli_model_list_end(struct cli *c, int code);
+/* Such an answer of COUNT messages, field by field. Returns 0. */
+int cli_model_messages(struct cli *c, const char *name, void *const *message, size_t count);
+/* The columns of FORMAT as members of the open object, under their names in lower case. Those that NUMBERS
+ * lists, so written and between commas, are numbers; the others are text. */
+struct cli_format;
+struct cli_cell;
+void cli_model_columns(struct cli_json *j, const struct cli_format *format, const struct cli_cell *cell,
+		       const char *numbers);
 
 void cli_model_job(struct cli_json *j, const struct cli *c, const Mu__JobRow *job);
 void cli_model_node(struct cli_json *j, const struct cli *c, const Mu__NodeRow *node,

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/dump.h"
+#include "cli/model.h"
 #include "cli/option.h"
 #include "log/auth.h"
 #include "proto/base/hash.h"
@@ -27,6 +28,15 @@ static int usage(struct cli *c, const char *text)
 {
 	cli_error(c, "usage: muster %s", text);
 	return 1;
+}
+
+/* Takes --json off the end of the words of a listing. */
+static bool take_json(size_t *count, char **words)
+{
+	bool json = *count && strcmp(words[*count - 1], "--json") == 0;
+
+	*count -= json;
+	return json;
 }
 
 /* ---- key ---- */
@@ -104,14 +114,23 @@ static void print_digest(const char *name, const Mu__DigestReply *d)
 	printf("%s level %u\n", (char *)line.data, d->level);
 }
 
+static void put_digest(struct cli_json *j, const char *name, const Mu__DigestReply *d)
+{
+	json_object(j, NULL);
+	json_text(j, "controller", name);
+	cli_dump_members(j, &d->base);
+	json_object_end(j);
+}
+
 static int digest(struct cli *c, size_t count, char **words)
 {
 	struct told told[CLI_CONTROLLERS_MAX] = {0};
 	struct mu_err err = {0};
 	int rc = 0;
+	bool json = take_json(&count, words);
 
 	if (count)
-		return usage(c, "digest");
+		return usage(c, "digest [--json]");
 	if (cli_open(c, &err))
 		return say(c, &err);
 	for (unsigned i = 0; i < c->conf.controllers; i++) {
@@ -128,7 +147,9 @@ static int digest(struct cli *c, size_t count, char **words)
 		}
 	}
 	for (unsigned i = 0; i < c->conf.controllers; i++) {
-		if (told[i].digest) {
+		if (told[i].digest && json) {
+			put_digest(cli_model_list(c, "digests"), c->conf.controller[i].name, told[i].digest);
+		} else if (told[i].digest) {
 			print_digest(c->conf.controller[i].name, told[i].digest);
 		} else {
 			cli_error(c, "%s: %s", c->conf.controller[i].name, told[i].err.text);
@@ -136,7 +157,7 @@ static int digest(struct cli *c, size_t count, char **words)
 		}
 		cli_done(&told[i].one);
 	}
-	return rc;
+	return cli_model_list_end(c, rc);
 }
 
 /* ---- backup ---- */
@@ -172,7 +193,7 @@ static int backup(struct cli *c, size_t count, char **words)
 
 /* ---- controller ---- */
 
-static int controller_list(struct cli *c)
+static int controller_list(struct cli *c, bool json)
 {
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__PingAsk ask = MU__PING_ASK__INIT;
@@ -185,6 +206,9 @@ static int controller_list(struct cli *c)
 		return say(c, &err);
 	if (reply->answer_case != MU__REPLY__ANSWER_PING)
 		return say(c, &(struct mu_err){.text = "A controller answered without the list"});
+	if (json)
+		return cli_model_messages(c, "controllers", (void **)reply->ping->controller,
+					  reply->ping->n_controller);
 	printf("%-16s %-24s %-10s %-6s %-6s %12s %6s %s\n", "NAME", "ADDRESS", "ROLE", "VOTER", "TERM",
 	       "POSITION", "LEVEL", "REPLICA");
 	for (size_t i = 0; i < reply->ping->n_controller; i++) {
@@ -208,8 +232,9 @@ static int controller(struct cli *c, size_t count, char **words)
 	struct mu_err err = {0};
 	Mu__Reply *reply;
 
+	bool json = strcmp(verb, "list") == 0 && take_json(&count, words);
 	if (strcmp(verb, "list") == 0 && count <= 1)
-		return controller_list(c);
+		return controller_list(c, json);
 	if (strcmp(verb, "recover") == 0)
 		return muster_history(c, "controller", count, words);
 	if (strcmp(verb, "add") == 0
@@ -243,7 +268,7 @@ static int controller(struct cli *c, size_t count, char **words)
 
 /* ---- node ---- */
 
-static int node_list(struct cli *c)
+static int node_list(struct cli *c, bool json)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
@@ -254,6 +279,8 @@ static int node_list(struct cli *c)
 	ask.what = MU__WHAT__WHAT_KEYS;
 	if (cli_query_all(c, &ask, &mu__node_key_row__descriptor, &rows, &n, &err))
 		return say(c, &err);
+	if (json)
+		return cli_model_messages(c, "nodes", rows, n);
 	for (size_t i = 0; i < n; i++) {
 		const Mu__NodeKeyRow *k = rows[i];
 		char hex[65] = "?";
@@ -275,8 +302,9 @@ static int node(struct cli *c, size_t count, char **words)
 	struct mu_err err = {0};
 	uint8_t key[32];
 
+	bool json = count && strcmp(words[0], "list") == 0 && take_json(&count, words);
 	if (count == 1 && strcmp(words[0], "list") == 0)
-		return node_list(c);
+		return node_list(c, json);
 	if (count == 3 && strcmp(words[0], "enroll") == 0) {
 		/* The key as hex, or the file that holds it. */
 		if (auth_public_parse(words[2], key) && auth_load_public(words[2], key, &err))
@@ -458,6 +486,8 @@ int muster_config(struct cli *c, size_t count, char **words)
 		return say(c, &err);
 	if (strcmp(words[0], "diff") == 0)
 		return config_diff(c, held);
+	if (take_json(&count, words))
+		return cli_model_messages(c, "configurations", (void *[]){(void *)held}, 1);
 	if (count == 2) {
 		const char *value = mu_conf_get(held->config, words[1], NULL);
 
@@ -512,23 +542,23 @@ static const struct {
      muster_receipt},
     {"log", "dump|verify [FROM[-TO]|DIR|SLICE] [--json] | tail [-n N] [-f] | export FILE [--from @POS|TIME]",
      "print or check the log", muster_log},
-    {"why", "JOB [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json]",
+    {"why", "JOB [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json]",
      "why a job waits or waited", muster_why},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json]",
      "what happens, a line each", muster_events},
     {"wait", "JOB [--state STATE] [--timeout SECONDS]", "until a job is in a state", muster_wait},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "when waiting jobs may start, learnt from how long jobs really ran; how good that was", muster_forecast},
-    {"diff", "--from TIME|@POS [--to TIME|@POS]", "what changed between two moments", muster_diff},
+    {"diff", "--from TIME|@POS [--to TIME|@POS] [--json]", "what changed between two moments", muster_diff},
     {"audit", "acts [--who USERS] [--since TIME] [--until TIME] [--json] | ...",
      "what people did; others by muster-history", muster_audit},
-    {"digest", "", "position, digest and chain of every controller", digest},
-    {"controller", "list | add | promote | remove | transfer | recover", "members of the cluster",
+    {"digest", "[--json]", "position, digest and chain of every controller", digest},
+    {"controller", "list [--json] | add | promote | remove | transfer | recover", "members of the cluster",
      controller},
     {"undo", "@POS[.N] --plan | --apply", "make up for what an administrator did", muster_undo},
     {"backup", "DIR", "all that a controller of this host knows, into DIR", backup},
-    {"node", "list | enroll NODE KEY | remove NODE", "keys of the nodes", node},
-    {"config", "get [KEY] | diff", "the configuration that the cluster holds", muster_config},
+    {"node", "list [--json] | enroll NODE KEY | remove NODE", "keys of the nodes", node},
+    {"config", "get [KEY|--json] | diff", "the configuration that the cluster holds", muster_config},
     {"bench", "submit [-c CLIENTS] [-n JOBS]", "submissions a second", muster_bench},
     {"key", "make DIR [NODE]", "draw the cluster's key, or a node's", key_make},
 };

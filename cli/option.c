@@ -474,14 +474,14 @@ int cli_each_cluster(struct cli *c, const struct cli_args *args, cli_cluster_fn 
 	int worst = 0;
 
 	if (!list)
-		return run(c, args, true);
+		return cli_model_list_end(c, run(c, args, true));
 	if (cli_conf_read(&c->arena, &own, &err) || cli_cluster_names(c, list, &names, &count, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
 	if (count == 1 && strcasecmp(names[0], own.cluster) == 0)
-		return run(c, args, true);
-	if (cli_model_wanted(args)) {
+		return cli_model_list_end(c, run(c, args, true));
+	if (count > 1 && cli_model_wanted(args) && !(c->command & (MU_SACCT | MU_SREPORT))) {
 		cli_error(c, "--json and --yaml show one cluster at a time");
 		return 1;
 	}
@@ -494,7 +494,9 @@ int cli_each_cluster(struct cli *c, const struct cli_args *args, cli_cluster_fn 
 			rc = run(c, args, i == 0);
 		worst = rc > worst ? rc : worst;
 	}
-	return worst;
+	if (count > 1)
+		c->pos = 0; /* No one position is that of all. */
+	return cli_model_list_end(c, worst);
 }
 
 int cli_take_at(struct cli *c, const struct cli_args *args, struct mu_err *err)

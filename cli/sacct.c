@@ -295,7 +295,7 @@ static bool beside_named(const struct sacct *s, const Mu__JobRow *j)
 static int list(struct sacct *s)
 {
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
-	struct cli_model model = {0};
+	struct cli_json *model = NULL;
 	struct mu_err err = {0};
 	void **rows;
 	size_t count;
@@ -318,8 +318,7 @@ static int list(struct sacct *s)
 	if (count)
 		qsort(rows, count, sizeof *rows, compare_rows);
 	if (json) {
-		cli_model_begin(s->cli, &model);
-		json_array(&model.json, "jobs");
+		model = cli_model_list(s->cli, "jobs");
 	} else if (!scripts && !s->more && !cli_args_has(s->args, OPT_noheader_acct)) {
 		cli_acct_heading(&s->format, &s->style, &out);
 	}
@@ -336,7 +335,7 @@ static int list(struct sacct *s)
 		if (!row->job || beside_named(s, row->job))
 			continue;
 		if (json)
-			cli_model_history(&model.json, s->cli, row);
+			cli_model_history(model, s->cli, row);
 		else if (scripts)
 			rc |= print_blob(s, row, env && !cli_args_has(s->args, OPT_batch_script));
 		else if (cli_args_has(s->args, OPT_acct_array))
@@ -347,10 +346,6 @@ static int list(struct sacct *s)
 			fwrite(out.data, 1, out.len, stdout);
 			mu_buf_reset(&out);
 		}
-	}
-	if (json) {
-		json_array_end(&model.json);
-		return cli_model_end(&model);
 	}
 	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
 	return rc;

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "cli/cli.h"
+#include "cli/model.h"
 #include "cli/sacctmgr.h"
 #include "proto/version.h"
 
@@ -78,6 +79,16 @@ int mgr_show_stats(struct mgr *m)
 	if (cli_ask_done(m->cli, &request, &reply, &err) || reply->answer_case != MU__REPLY__ANSWER_DIAG) {
 		cli_error(m->cli, "%s", err.code ? err.text : "A controller answered another question");
 		return 1;
+	}
+	if (m->model) {
+		for (size_t i = 0; i < reply->diag->n_metric; i++) {
+			json_object(m->model, NULL);
+			json_text(m->model, "name", reply->diag->metric[i]->name);
+			json_text(m->model, "labels", reply->diag->metric[i]->labels);
+			json_real(m->model, "value", reply->diag->metric[i]->value);
+			json_object_end(m->model);
+		}
+		return 0;
 	}
 	date_of(cli_now_usec(), date, sizeof date);
 	printf("*******************************************************************\n"

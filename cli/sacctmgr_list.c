@@ -426,7 +426,7 @@ static int open_list(struct listing *l, struct mgr *m, const struct cli_columns 
 			cli_error(m->cli, "%s", err.text);
 		return 1;
 	}
-	if (!cli_args_has(m->args, OPT_mgr_noheader))
+	if (!m->model && !cli_args_has(m->args, OPT_mgr_noheader))
 		cli_acct_heading(&l->format, &l->style, &l->out);
 	return 0;
 }
@@ -435,7 +435,13 @@ static void put(struct listing *l, const struct cli_mgr_cell *row)
 {
 	struct cli_cell cell = {.mgr = row, .cluster = l->m->cli->conf.cluster, .arena = &l->m->cli->arena};
 
-	cli_acct_row(&l->format, &l->style, &cell, &l->out);
+	if (!l->m->model) {
+		cli_acct_row(&l->format, &l->style, &cell, &l->out);
+		return;
+	}
+	json_object(l->m->model, NULL);
+	cli_model_columns(l->m->model, &l->format, &cell, "id");
+	json_object_end(l->m->model);
 }
 
 static int close_list(struct listing *l)
@@ -974,10 +980,8 @@ static int list_problems(struct mgr *m)
 	return 0;
 }
 
-int mgr_list(struct mgr *m, enum mgr_entity e)
+static int list(struct mgr *m, enum mgr_entity e)
 {
-	if (cli_model_wanted(m->args))
-		return mgr_list_json(m, e);
 	switch (e) {
 	case MGR_ACCOUNT:
 		return list_accounts(m);
@@ -1000,7 +1004,8 @@ int mgr_list(struct mgr *m, enum mgr_entity e)
 	case MGR_COORDINATOR:
 		return list_users(m);
 	case MGR_RUNAWAY:
-		printf("Runaway Jobs: No runaway jobs found on cluster %s\n", m->cli->conf.cluster);
+		if (!m->model)
+			printf("Runaway Jobs: No runaway jobs found on cluster %s\n", m->cli->conf.cluster);
 		return 0;
 	case MGR_CONFIGURATION:
 		return mgr_show_config(m);
@@ -1011,4 +1016,21 @@ int mgr_list(struct mgr *m, enum mgr_entity e)
 		break; /* refused by name before */
 	}
 	return 1;
+}
+
+int mgr_list(struct mgr *m, enum mgr_entity e)
+{
+	/* What has no data model of its own is written line by line. */
+	static const char *const lines[MGR_WCKEY + 1] = {[MGR_EVENT] = "events",
+							 [MGR_TRANSACTION] = "transactions",
+							 [MGR_TRES] = "TRES",
+							 [MGR_RUNAWAY] = "jobs",
+							 [MGR_STATS] = "statistics"};
+
+	if (!cli_model_wanted(m->args))
+		return list(m, e);
+	if (!lines[e])
+		return mgr_list_json(m, e);
+	m->model = cli_model_list(m->cli, lines[e]);
+	return cli_model_list_end(m->cli, list(m, e));
 }

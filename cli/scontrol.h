@@ -55,7 +55,7 @@ int scontrol_wait_job(struct scontrol *s, char **words, size_t count);
 int scontrol_listpids(struct scontrol *s, char **words, size_t count);
 int scontrol_reconfigure(struct scontrol *s);
 /* What CONFIG would change in the live queue (cli/life.c). Exit code. */
-int scontrol_plan(struct cli *c, Mu__Config *config);
+int scontrol_plan(struct cli *c, Mu__Config *config, bool model);
 
 /* Ids of "1,2_3 4" in words; 0 or a sentence. */
 int scontrol_ids(struct scontrol *s, char **words, size_t count, struct cli_job_id **ret, size_t *ret_count,

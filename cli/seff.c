@@ -6,6 +6,7 @@
 #include "cli/column.h"
 #include "cli/filter.h"
 #include "cli/life.h"
+#include "cli/model.h"
 #include "cli/option.h"
 #include "proto/states.h"
 
@@ -40,7 +41,28 @@ static double peak_mib(const Mu__HistRow *h)
 	return most;
 }
 
-static void print(struct cli *c, const Mu__HistRow *h)
+static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, double cpu_sec, double held_mib)
+{
+	struct cli_json *j = cli_model_list(c, "jobs");
+	int64_t wall = cli_job_elapsed_sec(h->job, c->now_usec);
+
+	json_object(j, NULL);
+	json_number(j, "job_id", h->job->id);
+	json_text(j, "user", h->job->user);
+	json_text(j, "state", mu_job_state_long(h->job->state));
+	json_number(j, "exit_code", h->job->exit_code);
+	json_number(j, "nodes", h->job->node_count);
+	json_number(j, "cpus", cpus);
+	json_number(j, "wall_sec", wall);
+	json_real(j, "cpu_sec", cpu_sec);
+	json_real(j, "cpu_percent", percent(cpu_sec, (double)wall * cpus));
+	json_real(j, "memory_held_mib", held_mib);
+	json_real(j, "memory_used_mib", peak_mib(h));
+	json_real(j, "memory_percent", percent(peak_mib(h), held_mib));
+	json_object_end(j);
+}
+
+static void print(struct cli *c, const Mu__HistRow *h, bool model)
 {
 	const Mu__JobRow *j = h->job;
 	char span[32];
@@ -58,9 +80,15 @@ static void print(struct cli *c, const Mu__HistRow *h)
 		held_mib += (double)j->alloc[i]->mem_mib;
 	}
 	cpus = cpus ? cpus : j->cpus_total;
-	printf("Job ID: %u\nCluster: %s\nUser/Group: %s/%s\nState: %s (exit code %d)\n", j->id,
-	       c->conf.cluster, j->user ? j->user : "?", j->group ? j->group : "?",
-	       mu_job_state_long(j->state), j->exit_code);
+	if (model) {
+		print_model(c, h, cpus, cpu_sec, held_mib);
+		return;
+	}
+	printf("Job ID: %u\n", j->id);
+	if (j->has_array_task)
+		printf("Array Job ID: %u_%u\n", j->array_job, j->array_task);
+	printf("Cluster: %s\nUser/Group: %s/%s\nState: %s (exit code %d)\n", c->conf.cluster,
+	       j->user ? j->user : "?", j->group ? j->group : "?", mu_job_state_long(j->state), j->exit_code);
 	if (j->node_count > 1)
 		printf("Nodes: %u\nCores per node: %u\n", j->node_count, cpus / j->node_count);
 	else
@@ -105,6 +133,9 @@ int cli_seff(struct cli *c, int argc, char **argv)
 		cli_error(c, "%s", err.code && err.code != MU_EJOBID ? err.text : "Job not found.");
 		return 1;
 	}
-	print(c, rows[n - 1]);
-	return 0;
+	while (n > 1 &&
+	       ((Mu__HistRow *)rows[n - 1])->job->id != id) /* The id of an array brings all its tasks. */
+		n--;
+	print(c, rows[n - 1], cli_model_wanted(&args));
+	return cli_model_list_end(c, 0);
 }

@@ -392,9 +392,9 @@ static int jobs_history(struct scontrol *s, const struct cli_job_id *id, size_t 
 	}
 	for (size_t i = 0; i < ids; i++)
 		rc |= life_task(s->cli, &id[i], false, &job) ? 1
-		      : s->trail			     ? life_trail(s->cli, job, stdout)
+		      : s->trail			     ? life_trail(s->cli, job, s->json, stdout)
 							     : life_job(s->cli, job, s->json, stdout);
-	return rc;
+	return cli_model_list_end(s->cli, rc);
 }
 
 static int show_jobs(struct scontrol *s, char **words, size_t count)

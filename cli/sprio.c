@@ -4,12 +4,18 @@
 
 #include "cli/column.h"
 #include "cli/filter.h"
+#include "cli/model.h"
 #include "cli/option.h"
 #include "proto/conf.h"
 
 #define FORMAT "%.15i %9r %.10Y %.10S %.10A %.10F %.10J %.10P %.10Q %20T"
 #define FORMAT_LONG "%.15i %9r %8u %.10Y %.10S %.10A %.10B %.10F %.10J %.10P %.10Q %.11N %20T"
 #define FORMAT_NORM "%.15i %9r %.10y %10S %10a %10f %10j %10p %10q %20t"
+#define FORMAT_MODEL "%i%r%u%o%n%Y%y%S%A%a%B%b%F%f%J%j%P%p%Q%q%N%T"
+#define FORMAT_MODEL_WEIGHTS "%S%A%B%F%J%P%Q%T"
+#define NUMBERS                                                                                         \
+	"jobid,priority,prioritynorm,site,age,agenorm,assoc,assocnorm,fairshare,fairsharenorm,jobsize," \
+	"jobsizenorm,partprio,partprionorm,qos,qosnorm,nice"
 
 #define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
 #define NUMBER(name, field)                                                     \
@@ -212,6 +218,20 @@ static int sort_rows(struct cli *c, const char *keys, void **rows, size_t n, str
 	return 0;
 }
 
+static int print_model(struct cli *c, const char *name, const struct cli_format *format, void **rows,
+		       size_t count)
+{
+	struct cli_json *j = cli_model_list(c, name);
+
+	for (size_t i = 0; i < count; i++) {
+		json_object(j, NULL);
+		cli_model_columns(j, format, &(struct cli_cell){.prio = rows[i], .arena = &c->arena},
+				  NUMBERS);
+		json_object_end(j);
+	}
+	return cli_model_list_end(c, 0);
+}
+
 int cli_sprio(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -227,6 +247,9 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	if (cli_begin(c, argc, argv, false, &args, &rc))
 		return rc;
 	const char *text = cli_args_value(&args, OPT_prio_format);
+	bool weights = cli_args_has(&args, OPT_prio_weights);
+	if (!text && cli_model_wanted(&args))
+		text = weights ? FORMAT_MODEL_WEIGHTS : FORMAT_MODEL;
 	if (!text)
 		text = cli_args_has(&args, OPT_prio_norm)    ? FORMAT_NORM
 		       : cli_args_has(&args, OPT_share_long) ? FORMAT_LONG
@@ -246,7 +269,7 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 		       mu_conf_get(conf, "PriorityType", "priority/basic"));
 		return 1;
 	}
-	if (!rc && !cli_args_has(&args, OPT_prio_weights))
+	if (!rc && !weights)
 		rc = cli_query_all(c, &ask, &mu__priority_row__descriptor, &rows, &n, &err);
 	if (!rc && cli_args_has(&args, OPT_prio_sort))
 		rc = sort_rows(c, cli_args_value(&args, OPT_prio_sort), rows, n, &err);
@@ -254,16 +277,18 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	if (weights) {
+		rows = mu_arena_alloc(&c->arena, sizeof *rows);
+		rows[n++] = mu_arena_alloc(&c->arena, sizeof(Mu__PriorityRow));
+		weights_row(c, conf, rows[0]);
+	}
+	if (cli_model_wanted(&args))
+		return print_model(c, weights ? "weights" : "jobs", &format, rows, n);
 	if (!cli_args_has(&args, OPT_noheader))
 		cli_table_heading(&format, &out);
-	if (cli_args_has(&args, OPT_prio_weights)) {
-		Mu__PriorityRow row;
-		weights_row(c, conf, &row);
-		cli_table_row(&format, &(struct cli_cell){.prio = &row, .arena = &c->arena}, &out);
-	}
 	for (size_t i = 0; i < n; i++)
 		cli_table_row(&format, &(struct cli_cell){.prio = rows[i], .arena = &c->arena}, &out);
-	if (!n && (ask.n_job || ask.n_uid) && !cli_args_has(&args, OPT_prio_weights)) {
+	if (!n && (ask.n_job || ask.n_uid)) {
 		printf("Unable to find jobs matching user/id(s) specified\n");
 		return 0;
 	}

@@ -610,7 +610,7 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	int rc;
 
 	(void)first;
-	if (c->many)
+	if (c->many && !cli_model_wanted(args))
 		printf("CLUSTER: %s\n", c->conf.cluster);
 	if (prepare(&q, &err))
 		return load_error(c, &err);

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "cli/filter.h"
+#include "cli/model.h"
 #include "proto/base/map.h"
 #include "proto/states.h"
 
@@ -240,6 +241,7 @@ struct sreport {
 	struct cli_acct_style style;
 	struct report_rows rows;
 	struct mu_buf out;
+	struct cli_json *model; /* takes the lines instead; NULL: text */
 };
 
 static int read_report(struct sreport *s, const char *family, const char *report, struct mu_err *err)
@@ -358,6 +360,10 @@ static int read_options(struct sreport *s, struct mu_err *err)
 		}
 	if (unit)
 		return mu_fail(err, MU_EINVAL, "Invalid time format: %s", unit);
+	if (s->unit >= U_SEC_PER && cli_model_wanted(s->args))
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "--json and --yaml give one number a column: -t Seconds, Minutes, Hours or Percent");
 	s->sums.tres = cli_split(&s->cli->arena, tres ? tres : "cpu", &s->sums.tress);
 	if (!s->sums.tress || s->sums.tress > REPORT_TRES_MAX)
 		return mu_fail(err, MU_EINVAL, "Between 1 and %d resources can be reported at once", REPORT_TRES_MAX);
@@ -443,6 +449,30 @@ static int read_window(struct sreport *s, struct mu_err *err)
 
 /* ---- lines ---- */
 
+#define NUMBERS                                                                                              \
+	"used,energy,jobs,unused,cost,allocated,down,planneddown,idle,planned,reported,trescount,totaltime," \
+	"share,size0,size1,size2,size3,size4,size5,size6,size7,size8,size9"
+
+/* What title and headings say stands in each. */
+static void model_line(struct sreport *s, const struct cli_cell *cell)
+{
+	struct cli_json *j = s->model;
+
+	json_object(j, NULL);
+	cli_model_columns(j, &s->format, cell, NUMBERS);
+	json_text(j, "tres", cell->report->tres);
+	json_text(j, "unit", cell->report->counts_jobs ? "Jobs" : s->unit_heading);
+	json_number(j, "from", s->from / 1000000);
+	json_number(j, "to", s->to / 1000000);
+	if (s->kind == K_SIZES) {
+		json_array(j, "grouping");
+		for (size_t i = 0; i < s->sums.borders; i++)
+			json_number(j, NULL, s->border[i]);
+		json_array_end(j);
+	}
+	json_object_end(j);
+}
+
 static void line(struct sreport *s, struct cli_report *r, const char *tres, int64_t total)
 {
 	struct cli_cell cell = {.cluster = s->cli->conf.cluster, .report = r, .arena = &s->cli->arena};
@@ -450,7 +480,10 @@ static void line(struct sreport *s, struct cli_report *r, const char *tres, int6
 	r->tres = tres;
 	r->total = total;
 	r->unit = s->unit;
-	cli_acct_row(&s->format, &s->style, &cell, &s->out);
+	if (s->model)
+		model_line(s, &cell);
+	else
+		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
 
 /* A line for each TRES of which the group had any. */
@@ -747,6 +780,8 @@ static int prepare(struct sreport *s, struct mu_err *err)
 		rc = read_format(s, err);
 	if (!rc)
 		rc = cli_check_clusters(s->cli, args, err);
+	if (!rc)
+		rc = cli_take_at(s->cli, args, err);
 	s->sums.rows = &s->rows;
 	s->sums.filter = &s->filter;
 	s->sums.count_jobs = s->print_jobs;
@@ -763,9 +798,11 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	if (first)
+	if (cli_model_wanted(args))
+		s.model = cli_model_list(c, "report");
+	if (first && !s.model)
 		print_title(&s);
-	if (first && !cli_args_has(args, OPT_report_noheader))
+	if (first && !s.model && !cli_args_has(args, OPT_report_noheader))
 		cli_acct_heading(&s.format, &s.style, &s.out);
 	print_lines(&s);
 	fwrite(s.out.data ? (char *)s.out.data : "", 1, s.out.len, stdout);

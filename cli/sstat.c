@@ -8,6 +8,7 @@
 #include "cli/array.h"
 #include "cli/column.h"
 #include "cli/door.h"
+#include "cli/model.h"
 #include "cli/option.h"
 #include "proto/hostlist.h"
 #include "proto/pb.h"
@@ -111,6 +112,8 @@ static int read_format(struct sstat *s, struct mu_err *err)
 
 	for (size_t i = 0; i < SHOWN_BY_DEFAULT; i++)
 		mu_buf_printf(&all, "%s%s", i ? "," : "", shown[i]);
+	if (cli_args_has(s->args, OPT_pidformat) && cli_model_wanted(s->args))
+		return mu_fail(err, MU_EINVAL, "--pidformat knows no --json and --yaml");
 	if (cli_args_has(s->args, OPT_pidformat))
 		text = FORMAT_PIDS;
 	if (cli_args_has(s->args, OPT_parsable_acct) || cli_args_has(s->args, OPT_parsable2)) {
@@ -219,7 +222,10 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 				.pids = e->pids.len ? (char *)e->pids.data : "",
 				.arena = &s->cli->arena};
 
-	cli_acct_row(&s->format, &s->style, &cell, &s->out);
+	if (cli_model_wanted(s->args))
+		cli_model_step(cli_model_list(s->cli, "steps"), &e->row);
+	else
+		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
 
 /* Of one job: the step that was named, all with -a, else the lowest number, or the batch script. */
@@ -279,7 +285,10 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	if (!cli_args_has(&args, OPT_noheader_acct))
+	c->pin = false; /* Nodes know the present alone. */
+	if (cli_model_wanted(&args))
+		(void)cli_model_list(c, "steps");
+	else if (!cli_args_has(&args, OPT_noheader_acct))
 		cli_acct_heading(&s.format, &s.style, &s.out);
 	rc = 0;
 	for (size_t i = 0; i < args.count + args.word_count; i++) {
@@ -296,5 +305,5 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 	fwrite(s.out.data ? (char *)s.out.data : "", 1, s.out.len, stdout);
 	mu_buf_free(&s.out);
 	free(s.seen);
-	return rc;
+	return cli_model_list_end(c, rc);
 }

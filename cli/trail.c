@@ -6,6 +6,7 @@
 
 #include "cli/filter.h"
 #include "cli/life.h"
+#include "cli/model.h"
 #include "proto/states.h"
 
 enum { TO_BATCH = 1, TO_ALL = 2 }; /* JobRow.signal_flags */
@@ -13,7 +14,7 @@ enum { TO_BATCH = 1, TO_ALL = 2 }; /* JobRow.signal_flags */
 struct mark {
 	int64_t usec;
 	uint64_t order; /* among marks of one moment */
-	char *text;
+	char *what, *cause;
 };
 
 struct trail {
@@ -32,8 +33,8 @@ static void add(struct trail *t, int64_t usec, const char *what, const char *cau
 		t->mark = more;
 		t->cap = 2 * (t->cap + 16);
 	}
-	t->mark[t->count] =
-	    (struct mark){usec, t->count, mu_arena_printf(&t->c->arena, "%-48s  %s", what, cause)};
+	t->mark[t->count] = (struct mark){usec, t->count, mu_arena_strdup(&t->c->arena, what),
+					  mu_arena_strdup(&t->c->arena, cause)};
 	t->count++;
 }
 
@@ -167,7 +168,22 @@ static int take_steps(struct trail *t, uint32_t job, struct mu_err *err)
 	return code;
 }
 
-int life_trail(struct cli *c, uint32_t job, FILE *out)
+static int put_model(const struct trail *t, uint32_t job)
+{
+	struct cli_json *j = cli_model_list(t->c, "trail");
+
+	for (size_t i = 0; i < t->count; i++) {
+		json_object(j, NULL);
+		json_number(j, "job_id", job);
+		json_number(j, "time_usec", t->mark[i].usec);
+		json_text(j, "what", t->mark[i].what);
+		json_text(j, "cause", t->mark[i].cause);
+		json_object_end(j);
+	}
+	return 0;
+}
+
+int life_trail(struct cli *c, uint32_t job, bool json, FILE *out)
 {
 	struct trail t = {.c = c};
 	struct mu_err err = {0};
@@ -179,10 +195,13 @@ int life_trail(struct cli *c, uint32_t job, FILE *out)
 	}
 	if (t.count)
 		qsort(t.mark, t.count, sizeof *t.mark, by_time);
+	if (json)
+		return put_model(&t, job);
 	fprintf(out, "JobId=%u\n", job);
 	for (size_t i = 0; i < t.count; i++) {
 		mu_date_print(t.mark[i].usec, &cli_zone, when);
-		fprintf(out, "%s.%06d  %s\n", when, (int)(t.mark[i].usec % 1000000), t.mark[i].text);
+		fprintf(out, "%s.%06d  %-48s  %s\n", when, (int)(t.mark[i].usec % 1000000), t.mark[i].what,
+			t.mark[i].cause);
 	}
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "cli/dump.h"
 #include "cli/filter.h"
 #include "cli/life.h"
+#include "cli/model.h"
 #include "cli/muster.h"
 #include "proto/states.h"
 #include "proto/why.h"
@@ -207,10 +208,11 @@ static int read_by(struct cli *c, const char *text, Mu__Query *ask)
 
 int muster_why(struct cli *c, size_t count, char **words)
 {
-	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL;
+	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL;
 	const struct muster_word list[] = {{"before", MUSTER_VALUE, &before},
 					   {"what-would-help", MUSTER_MAYBE, &help},
 					   {"at", MUSTER_VALUE, &at},
+					   {"as-of", MUSTER_FLAG, &as_of},
 					   {"json", MUSTER_FLAG, &json}};
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
@@ -236,6 +238,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	c->as_of = as_of && !json;
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_WHY;
 	cli_filter_job(c, &ask, id);
@@ -249,11 +252,10 @@ int muster_why(struct cli *c, size_t count, char **words)
 	}
 	const Mu__WhyRow *why = rows[0];
 	if (json) {
-		struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
-		struct cli_json j = {.out = &out};
-		cli_dump_json(&j, NULL, &why->base);
-		printf("%.*s\n", (int)out.len, (char *)out.data);
-		return 0;
+		struct cli_model m = {0};
+		cli_model_begin(c, &m);
+		cli_dump_members(&m.json, &why->base);
+		return cli_model_end(&m);
 	}
 	print_head(why);
 	if (why->wait)

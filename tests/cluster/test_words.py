@@ -40,7 +40,7 @@ def test_words_json(t):
     old = json.loads(c.run("squeue", "--json=v0.0.40").ok().out)["jobs"][0]["job_resources"]
     equal((old["nodes"], old["allocated_nodes"][0]["nodename"]), ("n1", "n1"), "nodes of a job in the model before")
     c.run("scontrol", "show", "topology", "--json").refused("show topology knows no --json")
-    c.run("sacctmgr", "show", "tres", "--json").refused("--json and --yaml show accounts")
+    c.run("sacctmgr", "show", "problems", "--json").refused("no --json")
     c.run("sacctmgr", "dump", "file=/dev/null", "--json").refused("are for what shows")
     c.run("scancel", job).ok()
 
