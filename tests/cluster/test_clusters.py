@@ -1,5 +1,6 @@
 """Several clusters, one account: a follower keeps the history of each and answers for all, also while one is away."""
 import json
+import json
 import os
 import signal
 import subprocess
@@ -53,6 +54,11 @@ def test_clusters(t):
     seen = dict(line.split("|") for line in a.run("sreport", *window, "all_clusters").ok().out.splitlines())
     for c, name in ((a, A), (b, B)):
         equal({name: seen[name]}, dict(line.split("|") for line in c.run("sreport", *window).ok().out.splitlines()), "the use of %s" % name)
+    said = json.loads(a.run("sacct", "-M", A + "," + B, "-S", "now-1hour", "--json").ok().out)
+    equal([job["cluster"] for job in said["jobs"]], [A, B], "the clusters of one JSON answer")
+    said = json.loads(a.run("sreport", "--json", *window, "all_clusters").ok().out)
+    equal({line["cluster"]: str(line["used"]) for line in said["report"]}, seen, "the use of both as JSON")
+    equal(json.loads(a.run("squeue", "-M", B, "--json").ok().out)["meta"]["slurm"]["cluster"], B, "whose queue it is")
     # Listings come cluster by cluster, and the follower changes nothing in any.
     held = b.sbatch("-H", "--wrap", "true", user=USER)
     wait_until("the waiting job", 60, lambda: str(held) in a.run("squeue", "-h", "-M", B, "-o", "%i").out.split())

@@ -53,6 +53,7 @@ def test_whatif(t):
     equal((other["sooner"], other["later"], other["moved"]), (1, 1, 2), "other starts of %s, begun %s" % (other["accounts"], begun))
     check(other["assumed"] == 0, "run times were invented: %s", other)
     check(open(picture).read().endswith("</svg>\n"), "the picture is not whole")
+    equal(told(c, "--set", "PriorityType=priority/basic")["moved"], 2, "what moves where a key is set back to its default")
     more = told(c, "--add-nodes", "n[7-8]=n1")
     check(more["later"] == 0 and more["sooner"] == 2 and more["all"]["what_if"]["wait_p99"] < 1, "with more nodes: %s", more["all"])
     said = c.run("muster", "whatif", os.path.join(c.dir, "state", "c1"), "--from", "@1", "--set", "PriorityWeightFairshare=0").ok().out
