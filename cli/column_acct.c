@@ -63,7 +63,7 @@ static int64_t end_of(const struct cli_cell *c)
 {
 	int64_t t = is_step(c) ? c->step->end_usec : cli_job_end(c->job);
 
-	if (t && c->to_usec && t > c->to_usec)
+	if (c->to_usec && (t ? t > c->to_usec : start_of(c) && c->to_usec < c->now_usec))
 		return c->to_usec;
 	return t;
 }

@@ -16,10 +16,13 @@ struct thing {
 	char *name;
 	char **line;
 	size_t lines;
+	bool passed; /* a job that is there at neither moment */
 };
 struct side {
 	struct thing *v;
 	size_t count;
+	uint64_t pos;
+	int64_t usec;
 };
 
 static const struct what {
@@ -158,11 +161,43 @@ static int load(struct cli *c, const struct what *w, const char *at, struct side
 	int rc = cli_query_all(c, &ask, w->type, &rows, &n, err);
 	if (rc)
 		return rc;
+	ret->pos = c->pos;
+	ret->usec = c->now_usec;
 	ret->v = mu_arena_alloc(&c->arena, (n + 1) * sizeof *ret->v);
 	for (size_t i = 0; i < n; i++)
 		make_thing(c, w, rows[i], &ret->v[ret->count++]);
 	if (n)
 		qsort(ret->v, n, sizeof *ret->v, by_name);
+	return 0;
+}
+
+/* Adds to IS the jobs that came behind WAS and have left the queue again: only the accounts have them. */
+static int load_passed(struct cli *c, const struct what *w, const struct side *was, struct side *is,
+		       struct mu_err *err)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+	size_t n, queued = is->count;
+	void **rows;
+
+	ask.has_what = ask.has_slim = ask.slim = ask.has_from_usec = ask.has_to_usec = 1;
+	ask.what = MU__WHAT__WHAT_ACCT;
+	ask.from_usec = was->usec;
+	ask.to_usec = is->usec;
+	int rc = cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &n, err);
+	if (rc)
+		return rc;
+	is->v = memcpy(mu_arena_alloc(&c->arena, (queued + n + 1) * sizeof *is->v), is->v,
+		       queued * sizeof *is->v);
+	for (size_t i = 0; i < n; i++) {
+		const Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
+		struct thing t = {.passed = true};
+		if (!j || j->submit_pos <= was->pos || !j->end_pos || j->end_pos > is->pos)
+			continue;
+		make_thing(c, w, j, &t);
+		if (!bsearch(&t, is->v, queued, sizeof t, by_name))
+			is->v[is->count++] = t;
+	}
+	qsort(is->v, is->count, sizeof *is->v, by_name);
 	return 0;
 }
 
@@ -174,7 +209,7 @@ static size_t print_whole(const struct what *w, const struct thing *t, char sign
 	for (size_t i = 0;
 	     i < t->lines && (w->what == MU__WHAT__WHAT_JOBS || w->what == MU__WHAT__WHAT_NODES); i++)
 		printf("%s %s", i ? "," : ":", t->line[i]);
-	printf("\n");
+	printf("%s\n", t->passed ? " (came and went)" : "");
 	return 1;
 }
 
@@ -223,7 +258,7 @@ static size_t put_change(struct cli_json *j, const struct what *w, const struct 
 	json_object(j, NULL);
 	json_text(j, "kind", w->word);
 	json_text(j, "name", a ? a->name : b->name);
-	json_text(j, "change", !a ? "came" : !b ? "went" : "changed");
+	json_text(j, "change", !a ? (b->passed ? "came and went" : "came") : !b ? "went" : "changed");
 	json_array(j, "was");
 	only(j, a, b);
 	json_array_end(j);
@@ -276,6 +311,8 @@ int muster_diff(struct cli *c, size_t count, char **words)
 		rc = load(c, &whats[i], a, &was, &err);
 		if (!rc)
 			rc = load(c, &whats[i], b, &is, &err);
+		if (!rc && whats[i].what == MU__WHAT__WHAT_JOBS && was.pos < is.pos)
+			rc = load_passed(c, &whats[i], &was, &is, &err);
 		if (!rc)
 			differ += compare(json ? cli_model_list(c, "changes") : NULL, &whats[i], &was, &is);
 	}

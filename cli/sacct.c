@@ -329,7 +329,7 @@ static int list(struct sacct *s)
 			continue;
 		/* Without -D a job's last attempt is shown. */
 		if (!s->duplicates && next && next->job && next->job->id == row->job->id &&
-		    next->job->attempt > row->job->attempt)
+		    (s->query.duplicates || next->job->attempt > row->job->attempt))
 			continue;
 		row->job = cli_job_named(&s->cli->arena, row->job, s->id, s->ids);
 		if (!row->job || beside_named(s, row->job))
@@ -570,6 +570,10 @@ static int prepare(struct sacct *s, struct mu_err *err)
 		rc = read_units(s, err);
 	if (!rc)
 		rc = read_people(s, err);
+	/* Who ran or waited then may have been requeued since: the last run that fits is shown. */
+	for (size_t i = 0; i < s->query.n_state && cli_args_has(args, OPT_starttime); i++)
+		if (s->query.state[i] == JOB_RUNNING || s->query.state[i] == JOB_PENDING)
+			s->query.has_duplicates = s->query.duplicates = 1;
 	if (!rc)
 		rc = cli_check_clusters(s->cli, args, err);
 	if (!rc && cli_args_has(args, OPT_list_nodelist_acct))

@@ -5,7 +5,7 @@ import time
 
 from harness import USER, check, equal, test, wait_until
 
-SETTINGS = {"PriorityType": "priority/multifactor", "PriorityWeightJobSize": "10000", "KillWait": "2"}
+SETTINGS = {"PriorityType": "priority/multifactor", "PriorityWeightJobSize": "10000", "KillWait": "2", "MinJobAge": "2"}
 WINDOW = ("-t", "sec", "start=now-1hour", "end=now+1hour")
 
 
@@ -40,6 +40,7 @@ def accounts(c, wide, array):
     second = int(time.time())
     said = model(c, "squeue", "--at", time.strftime("%Y-%m-%dT%H:%M:%S", time.localtime(second)))
     equal(said["meta"]["as_of"]["now_usec"], second * 1000000, "the clock of a past moment")
+    check(fields(c, wide, "End", "-T", "-S", "now-1hour", "-E", "now-1seconds") != "Unknown", "-T leaves a run open")
 
 
 def models(c, wide, waits):
@@ -142,5 +143,6 @@ def test_past(t):
     c.run("scontrol", "update", "nodename=n2", "state=down", "reason=broken", "fenced").ok()
     wait_until("an empty queue", 60, lambda: not out(c, "squeue", "-h"))
     equal(fields(c, wide, "State,FailedNode"), "NODE_FAIL|n2", "the end of the job")
+    wait_until("a job that has left among the changes", 60, lambda: "(came and went)" in c.run("muster", "diff", "--from", "@3").out)
     conditions(c)
     removed(c)

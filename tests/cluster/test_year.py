@@ -167,6 +167,8 @@ def accounts(t, name, events):
         want = {span["job"] for span in events.spans if span["begin"] < end and span["end"] > begin}
         lone = {span["job"] for span in events.spans if span["begin"] == end or span["end"] == begin}
         equal(set(map(int, said)) - lone, want - lone, "who ran in %s from %s to %s" % (zone, first, last))
+        once = good(run(t, "cli/muster", "sacct", "-M", name, "-aXnP", "-s", "RUNNING", "-S", first, "-E", last, "-o", "JobIDRaw", zone=zone)).split()
+        equal(sorted(once), sorted(set(said)), "the same without -D")
     said = good(run(t, "cli/muster", "sacct", "-M", name, "-a", "-X", "-D", "-n", "-P", "-S", "2025-09-01", "-o", "JobIDRaw,ElapsedRaw,CPUTimeRAW,Partition,Start,End"))
     rows = sorted(tuple(line.split("|")) for line in said.splitlines() if line.split("|")[4] not in ("Unknown", "None"))
     form = lambda at: datetime.datetime.fromtimestamp(at, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S")
