@@ -231,6 +231,19 @@ static int read_job(struct events *v, const char *word)
 	return 0;
 }
 
+static int check_kinds(struct cli *c, const char *list, struct mu_err *err)
+{
+	size_t n;
+	char **kind = cli_split(&c->arena, list, &n);
+
+	for (size_t i = 0; i < n; i++)
+		if (!protobuf_c_message_descriptor_get_field_by_name(&mu__event__descriptor, kind[i]))
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "\"%s\" is no kind of event, as submitted, decided and node_update are", kind[i]);
+	return 0;
+}
+
 int muster_events(struct cli *c, size_t count, char **words)
 {
 	const char *from = NULL, *to = NULL, *kind = NULL, *user = NULL, *job = NULL, *node = NULL,
@@ -263,9 +276,14 @@ int muster_events(struct cli *c, size_t count, char **words)
 	if (job && read_job(&v, job))
 		return 1;
 	v.bounded = limit != NULL;
-	v.left = limit ? strtoull(limit, NULL, 10) : 0;
 	struct muster_pages pages = {.cli = c, .follow = v.follow, .page = take_page, .arg = &v};
-	int rc = cli_open(c, &err);
+	int64_t most = 0;
+	int rc = limit ? mu_number_parse("--count", limit, 0, INT64_MAX, &most, &err) : 0;
+	v.left = (uint64_t)most;
+	if (!rc && kind)
+		rc = check_kinds(c, kind, &err);
+	if (!rc)
+		rc = cli_open(c, &err);
 	if (!rc)
 		rc = read_from(&v, from, &err);
 	if (!rc && to)

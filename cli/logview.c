@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "cli/dump.h"
 #include "cli/muster.h"
@@ -211,7 +212,8 @@ int muster_log(struct cli *c, size_t count, char **words)
 	}
 	v.verify = strcmp(verb, "verify") == 0;
 	for (size_t i = 1; i < count; i++) {
-		if (strchr(words[i], '/') || words[i][0] == '.')
+		if (strchr(words[i], '/') || words[i][0] == '.' ||
+		    access(mu_arena_printf(&c->arena, "%s/view", words[i]), F_OK) == 0)
 			return muster_history(c, "log", count, words);
 		if (strcmp(words[i], "--json") == 0)
 			v.json = true;

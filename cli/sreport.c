@@ -319,6 +319,11 @@ static bool is_tres(const char *name)
 	return strncasecmp(name, "gres/", 5) == 0;
 }
 
+static bool of_nodes(const struct sreport *s)
+{
+	return s->kind == K_CLUSTER || s->kind == K_NODES || s->kind == K_RESERVATION;
+}
+
 /* -T ALL: whatever the rows have. */
 static int all_tres(struct sreport *s, struct mu_err *err)
 {
@@ -332,9 +337,8 @@ static int all_tres(struct sreport *s, struct mu_err *err)
 	for (size_t i = 0; i < s->rows.count; i++)
 		for (size_t k = 0; k < s->rows.row[i]->n_used; k++) {
 			char *name = s->rows.row[i]->used[k]->name;
-			bool of_nodes =
-			    s->kind == K_CLUSTER || s->kind == K_NODES || s->kind == K_RESERVATION;
-			if ((of_nodes && s->rows.row[i]->kind == ROW_JOBS) || mu_map_put_str(&seen, name, s))
+			if ((of_nodes(s) && s->rows.row[i]->kind == ROW_JOBS) ||
+			    mu_map_put_str(&seen, name, s))
 				continue;
 			if (s->sums.tress == REPORT_TRES_MAX)
 				return mu_fail(err, MU_ELIMIT,
@@ -373,6 +377,11 @@ static int read_options(struct sreport *s, struct mu_err *err)
 			    err, MU_EINVAL,
 			    "Invalid TRES: %s (cpu, mem, node, billing, energy, gres/NAME[:TYPE], or ALL)",
 			    s->sums.tres[i]);
+	for (size_t i = 0; i < s->sums.tress && of_nodes(s); i++)
+		if (strcasecmp(s->sums.tres[i], "billing") == 0)
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "billing is counted of jobs, not of nodes: see cluster AccountUtilizationByUser");
 	if (plain || bare)
 		s->style = (struct cli_acct_style){.delimiter = "|", .trail = !bare};
 	return s->prices_path ? report_prices_read(s->cli, s->prices_path, &s->price, &s->prices, err) : 0;
