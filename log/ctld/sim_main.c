@@ -88,7 +88,7 @@ static void options(struct args *a, int argc, char **argv)
 			a->stay = true;
 		else if (o == OPT_YEAR)
 			a->year = true;
-		else if (words[o])
+		else if ((size_t)o < sizeof words / sizeof *words && words[o])
 			*words[o] = optarg;
 		else
 			*numbers[o] = number(longs[at].name, optarg, o == OPT_SEED ? 0 : 1,
