@@ -26,6 +26,7 @@ def test_whatif(t):
         c.run("sacctmgr", "-i", "add", "user", "root", "account=" + account).ok()
     used = c.sbatch("-A", "heavy", "--exclusive", "-t5", "--wrap", "sleep 2")
     c.wait_ended(used)
+    c.run("sacctmgr", "-i", "add", "account", "third").ok()  # Shares are made anew at once, not after PriorityCalcPeriod.
     gate = os.path.join(c.dir, "gate")
     holder = c.sbatch("-A", "heavy", "--exclusive", "-t5", "--wrap", "while [ ! -e %s ]; do sleep 0.1; done" % gate)
     wait_until("the node is taken", 20, lambda: c.states(holder)[holder][0] == "RUNNING")
