@@ -148,6 +148,12 @@ bool mgr_user_wanted(const struct mgr *m, const Mu__UserRow *u);
 bool mgr_assoc_wanted(const struct mgr *m, const Mu__AssocRow *a);
 bool mgr_qos_wanted(const struct mgr *m, const Mu__QosRow *q);
 bool mgr_cluster_wanted(const struct mgr *m);
+/* ---- sacctmgr_past.c ---- */
+enum { MGR_LINE_WORDS = 8 };
+typedef void (*mgr_line_fn)(void *arg, const char *const word[MGR_LINE_WORDS]);
+/* Calls PUT for each MGR_TRANSACTION or MGR_EVENT that the line asks for, with words (borrowed for the call)
+ * as columns.def numbers them. 0, MU_EINVAL for a time that is none, or why nobody answered. */
+int mgr_past(struct mgr *m, enum mgr_entity e, mgr_line_fn put, void *arg, struct mu_err *err);
 /* ---- sacctmgr_info.c: exit codes ---- */
 int mgr_show_config(struct mgr *m);
 int mgr_show_stats(struct mgr *m);
