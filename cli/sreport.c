@@ -62,6 +62,7 @@ AMOUNT(used)
 AMOUNT(unused)
 AMOUNT(allocated)
 AMOUNT(down)
+AMOUNT(planned_down)
 AMOUNT(idle)
 AMOUNT(planned)
 #define KEY(name, which)                                                                     \
@@ -121,10 +122,6 @@ GET(tres_count)
 	int64_t sec = (c->report->end_usec - c->report->start_usec) / 1000000;
 
 	mu_buf_printf(out, "%" PRId64, sec > 0 ? c->report->total / sec : 0);
-}
-GET(planned_down)
-{
-	put_amount(c->report, 0, out);
 }
 GET(energy)
 {
@@ -515,7 +512,9 @@ static void print_cluster(struct sreport *s)
 		int64_t total = report_total(&s->rows, ROW_CLUSTER, tres), planned = report_total(&s->rows, ROW_WAITED, tres), free;
 		r.allocated = report_total(&s->rows, ROW_NODE, tres);
 		r.down = report_total(&s->rows, ROW_DOWN, tres);
-		free = total - r.allocated - r.down;
+		int64_t maint = report_total(&s->rows, ROW_MAINT, tres);
+		r.planned_down = maint > 0 ? maint : 0; /* Jobs that share may hold more than there is. */
+		free = total - r.allocated - r.down - r.planned_down;
 		r.planned = planned < free ? planned : free > 0 ? free : 0;
 		r.idle = free - r.planned;
 		line(s, &r, tres, total);

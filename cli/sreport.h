@@ -13,7 +13,15 @@ enum { REPORT_SIZES = 10, REPORT_TRES_MAX = 64, REPORT_PRICES_MAX = 10000 };
 enum report_unit { U_SECONDS, U_MINUTES, U_HOURS, U_PERCENT, U_SEC_PER, U_MIN_PER, U_HOUR_PER };
 /* What jobs are grouped by; several together. */
 enum report_key { BY_ACCOUNT, BY_USER, BY_WCKEY, BY_PARTITION, BY_QOS, BY_RESERVATION, REPORT_KEYS };
-enum report_row { ROW_JOBS = 1, ROW_NODE, ROW_CLUSTER, ROW_DOWN, ROW_WAITED, ROW_RESERVATION }; /* UsageRow.kind */
+enum report_row {
+	ROW_JOBS = 1,
+	ROW_NODE,
+	ROW_CLUSTER,
+	ROW_DOWN,
+	ROW_WAITED,
+	ROW_RESERVATION,
+	ROW_MAINT
+}; /* UsageRow.kind */
 
 typedef __int128 report_cost; /* millionths of the currency times 3,600: exact */
 
@@ -24,7 +32,7 @@ struct cli_report {
 	int depth;		/* of an account in the tree, for its indentation */
 	int64_t used, unused;	/* TRES-seconds */
 	int64_t total;		/* of the cluster, or of what the line is about */
-	int64_t allocated, down, idle, planned;
+	int64_t allocated, down, planned_down, idle, planned;
 	int64_t size[REPORT_SIZES];
 	int64_t start_usec, end_usec;
 	uint64_t flags, jobs;

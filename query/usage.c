@@ -24,11 +24,16 @@ enum { GROUPS_MAX = 1000000, NODE_LIFE_MAX = 20000, RESV_LIFE_MAX = 100000, SPAN
 struct down {
 	int64_t from, to; /* seconds */
 };
+struct maint { /* a time in which it is kept for maintenance, and not down */
+	struct maint *next;
+	struct down span;
+};
 struct node {
 	char *name;
 	int64_t known; /* seconds of the window in which it was there */
 	struct down *down;
 	size_t downs;
+	struct maint *maint;
 	bool went;
 	Mu__NodeRow *row;
 	Mu__UsageRow *use;    /* what jobs held of it */
@@ -43,6 +48,7 @@ struct usage {
 	struct mu_map group, node, resv; /* resv: name and start */
 	Mu__UsageRow *others; /* what is not shown to the caller */
 	Mu__UsageRow *waited; /* what eligible jobs asked for while they waited */
+	Mu__UsageRow *maint;  /* what was kept for maintenance, and no job held */
 	struct still *still;  /* when the job that is looked at was suspended */
 	size_t stills;
 	size_t groups;
@@ -265,6 +271,8 @@ static void node_held(struct usage *u, const Mu__JobRow *j, const Mu__AllocNode 
 	if (!n)
 		return;
 	add_alloc(u, n->use, alloc, sec);
+	for (const struct maint *m = n->maint; m; m = m->next)
+		add_alloc(u, u->maint, alloc, -held_sec(u, j, m->span.from, m->span.to));
 	for (size_t i = 0; i < n->downs; i++) {
 		int64_t from = n->down[i].from > u->from ? n->down[i].from : u->from;
 		int64_t to = n->down[i].to < u->to ? n->down[i].to : u->to;
@@ -481,6 +489,36 @@ static void keep_node(struct usage *u, Mu__UsageRow *r, const struct node *n, ui
 			 sec * (int64_t)row->gres[i]->count);
 }
 
+/* Takes out of FREE what TAKEN has of its beginning, or else what lies from TAKEN on. */
+static void clip(struct down *free, struct down taken)
+{
+	if (taken.from <= free->from && taken.to > free->from)
+		free->from = taken.to;
+	else if (taken.from > free->from && taken.from < free->to)
+		free->to = taken.from;
+}
+
+/* N is kept for maintenance from FROM to TO, seconds. What is down, or kept by another, counts there. */
+static void keep_for_maint(struct usage *u, struct node *n, int64_t from, int64_t to)
+{
+	from = from > u->from ? from : u->from;
+	to = to < u->to ? to : u->to;
+	while (from < to) {
+		struct down free = {from, to};
+		for (size_t i = 0; i < n->downs; i++)
+			clip(&free, n->down[i]);
+		for (const struct maint *m = n->maint; m; m = m->next)
+			clip(&free, m->span);
+		if (free.from > from) {
+			from = free.from;
+			continue;
+		}
+		n->maint = mu_arena_dup(u->a->arena, &(struct maint){n->maint, free}, sizeof *n->maint);
+		keep_node(u, u->maint, n, 0, free.to - free.from);
+		from = free.to;
+	}
+}
+
 static uint64_t count_cpus(const char *list)
 {
 	struct mu_bits bits = {0};
@@ -522,9 +560,11 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, int64_t begin
 	r->flags = v->flags;
 	r->nodes = copy(u, v->nodes);
 	for (size_t i = 0; i < count; i++) {
-		const struct node *n = mu_map_get_str(&u->node, names[i]);
+		struct node *n = mu_map_get_str(&u->node, names[i]);
 		if (n)
 			keep_node(u, r, n, cores_of(v, names[i]), sec);
+		if (n && (v->flags & RESV_FLAG_MAINT) && !v->n_cores)
+			keep_for_maint(u, n, floor_sec(from), floor_sec(to));
 	}
 	return 0;
 }
@@ -627,6 +667,7 @@ static int send_all(struct usage *u)
 		code = send(u->a, r);
 	code = code ? code : send(u->a, total);
 	code = code ? code : send(u->a, away);
+	code = code ? code : send(u->a, u->maint);
 	return code ? code : send(u->a, u->waited);
 }
 
@@ -644,6 +685,7 @@ int answer_usage(struct answer *a)
 	u.from = floor_sec(a->query->from_usec);
 	u.to = floor_sec(a->query->to_usec < a->source.now_usec ? a->query->to_usec : a->source.now_usec);
 	u.waited = row_new(&u, 5);
+	u.maint = row_new(&u, 7);
 	u.others = row_new(&u, 0);
 	query.has_duplicates = query.duplicates = 1;
 	query.n_state = 0;

@@ -169,3 +169,19 @@ def test_followers(t):
     finally:
         for p in waiting:
             p.kill()
+
+
+@test(build="plain")
+def test_planned_down(t):
+    """Maintenance is not idleness. A node counts once, also in two reservations, and not while it is down or held."""
+    c = t.cluster(controllers=1, nodes=2)
+    c.run("scontrol", "update", "nodename=n2", "state=drain", "reason=fans").ok()
+    for name in ("a", "b"):
+        c.run("scontrol", "create", "reservation", "reservationname=" + name, "starttime=now", "duration=60", "users=root", "nodes=ALL", "flags=maint").ok()
+    c.wait_ended(c.sbatch("-n1", "--reservation=a", "--wrap", "sleep 2"))
+    for name in ("b", "a"):
+        c.run("scontrol", "delete", "reservationname=" + name).ok()
+    kept = {row[0]: int(row[1]) + int(row[2]) for row in amounts(c, "reservation", "utilization", "format=name,allocated,idle")}
+    whole = [int(n) for n in amounts(c, "cluster", "utilization", "format=allocated,planneddown,down,idle,planned,reported")[0]]
+    check(whole[0] >= 2 and sum(whole[:5]) == whole[5], "the cluster's line is %s", whole)
+    equal(whole[1], kept["a"] // 2 - whole[0], "planned down")
