@@ -464,6 +464,16 @@ int cli_check_clusters(struct cli *c, const struct cli_args *args, struct mu_err
 	return 0;
 }
 
+int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *err)
+{
+	const char *asked = cli_args_value(args, OPT_clusters);
+
+	if (asked && strchr(asked, ','))
+		return mu_fail(err, MU_EINVAL, "--clusters names %s, but one cluster is shown at a time",
+			       asked);
+	return asked && strcasecmp(asked, "all") != 0 ? cli_turn_to(c, asked, err) : 0;
+}
+
 int cli_each_cluster(struct cli *c, const struct cli_args *args, cli_cluster_fn run)
 {
 	const char *list = cli_args_has(args, OPT_allclusters) ? "all" : cli_args_value(args, OPT_clusters);

@@ -459,7 +459,9 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 	s.trail = cli_args_has(&args, OPT_trail);
 	s.all = cli_args_has(&args, OPT_all);
 	if ((cli_args_has(&args, OPT_at) && cli_set_at(c, cli_args_value(&args, OPT_at), &err)) ||
-	    cli_check_clusters(c, &args, &err)) {
+	    (args.word_count && strcasecmp(args.words[0], "show") == 0
+		 ? cli_one_cluster(c, &args, &err)
+		 : cli_check_clusters(c, &args, &err))) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}

@@ -256,7 +256,7 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 							     : FORMAT;
 	rc = cli_format_letters(&set, text, &c->arena, &format, &err);
 	if (!rc)
-		rc = cli_check_clusters(c, &args, &err);
+		rc = cli_one_cluster(c, &args, &err);
 	if (!rc)
 		rc = cli_take_at(c, &args, &err);
 	if (!rc)

@@ -18,6 +18,8 @@
 #define FORMAT_LONG "%.18i %.9P %.8j %.8u %.8T %.10M %.9l %.6D %R"
 #define FORMAT_STEPS "%.15i %.8j %.9P %.8u %.9M %N"
 #define FORMAT_START "%.18i %.9P %.8j %.8u %.2t %.19S %.6D %20Y %R"
+#define FORMAT_SPREAD \
+	"JobID:.18,Partition:.10,UserName:.9,StartEarliest:.20,StartLikely:.20,StartTime:.20,StartBasis:.12"
 
 enum { SORT_LETTERS_MAX = 64 };
 
@@ -545,6 +547,8 @@ static int read_format(struct squeue *q, struct mu_err *err)
 			       "-o/--format and -O/--Format are incompatible: give one of them");
 	if (names && (!letters || names->level > letters->level))
 		return cli_format_names(set, names->value, &q->cli->arena, &q->format, err);
+	if (!letters && cli_args_has(q->args, OPT_spread))
+		return cli_format_names(set, FORMAT_SPREAD, &q->cli->arena, &q->format, err);
 	if (letters)
 		text = letters->value;
 	else if (q->steps)
@@ -562,7 +566,7 @@ static int prepare(struct squeue *q, struct mu_err *err)
 	int rc;
 
 	q->steps = cli_args_has(args, OPT_steps);
-	q->start = cli_args_has(args, OPT_start);
+	q->start = cli_args_has(args, OPT_start) || cli_args_has(args, OPT_spread);
 	q->by_task = cli_args_has(args, OPT_list_array);
 	q->by_partition = cli_args_has(args, OPT_list_priority);
 	q->json = cli_model_wanted(args);

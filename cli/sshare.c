@@ -258,7 +258,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 	ask.what = MU__WHAT__WHAT_SHARES;
 	rc = cli_format_acct(&set, text, &c->arena, &format, &err);
 	if (!rc)
-		rc = cli_check_clusters(c, &args, &err);
+		rc = cli_one_cluster(c, &args, &err);
 	if (!rc)
 		rc = cli_take_at(c, &args, &err);
 	c->pin =

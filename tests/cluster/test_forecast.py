@@ -25,6 +25,7 @@ def test_forecast(t):
     asked = "JobID:.9,StartEarliest:.21,StartLikely:.21,StartBasis:.9,StartTime:.21"
     row = c.run("squeue", "-h", "--start", "-j", late, "-O", asked).ok().out.split()
     check(row[0] == str(late) and row[3] == "user" and row[1] <= row[2] < row[4], "squeue --start tells %s", row)
+    equal(c.run("squeue", "-h", "--start", "--spread", "-j", late).ok().out.split()[-2:], [row[4], "user"], "the end of a line of --spread")
     running = c.run("squeue", "-h", "-j", holder, "-O", asked).ok().out.split()
     check(running[1] == running[2] == running[4] and running[3] == "N/A", "of a job that runs squeue tells %s", running)
     for words in (["--start"], ["-O", "all"]):
