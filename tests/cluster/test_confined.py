@@ -80,7 +80,7 @@ def test_escapes(t):
           "processes of the job are left")
     c.run("scancel", "-u", "daemon").ok()
     neighbour.wait(60)
-    equal(c.run("sinfo", "-h", "-o", "%T").ok().out.split(), ["idle"], "the node afterwards")
+    c.wait_idle()
 
 
 @test()
