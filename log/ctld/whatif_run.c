@@ -41,9 +41,13 @@ int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu
 	int code;
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
+	int64_t now_usec = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+	if (strcmp(text, "now") == 0) { /* With what happened in this second. */
+		*ret_usec = now_usec;
+		return 0;
+	}
 	if (*text != '@')
-		return mu_date_parse(text, (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000, 0, &zone,
-				     ret_usec, err);
+		return mu_date_parse(text, now_usec, 0, &zone, ret_usec, err);
 	code = mu_number_parse("the position", text + 1, 1, INT64_MAX, &pos, err);
 	return code ? code : view_mark(v, (uint64_t)pos, &chain, &digest, &known, ret_usec, err);
 }
@@ -100,6 +104,22 @@ static void set_key(Mu__Config *c, struct mu_arena *arena, const Mu__KeyValue *k
 	c->key = list;
 }
 
+/* The parser copies the cluster's PreemptMode into the partitions that name none: those that have what
+ * the cluster had follow it. */
+static void inherit_preempt_mode(Mu__Config *c, struct mu_arena *arena, const char *was)
+{
+	if (!was || !c->n_partition)
+		return;
+	c->partition = mu_arena_dup(arena, c->partition, c->n_partition * sizeof c->partition[0]);
+	for (size_t i = 0; i < c->n_partition; i++) {
+		const Mu__PartitionConf *p = c->partition[i];
+		if (!p->preempt_mode || strcasecmp(p->preempt_mode, was))
+			continue;
+		c->partition[i] = mu_arena_dup(arena, p, sizeof *p);
+		c->partition[i]->preempt_mode = NULL;
+	}
+}
+
 static int set_one(Mu__Config *c, struct mu_arena *arena, const char *line, struct mu_err *err)
 {
 	static const char *const rows[] = {"NodeName",	  "PartitionName", "SlurmctldHost",
@@ -132,6 +152,8 @@ static int set_one(Mu__Config *c, struct mu_arena *arena, const char *line, stru
 	for (size_t i = 0; i < with->n_key; i++)
 		if (strlen(with->key[i]->key) == len && !strncasecmp(with->key[i]->key, line, len))
 			set_key(c, arena, with->key[i]);
+	if (strcasecmp(key, "PreemptMode") == 0)
+		inherit_preempt_mode(c, arena, was);
 	return 0;
 }
 

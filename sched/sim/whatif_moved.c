@@ -152,6 +152,16 @@ static void count_run(const struct sch_whatif *w, struct whatif_now *now, struct
 	now->since_usec = w->now_usec;
 }
 
+/* When both histories have had the entry: whatif__after_pauses. */
+static void compare_later(struct sch_whatif *w, struct whatif_tale *t)
+{
+	if (t->paused)
+		return;
+	t->next_paused = w->paused;
+	w->paused = t;
+	t->paused = true;
+}
+
 /* Suspended, or going on: a moved attempt has the rest of its run still before it. */
 static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool other)
 {
@@ -163,9 +173,7 @@ static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	count_run(w, now, side);
 	now->still = !now->still;
 	if (of && of->told != WHATIF_MOVED) {
-		t->next_paused = t->paused ? t->next_paused : w->paused;
-		w->paused = t->paused ? w->paused : t;
-		t->paused = true;
+		compare_later(w, t);
 	} else if (other && !now->still) {
 		t->generation++;
 		plan(w, t, of, j, true);
@@ -202,6 +210,8 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 		now->still = false;
 		if (other)
 			left(w, t, j);
+		else if (j->end_state == JOB_PREEMPTED)
+			compare_later(w, t);
 	}
 	if (runs && now->attempt && now->cpus != j->cpus_total) { /* It gave nodes back. */
 		count_run(w, now, side);
@@ -407,7 +417,8 @@ static const struct sch_job *job_of(struct sch_whatif *w, const struct whatif_ta
 	return a ? sch__array_task(w->b, a, t->job.task) : NULL;
 }
 
-/* An attempt that stands still in one history only parts from the recorded one there. */
+/* An attempt that stands still in one history only, or gave way in the recorded one only, parts from the
+ * recorded one there. */
 void whatif__after_pauses(struct sch_whatif *w)
 {
 	struct whatif_tale *t = w->paused;
@@ -415,12 +426,15 @@ void whatif__after_pauses(struct sch_whatif *w)
 		const struct sch_job *j = job_of(w, t);
 		struct whatif_attempt *of = whatif__attempt(t, t->other.attempt);
 		t->paused = false;
-		if (!j || !j->run || !of || of->told != WHATIF_SAME || t->real.attempt != t->other.attempt ||
-		    t->real.still == t->other.still)
+		if (!j || !j->run || !of || of->told != WHATIF_SAME)
+			continue;
+		bool spared = !t->real.attempt;
+		if (!spared && (t->real.attempt != t->other.attempt || t->real.still == t->other.still))
 			continue;
 		of->told = WHATIF_MOVED;
 		t->generation++;
 		w->f.moved++;
+		w->f.assumed += spared;
 		if (!t->other.still)
 			plan(w, t, of, j, true);
 	}

@@ -205,3 +205,17 @@ def test_undo(t):
         done = c.run("muster", "undo", *words)
         check(done.code == 1 and sentence in done.err, "undo %s says %r", words, done.err)
     c.run("muster", "undo", place, "--plan", user=USER).refused()
+
+
+@test(build="plain")
+def test_whatif_spared(t):
+    """Without preemption the job that gave way runs on, and the other one waits for it."""
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "PreemptType": "preempt/partition_prio", "PreemptMode": "CANCEL",
+                                                    "PartitionName": "high Nodes=n1 PriorityTier=9 State=UP"})
+    c.sbatch("--exclusive", "-t5", "--wrap", "touch begun; sleep 300")
+    c.read("begun", 30)
+    c.wait_ended(c.sbatch("-p", "high", "--exclusive", "-t5", "--wrap", "true"))
+    equal(told(c)["moved"], 0, "attempts that move with nothing changed")
+    said = told(c, "--set", "PreemptMode=OFF")
+    other = said["all"]["what_if"]
+    check(said["assumed"] == 1 and (other["waiting"] == 1 or other["wait_p99"] > 200), "the urgent job does not wait: %s", said)
