@@ -244,6 +244,8 @@ void sch__limit_time(const struct sch_state *st, const Mu__JobSpec *spec, struct
 /* Whether GrpTRESMins are used up anywhere under running jobs, and under J. With "safe" nobody is ended. */
 bool sch__limits_spent(const struct sch_state *st);
 bool sch__limit_spent(const struct sch_state *st, const struct sch_job *j);
+/* REASON_None, or what J was allowed when it came, and is no more in P. */
+uint32_t sch__access_lost(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p);
 /* Whether J's fair-share factor is below what its QOS insists on. */
 bool sch__below_threshold(const struct sch_state *st, const struct sch_job *j);
 bool sch__want_flag(const struct sch_state *st, const struct sch_want *w,

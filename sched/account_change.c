@@ -204,6 +204,19 @@ static int check_user(struct outlook *o, const Mu__UserPut *p)
 	return 0;
 }
 
+/* A limit on what nobody counts would bound nothing, and nobody would know. */
+static bool is_counted(const struct sch_state *st, const char *name)
+{
+	char kind[128] = "";
+	if (!sch__since(st, SCH_LEVEL_LIMITS) ||
+	    sch__has_word(mu_conf_get(sch__conf(st), "AccountingStorageTRES", ""), name))
+		return true;
+	if (strncmp(name, "gres/", 5) != 0)
+		return strncmp(name, SCH_TRES_LICENCE, strlen(SCH_TRES_LICENCE)) != 0;
+	memcpy(kind, name + 5, strcspn(name + 5, ":"));
+	return strcmp(kind, "gpu") == 0 || sch__has_word(mu_conf_get(sch__conf(st), "GresTypes", ""), kind);
+}
+
 static int check_limits(struct outlook *o, const Mu__Limits *l)
 {
 	const ProtobufCMessage *m = l ? &l->base : NULL;
@@ -221,6 +234,12 @@ static int check_limits(struct outlook *o, const Mu__Limits *l)
 			    v[k]->count > INT64_MAX / 128)
 				return mu_fail(o->err, MU_EINVAL,
 					       "A limit without a resource's name, or out of range");
+		for (size_t k = 0; k < n; k++)
+			if (v[k]->count >= 0 && !is_counted(o->st, v[k]->name))
+				return mu_fail(
+				    o->err, MU_EINVAL,
+				    "Unknown TRES %s: neither GresTypes nor AccountingStorageTRES has it",
+				    v[k]->name);
 	}
 	return 0;
 }

@@ -70,17 +70,17 @@ void sch__company(const struct sch_need *need, const struct sch_overlay *o, cons
 		  struct sch_company *ret)
 {
 	*ret = (struct sch_company){0};
-	if (o->line) {
+	if (o->line)
 		meet_line(need, o->line, n, o->from_usec, o->until_usec, ret);
-		return;
-	}
 	for (uint32_t i = 0; i < n->hold_count; i++) {
 		struct sch_job *j = n->hold[i].job;
 		const struct sch_alloc *a = sch__alloc_on(j, n->hold[i].attempt, n);
+		if (o->line && !(a && a->lost)) /* The line has only what will end at a known time. */
+			continue;
 		if (!a || !a->parked)
 			meet(need, j, sch__part(o->st, sch__text(j->partition)), a ? a->cpus : 0, ret);
 	}
-	for (const struct sch_guest *g = o->guest ? o->guest[n->rank] : NULL; g; g = g->next)
+	for (const struct sch_guest *g = o->guest && !o->line ? o->guest[n->rank] : NULL; g; g = g->next)
 		meet(need, g->job, g->part, g->cpus, ret);
 }
 

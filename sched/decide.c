@@ -475,6 +475,8 @@ static bool visit_reserved(struct sch_pass *p, struct sch_lane *l, struct sch_at
 uint32_t sch__pass_never(const struct sch_pass *p, const struct sch_part *part, const struct sch_job *j)
 {
 	uint32_t reason = sch__waits_for_fence(p->st, j) ? REASON_Cleaning : sch__part_reason(p->st, j, part);
+	if (!reason)
+		reason = sch__access_lost(p->st, j, part);
 	if (!reason && sch__below_threshold(p->st, j))
 		reason = REASON_QOSUsageThreshold;
 	if (!reason && !sch__pass_array_room(p, j))

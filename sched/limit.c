@@ -651,6 +651,17 @@ static bool listed(char *const *list, size_t n, const char *word)
 	return false;
 }
 
+uint32_t sch__access_lost(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p)
+{
+	int rc = sch__part_admits(st, p, sch__text(j->account), sch__text(j->qos));
+	if (rc)
+		return rc == MU_EQOS ? REASON_QOSNotAllowed : REASON_AccountNotAllowed;
+	const struct sch_assoc *a = st->accounts.policy.qos && j->qos ? sch__assoc(st, j->assoc) : NULL;
+	while (a && !a->row->n_qos)
+		a = a->parent;
+	return a && !listed(a->row->qos, a->row->n_qos, j->qos->text) ? REASON_InvalidQOS : REASON_None;
+}
+
 /* The QOS that A gives: its default, else the only one allowed, else normal. */
 static const char *default_qos(const struct sch_assoc *a, const struct sch_assoc *allowed)
 {

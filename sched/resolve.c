@@ -60,8 +60,32 @@ static bool host_allowed(const Mu__PartitionConf *c, const char *host, struct mu
 	return false;
 }
 
-static int part_open(const struct sch_part *p, const Mu__JobSpec *spec, const Mu__Author *author,
-		     const char *account, const char *qos, struct mu_arena *arena)
+/* An account stands for those below it. */
+static bool names_account(const struct sch_state *st, char *const *list, size_t count, const char *account)
+{
+	const struct sch_assoc *a = count && account && sch__since(st, SCH_LEVEL_ACCESS)
+					? sch__assoc_at(st, account, NULL, NULL)
+					: NULL;
+	while (a && !listed(list, count, a->row->account))
+		a = a->parent;
+	return a || listed(list, count, account);
+}
+
+int sch__part_admits(const struct sch_state *st, const struct sch_part *p, const char *account,
+		     const char *qos)
+{
+	const Mu__PartitionConf *c = p->row->conf;
+	if (c->n_allow_accounts ? !names_account(st, c->allow_accounts, c->n_allow_accounts, account)
+				: names_account(st, c->deny_accounts, c->n_deny_accounts, account))
+		return MU_EACCOUNT;
+	if (c->n_allow_qos ? !listed(c->allow_qos, c->n_allow_qos, qos)
+			   : listed(c->deny_qos, c->n_deny_qos, qos))
+		return MU_EQOS;
+	return 0;
+}
+
+static int part_open(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+		     const Mu__Author *author, const char *account, const char *qos, struct mu_arena *arena)
 {
 	const Mu__PartitionConf *c = p->row->conf;
 	if (c->req_resv && !(spec->reservation && *spec->reservation))
@@ -76,13 +100,7 @@ static int part_open(const struct sch_part *p, const Mu__JobSpec *spec, const Mu
 		return MU_EPERM;
 	if (!group_allowed(c, author))
 		return MU_EGROUPPART;
-	if (c->n_allow_accounts ? !listed(c->allow_accounts, c->n_allow_accounts, account)
-				: c->n_deny_accounts && listed(c->deny_accounts, c->n_deny_accounts, account))
-		return MU_EACCOUNT;
-	if (c->n_allow_qos ? !listed(c->allow_qos, c->n_allow_qos, qos)
-			   : c->n_deny_qos && listed(c->deny_qos, c->n_deny_qos, qos))
-		return MU_EQOS;
-	return 0;
+	return sch__part_admits(st, p, account, qos);
 }
 
 /* Alternate= stands in for a partition that takes no jobs. */
@@ -443,7 +461,7 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	for (uint32_t i = 0; i < w->part_count; i++) {
 		struct mu_err why = {0};
 		const struct sch_part *p = w->part[i];
-		int rc = part_open(p, spec, author, w->account, w->qos, arena);
+		int rc = part_open(st, p, spec, author, w->account, w->qos, arena);
 		if (!rc && st->config.enforce != SCH_ENFORCE_NO)
 			rc = sch__part_limits(st, p, spec, w, author);
 		if (!rc)
@@ -522,7 +540,8 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	return 0;
 }
 
-/* One partition that takes the job is enough. It must not wait in the others: a pass asks nobody's rights. */
+/* One partition that takes the job is enough. It must not wait in the others: a pass knows no groups or
+ * hosts. */
 int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
 		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
 {
@@ -535,7 +554,7 @@ int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 	fewer.n_partition = 0;
 	for (uint32_t i = 0; i < ret->part_count; i++) {
 		char *name = ret->part[i]->row->conf->name;
-		if (!part_open(ret->part[i], spec, author, ret->account, ret->qos, arena) &&
+		if (!part_open(st, ret->part[i], spec, author, ret->account, ret->qos, arena) &&
 		    (!st->accounts.policy.associations ||
 		     sch__assoc_for(st, ret->account, author->user, name)))
 			open[fewer.n_partition++] = name;

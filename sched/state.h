@@ -681,6 +681,9 @@ struct sch_want {
 	bool tasks_by_gpus; /* the number of tasks follows from them */
 	uint32_t tasks;	    /* of an array; else 1 */
 };
+/* 0, or MU_EACCOUNT or MU_EQOS where the lists of P shut that one out. */
+int sch__part_admits(const struct sch_state *st, const struct sch_part *p, const char *account,
+		     const char *qos);
 /* Leaves A only the names of groups that some AllowGroups has: the others would lie in the log for nothing.
  */
 void sch__keep_allowed_groups(const struct sch_state *st, Mu__Author *a);

@@ -167,6 +167,11 @@ static void say_short(struct wait *w, struct sch_node *n)
 		w->row->short_mem++;
 		return;
 	}
+	easy.cpus_per_gpu = 0;
+	if (sch__fit(&easy, n, &n->room).tasks) { /* The devices are free, the CPUs that go with them not. */
+		w->row->short_cpus++;
+		return;
+	}
 	easy = w->need;
 	plain.ask_count = plain.task_ask_count = plain.job_gpus = 0;
 	easy.shape = &plain;
@@ -302,6 +307,11 @@ static void look_at_nodes(struct wait *w)
 	if (!w->j->shape)
 		return;
 	sch__need(w->st, w->j->shape, w->part, w->j->who->uid, &w->need);
+	/* The partition's DefCpuPerGPU is in no row. */
+	uint64_t gpus = w->need.shape->job_gpus + (uint64_t)w->need.node_gpus * w->j->nodes_min +
+			(uint64_t)w->need.task_gpus * w->j->ntasks;
+	if (gpus * w->need.cpus_per_gpu > w->row->cpus)
+		SCH_SET(w->row, cpus, (uint32_t)(gpus * w->need.cpus_per_gpu));
 	if (sch__filter(w->st, &w->need, w->part, w->arena, &w->nodes, &w->required, NULL))
 		return;
 	say_nodes(w);

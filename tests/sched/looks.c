@@ -196,7 +196,8 @@ static bool has_why(struct story *s, const Mu__JobRow *j)
 	if (!mu_why_meaning(j->reason) || !mu_why_help(j->reason))
 		return wrong(s, "%s has no row in why.def", word);
 	bool limit = strncmp(word, "Assoc", 5) == 0 || strncmp(word, "QOS", 3) == 0;
-	return !limit || j->reason == REASON_QOSUsageThreshold || wait->limit || wrong(s, "%s names no limit", word);
+	return !limit || j->reason == REASON_QOSUsageThreshold || j->reason == REASON_QOSNotAllowed ||
+	       wait->limit || wrong(s, "%s names no limit", word);
 }
 
 /* expect why JOB WORDS...: each piece is in the paragraph, an underscore for a blank. */
