@@ -84,11 +84,15 @@ void cli_gres_text(Mu__GresAsk *const *gres, size_t count, const char *prefix, s
 void cli_node_gres(const Mu__NodeRow *n, struct mu_buf *out);
 void cli_node_gres_used(const Mu__NodeRow *n, struct mu_buf *out);
 void cli_node_gres_drain(const Mu__NodeRow *n, struct mu_buf *out); /* devices at fault, or N/A */
-/* GresDrain=, GresUsed= and a record of each device of which something is known, SEPARATOR between them. */
-void cli_node_devices(const Mu__NodeRow *n, const char *separator, struct mu_buf *out);
+void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out); /* to one job: gpu:a100:2(IDX:0-1) */
+/* GresIdx= and what is known of unit K of G. */
+void cli_node_device(const Mu__GresHave *g, size_t k, struct mu_buf *out);
 /* "cpu=4,mem=2048M,billing=4,gres/gpu=2": what the node has, and what of it is given out (empty: nothing). */
 void cli_node_tres(const Mu__NodeRow *n, struct mu_buf *out);
 void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out);
+/* What those of NODES that are in the partition have together, in ARENA. */
+const char *cli_partition_tres(const Mu__PartitionRow *p, Mu__NodeRow *const *nodes, size_t count,
+			       struct mu_arena *arena);
 uint32_t cli_node_cpus(const Mu__NodeRow *n);
 uint64_t cli_node_memory(const Mu__NodeRow *n);
 uint32_t cli_node_sockets(const Mu__NodeRow *n);

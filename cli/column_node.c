@@ -5,8 +5,10 @@
 
 #include "cli/column.h"
 #include "proto/base/bits.h"
+#include "proto/base/map.h"
 #include "proto/hostlist.h"
 #include "proto/states.h"
+#include "proto/tres.h"
 
 /* What registered, else what the configuration says. */
 static uint32_t known(uint32_t said, bool has_conf, uint32_t conf, uint32_t otherwise)
@@ -121,7 +123,7 @@ void cli_node_gres_drain(const Mu__NodeRow *n, struct mu_buf *out)
 		mu_buf_str(out, "N/A");
 }
 
-static void put_unit(const Mu__GresHave *g, size_t k, struct mu_buf *out)
+void cli_node_device(const Mu__GresHave *g, size_t k, struct mu_buf *out)
 {
 	const Mu__GresUnit *u = g->unit[k];
 
@@ -144,6 +146,30 @@ static void put_unit(const Mu__GresHave *g, size_t k, struct mu_buf *out)
 		mu_buf_printf(out, " Fault=%s", u->fault);
 }
 
+/* "0-2,5", each FIRST higher than it is in INDEX. */
+static void put_indexes(const uint32_t *index, size_t count, uint32_t first, struct mu_buf *out)
+{
+	for (size_t k = 0, last; k < count; k = last + 1) {
+		for (last = k; last + 1 < count && index[last + 1] == index[last] + 1;)
+			last++;
+		mu_buf_printf(out, "%s%u", k ? "," : "", first + index[k]);
+		if (last > k)
+			mu_buf_printf(out, "-%u", first + index[last]);
+	}
+}
+
+void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out)
+{
+	for (size_t i = 0; i < n->n_gres; i++) {
+		const Mu__GresGot *g = n->gres[i];
+
+		mu_buf_printf(out, "%s%s%s%s:%" PRIu64 "(IDX:", i ? "," : "", g->name,
+			      g->type && *g->type ? ":" : "", g->type ? g->type : "", g->count);
+		put_indexes(g->index, g->n_index, 0, out);
+		mu_buf_str(out, ")");
+	}
+}
+
 void cli_node_gres_used(const Mu__NodeRow *n, struct mu_buf *out)
 {
 	for (size_t i = 0; i < n->n_gres; i++) {
@@ -152,34 +178,9 @@ void cli_node_gres_used(const Mu__NodeRow *n, struct mu_buf *out)
 
 		mu_buf_printf(out, "%s%s:%s:%" PRIu64 "(IDX:", i ? "," : "", g->name ? g->name : "", type,
 			      g->used);
-		for (size_t k = 0; k < g->n_used_index; k++) {
-			size_t last = k;
-
-			while (last + 1 < g->n_used_index &&
-			       g->used_index[last + 1] == g->used_index[last] + 1)
-				last++;
-			mu_buf_printf(out, "%s%u", k ? "," : "", g->first_index + g->used_index[k]);
-			if (last > k)
-				mu_buf_printf(out, "-%u", g->first_index + g->used_index[last]);
-			k = last;
-		}
+		put_indexes(g->used_index, g->n_used_index, g->first_index, out);
 		mu_buf_str(out, g->n_used_index ? ")" : "N/A)");
 	}
-}
-
-void cli_node_devices(const Mu__NodeRow *n, const char *separator, struct mu_buf *out)
-{
-	mu_buf_str(out, "GresDrain=");
-	cli_node_gres_drain(n, out);
-	mu_buf_printf(out, "%sGresUsed=", separator);
-	cli_node_gres_used(n, out);
-	if (!n->n_gres)
-		mu_buf_str(out, "(null)");
-	for (size_t i = 0; i < n->n_gres; i++)
-		for (size_t k = 0; k < n->gres[i]->n_unit; k++) {
-			mu_buf_str(out, separator);
-			put_unit(n->gres[i], k, out);
-		}
 }
 
 /* One "gres/NAME=COUNT" for each name, all its types together. */
@@ -217,6 +218,32 @@ void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out)
 	if (n->alloc_mem_mib)
 		mu_buf_printf(out, ",mem=%" PRIu64 "M", n->alloc_mem_mib);
 	add_gres_tres(n, true, out);
+}
+
+const char *cli_partition_tres(const Mu__PartitionRow *p, Mu__NodeRow *const *nodes, size_t count,
+			       struct mu_arena *arena)
+{
+	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
+	struct mu_map member MU_CLEANUP(mu_map_clear) = {0};
+	struct mu_tres sum = {0};
+
+	for (size_t i = 0; i < p->conf->n_node; i++)
+		mu_map_put_str(&member, p->conf->node[i], p->conf->node[i]);
+	mu_tres_add(&sum, arena, "cpu", p->total_cpus);
+	mu_tres_add(&sum, arena, "node", p->total_nodes);
+	mu_tres_add(&sum, arena, "billing", p->total_cpus);
+	for (size_t i = 0; i < count; i++) {
+		const Mu__NodeRow *n = nodes[i];
+
+		if (!mu_map_get_str(&member, n->name))
+			continue;
+		mu_tres_add(&sum, arena, "mem", cli_node_memory(n));
+		for (size_t k = 0; k < n->n_gres; k++)
+			mu_tres_add(&sum, arena, mu_arena_printf(arena, "gres/%s", n->gres[k]->name),
+				    n->gres[k]->count);
+	}
+	mu_tres_print(&sum, MU_TRES_BY_ID, false, &text);
+	return text.len ? mu_arena_strdup(arena, (char *)text.data) : "";
 }
 
 #define GET(column) static void get_##column(const struct cli_cell *c, struct mu_buf *out)

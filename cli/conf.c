@@ -142,6 +142,8 @@ static int take(struct cli_conf *conf, const char *key, const char *value, struc
 		conf->srun_epilog = value;
 	else if (strcasecmp(key, "LaunchParameters") == 0)
 		conf->launch = value;
+	else if (strcasecmp(key, "SelectTypeParameters") == 0)
+		conf->select = value;
 	else if (strcasecmp(key, "InteractiveStepOptions") == 0)
 		conf->interactive_step = value;
 	else if (strcasecmp(key, "MusterRunDir") == 0)

@@ -352,15 +352,7 @@ static void gres_detail(struct cli_json *j, const Mu__JobRow *job)
 	for (size_t i = 0; i < job->n_alloc; i++) {
 		struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 
-		for (size_t k = 0; k < job->alloc[i]->n_gres; k++) {
-			const Mu__GresGot *g = job->alloc[i]->gres[k];
-
-			mu_buf_printf(&text, "%s%s%s%s:%" PRIu64 "(IDX:", text.len ? "," : "", g->name,
-				      g->type && *g->type ? ":" : "", g->type ? g->type : "", g->count);
-			for (size_t n = 0; n < g->n_index; n++)
-				mu_buf_printf(&text, "%s%u", n ? "," : "", g->index[n]);
-			mu_buf_str(&text, ")");
-		}
+		cli_node_gres_given(job->alloc[i], &text);
 		if (text.len)
 			with(j, NULL, &text);
 	}

@@ -39,10 +39,12 @@ void cli_model_columns(struct cli_json *j, const struct cli_format *format, cons
 void cli_model_job(struct cli_json *j, const struct cli *c, const Mu__JobRow *job);
 void cli_model_node(struct cli_json *j, const struct cli *c, const Mu__NodeRow *node,
 		    const char *const *partitions, size_t count);
-void cli_model_partition(struct cli_json *j, const struct cli *c, const Mu__PartitionRow *partition);
+void cli_model_partition(struct cli_json *j, const struct cli *c, const Mu__PartitionRow *partition,
+			 const char *tres);
 /* What sinfo has of GROUP, nodes that it shows in one line. */
 struct cli_group;
-void cli_model_group(struct cli_json *j, const struct cli *c, const struct cli_group *group);
+void cli_model_group(struct cli_json *j, const struct cli *c, const struct cli_group *group,
+		     const char *partition_tres);
 void cli_model_step(struct cli_json *j, const Mu__StepRow *step);
 void cli_model_history(struct cli_json *j, const struct cli *c, const Mu__HistRow *row);
 

@@ -185,11 +185,10 @@ static void partition_limits(struct cli_json *j, const Mu__PartitionConf *p)
 }
 
 static void put_partition(struct cli_json *j, const char *name, const struct cli *c,
-			  const Mu__PartitionRow *row)
+			  const Mu__PartitionRow *row, const char *tres)
 {
 	static const Mu__PartitionConf none = MU__PARTITION_CONF__INIT;
 	const Mu__PartitionConf *p = row->conf ? row->conf : &none;
-	struct mu_buf tres MU_CLEANUP(mu_buf_free) = {0};
 
 	json_object(j, name);
 	json_text(j, "name", p->name);
@@ -205,10 +204,9 @@ static void put_partition(struct cli_json *j, const char *name, const struct cli
 	json_number(j, "task_binding", 0);
 	json_number(j, "total", row->total_cpus);
 	json_object_end(j);
-	mu_buf_printf(&tres, "cpu=%u,node=%u,billing=%u", row->total_cpus, row->total_nodes, row->total_cpus);
 	json_object(j, "tres");
 	json_text(j, "billing_weights", word_of(p, "TRESBillingWeights"));
-	with(j, "configured", &tres);
+	json_text(j, "configured", tres);
 	json_object_end(j);
 	partition_access(j, p);
 	partition_limits(j, p);
@@ -226,9 +224,10 @@ static void put_partition(struct cli_json *j, const char *name, const struct cli
 	json_object_end(j);
 }
 
-void cli_model_partition(struct cli_json *j, const struct cli *c, const Mu__PartitionRow *row)
+void cli_model_partition(struct cli_json *j, const struct cli *c, const Mu__PartitionRow *row,
+			 const char *tres)
 {
-	put_partition(j, NULL, c, row);
+	put_partition(j, NULL, c, row, tres);
 }
 
 /* ---- groups of nodes ---- */
@@ -375,7 +374,8 @@ static void group_words(struct cli_json *j, const Mu__NodeRow *n)
 	json_object_end(j);
 }
 
-void cli_model_group(struct cli_json *j, const struct cli *c, const struct cli_group *g)
+void cli_model_group(struct cli_json *j, const struct cli *c, const struct cli_group *g,
+		     const char *partition_tres)
 {
 	static const Mu__PartitionRow none = MU__PARTITION_ROW__INIT;
 	const Mu__NodeRow *n = g->count ? g->node[0] : NULL;
@@ -402,6 +402,6 @@ void cli_model_group(struct cli_json *j, const struct cli *c, const struct cli_g
 	group_words(j, n);
 	json_text(j, "cluster", c->conf.cluster);
 	json_text(j, "reservation", "");
-	put_partition(j, "partition", c, g->partition ? g->partition : &none);
+	put_partition(j, "partition", c, g->partition ? g->partition : &none, partition_tres);
 	json_object_end(j);
 }

@@ -420,6 +420,15 @@ static int open_list(struct listing *l, struct mgr *m, const struct cli_columns 
 			cli_error(m->cli, "%s", err.text);
 		return 1;
 	}
+	for (size_t i = 0; i < l->format.count && mgr_find(m, F_TREE, false); i++) {
+		struct cli_item *item = &l->format.item[i];
+
+		if (item->column->get != get_account)
+			continue;
+		item->right = false; /* Else the indentation would not show. */
+		if (item->width == item->column->width)
+			item->width *= 2;
+	}
 	if (!m->model && !cli_args_has(m->args, OPT_mgr_noheader))
 		cli_acct_heading(&l->format, &l->style, &l->out);
 	return 0;

@@ -46,18 +46,6 @@ static void put_number(struct salloc *s, const char *name, int64_t value)
 	setenv(name, mu_arena_printf(&s->cli->arena, "%" PRId64, value), 1);
 }
 
-static void put_counts(struct salloc *s, const char *name, bool tasks)
-{
-	const Mu__JobRow *row = s->a.job.row;
-	uint32_t *count = mu_arena_alloc(&s->cli->arena, (row->n_alloc + 1) * sizeof *count);
-	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-
-	for (size_t i = 0; i < row->n_alloc; i++)
-		count[i] = tasks ? row->alloc[i]->tasks : row->alloc[i]->cpus;
-	mu_counts_print(count, row->n_alloc, &text);
-	put(name, text.data ? (char *)text.data : "");
-}
-
 /* What the job's steps take over, as they do from a batch job. */
 static void put_for_steps(const Mu__JobSpec *spec)
 {
@@ -92,13 +80,16 @@ static void put_variables(struct salloc *s)
 		put_number(s, ids[i], row->id);
 		put(lists[i], row->node_list);
 		put_number(s, counts[i], row->node_count);
-		if (spec->has_ntasks || spec->has_ntasks_per_node)
+		if (mu_spec_counts_tasks(spec))
 			put_number(s, tasks[i], row->ntasks);
 	}
-	put_counts(s, "SLURM_JOB_CPUS_PER_NODE", false);
-	put_counts(s, "SLURM_TASKS_PER_NODE", true);
+	put("SLURM_JOB_CPUS_PER_NODE", mu_alloc_cpus(row->alloc, row->n_alloc, &s->cli->arena));
+	put("SLURM_TASKS_PER_NODE", mu_alloc_tasks(row->alloc, row->n_alloc, spec,
+						   mu_layout_packs(s->cli->conf.select), &s->cli->arena));
 	if (spec->has_ntasks_per_node)
 		put_number(s, "SLURM_NTASKS_PER_NODE", spec->ntasks_per_node);
+	if (spec->ntasks_per_gpu)
+		put_number(s, "SLURM_NTASKS_PER_GPU", spec->ntasks_per_gpu);
 	if (spec->has_cpus_per_task)
 		put_number(s, "SLURM_CPUS_PER_TASK", spec->cpus_per_task);
 	if (row->mem_cpu_mib)

@@ -16,6 +16,7 @@
 #include "cli/show.h"
 #include "proto/hostlist.h"
 #include "proto/states.h"
+#include "proto/tres.h"
 #include "proto/version.h"
 
 /* ---- jobs ---- */
@@ -153,30 +154,38 @@ static void job_place(struct scontrol *sc, struct record *r, const Mu__JobRow *j
 		mu_buf_str(o, "CoreSpec=*");
 }
 
+/* "gpu:a100:4": what it holds on all its nodes together. */
+static void put_job_gres(const Mu__JobRow *j, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena a = {0};
+	struct mu_tres sum = {0};
+
+	for (size_t i = 0; i < j->n_alloc; i++) {
+		for (size_t k = 0; k < j->alloc[i]->n_gres; k++) {
+			const Mu__GresGot *g = j->alloc[i]->gres[k];
+
+			mu_tres_add(&sum, &a,
+				    g->type && *g->type ? mu_arena_printf(&a, "%s:%s", g->name, g->type)
+							: g->name,
+				    g->count);
+		}
+	}
+	mu_buf_str(out, sum.count ? "JOB_GRES=" : "JOB_GRES=(null)");
+	for (size_t i = 0; i < sum.count; i++)
+		mu_buf_printf(out, "%s%s:%" PRIu64, i ? "," : "", sum.item[i].name, sum.item[i].count);
+}
+
 static void job_details(struct record *r, const Mu__JobRow *j)
 {
-	struct mu_buf *o = &r->out;
-
 	line(r);
-	mu_buf_str(o, "JOB_GRES=");
-	cli_gres_text(cli_job_spec(j)->gres, cli_job_spec(j)->n_gres, "", o);
-	if (!cli_job_spec(j)->n_gres)
-		mu_buf_str(o, "(null)");
+	put_job_gres(j, &r->out);
 	for (size_t i = 0; i < j->n_alloc; i++) {
 		const Mu__AllocNode *n = j->alloc[i];
 
-		mu_buf_str(o, r->oneline ? " " : "\n     ");
-		mu_buf_printf(o, "Nodes=%s CPU_IDs=%s Mem=%" PRIu64 " GRES=", n->node, or_empty(n->cpu_list),
-			      n->mem_mib);
-		for (size_t k = 0; k < n->n_gres; k++) {
-			const Mu__GresGot *g = n->gres[k];
-
-			mu_buf_printf(o, "%s%s%s%s:%" PRIu64 "(IDX:", k ? "," : "", g->name,
-				      g->type && *g->type ? ":" : "", or_empty(g->type), g->count);
-			for (size_t m = 0; m < g->n_index; m++)
-				mu_buf_printf(o, "%s%u", m ? "," : "", g->index[m]);
-			mu_buf_str(o, ")");
-		}
+		line(r);
+		mu_buf_printf(&r->out, "  Nodes=%s CPU_IDs=%s Mem=%" PRIu64 " GRES=", n->node,
+			      or_empty(n->cpu_list), n->mem_mib);
+		cli_node_gres_given(n, &r->out);
 	}
 }
 

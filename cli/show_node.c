@@ -46,6 +46,22 @@ static uint32_t node_spec(const Mu__NodeRow *n, struct mu_buf *list)
 	return count < cpus ? count : cpus;
 }
 
+static void node_devices(struct record *r, const Mu__NodeRow *n)
+{
+	line(r);
+	mu_buf_str(&r->out, "GresDrain=");
+	cli_node_gres_drain(n, &r->out);
+	line(r);
+	mu_buf_str(&r->out, n->n_gres ? "GresUsed=" : "GresUsed=(null)");
+	cli_node_gres_used(n, &r->out);
+	for (size_t i = 0; i < n->n_gres; i++) {
+		for (size_t k = 0; k < n->gres[i]->n_unit; k++) {
+			line(r);
+			cli_node_device(n->gres[i], k, &r->out);
+		}
+	}
+}
+
 static void node_head(struct scontrol *sc, struct record *r, const Mu__NodeRow *n)
 {
 	struct mu_buf *o = &r->out;
@@ -75,10 +91,8 @@ static void node_head(struct scontrol *sc, struct record *r, const Mu__NodeRow *
 	cli_node_gres(n, o);
 	if (!n->n_gres && (!n->conf || !n->conf->n_gres))
 		mu_buf_str(o, "(null)");
-	if (sc->details) {
-		line(r);
-		cli_node_devices(n, r->oneline ? " " : "\n   ", o);
-	}
+	if (sc->details)
+		node_devices(r, n);
 	line(r);
 	mu_buf_printf(o, "NodeAddr=%s NodeHostName=%s ",
 		      n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr : n->name,
@@ -369,7 +383,7 @@ static void put_job_defaults(const Mu__PartitionConf *p, struct mu_buf *o)
 		mu_buf_str(o, "(null)");
 }
 
-static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row)
+static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row, const char *tres)
 {
 	struct record r = {.oneline = sc->oneline};
 	struct mu_arena *a = &sc->cli->arena;
@@ -422,7 +436,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row)
 		      p->max_mem_cpu_mib ? "MaxMemPerCPU" : "MaxMemPerNode",
 		      limit_of(a, p->max_mem_cpu_mib ? p->max_mem_cpu_mib : p->max_mem_node_mib));
 	line(&r);
-	mu_buf_printf(o, "TRES=cpu=%u,node=%u,billing=%u", cpus, row->total_nodes, cpus);
+	mu_buf_printf(o, "TRES=%s", or_null(tres));
 	if (word_of(p, "TRESBillingWeights")) {
 		line(&r);
 		mu_buf_printf(o, "TRESBillingWeights=%s", word_of(p, "TRESBillingWeights"));
@@ -436,10 +450,17 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 	Mu__PartitionRow **rows;
 	struct cli_model m = {0};
 	struct mu_err err = {0};
-	size_t n, shown = 0;
+	Mu__Query ask = MU__QUERY__INIT;
+	size_t n, n_nodes, shown = 0;
+	void **nodes = NULL;
 
+	ask.has_what = 1;
+	ask.what = MU__WHAT__WHAT_NODES;
 	if (load_partitions(s, &rows, &n, &err))
 		return show_load_error(s, "partitions", &err);
+	/* PrivateData may hide the nodes, and with them their memory and devices. */
+	if (cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &nodes, &n_nodes, &err))
+		n_nodes = 0;
 	if (s->json) {
 		cli_model_begin(s->cli, &m);
 		json_array(&m.json, "partitions");
@@ -448,10 +469,12 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 		if (!rows[i]->conf || (count && !cli_in_list(words[0], rows[i]->conf->name)))
 			continue;
 		shown++;
+		const char *tres =
+		    cli_partition_tres(rows[i], (Mu__NodeRow **)nodes, n_nodes, &s->cli->arena);
 		if (s->json)
-			cli_model_partition(&m.json, s->cli, rows[i]);
+			cli_model_partition(&m.json, s->cli, rows[i], tres);
 		else
-			show_one_partition(s, rows[i]);
+			show_one_partition(s, rows[i], tres);
 	}
 	if (s->json) {
 		json_array_end(&m.json);

@@ -434,12 +434,20 @@ static size_t partitions_of(const struct sinfo *s, const Mu__NodeRow *n, const c
 /* "sinfo" has the lines of the table; "nodes", which older versions had in its place, each node. */
 static int print_json(struct sinfo *s, const struct mu_map *named)
 {
+	struct mu_map tres MU_CLEANUP(mu_map_clear) = {0};
 	struct cli_model m = {0};
 
+	for (size_t i = 0; i < s->partitions; i++)
+		mu_map_put_str(
+		    &tres, s->partition[i]->conf->name,
+		    (char *)cli_partition_tres(s->partition[i], s->node, s->nodes, &s->cli->arena));
 	cli_model_begin(s->cli, &m);
 	json_array(&m.json, "sinfo");
-	for (size_t i = 0; i < s->groups; i++)
-		cli_model_group(&m.json, s->cli, &s->group[i]);
+	for (size_t i = 0; i < s->groups; i++) {
+		const Mu__PartitionRow *p = s->group[i].partition;
+
+		cli_model_group(&m.json, s->cli, &s->group[i], p ? mu_map_get_str(&tres, p->conf->name) : "");
+	}
 	json_array_end(&m.json);
 	json_array(&m.json, "nodes");
 	for (size_t i = 0; i < s->nodes; i++) {

@@ -613,10 +613,31 @@ static uint32_t tasks_each(const Mu__JobSpec *spec)
 	return 0;
 }
 
+/* A step that names no GPUs has those of its job. */
+static void count_tasks_by_gpus(Mu__JobSpec *spec)
+{
+	const char *all = getenv("SLURM_GPUS"), *here = getenv("SLURM_GPUS_ON_NODE");
+	int64_t nodes = spec->nodes_min ? spec->nodes_min : 1,
+		gpus = count_gpus(spec->gres_job, spec->n_gres_job);
+
+	if (!gpus)
+		gpus = nodes * count_gpus(spec->gres, spec->n_gres);
+	if (!gpus && all)
+		gpus = strtol(strrchr(all, ':') ? strrchr(all, ':') + 1 : all, NULL, 10);
+	if (!gpus && here)
+		gpus = nodes * (uint16_t)strtol(here, NULL, 10);
+	if (gpus <= 0 || gpus > UINT32_MAX / spec->ntasks_per_gpu)
+		return;
+	spec->has_ntasks = 1;
+	spec->ntasks = (uint32_t)gpus * spec->ntasks_per_gpu;
+}
+
 void cli_spec_step(Mu__JobSpec *spec)
 {
 	uint64_t gpus = (uint64_t)count_gpus(spec->gres_task, spec->n_gres_task), tasks = 1;
 
+	if (spec->ntasks_per_gpu && !spec->has_ntasks)
+		count_tasks_by_gpus(spec);
 	if (!gpus) {
 		gpus = (uint64_t)count_gpus(spec->gres, spec->n_gres);
 		tasks = tasks_each(spec);

@@ -10,7 +10,7 @@
  * together. 0, or a code with one sentence that names option and value. */
 int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err);
 
-/* For a step in a job: CPUs per GPU become CPUs per task. */
+/* For a step in a job: tasks and CPUs per GPU become a number of tasks and CPUs per task. */
 void cli_spec_step(Mu__JobSpec *spec);
 
 /* The names in a file, divided by blanks, commas or lines, in their order and as often as they are there. */

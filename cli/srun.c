@@ -108,7 +108,7 @@ static void join_plane(struct cli_args *args, struct mu_arena *arena)
 static void drop_job_variables(struct cli_args *args)
 {
 	/* The job's number of tasks is for all of its nodes, and for as many on each as it said. */
-	bool recount = on_line(args, OPT_ntasks_per_node) ||
+	bool recount = on_line(args, OPT_ntasks_per_node) || on_line(args, OPT_ntasks_per_gpu) ||
 		       (on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
 	/* Steps that stand side by side must not all begin at the job's first GPU. */
 	bool share = !asks_for_devices(args) && !cli_args_has(args, OPT_overlap) &&
@@ -272,7 +272,7 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 		n = (uint32_t)ask->n_nodes_required;
 	ask->has_ntasks = ask->has_nodes = ask->has_relative = ask->has_nodes_asked = 1;
 	ask->relative = (uint32_t)first;
-	ask->ntasks = spec->has_ntasks && (tasks_asked || !nodes)
+	ask->ntasks = spec->has_ntasks && (tasks_asked || !nodes || !tasks)
 			  ? spec->ntasks
 			  : n * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
 	if (tasks && nodes && nodes->level == CLI_LINE && tasks->level != CLI_LINE)
@@ -311,15 +311,14 @@ static void put_path(struct srun *s, const struct cli_args *args, int option, pr
 	*ret = bytes(value);
 }
 
-/* The last word on a task's GPUs: --gpu-bind or one of its other names, else a share each by --gpus-per-task,
- * but for --gres-flags=allow-task-sharing.
- */
+/* The last word on a task's GPUs: --gpu-bind or one of its other names, else one each by --ntasks-per-gpu,
+ * else a share each by --gpus-per-task, but for --gres-flags=allow-task-sharing. */
 static char *gpu_binding(struct srun *s, const Mu__JobSpec *spec)
 {
 	const char *bind = cli_args_value(s->args, OPT_gpu_bind),
 		   *tres = cli_args_value(s->args, OPT_tres_bind),
 		   *near = cli_args_value(s->args, OPT_accel_bind), *each = getenv("SLURM_GPUS_PER_TASK"),
-		   *count = each ? strrchr(each, ':') : NULL;
+		   *count = each ? strrchr(each, ':') : NULL, *sharers = getenv("SLURM_NTASKS_PER_GPU");
 
 	if (!getenv("SLURM_GPU_BIND")) /* the job's, and this step asks for devices of its own */
 		bind = NULL;
@@ -329,6 +328,8 @@ static char *gpu_binding(struct srun *s, const Mu__JobSpec *spec)
 		return (char *)tres;
 	if (near)
 		return mu_arena_printf(&s->cli->arena, "%sclosest", strpbrk(near, "vV") ? "verbose," : "");
+	if (sharers && *sharers)
+		return mu_arena_printf(&s->cli->arena, "%ssingle:%s", bind ? "verbose," : "", sharers);
 	if (each && *each && !spec->task_sharing)
 		return mu_arena_printf(&s->cli->arena, "%sper_task:%s", bind ? "verbose," : "",
 				       count ? count + 1 : each);
@@ -934,6 +935,7 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		rc = find_job(&s, &err);
 	if (!rc) {
 		tell_task(&args, OPT_gpus_per_task, "SLURM_GPUS_PER_TASK");
+		tell_task(&args, OPT_ntasks_per_gpu, "SLURM_NTASKS_PER_GPU");
 		tell_task(&args, OPT_gpu_bind, "SLURM_GPU_BIND");
 	}
 	if (!rc && srun_het(&s, &args, argc, argv, &rc))

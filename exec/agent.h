@@ -503,6 +503,7 @@ struct agent_placing {
 	const struct agent_attempt *t;
 	struct mu_arena *arena;
 	bool exact, overlap, busy; /* busy: waiting may help */
+	bool pack;		   /* CR_Pack_Nodes */
 	uint32_t tasks, node_tasks_max;
 	Mu__StepPart **part; /* in the order of the allocation */
 	size_t n_part;

@@ -17,6 +17,7 @@
 #include "log/diag.h"
 #include "proto/base/bits.h"
 #include "proto/conf.h"
+#include "proto/layout/layout.h"
 #include "proto/pb.h"
 #include "proto/states.h"
 #include "proto/units.h"
@@ -135,14 +136,15 @@ void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end)
 
 void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 {
-	*ret = (struct exe_env_words){.inventory = (struct exe_inventory *)&a->inventory,
-				      .open_devices = !a->fence_devices,
-				      .cluster = a->cluster,
-				      .node = a->node,
-				      .conf_path = a->conf_path,
-				      .propagate = mu_conf_get(a->live, "PropagateResourceLimits", NULL),
-				      .propagate_except =
-					  mu_conf_get(a->live, "PropagateResourceLimitsExcept", NULL)};
+	*ret = (struct exe_env_words){
+	    .inventory = (struct exe_inventory *)&a->inventory,
+	    .open_devices = !a->fence_devices,
+	    .cluster = a->cluster,
+	    .node = a->node,
+	    .conf_path = a->conf_path,
+	    .pack = mu_layout_packs(mu_conf_get(a->live, "SelectTypeParameters", "")),
+	    .propagate = mu_conf_get(a->live, "PropagateResourceLimits", NULL),
+	    .propagate_except = mu_conf_get(a->live, "PropagateResourceLimitsExcept", NULL)};
 }
 
 /* ---- orders ---- */

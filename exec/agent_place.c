@@ -7,6 +7,7 @@
 #include "proto/base/bits.h"
 #include "proto/hostlist.h"
 #include "proto/layout/layout.h"
+#include "proto/layout/near.h"
 #include "proto/states.h"
 
 enum { TASKS_MAX = 4096, ALL_TASKS_MAX = 65535 /* channels of a stream */ };
@@ -344,6 +345,36 @@ static int host_list(struct agent_placing *p, const struct room *room, uint32_t 
 	return 0;
 }
 
+/* Tasks that are bound to GPUs of their own go where those are: of CPUS, by chosen node, those stay whose
+ * tasks would find some. All stay where the GPUs are too few for the step, whose tasks then share. */
+static void keep_to_gpus(const struct agent_placing *p, const struct room *room, uint32_t count,
+			 uint32_t *cpus)
+{
+	uint32_t *kept = mu_arena_alloc(p->arena, (count + 1) * sizeof *kept), index[EXE_GRES_UNITS_MAX],
+		 nodes = 0;
+	const Mu__GresAsk any = {.name = (char *)"gpu"};
+	struct mu_near near = {0};
+	uint64_t fit = 0;
+	if (!p->ask->gpu_bind || mu_gpu_bind_parse(p->ask->gpu_bind, p->arena, &near, NULL))
+		return;
+	mu_bind_free(&near.list);
+	if (!near.each || (near.kind != MU_NEAR_SINGLE && near.kind != MU_NEAR_PER_TASK))
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		if (!room[i].chosen)
+			continue;
+		uint64_t gpus = find_units(p, i, &any, false, index);
+		uint64_t tasks = near.kind == MU_NEAR_SINGLE ? gpus * near.each : gpus / near.each;
+		if (!tasks)
+			return;
+		kept[nodes] =
+		    tasks < cpus[nodes] / cpus_each(p) ? (uint32_t)tasks * cpus_each(p) : cpus[nodes];
+		fit += tasks_in(p, kept[nodes++]);
+	}
+	if (fit >= p->tasks)
+		memcpy(cpus, kept, nodes * sizeof *cpus);
+}
+
 static int lay_out(struct agent_placing *p, const struct room *room, uint32_t count, struct mu_layout *ret,
 		   struct mu_err *err)
 {
@@ -355,6 +386,7 @@ static int lay_out(struct agent_placing *p, const struct room *room, uint32_t co
 	for (uint32_t i = 0; i < count; i++)
 		if (room[i].chosen)
 			cpus[nodes++] = room[i].now;
+	keep_to_gpus(p, room, count, cpus);
 	if (code == 0 && how.nodes == MU_SPREAD_ARBITRARY)
 		code = host_list(p, room, count, &host, err);
 	struct mu_layout_ask ask = {.nodes = nodes,
@@ -364,7 +396,7 @@ static int lay_out(struct agent_placing *p, const struct room *room, uint32_t co
 				    .tasks_per_node = p->ask->ntasks_per_node,
 				    .overcommit = p->ask->overcommit,
 				    .spread = how.nodes,
-				    .even = how.nopack,
+				    .even = how.nopack || !(how.pack || p->pack),
 				    .plane = how.plane,
 				    .host = host};
 	return code ? code : mu_layout_make(&ask, p->arena, ret, err);

@@ -22,6 +22,7 @@
 #include "exec/spool.h"
 #include "log/diag.h"
 #include "proto/conf.h"
+#include "proto/layout/layout.h"
 #include "proto/pb.h"
 #include "proto/states.h"
 
@@ -563,11 +564,13 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	if (t && ask->number_only) {
 		answer_number(c, t);
 	} else if (t) {
-		struct agent_placing p = {.ask = ask,
-					  .t = t,
-					  .arena = &arena,
-					  .overlap = ask->overlap,
-					  .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task};
+		struct agent_placing p = {
+		    .ask = ask,
+		    .t = t,
+		    .arena = &arena,
+		    .overlap = ask->overlap,
+		    .pack = mu_layout_packs(mu_conf_get(a->live, "SelectTypeParameters", "")),
+		    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task};
 		p.node_tasks_max =
 		    (uint32_t)strtoul(mu_conf_get(a->live, "MaxTasksPerNode", "512"), NULL, 10);
 		int code = ask->part ? agent_place_part(&p, &err) : agent_place(&p, &err);

@@ -10,6 +10,7 @@
 #include "proto/array.h"
 #include "proto/conf.h"
 #include "proto/het.h"
+#include "proto/layout/layout.h"
 
 struct env_list {
 	struct mu_arena *arena;
@@ -68,20 +69,6 @@ static const char *hint_of(const Mu__JobSpec *spec, const char *name)
 		if (strcmp(spec->hint[i]->name, name) == 0)
 			return spec->hint[i]->value;
 	return NULL;
-}
-
-/* "4(x2),2": counts of neighbours that are equal folded. */
-static const char *fold_counts(struct mu_arena *arena, const Mu__AttemptOrder *o, bool tasks)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
-	for (size_t i = 0, run; i < o->n_alloc; i += run) {
-		uint32_t n = tasks ? o->alloc[i]->tasks : o->alloc[i]->cpus;
-		for (run = 1; i + run < o->n_alloc &&
-			      (tasks ? o->alloc[i + run]->tasks : o->alloc[i + run]->cpus) == n;)
-			run++;
-		mu_buf_printf(&b, run > 1 ? "%s%u(x%zu)" : "%s%u", i ? "," : "", n, run);
-	}
-	return b.len ? mu_arena_strdup(arena, (char *)b.data) : NULL;
 }
 
 static bool is_gpu(const Mu__GresGot *got)
@@ -222,8 +209,8 @@ static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const
 {
 	w->tres_per_task = tres_per_task(arena, o->spec);
 	fill_distribution(w, o->spec, arena);
-	w->cpus_per_node = fold_counts(arena, o, false);
-	w->tasks_per_node = fold_counts(arena, o, true);
+	w->cpus_per_node = mu_alloc_cpus(o->alloc, o->n_alloc, arena);
+	w->tasks_per_node = mu_alloc_tasks(o->alloc, o->n_alloc, o->spec, w->pack, arena);
 	if (o->spec->work_dir.len)
 		w->submit_dir = mu_arena_printf(arena, "%.*s", (int)o->spec->work_dir.len,
 						(char *)o->spec->work_dir.data);

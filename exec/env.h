@@ -23,6 +23,7 @@ struct exe_env_words {
 	    *ret_defaults; /* NULL, or how many entries at the end only fill gaps: HOME, SHELL, PATH ... */
 	struct exe_inventory *inventory; /* NULL: nothing is known of the devices */
 	bool open_devices; /* jobs see every device of the node: theirs are named by the node's numbers */
+	bool pack;	   /* CR_Pack_Nodes */
 	/* Filled by exe_env_build. */
 	const char *cpus_per_node, *tasks_per_node, *submit_dir, *umask;
 	const char *gpus, *step_gpus, *step_gtids;

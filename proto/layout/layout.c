@@ -222,6 +222,12 @@ int mu_layout_make(const struct mu_layout_ask *ask, struct mu_arena *arena, stru
 
 /* ---- "4(x2),2" ---- */
 
+bool mu_spec_counts_tasks(const Mu__JobSpec *spec)
+{
+	return spec->has_ntasks || spec->ntasks_per_node || spec->ntasks_per_gpu ||
+	       (spec->n_gres_task && spec->n_gres_job);
+}
+
 void mu_counts_print(const uint32_t *count, size_t n, struct mu_buf *out)
 {
 	mu_buf_add(out, "", 0);
@@ -282,4 +288,64 @@ int mu_counts_parse(const char *text, size_t max, struct mu_arena *arena, uint32
 	*ret = list;
 	*ret_n = n;
 	return 0;
+}
+
+/* ---- a job's allocation ---- */
+
+bool mu_layout_packs(const char *parameters)
+{
+	static const char word[] = "CR_Pack_Nodes";
+	for (const char *p = parameters; p && *p; p++)
+		if (!strncasecmp(p, word, sizeof word - 1))
+			return true;
+	return false;
+}
+
+static const char *counts_text(const uint32_t *count, size_t n, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	mu_counts_print(count, n, &text);
+	return text.len ? mu_arena_strdup(arena, (char *)text.data) : NULL;
+}
+
+static uint32_t *cpus_of(Mu__AllocNode *const *alloc, size_t nodes, struct mu_arena *arena)
+{
+	uint32_t *cpus = mu_arena_alloc(arena, (nodes + 1) * sizeof *cpus);
+	for (size_t i = 0; i < nodes; i++)
+		cpus[i] = alloc[i]->cpus;
+	return cpus;
+}
+
+const char *mu_alloc_cpus(Mu__AllocNode *const *alloc, size_t nodes, struct mu_arena *arena)
+{
+	return counts_text(cpus_of(alloc, nodes, arena), nodes, arena);
+}
+
+/* Has the scheduler placed each task for more than its CPUs? */
+static bool tasks_are_placed(const Mu__JobSpec *spec)
+{
+	for (size_t i = 0; i < spec->n_hint; i++)
+		if (!strcmp(spec->hint[i]->name, "distribution"))
+			return true;
+	return spec->n_gres_task || spec->ntasks_per_gpu || spec->overcommit;
+}
+
+const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, bool pack,
+			   struct mu_arena *arena)
+{
+	uint32_t *tasks = mu_arena_alloc(arena, (nodes + 1) * sizeof *tasks);
+	struct mu_layout_ask ask = {.nodes = (uint32_t)nodes,
+				    .cpus = cpus_of(alloc, nodes, arena),
+				    .cpus_per_task = spec->cpus_per_task,
+				    .tasks_per_node = spec->ntasks_per_node,
+				    .even = true};
+	struct mu_layout even;
+	for (size_t i = 0; i < nodes; i++) {
+		tasks[i] =
+		    alloc[i]->tasks ? alloc[i]->tasks : 1; /* A node may have come for its GPUs alone. */
+		ask.tasks += tasks[i];
+	}
+	if (nodes > 1 && !pack && !tasks_are_placed(spec) && !mu_layout_make(&ask, arena, &even, NULL))
+		tasks = even.tasks_on;
+	return counts_text(tasks, nodes, arena);
 }

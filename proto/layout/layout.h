@@ -9,6 +9,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
+#include "proto/rows.pb-c.h"
 
 enum { MU_LAYOUT_MAX_TASKS = 1 << 20 };
 
@@ -54,9 +55,20 @@ struct mu_layout {
  * MU_LAYOUT_MAX_TASKS. With fewer tasks than nodes the last nodes get none. The same ask gives the same layout. */
 int mu_layout_make(const struct mu_layout_ask *ask, struct mu_arena *arena, struct mu_layout *ret, struct mu_err *err);
 
+/* Does the request say how many tasks it has, itself or by its nodes or GPUs? Then SLURM_NTASKS is set. */
+bool mu_spec_counts_tasks(const Mu__JobSpec *spec);
+
 /* "4(x2),2" for 4 4 2: SLURM_TASKS_PER_NODE, SLURM_JOB_CPUS_PER_NODE. */
 void mu_counts_print(const uint32_t *count, size_t n, struct mu_buf *out);
 /* The reverse, at most MAX numbers. 0, MU_ESYNTAX or MU_ELIMIT. */
 int mu_counts_parse(const char *text, size_t max, struct mu_arena *arena, uint32_t **ret, size_t *ret_n);
+
+/* Does this value of SelectTypeParameters (NULL: none) have tasks fill one node before the next? */
+bool mu_layout_packs(const char *parameters);
+/* In that form and in ARENA, NULL without nodes: a job's CPUs on each node, and where srun would put its
+ * tasks. */
+const char *mu_alloc_cpus(Mu__AllocNode *const *alloc, size_t nodes, struct mu_arena *arena);
+const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, bool pack,
+			   struct mu_arena *arena);
 
 #endif

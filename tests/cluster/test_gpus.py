@@ -64,7 +64,7 @@ def test_gpus(t):
     equal(settle(c, job), ("COMPLETED", "0:0"), "the job with four cards")
     equal(c.read("four").splitlines(),
           ["cuda=0,1,2,3 nvidia=GPU-00000004,GPU-00000005,GPU-00000006,GPU-00000007 rocr=none job=4,5,6,7 on=4", " 4 5 6 7", "step=0 of=4 on=1"], "four cards")
-    check("GRES=gpu:h100:4(IDX:4,5,6,7)" in c.run("scontrol", "show", "job", job, "-d").ok().out, "scontrol shows other cards")
+    check("GRES=gpu:h100:4(IDX:4-7)" in c.run("scontrol", "show", "job", job, "-d").ok().out, "scontrol shows other cards")
     c.run("scancel", hold).ok()
     # Its node has released it, not only said how it ended: the node's devices are about to change.
     wait_until("the first job's release", 60, lambda: shown(c, "job", hold)["JobState"] == "CANCELLED")

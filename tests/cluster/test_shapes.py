@@ -85,3 +85,37 @@ def test_shared_cpus(t):
     open("%s/go" % c.home, "w").close()
     for job in (first, second, third):
         equal(c.wait_ended(job)[job][:2], ("COMPLETED", "0:0"), "the job")
+
+
+@test()
+def test_tasks_by_gpus(t):
+    """Where the GPUs say how many tasks there are, srun starts so many, each with its own GPU."""
+    c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=2)
+    show = "sh -c 'echo $SLURMD_NODENAME:$CUDA_VISIBLE_DEVICES'"
+    shared, spread = ["n1:0", "n1:0", "n1:1", "n1:1"], ["n1:0", "n1:1", "n2:0", "n2:1"]
+    for job, step, seen in (("-G2 --ntasks-per-gpu=2", "", shared), ("-G4 --gpus-per-task=1", "", spread),
+                            ("-N2 --gres=gpu:2 --ntasks-per-gpu=1", "", spread), ("-N1 -G2 --exclusive", "--ntasks-per-gpu=2", shared),
+                            ("-N2 -n4 --gpus-per-task=1 --exclusive", "-m block,Pack", spread),
+                            ("-N2 -n8 --gres=gpu:2", "--gres=gpu:2 --ntasks-per-gpu=1", spread)):
+        line = "srun %s %s" % (step, show)
+        c.run("sbatch", "-W", "-o", "seen", *job.split(), "--wrap", line).ok()
+        equal(sorted(c.read("seen").split()), seen, "the tasks of sbatch %s, srun %s" % (job, step))
+        wait_until("an empty queue", 30, lambda: not c.run("squeue", "-h").out)
+        equal(sorted(c.run("salloc", *job.split(), "sh", "-c", line).ok().out.split()), seen, "the tasks of salloc %s, srun %s" % (job, step))
+        wait_until("an empty queue", 30, lambda: not c.run("squeue", "-h").out)
+    equal(sorted(c.run("sh", "-c", "srun -G2 --ntasks-per-gpu=2 " + show).ok().out.split()), shared, "the tasks of srun alone")
+    lines = c.run("salloc", "-G4", "sh", "-c", "scontrol -d show job $SLURM_JOB_ID; scontrol -d show node n1; scontrol show partition").ok().out.splitlines()
+    for line in ("   JOB_GRES=gpu:test:4", "     Nodes=n2 CPU_IDs=0 Mem=256 GRES=gpu:test:2(IDX:0-1)", "   GresUsed=gpu:test:2(IDX:0-1)",
+                 "   TRES=cpu=8,mem=4G,node=2,billing=8,gres/gpu=4"):
+        check(line in lines, "no line %r in %s", line, lines)
+
+
+@test()
+def test_tasks_on_whole_nodes(t):
+    """With more CPUs than tasks, each node gets its share, unless Pack or CR_Pack_Nodes say otherwise."""
+    for name, parameters, told in ("even", "CR_Core_Memory", "2(x2)"), ("packed", "CR_Core_Memory,CR_Pack_Nodes", "3,1"):
+        c = t.cluster(name, controllers=1, nodes=2, cpus=4, settings={"SelectTypeParameters": parameters})
+        line = "echo $SLURM_TASKS_PER_NODE; for m in block block,Pack block,NoPack; do srun -m $m printenv SLURM_STEP_TASKS_PER_NODE | uniq; done"
+        c.run("sbatch", "-W", "-o", "seen", "-N2", "-n4", "--exclusive", "--wrap", line).ok()
+        for seen in c.read("seen"), c.run("salloc", "-N2", "-n4", "--exclusive", "sh", "-c", line).ok().out:
+            equal(seen.split(), [told, told, "3,1", "2(x2)"], "tasks on each node under " + parameters)
