@@ -70,6 +70,8 @@ int64_t cli_job_end(const Mu__JobRow *job);
 int32_t cli_job_exit_signal(const Mu__JobRow *job);
 /* "Resources", or "ReqNodeNotAvail, UnavailableNodes:n1" when FULL. */
 void cli_job_reason(const Mu__JobRow *job, bool full, struct mu_buf *out);
+uint32_t cli_job_node_count(const Mu__JobRow *job);	   /* that it has, else the least that it asks for */
+uint64_t cli_job_memory(const Mu__JobRow *job, bool held); /* MiB on all nodes together */
 /* "cpu=1,mem=100M,node=1,billing=1,gres/gpu=2": id order, or with the cell ACCT of accounting by name and in
  * its unit. HELD: what is allocated. */
 void cli_job_tres(const Mu__JobRow *job, bool held, const struct cli_cell *acct, struct mu_buf *out);

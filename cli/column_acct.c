@@ -467,12 +467,8 @@ static void put_kib(const struct cli_cell *c, struct mu_buf *out, uint64_t kib)
 
 GET(req_mem)
 {
-	uint64_t nodes = c->job->nodes_min ? c->job->nodes_min : 1;
-
 	if (!is_step(c))
-		cli_put_mem(c, out,
-			    c->job->mem_cpu_mib ? c->job->mem_cpu_mib * c->job->cpus_total
-						: c->job->mem_node_mib * nodes);
+		cli_put_mem(c, out, cli_job_memory(c->job, false));
 }
 
 GET(req_tres)

@@ -1,6 +1,6 @@
 # Commands. The program links neither RocksDB nor libraft nor nng: mu_wire's client half is one plain socket.
 cli_lib = static_library('mu_cli', files('report_sums.c', 'forecast.c', 'sacctmgr_archive.c', 'sacctmgr_info.c', 'resize.c'), files(
-    'allocate.c', 'array.c', 'ask.c', 'bench.c', 'column_acct.c', 'column_job.c', 'column_node.c', 'conf.c', 'door.c', 'dump.c', 'environment.c', 'filter.c', 'help.c', 'het.c', 'json.c', 'logview.c', 'main.c',
+    'allocate.c', 'array.c', 'ask.c', 'bench.c', 'column_acct.c', 'column_job.c', 'column_node.c', 'column_tres.c', 'conf.c', 'door.c', 'dump.c', 'environment.c', 'filter.c', 'help.c', 'het.c', 'json.c', 'logview.c', 'main.c',
     'model.c', 'model_node.c', 'muster.c', 'option.c', 'people.c', 'prompt.c', 'reservation.c', 'sacct.c', 'salloc.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'scontrol_job.c', 'script.c', 'show.c', 'show_cluster.c', 'show_node.c', 'show_system.c', 'sinfo.c',
     'sstat.c', 'sbcast.c', 'sattach.c',
     'spec.c', 'squeue.c', 'srun.c', 'srun_het.c', 'srun_files.c', 'srun_io.c', 'srun_image.c', 'sacctmgr.c', 'sacctmgr_change.c', 'sacctmgr_dump.c', 'sacctmgr_json.c', 'sacctmgr_list.c', 'sacctmgr_past.c', 'sdiag.c', 'sprio.c', 'sshare.c', 'sshare_explain.c', 'table.c', 'update.c', 'update_job.c', 'update_step.c',

@@ -513,6 +513,17 @@ static int place_gpus(const struct cli_args *args, struct mu_arena *arena, Mu__J
 		    mu_fail(err, MU_EINVAL,
 			    "--gpus-per-task or --tres-per-task used without either --gpus or -n/--ntasks is "
 			    "not allowed.");
+	if (!rc && job && task && spec->gres_job[0]->count / spec->gres_task[0]->count < spec->nodes_min &&
+	    cli_args_last(args, OPT_nodes) && cli_args_last(args, OPT_nodes)->level >= job->level)
+		rc = mu_fail(err, MU_EINVAL,
+			     "Failed to validate job spec, --gpus=%s and --gpus-per-task=%s make fewer tasks "
+			     "than the %u nodes",
+			     job->value, task->value, spec->nodes_min);
+	if (!rc && !task &&
+	    count_gpus(spec->gres_task, spec->n_gres_task)) /* --tres-per-task binds tasks too. */
+		add_hint(&mu_options[OPT_gpus_per_task],
+			 mu_arena_printf(arena, "%" PRId64, count_gpus(spec->gres_task, spec->n_gres_task)),
+			 arena, spec);
 	return rc;
 }
 

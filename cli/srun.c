@@ -15,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/column.h"
 #include "cli/spec.h"
 #include "proto/het.h"
 #include "proto/hostlist.h"
@@ -91,7 +92,8 @@ static bool on_line(const struct cli_args *args, int option)
 static bool asks_for_devices(const struct cli_args *args)
 {
 	return on_line(args, OPT_gpus) || on_line(args, OPT_gpus_per_node) || on_line(args, OPT_gres) ||
-	       on_line(args, OPT_gpus_per_task);
+	       on_line(args, OPT_gpus_per_task) ||
+	       (on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
 }
 
 /* A job tells "plane=4" in two variables. */
@@ -946,6 +948,8 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		cli_spec_dump(c, &args);
 	if (!rc)
 		rc = cli_spec_make(&args, &c->arena, &spec, &err);
+	if (!rc && on_line(&args, OPT_tres_per_task) && cli_job_hint(&spec, "gpus-per-task"))
+		setenv("SLURM_GPUS_PER_TASK", cli_job_hint(&spec, "gpus-per-task"), 1);
 	if (!rc && !s.job.job)
 		rc = cli_spec_hosts(&args, true, &c->arena, &spec, &err);
 	if (!rc)

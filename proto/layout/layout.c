@@ -327,7 +327,7 @@ static bool tasks_are_placed(const Mu__JobSpec *spec)
 	for (size_t i = 0; i < spec->n_hint; i++)
 		if (!strcmp(spec->hint[i]->name, "distribution"))
 			return true;
-	return spec->n_gres_task || spec->ntasks_per_gpu || spec->overcommit;
+	return spec->n_gres_task || spec->ntasks_per_gpu;
 }
 
 const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, bool pack,
@@ -338,14 +338,19 @@ const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__
 				    .cpus = cpus_of(alloc, nodes, arena),
 				    .cpus_per_task = spec->cpus_per_task,
 				    .tasks_per_node = spec->ntasks_per_node,
+				    .overcommit = spec->overcommit,
 				    .even = true};
+	uint32_t each = spec->cpus_per_task ? spec->cpus_per_task : 1;
 	struct mu_layout even;
 	for (size_t i = 0; i < nodes; i++) {
 		tasks[i] =
 		    alloc[i]->tasks ? alloc[i]->tasks : 1; /* A node may have come for its GPUs alone. */
+		if (!mu_spec_counts_tasks(spec) && alloc[i]->cpus / each > tasks[i])
+			tasks[i] = alloc[i]->cpus / each;
 		ask.tasks += tasks[i];
 	}
-	if (nodes > 1 && !pack && !tasks_are_placed(spec) && !mu_layout_make(&ask, arena, &even, NULL))
+	if (nodes > 1 && mu_spec_counts_tasks(spec) && !pack && !tasks_are_placed(spec) &&
+	    !mu_layout_make(&ask, arena, &even, NULL))
 		tasks = even.tasks_on;
 	return counts_text(tasks, nodes, arena);
 }

@@ -66,7 +66,7 @@ int mu_counts_parse(const char *text, size_t max, struct mu_arena *arena, uint32
 /* Does this value of SelectTypeParameters (NULL: none) have tasks fill one node before the next? */
 bool mu_layout_packs(const char *parameters);
 /* In that form and in ARENA, NULL without nodes: a job's CPUs on each node, and where srun would put its
- * tasks. */
+ * tasks. A job that does not count them has as many as fit: mpirun starts so many. */
 const char *mu_alloc_cpus(Mu__AllocNode *const *alloc, size_t nodes, struct mu_arena *arena);
 const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, bool pack,
 			   struct mu_arena *arena);

@@ -38,9 +38,9 @@ def test_gpu_counts(t):
     refused = c.run("sbatch", "-G", "9", "--wrap", "true", user=USER)
     equal(refused.code, 1, "exit of a request for too many GPUs")
     check("Requested node configuration is not available" in refused.err, "it says %r", refused.err)
-    waiting = c.sbatch("-G", "2", "-H", "--wrap", "true", user=USER)
-    out = c.run("squeue", "-h", "-j", waiting, "-O", "tres-per-job,tres-per-task").ok().out.split()
-    equal(out, ["gres:gpu:2", "N/A"], "squeue's columns")
+    waiting = c.sbatch("-G", "2", "--mem-per-gpu=30", "-H", "--wrap", "true", user=USER)
+    out = c.run("squeue", "-h", "-j", waiting, "-O", "tres-per-job,tres-per-task,tres-alloc:60").ok().out.split()
+    equal(out, ["gres:gpu:2", "N/A", "cpu=1,mem=60M,node=1,billing=1,gres/gpu=2"], "squeue's columns")
     for flags, whole in ([], False), (["--gres-flags=allow-task-sharing"], True):
         seen = c.run("srun", "-N1", "-n2", "--gpus-per-task=1", "--mem=20", *flags, "sh", "-c", "echo $CUDA_VISIBLE_DEVICES", user=USER).ok().out.split()
         equal(seen == ["0,1", "0,1"], whole, "each of two tasks sees both GPUs with %s: %s" % (flags, seen))
@@ -96,6 +96,7 @@ def test_tasks_by_gpus(t):
     for job, step, seen in (("-G2 --ntasks-per-gpu=2", "", shared), ("-G4 --gpus-per-task=1", "", spread),
                             ("-N2 --gres=gpu:2 --ntasks-per-gpu=1", "", spread), ("-N1 -G2 --exclusive", "--ntasks-per-gpu=2", shared),
                             ("-N2 -n4 --gpus-per-task=1 --exclusive", "-m block,Pack", spread),
+                            ("-n4 --tres-per-task=gres/gpu=1", "", spread), ("-N2 --exclusive", "-n4 --tres-per-task=gres/gpu=1", spread),
                             ("-N2 -n8 --gres=gpu:2", "--gres=gpu:2 --ntasks-per-gpu=1", spread)):
         line = "srun %s %s" % (step, show)
         c.run("sbatch", "-W", "-o", "seen", *job.split(), "--wrap", line).ok()
@@ -104,6 +105,7 @@ def test_tasks_by_gpus(t):
         equal(sorted(c.run("salloc", *job.split(), "sh", "-c", line).ok().out.split()), seen, "the tasks of salloc %s, srun %s" % (job, step))
         wait_until("an empty queue", 30, lambda: not c.run("squeue", "-h").out)
     equal(sorted(c.run("sh", "-c", "srun -G2 --ntasks-per-gpu=2 " + show).ok().out.split()), shared, "the tasks of srun alone")
+    c.run("sbatch", "-N2", "-G1", "--gpus-per-task=1", "--wrap", "true").refused()
     lines = c.run("salloc", "-G4", "sh", "-c", "scontrol -d show job $SLURM_JOB_ID; scontrol -d show node n1; scontrol show partition").ok().out.splitlines()
     for line in ("   JOB_GRES=gpu:test:4", "     Nodes=n2 CPU_IDs=0 Mem=256 GRES=gpu:test:2(IDX:0-1)", "   GresUsed=gpu:test:2(IDX:0-1)",
                  "   TRES=cpu=8,mem=4G,node=2,billing=8,gres/gpu=4"):
@@ -119,3 +121,5 @@ def test_tasks_on_whole_nodes(t):
         c.run("sbatch", "-W", "-o", "seen", "-N2", "-n4", "--exclusive", "--wrap", line).ok()
         for seen in c.read("seen"), c.run("salloc", "-N2", "-n4", "--exclusive", "sh", "-c", line).ok().out:
             equal(seen.split(), [told, told, "3,1", "2(x2)"], "tasks on each node under " + parameters)
+    for words, told in ("--exclusive", "4(x2)"), ("--exclusive -c2", "2(x2)"), ("", "1(x2)"):
+        equal(c.run("salloc", "-N2", *words.split(), "printenv", "SLURM_TASKS_PER_NODE").ok().out.strip(), told, "room for tasks with " + words)
