@@ -5,6 +5,7 @@
 #include "cli/array.h"
 #include "cli/column.h"
 #include "proto/base/map.h"
+#include "proto/layout/layout.h"
 #include "proto/states.h"
 #include "proto/usage.h"
 
@@ -193,11 +194,20 @@ GET(job_zero)
 }
 GET(flags)
 {
-	text(out, is_step(c) ? "" : started(c) ? "SchedMain" : "");
+	text(out, is_step(c) || !started(c) ? "" : c->job->backfilled ? "SchedBackfill" : "SchedMain");
 }
 GET(layout)
 {
-	text(out, is_step(c) ? (c->step->step < MU_STEP_BATCH ? "Block" : "Unknown") : "");
+	static const char *const word[] = {[MU_SPREAD_DEFAULT] = "Block",
+					   [MU_SPREAD_BLOCK] = "Block",
+					   [MU_SPREAD_CYCLIC] = "Cyclic",
+					   [MU_SPREAD_PLANE] = "Plane",
+					   [MU_SPREAD_ARBITRARY] = "Arbitrary"};
+
+	if (is_step(c))
+		text(out, c->step->step < MU_STEP_BATCH && c->step->spread < sizeof word / sizeof *word
+			      ? word[c->step->spread]
+			      : "Unknown");
 }
 GET(req_freq)
 {

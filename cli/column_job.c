@@ -120,7 +120,7 @@ void cli_job_suspend_fields(const Mu__JobRow *j, struct mu_buf *out)
 	mu_buf_printf(out, " SecsPreSuspend=%" PRId64 " LastSchedEval=",
 		      ever ? (j->suspend_usec - j->start_usec - j->suspended_usec) / 1000000 : 0);
 	put_date(out, j->last_sched_usec, "Unknown");
-	mu_buf_str(out, " Scheduler=Main");
+	mu_buf_str(out, j->backfilled && j->state != JOB_PENDING ? " Scheduler=Backfill" : " Scheduler=Main");
 }
 
 void cli_job_reason(const Mu__JobRow *j, bool full, struct mu_buf *out)

@@ -63,10 +63,14 @@ static void print_passes(const Mu__ClusterRow *row, const Mu__DiagReply *diag)
 	       "\n\tStarts void: %" PRIu64 "\n\tEvents void: %" PRIu64 "\n\n",
 	       (int64_t)metric(diag, "muster_pass_steps"), (int64_t)metric(diag, "muster_pass_steps_max"),
 	       (int64_t)metric(diag, "muster_pass_slices_total"), row->starts_void, row->voided);
+	printf("Backfilling stats\n\tTotal backfilled jobs (since last slurm start): %" PRIu64
+	       "\n\tTotal backfilled jobs (since last stats cycle start): %" PRIu64
+	       "\n\tTotal backfilled heterogeneous job components: %" PRIu64 "\n",
+	       row->jobs_backfilled, row->jobs_backfilled, row->het_backfilled);
 	/* One pass starts jobs in order and behind those that wait: its figures are those of both. */
-	printf("Backfilling stats\n\tTotal cycles: %" PRIu64 "\n\tLast cycle: %" PRId64
-	       "\n\tMax cycle:  %" PRId64 "\n\tMean cycle: %" PRId64 "\n\tLast depth cycle: %" PRId64
-	       "\n\tLast queue length: %" PRId64 "\n\nController statistics:\n",
+	printf("\tTotal cycles: %" PRIu64 "\n\tLast cycle: %" PRId64 "\n\tMax cycle:  %" PRId64
+	       "\n\tMean cycle: %" PRId64 "\n\tLast depth cycle: %" PRId64 "\n\tLast queue length: %" PRId64
+	       "\n\nController statistics:\n",
 	       row->pass, usec(diag, "muster_pass_seconds"), usec(diag, "muster_pass_max_seconds"),
 	       usec(diag, "muster_pass_seconds_total") / all,
 	       (int64_t)metric(diag, "muster_pass_backfill_depth"),
@@ -128,9 +132,9 @@ static void put_passes(struct cli_json *j, const Mu__ClusterRow *row, const Mu__
 	json_number(j, "bf_last_depth", depth);
 	json_number(j, "bf_last_depth_try", depth);
 	json_number(j, "bf_queue_len", queue);
-	json_number(j, "bf_backfilled_jobs", 0);
-	json_number(j, "bf_last_backfilled_jobs", 0);
-	json_number(j, "bf_backfilled_het_jobs", 0);
+	json_number(j, "bf_backfilled_jobs", (int64_t)row->jobs_backfilled);
+	json_number(j, "bf_last_backfilled_jobs", (int64_t)row->jobs_backfilled);
+	json_number(j, "bf_backfilled_het_jobs", (int64_t)row->het_backfilled);
 }
 
 static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)

@@ -505,6 +505,8 @@ struct agent_placing {
 	bool exact, overlap, busy; /* busy: waiting may help */
 	bool pack;		   /* CR_Pack_Nodes */
 	uint32_t tasks, node_tasks_max;
+	uint32_t spread;      /* enum mu_spread */
+	uint64_t job_mem_mib; /* the job's, on the nodes of the parts */
 	Mu__StepPart **part; /* in the order of the allocation */
 	size_t n_part;
 	Mu__StepWhole *whole; /* without a step's number */

@@ -525,7 +525,9 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	ret->cpus = o->cpus_count;
 	ret->node_list = s->lead ? o->step_node_list : (char *)a->node;
 	ret->node_count = s->lead ? o->step_nodes : 1;
-	ret->mem_mib = o->mem_mib;
+	ret->mem_mib = o->mem_mib ? o->mem_mib : o->job_mem_mib;
+	ret->has_spread = o->spread != MU_SPREAD_DEFAULT;
+	ret->spread = o->spread;
 	ret->gres = o->gres;
 	ret->n_gres = o->n_gres;
 	ret->submit_line = o->submit_line;

@@ -387,6 +387,7 @@ static int lay_out(struct agent_placing *p, const struct room *room, uint32_t co
 		if (room[i].chosen)
 			cpus[nodes++] = room[i].now;
 	keep_to_gpus(p, room, count, cpus);
+	p->spread = how.nodes;
 	if (code == 0 && how.nodes == MU_SPREAD_ARBITRARY)
 		code = host_list(p, room, count, &host, err);
 	struct mu_layout_ask ask = {.nodes = nodes,
@@ -437,6 +438,7 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 	if (code)
 		return code;
 	uint64_t most = o->alloc[node]->mem_mib;
+	p->job_mem_mib += most;
 	if (most && ret->mem_mib > most)
 		return mu_fail(err, MU_ESTEPMEMORY, "%s", mu_strerror(MU_ESTEPMEMORY));
 	if (!p->overlap && ret->mem_mib && most && used + ret->mem_mib > most)

@@ -274,6 +274,9 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->cpus_per_task = ask->cpus_per_task;
 	o->overlap = p->overlap;
 	o->gres_counted = ask->n_gres > 0;
+	o->has_spread = o->has_job_mem_mib = 1;
+	o->spread = p->spread;
+	o->job_mem_mib = p->job_mem_mib;
 	if (ask->time_limit_sec > 0 && (o->time_limit_sec == 0 || ask->time_limit_sec < o->time_limit_sec))
 		o->time_limit_sec = ask->time_limit_sec;
 	agent_limit_own(o, ask->time_limit_sec);

@@ -154,8 +154,11 @@ Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const 
 	SCH_SET(s, limit_sec, p->limit_sec);
 	s->alloc = mu_arena_alloc(p->arena, (count + 1) * sizeof(s->alloc[0]));
 	s->n_alloc = count;
-	for (uint32_t i = 0; i < count; i++)
+	for (uint32_t i = 0; i < count; i++) {
 		s->alloc[i] = sch__cut_in(&a->need, &p->overlay, &p->pick[i], p->arena);
+		if (!p->claiming && mu_bits_test(&p->kept, p->pick[i].node->rank))
+			SCH_SET(s, backfilled, true);
+	}
 	return s;
 }
 

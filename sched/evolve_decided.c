@@ -232,6 +232,9 @@ static void begin_now(struct sch_ev *ev, struct begin *b, int64_t moment)
 		j = sch__array_split_one(st, j, mu_tasks_ordinal(&j->array->tasks, b->s->task_index));
 	}
 	sch__job_start(ev, j, b->p, b->in, b->a, b->count, b->need.exclusive, b->shorter_sec, from);
+	j->run->backfilled = b->s->backfilled && sch__since(st, SCH_LEVEL_BACKFILLED);
+	st->cluster->jobs_backfilled += j->run->backfilled;
+	st->cluster->het_backfilled += j->run->backfilled && j->het_count;
 }
 
 static void start(struct sch_ev *ev, const Mu__Start *s, int64_t decided_usec)

@@ -36,6 +36,8 @@ enum sch_level {
 	SCH_LEVEL_PLACES = 2,
 	/* A new EndTime allows for the time that the job stood still. */
 	SCH_LEVEL_END_TIME = 2,
+	/* Jobs that started before their turn are marked and counted. */
+	SCH_LEVEL_BACKFILLED = 2,
 };
 
 #endif

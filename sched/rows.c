@@ -107,6 +107,8 @@ void sch__cluster_pack(const struct sch_state *st, struct mu_buf *out)
 	SCH_SET(&row, priority_cursor, row.priority_cursor);
 	SCH_SET(&row, jobs_submitted, row.jobs_submitted);
 	SCH_SET(&row, jobs_started, row.jobs_started);
+	SCH_SET(&row, jobs_backfilled, row.jobs_backfilled);
+	SCH_SET(&row, het_backfilled, row.het_backfilled);
 	SCH_SET(&row, jobs_completed, row.jobs_completed);
 	SCH_SET(&row, jobs_failed, row.jobs_failed);
 	SCH_SET(&row, jobs_cancelled, row.jobs_cancelled);

@@ -123,3 +123,22 @@ def test_tasks_on_whole_nodes(t):
             equal(seen.split(), [told, told, "3,1", "2(x2)"], "tasks on each node under " + parameters)
     for words, told in ("--exclusive", "4(x2)"), ("--exclusive -c2", "2(x2)"), ("", "1(x2)"):
         equal(c.run("salloc", "-N2", *words.split(), "printenv", "SLURM_TASKS_PER_NODE").ok().out.strip(), told, "room for tasks with " + words)
+
+
+@test()
+def test_how_it_started(t):
+    """A job that went before its turn is marked and counted, and a step's record has its layout and its memory."""
+    c = t.cluster(controllers=1, nodes=2, cpus=4)
+    first = c.sbatch("-t60", "--wrap", "touch begun; sleep 300")
+    c.read("begun", 30)
+    wide = c.sbatch("-N2", "--exclusive", "-t5", "--wrap", "true")
+    small = c.sbatch("-N2", "--mem=50", "-t1", "--wrap", "srun true; srun -m cyclic --mem=20 true")
+    c.wait_ended(small)
+    c.run("scancel", first).ok()
+    c.wait_ended(wide)
+    equal(c.run("sacct", "-nPX", "-o", "Flags").ok().out.split(), ["SchedMain", "SchedMain", "SchedBackfill"], "sacct's flags")
+    equal(c.run("sacct", "-nPX", "-F", "SchedBackfill", "-o", "JobID").ok().out.split(), [str(small)], "the jobs with that flag")
+    equal(shown(c, small)["Scheduler"], "Backfill", "scontrol's word")
+    check("Total backfilled jobs (since last slurm start): 1\n" in c.run("sdiag").ok().out, "sdiag does not count it")
+    equal(c.run("sacct", "-nP", "-j", small, "-o", "Layout,AllocTRES").ok().out.split()[-2:],
+          ["Block|cpu=2,mem=100M,node=2", "Cyclic|cpu=2,mem=40M,node=2"], "its steps")
