@@ -147,10 +147,16 @@ static int add_living(struct living *w, struct mu_view row, const struct pick_jo
 	return 0;
 }
 
-/* Now, ended jobs are in history; at a past moment State says it better where it still has them. */
+/* Now, ended jobs are in history; at a moment that is named State says it better where it still has them.
+ * That moment may be the present for one page and past for the next, and each job must come once. */
+static bool state_first(const struct answer *a)
+{
+	return a->source.past || (!a->each && a->query->at && *a->query->at);
+}
+
 static bool is_living(const struct answer *a, const struct pick_job *job)
 {
-	return a->source.past || !mu_job_state_ended(job->state);
+	return state_first(a) || !mu_job_state_ended(job->state);
 }
 
 static int walk_living(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
@@ -194,7 +200,7 @@ static int state_has(struct answer *a, uint32_t job, uint32_t record)
 	struct pick_job face;
 	uint8_t key[4];
 
-	if (!a->source.past)
+	if (!state_first(a))
 		return 0;
 	mu_put_be32(key, job);
 	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){key, 4}, &row, a->err);

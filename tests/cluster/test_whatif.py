@@ -123,7 +123,9 @@ def test_as_of(t):
     try:
         seen = []
         for n in range(size("moments")):
-            words, form = t.draw.choice(SHOWN), t.draw.choice(["--as-of", "--json"])
+            # Lists of all jobs grow for as long as the test runs: they become rarer, or it would never end.
+            weights = [min(1, 200 / (n + 1)) if words[0] == "sacct" or words[-1] == "job" else 1 for words in SHOWN]
+            words, form = t.draw.choices(SHOWN, weights)[0], t.draw.choice(["--as-of", "--json"])
             if words[0] in ("sprio", "sshare"):
                 form = "--as-of"
             seen.append((words, form) + one_moment(c, words, form))

@@ -37,6 +37,7 @@ enum { SEEN_MAX = 100 };
 static struct seen {
 	uint64_t pos;
 	struct mu_hash what[4];
+	struct mu_hash order; /* of the accounts, asked for by the position while it was the present */
 } seen[SEEN_MAX];
 static size_t seen_count;
 
@@ -53,7 +54,8 @@ static int compare_rows(const void *a, const void *b)
 	return order ? order : (x->len > y->len) - (x->len < y->len);
 }
 
-static void ask(struct view *v, Mu__What what, const char *at, uint64_t *ret_pos, struct mu_hash *ret)
+static void ask(struct view *v, Mu__What what, const char *at, bool sorted, uint64_t *ret_pos,
+		struct mu_hash *ret)
 {
 	const struct query_caller root = {.operator= true };
 	Mu__Query q = MU__QUERY__INIT;
@@ -66,7 +68,7 @@ static void ask(struct view *v, Mu__What what, const char *at, uint64_t *ret_pos
 	q.has_duplicates = q.duplicates = 1;
 	OK(query_rows(v, &q, &root, &arena, &rows, &err));
 	CHECK(!rows.has_next_key);
-	if (rows.n_row)
+	if (rows.n_row && sorted)
 		qsort(rows.row, rows.n_row, sizeof *rows.row, compare_rows);
 	mu_hasher_init(&h);
 	for (size_t i = 0; i < rows.n_row; i++) {
@@ -84,7 +86,10 @@ static void look(struct view *v)
 		return;
 	struct seen *s = &seen[seen_count++];
 	for (int i = 0; i < 4; i++)
-		ask(v, kinds[i], NULL, &s->pos, &s->what[i]);
+		ask(v, kinds[i], NULL, true, &s->pos, &s->what[i]);
+	char at[32];
+	snprintf(at, sizeof at, "@%llu", (unsigned long long)s->pos);
+	ask(v, MU__WHAT__WHAT_ACCT, at, false, &s->pos, &s->order);
 }
 
 static void look_again(struct view *v)
@@ -92,10 +97,13 @@ static void look_again(struct view *v)
 	for (size_t i = 0; i < seen_count; i++) {
 		char at[32];
 		snprintf(at, sizeof at, "@%llu", (unsigned long long)seen[i].pos);
+		struct mu_hash now;
+		uint64_t pos;
+		/* Else a page of then and the next one of now would have a job twice, or not at all. */
+		ask(v, MU__WHAT__WHAT_ACCT, at, false, &pos, &now);
+		CHECK(memcmp(now.b, seen[i].order.b, 32) == 0);
 		for (int k = 0; k < 4; k++) {
-			struct mu_hash now;
-			uint64_t pos;
-			ask(v, kinds[k], at, &pos, &now);
+			ask(v, kinds[k], at, true, &pos, &now);
 			CHECK(pos == seen[i].pos);
 			if (memcmp(now.b, seen[i].what[k].b, 32) != 0) {
 				fprintf(stderr, "seed %llu: kind %d at %s is not what was shown then\n",
