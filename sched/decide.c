@@ -316,8 +316,7 @@ static bool give_way(struct sch_pass *p, struct sch_lane *l, struct sch_attempt 
 	return false;
 }
 
-/* The line knows numbers only: which CPUs lie near the devices is seen in the room as it is now. */
-static bool near_now(struct sch_pass *p, const struct sch_attempt *a, uint32_t count)
+bool sch__pass_near_now(struct sch_pass *p, const struct sch_attempt *a, uint32_t count)
 {
 	for (uint32_t i = 0; i < count; i++) {
 		const struct sch_pick *want = &p->pick[i];
@@ -350,11 +349,11 @@ static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch
 	mu_bits_and(&candidates, &p->avail);
 	p->steps += candidates.words / 16;
 	bool masked =
-	    p->st->resvs.count && (sch__resv_mask(p->st, p->in, now, until, &candidates) || p->veiled);
+	    p->st->resvs.count && (sch__resv_mask(p->st, p->in, now, now + length, &candidates) || p->veiled);
 	if (p->line && p->line->span_count && (p->st->config.backfill || p->claims)) {
 		sch__pass_look_as(p, j);
 		count = sch__line_choose(p->line, &a->need, &candidates, &a->required, now, until, p->pick);
-		if (count && a->need.near && !near_now(p, a, count))
+		if (count && a->need.near && !sch__pass_near_now(p, a, count))
 			count = 0;
 		if (!count && plain) {
 			a->failed_usec = length;

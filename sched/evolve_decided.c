@@ -268,14 +268,18 @@ static void start(struct sch_ev *ev, const Mu__Start *s, int64_t decided_usec)
 
 /* ---- the rest ---- */
 
-/* True when the next pass may have another word: a newcomer does not see the licences of plans behind it. */
+/* True when the next pass may have another word: a newcomer does not see the licences of plans behind it, and
+ * where a limit refused the place that a job found, a new plan may have taken that. */
 static bool reason(struct sch_ev *ev, const Mu__ReasonSet *r)
 {
 	struct sch_job *j = sch__job(ev->st, r->job);
 	if (!j || j->state != JOB_PENDING || !sch__waits(ev->st, j) || r->reason >= SCH_REASONS ||
 	    r->reason == REASON_BeginTime)
 		return false;
-	bool again = j->reason == REASON_None && j->licenses && sch__since(ev->st, SCH_LEVEL_SHARES);
+	bool limited = ev->st->accounts.policy.limits && ev->event->decided->n_plan &&
+		       r->reason != REASON_Priority && r->reason != REASON_Resources;
+	bool again =
+	    ((j->reason == REASON_None && j->licenses) || limited) && sch__since(ev->st, SCH_LEVEL_SHARES);
 	sch__reason(ev->st, j, r->reason, r->detail);
 	if (r->reason != REASON_None)
 		j->last_sched_usec = ev->now;

@@ -121,6 +121,9 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 void sch__pass_reason(struct sch_pass *p, struct sch_job *j, uint32_t reason, const char *detail);
 /* What keeps J out of PART whatever is free: limits, and what is left of its last run. */
 uint32_t sch__pass_never(const struct sch_pass *p, const struct sch_part *part, const struct sch_job *j);
+/* The line knows numbers only: have the first COUNT of p->pick their CPUs near their devices, in the rooms as
+ * they are now? */
+bool sch__pass_near_now(struct sch_pass *p, const struct sch_attempt *a, uint32_t count);
 /* A start of J on the first COUNT nodes of p->pick, of what the rooms have as they are. */
 Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
 			 uint32_t count);

@@ -381,6 +381,8 @@ static void open_hunt(struct hunt *h, struct sch_prey *g)
 	if (!h->group)
 		mu_bits_and(&h->nodes, &h->a->nodes);
 	mu_bits_and(&h->nodes, &p->st->usable);
+	for (size_t i = 0; i < p->lost.count; i++) /* By this same decision. */
+		mu_bits_clear(&h->nodes, sch__node(p->st, ((const Mu__NodeLost *)p->lost.v[i])->node)->rank);
 	spare_cores(h);
 }
 

@@ -325,7 +325,7 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 	const struct sch_node *n = pick->node;
 	uint32_t step = sch__step_of(need, n);
 	bool first = mu_bits_next(near, 0) != UINT32_MAX && !need->shape->anywhere;
-	for (int pass = first ? 0 : 1; pass < (first && need->near ? 1 : 2); pass++)
+	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->exclusive ? 1 : 2); pass++)
 		for (uint32_t b = 0; b + step <= n->row->cpus && units; b += step) {
 			bool free = (pass == 1 || mu_bits_test(near, b)) && !mu_bits_test(ret, b) &&
 				    block_free(need, n, r, b, step) &&

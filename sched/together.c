@@ -97,7 +97,7 @@ static uint32_t choose_now(struct sch_group *g, struct part *m, bool by_plan)
 {
 	struct sch_pass *p = g->p;
 	int64_t now = p->st->cluster->now_usec, planned = sch__pass_plan_of(p, m->j),
-		until = now + sch__resv_length(p->st, m->in, now, m->length_usec);
+		end = now + sch__resv_length(p->st, m->in, now, m->length_usec), until = end;
 	struct mu_bits nodes = {0};
 	uint32_t count;
 	if (planned && planned <= now) /* It may have its promised place, come what may behind. */
@@ -107,7 +107,7 @@ static uint32_t choose_now(struct sch_group *g, struct part *m, bool by_plan)
 	mu_bits_and(&nodes, &p->avail);
 	p->steps += nodes.words / 16;
 	if (p->st->resvs.count)
-		sch__resv_mask(p->st, m->in, now, until, &nodes);
+		sch__resv_mask(p->st, m->in, now, end + g->wait_usec, &nodes);
 	look(g, m);
 	if (by_plan)
 		count = sch__pass_own_places(p, m->a, m->j, &nodes, now, until);
@@ -117,7 +117,7 @@ static uint32_t choose_now(struct sch_group *g, struct part *m, bool by_plan)
 		count =
 		    sch__choose(&m->a->need, &p->overlay, &nodes, &m->a->required, NULL, &p->steps, p->pick);
 	mu_bits_free(&nodes);
-	return count;
+	return m->a->need.near && !sch__pass_near_now(p, m->a, count) ? 0 : count;
 }
 
 /* Lays M over what is taken; false with what is in the way beside room, if anything. */

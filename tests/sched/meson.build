@@ -9,6 +9,11 @@ test('sched property', sched_property, suite: 'sched', timeout: 60)
 test('sched property 292', sched_property, args: ['292'], suite: 'sched')
 # An account that moves below one which the same request removes.
 test('sched property 91', sched_property, args: ['91'], suite: 'sched')
+# Starts that were void: enforce-binding on a whole node and in a component, a late plan before a reservation, a victim on a node
+# that the same decision gives up. And a reason that no pass came to correct.
+foreach seed : ['193', '1258', '420', '828', '1171']
+  test('sched property ' + seed, sched_property, args: [seed], suite: 'sched')
+endforeach
 sched_limits = executable('sched_limits', 'limits.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched limits', sched_limits, suite: 'sched', timeout: 60)
 # Whole passes over State at once: here a job that ended, and held its nodes still, once woke nobody.
