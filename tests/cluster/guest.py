@@ -1,49 +1,65 @@
-"""A small Linux with cgroup v2 only, booted in qemu without KVM from Debian's cloud kernel, in which whole-cluster tests run.
+#!/usr/bin/env python3
+"""guest.py COMMAND [ARGUMENT ...]: runs a command where cgroup v2 is all there is. Exit code: its own; 77 where no guest can be had.
 
-The file system of the guest is one archive made of this machine's own programs: the build, python3, bash, a few tools and the libraries
-that they load. Nothing is installed and nothing of the guest outlives it."""
+Debian's cloud kernel is booted in qemu without KVM. The guest reads this machine's files through virtiofs and writes
+to a disk of its own that lies over them: it has the same programs and builds, no network, and nothing of it outlives it."""
 import glob
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 
-from harness import TOP, Skip, check, local
+sys.dont_write_bytecode = True
+from harness import TOP, Skip, wait_until  # noqa: E402
 
-TOOLS = ("bash", "sh", "cat", "sleep", "true", "false", "echo", "kill", "mkdir", "mount", "ls", "date", "seq", "env", "rm", "mv", "setpriv", "grep",
-         "nsenter", "id", "hostname", "chmod", "setsid")
-INIT = """#!/bin/bash
-export PATH=/usr/bin:/bin HOME=/root LANG=C.UTF-8
-mount -t proc proc /proc
-mount -t sysfs sys /sys
+VIRTIOFSD = "/usr/lib/qemu/virtiofsd"
+MODULES = ("virtio_ring", "virtio", "virtio_pci_modern_dev", "virtio_pci_legacy_dev", "virtio_pci", "virtio_blk", "fuse", "virtiofs", "overlay", "loop",
+           "llc", "stp", "bridge", "veth")
+HANDED_ON = ("MUSTER_", "ASAN_", "UBSAN_")
+ENDED = "guest: exit code "
+QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
+        "-initrd", "initrd", "-append", "console=ttyS0 loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=0 tsc=reliable",
+        "-drive", "file=disk,format=raw,if=virtio,cache=unsafe", "-chardev", "socket,id=files,path=files",
+        "-device", "vhost-user-fs-pci,chardev=files,tag=host", "-object", "memory-backend-memfd,id=ram,size=3G,share=on", "-numa", "node,memdev=ram"]
+INIT = """#!/busybox sh
+set -e
+/busybox mkdir -p /bin /dev /host /disk /new
+/busybox --install -s /bin
+export PATH=/bin
 mount -t devtmpfs dev /dev
-mkdir -p /dev/shm /dev/pts
-mount -t devpts pts /dev/pts
-mount -t tmpfs tmp /tmp
-mount -t tmpfs run /run
-mount -t cgroup2 cgroup2 /sys/fs/cgroup
-chmod 1777 /tmp
-exec python3 -B /muster/init.py
+for module in {modules}; do insmod /$module.ko; done
+mount -t virtiofs -o ro host /host
+mount -t ext4 /dev/vda /disk
+mkdir /disk/upper /disk/work
+mkdir -m 1777 /disk/tmp
+mount -t overlay -o lowerdir=/host,upperdir=/disk/upper,workdir=/disk/work root /new
+mount --bind /disk/tmp /new/tmp
+for folder in {folders}; do mkdir -p "/new$folder"; mount --bind "/host$folder" "/new$folder"; done
+mount --move /dev /new/dev
+mkdir -p /new/dev/shm /new/dev/pts
+ln -s /proc/self/fd /new/dev/fd
+ln -s fd/0 /new/dev/stdin; ln -s fd/1 /new/dev/stdout; ln -s fd/2 /new/dev/stderr
+mount -t devpts pts /new/dev/pts
+mount -t tmpfs shm /new/dev/shm
+mount -t tmpfs -o mode=755 run /new/run
+mount -t proc proc /new/proc
+mount -t sysfs sys /new/sys
+mount -t cgroup2 cgroup2 /new/sys/fs/cgroup
+ip link set lo up
+hostname localhost
+cp /work /new/run/work
+exec switch_root /new /bin/bash /run/work
 """
-INIT_PY = """import ctypes, fcntl, os, socket, struct, subprocess, sys
-with socket.socket() as s:
-    fcntl.ioctl(s, 0x8914, struct.pack("16sH14x", b"lo", 0x41))
-os.environ.update(MUSTER_BUILD="/muster/build", MUSTER_BUILD_SAN="/muster/build", MUSTER_SLOW="8", PYTHONDONTWRITEBYTECODE="1")
-print("guest: kernel", os.uname().release, "controllers", open("/sys/fs/cgroup/cgroup.controllers").read().strip(), flush=True)
-code = 0
-for name in %r:
-    code |= subprocess.run([sys.executable, "-B", "/muster/tests/cluster/run", "--size", "fast", "--seed", %r, "--only", "cluster/" + name], stdin=subprocess.DEVNULL).returncode
-print("guest: exit code", code, flush=True)
-os.sync()
-ctypes.CDLL(None).reboot(0x01234567)
+WORK = """export {variables}
+cd {top}
+echo; echo "guest: kernel $(uname -r), controllers $(cat /sys/fs/cgroup/cgroup.controllers)"
+{command} </dev/null 2>&1 | cat
+echo "{ended}$PIPESTATUS"
+sleep infinity
 """
-
-
-def need_qemu():
-    for program in ("qemu-system-x86_64", "cpio"):
-        if not shutil.which(program):
-            raise Skip("no %s on this machine" % program)
 
 
 def kernel(cache):
@@ -60,94 +76,61 @@ def kernel(cache):
     return glob.glob(os.path.join(cache, "boot/vmlinuz-*"))[0]
 
 
-class Tree:
-    """The guest's file system below a directory, each path where it is on this machine unless said otherwise."""
-
-    def __init__(self, root):
-        self.root = root
-        for folder in ("proc", "sys", "dev", "tmp", "run", "root", "etc", "var/tmp", "usr/bin", "usr/lib", "usr/lib64", "usr/sbin"):
-            os.makedirs(os.path.join(root, folder), exist_ok=True)
-        for link in ("bin", "lib", "lib64", "sbin"):
-            os.symlink("usr/" + link, os.path.join(root, link))
-
-    def put(self, source, target=None):
-        """Copies a file and, for a program or library, what it loads."""
-        target = self.root + self.merged(target or source)
-        if os.path.exists(target):
-            return
-        os.makedirs(os.path.dirname(target), exist_ok=True)
-        shutil.copy2(source, target)
-        self.put_libraries(source)
-
-    @staticmethod
-    def merged(path):
-        return "/usr" + path if re.match(r"/(bin|sbin|lib|lib64)/", path) else path
-
-    def put_libraries(self, source):
-        with open(source, "rb") as f:
-            if f.read(4) != b"\x7fELF":
-                return
-        text = subprocess.run(["ldd", source], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
-        for path in re.findall(r"(/\S+) \(0x", text):
-            if not os.path.exists(self.root + self.merged(path)):
-                os.makedirs(os.path.dirname(self.root + self.merged(path)), exist_ok=True)
-                shutil.copy2(os.path.realpath(path), self.root + self.merged(path))
-
-    def write(self, path, text, mode=0o644):
-        path = os.path.join(self.root, path)
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        with open(path, "w") as f:
+def make_disks(place, cache, command):
+    """PLACE/initrd, which mounts everything and runs COMMAND, and the empty PLACE/disk."""
+    root = os.path.join(place, "root")
+    os.mkdir(root)
+    shutil.copy(shutil.which("busybox"), root)
+    for name in MODULES:
+        shutil.copy(glob.glob(os.path.join(cache, "lib/modules/*/kernel/**", name + ".ko"), recursive=True)[0], root)
+    variables = {name: value for name, value in os.environ.items() if name.startswith(HANDED_ON)}
+    variables.update(PATH="/usr/sbin:/usr/bin", HOME="/root", LANG="C.UTF-8", MUSTER_SLOW="8")
+    # Its own /tmp must not hide the sources or a build.
+    folders = [f for f in [TOP] + [v for name, v in variables.items() if name.startswith("MUSTER_BUILD")] if f.startswith("/tmp/") and os.path.isdir(f)]
+    texts = {"init": INIT.format(modules=" ".join(MODULES), folders=shlex.join(folders)),
+             "work": WORK.format(variables=shlex.join("%s=%s" % item for item in variables.items()), top=shlex.quote(TOP),
+                                 command=shlex.join(command), ended=ENDED)}
+    for name, text in texts.items():
+        with open(os.path.join(root, name), "w") as f:
             f.write(text)
-        os.chmod(path, mode)
+        os.chmod(f.name, 0o755)
+    subprocess.run("find . | cpio -o -H newc --quiet >../initrd && mkfs.ext4 -q ../disk 8G >/dev/null", shell=True, cwd=root, check=True)
 
 
-def put_python(tree):
-    """The interpreter and the parts of its library that the harness loads."""
-    python = "/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable
-    text = subprocess.run([python, "-c", "import sys, sysconfig; print(sys.executable); print(sysconfig.get_path('stdlib'))"],
-                          stdout=subprocess.PIPE, text=True, check=True).stdout.split()
-    tree.put(os.path.realpath(text[0]), "/usr/bin/python3")
-    skip = shutil.ignore_patterns("test", "tests", "idlelib", "tkinter", "ensurepip", "lib2to3", "site-packages", "dist-packages", "__pycache__", "config-*",
-                                  "pydoc_data", "turtledemo", "distutils")
-    shutil.copytree(text[1], tree.root + text[1], ignore=skip, symlinks=False)
-    for path in glob.glob(text[1] + "/lib-dynload/*.so"):
-        tree.put_libraries(path)
+def lines(command, seconds):
+    """Boots the guest and yields the lines of its console. The last is ENDED and COMMAND's exit code, if that came within SECONDS."""
+    for program in ("qemu-system-x86_64", "cpio", "busybox", "mkfs.ext4", VIRTIOFSD):
+        if not shutil.which(program):
+            raise Skip("no %s on this machine" % program)
+    cache = os.path.join(TOP, "build-guest")
+    linux = kernel(cache)
+    with tempfile.TemporaryDirectory(prefix="muster-guest-") as place:
+        make_disks(place, cache, command)
+        children = [subprocess.Popen([VIRTIOFSD, "--socket-path=%s/files" % place, "-o", "source=/,cache=always,sandbox=chroot"], stderr=subprocess.DEVNULL)]
+        try:
+            wait_until("virtiofsd", 30, lambda: os.path.exists(place + "/files"))
+            children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux], cwd=place, stdin=subprocess.DEVNULL,
+                                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace"))
+            for line in children[0].stdout:
+                yield re.sub(r"\x1b(c|\[[?0-9]*.)", "", line).rstrip()  # The firmware would clear the screen.
+                if line.startswith(ENDED):
+                    break
+        finally:
+            for child in children:
+                child.terminate()
+                child.wait()
 
 
-def image(t, tests, build):
-    """The archive of the guest's file system; gives its path."""
-    tree = Tree(os.path.join(t.dir, "guest"))
-    put_python(tree)
-    for name in TOOLS:
-        path = shutil.which(name, path="/usr/bin:/bin:/usr/sbin:/sbin")
-        check(path, "no %s on this machine", name)
-        tree.put(os.path.realpath(path), "/usr/bin/" + name)
-    for folder, name in (("log/ctld", "musterd"), ("exec", "muster-agent"), ("exec", "muster-shepherd"), ("cli", "muster"), ("log/ctld", "muster-history")):
-        path = local.find_program(build, name)
-        if path:
-            tree.put(path, "/muster/build/%s/%s" % (folder, name))
-    for path in glob.glob(os.path.join(TOP, "tests/cluster/*")) + [os.path.join(TOP, p) for p in ("deploy/local-cluster", "tests/runner.py", "tests/sizes")]:
-        if os.path.isfile(path):
-            tree.put(path, "/muster" + path[len(TOP):])
-    tree.write("etc/passwd", "root:x:0:0:root:/root:/bin/bash\ndaemon:x:1:1::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n")
-    tree.write("etc/group", "root:x:0:\ndaemon:x:1:\nnogroup:x:65534:\n")
-    tree.write("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n")
-    tree.write("etc/hosts", "127.0.0.1 localhost\n")
-    tree.write("muster/init.py", INIT_PY % (list(tests), str(t.seed)))
-    tree.write("init", INIT, 0o755)
-    archive = os.path.join(t.dir, "guest.cpio")
-    subprocess.run("find . | cpio -o -H newc --quiet > %s" % archive, shell=True, cwd=tree.root, check=True)
-    shutil.rmtree(tree.root)
-    return archive
+def main():
+    line = ""
+    try:
+        for line in lines(sys.argv[1:], 7200):
+            print(line, flush=True)
+    except Skip as why:
+        print("skipped:", why)
+        return 77
+    return int(line[len(ENDED):]) if line.startswith(ENDED) else 1
 
 
-def run(t, tests, build, seconds):
-    """Boots the guest, runs these cluster tests in it, gives the lines of its console."""
-    need_qemu()
-    linux = kernel(os.path.join(TOP, "build-guest"))
-    archive = image(t, tests, build)
-    child = subprocess.run(["timeout", str(seconds), "qemu-system-x86_64", "-M", "q35", "-cpu", "max", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "2048",
-                            "-nographic", "-no-reboot", "-nic", "none", "-kernel", linux, "-initrd", archive, "-append",
-                            "console=ttyS0 quiet panic=-1 reboot=t cgroup_no_v1=all mitigations=off rdinit=/init"],
-                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-    return [line.strip("\r") for line in child.stdout.split("\n")]
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,14 +1,16 @@
-test('exec cgroup', executable('test_exec_cgroup', 'cgroup.c', dependencies: [exec_dep], include_directories: root_inc), suite: 'root', timeout: 60)
-test('exec shepherd', executable('test_exec_shepherd', 'shepherd.c', dependencies: [exec_dep], include_directories: root_inc),
-  args: [shepherd_exe], suite: 'root', timeout: 120)
-test('exec agent', executable('test_exec_agent', 'agent.c', 'fakectl.c', dependencies: [exec_dep, wire_server_dep, threads_dep],
-    include_directories: root_inc),
-  args: [agent_exe], suite: 'root', timeout: 300)
+exec_cgroup = executable('test_exec_cgroup', 'cgroup.c', dependencies: [exec_dep], include_directories: root_inc)
+exec_shepherd = executable('test_exec_shepherd', 'shepherd.c', dependencies: [exec_dep], include_directories: root_inc)
+exec_agent = executable('test_exec_agent', 'agent.c', 'fakectl.c', dependencies: [exec_dep, wire_server_dep, threads_dep], include_directories: root_inc)
+test('exec cgroup', exec_cgroup, suite: 'root', timeout: 60)
+test('exec shepherd', exec_shepherd, args: [shepherd_exe], suite: 'root', timeout: 120)
+test('exec agent', exec_agent, args: [agent_exe], suite: 'root', timeout: 300)
 test('exec orders', executable('test_exec_orders', 'orders.c', dependencies: [exec_dep], include_directories: root_inc))
 test('exec words', executable('test_exec_words', 'words.c', dependencies: [exec_dep], include_directories: root_inc))
-# The same programs where cgroup v2 is all there is: half a minute of booting; all of them at full size only.
-test('exec guest', find_program('guest.py'), args: [meson.project_build_root()], suite: 'guest', timeout: 300, is_parallel: false,
-  depends: [agent_exe, shepherd_exe])
+# The same programs where cgroup v2 is all there is.
+if get_option('b_sanitize') == 'none'
+  test('exec guest', find_program('guest'), args: [meson.project_build_root()], suite: ['guest', 'plain'], timeout: 300,
+    depends: [exec_cgroup, exec_shepherd, exec_agent, agent_exe, shepherd_exe])
+endif
 # It stands in for NVIDIA's library where LD_LIBRARY_PATH names its folder, tests/exec/nvml of the build.
 subdir('nvml')
 test('exec gpus', executable('test_exec_gpus', 'gpus.c', dependencies: [exec_dep], include_directories: root_inc), suite: 'root',

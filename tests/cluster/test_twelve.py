@@ -1,10 +1,8 @@
-"""The node's limits where cgroup v2 is all there is: twelve jobs in a guest, and at full counts the tests of test_node.py too."""
+"""Twelve jobs that need all that control groups do. test_guest.py runs them where cgroup v2 is all there is."""
 import os
 
-import guest
-from harness import USER, check, equal, local, test, wait_until
+from harness import USER, equal, local, test, wait_until
 
-MORE = ("memory", "affinity", "devices", "signals", "shepherd_killed")
 EAT = "python3 -c 'x = b\"x\" * (300 << 20)'"
 OPEN = "n=0; for d in ../dev/n1-gpu*; do if (: <$d); then n=$((n + 1)); fi; done; echo $n"
 # Name, options, script, state, output.
@@ -45,16 +43,3 @@ def test_twelve_jobs(t):
     for name, _, _, state, said in TWELVE:
         equal((rows[job[name]][0], c.read(name).split()), (state, said.split()), "%s (%s)" % (name, c.read(name + ".err")))
     wait_until("their groups to be gone", 30, lambda: not [g for g in local.cgroups(c.c) if "/job_" in g])
-
-
-@test(sizes="ci full", build="plain", seconds=600)
-def test_guest_v2(t):
-    inside = ("twelve_jobs",) + (MORE if os.environ["MUSTER_TEST_SIZE"] == "full" else ())
-    lines = guest.run(t, inside, os.environ["MUSTER_BUILD"], 540)
-    verdicts = {line.split()[1]: line.split()[0] for line in lines if line.startswith(("PASS ", "FAIL ", "SKIP "))}
-    if set(verdicts) != set(inside) or "FAIL" in verdicts.values():
-        print("\n".join("    guest| " + line for line in lines[-80:]))
-    check(set(verdicts) == set(inside), "the guest ran only %s", sorted(verdicts))
-    check(set(verdicts.values()) <= {"PASS", "SKIP"} and "PASS" in verdicts.values(), "in the guest: %s", verdicts)
-    t.say("%s; %s", next((line for line in lines if line.startswith("guest: kernel")), "?"),
-          " ".join("%s %s" % item for item in sorted(verdicts.items())))

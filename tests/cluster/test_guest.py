@@ -1,0 +1,23 @@
+"""Whole-cluster tests once more in a guest where cgroup v2 is all there is: the twelve jobs, and at full size all about work on nodes."""
+import os
+
+import guest
+from harness import check, equal, test
+
+# The other files are about controllers and history, which know nothing of control groups.
+ON_NODES = ("attach bcast confined containers daily ends gpus groups hello het layout lost mpi node power preempt prolog shapes srun steps tools "
+            "twelve update usage why").split()
+
+
+@test(sizes="ci full", build="plain", seconds=600)
+def test_guest_v2(t):
+    full = os.environ["MUSTER_TEST_SIZE"] == "full"
+    os.environ["MUSTER_BUILD_SAN"] = os.environ["MUSTER_BUILD"]
+    command = ["tests/cluster/run", "--size", "full", "--counts", "fast", "--seed", str(t.seed), "--files"] + (ON_NODES if full else ["twelve"])
+    verdicts, line = [], ""
+    for line in guest.lines(command, 5400 if full else 540):
+        print("    guest| " + line, flush=True)
+        verdicts.append(line.split(" ")[0])
+    equal(line, guest.ENDED + "0", "the guest's last line")
+    check("PASS" in verdicts, "nothing passed in the guest")
+    t.say("%d passed, %d skipped", verdicts.count("PASS"), verdicts.count("SKIP"))
