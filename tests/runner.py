@@ -211,9 +211,12 @@ def main():
     programs = Count()
 
     def run_programs():
+        # Sanitizers make a seed four times as dear: the plain build has the full counts, they have those of CI and all of the fuzzing.
+        split = arguments.size == "full" and sanitized != plain
+        fewer = {"MUSTER_SIZE_" + name.upper(): str(value) for name, value in sizes("ci").items() if split and not name.startswith("fuzz_")}
         if sanitized != plain:
-            meson_tests(plain, "tests on the plain build", arguments.only, ["plain"], environment, programs)
-        meson_tests(sanitized, "tests under sanitizers", arguments.only, [], environment, programs)
+            meson_tests(plain, "tests on the plain build", arguments.only, [] if split else ["plain"], environment, programs)
+        meson_tests(sanitized, "tests under sanitizers", arguments.only, [], dict(environment, **fewer), programs)
 
     if arguments.size == "full":
         # An hour of seeds wants the processor, whole clusters mostly wait for something else.

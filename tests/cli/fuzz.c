@@ -11,6 +11,7 @@
 #include "cli/spec.h"
 #include "cli/table.h"
 #include "proto/base/seed.h"
+#include "tests/size.h"
 
 static const char *const pieces[] = {"#!/bin/sh\n",
 				     "#SBATCH",
@@ -113,10 +114,7 @@ static void scripts(const char *text, size_t len, struct mu_arena *arena)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
-	unsigned rounds = size && strcmp(size, "full") == 0 ? 300000
-			  : size && strcmp(size, "ci") == 0 ? 40000
-							    : 8000;
+	unsigned rounds = size_row("MUSTER_SIZE_FUZZ_LINES", 8000);
 	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
 	struct mu_arena arena = {0};
 	char text[1024];

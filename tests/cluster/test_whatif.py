@@ -1,6 +1,8 @@
 """Questions that only a whole log answers: what would have been under other rules."""
 import json
 import os
+import time
+import zlib
 
 from harness import USER, check, equal, size, test, wait_until
 from load import Load
@@ -118,19 +120,23 @@ def one_moment(c, words, form):
 @test(build="plain", seconds=7200)
 def test_as_of(t):
     """Every answer knows its moment: asked for again by that it is the same, byte for byte, on whatever controller."""
-    c = t.cluster(settings=dict(FAST, **SETTINGS), nodes=2, cpus=8)
-    load = Load(c, 3)
+    c = t.cluster(settings=dict(FAST, MinJobAge="5", **SETTINGS), nodes=2, cpus=8)
+    load = Load(c, 4)
     try:
+        wait_until("jobs", 60, lambda: len(load.printed) > 10)
         seen = []
         for n in range(size("moments")):
-            # Lists of all jobs grow for as long as the test runs: they become rarer, or it would never end.
-            weights = [min(1, 200 / (n + 1)) if words[0] == "sacct" or words[-1] == "job" else 1 for words in SHOWN]
-            words, form = t.draw.choices(SHOWN, weights)[0], t.draw.choice(["--as-of", "--json"])
+            words, form = t.draw.choice(SHOWN), t.draw.choice(["--as-of", "--json"])
             if words[0] in ("sprio", "sshare"):
                 form = "--as-of"
-            seen.append((words, form) + one_moment(c, words, form))
-            words, form, first, moment = t.draw.choice(seen)
-            equal(c.run(*words, form, "--at", moment).ok().out, first, "%s %s --at %s beside what it was" % (" ".join(words), form, moment))
+            # The list of all jobs grows for as long as the test runs: it is asked for ever more seldom.
+            if words[0] == "sacct" and t.draw.randrange(n + 1) > 50:
+                words = words + ["-S", time.strftime("%Y-%m-%dT%H:%M:%S", time.localtime(time.time() - 5))]
+            first, moment = one_moment(c, words, form)
+            seen.append((words, form, zlib.compress(first.encode(), 1), moment))
+        for words, form, first, moment in t.draw.sample(seen, len(seen)):
+            equal(c.run(*words, form, "--at", moment).ok().out, zlib.decompress(first).decode(),
+                  "%s %s --at %s beside what it was" % (" ".join(words), form, moment))
     finally:
         load.stop()
     load.verify()

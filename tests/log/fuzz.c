@@ -1,6 +1,6 @@
 /* tests/log/fuzz.c: random schedules against the guarded core, with a counter for an application.
  *
- * fuzz                          the areas below, seeds by MUSTER_TEST_SIZE (fast, ci, full) or COUNT, from
+ * fuzz                          the areas below, seeds by tests/sizes or COUNT, from
  * SEED fuzz off                      the same without the guard: must fail (that proves the suite) fuzz one
  * SEED AREAS FOUNDERS CLOSURES [TRACE]   tells the story of one seed fuzz votes [CLOSURES]         does a
  * server that hands leadership over vote twice in a term? */
@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "tests/log/world.h"
+#include "tests/size.h"
 
 /* ---- the counter ---- */
 
@@ -210,7 +211,7 @@ int main(int argc, char **argv)
 {
 	const char *from = getenv("SEED");
 	uint64_t first = from ? strtoull(from, NULL, 10) : 1;
-	unsigned seeds = world_size(20, 200, 1000);
+	unsigned seeds = size_row("COUNT", size_row("MUSTER_SIZE_GUARD_SEEDS", 20));
 	if (argc > 2 && !strcmp(argv[1], "one")) {
 		struct world_setup s = {.seed = argument(argc, argv, 2, 1),
 					.areas = (unsigned)argument(argc, argv, 3, 511),

@@ -2,7 +2,7 @@
 """Replicas as real processes on real disks: kill -9 under load, replaced disks, membership, recovery, wrong keys, damage.
 
 usage: replica_cluster.py NODE_PROGRAM [scenario ...]
-MUSTER_TEST_SIZE (fast, ci, full) sets the number of kill rounds; SEED their choice."""
+tests/sizes has the number of kill rounds; SEED their choice."""
 import os
 import random
 import shutil
@@ -15,7 +15,7 @@ import threading
 import time
 
 NODE = os.path.abspath(sys.argv[1])
-ROUNDS = {"fast": 4, "ci": 15, "full": 200}[os.environ.get("MUSTER_TEST_SIZE", "fast")]
+ROUNDS = int(os.environ.get("MUSTER_SIZE_REPLICA_KILLS", "4"))
 SEED = int(os.environ.get("SEED", "1"))
 PATIENCE = 60  # seconds until something that must happen counts as missing; never a measure of speed
 

@@ -4,7 +4,7 @@
  * GPU is given to two attempts at once as the nodes see it, the digest kept is the digest walked, and when
  * the chaos ends every job ends.
  *
- * vopr                       seeds by MUSTER_TEST_SIZE or COUNT, from SEED
+ * vopr                       seeds by tests/sizes or COUNT, from SEED
  * vopr careless              nodes obey orders older than those they know: good when the judge sees what
  * comes of it vopr one SEED AREAS FOUNDERS [TRACE] */
 #include <inttypes.h>
@@ -16,6 +16,7 @@
 #include "proto/base/map.h"
 #include "proto/conf.h"
 #include "tests/log/vopr_int.h"
+#include "tests/size.h"
 
 enum {
 	WAITING_MAX = 30 /* more could not end in the time after healing */,
@@ -504,7 +505,7 @@ int main(int argc, char **argv)
 		unsigned areas, founders, share;
 	} table[] = {{WORLD_CUTS | WORLD_CRASHES, 3, 30}, {511, 3, 45}, {511, 5, 25}};
 	const char *from = getenv("SEED");
-	unsigned seeds = world_size(12, 200, 1000), failed = 0;
+	unsigned seeds = size_row("COUNT", size_row("MUSTER_SIZE_SIM_SEEDS", 12)), failed = 0;
 	struct world_setup s = {.closures = LOG_GUARD_ALL,
 				.wild_msec = 60000,
 				.pace_msec = 300,

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "proto/base/buf.h"
+#include "tests/size.h"
 
 #define CHECK(x)                                                                              \
 	do {                                                                                  \
@@ -44,13 +45,6 @@ static inline unsigned sized(unsigned fast, unsigned ci, unsigned full)
 	if (size && strcmp(size, "full") == 0)
 		return full;
 	return size && strcmp(size, "ci") == 0 ? ci : fast;
-}
-
-/* The row of tests/sizes called NAME, or DEFAULT when no runner set it. */
-static inline unsigned size_row(const char *name, unsigned fallback)
-{
-	const char *text = getenv(name);
-	return text ? (unsigned)strtoul(text, NULL, 10) : fallback;
 }
 
 static inline unsigned seed_of_run(void)

@@ -785,14 +785,6 @@ static const char *const result_name[WORLD_RESULTS] = {"good",		"diverged",    "
 						       "lost an entry", "no progress", "left behind",
 						       "no start",	"log hole",    "application"};
 
-unsigned world_size(unsigned fast, unsigned ci, unsigned full)
-{
-	const char *size = getenv("MUSTER_TEST_SIZE"), *count = getenv("COUNT");
-	if (count)
-		return (unsigned)strtoul(count, NULL, 10);
-	return !size || !strcmp(size, "fast") ? fast : !strcmp(size, "full") ? full : ci;
-}
-
 static void run_child(const struct world_setup *setup, int pipe_end)
 {
 	const char *sentence = "";

@@ -95,7 +95,4 @@ unsigned world_random(struct world *w, unsigned below);
 bool world_healed(const struct world *w);
 void world_say(struct world *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* MUSTER_TEST_SIZE and arguments. */
-unsigned world_size(unsigned fast, unsigned ci, unsigned full);
-
 #endif

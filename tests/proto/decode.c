@@ -1,7 +1,7 @@
 /* tests/proto/decode: our decoder beside the library's, over random messages and damaged ones. A plain
  * program, meant for AddressSanitizer. decode [SEED]. What both take must pack to the same bytes; what was
  * packed must be taken; what ours takes and the library does not, or the other way round, must have its
- * reason. MUSTER_TEST_SIZE=fast|ci|full sets the count. */
+ * reason. tests/sizes has the count. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "proto/pb.h"
 #include "proto/rows.pb-c.h"
 #include "proto/wire.pb-c.h"
+#include "tests/size.h"
 
 static struct mu_seed rng;
 
@@ -159,8 +160,7 @@ int main(int argc, char **argv)
 	static const ProtobufCMessageDescriptor *const types[] = {
 	    &mu__request__descriptor, &mu__reply__descriptor,	 &mu__event__descriptor,
 	    &mu__job_row__descriptor, &mu__node_row__descriptor, &mu__config_row__descriptor};
-	const char *size = getenv("MUSTER_TEST_SIZE");
-	int rounds = !size || !strcmp(size, "ci") ? 20000 : !strcmp(size, "full") ? 1000000 : 4000, taken = 0;
+	int rounds = (int)size_row("MUSTER_SIZE_FUZZ_TEXTS", 4000), taken = 0;
 	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
 	mu_seed_init(&rng, seed);
 	printf("seed %llu, %d rounds\n", (unsigned long long)seed, rounds);

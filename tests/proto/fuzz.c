@@ -1,6 +1,6 @@
 /* tests/proto/fuzz: random and mutated text at every parser of the vocabulary. A plain program, meant for
  * AddressSanitizer. fuzz [SEED] What parses must print, and what is printed must parse to the same again.
- * MUSTER_TEST_SIZE=fast|ci|full sets the count. */
+ * tests/sizes has the count. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +20,7 @@
 #include "proto/tres.h"
 #include "proto/units.h"
 #include "proto/wire.pb-c.h"
+#include "tests/size.h"
 
 static const char *const grains[] = {
     "n[1-3,5]",
@@ -374,8 +375,7 @@ static void try_bytes(const char *text, size_t len, struct mu_arena *arena)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
-	int rounds = !size || !strcmp(size, "ci") ? 20000 : !strcmp(size, "full") ? 1000000 : 4000, confs = 0;
+	int rounds = (int)size_row("MUSTER_SIZE_FUZZ_TEXTS", 4000), confs = 0;
 	uint64_t seed = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
 	struct mu_arena arena = {0};
 	mu_seed_init(&rng, seed);

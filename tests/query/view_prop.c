@@ -15,6 +15,7 @@
 #include "proto/states.h"
 #include "query/rows.h"
 #include "tests/query/fake.h"
+#include "tests/size.h"
 
 static uint64_t seed_now;
 
@@ -507,8 +508,7 @@ static void one(uint64_t seed, const char *base)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
-	unsigned seeds = size && !strcmp(size, "full") ? 200 : size && !strcmp(size, "ci") ? 20 : 2;
+	unsigned seeds = size_row("MUSTER_SIZE_VIEW_SEEDS", 2);
 	uint64_t first = 1;
 	char base[] = "/tmp/muster-view-XXXXXX";
 

@@ -2,7 +2,7 @@
  * for position, from its beginning and from the middle of it. With twice the nodes everybody's run time is
  * what it was, waits are shorter in sum, and nobody is lost.
  *
- * Usage: whatif [FIRST_SEED [SEEDS]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of seeds. */
+ * Usage: whatif [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +13,7 @@
 #include "query/history.h"
 #include "sched/sim/whatif.h"
 #include "tests/query/real.h"
+#include "tests/size.h"
 
 enum { NODES = 4, CPUS = 8, ROUNDS = 150 };
 
@@ -226,12 +227,8 @@ static bool seed(uint64_t number)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-	uint64_t seeds = argc > 2			 ? strtoull(argv[2], NULL, 10)
-			 : size && !strcmp(size, "full") ? 200
-			 : size && !strcmp(size, "fast") ? 1
-							 : 3;
+	uint64_t seeds = argc > 2 ? strtoull(argv[2], NULL, 10) : size_row("MUSTER_SIZE_WHATIF_SEEDS", 1);
 	bool good = true;
 
 	for (uint64_t s = first; s < first + seeds && good; s++)

@@ -2,7 +2,7 @@
  * rows alone, by a tree that this program made itself; harness.c checks the rest, a State loaded from rows
  * included.
  *
- * Usage: limits [FIRST_SEED [SEEDS [STEPS_OF_A_SLICE]]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of
+ * Usage: limits [FIRST_SEED [SEEDS [STEPS_OF_A_SLICE]]]; tests/sizes has the number of
  * seeds. */
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "proto/states.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
+#include "tests/size.h"
 
 enum { ACCOUNTS = 6, USERS = 4, EVENTS = 120, IDS = 4096 };
 struct world {
@@ -241,11 +242,8 @@ static bool one(uint64_t seed, uint32_t budget)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-	uint64_t seeds = argc > 2			     ? strtoull(argv[2], NULL, 10)
-			 : size && strcmp(size, "full") == 0 ? 2000
-							     : 60;
+	uint64_t seeds = argc > 2 ? strtoull(argv[2], NULL, 10) : size_row("MUSTER_SIZE_LIMIT_SEEDS", 60);
 	bool ok = true;
 	for (uint64_t s = first; s < first + seeds && ok; s++)
 		ok = one(s, argc > 3 ? (uint32_t)strtoul(argv[3], NULL, 10) : 3);

@@ -2,7 +2,7 @@
  * come in any order: what is decided afterwards is the same. (Submissions excepted: they get their ids in
  * order.)
  *
- * Usage: permute [FIRST_SEED [SEEDS]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of seeds. */
+ * Usage: permute [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +10,7 @@
 #include "proto/states.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
+#include "tests/size.h"
 
 enum { NODES = 8, USERS = 8, EVENTS = 90, GROUP = 12 };
 struct world {
@@ -305,11 +306,8 @@ static bool one(uint64_t seed, uint64_t *groups, uint64_t *events)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1, groups = 0, events = 0;
-	uint64_t seeds = argc > 2			     ? strtoull(argv[2], NULL, 10)
-			 : size && strcmp(size, "full") == 0 ? 2000
-							     : 60;
+	uint64_t seeds = argc > 2 ? strtoull(argv[2], NULL, 10) : size_row("MUSTER_SIZE_PERMUTE_SEEDS", 60);
 	bool ok = true;
 	for (uint64_t s = first; s < first + seeds && ok; s++)
 		ok = one(s, &groups, &events);

@@ -2,7 +2,7 @@
  * limits and give way: nothing is given twice (the harness looks), nobody gives way without a start that
  * comes of it, nobody gives way to one who may not ask it, and all comes to rest.
  *
- * Usage: preempt [FIRST_SEED [SEEDS]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of seeds. A failure
+ * Usage: preempt [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. A failure
  * prints its seed. */
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "proto/states.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
+#include "tests/size.h"
 
 /* SLICES: of the smallest budget each may visit one job only. */
 enum { JOBS = 40, IDS = 256, ROUNDS = 160, NODES = 5, SLICES = 400, SEC = 1000000 };
@@ -468,13 +469,12 @@ static bool run(uint64_t seed, struct world *sum)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-	uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : 30;
+	uint64_t count = argc > 2   ? strtoull(argv[2], NULL, 10)
+			 : argc > 1 ? 1
+				    : size_row("MUSTER_SIZE_PREEMPT_SEEDS", 15);
 	size_t failed = 0;
 	struct world sum = {0};
-	if (argc < 2 && size)
-		count = strcmp(size, "full") == 0 ? 1000 : strcmp(size, "fast") == 0 ? 15 : 40;
 	for (uint64_t s = first; s < first + count; s++)
 		failed += !run(s, &sum);
 	printf("%llu seeds, %llu gave way, %llu of them suspended, %zu failed\n", (unsigned long long)count,

@@ -2,7 +2,7 @@
  * at or before their limits, the planned start of a reserved job never moves later, from slice to slice and
  * from pass to pass, and a job has started by the moment first promised to it.
  *
- * Usage: promise [FIRST_SEED [SEEDS]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of seeds. A failure
+ * Usage: promise [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. A failure
  * prints its seed. */
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "proto/states.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
+#include "tests/size.h"
 
 enum { JOBS = 48, IDS = 512, ROUNDS = 220, SEC = 1000000 };
 struct world {
@@ -389,12 +390,11 @@ static bool run(uint64_t seed, uint64_t *plans, uint64_t *kept)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-	uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : 40;
+	uint64_t count = argc > 2   ? strtoull(argv[2], NULL, 10)
+			 : argc > 1 ? 1
+				    : size_row("MUSTER_SIZE_PROMISE_SEEDS", 15);
 	uint64_t failed = 0, plans = 0, kept = 0;
-	if (argc < 2 && size)
-		count = strcmp(size, "full") == 0 ? 1000 : strcmp(size, "fast") == 0 ? 15 : 60;
 	for (uint64_t s = first; s < first + count; s++)
 		failed += !run(s, &plans, &kept);
 	printf("%llu seeds, %llu plans, %llu failed\n", (unsigned long long)count, (unsigned long long)plans,

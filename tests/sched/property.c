@@ -1,7 +1,7 @@
 /* tests/sched/property.c: random streams of events, sensible and not, with the invariants of harness.c after
  * each prefix, the same stream folded again, and at the end a cluster that comes to rest with nothing held.
  *
- * Usage: property [FIRST_SEED [SEEDS]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of seeds. A failure
+ * Usage: property [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. A failure
  * prints its seed. */
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +11,7 @@
 #include "tests/sched/draw_accounts.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
+#include "tests/size.h"
 
 enum { EVENTS = 160, NODES_MAX = 6 };
 struct world {
@@ -844,12 +845,11 @@ static bool run(uint64_t seed, size_t *events)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-	uint64_t count = argc > 2 ? strtoull(argv[2], NULL, 10) : argc > 1 ? 1 : 40;
+	uint64_t count = argc > 2   ? strtoull(argv[2], NULL, 10)
+			 : argc > 1 ? 1
+				    : size_row("MUSTER_SIZE_PROPERTY_SEEDS", 15);
 	size_t events = 0, failed = 0;
-	if (argc < 2 && size)
-		count = strcmp(size, "full") == 0 ? 2000 : strcmp(size, "fast") == 0 ? 15 : 60;
 	for (uint64_t s = first; s < first + count; s++)
 		failed += !run(s, &events);
 	printf("%llu seeds, %zu events, %zu failed\n", (unsigned long long)count, events, failed);

@@ -4,7 +4,7 @@
  * where one job at most has a plan. (With plans for all, the younger twin's own may lie where it can begin at
  * once, and nobody may take that place from it.)
  *
- * Usage: virtual [FIRST_SEED [SEEDS]]; MUSTER_TEST_SIZE=fast|ci|full sets the number of seeds. */
+ * Usage: virtual [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,7 @@
 #include "proto/base/seed.h"
 #include "proto/conf.h"
 #include "sched/sim/sim.h"
+#include "tests/size.h"
 
 enum { JOBS = 240, SEC = 1000000 };
 static const int64_t BEGIN = INT64_C(1790000000) * SEC;
@@ -126,12 +127,8 @@ static bool stream(uint64_t seed)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
 	uint64_t first = argc > 1 ? strtoull(argv[1], NULL, 10) : 1;
-	uint64_t seeds = argc > 2			     ? strtoull(argv[2], NULL, 10)
-			 : size && strcmp(size, "full") == 0 ? 2000
-			 : size && strcmp(size, "fast") == 0 ? 3
-							     : 9;
+	uint64_t seeds = argc > 2 ? strtoull(argv[2], NULL, 10) : size_row("MUSTER_SIZE_VIRTUAL_SEEDS", 3);
 	bool ok = true;
 	for (uint64_t s = first; s < first + seeds && ok; s++)
 		ok = workload(s) && stream(s);

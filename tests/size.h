@@ -1,0 +1,14 @@
+/* tests/size.h: how much of a test is done. tests/run puts a column of tests/sizes into the environment. */
+#ifndef TESTS_SIZE_H
+#define TESTS_SIZE_H
+
+#include <stdlib.h>
+
+/* The count in the variable NAME; ALONE where the program was started by hand. */
+static inline unsigned size_row(const char *name, unsigned alone)
+{
+	const char *text = getenv(name);
+	return text ? (unsigned)strtoul(text, NULL, 10) : alone;
+}
+
+#endif
