@@ -12,7 +12,7 @@
 
 #include "proto/states.h"
 
-enum { HIST_JOB = 1, HIST_STEP = 2, STEP_KEY = 12 };
+enum { HIST_JOB = 1, HIST_STEP = 2, STEP_KEY = 12, LIVING_KEY = 4 + 8 /* a job, and history_pos */ };
 
 /* ---- the window ---- */
 
@@ -117,6 +117,7 @@ struct living {
 	struct answer *a;
 	struct steps steps;
 	struct mu_buf record, row;
+	uint64_t history_pos; /* where the log stood when the last page of history was read */
 };
 
 /* One job of State with the steps of its present attempt. PAGE_KEY as in the file's head. */
@@ -159,18 +160,33 @@ static bool is_living(const struct answer *a, const struct pick_job *job)
 	return state_first(a) || !mu_job_state_ended(job->state);
 }
 
+/* It ended between two pages: too late for history, so it is told among the living. */
+static bool ended_since(const struct living *w, const struct pick_job *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
+	const struct answer *a = w->a;
+	uint8_t key[8];
+
+	mu_put_be32(key, job->id);
+	mu_put_be32(key + 4, view__record(job));
+	return a->source.pos > w->history_pos &&
+	       view__get(a->source.v, a->source.read, VIEW_HIST, key, sizeof key, &value, NULL) == 0 &&
+	       value.len > VIEW_HIST_HEAD && mu_get_be64(value.data) > w->history_pos;
+}
+
 static int walk_living(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	struct living *w = arg;
 	struct pick_job job;
-	uint8_t page_key[5] = {'l'};
+	uint8_t page_key[1 + LIVING_KEY] = {'l'};
 
 	if (key.len != 4)
 		return 0;
 	pick_job(row, &job);
-	if (!is_living(w->a, &job) || !wanted(w->a, &job))
+	if (!wanted(w->a, &job) || !(is_living(w->a, &job) || ended_since(w, &job)))
 		return 0;
 	memcpy(page_key + 1, key.data, 4);
+	mu_put_be64(page_key + 5, w->history_pos);
 	return add_living(w, row, &job, (struct mu_view){page_key, sizeof page_key});
 }
 
@@ -187,6 +203,11 @@ static int all_living(struct answer *a, struct mu_view after)
 	struct mu_view none = {0};
 	int code = source_each(&a->source, SCH_ROW_STEP, none, none, collect_step, &w.steps, a->err);
 
+	w.history_pos = a->source.pos;
+	if (after.len == LIVING_KEY) {
+		w.history_pos = mu_get_be64(after.data + 4);
+		after.len = 4;
+	}
 	return code ? code : source_each(&a->source, SCH_ROW_JOB, none, after, walk_living, &w, a->err);
 }
 

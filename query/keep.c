@@ -181,8 +181,9 @@ static ProtobufCBinaryData bytes_of(const struct mu_hash *h)
 	return (ProtobufCBinaryData){MU_HASH_BYTES, (uint8_t *)h->b};
 }
 
-/* The statement of a cut at the archived entry A, signed, as it is stored. */
-static void state_cut(struct keeper *k, const struct view_archived *a, keep_sign sign, void *arg,
+/* The statement of a cut at the archived entry A, signed, as it is stored. False: the rule that the round
+ * began with is no longer in force. The caller holds the writer's lock, so that it stays as it is. */
+static bool state_cut(struct keeper *k, const struct view_archived *a, keep_sign sign, void *arg,
 		      struct mu_buf *out)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -194,20 +195,23 @@ static void state_cut(struct keeper *k, const struct view_archived *a, keep_sign
 
 	if (view__get(k->v, NULL, VIEW_ROWS, &config, 1, &hold, NULL) == 0)
 		row = (Mu__ConfigRow *)mu_pb_unpack(&mu__config_row__descriptor, hold.data, hold.len, &arena);
+	if (!row || mu_keep_sec(row->config, MU_KEEP_EVENTS) != k->sec[MU_KEEP_EVENTS])
+		return false;
 	cut.has_pos = cut.has_time_usec = cut.has_chain = cut.has_digest = cut.has_conf_pos = 1;
 	cut.pos = a->pos;
 	cut.time_usec = a->time_usec;
 	cut.chain = bytes_of(&a->chain);
 	cut.digest = bytes_of(&a->digest);
-	cut.conf_pos = row ? row->since_pos : 0;
-	cut.author = row && row->author ? row->author : "";
+	cut.conf_pos = row->since_pos;
+	cut.author = row->author ? row->author : "";
 	cut.rule = mu_arena_printf(&arena, "%s=%s", mu_keep_key(MU_KEEP_EVENTS),
-				   row ? mu_conf_get(row->config, mu_keep_key(MU_KEEP_EVENTS), "0") : "0");
+				   mu_conf_get(row->config, mu_keep_key(MU_KEEP_EVENTS), "0"));
 	mu_cut_hash(&cut, &statement);
 	sign(arg, cut.pos, &statement, signature);
 	cut.has_signature = 1;
 	cut.signature = (ProtobufCBinaryData){sizeof signature, signature};
 	mu_pb_pack(&cut.base, out);
+	return true;
 }
 
 /* All that lies below the entry A, whose own record stays for its chain value, in one batch. */
@@ -250,10 +254,13 @@ static int cut_at(struct keeper *k, uint64_t pos, uint64_t base, keep_sign sign,
 		code = view__archived(v, pos, &a, k->err);
 	if (code || !a.digest_known)
 		return code;
-	state_cut(k, &a, sign, arg, &statement);
+	pthread_mutex_lock(&v->writer);
+	if (!state_cut(k, &a, sign, arg, &statement)) {
+		pthread_mutex_unlock(&v->writer);
+		return 0;
+	}
 	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
 	view__cut_batch(v, wb, &a, base, (struct mu_view){statement.data, statement.len});
-	pthread_mutex_lock(&v->writer);
 	pthread_mutex_lock(&v->lock);
 	uint64_t was = v->cut_pos;
 	int64_t was_usec = v->cut_usec;
@@ -518,6 +525,9 @@ int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret,
 	if (filling || v->read_only)
 		return 0;
 	code = entries(&k, sign, arg);
+	pthread_mutex_lock(&v->lock); /* A cut takes its time. */
+	memcpy(k.sec, v->keep_sec, sizeof k.sec);
+	pthread_mutex_unlock(&v->lock);
 	if (code == 0)
 		code = checkpoints(&k);
 	if (code == 0)

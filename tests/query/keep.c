@@ -15,7 +15,9 @@
 #include "query/history.h"
 #include "query/keep.h"
 #include "query/rows.h"
+#include "query/store.h"
 #include "tests/query/real.h"
+#include "tests/size.h"
 
 static uint64_t seed_now;
 
@@ -359,6 +361,16 @@ static void newcomer(struct view *from, struct view *full, const struct real *r,
 	fake_remove_dir(dir);
 }
 
+/* A round that began under a rule which a new configuration has replaced cuts nothing in the new one's name.
+ */
+static void check_replaced_rule(struct view *v)
+{
+	v->keep_sec[MU_KEEP_EVENTS] = EVENTS_SEC + 1;
+	CHECK(keep(v, false).cut_pos == 0);
+	v->keep_sec[MU_KEEP_EVENTS] = EVENTS_SEC;
+	CHECK(keep(v, false).cut_pos > 0);
+}
+
 static void one(uint64_t seed, size_t count)
 {
 	char dirs[3][128];
@@ -410,6 +422,12 @@ static void one(uint64_t seed, size_t count)
 	struct view_stats stats;
 	view_stats(leader, &stats);
 	CHECK(stats.dropped_blobs > 0 && stats.dropped_jobs > 0);
+	for (int i = 0; i < 2; i++) { /* A checkpoint, and then the time for it to grow old. */
+		keep(leader, true);
+		real_tick(&r, 2 * EVENTS_SEC);
+		apply(leader, &r, r.log.count);
+	}
+	check_replaced_rule(leader);
 	view_close(leader);
 	view_close(behind);
 	view_close(full);
@@ -420,8 +438,7 @@ static void one(uint64_t seed, size_t count)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
-	unsigned seeds = size && !strcmp(size, "full") ? 60 : size && !strcmp(size, "ci") ? 4 : 1;
+	unsigned seeds = size_row("MUSTER_SIZE_KEEP_SEEDS", 1);
 	uint64_t first = 1;
 
 	if (argc > 1) {

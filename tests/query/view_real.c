@@ -11,6 +11,7 @@
 #include "query/history.h"
 #include "query/rows.h"
 #include "tests/query/real.h"
+#include "tests/size.h"
 
 static uint64_t seed_now;
 
@@ -114,11 +115,25 @@ static void look_again(struct view *v)
 	}
 }
 
-/* Every job once without duplicates; with them a job has one more record than restarts that followed a run.
- */
-static void check_accounts(struct view *v, const struct real *r)
+static void apply(struct view *v, const struct real *r)
+{
+	while (view_pos(v) < r->log.count) {
+		struct view_entry batch[16];
+		size_t n = 0;
+		for (uint64_t p = view_pos(v); p < r->log.count && n < 16; p++)
+			batch[n++] = r->log.v[p].e;
+		OK(view_apply(v, batch, n, &err));
+	}
+}
+
+/* Every job once, also where it ends between two pages. */
+static void check_accounts(struct view *v, struct real *r)
 {
 	const struct query_caller root = {.operator= true };
+	for (int i = 0; i < 200; i++)
+		real_submit(r, 1, 1, 1, false);
+	apply(v, r);
+	uint32_t victim = r->last_job;
 	uint8_t *times = calloc(r->last_job + 1, 1);
 	Mu__Query q = MU__QUERY__INIT;
 	struct mu_arena arena = {0};
@@ -141,22 +156,13 @@ static void check_accounts(struct view *v, const struct real *r)
 		}
 		q.has_after_key = rows.has_next_key;
 		q.after_key = rows.next_key;
+		real_kill(r, victim--);
+		apply(v, r);
 	} while (rows.has_next_key);
 	for (uint32_t id = 1; id <= r->last_job; id++)
 		CHECK(times[id] == 1);
 	free(times);
 	mu_arena_free(&arena);
-}
-
-static void apply(struct view *v, const struct real *r)
-{
-	while (view_pos(v) < r->log.count) {
-		struct view_entry batch[16];
-		size_t n = 0;
-		for (uint64_t p = view_pos(v); p < r->log.count && n < 16; p++)
-			batch[n++] = r->log.v[p].e;
-		OK(view_apply(v, batch, n, &err));
-	}
 }
 
 static void act(struct real *r, struct mu_seed *g)
@@ -253,8 +259,7 @@ static void one(uint64_t seed, const char *dir, size_t entries)
 
 int main(int argc, char **argv)
 {
-	const char *size = getenv("MUSTER_TEST_SIZE");
-	unsigned seeds = size && !strcmp(size, "full") ? 200 : size && !strcmp(size, "ci") ? 20 : 2;
+	unsigned seeds = size_row("MUSTER_SIZE_VIEW_SEEDS", 2);
 	uint64_t first = 1;
 	char dir[] = "/tmp/muster-real-XXXXXX";
 
