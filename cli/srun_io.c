@@ -636,7 +636,11 @@ static void transmit(struct srun_conn *c)
 
 /* ---- the step manager ---- */
 
-enum { MANAGER_TRIES = 25, MANAGER_PAUSE_MSEC = 1000 };
+enum {
+	MANAGER_TRIES = 25,
+	MANAGER_PAUSE_MSEC = 1000,
+	MANAGER_END_MSEC = 300000 /* as SlurmdTimeout by default */
+};
 
 /* An agent that was restarted holds what the step was given until its srun comes again. */
 static void lead_again(struct srun *s, int64_t now_msec)
@@ -650,8 +654,7 @@ static void lead_again(struct srun *s, int64_t now_msec)
 		return;
 	/* Streams go on while it is away: one look, and no waiting. */
 	if (!cli_door_answers(s->cli, &s->job.first)) {
-		s->manager_again_msec =
-		    ++s->manager_tries < MANAGER_TRIES ? cli_mono_msec() + MANAGER_PAUSE_MSEC : 0;
+		s->manager_again_msec = cli_mono_msec() + MANAGER_PAUSE_MSEC;
 		return;
 	}
 	ask.has_job = ask.has_step = 1;
@@ -764,6 +767,27 @@ static void loop(struct io *io)
 	tell_failures(io);
 }
 
+/* Nobody but srun knows how a step on several nodes ended: a manager that is away is waited for, unless a
+ * part of the step was lost too, or a signal comes. */
+static void await_manager(const struct io *io, struct srun *s)
+{
+	struct pollfd gone = {s->manager, POLLRDHUP, 0}, signals = {io->signals, POLLIN, 0};
+	int64_t until_msec = cli_mono_msec() + MANAGER_END_MSEC;
+	bool waits = !io->left && (io->cause == END_NONE || io->cause == END_OOM);
+
+	if (poll(&gone, 1, 0) > 0)
+		manager_gone(s);
+	lead_again(s, INT64_MAX);
+	for (size_t i = 0; i < io->srun->conns; i++)
+		waits = waits && !io->srun->conn[i].lost;
+	if (!waits || !s->manager_again_msec)
+		return;
+	cli_say(io->cli, "The step is over; waiting for the agent of the job's first node to record it");
+	while (s->manager_again_msec && cli_mono_msec() < until_msec &&
+	       poll(&signals, 1, MANAGER_PAUSE_MSEC / 4) <= 0)
+		lead_again(s, cli_mono_msec());
+}
+
 /* The step manager hears how it ended, and its answer (it hangs up) says that the CPUs are free again. */
 static void tell_manager(const struct io *io, struct srun *s, int code)
 {
@@ -771,7 +795,7 @@ static void tell_manager(const struct io *io, struct srun *s, int code)
 	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0}, out MU_CLEANUP(mu_buf_free) = {0};
 	struct stream_frame f;
 
-	lead_again(s, INT64_MAX);
+	await_manager(io, s);
 	if (s->manager < 0)
 		return;
 	m.has_exit_code = m.has_exit_signal = 1;

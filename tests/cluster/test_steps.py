@@ -387,3 +387,19 @@ def test_manager_restart(t):
     want = ["%d.0|FAILED|3:0" % job, "%d.1|COMPLETED|0:0" % job]
     wait_until("the steps in the accounts", 30, lambda: [row for row in c.run("sacct", "-nP", "-j", job, "-o", "JobID,State,ExitCode").ok().out.split()
                                                          if "." in row] == want)
+
+
+@test()
+def test_manager_away(t):
+    """A step on two nodes that ends while its step manager is down is recorded as it ended."""
+    c = t.cluster(controllers=1, nodes=2)
+    task = "echo >up$SLURM_PROCID; until [ -e go ]; do sleep 0.1; done"
+    job = c.sbatch("-N2", "-o", "out", "--wrap", "srun sh -c '%s'; echo code $?" % task, user=USER)
+    c.read("up0", 60), c.read("up1", 60)
+    c.kill("n1")
+    c.script("", "go")
+    wait_until("the end of the tasks", 30, lambda: c.read("out"))
+    c.start("n1")
+    c.wait_ended(job)
+    equal(c.read("out").splitlines()[-1], "code 0", "srun's exit code")
+    equal(c.run("sacct", "-nP", "-j", "%d.0" % job, "-o", "State,ExitCode").ok().out, "COMPLETED|0:0\n", "the step")
