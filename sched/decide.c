@@ -352,6 +352,7 @@ static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch
 	    p->st->resvs.count && (sch__resv_mask(p->st, p->in, now, now + length, &candidates) || p->veiled);
 	if (p->line && p->line->span_count && (p->st->config.backfill || p->claims)) {
 		sch__pass_look_as(p, j);
+		until = sch__pass_past_claims(p, j, until);
 		count = sch__line_choose(p->line, &a->need, &candidates, &a->required, now, until, p->pick);
 		if (count && a->need.near && !sch__pass_near_now(p, a, count))
 			count = 0;

@@ -1,6 +1,7 @@
 /* sched/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
 #include "sched/errand.h"
 #include "sched/preempt.h"
+#include "sched/timeline.h"
 #include "sched/state.h"
 
 #include <assert.h>
@@ -581,6 +582,7 @@ int sch__evolve_tick(struct sch_ev *ev)
 	begin_times(ev);
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);
+	sch__plans_tick(ev->st);
 	purge(ev);
 	sch__priorities_tick(ev);
 	return 0;

@@ -386,10 +386,14 @@ int sch__evolve_decided(struct sch_ev *ev)
 		stop(ev, d->stop[i]);
 	for (size_t i = 0; i < d->n_preempt; i++)
 		sch__preempted(ev, d->preempt[i]);
-	for (size_t i = 0; i < d->n_resume; i++)
+	/* A start is held to what a partition may have of a node; who goes on needs only its own CPUs. */
+	bool starts_first = sch__since(ev->st, SCH_LEVEL_STARTS);
+	for (size_t i = 0; i < d->n_resume && !starts_first; i++)
 		resume(ev, d->resume[i]);
 	for (size_t i = 0; i < d->n_start; i++)
 		start(ev, d->start[i], d->now_usec);
+	for (size_t i = 0; i < d->n_resume && starts_first; i++)
+		resume(ev, d->resume[i]);
 	bool moved = false;
 	for (size_t i = 0; i < d->n_reason; i++)
 		moved = reason(ev, d->reason[i]) || moved;

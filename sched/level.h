@@ -17,7 +17,8 @@ enum sch_level {
 	SCH_LEVEL_NAMED = 2,
 	/* Every flag and field of a reservation acts or is refused. */
 	SCH_LEVEL_RESVS = 2,
-	/* A deadline counts with --time-min; select/linear gives whole nodes. */
+	/* A deadline counts with --time-min; select/linear gives whole nodes; jobs start before others go on.
+	 */
 	SCH_LEVEL_STARTS = 2,
 	/* A coordinator rules below his account; neither accounts nor preemption make rings. */
 	SCH_LEVEL_TREE = 2,

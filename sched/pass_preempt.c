@@ -566,6 +566,7 @@ static void go_on(struct sch_pass *p, struct sch_job *j)
 		sch__room_unpark(room, a->node, a, a->parked == 2);
 		if (sch__room_full(room, a->node))
 			mu_bits_clear(&p->avail, a->node->rank);
+		sch__guest_add(&p->overlay, a->node, j, part, &a->cpu, p->arena);
 		if (p->line)
 			sch__line_ends(p->line, a->node, j, part, sch__alloc_row(a, p->arena), a->parked == 2,
 				       at);

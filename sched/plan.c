@@ -140,6 +140,16 @@ void sch__plans_time(struct sch_state *st, int64_t before_usec)
 		sch__wake(st);
 }
 
+void sch__plans_tick(struct sch_state *st)
+{
+	uint64_t id = 0;
+	const struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id);
+	while (j && !j->het_count)
+		j = mu_map_next_u64(&st->plans, id + 1, &id);
+	if (j && sch__since(st, SCH_LEVEL_STARTS))
+		sch__wake(st);
+}
+
 int64_t sch__plans_due(const struct sch_state *st, int64_t since_usec)
 {
 	int64_t now = st->cluster->now_usec, first = first_after(&st->plan_starts, since_usec);

@@ -47,6 +47,15 @@ void sch__pass_look_as(struct sch_pass *p, const struct sch_job *j)
 	p->line->licenses = sch__text(j->licenses);
 }
 
+int64_t sch__pass_past_claims(struct sch_pass *p, const struct sch_job *j, int64_t until_usec)
+{
+	int64_t next = p->st->cluster->now_usec + 1;
+	if (until_usec > next || j->plan_claim || !p->claims)
+		return until_usec;
+	p->line->claims_only = true;
+	return next + 1;
+}
+
 uint32_t sch__pass_own_places(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
 			      const struct mu_bits *among, int64_t from, int64_t until)
 {

@@ -242,8 +242,6 @@ static void standing_plan(struct sch_line *line, const struct sch_job *j, struct
 	sch__need(line->st, j->shape, p, j->who->uid, &need);
 	if (from <= line->now_usec)
 		from = line->now_usec + 1;
-	if (j->plan_claim) /* However long those take that give way: it is kept whole. */
-		until = from + sch__length(sch__job_limit_in(j, p));
 	sch__line_plan(line, j, &need, from, until > from ? until : from + 1, pick, count);
 }
 

@@ -115,6 +115,10 @@ void sch__plan_clear(struct sch_state *st, struct sch_job *j);
  * SINCE; 0: none. */
 void sch__plans_time(struct sch_state *st, int64_t before_usec);
 int64_t sch__plans_due(const struct sch_state *st, int64_t since_usec);
+/* Components are laid out one after another, each on the first places that serve: a plan that comes nearer
+ * may push one of them aside and so make room for the next. Nobody knows when, so each tick wakes the pass
+ * for them. */
+void sch__plans_tick(struct sch_state *st);
 /* The places of J's plan. Returns how many; 0 when they do not read (a node has gone). PICK has node_count
  * places. */
 uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,

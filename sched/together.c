@@ -109,6 +109,7 @@ static uint32_t choose_now(struct sch_group *g, struct part *m, bool by_plan)
 	if (p->st->resvs.count)
 		sch__resv_mask(p->st, m->in, now, end + g->wait_usec, &nodes);
 	look(g, m);
+	until = sch__pass_past_claims(p, m->j, until);
 	if (by_plan)
 		count = sch__pass_own_places(p, m->a, m->j, &nodes, now, until);
 	else if (p->line->span_count && (p->st->config.backfill || p->claims))
