@@ -56,6 +56,7 @@ int64_t cli_between_sec(int64_t from_usec, int64_t to_usec);
 void cli_job_preempt_fields(const Mu__JobRow *job, struct mu_buf *out);
 void cli_job_suspend_fields(const Mu__JobRow *job, struct mu_buf *out);
 uint32_t cli_job_state(const Mu__JobRow *job); /* as people know it: SPECIAL_EXIT is a way of waiting, CONFIGURING one of running */
+int64_t cli_job_accrue_usec(const Mu__JobRow *j); /* since when its age counts; 0: it does not */
 int64_t cli_job_elapsed_sec(const Mu__JobRow *job,
 			    int64_t now_usec); /* without the time that it was suspended */
 int64_t cli_job_suspended_sec(const Mu__JobRow *job, int64_t now_usec);

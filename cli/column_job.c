@@ -482,6 +482,10 @@ GET(eligible_time)
 {
 	put_date(out, c->job->eligible_usec, "N/A");
 }
+GET(accrue_time)
+{
+	put_date(out, cli_job_accrue_usec(c->job), "N/A");
+}
 GET(deadline)
 {
 	put_date(out, SPEC->deadline_usec, "N/A");

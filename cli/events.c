@@ -8,9 +8,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/array.h"
 #include "cli/dump.h"
 #include "cli/filter.h"
 #include "cli/life.h"
+#include "cli/model.h"
 #include "cli/muster.h"
 #include "log/entry.h"
 #include "proto/event.pb-c.h"
@@ -301,8 +303,15 @@ int muster_events(struct cli *c, size_t count, char **words)
 
 /* ---- wait ---- */
 
-/* What history has of a job that has left State. */
-static int ended_state(struct cli *c, uint32_t job, const Mu__JobRow **ret, struct mu_err *err)
+struct waiting {
+	const char *word;
+	struct cli_job_id id;
+	Mu__WaitAsk ask;
+	bool json;
+};
+
+/* What history has of it; of an array, a task that did not end well, if there is one. */
+static int ended_state(struct cli *c, const struct waiting *w, const Mu__JobRow **ret, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
@@ -310,39 +319,41 @@ static int ended_state(struct cli *c, uint32_t job, const Mu__JobRow **ret, stru
 
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_ACCT;
-	cli_filter_job(c, &ask, job);
+	cli_filter_job(c, &ask, w->ask.job);
 	int rc = cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &n, err);
-	if (!rc && !n)
-		rc = mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
-	if (!rc)
-		*ret = ((Mu__HistRow *)rows[n - 1])->job;
-	return rc;
+	for (size_t i = 0; !rc && i < n; i++) {
+		const Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
+		bool meant = j && (w->id.has_task ? cli_id_names(&w->id, j)
+						  : j->id == w->ask.job || j->array_job == w->ask.job);
+		if (meant && mu_job_state_ended(j->state) && (!*ret || (*ret)->state == JOB_COMPLETED))
+			*ret = j;
+	}
+	return rc || *ret ? rc : mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
 }
 
-static int wait_once(struct cli *c, uint32_t job, uint32_t state, unsigned msec, const Mu__JobRow **ret,
+static int wait_once(struct cli *c, const struct waiting *w, unsigned msec, const Mu__JobRow **ret,
 		     struct mu_err *err)
 {
 	Mu__Request request = MU__REQUEST__INIT;
-	Mu__WaitAsk ask = MU__WAIT_ASK__INIT;
+	Mu__WaitAsk ask = w->ask;
 	Mu__Reply *reply;
 
 	*ret = NULL;
 	ask.has_job = ask.has_wait_msec = ask.has_until = ask.has_state = 1;
-	ask.job = job;
 	ask.wait_msec = msec;
 	ask.until = 3;
-	ask.state = state;
 	request.ask_case = MU__REQUEST__ASK_WAIT;
 	request.wait = &ask;
 	int rc = cli_ask_within(c, &request, FOLLOW_MSEC + 10000, &reply, err);
 	if (rc)
 		return rc;
 	if (reply->code == MU_EJOBID)
-		return ended_state(c, job, ret, err);
+		return ended_state(c, w, ret, err);
 	if (reply->code)
 		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
 	*ret = reply->answer_case == MU__REPLY__ANSWER_JOB_ROW ? reply->job_row : NULL;
-	return 0;
+	/* Tasks that ended long before the last have left State. */
+	return *ret && (*ret)->array_job && (*ret)->state == JOB_COMPLETED ? ended_state(c, w, ret, err) : 0;
 }
 
 /* Has it been there? A short job may have run between two looks. */
@@ -355,8 +366,9 @@ static bool reached(const Mu__JobRow *j, uint32_t state)
 	return j->state == state;
 }
 
-static int wait_for(struct cli *c, uint32_t job, uint32_t state, int64_t until_usec)
+static int wait_for(struct cli *c, const struct waiting *w, int64_t until_usec)
 {
+	uint32_t state = w->ask.state;
 	int64_t lost_usec = 0;
 
 	for (;;) {
@@ -364,19 +376,22 @@ static int wait_for(struct cli *c, uint32_t job, uint32_t state, int64_t until_u
 		struct mu_err err = {0};
 		int64_t left = until_usec ? (until_usec - cli_now_usec()) / 1000 : FOLLOW_MSEC;
 		unsigned msec = left > FOLLOW_MSEC ? FOLLOW_MSEC : left > 1 ? (unsigned)left : 1;
-		int rc = wait_once(c, job, state, msec, &row, &err);
+		int rc = wait_once(c, w, msec, &row, &err);
 		bool away = rc == MU_ECONNECT || rc == MU_ETIMEOUT;
 		lost_usec = !away ? 0 : lost_usec ? lost_usec : cli_now_usec();
 		if (rc && (!away || cli_now_usec() - lost_usec > WAIT_TRIES_SEC * INT64_C(1000000))) {
-			cli_error(c, "waiting for job %u: %s", job, err.text);
+			cli_error(c, "waiting for job %s: %s", w->word, err.text);
 			return 1;
 		}
 		if (row && (reached(row, state) || mu_job_state_ended(row->state))) {
-			printf("%s\n", mu_job_state_long(row->state));
-			return !reached(row, state);
+			if (w->json)
+				cli_model_job(cli_model_list(c, "jobs"), c, row);
+			else
+				printf("%s\n", mu_job_state_long(row->state));
+			return cli_model_list_end(c, !reached(row, state));
 		}
 		if (until_usec && cli_now_usec() >= until_usec) {
-			cli_error(c, "job %u is not %s yet", job, mu_job_state_long(state));
+			cli_error(c, "job %s is not %s yet", w->word, mu_job_state_long(state));
 			return 2;
 		}
 		if (!row) /* an answer without a row must not become a busy loop */
@@ -384,24 +399,47 @@ static int wait_for(struct cli *c, uint32_t job, uint32_t state, int64_t until_u
 	}
 }
 
+static int read_waited(struct cli *c, struct waiting *w, struct mu_err *err)
+{
+	int64_t task = 0;
+
+	if (cli_job_id_parse(&c->arena, w->word, &w->id, NULL) ||
+	    (w->id.has_task &&
+	     (!w->id.tasks || mu_number_parse("task", w->id.tasks, 0, UINT32_MAX, &task, NULL))))
+		return mu_fail(
+		    err, MU_EJOBID,
+		    "Invalid job id specified: %s; a job, an array or one of its tasks can be waited for",
+		    w->word);
+	w->ask.job = w->id.job;
+	w->ask.has_task = w->id.has_task;
+	w->ask.task = (uint32_t)task;
+	return cli_component(c, &w->id, &w->ask.job, err);
+}
+
 int muster_wait(struct cli *c, size_t count, char **words)
 {
-	const char *state = NULL, *limit = NULL;
-	const struct muster_word list[] = {{"state", MUSTER_VALUE, &state},
-					   {"timeout", MUSTER_VALUE, &limit}};
-	uint32_t id, number = JOB_COMPLETED;
+	const char *state = NULL, *limit = NULL, *json = NULL;
+	const struct muster_word list[] = {
+	    {"state", MUSTER_VALUE, &state}, {"timeout", MUSTER_VALUE, &limit}, {"json", MUSTER_FLAG, &json}};
+	struct mu_err err = {0};
+	int64_t sec = 0;
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
 	if (left < 0)
 		return 1;
 	if (left != 1) {
-		cli_error(c, "usage: muster wait JOB [--state STATE] [--timeout SECONDS]");
+		cli_error(c, "usage: muster wait JOB [--state STATE] [--timeout SECONDS] [--json]");
 		return 1;
 	}
-	if (state && mu_job_state_parse(state, &number)) {
+	struct waiting w = {.word = words[0], .ask = MU__WAIT_ASK__INIT, .json = json != NULL};
+	if (mu_job_state_parse(state ? state : "COMPLETED", &w.ask.state)) {
 		cli_error(c, "Invalid job state specified: %s", state);
 		return 1;
 	}
-	int64_t until = limit ? cli_now_usec() + strtoll(limit, NULL, 10) * 1000000 : 0;
-	return life_id(c, words[0], true, &id) ? 1 : wait_for(c, id, number, until);
+	if ((limit && mu_number_parse("--timeout", limit, 0, INT32_MAX, &sec, &err)) ||
+	    read_waited(c, &w, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	return wait_for(c, &w, limit ? cli_now_usec() + sec * 1000000 : 0);
 }

@@ -1,5 +1,4 @@
 /* cli/life.c: the lives of jobs and nodes, moment by moment, each with its cause and author. */
-#include "cli/array.h"
 #include "cli/life.h"
 
 #include <inttypes.h>
@@ -283,11 +282,16 @@ static void print_act(struct cli *c, const Mu__Moment *m)
 	    (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, m->body.data, m->body.len, &c->arena);
 
 	mu_date_print(m->time_usec, &cli_zone, when);
-	if (e)
+	if (e && e->kind_case == MU__EVENT__KIND_ASKED && e->asked->what)
+		mu_buf_str(&what, e->asked->what);
+	else if (e)
 		act_words(e, &what);
 	else
 		mu_buf_printf(&what, "%s, no longer kept", life_event(m->event));
-	printf("@%" PRIu64 ".%u  %s  %-10s  %-9s  %.*s%s%s\n", m->pos, m->part, when, m->user ? m->user : "?", m->code ? "denied" : "done",
+	printf("@%" PRIu64 ".%u  %s  %-10s  %-9s  %.*s%s%s\n", m->pos, m->part, when, m->user ? m->user : "?",
+	       m->code				   ? "denied"
+	       : m->event == MU__EVENT__KIND_ASKED ? "asked"
+						   : "done",
 	       (int)(what.len > 300 ? 300 : what.len), (char *)what.data, m->text ? ": " : "",
 	       m->text ? m->text : "");
 }

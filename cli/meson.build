@@ -3,8 +3,8 @@ cli_lib = static_library('mu_cli', files('report_sums.c', 'forecast.c', 'sacctmg
     'allocate.c', 'array.c', 'ask.c', 'bench.c', 'column_acct.c', 'column_job.c', 'column_node.c', 'column_tres.c', 'conf.c', 'door.c', 'dump.c', 'environment.c', 'filter.c', 'help.c', 'het.c', 'json.c', 'logview.c', 'main.c',
     'model.c', 'model_node.c', 'muster.c', 'option.c', 'people.c', 'prompt.c', 'reservation.c', 'sacct.c', 'salloc.c', 'sbatch.c', 'scancel.c', 'scontrol.c', 'scontrol_job.c', 'script.c', 'show.c', 'show_cluster.c', 'show_node.c', 'show_system.c', 'sinfo.c',
     'sstat.c', 'sbcast.c', 'sattach.c',
-    'spec.c', 'squeue.c', 'srun.c', 'srun_het.c', 'srun_files.c', 'srun_io.c', 'srun_image.c', 'sacctmgr.c', 'sacctmgr_change.c', 'sacctmgr_dump.c', 'sacctmgr_json.c', 'sacctmgr_list.c', 'sacctmgr_past.c', 'sdiag.c', 'sprio.c', 'sshare.c', 'sshare_explain.c', 'table.c', 'update.c', 'update_job.c', 'update_step.c',
-    'diff.c', 'events.c', 'man_conf.c', 'pages.c', 'job_state.c', 'life.c', 'listpids.c', 'seff.c', 'slice.c', 'sreport.c', 'trail.c', 'undo.c', 'why.c', 'words.c'),
+    'spec.c', 'squeue.c', 'srun.c', 'srun_het.c', 'srun_files.c', 'srun_io.c', 'srun_image.c', 'sacctmgr.c', 'sacctmgr_change.c', 'sacctmgr_dump.c', 'sacctmgr_json.c', 'sacctmgr_list.c', 'sacctmgr_past.c', 'sacctmgr_tree.c', 'sdiag.c', 'sprio.c', 'sshare.c', 'sshare_explain.c', 'table.c', 'update.c', 'update_job.c', 'update_step.c',
+    'diff.c', 'events.c', 'man_conf.c', 'pages.c', 'job_state.c', 'life.c', 'listpids.c', 'seff.c', 'slice.c', 'sreport.c', 'trail.c', 'undo.c', 'undo_accounts.c', 'why.c', 'words.c'),
   dependencies: [proto_dep, wire_dep, entry_dep], include_directories: root_inc,
   c_args: ['-DMU_SYSCONFDIR="@0@"'.format(get_option('prefix') / get_option('sysconfdir'))])
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [proto_dep, wire_dep, entry_dep])

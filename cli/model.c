@@ -409,7 +409,7 @@ void cli_model_job(struct cli_json *j, const struct cli *c, const Mu__JobRow *jo
 	when(j, "submit_time", job->submit_usec);
 	when(j, "eligible_time", job->eligible_usec);
 	when(j, "start_time", job->start_usec ? job->start_usec : job->plan_start_usec);
-	when(j, "accrue_time", job->eligible_usec);
+	when(j, "accrue_time", cli_job_accrue_usec(job));
 	when(j, "suspend_time", job->suspend_usec);
 	when(j, "preempt_time", job->preempt_usec);
 	when(j, "preemptable_time", job->preempt_eligible_usec);

@@ -391,7 +391,19 @@ static char **sorted_lines(struct cli *c, const Mu__Config *config, size_t *ret_
 	return lines;
 }
 
-static int config_diff(struct cli *c, const Mu__ConfigRow *held)
+static void put_difference(struct cli_json *j, bool in_file, const char *line)
+{
+	if (!j) {
+		printf("%c %s\n", in_file ? '+' : '-', line);
+		return;
+	}
+	json_object(j, NULL);
+	json_text(j, "only_in", in_file ? "file" : "cluster");
+	json_text(j, "line", line);
+	json_object_end(j);
+}
+
+static int config_diff(struct cli *c, const Mu__ConfigRow *held, bool json)
 {
 	struct mu_err err = {0};
 	Mu__Config *mine;
@@ -405,20 +417,19 @@ static int config_diff(struct cli *c, const Mu__ConfigRow *held)
 		return say(c, &err);
 	a = sorted_lines(c, mu_conf_fold(held->config, &c->arena), &na);
 	b = sorted_lines(c, mu_conf_fold(mine, &c->arena), &nb);
+	struct cli_json *j = json ? cli_model_list(c, "differences") : NULL;
 	while (i < na || k < nb) {
 		int d = i == na ? 1 : k == nb ? -1 : strcmp(a[i], b[k]);
 
-		if (d < 0)
-			printf("- %s\n", a[i]);
-		if (d > 0)
-			printf("+ %s\n", b[k]);
+		if (d)
+			put_difference(j, d > 0, d > 0 ? b[k] : a[i]);
 		differ += d != 0;
 		i += d <= 0;
 		k += d >= 0;
 	}
-	if (!differ)
+	if (!differ && !json)
 		printf("%s is what the cluster holds since @%" PRIu64 "\n", path, held->since_pos);
-	return differ != 0;
+	return cli_model_list_end(c, differ != 0);
 }
 
 static int write_text(struct cli *c, const char *path, const struct mu_buf *text)
@@ -478,15 +489,16 @@ int muster_config(struct cli *c, size_t count, char **words)
 	const Mu__ConfigRow *held = NULL;
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	struct mu_err err = {0};
+	bool json = take_json(&count, words);
 
-	if (count < 1 || count > 2 ||
+	if (count < 1 || count + json > 2 ||
 	    (strcmp(words[0], "get") != 0 && (strcmp(words[0], "diff") != 0 || count != 1)))
-		return usage(c, "config get [KEY] | diff");
+		return usage(c, "config get [KEY|--json] | diff [--json]");
 	if (held_config(c, &held, &err))
 		return say(c, &err);
 	if (strcmp(words[0], "diff") == 0)
-		return config_diff(c, held);
-	if (take_json(&count, words))
+		return config_diff(c, held, json);
+	if (json)
 		return cli_model_messages(c, "configurations", (void *[]){(void *)held}, 1);
 	if (count == 2) {
 		const char *value = mu_conf_get(held->config, words[1], NULL);
@@ -546,7 +558,7 @@ static const struct {
      "why a job waits or waited", muster_why},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json]",
      "what happens, a line each", muster_events},
-    {"wait", "JOB [--state STATE] [--timeout SECONDS]", "until a job is in a state", muster_wait},
+    {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]", "until a job is in a state", muster_wait},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "when waiting jobs may start, learnt from how long jobs really ran; how good that was", muster_forecast},
     {"diff", "--from TIME|@POS [--to TIME|@POS] [--json]", "what changed between two moments", muster_diff},
@@ -555,10 +567,10 @@ static const struct {
     {"digest", "[--json]", "position, digest and chain of every controller", digest},
     {"controller", "list [--json] | add | promote | remove | transfer | recover", "members of the cluster",
      controller},
-    {"undo", "@POS[.N] --plan | --apply", "make up for what an administrator did", muster_undo},
+    {"undo", "@POS[.N] --plan | --apply [--json]", "make up for what an administrator did", muster_undo},
     {"backup", "DIR", "all that a controller of this host knows, into DIR", backup},
     {"node", "list [--json] | enroll NODE KEY | remove NODE", "keys of the nodes", node},
-    {"config", "get [KEY|--json] | diff", "the configuration that the cluster holds", muster_config},
+    {"config", "get [KEY|--json] | diff [--json]", "the configuration that the cluster holds", muster_config},
     {"bench", "submit [-c CLIENTS] [-n JOBS]", "submissions a second", muster_bench},
     {"key", "make DIR [NODE]", "draw the cluster's key, or a node's", key_make},
 };

@@ -109,6 +109,7 @@ static int load_piece(struct cli *c, int64_t from, int64_t to, const struct repo
 
 	ask.has_what = ask.has_from_usec = ask.has_to_usec = 1;
 	ask.what = MU__WHAT__WHAT_USAGE;
+	ask.has_devices = ask.devices = r->devices;
 	ask.from_usec = from;
 	ask.to_usec = to;
 	int rc = cli_query_all(c, &ask, &mu__usage_row__descriptor, &rows, &count, err);
@@ -134,15 +135,15 @@ static int load_piece(struct cli *c, int64_t from, int64_t to, const struct repo
 	return 0;
 }
 
-int report_rows_load(struct cli *c, int64_t from_usec, int64_t to_usec, const struct report_price *price, size_t prices,
-		     struct report_rows *ret, struct mu_err *err)
+int report_rows_load(struct cli *c, int64_t from_usec, int64_t to_usec, const struct report_price *price,
+		     size_t prices, bool devices, struct report_rows *ret, struct mu_err *err)
 {
 	Mu__Query tree = MU__QUERY__INIT;
 	void **assoc;
 	int64_t at = from_usec;
 	int rc = 0;
 
-	*ret = (struct report_rows){0};
+	*ret = (struct report_rows){.devices = devices};
 	while (!rc && at < to_usec) {
 		int64_t next = to_usec - at > PIECE_USEC ? at + PIECE_USEC : to_usec;
 		for (size_t i = 0; i < prices; i++)
@@ -243,7 +244,7 @@ static int by_names(const void *a, const void *b)
 	return 0;
 }
 
-static void count_row(const struct report_sums *s, struct report_group *g, size_t index)
+void report_count_row(const struct report_sums *s, struct report_group *g, size_t index)
 {
 	const Mu__UsageRow *u = s->rows->row[index];
 	size_t size = 0;
@@ -282,7 +283,7 @@ struct report_group *report_groups(const struct report_sums *s, unsigned keys, s
 				g->key[k] = keys & 1u << k ? key_of(u, k) : "";
 			mu_map_put(&seen, name.data, name.len, g);
 		}
-		count_row(s, g, i);
+		report_count_row(s, g, i);
 	}
 	mu_map_clear(&seen);
 	if (n)

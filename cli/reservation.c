@@ -539,6 +539,26 @@ static int set_number(struct change *c, const char *key, const char *value, uint
 	return 0;
 }
 
+/* NAME[:TYPE] */
+static int set_gres(struct change *c, const char *name, const char *count)
+{
+	struct mu_arena *a = &c->s->cli->arena;
+	int len = (int)strcspn(name, ":=");
+	uint32_t number = 0;
+
+	if (c->row->gres)
+		return mu_fail(c->err, MU_EINVAL,
+			       "Invalid TRES: gres/%s (a reservation is sized by one kind of device)", name);
+	Mu__GresAsk *g = c->row->gres = mu_arena_alloc(a, sizeof *g);
+	mu__gres_ask__init(g);
+	g->name = mu_arena_printf(a, "%.*s", len, name);
+	if (name[len] == ':')
+		g->type = mu_arena_printf(a, "%.*s", (int)strcspn(name + len + 1, "="), name + len + 1);
+	int rc = set_number(c, g->name, count, &number, &g->has_count);
+	g->count = number;
+	return rc;
+}
+
 static int set_tres(struct change *c, const char *value)
 {
 	struct mu_arena *a = &c->s->cli->arena;
@@ -556,14 +576,17 @@ static int set_tres(struct change *c, const char *value)
 			rc = set_number(c, "cpu", eq + 1, &c->row->core_cnt, &c->row->has_core_cnt);
 		} else if (strncasecmp(words[i], "node=", 5) == 0)
 			rc = set_number(c, "node", eq + 1, &c->row->node_cnt, &c->row->has_node_cnt);
+		else if (strncasecmp(words[i], "gres/", 5) == 0)
+			rc = set_gres(c, words[i] + 5, eq + 1);
 		else if (strncasecmp(words[i], "license/", 8) == 0)
 			c->row->licenses = mu_arena_printf(
 			    a, "%s%s%.*s:%s", c->row->licenses ? c->row->licenses : "",
 			    c->row->licenses ? "," : "", (int)(eq - words[i] - 8), words[i] + 8, eq + 1);
 		else
-			return mu_fail(c->err, MU_EINVAL,
-				       "Invalid TRES: %s (a reservation keeps cpu, node and license/NAME)",
-				       words[i]);
+			return mu_fail(
+			    c->err, MU_EINVAL,
+			    "Invalid TRES: %s (a reservation keeps cpu, node, gres/NAME and license/NAME)",
+			    words[i]);
 	}
 	c->place = true;
 	c->row->tres = (char *)value;

@@ -315,13 +315,18 @@ static void walk(struct mgr *m, Mu__AssocRow **all, size_t n, Mu__AssocRow *a, u
 	m->rgt[at] = ++*number;
 }
 
+const Mu__AssocRow *mgr_above(const struct mgr *m, const Mu__AssocRow *a)
+{
+	if (a->user && *a->user)
+		return mgr_assoc(m, a->account, NULL, NULL);
+	return strcmp(a->account, "root") == 0 ? NULL
+					       : mgr_assoc(m, a->parent ? a->parent : "root", NULL, NULL);
+}
+
 const Mu__AssocRow *mgr_qos_holder(const struct mgr *m, const Mu__AssocRow *a)
 {
 	for (int i = 0; a && !a->n_qos && i < 100; i++)
-		a = a->user && *a->user ? mgr_assoc(m, a->account, NULL, NULL)
-		    : strcmp(a->account, "root") == 0
-			? NULL
-			: mgr_assoc(m, a->parent ? a->parent : "root", NULL, NULL);
+		a = mgr_above(m, a);
 	return a && a->n_qos ? a : NULL;
 }
 
@@ -471,7 +476,8 @@ static const struct {
 	      {F_SUB_ACCOUNTS, "WithSubAccounts"},
 	      {F_ONLY_DEFAULTS, "OnlyDefaults"},
 	      {F_WCKEY, "DefaultWCKey WCKeys"},
-	      {F_IGNORED, "WithDeleted WithRawQOSLevel WOPInfo WOPLimits WithClusters"},
+	      {F_OWN_LIMITS, "WOPLimits"},
+	      {F_IGNORED, "WithDeleted WithRawQOSLevel WOPInfo WithClusters"},
 	      {F_ABSENT, "End Action Actor Classification NewName"}};
 
 #define BIT(name) (UINT64_C(1) << F_##name)
@@ -485,7 +491,7 @@ static const struct {
 #define PLACE (BIT(USER) | BIT(ACCOUNT) | BIT(PARTITION))
 #define AMONG (PLACE | BIT(PARENT) | BIT(QOS) | BIT(ID) | BIT(SUB_ACCOUNTS) | BIT(ONLY_DEFAULTS))
 #define WINDOW (BIT(START) | BIT(END))
-#define SWITCHES (BIT(WITH_ASSOC) | BIT(WITH_COORD) | BIT(TREE) | BIT(IGNORED))
+#define SWITCHES (BIT(WITH_ASSOC) | BIT(WITH_COORD) | BIT(TREE) | BIT(OWN_LIMITS) | BIT(IGNORED))
 
 /* The words that are acted on, beside names and Cluster. Any other is refused: a condition that was passed
  * over would let a change reach everybody. */

@@ -64,6 +64,7 @@ enum mgr_field {
 	F_ID,
 	F_SUB_ACCOUNTS,
 	F_ONLY_DEFAULTS,
+	F_OWN_LIMITS,
 	F_WCKEY,
 	F_IGNORED, /* switches of listings that are taken and change nothing */
 	F_ABSENT,  /* known, and refused wherever it stands */
@@ -110,6 +111,7 @@ const char *mgr_value(const struct mgr *m, enum mgr_field field, bool set);
 bool mgr_listed(const struct mgr *m, enum mgr_field field, const char *name); /* no such word: yes */
 int mgr_load(struct mgr *m, struct mu_err *err);
 Mu__AssocRow *mgr_assoc(const struct mgr *m, const char *account, const char *user, const char *partition);
+const Mu__AssocRow *mgr_above(const struct mgr *m, const Mu__AssocRow *a); /* NULL: A is the root */
 /* Whose list of QOS holds at A: its own, or that of the nearest account above; NULL when none has a list. */
 const Mu__AssocRow *mgr_qos_holder(const struct mgr *m, const Mu__AssocRow *a);
 Mu__AccountRow *mgr_account(const struct mgr *m, const char *name);
@@ -127,6 +129,7 @@ int mgr_limit_set(struct mgr *m, Mu__Limits **l, const struct mgr_word *w, struc
 
 /* ---- changes ---- */
 Mu__AccountsChange *mgr_change(struct mgr *m, Mu__AccountsChange__KindCase kind);
+Mu__AssocPut *mgr_change_assoc(struct mgr *m, const char *account, const char *user, const char *partition);
 bool mgr_confirm(struct mgr *m); /* the question, unless -i */
 /* Sends what was collected, 1,000 changes at a time. */
 int mgr_send(struct mgr *m, struct mu_err *err);
@@ -148,6 +151,16 @@ bool mgr_user_wanted(const struct mgr *m, const Mu__UserRow *u);
 bool mgr_assoc_wanted(const struct mgr *m, const Mu__AssocRow *a);
 bool mgr_qos_wanted(const struct mgr *m, const Mu__QosRow *q);
 bool mgr_cluster_wanted(const struct mgr *m);
+/* ---- sacctmgr_tree.c ---- */
+
+/* For a listing: puts into each association the limits and the default QOS that it has from above. */
+void mgr_inherit(struct mgr *m);
+/* Where the line has QOS+= or QOS-=: adds the same change for those below the changed accounts that have
+ * lists of their own. Fails where one would have no QOS left. */
+int mgr_hand_down(struct mgr *m, struct mu_err *err);
+/* Fails where P names a default QOS that is in neither its list nor, without one, HELD's (may be NULL). */
+int mgr_check_default(const Mu__AssocPut *p, const Mu__AssocRow *held, struct mu_err *err);
+
 /* ---- sacctmgr_past.c ---- */
 enum { MGR_LINE_WORDS = 8 };
 typedef void (*mgr_line_fn)(void *arg, const char *const word[MGR_LINE_WORDS]);

@@ -264,10 +264,13 @@ static int assoc_fields(struct mgr *m, Mu__AssocPut *p, const Mu__AssocRow *old,
 
 	if (!old)
 		old = mgr_assoc(m, above ? above : "root", NULL, NULL);
-	return mgr_assoc_fields(m, p, mgr_qos_holder(m, old), set, ret_any, err);
+	const Mu__AssocRow *held = mgr_qos_holder(m, old);
+	int rc = mgr_assoc_fields(m, p, held, set, ret_any, err);
+
+	return rc || !p->account ? rc : mgr_check_default(p, held, err);
 }
 
-static Mu__AssocPut *new_assoc(struct mgr *m, const char *account, const char *user, const char *partition)
+Mu__AssocPut *mgr_change_assoc(struct mgr *m, const char *account, const char *user, const char *partition)
 {
 	Mu__AccountsChange *c = mgr_change(m, MU__ACCOUNTS_CHANGE__KIND_ASSOC);
 	Mu__AssocPut *p = c->assoc = mu_arena_alloc(&m->cli->arena, sizeof *p);
@@ -327,7 +330,7 @@ static int add_account(struct mgr *m)
 		c->account->organization = (char *)(org				       ? org
 						    : parent && strcmp(parent, "root") ? parent
 										       : names[i]);
-		Mu__AssocPut *p = new_assoc(m, names[i], NULL, NULL);
+		Mu__AssocPut *p = mgr_change_assoc(m, names[i], NULL, NULL);
 		p->has_create = p->create = 1;
 		if (assoc_fields(m, p, NULL, false, &any, &err))
 			return fail(m, &err);
@@ -411,7 +414,7 @@ static int add_user(struct mgr *m)
 					mgr_say(m, " Associations =\n");
 				mgr_say(m, "  U = %-9.9s A = %-10.10s C = %-10.10s%s%s\n", names[i], acct[k],
 					cluster(m), partition ? " P = " : "", partition ? partition : "");
-				Mu__AssocPut *p = new_assoc(m, acct[k], names[i], partition);
+				Mu__AssocPut *p = mgr_change_assoc(m, acct[k], names[i], partition);
 				p->has_create = p->create = 1;
 				if (assoc_fields(m, p, NULL, false, &any, &err))
 					return fail(m, &err);
@@ -651,7 +654,8 @@ static int modify_assocs(struct mgr *m, bool users, size_t *ret, struct mu_err *
 		mgr_say(m,
 			users ? "  C = %-10.10s A = %-20.20s U = %-9.9s\n" : "  C = %-10.10s A = %-20.20s\n",
 			cluster(m), a->account, a->user ? a->user : "");
-		rc = assoc_fields(m, new_assoc(m, a->account, a->user, a->partition), a, true, &any, err);
+		rc = assoc_fields(m, mgr_change_assoc(m, a->account, a->user, a->partition), a, true, &any,
+				  err);
 	}
 	return rc;
 }
@@ -675,7 +679,7 @@ static int modify_account(struct mgr *m)
 		c->account->description = (char *)desc;
 		c->account->organization = (char *)org;
 	}
-	if (modify_assocs(m, false, &n, &err))
+	if (modify_assocs(m, false, &n, &err) || mgr_hand_down(m, &err))
 		return fail(m, &err);
 	return modified(m, "modifying accounts");
 }
@@ -746,7 +750,7 @@ static int modify_cluster(struct mgr *m)
 		return modified(m, "modifying clusters");
 	mgr_say(m, " Setting\n Default Limits =\n Modified cluster defaults for associations...\n  %s\n",
 		cluster(m));
-	if (assoc_fields(m, new_assoc(m, "root", NULL, NULL), root, true, &any, &err))
+	if (assoc_fields(m, mgr_change_assoc(m, "root", NULL, NULL), root, true, &any, &err))
 		return fail(m, &err);
 	m->changes = any ? m->changes : 0;
 	return modified(m, "modifying clusters");

@@ -56,10 +56,12 @@ static void assoc_limits(struct cli_json *j, const Mu__Limits *l)
 	json_object(j, "jobs");
 	json_object(j, "per");
 	number(j, "count", l->has_grp_jobs, l->grp_jobs);
+	number(j, "accruing", l->has_grp_accrue, l->grp_accrue);
 	number(j, "submitted", l->has_grp_submit, l->grp_submit);
 	wall(j, "wall_clock", l->has_max_wall_sec, l->max_wall_sec);
 	json_object_end(j);
 	number(j, "active", l->has_max_jobs, l->max_jobs);
+	number(j, "accruing", l->has_max_accrue, l->max_accrue);
 	number(j, "total", l->has_max_submit, l->max_submit);
 	json_object_end(j);
 	json_object(j, "tres");
@@ -93,6 +95,7 @@ static void qos_limits(struct cli_json *j, const Mu__QosRow *q, const Mu__Limits
 	json_object(j, "max");
 	json_object(j, "active_jobs");
 	number(j, "count", l->has_grp_jobs, l->grp_jobs);
+	number(j, "accruing", l->has_grp_accrue, l->grp_accrue);
 	json_object_end(j);
 	json_object(j, "tres");
 	tres(j, "total", l->grp_tres, l->n_grp_tres);
@@ -128,6 +131,12 @@ static void qos_limits(struct cli_json *j, const Mu__QosRow *q, const Mu__Limits
 	json_object(j, "per");
 	number(j, "account", l->has_max_submit_account, l->max_submit_account);
 	number(j, "user", l->has_max_submit_user, l->max_submit_user);
+	json_object_end(j);
+	json_object_end(j);
+	json_object(j, "accruing");
+	json_object(j, "per");
+	number(j, "account", l->has_max_accrue_account, l->max_accrue_account);
+	number(j, "user", l->has_max_accrue_user, l->max_accrue_user);
 	json_object_end(j);
 	json_object_end(j);
 	json_object_end(j);

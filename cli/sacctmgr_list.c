@@ -815,6 +815,8 @@ int mgr_list(struct mgr *m, enum mgr_entity e)
 							 [MGR_RUNAWAY] = "jobs",
 							 [MGR_STATS] = "statistics"};
 
+	if (!mgr_find(m, F_OWN_LIMITS, false))
+		mgr_inherit(m);
 	if (!cli_model_wanted(m->args))
 		return list(m, e);
 	if (!lines[e])

@@ -123,7 +123,7 @@ static void put_passes(struct cli_json *j, const Mu__ClusterRow *row, const Mu__
 	json_number(j, "schedule_cycle_mean_depth", (int64_t)metric(diag, "muster_pass_steps_total") / all);
 	json_number(j, "schedule_queue_length", queue);
 	/* One pass starts jobs in order and behind those that wait: its figures are those of both. */
-	json_bool(j, "bf_active", false);
+	json_bool(j, "bf_active", row->cursor != 0);
 	json_number(j, "bf_cycle_counter", (int64_t)row->pass);
 	json_number(j, "bf_cycle_last", usec(diag, "muster_pass_seconds"));
 	json_number(j, "bf_cycle_max", usec(diag, "muster_pass_max_seconds"));

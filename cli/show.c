@@ -86,7 +86,7 @@ static void job_times(struct scontrol *sc, struct record *r, const Mu__JobRow *j
 	mu_buf_printf(o, "SubmitTime=%s EligibleTime=%s", date_of(a, j->submit_usec, "Unknown"),
 		      date_of(a, j->eligible_usec, "Unknown"));
 	line(r);
-	mu_buf_printf(o, "AccrueTime=%s", date_of(a, j->eligible_usec, "Unknown"));
+	mu_buf_printf(o, "AccrueTime=%s", date_of(a, cli_job_accrue_usec(j), "Unknown"));
 	line(r);
 	mu_buf_printf(o, "StartTime=%s EndTime=%s Deadline=%s", date_of(a, start, "Unknown"),
 		      date_of(a, end, "Unknown"), date_of(a, s->deadline_usec, "N/A"));
@@ -663,7 +663,7 @@ static const struct {
     {"topology", "topoconf", 1, false, scontrol_show_topology},
     {"daemons", NULL, 1, false, scontrol_show_daemons},
     {"slurmd", NULL, 2, false, scontrol_show_slurmd},
-    {"assoc_mgr", NULL, 2, false, scontrol_show_assoc_mgr},
+    {"assoc_mgr", NULL, 2, true, scontrol_show_assoc_mgr},
     {"federations", NULL, 2, false, show_federation},
     {"burstbuffer", NULL, 2, false, show_burst},
 };

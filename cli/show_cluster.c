@@ -7,8 +7,11 @@
 #include <unistd.h>
 
 #include "cli/column.h"
+#include "cli/dump.h"
 #include "cli/filter.h"
+#include "cli/model.h"
 #include "cli/show.h"
+#include "proto/base/map.h"
 #include "proto/conf.h"
 #include "proto/hostlist.h"
 #include "proto/states.h"
@@ -226,8 +229,31 @@ int scontrol_show_slurmd(struct scontrol *s, char **words, size_t count)
 
 /* What the jobs of an association, or of a QOS, hold now. */
 struct held {
-	uint64_t jobs, submitted, cpus, mem_mib, nodes;
+	uint64_t jobs, submitted, cpus, mem_mib;
+	struct mu_map nodes; /* by name */
+	struct mu_map gres;  /* gres/NAME and gres/NAME:TYPE: the count, in place of a pointer */
 };
+
+static void held_free(struct held *h)
+{
+	mu_map_clear(&h->nodes);
+	mu_map_clear(&h->gres);
+}
+
+static uint64_t held_gres(const struct held *h, const char *name)
+{
+	return (uintptr_t)mu_map_get_str(&h->gres, name);
+}
+
+static void add_gres(struct held *h, const Mu__GresGot *g)
+{
+	char name[300];
+
+	for (int typed = 0; g->count && typed <= (g->type && *g->type); typed++) {
+		snprintf(name, sizeof name, "gres/%s%s%s", g->name, typed ? ":" : "", typed ? g->type : "");
+		mu_map_put_str(&h->gres, name, (void *)(uintptr_t)(held_gres(h, name) + g->count));
+	}
+}
 
 static void add_job(struct held *h, const Mu__JobRow *j)
 {
@@ -238,9 +264,12 @@ static void add_job(struct held *h, const Mu__JobRow *j)
 		return;
 	h->jobs++;
 	h->cpus += j->cpus_total;
-	h->nodes += j->node_count;
-	for (size_t i = 0; i < j->n_alloc; i++)
+	for (size_t i = 0; i < j->n_alloc; i++) {
 		h->mem_mib += j->alloc[i]->mem_mib;
+		mu_map_put_str(&h->nodes, j->alloc[i]->node, h);
+		for (size_t g = 0; g < j->alloc[i]->n_gres; g++)
+			add_gres(h, j->alloc[i]->gres[g]);
+	}
 }
 
 static const char *number_or(struct mu_arena *a, bool has, int64_t n, const char *none)
@@ -270,7 +299,7 @@ static void put_group(const char *key, Mu__TresCount *const *v, size_t n, const 
 	const struct {
 		const char *name;
 		uint64_t held;
-	} known[] = {{"cpu", h->cpus}, {"mem", h->mem_mib}, {"node", h->nodes}};
+	} known[] = {{"cpu", h->cpus}, {"mem", h->mem_mib}, {"node", h->nodes.count}};
 	int64_t limit;
 
 	printf("    %s=", key);
@@ -286,6 +315,8 @@ static void put_group(const char *key, Mu__TresCount *const *v, size_t n, const 
 		if (strcmp(v[i]->name, "cpu") != 0 && strcmp(v[i]->name, "mem") != 0 &&
 		    strcmp(v[i]->name, "node") != 0)
 			printf(",%s=%" PRId64, v[i]->name, v[i]->count);
+		if (strncmp(v[i]->name, "gres/", 5) == 0)
+			printf("(%" PRIu64 ")", held_gres(h, v[i]->name));
 	}
 	printf("\n");
 }
@@ -322,7 +353,54 @@ static void put_limits(struct mu_arena *a, const Mu__Limits *given, const struct
 struct records {
 	void **user, **assoc, **qos, **job;
 	size_t users, assocs, qoss, jobs;
+	const char *only_users, *only_accounts, *only_qos, *only_kinds; /* lists; NULL: all */
+	struct cli_json *json;						/* NULL: text */
 };
+
+static bool passes(const char *list, const char *name)
+{
+	return !list || (name && cli_in_list(list, name));
+}
+
+/* Begins the records of KIND; false: they were not asked for. */
+static bool open_records(const struct records *r, const char *kind, const char *heading)
+{
+	if (r->only_kinds && !strcasestr(r->only_kinds, kind))
+		return false;
+	if (r->json)
+		json_array(r->json, kind);
+	else
+		printf("\n%s Records\n\n", heading);
+	return true;
+}
+
+static void close_records(const struct records *r)
+{
+	if (r->json)
+		json_array_end(r->json);
+}
+
+static void model_record(struct cli_json *j, const ProtobufCMessage *row, const struct held *h)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	char name[300];
+
+	json_object(j, NULL);
+	cli_dump_members(j, row);
+	json_object(j, "held");
+	json_number(j, "jobs", (int64_t)h->jobs);
+	json_number(j, "submitted", (int64_t)h->submitted);
+	json_number(j, "cpu", (int64_t)h->cpus);
+	json_number(j, "mem", (int64_t)h->mem_mib);
+	json_number(j, "node", (int64_t)h->nodes.count);
+	while (mu_map_seek(&h->gres, key, len, key != NULL, &key, &len)) {
+		snprintf(name, sizeof name, "%.*s", (int)len, (const char *)key);
+		json_number(j, name, (int64_t)held_gres(h, name));
+	}
+	json_object_end(j);
+	json_object_end(j);
+}
 
 static const Mu__AssocRow *assoc_of(const struct records *r, uint32_t id)
 {
@@ -365,15 +443,33 @@ static void hold_of_assoc(const struct records *r, const Mu__AssocRow *a, struct
 	}
 }
 
+static bool is_default(const struct records *r, const Mu__AssocRow *a)
+{
+	for (size_t i = 0; i < r->users && is_user(a); i++) {
+		const Mu__UserRow *u = r->user[i];
+
+		if (strcmp(u->name, a->user) == 0)
+			return u->default_account && strcmp(u->default_account, a->account) == 0;
+	}
+	return false;
+}
+
 static void show_assocs(struct scontrol *s, const struct records *r, const char *cluster)
 {
-	printf("\nAssociation Records\n\n");
+	if (!open_records(r, "assoc", "Association"))
+		return;
 	for (size_t i = 0; i < r->assocs; i++) {
 		const Mu__AssocRow *a = r->assoc[i], *up = above(r, a);
-		struct held h = {0};
+		MU_CLEANUP(held_free) struct held h = {0};
 		uint32_t uid;
 
+		if (!passes(r->only_accounts, a->account) || !passes(r->only_users, a->user))
+			continue;
 		hold_of_assoc(r, a, &h);
+		if (r->json) {
+			model_record(r->json, &a->base, &h);
+			continue;
+		}
 		printf("ClusterName=%s Account=%s UserName=%s", cluster, a->account,
 		       is_user(a) ? a->user : "");
 		if (is_user(a) && !cli_user_id(a->user, &uid, NULL))
@@ -383,17 +479,19 @@ static void show_assocs(struct scontrol *s, const struct records *r, const char 
 		printf("    SharesRaw=%u\n", a->has_shares ? a->shares : 1);
 		printf("    ParentAccount=%s%s DefAssoc=%s\n", up && !is_user(a) ? up->account : "",
 		       up && !is_user(a) ? mu_arena_printf(&s->cli->arena, "(%u)", up->id) : "",
-		       is_user(a) ? "Yes" : "No");
+		       is_default(r, a) ? "Yes" : "No");
 		put_limits(&s->cli->arena, a->limits, &h);
 	}
+	close_records(r);
 }
 
 static void show_qos(struct scontrol *s, const struct records *r)
 {
-	printf("\nQOS Records\n\n");
+	if (!open_records(r, "qos", "QOS"))
+		return;
 	for (size_t i = 0; i < r->qoss; i++) {
 		const Mu__QosRow *q = r->qos[i];
-		struct held h = {0};
+		MU_CLEANUP(held_free) struct held h = {0};
 
 		for (size_t k = 0; k < r->jobs; k++) {
 			const Mu__JobRow *j = r->job[k];
@@ -401,20 +499,71 @@ static void show_qos(struct scontrol *s, const struct records *r)
 			if (j->qos && strcmp(j->qos, q->name) == 0)
 				add_job(&h, j);
 		}
+		if (!passes(r->only_qos, q->name))
+			continue;
+		if (r->json) {
+			model_record(r->json, &q->base, &h);
+			continue;
+		}
 		printf("QOS=%s(%u)\n", q->name, q->id);
 		put_limits(&s->cli->arena, q->limits, &h);
 	}
+	close_records(r);
+}
+
+static void show_users(const struct records *r)
+{
+	static const char *const admin[] = {"None", "Operator", "Administrator"};
+
+	if (!open_records(r, "user", "User"))
+		return;
+	for (size_t i = 0; i < r->users; i++) {
+		const Mu__UserRow *u = r->user[i];
+		uint32_t uid = 0;
+
+		if (!passes(r->only_users, u->name))
+			continue;
+		if (r->json) {
+			cli_dump_json(r->json, NULL, &u->base);
+			continue;
+		}
+		printf("UserName=%s", u->name);
+		if (!cli_user_id(u->name, &uid, NULL))
+			printf("(%u)", uid);
+		printf(" DefAccount=%s DefWckey=(null) AdminLevel=%s\n", or_null(u->default_account),
+		       admin[u->admin <= 2 ? u->admin : 0]);
+	}
+	close_records(r);
+}
+
+static int read_only(struct scontrol *s, const char *word, struct records *r)
+{
+	static const char *const keys[] = {"users", "accounts", "qos", "flags"};
+	const char **list[] = {&r->only_users, &r->only_accounts, &r->only_qos, &r->only_kinds};
+	size_t len = strcspn(word, "=");
+
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		if (len && word[len] && strncasecmp(keys[i], word, len) == 0) {
+			*list[i] = word + len + 1;
+			return 0;
+		}
+	cli_error(s->cli, "show assoc_mgr takes users=, accounts=, qos= and flags=users,assoc,qos, not %s",
+		  word);
+	return 1;
 }
 
 int scontrol_show_assoc_mgr(struct scontrol *s, char **words, size_t count)
 {
-	static const char *const admin[] = {"None", "Operator", "Administrator"};
 	uint32_t living[] = {JOB_PENDING, JOB_RUNNING, JOB_SUSPENDED, JOB_COMPLETING};
-	struct records r;
+	struct cli_model m = {0};
+	struct records r = {.json = s->json ? &m.json : NULL};
 	const Mu__Config *c;
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
 
+	for (size_t i = 0; i < count; i++)
+		if (read_only(s, words[i], &r))
+			return 1;
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_JOBS;
 	ask.state = living;
@@ -425,18 +574,12 @@ int scontrol_show_assoc_mgr(struct scontrol *s, char **words, size_t count)
 	    load(s, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &r.qos, &r.qoss, &err) ||
 	    cli_query_all(s->cli, &ask, &mu__job_row__descriptor, &r.job, &r.jobs, &err))
 		return show_load_error(s, "assoc_mgr_info", &err);
-	printf("Current Association Manager state\n\nUser Records\n\n");
-	for (size_t i = 0; i < r.users; i++) {
-		const Mu__UserRow *u = r.user[i];
-		uint32_t uid = 0;
-
-		printf("UserName=%s", u->name);
-		if (!cli_user_id(u->name, &uid, NULL))
-			printf("(%u)", uid);
-		printf(" DefAccount=%s DefWckey=(null) AdminLevel=%s\n", or_null(u->default_account),
-		       admin[u->admin <= 2 ? u->admin : 0]);
-	}
+	if (s->json)
+		cli_model_begin(s->cli, &m);
+	else
+		printf("Current Association Manager state\n");
+	show_users(&r);
 	show_assocs(s, &r, c->cluster_name ? c->cluster_name : "");
 	show_qos(s, &r);
-	return 0;
+	return s->json ? cli_model_end(&m) : 0;
 }

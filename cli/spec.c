@@ -214,7 +214,7 @@ static int set_gres(const char *what, const char *value, struct mu_arena *arena,
 
 static int set_priority(const struct cli_given *g, Mu__JobSpec *spec, struct mu_err *err)
 {
-	int64_t n = UINT32_MAX - 1;
+	int64_t n = UINT32_MAX - 2;
 
 	if (strcasecmp(g->value, "TOP") != 0 && number(g, 0, UINT32_MAX - 2, &n, NULL))
 		return bad(g, "a number up to 4294967293, or TOP", err);

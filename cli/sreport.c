@@ -185,7 +185,7 @@ enum { COLUMNS = sizeof columns / sizeof *columns };
 
 /* ---- the request ---- */
 
-enum kind { K_CLUSTER, K_TREE, K_GROUPS, K_TOP, K_SIZES, K_NODES, K_RESERVATION };
+enum kind { K_CLUSTER, K_TREE, K_GROUPS, K_TOP, K_SIZES, K_NODES, K_DEVICES, K_RESERVATION };
 #define BIT(key) (1u << (key))
 static const struct {
 	const char *family, *report;
@@ -193,28 +193,35 @@ static const struct {
 	unsigned keys;
 	const char *title, *format;
 } reports[] = {
-    {"cluster", "Utilization", K_CLUSTER, 0, "Cluster Utilization", "cluster,allocated,down,planneddown,idle,planned,reported"},
-    {"cluster", "AccountUtilizationByUser", K_TREE, BIT(BY_ACCOUNT) | BIT(BY_USER), "Cluster/Account/User Utilization",
-     "cluster,accounts,login,proper,used,energy"},
-    {"cluster", "UserUtilizationByAccount", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER), "Cluster/User/Account Utilization",
-     "cluster,login,proper,accounts,used,energy"},
-    {"cluster", "UserUtilizationByWCKey", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY), "Cluster/User/WCKey Utilization",
-     "cluster,login,proper,wckey,used,energy"},
-    {"cluster", "WCKeyUtilizationByUser", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY), "Cluster/WCKey/User Utilization",
-     "cluster,wckey,login,proper,used,energy"},
+    {"cluster", "Utilization", K_CLUSTER, 0, "Cluster Utilization",
+     "cluster,allocated,down,planneddown,idle,planned,reported"},
+    {"cluster", "AccountUtilizationByUser", K_TREE, BIT(BY_ACCOUNT) | BIT(BY_USER),
+     "Cluster/Account/User Utilization", "cluster,accounts,login,proper,used,energy"},
+    {"cluster", "UserUtilizationByAccount", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER),
+     "Cluster/User/Account Utilization", "cluster,login,proper,accounts,used,energy"},
+    {"cluster", "UserUtilizationByWCKey", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY),
+     "Cluster/User/WCKey Utilization", "cluster,login,proper,wckey,used,energy"},
+    {"cluster", "WCKeyUtilizationByUser", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY),
+     "Cluster/WCKey/User Utilization", "cluster,wckey,login,proper,used,energy"},
     {"cluster", "UtilizationByPartition", K_GROUPS, BIT(BY_PARTITION), "Cluster/Partition Utilization",
      "cluster,partition,jobs,used"},
-    {"cluster", "UtilizationByQOS", K_GROUPS, BIT(BY_QOS), "Cluster/QOS Utilization", "cluster,qos,jobs,used"},
+    {"cluster", "UtilizationByQOS", K_GROUPS, BIT(BY_QOS), "Cluster/QOS Utilization",
+     "cluster,qos,jobs,used"},
     {"cluster", "UtilizationByReservation", K_GROUPS, BIT(BY_RESERVATION), "Cluster/Reservation Utilization",
      "cluster,reservation,jobs,used"},
     {"cluster", "UtilizationByNode", K_NODES, 0, "Cluster/Node Utilization", "cluster,nodename,used"},
+    {"cluster", "UtilizationByDevice", K_DEVICES, 0, "Cluster/Device Utilization",
+     "cluster,device,used,unused"},
     {"cluster", "UnusedDevices", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER), "Devices held and not used",
      "cluster,accounts,login,proper,used,unused"},
     {"job", "SizesByAccount", K_SIZES, BIT(BY_ACCOUNT), "Job Sizes", "accounts"},
-    {"job", "SizesByAccountAndWcKey", K_SIZES, BIT(BY_ACCOUNT) | BIT(BY_WCKEY), "Job Sizes by Account and WCKey", "accounts,wckey"},
+    {"job", "SizesByAccountAndWcKey", K_SIZES, BIT(BY_ACCOUNT) | BIT(BY_WCKEY),
+     "Job Sizes by Account and WCKey", "accounts,wckey"},
     {"job", "SizesByWcKey", K_SIZES, BIT(BY_WCKEY), "Job Sizes by WCKey", "wckey"},
-    {"reservation", "Utilization", K_RESERVATION, 0, "Reservation Utilization", "cluster,name,start,end,tresname,allocated,idle"},
-    {"user", "TopUsage", K_TOP, BIT(BY_ACCOUNT) | BIT(BY_USER), "Top %u Users", "cluster,login,proper,accounts,used,energy"},
+    {"reservation", "Utilization", K_RESERVATION, 0, "Reservation Utilization",
+     "cluster,name,start,end,tresname,allocated,idle"},
+    {"user", "TopUsage", K_TOP, BIT(BY_ACCOUNT) | BIT(BY_USER), "Top %u Users",
+     "cluster,login,proper,accounts,used,energy"},
 };
 
 struct sreport {
@@ -318,7 +325,7 @@ static bool is_tres(const char *name)
 
 static bool of_nodes(const struct sreport *s)
 {
-	return s->kind == K_CLUSTER || s->kind == K_NODES || s->kind == K_RESERVATION;
+	return s->kind == K_CLUSTER || s->kind == K_NODES || s->kind == K_DEVICES || s->kind == K_RESERVATION;
 }
 
 /* -T ALL: whatever the rows have. */
@@ -365,7 +372,11 @@ static int read_options(struct sreport *s, struct mu_err *err)
 		return mu_fail(
 		    err, MU_EINVAL,
 		    "--json and --yaml give one number a column: -t Seconds, Minutes, Hours or Percent");
-	s->sums.tres = cli_split(&s->cli->arena, tres ? tres : "cpu", &s->sums.tress);
+	s->sums.tres = cli_split(&s->cli->arena,
+				 tres			      ? tres
+				 : strstr(s->title, "Device") ? "gres/gpu"
+							      : "cpu",
+				 &s->sums.tress);
 	if (!s->sums.tress || s->sums.tress > REPORT_TRES_MAX)
 		return mu_fail(err, MU_EINVAL, "Between 1 and %d resources can be reported at once", REPORT_TRES_MAX);
 	for (size_t i = 0; i < s->sums.tress; i++)
@@ -423,6 +434,8 @@ static int read_format(struct sreport *s, struct mu_err *err)
 	}
 	if (s->format_given)
 		return cli_format_acct(&set, s->format_text, &s->cli->arena, &s->format, err);
+	if (s->tree && s->kind == K_TREE) /* Only on the left does a depth show. */
+		s->format_text = "cluster,accounts%-20,login,proper,used,energy";
 	mu_buf_str(&text, s->format_text);
 	if (s->kind == K_SIZES) {
 		mu_buf_reset(&text);
@@ -637,26 +650,35 @@ static void print_sizes(struct sreport *s)
 	}
 }
 
-/* A line for each node, its rows of several pieces of the window added. */
+/* A line for each node or device, its rows of several pieces of the window added. */
 static void print_nodes(struct sreport *s)
 {
-	struct mu_map seen = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map sums = {0};
+	int64_t total[REPORT_TRES_MAX];
+	const uint8_t *key = NULL;
+	size_t len = 0;
 
 	for (size_t i = 0; i < s->rows.count; i++) {
 		const Mu__UsageRow *u = s->rows.row[i];
-		if (u->kind != ROW_NODE || mu_map_put_str(&seen, u->node, s))
+		if (u->kind != (s->kind == K_NODES ? ROW_NODE : ROW_DEVICE))
 			continue;
-		for (size_t t = 0; t < s->sums.tress; t++) {
-			struct cli_report r = {.node = u->node};
-			for (size_t k = i; k < s->rows.count; k++)
-				if (s->rows.row[k]->kind == ROW_NODE && strcmp(s->rows.row[k]->node, u->node) == 0) {
-					r.used += report_used(s->rows.row[k], s->sums.tres[t]);
-					r.cost += s->rows.cost[k];
-				}
-			line(s, &r, s->sums.tres[t], report_total(&s->rows, ROW_CLUSTER, s->sums.tres[t]));
+		struct report_group *g = mu_map_get_str(&sums, u->node);
+		if (!g) {
+			g = mu_arena_dup(&s->cli->arena, &(struct report_group){.key = {u->node}}, sizeof *g);
+			mu_map_put_str(&sums, u->node, g);
 		}
+		report_count_row(&s->sums, g, i);
 	}
-	mu_map_clear(&seen);
+	for (size_t t = 0; t < s->sums.tress; t++)
+		total[t] = report_total(&s->rows, ROW_CLUSTER, s->sums.tres[t]);
+	for (const struct report_group *g = mu_map_seek(&sums, NULL, 0, 0, &key, &len); g;
+	     g = mu_map_seek(&sums, key, len, 1, &key, &len))
+		for (size_t t = 0; t < s->sums.tress; t++) {
+			struct cli_report r = {
+			    .node = g->key[0], .used = g->used[t], .unused = g->unused[t], .cost = g->cost};
+			if (r.used || s->kind == K_NODES)
+				line(s, &r, s->sums.tres[t], total[t]);
+		}
 }
 
 /* What jobs that ran in the reservation held. */
@@ -760,6 +782,7 @@ static void print_lines(struct sreport *s)
 		print_sizes(s);
 		break;
 	case K_NODES:
+	case K_DEVICES:
 		print_nodes(s);
 		break;
 	default:
@@ -801,7 +824,8 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 	struct sreport s = {.cli = c, .args = args, .top = TOP_DEFAULT};
 	struct mu_err err = {0};
 
-	if (prepare(&s, &err) || report_rows_load(c, s.from, s.to, s.price, s.prices, &s.rows, &err) ||
+	if (prepare(&s, &err) ||
+	    report_rows_load(c, s.from, s.to, s.price, s.prices, s.kind == K_DEVICES, &s.rows, &err) ||
 	    all_tres(&s, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;

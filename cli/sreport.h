@@ -20,7 +20,8 @@ enum report_row {
 	ROW_DOWN,
 	ROW_WAITED,
 	ROW_RESERVATION,
-	ROW_MAINT
+	ROW_MAINT,
+	ROW_DEVICE
 }; /* UsageRow.kind */
 
 typedef __int128 report_cost; /* millionths of the currency times 3,600: exact */
@@ -62,9 +63,10 @@ struct report_rows {
 	size_t count, cap;
 	Mu__AssocRow **assoc;
 	size_t assocs;
+	bool devices; /* with a row for each */
 };
 int report_rows_load(struct cli *c, int64_t from_usec, int64_t to_usec, const struct report_price *price,
-		     size_t prices, struct report_rows *ret, struct mu_err *err);
+		     size_t prices, bool devices, struct report_rows *ret, struct mu_err *err);
 
 struct report_group {
 	const char *key[REPORT_KEYS];
@@ -85,6 +87,7 @@ struct report_sums {
 	size_t borders;
 	bool count_jobs;
 };
+void report_count_row(const struct report_sums *s, struct report_group *g, size_t index); /* adds it to G */
 /* Jobs grouped by KEYS (bits 1 << enum report_key), each group once, sorted by its names. In the arena. */
 struct report_group *report_groups(const struct report_sums *s, unsigned keys, struct mu_arena *arena,
 				   size_t *ret_count);

@@ -120,11 +120,16 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b)
 			   ? ", before it is in the way of the planned start"
 			   : "");
 		break;
+	case MU__BEFORE_RULE__BEFORE_PRECEDENCE:
+		printf("It stood before job %u whatever their priorities: by its partition's tier, or as one "
+		       "that may preempt.\n",
+		       id);
+		break;
 	default:
 		printf("It stood before job %u in the queue: %s.\n", id,
 		       b->mine && b->theirs && b->mine->priority == b->theirs->priority
 			   ? "of equal priority, the lower number goes first"
-			   : "its priority or its partition's tier was higher");
+			   : "its priority was higher");
 	}
 	print_factors(mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
 	print_factors(mu_arena_printf(&c->arena, "Job %u", id), b->mine);

@@ -456,6 +456,22 @@ static bool same_text(const char *a, const char *b)
 	return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
+enum { DEVICE_NODES_MAX = 256 }; /* a step's row names the devices of so many nodes: some 8 KiB */
+
+static void add_gres(Mu__GresGot *sum, const struct agent_placing *p, char *node, const Mu__GresGot *got)
+{
+	sum->count += got->count;
+	if (p->n_part > DEVICE_NODES_MAX || !got->n_index || sum->n_on == DEVICE_NODES_MAX)
+		return;
+	if (!sum->on)
+		sum->on = mu_arena_alloc(p->arena, DEVICE_NODES_MAX * sizeof *sum->on);
+	Mu__GresOn *on = sum->on[sum->n_on++] = mu_arena_alloc(p->arena, sizeof *on);
+	mu__gres_on__init(on);
+	on->node = node;
+	on->index = got->index;
+	on->n_index = got->n_index;
+}
+
 /* The devices of all parts by kind, for the accounts. */
 static void sum_gres(Mu__StepOrder *o, const struct agent_placing *p)
 {
@@ -470,10 +486,11 @@ static void sum_gres(Mu__StepOrder *o, const struct agent_placing *p)
 			while (k < o->n_gres && !(same_text(o->gres[k]->name, got->name) &&
 						  same_text(o->gres[k]->type, got->type)))
 				k++;
-			if (k < o->n_gres)
-				o->gres[k]->count += got->count;
-			else
+			if (k == o->n_gres) {
 				o->gres[o->n_gres++] = mu_arena_dup(p->arena, got, sizeof *got);
+				o->gres[k]->count = o->gres[k]->n_index = 0;
+			}
+			add_gres(o->gres[k], p, p->part[i]->node, got);
 		}
 }
 

@@ -251,9 +251,9 @@ static void put_table(struct env_list *l, const Mu__AttemptOrder *o, const struc
 /* What srun saw of GPUs says nothing of a step that has none. */
 static void drop_gpus(struct env_list *l)
 {
-	static const char *const name[] = {"CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES",
-					   "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
-					   "ZE_AFFINITY_MASK",	   "SLURM_STEP_GPUS"};
+	static const char *const name[] = {
+	    "CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
+	    "ZE_AFFINITY_MASK",	    "SLURM_STEP_GPUS",	      "SLURM_JOB_GPUS",	      "SLURM_GPUS_ON_NODE"};
 	for (size_t k = 0; k < sizeof name / sizeof *name; k++)
 		for (size_t i = l->count; i-- > 0;)
 			if (same_name(&l->word[i], name[k], strlen(name[k])))
@@ -338,7 +338,8 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	fill_words(&w, o, step, arena);
 	if (from)
 		w.submit_dir = mu_arena_strdup(arena, from);
-	if (step && step->gres_counted && !w.step_gpus)
+	bool inherited = !w.gpus && (lookup(&l, "SLURM_JOB_GPUS") || lookup(&l, "SLURM_STEP_GPUS"));
+	if (inherited || (step && step->gres_counted && !w.step_gpus))
 		drop_gpus(&l);
 	put_table(&l, o, &w, step);
 	for (uint32_t k = 0; k < o->n_het; k++)

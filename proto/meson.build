@@ -23,7 +23,7 @@ pb_dep = declare_dependency(link_with: pb_lib, sources: pb_headers, dependencies
 
 proto_lib = static_library('mu_proto', files(
     'array.c', 'tasks.c', 'conf.c', 'conf_fold.c', 'conf_gres.c', 'conf_key.c', 'conf_node.c', 'conf_print.c', 'conf_text.c', 'conf_topology.c', 'conf_write.c', 'date.c', 'depend.c', 'export.c',
-    'het.c', 'hostlist.c', 'keep.c', 'multiprog.c', 'layout/bind.c', 'layout/layout.c', 'layout/near.c', 'options.c', 'pattern.c', 'pieces.c', 'pb.c', 'preempt.c', 'signals.c', 'states.c',
+    'het.c', 'hostlist.c', 'inherit.c', 'keep.c', 'multiprog.c', 'layout/bind.c', 'layout/layout.c', 'layout/near.c', 'options.c', 'pattern.c', 'pieces.c', 'pb.c', 'preempt.c', 'signals.c', 'states.c',
     'usage.c',
     'tres.c', 'units.c',
     'why.c'),

@@ -17,6 +17,7 @@
 #include "proto/states.h"
 
 enum { /* fields of rows and events, see proto/rows.proto, proto/event.proto, proto/why.proto */
+       NODE_GRES = 16,
        NODE_BASE = 30,
        NODE_FLAGS = 31,
        NODE_REASON = 32,
@@ -74,6 +75,23 @@ static void job_face(struct mu_view row, struct mu_buf *out)
 	face_of(row, list, sizeof list / sizeof *list, out);
 }
 
+/* For reports of its time: CPUs, memory, and name, type and count of devices. */
+static void node_size(struct mu_view row, struct mu_buf *out)
+{
+	static const uint32_t plain[] = {10, 14}, device[] = {1, 2, 3};
+	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
+	struct pick f;
+
+	face_of(row, plain, sizeof plain / sizeof *plain, out);
+	while (pick_next(&row, &f)) {
+		if (f.number != NODE_GRES || f.type != 2)
+			continue;
+		mu_buf_reset(&gres);
+		face_of(f.bytes, device, sizeof device / sizeof *device, &gres);
+		pick_put_bytes(out, NODE_GRES, (struct mu_view){gres.data, gres.len});
+	}
+}
+
 /* What jobs do to a node is no change of its own. */
 static void node_face(struct mu_view row, struct mu_buf *out)
 {
@@ -81,6 +99,7 @@ static void node_face(struct mu_view row, struct mu_buf *out)
 	uint32_t flags = (uint32_t)pick_number(row, NODE_FLAGS);
 
 	face_of(row, list, sizeof list / sizeof *list, out);
+	node_size(row, out);
 	pick_put_number(out, NODE_FLAGS, flags & ~(uint32_t)(NODE_FLAG_COMPLETING | NODE_FLAG_PLANNED));
 }
 
@@ -175,7 +194,6 @@ static int node_moment(struct view_batch *b, const struct view_entry *entry, con
 static int node_went(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,
 		     struct mu_err *err)
 {
-	static const uint32_t had[] = {10, 14, 16};
 	static const char why[] = "removed from the configuration";
 	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf is = {0};
@@ -186,7 +204,7 @@ static int node_went(struct view_batch *b, const struct view_entry *entry, const
 	mu_map_del(&b->line->node_faces, row->key.bytes, row->key.len);
 	if (found <= 0 || !entry->header.data)
 		return found < 0 ? found : 0;
-	face_of(before, had, sizeof had / sizeof *had, &is);
+	node_size(before, &is);
 	pick_put_number(&is, NODE_BASE, NODE_FUTURE);
 	pick_put_bytes(&is, NODE_REASON, (struct mu_view){(const uint8_t *)why, sizeof why - 1});
 	put(b, key, name_key(key, 'N', row->key.bytes, row->key.len, entry->pos), entry, &is);
@@ -406,14 +424,15 @@ static bool names_text(struct mu_view body, uint32_t field, const char *value)
 	return false;
 }
 
-/* Has a Decided an item for the job, or gave it the node up? Fields 7 to 11, each with the job or node first.
+/* Has a Decided an item for the job, or gave it the node up? Fields 7 to 11 and 19, each with the job or node
+ * first.
  */
 static bool decided_names(struct mu_view body, uint32_t job, const char *node)
 {
 	struct pick f;
 
 	while (pick_next(&body, &f)) {
-		if (f.type != 2 || f.number < 7 || f.number > 11)
+		if (f.type != 2 || f.number < 7 || (f.number > 11 && f.number != 19))
 			continue;
 		if (f.number == 11 ? node && names_text(f.bytes, 1, node)
 				   : job && names_number(f.bytes, 1, job))
@@ -444,8 +463,10 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 													: 1;
 	case 70:
 		/* A task of an array gets its row as it starts: the decision names the row in which it
-		 * waited. */
-		return decided_names(e->body, job, node) ? 2 : job && first;
+		 * waited. Components give way and go on with the first. */
+		return decided_names(e->body, job, node)
+			   ? 2
+			   : job && (first || pick_bytes(e->body, 19).len || pick_bytes(e->body, 20).len);
 	default:
 		return 1;
 	}

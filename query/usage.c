@@ -11,13 +11,14 @@
 #include "query/answer.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "proto/base/bits.h"
 #include "proto/hostlist.h"
 #include "proto/pb.h"
 #include "proto/states.h"
 
-enum { GROUPS_MAX = 1000000, NODE_LIFE_MAX = 20000, RESV_LIFE_MAX = 100000, SPANS_MAX = 4096, JOB_LIFE_MAX = 20000 };
+enum { GROUPS_MAX = 1000000, NODE_LIFE_MAX = 20000, RESV_LIFE_MAX = 100000, JOB_LIFE_MAX = 20000 };
 
 #define SEC INT64_C(1000000)
 
@@ -37,7 +38,7 @@ struct node {
 	bool went;
 	Mu__NodeRow *row;
 	Mu__UsageRow *use;    /* what jobs held of it */
-	Mu__UsageRow *hidden; /* of that, while it was down */
+	Mu__UsageRow *away;   /* what was down of it, and no job held */
 };
 struct still {
 	int64_t from, to; /* microseconds; to 0: it lasts */
@@ -45,7 +46,9 @@ struct still {
 struct usage {
 	struct answer *a;
 	int64_t from, to; /* seconds */
+	struct mu_map device;		 /* node/index */
 	struct mu_map group, node, resv; /* resv: name and start */
+	Mu__UsageRow *total;		 /* what the cluster reports */
 	Mu__UsageRow *others; /* what is not shown to the caller */
 	Mu__UsageRow *waited; /* what eligible jobs asked for while they waited */
 	Mu__UsageRow *maint;  /* what was kept for maintenance, and no job held */
@@ -215,6 +218,29 @@ static bool is_down(const Mu__NodeRow *n)
 	       (n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL));
 }
 
+/* All that a node of SIZE has, for SEC seconds. */
+static void add_whole(struct usage *u, Mu__UsageRow *r, const Mu__NodeRow *size, int64_t sec)
+{
+	if (!size || !size->cpus || !sec)
+		return;
+	add(u, r, "cpu", sec * size->cpus);
+	add(u, r, "mem", sec * (int64_t)size->real_memory_mib);
+	add(u, r, "node", sec);
+	for (size_t i = 0; i < size->n_gres; i++)
+		add_gres(u, &r->used, &r->n_used, size->gres[i]->name, size->gres[i]->type,
+			 sec * (int64_t)size->gres[i]->count);
+}
+
+/* N was as FACE says for SEC seconds of the window. Faces that an older program kept have no size. */
+static void node_was(struct usage *u, struct node *n, const Mu__NodeRow *face, bool down, int64_t sec)
+{
+	const Mu__NodeRow *size = face->cpus ? face : n->row;
+
+	n->known += sec;
+	add_whole(u, u->total, size, sec);
+	add_whole(u, n->away, size, down ? sec : 0);
+}
+
 static int node_life(struct usage *u, struct node *n)
 {
 	Mu__Moment **life;
@@ -224,7 +250,7 @@ static int node_life(struct usage *u, struct node *n)
 	if (code)
 		return code;
 	if (!count && n->row && n->row->base_state != NODE_FUTURE)
-		n->known = overlap(0, 0, u->from, u->to);
+		node_was(u, n, n->row, false, overlap(0, 0, u->from, u->to));
 	if (count && !n->row)
 		n->row = life[count - 1]->node;
 	n->down = mu_arena_alloc(u->a->arena, (count + 1) * sizeof *n->down);
@@ -233,8 +259,9 @@ static int node_life(struct usage *u, struct node *n)
 		bool down = life[i]->node && is_down(life[i]->node);
 		bool open = n->downs && n->down[n->downs - 1].to == INT64_MAX;
 		if (life[i]->node && life[i]->node->base_state != NODE_FUTURE)
-			n->known += overlap(life[i]->time_usec, i + 1 < count ? life[i + 1]->time_usec : 0,
-					    u->from, u->to);
+			node_was(u, n, life[i]->node, down,
+				 overlap(life[i]->time_usec, i + 1 < count ? life[i + 1]->time_usec : 0,
+					 u->from, u->to));
 		if (down && !open)
 			n->down[n->downs++] = (struct down){at, INT64_MAX};
 		else if (!down && open)
@@ -259,7 +286,7 @@ static int add_node(void *arg, struct mu_view key, struct mu_view row, struct mu
 		    (Mu__NodeRow *)mu_pb_unpack(&mu__node_row__descriptor, row.data, row.len, u->a->arena);
 	n->use = row_new(u, 2);
 	n->use->node = n->name;
-	n->hidden = row_new(u, 0);
+	n->away = row_new(u, 0);
 	mu_map_put(&u->node, key.data, key.len, n);
 	return 0;
 }
@@ -278,149 +305,120 @@ static void node_held(struct usage *u, const Mu__JobRow *j, const Mu__AllocNode 
 		int64_t to = n->down[i].to < u->to ? n->down[i].to : u->to;
 		int64_t hidden = to > from ? held_sec(u, j, from, to) : 0;
 		if (hidden)
-			add_alloc(u, n->hidden, alloc, hidden);
-	}
-}
-
-static int64_t used_of(const Mu__UsageRow *r, const char *tres)
-{
-	for (size_t i = 0; i < r->n_used; i++)
-		if (strcmp(r->used[i]->name, tres) == 0)
-			return r->used[i]->count;
-	return 0;
-}
-
-static void node_tres(struct usage *u, const struct node *n, const char *tres, int64_t have, int64_t known,
-		      int64_t down, Mu__UsageRow *total, Mu__UsageRow *away)
-{
-	(void)u;
-	add(u, total, tres, have * known);
-	/* What a job holds of a node that drains is held, not down. */
-	int64_t lost = have * down - used_of(n->hidden, tres);
-	add(u, away, tres, lost > 0 ? lost : 0);
-}
-
-/* The node's share of what the cluster reports and of what was down. */
-static void node_totals(struct usage *u, const struct node *n, Mu__UsageRow *total, Mu__UsageRow *away)
-{
-	const Mu__NodeRow *row = n->row;
-	int64_t from = u->from, known = n->known, down = 0;
-	char text[300];
-
-	for (size_t i = 0; i < n->downs; i++) {
-		int64_t x = n->down[i].from > from ? n->down[i].from : from;
-		int64_t y = n->down[i].to < u->to ? n->down[i].to : u->to;
-		down += y > x ? y - x : 0;
-	}
-	if (!row || !row->cpus || !known)
-		return;
-	node_tres(u, n, "cpu", row->cpus, known, down, total, away);
-	node_tres(u, n, "mem", (int64_t)row->real_memory_mib, known, down, total, away);
-	node_tres(u, n, "node", 1, known, down, total, away);
-	for (size_t i = 0; i < row->n_gres; i++) {
-		const Mu__GresHave *g = row->gres[i];
-		snprintf(text, sizeof text, "gres/%s", g->name ? g->name : "?");
-		node_tres(u, n, text, (int64_t)g->count, known, down, total, away);
-		if (!g->type || !*g->type)
-			continue;
-		snprintf(text, sizeof text, "gres/%s:%s", g->name ? g->name : "?", g->type);
-		node_tres(u, n, text, (int64_t)g->count, known, down, total, away);
+			add_alloc(u, n->away, alloc, -hidden);
 	}
 }
 
 /* ---- devices that nobody uses ---- */
 
+/* The batch step and its like have all of the job's, whatever they do. */
 static bool has_devices(const Mu__StepRow *s)
 {
-	return s->n_gres > 0 && s->step != MU_STEP_EXTERN;
+	return s->n_gres > 0 && s->step != MU_STEP_EXTERN && s->step != MU_STEP_BATCH;
 }
 
-struct span {
-	int64_t from, to; /* seconds */
-	uint64_t count;
+static bool same_text(const char *a, const char *b)
+{
+	return strcmp(a ? a : "", b ? b : "") == 0;
+}
+
+static bool among(uint32_t index, const uint32_t *v, size_t n)
+{
+	while (n && v[n - 1] != index)
+		n--;
+	return n > 0;
+}
+
+/* One of a job's devices, or all of a kind on a node where they have no numbers. */
+struct device {
+	const char *node;
+	const Mu__GresGot *kind;
+	uint32_t index;
 };
 
-/* Device-seconds in which the spans together have up to MOST devices: the spans end where the window does. */
-static int64_t covered(const struct span *v, size_t n, uint64_t most, int64_t from, int64_t to)
+/* A step that does not say which it had, had all. */
+static bool step_had(const Mu__StepRow *s, const struct device *d)
 {
-	int64_t sum = 0;
+	bool had = false;
 
-	/* From border to border; steps of one job are few. */
-	for (int64_t at = from; at < to;) {
-		int64_t next = to;
-		uint64_t count = 0;
-		for (size_t i = 0; i < n; i++) {
-			if (v[i].from <= at && v[i].to > at) {
-				count += v[i].count;
-				next = v[i].to < next ? v[i].to : next;
-			} else if (v[i].from > at && v[i].from < next) {
-				next = v[i].from;
-			}
-		}
-		sum += (int64_t)(count < most ? count : most) * (next - at);
-		at = next;
+	for (size_t g = 0; g < s->n_gres && has_devices(s) && !had; g++) {
+		const Mu__GresGot *got = s->gres[g];
+		if (!same_text(got->name, d->kind->name))
+			continue;
+		for (size_t i = 0; i < got->n_on && !had; i++)
+			had = same_text(got->on[i]->node, d->node) &&
+			      among(d->index, got->on[i]->index, got->on[i]->n_index);
+		if (!got->n_on)
+			had = !got->n_index || s->node_count > 1 ||
+			      (same_text(s->node_list, d->node) && among(d->index, got->index, got->n_index));
+	}
+	return had;
+}
+
+static int by_start(const void *a, const void *b)
+{
+	const Mu__StepRow *x = *(Mu__StepRow *const *)a, *y = *(Mu__StepRow *const *)b;
+
+	return (x->start_usec > y->start_usec) - (x->start_usec < y->start_usec);
+}
+
+/* Seconds of the window in which some step had D. Steps are in the order of their starts. */
+static int64_t used_sec(const struct usage *u, const Mu__HistRow *row, const struct device *d)
+{
+	int64_t sum = 0, at = u->from;
+
+	for (size_t i = 0; i < row->n_step; i++) {
+		const Mu__StepRow *s = row->step[i];
+		int64_t from = floor_sec(s->start_usec),
+			to = s->end_usec && floor_sec(s->end_usec) < u->to ? floor_sec(s->end_usec) : u->to;
+		if (to <= at || !step_had(s, d))
+			continue;
+		sum += held_sec(u, row->job, from > at ? from : at, to);
+		at = to;
 	}
 	return sum;
 }
 
-/* Of DEVICE (a name and type), what the job's steps had of it within the window. */
-static int64_t used_by_steps(struct usage *u, Mu__StepRow *const *step, size_t steps, const Mu__JobRow *j,
-			     const Mu__GresGot *device, uint64_t most)
+static void count_device(struct usage *u, const struct device *d, int64_t held, int64_t unused)
 {
-	struct span *v = mu_arena_alloc(u->a->arena, (steps + 1) * sizeof *v);
-	int64_t from = floor_sec(j->start_usec), to = j->end_usec ? floor_sec(j->end_usec) : u->to;
-	size_t n = 0;
+	char name[300];
 
-	from = from > u->from ? from : u->from;
-	to = to < u->to ? to : u->to;
-	for (size_t i = 0; i < steps; i++)
-		for (size_t g = 0; g < step[i]->n_gres && n < steps; g++) {
-			const Mu__GresGot *got = step[i]->gres[g];
-			const char *type = got->type ? got->type : "", *asked = device->type ? device->type : "";
-			if (!has_devices(step[i]) || !got->name || strcmp(got->name, device->name) != 0 ||
-			    (*type && strcmp(type, asked) != 0))
-				continue;
-			v[n++] = (struct span){floor_sec(step[i]->start_usec),
-					       step[i]->end_usec ? floor_sec(step[i]->end_usec) : to,
-					       got->count};
-		}
-	return covered(v, n, most, from, to);
+	snprintf(name, sizeof name, "%s/%u", d->node ? d->node : "?", d->index);
+	Mu__UsageRow *r = mu_map_get_str(&u->device, name);
+	if (!r) {
+		r = row_new(u, 8);
+		r->node = copy(u, name);
+		mu_map_put_str(&u->device, name, r);
+	}
+	add_gres(u, &r->used, &r->n_used, d->kind->name, d->kind->type, held);
+	add_gres(u, &r->unused, &r->n_unused, d->kind->name, d->kind->type, unused);
 }
 
-/* Counts into R what the job held of devices in SEC seconds while no step had them. */
+/* Counts into R what the job held of devices in SEC seconds while no step had them. Sorts ROW's steps. */
 static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *row, int64_t sec)
 {
 	const Mu__JobRow *j = row->job;
-	Mu__GresGot *device[16];
-	uint64_t held[16] = {0};
-	size_t n = 0, k;
-	bool asked = false, batch = false;
+	bool asked = false, batch = j->spec && j->spec->batch;
 
 	for (size_t i = 0; i < row->n_step; i++) {
 		asked = asked || has_devices(row->step[i]);
 		batch = batch || row->step[i]->step == MU_STEP_BATCH;
 	}
-	if ((batch && !asked) || row->n_step > SPANS_MAX)
-		return;
+	if (asked)
+		qsort(row->step, row->n_step, sizeof *row->step, by_start);
 	for (size_t i = 0; i < j->n_alloc; i++)
 		for (size_t g = 0; g < j->alloc[i]->n_gres; g++) {
-			Mu__GresGot *got = j->alloc[i]->gres[g];
-			for (k = 0; k < n && (strcmp(device[k]->name, got->name) != 0 ||
-					      strcmp(device[k]->type ? device[k]->type : "",
-						     got->type ? got->type : "") != 0);)
-				k++;
-			if (k == 16)
-				continue;
-			if (k == n)
-				device[n++] = got;
-			held[k] += got->count;
+			const Mu__GresGot *got = j->alloc[i]->gres[g];
+			int64_t each = got->n_index ? 1 : (int64_t)got->count;
+			for (size_t k = 0; k == 0 || k < got->n_index; k++) {
+				struct device d = {j->alloc[i]->node, got, got->n_index ? got->index[k] : 0};
+				int64_t unused = batch && !asked ? 0 : each * (sec - used_sec(u, row, &d));
+				if (unused)
+					add_gres(u, &r->unused, &r->n_unused, got->name, got->type, unused);
+				if (u->a->query->devices)
+					count_device(u, &d, each * sec, unused);
+			}
 		}
-	for (k = 0; k < n; k++) {
-		int64_t rest = sec * (int64_t)held[k] -
-			       used_by_steps(u, row->step, row->n_step, j, device[k], held[k]);
-		if (rest > 0)
-			add_gres(u, &r->unused, &r->n_unused, device[k]->name, device[k]->type, rest);
-	}
 }
 
 /* ---- jobs ---- */
@@ -475,18 +473,12 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 /* What a reservation keeps of one node of it: all, or the CPUs that are named. */
 static void keep_node(struct usage *u, Mu__UsageRow *r, const struct node *n, uint64_t cpus, int64_t sec)
 {
-	const Mu__NodeRow *row = n->row;
-
-	if (!row)
+	if (!cpus) {
+		add_whole(u, r, n->row, sec);
 		return;
-	add(u, r, "cpu", sec * (int64_t)(cpus ? cpus : row->cpus));
+	}
+	add(u, r, "cpu", sec * (int64_t)cpus);
 	add(u, r, "node", sec);
-	if (cpus)
-		return;
-	add(u, r, "mem", sec * (int64_t)row->real_memory_mib);
-	for (size_t i = 0; i < row->n_gres; i++)
-		add_gres(u, &r->used, &r->n_used, row->gres[i]->name, row->gres[i]->type,
-			 sec * (int64_t)row->gres[i]->count);
 }
 
 /* Takes out of FREE what TAKEN has of its beginning, or else what lies from TAKEN on. */
@@ -646,7 +638,7 @@ static int send(struct answer *a, const Mu__UsageRow *r)
 
 static int send_all(struct usage *u)
 {
-	Mu__UsageRow *total = row_new(u, 3), *away = row_new(u, 4);
+	Mu__UsageRow *away = row_new(u, 4);
 	const uint8_t *key = NULL;
 	size_t len = 0;
 	int code = 0;
@@ -657,7 +649,10 @@ static int send_all(struct usage *u)
 	key = NULL;
 	for (struct node *n = mu_map_seek(&u->node, NULL, 0, 0, &key, &len); n && !code;
 	     n = mu_map_seek(&u->node, key, len, 1, &key, &len)) {
-		node_totals(u, n, total, away);
+		for (size_t i = 0; i < n->away->n_used;
+		     i++) /* Jobs that share may hold more than there is. */
+			if (n->away->used[i]->count > 0)
+				add(u, away, n->away->used[i]->name, n->away->used[i]->count);
 		if (!n->went || n->known)
 			code = send(u->a, n->use);
 	}
@@ -665,7 +660,10 @@ static int send_all(struct usage *u)
 	for (Mu__UsageRow *r = mu_map_seek(&u->resv, NULL, 0, 0, &key, &len); r && !code;
 	     r = mu_map_seek(&u->resv, key, len, 1, &key, &len))
 		code = send(u->a, r);
-	code = code ? code : send(u->a, total);
+	for (Mu__UsageRow *r = mu_map_seek(&u->device, NULL, 0, 0, &key, &len); r && !code;
+	     r = mu_map_seek(&u->device, key, len, 1, &key, &len))
+		code = send(u->a, r);
+	code = code ? code : send(u->a, u->total);
 	code = code ? code : send(u->a, away);
 	code = code ? code : send(u->a, u->maint);
 	return code ? code : send(u->a, u->waited);
@@ -684,6 +682,7 @@ int answer_usage(struct answer *a)
 		return 0; /* one page */
 	u.from = floor_sec(a->query->from_usec);
 	u.to = floor_sec(a->query->to_usec < a->source.now_usec ? a->query->to_usec : a->source.now_usec);
+	u.total = row_new(&u, 3);
 	u.waited = row_new(&u, 5);
 	u.maint = row_new(&u, 7);
 	u.others = row_new(&u, 0);
@@ -710,6 +709,7 @@ int answer_usage(struct answer *a)
 		code = send_all(&u);
 	a->query = asked;
 	mu_map_clear(&u.group);
+	mu_map_clear(&u.device);
 	mu_map_clear(&u.node);
 	mu_map_clear(&u.resv);
 	return code;

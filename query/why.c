@@ -217,6 +217,9 @@ static uint32_t rule_of(const struct before *b)
 		return MU__BEFORE_RULE__BEFORE_ABSENT;
 	if (!can_run(mine->reason) || mine->limit)
 		return MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE;
+	if (theirs && theirs->precedence != mine->precedence)
+		return theirs->precedence > mine->precedence ? MU__BEFORE_RULE__BEFORE_PRECEDENCE
+							     : MU__BEFORE_RULE__BEFORE_GAP;
 	if (!theirs || theirs->priority > mine->priority ||
 	    (theirs->priority == mine->priority && theirs->job < mine->job))
 		return MU__BEFORE_RULE__BEFORE_ORDER;

@@ -286,6 +286,7 @@ void sch__accounts_rec_pack(const struct sch_state *st, const struct sch_rec *re
 static void tally_free(struct sch_state *st, struct sch_tally *t)
 {
 	sch__free(st, t->item, t->count * sizeof(t->item[0]));
+	mu_map_clear(&t->nodes);
 	memset(t, 0, sizeof(*t));
 }
 
@@ -414,22 +415,6 @@ static void walk_tree(struct sch_accounts *c, struct sch_assoc *a, uint32_t dept
 		walk_tree(c, a->child[i], depth + 1);
 }
 
-static void add_tally(struct sch_state *st, struct sch_tally *to, const struct sch_tally *from)
-{
-	to->jobs += from->jobs;
-	to->submits += from->submits;
-	if (from->count > to->count) {
-		to->item = sch__grow(st, to->item, to->count * sizeof(to->item[0]),
-				     from->count * sizeof(to->item[0]));
-		to->count = from->count;
-	}
-	for (uint32_t i = 0; i < from->count; i++) {
-		to->item[i].used += from->item[i].used;
-		to->item[i].rate += from->item[i].rate;
-		to->item[i].end += from->item[i].end;
-	}
-}
-
 /* What accounts hold is what their children hold. */
 static void sum_tallies(struct sch_state *st)
 {
@@ -439,7 +424,7 @@ static void sum_tallies(struct sch_state *st)
 			tally_free(st, &c->tree[i]->tally);
 	for (uint32_t i = c->tree_count; i-- > 0;)
 		if (c->tree[i]->parent)
-			add_tally(st, &c->tree[i]->parent->tally, &c->tree[i]->tally);
+			sch__tally_sum(st, &c->tree[i]->parent->tally, &c->tree[i]->tally);
 }
 
 static void link_children(struct sch_state *st)

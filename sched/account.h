@@ -17,6 +17,7 @@ struct sch_part;
 struct sch_ev;
 struct sch_rec;
 struct sch_node;
+struct sch_alloc;
 
 /* Kinds of trackable resources that are told apart, each a number within one State: the first are fixed,
  * others come with the names of devices. 32 are twice what any site lists. */
@@ -30,6 +31,9 @@ enum { SCH_TREE_DEPTH_MAX = 64, SCH_CHANGES_MAX = 1000, SCH_ASSOCS_MAX = 100000 
 /* What a job holds or would hold, by TRES number; node: the most of it on one node. */
 struct sch_demand {
 	int64_t v[SCH_TRES_MAX], node[SCH_TRES_MAX];
+	/* Its v[SCH_TRES_NODE] nodes, where they are known, in one of two forms; borrowed. */
+	Mu__AllocNode *const *rows;
+	const struct sch_alloc *allocs;
 };
 
 enum sch_limit {
@@ -61,6 +65,9 @@ struct sch_tally {
 	uint32_t jobs, submits; /* running; all that have not ended */
 	uint32_t count;
 	struct sch_tally_item *item; /* by TRES number */
+	uint32_t accruing;	     /* waiting jobs that have a place among those whose age counts */
+	struct mu_map nodes;	     /* name: how many jobs run there, in place of a pointer */
+	uint32_t serial, new_nodes;  /* of a pass's tally, instead: its number; nodes that State's has not */
 };
 /* Amounts as TresUsed counts them, up to a moment. */
 struct sch_usage {
@@ -96,6 +103,7 @@ struct sch_qos {
 	struct sch_caps caps;
 	struct sch_tally tally;
 	struct sch_usage usage;
+	uint32_t rank;			   /* precedence.c */
 	struct mu_map by_user, by_account; /* struct sch_tally */
 };
 
@@ -138,6 +146,7 @@ struct sch_accounts {
 	char *tres_name[SCH_TRES_MAX];
 	uint32_t tres_count;
 	struct sch_policy policy;
+	bool ranked; /* some QOS has a rank */
 	bool timed; /* some limit depends on the time */
 };
 
@@ -171,6 +180,8 @@ enum { SCH_TRES_NAME = 260 };
 void sch__tres_gres(char out[SCH_TRES_NAME], const char *name, const char *type);
 /* 0 None, 1 Operator, 2 Administrator. */
 unsigned sch__admin_level(const struct sch_state *st, const Mu__Author *a);
+/* Whether the author of E is an operator as far as E goes: nodes and partitions are the administrators'. */
+bool sch__operates(const struct sch_state *st, const Mu__Event *e);
 struct sch_account *sch__account_build(struct sch_state *st, Mu__AccountRow *row);
 struct sch_user *sch__user_build(struct sch_state *st, Mu__UserRow *row);
 struct sch_assoc *sch__assoc_build(struct sch_state *st, Mu__AssocRow *row);
@@ -188,10 +199,10 @@ void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, co
 			 struct sch_demand *ret);
 void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 		      Mu__AllocNode *const *rows, size_t count, struct sch_demand *ret);
-struct sch_alloc;
 void sch__demand_allocs(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			const struct sch_alloc *a, uint32_t count, struct sch_demand *ret);
 void sch__demand_running(const struct sch_state *st, const struct sch_job *j, struct sch_demand *ret);
+void sch__tally_sum(struct sch_state *st, struct sch_tally *to, const struct sch_tally *from);
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign);
 void sch__count_running(struct sch_state *st, struct sch_job *j, int sign);
 /* While J, which is counted, is suspended: what it holds counts for limits, and no usage grows of it. */
@@ -203,11 +214,19 @@ void sch__count_all(struct sch_state *st, int sign);
 /* What a pass has given on top of State. Zeroed; memory is the arena's, the map is cleared by its owner. */
 struct sch_extra {
 	struct mu_map tally;
+	uint32_t tallies;
 	struct mu_arena *arena;
 };
 /* REASON_None, or why J, wanting D for LIMIT_SEC in P, may not start now. EXTRA may be NULL. */
 uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			  const struct sch_demand *d, int64_t limit_sec, const struct sch_extra *extra);
+/* Where the first limit that holds the waiting J is one on the nodes of a group: sets RET to the nodes that
+ * the group has already, which cost nothing, and gives how many more it may have. Else -1. */
+int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			 const struct sch_extra *extra, struct mu_bits *ret);
+/* Gives the waiting J a place among the jobs whose age counts, or takes it away, as the limits on those say.
+ */
+void sch__limit_accrue(struct sch_state *st, struct sch_job *j);
 /* The limit behind the reason that sch__limit_start gives J in P without EXTRA. Texts are State's. */
 struct sch_blame {
 	char kind;   /* A association, Q QOS, U user in a QOS, C account in a QOS */
@@ -276,6 +295,14 @@ struct sch_standing {
 	uint64_t shares, usage, level;
 };
 struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a);
+
+/* precedence.c */
+enum { SCH_RANKED_ID_BITS = 30 }; /* ranks take the rest of an id's place in a key */
+uint32_t sch__preempt_rank(const struct sch_state *st, const struct sch_job *j);
+/* Where J stands, or would stand, in a queue: the smaller, the earlier. And where a pass goes on. */
+uint64_t sch__queue_key(const struct sch_state *st, const struct sch_job *j);
+uint64_t sch__cursor_key(const struct sch_state *st);
+void sch__order_again(struct sch_state *st); /* after QOS, the configuration or the level changed */
 
 /* factor.c */
 struct sch_factors {

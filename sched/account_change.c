@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/conf.h"
+#include "proto/inherit.h"
 
 /* ---- what there will be ---- */
 
@@ -145,6 +146,25 @@ static int check_grants(const struct outlook *o, const Mu__AssocPut *p)
 			return mu_fail(o->err, MU_EPERM, "%s: the coordinator's account has no QOS %s",
 				       mu_strerror(MU_EPERM), qos);
 	}
+	return 0;
+}
+
+/* Else he could lift, for each of his users, what was set for his account. */
+static int check_bounds(struct outlook *o, const Mu__AssocPut *p)
+{
+	const struct sch_assoc *a = sch__assoc_at(o->st, p->account, NULL, NULL);
+	const Mu__Limits *bounds = NULL;
+	if (o->level > 0 || !p->limits || !sch__since(o->st, SCH_LEVEL_TREE))
+		return 0;
+	if (!p->user || !*p->user)
+		a = p->parent || !a ? sch__assoc_at(o->st, p->parent, NULL, NULL) : a->parent;
+	for (; a; a = a->parent)
+		if (a->row->limits)
+			bounds = mu_limits_inherit(bounds, a->row->limits, &o->arena);
+	if (bounds && mu_limits_exceed(p->limits, bounds))
+		return mu_fail(o->err, MU_EPERM,
+			       "%s: a coordinator allows no more than the account above has",
+			       mu_strerror(MU_EPERM));
 	return 0;
 }
 
@@ -338,6 +358,7 @@ static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
 		return sch__refuse(o->err, MU_EQOS);
 	int rc = check_limits(o, p->limits);
 	rc = rc ? rc : check_grants(o, p);
+	rc = rc ? rc : check_bounds(o, p);
 	if (!rc && p->parent && *p->parent)
 		rc = check_parent(o, p, there);
 	will(o, 's', place(o, p->account, p->user, p->partition), true);
@@ -452,6 +473,9 @@ static int check_remove(struct outlook *o, const Mu__AccountsRemove *r)
 		const struct sch_qos *q = sch__qos(o->st, r->qos);
 		if (!q || !has_qos(o, r->qos))
 			return sch__refuse(o->err, MU_EQOS);
+		if (o->level && strcmp(r->qos, "normal") == 0 && sch__since(o->st, SCH_LEVEL_TREE))
+			return mu_fail(o->err, MU_EINVAL,
+				       "QOS normal stays: it is that of jobs which name none");
 		if (o->level == 0 || strcmp(r->qos, "normal") == 0)
 			return sch__refuse(o->err, MU_EPERM);
 		if (q->tally.submits || q->tally.jobs)
@@ -896,6 +920,7 @@ int sch__evolve_accounts_changed(struct sch_ev *ev)
 		apply(ev, c->change[i]);
 	sch__accounts_tree(ev->st);
 	sch__fair(ev->st);
+	sch__order_again(ev->st);
 	sch__wake(ev->st);
 	return 0;
 }

@@ -42,12 +42,34 @@ static int check_author(const Mu__Event *e, struct mu_err *err)
 	return 0;
 }
 
+/* Slurm keeps these names in small letters, and scripts write them as they like. */
+static void fold_name(const struct mu_map *known, char *name)
+{
+	char small[SCH_KEY_MAX];
+	size_t len = name ? strlen(name) : 0;
+	if (!len || len > sizeof(small) || mu_map_get(known, name, len))
+		return;
+	for (size_t i = 0; i < len; i++)
+		small[i] = (char)(name[i] >= 'A' && name[i] <= 'Z' ? name[i] - 'A' + 'a' : name[i]);
+	if (mu_map_get(known, small, len))
+		memcpy(name, small, len);
+}
+
+static void fold_names(const struct sch_state *st, Mu__JobSpec *spec)
+{
+	fold_name(&st->accounts.account, spec->account);
+	fold_name(&st->accounts.qos, spec->qos);
+}
+
 static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	struct sch_want *want;
 	struct mu_arena arena = {0};
 	if (!e->submitted->spec)
 		return mu_fail(err, MU_EINVAL, "A submission without a job");
+	fold_names(st, e->submitted->spec);
+	for (size_t i = 0; i < e->submitted->n_component; i++)
+		fold_names(st, e->submitted->component[i]);
 	const char *qos = e->submitted->spec->qos;
 	if (qos && *qos && !sch__qos(st, qos))
 		return sch__refuse(err, MU_EQOS);
@@ -76,8 +98,10 @@ static int admit_node(const Mu__NodeUpdate *u, struct mu_err *err)
 }
 
 /* A number of nodes, or their names, also mean a job that runs by now: it gives the others back. */
-static void admit_update(Mu__JobUpdate *u)
+static void admit_update(const struct sch_state *st, Mu__JobUpdate *u)
 {
+	if (u->spec)
+		fold_names(st, u->spec);
 	if (u->spec && (u->spec->has_nodes_min || (u->spec->nodes_required && *u->spec->nodes_required)))
 		SCH_SET(u, shrink, true);
 }
@@ -140,11 +164,18 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 	case MU__EVENT__KIND_JOB_TOP:
 		return admit_jobs(st, event, event->job_top->job, event->job_top->n_job, NULL, 0, err);
 	case MU__EVENT__KIND_JOB_UPDATE:
-		admit_update(event->job_update);
+		admit_update(st, event->job_update);
 		return admit_jobs(st, event, &event->job_update->job, 1, NULL, 0, err);
 	default:
 		return 0;
 	}
+}
+
+bool sch__operates(const struct sch_state *st, const Mu__Event *e)
+{
+	bool machine =
+	    e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE;
+	return sch__admin_level(st, e->author) >= (machine && sch__since(st, SCH_LEVEL_ACCESS) ? 2 : 1);
 }
 
 /* Who is an operator by his row is so for the length of the question: evolve looks again. */
@@ -152,7 +183,7 @@ int sch_admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err)
 {
 	bool vouched = event->author && event->author->operator_;
 	if (event->author && event->kind_case != MU__EVENT__KIND_ACCOUNTS_CHANGED)
-		event->author->operator_ = sch_is_operator(st, event->author);
+		event->author->operator_ = sch__operates(st, event);
 	int rc = admit(st, event, err);
 	if (event->author)
 		event->author->operator_ = vouched;

@@ -103,15 +103,24 @@ bool sch_array_counts(const struct sch_state *st, uint32_t id, struct sch_array_
 	return true;
 }
 
+/* Which task speaks for its array: one at work, else one that waits, else one that did not end well. */
+static int voice(const struct sch_job *j)
+{
+	return j->state == JOB_COMPLETED      ? 0
+	       : mu_job_state_ended(j->state) ? 1
+	       : j->state == JOB_PENDING      ? 2
+					      : 3;
+}
+
 const Mu__JobRow *sch_array_job(const struct sch_state *st, uint32_t id)
 {
 	const struct sch_array *a = sch__array(st, id);
 	const struct sch_job *found = NULL;
 	struct sch_array_at at = {0};
 	for (const struct sch_job *j = a ? sch__array_each(st, a, &at) : NULL; j; j = sch__array_each(st, a, &at)) {
-		if (!found || !mu_job_state_ended(j->state))
+		if (!found || voice(j) > voice(found))
 			found = j;
-		if (!mu_job_state_ended(j->state) || sch__array_ended(a) == a->tasks.total)
+		if (voice(j) >= (a->active ? 3 : sch__array_ended(a) < a->tasks.total ? 2 : 1))
 			break;
 	}
 	return found ? sch__job_row(found, &st->scratch->read) : NULL;
@@ -198,6 +207,8 @@ uint32_t sch__ids_left(const struct sch_state *st)
 {
 	const Mu__Config *c = sch__conf(st);
 	uint32_t last = c->max_job_id && c->max_job_id < UINT32_MAX - 1 ? c->max_job_id : UINT32_MAX - 1;
+	if (st->accounts.ranked && last > (1u << SCH_RANKED_ID_BITS) - 2)
+		last = (1u << SCH_RANKED_ID_BITS) - 2;
 	return st->cluster->next_job_id > last ? 0 : last - st->cluster->next_job_id + 1;
 }
 
@@ -212,7 +223,7 @@ static struct sch_job *twin(struct sch_state *st, const struct sch_job *j)
 	k->queued = false;
 	k->errands = 0;
 	k->errand_node = NULL;
-	k->due_key = 0;
+	k->due_key = k->accrue_usec = 0;
 	k->queue_key = 0;
 	k->tasks = NULL;
 	k->spec->refs++;

@@ -1,9 +1,9 @@
 /* sched/decide.c: one slice of a pass: from State to a Decided event, and nothing else changes.
  *
- * Jobs are visited by partition tier, priority, id. A job that does not fit stops its partition, and keeps
- * the partition's nodes from partitions that share them; a job that can never run as things are (limits,
- * constraints, nodes down) stops nobody. What fits is put into an overlay, so that the next job sees it
- * taken. When the steps or bytes of the slice are used up, the place, the stopped partitions and the kept
+ * Jobs are visited by partition tier, then as precedence.c says. A job that does not fit stops its partition,
+ * and keeps the partition's nodes from partitions that share them; a job that can never run as things are
+ * (limits, constraints, nodes down) stops nobody. What fits is put into an overlay, so that the next job sees
+ * it taken. When the steps or bytes of the slice are used up, the place, the stopped partitions and the kept
  * nodes go into the event: the next slice goes on from State alone.
  *
  * With sched/backfill a job that does not fit stops nobody: the first of them get a planned start, and the
@@ -380,7 +380,7 @@ static int64_t resv_rest_sec(const struct sch_pass *p, const struct sch_attempt 
 
 /* As choose_for, for its limit or, where --time-min allows it, for the longest of shorter ones, to the
  * minute. */
-static uint32_t choose_now(struct sch_pass *p, struct sch_attempt *a, struct sch_job *j)
+static uint32_t choose_longest(struct sch_pass *p, struct sch_attempt *a, struct sch_job *j)
 {
 	int64_t rest = resv_rest_sec(p, a, j);
 	int64_t most = rest ? rest : sch__job_limit_in(j, a->part), least = j->time_min_sec;
@@ -399,6 +399,44 @@ static uint32_t choose_now(struct sch_pass *p, struct sch_attempt *a, struct sch
 	}
 	p->limit_sec = least;
 	return choose_for(p, a, j, least);
+}
+
+bool sch__pass_allowed(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
+		       uint32_t count)
+{
+	struct sch_demand d;
+	if (!p->st->accounts.policy.limits)
+		return true;
+	sch__demand_rows(p->st, j, a->part, sch__pass_cut(p, a, j, count)->alloc, count, &d);
+	return !sch__limit_start(p->st, j, a->part, &d, j->time_limit_sec, &p->extra);
+}
+
+static uint32_t choose_at_most(struct sch_pass *p, const struct sch_attempt *a, struct sch_job *j,
+			       uint32_t nodes)
+{
+	struct sch_attempt fewer = {
+	    .part = a->part, .need = a->need, .nodes = a->nodes, .required = a->required};
+	fewer.need.max_nodes = nodes;
+	return choose_longest(p, &fewer, j);
+}
+
+/* As choose_longest, on fewer nodes where the job names a range and the limits of accounts ask for it. */
+static uint32_t choose_now(struct sch_pass *p, struct sch_attempt *a, struct sch_job *j)
+{
+	uint32_t count = choose_longest(p, a, j), low = j->shape->nodes_min, over = count, best = 0;
+	if (count <= low || !j->shape->nodes_max || sch__pass_allowed(p, a, j, count))
+		return count;
+	while (low < over) {
+		uint32_t middle = low + (over - low) / 2;
+		count = choose_at_most(p, a, j, middle);
+		if (count && !sch__pass_allowed(p, a, j, count)) {
+			over = middle;
+			continue;
+		}
+		best = count ? middle : best;
+		low = middle + 1;
+	}
+	return best ? choose_at_most(p, a, j, best) : choose_longest(p, a, j);
 }
 
 static void drop_own_plan(struct sch_pass *p, const struct sch_lane *l, const struct sch_job *j)
@@ -475,6 +513,35 @@ static bool visit_reserved(struct sch_pass *p, struct sch_lane *l, struct sch_at
 	return give_way(p, l, a, j);
 }
 
+/* ---- limits ---- */
+
+static bool limits_nodes(uint32_t reason)
+{
+	return reason == REASON_AssocGrpNodeLimit || reason == REASON_QOSGrpNodeLimit ||
+	       reason == REASON_QOSMaxNodePerUserLimit || reason == REASON_QOSMaxNodePerAccount;
+}
+
+/* J may not have as many new nodes as it needs, but it may join its group where that runs already. It is
+ * promised nothing, and nobody gives way to it. True when it found places: it starts there, or has its
+ * reason. */
+static bool join_group(struct sch_pass *p, struct sch_lane *l, struct sch_job *j, bool *ret_started)
+{
+	struct sch_attempt *a = sch__pass_attempt(p, j, l->part);
+	struct sch_attempt own = {.part = a->part, .need = a->need, .required = a->required};
+	int64_t more = a->reason ? -1 : sch__limit_nodes(p->st, j, l->part, &p->extra, &own.nodes);
+	const struct sch_resv **choice =
+	    mu_arena_alloc(p->arena, (p->st->resvs.count + 1) * sizeof(choice[0]));
+	uint32_t n = more < 0 ? 0 : sch__resv_choices(p->st, j, choice), why = REASON_None;
+	bool found = false;
+	p->steps += mu_bits_count(&own.nodes);
+	mu_bits_and(&own.nodes, &a->nodes);
+	for (uint32_t i = 0; i < n && !found; i++)
+		found = try_in(p, l, &own, j, choice[i], &why, ret_started) ||
+			(more && try_in(p, l, a, j, choice[i], &why, ret_started));
+	mu_bits_free(&own.nodes);
+	return found;
+}
+
 uint32_t sch__pass_never(const struct sch_pass *p, const struct sch_part *part, const struct sch_job *j)
 {
 	uint32_t reason = sch__waits_for_fence(p->st, j) ? REASON_Cleaning : sch__part_reason(p->st, j, part);
@@ -494,12 +561,14 @@ static bool try(struct sch_pass *p, struct sch_lane *l, struct sch_job *j)
 	if (j->het_count)
 		return sch__pass_together(p, l, j);
 	uint32_t never = sch__pass_never(p, l->part, j);
+	bool no_id = j->tasks && p->ids >= sch__ids_left(p->st), started = false;
 	if (never) {
-		set_reason(p, l, j, never, NULL);
+		if (no_id || !limits_nodes(never) || !join_group(p, l, j, &started))
+			set_reason(p, l, j, never, NULL);
 		drop_own_plan(p, l, j);
-		return false;
+		return started;
 	}
-	if (j->tasks && p->ids >= sch__ids_left(p->st)) {
+	if (no_id) {
 		set_reason(p, l, j, REASON_JobArrayTaskLimit, "all job ids are used");
 		drop_own_plan(p, l, j);
 		return false;
@@ -563,7 +632,7 @@ static void open_lane(struct sch_pass *p, struct sch_lane *l)
 	if (c->cursor && l->tier > c->cursor_tier)
 		return;
 	if (c->cursor && l->tier == c->cursor_tier)
-		from = sch__queue_key(c->cursor_priority, c->cursor) + (l - p->lane < c->cursor_part);
+		from = sch__cursor_key(p->st) + (l - p->lane < c->cursor_part);
 	step_lane(p, l, from);
 }
 
@@ -667,13 +736,20 @@ static bool fill(struct sch_pass *p)
 
 /* ---- the slice ---- */
 
-static void hand_over(struct sch_pass *p, uint32_t tier, uint32_t priority, uint32_t id, uint32_t part)
+/* Past the last job: only the jobs that nobody visits are left. */
+#define CURSOR_FILL UINT32_MAX
+
+/* The next slice goes on at the head of L; NULL: past the last job. */
+static void hand_over(struct sch_pass *p, const struct sch_lane *l)
 {
 	Mu__Decided *d = p->d;
-	SCH_SET(d, cursor_part, part);
-	SCH_SET(d, cursor_out, id);
-	SCH_SET(d, cursor_tier, tier);
-	SCH_SET(d, cursor_priority, priority);
+	SCH_SET(d, cursor_out, l ? l->head->id : CURSOR_FILL);
+	if (l) {
+		SCH_SET(d, cursor_part, (uint32_t)(l - p->lane));
+		SCH_SET(d, cursor_tier, l->tier);
+		SCH_SET(d, cursor_rank, sch__preempt_rank(p->st, l->head));
+		SCH_SET(d, cursor_priority, l->head->priority);
+	}
 	d->blocked = mu_arena_alloc(p->arena, (2 * p->lane_count + 1) * sizeof(d->blocked[0]));
 	for (uint32_t i = 0; i < p->lane_count; i++)
 		if (p->lane[i].blocked) {
@@ -687,9 +763,6 @@ static void hand_over(struct sch_pass *p, uint32_t tier, uint32_t priority, uint
 	for (uint32_t r = mu_bits_next(&p->named, 0); r != UINT32_MAX; r = mu_bits_next(&p->named, r + 1))
 		d->taken[d->n_taken++] = p->st->by_rank[r]->row->name;
 }
-
-/* Past the last job: only the jobs that nobody visits are left. */
-#define CURSOR_FILL UINT32_MAX
 
 /* Jobs for which others gave way go before everyone: what was freed for them is theirs. */
 static void start_claims(struct sch_pass *p)
@@ -725,7 +798,7 @@ static void walk(struct sch_pass *p)
 	p->setup = p->steps; /* The next slice does all that again. */
 	for (struct sch_lane *l = next_lane(p); l; l = next_lane(p)) {
 		if (sch__pass_exhausted(p)) {
-			hand_over(p, l->tier, l->head->priority, l->head->id, (uint32_t)(l - p->lane));
+			hand_over(p, l);
 			return;
 		}
 		struct sch_job *j = l->head;
@@ -733,7 +806,7 @@ static void walk(struct sch_pass *p)
 			sch__pass_resume(p, l->tier, l->head_key);
 		l->seen_key = l->head_key;
 		if (visit(p, l, j)) {
-			hand_over(p, l->tier, j->priority, j->id, (uint32_t)(l - p->lane));
+			hand_over(p, l);
 			return;
 		}
 		step_lane(p, l, l->head_key + 1);
@@ -743,7 +816,7 @@ static void walk(struct sch_pass *p)
 		sch__pass_resume(p, 0, UINT64_MAX);
 	p->setup += p->steps - before; /* This, too, until all are filled. */
 	if (!fill(p))
-		hand_over(p, 0, 0, CURSOR_FILL, 0);
+		hand_over(p, NULL);
 }
 
 /* Plans that stand: the line is needed from the first job on. Those that this pass has visited count. */
@@ -751,7 +824,7 @@ static void open_plans(struct sch_pass *p)
 {
 	const struct sch_state *st = p->st;
 	const Mu__ClusterRow *c = st->cluster;
-	uint64_t id = 0, cursor = sch__queue_key(c->cursor_priority, c->cursor);
+	uint64_t id = 0, cursor = sch__cursor_key(p->st);
 	for (struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id); j;
 	     j = mu_map_next_u64(&st->plans, id + 1, &id)) {
 		const struct sch_part *part = sch__first_part(st, j);

@@ -193,6 +193,7 @@ void sch__demand_rows(const struct sch_state *st, const struct sch_job *j, const
 		      Mu__AllocNode *const *rows, size_t count, struct sch_demand *ret)
 {
 	memset(ret, 0, sizeof(*ret));
+	ret->rows = rows;
 	for (size_t i = 0; i < count; i++) {
 		add_node(ret, rows[i]->cpus, rows[i]->mem_mib);
 		for (size_t g = 0; g < rows[i]->n_gres; g++)
@@ -207,6 +208,7 @@ static void demand_allocs(const struct sch_state *st, const struct sch_alloc *a,
 			  struct sch_demand *ret)
 {
 	memset(ret, 0, sizeof(*ret));
+	ret->allocs = a;
 	for (uint32_t i = 0; i < count; i++) {
 		add_node(ret, a[i].cpus, a[i].mem_mib);
 		for (uint32_t g = 0; g < a[i].got_count; g++)

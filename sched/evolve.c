@@ -102,7 +102,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	    .st = st, .at = at, .now = st->cluster->now_usec, .event = e, .arena = &st->scratch->event};
 	ev.author = e && e->author ? e->author : &nobody;
 	if (e && e->author && e->kind_case != MU__EVENT__KIND_ACCOUNTS_CHANGED)
-		e->author->operator_ = sch_is_operator(st, e->author); /* Operators are rows, too. */
+		e->author->operator_ = sch__operates(st, e); /* Operators are rows, too. */
 	const struct sch_answer *known = e ? sch__answer_find(st, e->request) : NULL;
 	if (known) {
 		answer_again(known, ret_verdict);

@@ -241,6 +241,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__due_again(st);
 	if (st->cluster->next_job_id < c->first_job_id)
 		st->cluster->next_job_id = c->first_job_id;
+	sch__order_again(st);
 	sch__errands_config(ev);
 	sch__pass_restart(st);
 }
@@ -248,7 +249,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 void sch__pass_clear(struct sch_state *st)
 {
 	Mu__ClusterRow *c = st->cluster;
-	c->cursor = c->cursor_tier = c->cursor_priority = c->cursor_part = 0;
+	c->cursor = c->cursor_tier = c->cursor_priority = c->cursor_part = c->cursor_rank = 0;
 	for (size_t i = 0; i < c->n_taken; i++)
 		free(c->taken[i]);
 	free(c->taken);
@@ -526,6 +527,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	c->level = l->level;
 	sch__policy(ev->st);
 	sch__count_all(ev->st, 1);
+	sch__order_again(ev->st);
 	sch__pass_restart(ev->st);
 	sch__due_again(ev->st); /* Deadlines count by the level. */
 	return 0;
@@ -534,6 +536,11 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 int sch__evolve_digest_announced(struct sch_ev *ev)
 {
 	return 0; /* Compared by the controller; the State has no memory of past digests. */
+}
+
+int sch__evolve_asked(struct sch_ev *ev)
+{
+	return ev->event->asked->denied ? sch__refuse(&ev->err, MU_EPERM) : 0;
 }
 
 int sch__evolve_voided(struct sch_ev *ev)

@@ -140,6 +140,20 @@ static const struct sch_part *part_of(const struct plan *p)
 	return st->part_count ? st->part[0] : NULL;
 }
 
+/* How many N has of the devices that the reservation asks for. */
+static uint64_t devices_of(const struct plan *p, const struct sch_node *n)
+{
+	const Mu__GresAsk *ask = p->want.row->gres;
+	uint64_t sum = 0;
+	for (size_t g = 0; ask && g < n->row->n_gres; g++) {
+		const Mu__GresHave *have = n->row->gres[g];
+		if (sch__same(have->name, ask->name) &&
+		    (!given(ask->type) || sch__same(have->type, ask->type)))
+			sum += have->count;
+	}
+	return sum;
+}
+
 static bool has_features(const struct plan *p, const struct sch_node *n)
 {
 	const char *features = p->want.row->features;
@@ -174,21 +188,24 @@ static enum liking liking(const struct plan *p, const struct sch_node *n)
 	return !suits(p, n) ? UNFIT : n->hold_count ? BUSY : IDLE;
 }
 
-/* NodeCnt nodes into NODES: of those in it where they are NAMED, else of the partition. */
+/* NodeCnt nodes, or as many as have its devices, into NODES: of those in it where they are NAMED, else of the
+ * partition. */
 static int choose_nodes(struct plan *p, struct mu_bits *nodes, bool named)
 {
 	const struct sch_part *part = part_of(p);
 	const struct mu_bits *from = named || !part ? nodes : &part->nodes;
 	struct mu_bits got = {0};
-	uint32_t left = p->want.row->node_cnt;
+	const Mu__GresAsk *gres = p->want.row->gres;
+	uint64_t left = gres ? gres->count : p->want.row->node_cnt;
 	for (enum liking turn = OWN_BUSY; turn < UNFIT; turn++)
 		for (uint32_t r = mu_bits_next(from, 0); r != UINT32_MAX && left;
 		     r = mu_bits_next(from, r + 1)) {
 			const struct sch_node *n = p->st->by_rank[r];
-			if (liking(p, n) != turn || !free_whole(p, n))
+			uint64_t worth = gres ? devices_of(p, n) : 1;
+			if (!worth || liking(p, n) != turn || !free_whole(p, n))
 				continue;
 			mu_bits_set(&got, r);
-			left--;
+			left -= worth < left ? worth : left;
 		}
 	mu_bits_copy(nodes, &got);
 	mu_bits_free(&got);
@@ -275,13 +292,13 @@ static int find_nodes(struct plan *p)
 	bool counted = !named || (strict(p) && w->node_cnt != mu_bits_count(&nodes));
 	if (!rc && w->core_cnt)
 		rc = set_cores(p, &nodes, named);
-	else if (!rc && counted && w->node_cnt)
+	else if (!rc && (w->gres || (counted && w->node_cnt)))
 		rc = choose_nodes(p, &nodes, named);
 	else if (!rc)
 		for (uint32_t r = mu_bits_next(&nodes, 0); r != UINT32_MAX && !rc;
 		     r = mu_bits_next(&nodes, r + 1))
 			rc = free_whole(p, p->st->by_rank[r]) ? 0 : nodes_busy(p);
-	if (!rc && (named || w->core_cnt || w->node_cnt))
+	if (!rc && (named || w->core_cnt || w->node_cnt || w->gres))
 		w->nodes = fold(p, &nodes);
 	if (strict(p)) /* That its nodes were named may be its only flag. */
 		w->has_flags = w->flags != 0;
@@ -322,6 +339,8 @@ static const char *clash(const struct plan *p, const Mu__ReservationChanged *c)
 	bool follows = old && old->flags & RESV_FLAG_PART_NODES && !given(c->row->nodes);
 	if (w->flags & (RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN) && (named || !w->node_cnt))
 		return "REPLACE and REPLACE_DOWN go with NodeCnt, not with Nodes";
+	if (w->gres && (!w->gres->count || w->node_cnt || w->core_cnt || w->flags & RESV_FLAG_PART_NODES))
+		return "Devices are reserved in whole nodes: their count goes with none of nodes or CPUs";
 	if (w->flags & RESV_FLAG_PART_NODES &&
 	    (!(all || follows) || w->node_cnt || w->core_cnt || given(w->features)))
 		return "PART_NODES goes with Nodes=ALL and PartitionName alone";
@@ -432,8 +451,9 @@ static void merged(struct plan *p, const Mu__ReservationChanged *c)
 	if (p->old)
 		*w = *p->old->row;
 	uint64_t flags = (w->flags & ~c->flags_clear) | c->row->flags;
-	bool nodes = given(c->row->nodes) || c->row->has_node_cnt || c->row->has_core_cnt;
+	bool nodes = given(c->row->nodes) || c->row->has_node_cnt || c->row->has_core_cnt || c->row->gres;
 	if (nodes) { /* A new choice of nodes replaces the old one whole. */
+		w->gres = NULL;
 		w->nodes = NULL;
 		w->has_node_cnt = w->has_core_cnt = 0;
 		w->node_cnt = w->core_cnt = 0;
@@ -460,7 +480,7 @@ static bool changes_place(const struct plan *p, const Mu__ReservationChanged *c)
 	const Mu__ReservationRow *r = c->row, *w = p->want.row;
 	bool same = p->old && !given(r->nodes) && !r->has_node_cnt && !r->has_core_cnt &&
 		    !given(r->partition) && !given(r->features);
-	if (p->old && w->flags & repeats & ~p->old->row->flags && strict(p))
+	if (r->gres || (p->old && w->flags & repeats & ~p->old->row->flags && strict(p)))
 		return true;
 	if (same && w->start_usec >= p->old->row->start_usec && w->end_usec <= p->old->row->end_usec)
 		return false;
@@ -475,12 +495,14 @@ static void unname(struct plan *p, const Mu__ReservationChanged *c)
 	const uint64_t stay = RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES | RESV_FLAG_STATIC;
 	if (w->flags & RESV_FLAG_PART_NODES)
 		w->nodes = (char *)"ALL";
-	else if (!given(c->row->nodes) && w->node_cnt && !w->core_cnt && !(w->flags & stay))
+	else if (!given(c->row->nodes) && (w->node_cnt || w->gres) && !w->core_cnt && !(w->flags & stay))
 		w->nodes = NULL;
 }
 
 static int check(struct plan *p, const Mu__ReservationChanged *c)
 {
+	if (!strict(p))
+		c->row->gres = NULL; /* As a program does that does not know it. */
 	merged(p, c);
 	Mu__ReservationRow *w = p->want.row;
 	int rc = check_words(p, w);
@@ -492,7 +514,7 @@ static int check(struct plan *p, const Mu__ReservationChanged *c)
 		w->name = new_name(p);
 	if (!name_fits(w->name))
 		return mu_fail(p->err, MU_EINVAL, "A reservation's name has no blanks and none of , = /");
-	if (!given(w->nodes) && !w->node_cnt && !w->core_cnt && !given(w->licenses))
+	if (!given(w->nodes) && !w->node_cnt && !w->core_cnt && !w->gres && !given(w->licenses))
 		return mu_fail(p->err, MU_EINVAL, "Nodes, NodeCnt, CoreCnt or Licenses must be specified");
 	bool moves = changes_place(p, c);
 	if (strict(p)) {

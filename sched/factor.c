@@ -18,7 +18,9 @@ static uint64_t age_factor(const struct sch_state *st, const struct sch_job *j)
 {
 	const struct sch_policy *p = &st->accounts.policy;
 	int64_t from = p->accrue_always ? j->submit_usec : j->eligible_usec, now = st->cluster->now_usec;
-	if (!from || from >= now)
+	if (from && j->accrue_usec > from)
+		from = j->accrue_usec;
+	if (!from || from >= now || j->accrue_usec < 0)
 		return 0;
 	return p->max_age_usec ? mu_fixed_ratio((uint64_t)(now - from), (uint64_t)p->max_age_usec) : 0;
 }
@@ -142,6 +144,7 @@ void sch__priorities_tick(struct sch_ev *ev)
 	uint64_t id = 0;
 	struct sch_job *j = mu_map_next_u64(&st->jobs, (uint64_t)c->priority_cursor + 1, &id);
 	for (uint32_t i = 0; i < PRIORITIES_PER_TICK && j; i++) {
+		sch__limit_accrue(st, j);
 		if (j->state == JOB_PENDING && j->priority && !j->priority_fixed)
 			renew(st, j);
 		c->priority_cursor = j->id;

@@ -136,6 +136,15 @@ static int64_t held(const struct sch_spot *s, const struct sch_tally *more, uint
 	       (more ? more->item[tres].used : 0);
 }
 
+/* What S would hold with the job. */
+static int64_t held_with(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,
+			 uint32_t tres)
+{
+	if (tres == SCH_TRES_NODE && sch__since(q->st, SCH_LEVEL_LIMITS))
+		return sch__nodes_with(q->extra, s, q->d);
+	return held(s, more, tres) + q->d->v[tres];
+}
+
 static uint32_t running(const struct sch_spot *s, const struct sch_tally *more)
 {
 	return (s->tally ? s->tally->jobs : 0) + (more ? more->jobs : 0);
@@ -177,11 +186,11 @@ static bool cap_over(const struct asked *q, const struct sch_spot *s, const stru
 	switch (c->limit) {
 	case SCH_LIMIT_GRP_TRES:
 		return (s->kind == 'A' || s->kind == 'Q') && wanted &&
-		       held(s, more, c->tres) + wanted > c->count;
+		       held_with(q, s, more, c->tres) > c->count;
 	case SCH_LIMIT_MAX_TRES_USER:
-		return s->kind == 'U' && wanted && held(s, more, c->tres) + wanted > c->count;
+		return s->kind == 'U' && wanted && held_with(q, s, more, c->tres) > c->count;
 	case SCH_LIMIT_MAX_TRES_ACCOUNT:
-		return s->kind == 'C' && wanted && held(s, more, c->tres) + wanted > c->count;
+		return s->kind == 'C' && wanted && held_with(q, s, more, c->tres) > c->count;
 	case SCH_LIMIT_GRP_TRES_RUN_MINS:
 		return (s->kind == 'A' || s->kind == 'Q') && wanted &&
 		       ahead(q, s, more, c->tres) > (__int128)c->count * 60;
@@ -279,6 +288,80 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
 	return look(&q, v, n);
 }
 
+int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			 const struct sch_extra *extra, struct mu_bits *ret)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand d;
+	struct asked q = {
+	    .st = st, .d = &d, .limit_sec = j->time_limit_sec, .limit_given = j->limit_given, .extra = extra};
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
+				sch__text(j->account), v);
+	sch__demand_waiting(st, j, p, &d);
+	ask_at(&q, sch__text(j->qos), v);
+	if (!sch__since(st, SCH_LEVEL_LIMITS) || !look(&q, v, n) || q.cap.tres != SCH_TRES_NODE ||
+	    d.v[SCH_TRES_NODE] > q.cap.count)
+		return -1;
+	sch__nodes_of(st, extra, q.spot, ret);
+	int64_t left = q.cap.count - mu_bits_count(ret);
+	return left < 0 ? -1 : left;
+}
+
+/* ---- whose age counts ---- */
+
+/* How many more jobs of V may accrue age; INT64_MAX: no limit says. */
+static int64_t accrue_room(const struct asked *q, uint32_t n)
+{
+	const struct sch_spot *leaf = NULL;
+	int64_t room = INT64_MAX, own = -1;
+	for (const struct sch_spot *s = q->v; s < q->v + n; s++) {
+		uint32_t limit = s->kind == 'U'	  ? SCH_LIMIT_MAX_ACCRUE_USER
+				 : s->kind == 'C' ? SCH_LIMIT_MAX_ACCRUE_ACCOUNT
+						  : SCH_LIMIT_GRP_ACCRUE;
+		int64_t cap = s->caps->plain[limit], left = cap - (s->tally ? s->tally->accruing : 0);
+		if (cap >= 0 && left < room && !overruled(q, s, limit, SCH_TRES_MAX))
+			room = left;
+		if (s->kind == 'A' && own < 0) {
+			leaf = leaf ? leaf : s;
+			own = s->caps->plain[SCH_LIMIT_MAX_ACCRUE];
+		}
+	}
+	if (own >= 0 && own - leaf->tally->accruing < room &&
+	    !overruled(q, leaf, SCH_LIMIT_MAX_ACCRUE_USER, SCH_TRES_MAX))
+		room = own - leaf->tally->accruing;
+	return room;
+}
+
+static int64_t accrues_since(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_policy *policy = &st->accounts.policy;
+	const struct sch_part *p = sch__first_part(st, j);
+	struct sch_spot v[SCH_SPOTS];
+	if (!policy->limits || policy->accrue_always || !p || !sch__ready(j))
+		return 0;
+	if (j->accrue_usec > 0)
+		return j->accrue_usec;
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
+				sch__text(j->account), v);
+	int64_t room = accrue_room(&(struct asked){.st = st, .v = v}, n);
+	if (room <= 0)
+		return -1;
+	return j->accrue_usec < 0 ? st->cluster->now_usec : room < INT64_MAX ? j->eligible_usec : 0;
+}
+
+void sch__limit_accrue(struct sch_state *st, struct sch_job *j)
+{
+	if (mu_job_state_ended(j->state) || !sch__since(st, SCH_LEVEL_LIMITS))
+		return;
+	int64_t since = accrues_since(st, j);
+	if (since == j->accrue_usec)
+		return;
+	sch__count_submit(st, j, -1);
+	j->accrue_usec = since;
+	sch__count_submit(st, j, 1);
+	sch__touch(st, &j->rec);
+}
+
 bool sch__below_threshold(const struct sch_state *st, const struct sch_job *j)
 {
 	if (!sch__job_flag(st, j, QOS_EnforceUsageThreshold) || !sch__since(st, SCH_LEVEL_LIMITS))
@@ -364,7 +447,7 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 	uint32_t tres = c->tres == SCH_TRES_MAX ? SCH_TRES_WALL : c->tres;
 	int64_t ahead_sec = sch__tally_ahead(s->tally, tres, q->st->cluster->limits_usec);
 	ret->wanted = q->d->v[tres];
-	ret->used = held(s, NULL, tres);
+	ret->used = held_with(q, s, NULL, tres) - ret->wanted;
 	switch (c->limit) {
 	case SCH_LIMIT_GRP_JOBS:
 	case SCH_LIMIT_MAX_JOBS:

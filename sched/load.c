@@ -290,6 +290,7 @@ int sch_load_done(struct sch_state *st, struct mu_err *err)
 	rc = sch__accounts_load_done(st, err);
 	if (rc)
 		return rc;
+	sch__order_again(st);
 	rc = derive_jobs(st, err);
 	if (rc)
 		return rc;

@@ -139,6 +139,10 @@ int64_t sch__pass_plan_of(const struct sch_pass *p, const struct sch_job *j);
 struct sch_line *sch__pass_line(struct sch_pass *p); /* made when it is first asked for */
 /* From now on the line is seen with J's eyes. */
 void sch__pass_look_as(struct sch_pass *p, const struct sch_job *j);
+/* Do the limits of accounts let J have the COUNT places of p->pick? They count what is held, whole cores too.
+ */
+bool sch__pass_allowed(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
+		       uint32_t count);
 /* Behind sch__pass_look_as: how far J has to look for a start now. One whose whole promised span is over
  * would meet no plan, but it may not take what others gave way for. */
 int64_t sch__pass_past_claims(struct sch_pass *p, const struct sch_job *j, int64_t until_usec);

@@ -386,18 +386,10 @@ static void open_hunt(struct hunt *h, struct sch_prey *g)
 	spare_cores(h);
 }
 
-/* The limits of accounts count what is held: of whole cores that is known only now. */
+/* A group was laid out under its limits. */
 static bool allowed(struct hunt *h)
 {
-	struct sch_pass *p = h->p;
-	struct sch_demand d;
-	if (!p->st->accounts.policy.limits || h->group) /* A group was laid out under its limits. */
-		return true;
-	Mu__AllocNode **row = mu_arena_alloc(p->arena, (h->picks + 1) * sizeof(row[0]));
-	for (uint32_t i = 0; i < h->picks; i++)
-		row[i] = sch__cut_in(&h->a->need, &p->overlay, &p->pick[i], p->arena);
-	sch__demand_rows(p->st, h->j, h->a->part, row, h->picks, &d);
-	return !sch__limit_start(p->st, h->j, h->a->part, &d, h->j->time_limit_sec, &p->extra);
+	return h->group || sch__pass_allowed(h->p, h->a, h->j, h->picks);
 }
 
 /* One partition plans for a job. */
@@ -583,7 +575,7 @@ void sch__pass_resume(struct sch_pass *p, uint32_t tier, uint64_t key)
 	     j = mu_map_next_u64(&p->st->stopped, id + 1, &id)) {
 		const struct sch_part *part = sch__part(p->st, sch__text(j->partition));
 		uint32_t mine = part ? sch__tier(part) : 0;
-		bool before = mine > tier || (mine == tier && sch__queue_key(j->priority, j->id) < key);
+		bool before = mine > tier || (mine == tier && sch__queue_key(p->st, j) < key);
 		p->steps++;
 		bool room = before && !mu_map_get_u64(&p->preempted, j->id) && all_again(p, j);
 		for (uint32_t k = 0; room && k < sch__het_size(j); k++) {

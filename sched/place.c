@@ -33,6 +33,20 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 	}
 }
 
+/* MaxMemPerCPU and MaxMemPerNode bound memory in whatever form it is asked for; more of it brings more CPUs.
+ */
+static void need_mem_bounds(const struct sch_state *st, const Mu__PartitionConf *c, struct sch_need *ret)
+{
+	bool own = c->max_mem_cpu_mib || c->max_mem_node_mib;
+	ret->max_mem_cpu = own ? c->max_mem_cpu_mib : sch__conf(st)->max_mem_cpu_mib;
+	ret->max_mem_node = own ? c->max_mem_node_mib : sch__conf(st)->max_mem_node_mib;
+	if (ret->mem_kind != SCH_MEM_GPU || !ret->max_mem_cpu)
+		return;
+	uint64_t cpus = (ret->mem_mib + ret->max_mem_cpu - 1) / ret->max_mem_cpu;
+	if (cpus > ret->cpus_per_gpu)
+		ret->cpus_per_gpu = (uint32_t)(cpus < SCH_CPUS_PER_NODE ? cpus : SCH_CPUS_PER_NODE);
+}
+
 void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
 	       uint32_t uid, struct sch_need *ret)
 {
@@ -58,6 +72,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);
 	ret->exact = sch__since(st, SCH_LEVEL_PLACES);
 	need_gpus(st, p, ret);
+	if (ret->exact && shape->mem_kind != SCH_MEM_NONE)
+		need_mem_bounds(st, c, ret);
 }
 
 /* ---- one node ---- */
@@ -99,6 +115,20 @@ static uint32_t cpus_per_core(const struct sch_need *need, const struct sch_node
 {
 	uint32_t tpc = n->tpc, threads = need->shape->threads;
 	return need->by_core && threads && threads < tpc ? threads : tpc;
+}
+
+/* The fewest CPUs that it has on N. Who asks for all memory needs no more than all CPUs. */
+static uint64_t least_cpus(const struct sch_need *need, const struct sch_node *n)
+{
+	if (need->mem_kind != SCH_MEM_NODE || !need->max_mem_cpu)
+		return need->shape->mincpus;
+	uint64_t cpus =
+	    ((need->mem_mib ? need->mem_mib : mem_end(n)) + need->max_mem_cpu - 1) / need->max_mem_cpu;
+	if (!need->mem_mib && cpus > cpus_given(need, n))
+		cpus = cpus_given(need, n);
+	cpus = (cpus * cpus_per_core(need, n) + n->tpc - 1) /
+	       n->tpc; /* Threads that it leaves idle are its too. */
+	return cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
 }
 
 uint32_t sch__step_of(const struct sch_need *need, const struct sch_node *n)
@@ -240,6 +270,8 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 	uint64_t tasks = UINT64_MAX, gpus = UINT64_MAX, mib = need->mem_mib;
 	if (need->mem_kind == SCH_MEM_NONE || n->row->real_memory_mib == 0)
 		return;
+	if (need->max_mem_node && left > need->max_mem_node)
+		left = need->max_mem_node;
 	if (used > end) {
 		tasks = 0;
 	} else if (need->mem_kind == SCH_MEM_NODE) {
@@ -278,7 +310,7 @@ static uint64_t units_of(const struct sch_need *need, const struct sch_pick *pic
 	uint32_t tasks = pick->tasks, step = sch__step_of(need, pick->node), tpc = pick->node->tpc;
 	uint64_t cpus = (uint64_t)(s->overcommit ? tasks > 0 : tasks) * s->cpus_per_task;
 	uint64_t gpu_cpus = gpus_on(need, tasks, pick->gpus) * need->cpus_per_gpu;
-	uint64_t units = cpus < s->mincpus ? s->mincpus : cpus;
+	uint64_t least = least_cpus(need, pick->node), units = cpus < least ? least : cpus;
 	units = units < gpu_cpus ? gpu_cpus : units;
 	if (need->exclusive)
 		return UINT64_MAX;
@@ -616,7 +648,7 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 		return p;
 	uint32_t cpus = cpus_free(need, n, r), end = cpus_given(need, n), each = task_cpus(need);
 	p.idle = end > r->cpus ? end - r->cpus : 0;
-	if (cpus == 0 || cpus < s->mincpus || cpus < each || !gres_fits(need, n, r) ||
+	if (cpus == 0 || cpus < least_cpus(need, n) || cpus < each || !gres_fits(need, n, r) ||
 	    (uint64_t)need->node_gpus * need->cpus_per_gpu > cpus)
 		return p;
 	uint32_t tasks = cpus / each;

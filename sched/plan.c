@@ -34,8 +34,7 @@ bool sch__behind(const struct sch_state *st, const struct sch_job *a, const stru
 	const struct sch_part *x = sch__first_part(st, a), *y = sch__first_part(st, b);
 	uint32_t tier_a = x ? sch__tier(x) : 0, tier_b = y ? sch__tier(y) : 0;
 	/* Of those in no queue as well, such as jobs that stand still. */
-	return tier_a != tier_b ? tier_a < tier_b
-				: sch__queue_key(a->priority, a->id) > sch__queue_key(b->priority, b->id);
+	return tier_a != tier_b ? tier_a < tier_b : sch__queue_key(st, a) > sch__queue_key(st, b);
 }
 
 int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p)

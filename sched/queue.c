@@ -1,8 +1,7 @@
 /* sched/queue.c: where jobs wait, and the ordered indexes of what is due. All derived from job rows.
  *
  * A pending job is in the queue of each partition it names unless it is held (priority 0) or waits for its
- * begin time (its reason says so). The order is priority downwards, then the id, which is the order of
- * submission because ids are never used twice. */
+ * begin time (its reason says so). The order is that of precedence.c. */
 #include "sched/errand.h"
 #include "sched/preempt.h"
 #include "sched/timeline.h"
@@ -10,11 +9,6 @@
 #include <assert.h>
 
 enum { PURGE_PER_SUBMISSION = 16 };
-
-uint64_t sch__queue_key(uint32_t priority, uint32_t id)
-{
-	return (uint64_t)(UINT32_MAX - priority) << 32 | id;
-}
 
 /* Reasons that a pass leaves alone when the job is behind a blocked one. */
 bool sch__reason_settled(uint32_t reason)
@@ -71,7 +65,7 @@ void sch__reason(struct sch_state *st, struct sch_job *j, uint32_t reason, const
 static void into_queues(struct sch_state *st, struct sch_job *j)
 {
 	struct sch_part *first = sch__first_part(st, j);
-	j->queue_key = sch__queue_key(j->priority, j->id);
+	j->queue_key = sch__queue_key(st, j);
 	j->queued = true;
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
 		struct sch_part *p = sch__part(st, j->shape->part[i]->text);

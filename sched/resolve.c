@@ -166,6 +166,8 @@ void sch__part_mem(const struct sch_state *st, const struct sch_part *p, enum sc
 	bool own = c->def_mem_cpu_mib || c->def_mem_node_mib;
 	uint64_t cpu = own ? c->def_mem_cpu_mib : g->def_mem_cpu_mib;
 	uint64_t node = own ? c->def_mem_node_mib : g->def_mem_node_mib;
+	if (!cpu && !node && !max && sch__since(st, SCH_LEVEL_PLACES))
+		cpu = c->max_mem_cpu_mib ? c->max_mem_cpu_mib : g->max_mem_cpu_mib;
 	if (cpu) {
 		*ret_kind = SCH_MEM_CPU;
 		*ret_mib = cpu;

@@ -98,6 +98,7 @@ void sch__cluster_pack(const struct sch_state *st, struct mu_buf *out)
 	SCH_SET(&row, cursor_tier, row.cursor_tier);
 	SCH_SET(&row, cursor_priority, row.cursor_priority);
 	SCH_SET(&row, cursor_part, row.cursor_part);
+	SCH_SET(&row, cursor_rank, row.cursor_rank);
 	SCH_SET(&row, probe, row.probe);
 	SCH_SET(&row, next_assoc_id, row.next_assoc_id);
 	SCH_SET(&row, next_qos_id, row.next_qos_id);

@@ -122,6 +122,7 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, mem_cpu_mib, j->mem_cpu_mib);
 	SCH_SET(row, submit_usec, j->submit_usec);
 	SCH_SET(row, eligible_usec, j->eligible_usec);
+	SCH_SET(row, accrue_usec, j->accrue_usec);
 	SCH_SET(row, start_usec, j->start_usec);
 	SCH_SET(row, end_usec, j->end_usec);
 	SCH_SET(row, last_sched_usec, j->last_sched_usec);
@@ -341,6 +342,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->mem_cpu_mib = row->mem_cpu_mib;
 	j->submit_usec = row->submit_usec;
 	j->eligible_usec = row->eligible_usec;
+	j->accrue_usec = row->accrue_usec;
 	j->start_usec = row->start_usec;
 	j->end_usec = row->end_usec;
 	j->last_sched_usec = row->last_sched_usec;

@@ -187,6 +187,7 @@ struct sch_job {
 	uint64_t mem_node_mib, mem_cpu_mib;
 	int64_t time_limit_sec, time_min_sec, deadline_usec;
 	int64_t submit_usec, eligible_usec, start_usec, end_usec, last_sched_usec, plan_start_usec;
+	int64_t accrue_usec; /* as in JobRow */
 	uint64_t submit_pos, end_pos;
 	uint64_t queue_key; /* while queued */
 	int64_t due_key;    /* where it lies in the due map; 0: nowhere */
@@ -623,7 +624,6 @@ void sch__het_ending(struct sch_ev *ev, struct sch_job *j);
 void sch__het_end_waiting(struct sch_ev *ev, struct sch_job *j, uint32_t state);
 
 /* queue.c */
-uint64_t sch__queue_key(uint32_t priority, uint32_t id);
 void sch__queue_in(struct sch_state *st,
 		   struct sch_job *j); /* by state, priority, reason: queue, begins or nowhere */
 void sch__queue_out(struct sch_state *st, struct sch_job *j);
@@ -722,6 +722,7 @@ struct sch_need { /* a shape in one partition */
 	bool careful;	   /* company matters: see sch__fit_in */
 	bool exact;	   /* SCH_LEVEL_PLACES holds */
 	uint32_t tasks_per_gpu; /* on each node; 0: any */
+	uint64_t max_mem_cpu, max_mem_node; /* MiB, where the job names its memory; 0: no bound */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;

@@ -87,12 +87,15 @@ static void tally_drop(struct sch_state *st, struct sch_spot *s)
 	sch__free(st, t, sizeof(*t));
 }
 
-static void add_submits(struct sch_state *st, struct sch_spot *v, uint32_t n, uint32_t size, int sign)
+static void add_submits(struct sch_state *st, struct sch_spot *v, uint32_t n, const struct sch_job *j,
+			int sign)
 {
+	uint32_t size = sch__job_size(j);
 	for (uint32_t i = 0; i < n; i++) {
 		struct sch_tally *t = tally_of(st, &v[i]);
 		assert(sign > 0 || t->submits >= size);
 		t->submits = sign > 0 ? t->submits + size : t->submits - size;
+		t->accruing += j->accrue_usec > 0 ? (uint32_t)sign : 0;
 		tally_drop(st, &v[i]);
 	}
 }
@@ -109,14 +112,14 @@ void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
 	struct sch_spot v[SCH_SPOTS];
 	const char *qos = sch__text(j->qos), *user = sch__text(j->who->user),
 		   *account = sch__text(j->account);
-	add_submits(st, v, sch__spots(st, j->assoc, qos, NULL, user, account, v), sch__job_size(j), sign);
+	add_submits(st, v, sch__spots(st, j->assoc, qos, NULL, user, account, v), j, sign);
 	for (uint32_t i = 0; i < j->shape->part_count && sch__since(st, SCH_LEVEL_LIMITS); i++) {
 		struct sch_qos *q = qos_of_part(st, j->shape->part[i]);
 		bool fresh = q && !sch__same(q->row->name, qos);
 		for (uint32_t k = 0; k < i && fresh; k++)
 			fresh = q != qos_of_part(st, j->shape->part[k]);
 		if (fresh)
-			add_submits(st, v, qos_spots(q, user, account, v), sch__job_size(j), sign);
+			add_submits(st, v, qos_spots(q, user, account, v), j, sign);
 	}
 }
 
@@ -146,6 +149,24 @@ static void tally_pace(struct sch_tally *t, const struct sch_demand *d, uint32_t
 	}
 }
 
+/* The Ith node of D; NULL where that is not known. */
+static const char *node_of(const struct sch_demand *d, int64_t i)
+{
+	return d->rows ? d->rows[i]->node : d->allocs ? d->allocs[i].name->text : NULL;
+}
+
+/* Adds SIGN to the count under KEY, of which 0 is no entry. True when the entry came or went. */
+static bool bump(struct mu_map *map, const void *key, size_t len, int sign)
+{
+	intptr_t was = (intptr_t)mu_map_get(map, key, len);
+	assert(was + sign >= 0);
+	if (was + sign)
+		mu_map_put(map, key, len, (void *)(was + sign));
+	else
+		mu_map_del(map, key, len);
+	return !was || !(was + sign);
+}
+
 static void tally_add(struct sch_state *st, struct sch_tally *t, const struct sch_demand *d, uint32_t factor,
 		      int64_t end, int sign)
 {
@@ -160,9 +181,34 @@ static void tally_add(struct sch_state *st, struct sch_tally *t, const struct sc
 		t->item[i].used += sign * d->v[i];
 		assert(t->item[i].used >= 0);
 	}
+	for (int64_t i = 0; i < d->v[SCH_TRES_NODE]; i++)
+		bump(&t->nodes, node_of(d, i), strlen(node_of(d, i)), sign);
 	tally_pace(t, d, factor, end, sign);
 	assert(sign > 0 || t->jobs > 0);
 	t->jobs += (uint32_t)sign;
+}
+
+void sch__tally_sum(struct sch_state *st, struct sch_tally *to, const struct sch_tally *from)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	to->accruing += from->accruing;
+	to->jobs += from->jobs;
+	to->submits += from->submits;
+	if (from->count > to->count) {
+		to->item = sch__grow(st, to->item, to->count * sizeof(to->item[0]),
+				     from->count * sizeof(to->item[0]));
+		to->count = from->count;
+	}
+	for (uint32_t i = 0; i < from->count; i++) {
+		to->item[i].used += from->item[i].used;
+		to->item[i].rate += from->item[i].rate;
+		to->item[i].end += from->item[i].end;
+		to->item[i].still += from->item[i].still;
+	}
+	for (void *jobs = mu_map_seek(&from->nodes, NULL, 0, 0, &key, &len); jobs;
+	     jobs = mu_map_seek(&from->nodes, key, len, 1, &key, &len))
+		bump(&to->nodes, key, len, (int)(intptr_t)jobs);
 }
 
 /* What the start fixes: it must be the same when the job leaves. */
@@ -293,6 +339,64 @@ const struct sch_tally *sch__extra_of(const struct sch_extra *extra, const struc
 	return mu_map_get(&extra->tally, key, len);
 }
 
+/* The nodes of a pass's tally lie beside it in the pass's map. */
+static size_t node_key(const struct sch_tally *more, const char *node, uint8_t key[SCH_KEY_MAX])
+{
+	return extra_key(&(struct sch_spot){.kind = 'N', .id = more->serial, .name = node}, key);
+}
+
+static bool runs_on(const struct sch_spot *s, const char *node)
+{
+	return s->tally && mu_map_get(&s->tally->nodes, node, strlen(node));
+}
+
+int64_t sch__nodes_with(const struct sch_extra *extra, const struct sch_spot *s, const struct sch_demand *d)
+{
+	const struct sch_tally *more = sch__extra_of(extra, s);
+	int64_t sum = (int64_t)(s->tally ? s->tally->nodes.count : 0) + (more ? more->new_nodes : 0) +
+		      d->v[SCH_TRES_NODE];
+	uint8_t key[SCH_KEY_MAX];
+	for (int64_t i = 0; i < d->v[SCH_TRES_NODE] && node_of(d, i); i++)
+		sum -= runs_on(s, node_of(d, i)) ||
+		       (more && mu_map_get(&extra->tally, key, node_key(more, node_of(d, i), key)));
+	return sum;
+}
+
+/* Sets the nodes whose names follow the SKIP bytes of PREFIX in keys of MAP. */
+static void named_in(const struct sch_state *st, const struct mu_map *map, const uint8_t *prefix, size_t skip,
+		     struct mu_bits *ret)
+{
+	const uint8_t *key = prefix;
+	size_t len = skip;
+	while (mu_map_seek(map, key, len, 1, &key, &len) && memcmp(key, prefix, skip) == 0) {
+		const struct sch_node *n = mu_map_get(&st->node_by_name, key + skip, len - skip);
+		if (n)
+			mu_bits_set(ret, n->rank);
+	}
+}
+
+void sch__nodes_of(const struct sch_state *st, const struct sch_extra *extra, const struct sch_spot *s,
+		   struct mu_bits *ret)
+{
+	const struct sch_tally *more = sch__extra_of(extra, s);
+	uint8_t prefix[SCH_KEY_MAX] = {0};
+	if (s->tally)
+		named_in(st, &s->tally->nodes, prefix, 0, ret);
+	if (more)
+		named_in(st, &extra->tally, prefix, node_key(more, NULL, prefix), ret);
+}
+
+static void note_nodes(struct sch_extra *extra, struct sch_tally *more, const struct sch_spot *s,
+		       const struct sch_demand *d, int sign)
+{
+	uint8_t key[SCH_KEY_MAX];
+	for (int64_t i = 0; i < d->v[SCH_TRES_NODE] && s->caps->count; i++) {
+		const char *node = node_of(d, i);
+		if (!node || (!runs_on(s, node) && bump(&extra->tally, key, node_key(more, node, key), sign)))
+			more->new_nodes += (uint32_t)sign;
+	}
+}
+
 void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 		     const struct sch_demand *d, int64_t limit_sec, int sign, struct sch_extra *extra)
 {
@@ -309,12 +413,14 @@ void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const 
 		if (!t) {
 			t = mu_arena_alloc(extra->arena, sizeof(*t));
 			memset(t, 0, sizeof(*t));
+			t->serial = extra->tallies++;
 			t->count = SCH_TRES_MAX;
 			t->item = mu_arena_alloc(extra->arena, SCH_TRES_MAX * sizeof(t->item[0]));
 			memset(t->item, 0, SCH_TRES_MAX * sizeof(t->item[0]));
 			mu_map_put(&extra->tally, key, len, t);
 		}
 		t->jobs += (uint32_t)sign;
+		note_nodes(extra, t, &v[i], d, sign);
 		for (uint32_t k = 0; k < st->accounts.tres_count; k++) {
 			t->item[k].used += sign * d->v[k];
 			t->item[k].end += (__int128)end * sign * d->v[k];

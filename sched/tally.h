@@ -30,6 +30,11 @@ uint32_t sch__spots(const struct sch_state *st, uint32_t assoc, const char *qos,
 uint32_t sch__run_spots(const struct sch_state *st, const struct sch_job *j, struct sch_spot *v);
 /* What a pass has given at S; NULL: nothing. */
 const struct sch_tally *sch__extra_of(const struct sch_extra *extra, const struct sch_spot *s);
+/* A node counts once for a group, however many of its jobs run there. How many S would have with D, of which
+ * all are new where they are not known yet; and which it has. EXTRA may be NULL. */
+int64_t sch__nodes_with(const struct sch_extra *extra, const struct sch_spot *s, const struct sch_demand *d);
+void sch__nodes_of(const struct sch_state *st, const struct sch_extra *extra, const struct sch_spot *s,
+		   struct mu_bits *ret);
 
 /* Gives numbers to the devices of the running J, limited or not: a limit may come while they are held. */
 void sch__demand_know(struct sch_state *st, const struct sch_job *j);

@@ -85,7 +85,7 @@ static void top(struct sch_ev *ev, struct sch_job *j, const uint32_t *done, size
 	be_nicer(ev, j, -own);
 	for (size_t i = 0; i < count; i++)
 		be_nicer(ev, passed[i], way / 2);
-	if (sch__queue_key(j->priority, j->id) > passed[0]->queue_key) /* Priorities end at 1. */
+	if (sch__queue_key(ev->st, j) > passed[0]->queue_key) /* Priorities end at 1. */
 		be_nicer(ev, j, -((int64_t)passed[0]->priority - j->priority + 1));
 }
 

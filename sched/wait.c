@@ -453,6 +453,9 @@ int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *a
 	SCH_SET(row, pos, st->cluster->entries);
 	SCH_SET(row, now_usec, st->cluster->now_usec);
 	SCH_SET(row, eligible_usec, j->eligible_usec);
+	if (sch__first_part(st, j))
+		SCH_SET(row, precedence,
+			(uint64_t)sch__tier(sch__first_part(st, j)) << 32 | sch__preempt_rank(st, j));
 	SCH_SET(row, priority, j->priority);
 	SCH_SET(row, time_limit_sec, j->time_limit_sec);
 	SCH_SET(row, held_by_admin, j->held_by_admin);

@@ -275,6 +275,9 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply);
 void ctl_req_fail(struct ctl *c, struct ctl_req *req, int code, const char *text); /* the same with a refusal */
 int ctl_conf_fits(const Mu__Config *config, struct mu_err *err); /* 0, or MU_ELIMIT with the sentence */
 void ctl_req_dispatch(struct ctl *c, struct ctl_req *req); /* core thread: takes REQ */
+/* Puts into the log that OF (borrowed) was asked for, or DENIED, where it is an act of asked.c. Any thread.
+ */
+void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied);
 void ctl_req_retry_waiting(struct ctl *c);
 void ctl_req_send_slice(struct ctl *c); /* of the first of those that are sending */
 void ctl_blob_committed(struct ctl *c, struct mu_view blob); /* need not be proposed again, for a while */

@@ -10,6 +10,7 @@ static bool is_denied_act(const Mu__Event *event, int code)
 	switch (event->kind_case) {
 	case MU__EVENT__KIND_NODE_UPDATE:
 		return code == MU_EUSER;
+	case MU__EVENT__KIND_ASKED:
 	case MU__EVENT__KIND_PARTITION_UPDATE:
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 	case MU__EVENT__KIND_RESERVATION_CHANGED:

@@ -157,6 +157,7 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	code = ctl_rights(req->author, req->request, &err);
 	if (code) {
 		atomic_fetch_add(&c->n.refused_admit, 1);
+		ctl_asked(c, req, true);
 		ctl_req_fail(c, req, code, err.text);
 		return;
 	}

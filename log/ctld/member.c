@@ -247,6 +247,7 @@ void ctl_member(struct ctl *c, struct ctl_req *req)
 		ctl_ping(c, req);
 		return;
 	}
+	ctl_asked(c, req, !req->author->operator_);
 	if (!req->author->operator_) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 		return;
@@ -295,6 +296,8 @@ static void make_token(struct ctl *c, struct ctl_req *req, const char *arg)
 	int64_t now = ctl_wall_usec(c), sec = *arg ? strtoll(arg, &end, 10) : TOKEN_SEC;
 	uint32_t uid = *end == ' ' ? (uint32_t)strtoul(end + 1, &end, 10) : req->author->uid;
 
+	if (c->keys.tokens && uid != req->author->uid)
+		ctl_asked(c, req, !req->author->operator_);
 	if (!c->keys.tokens) {
 		ctl_req_fail(c, req, MU_EDISABLED, "Tokens are off; AuthAltTypes=auth/jwt in the controllers' muster.conf turns them on");
 	} else if (!req->author->has_uid || !strcmp(req->author->verifier, "token")) {
@@ -319,7 +322,10 @@ void ctl_control(struct ctl *c, struct ctl_req *req)
 
 	if (!strcmp(verb, "token")) {
 		make_token(c, req, arg);
-	} else if (!req->author->operator_) {
+		return;
+	}
+	ctl_asked(c, req, !req->author->operator_);
+	if (!req->author->operator_) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);
 	} else if (!strcmp(verb, "setdebug")) {
 		if (diag_level_parse(arg, &level)) {

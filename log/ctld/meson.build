@@ -2,7 +2,7 @@
 musterd_deps = [sched_dep, query_dep, replica_dep, wire_dep, wire_server_dep, proto_dep, uv_dep, threads_dep]
 musterd_exe = executable('musterd', files('entry_fold.c', 'follow.c', 'follow_log.c'),
   files('main.c', 'setup.c', 'core.c', 'reply.c', 'request.c', 'resolve.c', 'propose.c', 'decide.c', 'denied.c', 'clock.c', 'stamp.c', 'poll.c', 'edge.c', 'rights.c', 'trace.c', 'nodekeys.c', 'line.c', 'read.c',
-        'project.c', 'snapshot.c', 'member.c', 'disk.c', 'gauges.c', 'post.c', 'backup.c', 'keep.c', 'base.c', 'pass.c'),
+        'project.c', 'snapshot.c', 'member.c', 'disk.c', 'gauges.c', 'post.c', 'asked.c', 'backup.c', 'keep.c', 'base.c', 'pass.c'),
   dependencies: musterd_deps,
   include_directories: root_inc,
   install: true, install_dir: get_option('sbindir'))

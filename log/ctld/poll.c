@@ -329,20 +329,29 @@ void ctl_poll_changes(struct ctl *c, const struct sch_changes *changes)
 
 /* ---- waiting for a job ---- */
 /* The row that answers for a job; for an array one that has not ended, as long as there is one. */
-static const Mu__JobRow *waited_for(struct ctl *c, uint32_t id)
+static const Mu__JobRow *waited_for(struct ctl *c, const Mu__WaitAsk *ask)
 {
-	const Mu__JobRow *job = sch_array_job(c->st, id);
+	if (ask->has_task)
+		return sch_task(c->st, ask->job, ask->task);
+	const Mu__JobRow *job = sch_array_job(c->st, ask->job);
 
-	return job ? job : sch_job(c->st, id);
+	return job ? job : sch_job(c->st, ask->job);
 }
 
 static bool wait_over(struct ctl *c, const struct ctl_wait *w)
 {
+	const Mu__WaitAsk *ask = w->req->request->wait;
+	bool start = w->until == 2 || w->until == MU_WAIT_READY;
 	struct sch_array_counts array;
 
-	if (sch_array_counts(c->st, w->job, &array)) /* Asked often: its rows are looked at only for the answer. */
-		return !(array.waiting + array.active) || ((w->until == 2 || w->until == MU_WAIT_READY) && array.waiting < array.tasks);
-	const Mu__JobRow *job = sch_job(c->st, w->job);
+	if (w->until == 3 && w->state == JOB_PENDING && w->job < sch_cluster(c->st)->next_job_id)
+		return true; /* Every job has been. */
+	if (!ask->has_task &&
+	    sch_array_counts(c->st, w->job,
+			     &array)) /* Asked often: its rows are looked at only for the answer. */
+		return !(array.waiting + array.active) || (start && array.waiting < array.tasks) ||
+		       (w->until == 3 && w->state == JOB_RUNNING && array.active);
+	const Mu__JobRow *job = waited_for(c, ask);
 	if (!job)
 		return w->job < sch_cluster(c->st)->next_job_id || ctl_mono_msec() >= w->unknown_msec;
 	if (mu_job_state_ended(job->state))
@@ -355,7 +364,7 @@ static bool wait_over(struct ctl *c, const struct ctl_wait *w)
 
 static void wait_answer(struct ctl *c, struct ctl_wait *w)
 {
-	const Mu__JobRow *job = waited_for(c, w->job);
+	const Mu__JobRow *job = waited_for(c, w->req->request->wait);
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__JobRow copy;
 
@@ -386,7 +395,7 @@ static void wait_answer(struct ctl *c, struct ctl_wait *w)
 void ctl_wait_add(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__WaitAsk *ask = req->request->wait;
-	const Mu__JobRow *job = waited_for(c, ask->job);
+	const Mu__JobRow *job = waited_for(c, ask);
 	struct ctl_wait *w;
 
 	if (!sch_founded(c->st)) {

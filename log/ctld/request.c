@@ -391,6 +391,8 @@ static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *even
 	Mu__Event kept = *event;
 	uint8_t nonce[16];
 
+	if (code == MU_EPERM)
+		ctl_asked(c, req, true);
 	if (c->disk_low || !ctl_denied_keep(&c->denied, event, code, ctl_mono_msec())) {
 		refuse(c, req, code, err);
 		return;
@@ -550,6 +552,7 @@ static void lead_update(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 static bool client_event(const Mu__Event *event)
 {
 	switch (event->kind_case) {
+	case MU__EVENT__KIND_ASKED: /* Only a controller gets it past rights.c. */
 	case MU__EVENT__KIND_JOB_HOLD:
 	case MU__EVENT__KIND_JOB_REQUEUE:
 	case MU__EVENT__KIND_JOB_TOP:

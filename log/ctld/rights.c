@@ -68,6 +68,8 @@ int ctl_rights(const Mu__Author *author, const Mu__Request *r, struct mu_err *er
 	case MU__REQUEST__ASK_REPORT:
 		return denied(err, "only nodes report");
 	case MU__REQUEST__ASK_EVENT: /* Who enrolls a key is that node, and gets the keys of its jobs. */
+		if (r->event->event && r->event->event->kind_case == MU__EVENT__KIND_ASKED)
+			return denied(err, "only a controller says what it was asked");
 		if (!r->event->event || r->event->event->kind_case != MU__EVENT__KIND_NODE_ENROLLED)
 			return 0;
 		break;

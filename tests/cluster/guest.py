@@ -16,8 +16,8 @@ sys.dont_write_bytecode = True
 from harness import TOP, Skip, wait_until  # noqa: E402
 
 VIRTIOFSD = "/usr/lib/qemu/virtiofsd"
-MODULES = ("virtio_ring", "virtio", "virtio_pci_modern_dev", "virtio_pci_legacy_dev", "virtio_pci", "virtio_blk", "fuse", "virtiofs", "overlay", "loop",
-           "llc", "stp", "bridge", "veth")
+MODULES = ("virtio_ring", "virtio", "virtio_pci_modern_dev", "virtio_pci_legacy_dev", "virtio_pci", "virtio_blk", "fuse", "virtiofs", "overlay", "dummy",
+           "loop", "tun", "autofs4", "vsock")  # The devices of these stand in for GPUs.
 HANDED_ON = ("MUSTER_", "ASAN_", "UBSAN_")
 ENDED = "guest: exit code "
 QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
@@ -49,6 +49,7 @@ mount -t proc proc /new/proc
 mount -t sysfs sys /new/sys
 mount -t cgroup2 cgroup2 /new/sys/fs/cgroup
 ip link set lo up
+ifconfig dummy0 192.0.2.1 up  # It leads nowhere; OpenMPI does not use loopback.
 hostname localhost
 cp /work /new/run/work
 exec switch_root /new /bin/bash /run/work

@@ -1,4 +1,5 @@
 """An administrator's words do what they say and no more, or are refused."""
+import json
 import os
 
 from harness import USER, check, equal, test
@@ -87,3 +88,26 @@ def test_admin_sprio_sorts(t):
         c.sbatch("--nice=%d" % nice, "--wrap", "true", user=USER)
     equal(c.run("sprio", "-h", "-o", "%N", "--sort=u,-N").ok().out.split(), ["100", "20", "9"], "by user, then nice downwards")
     c.run("sprio", "--sort=z").refused("Invalid sort")
+
+
+@test()
+def test_admin_inherited(t):
+    """What an account gains or loses reaches those below it, and listings say what holds."""
+    c = t.cluster(controllers=1, nodes=3)
+    for line in ("add qos high,short,extra", "add account lab", "add user bin,sys account=lab", "modify account lab set qos+=high maxjobs=2 maxjobsaccrue=4",
+                 "modify user bin set qos+=short", "modify account lab set qos-=high", "modify account lab set qos+=extra"):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+    show = ["sacctmgr", "-nP", "show", "assoc", "user=bin,sys", "format=user,qos,maxjobs,maxjobsaccrue"]
+    equal(c.run(*show).ok().out.split(), ["bin|normal,short,extra|2|4", "sys|normal,extra|2|4"], "the users")
+    equal(c.run(*show, "woplimits").ok().out.split()[0], "bin|normal,short,extra||", "their own limits")
+    c.run("sacctmgr", "-i", "modify", "user", "sys", "set", "defaultqos=short").refused("no access")
+    said = c.run("scontrol", "--json", "show", "assoc_mgr", "users=bin", "flags=assoc").ok().out
+    equal([a["user"] for a in json.loads(said)["assoc"]], ["bin"], "assoc_mgr of one user")
+    equal(json.loads(c.run("muster", "config", "diff", "--json").ok().out)["differences"], [], "the file beside the cluster")
+    top = c.sbatch("--priority=top", "-W", "-G1", "-o", "/dev/null", "--wrap", "sbatch -W -o inner --wrap env")
+    equal(c.run("sacct", "-nXP", "-j", top, "-o", "Priority").ok().out, "4294967293\n", "--priority=top")
+    check("VISIBLE_DEVICES=0" not in c.read("inner") and "SLURM_JOB_GPUS" not in c.read("inner"), "a job has the GPUs of the one that submitted it")
+    c.wait_idle()
+    c.run("scontrol", "create", "reservation=r", "start=now", "duration=5", "users=bin", "tres=gres/gpu=3").ok()
+    check("Nodes=n[1-2] " in c.run("scontrol", "show", "reservation").ok().out, "three GPUs are not two nodes")
+    c.run("scontrol", "create", "reservation=s", "start=now", "duration=5", "users=bin", "tres=gres/gpu:test=3").refused("busy")

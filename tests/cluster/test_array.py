@@ -107,3 +107,18 @@ def test_array_million(t):
     c.run("scancel", job, user=USER).ok()
     wait_until("all is over", 20, lambda: not ids(c))
     equal(c.run("sacct", "-XnP", "-j", job, "-s", "CA", "-o", "JobID").ok().out.split(), ["%d_[51-1000000]" % job], "the cancelled tasks")
+
+
+@test()
+def test_array_waited_for(t):
+    """muster wait follows one task out of the row in which it waits, and an array is as bad as its worst task."""
+    c = t.cluster(controllers=1, nodes=1)
+    job = c.sbatch("--array=1-4%1", "-o", "/dev/null", "--wrap", "until [ -e go ]; do sleep 0.1; done; sleep 0.3; [ $SLURM_ARRAY_TASK_ID != 2 ]")
+    equal(c.run("muster", "wait", job, "--state", "running").ok().out, "RUNNING\n", "the array")
+    equal(c.run("muster", "wait", "%d_3" % job, "--timeout", "0").code, 2, "a task that waits")
+    c.run("muster", "wait", "%d_9" % job).refused("Invalid job id")
+    c.run("muster", "wait", job, "--timeout", "soon").refused("soon")
+    c.script("", "go")
+    seen = [c.run("muster", "wait", "%d%s" % (job, task)).out.strip() for task in ("_3", "_2", "", "_4")]
+    equal(seen, ["COMPLETED", "FAILED", "FAILED", "COMPLETED"], "tasks 3 and 2, all, and the last")
+    check('"FAILED"' in c.run("muster", "wait", job, "--json").out, "--json has no state")

@@ -3,7 +3,7 @@ import glob
 import os
 import subprocess
 
-from harness import USER, check, equal, local, test, wait_until
+from harness import USER, Skip, check, equal, local, test, wait_until
 from test_steps import job_of, settle
 
 
@@ -35,6 +35,7 @@ def test_prologs(t):
     open(log, "w").close()
     job = c.sbatch("-N2", "-o", "out", "--wrap", "echo script >>%s; srun true" % os.path.join(c.home, "said"), user=USER)
     equal(settle(c, job), ("COMPLETED", "0:0"), "a job between prolog and epilog")
+    wait_until("its epilogs", 30, lambda: not c.run("squeue", "-h").ok().out)
     lines = [line.split() for line in open(log).read().splitlines()]
     for name in ("n1", "n2"):
         equal([line for line in lines if line[3] == name], [["prolog", str(job), USER, name, "prolog_slurmd", "0"],
@@ -82,6 +83,7 @@ def test_controller_programs(t):
     wait_until("the prolog to begin again with its agent", 30, lambda: len(open(log).read().splitlines()) == 2)
     open(gate, "w").close()
     equal(settle(c, job), ("FAILED", "3:0"), "the job")
+    wait_until("its epilogs", 30, lambda: not c.run("squeue", "-h").ok().out)
     lines = [line.split() for line in open(log).read().splitlines()]
     equal(lines[1:], [["prolog", str(job), USER, "n[1-2]", "prolog_slurmctld", "root"], ["epilog", str(job), USER, "n[1-2]", "epilog_slurmctld", "root", "3:0"]],
           "what the programs were told")
@@ -145,12 +147,9 @@ def test_unkillable(t):
     write(os.path.join(t.dir, "called"), "#!/bin/sh\necho $SLURM_JOB_ID >%s/called.out\n" % t.dir)
     job = c.sbatch("-o", "none", "--wrap", "sleep 300", user=USER)
     where = "/sys/fs/cgroup/freezer/muster_%s/n1" % c.c["name"]
-    v2 = not os.path.isdir("/sys/fs/cgroup/freezer")
-    if v2:
-        where = "/sys/fs/cgroup/muster_%s/n1" % c.c["name"]
+    if not os.path.isdir("/sys/fs/cgroup/freezer"):
+        raise Skip("under cgroup v2 SIGKILL ends frozen processes too")
     wait_until("the job to run", 30, lambda: glob.glob(where + "/job_%d_1/step_batch" % job) and c.states(job)[job][0] == "RUNNING")
-    if v2:
-        return  # there SIGKILL ends frozen processes too
     with open(where + "/freezer.state", "w") as f:
         f.write("FROZEN")
     try:

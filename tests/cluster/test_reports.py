@@ -185,3 +185,26 @@ def test_planned_down(t):
     whole = [int(n) for n in amounts(c, "cluster", "utilization", "format=allocated,planneddown,down,idle,planned,reported")[0]]
     check(whole[0] >= 2 and sum(whole[:5]) == whole[5], "the cluster's line is %s", whole)
     equal(whole[1], kept["a"] // 2 - whole[0], "planned down")
+
+
+@test()
+def test_devices_unused(t):
+    """Each GPU that a job holds is used only while a step has it; a node reports the size that it had at the time."""
+    c = t.cluster(controllers=1, nodes=2)
+    job = c.sbatch("-N2", "--gres=gpu:2", "-o", "/dev/null", "--wrap", "srun --gres=gpu:1 sleep 2; srun -N1 -n1 -wn2 --gres=gpu:2 sleep 2; sleep 1")
+    c.wait_ended(job)
+    whole, both, second = (int(c.run("sacct", "-nP", "-o", "ElapsedRaw", "-j", "%d%s" % (job, step)).ok().out.split()[0]) for step in ("", ".0", ".1"))
+    window = ["start=now-1hour", "end=" + c.run("sacct", "-nXP", "-o", "End", "-j", job).ok().out.strip()]
+
+    def shown(name, columns):
+        return c.run("sreport", "-nP", "-t", "seconds", "cluster", name, "format=" + columns, *window).ok().out.split()
+    unused = {"n1/0": whole - both, "n1/1": whole, "n2/0": whole - both - second, "n2/1": whole - second}
+    equal(shown("UtilizationByDevice", "device,used,unused"), ["%s|%d|%d" % (name, whole, sec) for name, sec in unused.items()], "each device")
+    equal(shown("UnusedDevices", "used,unused"), ["%d|%d" % (4 * whole, sum(unused.values()))], "all of them")
+    before, path = shown("Utilization", "reported"), os.path.join(c.dir, "muster.conf")
+    text = open(path).read()
+    with open(path, "w") as f:
+        f.write(text.replace("CPUs=4", "CPUs=2"))
+    c.run("scontrol", "reconfigure").ok()
+    equal(c.run("sinfo", "-ho", "%c").ok().out, "2\n", "CPUs of a node")
+    equal(shown("Utilization", "reported"), before, "what was reported before the nodes became smaller")

@@ -8,7 +8,7 @@ import struct
 import time
 
 import wire
-from harness import equal, test
+from harness import equal, test, wait_until
 from wire import field, fields, one
 
 SUBMIT, KILL, QUERY, WAIT, REPORT = 10, 11, 20, 23, 42
@@ -82,7 +82,25 @@ def test_operator_by_row(t):
     c.run("sacctmgr", "-i", "add", "user", "daemon", "account=root", "adminlevel=operator").ok()
     c.run("scontrol", "reconfigure", user="daemon").refused("permission denied")
     c.run("muster", "node", "enroll", "n1", os.path.join(c.dir, "keys", "cluster.pub"), user="daemon").refused("permission denied")
+    c.run("scontrol", "update", "nodename=n1", "weight=3", user="daemon").refused()
+    c.run("sacctmgr", "-i", "modify", "user", "daemon", "set", "adminlevel=admin").ok()
+    c.run("scontrol", "update", "nodename=n1", "weight=3", user="daemon").ok()
     for user, jobs, partitions in (("nobody", [], []), ("daemon", [str(job)], ["debug"])):
         equal(c.run("squeue", "-ho", "%i", user=user).out.split(), jobs, "jobs for " + user)
         equal(c.run("sinfo", "-ho", "%R", user=user).out.split(), partitions, "partitions for " + user)
     c.sbatch("-H", "--wrap", "true", user="nobody")
+
+
+@test()
+def test_acts_kept(t):
+    """What is no event of its own is among the acts all the same, done or denied."""
+    c = t.cluster(nodes=1)
+    job = c.sbatch("-H", "--wrap", "true", user="nobody")
+    key = c.script(open(os.path.join(c.dir, "keys", "cluster.pub")).read(), "key")
+    for words in (("scontrol", "reconfigure"), ("scontrol", "suspend", job), ("scontrol", "setdebug", "debug"), ("muster", "controller", "remove", "c2"),
+                  ("muster", "node", "enroll", "n1", key)):
+        c.run(*words, user="nobody").refused()
+    c.run("scontrol", "setdebug", "info").ok()
+    c.run("muster", "controller", "transfer", next(name for name in c.controllers() if name != c.leader())).ok()
+    want = {"nobody denied " + word for word in ("reconfigure", "suspend", "setdebug", "controller", "key")} | {"root asked setdebug", "root asked controller"}
+    wait_until("the acts", 30, lambda: want <= {" ".join(line.split()[2:5]) for line in c.run("muster", "audit", "acts").out.splitlines()})

@@ -188,9 +188,6 @@ def test_undo(t):
     check(qos() != was, "the QOS is as it was")
     undo(c, last(c, "accounts_changed"), "QOS normal", "max_jobs_user", "max_tres_job", "priority")
     equal(qos(), was, "the QOS after the undo")
-    c.run("sacctmgr", "-i", "add", "account", "bio").ok()
-    done = c.run("muster", "undo", last(c, "accounts_changed"), "--plan")
-    check(done.code == 1 and "remove it with sacctmgr" in done.out, "of an addition it says %r", done.out)
     path = os.path.join(c.dir, "muster.conf")
     text = open(path).read()
     with open(path, "w") as f:
@@ -227,3 +224,27 @@ def test_whatif_spared(t):
     said = told(c, "--set", "PreemptMode=OFF")
     other = said["all"]["what_if"]
     check(said["assumed"] == 1 and (other["waiting"] == 1 or other["wait_p99"] > 200), "the urgent job does not wait: %s", said)
+
+
+@test()
+def test_undo_accounts(t):
+    """Whatever sacctmgr adds, sets or removes, and an update of a job, is as before when it is undone."""
+    c = t.cluster(controllers=1, nodes=1)
+
+    def shown():
+        return [sorted(c.run("sacctmgr", "-nP", "show", *words.split()).ok().out.splitlines()) for words in ("assoc tree", "qos", "user", "account withcoord")]
+    for line in ("add qos low maxwall=5", "add qos high preempt=low flags=denyonlimit", "add account bio qos=low,high maxjobs=3", "add account lab parent=bio",
+                 "add user nobody,daemon account=lab fairshare=7 defaultqos=low", "add coordinator account=bio names=nobody"):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+    was = shown()
+    for line in ("add account chem", "add user bin account=bio", "add user nobody account=bio", "add qos more", "modify user daemon set adminlevel=operator",
+                 "modify account lab set parent=root description=x", "modify qos low set preemptmode=cancel preemptexempttime=5",
+                 "add coordinator account=lab names=daemon", "delete qos low", "delete qos high", "delete user nobody", "delete user daemon account=lab"):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+        check(shown() != was, "%s changed nothing", line)
+        steps = json.loads(c.run("muster", "undo", c.run("muster", "audit", "acts").ok().out.splitlines()[-1].split()[0], "--apply", "--json").ok().out)["steps"]
+        equal(shown(), was, "after %s and %s" % (line, steps))
+    job = c.sbatch("-H", "-t10", "--wrap", "true")
+    c.run("scontrol", "update", "jobid=%d" % job, "timelimit+=40", "comment=oops", "numcpus=2").ok()
+    undo(c, last(c, "job_update"), "time_limit_sec", "comment")
+    equal(c.run("squeue", "-ho", "%l %k %C").ok().out, "10:00 (null) 1\n", "the job")
