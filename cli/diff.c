@@ -36,7 +36,8 @@ static const struct what {
 	{                         \
 		__VA_ARGS__, NULL \
 	}
-    {MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, "job", NULL},
+    {MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, "job",
+     NOISE("asked.time_limit_sec", "asked.account", "asked.qos", "asked.partition")},
     {MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, "node", NULL},
     {MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, "partition", NOISE("order")},
     {MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, "reservation", NOISE("idle")},
@@ -60,6 +61,9 @@ static void job_lines(const Mu__JobRow *j, struct mu_buf *out)
 		mu_buf_printf(out, "nodes = %s\n", j->node_list);
 	mu_buf_printf(out, "partition = %s\ntime_limit_sec = %" PRId64 "\nrestarts = %u\n",
 		      j->partition ? j->partition : "", j->time_limit_sec, j->restarts);
+	mu_buf_printf(out, "account = %s\nqos = %s\n", j->account ? j->account : "", j->qos ? j->qos : "");
+	if (j->spec)
+		cli_dump_lines(&j->spec->base, "asked.", out);
 }
 
 static void node_lines(const Mu__NodeRow *n, struct mu_buf *out)
@@ -208,7 +212,8 @@ static size_t print_whole(const struct what *w, const struct thing *t, char sign
 	printf("%c %s%s%s", sign, w->word, *t->name ? " " : "", t->name);
 	for (size_t i = 0;
 	     i < t->lines && (w->what == MU__WHAT__WHAT_JOBS || w->what == MU__WHAT__WHAT_NODES); i++)
-		printf("%s %s", i ? "," : ":", t->line[i]);
+		if (strncmp(t->line[i], "asked.", 6) != 0)
+			printf("%s %s", i ? "," : ":", t->line[i]);
 	printf("%s\n", t->passed ? " (came and went)" : "");
 	return 1;
 }

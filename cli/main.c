@@ -1,4 +1,5 @@
 /* cli/main.c: the multi-call program. Its name, or as "muster" its first word, says which command it is. */
+#include <fcntl.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -92,6 +93,15 @@ static int run(const char *name, int argc, char **argv, bool *ret_known)
 	return 1;
 }
 
+/* A socket must not come to be a standard stream that was closed. Reading these ends at once, writing fails.
+ */
+static void hold_streams(void)
+{
+	for (int fd = 0; fd < 3; fd++)
+		if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDONLY | O_CLOEXEC) < 0)
+			return;
+}
+
 int cli_main(int argc, char **argv)
 {
 	const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
@@ -100,6 +110,7 @@ int cli_main(int argc, char **argv)
 	bool known;
 	int rc;
 
+	hold_streams();
 	rc = run(name, argc - 1, argv + 1, &known);
 	if (known)
 		return rc;

@@ -140,6 +140,9 @@ static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nod
 		printf("%sTRES=cpu=%u", sep, cpus);
 	else
 		printf("%sTRES=(null)", sep);
+	if (r->gres)
+		printf(",gres/%s%s%s=%llu", r->gres->name, r->gres->type ? ":" : "",
+		       r->gres->type ? r->gres->type : "", (unsigned long long)r->gres->count);
 	printf("%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null) Watts=n/a", sep,
 	       names(a, r->user, r->n_user, r->deny_users), names(a, r->group, r->n_group, false),
 	       names(a, r->account, r->n_account, r->deny_accounts), or_null(r->licenses),
@@ -735,6 +738,13 @@ static int send(struct scontrol *s, Mu__ReservationChanged *change, Mu__Reply **
 	return cli_ask_done(s->cli, &request, ret, err);
 }
 
+bool scontrol_names_reservation(const char *word)
+{
+	size_t len = strcspn(word, "=");
+
+	return len >= 3 && word[len] && strncasecmp(word, "ReservationName", len) == 0;
+}
+
 int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, bool create)
 {
 	Mu__ReservationChanged event = MU__RESERVATION_CHANGED__INIT;
@@ -748,7 +758,7 @@ int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, 
 	event.has_create = 1;
 	event.create = create;
 	for (size_t i = 0; i < count; i++)
-		if (strncasecmp(words[i], "Reservation", 11) == 0 && strchr(words[i], '='))
+		if (scontrol_names_reservation(words[i]))
 			row.name = strchr(words[i], '=') + 1;
 	if (!create && row.name)
 		rc = find_old(&c, row.name);
@@ -756,7 +766,7 @@ int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, 
 		char *equals = strchr(words[i], '='), *key = words[i], sign = 0;
 		size_t len = equals ? (size_t)(equals - key) : strlen(key);
 
-		if (strncasecmp(key, "Reservation", 11) == 0 && equals)
+		if (scontrol_names_reservation(words[i]))
 			continue;
 		if (strcasecmp(key, "SKIP") == 0) {
 			if (create || count > 2)

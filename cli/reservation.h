@@ -14,5 +14,6 @@ int scontrol_show_reservations(struct scontrol *s, char **words, size_t count);
 int scontrol_show_licenses(struct scontrol *s, char **words, size_t count);
 int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, bool create);
 int scontrol_delete_reservation(struct scontrol *s, const char *name);
+bool scontrol_names_reservation(const char *word); /* ReservationName=X, down to Res=X */
 
 #endif

@@ -40,7 +40,11 @@ static void add(struct trail *t, int64_t usec, const char *what, const char *cau
 
 static void signal_words(const Mu__JobRow *j, struct mu_buf *out)
 {
-	mu_buf_printf(out, "signal %u (%s) for ", j->pending_signal, cli_signal_name((int)j->pending_signal));
+	if (!j->pending_signal)
+		mu_buf_str(out, "cancel for ");
+	else
+		mu_buf_printf(out, "signal %u (%s) for ", j->pending_signal,
+			      cli_signal_name((int)j->pending_signal));
 	if (j->signal_has_step)
 		mu_buf_printf(out, "step %u", j->signal_step);
 	else

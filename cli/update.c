@@ -320,7 +320,7 @@ static bool names_reservation(char **words, size_t count, bool create)
 	for (size_t i = 0; i < count; i++) {
 		if (strncasecmp(words[i], "job", 3) == 0 && !create)
 			return false;
-		named = named || (strncasecmp(words[i], "reservation", 11) == 0 && strchr(words[i], '='));
+		named = named || scontrol_names_reservation(words[i]);
 	}
 	return named;
 }
@@ -403,7 +403,7 @@ int scontrol_delete(struct scontrol *s, char **words, size_t count)
 	Mu__PartitionUpdate u = MU__PARTITION_UPDATE__INIT;
 	Mu__PartitionConf conf = MU__PARTITION_CONF__INIT;
 
-	if (count == 1 && strncasecmp(words[0], "reservation", 11) == 0 && strchr(words[0], '='))
+	if (count == 1 && scontrol_names_reservation(words[0]))
 		return scontrol_delete_reservation(s, strchr(words[0], '=') + 1);
 	if (count == 2 && !strchr(words[0], '=') &&
 	    strncasecmp(words[0], "reservation", strlen(words[0])) == 0)

@@ -78,6 +78,7 @@ static const struct job_key {
     {"ReqSockets", COUNT, 0, "sockets_per_node"},
     {"ReqThreads", COUNT, 0, "threads_per_core"},
     {"Requeue", YES_NO, 0, "requeue"},
+    {"Reservation", OPTION, OPT_reservation, NULL},
     {"ReservationName", OPTION, OPT_reservation, NULL},
     {"ResetAccrueTime", AGAIN, 0, NULL},
     {"Shared", YES_NO, 0, "oversubscribe"},

@@ -103,6 +103,11 @@ struct agent_step {
 	Mu__StepEnd *end; /* in ARENA */
 };
 
+/* How a job ended: its script or its salloc, and the worst of its steps. */
+struct agent_codes {
+	int32_t exit_code, exit_signal, derived;
+};
+
 struct agent_attempt {
 	struct agent_attempt *next;
 	struct mu_arena arena;
@@ -126,6 +131,7 @@ struct agent_attempt {
 	int64_t blob_since_usec;
 	uint32_t blob_failures;
 	uint32_t end_by_uid; /* who ended it */
+	struct agent_codes codes; /* as far as this node knows them */
 	bool steps_changed, report_sent, extern_told;
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */
@@ -423,6 +429,7 @@ void agent_errands_told(struct agent *a, bool done);
 /* Writes up to AGENT_ERRAND_ENV entries, made in ARENA; returns how many. */
 enum { AGENT_ERRAND_ENV = 8 };
 size_t agent_errand_env(const struct agent_errand *e, struct mu_arena *arena, char **env);
+size_t agent_codes_env(struct agent_codes codes, struct mu_arena *arena, char **env); /* likewise */
 
 /* agent_mail.c */
 /* The mail that ORDER wants, about a job that this node never had; texts are made in ARENA. SHOWN as for a program.

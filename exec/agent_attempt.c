@@ -210,6 +210,21 @@ static void tell_early(struct agent *a, struct agent_attempt *t)
 	t->early_told = false;
 }
 
+/* The job's first node knows them before the controllers do. */
+static void note_codes(struct agent_attempt *t)
+{
+	const struct agent_step *batch = batch_of(t);
+	if (!t->order->batch_host)
+		return;
+	t->codes.exit_code =
+	    batch && batch->end ? batch->end->exit_code : (int32_t)(t->record->release_code & 0xff);
+	t->codes.exit_signal =
+	    batch && batch->end ? batch->end->exit_signal : (int32_t)(t->record->release_code >> 8);
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		if (s != batch && s->end && s->end->exit_code > t->codes.derived)
+			t->codes.derived = s->end->exit_code;
+}
+
 /* True while the epilog runs, or is to be waited for. */
 static bool epilog_first(struct agent *a, struct agent_attempt *t)
 {
@@ -221,6 +236,7 @@ static bool epilog_first(struct agent *a, struct agent_attempt *t)
 		return false;
 	t->phase = EXE_ENDING;
 	t->record->has_epiloged = 1;
+	note_codes(t);
 	if (agent_prog_start(a, AGENT_EPILOG, t, program, &t->prog_running, &err)) {
 		t->record->epiloged = true;
 		t->record->drain = "Epilog error";
@@ -590,10 +606,13 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 		deliver(t, todo->order);
 		break;
 	case EXE_END:
-		if (todo->order)
-			agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);
-		else
+		if (!todo->order) {
 			agent_attempt_end(a, t, END_NO_SUCH_ATTEMPT, 0, true);
+			break;
+		}
+		t->codes = (struct agent_codes){todo->order->exit_code, todo->order->exit_signal,
+						todo->order->derived_code};
+		agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);
 		break;
 	case EXE_FORGET:
 		agent_attempt_forget(a, t);

@@ -191,8 +191,15 @@ size_t agent_errand_env(const struct agent_errand *e, struct mu_arena *arena, ch
 	if (o->errand == MU__ERRAND__ERRAND_PROLOG || o->errand == MU__ERRAND__ERRAND_MAIL_DEPEND)
 		return n;
 	env[n++] = mu_arena_printf(arena, "SLURM_JOB_STATE=%s", mu_job_state_long(o->state));
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_EXIT_CODE=%d", o->exit_code << 8 | o->exit_signal);
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_EXIT_CODE2=%d:%d", o->exit_code, o->exit_signal);
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_DERIVED_EC=%d", o->derived_code << 8);
+	return n + agent_codes_env((struct agent_codes){o->exit_code, o->exit_signal, o->derived_code}, arena,
+				   env + n);
+}
+
+size_t agent_codes_env(struct agent_codes codes, struct mu_arena *arena, char **env)
+{
+	size_t n = 0;
+	env[n++] = mu_arena_printf(arena, "SLURM_JOB_EXIT_CODE=%d", codes.exit_code << 8 | codes.exit_signal);
+	env[n++] = mu_arena_printf(arena, "SLURM_JOB_EXIT_CODE2=%d:%d", codes.exit_code, codes.exit_signal);
+	env[n++] = mu_arena_printf(arena, "SLURM_JOB_DERIVED_EC=%d", codes.derived << 8);
 	return n;
 }

@@ -90,6 +90,8 @@ static void make_env(const struct agent *a, const struct agent_attempt *t, struc
 	p->env[used++] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 	if (t && t->errand)
 		used += agent_errand_env(t->errand, &p->arena, p->env + used);
+	else if (t && p->kind == AGENT_EPILOG)
+		used += agent_codes_env(t->codes, &p->arena, p->env + used);
 	if (!t) {
 		p->env[used++] = mu_arena_printf(&p->arena, "SLURMD_NODENAME=%s", a->node);
 		p->env[used++] = mu_arena_printf(&p->arena, "SLURM_CLUSTER_NAME=%s", a->cluster);

@@ -89,14 +89,16 @@ void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 		MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 		const char *program = program_path(&s->arena, &s->order->task_prolog[i]);
 		int status = run(program, env, &out);
-		if (status != 0)
-			dprintf(2, "slurmstepd: error: task_prolog %s failed status=%d\n", program, status);
 		for (char *line = out.len ? (char *)out.data : NULL; line && *line;) {
 			char *end = line + strcspn(line, "\n");
 			bool more = *end != 0;
 			*end = 0;
 			obey(&s->arena, env, &room, line);
 			line = more ? end + 1 : end;
+		}
+		if (status != 0) {
+			dprintf(2, "slurmstepd: error: task_prolog %s failed status=%d\n", program, status);
+			_exit(1); /* This is the task's own process. */
 		}
 	}
 	plan->env = env;

@@ -128,7 +128,8 @@ static int add_living(struct living *w, struct mu_view row, const struct pick_jo
 	mu_buf_reset(&w->record);
 	uint8_t *copy = mu_buf_grow(&w->row, row.len);
 	w->row.len = pick_job_public(row, w->a->query->slim, copy);
-	if (mu_job_state_ended(job->state) && job->attempt && !pick_job_ran(job))
+	if ((job->state == JOB_PENDING || mu_job_state_ended(job->state)) && job->attempt &&
+	    !pick_job_ran(job))
 		view__clear_run(&w->row);
 	view__begin_resized(&w->row, job);
 	pick_put_bytes(&w->record, HIST_JOB, (struct mu_view){w->row.data, w->row.len});

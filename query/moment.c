@@ -463,10 +463,12 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 													: 1;
 	case 70:
 		/* A task of an array gets its row as it starts: the decision names the row in which it
-		 * waited. Components give way and go on with the first. */
+		 * waited. Components give way and go on with the first; jobs end with a node that is given
+		 * up. */
 		return decided_names(e->body, job, node)
 			   ? 2
-			   : job && (first || pick_bytes(e->body, 19).len || pick_bytes(e->body, 20).len);
+			   : job && (first || pick_bytes(e->body, 11).len || pick_bytes(e->body, 19).len ||
+				     pick_bytes(e->body, 20).len);
 	default:
 		return 1;
 	}

@@ -90,8 +90,28 @@ static int admit_partition(const Mu__PartitionUpdate *u, struct mu_err *err)
 	return 0;
 }
 
-static int admit_node(const Mu__NodeUpdate *u, struct mu_err *err)
+/* A node in service gives out all of its devices. */
+static int check_faults(const struct sch_node *n, struct mu_err *err)
 {
+	for (size_t g = 0; n && g < n->row->n_gres; g++) {
+		const Mu__GresHave *have = n->row->gres[g];
+		for (uint32_t u = 0; u < have->n_unit; u++)
+			if (have->unit[u]->fault && *have->unit[u]->fault)
+				return mu_fail(err, MU_EINVAL,
+					       "%s %u of node %s is at fault (%s): mend it and start the "
+					       "node's agent again, which ends no job",
+					       have->name, have->first_index + u, n->row->name,
+					       have->unit[u]->fault);
+	}
+	return 0;
+}
+
+static int admit_node(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err)
+{
+	bool returns = u->state && *u->state && sch__has_word("RESUME,UNDRAIN,IDLE", u->state);
+	for (size_t i = 0; returns && i < u->n_node; i++)
+		if (check_faults(sch__node(st, u->node[i]), err))
+			return MU_EINVAL;
 	if (u->reason && strlen(u->reason) > REASON_BYTES_MAX)
 		return mu_fail(err, MU_EPATH, "A reason takes at most %d bytes", REASON_BYTES_MAX);
 	return 0;
@@ -144,7 +164,7 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 	case MU__EVENT__KIND_PARTITION_UPDATE:
 		return admit_partition(event->partition_update, err);
 	case MU__EVENT__KIND_NODE_UPDATE:
-		return admit_node(event->node_update, err);
+		return admit_node(st, event->node_update, err);
 	case MU__EVENT__KIND_NODE_FENCED:
 		return sch__fence_check(st, event->author->node, event->node_fenced, err);
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:

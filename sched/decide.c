@@ -695,8 +695,12 @@ static bool fill_behind(struct sch_pass *p, struct sch_lane *l)
 		if (sch__pass_exhausted(p))
 			return false;
 		p->steps++;
-		if (!sch__pass_all_taken(p, j))
-			set_reason(p, l, j, REASON_Priority, NULL);
+		if (sch__pass_all_taken(p, j))
+			continue;
+		set_reason(p, l, j, REASON_Priority, NULL);
+		/* Without backfill only the first has a plan: this one was overtaken. */
+		for (uint32_t k = 0; !p->st->config.backfill && !j->plan_claim && k < sch__het_size(j); k++)
+			sch__pass_drop_plan(p, sch__het_part(p->st, j, k));
 	}
 	return true;
 }

@@ -158,6 +158,11 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	}
 	if (!current) /* Lost with the node, or given back: only its end is ordered. */
 		return o;
+	if (o->phase == MU__PHASE__PHASE_END) {
+		SCH_SET(o, exit_code, j->run->exit_code);
+		SCH_SET(o, exit_signal, j->run->exit_signal);
+		SCH_SET(o, derived_code, j->run->derived_code);
+	}
 	job_part(st, j, o, arena);
 	run_part(j, o);
 	if (j->het_count)

@@ -30,7 +30,7 @@ LINES = [
     (["-i", "delete", "user", "nosuch"], 0, " Nothing deleted\n", ""),
     (["-i", "delete", "qos", "normal"], 1, None, "QOS normal stays"),
     (["-n", "-P", "show", "assoc", "format=account,user,share,grptres,maxsubmit,lft,rgt"], 0,
-     "root||1|||1|10\nroot|root|1|||2|3\nbio||3|||4|9\nlab||1|cpu=2|3|5|8\nlab|%s|1|||6|7\n" % NAME, ""),
+     "root||1|||1|10\nroot|root|1|||2|3\nbio||3|||4|9\nlab||1|cpu=2|3|5|8\nlab|%s|1||3|6|7\n" % NAME, ""),
     (["-P", "list", "qos", "format=name,priority,maxjobspu,flags"], 0,
      "Name|Priority|MaxJobsPU|Flags\nnormal|0||\nhigh|100|1|DenyOnLimit\n", ""),
     (["show", "account"], 0, None, ""),

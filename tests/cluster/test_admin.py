@@ -110,4 +110,4 @@ def test_admin_inherited(t):
     c.wait_idle()
     c.run("scontrol", "create", "reservation=r", "start=now", "duration=5", "users=bin", "tres=gres/gpu=3").ok()
     check("Nodes=n[1-2] " in c.run("scontrol", "show", "reservation").ok().out, "three GPUs are not two nodes")
-    c.run("scontrol", "create", "reservation=s", "start=now", "duration=5", "users=bin", "tres=gres/gpu:test=3").refused("busy")
+    c.run("scontrol", "create", "res=s", "start=now", "duration=5", "users=bin", "tres=gres/gpu:test=3").refused("busy")

@@ -124,4 +124,10 @@ def test_gpu_faults(t):
     done = c.run("sacct", "-n", "-P", "-j", jobs[0], "-o", "JobID,TRESUsageInMax").ok().out
     check("gres/gpumem=786432K,gres/gpuutil=57" in done, "sacct: %s", done)
     check("Xid 79" in c.run("sacct", "-X", "-n", "-P", "-j", jobs[1], "-o", "SystemComment").ok().out, "sacct does not say it")
+    c.run("scontrol", "update", "nodename=n1", "state=resume").refused("gpu 3 of node n1 is at fault")
+    cards(c, "n1", lambda text: "".join(line for line in text.splitlines(True) if not line.startswith(("xid", "lost"))))
+    c.stop("n1")
+    c.start("n1")
+    wait_until("the mended node to be taken back", 60, lambda: c.run("scontrol", "update", "nodename=n1", "state=resume").code == 0)
+    c.wait_idle()
     c.check_history()

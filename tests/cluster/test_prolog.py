@@ -221,3 +221,15 @@ def test_login_environment(t):
     check("slurmstepd: error: Failed to load the login environment of %s: " % USER in text and env["USER"] == USER, "no login: %r", text)
     refused = c.run("sbatch", "--get-user-env=5X", "--wrap", "true", user=USER)
     check(refused.code != 0 and "--get-user-env" in refused.err, "a value that means nothing: %r", refused)
+
+
+@test()
+def test_epilog_codes(t):
+    """Each node's epilog is told how the job ended; a task whose prolog fails does not run; a closed stdin is an empty one."""
+    write(os.path.join(t.dir, "epilog"), "#!/bin/sh\necho $SLURM_JOB_EXIT_CODE2 $SLURM_JOB_DERIVED_EC >>%s/codes\n" % t.dir)
+    c = t.cluster(controllers=1, nodes=2, settings={"Epilog": t.dir + "/epilog"})
+    job = c.sbatch("-N2", "-o", "out", "--wrap", "srun cat <&-; srun --task-prolog=/bin/false echo the task ran; exit 3", user=USER)
+    equal(settle(c, job), ("FAILED", "3:0"), "the job")
+    wait_until("its epilogs", 30, lambda: not c.run("squeue", "-h").ok().out)
+    check("the task ran" not in c.read("out"), "its output is %r", c.read("out"))
+    equal(open(t.dir + "/codes").read(), "3:0 256\n" * 2, "what the epilogs were told")

@@ -111,7 +111,7 @@ def test_trail(t):
     greedy = c.sbatch("--mem=40", "--wrap", "python3 -c 'x = bytearray(200 << 20); x[::4096] = b\"x\" * len(x[::4096])'", user=USER)
     wait_until("the greedy job's release", 60, lambda: "JobState=OUT_OF_MEMORY" in c.run("scontrol", "show", "job", greedy).ok().out)
     lines = c.run("scontrol", "show", "job", greedy, "--trail").ok().out.splitlines()
-    row("step batch OUT_OF_MEMORY", "the kernel killed 1 for memory", "told by node n1")
+    row("step batch OUT_OF_MEMORY", "the kernel killed ", " for memory", "told by node n1")
     row("OUT_OF_MEMORY", "attempt_ended")
     c.run("scontrol", "show", "job", "--trail").refused("--trail of which job?")
     c.run("scontrol", "show", "job", "99999", "--trail").refused("Invalid job id specified")

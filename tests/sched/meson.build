@@ -27,8 +27,8 @@ test('sched preempt', sched_preempt, suite: 'sched', timeout: 1800)
 # Small slices whose budget went into looking after those that others give way to.
 test('sched preempt 42', sched_preempt, args: ['42'], suite: 'sched')
 # A start beside a job that goes on, under MaxCPUsPerSocket; a late claim that pushed the plans behind it, and one that an overdue job
-# took; components that time alone finds places for.
-foreach seed : ['799', '516', '784', '885']
+# took; components that time alone finds places for; a plan that was left behind without backfill.
+foreach seed : ['799', '516', '784', '885', '320']
   test('sched preempt ' + seed, sched_preempt, args: [seed], suite: 'sched', timeout: 120)
 endforeach
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
