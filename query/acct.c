@@ -4,7 +4,7 @@
  * Pages go through history first, in the order of the index that was chosen, then through the living jobs in
  * id order; a page key is a letter ('j' jobs by id, 'h' history, 'l' living) and where to go on. At a past
  * moment a record counts when it was written by then, and what State held then comes before what history says
- * now. */
+ * now. Keys h and l also have the position of the first page: who ended since is told among the living. */
 #include "query/answer.h"
 
 #include <stdio.h>
@@ -12,7 +12,7 @@
 
 #include "proto/states.h"
 
-enum { HIST_JOB = 1, HIST_STEP = 2, STEP_KEY = 12, LIVING_KEY = 4 + 8 /* a job, and history_pos */ };
+enum { HIST_JOB = 1, HIST_STEP = 2, STEP_KEY = 12, PAGE_HEAD = 1 + 8 };
 
 /* ---- the window ---- */
 
@@ -117,7 +117,6 @@ struct living {
 	struct answer *a;
 	struct steps steps;
 	struct mu_buf record, row;
-	uint64_t history_pos; /* where the log stood when the last page of history was read */
 };
 
 /* One job of State with the steps of its present attempt. PAGE_KEY as in the file's head. */
@@ -161,7 +160,7 @@ static bool is_living(const struct answer *a, const struct pick_job *job)
 	return state_first(a) || !mu_job_state_ended(job->state);
 }
 
-/* It ended between two pages: too late for history, so it is told among the living. */
+/* It ended behind the first page, and may lie in a part of history that has been read. */
 static bool ended_since(const struct living *w, const struct pick_job *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
@@ -170,24 +169,24 @@ static bool ended_since(const struct living *w, const struct pick_job *job)
 
 	mu_put_be32(key, job->id);
 	mu_put_be32(key + 4, view__record(job));
-	return a->source.pos > w->history_pos &&
+	return a->source.pos > a->first_pos &&
 	       view__get(a->source.v, a->source.read, VIEW_HIST, key, sizeof key, &value, NULL) == 0 &&
-	       value.len > VIEW_HIST_HEAD && mu_get_be64(value.data) > w->history_pos;
+	       value.len > VIEW_HIST_HEAD && mu_get_be64(value.data) > a->first_pos;
 }
 
 static int walk_living(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	struct living *w = arg;
 	struct pick_job job;
-	uint8_t page_key[1 + LIVING_KEY] = {'l'};
+	uint8_t page_key[PAGE_HEAD + 4] = {'l'};
 
 	if (key.len != 4)
 		return 0;
 	pick_job(row, &job);
 	if (!wanted(w->a, &job) || !(is_living(w->a, &job) || ended_since(w, &job)))
 		return 0;
-	memcpy(page_key + 1, key.data, 4);
-	mu_put_be64(page_key + 5, w->history_pos);
+	mu_put_be64(page_key + 1, w->a->first_pos);
+	memcpy(page_key + PAGE_HEAD, key.data, 4);
 	return add_living(w, row, &job, (struct mu_view){page_key, sizeof page_key});
 }
 
@@ -204,17 +203,12 @@ static int all_living(struct answer *a, struct mu_view after)
 	struct mu_view none = {0};
 	int code = source_each(&a->source, SCH_ROW_STEP, none, none, collect_step, &w.steps, a->err);
 
-	w.history_pos = a->source.pos;
-	if (after.len == LIVING_KEY) {
-		w.history_pos = mu_get_be64(after.data + 4);
-		after.len = 4;
-	}
 	return code ? code : source_each(&a->source, SCH_ROW_JOB, none, after, walk_living, &w, a->err);
 }
 
 /* ---- history ---- */
 
-/* What a past State says of a record's job: nothing (0), the same run (1), or that it waits to run again and
+/* What State says of a record's job: nothing (0), the same run (1), or that it waits to run again and
  * has the steps of this run still (2). */
 static int state_has(struct answer *a, uint32_t job, uint32_t record)
 {
@@ -222,8 +216,6 @@ static int state_has(struct answer *a, uint32_t job, uint32_t record)
 	struct pick_job face;
 	uint8_t key[4];
 
-	if (!state_first(a))
-		return 0;
 	mu_put_be32(key, job);
 	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){key, 4}, &row, a->err);
 	if (code)
@@ -301,7 +293,8 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 	pick_job(face, &job);
 	if (!wanted(a, &job))
 		return 0;
-	int held = state_has(a, job.id, mu_get_be32(key.data + 4));
+	bool late = mu_get_be64(value.data) > a->first_pos;
+	int held = state_first(a) || late ? state_has(a, job.id, mu_get_be32(key.data + 4)) : 0;
 	if (held < 0 || held == 1)
 		return held < 0 ? held : 0;
 	MU_CLEANUP(mu_buf_free) struct mu_buf then = {0};
@@ -373,10 +366,11 @@ static int all_history(struct answer *a, struct mu_view after)
 		if (code == MU_ENOENT)
 			code = 0;
 		else if (code == 0) {
-			memcpy(page_key + 1, key.data, key.len);
+			mu_put_be64(page_key + 1, a->first_pos);
+			memcpy(page_key + PAGE_HEAD, key.data, key.len);
 			code = try_record(a, (struct mu_view){key.data + prefix + 8, 8},
 					  (struct mu_view){value.data, value.len},
-					  (struct mu_view){page_key, 1 + key.len});
+					  (struct mu_view){page_key, PAGE_HEAD + key.len});
 		}
 	}
 	return code ? code : view__scan_end(&scan, "reading history", a->err);
@@ -462,9 +456,14 @@ int answer_acct(struct answer *a)
 	uint8_t phase = q->n_job ? 'j' : 'h';
 	int code = 0;
 
+	a->first_pos = a->source.pos;
 	if (q->has_after_key && q->after_key.len > 0) {
 		phase = q->after_key.data[0];
 		after = (struct mu_view){q->after_key.data + 1, q->after_key.len - 1};
+		if (phase != 'j' && after.len >= 8) {
+			a->first_pos = mu_get_be64(after.data);
+			after = (struct mu_view){after.data + 8, after.len - 8};
+		}
 		if (after.len > 1 + 128 + 1 + 16)
 			return mu_fail(a->err, MU_EINVAL, "a page key of %zu bytes is too long",
 				       after.len + 1);

@@ -24,6 +24,7 @@ struct answer {
 	struct mu_map nodes; /* names asked for, expanded; empty: no filter */
 	int (*each)(struct answer *a, struct mu_view hist_row); /* not NULL: takes what would be rows of accounts */
 	void *each_arg;
+	uint64_t first_pos;   /* of accounts: where the log stood at the first page */
 	struct mu_map hidden; /* partitions whose jobs of others are left out */
 	/* The page. */
 	ProtobufCBinaryData *row;

@@ -192,7 +192,7 @@ def test_devices_unused(t):
     """Each GPU that a job holds is used only while a step has it; a node reports the size that it had at the time."""
     c = t.cluster(controllers=1, nodes=2)
     job = c.sbatch("-N2", "--gres=gpu:2", "-o", "/dev/null", "--wrap", "srun --gres=gpu:1 sleep 2; srun -N1 -n1 -wn2 --gres=gpu:2 sleep 2; sleep 1")
-    c.wait_ended(job)
+    c.run("muster", "wait", job).ok()
     whole, both, second = (int(c.run("sacct", "-nP", "-o", "ElapsedRaw", "-j", "%d%s" % (job, step)).ok().out.split()[0]) for step in ("", ".0", ".1"))
     window = ["start=now-1hour", "end=" + c.run("sacct", "-nXP", "-o", "End", "-j", job).ok().out.strip()]
 

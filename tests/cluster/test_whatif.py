@@ -147,6 +147,7 @@ def test_as_of(t):
 
 def last(c, kind):
     """Where the log has the last event of KIND."""
+    c.run("sinfo").ok()  # A query waits until the archive has what was answered.
     dump = c.run("muster", "log", "dump", os.path.join(c.dir, "state", "c1")).ok().out
     return [line.split(" ")[0] for line in dump.splitlines() if line.split(" ")[2:3] == [kind]][-1]
 
