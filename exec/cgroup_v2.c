@@ -162,6 +162,15 @@ int exe__v2_freeze(const struct exe_cgroup_host *host, const char *path, bool fr
 	return code;
 }
 
+/* With memory.oom.group the kernel kills its victim and then the whole group, and so counts the victim twice.
+ */
+static uint32_t oom_kills(const char *memory, const char *path, const char *file)
+{
+	uint32_t kills = (uint32_t)exe__cgroup_number(memory, path, file, "oom_kill");
+	uint32_t groups = kills ? (uint32_t)exe__cgroup_number(memory, path, file, "oom_group_kill") : 0;
+	return kills > groups ? kills - groups : kills;
+}
+
 void exe__v2_usage(const struct exe_cgroup_host *host, const char *path, bool brief,
 		   struct exe_cgroup_usage *ret)
 {
@@ -174,7 +183,7 @@ void exe__v2_usage(const struct exe_cgroup_host *host, const char *path, bool br
 		ret->memory_now_bytes = exe__cgroup_number(memory, path, "memory.current", NULL);
 	}
 	/* The local count: kills in a step's own group, not in those beside it. */
-	ret->oom_kills = (uint32_t)exe__cgroup_number(memory, path, "memory.events.local", "oom_kill");
+	ret->oom_kills = oom_kills(memory, path, "memory.events.local");
 	if (ret->oom_kills == 0)
-		ret->oom_kills = (uint32_t)exe__cgroup_number(memory, path, "memory.events", "oom_kill");
+		ret->oom_kills = oom_kills(memory, path, "memory.events");
 }

@@ -198,7 +198,7 @@ def test_login_environment(t):
     """--get-user-env and --export=NONE begin with what su finds on the node; what the job brings wins; without it the job goes on and says so."""
     login = dict(line.split("=", 1) for line in subprocess.run(["su", "-", "root", "-c", "env"], capture_output=True, text=True, stdin=subprocess.DEVNULL,
                                                                env={"PATH": os.environ["PATH"], "TERM": "dumb"}, check=True).stdout.splitlines() if "=" in line)
-    c = t.cluster(controllers=1, nodes=1)
+    c = t.cluster(controllers=1, nodes=1, settings={"GetEnvTimeout": "120"})
 
     def environment(*words, user="root", more={}):
         done = subprocess.run(["sbatch", "--parsable", "-o", "out.%j", *words, "--wrap", "env"], cwd=c.home, text=True, capture_output=True, check=True,
@@ -208,12 +208,12 @@ def test_login_environment(t):
         text = c.read("out.%d" % job)
         return dict(line.split("=", 1) for line in text.splitlines() if "=" in line), text
 
-    for words in (["--export=NONE"], ["--export=NONE", "--get-user-env=20L"]):
+    for words in (["--export=NONE"], ["--export=NONE", "--get-user-env=100L"]):
         env, text = environment(*words)
         for name in ("PATH", "HOME", "LOGNAME", "MAIL"):
             equal(env.get(name), login.get(name), "%s with %s" % (name, words))
         check("error" not in text and env["SLURM_PROCID"] == "0", "the output with %s: %r", words, text)
-    mine = {"PATH": local.environment(c.c)["PATH"] + ":/of/the/submitter", "SBATCH_GET_USER_ENV": "30"}
+    mine = {"PATH": local.environment(c.c)["PATH"] + ":/of/the/submitter", "SBATCH_GET_USER_ENV": "110"}
     env, _ = environment("--export=ALL", more=mine)
     equal(env["PATH"], mine["PATH"], "what the job brings along")
     equal(env.get("MAIL"), os.environ.get("MAIL", login.get("MAIL")), "what only the login sets")

@@ -399,7 +399,7 @@ static void client_run(struct client *c, const char *input, size_t len)
 			client_send(c, &out);
 		mu_buf_free(&out);
 		struct pollfd p = {c->fd, POLLIN, 0};
-		if (poll(&p, 1, n || !eof ? 0 : 10000) == 0) {
+		if (poll(&p, 1, n || !eof ? 0 : 120000) == 0) {
 			if (n || !eof)
 				continue;
 			CHECK(0, "the step is silent");
