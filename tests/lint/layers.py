@@ -51,6 +51,7 @@ LAYERS = {
     "log/ctld/metrics": CONTROLLER,
     "log/ctld/commit": CONTROLLER,
     "log/ctld/view": CONTROLLER,
+    "log/ctld/site": CONTROLLER,
     "log/ctld/rpc": CONTROLLER,
     "log/ctld": CONTROLLER,
     "log/tools/common": TOOL,

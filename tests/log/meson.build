@@ -55,3 +55,5 @@ endforeach
 test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
 test('ctld post', executable('test_ctld_post', 'ctld/post.c', '../../log/ctld/runtime/post.c',
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
+test('ctld program', executable('test_ctld_program', 'ctld/program.c', '../../log/ctld/site/program.c',
+  '../../log/ctld/runtime/post.c', dependencies: [wire_dep, proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
