@@ -10,6 +10,7 @@ sched_src = files(
     'policy/enroll.c', 'policy/factor.c', 'policy/input_check.c', 'policy/limit.c', 'policy/priority.c',
     'select/choose.c', 'select/company.c', 'select/filter.c', 'select/place.c', 'select/share_timeline.c',
     'select/timeline.c', 'select/sockets.c', 'select/veil.c',
+    'import/import.c',
     'apply/account_change.c', 'apply/admit.c', 'apply/answers.c', 'apply/depend.c', 'apply/due.c', 'apply/errand.c',
     'apply/evolve.c', 'apply/evolve_attempt.c', 'apply/evolve_cluster.c', 'apply/evolve_decided.c',
     'apply/evolve_job.c', 'apply/evolve_node.c', 'apply/evolve_report.c', 'apply/evolve_resv.c',

@@ -360,6 +360,9 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 	case MU__EVENT__KIND_NODE_REFUSED:
 		add_with(b, "refuse", "node", e->node_refused->node, e->node_refused, "node last_start_usec");
 		break;
+	case MU__EVENT__KIND_JOBS_IMPORTED:
+		add(b, "import", "history", mu_arena_printf(b->arena, "%zu records from Slurm", e->jobs_imported->n_run));
+		break;
 	case MU__EVENT__KIND_NODES_HEARD:
 		add(b, "record heartbeats of", "nodes", "");
 		break;

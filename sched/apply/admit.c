@@ -10,6 +10,7 @@
 #include "sched/apply/fence.h"
 #include "sched/apply/het.h"
 #include "sched/apply/resolve.h"
+#include "sched/import/import.h"
 #include "sched/policy/input_check.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
@@ -207,6 +208,8 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 		return sch__enroll_check(st, event, err);
 	case MU__EVENT__KIND_CONFIG_SET:
 		return sch__enroll_check_config(st, event, err);
+	case MU__EVENT__KIND_JOBS_IMPORTED:
+		return sch__import_check(st, event, err);
 	case MU__EVENT__KIND_NODE_FENCED:
 		return sch__fence_check(st, event->author->node, event->node_fenced, err);
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:

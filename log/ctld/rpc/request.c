@@ -548,6 +548,7 @@ static bool client_event(const Mu__Event *event)
 	case MU__EVENT__KIND_JOB_TOP:
 	case MU__EVENT__KIND_JOB_SUSPEND:
 	case MU__EVENT__KIND_JOB_UPDATE:
+	case MU__EVENT__KIND_JOBS_IMPORTED:
 	case MU__EVENT__KIND_NODE_ENROLLED:
 	case MU__EVENT__KIND_NODE_UPDATE:
 	case MU__EVENT__KIND_PARTITION_UPDATE:
