@@ -54,6 +54,8 @@ struct sch_config_rec {
 	bool preempt_within, youngest_first, strict_order, send_user_signal;
 	uint32_t min_exempt_priority, preempt_tries; /* 0: no bound of its own */
 	int64_t preempt_exempt_sec;
+	bool power_programs;	    /* SuspendProgram and ResumeProgram are both set */
+	uint32_t max_powered_nodes; /* SlurmctldParameters; 0: no limit */
 };
 
 /* Caches and scratch that no answer depends on. */
@@ -81,6 +83,8 @@ struct sch_state {
 	struct mu_map classes; /* by key */
 	struct mu_bits open;   /* by rank: usable nodes with something free */
 	struct mu_bits usable; /* by rank */
+	struct mu_bits off;    /* by rank: nodes with a flag of MU_NODE_OFF */
+	struct mu_bits asleep; /* by rank: nodes that are powered down, and not asked to power up */
 
 	struct mu_map jobs;   /* by id */
 	struct mu_map arrays; /* by id */
