@@ -15,6 +15,7 @@ endif
 if with_node
   units += 'muster-agent.service'
   slurm_names += {'slurmd': 'muster-agent'}
+  install_man('../cli/man/pam_slurm_adopt.8')
 endif
 
 foreach unit : units

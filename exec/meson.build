@@ -11,6 +11,7 @@ exec_lib = static_library('mu_exec', files(
     'cgroup/cgroup_scope.c', 'agent/runtime/job_scope.c',
     'hardware/gpu.c', 'hardware/gpu_common.c', 'hardware/gpu_nvml.c', 'hardware/gpu_sysfs.c', 'hardware/inventory.c',
     'hardware/gpu_names.c', 'hardware/gres.c', 'hardware/xid.c',
+    'common/extern_step.c', 'common/private_mounts.c', 'cgroup/cgroup_join.c',
     'oci/bundle.c',
     'agent/runtime/env.c', 'agent/runtime/herd.c', 'agent/runtime/orders.c',
   ),
@@ -33,6 +34,7 @@ shepherd_exe = executable('muster-shepherd',
     'oci/bundle.c',
     'cgroup/cgroup_scope.c', 'stepd/shepherd_bundle.c',
     '../log/client/output_path.c', 'stepd/shepherd_rootless.c',
+    'common/private_mounts.c', 'stepd/shepherd_pam.c',
     'stepd/shepherd.c', 'stepd/shepherd_common.c', 'stepd/shepherd_container.c', 'stepd/shepherd_control.c',
     'stepd/shepherd_flow.c', 'stepd/shepherd_group.c', 'stepd/shepherd_image.c', 'stepd/shepherd_login.c',
     'stepd/shepherd_oom.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_spawn.c',
@@ -63,11 +65,24 @@ agent_exe = executable('muster-agent',
     'agent/agent_hold.c', 'agent/agent_limit.c', 'agent/agent_look.c', 'agent/agent_recover.c', 'agent/agent_resize.c',
     'agent/agent_step.c', 'agent/agent_suspend.c', 'agent/prog_end.c',
     'agent/gpu_health.c', 'agent/gpu_process.c',
+    'agent/agent_caller.c', 'agent/agent_extern.c', 'agent/launch/agent_x11.c',
   ),
   dependencies: [client_dep, exec_dep, req_client_dep, threads_dep], include_directories: root_inc,
   c_args: ['-DMU_SYSCONFDIR="' + get_option('prefix') / get_option('sysconfdir') + '"',
     '-DMU_LIBEXECDIR="' + get_option('prefix') / get_option('libexecdir') + '"'],
   install: true, install_dir: get_option('sbindir'))
+
+# Linux-PAM: SSH logins join their job, and UsePAM gives tasks the limits of a session.
+pam_dep = cc.find_library('pam', has_headers: 'security/pam_modules.h')
+# sshd loads the module, so it exports only PAM's entry points.
+pam_module = shared_module('pam_slurm_adopt', 'login/pam_adopt.c', 'login/caller.c', 'login/node_jobs.c', name_prefix: '',
+  dependencies: [exec_dep, pam_dep], gnu_symbol_visibility: 'hidden', link_args: '-Wl,--exclude-libs,ALL',
+  install: true, install_dir: get_option('pam_module_dir') != '' ? get_option('pam_module_dir') : get_option('libdir') / 'security')
+pam_exe = executable('muster-pam', 'login/session_main.c', dependencies: pam_dep, include_directories: root_inc,
+  install: true, install_dir: get_option('libexecdir') / 'muster')
+# libXau: the format and the lock of X authority files.
+x11_exe = executable('muster-x11', 'login/x11_main.c', 'login/x11_authority.c', dependencies: [exec_dep, dependency('xau')],
+  install: true, install_dir: get_option('libexecdir') / 'muster')
 
 # All nodes of a fork in one process (muster fork); a chorus of nodes is what the benchmark with thousands of them needs, too.
 chorus_lib = static_library('mu_chorus', 'fakenode/chorus.c', dependencies: [proto_dep, wire_dep], include_directories: root_inc)

@@ -26,6 +26,7 @@
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_enroll.h"
+#include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/runtime/agent_link.h"
@@ -608,6 +609,7 @@ static void start(struct agent *a)
 		  a->host.kind, a->spool);
 	agent_fence_node(a);
 	agent_recover(a);
+	agent_extern_publish(a);
 	if (agent_step_listen(a, &err))
 		diag_fatal("%s", err.text);
 	open_links(a);

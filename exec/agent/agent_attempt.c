@@ -14,6 +14,7 @@
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/launch/agent_container.h"
 #include "exec/agent/launch/agent_errand.h"
+#include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_launch.h"
@@ -25,6 +26,7 @@
 #include "exec/agent/agent_resize.h"
 #include "exec/agent/launch/agent_shm.h"
 #include "exec/agent/launch/agent_spare.h"
+#include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
@@ -251,6 +253,8 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 	bool over = t->phase == EXE_ENDING || (batch_of(t) && batch_of(t)->ended);
 	if (t->phase == EXE_ENDED || !over || t->steps_live || t->prog_running || t->clearing)
 		return;
+	agent_extern_close(a, t);
+	agent_x11_clean(t);
 	if (t->group_made && !exe_cgroup_vanish(&a->host, t->cgroup) &&
 	    (exe_cgroup_kill(&a->host, t->cgroup, SETTLE_KILL_MSEC, &err) ||
 	     exe_cgroup_remove(&a->host, t->cgroup, &err))) {
@@ -411,6 +415,8 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	if (code == 0)
 		code = agent_group_make(a, t, &err);
 	if (code == 0)
+		agent_extern_open(a, t);
+	if (code == 0)
 		code = agent_launch_batch(a, t, &err);
 	mu_buf_free(&t->script);
 	mu_buf_free(&t->env);
@@ -432,6 +438,7 @@ static void open_allocation(struct agent *a, struct agent_attempt *t)
 	if (agent_group_make(a, t, &err)) {
 		agent_attempt_fail(a, t, err.text);
 	} else {
+		agent_extern_open(a, t);
 		t->phase = EXE_RUNNING;
 		agent_suspend_apply(a, t);
 		agent_mail_begin(a, t);

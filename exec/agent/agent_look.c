@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/agent/agent_extern.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/agent_look.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -47,6 +48,8 @@ static void answer(struct agent *a, struct agent_client *c, const struct agent_a
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__UsageReply reply = MU__USAGE_REPLY__INIT;
 	reply.step = mu_arena_alloc(&arena, LOOK_STEPS_MAX * sizeof *reply.step);
+	reply.step[0] = t ? agent_extern_usage(a, t, &arena) : NULL;
+	reply.n_step = reply.step[0] != NULL;
 	for (const struct agent_step *s = t ? t->step : NULL; s && reply.n_step < LOOK_STEPS_MAX;
 	     s = s->next) {
 		if (s->ended || (!s->look && !s->lead))

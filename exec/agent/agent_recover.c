@@ -11,6 +11,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attempt.h"
+#include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/agent_recover.h"
@@ -219,6 +220,7 @@ static void recover_attempt(struct agent *a, const char *name)
 			       (r->prologed || !mu_conf_get(a->live, "Prolog", NULL)))) {
 		t->phase = EXE_RUNNING;
 		agent_group_adopt(a, t);
+		agent_extern_open(a, t);
 		agent_suspend_apply(a, t);
 	} else {
 		agent_attempt_begin(a, t);

@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
@@ -22,6 +21,7 @@
 #include <unistd.h>
 
 #include "exec/cgroup/cgroup_scope.h"
+#include "exec/common/private_mounts.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
@@ -29,6 +29,7 @@
 #include "exec/stepd/shepherd_group.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_oom.h"
+#include "exec/stepd/shepherd_pam.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_pmix.h"
 #include "exec/stepd/shepherd_spawn.h"
@@ -422,24 +423,6 @@ static void tell_started(struct shep_step *s)
 				       (uint32_t)s->task[i].pid);
 }
 
-/* From here on we and all tasks see the job's own folders: files are opened in them too. The spool is known
- * by its descriptor. */
-static int go_private(struct shep_step *s, struct mu_err *err)
-{
-	const Mu__StepOrder *o = s->order;
-	if (o->n_private_from == 0)
-		return 0;
-	/* As a slave, the namespace receives the host's later mounts, such as automounts, and sends none back. */
-	unsigned long propagation = o->private_mounts ? MS_PRIVATE : MS_SLAVE;
-	if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | propagation, NULL))
-		return mu_fail(err, MU_EIO, "cannot create the job's mount namespace: %s", strerror(errno));
-	for (size_t i = 0; i < o->n_private_from && i < o->n_private_to; i++)
-		if (mount(o->private_from[i], o->private_to[i], NULL, MS_BIND, NULL))
-			return mu_fail(err, MU_EIO, "cannot mount the job's private %s: %s", o->private_to[i],
-				       strerror(errno));
-	return 0;
-}
-
 static void begin(struct shep_step *s)
 {
 	struct mu_err err = {0};
@@ -453,7 +436,9 @@ static void begin(struct shep_step *s)
 	if (code == 0)
 		code = shep_group_make(s, &err);
 	if (code == 0)
-		code = go_private(s, &err);
+		code = shep_pam_open(s, &err);
+	if (code == 0) /* Files are opened in the private directories too. The spool is known by its descriptor. */
+		code = exe_private_mounts_enter(s->order, &err);
 	if (code == 0)
 		code = shep_pmi_open(s, &err);
 	if (code == 0)

@@ -22,6 +22,7 @@
 #include "exec/stepd/shepherd_control.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_login.h"
+#include "exec/stepd/shepherd_pam.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_spawn.h"
 #include "exec/stepd/shepherd_step.h"
@@ -403,6 +404,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 		ioctl(f->in, TIOCSCTTY, 0);
 	if (dup2(f->in, 0) < 0 || dup2(f->out, 1) < 0 || dup2(f->err, 2) < 0)
 		child_fail(launch_fd, STAGE_GROUP);
+	shep_pam_set_limits(s);
 	set_limits(p);
 	struct mu_err err = {0};
 	if (o->container && (shep_bundle_open(&err) || shep_container_folder(s, &s->task[index], &err))) {

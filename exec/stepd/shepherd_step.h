@@ -133,6 +133,7 @@ struct shep_step {
 	struct exe_cgroup_door door, later; /* LATER: into the same group, for the next step */
 	struct shep_kept kept;
 	struct shep_plan *plan; /* NULL: nothing was started */
+	const struct rlimit *pam_limits; /* UsePAM: one for each resource; NULL without */
 	struct shep_pmi_step *pmi;
 	bool cleared;	 /* what its containers leave is, or was, taken away */
 	pid_t clear_pid; /* by this process; 0: none */

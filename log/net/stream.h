@@ -56,6 +56,12 @@ enum stream_kind {
 	STREAM_LIMIT = 26,	   /* scontrol -> agent: Mu__StepLimitAsk; answered by GRANTED or REFUSED */
 	STREAM_SECURE = 27,	   /* client and agent over TCP: the handshake of log/net/stream_secure.h */
 	STREAM_NOTIFY = 33,	   /* scontrol -> agent: Mu__NotifyAsk; answered by GRANTED (empty) or REFUSED */
+	STREAM_CALLER = 47,	   /* PAM module -> agent: u32 job, client port and server port of a TCP connection;
+				      GRANTED (empty) if a process of the job has it, else REFUSED */
+	STREAM_X11 = 48,	   /* srun, salloc -> agent: u32 job; answered by GRANTED (empty) or REFUSED */
+	STREAM_X11_OPEN = 49,	   /* these three follow it: see log/net/x11_link.h */
+	STREAM_X11_DATA = 50,
+	STREAM_X11_CLOSE = 51,
 	STREAM_CONTROL_FIRST = 64, /* agent and shepherd (exec/common/shepherd.h) */
 	STREAM_CONTROL_LAST = 79
 };

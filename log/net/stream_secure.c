@@ -71,12 +71,12 @@ int stream_secure_take_reply(struct stream_handshake *h, const char *node, struc
 	uint8_t header[SECURE_HEADER];
 
 	if (reply.len != SECURE_REPLY + SECURE_HEADER)
-		return mu_fail(err, MU_EPROTO, "malformed handshake from node %s", node);
+		return mu_fail(err, MU_EPROTO, "malformed handshake from node %s", node ? node : "?");
 	if (secure_take_reply(&h->session, reply.data, &peer, header) ||
 	    secure_take_header(&h->session, reply.data + SECURE_REPLY))
-		return mu_fail(err, MU_EAUTH, "the handshake with node %s failed authentication", node);
+		return mu_fail(err, MU_EAUTH, "the handshake with node %s failed authentication", node ? node : "?");
 	/* Every node of a job has its key. */
-	if (strncmp(peer.name, node, sizeof peer.name - 1) != 0)
+	if (node && strncmp(peer.name, node, sizeof peer.name - 1) != 0)
 		return mu_fail(err, MU_EAUTH,
 			       "node %s answered at the address of node %s; check NodeAddr and Port",
 			       peer.name, node);

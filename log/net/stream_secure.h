@@ -26,7 +26,7 @@ void stream_handshake_free(struct stream_handshake **h);
 struct stream_handshake *stream_secure_hello(const uint8_t job_key[STREAM_KEY], uint32_t job,
 					     struct mu_buf *out);
 /* Client: takes the agent's REPLY and switches R to encryption. Returns 0, MU_EPROTO, or MU_EAUTH if the peer
- * lacks the key or is not NODE. */
+ * lacks the key or is not NODE. NULL stands for any node of the job. */
 int stream_secure_take_reply(struct stream_handshake *h, const char *node, struct mu_view reply,
 			     struct stream_reader *r, struct mu_buf *out, struct mu_err *err);
 

@@ -42,7 +42,6 @@ static const struct {
     {"PrioritySiteFactorPlugin", NULL, "the site factor is not computed"},
     {"PrologFlags", "Serial", "the prologs and epilogs of different jobs can run at the same time"},
     {"PrologFlags", "RunInJob", "prologs and epilogs run outside the job's cgroup"},
-    {"PrologFlags", "X11", "srun --x11 is refused"},
     {"PrologTimeout,EpilogTimeout", NULL, "PrologEpilogTimeout applies instead"},
     {"RebootProgram", NULL, "scontrol reboot is refused"},
     {"ReconfigFlags", "KeepPartInfo,KeepPartState",
@@ -74,7 +73,6 @@ static const struct {
     {"SrunPortRange", NULL, "firewalls must allow the ports in the manual instead"},
     {"SuspendProgram,ResumeProgram,SuspendTime,PowerDownOnIdle", NULL, "nodes are not powered down or up"},
     {"SwitchType", NULL, "the interconnect is not set up for jobs"},
-    {"UsePAM", NULL, "jobs open no PAM session, so limits.conf does not apply"},
     {"VSizeFactor", NULL, "virtual memory is not limited"},
 };
 
@@ -85,13 +83,13 @@ static const struct {
     {"AccountingStorageEnforce", "none,all,associations,limits,qos,safe,wckeys"},
     {"CommunicationParameters", "DisableIPv4,EnableIPv6,NoCtldInAddrAny,NoInAddrAny"},
     {"DependencyParameters", "kill_invalid_depend"},
-    {"LaunchParameters", "use_interactive_step"},
+    {"LaunchParameters", "ulimit_pam_adopt,use_interactive_step"},
     {"MpiParams", "disable_slurm_hydra_bootstrap"},
     {"PreemptParameters", "youngest_first,strict_order,send_user_signal,reorder_count,min_exempt_priority"},
     {"PriorityFlags",
      "ACCRUE_ALWAYS,FAIR_TREE,MAX_TRES,MAX_TRES_GRES,NO_NORMAL_ALL,NO_NORMAL_ASSOC,NO_NORMAL_PART,"
      "NO_NORMAL_QOS,NO_NORMAL_TRES,SMALL_RELATIVE_TO_TIME"},
-    {"PrologFlags", "Alloc,Contain"},
+    {"PrologFlags", "X11,Alloc,Contain"},
     {"SchedulerParameters",
 #define MU_SCHED_PARAM(name, member, fallback, scale) #name ","
 #define MU_SCHED_FLAG(name, member) #name ","
@@ -106,6 +104,7 @@ static const struct {
     {"SlurmctldParameters", "enable_configless,preempt_send_user_signal"},
     {"SlurmdParameters", "config_overrides"},
     {"TaskPluginParam", "none,sockets,cores,threads,verbose,autobind,OOMKillStep"},
+    {"X11Parameters", "home_xauthority"},
 };
 
 static const char *consequence(const char *key, const char *value)

@@ -16,7 +16,8 @@ FILES = {
                          "lib/systemd/system/slurmctld.service etc/logrotate.d/muster-controller "
                          "usr/share/doc/muster-controller/libraft.notice.gz",
     "muster-node": "usr/sbin/slurmd usr/libexec/muster/muster-shepherd usr/libexec/muster/muster-pmix usr/share/man/man8/slurmd.8.gz "
-                   "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node",
+                   "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node usr/libexec/muster/muster-pam "
+                   "usr/libexec/muster/muster-x11 lib/*/security/pam_slurm_adopt.so usr/share/man/man8/pam_slurm_adopt.8.gz",
     "muster-web": "usr/sbin/muster-web usr/share/man/man8/muster-web.8.gz lib/systemd/system/muster-web.service "
                   "usr/share/muster/web/index.html",
 }
@@ -38,7 +39,7 @@ def test_package_contents(t):
     for name, path in packages.items():
         root = os.path.join(t.dir, name)
         run("dpkg-deb", "-x", path, root)
-        equal([f for f in FILES[name].split() if not os.path.exists(os.path.join(root, f))], [], "missing from " + name)
+        equal([f for f in FILES[name].split() if not any(map(os.path.exists, glob.glob(os.path.join(root, f))))], [], "missing from " + name)
         conflicts = run("dpkg-deb", "-f", path, "Conflicts").replace(",", " ").split()
         check(name == "muster-web" or SLURM_PACKAGES[name] in conflicts, "%s does not conflict with Slurm", name)
         libraries = re.findall("libraft|librocksdb|libnng|libjwt", run("dpkg-deb", "-f", path, "Depends"))

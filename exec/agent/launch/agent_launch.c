@@ -15,6 +15,7 @@
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_spare.h"
+#include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -413,6 +414,11 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	int control, code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	order_nice(a, order);
+	if (mu_conf_has_word(a->live, "PrologFlags", "X11"))
+		agent_x11_environment(t, order, &arena);
+	if (mu_conf_on(a->live, "UsePAM", 0))
+		order->pam_helper =
+		    mu_arena_printf(&arena, "%.*s/muster-pam", (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	exe_step_word(order->step, word);
 	snprintf(name, sizeof name, "step_%s.order", word);
 	if (dir >= 0)
@@ -535,6 +541,7 @@ bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over,
 		return true;
 	ret->has_end_usec = ret->has_exit_code = ret->has_exit_signal = 1;
 	ret->end_usec = exe_wall_usec();
+	ret->usage = t->record->extern_usage;
 	ret->state = t->record->end_cause == END_CANCEL ? JOB_CANCELLED : JOB_COMPLETED;
 	return true;
 }

@@ -1,0 +1,263 @@
+/* exec/agent/launch/agent_x11.c: see agent_x11.h. */
+#include "exec/agent/launch/agent_x11.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "exec/agent/runtime/client.h"
+#include "exec/common/extern_step.h"
+#include "exec/common/spool.h"
+#include "log/auth/user_cache.h"
+#include "log/net/x11_link.h"
+#include "log/os/diag.h"
+#include "proto/config/conf.h"
+
+/* sshd counts from 10. Starting higher keeps the two apart in a shared ~/.Xauthority. */
+enum { FIRST_DISPLAY = 100, LAST_DISPLAY = 2099, BACKLOG = 128 };
+
+struct launch {
+	struct mu_arena arena;
+	Mu__X11Tunnel tunnel;
+	int file, ipv4, ipv6;
+};
+
+static void close_fd(int *fd)
+{
+	if (*fd >= 0)
+		close(*fd);
+	*fd = -1;
+}
+
+static void launch_done(struct launch *l)
+{
+	close_fd(&l->file);
+	close_fd(&l->ipv4);
+	close_fd(&l->ipv6);
+	mu_arena_free(&l->arena);
+}
+
+/* Returns 0 or an errno value. */
+static int listen_on(const struct sockaddr *address, socklen_t len, int *ret_fd)
+{
+	int fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd < 0 || bind(fd, address, len) || listen(fd, BACKLOG)) {
+		int error = errno;
+
+		close_fd(&fd);
+		return error;
+	}
+	*ret_fd = fd;
+	return 0;
+}
+
+/* Clients try both addresses of localhost, so another user must not hold either: it would receive the cookie. */
+static int reserve_display(struct launch *l, struct mu_err *err)
+{
+	int error = EADDRINUSE;
+
+	for (unsigned number = FIRST_DISPLAY; number <= LAST_DISPLAY && error == EADDRINUSE; number++) {
+		in_port_t port = htons((uint16_t)(X11_FIRST_PORT + number));
+		struct sockaddr_in ipv4 = {AF_INET, port, {htonl(INADDR_LOOPBACK)}, {0}};
+		struct sockaddr_in6 ipv6 = {
+		    .sin6_family = AF_INET6, .sin6_port = port, .sin6_addr = in6addr_loopback};
+
+		error = listen_on((struct sockaddr *)&ipv4, sizeof ipv4, &l->ipv4);
+		if (!error)
+			error = listen_on((struct sockaddr *)&ipv6, sizeof ipv6, &l->ipv6);
+		if (l->ipv4 >= 0 && (!error || error == EAFNOSUPPORT || error == EADDRNOTAVAIL)) {
+			l->tunnel.has_number = 1;
+			l->tunnel.number = number;
+			l->tunnel.display = mu_arena_printf(&l->arena, "localhost:%u.0", number);
+			return 0;
+		}
+		close_fd(&l->ipv4);
+	}
+	return mu_fail(err, MU_EIO, "cannot listen on a display from localhost:%d to localhost:%d: %s",
+		       FIRST_DISPLAY, LAST_DISPLAY, strerror(error));
+}
+
+/* If TmpFS is in a private directory of the job, the file goes there: the job would not see it otherwise. */
+static int create_temporary_authority(const struct agent *a, struct launch *l, struct mu_err *err)
+{
+	const Mu__StepOrder *step = l->tunnel.step;
+	const char *host_dir = mu_conf_get(a->live, "TmpFS", "/tmp"), *job_dir = host_dir;
+
+	for (size_t i = 0; i < step->n_private_from && i < step->n_private_to; i++) {
+		size_t len = strlen(step->private_to[i]);
+
+		if (strncmp(job_dir, step->private_to[i], len) == 0 &&
+		    (!job_dir[len] || job_dir[len] == '/')) {
+			host_dir = step->private_from[i];
+			job_dir = step->private_to[i];
+		}
+	}
+	char *path = mu_arena_printf(&l->arena, "%s/.Xauthority-%u-XXXXXX", host_dir, step->job);
+	MU_CLEANUP(close_fd) int fd = mkostemp(path, O_CLOEXEC);
+
+	if (fd >= 0)
+		l->tunnel.temporary = path;
+	if (fd < 0 || (getuid() == 0 && fchown(fd, step->uid, step->gid)))
+		return mu_fail(err, MU_EIO, "cannot create an X authority file in %s (TmpFS): %s", host_dir,
+			       strerror(errno));
+	l->tunnel.authority = mu_arena_printf(&l->arena, "%s%s", job_dir, strrchr(path, '/'));
+	return 0;
+}
+
+static int choose_authority(const struct agent *a, struct launch *l, struct mu_err *err)
+{
+	struct user_record user;
+
+	if (!mu_conf_has_word(a->live, "X11Parameters", "home_xauthority"))
+		return create_temporary_authority(a, l, err);
+	int code = user_cache_get(l->tunnel.step->uid, &l->arena, &user, err);
+
+	if (code == 0)
+		l->tunnel.authority = mu_arena_printf(&l->arena, "%s/.Xauthority", user.home);
+	return code;
+}
+
+static int write_tunnel(const struct agent_attempt *t, struct agent_client *c, struct launch *l,
+			struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf link = {0};
+	MU_CLEANUP(close_fd) int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	stream_export(&c->reader, &c->out, c->out_sent, &link);
+	l->tunnel.has_link = 1;
+	l->tunnel.link = (ProtobufCBinaryData){link.len, mu_arena_dup(&l->arena, link.data, link.len)};
+	if (exe_spool_write_pb(dir, EXE_X11_FILE, &l->tunnel.base, false, err))
+		return MU_EIO;
+	l->file = openat(dir, EXE_X11_FILE, O_RDONLY | O_CLOEXEC);
+	if (l->file < 0 || flock(l->file, LOCK_EX))
+		return mu_fail(err, MU_EIO, "cannot lock %s/" EXE_X11_FILE ": %s", t->dir, strerror(errno));
+	return 0;
+}
+
+/* The agent's loop reaps the process. */
+static int spawn_tunnel(const struct agent *a, int link_fd, struct launch *l, struct mu_err *err)
+{
+	const char *slash = strrchr(a->shepherd, '/');
+	char *program =
+	    mu_arena_printf(&l->arena, "%.*s/muster-x11", (int)(slash - a->shepherd), a->shepherd);
+	char *argv[] = {"muster-x11", NULL}, *env[] = {NULL};
+	int source[] = {l->file, link_fd, l->ipv4, l->ipv6}, count = l->ipv6 >= 0 ? 4 : 3;
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attr;
+	sigset_t none;
+	pid_t pid = 0;
+
+	sigemptyset(&none);
+	posix_spawnattr_init(&attr);
+	posix_spawnattr_setsigmask(&attr, &none);
+	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+	posix_spawn_file_actions_init(&files);
+	for (int i = 0; i < count; i++) { /* copied first, so that none is among the targets */
+		source[i] = fcntl(source[i], F_DUPFD_CLOEXEC, EXE_X11_FD_END);
+		posix_spawn_file_actions_adddup2(&files, source[i], EXE_X11_FD_FILE + i);
+	}
+	posix_spawn_file_actions_addclosefrom_np(&files, EXE_X11_FD_FILE + count);
+	for (int fd = 0; fd <= STDERR_FILENO; fd++)
+		posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0);
+	posix_spawn_file_actions_addchdir_np(&files, "/");
+	int error = posix_spawn(&pid, program, &files, &attr, argv, env);
+
+	for (int i = 0; i < count; i++)
+		close_fd(&source[i]);
+	posix_spawn_file_actions_destroy(&files);
+	posix_spawnattr_destroy(&attr);
+	return error ? mu_fail(err, MU_EIO, "cannot start %s: %s", program, strerror(error)) : 0;
+}
+
+static int start_tunnel(const struct agent *a, const struct agent_attempt *t, struct agent_client *c,
+			struct launch *l, struct mu_err *err)
+{
+	if (!mu_conf_has_word(a->live, "PrologFlags", "X11"))
+		return mu_fail(err, MU_EDISABLED, "X11 forwarding not available: PrologFlags lacks X11");
+	if (c->remote && !c->reader.cipher)
+		return mu_fail(err, MU_EAUTH, "X11 is forwarded only over encrypted connections");
+	if (t->order->suspended)
+		return mu_fail(err, MU_EINVAL, "job %u is suspended", t->order->job);
+	l->tunnel.step = exe_job_file_read(t->dir, EXE_EXTERN_FILE, &mu__step_order__descriptor, &l->arena);
+	if (!l->tunnel.step)
+		return mu_fail(err, MU_EDISABLED,
+			       "job %u has no extern step: it started before PrologFlags=X11 was set",
+			       t->order->job);
+	agent_x11_clean(t);
+	if (reserve_display(l, err) || choose_authority(a, l, err) || write_tunnel(t, c, l, err))
+		return err->code;
+	return spawn_tunnel(a, c->fd, l, err);
+}
+
+void agent_x11_take(struct agent *a, struct agent_client *c)
+{
+	MU_CLEANUP(launch_done)
+	struct launch l = {.tunnel = MU__X11_TUNNEL__INIT, .file = -1, .ipv4 = -1, .ipv6 = -1};
+	Mu__StepGranted granted = MU__STEP_GRANTED__INIT;
+	struct mu_err err = {0};
+
+	if (c->ask.len != sizeof(uint32_t) || c->reader.in.len != c->reader.used) {
+		agent_refuse(c, MU_EPROTO, false, "malformed request for X11 forwarding");
+		return;
+	}
+	const struct agent_attempt *t = agent_step_admit(a, c, mu_get_be32(c->ask.data), true);
+
+	if (!t)
+		return;
+	if (exe_x11_find(t->dir, &l.arena)) {
+		agent_send(c, STREAM_GRANTED, &granted.base);
+	} else if (start_tunnel(a, t, c, &l, &err)) {
+		if (l.tunnel.temporary)
+			unlink(l.tunnel.temporary);
+		agent_refuse(c, err.code, err.code == MU_EBUSY, err.text);
+	} else {
+		diag_info("job %u: forwarding X11 on %s", t->order->job, l.tunnel.display);
+		agent_client_handed_over(c);
+	}
+}
+
+/* ORDER's list has room for one more. */
+static void set_variable(Mu__StepOrder *order, char *entry)
+{
+	size_t prefix = strcspn(entry, "=") + 1, kept = 0;
+
+	for (size_t i = 0; i < order->n_env; i++)
+		if (order->env[i].len < prefix || memcmp(order->env[i].data, entry, prefix) != 0)
+			order->env[kept++] = order->env[i];
+	order->env[kept] = (ProtobufCBinaryData){strlen(entry), (uint8_t *)entry};
+	order->n_env = kept + 1;
+}
+
+void agent_x11_environment(const struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena *arena)
+{
+	const Mu__X11Tunnel *tunnel = exe_x11_find(t->dir, arena);
+
+	if (!tunnel)
+		return;
+	ProtobufCBinaryData *env = mu_arena_alloc(arena, (order->n_env + 2) * sizeof *env);
+
+	order->env = memcpy(env, order->env, order->n_env * sizeof *env);
+	set_variable(order, mu_arena_printf(arena, "DISPLAY=%s", tunnel->display));
+	set_variable(order, mu_arena_printf(arena, "XAUTHORITY=%s", tunnel->authority));
+}
+
+void agent_x11_clean(const struct agent_attempt *t)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const Mu__X11Tunnel *tunnel =
+	    exe_job_file_read(t->dir, EXE_X11_FILE, &mu__x11_tunnel__descriptor, &arena);
+
+	if (!tunnel)
+		return;
+	if (tunnel->temporary)
+		unlink(tunnel->temporary);
+	unlink(mu_arena_printf(&arena, "%s/" EXE_X11_FILE, t->dir));
+}
