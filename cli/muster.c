@@ -27,6 +27,7 @@
 #include "cli/history/life.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
+#include "cli/history/suspects.h"
 #include "cli/history/undo.h"
 #include "cli/history/why.h"
 #include "cli/muster.h"
@@ -516,6 +517,8 @@ static const struct {
     {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]", "wait for a job state", muster_wait},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "estimate start times from past run times, or score earlier estimates", muster_forecast},
+    {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
+     "list nodes and GPUs on which jobs fail more often than chance", muster_suspects},
     {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]", "show changes between two times", muster_diff},
     {"audit", "acts [--who USERS] [--since TIME] [--until TIME] [--json[=2]] | replay [DIR]",
      "list administrative actions, or verify recorded scheduling decisions", muster_audit},

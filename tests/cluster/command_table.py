@@ -119,6 +119,8 @@ ROWS = [
     Row("muster forecast", "id", LEADS),
     Row("muster forecast --json", "id", LEADS),
     Row("muster forecast --score"),
+    Row("muster suspects"),
+    Row("muster suspects --json"),
     Row("muster diff --from @1", "id", LEADS),
     Row("muster diff --from @1 --json", "id", LEADS),
     Row("muster diff --from @1 --json=2", "job", LEADS),

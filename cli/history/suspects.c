@@ -1,0 +1,282 @@
+/* cli/history/suspects.c: reads the job records that the caller may see, and prints what suspect_stats.h finds. */
+#include "cli/history/suspects.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/args/filter.h"
+#include "cli/args/words.h"
+#include "cli/client/active_config.h"
+#include "cli/client/ask.h"
+#include "cli/client/message.h"
+#include "cli/client/people.h"
+#include "cli/client/safe_text.h"
+#include "cli/format/column.h"
+#include "cli/history/suspect_stats.h"
+#include "proto/config/conf.h"
+#include "proto/value/hostlist.h"
+#include "proto/value/json.h"
+#include "proto/value/states.h"
+
+enum { NODES_MAX = 65536, DEFAULT_DAYS = 30, DEFAULT_BURST_SEC = 6 * 3600 };
+
+struct search {
+	struct cli *cli;
+	int64_t from_usec, to_usec, burst_sec;
+	double alpha;
+	struct suspect_data *data;
+	struct mu_arena scratch;
+	struct mu_buf uses; /* struct suspect_use */
+	bool malformed;
+};
+
+/* ---- job records ---- */
+
+static void add_use(struct search *s, const char *node, int32_t gpu)
+{
+	mu_buf_add(&s->uses, &(struct suspect_use){node, gpu}, sizeof(struct suspect_use));
+}
+
+/* Returns the number of GPUs in ALLOC. Imported records name no devices. */
+static uint32_t add_gpus(struct search *s, const Mu__AllocNode *alloc)
+{
+	uint32_t count = 0;
+
+	for (size_t i = 0; i < alloc->n_gres; i++) {
+		const Mu__GresGot *got = alloc->gres[i];
+
+		if (!got->name || strcmp(got->name, "gpu") != 0)
+			continue;
+		count += (uint32_t)got->count;
+		for (size_t k = 0; k < got->n_index && alloc->node; k++)
+			add_use(s, alloc->node, (int32_t)(got->index[k] & INT32_MAX));
+	}
+	return count;
+}
+
+/* A job that was cancelled, preempted or out of memory says nothing about the hardware. */
+static bool has_outcome(uint32_t state, bool *ret_failed)
+{
+	*ret_failed = state == JOB_FAILED || state == JOB_NODE_FAIL || state == JOB_BOOT_FAIL;
+	return *ret_failed || state == JOB_COMPLETED || state == JOB_TIMEOUT;
+}
+
+static void add_record(void *arg, struct mu_view bytes)
+{
+	struct search *s = arg;
+	struct suspect_run run = {0};
+	char **nodes;
+	size_t node_count;
+
+	mu_arena_reset(&s->scratch);
+	mu_buf_reset(&s->uses);
+	const Mu__HistRow *row = cli_unpack(s->cli, &mu__hist_row__descriptor, bytes, &s->scratch);
+	const Mu__JobRow *j = row ? row->job : NULL;
+
+	s->malformed |= !row;
+	if (!j || !j->start_usec || !j->node_list || j->end_usec > s->to_usec ||
+	    !has_outcome(j->state, &run.failed) ||
+	    mu_hostlist_expand(j->node_list, NODES_MAX, &s->scratch, &nodes, &node_count, NULL) ||
+	    !node_count)
+		return;
+	for (size_t i = 0; i < node_count; i++)
+		add_use(s, nodes[i], SUSPECT_WHOLE_NODE);
+	for (size_t i = 0; i < j->n_alloc; i++)
+		run.gpu_count += add_gpus(s, j->alloc[i]);
+	run.job = j->id;
+	run.array_job = j->array_job;
+	run.user = j->user ? j->user : mu_arena_printf(&s->scratch, "%u", j->uid);
+	run.partition = j->partition ? j->partition : "";
+	run.start_usec = j->start_usec;
+	run.use = (const struct suspect_use *)(void *)s->uses.data;
+	run.use_count = s->uses.len / sizeof *run.use;
+	suspect_data_add(s->data, &run);
+}
+
+static int read_records(struct search *s, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+
+	query.has_what = query.has_from_usec = query.has_to_usec = true;
+	query.has_slim = query.slim = query.has_duplicates = query.duplicates = true;
+	query.what = MU__WHAT__WHAT_ACCT;
+	query.from_usec = s->from_usec;
+	query.to_usec = s->to_usec;
+	int rc = cli_query(s->cli, &query, add_record, s, err);
+
+	return !rc && s->malformed ? mu_fail(err, MU_EPROTO, "The controller sent a malformed job record")
+				   : rc;
+}
+
+/* ---- output ---- */
+
+static const char *gpu_list(struct cli *c, const struct suspect *x)
+{
+	const char *text = "";
+
+	for (size_t i = 0; i < x->gpu_count; i++)
+		text = mu_arena_printf(&c->arena, "%s%s%d", text, i ? "," : "", x->gpu[i]);
+	return text;
+}
+
+/* An imported node name can be any text, and the command is meant to be pasted into a shell. */
+static const char *drain_command(struct cli *c, const struct suspect *x)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+	const char *node = x->node[strspn(x->node, plain)] ? "NAME" : x->node;
+
+	return mu_arena_printf(
+	    &c->arena, "scontrol update nodename=%s state=drain reason=\"suspect%s%s: %u of %u runs failed\"",
+	    node, x->gpu_count ? " GPU " : "", gpu_list(c, x), x->failures, x->runs);
+}
+
+static void print_json(const struct search *s, const struct suspect_report *r)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
+	struct mu_json j = json_line(&line);
+
+	json_number(&j, "from_usec", s->from_usec);
+	json_number(&j, "to_usec", s->to_usec);
+	json_real(&j, "alpha", s->alpha);
+	json_unsigned(&j, "runs", r->runs);
+	json_unsigned(&j, "failures", r->failures);
+	json_unsigned(&j, "nodes_tested", r->nodes);
+	json_unsigned(&j, "gpus_tested", r->gpus);
+	json_array(&j, "suspects");
+	for (const struct suspect *x = r->suspect; r->count && x < r->suspect + r->count; x++) {
+		json_object(&j, NULL);
+		json_text(&j, "node", x->node);
+		json_array(&j, "gpus");
+		for (size_t i = 0; i < x->gpu_count; i++)
+			json_number(&j, NULL, x->gpu[i]);
+		json_array_end(&j);
+		json_unsigned(&j, "runs", x->runs);
+		json_unsigned(&j, "failures", x->failures);
+		json_fixed(&j, "expected_failures", x->expected, 1);
+		json_unsigned(&j, "users", x->users);
+		json_real(&j, "p_value", x->p_value);
+		json_array(&j, "example_jobs");
+		for (size_t i = 0; i < x->example_count; i++)
+			json_unsigned(&j, NULL, x->example[i]);
+		json_array_end(&j);
+		json_text(&j, "drain_command", drain_command(s->cli, x));
+		json_object_end(&j);
+	}
+	json_array_end(&j);
+	(void)fputs(json_line_end(&j), stdout);
+}
+
+static void print_text(const struct search *s, const struct suspect_report *r)
+{
+	char from[32], to[32];
+
+	mu_date_print(s->from_usec, &cli_zone, from);
+	mu_date_print(s->to_usec, &cli_zone, to);
+	printf("%zu runs ended from %s to %s, and %zu failed. Tested: %zu nodes, %zu GPUs.\n", r->runs, from,
+	       to, r->failures, r->nodes, r->gpus);
+	if (!r->count) {
+		printf("No node or GPU fails more often than chance (corrected p-value at most %g).\n",
+		       s->alpha);
+		return;
+	}
+	printf("\n%-16s %-5s %6s %6s %8s %5s %8s  %s\n", "NODE", "GPU", "RUNS", "FAILED", "EXPECTED", "USERS",
+	       "P-VALUE", "EXAMPLE JOBS");
+	for (const struct suspect *x = r->suspect; x < r->suspect + r->count; x++) {
+		printf("%-16s %-5s %6u %6u %8.1f %5u %8.1e  ", x->node,
+		       x->gpu_count ? gpu_list(s->cli, x) : "-", x->runs, x->failures, x->expected, x->users,
+		       x->p_value);
+		for (size_t i = 0; i < x->example_count; i++)
+			printf("%s%u", i ? "," : "", x->example[i]);
+		printf("\n");
+	}
+	printf("\nTo drain:\n");
+	for (size_t i = 0; i < r->count; i++)
+		printf("  %s\n", drain_command(s->cli, &r->suspect[i]));
+}
+
+/* ---- the command ---- */
+
+static int read_time(const char *option, const char *text, int64_t *ret_usec, struct mu_err *err)
+{
+	if (text && mu_date_parse(text, cli_now_usec(), 0, &cli_zone, ret_usec, NULL))
+		return mu_fail(err, MU_EINVAL,
+			       "Invalid time specification: \"%s\" for %s (such as 2026-10-01 or now-7days)",
+			       text, option);
+	return 0;
+}
+
+struct options {
+	const char *from, *to, *alpha, *burst, *json;
+};
+
+static int read_options(struct search *s, const struct options *o, struct mu_err *err)
+{
+	char *end = NULL;
+
+	s->to_usec = cli_now_usec();
+	if (read_time("--to", o->to, &s->to_usec, err))
+		return MU_EINVAL;
+	s->from_usec = s->to_usec - DEFAULT_DAYS * INT64_C(86400000000);
+	if (read_time("--from", o->from, &s->from_usec, err))
+		return MU_EINVAL;
+	s->from_usec = s->from_usec > 0 ? s->from_usec : 0;
+	if (s->from_usec >= s->to_usec)
+		return mu_fail(err, MU_EINVAL, "--from must be before --to, which is now by default");
+	s->alpha = o->alpha ? strtod(o->alpha, &end) : 0.01;
+	if ((end && *end) || !(s->alpha > 0 && s->alpha < 1))
+		return mu_fail(err, MU_EINVAL,
+			       "--alpha is \"%s\", but must be a number between 0 and 1, such as 0.05",
+			       o->alpha);
+	s->burst_sec = DEFAULT_BURST_SEC;
+	if (o->burst &&
+	    (mu_pause_parse(o->burst, &s->burst_sec, NULL) || s->burst_sec < 0 || s->burst_sec > INT32_MAX))
+		return mu_fail(err, MU_EINVAL,
+			       "--burst is \"%s\", but must be a time span such as 6:00:00, or 0", o->burst);
+	return 0;
+}
+
+/* Nothing is found among one user's jobs, which must not look like a clean result. */
+static void note_private_data(struct cli *c, const struct suspect_report *r)
+{
+	const Mu__ConfigRow *row;
+
+	if (!r->count && !muster_held_config(c, &row, &(struct mu_err){0}) && row->config &&
+	    mu_conf_has_word(row->config, "PrivateData", "jobs"))
+		cli_say(c, "PrivateData=jobs is set: unless you are an operator, only the jobs that you may "
+			   "see were tested");
+}
+
+int muster_suspects(struct cli *c, size_t count, char **words)
+{
+	struct options o = {0};
+	const struct muster_word list[] = {{"from", MUSTER_VALUE, &o.from},
+					   {"to", MUSTER_VALUE, &o.to},
+					   {"alpha", MUSTER_VALUE, &o.alpha},
+					   {"burst", MUSTER_VALUE, &o.burst},
+					   {"json", MUSTER_FLAG, &o.json}};
+	struct mu_err err = {0};
+	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
+
+	if (left > 0)
+		cli_error(
+		    c,
+		    "usage: muster suspects [--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]");
+	if (left)
+		return 1;
+	struct search s = {.cli = c, .data = suspect_data_new()};
+	int rc = read_options(&s, &o, &err);
+
+	rc = rc ? rc : read_records(&s, &err);
+	if (rc) {
+		cli_error(c, "%s", err.text);
+	} else {
+		struct suspect_report report = suspect_find(s.data, s.alpha, s.burst_sec * 1000000);
+
+		(o.json ? print_json : print_text)(&s, &report);
+		note_private_data(c, &report);
+	}
+	suspect_data_free(s.data);
+	mu_arena_free(&s.scratch);
+	mu_buf_free(&s.uses);
+	return rc != 0;
+}
