@@ -58,13 +58,21 @@ struct sch_shape {
 	uint32_t spec_cores, spec_threads;
 	uint32_t socket_gpus;  /* --gpus-per-socket; ASK has the count for SOCKETS of them */
 	uint8_t socket_spread; /* enum mu_spread: the second level of --distribution */
+	uint32_t segment;      /* --segment; 0: none */
+	bool own_blocks;       /* --exclusive=topo */
+	bool one_task_per_gpu, many_tasks_per_gpu; /* --gres-flags=one-task-per-sharing, multiple-tasks-per-sharing */
 };
 
+struct sch_gpu_share { /* as GpuShare in rows.proto */
+	uint32_t gpu, count, total;
+};
 struct sch_got {
 	struct sch_str *name, *type;
 	struct mu_bits index; /* device indexes on the node, counted through all entries of the name */
 	uint64_t count;
 	uint32_t entry; /* which of the node's gres entries; valid while held */
+	uint32_t share_count;
+	struct sch_gpu_share *share; /* by ascending GPU */
 };
 /* What one attempt holds on one node. */
 struct sch_alloc {
@@ -150,7 +158,8 @@ struct sch_job {
 	uint64_t name_key;    /* of its name: first bytes of the hash */
 	uint32_t *plan_tasks; /* by node of plan_nodes; one element: the same on each */
 	uint32_t *plan_gpus;  /* likewise, of a job that asks for GPUs as a whole */
-	uint32_t plan_task_count, plan_gpu_count;
+	uint32_t *plan_gpu_set; /* by node: sch_pick.gpu_set */
+	uint32_t plan_task_count, plan_gpu_count, plan_gpu_set_count;
 	uint32_t priority, attempt, restarts, cancelled_by;
 	uint32_t nodes_min, nodes_max, ntasks, cpus_per_task;
 	uint32_t nodes_estimate; /* as in JobRow */

@@ -5,6 +5,12 @@
 #include "sched/record/job_types.h"
 #include "sched/record/node_types.h"
 
+struct sch_share_need { /* shards or MPS units */
+	bool enforced;	/* SCH_LEVEL_GPU_SHARES holds */
+	bool wanted, invalid;
+	enum sch_share_kind kind; /* if wanted */
+	bool several_gpus, least_loaded, one_task;
+};
 struct sch_need { /* a shape in one partition */
 	const struct sch_shape *shape;
 	enum sch_mem_kind mem_kind;
@@ -24,6 +30,11 @@ struct sch_need { /* a shape in one partition */
 	uint32_t socket_gpus;		    /* for each socket that it uses; 0: NODE_GPUS is all */
 	uint32_t tasks_per_gpu;		    /* on each node; 0: any */
 	uint64_t max_mem_cpu, max_mem_node; /* MiB, where the job names its memory; 0: no bound */
+	struct sch_share_need gpu_shares;
+	uint32_t segment;    /* nodes that must be in one block; 0: no segments */
+	bool by_blocks;	     /* BlockSizes or SEGMENT restrict its nodes */
+	bool own_blocks;     /* it shares its blocks with no other job */
+	bool blocks_guarded; /* some job or partition may have blocks to itself */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;
@@ -37,6 +48,7 @@ struct sch_pick {
 	uint32_t tasks;
 	uint32_t gpus; /* of a job that asks for GPUs as a whole */
 	uint32_t idle; /* CPUs free before it comes */
+	uint32_t gpu_set; /* of a plan where GPUs are shared: a bit for each of its GPUs, by index modulo 32; 0: any */
 };
 
 /* What one job takes of one node, in numbers. */
@@ -48,6 +60,7 @@ struct sch_use {
 	const char *share; /* the partition with whose jobs it shares its CPUs; NULL: none */
 	const struct mu_bits *share_cpu; /* which those are, where it runs */
 	uint64_t *gres;			 /* by entry of the node; NULL: none */
+	struct sch_gpu_load *load;	 /* by GPU of a node with sharing; NULL: none */
 };
 
 #endif

@@ -13,6 +13,27 @@ struct sch_gres_room {
 	struct mu_bits used; /* units of the entry */
 	uint64_t count;
 };
+
+/* GPUs that are also offered as shards or MPS units: see sched/gres/gpu_shares.h. */
+enum sch_share_kind { SCH_SHARE_SHARD, SCH_SHARE_MPS, SCH_SHARE_KINDS, SCH_SHARE_NONE = SCH_SHARE_KINDS };
+enum { SCH_SHARED_GPUS_MAX = 256 };
+struct sch_shared_gpu {
+	uint8_t entry, unit; /* of the GPU itself */
+	uint8_t share_entry[SCH_SHARE_KINDS];
+	uint32_t total[SCH_SHARE_KINDS];
+};
+struct sch_sharing {
+	uint64_t entries; /* a bit for each gres entry that is shares */
+	bool offered[SCH_SHARE_KINDS];
+	bool one_gpu[SCH_SHARE_KINDS]; /* one_sharing: only one GPU at a time is used in this way */
+	uint32_t gpu_count;
+	struct sch_shared_gpu gpu[]; /* by index */
+};
+struct sch_gpu_load {
+	uint32_t whole; /* jobs; more than one only where plans overlap */
+	uint32_t shares[SCH_SHARE_KINDS];
+};
+
 /* What is taken of one node: State has one each, a pass overlays copies. */
 struct sch_room {
 	struct mu_bits cpu;
@@ -21,6 +42,7 @@ struct sch_room {
 	uint64_t mem_mib;
 	bool exclusive;
 	struct sch_gres_room *gres;
+	struct sch_gpu_load *load; /* by GPU, on a node with sharing; NULL: none */
 	struct sch_stack *stack; /* of CPU, what jobs share */
 	struct mu_bits veil;	 /* CPUs that are kept from who looks, though jobs share them */
 };
@@ -39,6 +61,7 @@ struct sch_class {
 /* A switch of the topology, or a block: the leaves below it. */
 struct sch_switch {
 	struct mu_bits leaves; /* by number, from 1 */
+	struct mu_bits nodes;  /* of a block, by rank */
 	uint32_t level;	       /* 0: a leaf */
 	bool below;	       /* another switch names it */
 };
@@ -50,6 +73,7 @@ struct sch_node {
 	struct mu_bits spec; /* CPUs that are the system's: CoreSpecCount, CPUSpecList */
 	uint32_t spec_cpus;
 	uint32_t tpc, cpu_end; /* what its class says: threads of a core, CPUs beside those of the system */
+	struct sch_sharing *sharing; /* NULL: it has no shares of GPUs */
 	struct sch_room room;
 	struct sch_hold *hold; /* by job, attempt */
 	uint32_t hold_count, hold_cap;

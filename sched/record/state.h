@@ -43,6 +43,7 @@ struct sch_config_rec {
 	bool fill_sockets;					       /* CR_CORE_DEFAULT_DIST_BLOCK */
 	bool spec_usage;					       /* AllowSpecResourcesUsage */
 	enum { SCH_ENFORCE_NO, SCH_ENFORCE_ANY, SCH_ENFORCE_ALL } enforce;
+	bool shares_span_gpus, shares_least_loaded, one_task_per_gpu; /* SelectTypeParameters for shard and mps */
 	bool linear;		      /* SelectType */
 	bool backfill;		      /* SchedulerType */
 	bool serial_at_end, user_top; /* SchedulerParameters: pack_serial_at_end, enable_user_top */
@@ -118,6 +119,9 @@ struct sch_state {
 	uint32_t shape_id_cap;
 	struct sch_switch *switches;
 	uint32_t switch_count;
+	uint32_t block_size_count; /* of BlockSizes; 0 unless BLOCKS */
+	uint32_t block_shapes;	   /* of the shapes, those that want blocks to themselves */
+	bool blocks;		   /* the switches are blocks */
 	bool islands;		    /* no switch of the tree has all nodes below it */
 	struct mu_map exempts;	    /* be64 moment, be32 id: running jobs that may then be preempted */
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
