@@ -3,11 +3,13 @@
 #include "query/store/store.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "proto/schema/pb.h"
 #include "query/store/apply.h"
 #include "query/store/archive.h"
 #include "query/store/batch.h"
+#include "query/store/blob.h"
 #include "query/store/ckpt.h"
 #include "query/store/hist.h"
 #include "query/store/live_view.h"
@@ -26,26 +28,60 @@ static void put_row(struct view_batch *b, const struct view_row *row)
 		view__put(b->v, b->wb, VIEW_ROWS, key, row->key.len + 1u, row->row.data, row->row.len);
 }
 
-/* Kind by kind, because RocksDB inserts ascending keys much faster than others. Every entry changes the cluster's row. */
-static void put_rows(struct view_batch *b, const struct view_entry *entries, size_t count)
+static void put_rows(struct view_batch *b, const struct view_entry *entry)
 {
-	const struct view_row *cluster = NULL;
-	uint64_t kinds = 0;
+	for (size_t i = 0; i < entry->row_count; i++)
+		put_row(b, &entry->rows[i]);
+}
 
-	_Static_assert(SCH_ROW_KINDS <= 64, "a bit for each kind");
+struct version {
+	uint64_t prefix; /* the kind and the first bytes of the key, for quick comparisons */
+	const struct view_row *row;
+	size_t order;
+};
+
+static int compare_keys(const struct version *a, const struct version *b)
+{
+	const struct sch_key *x = &a->row->key, *y = &b->row->key;
+
+	if (a->prefix != b->prefix)
+		return a->prefix < b->prefix ? -1 : 1;
+	int order = memcmp(x->bytes, y->bytes, x->len < y->len ? x->len : y->len);
+	return order ? order : x->len - y->len;
+}
+
+static int compare_versions(const void *left, const void *right)
+{
+	const struct version *a = left, *b = right;
+	int order = compare_keys(a, b);
+
+	return order ? order : (a->order > b->order) - (a->order < b->order);
+}
+
+/* One entry with the last version of each row of ENTRIES. The rows are sorted, because RocksDB inserts ascending
+ * keys much faster than others. */
+static struct view_entry merge_entries(const struct view_entry *entries, size_t count, struct mu_arena *arena)
+{
+	struct view_entry merged = {.pos = entries[count - 1].pos, .time_usec = entries[count - 1].time_usec};
+	size_t total = 0, n = 0;
+
 	for (size_t i = 0; i < count; i++)
-		for (size_t k = 0; k < entries[i].row_count; k++)
-			if (entries[i].rows[k].key.kind == SCH_ROW_CLUSTER)
-				cluster = &entries[i].rows[k];
-			else
-				kinds |= UINT64_C(1) << entries[i].rows[k].key.kind;
-	if (cluster)
-		put_row(b, cluster);
-	for (; kinds; kinds &= kinds - 1)
-		for (size_t i = 0; i < count; i++)
-			for (size_t k = 0; k < entries[i].row_count; k++)
-				if (entries[i].rows[k].key.kind == __builtin_ctzll(kinds))
-					put_row(b, &entries[i].rows[k]);
+		total += entries[i].row_count;
+	struct version *all = mu_arena_alloc(arena, (total + 1) * sizeof *all);
+	struct view_row *rows = mu_arena_alloc(arena, (total + 1) * sizeof *rows);
+	for (size_t i = 0; i < count; i++)
+		for (size_t k = 0; k < entries[i].row_count; k++, n++) {
+			const struct view_row *row = &entries[i].rows[k];
+			uint8_t head[8] = {row->key.kind};
+			memcpy(head + 1, row->key.bytes, row->key.len < 7 ? row->key.len : 7);
+			all[n] = (struct version){mu_get_be64(head), row, n};
+		}
+	qsort(all, total, sizeof *all, compare_versions);
+	for (size_t i = 0; i < total; i++)
+		if (i + 1 == total || compare_keys(&all[i], &all[i + 1]))
+			rows[merged.row_count++] = *all[i].row;
+	merged.rows = rows;
+	return merged;
 }
 
 /* All that ENTRY changes, except that its rows are only remembered for the rest of the batch. */
@@ -78,13 +114,16 @@ int view__apply(struct view_batch *b, const struct view_entry *entry, struct mu_
 {
 	int code = apply_history(b, entry, err);
 
-	if (code == 0)
-		put_rows(b, entry, 1);
-	return code;
+	if (code)
+		return code;
+	put_rows(b, entry);
+	view__blob_write_stamps(b);
+	return 0;
 }
 
 /* Everything of COUNT entries in one batch; nothing is changed when an entry does not follow. */
-static int apply_batch(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err)
+static int apply_batch(struct view *v, const struct view_entry *entries, size_t count,
+		       const struct view_entry *merged, struct mu_err *err)
 {
 	MU_CLEANUP(view__batch_done) struct view_batch b;
 	struct view_tip tip = v->now.tip;
@@ -103,13 +142,15 @@ static int apply_batch(struct view *v, const struct view_entry *entries, size_t 
 			return code;
 		tip = (struct view_tip){e->pos, e->time_usec, e->chain, e->digest};
 	}
-	put_rows(&b, entries, count);
+	put_rows(&b, merged);
+	view__blob_write_stamps(&b);
 	view__rollup_applied(v, b.wb, tip.pos);
 	return view__batch_write(&b, &tip, err);
 }
 
 int view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	int code;
 
 	if (v->read_only)
@@ -119,10 +160,11 @@ int view_apply(struct view *v, const struct view_entry *entries, size_t count, s
 		entries++;
 		count--;
 	}
-	code = count ? apply_batch(v, entries, count, err) : 0;
+	struct view_entry merged = count ? merge_entries(entries, count, &arena) : (struct view_entry){0};
+	code = count ? apply_batch(v, entries, count, &merged, err) : 0;
 	if (code == 0 && count) {
 		for (size_t i = 0; i < count; i++) {
-			view__ckpt_touch(&v->now, &entries[i]);
+			view__ckpt_weigh(&v->now, &entries[i]);
 			for (size_t k = 0; k < entries[i].row_count; k++)
 				if (entries[i].rows[k].key.kind == SCH_ROW_CONFIG && !entries[i].rows[k].gone)
 					view__config_changed(v, entries[i].rows[k].row);
@@ -130,7 +172,8 @@ int view_apply(struct view *v, const struct view_entry *entries, size_t count, s
 		}
 		view__count(v, &v->stats.batches, 1);
 		view__count(v, &v->stats.entries, count);
-		view__live_apply(v, entries, count);
+		view__ckpt_touch(&v->now, &merged);
+		view__live_apply(v, &merged);
 		view__seen(v);
 		code = view__ckpt_step(v, &v->now, err);
 	}

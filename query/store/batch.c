@@ -16,6 +16,7 @@ void view__batch_done(struct view_batch *b)
 		rocksdb_writebatch_destroy(b->wb);
 	b->wb = NULL;
 	mu_map_clear(&b->pending.map);
+	mu_map_clear(&b->pending.stamps);
 	mu_arena_free(&b->pending.arena);
 }
 

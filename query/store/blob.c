@@ -92,21 +92,28 @@ static void stamp(struct view *v, rocksdb_writebatch_t *wb, const uint8_t *hash,
 	view__put(v, wb, VIEW_INDEX, due, due_key(due, kind, usec, hash), NULL, 0);
 }
 
-/* Many jobs of a batch share their script and environment, so the batch remembers each stamp that it has met. */
+/* Many jobs of a batch share their script and environment, so each stamp is written once, at the batch's end. */
 static void stamp_in_batch(struct view_batch *b, const uint8_t *hash, uint8_t kind, int64_t usec)
 {
-	uint8_t key[1 + USE_BYTES] = {VIEW_PENDING_STAMP};
+	uint8_t key[USE_BYTES];
+	int64_t *latest = mu_map_get(&b->pending.stamps, key, use_key(key, hash, kind));
 
-	use_key(key + 1, hash, kind);
-	struct view_pending_row *known = mu_map_get(&b->pending.map, key, sizeof key);
-	int64_t was = known ? (int64_t)mu_get_be64(known->bytes.data) : stamp_of(b->v, hash, kind, &b->read_error);
+	if (!latest) {
+		latest = mu_arena_dup(&b->pending.arena, &usec, sizeof usec);
+		mu_map_put(&b->pending.stamps, key, sizeof key, latest);
+	}
+	*latest = usec > *latest ? usec : *latest;
+}
 
-	if (known && was >= usec)
-		return;
-	stamp(b->v, b->wb, hash, kind, was, usec);
-	uint8_t *value = mu_arena_alloc(&b->pending.arena, 8);
-	mu_put_be64(value, (uint64_t)(was > usec ? was : usec));
-	view__pending_put(b, VIEW_PENDING_STAMP, key + 1, USE_BYTES, (struct mu_view){value, 8}, false);
+void view__blob_write_stamps(struct view_batch *b)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	for (const int64_t *latest; (latest = mu_map_seek(&b->pending.stamps, key, len, key != NULL, &key, &len));) {
+		const uint8_t *hash = key + 1, kind = key[1 + MU_HASH_BYTES];
+		stamp(b->v, b->wb, hash, kind, stamp_of(b->v, hash, kind, &b->read_error), *latest);
+	}
 }
 
 void view__blob_stamp(struct view *v, rocksdb_writebatch_t *wb, struct mu_view key, struct mu_view value,

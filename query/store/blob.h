@@ -10,6 +10,8 @@ bool view__blob_kept(struct view *v, const uint8_t hash[MU_HASH_BYTES], struct m
 /* A blob came with an entry of USEC; a job that names blobs in its SPEC ended then. */
 void view__blob_came(struct view_batch *b, const struct mu_hash *hash, struct mu_view bytes, int64_t usec);
 void view__blob_used(struct view_batch *b, struct mu_view spec, int64_t usec);
+/* Adds the stamps that those two noted to the batch. Called once, before it is written. */
+void view__blob_write_stamps(struct view_batch *b);
 /* Takes a stamp over: key and value as 'B' of the index. */
 void view__blob_stamp(struct view *v, rocksdb_writebatch_t *wb, struct mu_view key, struct mu_view value,
 		      struct mu_err *read_error);

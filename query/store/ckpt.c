@@ -116,11 +116,15 @@ static struct view_dirty *dirty_row(struct view_line *line, struct view_dirty *o
 	return d;
 }
 
+void view__ckpt_weigh(struct view_line *line, const struct view_entry *entry)
+{
+	line->weight += WEIGHT_EVENT * (entry->part_count + 1) + WEIGHT_ROW * entry->row_count;
+}
+
 void view__ckpt_touch(struct view_line *line, const struct view_entry *entry)
 {
 	uint8_t key[VIEW_KEY_MAX];
 
-	line->weight += WEIGHT_EVENT * (entry->part_count + 1) + WEIGHT_ROW * entry->row_count;
 	if (!line->dirty_known)
 		return;
 	for (size_t i = 0; i < entry->row_count; i++) {

@@ -4,6 +4,9 @@
 
 #include "query/store/store.h"
 
+/* Counts the cost of applying ENTRY again, which makes the next checkpoint due. */
+void view__ckpt_weigh(struct view_line *line, const struct view_entry *entry);
+/* Remembers the rows of ENTRY for that checkpoint. */
 void view__ckpt_touch(struct view_line *line, const struct view_entry *entry);
 int view__ckpt_open(struct view *v, struct view_line *line, struct mu_err *err);
 /* Behind each batch: writes a delta, begins or goes on with a full set where one is due. */

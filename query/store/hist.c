@@ -60,8 +60,8 @@ uint32_t view__record(const struct pick_job *job)
 	return pick_job_ran(job) ? job->attempt : VIEW_RECORD_WAITED | job->restarts;
 }
 
-static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
-			 uint32_t record, uint64_t pos, bool put)
+static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
+		       uint32_t record, uint64_t pos, bool put)
 {
 	static const uint8_t kinds[4] = {'E', 'I', 'A', 'R'};
 	char array[16], uid[16];
@@ -75,7 +75,6 @@ static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct 
 					 {(const uint8_t *)array, (size_t)len}};
 	uint8_t key[1 + 128 + 1 + 16], value[16];
 
-	view__rollup_invalidate(v, wb, job->end_usec);
 	mu_put_be64(value, (uint64_t)job->submit_usec);
 	mu_put_be64(value + 8, pos);
 	for (int i = 0; i < (family ? 4 : 3); i++) {
@@ -86,6 +85,25 @@ static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct 
 		else
 			view__del(v, wb, VIEW_INDEX, key, n);
 	}
+}
+
+static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
+			 uint32_t record, uint64_t pos, bool put)
+{
+	view__rollup_invalidate(v, wb, job->end_usec);
+	index_keys(v, wb, job, id, record, pos, put);
+}
+
+/* The records of a batch mostly end on one day, whose roll-up is invalidated once. */
+static void index_in_batch(struct view_batch *b, const struct pick_job *job, uint32_t id, uint32_t record,
+			   uint64_t pos, bool put)
+{
+	int64_t day = 1 + job->end_usec / ROLLUP_DAY_USEC;
+
+	if (day != b->stale_day)
+		view__rollup_invalidate(b->v, b->wb, job->end_usec);
+	b->stale_day = day;
+	index_keys(b->v, b->wb, job, id, record, pos, put);
 }
 
 static void step_put(struct view_batch *b, struct mu_map *steps, uint32_t step, struct mu_view bytes,
@@ -275,7 +293,7 @@ static void keep_replaced(struct view_batch *b, const struct record *r, struct m
 	head[16] = VIEW_HIST_SUPERSEDED;
 	pick_put_bytes(&value, HIST_JOB, job);
 	pick_job(job, &face);
-	index_record(b->v, b->wb, &face, r->job, r->record | VIEW_RECORD_REPLACED, pos, true);
+	index_in_batch(b, &face, r->job, r->record | VIEW_RECORD_REPLACED, pos, true);
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
 }
 
@@ -333,9 +351,9 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	for (struct mu_view *row; (row = mu_map_next_u64(&steps, step, &step)); step++)
 		pick_put_bytes(&value, HIST_STEP, *row);
 	if (old.job.len)
-		index_record(b->v, b->wb, &old.face, r->job, r->record, old.first, false);
+		index_in_batch(b, &old.face, r->job, r->record, old.first, false);
 	if (job.len)
-		index_record(b->v, b->wb, &face, r->job, r->record, first, true);
+		index_in_batch(b, &face, r->job, r->record, first, true);
 	if (job.len && r->job_row.len)
 		view__blob_used(b, face.spec, face.end_usec);
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);

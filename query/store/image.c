@@ -498,6 +498,7 @@ static int fill_entry(struct view *v, uint64_t pos, struct mu_view raw, const st
 		v->fill_state = sch_state_free(v->fill_state);
 		return code;
 	}
+	view__ckpt_weigh(&v->fill, &entry);
 	view__ckpt_touch(&v->fill, &entry);
 	code = view__ckpt_step(v, &v->fill, err);
 	return code || pos < v->fill_to.pos ? code : fill_finish(v, err);

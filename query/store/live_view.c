@@ -40,13 +40,11 @@ int view__live_load(struct view *v, struct mu_err *err)
 	return code;
 }
 
-void view__live_apply(struct view *v, const struct view_entry *entries, size_t count)
+void view__live_apply(struct view *v, const struct view_entry *entry)
 {
-	for (size_t i = 0; i < count; i++) {
-		pthread_mutex_lock(&v->live_lock);
-		put_entry(&v->live, &entries[i]);
-		pthread_mutex_unlock(&v->live_lock);
-	}
+	pthread_mutex_lock(&v->live_lock);
+	put_entry(&v->live, entry);
+	pthread_mutex_unlock(&v->live_lock);
 }
 
 void view__live_replace(struct view *v, const struct view_entry *all)

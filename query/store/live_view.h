@@ -9,8 +9,8 @@
 
 /* Reads all rows of a database that has just been opened. */
 int view__live_load(struct view *v, struct mu_err *err);
-/* After COUNT entries were written. */
-void view__live_apply(struct view *v, const struct view_entry *entries, size_t count);
+/* After the rows of ENTRY were written. */
+void view__live_apply(struct view *v, const struct view_entry *entry);
 /* After all rows were replaced by those of ALL. */
 void view__live_replace(struct view *v, const struct view_entry *all);
 /* Any thread. Release it with live_done. */

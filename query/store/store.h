@@ -153,6 +153,7 @@ enum view_private {
 /* Rows and history records of the batch being built: seen before they are written. */
 struct view_pending {
 	struct mu_map map; /* kind, key -> struct view_pending_row; history under kind VIEW_PENDING_HIST */
+	struct mu_map stamps; /* a blob's use -> int64_t, its latest time (blob.c) */
 	struct mu_arena arena;
 };
 #define VIEW_STAGED_CUT "staged_cut" /* meta: the statement that base.c is taking over */
@@ -161,7 +162,7 @@ struct view_pending {
  * times when the job was pending in between. */
 #define VIEW_RECORD_REPLACED 0x20000000u
 #define VIEW_RECORD_RESIZED 0x40000000u /* bit of a record of what a job had until it gave nodes back */
-enum { VIEW_PENDING_HIST = 0xF0, VIEW_PENDING_STAMP = 0xF1 /* blob.c */ };
+enum { VIEW_PENDING_HIST = 0xF0 };
 struct view_pending_row {
 	bool gone;
 	struct mu_view bytes;
@@ -175,6 +176,7 @@ struct view_batch {
 	rocksdb_writebatch_t *wb;
 	struct view_pending pending;
 	int64_t life_usec;
+	int64_t stale_day; /* 1 + the day whose roll-up the batch invalidated last */
 	struct mu_err read_error; /* set by a failed read while building; the batch is then never written */
 };
 

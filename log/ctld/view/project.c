@@ -14,7 +14,7 @@
 enum {
 	PROJECT_BATCH = 128,
 	/* Small writes cost several times as much for each entry. So writes are this far apart, unless somebody waits. */
-	WRITE_INTERVAL_NSEC = 10 * 1000 * 1000
+	WRITE_INTERVAL_NSEC = 50 * 1000 * 1000
 };
 
 struct item {
