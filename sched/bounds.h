@@ -13,6 +13,9 @@
 #define SCH_BIRTH_AHEAD_USEC (INT64_C(3600) * 1000000)
 /* Evicted per new answer: two keep up with any backlog while one is added. */
 #define SCH_EVICT_PER_ANSWER 2u
+/* Each node of a job gets an order and sends a report. Beyond this many nodes, orders are folded and the job's
+ * row is hashed once for each entry, so that the cost does not grow with the square of the nodes. */
+#define SCH_WIDE_JOB_NODES 32u
 
 /* Work of one Tick: 1,000 rows of some 4 microseconds each stay under the loop's 10 ms. */
 #define SCH_PURGE_PER_TICK 1000u

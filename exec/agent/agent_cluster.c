@@ -139,6 +139,7 @@ static void ask_poll(struct agent *a)
 	p.beat = &beat;
 	p.has_boot_id = p.has_base_pos = p.has_wait_msec = p.has_agent_start_usec = p.has_base_digest = 1;
 	p.boot_id = (ProtobufCBinaryData){sizeof a->inventory.boot_id, a->inventory.boot_id};
+	p.has_folded_orders = p.folded_orders = 1;
 	p.base_pos = a->base_pos;
 	p.base_digest = (ProtobufCBinaryData){a->base_digest_len, a->base_digest};
 	p.agent_start_usec = a->start_usec;
@@ -237,6 +238,8 @@ static void take_poll_answer(struct agent *a)
 	a->asked = AGENT_ASKED_NOTHING;
 	if (code == 0 && reply->code != 0)
 		code = mu_fail(&err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+	if (code == 0 && reply->answer_case == MU__REPLY__ANSWER_ORDERS && !exe_orders_unfold(reply->orders, &arena))
+		code = mu_fail(&err, MU_EPROTO, "the node list of a job is malformed");
 	if (code) {
 		if (!agent_enroll_handles(a, code) && code != a->last_code)
 			diag_error("%s: %s",

@@ -14,10 +14,10 @@
 
 enum { STEP_NODES_MAX = 65536 };
 
-static bool has_node(const Mu__AttemptOrder *o, const char *name)
+static bool has_node(char *const *nodes, size_t count, const char *name)
 {
-	for (size_t i = 0; i < o->n_alloc; i++)
-		if (strcmp(o->alloc[i]->node, name) == 0)
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(nodes[i], name) == 0)
 			return true;
 	return false;
 }
@@ -25,13 +25,14 @@ static bool has_node(const Mu__AttemptOrder *o, const char *name)
 static bool all_stay(const struct agent_step *s, const Mu__AttemptOrder *order)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	char **names;
-	size_t count = 0;
+	char **names, **left;
+	size_t count = 0, left_count = 0;
 	const char *list = s->order->step_node_list;
-	if (!list || mu_hostlist_expand(list, STEP_NODES_MAX, &arena, &names, &count, NULL))
+	if (!list || mu_hostlist_expand(list, STEP_NODES_MAX, &arena, &names, &count, NULL) ||
+	    !order->node_list || mu_hostlist_expand(order->node_list, STEP_NODES_MAX, &arena, &left, &left_count, NULL))
 		return true;
 	for (size_t i = 0; i < count; i++)
-		if (!has_node(order, names[i]))
+		if (!has_node(left, left_count, names[i]))
 			return false;
 	return true;
 }
@@ -48,6 +49,8 @@ static bool take_over(struct agent_attempt *t, const Mu__AttemptOrder *order)
 		return false;
 	mine->alloc = now->alloc;
 	mine->n_alloc = now->n_alloc;
+	mine->alloc_repeat = now->alloc_repeat;
+	mine->n_alloc_repeat = now->n_alloc_repeat;
 	mine->peer = now->peer;
 	mine->n_peer = now->n_peer;
 	mine->node_list = now->node_list;

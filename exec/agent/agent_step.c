@@ -573,6 +573,8 @@ static int place(const struct agent *a, struct agent_placing *p, struct mu_err *
 	size_t count = p->ask->n_component;
 	if (p->ask->part)
 		return agent_place_part(p, err);
+	if (p->t->order->n_alloc_repeat)
+		return mu_fail(err, MU_EINVAL, "only the first node of job %u places its steps", p->t->order->job);
 	if (!count)
 		return agent_place(p, err);
 	if (count > MU_HET_MAX || !p->ask->as_parts || !p->ask->n_argv)

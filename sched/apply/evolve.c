@@ -136,7 +136,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 		sch__answer_keep(st, e->request, ret_verdict, at->pos, changes);
 	if (e && !ret_verdict->code && !ret_verdict->repeated)
 		sch__token_keep(st, e, ret_verdict->job, at->pos, changes);
-	sch__flush(st, changes);
+	sch__flush(st, false, changes);
 	return 0;
 }
 
@@ -150,6 +150,7 @@ void sch_entry_done(struct sch_state *st, uint64_t pos, int64_t time_usec, struc
 	sch__limits_time(st, before);
 	sch__plans_time(st, before);
 	st->cluster->entries = pos;
+	sch__flush(st, true, changes);
 	mu_arena_reset(&st->scratch->read);
 	sch__note(changes, &st->cluster_change, &key, false, NULL);
 }

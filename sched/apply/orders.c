@@ -73,6 +73,20 @@ static void merge_gres(Mu__AllocNode *row, struct mu_arena *arena)
 	row->n_gres = kept;
 }
 
+static Mu__AllocNode *order_alloc(const struct sch_state *st, const struct sch_alloc *a, struct mu_arena *arena)
+{
+	Mu__AllocNode *row = sch__alloc_row(a, arena);
+	SCH_SET(row, attempt, 0);
+	/* What others have released is no matter of this node: its orders must not change with it. */
+	SCH_SET(row, released, 0);
+	SCH_SET(row, lost, 0);
+	SCH_SET(row, parked, 0);
+	SCH_SET(row, ready, 0);
+	add_cpu_layout(st, sch__node(st, row->node), row);
+	merge_gres(row, arena);
+	return row;
+}
+
 static void whole_allocation(const struct sch_state *st, const struct sch_job *j, Mu__AttemptOrder *o,
 			     struct mu_arena *arena)
 {
@@ -80,18 +94,39 @@ static void whole_allocation(const struct sch_state *st, const struct sch_job *j
 	o->alloc = mu_arena_alloc(arena, (count + 1) * sizeof(o->alloc[0]));
 	o->peer = mu_arena_alloc(arena, (count + 1) * sizeof(o->peer[0]));
 	for (uint32_t i = 0; i < count; i++) {
-		o->alloc[i] = sch__alloc_row(&j->run->alloc[i], arena);
-		SCH_SET(o->alloc[i], attempt, 0);
-		/* What others have released is no matter of this node: its orders must not change with it. */
-		SCH_SET(o->alloc[i], released, 0);
-		SCH_SET(o->alloc[i], lost, 0);
-		SCH_SET(o->alloc[i], parked, 0);
-		SCH_SET(o->alloc[i], ready, 0);
-		add_cpu_layout(st, sch__node(st, o->alloc[i]->node), o->alloc[i]);
-		merge_gres(o->alloc[i], arena);
+		o->alloc[i] = order_alloc(st, &j->run->alloc[i], arena);
 		o->peer[i] = peer(st, &j->run->alloc[i], arena);
 	}
 	o->n_alloc = o->n_peer = count;
+	o->node_list = (char *)sch__text(j->run->node_list);
+}
+
+/* Only the first node places steps. The others need their own share, and the counts for the job's environment. */
+static void folded_allocation(const struct sch_state *st, const struct sch_job *j, Mu__AttemptOrder *o,
+			      struct mu_arena *arena)
+{
+	struct mu_buf rows MU_CLEANUP(mu_buf_free) = {0}, repeats MU_CLEANUP(mu_buf_free) = {0};
+	Mu__AllocNode *last = NULL;
+	uint32_t *repeat = NULL;
+	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
+		const struct sch_alloc *a = &j->run->alloc[i];
+		/* A node that has released its share is not looked up, which would cost most of the time. */
+		uint32_t threads = !st->config.by_core ? 1 : a->node ? a->node->tpc : last ? last->threads_per_core : 1;
+		if (!last || last->cpus != a->cpus || last->tasks != a->tasks || last->threads_per_core != threads) {
+			last = mu_arena_alloc(arena, sizeof(*last));
+			mu__alloc_node__init(last);
+			SCH_SET(last, cpus, a->cpus);
+			SCH_SET(last, tasks, a->tasks);
+			SCH_SET(last, threads_per_core, threads);
+			mu_buf_add(&rows, &last, sizeof(Mu__AllocNode *));
+			repeat = (uint32_t *)mu_buf_grow(&repeats, sizeof(*repeat));
+			*repeat = 0;
+		}
+		++*repeat;
+	}
+	o->n_alloc = o->n_alloc_repeat = repeats.len / sizeof(*repeat);
+	o->alloc = mu_arena_dup(arena, rows.data, rows.len);
+	o->alloc_repeat = mu_arena_dup(arena, repeats.data, repeats.len);
 	o->node_list = (char *)sch__text(j->run->node_list);
 }
 
@@ -183,7 +218,7 @@ static void run_part(const struct sch_job *j, Mu__AttemptOrder *o)
 }
 
 static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node *n, const struct sch_hold *h,
-			       struct mu_arena *arena)
+			       bool may_fold, struct mu_arena *arena)
 {
 	struct sch_job *j = h->job;
 	bool current = h->attempt == j->attempt && (sch__lives(j) || j->state == JOB_COMPLETING);
@@ -211,11 +246,14 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	run_part(j, o);
 	if (j->het_count)
 		components(st, j, o, arena);
-	whole_allocation(st, j, o, arena);
 	SCH_SET(o, batch_host, a == &j->run->alloc[0]);
+	if (may_fold && !o->batch_host && j->run->alloc_count > SCH_WIDE_JOB_NODES)
+		folded_allocation(st, j, o, arena);
+	else
+		whole_allocation(st, j, o, arena);
 	SCH_SET(o, wait_nodes, o->batch_host && (j->errands & SCH_ERRAND(READY)));
 	SCH_SET(o, node_index, (uint32_t)(a - j->run->alloc));
-	o->here = o->alloc[a - j->run->alloc];
+	o->here = o->n_alloc_repeat ? order_alloc(st, a, arena) : o->alloc[a - j->run->alloc];
 	return o;
 }
 
@@ -251,7 +289,8 @@ static bool wants_registration(const struct sch_state *st, const struct sch_node
 	       strcmp(n->row->reason, SCH_NOT_RESPONDING) == 0;
 }
 
-int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
+static int order_set(const struct sch_state *st, const char *node, bool may_fold, struct mu_arena *arena,
+		     Mu__OrderSet **ret)
 {
 	const struct sch_node *n = sch__node(st, node);
 	if (!n)
@@ -265,7 +304,7 @@ int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *ar
 	for (uint32_t i = 0; i < n->hold_count; i++) {
 		const struct sch_hold *h = &n->hold[i];
 		if (h->attempt != h->job->attempt || !sch__lives(h->job) || !sch__errand_hides(st, h->job))
-			set->attempt[set->n_attempt++] = order(st, n, h, arena);
+			set->attempt[set->n_attempt++] = order(st, n, h, may_fold, arena);
 	}
 	sch__errand_orders(st, n, errand_order, arena, set);
 	sch__fence_orders(st, n, arena, set);
@@ -282,4 +321,14 @@ int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *ar
 	SCH_SET(set, pos, st->cluster->entries);
 	*ret = set;
 	return 0;
+}
+
+int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
+{
+	return order_set(st, node, false, arena, ret);
+}
+
+int sch_orders_folded(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
+{
+	return order_set(st, node, true, arena, ret);
 }

@@ -114,11 +114,21 @@ static void flush_one(struct sch_state *st, struct sch_rec *rec, struct sch_chan
 	sch__note(changes, &rec->change, &key, false, &st->scratch->row);
 }
 
-void sch__flush(struct sch_state *st, struct sch_changes *changes)
+static bool is_wide_job(const struct sch_rec *rec)
 {
+	const struct sch_job *j = (const struct sch_job *)rec;
+	return rec->kind == SCH_ROW_JOB && !rec->gone && j->run && j->run->alloc_count > SCH_WIDE_JOB_NODES;
+}
+
+void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *changes)
+{
+	size_t kept = 0;
 	for (size_t i = 0; i < st->touched_count; i++)
-		flush_one(st, st->touched[i], changes);
-	st->touched_count = 0;
+		if (!entry_done && is_wide_job(st->touched[i]))
+			st->touched[kept++] = st->touched[i];
+		else
+			flush_one(st, st->touched[i], changes);
+	st->touched_count = kept;
 }
 
 void sch_digest_on_demand(struct sch_state *st)
@@ -128,7 +138,7 @@ void sch_digest_on_demand(struct sch_state *st)
 
 void sch_digest(const struct sch_state *st, struct mu_hash *ret)
 {
-	if (st->sum_stale) {
+	if (st->sum_stale || st->touched_count) {
 		sch_digest_walk(st, ret);
 		return;
 	}

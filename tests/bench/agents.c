@@ -235,6 +235,7 @@ static void ask_poll(struct agent *a)
 	beat.free_mem_mib = 12000;
 	p.beat = &beat;
 	p.has_boot_id = p.has_wait_msec = p.has_agent_start_usec = p.has_base_pos = 1;
+	p.has_folded_orders = p.folded_orders = 1;
 	p.boot_id = boot_id(a);
 	p.base_pos = a->pos;
 	p.has_base_digest = a->has_digest;

@@ -75,6 +75,28 @@ def bench_scale_jobs(bench):
               controllers_cpu_ms=cpu, released_cpu_ms=old_cpu)
 
 
+def bench_scale_wide(bench):
+    """One job on all nodes, against as many jobs of one node. Every query meanwhile must succeed."""
+    nodes = bench.sized(200, 10000, 10000)
+    with simulated_nodes(bench.cluster(nodes=1, gpus=0), nodes) as commands:
+        began = time.perf_counter()
+        commands.run("sbatch", "-N", nodes, "--wrap", "true")
+        slowest = 0
+        while True:
+            asked = time.perf_counter()
+            queued = commands.queued()
+            slowest = max(slowest, time.perf_counter() - asked)
+            if not queued:
+                break
+            time.sleep(0.1)
+        wide, began = time.perf_counter() - began, time.perf_counter()
+        harness.equal(commands.lines("sacct", "-nXP", "-o", "state,nnodes"), ["COMPLETED|%d" % nodes], "the job")
+        run_jobs(commands, nodes)
+        narrow = time.perf_counter() - began
+    bench.row("one job on %d simulated nodes, until it is gone" % nodes, wide, "s", one_job_a_node_s=narrow, ratio=wide / narrow,
+              slowest_squeue_s=slowest)
+
+
 def bench_scale_memory(bench):
     """The largest controller's resident memory after each 2,000 jobs."""
     jobs, step, samples = bench.sized(10000, 100000, 1000000), 2000, []

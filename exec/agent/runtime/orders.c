@@ -68,3 +68,29 @@ size_t exe_orders_compare(const Mu__OrderSet *set, const struct exe_held *held, 
 	qsort(ret, count < cap ? count : cap, sizeof *ret, by_attempt);
 	return count;
 }
+
+static bool unfold(Mu__AttemptOrder *o, struct mu_arena *arena)
+{
+	enum { NODES_MAX = 1 << 20 };
+	uint64_t nodes = 0;
+	for (size_t i = 0; i < o->n_alloc_repeat; i++)
+		nodes += o->alloc_repeat[i];
+	if (o->n_alloc_repeat != o->n_alloc || nodes > NODES_MAX || o->node_index >= nodes || !o->here)
+		return false;
+	Mu__AllocNode **all = mu_arena_alloc(arena, nodes * sizeof(Mu__AllocNode *)), **next = all;
+	for (size_t i = 0; i < o->n_alloc; i++)
+		for (uint32_t k = 0; k < o->alloc_repeat[i]; k++)
+			*next++ = o->alloc[i];
+	all[o->node_index] = o->here;
+	o->alloc = all;
+	o->n_alloc = nodes;
+	return true;
+}
+
+bool exe_orders_unfold(Mu__OrderSet *set, struct mu_arena *arena)
+{
+	for (size_t i = 0; i < set->n_attempt; i++)
+		if (set->attempt[i]->n_alloc_repeat && !unfold(set->attempt[i], arena))
+			return false;
+	return true;
+}

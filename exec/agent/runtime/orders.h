@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/arena.h"
 #include "proto/schema/orders.pb-c.h"
 
 /* What the node holds of one attempt. */
@@ -38,5 +39,8 @@ struct exe_todo {
  * nothing the second time. */
 size_t exe_orders_compare(const Mu__OrderSet *set, const struct exe_held *held, size_t held_count,
 			  struct exe_todo *ret, size_t cap);
+/* Gives each folded order of SET one element of alloc for each node, in ARENA. Only this node's has a name and
+ * resources; alloc_repeat stays as the sign of that. False if an order is inconsistent. */
+bool exe_orders_unfold(Mu__OrderSet *set, struct mu_arena *arena);
 
 #endif

@@ -222,7 +222,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 
 	if (atomic_load(&c->removed)) {
 		poll_answer(c, p, NULL, MU_ENOTREADY);
-	} else if (sch_orders(c->st, p->node, &arena, &set)) {
+	} else if ((p->folded_orders ? sch_orders_folded : sch_orders)(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
 	} else if (!p->has_base || set->digest.len != MU_HASH_BYTES || memcmp(set->digest.data, p->base_digest, MU_HASH_BYTES)) {
 		poll_answer(c, p, set, 0);
@@ -256,7 +256,7 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__OrderSet *set = NULL;
 
-	if (sch_orders(c->st, node, &arena, &set)) {
+	if ((req->request->poll->folded_orders ? sch_orders_folded : sch_orders)(c->st, node, &arena, &set)) {
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
 	} else {
 		set->has_register_ = set->register_ = 1;
@@ -294,6 +294,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	req->call = NULL;
 	p->who = req->who;
 	p->node = strdup(ask->node);
+	p->folded_orders = ask->folded_orders;
 	p->has_base = ask->base_digest.len == MU_HASH_BYTES;
 	if (p->has_base)
 		memcpy(p->base_digest, ask->base_digest.data, MU_HASH_BYTES);

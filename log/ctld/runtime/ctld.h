@@ -110,7 +110,7 @@ struct ctl_poll {
 	struct auth_who who;
 	char *node;
 	uint8_t base_digest[MU_HASH_BYTES];
-	bool has_base;
+	bool has_base, folded_orders;
 	int64_t deadline_msec;
 };
 
