@@ -81,6 +81,10 @@ enum sch_level {
 	SCH_LEVEL_PROLOG_HOLD = 3,
 	/* A generic resource without device files can have more than 65,536 units. */
 	SCH_LEVEL_LARGE_COUNTS = 3,
+	/* Nodes can be created and deleted; FUTURE nodes can enter service; partitions follow node sets. */
+	SCH_LEVEL_DYNAMIC_NODES = 3,
+	/* With JobCompType, the cluster row has the cursor of job completion records. */
+	SCH_LEVEL_JOBCOMP = 3,
 	/* Shards and MPS units are shares of particular GPUs. */
 	SCH_LEVEL_GPU_SHARES = 3,
 	/* BlockSizes, --segment and --exclusive=topo act. */
