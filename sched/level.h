@@ -89,6 +89,8 @@ enum sch_level {
 	SCH_LEVEL_GPU_SHARES = 3,
 	/* BlockSizes, --segment and --exclusive=topo act. */
 	SCH_LEVEL_BLOCKS = 3,
+	/* scrontab and strigger. */
+	SCH_LEVEL_RECURRING = 3,
 };
 
 #endif

@@ -47,7 +47,10 @@ enum sch_row_kind {			   /* numbers on disk */
 		    SCH_ROW_RESERVATION = 13, /* Mu__ReservationRow, key name */
 		    SCH_ROW_ARRAY = 14,	   /* Mu__ArrayRow, key be32 id */
 		    SCH_ROW_CATALOG = 15,  /* Mu__CatalogRow, key as in the row */
-		    SCH_ROW_KINDS = 16
+		    SCH_ROW_CRONTAB = 16,  /* Mu__CronTableRow, key be32 uid */
+		    SCH_ROW_TRIGGER = 17,  /* Mu__TriggerRow, key be32 id */
+		    SCH_ROW_RECURRING = 18, /* Mu__RecurringRow, key be32 0 */
+		    SCH_ROW_KINDS = 19
 };
 enum { SCH_KEY_MAX = 255 };
 struct sch_key {

@@ -1,10 +1,10 @@
 # Every .proto file becomes part of mu_pb; log/auth/envelope.proto follows in log/auth/meson.build, because meson writes into the folder it reads.
 pb_command = [protoc_c, '--c_out=' + meson.project_build_root(), '-I' + meson.project_source_root()]
 pb_src = []
-foreach n : ['spec', 'conf', 'rows', 'account', 'reservation', 'event', 'orders', 'wire', 'why']
+foreach n : ['spec', 'conf', 'rows', 'account', 'reservation', 'recurring', 'event', 'orders', 'wire', 'why']
   pb_src += custom_target(n + '_pb',
     output: [n + '.pb-c.c', n + '.pb-c.h'],
-    depend_files: files('spec.proto', 'conf.proto', 'rows.proto', 'account.proto', 'reservation.proto', 'event.proto', 'orders.proto', 'wire.proto', 'why.proto'),
+    depend_files: files('spec.proto', 'conf.proto', 'rows.proto', 'account.proto', 'reservation.proto', 'recurring.proto', 'event.proto', 'orders.proto', 'wire.proto', 'why.proto'),
     command: pb_command + [meson.current_source_dir() / n + '.proto'])
 endforeach
 pb_lib = static_library('mu_pb', pb_src, dependencies: pbc_dep, include_directories: root_inc,

@@ -204,6 +204,7 @@ struct sch_want {
 	bool tasks_follow_nodes; /* as in JobSpec */
 	uint32_t nodes_estimate; /* as in JobRow */
 	uint32_t tasks;		 /* of an array; else 1 */
+	bool replaces;		 /* it takes the place of a pending job, so limits on their number do not apply */
 };
 
 enum sch_preempt_how { /* numbers in events and rows */

@@ -113,6 +113,9 @@ struct sch_state {
 	struct sch_accounts accounts;
 	struct mu_map resvs; /* reservations by name */
 	struct mu_map lics;  /* struct sch_lic by name */
+	struct mu_map numbered[3]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
+	struct mu_map job_triggers;    /* be32 job, be32 trigger */
+	struct mu_map node_conditions; /* see sched/recurring/trigger_watch.c */
 
 	struct mu_map strs, specs, people, shapes;
 	struct mu_bits shape_ids;
