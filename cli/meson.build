@@ -39,6 +39,7 @@ cli_lib = static_library('mu_cli', files(
     'sacctmgr/sacctmgr_list.c', 'sacctmgr/sacctmgr_past.c', 'sacctmgr/sacctmgr_tree.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/network.c', 'doctor/query.c', 'doctor/report.c',
+    'client/x11_display.c', 'submit/x11.c', 'doctor/logins.c',
     'format/node_refusal.c',
     'controller.c', 'controller_host.c',
     'bench.c', 'main.c', 'muster.c', 'sackd.c',

@@ -12,6 +12,7 @@
 #include "cli/doctor/daemons.h"
 #include "cli/doctor/files.h"
 #include "cli/doctor/hardware.h"
+#include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/query.h"
 
@@ -52,6 +53,7 @@ static void check_local_host(struct doctor *d)
 	doctor_check_directories(d);
 	doctor_check_programs(d);
 	doctor_check_node_hardware(d);
+	doctor_check_logins(d);
 	doctor_check_daemons(d);
 }
 

@@ -29,6 +29,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_CGROUPS] = "cgroups",
     [CHECK_HARDWARE] = "hardware",
     [CHECK_GPUS] = "gpus",
+    [CHECK_LOGINS] = "logins",
     [CHECK_DAEMONS] = "daemons",
     [CHECK_NAMES] = "names",
     [CHECK_PORTS] = "ports",

@@ -13,6 +13,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/submit/het.h"
+#include "cli/submit/x11.h"
 #include "proto/config/conf.h"
 #include "proto/layout/near.h"
 
@@ -213,7 +214,7 @@ static int check_options(struct cli *c, struct cli_args *args, struct mu_err *er
 		if (g->value && *g->value && check_value(c->command, g, &c->arena, err))
 			return cli_bad_value(g, err);
 	}
-	return check_combinations(c, args, err);
+	return check_combinations(c, args, err) ? err->code : cli_x11_check(c, args, err);
 }
 
 /* The nodes set the variables of the other options. */

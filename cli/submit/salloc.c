@@ -24,6 +24,7 @@
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
 #include "cli/submit/srun_image.h"
+#include "cli/submit/x11.h"
 #include "proto/layout/distribution_name.h"
 #include "proto/layout/layout.h"
 #include "proto/value/mpi_launchers.h"
@@ -381,6 +382,20 @@ static int work(struct salloc *s, bool shell)
 	return code > 255 ? 1 : code;
 }
 
+/* Gives the allocation back if a display cannot be forwarded. */
+static bool forward_displays(struct salloc *s, const struct cli_part *parts)
+{
+	struct mu_err err = {0};
+
+	for (size_t k = 0; k < s->components; k++)
+		if (cli_x11_forward(s->cli, &parts[k].args, s->a.job.job + (uint32_t)k, &err)) {
+			cli_error(s->cli, "%s", err.text);
+			cli_allocation_release(s->cli, &s->a, 1);
+			return false;
+		}
+	return true;
+}
+
 int cli_salloc(struct cli *c, int argc, char **argv)
 {
 	struct cli_args args = {0};
@@ -413,7 +428,7 @@ int cli_salloc(struct cli *c, int argc, char **argv)
 	s.components = count;
 	if (cli_allocate(c, first, spec, cli_parts_others(c, parts, count), count - 1,
 			 !cli_args_has(first, OPT_no_shell), &s.a, &rc) == 0)
-		rc = work(&s, !first->word_count);
+		rc = forward_displays(&s, parts) ? work(&s, !first->word_count) : 1;
 	cli_allocation_done(c, &s.a);
 	return rc;
 }

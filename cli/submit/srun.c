@@ -26,6 +26,7 @@
 #include "cli/submit/host_file.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
+#include "cli/submit/x11.h"
 #include "cli/submit/srun_image.h"
 #include "proto/value/het.h"
 #include "proto/value/hostlist.h"
@@ -783,6 +784,11 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 		cli_say(s->cli, "Check SLURM_JOB_ID environment variable. Expired or invalid job %u", s->job.job);
 		mu_buf_free(&s->environment);
 		return cli_error_exit_code();
+	}
+	for (size_t k = 0; !rc && k < (s->parts ? s->parts : 1); k++) {
+		const struct srun *part = s->parts ? &s->part[k] : s;
+
+		rc = cli_x11_forward(s->cli, part->args, part->job.job, &err);
 	}
 	if (!rc)
 		run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "srun_prolog");

@@ -12,8 +12,10 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/submit/het.h"
+#include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
+#include "cli/submit/x11.h"
 #include "cli/submit/srun.h"
 #include "proto/value/hostlist.h"
 
@@ -556,6 +558,11 @@ bool srun_het(struct srun *s, struct cli_args *args, int argc, char **argv, int 
 	/* Outside a job the groups are those of its own allocation. */
 	if (count == 1 && (!group || !s->job.job || strcmp(group, "0") == 0))
 		return false;
+	for (size_t i = 1; i < count; i++)
+		if (cli_x11_check(s->cli, &parts[i].args, &err)) {
+			*ret_exit = cli_report_bad_options(s->cli, &err);
+			return true;
+		}
 	h.v = mu_arena_alloc(&s->cli->arena, MU_HET_MAX * sizeof *h.v);
 	if (!parts[count - 1].args.word_count) {
 		cli_fatal(s->cli, "No command given to execute.");

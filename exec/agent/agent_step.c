@@ -17,6 +17,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attach.h"
+#include "exec/agent/agent_caller.h"
 #include "exec/agent/launch/agent_bind.h"
 #include "exec/agent/launch/agent_components.h"
 #include "exec/agent/launch/agent_container.h"
@@ -25,6 +26,7 @@
 #include "exec/agent/agent_limit.h"
 #include "exec/agent/agent_look.h"
 #include "exec/agent/launch/agent_place.h"
+#include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
@@ -672,7 +674,8 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 	if (f->kind == STREAM_PROOF || f->kind == STREAM_SECURE)
 		return agent_handshake_take(a, c, f);
 	if (f->kind != STREAM_STEP_ASK && f->kind != STREAM_HOLD && f->kind != STREAM_USAGE_ASK &&
-	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD && f->kind != STREAM_LIMIT && f->kind != STREAM_NOTIFY)
+	    f->kind != STREAM_ATTACH && f->kind != STREAM_LEAD && f->kind != STREAM_LIMIT && f->kind != STREAM_NOTIFY &&
+	    f->kind != STREAM_X11 && f->kind != STREAM_CALLER)
 		return false;
 	int whole = stream_join(&c->ask, f);
 	if (whole == 0)
@@ -683,6 +686,10 @@ static bool take_request(struct agent *a, struct agent_client *c, const struct s
 	}
 	if (whole == 1 && (f->kind == STREAM_LIMIT || f->kind == STREAM_NOTIFY)) {
 		(f->kind == STREAM_LIMIT ? agent_limit_take : agent_hold_notify)(a, c);
+		return false;
+	}
+	if (whole == 1 && (f->kind == STREAM_X11 || f->kind == STREAM_CALLER)) {
+		(f->kind == STREAM_X11 ? agent_x11_take : agent_caller_take)(a, c);
 		return false;
 	}
 	bool stays = whole == 1 && (f->kind == STREAM_HOLD	  ? take_hold(a, c)

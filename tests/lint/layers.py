@@ -64,6 +64,7 @@ LAYERS = {
     "exec/cgroup": NODE,
     "exec/hardware": NODE + "exec/* <hwloc>",
     "exec/oci": NODE + "exec/common <jansson.h>",
+    "exec/login": NODE + "exec/common exec/cgroup <security/> <X11/> <sodium>",
     "exec/stepd": NODE + "exec/common exec/cgroup exec/oci <pmix>",
     "exec/agent/runtime": NODE + "exec/common exec/cgroup exec/hardware",
     "exec/agent/launch": NODE + "exec/common exec/cgroup exec/hardware exec/agent/*",
