@@ -19,7 +19,7 @@ FILES_PER_FOLDER = 25
 # <names> are the prefixes of the library headers that it may include.
 NODE = "proto/* log/os log/net log/auth log/client "
 SERVER = "proto/* sched query/* log/os log/net log/auth log/client log/entry log/raft log/shared "
-CONTROLLER = SERVER + "log/ctld/* <uv.h>"
+CONTROLLER = SERVER + "log/filter log/ctld/* <uv.h>"
 TOOL = SERVER + "sched/sim log/tools/*"
 COMMAND = "proto/* log/net log/auth log/client log/entry "
 LAYERS = {
@@ -47,6 +47,7 @@ LAYERS = {
     "log/client": "proto/* log/*",
     "log/entry": "proto/base",
     "log/raft": "proto/base log/entry log/net <raft> <uv.h> <sodium>",
+    "log/filter": "proto/* log/os <lua> <lauxlib.h>",
     "log/shared": SERVER,
     "log/ctld/runtime": CONTROLLER,
     "log/ctld/metrics": CONTROLLER,
