@@ -1,6 +1,7 @@
 # sched: the deterministic core. General registers only, so that no floating point can slip in.
 sched_src = files(
     'record/intern.c', 'record/merge.c', 'record/state.c',
+    'gres/gpu_shares.c',
     'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',
     'state/errand_index.c', 'state/fairshare.c', 'state/features.c', 'state/gpus.c', 'state/het_lookup.c',
     'state/inventory.c', 'state/licence.c', 'state/partition.c', 'state/plan.c', 'state/precedence.c', 'state/queue.c',
@@ -9,7 +10,7 @@ sched_src = files(
     'policy/account_rows.c', 'policy/catalog.c',
     'policy/enroll.c', 'policy/factor.c', 'policy/input_check.c', 'policy/limit.c', 'policy/priority.c',
     'select/choose.c', 'select/company.c', 'select/filter.c', 'select/place.c', 'select/share_timeline.c',
-    'select/timeline.c', 'select/sockets.c', 'select/veil.c',
+    'select/blocks.c', 'select/gpu_select.c', 'select/timeline.c', 'select/sockets.c', 'select/veil.c',
     'import/import.c',
     'apply/account_change.c', 'apply/admit.c', 'apply/answers.c', 'apply/depend.c', 'apply/due.c', 'apply/errand.c',
     'apply/evolve.c', 'apply/evolve_attempt.c', 'apply/evolve_cluster.c', 'apply/evolve_decided.c',

@@ -9,6 +9,7 @@
 #include "proto/value/depend.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
+#include "proto/value/spec_hints.h"
 
 enum { USEC_PER_SEC = 1000000 };
 
@@ -258,6 +259,8 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 		return "NO";
 	if (spec->exclusive_user)
 		return "USER";
+	if (mu_spec_hint_has(spec, "exclusive", "topo"))
+		return "TOPO";
 	return spec->oversubscribe ? "YES" : "OK";
 }
 

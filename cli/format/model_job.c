@@ -115,6 +115,7 @@ static void as_sharing(const struct member *m)
 		const char *shown, *shared, *exclusive;
 	} words[] = {{"NO", "none", "true"},
 		     {"USER", "user", "user"},
+		     {"TOPO", "topo", "topo"},
 		     {"YES", "oversubscribe", "false"},
 		     {NULL, "", ""}};
 	size_t i = 0;

@@ -84,6 +84,26 @@ static void put_bits(const char *label, const struct mu_bits *bits, struct mu_bu
 	mu_buf_str(out, ")");
 }
 
+/* "(2/4,0/4)": the shares that are allocated, and all, on each GPU. */
+static void put_shares(Mu__GpuShare *const *share, size_t count, struct mu_buf *out)
+{
+	for (size_t i = 0; i < count; i++)
+		mu_buf_printf(out, "%s%u/%u%s", i ? "," : "(", share[i]->count, share[i]->total, i + 1 == count ? ")" : "");
+}
+
+static void put_shares_used(const Mu__GresHave *entry, struct mu_buf *out)
+{
+	const char *before = "(";
+
+	put_shares(entry->share, entry->n_share, out);
+	for (size_t i = 0; !entry->n_share && i < entry->n_gpu_shares; i++)
+		if (entry->gpu_shares[i]) {
+			mu_buf_printf(out, "%s0/%u", before, entry->gpu_shares[i]);
+			before = ",";
+		}
+	mu_buf_str(out, *before == ',' ? ")" : "");
+}
+
 static void put_sockets(const Mu__NodeRow *node, const struct mu_bits *cores, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits sockets = {0};
@@ -154,6 +174,7 @@ void cli_node_gres_used(const Mu__NodeRow *n, struct mu_buf *out)
 		mu_buf_printf(out, ":%" PRIu64, kind.used);
 		if (indexes)
 			put_bits("IDX", &kind.used_index, out);
+		put_shares_used(n->gres[i], out);
 	}
 }
 
@@ -179,7 +200,7 @@ void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out)
 	size_t from = out->len;
 
 	for (size_t i = 0; i < n->n_gres; i++) {
-		MU_CLEANUP(mu_bits_free) struct mu_bits index = {0};
+		MU_CLEANUP(mu_bits_free) struct mu_bits index = {0}, gpus MU_CLEANUP(mu_bits_free) = {0};
 		const Mu__GresGot *entry = n->gres[i];
 		uint64_t count = 0;
 		bool first = true;
@@ -191,10 +212,17 @@ void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out)
 			count += n->gres[k]->count;
 			for (size_t m = 0; m < n->gres[k]->n_index; m++)
 				mu_bits_set(&index, n->gres[k]->index[m]);
+			for (size_t m = 0; m < n->gres[k]->n_share; m++)
+				mu_bits_set(&gpus, n->gres[k]->share[m]->gpu);
 		}
 		if (!first)
 			continue;
 		put_name(entry->name, entry->type, from, out);
+		if (entry->n_share) {
+			mu_buf_printf(out, ":%" PRIu64, count);
+			put_bits("IDX", &gpus, out);
+			continue;
+		}
 		mu_buf_printf(out, entry->n_index ? ":%" PRIu64 : "(CNT:%" PRIu64 ")", count);
 		if (entry->n_index)
 			put_bits("IDX", &index, out);

@@ -123,7 +123,7 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 			mu_hostlist_fold((const char *const *)names, n, &folded);
 		if (sw->block) {
 			printf("BlockName=%s BlockIndex=%u Nodes=%s BlockSize=%zu\n", sw->name, index,
-			       folded.len ? (char *)folded.data : "", n);
+			       folded.len ? (char *)folded.data : "", c->n_block_size ? (size_t)c->block_size[0] : n);
 			continue;
 		}
 		printf("SwitchName=%s Level=%u LinkSpeed=1", sw->name, level);

@@ -409,10 +409,13 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		mu_buf_printf(o, "Alternate=%s", p->alternate);
 		line(&r);
 	}
-	mu_buf_printf(o, "DefaultTime=%s DisableRootJobs=%s ExclusiveUser=%s GraceTime=%u Hidden=%s",
+	mu_buf_printf(o, "DefaultTime=%s DisableRootJobs=%s ExclusiveUser=%s",
 		      span_of(a, p->has_default_time_sec, p->default_time_sec, "NONE"),
-		      yes_no(p->disable_root_jobs), yes_no(p->exclusive_user), p->grace_time_sec,
-		      yes_no(p->hidden));
+		      yes_no(p->disable_root_jobs), yes_no(p->exclusive_user));
+	for (size_t i = 0; i < p->n_extra; i++)
+		if (strcmp(p->extra[i]->key, "ExclusiveTopo") == 0)
+			mu_buf_printf(o, " ExclusiveTopo=%s", p->extra[i]->value);
+	mu_buf_printf(o, " GraceTime=%u Hidden=%s", p->grace_time_sec, yes_no(p->hidden));
 	line(&r);
 	mu_buf_printf(o, "MaxNodes=%s MaxTime=%s MinNodes=%u LLN=%s MaxCPUsPerNode=%s MaxCPUsPerSocket=%s",
 		      p->has_max_nodes ? mu_arena_printf(a, "%u", p->max_nodes) : "UNLIMITED",

@@ -18,6 +18,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/layout.h"
+#include "proto/value/spec_hints.h"
 
 enum {
 	NICE_MOST = 2147483645,
@@ -327,12 +328,15 @@ static int set_gres_flags(const struct cli_given *g, struct mu_arena *arena, Mu_
 			spec->has_any_cpus = spec->any_cpus = 1;
 		else if (strcasecmp(words[i], "allow-task-sharing") == 0)
 			spec->has_task_sharing = spec->task_sharing = 1;
-		else
+		else if (strcasecmp(words[i], "one-task-per-sharing") != 0 &&
+			 strcasecmp(words[i], "multiple-tasks-per-sharing") != 0)
 			return bad(g,
-				   "enforce-binding, disable-binding or allow-task-sharing; shared GRES are "
-				   "not supported",
+				   "enforce-binding, disable-binding, allow-task-sharing, one-task-per-sharing or "
+				   "multiple-tasks-per-sharing",
 				   err);
 	}
+	if (strcasestr(g->value, "one-task-per") && strcasestr(g->value, "multiple-tasks-per"))
+		return bad(g, "either one-task-per-sharing or multiple-tasks-per-sharing", err);
 	return spec->near_gpus && spec->any_cpus ? bad(g, "either enforce-binding or disable-binding", err)
 						 : 0;
 }
@@ -371,6 +375,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return set_open_mode(g, spec, err);
 	case OPT_priority:
 		return set_priority(g, spec, err);
+	case OPT_segment:
+		return mu_number_parse("--segment", g->value, 1, MU_SEGMENT_MAX, &(int64_t){0}, err);
 	case OPT_signal:
 		return cli_spec_signal(g->value, spec, err);
 	case OPT_switches:
@@ -383,12 +389,13 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 	}
 }
 
-/* Options that the environment of the job repeats as they were given. */
+/* Options that are kept as they were given, for the environment of the job or for the scheduler. */
 static bool is_remembered(int option)
 {
 	static const int list[] = {
 	    OPT_gpus,	      OPT_gpus_per_node, OPT_gpus_per_task, OPT_gpus_per_socket,
-	    OPT_cpus_per_gpu, OPT_mem_per_gpu,	 OPT_tres_per_task, OPT_gres_flags};
+	    OPT_cpus_per_gpu, OPT_mem_per_gpu,	 OPT_tres_per_task, OPT_gres_flags,
+	    OPT_segment};
 
 	for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
 		if (list[i] == option)

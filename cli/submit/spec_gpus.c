@@ -8,6 +8,7 @@
 
 #include "cli/client/message.h"
 #include "proto/value/units.h"
+#include "proto/config/conf_shares.h"
 
 enum { COUNT_MAX = 65535 };
 
@@ -225,6 +226,14 @@ static uint64_t socket_gpus(const struct cli_args *args)
 	return value ? strtoull(colon ? colon + 1 : value, NULL, 10) : 0;
 }
 
+static bool asks_for_shares(Mu__GresAsk *const *gres, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (gres[i]->count && mu_gres_is_share(gres[i]->name))
+			return true;
+	return false;
+}
+
 int cli_spec_job_gpus(const struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, struct mu_err *err)
 {
 	struct gpu_counts n = {.job = cli_gpu_count(spec->gres_job, spec->n_gres_job),
@@ -234,6 +243,10 @@ int cli_spec_job_gpus(const struct cli *c, const struct cli_args *args, Mu__JobS
 	bool some = n.job || n.node || n.task || spec->ntasks_per_gpu;
 	char text[256];
 
+	if ((some || cli_args_has(args, OPT_gpu_freq)) &&
+	    (asks_for_shares(spec->gres, spec->n_gres) || asks_for_shares(spec->gres_task, spec->n_gres_task)))
+		return mu_fail(err, MU_EGRES, "%s: shard and mps cannot be combined with %s", mu_strerror(MU_EGRES),
+			       some ? "whole GPUs" : "--gpu-freq");
 	n.node_given = n.node && (!n.socket ||
 				  n.node != n.socket * (spec->sockets_per_node ? spec->sockets_per_node : 1));
 	const char *problem = socket_problem(&n, spec);

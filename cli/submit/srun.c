@@ -345,7 +345,7 @@ static char *gpu_binding(struct srun *s, const Mu__JobSpec *spec)
 		bind = NULL;
 	if (bind && *bind && strcasecmp(bind, "verbose") != 0 && strcasecmp(bind, "v") != 0)
 		return (char *)bind;
-	if (tres && strncasecmp(tres, "gres/gpu:", 9) == 0)
+	if (tres && (strncasecmp(tres, "gres/gpu:", 9) == 0 || mu_gpu_bind_is_for_shares(tres)))
 		return (char *)tres;
 	if (near)
 		return mu_arena_printf(&s->cli->arena, "%sclosest", strpbrk(near, "vV") ? "verbose," : "");
@@ -374,8 +374,8 @@ static int fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spe
 	ask->has_threads_per_core = spec->has_threads_per_core;
 	ask->threads_per_core = spec->threads_per_core;
 	ask->has_preserve_env = ask->preserve_env = cli_args_has(s->args, OPT_preserve_env);
-	if (tres && *tres && strncasecmp(tres, "gres/gpu:", 9) != 0)
-		return mu_fail(err, MU_EINVAL, "--tres-bind=%s: only gres/gpu is supported", tres);
+	if (tres && *tres && strncasecmp(tres, "gres/gpu:", 9) != 0 && !mu_gpu_bind_is_for_shares(tres))
+		return mu_fail(err, MU_EINVAL, "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported", tres);
 	if (ask->mem_bind && *ask->mem_bind)
 		rc = mu_mem_bind_parse(ask->mem_bind, &s->cli->arena, &near, err);
 	mu_bind_free(&near.list);

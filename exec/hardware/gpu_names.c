@@ -5,6 +5,7 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/conf_gres.h"
+#include "proto/layout/step_gres.h"
 
 /* The GPUs that one process can open. */
 struct view {
@@ -24,14 +25,13 @@ static bool is_own(const struct view *v, const struct exe_unit *u)
 	return false;
 }
 
-static void find_own(struct view *v, const struct exe_inventory *inv, const Mu__GresGot *got)
+static void find_own(struct view *v, const struct exe_inventory *inv, Mu__GresGot *const *got, size_t got_count)
 {
-	for (size_t i = 0; i < got->n_index && v->own_count < EXE_GRES_UNITS_MAX; i++) {
+	v->own_count = mu_step_gres_gpu_indexes(got, got_count, v->index, EXE_GRES_UNITS_MAX);
+	for (size_t i = 0; i < v->own_count; i++)
 		for (size_t k = 0; inv && k < inv->unit_count; k++)
-			if (inv->unit[k].index == got->index[i] && strcmp(inv->unit[k].name, "gpu") == 0)
-				v->own[v->own_count] = &inv->unit[k];
-		v->index[v->own_count++] = got->index[i];
-	}
+			if (inv->unit[k].index == v->index[i] && strcmp(inv->unit[k].name, "gpu") == 0)
+				v->own[i] = &inv->unit[k];
 }
 
 static bool is_gres(const struct exe_inventory *inv, const Mu__GpuCard *c)
@@ -127,9 +127,7 @@ struct exe_gpu_names exe_gpu_names(const struct exe_inventory *inv, Mu__GresGot 
 {
 	struct view v = {.confined = confined};
 	struct exe_gpu_names names = {0};
-	for (size_t g = 0; g < got_count; g++)
-		if (got[g]->name && strcmp(got[g]->name, "gpu") == 0)
-			find_own(&v, inv, got[g]);
+	find_own(&v, inv, got, got_count);
 	if (inv && v.own_count)
 		find_others(&v, inv);
 	/* A container's runtime reads this one outside the step's cgroup. */

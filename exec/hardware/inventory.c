@@ -269,6 +269,10 @@ bool exe_unit_is_among(const struct exe_unit *u, Mu__GresGot *const *got, size_t
 		for (size_t i = 0; got[g]->name && strcmp(got[g]->name, u->name) == 0 && i < got[g]->n_index; i++)
 			if (got[g]->index[i] == u->index)
 				return true;
+	for (size_t g = 0; g < got_count; g++)
+		for (size_t i = 0; i < got[g]->n_share; i++)
+			if (got[g]->share[i]->gpu == u->index && strcmp(u->name, "gpu") == 0)
+				return true;
 	return false;
 }
 

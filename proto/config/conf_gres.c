@@ -5,6 +5,7 @@
 
 #include "proto/config/conf_gres.h"
 #include "proto/config/conf_impl.h"
+#include "proto/config/conf_shares.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -21,6 +22,7 @@ struct record {
 	const char *links, *detect; /* detect: of AutoDetect=, "" for off; NULL: not said */
 	int64_t env;		    /* -1: Flags= says nothing of it */
 	bool multiple, uuid;	    /* MultipleFiles=; Flags=env_uuid */
+	int all_sharing;	    /* 1, 0 for Flags=one_sharing, or -1 */
 	bool ignored;
 	struct record *next;
 };
@@ -29,6 +31,7 @@ struct records {
 	struct record *first, **end; /* lines that give devices */
 	size_t count;
 	struct record *detect, **detect_end; /* lines with AutoDetect= or Flags=env_uuid */
+	int all_sharing[2];		     /* of shard and mps, as in a record */
 };
 
 static bool is_declared(const struct conf *c, const char *name)
@@ -214,6 +217,11 @@ static int take_flags(struct conf *c, const char *value, struct record *r)
 			return conf__fail(c, MU_EINVAL, "unknown value %.*s in Flags", (int)n, p);
 		if (!strcmp(row[i].word, "explicit"))
 			conf__differs(c, "Flags=explicit", "a job with --exclusive gets this resource without asking");
+		int all = !strcmp(row[i].word, "all_sharing");
+		if (strstr(row[i].word, "_sharing") && r->all_sharing == !all)
+			return conf__fail(c, MU_EINVAL, "Flags has both one_sharing and all_sharing; keep one");
+		if (strstr(row[i].word, "_sharing"))
+			r->all_sharing = all;
 		if (row[i].env == MU_GPU_ENV_UUID)
 			r->uuid = true;
 		else if (row[i].env >= 0)
@@ -260,9 +268,17 @@ static int take_files(struct conf *c, const char *key, const char *value, struct
 	return 0;
 }
 
-static bool is_shared(const char *name)
+/* gres.conf(5): one_sharing and all_sharing hold for all nodes, whichever line has them. */
+static int take_sharing(struct conf *c, const struct record *r)
 {
-	return !strcasecmp(name, "shard") || !strcasecmp(name, "mps");
+	int *all = &c->gres->all_sharing[!strcasecmp(r->name, "mps")];
+	if (r->all_sharing < 0)
+		return 0;
+	if (*all == !r->all_sharing)
+		return conf__fail(c, MU_EINVAL, "%s has both one_sharing and all_sharing, which hold for all nodes; keep one",
+				  r->name);
+	*all = r->all_sharing;
+	return 0;
 }
 
 static int record_word(struct conf *c, const struct conf__pair *pair, struct record *r)
@@ -328,7 +344,7 @@ static int take_record(struct conf *c, struct conf__line *line)
 	struct record *r = mu_arena_alloc(c->arena, sizeof(*r));
 	r->file_name = line->file;
 	r->line = line->number;
-	r->count = r->env = -1;
+	r->count = r->env = r->all_sharing = -1;
 	for (int i = 0; i < line->count; i++) {
 		int rc = record_word(c, &line->pair[i], r);
 		if (rc)
@@ -348,17 +364,16 @@ static int take_record(struct conf *c, struct conf__line *line)
 		return 0;
 	if (r->detect || r->uuid)
 		r = mu_arena_dup(c->arena, r, sizeof(*r));
-	/* Count is the number of shares of the GPUs that File names. They are only counted. */
-	if (is_shared(r->name) && r->count >= 0 && (uint64_t)r->count != r->files) {
-		r->files = 0;
-		r->cores = NULL;
-	}
-	if (r->multiple && r->files && r->count >= 0 && r->count != 1)
+	/* Count is then the number of shares of the GPUs that File names. */
+	bool shares = mu_gres_is_share(r->name);
+	if (shares && take_sharing(c, r))
+		return MU_EINVAL;
+	if (!shares && r->multiple && r->files && r->count >= 0 && r->count != 1)
 		return conf__fail(c, MU_EINVAL,
 				  "Count is %lld, but the files of MultipleFiles are one device; write one line "
 				  "for each device",
 				  (long long)r->count);
-	if (r->files && r->count >= 0 && (uint64_t)r->count != r->files)
+	if (!shares && r->files && r->count >= 0 && (uint64_t)r->count != r->files)
 		return conf__fail(c, MU_EINVAL,
 				  "Count is %lld, but File lists %zu devices; omit Count or make them match",
 				  (long long)r->count, r->files);
@@ -444,13 +459,11 @@ static int join_one(struct conf *c, Mu__NodeConf *node, const Mu__GresConf *gres
 	const struct record *last = NULL;
 	for (const struct use *use = uses->first; use; use = use->next) {
 		const struct record *r = use->record;
-		if (!is_of(r, gres))
+		if (!is_of(r, gres) || mu_gres_is_share(r->name))
 			continue;
 		last = r;
 		uint64_t take = (uint64_t)r->count < want ? (uint64_t)r->count : want;
-		if (take && is_shared(gres->name) && !r->files && want < gres->count && !out[*n - 1]->n_file)
-			out[*n - 1]->count += take;
-		else if (take)
+		if (take)
 			out[(*n)++] = from_record(c, r, gres, take);
 		want -= take;
 	}
@@ -547,29 +560,33 @@ static void set_env(Mu__NodeConf *node, const struct records *list)
 	}
 }
 
-static void note_shared(struct conf *c)
+static int divide_shares(struct conf *c, Mu__NodeConf *node, const struct uses *uses, const struct records *list)
 {
-	c->file = NULL;
-	for (size_t i = 0; i < c->config->n_node; i++)
-		for (size_t k = 0; k < c->config->node[i]->n_gres; k++) {
-			const Mu__GresConf *g = c->config->node[i]->gres[k];
-			if (is_shared(g->name) && !g->n_file)
-				conf__differs(c, "Gres",
-					   "shard and mps are only counted: a job that requests them is given no "
-					   "GPU, and does not keep other jobs from one");
+	static const char *const name[] = {"shard", "mps"};
+	int rc = 0;
+	for (int k = 0; k < 2 && !rc; k++) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf lines = {0};
+		for (const struct use *use = uses->first; use; use = use->next) {
+			const struct record *r = use->record;
+			struct conf__share_line line = {r->file, r->files, (uint64_t)r->count, r->file_name, r->line};
+			if (!strcasecmp(r->name, name[k]))
+				mu_buf_add(&lines, &line, sizeof(line));
 		}
+		rc = conf__divide_shares(c, node, name[k], (struct conf__share_line *)lines.data,
+					 lines.len / sizeof(struct conf__share_line), list->all_sharing[k]);
+	}
+	return rc;
 }
 
 static int join_all(struct conf *c)
 {
-	struct records list = {0};
+	struct records list = {.all_sharing = {-1, -1}};
 	list.end = &list.first;
 	list.detect_end = &list.detect;
 	c->gres = &list;
 	int rc = conf__companion(c, "gres.conf", take_record);
 	c->gres = NULL;
-	if (rc == MU_ENOENT)
-		return 0;
+	rc = rc == MU_ENOENT ? 0 : rc;
 	struct uses *uses = rc ? NULL : by_node(c, &list);
 	if (!rc)
 		set_detect(c, &list);
@@ -586,6 +603,7 @@ static int join_all(struct conf *c)
 		node->gres = out;
 		node->n_gres = n;
 		set_env(node, &list);
+		rc = rc ? rc : divide_shares(c, node, &uses[i], &list);
 	}
 	if (!rc)
 		check_used(c, &list);
@@ -594,10 +612,5 @@ static int join_all(struct conf *c)
 
 int conf__finish_gres(struct conf *c)
 {
-	int rc = join_all(c);
-	const char *file = c->file;
-	if (!rc)
-		note_shared(c);
-	c->file = file;
-	return rc;
+	return join_all(c);
 }

@@ -74,7 +74,7 @@ static const struct word part_words[] = {
     {"DenyAccounts", LIST, PART(deny_accounts), PART(n_deny_accounts), 0, 0, NULL},
     {"DenyQos", LIST, PART(deny_qos), PART(n_deny_qos), 0, 0, NULL},
     {"DisableRootJobs", YESNO, PART(disable_root_jobs), PART(has_disable_root_jobs), 0, 0, NULL},
-    {"ExclusiveTopo", IDLE, 0, 0, 0, 0, NULL},
+    {"ExclusiveTopo", KEEP, 0, 0, 0, 0, NULL},
     {"ExclusiveUser", YESNO, PART(exclusive_user), PART(has_exclusive_user), 0, 0, NULL},
     {"GraceTime", NUMBER, PART(grace_time_sec), PART(has_grace_time_sec), 0, 4294967293, NULL},
     {"Hidden", YESNO, PART(hidden), PART(has_hidden), 0, 0, NULL},
@@ -641,12 +641,23 @@ static int over_time(struct conf *c, const char *value, Mu__PartitionConf *part)
 	return 0;
 }
 
+/* Kept as a word, as older programs keep it, but always spelled YES or NO. */
+static int exclusive_topo(struct conf *c, const struct word *w, const char *value, Mu__PartitionConf *part)
+{
+	const struct word flag = {w->name, YESNO, PART(hidden), PART(has_hidden), 0, 0, NULL};
+	Mu__PartitionConf parsed = MU__PARTITION_CONF__INIT;
+	int rc = *value ? set_value(c, &flag, value, (uint8_t *)&parsed) : 0;
+	return rc ? rc : keep(c, w, parsed.hidden ? "YES" : "NO", &part->n_extra, &part->extra);
+}
+
 static int part_word(struct conf *c, const struct conf__pair *pair, Mu__PartitionConf *part)
 {
 	const struct word *w = find_word(c, part_words, PART_WORDS, pair->key, "PartitionName");
 	int64_t n;
 	if (!w)
 		return MU_EINVAL;
+	if (!strcmp(w->name, "ExclusiveTopo"))
+		return exclusive_topo(c, w, pair->value, part);
 	if (w->kind == KEEP || w->kind == IDLE)
 		return keep(c, w, pair->value, &part->n_extra, &part->extra);
 	if (w->kind != OWN)

@@ -4,6 +4,7 @@
 
 #include "proto/config/conf_impl.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/units.h"
 
 static bool is(const char *a, const char *b)
 {
@@ -22,13 +23,59 @@ bool conf__is_topology(const char *key)
 	return is(key, "SwitchName") || is(key, "BlockName") || is(key, "BlockSizes");
 }
 
+/* topology.conf(5): each size is a power of two times the one before. */
+static int take_block_sizes(struct conf *c, const struct conf__line *line)
+{
+	enum { SIZES_MAX = 32 }; /* more would pass the largest size */
+	const char *value = line->pair[0].value;
+	uint32_t *size = mu_arena_alloc(c->arena, SIZES_MAX * sizeof(*size));
+	size_t count = 0;
+	if (line->count > 1)
+		return conf__fail(c, MU_EINVAL, "%s does not belong on a line that begins with BlockSizes=", line->pair[1].key);
+	for (char *rest = mu_arena_strdup(c->arena, value); rest; count++) {
+		int64_t n;
+		if (mu_number_parse("BlockSizes", strsep(&rest, ","), 1, CONF__MAX_NODES, &n, NULL))
+			return conf__fail(c, MU_EINVAL, "BlockSizes is \"%.80s\", but must be node counts such as 18,72", value);
+		int64_t factor = count ? n / size[count - 1] : 0;
+		if (count && (n % size[count - 1] || factor < 2 || (factor & (factor - 1))))
+			return conf__fail(c, MU_EINVAL,
+					  "BlockSizes has %lld after %u, but each size must be 2, 4, 8 ... times the one before",
+					  (long long)n, size[count - 1]);
+		size[count] = (uint32_t)n;
+	}
+	c->config->block_size = size;
+	c->config->n_block_size = count;
+	return 0;
+}
+
+/* Drops BlockSizes if there are no blocks. */
+static void check_block_sizes(struct conf *c)
+{
+	Mu__Config *config = c->config;
+	if (config->n_block_size && (!config->n_topology || !config->topology[0]->block)) {
+		conf__note(c, "BlockSizes", "ignored without TopologyPlugin=topology/block and BlockName lines");
+		config->n_block_size = 0;
+	}
+	for (size_t i = 0; config->n_block_size && i < config->n_topology; i++) {
+		char **names;
+		size_t count;
+		const Mu__SwitchConf *s = config->topology[i];
+		if (s->nodes && !mu_hostlist_expand(s->nodes, CONF__MAX_NODES, c->arena, &names, &count, NULL) &&
+		    count < config->block_size[0])
+			conf__note(c, s->name,
+				   mu_arena_printf(c->arena, "the block has %zu nodes, fewer than the %u of BlockSizes; "
+							     "jobs of that size cannot use it",
+						   count, config->block_size[0]));
+	}
+}
+
 int conf__take_topology(struct conf *c, struct conf__line *line)
 {
 	const char *first = line->pair[0].key;
 	if (is(first, "SwitchName") || is(first, "BlockName"))
 		append(&c->switches, line);
 	else if (is(first, "BlockSizes"))
-		conf__differs(c, first, "block sizes are ignored; jobs are placed in as few blocks as possible");
+		return take_block_sizes(c, line);
 	else
 		return conf__fail(
 		    c, MU_EINVAL,
@@ -136,8 +183,10 @@ int conf__finish_topology(struct conf *c)
 			   "no SwitchName or BlockName line is defined; node selection ignores topology");
 	if (!drawn && c->switches.count)
 		conf__note(c, "SwitchName", "ignored without TopologyPlugin=topology/tree or topology/block");
-	if (!drawn || !c->switches.count)
+	if (!drawn || !c->switches.count) {
+		check_block_sizes(c);
 		return 0;
+	}
 	c->config->topology = mu_arena_alloc(c->arena, CONF__MAX_SWITCHES * sizeof(c->config->topology[0]));
 	for (const struct conf__line *line = c->switches.first; line && !rc; line = line->next) {
 		c->file = line->file;
@@ -148,5 +197,6 @@ int conf__finish_topology(struct conf *c)
 		rc = conf__recover(c, check_switches(c));
 	c->file = c->main;
 	c->line = 0;
+	check_block_sizes(c);
 	return rc;
 }

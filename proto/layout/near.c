@@ -75,6 +75,11 @@ static bool take_number(const char *p, const char *word, uint32_t *ret)
 	return true;
 }
 
+bool mu_gpu_bind_is_for_shares(const char *text)
+{
+	return strncasecmp(text, "gres/shard:", 11) == 0 || strncasecmp(text, "gres/mps:", 9) == 0;
+}
+
 int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *ret, struct mu_err *err)
 {
 	struct mu_near out = {0};
@@ -82,8 +87,12 @@ int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
 	bool good = true;
 	if (strncasecmp(p, "gres/gpu:", 9) == 0)
 		p += 9;
+	if (mu_gpu_bind_is_for_shares(text))
+		p = strchr(text, ':') + 1;
 	while (skip(&p, "verbose") || skip(&p, "v"))
 		out.verbose = true;
+	if (mu_gpu_bind_is_for_shares(text) && strcasecmp(p, "none") != 0 && strncasecmp(p, "per_task:", 9) != 0)
+		return mu_fail(err, MU_EINVAL, "--tres-bind=%.80s: shard and mps take none or per_task:COUNT", text);
 	if (strcasecmp(p, "none") == 0)
 		out.kind = MU_NEAR_NONE;
 	else if (strcasecmp(p, "closest") == 0)

@@ -31,6 +31,8 @@ int mu_mem_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
  * it as
  * --tres-bind has it. 0 or MU_EINVAL. */
 int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *ret, struct mu_err *err);
+/* Whether TEXT begins with gres/shard: or gres/mps:. Its per_task then counts shares, not GPUs. */
+bool mu_gpu_bind_is_for_shares(const char *text);
 
 /* The memory nodes of the K-th task of a node, one bit each; 0: no wish, or the CPU's own. */
 uint64_t mu_near_mems(const struct mu_near *near, uint32_t k);

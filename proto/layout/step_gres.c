@@ -4,6 +4,9 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "proto/base/bits.h"
+#include "proto/base/buf.h"
+
 static bool matches(const Mu__GresAsk *ask, const Mu__GresGot *got)
 {
 	return ask->name && got->name && strcmp(ask->name, got->name) == 0 &&
@@ -22,6 +25,80 @@ static uint64_t held(const Mu__GresAsk *ask, Mu__GresGot *const *gres, size_t co
 uint64_t mu_step_gres_gpus(Mu__GresGot *const *gres, size_t count)
 {
 	return held(&(Mu__GresAsk){.name = (char *)"gpu"}, gres, count);
+}
+
+static uint32_t count_among(const Mu__GresGot *got, const uint32_t *index, size_t count)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits wanted = {0};
+	uint32_t found = 0;
+
+	for (size_t i = 0; i < count; i++)
+		mu_bits_set(&wanted, index[i]);
+	for (size_t i = 0; i < got->n_index; i++)
+		found += mu_bits_test(&wanted, got->index[i]);
+	return found;
+}
+
+/* Appends to GOT the GPUs of HAVE that its units are on. */
+static void locate(const Mu__GresGot *have, struct mu_arena *arena, Mu__GresGot *got)
+{
+	for (size_t i = 0, first = 0; i < have->n_share && first + have->share[i]->count <= have->n_index;
+	     first += have->share[i++]->count) {
+		uint32_t count = count_among(got, have->index + first, have->share[i]->count);
+
+		if (!count)
+			continue;
+		got->share[got->n_share] = mu_arena_dup(arena, have->share[i], sizeof *have->share[i]);
+		got->share[got->n_share++]->count = count;
+	}
+}
+
+void mu_step_gres_locate(const Mu__AllocNode *node, struct mu_arena *arena, Mu__StepPart *part)
+{
+	Mu__GresGot **list = mu_arena_alloc(arena, (part->n_gres + 1) * sizeof(void *));
+	size_t most = 0;
+
+	for (size_t g = 0; g < node->n_gres; g++)
+		most += node->gres[g]->n_share;
+	for (size_t k = 0; k < part->n_gres; k++) {
+		Mu__GresGot *got = list[k] = mu_arena_dup(arena, part->gres[k], sizeof *got);
+
+		got->share = mu_arena_alloc(arena, (most + 1) * sizeof(void *));
+		got->n_share = 0;
+		for (size_t g = 0; g < node->n_gres; g++)
+			if (matches(&(Mu__GresAsk){.name = got->name}, node->gres[g]))
+				locate(node->gres[g], arena, got);
+	}
+	part->gres = list;
+}
+
+uint32_t mu_step_gres_gpu_indexes(Mu__GresGot *const *gres, size_t count, uint32_t *ret, uint32_t max)
+{
+	uint32_t found = 0;
+
+	for (size_t g = 0; g < count; g++) {
+		bool whole = gres[g]->name && strcmp(gres[g]->name, "gpu") == 0;
+
+		for (size_t i = 0; i < (whole ? gres[g]->n_index : gres[g]->n_share) && found < max; i++)
+			ret[found++] = whole ? gres[g]->index[i] : gres[g]->share[i]->gpu;
+	}
+	return found;
+}
+
+uint32_t mu_step_gres_shares(Mu__GresGot *const *gres, size_t count, const char *name, uint32_t *ret_percent)
+{
+	uint32_t sum = 0;
+
+	*ret_percent = 0;
+	for (size_t g = 0; g < count; g++)
+		for (size_t i = 0; i < gres[g]->n_share && gres[g]->name && strcmp(gres[g]->name, name) == 0; i++) {
+			const Mu__GpuShare *share = gres[g]->share[i];
+
+			if (!sum && share->total)
+				*ret_percent = share->count * 100 < share->total ? 1 : share->count * 100 / share->total;
+			sum += share->count;
+		}
+	return sum;
 }
 
 /* The part of a count for the whole job that falls to NODE, if the nodes take turns. */

@@ -11,6 +11,17 @@
 void mu_step_gres_inherit(const Mu__AttemptOrder *job, uint32_t node, struct mu_arena *arena,
 			  Mu__StepPart *part);
 
+/* Makes PART's shards and MPS units say which GPUs they are on, from what the job holds on NODE. Whatever PART said of
+ * that is discarded. PART gets new lists in ARENA. */
+void mu_step_gres_locate(const Mu__AllocNode *node, struct mu_arena *arena, Mu__StepPart *part);
+
+/* Lists the indexes of at most MAX GPUs that COUNT generic resources give access to, whole or by shares, and returns
+ * their number. */
+uint32_t mu_step_gres_gpu_indexes(Mu__GresGot *const *gres, size_t count, uint32_t *ret, uint32_t max);
+
+/* The units of NAME, shard or mps, that are on GPUs; *RET_PERCENT is their part of the first GPU. */
+uint32_t mu_step_gres_shares(Mu__GresGot *const *gres, size_t count, const char *name, uint32_t *ret_percent);
+
 /* The GPUs among COUNT generic resources. */
 uint64_t mu_step_gres_gpus(Mu__GresGot *const *gres, size_t count);
 

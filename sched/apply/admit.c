@@ -2,6 +2,7 @@
  * sentence before anything is written anywhere. Who may ask for which event is a column of events.def; the
  * rest are the rules of resolve.c. */
 #include "sched/apply/account_change.h"
+#include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
 #include "sched/policy/enroll.h"
 #include "sched/apply/evolve.h"
@@ -91,6 +92,10 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	if (token && !sch__since(st, SCH_LEVEL_TOKENS))
 		return mu_fail(err, MU_EINVAL, "--token needs feature version %d; upgrade all controllers",
 			       SCH_LEVEL_TOKENS);
+	for (size_t i = 0; i <= e->submitted->n_component && !sch__since(st, SCH_LEVEL_BLOCKS); i++)
+		if (mu_spec_hint(i ? e->submitted->component[i - 1] : e->submitted->spec, "segment"))
+			return mu_fail(err, MU_EINVAL, "--segment needs feature version %d; upgrade all controllers",
+				       SCH_LEVEL_BLOCKS);
 	if (sch__token_find(st, e))
 		return 0; /* It creates no job, so no limit applies. */
 	fold_names(st, e->submitted->spec);

@@ -318,6 +318,18 @@ static void set_bytes(ProtobufCBinaryData *field, protobuf_c_boolean *has, const
 	field->len = from->len;
 }
 
+/* Below these levels the configuration is kept as by a program that does not know the fields. */
+static void drop_later_fields(Mu__Config *c, uint32_t level)
+{
+	if (level < SCH_LEVEL_BLOCKS)
+		c->n_block_size = 0;
+	for (size_t i = 0; level < SCH_LEVEL_GPU_SHARES && i < c->n_node; i++)
+		for (size_t g = 0; g < c->node[i]->n_gres; g++) {
+			c->node[i]->gres[g]->n_gpu_shares = 0;
+			c->node[i]->gres[g]->has_all_sharing = c->node[i]->gres[g]->all_sharing = false;
+		}
+}
+
 int sch__evolve_founded(struct sch_ev *ev)
 {
 	const Mu__Founded *f = ev->event->founded;
@@ -332,6 +344,7 @@ int sch__evolve_founded(struct sch_ev *ev)
 		return mu_fail(&ev->err, MU_EINVAL,
 			       "A founding needs an identity, a level and a configuration");
 	Mu__Config *full = NULL;
+	drop_later_fields(f->config, f->level);
 	int rc = mu_conf_expand(f->config, SCH_NODES_MAX, ev->arena, &full, &ev->err);
 	if (!rc)
 		rc = check_config(ev->st, f->level, full, &ev->err);
@@ -396,6 +409,7 @@ int sch__evolve_config_set(struct sch_ev *ev)
 		return 0;
 	}
 	Mu__Config *full = NULL;
+	drop_later_fields(c, sch_level(ev->st));
 	int rc = mu_conf_expand(c, SCH_NODES_MAX, ev->arena, &full, &ev->err);
 	if (!rc)
 		rc = check_config(ev->st, sch_level(ev->st), full, &ev->err);

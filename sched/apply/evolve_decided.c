@@ -11,6 +11,7 @@
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/suspend.h"
 #include "sched/policy/limit.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/select/company.h"
 #include "sched/select/place.h"
 #include "sched/state/array.h"
@@ -147,6 +148,15 @@ static bool devices_once(const struct sch_alloc *a)
 	return true;
 }
 
+/* A start that was decided before the level rose names no GPU for its shares. */
+static bool shares_have_gpus(const struct sch_need *need, const struct sch_alloc *a)
+{
+	for (uint32_t i = 0; i < a->got_count; i++)
+		if ((a->got[i].share_count > 0) != (need->gpu_shares.enforced && sch__is_gpu_share(a->node, a->got[i].entry)))
+			return false;
+	return true;
+}
+
 static void void_start(struct begins *g)
 {
 	struct sch_state *st = g->ev->st;
@@ -212,7 +222,8 @@ static bool begin_fits(struct begins *g, struct begin *b, int64_t moment)
 	sch__need(st, b->j->shape, b->p, b->j->who->uid, &b->need);
 	bool ok = open_alloc(ev, b->s, &b->a, &b->count, &b->places) == 0 && fits(g, b) && company_fits(g, b);
 	for (uint32_t i = 0; i < b->count && ok; i++)
-		ok = devices_once(&b->a[i]) && mu_bits_test(&b->p->nodes, b->a[i].node->rank);
+		ok = devices_once(&b->a[i]) && shares_have_gpus(&b->need, &b->a[i]) &&
+		     mu_bits_test(&b->p->nodes, b->a[i].node->rank);
 	if (!ok)
 		return false;
 	struct sch_demand d;
@@ -313,6 +324,7 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 		return false;
 	bool stood = j->plan_start_usec > 0;
 	sch__plan_set(ev->st, j, p->start_usec, p->nodes, p->tasks, p->n_tasks, p->gpus, p->n_gpus);
+	sch__plan_set_gpus(ev->st, j, p->gpu_set, p->n_gpu_set);
 	j->plan_claim = p->claim && p->start_usec;
 	sch__touch(ev->st, &j->rec);
 	return stood;

@@ -86,6 +86,8 @@ static int load_node(struct sch_state *st, const uint8_t *row, size_t len, struc
 	}
 	for (size_t i = 0; i < r->n_gres; i++) { /* What is taken follows from the jobs. */
 		r->gres[i]->n_used_index = 0;
+		while (r->gres[i]->n_share)
+			mu__gpu_share__free_unpacked(r->gres[i]->share[--r->gres[i]->n_share], NULL);
 		SCH_SET(r->gres[i], used, 0);
 	}
 	return sch__node_build(st, r, &n);

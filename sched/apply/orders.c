@@ -59,7 +59,8 @@ static void merge_gres(Mu__AllocNode *row, struct mu_arena *arena)
 	size_t kept = 0;
 	for (size_t g = 0; g < row->n_gres; g++) {
 		Mu__GresGot *got = row->gres[g], *last = kept ? row->gres[kept - 1] : NULL;
-		if (!last || !sch__same(last->name, got->name) || !sch__same(last->type, got->type)) {
+		if (!last || !sch__same(last->name, got->name) || !sch__same(last->type, got->type) ||
+		    got->n_share || last->n_share) {
 			row->gres[kept++] = got;
 			continue;
 		}

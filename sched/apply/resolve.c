@@ -7,8 +7,10 @@
 
 #include "proto/value/hostlist.h"
 #include "sched/apply/resolve.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/policy/catalog.h"
 #include "sched/policy/limit.h"
+#include "sched/select/blocks.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
 #include "sched/state/account.h"
@@ -259,7 +261,7 @@ static int all_gres(const struct sch_state *st, const Mu__JobSpec *s, struct mu_
 		rc = want_gres(st, v[i].list, v[i].count, err);
 		rc = rc ? rc : gres_known(st, v[i].list, v[i].count, err);
 	}
-	return rc;
+	return rc ? rc : sch__shares_check(st, s, err);
 }
 
 /* Features that are asked of single nodes. */
@@ -523,6 +525,8 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	rc = want_named_nodes(st, spec, required, &w, err);
 	w.tasks_follow_nodes = sch__since(st, SCH_LEVEL_ALLOCATIONS) && w.job_gpus && !spec->has_ntasks &&
 			       !w.tasks_by_gpus && !w.nodes_max;
+	if (!rc)
+		rc = sch__segment_check(st, spec, &w, err);
 	if (!rc)
 		rc = sch__account_resolve(st, spec, author, &w, err);
 	if (!rc)

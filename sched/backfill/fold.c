@@ -41,6 +41,12 @@ Mu__PlanSet *sch__fold_plan(const struct sch_state *st, const struct sch_job *j,
 			const struct sch_pick *pick = at[sch__node(st, names[i])->rank];
 			s->tasks[i] = pick->tasks;
 			s->gpus[i] = pick->gpus;
+			if (pick->gpu_set && !s->gpu_set) {
+				s->gpu_set = mu_arena_alloc(arena, count * sizeof(s->gpu_set[0]));
+				s->n_gpu_set = count;
+			}
+			if (s->gpu_set)
+				s->gpu_set[i] = pick->gpu_set;
 			same = same && s->tasks[i] == s->tasks[0];
 			same_gpus = same_gpus && s->gpus[i] == s->gpus[0];
 		}

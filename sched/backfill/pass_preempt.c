@@ -339,7 +339,7 @@ static bool claim(struct hunt *h, int64_t at)
 	sch__line_plan(p->line, h->j, &h->a->need, at, at + h->length, p->pick, h->picks);
 	Mu__PlanSet *s = sch__fold_plan(p->st, h->j, at, p->pick, h->picks, p->arena);
 	SCH_SET(s, claim, true);
-	sch__pass_add(p, &p->plan, s, 20 + 2 * (s->n_tasks + s->n_gpus) + strlen(s->nodes));
+	sch__pass_add(p, &p->plan, s, 20 + 2 * (s->n_tasks + s->n_gpus) + 5 * s->n_gpu_set + strlen(s->nodes));
 	p->moves++;
 	p->claims = true;
 	p->reserved++;

@@ -32,6 +32,12 @@ int64_t sch__pass_limit_of(const struct sch_pass *p, const struct sch_job *j, co
 	return p->limit_sec ? p->limit_sec : sch__job_limit_in(j, part);
 }
 
+static int64_t expected_end(const struct sch_pass *p, const struct sch_job *j, const struct sch_attempt *a)
+{
+	int64_t now = p->st->cluster->now_usec, from = sch__pass_plan_of(p, j) ? sch__counted_from(j, now) : now;
+	return from + sch__resv_length(p->st, p->in, from, sch__span(sch__pass_limit_of(p, j, a->part)));
+}
+
 static void begin_on(struct sch_pass *p, const struct sch_node *n, const Mu__AllocNode *row,
 		     const struct sch_job *j, const struct sch_attempt *a)
 {
@@ -41,15 +47,33 @@ static void begin_on(struct sch_pass *p, const struct sch_node *n, const Mu__All
 	b->exclusive = a->need.exclusive;
 	b->job = j;
 	b->part = a->part;
-	int64_t now = p->st->cluster->now_usec,
-		from = sch__pass_plan_of(p, j) ? sch__counted_from(j, now) : now;
-	b->until_usec =
-	    from + sch__resv_length(p->st, p->in, from, sch__span(sch__pass_limit_of(p, j, a->part)));
+	b->until_usec = expected_end(p, j, a);
 	sch__pass_add(p, &p->begun, b, 0);
 	if (p->line)
 		sch__line_ends(p->line, n, j, a->part, row, b->exclusive, b->until_usec);
 	if (a->need.careful)
 		sch__guest_add(&p->overlay, n, j, a->part, sch__row_cpus(row, p->arena), p->arena);
+}
+
+/* Where GPUs are shared it matters which one a job gets: it takes one that no planned job counts on, if it can. */
+static Mu__AllocNode *cut_beside_plans(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
+				       const struct sch_pick *pick)
+{
+	struct sch_node *n = pick->node;
+	if (!n->sharing || !a->need.gpu_shares.enforced || !p->line || !p->line->spans[n->rank])
+		return sch__cut_in(&a->need, &p->overlay, pick, p->arena);
+	struct sch_room *room = sch__overlay_own(&p->overlay, n, p->arena);
+	struct sch_gpu_load *load_now = room->load;
+	const struct sch_job *me = p->line->me;
+	p->line->me = j;
+	room->load = sch__line_room(p->line, n, p->st->cluster->now_usec, expected_end(p, j, a))->load;
+	p->line->me = me;
+	struct sch_pick fit = sch__fit(&a->need, n, room);
+	if (fit.tasks < pick->tasks || fit.gpus < pick->gpus || a->need.exclusive)
+		room->load = load_now;
+	Mu__AllocNode *row = sch__cut_in(&a->need, &p->overlay, pick, p->arena);
+	room->load = load_now;
+	return row;
 }
 
 Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
@@ -65,7 +89,7 @@ Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const 
 	s->alloc = mu_arena_alloc(p->arena, (count + 1) * sizeof(s->alloc[0]));
 	s->n_alloc = count;
 	for (uint32_t i = 0; i < count; i++) {
-		s->alloc[i] = sch__cut_in(&a->need, &p->overlay, &p->pick[i], p->arena);
+		s->alloc[i] = cut_beside_plans(p, a, j, &p->pick[i]);
 		if (!p->claiming && mu_bits_test(&p->kept, p->pick[i].node->rank))
 			SCH_SET(s, backfilled, true);
 	}

@@ -36,7 +36,7 @@ void sch__pass_say_plan(struct sch_pass *p, const struct sch_job *j, int64_t sta
 			const struct sch_pick *pick, uint32_t count)
 {
 	Mu__PlanSet *s = sch__fold_plan(p->st, j, start, pick, count, p->arena);
-	sch__pass_add(p, &p->plan, s, 20 + 2 * (s->n_tasks + s->n_gpus) + (s->nodes ? strlen(s->nodes) : 0));
+	sch__pass_add(p, &p->plan, s, 20 + 2 * (s->n_tasks + s->n_gpus) + 5 * s->n_gpu_set + (s->nodes ? strlen(s->nodes) : 0));
 }
 
 void sch__pass_drop_plan(struct sch_pass *p, const struct sch_job *j)

@@ -560,7 +560,7 @@ bool sch__group_claim(struct sch_group *g, int64_t at_usec)
 			continue;
 		Mu__PlanSet *s = sch__fold_plan(p->st, m->j, at_usec, m->pick, m->count, p->arena);
 		SCH_SET(s, claim, true);
-		sch__pass_add(p, &p->plan, s, 20 + 2 * (s->n_tasks + s->n_gpus) + strlen(s->nodes));
+		sch__pass_add(p, &p->plan, s, 20 + 2 * (s->n_tasks + s->n_gpus) + 5 * s->n_gpu_set + strlen(s->nodes));
 		p->made += !sch__pass_plan_of(p, m->j);
 	}
 	p->moves += ok;

@@ -2,6 +2,7 @@
  * and configuration that do, the roomiest where the first would be too many; the emptiest, the evenest,
  * neighbours, or those below the fewest switches where the job or the configuration says so. Nothing here
  * depends on time or on other jobs: only on what the overlay says is taken. */
+#include "sched/select/blocks.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/place.h"
@@ -456,6 +457,33 @@ static bool few_switches(struct search *c)
 	return best_of_all(c, by_room);
 }
 
+/* --switches counts base blocks. */
+static bool within_switches(const struct search *c)
+{
+	struct mu_bits used = {0};
+	for (uint32_t i = 0; c->need->switches && i < c->count; i++)
+		mu_bits_set(&used, c->pick[i].node->leaf);
+	bool within = mu_bits_count(&used) <= c->need->switches;
+	mu_bits_free(&used);
+	return within;
+}
+
+static bool in_blocks(struct search *c)
+{
+	struct sch_block_request request = {.min = c->goal.min,
+					    .want = c->goal.want,
+					    .max = c->goal.max,
+					    .tasks = c->goal.tasks,
+					    .gpus = c->goal.gpus,
+					    .segment = c->need->segment,
+					    .fixed = c->fixed};
+	take_all(c);
+	if (c->need->emptiest)
+		qsort(c->pick + c->fixed, c->count - c->fixed, sizeof(c->pick[0]), by_idle);
+	c->count = sch__blocks_choose(c->o->st, &request, c->pick, c->count, c->steps);
+	return c->count > 0 && within_switches(c);
+}
+
 /* The first node that takes all alone; *hint moves past nodes that cannot, which stay so within a pass. */
 static bool alone(struct search *c, uint32_t *hint)
 {
@@ -592,6 +620,8 @@ static bool fill(struct search *c, uint32_t *hint)
 	if (s->features && s->feature_kind.groups &&
 	    (!take_groups(c, s->features->text, &s->feature_kind) || c->count > c->goal.max))
 		return false;
+	if (c->need->segment || (c->need->by_blocks && c->goal.max > 1 && (s->spread || c->need->emptiest)))
+		return in_blocks(c);
 	if (s->spread)
 		return best_of_all(c, by_room);
 	if (c->need->emptiest)
@@ -605,6 +635,8 @@ static bool fill(struct search *c, uint32_t *hint)
 		if ((c->goal.tasks == 1 && c->goal.gpus <= 1) || c->goal.max == 1)
 			return false;
 	}
+	if (c->need->by_blocks)
+		return in_blocks(c);
 	return c->o->st->switch_count ? few_switches(c) : first_fit(c);
 }
 
@@ -731,7 +763,8 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 		  const struct mu_bits *required)
 {
 	const struct sch_shape *s = need->shape;
-	if (!s->contiguous && !has_islands(st) && !(s->features && s->feature_kind.groups))
+	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
+	if (!s->contiguous && !has_islands(st) && !blocks && !(s->features && s->feature_kind.groups))
 		return 0;
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	struct sch_room empty = {.gres = none};

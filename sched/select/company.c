@@ -22,6 +22,27 @@ bool sch__personal(const struct sch_state *st)
 	return any;
 }
 
+static bool has_own_blocks(const struct sch_part *p)
+{
+	for (size_t i = 0; p && i < p->row->conf->n_extra; i++) {
+		const Mu__KeyValue *word = p->row->conf->extra[i];
+		if (sch__same(word->key, "ExclusiveTopo"))
+			return word->value && strcasecmp(word->value, "YES") == 0;
+	}
+	return false;
+}
+
+void sch__need_blocks(const struct sch_state *st, struct sch_need *need)
+{
+	need->segment = need->shape->segment;
+	need->by_blocks = need->segment || st->block_size_count;
+	need->own_blocks = need->shape->own_blocks || has_own_blocks(need->part);
+	need->blocks_guarded = need->own_blocks || st->block_shapes;
+	for (uint32_t i = 0; i < st->part_count && !need->blocks_guarded; i++)
+		need->blocks_guarded = has_own_blocks(st->part[i]);
+	need->careful = need->careful || need->blocks_guarded;
+}
+
 static void meet(const struct sch_need *need, const struct sch_job *j, const struct sch_part *p,
 		 uint32_t cpus, struct sch_company *ret)
 {
@@ -29,6 +50,8 @@ static void meet(const struct sch_need *need, const struct sch_job *j, const str
 	ret->part_cpus += p == need->part ? cpus : 0;
 	ret->strangers = ret->strangers || stranger;
 	ret->owned = ret->owned || (stranger && sch__user_only(j, p));
+	ret->block_barred = ret->block_barred ||
+			    (need->blocks_guarded && (need->own_blocks || j->shape->own_blocks || has_own_blocks(p)));
 }
 
 /* Reservations keep nobody company: only planned jobs do. */
@@ -71,8 +94,8 @@ static void meet_line(const struct sch_need *need, struct sch_line *line, const 
 	}
 }
 
-void sch__company(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n,
-		  struct sch_company *ret)
+static void meet_on(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n,
+		    struct sch_company *ret)
 {
 	*ret = (struct sch_company){0};
 	if (o->line)
@@ -89,6 +112,26 @@ void sch__company(const struct sch_need *need, const struct sch_overlay *o, cons
 		meet(need, g->job, g->part, g->cpus, ret);
 }
 
+void sch__company(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n,
+		  struct sch_company *ret)
+{
+	const struct sch_state *st = o->st;
+	meet_on(need, o, n, ret);
+	if (!need->blocks_guarded || n->leaf > st->switch_count) {
+		ret->block_barred = false;
+		return;
+	}
+	/* What a node that is out of service still holds keeps nobody from the rest of its block. */
+	const struct mu_bits *block = &st->switches[n->leaf - 1].nodes;
+	for (uint32_t r = mu_bits_next(block, 0); r != UINT32_MAX && !ret->block_barred; r = mu_bits_next(block, r + 1)) {
+		struct sch_company other;
+		if (r == n->rank || st->by_rank[r]->row->base_state == NODE_DOWN)
+			continue;
+		meet_on(need, o, st->by_rank[r], &other);
+		ret->block_barred = other.block_barred;
+	}
+}
+
 void sch__guest_add(struct sch_overlay *o, const struct sch_node *n, const struct sch_job *j,
 		    const struct sch_part *p, const struct mu_bits *cpu, struct mu_arena *arena)
 {
@@ -102,7 +145,7 @@ void sch__guest_add(struct sch_overlay *o, const struct sch_node *n, const struc
 
 bool sch__welcome(const struct sch_need *need, const struct sch_company *c)
 {
-	return !c->owned && !(need->user_only && c->strangers);
+	return !c->owned && !c->block_barred && !(need->user_only && c->strangers);
 }
 
 /* ---- sockets ---- */

@@ -3,7 +3,9 @@
  * on what the overlay says is taken. */
 #include "proto/layout/layout.h"
 #include "proto/config/conf_gres.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/select/company.h"
+#include "sched/select/gpu_select.h"
 #include "sched/select/place.h"
 #include "sched/select/sockets.h"
 #include "sched/select/timeline.h"
@@ -87,6 +89,9 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 		      (shape->tasks_per_socket ||
 		       (shape->socket_spread ? shape->socket_spread != MU_SPREAD_BLOCK : !st->config.fill_sockets));
 	need_gpus(st, p, ret);
+	sch__shares_need(st, ret);
+	if (st->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
+		sch__need_blocks(st, ret);
 	if (ret->exact && shape->mem_kind != SCH_MEM_NONE)
 		need_mem_bounds(st, c, ret);
 }
@@ -408,7 +413,11 @@ static void near_cpus(const struct sch_node *n, const Mu__AllocNode *row, struct
 	for (size_t i = 0; i < row->n_gres; i++) {
 		uint32_t entry = sch__gres_entry(n, row->gres[i]);
 		const Mu__GresHave *have = entry != UINT32_MAX ? n->row->gres[entry] : NULL;
-		if (!have)
+		for (size_t k = 0; k < row->gres[i]->n_share; k++) {
+			const struct sch_shared_gpu *gpu = &n->sharing->gpu[row->gres[i]->share[k]->gpu];
+			sch__near_cpus(n, sch__unit_cores(n->row->gres[gpu->entry], gpu->unit), ret);
+		}
+		if (!have || row->gres[i]->n_share)
 			continue;
 		for (size_t k = 0; k < row->gres[i]->n_index; k++)
 			sch__near_cpus(n, sch__unit_cores(have, row->gres[i]->index[k] - have->first_index),
@@ -608,9 +617,9 @@ static void share_socket_gpus(const struct sch_need *need, const struct sch_pick
 	mu_bits_free(&gpus);
 }
 
-/* How many units of each entry of the node. */
+/* How many units of each entry of the node, and if it needs shares of GPUs, how many on each GPU. */
 static void share_gres(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
-		       uint64_t *taken)
+		       uint64_t *taken, uint32_t *by_gpu)
 {
 	const struct sch_shape *s = need->shape;
 	const struct sch_node *n = pick->node;
@@ -626,7 +635,9 @@ static void share_gres(const struct sch_need *need, const struct sch_pick *pick,
 	if (s->job_gpus)
 		share_one(need, &whole, pick->gpus, n, r, taken);
 	for (size_t g = 0; need->exclusive && g < n->row->n_gres; g++)
-		taken[g] = n->row->gres[g]->count;
+		taken[g] = need->gpu_shares.enforced && sch__is_gpu_share(n, (uint32_t)g) ? 0 : n->row->gres[g]->count;
+	if (sch__needs_shares(need, n))
+		sch__shares_choose(need, pick, r, taken, by_gpu);
 	/* A no_consume resource selects nodes, and no job holds any of it. */
 	for (size_t g = 0; g < n->row->n_gres; g++)
 		if (mu_gres_is_no_consume(n->row->conf, n->row->gres[g]->name))
@@ -640,7 +651,8 @@ static void cut_gres(const struct sch_need *need, const struct sch_pick *pick, c
 	uint64_t taken[SCH_GRES_PER_NODE] = {0};
 	uint64_t units = units_of(need, pick), step = sch__step_of(need, n);
 	uint64_t cpus = units < SCH_CPUS_PER_NODE ? units * step : SCH_CPUS_PER_NODE;
-	share_gres(need, pick, r, taken);
+	uint32_t by_gpu[SCH_SHARED_GPUS_MAX];
+	share_gres(need, pick, r, taken, by_gpu);
 	row->gres = mu_arena_alloc(arena, (n->row->n_gres + 1) * sizeof(row->gres[0]));
 	struct mu_bits by_socket = {0};
 	choose_sockets(need, pick, r, &by_socket, NULL);
@@ -648,6 +660,8 @@ static void cut_gres(const struct sch_need *need, const struct sch_pick *pick, c
 		if (!taken[g])
 			continue;
 		Mu__GresGot *got = row->gres[row->n_gres++] = cut_entry(n, r, g, taken[g], cpus, arena);
+		if (sch__needs_shares(need, n) && sch__is_gpu_share(n, (uint32_t)g))
+			sch__shares_record(n, (uint32_t)g, by_gpu, got, arena);
 		if (gpus_of_entry(n->row->gres[g], &by_socket, NULL) == got->n_index)
 			gpus_of_entry(n->row->gres[g], &by_socket, got->index);
 	}
@@ -710,6 +724,17 @@ uint32_t sch__use_most(const struct sch_need *need, struct sch_node *n)
 	return sch__use_cpus(need, &pick);
 }
 
+/* Whether R has the GPUs or shares of PICK. */
+static bool gpus_suffice(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r)
+{
+	const struct sch_node *n = pick->node;
+	struct sch_ask whole = {.name = need->shape->gpu_name, .type = need->shape->job_gpu_type};
+	if (sch__needs_shares(need, n))
+		return sch__shares_tasks(need, n, r, pick->tasks) == pick->tasks;
+	return gres_fits(need, n, r) && gres_tasks(need, n, r, pick->tasks) == pick->tasks &&
+	       (!pick->gpus || gres_free(&whole, n, r, NULL) >= pick->gpus);
+}
+
 void sch__use(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
 	      struct mu_arena *arena, struct sch_use *ret)
 {
@@ -721,7 +746,17 @@ void sch__use(const struct sch_need *need, const struct sch_pick *pick, const st
 	ret->exclusive = need->exclusive;
 	ret->share = need->share_full > 1 ? need->part->row->conf->name : NULL;
 	ret->gres = mu_arena_alloc(arena, (n->row->n_gres + 1) * sizeof(ret->gres[0]));
-	share_gres(need, pick, r, ret->gres);
+	struct sch_gpu_view view;
+	uint32_t by_gpu[SCH_SHARED_GPUS_MAX];
+	struct sch_room planned;
+	if (pick->gpu_set && r->load) {
+		sch__keep_to_gpu_set(pick, r, arena, &planned);
+		r = gpus_suffice(need, pick, sch__gpu_view(need, n, &planned, &view)) ? &planned : r;
+	}
+	r = sch__gpu_view(need, n, r, &view);
+	share_gres(need, pick, r, ret->gres, by_gpu);
+	if (n->sharing && need->gpu_shares.enforced)
+		ret->load = sch__planned_load(n, r, ret->gres, sch__needs_shares(need, n) ? by_gpu : NULL, arena);
 }
 
 static Mu__AllocNode *cut(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
@@ -753,6 +788,8 @@ Mu__AllocNode *sch__cut(const struct sch_need *need, const struct sch_pick *pick
 			struct mu_arena *arena)
 {
 	struct sch_room seen;
+	struct sch_gpu_view view;
+	r = sch__gpu_view(need, pick->node, r, &view);
 	if (!sch__share_see(need, pick->node, r, &seen))
 		return cut(need, pick, r, arena);
 	Mu__AllocNode *row = cut(need, pick, &seen, arena);
@@ -875,6 +912,8 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	if (s->tasks_per_socket || need->socket_gpus)
 		tasks = socket_tasks(need, n, r, cpus, tasks);
 	p.tasks = s->task_ask_count ? gres_tasks(need, n, r, tasks) : tasks;
+	if (sch__needs_shares(need, n))
+		p.tasks = sch__shares_tasks(need, n, r, p.tasks);
 	if (s->job_gpus) {
 		struct sch_ask any = {.name = s->gpu_name, .type = s->job_gpu_type};
 		uint64_t free = gres_free(&any, n, r, NULL);
@@ -897,6 +936,8 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const struct sch_room *r)
 {
 	struct sch_room seen;
+	struct sch_gpu_view view;
+	r = sch__gpu_view(need, n, r, &view);
 	if (!sch__share_see(need, n, r, &seen))
 		return fit(need, n, r);
 	struct sch_pick p = fit(need, n, &seen);

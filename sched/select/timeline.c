@@ -4,7 +4,9 @@
  *
  * A job that is ending, or is past its limit, gives its places back "right after now": a plan may count on
  * them, a start may not. */
+#include "sched/gres/gpu_shares.h"
 #include "sched/select/choose.h"
+#include "sched/select/gpu_select.h"
 #include "sched/select/place.h"
 #include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"
@@ -58,6 +60,11 @@ static uint64_t *new_gres(struct sch_line *line, const struct sch_node *n)
 	return mu_arena_alloc(line->arena, (n->row->n_gres + 1) * sizeof(uint64_t));
 }
 
+static struct sch_gpu_load *new_load(struct sch_line *line, const struct sch_node *n)
+{
+	return n->sharing ? mu_arena_alloc(line->arena, n->sharing->gpu_count * sizeof(struct sch_gpu_load)) : NULL;
+}
+
 const struct mu_bits *sch__row_cpus(const Mu__AllocNode *row, struct mu_arena *arena)
 {
 	struct mu_bits cpu = {0}, *ret = mu_arena_alloc(arena, sizeof(*ret));
@@ -88,6 +95,9 @@ static void alloc_ends(struct sch_line *line, struct sch_line_end *e, const stru
 	e->use.gres = a->got_count ? new_gres(line, a->node) : NULL;
 	for (uint32_t i = 0; i < a->got_count; i++)
 		e->use.gres[a->got[i].entry] += a->got[i].count;
+	e->use.load = a->got_count ? new_load(line, a->node) : NULL;
+	for (uint32_t i = 0; e->use.load && i < a->got_count; i++)
+		sch__load_add_got(a->node, e->use.load, &a->got[i], 1);
 }
 
 void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struct sch_job *j,
@@ -106,10 +116,13 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 	}
 	e->use.exclusive = exclusive;
 	e->use.gres = row->n_gres ? new_gres(line, n) : NULL;
+	e->use.load = row->n_gres ? new_load(line, n) : NULL;
 	for (size_t i = 0; i < row->n_gres; i++) {
 		uint32_t entry = sch__gres_entry(n, row->gres[i]);
 		assert(entry != UINT32_MAX);
 		e->use.gres[entry] += row->gres[i]->count;
+		if (e->use.load)
+			sch__load_add_row(n, e->use.load, row->gres[i], 1);
 	}
 	add_time(line, e->at_usec);
 }
@@ -198,7 +211,7 @@ bool sch__line_licences(struct sch_line *line, int64_t from_usec, int64_t until_
 }
 
 void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct sch_need *need,
-		    int64_t from_usec, int64_t until_usec, const struct sch_pick *pick, uint32_t count)
+		    int64_t from_usec, int64_t until_usec, struct sch_pick *pick, uint32_t count)
 {
 	line->me = NULL;
 	line->above_only = line->claims_only = line->no_spans = line->siblings = false;
@@ -207,8 +220,10 @@ void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct
 	for (uint32_t i = 0; i < count; i++) {
 		const struct sch_node *n = pick[i].node;
 		struct sch_line_span *s = mu_arena_alloc(line->arena, sizeof(*s));
-		sch__use(need, &pick[i], devices ? sch__line_room(line, n, from_usec, until_usec) : &n->room,
+		bool look = devices || (need->exclusive && n->sharing);
+		sch__use(need, &pick[i], look ? sch__line_room(line, n, from_usec, until_usec) : &n->room,
 			 line->arena, &s->use);
+		pick[i].gpu_set = s->use.load ? sch__gpu_set(n, s->use.load) : 0;
 		s->job = j;
 		s->from_usec = from_usec;
 		s->until_usec = until_usec;
@@ -356,6 +371,8 @@ static void take(struct sch_room *r, const struct sch_node *n, const struct sch_
 	r->exclusive = r->exclusive || u->exclusive;
 	for (size_t g = 0; u->gres && g < n->row->n_gres; g++)
 		r->gres[g].count += u->gres[g];
+	if (u->load)
+		sch__load_add(n, r->load, u->load, 1);
 }
 
 static void give(struct sch_room *r, const struct sch_node *n, const struct sch_use *u)
@@ -372,6 +389,8 @@ static void give(struct sch_room *r, const struct sch_node *n, const struct sch_
 	r->exclusive = r->exclusive && !u->exclusive;
 	for (size_t g = 0; u->gres && g < n->row->n_gres; g++)
 		r->gres[g].count -= u->gres[g];
+	if (u->load)
+		sch__load_add(n, r->load, u->load, -1);
 }
 
 /* Everything that changes on one node, in order of time, what is given back first. */
@@ -442,8 +461,10 @@ static const struct sch_line_order *order_of(struct sch_line *line, const struct
 static void copy_room(struct sch_room *dst, const struct sch_room *src, const struct sch_node *n)
 {
 	struct sch_gres_room *gres = dst->gres;
+	struct sch_gpu_load *load = dst->load;
 	*dst = *src;
 	dst->gres = gres;
+	dst->load = src->load ? memcpy(load, src->load, n->sharing->gpu_count * sizeof(*load)) : NULL;
 	dst->stack = NULL;
 	dst->cpu = dst->veil = (struct mu_bits){0}; /* Which ones will be free nobody knows: only how many. */
 	for (size_t g = 0; g < n->row->n_gres; g++)
@@ -460,6 +481,8 @@ static void raise_to(struct sch_room *peak, const struct sch_node *n, const stru
 	for (size_t g = 0; g < n->row->n_gres; g++)
 		if (r->gres[g].count > peak->gres[g].count)
 			peak->gres[g].count = r->gres[g].count;
+	if (r->load)
+		sch__load_raise(n, peak->load, r->load);
 }
 
 /* Whole nodes may be promised more than once (reservations that overlap): they are counted. */
@@ -486,11 +509,15 @@ const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_no
 				      int64_t until_usec)
 {
 	struct sch_gres_room gres[SCH_GRES_PER_NODE];
-	struct sch_room at = {.gres = gres};
+	struct sch_gpu_load load[SCH_SHARED_GPUS_MAX];
+	struct sch_room at = {.gres = gres, .load = load};
 	const struct sch_room *base = line->rooms->room[n->rank] ? line->rooms->room[n->rank] : &n->room;
 	uint32_t i = 0, exclusive = base->exclusive;
 	bool sharing = base->stack || line->sharing;
+	if (base->load && !line->load)
+		line->load = mu_arena_alloc(line->arena, sizeof(load));
 	line->peak.gres = line->gres;
+	line->peak.load = line->load;
 	if (!line->spans[n->rank] ||
 	    line->no_spans) { /* Most nodes: nothing is taken later, all only comes free. */
 		copy_room(&line->peak, base, n);

@@ -70,6 +70,7 @@ struct sch_line {
 	uint32_t times_cap;
 	struct sch_room peak; /* the answer's memory */
 	struct sch_gres_room gres[SCH_GRES_PER_NODE];
+	struct sch_gpu_load *load; /* SCH_SHARED_GPUS_MAX of them, once a node with sharing was looked at */
 };
 /* Builds the line over ROOMS from the running jobs and the plans in State. All memory is ARENA's. */
 void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, struct mu_arena *arena,
@@ -81,8 +82,9 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 		    int64_t at_usec); /* a start made meanwhile */
 /* J was taken OUT of the rooms, or put back: its end on N gives nothing, or does again. */
 void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out);
+/* Sets gpu_set in PICK. */
 void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct sch_need *need,
-		    int64_t from_usec, int64_t until_usec, const struct sch_pick *pick, uint32_t count);
+		    int64_t from_usec, int64_t until_usec, struct sch_pick *pick, uint32_t count);
 /* J has its licences for the span. */
 void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
 		   bool plan);

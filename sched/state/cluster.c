@@ -4,6 +4,7 @@
 #include "sched/record/state.h"
 
 #include "proto/config/conf.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -313,6 +314,9 @@ void sch__config_derive(struct sch_state *st)
 	st->config.lln = contains(c->select_type_parameters, "CR_LLN");
 	st->config.one_task_per_core = contains(c->select_type_parameters, "CR_ONE_TASK_PER_CORE");
 	st->config.near = contains(c->select_type_parameters, "ENFORCE_BINDING_GRES");
+	st->config.shares_span_gpus = contains(c->select_type_parameters, "MULTIPLE_SHARING_GRES_PJ");
+	st->config.shares_least_loaded = contains(c->select_type_parameters, "LL_SHARED_GRES");
+	st->config.one_task_per_gpu = contains(c->select_type_parameters, "ONE_TASK_PER_SHARING_GRES");
 	st->config.spec_usage = mu_conf_on(c, "AllowSpecResourcesUsage", 0);
 	st->config.memory = contains(c->select_type_parameters, "MEMORY");
 	st->config.enforce = c->enforce_part_limits && (strcasecmp(c->enforce_part_limits, "ALL") == 0 ||
@@ -338,6 +342,7 @@ int sch__node_build(struct sch_state *st, Mu__NodeRow *row, struct sch_node **re
 	n->row = row;
 	n->order = row->order;
 	sch__inventory_spec(n);
+	n->sharing = sch__sharing_new(row);
 	sch__room_init(&n->room, n);
 	mu_map_put_str(&st->node_by_name, row->name, n);
 	*ret = n;
@@ -349,6 +354,7 @@ void sch__node_free(struct sch_state *st, struct sch_node *n)
 	if (n->class)
 		sch__node_unclass(st, n);
 	sch__room_free(&n->room, n);
+	free(n->sharing);
 	mu_bits_free(&n->spec);
 	sch__free(st, n->hold, n->hold_cap * sizeof(n->hold[0]));
 	mu__node_row__free_unpacked(n->row, NULL);

@@ -1,5 +1,6 @@
 /* sched/state/inventory.c: what a node has: the configuration where it says, else what the node said of itself; and
  * whether what it said is enough. */
+#include "sched/gres/gpu_shares.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
 #include "sched/state/inventory.h"
@@ -24,6 +25,36 @@ static bool counts_cores(const struct sch_state *st, const Mu__NodeConf *c)
 	return sch__since(st, SCH_LEVEL_CORES_AS_CPUS) && c->cpus && c->cpus <= cores;
 }
 
+static bool same_as_configured(const Mu__GresHave *have, const Mu__GresConf *c)
+{
+	return sch__same(c->name, have->name) && sch__same(c->type, have->type) && c->count == have->count &&
+	       (!have->n_gpu_shares ||
+		(have->n_gpu_shares == c->n_gpu_shares && have->has_all_sharing == c->has_all_sharing &&
+		 have->all_sharing == c->all_sharing &&
+		 memcmp(have->gpu_shares, c->gpu_shares, c->n_gpu_shares * sizeof(c->gpu_shares[0])) == 0));
+}
+
+/* Shares that an older program configured are not divided by GPU type, so only their totals are compared. */
+static bool same_gres(const struct sch_state *st, const Mu__NodeRow *row, const Mu__NodeConf *c)
+{
+	bool by_totals = sch__since(st, SCH_LEVEL_GPU_SHARES);
+	uint64_t surplus[SCH_SHARE_KINDS] = {0};
+	size_t i = 0, k = 0;
+	for (size_t g = 0; g < row->n_gres; g++)
+		by_totals = by_totals && !row->gres[g]->n_gpu_shares;
+	while (i < row->n_gres || k < c->n_gres) {
+		enum sch_share_kind have = i < row->n_gres ? sch__share_kind(row->gres[i]->name) : SCH_SHARE_NONE;
+		enum sch_share_kind want = k < c->n_gres ? sch__share_kind(c->gres[k]->name) : SCH_SHARE_NONE;
+		if (by_totals && have != SCH_SHARE_NONE)
+			surplus[have] += row->gres[i++]->count;
+		else if (by_totals && want != SCH_SHARE_NONE)
+			surplus[want] -= c->gres[k++]->count;
+		else if (i == row->n_gres || k == c->n_gres || !same_as_configured(row->gres[i++], c->gres[k++]))
+			return false;
+	}
+	return !surplus[SCH_SHARE_SHARD] && !surplus[SCH_SHARE_MPS];
+}
+
 bool sch__inventory_same(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
 {
 	bool same_threads = !c->threads_per_core || c->threads_per_core == sch__tpc(n) ||
@@ -32,14 +63,7 @@ bool sch__inventory_same(const struct sch_state *st, const struct sch_node *n, c
 		return false;
 	if (!c->n_gres && !(n->row->conf && n->row->conf->n_gres))
 		return true;
-	if (c->n_gres != n->row->n_gres)
-		return false;
-	for (size_t i = 0; i < c->n_gres; i++)
-		if (!sch__same(c->gres[i]->name, n->row->gres[i]->name) ||
-		    !sch__same(c->gres[i]->type, n->row->gres[i]->type) ||
-		    c->gres[i]->count != n->row->gres[i]->count)
-			return false;
-	return true;
+	return same_gres(st, n->row, c);
 }
 
 static void cpu_shape(const struct sch_state *st, Mu__NodeRow *row, const Mu__NodeConf *c,
@@ -82,6 +106,19 @@ static Mu__GresHave *have_new(const char *name, const char *type, uint64_t count
 		h->file[i] = sch__copy_text(file[i] ? file[i] : "");
 	h->n_file = n_file;
 	return h;
+}
+
+static void set_shares(Mu__GresHave *h, const uint32_t *by_gpu, size_t gpus, bool has_all_sharing, bool all_sharing)
+{
+	if (!gpus || gpus > SCH_SHARED_GPUS_MAX)
+		return;
+	h->gpu_shares = calloc(gpus, sizeof(by_gpu[0]));
+	if (!h->gpu_shares)
+		abort();
+	memcpy(h->gpu_shares, by_gpu, gpus * sizeof(by_gpu[0]));
+	h->n_gpu_shares = gpus;
+	h->has_all_sharing = has_all_sharing;
+	h->all_sharing = all_sharing;
 }
 
 static void gres_clear(Mu__NodeRow *row)
@@ -157,6 +194,9 @@ static void gres_set(Mu__NodeRow *row, const Mu__NodeConf *c, const Mu__NodeRow 
 					 c->gres[i]->file, c->gres[i]->n_file, c->gres[i]->cores)
 			      : have_new(said->gres[i]->name, said->gres[i]->type, said->gres[i]->count,
 					 said->gres[i]->file, said->gres[i]->n_file, said->gres[i]->cores);
+		if (c->n_gres)
+			set_shares(list[i], c->gres[i]->gpu_shares, c->gres[i]->n_gpu_shares,
+				   c->gres[i]->has_all_sharing, c->gres[i]->all_sharing);
 		if (i < known->n_gres && same_entry(list[i], known->gres[i]))
 			units_take(list[i], known->gres[i]);
 	}
@@ -172,9 +212,13 @@ static bool holds_unit(struct sch_job *j, uint32_t attempt, const struct sch_nod
 		       uint32_t index)
 {
 	const struct sch_alloc *a = sch__alloc_on(j, attempt, n);
-	for (uint32_t i = 0; a && i < a->got_count; i++)
+	for (uint32_t i = 0; a && i < a->got_count; i++) {
 		if (a->got[i].entry == entry && mu_bits_test(&a->got[i].index, index))
 			return true;
+		for (uint32_t k = 0; k < a->got[i].share_count; k++)
+			if (a->got[i].share[k].gpu == index && sch__same(n->row->gres[entry]->name, "gpu"))
+				return true;
+	}
 	return false;
 }
 
@@ -257,6 +301,8 @@ void sch__inventory_set(const struct sch_state *st, struct sch_node *n, const Mu
 	sch__room_free(&n->room, n);
 	cpu_shape(st, n->row, c, said);
 	gres_set(n->row, c, said);
+	free(n->sharing);
+	n->sharing = sch__sharing_new(n->row);
 	sch__inventory_spec(n);
 	sch__room_init(&n->room, n);
 }

@@ -85,6 +85,11 @@ static void numbers_set(struct sch_state *st, uint32_t **v, uint32_t *n, const u
 	*n = (uint32_t)count;
 }
 
+void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t *gpu_set, size_t count)
+{
+	numbers_set(st, &j->plan_gpu_set, &j->plan_gpu_set_count, gpu_set, j->plan_start_usec ? count : 0);
+}
+
 void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, const char *nodes,
 		   const uint32_t *tasks, size_t count, const uint32_t *gpus, size_t gpu_count)
 {
@@ -95,6 +100,7 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 	}
 	numbers_set(st, &j->plan_tasks, &j->plan_task_count, tasks, count);
 	numbers_set(st, &j->plan_gpus, &j->plan_gpu_count, gpus, gpu_count);
+	sch__plan_set_gpus(st, j, NULL, 0);
 	j->plan_start_usec = start_usec;
 	j->plan_claim = false;
 	sch__str_set(st, &j->plan_nodes, nodes);
@@ -196,6 +202,7 @@ uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, st
 		pick[i].tasks = j->plan_tasks[j->plan_task_count == 1 ? 0 : i];
 		pick[i].gpus = !j->plan_gpu_count ? 0 : j->plan_gpus[j->plan_gpu_count == 1 ? 0 : i];
 		pick[i].idle = 0;
+		pick[i].gpu_set = j->plan_gpu_set_count == count ? j->plan_gpu_set[i] : 0;
 		if (!pick[i].node)
 			return 0;
 	}
@@ -210,8 +217,12 @@ static bool same_but_node(const Mu__AllocNode *a, const Mu__AllocNode *b)
 	for (size_t i = 0; i < a->n_gres; i++) {
 		const Mu__GresGot *x = a->gres[i], *y = b->gres[i];
 		if (!sch__same(x->name, y->name) || !sch__same(x->type, y->type) || x->count != y->count ||
-		    x->n_index != y->n_index)
+		    x->n_index != y->n_index || x->n_share != y->n_share)
 			return false;
+		for (size_t k = 0; k < x->n_share; k++)
+			if (x->share[k]->gpu != y->share[k]->gpu || x->share[k]->count != y->share[k]->count ||
+			    x->share[k]->total != y->share[k]->total)
+				return false;
 		for (size_t k = 0; k < x->n_index; k++)
 			if (x->index[k] != y->index[k])
 				return false;

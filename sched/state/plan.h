@@ -17,6 +17,8 @@ bool sch__behind_in(const struct sch_state *st, const struct sch_job *a, const s
 /* Planned starts of waiting jobs, as they stand in State */
 void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, const char *nodes,
 		   const uint32_t *tasks, size_t count, const uint32_t *gpus, size_t gpu_count);
+/* Adds to the plan that was just set which GPUs it counts on; see sch_pick.gpu_set. */
+void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t *gpu_set, size_t count);
 void sch__plan_clear(struct sch_state *st, struct sch_job *j);
 /* A plan whose moment has come needs its places for ever less, and keeps others away for ever less: when time
  * has gone on since BEFORE, wakes the pass if that alone may let a job start. Due: the next such moment after

@@ -1,6 +1,7 @@
 /* sched/state/room.c: taking resources of a node and giving them back; the only code that writes what is taken.
  * A unit is taken when its bit is set: taking a set bit or giving a clear one is a broken promise and
  * asserted. */
+#include "sched/gres/gpu_shares.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
@@ -22,7 +23,8 @@ void sch__room_init(struct sch_room *r, const struct sch_node *n)
 	if (!n->row->n_gres)
 		return;
 	r->gres = calloc(n->row->n_gres, sizeof(r->gres[0]));
-	if (!r->gres)
+	r->load = n->sharing ? calloc(n->sharing->gpu_count, sizeof(r->load[0])) : NULL;
+	if (!r->gres || (n->sharing && !r->load))
 		abort();
 }
 
@@ -31,6 +33,7 @@ void sch__room_free(struct sch_room *r, const struct sch_node *n)
 	for (size_t i = 0; r->gres && i < n->row->n_gres; i++)
 		mu_bits_free(&r->gres[i].used);
 	free(r->gres);
+	free(r->load);
 	sch__stacks_free(r);
 	mu_bits_free(&r->veil);
 	mu_bits_free(&r->cpu);
@@ -47,6 +50,8 @@ void sch__room_copy(struct sch_room *dst, const struct sch_room *src, const stru
 	dst->jobs = src->jobs;
 	dst->mem_mib = src->mem_mib;
 	dst->exclusive = src->exclusive;
+	if (src->load)
+		sch__load_add(n, dst->load, src->load, 1);
 	for (size_t i = 0; i < n->row->n_gres; i++) {
 		mu_bits_copy(&dst->gres[i].used, &src->gres[i].used);
 		dst->gres[i].count = src->gres[i].count;
@@ -87,7 +92,7 @@ static bool gres_fits(const struct sch_room *r, const struct sch_node *n, const 
 		if (u < have->first_index || u - have->first_index >= have->count ||
 		    mu_bits_test(&r->gres[g->entry].used, u - have->first_index))
 			return false;
-	return true;
+	return sch__load_fits(n, r->load, g);
 }
 
 bool sch__room_apart(const struct sch_room *r, const struct sch_node *n, const struct sch_alloc *a,
@@ -181,6 +186,8 @@ void sch__room_take(struct sch_room *r, const struct sch_node *n, const struct s
 		struct sch_gres_room *g = &r->gres[a->got[i].entry];
 		uint32_t first = n->row->gres[a->got[i].entry]->first_index;
 		g->count += a->got[i].count;
+		if (r->load)
+			sch__load_add_got(n, r->load, &a->got[i], 1);
 		for (uint32_t u = mu_bits_next(&a->got[i].index, 0); u != UINT32_MAX;
 		     u = mu_bits_next(&a->got[i].index, u + 1)) {
 			assert(!mu_bits_test(&g->used, u - first));
@@ -200,10 +207,20 @@ void sch__room_give(struct sch_room *r, const struct sch_node *n, const struct s
 		uint32_t first = n->row->gres[a->got[i].entry]->first_index;
 		assert(g->count >= a->got[i].count);
 		g->count -= a->got[i].count;
+		if (r->load)
+			sch__load_add_got(n, r->load, &a->got[i], -1);
 		for (uint32_t u = mu_bits_next(&a->got[i].index, 0); u != UINT32_MAX;
 		     u = mu_bits_next(&a->got[i].index, u + 1))
 			mu_bits_clear(&g->used, u - first);
 	}
+}
+
+static void shares_from_row(const Mu__GresGot *row, struct sch_gpu_share *list, struct sch_got *ret)
+{
+	ret->share = list;
+	ret->share_count = (uint32_t)row->n_share;
+	for (size_t i = 0; i < row->n_share; i++)
+		list[i] = (struct sch_gpu_share){row->share[i]->gpu, row->share[i]->count, row->share[i]->total};
 }
 
 /* ROW was made by sch__cut for a room of N; no names are kept. GOT has places for all of the node's entries.
@@ -223,13 +240,21 @@ static void open_row(const struct sch_node *n, const Mu__AllocNode *row, struct 
 		assert(got[i].entry != UINT32_MAX);
 		for (size_t k = 0; k < row->gres[i]->n_index; k++)
 			mu_bits_set(&got[i].index, row->gres[i]->index[k]);
+		if (!row->gres[i]->n_share)
+			continue;
+		struct sch_gpu_share *list = calloc(row->gres[i]->n_share, sizeof(*list));
+		if (!list)
+			abort();
+		shares_from_row(row->gres[i], list, &got[i]);
 	}
 }
 
 static void close_row(struct sch_alloc *a)
 {
-	for (uint32_t i = 0; i < a->got_count; i++)
+	for (uint32_t i = 0; i < a->got_count; i++) {
 		mu_bits_free(&a->got[i].index);
+		free(a->got[i].share);
+	}
 	mu_bits_free(&a->cpu);
 }
 
@@ -329,6 +354,10 @@ static int got_from_row(struct sch_state *st, const Mu__GresGot *row, const stru
 	ret->type = sch__str(st, row->type);
 	ret->count = row->count;
 	ret->entry = UINT32_MAX;
+	if (row->n_share > SCH_SHARED_GPUS_MAX)
+		return MU_EPROTO;
+	if (row->n_share)
+		shares_from_row(row, sch__alloc(st, row->n_share * sizeof(ret->share[0])), ret);
 	for (size_t i = 0; i < row->n_index; i++) {
 		if (row->index[i] >= SCH_CPUS_PER_NODE || mu_bits_test(&ret->index, row->index[i]))
 			return MU_EPROTO;

@@ -5,6 +5,7 @@
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/state/resv.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/state/rows.h"
 #include "sched/state/rows_job.h"
 #include "sched/record/state.h"
@@ -169,6 +170,8 @@ Mu__NodeRow *sch__node_row(const struct sch_node *n, struct mu_arena *arena)
 	row->gres = mu_arena_alloc(arena, (row->n_gres + 1) * sizeof(row->gres[0]));
 	for (size_t i = 0; i < row->n_gres; i++)
 		row->gres[i] = gres_row(n->row->gres[i], &n->room.gres[i], arena);
+	for (uint32_t i = 0; n->sharing && i < row->n_gres; i++)
+		sch__shares_describe(n, i, row->gres[i], arena);
 	row->job = mu_arena_alloc(arena, (n->hold_count + 1) * sizeof(row->job[0]));
 	row->n_job = 0;
 	for (uint32_t i = 0; i < n->hold_count; i++)

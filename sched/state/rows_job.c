@@ -9,6 +9,7 @@
 #include "sched/state/depend_index.h"
 #include "sched/record/intern.h"
 #include "sched/state/plan.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
 #include "sched/state/shape.h"
@@ -26,6 +27,10 @@ static Mu__GresGot *got_row(const struct sch_got *g, struct mu_arena *arena)
 	size_t n = 0;
 	for (uint32_t u = mu_bits_next(&g->index, 0); u != UINT32_MAX; u = mu_bits_next(&g->index, u + 1))
 		row->index[n++] = u;
+	if (g->share_count)
+		row->share = mu_arena_alloc(arena, g->share_count * sizeof(row->share[0]));
+	for (uint32_t i = 0; i < g->share_count; i++)
+		sch__share_append(row->share, &row->n_share, g->share[i], arena);
 	return row;
 }
 
@@ -158,6 +163,8 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	row->n_plan_tasks = j->plan_task_count;
 	row->plan_gpus = j->plan_gpus;
 	row->n_plan_gpus = j->plan_gpu_count;
+	row->plan_gpu_set = j->plan_gpu_set;
+	row->n_plan_gpu_set = j->plan_gpu_set_count;
 	SCH_SET(row, cancelled_by, j->cancelled_by);
 	SCH_SET(row, has_canceller, j->has_canceller);
 	SCH_SET(row, end_state, j->end_state);
@@ -221,6 +228,7 @@ void sch__alloc_clear(struct sch_state *st, struct sch_alloc *a)
 		sch__str_drop(st, &a->got[i].name);
 		sch__str_drop(st, &a->got[i].type);
 		mu_bits_free(&a->got[i].index);
+		sch__free(st, a->got[i].share, a->got[i].share_count * sizeof(a->got[i].share[0]));
 	}
 	sch__free(st, a->got, a->got_count * sizeof(a->got[0]));
 	mu_bits_free(&a->cpu);
@@ -374,6 +382,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	sch__depend_load(st, j, row->depend_state, row->depend_due_usec);
 	sch__plan_set(st, j, row->plan_start_usec, row->plan_nodes, row->plan_tasks, row->n_plan_tasks,
 		      row->plan_gpus, row->n_plan_gpus);
+	sch__plan_set_gpus(st, j, row->plan_gpu_set, row->n_plan_gpu_set);
 	j->plan_claim = row->plan_claim;
 	j->special_exit = row->special_exit;
 	j->errands = row->errands;

@@ -1,6 +1,7 @@
 /* sched/state/shape.c: what a job needs of nodes, shared by all jobs that need the same. A pass tries each shape
  * once. */
 #include "proto/layout/layout.h"
+#include "proto/value/spec_hints.h"
 #include "sched/state/features.h"
 #include "sched/state/gpus.h"
 #include "sched/record/intern.h"
@@ -31,6 +32,21 @@ static uint8_t socket_spread(const Mu__JobSpec *spec)
 	const char *text = hint(spec, "distribution");
 	struct mu_distribution how;
 	return text && mu_distribution_parse(text, &how, NULL) == 0 ? (uint8_t)how.sockets : MU_SPREAD_DEFAULT;
+}
+
+static void set_placement_hints(const Mu__JobSpec *spec, struct sch_shape *ret)
+{
+	ret->segment = mu_spec_segment(spec);
+	ret->own_blocks = mu_spec_hint_has(spec, "exclusive", "topo");
+	ret->one_task_per_gpu = mu_spec_hint_has(spec, "gres-flags", "one-task-per-sharing");
+	ret->many_tasks_per_gpu = mu_spec_hint_has(spec, "gres-flags", "multiple-tasks-per-sharing");
+}
+
+static uint32_t placement_hints_key(const Mu__JobSpec *spec)
+{
+	struct sch_shape s;
+	set_placement_hints(spec, &s);
+	return s.segment << 3 | s.own_blocks << 2 | s.one_task_per_gpu << 1 | s.many_tasks_per_gpu;
 }
 
 /* The part of a spec that placement looks at, with the numbers that admission resolved. SPEC names every
@@ -78,7 +94,8 @@ static void canonical(const Mu__JobSpec *spec, const struct sch_want *want, Mu__
 	SCH_SET(ret, switches, spec->switches);
 	SCH_SET(ret, switches_wait_sec, spec->switches_wait_sec);
 	SCH_SET(ret, use_min_nodes, spec->use_min_nodes);
-	SCH_SET(ret, requeue, sch__grows(spec, want)); /* Five that only the key knows. */
+	SCH_SET(ret, requeue, sch__grows(spec, want)); /* Six that only the key knows. */
+	SCH_SET(ret, submit_sid, placement_hints_key(spec));
 	SCH_SET(ret, umask, socket_gpus(spec));
 	SCH_SET(ret, signal_number, socket_spread(spec));
 	SCH_SET(ret, priority, spec->ntasks_per_gpu);
@@ -133,6 +150,7 @@ void sch__shape_plain(const Mu__JobSpec *spec, const struct sch_want *w, struct 
 	ret->spec_threads = spec->thread_spec;
 	ret->socket_gpus = socket_gpus(spec);
 	ret->socket_spread = socket_spread(spec);
+	set_placement_hints(spec, ret);
 	if (spec->features && *spec->features)
 		sch__features_kind(spec->features, &ret->feature_kind);
 }
@@ -182,6 +200,7 @@ static struct sch_shape *build(struct sch_state *st, const Mu__JobSpec *spec, co
 		st->shape_id_cap = s->id + 1;
 	sch__shape_plain(spec, want, s);
 	st->user_shapes += s->user_only;
+	st->block_shapes += s->own_blocks;
 	s->part_count = (uint32_t)spec->n_partition;
 	s->part = sch__alloc(st, spec->n_partition * sizeof(s->part[0]));
 	for (size_t i = 0; i < spec->n_partition; i++)
@@ -229,6 +248,7 @@ void sch__shape_drop(struct sch_state *st, struct sch_shape **s)
 	mu_map_del(&st->shapes, old->key.b, sizeof(old->key.b));
 	mu_bits_clear(&st->shape_ids, old->id);
 	st->user_shapes -= old->user_only;
+	st->block_shapes -= old->own_blocks;
 	for (uint32_t i = 0; i < old->part_count; i++)
 		sch__str_drop(st, &old->part[i]);
 	sch__free(st, old->part, old->part_count * sizeof(old->part[0]));

@@ -7,12 +7,14 @@
 
 void sch__topology_free(struct sch_state *st)
 {
-	for (uint32_t i = 0; i < st->switch_count; i++)
+	for (uint32_t i = 0; i < st->switch_count; i++) {
 		mu_bits_free(&st->switches[i].leaves);
+		mu_bits_free(&st->switches[i].nodes);
+	}
 	sch__free(st, st->switches, st->switch_count * sizeof(st->switches[0]));
 	st->switches = NULL;
-	st->switch_count = 0;
-	st->islands = false;
+	st->switch_count = st->block_size_count = 0;
+	st->islands = st->blocks = false;
 }
 
 /* Every node is below one leaf: its number from 1, and one more for those that no switch names. */
@@ -79,6 +81,18 @@ static bool has_all(const struct sch_state *st, const struct sch_switch *s)
 	return true;
 }
 
+static void derive_blocks(struct sch_state *st, const Mu__Config *c)
+{
+	st->blocks = true;
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (st->node[i]->leaf <= st->switch_count)
+			mu_bits_set(&st->switches[st->node[i]->leaf - 1].nodes, st->node[i]->rank);
+	for (uint32_t i = 0; i < c->n_block_size && c->block_size[i] > (i ? c->block_size[i - 1] : 0) &&
+			     c->block_size[i] <= SCH_NODES_MAX;
+	     i++)
+		st->block_size_count++;
+}
+
 static void draw(struct sch_state *st)
 {
 	const Mu__Config *c = sch__conf(st);
@@ -103,6 +117,8 @@ static void draw(struct sch_state *st)
 		for (uint32_t i = 0; i < st->switch_count; i++)
 			more = gather(st, c, i, &arena) || more;
 	}
+	if (c->topology[0]->block)
+		derive_blocks(st, c);
 	st->islands = !c->topology[0]->block;
 	for (uint32_t i = 0; i < st->switch_count && st->islands; i++)
 		st->islands = !has_all(st, &st->switches[i]);

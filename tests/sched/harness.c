@@ -48,18 +48,40 @@ struct usage {
 	struct mu_map most;  /* partition -> how many of its jobs may share a CPU; absent: one */
 };
 enum { CPUS_SEEN = 64 };
+enum { GPUS_SEEN = 16 };
 struct on_node {
 	struct mu_bits cpu;
 	uint32_t times[CPUS_SEEN]; /* by CPU: how many jobs that share have it */
 	char share[CPUS_SEEN][64]; /* and of which partition they are */
 	struct mu_map gres;	   /* "name index" */
+	char gpu_way[GPUS_SEEN][8];
+	uint32_t gpu_used[GPUS_SEEN];
 	uint64_t mem;
 	uint32_t cpus;
 };
 
+/* A GPU is held whole, or as shards, or as MPS units, and then by no more than it has. */
+static void use_gpu(struct usage *u, struct on_node *n, const char *node, const char *name, const Mu__GpuShare *share)
+{
+	if (share->gpu >= GPUS_SEEN)
+		return;
+	char *way = n->gpu_way[share->gpu];
+	n->gpu_used[share->gpu] += share->count;
+	if ((*way && strcmp(way, name) != 0) || n->gpu_used[share->gpu] > share->total)
+		h_fail(u->h, "GPU %u of %s is double-booked: %s beside %s", share->gpu, node, name, way);
+	snprintf(way, sizeof(n->gpu_way[0]), "%s", name);
+}
+
 static void use_gres(struct usage *u, struct on_node *n, const Mu__AllocNode *a, uint32_t job)
 {
 	char key[128];
+	for (size_t g = 0; g < a->n_gres; g++) {
+		const Mu__GresGot *got = a->gres[g];
+		for (size_t i = 0; i < got->n_share; i++)
+			use_gpu(u, n, a->node, got->name, got->share[i]);
+		for (size_t i = 0; i < got->n_index && strcmp(got->name, "gpu") == 0; i++)
+			use_gpu(u, n, a->node, "gpu", &(Mu__GpuShare){.gpu = got->index[i], .count = 1, .total = 1});
+	}
 	for (size_t g = 0; g < a->n_gres; g++)
 		for (size_t i = 0; i < a->gres[g]->n_index; i++) {
 			snprintf(key, sizeof(key), "%s %u", a->gres[g]->name, a->gres[g]->index[i]);

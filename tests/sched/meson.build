@@ -19,8 +19,14 @@ test('sched limits', sched_limits, suite: 'sched', timeout: 60)
 # Whole passes over State at once: here a job that ended, and held its nodes still, once woke nobody.
 test('sched limits whole passes', sched_limits, args: ['1', '60', '1000'], suite: 'sched', timeout: 60)
 # A planned start never moves later.
-test('sched promise', executable('sched_promise', 'backfill/promise.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc),
-  suite: ['sched', 'seeds'], timeout: 300)
+sched_promise = executable('sched_promise', 'backfill/promise.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
+test('sched promise', sched_promise, suite: ['sched', 'seeds'], timeout: 300)
+# Nor with shared GPUs, none of which is ever double-booked, or with blocks.
+foreach feature : ['shares', 'blocks']
+  test('sched promise with ' + feature, sched_promise, args: ['1', '10', feature], suite: 'sched', timeout: 300)
+endforeach
+# Placements in blocks agree with a search of all sets of nodes.
+test('sched block oracle', find_program('python3'), args: ['-B', files('backfill/block_oracle.py'), scenario], suite: ['sched', 'plain'], timeout: 300)
 # Jobs give way to others only when something comes of it, and nothing is given twice.
 sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched preempt', sched_preempt, suite: ['sched', 'seeds'], timeout: 1800)

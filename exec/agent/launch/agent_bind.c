@@ -9,6 +9,7 @@
 #include "proto/base/bits.h"
 #include "proto/config/conf.h"
 #include "proto/layout/near.h"
+#include "proto/layout/step_gres.h"
 
 static bool has_word(const char *list, const char *word)
 {
@@ -205,22 +206,53 @@ static bool is_near(const char *cores, uint32_t threads, const struct mu_bits *t
 	return some;
 }
 
+/* A task sees the GPUs that its EACH shards or MPS units are on. With EACH 0, it has those that it asked for. */
+static void bind_shares(Mu__StepOrder *o, const struct agent_placing *p, uint64_t each)
+{
+	const Mu__GresGot *got = NULL;
+	char text[2048];
+	for (size_t g = 0; g < o->n_gres; g++) {
+		if (got && o->gres[g]->n_share)
+			return; /* Each task has shares of several types. */
+		got = o->gres[g]->n_share ? o->gres[g] : got;
+	}
+	for (size_t i = 0; got && !each && i < p->ask->n_gres && i < p->ask->n_gres_per; i++)
+		if (p->ask->gres_per[i] == MU__GRES_PER__GRES_PER_TASK && p->ask->gres[i]->name &&
+		    strcmp(p->ask->gres[i]->name, got->name) == 0)
+			each = p->ask->gres[i]->count;
+	if (!got || !each || got->n_share < 2 || each > got->n_index / o->n_task)
+		return;
+	o->task_gpus = mu_arena_alloc(p->arena, o->n_task * sizeof *o->task_gpus);
+	for (size_t t = 0; t < o->n_task; t++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits own = {0};
+		for (uint32_t i = 0, first = 0; i < got->n_share; first += got->share[i++]->count)
+			if (first < (t + 1) * each && first + got->share[i]->count > t * each)
+				mu_bits_set(&own, i);
+		mu_bits_print(&own, text, sizeof text);
+		o->task_gpus[o->n_task_gpus++] = mu_arena_strdup(p->arena, text);
+	}
+}
+
 static int bind_gpus(const struct agent *a, Mu__StepOrder *o, const struct agent_placing *p,
 		     const struct mu_bits *task, struct mu_err *err)
 {
 	struct mu_near near = {0};
 	const char *cores[MU_NEAR_GPUS];
 	bool close[MU_NEAR_GPUS], given[MU_NEAR_GPUS] = {false};
-	uint32_t count = 0;
+	uint32_t index[MU_NEAR_GPUS], count = mu_step_gres_gpu_indexes(o->gres, o->n_gres, index, MU_NEAR_GPUS);
 	char text[2048];
-	if (!p->ask->gpu_bind || !p->ask->gpu_bind[0])
+	if (!p->ask->gpu_bind || !p->ask->gpu_bind[0]) {
+		bind_shares(o, p, 0);
 		return 0;
+	}
 	int code = mu_gpu_bind_parse(p->ask->gpu_bind, p->arena, &near, err);
-	for (size_t g = 0; g < o->n_gres; g++)
-		for (size_t i = 0; o->gres[g]->name && strcmp(o->gres[g]->name, "gpu") == 0 &&
-				   i < o->gres[g]->n_index && count < MU_NEAR_GPUS;
-		     i++)
-			cores[count++] = cores_of(a, o->gres[g]->index[i]);
+	if (mu_gpu_bind_is_for_shares(p->ask->gpu_bind)) {
+		if (code == 0 && near.kind == MU_NEAR_PER_TASK)
+			bind_shares(o, p, near.each);
+		return code;
+	}
+	for (uint32_t i = 0; i < count; i++)
+		cores[i] = cores_of(a, index[i]);
 	o->has_gpu_verbose = 1;
 	o->gpu_verbose = near.verbose;
 	o->task_gpus = mu_arena_alloc(p->arena, o->n_task * sizeof *o->task_gpus);

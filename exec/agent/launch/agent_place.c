@@ -548,6 +548,7 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 			ret->task[ret->n_task++] = t;
 	look(p, node, &have, &used);
 	int code = place_gres(p, node, share, ret, err);
+	mu_step_gres_locate(o->alloc[node], p->arena, ret);
 	if (code == 0)
 		code = place_cpus(p, node, &have, ret, &usable, err);
 	mu_bits_free(&have);
@@ -766,6 +767,7 @@ int agent_place_part(struct agent_placing *p, struct mu_err *err)
 			    unit_is_taken(p, node, name, part->gres[g]->index[i]))
 				return busy(p, err);
 		}
+	mu_step_gres_locate(o->alloc[node], p->arena, part);
 	inherit(p);
 	p->tasks = (uint32_t)part->n_task;
 	p->whole = p->ask->whole;

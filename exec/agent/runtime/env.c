@@ -14,6 +14,7 @@
 #include "proto/value/het.h"
 #include "proto/value/mpi_launchers.h"
 #include "proto/layout/distribution_name.h"
+#include "proto/layout/step_gres.h"
 #include "proto/layout/layout.h"
 
 struct env_list {
@@ -66,20 +67,14 @@ static void put_S(struct env_list *l, const char *name, const char *value)
 	put_text(l, name, value && value[0] ? value : NULL);
 }
 
-static bool is_gpu(const Mu__GresGot *got)
-{
-	return got->name && strcmp(got->name, "gpu") == 0;
-}
-
 /* The node's indexes of what was given. */
 static const char *gpu_list(struct mu_arena *arena, Mu__GresGot *const *got, size_t count,
 			    uint32_t *ret_count)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
-	uint32_t n = 0;
-	for (size_t g = 0; g < count; g++)
-		for (size_t i = 0; is_gpu(got[g]) && i < got[g]->n_index; i++, n++)
-			mu_buf_printf(&b, "%s%u", n ? "," : "", got[g]->index[i]);
+	uint32_t index[EXE_GRES_UNITS_MAX], n = mu_step_gres_gpu_indexes(got, count, index, EXE_GRES_UNITS_MAX);
+	for (uint32_t i = 0; i < n; i++)
+		mu_buf_printf(&b, "%s%u", i ? "," : "", index[i]);
 	*ret_count = n;
 	return n ? mu_arena_strdup(arena, (char *)b.data) : NULL;
 }
@@ -159,6 +154,14 @@ static void fill_step(struct exe_env_words *w, const Mu__StepOrder *step, struct
 		w->distribution = w->step_ntasks > (step->step_nodes ? step->step_nodes : 1) ? "block" : "cyclic";
 }
 
+static void fill_shares(struct exe_env_words *w, Mu__GresGot *const *got, size_t count)
+{
+	uint32_t unused;
+	w->shard_count = mu_step_gres_shares(got, count, "shard", &unused);
+	if (mu_step_gres_shares(got, count, "mps", &w->mps_percent)) /* MPS is CUDA's alone. */
+		w->visible.rocr = w->visible.ordinal = w->visible.ze = NULL;
+}
+
 static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const Mu__StepOrder *step,
 		       struct mu_arena *arena)
 {
@@ -177,10 +180,12 @@ static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const
 	if (o->here) {
 		w->gpus = gpu_list(arena, o->here->gres, o->here->n_gres, &w->gpu_count);
 		w->visible = exe_gpu_names(w->inventory, o->here->gres, o->here->n_gres, !w->open_devices, arena);
+		fill_shares(w, o->here->gres, o->here->n_gres);
 	}
 	if (step) {
 		w->step_gpus = gpu_list(arena, step->gres, step->n_gres, &w->gpu_count);
 		w->visible = exe_gpu_names(w->inventory, step->gres, step->n_gres, !w->open_devices, arena);
+		fill_shares(w, step->gres, step->n_gres);
 	}
 	if (step) {
 		w->step_ntasks = step->step_ntasks ? step->step_ntasks : (uint32_t)step->n_task;
@@ -205,6 +210,19 @@ static void put_table(struct env_list *l, const Mu__AttemptOrder *o, const struc
 #undef EXE_ENV
 }
 
+static void drop(struct env_list *l, const char *name)
+{
+	for (size_t i = l->count; i-- > 0;)
+		if (same_name(&l->word[i], name, strlen(name)))
+			l->word[i] = l->word[--l->count];
+}
+
+static void drop_shares(struct env_list *l)
+{
+	drop(l, "SLURM_SHARDS_ON_NODE");
+	drop(l, "CUDA_MPS_ACTIVE_THREAD_PERCENTAGE");
+}
+
 /* What srun saw of GPUs says nothing of a step that has none. */
 static void drop_gpus(struct env_list *l)
 {
@@ -212,9 +230,8 @@ static void drop_gpus(struct env_list *l)
 	    "CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
 	    "ZE_AFFINITY_MASK",	    "SLURM_STEP_GPUS",	      "SLURM_JOB_GPUS",	      "SLURM_GPUS_ON_NODE"};
 	for (size_t k = 0; k < sizeof name / sizeof *name; k++)
-		for (size_t i = l->count; i-- > 0;)
-			if (same_name(&l->word[i], name[k], strlen(name[k])))
-				l->word[i] = l->word[--l->count];
+		drop(l, name[k]);
+	drop_shares(l);
 }
 
 static const char *get_variable(void *arg, const char *name)
@@ -317,6 +334,8 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	bool inherited = !w.gpus && (lookup(&l, "SLURM_JOB_GPUS") || lookup(&l, "SLURM_STEP_GPUS"));
 	if (inherited || (step && w.gpus && !w.step_gpus) || (step && step->gres_counted && !w.step_gpus))
 		drop_gpus(&l);
+	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
+		drop_shares(&l);
 	/* What a surrounding job asked for must not size this job's steps. */
 	if (!step && lookup(&l, "SLURM_CPUS_PER_TASK"))
 		put_U(&l, "SLURM_CPUS_PER_TASK", o->cpus_per_task ? o->cpus_per_task : 1);

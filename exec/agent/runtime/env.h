@@ -35,7 +35,7 @@ struct exe_env_words {
 	const char *step_tasks_per_node;
 	const char *het_node_list, *het_cpus_per_node; /* of all components that a step spans; NULL: it has one */
 	uint32_t het_nodes;
-	uint32_t gpu_count;
+	uint32_t gpu_count, shard_count, mps_percent;
 	uint32_t array_count, array_min, array_max, array_step;
 };
 

@@ -2,8 +2,8 @@
  * at or before their limits, the planned start of a reserved job never moves later, from slice to slice and
  * from pass to pass, and a job has started by the moment first promised to it.
  *
- * Usage: promise [FIRST_SEED [SEEDS]]; tests/sizes has the number of seeds. A failure
- * prints its seed. */
+ * Usage: promise [FIRST_SEED [SEEDS [shares|blocks]]]; tests/sizes has the number of seeds. A failure
+ * prints its seed. The last word adds shards and MPS, or a block topology. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +26,8 @@ struct world {
 	uint32_t size[IDS];   /* by id: tasks that wait together */
 	uint64_t plans, kept;
 };
+
+static bool with_shares, with_blocks;
 
 static Mu__Event *blank(struct world *w, Mu__Event__KindCase kind)
 {
@@ -57,6 +59,43 @@ static void draw_topology(struct world *w, Mu__Config *c)
 		s->name = mu_arena_printf(&w->arena, "s%u", i);
 		s->nodes = i < 2 ? list[i] : NULL;
 		s->switches = i < 2 ? NULL : (char *)"s[0-1]";
+	}
+}
+
+static void draw_blocks(struct world *w, Mu__Config *c)
+{
+	static uint32_t sizes[] = {2, 4};
+	c->n_topology = 0;
+	c->topology = mu_arena_alloc(&w->arena, w->nodes * sizeof(c->topology[0]));
+	for (uint32_t i = 0; i < w->nodes; i += 2) {
+		Mu__SwitchConf *s = c->topology[c->n_topology++] = NEW(w, Mu__SwitchConf, mu__switch_conf__init);
+		s->name = mu_arena_printf(&w->arena, "b%u", i);
+		s->nodes = mu_arena_printf(&w->arena, "n[%u-%u]", i, i + 1);
+		SET(s, block, true);
+	}
+	c->block_size = sizes;
+	c->n_block_size = below(w, 3);
+}
+
+static void draw_shares(struct world *w, Mu__Config *c)
+{
+	static const char *const select[] = {"CR_CPU", "CR_CPU,LL_SHARED_GRES", "CR_CPU,MULTIPLE_SHARING_GRES_PJ"};
+	c->select_type_parameters = (char *)select[below(w, 3)];
+	for (size_t i = 0; i < c->n_node; i++) {
+		Mu__NodeConf *n = c->node[i];
+		Mu__GresConf **list = mu_arena_alloc(&w->arena, 3 * sizeof(void *));
+		n->cpus *= 3;
+		if (!n->n_gres)
+			continue;
+		list[0] = n->gres[0];
+		n->gres = list;
+		for (int kind = 0; kind < 2; kind++) {
+			if (chance(w, kind ? 60 : 15))
+				continue;
+			Mu__GresConf *g = list[n->n_gres++] = NEW(w, Mu__GresConf, mu__gres_conf__init);
+			g->name = (char *)(kind ? "mps" : "shard");
+			SET(g, count, 3 * list[0]->count + below(w, 3));
+		}
 	}
 }
 
@@ -115,6 +154,10 @@ static Mu__Config *config(struct world *w)
 	c->n_key = 1;
 	if (chance(w, 30))
 		draw_topology(w, c);
+	if (with_blocks)
+		draw_blocks(w, c);
+	if (with_shares)
+		draw_shares(w, c);
 	return c;
 }
 
@@ -179,6 +222,27 @@ static void shape(struct world *w, Mu__JobSpec *s)
 		SET(s, time_min_sec, 60);
 }
 
+static void add_hint(struct world *w, Mu__JobSpec *s, const char *name, const char *value)
+{
+	Mu__Hint *hint = NEW(w, Mu__Hint, mu__hint__init);
+	hint->name = (char *)name;
+	hint->value = (char *)value;
+	s->hint = mu_arena_dup(&w->arena, &hint, sizeof(hint));
+	s->n_hint = 1;
+}
+
+static void ask_for_shares(struct world *w, Mu__JobSpec *s)
+{
+	bool by_task = chance(w, 30);
+	Mu__GresAsk **ask = gpus(w, 1 + below(w, by_task ? 2 : 4));
+	ask[0]->name = (char *)(chance(w, 25) ? "mps" : "shard");
+	s->gres = s->gres_task = ask;
+	s->n_gres = !by_task;
+	s->n_gres_task = by_task;
+	if (by_task && chance(w, 30))
+		add_hint(w, s, "gres-flags", "one-task-per-sharing");
+}
+
 static Mu__JobSpec *random_spec(struct world *w, bool component)
 {
 	Mu__JobSpec *s = NEW(w, Mu__JobSpec, mu__job_spec__init);
@@ -207,6 +271,12 @@ static Mu__JobSpec *random_spec(struct world *w, bool component)
 		s->n_gres = 1;
 	}
 	shape(w, s);
+	if (with_shares && !s->n_gres && !s->n_gres_job && !s->n_gres_task && chance(w, 80))
+		ask_for_shares(w, s);
+	if (with_blocks && chance(w, 25))
+		add_hint(w, s, "segment", "2");
+	else if (with_blocks && chance(w, 15))
+		add_hint(w, s, "exclusive", "topo");
 	SET(s, oversubscribe, w->sharing && chance(w, 60));
 	SET(s, exclusive, chance(w, 10));
 	if (chance(w, 20)) {
@@ -376,6 +446,8 @@ static bool run(uint64_t seed, uint64_t *plans, uint64_t *kept)
 		else
 			pass_time(&w);
 		ok = (arrives && chance(&w, 30)) || decide(&w);
+		if ((with_shares || with_blocks) && sch_cluster(w.h.st)->starts_void)
+			h_fail(&w.h, "a start was void");
 		ok = ok && !w.h.failure[0];
 	}
 	if (!ok)
@@ -394,6 +466,8 @@ int main(int argc, char **argv)
 	uint64_t count = argc > 2   ? strtoull(argv[2], NULL, 10)
 			 : argc > 1 ? 1
 				    : size_row("MUSTER_SIZE_PROMISE_SEEDS", 15);
+	with_shares = argc > 3 && strcmp(argv[3], "shares") == 0;
+	with_blocks = argc > 3 && strcmp(argv[3], "blocks") == 0;
 	uint64_t failed = 0, plans = 0, kept = 0;
 	for (uint64_t s = first; s < first + count; s++)
 		failed += !run(s, &plans, &kept);

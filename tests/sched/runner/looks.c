@@ -31,10 +31,14 @@ static const Mu__AllocNode *on(const Mu__JobRow *j, const char *node)
 static const char *devices(struct story *s, const Mu__AllocNode *a)
 {
 	char *text = mu_arena_strdup(&s->arena, "");
-	for (size_t g = 0; a && g < a->n_gres; g++)
-		for (size_t i = 0; i < a->gres[g]->n_index; i++)
+	for (size_t g = 0; a && g < a->n_gres; g++) {
+		for (size_t i = 0; i < a->gres[g]->n_index && !a->gres[g]->n_share; i++)
 			text = mu_arena_printf(&s->arena, "%s%s%u", text, *text ? "," : "",
 					       a->gres[g]->index[i]);
+		for (size_t i = 0; i < a->gres[g]->n_share; i++) /* "3of1": three shares of GPU 1 */
+			text = mu_arena_printf(&s->arena, "%s%s%uof%u", text, *text ? "," : "",
+					       a->gres[g]->share[i]->count, a->gres[g]->share[i]->gpu);
+	}
 	return text;
 }
 

@@ -202,7 +202,8 @@ static bool act_partition(struct story *s, char **word)
 
 static bool act_switch(struct story *s, char **word)
 {
-	mu_buf_printf(&s->conf, "SwitchName=%s", word[0]);
+	bool block = strstr((const char *)s->conf.data, "topology/block");
+	mu_buf_printf(&s->conf, "%s=%s", block ? "BlockName" : "SwitchName", word[0]);
 	for (char **w = word + 1; *w; w++)
 		mu_buf_printf(&s->conf, " %s", *w);
 	mu_buf_str(&s->conf, "\n");
@@ -238,7 +239,7 @@ static Mu__Config *parse_conf(struct story *s)
 	struct mu_err err = {0};
 	Mu__Config *c = NULL;
 	struct mu_buf text = {0};
-	mu_buf_str(&text, "ClusterName=story\nPriorityType=priority/basic\nSlurmctldHost=c1\nGresTypes=gpu,shard\n");
+	mu_buf_str(&text, "ClusterName=story\nPriorityType=priority/basic\nSlurmctldHost=c1\nGresTypes=gpu,shard,mps\n");
 	if (!strstr((const char *)s->conf.data, "SelectTypeParameters"))
 		mu_buf_str(&text, "SelectTypeParameters=CR_CORE\n");
 	if (!strstr((const char *)s->conf.data,

@@ -161,9 +161,33 @@ static bool set_hint(struct story *s, Mu__JobSpec *j, const char *name, const ch
 	mu__hint__init(hint);
 	hint->name = mu_arena_strdup(&s->arena, name);
 	hint->value = mu_arena_strdup(&s->arena, v);
-	j->hint = mu_arena_dup(&s->arena, &hint, sizeof(j->hint[0]));
-	j->n_hint = 1;
+	Mu__Hint **list = mu_arena_alloc(&s->arena, (j->n_hint + 1) * sizeof(j->hint[0]));
+	for (size_t i = 0; i < j->n_hint; i++)
+		list[i] = j->hint[i];
+	list[j->n_hint++] = hint;
+	j->hint = list;
 	return true;
+}
+static bool set_segment(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	return set_hint(s, j, "segment", v);
+}
+static bool set_own_blocks(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	return set_hint(s, j, "exclusive", "topo");
+}
+static bool set_gres_flags(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	return set_hint(s, j, "gres-flags", v);
+}
+static bool set_gpu_freq(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	return set_hint(s, j, "gpu-freq", v);
+}
+static bool set_gres_per_task(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	struct mu_err err = {0};
+	return mu_gres_parse(v, &s->arena, &j->gres_task, &j->n_gres_task, &err) == 0 || wrong(s, "%s", err.text);
 }
 static bool set_distribution(struct story *s, Mu__JobSpec *j, const char *v)
 {
@@ -203,6 +227,11 @@ static const struct word_of words[] = {
     {"--mem", NULL, set_mem, true},
     {"--mem-per-cpu", NULL, set_mem_cpu, true},
     {"--gres", NULL, set_gres, true},
+    {"--gres-per-task", NULL, set_gres_per_task, true},
+    {"--gres-flags", NULL, set_gres_flags, true},
+    {"--gpu-freq", NULL, set_gpu_freq, true},
+    {"--segment", NULL, set_segment, true},
+    {"--exclusive-topo", NULL, set_own_blocks, false},
     {"--constraint", "-C", set_features, true},
     {"--nodelist", "-w", set_required, true},
     {"--exclude", "-x", set_excluded, true},
