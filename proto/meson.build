@@ -18,6 +18,7 @@ proto_lib = static_library('mu_proto', files(
     'config/conf_print.c', 'config/conf_text.c', 'config/conf_topology.c', 'config/conf_value.c', 'config/conf_write.c',
     'config/conf_net.c', 'config/conf_shares.c', 'config/keep.c', 'config/rate_limit.c', 'config/preempt.c',
     'config/adopt_options.c',
+    'config/submit_plugins.c',
     'layout/bind.c', 'layout/distribution_name.c', 'layout/layout.c', 'layout/near.c',
     'layout/step_cpus.c', 'layout/step_gres.c',
   ),
