@@ -21,6 +21,7 @@ sched_src = files(
     'backfill/capacity.c',
     'backfill/decide.c', 'backfill/fold.c', 'backfill/pass.c', 'backfill/pass_preempt.c', 'backfill/pass_start.c',
     'backfill/promise.c', 'backfill/together.c',
+    'explain/filter_context.c',
     'explain/describe.c', 'explain/node_obstacles.c', 'explain/obstacles.c',
     'explain/explain.c', 'explain/help.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
   )
