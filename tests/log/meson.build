@@ -8,6 +8,7 @@ test('line', executable('test_line', 'ctld/line.c', '../../log/ctld/runtime/line
 test('stamp', executable('test_stamp', 'ctld/stamp.c', '../../log/ctld/runtime/stamp.c', include_directories: root_inc), suite: 'log')
 test('stream', executable('test_stream', 'net/stream_table.c', dependencies: wire_dep, include_directories: root_inc), suite: 'log', timeout: 120)
 test('cipher', executable('test_cipher', 'net/cipher_table.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
+test('x11-link', executable('test_x11_link', 'net/x11_link.c', dependencies: [wire_dep, criterion_dep]), suite: 'log')
 test('wire-fuzz', executable('test_wire_fuzz', 'net/wire_fuzz.c', dependencies: wire_dep, include_directories: root_inc), suite: 'log', timeout: 120)
 test('wire-page', executable('test_wire_page', 'net/wire_page.c', '../../log/net/metrics_server.c',
   dependencies: [wire_dep, threads_dep, microhttpd_dep], include_directories: root_inc), suite: 'log')
