@@ -56,6 +56,7 @@ struct doctor {
 	const Mu__PingReply *members; /* NULL if no member of the cluster answered */
 	const Mu__Config *active;     /* NULL if unknown */
 	bool has_nodes, has_node_keys;
+	const char *completion_error; /* of the cluster row */
 	Mu__NodeRow **node;
 	size_t nodes;
 	Mu__NodeKeyRow **node_key;

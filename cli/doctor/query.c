@@ -152,6 +152,19 @@ static int rank_source(const struct doctor_controller *c)
 	return !c->ping ? 0 : !c->ping->leader ? 1 : c->ping->leader != c->ping->self ? 2 : 3;
 }
 
+static void fetch_completion_error(struct doctor *d, struct cli *one)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	struct mu_err err = {0};
+	Mu__ClusterRow **rows;
+	size_t count;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_CLUSTER;
+	if (cli_query_all(one, &query, &mu__cluster_row__descriptor, (void ***)&rows, &count, &err) == 0 && count)
+		d->completion_error = rows[0]->completion_error;
+}
+
 static void fetch_rows(struct doctor *d, size_t index)
 {
 	Mu__Query nodes = MU__QUERY__INIT, keys = MU__QUERY__INIT;
@@ -173,6 +186,7 @@ static void fetch_rows(struct doctor *d, size_t index)
 			d->active = active;
 		d->has_nodes = cli_query_all(&one, &nodes, &mu__node_row__descriptor, (void ***)&d->node,
 					     &d->nodes, &err) == 0;
+		fetch_completion_error(d, &one);
 		d->has_node_keys = d->roles && getuid() == 0 &&
 				   cli_query_all(&one, &keys, &mu__node_key_row__descriptor,
 						 (void ***)&d->node_key, &d->node_keys, &err) == 0;
@@ -203,4 +217,8 @@ void doctor_query_cluster(struct doctor *d)
 	d->members = d->controller[best].ping;
 	if (d->members)
 		fetch_rows(d, best);
+	if (d->completion_error) {
+		report_fault(&d->report, CHECK_PROGRAMS, "job completion records are held back %s", d->completion_error);
+		report_fix(&d->report, "correct that on every controller, for SlurmUser; delivery then resumes by itself");
+	}
 }

@@ -22,6 +22,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/trace.h"
+#include "log/ctld/site/jobcomp.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/read.h"
@@ -372,6 +373,7 @@ void ctl_core_housekeeping(struct ctl *c)
 		ctl_traffic_configure(mu_conf_get(sch_config(c->st), "SlurmctldParameters", ""));
 	ctl_backfill_housekeeping(c);
 	ctl_keep_housekeeping(c);
+	ctl_jobcomp_housekeeping(c);
 	ctl_pass_housekeeping(c);
 	ctl_gauges_refresh(c);
 	conf_compare(c);

@@ -1,5 +1,6 @@
 /* Settings that are accepted but have no effect, or another one than under Slurm. See conf_effect.h. */
 #include "proto/config/conf_effect.h"
+#include "proto/config/jobcomp.h"
 
 #include <string.h>
 #include <strings.h>
@@ -27,11 +28,9 @@ static const struct {
     {"FederationParameters", NULL, "there are no federations"},
     {"JobAcctGatherParams", "OverMemoryKill", "only ConstrainRAMSpace stops a job that exceeds its memory"},
     {"JobAcctGatherParams", "NoShared,NoShare,UsePss", "memory use includes shared pages"},
-    {"JobCompType", NULL, "no completion records are written or sent; use sacct"},
     {"JobSubmitPlugins", NULL,
      "the site's submission rules do not run, so jobs are neither changed nor refused"},
     {"LaunchParameters", "enable_nss_slurm", "nodes must look up users and groups themselves"},
-    {"MaxNodeCount", NULL, "nodes cannot join without a NodeName line"},
     {"MCSPlugin", NULL, "jobs with different security labels share nodes"},
     {"NodeFeaturesPlugins", NULL, "nodes do not change their features for a job"},
     {"PlugStackConfig", NULL, "SPANK plugins are not loaded; Pyxis's options are built in"},
@@ -162,12 +161,30 @@ static void report_words(struct conf *c, const char *key, const char *used)
 	}
 }
 
+static void report_jobcomp(struct conf *c)
+{
+	const char *type = mu_conf_get(c->config, "JobCompType", NULL);
+	const char *setting = mu_arena_printf(c->arena, "JobCompType=%s", type ? type : "");
+	enum mu_jobcomp kind = mu_jobcomp_type(c->config);
+
+	if (type && !kind)
+		conf__differs(c, setting,
+			      "no completion records are written or sent; use jobcomp/filetxt, or jobcomp/script with JobCompLoc");
+	else if (kind && mu_jobcomp_path(c->config, "", c->arena)[0] != '/')
+		conf__differs(c, "JobCompLoc", "records are held back until this is an absolute path");
+	else if (kind == MU_JOBCOMP_SCRIPT)
+		conf__differs(c, setting, "the script is run again until it exits with 0, and later records wait for it");
+	else if (kind && c->config->n_controller > 1)
+		conf__differs(c, setting, "the leading controller writes the records; for one file, put JobCompLoc on shared storage");
+}
+
 void conf__report_effects(struct conf *c)
 {
 	const Mu__Config *config = c->config;
 
 	for (size_t i = 0; i < ROWS(used_words); i++)
 		report_words(c, used_words[i].key, used_words[i].words);
+	report_jobcomp(c);
 	if (config->prolog_slurmctld || config->epilog_slurmctld)
 		conf__differs(c, config->prolog_slurmctld ? "PrologSlurmctld" : "EpilogSlurmctld",
 			      "PrologSlurmctld and EpilogSlurmctld run on compute nodes; install them there");

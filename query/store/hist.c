@@ -16,6 +16,7 @@
 #include "proto/value/states.h"
 #include "query/store/batch.h"
 #include "query/store/blob.h"
+#include "query/store/completions.h"
 #include "query/store/hist.h"
 #include "query/store/pick.h"
 #include "query/store/rollup.h"
@@ -87,10 +88,25 @@ static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pi
 	}
 }
 
+/* A late report replaces a record, which then counts as written again. */
+static void index_completion(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, uint32_t id, uint32_t record, bool put)
+{
+	uint8_t key[VIEW_COMPLETION_KEY_BYTES] = {VIEW_COMPLETION_INDEX};
+
+	mu_put_be64(key + 1, pos);
+	mu_put_be32(key + 9, id);
+	mu_put_be32(key + 13, record);
+	if (put)
+		view__put(v, wb, VIEW_INDEX, key, sizeof key, NULL, 0);
+	else
+		view__del(v, wb, VIEW_INDEX, key, sizeof key);
+}
+
 static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
 			 uint32_t record, uint64_t pos, bool put)
 {
 	view__rollup_invalidate(v, wb, job->end_usec);
+	index_completion(v, wb, job->end_pos > pos ? job->end_pos : pos, id, record, put);
 	index_keys(v, wb, job, id, record, pos, put);
 }
 

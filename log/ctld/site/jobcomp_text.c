@@ -1,0 +1,238 @@
+/* log/ctld/site/jobcomp_text.c: see jobcomp_text.h. */
+#include "log/ctld/site/jobcomp_text.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "proto/base/map.h"
+#include "proto/base/printable.h"
+#include "proto/value/states.h"
+#include "proto/value/units.h"
+
+enum { VARIABLES_MAX = 48, VALUE_BYTES_MAX = 32768 };
+static const uint32_t NO_TASK = UINT32_MAX - 1;
+
+static const char *text(const char *value)
+{
+	return value ? value : "";
+}
+
+static const Mu__JobSpec *spec_of(const Mu__JobRow *job)
+{
+	static const Mu__JobSpec empty = MU__JOB_SPEC__INIT;
+
+	return job->spec ? job->spec : &empty;
+}
+
+/* Slurm records a requeued run with the job's new state. */
+static const char *state_of(const Mu__JobRow *job)
+{
+	return mu_job_state_long(job->state == JOB_REQUEUED ? JOB_PENDING : job->state);
+}
+
+static int64_t start_of(const Mu__JobRow *job)
+{
+	return job->start_usec ? job->start_usec : job->end_usec;
+}
+
+static uint32_t cpus_of(const Mu__JobRow *job)
+{
+	return job->node_count ? job->cpus_total : 0;
+}
+
+/* ---- jobcomp/filetxt ---- */
+
+static void put_time(struct mu_buf *out, const char *key, int64_t usec)
+{
+	time_t sec = (time_t)(usec / 1000000);
+	char date[32] = "unknown";
+	struct tm tm;
+
+	if (usec > 0 && localtime_r(&sec, &tm))
+		(void)strftime(date, sizeof date, "%Y-%m-%dT%H:%M:%S", &tm);
+	mu_buf_printf(out, "%s=%s ", key, date);
+}
+
+struct totals {
+	struct mu_map by_name; /* -> uint64_t */
+	struct mu_arena arena;
+};
+
+static void add_total(struct totals *t, const char *name, uint64_t count)
+{
+	uint64_t *total = mu_map_get_str(&t->by_name, name);
+
+	if (!total)
+		mu_map_put_str(&t->by_name, name, total = mu_arena_alloc(&t->arena, sizeof *total));
+	*total += count;
+}
+
+static void add_gres(struct totals *t, const char *name, const char *type, uint64_t count)
+{
+	add_total(t, text(name), count);
+	if (type && *type)
+		add_total(t, mu_arena_printf(&t->arena, "%s:%s", text(name), type), count);
+}
+
+static void add_requested(struct totals *t, Mu__GresAsk *const *ask, size_t count, uint64_t times)
+{
+	for (size_t i = 0; i < count; i++)
+		add_gres(t, ask[i]->name, ask[i]->type, ask[i]->count * times);
+}
+
+/* What the job held, or what it requested if it did not run. */
+static void put_tres(struct mu_buf *out, const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = spec_of(job);
+	bool ran = job->node_count && job->n_alloc;
+	uint32_t nodes = ran ? job->node_count : job->nodes_min ? job->nodes_min : 1;
+	uint64_t mib = ran		  ? 0
+		       : job->mem_cpu_mib ? job->mem_cpu_mib * job->cpus_total
+					  : job->mem_node_mib * nodes;
+	struct totals gres = {0};
+	struct mu_view name = {0};
+	char memory[24];
+
+	for (size_t i = 0; ran && i < job->n_alloc; i++) {
+		mib += job->alloc[i]->mem_mib;
+		for (size_t k = 0; k < job->alloc[i]->n_gres; k++)
+			add_gres(&gres, job->alloc[i]->gres[k]->name, job->alloc[i]->gres[k]->type,
+				 job->alloc[i]->gres[k]->count);
+	}
+	if (!ran)
+		add_requested(&gres, spec->gres, spec->n_gres, nodes);
+	if (!ran && !gres.by_name.count)
+		add_requested(&gres, spec->gres_task, spec->n_gres_task, job->ntasks ? job->ntasks : 1);
+	if (!ran && !gres.by_name.count)
+		add_requested(&gres, spec->gres_job, spec->n_gres_job, 1);
+	mu_mem_display(mib, 0, memory);
+	mu_buf_printf(out, "Tres=cpu=%u%s%s,node=%u,billing=%" PRIu64, job->cpus_total, mib ? ",mem=" : "",
+		      mib ? memory : "", nodes, job->billing ? job->billing : job->cpus_total);
+	for (const uint64_t *total; (total = mu_map_seek(&gres.by_name, name.data, name.len,
+							 name.data != NULL, &name.data, &name.len));)
+		mu_buf_printf(out, ",gres/%.*s=%" PRIu64, (int)name.len, name.data, *total);
+	mu_map_clear(&gres.by_name);
+	mu_arena_free(&gres.arena);
+}
+
+void jobcomp_line(const Mu__JobRow *job, const char *cluster, struct mu_buf *out)
+{
+	const Mu__JobSpec *spec = spec_of(job);
+	size_t from = out->len;
+
+	mu_buf_printf(out, "JobId=%u UserId=%s(%u) GroupId=%s(%u) Name=%s JobState=%s Partition=%s ", job->id,
+		      text(job->user), job->uid, text(job->group), job->gid, text(spec->name), state_of(job),
+		      text(job->partition));
+	if (job->time_limit_sec < 0)
+		mu_buf_str(out, "TimeLimit=UNLIMITED ");
+	else
+		mu_buf_printf(out, "TimeLimit=%" PRId64 " ", (job->time_limit_sec + 59) / 60);
+	put_time(out, "StartTime", start_of(job));
+	put_time(out, "EndTime", job->end_usec);
+	mu_buf_printf(out, "NodeList=%s NodeCnt=%u ProcCnt=%u WorkDir=",
+		      job->node_count ? text(job->node_list) : "(null)", job->node_count, cpus_of(job));
+	if (spec->work_dir.len)
+		mu_buf_add(out, spec->work_dir.data, spec->work_dir.len);
+	mu_buf_printf(out, " ReservationName=%s ", text(job->reservation));
+	put_tres(out, job);
+	mu_buf_printf(out, " Account=%s QOS=%s WcKey=%s Cluster=%s ", text(job->account), text(job->qos),
+		      text(spec->wckey), cluster);
+	put_time(out, "SubmitTime", job->submit_usec);
+	put_time(out, "EligibleTime", job->eligible_usec);
+	if (job->array_job && job->has_array_task)
+		mu_buf_printf(out, "ArrayJobId=%u ArrayTaskId=%u ", job->array_job, job->array_task);
+	if (job->het_job)
+		mu_buf_printf(out, "HetJobId=%u HetJobOffset=%u ", job->het_job, job->het_offset);
+	mu_buf_printf(out, "DerivedExitCode=%d:%d ExitCode=%d:%d ", job->derived_code, job->derived_signal,
+		      job->exit_code, job->exit_signal);
+	out->len = from + mu_mask_unprintable(out->data + from, out->len - from, false);
+	mu_buf_str(out, "\n");
+}
+
+/* ---- jobcomp/script ---- */
+
+struct environment {
+	const char **entry;
+	size_t count;
+	struct mu_arena *arena;
+};
+
+static void set_bytes(struct environment *e, const char *name, const void *value, size_t len)
+{
+	if (e->count == VARIABLES_MAX)
+		abort();
+	e->entry[e->count++] =
+	    mu_arena_printf(e->arena, "%s=%.*s", name, len < VALUE_BYTES_MAX ? (int)len : VALUE_BYTES_MAX,
+			    len ? (const char *)value : "");
+}
+
+static void set_text(struct environment *e, const char *name, const char *value)
+{
+	set_bytes(e, name, value, strlen(text(value)));
+}
+
+static void set_number(struct environment *e, const char *name, int64_t value)
+{
+	set_text(e, name, mu_arena_printf(e->arena, "%" PRId64, value));
+}
+
+static void set_request(struct environment *e, const Mu__JobSpec *spec)
+{
+	set_text(e, "JOBNAME", spec->name);
+	set_text(e, "BATCH", spec->batch ? "yes" : "no");
+	set_text(e, "CONSTRAINTS", spec->features);
+	set_text(e, "DEPENDENCY", spec->dependency);
+	set_bytes(e, "WORK_DIR", spec->work_dir.data, spec->work_dir.len);
+	if (spec->batch && spec->std_in.len)
+		set_bytes(e, "STDIN", spec->std_in.data, spec->std_in.len);
+	else if (spec->batch)
+		set_text(e, "STDIN", "/dev/null");
+	if (spec->batch && spec->std_out.len)
+		set_bytes(e, "STDOUT", spec->std_out.data, spec->std_out.len);
+	if (spec->batch && spec->std_err.len)
+		set_bytes(e, "STDERR", spec->std_err.data, spec->std_err.len);
+}
+
+const char *const *jobcomp_environment(const Mu__JobRow *job, const char *cluster, struct mu_arena *arena)
+{
+	struct environment e = {mu_arena_alloc(arena, (VARIABLES_MAX + 1) * sizeof(char *)), 0, arena};
+	char limit[32];
+
+	mu_span_print(job->time_limit_sec, 0, limit);
+	set_request(&e, spec_of(job));
+	set_number(&e, "JOBID", job->id);
+	set_text(&e, "JOBSTATE", state_of(job));
+	set_text(&e, "EXITCODE", mu_arena_printf(arena, "%d:%d", job->exit_code, job->exit_signal));
+	set_text(&e, "DERIVED_EC", mu_arena_printf(arena, "%d:%d", job->derived_code, job->derived_signal));
+	set_number(&e, "ARRAYJOBID", job->array_job);
+	set_number(&e, "ARRAYTASKID", job->array_job && job->has_array_task ? job->array_task : NO_TASK);
+	if (job->het_job) {
+		set_number(&e, "HETJOBID", job->het_job);
+		set_number(&e, "HETJOBOFFSET", job->het_offset);
+		set_number(&e, "PACKJOBID", job->het_job);
+		set_number(&e, "PACKJOBOFFSET", job->het_offset);
+	}
+	set_number(&e, "UID", job->uid);
+	set_number(&e, "GID", job->gid);
+	set_text(&e, "USERNAME", job->user);
+	set_text(&e, "GROUPNAME", job->group);
+	set_number(&e, "SUBMIT", job->submit_usec / 1000000);
+	set_number(&e, "START", start_of(job) / 1000000);
+	set_number(&e, "END", job->end_usec / 1000000);
+	set_text(&e, "LIMIT", limit);
+	set_text(&e, "NODES", job->node_count ? job->node_list : "");
+	set_number(&e, "NODECNT", job->node_count);
+	set_number(&e, "PROCS", cpus_of(job));
+	set_text(&e, "CLUSTER", cluster);
+	set_text(&e, "PARTITION", job->partition);
+	set_text(&e, "ACCOUNT", job->account);
+	set_text(&e, "QOS", job->qos);
+	set_text(&e, "RESERVATION", job->reservation);
+	set_text(&e, "DB_FLAGS", !job->node_count ? "None" : job->backfilled ? "SchedBackfill" : "SchedMain");
+	set_text(&e, "STATEREASONPREV", "None"); /* A record does not keep the last reason for waiting. */
+	if (getenv("TZ"))
+		set_text(&e, "TZ", getenv("TZ"));
+	return e.entry;
+}
