@@ -33,6 +33,7 @@ cli_lib = static_library('mu_cli', files(
     'accounting/sshare.c', 'accounting/sshare_explain.c',
     'sacctmgr/add.c', 'sacctmgr/change.c', 'sacctmgr/columns.c', 'sacctmgr/delete.c', 'sacctmgr/job_edit.c',
     'sacctmgr/limits.c', 'sacctmgr/modify.c', 'sacctmgr/resource.c', 'sacctmgr/select.c', 'sacctmgr/settings.c',
+    'accounting/completion_log.c', 'scontrol/dynamic_nodes.c',
     'scontrol/assoc_mgr.c',
     'sacctmgr/sacctmgr.c', 'sacctmgr/sacctmgr_archive.c', 'sacctmgr/sacctmgr_common.c',
     'sacctmgr/sacctmgr_dump.c', 'sacctmgr/sacctmgr_fields.c', 'sacctmgr/sacctmgr_info.c', 'sacctmgr/sacctmgr_json.c',

@@ -185,6 +185,17 @@ static void add_tie_breaker(struct doctor *d, struct mu_buf *list)
 	add_role(d, role, NULL, list);
 }
 
+/* A dynamic node has no NodeName line. It is known by the socket of its agent. */
+static void add_dynamic_node(struct doctor *d, struct mu_buf *list)
+{
+	Mu__NodeConf *n = mu_arena_alloc(d->arena, sizeof *n);
+
+	mu__node_conf__init(n);
+	n->name = n->hostname = n->addr = (char *)d->host;
+	if (!doctor_find_role(d, d->host, true) && access(doctor_socket_path(d, d->host, true), F_OK) == 0)
+		add_role(d, (struct doctor_role){.name = n->name, .node = n}, NULL, list);
+}
+
 /* A name that differs only in letter case or by a domain was probably meant for this host. */
 static void check_near_name(struct doctor *d, const char *key, const char *name, bool node)
 {
@@ -217,6 +228,7 @@ void doctor_check_host(struct doctor *d)
 			 &list);
 		check_near_name(d, "NodeName", n->name, true);
 	}
+	add_dynamic_node(d, &list);
 	if (list.len)
 		report_ok(&d->report, CHECK_HOST, "%s is %s", d->host, (char *)list.data);
 	else

@@ -332,6 +332,16 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 	return true;
 }
 
+static void add_dynamic_nodes(struct builder *b, const Mu__NodesChanged *change)
+{
+	for (size_t i = 0; i < change->n_create; i++)
+		add_with(b, "create", "node", change->create[i]->name, change->create[i], "name");
+	if (change->remove)
+		add(b, "delete", "node", change->remove);
+	if (change->future)
+		add_with(b, "assign a future node to", "host", change->future->hostname, change->future, "hostname");
+}
+
 static void add_cluster_event(struct builder *b, const Mu__Event *e)
 {
 	switch (e->kind_case) {
@@ -353,6 +363,12 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		add_with(b, "update", "node",
 			 fold_names(b, (const char **)e->node_update->node, e->node_update->n_node),
 			 e->node_update, "node set_feature");
+		break;
+	case MU__EVENT__KIND_NODES_CHANGED:
+		add_dynamic_nodes(b, e->nodes_changed);
+		break;
+	case MU__EVENT__KIND_COMPLETIONS_LOGGED:
+		add_with(b, "deliver", "job completion records", "", e->completions_logged, "key");
 		break;
 	case MU__EVENT__KIND_NODE_FENCED:
 		add_with(b, "fence", "node", e->node_fenced->node, e->node_fenced, "node");

@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "cli/scontrol/dynamic_nodes.h"
 #include "cli/scontrol/reservation.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/config/conf.h"
@@ -434,8 +435,11 @@ int scontrol_create(struct scontrol *s, char **words, size_t count)
 		if (scontrol_is_key(pairs[i].key, "PartitionName", 3) && pairs[i].value)
 			return change_partition(s, pairs, count, true);
 	}
-	cli_error(s->cli, "create requires ReservationName= or PartitionName=; to add nodes, edit the "
-			  "configuration file and run scontrol reconfigure");
+	for (size_t i = 0; i < count; i++) {
+		if (scontrol_is_key(pairs[i].key, "NodeName", 5) && pairs[i].value)
+			return scontrol_create_nodes(s->cli, words, count, i);
+	}
+	cli_error(s->cli, "create requires NodeName=, PartitionName= or ReservationName=");
 	return 1;
 }
 
@@ -453,18 +457,14 @@ int scontrol_delete(struct scontrol *s, char **words, size_t count)
 	    strncasecmp(words[0], "reservation", strlen(words[0])) == 0)
 		return scontrol_delete_reservation(s, strchr(words[1], '=') ? strchr(words[1], '=') + 1
 									    : words[1]);
-	if (count && strncasecmp(words[0], "node", 4) == 0) {
-		cli_error(
-		    s->cli,
-		    "to delete nodes, remove them from the configuration file and run scontrol reconfigure");
-		return 1;
-	}
+	if (count && strncasecmp(words[0], "node", 4) == 0)
+		return scontrol_delete_nodes(s->cli, words, count);
 	if (count && strncasecmp(words[0], "partition", 9) == 0)
 		conf.name = strchr(words[0], '=') ? strchr(words[0], '=') + 1
 			    : count == 2 ? (strchr(words[1], '=') ? strchr(words[1], '=') + 1 : words[1])
 					 : NULL;
 	if (!conf.name || count > 2) {
-		cli_error(s->cli, "delete requires PartitionName=NAME or ReservationName=NAME");
+		cli_error(s->cli, "delete requires NodeName=LIST, PartitionName=NAME or ReservationName=NAME");
 		return 1;
 	}
 	u.conf = &conf;

@@ -78,6 +78,9 @@ static void usage(FILE *to)
 		    "  -s               change to the log file's directory or SlurmdSpoolDir\n"
 		    "  --systemd        as -D; readiness is reported if NOTIFY_SOCKET is set\n"
 		    "  -N NODE          this node's name (default: the host name)\n"
+		    "  -Z               add this host to the cluster as a dynamic node\n"
+		    "  --conf TEXT      with -Z, its parameters, as in \"Gres=gpu:4 Feature=fast\"\n"
+		    "  -F[FEATURE]      take a FUTURE node that matches this host\n"
 		    "  --emulate        report the configured hardware on a smaller host (testing)\n"
 		    "  -d, --shepherd PATH\n"
 		    "                   path of the step daemon\n"
@@ -116,10 +119,14 @@ static void slurmd_option(struct agent *a, int option, const char *name)
 			   "node's jobs");
 	case 'F':
 	case 'Z':
+		if (a->dynamic)
+			diag_fatal("give only one of -F and -Z");
+		a->dynamic = option == 'F' ? AGENT_DYNAMIC_FUTURE : AGENT_DYNAMIC_NORMAL;
+		a->future_feature = option == 'F' ? optarg : NULL;
+		return;
 	case DYNAMIC_CONF:
-		diag_fatal("%s is not supported, because there are no dynamic nodes; add a NodeName line and run "
-			   "scontrol reconfigure",
-			   option == 'F' ? "-F" : option == 'Z' ? "-Z" : "--conf");
+		a->dynamic_conf = optarg;
+		return;
 	case NODE_NOTE:
 		diag_fatal("--%s is not supported; set Extra, InstanceId or InstanceType with scontrol update "
 			   "NodeName=NAME",
@@ -185,6 +192,8 @@ static void read_options(struct agent *a, int argc, char **argv)
 		default:
 			slurmd_option(a, c, longs[at].name);
 		}
+	if (a->dynamic_conf && a->dynamic != AGENT_DYNAMIC_NORMAL)
+		diag_fatal("--conf needs -Z");
 	if (optind < argc) {
 		fprintf(stderr, "muster-agent: error: unexpected argument %s\n", argv[optind]);
 		exit(1);

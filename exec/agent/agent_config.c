@@ -1,5 +1,6 @@
 /* exec/agent/agent_config.c: see agent_config.h. */
 #include "exec/agent/agent_config.h"
+#include "exec/agent/agent_dynamic.h"
 
 #include <errno.h>
 #include <libgen.h>
@@ -78,7 +79,7 @@ static const Mu__NodeConf *find_node(const struct agent *a, const Mu__Config *co
 		if (a->node[0] && strcmp(expanded->node[i]->name, a->node) == 0)
 			node = expanded->node[i];
 	}
-	for (size_t i = 0; i < sizeof hosts / sizeof *hosts && !a->node[0] && !node; i++)
+	for (size_t i = 0; i < sizeof hosts / sizeof *hosts - (a->dynamic != AGENT_STATIC) && !a->node[0] && !node; i++)
 		node = node_on_host(expanded, hosts[i]);
 	return node;
 }
@@ -90,8 +91,8 @@ static int no_such_node(const struct agent *a, const char *where, struct mu_err 
 	agent_config_host_name(host);
 	return mu_fail(
 	    err, MU_ENODENAME,
-	    "%s has no NodeName=%s; add the line that slurmd -C prints and run scontrol reconfigure, or "
-	    "specify the node's name with -N",
+	    "%s has no NodeName=%s; add the line that slurmd -C prints and run scontrol reconfigure, "
+	    "specify the node's name with -N, or start a dynamic node with -Z",
 	    where, a->node[0] ? a->node : host);
 }
 
@@ -114,6 +115,27 @@ static int read_config(struct agent *a, const char *path, struct mu_err *err)
 	return a->conf ? 0 : no_such_node(a, a->conf_path, err);
 }
 
+/* RC is the result of read_config. ERR keeps its message unless -F or -Z was given. */
+static int define_dynamic(struct agent *a, int rc, struct mu_err *err)
+{
+	MU_CLEANUP(client_close) struct client client = {0};
+	char host[256];
+
+	if ((rc && rc != MU_ENODENAME) || (!rc && !a->dynamic) || (a->print_gres && a->dynamic != AGENT_DYNAMIC_NORMAL))
+		return rc;
+	agent_config_host_name(host);
+	client_open_config(&client, a->config);
+	(void)auth_discover_local(mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys"), &client.keys, NULL);
+	struct mu_err cause = {0};
+	int code = agent_dynamic_define(a, host, &client, &cause);
+
+	if (code == MU_EINVAL)
+		diag_fatal("%s", cause.text);
+	if (code && a->dynamic)
+		return mu_fail(err, MU_ENODENAME, "%s", cause.text);
+	return code ? rc : 0;
+}
+
 /* A node whose copy of slurm.conf is older than its own NodeName line takes that line from the controllers. */
 static int load_local(struct agent *a, const char *path, struct mu_err *err)
 {
@@ -121,7 +143,7 @@ static int load_local(struct agent *a, const char *path, struct mu_err *err)
 	Mu__ConfigRow *row = NULL;
 	int rc = read_config(a, path, err);
 
-	if (rc != MU_ENODENAME || a->print_gres)
+	if (rc != MU_ENODENAME || a->print_gres || a->dynamic)
 		return rc;
 	client_open_config(&client, a->config);
 	if (!auth_discover_local(mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys"), &client.keys,
@@ -160,10 +182,11 @@ static int fetch_config(struct agent *a, const char *servers, struct mu_err *err
 		return rc;
 	const Mu__NodeConf *node = find_node(a, row->config, &arena);
 
-	if (!node)
-		return no_such_node(a, "the cluster's configuration", err);
-	const char *spool = agent_config_path(
-	    mu_conf_get(row->config, "SlurmdSpoolDir", "/var/spool/muster/%n"), node->name, &arena);
+	char host[256];
+
+	agent_config_host_name(host);
+	const char *spool = agent_config_path(mu_conf_get(row->config, "SlurmdSpoolDir", "/var/spool/muster/%n"),
+					      node ? node->name : a->node[0] ? a->node : host, &arena);
 	const char *cache_dir = mu_arena_printf(&arena, "%s/conf-cache", spool);
 	const char *key_dir = mu_conf_get(row->config, "MusterKeyDir", "/etc/muster/keys");
 
@@ -186,11 +209,14 @@ static int load_fetched(struct agent *a, const char *servers, struct mu_err *err
 {
 	int rc = fetch_config(a, servers, err);
 
-	if (!rc || rc == MU_EINVAL || rc == MU_ENODENAME || !conf_files_is_cached(CONF_FETCH_RUN_FILE) ||
-	    read_config(a, CONF_FETCH_RUN_FILE, NULL))
+	if (!rc || rc == MU_EINVAL || rc == MU_ENODENAME || !conf_files_is_cached(CONF_FETCH_RUN_FILE))
+		return rc;
+	int cached = read_config(a, CONF_FETCH_RUN_FILE, NULL);
+
+	if (cached && !(cached == MU_ENODENAME && a->dynamic == AGENT_DYNAMIC_NORMAL))
 		return rc;
 	diag_error("%s; using the cached %s", err->text, a->conf_path);
-	return 0;
+	return cached;
 }
 
 static const char *local_path(const struct agent *a)
@@ -226,7 +252,7 @@ void agent_config_load(struct agent *a)
 	a->configless = !path;
 	for (bool first = true;; first = false) {
 		struct mu_err err = {0};
-		int rc = path ? load_local(a, path, &err) : load_fetched(a, servers, &err);
+		int rc = define_dynamic(a, path ? load_local(a, path, &err) : load_fetched(a, servers, &err), &err);
 
 		if (!rc)
 			break;

@@ -40,7 +40,7 @@ static struct {
 	const struct agent *agent;
 	int64_t last_start_usec;
 	struct mu_err result;
-	bool enrolled;
+	bool enrolled, has_registered;
 	atomic_bool done;
 } check;
 
@@ -139,6 +139,9 @@ static int send_request(struct client *client, Mu__NodeProblem problem, struct a
 	ask.last_start_usec = check.last_start_usec;
 	ask.has_problem = problem != MU__NODE_PROBLEM__PROBLEM_NONE;
 	ask.problem = problem;
+	/* A node that was deleted stays so until its agent is started again. */
+	if (a->dynamic == AGENT_DYNAMIC_NORMAL && !check.has_registered)
+		ask.create = (Mu__NodeConf *)a->conf;
 	request.ask_case = MU__REQUEST__ASK_ENROLL;
 	request.enroll = &ask;
 	int rc = client_request(client, &request, REQUEST_MSEC, &arena, &reply, err);
@@ -185,6 +188,8 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 	struct mu_err rejection = *err, cause = {0};
 	struct answer answer;
 
+	if (a->dynamic == AGENT_DYNAMIC_FUTURE && check.has_registered)
+		return mu_fail(err, MU_EAUTH, "node %s was taken from this host; restart slurmd to get another", a->node);
 	client->node = NULL;
 	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, &cause);
 
@@ -246,6 +251,7 @@ static void start_check(struct agent *a)
 	check.last_start_usec = last_start_usec;
 	check.result = (struct mu_err){0};
 	check.enrolled = false;
+	check.has_registered = last_start_usec == a->start_usec;
 	atomic_store(&check.done, false);
 	if (pthread_create(&thread, NULL, run_check, NULL))
 		diag_fatal("cannot create a thread");
@@ -263,7 +269,9 @@ static void finish_check(struct agent *a)
 		diag_info("enrolled the key of node %s", a->node);
 		a->poll_again_usec = 0;
 	}
-	if (result->code == MU_ENODENAME)
+	if (result->code == MU_ENODENAME && a->dynamic)
+		(void)mu_wrap(result, "the cluster has no node %s; if it was deleted, restart slurmd to add it again", a->node);
+	else if (result->code == MU_ENODENAME)
 		(void)mu_fail(result, MU_ENODENAME,
 			      "the cluster's active configuration has no node %s; add its NodeName line to "
 			      "slurm.conf on "

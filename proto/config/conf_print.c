@@ -130,6 +130,18 @@ static void print_partition(const Mu__PartitionConf *part, struct mu_buf *out)
 	mu_buf_str(out, "\n");
 }
 
+static void print_node_set(const Mu__NodeSetConf *set, struct mu_buf *out)
+{
+	if (!set->name)
+		return;
+	mu_buf_printf(out, "NodeSet=%s", set->name);
+	if (set->nodes)
+		conf__print_pair(out, "Nodes", set->nodes);
+	if (set->feature)
+		conf__print_pair(out, "Feature", set->feature);
+	mu_buf_str(out, "\n");
+}
+
 static void print_switch(const Mu__SwitchConf *s, struct mu_buf *out)
 {
 	mu_buf_printf(out, "%s=%s", s->block ? "BlockName" : "SwitchName", s->name);
@@ -153,6 +165,8 @@ void mu_conf_print(const Mu__Config *config, struct mu_buf *main, struct mu_buf 
 		print_node(config->node[i], main);
 		print_devices(config->node[i], gres);
 	}
+	for (size_t i = 0; i < config->n_node_set; i++)
+		print_node_set(config->node_set[i], main);
 	for (size_t i = 0; i < config->n_partition; i++)
 		print_partition(config->partition[i], main);
 	for (size_t i = 0; i < config->n_topology; i++)

@@ -24,7 +24,8 @@ static int read_written(void *arg, const char *name, struct mu_arena *arena, con
 	return 0;
 }
 
-/* CONFIG folded, each partition with its nodes as text: a node set's name has become what it stood for. */
+/* CONFIG folded, each partition with its nodes as text. Where node sets are not kept, a set's name has become what it
+ * stood for. */
 static Mu__Config *in_text(const Mu__Config *config, struct mu_arena *arena)
 {
 	Mu__Config *ret = mu_conf_fold(config, arena);
@@ -35,7 +36,7 @@ static Mu__Config *in_text(const Mu__Config *config, struct mu_arena *arena)
 
 		for (size_t k = 0; k < p->n_node; k++)
 			mu_buf_printf(&list, "%s%s", k ? "," : "", p->node[k]);
-		if (p->n_node)
+		if (p->n_node && !(config->n_node_set && p->nodes))
 			p->nodes = mu_arena_strdup(arena, (const char *)list.data);
 		else if (p->nodes && !*p->nodes)
 			p->nodes = NULL;

@@ -170,6 +170,8 @@ struct agent {
 	uint32_t pids_max; /* of a job; 0: no limit */
 	const char *conf_option, *conf_servers, *log_file;
 	bool configless, change_dir, lock_memory;
+	enum { AGENT_STATIC, AGENT_DYNAMIC_NORMAL, AGENT_DYNAMIC_FUTURE } dynamic; /* -Z, -F */
+	const char *dynamic_conf, *future_feature;
 	struct mu_arena conf_arena;
 	Mu__Config *config;
 	const Mu__NodeConf *conf;

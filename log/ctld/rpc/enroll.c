@@ -125,7 +125,7 @@ static Mu__NodeEnrolled *new_enrollment(struct ctl_req *req)
 	return enrollment;
 }
 
-Mu__NodeEnrolled *ctl_enroll_lead(struct ctl *c, struct ctl_req *req)
+static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__EnrollAsk *ask = req->request->enroll;
 	const Mu__NodeKeyRow *enrolled = ask->node ? sch_node_key(c->st, ask->node) : NULL;
@@ -150,6 +150,39 @@ Mu__NodeEnrolled *ctl_enroll_lead(struct ctl *c, struct ctl_req *req)
 	else
 		return new_enrollment(req);
 	return NULL;
+}
+
+/* slurmd -Z for a node that does not exist, or slurmd -F. Admission decides whether the agent may. */
+static Mu__NodesChanged *node_change_of(struct ctl *c, struct ctl_req *req)
+{
+	Mu__EnrollAsk *ask = req->request->enroll;
+	bool creates = ask->create && ask->node && !ask->has_problem && !sch_node(c->st, ask->node);
+
+	if (!creates && !ask->future)
+		return NULL;
+	Mu__NodesChanged *change = mu_arena_alloc(&req->arena, sizeof *change);
+
+	mu__nodes_changed__init(change);
+	change->future = ask->future;
+	if (creates) {
+		ask->create->name = ask->node;
+		change->create = &ask->create;
+		change->n_create = 1;
+		change->has_public_key = true;
+		change->public_key = ask->public_key;
+	}
+	return change;
+}
+
+bool ctl_enroll_lead(struct ctl *c, struct ctl_req *req, Mu__Event *ret_event)
+{
+	ret_event->kind_case = MU__EVENT__KIND_NODES_CHANGED;
+	ret_event->nodes_changed = node_change_of(c, req);
+	if (ret_event->nodes_changed)
+		return true;
+	ret_event->kind_case = MU__EVENT__KIND_NODE_ENROLLED;
+	ret_event->node_enrolled = enrollment_of(c, req);
+	return ret_event->node_enrolled != NULL;
 }
 
 struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node)

@@ -7,9 +7,9 @@
 
 #include "log/ctld/runtime/req.h"
 
-/* Handles REQ, an EnrollAsk, on the leader's core thread. Returns the enrollment to propose, in REQ's arena, or
- * NULL after answering and freeing REQ. */
-Mu__NodeEnrolled *ctl_enroll_lead(struct ctl *c, struct ctl_req *req);
+/* Handles REQ, an EnrollAsk, on the leader's core thread. Fills in the event to propose, from REQ's arena, or
+ * returns false after answering and freeing REQ. */
+bool ctl_enroll_lead(struct ctl *c, struct ctl_req *req, Mu__Event *ret_event);
 
 /* Answers and frees REQ, which failed authentication with ERR. The reply carries the cluster's time, so that an
  * agent can recognize a clock error. Equal failures are logged once a minute. Any thread. */

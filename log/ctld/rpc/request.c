@@ -555,6 +555,8 @@ static bool client_event(const Mu__Event *event)
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		return true;
+	case MU__EVENT__KIND_NODES_CHANGED: /* What agents ask for comes as an enrollment. */
+		return !event->nodes_changed->has_public_key && !event->nodes_changed->future;
 	default:
 		return false;
 	}
@@ -730,9 +732,7 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		lead_reconfigure(c, req, &event);
 		return;
 	case MU__REQUEST__ASK_ENROLL:
-		event.kind_case = MU__EVENT__KIND_NODE_ENROLLED;
-		event.node_enrolled = ctl_enroll_lead(c, req);
-		if (event.node_enrolled)
+		if (ctl_enroll_lead(c, req, &event))
 			lead_one(c, req, &event);
 		return;
 	case MU__REQUEST__ASK_REGISTER:

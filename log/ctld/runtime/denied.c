@@ -9,6 +9,7 @@ static bool is_denied_act(const Mu__Event *event, int code)
 {
 	switch (event->kind_case) {
 	case MU__EVENT__KIND_NODE_UPDATE:
+	case MU__EVENT__KIND_NODES_CHANGED:
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		return code == MU_EUSER;
 	case MU__EVENT__KIND_ASKED:

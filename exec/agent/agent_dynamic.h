@@ -1,0 +1,17 @@
+/* exec/agent/agent_dynamic.h: finds the definition of a node that is not simply a line of slurm.conf. */
+#ifndef EXEC_AGENT_AGENT_DYNAMIC_H
+#define EXEC_AGENT_AGENT_DYNAMIC_H
+
+#include "exec/agent/runtime/agent.h"
+#include "log/client/client.h"
+
+/* Sets A->conf, given A->config. HOST is the host's short name, and CLIENT is open to the controllers. Blocks.
+ *
+ * -Z: the host's hardware and --conf, unless A->conf is already set. The node is added when the agent enrolls.
+ * -F: a FUTURE node, which the controllers assign.
+ * Otherwise: a node that scontrol has created.
+ *
+ * Returns MU_EINVAL for a bad --conf. Other errors may pass. */
+int agent_dynamic_define(struct agent *a, const char *host, struct client *client, struct mu_err *err);
+
+#endif
