@@ -18,7 +18,7 @@ wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, pb_d
   include_directories: root_inc)
 # Enrollment and configless operation, for the agent, the commands and the controller.
 client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
-    'client/progress.c', 'client/restore.c'),
+    'client/progress.c', 'client/restore.c', 'client/filter_program.c'),
   dependencies: [proto_dep, wire_dep], include_directories: root_inc)
 client_dep = declare_dependency(link_with: client_lib, dependencies: [proto_dep, wire_dep])
 wire_server_lib = static_library('mu_wire_server', files('net/wire_server.c'),
