@@ -180,15 +180,19 @@ int hist_walk(struct view *v, uint64_t from, uint64_t to, hist_event event, void
 int hist_entries(struct view *v, uint64_t from, uint64_t to, hist_entry entry, void *arg, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf raw = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(view__event_scan_done) struct view_event_scan scan = {0};
 	int code = range(v, &from, &to, err);
 
 	for (uint64_t pos = from; pos && pos <= to && code == 0; pos++) {
-		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 		struct view_entry e = {0};
 		size_t count = 0;
 		mu_buf_reset(&raw);
-		code = view_entry_get(v, pos, &raw, NULL, err);
-		if (code == 0)
+		mu_arena_reset(&arena);
+		bool scanned = view__event_scan(v, &scan, pos, &arena, &e);
+		if (!scanned)
+			code = view_entry_get(v, pos, &raw, NULL, err);
+		if (!scanned && code == 0)
 			code = view__entry_split((struct mu_view){raw.data, raw.len}, &arena, &e, err);
 		if (code)
 			return code == MU_EPROTO ? MU_ECORRUPT : code;

@@ -268,6 +268,50 @@ int view_entry_get(struct view *v, uint64_t pos, struct mu_buf *out, struct mu_h
 	return 0;
 }
 
+void view__event_scan_done(struct view_event_scan *scan)
+{
+	view__scan_done(&scan->entries);
+	view__scan_done(&scan->parts);
+}
+
+/* Moves SCAN forward to KEY, and gives its value. Empty if there is none. */
+static struct mu_view scan_to(struct view *v, struct view_scan *scan, enum view_cf cf, struct mu_view key)
+{
+	if (!scan->it)
+		view__scan(v, NULL, cf, key, (struct mu_view){0}, scan);
+	for (; view__scan_valid(scan); view__scan_next(scan)) {
+		struct mu_view found = view__scan_key(scan);
+		int order = found.len == key.len ? memcmp(found.data, key.data, key.len) : 1;
+		if (order >= 0)
+			return order ? (struct mu_view){0} : view__scan_value(scan);
+	}
+	return (struct mu_view){0};
+}
+
+bool view__event_scan(struct view *v, struct view_event_scan *scan, uint64_t pos, struct mu_arena *arena,
+		      struct view_entry *ret)
+{
+	uint8_t key[12];
+
+	mu_put_be64(key, pos);
+	struct mu_view record = scan_to(v, &scan->entries, VIEW_ENTRY, (struct mu_view){key, 8});
+	struct view_archived a = {.pos = pos, .hold = {.data = (uint8_t *)record.data, .len = record.len}};
+	if (archived_parse(&a, NULL) || pos == view__cut_pos(v))
+		return false;
+	struct view_part *parts = mu_arena_alloc(arena, (a.parts + 1) * sizeof *parts);
+	*ret = (struct view_entry){.pos = pos, .time_usec = a.time_usec, .parts = parts};
+	for (uint32_t n = 0; n < a.parts; n++) {
+		mu_put_be32(key + 8, n);
+		struct mu_view bytes = scan_to(v, &scan->parts, VIEW_PART, (struct mu_view){key, sizeof key});
+		if (!bytes.len)
+			return false;
+		if (a.leaf[(size_t)n * VIEW_LEAF_BYTES] == VIEW_PART_EVENT)
+			parts[ret->part_count++] =
+			    (struct view_part){VIEW_PART_EVENT, {mu_arena_dup(arena, bytes.data, bytes.len), bytes.len}};
+	}
+	return true;
+}
+
 int view_mark(struct view *v, uint64_t pos, struct mu_hash *ret_chain, struct mu_hash *ret_digest,
 	      bool *ret_digest_known, int64_t *ret_time_usec, struct mu_err *err)
 {

@@ -25,6 +25,15 @@ int view__archived(struct view *v, uint64_t pos, struct view_archived *ret,
 /* Bytes of part N (blob parts: the blob's bytes) appended to OUT; MU_ENOENT when forgotten. */
 int view__archived_part(struct view *v, const struct view_archived *a, uint32_t n, uint8_t *ret_kind,
 			struct mu_buf *out, struct mu_err *err);
+/* Reads consecutive entries at a fraction of the cost of single look-ups. Zero-initialize. */
+struct view_event_scan {
+	struct view_scan entries, parts;
+};
+void view__event_scan_done(struct view_event_scan *scan);
+/* The time and events of the entry at POS, in ARENA. POS grows by one with each call. False if the entry is not
+ * stored whole; view_entry_get then tells why. */
+bool view__event_scan(struct view *v, struct view_event_scan *scan, uint64_t pos, struct mu_arena *arena,
+		      struct view_entry *ret);
 /* Splits raw entry bytes into header and parts (borrowed; at most VIEW_PARTS_MAX, in ARENA): 0 or MU_EPROTO.
  */
 int view__entry_split(struct mu_view raw, struct mu_arena *arena, struct view_entry *ret, struct mu_err *err);

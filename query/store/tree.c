@@ -85,8 +85,10 @@ static struct tree_node *node_own(struct tree_node **link)
 /* Keys are a few bytes long, so this is faster than a call of memcmp. */
 static int compare(struct mu_view key, const struct tree_node *n)
 {
-	size_t common = key.len < n->key_len ? key.len : n->key_len;
-	for (size_t i = 0; i < common; i++)
+	size_t common = key.len < n->key_len ? key.len : n->key_len, i = 0;
+	while (i + 4 <= common && memcmp(key.data + i, n->key + i, 4) == 0)
+		i += 4;
+	for (; i < common; i++)
 		if (key.data[i] != n->key[i])
 			return key.data[i] - n->key[i];
 	return (key.len > n->key_len) - (key.len < n->key_len);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BATCH_ENTRIES = 64, KEEP_BYTES = 64 << 20 };
+enum { BATCH_ENTRIES = 256, KEEP_BYTES = 64 << 20 };
 
 /* The bytes of the events follow the array. */
 struct cached_entry {
