@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-/* Answers kept for repeated requests: a million of some 150 bytes are 150 MiB, a day is longer than any
+/* Answers kept for repeated requests: a million of some 55 bytes are 55 MB, a day is longer than any
  * client retries. */
 #define SCH_ANSWERS_MAX 1000000u
 #define SCH_ANSWER_AGE_USEC (INT64_C(86400) * 1000000)

@@ -1,6 +1,6 @@
 # sched: the deterministic core. General registers only, so that no floating point can slip in.
 sched_src = files(
-    'record/intern.c', 'record/merge.c', 'record/state.c',
+    'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/state.c',
     'gres/gpu_shares.c',
     'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',
     'state/errand_index.c', 'state/fairshare.c', 'state/features.c', 'state/gpus.c', 'state/het_lookup.c',

@@ -14,25 +14,25 @@
 
 #define TOKEN_MARK "token "
 
-static bool key_of(const Mu__RequestId *id, uint8_t key[24])
+static bool is_valid(const Mu__RequestId *id)
 {
-	if (!id || id->nonce.len != 16 || id->birth_usec <= 0)
-		return false;
-	mu_put_be64(key, (uint64_t)id->birth_usec);
-	memcpy(key + 8, id->nonce.data, 16);
-	return true;
+	return id && id->nonce.len == 16 && id->birth_usec > 0;
 }
 
 struct sch_answer *sch__answer_find(const struct sch_state *st, const Mu__RequestId *id)
 {
-	uint8_t key[24];
-	return key_of(id, key) ? mu_map_get(&st->answers, key, sizeof(key)) : NULL;
+	return is_valid(id) ? sch__answers_get(&st->answers, id->birth_usec, id->nonce.data) : NULL;
+}
+
+/* The birth of the latest token with this nonce; 0: there is none. */
+static int64_t token_birth(const struct sch_state *st, const uint8_t nonce[16])
+{
+	return (intptr_t)mu_map_get(&st->tokens, nonce, 16);
 }
 
 bool sch__answer_stale(const struct sch_state *st, const Mu__RequestId *id)
 {
-	uint8_t key[24];
-	if (!key_of(id, key))
+	if (!is_valid(id))
 		return false;
 	return id->birth_usec <= st->cluster->answer_floor_usec ||
 	       id->birth_usec < st->cluster->now_usec - SCH_ANSWER_AGE_USEC;
@@ -60,64 +60,51 @@ static void count(struct sch_state *st, const struct sch_answer *a, bool gone, s
 }
 
 /* FRESH was just noted at FRESH_AT; a request older than any answer that is kept goes again at once. */
-static void evict(struct sch_state *st, struct sch_changes *changes, const struct sch_answer *fresh,
-		  uint32_t fresh_at)
+static void evict(struct sch_state *st, struct sch_changes *changes, const Mu__RequestId *fresh, uint32_t fresh_at)
 {
 	for (uint32_t n = 0; n < SCH_EVICT_PER_ANSWER; n++) {
-		struct sch_answer *a = mu_map_seek(&st->answers, NULL, 0, 0, NULL, NULL);
+		struct sch_answer *a = sch__answers_next(&st->answers, NULL);
 		if (!a || (st->answers.count <= SCH_ANSWERS_MAX &&
 			   a->birth_usec >= st->cluster->now_usec - SCH_ANSWER_AGE_USEC))
 			return;
-		struct sch_key key;
-		uint32_t at = a == fresh ? fresh_at : UINT32_MAX;
-		sch__answer_key(a, &key);
+		uint32_t at = a == sch__answer_find(st, fresh) ? fresh_at : UINT32_MAX;
 		count(st, a, true, changes, &at);
 		if (a->birth_usec > st->cluster->answer_floor_usec)
 			st->cluster->answer_floor_usec = a->birth_usec;
-		mu_map_del(&st->answers, key.bytes, key.len);
-		if (a->text && mu_map_get(&st->tokens, a->nonce, sizeof(a->nonce)) == a)
+		if (a->text && token_birth(st, a->nonce) == a->birth_usec)
 			mu_map_del(&st->tokens, a->nonce, sizeof(a->nonce));
 		sch__str_drop(st, &a->text);
-		mu_pool_put(&st->answer_pool, a);
+		sch__answers_remove_first(&st->answers);
 	}
 }
 
 static struct sch_answer *add(struct sch_state *st, int64_t birth_usec, const uint8_t nonce[16], int32_t code,
 			      uint32_t job, const char *text, uint64_t pos)
 {
-	struct sch_answer *a = mu_pool_get(&st->answer_pool);
-	struct sch_key key;
-	a->birth_usec = birth_usec;
-	memcpy(a->nonce, nonce, sizeof(a->nonce));
+	struct sch_answer *a = sch__answers_add(&st->answers, birth_usec, nonce);
 	a->code = code;
 	a->job = job;
 	a->pos = pos;
 	a->text = sch__str(st, text);
-	sch__answer_key(a, &key);
-	mu_map_put(&st->answers, key.bytes, key.len, a);
-	if (!code && text && strncmp(text, TOKEN_MARK, strlen(TOKEN_MARK)) == 0) {
-		const struct sch_answer *other = mu_map_get(&st->tokens, a->nonce, sizeof(a->nonce));
-		if (!other || other->birth_usec < birth_usec)
-			mu_map_put(&st->tokens, a->nonce, sizeof(a->nonce), a);
-	}
+	if (!code && text && strncmp(text, TOKEN_MARK, strlen(TOKEN_MARK)) == 0 && token_birth(st, nonce) < birth_usec)
+		mu_map_put(&st->tokens, nonce, sizeof(a->nonce), (void *)(intptr_t)birth_usec);
 	return a;
 }
 
 void sch__answer_keep(struct sch_state *st, const Mu__RequestId *id, const struct sch_verdict *v,
 		      uint64_t pos, struct sch_changes *changes)
 {
-	uint8_t key[24];
-	if (!key_of(id, key) || mu_map_get(&st->answers, key, sizeof(key)))
+	if (!is_valid(id) || sch__answer_find(st, id))
 		return;
 	struct sch_answer *a = add(st, id->birth_usec, id->nonce.data, v->code, v->job, v->text, pos);
 	uint32_t at = UINT32_MAX;
 	count(st, a, false, changes, &at);
-	evict(st, changes, a, at);
+	evict(st, changes, id, at);
 }
 
 void sch__answer_load(struct sch_state *st, const Mu__AnswerRow *row)
 {
-	if (row->nonce.len == 16)
+	if (row->nonce.len == 16 && !sch__answers_get(&st->answers, row->birth_usec, row->nonce.data))
 		add(st, row->birth_usec, row->nonce.data, row->code, row->job, row->text, row->pos);
 }
 
@@ -163,7 +150,7 @@ const struct sch_answer *sch__token_find(const struct sch_state *st, const Mu__E
 {
 	struct mu_hash nonce;
 	const struct sch_answer *a =
-	    token_nonce(st, e, &nonce) ? mu_map_get(&st->tokens, nonce.b, sizeof(a->nonce)) : NULL;
+	    token_nonce(st, e, &nonce) ? sch__answers_get(&st->answers, token_birth(st, nonce.b), nonce.b) : NULL;
 	return a && a->birth_usec >= st->cluster->now_usec - SCH_ANSWER_AGE_USEC ? a : NULL;
 }
 

@@ -27,7 +27,6 @@ struct sch_state *sch_state_new(void)
 	st->cluster_change = UINT32_MAX;
 	mu_pool_init(&st->job_pool, sizeof(struct sch_job));
 	mu_pool_init(&st->run_pool, sizeof(struct sch_run));
-	mu_pool_init(&st->answer_pool, sizeof(struct sch_answer));
 	return st;
 }
 
@@ -52,10 +51,11 @@ static void drop_array(struct sch_state *st, void *v)
 	sch__array_free(st, v);
 }
 
-static void drop_answer(struct sch_state *st, void *v)
+static void drop_answers(struct sch_state *st)
 {
-	struct sch_answer *a = v;
-	sch__str_drop(st, &a->text);
+	for (struct sch_answer *a = NULL; (a = sch__answers_next(&st->answers, a));)
+		sch__str_drop(st, &a->text);
+	sch__answers_done(&st->answers);
 }
 
 static void drop_step(struct sch_state *st, void *v)
@@ -87,7 +87,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 		return NULL;
 	drain(st, &st->jobs, drop_job);
 	drain(st, &st->arrays, drop_array);
-	drain(st, &st->answers, drop_answer);
+	drop_answers(st);
 	drain(st, &st->steps, drop_step);
 	drain(st, &st->node_key, drop_key);
 	drain(st, &st->node_by_name, drop_node); /* The arrays are missing where loading failed. */
@@ -116,7 +116,6 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->usable);
 	mu_pool_free(&st->job_pool);
 	mu_pool_free(&st->run_pool);
-	mu_pool_free(&st->answer_pool);
 	mu__cluster_row__free_unpacked(st->cluster, NULL);
 	mu__config_row__free_unpacked(st->config.row, NULL);
 	free(st->touched);

@@ -204,8 +204,8 @@ void sch_counts(const struct sch_state *st, struct sch_counts *ret)
 	}
 	/* A map's entry takes some 64 bytes beside its value; a waiting job has two. */
 	size_t entries = 2 * st->jobs.count + st->tasks.count + st->arrays.count + st->steps.count +
-			 st->answers.count + st->strs.count + st->specs.count;
+			 st->answers.blocks.count + st->strs.count + st->specs.count;
 	ret->state_bytes =
 	    sizeof(*st) + 64 * entries + st->bytes + st->job_pool.total * sizeof(struct sch_job) +
-	    st->run_pool.total * sizeof(struct sch_run) + st->answer_pool.total * sizeof(struct sch_answer);
+	    st->run_pool.total * sizeof(struct sch_run) + st->answers.count * sizeof(struct sch_answer);
 }

@@ -20,18 +20,11 @@
 #include "sched/level.h"
 #include "sched/sched.h"
 #include "sched/record/account_types.h"
+#include "sched/record/answer_table.h"
 #include "sched/record/job_types.h"
 #include "sched/record/need_types.h"
 #include "sched/record/node_types.h"
 #include "sched/record/record_types.h"
-struct sch_answer {
-	int64_t birth_usec;
-	uint8_t nonce[16];
-	int32_t code;
-	uint32_t job;
-	uint64_t pos;
-	struct sch_str *text;
-};
 struct sch_key_rec {
 	struct sch_rec rec;
 	Mu__NodeKeyRow *row;
@@ -93,8 +86,8 @@ struct sch_state {
 	uint32_t job_tasks;   /* jobs in State, each task of an array by itself */
 	uint32_t tomb_tasks;  /* of them, those that have ended and hold nothing */
 	struct mu_map steps;  /* be32 job, attempt, step */
-	struct mu_map answers;
-	struct mu_map tokens; /* the answers that record a submission token, by nonce */
+	struct sch_answer_table answers;
+	struct mu_map tokens; /* nonce -> birth of the answer that records that submission token */
 	struct mu_map begins;	/* be64 eligible, be32 id: jobs that wait for their begin time */
 	struct mu_map due;	/* be64 moment, be32 id: limit backstops, deadlines */
 	struct mu_map running;	/* be64 end as plans count it, be32 id */
@@ -130,7 +123,7 @@ struct sch_state {
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
 	struct mu_map switch_waits; /* be64 moment, be32 id: waiting jobs that then take any switches */
 	uint32_t user_shapes;	    /* of the shapes, those that are user_only */
-	struct mu_pool job_pool, run_pool, answer_pool;
+	struct mu_pool job_pool, run_pool;
 
 	uint64_t wake_pos;   /* position of the last event that could change a pass */
 	uint64_t pass_basis; /* basis of the pass that last began */

@@ -296,7 +296,8 @@ int sch_row_pack(const struct sch_state *st, const struct sch_key *key, struct m
 		return 0;
 	}
 	if (key->kind == SCH_ROW_ANSWER) {
-		const struct sch_answer *a = mu_map_get(&st->answers, key->bytes, key->len);
+		const struct sch_answer *a =
+		    key->len == 24 ? sch__answers_get(&st->answers, (int64_t)mu_get_be64(key->bytes), key->bytes + 8) : NULL;
 		if (!a)
 			return MU_ENOENT;
 		sch__answer_pack(a, out);
@@ -311,11 +312,8 @@ int sch_row_pack(const struct sch_state *st, const struct sch_key *key, struct m
 
 static int walk_answers(const struct sch_state *st, struct mu_buf *buf, sch_row_sink sink, void *arg)
 {
-	const uint8_t *k = NULL;
-	size_t len = 0;
 	int rc = 0;
-	for (void *v = mu_map_seek(&st->answers, NULL, 0, 0, &k, &len); v && !rc;
-	     v = mu_map_seek(&st->answers, k, len, 1, &k, &len)) {
+	for (const struct sch_answer *v = NULL; !rc && (v = sch__answers_next(&st->answers, v));) {
 		struct sch_key key;
 		sch__answer_key(v, &key);
 		mu_buf_reset(buf);
