@@ -4,6 +4,7 @@
 #include <X11/Xauth.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -56,6 +57,15 @@ static int replace_entry(const char *path, Xauth *entry)
 	return error;
 }
 
+/* XauLockAuth takes a lack of permission for another's lock, and would wait. */
+static bool can_write_directory(const char *path)
+{
+	char directory[PATH_MAX];
+
+	(void)snprintf(directory, sizeof directory, "%s", path);
+	return access(dirname(directory), W_OK) == 0;
+}
+
 int x11_authority_add(const Mu__X11Tunnel *tunnel, const uint8_t cookie[X11_COOKIE_BYTES], struct mu_err *err)
 {
 	char host[HOST_NAME_MAX + 1] = "", number[16], name[] = X11_AUTH_NAME;
@@ -78,9 +88,8 @@ int x11_authority_add(const Mu__X11Tunnel *tunnel, const uint8_t cookie[X11_COOK
 	if (tunnel->temporary) {
 		error = write_entries(path, O_TRUNC, &entry, NULL) ? 0 : errno;
 	} else {
-		int locked = XauLockAuth(path, LOCK_TRIES, LOCK_PAUSE_SEC, LOCK_STALE_SEC);
-
-		if (locked != LOCK_SUCCESS)
+		if (!can_write_directory(path) ||
+		    XauLockAuth(path, LOCK_TRIES, LOCK_PAUSE_SEC, LOCK_STALE_SEC) != LOCK_SUCCESS)
 			return mu_fail(err, MU_EIO, "cannot lock %s (X11Parameters=home_xauthority): %s",
 				       path, strerror(errno));
 		error = replace_entry(path, &entry);
