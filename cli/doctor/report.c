@@ -19,24 +19,12 @@ struct doctor_finding {
 };
 
 static const char *const check_name[CHECK_COUNT] = {
-    [CHECK_CONFIG] = "config",
-    [CHECK_HOST] = "host",
-    [CHECK_USERS] = "users",
-    [CHECK_MUNGE] = "munge",
-    [CHECK_KEYS] = "keys",
-    [CHECK_DIRECTORIES] = "directories",
-    [CHECK_PROGRAMS] = "programs",
-    [CHECK_CGROUPS] = "cgroups",
-    [CHECK_HARDWARE] = "hardware",
-    [CHECK_GPUS] = "gpus",
-    [CHECK_LOGINS] = "logins",
-    [CHECK_DAEMONS] = "daemons",
-    [CHECK_NAMES] = "names",
-    [CHECK_PORTS] = "ports",
-    [CHECK_QUORUM] = "quorum",
-    [CHECK_CLOCKS] = "clocks",
-    [CHECK_VERSIONS] = "versions",
-    [CHECK_ACTIVE_CONFIG] = "active-config",
+    [CHECK_CONFIG] = "config",	   [CHECK_HOST] = "host",	  [CHECK_USERS] = "users",
+    [CHECK_MUNGE] = "munge",	   [CHECK_KEYS] = "keys",	  [CHECK_DIRECTORIES] = "directories",
+    [CHECK_PROGRAMS] = "programs", [CHECK_CGROUPS] = "cgroups",	  [CHECK_HARDWARE] = "hardware",
+    [CHECK_GPUS] = "gpus",	   [CHECK_LOGINS] = "logins",	  [CHECK_DAEMONS] = "daemons",
+    [CHECK_NAMES] = "names",	   [CHECK_PORTS] = "ports",	  [CHECK_QUORUM] = "quorum",
+    [CHECK_CLOCKS] = "clocks",	   [CHECK_VERSIONS] = "versions", [CHECK_ACTIVE_CONFIG] = "active-config",
     [CHECK_NODES] = "nodes",
 };
 static const char *const status_name[STATUS_COUNT] = {"ok", "skipped", "warning", "fault"};

@@ -99,8 +99,8 @@ static void detach(struct relay *r)
 
 static _Noreturn void run_relay(struct relay *r)
 {
-	struct pollfd *watched = calloc(r->count * X11_LINK_WATCHED, sizeof *watched);
-	size_t *first = calloc(r->count, sizeof *first);
+	struct pollfd *watched = calloc(r->count * X11_LINK_WATCHED + 1, sizeof *watched);
+	size_t *first = calloc(r->count + 1, sizeof *first);
 
 	if (!watched || !first)
 		_exit(1);

@@ -74,7 +74,8 @@ int stream_secure_take_reply(struct stream_handshake *h, const char *node, struc
 		return mu_fail(err, MU_EPROTO, "malformed handshake from node %s", node ? node : "?");
 	if (secure_take_reply(&h->session, reply.data, &peer, header) ||
 	    secure_take_header(&h->session, reply.data + SECURE_REPLY))
-		return mu_fail(err, MU_EAUTH, "the handshake with node %s failed authentication", node ? node : "?");
+		return mu_fail(err, MU_EAUTH, "the handshake with node %s failed authentication",
+			       node ? node : "?");
 	/* Every node of a job has its key. */
 	if (node && strncmp(peer.name, node, sizeof peer.name - 1) != 0)
 		return mu_fail(err, MU_EAUTH,

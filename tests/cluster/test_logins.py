@@ -262,7 +262,8 @@ def test_doctor_logins(t):
     expect(line + "\nsession substack common-session\n", "fault: pam_systemd.so")
     expect(line + "\n@include common-session\n" + line.replace("account", "session"), "ok:")
     expect(line + "\nsession [default=1 success=ignore] pam_listfile.so\n@include common-session\n", "ok:")
-    expect(line + " action_unknown=oldest debug nodename=n9", "action_unknown=oldest has an invalid value", "debug is unknown", "nodename=n9")
+    expect(line + " action_unknown=oldest debug nodename=n9",
+           "action_unknown=oldest has an invalid value", "debug is unknown", "nodename=n9")
     expect("account required pam_slurm_adopt.so", "but MusterRunDir is")
 
 

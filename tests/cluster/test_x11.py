@@ -49,7 +49,8 @@ class Xvfb:
 
 def x11_cluster(t, settings=None, **options):
     munge = Munge(t, os.path.join(t.dir, "munge"))
-    c = t.cluster(controllers=1, gpus=0, settings={"AuthInfo": "socket=" + munge.socket, "PrologFlags": "X11", **(settings or {})}, **options)
+    settings = {"AuthInfo": "socket=" + munge.socket, "PrologFlags": "X11", **(settings or {})}
+    c = t.cluster(controllers=1, gpus=0, settings=settings, **options)
     host = SubmitHost(t, c)
     return c, host, Xvfb(t, ["nsenter", "--net=/run/netns/" + host.name])
 
@@ -64,7 +65,8 @@ def test_x11_reaches_xvfb(t):
     c, host, x = x11_cluster(t, nodes=2)
     host.run("srun", "xdpyinfo", env=x.env("localhost:7")).refused("unable to open display")
     for display in (":7", "localhost:7.0"):
-        equal(host.run("srun", "--x11", "-N2", "sh", "-c", SHOW_SIZE, env=x.env(display)).ok().out.count(SIZE), 2, "nodes that see " + display)
+        seen = host.run("srun", "--x11", "-N2", "sh", "-c", SHOW_SIZE, env=x.env(display)).ok().out
+        equal(seen.count(SIZE), 2, "the number of nodes that see " + display)
     where = "if xdpyinfo >/dev/null 2>&1; then echo $SLURMD_NODENAME; fi"
     for words, nodes in (("srun --x11=first -N2", "n1"), ("srun --x11=batch -N2", "n1"), ("salloc --x11=LAST -N2 srun", "n2"),
                          ("salloc --x11=all -N2 srun", "n1 n2"), ("salloc -N2 srun --x11=last", "n2"),

@@ -9,7 +9,7 @@
 struct frame {
 	uint8_t kind;
 	uint16_t channel;
-	size_t len;
+	uint32_t len;
 	int repeat;
 };
 
