@@ -42,6 +42,8 @@ cli_lib = static_library('mu_cli', files(
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/network.c', 'doctor/query.c', 'doctor/report.c',
     'client/x11_display.c', 'submit/x11.c', 'doctor/logins.c',
     'format/node_refusal.c',
+    'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c', 'import/upload.c',
+    'format/imported.c', 'sacctmgr/import_accounts.c',
     'controller.c', 'controller_host.c',
     'bench.c', 'main.c', 'muster.c', 'sackd.c',
   ),

@@ -30,6 +30,7 @@
 #include "cli/history/suspects.h"
 #include "cli/history/undo.h"
 #include "cli/history/why.h"
+#include "cli/import/import.h"
 #include "cli/muster.h"
 #include "log/auth/auth.h"
 #include "log/auth/auth_store.h"
@@ -530,6 +531,8 @@ static const struct {
      "manage controller membership and leadership", controller},
     {"undo", "@POS[.N] --plan | --apply [--force] [--to @POS] [--running] [--json]",
      "revert an administrative action or a cancellation", muster_undo},
+    {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --export-command",
+     "import Slurm's accounts and job history, or try them in a trial cluster", muster_import},
     {"backup", "DIR", "back up the local controller to DIR", backup},
     {"node", "list [--json] | enroll NODE KEY | remove NODE", "manage node keys", node},
     {"config", "get [KEY|--json] | diff [--json]", "show the active configuration, or compare it with the file",
@@ -600,7 +603,7 @@ int cli_muster(struct cli *c, int argc, char **argv)
 	for (size_t i = 0; args.word_count && i < COMMANDS; i++) {
 		if (strcmp(commands[i].name, args.words[0]) != 0)
 			continue;
-		if (asks_help(args.word_count - 1, args.words + 1)) {
+		if (commands[i].run != muster_import && asks_help(args.word_count - 1, args.words + 1)) {
 			printf("Usage: muster %s %s\n  %s\n", commands[i].name, commands[i].words,
 			       commands[i].what);
 			return 0;

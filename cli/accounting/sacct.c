@@ -133,6 +133,8 @@ static bool job_wanted(const struct sacct *s, const Mu__JobRow *j)
 	snprintf(assoc, sizeof assoc, "%u", j->assoc);
 	if (assocs && !cli_in_list(assocs, assoc))
 		return false;
+	if (flags && j->imported && cli_in_list(flags, "Imported"))
+		flags = NULL;
 	if (flags && (!j->start_usec || !cli_in_list(flags, j->backfilled ? "SchedBackfill" : "SchedMain")))
 		return false;
 	if (reasons && !cli_in_list(reasons, mu_job_reason_word(j->reason)))

@@ -42,6 +42,30 @@ void cli_filter_id(struct cli *c, Mu__Query *query, const struct cli_job_id *id)
 		cli_filter_job(c, query, id->job + id->component);
 }
 
+/* Imported records may belong to users that this host does not know. */
+static bool has_imported_jobs(struct cli *c)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows;
+	size_t count;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_CLUSTER;
+	return cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, &(struct mu_err){0}) == 0 && count &&
+	       ((Mu__ClusterRow *)rows[0])->imports;
+}
+
+static void add_user_name(struct cli *c, Mu__Query *query, char *name, struct mu_err *err)
+{
+	char **names = mu_arena_alloc(&c->arena, (query->n_user + 1) * sizeof *names);
+
+	for (size_t i = 0; i < query->n_user; i++)
+		names[i] = query->user[i];
+	names[query->n_user++] = name;
+	query->user = names;
+	*err = (struct mu_err){0};
+}
+
 static int add_users(struct cli *c, const char *list, Mu__Query *query, struct mu_err *err)
 {
 	size_t count;
@@ -51,9 +75,12 @@ static int add_users(struct cli *c, const char *list, Mu__Query *query, struct m
 		uint32_t uid;
 		int rc = cli_user_id(words[i], &uid, err);
 
-		if (rc)
+		if (rc && (c->command != MU_SACCT || !has_imported_jobs(c)))
 			return rc;
-		add_u32(c, &query->uid, &query->n_uid, uid);
+		if (rc)
+			add_user_name(c, query, words[i], err);
+		else
+			add_u32(c, &query->uid, &query->n_uid, uid);
 	}
 	return 0;
 }

@@ -28,6 +28,8 @@ int muster_history(struct cli *c, const char *verb, size_t count, char **words)
 			execv(self, argv);
 			snprintf(slash + 1, 48, "../libexec/muster/muster-history");
 			execv(self, argv);
+			snprintf(slash + 1, 48, "../log/ctld/muster-history"); /* in a build directory */
+			execv(self, argv);
 		}
 	}
 	execvp("muster-history", argv);

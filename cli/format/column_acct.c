@@ -5,9 +5,11 @@
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "cli/format/imported.h"
 #include "cli/format/job_value.h"
 #include "proto/base/map.h"
 #include "proto/layout/layout.h"
+#include "proto/schema/import_limits.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
 
@@ -197,6 +199,8 @@ GET(job_zero)
 GET(flags)
 {
 	text(out, is_step(c) || !started(c) ? "" : c->job->backfilled ? "SchedBackfill" : "SchedMain");
+	if (!is_step(c) && c->job->imported)
+		text(out, started(c) ? ",Imported" : "Imported");
 }
 GET(layout)
 {
@@ -300,6 +304,8 @@ static void put_step(const struct cli_cell *c, struct mu_buf *out)
 		mu_buf_str(out, ".batch");
 	else if (is_step(c) && c->step->step == MU_STEP_EXTERN)
 		mu_buf_str(out, ".extern");
+	else if (is_step(c) && c->step->step == MU_IMPORT_STEP_INTERACTIVE)
+		mu_buf_str(out, ".interactive");
 	else if (is_step(c))
 		mu_buf_printf(out, ".%u", c->step->step);
 }
@@ -347,6 +353,8 @@ int32_t cli_job_exit_signal(const Mu__JobRow *j)
 {
 	uint32_t state = j->state == JOB_COMPLETING ? j->end_state : j->state;
 
+	if (j->imported)
+		return j->exit_signal;
 	return state == JOB_CANCELLED || state == JOB_TIMEOUT || state == JOB_PREEMPTED ||
 			       state == JOB_DEADLINE || state == JOB_NODE_FAIL
 		       ? 0
@@ -388,7 +396,10 @@ GET(req_nodes)
 }
 GET(req_cpus)
 {
-	mu_buf_printf(out, "%u", is_step(c) ? c->step->cpus : c->job->cpus_total);
+	if (!is_step(c) && c->job->imported)
+		mu_buf_printf(out, "%" PRIu64, cli_imported_request(c->job, "cpu"));
+	else
+		mu_buf_printf(out, "%u", is_step(c) ? c->step->cpus : c->job->cpus_total);
 }
 
 GET(ntasks)
@@ -706,7 +717,7 @@ static void put_time_limit(const struct cli_cell *c, struct mu_buf *out, bool mi
 
 	if (is_step(c))
 		return;
-	if (!SPEC->has_time_limit_sec && !c->job->start_usec)
+	if (!SPEC->has_time_limit_sec && (!c->job->start_usec || c->job->imported))
 		mu_buf_str(out, "Partition_Limit");
 	else if (sec <= 0)
 		mu_buf_str(out, "UNLIMITED");

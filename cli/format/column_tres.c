@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/format/column.h"
+#include "cli/format/imported.h"
 
 uint32_t cli_job_node_count(const Mu__JobRow *j)
 {
@@ -36,6 +37,8 @@ uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
 {
 	uint64_t mib = 0;
 
+	if (j->imported && !held)
+		return cli_imported_request(j, "mem");
 	/* Where the request has no amount of its own, as with --mem=0, it is what the nodes gave. */
 	if ((held || (!j->mem_cpu_mib && !j->mem_node_mib)) && j->n_alloc) {
 		for (size_t i = 0; i < j->n_alloc; i++)
@@ -129,6 +132,10 @@ void cli_job_tres(const Mu__JobRow *j, bool held, const struct cli_cell *acct, s
 	struct mu_buf mem MU_CLEANUP(mu_buf_free) = {0};
 	uint64_t mib = cli_job_memory(j, held), billing = j->billing ? j->billing : j->cpus_total;
 
+	if (j->imported) {
+		cli_imported_tres(j, held, acct, out);
+		return;
+	}
 	mu_buf_str(&gres, "");
 	job_gres(j, held, &gres);
 	mu_buf_str(&mem, mib ? ",mem=" : "");

@@ -245,6 +245,8 @@ static void put_outcome(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "kill_request_user", job->has_canceller ? cli_user_name(&arena, job->cancelled_by) : "");
 	job_put_failed_node(job, &node);
 	with(j, "failed_node", &node);
+	if (job->imported)
+		json_bool(j, "imported", true);
 	cli_model_words(j, "flags",
 			!job->start_usec  ? ""
 			: job->backfilled ? "STARTED_ON_BACKFILL"

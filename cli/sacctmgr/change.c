@@ -370,6 +370,11 @@ static int send_all(struct mgr *m, struct mu_err *err)
 	return 0;
 }
 
+int mgr_send(struct mgr *m, bool check_only, struct mu_err *err)
+{
+	return check_only && m->changes ? dry_run(m, err) : send_all(m, err);
+}
+
 static bool needs_catalog(const struct mgr *m)
 {
 	for (size_t i = 0; i < m->changes; i++) {

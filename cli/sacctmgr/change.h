@@ -33,6 +33,9 @@ bool mgr_confirm(struct mgr *m, const char *question);
 /* For a command that would change every record: asks whether that is meant. */
 bool mgr_confirm_all(struct mgr *m);
 
+/* Sends the changes, or with CHECK_ONLY has the controllers check them. Prints no report. */
+int mgr_send(struct mgr *m, bool check_only, struct mu_err *err);
+
 /* These return exit codes. */
 /* Has the controllers check the changes, prints the report, asks, and sends. A report of changes that the controllers
  * refuse is not printed. ADDING names what an add command adds, for its error line; else NULL. */

@@ -83,7 +83,7 @@ int mgr_modify_jobs(struct mgr *m)
 		mgr_say(m, "%s  %u submitted at %s\n", m->changes ? "" : " Modified jobs...\n", j->id, date);
 		edit.job = j->id;
 		edit.uid = j->uid;
-		edit.attempt = j->start_usec ? j->attempt : 0;
+		edit.attempt = j->start_usec || j->imported ? j->attempt : 0;
 		edit.restarts = j->restarts;
 		mgr_put_catalog(m)->job = mu_arena_dup(&m->cli->arena, &edit, sizeof edit);
 	}

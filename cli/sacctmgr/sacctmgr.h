@@ -247,6 +247,10 @@ int mgr_clear_stats(struct mgr *m);
 int mgr_archive(struct mgr *m, char **words, size_t n);
 int mgr_dump(struct mgr *m, char **words, size_t n);
 int mgr_read(struct mgr *m, char **words, size_t n);
+/* Collects the changes of import_accounts.h. QOS_LINES were made from QOS_FILE. Appends the QOS that nothing defines to
+ * UNDEFINED. */
+int mgr_read_import(struct mgr *m, const char *dump, const char *qos_file, const char *qos_lines,
+		    struct mu_buf *undefined, struct mu_err *err);
 
 int cli_sacctmgr(struct cli *c, int argc, char **argv);
 

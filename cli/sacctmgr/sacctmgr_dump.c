@@ -225,6 +225,7 @@ struct loading {
 	const char *file;
 	const char *renamed; /* Cluster=: the file is meant for that one, whichever it names */
 	bool clean;
+	struct mu_buf *undefined_qos; /* if set, a QOS that a line only refers to is created and listed here */
 	struct mgr_cluster *cluster;
 	struct mgr_assoc *parent;
 	size_t records;
@@ -483,6 +484,24 @@ static int split_line(char *line, char **ret_name, char **ret_rest, struct mu_er
 	return *ret_name && **ret_name ? 0 : mu_fail(err, MU_ESYNTAX, "expected TYPE - 'name':Field=value");
 }
 
+static void create_named_qos(struct loading *l)
+{
+	struct mgr *m = l->m;
+
+	for (const struct mgr_word *w = m->word; w < m->word + m->words; w++) {
+		size_t count = 0;
+		bool names_qos = w->field == F_QOS || w->field == F_DEFAULT_QOS || w->field == F_PREEMPT;
+		char **name = names_qos && strcmp(w->value, "-1") != 0 ? cli_split(&m->cli->arena, w->value, &count) : NULL;
+
+		for (size_t i = 0; i < count; i++) {
+			const char *plain = name[i] + (name[i][0] == '+' || name[i][0] == '-');
+
+			if (*plain && !mgr_qos(m, plain))
+				mu_buf_printf(l->undefined_qos, "%s%s", l->undefined_qos->len ? "," : "", mgr_put_qos(m, plain)->name);
+		}
+	}
+}
+
 /* The first pass creates the QOS, so that any line may name any of them. */
 static int load_line(struct loading *l, const char *text, bool first_pass, struct mu_err *err)
 {
@@ -518,6 +537,8 @@ static int load_line(struct loading *l, const char *text, bool first_pass, struc
 	}
 	rc = kinds[i].e == MGR_CLUSTER ? enter_cluster(l, name, err) : 0;
 	rc = rc ? rc : read_fields(l, kinds[i].e, rest, err);
+	if (!rc && l->undefined_qos)
+		create_named_qos(l);
 	return rc || is_current(l, kinds[i].e, name, text) ? rc : kinds[i].load(l, name, err);
 }
 
@@ -559,6 +580,22 @@ static int load_file(struct loading *l, struct mu_err *err)
 	mu_map_clear(&l->named);
 	mu_map_clear(&l->defaults);
 	return rc;
+}
+
+int mgr_read_import(struct mgr *m, const char *dump, const char *qos_file, const char *qos_lines,
+		    struct mu_buf *undefined, struct mu_err *err)
+{
+	struct loading l = {.m = m, .file = qos_file, .renamed = m->local->name, .cluster = m->local, .undefined_qos = undefined};
+	int rc = enter_cluster(&l, m->local->name, err);
+
+	if (!rc && qos_lines)
+		rc = load_lines(&l, qos_lines, true, err);
+	if (!rc && qos_lines)
+		rc = load_lines(&l, qos_lines, false, err);
+	for (size_t i = 0; i < l.later_count; i++)
+		MGR_PUSH(m, m->change, m->changes, l.later[i]);
+	l = (struct loading){.m = m, .file = dump, .renamed = m->local->name, .undefined_qos = undefined};
+	return rc || !dump ? rc : load_file(&l, err);
 }
 
 int mgr_read(struct mgr *m, char **words, size_t n)

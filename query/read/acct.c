@@ -15,6 +15,7 @@
 #include "query/read/job_walk.h"
 #include "query/read/members.h"
 #include "query/store/hist.h"
+#include "query/store/imported.h"
 
 enum { HIST_JOB = 1, HIST_STEP = 2, STEP_KEY = 12, PAGE_HEAD = 1 + 8 };
 
@@ -430,6 +431,24 @@ int answer_acct_living(struct answer *a)
 
 /* ---- by id ---- */
 
+/* 1 if KEY is of an imported record, and the cluster has given the ID to a job of its own, which is then the one meant. */
+static int is_reused(struct answer *a, struct mu_view key)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
+	const uint32_t first_records[] = {1, VIEW_RECORD_WAITED};
+	uint8_t own[8];
+
+	if (key.len != sizeof own || !(mu_get_be32(key.data + 4) & VIEW_RECORD_IMPORTED))
+		return 0;
+	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){key.data, 4}, &value, a->err);
+	memcpy(own, key.data, 4);
+	for (size_t i = 0; i < 2 && code == MU_ENOENT; i++) {
+		mu_put_be32(own + 4, first_records[i]);
+		code = view__get(a->source.v, a->source.read, VIEW_HIST, own, sizeof own, &value, a->err);
+	}
+	return code == MU_ENOENT ? 0 : code ? code : 1;
+}
+
 /* All runs of one job, oldest first; a page never ends within a job unless the job alone fills it. */
 static int one_job(struct living *w, uint32_t id)
 {
@@ -445,9 +464,13 @@ static int one_job(struct living *w, uint32_t id)
 	memcpy(page_key + 1, from, 4);
 	size_t to_len = view__after_prefix(to, 4);
 	view__scan(a->source.v, a->source.snapshot, VIEW_HIST, key, (struct mu_view){to, to_len}, &scan);
-	for (; code == 0 && view__scan_valid(&scan); view__scan_next(&scan))
-		code = try_record(a, view__scan_key(&scan), view__scan_value(&scan),
-				  (struct mu_view){page_key, 5});
+	for (; code == 0 && view__scan_valid(&scan); view__scan_next(&scan)) {
+		code = a->query->duplicates ? 0 : is_reused(a, view__scan_key(&scan));
+		if (code == 0)
+			code = try_record(a, view__scan_key(&scan), view__scan_value(&scan), (struct mu_view){page_key, 5});
+		else if (code == 1)
+			code = 0;
+	}
 	if (code == 0)
 		code = view__scan_end(&scan, "reading history", a->err);
 	if (code)

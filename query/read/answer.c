@@ -7,6 +7,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
+#include "query/store/imported.h"
 
 enum { SPEC_NAME = 1, SPEC_PARTITION = 4 }; /* see proto/schema/spec.proto */
 enum { HIST_JOB = 1 };			    /* see proto/schema/wire.proto */
@@ -102,6 +103,8 @@ int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 		if (value.len <= VIEW_HIST_HEAD || mu_get_be64(value.data) > a->source.pos ||
 		    (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_REPLACED))
 			continue;
+		if (*ret && !(*ret)->imported && (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_IMPORTED))
+			continue; /* The cluster's own job with this ID is the one meant. */
 		struct mu_view hist = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
 		if (pick_bytes(hist, HIST_JOB).len)
 			*ret = public_row(a, pick_bytes(hist, HIST_JOB));

@@ -192,6 +192,11 @@ static int job_stills(struct usage *u, const Mu__JobRow *j)
 	u->stills = 0;
 	if (!j->suspend_usec)
 		return 0;
+	if (j->imported) { /* Slurm says only for how long. */
+		u->still = mu_arena_dup(u->a->arena, &(struct still){j->end_usec - j->suspended_usec, j->end_usec}, sizeof *u->still);
+		u->stills = 1;
+		return 0;
+	}
 	int code = answer_life(u->a, j->id, NULL, 0, JOB_LIFE_MAX, &life, &count);
 	if (code)
 		return code;
@@ -447,7 +452,7 @@ static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *
 				int64_t unused = batch && !asked && !script_left_idle(row, &d) ? 0 : each * (sec - used_sec(u, row, &d));
 				if (unused)
 					add_gres(u, &r->unused, &r->n_unused, got->name, got->type, unused);
-				if (u->by_device)
+				if (u->by_device && !j->imported) /* Slurm does not say which devices. */
 					count_device(u, &d, each * sec, unused);
 			}
 		}

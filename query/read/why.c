@@ -62,6 +62,8 @@ static int need_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 		return code;
 	if (!*ret || !answer_may_see(a, (*ret)->uid, (*ret)->account))
 		return mu_fail(a->err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+	if ((*ret)->imported)
+		return mu_fail(a->err, MU_EINVAL, "Job %u was imported from Slurm, which does not record why jobs wait", id);
 	return 0;
 }
 

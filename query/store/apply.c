@@ -12,6 +12,7 @@
 #include "query/store/blob.h"
 #include "query/store/ckpt.h"
 #include "query/store/hist.h"
+#include "query/store/imported.h"
 #include "query/store/live_view.h"
 #include "query/store/moment_index.h"
 #include "query/store/rollup.h"
@@ -90,6 +91,8 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, s
 	/* History looks at the rows as they were before this entry, so it comes before they are replaced. */
 	int code = view__hist(b, entry, err);
 
+	if (code == 0)
+		code = view__imported(b, entry, err);
 	if (code == 0)
 		code = view__moments(b, entry, err);
 	if (code)

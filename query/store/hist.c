@@ -102,7 +102,7 @@ static void index_completion(struct view *v, rocksdb_writebatch_t *wb, uint64_t 
 		view__del(v, wb, VIEW_INDEX, key, sizeof key);
 }
 
-static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
+void view__index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
 			 uint32_t record, uint64_t pos, bool put)
 {
 	view__rollup_invalidate(v, wb, job->end_usec);
@@ -602,7 +602,7 @@ int view__hist_take(struct view *v, struct mu_view key, struct mu_view value, st
 		code = 0;
 	} else if (code == 0) {
 		rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-		index_record(v, wb, &job, job.id, mu_get_be32(key.data + 4), mu_get_be64(value.data), true);
+		view__index_record(v, wb, &job, job.id, mu_get_be32(key.data + 4), mu_get_be64(value.data), true);
 		view__put(v, wb, VIEW_HIST, key.data, key.len, value.data, value.len);
 		code = view__write(v, wb, "importing a history record", err);
 		rocksdb_writebatch_destroy(wb);
@@ -635,7 +635,7 @@ int view__hist_drop(struct view *v, rocksdb_writebatch_t *wb, const uint8_t key[
 
 	if (found <= 0)
 		return found;
-	index_record(v, wb, &job, mu_get_be32(key), mu_get_be32(key + 4), mu_get_be64(hold.data), false);
+	view__index_record(v, wb, &job, mu_get_be32(key), mu_get_be32(key + 4), mu_get_be64(hold.data), false);
 	view__del(v, wb, VIEW_HIST, key, 8);
 	return 0;
 }
@@ -683,7 +683,7 @@ int view__hist_reindex(struct view *v, struct mu_err *err)
 		if (!face.len)
 			continue; /* Steps alone are in no index. */
 		pick_job(face, &job);
-		index_record(v, wb, &job, mu_get_be32(key.data), mu_get_be32(key.data + 4),
+		view__index_record(v, wb, &job, mu_get_be32(key.data), mu_get_be32(key.data + 4),
 			     mu_get_be64(value.data), true);
 		if (n % REINDEX_BATCH)
 			continue;

@@ -31,13 +31,15 @@ int sch__import_check(const struct sch_state *st, const Mu__Event *event, struct
 		return mu_fail(err, MU_EINVAL, "Importing needs feature version %d; upgrade all controllers",
 			       IMPORT_LEVEL);
 	if (import->serial != st->cluster->imports + 1)
-		return mu_fail(err, MU_EINVAL, "Another import is running; repeat this one when it has ended");
+		return mu_fail(err, MU_EINVAL,
+			       "Another import is running; repeat this one when it has ended");
 	for (size_t i = 0; i < import->n_run; i++) {
 		if (!is_finished_run(import->run[i]->job))
 			return mu_fail(err, MU_EINVAL, "Imported record %zu is not a finished job", i + 1);
 		nodes += import->run[i]->job->node_count;
 	}
-	if (nodes > MU_IMPORT_EVENT_NODES || mu__jobs_imported__get_packed_size(import) > MU_IMPORT_EVENT_BYTES)
+	if (nodes > MU_IMPORT_EVENT_NODES ||
+	    mu__jobs_imported__get_packed_size(import) > MU_IMPORT_EVENT_BYTES)
 		return mu_fail(err, MU_ELIMIT, "One request imports at most %d bytes and %d allocated nodes",
 			       MU_IMPORT_EVENT_BYTES, MU_IMPORT_EVENT_NODES);
 	return 0;
@@ -47,7 +49,7 @@ int sch__import_check(const struct sch_state *st, const Mu__Event *event, struct
 
 struct charger {
 	struct sch_ev *ev;
-	struct mu_map tres; /* name -> 1 + its number */
+	struct mu_map tres;  /* name -> 1 + its number */
 	int64_t period_usec; /* the last reset of all usage; 0: none */
 };
 
@@ -114,7 +116,8 @@ static void charge_spot(struct charger *c, const struct sch_spot *spot, const ui
 		if (!rate[i])
 			continue;
 		if (u->count <= i) {
-			u->amount = sch__grow(st, u->amount, u->count * sizeof(uint64_t), (i + 1) * sizeof(uint64_t));
+			u->amount =
+			    sch__grow(st, u->amount, u->count * sizeof(uint64_t), (i + 1) * sizeof(uint64_t));
 			memset(u->amount + u->count, 0, (i + 1 - u->count) * sizeof(uint64_t));
 			u->count = i + 1;
 		}
@@ -136,7 +139,8 @@ static bool read_rates(struct charger *c, const Mu__JobRow *j, uint64_t ret[SCH_
 		uint32_t tres = tres_number(c, held.item[i].name);
 
 		if (tres < SCH_TRES_MAX)
-			ret[tres] = mu_fixed_muldiv(held.item[i].count, factor, tres == SCH_TRES_MEM ? 1000 : 1);
+			ret[tres] =
+			    mu_fixed_muldiv(held.item[i].count, factor, tres == SCH_TRES_MEM ? 1000 : 1);
 	}
 	ret[SCH_TRES_BILLING] = mu_fixed_muldiv(j->billing, factor, 1);
 	ret[SCH_TRES_WALL] = factor;
@@ -167,8 +171,8 @@ static void charge(struct charger *c, const Mu__JobRow *j)
 	if (!j->start_usec || !read_rates(c, j, rate))
 		return;
 	uint64_t decayed = counted_usec(c, j, true);
-	uint32_t count =
-	    sch__spots(st, association_of(st, j), j->qos, part ? part->row->conf->qos : NULL, NULL, NULL, spot);
+	uint32_t count = sch__spots(st, association_of(st, j), j->qos, part ? part->row->conf->qos : NULL,
+				    NULL, NULL, spot);
 	for (uint32_t i = 0; i < count; i++) {
 		uint64_t usec = sch__qos_flag(spot[i].qos, QOS_NoDecay) ? counted_usec(c, j, false) : decayed;
 
@@ -188,7 +192,8 @@ int sch__evolve_jobs_imported(struct sch_ev *ev)
 	if (rc)
 		return rc;
 	if (cluster->import_pos == ev->at->pos) /* The cluster's row names one event of an entry. */
-		return mu_fail(&ev->err, MU_EINVAL, "Another import is running; repeat this one when it has ended");
+		return mu_fail(&ev->err, MU_EINVAL,
+			       "Another import is running; repeat this one when it has ended");
 	sch__usage_period(ev->st, &charger.period_usec, &next_reset);
 	for (size_t i = 0; i < import->n_run; i++) {
 		const Mu__JobRow *j = import->run[i]->job;

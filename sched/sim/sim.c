@@ -661,6 +661,13 @@ void sch_sim_digest_on_demand(struct sch_sim *s)
 	sch_digest_on_demand(s->st);
 }
 
+void sch_sim_replace_state(struct sch_sim *s, struct sch_state *st)
+{
+	sch_state_free(s->st);
+	s->st = st;
+	st->imagined = true;
+}
+
 const struct sch_state *sch_sim_state(const struct sch_sim *s)
 {
 	return s->st;

@@ -79,6 +79,8 @@ int sch_sim_new_tapped(const Mu__Config *config, int64_t begin_usec, const struc
 		       struct sch_sim **ret, struct mu_err *err);
 /* Applies sch_digest_on_demand to the simulated state. */
 void sch_sim_digest_on_demand(struct sch_sim *sim);
+/* Before the run: goes on with ST, which it takes. */
+void sch_sim_replace_state(struct sch_sim *sim, struct sch_state *st);
 const struct sch_state *sch_sim_state(const struct sch_sim *sim);
 /* Folds one event of somebody's (accounts, say) now. Its verdict's code. */
 int sch_sim_event(struct sch_sim *sim, const Mu__Event *event, struct mu_err *err);

@@ -95,6 +95,10 @@ int sch_whatif_finish(struct sch_whatif *w, struct mu_err *err);
  * wait for what can never be; at the latest when as much time went by again, or a week where that is more. */
 bool sch_whatif_over(const struct sch_whatif *w);
 
+/* Instead of all the above: takes the COUNT JOBS and the FIGURES of another simulation, copied. Both States are empty. */
+void sch_whatif_adopt(struct sch_whatif *w, const struct sch_whatif_job *jobs, size_t count,
+		      const struct sch_whatif_figures *figures);
+
 const struct sch_state *sch_whatif_real(const struct sch_whatif *w);
 const struct sch_state *sch_whatif_other(const struct sch_whatif *w);
 const struct sch_whatif_figures *sch_whatif_figures(const struct sch_whatif *w);

@@ -18,6 +18,8 @@ enum { FORK_SEED = 32, FORK_DIR_MAX = 70 /* a Unix socket lies below it, whose p
 struct fork_plan {
 	const char *dir;   /* the sandbox */
 	struct view *from; /* the original's history, open for reading */
+	/* Instead of FROM: a new cluster's State. It keeps its name and its times. */
+	const struct sch_state *empty;
 	uint64_t pos;	   /* the position whose State it is */
 	uint32_t port, peer_port;
 	uint8_t secret[64], public_key[32],

@@ -21,14 +21,16 @@
 #include "log/auth/auth.h"
 #include "log/client/progress.h"
 #include "log/shared/setup.h"
+#include "log/tools/archive/fork_web.h"
 #include "log/tools/common/here.h"
 #include "log/tools/whatif/whatif.h"
 #include "log/tools/common/words.h"
 #include "log/os/rmtree.h"
 #include "proto/value/units.h"
+#include "sched/sim/sim.h"
 
 static const char USAGE[] =
-    "Usage: muster fork DIR [--at TIME] [--from ARCHIVE]\n"
+    "Usage: muster fork DIR [--at TIME] [--from ARCHIVE | --empty FILE]\n"
     "       muster fork start|stop DIR\n"
     "Create and start a sandbox copy of the cluster in DIR, or restart or stop one.\n"
     "Stopping keeps DIR. Run `. DIR/env.sh` to point commands at the sandbox.\n"
@@ -39,6 +41,8 @@ static const char USAGE[] =
     "                  DIR defaults to muster-fork\n"
     "  --from ARCHIVE  a backup or StateSaveLocation (default: the local controller,\n"
     "                  which requires an administrator)\n"
+    "  --empty FILE    copy no cluster: start an idle one, with a web page, that was\n"
+    "                  founded at TIME with this slurm.conf\n"
     "  -f FILE         configuration file\n";
 
 enum {
@@ -79,7 +83,7 @@ static int ask_backup(const char *dir, const char *file, struct mu_arena *arena,
 /* PROGRAM beside this one, or where it is installed or built; else as the path has it. */
 static const char *find_program(const char *program, struct mu_arena *arena)
 {
-	static const char *const places[] = {"", "../../sbin/", "../sbin/", "../../exec/"};
+	static const char *const places[] = {"", "../../sbin/", "../sbin/", "../../exec/", "../../cli/web/"};
 	char self[PATH_ROOM] = "";
 
 	if (readlink("/proc/self/exe", self, sizeof self - 1) > 0 && strrchr(self, '/'))
@@ -167,7 +171,7 @@ static int stop(const char *dir)
 {
 	struct mu_err err = {0};
 
-	if (end_one(dir, "nodes", &err) || end_one(dir, "controller", &err))
+	if (end_one(dir, "web", &err) || end_one(dir, "nodes", &err) || end_one(dir, "controller", &err))
 		return die(&err);
 	progress_pause();
 	printf("the fork in %s has stopped; remove the directory, or start it again: muster fork start %s\n",
@@ -222,6 +226,9 @@ static int start(const char *dir, struct mu_arena *arena, struct mu_err *err)
 	code = wait_leader(dir, ctl_here_socket(conf, FORK_CONTROLLER, arena), pid, err);
 	if (!code)
 		code = launch(dir, "nodes", nodes, &pid, err);
+	char *web[FORK_WEB_WORDS];
+	if (!code && fork_web_command(dir, find_program("muster-web", arena), arena, web))
+		code = launch(dir, "web", web, &pid, err);
 	if (code)
 		(void)end_one(dir, "controller", &(struct mu_err){0});
 	return code;
@@ -319,22 +326,51 @@ static int write_env(struct fork_plan *f, struct mu_err *err)
 	return fclose(out) ? mu_fail(err, MU_EIO, "%s cannot be written", path) : 0;
 }
 
-static int make(const char *dir, const char *at, const char *from, const char *file, struct mu_err *err)
+static int copy_cluster(struct fork_plan *f, const char *at, const char *from, const char *file, struct mu_err *err)
+{
+	int code = from ? 0 : ask_backup(f->dir, file, &f->arena, &from, err);
+
+	if (!code)
+		code = view_open(mu_arena_printf(&f->arena, "%s/view", from), true, &f->from, err);
+	if (!code)
+		code = position(f->from, at, &f->pos, err);
+	if (!code)
+		code = draw_keys(f, err);
+	return code ? code : fork_make(f, err);
+}
+
+static int make_empty(struct fork_plan *f, const char *at, const char *file, struct mu_err *err)
+{
+	struct sch_sim *sim = NULL;
+	Mu__Config *conf = NULL;
+	int64_t usec = 0;
+	int fd;
+	uint32_t web_port = free_port(&fd);
+	int code = at && *at == '@' ? mu_fail(err, MU_EINVAL, "with --empty, --at takes a date")
+				    : whatif_moment(NULL, at ? at : "now", &usec, err);
+
+	code = code ? code : ctl_load_conf(file, &f->arena, &conf, err);
+	code = code ? code : sch_sim_new(conf, usec, &sim, err);
+	code = code ? code : draw_keys(f, err);
+	close(fd);
+	if (!code) {
+		f->empty = sch_sim_state(sim);
+		f->pos = sch_pos(f->empty);
+		code = fork_make(f, err);
+	}
+	sch_sim_free(sim);
+	return code ? code : fork_web_prepare(f, web_port, err);
+}
+
+static int make(const char *dir, const char *at, const char *from, const char *empty, const char *file,
+		struct mu_err *err)
 {
 	struct fork_plan f = {.dir = dir};
 	int code = make_dirs(dir, err);
 	bool made = !code;
 
-	if (!code && !from)
-		code = ask_backup(dir, file, &f.arena, &from, err);
 	if (!code)
-		code = view_open(mu_arena_printf(&f.arena, "%s/view", from), true, &f.from, err);
-	if (!code)
-		code = position(f.from, at, &f.pos, err);
-	if (!code)
-		code = draw_keys(&f, err);
-	if (!code)
-		code = fork_make(&f, err);
+		code = empty ? make_empty(&f, at, empty, err) : copy_cluster(&f, at, from, file, err);
 	if (!code)
 		code = write_env(&f, err);
 	view_close(f.from);
@@ -361,18 +397,18 @@ static int make(const char *dir, const char *at, const char *from, const char *f
 
 int fork_main(int argc, char **argv)
 {
-	const char *at = NULL, *from = NULL, *file = NULL, *dir = NULL;
-	const struct ctl_word words[] = {{"at", .text = &at}, {"from", .text = &from}};
+	const char *at = NULL, *from = NULL, *empty = NULL, *file = NULL, *dir = NULL;
+	const struct ctl_word words[] = {{"at", .text = &at}, {"from", .text = &from}, {"empty", .text = &empty}};
 	bool again = argc > 1 && !strcmp(argv[1], "start"), ends = argc > 1 && !strcmp(argv[1], "stop");
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
 	char whole[PATH_MAX], here[PATH_MAX] = "";
 
-	ctl_words("fork", USAGE, words, again || ends ? 0 : 2, &file, &dir, argc - (again || ends),
+	ctl_words("fork", USAGE, words, again || ends ? 0 : 3, &file, &dir, argc - (again || ends),
 		  argv + (again || ends));
 	if (!dir && at)
 		dir = "muster-fork";
-	if (!dir) {
+	if (!dir || (from && empty)) {
 		fputs(USAGE, stderr);
 		return 1;
 	}
@@ -383,7 +419,7 @@ int fork_main(int argc, char **argv)
 		whole[len - 1] = 0;
 	if (ends)
 		return stop(whole);
-	int code = again ? start(whole, &arena, &err) : make(whole, at, from, file, &err);
+	int code = again ? start(whole, &arena, &err) : make(whole, at, from, empty, file, &err);
 	mu_arena_free(&arena);
 	return code ? die(&err) : 0;
 }

@@ -110,6 +110,10 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 			return mu_arena_printf(arena, "%s/%s", f->dir, below[i][1]);
 	if (!strcasecmp(key, "ClusterName"))
 		return f->name;
+	if (f->empty && !strcasecmp(key, "AuthAltTypes")) /* for the web page */
+		return "auth/jwt";
+	if (f->empty && !strcasecmp(key, "AuthAltParameters"))
+		return "(null)";
 	return strcasecmp(key, "SlurmUser") ? value
 	       : geteuid()		    ? mu_arena_printf(arena, "%u", geteuid())
 					    : "root";
@@ -379,7 +383,7 @@ static int take_history(struct rows *r, struct view *to, FILE *runs)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf cursor = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf page = {0};
-	bool more = true;
+	bool more = !r->f->empty;
 	int code = 0;
 
 	while (!code && more) {
@@ -408,7 +412,7 @@ static int begin(struct fork_plan *f, const struct sch_state *st, struct view *t
 	int64_t usec;
 	bool known;
 	char address[64];
-	int code = view_mark(f->from, f->pos, &p.chain, &digest, &known, &usec, err);
+	int code = f->empty ? 0 : view_mark(f->from, f->pos, &p.chain, &digest, &known, &usec, err);
 
 	sch_digest(st, &p.digest);
 	cut.has_pos = cut.has_time_usec = cut.has_chain = cut.has_digest = cut.has_conf_pos =
@@ -479,16 +483,17 @@ int fork_make(struct fork_plan *f, struct mu_err *err)
 {
 	struct rows r = {.f = f, .err = err};
 	struct sch_state *was = NULL;
-	int code = view_state_at(f->from, f->pos, &was, err);
+	int code = f->empty ? 0 : view_state_at(f->from, f->pos, &was, err);
+	const struct sch_state *st = f->empty ? f->empty : was;
 
-	if (!code && !sch_founded(was))
+	if (!code && !sch_founded(st))
 		code = mu_fail(err, MU_ENOENT, "the cluster was not yet bootstrapped at position %llu",
 			       (unsigned long long)f->pos);
 	if (!code) {
-		(void)snprintf(f->name, sizeof f->name, "%.34s-fork", sch_cluster(was)->name);
-		f->shift_usec = clock_wall_usec() - sch_now_usec(was);
+		(void)snprintf(f->name, sizeof f->name, f->empty ? "%s" : "%.34s-fork", sch_cluster(st)->name);
+		f->shift_usec = f->empty ? 0 : clock_wall_usec() - sch_now_usec(st);
 		r.st = sch_state_new();
-		code = make_rows(f, was, &r);
+		code = make_rows(f, st, &r);
 	}
 	if (!code)
 		code = make_view(f, &r);

@@ -27,6 +27,7 @@ struct whatif_rules {
 	uint64_t skip_pos; /* an event that did not happen; 0: none */
 	uint32_t skip_n;
 	const char *alive; /* a node that never falls silent */
+	bool with_imported; /* a period with imported jobs is simulated: see whatif_imported.h */
 };
 struct whatif_run {
 	struct whatif_rules rules;
@@ -43,6 +44,10 @@ struct whatif_run {
 	uint64_t from, to; /* first position; last of the period */
 	int64_t from_usec, to_usec;
 	struct mu_err why;
+	struct {
+		bool is_set;
+		uint32_t never_started, adapted; /* jobs: see imported_workload.h and imported_cluster.h */
+	} imported;
 };
 
 /* A time as people write it, or @POS, to microseconds of V's history. 0, MU_ESYNTAX, MU_ENOENT. */

@@ -12,7 +12,8 @@ static const char USAGE[] =
     "Usage: muster whatif [DIR] --from TIME [--to TIME] [OPTIONS...]\n"
     "Replay a recorded period with a changed configuration, and compare wait times\n"
     "and utilization with the actual ones. With no changes, the recorded history is\n"
-    "reproduced exactly.\n"
+    "reproduced exactly. A period with imported jobs is simulated from the job records\n"
+    "and compared with what Slurm did.\n"
     "DIR is a controller's StateSaveLocation or a copy (default: this host's).\n"
     "  --from TIME              start: \"yesterday 15:00\", -3days, 2026-10-01, @POS\n"
     "  --to TIME                end of the reported submissions (default: now)\n"
@@ -93,7 +94,7 @@ static int tell(const struct args *a, struct view *v, int64_t from, int64_t to)
 
 int whatif_main(int argc, char **argv)
 {
-	struct args a = {.to = "now"};
+	struct args a = {.to = "now", .rules.with_imported = true};
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
 	struct view *v = NULL;

@@ -294,6 +294,18 @@ static void assumptions(const struct whatif_run *r, const struct sch_whatif_figu
 	(void)r;
 }
 
+static void imported_assumptions(const struct whatif_run *r, const struct sch_whatif_figures *f, FILE *out)
+{
+	fprintf(out,
+		"\nkept: each job's eligible time, run time, time limit and size, and the usage before the period\n"
+		"assumed: today's nodes, all up, with today's accounts and QOS and no reservations\n"
+		"      %u jobs that never started are left out\n"
+		"      %u jobs had a partition, QOS or association that no longer exists, and get the defaults\n",
+		r->imported.never_started, r->imported.adapted);
+	if (f->refused)
+		fprintf(out, "      %u jobs are rejected, the first with: %s\n", f->refused, r->why.text);
+}
+
 void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FILE *out)
 {
 	const struct sch_whatif_figures *f = sch_whatif_figures(r->w);
@@ -304,7 +316,12 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	fprintf(out, "changed:%s\n", (char *)changes.data);
 	sch_digest(sch_whatif_real(r->w), &real);
 	sch_digest(sch_whatif_other(r->w), &other);
-	if (memcmp(&real, &other, sizeof real) == 0)
+	if (r->imported.is_set)
+		fprintf(out,
+			"imported history: real is what Slurm did, what-if is Muster's scheduler; %u jobs start at the "
+			"same time, %u sooner, %u later\n",
+			g->same, g->sooner, g->later);
+	else if (memcmp(&real, &other, sizeof real) == 0)
 		fprintf(out,
 			"the same history: %llu slices replayed, %llu equal, %llu starts; the cluster state "
 			"at position %llu has the recorded digest\n",
@@ -329,7 +346,7 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 		fprintf(out, "\nThe waits are not comparable: %llu jobs have not started in reality, and the what-if goes on into the future\n"
 			     "to start them. Choose a --to before they were submitted.\n",
 			(unsigned long long)g->all.real.waiting);
-	assumptions(r, f, out);
+	(r->imported.is_set ? imported_assumptions : assumptions)(r, f, out);
 }
 
 /* ---- JSON ---- */
@@ -439,6 +456,7 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 	words(&j, "add_nodes", r->rules.add, r->rules.add_count);
 	words(&j, "drop_reservation", r->rules.drop, r->rules.drop_count);
 	json_text(&j, "conf", r->rules.conf);
+	json_bool(&j, "imported", r->imported.is_set);
 	json_unsigned(&j, "slices", f->slices);
 	json_unsigned(&j, "equal", f->equal);
 	json_unsigned(&j, "own_slices", f->own);

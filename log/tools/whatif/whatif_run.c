@@ -10,6 +10,7 @@
 #include "log/client/progress.h"
 #include "log/shared/analysis_child.h"
 #include "log/shared/setup.h"
+#include "log/tools/whatif/whatif_imported.h"
 #include "proto/config/conf_fold.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
@@ -386,6 +387,10 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 		   : analysis_is_child() ? analysis_child_config(&ret->arena, &conf, err)
 					 : ctl_load_conf(rules->conf, &ret->arena, &conf, err);
 	ret->conf = conf;
+	if (!code && rules->with_imported)
+		code = whatif_imported(ret, err);
+	if (ret->imported.is_set)
+		return code;
 	if (!code)
 		code = bounds(v, ret, err);
 	if (!code)

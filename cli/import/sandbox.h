@@ -1,0 +1,21 @@
+/* The trial cluster of muster import slurm --into: a sandbox as muster fork makes it, from a configuration alone. */
+#ifndef CLI_IMPORT_SANDBOX_H
+#define CLI_IMPORT_SANDBOX_H
+
+#include "cli/client/cli.h"
+
+struct sandbox {
+	const char *dir; /* absolute */
+	bool is_new;
+};
+
+/* Creates the sandbox DIR from the file CONF with a history that begins at SINCE_USEC, or starts the one that an earlier
+ * import created. Points this process at it, so C must not have read a configuration yet. */
+int sandbox_open(struct cli *c, const char *dir, const char *conf, int64_t since_usec, struct sandbox *ret,
+		 struct mu_err *err);
+/* Stops and removes a sandbox that is new. */
+void sandbox_discard(struct cli *c, const struct sandbox *s);
+/* Prints how to use it, for a history from FIRST_USEC to LAST_USEC. */
+void sandbox_describe(struct cli *c, const struct sandbox *s, int64_t first_usec, int64_t last_usec);
+
+#endif

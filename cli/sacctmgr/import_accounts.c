@@ -1,0 +1,106 @@
+/* See import_accounts.h. */
+#include "cli/sacctmgr/import_accounts.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "cli/client/conf.h"
+#include "cli/client/message.h"
+#include "cli/sacctmgr/change.h"
+#include "cli/sacctmgr/sacctmgr.h"
+#include "proto/base/text_file.h"
+
+enum { TABLE_BYTES_MAX = 16 << 20 };
+
+static size_t count_bars(const char *line)
+{
+	size_t count = 0;
+
+	for (; *line; line++)
+		count += *line == '|';
+	return count;
+}
+
+/* Appends the dump's line for one row of the table. */
+static void convert_row(struct cli *c, const char *header, char *row, struct mu_buf *out)
+{
+	char *names = mu_arena_strdup(&c->arena, header);
+
+	(void)strsep(&names, "|");
+	mu_buf_printf(out, "QOS - '%s'", strsep(&row, "|"));
+	while (row) {
+		const char *name = strsep(&names, "|"), *value = strsep(&row, "|");
+
+		if (value[strspn(value, " \t")] && strcasecmp(name, "ID") != 0)
+			mu_buf_printf(out, ":%s='%s'", name, value);
+	}
+}
+
+/* The table as QOS lines of a dump, with the same line numbers. */
+static int convert_table(struct cli *c, const char *path, struct mu_buf *out, struct mu_err *err)
+{
+	const char *header = NULL;
+	char *rest = NULL;
+	size_t len = 0;
+	int rc = cli_read_file(path, TABLE_BYTES_MAX, &c->arena, &rest, &len, err);
+
+	rc = rc ? rc : mu_text_clean(path, rest, len, &c->arena, &rest, err);
+	for (unsigned number = 1; !rc && rest; number++) {
+		char *line = strsep(&rest, "\n");
+
+		line += strspn(line, " \t");
+		if (*line && !header && strncasecmp(line, "Name|", strlen("Name|")) != 0)
+			rc = mu_fail(err, MU_ESYNTAX,
+				     "%s:%u: expected the header line of sacctmgr -P show qos", path, number);
+		else if (*line && !header)
+			header = line;
+		else if (*line && count_bars(line) != count_bars(header))
+			rc = mu_fail(err, MU_ESYNTAX, "%s:%u: found %zu fields instead of %zu", path, number,
+				     count_bars(line) + 1, count_bars(header) + 1);
+		else if (*line)
+			convert_row(c, header, line, out);
+		mu_buf_str(out, "\n");
+	}
+	return rc || header ? rc : mu_fail(err, MU_ESYNTAX, "%s is empty; did sacctmgr fail?", path);
+}
+
+static void print_summary(const struct mgr *m, bool check_only)
+{
+	size_t accounts = 0, users = 0, qos = 0;
+
+	for (size_t i = 0; i < m->changes; i++) {
+		const Mu__AccountsChange *change = m->change[i];
+
+		accounts += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT && change->account->create;
+		users += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create;
+		qos += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS && change->qos->create;
+	}
+	printf("Accounts: %zu accounts, %zu users and %zu QOS %s\n", accounts, users, qos,
+	       check_only ? "are new" : "added");
+}
+
+int mgr_import_accounts(struct cli *c, const char *dump, const char *qos_table, bool check_only,
+			struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf qos_lines = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf undefined = {0};
+	struct mgr *m = mu_arena_alloc(&c->arena, sizeof *m);
+	struct cli_args none = {0};
+	int rc = qos_table ? convert_table(c, qos_table, &qos_lines, err) : 0;
+
+	m->cli = c;
+	m->args = &none;
+	m->line = "muster import slurm";
+	rc = rc ? rc : mgr_load(m, err);
+	rc = rc ? rc : mgr_read_import(m, dump, qos_table, (const char *)qos_lines.data, &undefined, err);
+	rc = rc ? rc : mgr_send(m, check_only, err);
+	if (!rc)
+		print_summary(m, check_only);
+	if (!rc && undefined.len)
+		cli_say(
+		    c,
+		    "warning: %s does not define the QOS %s, so they have no limits or priority; add --qos",
+		    dump, (char *)undefined.data);
+	mgr_done(m);
+	return rc;
+}

@@ -1,0 +1,136 @@
+/* See whatif_imported.h. */
+#include "log/tools/whatif/whatif_imported.h"
+
+#include "log/client/progress.h"
+#include "log/tools/whatif/imported_cluster.h"
+#include "proto/schema/pb.h"
+#include "query/read/rows.h"
+
+static int has_imports(struct view *v, bool *ret, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__Query query = MU__QUERY__INIT;
+	Mu__Rows rows = MU__ROWS__INIT;
+	const Mu__ClusterRow *cluster = NULL;
+
+	SCH_SET(&query, what, MU__WHAT__WHAT_CLUSTER);
+	int code = view_pos(v) ? query_rows(v, &query, &(struct query_caller){.operator= true}, &arena, &rows, err) : 0;
+	if (!code && rows.n_row)
+		cluster = (Mu__ClusterRow *)mu_pb_unpack(&mu__cluster_row__descriptor, rows.row[0].data,
+							 rows.row[0].len, &arena);
+	*ret = cluster && cluster->imports;
+	return code;
+}
+
+struct counter {
+	uint64_t ended, jobs;
+};
+
+static int show_progress(void *arg, enum sch_sim_what what, uint32_t job, const Mu__Start *start,
+			 const uint8_t *event, size_t len)
+{
+	struct counter *c = arg;
+
+	if (what == SCH_SIM_ENDED)
+		progress_set(++c->ended, c->jobs);
+	return 0;
+}
+
+static uint64_t cpu_usec(const struct whatif_run *r, const struct sch_whatif_life *l, uint32_t cpus)
+{
+	int64_t from = l->last_usec > r->from_usec ? l->last_usec : r->from_usec;
+	int64_t to = l->end_usec && l->end_usec < r->to_usec ? l->end_usec : r->to_usec;
+
+	return l->starts && to > from ? (uint64_t)(to - from) * cpus : 0;
+}
+
+/* A period usually ends now, which may be long after the export. Utilization is of the time that has jobs. */
+static void narrow_period(struct whatif_run *r, const struct imported_workload *w)
+{
+	int64_t last_usec = 0;
+
+	for (uint32_t i = 0; i < w->count; i++)
+		last_usec =
+		    w->recorded[i].real.end_usec > last_usec ? w->recorded[i].real.end_usec : last_usec;
+	if (w->job[0].submit_usec < r->to_usec)
+		r->from_usec = w->job[0].submit_usec;
+	if (last_usec > r->from_usec && last_usec < r->to_usec)
+		r->to_usec = last_usec;
+}
+
+static void report(struct whatif_run *r, struct imported_workload *w, uint64_t real_cpus, uint64_t other_cpus)
+{
+	struct sch_whatif_figures f = {0};
+	int64_t first_submit_usec = r->from_usec;
+	uint32_t count = 0;
+
+	narrow_period(r, w);
+	f.real.cpu_usec = real_cpus * (uint64_t)(r->to_usec - r->from_usec);
+	f.other.cpu_usec = other_cpus * (uint64_t)(r->to_usec - r->from_usec);
+	for (uint32_t i = 0; i < w->count; i++) {
+		const struct sch_sim_job *simulated = &w->job[i];
+		struct sch_whatif_job j = w->recorded[i];
+
+		j.refused = simulated->code != 0;
+		j.other = (struct sch_whatif_life){.start_usec = simulated->start_usec,
+						   .last_usec = simulated->start_usec,
+						   .end_usec = simulated->end_usec,
+						   .ready_usec = j.real.ready_usec,
+						   .starts = simulated->start_usec != 0,
+						   .state = simulated->state};
+		f.real.busy_cpu_usec += cpu_usec(r, &j.real, j.cpus);
+		f.other.busy_cpu_usec += cpu_usec(r, &j.other, j.cpus);
+		if (j.submit_usec < first_submit_usec)
+			continue;
+		f.real.starts++;
+		f.other.starts += j.other.starts;
+		f.refused += j.refused;
+		w->recorded[count++] = j;
+	}
+	sch_whatif_adopt(r->w, w->recorded, count, &f);
+}
+
+static int simulate(struct whatif_run *r, const struct sch_state *present, struct imported_workload *w,
+		    struct mu_err *err)
+{
+	struct counter counter = {.jobs = w->count};
+	struct sch_sim_watch watch = {.arg = &counter, .tell = show_progress};
+	struct sch_sim_figures figures = {0};
+	struct sch_sim *sim = NULL;
+	struct sch_counts counts;
+	int code = imported_cluster_new(r->view, present, &r->change, r->from_usec, w, &sim,
+					&r->imported.adapted, err);
+
+	code = code ? code : sch_sim_run(sim, w->job, w->count, 0, &watch, &figures, err);
+	sch_sim_free(sim);
+	if (code)
+		return code;
+	r->why = *err; /* the first refusal, if any */
+	*err = (struct mu_err){0};
+	sch_counts(present, &counts);
+	report(r, w, counts.cpus_total, figures.cpus);
+	return 0;
+}
+
+int whatif_imported(struct whatif_run *r, struct mu_err *err)
+{
+	MU_CLEANUP(imported_workload_done) struct imported_workload w = {0};
+	struct sch_state *present = NULL;
+	bool any = false;
+	int code = has_imports(r->view, &any, err);
+
+	if (!code && any)
+		code = imported_workload_read(r->view, r->from_usec, r->to_usec, &w, err);
+	if (code || !w.imported || !w.count)
+		return code;
+	if (r->rules.drop_count)
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "--drop-reservation: the period has imported jobs, and reservations are not imported");
+	r->imported.is_set = true;
+	r->imported.never_started = w.never_started;
+	code = view_load_state(r->view, &present, err);
+	code = code ? code : simulate(r, present, &w, err);
+	sch_state_free(present);
+	return code;
+}
