@@ -192,7 +192,8 @@ def check_calls(top, build):
         new = [path for path in cycle if os.path.basename(path)[:-2] not in CYCLES.get(os.path.dirname(path), "").split()]
         if new:
             yield "new in a call cycle: %s (the cycle: %s)" % (" ".join(new), " ".join(cycle))
-    for path in sorted(set(objects) - defined["main"] - reachable(graph, defined["main"])):
+    entries = defined["main"] | defined["pam_sm_acct_mgmt"]
+    for path in sorted(set(objects) - entries - reachable(graph, entries)):
         yield "%s is used by no program" % path
 
 
