@@ -15,6 +15,7 @@
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/query.h"
+#include "cli/doctor/submit_filter.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -52,6 +53,7 @@ static void check_local_host(struct doctor *d)
 	doctor_check_keys(d);
 	doctor_check_directories(d);
 	doctor_check_programs(d);
+	doctor_check_submit_filter(d);
 	doctor_check_node_hardware(d);
 	doctor_check_logins(d);
 	doctor_check_daemons(d);
