@@ -11,6 +11,7 @@
 #include "proto/schema/orders.pb-c.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "cli/history/filter_changes.h"
 
 enum { PRINTED_CHANGES_MAX = 12, PRINTED_SETTINGS_MAX = 40 };
 
@@ -113,6 +114,16 @@ static void add_signal(struct builder *b, const Mu__JobSignal *m)
 	add_targets(b, m->signal ? "signal" : "cancel", TARGETS(m), &s);
 }
 
+static void add_filter_changes(struct settings *s, const Mu__Filtered *filtered, uint32_t component)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	for (size_t i = 0; filtered && i < filtered->n_change; i++)
+		if (filtered->change[i]->component == component)
+			mu_buf_printf(&text, "%s%s", text.len ? "; " : "", filter_change_text(filtered->change[i], s->arena));
+	settings_add(s, "SubmitFilter", (char *)text.data);
+}
+
 static void add_submission(struct builder *b, const Mu__Submitted *m)
 {
 	for (uint32_t k = 0; k <= m->n_component; k++) {
@@ -121,7 +132,9 @@ static void add_submission(struct builder *b, const Mu__Submitted *m)
 		struct settings *s =
 		    id ? add_job(b, "submit", id + k, NULL, false) : &add(b, "submit", "job", "")->settings;
 
-		settings_add_message(s, spec, "batch umask submit_host submit_sid hint");
+		settings_add_message(s, spec, spec && spec->batch ? "batch umask submit_host submit_sid hint"
+								  : "batch umask submit_host submit_sid hint argv");
+		add_filter_changes(s, m->filtered, k);
 	}
 }
 
@@ -129,7 +142,8 @@ static void add_update(struct builder *b, const Mu__JobUpdate *m)
 {
 	struct settings *s = add_job(b, "update", m->job, m->tasks, false);
 
-	settings_add_message(s, m, "job tasks clear resolved");
+	settings_add_message(s, m, "job tasks clear resolved filtered");
+	add_filter_changes(s, m->filtered, 0);
 	add_cleared(s, &mu__job_spec__descriptor, m->clear, m->n_clear);
 }
 
