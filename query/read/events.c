@@ -183,6 +183,25 @@ static bool keep_submission(struct reader *r, Mu__EventRow *row)
 	return (row->submitted && keep_job(r, row->submitted)) || own;
 }
 
+static bool keep_cron_table(struct reader *r, Mu__EventRow *row)
+{
+	Mu__CronTableSet *set = row->event->cron_table_set;
+
+	if (!set->owner || !(r->a->caller->operator|| set->owner->uid == r->a->caller->uid))
+		return false;
+	set->owner->n_groups = set->owner->n_group_name = 0;
+	for (size_t i = 0; i < set->n_entry; i++) {
+		uint32_t id = row->code ? 0 : submitted_job(r, row->pos, set->owner->uid);
+
+		if (set->entry[i]->job)
+			set->entry[i]->job->has_job_key = 0;
+		if (id && keep_job(r, id) && !i)
+			row->submitted = id;
+	}
+	row->has_submitted = row->submitted != 0;
+	return true;
+}
+
 static bool keep_event(struct reader *r, Mu__EventRow *row)
 {
 	Mu__Event *e = row->event;
@@ -193,6 +212,11 @@ static bool keep_event(struct reader *r, Mu__EventRow *row)
 	switch (e->kind_case) {
 	case MU__EVENT__KIND_SUBMITTED:
 		return keep_submission(r, row);
+	case MU__EVENT__KIND_CRON_TABLE_SET:
+		return keep_cron_table(r, row);
+	case MU__EVENT__KIND_TRIGGER_SET:
+	case MU__EVENT__KIND_TRIGGER_CLEAR:
+		return all || e->author->uid == r->a->caller->uid;
 	case MU__EVENT__KIND_DECIDED:
 		return keep_decisions(r, e->decided);
 	case MU__EVENT__KIND_JOB_SIGNAL:

@@ -12,6 +12,7 @@
 #include "query/read/moment.h"
 #include "query/read/plan.h"
 #include "query/read/private.h"
+#include "query/read/recurring.h"
 #include "query/read/redact.h"
 #include "query/read/shares.h"
 #include "query/read/usage.h"
@@ -364,6 +365,10 @@ static int answer_what(struct answer *a)
 		return answer_usage(a);
 	case MU__WHAT__WHAT_WHY:
 		return answer_why(a);
+	case MU__WHAT__WHAT_CRONTAB:
+		return answer_crontab(a);
+	case MU__WHAT__WHAT_TRIGGERS:
+		return answer_triggers(a);
 	case MU__WHAT__WHAT_RESERVATIONS:
 		return answer_reservations(a);
 	case MU__WHAT__WHAT_SHARES:
