@@ -145,6 +145,7 @@ static void as_flags(const struct member *m)
 	    {"EXACT_TASK_COUNT_REQUESTED", spec->has_ntasks},
 	    {"EXACT_CPU_COUNT_REQUESTED", spec->has_cpus_per_task},
 	    {"EXACT_MEMORY_REQUESTED", spec->has_mem_node_mib || spec->has_mem_cpu_mib},
+	    {"CRON_JOB", spec->cron != NULL},
 	    {"HETEROGENEOUS_JOB", job->het_job != 0},
 	    {"DEPENDENT", job->state == JOB_PENDING && job->reason == REASON_Dependency},
 	    {"USING_DEFAULT_ACCOUNT", !spec->account},
