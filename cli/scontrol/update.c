@@ -251,6 +251,7 @@ static const char *partition_key(const char *word)
 	static const char *const keys[] = {
 	    "AllocNodes", "AllowAccounts", "AllowGroups", "AllowQos", "Alternate", "Default", "DefaultTime",
 	    "DefMemPerCPU", "DefMemPerNode", "DenyAccounts", "DenyQos", "DisableRootJobs", "ExclusiveUser",
+	    "ExclusiveTopo",
 	    "GraceTime", "Hidden", "JobDefaults", "MaxCPUsPerNode", "MaxMemPerCPU", "MaxMemPerNode", "MaxNodes",
 	    "MaxTime", "MinNodes", "Nodes", "OverSubscribe", "OverTimeLimit", "PreemptMode", "Priority",
 	    "PriorityJobFactor", "PriorityTier", "ReqResv", "RootOnly", "State", "TRESBillingWeights"};

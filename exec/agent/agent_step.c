@@ -493,7 +493,7 @@ static void sum_gres(Mu__StepOrder *o, const struct agent_placing *p)
 				k++;
 			if (k == o->n_gres) {
 				o->gres[o->n_gres++] = mu_arena_dup(p->arena, got, sizeof *got);
-				o->gres[k]->count = o->gres[k]->n_index = 0;
+				o->gres[k]->count = o->gres[k]->n_index = o->gres[k]->n_share = 0;
 			}
 			add_gres(o->gres[k], p, p->part[i]->node, got);
 		}

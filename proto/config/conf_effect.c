@@ -23,7 +23,6 @@ static const struct {
     {"CliFilterPlugins", NULL, "the site's filters do not run, so their defaults and checks are lost"},
     {"CpuBind", NULL, "tasks get the cluster's default binding"},
     {"CpuFreqDef,GpuFreqDef", NULL, "clock frequencies are left as they are"},
-    {"ExclusiveTopo", NULL, "jobs share switches and blocks"},
     {"FairShareDampeningFactor", NULL, "fair share always uses the Fair Tree algorithm"},
     {"FederationParameters", NULL, "there are no federations"},
     {"JobAcctGatherParams", "OverMemoryKill", "only ConstrainRAMSpace stops a job that exceeds its memory"},
@@ -99,7 +98,8 @@ static const struct {
      "count"},
     {"SelectTypeParameters",
      "CR_CPU,CR_CPU_MEMORY,CR_CORE,CR_CORE_MEMORY,CR_SOCKET,CR_SOCKET_MEMORY,CR_MEMORY,CR_LLN,"
-     "CR_ONE_TASK_PER_CORE,CR_CORE_DEFAULT_DIST_BLOCK,CR_PACK_NODES,ENFORCE_BINDING_GRES"},
+     "CR_ONE_TASK_PER_CORE,CR_CORE_DEFAULT_DIST_BLOCK,CR_PACK_NODES,ENFORCE_BINDING_GRES,LL_SHARED_GRES,"
+     "MULTIPLE_SHARING_GRES_PJ,ONE_TASK_PER_SHARING_GRES"},
     {"SlurmctldParameters", "enable_configless,preempt_send_user_signal"},
     {"SlurmdParameters", "config_overrides"},
     {"TaskPluginParam", "none,sockets,cores,threads,verbose,autobind,OOMKillStep"},

@@ -7,6 +7,7 @@
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/conf_shares.h"
 
 static void print_extra(Mu__KeyValue *const *extra, size_t count, struct mu_buf *out)
 {
@@ -74,6 +75,8 @@ static void print_devices(const Mu__NodeConf *node, struct mu_buf *out)
 		mu_buf_printf(out, "NodeName=%s AutoDetect=%s\n", node->name, node->gpu_detect);
 	for (size_t i = 0; i < node->n_gres; i++) {
 		const Mu__GresConf *g = node->gres[i];
+		if (g->n_gpu_shares)
+			conf__print_shares(node, g, out);
 		if (!g->n_file && !g->cores && (!g->has_env || (node->gpu_detect && !(g->env & MU_GPU_ENV_UUID))))
 			continue; /* The count in the main file says all. */
 		mu_buf_printf(out, "NodeName=%s Name=%s", node->name, g->name);
@@ -171,4 +174,7 @@ void mu_conf_print(const Mu__Config *config, struct mu_buf *main, struct mu_buf 
 		print_partition(config->partition[i], main);
 	for (size_t i = 0; i < config->n_topology; i++)
 		print_switch(config->topology[i], main);
+	for (size_t i = 0; i < config->n_block_size; i++)
+		mu_buf_printf(main, "%s%u%s", i ? "," : "BlockSizes=", config->block_size[i],
+			      i + 1 == config->n_block_size ? "\n" : "");
 }

@@ -4,6 +4,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/conf_shares.h"
 #include "proto/schema/pb.h"
 
 struct written {
@@ -46,16 +47,31 @@ static Mu__Config *in_text(const Mu__Config *config, struct mu_arena *arena)
 	return ret;
 }
 
+/* A configuration that an older program read has shares that are not divided among the GPUs yet. */
+static Mu__NodeConf *without_shares(const Mu__NodeConf *node, struct mu_arena *arena)
+{
+	Mu__NodeConf *ret = mu_arena_dup(arena, node, sizeof *node);
+
+	ret->gres = mu_arena_alloc(arena, (node->n_gres + 1) * sizeof(void *));
+	ret->n_gres = 0;
+	for (size_t i = 0; i < node->n_gres; i++)
+		if (!mu_gres_is_share(node->gres[i]->name))
+			ret->gres[ret->n_gres++] = node->gres[i];
+	return ret;
+}
+
 /* The lines of a configuration as bytes; its keys are compared by name. */
 static void pack_lines(const Mu__Config *config, struct mu_buf *out)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Config lines = MU__CONFIG__INIT;
 
 	lines.cluster_name = config->cluster_name;
 	lines.controller = config->controller;
 	lines.n_controller = config->n_controller;
-	lines.node = config->node;
-	lines.n_node = config->n_node;
+	lines.node = mu_arena_alloc(&arena, (config->n_node + 1) * sizeof(void *));
+	for (; lines.n_node < config->n_node; lines.n_node++)
+		lines.node[lines.n_node] = without_shares(config->node[lines.n_node], &arena);
 	lines.partition = config->partition;
 	lines.n_partition = config->n_partition;
 	lines.topology = config->topology;

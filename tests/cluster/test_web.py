@@ -51,10 +51,12 @@ SAME = [
      "-a 0-9%2 -o o%a -e /tmp/e -b 2033-05-18T03:33:20"),
     ({"mail_type": ["END", "TIME=90%"], "mail_user": "ann", "flags": ["KILL_INVALID_DEPENDENCY", "SPREAD_JOB"]},
      "--mail-type END,TIME_LIMIT_90 --mail-user ann --kill-on-invalid-dep=yes --spread-job"),
+    ({"shared": ["topo"]}, "--exclusive=topo"),
     ({"minimum_cpus": 3, "required_switches": 1, "wait_for_switch": 90, "user_id": USER}, "-n3 --switches 1@1:30"),
     ({"account": "", "qos": None, "x11": [], "reboot": False, "priority": {"set": False, "number": 0}, "deadline": 0}, ""),
 ]
 REFUSED = [
+    ({"segment_size": 1}, 422, "--segment needs TopologyPlugin=topology/block"),
     ({"partition": "nosuch"}, 422, "partition"), ({"tasks": "many"}, 400, "many"),
     ({"tasks": [1]}, 400, "Invalid tasks: [1]; expected an integer"),
     ({"hold": "yes"}, 400, "true or false"), ({"burst_buffer": "x"}, 400, "burst_buffer is not supported"),

@@ -599,8 +599,8 @@ Test(conf, mig_and_shards)
 				   "NodeName=n3 Gres=gpu:2\n";
 	static const char gres[] = "NodeName=n1 Name=gpu Type=1g.5gb MultipleFiles=/dev/g0,/dev/cap[12-13]\n"
 				   "NodeName=n1 Name=gpu Type=1g.5gb MultipleFiles=/dev/g0,/dev/cap[21-22]\n"
-				   "NodeName=n1 Name=shard Count=8 File=/dev/g0\n"
-				   "NodeName=n1 Name=shard Count=16 File=/dev/g[1-2]\n"
+				   "NodeName=n1 Name=shard Count=8 File=/dev/cap12\n"
+				   "NodeName=n1 Name=shard Count=16 File=/dev/cap21\n"
 				   "NodeName=n2 AutoDetect=nvml Flags=env_uuid\nNodeName=n3 AutoDetect=nvml\n";
 	struct world w = {.name = {"gres.conf"}, .text = {gres}};
 	struct mu_arena arena = {0};
@@ -611,7 +611,7 @@ Test(conf, mig_and_shards)
 	cr_assert(c->node[0]->n_gres == 3 && g[0]->count == 1 && g[1]->count == 1 && g[2]->count == 24 &&
 		  g[2]->n_file == 0);
 	cr_assert_str_eq(g[1]->file[0], "/dev/g0,/dev/cap21,/dev/cap22");
-	cr_assert_eq(count_of(w.notes, "shard and mps are only counted"), 1, "%s", w.notes);
+	cr_assert(g[2]->n_gpu_shares == 2 && g[2]->gpu_shares[0] == 8 && g[2]->gpu_shares[1] == 16);
 	cr_assert_eq(c->node[1]->gres[0]->env, MU_GPU_ENV_NVIDIA | MU_GPU_ENV_UUID);
 	cr_assert_eq(c->node[2]->gres[0]->env, MU_GPU_ENV_NVIDIA);
 	print_again(text, gres);

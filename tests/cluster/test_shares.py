@@ -1,0 +1,135 @@
+"""Shards and MPS on the fake NVML's GPUs, and --segment and --exclusive=topo through the commands."""
+import json
+import os
+
+from harness import USER, check, equal, local, test, wait_until
+from test_gpus import cards, cluster, drained, shown
+from test_steps import settle
+
+SHOW = ("echo cuda=${CUDA_VISIBLE_DEVICES-none} uuid=${NVIDIA_VISIBLE_DEVICES-none} shards=${SLURM_SHARDS_ON_NODE-none} "
+        "mps=${CUDA_MPS_ACTIVE_THREAD_PERCENTAGE-none}")
+WAIT = "while [ ! -e %s ]; do sleep 0.1; done"
+
+
+def append(c, name, text):
+    with open(os.path.join(c.dir, name), "a") as f:
+        f.write(text)
+
+
+def with_shares(t, shares, gres_conf="", settings=None):
+    """One node with two GPUs, and a script `show` that prints a process's variables and the GPUs that it can open."""
+    c = cluster(t, nvml=2, nodes=1, cpus=8, start=False,
+                settings={"GresTypes": "gpu,shard,mps", "AccountingStorageTRES": "gres/gpu,gres/shard", **(settings or {})})
+    conf = local.default_conf(c.c)[0].replace("Gres=gpu:h100:2", "Gres=gpu:h100:2," + shares)
+    local.write(os.path.join(t.dir, "shares.conf"), conf)
+    local.up(c.c, os.path.join(t.dir, "shares.conf"), 120)
+    if gres_conf:
+        append(c, "gres.conf", gres_conf)
+        c.run("scontrol", "reconfigure").ok()
+    tries = "for k in 0 1; do (: <> %s/dev/nvidia$k) 2>/dev/null && printf $k; done" % local.gpu_root(c.c, "n1")
+    local.write(os.path.join(c.home, "show"), "#!/bin/sh\n%s opens=$(%s)\n" % (SHOW, tries), 0o755)
+    return c
+
+
+def started(c, name, *options, then=""):
+    """A job that shows what it has in the file NAME, waits for the file NAME.go, and runs THEN."""
+    job = c.sbatch(*options, "--mem=50", "-o", name, "--wrap", "./show; " + WAIT % (name + ".go") + "; " + (then or "true"), user=USER)
+    wait_until("the output of " + name, 60, lambda: "opens=" in c.read(name, 60))
+    return job
+
+
+def finish(c, name, job):
+    open(os.path.join(c.home, name + ".go"), "w").close()
+    equal(settle(c, job), ("COMPLETED", "0:0"), "the job " + name)
+    return c.read(name).splitlines()
+
+
+@test()
+def test_shards(t):
+    """A job opens only the GPU of its shards, also after an agent restart and a reconfiguration; a whole GPU waits for them."""
+    c = with_shares(t, "shard:8")
+    steps = "srun -n1 ./show; srun -n1 --gres=shard:1 ./show; srun -n1 --gres=none ./show; srun -n1 --gres=shard:4 true; true"
+    first = started(c, "first", "--gres=shard:2")
+    second = started(c, "second", "--gres=shard:h100:3", then=steps)
+    whole = c.sbatch("--gres=gpu:2", "--mem=50", "-o", "whole", "--wrap", "./show", user=USER)
+    wait_until("the reason of the job with whole GPUs", 60, lambda: shown(c, "job", whole)["Reason"] == "Resources")
+    why = c.run("muster", "why", whole).ok().out
+    check("devices" in why and str(first) in why, "muster why: %s", why)
+    equal(c.run("sinfo", "-h", "-O", "GresUsed:80").ok().out.strip(), "gpu:h100:0(IDX:N/A),shard:h100:5(2/4,3/4)", "GresUsed")
+    check("GRES=shard:h100:3(IDX:1)" in c.run("scontrol", "show", "job", second, "-d").ok().out, "scontrol shows another GPU")
+    c.stop("n1")
+    c.start("n1")
+    c.run("scontrol", "reconfigure").ok()
+    append(c, "gres.conf", "Name=shard Count=2 File=/dev/nvidia0\nName=shard Count=6 File=/dev/nvidia1\n")
+    c.run("scontrol", "reconfigure").refused("Node n1 has jobs")
+    lines = finish(c, "second", second)
+    equal(lines[:4], ["cuda=0 uuid=GPU-00000001 shards=3 mps=none opens=1"] * 2 +
+          ["cuda=0 uuid=GPU-00000001 shards=1 mps=none opens=1", "cuda=none uuid=none shards=none mps=none opens="], "the script and its steps")
+    check("Invalid generic resource" in lines[4], "a step with more shards than its job: %s", lines[4:])
+    equal(c.states(whole)[whole][0], "PENDING", "the job with whole GPUs beside one with shards")
+    equal(finish(c, "first", first), ["cuda=0 uuid=GPU-00000000 shards=2 mps=none opens=0"], "the first job")
+    equal(settle(c, whole), ("COMPLETED", "0:0"), "the job with whole GPUs")
+    equal(c.read("whole"), "cuda=0,1 uuid=GPU-00000000,GPU-00000001 shards=none mps=none opens=01\n", "whole GPUs")
+    tres = c.run("sacct", "-nXP", "-j", second, "-o", "AllocTRES").ok().out
+    check("gres/shard=3" in tres and "gres/gpu" not in tres, "accounting: %s", tres)
+    c.wait_idle()
+    c.run("scontrol", "reconfigure").ok()
+    six = started(c, "six", "--gres=shard:6")
+    cards(c, "n1", lambda text: text + "xid card=1 code=79\n")
+    drained(c, "n1", "gpu 1 (GPU-00000001): Xid 79")
+    wait_until("the fault in the job's output", 60, lambda: "GPU 1 (GPU-00000001) of node n1: Xid 79" in c.read("six"))
+    finish(c, "six", six)
+    c.run("sbatch", "--gres=shard:1", "--gpus=1", "--wrap", "true").refused("cannot be combined with whole GPUs")
+    c.check_history()
+
+
+@test()
+def test_shards_of_tasks(t):
+    """With shards on several GPUs, each task sees the GPU of its own."""
+    c = with_shares(t, "shard:8", settings={"SelectTypeParameters": "CR_Core_Memory,MULTIPLE_SHARING_GRES_PJ"})
+
+    def uuids(*options):
+        return sorted(c.run("srun", "--mem=50", "-l", *options, "printenv", "NVIDIA_VISIBLE_DEVICES", user=USER).ok().out.replace("GPU-0000000", "").splitlines())
+    equal(uuids("--gres=shard:6"), ["0: 0,1"], "six shards of one task")
+    equal(uuids("-n3", "--tres-per-task=gres/shard:2"), ["0: 0", "1: 0", "2: 1"], "two shards for each task")
+    equal(uuids("-n2", "--tres-per-task=gres/shard:1", "--gres-flags=one-task-per-sharing"), ["0: 0", "1: 1"], "one task on each GPU")
+    equal(uuids("-n2", "--tres-per-task=gres/shard:3", "--tres-bind=gres/shard:none"), ["0: 0,1", "1: 0,1"], "no binding")
+    equal(uuids("-n2", "--gres=shard:8", "--tres-bind=gres/shard:per_task:4"), ["0: 0", "1: 1"], "binding by count")
+
+
+@test()
+def test_mps(t):
+    """The percentage follows the count of the GPU, and the Prolog is told the GPU's index on the node."""
+    prolog = os.path.join(t.dir, "prolog")
+    local.write(prolog, "#!/bin/sh\n(%s) > %s/prolog.$SLURM_JOB_ID\n" % (SHOW, t.dir), 0o755)
+    c = with_shares(t, "mps:1400", "Name=mps Count=100 File=/dev/nvidia0\nName=mps Count=1300 File=/dev/nvidia1\n", {"Prolog": prolog})
+    job = started(c, "mps", "--gres=mps:200", then="srun --gres=mps:130 ./show")
+    equal(finish(c, "mps", job), ["cuda=0 uuid=GPU-00000001 shards=none mps=15 opens=1", "cuda=0 uuid=GPU-00000001 shards=none mps=10 opens=1"],
+          "200 and 130 of 1300")
+    with open(os.path.join(t.dir, "prolog.%d" % job)) as f:
+        equal(f.read(), "cuda=1 uuid=GPU-00000001 shards=none mps=15\n", "the Prolog")
+
+
+@test()
+def test_segments(t):
+    c = t.cluster(controllers=1, nodes=4, gpus=0)
+    append(c, "muster.conf", "TopologyPlugin=topology/block\n")
+    c.run("sbatch", "-N2", "--segment=2", "--wrap", "true").refused("--segment needs TopologyPlugin=topology/block")
+    local.write(os.path.join(c.dir, "topology.conf"), "BlockName=b1 Nodes=n[1-2]\nBlockName=b2 Nodes=n[3-4]\nBlockSizes=2,4\n")
+    c.run("scontrol", "reconfigure").ok()
+    c.run("sbatch", "-N3", "--segment=2", "--wrap", "true").refused("must be a multiple of --segment=2")
+    c.run("sbatch", "--segment=0", "--wrap", "true").refused("--segment")
+    alone = c.sbatch("--exclusive=topo", "--wrap", WAIT % "alone.go", user=USER)
+    wait_until("the job with its own block", 60, lambda: shown(c, "job", alone)["JobState"] == "RUNNING")
+    equal(shown(c, "job", alone)["OverSubscribe"], "TOPO", "OverSubscribe")
+    equal(json.loads(c.run("squeue", "--json", "-j", alone).ok().out)["jobs"][0]["shared"], ["topo"], "shared in JSON")
+    where = ["-N2-4", "--segment=2", "printenv", "SLURM_JOB_NODELIST"]
+    equal(c.run("srun", *where, user=USER).ok().out.split(), ["n[3-4]"] * 2, "srun beside the job")
+    open(os.path.join(c.home, "alone.go"), "w").close()
+    settle(c, alone)
+    c.wait_idle()
+    equal(c.run("salloc", *where, user=USER).ok().out, "n[1-4]\n", "salloc on the idle cluster")
+    partition = shown(c, "partition")["PartitionName"]
+    c.run("scontrol", "update", "PartitionName=" + partition, "ExclusiveTopo=yes").ok()
+    equal(shown(c, "partition")["ExclusiveTopo"], "YES", "the partition")
+    c.run("scontrol", "update", "PartitionName=" + partition, "ExclusiveTopo=maybe").refused("")
