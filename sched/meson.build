@@ -7,7 +7,7 @@ sched_src = files(
     'state/inventory.c', 'state/licence.c', 'state/partition.c', 'state/plan.c', 'state/precedence.c', 'state/queue.c',
     'state/resv.c', 'state/room.c', 'state/rows.c', 'state/rows_job.c', 'state/shape.c', 'state/share.c',
     'state/tally.c', 'state/topology.c',
-    'policy/account_rows.c', 'policy/catalog.c',
+    'policy/account_rows.c', 'policy/catalog.c', 'policy/dynamic_nodes.c', 'policy/jobcomp.c',
     'policy/enroll.c', 'policy/factor.c', 'policy/input_check.c', 'policy/limit.c', 'policy/priority.c',
     'select/choose.c', 'select/company.c', 'select/filter.c', 'select/place.c', 'select/share_timeline.c',
     'select/blocks.c', 'select/gpu_select.c', 'select/timeline.c', 'select/sockets.c', 'select/veil.c',

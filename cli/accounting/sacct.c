@@ -23,9 +23,13 @@
 #include "cli/submit/spec.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
+#include "cli/accounting/completion_log.h"
 
 #define FORMAT_DEFAULT "jobid,jobname,partition,account,alloccpus,state,exitcode"
 #define FORMAT_BRIEF "jobid,state,exitcode"
+#define COMPLETION_DEFAULT "jobid,uid,jobname,partition,nnodes,nodelist,state,end"
+#define COMPLETION_BRIEF "jobid,uid,state"
+#define COMPLETION_LONG "jobid,uid,jobname,partition,nnodes,nodelist,state,start,end,timelimit"
 #define FORMAT_LONG                                                                                          \
 	"jobid,jobidraw,jobname,partition,maxvmsize,maxvmsizenode,maxvmsizetask,avevmsize,maxrss,"           \
 	"maxrssnode,"                                                                                        \
@@ -54,6 +58,7 @@ struct sacct {
 	unsigned cell_flags;
 	struct mu_map qos; /* by name, where their numbers are shown */
 	char unit;
+	bool completion; /* the jobs come from the file of jobcomp/filetxt */
 	bool jobs_only, duplicates, more; /* more: of another cluster, under the same heading */
 };
 
@@ -387,6 +392,58 @@ static int list(struct sacct *s)
 	return rc;
 }
 
+/* ---- --completion ---- */
+
+static void print_completion(void *arg, Mu__JobRow *job)
+{
+	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
+	const struct sacct *s = arg;
+	Mu__HistRow row = MU__HIST_ROW__INIT;
+
+	row.job = job;
+	if (group_wanted(s, job) && in_range(s->nodes, job->node_count) && in_range(s->cpus, job->cpus_total))
+		print_row(s, &row, &out);
+	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
+}
+
+static int check_completion(const struct sacct *s, struct mu_err *err)
+{
+	static const int refused[] = {OPT_at, OPT_batch_script, OPT_env_vars, OPT_list_nodelist_acct, OPT_wckeys,
+				      OPT_constraints, OPT_associations, OPT_acct_flags, OPT_acct_reason,
+				      OPT_timelimit_min, OPT_timelimit_max};
+
+	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+		if (cli_args_has(s->args, refused[i]))
+			return mu_fail(err, MU_EINVAL, "--%s cannot be used with --completion", mu_options[refused[i]].name);
+	if (cli_model_wanted(s->args) || s->cli->many)
+		return mu_fail(err, MU_EINVAL, "--json, --yaml and --clusters cannot be used with --completion");
+	for (size_t i = 0; i < s->format.count; i++)
+		if (!cli_in_list(COMPLETION_LOG_FIELDS, s->format.item[i].column->name))
+			return mu_fail(err, MU_EINVAL, "A job completion file has no field %s; see --format=ALL",
+				       s->format.item[i].column->name);
+	return 0;
+}
+
+/* The whole file is listed unless a time is given. */
+static int list_completions(struct sacct *s)
+{
+	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
+	struct mu_err err = {0};
+	int rc = check_completion(s, &err);
+
+	s->query.from_usec = cli_args_has(s->args, OPT_starttime) ? s->query.from_usec : 0;
+	s->query.to_usec = cli_args_has(s->args, OPT_endtime) ? s->query.to_usec : 0;
+	if (!rc && !cli_args_has(s->args, OPT_noheader_acct)) {
+		cli_acct_heading(&s->format, &s->style, &out);
+		fwrite(out.data, 1, out.len, stdout);
+	}
+	if (!rc)
+		rc = completion_log_read(s->cli, cli_args_value(s->args, OPT_file), &s->query, print_completion, s, &err);
+	if (rc)
+		cli_error(s->cli, "%s", err.text);
+	return rc != 0;
+}
+
 /* ---- options ---- */
 
 static int read_ids(struct sacct *s, const char *text, struct mu_err *err)
@@ -492,7 +549,7 @@ static int read_window(struct sacct *s, struct mu_err *err)
 static int read_format(struct sacct *s, struct mu_err *err)
 {
 	const struct cli_given *given = cli_args_last(s->args, OPT_format_acct);
-	const char *text = FORMAT_DEFAULT;
+	const char *text = s->completion ? COMPLETION_DEFAULT : FORMAT_DEFAULT;
 	struct mu_buf all MU_CLEANUP(mu_buf_free) = {0};
 
 	if (given && (given->level == CLI_LINE ||
@@ -505,16 +562,18 @@ static int read_format(struct sacct *s, struct mu_err *err)
 				mu_buf_printf(&all, "%s%s", all.len ? "," : "", g->value);
 		}
 		text = (char *)all.data;
-		if (strcasecmp(text, "all") == 0) {
+		if (strcasecmp(text, "all") == 0 && s->completion) {
+			text = COMPLETION_LOG_FIELDS;
+		} else if (strcasecmp(text, "all") == 0) {
 			mu_buf_reset(&all);
 			for (size_t i = 0; i < cli_acct_columns.count; i++)
 				mu_buf_printf(&all, "%s%s", i ? "," : "", cli_acct_columns.column[i].name);
 			text = (char *)all.data;
 		}
 	} else if (cli_args_has(s->args, OPT_brief)) {
-		text = FORMAT_BRIEF;
+		text = s->completion ? COMPLETION_BRIEF : FORMAT_BRIEF;
 	} else if (cli_args_has(s->args, OPT_long)) {
-		text = FORMAT_LONG;
+		text = s->completion ? COMPLETION_LONG : FORMAT_LONG;
 	}
 	return cli_format_acct(&cli_acct_columns, text, &s->cli->arena, &s->format, err);
 }
@@ -597,6 +656,7 @@ static int prepare(struct sacct *s, struct mu_err *err)
 	s->query.what = MU__WHAT__WHAT_ACCT;
 	s->jobs_only = cli_args_has(args, OPT_allocations);
 	s->duplicates = cli_args_has(args, OPT_duplicates);
+	s->completion = cli_args_has(args, OPT_completion) || cli_args_has(args, OPT_file);
 	if (args->word_count)
 		return mu_fail(err, MU_EINVAL, "Unrecognized argument: %s", args->words[0]);
 	if (cli_args_has(args, OPT_parsable_acct) || cli_args_has(args, OPT_parsable2)) {
@@ -647,7 +707,7 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		mu_map_clear(&s.qos);
 		return 1;
 	}
-	int rc = list(&s);
+	int rc = s.completion ? list_completions(&s) : list(&s);
 
 	mu_map_clear(&s.qos);
 	return rc;

@@ -14,11 +14,12 @@
 #include "cli/format/column.h"
 #include "cli/history/suspect_stats.h"
 #include "proto/config/conf.h"
+#include "proto/layout/step_gres.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/json.h"
 #include "proto/value/states.h"
 
-enum { NODES_MAX = 65536, DEFAULT_DAYS = 30, DEFAULT_BURST_SEC = 6 * 3600 };
+enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_DAYS = 30, DEFAULT_BURST_SEC = 6 * 3600 };
 
 struct search {
 	struct cli *cli;
@@ -37,20 +38,17 @@ static void add_use(struct search *s, const char *node, int32_t gpu)
 	mu_buf_add(&s->uses, &(struct suspect_use){node, gpu}, sizeof(struct suspect_use));
 }
 
-/* Returns the number of GPUs in ALLOC. Imported records name no devices. */
+/* Returns the number of whole GPUs in ALLOC. Shared ones are used too. Imported records name no devices. */
 static uint32_t add_gpus(struct search *s, const Mu__AllocNode *alloc)
 {
-	uint32_t count = 0;
+	uint32_t index[GPUS_MAX], count = 0;
+	uint32_t known = mu_step_gres_gpu_indexes(alloc->gres, alloc->n_gres, index, GPUS_MAX);
 
-	for (size_t i = 0; i < alloc->n_gres; i++) {
-		const Mu__GresGot *got = alloc->gres[i];
-
-		if (!got->name || strcmp(got->name, "gpu") != 0)
-			continue;
-		count += (uint32_t)got->count;
-		for (size_t k = 0; k < got->n_index && alloc->node; k++)
-			add_use(s, alloc->node, (int32_t)(got->index[k] & INT32_MAX));
-	}
+	for (uint32_t i = 0; i < known && alloc->node; i++)
+		add_use(s, alloc->node, (int32_t)(index[i] & INT32_MAX));
+	for (size_t i = 0; i < alloc->n_gres; i++)
+		if (alloc->gres[i]->name && strcmp(alloc->gres[i]->name, "gpu") == 0)
+			count += (uint32_t)alloc->gres[i]->count;
 	return count;
 }
 

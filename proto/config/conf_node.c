@@ -526,6 +526,20 @@ static const char *line_value(const struct conf__line *line, const char *key)
 	return NULL;
 }
 
+static void keep_set(struct conf *c, struct conf__line *line)
+{
+	Mu__Config *config = c->config;
+	Mu__NodeSetConf *set = mu_arena_alloc(c->arena, sizeof(*set));
+	mu__node_set_conf__init(set);
+	set->name = (char *)line->pair[0].value;
+	set->nodes = (char *)line_value(line, "Nodes");
+	set->feature = (char *)line_value(line, "Feature");
+	if (!config->node_set)
+		config->node_set = mu_arena_alloc(c->arena, c->sets.count * sizeof(*config->node_set));
+	config->node_set[config->n_node_set++] = set;
+	mu_map_put_str(&c->set_at, set->name, line);
+}
+
 static int set_line(struct conf *c, struct conf__line *line)
 {
 	for (int i = 1; i < line->count; i++)
@@ -540,7 +554,7 @@ static int set_line(struct conf *c, struct conf__line *line)
 	else if (mu_map_get_str(&c->set_at, name))
 		conf__note(c, name, "the node set is declared twice; the first one is used");
 	else
-		mu_map_put_str(&c->set_at, name, line);
+		keep_set(c, line);
 	return 0;
 }
 

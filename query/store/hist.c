@@ -61,6 +61,20 @@ uint32_t view__record(const struct pick_job *job)
 	return pick_job_ran(job) ? job->attempt : VIEW_RECORD_WAITED | job->restarts;
 }
 
+/* A late report replaces a record, which then counts as written again. */
+static void index_completion(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, uint32_t id, uint32_t record, bool put)
+{
+	uint8_t key[VIEW_COMPLETION_KEY_BYTES] = {VIEW_COMPLETION_INDEX};
+
+	mu_put_be64(key + 1, pos);
+	mu_put_be32(key + 9, id);
+	mu_put_be32(key + 13, record);
+	if (put)
+		view__put(v, wb, VIEW_INDEX, key, sizeof key, NULL, 0);
+	else
+		view__del(v, wb, VIEW_INDEX, key, sizeof key);
+}
+
 static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
 		       uint32_t record, uint64_t pos, bool put)
 {
@@ -76,6 +90,7 @@ static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pi
 					 {(const uint8_t *)array, (size_t)len}};
 	uint8_t key[1 + 128 + 1 + 16], value[16];
 
+	index_completion(v, wb, job->end_pos > pos ? job->end_pos : pos, id, record, put);
 	mu_put_be64(value, (uint64_t)job->submit_usec);
 	mu_put_be64(value + 8, pos);
 	for (int i = 0; i < (family ? 4 : 3); i++) {
@@ -88,25 +103,10 @@ static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pi
 	}
 }
 
-/* A late report replaces a record, which then counts as written again. */
-static void index_completion(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, uint32_t id, uint32_t record, bool put)
-{
-	uint8_t key[VIEW_COMPLETION_KEY_BYTES] = {VIEW_COMPLETION_INDEX};
-
-	mu_put_be64(key + 1, pos);
-	mu_put_be32(key + 9, id);
-	mu_put_be32(key + 13, record);
-	if (put)
-		view__put(v, wb, VIEW_INDEX, key, sizeof key, NULL, 0);
-	else
-		view__del(v, wb, VIEW_INDEX, key, sizeof key);
-}
-
 void view__index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
 			 uint32_t record, uint64_t pos, bool put)
 {
 	view__rollup_invalidate(v, wb, job->end_usec);
-	index_completion(v, wb, job->end_pos > pos ? job->end_pos : pos, id, record, put);
 	index_keys(v, wb, job, id, record, pos, put);
 }
 

@@ -15,6 +15,7 @@
 #include "sched/policy/input_check.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
+#include "sched/policy/dynamic_nodes.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/record/state.h"
@@ -209,6 +210,8 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 		return admit_partition(event->partition_update, err);
 	case MU__EVENT__KIND_NODE_UPDATE:
 		return admit_node(st, event->node_update, err);
+	case MU__EVENT__KIND_NODES_CHANGED:
+		return sch__dynamic_admit(st, event, err);
 	case MU__EVENT__KIND_NODE_ENROLLED:
 		return sch__enroll_check(st, event, err);
 	case MU__EVENT__KIND_CONFIG_SET:
@@ -246,6 +249,7 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 bool sch__operates(const struct sch_state *st, const Mu__Event *e)
 {
 	bool machine =
+	    e->kind_case == MU__EVENT__KIND_NODES_CHANGED ||
 	    e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE;
 	return sch__admin_level(st, e->author) >= (machine && sch__since(st, SCH_LEVEL_ACCESS) ? 2 : 1);
 }

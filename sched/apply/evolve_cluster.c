@@ -10,6 +10,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_net.h"
+#include "proto/config/partition_nodes.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
@@ -18,7 +19,9 @@
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/evolve_resv.h"
+#include "sched/policy/dynamic_nodes.h"
 #include "sched/policy/factor.h"
+#include "sched/policy/jobcomp.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -126,6 +129,9 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 		initial_state(row, c, st->cluster->now_usec);
 		sch__node_build(st, row, &n);
 	}
+	if (n->row->base_state == NODE_FUTURE && n->row->conf && sch__same(n->row->conf->state, "FUTURE") &&
+	    !sch__same(c->state, "FUTURE") && sch__since(st, SCH_LEVEL_DYNAMIC_NODES))
+		n->row->base_state = NODE_UNKNOWN;
 	if (n->row->conf)
 		mu__node_conf__free_unpacked(n->row->conf, NULL);
 	n->row->conf = conf;
@@ -136,7 +142,8 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 	return n;
 }
 
-static void set_nodes(struct sch_state *st, const Mu__Config *c)
+/* The first OWN nodes of C are the configuration's, and the rest are dynamic. */
+static void set_nodes(struct sch_state *st, const Mu__Config *c, size_t own)
 {
 	struct mu_map kept = {0};
 	struct sch_node **list = sch__alloc(st, c->n_node * sizeof(list[0]));
@@ -146,6 +153,8 @@ static void set_nodes(struct sch_state *st, const Mu__Config *c)
 	}
 	for (size_t i = 0; i < c->n_node; i++) {
 		list[i] = set_node(st, c->node[i], (uint32_t)i);
+		if (i < own)
+			list[i]->row->flags &= ~(uint32_t)NODE_FLAG_DYNAMIC_NORM;
 		mu_map_put_str(&kept, c->node[i]->name, list[i]);
 	}
 	for (uint32_t i = 0; i < st->node_count; i++)
@@ -261,7 +270,7 @@ static void keep_files(const struct sch_ev *ev, Mu__ConfigRow *row, struct mu_ha
 }
 
 /* KEPT is what came, which the row keeps; C is the same with every node spelt out. */
-static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config *c)
+static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config *c, size_t own_nodes)
 {
 	struct sch_state *st = ev->st;
 	struct mu_map kept = {0};
@@ -279,7 +288,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__touch(st, &st->config.rec);
 	sch__usage_settle_all(st); /* By the rules up to now. */
 	sch__config_derive(st);
-	set_nodes(st, c);
+	set_nodes(st, c, own_nodes);
 	if (recount)
 		sch__count_all(st, -1);
 	for (size_t i = 0; i < c->n_partition; i++)
@@ -300,6 +309,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 		st->cluster->next_job_id = c->first_job_id;
 	sch__order_again(st);
 	sch__errands_config(ev);
+	sch__jobcomp_configure(ev);
 	sch__pass_restart(st);
 }
 
@@ -345,6 +355,8 @@ int sch__evolve_founded(struct sch_ev *ev)
 			       "A founding needs an identity, a level and a configuration");
 	Mu__Config *full = NULL;
 	drop_later_fields(f->config, f->level);
+	if (f->level < SCH_LEVEL_DYNAMIC_NODES)
+		f->config->n_node_set = 0;
 	int rc = mu_conf_expand(f->config, SCH_NODES_MAX, ev->arena, &full, &ev->err);
 	if (!rc)
 		rc = check_config(ev->st, f->level, full, &ev->err);
@@ -357,7 +369,7 @@ int sch__evolve_founded(struct sch_ev *ev)
 	if (f->always_encrypted && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		c->has_always_encrypted = c->always_encrypted = 1;
 	c->next_job_id = f->config->first_job_id ? f->config->first_job_id : 1;
-	apply_config(ev, f->config, full);
+	apply_config(ev, f->config, full, sch__dynamic_keep(ev, full));
 	sch__accounts_found(ev);
 	return 0;
 }
@@ -410,14 +422,17 @@ int sch__evolve_config_set(struct sch_ev *ev)
 	}
 	Mu__Config *full = NULL;
 	drop_later_fields(c, sch_level(ev->st));
+	if (!sch__since(ev->st, SCH_LEVEL_DYNAMIC_NODES))
+		c->n_node_set = 0; /* Older controllers drop the field. */
 	int rc = mu_conf_expand(c, SCH_NODES_MAX, ev->arena, &full, &ev->err);
+	size_t own_nodes = rc ? 0 : sch__dynamic_keep(ev, full);
 	if (!rc)
 		rc = check_config(ev->st, sch_level(ev->st), full, &ev->err);
 	if (!rc && sch__since(ev->st, SCH_LEVEL_ENROLL))
 		rc = sch__enroll_check_config(ev->st, ev->event, &ev->err);
 	if (rc)
 		return rc;
-	apply_config(ev, c, full);
+	apply_config(ev, c, full, own_nodes);
 	return 0;
 }
 
@@ -474,6 +489,15 @@ static int change_nodes(struct sch_ev *ev, const Mu__PartitionUpdate *u, Mu__Par
 	return 0;
 }
 
+static void resolve_sets(struct sch_ev *ev, Mu__PartitionConf *conf)
+{
+	const struct sch_state *st = ev->st;
+	Mu__NodeConf **all = mu_arena_alloc(ev->arena, (st->node_count + 1) * sizeof(all[0]));
+	for (uint32_t i = 0; i < st->node_count; i++)
+		all[i] = st->node[i]->row->conf;
+	mu_partition_extend(sch__conf(st), conf, all, st->node_count, ev->arena);
+}
+
 /* The partition's configuration as U makes it; nothing is written. */
 static int merge_part(struct sch_ev *ev, const Mu__PartitionUpdate *u, Mu__PartitionConf *merged)
 {
@@ -494,7 +518,10 @@ static int merge_part(struct sch_ev *ev, const Mu__PartitionUpdate *u, Mu__Parti
 	sch__merge(&merged->base, &given.base);
 	merged->has_max_nodes =
 	    merged->has_max_nodes && merged->max_nodes != UINT32_MAX; /* unlimited again */
-	int rc = expand(st, merged, ev->arena, &ev->err);
+	bool has_sets = sch__since(st, SCH_LEVEL_DYNAMIC_NODES), listed = u->conf->nodes || u->conf->n_node;
+	int rc = listed || !has_sets ? expand(st, merged, ev->arena, &ev->err) : 0;
+	if (!rc && listed && has_sets)
+		resolve_sets(ev, merged);
 	if (!rc && (u->nodes_more || u->nodes_less))
 		rc = change_nodes(ev, u, merged);
 	for (size_t i = 0; i < merged->n_node && !rc; i++)
@@ -568,6 +595,90 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 	return 0;
 }
 
+/* ---- dynamic nodes ---- */
+
+/* The nodes that are not gone keep their sequence, and the COUNT nodes of ADDED follow. */
+static void renumber_nodes(struct sch_state *st, Mu__NodeConf *const *added, size_t count)
+{
+	uint32_t total = (uint32_t)(st->node_by_name.count + count), order = 0;
+	struct sch_node **list = sch__alloc(st, total * sizeof(list[0]));
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		struct sch_node *n = st->node[i];
+		sch__node_unclass(st, n);
+		sch__node_moments_drop(st, n);
+		if (n->rec.gone)
+			continue;
+		if (n->order != order)
+			sch__touch(st, &n->rec);
+		n->order = order;
+		SCH_SET(n->row, order, order);
+		list[order++] = n;
+	}
+	for (size_t i = 0; i < count; i++, order++) {
+		list[order] = set_node(st, added[i], order);
+		list[order]->row->flags |= NODE_FLAG_DYNAMIC_NORM;
+	}
+	sch__free(st, st->node, st->node_count * sizeof(st->node[0]));
+	sch__free(st, st->by_rank, st->node_count * sizeof(st->node[0]));
+	st->node = list;
+	st->node_count = total;
+	st->by_rank = sch__alloc(st, total * sizeof(list[0]));
+	for (uint32_t i = 0; i < total; i++)
+		sch__node_moments_index(st, list[i]);
+}
+
+static void update_members(struct sch_ev *ev, const struct sch_part *p, const struct sch_node_change *change)
+{
+	Mu__PartitionConf conf = *p->row->conf;
+	size_t kept = 0;
+	mu_partition_extend(sch__conf(ev->st), &conf, change->create, change->create_count, ev->arena);
+	for (size_t i = 0; i < conf.n_node; i++)
+		if (sch__node(ev->st, conf.node[i]))
+			conf.node[kept++] = conf.node[i];
+	conf.n_node = kept;
+	if (conf.n_node != p->row->conf->n_node)
+		set_part(ev->st, &conf, p->order);
+}
+
+int sch__evolve_nodes_changed(struct sch_ev *ev)
+{
+	struct sch_state *st = ev->st;
+	const Mu__NodesChanged *event = ev->event->nodes_changed;
+	struct sch_node_change change;
+	struct mu_map seen = {0};
+	int rc = sch__dynamic_check(st, ev->event, ev->arena, &change, &ev->err);
+	for (size_t i = 0; i < change.create_count && !rc; i++)
+		rc = check_node(st, sch_level(st), change.create[i], &seen, &ev->err);
+	mu_map_clear(&seen);
+	if (rc)
+		return rc;
+	if (change.future) {
+		sch__future_assign(ev, change.future, event->future->hostname);
+		return mu_fail(&ev->err, 0, "%s", change.future->row->name); /* The verdict's text is the reply. */
+	}
+	for (size_t i = 0; i < change.remove_count; i++) {
+		sch__node_key_drop(st, change.remove[i]->row->name);
+		mu_map_del_str(&st->node_by_name, change.remove[i]->row->name);
+		sch__gone(st, &change.remove[i]->rec);
+	}
+	renumber_nodes(st, change.create, change.create_count);
+	if (change.create_count && event->has_public_key && !sch_node_key(st, change.create[0]->name))
+		sch__node_key_set(ev, change.create[0]->name, event->public_key);
+	for (uint32_t i = 0; i < st->part_count; i++)
+		update_members(ev, st->part[i], &change);
+	sch__rank_all(st);
+	sch__policy(st);
+	sch__order_again(st);
+	sch__errands_config(ev);
+	sch__pass_restart(st);
+	return 0;
+}
+
+int sch__evolve_completions_logged(struct sch_ev *ev)
+{
+	return sch__jobcomp_advance(ev);
+}
+
 /* ---- leaders, levels ---- */
 
 int sch__evolve_leader_elected(struct sch_ev *ev)
@@ -623,6 +734,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	sch__order_again(ev->st);
 	sch__pass_restart(ev->st);
 	sch__due_again(ev->st); /* Deadlines count by the level. */
+	sch__jobcomp_configure(ev);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/evolve_node.h"
+#include "sched/policy/dynamic_nodes.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -140,10 +141,15 @@ static bool keeps_drain(const struct sch_state *st, const struct sch_node *n)
 	return sch__since(st, SCH_LEVEL_KEPT_DRAINS) && n->row->flags & NODE_FLAG_DRAIN && !for_shortage && !for_fault;
 }
 
+static bool leaves_future(const struct sch_state *st, const struct sch_node *n)
+{
+	return n->row->base_state == NODE_FUTURE && sch__since(st, SCH_LEVEL_DYNAMIC_NODES);
+}
+
 static void registered_state(struct sch_ev *ev, struct sch_node *n, bool rebooted, const char *too_little)
 {
 	bool drained = keeps_drain(ev->st, n);
-	if (n->row->base_state == NODE_UNKNOWN) {
+	if (n->row->base_state == NODE_UNKNOWN || leaves_future(ev->st, n)) {
 		n->row->base_state = NODE_IDLE;
 	} else if (n->row->base_state == NODE_DOWN && comes_back(ev, n) && !too_little) {
 		n->row->base_state = NODE_IDLE;
@@ -313,13 +319,14 @@ enum node_word {
 	WORD_UNDRAIN,
 	WORD_IDLE,
 	WORD_NO_RESP,
+	WORD_FUTURE,
 	WORD_UNKNOWN
 };
 
 static enum node_word node_word(const char *word)
 {
 	static const char *const words[] = {"",	      "DOWN",	 "DRAIN", "FAIL",
-					    "RESUME", "UNDRAIN", "IDLE",  "NO_RESP"};
+					    "RESUME", "UNDRAIN", "IDLE",  "NO_RESP", "FUTURE"};
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		if (strcasecmp(word ? word : "", words[i]) == 0)
 			return (enum node_word)i;
@@ -339,7 +346,7 @@ static int check_update(const struct sch_ev *ev, const Mu__NodeUpdate *u, enum n
 		return sch__refuse(err, MU_EUSER);
 	if (!u->n_node)
 		return sch__refuse(err, MU_ENODENAME);
-	if (word == WORD_UNKNOWN)
+	if (word == WORD_UNKNOWN || (word == WORD_FUTURE && !sch__since(ev->st, SCH_LEVEL_DYNAMIC_NODES)))
 		return mu_fail(err, MU_EINVAL,
 			       "Invalid node state specified: this version knows DOWN, DRAIN, FAIL, IDLE, "
 			       " NO_RESP, RESUME and UNDRAIN; nodes are neither powered nor rebooted");
@@ -356,6 +363,8 @@ static int check_update(const struct sch_ev *ev, const Mu__NodeUpdate *u, enum n
 				       "NodeName line (see slurmd -C), or for a trial set SlurmdParameters=config_overrides, "
 				       "and run scontrol reconfigure",
 				       u->node[i]);
+		if (word == WORD_FUTURE && n->hold_count)
+			return mu_fail(err, MU_EBUSY, "Requested nodes are busy: %s has jobs; drain it first", u->node[i]);
 		if (u->fenced && word != WORD_DOWN && n->row->base_state != NODE_DOWN)
 			return mu_fail(err, MU_EINVAL,
 				       "Node %s is not down; only a node that is down can be declared fenced",
@@ -368,7 +377,7 @@ static void resume(struct sch_ev *ev, struct sch_node *n, bool undrain)
 {
 	if (undrain)
 		n->row->flags &= ~(uint32_t)(NODE_FLAG_DRAIN | NODE_FLAG_FAIL | NODE_FLAG_INVALID_REG);
-	if (n->row->base_state == NODE_DOWN) {
+	if (n->row->base_state == NODE_DOWN || leaves_future(ev->st, n)) {
 		n->row->base_state = n->row->boot_id.len ? NODE_IDLE : NODE_UNKNOWN;
 		n->row->heard_usec = ev->now;
 	}
@@ -399,6 +408,10 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 		break;
 	case WORD_UNDRAIN:
 		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+		break;
+	case WORD_FUTURE:
+		sch__future_release(ev->st, n);
+		sch__errands_move(ev, n->row->name);
 		break;
 	case WORD_NO_RESP:
 		n->row->flags |= NODE_FLAG_NO_RESPOND;
@@ -495,6 +508,28 @@ int sch__evolve_node_refused(struct sch_ev *ev)
 	return 0;
 }
 
+void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key)
+{
+	struct sch_state *st = ev->st;
+	struct sch_key_rec *k = mu_map_get_str(&st->node_key, node);
+	Mu__NodeKeyRow row = MU__NODE_KEY_ROW__INIT;
+	row.node = node;
+	row.has_public_key = true;
+	row.public_key = key;
+	SCH_SET(&row, since_pos, ev->at->pos);
+	row.author = ev->author->user;
+	if (k) {
+		mu__node_key_row__free_unpacked(k->row, NULL);
+	} else {
+		k = sch__alloc(st, sizeof(*k));
+		k->rec.kind = SCH_ROW_NODE_KEY;
+		k->rec.change = UINT32_MAX;
+		mu_map_put_str(&st->node_key, node, k);
+	}
+	k->row = sch__copy_message(&row.base);
+	sch__touch(st, &k->rec);
+}
+
 int sch__evolve_node_enrolled(struct sch_ev *ev)
 {
 	const Mu__NodeEnrolled *e = ev->event->node_enrolled;
@@ -509,26 +544,9 @@ int sch__evolve_node_enrolled(struct sch_ev *ev)
 	if (rc)
 		return rc;
 	sch__refusal_clear(st, sch__node(st, e->node));
-	if (e->remove) {
-		mu_map_del_str(&st->node_key, e->node);
-		sch__gone(st, &k->rec);
-		return 0;
-	}
-	Mu__NodeKeyRow row = MU__NODE_KEY_ROW__INIT;
-	row.node = e->node;
-	row.has_public_key = true;
-	row.public_key = e->public_key;
-	SCH_SET(&row, since_pos, ev->at->pos);
-	row.author = ev->author->user;
-	if (k) {
-		mu__node_key_row__free_unpacked(k->row, NULL);
-	} else {
-		k = sch__alloc(st, sizeof(*k));
-		k->rec.kind = SCH_ROW_NODE_KEY;
-		k->rec.change = UINT32_MAX;
-		mu_map_put_str(&st->node_key, e->node, k);
-	}
-	k->row = sch__copy_message(&row.base);
-	sch__touch(st, &k->rec);
+	if (e->remove)
+		sch__node_key_drop(st, e->node);
+	else
+		sch__node_key_set(ev, e->node, e->public_key);
 	return 0;
 }

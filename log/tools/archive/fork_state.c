@@ -88,6 +88,7 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 					   "SrunProlog",
 					   "SrunEpilog",
 					   "MailProg",
+					   "JobCompType",
 					   "FenceProgram",
 					   "HealthCheckProgram",
 					   "UnkillableStepProgram",
@@ -247,6 +248,8 @@ static void own_cluster(struct fork_plan *f, Mu__ClusterRow *c, struct mu_arena 
 	c->public_key = (ProtobufCBinaryData){sizeof f->public_key, f->public_key};
 	c->n_voter = 0;
 	c->has_leader = 0;
+	c->has_completion_pos = c->has_completion_key = 0;
+	c->completion_error = NULL;
 }
 
 /* What a node says of itself, for who plays it. */

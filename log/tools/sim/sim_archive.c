@@ -7,8 +7,10 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
+#include "proto/config/partition_nodes.h"
 #include "proto/value/array.h"
 #include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "query/audit/history.h"
 
@@ -146,11 +148,40 @@ static void registered(struct reader *r, const struct sch_state *st, const Mu__N
 		mu_map_put_str(&r->hardware, row->name, keep(r, &row->base));
 }
 
+static void forget_nodes(struct reader *r, const char *list)
+{
+	char **names;
+	size_t count;
+
+	if (mu_hostlist_expand(list, NODES_MAX, &r->arena, &names, &count, NULL) == 0)
+		while (count--)
+			(void)mu_map_del_str(&r->hardware, names[count]);
+}
+
+/* Those that have registered, and were not deleted or defined in CONFIG later. */
+static void add_dynamic_nodes(struct reader *r, Mu__Config *config)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map defined = {0};
+	Mu__NodeConf **nodes = mu_arena_alloc(&r->w->arena, (r->hardware.count + 1) * sizeof *nodes);
+	struct mu_view name = {0};
+	size_t count = 0;
+
+	for (size_t i = 0; i < config->n_node; i++)
+		mu_map_put_str(&defined, config->node[i]->name, config);
+	for (Mu__NodeRow *row; (row = mu_map_seek(&r->hardware, name.data, name.len, name.data != NULL, &name.data, &name.len));)
+		if (row->flags & NODE_FLAG_DYNAMIC_NORM && !mu_map_get_str(&defined, row->name))
+			nodes[count++] = row->conf;
+	if (count)
+		mu_conf_add_nodes(config, nodes, count, &r->w->arena);
+}
+
 /* The last configuration with one entry per node, each with the size that it had where its line gives none. */
 static int last_machine(struct reader *r, Mu__Config **ret, struct mu_err *err)
 {
 	int code = mu_conf_expand(r->conf, NODES_MAX, &r->w->arena, ret, err);
 
+	if (!code)
+		add_dynamic_nodes(r, *ret);
 	for (size_t i = 0; !code && i < (*ret)->n_node; i++) {
 		Mu__NodeConf *n = (*ret)->node[i];
 		const Mu__NodeRow *row = mu_map_get_str(&r->hardware, n->name);
@@ -213,6 +244,8 @@ static int look(void *arg, const struct sch_state *st, const struct sch_at *at, 
 		ended(r, st, e->attempt_ended->job);
 	else if (e->kind_case == MU__EVENT__KIND_CONFIG_SET)
 		reconfigured(r, sch_config(st), at->time_usec);
+	else if (e->kind_case == MU__EVENT__KIND_NODES_CHANGED && e->nodes_changed->remove)
+		forget_nodes(r, e->nodes_changed->remove);
 	else if (e->kind_case == MU__EVENT__KIND_NODE_REGISTERED)
 		registered(r, st, e->node_registered->inventory);
 	else if (e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE && e->partition_update->create)

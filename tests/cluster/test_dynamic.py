@@ -1,0 +1,139 @@
+"""Dynamic nodes: slurmd -Z and -F, scontrol create and delete."""
+import json
+import os
+
+from harness import USER, check, equal, local, test, wait_until
+from plain_hosts import Site
+from test_first_start import HEAD, KEYS, N1, STATES
+
+SETS = ("NodeSet=fast Feature=fast", "PartitionName=quick Nodes=fast", "PartitionName=fixed Nodes=n1")
+MEMBERS = "sinfo -h -N -o %N:%R"
+
+
+def start_head(t, *lines):
+    site = Site(t)
+    head = site.host("head")
+    head.configure(*lines)
+    head.run("slurmctld").ok()
+    return site, head
+
+
+def new_host(site, name, lines, label=None):
+    host = site.host(name, label)
+    host.configure(*lines)
+    return host
+
+
+def state(host, node):
+    return host.run("scontrol -F show node %s | grep -o ' State=[^ ]*'" % node).ok().out.strip()[6:]
+
+
+@test()
+def test_dynamic_nodes(t):
+    lines = HEAD + (N1, "GresTypes=gpu") + SETS
+    site, head = start_head(t, *lines)
+    one, two = new_host(site, "d1", lines), new_host(site, "d2", lines)
+    devices = local.stand_in_devices(t.dir, "d1", 2)
+    one.write("/etc/slurm/gres.conf", "NodeName=d[1-9] Name=gpu File=%s\n" % ",".join(devices))
+    for words, part in (("--conf CPUs=1", "needs -Z"), ("-Z -F", "only one"), ("-Z --conf Cpuz=1", "did you mean CPUs"),
+                        ("-Z --conf NodeName=x", "use -N"), ("-Z --conf Gres=fpga:1", "GresTypes"), ("-Z -N 'a[1-2]'", "one node")):
+        one.run("slurmd " + words).refused(part)
+    start_one = "slurmd -Z --conf 'Port=7011 CPUs=1 RealMemory=200 Gres=gpu:2 Feature=fast'"
+    one.run(start_one).refused("MaxNodeCount is not set")
+    lines += ("MaxNodeCount=4",)
+    head.configure(*lines)
+    head.run("scontrol reconfigure").ok()
+    head.wait_output(STATES, "d1:idle")
+    two.run("slurmd -Z --conf Port=7012").ok()
+    members = ["d1:debug", "d1:quick", "d2:debug", "n1:debug", "n1:fixed"]
+    equal(sorted(head.run(MEMBERS).ok().out.split()), members, "the partitions")
+    equal(state(head, "d1"), "IDLE+DYNAMIC_NORM", "the state")
+    check("NodeAddr=127.0.0.1 NodeHostName=d2" in head.run("scontrol show node d2").ok().out, "d2 has the wrong address")
+    check("DYNAMIC_NORM" in json.loads(head.run("scontrol show node d1 --json").ok().out)["nodes"][0]["state"], "the flag in JSON")
+    check("d2 is node d2" in two.run("muster doctor").out, "muster doctor does not know the node")
+    equal(sorted(head.run("srun -w d1,d2 --mem=50 hostname", user=USER).ok().out.split()), ["d1", "d2"], "a step on both")
+    equal(head.run("srun -p quick --gres=gpu:2 --mem=50 printenv SLURM_STEP_GPUS").ok().out, "0,1\n", "the GPUs")
+
+    head.run("sbatch -w d1 --mem=50 -o /run/out --wrap 'echo running; until [ -e /run/go ]; do sleep 0.1; done'").ok()
+    one.wait_output("cat /run/out", "running")
+    head.run("scontrol delete nodename=d2,d1").refused("busy", "d1")
+    head.run("scontrol delete nodename=d2", user=USER).refused("Invalid user id")
+    head.run("scontrol reconfigure").ok()
+    head.stop("slurmctld")
+    one.stop("slurmd")
+    head.run("slurmctld").ok()
+    one.run(start_one + " && touch /run/go").ok()
+    head.wait_output("sacct -n -X -j 3 -o State", "COMPLETED")
+    equal(sorted(head.run(MEMBERS).ok().out.split()), members, "the partitions after a reconfiguration and restarts")
+
+    # A deleted node stays away, and a new host can take its name.
+    head.run("scontrol delete nodename=d1").ok()
+    one.wait_output("cat /var/log/slurm/slurmd.log", "if it was deleted")
+    check("d1" not in head.run(STATES + "; muster node list").ok().out, "d1 or its key is still there")
+    one.stop("slurmd")
+    new_host(site, "d1", lines, "new").run("slurmd -Z --conf Port=7011").ok()
+    head.run("srun -w d1,d2 --mem=50 true").ok()
+    one.run(start_one).refused("Wrong node key")
+    one.stop("slurmd")
+    check("delete node d1" in head.run("muster audit acts").ok().out, "the deletion is not in the audit trail")
+
+    # With manual enrollment only a host whose key was enrolled on a controller can add itself.
+    head.configure(*lines, "MusterNodeEnrollment=manual")
+    head.run("scontrol reconfigure").ok()
+    three = new_host(site, "d3", lines)
+    three.run("slurmd -Z --conf Port=7013").refused("Not enrolled")
+    check("d3" not in head.run(STATES).ok().out, "d3 was added without a key")
+    head.write("/run/d3.pub", three.read(KEYS + "/node.d3.pub"))
+    head.run("muster node enroll d3 /run/d3.pub").ok()
+    head.wait_output(STATES, "d3:idle")
+
+
+@test()
+def test_future_nodes(t):
+    lines = HEAD + (N1, "MaxNodeCount=9", "SlurmctldParameters=enable_configless", "NodeName=big Sockets=99 Feature=spare State=FUTURE") + SETS
+    site, head = start_head(t, *lines)
+    one, two, cloud = (site.host(name) for name in ("one", "two", "c1"))
+    slurmd = "slurmd -f /nonexistent --conf-server 127.0.0.1 "
+    one.run(slurmd + "-Fspare").refused("no free FUTURE node")
+    head.run("scontrol create NodeName=f[1-2] Port=[7021-7022] Feature=spare,fast State=FUTURE").ok()
+    head.wait_output(STATES, "f1:idle")
+    two.run(slurmd + "-F").ok()
+    equal(state(head, "f2"), "IDLE+DYNAMIC_FUTURE+DYNAMIC_NORM", "the state")
+    one.stop("slurmd")
+    one.run(slurmd + "-Fspare").ok()
+    equal(sorted(head.run("srun -p quick -N2 --mem=50 sh -c 'echo $SLURMD_NODENAME@$(hostname)'").ok().out.split()), ["f1@one", "f2@two"], "the hosts")
+
+    head.wait_output(STATES, "f1:idle")
+    head.run("scontrol update nodename=f1 state=future").ok()
+    one.wait_output("cat /var/log/slurm/slurmd.log", "was taken from this host")
+    one.stop("slurmd")
+    equal(state(head, "f1"), "FUTURE+DYNAMIC_NORM", "the state after the release")
+    cloud.run(slurmd + "-F").ok()
+    equal(head.run("srun -w f1 --mem=50 hostname").ok().out, "c1\n", "the next host")
+    cloud.stop("slurmd")
+
+    # An ordinary agent serves a node that scontrol has created.
+    head.run("scontrol create NodeName=c1 Port=7023 CPUs=1 RealMemory=100 State=CLOUD").ok()
+    cloud.run(slurmd).ok()
+    equal(head.run("srun -w c1 --mem=50 printenv SLURMD_NODENAME").ok().out, "c1\n", "the cloud node")
+    # A private file is not distributed, so hosts generate one.
+    head.run("chmod 600 /etc/slurm/slurm.conf && scontrol reconfigure").ok()
+    check("Nodes=fast" in cloud.wait_output("cat /run/slurm/conf/slurm.conf", "NodeSet=fast Feature=fast"), "the generated file")
+
+
+@test()
+def test_dynamic_nodes_failover(t):
+    c = t.cluster(controllers=3, nodes=1, settings={"MaxNodeCount": "5"})
+    c.run("scontrol", "create", "NodeName=d[1-3]", "CPUs=2", "State=FUTURE").ok()
+    c.run("scontrol", "create", "PartitionName=all", "Nodes=ALL").ok()
+    before = "@%d" % c.check_equal()[0]
+    c.run("scontrol", "delete", "NodeName=d2").ok()
+    leader = c.leader()
+    c.kill(leader)
+    wait_until("a new leader", 30, lambda: c.leader() != leader)
+    c.run("scontrol", "create", "NodeName=e1", "State=FUTURE").ok()
+    c.run("scontrol", "create", "NodeName=g[1-2]", "State=FUTURE").refused("6 nodes", "MaxNodeCount is 5")
+    check("Nodes=d[1,3],e1,n1\n" in c.run("scontrol", "show", "partition", "all").ok().out, "the partition")
+    equal(c.run("sinfo", "-F", "-h", "-p", "all", "-t", "future", "-o", "%N", "--at", before).ok().out, "d[1-3]\n", "the past")
+    c.start(leader)
+    c.wait_ended(c.sbatch("-o", os.devnull, "--wrap", "true"))
