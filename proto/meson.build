@@ -11,7 +11,7 @@ subdir('schema')
 
 proto_lib = static_library('mu_proto', files(
     'schema/pb.c', 'schema/pieces.c',
-    'value/array.c', 'value/date.c', 'value/depend.c', 'value/het.c', 'value/hostlist.c', 'value/mpi_launchers.c',
+    'value/array.c', 'value/cron.c', 'value/date.c', 'value/depend.c', 'value/het.c', 'value/hostlist.c', 'value/mpi_launchers.c',
     'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/states.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
     'config/conf.c', 'config/conf_cgroup.c', 'config/conf_effect.c', 'config/conf_fold.c', 'config/conf_gres.c', 'config/conf_key.c', 'config/conf_node.c',
