@@ -1,6 +1,6 @@
 # sched: the deterministic core. General registers only, so that no floating point can slip in.
 sched_src = files(
-    'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/state.c',
+    'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/numbered.c', 'record/state.c',
     'gres/gpu_shares.c',
     'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',
     'state/errand_index.c', 'state/fairshare.c', 'state/features.c', 'state/gpus.c', 'state/het_lookup.c',
@@ -12,6 +12,7 @@ sched_src = files(
     'select/choose.c', 'select/company.c', 'select/filter.c', 'select/place.c', 'select/share_timeline.c',
     'select/blocks.c', 'select/gpu_select.c', 'select/timeline.c', 'select/sockets.c', 'select/veil.c',
     'import/import.c',
+    'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',
     'apply/account_change.c', 'apply/admit.c', 'apply/answers.c', 'apply/depend.c', 'apply/due.c', 'apply/errand.c',
     'apply/evolve.c', 'apply/evolve_attempt.c', 'apply/evolve_cluster.c', 'apply/evolve_decided.c',
     'apply/evolve_job.c', 'apply/evolve_node.c', 'apply/evolve_report.c', 'apply/evolve_resv.c',

@@ -1,0 +1,81 @@
+/* sched/record/numbered.c: see numbered.h. */
+#include "sched/record/numbered.h"
+
+#include <assert.h>
+
+const struct mu_map *sch__numbered_map(const struct sch_state *st, uint8_t kind)
+{
+	assert(sch__is_numbered(kind));
+	return &st->numbered[kind - SCH_ROW_CRONTAB];
+}
+
+const void *sch__numbered_row(const struct sch_state *st, uint8_t kind, uint32_t number)
+{
+	const struct sch_numbered *n = mu_map_get_u64(sch__numbered_map(st, kind), number);
+
+	return n ? n->row : NULL;
+}
+
+struct sch_rec *sch__numbered_store(struct sch_state *st, uint8_t kind, uint32_t number,
+				    const ProtobufCMessage *row)
+{
+	struct sch_numbered *n = mu_map_get_u64(sch__numbered_map(st, kind), number);
+	ProtobufCMessage *copy = sch__copy_message(row);
+
+	if (n) {
+		protobuf_c_message_free_unpacked(n->row, NULL);
+	} else {
+		n = sch__alloc(st, sizeof *n);
+		n->rec = (struct sch_rec){.kind = kind, .change = UINT32_MAX};
+		n->number = number;
+		mu_map_put_u64(&st->numbered[kind - SCH_ROW_CRONTAB], number, n);
+	}
+	n->row = copy;
+	return &n->rec;
+}
+
+struct sch_rec *sch__numbered_take(struct sch_state *st, uint8_t kind, uint32_t number)
+{
+	struct sch_numbered *n = mu_map_del_u64(&st->numbered[kind - SCH_ROW_CRONTAB], number);
+
+	assert(n);
+	return &n->rec;
+}
+
+int sch__numbered_load(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t len, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const ProtobufCMessageDescriptor *type = kind == SCH_ROW_CRONTAB   ? &mu__cron_table_row__descriptor
+						 : kind == SCH_ROW_TRIGGER ? &mu__trigger_row__descriptor
+									   : &mu__recurring_row__descriptor;
+	const ProtobufCMessage *m = mu_pb_unpack(type, row, len, &arena);
+
+	if (!m)
+		return mu_fail(err, MU_EPROTO, "a row of kind %u does not decode", kind);
+	uint32_t number = kind == SCH_ROW_CRONTAB   ? ((const Mu__CronTableRow *)m)->uid
+			  : kind == SCH_ROW_TRIGGER ? ((const Mu__TriggerRow *)m)->id
+						    : 0;
+
+	(void)sch__numbered_store(st, kind, number, m);
+	return 0;
+}
+
+void sch__numbered_free(struct sch_state *st, struct sch_rec *rec)
+{
+	struct sch_numbered *n = (struct sch_numbered *)rec;
+
+	protobuf_c_message_free_unpacked(n->row, NULL);
+	sch__free(st, n, sizeof *n);
+}
+
+void sch__numbered_free_all(struct sch_state *st)
+{
+	for (uint8_t kind = SCH_ROW_CRONTAB; sch__is_numbered(kind); kind++) {
+		uint64_t number = 0;
+
+		while (mu_map_next_u64(sch__numbered_map(st, kind), 0, &number))
+			sch__numbered_free(st, sch__numbered_take(st, kind, (uint32_t)number));
+	}
+	mu_map_clear(&st->job_triggers);
+	mu_map_clear(&st->node_conditions);
+}
