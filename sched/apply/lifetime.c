@@ -1,4 +1,5 @@
 /* sched/apply/lifetime.c: creates and frees the cluster state. */
+#include "sched/record/numbered.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -92,6 +93,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	drain(st, &st->node_key, drop_key);
 	drain(st, &st->node_by_name, drop_node); /* The arrays are missing where loading failed. */
 	drain(st, &st->resvs, drop_part);
+	sch__numbered_free_all(st);
 	sch__lic_free(st);
 	sch__accounts_free(st);
 	sch__free(st, st->node, st->node_count * sizeof(struct sch_node *));

@@ -6,6 +6,8 @@
 
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/resolve.h"
+#include "sched/record/numbered.h"
+#include "sched/recurring/trigger_watch.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/state/array.h"
@@ -166,6 +168,10 @@ int sch_load_row(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t 
 	case SCH_ROW_QOS:
 	case SCH_ROW_CATALOG:
 		return load_accounts(st, kind, row, len, err);
+	case SCH_ROW_CRONTAB:
+	case SCH_ROW_TRIGGER:
+	case SCH_ROW_RECURRING:
+		return sch__numbered_load(st, kind, row, len, err);
 	case SCH_ROW_RESERVATION: {
 		Mu__ReservationRow *r = open_row(&mu__reservation_row__descriptor, row, len);
 		return r ? sch__resv_load(st, r, err) : bad_row(err, kind);
@@ -321,6 +327,7 @@ int sch_load_done(struct sch_state *st, struct mu_err *err)
 		return rc;
 	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__node_moments_index(st, st->node[i]);
+	sch__triggers_load_done(st);
 	sch_rows(st, 0, count_row, st);
 	st->loading = false;
 	st->wake_pos = st->cluster->entries;

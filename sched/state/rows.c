@@ -1,6 +1,7 @@
 /* sched/state/rows.c: State to rows: keys, packing, walking. One switch over the kinds each; jobs have rows_job.c,
  * the way back load.c. Fields with their default value are left out, so that equal States have equal bytes.
  */
+#include "sched/record/numbered.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -44,6 +45,12 @@ void sch__rec_key(const struct sch_rec *rec, struct sch_key *ret)
 		break;
 	case SCH_ROW_ARRAY:
 		mu_put_be32(ret->bytes, ((const struct sch_array *)rec)->id);
+		ret->len = 4;
+		break;
+	case SCH_ROW_CRONTAB:
+	case SCH_ROW_TRIGGER:
+	case SCH_ROW_RECURRING:
+		mu_put_be32(ret->bytes, ((const struct sch_numbered *)rec)->number);
 		ret->len = 4;
 		break;
 	case SCH_ROW_NODE_KEY:
@@ -204,6 +211,11 @@ void sch__rec_pack(const struct sch_state *st, const struct sch_rec *rec, struct
 	case SCH_ROW_ARRAY:
 		sch__array_pack((const struct sch_array *)rec, out);
 		break;
+	case SCH_ROW_CRONTAB:
+	case SCH_ROW_TRIGGER:
+	case SCH_ROW_RECURRING:
+		mu_pb_pack(((const struct sch_numbered *)rec)->row, out);
+		break;
 	case SCH_ROW_RESERVATION:
 		mu_pb_pack(&((const struct sch_resv *)rec)->row->base, out);
 		break;
@@ -246,6 +258,11 @@ void sch__rec_free(struct sch_state *st, struct sch_rec *rec)
 	case SCH_ROW_ARRAY:
 		sch__array_free(st, (struct sch_array *)rec);
 		break;
+	case SCH_ROW_CRONTAB:
+	case SCH_ROW_TRIGGER:
+	case SCH_ROW_RECURRING:
+		sch__numbered_free(st, rec);
+		break;
 	case SCH_ROW_RESERVATION:
 		sch__resv_free(st, (struct sch_resv *)rec);
 		break;
@@ -282,6 +299,11 @@ struct sch_rec *sch__rec_find(struct sch_state *st, const struct sch_key *key)
 		return mu_map_get(&st->steps, key->bytes, key->len);
 	case SCH_ROW_NODE_KEY:
 		return mu_map_get(&st->node_key, key->bytes, key->len);
+	case SCH_ROW_CRONTAB:
+	case SCH_ROW_TRIGGER:
+	case SCH_ROW_RECURRING:
+		return key->len == 4 ? mu_map_get_u64(sch__numbered_map(st, key->kind), mu_get_be32(key->bytes))
+				     : NULL;
 	case SCH_ROW_RESERVATION:
 		return mu_map_get(&st->resvs, key->bytes, key->len);
 	default:
@@ -358,6 +380,8 @@ static int walk_kind(const struct sch_state *st, uint8_t kind, struct mu_buf *bu
 						    [SCH_ROW_RESERVATION] = &st->resvs};
 	if (kind == SCH_ROW_ANSWER)
 		return walk_answers(st, buf, sink, arg);
+	if (sch__is_numbered(kind))
+		return walk_map(st, sch__numbered_map(st, kind), buf, sink, arg);
 	if (kind != SCH_ROW_CLUSTER && kind != SCH_ROW_CONFIG)
 		return !maps[kind] ? 0 : walk_map(st, maps[kind], buf, sink, arg);
 	if (kind == SCH_ROW_CONFIG && !st->config.rec.counted)
