@@ -37,6 +37,8 @@ if with_controller
   zstd_dep = dependency('libzstd')
   # libjwt: checks and signs users' tokens, in musterd only.
   jwt_dep = dependency('libjwt')
+  # Lua 5.1, as in Debian's Slurm: runs job_submit.lua, in muster-filter only.
+  lua_dep = dependency('lua5.1', 'lua-5.1')
   # libmicrohttpd: HTTP and TLS for clients that are not trusted.
   microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.71')
 endif
@@ -64,6 +66,7 @@ if with_node
 endif
 subdir('cli')
 if with_controller
+  subdir('log/filter')
   subdir('log/ctld')
   subdir('cli/web')
 endif

@@ -7,14 +7,16 @@
 
 struct sch_filter_context {
 	uint64_t config_pos;
-	const char *default_account,
-	    *default_qos;	      /* of the author's default association; NULL: none is set */
+	const char *default_account, *default_qos; /* of the owner's default association; NULL: none is set */
 	Mu__PartitionRow **partition; /* that the author may use, without their expanded node lists */
 	size_t partition_count;
 };
 
-void sch_filter_context(const struct sch_state *st, const Mu__Author *author, struct mu_arena *arena,
-			struct sch_filter_context *ret);
+/* OWNER is the name of the user whose job it is; it may be NULL. */
+void sch_filter_context(const struct sch_state *st, const Mu__Author *author, const char *owner,
+			struct mu_arena *arena, struct sch_filter_context *ret);
+/* Appends the host list of the partition NAME, if there is one. */
+void sch_filter_partition_nodes(const struct sch_state *st, const char *name, struct mu_buf *out);
 /* Whether the request with ID has been answered. */
 bool sch_filter_is_repeat(const struct sch_state *st, const Mu__RequestId *id);
 /* Whether AUTHOR's submission has the token of an earlier one. */

@@ -68,6 +68,8 @@ enum sch_level {
 	/* Owners may lengthen a pending job; operators may change a running job's QOS and priority; an update
 	 * can name the first component alone; scontrol top accepts a job that is not eligible yet. */
 	SCH_LEVEL_UPDATES = 3,
+	/* Events record what the submit filter changed, which includes fields that are otherwise for operators. */
+	SCH_LEVEL_FILTER = 3,
 	/* A job that was sent SIGSTOP is marked as stopped until SIGCONT. */
 	SCH_LEVEL_STOPPED = 3,
 	/* With aftercorr, a task that has no counterpart waits for the whole array. */

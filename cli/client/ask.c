@@ -14,6 +14,7 @@
 #include "cli/client/caller.h"
 #include "cli/client/cli.h"
 #include "cli/client/conf.h"
+#include "cli/client/filter_messages.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/quorum.h"
@@ -584,6 +585,8 @@ int cli_ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, M
 
 	if (cli_caller())
 		cli_caller()->observe(cli_caller()->arg, request, rc ? NULL : *ret, rc);
+	else if (!rc)
+		cli_print_filter_messages(c, *ret);
 	return rc;
 }
 

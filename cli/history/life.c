@@ -21,6 +21,7 @@
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
+#include "cli/history/filter_changes.h"
 
 const char *life_event(uint32_t tag)
 {
@@ -221,6 +222,7 @@ int life_job(struct cli *c, uint32_t job, bool json, FILE *out)
 		fprintf(stderr, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
 		return 1;
 	}
+	filter_changes_load(c, job, rows, n);
 	if (json)
 		return print_json(rows, n, out);
 	fprintf(out, "JobId=%u\n", job);
@@ -231,6 +233,8 @@ int life_job(struct cli *c, uint32_t job, bool json, FILE *out)
 			continue;
 		job_words(m->job, before, &what);
 		print_line(m, (char *)what.data, out);
+		for (size_t k = 0; m->filtered && k < m->filtered->n_change; k++)
+			fprintf(out, "%28ssubmit filter: %s\n", "", filter_change_text(m->filtered->change[k], &c->arena));
 		before = m->job;
 	}
 	return 0;

@@ -402,6 +402,19 @@ int cli_allocate_test_het(struct cli *c, struct cli_part *parts, size_t count)
 	return 0;
 }
 
+/* The submit filter can read the command. Words beyond a few KiB are left out, since a job's options are limited. */
+static void add_command(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec)
+{
+	size_t room = 2048;
+
+	spec->argv = mu_arena_alloc(&c->arena, (args->word_count + 1) * sizeof *spec->argv);
+	spec->n_argv = 0;
+	for (size_t len; spec->n_argv < args->word_count && (len = strlen(args->words[spec->n_argv])) < room; room -= len + 1) {
+		spec->argv[spec->n_argv] = (ProtobufCBinaryData){len, (uint8_t *)args->words[spec->n_argv]};
+		spec->n_argv++;
+	}
+}
+
 int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, Mu__JobSpec **others,
 		 size_t count, bool hold, struct cli_allocation *a, int *ret_exit)
 {
@@ -412,6 +425,7 @@ int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	*ret_exit = cli_error_exit_code();
 	a->signals = open_signals();
 	c->stop = a->signals >= 0 ? &a->signals : NULL;
+	add_command(c, args, spec);
 	if (submit(c, spec, others, count, &a->job.job))
 		return 1;
 	/* Slurm never starts a heterogeneous job at once, and tools expect its messages. */

@@ -64,7 +64,8 @@ static int update_job(struct web_request *r)
 	web_reply_members(r,
 			  json_pack("{s[{sI ss ss si ss}] ss ss ss}", "results", "job_id", (json_int_t)id.job,
 				    "step_id", "", "error", mu_strerror(0), "error_code", 0, "why", "",
-				    "job_id", r->path_param, "step_id", "", "job_submit_user_msg", ""));
+				    "job_id", r->path_param, "step_id", "", "job_submit_user_msg",
+				    r->filter_messages ? r->filter_messages : ""));
 	return 0;
 }
 

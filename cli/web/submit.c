@@ -227,10 +227,11 @@ static int send_job(struct submission *s, const char *script, const struct mu_bu
 	int code = cli_ask_done(&r->cli, &request, &reply, &r->err);
 	if (code)
 		return code;
+	const char *said = r->filter_messages ? r->filter_messages : "";
 	json_t *result = json_pack("{sI ss si ss ss}", "job_id", (json_int_t)reply->job, "step_id", "batch",
-				   "error_code", 0, "error", mu_strerror(0), "job_submit_user_msg", "");
+				   "error_code", 0, "error", mu_strerror(0), "job_submit_user_msg", said);
 	web_reply_members(r, json_pack("{so sI ss ss}", "result", result, "job_id", (json_int_t)reply->job,
-				       "step_id", "batch", "job_submit_user_msg", ""));
+				       "step_id", "batch", "job_submit_user_msg", said));
 	return 0;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/client/conf_files.h"
+#include "log/client/filter_program.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/shared/setup.h"
@@ -94,12 +95,15 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 	Mu__ReconfigureAsk request = MU__RECONFIGURE_ASK__INIT;
 	struct mu_err err = {0};
 	bool parsed = !k->errors;
-	uint32_t uid;
+	uint32_t uid = 0;
 
 	if (parsed)
 		add_error(k, check_bootstrap(k, config, &err), &err);
 	add_error(k, ctl_trace_flags(config, &err), &err);
-	add_error(k, ctl_slurm_user(config, &uid, &err), &err);
+	int no_user = ctl_slurm_user(config, &uid, &err);
+	add_error(k, no_user, &err);
+	if (!no_user && filter_script_check(config, k->path, uid, &err))
+		add_error(k, mu_wrap(&err, "JobSubmitPlugins=lua"), &err);
 	if (parsed && conf_files_are_served(config))
 		add_error(k, conf_files_read(k->path, NULL, NULL, &k->arena, &request, &err), &err);
 	for (size_t i = 0; i < config->n_controller; i++) {

@@ -22,6 +22,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/trace.h"
+#include "log/ctld/site/filter_pool.h"
 #include "log/ctld/site/jobcomp.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/project.h"
@@ -365,6 +366,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	leave_when_unfit(c);
 	ctl_due(c);
 	ctl_level_housekeeping(c);
+	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)
 		ctl_req_retry_waiting(c);
 	ctl_poll_housekeeping(c);

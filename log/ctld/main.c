@@ -28,6 +28,7 @@
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/startup.h"
 #include "log/ctld/runtime/tokens.h"
+#include "log/ctld/site/filter_pool.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/read.h"
@@ -322,6 +323,7 @@ static void on_term(uv_signal_t *s, int signum)
 		return;
 	diag_info("Controller %s is stopping (signal %d).", c->opt.name, signum);
 	c->closing = true;
+	ctl_filter_pool_stop();
 	log_replica_close(c->replica, on_closed, c);
 }
 

@@ -1,6 +1,6 @@
 # musterd: the only program that sees log, sched and query together.
 sysconfdir_arg = '-DMU_SYSCONFDIR="@0@"'.format(get_option('prefix') / get_option('sysconfdir'))
-musterd_deps = [auth_jwt_dep, microhttpd_dep, client_dep, sched_dep, query_dep, replica_dep, wire_dep, wire_server_dep, proto_dep, uv_dep, threads_dep]
+musterd_deps = [filter_pb_dep, auth_jwt_dep, microhttpd_dep, client_dep, sched_dep, query_dep, replica_dep, wire_dep, wire_server_dep, proto_dep, uv_dep, threads_dep]
 musterd_exe = executable('musterd', files(
     '../shared/entry_fold.c', '../shared/setup.c',
     '../shared/address.c',
@@ -18,11 +18,15 @@ musterd_exe = executable('musterd', files(
     'runtime/first_start.c', 'rpc/enroll.c', 'rpc/read_config.c',
     'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',
+    'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c',
     'check.c', 'core.c', 'main.c',
   ),
   dependencies: musterd_deps,
   include_directories: root_inc, c_args: sysconfdir_arg,
   install: true, install_dir: get_option('sbindir'))
+filter_exe = executable('muster-filter', filter_sources,
+  dependencies: [filter_pb_dep, lua_dep, proto_dep], include_directories: root_inc,
+  install: true, install_dir: get_option('libexecdir') / 'muster')
 history_exe = executable('muster-history', files(
     '../shared/entry_fold.c', '../shared/setup.c',
     '../shared/address.c',

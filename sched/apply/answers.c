@@ -128,14 +128,16 @@ static bool token_nonce(const struct sch_state *st, const Mu__Event *e, struct m
 
 /* What a retry has in common with the first try: the script and its arguments. The environment and
  * relative times differ. */
-static const char *token_text(const Mu__JobSpec *spec, struct mu_arena *arena)
+static const char *token_text(const Mu__Submitted *s, struct mu_arena *arena)
 {
+	const Mu__JobSpec *spec = s->spec;
+	ProtobufCBinaryData script = s->filtered && s->filtered->has_script_hash ? s->filtered->script_hash : spec->script_hash;
 	char hex[2 * MU_HASH_BYTES + 1];
 	struct mu_hasher hasher;
 	struct mu_hash hash;
 	mu_hasher_init(&hasher);
-	if (spec->script_hash.len)
-		mu_hasher_add(&hasher, spec->script_hash.data, spec->script_hash.len);
+	if (script.len)
+		mu_hasher_add(&hasher, script.data, script.len);
 	for (size_t i = 0; i < spec->n_argv; i++) {
 		mu_hasher_add(&hasher, "", 1);
 		if (spec->argv[i].len)
@@ -157,7 +159,7 @@ const struct sch_answer *sch__token_find(const struct sch_state *st, const Mu__E
 int sch__token_match(const struct sch_answer *first, const Mu__Event *e, struct mu_arena *arena,
 		     struct mu_err *err)
 {
-	if (strcmp(sch__text(first->text), token_text(e->submitted->spec, arena)) == 0)
+	if (strcmp(sch__text(first->text), token_text(e->submitted, arena)) == 0)
 		return 0;
 	return mu_fail(err, MU_EINVAL,
 		       "This --token was used for job %u, which has a different script or arguments; use a "
@@ -173,7 +175,7 @@ void sch__token_keep(struct sch_state *st, const Mu__Event *e, uint32_t job, uin
 	if (!token_nonce(st, e, &nonce))
 		return;
 	struct sch_verdict verdict = {.job = job};
-	const char *text = token_text(e->submitted->spec, &st->scratch->event);
+	const char *text = token_text(e->submitted, &st->scratch->event);
 	memcpy(verdict.text, text, strlen(text));
 	id.birth_usec = st->cluster->now_usec;
 	id.nonce = (ProtobufCBinaryData){16, nonce.b};

@@ -10,6 +10,7 @@
 #include "sched/apply/evolve_update.h"
 #include "sched/apply/het.h"
 #include "sched/apply/suspend.h"
+#include "sched/policy/input_check.h"
 #include "sched/policy/priority.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
@@ -141,7 +142,7 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 		sch__array_new(st, j, spec->array);
 	st->job_tasks += sch__job_size(j);
 	j->eligible_usec = spec->begin_usec > ev->now ? spec->begin_usec : ev->now;
-	j->priority = sch__priority(st, j, spec, a->operator_);
+	j->priority = sch__priority(st, j, spec, a->operator_ || sch__filter_changed(s, offset, "priority"));
 	if (!j->priority && spec->begin_usec <= ev->now)
 		j->eligible_usec = 0;
 	sch__name_index(st, j, true);

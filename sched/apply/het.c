@@ -9,6 +9,7 @@
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/het.h"
 #include "sched/apply/resolve.h"
+#include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
@@ -25,6 +26,8 @@ int sch__submission_check(const struct sch_state *st, const Mu__Submitted *s, co
 	int rc = 0;
 	if (count > SCH_HET_MAX)
 		return mu_fail(err, MU_ELIMIT, "A heterogeneous job has at most %u components", SCH_HET_MAX);
+	if (s->filtered && s->filtered->skipped)
+		return mu_fail(err, MU_EINVAL, "The --token has just expired; submit the job again");
 	struct sch_want *want = mu_arena_alloc(arena, count * sizeof(want[0]));
 	for (size_t i = 0; i < count && !rc; i++) {
 		const Mu__JobSpec *spec = i ? s->component[i - 1] : s->spec;
@@ -33,10 +36,11 @@ int sch__submission_check(const struct sch_state *st, const Mu__Submitted *s, co
 		if (i && (spec->batch || spec->script_hash.len))
 			return mu_fail(err, MU_EINVAL,
 				       "Only the first component of a heterogeneous job has a script");
-		if ((spec->site_factor || !sch__same(spec->admin_comment, NULL)) && !author->operator_ &&
-		    sch__since(st, SCH_LEVEL_HOLDS))
+		bool restricted = (spec->site_factor && !sch__filter_changed(s, i, "site_factor")) ||
+				  (!sch__same(spec->admin_comment, NULL) && !sch__filter_changed(s, i, "admin_comment"));
+		if (restricted && !author->operator_ && sch__since(st, SCH_LEVEL_HOLDS))
 			return sch__refuse(err, MU_EPERM);
-		rc = sch__rights(spec, author, err);
+		rc = sch__filter_changed(s, i, "nice") ? 0 : sch__rights(spec, author, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
 		if (!rc)

@@ -2,6 +2,7 @@
 #include "sched/filter_context.h"
 
 #include "proto/value/array.h"
+#include "proto/value/hostlist.h"
 #include "sched/apply/answers.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
@@ -19,15 +20,15 @@ static bool may_use(const Mu__PartitionConf *c, const Mu__Author *author)
 	return member && !c->root_only;
 }
 
-void sch_filter_context(const struct sch_state *st, const Mu__Author *author, struct mu_arena *arena,
-			struct sch_filter_context *ret)
+void sch_filter_context(const struct sch_state *st, const Mu__Author *author, const char *owner,
+			struct mu_arena *arena, struct sch_filter_context *ret)
 {
-	const struct sch_user *user = author->user ? sch__user(st, author->user) : NULL;
+	const struct sch_user *user = owner ? sch__user(st, owner) : NULL;
 	const char *account = user ? user->row->default_account : NULL;
 
 	*ret =
 	    (struct sch_filter_context){.config_pos = st->config.row->since_pos, .default_account = account};
-	for (const struct sch_assoc *a = account ? sch__assoc_for(st, account, author->user, "") : NULL;
+	for (const struct sch_assoc *a = account ? sch__assoc_for(st, account, owner, "") : NULL;
 	     a && !ret->default_qos; a = a->parent)
 		ret->default_qos = a->row->default_qos;
 	ret->partition = mu_arena_alloc(arena, (st->part_count + 1) * sizeof(void *));
@@ -41,6 +42,14 @@ void sch_filter_context(const struct sch_state *st, const Mu__Author *author, st
 		row->conf->n_node = 0;
 		ret->partition[ret->partition_count++] = row;
 	}
+}
+
+void sch_filter_partition_nodes(const struct sch_state *st, const char *name, struct mu_buf *out)
+{
+	const struct sch_part *part = sch__part(st, name);
+
+	if (part && part->row->conf->n_node)
+		mu_hostlist_fold((const char *const *)part->row->conf->node, part->row->conf->n_node, out);
 }
 
 bool sch_filter_is_repeat(const struct sch_state *st, const Mu__RequestId *id)

@@ -74,6 +74,17 @@ static int check_message(const ProtobufCMessage *message, struct mu_err *err)
 	return code;
 }
 
+bool sch__filter_changed(const Mu__Submitted *s, uint32_t component, const char *field)
+{
+	for (size_t i = 0; s->filtered && i < s->filtered->n_change; i++) {
+		const Mu__FilterChange *change = s->filtered->change[i];
+
+		if (change->component == component && change->field && strcmp(change->field, field) == 0)
+			return true;
+	}
+	return false;
+}
+
 int sch__input_check(const Mu__Event *event, struct mu_err *err)
 {
 	/* A node repeats a report until it is taken, so refusing one would keep its jobs running forever. */

@@ -3,10 +3,15 @@
 #ifndef SCHED_POLICY_INPUT_CHECK_H
 #define SCHED_POLICY_INPUT_CHECK_H
 
+#include <stdbool.h>
+
 #include "proto/base/err.h"
 #include "proto/schema/event.pb-c.h"
 
 /* Refuses numbers that would overflow the scheduler's arithmetic, and unsafe mail recipients. 0 or MU_EINVAL. */
 int sch__input_check(const Mu__Event *event, struct mu_err *err);
+
+/* Whether the submit filter has changed FIELD, by its name in job_submit.lua, of that component. */
+bool sch__filter_changed(const Mu__Submitted *s, uint32_t component, const char *field);
 
 #endif

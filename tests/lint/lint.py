@@ -222,7 +222,7 @@ PROGRAMS = {
     "muster-shepherd": ["librocksdb", "libraft", "libnng", "libhwloc", "libuv", "libmunge"],
     "muster-agent": ["librocksdb", "libraft", "libjwt"],
     "muster-web": ["librocksdb", "libraft", "libjwt"],
-    "musterd": ["libhwloc"],
+    "musterd": ["liblua", "libhwloc"],
 }
 
 

@@ -15,6 +15,7 @@
 #include "log/shared/setup.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
+#include "proto/config/submit_plugins.h"
 #include "proto/value/units.h"
 
 enum { TOKEN_SEC_MAX = 24 * 3600, LEVEL_JOIN = 3, FILES_MAX = 256, USEC_PER_SEC = 1000000 };
@@ -167,6 +168,9 @@ static void read_files(struct ctl *c, void *arg)
 	if (record_file(p, slash ? slash + 1 : path, path, &text, &err) ||
 	    mu_conf_parse(path, text, record_companion, NULL, p, &p->req->arena, &config, &err))
 		(void)mu_fail(&p->err, MU_EIO, "%s", err.text);
+	else if (mu_submit_plugin_listed(mu_conf_get(config, "JobSubmitPlugins", ""), MU_SUBMIT_LUA) &&
+		 record_companion(p, MU_SUBMIT_SCRIPT, &p->req->arena, &text, &err))
+		diag_error("The new controller gets no " MU_SUBMIT_SCRIPT ": %s", err.text);
 	ctl_post(c, send_secret, p);
 }
 

@@ -18,6 +18,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/site/filter.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
@@ -476,6 +477,7 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	if (getrandom(key, sizeof key, 0) != sizeof key)
 		diag_fatal("Cannot get random bytes from the kernel.");
 	submitted.spec = ask->spec;
+	submitted.filtered = req->filtered;
 	submitted.component = ask->component;
 	submitted.n_component = ask->n_component;
 	submitted.token = ask->test_only ? NULL : ask->token;
@@ -700,6 +702,11 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		ctl_req_busy(c, req, 100, "The controller is busy writing its query database; try again");
 		return;
 	}
+	enum ctl_filter_outcome outcome = ctl_filter(c, req, ctl_req_dispatch);
+	if (outcome == CTL_FILTER_TAKEN)
+		return;
+	if (outcome == CTL_FILTER_NEW_BLOBS)
+		ctl_req_hash(req);
 	event.author = req->author;
 	event.request = r->id;
 	switch (r->ask_case) {

@@ -42,6 +42,21 @@ void ctl_req_answer_bytes(struct ctl *c, struct ctl_req *req, struct mu_view bod
 	}
 }
 
+/* Old commands and the REST API show only the text of a refusal, so that repeats the lines. */
+static void add_user_messages(struct ctl_req *req, Mu__Reply *reply)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	reply->user_message = req->user_message;
+	reply->n_user_message = req->user_message_count;
+	if (!reply->code)
+		return;
+	for (size_t i = 0; i < req->user_message_count; i++)
+		mu_buf_printf(&text, "%s; ", req->user_message[i]);
+	reply->bare_text = reply->text ? reply->text : (char *)mu_strerror(reply->code);
+	reply->text = mu_arena_printf(&req->arena, "%s%s", (char *)text.data, reply->bare_text);
+}
+
 void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
@@ -50,6 +65,8 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 
 	if (ctl_quorum_lost(c, &quorum))
 		noted.no_quorum = &quorum;
+	if (req->user_message_count)
+		add_user_messages(req, &noted);
 	mu_pb_pack(&noted.base, &body);
 	ctl_req_answer_bytes(c, req, (struct mu_view){body.data, body.len});
 	ctl_req_free(c, req);

@@ -286,7 +286,7 @@ static void answer_log(struct ctl *c, struct ctl_req *req)
 }
 
 /* ---- blobs: scripts and environments ---- */
-static int blob_whole(struct ctl *c, const uint8_t *hash, struct mu_buf *out, struct mu_err *err)
+int ctl_read_blob(struct ctl *c, const uint8_t *hash, struct mu_buf *out, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	int code = view_blob_get(c->view, hash, &list, err);
@@ -322,7 +322,7 @@ static void answer_blob(struct ctl *c, struct ctl_req *req)
 	int code;
 
 	(void)ctl_project_wait(c, req->pos, READ_WAIT_MSEC);
-	code = blob_whole(c, ask->hash.data, &out, &err);
+	code = ctl_read_blob(c, ask->hash.data, &out, &err);
 	if (!code && ask->offset > out.len)
 		code = mu_fail(&err, MU_EINVAL, "The offset is past the end of the script or environment.");
 	if (code) {
@@ -334,7 +334,7 @@ static void answer_blob(struct ctl *c, struct ctl_req *req)
 	blob.data.data = out.data + ask->offset;
 	blob.data.len = out.len - ask->offset < PAGE ? out.len - ask->offset : PAGE;
 	/* A script and its environment are small as a rule, and a node that starts a job wants both. */
-	if (ask->has_also && !blob_whole(c, ask->also.data, &also, &err) && also.len <= ALSO) {
+	if (ask->has_also && !ctl_read_blob(c, ask->also.data, &also, &err) && also.len <= ALSO) {
 		blob.has_also = 1;
 		blob.also.data = also.data;
 		blob.also.len = also.len;

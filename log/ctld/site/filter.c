@@ -1,0 +1,319 @@
+/* log/ctld/site/filter.c: see filter.h. */
+#include "log/ctld/site/filter.h"
+
+#include <string.h>
+
+#include "log/ctld/site/filter_call.h"
+#include "log/ctld/site/filter_pool.h"
+#include "proto/config/conf.h"
+#include "proto/config/submit_plugins.h"
+#include "proto/schema/pb.h"
+#include "sched/bounds.h"
+#include "sched/filter_context.h"
+#include "sched/level.h"
+
+static Mu__SubmitAsk *submission_of(const struct ctl_req *req)
+{
+	const Mu__Request *r = req->request;
+
+	return r->ask_case == MU__REQUEST__ASK_SUBMIT && r->submit->spec ? r->submit : NULL;
+}
+
+static Mu__Event *change_of(const struct ctl_req *req)
+{
+	Mu__Event *e = req->request->ask_case == MU__REQUEST__ASK_EVENT ? req->request->event->event : NULL;
+
+	return e && (e->kind_case == MU__EVENT__KIND_JOB_UPDATE || e->kind_case == MU__EVENT__KIND_JOB_HOLD)
+		   ? e
+		   : NULL;
+}
+
+static enum ctl_filter_outcome refuse(struct ctl *c, struct ctl_req *req, const struct mu_err *err)
+{
+	atomic_fetch_add(&c->n.refused_admit, 1);
+	ctl_req_fail(c, req, err->code, err->text);
+	return CTL_FILTER_TAKEN;
+}
+
+/* ---- the result ---- */
+
+static Mu__Blob *make_blob(ProtobufCBinaryData data, struct mu_arena *arena)
+{
+	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
+	Mu__Blob blob = MU__BLOB__INIT;
+
+	blob.has_hash = blob.has_data = true;
+	blob.hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
+	blob.data = (ProtobufCBinaryData){data.len, data.len ? data.data : hash->b};
+	mu_hash_bytes(blob.data.data, blob.data.len, hash);
+	return mu_arena_dup(arena, &blob, sizeof blob);
+}
+
+/* Puts the new blob before those of the request, which are ignored unless the job still names them. */
+static void replace_blob(struct ctl_req *req, ProtobufCBinaryData data, ProtobufCBinaryData *ret_hash)
+{
+	Mu__SubmitAsk *ask = req->request->submit;
+	Mu__Blob **list = mu_arena_alloc(&req->arena, (ask->n_blob + 1) * sizeof(void *));
+
+	list[0] = make_blob(data, &req->arena);
+	*ret_hash = list[0]->hash;
+	for (size_t i = 0; i < ask->n_blob; i++)
+		list[i + 1] = ask->blob[i];
+	ask->blob = list;
+	ask->n_blob++;
+}
+
+/* The hash under which the submitted script would be in the log. A retry with the same token is compared with it. */
+static ProtobufCBinaryData logged_script_hash(struct ctl_req *req)
+{
+	const Mu__SubmitAsk *ask = req->request->submit;
+	ProtobufCBinaryData named = ask->spec->script_hash;
+
+	for (size_t i = 0; named.len == MU_HASH_BYTES && i < ask->n_blob; i++)
+		if (req->hashed[i].piece && memcmp(req->hashed[i].whole.b, named.data, MU_HASH_BYTES) == 0)
+			return (ProtobufCBinaryData){MU_HASH_BYTES, req->hashed[i].list_hash.b};
+	return named;
+}
+
+static enum ctl_filter_outcome apply_to_submission(struct ctl_req *req, const Mu__FilterResult *result)
+{
+	const Mu__FilterBlobs *blobs = result->n_blobs ? result->blobs[0] : NULL;
+	Mu__SubmitAsk *ask = req->request->submit;
+
+	ask->spec = result->spec[0];
+	ask->component = result->spec + 1;
+	if (!blobs)
+		return CTL_FILTER_PASSED;
+	result->filtered->has_script_hash = blobs->has_script && ask->token;
+	result->filtered->script_hash = req->script_hash;
+	if (blobs->has_script)
+		replace_blob(req, blobs->script, &ask->spec->script_hash);
+	if (blobs->has_environment)
+		replace_blob(req, blobs->environment, &ask->spec->env_hash);
+	return CTL_FILTER_NEW_BLOBS;
+}
+
+/* Older controllers do not know the record, without which admission refuses these fields or ignores them. */
+static const char *field_that_needs_record(const Mu__Filtered *filtered)
+{
+	static const char *const fields[] = {"admin_comment", "site_factor"};
+
+	for (size_t i = 0; i < filtered->n_change; i++) {
+		const Mu__FilterChange *change = filtered->change[i];
+
+		for (size_t k = 0; k < sizeof fields / sizeof *fields; k++)
+			if (strcmp(change->field, fields[k]) == 0)
+				return change->field;
+		if (change->after && ((strcmp(change->field, "nice") == 0 && change->after[0] == '-') ||
+				      (strcmp(change->field, "priority") == 0 && change->after[0] != '0')))
+			return change->field;
+	}
+	return NULL;
+}
+
+/* Takes the messages. Returns 0 with the result, or NULL if nothing is to be changed; else the refusal. */
+static int open_result(struct ctl *c, struct ctl_req *req, const Mu__FilterResult **ret, struct mu_err *err)
+{
+	const Mu__FilterOutput *output = (Mu__FilterOutput *)mu_pb_unpack(
+	    &mu__filter_output__descriptor, req->filter_result.data, req->filter_result.len, &req->arena);
+	const Mu__FilterResult *result = output->result;
+	const struct ctl_filter_input *input = req->filter_input;
+
+	*ret = NULL;
+	req->user_message = result->message;
+	req->user_message_count = result->n_message;
+	/* Another try at this request may have got through meanwhile, and then its answer counts. */
+	if (sch_filter_is_repeat(c->st, req->request->id))
+		return 0;
+	if (result->refusal)
+		return mu_fail(err, MU_EFILTER, "%s", result->refusal);
+	if (!result->filtered)
+		return 0;
+	if (input ? result->n_spec != input->count
+		  : !result->update || change_of(req)->kind_case != MU__EVENT__KIND_JOB_UPDATE)
+		return mu_fail(err, MU_EFILTER, "The job submit filter sent a malformed result");
+	const char *field =
+	    input && sch_level(c->st) < SCH_LEVEL_FILTER ? field_that_needs_record(result->filtered) : NULL;
+	if (field)
+		return mu_fail(err, MU_EFILTER,
+			       "The site's job_submit.lua sets %s, which needs feature version %d; upgrade "
+			       "all controllers",
+			       field, SCH_LEVEL_FILTER);
+	*ret = result;
+	return 0;
+}
+
+static enum ctl_filter_outcome apply_result(struct ctl *c, struct ctl_req *req)
+{
+	const Mu__FilterResult *result;
+	struct mu_err err = {0};
+
+	req->filter_applied = req->request;
+	if (open_result(c, req, &result, &err))
+		return refuse(c, req, &err);
+	if (!result)
+		return CTL_FILTER_PASSED;
+	req->filtered = sch_level(c->st) >= SCH_LEVEL_FILTER ? result->filtered : NULL;
+	if (req->filter_input)
+		return apply_to_submission(req, result);
+	result->update->filtered = req->filtered;
+	change_of(req)->job_update = result->update;
+	return CTL_FILTER_PASSED;
+}
+
+/* ---- which requests are filtered ---- */
+
+/* A change that names no job of the caller's gets admission's own refusal, which is audited. */
+static bool change_is_admissible(struct ctl *c, struct ctl_req *req, const Mu__Event *change)
+{
+	Mu__Author author = *req->author;
+	Mu__Event event = *change;
+	struct mu_err err = {0};
+
+	if (author.n_group_name) /* Admission drops names from the list. */
+		author.group_name =
+		    mu_arena_dup(&req->arena, author.group_name, author.n_group_name * sizeof(char *));
+	event.author = &author;
+	event.request = req->request->id;
+	return sch_admit(c->st, &event, &err) == 0;
+}
+
+/* Admission trusts restricted fields that the filter has changed, so the owner must not have supplied them. */
+static int check_rights(const struct ctl *c, const struct ctl_filter_input *input, struct mu_err *err)
+{
+	for (size_t i = 0; i < input->count; i++)
+		if (sch_filter_check_rights(c->st, input->owner, input->spec[i]))
+			return mu_fail(err, MU_EPERM, "%s", mu_strerror(MU_EPERM));
+	return 0;
+}
+
+static bool is_needed(const struct ctl *c, const struct ctl_req *req)
+{
+	return mu_submit_plugins_active(mu_conf_get(sch_config(c->st), "JobSubmitPlugins", "")) &&
+	       !sch_filter_is_repeat(c->st, req->request->id);
+}
+
+static int take_submission(const struct ctl *c, struct ctl_req *req, const Mu__SubmitAsk *ask,
+			   struct mu_err *err)
+{
+	struct ctl_filter_input input = {.owner = req->author,
+					 .count = ask->n_component + 1,
+					 .blob = ask->blob,
+					 .blob_count = ask->n_blob,
+					 .no_stored_blobs = ask->test_only};
+
+	if (input.count > SCH_HET_MAX)
+		return mu_fail(err, MU_ELIMIT, "A heterogeneous job has at most %u components", SCH_HET_MAX);
+	input.spec = mu_arena_alloc(&req->arena, input.count * sizeof(void *));
+	for (size_t i = 0; i < input.count; i++)
+		input.spec[i] = i ? ask->component[i - 1] : ask->spec;
+	req->filter_input = mu_arena_dup(&req->arena, &input, sizeof input);
+	req->script_hash = logged_script_hash(req);
+	return check_rights(c, &input, err);
+}
+
+enum ctl_filter_outcome ctl_filter(struct ctl *c, struct ctl_req *req,
+				   void (*resume)(struct ctl *c, struct ctl_req *req))
+{
+	const Mu__SubmitAsk *ask = submission_of(req);
+	Mu__Event *change = change_of(req);
+	struct mu_err err = {0};
+
+	if ((!ask && !change) || req->filter_applied == req->request)
+		return CTL_FILTER_PASSED;
+	req->filtered = NULL;
+	if (change && change->kind_case == MU__EVENT__KIND_JOB_UPDATE)
+		change->job_update->filtered = NULL;
+	if (req->filter_result.len)
+		return apply_result(c, req);
+	if (!is_needed(c, req) || (change && !change_is_admissible(c, req, change)))
+		return CTL_FILTER_PASSED;
+	if (ask && sch_filter_has_token(c->st, req->author, ask)) {
+		req->filtered = mu_arena_alloc(&req->arena, sizeof *req->filtered);
+		mu__filtered__init(req->filtered);
+		req->filtered->has_skipped = req->filtered->skipped = true;
+		return CTL_FILTER_PASSED;
+	}
+	if (ask && take_submission(c, req, ask, &err))
+		return refuse(c, req, &err);
+	ctl_filter_pool_add(c, req, resume);
+	return CTL_FILTER_TAKEN;
+}
+
+/* ---- the jobs of a scrontab table ---- */
+
+static const struct ctl_filter_input *describe_jobs(struct ctl_req *req, const Mu__Author *owner,
+						    const struct ctl_filter_job *jobs, size_t count)
+{
+	struct ctl_filter_input input = {.owner = mu_arena_dup(&req->arena, owner, sizeof *owner),
+					 .spec = mu_arena_alloc(&req->arena, count * sizeof(void *)),
+					 .label = mu_arena_alloc(&req->arena, count * sizeof(char *)),
+					 .count = count,
+					 .blob = mu_arena_alloc(&req->arena, 2 * count * sizeof(void *)),
+					 .blob_count = 2 * count,
+					 .no_stored_blobs = true};
+
+	for (size_t i = 0; i < count; i++) {
+		Mu__JobSpec *spec = input.spec[i] = mu_arena_dup(&req->arena, jobs[i].spec, sizeof *spec);
+
+		input.label[i] = (char *)jobs[i].label;
+		input.blob[2 * i] = make_blob(jobs[i].script, &req->arena);
+		input.blob[2 * i + 1] = make_blob(jobs[i].environment, &req->arena);
+		spec->has_script_hash = spec->has_env_hash = true;
+		spec->script_hash = input.blob[2 * i]->hash;
+		spec->env_hash = input.blob[2 * i + 1]->hash;
+	}
+	return mu_arena_dup(&req->arena, &input, sizeof input);
+}
+
+/* The changes to job INDEX, as those of a submission of its own. NULL if there are none. */
+static Mu__Filtered *changes_to(const Mu__Filtered *all, size_t index, struct mu_arena *arena)
+{
+	Mu__Filtered own = MU__FILTERED__INIT;
+
+	own.change = mu_arena_alloc(arena, all->n_change * sizeof(void *));
+	for (size_t i = 0; i < all->n_change; i++) {
+		Mu__FilterChange change = *all->change[i];
+
+		if (change.component != index)
+			continue;
+		change.has_component = false;
+		change.component = 0;
+		own.change[own.n_change++] = mu_arena_dup(arena, &change, sizeof change);
+	}
+	return own.n_change ? mu_arena_dup(arena, &own, sizeof own) : NULL;
+}
+
+bool ctl_filter_jobs(struct ctl *c, struct ctl_req *req, Mu__Author *owner, struct ctl_filter_job *jobs,
+		     size_t count, void (*resume)(struct ctl *c, struct ctl_req *req))
+{
+	const Mu__FilterResult *result = NULL;
+	struct mu_err err = {0};
+
+	if (!req->filter_result.len) {
+		if (!count || !is_needed(c, req))
+			return true;
+		req->filter_input = describe_jobs(req, owner, jobs, count);
+		if (check_rights(c, req->filter_input, &err))
+			(void)refuse(c, req, &err);
+		else
+			ctl_filter_pool_add(c, req, resume);
+		return false;
+	}
+	if (open_result(c, req, &result, &err)) {
+		(void)refuse(c, req, &err);
+		return false;
+	}
+	for (size_t i = 0; result && i < count; i++) {
+		jobs[i].spec = result->spec[i];
+		jobs[i].filtered = changes_to(result->filtered, i, &req->arena);
+	}
+	for (size_t i = 0; result && i < result->n_blobs && result->blobs[i]->index < count; i++) {
+		const Mu__FilterBlobs *blobs = result->blobs[i];
+		struct ctl_filter_job *job = &jobs[blobs->index];
+
+		job->script = blobs->has_script ? blobs->script : job->script;
+		job->environment = blobs->has_environment ? blobs->environment : job->environment;
+	}
+	return true;
+}

@@ -1,0 +1,9 @@
+# The messages between musterd and muster-filter. The program is built in log/ctld, next to musterd, which starts it.
+filter_pb = custom_target('filter_pb',
+  output: ['filter.pb-c.c', 'filter.pb-c.h'],
+  depend_files: files('filter.proto'),
+  command: pb_command + [meson.current_source_dir() / 'filter.proto'])
+filter_pb_lib = static_library('mu_filter_pb', filter_pb, dependencies: pb_dep, include_directories: root_inc,
+  c_args: ['-Wno-missing-prototypes'])
+filter_pb_dep = declare_dependency(link_with: filter_pb_lib, sources: filter_pb[1], dependencies: pb_dep)
+filter_sources = files('channel.c', 'constants.c', 'desc.c', 'desc_gres.c', 'main.c', 'objects.c', 'plugins.c', 'records.c', 'script.c')

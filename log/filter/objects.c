@@ -1,0 +1,341 @@
+/* log/filter/objects.c: see objects.h.
+ *
+ * As under Slurm, a job, partition or reservation is an empty table whose metatable supplies the fields. A record
+ * owns its encoded row as a Lua string, so a script may keep it after the call. A Lua error unwinds with longjmp, so
+ * no function here owns memory: scratch space is static, and is reset before each use. */
+#include "log/filter/objects.h"
+
+#include <lauxlib.h>
+
+#include "log/filter/channel.h"
+#include "log/filter/constants.h"
+#include "log/filter/records.h"
+#include "proto/schema/pb.h"
+#include "proto/value/units.h"
+
+enum { MESSAGE_BYTES_MAX = 8192 };
+enum record_kind { PARTITION, RESERVATION, JOB };
+
+static const ProtobufCMessageDescriptor *const record_types[] = {
+    &mu__partition_row__descriptor, &mu__reservation_row__descriptor, &mu__job_row__descriptor};
+
+static struct desc *request;
+static struct mu_buf *user_messages;
+static struct mu_arena row_scratch, page_scratch;
+static struct mu_buf packed;
+
+void objects_set_request(struct desc *desc, struct mu_buf *messages)
+{
+	request = desc;
+	user_messages = messages;
+}
+
+static int push_value(lua_State *L, struct value v)
+{
+	if (v.type == VALUE_TEXT)
+		lua_pushlstring(L, v.text, v.len);
+	else if (v.type == VALUE_NUMBER)
+		lua_pushnumber(L, v.number);
+	else if (v.type == VALUE_BOOLEAN)
+		lua_pushboolean(L, v.number > 0);
+	else
+		lua_pushnil(L);
+	return 1;
+}
+
+/* Pushes an empty table with these metamethods. GET takes the UPVALUES values on top of the stack. */
+static void push_proxy(lua_State *L, lua_CFunction get, int upvalues, lua_CFunction set)
+{
+	lua_pushcclosure(L, get, upvalues);
+	lua_newtable(L);
+	lua_createtable(L, 0, 2);
+	lua_pushvalue(L, -3);
+	lua_setfield(L, -2, "__index");
+	if (set) {
+		lua_pushcfunction(L, set);
+		lua_setfield(L, -2, "__newindex");
+	}
+	lua_setmetatable(L, -2);
+	lua_remove(L, -2);
+}
+
+/* The script's path at 0, and its arguments from 1. Nil if there are none. */
+static int push_argv(lua_State *L, const Mu__JobSpec *spec)
+{
+	int index = 0;
+
+	if (!spec->command.len && !spec->n_argv)
+		return 0;
+	lua_newtable(L);
+	if (spec->command.len) {
+		lua_pushlstring(L, (char *)spec->command.data, spec->command.len);
+		lua_rawseti(L, -2, index++);
+	}
+	for (size_t i = 0; i < spec->n_argv; i++) {
+		lua_pushlstring(L, spec->argv[i].len ? (char *)spec->argv[i].data : "", spec->argv[i].len);
+		lua_rawseti(L, -2, index++);
+	}
+	return 1;
+}
+
+/* ---- partitions, reservations and jobs ---- */
+
+static const void *unpack_row(lua_State *L, enum record_kind kind, const void *data, size_t len)
+{
+	mu_arena_reset(&row_scratch);
+	const void *row = mu_pb_unpack(record_types[kind], data, len, &row_scratch);
+
+	if (!row)
+		luaL_error(L, "the controller sent a malformed record");
+	return row;
+}
+
+static int get_record_field(lua_State *L)
+{
+	enum record_kind kind = (enum record_kind)lua_tointeger(L, lua_upvalueindex(1));
+	const char *name = luaL_checkstring(L, 2);
+	size_t len;
+	const char *data = lua_tolstring(L, lua_upvalueindex(2), &len);
+	const void *row = unpack_row(L, kind, data, len);
+
+	if (kind == PARTITION)
+		return push_value(L, record_partition_field(row, name, &row_scratch));
+	if (kind == RESERVATION)
+		return push_value(L, record_reservation_field(row, name, &row_scratch));
+	if (strcmp(name, "argv") != 0)
+		return push_value(L, record_job_field(row, name, &row_scratch));
+	if (!push_argv(L, ((const Mu__JobRow *)row)->spec))
+		lua_newtable(L);
+	return 1;
+}
+
+static void push_record(lua_State *L, enum record_kind kind, const void *data, size_t len)
+{
+	lua_pushinteger(L, kind);
+	lua_pushlstring(L, data, len);
+	push_proxy(L, get_record_field, 2, NULL);
+}
+
+static void push_message_record(lua_State *L, enum record_kind kind, const ProtobufCMessage *row)
+{
+	mu_buf_reset(&packed);
+	mu_pb_pack(row, &packed);
+	push_record(L, kind, packed.data, packed.len);
+}
+
+/* Pushes slurm.jobs or slurm.reservations. The keys are strings: job IDs, or names. */
+static void push_all_records(lua_State *L, enum record_kind kind)
+{
+	Mu__FilterQuestion question = MU__FILTER_QUESTION__INIT;
+
+	question.has_reservations = question.reservations = kind == RESERVATION;
+	question.has_jobs_from = kind == JOB;
+	lua_newtable(L);
+	do {
+		mu_arena_reset(&page_scratch);
+		const Mu__FilterAnswer *page = channel_ask(&question, &page_scratch);
+
+		for (size_t i = 0; i < page->n_row; i++) {
+			const void *row = unpack_row(L, kind, page->row[i].data, page->row[i].len);
+
+			lua_pushstring(L, kind == JOB ? mu_arena_printf(&row_scratch, "%u",
+									((const Mu__JobRow *)row)->id)
+						      : ((const Mu__ReservationRow *)row)->name);
+			push_record(L, kind, page->row[i].data, page->row[i].len);
+			lua_rawset(L, -3);
+		}
+		question.jobs_from = page->next_job;
+	} while (question.jobs_from);
+}
+
+/* ---- job_desc ---- */
+
+static struct desc *current_request(lua_State *L)
+{
+	if (!request)
+		luaL_error(L, "job_desc was used after its request had ended");
+	return request;
+}
+
+static int get_variable(lua_State *L)
+{
+	return push_value(L, value_text(desc_get_variable(current_request(L), luaL_checkstring(L, 2))));
+}
+
+static int set_variable(lua_State *L)
+{
+	const char *name = luaL_checkstring(L, 2);
+	struct mu_err err = {0};
+
+	if (desc_set_variable(current_request(L), name, luaL_optstring(L, 3, NULL), &err))
+		return luaL_error(L, "job_desc.environment[\"%s\"]: %s", name, err.text);
+	return 0;
+}
+
+static int get_desc_field(lua_State *L)
+{
+	const char *name = luaL_checkstring(L, 2);
+
+	if (strcmp(name, "argv") == 0)
+		return push_argv(L, current_request(L)->spec);
+	if (strcmp(name, "environment") != 0)
+		return push_value(L, desc_get(current_request(L), name));
+	push_proxy(L, get_variable, 0, set_variable);
+	return 1;
+}
+
+static int set_desc_field(lua_State *L)
+{
+	const char *name = luaL_checkstring(L, 2);
+	struct value v = {0};
+	struct mu_err err = {0};
+
+	if (lua_type(L, 3) == LUA_TNUMBER) {
+		v = value_number(lua_tonumber(L, 3));
+	} else if (lua_type(L, 3) == LUA_TSTRING) {
+		v.type = VALUE_TEXT;
+		v.text = lua_tolstring(L, 3, &v.len);
+	} else if (!lua_isnil(L, 3)) {
+		v = value_boolean(true); /* No field takes one, nor a table. */
+	}
+	int code = desc_set(current_request(L), name, v, &err);
+	if (code == MU_ENOENT)
+		channel_log(DIAG_ERROR,
+			    "job_submit.lua: job_desc.%s cannot be set; the assignment is ignored", name);
+	else if (code)
+		return luaL_error(L, "job_desc.%s: %s", name, err.text);
+	return 0;
+}
+
+int objects_push_arguments(lua_State *L)
+{
+	const Mu__FilterCall *call = request->call;
+
+	/* Fetched again for each request that uses them. */
+	lua_getfield(L, LUA_REGISTRYINDEX, "slurm");
+	lua_pushnil(L);
+	lua_setfield(L, -2, "jobs");
+	lua_pushnil(L);
+	lua_setfield(L, -2, "reservations");
+	lua_pop(L, 1);
+
+	push_proxy(L, get_desc_field, 0, set_desc_field);
+	if (request->job)
+		push_message_record(L, JOB, &request->job->base);
+	lua_createtable(L, 0, (int)call->n_partition);
+	for (size_t i = 0; i < call->n_partition; i++) {
+		push_message_record(L, PARTITION, &call->partition[i]->base);
+		lua_setfield(L, -2, call->partition[i]->conf->name);
+	}
+	lua_pushnumber(L, call->author->uid);
+	return request->job ? 4 : 3;
+}
+
+/* ---- the table slurm ---- */
+
+/* Replaces the arguments by what string.format, the first upvalue, makes of them. */
+static const char *format_arguments(lua_State *L)
+{
+	lua_pushvalue(L, lua_upvalueindex(1));
+	lua_insert(L, 1);
+	lua_call(L, lua_gettop(L) - 1, 1);
+	return lua_tostring(L, 1);
+}
+
+static int log_formatted(lua_State *L)
+{
+	channel_log((enum diag_level)lua_tointeger(L, lua_upvalueindex(2)), "lua: %s", format_arguments(L));
+	return 0;
+}
+
+/* slurm.log(level, text), where 0 is info. */
+static int log_at_level(lua_State *L)
+{
+	lua_Integer level = luaL_checkinteger(L, 1);
+
+	if (level >= 0 && level <= DIAG_DEBUG5 - DIAG_INFO)
+		channel_log((enum diag_level)(DIAG_INFO + level), "lua: %s", luaL_checkstring(L, 2));
+	return 0;
+}
+
+static int log_error(lua_State *L)
+{
+	channel_log(DIAG_ERROR, "lua: %s", luaL_checkstring(L, 1));
+	return 0;
+}
+
+static int tell_user(lua_State *L)
+{
+	const char *text = luaL_checkstring(L, 1);
+
+	if (user_messages && user_messages->len < MESSAGE_BYTES_MAX)
+		mu_buf_printf(user_messages, "%.*s\n", (int)(MESSAGE_BYTES_MAX - user_messages->len), text);
+	return 0;
+}
+
+static int tell_user_formatted(lua_State *L)
+{
+	(void)format_arguments(L);
+	return tell_user(L);
+}
+
+static int time_to_minutes(lua_State *L)
+{
+	int64_t sec;
+
+	if (mu_span_parse(luaL_checkstring(L, 1), &sec, NULL))
+		return push_value(L, value_number(-2));
+	return push_value(L, sec < 0 ? value_number(-1) : value_minutes(sec));
+}
+
+/* An unknown error code must not read as nil, because returning nil accepts the job. */
+static int get_slurm_field(lua_State *L)
+{
+	const char *name = luaL_checkstring(L, 2);
+
+	if (strncmp(name, "ESLURM_", 7) == 0)
+		return push_value(L, value_number(SLURM_ERROR));
+	if (strcmp(name, "jobs") != 0 && strcmp(name, "reservations") != 0)
+		return 0;
+	push_all_records(L, strcmp(name, "jobs") == 0 ? JOB : RESERVATION);
+	lua_pushvalue(L, -1);
+	lua_setfield(L, 1, name);
+	return 1;
+}
+
+static void add_formatting_function(lua_State *L, const char *name, lua_CFunction function,
+				    enum diag_level level)
+{
+	lua_getglobal(L, "string");
+	lua_getfield(L, -1, "format");
+	lua_remove(L, -2);
+	lua_pushinteger(L, level);
+	lua_pushcclosure(L, function, 2);
+	lua_setfield(L, -2, name);
+}
+
+void objects_open(lua_State *L, const char *cluster)
+{
+	static const luaL_Reg functions[] = {{"log", log_at_level},
+					     {"error", log_error},
+					     {"user_msg", tell_user},
+					     {"time_str2mins", time_to_minutes},
+					     {NULL, NULL}};
+	static const char *const log_names[] = {"log_error",  "log_info",   "log_verbose", "log_debug",
+						"log_debug2", "log_debug3", "log_debug4"};
+
+	push_proxy(L, get_slurm_field, 0, NULL);
+	luaL_register(L, NULL, functions);
+	for (unsigned i = 0; i < sizeof log_names / sizeof *log_names; i++)
+		add_formatting_function(L, log_names[i], log_formatted, (enum diag_level)(DIAG_ERROR + i));
+	add_formatting_function(L, "log_user", tell_user_formatted, DIAG_INFO);
+	for (const struct constant *c = filter_constants; c->name; c++) {
+		lua_pushnumber(L, c->value);
+		lua_setfield(L, -2, c->name);
+	}
+	lua_pushstring(L, cluster);
+	lua_setfield(L, -2, "CLUSTER_NAME");
+	lua_pushvalue(L, -1);
+	lua_setfield(L, LUA_REGISTRYINDEX, "slurm");
+	lua_setglobal(L, "slurm");
+}

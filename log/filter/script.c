@@ -1,0 +1,218 @@
+/* log/filter/script.c: see script.h. */
+#include "log/filter/script.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <lauxlib.h>
+#include <lualib.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "log/filter/channel.h"
+#include "log/filter/constants.h"
+#include "log/filter/objects.h"
+#include "proto/base/text_file.h"
+
+enum { MEMORY_MIB_MAX = 512, FILE_BYTES_MAX = 16 << 20, READ_BYTES = 64 << 10 };
+
+/* What tells two versions of the file apart. Zero if it is missing. */
+struct version {
+	uint64_t config_pos, inode, size, changed_sec, changed_nsec;
+};
+
+static const char *const function_names[] = {"slurm_job_submit", "slurm_job_modify"};
+static lua_State *interpreter;
+static struct version tried;
+static size_t memory_bytes;
+
+static void *allocate(void *arg, void *old, size_t old_size, size_t size)
+{
+	void *block = NULL;
+
+	if (size > old_size && memory_bytes + (size - old_size) > (size_t)MEMORY_MIB_MAX << 20)
+		return NULL;
+	if (!size)
+		free(old);
+	else if (!(block = realloc(old, size)))
+		return NULL;
+	memory_bytes += size - old_size;
+	return block;
+}
+
+static int run_protected(lua_State *L, lua_CFunction function, void *arg, struct mu_err *err)
+{
+	int status = lua_cpcall(L, function, arg);
+
+	if (status == LUA_ERRMEM)
+		(void)mu_fail(err, MU_ENOMEM, "it needs more than %d MiB of memory", MEMORY_MIB_MAX);
+	else if (status)
+		(void)mu_fail(err, MU_EFILTER, "%s",
+			      lua_type(L, -1) == LUA_TSTRING ? lua_tostring(L, -1)
+							     : "an error without a message");
+	lua_settop(L, 0);
+	return status ? err->code : 0;
+}
+
+/* ---- loading ---- */
+
+struct source {
+	const char *chunk_name, *cluster, *text;
+	size_t len;
+};
+
+static int run_top_level(lua_State *L)
+{
+	const struct source *s = lua_touserdata(L, 1);
+
+	luaL_openlibs(L);
+	objects_open(L, s->cluster);
+	if (luaL_loadbuffer(L, s->text, s->len, s->chunk_name))
+		return lua_error(L);
+	lua_call(L, 0, 0);
+	for (size_t i = 0; i < 2; i++) {
+		lua_getglobal(L, function_names[i]);
+		if (!lua_isfunction(L, -1))
+			return luaL_error(L, "%s does not define the function %s", s->chunk_name + 1,
+					  function_names[i]);
+	}
+	return 0;
+}
+
+/* Lua's message about a syntax error names the line, but cannot show a character that only looks like ASCII. */
+static void name_odd_character(const struct source *s, struct mu_err *err)
+{
+	const char *place = strstr(err->text, ".lua:"), *line = s->text, *end = s->text + s->len;
+	struct mu_err plain = *err;
+
+	if (!place || !strstr(place, " near "))
+		return;
+	for (long n = strtol(place + 5, NULL, 10); n > 1 && line; n--) {
+		line = memchr(line, '\n', (size_t)(end - line));
+		line += line != NULL;
+	}
+	const char *next = line ? memchr(line, '\n', (size_t)(end - line)) : NULL;
+	const char *odd = line ? mu_text_confusable(line, (size_t)((next ? next : end) - line)) : NULL;
+	if (odd)
+		(void)mu_fail(err, plain.code, "%s; the line contains %s", plain.text, odd);
+}
+
+static int load_text(const char *path, const char *cluster, struct mu_view text, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct source s = {mu_arena_printf(&arena, "@%s", path), cluster, (const char *)text.data, text.len};
+	size_t skip = s.len >= 3 && memcmp(s.text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+
+	if (s.len && s.text[0] != LUA_SIGNATURE[0] && memchr(s.text, 0, s.len))
+		return mu_fail(err, MU_ESYNTAX, "%s contains NUL bytes, as UTF-16 does; save it as UTF-8",
+			       path);
+	/* As the lua program does, ignore a first line that starts with #. */
+	if (skip < s.len && s.text[skip] == '#')
+		while (skip < s.len && s.text[skip] != '\n' && s.text[skip] != '\r')
+			skip++;
+	s.text += skip;
+	s.len -= skip;
+	lua_State *L = lua_newstate(allocate, NULL);
+	if (!L)
+		return mu_fail(err, MU_ENOMEM, "out of memory");
+	int code = run_protected(L, run_top_level, &s, err);
+	lua_State *unused = code ? L : interpreter;
+	if (code)
+		name_odd_character(&s, err);
+	else
+		interpreter = L;
+	if (unused)
+		lua_close(unused);
+	return code;
+}
+
+static int read_file(const char *path, struct mu_buf *out, struct mu_err *err)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char block[READ_BYTES];
+	ssize_t n = -1;
+
+	mu_buf_str(out, "");
+	while (fd >= 0 && out->len <= FILE_BYTES_MAX && (n = read(fd, block, sizeof block)) > 0)
+		mu_buf_add(out, block, (size_t)n);
+	if (n < 0)
+		(void)mu_fail(err, MU_EIO, "uid %u cannot read %s: %s", getuid(), path, strerror(errno));
+	else if (n)
+		(void)mu_fail(err, MU_ELIMIT, "%s is larger than %d MiB", path, FILE_BYTES_MAX >> 20);
+	if (fd >= 0)
+		close(fd);
+	return n ? err->code : 0;
+}
+
+int script_load(const char *path, const char *cluster, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	Mu__FilterOutput output = MU__FILTER_OUTPUT__INIT;
+
+	if (read_file(path, &text, err) ||
+	    load_text(path, cluster, (struct mu_view){text.data, text.len}, err))
+		return err->code;
+	output.has_loaded_script = true;
+	output.loaded_script = (ProtobufCBinaryData){text.len, text.data};
+	channel_send(&output);
+	return 0;
+}
+
+int script_refresh(const char *path, const Mu__FilterCall *call, struct mu_err *err)
+{
+	struct version now = {.config_pos = call->config_pos};
+	struct mu_err ignored = {0};
+	struct stat st;
+
+	if (stat(path, &st) == 0)
+		now = (struct version){call->config_pos, st.st_ino, (uint64_t)st.st_size,
+				       (uint64_t)st.st_ctim.tv_sec, (uint64_t)st.st_ctim.tv_nsec};
+	if (interpreter && memcmp(&now, &tried, sizeof now) == 0)
+		return 0;
+	tried = now;
+	if (script_load(path, call->cluster, err) == 0)
+		return 0;
+	if (!interpreter && call->last_script.len)
+		(void)load_text(path, call->cluster,
+				(struct mu_view){call->last_script.data, call->last_script.len}, &ignored);
+	if (!interpreter)
+		return err->code;
+	channel_log(DIAG_ERROR, "job_submit.lua cannot be loaded, so its previous version stays in use: %s",
+		    err->text);
+	return 0;
+}
+
+/* ---- calling ---- */
+
+struct invocation {
+	const char *function;
+	int code;
+};
+
+static int call_function(lua_State *L)
+{
+	struct invocation *i = lua_touserdata(L, 1);
+
+	lua_getglobal(L, i->function);
+	lua_call(L, objects_push_arguments(L), 1);
+	if (!lua_isnumber(L, -1)) {
+		channel_log(DIAG_INFO, "job_submit.lua: %s returned no number, which counts as slurm.SUCCESS",
+			    i->function);
+		return 0;
+	}
+	lua_Number code = lua_tonumber(L, -1);
+	i->code = code > INT32_MIN && code < INT32_MAX ? (int)code : SLURM_ERROR;
+	return 0;
+}
+
+int script_call(struct desc *desc, struct mu_buf *messages, int *ret_code, struct mu_err *err)
+{
+	struct invocation invocation = {.function = function_names[desc->update != NULL]};
+
+	objects_set_request(desc, messages);
+	int code = run_protected(interpreter, call_function, &invocation, err);
+	objects_set_request(NULL, NULL);
+	if (!code)
+		*ret_code = invocation.code;
+	return code;
+}

@@ -1,0 +1,348 @@
+"""JobSubmitPlugins: what tests/compat/cases/job_submit.txt cannot compare with Slurm."""
+import concurrent.futures
+import json
+import os
+import pathlib
+import pwd
+import shutil
+import time
+
+import release_build
+import rest
+import wire
+from harness import SLOW, TOP, USER, Skip, check, equal, local, test, wait_until
+from test_release import upgrade
+
+SUBMIT, EVENT, FILTERED = 10, 12, 460
+# A job's name selects its rule. Each call appends "name pid uid" to the file calls.
+RULES = """
+local function note(name)
+    local status = assert(io.open("/proc/self/stat"))
+    local pid = status:read("*n")
+    status:close()
+    local calls = assert(io.open(HOME .. "/calls", "a"))
+    calls:write(name, " ", pid, " ", io.popen("id -u"):read("*l"), "\\n")
+    calls:close()
+    return pid
+end
+local rules = {
+    route = function(d) d.partition = "gpu" d.time_limit = 9 slurm.log_user("routed") end,
+    refuse = function(d) slurm.log_user("not \\27[31mtoday") return slurm.ESLURM_INVALID_QOS end,
+    unknown_code = function(d) return slurm.ESLURM_NOT_IN_ANY_TABLE end,
+    loop = function(d) while true do end end,
+    wait = function(d) os.execute("echo $$ >" .. HOME .. "/waiter; until [ -e " .. HOME .. "/go ]; do sleep 0.05; done") end,
+    error = function(d) d.comment = "half done" error("broken rule") end,
+    bad_value = function(d) d.min_nodes = -7 end,
+    exit = function(d) os.exit(0) end,
+    crash = function(d, pid) os.execute("kill -KILL " .. pid) end,
+    memory = function(d) local s = "x" while true do s = s .. s .. s .. s end end,
+    flood = function(d) for i = 1, 20000 do slurm.log_user("line %d", i) slurm.log_info("flood %d", i) end end,
+    rewrite = function(d) d.script = d.script .. "\\necho added\\n" d.environment.SECRET = "hunter2" d.environment.GONE = nil end,
+    modules = function(d) d.comment = require("cjson").encode{dofile(HOME .. "/part.lua"), io.popen("sinfo -h -pgpu -o%R"):read("*l")} end,
+    count = function(d) local n = 0 for _ in pairs(slurm.jobs) do n = n + 1 end d.comment = n end,
+    trusted = function(d) d.admin_comment = (d.admin_comment or "") .. "seen" end,
+    argv = function(d) slurm.log_user("%d %s %s", d.argc, d.argv[0], d.argv[1]) end,
+}
+function slurm_job_submit(d, parts, uid)
+    local pid = note(d.name or "none")
+    return rules[d.name] and rules[d.name](d, pid) or slurm.SUCCESS
+end
+function slurm_job_modify(d, job, parts, uid)
+    if d.comment == "loop" then rules.loop() end
+    if d.time_limit ~= slurm.NO_VAL and d.time_limit > 30 then
+        d.time_limit = 30
+        slurm.log_user("capped")
+    end
+    return slurm.SUCCESS
+end
+"""
+NAMED = 'function slurm_job_submit(d) d.comment = "%s" return 0 end function slurm_job_modify() return 0 end\n'
+
+
+def write_script(c, text):
+    path = pathlib.Path(c.dir, "job_submit.lua")
+    pathlib.Path(c.dir, "new.lua").write_bytes(text if isinstance(text, bytes) else text.encode())
+    os.rename(c.dir + "/new.lua", path)
+    return path
+
+
+def configure(c, *lines):
+    with open(c.dir + "/muster.conf", "a") as conf:
+        conf.write("".join(line + "\n" for line in lines))
+    c.run("scontrol", "reconfigure").ok()
+
+
+def filtered_cluster(t, controllers=1, **settings):
+    c = t.cluster(controllers=controllers, nodes=1, settings={"JobSubmitPlugins": "lua", **settings})
+    write_script(c, 'HOME = "%s"\n%s' % (c.home, RULES))
+    configure(c, "PartitionName=gpu Nodes=n1")
+    return c
+
+
+def sbatch(c, name, *words, user=USER):
+    return c.run("sbatch", "--parsable", "-H", "-J", name, *words, "--wrap", "true", user=user)
+
+
+def shown(c, job, columns):
+    return c.run("squeue", "-h", "-j", str(job).strip(), "-o", columns).ok().out.strip()
+
+
+def calls(c, name):
+    """(pid, uid) of each call for a job of that name."""
+    path = pathlib.Path(c.home, "calls")
+    lines = [line.split() for line in path.read_text().splitlines()] if path.exists() else []
+    return [(int(words[1]), int(words[2])) for words in lines if words[0] == name]
+
+
+def is_gone(pid):
+    try:
+        return pathlib.Path("/proc/%s/stat" % pid).read_text().rpartition(") ")[2][0] == "Z"
+    except OSError:
+        return True
+
+
+def history(c, job, *words):
+    return c.run("scontrol", "show", "job", str(job).strip(), "--history", *words, user=USER).ok().out
+
+
+def check_history(c):
+    plain, routed = sbatch(c, "plain").ok(), sbatch(c, "route", "-t", "5", "-a", "1-2").ok()
+    equal((routed.err, shown(c, routed.out, "%P %l")), ("sbatch: routed\n", "gpu 9:00"), "the routed array")
+    told = history(c, routed.out)
+    check("submit filter: partition: (unset) -> gpu" in told and "submit filter: time_limit: 5 -> 9" in told, "history: %s", told)
+    check("submit filter" not in history(c, plain.out), "an unchanged job has changes")
+    first = json.loads(history(c, routed.out, "--json").splitlines()[0])
+    equal([change["field"] for change in first["filtered"]["change"]], ["partition", "time_limit"], "the changes as JSON")
+
+    equal(c.run("scontrol", "update", "job=" + plain.out.strip(), "timelimit=50", user=USER).ok().err, "scontrol: capped\n", "message")
+    check("submit filter: time_limit: 50 -> 30" in history(c, plain.out), "history: %s", history(c, plain.out))
+    events = c.run("muster", "events", "--job", plain.out.strip(), "--from", "@1", user=USER).ok().out
+    check("time_limit: 50 -> 30" in events, "events: %s", events)
+
+    het = c.sbatch("-H", "-J", "plain", ":", "-J", "route", "--wrap", "true", user=USER)
+    equal(["submit filter" in history(c, het + k) for k in (0, 1)], [False, True], "changes by component")
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:  # Some share a log entry.
+        jobs = list(pool.map(lambda minutes: sbatch(c, "route", "-t", minutes).ok().out, range(10, 18)))
+    for minutes, job in enumerate(jobs, 10):
+        check("time_limit: %d -> 9" % minutes in history(c, job), "history of job %s: %s", job, history(c, job))
+
+
+def check_rewriting(c):
+    for size in (0, 200000):  # The second is stored in pieces.
+        path = c.script("#!/bin/sh\necho $SECRET ${GONE-gone}\n#" + "x" * size)
+        words = ("-J", "rewrite", "-o", "out%d" % size, "--token", "key%d" % size, path)
+        before = len(calls(c, "rewrite"))
+        job = c.sbatch(*words, user=USER, env={"GONE": "here"})
+        equal((c.sbatch(*words, user=USER), len(calls(c, "rewrite"))), (job, before + 1), "a retry with the token, and the calls")
+        c.wait_ended(job)
+        equal(c.read("out%d" % size), "hunter2 gone\nadded\n", "output")
+        told = history(c, job)
+        check("script changed" in told and "environment.SECRET changed" in told and "hunter2" not in told, "history: %s", told)
+
+
+def check_rest(c):
+    api = rest.Client(rest.serve(c), rest.token_of(c, USER))
+
+    def submit(name):
+        job = {"name": name, "hold": True, "current_working_directory": c.home, "environment": ["A=b"]}
+        return api.post(rest.SLURM + "job/submit", {"script": "#!/bin/sh\n", "job": job})
+    reply = submit("route").ok()
+    equal((reply["job_submit_user_msg"], shown(c, reply["job_id"], "%P")), ("routed", "gpu"), "a job submitted by REST")
+    submit("refuse").refused(422, "today", "Invalid qos specification")
+    changed = api.post(rest.SLURM + "job/%d" % reply["job_id"], {"time_limit": 50}).ok()
+    equal((changed["job_submit_user_msg"], shown(c, reply["job_id"], "%l")), ("capped", "30:00"), "a job changed by REST")
+
+
+@test()
+def test_submit_filter_rules(t):
+    """Changes reach the job and its history by every route, and the log replays without the script."""
+    c = filtered_cluster(t, AuthAltTypes="auth/jwt", MessageTimeout="60")
+    check_history(c)
+    check_rewriting(c)
+    check_rest(c)
+    equal(sbatch(c, "refuse").refused().err,
+          "sbatch: error: not ?[31mtoday\nsbatch: error: Batch job submission failed: Invalid qos specification\n", "a refusal")
+    sbatch(c, "unknown_code").refused("Unspecified error")
+    check("2 echo word" in c.run("srun", "-J", "argv", "echo", "word", user=USER).ok().err, "the command of srun")
+    c.script("return 7", "part.lua")
+    equal(shown(c, sbatch(c, "modules").ok().out, "%k"), '[7,"gpu"]', "what modules and programs gave")
+    c.run("muster", "bench", "submit", "-c", "8", "-n", "520").ok()  # more than one page of slurm.jobs
+    count = len(c.run("squeue", "-h", "-t", "all", "-o", "%A").ok().out.split())
+    equal(shown(c, sbatch(c, "count").ok().out, "%k"), str(count), "the size of slurm.jobs")
+
+    shutil.copy(TOP + "/deploy/examples/job_submit.lua", c.dir)
+    equal(shown(c, sbatch(c, "example", "-G1").ok().out, "%P %l"), "gpu 1:00:00", "the example's routing")
+    sbatch(c, "example", "-p", "gpu").refused("request a GPU", "Invalid generic resource")
+    os.unlink(c.dir + "/job_submit.lua")
+    c.check_history()
+
+
+@test(seconds=240)
+def test_submit_filter_faults(t):
+    """A script that fails in any way costs that one request."""
+    c = filtered_cluster(t, MessageTimeout="120")
+    for name, said in (("error", "broken rule"), ("bad_value", "job_desc.min_nodes: -7 is not between"), ("exit", "exited or crashed"),
+                       ("crash", "exited or crashed"), ("memory", "more than 512 MiB")):
+        sbatch(c, name).refused("job_submit.lua failed", said)
+        sbatch(c, "plain").ok()
+    equal(len(sbatch(c, "flood").ok().err.splitlines()), 100, "lines for the user")
+    equal(c.read(c.dir + "/log/c1.log").count("lua: flood"), 1000, "lines in the log")
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(sbatch, c, "wait")
+        wait_until("the call", 30, lambda: calls(c, "wait"))
+        equal(c.run("srun", "-J", "route", "printenv", "SLURM_JOB_PARTITION").ok().out, "gpu\n", "another user's job")
+        check(not waiting.done(), "the script did not wait")
+        c.script("", "go")
+        waiting.result().ok()
+    os.unlink(c.home + "/go")
+
+    job = sbatch(c, "plain").ok().out.strip()
+    c.script(pathlib.Path(c.dir, "muster.conf").read_text().replace("MessageTimeout=120", "MessageTimeout=2"), "../short.conf")
+    c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.dir + "/short.conf"}).ok()
+    sbatch(c, "loop").refused("did not finish within 1 seconds")
+    c.run("scontrol", "update", "job=" + job, "comment=loop").refused("did not finish within")
+    sbatch(c, "wait").refused("did not finish within")
+    wait_until("the end of the script and its program", 30,
+               lambda: is_gone(c.read("waiter").strip()) and all(is_gone(pid) for pid, _ in calls(c, "loop")))
+    equal(sorted(c.run("squeue", "-h", "-t", "PD", "-o", "%j").ok().out.split()), ["flood"] + ["plain"] * 6 + ["wait"], "the queue")
+
+
+@test()
+def test_submit_filter_loading(t):
+    """An edit takes effect at once. A broken script never lets a job through, and the checkers name it."""
+    c = t.cluster(controllers=1, nodes=1, settings={"JobSubmitPlugins": "lua", "MessageTimeout": "60"})
+
+    def comment():
+        return shown(c, sbatch(c, "any").ok().out, "%k")
+
+    def check_reported(*parts):
+        c.run("musterd", "-t", "-f", c.dir + "/muster.conf").refused("JobSubmitPlugins=lua", *parts)
+        said = c.run("muster", "doctor", "--name", "c1")
+        check(said.code == 1 and all(part in said.out for part in parts), "muster doctor said %s", said.out)
+    sbatch(c, "any").refused("job_submit.lua cannot be loaded", "No such file")
+    check_reported("job_submit.lua", "No such file")
+    write_script(c, "function slurm_job_submit() return 0 end")
+    sbatch(c, "any").refused("does not define the function slurm_job_modify")
+    write_script(c, NAMED % "first")
+    equal(comment(), "first", "the first version")
+    c.run("musterd", "-t", "-f", c.dir + "/muster.conf").ok()
+    write_script(c, ("\ufeff#!/usr/bin/lua\n" + NAMED % "second").replace("\n", "\r\n"))
+    equal(comment(), "second", "a version with a byte order mark, #! and CRLF")
+    for text, said in (("\nx = = 1", "job_submit.lua:2:"), ("x\u00a0= 1", "no-break space"), ("x = 1".encode("utf-16"), "UTF-16"),
+                       ("require 'nothing'", "module 'nothing' not found")):
+        write_script(c, text)
+        equal(comment(), "second", "the previous version")
+        check_reported(said)
+    write_script(c, "os.exit(0)")
+    check_reported("ends the process")
+    sbatch(c, "any").refused("exited or crashed")
+    write_script(c, "").unlink()
+    equal(comment(), "second", "the previous version in a new process")
+
+    module = c.script("return 'one'", "part.lua")
+    write_script(c, "part = dofile('%s') " % module + NAMED.replace('"%s"', "part"))
+    equal(comment(), "one", "a value from another file")
+    c.script("return 'two'", "part.lua")
+    configure(c)
+    equal(comment(), "two", "that value after scontrol reconfigure")
+
+
+def request_id():
+    return wire.field(1, wire.field(1, int(time.time() * 1e6)) + wire.field(2, os.urandom(16)))
+
+
+def submission(name):
+    """A held allocation."""
+    return request_id() + wire.field(SUBMIT, wire.field(1, wire.field(1, name) + wire.field(50, 1) + wire.field(65, "/")))
+
+
+@test()
+def test_submit_filter_rights(t):
+    """The script runs as SlurmUser. A client can neither write its record nor borrow its rights."""
+    c = filtered_cluster(t, SlurmUser="daemon", PriorityType="priority/multifactor", MessageTimeout="60")
+    job = sbatch(c, "trusted").ok().out.strip()
+    daemon = pwd.getpwnam("daemon").pw_uid
+    check("AdminComment=seen" in c.run("scontrol", "show", "job", job).ok().out, "the script's admin_comment is lost")
+    equal(calls(c, "trusted")[0][1], daemon, "the script's uid")
+    check(calls(c, "trusted")[0][0] != local.child_of(c.c, "c1"), "the script runs in musterd")
+    sbatch(c, "trusted", "--nice=-5").refused("Invalid --nice value")
+    eager = c.sbatch("-J", "trusted", "-b", "now+1hour", "--priority=99999999", "--wrap", "true", user=USER)
+    check(shown(c, eager, "%Q") != "99999999", "a user has set the priority")
+
+    forged = wire.field(FILTERED, wire.field(1, wire.field(2, "forged") + wire.field(4, "yes")))
+    update = wire.field(1, int(job)) + wire.field(2, wire.field(5, "changed")) + forged
+    reply = wire.request(c.socket("c1"), request_id() + wire.field(EVENT, wire.field(1, wire.field(34, update))))
+    events = c.run("muster", "events", "--job", job, "--from", "@1").ok().out
+    check(wire.one(reply, 1) == 0 and "changed" in events and "forged" not in events, "reply %s, events %s", reply, events)
+
+    os.chmod(c.dir + "/job_submit.lua", 0o600)
+    c.run("musterd", "-t", "-f", c.dir + "/muster.conf").refused("uid %d cannot read" % daemon)
+
+
+@test(seconds=240)
+def test_submit_filter_failover(t):
+    """The leader dies during a call. Its successor filters the request, and repetitions make no second job."""
+    c = filtered_cluster(t, controllers=3, MessageTimeout="120")
+    leader = c.leader()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting, looping = pool.submit(sbatch, c, "wait"), pool.submit(sbatch, c, "loop", user=None)
+        wait_until("both calls", 30, lambda: calls(c, "wait") and calls(c, "loop") and c.read("waiter"))
+        orphans = [calls(c, "wait")[0][0], calls(c, "loop")[0][0], c.read("waiter").strip()]
+        c.kill(leader)
+        wait_until("the end of the old leader's processes", 30, lambda: all(is_gone(pid) for pid in orphans))
+        wait_until("both calls by the new leader", 60, lambda: len(calls(c, "wait")) > 1 and len(calls(c, "loop")) > 1)
+        c.script("", "go")
+        waiting.result().ok()
+        c.script(pathlib.Path(c.dir, "muster.conf").read_text().replace("MessageTimeout=120", "MessageTimeout=2"), "../short.conf")
+        c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.dir + "/short.conf"}).ok()
+        looping.result().refused("did not finish within")
+        configure(c)
+    c.start(leader)
+    equal(shown(c, sbatch(c, "route").ok().out, "%P"), "gpu", "routing after the failover")
+    sbatch(c, "refuse").refused("today")
+    sbatch(c, "crash").refused("exited or crashed")
+    c.check_equal()
+
+    os.unlink(c.home + "/go")
+    request, before = submission("wait"), len(calls(c, "wait"))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        replies = [pool.submit(wire.request, c.socket(name), request, 60 * SLOW) for name in c.controllers()]
+        wait_until("the call", 30, lambda: len(calls(c, "wait")) > before)
+        c.script("", "go")
+        jobs = {wire.one(reply.result(), 3) for reply in replies}
+    before = len(calls(c, "wait"))
+    jobs.add(wire.one(wire.request(c.socket(leader), request), 3))
+    check(len(jobs) == 1 and 0 not in jobs and len(calls(c, "wait")) == before, "repetitions gave the jobs %s", jobs)
+    equal(sorted(c.run("squeue", "-h", "-o", "%j").ok().out.split()), ["route", "wait", "wait"], "the queue")
+    os.unlink(c.dir + "/job_submit.lua")
+    c.check_history(*c.controllers())
+
+
+@test(sizes="ci full", build="plain", seconds=900)
+def test_submit_filter_released_clients(t):
+    """The commands of 0.1.0 are filtered too and show why a job was refused. Its controllers can follow a leader that filters."""
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    c = t.cluster(controllers=3, nodes=1, start=False, settings={"JobSubmitPlugins": "lua", "MessageTimeout": "60"})
+    new_build, c.c["build"] = c.c["build"], release_build.build()
+    local.up(c.c)
+    local.link_programs(c.c["build"], c.home)
+    local.link_programs(new_build, c.dir)
+    write_script(c, 'HOME = "%s"\n%s' % (c.home, RULES))
+    configure(c, "PartitionName=gpu Nodes=n1")
+    upgrade(c, "c1", new_build)
+
+    def old(command, *words):
+        return c.run(c.home + "/bin/" + command, *words)
+    job = old("sbatch", "--parsable", "-H", "-J", "route", "--wrap", "true").ok().out.strip()
+    old("scontrol", "update", "job=" + job, "timelimit=50").ok()
+    equal(shown(c, job, "%P %l"), "gpu 30:00", "the job")
+    old("sbatch", "-J", "refuse", "--wrap", "true").refused("today", "Invalid qos specification")
+    old("srun", "-J", "error", "true").refused("broken rule")
+    old("sbatch", "-J", "trusted", "--wrap", "true").refused("admin_comment, which needs feature version 3")
+    c.check_equal()
+    for name in ("c2", "c3"):
+        upgrade(c, name, new_build)
+    wait_until("feature version 3", 60, lambda: old("sbatch", "-H", "-J", "trusted", "--wrap", "true").code == 0)
