@@ -24,6 +24,8 @@
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/site/filter_pool.h"
 #include "log/ctld/site/jobcomp.h"
+#include "log/ctld/site/time_zone.h"
+#include "log/ctld/site/triggers.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/read.h"
@@ -101,6 +103,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	c->chain = *chain;
 	ctl_project_push(c, pos, entry, &c->changes);
 	ctl_poll_changes(c, &c->changes);
+	ctl_triggers_committed(c, pos);
 	ctl_trace_entry(c, pos);
 	ctl_node_keys_follow(c->st, &c->changes);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
@@ -365,6 +368,8 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_disk_housekeeping(c);
 	leave_when_unfit(c);
 	ctl_due(c);
+	ctl_time_zone_housekeeping(c);
+	ctl_triggers_housekeeping(c);
 	ctl_level_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)

@@ -18,6 +18,7 @@ musterd_exe = executable('musterd', files(
     'runtime/first_start.c', 'rpc/enroll.c', 'rpc/read_config.c',
     'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',
+    'rpc/crontab.c', 'site/time_zone.c', 'site/triggers.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c',
     'check.c', 'core.c', 'main.c',
   ),

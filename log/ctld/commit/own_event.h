@@ -1,0 +1,19 @@
+/* log/ctld/commit/own_event.h: events that the leader logs on its own authority. Core thread. */
+#ifndef LOG_CTLD_COMMIT_OWN_EVENT_H
+#define LOG_CTLD_COMMIT_OWN_EVENT_H
+
+#include "log/ctld/commit/propose.h"
+
+/* Adds EVENT, with the controller as its author, to the entry being gathered. */
+static inline void ctl_propose_own(struct ctl *c, const Mu__Event *event)
+{
+	Mu__Author author = MU__AUTHOR__INIT;
+	Mu__Event own = *event;
+
+	author.verifier = "controller";
+	author.has_operator_ = author.operator_ = 1;
+	own.author = &author;
+	ctl_propose_event(c, &own, NULL);
+}
+
+#endif

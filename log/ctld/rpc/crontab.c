@@ -1,0 +1,159 @@
+/* log/ctld/rpc/crontab.c: see crontab.h. */
+#include "log/ctld/rpc/crontab.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+#include "log/auth/user_cache.h"
+#include "log/ctld/commit/propose.h"
+#include "log/ctld/rpc/resolve.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/site/time_zone.h"
+#include "log/os/diag.h"
+#include "proto/schema/pieces.h"
+#include "proto/value/cron.h"
+
+enum { REQUEST_BYTES_MAX = 512 * 1024, JOB_KEY_BYTES = 32 };
+
+struct lookup {
+	struct ctl *ctl;
+	struct ctl_req *req;
+	ctl_fn again;
+};
+
+static void on_looked_up(void *arg)
+{
+	const struct lookup *l = arg;
+
+	ctl_post(l->ctl, l->again, l->req);
+}
+
+/* The jobs of a table that root installs belong to the table's user, with that user's groups. */
+static int find_owner(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu__Author *owner, struct mu_err *err)
+{
+	const Mu__CronTableAsk *ask = req->request->cron_table;
+	struct lookup lookup = {c, req, again};
+	struct user_record user;
+
+	*owner = *req->author;
+	if (ask->uid == owner->uid)
+		return 0;
+	if (!owner->operator_)
+		return mu_fail(err, MU_EPERM, "%s: only root and SlurmUser can change another user's table",
+			       mu_strerror(MU_EPERM));
+	mu__author__init(owner);
+	owner->has_uid = owner->has_gid = 1;
+	owner->uid = ask->uid;
+	if (!ask->text) /* The user need not exist any more. */
+		return 0;
+	int code = user_cache_get(ask->uid, &req->arena, &user, err);
+
+	if (code == MU_EBUSY &&
+	    user_cache_wait(ask->uid, on_looked_up, mu_arena_dup(&req->arena, &lookup, sizeof lookup)))
+		return CTL_LATER;
+	if (code == MU_EBUSY)
+		code = user_cache_get(ask->uid, &req->arena, &user, err);
+	if (code)
+		return code;
+	owner->user = user.name;
+	owner->gid = user.gid;
+	owner->n_groups = owner->n_group_name = user.group_count;
+	owner->groups = user.groups;
+	owner->group_name = user.group_names;
+	for (size_t i = 0; i < user.group_count; i++)
+		if (user.groups[i] == user.gid)
+			owner->group = user.group_names[i];
+	owner->has_operator_ = owner->operator_ = ask->uid == 0 || ask->uid == c->slurm_uid;
+	return 0;
+}
+
+static bool is_plain_blob(const ProtobufCBinaryData *blob)
+{
+	return blob->len <= CTL_BLOB_INLINE &&
+	       (blob->len < MU_PIECES_HEAD_BYTES ||
+		memcmp(blob->data, MU_PIECES_HEAD, MU_PIECES_HEAD_BYTES) != 0);
+}
+
+static int check_request(const struct ctl *c, const struct ctl_req *req, struct mu_err *err)
+{
+	const Mu__CronTableAsk *ask = req->request->cron_table;
+
+	if (ask->n_entry > MU_CRON_ENTRIES_MAX || req->raw.len > REQUEST_BYTES_MAX)
+		return mu_fail(
+		    err, MU_ELIMIT,
+		    "The table is too large: the limits are %d entries and %d KiB with their commands",
+		    MU_CRON_ENTRIES_MAX, REQUEST_BYTES_MAX / 1024);
+	for (size_t i = 0; i < ask->n_entry; i++)
+		if (!ask->entry[i]->spec || !ask->entry[i]->script.len || !ask->entry[i]->environment.len ||
+		    !is_plain_blob(&ask->entry[i]->script) || !is_plain_blob(&ask->entry[i]->environment))
+			return mu_fail(
+			    err, MU_EPROTO,
+			    "line %u: the job, its script or its environment is missing or too large",
+			    ask->entry[i]->last_line);
+	if (c->disk_low && ask->text) {
+		int code = req->maybe_in_log ? MU_EUNKNOWN : MU_EDISKFULL;
+
+		return mu_fail(err, code, "%s", mu_strerror(code));
+	}
+	return 0;
+}
+
+static ProtobufCBinaryData hash_of(const ProtobufCBinaryData *blob, struct mu_arena *arena)
+{
+	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
+
+	mu_hash_bytes(blob->data, blob->len, hash);
+	return (ProtobufCBinaryData){sizeof hash->b, hash->b};
+}
+
+static Mu__CronEntry *make_entry(const Mu__CronEntryAsk *ask, struct mu_arena *arena)
+{
+	Mu__CronEntry entry = MU__CRON_ENTRY__INIT;
+	Mu__Submitted job = MU__SUBMITTED__INIT;
+
+	job.spec = ask->spec;
+	job.spec->has_script_hash = job.spec->has_env_hash = job.has_job_key = 1;
+	job.spec->script_hash = hash_of(&ask->script, arena);
+	job.spec->env_hash = hash_of(&ask->environment, arena);
+	job.job_key = (ProtobufCBinaryData){JOB_KEY_BYTES, mu_arena_alloc(arena, JOB_KEY_BYTES)};
+	if (getrandom(job.job_key.data, JOB_KEY_BYTES, 0) != JOB_KEY_BYTES)
+		diag_fatal("Cannot get random bytes from the kernel.");
+	entry.job = mu_arena_dup(arena, &job, sizeof job);
+	entry.has_first_line = entry.has_last_line = 1;
+	entry.first_line = ask->first_line;
+	entry.last_line = ask->last_line;
+	return mu_arena_dup(arena, &entry, sizeof entry);
+}
+
+int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ctl_fn again,
+			struct mu_err *err)
+{
+	const Mu__CronTableAsk *ask = req->request->cron_table;
+	Mu__CronTableSet *set = mu_arena_alloc(&req->arena, sizeof *set);
+	int code = check_request(c, req, err);
+
+	mu__cron_table_set__init(set);
+	set->owner = mu_arena_alloc(&req->arena, sizeof *set->owner);
+	if (!code)
+		code = find_owner(c, req, again, set->owner, err);
+	if (code)
+		return code;
+	set->text = ask->text;
+	set->entry = (Mu__CronEntry **)mu_arena_alloc(&req->arena, (ask->n_entry + 1) * sizeof(void *));
+	for (size_t i = 0; i < ask->n_entry; i++)
+		set->entry[set->n_entry++] = make_entry(ask->entry[i], &req->arena);
+	event->kind_case = MU__EVENT__KIND_CRON_TABLE_SET;
+	event->cron_table_set = set;
+	code = sch_admit(c->st, event, err);
+	if (code)
+		return code;
+	if (ask->n_entry)
+		ctl_time_zone_publish(c);
+	for (size_t i = 0; i < ask->n_entry; i++) {
+		const Mu__CronEntryAsk *entry = ask->entry[i];
+
+		(void)ctl_propose_blob(c, (struct mu_view){entry->script.data, entry->script.len});
+		(void)ctl_propose_blob(c, (struct mu_view){entry->environment.data, entry->environment.len});
+	}
+	return 0;
+}
