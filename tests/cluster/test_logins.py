@@ -7,9 +7,7 @@ import shlex
 import subprocess
 
 from harness import USER, check, equal, local, test, wait_until
-from test_agent_network import inside
-from test_kills import need_netns
-from test_munge import Munge
+from test_agent_network import inside, netns_cluster
 
 DENIED = "Access denied by pam_slurm_adopt: "
 OTHER_USER = "daemon"
@@ -43,6 +41,10 @@ def give_logins(t):
     return pathlib.Path(t.dir, "home-" + USER)
 
 
+def on_host(c, name):
+    return inside(c, name) if c.c["netns"] else ()
+
+
 class Sshd:
     """sshd in the network namespace of node n1, with its own configuration and keys."""
 
@@ -60,7 +62,7 @@ class Sshd:
         os.makedirs("/run/sshd", exist_ok=True)
         self.configure()
         with open(os.path.join(c.dir, "log", "sshd.log"), "w") as log:
-            server = subprocess.Popen([*inside(c, "n1"), "/usr/sbin/sshd", "-D", "-e", "-f", conf], stdin=subprocess.DEVNULL,
+            server = subprocess.Popen([*on_host(c, "n1"), "/usr/sbin/sshd", "-D", "-e", "-f", conf], stdin=subprocess.DEVNULL,
                                       stdout=log, stderr=log, env={"PATH": "/usr/bin:/bin"})
         t.after.append(lambda: (server.kill(), server.wait()))
         wait_until("sshd", 30, lambda: self.run("true", user="root").code == 0)
@@ -79,10 +81,10 @@ class Sshd:
 
     def run(self, command, **more):
         """From the controller's host."""
-        return self.cluster.run(*inside(self.cluster, "c1"), *self.words(command, **more))
+        return self.cluster.run(*on_host(self.cluster, "c1"), *self.words(command, **more))
 
     def start(self, command):
-        return subprocess.Popen([*inside(self.cluster, "c1"), *self.words(command)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        return subprocess.Popen([*on_host(self.cluster, "c1"), *self.words(command)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 stderr=subprocess.DEVNULL, text=True)
 
     def job(self, **more):
@@ -103,10 +105,7 @@ def start_job(c, *options, script="sleep 600"):
 
 def ssh_cluster(t, settings=None, gpus=0, **options):
     give_logins(t)
-    need_netns()
-    munge = Munge(t, os.path.join(t.dir, "munge"))
-    settings = {"AuthInfo": "socket=" + munge.socket, "PrologFlags": "Contain", **(settings or {})}
-    return t.cluster(netns=True, controllers=1, gpus=gpus, settings=settings, **options)
+    return t.cluster(controllers=1, gpus=gpus, settings={"PrologFlags": "Contain", **(settings or {})}, **options)
 
 
 @test(build="plain")
@@ -167,7 +166,8 @@ def suspended(c, job):
 @test(build="plain")
 def test_ssh_several_jobs_and_options(t):
     """A login joins the job that it comes from, or else follows action_unknown; the other options; no agent."""
-    c = ssh_cluster(t, nodes=2)
+    give_logins(t)
+    c = netns_cluster(t, {"PrologFlags": "Contain"}, nodes=2)
     sshd = Sshd(t, c)
     old = start_job(c, "-N2", script="until [ -e end ]; do sleep 0.1; done")
     new = start_job(c, "-w", "n1")

@@ -6,7 +6,6 @@ import subprocess
 
 from harness import USER, check, equal, local, test, wait_until
 from relay import SubmitHost
-from test_agent_network import inside
 from test_logins import OTHER_USER, Sshd, give_logins, ssh_cluster
 from test_munge import Munge
 
@@ -129,7 +128,7 @@ def test_x11_in_ssh_login(t):
     c = ssh_cluster(t, {"PrologFlags": "X11", "JobContainerType": "job_container/tmpfs", "TmpFS": "/var/tmp"}, nodes=1, start=False)
     c.script("BasePath=%s/base AutoBasePath=true Dirs=/var/tmp\n" % t.dir, "../job_container.conf")
     local.up(c.c, None, 60)
-    sshd, x = Sshd(t, c), Xvfb(t, inside(c, "c1"))
+    sshd, x = Sshd(t, c), Xvfb(t, [])
     job = re.search(r"allocation (\d+)", c.run("salloc", "--x11", "--no-shell", user=USER, env=x.env()).ok().err)[1]
     check(SIZE in sshd.run(SHOW_SIZE).ok().out, "the login does not see the display")
     check(SIZE in c.run("srun", "--jobid", job, "sh", "-c", SHOW_SIZE, user=USER).ok().out, "a step does not see the display")
