@@ -144,6 +144,8 @@ static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 	print_short(o->short_mem, "memory", &some, out);
 	print_short(o->short_devices, w->device ? w->device : "devices", &some, out);
 	mu_buf_str(out, some ? ")." : ".");
+	if (o->name && o->nodes_free)
+		mu_buf_printf(out, " The rules of %s limit which of them it can get.", o->name);
 }
 
 static void print_down(const Mu__Obstacle *o, struct mu_buf *out)

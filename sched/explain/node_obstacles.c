@@ -390,6 +390,8 @@ static void add_busy_nodes(struct search *s)
 	SCH_SET(row, node_count, mu_bits_count(&s->c.nodes));
 	row->node_list = sch__describe_nodes(s->st, &s->c.nodes, s->o->arena);
 	row->has_nodes_free = 1;
+	if ((s->c.need.by_blocks && s->job->nodes_max != 1 && s->job->ntasks > 1) || s->c.need.blocks_guarded)
+		row->name = mu_arena_strdup(s->o->arena, "topology/block");
 	for (uint32_t r = mu_bits_next(&s->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->c.nodes, r + 1))
 		sch__count_shortage(&s->c.need, s->st->by_rank[r], row);
 }

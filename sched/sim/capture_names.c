@@ -172,6 +172,7 @@ static const struct {
 	    {"JobDefaults", KEPT},
 	    {"DefCpuPerGPU", KEPT},
 	    {"DefMemPerGPU", KEPT},
+	    {"ExclusiveTopo", KEPT},
 	    {"CPUSpecList", KEPT}};
 
 /* Names that mean something by themselves, and what resources are called everywhere. */
@@ -410,6 +411,16 @@ static void pair(struct sch_names *n, enum sch_names_how how, Mu__KeyValue *kv, 
 		kv->key = NULL;
 }
 
+/* Options that are kept as text and decide a placement. Their values have no names. */
+static bool decides(const Mu__Hint *hint)
+{
+	static const char *const option[] = {"segment", "exclusive", "gres-flags"};
+	for (size_t i = 0; hint->name && i < sizeof(option) / sizeof(option[0]); i++)
+		if (!strcmp(hint->name, option[i]))
+			return true;
+	return false;
+}
+
 static uint32_t number_of(struct sch_names *n, enum sch_names_how how, uint32_t number)
 {
 	if (how == SCH_NAMES_COLLECT && number)
@@ -463,6 +474,8 @@ void sch_names_visit(struct sch_names *n, enum sch_names_how how, ProtobufCMessa
 		pair(n, how, (Mu__KeyValue *)m, arena);
 		return;
 	}
+	if (m->descriptor == &mu__hint__descriptor && decides((Mu__Hint *)m))
+		return;
 	for (unsigned i = 0; i < m->descriptor->n_fields; i++)
 		field(n, how, m, &m->descriptor->fields[i], arena);
 }

@@ -38,6 +38,13 @@ def started(c, name, *options, then=""):
     return job
 
 
+def check_capture(t, c, job):
+    """The decision that started JOB is made again from its anonymized state."""
+    path = os.path.join(t.dir, "job.cap")
+    c.run("muster", "capture", job, path).ok()
+    c.run("muster", "capture", "check", path).ok()
+
+
 def finish(c, name, job):
     open(os.path.join(c.home, name + ".go"), "w").close()
     equal(settle(c, job), ("COMPLETED", "0:0"), "the job " + name)
@@ -57,6 +64,7 @@ def test_shards(t):
     check("devices" in why and str(first) in why, "muster why: %s", why)
     equal(c.run("sinfo", "-h", "-O", "GresUsed:80").ok().out.strip(), "gpu:h100:0(IDX:N/A),shard:h100:5(2/4,3/4)", "GresUsed")
     check("GRES=shard:h100:3(IDX:1)" in c.run("scontrol", "show", "job", second, "-d").ok().out, "scontrol shows another GPU")
+    check_capture(t, c, second)
     c.stop("n1")
     c.start("n1")
     c.run("scontrol", "reconfigure").ok()
@@ -125,6 +133,7 @@ def test_segments(t):
     equal(json.loads(c.run("squeue", "--json", "-j", alone).ok().out)["jobs"][0]["shared"], ["topo"], "shared in JSON")
     where = ["-N2-4", "--segment=2", "printenv", "SLURM_JOB_NODELIST"]
     equal(c.run("srun", *where, user=USER).ok().out.split(), ["n[3-4]"] * 2, "srun beside the job")
+    check_capture(t, c, alone + 1)
     open(os.path.join(c.home, "alone.go"), "w").close()
     settle(c, alone)
     c.wait_idle()
