@@ -61,7 +61,12 @@ static int check_entry(const Mu__CronEntry *entry, struct mu_err *err)
 		return mu_fail(err, MU_EINVAL, "a scrontab job cannot have --array, --begin or --deadline");
 	if (spec->dependency && strcasecmp(spec->dependency, "singleton") != 0)
 		return mu_fail(err, MU_EDEPENDENCY, "the only dependency of a scrontab job is singleton");
-	return mu_cron_parse(spec->cron, &cron, &end, err);
+	if (mu__job_spec__get_packed_size(spec) > MU_CRON_TABLE_BYTES_MAX)
+		return mu_fail(err, MU_ELIMIT, "the options take more than %d bytes",
+			       MU_CRON_TABLE_BYTES_MAX);
+	if (mu_cron_parse(spec->cron, &cron, &end, err))
+		return MU_ESYNTAX;
+	return *end ? mu_fail(err, MU_ESYNTAX, "the schedule has more than five fields") : 0;
 }
 
 int sch__crontab_check(const struct sch_state *st, const Mu__CronTableSet *set, struct mu_err *err)
