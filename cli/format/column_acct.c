@@ -522,7 +522,7 @@ static bool find_measure(const struct cli_cell *c, uint32_t kind, Mu__UsageMeasu
 		*ret = *m;
 	else
 		mu__usage_measure__init(ret);
-	if (m || !u)
+	if (m || !u || (c->job && c->job->imported))
 		return m != NULL;
 	switch (kind) {
 	case MU_MEASURE_CPU:

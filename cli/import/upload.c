@@ -138,7 +138,9 @@ static int send_event(struct upload *u, Mu__JobsImported *import, struct mu_err 
 	request.ask_case = MU__REQUEST__ASK_EVENT;
 	request.event = &ask;
 	int code = cli_ask_within(u->cli, &request, REQUEST_MSEC, &reply, err);
-	if (!code && reply->code)
+	if (!code && reply->code == MU_EPERM)
+		code = mu_fail(err, MU_EPERM, "Only an administrator can import job history");
+	else if (!code && reply->code)
 		code = mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
 	if (code)
 		return code;

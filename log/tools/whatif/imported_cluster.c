@@ -20,6 +20,9 @@ static int make_config(const struct sch_state *present, const struct sch_whatif_
 	if (code)
 		return code;
 	Mu__Config *c = *ret = mu_arena_dup(arena, *ret, sizeof **ret);
+	c->has_slurmd_timeout_sec = 1;
+	c->slurmd_timeout_sec = 0; /* Simulated nodes send no heartbeats. */
+	SCH_SET(c, first_job_id, 1);
 	c->partition = mu_arena_dup(arena, c->partition, c->n_partition * sizeof *c->partition);
 	c->node = mu_arena_dup(arena, c->node, c->n_node * sizeof *c->node);
 	for (size_t i = 0; i < c->n_partition; i++) {

@@ -98,7 +98,7 @@ static int simulate(struct whatif_run *r, const struct sch_state *present, struc
 	struct sch_sim_figures figures = {0};
 	struct sch_sim *sim = NULL;
 	struct sch_counts counts;
-	int code = imported_cluster_new(r->view, present, &r->change, r->from_usec, w, &sim,
+	int code = imported_cluster_new(r->view, present, &r->change, w->job[0].submit_usec, w, &sim,
 					&r->imported.adapted, err);
 
 	code = code ? code : sch_sim_run(sim, w->job, w->count, 0, &watch, &figures, err);
