@@ -22,6 +22,13 @@ static Mu__Filtered *changes_of(const Mu__EventRow *row, uint32_t job)
 		return NULL;
 	if (e->kind_case == MU__EVENT__KIND_JOB_UPDATE)
 		return e->job_update->filtered;
+	if (e->kind_case == MU__EVENT__KIND_CRON_TABLE_SET) {
+		uint32_t index = job - row->submitted;
+
+		return index < e->cron_table_set->n_entry && e->cron_table_set->entry[index]->job
+			   ? e->cron_table_set->entry[index]->job->filtered
+			   : NULL;
+	}
 	if (e->kind_case != MU__EVENT__KIND_SUBMITTED || !e->submitted->filtered)
 		return NULL;
 	Mu__Filtered *all = e->submitted->filtered;
@@ -44,7 +51,8 @@ void filter_changes_load(struct cli *c, uint32_t job, void *const *moments, size
 		size_t events = 0;
 		void **rows;
 
-		if (m->event != MU__EVENT__KIND_SUBMITTED && m->event != MU__EVENT__KIND_JOB_UPDATE)
+		if (m->event != MU__EVENT__KIND_SUBMITTED && m->event != MU__EVENT__KIND_JOB_UPDATE &&
+		    m->event != MU__EVENT__KIND_CRON_TABLE_SET)
 			continue;
 		query.has_what = query.has_from_pos = query.has_to_pos = true;
 		query.what = MU__WHAT__WHAT_EVENTS;

@@ -24,11 +24,11 @@ typedef int setter(struct desc *d, const struct field *f, struct value v, struct
 
 struct field {
 	const char *name;
-	getter *get; /* nil if it is not set; NULL: never set */
-	setter *set; /* NULL: read-only */
-	enum { TEXT, U16, U32, U64, DATE, PLAIN } type;
+	getter *get;	    /* nil if it is not set; NULL: never set */
+	setter *set;	    /* NULL: read-only */
 	const char *member; /* of JobSpec */
 	const char *hint;
+	enum { TEXT, U16, U32, U64, DATE, PLAIN } type;
 	int detail; /* an enum gres_field, or the value of a constant */
 };
 
@@ -172,7 +172,7 @@ static struct value get_path(struct desc *d, const struct field *f)
 {
 	struct value path = get_member(d, f);
 
-	if (!is_set(path))
+	if (!path.text)
 		return value_text(d->spec->batch && f->detail ? "/dev/null" : NULL);
 	if (path.text[0] == '/' || !d->spec->work_dir.len)
 		return path;
@@ -534,7 +534,7 @@ static struct value get_context(struct desc *d, const struct field *f)
 	case ARGC:
 		return value_number((double)d->spec->n_argv + (d->spec->command.len > 0));
 	default:
-		return value_boolean(call->n_label > 0);
+		return value_boolean(d->spec->cron != NULL);
 	}
 }
 
@@ -627,7 +627,7 @@ static const struct field fields[] = {
     MEMBER("prefer", TEXT, "prefer"),
     OWN("priority", U32, priority, "priority"),
     MEMBER("qos", TEXT, "qos"),
-    UNSET("reboot", U16),
+    MEMBER("reboot", U16, "reboot"),
     MEMBER("req_nodes", TEXT, "nodes_required"),
     MEMBER("req_switch", U32, "switches"),
     MEMBER("requeue", U16, "requeue"),

@@ -325,7 +325,7 @@ struct value record_job_field(const Mu__JobRow *j, const char *name, struct mu_a
 	      value_number(j->mem_cpu_mib ? MEM_PER_CPU + (double)j->mem_cpu_mib : (double)j->mem_node_mib));
 	FIELD("priority", value_number(j->priority));
 	FIELD("qos", value_text(j->qos));
-	FIELD("reboot", value_number(0));
+	FIELD("reboot", value_number(s->reboot));
 	FIELD("req_switch", value_number(s->switches));
 	FIELD("resv_name", value_text(j->reservation ? j->reservation : s->reservation));
 	FIELD("site_factor", value_number(s->has_site_factor ? s->site_factor + NICE_OFFSET : 0));

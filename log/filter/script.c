@@ -103,7 +103,12 @@ static int load_text(const char *path, const char *cluster, struct mu_view text,
 	struct source s = {mu_arena_printf(&arena, "@%s", path), cluster, (const char *)text.data, text.len};
 	size_t skip = s.len >= 3 && memcmp(s.text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 
-	if (s.len && s.text[0] != LUA_SIGNATURE[0] && memchr(s.text, 0, s.len))
+	bool compiled =
+	    s.len >= strlen(LUA_SIGNATURE) && memcmp(s.text, LUA_SIGNATURE, strlen(LUA_SIGNATURE)) == 0;
+	if (!compiled && s.len && s.text[0] == '\033')
+		return mu_fail(err, MU_ESYNTAX, "%s starts with a terminal's color code; remove such codes",
+			       path);
+	if (!compiled && memchr(s.text, 0, s.len))
 		return mu_fail(err, MU_ESYNTAX, "%s contains NUL bytes, as UTF-16 does; save it as UTF-8",
 			       path);
 	/* As the lua program does, ignore a first line that starts with #. */

@@ -195,8 +195,9 @@ static bool keep_cron_table(struct reader *r, Mu__EventRow *row)
 
 		if (set->entry[i]->job)
 			set->entry[i]->job->has_job_key = 0;
-		if (id && keep_job(r, id) && !i)
-			row->submitted = id;
+		if (id)
+			(void)keep_job(r, id);
+		row->submitted = i ? row->submitted : id;
 	}
 	row->has_submitted = row->submitted != 0;
 	return true;

@@ -231,7 +231,7 @@ def test_submit_filter_loading(t):
     write_script(c, ("\ufeff#!/usr/bin/lua\n" + NAMED % "second").replace("\n", "\r\n"))
     equal(comment(), "second", "a version with a byte order mark, #! and CRLF")
     for text, said in (("\nx = = 1", "job_submit.lua:2:"), ("x\u00a0= 1", "no-break space"), ("x = 1".encode("utf-16"), "UTF-16"),
-                       ("require 'nothing'", "module 'nothing' not found")):
+                       ("\33[32mx = 1", "color code"), ("require 'nothing'", "module 'nothing' not found")):
         write_script(c, text)
         equal(comment(), "second", "the previous version")
         check_reported(said)

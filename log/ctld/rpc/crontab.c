@@ -8,6 +8,7 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/rpc/resolve.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/site/filter.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/os/diag.h"
 #include "proto/schema/pieces.h"
@@ -106,15 +107,17 @@ static ProtobufCBinaryData hash_of(const ProtobufCBinaryData *blob, struct mu_ar
 	return (ProtobufCBinaryData){sizeof hash->b, hash->b};
 }
 
-static Mu__CronEntry *make_entry(const Mu__CronEntryAsk *ask, struct mu_arena *arena)
+static Mu__CronEntry *make_entry(const Mu__CronEntryAsk *ask, const struct ctl_filter_job *filtered,
+				 struct mu_arena *arena)
 {
 	Mu__CronEntry entry = MU__CRON_ENTRY__INIT;
 	Mu__Submitted job = MU__SUBMITTED__INIT;
 
-	job.spec = ask->spec;
+	job.spec = filtered->spec;
+	job.filtered = filtered->filtered;
 	job.spec->has_script_hash = job.spec->has_env_hash = job.has_job_key = 1;
-	job.spec->script_hash = hash_of(&ask->script, arena);
-	job.spec->env_hash = hash_of(&ask->environment, arena);
+	job.spec->script_hash = hash_of(&filtered->script, arena);
+	job.spec->env_hash = hash_of(&filtered->environment, arena);
 	job.job_key = (ProtobufCBinaryData){JOB_KEY_BYTES, mu_arena_alloc(arena, JOB_KEY_BYTES)};
 	if (getrandom(job.job_key.data, JOB_KEY_BYTES, 0) != JOB_KEY_BYTES)
 		diag_fatal("Cannot get random bytes from the kernel.");
@@ -123,6 +126,34 @@ static Mu__CronEntry *make_entry(const Mu__CronEntryAsk *ask, struct mu_arena *a
 	entry.first_line = ask->first_line;
 	entry.last_line = ask->last_line;
 	return mu_arena_dup(arena, &entry, sizeof entry);
+}
+
+/* The entries' jobs as the submit filter leaves them. 0, CTL_LATER if it has taken REQ, or MU_ELIMIT. */
+static int filter_entries(struct ctl *c, struct ctl_req *req, Mu__Author *owner, ctl_fn again,
+			  struct ctl_filter_job **ret, struct mu_err *err)
+{
+	const Mu__CronTableAsk *ask = req->request->cron_table;
+	struct ctl_filter_job *jobs = mu_arena_alloc(&req->arena, (ask->n_entry + 1) * sizeof *jobs);
+
+	for (size_t i = 0; i < ask->n_entry; i++) {
+		const Mu__CronEntryAsk *entry = ask->entry[i];
+
+		jobs[i] = (struct ctl_filter_job){
+		    .spec = entry->spec,
+		    .script = entry->script,
+		    .environment = entry->environment,
+		    .label = mu_arena_printf(&req->arena, "line %u", entry->last_line)};
+	}
+	*ret = jobs;
+	if (!ctl_filter_jobs(c, req, owner, jobs, ask->n_entry, again))
+		return CTL_LATER;
+	for (size_t i = 0; i < ask->n_entry; i++)
+		if (!is_plain_blob(&jobs[i].script) || !is_plain_blob(&jobs[i].environment))
+			return mu_fail(
+			    err, MU_ELIMIT,
+			    "%s: job_submit.lua has made the script or the environment larger than %d KiB",
+			    jobs[i].label, CTL_BLOB_INLINE / 1024);
+	return 0;
 }
 
 int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ctl_fn again,
@@ -136,12 +167,15 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 	set->owner = mu_arena_alloc(&req->arena, sizeof *set->owner);
 	if (!code)
 		code = find_owner(c, req, again, set->owner, err);
+	struct ctl_filter_job *jobs = NULL;
+	if (!code)
+		code = filter_entries(c, req, set->owner, again, &jobs, err);
 	if (code)
 		return code;
 	set->text = ask->text;
 	set->entry = (Mu__CronEntry **)mu_arena_alloc(&req->arena, (ask->n_entry + 1) * sizeof(void *));
 	for (size_t i = 0; i < ask->n_entry; i++)
-		set->entry[set->n_entry++] = make_entry(ask->entry[i], &req->arena);
+		set->entry[set->n_entry++] = make_entry(ask->entry[i], &jobs[i], &req->arena);
 	event->kind_case = MU__EVENT__KIND_CRON_TABLE_SET;
 	event->cron_table_set = set;
 	code = sch_admit(c->st, event, err);
@@ -150,7 +184,7 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 	if (ask->n_entry)
 		ctl_time_zone_publish(c);
 	for (size_t i = 0; i < ask->n_entry; i++) {
-		const Mu__CronEntryAsk *entry = ask->entry[i];
+		const struct ctl_filter_job *entry = &jobs[i];
 
 		(void)ctl_propose_blob(c, (struct mu_view){entry->script.data, entry->script.len});
 		(void)ctl_propose_blob(c, (struct mu_view){entry->environment.data, entry->environment.len});

@@ -243,7 +243,8 @@ enum ctl_filter_outcome ctl_filter(struct ctl *c, struct ctl_req *req,
 /* ---- the jobs of a scrontab table ---- */
 
 static const struct ctl_filter_input *describe_jobs(struct ctl_req *req, const Mu__Author *owner,
-						    const struct ctl_filter_job *jobs, size_t count)
+						    const struct ctl_filter_job *jobs, size_t count,
+						    ctl_fn again)
 {
 	struct ctl_filter_input input = {.owner = mu_arena_dup(&req->arena, owner, sizeof *owner),
 					 .spec = mu_arena_alloc(&req->arena, count * sizeof(void *)),
@@ -251,7 +252,8 @@ static const struct ctl_filter_input *describe_jobs(struct ctl_req *req, const M
 					 .count = count,
 					 .blob = mu_arena_alloc(&req->arena, 2 * count * sizeof(void *)),
 					 .blob_count = 2 * count,
-					 .no_stored_blobs = true};
+					 .no_stored_blobs = true,
+					 .again = again};
 
 	for (size_t i = 0; i < count; i++) {
 		Mu__JobSpec *spec = input.spec[i] = mu_arena_dup(&req->arena, jobs[i].spec, sizeof *spec);
@@ -284,8 +286,13 @@ static Mu__Filtered *changes_to(const Mu__Filtered *all, size_t index, struct mu
 	return own.n_change ? mu_arena_dup(arena, &own, sizeof own) : NULL;
 }
 
+static void resume_table(struct ctl *c, struct ctl_req *req)
+{
+	req->filter_input->again(c, req);
+}
+
 bool ctl_filter_jobs(struct ctl *c, struct ctl_req *req, Mu__Author *owner, struct ctl_filter_job *jobs,
-		     size_t count, void (*resume)(struct ctl *c, struct ctl_req *req))
+		     size_t count, ctl_fn again)
 {
 	const Mu__FilterResult *result = NULL;
 	struct mu_err err = {0};
@@ -293,11 +300,11 @@ bool ctl_filter_jobs(struct ctl *c, struct ctl_req *req, Mu__Author *owner, stru
 	if (!req->filter_result.len) {
 		if (!count || !is_needed(c, req))
 			return true;
-		req->filter_input = describe_jobs(req, owner, jobs, count);
+		req->filter_input = describe_jobs(req, owner, jobs, count, again);
 		if (check_rights(c, req->filter_input, &err))
 			(void)refuse(c, req, &err);
 		else
-			ctl_filter_pool_add(c, req, resume);
+			ctl_filter_pool_add(c, req, resume_table);
 		return false;
 	}
 	if (open_result(c, req, &result, &err)) {

@@ -26,6 +26,6 @@ struct ctl_filter_job {
 /* The same for the COUNT JOBS of OWNER in a scrontab table, which it changes in place; all memory is REQ's. False if
  * REQ was taken. */
 bool ctl_filter_jobs(struct ctl *c, struct ctl_req *req, Mu__Author *owner, struct ctl_filter_job *jobs,
-		     size_t count, void (*resume)(struct ctl *c, struct ctl_req *req));
+		     size_t count, ctl_fn again);
 
 #endif

@@ -14,6 +14,7 @@ struct ctl_filter_input {
 	Mu__Blob **blob;
 	size_t blob_count;
 	bool no_stored_blobs; /* nobody has checked that the owner may read those that the jobs name */
+	ctl_fn again;	      /* resumes the request of a table */
 };
 
 /* Appends the FilterCall for REQ's filter_input, or else its update, hold or release, to OUT. LAST_SCRIPT may be empty. */

@@ -18,6 +18,7 @@ enum { WORKERS_MAX = 16, STALLED_MSEC = 250, RETRY_MSEC = 500, KEY_BYTES = 32 };
 struct call {
 	struct call *next;
 	struct ctl_req *requests;
+	void (*resume)(struct ctl *c, struct ctl_req *req);
 	uint8_t key[KEY_BYTES]; /* a hash of the author and the request */
 	int64_t queued_msec;
 };
@@ -40,7 +41,6 @@ struct worker {
 
 static struct {
 	struct ctl *ctl;
-	void (*resume)(struct ctl *c, struct ctl_req *req);
 	struct worker worker[WORKERS_MAX];
 	struct user *users; /* the one whose turn is next comes first */
 	struct mu_map calls;
@@ -194,6 +194,7 @@ static void start_calls(void);
 
 static void deliver(struct worker *w, struct mu_view output, bool spent)
 {
+	void (*resume)(struct ctl *, struct ctl_req *) = w->user->first->resume;
 	struct ctl_req *requests = release(w);
 
 	if (spent)
@@ -204,7 +205,7 @@ static void deliver(struct worker *w, struct mu_view output, bool spent)
 		req->next = NULL;
 		req->filter_result =
 		    (struct mu_view){mu_arena_dup(&req->arena, output.data, output.len), output.len};
-		pool.resume(pool.ctl, req);
+		resume(pool.ctl, req);
 	}
 }
 
@@ -314,7 +315,7 @@ void ctl_filter_pool_add(struct ctl *c, struct ctl_req *req,
 	struct call *call = mu_arena_alloc(&req->arena, sizeof *call);
 
 	pool.ctl = c;
-	pool.resume = resume;
+	call->resume = resume;
 	make_key(req, call->key);
 	struct call *earlier = mu_map_get(&pool.calls, call->key, sizeof call->key);
 	if (earlier) {
