@@ -1,6 +1,8 @@
 /* query/store/batch.c: a write batch whose rows can be read before it is written. */
 #include "query/store/store.h"
 
+#include <stdlib.h>
+
 #include "proto/schema/pb.h"
 #include "query/store/batch.h"
 
@@ -17,6 +19,7 @@ void view__batch_done(struct view_batch *b)
 	b->wb = NULL;
 	mu_map_clear(&b->pending.map);
 	mu_map_clear(&b->pending.stamps);
+	mu_buf_free(&b->pending.index);
 	mu_arena_free(&b->pending.arena);
 }
 
@@ -107,12 +110,59 @@ void view__seen(struct view *v)
 	pthread_mutex_unlock(&v->lock);
 }
 
+/* The value follows the key. */
+struct index_change {
+	size_t order, key_len, value_len;
+	bool put;
+	uint8_t bytes[];
+};
+
+void view__batch_index(struct view_batch *b, struct mu_view key, const struct mu_view *value)
+{
+	size_t value_len = value ? value->len : 0;
+	struct index_change *c = mu_arena_reserve(&b->pending.arena, sizeof *c + key.len + value_len);
+
+	*c = (struct index_change){b->pending.index.len, key.len, value_len, value != NULL};
+	memcpy(c->bytes, key.data, key.len);
+	if (value_len)
+		memcpy(c->bytes + key.len, value->data, value_len);
+	mu_buf_add(&b->pending.index, &c, sizeof(struct index_change *));
+}
+
+static int compare_changes(const void *left, const void *right)
+{
+	const struct index_change *a = *(struct index_change *const *)left, *b = *(struct index_change *const *)right;
+	int order = memcmp(a->bytes, b->bytes, a->key_len < b->key_len ? a->key_len : b->key_len);
+
+	if (!order && a->key_len != b->key_len)
+		order = a->key_len < b->key_len ? -1 : 1;
+	return order ? order : (a->order > b->order) - (a->order < b->order);
+}
+
+static void write_index(struct view_batch *b)
+{
+	struct index_change **change = (struct index_change **)b->pending.index.data;
+	size_t count = b->pending.index.len / sizeof(struct index_change *);
+
+	if (count)
+		qsort(change, count, sizeof(struct index_change *), compare_changes);
+	for (size_t i = 0; i < count; i++) {
+		const struct index_change *c = change[i];
+		if (c->put)
+			view__put(b->v, b->wb, VIEW_INDEX, c->bytes, c->key_len, c->bytes + c->key_len, c->value_len);
+		else
+			view__del(b->v, b->wb, VIEW_INDEX, c->bytes, c->key_len);
+	}
+	mu_buf_reset(&b->pending.index);
+}
+
 int view__batch_write(struct view_batch *b, const struct view_tip *tip, struct mu_err *err)
 {
 	uint8_t record[VIEW_TIP_BYTES], life[8];
 
 	if (b->read_error.code)
 		return mu_fail(err, b->read_error.code, "%s", b->read_error.text);
+	write_index(b);
 	view__tip_pack(tip, record);
 	view__put(b->v, b->wb, VIEW_META, b->line->tip_key, strlen(b->line->tip_key), record, sizeof record);
 	if (b->life_usec > b->v->life_usec) {

@@ -10,6 +10,9 @@ int view__row(struct view_batch *b, uint8_t kind, const void *key, size_t len, s
 	      struct mu_view *ret, struct mu_err *err);
 struct view_pending_row *view__pending_put(struct view_batch *b, uint8_t kind, const void *key, size_t len,
 					   struct mu_view bytes, bool gone);
+/* Puts KEY into the index with VALUE, or deletes it if that is NULL. The batch sorts these changes, because RocksDB
+ * inserts ascending keys much faster; they follow all others. Both are copied. */
+void view__batch_index(struct view_batch *b, struct mu_view key, const struct mu_view *value);
 void view__batch_begin(struct view_batch *b, struct view *v, struct view_line *line);
 void view__batch_done(struct view_batch *b);
 /* Writes the batch with LINE's new tip. */

@@ -61,21 +61,35 @@ uint32_t view__record(const struct pick_job *job)
 	return pick_job_ran(job) ? job->attempt : VIEW_RECORD_WAITED | job->restarts;
 }
 
+/* Where changes of the index go: to BATCH if there is one, else to WB. */
+struct index_sink {
+	struct view *v;
+	rocksdb_writebatch_t *wb;
+	struct view_batch *batch;
+};
+
+static void index_change(const struct index_sink *to, struct mu_view key, struct mu_view value, bool put)
+{
+	if (to->batch)
+		view__batch_index(to->batch, key, put ? &value : NULL);
+	else if (put)
+		view__put(to->v, to->wb, VIEW_INDEX, key.data, key.len, value.data, value.len);
+	else
+		view__del(to->v, to->wb, VIEW_INDEX, key.data, key.len);
+}
+
 /* A late report replaces a record, which then counts as written again. */
-static void index_completion(struct view *v, rocksdb_writebatch_t *wb, uint64_t pos, uint32_t id, uint32_t record, bool put)
+static void index_completion(const struct index_sink *to, uint64_t pos, uint32_t id, uint32_t record, bool put)
 {
 	uint8_t key[VIEW_COMPLETION_KEY_BYTES] = {VIEW_COMPLETION_INDEX};
 
 	mu_put_be64(key + 1, pos);
 	mu_put_be32(key + 9, id);
 	mu_put_be32(key + 13, record);
-	if (put)
-		view__put(v, wb, VIEW_INDEX, key, sizeof key, NULL, 0);
-	else
-		view__del(v, wb, VIEW_INDEX, key, sizeof key);
+	index_change(to, (struct mu_view){key, sizeof key}, (struct mu_view){0}, put);
 }
 
-static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
+static void index_keys(const struct index_sink *to, const struct pick_job *job, uint32_t id,
 		       uint32_t record, uint64_t pos, bool put)
 {
 	static const uint8_t kinds[4] = {'E', 'I', 'A', 'R'};
@@ -90,36 +104,33 @@ static void index_keys(struct view *v, rocksdb_writebatch_t *wb, const struct pi
 					 {(const uint8_t *)array, (size_t)len}};
 	uint8_t key[1 + 128 + 1 + 16], value[16];
 
-	index_completion(v, wb, job->end_pos > pos ? job->end_pos : pos, id, record, put);
+	index_completion(to, job->end_pos > pos ? job->end_pos : pos, id, record, put);
 	mu_put_be64(value, (uint64_t)job->submit_usec);
 	mu_put_be64(value + 8, pos);
 	for (int i = 0; i < (family ? 4 : 3); i++) {
 		size_t n =
 		    view__index_key(key, kinds[i], names[i], kinds[i] == 'R' ? 0 : job->end_usec, id, record);
-		if (put)
-			view__put(v, wb, VIEW_INDEX, key, n, value, sizeof value);
-		else
-			view__del(v, wb, VIEW_INDEX, key, n);
+		index_change(to, (struct mu_view){key, n}, (struct mu_view){value, sizeof value}, put);
 	}
 }
 
-void view__index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
+static void index_record(struct view *v, rocksdb_writebatch_t *wb, const struct pick_job *job, uint32_t id,
 			 uint32_t record, uint64_t pos, bool put)
 {
 	view__rollup_invalidate(v, wb, job->end_usec);
-	index_keys(v, wb, job, id, record, pos, put);
+	index_keys(&(struct index_sink){.v = v, .wb = wb}, job, id, record, pos, put);
 }
 
 /* The records of a batch mostly end on one day, whose roll-up is invalidated once. */
-static void index_in_batch(struct view_batch *b, const struct pick_job *job, uint32_t id, uint32_t record,
-			   uint64_t pos, bool put)
+void view__index_record(struct view_batch *b, const struct pick_job *job, uint32_t id, uint32_t record,
+			uint64_t pos, bool put)
 {
 	int64_t day = 1 + job->end_usec / ROLLUP_DAY_USEC;
 
 	if (day != b->stale_day)
 		view__rollup_invalidate(b->v, b->wb, job->end_usec);
 	b->stale_day = day;
-	index_keys(b->v, b->wb, job, id, record, pos, put);
+	index_keys(&(struct index_sink){.batch = b}, job, id, record, pos, put);
 }
 
 static void step_put(struct view_batch *b, struct mu_map *steps, uint32_t step, struct mu_view bytes,
@@ -309,7 +320,7 @@ static void keep_replaced(struct view_batch *b, const struct record *r, struct m
 	head[16] = VIEW_HIST_SUPERSEDED;
 	pick_put_bytes(&value, HIST_JOB, job);
 	pick_job(job, &face);
-	index_in_batch(b, &face, r->job, r->record | VIEW_RECORD_REPLACED, pos, true);
+	view__index_record(b, &face, r->job, r->record | VIEW_RECORD_REPLACED, pos, true);
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
 }
 
@@ -367,9 +378,9 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	for (struct mu_view *row; (row = mu_map_next_u64(&steps, step, &step)); step++)
 		pick_put_bytes(&value, HIST_STEP, *row);
 	if (old.job.len)
-		index_in_batch(b, &old.face, r->job, r->record, old.first, false);
+		view__index_record(b, &old.face, r->job, r->record, old.first, false);
 	if (job.len)
-		index_in_batch(b, &face, r->job, r->record, first, true);
+		view__index_record(b, &face, r->job, r->record, first, true);
 	if (job.len && r->job_row.len)
 		view__blob_used(b, face.spec, face.end_usec);
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
@@ -602,7 +613,7 @@ int view__hist_take(struct view *v, struct mu_view key, struct mu_view value, st
 		code = 0;
 	} else if (code == 0) {
 		rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-		view__index_record(v, wb, &job, job.id, mu_get_be32(key.data + 4), mu_get_be64(value.data), true);
+		index_record(v, wb, &job, job.id, mu_get_be32(key.data + 4), mu_get_be64(value.data), true);
 		view__put(v, wb, VIEW_HIST, key.data, key.len, value.data, value.len);
 		code = view__write(v, wb, "importing a history record", err);
 		rocksdb_writebatch_destroy(wb);
@@ -635,7 +646,7 @@ int view__hist_drop(struct view *v, rocksdb_writebatch_t *wb, const uint8_t key[
 
 	if (found <= 0)
 		return found;
-	view__index_record(v, wb, &job, mu_get_be32(key), mu_get_be32(key + 4), mu_get_be64(hold.data), false);
+	index_record(v, wb, &job, mu_get_be32(key), mu_get_be32(key + 4), mu_get_be64(hold.data), false);
 	view__del(v, wb, VIEW_HIST, key, 8);
 	return 0;
 }
@@ -683,7 +694,7 @@ int view__hist_reindex(struct view *v, struct mu_err *err)
 		if (!face.len)
 			continue; /* Steps alone are in no index. */
 		pick_job(face, &job);
-		view__index_record(v, wb, &job, mu_get_be32(key.data), mu_get_be32(key.data + 4),
+		index_record(v, wb, &job, mu_get_be32(key.data), mu_get_be32(key.data + 4),
 			     mu_get_be64(value.data), true);
 		if (n % REINDEX_BATCH)
 			continue;

@@ -73,7 +73,7 @@ static void put(struct view_batch *b, const uint8_t *key, size_t len, const stru
 	mu_put_be64(mu_buf_grow(&value, 8), (uint64_t)entry->time_usec);
 	if (face->len)
 		mu_buf_add(&value, face->data, face->len);
-	view__put(b->v, b->wb, VIEW_INDEX, key, len, value.data, value.len);
+	view__batch_index(b, (struct mu_view){key, len}, &(struct mu_view){value.data, value.len});
 }
 
 static int job_moment(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,

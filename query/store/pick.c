@@ -2,6 +2,7 @@
 #include "query/store/pick.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <string.h>
 
 #include "proto/value/states.h"
@@ -79,6 +80,26 @@ static inline __attribute__((always_inline)) bool next_field(struct mu_view *res
 	ret->end = p;
 	rest->len = (size_t)(end - p);
 	rest->data = p;
+	return true;
+}
+
+/* Like next_field, but a varint's value is not decoded: its end is found in one step. Times take eight bytes. */
+static inline __attribute__((always_inline)) bool skip_field(struct mu_view *rest, struct pick *ret)
+{
+	const uint8_t *p = rest->data;
+	uint64_t word, tag;
+
+	if (rest->len < 2 + sizeof word || (p[0] & 7) != 0 || (p[0] & p[1] & 0x80))
+		return next_field(rest, ret);
+	size_t two = p[0] >> 7;
+	tag = (p[0] & 0x7fu) | two * p[1] << 7;
+	memcpy(&word, p + 1 + two, sizeof word);
+	uint64_t ends = ~le64toh(word) & UINT64_C(0x8080808080808080);
+	if (!ends)
+		return next_field(rest, ret);
+	size_t len = 1 + two + (size_t)__builtin_ctzll(ends) / 8 + 1;
+	*ret = (struct pick){.number = (uint32_t)(tag >> 3), .begin = p, .end = p + len};
+	*rest = (struct mu_view){p + len, rest->len - len};
 	return true;
 }
 
@@ -277,10 +298,12 @@ bool pick_fields_init(struct pick_fields *f, const uint32_t *job, size_t job_cou
 		      size_t spec_count)
 {
 	memset(f, 0, sizeof *f);
+	f->job_last = JOB_SPEC;
 	for (size_t i = 0; i < job_count; i++) {
 		if (job[i] >= PICK_FIELDS_MAX)
 			return false;
 		f->job[job[i]] = job[i] != JOB_KEY && job[i] != JOB_SPEC;
+		f->job_last = job[i] > f->job_last ? job[i] : f->job_last;
 	}
 	for (size_t i = 0; i < spec_count; i++) {
 		if (spec[i] >= PICK_FIELDS_MAX)
@@ -299,7 +322,7 @@ static size_t spec_fields(const struct pick *spec, const struct pick_fields *fie
 	struct pick f;
 	size_t len = 0, head;
 
-	while (next_field(&rest, &f) && f.number <= fields->spec_last) {
+	while (skip_field(&rest, &f) && f.number <= fields->spec_last) {
 		if (!fields->spec[f.number])
 			continue;
 		memcpy(body + len, f.begin, (size_t)(f.end - f.begin));
@@ -316,10 +339,10 @@ size_t pick_job_fields(struct mu_view row, const struct pick_fields *fields, uin
 	struct pick f;
 	size_t n = 0;
 
-	while (next_field(&row, &f)) {
+	while (skip_field(&row, &f) && f.number <= fields->job_last) {
 		if (f.number == JOB_SPEC && f.type == 2) {
 			n += spec_fields(&f, fields, out + n);
-		} else if (f.number < PICK_FIELDS_MAX && fields->job[f.number]) {
+		} else if (fields->job[f.number]) {
 			memcpy(out + n, f.begin, (size_t)(f.end - f.begin));
 			n += (size_t)(f.end - f.begin);
 		}

@@ -59,10 +59,10 @@ uint64_t pick_number(struct mu_view message, uint32_t number); /* last field NUM
 size_t pick_job_public(struct mu_view row, bool slim, uint8_t *out);
 
 /* The fields of a JobRow and of its spec that a query wants, by number. */
-enum { PICK_FIELDS_MAX = 512 };
+enum { PICK_FIELDS_MAX = 1024 };
 struct pick_fields {
 	bool job[PICK_FIELDS_MAX], spec[PICK_FIELDS_MAX];
-	uint32_t spec_last; /* the highest number in spec */
+	uint32_t job_last, spec_last; /* the highest number in each */
 };
 /* False if a number is too high to be held. The secret is left out even if it is asked for. */
 bool pick_fields_init(struct pick_fields *f, const uint32_t *job, size_t job_count, const uint32_t *spec,

@@ -153,6 +153,7 @@ enum view_private {
 /* Rows and history records of the batch being built: seen before they are written. */
 struct view_pending {
 	struct mu_map map; /* kind, key -> struct view_pending_row; history under kind VIEW_PENDING_HIST */
+	struct mu_buf index; /* changes of the index that wait to be sorted (batch.c) */
 	struct mu_map stamps; /* a blob's use -> int64_t, its latest time (blob.c) */
 	struct mu_arena arena;
 };
