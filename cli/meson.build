@@ -21,7 +21,7 @@ cli_lib = static_library('mu_cli', files(
     'submit/srun_het.c', 'submit/srun_image.c', 'submit/srun_io.c', 'submit/srun_pmi.c',
     'scontrol/listpids.c', 'scontrol/reservation.c', 'scontrol/resize.c', 'scontrol/scontrol.c',
     'scontrol/scontrol_common.c', 'scontrol/scontrol_job.c', 'scontrol/scontrol_ping.c', 'scontrol/show.c',
-    'scontrol/show_cluster.c', 'scontrol/show_config.c', 'scontrol/show_node.c', 'scontrol/show_system.c', 'scontrol/update.c',
+    'scontrol/power.c', 'scontrol/show_cluster.c', 'scontrol/show_config.c', 'scontrol/show_node.c', 'scontrol/show_system.c', 'scontrol/update.c',
     'scontrol/update_job.c', 'scontrol/update_step.c',
     'client/query_fields.c', 'client/steps.c', 'client/filter_messages.c', 'history/filter_changes.c',
     'format/column_step.c', 'format/derived.c', 'format/job_field.c', 'format/job_request.c', 'format/job_value.c',

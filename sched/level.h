@@ -79,6 +79,8 @@ enum sch_level {
 	/* Memory follows usable threads and all GPUs of an exclusive node; GPUs and tasks follow sockets;
 	 * --nodelist may name more nodes than a job needs; a pending job has an estimate of its nodes. */
 	SCH_LEVEL_ALLOCATIONS = 3,
+	/* Power saving, cloud nodes, reboots, and node addresses that scontrol sets. */
+	SCH_LEVEL_POWER = 3,
 	/* A job whose Prolog failed is held, unless SchedulerParameters has nohold_on_prolog_fail. */
 	SCH_LEVEL_PROLOG_HOLD = 3,
 	/* A generic resource without device files can have more than 65,536 units. */

@@ -9,6 +9,7 @@
 #include "cli/doctor/config.h"
 #include "proto/schema/version.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
 
 /* A controller whose clock is 5 s from the others' cannot lead. */
@@ -24,7 +25,7 @@ const char *doctor_join_remedy(struct doctor *d, const char *name)
 bool doctor_node_responds(const Mu__NodeRow *node)
 {
 	return node->base_state != NODE_UNKNOWN && node->base_state != NODE_DOWN &&
-	       node->base_state != NODE_FUTURE && !(node->flags & NODE_FLAG_NO_RESPOND);
+	       node->base_state != NODE_FUTURE && !(node->flags & (NODE_FLAG_NO_RESPOND | MU_NODE_OFF));
 }
 
 const char *doctor_fold_names(struct doctor *d, const char *const *names, size_t count)

@@ -144,7 +144,7 @@ void doctor_check_directories(struct doctor *d)
 
 /* ---- site programs ---- */
 
-enum runs_as { AS_ROOT, AS_SLURM_USER, AS_JOB_USER };
+enum runs_as { AS_ROOT, AS_SLURM_USER, AS_CONTROLLER, AS_JOB_USER };
 
 static const struct program {
 	const char *key;
@@ -163,6 +163,9 @@ static const struct program {
     {"MailProg", AS_ROOT, false},
     {"SrunProlog", AS_JOB_USER, true},
     {"SrunEpilog", AS_JOB_USER, true},
+    {"SuspendProgram", AS_CONTROLLER, false},
+    {"ResumeProgram", AS_CONTROLLER, false},
+    {"ResumeFailProgram", AS_CONTROLLER, false},
 };
 
 /* The kernel reports a missing interpreter as if the script were missing. CRLF line ends cause that too. */
@@ -192,7 +195,7 @@ static void check_interpreter(struct doctor *d, const char *key, const char *pat
 
 static void check_program(struct doctor *d, const struct program *p, const char *path)
 {
-	uid_t uid = p->user == AS_ROOT ? 0 : p->user == AS_SLURM_USER ? d->slurm_uid : DOCTOR_ORDINARY_UID;
+	uid_t uid = p->user == AS_ROOT ? 0 : p->user == AS_JOB_USER ? DOCTOR_ORDINARY_UID : d->slurm_uid;
 	int error =
 	    child_access_as(p->user == AS_JOB_USER && getuid() ? getuid() : uid, path, X_OK, d->arena);
 	struct stat st;
@@ -209,7 +212,7 @@ static void check_program(struct doctor *d, const struct program *p, const char 
 	} else if (error) {
 		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s: %s", p->key, path, strerror(error));
 		report_fix(&d->report, "install it on every %s, or remove %s from the configuration",
-			   p->on_any_host ? "host that runs srun" : "compute node", p->key);
+			   p->on_any_host ? "host that runs srun" : p->user == AS_CONTROLLER ? "controller" : "compute node", p->key);
 	} else {
 		check_interpreter(d, p->key, path);
 	}
@@ -237,18 +240,21 @@ static size_t check_pattern(struct doctor *d, const struct program *p, const cha
 
 void doctor_check_programs(struct doctor *d)
 {
-	bool is_node = false;
+	bool is_node = false, is_controller = false;
 	size_t count = 0;
 
-	for (size_t i = 0; i < d->roles; i++)
+	for (size_t i = 0; i < d->roles; i++) {
 		is_node = is_node || d->role[i].node;
+		is_controller = is_controller || !d->role[i].node;
+	}
 	for (size_t i = 0; i < sizeof programs / sizeof *programs; i++) {
 		const struct program *p = &programs[i];
 		const char *value;
 
 		/* Many sites send no mail and leave MailProg at its default. */
 		for (size_t k = 0; (value = mu_conf_program(d->config, p->key, k)); k++)
-			if ((is_node || p->on_any_host) && value[0] == '/' && strcmp(value, "/bin/mail") != 0)
+			if ((p->user == AS_CONTROLLER ? is_controller : is_node || p->on_any_host) && value[0] == '/' &&
+			    strcmp(value, "/bin/mail") != 0)
 				count += check_pattern(d, p, value);
 	}
 	if (count)

@@ -112,6 +112,9 @@ const char *cli_partition_tres(const Mu__PartitionRow *p, Mu__NodeRow *const *no
 			       struct mu_arena *arena);
 /* How many CPUs the node keeps for the system. LIST, unless NULL, gets their IDs. */
 uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list);
+const char *cli_node_address(const Mu__NodeRow *n);
+const char *cli_node_hostname(const Mu__NodeRow *n);
+const char *cli_node_next_state(const Mu__NodeRow *n); /* after its reboot; NULL: none */
 uint32_t cli_node_boards(const Mu__NodeRow *n);
 uint64_t cli_node_disk(const Mu__NodeRow *n);
 void cli_node_state_flags(const Mu__NodeRow *n, char out[128]); /* "IDLE+DRAIN" */

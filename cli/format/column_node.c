@@ -8,6 +8,7 @@
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
 
@@ -59,13 +60,35 @@ uint32_t cli_node_shown_base(const Mu__NodeRow *n)
 uint32_t cli_node_state_rank(const Mu__NodeRow *n)
 {
 	/* In ascending order of weight. */
-	static const uint32_t flags[] = {NODE_FLAG_RES,	 NODE_FLAG_DRAIN, NODE_FLAG_COMPLETING, NODE_FLAG_NO_RESPOND,
-					 NODE_FLAG_FAIL, NODE_FLAG_MAINT, NODE_FLAG_PLANNED,	NODE_FLAG_INVALID_REG};
+	static const uint32_t flags[] = {
+	    NODE_FLAG_RES,	    NODE_FLAG_CLOUD,	     NODE_FLAG_DRAIN,	      NODE_FLAG_COMPLETING,
+	    NODE_FLAG_NO_RESPOND,   NODE_FLAG_POWERED_DOWN,  NODE_FLAG_FAIL,	      NODE_FLAG_POWERING_UP,
+	    NODE_FLAG_MAINT,	    NODE_FLAG_REBOOT,	     NODE_FLAG_POWERING_DOWN, NODE_FLAG_REBOOT_ISSUED,
+	    NODE_FLAG_PLANNED,	    NODE_FLAG_INVALID_REG,   NODE_FLAG_POWER_DOWN,    NODE_FLAG_POWER_UP};
 	uint32_t rank = cli_node_shown_base(n);
 
 	for (unsigned i = 0; i < sizeof flags / sizeof *flags; i++)
 		rank |= n->flags & flags[i] ? 0x100u << i : 0;
 	return rank;
+}
+
+const char *cli_node_address(const Mu__NodeRow *n)
+{
+	return n->set_addr ? n->set_addr : n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr : n->name;
+}
+
+const char *cli_node_hostname(const Mu__NodeRow *n)
+{
+	const char *configured = n->conf && n->conf->hostname && *n->conf->hostname ? n->conf->hostname : n->name;
+
+	return n->set_hostname ? n->set_hostname : configured;
+}
+
+const char *cli_node_next_state(const Mu__NodeRow *n)
+{
+	bool reboots = n->flags & (NODE_FLAG_REBOOT | NODE_FLAG_REBOOT_ISSUED);
+
+	return n->next_state ? n->next_state : reboots && n->power_marks & MU_POWER_DRAINED ? "UNDRAIN" : NULL;
 }
 
 uint32_t cli_node_boards(const Mu__NodeRow *n)
@@ -536,6 +559,7 @@ GET(host)
 	const Mu__NodeRow *n = first(c);
 
 	mu_buf_str(out, !n						     ? ""
+			: n->set_hostname ? n->set_hostname
 			: n->conf && n->conf->hostname && *n->conf->hostname ? n->conf->hostname
 									     : n->name);
 }
@@ -544,7 +568,7 @@ GET(addr)
 {
 	const Mu__NodeRow *n = first(c);
 
-	mu_buf_str(out, !n ? "" : n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr : n->name);
+	mu_buf_str(out, n ? cli_node_address(n) : "");
 }
 
 GET(port)

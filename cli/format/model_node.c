@@ -88,9 +88,8 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	cli_node_gres_used(n, &used);
 	json_object(j, NULL);
 	json_text(j, "name", n->name);
-	json_text(j, "hostname",
-		  n->conf && n->conf->hostname && *n->conf->hostname ? n->conf->hostname : n->name);
-	json_text(j, "address", n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr : n->name);
+	json_text(j, "hostname", cli_node_hostname(n));
+	json_text(j, "address", cli_node_address(n));
 	json_number(j, "port", n->port);
 	json_text(j, "cluster_name", c->conf.cluster);
 	json_text(j, "architecture", n->arch);
@@ -134,6 +133,8 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	when(j, "last_busy", n->last_busy_usec);
 	when(j, "resume_after", n->resume_usec);
 	json_array(j, "next_state_after_reboot");
+	if (cli_node_next_state(n))
+		json_text(j, NULL, cli_node_next_state(n));
 	json_array_end(j);
 	json_text(j, "comment", n->comment);
 	json_text(j, "extra", n->extra);

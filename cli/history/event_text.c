@@ -10,6 +10,7 @@
 #include "proto/base/printable.h"
 #include "proto/schema/orders.pb-c.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
 
@@ -383,6 +384,13 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		break;
 	case MU__EVENT__KIND_COMPLETIONS_LOGGED:
 		add_with(b, "deliver", "job completion records", "", e->completions_logged, "key");
+		break;
+	case MU__EVENT__KIND_POWER_PROGRAM_RUN:
+		add_with(b, mu_power_program_key(e->power_program_run->program), "node", e->power_program_run->nodes,
+			 e->power_program_run, "program nodes after_pos until_pos");
+		break;
+	case MU__EVENT__KIND_POWER_EXCLUSIONS:
+		add_with(b, "update", "configuration", e->power_exclusions->key, e->power_exclusions, "key");
 		break;
 	case MU__EVENT__KIND_NODE_FENCED:
 		add_with(b, "fence", "node", e->node_fenced->node, e->node_fenced, "node");

@@ -59,7 +59,9 @@ static void node_state(struct undo *u, const Mu__NodeUpdate *did, const Mu__Node
 
 	if (!did->state || !*did->state)
 		return;
-	if (did->fenced) {
+	if (strstr(did->state, "POWER") || strstr(did->state, "REBOOT")) {
+		UNDO_CANNOT(u, "the power state of node %s is changed with scontrol power, reboot and cancel_reboot", is->name);
+	} else if (did->fenced) {
 		UNDO_CANNOT(u, "node %s was declared fenced: its resources were released", is->name);
 	} else if (!strcasecmp(did->state, "DRAIN") || !strcasecmp(did->state, "FAIL")) {
 		if (was->flags & out)

@@ -121,6 +121,11 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 		return n->flags & NODE_FLAG_INVALID_REG;
 	if (is_word(w, "reboot", "reboot_requested"))
 		return n->flags & NODE_FLAG_REBOOT;
+#define MU_NODE_FLAG(name, bit, suffix, word) \
+	if (is_word(w, word, NULL))           \
+		return n->flags & NODE_FLAG_##name;
+#include "proto/value/states.def"
+#undef MU_NODE_FLAG
 	return false;
 }
 

@@ -15,6 +15,7 @@
 #include "cli/format/model.h"
 #include "cli/args/prompt.h"
 #include "cli/history/life.h"
+#include "cli/scontrol/power.h"
 #include "log/client/conf_files.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
@@ -364,6 +365,10 @@ static const struct verb {
     {"suspend", 2, 1, MANY, scontrol_jobs, "JOBS", "pause running jobs"},
     {"resume", 3, 1, MANY, scontrol_jobs, "JOBS", "continue suspended jobs"},
     {"top", 3, 1, MANY, scontrol_jobs, "JOBS", "move jobs ahead of their owner's other jobs"},
+    {"reboot", 3, 0, MANY, scontrol_reboot,
+     "[ASAP] [nextstate=RESUME|DOWN] [reason=TEXT] NODES", "reboot nodes once they are idle"},
+    {"cancel_reboot", 3, 0, 1, scontrol_cancel_reboot, "NODES", "cancel reboots that are not issued yet"},
+    {"power", 3, 1, MANY, scontrol_power, "up|down [asap|force] NODES", "power nodes up or down"},
     {"reconfigure", 3, 0, 0, do_reconfigure, "[--plan]", "apply this host's configuration file"},
     {"setdebug", 4, 1, 1, do_setdebug, "LEVEL", "set the controllers' log level"},
     {"setdebugflags", 9, 1, 1, do_setdebug, "FLAGS", "set the controllers' debug flags"},
@@ -395,9 +400,6 @@ static const struct scontrol_absent absent[] = {
     {"liststeps", "squeue -s -w NODE lists the steps of a node"},
     {"cluster", "use -M to query other clusters through a history server"},
     {"fsdampeningfactor", "the Fair Tree algorithm has no dampening factor"},
-    {"reboot", "Muster does not reboot nodes; drain them and reboot them manually"},
-    {"cancel_reboot", "Muster does not reboot nodes"},
-    {"power", "Muster does not power nodes up or down"},
     {"schedloglevel", "use setdebugflags"},
     {"abort", "stop the controller with its service manager"},
     {"getent", "nodes take users and groups from their own name service"},
@@ -422,6 +424,8 @@ static const struct verb *verb_of(const char *word)
 		if (len >= v->least && strncasecmp(word, v->name, len) == 0)
 			return v;
 	}
+	if (strcasecmp(word, "reboot_nodes") == 0)
+		return verb_of("reboot");
 	return strcasecmp(word, "holdu") == 0 ? verb_of("hold") : NULL;
 }
 

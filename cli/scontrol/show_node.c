@@ -71,9 +71,7 @@ static void node_head(struct scontrol *sc, struct record *r, const Mu__NodeRow *
 	if (sc->details)
 		node_devices(r, n);
 	line(r);
-	mu_buf_printf(o, "NodeAddr=%s NodeHostName=%s ",
-		      n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr : n->name,
-		      n->conf && n->conf->hostname && *n->conf->hostname ? n->conf->hostname : n->name);
+	mu_buf_printf(o, "NodeAddr=%s NodeHostName=%s ", cli_node_address(n), cli_node_hostname(n));
 	if (n->port)
 		mu_buf_printf(o, "Port=%u ", n->port);
 	if (n->version && *n->version)
@@ -168,6 +166,10 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 	mu_buf_printf(o, "State=%s ThreadsPerCore=%u TmpDisk=%" PRIu64 " Weight=%u Owner=%s MCS_label=N/A", state,
 		      cli_node_threads(n), cli_node_disk(n), n->conf && n->conf->weight ? n->conf->weight : 1,
 		      n->owner ? mu_arena_printf(a, "%s(%u)", n->owner, n->owner_uid) : "N/A");
+	if (cli_node_next_state(n)) {
+		line(&r);
+		mu_buf_printf(o, "NextState=%s", cli_node_next_state(n));
+	}
 	line(&r);
 	mu_buf_str(o, "Partitions=");
 	for (size_t i = 0; i < n_parts; i++) {
@@ -387,6 +389,20 @@ static void put_job_defaults(const Mu__PartitionConf *p, struct mu_buf *o)
 		mu_buf_str(o, "(null)");
 }
 
+static void put_power_settings(struct record *r, const Mu__PartitionConf *p)
+{
+	static const char *const keys[] = {"ResumeTimeout", "SuspendTimeout", "SuspendTime", "PowerDownOnIdle"};
+	bool any = false;
+
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		any = any || cli_partition_word(p, keys[i]);
+	if (!any)
+		return;
+	line(r);
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		mu_buf_printf(&r->out, "%s%s=%s", i ? " " : "", keys[i], word_or(p, keys[i], i < 3 ? "GLOBAL" : "NO"));
+}
+
 static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row, const char *tres)
 {
 	struct record r = {.oneline = sc->oneline};
@@ -449,6 +465,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		line(&r);
 		mu_buf_printf(o, "TRESBillingWeights=%s", cli_partition_word(p, "TRESBillingWeights"));
 	}
+	put_power_settings(&r, p);
 	end_record(&r);
 	print_record(&r);
 }

@@ -10,6 +10,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/scontrol/dynamic_nodes.h"
+#include "cli/scontrol/power.h"
 #include "cli/scontrol/reservation.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/config/conf.h"
@@ -73,7 +74,7 @@ static int all_nodes(struct scontrol *s, char ***ret_names, size_t *ret_count, s
 /* What can be said of a node. */
 static const struct node_key {
 	const char *key;
-	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_REFUSED } kind;
+	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_REFUSED } kind;
 	size_t at;	  /* NODE_TEXT */
 	const char *note; /* NODE_REFUSED: why */
 } node_keys[] = {
@@ -86,8 +87,8 @@ static const struct node_key {
     {"Gres", NODE_REFUSED, 0, "GRES come from the configuration and from detection on the node"},
     {"InstanceId", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_id), NULL},
     {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type), NULL},
-    {"NodeAddr", NODE_REFUSED, 0, "each node reports its own address when it registers"},
-    {"NodeHostName", NODE_REFUSED, 0, "each node reports its own address when it registers"},
+    {"NodeAddr", NODE_ADDR, 0, NULL},
+    {"NodeHostName", NODE_HOST, 0, NULL},
     {"Reason", NODE_TEXT, offsetof(Mu__NodeUpdate, reason), NULL},
     {"ReasonUid", NODE_UID, 0, NULL},
     {"ResumeAfter", NODE_AFTER, 0, NULL},
@@ -106,10 +107,8 @@ static int set_node_state(struct scontrol *s, const struct scontrol_pair *p, Mu_
 		word = (char *)"NO_RESP";
 	if (!*word)
 		return mu_fail(err, MU_EINVAL, "Invalid input: State=");
-	if (strncmp(word, "POWER", 5) == 0 || strcmp(word, "CANCEL_REBOOT") == 0)
-		return mu_fail(err, MU_EINVAL,
-			       "Invalid input: State=%s (power management and reboot are not supported)",
-			       p->value);
+	if (strcmp(word, "REBOOT") == 0)
+		return mu_fail(err, MU_EINVAL, "Invalid input: State=%s (use scontrol reboot)", p->value);
 	u->state = word;
 	return 0;
 }
@@ -165,6 +164,10 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 		return 0;
 	case NODE_UID:
 		return set_node_uid(s, p, u, err);
+	case NODE_ADDR:
+		return mu_hostlist_expand(p->value, 65536, a, &u->addr, &u->n_addr, err);
+	case NODE_HOST:
+		return mu_hostlist_expand(p->value, 65536, a, &u->hostname, &u->n_hostname, err);
 	case NODE_REFUSED:
 		return mu_fail(err, MU_EINVAL, "Invalid input: %s=%s (%s)", p->key, p->value,
 			       node_keys[i].note);
@@ -400,6 +403,8 @@ int scontrol_update(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		if (strcasecmp(pairs[i].key, "JobName") == 0 && pairs[i].value)
 			return scontrol_update_jobs(s, pairs, count);
+		if (scontrol_exclusion_key(pairs[i].key))
+			return scontrol_update_exclusions(s, pairs, count);
 		if (strcasecmp(pairs[i].key, "StepId") == 0)
 			return scontrol_update_step(s, pairs, count);
 		if (scontrol_is_key(pairs[i].key, "NodeName", 3) && pairs[i].value)

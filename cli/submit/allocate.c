@@ -18,6 +18,7 @@
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "proto/schema/pb.h"
+#include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -186,14 +187,38 @@ static int64_t patience(const struct cli_args *args)
 	return seconds > 0 ? (int64_t)seconds * 1000 : AT_ONCE_MSEC;
 }
 
+/* Returns 1. */
+static int say_ended(const struct cli *c, const Mu__JobRow *job, bool booting)
+{
+	if (booting && job->state == JOB_NODE_FAIL) {
+		cli_error(c, "Nodes %s are still not ready", job->node_list);
+		cli_error(c, "Something is wrong with the boot of the nodes.");
+		return 1;
+	}
+	say_revoked(c, job->id);
+	cli_say(c, "Job has been cancelled");
+	refuse(c, mu_strerror(MU_EALREADYDONE));
+	return 1;
+}
+
+static bool waits_for_boot(const struct cli *c, const Mu__JobRow *job, bool told)
+{
+	bool waits = job->errands & 1u << MU__ERRAND__ERRAND_BOOT;
+
+	if (waits && !told && is_salloc(c) && !c->quiet)
+		cli_say(c, "Waiting for resource configuration");
+	return waits;
+}
+
 /* 0 when it runs, GAVE_UP for --immediate, or else 1. Failures are printed. */
 static int wait_start(struct cli *c, const struct cli_args *args, struct cli_allocation *a, bool told)
 {
 	int64_t lost_usec = 0, began = cli_mono_msec(), give_up = patience(args);
+	bool booting = false;
 
 	for (;;) {
 		struct mu_err err = {0};
-		int rc = cli_job_ask(c, &a->job, 2, told ? ROUND_MSEC : AT_ONCE_MSEC, &err);
+		int rc = cli_job_ask(c, &a->job, booting ? MU_WAIT_READY : 2, told ? ROUND_MSEC : AT_ONCE_MSEC, &err);
 
 		if (interrupted(a)) {
 			cancel(c, a->job.job);
@@ -212,12 +237,11 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 			return 1;
 		}
 		lost_usec = 0;
-		if (mu_job_state_ended(a->job.row->state) || a->job.row->state == JOB_COMPLETING) {
-			say_revoked(c, a->job.job);
-			cli_say(c, "Job has been cancelled");
-			refuse(c, mu_strerror(MU_EALREADYDONE));
-			return 1;
-		}
+		if (mu_job_state_ended(a->job.row->state) || a->job.row->state == JOB_COMPLETING)
+			return say_ended(c, a->job.row, booting);
+		booting = waits_for_boot(c, a->job.row, booting);
+		if (booting)
+			continue;
 		if (a->job.row->state == JOB_RUNNING && a->job.row->n_alloc)
 			break;
 		if (give_up >= 0 && cli_mono_msec() - began >= give_up) {

@@ -82,7 +82,7 @@ const struct web_member web_job_members[] = {
     {"priority", WEB_NUMBER, "--priority=", "Priority="},
     {"profile", WEB_LIST, NULL, NULL},
     {"qos", WEB_STRING, "--qos=", "QOS="},
-    {"reboot", WEB_BOOLEAN, NULL, NULL},
+    {"reboot", WEB_BOOLEAN, "--reboot|", "Reboot=yes|Reboot=no"},
     {"requeue", WEB_BOOLEAN, "--requeue|--no-requeue", "Requeue=yes|Requeue=no"},
     {"required_nodes", WEB_LIST, "--nodelist=", "ReqNodeList="},
     {"required_switches", WEB_NUMBER, "", "Switches="},

@@ -29,6 +29,7 @@
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/agent_reboot.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/agent_look.h"
 #include "exec/agent/launch/agent_private.h"
@@ -115,8 +116,8 @@ static void slurmd_option(struct agent *a, int option, const char *name)
 		a->change_dir = true;
 		return;
 	case 'b':
-		diag_fatal("-b is not supported: a reboot is recognized by the kernel's boot ID; -c discards the "
-			   "node's jobs");
+		a->reports_boot = true;
+		return;
 	case 'F':
 	case 'Z':
 		if (a->dynamic)
@@ -381,7 +382,7 @@ static void reap(struct agent *a)
 	int status;
 	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
 		struct agent_attempt *t;
-		if (agent_gpu_reaped(a, pid) || agent_prog_reaped(a, pid, status))
+		if (agent_gpu_reaped(a, pid) || agent_reboot_reaped(pid, status) || agent_prog_reaped(a, pid, status))
 			continue;
 		struct agent_step *s = step_of_pid(a, pid, &t);
 		if (!s)

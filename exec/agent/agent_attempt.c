@@ -24,6 +24,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/agent_resize.h"
+#include "exec/agent/launch/agent_reboot.h"
 #include "exec/agent/launch/agent_shm.h"
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
@@ -667,6 +668,8 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		act(a, set, &todo[i], may_start);
 	if (may_start)
 		agent_errands_apply(a, set);
+	if (may_start)
+		agent_reboot_apply(a, set);
 	agent_lost_apply(a, set);
 	a->looked = true;
 	/* What could not be started yet must come again: the base stays unknown. */

@@ -99,6 +99,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	row.addr = a->conf->addr && a->conf->addr[0] ? a->conf->addr : a->node;
 	row.port = a->conf->port;
 	node.inventory = &row;
+	node.has_booted = node.booted = a->reports_boot;
 	a->listen_fault_sent = a->listen_fault[0];
 	node.fault = a->listen_fault_sent ? a->listen_fault : NULL;
 	node.has_seen_pos = a->seen_pos != 0;

@@ -24,6 +24,7 @@
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/site/filter_pool.h"
 #include "log/ctld/site/jobcomp.h"
+#include "log/ctld/site/power.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/ctld/site/triggers.h"
 #include "log/ctld/view/keep.h"
@@ -368,6 +369,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_disk_housekeeping(c);
 	leave_when_unfit(c);
 	ctl_due(c);
+	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
 	ctl_triggers_housekeeping(c);
 	ctl_level_housekeeping(c);

@@ -9,6 +9,7 @@
 
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_impl.h"
+#include "proto/config/conf_power.h"
 
 static int parse(struct conf *c, const char *text)
 {
@@ -33,6 +34,7 @@ static int parse(struct conf *c, const char *text)
 	c->file = c->main;
 	c->line = 0;
 	conf__report_effects(c);
+	conf__report_power(c);
 	if (c->idle.len && c->note)
 		c->note(c->arg, mu_arena_printf(c->arena, "%s: accepted, but without effect: %s", c->main,
 						(const char *)c->idle.data));

@@ -41,7 +41,6 @@ static const struct {
     {"PrologFlags", "Serial", "the prologs and epilogs of different jobs can run at the same time"},
     {"PrologFlags", "RunInJob", "prologs and epilogs run outside the job's cgroup"},
     {"PrologTimeout,EpilogTimeout", NULL, "PrologEpilogTimeout applies instead"},
-    {"RebootProgram", NULL, "scontrol reboot is refused"},
     {"ReconfigFlags", "KeepPartInfo,KeepPartState",
      "scontrol reconfigure resets partitions to what the file says"},
     {"RestrictedCoresPerGPU", NULL, "jobs without GPUs can use all cores"},
@@ -65,11 +64,9 @@ static const struct {
     {"ScronParameters", NULL, "there is no scrontab"},
     {"SelectTypeParameters", NULL, "resources are allocated without regard to this setting"},
     {"SlurmctldParameters", "allow_user_triggers", "there is no strigger"},
-    {"SlurmctldParameters", "node_reg_mem_percent", "a node with less memory than RealMemory is drained"},
     {"SlurmctldParameters", "user_resv_delete", "only operators can delete reservations"},
     {"SlurmdParameters", "l3cache_as_socket,numa_node_as_socket", "nodes report their physical sockets"},
     {"SrunPortRange", NULL, "firewalls must allow the ports in the manual instead"},
-    {"SuspendProgram,ResumeProgram,SuspendTime,PowerDownOnIdle", NULL, "nodes are not powered down or up"},
     {"SwitchType", NULL, "the interconnect is not set up for jobs"},
     {"VSizeFactor", NULL, "virtual memory is not limited"},
 };
@@ -88,6 +85,7 @@ static const struct {
      "ACCRUE_ALWAYS,FAIR_TREE,MAX_TRES,MAX_TRES_GRES,NO_NORMAL_ALL,NO_NORMAL_ASSOC,NO_NORMAL_PART,"
      "NO_NORMAL_QOS,NO_NORMAL_TRES,SMALL_RELATIVE_TO_TIME"},
     {"PrologFlags", "X11,Alloc,Contain"},
+    {"ReconfigFlags", "KeepPowerSaveSettings"},
     {"SchedulerParameters",
 #define MU_SCHED_PARAM(name, member, fallback, scale) #name ","
 #define MU_SCHED_FLAG(name, member) #name ","
@@ -100,7 +98,8 @@ static const struct {
      "CR_CPU,CR_CPU_MEMORY,CR_CORE,CR_CORE_MEMORY,CR_SOCKET,CR_SOCKET_MEMORY,CR_MEMORY,CR_LLN,"
      "CR_ONE_TASK_PER_CORE,CR_CORE_DEFAULT_DIST_BLOCK,CR_PACK_NODES,ENFORCE_BINDING_GRES,LL_SHARED_GRES,"
      "MULTIPLE_SHARING_GRES_PJ,ONE_TASK_PER_SHARING_GRES"},
-    {"SlurmctldParameters", "enable_configless,preempt_send_user_signal"},
+    {"SlurmctldParameters", "cloud_dns,cloud_reg_addrs,idle_on_node_suspend,max_powered_nodes,node_reg_mem_percent,"
+			    "reboot_from_controller,enable_configless,preempt_send_user_signal"},
     {"SlurmdParameters", "config_overrides"},
     {"TaskPluginParam", "none,sockets,cores,threads,verbose,autobind,OOMKillStep"},
     {"X11Parameters", "home_xauthority"},
@@ -194,10 +193,6 @@ void conf__report_effects(struct conf *c)
 		if (count && strcmp(count, ":1") != 0)
 			conf__differs(c, "PreemptMode=GANG", CONF__NO_TIME_SLICES);
 	}
-	for (size_t i = 0; i < config->n_node; i++)
-		if (!strcmp(config->node[i]->state, "CLOUD"))
-			conf__differs(c, "State=CLOUD",
-				      "these nodes take jobs only after you have started them");
 }
 
 void conf__report_confinement(struct conf *c)

@@ -6,6 +6,7 @@
 
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_impl.h"
+#include "proto/config/conf_power.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -90,20 +91,20 @@ static const struct word part_words[] = {
     {"Nodes", TEXT, PART(nodes), 0, 0, 0, NULL},
     {"OverSubscribe", OWN, 0, 0, 0, 0, NULL},
     {"OverTimeLimit", OWN, 0, 0, 0, 0, NULL},
-    {"PowerDownOnIdle", IDLE, 0, 0, 0, 0, NULL},
+    {"PowerDownOnIdle", KEEP, 0, 0, 0, 0, NULL},
     {"PreemptMode", MODE, PART(preempt_mode), 0, 0, 0, NULL},
     {"Priority", OWN, 0, 0, 0, 65533, NULL},
     {"PriorityJobFactor", NUMBER, PART(priority_job_factor), PART(has_priority_job_factor), 0, 65533, NULL},
     {"PriorityTier", NUMBER, PART(priority_tier), PART(has_priority_tier), 0, 65533, NULL},
     {"QOS", TEXT, PART(qos), 0, 0, 0, NULL},
     {"ReqResv", YESNO, PART(req_resv), PART(has_req_resv), 0, 0, NULL},
-    {"ResumeTimeout", IDLE, 0, 0, 0, 0, NULL},
+    {"ResumeTimeout", KEEP, 0, 0, 0, 0, NULL},
     {"RootOnly", YESNO, PART(root_only), PART(has_root_only), 0, 0, NULL},
     {"SelectTypeParameters", IDLE, 0, 0, 0, 0, NULL},
     {"Shared", OWN, 0, 0, 0, 0, NULL},
     {"State", WORD, PART(state), 0, 0, 0, "UP DOWN DRAIN INACTIVE DRAINED>DRAIN DRAINING>DRAIN"},
-    {"SuspendTime", IDLE, 0, 0, 0, 0, NULL},
-    {"SuspendTimeout", IDLE, 0, 0, 0, 0, NULL},
+    {"SuspendTime", KEEP, 0, 0, 0, 0, NULL},
+    {"SuspendTimeout", KEEP, 0, 0, 0, 0, NULL},
     {"TRESBillingWeights", KEEP, 0, 0, 0, 0, NULL},
 };
 
@@ -667,13 +668,14 @@ static int exclusive_topo(struct conf *c, const struct word *w, const char *valu
 static int part_word(struct conf *c, const struct conf__pair *pair, Mu__PartitionConf *part)
 {
 	const struct word *w = find_word(c, part_words, PART_WORDS, pair->key, "PartitionName");
+	const char *value = pair->value;
 	int64_t n;
 	if (!w)
 		return MU_EINVAL;
 	if (!strcmp(w->name, "ExclusiveTopo"))
 		return exclusive_topo(c, w, pair->value, part);
 	if (w->kind == KEEP || w->kind == IDLE)
-		return keep(c, w, pair->value, &part->n_extra, &part->extra);
+		return conf__power_word(c, w->name, &value) ? MU_EINVAL : keep(c, w, value, &part->n_extra, &part->extra);
 	if (w->kind != OWN)
 		return set_value(c, w, pair->value, (uint8_t *)part);
 	if (!strcmp(w->name, "OverTimeLimit"))

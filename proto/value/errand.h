@@ -13,7 +13,8 @@ enum { MU_WAIT_READY = 4 };
 /* A job in STATE with ERRANDS has its nodes and has not begun: people know it as CONFIGURING. */
 static inline bool mu_job_configures(uint32_t state, uint32_t errands)
 {
-	uint32_t before = 1u << MU__ERRAND__ERRAND_READY | 1u << MU__ERRAND__ERRAND_PROLOG;
+	uint32_t before = 1u << MU__ERRAND__ERRAND_READY | 1u << MU__ERRAND__ERRAND_PROLOG |
+			  1u << MU__ERRAND__ERRAND_BOOT;
 	return state == JOB_RUNNING && (errands & before);
 }
 

@@ -138,6 +138,8 @@ static const char *base_word(uint32_t base, bool compact)
 static const char *node_word(uint32_t base, uint32_t flags, bool compact)
 {
 	bool busy = base == NODE_ALLOCATED || base == NODE_MIXED || flags & NODE_FLAG_COMPLETING;
+	if (flags & (NODE_FLAG_REBOOT | NODE_FLAG_REBOOT_ISSUED) && !busy && !(flags & NODE_FLAG_MAINT))
+		return compact ? "boot" : "reboot";
 	if (flags & NODE_FLAG_INVALID_REG)
 		return "inval";
 	if (base == NODE_FUTURE || (base == NODE_DOWN && !(flags & NODE_FLAG_DRAIN)))
@@ -164,12 +166,22 @@ void mu_node_state_print(uint32_t base, uint32_t flags, uint32_t cpus_alloc, uin
 {
 	const char *word = node_word(shown_base(base, cpus_alloc, cpus_total), flags, compact);
 	char suffix = 0;
-	/* One suffix at most: not answering outweighs the others. */
-	if (flags & NODE_FLAG_NO_RESPOND)
+	/* One suffix at most, in this order. */
+	if (flags & NODE_FLAG_REBOOT_ISSUED)
+		suffix = '^';
+	else if (flags & NODE_FLAG_POWERING_UP)
+		suffix = '#';
+	else if (flags & NODE_FLAG_POWERING_DOWN)
+		suffix = '%';
+	else if (flags & NODE_FLAG_POWERED_DOWN)
+		suffix = '~';
+	else if (flags & NODE_FLAG_POWER_DOWN)
+		suffix = '!';
+	else if (flags & NODE_FLAG_NO_RESPOND)
 		suffix = '*';
 	else if (flags & NODE_FLAG_MAINT && strcmp(word, "maint"))
 		suffix = '$';
-	else if (flags & NODE_FLAG_REBOOT)
+	else if (flags & NODE_FLAG_REBOOT && !strstr(word, "boot"))
 		suffix = '@';
 	else if (flags & NODE_FLAG_PLANNED && strcmp(word, "plnd") && strcmp(word, "planned"))
 		suffix = '-';
@@ -184,8 +196,10 @@ void mu_node_state_scontrol(uint32_t base, uint32_t flags, uint32_t cpus_alloc, 
 	for (; word[len]; len++)
 		out[len] = (char)(word[len] >= 'a' && word[len] <= 'z' ? word[len] - 'a' + 'A' : word[len]);
 	out[len] = 0;
+	if (flags & NODE_FLAG_POWERING_UP)
+		flags |= NODE_FLAG_NO_RESPOND;
 #define MU_NODE_FLAG(name, bit, suffix, flag_word) \
-	if (flags & NODE_FLAG_##name)              \
+	if (flags & NODE_FLAG_##name && len < 128) \
 		len += (size_t)snprintf(out + len, 128 - len, "+%s", flag_word);
 #include "proto/value/states.def"
 #undef MU_NODE_FLAG

@@ -256,6 +256,19 @@ static void node_was(struct usage *u, struct node *n, const Mu__NodeRow *face, b
 	add_whole(u, n->away, size, down ? sec : 0);
 }
 
+/* sreport(1): time in which a node is powered down counts as planned down. */
+static void node_was_off(struct usage *u, struct node *n, const Mu__Moment *first, const Mu__Moment *next)
+{
+	struct down span = {floor_sec(first->time_usec), next ? floor_sec(next->time_usec) : u->to};
+
+	span.from = span.from > u->from ? span.from : u->from;
+	span.to = span.to < u->to ? span.to : u->to;
+	if (span.from >= span.to)
+		return;
+	n->maint = mu_arena_dup(u->a->arena, &(struct maint){n->maint, span}, sizeof *n->maint);
+	add_whole(u, u->maint, first->node->cpus ? first->node : n->row, span.to - span.from);
+}
+
 static int node_life(struct usage *u, struct node *n)
 {
 	Mu__Moment **life;
@@ -279,6 +292,8 @@ static int node_life(struct usage *u, struct node *n)
 			node_was(u, n, life[i]->node, down,
 				 overlap(life[i]->time_usec, i + 1 < count ? life[i + 1]->time_usec : 0,
 					 u->from, u->to));
+		if (life[i]->node && !down && life[i]->node->flags & NODE_FLAG_POWERED_DOWN)
+			node_was_off(u, n, life[i], i + 1 < count ? life[i + 1] : NULL);
 		if (down && !open)
 			n->down[n->downs++] = (struct down){at, INT64_MAX};
 		else if (!down && open)

@@ -2,8 +2,10 @@
  * sentence before anything is written anywhere. Who may ask for which event is a column of events.def; the
  * rest are the rules of resolve.c. */
 #include "sched/apply/account_change.h"
+#include "proto/config/conf.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
+#include "sched/node/power_request.h"
 #include "sched/policy/enroll.h"
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_job.h"
@@ -80,6 +82,21 @@ static void fold_names(const struct sch_state *st, Mu__JobSpec *spec)
 	fold_name(&st->accounts.qos, spec->qos);
 }
 
+/* A node cannot reboot under other jobs, so the job takes whole nodes. */
+static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu__JobSpec *spec, struct mu_err *err)
+{
+	if (!spec->reboot)
+		return 0;
+	if (sch__admin_level(st, author) < 2)
+		return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
+	if (!sch__since(st, SCH_LEVEL_POWER))
+		return mu_fail(err, MU_EINVAL, "--reboot needs feature version %d; upgrade all controllers",
+			       SCH_LEVEL_POWER);
+	if (*mu_conf_get(sch__conf(st), "RebootProgram", ""))
+		SCH_SET(spec, exclusive, true);
+	return 0;
+}
+
 static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	struct sch_want *want;
@@ -102,6 +119,11 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	fold_names(st, e->submitted->spec);
 	for (size_t i = 0; i < e->submitted->n_component; i++)
 		fold_names(st, e->submitted->component[i]);
+	int denied = admit_reboot(st, e->author, e->submitted->spec, err);
+	for (size_t i = 0; i < e->submitted->n_component && !denied; i++)
+		denied = admit_reboot(st, e->author, e->submitted->component[i], err);
+	if (denied)
+		return denied;
 	const char *qos = e->submitted->spec->qos;
 	if (qos && *qos && !sch__qos(st, qos))
 		return sch__refuse(err, MU_EQOS);
@@ -144,6 +166,10 @@ static int admit_node(const struct sch_state *st, const Mu__NodeUpdate *u, struc
 	for (size_t i = 0; returns && i < u->n_node; i++)
 		if (check_faults(sch__node(st, u->node[i]), err))
 			return MU_EINVAL;
+	if ((sch__is_power_request(u) || u->n_addr || u->n_hostname) && !sch__since(st, SCH_LEVEL_POWER))
+		return mu_fail(err, MU_EINVAL,
+			       "Power saving, reboots and NodeAddr need feature version %d; upgrade all controllers",
+			       SCH_LEVEL_POWER);
 	if (u->reason && strlen(u->reason) > REASON_BYTES_MAX)
 		return mu_fail(err, MU_EPATH, "A reason takes at most %d bytes", REASON_BYTES_MAX);
 	return 0;
@@ -238,7 +264,14 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 				  event->job_suspend->some, event->job_suspend->n_some, err);
 	case MU__EVENT__KIND_JOB_TOP:
 		return admit_jobs(st, event, event->job_top->job, event->job_top->n_job, NULL, 0, err);
+	case MU__EVENT__KIND_POWER_EXCLUSIONS:
+		return sch__since(st, SCH_LEVEL_POWER)
+			   ? 0
+			   : mu_fail(err, MU_EINVAL, "Power saving needs feature version %d; upgrade all controllers",
+				     SCH_LEVEL_POWER);
 	case MU__EVENT__KIND_JOB_UPDATE:
+		if (event->job_update->spec && event->job_update->spec->reboot)
+			return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
 		admit_update(st, event->job_update);
 		return admit_jobs(st, event, &event->job_update->job, 1, NULL, 0, err);
 	default:
@@ -250,7 +283,8 @@ bool sch__operates(const struct sch_state *st, const Mu__Event *e)
 {
 	bool machine =
 	    e->kind_case == MU__EVENT__KIND_NODES_CHANGED ||
-	    e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE;
+	    e->kind_case == MU__EVENT__KIND_POWER_EXCLUSIONS ||
+		       e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE;
 	return sch__admin_level(st, e->author) >= (machine && sch__since(st, SCH_LEVEL_ACCESS) ? 2 : 1);
 }
 

@@ -57,6 +57,7 @@ int64_t sch_due_usec(const struct sch_state *st)
 		       sch__resv_replace_due(st) ? last_tick + 1 : 0,
 		       first_moment(&st->switch_waits),
 		       first_moment(&st->resumes),
+		       st->cluster->power_due_usec,
 		       sch__plans_due(st, last_tick),
 		       first_moment(&st->exempts)};
 	if (v[3])

@@ -3,6 +3,7 @@
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/evolve_job.h"
+#include "sched/node/power.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -29,7 +30,7 @@ static struct sch_job *next_of(const struct sch_state *st, const char *node, uin
 
 static bool can_go(const struct sch_node *n)
 {
-	return n && n->row->base_state == NODE_IDLE && !(n->row->flags & NODE_FLAG_NO_RESPOND);
+	return n && n->row->base_state == NODE_IDLE && !(n->row->flags & (NODE_FLAG_NO_RESPOND | MU_NODE_OFF));
 }
 
 /* Jobs that have no node of their own are spread by their ids. */
@@ -43,8 +44,8 @@ static const char *runner(const struct sch_state *st, const struct sch_job *j)
 		if (can_go(n))
 			return n->row->name;
 	}
-	uint32_t rank = mu_bits_next(&st->usable, 0);
-	return rank == UINT32_MAX ? NULL : st->by_rank[rank]->row->name;
+	n = sch__first_awake(st);
+	return n ? n->row->name : NULL;
 }
 
 /* J has ERRANDS from now on. Who does those that it has already goes on. */
@@ -57,6 +58,8 @@ static void set_errands(struct sch_ev *ev, struct sch_job *j, uint32_t errands)
 	sch__errand_index(st, j, false);
 	if (fresh)
 		sch__str_set(st, &j->errand_node, runner(st, j));
+	if ((j->errands ^ errands) & PROGRAMS && (sch__power_saves(st) || st->cluster->power_review_usec))
+		sch__power_review_soon(st); /* It may need a node to wake up, or has kept one from its reboot. */
 	j->errands = errands;
 	sch__errand_index(st, j, true);
 	sch__touch(st, &j->rec);
@@ -64,14 +67,35 @@ static void set_errands(struct sch_ev *ev, struct sch_job *j, uint32_t errands)
 
 /* ---- before a job begins ---- */
 
+static uint32_t prolog_errand(const struct sch_state *st)
+{
+	return sch__conf(st)->prolog_slurmctld && !st->imagined ? SCH_ERRAND(PROLOG) : 0;
+}
+
+/* The components of a heterogeneous job wait together until the nodes of all have booted. */
+static bool must_boot(const struct sch_state *st, const struct sch_job *j)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *m = sch__het_part(st, j, k);
+		if (m && sch__lives(m) && !sch__power_job_can_begin(st, m))
+			return true;
+	}
+	return false;
+}
+
 void sch__errand_begin(struct sch_ev *ev, struct sch_job *j)
 {
 	uint32_t errands = j->errands & PROGRAMS;
+	bool boots = must_boot(ev->st, j);
 	if (j->wait_nodes && j->run->alloc_count > 1)
 		errands |= SCH_ERRAND(READY);
-	if (sch__conf(ev->st)->prolog_slurmctld && !ev->st->imagined)
-		errands |= SCH_ERRAND(PROLOG);
-	set_errands(ev, j, errands);
+	set_errands(ev, j, errands | (boots ? SCH_ERRAND(BOOT) : prolog_errand(ev->st)));
+	for (uint32_t k = 0; boots && k < j->het_offset; k++) { /* These were started just before it. */
+		struct sch_job *m = sch__het_part(ev->st, j, k);
+		sch__due_clear(ev->st, m);
+		set_errands(ev, m, (m->errands & ~SCH_ERRAND(PROLOG)) | SCH_ERRAND(BOOT));
+		sch__due_set(ev->st, m);
+	}
 }
 
 bool sch__errand_hides(const struct sch_state *st, const struct sch_job *j)
@@ -79,7 +103,7 @@ bool sch__errand_hides(const struct sch_state *st, const struct sch_job *j)
 	bool hides = false;
 	for (uint32_t k = 0; k < sch__het_size(j) && !hides; k++) {
 		const struct sch_job *m = sch__het_part(st, j, k);
-		hides = m && (m->errands & SCH_ERRAND(PROLOG));
+		hides = m && (m->errands & (SCH_ERRAND(PROLOG) | SCH_ERRAND(BOOT)));
 	}
 	return hides;
 }
@@ -99,6 +123,38 @@ static void begins(struct sch_ev *ev, struct sch_job *j)
 	sch__touch(st, &j->rec);
 	if (st->plans.count)
 		sch__wake(st); /* Plans counted on an earlier end. */
+}
+
+void sch__errand_booted(struct sch_ev *ev, struct sch_job *j)
+{
+	if (must_boot(ev->st, j))
+		return;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *m = sch__het_part(ev->st, j, k);
+		if (!m || !sch__lives(m) || !(m->errands & SCH_ERRAND(BOOT)))
+			continue;
+		set_errands(ev, m, (m->errands & ~SCH_ERRAND(BOOT)) | prolog_errand(ev->st));
+		begins(ev, m);
+	}
+}
+
+void sch__errand_boot_ended(struct sch_ev *ev, struct sch_job *j)
+{
+	set_errands(ev, j, j->errands & PROGRAMS);
+	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
+		struct sch_alloc *a = &j->run->alloc[i];
+		struct sch_node *n = a->node;
+		if (a->released)
+			continue;
+		j->run->open -= !a->lost;
+		sch__hold_end(ev->st, j, a);
+		sch__node_completing(ev->st, n);
+	}
+	sch__job_over(ev, j);
+	if (mu_job_state_ended(j->state))
+		sch__errand_mail(ev, j, MU__ERRAND__ERRAND_MAIL_END);
+	if (j->het_count)
+		sch__errand_booted(ev, j);
 }
 
 /* PrologSlurmctld does not want it to begin. A script goes back to the queue, others are cancelled. */

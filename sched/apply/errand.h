@@ -12,7 +12,13 @@
 
 /* J has just been given its nodes. */
 void sch__errand_begin(struct sch_ev *ev, struct sch_job *j);
-/* No node may know of J's attempt yet: PrologSlurmctld runs for it, or for another component of it. */
+/* A node of J, which waits for its nodes to boot, has registered. If it was the last, J goes on. */
+void sch__errand_booted(struct sch_ev *ev, struct sch_job *j);
+/* J is COMPLETING and was still waiting for them. No node knows of it, so it is over at once, and neither
+ * PrologSlurmctld nor EpilogSlurmctld runs. */
+void sch__errand_boot_ended(struct sch_ev *ev, struct sch_job *j);
+/* No node may know of J's attempt yet: it waits for nodes to boot or for PrologSlurmctld, or another
+ * component of it does. */
 bool sch__errand_hides(const struct sch_state *st, const struct sch_job *j);
 /* J is COMPLETING and none of its nodes holds anything of it. True while it must wait for EpilogSlurmctld,
  * which begins by this; sch__job_over follows when it has ended. */

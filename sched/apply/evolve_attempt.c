@@ -15,6 +15,7 @@
 #include "sched/apply/het.h"
 #include "sched/apply/resolve.h"
 #include "sched/apply/shrink.h"
+#include "sched/node/power.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
 #include "sched/state/array.h"
@@ -108,7 +109,9 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, uint32_t end_st
 
 void sch__job_settle(struct sch_ev *ev, struct sch_job *j)
 {
-	if (j->state == JOB_COMPLETING && !j->run->open && !sch__errand_holds(ev, j))
+	if (j->state == JOB_COMPLETING && j->errands & SCH_ERRAND(BOOT))
+		sch__errand_boot_ended(ev, j);
+	else if (j->state == JOB_COMPLETING && !j->run->open && !sch__errand_holds(ev, j))
 		sch__job_over(ev, j);
 }
 
@@ -467,6 +470,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	int64_t exempt = sch__preempt_exempt_sec(st, j);
 	run->preempt_eligible_usec = exempt > 0 ? ev->now + exempt * SCH_USEC : 0;
 	sch__job_set_state(st, j, JOB_RUNNING);
+	sch__power_job_started(ev, j, p);
 	sch__errand_begin(ev, j);
 	sch__due_set(st, j);
 	sch__depend_index(st, j, false);

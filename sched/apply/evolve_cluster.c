@@ -1,6 +1,9 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
 #include "sched/apply/errand.h"
+#include "sched/apply/fence.h"
 #include "sched/apply/preempt.h"
+#include "sched/node/power.h"
+#include "sched/node/power_settings.h"
 #include "sched/record/state.h"
 
 #include <assert.h>
@@ -278,6 +281,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	Mu__ConfigRow *old = st->config.row;
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
 	struct mu_hash file_hash;
+	sch__power_keep_exclusions(st, kept_config);
 	row.config = kept_config;
 	keep_files(ev, &row, &file_hash);
 	SCH_SET(&row, since_pos, ev->at->pos);
@@ -309,6 +313,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 		st->cluster->next_job_id = c->first_job_id;
 	sch__order_again(st);
 	sch__errands_config(ev);
+	sch__power_configure(ev);
 	sch__jobcomp_configure(ev);
 	sch__pass_restart(st);
 }
@@ -586,6 +591,7 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 	for (uint32_t i = 0; i < st->part_count; i++)
 		sch__part_derive(st, st->part[i]);
 	sch__due_again(st);
+	sch__power_configure(ev);
 	sch__resvs_derive(st);
 	sch__policy(st);
 	sch__order_again(st);
@@ -670,6 +676,7 @@ int sch__evolve_nodes_changed(struct sch_ev *ev)
 	sch__policy(st);
 	sch__order_again(st);
 	sch__errands_config(ev);
+	sch__power_configure(ev);
 	sch__pass_restart(st);
 	return 0;
 }
@@ -734,6 +741,7 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 	sch__order_again(ev->st);
 	sch__pass_restart(ev->st);
 	sch__due_again(ev->st); /* Deadlines count by the level. */
+	sch__power_configure(ev);
 	sch__jobcomp_configure(ev);
 	return 0;
 }
@@ -791,6 +799,8 @@ int sch__evolve_tick(struct sch_ev *ev)
 	sch__errands_move(ev, NULL);
 	sch__resv_tick(ev);
 	sch__nodes_resume(ev);
+	if (sch__power_review_is_due(ev))
+		sch__power_review(ev, sch__fence_is_due(ev->st), sch__node_effects());
 	begin_times(ev);
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);

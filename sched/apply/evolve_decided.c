@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/value/hostlist.h"
+#include "proto/value/power.h"
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/evolve_node.h"
@@ -364,7 +365,7 @@ static void resume(struct sch_ev *ev, uint32_t id)
 static void lost(struct sch_ev *ev, const Mu__NodeLost *l)
 {
 	struct sch_node *n = sch__node(ev->st, l->node);
-	if (!n || n->row->base_state != NODE_IDLE)
+	if (!n || n->row->base_state != NODE_IDLE || n->row->flags & MU_NODE_OFF)
 		return;
 	n->row->flags |= NODE_FLAG_NO_RESPOND;
 	sch__node_down(ev, n, l->reason ? l->reason : SCH_NOT_RESPONDING, "slurm", 0);

@@ -6,6 +6,10 @@
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/evolve_node.h"
+#include "sched/node/power.h"
+#include "sched/node/power_programs.h"
+#include "sched/node/power_request.h"
+#include "sched/node/power_settings.h"
 #include "sched/policy/dynamic_nodes.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -38,16 +42,21 @@ static struct sch_hold *holds_of(struct sch_ev *ev, const struct sch_node *n, ui
 	return mu_arena_dup(ev->arena, n->hold, n->hold_count * sizeof(n->hold[0]));
 }
 
-void sch__node_down(struct sch_ev *ev, struct sch_node *n, const char *reason, const char *user, uint32_t uid)
+static void fail_jobs(struct sch_ev *ev, struct sch_node *n)
 {
 	uint32_t count;
 	struct sch_hold *hold = holds_of(ev, n, &count);
-	n->row->base_state = NODE_DOWN;
-	set_reason(ev, n, reason, user, uid);
-	state_changed(ev, n);
 	for (uint32_t i = 0; i < count; i++)
 		if (hold[i].attempt == hold[i].job->attempt)
 			sch__job_node_failed(ev, hold[i].job, n);
+}
+
+void sch__node_down(struct sch_ev *ev, struct sch_node *n, const char *reason, const char *user, uint32_t uid)
+{
+	n->row->base_state = NODE_DOWN;
+	set_reason(ev, n, reason, user, uid);
+	state_changed(ev, n);
+	fail_jobs(ev, n);
 	sch__errands_move(ev, n->row->name);
 }
 
@@ -67,7 +76,43 @@ void sch__node_release_all(struct sch_ev *ev, struct sch_node *n)
 	uint32_t count;
 	struct sch_hold *hold = holds_of(ev, n, &count);
 	for (uint32_t i = 0; i < count; i++)
-		release(ev, n, &hold[i]);
+		if (!sch__hold_is_booting(&hold[i])) /* It has yet to run there. */
+			release(ev, n, &hold[i]);
+}
+
+/* ---- power saving and reboots ---- */
+
+const struct sch_node_effects *sch__node_effects(void)
+{
+	static const struct sch_node_effects effects = {fail_jobs, sch__node_release_all, sch__errands_move};
+	return &effects;
+}
+
+/* Jobs that waited for N go on, unless it has come up unfit for them. */
+static void continue_booting_jobs(struct sch_ev *ev, struct sch_node *n)
+{
+	uint32_t count;
+	struct sch_hold *hold = holds_of(ev, n, &count);
+	bool unfit = n->row->base_state == NODE_DOWN || n->row->flags & NODE_FLAG_INVALID_REG;
+	for (uint32_t i = 0; i < count && !(n->row->flags & MU_NODE_OFF); i++) {
+		if (!sch__hold_is_booting(&hold[i]))
+			continue;
+		if (unfit)
+			sch__job_node_failed(ev, hold[i].job, n);
+		else
+			sch__errand_booted(ev, hold[i].job);
+	}
+}
+
+int sch__evolve_power_program_run(struct sch_ev *ev)
+{
+	sch__power_program_run(ev);
+	return 0;
+}
+
+int sch__evolve_power_exclusions(struct sch_ev *ev)
+{
+	return sch__power_update_exclusions(ev);
 }
 
 /* ---- registration ---- */
@@ -125,6 +170,8 @@ static void copy_words(struct sch_node *n, const Mu__NodeRow *said)
 static bool comes_back(const struct sch_ev *ev, const struct sch_node *n)
 {
 	uint32_t rule = sch__conf(ev->st)->return_to_service;
+	if (n->row->flags & NODE_FLAG_REBOOT_ISSUED)
+		return false;
 	return rule >= 2 || (rule == 1 && sch__same(n->row->reason, SCH_NOT_RESPONDING));
 }
 
@@ -182,7 +229,7 @@ static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, c
 	bool drained = n->row->flags & NODE_FLAG_DRAIN && !(n->row->flags & NODE_FLAG_INVALID_REG);
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		return mu_arena_printf(ev->arena, "%.200s", r->fault);
-	return sch__inventory_short(n, r->inventory, ev->arena);
+	return sch__inventory_short(ev->st, n, r->inventory, ev->arena);
 }
 
 /* Partitions of N count its CPUs anew; not all their nodes. */
@@ -227,11 +274,14 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	const ProtobufCBinaryData *boot = &n->row->boot_id;
 	bool rebooted = boot->len && (boot->len != said->boot_id.len ||
 				      memcmp(boot->data, said->boot_id.data, boot->len) != 0);
-	if (rebooted)
+	bool restarted = rebooted || !boot->len || said->agent_start_usec != n->row->agent_start_usec;
+	bool expected = sch__power_expects_boot(n);
+	if (rebooted && !(expected && ev->st->imagined)) /* There, jobs have not waited for the boot. */
 		sch__node_release_all(ev, n);
 	else
 		release_lost(ev, n, r);
 	copy_words(n, said);
+	sch__node_address_registered(ev, n);
 	n->row->has_registered_pos = 1;
 	n->row->registered_pos = ev->at->pos;
 	uint32_t cpus = n->row->cpus;
@@ -242,12 +292,14 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	sch__policy_node(ev->st, n, 1);
 	sch__node_class(ev->st, n);
 	part_cpus(ev->st, n, cpus);
-	registered_state(ev, n, rebooted, invalid_reason(ev, n, r));
+	registered_state(ev, n, rebooted && !expected, invalid_reason(ev, n, r));
+	sch__power_registered(ev, n, restarted, rebooted || (restarted && r->booted));
 	if (n->row->flags & NODE_FLAG_INVALID_REG && r->fault && *r->fault && sch__since(ev->st, SCH_LEVEL_NETWORK) &&
 	    n->row->reason && strncmp(n->row->reason, r->fault, 200) == 0)
 		sch__replace(&n->row->reason_user, FAULT_AUTHOR);
 	if (fault)
 		sch__node_drain(ev, n, fault);
+	continue_booting_jobs(ev, n);
 	sch__errands_move(ev, NULL);
 	sch__wake(ev->st);
 	return 0;
@@ -287,7 +339,8 @@ int sch__evolve_nodes_heard(struct sch_ev *ev)
 		return mu_fail(&ev->err, MU_EVOID, "The summary was made under another configuration");
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		struct sch_node *n = st->node[i];
-		if (n->row->base_state == NODE_UNKNOWN || n->row->base_state == NODE_FUTURE)
+		if (n->row->base_state == NODE_UNKNOWN || n->row->base_state == NODE_FUTURE ||
+		    n->row->flags & MU_NODE_OFF)
 			continue;
 		if (!heard_bit(&h->heard, i))
 			missed(ev, n, last);
@@ -346,6 +399,10 @@ static int check_update(const struct sch_ev *ev, const Mu__NodeUpdate *u, enum n
 		return sch__refuse(err, MU_EUSER);
 	if (!u->n_node)
 		return sch__refuse(err, MU_ENODENAME);
+	if (word == WORD_UNKNOWN && sch__since(ev->st, SCH_LEVEL_POWER))
+		return mu_fail(err, MU_EINVAL,
+			       "Invalid node state specified: use DOWN, DRAIN, FAIL, FUTURE, IDLE, NO_RESP, RESUME, UNDRAIN, "
+			       "CANCEL_REBOOT, POWER_UP, POWER_DOWN, POWER_DOWN_ASAP or POWER_DOWN_FORCE");
 	if (word == WORD_UNKNOWN || (word == WORD_FUTURE && !sch__since(ev->st, SCH_LEVEL_DYNAMIC_NODES)))
 		return mu_fail(err, MU_EINVAL,
 			       "Invalid node state specified: this version knows DOWN, DRAIN, FAIL, IDLE, "
@@ -378,7 +435,7 @@ static void resume(struct sch_ev *ev, struct sch_node *n, bool undrain)
 	if (undrain)
 		n->row->flags &= ~(uint32_t)(NODE_FLAG_DRAIN | NODE_FLAG_FAIL | NODE_FLAG_INVALID_REG);
 	if (n->row->base_state == NODE_DOWN || leaves_future(ev->st, n)) {
-		n->row->base_state = n->row->boot_id.len ? NODE_IDLE : NODE_UNKNOWN;
+		n->row->base_state = n->row->boot_id.len || n->row->flags & MU_NODE_OFF ? NODE_IDLE : NODE_UNKNOWN;
 		n->row->heard_usec = ev->now;
 	}
 	if (!(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))
@@ -391,6 +448,7 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	uint32_t uid = u->has_reason_uid ? u->reason_uid : ev->author->uid;
 	if (reason)
 		set_reason(ev, n, reason, u->has_reason_uid ? u->reason_user : ev->author->user, uid);
+	sch__power_state_set(ev, n, u->state);
 	switch (word) {
 	case WORD_DOWN:
 		sch__node_down(ev, n, n->row->reason ? mu_arena_strdup(ev->arena, n->row->reason) : reason,
@@ -473,12 +531,23 @@ int sch__evolve_node_update(struct sch_ev *ev)
 {
 	const Mu__NodeUpdate *u = ev->event->node_update;
 	enum node_word word = node_word(u->state);
-	int rc = check_update(ev, u, word, &ev->err);
+	bool since_power = sch__since(ev->st, SCH_LEVEL_POWER), power = since_power && sch__is_power_request(u);
+	int rc = power ? 0 : check_update(ev, u, word, &ev->err);
+	if (!rc && since_power)
+		rc = sch__node_address_check(u, &ev->err);
+	if (!rc && power)
+		rc = sch__power_request(ev, sch__node_effects());
 	if (rc)
 		return rc;
 	for (size_t i = 0; i < u->n_node; i++) {
 		struct sch_node *n = sch__node(ev->st, u->node[i]);
-		update_state(ev, n, u, word);
+		if (!n) /* A power request may name a node set. */
+			continue;
+		if (!power)
+			update_state(ev, n, u, word);
+		if (since_power)
+			sch__node_address_update(n, u, i);
+		sch__touch(ev->st, &n->rec);
 		update_notes(n, u);
 		if (u->has_weight)
 			SCH_SET(n->row->conf, weight, u->weight);

@@ -11,5 +11,6 @@ void sch__node_down(struct sch_ev *ev, struct sch_node *n, const char *reason, c
 
 void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key);
 void sch__nodes_resume(struct sch_ev *ev); /* those whose moment has come */
+const struct sch_node_effects *sch__node_effects(void);
 
 #endif

@@ -827,7 +827,8 @@ void sch__resv_remove(struct sch_ev *ev, struct sch_resv *r)
 
 static bool wants_another(const struct sch_resv *r, const struct sch_node *n)
 {
-	return !n->usable || (sch__resv_flag(r, RESV_FLAG_REPLACE) && n->hold_count);
+	return (!n->usable && !(n->row->flags & NODE_FLAG_POWERING_DOWN)) ||
+	       (sch__resv_flag(r, RESV_FLAG_REPLACE) && n->hold_count);
 }
 
 /* Does IN have the counted features that OUT has? */

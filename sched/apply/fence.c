@@ -8,13 +8,14 @@
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/fence.h"
 #include "sched/state/digest.h"
+#include "sched/state/power_index.h"
 
 /* Processes that one agent has for it at once; when a rack goes the others follow. */
 enum { FENCES_PER_SET = 64 };
 
 static bool fences(const struct sch_state *st, const struct sch_node *n)
 {
-	return n && n->rank == mu_bits_next(&st->usable, 0) && sch__since(st, SCH_LEVEL_FAULTS) &&
+	return n && n == sch__first_awake(st) && sch__since(st, SCH_LEVEL_FAULTS) &&
 	       *mu_conf_get(sch__conf(st), "FenceProgram", "");
 }
 
@@ -22,6 +23,14 @@ static bool is_due(const struct sch_node *n)
 {
 	return n && n->hold_count && n->row->base_state == NODE_DOWN &&
 	       (n->row->flags & NODE_FLAG_NO_RESPOND) && sch__same(n->row->reason, SCH_NOT_RESPONDING);
+}
+
+bool sch__fence_is_due(const struct sch_state *st)
+{
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (is_due(st->node[i]))
+			return *mu_conf_get(sch__conf(st), "FenceProgram", "") != 0;
+	return false;
 }
 
 void sch__fence_orders(const struct sch_state *st, const struct sch_node *n, struct mu_arena *arena,

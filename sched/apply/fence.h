@@ -4,6 +4,8 @@
 
 #include "sched/record/state.h"
 
+/* Whether some node waits for FenceProgram. */
+bool sch__fence_is_due(const struct sch_state *st);
 /* Puts into SET, in ARENA, the nodes that N is to fence. */
 void sch__fence_orders(const struct sch_state *st, const struct sch_node *n, struct mu_arena *arena,
 		       Mu__OrderSet *set);

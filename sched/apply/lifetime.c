@@ -116,6 +116,8 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->shape_ids);
 	mu_bits_free(&st->open);
 	mu_bits_free(&st->usable);
+	mu_bits_free(&st->off);
+	mu_bits_free(&st->asleep);
 	mu_pool_free(&st->job_pool);
 	mu_pool_free(&st->run_pool);
 	mu__cluster_row__free_unpacked(st->cluster, NULL);

@@ -2,6 +2,7 @@
 #include "proto/layout/layout.h"
 #include "sched/apply/errand.h"
 #include "sched/apply/fence.h"
+#include "sched/node/power_programs.h"
 #include "sched/state/array.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
@@ -309,6 +310,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	}
 	sch__errand_orders(st, n, errand_order, arena, set);
 	sch__fence_orders(st, n, arena, set);
+	sch__reboot_order(st, n, set);
 	const Mu__Config *c = sch__conf(st);
 	set->has_config_hash = c->has_source_hash;
 	set->config_hash = st->config.row->has_file_hash ? st->config.row->file_hash : c->source_hash;

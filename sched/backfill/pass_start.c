@@ -11,6 +11,7 @@
 #include "sched/state/demand.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/plan.h"
+#include "sched/state/power_index.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 #include "sched/state/topology.h"
@@ -136,6 +137,12 @@ static void judge(struct sch_pass *p, struct sch_attempt *a)
 	if (sch__feasible(st, &a->need, a->part, &up, &a->required)) {
 		a->reason = REASON_ReqNodeNotAvail;
 		a->detail = sch__fold_unavailable(p->st, &a->nodes, &a->required, p->arena);
+	} else if (st->config.max_powered_nodes && sch__power_saves(st)) {
+		uint32_t headroom = sch__power_headroom(st);
+		mu_bits_andnot(&up, &st->asleep);
+		if (headroom ? mu_bits_count(&up) + headroom < a->need.shape->nodes_min
+			     : sch__feasible(st, &a->need, a->part, &up, &a->required) != 0)
+			a->reason = REASON_MaxPoweredUpNodes;
 	}
 	mu_bits_free(&up);
 }

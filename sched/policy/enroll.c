@@ -20,6 +20,14 @@ static bool is_on_controller(const Mu__Author *author)
 	return author && (sch__same(author->verifier, "socket") || sch__same(author->verifier, "controller"));
 }
 
+bool sch_node_may_change_key(const struct sch_state *st, const char *name)
+{
+	const struct sch_node *n = sch__node(st, name);
+
+	return n && n->row->flags & NODE_FLAG_CLOUD &&
+	       n->row->flags & (NODE_FLAG_POWERING_UP | NODE_FLAG_REBOOT_ISSUED) && !is_manual(sch__conf(st));
+}
+
 int sch__enroll_check(const struct sch_state *st, const Mu__Event *event, struct mu_err *err)
 {
 	const Mu__NodeEnrolled *e = event->node_enrolled;
@@ -32,6 +40,8 @@ int sch__enroll_check(const struct sch_state *st, const Mu__Event *event, struct
 		    err, MU_EPERM,
 		    "The key of node %s can be removed only on a controller's host: run the command there",
 		    e->node);
+	if (e->automatic && sch_node_may_change_key(st, e->node))
+		return 0;
 	if (old && (old->public_key.len != e->public_key.len ||
 		    memcmp(old->public_key.data, e->public_key.data, e->public_key.len) != 0))
 		return mu_fail(

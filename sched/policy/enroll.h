@@ -6,7 +6,8 @@
 
 /* Checks EVENT, a NodeEnrolled, against the node's present key. Root on any node can make a MUNGE credential for
  * any user, and can obtain a token with it. So only a caller on a controller's own socket may replace or remove
- * a key, or enroll one under MusterNodeEnrollment=manual. An agent's automatic request never may.
+ * a key, or enroll one under MusterNodeEnrollment=manual. An agent's automatic request never may,
+ * except where sch_node_may_change_key allows it.
  * 0, MU_EEXIST (another key is enrolled) or MU_EPERM. */
 int sch__enroll_check(const struct sch_state *st, const Mu__Event *event, struct mu_err *err);
 

@@ -216,6 +216,6 @@ enum sch_preempt_how { /* numbers in events and rows */
 
 #define SCH_ERRAND(name) (1u << MU__ERRAND__ERRAND_##name)
 /* While one of these is open the job is being configured. */
-#define SCH_ERRANDS_BEFORE (SCH_ERRAND(READY) | SCH_ERRAND(PROLOG))
+#define SCH_ERRANDS_BEFORE (SCH_ERRAND(READY) | SCH_ERRAND(PROLOG) | SCH_ERRAND(BOOT))
 
 #endif

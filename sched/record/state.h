@@ -50,6 +50,7 @@ struct sch_config_rec {
 	int64_t preempt_exempt_sec;
 	bool power_programs;	    /* SuspendProgram and ResumeProgram are both set */
 	uint32_t max_powered_nodes; /* SlurmctldParameters; 0: no limit */
+	uint32_t reg_mem_percent;   /* node_reg_mem_percent; 0: not given */
 };
 
 /* Caches and scratch that no answer depends on. */

@@ -3,6 +3,7 @@
  * neighbours, or those below the fewest switches where the job or the configuration says so. Nothing here
  * depends on time or on other jobs: only on what the overlay says is taken. */
 #include "sched/select/blocks.h"
+#include "sched/select/awake.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/place.h"
@@ -743,9 +744,9 @@ static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
 
 /* Who shares goes where it has its CPUs alone, on whichever nodes, else where the fewest are that it shares
  * with: one by one up to so many. */
-uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
-		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
-		     uint64_t *steps, struct sch_pick *ret)
+static uint32_t choose_least_shared(const struct sch_need *need, const struct sch_overlay *o,
+				    const struct mu_bits *candidates, const struct mu_bits *required,
+				    uint32_t *hint, uint64_t *steps, struct sch_pick *ret)
 {
 	uint32_t count = choose(need, o, candidates, required, hint, steps, ret), fewer = 0;
 	struct sch_need alone = *need;
@@ -756,6 +757,20 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 		fewer = choose(&alone, o, candidates, required, NULL, steps, ret);
 	}
 	return fewer ? fewer : choose(need, o, candidates, required, NULL, steps, ret);
+}
+
+static uint32_t choose_again(const struct sch_awake_search *s, const struct mu_bits *candidates)
+{
+	return choose_least_shared(s->need, s->overlay, candidates, s->required, NULL, s->steps, s->pick);
+}
+
+uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
+		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
+		     uint64_t *steps, struct sch_pick *ret)
+{
+	struct sch_awake_search awake = {need, o, candidates, required, steps, ret, choose_again};
+
+	return sch__choose_awake(&awake, choose_least_shared(need, o, candidates, required, hint, steps, ret));
 }
 
 /* Where sums over kinds of nodes do not tell: neighbours, islands, and kinds that are counted. */
@@ -778,7 +793,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	struct sch_need by_itself = *need; /* Nobody else is there. */
 	by_itself.careful = false;
 	by_itself.switches = 0; /* That wish ends by itself. */
-	uint32_t count = sch__choose(&by_itself, &o, nodes, required, NULL, &steps, pick);
+	uint32_t count = choose_least_shared(&by_itself, &o, nodes, required, NULL, &steps, pick);
 	free(pick);
 	free(o.room);
 	return count ? 0 : MU_ENODECONFIG;

@@ -2,6 +2,7 @@
  * Ids are given out in the order of events, so that a submission refused, or tasks of arrays started in
  * another order, shift them: jobs are named by what they are, not by their numbers. */
 #include "sched/sim/whatif_int.h"
+#include "sched/node/power.h"
 #include "sched/state/array.h"
 #include "sched/state/room.h"
 
@@ -324,6 +325,10 @@ bool whatif__translate(struct sch_whatif *w, Mu__Event *e, uint64_t pos, uint32_
 		break;
 	case MU__EVENT__KIND_NODE_REGISTERED:
 		there = registered(&t, e->node_registered);
+		break;
+	case MU__EVENT__KIND_TICK:
+		if (w->a->cluster->power_review_usec == w->a->cluster->now_usec)
+			sch__power_mirror(w->b, w->a);
 		break;
 	case MU__EVENT__KIND_NODES_HEARD:
 		there = heard(&t, e->nodes_heard);

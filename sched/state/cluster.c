@@ -10,6 +10,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/inventory.h"
 #include "sched/state/licence.h"
+#include "sched/state/power_index.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 #include "sched/state/shape.h"
@@ -40,6 +41,8 @@ void sch__rank_all(struct sch_state *st)
 		qsort(st->by_rank, st->node_count, sizeof(st->by_rank[0]), by_weight);
 	mu_bits_free(&st->open);
 	mu_bits_free(&st->usable);
+	mu_bits_free(&st->off);
+	mu_bits_free(&st->asleep);
 	for (uint32_t i = 0; i < st->node_count; i++)
 		st->by_rank[i]->rank = i;
 	for (uint32_t i = 0; i < st->node_count; i++) {
@@ -55,9 +58,13 @@ void sch__rank_all(struct sch_state *st)
 
 void sch__node_index(struct sch_state *st, struct sch_node *n)
 {
-	const uint32_t bad = NODE_FLAG_DRAIN | NODE_FLAG_FAIL | NODE_FLAG_NO_RESPOND | NODE_FLAG_REBOOT |
-			     NODE_FLAG_INVALID_REG;
+	uint32_t bad = NODE_FLAG_DRAIN | NODE_FLAG_FAIL | NODE_FLAG_POWERING_DOWN | NODE_FLAG_INVALID_REG;
 	bool was = n->usable;
+	if (!(n->row->flags & MU_NODE_OFF))
+		bad |= NODE_FLAG_NO_RESPOND;
+	if (!n->hold_count) /* The moment for which these have waited. */
+		bad |= NODE_FLAG_REBOOT | NODE_FLAG_POWER_DOWN;
+	sch__power_index(st, n);
 	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0;
 	if (n->usable)
 		mu_bits_set(&st->usable, n->rank);
@@ -152,7 +159,7 @@ bool sch__node_has_feature(const struct sch_node *n, const char *name, size_t le
 /* A node whose silence counts: it once answered and is not already down. */
 static bool silence_counts(const struct sch_node *n)
 {
-	return n->row->base_state == NODE_IDLE;
+	return n->row->base_state == NODE_IDLE && !(n->row->flags & MU_NODE_OFF);
 }
 
 void sch__node_moments_drop(struct sch_state *st, struct sch_node *n)
@@ -307,6 +314,11 @@ void sch__config_derive(struct sch_state *st)
 	scheduler_derive(&st->config, c);
 	preempt_derive(&st->config, c);
 	sch__lic_config(st);
+	st->config.power_programs = *mu_conf_get(c, "SuspendProgram", "") && *mu_conf_get(c, "ResumeProgram", "");
+	st->config.max_powered_nodes =
+	    (uint32_t)parameter(mu_conf_get(c, "SlurmctldParameters", ""), "max_powered_nodes", 0);
+	st->config.reg_mem_percent =
+	    (uint32_t)parameter(mu_conf_get(c, "SlurmctldParameters", ""), "node_reg_mem_percent", 0);
 	st->config.linear = contains(mu_conf_get(c, "SelectType", ""), "linear");
 	st->config.by_socket = contains(c->select_type_parameters, "CR_SOCKET");
 	st->config.by_core = !st->config.by_socket && !contains(c->select_type_parameters, "CR_CPU");

@@ -308,16 +308,20 @@ void sch__inventory_set(const struct sch_state *st, struct sch_node *n, const Mu
 }
 
 /* Why what the node said is less than its configuration promises, in ARENA; NULL when it is enough. */
-const char *sch__inventory_short(const struct sch_node *n, const Mu__NodeRow *said, struct mu_arena *arena)
+const char *sch__inventory_short(const struct sch_state *st, const struct sch_node *n, const Mu__NodeRow *said,
+				 struct mu_arena *arena)
 {
 	const Mu__NodeConf *c = n->row->conf;
+	uint32_t percent = n->row->flags & NODE_FLAG_CLOUD ? 90 : 100; /* slurm.conf(5), node_reg_mem_percent */
+	if (st->config.reg_mem_percent && st->config.reg_mem_percent <= 100 && sch__since(st, SCH_LEVEL_POWER))
+		percent = st->config.reg_mem_percent;
 	if (conf_cpus(c) && said->cpus < conf_cpus(c))
 		return mu_arena_printf(arena,
 				       "Low socket*core*thread count, Low CPUs (reported:%u, configured:%u)",
 				       said->cpus, conf_cpus(c));
-	if (c->real_memory_mib && said->real_memory_mib < c->real_memory_mib)
-		return mu_arena_printf(arena, "Low RealMemory (reported:%llu < 100.00%% of configured:%llu)",
-				       (unsigned long long)said->real_memory_mib,
+	if (c->real_memory_mib && said->real_memory_mib < c->real_memory_mib - c->real_memory_mib / 100 * (100 - percent))
+		return mu_arena_printf(arena, "Low RealMemory (reported:%llu < %u.00%% of configured:%llu)",
+				       (unsigned long long)said->real_memory_mib, percent,
 				       (unsigned long long)c->real_memory_mib);
 	if (c->tmp_disk_mib && said->tmp_disk_mib < c->tmp_disk_mib)
 		return "Low TmpDisk";

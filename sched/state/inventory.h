@@ -11,6 +11,7 @@ void sch__inventory_first_index(Mu__NodeRow *row);
 /* Takes over what the node says of its devices, also while jobs hold them. Those that are newly at fault, as
  * one text in EV's arena, or NULL; jobs that hold one are told. */
 const char *sch__inventory_faults(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRow *said);
-const char *sch__inventory_short(const struct sch_node *n, const Mu__NodeRow *said, struct mu_arena *arena);
+const char *sch__inventory_short(const struct sch_state *st, const struct sch_node *n,
+				 const Mu__NodeRow *said, struct mu_arena *arena);
 
 #endif

@@ -75,7 +75,7 @@ def test_update_nodes(t):
     check("Reason=disk [%s@" % USER in text and "ResumeAfterTime=None" not in text, "n2 reads %s", text)
     update("NodeName=n2", "State=RESUME").ok()
     check("ResumeAfterTime=None" in c.run("scontrol", "show", "node", "n2").ok().out, "n2 resumes twice")
-    for words, piece in ((["State=POWER_DOWN"], "reboot are not supported"), (["NodeAddr=x"], "reports its own address"), (["Gres=gpu:9"], "GRES come from"),
+    for words, piece in ((["State=POWER_DOWN"], "Power saving is not enabled"), (["NodeAddr=x;"], "no host name or address"), (["Gres=gpu:9"], "GRES come from"),
                          (["Weight=x"], "Invalid input: Weight=x"), (["Nonsense=1"], "Update of this parameter is not supported: Nonsense=1"), ([], "No changes specified")):
         done = update("NodeName=n1", *words)
         check(done.code == 1 and piece in done.err, "update n1 %s: %d %r", words, done.code, done.err)

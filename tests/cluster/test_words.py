@@ -66,7 +66,7 @@ def test_words_of_scontrol(t):
     equal(c.run("scontrol", "show", "federations").ok().out, "", "federations")
     for word in ("bbstat", "dwstat", "aliases"):
         c.run("scontrol", "show", word).refused("show %s is not supported" % word)
-    for word in ("reboot", "fsdampeningfactor", "schedloglevel", "liststeps"):
+    for word in ("fsdampeningfactor", "schedloglevel", "liststeps"):
         c.run("scontrol", word, "x").refused("%s is not supported" % word)
     c.run("scontrol", "ping", "x").refused("too many arguments for keyword:ping")
     c.run("scontrol", "errnumstr").refused("too few arguments for keyword:errnumstr")

@@ -36,6 +36,7 @@ LAYERS = {
     "sched/select": "proto/* sched sched/record sched/gres sched/state",
     "sched/import": "proto/* sched sched/record sched/gres sched/state",
     "sched/recurring": "proto/* sched sched/record sched/state",
+    "sched/node": "proto/* sched sched/record sched/state",
     "sched/apply": "proto/* sched/*",
     "sched/backfill": "proto/* sched/*",
     "sched/explain": "proto/* sched/*",

@@ -186,6 +186,7 @@ struct agent {
 	uint32_t kill_wait_sec, heartbeat_sec;
 	int64_t start_usec;
 	/* What it holds. */
+	bool reports_boot; /* -b */
 	int spool_dir, lock_fd;
 	struct agent_attempt *attempt;
 	size_t attempt_count;

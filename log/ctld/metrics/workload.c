@@ -20,6 +20,7 @@ enum family {
 	ACCOUNT_CPUS,
 	ACCOUNT_GPUS,
 	NODE_STATE,
+	NODE_POWER,
 	NODE_CPUS,
 	NODE_MEMORY,
 	NODE_GPUS,
@@ -53,6 +54,7 @@ static const struct {
     [ACCOUNT_GPUS] = {"muster_account_gpus", "account", NULL, CTL_BY_ACCOUNT, false,
 		      "GPUs allocated to running jobs."},
     [NODE_STATE] = {"muster_node_state", "node", "state", CTL_BY_NODE, false, "1 for the node's state."},
+    [NODE_POWER] = {"muster_node_power", "node", "state", CTL_BY_NODE, false, "1 for the power state of a node that is not up."},
     [NODE_CPUS] = {"muster_node_cpus", "node", "state", CTL_BY_NODE, false, "CPUs of the node."},
     [NODE_MEMORY] = {"muster_node_memory_bytes", "node", "state", CTL_BY_NODE, false, "Memory of the node."},
     [NODE_GPUS] = {"muster_node_gpus", "node", "state", CTL_BY_NODE, false, "GPUs of the node."},
@@ -205,6 +207,17 @@ static const char *node_state(const Mu__NodeRow *n)
 	return n->exclusive || n->alloc_cpus >= n->cpus ? "allocated" : n->alloc_cpus ? "mixed" : "idle";
 }
 
+static const char *power_state(const Mu__NodeRow *n)
+{
+	if (n->flags & NODE_FLAG_POWERED_DOWN)
+		return "powered_down";
+	if (n->flags & NODE_FLAG_POWERING_UP)
+		return "powering_up";
+	if (n->flags & NODE_FLAG_POWERING_DOWN)
+		return "powering_down";
+	return n->flags & NODE_FLAG_REBOOT_ISSUED ? "rebooting" : NULL;
+}
+
 static void add_node(struct workload *w, const ProtobufCMessage *row)
 {
 	const Mu__NodeRow *n = (const Mu__NodeRow *)row;
@@ -218,6 +231,8 @@ static void add_node(struct workload *w, const ProtobufCMessage *row)
 
 	mu_map_put_str(&w->nodes, n->name, mu_arena_dup(&w->arena, &node, sizeof node));
 	*value(w, NODE_STATE, n->name, state) = 1;
+	if (power_state(n))
+		*value(w, NODE_POWER, n->name, power_state(n)) = 1;
 	*value(w, NODE_LOAD, n->name, "") = n->load_centi * INT64_C(10000);
 	add_capacity(w, NODE_CPUS, n->name, node.cpus);
 	add_capacity(w, NODE_MEMORY, n->name,

@@ -141,7 +141,7 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		refuse_node(c, req, ask->problem);
 	else if (enrolled && memcmp(enrolled->public_key.data, ask->public_key.data, 32) == 0)
 		ctl_req_answer(c, req, &done);
-	else if (enrolled)
+	else if (enrolled && !sch_node_may_change_key(c->st, ask->node))
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NODE_KEY);
 	/* Below this feature version, two racing requests could replace each other's key. */
 	else if (req->author->node || sch_level(c->st) < SCH_LEVEL_ENROLL ||

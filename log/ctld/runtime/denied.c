@@ -13,6 +13,7 @@ static bool is_denied_act(const Mu__Event *event, int code)
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 		return code == MU_EUSER;
 	case MU__EVENT__KIND_ASKED:
+	case MU__EVENT__KIND_POWER_EXCLUSIONS:
 	case MU__EVENT__KIND_PARTITION_UPDATE:
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 		return code == MU_EPERM;

@@ -24,6 +24,7 @@
 #include "proto/config/conf_print.h"
 #include "proto/config/keep.h"
 #include "proto/schema/pb.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "query/store/begin.h"
 
@@ -94,6 +95,7 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 					   "UnkillableStepProgram",
 					   "RebootProgram",
 					   "ResumeProgram",
+					   "ResumeFailProgram",
 					   "SuspendProgram",
 					   "SlurmdSpoolDir",
 					   "SlurmdLogFile",
@@ -285,12 +287,35 @@ static int play_node(struct rows *r, const Mu__NodeRow *n)
 		   : mu_fail(r->err, MU_EIO, "cannot write the node registrations");
 }
 
+/* A fork runs no power programs, so all its nodes are up. Returns whether N was off. */
+static bool power_on(Mu__NodeRow *n)
+{
+	bool off = n->flags & MU_NODE_OFF;
+
+	if (n->flags & NODE_FLAG_REBOOT_ISSUED && !(n->power_marks & MU_POWER_STAYS_DOWN))
+		n->base_state = NODE_IDLE;
+	if (n->power_marks & MU_POWER_DRAINED)
+		n->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+	n->flags &= ~(uint32_t)(MU_NODE_OFF | MU_NODE_POWER_REQUESTS | (off ? NODE_FLAG_NO_RESPOND : 0));
+	n->has_power_marks = false;
+	n->power_marks = 0;
+	n->set_addr = NULL;
+	if (off && !n->boot_id.len) {
+		n->has_boot_id = true;
+		n->boot_id = (ProtobufCBinaryData){4, (uint8_t *)"fork"};
+	}
+	return off;
+}
+
 static int own_node_row(struct rows *r, Mu__NodeRow *n)
 {
 	Mu__NodeKeyRow key = MU__NODE_KEY_ROW__INIT;
 	uint8_t public[32];
+	bool was_off = power_on(n);
 	int code = play_node(r, n);
 
+	if (was_off) /* It registers first, which lets the jobs begin that wait for it. */
+		n->flags |= NODE_FLAG_NO_RESPOND;
 	if (n->conf)
 		own_node(n->conf);
 	n->addr = (char *)"127.0.0.1";

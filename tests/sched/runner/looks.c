@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/value/array.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 #include "tests/sched/runner/story.h"
@@ -49,7 +50,7 @@ static const char *errands(struct story *s, const Mu__JobRow *j)
 	for (uint32_t e = 1; e < 32; e++)
 		if (j->errands >> e & 1)
 			text = mu_arena_printf(&s->arena, "%s%s%s", text, *text ? "," : "", story_errand(e));
-	if (!*text || strcmp(text, "ready") == 0)
+	if (!*text || strcmp(text, "ready") == 0 || strcmp(text, "boot") == 0)
 		return *text ? text : "none";
 	return mu_arena_printf(&s->arena, "%s@%s", text, j->errand_node ? j->errand_node : "nobody");
 }
@@ -126,6 +127,8 @@ static const char *node_value(struct story *s, const Mu__NodeRow *n, const char 
 	} v[] = {{"state", state},
 		 {"reason", n->reason ? n->reason : "none"},
 		 {"refusal", n->refusal ? n->refusal : "none"},
+		 {"addr", n->addr ? n->addr : "none"},
+		 {"reboots", n->power_marks & MU_POWER_AGENT_REBOOTS ? "yes" : "no"},
 		 {"alloc", mu_arena_printf(&s->arena, "%u", n->alloc_cpus)},
 		 {"cpulist", n->alloc_cpu_list ? n->alloc_cpu_list : "none"},
 		 {"mem", mu_arena_printf(&s->arena, "%llu", (unsigned long long)n->alloc_mem_mib)},

@@ -691,7 +691,7 @@ static bool act_end(struct story *s, char **word)
 
 const char *story_errand(uint32_t errand)
 {
-	static const char *const words[] = {"none", "ready", "prolog", "epilog", "depend", "mail"};
+	static const char *const words[] = {"none", "ready", "prolog", "epilog", "depend", "mail", "boot"};
 	return errand < sizeof(words) / sizeof(words[0]) ? words[errand] : "unknown";
 }
 
@@ -766,6 +766,7 @@ static bool act_node(struct story *s, char **word)
 	if (story_value(word, "after"))
 		SET(u, resume_after_sec, (uint32_t)number(word, "after", 0));
 	SET(u, fenced, flag(word + 2, "fenced"));
+	story_power_update(s, u, word);
 	if (story_value(word, "weight"))
 		SET(u, weight, (uint32_t)number(word, "weight", 1));
 	if (story_value(word, "feature")) {
@@ -900,6 +901,7 @@ static const struct {
     {"reconfigure", act_reconfigure, false},
     {"level", act_level, false},
     {"top", act_top, false},
+    {"power", act_power, false},
 };
 
 static bool run_line(struct story *s, char *line)

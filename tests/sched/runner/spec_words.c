@@ -64,6 +64,7 @@ SWITCH(set_no_requeue, requeue, 0)
 SWITCH(set_no_kill, no_kill, 1)
 SWITCH(set_exclusive, exclusive, 1)
 SWITCH(set_contiguous, contiguous, 1)
+SWITCH(set_reboot, reboot, 1)
 SWITCH(set_spread, spread_job, 1)
 SWITCH(set_fewest, use_min_nodes, 1)
 SWITCH(set_user_only, exclusive_user, 1)
@@ -253,6 +254,7 @@ static const struct word_of words[] = {
     {"--licenses", "-L", set_licenses, true},
     {"--reservation", NULL, set_reservation, true},
     {"--contiguous", NULL, set_contiguous, false},
+    {"--reboot", NULL, set_reboot, false},
     {"--gpus", "-G", set_gpus, true},
     {"--gpus-per-task", NULL, set_gpus_per_task, true},
     {"--ntasks-per-gpu", NULL, set_per_gpu, true},

@@ -40,6 +40,9 @@ bool act_qos(struct story *s, char **word);
 bool act_remove(struct story *s, char **word);
 /* enroll_words.c */
 bool act_enroll(struct story *s, char **word);
+/* power_words.c */
+bool act_power(struct story *s, char **word);
+void story_power_update(struct story *s, Mu__NodeUpdate *u, char **word);
 /* recorded.c */
 bool story_record(const struct harness *h, const char *path);
 bool story_replay(const char *path); /* a stream to its digest, or a capture; says how it went */

@@ -1,0 +1,14 @@
+/* sched/node/power_programs.h: the programs that the leader and the agents are to run for a node's power.
+ * The leader finds its own with sch_power_nodes (sched/sched.h). */
+#ifndef SCHED_NODE_POWER_PROGRAMS_H
+#define SCHED_NODE_POWER_PROGRAMS_H
+
+#include "sched/record/state.h"
+
+/* Applies the event, a PowerProgramRun. */
+void sch__power_program_run(struct sch_ev *ev);
+
+/* Adds to SET the reboot that N's agent is to run, if there is one. SET borrows from the state. */
+void sch__reboot_order(const struct sch_state *st, const struct sch_node *n, Mu__OrderSet *set);
+
+#endif

@@ -1,0 +1,210 @@
+/* sched/node/power_request.c: see power_request.h. */
+#include "sched/node/power_request.h"
+
+#include <strings.h>
+
+#include "proto/config/conf.h"
+#include "proto/value/hostlist.h"
+#include "sched/node/node_set.h"
+#include "sched/node/power.h"
+#include "sched/node/reboot.h"
+#include "sched/state/cluster.h"
+
+enum request { UP, DOWN, DOWN_ASAP, DOWN_FORCE, REBOOT, CANCEL_REBOOT, REQUESTS };
+enum { ADDRESS_BYTES_MAX = 255 };
+
+static enum request request_of(const Mu__NodeUpdate *u)
+{
+	static const char *const words[] = {"POWER_UP",		"POWER_DOWN", "POWER_DOWN_ASAP",
+					    "POWER_DOWN_FORCE", "REBOOT",     "CANCEL_REBOOT"};
+	enum request r = 0;
+
+	while (r < REQUESTS && strcasecmp(u->state ? u->state : "", words[r]) != 0)
+		r++;
+	return r;
+}
+
+bool sch__is_power_request(const Mu__NodeUpdate *u)
+{
+	return request_of(u) != REQUESTS;
+}
+
+/* ---- checks ---- */
+
+static int check_power_up(struct sch_ev *ev, const struct mu_bits *nodes)
+{
+	const struct sch_state *st = ev->st;
+	uint32_t asleep = 0;
+
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		asleep += mu_bits_test(&st->asleep, r) && st->by_rank[r]->row->base_state != NODE_FUTURE;
+	if (asleep <= sch__power_headroom(st))
+		return 0;
+	return mu_fail(&ev->err, MU_ELIMIT, "max_powered_nodes=%u lets only %u more nodes power up",
+		       st->config.max_powered_nodes, sch__power_headroom(st));
+}
+
+static int check_request(struct sch_ev *ev, const Mu__NodeUpdate *u, struct mu_bits *nodes)
+{
+	const struct sch_state *st = ev->st;
+	enum request request = request_of(u);
+
+	if (!ev->author->operator_)
+		return sch__refuse(&ev->err, MU_EUSER);
+	if (!u->n_node)
+		return sch__refuse(&ev->err, MU_ENODENAME);
+	for (size_t i = 0; i < u->n_node; i++)
+		if (!sch__node_set_add(st, u->node[i], ev->arena, nodes))
+			return sch__refuse(&ev->err, MU_ENODENAME);
+	if (request <= DOWN_FORCE && !sch__power_saves(st))
+		return mu_fail(&ev->err, MU_EDISABLED,
+			       "Power saving is not enabled; set SuspendProgram and ResumeProgram");
+	if (request == REBOOT && !*mu_conf_get(sch__conf(st), "RebootProgram", ""))
+		return mu_fail(&ev->err, MU_EDISABLED, "RebootProgram isn't defined");
+	if (u->next_state && !sch__same(u->next_state, "RESUME") && !sch__same(u->next_state, "DOWN"))
+		return mu_fail(&ev->err, MU_EINVAL, "Invalid state: %.40s; use DOWN or RESUME",
+			       u->next_state);
+	for (size_t i = 0; request == CANCEL_REBOOT && i < u->n_node; i++) {
+		const struct sch_node *n = sch__node(st, u->node[i]);
+
+		if (n && u->n_node == 1 && !(n->row->flags & NODE_FLAG_REBOOT))
+			return mu_fail(&ev->err, MU_EINVAL, "Invalid node state specified");
+	}
+	return request == UP ? check_power_up(ev, nodes) : 0;
+}
+
+/* ---- requests ---- */
+
+static void request_power_down(struct sch_ev *ev, struct sch_node *n, enum request request,
+			       const struct sch_node_effects *effects)
+{
+	n->row->flags &= ~(uint32_t)NODE_FLAG_POWER_UP;
+	if (n->row->flags & NODE_FLAG_POWERING_DOWN && request != DOWN_FORCE)
+		return;
+	n->row->flags |= NODE_FLAG_POWER_DOWN;
+	if (request != DOWN) {
+		sch__power_drain(n);
+		if (!n->row->reason)
+			sch__node_set_reason(ev, n,
+					     request == DOWN_ASAP ? "POWER_DOWN_ASAP" : "POWER_DOWN_FORCE");
+	}
+	if (request == DOWN_FORCE) {
+		sch__power_mark(n, MU_POWER_FORCED, 0);
+		sch__node_changed(ev->st, n);
+		effects->fail_jobs(ev, n);
+	}
+	if (!sch__node_is_busy(n)) /* scontrol(1): this is the way out of a ResumeProgram that hangs. */
+		sch__power_mark(n, 0, MU_POWER_RUN_RESUME);
+}
+
+static void apply_request(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u,
+			  const struct sch_node_effects *effects)
+{
+	enum request request = request_of(u);
+
+	if (request <= DOWN_FORCE && u->reason && *u->reason)
+		sch__node_set_reason(ev, n, u->reason);
+	if (request == REBOOT)
+		sch__reboot_request(ev, n, u);
+	else if (request == CANCEL_REBOOT && n->row->flags & NODE_FLAG_REBOOT)
+		sch__reboot_cancel(ev, n);
+	else if (request == UP && n->row->flags & (NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_DOWN))
+		n->row->flags |= NODE_FLAG_POWER_UP;
+	else if (request >= DOWN && request <= DOWN_FORCE)
+		request_power_down(ev, n, request, effects);
+	sch__node_changed(ev->st, n);
+}
+
+int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects)
+{
+	const Mu__NodeUpdate *u = ev->event->node_update;
+	const struct sch_state *st = ev->st;
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	const char **skipped = mu_arena_alloc(ev->arena, (st->node_count + 1) * sizeof *skipped);
+	size_t skipped_count = 0;
+	int rc = check_request(ev, u, &nodes);
+
+	for (uint32_t i = 0; !rc && !st->imagined && i < st->node_count; i++) {
+		struct sch_node *n = st->node[i];
+
+		if (!mu_bits_test(&nodes, n->rank))
+			continue;
+		if (request_of(u) == REBOOT && !sch__reboot_applies(n))
+			skipped[skipped_count++] = n->row->name;
+		else if (n->row->base_state != NODE_FUTURE)
+			apply_request(ev, n, u, effects);
+	}
+	if (!skipped_count)
+		return rc;
+	mu_hostlist_fold(skipped, skipped_count, &list);
+	return mu_fail(&ev->err, 0, "%.200s", (const char *)list.data);
+}
+
+void sch__power_state_set(struct sch_ev *ev, struct sch_node *n, const char *state)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_POWER) || !state || !*state)
+		return;
+	if (sch__has_word("DRAIN,UNDRAIN,RESUME", state))
+		sch__power_mark(n, 0, MU_POWER_DRAINED);
+	if (sch__has_word("DOWN", state) && n->row->flags & NODE_FLAG_REBOOT_ISSUED)
+		sch__power_mark(n, MU_POWER_STAYS_DOWN, 0);
+	if (sch__has_word("FUTURE", state) && (n->row->flags & (MU_NODE_OFF | MU_NODE_POWER_REQUESTS))) {
+		sch__reboot_cancel(ev, n);
+		sch__power_enter(ev, n, 0);
+		sch__power_mark(n, 0, UINT32_MAX);
+		n->row->flags &= ~(uint32_t)MU_NODE_POWER_REQUESTS;
+	}
+	if (!sch__has_word("RESUME,IDLE", state))
+		return;
+	if (n->row->flags & (NODE_FLAG_REBOOT | NODE_FLAG_REBOOT_ISSUED))
+		sch__reboot_cancel(ev, n);
+	if (n->row->flags & NODE_FLAG_POWERING_DOWN)
+		sch__power_finish_suspend(ev, n);
+	else if (n->row->power_usec && !(n->row->flags & MU_NODE_OFF))
+		SCH_SET(n->row, power_usec, ev->now);
+	if (n->row->flags & MU_NODE_OFF && n->row->base_state == NODE_DOWN)
+		n->row->base_state = NODE_IDLE;
+}
+
+/* ---- addresses ---- */
+
+static int check_addresses(const char *key, char *const *list, size_t count, size_t nodes, struct mu_err *err)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:-_%";
+
+	if (count && count != nodes)
+		return sch__refuse(err, MU_ENODENAME);
+	for (size_t i = 0; i < count; i++)
+		if (!*list[i] || list[i][strspn(list[i], allowed)] || strlen(list[i]) > ADDRESS_BYTES_MAX)
+			return mu_fail(err, MU_EINVAL, "%s=%.80s is no host name or address", key, list[i]);
+	return 0;
+}
+
+int sch__node_address_check(const Mu__NodeUpdate *u, struct mu_err *err)
+{
+	int rc = check_addresses("NodeAddr", u->addr, u->n_addr, u->n_node, err);
+
+	return rc ? rc : check_addresses("NodeHostname", u->hostname, u->n_hostname, u->n_node, err);
+}
+
+void sch__node_address_update(struct sch_node *n, const Mu__NodeUpdate *u, size_t index)
+{
+	if (u->n_addr) {
+		sch__replace(&n->row->set_addr, u->addr[index]);
+		sch__replace(&n->row->addr, u->addr[index]);
+	}
+	if (u->n_hostname)
+		sch__replace(&n->row->set_hostname, u->hostname[index]);
+}
+
+void sch__node_address_registered(struct sch_ev *ev, struct sch_node *n)
+{
+	const char *from = ev->author->host;
+
+	if (n->row->flags & NODE_FLAG_CLOUD && from && *from && !sch__same(from, "localhost") &&
+	    mu_conf_has_word(sch__conf(ev->st), "SlurmctldParameters", "cloud_reg_addrs"))
+		sch__replace(&n->row->set_addr, from);
+	if (n->row->set_addr)
+		sch__replace(&n->row->addr, n->row->set_addr);
+}
