@@ -13,6 +13,7 @@
 #include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
+#include "proto/value/trigger.h"
 
 enum { PRINTED_CHANGES_MAX = 12, PRINTED_SETTINGS_MAX = 40 };
 
@@ -303,11 +304,53 @@ static void add_partition(struct builder *b, const Mu__PartitionUpdate *m)
 	add_cleared(s, &mu__partition_conf__descriptor, m->clear, m->n_clear);
 }
 
+static void add_cron_table(struct builder *b, const Mu__CronTableSet *m)
+{
+	uint32_t first = b->row->submitted;
+
+	if (m->owner)
+		add(b, m->text ? "install" : "remove", "crontab of",
+		    m->owner->user ? m->owner->user : cli_user_name(b->arena, m->owner->uid));
+	for (uint32_t i = 0; first && i < m->n_entry; i++)
+		settings_add_message(add_job(b, "submit", first + i, NULL, false), m->entry[i]->job->spec,
+				     "batch umask submit_host submit_sid hint");
+}
+
+static void add_trigger_event(struct builder *b, const Mu__Event *e)
+{
+	if (e->kind_case == MU__EVENT__KIND_TRIGGER_SET) {
+		const Mu__TriggerRow *t = e->trigger_set->trigger;
+
+		add_with(b, "set", "trigger", t ? mu_trigger_name(t->types) : NULL, t, "types");
+	} else if (e->kind_case == MU__EVENT__KIND_TRIGGER_CLEAR) {
+		add_with(b, "clear", "triggers", "", e->trigger_clear, "privileged");
+	} else {
+		for (size_t i = 0; i < e->triggers_run->n_run; i++)
+			add(b, "run", "trigger", mu_arena_printf(b->arena, "%u", e->triggers_run->run[i]));
+		for (size_t i = 0; i < e->triggers_run->n_forget; i++)
+			add(b, "forget", "trigger", mu_arena_printf(b->arena, "%u", e->triggers_run->forget[i]));
+	}
+}
+
 static bool add_job_event(struct builder *b, const Mu__Event *e)
 {
 	switch (e->kind_case) {
 	case MU__EVENT__KIND_SUBMITTED:
 		add_submission(b, e->submitted);
+		break;
+	case MU__EVENT__KIND_CRON_TABLE_SET:
+		add_cron_table(b, e->cron_table_set);
+		break;
+	case MU__EVENT__KIND_TRIGGER_SET:
+	case MU__EVENT__KIND_TRIGGER_CLEAR:
+	case MU__EVENT__KIND_TRIGGERS_RUN:
+		add_trigger_event(b, e);
+		break;
+	case MU__EVENT__KIND_TIME_ZONE_SET:
+		add(b, "record", "time zone", "");
+		break;
+	case MU__EVENT__KIND_CONTROLLERS_SEEN:
+		add_with(b, "record state of", "controllers", "", e->controllers_seen, "");
 		break;
 	case MU__EVENT__KIND_JOB_SIGNAL:
 		add_signal(b, e->job_signal);

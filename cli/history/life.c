@@ -186,7 +186,8 @@ int life_moments(struct cli *c, uint32_t job, void ***ret, size_t *ret_count)
 	query.n_job = acct.n_job = 1;
 	if (ask(c, &query, ret, ret_count))
 		return 1;
-	if (!*ret_count || ((Mu__Moment *)**ret)->event == MU__EVENT__KIND_SUBMITTED)
+	if (!*ret_count || ((Mu__Moment *)**ret)->event == MU__EVENT__KIND_SUBMITTED ||
+	    ((Mu__Moment *)**ret)->event == MU__EVENT__KIND_CRON_TABLE_SET)
 		return 0;
 	acct.has_what = 1;
 	acct.what = MU__WHAT__WHAT_ACCT;
