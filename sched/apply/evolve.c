@@ -10,6 +10,7 @@
 #include "sched/apply/evolve.h"
 #include "sched/policy/limit.h"
 #include "sched/apply/answers.h"
+#include "sched/recurring/trigger_watch.h"
 #include "sched/state/digest.h"
 #include "sched/record/merge.h"
 #include "sched/state/plan.h"
@@ -85,6 +86,7 @@ static void fold(struct sch_ev *ev, const struct event_kind *kind, struct sch_ve
 	} else if (!ret->code) {
 		ret->code = kind->fold(ev);
 	}
+	sch__triggers_watch(ev, !ret->code);
 	ret->job = ev->job;
 	verdict_text(ret, ev->err.text);
 }

@@ -18,6 +18,7 @@
 #include "sched/node/power.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
+#include "sched/recurring/crontab.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/state/depend_index.h"
@@ -115,13 +116,34 @@ void sch__job_settle(struct sch_ev *ev, struct sch_job *j)
 		sch__job_over(ev, j);
 }
 
+/* However its run ended, a scrontab job waits for the next. Only a run that a node could not launch is tried again. */
+static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
+{
+	bool unlaunched = j->requeue_after && j->launch_failures &&
+			  (j->reason == REASON_Prolog || j->reason == REASON_JobLaunchFailure);
+	if (!sch__cron_recurs(ev->st, j) || unlaunched || !sch__first_part(ev->st, j))
+		return false;
+	if (!j->requeue_after)
+		count_end(ev->st, j->end_state);
+	j->requeue_after = false;
+	j->launch_failures = 0;
+	j->run->system_requeues = 0;
+	j->submit_usec = ev->now;
+	sch__job_wait_again(ev, j);
+	sch__cron_plan_again(ev, j);
+	return true;
+}
+
 void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 {
 	struct sch_state *st = ev->st;
+	if (wait_for_next_run(ev, j))
+		return;
 	if (j->requeue_after && sch__first_part(st, j)) {
 		sch__job_wait_again(ev, j);
 		return;
 	}
+	sch__cron_disable(ev, j);
 	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
 	sch__job_set_state(st, j, j->end_state);
 	nodes_completing(st, j);
@@ -141,6 +163,7 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 {
 	struct sch_state *st = ev->st;
 	assert(j->state == JOB_PENDING);
+	sch__cron_disable(ev, j);
 	sch__queue_out(st, j);
 	sch__due_clear(st, j);
 	j->end_state = (uint8_t)state;
@@ -222,7 +245,7 @@ static void keep_interrupted(struct sch_state *st, struct sch_job *j)
 		return;
 	forget_interrupted(st, j->run);
 	j->run->finished_late = false;
-	if (j->end_state == JOB_NODE_FAIL && j->start_usec)
+	if (j->end_state == JOB_NODE_FAIL && j->start_usec && !sch__cron_recurs(st, j))
 		j->run->interrupted = (struct sch_interrupted){j->start_usec, j->eligible_usec, j->time_limit_sec,
 							       sch__str(st, sch__text(j->partition)),
 							       sch__str(st, sch__text(j->resv))};

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "proto/value/cron.h"
 #include "sched/apply/account_change.h"
 #include "sched/apply/depend.h"
 #include "sched/apply/evolve.h"
@@ -11,7 +12,10 @@
 #include "sched/apply/het.h"
 #include "sched/apply/suspend.h"
 #include "sched/policy/input_check.h"
+#include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
+#include "sched/recurring/crontab.h"
+#include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
@@ -180,6 +184,102 @@ int sch__evolve_submitted(struct sch_ev *ev)
 	return 0;
 }
 
+/* ---- the jobs of a scrontab table ---- */
+
+static Mu__Author cron_owner(const struct sch_state *st, const Mu__CronTableSet *set)
+{
+	Mu__Author owner = *set->owner;
+	owner.operator_ = sch__admin_level(st, &owner) > 0;
+	return owner;
+}
+
+/* For limits, job INDEX counts with the table's earlier jobs, less the OLD ones that the table replaces. */
+static struct sch_want counted_together(const struct sch_want *want, size_t index, struct sch_job *const *old,
+					size_t old_count)
+{
+	struct sch_want all = want[index];
+	uint32_t replaced = 0;
+	for (size_t k = 0; k < index; k++)
+		all.tasks += sch__same(want[k].qos, all.qos) || want[k].assoc == all.assoc;
+	for (size_t k = 0; k < old_count; k++)
+		replaced += sch__same(sch__text(old[k]->qos), all.qos) && old[k]->assoc == all.assoc;
+	all.replaces = replaced >= all.tasks;
+	all.tasks -= all.replaces ? 0 : replaced;
+	return all;
+}
+
+int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set, struct mu_arena *arena,
+			 struct sch_want **ret, struct mu_err *err)
+{
+	const Mu__Author owner = cron_owner(st, set);
+	uint32_t max_id = sch__conf(st)->max_job_id ? sch__conf(st)->max_job_id : UINT32_MAX - 1;
+	struct sch_want *want = mu_arena_alloc(arena, (set->n_entry + 1) * sizeof(want[0]));
+	struct sch_job *old[MU_CRON_ENTRIES_MAX];
+	size_t old_count = sch__crontab_pending(st, owner.uid, old);
+	if (set->n_entry && (uint64_t)st->cluster->next_job_id + set->n_entry - 1 > max_id)
+		return mu_fail(err, MU_ELIMIT, "All job ids up to MaxJobId are used; raise it");
+	if (set->n_entry > old_count && sch__jobs_full(st, (uint32_t)(set->n_entry - old_count)))
+		return sch__refuse(err, MU_EMAXJOBS);
+	for (size_t i = 0; i < set->n_entry; i++) {
+		const Mu__Submitted *s = set->entry[i]->job;
+		struct sch_want *one = NULL;
+		int rc = sch__submission_resolve(st, s, &owner, arena, &one, err);
+		if (!rc) {
+			want[i] = *one;
+			struct sch_want all = counted_together(want, i, old, old_count);
+			rc = sch__limit_submit(st, s->spec, &all, &owner, err);
+		}
+		if (rc) {
+			mu_wrap(err, "line %u", set->entry[i]->last_line);
+			return rc;
+		}
+	}
+	*ret = want;
+	return 0;
+}
+
+static void create_cron_job(struct sch_ev *ev, const Mu__Author *owner, Mu__Submitted *s, const struct sch_want *want)
+{
+	const Mu__Event *event = ev->event;
+	const Mu__Author *author = ev->author;
+	Mu__Event submission = MU__EVENT__INIT;
+	submission.submitted = s;
+	ev->event = &submission;
+	ev->author = owner;
+	struct sch_job *j = create(ev, s->spec, want, 0);
+	ev->event = event;
+	ev->author = author;
+	sch__cron_plan(ev, j);
+	sch__queue_in(ev->st, j);
+	ev->st->cluster->jobs_submitted++;
+}
+
+/* scrontab(1): running jobs of the old table continue but do not recur, and the others are cancelled. */
+int sch__evolve_cron_table_set(struct sch_ev *ev)
+{
+	const Mu__CronTableSet *set = ev->event->cron_table_set;
+	struct sch_job *old[MU_CRON_ENTRIES_MAX];
+	struct sch_want *want = NULL;
+	int rc = sch__crontab_check(ev->st, set, &ev->err);
+	if (!rc)
+		rc = sch__cron_jobs_check(ev->st, set, ev->arena, &want, &ev->err);
+	if (rc)
+		return rc;
+	const Mu__Author owner = cron_owner(ev->st, set);
+	size_t old_count = sch__crontab_pending(ev->st, owner.uid, old);
+	ev->job = set->n_entry ? ev->st->cluster->next_job_id : 0;
+	sch__crontab_store(ev, set, ev->job);
+	for (size_t i = 0; i < old_count; i++) {
+		old[i]->has_canceller = true;
+		old[i]->cancelled_by = ev->author->uid;
+		sch__job_end_waiting(ev, old[i], JOB_CANCELLED);
+	}
+	for (size_t i = 0; i < set->n_entry; i++)
+		create_cron_job(ev, &owner, set->entry[i]->job, &want[i]);
+	sch__jobs_make_room(ev);
+	return 0;
+}
+
 /* ---- many jobs at once ---- */
 
 static void add_target(struct sch_ev *ev, struct sch_targets *t, struct sch_job *j,
@@ -338,6 +438,8 @@ static int check_signal(struct sch_ev *ev, struct sch_job *j, struct mu_err *err
 		return sch__refuse(err, MU_EPERM);
 	if (mu_job_state_ended(j->state))
 		return sch__refuse(err, MU_EALREADYDONE);
+	if (sch__cron_check_signal(ev->st, j, s, err))
+		return MU_EDISABLED;
 	if (j->state == JOB_COMPLETING && !j->requeue_after)
 		return s->signal ? sch__refuse(err, MU_EALREADYDONE) : 0;
 	if (j->state == JOB_PENDING && (s->signal || s->has_step))
@@ -369,6 +471,7 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 		j->run->signal_pos = ev->at->pos;
 		return;
 	}
+	sch__cron_disable(ev, j);
 	if (j->state == JOB_PENDING) {
 		cancelled_by(ev, j);
 		sch__job_end_waiting(ev, j, JOB_CANCELLED);
@@ -493,6 +596,8 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 {
 	if (!sch__may_stop(ev->st, ev->author, j))
 		return sch__refuse(err, MU_EPERM);
+	if (sch__cron_recurs(ev->st, j))
+		return 0;
 	if (j->state == JOB_PENDING)
 		return sch__refuse(err, MU_EPENDING);
 	if (ev->event->job_requeue->incomplete && j->state == JOB_COMPLETED)
@@ -518,6 +623,12 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 {
 	bool ended = mu_job_state_ended(j->state);
 	bool special = ev->event->job_requeue->special;
+	if (j->state == JOB_PENDING && sch__cron_recurs(ev->st, j)) {
+		if (j->priority && (ev->event->job_requeue->hold || special))
+			sch__job_rank(ev, j, 0, false);
+		sch__cron_skip(ev, j);
+		return;
+	}
 	j->hold_after = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
 	j->special_exit = special;
 	if (j->run)

@@ -15,6 +15,10 @@ void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j);
 void sch__job_forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, bool hold);
 
+/* Checks the jobs of a table that sch__crontab_check has accepted. *RET has an element for each, in ARENA. */
+int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set, struct mu_arena *arena,
+			 struct sch_want **ret, struct mu_err *err);
+
 #define SCH_SPEC_BYTES_MAX (96u * 1024u)
 
 /* A job named by a request; of an array's record perhaps only some tasks. */

@@ -17,12 +17,10 @@
 
 /* ---- submission ---- */
 
-/* The specs of one job are judged one by one, and what is counted is counted together. */
-int sch__submission_check(const struct sch_state *st, const Mu__Submitted *s, const Mu__Author *author,
-			  struct mu_arena *arena, struct sch_want **ret, struct mu_err *err)
+int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, const Mu__Author *author,
+			    struct mu_arena *arena, struct sch_want **ret, struct mu_err *err)
 {
 	size_t count = 1 + s->n_component;
-	uint64_t tasks = 0;
 	int rc = 0;
 	if (count > SCH_HET_MAX)
 		return mu_fail(err, MU_ELIMIT, "A heterogeneous job has at most %u components", SCH_HET_MAX);
@@ -45,8 +43,21 @@ int sch__submission_check(const struct sch_state *st, const Mu__Submitted *s, co
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
 		if (!rc)
 			rc = sch__resolve(st, spec, author, arena, &want[i], err);
-		tasks += rc ? 0 : want[i].tasks;
 	}
+	*ret = want;
+	return rc;
+}
+
+/* The specs of one job are judged one by one, and what is counted is counted together. */
+int sch__submission_check(const struct sch_state *st, const Mu__Submitted *s, const Mu__Author *author,
+			  struct mu_arena *arena, struct sch_want **ret, struct mu_err *err)
+{
+	size_t count = 1 + s->n_component;
+	uint64_t tasks = 0;
+	struct sch_want *want = NULL;
+	int rc = sch__submission_resolve(st, s, author, arena, &want, err);
+	for (size_t i = 0; i < count && !rc; i++)
+		tasks += want[i].tasks;
 	if (!rc && sch__jobs_full(st, (uint32_t)tasks))
 		rc = sch__refuse(err, MU_EMAXJOBS);
 	for (size_t i = 0; i < count && !rc; i++) {

@@ -712,7 +712,7 @@ int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const
 		uint32_t n =
 		    sch__spots(st, w->assoc, w->qos, w->part[i]->row->conf->qos, a->user, w->account, v);
 		ask_at(&q, w->qos, v);
-		reason = submits(&q, n, w->tasks ? w->tasks : 1);
+		reason = w->replaces ? REASON_None : submits(&q, n, w->tasks ? w->tasks : 1);
 		reason = reason ? reason : denied(&q, n);
 	}
 	return reason

@@ -192,6 +192,8 @@ static int fold_other(struct sch_whatif *w, uint64_t pos, uint32_t n, struct mu_
 	int rc = 0;
 	if (there && !v.code)
 		rc = whatif__fold(w, w->b, (*at)++, changed ? whatif__packed(w, e) : bytes, &v, err);
+	if (!rc && e->kind_case == MU__EVENT__KIND_CRON_TABLE_SET && !real->code && !real->repeated)
+		know_ids(w, real->job, &v, e->cron_table_set->n_entry);
 	if (rc || !submission)
 		return rc;
 	know_ids(w, real->job, &v, 1 + e->submitted->n_component);
