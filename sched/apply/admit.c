@@ -15,6 +15,8 @@
 #include "sched/apply/resolve.h"
 #include "sched/import/import.h"
 #include "sched/policy/input_check.h"
+#include "sched/recurring/crontab.h"
+#include "sched/recurring/trigger.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/policy/dynamic_nodes.h"
@@ -132,6 +134,19 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	return rc;
 }
 
+static int admit_cron_table(const struct sch_state *st, Mu__CronTableSet *set, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct sch_want *want;
+	int rc = sch__crontab_check(st, set, err);
+	if (rc)
+		return rc;
+	sch__keep_allowed_groups(st, set->owner);
+	for (size_t i = 0; i < set->n_entry; i++)
+		fold_names(st, set->entry[i]->job->spec);
+	return sch__cron_jobs_check(st, set, &arena, &want, err);
+}
+
 /* Lists of partitions are written with commas, lines with blanks. */
 static int admit_partition(const Mu__PartitionUpdate *u, struct mu_err *err)
 {
@@ -229,9 +244,17 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 		return sch__refuse(err, MU_ESTALE);
 	if (sch__input_check(event, err))
 		return MU_EINVAL;
+	rc = sch__cron_check_request(st, event, err);
+	if (rc)
+		return rc;
 	switch (event->kind_case) {
 	case MU__EVENT__KIND_SUBMITTED:
 		return admit_submitted(st, event, err);
+	case MU__EVENT__KIND_CRON_TABLE_SET:
+		return admit_cron_table(st, event->cron_table_set, err);
+	case MU__EVENT__KIND_TRIGGER_SET:
+	case MU__EVENT__KIND_TRIGGER_CLEAR:
+		return sch__trigger_check(st, event, err);
 	case MU__EVENT__KIND_PARTITION_UPDATE:
 		return admit_partition(event->partition_update, err);
 	case MU__EVENT__KIND_NODE_UPDATE:
