@@ -70,7 +70,7 @@ static int find_user(struct ctl *c, struct ctl_req *req, struct user_record *ret
 
 	if (code == 0 || code == MU_EUSER)
 		return code;
-	if (ask == MU__REQUEST__ASK_PING || (is_privileged(c, uid) && ask != MU__REQUEST__ASK_SUBMIT)) {
+	if (ask == MU__REQUEST__ASK_PING || (is_privileged(c, uid) && ask != MU__REQUEST__ASK_SUBMIT && ask != MU__REQUEST__ASK_CRON_TABLE)) {
 		*ret = (struct user_record){.name = uid ? mu_arena_printf(&req->arena, "%u", uid) : "root", .gid = req->who.gid};
 		return 0;
 	}

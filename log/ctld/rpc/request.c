@@ -8,6 +8,7 @@
 
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/rpc/asked.h"
+#include "log/ctld/rpc/crontab.h"
 #include "log/ctld/rpc/enroll.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/join.h"
@@ -19,6 +20,7 @@
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/site/filter.h"
+#include "log/ctld/site/triggers.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
@@ -540,6 +542,30 @@ static void lead_update(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		lead_one(c, req, event);
 }
 
+static void lead_cron_table(struct ctl *c, struct ctl_req *req, Mu__Event *event)
+{
+	struct mu_err err = {0};
+	int code = ctl_crontab_prepare(c, req, event, dispatch_forwarded, &err);
+
+	if (!code)
+		propose_or_wait(c, req, event);
+	else if (code != CTL_LATER)
+		refuse(c, req, code, &err);
+}
+
+static void lead_trigger(struct ctl *c, struct ctl_req *req, Mu__Event *event)
+{
+	struct mu_err err = {0};
+	int code = ctl_triggers_authorize(c, event, &err);
+
+	if (!code)
+		code = sch_admit(c->st, event, &err);
+	if (code)
+		refuse(c, req, code, &err);
+	else
+		propose_or_wait(c, req, event);
+}
+
 /* Which events a client may hand in as they are; who may is admission's question. */
 static bool client_event(const Mu__Event *event)
 {
@@ -729,12 +755,18 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		}
 		r->event->event->author = req->author;
 		r->event->event->request = r->id;
-		if (!client_event(r->event->event))
+		if (r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_SET ||
+		    r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_CLEAR)
+			lead_trigger(c, req, r->event->event);
+		else if (!client_event(r->event->event))
 			ctl_req_fail(c, req, MU_EPERM, NULL);
 		else if (r->event->event->kind_case == MU__EVENT__KIND_JOB_UPDATE)
 			lead_update(c, req, r->event->event);
 		else
 			lead_one(c, req, r->event->event);
+		return;
+	case MU__REQUEST__ASK_CRON_TABLE:
+		lead_cron_table(c, req, &event);
 		return;
 	case MU__REQUEST__ASK_RECONFIGURE:
 		lead_reconfigure(c, req, &event);
