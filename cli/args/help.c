@@ -33,6 +33,8 @@ static const struct {
     {MU_SPRIO, "[OPTIONS]", "show the priority factors of pending jobs"},
     {MU_SREPORT, "[<OPTION>] [<COMMAND>]", "report usage by cluster, account, user or reservation"},
     {MU_SEFF, "[OPTIONS] JOB", "show the CPU and memory efficiency of a job"},
+    {MU_SCRONTAB, "[-u USER] [-e | -l | -r | FILE | -]", "manage a table of recurring batch jobs"},
+    {MU_STRIGGER, "[--set | --get | --clear] [OPTIONS]", "run a program when a node, job or controller changes"},
     {MU_MUSTER, "[OPTIONS...] COMMAND [ARGS...]", "inspect history, simulate changes and administer a cluster"},
 };
 

@@ -396,6 +396,7 @@ static bool changes(const Mu__Request *request)
 {
 	switch (request->ask_case) {
 	case MU__REQUEST__ASK_SUBMIT:
+	case MU__REQUEST__ASK_CRON_TABLE:
 	case MU__REQUEST__ASK_KILL:
 	case MU__REQUEST__ASK_EVENT:
 	case MU__REQUEST__ASK_RECONFIGURE:

@@ -103,6 +103,7 @@ static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__Array
 	what.flags = s->flags;
 	what.has_step = has_step;
 	what.step = step;
+	what.has_cron = what.cron = cli_args_has(s->args, OPT_cron);
 	ask.signal = &what;
 	request.ask_case = MU__REQUEST__ASK_KILL;
 	request.kill = &ask;

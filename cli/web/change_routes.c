@@ -116,9 +116,11 @@ static int add_signal_flags(struct web_request *r, const char *list, struct web_
 			web_words_add(r, words, "--batch");
 		else if (strcasecmp(flag, "FULL_JOB") == 0)
 			web_words_add(r, words, "--full");
+		else if (strcasecmp(flag, "CRON_JOBS") == 0)
+			web_words_add(r, words, "--cron");
 		else if (strcasecmp(flag, "HURRY") != 0 && strcasecmp(flag, "NO_SIBLING_JOBS") != 0)
 			return mu_fail(&r->err, MU_EINVAL,
-				       "Unsupported value \"%.64s\" in flags; use BATCH_JOB or FULL_JOB",
+				       "Unsupported value \"%.64s\" in flags; use BATCH_JOB, FULL_JOB or CRON_JOBS",
 				       flag);
 	}
 	return 0;
@@ -225,7 +227,8 @@ static const struct web_param submit_params[] = {
 static const struct web_param cancel_params[] = {
     {"signal", WEB_TEXT, NULL, "Send this signal instead of cancelling"},
     {"flags", WEB_TEXT, NULL,
-     "BATCH_JOB: signal only the batch shell. FULL_JOB: also its children and all steps"},
+     "BATCH_JOB: signal only the batch shell. FULL_JOB: also its children and all steps. CRON_JOBS: as "
+     "scancel --cron"},
     {0},
 };
 

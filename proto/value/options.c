@@ -40,6 +40,8 @@ static const struct command {
     {MU_SSTAT, "sstat", "SSTAT_"},
     {MU_SBCAST, "sbcast", "SBCAST_"},
     {MU_SATTACH, "sattach", ""},
+    {MU_SCRONTAB, "scrontab", ""},
+    {MU_STRIGGER, "strigger", ""},
 };
 
 unsigned mu_command_parse(const char *word)

@@ -25,6 +25,8 @@ enum mu_command {
 	MU_SACCTMGR = 1 << 10,
 	MU_SSHARE = 1 << 11,
 	MU_SPRIO = 1 << 12,
+	MU_STRIGGER = 1 << 13,
+	MU_SCRONTAB = 1 << 14,
 	MU_SREPORT = 1 << 20,
 	MU_SEFF = 1 << 21,
 	MU_SSTAT = 1 << 16,
@@ -32,7 +34,7 @@ enum mu_command {
 	MU_SATTACH = 1 << 22,
 	MU_SUBMITTERS = MU_SBATCH | MU_SRUN | MU_SALLOC,
 	MU_LISTERS = MU_SQUEUE | MU_SINFO | MU_SACCT,
-	MU_EVERY = 0x751fff
+	MU_EVERY = 0x757fff
 };
 
 enum mu_option_arg {
