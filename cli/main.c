@@ -19,6 +19,8 @@
 #include "cli/queue/sprio.h"
 #include "cli/queue/squeue.h"
 #include "cli/queue/sstat.h"
+#include "cli/recurring/scrontab.h"
+#include "cli/recurring/strigger.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/sackd.h"
 #include "cli/scontrol/scontrol.h"
@@ -29,14 +31,6 @@
 #include "cli/submit/srun.h"
 #include "proto/schema/version.h"
 
-/* Commands of the family that this version does not have, with what to use instead. */
-static const struct {
-	const char *name, *instead;
-} absent[] = {
-    {"strigger", "watch states with squeue or sacct instead"},
-    {"scrontab", "submit with sbatch --begin instead"},
-};
-
 static const struct {
 	const char *name;
 	int (*run)(struct cli *c, int argc, char **argv);
@@ -46,6 +40,7 @@ static const struct {
     {"sacctmgr", cli_sacctmgr}, {"sshare", cli_sshare}, {"sprio", cli_sprio},
     {"sreport", cli_sreport}, {"seff", cli_seff},
     {"sstat", cli_sstat}, {"sbcast", cli_sbcast}, {"sattach", cli_sattach},
+    {"scrontab", cli_scrontab}, {"strigger", cli_strigger},
 };
 
 static int run(const char *name, int argc, char **argv, bool *ret_known)
@@ -59,19 +54,6 @@ static int run(const char *name, int argc, char **argv, bool *ret_known)
 			cli_as_of(&c);
 			cli_done(&c);
 			return rc;
-		}
-	}
-	for (size_t i = 0; i < sizeof absent / sizeof *absent; i++) {
-		if (strcmp(absent[i].name, name) == 0) {
-			struct cli c = {.name = absent[i].name};
-
-			if (argc > 0 && (strcmp(argv[0], "-V") == 0 || strcmp(argv[0], "--version") == 0)) {
-				cli_version(stdout);
-				return 0;
-			}
-			cli_error(&c, "%s is not supported in this version: %s", absent[i].name,
-				  absent[i].instead);
-			return 1;
 		}
 	}
 	*ret_known = false;

@@ -45,6 +45,8 @@ cli_lib = static_library('mu_cli', files(
     'format/node_refusal.c',
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c', 'import/upload.c',
     'format/imported.c', 'sacctmgr/import_accounts.c',
+    'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',
+    'recurring/strigger.c',
     'controller.c', 'controller_host.c',
     'bench.c', 'main.c', 'muster.c', 'sackd.c',
   ),
@@ -53,7 +55,7 @@ cli_lib = static_library('mu_cli', files(
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [client_dep, proto_dep, wire_dep, entry_dep])
 muster_exe = executable('muster', 'program.c', dependencies: cli_dep, install: true)
 
-# The commands are links to it; those that this version lacks too, so that they say so.
+# The commands are links to it.
 foreach name : ['sbatch', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'salloc', 'sattach', 'sbcast', 'sacctmgr',
                 'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'strigger', 'scrontab']
   install_symlink(name, install_dir: get_option('bindir'), pointing_to: 'muster')
@@ -61,7 +63,7 @@ endforeach
 
 # Manual pages and completions come from the registries; cli/man holds only the prose.
 if meson.can_run_host_binaries()
-  foreach name : ['sbatch', 'salloc', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'sacctmgr', 'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'sbcast', 'sattach', 'muster']
+  foreach name : ['sbatch', 'salloc', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'sacctmgr', 'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'sbcast', 'sattach', 'scrontab', 'strigger', 'muster']
     custom_target('man-' + name, input: 'man' / name + '.man', output: name + '.1', capture: true,
       command: [muster_exe, 'man', name, '@INPUT@'], install: true, install_dir: get_option('mandir') / 'man1')
   endforeach
@@ -71,7 +73,7 @@ if meson.can_run_host_binaries()
   custom_target('completion', output: 'muster-completion', capture: true, command: [muster_exe, 'completion', 'bash'],
     install: true, install_dir: get_option('datadir') / 'bash-completion' / 'completions')
   # The shell looks for a file of the command's name.
-  foreach name : ['sbatch', 'salloc', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'sacctmgr', 'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'sbcast', 'sattach', 'muster']
+  foreach name : ['sbatch', 'salloc', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sacct', 'sdiag', 'sacctmgr', 'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'sbcast', 'sattach', 'scrontab', 'strigger', 'muster']
     install_symlink(name, install_dir: get_option('datadir') / 'bash-completion' / 'completions', pointing_to: 'muster-completion')
   endforeach
 endif
