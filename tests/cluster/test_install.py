@@ -29,7 +29,7 @@ def test_installed(t):
                  "man5/slurm.conf.5", "man8/slurmctld.8", "man8/slurmd.8", "man8/sackd.8", "man8/muster-web.8"):
         said = subprocess.run(["groff", "-man", "-ww", "-z", os.path.join(prefix, "share/man", page)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         check(said.returncode == 0 and not said.stdout, "%s: %s", page, said.stdout)
-    for name in COMMANDS + ["sstat", "sreport", "seff", "sbcast", "sattach"]:
+    for name in COMMANDS + ["sstat", "sreport", "seff", "sbcast", "sattach", "scrontab", "strigger"]:
         path = os.path.join(prefix, "share/bash-completion/completions", name)
         said = subprocess.run(["bash", "-c", ". %s && complete -p %s" % (path, name)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         check(said.returncode == 0, "no completion for %s: %s", name, said.stdout)
