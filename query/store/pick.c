@@ -2,7 +2,6 @@
 #include "query/store/pick.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <string.h>
 
 #include "proto/value/states.h"
@@ -80,26 +79,6 @@ static inline __attribute__((always_inline)) bool next_field(struct mu_view *res
 	ret->end = p;
 	rest->len = (size_t)(end - p);
 	rest->data = p;
-	return true;
-}
-
-/* Like next_field, but a varint's value is not decoded: its end is found in one step. Times take eight bytes. */
-static inline __attribute__((always_inline)) bool skip_field(struct mu_view *rest, struct pick *ret)
-{
-	const uint8_t *p = rest->data;
-	uint64_t word, tag;
-
-	if (rest->len < 2 + sizeof word || (p[0] & 7) != 0 || (p[0] & p[1] & 0x80))
-		return next_field(rest, ret);
-	size_t two = p[0] >> 7;
-	tag = (p[0] & 0x7fu) | two * p[1] << 7;
-	memcpy(&word, p + 1 + two, sizeof word);
-	uint64_t ends = ~le64toh(word) & UINT64_C(0x8080808080808080);
-	if (!ends)
-		return next_field(rest, ret);
-	size_t len = 1 + two + (size_t)__builtin_ctzll(ends) / 8 + 1;
-	*ret = (struct pick){.number = (uint32_t)(tag >> 3), .begin = p, .end = p + len};
-	*rest = (struct mu_view){p + len, rest->len - len};
 	return true;
 }
 
@@ -322,7 +301,7 @@ static size_t spec_fields(const struct pick *spec, const struct pick_fields *fie
 	struct pick f;
 	size_t len = 0, head;
 
-	while (skip_field(&rest, &f) && f.number <= fields->spec_last) {
+	while (next_field(&rest, &f) && f.number <= fields->spec_last) {
 		if (!fields->spec[f.number])
 			continue;
 		memcpy(body + len, f.begin, (size_t)(f.end - f.begin));
@@ -339,7 +318,7 @@ size_t pick_job_fields(struct mu_view row, const struct pick_fields *fields, uin
 	struct pick f;
 	size_t n = 0;
 
-	while (skip_field(&row, &f) && f.number <= fields->job_last) {
+	while (next_field(&row, &f) && f.number <= fields->job_last) {
 		if (f.number == JOB_SPEC && f.type == 2) {
 			n += spec_fields(&f, fields, out + n);
 		} else if (fields->job[f.number]) {
