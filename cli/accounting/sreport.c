@@ -941,10 +941,15 @@ static int prepare(struct sreport *s, struct mu_err *err)
 }
 
 /* -T ALL lists resources in the order of the rows, so it gets the same rows from every version. */
+static bool needs_all_groups(const struct sreport *s)
+{
+	return (s->keys & (BIT(BY_PARTITION) | BIT(BY_QOS))) || s->filter.partitions ||
+	       strcasecmp(s->sums.tres[0], "all") == 0;
+}
+
 static unsigned detail_needed(const struct sreport *s)
 {
-	bool shapes = s->kind == K_SIZES || (s->keys & (BIT(BY_PARTITION) | BIT(BY_QOS))) || s->filter.partitions ||
-		      strcasecmp(s->sums.tres[0], "all") == 0;
+	bool shapes = s->kind == K_SIZES || needs_all_groups(s);
 
 	return (s->kind == K_DEVICES ? REPORT_DEVICES : 0) | (shapes ? REPORT_SHAPES : 0);
 }
@@ -960,6 +965,10 @@ static int load(struct sreport *s, struct mu_err *err)
 
 	if (s->kind == K_RESERVATION) /* nodes= selects reservations, each with all of its jobs. */
 		asked->n_node = 0;
+	if (s->kind == K_SIZES && !needs_all_groups(s)) {
+		asked->size_border = s->border;
+		asked->n_size_border = s->sums.borders;
+	}
 	return rc ? rc : report_rows_load(s->cli, asked, s->price, s->prices, detail_needed(s), &s->rows, err);
 }
 

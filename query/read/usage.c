@@ -148,16 +148,32 @@ static char *copy(struct usage *u, const char *text)
 	return mu_arena_strdup(u->a->arena, text ? text : "");
 }
 
+/* The number of CPUs under which the query counts a job of CPUS. */
+static uint32_t size_of(const Mu__Query *q, uint32_t cpus)
+{
+	enum { BORDERS_MAX = 256 };
+	uint32_t size = 0;
+
+	if (q->slim)
+		return 0;
+	if (!q->n_size_border || q->n_size_border > BORDERS_MAX)
+		return cpus;
+	for (size_t i = 0; i < q->n_size_border; i++)
+		size = q->size_border[i] <= cpus && q->size_border[i] > size ? q->size_border[i] : size;
+	return size;
+}
+
 /* The group that the job belongs to: of equal account, user, partition, QOS, wckey, reservation and number of
  * CPUs. A slim query does not tell partitions, QOS and sizes apart. */
 static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpus)
 {
-	bool slim = u->a->query->slim;
+	bool slim = u->a->query->slim || u->a->query->n_size_border;
+	uint32_t size = size_of(u->a->query, cpus);
 	const char *partition = slim ? NULL : j->partition, *qos = slim ? NULL : j->qos;
 	const char *words[] = {j->account, j->user, partition, qos, j->spec ? j->spec->wckey : NULL, j->reservation};
 	char text[1024];
 	struct mu_hash key;
-	int n = snprintf(text, sizeof text, "%u", slim ? 0 : cpus);
+	int n = snprintf(text, sizeof text, "%u", size);
 
 	for (size_t i = 0; i < sizeof words / sizeof *words && n < (int)sizeof text; i++)
 		n += snprintf(text + n, sizeof text - (size_t)n, "%c%s", 1, words[i] ? words[i] : "");
@@ -174,7 +190,7 @@ static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpu
 	r->wckey = copy(u, j->spec ? j->spec->wckey : NULL);
 	r->reservation = copy(u, j->reservation);
 	r->has_cpus = r->has_jobs = r->has_uid = 1;
-	r->cpus = slim ? 0 : cpus;
+	r->cpus = size;
 	r->uid = j->uid;
 	mu_map_put(&u->group, key.b, sizeof key.b, r);
 	u->groups++;
@@ -543,8 +559,16 @@ static struct owner *owner_of(struct usage *u, struct rollup_text *group)
 {
 	if (group->resolved)
 		return group->resolved;
-	struct mu_view key = u->a->query->slim ? rollup_group_owner(group->bytes) : group->bytes;
+	const Mu__Query *q = u->a->query;
+	struct mu_view key = group->bytes, rest = rollup_group_owner(key);
+	uint8_t coarse[256];
 
+	if ((q->slim || q->n_size_border) && 5 + rest.len <= sizeof coarse) {
+		mu_put_be32(coarse, size_of(q, mu_get_be32(key.data)));
+		coarse[4] = 0xff; /* No partition of a whole group text begins so. */
+		memcpy(coarse + 5, rest.data, rest.len);
+		key = (struct mu_view){coarse, 5 + rest.len};
+	}
 	group->resolved = mu_map_get(&u->owner, key.data, key.len);
 	if (!group->resolved) {
 		struct owner *owner = group->resolved = mu_arena_alloc(u->a->arena, sizeof *owner);

@@ -224,6 +224,9 @@ static void compare_window(struct world *w, int64_t from_usec, int64_t to_usec)
 	query.to_usec = to_usec;
 	query.devices = draw(w, 4) == 0;
 	query.slim = draw(w, 2);
+	uint32_t borders[] = {2, 4};
+	query.size_border = borders;
+	query.n_size_border = draw(w, 3);
 	OK(query_rows(w->view, &query, &caller, &arena, &rolled, &err));
 	query.uid = everybody;
 	query.n_uid = 3;
