@@ -88,6 +88,7 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 					   "TaskEpilog",
 					   "SrunProlog",
 					   "SrunEpilog",
+					   "JobSubmitPlugins",
 					   "MailProg",
 					   "JobCompType",
 					   "FenceProgram",
