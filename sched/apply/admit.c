@@ -5,6 +5,7 @@
 #include "proto/config/conf.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
+#include "sched/gres/gpu_shares.h"
 #include "sched/node/power_request.h"
 #include "sched/policy/enroll.h"
 #include "sched/apply/evolve.h"
@@ -264,6 +265,7 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 	case MU__EVENT__KIND_NODE_ENROLLED:
 		return sch__enroll_check(st, event, err);
 	case MU__EVENT__KIND_CONFIG_SET:
+		sch__shares_keep_undivided(st, event->config_set->config);
 		return sch__enroll_check_config(st, event, err);
 	case MU__EVENT__KIND_JOBS_IMPORTED:
 		return sch__import_check(st, event, err);

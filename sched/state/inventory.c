@@ -37,11 +37,14 @@ static bool same_as_configured(const Mu__GresHave *have, const Mu__GresConf *c)
 /* Shares that an older program configured are not divided by GPU type, so only their totals are compared. */
 static bool same_gres(const struct sch_state *st, const Mu__NodeRow *row, const Mu__NodeConf *c)
 {
-	bool by_totals = sch__since(st, SCH_LEVEL_GPU_SHARES);
+	bool divided_now = false, divided_next = false;
 	uint64_t surplus[SCH_SHARE_KINDS] = {0};
 	size_t i = 0, k = 0;
 	for (size_t g = 0; g < row->n_gres; g++)
-		by_totals = by_totals && !row->gres[g]->n_gpu_shares;
+		divided_now = divided_now || row->gres[g]->n_gpu_shares;
+	for (size_t g = 0; g < c->n_gres; g++)
+		divided_next = divided_next || c->gres[g]->n_gpu_shares;
+	bool by_totals = sch__since(st, SCH_LEVEL_GPU_SHARES) && !(divided_now && divided_next);
 	while (i < row->n_gres || k < c->n_gres) {
 		enum sch_share_kind have = i < row->n_gres ? sch__share_kind(row->gres[i]->name) : SCH_SHARE_NONE;
 		enum sch_share_kind want = k < c->n_gres ? sch__share_kind(c->gres[k]->name) : SCH_SHARE_NONE;

@@ -34,7 +34,7 @@ LAYERS = {
     "sched/state": "proto/* sched/*",
     "sched/policy": "proto/* sched/*",
     "sched/select": "proto/* sched sched/record sched/gres sched/state",
-    "sched/import": "proto/* sched sched/record sched/gres sched/state",
+    "sched/import": "proto/* sched sched/record sched/state",
     "sched/recurring": "proto/* sched sched/record sched/state",
     "sched/node": "proto/* sched sched/record sched/state",
     "sched/apply": "proto/* sched/*",
