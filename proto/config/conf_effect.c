@@ -28,7 +28,7 @@ static const struct {
     {"JobAcctGatherParams", "OverMemoryKill", "only ConstrainRAMSpace stops a job that exceeds its memory"},
     {"JobAcctGatherParams", "NoShared,NoShare,UsePss", "memory use includes shared pages"},
     {"JobSubmitPlugins", NULL,
-     "the site's submission rules do not run, so jobs are neither changed nor refused"},
+     "Muster does not have this plugin, so its rules do not run; write them in job_submit.lua"},
     {"LaunchParameters", "enable_nss_slurm", "nodes must look up users and groups themselves"},
     {"MCSPlugin", NULL, "jobs with different security labels share nodes"},
     {"NodeFeaturesPlugins", NULL, "nodes do not change their features for a job"},
@@ -76,6 +76,8 @@ static const struct {
     {"AccountingStorageEnforce", "none,all,associations,limits,qos,safe,wckeys"},
     {"CommunicationParameters", "DisableIPv4,EnableIPv6,NoCtldInAddrAny,NoInAddrAny"},
     {"DependencyParameters", "kill_invalid_depend"},
+    {"JobSubmitPlugins", "none,lua,require_timelimit,all_partitions,job_submit/lua,job_submit/require_timelimit,"
+			 "job_submit/all_partitions"},
     {"LaunchParameters", "ulimit_pam_adopt,use_interactive_step"},
     {"MpiParams", "disable_slurm_hydra_bootstrap"},
     {"PreemptParameters", "youngest_first,strict_order,send_user_signal,reorder_count,min_exempt_priority"},

@@ -140,8 +140,7 @@ Test(conf_check, classified)
 		const char *text;
 	} rows[] = {
 	    {"", MU_CONF_DIFFERENCE, "ConstrainRAMSpace: on by default"},
-	    {"JobSubmitPlugins=require_timelimit", MU_CONF_DIFFERENCE,
-	     "line 5: JobSubmitPlugins=require_timelimit"},
+	    {"JobSubmitPlugins=lua,pbs", MU_CONF_DIFFERENCE, "JobSubmitPlugins=pbs"},
 	    {"JobCompType=jobcomp/filetxt", MU_CONF_DIFFERENCE, "JobCompType=jobcomp/filetxt"},
 	    {"SchedulerParameters=bf_continue,assoc_limit_stop", MU_CONF_DIFFERENCE, "=assoc_limit_stop"},
 	    {"SchedulerParameters=bf_continue,assoc_limit_stop", MU_CONF_IGNORED, "=bf_continue"},
