@@ -3,6 +3,7 @@
 
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/power.h"
 #include "proto/value/trigger.h"
 #include "sched/record/numbered.h"
 #include "sched/recurring/shared_row.h"
@@ -186,10 +187,7 @@ int sch__evolve_trigger_clear(struct sch_ev *ev)
 
 static bool is_idle_since(const struct sch_node *n, int64_t since_usec)
 {
-	const uint32_t unavailable =
-	    NODE_FLAG_MAINT | NODE_FLAG_POWERED_DOWN | NODE_FLAG_POWERING_DOWN | NODE_FLAG_POWERING_UP;
-
-	return n->usable && !n->hold_count && !(n->row->flags & unavailable) &&
+	return n->usable && !n->hold_count && !(n->row->flags & (NODE_FLAG_MAINT | MU_NODE_OFF)) &&
 	       n->row->last_busy_usec <= since_usec && n->row->agent_start_usec <= since_usec;
 }
 

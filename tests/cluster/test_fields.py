@@ -63,13 +63,14 @@ def make_jobs(c):
     c.run("scontrol", "update", "jobid=%d" % full, "admincomment=note", "sitefactor=3").ok()
     for options in OTHERS:
         c.sbatch("-H", "--wrap", "true", *options.split())
+    c.run("scrontab", "-", stdin="@yearly true\n").ok()
     return full
 
 
 @test(build="plain")
 def test_every_job_field(t):
     """A field that is the same for all of these jobs is a constant in that output."""
-    c = t.cluster(controllers=1, nodes=3, gpus=2, settings={"Licenses": "lic:5"})
+    c = t.cluster(controllers=1, nodes=3, gpus=2, settings={"Licenses": "lic:5", "ScronParameters": "enable"})
     full = make_jobs(c)
     shown = c.run("scontrol", "-d", "-o", "show", "job").ok().out.splitlines()
     jobs = read_json(c, "squeue", "--json", "-t", "all")["jobs"]
