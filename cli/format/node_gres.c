@@ -88,7 +88,8 @@ static void put_bits(const char *label, const struct mu_bits *bits, struct mu_bu
 static void put_shares(Mu__GpuShare *const *share, size_t count, struct mu_buf *out)
 {
 	for (size_t i = 0; i < count; i++)
-		mu_buf_printf(out, "%s%u/%u%s", i ? "," : "(", share[i]->count, share[i]->total, i + 1 == count ? ")" : "");
+		mu_buf_printf(out, "%s%u/%u%s", i ? "," : "(", share[i]->count, share[i]->total,
+			      i + 1 == count ? ")" : "");
 }
 
 static void put_shares_used(const Mu__GresHave *entry, struct mu_buf *out)

@@ -244,9 +244,10 @@ int cli_spec_job_gpus(const struct cli *c, const struct cli_args *args, Mu__JobS
 	char text[256];
 
 	if ((some || cli_args_has(args, OPT_gpu_freq)) &&
-	    (asks_for_shares(spec->gres, spec->n_gres) || asks_for_shares(spec->gres_task, spec->n_gres_task)))
-		return mu_fail(err, MU_EGRES, "%s: shard and mps cannot be combined with %s", mu_strerror(MU_EGRES),
-			       some ? "whole GPUs" : "--gpu-freq");
+	    (asks_for_shares(spec->gres, spec->n_gres) ||
+	     asks_for_shares(spec->gres_task, spec->n_gres_task)))
+		return mu_fail(err, MU_EGRES, "%s: shard and mps cannot be combined with %s",
+			       mu_strerror(MU_EGRES), some ? "whole GPUs" : "--gpu-freq");
 	n.node_given = n.node && (!n.socket ||
 				  n.node != n.socket * (spec->sockets_per_node ? spec->sockets_per_node : 1));
 	const char *problem = socket_problem(&n, spec);

@@ -25,7 +25,8 @@ static bool is_own(const struct view *v, const struct exe_unit *u)
 	return false;
 }
 
-static void find_own(struct view *v, const struct exe_inventory *inv, Mu__GresGot *const *got, size_t got_count)
+static void find_own(struct view *v, const struct exe_inventory *inv, Mu__GresGot *const *got,
+		     size_t got_count)
 {
 	v->own_count = mu_step_gres_gpu_indexes(got, got_count, v->index, EXE_GRES_UNITS_MAX);
 	for (size_t i = 0; i < v->own_count; i++)

@@ -76,8 +76,9 @@ static const struct {
     {"AccountingStorageEnforce", "none,all,associations,limits,qos,safe,wckeys"},
     {"CommunicationParameters", "DisableIPv4,EnableIPv6,NoCtldInAddrAny,NoInAddrAny"},
     {"DependencyParameters", "kill_invalid_depend"},
-    {"JobSubmitPlugins", "none,lua,require_timelimit,all_partitions,job_submit/lua,job_submit/require_timelimit,"
-			 "job_submit/all_partitions"},
+    {"JobSubmitPlugins",
+     "none,lua,require_timelimit,all_partitions,job_submit/lua,job_submit/require_timelimit,"
+     "job_submit/all_partitions"},
     {"LaunchParameters", "ulimit_pam_adopt,use_interactive_step"},
     {"MpiParams", "disable_slurm_hydra_bootstrap"},
     {"PreemptParameters", "youngest_first,strict_order,send_user_signal,reorder_count,min_exempt_priority"},
@@ -98,8 +99,9 @@ static const struct {
      "CR_CPU,CR_CPU_MEMORY,CR_CORE,CR_CORE_MEMORY,CR_SOCKET,CR_SOCKET_MEMORY,CR_MEMORY,CR_LLN,"
      "CR_ONE_TASK_PER_CORE,CR_CORE_DEFAULT_DIST_BLOCK,CR_PACK_NODES,ENFORCE_BINDING_GRES,LL_SHARED_GRES,"
      "MULTIPLE_SHARING_GRES_PJ,ONE_TASK_PER_SHARING_GRES"},
-    {"SlurmctldParameters", "cloud_dns,cloud_reg_addrs,idle_on_node_suspend,max_powered_nodes,node_reg_mem_percent,"
-			    "reboot_from_controller,enable_configless,preempt_send_user_signal"},
+    {"SlurmctldParameters",
+     "cloud_dns,cloud_reg_addrs,idle_on_node_suspend,max_powered_nodes,node_reg_mem_percent,"
+     "reboot_from_controller,enable_configless,preempt_send_user_signal"},
     {"SlurmdParameters", "config_overrides"},
     {"TaskPluginParam", "none,sockets,cores,threads,verbose,autobind,OOMKillStep"},
     {"X11Parameters", "home_xauthority"},
@@ -168,13 +170,17 @@ static void report_jobcomp(struct conf *c)
 
 	if (type && !kind)
 		conf__differs(c, setting,
-			      "no completion records are written or sent; use jobcomp/filetxt, or jobcomp/script with JobCompLoc");
+			      "no completion records are written or sent; use jobcomp/filetxt, or "
+			      "jobcomp/script with JobCompLoc");
 	else if (kind && mu_jobcomp_path(c->config, "", c->arena)[0] != '/')
 		conf__differs(c, "JobCompLoc", "records are held back until this is an absolute path");
 	else if (kind == MU_JOBCOMP_SCRIPT)
-		conf__differs(c, setting, "the script is run again until it exits with 0, and later records wait for it");
+		conf__differs(c, setting,
+			      "the script is run again until it exits with 0, and later records wait for it");
 	else if (kind && c->config->n_controller > 1)
-		conf__differs(c, setting, "the leading controller writes the records; for one file, put JobCompLoc on shared storage");
+		conf__differs(c, setting,
+			      "the leading controller writes the records; for one file, put JobCompLoc on "
+			      "shared storage");
 }
 
 void conf__report_effects(struct conf *c)

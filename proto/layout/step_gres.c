@@ -91,11 +91,13 @@ uint32_t mu_step_gres_shares(Mu__GresGot *const *gres, size_t count, const char 
 
 	*ret_percent = 0;
 	for (size_t g = 0; g < count; g++)
-		for (size_t i = 0; i < gres[g]->n_share && gres[g]->name && strcmp(gres[g]->name, name) == 0; i++) {
+		for (size_t i = 0; i < gres[g]->n_share && gres[g]->name && strcmp(gres[g]->name, name) == 0;
+		     i++) {
 			const Mu__GpuShare *share = gres[g]->share[i];
 
 			if (!sum && share->total)
-				*ret_percent = share->count * 100 < share->total ? 1 : share->count * 100 / share->total;
+				*ret_percent =
+				    share->count * 100 < share->total ? 1 : share->count * 100 / share->total;
 			sum += share->count;
 		}
 	return sum;

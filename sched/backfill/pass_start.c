@@ -35,7 +35,8 @@ int64_t sch__pass_limit_of(const struct sch_pass *p, const struct sch_job *j, co
 
 static int64_t expected_end(const struct sch_pass *p, const struct sch_job *j, const struct sch_attempt *a)
 {
-	int64_t now = p->st->cluster->now_usec, from = sch__pass_plan_of(p, j) ? sch__counted_from(j, now) : now;
+	int64_t now = p->st->cluster->now_usec,
+		from = sch__pass_plan_of(p, j) ? sch__counted_from(j, now) : now;
 	return from + sch__resv_length(p->st, p->in, from, sch__span(sch__pass_limit_of(p, j, a->part)));
 }
 
@@ -57,8 +58,8 @@ static void begin_on(struct sch_pass *p, const struct sch_node *n, const Mu__All
 }
 
 /* Where GPUs are shared it matters which one a job gets: it takes one that no planned job counts on, if it can. */
-static Mu__AllocNode *cut_beside_plans(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
-				       const struct sch_pick *pick)
+static Mu__AllocNode *cut_beside_plans(struct sch_pass *p, const struct sch_attempt *a,
+				       const struct sch_job *j, const struct sch_pick *pick)
 {
 	struct sch_node *n = pick->node;
 	if (!n->sharing || !a->need.gpu_shares.enforced || !p->line || !p->line->spans[n->rank])

@@ -60,7 +60,8 @@ struct sch_shape {
 	uint8_t socket_spread; /* enum mu_spread: the second level of --distribution */
 	uint32_t segment;      /* --segment; 0: none */
 	bool own_blocks;       /* --exclusive=topo */
-	bool one_task_per_gpu, many_tasks_per_gpu; /* --gres-flags=one-task-per-sharing, multiple-tasks-per-sharing */
+	bool one_task_per_gpu,
+	    many_tasks_per_gpu; /* --gres-flags=one-task-per-sharing, multiple-tasks-per-sharing */
 };
 
 struct sch_gpu_share { /* as GpuShare in rows.proto */
@@ -155,9 +156,9 @@ struct sch_job {
 	char *depend;		     /* a letter per item of the dependency: depend.c */
 	uint32_t depend_count, assoc;
 	int64_t depend_due_usec;
-	uint64_t name_key;    /* of its name: first bytes of the hash */
-	uint32_t *plan_tasks; /* by node of plan_nodes; one element: the same on each */
-	uint32_t *plan_gpus;  /* likewise, of a job that asks for GPUs as a whole */
+	uint64_t name_key;	/* of its name: first bytes of the hash */
+	uint32_t *plan_tasks;	/* by node of plan_nodes; one element: the same on each */
+	uint32_t *plan_gpus;	/* likewise, of a job that asks for GPUs as a whole */
 	uint32_t *plan_gpu_set; /* by node: sch_pick.gpu_set */
 	uint32_t plan_task_count, plan_gpu_count, plan_gpu_set_count;
 	uint32_t priority, attempt, restarts, cancelled_by;
@@ -204,7 +205,7 @@ struct sch_want {
 	bool tasks_follow_nodes; /* as in JobSpec */
 	uint32_t nodes_estimate; /* as in JobRow */
 	uint32_t tasks;		 /* of an array; else 1 */
-	bool replaces;		 /* it takes the place of a pending job, so limits on their number do not apply */
+	bool replaces; /* it takes the place of a pending job, so limits on their number do not apply */
 };
 
 enum sch_preempt_how { /* numbers in events and rows */

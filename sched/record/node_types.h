@@ -43,8 +43,8 @@ struct sch_room {
 	bool exclusive;
 	struct sch_gres_room *gres;
 	struct sch_gpu_load *load; /* by GPU, on a node with sharing; NULL: none */
-	struct sch_stack *stack; /* of CPU, what jobs share */
-	struct mu_bits veil;	 /* CPUs that are kept from who looks, though jobs share them */
+	struct sch_stack *stack;   /* of CPU, what jobs share */
+	struct mu_bits veil;	   /* CPUs that are kept from who looks, though jobs share them */
 };
 struct sch_hold {
 	struct sch_job *job;

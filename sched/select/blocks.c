@@ -6,6 +6,7 @@
  * last is the smallest that suffices, which keeps large free blocks for large jobs. */
 #include "sched/select/blocks.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proto/value/spec_hints.h"
@@ -72,6 +73,7 @@ static struct rule rule_for(const struct search *s, uint32_t nodes)
 	struct rule r = {.unit_span = UINT32_MAX, .group_span = UINT32_MAX, .grain = 1, .top = UINT32_MAX};
 	if (s->outside)
 		return r;
+	assert(sizes ? size[0] > 0 : segment > 0);
 	while (level < sizes && size[level] < (segment ? segment : nodes))
 		level++;
 	if (segment) {

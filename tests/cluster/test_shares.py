@@ -74,7 +74,8 @@ def test_shards(t):
     c.run("scontrol", "reconfigure").refused("Node n1 has jobs")
     lines = finish(c, "second", second)
     equal(lines[:4], ["cuda=0 uuid=GPU-00000001 shards=3 mps=none opens=1"] * 2 +
-          ["cuda=0 uuid=GPU-00000001 shards=1 mps=none opens=1", "cuda=none uuid=none shards=none mps=none opens="], "the script and its steps")
+          ["cuda=0 uuid=GPU-00000001 shards=1 mps=none opens=1", "cuda=none uuid=none shards=none mps=none opens="],
+          "the script and its steps")
     check("Invalid generic resource" in lines[4], "a step with more shards than its job: %s", lines[4:])
     equal(c.states(whole)[whole][0], "PENDING", "the job with whole GPUs beside one with shards")
     equal(finish(c, "first", first), ["cuda=0 uuid=GPU-00000000 shards=2 mps=none opens=0"], "the first job")
@@ -99,7 +100,8 @@ def test_shards_of_tasks(t):
     c = with_shares(t, "shard:8", settings={"SelectTypeParameters": "CR_Core_Memory,MULTIPLE_SHARING_GRES_PJ"})
 
     def uuids(*options):
-        return sorted(c.run("srun", "--mem=50", "-l", *options, "printenv", "NVIDIA_VISIBLE_DEVICES", user=USER).ok().out.replace("GPU-0000000", "").splitlines())
+        out = c.run("srun", "--mem=50", "-l", *options, "printenv", "NVIDIA_VISIBLE_DEVICES", user=USER).ok().out
+        return sorted(out.replace("GPU-0000000", "").splitlines())
     equal(uuids("--gres=shard:6"), ["0: 0,1"], "six shards of one task")
     equal(uuids("-n3", "--tres-per-task=gres/shard:2"), ["0: 0", "1: 0", "2: 1"], "two shards for each task")
     equal(uuids("-n2", "--tres-per-task=gres/shard:1", "--gres-flags=one-task-per-sharing"), ["0: 0", "1: 1"], "one task on each GPU")
@@ -114,7 +116,7 @@ def test_mps(t):
     local.write(prolog, "#!/bin/sh\n(%s) > %s/prolog.$SLURM_JOB_ID\n" % (SHOW, t.dir), 0o755)
     c = with_shares(t, "mps:1400", "Name=mps Count=100 File=/dev/nvidia0\nName=mps Count=1300 File=/dev/nvidia1\n", {"Prolog": prolog})
     job = started(c, "mps", "--gres=mps:200", then="srun --gres=mps:130 ./show")
-    equal(finish(c, "mps", job), ["cuda=0 uuid=GPU-00000001 shards=none mps=15 opens=1", "cuda=0 uuid=GPU-00000001 shards=none mps=10 opens=1"],
+    equal(finish(c, "mps", job), ["cuda=0 uuid=GPU-00000001 shards=none mps=%d opens=1" % percent for percent in (15, 10)],
           "200 and 130 of 1300")
     with open(os.path.join(t.dir, "prolog.%d" % job)) as f:
         equal(f.read(), "cuda=1 uuid=GPU-00000001 shards=none mps=15\n", "the Prolog")
@@ -158,7 +160,8 @@ def test_shards_upgrade(t):
     local.up(c.c, os.path.join(t.dir, "shares.conf"), 120)
     local.link_programs(new_build, t.dir)
     new_commands = {"PATH": t.dir + "/bin:" + os.environ["PATH"]}
-    old = c.sbatch("--gres=shard:6", "--mem=50", "-o", "old", "--wrap", "echo began; " + WAIT % "old.go" + "; srun sh -c '%s'" % SHOW, user=USER)
+    old = c.sbatch("--gres=shard:6", "--mem=50", "-o", "old", "--wrap", "echo began; %s; srun sh -c '%s'" % (WAIT % "old.go", SHOW),
+                   user=USER)
     wait_until("the job of the release", 60, lambda: "began" in c.read("old", 60))
     upgrade(c, "c1", new_build)
     c.run("scontrol", "reconfigure", env=new_commands).ok()
