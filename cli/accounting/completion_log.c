@@ -16,11 +16,12 @@
 enum { WARNINGS_MAX = 10 };
 
 /* In the order of a line. Values can contain spaces, so each ends at the next key that is present. */
-#define KEYS(X)                                                                                            \
-	X(JobId)                                                                                           \
-	X(UserId) X(GroupId) X(Name) X(JobState) X(Partition) X(TimeLimit) X(StartTime) X(EndTime)         \
-	    X(NodeList) X(NodeCnt) X(ProcCnt) X(WorkDir) X(ReservationName) X(Tres) X(Account) X(QOS)      \
-		X(WcKey) X(Cluster) X(SubmitTime) X(EligibleTime) X(ArrayJobId) X(ArrayTaskId) X(HetJobId) \
+#define KEYS(X)                                                                                      \
+	X(JobId)                                                                                     \
+	X(UserId)                                                                                    \
+	X(GroupId) X(Name) X(JobState) X(Partition) X(TimeLimit) X(StartTime) X(EndTime) X(NodeList) \
+	    X(NodeCnt) X(ProcCnt) X(WorkDir) X(ReservationName) X(Tres) X(Account) X(QOS) X(WcKey)   \
+		X(Cluster) X(SubmitTime) X(EligibleTime) X(ArrayJobId) X(ArrayTaskId) X(HetJobId)    \
 		    X(HetJobOffset) X(DerivedExitCode) X(ExitCode)
 #define KEY_NUMBER(name) KEY_##name,
 #define KEY_TEXT(name) " " #name "=",

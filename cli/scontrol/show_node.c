@@ -229,14 +229,6 @@ static int compare_nodes(const void *a, const void *b)
 	return x->order < y->order ? -1 : x->order > y->order;
 }
 
-/* A node is left out if it is in the FUTURE state, or only in partitions that the caller does not see. */
-static bool is_listed(struct scontrol *s, const Mu__NodeRow *node, const struct mu_map *invisible)
-{
-	if (node->base_state == NODE_FUTURE && !cli_args_has(s->args, OPT_future))
-		return false;
-	return !mu_map_get_str(invisible, node->name);
-}
-
 static void find_invisible(struct scontrol *s, Mu__PartitionRow *const *parts, size_t count, struct mu_map *ret)
 {
 	for (int visible = 0; visible < 2 && !s->all && (!visible || ret->count); visible++) {
@@ -310,9 +302,11 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 	find_invisible(s, parts, n_parts, &invisible);
 	Mu__NodeRow **nodes = mu_arena_alloc(&s->cli->arena, (n + wanted + 1) * sizeof *nodes);
 	for (size_t i = 0; i < n; i++) {
+		if (((Mu__NodeRow *)rows[i])->base_state == NODE_FUTURE && !cli_args_has(s->args, OPT_future))
+			continue;
 		if (count)
 			mu_map_put_str(&by_name, ((Mu__NodeRow *)rows[i])->name, rows[i]);
-		else if (is_listed(s, rows[i], &invisible))
+		else if (!mu_map_get_str(&invisible, ((Mu__NodeRow *)rows[i])->name))
 			nodes[shown++] = rows[i];
 	}
 	for (size_t i = 0; i < wanted; i++) {

@@ -1,6 +1,7 @@
 """Dynamic nodes: slurmd -Z and -F, scontrol create and delete."""
 import json
 import os
+import re
 
 from harness import USER, check, equal, local, test, wait_until
 from plain_hosts import Site
@@ -69,7 +70,7 @@ def test_dynamic_nodes(t):
     # A deleted node stays away, and a new host can take its name.
     head.run("scontrol delete nodename=d1").ok()
     one.wait_output("cat /var/log/slurm/slurmd.log", "if it was deleted")
-    check("d1" not in head.run(STATES + "; muster node list").ok().out, "d1 or its key is still there")
+    check(not re.search(r"\bd1\b", head.run(STATES + "; muster node list").ok().out), "d1 or its key is still there")
     one.stop("slurmd")
     new_host(site, "d1", lines, "new").run("slurmd -Z --conf Port=7011").ok()
     head.run("srun -w d1,d2 --mem=50 true").ok()
@@ -90,7 +91,8 @@ def test_dynamic_nodes(t):
 
 @test()
 def test_future_nodes(t):
-    lines = HEAD + (N1, "MaxNodeCount=9", "SlurmctldParameters=enable_configless", "NodeName=big Sockets=99 Feature=spare State=FUTURE") + SETS
+    lines = HEAD + SETS + (N1, "MaxNodeCount=9", "MusterHeartbeat=2", "SlurmctldParameters=enable_configless",
+                           "NodeName=big Sockets=99 Feature=spare State=FUTURE")
     site, head = start_head(t, *lines)
     one, two, cloud = (site.host(name) for name in ("one", "two", "c1"))
     slurmd = "slurmd -f /nonexistent --conf-server 127.0.0.1 "
@@ -101,7 +103,8 @@ def test_future_nodes(t):
     equal(state(head, "f2"), "IDLE+DYNAMIC_FUTURE+DYNAMIC_NORM", "the state")
     one.stop("slurmd")
     one.run(slurmd + "-Fspare").ok()
-    equal(sorted(head.run("srun -p quick -N2 --mem=50 sh -c 'echo $SLURMD_NODENAME@$(hostname)'").ok().out.split()), ["f1@one", "f2@two"], "the hosts")
+    hosts = head.run("srun -p quick -N2 --mem=50 sh -c 'echo $SLURMD_NODENAME@$(hostname)'").ok().out
+    equal(sorted(hosts.split()), ["f1@one", "f2@two"], "the hosts")
 
     head.wait_output(STATES, "f1:idle")
     head.run("scontrol update nodename=f1 state=future").ok()

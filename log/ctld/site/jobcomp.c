@@ -132,12 +132,13 @@ static void run_next_script(struct ctl *c, void *arg)
 		finish_batch(c, arg);
 		return;
 	}
-	struct ctl_program script = {
-	    .name = "JobCompLoc",
-	    .argv = (const char *const[]){batch.path, NULL},
-	    .env = jobcomp_environment(batch.record[batch.delivered].job, batch.cluster, &batch.arena),
-	    .limit_sec = SCRIPT_LIMIT_SEC,
-	    .done = on_script_done};
+	const Mu__JobRow *job = batch.record[batch.delivered].job;
+	const Mu__JobRow *first = job->het_offset ? sch_job(c->st, job->het_job) : NULL;
+	struct ctl_program script = {.name = "JobCompLoc",
+				     .argv = (const char *const[]){batch.path, NULL},
+				     .env = jobcomp_environment(job, first, batch.cluster, &batch.arena),
+				     .limit_sec = SCRIPT_LIMIT_SEC,
+				     .done = on_script_done};
 
 	batch.err.code = ctl_program_start(c, &script, &batch.err);
 	if (batch.err.code)

@@ -32,6 +32,12 @@ static const char *state_of(const Mu__JobRow *job)
 	return mu_job_state_long(job->state == JOB_REQUEUED ? JOB_PENDING : job->state);
 }
 
+/* The signal that a requeue sends is not the job's result. */
+static int exit_signal_of(const Mu__JobRow *job)
+{
+	return job->state == JOB_REQUEUED ? 0 : job->exit_signal;
+}
+
 static int64_t start_of(const Mu__JobRow *job)
 {
 	return job->start_usec ? job->start_usec : job->end_usec;
@@ -146,7 +152,7 @@ void jobcomp_line(const Mu__JobRow *job, const char *cluster, struct mu_buf *out
 	if (job->het_job)
 		mu_buf_printf(out, "HetJobId=%u HetJobOffset=%u ", job->het_job, job->het_offset);
 	mu_buf_printf(out, "DerivedExitCode=%d:%d ExitCode=%d:%d ", job->derived_code, job->derived_signal,
-		      job->exit_code, job->exit_signal);
+		      job->exit_code, exit_signal_of(job));
 	out->len = from + mu_mask_unprintable(out->data + from, out->len - from, false);
 	mu_buf_str(out, "\n");
 }
@@ -178,33 +184,46 @@ static void set_number(struct environment *e, const char *name, int64_t value)
 	set_text(e, name, mu_arena_printf(e->arena, "%" PRId64, value));
 }
 
-static void set_request(struct environment *e, const Mu__JobSpec *spec)
+static void set_file(struct environment *e, const char *name, const Mu__JobSpec *spec,
+		     ProtobufCBinaryData pattern)
+{
+	if (!pattern.len)
+		return;
+	if (pattern.data[0] == '/' || !spec->work_dir.len)
+		set_bytes(e, name, pattern.data, pattern.len);
+	else
+		set_text(e, name,
+			 mu_arena_printf(e->arena, "%.*s/%.*s", (int)spec->work_dir.len, spec->work_dir.data,
+					 (int)pattern.len, pattern.data));
+}
+
+static void set_request(struct environment *e, const Mu__JobSpec *spec, bool batch)
 {
 	set_text(e, "JOBNAME", spec->name);
-	set_text(e, "BATCH", spec->batch ? "yes" : "no");
+	set_text(e, "BATCH", batch ? "yes" : "no");
 	set_text(e, "CONSTRAINTS", spec->features);
 	set_text(e, "DEPENDENCY", spec->dependency);
 	set_bytes(e, "WORK_DIR", spec->work_dir.data, spec->work_dir.len);
-	if (spec->batch && spec->std_in.len)
-		set_bytes(e, "STDIN", spec->std_in.data, spec->std_in.len);
-	else if (spec->batch)
+	if (!batch)
+		return;
+	if (!spec->std_in.len)
 		set_text(e, "STDIN", "/dev/null");
-	if (spec->batch && spec->std_out.len)
-		set_bytes(e, "STDOUT", spec->std_out.data, spec->std_out.len);
-	if (spec->batch && spec->std_err.len)
-		set_bytes(e, "STDERR", spec->std_err.data, spec->std_err.len);
+	set_file(e, "STDIN", spec, spec->std_in);
+	set_file(e, "STDOUT", spec, spec->std_out);
+	set_file(e, "STDERR", spec, spec->std_err);
 }
 
-const char *const *jobcomp_environment(const Mu__JobRow *job, const char *cluster, struct mu_arena *arena)
+const char *const *jobcomp_environment(const Mu__JobRow *job, const Mu__JobRow *first, const char *cluster,
+				       struct mu_arena *arena)
 {
 	struct environment e = {mu_arena_alloc(arena, (VARIABLES_MAX + 1) * sizeof(char *)), 0, arena};
 	char limit[32];
 
 	mu_span_print(job->time_limit_sec, 0, limit);
-	set_request(&e, spec_of(job));
+	set_request(&e, spec_of(job), spec_of(first ? first : job)->batch);
 	set_number(&e, "JOBID", job->id);
 	set_text(&e, "JOBSTATE", state_of(job));
-	set_text(&e, "EXITCODE", mu_arena_printf(arena, "%d:%d", job->exit_code, job->exit_signal));
+	set_text(&e, "EXITCODE", mu_arena_printf(arena, "%d:%d", job->exit_code, exit_signal_of(job)));
 	set_text(&e, "DERIVED_EC", mu_arena_printf(arena, "%d:%d", job->derived_code, job->derived_signal));
 	set_number(&e, "ARRAYJOBID", job->array_job);
 	set_number(&e, "ARRAYTASKID", job->array_job && job->has_array_task ? job->array_task : NO_TASK);

@@ -9,7 +9,10 @@
 /* Appends one line. Times are local, and unprintable characters become '?'. */
 void jobcomp_line(const Mu__JobRow *job, const char *cluster, struct mu_buf *out);
 
-/* "NAME=value" strings in ARENA, NULL-terminated. Values are exact, but cut at 32 KiB so that exec accepts them. */
-const char *const *jobcomp_environment(const Mu__JobRow *job, const char *cluster, struct mu_arena *arena);
+/* "NAME=value" strings in ARENA, NULL-terminated. Values are exact, but cut at 32 KiB so that exec
+ * accepts them. FIRST is the first component of a heterogeneous job, which alone has the script; it may
+ * be NULL. */
+const char *const *jobcomp_environment(const Mu__JobRow *job, const Mu__JobRow *first, const char *cluster,
+				       struct mu_arena *arena);
 
 #endif

@@ -230,7 +230,7 @@ static int read_gres(void *arg, const char *name, struct mu_arena *arena, const 
 static bool act_config(struct story *s, char **word)
 {
 	for (; *word; word++)
-		mu_buf_printf(&s->conf, "%s\n", *word);
+		mu_buf_printf(&s->conf, "%s%c", *word, strncmp(*word, "NodeSet=", 8) ? '\n' : ' ');
 	return true;
 }
 
@@ -901,6 +901,8 @@ static const struct {
     {"reconfigure", act_reconfigure, false},
     {"level", act_level, false},
     {"top", act_top, false},
+    {"dynamic", act_dynamic, false},
+    {"delivered", act_delivered, false},
     {"power", act_power, false},
 };
 

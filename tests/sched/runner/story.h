@@ -38,6 +38,10 @@ bool act_account(struct story *s, char **word);
 bool act_user(struct story *s, char **word);
 bool act_qos(struct story *s, char **word);
 bool act_remove(struct story *s, char **word);
+/* dynamic_words.c */
+bool act_dynamic(struct story *s, char **word);
+bool act_delivered(struct story *s, char **word);
+
 /* enroll_words.c */
 bool act_enroll(struct story *s, char **word);
 /* power_words.c */
