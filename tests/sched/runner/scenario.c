@@ -47,6 +47,7 @@
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "tests/sched/runner/recurring_words.h"
 #include "tests/sched/runner/story.h"
 
 bool wrong(struct story *s, const char *format, ...)
@@ -901,6 +902,9 @@ static const struct {
     {"reconfigure", act_reconfigure, false},
     {"level", act_level, false},
     {"top", act_top, false},
+    {"crontab", act_crontab, false},
+    {"zone", act_zone, false},
+    {"trigger", act_trigger, false},
     {"dynamic", act_dynamic, false},
     {"delivered", act_delivered, false},
     {"power", act_power, false},
