@@ -10,12 +10,12 @@ import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 RECORDED = HERE / "manuals/22.05.txt"
-COMMANDS = "sacct sacctmgr salloc sattach sbatch sbcast scancel scontrol sdiag sinfo sprio squeue sreport srun sshare sstat".split()
+COMMANDS = "sacct sacctmgr salloc sattach sbatch sbcast scancel scontrol sdiag sinfo sprio squeue sreport srun sshare sstat strigger".split()
 
 
 def options_in(page):
     """The spellings in the tags of the OPTIONS section. A tag without a leading dash is a value."""
-    section = re.search(r'^\.SH "?OPTIONS"?\n(.*?)^\.SH', page, re.M | re.S)[1]
+    section = re.search(r'^\.SH "?(?:OPTIONS|ARGUMENTS)"?\n(.*?)^\.SH', page, re.M | re.S)[1]
     tags = [re.sub(r"\\f.|\\", "", tag) for tag in re.findall(r"^\.TP.*\n(?:\.PD.*\n)?(.*)", section, re.M)]
     return sorted({option for tag in tags if tag.startswith("-") for option in re.findall(r"(?:^|, |=\s)(--[\w-]+|-\w\b)", tag)})
 
