@@ -21,17 +21,26 @@ static size_t count_bars(const char *line)
 	return count;
 }
 
+static const char *next_cell(char **rest)
+{
+	char *cell = strsep(rest, "|");
+
+	for (size_t len = strlen(cell); len && cell[len - 1] == ' '; len--)
+		cell[len - 1] = 0;
+	return cell + strspn(cell, " ");
+}
+
 /* Appends the dump's line for one row of the table. */
 static void convert_row(struct cli *c, const char *header, char *row, struct mu_buf *out)
 {
 	char *names = mu_arena_strdup(&c->arena, header);
 
 	(void)strsep(&names, "|");
-	mu_buf_printf(out, "QOS - '%s'", strsep(&row, "|"));
+	mu_buf_printf(out, "QOS - '%s'", next_cell(&row));
 	while (row) {
-		const char *name = strsep(&names, "|"), *value = strsep(&row, "|");
+		const char *name = next_cell(&names), *value = next_cell(&row);
 
-		if (value[strspn(value, " \t")] && strcasecmp(name, "ID") != 0)
+		if (*value && strcasecmp(name, "ID") != 0)
 			mu_buf_printf(out, ":%s='%s'", name, value);
 	}
 }
@@ -48,7 +57,7 @@ static int convert_table(struct cli *c, const char *path, struct mu_buf *out, st
 	for (unsigned number = 1; !rc && rest; number++) {
 		char *line = strsep(&rest, "\n");
 
-		line += strspn(line, " \t");
+		line += line[strspn(line, " \t|")] ? strspn(line, " \t") : strlen(line);
 		if (*line && !header && strncasecmp(line, "Name|", strlen("Name|")) != 0)
 			rc = mu_fail(err, MU_ESYNTAX,
 				     "%s:%u: expected the header line of sacctmgr -P show qos", path, number);

@@ -42,7 +42,7 @@ history_exe = executable('muster-history', files(
     '../tools/archive/fork_state.c', '../tools/archive/restore_main.c',
     '../shared/analysis_child.c', '../tools/whatif/whatif_picture.c',
     '../tools/whatif/imported_cluster.c', '../tools/whatif/imported_workload.c', '../tools/whatif/whatif_imported.c',
-    '../tools/archive/fork_web.c', '../../sched/sim/recorded.c', '../../sched/sim/whatif_adopt.c',
+    '../tools/archive/fork_web.c',
     '../tools/history_main.c',
   ),
   dependencies: [cc.find_library('m'), client_dep, sim_dep, sched_dep, query_dep, replica_dep, wire_dep, proto_dep, uv_dep, threads_dep],

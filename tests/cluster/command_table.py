@@ -153,6 +153,7 @@ ROWS = [
     Row("muster sim --help"),
     change("muster bisect --metric wait --good now-1hour --bad now"),
     change("muster bench submit -c 0"),
+    change("muster import slurm --jobs {dir}/none"),
     change("muster backup {dir}/backup"),
     change("muster restore {dir}/none {dir}/restored --name c1"),
     change("muster fork {dir}/fork"),

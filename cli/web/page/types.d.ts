@@ -38,7 +38,7 @@ interface PlanReply extends ChartReply { totals: Totals }
 
 interface StateChange { pos: number; time_usec: number; cause: string; state: string; detail: string }
 interface Changes { change_count: number; changes: StateChange[] }
-interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: number; memory_mib: number }
+interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: number; memory_mib: number; imported: boolean }
 interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;

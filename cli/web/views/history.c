@@ -88,6 +88,7 @@ int view_job(struct web_request *r)
 	view_job_summary(&j, job, r->cli.now_usec);
 	json_object_end(&j);
 	json_text(&j, "qos", job->qos);
+	json_bool(&j, "imported", job->imported != NULL);
 	json_number(&j, "exit_code", job->exit_code);
 	json_unsigned(&j, "memory_mib", cli_job_memory(job, job->state != JOB_PENDING));
 	write_changes(&j, changes);

@@ -14,7 +14,7 @@ function decision({ started_by: event, job }) {
   return event && label && h("span", { id: "decision" }, entryLink(event.pos, event.time_usec, label, job.job_id));
 }
 
-/** @param {JobReply} reply @param {WhyReply} why */
+/** @param {JobReply} reply @param {WhyReply | null} why */
 function summaryCard({ job, qos, memory_mib: mib, exit_code: exitCode }, why) {
   const size = [plural(job.node_count, "node"), plural(job.cpus, "CPU"), job.gpus && plural(job.gpus, "GPU"), mib && memory(mib)];
   return card("Summary", facts([
@@ -25,15 +25,29 @@ function summaryCard({ job, qos, memory_mib: mib, exit_code: exitCode }, why) {
     ["Size", size.filter(Boolean).join(", ")],
     ["Time limit", job.limit_sec ? duration(job.limit_sec * SECOND) : "None"],
     ["Submitted", dateTime(job.submit_usec)],
-    ["Planned start", why.expected_start_usec && dateTime(why.expected_start_usec)],
-    ["Planned nodes", why.expected_nodes && nodesLink(why.expected_nodes)],
+    ["Planned start", why && why.expected_start_usec && dateTime(why.expected_start_usec)],
+    ["Planned nodes", why && why.expected_nodes && nodesLink(why.expected_nodes)],
     ["Started", job.start_usec && dateTime(job.start_usec)],
-    ["Started by", decision(why)],
+    ["Started by", why ? decision(why) : "Slurm; the record is imported"],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
     ["Ran", job.start_usec && duration(job.elapsed_sec * SECOND)],
     ["Ended", job.end_usec && `${dateTime(job.end_usec)}, exit code ${exitCode}`],
-    ["Last failure", why.last_failure],
+    ["Last failure", why && why.last_failure],
   ]));
+}
+
+/**
+ * A job that was imported from Slurm has no explanation, and is the same at every moment.
+ * @param {string} id @param {string | null} at @returns {Promise<{reply: JobReply, why: WhyReply | null}>}
+ */
+async function loadJob(id, at) {
+  /** @type {WhyReply | Error} */
+  const why = await get(`why/${encodeURIComponent(id)}`, { at }).catch((error) => error);
+  if (!(why instanceof Error)) return { reply: await get(`job/${why.job.job_id}`, { at }), why };
+  /** @type {JobReply | null} */
+  const reply = await get(`job/${encodeURIComponent(id)}`).catch(() => null);
+  if (reply && reply.imported) return { reply, why: null };
+  throw why;
 }
 
 /** @param {string} id as the commands take it, such as 12 or 12_3 @returns {View} */
@@ -43,13 +57,10 @@ export function jobView(id) {
     title: `Job ${id}`,
     element,
     async load({ at }) {
-      /** @type {WhyReply} */
-      const why = await get(`why/${encodeURIComponent(id)}`, { at });
-      /** @type {JobReply} */
-      const reply = await get(`job/${why.job.job_id}`, { at });
+      const { reply, why } = await loadJob(id, at);
       update(element,
         heading([`Job ${reply.job.id} `, h("span", { id: "job-name", class: "light" }, reply.job.name), " ", badge(reply.job.state)]),
-        summaryCard(reply, why), obstaclesCard(why), waitCard(why), stateChangesCard(reply, reply.job.job_id));
+        summaryCard(reply, why), why && obstaclesCard(why), why && waitCard(why), why && stateChangesCard(reply, reply.job.job_id));
     },
   };
 }
