@@ -16,17 +16,42 @@
 enum { WARNINGS_MAX = 10 };
 
 /* In the order of a line. Values can contain spaces, so each ends at the next key that is present. */
-#define KEYS(X)                                                                                      \
-	X(JobId)                                                                                     \
-	X(UserId)                                                                                    \
-	X(GroupId) X(Name) X(JobState) X(Partition) X(TimeLimit) X(StartTime) X(EndTime) X(NodeList) \
-	    X(NodeCnt) X(ProcCnt) X(WorkDir) X(ReservationName) X(Tres) X(Account) X(QOS) X(WcKey)   \
-		X(Cluster) X(SubmitTime) X(EligibleTime) X(ArrayJobId) X(ArrayTaskId) X(HetJobId)    \
-		    X(HetJobOffset) X(DerivedExitCode) X(ExitCode)
-#define KEY_NUMBER(name) KEY_##name,
-#define KEY_TEXT(name) " " #name "=",
-enum key { KEYS(KEY_NUMBER) KEY_COUNT };
-static const char *const keys[] = {KEYS(KEY_TEXT)};
+enum key {
+	KEY_JobId,
+	KEY_UserId,
+	KEY_GroupId,
+	KEY_Name,
+	KEY_JobState,
+	KEY_Partition,
+	KEY_TimeLimit,
+	KEY_StartTime,
+	KEY_EndTime,
+	KEY_NodeList,
+	KEY_NodeCnt,
+	KEY_ProcCnt,
+	KEY_WorkDir,
+	KEY_ReservationName,
+	KEY_Tres,
+	KEY_Account,
+	KEY_QOS,
+	KEY_WcKey,
+	KEY_Cluster,
+	KEY_SubmitTime,
+	KEY_EligibleTime,
+	KEY_ArrayJobId,
+	KEY_ArrayTaskId,
+	KEY_HetJobId,
+	KEY_HetJobOffset,
+	KEY_DerivedExitCode,
+	KEY_ExitCode,
+	KEY_COUNT
+};
+static const char *const keys[KEY_COUNT] = {
+    " JobId=",	      " UserId=",	   " GroupId=",	     " Name=",	     " JobState=",    " Partition=",
+    " TimeLimit=",    " StartTime=",	   " EndTime=",	     " NodeList=",   " NodeCnt=",     " ProcCnt=",
+    " WorkDir=",      " ReservationName=", " Tres=",	     " Account=",    " QOS=",	      " WcKey=",
+    " Cluster=",      " SubmitTime=",	   " EligibleTime=", " ArrayJobId=", " ArrayTaskId=", " HetJobId=",
+    " HetJobOffset=", " DerivedExitCode=", " ExitCode="};
 
 /* Keys are taken from the right, so that a job's name cannot pose as its state. The owner comes before any text. */
 static void split(char *line, char *value[KEY_COUNT])

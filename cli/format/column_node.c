@@ -74,6 +74,8 @@ uint32_t cli_node_state_rank(const Mu__NodeRow *n)
 
 const char *cli_node_address(const Mu__NodeRow *n)
 {
+	if (n->flags & (NODE_FLAG_DYNAMIC_NORM | NODE_FLAG_DYNAMIC_FUTURE) && !n->set_addr && n->addr && *n->addr)
+		return n->addr;
 	return n->set_addr ? n->set_addr : n->conf && n->conf->addr && *n->conf->addr ? n->conf->addr : n->name;
 }
 
@@ -81,7 +83,7 @@ const char *cli_node_hostname(const Mu__NodeRow *n)
 {
 	const char *configured = n->conf && n->conf->hostname && *n->conf->hostname ? n->conf->hostname : n->name;
 
-	return n->set_hostname ? n->set_hostname : configured;
+	return n->set_hostname ? n->set_hostname : n->future_host ? n->future_host : configured;
 }
 
 const char *cli_node_next_state(const Mu__NodeRow *n)

@@ -14,7 +14,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/resv.h"
 
-enum { NAME_BYTES_MAX = 64, HOST_BYTES_MAX = 255, KEY_BYTES = 32 };
+enum { NAME_BYTES_MAX = 64, HOST_BYTES_MAX = 255, KEY_BYTES = 32, EVENT_BYTES_MAX = 128 * 1024 };
 
 static bool is_manual(const struct sch_state *st)
 {
@@ -261,8 +261,12 @@ int sch__dynamic_admit(const struct sch_state *st, const Mu__Event *event, struc
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct sch_node_change change;
+	int rc = sch__dynamic_check(st, event, &arena, &change, err);
 
-	return sch__dynamic_check(st, event, &arena, &change, err);
+	if (!rc && mu__nodes_changed__get_packed_size(event->nodes_changed) > EVENT_BYTES_MAX)
+		return mu_fail(err, MU_ELIMIT, "The request exceeds %d KiB; name fewer nodes at a time",
+			       EVENT_BYTES_MAX / 1024);
+	return rc;
 }
 
 size_t sch__dynamic_keep(struct sch_ev *ev, Mu__Config *config)

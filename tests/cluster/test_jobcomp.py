@@ -119,3 +119,19 @@ def test_jobcomp_failing_script(t):
     held_back(c, "exited with code 7 for job %d" % jobs[2])
     open(works, "w").close()
     wait_until("each record once, in order", 60, lambda: lines_of(path) == ["%d $(id) `id`" % job for job in jobs])
+
+
+@test()
+def test_jobcomp_not_in_fork(t):
+    path, sandbox = os.path.join(t.dir, "completions"), os.path.join(t.dir, "fork")
+    c = t.cluster(controllers=1, nodes=1, settings={"JobCompType": "jobcomp/filetxt", "JobCompLoc": path})
+    job = c.sbatch("-H", "--wrap", "true")
+    c.run("muster", "fork", sandbox, "--from", os.path.join(c.dir, "state", "c1")).ok()
+    try:
+        inside = {"SLURM_CONF": sandbox + "/muster.conf", "MUSTER_CONF": sandbox + "/muster.conf"}
+        check("jobcomp/" not in c.run("scontrol", "show", "config", env=inside).ok().out, "the fork has JobCompType")
+        c.run("scancel", job, env=inside).ok()
+    finally:
+        c.run("muster", "fork", "stop", sandbox).ok()
+    c.run("scancel", job).ok()
+    wait_until("only the real cluster's record", 30, lambda: file_records(path) == [(job, "CANCELLED")])

@@ -32,6 +32,7 @@ static int take_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	struct search *s = arg;
 
 	if (row->event->kind_case == MU__EVENT__KIND_TICK ||
+	    row->event->kind_case == MU__EVENT__KIND_COMPLETIONS_LOGGED ||
 	    row->event->kind_case == MU__EVENT__KIND_NODES_HEARD)
 		return 0;
 	if (s->pos && row->pos != s->pos && !s->wants_last)
