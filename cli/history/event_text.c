@@ -311,9 +311,12 @@ static void add_cron_table(struct builder *b, const Mu__CronTableSet *m)
 	if (m->owner)
 		add(b, m->text ? "install" : "remove", "crontab of",
 		    m->owner->user ? m->owner->user : cli_user_name(b->arena, m->owner->uid));
-	for (uint32_t i = 0; first && i < m->n_entry; i++)
-		settings_add_message(add_job(b, "submit", first + i, NULL, false), m->entry[i]->job->spec,
-				     "batch umask submit_host submit_sid hint");
+	for (uint32_t i = 0; first && i < m->n_entry; i++) {
+		struct settings *s = add_job(b, "submit", first + i, NULL, false);
+
+		settings_add_message(s, m->entry[i]->job->spec, "batch umask submit_host submit_sid hint");
+		add_filter_changes(s, m->entry[i]->job->filtered, 0);
+	}
 }
 
 static void add_trigger_event(struct builder *b, const Mu__Event *e)

@@ -24,6 +24,13 @@ static void end_group(int number)
 	_exit(1);
 }
 
+/* After os.exit, other exit handlers must not delay the refusal. */
+static void exit_now(int status, void *arg)
+{
+	(void)fflush(NULL);
+	_exit(status);
+}
+
 __attribute__((noreturn)) static void serve(const char *path)
 {
 	int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
@@ -37,6 +44,7 @@ __attribute__((noreturn)) static void serve(const char *path)
 	/* A script that hangs would not notice that musterd has gone. */
 	(void)sigaction(SIGHUP, &(struct sigaction){.sa_handler = end_group}, NULL);
 	(void)prctl(PR_SET_PDEATHSIG, SIGHUP);
+	(void)on_exit(exit_now, NULL);
 	channel_open(CHANNEL_FD);
 	for (;;) {
 		Mu__FilterOutput output = MU__FILTER_OUTPUT__INIT;

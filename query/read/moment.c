@@ -69,6 +69,8 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 	switch (e->kind) {
 	case 30:
 		return job && first && pick_number(e->author, AUTHOR_UID) == uid ? 2 : 0;
+	case MU__EVENT__KIND_CRON_TABLE_SET:
+		return job && first ? 2 : 1;
 	case 31:
 	case 32:
 	case 33:

@@ -11,6 +11,8 @@ import release_build
 import rest
 import wire
 from harness import SLOW, TOP, USER, Skip, check, equal, local, test, wait_until
+from test_fork import Fork
+from test_join import Site
 from test_release import upgrade
 
 SUBMIT, EVENT, FILTERED = 10, 12, 460
@@ -41,6 +43,7 @@ local rules = {
     modules = function(d) d.comment = require("cjson").encode{dofile(HOME .. "/part.lua"), io.popen("sinfo -h -pgpu -o%R"):read("*l")} end,
     count = function(d) local n = 0 for _ in pairs(slurm.jobs) do n = n + 1 end d.comment = n end,
     trusted = function(d) d.admin_comment = (d.admin_comment or "") .. "seen" end,
+    whose = function(d) slurm.log_user("%s %s", d.user_name, tostring(d.cron_job)) end,
     argv = function(d) slurm.log_user("%d %s %s", d.argc, d.argv[0], d.argv[1]) end,
 }
 function slurm_job_submit(d, parts, uid)
@@ -70,6 +73,12 @@ def configure(c, *lines):
     with open(c.dir + "/muster.conf", "a") as conf:
         conf.write("".join(line + "\n" for line in lines))
     c.run("scontrol", "reconfigure").ok()
+
+
+def set_timeout(c, seconds):
+    """Changes the script's time limit, but not how long commands wait."""
+    text = pathlib.Path(c.dir, "muster.conf").read_text().replace("MessageTimeout=120", "MessageTimeout=%d" % seconds)
+    c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.script(text, "../short.conf")}).ok()
 
 
 def filtered_cluster(t, controllers=1, **settings):
@@ -199,8 +208,7 @@ def test_submit_filter_faults(t):
     os.unlink(c.home + "/go")
 
     job = sbatch(c, "plain").ok().out.strip()
-    c.script(pathlib.Path(c.dir, "muster.conf").read_text().replace("MessageTimeout=120", "MessageTimeout=2"), "../short.conf")
-    c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.dir + "/short.conf"}).ok()
+    set_timeout(c, 2)
     sbatch(c, "loop").refused("did not finish within 1 seconds")
     c.run("scontrol", "update", "job=" + job, "comment=loop").refused("did not finish within")
     sbatch(c, "wait").refused("did not finish within")
@@ -249,6 +257,40 @@ def test_submit_filter_loading(t):
     equal(comment(), "two", "that value after scontrol reconfigure")
 
 
+FIELDS = """account acctg_freq admin_comment array_inx batch_features begin_time bitflags comment container contiguous core_spec
+cores_per_socket cpus_per_task cpus_per_tres dependency end_time exc_nodes extra features gres licenses mail_type mail_user max_nodes
+mem_per_tres min_cpus min_mem_per_cpu min_mem_per_node min_nodes name nice ntasks_per_gpu ntasks_per_node num_tasks partition
+pn_min_cpus pn_min_memory pn_min_tmp_disk prefer priority qos reboot req_nodes req_switch requeue reservation script shared site_factor
+std_out time_limit time_min tres_bind tres_freq tres_per_job tres_per_socket tres_per_task wait4switch wckey work_dir"""
+ODD_VALUES = r"""
+local values = {0, -1, -3, 0.5, 65535, 2^32 - 1, 2^63, 2^64, 1/0, 0/0, "", " ", "7", ",,", "\0", "\255", "gpu:", "gres/gpu=1,x:y:z:1",
+                "gpu:99999999999999999999", ("x"):rep(70000), true, {}}
+local function scramble(d)
+    local seed, set = tonumber(d.comment), 0
+    math.randomseed(seed)
+    for name in FIELDS:gmatch("%S+") do
+        for i = 1, seed == 0 and #values + 1 or math.random(20) == 1 and 1 or 0 do
+            set = set + (pcall(function() d[name] = values[seed == 0 and i or math.random(#values)] return d[name] end) and 1 or 0)
+        end
+    end
+    slurm.log_user("set %d", set)
+end
+slurm_job_submit, slurm_job_modify = scramble, scramble
+"""
+
+
+@test()
+def test_submit_filter_odd_values(t):
+    """Whatever a script writes, it gets a Lua error or the request gets a verdict. Seed 0 tries every pair of field and value."""
+    c = filtered_cluster(t, MessageTimeout="60")
+    job = sbatch(c, "plain").ok().out.strip()
+    write_script(c, "FIELDS = [[%s]]\n%s" % (FIELDS, ODD_VALUES))
+    for seed in range(30):
+        for done in (sbatch(c, "odd", "--comment=%d" % seed), c.run("scontrol", "update", "job=" + job, "comment=%d" % seed)):
+            check(done.code in (0, 1) and "set " in done.err and "job_submit.lua failed" not in done.err, "seed %d: %s", seed, done.err)
+    c.run("scancel", "-u", USER).ok()
+
+
 def request_id():
     return wire.field(1, wire.field(1, int(time.time() * 1e6)) + wire.field(2, os.urandom(16)))
 
@@ -281,6 +323,56 @@ def test_submit_filter_rights(t):
     c.run("musterd", "-t", "-f", c.dir + "/muster.conf").refused("uid %d cannot read" % daemon)
 
 
+@test()
+def test_submit_filter_past(t):
+    """A restored job is filtered again. A simulation and a fork keep what the script did, and never run it."""
+    c = filtered_cluster(t, MessageTimeout="60")
+    c.wait_ended(c.sbatch("-J", "trusted", "--wrap", "true", user=USER))
+    job = c.sbatch("-H", "-J", "rewrite", "-o", "out", "--wrap", "echo first", user=USER)
+    c.run("scancel", job, user=USER).ok()
+    cancel = [line for line in c.run("muster", "events", "--job", job, "--from", "@1").ok().out.splitlines() if "cancel" in line][0]
+    c.run("muster", "undo", [word for word in cancel.split() if word[0] == "@"][0], "--apply", user=USER).ok()
+    equal(c.run("scontrol", "write", "batch_script", job + 1, "-").ok().out.count("echo added"), 2, "additions to the restored script")
+
+    before = c.read("calls")
+    told = c.run("muster", "whatif", "--from", "@1", "--set", "KillWait=2", "--json").ok().out
+    equal([json.loads(told)[key] for key in ("refused", "different")], [0, 0], "events that the simulation refused or changed")
+    fork = Fork(c, "fork")
+    try:
+        fork.run("sbatch", "-H", "-J", "refuse", "--wrap", "true").ok()
+    finally:
+        fork.stop()
+    equal(c.read("calls"), before, "the calls")
+
+
+@test()
+def test_submit_filter_scrontab(t):
+    """Each entry of a table is filtered as a job of the table's owner, and one refusal leaves the old table."""
+    c = filtered_cluster(t, ScronParameters="enable", MessageTimeout="60")
+
+    def install(*names):
+        table = "".join("#SCRON -J %s -D /tmp\n0 0 29 2 * true\n" % name for name in names)
+        return c.run("scrontab", "-u", USER, c.script(table, "table"))
+    said = install("whose", "route", "rewrite", "trusted").ok().err
+    check("routed" in said and "%s true" % USER in said, "the messages: %s", said)
+    install("plain", "refuse").refused("today", "line 4: Invalid qos specification")
+    jobs = dict(line.split() for line in c.run("squeue", "-h", "-o", "%j %A").ok().out.splitlines())
+    equal({name: shown(c, job, "%P") == "gpu" for name, job in jobs.items()},
+          {"whose": False, "route": True, "rewrite": False, "trusted": False}, "the jobs, and which were routed")
+    check("echo added" in c.run("scontrol", "write", "batch_script", jobs["rewrite"], "-").ok().out, "the script is unchanged")
+    equal([name for name, job in jobs.items() if "submit filter: partition" in history(c, job)], ["route"], "histories with the change")
+
+
+@test(build="plain", seconds=180)
+def test_submit_filter_join(t):
+    """A controller that joins gets the script."""
+    c = Site(t, ["SlurmctldHost=c1", "JobSubmitPlugins=lua"])
+    c.path("c1", "etc/job_submit.lua").write_text(NAMED % "joined")
+    c.start("c1")
+    c.join("c2", c.token()).ok()
+    equal(c.path("c2", "etc/job_submit.lua").read_text(), NAMED % "joined", "the fetched script")
+
+
 @test(seconds=240)
 def test_submit_filter_failover(t):
     """The leader dies during a call. Its successor filters the request, and repetitions make no second job."""
@@ -295,8 +387,7 @@ def test_submit_filter_failover(t):
         wait_until("both calls by the new leader", 60, lambda: len(calls(c, "wait")) > 1 and len(calls(c, "loop")) > 1)
         c.script("", "go")
         waiting.result().ok()
-        c.script(pathlib.Path(c.dir, "muster.conf").read_text().replace("MessageTimeout=120", "MessageTimeout=2"), "../short.conf")
-        c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.dir + "/short.conf"}).ok()
+        set_timeout(c, 2)
         looping.result().refused("did not finish within")
         configure(c)
     c.start(leader)
@@ -316,6 +407,12 @@ def test_submit_filter_failover(t):
     jobs.add(wire.one(wire.request(c.socket(leader), request), 3))
     check(len(jobs) == 1 and 0 not in jobs and len(calls(c, "wait")) == before, "repetitions gave the jobs %s", jobs)
     equal(sorted(c.run("squeue", "-h", "-o", "%j").ok().out.split()), ["route", "wait", "wait"], "the queue")
+
+    # The default limit is longer than a follower waits before it forwards a request again.
+    set_timeout(c, 10)
+    follower = next(name for name in c.controllers() if name != c.leader())
+    text = wire.one(wire.request(c.socket(follower), submission("loop"), 60 * SLOW), 2, b"").decode()
+    check("did not finish within 5 seconds" in text, "a follower answered %r", text)
     os.unlink(c.dir + "/job_submit.lua")
     c.check_history(*c.controllers())
 

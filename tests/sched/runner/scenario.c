@@ -390,6 +390,22 @@ static bool test_only(struct story *s, Mu__Event *e, int64_t start_sec)
 	return rc || sec == start_sec || wrong(s, "would start at %lld", sec);
 }
 
+/* filter=FIELD: the submit filter has changed that field of the first component. filter=skipped: it did not run. */
+static Mu__Filtered *filter_record(struct story *s, const char *field)
+{
+	Mu__Filtered record = MU__FILTERED__INIT;
+	Mu__FilterChange change = MU__FILTER_CHANGE__INIT;
+
+	if (!field)
+		return NULL;
+	change.field = mu_arena_strdup(&s->arena, field);
+	record.has_skipped = record.skipped = strcmp(field, "skipped") == 0;
+	record.change = mu_arena_alloc(&s->arena, sizeof(void *));
+	record.change[0] = mu_arena_dup(&s->arena, &change, sizeof change);
+	record.n_change = !record.skipped;
+	return mu_arena_dup(&s->arena, &record, sizeof record);
+}
+
 static bool act_submit(struct story *s, char **word)
 {
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_SUBMITTED);
@@ -414,6 +430,7 @@ static bool act_submit(struct story *s, char **word)
 	if (!flag(word, "interactive"))
 		SET(e->submitted->spec, batch, 1);
 	e->submitted->token = mu_arena_strdup(&s->arena, story_value(word, "token"));
+	e->submitted->filtered = filter_record(s, story_value(word, "filter"));
 	if (story_value(word, "would"))
 		return test_only(s, e, (int64_t)number(word, "would", 0));
 	return story_ask(s, e);
