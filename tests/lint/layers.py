@@ -184,7 +184,7 @@ def check_calls(top, build):
         compiled, _, entry = line.rpartition(": ")
         symbol, kind = entry.split()[:2]
         (used if kind == "U" else defined)[symbol].add(source_of[compiled])
-    public = read(top, "sched/sched.h")
+    public = "".join(read(top, "sched/" + name) for name in os.listdir(os.path.join(top, "sched")) if name.endswith(".h"))
     for caller, symbol, callee in sorted((a, symbol, b) for symbol in used for a in used[symbol] for b in defined[symbol]):
         graph[caller].add(callee)
         is_api = callee.startswith("sched/") and not caller.startswith("sched/") and symbol + "(" in public
