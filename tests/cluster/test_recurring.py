@@ -184,8 +184,10 @@ def test_strigger(t):
     set_trigger("--down", user=USER).refused("slurm_set_trigger: Access/permission denied")
     reconfigure(c, "SlurmctldParameters=allow_user_triggers")
     job = c.sbatch("-t10", "-wn1", "--wrap", "sleep 600", user=USER)
+    c.run("muster", "wait", job, "--state", "RUNNING").ok()
     set_trigger("--jobid", job, "--time", "--offset=-599", label=" time $(x)", user=USER).ok()
-    wait_for("%s time $(x) %d" % (USER, job))
+    set_trigger("--idle", "--offset=1", label=" idle").ok()
+    wait_for("%s time $(x) %d" % (USER, job), "root idle n2")
 
     if c.leader() != "c1":
         c.run("scontrol", "takeover", "0").ok()
@@ -205,8 +207,8 @@ def test_strigger(t):
 
     equal([line.split()[3] for line in c.run("strigger", "--get", "-N").ok().out.splitlines()], ["down"], "what is left")
     equal(len(c.run("strigger", "--get", "-N", "--at", past).ok().out.splitlines()), 5, "triggers before")
-    check("run trigger 3" in c.run("muster", "events", "--from", "@1").ok().out, "the run is no event")
-    c.run("strigger", "--clear", "--id=3", user=USER).refused("permission denied")
+    check("run trigger 4" in c.run("muster", "events", "--from", "@1").ok().out, "the run is no event")
+    c.run("strigger", "--clear", "--id=4", user=USER).refused("permission denied")
     c.run("strigger", "--clear", "--user=root").ok()
     c.wait_ended(job)
     wait_for()
