@@ -17,6 +17,7 @@
 #include "proto/value/usage.h"
 
 enum { TEXT_BYTES_MAX = 16 << 10, SHOWN_BYTES = 60, ARRAY_SIZE_MAX = 4000001, DAY_SEC = 86400 };
+enum { DAY_DIGITS_MAX = 6, NO_VALUE_DIGITS = 19 };
 #define USEC INT64_C(1000000)
 #define SET(message, name, value) ((message)->name = (value), (message)->has_##name = (message)->name != 0)
 
@@ -121,13 +122,20 @@ static bool take_duration(const char **p, int64_t *ret_usec)
 	return parts > 1;
 }
 
-/* sacct prints INVALID for a negative duration, or one of more than a year. */
+/* What sacct prints for a negative duration: INVALID, or an impossible number of days. */
+static bool is_no_duration(const char *p)
+{
+	size_t digits = strspn(p, "0123456789");
+
+	return strcasecmp(p, "INVALID") == 0 || (digits > DAY_DIGITS_MAX && p[digits] == '-');
+}
+
 static int64_t duration_usec(struct converter *c, enum export_column column)
 {
 	const char *p = field(c, column);
 	int64_t usec = 0;
 
-	if (*p && strcasecmp(p, "INVALID") != 0 && (!take_duration(&p, &usec) || *p))
+	if (*p && !is_no_duration(p) && (!take_duration(&p, &usec) || *p))
 		reject(c, column, "is not a duration such as 1-02:03:04");
 	return c->code ? 0 : usec;
 }
@@ -163,10 +171,32 @@ static struct outcome outcome(struct converter *c)
 	return o;
 }
 
+/* The list without items that have Slurm's "no value", which is near 2^64. NULL if nothing is left. */
+static char *tres_text(const struct converter *c, enum export_column column)
+{
+	char *rest = text(c, column), *list = rest, *end = rest;
+
+	while (rest) {
+		const char *item = strsep(&rest, ","), *value = strchr(item, '=');
+		size_t len = strlen(item);
+
+		if (value && strspn(value + 1, "0123456789") >= NO_VALUE_DIGITS)
+			continue;
+		if (end > list)
+			*end++ = ',';
+		memmove(end, item, len);
+		end += len;
+	}
+	if (end == list)
+		return NULL;
+	*end = 0;
+	return list;
+}
+
 static struct mu_tres tres(struct converter *c, enum export_column column)
 {
 	struct mu_tres list = {0};
-	const char *value = text(c, column);
+	const char *value = tres_text(c, column);
 
 	if (value && (mu_tres_parse(value, c->arena, &list, NULL) || mu_tres_get(&list, "cpu") > UINT32_MAX))
 		reject(c, column,
@@ -321,7 +351,7 @@ static void read_run(struct converter *c, Mu__JobRow *j)
 	int64_t start_usec = time_usec(c, COLUMN_Start), suspended_usec = duration_usec(c, COLUMN_Suspended);
 	uint64_t asked_nodes = mu_tres_get(&asked, "node");
 
-	j->imported->req_tres = text(c, COLUMN_ReqTRES);
+	j->imported->req_tres = tres_text(c, COLUMN_ReqTRES);
 	SET(j, nodes_min, asked_nodes && asked_nodes <= UINT32_MAX ? (uint32_t)asked_nodes : nodes);
 	SET(j, mem_node_mib, j->nodes_min ? mu_tres_get(&asked, "mem") / j->nodes_min : 0);
 	SET(j, cpus_total, (uint32_t)mu_tres_get(&asked, "cpu"));
@@ -329,7 +359,7 @@ static void read_run(struct converter *c, Mu__JobRow *j)
 		return;
 	if (start_usec > j->end_usec)
 		reject(c, COLUMN_End, "is before Start");
-	j->imported->alloc_tres = text(c, COLUMN_AllocTRES);
+	j->imported->alloc_tres = tres_text(c, COLUMN_AllocTRES);
 	j->node_list = text(c, COLUMN_NodeList);
 	SET(j, node_count, nodes);
 	SET(j, start_usec, start_usec);
@@ -385,7 +415,7 @@ static bool parse_amount(const char *p, uint32_t kind, uint64_t *ret)
 	char *end;
 
 	if (kind == MU_MEASURE_CPU) {
-		bool valid = strcmp(p, "INVALID") == 0 || (take_duration(&p, &usec) && !*p);
+		bool valid = is_no_duration(p) || (take_duration(&p, &usec) && !*p);
 
 		*ret = (uint64_t)usec;
 		return valid;

@@ -37,6 +37,7 @@ struct export_file {
 	char block[BLOCK_BYTES];
 	size_t at, filled;
 	struct mu_buf header, record;
+	struct mu_buf held; /* a whole record that was read as the continuation of a damaged one */
 	char delimiter[DELIMITER_MAX + 1];
 	size_t delimiters; /* in a record */
 	bool terminated;   /* sacct -p: a delimiter also follows the last field */
@@ -88,7 +89,11 @@ static int read_line(struct export_file *f, struct mu_err *err)
 	size_t before = out->len;
 	const char *end = NULL;
 
-	mu_buf_str(out, "");
+	mu_buf_add(out, f->held.len ? (char *)f->held.data : "", f->held.len);
+	if (f->held.len) {
+		mu_buf_reset(&f->held);
+		return 1;
+	}
 	while (!end) {
 		int more = f->at < f->filled ? 1 : fill(f, err);
 
@@ -265,6 +270,7 @@ void export_close(struct export_file **file)
 		close(f->fd);
 	mu_buf_free(&f->header);
 	mu_buf_free(&f->record);
+	mu_buf_free(&f->held);
 	free(f);
 	*file = NULL;
 }
@@ -314,7 +320,12 @@ int export_next(struct export_file *f, struct export_record *ret, struct mu_err 
 		mu_buf_str(&f->record, "\n");
 		size_t from = f->record.len;
 		more = read_line(f, err);
-		count += count_delimiters(f, from);
+		size_t added = count_delimiters(f, from);
+		if (added == f->delimiters) {
+			mu_buf_add(&f->held, f->record.data + from, f->record.len - from);
+			break;
+		}
+		count += added;
 	}
 	if (more < 0)
 		return more;

@@ -69,7 +69,7 @@ static int create(struct cli *c, struct sandbox *s, const char *conf, int64_t si
 	if (!run_fork(c, sizeof words / sizeof *words, words))
 		return mu_fail(err, MU_EIO, "cannot create a trial cluster in %s", s->dir);
 	s->is_new = true;
-	return add_commands(c, s->dir, err);
+	return 0;
 }
 
 static int restart(struct cli *c, const struct sandbox *s, struct mu_err *err)
@@ -91,6 +91,8 @@ int sandbox_open(struct cli *c, const char *dir, const char *conf, int64_t since
 	bool exists = access(path_in(c, ret->dir, "web-address"), F_OK) == 0;
 	int code = exists ? restart(c, ret, err) : create(c, ret, conf, since_usec, err);
 
+	if (!code && access(path_in(c, ret->dir, "bin"), F_OK))
+		code = add_commands(c, ret->dir, err);
 	if (!code &&
 	    (setenv("SLURM_CONF", path_in(c, ret->dir, "muster.conf"), 1) || unsetenv("SLURM_CLUSTERS")))
 		abort();

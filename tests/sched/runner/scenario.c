@@ -919,6 +919,7 @@ static const struct {
     {"reconfigure", act_reconfigure, false},
     {"level", act_level, false},
     {"top", act_top, false},
+    {"import", act_import, false},
     {"crontab", act_crontab, false},
     {"zone", act_zone, false},
     {"trigger", act_trigger, false},

@@ -44,6 +44,8 @@ bool act_delivered(struct story *s, char **word);
 
 /* enroll_words.c */
 bool act_enroll(struct story *s, char **word);
+/* import_words.c */
+bool act_import(struct story *s, char **word);
 /* power_words.c */
 bool act_power(struct story *s, char **word);
 void story_power_update(struct story *s, Mu__NodeUpdate *u, char **word);
