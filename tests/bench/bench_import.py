@@ -25,7 +25,8 @@ def peak_mib(pid):
 def run_import(c, path, expected):
     """Seconds, and the command's peak resident memory in MiB."""
     began, peak = time.perf_counter(), 0
-    with subprocess.Popen(["muster", "import", "slurm", "--jobs", path], env=local.environment(c.c), stdout=subprocess.PIPE, text=True) as child:
+    words = ["muster", "import", "slurm", "--jobs", path]
+    with subprocess.Popen(words, env=local.environment(c.c), stdout=subprocess.PIPE, text=True) as child:
         while child.poll() is None:
             peak = max(peak, peak_mib(child.pid))
             time.sleep(0.01)

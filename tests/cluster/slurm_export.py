@@ -6,9 +6,9 @@ from harness import TOP
 RECORDED = os.path.join(TOP, "tests", "compat", "import")
 SEPARATOR = "\x1f"
 BEGIN = 1735689600  # 2025-01-01T00:00:00Z
-DEFAULTS = {"JobID": "", "JobIDRaw": "", "Cluster": "old", "User": "ann", "UID": 5001, "Account": "lab", "Partition": "main", "QOS": "normal",
-            "State": "COMPLETED", "ExitCode": "0:0", "Submit": BEGIN, "Eligible": "", "Start": "", "End": "", "Suspended": "00:00:00",
-            "Timelimit": "01:00:00", "NodeList": "n1", "NTasks": "", "ReqTRES": "billing=1,cpu=1,mem=100M,node=1",
+DEFAULTS = {"JobID": "", "JobIDRaw": "", "Cluster": "old", "User": "ann", "UID": 5001, "Account": "lab", "Partition": "main",
+            "QOS": "normal", "State": "COMPLETED", "ExitCode": "0:0", "Submit": BEGIN, "Eligible": "", "Start": "", "End": "",
+            "Suspended": "00:00:00", "Timelimit": "01:00:00", "NodeList": "n1", "NTasks": "", "ReqTRES": "billing=1,cpu=1,mem=100M,node=1",
             "AllocTRES": "billing=1,cpu=1,mem=100M,node=1", "TRESUsageInMax": "", "JobName": "job", "SubmitLine": "salloc"}
 HEADER = "".join(name + SEPARATOR for name in DEFAULTS) + "\n"
 

@@ -84,7 +84,7 @@ LAYERS = {
     "cli/queue": COMMAND + "cli/*",
     "cli/accounting": COMMAND + "cli/*",
     "cli/sacctmgr": COMMAND + "cli/client cli/args cli/format",
-    "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr",
+    "cli/import": COMMAND + "log/os cli/client cli/args cli/sacctmgr",
     "cli/doctor": COMMAND + "cli/client cli/format",
     "cli": COMMAND + "log/os cli/*",
     "cli/web/core": COMMAND + "cli/client",

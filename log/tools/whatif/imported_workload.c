@@ -9,7 +9,7 @@
 #include "proto/value/tres.h"
 #include "query/read/rows.h"
 
-#define NEW(arena, Type, init) ((Type *)mu_arena_dup((arena), &(Type)init, sizeof(Type)))
+#define NEW(arena, Type, ...) ((Type *)mu_arena_dup((arena), &(Type)__VA_ARGS__, sizeof(Type)))
 
 static int each_row(const Mu__Rows *rows, record_fn fn, void *arg, struct mu_err *err)
 {
@@ -228,7 +228,7 @@ int imported_workload_read(struct view *v, int64_t from_usec, int64_t to_usec, s
 		qsort_r(items, w->count, sizeof *items, compare_items, &from_usec);
 	w->job = mu_arena_alloc(&w->arena, (w->count + 1) * sizeof *w->job);
 	w->recorded = mu_arena_alloc(&w->arena, (w->count + 1) * sizeof *w->recorded);
-	for (uint32_t i = 0; i < w->count; i++) {
+	for (uint32_t i = 0; items && i < w->count; i++) {
 		w->job[i] = items[i].job;
 		w->recorded[i] = items[i].recorded;
 	}

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs as root on the Slurm cluster of tests/compat/import/record, with the functions of ../helpers.sh.
 # Writes the inputs of an import, and Slurm's own answers, into $OUT. $EXPORT is the documented command.
+# shellcheck disable=SC2016 # The jobs expand their own variables.
 set -eu
 hour=$(date +%H)
 finished() { wait_for prints '' squeue -h -t running,completing,suspended,configuring -o %i; }
