@@ -25,7 +25,7 @@
 #include "query/read/rollup_walk.h"
 #include "query/read/usage.h"
 
-enum { GROUPS_MAX = 1000000, NODE_LIFE_MAX = 20000, RESV_LIFE_MAX = 100000, JOB_LIFE_MAX = 20000 };
+enum { GROUPS_MAX = 1000000, NODE_LIFE_PAGE = 1000, RESV_LIFE_MAX = 100000, JOB_LIFE_MAX = 20000 };
 
 #define SEC INT64_C(1000000)
 
@@ -41,7 +41,7 @@ struct node {
 	int64_t known; /* seconds of the window in which it was there */
 	struct down *down;
 	size_t downs;
-	struct maint *maint;
+	struct maint *maint, *off; /* off: powered down */
 	bool went;
 	Mu__NodeRow *row;
 	Mu__UsageRow *use;    /* what jobs held of it */
@@ -273,48 +273,77 @@ static void node_was(struct usage *u, struct node *n, const Mu__NodeRow *face, b
 }
 
 /* sreport(1): time in which a node is powered down counts as planned down. */
-static void node_was_off(struct usage *u, struct node *n, const Mu__Moment *first, const Mu__Moment *next)
+static void node_was_off(struct usage *u, struct node *n, const Mu__NodeRow *face, struct down span)
 {
-	struct down span = {floor_sec(first->time_usec), next ? floor_sec(next->time_usec) : u->to};
-
 	span.from = span.from > u->from ? span.from : u->from;
 	span.to = span.to < u->to ? span.to : u->to;
 	if (span.from >= span.to)
 		return;
-	n->maint = mu_arena_dup(u->a->arena, &(struct maint){n->maint, span}, sizeof *n->maint);
-	add_whole(u, u->maint, first->node->cpus ? first->node : n->row, span.to - span.from);
+	n->off = mu_arena_dup(u->a->arena, &(struct maint){n->off, span}, sizeof *n->off);
+	add_whole(u, u->maint, face->cpus ? face : n->row, span.to - span.from);
 }
 
-static int node_life(struct usage *u, struct node *n)
+/* N was as moment M says until NEXT, which is NULL for its last. DOWNS is an array of struct down. */
+static void node_moment(struct usage *u, struct node *n, const Mu__Moment *m, const Mu__Moment *next,
+			struct mu_buf *downs)
 {
+	struct down *last = downs->len ? (struct down *)(downs->data + downs->len) - 1 : NULL;
+	bool down = m->node && is_down(m->node), open = last && last->to == INT64_MAX;
+	int64_t at = floor_sec(m->time_usec);
+
+	if (m->node && m->node->base_state != NODE_FUTURE)
+		node_was(u, n, m->node, down, overlap(m->time_usec, next ? next->time_usec : 0, u->from, u->to));
+	if (m->node && !down && m->node->flags & NODE_FLAG_POWERED_DOWN)
+		node_was_off(u, n, m->node, (struct down){at, next ? floor_sec(next->time_usec) : u->to});
+	if (down && !open)
+		mu_buf_add(downs, &(struct down){at, INT64_MAX}, sizeof(struct down));
+	else if (!down && open)
+		last->to = at;
+}
+
+/* Reads the moments after position *AFTER, and moves that on; to 0 after the last page. A page ends with the first
+ * moment of the next. Power saving adds several moments a day, so they are not kept. */
+static int node_life_page(struct usage *u, struct node *n, uint64_t *after, struct mu_buf *downs)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_arena *kept = u->a->arena;
 	Mu__Moment **life;
 	size_t count;
-	int code = answer_life(u->a, 0, n->name, 0, NODE_LIFE_MAX, &life, &count);
 
+	u->a->arena = &arena;
+	int code = answer_life(u->a, 0, n->name, *after, NODE_LIFE_PAGE, &life, &count);
+	u->a->arena = kept;
 	if (code)
 		return code;
 	if (!count && n->row && n->row->base_state != NODE_FUTURE)
 		node_was(u, n, n->row, false, overlap(0, 0, u->from, u->to));
 	if (count && life[0]->time_usec < u->total->start_usec)
 		u->total->start_usec = life[0]->time_usec;
-	if (count && !n->row)
-		n->row = life[count - 1]->node;
-	n->down = mu_arena_alloc(u->a->arena, (count + 1) * sizeof *n->down);
-	for (size_t i = 0; i < count; i++) {
-		int64_t at = floor_sec(life[i]->time_usec);
-		bool down = life[i]->node && is_down(life[i]->node);
-		bool open = n->downs && n->down[n->downs - 1].to == INT64_MAX;
-		if (life[i]->node && life[i]->node->base_state != NODE_FUTURE)
-			node_was(u, n, life[i]->node, down,
-				 overlap(life[i]->time_usec, i + 1 < count ? life[i + 1]->time_usec : 0,
-					 u->from, u->to));
-		if (life[i]->node && !down && life[i]->node->flags & NODE_FLAG_POWERED_DOWN)
-			node_was_off(u, n, life[i], i + 1 < count ? life[i + 1] : NULL);
-		if (down && !open)
-			n->down[n->downs++] = (struct down){at, INT64_MAX};
-		else if (!down && open)
-			n->down[n->downs - 1].to = at;
+	if (count && !n->row && life[count - 1]->node) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
+
+		mu_pb_pack(&life[count - 1]->node->base, &packed);
+		n->row = (Mu__NodeRow *)mu_pb_unpack(&mu__node_row__descriptor,
+						     mu_arena_dup(kept, packed.data, packed.len), packed.len, kept);
 	}
+	bool more = count == NODE_LIFE_PAGE;
+	for (size_t i = 0; i + more < count; i++)
+		node_moment(u, n, life[i], i + 1 < count ? life[i + 1] : NULL, downs);
+	*after = more ? life[count - 2]->pos : 0;
+	return 0;
+}
+
+static int node_life(struct usage *u, struct node *n)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf downs = {0};
+	uint64_t after = 0;
+	int code;
+
+	do
+		code = node_life_page(u, n, &after, &downs);
+	while (!code && after);
+	n->downs = downs.len / sizeof *n->down;
+	n->down = n->downs ? mu_arena_dup(u->a->arena, downs.data, downs.len) : NULL;
 	/* Every job on the node is compared with these, so only those of the window stay. */
 	while (n->downs && n->down[n->downs - 1].from >= u->to)
 		n->downs--;
@@ -711,6 +740,8 @@ static void keep_for_maint(struct usage *u, struct node *n, int64_t from, int64_
 		for (size_t i = 0; i < n->downs; i++)
 			clip(&free, n->down[i]);
 		for (const struct maint *m = n->maint; m; m = m->next)
+			clip(&free, m->span);
+		for (const struct maint *m = n->off; m; m = m->next)
 			clip(&free, m->span);
 		if (free.from > from) {
 			from = free.from;

@@ -237,7 +237,7 @@ static bool is_act(struct view_batch *b, const struct face *e)
 
 	if (by_node || pick_equals(pick_bytes(e->author, AUTHOR_VERIFIER), "controller"))
 		return false;
-	return e->kind == 11 || e->kind == 500 || e->kind == MU__EVENT__KIND_JOBS_IMPORTED || (e->kind >= 50 && e->kind <= 59) ||
+	return e->kind == 11 || e->kind == 481 || e->kind == 500 || e->kind == MU__EVENT__KIND_JOBS_IMPORTED || (e->kind >= 50 && e->kind <= 59) ||
 	       (e->kind >= 540 && e->kind <= 543 && is_operator(b, e->author)) ||
 	       (e->kind >= 31 && e->kind <= 39 && is_operator(b, e->author));
 }

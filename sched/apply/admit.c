@@ -90,7 +90,8 @@ static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu
 {
 	if (!spec->reboot)
 		return 0;
-	if (sch__admin_level(st, author) < 2)
+	const struct sch_user *user = sch__user(st, author->user);
+	if (!author->operator_ || (author->uid && user && user->row->admin == 1))
 		return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
 	if (!sch__since(st, SCH_LEVEL_POWER))
 		return mu_fail(err, MU_EINVAL, "--reboot needs feature version %d; upgrade all controllers",

@@ -153,7 +153,8 @@ void sch__errand_boot_ended(struct sch_ev *ev, struct sch_job *j)
 	sch__job_over(ev, j);
 	if (mu_job_state_ended(j->state))
 		sch__errand_mail(ev, j, MU__ERRAND__ERRAND_MAIL_END);
-	if (j->het_count)
+	const struct sch_job *first = j->het_offset ? sch__het_part(ev->st, j, 0) : NULL;
+	if (first && sch__lives(first)) /* It was cancelled alone, and the others go on. */
 		sch__errand_booted(ev, j);
 }
 

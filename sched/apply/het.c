@@ -38,6 +38,8 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 				  (!sch__same(spec->admin_comment, NULL) && !sch__filter_changed(s, i, "admin_comment"));
 		if (restricted && !author->operator_ && sch__since(st, SCH_LEVEL_HOLDS))
 			return sch__refuse(err, MU_EPERM);
+		if (spec->reboot && !author->operator_ && sch__since(st, SCH_LEVEL_POWER))
+			return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
 		rc = sch__filter_changed(s, i, "nice") ? 0 : sch__rights(spec, author, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);

@@ -339,8 +339,8 @@ void sch__power_job_started(struct sch_ev *ev, struct sch_job *j, const struct s
 	if (!sch__since(st, SCH_LEVEL_POWER) || st->imagined)
 		return;
 	bool down_after = sch__power_saves(st) && sch__power_down_on_idle(p);
-	bool reboot = j->exclusive && sch__spec_open(j->spec, ev->arena)->reboot &&
-		      *mu_conf_get(sch__conf(st), "RebootProgram", "");
+	bool reboot =
+	    *mu_conf_get(sch__conf(st), "RebootProgram", "") && sch__spec_open(j->spec, ev->arena)->reboot;
 
 	for (uint32_t i = 0; (down_after || reboot) && i < j->run->alloc_count; i++) {
 		struct sch_node *n = j->run->alloc[i].node;

@@ -54,9 +54,9 @@ static bool within_limit(const struct sch_awake_search *s, uint32_t count)
 		return true;
 	for (uint32_t i = 0; i < count; i++)
 		wanted += mu_bits_test(&st->asleep, s->pick[i].node->rank) &&
-			  !sch__overlay_see(s->overlay, s->pick[i].node)->jobs;
+			  !s->see(s->overlay, s->pick[i].node)->jobs;
 	for (uint32_t r = mu_bits_next(&st->asleep, 0); r != UINT32_MAX; r = mu_bits_next(&st->asleep, r + 1))
-		taken += sch__overlay_see(s->overlay, st->by_rank[r])->jobs > 0;
+		taken += s->see(s->overlay, st->by_rank[r])->jobs > 0;
 	*s->steps += st->node_count / SCH_PASSED_PER_STEP;
 	return !wanted || wanted + taken <= headroom;
 }

@@ -10,6 +10,7 @@ struct sch_awake_search {
 	const struct mu_bits *candidates, *required;
 	uint64_t *steps;
 	struct sch_pick *pick;
+	const struct sch_room *(*see)(const struct sch_overlay *o, const struct sch_node *n);
 	/* Chooses among SOME candidates into PICK, without regard to power. Returns their number, or 0. */
 	uint32_t (*choose)(const struct sch_awake_search *s, const struct mu_bits *some);
 };

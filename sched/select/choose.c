@@ -768,7 +768,7 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
 		     uint64_t *steps, struct sch_pick *ret)
 {
-	struct sch_awake_search awake = {need, o, candidates, required, steps, ret, choose_again};
+	struct sch_awake_search awake = {need, o, candidates, required, steps, ret, sch__overlay_see, choose_again};
 
 	return sch__choose_awake(&awake, choose_least_shared(need, o, candidates, required, hint, steps, ret));
 }

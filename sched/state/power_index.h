@@ -29,6 +29,8 @@ static inline void sch__power_index(struct sch_state *st, const struct sch_node 
 	bool asleep = (flags & NODE_FLAG_POWERED_DOWN && !(flags & NODE_FLAG_POWER_UP) && !n->hold_count) ||
 		      (st->config.max_powered_nodes && n->row->base_state == NODE_FUTURE);
 
+	if (asleep != mu_bits_test(&st->asleep, n->rank) && st->config.max_powered_nodes)
+		sch__wake(st);
 	(asleep ? mu_bits_set : mu_bits_clear)(&st->asleep, n->rank);
 	(flags & MU_NODE_OFF ? mu_bits_set : mu_bits_clear)(&st->off, n->rank);
 	if (flags & (MU_NODE_OFF | MU_NODE_POWER_REQUESTS) || n->row->power_marks ||
@@ -59,7 +61,7 @@ static inline struct sch_node *sch__first_awake(const struct sch_state *st)
 	uint32_t rank = mu_bits_next(&st->usable, 0);
 
 	while (rank != UINT32_MAX && mu_bits_test(&st->off, rank))
-		rank = mu_bits_next(&st->usable, rank + 1);
+		rank = mu_bits_next(&st->usable, mu_bits_next_clear(&st->off, rank));
 	return rank == UINT32_MAX ? NULL : st->by_rank[rank];
 }
 

@@ -291,7 +291,7 @@ static int play_node(struct rows *r, const Mu__NodeRow *n)
 /* A fork runs no power programs, so all its nodes are up. Returns whether N was off. */
 static bool power_on(Mu__NodeRow *n)
 {
-	bool off = n->flags & MU_NODE_OFF;
+	bool off = n->flags & MU_NODE_OFF || n->power_marks & MU_POWER_JOB_REBOOT;
 
 	if (n->flags & NODE_FLAG_REBOOT_ISSUED && !(n->power_marks & MU_POWER_STAYS_DOWN))
 		n->base_state = NODE_IDLE;

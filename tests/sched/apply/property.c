@@ -9,11 +9,12 @@
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 #include "tests/sched/apply/draw_accounts.h"
+#include "tests/sched/apply/draw_power.h"
 #include "tests/sched/harness.h"
 #include "tests/sched/make.h"
 #include "tests/size.h"
 
-enum { EVENTS = 160, NODES_MAX = 6 };
+enum { EVENTS = 160, NODES_MAX = 6, FIRST_POWER_SEED = 1000000 };
 struct world {
 	struct harness h;
 	struct mu_seed seed;
@@ -25,6 +26,7 @@ struct world {
 	bool sharing;  /* some share CPUs */
 	bool shrinks;  /* jobs that run give nodes back */
 	bool accounts; /* they and their limits come and go; jobs outlive nodes */
+	bool power;    /* nodes are powered down and rebooted */
 };
 
 static char *node_name(struct world *w)
@@ -184,6 +186,8 @@ static Mu__Config *random_config(struct world *w)
 		draw_preemption(w, c);
 	if (w->accounts)
 		draw_policy(&w->seed, &w->arena, c);
+	if (w->power)
+		draw_power_config(&w->seed, &w->arena, c);
 	return c;
 }
 
@@ -249,6 +253,8 @@ static void random_shape(struct world *w, Mu__JobSpec *s)
 static Mu__JobSpec *random_spec(struct world *w)
 {
 	Mu__JobSpec *s = NEW(w, Mu__JobSpec, mu__job_spec__init);
+	if (w->power && chance(w, 15))
+		SET(s, reboot, true);
 	s->partition = mu_arena_alloc(&w->arena, 3 * sizeof(char *));
 	for (uint32_t i = below(w, 3); i > 0; i--)
 		s->partition[s->n_partition++] = part_name(w);
@@ -728,6 +734,8 @@ static void one_event(struct world *w)
 	uint32_t dice = below(w, 100);
 	if (w->accounts && chance(w, 15))
 		draw_accounts(&w->seed, &w->arena, false, e);
+	else if (w->power && chance(w, 25))
+		draw_power_event(&w->seed, &w->arena, node_name(w), e);
 	else if (dice < 30)
 		submit(w, e);
 	else if (dice < 50)
@@ -769,6 +777,7 @@ static void open_world(struct world *w, uint64_t seed)
 	w->sharing = seed % 3 == 0;
 	w->shrinks = seed % 2;
 	w->accounts = seed % 5 == 1;
+	w->power = seed >= FIRST_POWER_SEED;
 	w->config = random_config(w);
 	Mu__Event *e = blank(w);
 	founding(w, e);
