@@ -1,6 +1,7 @@
 /* proto/config/conf_fold.c: configurations folded and expanded. See conf_fold.h. A fold is taken only where
  * expanding it gives back what was there, so odd names stay as they are. */
 #include "proto/config/conf_fold.h"
+#include "proto/config/partition_nodes.h"
 
 #include <stdbool.h>
 #include <string.h>
@@ -290,6 +291,8 @@ static int expand_partition(struct expand *x, Mu__PartitionConf **at)
 			p->node[p->n_node] = x->ret->node[p->n_node]->name;
 	} else {
 		code = mu_hostlist_expand(list, x->max, x->arena, &p->node, &p->n_node, x->err);
+		if (!code && x->ret->n_node_set) /* The text may name sets that are empty. */
+			mu_partition_extend(x->ret, p, NULL, 0, x->arena);
 	}
 	return code;
 }

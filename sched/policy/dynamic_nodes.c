@@ -293,7 +293,7 @@ size_t sch__dynamic_keep(struct sch_ev *ev, Mu__Config *config)
 							   packed.len, ev->arena);
 		count += kept[count] != NULL;
 	}
-	if (count || config->n_node_set)
+	if (count)
 		mu_conf_add_nodes(config, kept, count, ev->arena);
 	return own;
 }

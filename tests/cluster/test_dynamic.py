@@ -51,7 +51,8 @@ def test_dynamic_nodes(t):
     equal(state(head, "d1"), "IDLE+DYNAMIC_NORM", "the state")
     check("NodeAddr=127.0.0.1 NodeHostName=d2" in head.run("scontrol show node d2").ok().out, "d2 has the wrong address")
     check("DYNAMIC_NORM" in json.loads(head.run("scontrol show node d1 --json").ok().out)["nodes"][0]["state"], "the flag in JSON")
-    check("d2 is node d2" in two.run("muster doctor").out, "muster doctor does not know the node")
+    doctor = two.run("muster doctor").out
+    check("d2 is node d2" in doctor and "PartitionName" not in doctor, "muster doctor: %s", doctor)
     equal(sorted(head.run("srun -w d1,d2 --mem=50 hostname", user=USER).ok().out.split()), ["d1", "d2"], "a step on both")
     equal(head.run("srun -p quick --gres=gpu:2 --mem=50 printenv SLURM_STEP_GPUS").ok().out, "0,1\n", "the GPUs")
 

@@ -101,7 +101,7 @@ def test_update_nodes(t):
     equal(shown(c, "partition", "more")["MaxTime"], "00:10:00", "the new partition's limit")
     c.run("scontrol", "delete", "partition=more").ok()
     equal(c.run("scontrol", "show", "partition", "more").code, 1, "a partition that is gone")
-    for words, piece in ((["create", "nodename=x"], "configuration"), (["delete", "nodename=n1"], "configuration"), (["update", "StepId=1.0", "TimeLimit=5"], "Invalid job id"),
+    for words, piece in ((["create", "nodename=x"], "State=FUTURE"), (["delete", "nodename=n1"], "not dynamic"), (["update", "StepId=1.0", "TimeLimit=5"], "Invalid job id"),
                          (["show"], "too few arguments for keyword:show")):
         done = c.run("scontrol", *words)
         check(done.code == 1 and piece in done.err, "scontrol %s: %d %r", words, done.code, done.err)
