@@ -30,6 +30,7 @@ test('sched block oracle', find_program('python3'), args: ['-B', files('backfill
 # Jobs give way to others only when something comes of it, and nothing is given twice.
 sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched preempt', sched_preempt, suite: ['sched', 'seeds'], timeout: 1800)
+test('sched preempt with shards', sched_preempt, args: ['1', '4', 'shards'], suite: 'sched', timeout: 600)
 # Small slices whose budget went into looking after those that others give way to.
 test('sched preempt 42', sched_preempt, args: ['42'], suite: 'sched')
 # A start beside a job that goes on, under MaxCPUsPerSocket; a late claim that pushed the plans behind it, and one that an overdue job

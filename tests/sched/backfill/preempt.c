@@ -16,6 +16,7 @@
 
 /* SLICES: of the smallest budget each may visit one job only. */
 enum { JOBS = 40, IDS = 256, ROUNDS = 160, NODES = 5, SLICES = 400, SEC = 1000000 };
+static bool with_shards; /* the third argument is "shards" */
 struct world {
 	struct harness h;
 	struct mu_seed seed;
@@ -82,8 +83,11 @@ static Mu__Config *config(struct world *w)
 			Mu__GresConf *g = NEW(w, Mu__GresConf, mu__gres_conf__init);
 			g->name = (char *)"gpu";
 			SET(g, count, 1 + below(w, 3));
-			n->gres = mu_arena_dup(&w->arena, &g, sizeof(g));
-			n->n_gres = 1;
+			Mu__GresConf *list[] = {g, mu_arena_dup(&w->arena, g, sizeof(*g))};
+			list[1]->name = (char *)"shard";
+			list[1]->count *= 3;
+			n->gres = mu_arena_dup(&w->arena, list, sizeof(list));
+			n->n_gres = 1 + with_shards;
 		}
 	}
 	for (uint32_t i = 0; i < 2; i++) {
@@ -183,10 +187,11 @@ static Mu__JobSpec *random_spec(struct world *w, bool urgent)
 	SET(s, time_limit_sec, 60 * (int64_t)(1 + below(w, 20)));
 	if (chance(w, 50))
 		SET(s, mem_node_mib, 100 * (1 + below(w, 12)));
-	if (chance(w, 20)) {
+	if (chance(w, with_shards ? 70 : 20)) {
 		Mu__GresAsk *g = NEW(w, Mu__GresAsk, mu__gres_ask__init);
-		g->name = (char *)"gpu";
-		SET(g, count, 1);
+		bool shards = with_shards && chance(w, 65);
+		g->name = (char *)(shards ? "shard" : "gpu");
+		SET(g, count, shards ? 1 + below(w, 3) : 1);
 		s->gres = mu_arena_dup(&w->arena, &g, sizeof(g));
 		s->n_gres = 1;
 	}
@@ -473,6 +478,7 @@ int main(int argc, char **argv)
 	uint64_t count = argc > 2   ? strtoull(argv[2], NULL, 10)
 			 : argc > 1 ? 1
 				    : size_row("MUSTER_SIZE_PREEMPT_SEEDS", 15);
+	with_shards = argc > 3 && strcmp(argv[3], "shards") == 0;
 	size_t failed = 0;
 	struct world sum = {0};
 	for (uint64_t s = first; s < first + count; s++)
