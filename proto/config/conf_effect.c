@@ -172,7 +172,7 @@ static void report_jobcomp(struct conf *c)
 		conf__differs(c, setting,
 			      "no completion records are written or sent; use jobcomp/filetxt, or "
 			      "jobcomp/script with JobCompLoc");
-	else if (kind && mu_jobcomp_path(c->config, "", c->arena)[0] != '/')
+	else if (kind && mu_conf_get(c->config, "JobCompLoc", "/")[0] != '/')
 		conf__differs(c, "JobCompLoc", "records are held back until this is an absolute path");
 	else if (kind == MU_JOBCOMP_SCRIPT)
 		conf__differs(c, setting,

@@ -135,3 +135,19 @@ def test_jobcomp_not_in_fork(t):
         c.run("muster", "fork", "stop", sandbox).ok()
     c.run("scancel", job).ok()
     wait_until("only the real cluster's record", 30, lambda: file_records(path) == [(job, "CANCELLED")])
+
+
+@test()
+def test_jobcomp_late_end(t):
+    """A job that turns out to have finished on a lost node gets a second record."""
+    path = os.path.join(t.dir, "completions")
+    c = t.cluster(controllers=1, nodes=1, settings={"JobCompType": "jobcomp/filetxt", "JobCompLoc": path, "SlurmdTimeout": "3",
+                                                    "MusterHeartbeat": "1"})
+    job = c.sbatch("-o", os.devnull, "--wrap", "echo $PPID > pid.new; mv pid.new pid; until [ -e go ]; do sleep 0.1; done")
+    process = "/proc/" + c.read("pid").strip()
+    c.kill("n1")
+    wait_until("the record of the failure", 60, lambda: file_records(path) == [(job, "NODE_FAIL")])
+    c.script("", "go")
+    wait_until("the end of the step daemon", 30, lambda: not os.path.exists(process))
+    c.start("n1")
+    wait_until("the record of the result", 60, lambda: file_records(path) == [(job, "NODE_FAIL"), (job, "COMPLETED")])
