@@ -66,6 +66,17 @@ bool sch__power_down_on_idle(const struct sch_part *p)
 
 /* ---- exclusions: each function returns the first word that it does not know, or NULL ---- */
 
+/* Cuts *REST at SEPARATOR and returns what was before it. Returns NULL once nothing is left. */
+static char *next_field(char **rest, char separator)
+{
+	char *field = *rest, *end = field ? strchr(field, separator) : NULL;
+
+	if (end)
+		*end++ = 0;
+	*rest = end;
+	return field;
+}
+
 static void add_idle_nodes(const struct sch_state *st, const struct mu_bits *among, uint64_t count,
 			   struct mu_bits *nodes)
 {
@@ -87,8 +98,8 @@ static const char *add_excluded_nodes(const struct sch_state *st, const char *te
 
 	for (char *rest = mu_arena_strdup(arena, text); rest && *rest;) {
 		struct mu_bits group = {0};
-		const char *bad = sch__node_set_add_list(st, strsep(&rest, ":"), arena, &group);
-		const char *count = strsep(&rest, ",");
+		const char *bad = sch__node_set_add_list(st, next_field(&rest, ':'), arena, &group);
+		const char *count = next_field(&rest, ',');
 
 		if (!count)
 			mu_bits_or(nodes, &group);
@@ -107,7 +118,7 @@ static const char *add_excluded_partitions(const struct sch_state *st, const cha
 {
 	const char *unknown = NULL;
 
-	for (char *rest = mu_arena_strdup(arena, text), *name; (name = strsep(&rest, ","));) {
+	for (char *rest = mu_arena_strdup(arena, text), *name; (name = next_field(&rest, ','));) {
 		const struct sch_part *p = sch__part(st, name);
 
 		if (p)
@@ -122,7 +133,7 @@ static const char *add_excluded_states(struct sch_power_settings *s, const char 
 {
 	const char *unknown = NULL;
 
-	for (char *rest = mu_arena_strdup(arena, text), *word; (word = strsep(&rest, ","));) {
+	for (char *rest = mu_arena_strdup(arena, text), *word; (word = next_field(&rest, ','));) {
 #define MU_NODE_FLAG(name, bit, suffix, flag_word) \
 	if (strcasecmp(word, flag_word) == 0)      \
 		s->excluded_flags |= NODE_FLAG_##name;

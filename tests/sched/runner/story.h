@@ -46,6 +46,8 @@ bool act_delivered(struct story *s, char **word);
 bool act_enroll(struct story *s, char **word);
 /* import_words.c */
 bool act_import(struct story *s, char **word);
+/* node_devices.c */
+Mu__GresHave **story_devices(struct story *s, const Mu__NodeRow *row, char **word);
 /* power_words.c */
 bool act_power(struct story *s, char **word);
 void story_power_update(struct story *s, Mu__NodeUpdate *u, char **word);
