@@ -177,7 +177,8 @@ def test_import_page(t):
 
 @test(seconds=180)
 def test_import_cluster(t):
-    """Into a real cluster: fair-share, job IDs, marks, rights, repetition, and a controller that catches up."""
+    """Into a real cluster: fair-share, job IDs, marks, rights, repetition, and a controller that catches up by a snapshot."""
+    os.environ["MUSTER_SNAPSHOT_ENTRIES"] = "32"
     c = t.cluster(controllers=3, nodes=1, settings={"PriorityDecayHalfLife": "1-0", "PriorityWeightFairshare": "1000"})
     day, now = 86400, int(time.time())
     accounts = write(c, "accounts.cfg", "Cluster - 'old'\nParent - 'root'\nAccount - 'lab':QOS='normal,fast'\nParent - 'lab'\n"
@@ -219,8 +220,16 @@ def test_import_cluster(t):
     equal(sacct(c, "JobName", "-X", "-j", "51"), ["wrap"], "a reused ID")
     equal(sorted(sacct(c, "JobName", "-X", "-D", "-j", "51")), ["older", "wrap"], "a reused ID with --duplicates")
 
+    for weight in range(1, 100):
+        c.run("scontrol", "update", "nodename=n1", "weight=%d" % weight).ok()
     c.start(absent)
     c.check_equal()
+
+    def records_of_absent():
+        ran = c.run("muster", "whatif", os.path.join(c.dir, "state", absent), "--from", "2000-01-01", "--jobs")
+        return ran.code == 0 and sorted(job["job_id"] for job in json.loads(ran.out)["jobs"]) == [41, 42, 51, 51]
+    wait_until("the imported records on " + absent, 60, records_of_absent)
+    check("installed a snapshot" in c.read(os.path.join(c.dir, "log", absent + ".log")), "%s caught up without a snapshot", absent)
     c.run("muster", "controller", "transfer", absent).ok()
     c.kill(next(name for name in c.controllers() if name != absent))
     equal(sacct(c, "JobID,Comment", "-j", "41"), ["41|kept", "41.batch|"], "records after a failover")
