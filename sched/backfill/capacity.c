@@ -264,7 +264,7 @@ static bool window_full(struct sch_pass *p, struct sch_capacity *c, const struct
 {
 	struct sch_line *line = p->line;
 	/* A new job may push the plans behind it aside. */
-	if (shares_cpus(c, job) ||
+	if (shares_cpus(c, job) || sch__outranks(p->st, job, p->last) ||
 	    (job->shape->part_count > 1 && p->st->accounts.policy.weight[SCH_W_PART]) ||
 	    (job->reason == REASON_None && p->last && !sch__behind(p->st, job, p->last)))
 		return false;
@@ -318,7 +318,7 @@ static bool rules_out(struct sch_pass *p, const struct sch_lane *lane, const str
 	if (lane->head_key < c->deep_key || c->reserved || job->plan_start_usec || job->het_count ||
 	    job->resv_want || job->shape->required || shares_cpus(c, job))
 		return false;
-	if (p->line && job->reason == REASON_None)
+	if (p->line && (job->reason == REASON_None || sch__outranks(p->st, job, p->last)))
 		return false; /* It does not see the plans that the sums do. */
 	if (job->shape->part_count > 1 && p->made)
 		return false; /* This slice may have planned it in another partition. */

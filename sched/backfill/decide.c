@@ -214,7 +214,8 @@ static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch
 	int64_t until = now + length;
 	/* Its plan is for its first partition. Where its priority is higher, it passes the plans of jobs behind it. */
 	bool ahead = sch__priority_in(p->st, j, a->part) > j->priority;
-	bool newcomer = ahead || (j->reason == REASON_None && p->last && !sch__behind(p->st, j, p->last));
+	bool newcomer = ahead || sch__outranks(p->st, j, p->last) ||
+			(j->reason == REASON_None && p->last && !sch__behind(p->st, j, p->last));
 	int64_t planned = sch__pass_plan_of(p, j);
 	/* Sees every plan, and what reservations keep is the same for all of its kind. */
 	bool plain = !planned && !newcomer && !p->st->resvs.count && !j->licenses;

@@ -139,8 +139,8 @@ bool sch__pass_may_plan(const struct sch_pass *p, const struct sch_job *j, const
 {
 	const struct sch_config_rec *c = &p->st->config;
 	uint32_t most = c->backfill ? c->bf_max_job : UINT32_MAX;
-	/* Only a newcomer may push one who has a plan out of their number. */
-	bool newcomer = j->reason == REASON_None;
+	/* Only a newcomer, or a job of higher priority, may push one who has a plan out of their number. */
+	bool newcomer = j->reason == REASON_None || sch__outranks(p->st, j, p->last);
 	if (p->reserved >= most ||
 	    (!planned && !newcomer && p->st->plans.count + p->made >= (uint64_t)most + p->given_up))
 		return false;
@@ -189,6 +189,8 @@ void sch__pass_reserve(struct sch_pass *p, struct sch_attempt *a, struct sch_job
 			put_plan(p, a, j, start, length, count);
 		}
 	} else {
+		/* A job that lost its plan stays ahead of the jobs behind it, whose plans then move in turn. */
+		p->line->above_only = p->line->above_only || planned;
 		start = sch__line_earliest(p->line, &a->need, &nodes, &a->required, length, before, p->pick,
 					   &count);
 		/* The first is planned however far away: nobody waits for ever. */

@@ -191,6 +191,7 @@ static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 		if (l->dead)
 			continue;
 		bool theirs = line->no_spans || (sch__het_same(l->job, line->me) && !line->siblings) ||
+			      sch__outranks(line->st, line->me, l->job) ||
 			      (line->above_only && line->me && sch__behind(line->st, l->job, line->me));
 		uint32_t has = sch__lic_of(l->job, ask);
 		if (!l->plan && l->from_usec) /* Started within the pass. */
@@ -357,6 +358,8 @@ bool sch__line_sees(const struct sch_line *line, const struct sch_line_span *s, 
 		return line->siblings;
 	if (s->job->plan_claim)
 		return true;
+	if (!line->me_in && sch__outranks(line->st, line->me, s->job))
+		return false;
 	return !line->claims_only && (!line->above_only || !sch__behind_in(line->st, s->job, line->me, line->me_in));
 }
 

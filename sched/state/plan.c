@@ -58,6 +58,13 @@ bool sch__behind_in(const struct sch_state *st, const struct sch_job *a, const s
 	return (a->queued ? a->queue_key : sch__queue_key(st, a)) > sch__queue_key_in(st, b, part);
 }
 
+bool sch__outranks(const struct sch_state *st, const struct sch_job *j, const struct sch_job *other)
+{
+	return j && other && j->priority > other->priority &&
+	       (st->accounts.policy.multifactor || j->priority_fixed || sch__job_kin(j) > sch__job_kin(other)) &&
+	       sch__behind(st, other, j);
+}
+
 int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p)
 {
 	const Mu__PartitionConf *c = p->row->conf;

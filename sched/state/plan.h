@@ -13,6 +13,9 @@ bool sch__behind(const struct sch_state *st, const struct sch_job *a,
 /* The same, but with the waiting job B at its place in the queue of PART, if that is not NULL. */
 bool sch__behind_in(const struct sch_state *st, const struct sch_job *a, const struct sch_job *b,
 		    const struct sch_part *part);
+/* True if J need not respect the planned start of OTHER, which may be NULL: J's priority is higher, and not
+ * merely because it was submitted first. */
+bool sch__outranks(const struct sch_state *st, const struct sch_job *j, const struct sch_job *other);
 
 /* Planned starts of waiting jobs, as they stand in State */
 void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, const char *nodes,
