@@ -212,7 +212,10 @@ static void check_program(struct doctor *d, const struct program *p, const char 
 	} else if (error) {
 		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s: %s", p->key, path, strerror(error));
 		report_fix(&d->report, "install it on every %s, or remove %s from the configuration",
-			   p->on_any_host ? "host that runs srun" : p->user == AS_CONTROLLER ? "controller" : "compute node", p->key);
+			   p->on_any_host	      ? "host that runs srun"
+			   : p->user == AS_CONTROLLER ? "controller"
+						      : "compute node",
+			   p->key);
 	} else {
 		check_interpreter(d, p->key, path);
 	}
@@ -253,8 +256,8 @@ void doctor_check_programs(struct doctor *d)
 
 		/* Many sites send no mail and leave MailProg at its default. */
 		for (size_t k = 0; (value = mu_conf_program(d->config, p->key, k)); k++)
-			if ((p->user == AS_CONTROLLER ? is_controller : is_node || p->on_any_host) && value[0] == '/' &&
-			    strcmp(value, "/bin/mail") != 0)
+			if ((p->user == AS_CONTROLLER ? is_controller : is_node || p->on_any_host) &&
+			    value[0] == '/' && strcmp(value, "/bin/mail") != 0)
 				count += check_pattern(d, p, value);
 	}
 	if (count)

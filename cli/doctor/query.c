@@ -161,7 +161,8 @@ static void fetch_completion_error(struct doctor *d, struct cli *one)
 
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_CLUSTER;
-	if (cli_query_all(one, &query, &mu__cluster_row__descriptor, (void ***)&rows, &count, &err) == 0 && count)
+	if (cli_query_all(one, &query, &mu__cluster_row__descriptor, (void ***)&rows, &count, &err) == 0 &&
+	    count)
 		d->completion_error = rows[0]->completion_error;
 }
 
@@ -218,7 +219,10 @@ void doctor_query_cluster(struct doctor *d)
 	if (d->members)
 		fetch_rows(d, best);
 	if (d->completion_error) {
-		report_fault(&d->report, CHECK_PROGRAMS, "job completion records are held back %s", d->completion_error);
-		report_fix(&d->report, "correct that on every controller, for SlurmUser; delivery then resumes by itself");
+		report_fault(&d->report, CHECK_PROGRAMS, "job completion records are held back %s",
+			     d->completion_error);
+		report_fix(
+		    &d->report,
+		    "correct that on every controller, for SlurmUser; delivery then resumes by itself");
 	}
 }

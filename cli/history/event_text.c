@@ -122,7 +122,8 @@ static void add_filter_changes(struct settings *s, const Mu__Filtered *filtered,
 
 	for (size_t i = 0; filtered && i < filtered->n_change; i++)
 		if (filtered->change[i]->component == component)
-			mu_buf_printf(&text, "%s%s", text.len ? "; " : "", filter_change_text(filtered->change[i], s->arena));
+			mu_buf_printf(&text, "%s%s", text.len ? "; " : "",
+				      filter_change_text(filtered->change[i], s->arena));
 	settings_add(s, "SubmitFilter", (char *)text.data);
 }
 
@@ -134,8 +135,9 @@ static void add_submission(struct builder *b, const Mu__Submitted *m)
 		struct settings *s =
 		    id ? add_job(b, "submit", id + k, NULL, false) : &add(b, "submit", "job", "")->settings;
 
-		settings_add_message(s, spec, spec && spec->batch ? "batch umask submit_host submit_sid hint"
-								  : "batch umask submit_host submit_sid hint argv");
+		settings_add_message(s, spec,
+				     spec && spec->batch ? "batch umask submit_host submit_sid hint"
+							 : "batch umask submit_host submit_sid hint argv");
 		add_filter_changes(s, m->filtered, k);
 	}
 }
@@ -331,7 +333,8 @@ static void add_trigger_event(struct builder *b, const Mu__Event *e)
 		for (size_t i = 0; i < e->triggers_run->n_run; i++)
 			add(b, "run", "trigger", mu_arena_printf(b->arena, "%u", e->triggers_run->run[i]));
 		for (size_t i = 0; i < e->triggers_run->n_forget; i++)
-			add(b, "forget", "trigger", mu_arena_printf(b->arena, "%u", e->triggers_run->forget[i]));
+			add(b, "forget", "trigger",
+			    mu_arena_printf(b->arena, "%u", e->triggers_run->forget[i]));
 	}
 }
 
@@ -400,7 +403,8 @@ static void add_dynamic_nodes(struct builder *b, const Mu__NodesChanged *change)
 	if (change->remove)
 		add(b, "delete", "node", change->remove);
 	if (change->future)
-		add_with(b, "assign a future node to", "host", change->future->hostname, change->future, "hostname");
+		add_with(b, "assign a future node to", "host", change->future->hostname, change->future,
+			 "hostname");
 }
 
 static void add_cluster_event(struct builder *b, const Mu__Event *e)
@@ -432,8 +436,9 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		add_with(b, "deliver", "job completion records", "", e->completions_logged, "key");
 		break;
 	case MU__EVENT__KIND_POWER_PROGRAM_RUN:
-		add_with(b, mu_power_program_key(e->power_program_run->program), "node", e->power_program_run->nodes,
-			 e->power_program_run, "program nodes after_pos until_pos");
+		add_with(b, mu_power_program_key(e->power_program_run->program), "node",
+			 e->power_program_run->nodes, e->power_program_run,
+			 "program nodes after_pos until_pos");
 		break;
 	case MU__EVENT__KIND_POWER_EXCLUSIONS:
 		add_with(b, "update", "configuration", e->power_exclusions->key, e->power_exclusions, "key");
@@ -445,7 +450,8 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		add_with(b, "refuse", "node", e->node_refused->node, e->node_refused, "node last_start_usec");
 		break;
 	case MU__EVENT__KIND_JOBS_IMPORTED:
-		add(b, "import", "history", mu_arena_printf(b->arena, "%zu records from Slurm", e->jobs_imported->n_run));
+		add(b, "import", "history",
+		    mu_arena_printf(b->arena, "%zu records from Slurm", e->jobs_imported->n_run));
 		break;
 	case MU__EVENT__KIND_NODES_HEARD:
 		add(b, "record heartbeats of", "nodes", "");

@@ -61,11 +61,10 @@ static int update_job(struct web_request *r)
 	if (json_is_boolean(hold) && hold_or_release(r, json_is_true(hold)))
 		return words.count > fixed ? mu_wrap(&r->err, "The other fields were changed, but not hold")
 					   : r->err.code;
-	web_reply_members(r,
-			  json_pack("{s[{sI ss ss si ss}] ss ss ss}", "results", "job_id", (json_int_t)id.job,
-				    "step_id", "", "error", mu_strerror(0), "error_code", 0, "why", "",
-				    "job_id", r->path_param, "step_id", "", "job_submit_user_msg",
-				    r->filter_messages ? r->filter_messages : ""));
+	web_reply_members(r, json_pack("{s[{sI ss ss si ss}] ss ss ss}", "results", "job_id",
+				       (json_int_t)id.job, "step_id", "", "error", mu_strerror(0),
+				       "error_code", 0, "why", "", "job_id", r->path_param, "step_id", "",
+				       "job_submit_user_msg", r->filter_messages ? r->filter_messages : ""));
 	return 0;
 }
 
@@ -119,9 +118,10 @@ static int add_signal_flags(struct web_request *r, const char *list, struct web_
 		else if (strcasecmp(flag, "CRON_JOBS") == 0)
 			web_words_add(r, words, "--cron");
 		else if (strcasecmp(flag, "HURRY") != 0 && strcasecmp(flag, "NO_SIBLING_JOBS") != 0)
-			return mu_fail(&r->err, MU_EINVAL,
-				       "Unsupported value \"%.64s\" in flags; use BATCH_JOB, FULL_JOB or CRON_JOBS",
-				       flag);
+			return mu_fail(
+			    &r->err, MU_EINVAL,
+			    "Unsupported value \"%.64s\" in flags; use BATCH_JOB, FULL_JOB or CRON_JOBS",
+			    flag);
 	}
 	return 0;
 }

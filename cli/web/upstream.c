@@ -132,8 +132,9 @@ static void observe(void *arg, const Mu__Request *request, const Mu__Reply *repl
 		return;
 	}
 	for (size_t i = 0; i < reply->n_user_message; i++)
-		r->filter_messages = mu_arena_printf(&r->arena, "%s%s%s", r->filter_messages ? r->filter_messages : "",
-						     r->filter_messages ? "\n" : "", reply->user_message[i]);
+		r->filter_messages =
+		    mu_arena_printf(&r->arena, "%s%s%s", r->filter_messages ? r->filter_messages : "",
+				    r->filter_messages ? "\n" : "", reply->user_message[i]);
 	/* After a refusal, a command may look up details for its message. */
 	if (reply->code)
 		mu_fail(&r->upstream_err, reply->code, "%s",

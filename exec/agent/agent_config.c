@@ -79,7 +79,8 @@ static const Mu__NodeConf *find_node(const struct agent *a, const Mu__Config *co
 		if (a->node[0] && strcmp(expanded->node[i]->name, a->node) == 0)
 			node = expanded->node[i];
 	}
-	for (size_t i = 0; i < sizeof hosts / sizeof *hosts - (a->dynamic != AGENT_STATIC) && !a->node[0] && !node; i++)
+	for (size_t i = 0;
+	     i < sizeof hosts / sizeof *hosts - (a->dynamic != AGENT_STATIC) && !a->node[0] && !node; i++)
 		node = node_on_host(expanded, hosts[i]);
 	return node;
 }
@@ -121,11 +122,13 @@ static int define_dynamic(struct agent *a, int rc, struct mu_err *err)
 	MU_CLEANUP(client_close) struct client client = {0};
 	char host[256];
 
-	if ((rc && rc != MU_ENODENAME) || (!rc && !a->dynamic) || (a->print_gres && a->dynamic != AGENT_DYNAMIC_NORMAL))
+	if ((rc && rc != MU_ENODENAME) || (!rc && !a->dynamic) ||
+	    (a->print_gres && a->dynamic != AGENT_DYNAMIC_NORMAL))
 		return rc;
 	agent_config_host_name(host);
 	client_open_config(&client, a->config);
-	(void)auth_discover_local(mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys"), &client.keys, NULL);
+	(void)auth_discover_local(mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys"), &client.keys,
+				  NULL);
 	struct mu_err cause = {0};
 	int code = agent_dynamic_define(a, host, &client, &cause);
 
@@ -185,8 +188,12 @@ static int fetch_config(struct agent *a, const char *servers, struct mu_err *err
 	char host[256];
 
 	agent_config_host_name(host);
-	const char *spool = agent_config_path(mu_conf_get(row->config, "SlurmdSpoolDir", "/var/spool/muster/%n"),
-					      node ? node->name : a->node[0] ? a->node : host, &arena);
+	const char *spool =
+	    agent_config_path(mu_conf_get(row->config, "SlurmdSpoolDir", "/var/spool/muster/%n"),
+			      node	   ? node->name
+			      : a->node[0] ? a->node
+					   : host,
+			      &arena);
 	const char *cache_dir = mu_arena_printf(&arena, "%s/conf-cache", spool);
 	const char *key_dir = mu_conf_get(row->config, "MusterKeyDir", "/etc/muster/keys");
 
@@ -252,7 +259,8 @@ void agent_config_load(struct agent *a)
 	a->configless = !path;
 	for (bool first = true;; first = false) {
 		struct mu_err err = {0};
-		int rc = define_dynamic(a, path ? load_local(a, path, &err) : load_fetched(a, servers, &err), &err);
+		int rc = define_dynamic(a, path ? load_local(a, path, &err) : load_fetched(a, servers, &err),
+					&err);
 
 		if (!rc)
 			break;

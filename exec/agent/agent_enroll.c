@@ -189,7 +189,8 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 	struct answer answer;
 
 	if (a->dynamic == AGENT_DYNAMIC_FUTURE && check.has_registered)
-		return mu_fail(err, MU_EAUTH, "node %s was taken from this host; restart slurmd to get another", a->node);
+		return mu_fail(err, MU_EAUTH,
+			       "node %s was taken from this host; restart slurmd to get another", a->node);
 	client->node = NULL;
 	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, &cause);
 
@@ -270,7 +271,9 @@ static void finish_check(struct agent *a)
 		a->poll_again_usec = 0;
 	}
 	if (result->code == MU_ENODENAME && a->dynamic)
-		(void)mu_wrap(result, "the cluster has no node %s; if it was deleted, restart slurmd to add it again", a->node);
+		(void)mu_wrap(result,
+			      "the cluster has no node %s; if it was deleted, restart slurmd to add it again",
+			      a->node);
 	else if (result->code == MU_ENODENAME)
 		(void)mu_fail(result, MU_ENODENAME,
 			      "the cluster's active configuration has no node %s; add its NodeName line to "

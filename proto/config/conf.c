@@ -96,21 +96,3 @@ Mu__Config *mu_conf_check(const char *file, const char *text, mu_conf_reader rea
 		report(arg, MU_CONF_ERROR, err.text);
 	return config;
 }
-
-char *mu_conf_path(const char *template_text, const char *name, struct mu_arena *arena)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-	mu_buf_str(&out, "");
-	for (const char *p = template_text; *p; p++) {
-		if (*p == '%' && p[1] == 'n')
-			mu_buf_str(&out, name);
-		else if (*p == '%' && p[1] == '%')
-			mu_buf_str(&out, "%");
-		else {
-			mu_buf_add(&out, p, 1);
-			continue;
-		}
-		p++;
-	}
-	return mu_arena_strdup(arena, (const char *)out.data);
-}

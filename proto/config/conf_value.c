@@ -58,3 +58,21 @@ const char *mu_conf_program(const Mu__Config *config, const char *key, size_t in
 	}
 	return NULL;
 }
+
+char *mu_conf_path(const char *template_text, const char *name, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	mu_buf_str(&out, "");
+	for (const char *p = template_text; *p; p++) {
+		if (*p == '%' && p[1] == 'n')
+			mu_buf_str(&out, name);
+		else if (*p == '%' && p[1] == '%')
+			mu_buf_str(&out, "%");
+		else {
+			mu_buf_add(&out, p, 1);
+			continue;
+		}
+		p++;
+	}
+	return mu_arena_strdup(arena, (const char *)out.data);
+}

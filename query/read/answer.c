@@ -103,7 +103,8 @@ int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 		if (value.len <= VIEW_HIST_HEAD || mu_get_be64(value.data) > a->source.pos ||
 		    (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_REPLACED))
 			continue;
-		if (*ret && !(*ret)->imported && (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_IMPORTED))
+		if (*ret && !(*ret)->imported &&
+		    (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_IMPORTED))
 			continue; /* The cluster's own job with this ID is the one meant. */
 		struct mu_view hist = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
 		if (pick_bytes(hist, HIST_JOB).len)

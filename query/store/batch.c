@@ -131,7 +131,8 @@ void view__batch_index(struct view_batch *b, struct mu_view key, const struct mu
 
 static int compare_changes(const void *left, const void *right)
 {
-	const struct index_change *a = *(struct index_change *const *)left, *b = *(struct index_change *const *)right;
+	const struct index_change *a = *(struct index_change *const *)left,
+				  *b = *(struct index_change *const *)right;
 	int order = memcmp(a->bytes, b->bytes, a->key_len < b->key_len ? a->key_len : b->key_len);
 
 	if (!order && a->key_len != b->key_len)
@@ -149,7 +150,8 @@ static void write_index(struct view_batch *b)
 	for (size_t i = 0; i < count; i++) {
 		const struct index_change *c = change[i];
 		if (c->put)
-			view__put(b->v, b->wb, VIEW_INDEX, c->bytes, c->key_len, c->bytes + c->key_len, c->value_len);
+			view__put(b->v, b->wb, VIEW_INDEX, c->bytes, c->key_len, c->bytes + c->key_len,
+				  c->value_len);
 		else
 			view__del(b->v, b->wb, VIEW_INDEX, c->bytes, c->key_len);
 	}

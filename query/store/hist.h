@@ -20,8 +20,8 @@ size_t view__index_key(uint8_t *out, uint8_t kind, struct mu_view name, int64_t 
 		       uint32_t record);
 
 /* Writes (PUT) or removes the index entries of a record that the entry at POS wrote first. */
-void view__index_record(struct view_batch *b, const struct pick_job *job, uint32_t id,
-			uint32_t record, uint64_t pos, bool put);
+void view__index_record(struct view_batch *b, const struct pick_job *job, uint32_t id, uint32_t record,
+			uint64_t pos, bool put);
 
 /* A record and its index entries are let go; 0 (also where it is not there) or an error. */
 int view__hist_drop(struct view *v, rocksdb_writebatch_t *wb, const uint8_t key[8], struct mu_err *err);

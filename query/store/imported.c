@@ -120,8 +120,7 @@ static void record_write(struct view_batch *b, const struct record *r)
 	struct pick_job job;
 
 	pick_job(pick_bytes(record_row(r), HIST_JOB), &job);
-	view__index_record(b, &job, job.id, mu_get_be32(r->key + 4), mu_get_be64(r->value.data),
-			   true);
+	view__index_record(b, &job, job.id, mu_get_be32(r->key + 4), mu_get_be64(r->value.data), true);
 	view__put(b->v, b->wb, VIEW_HIST, r->key, sizeof r->key, kept.data, kept.len);
 	view__pending_put(b, VIEW_PENDING_HIST, r->key, sizeof r->key, kept, false);
 	if (job.end_usec - job.submit_usec > b->life_usec)

@@ -237,9 +237,13 @@ static bool is_act(struct view_batch *b, const struct face *e)
 
 	if (by_node || pick_equals(pick_bytes(e->author, AUTHOR_VERIFIER), "controller"))
 		return false;
-	return e->kind == 11 || e->kind == 481 || e->kind == 500 || e->kind == MU__EVENT__KIND_JOBS_IMPORTED || (e->kind >= 50 && e->kind <= 59) ||
-	       (e->kind >= 540 && e->kind <= 543 && is_operator(b, e->author)) ||
-	       (e->kind >= 31 && e->kind <= 39 && is_operator(b, e->author));
+	if (e->kind == MU__EVENT__KIND_CONFIG_SET || e->kind == MU__EVENT__KIND_POWER_EXCLUSIONS ||
+	    e->kind == MU__EVENT__KIND_NODES_CHANGED || e->kind == MU__EVENT__KIND_JOBS_IMPORTED ||
+	    (e->kind >= 50 && e->kind <= 59))
+		return true;
+	bool about_jobs = (e->kind >= 31 && e->kind <= 39) || (e->kind >= MU__EVENT__KIND_CRON_TABLE_SET &&
+							       e->kind <= MU__EVENT__KIND_TRIGGER_CLEAR);
+	return about_jobs && is_operator(b, e->author);
 }
 
 /* The answer that the entry's rows keep for a request. */

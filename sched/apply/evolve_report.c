@@ -243,7 +243,8 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 		return mu_fail(&ev->err, MU_EVOID, "Job %u attempt %u holds nothing on %s", e->job,
 			       e->attempt, e->node);
 	if (e->attempt == j->attempt && j->errands & SCH_ERRAND(BOOT))
-		return mu_fail(&ev->err, MU_EVOID, "Job %u has not begun: it waits for its nodes to boot", e->job);
+		return mu_fail(&ev->err, MU_EVOID, "Job %u has not begun: it waits for its nodes to boot",
+			       e->job);
 	int rc = check_steps(ev, j, e->attempt, e->n_step);
 	if (rc && !sch__since(ev->st, SCH_LEVEL_STEP_RECORDS))
 		return rc;

@@ -40,7 +40,8 @@ def test_package_contents(t):
     for name, path in packages.items():
         root = os.path.join(t.dir, name)
         run("dpkg-deb", "-x", path, root)
-        equal([f for f in FILES[name].split() if not any(map(os.path.exists, glob.glob(os.path.join(root, f))))], [], "missing from " + name)
+        missing = [f for f in FILES[name].split() if not any(map(os.path.exists, glob.glob(os.path.join(root, f))))]
+        equal(missing, [], "missing from " + name)
         conflicts = run("dpkg-deb", "-f", path, "Conflicts").replace(",", " ").split()
         check(name == "muster-web" or SLURM_PACKAGES[name] in conflicts, "%s does not conflict with Slurm", name)
         libraries = re.findall("libraft|librocksdb|libnng|libjwt", run("dpkg-deb", "-f", path, "Depends"))

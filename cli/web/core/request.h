@@ -46,8 +46,8 @@ struct web_request {
 	/* For a handler's own queries: it has the caller's rights, and is set to ?at=. */
 	struct cli cli;
 	struct req_client *upstream;
-	struct mu_err upstream_err; /* the last failure of a request to a controller */
-	struct mu_buf verdicts;	    /* pointers to struct web_verdict: the jobs that a controller refused */
+	struct mu_err upstream_err;  /* the last failure of a request to a controller */
+	struct mu_buf verdicts;	     /* pointers to struct web_verdict: the jobs that a controller refused */
 	const char *filter_messages; /* the submit filter's lines for the user, in ARENA; NULL: none */
 
 	struct mu_buf out;	/* what commands wrote to standard output; then the reply */

@@ -39,11 +39,11 @@ struct ctl_req {
 	struct ctl_past *past;	   /* what history said of jobs that it depends on (resolve.c), in arena */
 	/* Of the submit filter (site/filter.h), all in arena. */
 	const struct ctl_filter_input *filter_input; /* the new jobs; NULL for a change */
-	struct mu_view filter_result;	   /* empty: it has not run */
-	const Mu__Request *filter_applied; /* the decoded request that has the result in it */
-	ProtobufCBinaryData script_hash;   /* under which the submitted script would be in the log */
-	Mu__Filtered *filtered;		   /* for the event; NULL: nothing was changed */
-	char **user_message;		   /* for the reply */
+	struct mu_view filter_result;		     /* empty: it has not run */
+	const Mu__Request *filter_applied;	     /* the decoded request that has the result in it */
+	ProtobufCBinaryData script_hash; /* under which the submitted script would be in the log */
+	Mu__Filtered *filtered;		 /* for the event; NULL: nothing was changed */
+	char **user_message;		 /* for the reply */
 	size_t user_message_count;
 };
 
