@@ -175,8 +175,9 @@ static void report_jobcomp(struct conf *c)
 	else if (kind && mu_conf_get(c->config, "JobCompLoc", "/")[0] != '/')
 		conf__differs(c, "JobCompLoc", "records are held back until this is an absolute path");
 	else if (kind == MU_JOBCOMP_SCRIPT)
-		conf__differs(c, setting,
-			      "the script is run again until it exits with 0, and later records wait for it");
+		conf__differs(
+		    c, setting,
+		    "a script that is killed or exits with 75 is run again, and later records wait");
 	else if (kind && c->config->n_controller > 1)
 		conf__differs(c, setting,
 			      "the leading controller writes the records; for one file, put JobCompLoc on "

@@ -2,6 +2,8 @@
 #include "log/ctld/site/jobcomp.h"
 
 #include <string.h>
+#include <sys/wait.h>
+#include <sysexits.h>
 
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/post.h"
@@ -116,7 +118,10 @@ static void run_next_script(struct ctl *c, void *arg);
 
 static void on_script_done(struct ctl *c, const struct ctl_program_result *result, void *arg)
 {
-	if (result->ok)
+	/* Slurm ignores the exit code, so sites' scripts end with any. */
+	bool ran_to_end = result->started && !result->timed_out && WIFEXITED(result->wait_status);
+
+	if (ran_to_end && WEXITSTATUS(result->wait_status) != EX_TEMPFAIL)
 		batch.delivered++;
 	else
 		batch.err.code = mu_fail(&batch.err, MU_EIO, "JobCompLoc=%s %s for job %u", batch.path,

@@ -143,7 +143,7 @@ Test(conf_check, classified)
 	    {"JobSubmitPlugins=lua,pbs", MU_CONF_DIFFERENCE, "JobSubmitPlugins=pbs"},
 	    {"JobCompType=jobcomp/kafka", MU_CONF_DIFFERENCE, "JobCompType=jobcomp/kafka"},
 	    {"JobCompType=jobcomp/filetxt JobCompLoc=jobs.log", MU_CONF_DIFFERENCE, "absolute path"},
-	    {"JobCompType=jobcomp/script JobCompLoc=/bin/true", MU_CONF_DIFFERENCE, "exits with 0"},
+	    {"JobCompType=jobcomp/script JobCompLoc=/bin/true", MU_CONF_DIFFERENCE, "exits with 75"},
 	    {"SchedulerParameters=bf_continue,assoc_limit_stop", MU_CONF_DIFFERENCE, "=assoc_limit_stop"},
 	    {"SchedulerParameters=bf_continue,assoc_limit_stop", MU_CONF_IGNORED, "=bf_continue"},
 	    {"PrologFlags=Contain,Serial", MU_CONF_DIFFERENCE, "PrologFlags=Serial"},
