@@ -640,7 +640,10 @@ void sch__steps_close(struct sch_ev *ev, struct sch_job *j)
 
 void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
 {
-	if (n->row->flags & NODE_FLAG_DRAIN)
+	/* The drain of an ASAP request would end with the reboot or power-down. This one must outlast it. */
+	if (n->row->power_marks & MU_POWER_DRAINED)
+		sch__power_mark(n, 0, MU_POWER_DRAINED);
+	else if (n->row->flags & NODE_FLAG_DRAIN)
 		return;
 	n->row->flags |= NODE_FLAG_DRAIN;
 	sch__replace(&n->row->reason, reason);

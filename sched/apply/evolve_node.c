@@ -208,7 +208,8 @@ static void registered_state(struct sch_ev *ev, struct sch_node *n, bool reboote
 	}
 	if (too_little) {
 		n->row->flags |= NODE_FLAG_INVALID_REG | NODE_FLAG_DRAIN;
-		if (!drained)
+		/* The drain of an ASAP reboot ends with the reboot, and so does its reason. */
+		if (!drained || (n->row->power_marks & MU_POWER_DRAINED && n->row->flags & NODE_FLAG_REBOOT_ISSUED))
 			set_reason(ev, n, too_little, "slurm", 0);
 	} else if (drained) {
 		n->row->flags &= ~(uint32_t)NODE_FLAG_INVALID_REG;
