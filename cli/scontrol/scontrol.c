@@ -22,6 +22,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/states.h"
 
 /* ---- configuration ---- */
 
@@ -69,7 +70,7 @@ static int read_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *er
 	return conf_files_read(path, note, c, &c->arena, ret, err);
 }
 
-/* The file may be a stale copy, so the nodes that it drops are named. */
+/* The file may be a stale copy, so the nodes that it drops are named. Dynamic nodes stay without a line. */
 static void warn_removed_nodes(struct cli *c, const Mu__Config *config, bool plan)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map kept = {0};
@@ -93,7 +94,8 @@ static void warn_removed_nodes(struct cli *c, const Mu__Config *config, bool pla
 	}
 	const char **names = mu_arena_alloc(&c->arena, (count + 1) * sizeof *names);
 	for (size_t i = 0; i < count; i++)
-		if (!mu_map_get_str(&kept, ((Mu__NodeRow *)rows[i])->name))
+		if (!(((Mu__NodeRow *)rows[i])->flags & NODE_FLAG_DYNAMIC_NORM) &&
+		    !mu_map_get_str(&kept, ((Mu__NodeRow *)rows[i])->name))
 			names[removed++] = ((Mu__NodeRow *)rows[i])->name;
 	if (!removed)
 		return;

@@ -155,7 +155,7 @@ static void drop_unknown_nodes(struct conf *c, struct record *r)
 			r->node[kept++] = r->node[i];
 		else if (!unknown)
 			unknown = r->node[i];
-	if (unknown)
+	if (unknown && !conf__allows_dynamic_nodes(c))
 		conf__note(c, "NodeName", mu_arena_printf(c->arena, "undefined nodes, such as %s, are ignored", unknown));
 	r->ignored |= unknown && !kept;
 	r->nodes = kept;

@@ -54,6 +54,11 @@ const char *conf__value(const struct conf *c, const char *key)
 	return c->value[row] ? c->value[row] : keys[row].fallback;
 }
 
+bool conf__allows_dynamic_nodes(const struct conf *c)
+{
+	return strtoul(conf__value(c, "MaxNodeCount"), NULL, 10) > 0;
+}
+
 bool mu_conf_is_cgroup_key(const char *key)
 {
 	int row = find(key);

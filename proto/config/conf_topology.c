@@ -90,6 +90,8 @@ static int check_nodes(struct conf *c, const char *who, const char *list)
 	struct mu_err inner = {0};
 	if (mu_hostlist_expand(list, CONF__MAX_NODES, c->arena, &names, &count, &inner))
 		return conf__fail(c, MU_EINVAL, "%s: %s", who, inner.text);
+	if (conf__allows_dynamic_nodes(c))
+		return 0;
 	for (size_t i = 0; i < count; i++)
 		if (conf__node_index(c, names[i]) < 0) {
 			conf__note(c, who, mu_arena_printf(c->arena, "undefined nodes, such as %s, are ignored", names[i]));
