@@ -13,7 +13,7 @@ cli_lib = static_library('mu_cli', files(
     'history/slice.c', 'history/trail.c', 'history/undo.c', 'history/undo_accounts.c', 'history/undo_common.c',
     'history/why.c', 'history/why_json.c',
     'history/exact_tail.c', 'history/suspect_stats.c', 'history/suspects.c',
-    'history/analysis.c', 'history/event_stream.c', 'history/event_text.c', 'history/settings.c', 'history/undo_cancel.c',
+    'history/analysis.c', 'history/event_stream.c', 'history/event_text.c', 'history/node_events.c', 'history/settings.c', 'history/undo_cancel.c',
     'submit/allocate.c', 'submit/environment.c', 'submit/het.c', 'submit/salloc.c', 'submit/sattach.c',
     'submit/sbatch.c', 'submit/sbcast.c', 'submit/script.c',
     'submit/foreign.c', 'submit/host_file.c', 'submit/script_hints.c',

@@ -20,6 +20,7 @@
 #include "cli/history/event_text.h"
 #include "cli/history/events.h"
 #include "cli/history/life.h"
+#include "cli/history/node_events.h"
 #include "cli/format/model.h"
 #include "proto/base/printable.h"
 #include "proto/schema/event.pb-c.h"
@@ -33,6 +34,7 @@ struct events {
 	struct cli *cli;
 	uint64_t from, to;
 	const char *kinds, *users, *node;
+	struct node_events *nodes;
 	uint32_t job;
 	struct cli_job_id id; /* of that job, as it was written */
 	struct {
@@ -48,8 +50,8 @@ struct events {
 
 /* ---- filters ---- */
 
-/* Does MESSAGE, or one within it, have a member "job" of this number, or "node" of this name? */
-static bool mentions(const ProtobufCMessage *m, uint32_t job, const char *node, int depth)
+/* Does MESSAGE, or one within it, have a member "job" of this number? */
+static bool mentions(const ProtobufCMessage *m, uint32_t job, int depth)
 {
 	const ProtobufCMessageDescriptor *d = m->descriptor;
 
@@ -67,13 +69,9 @@ static bool mentions(const ProtobufCMessage *m, uint32_t job, const char *node, 
 			if (f->type == PROTOBUF_C_TYPE_UINT32 && job && strcmp(f->name, "job") == 0 &&
 			    ((const uint32_t *)at)[k] == job)
 				return true;
-			if (f->type == PROTOBUF_C_TYPE_STRING && node &&
-			    (strcmp(f->name, "node") == 0 || strcmp(f->name, "name") == 0) &&
-			    ((char *const *)at)[k] && strcmp(((char *const *)at)[k], node) == 0)
-				return true;
 			if (f->type == PROTOBUF_C_TYPE_MESSAGE && depth < DEPTH_MAX &&
 			    ((ProtobufCMessage *const *)at)[k] &&
-			    mentions(((ProtobufCMessage *const *)at)[k], job, node, depth + 1))
+			    mentions(((ProtobufCMessage *const *)at)[k], job, depth + 1))
 				return true;
 		}
 	}
@@ -114,8 +112,10 @@ static bool select_changes(const struct events *v, const Mu__EventRow *row, stru
 {
 	size_t kept = 0;
 
-	if (v->node && mentions(&row->event->base, 0, v->node, 0))
+	if (node_events_match(v->nodes, row)) {
+		node_events_describe(v->nodes, row, &v->cli->arena, changes);
 		return true;
+	}
 	for (size_t i = 0; v->job && i < changes->count; i++)
 		if (concerns_job(v, &changes->item[i]))
 			changes->item[kept++] = changes->item[i];
@@ -182,12 +182,13 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	    (v->users && (!e->author || !e->author->user || !cli_in_list(v->users, e->author->user))))
 		return 0;
 	if (v->json == 1) {
-		if ((v->job || v->node) && !is_cause(v, row) && !mentions(&e->base, v->job, v->node, 0))
+		if ((v->job || v->node) && !is_cause(v, row) && !mentions(&e->base, v->job, 0) &&
+		    !node_events_match(v->nodes, row))
 			return 0;
 		put_version_1(row, &out);
 	} else {
 		bool skipped = (v->job || v->node) && e->kind_case == MU__EVENT__KIND_CONFIG_SET && !is_cause(v, row) &&
-			       !mentions(&e->base, 0, v->node, 0); /* Its changes would cost a query. */
+			       !node_events_match(v->nodes, row); /* Its changes would cost a query. */
 		struct event_changes changes = skipped ? (struct event_changes){0} : event_changes(v->cli, row);
 
 		if (!select_changes(v, row, &changes))
@@ -298,7 +299,8 @@ int muster_events(struct cli *c, size_t count, char **words)
 	    {"from", MUSTER_VALUE, &from},   {"to", MUSTER_VALUE, &to},	       {"kind", MUSTER_VALUE, &kind},
 	    {"user", MUSTER_VALUE, &user},   {"job", MUSTER_VALUE, &job},      {"node", MUSTER_VALUE, &node},
 	    {"count", MUSTER_VALUE, &limit}, {"follow", MUSTER_FLAG, &follow}, {"json", MUSTER_MAYBE, &json}};
-	struct events v = {.cli = c};
+	MU_CLEANUP(node_events_done) struct node_events nodes = {0};
+	struct events v = {.cli = c, .nodes = &nodes};
 	struct mu_err err = {0};
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 
@@ -312,7 +314,7 @@ int muster_events(struct cli *c, size_t count, char **words)
 		    c,
 		    "usage: muster events [JOB] [--from @POS|TIME] [--to @POS|TIME] [--kind KINDS] [--user "
 		    "USERS] [--job N] "
-		    "[--node NAME] [--count N] [--follow] [--json[=2]]");
+		    "[--node NODES] [--count N] [--follow] [--json[=2]]");
 		return 1;
 	}
 	v.kinds = kind;
@@ -329,6 +331,8 @@ int muster_events(struct cli *c, size_t count, char **words)
 		rc = check_kinds(c, kind, &err);
 	if (!rc)
 		rc = cli_open(c, &err);
+	if (!rc && node)
+		rc = node_events_open(&nodes, c, node, &err);
 	if (!rc)
 		rc = read_from(&v, from, &err);
 	if (!rc && to)

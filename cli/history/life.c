@@ -153,7 +153,9 @@ static void job_words(const Mu__JobRow *j, const Mu__JobRow *before, struct mu_b
 		mu_date_print(j->plan_start_usec, &cli_zone, when);
 		mu_buf_printf(out, " expected %s", when);
 	}
-	if (j->state != JOB_PENDING && j->node_list && (!before || before->state == JOB_PENDING))
+	/* A requeued job that ends while it waits still has the nodes of its last run. */
+	if (j->state != JOB_PENDING && j->node_list &&
+	    (!before || (before->state == JOB_PENDING && !mu_job_state_ended(j->state))))
 		mu_buf_printf(out, " on %s", j->node_list);
 	if (j->signal_seq && (!before || before->signal_seq != j->signal_seq))
 		mu_buf_printf(out, " signal=%u", j->pending_signal);

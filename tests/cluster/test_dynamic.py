@@ -141,6 +141,13 @@ def test_dynamic_nodes_failover(t):
     check("Nodes=d[1,3],e1,n1\n" in c.run("scontrol", "show", "partition", "all").ok().out, "the partition")
     equal(c.run("sinfo", "-F", "-h", "-p", "all", "-t", "future", "-o", "%N", "--at", before).ok().out, "d[1-3]\n", "the past")
     c.start(leader)
+    events = c.run("muster", "events", "--node", "d2").ok().out
+    check("create node d[1-3]" in events and "delete node d2" in events and "e1" not in events, "the events of d2: %s", events)
+    local.write(os.path.join(c.dir, "topology.conf"), "SwitchName=s Nodes=n1,d[1-3]\n")
+    with open(os.path.join(c.dir, "muster.conf"), "a") as conf, open(os.path.join(c.dir, "gres.conf"), "a") as gres:
+        conf.write("TopologyPlugin=topology/tree\n")
+        gres.write("NodeName=d[1-3] Name=gpu File=/dev/null\n")
+    equal(c.run("scontrol", "reconfigure").ok().err, "", "warnings about dynamic nodes, which stay")
     job = c.sbatch("-o", os.devnull, "--wrap", "true")
     c.wait_ended(job)
     c.check_equal()

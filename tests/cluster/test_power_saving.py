@@ -109,6 +109,9 @@ def test_power_cycle_with_failovers(t):
     down, planned_down = map(int, report.ok().out.strip().split("|"))
     check(down == 0 and planned_down > 0, "sreport counts powered-down time as planned down: %s", report.out)
     check("not responding" not in c.run("muster", "doctor").out, "muster doctor takes nodes that are off for failed")
+    for nodes in ("n2", "n[2-3]"):
+        events = c.run("muster", "events", "--node", nodes).ok().out
+        check("start job %d " % job in events and "ResumeProgram node n[1-2]" in events, "events that name n2 in a list: %s", events)
     other = c.run("muster", "whatif", "--from", "now-1hour", "--set", "SchedulerType=sched/builtin", "--jobs").ok().out
     check("NODE_FAIL" not in other and "COMPLETED" in other, "in a simulation, booting is no failure: %s", other)
 
@@ -128,6 +131,19 @@ def test_node_that_never_boots(t):
     runs = c.run("sacct", "-D", "-X", "-n", "-P", "-j", job, "-o", "state,nodelist").ok().out.split()
     equal((runs[0], runs[-1]), ("NODE_FAIL|n1", "COMPLETED|n2"), "its runs")
     equal(c.run("sinfo", "-h", "-n", "n1", "-o", "%t %E").ok().out, "down~ ResumeTimeout reached\n", "the node")
+    events = c.run("muster", "events", "--node", "n1").ok().out
+    for part in ("POWERING_UP", "ResumeProgram node n1", 'update node n1 State=DOWN+CLOUD+POWERED_DOWN Reason="ResumeTimeout reached"'):
+        check(part in events, "muster events --node lacks %s: %s", part, events)
+    job = c.sbatch("-w", "n2", "--wrap", "sleep 300")
+    wait_until("the job's start", 60, lambda: s.job(job) == "RUNNING")
+    c.run("scontrol", "requeuehold", job).ok()
+    wait_until("the requeue", 60, lambda: s.job(job) in ("PENDING", "REQUEUE_HOLD"))
+    c.run("scancel", job).ok()
+    history = c.run("scontrol", "show", "job", job, "--history").ok().out
+    check("RUNNING on n2" in history and "CANCELLED exit" in history, "a job that is cancelled while it waits is on no node: %s", history)
+    s.edit("", "", "PrivateData=nodes\n")
+    c.run("scontrol", "reconfigure").ok()
+    equal(c.run("muster", "events", "--node", "n1", user=USER).ok().out, "", "a user's view of a private node")
 
 
 @test()
