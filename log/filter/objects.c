@@ -233,12 +233,44 @@ int objects_push_arguments(lua_State *L)
 
 /* ---- the table slurm ---- */
 
-/* Replaces the arguments by what string.format, the first upvalue, makes of them. */
+/* From Lua 5.2 on, %s takes any value. Scripts rely on that for fields that are not set. */
+static void convert_to_text(lua_State *L, int index)
+{
+	if (lua_isstring(L, index))
+		return;
+	if (lua_isboolean(L, index))
+		lua_pushstring(L, lua_toboolean(L, index) ? "true" : "false");
+	else
+		lua_pushstring(L, luaL_typename(L, index));
+	lua_replace(L, index);
+}
+
+/* Replaces the arguments by what string.format, the first upvalue, makes of them. A faulty format must not refuse
+ * the job, so it is logged, and the arguments are joined as they are. */
 static const char *format_arguments(lua_State *L)
 {
+	int count = lua_gettop(L);
+
+	luaL_checkstack(L, count + 2, "too many arguments");
 	lua_pushvalue(L, lua_upvalueindex(1));
+	for (int i = 1; i <= count; i++) {
+		convert_to_text(L, i);
+		lua_pushvalue(L, i);
+	}
+	if (lua_pcall(L, count, 1, 0)) {
+		luaL_where(L, 1);
+		channel_log(DIAG_ERROR, "%sthe message does not match its format: %s", lua_tostring(L, -1),
+			    lua_isstring(L, -2) ? lua_tostring(L, -2) : "no reason given");
+		lua_settop(L, count);
+		lua_pushliteral(L, "");
+		for (int i = 1; i <= count; i++) {
+			lua_pushstring(L, i > 1 ? " " : "");
+			lua_pushvalue(L, i);
+			lua_concat(L, 3);
+		}
+	}
 	lua_insert(L, 1);
-	lua_call(L, lua_gettop(L) - 1, 1);
+	lua_settop(L, 1);
 	return lua_tostring(L, 1);
 }
 

@@ -40,6 +40,22 @@ static void *allocate(void *arg, void *old, size_t old_size, size_t size)
 	return block;
 }
 
+/* An error is shown as one line, but that of require has several. */
+static void join_lines(char *text)
+{
+	char *out = text;
+
+	for (const char *in = text; *in; in++) {
+		if (*in == '\n' || *in == '\t') {
+			in += strspn(in, "\n\t") - 1;
+			*out++ = ' ';
+		} else {
+			*out++ = *in;
+		}
+	}
+	*out = 0;
+}
+
 static int run_protected(lua_State *L, lua_CFunction function, void *arg, struct mu_err *err)
 {
 	int status = lua_cpcall(L, function, arg);
@@ -50,6 +66,8 @@ static int run_protected(lua_State *L, lua_CFunction function, void *arg, struct
 		(void)mu_fail(err, MU_EFILTER, "%s",
 			      lua_type(L, -1) == LUA_TSTRING ? lua_tostring(L, -1)
 							     : "an error without a message");
+	if (status)
+		join_lines(err->text);
 	lua_settop(L, 0);
 	return status ? err->code : 0;
 }
@@ -61,11 +79,32 @@ struct source {
 	size_t len;
 };
 
+/* Lua looks for modules in the working directory first, which differs between musterd and musterd -t.
+ * The script's directory takes its place in package.FIELD. */
+static void search_beside_script(lua_State *L, const char *field, const char *script)
+{
+	const char *slash = strrchr(script, '/');
+	int top = lua_gettop(L);
+
+	lua_getglobal(L, "package");
+	lua_getfield(L, -1, field);
+	const char *patterns = lua_tostring(L, -1);
+	if (slash && patterns && strncmp(patterns, "./", 2) == 0) {
+		lua_pushlstring(L, script, (size_t)(slash - script));
+		lua_pushstring(L, patterns + 1);
+		lua_concat(L, 2);
+		lua_setfield(L, top + 1, field);
+	}
+	lua_settop(L, top);
+}
+
 static int run_top_level(lua_State *L)
 {
 	const struct source *s = lua_touserdata(L, 1);
 
 	luaL_openlibs(L);
+	search_beside_script(L, "path", s->chunk_name + 1);
+	search_beside_script(L, "cpath", s->chunk_name + 1);
 	objects_open(L, s->cluster);
 	if (luaL_loadbuffer(L, s->text, s->len, s->chunk_name))
 		return lua_error(L);
