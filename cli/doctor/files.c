@@ -11,6 +11,7 @@
 
 #include "cli/doctor/child.h"
 #include "proto/config/conf.h"
+#include "proto/config/jobcomp.h"
 
 /* A controller refuses submissions below 1 GiB or 5% of its disk, whichever is less. */
 #define STATE_LOW_BYTES (1ull << 30)
@@ -259,6 +260,14 @@ void doctor_check_programs(struct doctor *d)
 			if ((p->user == AS_CONTROLLER ? is_controller : is_node || p->on_any_host) &&
 			    value[0] == '/' && strcmp(value, "/bin/mail") != 0)
 				count += check_pattern(d, p, value);
+	}
+	for (size_t i = 0; i < d->roles && mu_jobcomp_type(d->config) == MU_JOBCOMP_SCRIPT; i++) {
+		if (d->role[i].node)
+			continue;
+		check_program(d, &(struct program){"JobCompLoc", AS_CONTROLLER, false},
+			      mu_jobcomp_path(d->config, d->role[i].name, d->arena));
+		count++;
+		break;
 	}
 	if (count)
 		report_ok(&d->report, CHECK_PROGRAMS, "the site programs are executable (%zu)", count);

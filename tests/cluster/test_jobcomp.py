@@ -109,6 +109,8 @@ def test_jobcomp_full_disk(t):
 def test_jobcomp_failing_script(t):
     path, script, works = (os.path.join(t.dir, name) for name in ("completions", "record", "works"))
     c = t.cluster(controllers=1, nodes=1, settings={"JobCompType": "jobcomp/script", "JobCompLoc": script})
+    said = c.run("muster", "doctor", "--name", "c1").out
+    check("JobCompLoc: %s: No such file" % script in said, "before any job has ended, muster doctor said %s", said)
     jobs = [c.sbatch("-H", "-J", "$(id) `id`", "--wrap", "true") for _ in range(20)]
     c.run("scancel", *jobs).ok()
     held_back(c, "could not be run")

@@ -157,13 +157,37 @@ static void read_output(struct run *r)
 		text[--len] = 0;
 }
 
+/* The kernel reports a fault in a script's first line as a missing file or an unknown format. NULL if there is none. */
+static const char *first_line_fault(const char *path, int error)
+{
+	int fd = error == ENOENT || error == ENOEXEC ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
+	char line[256] = "";
+
+	if (fd < 0)
+		return NULL;
+	ssize_t len = read(fd, line, sizeof line - 1);
+	close(fd);
+	if (len < 0 || strncmp(line, "\177ELF", 4) == 0)
+		return NULL;
+	if (strncmp(line, "\xef\xbb\xbf", 3) == 0)
+		return "it starts with a byte order mark";
+	if (strncmp(line, "#!", 2) != 0)
+		return "it does not start with #! and an interpreter";
+	if (line[strcspn(line, "\r\n")] == '\r')
+		return "it has DOS line ends (CRLF)";
+	return error == ENOENT ? "the interpreter in its first line does not exist" : NULL;
+}
+
 static void describe_result(struct run *r, int error)
 {
 	struct ctl_program_result *result = &r->result;
 	int status = result->wait_status;
+	const char *fault = first_line_fault(r->argv[0], error);
 
 	errno = error;
-	if (error)
+	if (fault)
+		snprintf(result->text, sizeof result->text, "could not be run: %s", fault);
+	else if (error)
 		snprintf(result->text, sizeof result->text, "could not be run: %m");
 	else if (result->timed_out)
 		snprintf(result->text, sizeof result->text, "was killed after %u s", r->program.limit_sec);

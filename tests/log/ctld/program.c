@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -83,6 +85,26 @@ Test(program, failures_are_described)
 	cr_assert(!last.started && !last.ok);
 	cr_assert_str_eq(last.text, "could not be run: No such file or directory");
 	cr_assert_eq(start((struct ctl_program){.argv = (const char *[]){"sh", NULL}}, NULL), MU_EINVAL);
+}
+
+Test(program, a_faulty_first_line_is_named)
+{
+	static const char *const cases[][2] = {{"#!/bin/sh\r\ntrue\r\n", "DOS line ends"},
+					       {"\xef\xbb\xbf#!/bin/sh\n", "byte order mark"},
+					       {"true\n", "does not start with #!"},
+					       {"#!/nonexistent\n", "interpreter in its first line"}};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		char path[] = "/tmp/muster-program.XXXXXX";
+		int fd = mkstemp(path);
+
+		cr_assert_gt(write(fd, cases[i][0], strlen(cases[i][0])), 0);
+		cr_assert_eq(fchmod(fd, 0700), 0);
+		close(fd);
+		run((struct ctl_program){.argv = (const char *[]){path, NULL}}, NULL);
+		unlink(path);
+		cr_assert_not_null(strstr(last.text, cases[i][1]), "%s", last.text);
+	}
 }
 
 Test(program, number_and_time_are_limited)
