@@ -21,6 +21,13 @@ struct parser {
 	uint32_t line;
 };
 
+static void add_warning(struct parser *p, uint32_t line, const char *text)
+{
+	if (p->table->warning_count < CRONTAB_WARNINGS_MAX)
+		p->table->warning[p->table->warning_count++] =
+		    mu_arena_printf(p->arena, "line %u: %s", line, text);
+}
+
 static size_t name_length(const char *text)
 {
 	size_t len = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789");
@@ -69,6 +76,21 @@ static int parse_options(struct parser *p, const char *text, struct mu_err *err)
 	return rc ? rc : refuse_unusable(&p->next.options, err);
 }
 
+/* These variables have an effect in a table of cron(8), from which lines are often copied. */
+static void warn_cron_variable(struct parser *p, const char *line)
+{
+	static const char *const advice[][2] = {
+	    {"CRON_TZ", "CRON_TZ has no effect; times are in the controller's zone"},
+	    {"MAILTO", "MAILTO has no effect; use #SCRON --mail-user and --mail-type"},
+	    {"PATH", "PATH is not set in the job's environment; set it in the command"},
+	    {"SHELL", "SHELL has no effect; commands run in /bin/sh"}};
+	size_t len = name_length(line);
+
+	for (size_t i = 0; i < sizeof advice / sizeof *advice; i++)
+		if (strlen(advice[i][0]) == len && strncmp(line, advice[i][0], len) == 0)
+			add_warning(p, p->line, advice[i][1]);
+}
+
 /* The value is one shell word, or else the rest of the line as it stands. */
 static int parse_variable(struct parser *p, const char *line, struct mu_err *err)
 {
@@ -76,6 +98,7 @@ static int parse_variable(struct parser *p, const char *line, struct mu_err *err
 	char **words = NULL;
 	size_t count = 0;
 
+	warn_cron_variable(p, line);
 	value += strspn(value, BLANKS);
 	if ((*value == '"' || *value == '\'' || strstr(value, " #")) &&
 	    cli_script_words(value, strlen(value), p->arena, &words, &count, err))
@@ -144,6 +167,8 @@ static int parse_line(struct parser *p, char *line, struct mu_err *err)
 
 	if (is_directive(line))
 		return parse_options(p, line + strlen(DIRECTIVE), err);
+	if (strncmp(line, "#SBATCH", strlen("#SBATCH")) == 0)
+		add_warning(p, p->line, "#SBATCH is a comment here; use #SCRON");
 	if (!*line || *line == '#')
 		return 0;
 	if (name && line[name + strspn(line + name, BLANKS)] == '=')
@@ -166,6 +191,8 @@ static int parse_lines(struct parser *p, struct mu_err *err)
 		mu_wrap(err, "line %u%s%s", p->line, odd ? ", which contains " : "", odd ? odd : "");
 		return rc;
 	}
+	if (p->next.first_line)
+		add_warning(p, p->next.first_line, "#SCRON has no effect, because no entry follows it");
 	return 0;
 }
 
@@ -182,7 +209,7 @@ int crontab_parse(const char *name, const char *data, size_t len, struct mu_aren
 	if (strlen(ret->text) > MU_CRON_TABLE_BYTES_MAX)
 		return mu_fail(err, MU_ELIMIT, "%s has %zu bytes; a table can have at most %d", name,
 			       strlen(ret->text), MU_CRON_TABLE_BYTES_MAX);
-	ret->count = 0;
+	ret->count = ret->warning_count = 0;
 	rc = parse_lines(&p, err);
 	mu_map_clear(&p.variables);
 	return rc;

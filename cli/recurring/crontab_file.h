@@ -5,6 +5,8 @@
 #include "cli/args/option.h"
 #include "proto/value/cron.h"
 
+enum { CRONTAB_WARNINGS_MAX = 10 };
+
 struct crontab_entry {
 	uint32_t first_line, last_line; /* its first #SCRON line and its own, from 1 */
 	struct cli_args options;	/* of sbatch */
@@ -16,6 +18,8 @@ struct crontab {
 	char *text; /* as UTF-8, with a line feed after each line */
 	struct crontab_entry entry[MU_CRON_ENTRIES_MAX];
 	size_t count;
+	char *warning[CRONTAB_WARNINGS_MAX]; /* about the first lines that do not do what they seem to */
+	size_t warning_count;
 };
 
 /* Parses the LEN bytes at DATA, which came from the file NAME. Strings belong to ARENA. Returns 0 or an error,

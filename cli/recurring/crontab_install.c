@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "cli/recurring/crontab_file.h"
 #include "cli/submit/allocate.h"
 #include "cli/submit/option_check.h"
@@ -125,7 +126,10 @@ int crontab_install(struct cli *c, uint32_t uid, const char *name, struct mu_vie
 	ask.text = table->text;
 	ask.entry = entries;
 	ask.n_entry = table->count;
-	return send_table(c, uid, &ask, err);
+	rc = send_table(c, uid, &ask, err);
+	for (size_t i = 0; !rc && i < table->warning_count; i++)
+		cli_say(c, "warning: %s", table->warning[i]);
+	return rc;
 }
 
 int crontab_remove(struct cli *c, uint32_t uid, struct mu_err *err)

@@ -212,3 +212,14 @@ def test_strigger(t):
     c.run("strigger", "--clear", "--user=root").ok()
     c.wait_ended(job)
     wait_for()
+
+
+@test()
+def test_scrontab_warns_of_ineffective_lines(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"ScronParameters": "enable"})
+    table = "CRON_TZ=Asia/Tokyo\nMAILTO = me\nPATHS=x\n#SBATCH -t 4\n@yearly true\n#SCRON -t 4\n"
+    said = c.run("scrontab", "-", stdin=table, user=USER).ok().err
+    equal([" ".join(line.split()[1:5]) for line in said.splitlines()],
+          ["warning: line 1: CRON_TZ", "warning: line 2: MAILTO", "warning: line 4: #SBATCH", "warning: line 6: #SCRON"], "the warnings")
+    equal(c.run("scrontab", "-l", user=USER).ok().out, table, "the installed table")
+    equal(c.run("scrontab", "-", stdin="#SCRON -t 4\n@yearly true\n", user=USER).ok().err, "", "warnings about a good table")
