@@ -464,8 +464,8 @@ static int run(int argc, char **argv)
 	else {
 		fprintf(stderr,
 			"muster: error: unknown command \"%s%s%s\"; expected replay, sim, whatif, bisect, "
-			"fork, capture, restore, archive, audit replay, log verify, log dump, log tail or "
-			"controller recover\n",
+			"fork, capture, restore, archive, audit acts, audit replay, log verify, "
+			"log dump, log tail or controller recover\n",
 			verb, *word ? " " : "", word);
 		code = 1;
 	}
