@@ -1,6 +1,7 @@
 /* cli/scontrol/scontrol.c: the verbs of scontrol, and its prompt. */
 #include "cli/scontrol/scontrol.h"
 
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -17,6 +18,7 @@
 #include "cli/history/life.h"
 #include "cli/scontrol/power.h"
 #include "log/client/conf_files.h"
+#include "log/client/filter_program.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
@@ -119,6 +121,23 @@ static void warn_restart(struct cli *c, const Mu__Config *config)
 			cli_say(c, "warning: the new %s takes effect when the daemons are restarted with this file", keys[i]);
 }
 
+/* The controllers load job_submit.lua only for the next job. A host without muster-filter is no controller. */
+static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
+{
+	struct passwd entry, *user = NULL;
+	struct mu_err err = {0};
+	char scratch[16384];
+	const char *path;
+
+	if (cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
+		return;
+	(void)getpwnam_r(mu_conf_get(config, "SlurmUser", "root"), &entry, scratch, sizeof scratch, &user);
+	if (user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
+	    filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
+		cli_say(c, "warning: job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "
+			   "that it has loaded, and refuses all jobs if it has none", err.text);
+}
+
 int scontrol_reconfigure(struct scontrol *s)
 {
 	Mu__Request request = MU__REQUEST__INIT;
@@ -140,6 +159,7 @@ int scontrol_reconfigure(struct scontrol *s)
 		fprintf(stderr, "slurm_reconfigure error: %s\n", err.text);
 		return 1;
 	}
+	warn_unusable_filter(s->cli, ask.config);
 	if (reply->text && *reply->text && !s->cli->quiet)
 		printf("%s\n", reply->text);
 	return 0;

@@ -227,6 +227,8 @@ def test_submit_filter_loading(t):
 
     def check_reported(*parts):
         c.run("musterd", "-t", "-f", c.dir + "/muster.conf").refused("JobSubmitPlugins=lua", *parts)
+        warning = c.run("scontrol", "reconfigure").ok().err
+        check(all(part in warning for part in parts), "scontrol reconfigure said %s", warning)
         said = c.run("muster", "doctor", "--name", "c1")
         check(said.code == 1 and all(part in said.out for part in parts), "muster doctor said %s", said.out)
     sbatch(c, "any").refused("job_submit.lua cannot be loaded", "No such file")
@@ -255,6 +257,30 @@ def test_submit_filter_loading(t):
     c.script("return 'two'", "part.lua")
     configure(c)
     equal(comment(), "two", "that value after scontrol reconfigure")
+
+    pathlib.Path(c.dir, "site_rules.lua").write_text("return 'three'")
+    write_script(c, "part = require('site_rules') " + NAMED.replace('"%s"', "part"))
+    equal(comment(), "three", "a value from a module next to the script")
+    check("job_submit.lua" not in c.run("scontrol", "reconfigure").ok().err, "a warning about a good script")
+    write_script(c, "require 'nothing'")
+    check_reported("not found: no field", "no file '%s/nothing.lua'" % c.dir)
+
+
+@test()
+def test_submit_filter_message_formats(t):
+    """A message that does not match its format is still delivered, and the rules after it run."""
+    c = t.cluster(controllers=1, nodes=1, settings={"JobSubmitPlugins": "lua"})
+    write_script(c, NAMED.replace("d.comment =", """
+        slurm.log_info("account %s", d.account) slurm.log_info()
+        slurm.log_user("%s %s %d", d.account, true, 7)
+        slurm.log_user("90% of the quota")
+        slurm.log_user("%d tasks", d.account)
+        d.comment =""").replace('= "%s"', '= "reached"'))
+    done = sbatch(c, "any").ok()
+    equal(done.err.splitlines(), ["sbatch: nil true 7", "sbatch: 90% of the quota", "sbatch: %d tasks nil"], "the messages")
+    equal(shown(c, done.out, "%k"), "reached", "the rule after the messages")
+    log = pathlib.Path(c.dir, "log", "c1.log")
+    wait_until("the line in the log", 30, lambda: "job_submit.lua:4: the message does not match its format" in log.read_text())
 
 
 FIELDS = """account acctg_freq admin_comment array_inx batch_features begin_time bitflags comment container contiguous core_spec
