@@ -132,6 +132,19 @@ static void print_link(struct cli *c, const struct sandbox *s, int64_t first_use
 	       address, from, to, reply->text);
 }
 
+/* TEXT as one word of a shell command. */
+static const char *shell_word(struct cli *c, const char *text)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._+-";
+	MU_CLEANUP(mu_buf_free) struct mu_buf word = {0};
+
+	if (!text[strspn(text, plain)])
+		return text;
+	for (; *text; text++)
+		mu_buf_printf(&word, *text == '\'' ? "'\\'%c" : "%c", *text);
+	return mu_arena_printf(&c->arena, "'%s'", (char *)word.data);
+}
+
 void sandbox_describe(struct cli *c, const struct sandbox *s, int64_t first_usec, int64_t last_usec)
 {
 	char first[DATE_BYTES], week[DATE_BYTES];
@@ -144,7 +157,7 @@ void sandbox_describe(struct cli *c, const struct sandbox *s, int64_t first_usec
 	       "    sacct -a -X -S %s\n"
 	       "    sreport cluster AccountUtilizationByUser start=%.10s end=now\n"
 	       "    muster whatif --from %s --set PriorityWeightFairshare=0\n",
-	       s->dir, week, first, week);
+	       shell_word(c, s->dir), week, first, week);
 	print_link(c, s, first_usec, last_usec);
-	printf("Stop:     muster fork stop %s\n", s->dir);
+	printf("Stop:     muster fork stop %s\n", shell_word(c, s->dir));
 }

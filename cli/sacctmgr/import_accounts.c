@@ -75,7 +75,7 @@ static int convert_table(struct cli *c, const char *path, struct mu_buf *out, st
 
 static void print_summary(const struct mgr *m, bool check_only)
 {
-	size_t accounts = 0, users = 0, qos = 0;
+	size_t accounts = 0, users = 0, qos = 0, updated = 0;
 
 	for (size_t i = 0; i < m->changes; i++) {
 		const Mu__AccountsChange *change = m->change[i];
@@ -83,9 +83,14 @@ static void print_summary(const struct mgr *m, bool check_only)
 		accounts += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_ACCOUNT && change->account->create;
 		users += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->create;
 		qos += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_QOS && change->qos->create;
+		updated += change->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && !change->assoc->create &&
+			   strcmp(change->assoc->account ? change->assoc->account : "root", "root") != 0;
 	}
 	printf("Accounts: %zu accounts, %zu users and %zu QOS %s\n", accounts, users, qos,
 	       check_only ? "are new" : "added");
+	if (updated)
+		printf("          %zu existing associations %s the shares and limits that the dump gives\n",
+		       updated, check_only ? "would get" : "now have");
 }
 
 int mgr_import_accounts(struct cli *c, const char *dump, const char *qos_table, bool check_only,

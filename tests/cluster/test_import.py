@@ -4,6 +4,7 @@ import json
 import os
 import pwd
 import re
+import shlex
 import shutil
 import time
 import urllib.parse
@@ -92,7 +93,7 @@ def test_import_trial(t):
     c = t.cluster(controllers=1, nodes=1)
     for name in os.listdir(RECORDED):
         shutil.copy(os.path.join(RECORDED, name), c.home)
-    trial = os.path.join(t.dir, "own", "trial")
+    trial = os.path.join(t.dir, "own", "ann's trial")
     os.mkdir(os.path.dirname(trial))
     os.chown(os.path.dirname(trial), pwd.getpwnam(USER).pw_uid, -1)
 
@@ -110,6 +111,7 @@ def test_import_trial(t):
         check("2 pending or running jobs are left out" in import_into("jobs-earlier.txt").ok().out, "unfinished jobs are not counted")
         said = import_into("jobs.txt").ok().out
         check("Jobs:     2 records added" in said, "an overlapping export: %s", said)
+        equal(shlex.split(re.search(r"Stop: (.*)", said)[1]), ["muster", "fork", "stop", trial], "the command to stop it")
         check_sacct_agrees(run)
         check_sreport_agrees(run)
         jobs = [row for row in parse(recorded("jobs.txt")) if "." not in row["JobID"]]
@@ -194,6 +196,10 @@ def test_import_cluster(t):
     c.stop(absent)
     done = import_jobs(c, export, "--accounts", accounts).ok()
     check("does not define the QOS fast" in done.err and "the next job ID is 51" in done.out, "the import said %s%s", done.out, done.err)
+    check("existing" not in done.out, "a first import said %s", done.out)
+    shares = write(c, "shares.cfg", "Cluster - 'old'\nParent - 'root'\nAccount - 'lab':Fairshare=5\n")
+    again = import_jobs(c, export, "--check", "--accounts", shares)
+    check("1 existing associations would get" in again.ok().out, "values are overwritten silently: %s", again.out)
 
     # 100 CPUs for 100 s, one and two half-lives ago.
     usage = raw_usage(c)
@@ -354,3 +360,7 @@ def test_import_whatif(t):
     equal(starts("what_if", "--set", "PriorityWeightFairshare=0", "--add-nodes", "n2"), [1, 50, 101, 150], "starts with a second node")
     text = c.run("muster", "whatif", "--from", "2025-01-01", "--svg", "plot.svg", env=UTC).ok().out
     check("real is what Slurm did" in text and "5 jobs had a partition" in text, "the report: %s", text)
+    check("rejected" not in text, "the report: %s", text)
+    import_jobs(c, HEADER + record(9, Submit=BEGIN + 2, AllocTRES="cpu=1,gres/fpga=1,node=1")).ok()
+    text = c.run("muster", "whatif", "--from", "2025-01-01", env=UTC).ok().out
+    check("warning: 1 jobs are rejected" in text.splitlines()[2], "the figures hide a rejected job: %s", text)

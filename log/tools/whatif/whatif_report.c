@@ -334,6 +334,9 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 			"later\n",
 			(unsigned long long)(f->different ? f->different : r->from), g->same, g->sooner,
 			g->later);
+	if (r->imported.is_set && f->refused)
+		fprintf(out, "warning: %u jobs are rejected (see below); they count as later, and add no wait or utilisation\n",
+			f->refused);
 	fprintf(out, "utilisation: real %.2f %%, what-if %.2f %%\n\n", 100 * utilisation(&f->real),
 		100 * utilisation(&f->other));
 	fprintf(out, "%-20s %-8s %7s %7s %7s %10s %10s %10s %10s %9s\n", "wait in seconds", "", "jobs",
