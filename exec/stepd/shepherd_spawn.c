@@ -672,7 +672,8 @@ int shep_spawn(struct shep_step *s, struct mu_err *err)
 	p->env_count = o->n_env;
 	take_limits(p);
 	p->work_dir = mu_arena_alloc(&s->arena, o->work_dir.len + 1);
-	memcpy(p->work_dir, o->work_dir.data, o->work_dir.len);
+	if (o->work_dir.len)
+		memcpy(p->work_dir, o->work_dir.data, o->work_dir.len);
 	for (size_t i = 0; i < s->task_count; i++) {
 		int code = start_task(s, i, p, err);
 		if (code)

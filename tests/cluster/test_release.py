@@ -33,7 +33,7 @@ def json_paths(value, path):
 def interface(c, env):
     """The options, configuration keys and JSON fields that the commands show."""
     names = set(json.loads(c.run("scontrol", "--json", "show", "config", env=env).ok().out)["configuration"])
-    for command in local.COMMANDS:
+    for command in set(local.COMMANDS) - {"scrontab", "strigger"}:  # The release lacks these two.
         text = c.run(command, "--help", env=env).ok().out
         names.update(command + " " + option for option in re.findall(r"^ {2,6}(?:-\w, )?(--[\w-]+)", text, re.M))
     for query in JSON_QUERIES:
