@@ -50,7 +50,7 @@ uint32_t mu_bits_count(const struct mu_bits *b)
 {
 	uint32_t count = 0;
 	for (uint32_t i = 0; i < b->words; i++)
-		count += (uint32_t)__builtin_popcountll(b->word[i]);
+		count += b->word[i] ? (uint32_t)__builtin_popcountll(b->word[i]) : 0;
 	return count;
 }
 

@@ -640,7 +640,7 @@ static void share_gres(const struct sch_need *need, const struct sch_pick *pick,
 		sch__shares_choose(need, pick, r, taken, by_gpu);
 	/* A no_consume resource selects nodes, and no job holds any of it. */
 	for (size_t g = 0; g < n->row->n_gres; g++)
-		if (mu_gres_is_no_consume(n->row->conf, n->row->gres[g]->name))
+		if (taken[g] && mu_gres_is_no_consume(n->row->conf, n->row->gres[g]->name))
 			taken[g] = 0;
 }
 

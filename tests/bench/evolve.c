@@ -4,6 +4,7 @@
  * Usage: bench_evolve [JOBS [NODES [SHAPES [policies]]]] (100000, 10000, 200). Prints a table; times are CPU
  * time of this process. "policies" adds users, multifactor priority, limits, QOS preemption and varied time limits. */
 #include <limits.h>
+#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -424,6 +425,9 @@ static void array(void)
 
 int main(int argc, char **argv)
 {
+	/* As in musterd: freed memory is kept, so that a slice does not begin with page faults. */
+	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
+	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
 	uint32_t jobs = argc > 1 ? (uint32_t)strtoul(argv[1], NULL, 10) : 100000,
 		 nodes = argc > 2 ? (uint32_t)strtoul(argv[2], NULL, 10) : 10000;
 	uint32_t shapes = argc > 3 ? (uint32_t)strtoul(argv[3], NULL, 10) : 200;

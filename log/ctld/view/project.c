@@ -12,9 +12,9 @@
 #include "log/os/diag.h"
 
 enum {
-	PROJECT_BATCH = 128,
+	PROJECT_BATCH = 512,
 	/* Small writes cost several times as much for each entry. So writes are this far apart, unless somebody waits. */
-	WRITE_INTERVAL_NSEC = 50 * 1000 * 1000
+	WRITE_INTERVAL_NSEC = 100 * 1000 * 1000
 };
 
 struct item {
