@@ -423,7 +423,7 @@ static void keep_slow_ends(struct agent *a, int64_t now)
 	if (agent_link_idle(a->report_link) || now - a->report_asked_usec < AGENT_REPORT_SLOW_USEC)
 		return;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->report_sent && t->phase == EXE_ENDED)
+		if (t->phase == EXE_ENDED && !t->record->acknowledged)
 			keep_end(t);
 }
 
@@ -662,8 +662,8 @@ int64_t agent_cluster_due(struct agent *a)
 	if (agent_link_idle(a->report_link) && a->report_again_usec > now && a->report_again_usec < due)
 		due = a->report_again_usec;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->report_sent && t->phase == EXE_ENDED && !t->end_on_disk &&
-		    a->report_asked_usec + AGENT_REPORT_SLOW_USEC < due)
+		if (t->phase == EXE_ENDED && !t->record->acknowledged && !t->end_on_disk &&
+		    !agent_link_idle(a->report_link) && a->report_asked_usec + AGENT_REPORT_SLOW_USEC < due)
 			due = a->report_asked_usec + AGENT_REPORT_SLOW_USEC;
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (t->steps_changed && t->phase != EXE_ENDED && now + AGENT_STEP_REPORT_USEC < due)

@@ -1,5 +1,6 @@
 """A node that loses its power: its spool on an ext4 image, its boot another one."""
 import os
+import re
 import signal
 import time
 import uuid
@@ -80,7 +81,8 @@ def test_node_power_cut(t):
 
     def kept():
         with open(os.path.join(c.dir, "log", "n1.log"), errors="replace") as f:
-            return "job %d run 1: completion not yet acknowledged" % job in f.read()
+            # A job that was placed before the rebooted node had registered starts as run 2.
+            return re.search(r"job %d run \d+: completion not yet acknowledged" % job, f.read())
     wait_until("an end that nobody takes", 60, kept)
     power_cut(c, disk, "n1")
     c.start("n1")
