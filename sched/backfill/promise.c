@@ -189,8 +189,9 @@ void sch__pass_reserve(struct sch_pass *p, struct sch_attempt *a, struct sch_job
 			put_plan(p, a, j, start, length, count);
 		}
 	} else {
-		/* A job that lost its plan stays ahead of the jobs behind it, whose plans then move in turn. */
-		p->line->above_only = p->line->above_only || planned;
+		/* A job that lost its plan stays ahead of the jobs behind it, whose plans then move in turn.
+		 * With preemption, that could undo a plan for which jobs have already given way. */
+		p->line->above_only = p->line->above_only || (planned && c->preempt_by == SCH_BY_NOTHING);
 		start = sch__line_earliest(p->line, &a->need, &nodes, &a->required, length, before, p->pick,
 					   &count);
 		/* The first is planned however far away: nobody waits for ever. */
