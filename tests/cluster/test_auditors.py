@@ -39,7 +39,7 @@ def make_history(t, c, build):
     return jobs
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_auditors(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")

@@ -17,7 +17,7 @@ def define(name):
         t.say("%s", ran.stdout.splitlines()[-1])
 
     compare_with_slurm.__name__ = "test_compat_" + name
-    test(sizes="ci full", build="plain", seconds=600)(compare_with_slurm)
+    test(sizes="ci full", build="plain", seconds=600, prolog=False)(compare_with_slurm)
 
 
 for path in sorted(COMPAT.glob("cases/*")):
@@ -25,7 +25,7 @@ for path in sorted(COMPAT.glob("cases/*")):
         define(path.stem)
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_compat_allocation(t):
     ran = subprocess.run([COMPAT / "allocation/run"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     check(ran.returncode == 0, "%s", ran.stdout[-20000:])

@@ -144,7 +144,7 @@ def set_clear_text(c, value):
     c.run("scontrol", "reconfigure").ok()
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_released_clients(t):
     """An upgraded cluster accepts the release's clear text until told otherwise; a new cluster only if told so."""
     if not release_build.available():

@@ -261,7 +261,7 @@ def test_gpu_unconfined_container(t):
     equal(c.run("srun", "--gres=gpu:1", "--container=" + path, "sh", "-c", look, user=USER).ok().out.split(), ["n1-gpu0"], "devices inside")
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_gpu_upgrade(t):
     """A job of the release keeps its GPU and no other; jobs of the new agent beside it can open devices that are no GRES."""
     if not release_build.available():

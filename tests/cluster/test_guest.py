@@ -9,7 +9,7 @@ ON_NODES = ("attach bcast cgroups confined containers daily ends gpus groups hel
             "twelve update usage why").split()
 
 
-@test(sizes="ci full", build="plain", seconds=600, host="network")
+@test(sizes="ci full", build="plain", seconds=600, host="network", prolog=False)
 def test_guest_v2(t):
     full = os.environ["MUSTER_TEST_SIZE"] == "full"
     os.environ["MUSTER_BUILD_SAN"] = os.environ["MUSTER_BUILD"]

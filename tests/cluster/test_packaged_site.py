@@ -147,7 +147,7 @@ def lose_leader(site):
     wait_until("equal digests", 60, digests)
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_packaged_site(t):
     site = install_page.make_site(t)
     capture = Capture(t)
@@ -170,7 +170,7 @@ def test_packaged_site(t):
     t.say("%d frames with %d bytes hold no marker", len(capture.frames), sum(map(len, capture.frames)))
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_packaged_single_host(t):
     """The first start as Slurm's administrators know it. Purging the packages keeps the cluster."""
     site = Site(t, ["solo"])

@@ -33,7 +33,7 @@ def run(*command, **more):
     return ran.stdout
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_package_contents(t):
     packages = debs.build()
     run("lintian", "--fail-on", "error", *packages.values())
@@ -50,7 +50,7 @@ def test_package_contents(t):
             check("error" not in run("logrotate", "--debug", "--state", "/dev/null", rules), "logrotate rejects %s", rules)
 
 
-@test(sizes="ci full", build="plain", seconds=600)
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_node_only_build(t):
     """Hides the controller's and the tests' libraries, in this test's mount namespace. Size ci only configures."""
     for pattern in ("include/raft*", "include/rocksdb", "include/criterion", "include/uv*",
@@ -83,7 +83,7 @@ def repack(package, scratch, directory):
     run("dpkg-deb", "-Znone", "--build", scratch, directory)
 
 
-@test(sizes="full", build="plain", seconds=3600, host="network")
+@test(sizes="full", build="plain", seconds=3600, host="network", prolog=False)
 def test_packages_under_systemd(t):
     old, new = os.path.join(t.dir, "files/old"), os.path.join(t.dir, "files/new")
     os.makedirs(old)

@@ -104,7 +104,7 @@ def check_commands(c, env):
     equal(c.states(job)[job], ("CANCELLED", "0:0", "after"), "a renamed and cancelled job")
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_release_upgrade(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")

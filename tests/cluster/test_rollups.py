@@ -43,7 +43,7 @@ def test_far_dates(t):
               "yearly|0|0|0|0|0|0\n", "a period after the cluster's history")
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollups_of_released_database(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")

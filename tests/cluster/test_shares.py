@@ -148,7 +148,7 @@ def test_segments(t):
     c.run("scontrol", "update", "PartitionName=" + partition, "ExclusiveTopo=maybe").refused("")
 
 
-@test(sizes="ci full", build="plain", seconds=600)
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_shards_upgrade(t):
     """Controllers of two versions agree on a configuration with shards and blocks. A job of the release keeps its shards."""
     if not release_build.available():

@@ -443,7 +443,7 @@ def test_submit_filter_failover(t):
     c.check_history(*c.controllers())
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_submit_filter_released_clients(t):
     """The commands of 0.1.0 are filtered too and show why a job was refused. Its controllers can follow a leader that filters."""
     if not release_build.available():

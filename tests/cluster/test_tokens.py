@@ -122,7 +122,7 @@ def test_token_identity_provider(t):
     whoami(USER, None).refused(401, "not issued by this cluster")
 
 
-@test(sizes="ci full", build="plain", seconds=900)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_token_upgrade(t):
     """During a rolling upgrade, tokens, commands and controllers of both versions work in every combination."""
     if not release_build.available():

@@ -14,7 +14,7 @@ import harness  # noqa: E402
 
 # Time for a test to take its clusters down after its time limit.
 CLEANUP_SEC = 90
-# The files whose tests CI also runs with a Prolog and an Epilog. At size full, all are.
+# The files whose tests CI also runs with a Prolog and an Epilog. At size full the others do too, at CI's counts.
 PROLOG_FILES = {"array", "ends", "hello", "het", "lost", "node", "preempt", "records", "srun", "steps", "usage"}
 
 
@@ -42,15 +42,20 @@ def find_tests(only="", files=None):
     return sorted(tests, key=lambda test: -test.seconds)
 
 
+def in_prolog_files(test):
+    return test.__module__[len("test_"):] in PROLOG_FILES
+
+
 def runs_with_prolog(test, size):
     """Whether TEST runs a second time, with a Prolog and an Epilog."""
-    return size == "full" or (size == "ci" and test.__module__[len("test_"):] in PROLOG_FILES)
+    return test.prolog and (size == "full" or (size == "ci" and in_prolog_files(test)))
 
 
 def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
+    ci_counts = full_counts and prolog and not in_prolog_files(test)
     limit_sec = int(test.seconds * (10 if full_counts else 1) * harness.SLOW)
     # In memory, a test's fsync does not wait for what other tests and the compiler write.
-    in_memory = "disk" not in test.host and not full_counts
+    in_memory = "disk" not in test.host and (ci_counts or not full_counts)
 
     def inside(directory):
         on_host = os.open(directory, os.O_PATH)
@@ -58,6 +63,8 @@ def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
             isolation.mount("tmpfs", directory, "tmpfs")
         if prolog:
             os.environ["MUSTER_TEST_PROLOG"] = "1"
+        if ci_counts:
+            os.environ.update(settings.size_variables("ci"))
         sys.setswitchinterval(0.001)
         signal.signal(signal.SIGTERM, interrupt)
         signal.signal(signal.SIGALRM, interrupt)

@@ -29,7 +29,7 @@ class Results:
         lines = [line for line in output.splitlines() if line.strip()]
         reasons = SKIP_LINE.findall(output) or (lines[-1:] or ["no reason given"] if verdict == "SKIP" else [])
         for reason in reasons:
-            if any(name == test and reason.startswith(start) for test, start in self.allowed):
+            if any(name.removesuffix("+prolog") == test and reason.startswith(start) for test, start in self.allowed):
                 self.skips.append("%s: %s" % (name, reason))
             else:
                 lines.append("this skip is not in tests/allowed-skips: " + reason)
