@@ -207,6 +207,24 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 	return rc;
 }
 
+/* Whether another controller takes this host's time, after one has rejected it. */
+static bool clock_is_accepted_elsewhere(void)
+{
+	const struct agent *a = check.agent;
+	MU_CLEANUP(client_close) struct client client = {.keys = a->keys, .node = a->node};
+	struct answer answer;
+
+	client_open_config(&client, a->config);
+	client.local = wire_client_free(client.local);
+	for (size_t i = 0; i < a->config->n_controller; i++) {
+		if (send_request(&client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, NULL) != MU_EAUTH &&
+		    answer.received)
+			return true;
+		wire_client_rotate(client.remote);
+	}
+	return false;
+}
+
 static int diagnose(struct client *client, struct mu_err *err)
 {
 	struct answer answer;
@@ -222,6 +240,8 @@ static int diagnose(struct client *client, struct mu_err *err)
 
 	if (llabs(offset_usec) < AUTH_WINDOW_SEC * INT64_C(1000000))
 		return enroll_as_root(client, err);
+	if (clock_is_accepted_elsewhere())
+		return 0;
 	client->clock_offset_usec = offset_usec;
 	return report_clock(client, err);
 }

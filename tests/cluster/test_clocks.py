@@ -8,7 +8,7 @@ from harness import Skip, check, equal, local, test, wait_until
 
 
 def shim(c, name, seconds):
-    """Gives controller NAME a wrong clock from its next start on; returns a function that sets another error at once."""
+    """Gives daemon NAME a wrong clock from its next start on; returns a function that sets another error at once."""
     library = os.path.join(os.environ["MUSTER_BUILD"], "tests/cluster/libskew.so")
     if not os.path.exists(library):
         raise Skip("the build has no tests/cluster/libskew.so")
@@ -18,7 +18,7 @@ def shim(c, name, seconds):
         with open(path, "r+b" if os.path.exists(path) else "w+b") as f:
             f.write(struct.pack("<q", int(value * 1e6)))
     set_to(seconds)
-    c.c["controllers"][name]["env"] = {"LD_PRELOAD": library, "MUSTER_SKEW": path}
+    local.describe(c.c, name)["env"] = {"LD_PRELOAD": library, "MUSTER_SKEW": path}
     return set_to
 
 
@@ -47,6 +47,37 @@ def test_clocks_apart(t):
     for name in c.controllers():
         c.start(name)
     wait_until("the three level", 30, lambda: c.check_equal(5))
+
+
+@test(build="plain")
+def test_wrong_clock_of_one_of_two(t):
+    """With one controller down, a follower cannot tell that its clock is wrong. It rejects the node, which must go to the leader."""
+    c = t.cluster(nodes=1, gpus=0, start=False)
+    set_to = shim(c, "c1", 0)
+    local.up(c.c, None, 60)
+    wait_until("c2 as the leader", 60, lambda: c.run("muster", "controller", "transfer", "c2") and c.leader() == "c2")
+    c.stop("c3")
+    c.stop("n1")
+    time.sleep(6)  # c3's time counts for 5 s.
+    set_to(7200)
+    c.start("n1")  # It asks c1 first.
+    works(c, "beside a follower with a wrong clock")
+    set_to(0)
+    equal(c.run("muster", "events", "--kind", "node_refused").ok().out, "", "refusals of the node")
+
+
+@test(build="plain")
+def test_node_clock_corrected(t):
+    """A node whose clock jumps is taken out with the cause, and returns without a restart once the clock is right."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0, start=False)
+    set_to = shim(c, "n1", 0)
+    local.up(c.c, None, 60)
+    works(c, "before the jump")
+    set_to(7200)
+    wait_until("the node's refusal", 60, lambda: "Wrong clock" in c.run("sinfo", "-R").ok().out)
+    set_to(0)
+    works(c, "after the correction")
+    equal(c.run("sinfo", "-h", "-R").ok().out, "", "reasons at the end")
 
 
 @test(sizes="ci full", build="plain", seconds=240)

@@ -154,7 +154,8 @@ bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code
 		}
 	}
 	pthread_mutex_unlock(&l->lock);
-	if (there && *ret && ((*ret)->code == MU_ENOTLEADER || (*ret)->code == MU_ENOTREADY))
+	/* MU_EAUTH may be that controller's fault: its clock can be the wrong one. */
+	if (there && *ret && ((*ret)->code == MU_ENOTLEADER || (*ret)->code == MU_ENOTREADY || (*ret)->code == MU_EAUTH))
 		req_client_rotate(l->client);
 	return there;
 }
