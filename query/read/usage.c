@@ -793,10 +793,15 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, int64_t begin
 	r->end_usec = to;
 	r->flags = v->flags;
 	r->nodes = copy(u, v->nodes);
+	r->has_cpus = 1;
+	r->cpus = 0;
 	for (size_t i = 0; i < count; i++) {
 		struct node *n = mu_map_get_str(&u->node, names[i]);
-		if (n)
-			keep_node(u, r, n, cores_of(v, names[i]), sec);
+		uint64_t cpus = cores_of(v, names[i]);
+		if (n) {
+			keep_node(u, r, n, cpus, sec);
+			r->cpus += cpus ? (uint32_t)cpus : n->row ? n->row->cpus : 0;
+		}
 		if (n && (v->flags & RESV_FLAG_MAINT) && !v->n_cores)
 			keep_for_maint(u, n, floor_sec(from), floor_sec(to));
 	}

@@ -21,6 +21,8 @@ def reserved(c):
     c.wait_ended(job)
     used = int(c.run("sacct", "-X", "-n", "-P", "-o", "CPUTimeRAW", "-j", job).ok().out)
     c.run("scontrol", "delete", "reservation", "show").ok()
+    cpus = c.run("sinfo", "-h", "-n", "n1", "-o", "%c").ok().out
+    equal(c.run("sacctmgr", "-nP", "show", "reservation", "start=now-1hour", "format=tres").ok().out, "cpu=" + cpus, "its size")
     for nodes, expected in (("n[1-2]", [["show", str(used)]]), ("n2", [])):
         equal(amounts(c, "reservation", "utilization", "nodes=" + nodes, "format=name,allocated"), expected, "reservations on " + nodes)
     row = amounts(c, "reservation", "utilization", "format=name,allocated,idle,totaltime")[0]
