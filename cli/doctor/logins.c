@@ -9,7 +9,7 @@
 #include "proto/config/conf.h"
 
 #define PAM_DIR "/etc/pam.d/"
-#define BLANKS " \t"
+#define BLANKS " \t\r"
 
 enum { FILE_BYTES_MAX = 1 << 20, INCLUDES_MAX = 64 };
 

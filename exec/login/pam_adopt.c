@@ -15,6 +15,7 @@
 #include "exec/common/private_mounts.h"
 #include "exec/login/caller.h"
 #include "exec/login/node_jobs.h"
+#include "proto/base/buf.h"
 #include "proto/config/adopt_options.h"
 
 /* The name under which the account line leaves the job's spool directory for the session line. */
@@ -156,13 +157,16 @@ static int decide(struct login *l)
 
 static int check_login(pam_handle_t *pam, int flags, int argc, const char **argv)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena words = {0};
 	struct login l = {.pam = pam, .flags = flags, .options = mu_adopt_options_default()};
 	const void *service = NULL;
 
 	for (int i = 0; i < argc; i++) {
 		struct mu_err err = {0};
+		/* PAM leaves the CR of a CRLF line in the last word. */
+		const char *word = mu_arena_printf(&words, "%.*s", (int)strcspn(argv[i], "\r"), argv[i]);
 
-		if (mu_adopt_options_set(&l.options, argv[i], &err))
+		if (*word && mu_adopt_options_set(&l.options, word, &err))
 			pam_syslog(pam, LOG_ERR, "%s", err.text);
 	}
 	if (pam_get_item(pam, PAM_SERVICE, &service) || !service || pam_get_user(pam, &l.user, NULL) ||

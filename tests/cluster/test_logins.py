@@ -183,7 +183,7 @@ def test_ssh_several_jobs_and_options(t):
     for options, admitted in (("action_no_jobs=ignore", True), ("ACTION_NO_JOBS=Ignore log_level=debug5 unheard=1", True),
                               ("action_no_jobs=ignor", False), ("service=login", True), ("service=*", False),
                               ("nodename=n9", True), ("nodename=n9 action_generic_failure=deny", False),
-                              ("nodename=n9 action_generic_failure=", False)):
+                              ("nodename=n9 action_generic_failure=", False), ("nodename=n1\r", False)):
         sshd.configure(options)
         equal(sshd.run("true", user=OTHER_USER).code == 0, admitted, "a login without a job with " + options)
     sshd.run("true", user="root").ok()
@@ -258,6 +258,7 @@ def test_doctor_logins(t):
         conf.write("PrologFlags=contain\n")
     c.run("scontrol", "reconfigure").ok()
     expect(line + "\naccount include common-session\naccount include sshd\n[ [\n", "ok: SSH logins join")
+    expect(line + " nodename=n1\r\n", "ok: SSH logins join")
     expect(line + "\n@include common-session\n", "fault: pam_systemd.so in /etc/pam.d/common-session")
     expect(line + "\nsession substack common-session\n", "fault: pam_systemd.so")
     expect(line + "\n@include common-session\n" + line.replace("account", "session"), "ok:")
