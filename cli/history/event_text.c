@@ -211,8 +211,11 @@ static void add_steps(struct builder *b, uint32_t job, Mu__StepRow *const *steps
 static void add_end(struct builder *b, const Mu__AttemptEnded *m)
 {
 	add_steps(b, m->job, m->step, m->n_step);
-	settings_add_message(add_job(b, m->batch ? "end" : "clean up", m->job, NULL, true), m,
-			     "job attempt batch step released");
+	struct settings *s = add_job(b, m->batch ? "end" : "clean up", m->job, NULL, true);
+
+	settings_add_message(s, m, "job attempt batch step released");
+	if (m->has_released && !m->released) /* A second report follows, after the Epilog for example. */
+		settings_add(s, "Cleanup", "pending");
 }
 
 static void add_node_task(struct builder *b, const Mu__ErrandDone *m)

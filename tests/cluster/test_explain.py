@@ -114,7 +114,8 @@ def test_readable_history(t):
         "start job %d_0 (%s, sweep) NodeList=n1" % (array, USER), "Step=batch", "State=CANCELLED")
     check("foreign" not in own and "4294967291" not in own and "register" not in own, "a user is shown %s", own)
     one = c.run("muster", "events", "--job", "%d_0" % array, user=USER).ok().out
-    equal(re.findall(r"(submit|start|cancel|end) job", one), ["submit", "start", "cancel", "end"], "the life of a task in %r" % one)
+    life = re.findall(r"(submit|start|cancel|end) job(?!.* Cleanup=pending)", one)
+    equal(life, ["submit", "start", "cancel", "end"], "the life of a task in %r" % one)
     for version in ("--json", "--json=2"):
         for user in (USER, OPERATOR):
             check("job_key" not in c.run("muster", "events", version, user=user).ok().out, "%s sees a job's key", user)
