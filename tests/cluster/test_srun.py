@@ -107,9 +107,9 @@ def test_srun_limits(t):
     c.run("scontrol", "update", "JobId=%d" % own, "TimeLimit=9").ok()
     c.run("scontrol", "update", "StepId=%d.0" % cut, "TimeLimit=1").ok()
     c.wait_ended(own, cut, whole, seconds=150)
-    for job in (own, cut, whole):
+    for job, expected in ((own, "TIMEOUT"), (cut, "TIMEOUT"), (whole, "CANCELLED")):
         state, rss = step_of(c, job, "MaxRSS")
-        check(state == "TIMEOUT" and rss, "the step of job %d is %s and used %r", job, state, rss)
+        check(state == expected and rss, "the step of job %d is %s and used %r", job, state, rss)
     equal(c.states(longer)[longer][0], "RUNNING", "the job that was given more time")
     c.run("scancel", longer).ok()
 
