@@ -407,5 +407,7 @@ def generate(seed):
         text += f"\n== {label} as root,alice\nsubmit -H -t10 --wrap true; pairs $J >before\nscontrol update jobid=$J {words}\nchanges $J\n"
     text += "\n== running-updates as root,alice\nsubmit -t10 -o /dev/null --wrap 'sleep 600'; wait_state $J RUNNING\n"
     for words in RUNNING.splitlines():
-        text += f"pairs $J >before; scontrol update jobid=$J {words} && changes $J\n"
+        # Muster keeps the seconds of a limit that EndTime sets, and they depend on how long the job has run.
+        minutes = " | sed '/^TimeLimit=/s/:..$//'" if words.startswith("EndTime") else ""
+        text += f"pairs $J >before; scontrol update jobid=$J {words} && changes $J{minutes}\n"
     return text + REST
