@@ -12,7 +12,7 @@ from . import isolation, pool, settings
 
 # A test's timeout is for running alone. Here it only has to end a test that hangs.
 TIMEOUT_FACTOR = {"fast": 5, "ci": 10, "full": 40}
-BACKGROUND_SUITES = {"sched", "sim", "lint", "compute", "seeds"}
+BACKGROUND_SUITES = {"sched", "sim", "lint", "seeds"}
 WAITING_SUITES = {"root", "waits"}
 
 

@@ -10,5 +10,6 @@ fuzz_programs = []
 foreach name, deps : fuzz_targets
   fuzz_programs += executable('fuzz_' + name, name + '.c', 'mutate.c', 'replay.c', dependencies: deps + [proto_dep])
 endforeach
+# At full size it takes 50 minutes however little CPU it gets, so it starts first, and not at low priority.
 test('libfuzzer', find_program('python3'), args: ['-B', files('run'), meson.project_build_root()], depends: fuzz_programs,
-  suite: ['compute', 'plain'], timeout: 200)
+  suite: ['plain'], priority: 1, timeout: 200)
