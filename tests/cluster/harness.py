@@ -206,7 +206,7 @@ class Cluster:
     def states(self, *jobs):
         """{id: (state word, exit code, name)} of jobs as sacct has them; every job when none is named."""
         words = ["sacct", "-X", "-n", "-P", "-a", "-o", "JobID,State,ExitCode,JobName", "-S", "1970-01-01"]
-        if jobs:
+        if 0 < len(jobs) <= 1000:  # An argument holds at most 128 KiB.
             words += ["-j", ",".join(str(j) for j in jobs)]
         rows = {}
         for line in self.run(*words).ok().out.splitlines():
@@ -214,7 +214,7 @@ class Cluster:
             check(job.isdigit(), "sacct -X shows the row %r", line)
             check(int(job) not in rows, "job %s has two rows in sacct", job)
             rows[int(job)] = (state.split()[0], code, name)
-        return rows
+        return {job: rows[job] for job in jobs if job in rows} if len(jobs) > 1000 else rows
 
     def wait_ended(self, *jobs, seconds=60):
         """Waits until these jobs, or all, have ended; gives states()."""
