@@ -39,20 +39,28 @@ def measure(commands, jobs, tasks):
     return figures
 
 
+def measure_muster(bench, jobs, tasks, controllers):
+    cluster = bench.cluster({"DefMemPerCPU": "16"}, controllers=controllers, nodes=NODES, cpus=CPUS)
+    commands = benchlib.Commands.of(cluster)
+    figures = measure(commands, jobs, tasks)
+    figures["open"] = 3 * jobs / commands.seconds("muster", "bench", "submit", "-c", 256, "-n", 3 * jobs)
+    figures["start"] = commands.rate(CLIENTS, jobs // 4, "sbatch", "--version")
+    cluster.down()
+    return figures
+
+
 def bench_slurm(bench):
     jobs, tasks = bench.sized((1000, 100), (10000, 500), (10000, 2000))
     with slurm.Slurm(bench.dir + "/slurm", NODES, CPUS) as commands:
         theirs = measure(commands, jobs, tasks)
-    commands = benchlib.Commands.of(bench.cluster({"DefMemPerCPU": "16"}, nodes=NODES, cpus=CPUS))
-    ours = measure(commands, jobs, tasks)
-    ours["open"] = 3 * jobs / commands.seconds("muster", "bench", "submit", "-c", 256, "-n", 3 * jobs)
     theirs["open"] = theirs["sbatch"]
-    ours["start"] = commands.rate(CLIENTS, jobs // 4, "sbatch", "--version")
+    # The targets are for three controllers. One shows what it costs that all three share this machine's CPUs.
+    ours, single = (measure_muster(bench, jobs, tasks, controllers) for controllers in (3, 1))
     for key, what, unit, target in (("squeue", "squeue of %d jobs" % jobs, "ms", 6),
                                     ("sbatch", "sbatch -H, %d processes at a time" % CLIENTS, "jobs/s", 3),
                                     ("open", "256 open connections, against Slurm's %d processes" % CLIENTS, "jobs/s", 35),
                                     ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 10),
                                     ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 10)):
-        ratio = theirs[key] / ours[key] if unit == "ms" else ours[key] / theirs[key]
-        bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target)
+        ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
+        bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target, one_controller_ratio=alone)
     bench.row("the limit for sbatch: only starting it, with --version", ours["start"], "starts/s", ratio=ours["start"] / theirs["sbatch"])
