@@ -615,10 +615,16 @@ int view__hist_take(struct view *v, struct mu_view key, struct mu_view value, st
 		rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
 		index_record(v, wb, &job, job.id, mu_get_be32(key.data + 4), mu_get_be64(value.data), true);
 		view__put(v, wb, VIEW_HIST, key.data, key.len, value.data, value.len);
+		int64_t life_usec = job.submit_usec ? job.end_usec - job.submit_usec : 0;
+		uint8_t life[8];
+
+		mu_put_be64(life, (uint64_t)life_usec);
+		if (life_usec > v->life_usec)
+			view__put(v, wb, VIEW_META, "life", 4, life, sizeof life);
 		code = view__write(v, wb, "importing a history record", err);
 		rocksdb_writebatch_destroy(wb);
-		if (code == 0 && job.submit_usec && job.end_usec - job.submit_usec > v->life_usec)
-			v->life_usec = job.end_usec - job.submit_usec;
+		if (code == 0 && life_usec > v->life_usec)
+			v->life_usec = life_usec;
 	}
 	pthread_mutex_unlock(&v->writer);
 	return code;

@@ -287,6 +287,22 @@ Test(rollup, answers_equal_the_scan)
 	}
 }
 
+/* Queries look for a window's jobs only as far ahead as the longest job has lasted. */
+Test(rollup, longest_job_from_a_peer_is_remembered)
+{
+	struct world w;
+
+	world_open(&w, 3, "");
+	apply(&w);
+	import_record(&w);
+	int64_t life_usec = w.view->life_usec;
+
+	cr_assert_gt(life_usec, 0);
+	reopen(&w, false);
+	cr_assert_eq(w.view->life_usec, life_usec);
+	world_close(&w);
+}
+
 Test(rollup, history_filled_in_below_a_snapshot)
 {
 	struct world w, peer;
