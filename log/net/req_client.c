@@ -5,7 +5,9 @@
  * of controller is made here.
  *
  * In nng 1.5.2 a dial either has no time limit or reports no error, and it tries only the first address of a
- * name. A plain connection therefore finds a listening address first, and nng dials that one by number. */
+ * name. A plain connection therefore finds a listening address first, and nng dials that one by number.
+ * Closing a dialer while it connects can leak the descriptor or block nng's cleanup thread, so a dial is
+ * given its full time, and a dialer is closed before it can dial again. */
 #include "log/net/req_client.h"
 
 #include <dirent.h>
@@ -22,6 +24,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #include "log/net/stream.h"
 #include "log/net/wire.h"
@@ -32,7 +37,7 @@ enum {
 	URL_BYTES = 160,
 	CONNECT_MSEC = 1000,
 	DIAL_MSEC = 3000,      /* for an address that has just accepted a connection */
-	REDIAL_MSEC = 1 << 30, /* nng has no setting for "never" */
+	REDIAL_MSEC = 1 << 30, /* half of the random delays below this are negative: no delay */
 	PAUSE_MIN_MSEC = 50,   /* between rounds over all addresses; doubles */
 	PAUSE_MAX_MSEC = 500,
 	ATTEMPT_MIN_MSEC = 1000,
@@ -54,6 +59,7 @@ struct req_client {
 	pthread_cond_t changed;
 	nng_dialer dialer; /* ID 0: none */
 	nng_pipe pipe;
+	int fd; /* of the pipe, or -1; valid until DISCONNECTED */
 	struct sockaddr_storage peer;
 	unsigned events;
 };
@@ -78,43 +84,64 @@ static bool is_connection(int fd, uint16_t local_port, const struct sockaddr_sto
 	       !getsockname(fd, (struct sockaddr *)&local, &local_size) && local.sin6_port == local_port;
 }
 
-/* Lets the kernel notice a vanished host during a long poll. nng offers neither the keepalive intervals nor
- * the descriptor, so the descriptor is found by its addresses. Without /proc the attempt's deadline applies. */
-static void set_keepalive(nng_pipe pipe, const struct sockaddr_storage *peer)
+/* The descriptor of a TCP pipe, or -1. nng does not offer it, so it is found by its addresses in /proc. */
+static int find_descriptor(nng_pipe pipe, const struct sockaddr_storage *peer)
+{
+	nng_sockaddr local;
+	int found = -1;
+
+	if (peer->ss_family == AF_UNIX || nng_pipe_get_addr(pipe, NNG_OPT_LOCADDR, &local))
+		return -1;
+	uint16_t port = local.s_family == NNG_AF_INET ? local.s_in.sa_port : local.s_in6.sa_port;
+	DIR *dir = opendir("/proc/self/fd");
+	if (!dir)
+		return -1;
+	for (const struct dirent *entry; found < 0 && (entry = readdir(dir));) {
+		int fd = (int)strtol(entry->d_name, NULL, 10);
+
+		if (is_connection(fd, port, peer))
+			found = fd;
+	}
+	(void)closedir(dir);
+	return found;
+}
+
+/* Lets the kernel notice a vanished host during a long poll. Otherwise the attempt's deadline applies. */
+static void set_keepalive(int fd)
 {
 	static const int options[][3] = {{SOL_SOCKET, SO_KEEPALIVE, 1},
 					 {IPPROTO_TCP, TCP_KEEPIDLE, 3},
 					 {IPPROTO_TCP, TCP_KEEPINTVL, 1},
 					 {IPPROTO_TCP, TCP_KEEPCNT, 3},
 					 {IPPROTO_TCP, TCP_USER_TIMEOUT, DEAD_HOST_MSEC}};
-	nng_sockaddr local;
 
-	if (peer->ss_family == AF_UNIX || nng_pipe_get_addr(pipe, NNG_OPT_LOCADDR, &local))
-		return;
-	uint16_t port = local.s_family == NNG_AF_INET ? local.s_in.sa_port : local.s_in6.sa_port;
-	DIR *dir = opendir("/proc/self/fd");
-	if (!dir)
-		return;
-	for (const struct dirent *entry; (entry = readdir(dir));) {
-		int fd = (int)strtol(entry->d_name, NULL, 10);
+	for (size_t i = 0; fd >= 0 && i < sizeof options / sizeof *options; i++)
+		(void)setsockopt(fd, options[i][0], options[i][1], &options[i][2], sizeof(int));
+}
 
-		if (!is_connection(fd, port, peer))
-			continue;
-		for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-			(void)setsockopt(fd, options[i][0], options[i][1], &options[i][2], sizeof(int));
-	}
-	(void)closedir(dir);
+/* The lock makes a second caller wait until the dialer has stopped. */
+static void close_dialer(nng_dialer dialer)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+	pthread_mutex_lock(&lock);
+	(void)nng_dialer_close(dialer);
+	pthread_mutex_unlock(&lock);
 }
 
 static void on_pipe_event(nng_pipe pipe, nng_pipe_ev event, void *arg)
 {
 	struct req_client *c = arg;
 
+	/* nng redials when this returns. Its manual warns of a lock here, but 1.5.2 holds none. */
+	if (event == NNG_PIPE_EV_REM_POST)
+		close_dialer(nng_pipe_dialer(pipe));
 	pthread_mutex_lock(&c->lock);
 	if (event == NNG_PIPE_EV_ADD_PRE) {
 		if (nng_dialer_id(nng_pipe_dialer(pipe)) == nng_dialer_id(c->dialer)) {
 			c->pipe = pipe;
-			set_keepalive(pipe, &c->peer);
+			c->fd = find_descriptor(pipe, &c->peer);
+			set_keepalive(c->fd);
 		}
 	} else if (nng_pipe_id(pipe) == nng_pipe_id(c->pipe)) {
 		c->events |= event == NNG_PIPE_EV_ADD_POST ? CONNECTED : DISCONNECTED;
@@ -171,17 +198,29 @@ static int open_socket(struct req_client *c, struct mu_err *err)
 	return 0;
 }
 
+/* Closing a pipe while a reply arrives can block nng's cleanup thread. A failed read ends it safely. */
+static void end_pipe(struct req_client *c)
+{
+	pthread_mutex_lock(&c->lock);
+	bool ending = nng_pipe_id(c->pipe) > 0 && c->fd >= 0 && !(c->events & DISCONNECTED) &&
+		      !shutdown(c->fd, SHUT_RDWR);
+	pthread_mutex_unlock(&c->lock);
+	if (ending)
+		(void)wait_for_events(c, DISCONNECTED, deadline_within(CONNECT_MSEC, INT64_MAX));
+}
+
 static void disconnect(struct req_client *c)
 {
 	nng_dialer dialer = c->dialer;
 
+	end_pipe(c);
 	pthread_mutex_lock(&c->lock);
 	c->dialer = (nng_dialer)NNG_DIALER_INITIALIZER;
 	c->pipe = (nng_pipe)NNG_PIPE_INITIALIZER;
 	c->events = 0;
 	pthread_mutex_unlock(&c->lock);
 	if (nng_dialer_id(dialer) > 0)
-		(void)nng_dialer_close(dialer);
+		close_dialer(dialer);
 	c->plain = wire_client_free(c->plain);
 	c->rotated = false;
 }
@@ -261,7 +300,7 @@ static int connect_current(struct req_client *c, int64_t deadline_usec, struct m
 		rv = nng_dialer_start(dialer, NNG_FLAG_NONBLOCK);
 	if (rv)
 		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: %s", address, nng_strerror(rv));
-	if (!wait_for_events(c, CONNECTED | DISCONNECTED, deadline_within(DIAL_MSEC, deadline_usec)))
+	if (!wait_for_events(c, CONNECTED | DISCONNECTED, deadline_within(DIAL_MSEC, INT64_MAX)))
 		return mu_fail(err, MU_ETIMEOUT, "%s is not responding", address);
 	return 0;
 }
@@ -301,6 +340,10 @@ static int exchange(struct req_client *c, struct mu_view request, int64_t deadli
 	}
 	if (nng_msg_alloc(&message, 0) || nng_msg_append(message, request.data, request.len))
 		abort();
+#ifdef __SANITIZE_ADDRESS__
+	/* nng 1.5.2 loses the message if the connection ends at the instant it is sent. */
+	__lsan_ignore_object(message);
+#endif
 	nng_aio_set_msg(c->aio, message);
 	/* The send must end first: nng 1.5.2 crashes if a receive is cancelled during it. */
 	int code = run_operation(c, nng_send_aio, deadline_usec, err);
@@ -407,11 +450,11 @@ struct req_client *req_client_free(struct req_client *c)
 {
 	if (!c)
 		return NULL;
+	disconnect(c);
 	if (c->aio) {
 		(void)nng_close(c->socket); /* waits for the pipes and their callbacks */
 		nng_aio_free(c->aio);
 	}
-	wire_client_free(c->plain);
 	pthread_cond_destroy(&c->changed);
 	pthread_mutex_destroy(&c->lock);
 	for (size_t i = 0; i < c->count; i++)

@@ -203,6 +203,49 @@ Test(req_client, errors)
 	stop(&silent);
 }
 
+static int open_descriptors(void)
+{
+	int count = 0;
+
+	for (int fd = 0; fd < FD_MAX; fd++)
+		count += fcntl(fd, F_GETFD) >= 0;
+	return count;
+}
+
+/* Replies race with deadlines of 1 or 2 ms, and the server's end races with the client's leaving. */
+Test(req_client, abandoned_connections_leave_no_descriptors)
+{
+	struct server s = {.mode = NAME};
+	int before = 0;
+
+	for (unsigned round = 0; round < sized(100, 300, 1000); round++) {
+		start(&s);
+		struct req_client *c = client_of(&s, NULL);
+		for (unsigned i = 0; i < 4; i++) {
+			MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+
+			(void)req_client_request(c, view("who"), 1 + i % 2, &out, NULL);
+			req_client_rotate(c);
+		}
+		expect_answer(c, LONG_MSEC, &s);
+		if (round == 0)
+			before = open_descriptors();
+		stop(&s);
+		start(&s);
+		expect_answer(c, LONG_MSEC, &s);
+		req_client_free(c);
+		stop(&s);
+	}
+	start(&s);
+	struct req_client *c = client_of(&s, NULL);
+	expect_answer(c, LONG_MSEC, &s);
+	for (int i = 0; i < 1000 && open_descriptors() > before; i++)
+		clock_sleep_msec(10);
+	cr_expect_leq(open_descriptors(), before);
+	req_client_free(c);
+	stop(&s);
+}
+
 Test(req_client, descriptors_are_close_on_exec_and_watch_the_host)
 {
 	struct server s = {.mode = NAME};
