@@ -17,7 +17,7 @@
 #include "query/store/hist.h"
 #include "query/store/imported.h"
 
-enum { HIST_JOB = 1, HIST_STEP = 2, STEP_KEY = 12, PAGE_HEAD = 1 + 8 };
+enum { STEP_KEY = 12, PAGE_HEAD = 1 + 8 };
 
 /* ---- the window ---- */
 

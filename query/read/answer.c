@@ -10,7 +10,6 @@
 #include "query/store/imported.h"
 
 enum { SPEC_NAME = 1, SPEC_PARTITION = 4 }; /* see proto/schema/spec.proto */
-enum { HIST_JOB = 1 };			    /* see proto/schema/wire.proto */
 
 uint8_t *answer_room(struct answer *a, size_t len)
 {

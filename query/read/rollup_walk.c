@@ -9,7 +9,7 @@
 #include "query/read/acct.h"
 #include "query/store/rollup.h"
 
-enum { SEC = 1000000, LONG_SEC = 2 * 86400, END_KEY_BYTES = 1 + 8 + ROLLUP_RECORD_KEY_BYTES, HIST_JOB = 1 };
+enum { SEC = 1000000, LONG_SEC = 2 * 86400, END_KEY_BYTES = 1 + 8 + ROLLUP_RECORD_KEY_BYTES };
 
 struct walk {
 	struct source *source;

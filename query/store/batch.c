@@ -5,6 +5,7 @@
 
 #include "proto/schema/pb.h"
 #include "query/store/batch.h"
+#include "query/store/longest_job.h"
 
 void view__batch_begin(struct view_batch *b, struct view *v, struct view_line *line)
 {
@@ -160,17 +161,14 @@ static void write_index(struct view_batch *b)
 
 int view__batch_write(struct view_batch *b, const struct view_tip *tip, struct mu_err *err)
 {
-	uint8_t record[VIEW_TIP_BYTES], life[8];
+	uint8_t record[VIEW_TIP_BYTES];
 
 	if (b->read_error.code)
 		return mu_fail(err, b->read_error.code, "%s", b->read_error.text);
 	write_index(b);
 	view__tip_pack(tip, record);
 	view__put(b->v, b->wb, VIEW_META, b->line->tip_key, strlen(b->line->tip_key), record, sizeof record);
-	if (b->life_usec > b->v->life_usec) {
-		mu_put_be64(life, (uint64_t)b->life_usec);
-		view__put(b->v, b->wb, VIEW_META, "life", 4, life, sizeof life);
-	}
+	view__longest_job_put(b->v, b->wb, b->life_usec);
 	int code = view__write(b->v, b->wb, "writing changed rows", err);
 	if (code)
 		return code;

@@ -5,8 +5,6 @@
 #include "query/store/pick.h"
 #include "query/store/store.h"
 
-enum { HIST_JOB = 1 };
-
 /* MU_ENOENT if retention has just removed the record. */
 static int read_job(struct view *v, const uint8_t key[8], struct mu_arena *arena, const Mu__JobRow **ret_job,
 		    struct mu_err *err)

@@ -18,6 +18,7 @@
 #include "query/store/blob.h"
 #include "query/store/completions.h"
 #include "query/store/hist.h"
+#include "query/store/longest_job.h"
 #include "query/store/pick.h"
 #include "query/store/rollup.h"
 
@@ -34,7 +35,7 @@ enum {
 	JOB_END_DETAIL = 67,
 	JOB_END_POS = 73,
 };
-enum { HIST_JOB = 1, HIST_STEP = 2, STEP_NUMBER = 3, STEP_KEY = 12, REINDEX_BATCH = 10000 };
+enum { STEP_NUMBER = 3, STEP_KEY = 12, REINDEX_BATCH = 10000 };
 
 size_t view__index_key(uint8_t *out, uint8_t kind, struct mu_view name, int64_t usec, uint32_t job,
 		       uint32_t record)
@@ -616,11 +617,7 @@ int view__hist_take(struct view *v, struct mu_view key, struct mu_view value, st
 		index_record(v, wb, &job, job.id, mu_get_be32(key.data + 4), mu_get_be64(value.data), true);
 		view__put(v, wb, VIEW_HIST, key.data, key.len, value.data, value.len);
 		int64_t life_usec = job.submit_usec ? job.end_usec - job.submit_usec : 0;
-		uint8_t life[8];
-
-		mu_put_be64(life, (uint64_t)life_usec);
-		if (life_usec > v->life_usec)
-			view__put(v, wb, VIEW_META, "life", 4, life, sizeof life);
+		view__longest_job_put(v, wb, life_usec);
 		code = view__write(v, wb, "importing a history record", err);
 		rocksdb_writebatch_destroy(wb);
 		if (code == 0 && life_usec > v->life_usec)

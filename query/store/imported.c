@@ -9,7 +9,7 @@
 #include "query/store/hist.h"
 #include "query/store/pick.h"
 
-enum { CLUSTER_IMPORT_POS = 441, CLUSTER_IMPORT_EVENT = 442, HIST_JOB = 1, FLAGS_AT = 16 };
+enum { CLUSTER_IMPORT_POS = 441, CLUSTER_IMPORT_EVENT = 442, FLAGS_AT = 16 };
 
 /* ---- the allocation: Slurm records only totals, so the nodes get equal parts ---- */
 

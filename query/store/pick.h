@@ -12,6 +12,8 @@
 
 #include "proto/base/buf.h"
 
+enum { HIST_JOB = 1, HIST_STEP = 2 }; /* fields of a history record; see proto/schema/wire.proto */
+
 struct pick {
 	uint32_t number;      /* field number */
 	uint8_t type;	      /* 0 varint, 1 eight bytes, 2 length and bytes, 5 four bytes */

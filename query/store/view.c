@@ -5,6 +5,7 @@
 #include "query/store/image.h"
 #include "query/store/keep.h"
 #include "query/store/live_view.h"
+#include "query/store/longest_job.h"
 #include "query/store/past.h"
 #include "query/store/rollup.h"
 #include "query/store/store.h"
@@ -189,12 +190,9 @@ static int load_tips(struct view *v, struct mu_err *err)
 
 	if (code && code != MU_ENOENT)
 		return code;
-	code = view__get(v, NULL, VIEW_META, "life", 4, &hold, err);
-	if (code && code != MU_ENOENT)
+	code = view__longest_job_open(v, err);
+	if (code)
 		return code;
-	if (code == 0 && hold.len == 8)
-		v->life_usec = (int64_t)mu_get_be64(hold.data);
-	mu_buf_reset(&hold);
 	code = view__get(v, NULL, VIEW_ROWS, &config, 1, &hold, err);
 	if (code && code != MU_ENOENT)
 		return code;

@@ -58,8 +58,8 @@ def test_rollups_of_released_database(t):
 
     os.symlink(server.view, os.path.join(server.dir, "view"))  # where muster-history looks
 
-    # The first write marks the database. Each further one stores a day.
-    for write in (1, 2, 4, 6):
+    # The first write stores the longest job duration, the second marks the database, and each further one stores a day.
+    for write in (1, 2, 2, 4, 6):
         child = server.start(build, LD_PRELOAD=os.path.join(build, "tests/cluster/libkill_at_write.so"), MUSTER_KILL_AT_WRITE=str(write))
         try:
             equal(child.wait(60), -signal.SIGKILL, "the end of the server at write %d" % write)

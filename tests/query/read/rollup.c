@@ -303,6 +303,29 @@ Test(rollup, longest_job_from_a_peer_is_remembered)
 	world_close(&w);
 }
 
+Test(rollup, longest_job_is_repaired_in_an_older_database)
+{
+	static const uint8_t too_short[8] = {[7] = 1};
+	struct world w;
+
+	world_open(&w, 3, "");
+	apply(&w);
+	import_record(&w);
+	int64_t life_usec = w.view->life_usec;
+	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
+
+	cr_assert_gt(life_usec, 1);
+	view__put(w.view, wb, VIEW_META, "life", 4, too_short, sizeof too_short);
+	view__del(w.view, wb, VIEW_META, "life_checked", 12);
+	cr_assert_eq(view__write(w.view, wb, "writing as 0.1.0", NULL), 0);
+	rocksdb_writebatch_destroy(wb);
+	for (int i = 0; i < 2; i++) {
+		reopen(&w, false);
+		cr_assert_eq(w.view->life_usec, life_usec);
+	}
+	world_close(&w);
+}
+
 Test(rollup, history_filled_in_below_a_snapshot)
 {
 	struct world w, peer;
