@@ -3,6 +3,7 @@ import contextlib
 import os
 import pathlib
 import pwd
+import re
 import shlex
 import shutil
 import signal
@@ -21,6 +22,8 @@ OUTPUT = pathlib.Path("/tmp/output")
 # A cluster that its owner forgot ends after this time.
 LIFETIME_SEC = 4 * 3600
 STEP = "{{ eval {command}; }} >{path}.out 2>{path}.err; echo $? >{path}.code\n"
+# srun and salloc return before their job's resources are free, which would change what the next job is given.
+SETTLE = "wait_for prints '' squeue -h -a -t COMPLETING -o %i\n"
 
 
 def decode(path):
@@ -47,6 +50,7 @@ class Runner:
 
     def run_shell(self, case):
         script = self.prelude + "".join(STEP.format(command=shlex.quote(command), path=OUTPUT / str(number))
+                                        + (SETTLE if re.search(r"\b(srun|salloc) ", command) else "")
                                         for number, command in enumerate(case.commands, 1))
         (OUTPUT / "case").write_text(script.replace(clusters.NAME, self.cluster.name), errors="surrogateescape")
         user = pwd.getpwnam(case.user)
