@@ -10,6 +10,7 @@ import pwd
 import random
 import re
 import signal
+import socket
 import statistics
 import subprocess
 import sys
@@ -327,7 +328,15 @@ class Cluster:
         local.stop(self.c, name)
 
     def start(self, name):
+        """If no other controller is up, waits until this one listens or has failed: a command would give up on a slow start."""
+        alone = name in self.controllers() and not self.up_controllers()
         local.launch(self.c, name)
+        if alone:
+            wait_until("the socket of " + name, 60, lambda: not local.child_of(self.c, name) or self.listens(name), 0.02)
+
+    def listens(self, name):
+        with socket.socket(socket.AF_UNIX) as probe:
+            return probe.connect_ex(self.socket(name)) == 0
 
     def down(self):
         local.down(self.c)
