@@ -73,8 +73,12 @@ def plan(plain, sanitized, arguments):
         for test in chosen[tree]:
             counts = {} if tree is plain else sanitizer_counts(test, arguments.size)
             ranked.append(((test["priority"], test["timeout"]), tree.test_task(test, arguments.size, counts, (built,))))
-    ranked += [((0, test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, (ready[tree_of[test.build]],), prolog))
-               for test in clusters for prolog in (False, True) if not prolog or cluster.runs_with_prolog(test, arguments.size)]
+    for test in clusters:
+        # At size full, the long tests in emulated guests start last: beside all others they miss deadlines.
+        last = full and "network" in test.host
+        after = tuple(ready.values()) if last else (ready[tree_of[test.build]],)
+        ranked += [((0, 0 if last else test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, after, prolog))
+                   for prolog in (False, True) if not prolog or cluster.runs_with_prolog(test, arguments.size)]
     return builds, [task for _, task in sorted(ranked, key=lambda pair: pair[0], reverse=True)]
 
 
