@@ -133,7 +133,7 @@ static void on_pipe_event(nng_pipe pipe, nng_pipe_ev event, void *arg)
 {
 	struct req_client *c = arg;
 
-	/* nng redials when this returns. Its manual warns of a lock here, but 1.5.2 holds none. */
+	/* nng redials when this returns. Closing is safe here because 1.5.2 holds no lock. */
 	if (event == NNG_PIPE_EV_REM_POST)
 		close_dialer(nng_pipe_dialer(pipe));
 	pthread_mutex_lock(&c->lock);
