@@ -17,6 +17,7 @@ mask (emulated|none) * => none
 submit -w n1 --gres=gpu:3 --mem=100 -o /dev/null --wrap 'sleep 600'; wait_state $J RUNNING
 submit -w n2 --exclusive --mem=200 -o /dev/null --wrap 'sleep 600'; wait_state $J RUNNING
 scontrol update nodename=n3 state=drain reason='a rather long reason for a drain' comment='a remark' extra=more
+sleep 1  # Nodes share a row only if their reasons were set in the same second.
 scontrol update nodename=n5 state=down reason=broken
 scontrol create reservation reservationname=now starttime=now duration=60 nodes=n6 users=bob
 wait_for prints resv sinfo -h -n n6 -p main -o %t
