@@ -19,10 +19,10 @@ struct req_client *req_client_new(const char *const *addresses, size_t count);
 struct req_client *req_client_free(struct req_client *c);
 
 /* Sends REQUEST and appends the reply to OUT, which is untouched on failure. Blocks for TIMEOUT_MSEC at most,
- * apart from name look-ups and up to 3 s for a server that fails while it is dialed. Starts at the address
- * that answered last. The same bytes go to the next address at once if the connection fails, after about 6 s
- * if the host has vanished, and after half of the remaining time if the server hangs. A reply above
- * WIRE_MAX_REPLY counts as a failed connection.
+ * apart from name look-ups, up to 3 s for a server that fails while it is dialed, and up to 1 s for nng to
+ * close a TCP connection. Starts at the address that answered last. The same bytes go to the next address at
+ * once if the connection fails, after about 6 s if the host has vanished, and after half of the remaining time
+ * if the server hangs. A reply above WIRE_MAX_REPLY counts as a failed connection.
  * Returns 0, MU_ECONNECT (no server was reached), MU_ETIMEOUT, MU_ELIMIT (the request is too large) or
  * MU_EINVAL (a malformed address, or none). */
 int req_client_request(struct req_client *c, struct mu_view request, unsigned timeout_msec,
