@@ -28,7 +28,7 @@ class Follower:
 
 @test(build="plain")
 def test_clusters(t):
-    A, B = ("%s-%d" % (word, os.getpid()) for word in ("alpha", "beta"))  # their cgroups go by the cluster's name
+    A, B = ("%s-%s" % (word, os.urandom(3).hex()) for word in ("alpha", "beta"))  # their cgroups go by the cluster's name
     socket, store, confs = (os.path.join(t.dir, w) for w in ("f.sock", "f", ""))
     both = ",".join(os.path.join(confs, label, "muster.conf") for label in ("a", "b"))
     a = t.cluster("a", name=A, controllers=1, nodes=1, settings={"KillWait": "2", "MusterFollower": socket, "MusterFollow": both, "MusterFollowerDir": store})

@@ -109,7 +109,7 @@ def test_keep(t):
 @test(build="plain", seconds=240)
 def test_archive(t):
     """History goes into files before it is let go; what is made of them answers sacct and --at as the cluster did before."""
-    name = "arch-%d" % os.getpid()
+    name = "arch-" + os.urandom(3).hex()
     store, other = os.path.join(t.dir, "store"), os.path.join(t.dir, "other")
     conf = os.path.join(t.dir, "c", "muster.conf")
     c = t.cluster(name=name, controllers=1, nodes=1, settings={"MusterFollower": os.path.join(t.dir, "f.sock"), "MusterFollow": conf,

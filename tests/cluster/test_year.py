@@ -180,7 +180,7 @@ def accounts(t, name, events):
 
 @test(build="plain")
 def test_year(t):
-    archive, name = os.path.join(t.dir, "arc"), "sim-%d" % os.getpid()
+    archive, name = os.path.join(t.dir, "arc"), "sim-" + os.urandom(3).hex()
     for path in ("store", "keys"):
         os.makedirs(os.path.join(t.dir, path), 0o700)
     for path, text in (("sim.conf", SITE), ("own.conf", OWN)):
