@@ -98,8 +98,8 @@ def bench_scale_wide(bench):
 
 
 def bench_scale_memory(bench):
-    """The largest controller's resident memory after each 2,000 jobs."""
-    jobs, step, samples = bench.sized(10000, 100000, 1000000), 2000, []
+    """The largest controller's resident memory after each 2,000 jobs. The full size goes past the million request IDs that it keeps."""
+    jobs, step, samples = bench.sized(10000, 100000, 2000000), 2000, []
     cluster = bench.cluster(nodes=1, gpus=0)
     with simulated_nodes(cluster, 100) as commands:
         for _ in range(jobs // step):

@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import statistics
 import subprocess
 
 import harness
@@ -44,10 +45,11 @@ def first_start(jobs, nodes, requests, policies):
 
 
 def bench_diverse_queue(bench):
-    jobs, nodes, requests = bench.sized((10000, 1000, 2000), (100000, 10000, 20000), (100000, 10000, 20000))
+    """A sample is one cycle of some milliseconds, so the figures are medians of alternating rounds."""
+    jobs, nodes, requests, rounds = bench.sized((10000, 1000, 2000, 1), (100000, 10000, 20000, 5), (100000, 10000, 20000, 11))
     for policies in (False, True):
-        alike, _ = first_start(jobs, nodes, 200, policies)
-        diverse, longest = first_start(jobs, nodes, requests, policies)
+        samples = [(first_start(jobs, nodes, 200, policies)[0], *first_start(jobs, nodes, requests, policies)) for _ in range(rounds)]
+        alike, diverse, longest = map(statistics.median, zip(*samples))
         bench.row("free node to start, %d requests%s" % (requests, ", with policies" if policies else ""), diverse, "ms",
                   with_200_requests=alike, ratio=diverse / max(alike, 0.1), target_at_most=10, longest_slice_ms=longest)
 

@@ -63,4 +63,7 @@ def bench_slurm(bench):
                                     ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 10)):
         ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
         bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target, one_controller_ratio=alone)
-    bench.row("the limit for sbatch: only starting it, with --version", ours["start"], "starts/s", ratio=ours["start"] / theirs["sbatch"])
+    bench.row("only starting sbatch, with --version", ours["start"], "starts/s", ratio=ours["start"] / theirs["sbatch"])
+    # Both measurements use all CPUs, so their times add up.
+    limit = 1 / (1 / ours["start"] + 1 / ours["open"])
+    bench.row("the limit for sbatch: a start and a batched submission", limit, "jobs/s", ratio=limit / theirs["sbatch"])
