@@ -506,7 +506,8 @@ static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_read
 	s->conn[s->conns++] = (struct srun_conn){.fd = fd, .of = of, .node = node, .reader = reader};
 }
 
-/* Starts one node's part. A node that has not heard of the job yet is asked again. */
+/* Starts one node's part. A node that has not heard of the job yet is asked again. So is a busy one, for example
+ * in its Prolog, without a limit: tasks may already run on other nodes, so the step must not be requested again. */
 int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
 		    const Mu__StepWhole *step, uint32_t node_index, struct mu_err *err)
 {
@@ -525,9 +526,9 @@ int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, M
 	if (!cli_door_local(s->cli, part->node) && !s->job.has_key &&
 	    (rc = cli_job_ask(s->cli, &s->job, 2, 0, err)))
 		return rc;
-	for (int tries = 0; tries < PART_TRIES; tries++) {
+	for (int tries = 0; tries < PART_TRIES; tries += rc == MU_EJOBID) {
 		rc = srun_send_ask(s, &one, &door, &fd, &reader, &granted, err);
-		if (rc != MU_EJOBID)
+		if (rc <= 0 && rc != MU_EJOBID)
 			break;
 		nanosleep(&(struct timespec){.tv_nsec = PART_PAUSE_MSEC * 1000000L}, NULL);
 	}

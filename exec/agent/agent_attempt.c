@@ -29,6 +29,7 @@
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_suspend.h"
+#include "exec/agent/agent_waiting.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/common/shepherd.h"
@@ -654,6 +655,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 			follow_limit(a, t, set->attempt[i]);
 			agent_suspend_follow(a, t, set->attempt[i]);
 			agent_resize_follow(a, t, set->attempt[i]);
+			agent_waiting_follow(t, set->attempt[i]);
 			follow_nodes(a, t, set->attempt[i]);
 		}
 	}

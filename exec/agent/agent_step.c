@@ -28,6 +28,7 @@
 #include "exec/agent/launch/agent_place.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
+#include "exec/agent/agent_waiting.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/client_handshake.h"
@@ -587,6 +588,24 @@ static int place(const struct agent *a, struct agent_placing *p, struct mu_err *
 	return agent_place_components(p, p->component, count, err);
 }
 
+/* The job in which ASK may start a step now. Returns NULL after refusing C. */
+static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, const Mu__StepAsk *ask)
+{
+	if (ask->part && ask->whole) {
+		struct agent_attempt *t = agent_step_admit(a, c, ask->job, false);
+		struct mu_err err = {0};
+		if (!t)
+			return NULL;
+		if (!agent_waiting_may_start(t, ask->whole->step)) {
+			mu_fail(&err, MU_EALREADYDONE, "step %u.%u was cancelled before it started on %s", ask->job,
+				ask->whole->step, a->node);
+			agent_refuse(c, err.code, false, err.text);
+			return NULL;
+		}
+	}
+	return agent_step_admit(a, c, ask->job, true);
+}
+
 static bool take_ask(struct agent *a, struct agent_client *c)
 {
 	struct mu_arena arena = {0};
@@ -596,7 +615,7 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	c->waits_for_user = false;
 	if (!ask)
 		agent_refuse(c, MU_EPROTO, false, "the step request is malformed");
-	struct agent_attempt *t = ask ? agent_step_admit(a, c, ask->job, true) : NULL;
+	struct agent_attempt *t = ask ? admit_ask(a, c, ask) : NULL;
 	if (t && ask->number_only) {
 		answer_number(c, t);
 	} else if (t && user_known(t, c, ask)) {

@@ -2,6 +2,7 @@
 import glob
 import os
 import subprocess
+import time
 
 from harness import USER, Skip, check, equal, local, test, wait_until
 from test_steps import job_of, settle
@@ -141,6 +142,54 @@ def test_wait_all_nodes(t):
     for job in (patient, hasty):
         equal(settle(c, job), ("COMPLETED", "0:0"), "job %d" % job)
     equal(c.read("patient"), "begun\n%s\n" % gate, "its script")
+
+
+def two_nodes_one_slow(t):
+    """A cluster in which the Prolog of job N on n2 waits for the file gate.N, and exits with the number in it."""
+    write(os.path.join(t.dir, "prolog"), "#!/bin/sh\n[ $SLURMD_NODENAME = n1 ] && exit\ngate=%s/gate.$SLURM_JOB_ID\n"
+          "until [ -e $gate ]; do sleep 0.1; done\nexit $(cat $gate)\n" % t.dir)
+    return t.cluster(controllers=1, nodes=2, settings={"Prolog": t.dir + "/prolog", "KillWait": "2"})
+
+
+def start_before_prolog(c, script):
+    """Submits SCRIPT, whose srun finds n2 in its Prolog. Returns the job once srun has had time to try again."""
+    job = c.sbatch("-N2", "-n2", "-o", "%j.out", "--wrap", script, user=USER)
+    wait_until("the task on n1", 30, lambda: "n1" in c.read("%d.ran" % job, 30))
+    time.sleep(1)
+    return job
+
+
+@test(prolog=False)
+def test_step_waits_for_prolog(t):
+    """A node that is still in its Prolog starts its tasks later. Those of the other nodes run once, in the same step."""
+    c = two_nodes_one_slow(t)
+    task = "sh -c 'echo $SLURMD_NODENAME $SLURM_STEP_ID >>$SLURM_JOB_ID.ran; echo out'"
+    for srun in ("srun {0}", "srun --immediate {0}", "srun -N1 -n1 {0} : -N1 -n1 {0}"):
+        job = start_before_prolog(c, srun.format(task))
+        write("%s/gate.%d" % (t.dir, job), "0")
+        equal(settle(c, job), ("COMPLETED", "0:0"), srun)
+        equal((c.read("%d.ran" % job), c.read("%d.out" % job)), ("n1 0\nn2 0\n", "out\nout\n"), "the tasks of " + srun)
+        equal(c.run("sacct", "-nP", "-j", job, "-o", "JobID").ok().out.split(), [str(job), "%d.batch" % job, "%d.0" % job], "the steps")
+
+
+@test(prolog=False)
+def test_step_ends_during_prolog(t):
+    """A step that waits for a node's Prolog can be cancelled, and ends with its job if the Prolog fails."""
+    c = two_nodes_one_slow(t)
+    script = "srun sh -c 'echo $SLURMD_NODENAME >>$SLURM_JOB_ID.ran; exec sleep 600'"
+    job = start_before_prolog(c, script + "; echo srun ended")
+    c.run("scancel", "%d.0" % job).ok()
+    wait_until("the end of srun", 30, lambda: "srun ended" in c.read("%d.out" % job))
+    write("%s/gate.%d" % (t.dir, job), "0")
+    settle(c, job)
+    equal(c.read("%d.ran" % job), "n1\n", "the tasks of a cancelled step")
+    check("step %d.0 was cancelled before it started on n2" % job in c.read("%d.out" % job), "srun does not say why it ended")
+    check(c.run("sacct", "-nP", "-j", "%d.0" % job, "-o", "State").ok().out.startswith("CANCELLED"), "the step is not cancelled")
+    job = start_before_prolog(c, script)
+    write("%s/gate.%d" % (t.dir, job), "1")
+    wait_until("the requeue", 30, lambda: c.states(job)[job][0] == "PENDING")
+    equal(c.read("%d.ran" % job), "n1\n", "the tasks after a failed Prolog")
+    c.run("scancel", job).ok()
 
 
 @test()

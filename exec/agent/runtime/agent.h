@@ -112,6 +112,7 @@ struct agent_attempt {
 	struct agent_step *step;
 	int64_t user_retry_boot_usec; /* when to ask the user cache again; 0: nothing waits for it */
 	struct agent_spare *spare; /* shepherds that wait for another step */
+	struct agent_waiting *waiting; /* see agent_waiting.h; in ARENA */
 	size_t steps_live;
 	uint32_t saved_step;	      /* next_step as the record on disk has it */
 	int64_t deadline_boot_usec;   /* of an allocation without a batch script here; 0: none */
