@@ -226,10 +226,23 @@ class Cluster:
             rows = self.states(*jobs)
             return rows if all(j in rows for j in jobs) and all(r[0] in ENDED for r in rows.values()) else None
         try:
-            return wait_until("end of jobs", seconds, ended, 0.2)
+            wait_until("end of jobs", seconds, ended, 0.2)
         except Failed as failure:
             late = ["%d %s" % (j, rows.get(j, "is not there")) for j in jobs or rows if rows.get(j, ("",))[0] not in ENDED]
             raise Failed("%s: %s" % (failure, ", ".join(late[:20])))
+        self.let_complete(*jobs)
+        return rows
+
+    def let_complete(self, *jobs):
+        """Gives these jobs, or all, 5 s to free their nodes: sacct shows a job's end before its Epilog has run.
+
+        The time running out is no failure, since tests keep jobs completing on purpose, for example on a node that is away."""
+        end = time.monotonic() + 5 * SLOW
+        while time.monotonic() < end:
+            completing = set(self.run("squeue", "-h", "-a", "-t", "CG", "-o", "%A", timeout=5).out.split())
+            if not (completing & {str(job) for job in jobs} if jobs else completing):
+                return
+            time.sleep(0.05)
 
     def read(self, path, seconds=10):
         """A file of the home folder, waited for."""
@@ -318,6 +331,7 @@ class Cluster:
 
     def wait_idle(self, seconds=60):
         wait_until("all nodes idle", seconds, lambda: local.idle_nodes(self.c) == set(self.c["nodes"]))
+        self.let_complete()
 
     # -- daemons
 

@@ -105,6 +105,7 @@ def test_readable_history(t):
         "  node n1\n    State: IDLE -> MIXED\n")
     changes = json.loads(c.run("muster", "diff", "--from", before, "--json=2").out)["changes"]
     check({"name": "State", "value": "MIXED", "old": "IDLE"} in changes[-1]["settings"], "the node's change is %s", changes[-1])
+    wait_until("the script's start", 30, lambda: os.path.exists(os.path.join(c.home, "slurm-%d_0.out" % array)))
     c.run("scancel", "-A", "lab").ok()
     said = follower.communicate(timeout=120)[0]
     check("root job_signal: cancel job" in said and "sweep" in said and "foreign" not in said, "the owner followed %r", said)

@@ -50,6 +50,7 @@ def test_fork(t):
     wait_until("the end of the short one", 30, lambda: c.run("sacct", "-n", "-X", "-j", short, "-o", "State").ok().out.split() == ["FAILED"])
     c.run("scancel", long).ok()
     wait_until("the end of the one that waited", 40, lambda: c.run("sacct", "-n", "-X", "-j", waits, "-o", "State").ok().out.split() == ["FAILED"])
+    c.let_complete()
     with open(mark) as f:
         ran = f.read()
     c.run("muster", "fork", os.path.join(t.dir, "mine"), user=USER).refused()

@@ -45,6 +45,7 @@ def travel_in_time(b, c, blocker, waiter):
     wait_until("a whole second with both jobs", 10, lambda: time.time() > second + 1)
     c.run("scancel", blocker).ok()
     wait_for_state(c, waiter, "RUNNING")
+    c.let_complete(blocker)
     equal(check_queue_matches_squeue(b, c), ["%d RUNNING" % waiter], "the live queue")
     wait_until("the slider to include that second", 30, lambda: b.script("return Number(slider.max)") > second)
     b.script("slider.value = arguments[0]; slider.dispatchEvent(new Event('input'))", second)
