@@ -72,6 +72,8 @@ int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, str
 {
 	char *message = NULL;
 
+	/* RocksDB counts every key comparison in thread-local storage, unless told otherwise for each thread. */
+	rocksdb_set_perf_level(rocksdb_disable);
 	rocksdb_write(v->db, v->write, wb, &message);
 	return message ? view__fail(err, message, doing) : 0;
 }
