@@ -18,7 +18,7 @@ cli_lib = static_library('mu_cli', files(
     'submit/sbatch.c', 'submit/sbcast.c', 'submit/script.c',
     'submit/foreign.c', 'submit/host_file.c', 'submit/script_hints.c',
     'submit/spec.c', 'submit/spec_gpus.c', 'submit/step_request.c', 'submit/srun.c', 'submit/srun_files.c',
-    'submit/srun_het.c', 'submit/srun_image.c', 'submit/srun_io.c', 'submit/srun_pmi.c',
+    'submit/srun_het.c', 'submit/srun_image.c', 'submit/srun_io.c', 'submit/srun_part.c', 'submit/srun_pmi.c',
     'scontrol/listpids.c', 'scontrol/reservation.c', 'scontrol/resize.c', 'scontrol/scontrol.c',
     'scontrol/scontrol_common.c', 'scontrol/scontrol_job.c', 'scontrol/scontrol_ping.c', 'scontrol/show.c',
     'scontrol/power.c', 'scontrol/show_cluster.c', 'scontrol/show_config.c', 'scontrol/show_node.c', 'scontrol/show_system.c', 'scontrol/update.c',

@@ -30,6 +30,7 @@ struct cli_conf {
 	const char *slurm_user;
 	const char *follower; /* MusterFollower: who answers for other clusters; NULL: nobody */
 	const char *srun_prolog, *srun_epilog; /* NULL: none */
+	bool has_prolog;		       /* the key Prolog is set */
 	const char *launch;		       /* LaunchParameters; "" without */
 	const char *select;		       /* SelectTypeParameters; NULL without */
 	const char *mpi_params;		       /* MpiParams; NULL without */

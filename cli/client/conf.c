@@ -160,6 +160,8 @@ static int take(struct cli_conf *conf, const char *key, const char *value, struc
 		conf->slurm_user = value;
 	else if (strcasecmp(key, "KillWait") == 0)
 		conf->kill_wait_sec = (unsigned)strtoul(value, NULL, 10);
+	else if (strcasecmp(key, "Prolog") == 0)
+		conf->has_prolog = *value != 0;
 	else if (strcasecmp(key, "SrunProlog") == 0)
 		conf->srun_prolog = value;
 	else if (strcasecmp(key, "SrunEpilog") == 0)
@@ -200,9 +202,12 @@ static int scan_include(const char *path, const char *name, unsigned depth, stru
 	return scan_file(full, depth + 1, arena, conf, err);
 }
 
-static bool may_matter(char c)
+static bool may_matter(const char *line, size_t len)
 {
-	c = (char)tolower((unsigned char)c);
+	char c = (char)tolower((unsigned char)*line);
+
+	if (c == 'p')
+		return len > strlen("Prolog") && strncasecmp(line, "Prolog", strlen("Prolog")) == 0;
 	return c == 'a' || c == 'b' || c == 'c' || c == 'i' || c == 'k' || c == 'l' || c == 'm' || c == 's';
 }
 
@@ -276,7 +281,7 @@ static int scan(const char *path, const char *text, size_t size, unsigned depth,
 
 		while (p < end && (*p == ' ' || *p == '\t'))
 			p++;
-		bool wanted = p < end && may_matter(*p);
+		bool wanted = p < end && may_matter(p, (size_t)(end - p));
 
 		if (!wanted && !memchr(p, '\\', (size_t)(end - p))) {
 			p = newline ? newline + 1 : limit;

@@ -66,10 +66,14 @@ static int join(struct srun *s, uint32_t step, struct mu_err *err)
 		    (rc = cli_job_ask(s->cli, &s->job, 2, 0, err)))
 			return rc;
 		rc = ask(s, &door, step, true, &fd, &reader, &part, err);
+		if (rc == MU_EJOBID) /* Its tasks there have ended. */
+			continue;
 		if (rc)
 			return mu_wrap(err, "%s", p->node);
 		keep(s, fd, reader, p->node);
 	}
+	if (!s->conns && !cli_args_has(s->args, OPT_attach_layout))
+		return mu_fail(err, MU_ENOENT, "none of its tasks is running");
 	return 0;
 }
 

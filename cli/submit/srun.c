@@ -39,8 +39,6 @@ enum {
 	ENVIRONMENT_MAX = 3 << 20,
 	RETRY_FIRST_MSEC = 100,
 	RETRY_LAST_MSEC = 2000,
-	PART_TRIES = 300, /* a node to which the job's order has not come yet */
-	PART_PAUSE_MSEC = 100,
 	HOSTS_MAX = 65536
 };
 
@@ -506,37 +504,6 @@ static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_read
 	s->conn[s->conns++] = (struct srun_conn){.fd = fd, .of = of, .node = node, .reader = reader};
 }
 
-/* Starts one node's part. A node that has not heard of the job yet is asked again. So is a busy one, for example
- * in its Prolog, without a limit: tasks may already run on other nodes, so the step must not be requested again. */
-int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
-		    const Mu__StepWhole *step, uint32_t node_index, struct mu_err *err)
-{
-	Mu__StepAsk one = *ask;
-	Mu__StepWhole whole = *step;
-	const struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node,
-				      part->port};
-	struct stream_reader reader = {0};
-	Mu__StepGranted *granted;
-	int fd = -1, rc = 0;
-
-	whole.has_node_index = 1;
-	whole.node_index = node_index;
-	one.part = part;
-	one.whole = &whole;
-	if (!cli_door_local(s->cli, part->node) && !s->job.has_key &&
-	    (rc = cli_job_ask(s->cli, &s->job, 2, 0, err)))
-		return rc;
-	for (int tries = 0; tries < PART_TRIES; tries += rc == MU_EJOBID) {
-		rc = srun_send_ask(s, &one, &door, &fd, &reader, &granted, err);
-		if (rc <= 0 && rc != MU_EJOBID)
-			break;
-		nanosleep(&(struct timespec){.tv_nsec = PART_PAUSE_MSEC * 1000000L}, NULL);
-	}
-	if (rc == 0)
-		add_conn(into, s, fd, reader, part->node);
-	return rc;
-}
-
 /* 0: granted; 1: busy, ask again; negative: refused. */
 static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 {
@@ -552,6 +519,8 @@ static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 	}
 	s->manager = fd;
 	s->manager_reader = reader;
+	for (size_t i = 1; i < s->granted->n_part && rc == 0; i++)
+		rc = srun_await_part(s, s, s->granted->part[i], s->granted->whole, err);
 	for (size_t i = 0; i < s->granted->n_part && rc == 0; i++)
 		rc = srun_start_part(s, s, ask, s->granted->part[i], s->granted->whole, (uint32_t)i, err);
 	if (rc)
@@ -800,7 +769,7 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 	mu_buf_free(&s->environment);
 	if (rc == MU_ECONNECT && s->job.first.node)
 		cli_error(s->cli, "Unable to create step for job %u: the agent on %s is not responding (%s)",
-			  s->job.job, s->job.first.node, err.text);
+			  s->job.job, s->failed_node ? s->failed_node : s->job.first.node, err.text);
 	else if (rc == MU_ENODECOUNT && s->one_job)
 		cli_error(s->cli, "%s", err.text);
 	else if (rc)

@@ -46,6 +46,7 @@ struct srun {
 	struct mu_buf environment;
 	ProtobufCBinaryData programs; /* --multi-prog: the file's text */
 	Mu__StepGranted *granted;
+	const char *failed_node; /* on which a part could not be started; NULL: none */
 	int signal; /* that gave srun's exit code; 0: it is a task's own */
 	Mu__Usage usage; /* of all its nodes */
 	/* A step over components of a heterogeneous job: one srun for each, which has no connections to nodes
@@ -85,6 +86,10 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 		  struct mu_err *err);
 int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door *door, int *ret_fd,
 		  struct stream_reader *ret_reader, Mu__StepGranted **ret, struct mu_err *err);
+/* If the cluster has a Prolog, waits until PART's node has finished it. Call it for all parts but the first before
+ * starting any, so that no task runs while srun does not read its output or forward signals. */
+int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__StepWhole *whole,
+		    struct mu_err *err);
 /* Starts PART of the step WHOLE, node NODE_INDEX of it, as S's; the connection is one of INTO's. */
 int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
 		    const Mu__StepWhole *whole, uint32_t node_index, struct mu_err *err);

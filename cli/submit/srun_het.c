@@ -250,6 +250,12 @@ static int start_all(struct het *h, struct mu_err *err)
 	for (size_t k = 0; k < h->count; k++) {
 		const Mu__StepGranted *g = s->part[k].granted;
 
+		for (size_t i = k ? 0 : 1; i < g->n_part && rc == 0; i++)
+			rc = srun_await_part(&s->part[k], s, g->part[i], s->granted->whole, err);
+	}
+	for (size_t k = 0; k < h->count; k++) {
+		const Mu__StepGranted *g = s->part[k].granted;
+
 		for (size_t i = 0; i < g->n_part && rc == 0; i++)
 			rc = srun_start_part(&s->part[k], s, &h->v[k].ask, g->part[i], s->granted->whole,
 					     node++, err);

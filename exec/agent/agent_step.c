@@ -597,7 +597,7 @@ static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, 
 		if (!t)
 			return NULL;
 		if (!agent_waiting_may_start(t, ask->whole->step)) {
-			mu_fail(&err, MU_EALREADYDONE, "step %u.%u was cancelled before it started on %s", ask->job,
+			mu_fail(&err, MU_EINVAL, "step %u.%u was cancelled before it started on %s", ask->job,
 				ask->whole->step, a->node);
 			agent_refuse(c, err.code, false, err.text);
 			return NULL;

@@ -1,5 +1,5 @@
-/* Steps whose srun waits for this node to finish its Prolog. Their tasks on other nodes may already run, so they
- * can be cancelled before they exist here. The list is kept in memory only. */
+/* Steps whose srun waits for this node to finish its Prolog. They have a number already, so they can be
+ * cancelled before they exist here. The list is kept in memory only. */
 #ifndef EXEC_AGENT_AGENT_WAITING_H
 #define EXEC_AGENT_AGENT_WAITING_H
 

@@ -143,3 +143,14 @@ def test_attach_bytes(t):
     equal(got["srun"][0], 0, "srun's exit code")
     check(got["srun"][1] == whole, "srun has %d bytes", len(got["srun"][1]))
     check(first + got["sattach"][1] == whole, "sattach has %d bytes", len(got["sattach"][1]))
+
+
+@test()
+def test_attach_after_some_tasks_ended(t):
+    c = t.cluster(controllers=1, nodes=2, cpus=2)
+    step = Client(c, "srun", "-N2", "-n2", "sh", "-c", "[ $SLURM_PROCID = 0 ] && exec echo $SLURM_JOB_ID; " + ECHO)
+    job = next(int(line) for line in step.lines(2) if line != "begun")
+    wait_until("the end on n1", 30, lambda: not any("/n1/" in path and path.endswith("/step_0") for path in local.cgroups(c.c)))
+    joined(c, Client(c, "sattach", "%d.0" % job), step, "a")
+    c.run("scancel", job).ok()
+    step.p.wait(30)

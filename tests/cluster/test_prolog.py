@@ -1,4 +1,5 @@
 """The site's own programs: prolog, epilog, task prologs, srun's, health check; and what survives its own end."""
+import concurrent.futures
 import glob
 import os
 import subprocess
@@ -154,42 +155,68 @@ def two_nodes_one_slow(t):
 def start_before_prolog(c, script):
     """Submits SCRIPT, whose srun finds n2 in its Prolog. Returns the job once srun has had time to try again."""
     job = c.sbatch("-N2", "-n2", "-o", "%j.out", "--wrap", script, user=USER)
-    wait_until("the task on n1", 30, lambda: "n1" in c.read("%d.ran" % job, 30))
+    wait_until("the step", 30, lambda: "%d.0" % job in c.run("squeue", "-h", "-s", "-o", "%i").ok().out.split())
     time.sleep(1)
     return job
 
 
+def tasks_run(c, job):
+    return sorted(os.path.basename(path).split(".", 2)[2] for path in glob.glob("%s/ran.%d.*" % (c.home, job)))
+
+
+TASK = "sh -c 'echo once >>ran.$SLURM_JOB_ID.$SLURM_STEP_ID.$SLURMD_NODENAME; echo out'"
+
+
 @test(prolog=False)
 def test_step_waits_for_prolog(t):
-    """A node that is still in its Prolog starts its tasks later. Those of the other nodes run once, in the same step."""
+    """A step's tasks start when the last of its nodes has finished the Prolog, and run once."""
     c = two_nodes_one_slow(t)
-    task = "sh -c 'echo $SLURMD_NODENAME $SLURM_STEP_ID >>$SLURM_JOB_ID.ran; echo out'"
     for srun in ("srun {0}", "srun --immediate {0}", "srun -N1 -n1 {0} : -N1 -n1 {0}"):
-        job = start_before_prolog(c, srun.format(task))
+        job = start_before_prolog(c, srun.format(TASK))
+        equal(tasks_run(c, job), [], "the tasks of %s during the Prolog" % srun)
         write("%s/gate.%d" % (t.dir, job), "0")
         equal(settle(c, job), ("COMPLETED", "0:0"), srun)
-        equal((c.read("%d.ran" % job), c.read("%d.out" % job)), ("n1 0\nn2 0\n", "out\nout\n"), "the tasks of " + srun)
+        equal((tasks_run(c, job), c.read("ran.%d.0.n1" % job), c.read("%d.out" % job)), (["0.n1", "0.n2"], "once\n", "out\nout\n"), srun)
         equal(c.run("sacct", "-nP", "-j", job, "-o", "JobID").ok().out.split(), [str(job), "%d.batch" % job, "%d.0" % job], "the steps")
+
+    # If srun's copy of the configuration lacks the key, n1 starts early, but still only once.
+    with open(os.path.join(c.dir, "muster.conf")) as f:
+        conf = c.script("".join(line for line in f if not line.startswith("Prolog=")), name="old.conf")
+    job = start_before_prolog(c, "MUSTER_CONF={0} SLURM_CONF={0} srun {1}".format(conf, TASK))
+    wait_until("the task on n1", 30, lambda: tasks_run(c, job) == ["0.n1"])
+    write("%s/gate.%d" % (t.dir, job), "0")
+    equal((settle(c, job), tasks_run(c, job)), (("COMPLETED", "0:0"), ["0.n1", "0.n2"]), "a step with the old file")
 
 
 @test(prolog=False)
 def test_step_ends_during_prolog(t):
-    """A step that waits for a node's Prolog can be cancelled, and ends with its job if the Prolog fails."""
+    """A step that waits for a node's Prolog can be cancelled, outlasts a restart of that agent, and ends if the Prolog fails."""
     c = two_nodes_one_slow(t)
-    script = "srun sh -c 'echo $SLURMD_NODENAME >>$SLURM_JOB_ID.ran; exec sleep 600'"
-    job = start_before_prolog(c, script + "; echo srun ended")
+    job = start_before_prolog(c, "srun %s; echo srun ended" % TASK)
     c.run("scancel", "%d.0" % job).ok()
     wait_until("the end of srun", 30, lambda: "srun ended" in c.read("%d.out" % job))
     write("%s/gate.%d" % (t.dir, job), "0")
     settle(c, job)
-    equal(c.read("%d.ran" % job), "n1\n", "the tasks of a cancelled step")
+    equal(tasks_run(c, job), [], "the tasks of a cancelled step")
     check("step %d.0 was cancelled before it started on n2" % job in c.read("%d.out" % job), "srun does not say why it ended")
     check(c.run("sacct", "-nP", "-j", "%d.0" % job, "-o", "State").ok().out.startswith("CANCELLED"), "the step is not cancelled")
-    job = start_before_prolog(c, script)
-    write("%s/gate.%d" % (t.dir, job), "1")
-    wait_until("the requeue", 30, lambda: c.states(job)[job][0] == "PENDING")
-    equal(c.read("%d.ran" % job), "n1\n", "the tasks after a failed Prolog")
-    c.run("scancel", job).ok()
+
+    job = start_before_prolog(c, "srun " + TASK)
+    c.kill("n2")
+    time.sleep(5)
+    c.start("n2")
+    write("%s/gate.%d" % (t.dir, job), "0")
+    equal((settle(c, job), tasks_run(c, job)), (("COMPLETED", "0:0"), ["0.n1", "0.n2"]), "a step after the restart")
+
+    job += 1
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(c.run, "srun", "-N2", "true", user=USER)
+        wait_until("the step", 30, lambda: "%d.0" % job in c.run("squeue", "-h", "-s", "-o", "%i").ok().out.split())
+        time.sleep(1)
+        write("%s/gate.%d" % (t.dir, job), "1")
+        running.result().refused("if a Prolog failed, sinfo -R shows the node")
+    wait_until("the drained node", 30, lambda: node_of(c, "n2")[1] == "Prolog error")
+    equal(settle(c, job)[0], "FAILED", "the job of srun")
 
 
 @test()

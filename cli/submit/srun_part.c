@@ -1,0 +1,99 @@
+/* Starts the parts of a granted step, one on each of its nodes. Once a part runs, the step must not be requested
+ * again, or its tasks would run twice. So a busy node is waited for here, without a limit. */
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/client/ask.h"
+#include "cli/submit/srun.h"
+#include "proto/value/states.h"
+
+enum {
+	PAUSE_MSEC = 100,
+	SILENCE_MSEC = 30000, /* for a node that has not heard of the job, or whose agent restarts */
+	TRIES_PER_JOB_CHECK = 5,
+};
+
+static bool job_is_over(struct srun *s)
+{
+	struct mu_err err = {0};
+	return cli_job_ask(s->cli, &s->job, 2, 0, &err) == 0 && s->job.row->state != JOB_RUNNING &&
+	       s->job.row->state != JOB_SUSPENDED;
+}
+
+static int fail_job_over(struct mu_err *err)
+{
+	return mu_fail(
+	    err, MU_EALREADYDONE,
+	    "the job ended before all nodes were ready; if a Prolog failed, sinfo -R shows the node");
+}
+
+/* Sends ASK to the node of its part until it is granted or refused for good. */
+static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *ret, struct mu_err *err)
+{
+	const Mu__StepPart *part = ask->part;
+	const struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node,
+				      part->port};
+	Mu__StepGranted *granted = NULL;
+	bool was_busy = false;
+	if (!cli_door_local(s->cli, part->node) && !s->job.has_key) {
+		int rc = cli_job_ask(s->cli, &s->job, 2, 0, err);
+		if (rc)
+			return rc;
+	}
+	int64_t answered_msec = cli_mono_msec();
+	for (unsigned tries = 1;; tries++) {
+		int rc = srun_send_ask(s, ask, &door, &ret->fd, &ret->reader, &granted, err);
+		if (rc > 0) {
+			was_busy = true;
+			answered_msec = cli_mono_msec();
+		} else if (rc == MU_EJOBID || (rc == MU_ECONNECT && was_busy)) {
+			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s))
+				return fail_job_over(err);
+			if (cli_mono_msec() - answered_msec > SILENCE_MSEC)
+				return rc;
+		} else {
+			return rc == MU_EALREADYDONE && was_busy ? fail_job_over(err) : rc;
+		}
+		nanosleep(&(struct timespec){.tv_nsec = PAUSE_MSEC * 1000000L}, NULL);
+	}
+}
+
+int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__StepWhole *whole,
+		    struct mu_err *err)
+{
+	if (!s->cli->conf.has_prolog)
+		return 0;
+	/* An agent answers a request for the next step number as soon as it would start a step. */
+	Mu__StepAsk ask = MU__STEP_ASK__INIT;
+	ask.has_job = ask.has_number_only = ask.number_only = 1;
+	ask.job = s->job.job;
+	ask.part = part;
+	ask.whole = whole;
+	struct srun_conn conn = {.fd = -1};
+	int rc = ask_node(s, &ask, &conn, err);
+	if (rc) {
+		into->failed_node = part->node;
+		return rc;
+	}
+	close(conn.fd);
+	stream_reader_free(&conn.reader);
+	return 0;
+}
+
+int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
+		    const Mu__StepWhole *whole, uint32_t node_index, struct mu_err *err)
+{
+	Mu__StepWhole here = *whole;
+	here.has_node_index = 1;
+	here.node_index = node_index;
+	Mu__StepAsk one = *ask;
+	one.part = part;
+	one.whole = &here;
+	struct srun_conn conn = {.fd = -1, .of = s, .node = part->node};
+	int rc = ask_node(s, &one, &conn, err);
+	if (rc)
+		into->failed_node = part->node;
+	else
+		into->conn[into->conns++] = conn;
+	return rc;
+}
