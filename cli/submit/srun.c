@@ -489,16 +489,6 @@ void srun_hang_up(struct srun *s)
 	s->manager_reader = (struct stream_reader){0};
 }
 
-int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door *door, int *ret_fd,
-		  struct stream_reader *ret_reader, Mu__StepGranted **ret, struct mu_err *err)
-{
-	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
-
-	mu_pb_pack(&ask->base, &body);
-	return cli_door_ask(s->cli, &s->job, door, STREAM_STEP_ASK, (struct mu_view){body.data, body.len},
-			    ret_fd, ret_reader, ret, err);
-}
-
 static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_reader reader, const char *node)
 {
 	s->conn[s->conns++] = (struct srun_conn){.fd = fd, .of = of, .node = node, .reader = reader};

@@ -5,6 +5,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/submit/srun.h"
+#include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
 enum {
@@ -12,6 +13,16 @@ enum {
 	SILENCE_MSEC = 30000, /* for a node that has not heard of the job, or whose agent restarts */
 	TRIES_PER_JOB_CHECK = 5,
 };
+
+int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door *door, int *ret_fd,
+		  struct stream_reader *ret_reader, Mu__StepGranted **ret, struct mu_err *err)
+{
+	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
+
+	mu_pb_pack(&ask->base, &body);
+	return cli_door_ask(s->cli, &s->job, door, STREAM_STEP_ASK, (struct mu_view){body.data, body.len},
+			    ret_fd, ret_reader, ret, err);
+}
 
 static bool job_is_over(struct srun *s)
 {
