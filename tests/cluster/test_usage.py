@@ -8,6 +8,7 @@ from test_steps import job_of, settle
 # Uses CPU time, memory and I/O as told by its arguments, and says what the kernel has of it.
 PROGRAM = """#!/usr/bin/python3
 import os, resource, sys, time
+startup = time.process_time()
 cpu, mib, io = float(sys.argv[1]), int(sys.argv[2]) * (1 + int(os.environ["SLURM_PROCID"])), int(sys.argv[3])
 held = bytearray(mib << 20)
 held[::4096] = b"x" * len(held[::4096])
@@ -16,10 +17,13 @@ with open("/dev/zero", "rb", 0) as source, open("/dev/null", "wb", 0) as sink:
         sink.write(source.read(1 << 20))
 while time.process_time() < cpu:
     sum(range(10000))
+if len(sys.argv) == 4:
+    del held
 used = resource.getrusage(resource.RUSAGE_SELF)
-print(used.ru_utime, used.ru_stime, used.ru_maxrss, flush=True)
+print(used.ru_utime, used.ru_stime, used.ru_maxrss, startup, flush=True)
 if len(sys.argv) > 4:
     sys.stdin.readline()
+os._exit(0)
 """
 UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 
@@ -41,6 +45,11 @@ def near(seen, expected, what, slack=0.0):
     check(abs(seen - expected) <= 0.02 * expected + slack, "%s: %s is not within 2 %% of %s", what, seen, expected)
 
 
+def cpu_near(row, tasks, what):
+    """A task cannot report the cost of its own exit. That cost depends on the machine, so allow half of what its start took."""
+    near(seconds(row["TotalCPU"]), sum(task[0] + task[1] for task in tasks), what, sum(max(0.06, task[3] / 2) for task in tasks))
+
+
 def rows(c, job, *names):
     done = c.run("sacct", "-n", "-P", "--noconvert", "-j", job, "-o", ",".join(("JobID",) + names)).ok()
     return {line.split("|")[0]: dict(zip(names, line.split("|")[1:])) for line in done.out.splitlines()}
@@ -58,8 +67,7 @@ def test_usage(t):
     seen = rows(c, job, "TotalCPU", "UserCPU", "SystemCPU", "MaxRSS", "AveRSS", "MaxRSSTask", "MaxRSSNode", "MaxVMSize", "MaxDiskRead", "MaxDiskWrite",
                 "TRESUsageInTot", "TRESUsageOutMax", "MinCPUNode", "NTasks", "State", "DerivedExitCode", "AveCPU")
     one = seen["%d.0" % job]
-    # The interpreter's start and end, and the shepherd's own fork, are in the step and not in the program's word.
-    near(seconds(one["TotalCPU"]), said[0][0] + said[0][1], "CPU time", 0.06)
+    cpu_near(one, said[:1], "CPU time")
     near(seconds(one["UserCPU"]) + seconds(one["SystemCPU"]), seconds(one["TotalCPU"]), "user and system", 0.002)
     near(size(one["MaxRSS"]), said[0][2] * 1024, "MaxRSS")
     check(size(one["MaxVMSize"]) >= size(one["MaxRSS"]), "MaxVMSize %s is below MaxRSS", one["MaxVMSize"])
@@ -72,7 +80,7 @@ def test_usage(t):
     equal((two["MaxRSSTask"], two["MaxRSSNode"], two["NTasks"]), ("1", "n2", "2"), "who had most memory: %s, said %s" % (two, said))
     near(size(two["MaxRSS"]), pair[1][2] * 1024, "MaxRSS over two nodes")
     near(size(two["AveRSS"]), (pair[0][2] + pair[1][2]) * 512, "AveRSS over two nodes")
-    near(seconds(two["TotalCPU"]), sum(s[0] + s[1] for s in pair), "CPU time over two nodes", 0.12)
+    cpu_near(two, pair, "CPU time over two nodes")
     check(two["MinCPUNode"] in ("n1", "n2"), "MinCPUNode is %r", two["MinCPUNode"])
     short = seen["%d.2" % job]
     near(size(short["MaxRSS"]), said[3][2] * 1024, "MaxRSS of a short step")
