@@ -265,6 +265,12 @@ uint32_t stream_consumed(struct stream_credit *c, uint32_t bytes)
 
 /* ---- blocking helpers ---- */
 
+/* A peer that exits before it has read everything resets the connection. That is the same as a close. */
+static int socket_error_code(int error)
+{
+	return error == ECONNRESET || error == EPIPE ? MU_ECONNECT : MU_EIO;
+}
+
 int stream_write_all(int fd, const void *data, size_t len, struct mu_err *err)
 {
 	const uint8_t *p = data;
@@ -273,7 +279,7 @@ int stream_write_all(int fd, const void *data, size_t len, struct mu_err *err)
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
-			return mu_fail(err, MU_EIO, "cannot send: %s", strerror(errno));
+			return mu_fail(err, socket_error_code(errno), "cannot send: %s", strerror(errno));
 		p += n;
 		len -= (size_t)n;
 	}
@@ -334,7 +340,7 @@ int stream_read_frame(int fd, struct stream_reader *r, unsigned timeout_msec, st
 		if (n == 0)
 			return mu_fail(err, MU_ECONNECT, "the peer closed the connection");
 		if (n < 0)
-			return mu_fail(err, MU_EIO, "cannot receive: %s", strerror(errno));
+			return mu_fail(err, socket_error_code(errno), "cannot receive: %s", strerror(errno));
 		stream_feed(r, bytes, (size_t)n);
 	}
 }

@@ -132,7 +132,7 @@ uint32_t stream_consumed(struct stream_credit *c, uint32_t bytes);
 void stream_proof(const uint8_t key[STREAM_KEY], const uint8_t nonce[STREAM_NONCE], struct mu_view request,
 		  uint8_t ret[MU_HASH_BYTES]);
 
-/* Blocking helpers for clients. Write all of DATA: 0 or MU_EIO (never SIGPIPE). */
+/* Blocking helpers for clients. Write all of DATA: 0, MU_ECONNECT (the peer closed) or MU_EIO (never SIGPIPE). */
 int stream_write_all(int fd, const void *data, size_t len, struct mu_err *err);
 /* The same for OUT on R's connection, encrypted if that is. Empties OUT. */
 int stream_send(int fd, struct stream_reader *r, struct mu_buf *out, struct mu_err *err);

@@ -209,7 +209,12 @@ static void blocking(void)
 	CHECK(stream_write_all(fd[1], out.data, 5, &err) == 0);
 	close(fd[1]);
 	CHECK(stream_read_frame(fd[0], &r, 1000, &f, &err) == MU_ECONNECT);
-	CHECK(stream_write_all(fd[0], out.data, out.len, &err) == MU_EIO); /* and no SIGPIPE */
+	CHECK(stream_write_all(fd[0], out.data, out.len, &err) == MU_ECONNECT); /* and no SIGPIPE */
+	/* A peer that exits with a request unread. */
+	close(fd[0]);
+	CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, fd) == 0 && stream_write_all(fd[0], "ask", 3, &err) == 0);
+	close(fd[1]);
+	CHECK(stream_read_frame(fd[0], &r, 1000, &f, &err) == MU_ECONNECT && strstr(err.text, "reset"));
 	close(fd[0]);
 	stream_reader_free(&r);
 	mu_buf_free(&out);
