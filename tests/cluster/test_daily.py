@@ -61,6 +61,7 @@ def test_limits(t):
     c.run("sbatch", "--test-only", "-N2", "--wrap", "true", user=USER).refused("allocation failure: Node count specification invalid")
     long = c.sbatch("-t20", "--wrap", "true", user=USER)
     wide = c.sbatch("-N2", "--wrap", "true", user=USER)
+    wait_until("a scheduling pass", 30, lambda: "None" not in c.run("squeue", "-h", "-o", "%r").ok().out)
     reasons = c.run("squeue", "-h", "-o", "%i %r").ok().out.split("\n")[:-1]
     equal(sorted(reasons), ["%d PartitionTimeLimit" % long, "%d PartitionNodeLimit" % wide], "reasons")
     c.run("scontrol", "update", "part=debug", "MaxTime=INFINITE", "MaxNodes=INFINITE", "Nodes=ALL").ok()

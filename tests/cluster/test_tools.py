@@ -59,6 +59,7 @@ def test_tools_accounts(t):
     c = t.cluster(nodes=1)
     held = c.sbatch("-H", "--wrap", "true", user=USER)
     ran = c.sbatch("--mem=100", "--wrap", "sleep 300", user=USER)
+    wait_until("the second job to run", 30, lambda: c.states(ran)[ran][0] == "RUNNING")
     equal(c.run("squeue", "--user=" + USER, "--states=PD,CF,RF,RH,RQ,SE", "--noheader", "--format=%i", "-r").ok().out, "%d\n" % held, "jobs that wait")
     equal(c.run("squeue", "-h", "--states=RD").ok().out, "", "jobs in a state that none has")
     c.run("squeue", "--states=XX").refused("Invalid job state specified: XX")

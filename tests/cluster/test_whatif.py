@@ -41,6 +41,7 @@ def test_whatif(t):
         return {account.strip(): float(fair) for account, user, fair in rows if user == "root" and account.strip() in ("heavy", "light")}
     wait_until("the shares to count", 90, lambda: shares()["heavy"] < shares()["light"])
     c.run("scontrol", "release", "%d,%d" % (elder, younger)).ok()
+    wait_until("a scheduling pass", 30, lambda: "Resources" in c.run("squeue", "-h", "-o", "%r").ok().out)
     open(gate, "w").close()
     c.wait_ended(elder, younger)
     same = told(c)
@@ -58,7 +59,7 @@ def test_whatif(t):
     check(open(picture).read().endswith("</svg>\n"), "the picture is not whole")
     equal(told(c, "--set", "PriorityType=priority/basic")["moved"], 2, "what moves where a key is set back to its default")
     more = told(c, "--add-nodes", "n[7-8]=n1")
-    check(more["later"] == 0 and more["sooner"] == 2 and more["all"]["what_if"]["wait_p99"] < 1, "with more nodes: %s", more["all"])
+    check(more["later"] == 0 and more["sooner"] == 2 and more["all"]["what_if"]["wait_p99"] < 1, "with more nodes: %s", more)
     said = c.run("muster", "whatif", os.path.join(c.dir, "state", "c1"), "--from", "@1", "--set", "PriorityWeightFairshare=0").ok().out
     check("kept: the times of submissions" in said and "assumed: 2 job runs moved; 0 of them" in said and "history diverges" in said, "the report says %r", said)
     for words, sentence in ((["--set", "PriorityWeightFairshar=0"], "PriorityWeightFairshar"), (["--set", "NodeName=x"], "--set cannot change NodeName"),
@@ -120,7 +121,8 @@ def one_moment(c, words, form):
 @test(build="plain", seconds=7200)
 def test_as_of(t):
     """Every answer knows its moment: asked for again by that it is the same, byte for byte, on whatever controller."""
-    c = t.cluster(settings=dict(FAST, MinJobAge="5", **SETTINGS), nodes=2, cpus=8)
+    # At full size an answer lists tens of thousands of jobs, which can take a busy machine more than the default 10 s.
+    c = t.cluster(settings=dict(FAST, MinJobAge="5", MessageTimeout="50", **SETTINGS), nodes=2, cpus=8)
     load = Load(c, 4)
     try:
         wait_until("jobs", 60, lambda: len(load.printed) > 10)
