@@ -18,6 +18,7 @@
 #include "log/ctld/runtime/traffic.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/disk.h"
+#include "log/ctld/runtime/heap.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
@@ -367,6 +368,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_clock_housekeeping(c);
 	ctl_member_housekeeping(c);
 	ctl_disk_housekeeping(c);
+	ctl_heap_housekeeping();
 	leave_when_unfit(c);
 	ctl_due(c);
 	ctl_power_housekeeping(c);

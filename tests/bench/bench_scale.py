@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import signal
 import subprocess
 import time
 
@@ -108,6 +109,25 @@ def bench_scale_memory(bench):
     quarters = [round(max(samples[:len(samples) * quarter // 4])) for quarter in (1, 2, 3, 4)]
     bench.row("controller memory, %d jobs through a short queue" % jobs, max(samples), "MB", target=512,
               peak_by_quarter=",".join(map(str, quarters)))
+
+
+def bench_scale_catch_up(bench):
+    """A follower is paused while jobs pass, and catches up. It should not keep the memory that this takes."""
+    jobs = bench.sized(2000, 20000, 20000)
+    cluster = bench.cluster(nodes=1, gpus=0)
+    with simulated_nodes(cluster, 100) as commands:
+        for _ in range(10):
+            run_jobs(commands, jobs // 10)
+        steady, paused = (local.child_of(cluster.c, name) for name in cluster.controllers() if name != cluster.leader())
+        os.kill(paused, signal.SIGSTOP)
+        try:
+            commands.run("muster", "bench", "submit", "-c", 64, "-n", jobs, "--run")
+        finally:
+            os.kill(paused, signal.SIGCONT)
+        commands.wait_empty()
+        time.sleep(bench.sized(1, 60, 60))
+        ours, other = benchlib.resident_mb(paused), benchlib.resident_mb(steady)
+    bench.row("follower memory after catching up on %d jobs" % jobs, ours, "MB", other_follower=round(other), ratio=round(ours / other, 2))
 
 
 def bench_scale_failover(bench):
