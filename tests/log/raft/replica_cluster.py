@@ -105,6 +105,15 @@ class Node:
         return wait("%s answers %s to \"%s\"" % (self.name, answers, command),
                     lambda: next((l for l in self.lines[at:] if l.startswith(answers)), None))
 
+    def change(self, command):
+        """Asks for a membership change. Like `muster controller`, repeats it while a follower is still catching up."""
+        verb = command.split()[0]
+
+        def answer():
+            line = self.ask(command, ("ok " + verb, "no " + verb))
+            return "has not caught up yet" not in line and "EBUSY" not in line and line
+        return wait("all followers catch up before \"%s\"" % command, answer)
+
     def status(self):
         w = self.ask("status", ("status",)).split()
         s = dict(zip(w[1:w.index("members"):2], w[2:w.index("members"):2]))
@@ -252,12 +261,12 @@ def replaced():
         answer = lead.ask("add %s %s" % (gone.address, gone.name), ("ok add", "no add"))
         if "ENOTREADY" not in answer:
             raise Fail("adding beside a dead voter: " + answer)
-        if not lead.ask("remove " + old, ("ok remove", "no remove")).startswith("ok"):
+        if not lead.change("remove " + old).startswith("ok"):
             raise Fail("the old id cannot be removed")
-        if not lead.ask("add %s %s" % (gone.address, gone.name), ("ok add", "no add")).startswith("ok"):
+        if not lead.change("add %s %s" % (gone.address, gone.name)).startswith("ok"):
             raise Fail("the new disk cannot be added: " + str(lead.lines[-3:]))
         lead.say("load 16")
-        if not lead.ask("promote " + gone.status()["id"], ("ok promote", "no promote")).startswith("ok"):
+        if not lead.change("promote " + gone.status()["id"]).startswith("ok"):
             raise Fail("the new disk cannot be promoted: " + str(lead.lines[-3:]))
         c.check()
         if gone.status()["installs"] == "0":
@@ -299,7 +308,7 @@ def membership():
         if lead is not c.nodes[1]:
             raise Fail("another controller leads after the transfer")
         c.put(100, lead)
-        answer = lead.ask("remove " + lead.status()["id"], ("no remove", "ok remove"))
+        answer = lead.change("remove " + lead.status()["id"])
         if "ENOTLEADER" not in answer:
             raise Fail("the leader removed itself: " + answer)
         lead2 = c.leader(but=lead)
