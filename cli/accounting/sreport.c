@@ -152,12 +152,22 @@ GET(proper)
 	if (p && p->pw_gecos)
 		mu_buf_add(out, p->pw_gecos, strcspn(p->pw_gecos, ","));
 }
+static int64_t sum_sizes(const int64_t size[REPORT_SIZES])
+{
+	int64_t sum = 0;
+
+	for (int i = 0; i < REPORT_SIZES; i++)
+		sum += size[i];
+	return sum;
+}
+
+/* A percentage in a size column is a share of its own line. */
 static void put_size(const struct cli_report *r, int n, struct mu_buf *out)
 {
 	if (r->counts_jobs)
 		mu_buf_printf(out, "%" PRId64, r->size[n]);
 	else
-		put_amount(r, r->size[n], out);
+		put_amount(&(struct cli_report){.unit = r->unit, .total = sum_sizes(r->size)}, r->size[n], out);
 }
 #define SIZE(n)                              \
 	GET(size##n)                         \
@@ -176,10 +186,8 @@ SIZE(8)
 SIZE(9)
 GET(share)
 {
-	int64_t sum = 0;
+	int64_t sum = sum_sizes(c->report->size);
 
-	for (int i = 0; i < REPORT_SIZES; i++)
-		sum += c->report->size[i];
 	mu_buf_printf(out, "%.2f%%", c->report->total ? 100.0 * (double)sum / (double)c->report->total : 0.0);
 }
 
@@ -495,8 +503,9 @@ static int read_format(struct sreport *s, struct mu_err *err)
 		if (n > borders)
 			continue;
 		uint32_t from = n ? s->border[n - 1] : 0;
-		s->column[i].heading = n == borders ? mu_arena_printf(&s->cli->arena, ">= %u CPUs", from)
-						    : mu_arena_printf(&s->cli->arena, "%u-%u CPUs", from, s->border[n] - 1);
+		const char *of = strcasecmp(s->sums.tres[0], "cpu") == 0 ? "CPUs" : "TRES";
+		s->column[i].heading = n == borders ? mu_arena_printf(&s->cli->arena, ">= %u %s", from, of)
+						    : mu_arena_printf(&s->cli->arena, "%u-%u %s", from, s->border[n] - 1, of);
 	}
 	if (s->format_given)
 		return cli_format_acct(&set, s->format_text, &s->cli->arena, &s->format, err);
@@ -754,16 +763,16 @@ static void print_sizes(struct sreport *s)
 
 	if (s->top_accounts)
 		n = merge_accounts(s, v, n);
-	/* The share is that of the whole: of the cluster's time, or of the number of jobs. */
-	for (size_t i = 0; i < n && s->print_jobs; i++)
-		sum += (int64_t)v[i].jobs;
+	/* Despite its heading, "% of cluster" is a share of the listed lines. */
+	for (size_t i = 0; i < n; i++)
+		sum += sum_sizes(v[i].size);
 	for (size_t i = 0; i < n; i++) {
 		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost, .jobs = v[i].jobs};
 		memcpy(r.key, v[i].key, sizeof r.key);
 		memcpy(r.size, v[i].size, sizeof r.size);
 		if (s->keys == (BIT(BY_ACCOUNT) | BIT(BY_WCKEY)) && !s->format_given && !s->model)
 			r.key[BY_ACCOUNT] = mu_arena_printf(&s->cli->arena, "%s:%s", r.key[BY_ACCOUNT], r.key[BY_WCKEY]);
-		line(s, &r, s->sums.tres[0], s->print_jobs ? sum : report_total(&s->rows, ROW_CLUSTER, s->sums.tres[0]));
+		line(s, &r, s->sums.tres[0], sum);
 	}
 }
 
@@ -866,6 +875,8 @@ static void print_title(const struct sreport *s)
 	rule();
 	printf("%s %s - %s", title, from, to);
 	printf(s->kind == K_CLUSTER || s->kind == K_RESERVATION ? "\n" : " (%" PRId64 " secs)\n", (s->to - s->from) / 1000000);
+	if (s->kind == K_SIZES && cli_args_has(s->args, OPT_report_tres))
+		printf("TRES type is %s\n", s->sums.tres[0]);
 	if (s->kind == K_SIZES && s->print_jobs)
 		printf("Units are in number of jobs ran\n");
 	else if (s->kind == K_SIZES)

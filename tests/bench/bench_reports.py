@@ -14,8 +14,8 @@ NODES = """NodeName=n[1-24] CPUs=64 RealMemory=256000
 PartitionName=all Nodes=ALL Default=YES MaxTime=UNLIMITED PriorityTier=1
 PartitionName=urgent Nodes=n[1-8] MaxTime=1-0 PriorityTier=10 PreemptMode=OFF
 PartitionName=debug Nodes=n[1-2] MaxTime=1:00:00 PriorityTier=2"""
-REPORTS = ["cluster Utilization", "cluster AccountUtilizationByUser", "user TopUsage", "job SizesByAccount flatview",
-           "reservation Utilization"]
+REPORTS = ["cluster Utilization", "cluster AccountUtilizationByUser", "user TopUsage", "reservation Utilization",
+           "job SizesByAccount flatview format=cluster,accounts,size0,size1,size2,size3,size4"]  # 0.1.0 has a wrong "% of cluster".
 TARGET = 20
 
 

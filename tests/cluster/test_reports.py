@@ -90,6 +90,10 @@ def test_reports(t):
     narrow = amounts(c, "job", "sizes", "grouping=2,4", "format=accounts,size0,size1,size2")
     equal(sum(int(n) for row in narrow for n in row[1:]), total, "the use by other sizes")
     equal([sum(int(row[k]) > 0 for row in narrow) for k in (1, 2, 3)], [1, 1, 1], "who ran which size")
+    shares = amounts(c, "-t", "percent", "job", "sizes", "flatview", "grouping=2,4")
+    seconds = [[int(n) for n in row[2:5]] for row in amounts(c, "job", "sizes", "flatview", "grouping=2,4")]
+    equal([row[2:] for row in shares], [["%.2f%%" % (100 * n / sum(row)) for n in row] + ["%.2f%%" % (100 * sum(row) / total)] for row in seconds],
+          "each size's share of its line, and each line's share of the report")
     # Money: half of the price is that of a time before these jobs.
     prices = os.path.join(c.home, "prices")
     with open(prices, "w") as f:
