@@ -292,6 +292,18 @@ static void send_end(struct agent_step *s, uint32_t cause, uint32_t by_uid, bool
 	agent_step_flush(s);
 }
 
+/* The batch script comes last. Its sruns forward SIGTERM to their tasks, and a step whose tasks die of that before
+ * its daemon knows the cause would end as failed, without a message. */
+static void end_steps(struct agent_attempt *t, uint32_t cause, uint32_t by_uid, bool at_once)
+{
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (s->order->step != MU_STEP_BATCH)
+			send_end(s, cause, by_uid, at_once);
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (s->order->step == MU_STEP_BATCH)
+			send_end(s, cause, by_uid, at_once);
+}
+
 void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause, uint32_t by_uid,
 		       bool at_once)
 {
@@ -321,8 +333,7 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 			     (int64_t)a->config->unkillable_timeout_sec * 1000000;
 	if (!t->unkillable_boot_usec || at_once)
 		t->unkillable_boot_usec = t->force_boot_usec;
-	for (struct agent_step *s = t->step; s; s = s->next)
-		send_end(s, cause == END_NONE ? END_JOB_OVER : cause, by_uid, at_once);
+	end_steps(t, cause == END_NONE ? END_JOB_OVER : cause, by_uid, at_once);
 	bool saved = !fresh || t->steps_live;
 	agent_attempt_settle(a, t);
 	if (!saved && t->phase != EXE_ENDED)
