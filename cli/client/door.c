@@ -192,7 +192,7 @@ static int refusal(struct cli *c, const struct mu_buf *whole, uint8_t kind, stru
 	if (!m)
 		return mu_fail(err, MU_EPROTO, "Malformed reply from the node");
 	if (m->busy)
-		return 1;
+		return m->code == MU_ENOTREADY ? CLI_NODE_STARTING : CLI_NODE_BUSY;
 	return mu_fail(err, m->code ? m->code : MU_EINTERNAL, "%s",
 		       m->text && *m->text ? m->text : mu_strerror(m->code));
 }

@@ -29,9 +29,12 @@ int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_
 /* Fills J->first, and asks the controllers for key and address where it cannot be reached without. */
 int cli_job_door(struct cli *c, struct cli_job *j, struct mu_err *err);
 
+enum { CLI_NODE_BUSY = 1, CLI_NODE_STARTING = 2 };
+
 /* Sends BODY as KIND to DOOR's agent and reads the answer. 0: granted (RET, connection and what came behind
- * the grant are the caller's, who must send on it through RET_READER: stream_send, stream_flush); 1: busy, ask
- * again later; negative: refused or not reached. */
+ * the grant are the caller's, who must send on it through RET_READER: stream_send, stream_flush); positive: ask
+ * again later, because the job's resources are in use (CLI_NODE_BUSY) or the job or the agent is still starting
+ * (CLI_NODE_STARTING); negative: refused or not reached. */
 int cli_door_ask(struct cli *c, const struct cli_job *j, const struct cli_door *door, uint8_t kind,
 		 struct mu_view body, int *ret_fd, struct stream_reader *ret_reader, Mu__StepGranted **ret,
 		 struct mu_err *err);

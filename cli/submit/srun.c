@@ -498,7 +498,7 @@ static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_read
 static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 {
 	struct stream_reader reader = {0};
-	int fd = -1, rc = srun_send_ask(s, ask, &s->job.first, &fd, &reader, &s->granted, err);
+	int fd = -1, rc = srun_ask_first_node(s, ask, &fd, &reader, &s->granted, err);
 
 	if (rc)
 		return rc;

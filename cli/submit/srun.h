@@ -86,6 +86,10 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 		  struct mu_err *err);
 int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door *door, int *ret_fd,
 		  struct stream_reader *ret_reader, Mu__StepGranted **ret, struct mu_err *err);
+/* As srun_send_ask to the job's first node, but waits while that node has yet to start a job that the controllers
+ * report as running. */
+int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
+			Mu__StepGranted **ret, struct mu_err *err);
 /* If the cluster has a Prolog, waits until PART's node has finished it. Call it for all parts but the first before
  * starting any, so that no task runs while srun does not read its output or forward signals. */
 int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__StepWhole *whole,

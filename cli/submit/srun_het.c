@@ -46,7 +46,7 @@ static int ask_manager(struct srun *part, const Mu__StepAsk *ask, int *ret_fd,
 	int rc = cli_job_door(part->cli, &part->job, err);
 
 	for (int tries = 0; rc == 0 && tries < TRIES; tries++) {
-		rc = srun_send_ask(part, ask, &part->job.first, ret_fd, ret_reader, ret, err);
+		rc = srun_ask_first_node(part, ask, ret_fd, ret_reader, ret, err);
 		if (rc != MU_EJOBID)
 			return rc;
 		pause_a_little();

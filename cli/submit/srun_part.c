@@ -38,6 +38,21 @@ static int fail_job_over(struct mu_err *err)
 	    "the job ended before all nodes were ready; if a Prolog failed, sinfo -R shows the node");
 }
 
+int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
+			Mu__StepGranted **ret, struct mu_err *err)
+{
+	int64_t answered_msec = cli_mono_msec();
+	for (unsigned tries = 1;; tries++) {
+		int rc = srun_send_ask(s, ask, &s->job.first, ret_fd, ret_reader, ret, err);
+		if (rc == CLI_NODE_STARTING)
+			answered_msec = cli_mono_msec();
+		else if (rc != MU_EJOBID || !s->job.row || cli_mono_msec() - answered_msec > SILENCE_MSEC ||
+			 (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)))
+			return rc;
+		nanosleep(&(struct timespec){.tv_nsec = PAUSE_MSEC * 1000000L}, NULL);
+	}
+}
+
 /* Sends ASK to the node of its part until it is granted or refused for good. */
 static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *ret, struct mu_err *err)
 {

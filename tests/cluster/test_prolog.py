@@ -189,6 +189,24 @@ def test_step_waits_for_prolog(t):
 
 
 @test(prolog=False)
+def test_step_from_outside_waits_for_first_node(t):
+    """srun --jobid waits without a message while the job's first node is starting the job."""
+    c = two_nodes_one_slow(t)
+    for options in ((), ("--immediate",)):
+        job = c.sbatch("-w", "n2", "--wrap", "sleep 600", user=USER)
+        wait_until("the job's start", 30, lambda: c.run("squeue", "-h", "-j", job, "-o", "%t").ok().out == "R\n")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            step = pool.submit(c.run, "srun", "--jobid=%d" % job, *options, "printenv", "SLURMD_NODENAME", user=USER)
+            time.sleep(1)
+            check(not step.done(), "srun %s ended during the Prolog", options)
+            write("%s/gate.%d" % (t.dir, job), "0")
+            done = step.result()
+        equal((done.code, done.out, done.err), (0, "n2\n", ""), "srun %s" % (options,))
+        c.run("scancel", job).ok()
+        c.wait_ended(job)
+
+
+@test(prolog=False)
 def test_step_ends_during_prolog(t):
     """A step that waits for a node's Prolog can be cancelled, outlasts a restart of that agent, and ends if the Prolog fails."""
     c = two_nodes_one_slow(t)

@@ -49,7 +49,7 @@ static bool refuse_clear_text(const struct agent *a, struct agent_client *c)
 	if (!c->remote || c->reader.cipher || a->clear_text == AGENT_CLEAR_TEXT_ALLOWED)
 		return false;
 	if (a->clear_text == AGENT_CLEAR_TEXT_UNKNOWN)
-		agent_refuse(c, MU_ENODEBUSY, true, mu_strerror(MU_ENODEBUSY));
+		agent_refuse(c, MU_ENOTREADY, true, mu_strerror(MU_ENOTREADY));
 	else
 		agent_refuse(
 		    c, MU_EAUTH, false,
@@ -91,7 +91,9 @@ struct agent_attempt *agent_step_admit(struct agent *a, struct agent_client *c, 
 		return t;
 	else if (t->phase == EXE_ENDING)
 		agent_refuse(c, MU_EALREADYDONE, false, mu_strerror(MU_EALREADYDONE));
-	else if (t->phase == EXE_STARTING || t->steps_live >= AGENT_STEPS_MAX)
+	else if (t->phase == EXE_STARTING)
+		agent_refuse(c, MU_ENOTREADY, true, mu_strerror(MU_ENOTREADY));
+	else if (t->steps_live >= AGENT_STEPS_MAX)
 		agent_refuse(c, MU_ENODEBUSY, true, mu_strerror(MU_ENODEBUSY));
 	else
 		return t;
