@@ -993,6 +993,8 @@ int report_run(struct cli *c, const struct cli_args *args, bool first)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	if (first && s.kind == K_SIZES && s.sums.tress > 1)
+		cli_say(c, "warning: a job report shows one TRES, here %s; run a report for each of the others", s.sums.tres[0]);
 	if (cli_model_wanted(args))
 		s.model = cli_model_list(c, "report");
 	if (first && !s.model)
