@@ -28,6 +28,7 @@
 #include "cli/submit/step_request.h"
 #include "cli/submit/x11.h"
 #include "cli/submit/srun_image.h"
+#include "proto/base/map.h"
 #include "proto/value/het.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/near.h"
@@ -731,17 +732,34 @@ struct rlimit srun_raise_file_limit(void)
 	return before;
 }
 
-int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *arg)
+/* Finds the job's first node. Returns false after reporting why the job cannot take a step. */
+static bool confirm_job(struct srun *s)
 {
 	struct mu_err err = {0};
 	int rc = cli_job_door(s->cli, &s->job, &err);
+	const Mu__JobRow *row = s->job.row;
+	bool inactive = row && row->state != JOB_RUNNING && row->state != JOB_SUSPENDED;
 
-	if (rc == MU_EJOBID || rc == MU_EPENDING || rc == MU_EALREADYDONE) {
-		bool pending = s->job.row && s->job.row->state == JOB_PENDING;
-
+	if (!inactive && rc != MU_EJOBID && rc != MU_EPENDING && rc != MU_EALREADYDONE) {
+		if (rc)
+			cli_error(s->cli, "Unable to create step for job %u: %s", s->job.job, err.text);
+		return rc == 0;
+	}
+	if (inactive && row->state != JOB_PENDING)
+		cli_error(s->cli, "Slurm job %u has expired", s->job.job);
+	else
 		cli_error(s->cli, "Unable to confirm allocation for job %u: %s", s->job.job,
-			  mu_strerror(pending ? MU_EPENDING : s->job.row ? MU_EALREADYDONE : rc));
-		cli_say(s->cli, "Check SLURM_JOB_ID environment variable. Expired or invalid job %u", s->job.job);
+			  mu_strerror(inactive ? MU_EPENDING : rc));
+	cli_say(s->cli, "Check SLURM_JOB_ID environment variable. Expired or invalid job %u", s->job.job);
+	return false;
+}
+
+int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *arg)
+{
+	struct mu_err err = {0};
+	int rc = 0;
+
+	if (!confirm_job(s)) {
 		mu_buf_free(&s->environment);
 		return cli_error_exit_code();
 	}
@@ -804,6 +822,36 @@ static int run_step(struct srun *s, const Mu__JobSpec *spec, int argc, char **ar
 		return 1;
 	}
 	return srun_run(s, start_step, &step);
+}
+
+/* The job's nodes that --exclude leaves, and at least 1. An invalid list is reported with the step's request. */
+static uint32_t count_usable_nodes(struct srun *s, const Mu__JobSpec *spec)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map excluded = {0};
+	char **names = NULL;
+	size_t count = 0;
+	uint32_t usable = 0;
+
+	if (expand(s, spec->nodes_excluded, &names, &count, NULL))
+		return 1;
+	for (size_t i = 0; i < count; i++)
+		mu_map_put_str(&excluded, names[i], s);
+	for (size_t i = 0; i < s->job.row->n_alloc; i++)
+		usable += !mu_map_get_str(&excluded, s->job.row->alloc[i]->node);
+	return usable ? usable : 1;
+}
+
+/* Outside the job, no variable gives its number of nodes, which is the step's default. */
+static int run_in_job(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
+{
+	if (!s->job.first.node && !spec->has_nodes_min && !spec->ntasks_per_node &&
+	    !cli_args_has(s->args, OPT_relative)) {
+		if (!confirm_job(s))
+			return cli_error_exit_code();
+		spec->has_nodes_min = 1;
+		spec->nodes_min = count_usable_nodes(s, spec);
+	}
+	return run_step(s, spec, argc, argv);
 }
 
 /* Its own allocation, of which its step is all that there is. */
@@ -922,5 +970,5 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		rc = cli_conf_read(&c->arena, &c->conf, &err);
 	if (rc)
 		return cli_report_bad_options(c, &err);
-	return s.job.job ? run_step(&s, &spec, argc, argv) : run_alone(&s, &spec, argc, argv);
+	return s.job.job ? run_in_job(&s, &spec, argc, argv) : run_alone(&s, &spec, argc, argv);
 }

@@ -42,13 +42,18 @@ int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, str
 			Mu__StepGranted **ret, struct mu_err *err)
 {
 	int64_t answered_msec = cli_mono_msec();
+	bool was_starting = false;
 	for (unsigned tries = 1;; tries++) {
 		int rc = srun_send_ask(s, ask, &s->job.first, ret_fd, ret_reader, ret, err);
-		if (rc == CLI_NODE_STARTING)
+		if (rc == CLI_NODE_STARTING) {
+			was_starting = true;
 			answered_msec = cli_mono_msec();
-		else if (rc != MU_EJOBID || !s->job.row || cli_mono_msec() - answered_msec > SILENCE_MSEC ||
-			 (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)))
-			return rc;
+		} else if (rc != MU_EJOBID || !s->job.row || cli_mono_msec() - answered_msec > SILENCE_MSEC) {
+			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
+		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)) {
+			return was_starting ? fail_job_over(err)
+					    : mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
+		}
 		nanosleep(&(struct timespec){.tv_nsec = PAUSE_MSEC * 1000000L}, NULL);
 	}
 }

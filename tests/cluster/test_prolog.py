@@ -205,6 +205,21 @@ def test_step_from_outside_waits_for_first_node(t):
         c.run("scancel", job).ok()
         c.wait_ended(job)
 
+    job = c.sbatch("-w", "n2", "--wrap", "sleep 600", user=USER)
+    wait_until("the job's start", 30, lambda: c.run("squeue", "-h", "-j", job, "-o", "%t").ok().out == "R\n")
+    write("%s/gate.%d" % (t.dir, job), "1")
+    wait_until("the requeue", 30, lambda: c.run("squeue", "-h", "-j", job, "-o", "%t").ok().out == "PD\n")
+    c.run("srun", "--jobid=%d" % job, "true", user=USER).refused("Job is pending execution")
+
+    job = c.sbatch("-w", "n1", "--wrap", "srun sleep 600")
+    wait_until("the step", 30, lambda: "%d.0" % job in c.run("squeue", "-h", "-s", "-o", "%i").ok().out.split())
+    with subprocess.Popen(["srun", "--jobid=%d" % job, "true"], env=local.environment(c.c), cwd=c.home, stdin=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True) as waits:
+        told = waits.stderr.readline()
+        c.run("scancel", job).ok()
+        told += waits.communicate(timeout=60)[1]
+    check("temporarily disabled" in told and "Job/step already completing or completed" in told, "a step whose job ends meanwhile: %s", told)
+
 
 @test(prolog=False)
 def test_step_ends_during_prolog(t):
