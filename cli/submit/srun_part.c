@@ -51,8 +51,9 @@ int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, str
 		} else if (rc != MU_EJOBID || !s->job.row || cli_mono_msec() - answered_msec > SILENCE_MSEC) {
 			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
 		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)) {
-			return was_starting ? fail_job_over(err)
-					    : mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
+			return was_starting
+				   ? fail_job_over(err)
+				   : mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
 		}
 		nanosleep(&(struct timespec){.tv_nsec = PAUSE_MSEC * 1000000L}, NULL);
 	}
