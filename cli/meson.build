@@ -29,7 +29,7 @@ cli_lib = static_library('mu_cli', files(
     'format/model_history.c', 'format/model_job.c', 'scontrol/show_job.c', 'scontrol/show_step.c',
     'queue/scancel.c', 'queue/sdiag.c', 'queue/sdiag_rpc.c', 'queue/sinfo.c', 'queue/sprio.c', 'queue/squeue.c', 'queue/sstat.c',
     'accounting/report_command.c', 'accounting/report_jobs.c',
-    'accounting/report_sums.c', 'accounting/sacct.c', 'accounting/seff.c', 'accounting/sreport.c',
+    'accounting/report_columns.c', 'accounting/report_sums.c', 'accounting/sacct.c', 'accounting/seff.c', 'accounting/sreport.c',
     'accounting/sshare.c', 'accounting/sshare_explain.c',
     'sacctmgr/add.c', 'sacctmgr/change.c', 'sacctmgr/columns.c', 'sacctmgr/delete.c', 'sacctmgr/job_edit.c',
     'sacctmgr/limits.c', 'sacctmgr/modify.c', 'sacctmgr/resource.c', 'sacctmgr/select.c', 'sacctmgr/settings.c',

@@ -3,11 +3,11 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "cli/accounting/report_columns.h"
 #include "cli/accounting/report_jobs.h"
 #include "cli/args/help.h"
 #include "cli/args/filter.h"
@@ -31,171 +31,6 @@ static const struct {
 	     {"SecPer", U_SEC_PER, "Seconds/Percentage of Total"},
 	     {"MinPer", U_MIN_PER, "Minutes/Percentage of Total"},
 	     {"HourPer", U_HOUR_PER, "Hours/Percentage of Total"}};
-
-/* ---- cells ---- */
-
-static void put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out)
-{
-	double part = r->total ? 100.0 * (double)amount / (double)r->total : 0.0;
-	int64_t by = r->unit == U_MINUTES || r->unit == U_MIN_PER  ? 60
-		     : r->unit == U_HOURS || r->unit == U_HOUR_PER ? 3600
-								   : 1;
-
-	if (r->unit != U_PERCENT)
-		mu_buf_printf(out, "%" PRId64, (amount + by / 2) / by);
-	if (r->unit == U_PERCENT)
-		mu_buf_printf(out, "%.2f%%", part);
-	else if (r->unit >= U_SEC_PER)
-		mu_buf_printf(out, "(%.2f%%)", part);
-}
-
-static void put_date(int64_t usec, struct mu_buf *out)
-{
-	char date[CLI_DATE_MAX];
-
-	cli_date_print(usec, date);
-	mu_buf_str(out, date);
-}
-
-#define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
-#define AMOUNT(name)                                         \
-	GET(name)                                            \
-	{                                                    \
-		put_amount(c->report, c->report->name, out); \
-	}
-AMOUNT(used)
-AMOUNT(unused)
-AMOUNT(allocated)
-AMOUNT(down)
-AMOUNT(planned_down)
-AMOUNT(idle)
-AMOUNT(planned)
-AMOUNT(overcommitted)
-#define KEY(name, which)                                                                     \
-	GET(name)                                                                            \
-	{                                                                                    \
-		mu_buf_str(out, c->report->key[which] ? c->report->key[which] : ""); \
-	}
-KEY(login, BY_USER)
-KEY(wckey, BY_WCKEY)
-KEY(partition, BY_PARTITION)
-KEY(qos, BY_QOS)
-KEY(reservation, BY_RESERVATION)
-GET(account)
-{
-	mu_buf_printf(out, "%*s%s", c->report->depth, "", c->report->key[BY_ACCOUNT] ? c->report->key[BY_ACCOUNT] : "");
-}
-GET(node)
-{
-	mu_buf_str(out, c->report->node ? c->report->node : "");
-}
-GET(nodes)
-{
-	mu_buf_str(out, c->report->nodes ? c->report->nodes : "");
-}
-GET(start)
-{
-	put_date(c->report->start_usec, out);
-}
-GET(end)
-{
-	put_date(c->report->end_usec, out);
-}
-GET(flags)
-{
-	bool any = false;
-
-	for (unsigned bit = 0; bit < 64; bit++)
-		if (c->report->flags >> bit & 1 && mu_resv_flag_word(bit)) {
-			mu_buf_printf(out, "%s%s", any ? "," : "", mu_resv_flag_word(bit));
-			any = true;
-		}
-}
-GET(jobs)
-{
-	mu_buf_printf(out, "%" PRIu64, c->report->jobs);
-}
-GET(cost)
-{
-	report_cost_print(c->report->cost, out);
-}
-GET(reported)
-{
-	put_amount(c->report, c->report->total, out);
-}
-GET(tres_count)
-{
-	int64_t sec = (c->report->end_usec - c->report->start_usec) / 1000000;
-
-	mu_buf_printf(out, "%" PRId64, sec > 0 ? c->report->total / sec : 0);
-}
-GET(energy)
-{
-	mu_buf_str(out, "0");
-}
-GET(cluster)
-{
-	mu_buf_str(out, c->cluster ? c->cluster : "");
-}
-GET(tres)
-{
-	mu_buf_str(out, c->report->tres);
-}
-GET(proper)
-{
-	struct passwd hold, *p = NULL;
-	const char *user = c->report->key[BY_USER];
-	char room[4096];
-
-	if (user && *user)
-		(void)getpwnam_r(user, &hold, room, sizeof room, &p);
-	if (p && p->pw_gecos)
-		mu_buf_add(out, p->pw_gecos, strcspn(p->pw_gecos, ","));
-}
-static int64_t sum_sizes(const int64_t size[REPORT_SIZES])
-{
-	int64_t sum = 0;
-
-	for (int i = 0; i < REPORT_SIZES; i++)
-		sum += size[i];
-	return sum;
-}
-
-/* A percentage in a size column is a share of its own line. */
-static void put_size(const struct cli_report *r, int n, struct mu_buf *out)
-{
-	if (r->counts_jobs)
-		mu_buf_printf(out, "%" PRId64, r->size[n]);
-	else
-		put_amount(&(struct cli_report){.unit = r->unit, .total = sum_sizes(r->size)}, r->size[n], out);
-}
-#define SIZE(n)                              \
-	GET(size##n)                         \
-	{                                    \
-		put_size(c->report, n, out); \
-	}
-SIZE(0)
-SIZE(1)
-SIZE(2)
-SIZE(3)
-SIZE(4)
-SIZE(5)
-SIZE(6)
-SIZE(7)
-SIZE(8)
-SIZE(9)
-GET(share)
-{
-	int64_t sum = sum_sizes(c->report->size);
-
-	mu_buf_printf(out, "%.2f%%", c->report->total ? 100.0 * (double)sum / (double)c->report->total : 0.0);
-}
-
-static const struct cli_column columns[] = {
-#define MU_COLUMN_REPORT(name, heading, width, getter, ...) {0, name, heading, width, 0, get_##getter},
-#include "proto/value/columns.def"
-};
-enum { COLUMNS = sizeof columns / sizeof *columns };
 
 /* ---- the request ---- */
 
@@ -263,7 +98,7 @@ struct sreport {
 	unsigned top;
 	bool print_jobs, group, tree, flat, as_parent, format_given;
 	const char *top_accounts; /* SizesByAccount: the accounts whose sub-accounts are added up */
-	struct cli_column column[COLUMNS];
+	struct cli_column *column;
 	struct cli_format format;
 	struct cli_acct_style style;
 	struct report_rows rows;
@@ -479,7 +314,7 @@ static int used_width(const struct sreport *s)
 		int64_t sum = report_total(&s->rows, ROW_JOBS, s->sums.tres[t]);
 
 		mu_buf_reset(&text);
-		put_amount(&(struct cli_report){.unit = s->unit, .total = sum}, sum, &text);
+		report_put_amount(&(struct cli_report){.unit = s->unit, .total = sum}, sum, &text);
 		width = text.len > width ? text.len : width;
 	}
 	return (int)width;
@@ -488,17 +323,17 @@ static int used_width(const struct sreport *s)
 /* The columns, of which those of sizes have their headings from grouping=. */
 static int read_format(struct sreport *s, struct mu_err *err)
 {
-	struct cli_columns set = {s->column, COLUMNS};
+	s->column = mu_arena_dup(&s->cli->arena, report_columns, report_column_count * sizeof *report_columns);
+	struct cli_columns set = {s->column, report_column_count};
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	size_t borders = s->sums.borders;
 	bool named = s->sums.tress > 1 || strcasecmp(s->sums.tres[0], "cpu") != 0;
 
-	memcpy(s->column, columns, sizeof columns);
-	for (size_t i = 0; i < COLUMNS; i++) {
-		size_t n = strncmp(columns[i].name, "Size", 4) == 0 ? (size_t)(columns[i].name[4] - '0') : REPORT_SIZES;
-		if (columns[i].get == get_used)
+	for (size_t i = 0; i < report_column_count; i++) {
+		size_t n = strncmp(s->column[i].name, "Size", 4) == 0 ? (size_t)(s->column[i].name[4] - '0') : REPORT_SIZES;
+		if (strcasecmp(s->column[i].name, "Used") == 0)
 			s->column[i].width = used_width(s);
-		if (columns[i].get == get_wckey && s->kind == K_SIZES)
+		if (strcasecmp(s->column[i].name, "WCKey") == 0 && s->kind == K_SIZES)
 			s->column[i].heading = "Wckey";
 		if (n > borders)
 			continue;
@@ -765,7 +600,7 @@ static void print_sizes(struct sreport *s)
 		n = merge_accounts(s, v, n);
 	/* Despite its heading, "% of cluster" is a share of the listed lines. */
 	for (size_t i = 0; i < n; i++)
-		sum += sum_sizes(v[i].size);
+		sum += report_sum_sizes(v[i].size);
 	for (size_t i = 0; i < n; i++) {
 		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost, .jobs = v[i].jobs};
 		memcpy(r.key, v[i].key, sizeof r.key);

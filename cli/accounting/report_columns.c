@@ -1,0 +1,174 @@
+/* The text of each field of sreport. See report_columns.h. */
+#include "cli/accounting/report_columns.h"
+
+#include <inttypes.h>
+#include <pwd.h>
+#include <string.h>
+
+#include "cli/client/people.h"
+#include "proto/value/states.h"
+
+void report_put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out)
+{
+	double part = r->total ? 100.0 * (double)amount / (double)r->total : 0.0;
+	int64_t by = r->unit == U_MINUTES || r->unit == U_MIN_PER  ? 60
+		     : r->unit == U_HOURS || r->unit == U_HOUR_PER ? 3600
+								   : 1;
+
+	if (r->unit != U_PERCENT)
+		mu_buf_printf(out, "%" PRId64, (amount + by / 2) / by);
+	if (r->unit == U_PERCENT)
+		mu_buf_printf(out, "%.2f%%", part);
+	else if (r->unit >= U_SEC_PER)
+		mu_buf_printf(out, "(%.2f%%)", part);
+}
+
+static void put_date(int64_t usec, struct mu_buf *out)
+{
+	char date[CLI_DATE_MAX];
+
+	cli_date_print(usec, date);
+	mu_buf_str(out, date);
+}
+
+#define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
+#define AMOUNT(name)                                                \
+	GET(name)                                                   \
+	{                                                           \
+		report_put_amount(c->report, c->report->name, out); \
+	}
+AMOUNT(used)
+AMOUNT(unused)
+AMOUNT(allocated)
+AMOUNT(down)
+AMOUNT(planned_down)
+AMOUNT(idle)
+AMOUNT(planned)
+AMOUNT(overcommitted)
+#define KEY(name, which)                                                             \
+	GET(name)                                                                    \
+	{                                                                            \
+		mu_buf_str(out, c->report->key[which] ? c->report->key[which] : ""); \
+	}
+KEY(login, BY_USER)
+KEY(wckey, BY_WCKEY)
+KEY(partition, BY_PARTITION)
+KEY(qos, BY_QOS)
+KEY(reservation, BY_RESERVATION)
+GET(account)
+{
+	mu_buf_printf(out, "%*s%s", c->report->depth, "",
+		      c->report->key[BY_ACCOUNT] ? c->report->key[BY_ACCOUNT] : "");
+}
+GET(node)
+{
+	mu_buf_str(out, c->report->node ? c->report->node : "");
+}
+GET(nodes)
+{
+	mu_buf_str(out, c->report->nodes ? c->report->nodes : "");
+}
+GET(start)
+{
+	put_date(c->report->start_usec, out);
+}
+GET(end)
+{
+	put_date(c->report->end_usec, out);
+}
+GET(flags)
+{
+	bool any = false;
+
+	for (unsigned bit = 0; bit < 64; bit++)
+		if (c->report->flags >> bit & 1 && mu_resv_flag_word(bit)) {
+			mu_buf_printf(out, "%s%s", any ? "," : "", mu_resv_flag_word(bit));
+			any = true;
+		}
+}
+GET(jobs)
+{
+	mu_buf_printf(out, "%" PRIu64, c->report->jobs);
+}
+GET(cost)
+{
+	report_cost_print(c->report->cost, out);
+}
+GET(reported)
+{
+	report_put_amount(c->report, c->report->total, out);
+}
+GET(tres_count)
+{
+	int64_t sec = (c->report->end_usec - c->report->start_usec) / 1000000;
+
+	mu_buf_printf(out, "%" PRId64, sec > 0 ? c->report->total / sec : 0);
+}
+GET(energy)
+{
+	mu_buf_str(out, "0");
+}
+GET(cluster)
+{
+	mu_buf_str(out, c->cluster ? c->cluster : "");
+}
+GET(tres)
+{
+	mu_buf_str(out, c->report->tres);
+}
+GET(proper)
+{
+	struct passwd hold, *p = NULL;
+	const char *user = c->report->key[BY_USER];
+	char room[4096];
+
+	if (user && *user)
+		(void)getpwnam_r(user, &hold, room, sizeof room, &p);
+	if (p && p->pw_gecos)
+		mu_buf_add(out, p->pw_gecos, strcspn(p->pw_gecos, ","));
+}
+int64_t report_sum_sizes(const int64_t size[REPORT_SIZES])
+{
+	int64_t sum = 0;
+
+	for (int i = 0; i < REPORT_SIZES; i++)
+		sum += size[i];
+	return sum;
+}
+
+/* A percentage in a size column is a share of its own line. */
+static void put_size(const struct cli_report *r, int n, struct mu_buf *out)
+{
+	if (r->counts_jobs)
+		mu_buf_printf(out, "%" PRId64, r->size[n]);
+	else
+		report_put_amount(&(struct cli_report){.unit = r->unit, .total = report_sum_sizes(r->size)},
+				  r->size[n], out);
+}
+#define SIZE(n)                              \
+	GET(size##n)                         \
+	{                                    \
+		put_size(c->report, n, out); \
+	}
+SIZE(0)
+SIZE(1)
+SIZE(2)
+SIZE(3)
+SIZE(4)
+SIZE(5)
+SIZE(6)
+SIZE(7)
+SIZE(8)
+SIZE(9)
+GET(share)
+{
+	int64_t sum = report_sum_sizes(c->report->size);
+
+	mu_buf_printf(out, "%.2f%%", c->report->total ? 100.0 * (double)sum / (double)c->report->total : 0.0);
+}
+
+const struct cli_column report_columns[] = {
+#define MU_COLUMN_REPORT(name, heading, width, getter, ...) {0, name, heading, width, 0, get_##getter},
+#include "proto/value/columns.def"
+};
+const size_t report_column_count = sizeof report_columns / sizeof *report_columns;
