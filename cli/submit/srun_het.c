@@ -47,7 +47,7 @@ static int ask_manager(struct srun *part, const Mu__StepAsk *ask, int *ret_fd,
 
 	for (int tries = 0; rc == 0 && tries < TRIES; tries++) {
 		rc = srun_ask_first_node(part, ask, ret_fd, ret_reader, ret, err);
-		if (rc != MU_EJOBID)
+		if (rc != MU_EJOBID || part->job.row) /* With a row, it has waited for the job already. */
 			return rc;
 		pause_a_little();
 		rc = 0;
