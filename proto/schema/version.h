@@ -2,7 +2,7 @@
 #ifndef PROTO_VERSION_H
 #define PROTO_VERSION_H
 
-#define MU_VERSION "0.2.0"
+#define MU_VERSION "0.3.0"
 #define MU_SLURM_VERSION "24.05.0"           /* the command set that is followed */
 #define MU_WIRE_VERSION 1u
 #ifndef MU_LEVEL
