@@ -36,6 +36,7 @@ enum {
 	OPEN_FILES = 512, /* a million jobs are some 250 files; one that is not open is opened for each key */
 	WAL_BYTES = 32 * 1024 * 1024,
 	WARN_LEVEL = 2,
+	TABLE_FORMAT = 5, /* the newest that RocksDB 7.8 reads; later releases default to higher ones */
 };
 
 static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache)
@@ -52,8 +53,9 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);
 	rocksdb_options_set_max_background_jobs(o, 2);
 	rocksdb_options_set_max_total_wal_size(o, WAL_BYTES);
-	/* A torn last record is what a crash leaves; damage before it must not pass for the end. */
-	rocksdb_options_set_wal_recovery_mode(o, rocksdb_tolerate_corrupted_tail_records_recovery);
+	/* A power cut can lose unsynced pages in any order. What follows the first bad record is applied again
+	 * from the Raft log; the owner checks that the log reaches back far enough. */
+	rocksdb_options_set_wal_recovery_mode(o, rocksdb_point_in_time_recovery);
 	rocksdb_options_set_keep_log_file_num(o, 2);
 	rocksdb_options_set_stats_dump_period_sec(o, 0);
 	rocksdb_options_set_info_log_level(o, WARN_LEVEL);
@@ -62,6 +64,7 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
 	if (cold)
 		rocksdb_options_set_bottommost_compression(o, rocksdb_zstd_compression);
+	rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
 	rocksdb_block_based_options_set_block_cache(table, cache);
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
 	rocksdb_block_based_options_set_filter_policy(table, rocksdb_filterpolicy_create_bloom(10));
