@@ -10,6 +10,7 @@
  *   remap card=1            a row could not be remapped
  *   reset card=1            calls on it fail with "reset required"
  *   recovery card=1 action=2   the driver's recovery action
+ *   hang driver=1           calls block until this line is removed
  * links: card:number of links; a card that is not there is a switch. An empty file: no driver is loaded.
  *
  * A process that got the handle of card N holds a shared flock on FILE.N until it exits. An exclusive flock
@@ -34,7 +35,7 @@ static char line[LINES][LINE_CAP];
 static int lines, xids_told;
 static bool opened[LINES], registered[LINES];
 
-static void read_all(void)
+static void read_file(void)
 {
 	const char *path = getenv("FAKE_NVML");
 	FILE *f = path ? fopen(path, "re") : NULL;
@@ -53,6 +54,12 @@ static const char *nth(const char *kind, int n)
 		if (strncmp(line[i], kind, len) == 0 && line[i][len] == ' ' && n-- == 0)
 			return line[i];
 	return NULL;
+}
+
+static void read_all(void)
+{
+	for (read_file(); nth("hang", 0); read_file())
+		nanosleep(&(struct timespec){0, SLICE_MSEC * 1000000L}, NULL);
 }
 
 static const char *text(const char *from, const char *key, char *out, size_t cap)
