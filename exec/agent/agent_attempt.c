@@ -32,6 +32,7 @@
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
+#include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -183,6 +184,7 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t)
 	if (!e->detail && t->record->ended)
 		e->detail = t->record->ended->detail;
 	e->drain = t->record->drain;
+	run_failure_describe(t, batch ? batch->end : NULL, e);
 	put_steps(a, t, e);
 	return e;
 }
@@ -255,6 +257,10 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 	bool over = t->phase == EXE_ENDING || (batch_of(t) && batch_of(t)->ended);
 	if (t->phase == EXE_ENDED || !over || t->steps_live || t->prog_running || t->clearing)
 		return;
+	if (exe_boot_usec() < t->report_boot_usec) {
+		t->force_boot_usec = t->report_boot_usec;
+		return;
+	}
 	agent_extern_close(a, t);
 	agent_x11_clean(t);
 	if (t->group_made && !exe_cgroup_vanish(&a->host, t->cgroup) &&
@@ -316,6 +322,8 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 		t->record->has_ending = t->record->has_end_cause = 1;
 		t->record->ending = true;
 		t->record->end_cause = cause;
+		if (cause == END_LAUNCH_FAILED)
+			run_failure_pace(t);
 		agent_suspend_over(a, t);
 		t->wants_script = t->wants_env = false;
 		/* Without a step left it is over in a moment, and saved then. But a holder that is told
@@ -340,12 +348,13 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 		agent_attempt_save(t, false);
 }
 
-void agent_attempt_fail(struct agent *a, struct agent_attempt *t, const char *detail)
+void agent_attempt_fail(struct agent *a, struct agent_attempt *t, enum mu_failure failure, const char *detail)
 {
 	Mu__AttemptEnded *e = mu_arena_alloc(&t->arena, sizeof *e);
 	mu__attempt_ended__init(e);
 	e->detail = mu_arena_strdup(&t->arena, detail);
 	t->record->ended = e;
+	run_failure_set(t, failure);
 	diag_error("job %u run %u cannot be launched: %s", t->order->job, t->order->attempt, detail);
 	agent_attempt_end(a, t, END_LAUNCH_FAILED, 0, true);
 }
@@ -425,16 +434,17 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 		t->user_retry_boot_usec = exe_boot_usec() + EXE_ENV_RETRY_USEC;
 		return;
 	}
+	enum mu_failure failure = code ? MU_FAILURE_USER_LOOKUP : MU_FAILURE_CONFINEMENT;
 	if (code == 0)
 		code = agent_group_make(a, t, &err);
 	if (code == 0)
 		agent_extern_open(a, t);
 	if (code == 0)
-		code = agent_launch_batch(a, t, &err);
+		code = agent_launch_batch(a, t, &failure, &err);
 	mu_buf_free(&t->script);
 	mu_buf_free(&t->env);
 	if (code) {
-		agent_attempt_fail(a, t, err.text);
+		agent_attempt_fail(a, t, failure, err.text);
 	} else {
 		t->phase = EXE_RUNNING;
 		agent_suspend_apply(a, t);
@@ -449,7 +459,7 @@ static void open_allocation(struct agent *a, struct agent_attempt *t)
 	if (t->order->wait_nodes)
 		return;
 	if (agent_group_make(a, t, &err)) {
-		agent_attempt_fail(a, t, err.text);
+		agent_attempt_fail(a, t, MU_FAILURE_CONFINEMENT, err.text);
 	} else {
 		agent_extern_open(a, t);
 		t->phase = EXE_RUNNING;
@@ -487,7 +497,7 @@ void agent_attempt_prolog_ended(struct agent *a, struct agent_attempt *t, bool g
 	if (t->phase != EXE_STARTING)
 		agent_attempt_settle(a, t);
 	else if (!good)
-		agent_attempt_fail(a, t, detail);
+		agent_attempt_fail(a, t, MU_FAILURE_PROLOG, detail);
 	else if (has_script(t))
 		agent_attempt_blobs(a, t);
 	else
@@ -508,7 +518,7 @@ void agent_attempt_begin(struct agent *a, struct agent_attempt *t)
 	t->wants_script = true;
 	t->wants_env = t->order->spec->env_hash.len > 0;
 	if (t->order->spec->script_hash.len == 0) {
-		agent_attempt_fail(a, t, "the launch request has no batch script");
+		agent_attempt_fail(a, t, MU_FAILURE_REQUEST, "the launch request has no batch script");
 		return;
 	}
 	agent_attempt_blobs(a, t);

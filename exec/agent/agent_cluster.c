@@ -544,7 +544,7 @@ static void blob_failed(struct agent *a, struct agent_attempt *t, const char *te
 		return;
 	snprintf(detail, sizeof detail, "cannot fetch the %s: %s", a->blob_is_env ? "environment" : "script",
 		 text);
-	agent_attempt_fail(a, t, detail);
+	agent_attempt_fail(a, t, MU_FAILURE_FETCH, detail);
 }
 
 /* The environment came with the script. */

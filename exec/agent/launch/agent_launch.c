@@ -17,6 +17,7 @@
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/runtime/herd.h"
+#include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -337,7 +338,7 @@ static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__JobSp
 	o->login_plain = login.plain;
 }
 
-int agent_launch_batch(struct agent *a, struct agent_attempt *t, struct mu_err *err)
+int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure, struct mu_err *err)
 {
 	struct mu_arena arena = {0};
 	const Mu__AttemptOrder *job = t->order;
@@ -346,6 +347,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, struct mu_err *
 	agent_env_words(a, &words);
 	struct exe_cgroup_limits limits;
 	int code = write_script(t, err);
+	*ret_failure = code ? MU_FAILURE_SPOOL : MU_FAILURE_CONFINEMENT;
 	if (code == 0)
 		code = agent_limits(a, job->here, job->here->mem_mib, job->here->cpu_list, job->here->gres,
 				    job->here->n_gres, &arena, &limits, err);
@@ -358,6 +360,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, struct mu_err *
 	o->gres = job->here->gres;
 	o->n_gres = job->here->n_gres;
 	code = agent_container_order(a, t, o, spec->container, spec->image, spec->work_dir, &arena, err);
+	*ret_failure = code ? MU_FAILURE_CONTAINER : MU_FAILURE_SYSTEM;
 	if (code) {
 		mu_arena_free(&arena);
 		return code;
@@ -432,6 +435,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 		return code;
 	}
 	struct agent_step *s = agent_step_add(t, order, arena);
+	run_failure_set(t, MU_FAILURE_NONE); /* The job has survived an earlier failure. */
 	s->pid = pid;
 	s->control = control;
 	s->stays = stream_fd >= 0;
@@ -468,6 +472,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		Mu__StepEnd *lost = mu_arena_alloc(&s->arena, sizeof *lost);
 		mu__step_end__init(lost);
 		lost->cause = END_SHEPHERD_LOST;
+		lost->failure = MU_FAILURE_STEP_DAEMON_KILLED;
 		lost->exit_signal = 9;
 		lost->start_usec = s->order->start_usec;
 		lost->end_usec = exe_wall_usec();
@@ -481,6 +486,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 			diag_error("job %u step %s: %s", t->order->job, word, err.text);
 		agent_container_clear(a, t, s);
 	}
+	run_failure_step_ended(t, s->end);
 	if (code == 0 && s->pid >= 0 && s->order->step != MU_STEP_BATCH)
 		agent_end_with_job(t, s->end);
 	if (code == 0)

@@ -39,6 +39,7 @@
 #include "exec/common/shepherd.pb-c.h"
 #include "log/auth/auth.h"
 #include "log/net/stream.h"
+#include "proto/value/failure.h"
 #include "proto/base/arena.h"
 #include "proto/base/hash.h"
 #include "proto/base/map.h"
@@ -121,6 +122,7 @@ struct agent_attempt {
 	int64_t force_boot_usec;      /* an end that did not come by itself is forced from here on */
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */
 	int64_t blob_since_usec;
+	int64_t report_boot_usec; /* a failed launch is not reported before then; see run_failure.h */
 	uint32_t blob_failures;
 	uint32_t end_by_uid; /* who ended it */
 	struct agent_codes codes; /* as far as this node knows them */

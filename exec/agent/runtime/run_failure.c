@@ -1,0 +1,72 @@
+/* exec/agent/runtime/run_failure.c: see run_failure.h. */
+#include "exec/agent/runtime/run_failure.h"
+
+#include "exec/agent/runtime/attempt_record.h"
+#include "exec/common/spool.h"
+#include "proto/value/states.h"
+
+enum {
+	SERIES_GAP_USEC = 30000000,
+	/* By then the controllers know whether jobs that started together on other nodes are running. */
+	COMPARE_USEC = 3 * AGENT_STEP_REPORT_USEC,
+	QUICK_FAILURES = 16,
+	PAUSE_USEC = 5000000,
+};
+
+void run_failure_set(struct agent_attempt *t, enum mu_failure failure)
+{
+	t->record->has_failure = failure != MU_FAILURE_NONE;
+	t->record->failure = failure;
+}
+
+void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
+{
+	/* The agent itself kills step daemons that outlast the job's end. */
+	if (!end->failure || t->record->ending)
+		return;
+	run_failure_set(t, end->failure);
+	agent_attempt_save(t, false);
+}
+
+void run_failure_pace(struct agent_attempt *t)
+{
+	static struct {
+		int64_t user_since_usec, last_usec;
+		uint32_t uid, count;
+	} series;
+	int64_t now = exe_boot_usec();
+	enum mu_blame blame = mu_failure_blame(t->record->failure);
+
+	if (blame == MU_BLAME_JOB)
+		return;
+	if (now - series.last_usec > SERIES_GAP_USEC)
+		series.count = 0;
+	if (!series.count || series.uid != t->order->uid)
+		series.user_since_usec = now;
+	series.uid = t->order->uid;
+	series.last_usec = now;
+	series.count++;
+	if (blame == MU_BLAME_JOB_OR_NODE && (series.count > 1 || t->order->has_array_task))
+		t->report_boot_usec = series.user_since_usec + COMPARE_USEC;
+	else if (series.count > QUICK_FAILURES)
+		t->report_boot_usec = now + PAUSE_USEC;
+}
+
+void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batch, Mu__AttemptEnded *report)
+{
+	enum mu_blame blame = mu_failure_blame(t->record->failure);
+
+	report->has_failure = t->record->has_failure;
+	report->failure = t->record->failure;
+	report->lost_node = t->record->lost_node;
+	if (batch) {
+		report->has_failure_path = batch->has_failure_path;
+		report->failure_path = batch->failure_path;
+		report->has_launch_usec = 1;
+		report->launch_usec = batch->start_usec - t->record->begin_usec;
+	}
+	/* Below feature version 4, only an exit status keeps the node from being drained. */
+	if (report->cause == END_LAUNCH_FAILED && (blame == MU_BLAME_JOB || blame == MU_BLAME_JOB_OR_NODE) &&
+	    !report->exit_code && !report->exit_signal)
+		report->exit_code = 1;
+}
