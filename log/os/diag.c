@@ -6,6 +6,7 @@
 #include <execinfo.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -16,11 +17,13 @@
 #include <strings.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <syslog.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "log/os/clock.h"
+#include "log/os/log_queue.h"
 #include "proto/base/err.h"
 #include "proto/base/printable.h"
 
@@ -75,6 +78,7 @@ static atomic_int file_fd = -1, copy_fd = -1;
 static atomic_int to_stderr = 1, journal;
 static atomic_int level_now = DIAG_INFO;
 static atomic_ullong flags_now;
+static struct log_queue *file_queue, *journal_queue, *syslog_queue;
 
 /* systemd names the socket that stderr is in JOURNAL_STREAM. */
 static int stderr_is_journal(void)
@@ -118,6 +122,10 @@ int diag_reopen(void)
 	int fd = atomic_load(&file_fd);
 	if (fd < 0)
 		return 0;
+	if (file_queue) {
+		log_queue_reopen(file_queue);
+		return 0;
+	}
 	int fresh = open_file();
 	if (fresh < 0)
 		return MU_EIO;
@@ -247,13 +255,44 @@ static bool needs_syslog(int fd)
 	return atomic_load(&file_fd) < 0 && fstat(fd, &st) == 0 && S_ISCHR(st.st_mode) && st.st_rdev == makedev(1, 3);
 }
 
+void diag_flush(void)
+{
+	log_queue_flush(file_queue);
+	log_queue_flush(journal_queue);
+	log_queue_flush(syslog_queue);
+}
+
+void diag_start_queues(void)
+{
+	int fd = atomic_load(&file_fd);
+	struct statfs fs;
+	/* A file in memory cannot hang. */
+	if (fd >= 0 && (fstatfs(fd, &fs) || fs.f_type != TMPFS_MAGIC))
+		file_queue = log_queue_new(fd, path);
+	if (file_queue)
+		atomic_store(&file_fd, log_queue_fd(file_queue));
+	if (atomic_load(&journal))
+		journal_queue = log_queue_new(STDERR_FILENO, NULL);
+	if (needs_syslog(STDERR_FILENO))
+		syslog_queue = log_queue_new(LOG_QUEUE_SYSLOG, NULL);
+	atexit(diag_flush);
+}
+
+static struct log_queue *queue_of(int fd)
+{
+	if (fd == STDERR_FILENO)
+		return journal_queue ? journal_queue : syslog_queue;
+	return fd == atomic_load(&file_fd) ? file_queue : NULL;
+}
+
 static void emit(int fd, int is_stderr, enum diag_level level, const char *format, va_list args)
 {
 	char line[LINE_BYTES];
+	struct log_queue *queue = queue_of(fd);
 	size_t n;
 	if (!is_stderr)
 		n = head_file(line, sizeof line);
-	else if (atomic_load(&journal))
+	else if (queue || atomic_load(&journal))
 		n = (size_t)snprintf(line, sizeof line, "<%d>", levels[level].priority);
 	else
 		n = (size_t)snprintf(line, sizeof line, "%s: ", program);
@@ -268,10 +307,13 @@ static void emit(int fd, int is_stderr, enum diag_level level, const char *forma
 	while (n > body && line[n - 1] == '\n')
 		n--;
 	n = body + tame(line + body, n - body);
-	if (is_stderr && needs_syslog(fd))
+	if (is_stderr && !queue && needs_syslog(fd))
 		syslog(LOG_DAEMON | levels[level].priority, "%s%.*s", levels[level].prefix, (int)(n - body), line + body);
 	line[n++] = '\n';
-	put(fd, line, n);
+	if (queue)
+		log_queue_add(queue, line, n);
+	else
+		put(fd, line, n);
 }
 
 static void say(enum diag_level level, const char *format, va_list args)
@@ -313,6 +355,7 @@ void diag_fatal(const char *format, ...)
 	va_start(args, format);
 	say(DIAG_FATAL, format, args);
 	va_end(args);
+	diag_flush();
 	_exit(1); /* No destructors: other threads still run, and what is acknowledged is on disk. */
 }
 
@@ -335,6 +378,7 @@ static void on_crash(int sig)
 	if (fd >= 0)
 		crash_to(fd, sig, frames, count);
 	crash_to(STDERR_FILENO, sig, frames, count);
+	diag_flush();
 	raise(sig); /* SA_RESETHAND: the default action, with its core file. */
 }
 

@@ -24,6 +24,11 @@ enum diag_level {
  * prefixes "<3>"). 0 or MU_EIO. */
 int diag_open(const char *program, const char *file, enum diag_level level, int also_stderr);
 int diag_reopen(void);
+/* From now on a log file, journald or syslog that hangs blocks no caller (log_queue.h). A daemon calls this once,
+ * after its last diag_open and before it starts threads. */
+void diag_start_queues(void);
+/* Waits briefly for queued lines. exit and diag_fatal do this; call it before _exit or exec. */
+void diag_flush(void);
 /* From now on errors are also written to FD, unless they go there already; -1 ends that. */
 void diag_copy_errors(int fd);
 void diag_set_level(enum diag_level level);
