@@ -14,6 +14,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/door.h"
 #include "cli/client/x11_display.h"
+#include "log/os/fds.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/value/states.h"
@@ -89,8 +90,8 @@ static void detach(struct relay *r)
 	qsort(r->fd, r->count, sizeof *r->fd, compare_descriptors);
 	for (size_t i = 0; i < r->count; next = r->fd[i++] + 1)
 		if (r->fd[i] > next)
-			close_range((unsigned)next, (unsigned)r->fd[i] - 1, 0);
-	close_range((unsigned)next, ~0U, 0);
+			fds_close_range((unsigned)next, (unsigned)r->fd[i] - 1, 0);
+	fds_close_range((unsigned)next, ~0U, 0);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	if (chdir("/"))

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "exec/common/spool.h"
+#include "log/os/fds.h"
 #include "proto/schema/pb.h"
 
 static _Noreturn void become_watcher(const char *how, int fd)
@@ -21,7 +22,7 @@ static _Noreturn void become_watcher(const char *how, int fd)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (fd == EXE_GPU_FD ? fcntl(fd, F_SETFD, 0) : dup2(fd, EXE_GPU_FD) < 0)
 		_exit(126);
-	close_range(EXE_GPU_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+	fds_close_range(EXE_GPU_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC);
 	execl("/proc/self/exe", "muster-agent", "--watch-gpus", how, NULL);
 	_exit(127);
 }

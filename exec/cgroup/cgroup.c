@@ -175,6 +175,20 @@ void exe_cgroup_close(struct exe_cgroup_door *door)
 	}
 }
 
+/* For kernels before 5.7, and for container runtimes, whose seccomp filters deny clone3. */
+static pid_t fork_and_join(int cgroup_dir, int *ret_errno)
+{
+	pid_t pid = fork();
+	if (pid)
+		return pid;
+	int fd = openat(cgroup_dir, "cgroup.procs", O_WRONLY | O_CLOEXEC);
+	if (fd < 0 || write(fd, "0", 1) < 0)
+		*ret_errno = errno;
+	if (fd >= 0)
+		close(fd);
+	return 0;
+}
+
 pid_t exe_cgroup_fork(const struct exe_cgroup_door *door, int *ret_errno)
 {
 	*ret_errno = 0;
@@ -182,7 +196,9 @@ pid_t exe_cgroup_fork(const struct exe_cgroup_door *door, int *ret_errno)
 		struct clone_args a = {.flags = CLONE_INTO_CGROUP,
 				       .exit_signal = SIGCHLD,
 				       .cgroup = (uint64_t)(unsigned)door->fd[0]};
-		return (pid_t)syscall(SYS_clone3, &a, sizeof a);
+		pid_t child = (pid_t)syscall(SYS_clone3, &a, sizeof a);
+		bool unsupported = child < 0 && (errno == ENOSYS || errno == E2BIG || errno == EINVAL || errno == EPERM);
+		return unsupported ? fork_and_join(door->fd[0], ret_errno) : child;
 	}
 	pid_t pid = fork();
 	if (pid)

@@ -37,6 +37,7 @@
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_usage.h"
 #include "exec/stepd/shepherd_watch.h"
+#include "log/os/fds.h"
 #include "log/os/rmtree.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -526,7 +527,7 @@ static void close_others(const int *keep, size_t count)
 			if (keep[k] > last && keep[k] < next)
 				next = keep[k];
 		if (next > last + 1)
-			close_range((unsigned)last + 1, (unsigned)next - 1, 0);
+			fds_close_range((unsigned)last + 1, (unsigned)next - 1, 0);
 		if (next == INT_MAX)
 			return;
 		last = next;

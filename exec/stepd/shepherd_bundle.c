@@ -1,5 +1,6 @@
 /* See shepherd_bundle.h. */
 #include "exec/stepd/shepherd_bundle.h"
+#include "log/os/fds.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,11 +36,11 @@ void shep_bundle_close_others(int keep_fd)
 	int first = 3;
 	for (size_t i = 0; i < sizeof keep / sizeof *keep; i++) {
 		if (keep[i] > first)
-			close_range((unsigned)first, (unsigned)keep[i] - 1, 0);
+			fds_close_range((unsigned)first, (unsigned)keep[i] - 1, 0);
 		if (keep[i] >= first)
 			first = keep[i] + 1;
 	}
-	close_range((unsigned)first, ~0U, 0);
+	fds_close_range((unsigned)first, ~0U, 0);
 }
 
 static _Noreturn void exec_program(const char *verb, int fd)

@@ -25,6 +25,7 @@
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_user.h"
+#include "log/os/fds.h"
 #include "log/os/rmtree.h"
 #include "proto/value/states.h"
 #include "proto/schema/pb.h"
@@ -446,7 +447,7 @@ void shep_container_clear(struct shep_step *s)
 		int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 		for (int fd = 0; fd < 3 && null_fd >= 0; fd++)
 			dup2(null_fd, fd);
-		close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
+		fds_close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
 		if (shep_as_user(s) == 0)
 			for (size_t i = 0; i < s->task_count; i++)
 				clear_task(s, &s->task[i]);

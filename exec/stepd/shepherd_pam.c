@@ -11,6 +11,7 @@
 
 #include "exec/common/pam_report.h"
 #include "exec/stepd/shepherd_user.h"
+#include "log/os/fds.h"
 
 enum { OPEN_SEC = 60 };
 
@@ -22,7 +23,7 @@ static _Noreturn void exec_helper(const Mu__StepOrder *o, int fd)
 	shep_plain_signals();
 	if (dup2(fd, STDIN_FILENO) < 0)
 		_exit(1);
-	close_range(STDERR_FILENO + 1, ~0U, 0);
+	fds_close_range(STDERR_FILENO + 1, ~0U, 0);
 	execve(o->pam_helper, argv, env);
 	(void)snprintf(report.error, sizeof report.error, "%s: %s", o->pam_helper, strerror(errno));
 	(void)send(STDIN_FILENO, &report, sizeof report, MSG_NOSIGNAL);

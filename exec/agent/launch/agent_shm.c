@@ -3,6 +3,7 @@
  * of that user is left that could want it. Namespaces would tell jobs apart, but also cut them off from the
  * node's services and their user's logins; job_container/tmpfs is for sites that want that. */
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,6 +71,10 @@ static size_t files(const struct agent_shm *w, int above, const char *name, int 
 		    statx(fd, e->d_name, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC,
 			  STATX_BASIC_STATS | STATX_BTIME, &st) ||
 		    (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) || !file_is_left(w, &st))
+			continue;
+		/* Before Linux 5.8 statx does not report mount points, but rmdir fails on them with EBUSY. */
+		if (remove && S_ISDIR(st.stx_mode) && !(st.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) &&
+		    unlinkat(fd, e->d_name, AT_REMOVEDIR) && errno == EBUSY)
 			continue;
 		if (remove && S_ISDIR(st.stx_mode) && depth < DEPTH_MAX)
 			count += files(w, fd, e->d_name, depth + 1, true);

@@ -15,6 +15,7 @@
 
 #include "exec/common/shepherd.h"
 #include "log/net/stream.h"
+#include "log/os/fds.h"
 #include "proto/base/map.h"
 
 enum {
@@ -55,7 +56,7 @@ static int child_exec(void *arg)
 	for (size_t i = 0; i < 3; i++)
 		if (high[i] >= 0)
 			dup2(high[i], place[i]);
-	close_range(b->fd[2] >= 0 ? EXE_FD_STREAM + 1 : EXE_FD_LOCK + 1, ~0U, 0);
+	fds_close_range(b->fd[2] >= 0 ? EXE_FD_STREAM + 1 : EXE_FD_LOCK + 1, ~0U, 0);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	setsid();
