@@ -95,6 +95,8 @@ enum sch_level {
 	SCH_LEVEL_BLOCKS = 3,
 	/* scrontab and strigger. */
 	SCH_LEVEL_RECURRING = 3,
+	/* The leader can extend the time-outs of nodes and jobs after an outage or a clock step. */
+	SCH_LEVEL_OUTAGES = 4,
 	/* Failures are charged to the job, the node or neither; automatic drains are limited; requeues back off. */
 	SCH_LEVEL_BLAME = 4,
 	/* A node takes no jobs during its agent's first health check. */

@@ -14,7 +14,7 @@ sched_src = files(
     'import/import.c',
     'recurring/crontab.c', 'recurring/shared_row.c', 'recurring/trigger.c', 'recurring/trigger_watch.c',
     'select/awake.c',
-    'node/node_set.c', 'node/power.c', 'node/power_programs.c', 'node/power_request.c', 'node/power_settings.c',
+    'node/node_set.c', 'node/outage.c', 'node/power.c', 'node/power_programs.c', 'node/power_request.c', 'node/power_settings.c',
     'node/reboot.c', 'node/transition.c',
     'apply/account_change.c', 'apply/admit.c', 'apply/answers.c', 'apply/depend.c', 'apply/due.c', 'apply/errand.c',
     'apply/evolve.c', 'apply/evolve_attempt.c', 'apply/evolve_cluster.c', 'apply/evolve_decided.c',

@@ -177,6 +177,17 @@ bool sch_wants_decide(const struct sch_state *st);
 /* The next moment at which a Tick would make something due (begin time, silence, time limit backstop, purge);
  * 0: none. */
 int64_t sch_due_usec(const struct sch_state *st);
+/* Whether the next decision sets a node DOWN for its silence. */
+bool sch_node_loss_is_due(const struct sch_state *st);
+struct sch_silence {
+	uint32_t watched;     /* nodes that must send heartbeats */
+	uint32_t silent;      /* those of them that are shown as not responding */
+	uint32_t unreachable; /* nodes that once registered and do not respond, also if they are DOWN */
+	uint32_t usable;      /* nodes that can be given jobs, or are powered down */
+	const char *first_silent;
+};
+/* Visits every node. */
+void sch_node_silence(const struct sch_state *st, struct sch_silence *ret);
 /* Decides over State with at most BUDGET counted steps. Gives an event in ARENA, or NULL when nothing is to
  * be logged. The same State and budget give the same bytes. Changes nothing. */
 int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_arena *arena,

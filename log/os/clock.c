@@ -20,6 +20,11 @@ int64_t clock_mono_usec(void)
 	return read_usec(CLOCK_MONOTONIC);
 }
 
+int64_t clock_boot_usec(void)
+{
+	return read_usec(CLOCK_BOOTTIME);
+}
+
 int clock_left_msec(int64_t deadline_usec)
 {
 	const int64_t most_msec = 3600 * 1000;

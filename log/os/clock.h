@@ -13,5 +13,10 @@ int64_t clock_mono_usec(void);
 int clock_left_msec(int64_t deadline_usec);
 /* Sleeps on the monotonic clock, through interruptions by signals. */
 void clock_sleep_msec(unsigned msec);
+/* Monotonic, and also counts the time for which the host was suspended. */
+int64_t clock_boot_usec(void);
+
+/* Daemons follow a step of the wall clock up to this size. Time limits have a larger margin. */
+enum { CLOCK_STEP_USEC = 30000000 };
 
 #endif

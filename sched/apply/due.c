@@ -26,6 +26,12 @@ int64_t sch__silence_due(const struct sch_state *st)
 	return first + timeout;
 }
 
+bool sch_node_loss_is_due(const struct sch_state *st)
+{
+	int64_t due = sch__silence_due(st);
+	return due && due <= st->cluster->now_usec;
+}
+
 static int64_t first_moment(const struct mu_map *map)
 {
 	const uint8_t *key = NULL;
@@ -35,10 +41,10 @@ static int64_t first_moment(const struct mu_map *map)
 
 bool sch_wants_decide(const struct sch_state *st)
 {
-	int64_t now = st->cluster->now_usec, due = first_moment(&st->due), silence = sch__silence_due(st);
+	int64_t now = st->cluster->now_usec, due = first_moment(&st->due);
 	if (!sch_founded(st))
 		return false;
-	if (st->cluster->cursor || (due && due <= now) || (silence && silence <= now))
+	if (st->cluster->cursor || (due && due <= now) || sch_node_loss_is_due(st))
 		return true;
 	uint64_t seen = st->pass_basis > st->scratch->quiet_pos ? st->pass_basis : st->scratch->quiet_pos;
 	return st->wake_pos > seen;

@@ -173,6 +173,10 @@ static int64_t due_moment(const struct sch_state *st, const struct sch_job *j)
 		uint32_t over = sch__over_time_sec(st, j);
 		int64_t last = sch__run_since(j) +
 			       (j->time_limit_sec + c->kill_wait_sec + over + SCH_BACKSTOP_SEC) * SCH_USEC;
+		if (sch__run_since(j) < st->cluster->clock_stepped_usec)
+			last += st->cluster->clock_steps_usec;
+		if (last < st->cluster->backstop_from_usec)
+			last = st->cluster->backstop_from_usec;
 		if (j->time_limit_sec < 0 || over == UINT32_MAX || j->errands & SCH_ERRAND(BOOT))
 			last = 0;
 		if (j->run->preempt_end_usec && (!last || j->run->preempt_end_usec < last))

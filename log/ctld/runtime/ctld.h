@@ -64,6 +64,7 @@ enum ctl_peer_kind {
 	CTL_PEER_BASE = 8,    /* call: as IMAGE, of what lies below the archive's cut */
 	CTL_PEER_PASSED = 9,  /* call: u64 pos, 32 digest there -> 32 digest there (empty: not that far) */
 	CTL_PEER_MEMBER = 10, /* call: "" -> u8, 1: you are a member, 0: you are none (empty: I follow nobody); send: the same, unasked */
+	CTL_PEER_STATUS = 600, /* send: Mu__PeerStatus */
 	CTL_PEER_INFO = 140   /* send: u8 flags (1: tie-breaker), version */
 };
 
@@ -219,6 +220,9 @@ struct ctl {
 	int64_t clock_sent_msec;
 	struct ctl_stamp stamp; /* while it leads */
 	bool clock_bad;
+	_Atomic int64_t time_base_usec; /* the cluster's time minus clock_boot_usec(): see watch/cluster_time.h */
+	_Atomic bool time_verified;
+	bool election_unlogged; /* it leads, but has not proposed its LeaderElected yet */
 	_Atomic int64_t clock_off_usec; /* from our wall clock to the controllers' median; 0 while that is unknown */
 	bool disk_low;
 	int64_t disk_checked_msec;

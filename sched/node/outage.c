@@ -1,0 +1,68 @@
+/* sched/node/outage.c: see outage.h. */
+#include "sched/node/outage.h"
+
+#include "proto/value/power.h"
+#include "sched/state/cluster.h"
+#include "sched/state/digest.h"
+#include "sched/state/queue.h"
+
+/* Moves the start of a time-out later, but not into the future. An election restarts all of them. */
+static int64_t postpone(const struct sch_ev *ev, int64_t start_usec)
+{
+	int64_t by_usec = ev->event->timeouts_extended->unheard_usec;
+
+	if (start_usec < ev->st->cluster->leader_since_usec)
+		start_usec = ev->st->cluster->leader_since_usec;
+	return by_usec < ev->now - start_usec ? start_usec + by_usec : ev->now;
+}
+
+static void extend_node(struct sch_ev *ev, struct sch_node *n)
+{
+	if (n->silent_key > 0) {
+		n->row->heard_usec = postpone(ev, n->row->heard_usec);
+		sch__node_moments_index(ev->st, n);
+		sch__touch(ev->st, &n->rec);
+	}
+	if (n->row->flags & NODE_FLAG_POWERING_UP || n->row->power_marks & MU_POWER_REBOOTING) {
+		SCH_SET(n->row, power_usec, postpone(ev, n->row->power_usec));
+		sch__touch(ev->st, &n->rec);
+	}
+}
+
+int sch__evolve_timeouts_extended(struct sch_ev *ev)
+{
+	const Mu__TimeoutsExtended *e = ev->event->timeouts_extended;
+	Mu__ClusterRow *cluster = ev->st->cluster;
+
+	if (e->unheard_usec < 0 || e->step_usec < 0 || e->step_usec > ev->now - cluster->clock_steps_usec)
+		return mu_fail(&ev->err, MU_EINVAL, "The extension of the time-outs is out of range");
+	for (uint32_t i = 0; i < ev->st->node_count; i++)
+		extend_node(ev, ev->st->node[i]);
+	cluster->heard_usec = postpone(ev, cluster->heard_usec);
+	/* Jobs may have ended in time on nodes that could not report it yet. */
+	int64_t report_sec = sch__conf(ev->st)->slurmd_timeout_sec / 2 + SCH_BACKSTOP_SEC;
+
+	SCH_SET(cluster, backstop_from_usec, ev->now + report_sec * SCH_USEC);
+	if (e->step_usec) {
+		SCH_SET(cluster, clock_steps_usec, cluster->clock_steps_usec + e->step_usec);
+		SCH_SET(cluster, clock_stepped_usec, ev->now);
+	}
+	sch__due_again(ev->st);
+	return 0;
+}
+
+void sch_node_silence(const struct sch_state *st, struct sch_silence *ret)
+{
+	*ret = (struct sch_silence){0};
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const struct sch_node *n = st->node[i];
+		bool silent = n->silent_key && n->row->flags & NODE_FLAG_NO_RESPOND;
+
+		ret->watched += n->silent_key != 0;
+		ret->silent += silent;
+		ret->usable += n->usable || n->row->flags & MU_NODE_OFF;
+		ret->unreachable += n->row->boot_id.len && n->row->flags & NODE_FLAG_NO_RESPOND;
+		if (silent && !ret->first_silent)
+			ret->first_silent = n->row->name;
+	}
+}
