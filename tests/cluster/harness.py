@@ -387,6 +387,7 @@ class Test:
         self.seed = seed
         self.draw = random.Random("%s/%d" % (self.name, seed))
         self.clusters = []
+        self.before_down = []  # Steps without which the daemons could not exit, such as thawing a disk.
         self.after = []
         self.bystanders = tripwires.Bystanders(("root", USER))
         self.tripwires = [self.bystanders]
@@ -451,6 +452,8 @@ class Test:
     def finish(self):
         """Takes everything down; gives the sentences of what is wrong with what was left."""
         wrong = []
+        for step in self.before_down:
+            step()
         for cluster in self.clusters:
             try:
                 cluster.down()
