@@ -58,7 +58,6 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 
 	report->has_failure = t->record->has_failure;
 	report->failure = t->record->failure;
-	report->lost_node = t->record->lost_node;
 	if (batch) {
 		report->has_failure_path = batch->has_failure_path;
 		report->failure_path = batch->failure_path;
