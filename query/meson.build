@@ -8,6 +8,7 @@ query_lib = static_library('mu_query', files(
     'read/redact.c', 'read/rights.c', 'read/shares.c', 'read/source.c', 'read/usage.c', 'read/why.c',
     'read/rollup_builder.c', 'read/rollup_codec.c', 'read/rollup_walk.c',
     'read/admin_level.c', 'read/recurring.c', 'read/events.c',
+    'check/check.c', 'check/compact.c', 'check/rescue.c',
     'audit/audit.c', 'audit/dump.c', 'audit/history.c',
   ),
   dependencies: [base_dep, pb_dep, proto_dep, rocksdb_dep, zstd_dep, threads_dep], include_directories: root_inc)

@@ -182,7 +182,7 @@ int log_identity_store(const char *dir, const struct log_identity *self, struct 
 	return 0;
 }
 
-static int take_lock(const char *dir, int *ret, struct mu_err *err)
+int log_identity_lock(const char *dir, int *ret, struct mu_err *err)
 {
 	char path[PATH_LEN];
 	int rv = path_of(dir, "lock", path, err);
@@ -242,12 +242,16 @@ static int read_identity(const char *dir, struct log_identity *ret, bool *ret_ne
 	if (rv == MU_EVERSION)
 		return mu_fail(err, rv, "%s was written by a newer version of this program", path);
 	if (rv)
-		return mu_fail(err, rv,
-			       "%s is damaged and this controller cannot start; remove the controller from "
-			       "the cluster, empty the directory and add it again",
-			       path);
+		return mu_fail(err, rv, "%s is damaged", path);
 	*ret_new = false;
 	return 0;
+}
+
+int log_identity_read(const char *dir, struct log_identity *ret, struct mu_err *err)
+{
+	bool missing = false;
+	int rv = read_identity(dir, ret, &missing, err);
+	return missing ? mu_fail(err, MU_ENOENT, "%s/identity is missing", dir) : rv;
 }
 
 int log_identity_open(const char *dir, struct log_identity *ret, int *ret_lock, bool *ret_empty,
@@ -262,7 +266,7 @@ int log_identity_open(const char *dir, struct log_identity *ret, int *ret_lock, 
 		return mu_fail(err, MU_EINTERNAL, "cannot initialize the random number generator");
 	rv = path_of(dir, "raft", raft, err);
 	if (!rv)
-		rv = take_lock(dir, &lock, err);
+		rv = log_identity_lock(dir, &lock, err);
 	if (rv)
 		return rv;
 	rv = read_identity(dir, &self, &fresh, err);
@@ -275,9 +279,8 @@ int log_identity_open(const char *dir, struct log_identity *ret, int *ret_lock, 
 	if (!rv && self.joined && empty)
 		rv = mu_fail(err, MU_ECORRUPT,
 			     "the Raft log of replica %" PRIu64
-			     " is missing from %s, so it cannot safely vote; remove the controller from the "
-			     "cluster, empty %s and add it again",
-			     self.id, raft, dir);
+			     " is missing from %s, so it cannot safely vote",
+			     self.id, raft);
 	if (!rv && fresh) {
 		self.id = log_identity_draw();
 		self.generation = 1;

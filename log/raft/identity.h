@@ -27,6 +27,10 @@ struct log_identity {
  * (damaged, or its log is gone), MU_EVERSION. */
 int log_identity_open(const char *dir, struct log_identity *ret, int *ret_lock, bool *ret_empty,
 		      struct mu_err *err);
+/* Reads the identity in DIR without locking it. 0, MU_ENOENT, MU_EIO, MU_ECORRUPT, MU_EVERSION. */
+int log_identity_read(const char *dir, struct log_identity *ret, struct mu_err *err);
+/* Only locks DIR; closing *RET unlocks it. 0, MU_EIO, MU_EBUSY. */
+int log_identity_lock(const char *dir, int *ret, struct mu_err *err);
 /* Replaces the stored identity; durable when it returns 0. */
 int log_identity_store(const char *dir, const struct log_identity *self, struct mu_err *err);
 /* A fresh id: never zero, and small enough for every signed number. */

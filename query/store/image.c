@@ -315,6 +315,8 @@ out:
 
 /* ---- filling in ---- */
 
+static int fill_finish(struct view *v, struct mu_err *err);
+
 int view__fill_open(struct view *v, struct mu_err *err)
 {
 	int code = view__tip_read(v, NULL, "fill_to", &v->fill_to, err);
@@ -325,6 +327,8 @@ int view__fill_open(struct view *v, struct mu_err *err)
 	}
 	if (code == 0)
 		code = view__tip_read(v, NULL, "fill", &v->fill.tip, err);
+	if (code == 0 && !v->read_only && v->fill.tip.pos == v->fill_to.pos) /* killed after the last entry */
+		return fill_finish(v, err);
 	return code ? code : view__ckpt_open(v, &v->fill, err);
 }
 
@@ -334,6 +338,14 @@ uint64_t view_backfill_next(struct view *v)
 	uint64_t next = v->fill_to.pos ? v->fill.tip.pos + 1 : 0;
 	pthread_mutex_unlock(&v->lock);
 	return next;
+}
+
+unsigned view_history_percent(struct view *v)
+{
+	pthread_mutex_lock(&v->lock);
+	uint64_t percent = v->fill_to.pos ? v->fill.tip.pos * 100 / (v->fill_to.pos + 1) : 100;
+	pthread_mutex_unlock(&v->lock);
+	return (unsigned)percent;
 }
 
 /* The last entry was filled in: what came must lead to what stands above it. */

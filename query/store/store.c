@@ -17,11 +17,40 @@ int view__fail(struct mu_err *err, char *message, const char *doing)
 	if (strstr(message, "No space left") || strstr(message, "File too large") ||
 	    strstr(message, "Disk quota"))
 		code = MU_EDISKFULL;
-	else if (!strncmp(message, "Corruption", 10))
+	else if (!strncmp(message, "Corruption", 10) || strstr(message, "No such file or directory") ||
+		 (strstr(message, "While pread") && strstr(message, "Input/output error")))
 		code = MU_ECORRUPT;
 	mu_fail(err, code, "%s: query database error: %s", doing, message);
 	rocksdb_free(message);
 	return code;
+}
+
+void view_set_damaged(struct view *v, const char *text)
+{
+	pthread_mutex_lock(&v->lock);
+	if (!v->damage.code)
+		mu_fail(&v->damage, MU_ECORRUPT, "%s", text);
+	pthread_mutex_unlock(&v->lock);
+}
+
+bool view_is_damaged(struct view *v, struct mu_err *ret)
+{
+	pthread_mutex_lock(&v->lock);
+	bool damaged = v->damage.code != 0;
+	if (damaged && ret)
+		*ret = v->damage;
+	pthread_mutex_unlock(&v->lock);
+	return damaged;
+}
+
+/* view__fail, and V remembers damage, also where the caller ignores the error. */
+static int fail_in(struct view *v, struct mu_err *err, char *message, const char *doing)
+{
+	struct mu_err why = {0};
+
+	if (view__fail(&why, message, doing) == MU_ECORRUPT && v)
+		view_set_damaged(v, why.text);
+	return mu_fail(err, why.code, "%s", why.text);
 }
 
 int view__get(struct view *v, const rocksdb_readoptions_t *read, enum view_cf cf, const void *key, size_t len,
@@ -32,7 +61,7 @@ int view__get(struct view *v, const rocksdb_readoptions_t *read, enum view_cf cf
 	    rocksdb_get_pinned_cf(v->db, read ? read : v->read, v->cf[cf], key, len, &message);
 
 	if (message)
-		return view__fail(err, message, "reading a row");
+		return fail_in(v, err, message, "reading a row");
 	if (!slice)
 		return MU_ENOENT;
 	size_t n;
@@ -75,12 +104,13 @@ int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, str
 	/* RocksDB counts every key comparison in thread-local storage, unless told otherwise for each thread. */
 	rocksdb_set_perf_level(rocksdb_disable);
 	rocksdb_write(v->db, v->write, wb, &message);
-	return message ? view__fail(err, message, doing) : 0;
+	return message ? fail_in(v, err, message, doing) : 0;
 }
 
 void view__scan(struct view *v, const rocksdb_snapshot_t *snapshot, enum view_cf cf, struct mu_view from,
 		struct mu_view to, struct view_scan *scan)
 {
+	scan->v = v;
 	scan->read = rocksdb_readoptions_create();
 	if (snapshot)
 		rocksdb_readoptions_set_snapshot(scan->read, snapshot);
@@ -128,7 +158,7 @@ int view__scan_end(const struct view_scan *scan, const char *doing, struct mu_er
 	char *message = NULL;
 
 	rocksdb_iter_get_error(scan->it, &message);
-	return message ? view__fail(err, message, doing) : 0;
+	return message ? fail_in(scan->v, err, message, doing) : 0;
 }
 
 int view__iter_end(rocksdb_iterator_t *it, const char *doing, struct mu_err *err)

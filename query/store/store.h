@@ -124,6 +124,7 @@ struct view {
 	pthread_mutex_t lock; /* tip as readers see it, and what follows */
 	pthread_cond_t moved;
 	struct view_tip seen;
+	struct mu_err damage; /* the first that a read or write met */
 	unsigned private_data; /* enum view_private */
 	/* Retention: what the configuration asks for, and what was let go. */
 	int64_t keep_sec[MU_KEEP_TIERS];
@@ -199,6 +200,7 @@ int view__write(struct view *v, rocksdb_writebatch_t *wb, const char *doing, str
 /* Iterates over [FROM, TO) of one family; TO empty: to its end. Zero-initialise; done with view__scan_done
  * (cleanup attribute). */
 struct view_scan {
+	struct view *v; /* is told of damage; may be NULL */
 	rocksdb_readoptions_t *read;
 	rocksdb_iterator_t *it;
 	uint8_t upper[VIEW_KEY_MAX + 64];

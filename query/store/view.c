@@ -125,6 +125,10 @@ static int open_store(struct view *v, const char *dir, struct mu_err *err)
 	if (v->read_only && (snprintf(current, sizeof current, "%s/CURRENT", dir) >= (int)sizeof current ||
 			     access(current, F_OK) != 0))
 		return mu_fail(err, MU_ENOENT, "no query database in %s", dir);
+	/* RocksDB would begin a new database among the files of the old one. */
+	(void)snprintf(current, sizeof current, "%s/CURRENT", dir);
+	if (access(current, F_OK) != 0 && errno == ENOENT && oldest_wal(dir))
+		return mu_fail(err, MU_ECORRUPT, "%s is missing", current);
 	v->cache = cache_new();
 	for (int i = 0; i < VIEW_CFS; i++)
 		v->options[i] = family_options(i, v->cache);

@@ -26,6 +26,10 @@ struct view;
 int view_open(const char *dir, bool read_only, struct view **ret, struct mu_err *err);
 struct view *view_close(struct view *v); /* NULL is accepted */
 
+/* Whether damage was found since the view was opened, and in RET (may be NULL) the first. Any thread. */
+bool view_is_damaged(struct view *v, struct mu_err *ret);
+void view_set_damaged(struct view *v, const char *text);
+
 /* One part of an entry as archived. */
 struct view_part {
 	uint8_t kind; /* 1 event, 2 blob, as in log/entry/entry.h */
@@ -120,6 +124,8 @@ int view_image_feed(struct sch_state *st, struct mu_view page, struct mu_err *er
 int view_switch(struct view *v, const struct sch_state *st, const struct mu_hash *chain, struct mu_err *err);
 /* The lowest position that is still to be filled in after a switch; 0: none. It survives a restart. */
 uint64_t view_backfill_next(struct view *v);
+/* How much of the history is there: 100 only if nothing is to be filled in. Any thread. */
+unsigned view_history_percent(struct view *v);
 /* Adds the archived entry POS (raw bytes from a peer's view_entry_get), in order from view_backfill_next. It
  * is chained to the one before and folded: history records and checkpoints come from that. At the last one
  * chain and digest must be those of the switch: MU_ECORRUPT otherwise, as for an entry that does not follow.

@@ -1,0 +1,85 @@
+/* log/raft/guard_repair.c: see guard_repair.h. */
+#include "log/raft/guard_repair.h"
+
+#include "log/raft/guard_int.h"
+
+enum { STEADY_TIMEOUTS = 4, PROGRESS_PROBE = 0, PROGRESS_PIPELINE = 1 };
+
+/* libraft never lowers a match index, and takes a rejection at or below it for a delayed message. */
+static void forget_match(struct raft *r, raft_id id, const struct raft_append_entries_result *result)
+{
+	if (r->state != RAFT_LEADER || result->term != r->current_term || !result->rejected)
+		return;
+	for (unsigned i = 0; i < r->configuration.n; i++) {
+		struct raft_progress *p = &r->leader_state.progress[i];
+
+		if (r->configuration.servers[i].id != id || result->last_log_index >= p->match_index ||
+		    (result->last_log_index && result->rejected > p->match_index))
+			continue;
+		p->match_index = 0;
+		if (p->state == PROGRESS_PIPELINE) {
+			p->state = PROGRESS_PROBE;
+			p->next_index = result->rejected + 1;
+		}
+	}
+}
+
+static bool trust_leader(struct log_guard *g, raft_term term, raft_index expected)
+{
+	struct guard_repair *s = &g->repair;
+	raft_time now = g->r->io->time(g->r->io), timeout = g->r->election_timeout;
+
+	if (term < s->term)
+		return false;
+	if (term > s->term || now - s->latest > timeout)
+		s->since = now;
+	if (term > s->term || (!s->trusted && expected > s->target))
+		s->target = expected;
+	s->term = term;
+	s->latest = now;
+	s->trusted = s->trusted || now - s->since >= STEADY_TIMEOUTS * timeout;
+	return s->trusted;
+}
+
+bool guard_repair_admit(struct log_guard *g, const struct raft_message *m)
+{
+	if (g->config.paused)
+		return false;
+	if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT)
+		forget_match(g->r, m->server_id, &m->append_entries_result);
+	if (!g->config.lost_log)
+		return true;
+	if (m->type == RAFT_IO_APPEND_ENTRIES)
+		return trust_leader(g, m->append_entries.term, m->append_entries.prev_log_index);
+	return m->type == RAFT_IO_INSTALL_SNAPSHOT &&
+	       trust_leader(g, m->install_snapshot.term, m->install_snapshot.last_index);
+}
+
+bool guard_repair_tick(struct log_guard *g)
+{
+	return !g->config.paused && !g->config.lost_log;
+}
+
+void log_guard_resume(struct log_guard *g)
+{
+	g->config.paused = false;
+	g->r->election_timer_start = g->r->io->time(g->r->io);
+}
+
+bool log_guard_rejoin(struct log_guard *g)
+{
+	const struct guard_repair *s = &g->repair;
+	struct raft *r = g->r;
+
+	if (!g->config.lost_log)
+		return true;
+	if (!s->trusted || r->current_term != s->term || g->match_term != s->term || g->match < s->target ||
+	    r->last_stored < s->target)
+		return false;
+	/* Uses up this term's vote, which may have been cast before. */
+	if (r->io->set_vote(r->io, r->id))
+		return false;
+	r->voted_for = r->id;
+	g->config.lost_log = false;
+	return true;
+}

@@ -1,0 +1,127 @@
+/* query/check/rescue.c: see rescue.h. */
+#include "query/check/rescue.h"
+
+#include "proto/base/little_endian.h"
+#include "query/store/begin.h"
+#include "query/store/hist.h"
+
+enum { PROBE_BYTES = 48 };
+
+struct copy {
+	struct view *from, *to;
+	enum view_cf family;
+	const char *prefixes; /* the first bytes of the keys to copy (store.h); NULL: all */
+	struct mu_buf last;   /* the highest key read */
+};
+
+static int copy_record(const struct copy *c, const struct view_scan *scan, struct mu_err *err)
+{
+	struct mu_view key = view__scan_key(scan), value = view__scan_value(scan);
+
+	if (c->prefixes && (!key.len || !strchr(c->prefixes, key.data[0])))
+		return 0;
+	if (c->family == VIEW_HIST)
+		return view__hist_take(c->to, key, value, err);
+	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
+	view__put(c->to, wb, c->family, key.data, key.len, value.data, value.len);
+	int code = view__write(c->to, wb, "copying records", err);
+	rocksdb_writebatch_destroy(wb);
+	return code;
+}
+
+static void seek(const struct copy *c, struct view_scan *scan, const uint8_t *key, size_t len)
+{
+	view__scan_done(scan);
+	view__scan(c->from, NULL, c->family, (struct mu_view){key, len}, (struct mu_view){0}, scan);
+}
+
+/* An iterator cannot step over a bad block. This takes the last key as a number and sets ever more of its low
+ * bits, until a seek to it succeeds. With no success, PROBE ends above all keys. */
+static void seek_past_damage(const struct copy *c, struct view_scan *scan, uint8_t probe[PROBE_BYTES])
+{
+	memset(probe, 0, PROBE_BYTES);
+	if (c->last.len)
+		memcpy(probe, c->last.data, c->last.len < PROBE_BYTES ? c->last.len : PROBE_BYTES);
+	for (unsigned bit = 0; bit < 8 * PROBE_BYTES && !view__scan_valid(scan); bit++) {
+		uint8_t *byte = &probe[PROBE_BYTES - 1 - bit / 8], mask = (uint8_t)(1U << bit % 8);
+
+		if (*byte & mask)
+			continue;
+		*byte |= mask;
+		seek(c, scan, probe, PROBE_BYTES);
+	}
+}
+
+/* Copies what lies between the damage and PROBE. */
+static int copy_backwards(const struct copy *c, const uint8_t probe[PROBE_BYTES], struct mu_err *err)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	int code = 0;
+
+	seek(c, &scan, probe, PROBE_BYTES);
+	rocksdb_iter_seek_for_prev(scan.it, (const char *)probe, PROBE_BYTES);
+	for (; !code && view__scan_valid(&scan); rocksdb_iter_prev(scan.it))
+		code = copy_record(c, &scan, err);
+	return code;
+}
+
+static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	uint8_t probe[PROBE_BYTES];
+	int code = 0;
+
+	seek(c, &scan, NULL, 0);
+	do {
+		for (; !code && view__scan_valid(&scan); view__scan_next(&scan)) {
+			code = copy_record(c, &scan, err);
+			mu_buf_reset(&c->last);
+			mu_buf_add(&c->last, view__scan_key(&scan).data, view__scan_key(&scan).len);
+		}
+		if (code || !view__scan_end(&scan, "reading", NULL))
+			break;
+		++*skipped;
+		seek_past_damage(c, &scan, probe);
+		code = copy_backwards(c, probe, err);
+	} while (!code && view__scan_valid(&scan));
+	mu_buf_free(&c->last);
+	return code;
+}
+
+static int begin_archive(struct view *to, const struct sch_state *st, struct view_tip tip, keep_sign sign, void *arg,
+			 struct mu_err *err)
+{
+	uint8_t signature[KEEP_SIGN_BYTES], header[VIEW_HEADER] = {'M', 'U', 'E', '1', VIEW_HEADER};
+	Mu__Cut cut = MU__CUT__INIT;
+	struct mu_hash statement;
+
+	mu_put_le64(header + 8, (uint64_t)tip.time_usec);
+	cut.has_pos = cut.has_time_usec = cut.has_chain = cut.has_digest = cut.has_conf_pos = cut.has_signature = 1;
+	cut.pos = cut.conf_pos = tip.pos;
+	cut.time_usec = tip.time_usec;
+	cut.chain = (ProtobufCBinaryData){MU_HASH_BYTES, tip.chain.b};
+	cut.digest = (ProtobufCBinaryData){MU_HASH_BYTES, tip.digest.b};
+	cut.author = "muster controller recover";
+	cut.rule = "--discard-damaged-history";
+	mu_cut_hash(&cut, &statement);
+	sign(arg, cut.pos, &statement, signature);
+	cut.signature = (ProtobufCBinaryData){sizeof signature, signature};
+	return view_begin_at(to, st, &cut, (struct mu_view){header, sizeof header}, err);
+}
+
+int view_rescue(struct view *from, struct view *to, keep_sign sign, void *arg, unsigned *skipped, struct mu_err *err)
+{
+	struct copy copies[] = {{from, to, VIEW_META, "K", {0}},
+				{from, to, VIEW_HIST, NULL, {0}},
+				{from, to, VIEW_INDEX, "JNVXBbP", {0}},
+				{from, to, VIEW_BLOB, NULL, {0}}};
+	struct sch_state *st = NULL;
+	int code = view_load_state(from, &st, err);
+
+	for (size_t i = 0; !code && i < sizeof copies / sizeof *copies; i++)
+		code = copy_family(&copies[i], skipped, err);
+	if (!code)
+		code = begin_archive(to, st, from->now.tip, sign, arg, err);
+	sch_state_free(st);
+	return code ? code : view_sync(to, err);
+}
