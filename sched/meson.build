@@ -16,6 +16,7 @@ sched_src = files(
     'select/awake.c',
     'node/node_set.c', 'node/outage.c', 'node/power.c', 'node/power_programs.c', 'node/power_request.c', 'node/power_settings.c',
     'node/reboot.c', 'node/transition.c',
+    'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c',
     'apply/account_change.c', 'apply/admit.c', 'apply/answers.c', 'apply/depend.c', 'apply/due.c', 'apply/errand.c',
     'apply/evolve.c', 'apply/evolve_attempt.c', 'apply/evolve_cluster.c', 'apply/evolve_decided.c',
     'apply/evolve_job.c', 'apply/evolve_node.c', 'apply/evolve_report.c', 'apply/evolve_resv.c',

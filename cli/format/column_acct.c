@@ -219,16 +219,10 @@ GET(req_freq)
 {
 	text(out, is_step(c) ? (c->step->step < MU_STEP_BATCH ? "Unknown" : "0") : "Unknown");
 }
-/* The row has it in the sentence of its end alone: "node NAME failed". */
 GET(failed_node)
 {
-	const char *said = c->job->end_detail;
-
-	if (is_step(c) || !said || strncmp(said, "node ", 5) != 0)
-		return;
-	size_t len = strcspn(said + 5, " ");
-	if (strcmp(said + 5 + len, " failed") == 0)
-		mu_buf_add(out, said + 5, len);
+	if (!is_step(c))
+		job_put_failed_node(c->job, out);
 }
 GET(alloc_cpus)
 {
@@ -332,15 +326,9 @@ GET(job_name)
 
 GET(state)
 {
-	uint32_t state = is_step(c) ? c->step->state : c->job->state;
+	uint32_t state = is_step(c) ? c->step->state : job_accounting_state(c->job);
 	bool told = is_step(c) ? c->step->has_canceller : c->job->has_canceller;
 
-	/* Accounting knows no COMPLETING: until all nodes have let go the job has the state it will have; one
-	 * that will wait again has not ended. */
-	if (!is_step(c) && state == JOB_COMPLETING)
-		state = c->job->requeue_after && c->job->end_state != JOB_PREEMPTED ? JOB_REQUEUED
-			: c->job->end_state					    ? c->job->end_state
-										    : JOB_RUNNING;
 	/* Steps that end with their job's time limit are cancelled. */
 	if (is_step(c) && state == JOB_TIMEOUT && !c->step->has_time_limit_sec)
 		state = JOB_CANCELLED;

@@ -61,11 +61,38 @@ void job_put_dependency(const Mu__JobRow *job, struct mu_buf *out)
 		mu_depends_show(text, job->depend_state, &arena, out);
 }
 
-/* The row has it only in the sentence "node NAME failed". */
+/* Whether a node has yet to confirm a failure, which becomes NODE_FAIL if that node turns out to be lost. */
+static bool end_is_provisional(const Mu__JobRow *job)
+{
+	bool failed = job->end_state == JOB_FAILED ||
+		      (job->end_state == JOB_COMPLETED && (job->derived_code || job->derived_signal));
+
+	if (!failed || !job->spec || !job->spec->batch || !job->n_alloc || !job->alloc[0]->confirmed)
+		return false;
+	for (size_t i = 0; i < job->n_alloc; i++)
+		if (!job->alloc[i]->confirmed && !job->alloc[i]->released && !job->alloc[i]->lost)
+			return true;
+	return job->het_count > 0;
+}
+
+uint32_t job_accounting_state(const Mu__JobRow *job)
+{
+	if (job->state != JOB_COMPLETING)
+		return job->state;
+	if (job->requeue_after && job->end_state != JOB_PREEMPTED)
+		return JOB_REQUEUED;
+	return job->end_state && !end_is_provisional(job) ? job->end_state : JOB_RUNNING;
+}
+
+/* Below feature version 4, the row has it only in the sentence "node NAME failed". */
 void job_put_failed_node(const Mu__JobRow *job, struct mu_buf *out)
 {
 	static const char before[] = "node ";
 
+	if (job->failed_node) {
+		mu_buf_str(out, job->failed_node);
+		return;
+	}
 	if (!job->end_detail || strncmp(job->end_detail, before, strlen(before)) != 0)
 		return;
 	const char *name = job->end_detail + strlen(before);

@@ -35,6 +35,8 @@ void job_put_priority_fraction(const struct cli_cell *cell, struct mu_buf *out);
 void job_put_reason_as_word(const Mu__JobRow *job, struct mu_buf *out); /* with "_" for blanks */
 void job_put_nodes_or_reason(const Mu__JobRow *job, struct mu_buf *out);
 void job_put_dependency(const Mu__JobRow *job, struct mu_buf *out); /* the part that is not fulfilled */
+/* Accounting has no COMPLETING: such a job is shown in the state that it will have, once that is certain. */
+uint32_t job_accounting_state(const Mu__JobRow *job);
 void job_put_failed_node(const Mu__JobRow *job, struct mu_buf *out);
 
 int64_t job_eligible_usec(const struct cli_cell *cell);

@@ -220,22 +220,13 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 	json_object_end(j);
 }
 
-static uint32_t recorded_state(const Mu__JobRow *job)
-{
-	if (job->state != JOB_COMPLETING)
-		return job->state;
-	if (job->requeue_after && job->end_state != JOB_PREEMPTED)
-		return JOB_REQUEUED;
-	return job->end_state ? job->end_state : job->state;
-}
-
 static void put_outcome(struct mu_json *j, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf node = {0};
 
 	json_object(j, "state");
-	state(j, "current", recorded_state(job));
+	state(j, "current", job_accounting_state(job));
 	json_text(j, "reason", mu_job_reason_word(job->reason));
 	json_object_end(j);
 	json_bool(j, "hold", job->priority == 0 && job->state == JOB_PENDING);

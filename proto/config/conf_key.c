@@ -11,6 +11,7 @@
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/keep.h"
+#include "proto/config/requeue_delay.h"
 #include "proto/value/units.h"
 
 enum kind { KEEP, NUMBER, LIMIT, MEMORY, SPAN, YESNO, FLAG, WORD, WORDS, NUMBERS, TEXT };
@@ -344,7 +345,7 @@ static int take_host(struct conf *c, int row, const char *value)
 }
 
 /* A note and not an error, since version 0.1.0 accepted any text here. */
-static void note_bad_ttl(struct conf *c)
+static void note_bad_auth_info(struct conf *c)
 {
 	char *rest = mu_arena_strdup(c->arena, conf__value(c, "AuthInfo"));
 	int64_t seconds;
@@ -352,6 +353,10 @@ static void note_bad_ttl(struct conf *c)
 		if (!strncasecmp(word, "ttl=", 4) && mu_number_parse("ttl", word + 4, 1, 3600, &seconds, NULL))
 			conf__note(c, "AuthInfo",
 				   mu_arena_printf(c->arena, "%.40s is not used as given: write ttl=SECONDS, from 1 to 3600", word));
+	bool ignored = false;
+	mu_requeue_delay_sec(conf__value(c, "AuthInfo"), &ignored);
+	if (ignored)
+		conf__note(c, "AuthInfo", "cred_expire is not used as given: it sets the requeue delay, from 0 to 120 seconds");
 }
 
 static int check_metrics_address(struct conf *c)
@@ -380,7 +385,7 @@ static int finish_hosts(struct conf *c)
 		c->hosts++;
 	}
 	c->line = 0;
-	note_bad_ttl(c);
+	note_bad_auth_info(c);
 	if (check_metrics_address(c))
 		return MU_EINVAL;
 	if (!c->hosts)

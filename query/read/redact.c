@@ -46,7 +46,10 @@ static void redact_moment(const struct query_rights *r, void *row)
 
 static void redact_node(const struct query_rights *r, void *row)
 {
-	((Mu__NodeRow *)row)->n_job = 0;
+	Mu__NodeRow *node = row;
+
+	node->n_job = 0;
+	node->has_auto_drain_uid = node->has_failure_uid = node->has_drain_withheld_job = 0;
 }
 
 static void redact_account(const struct query_rights *r, void *row)

@@ -33,6 +33,7 @@ enum {
 	JOB_EXIT_CODE = 60,
 	JOB_EXIT_SIGNAL = 61,
 	JOB_END_DETAIL = 67,
+	JOB_FAILED_NODE = 642,
 	JOB_END_POS = 73,
 };
 enum { STEP_NUMBER = 3, STEP_KEY = 12, REINDEX_BATCH = 10000 };
@@ -230,7 +231,7 @@ static void copy_end(struct mu_buf *job, struct mu_view now)
 
 	while (pick_next(&now, &f))
 		if (f.number == JOB_END || f.number == JOB_EXIT_CODE || f.number == JOB_EXIT_SIGNAL ||
-		    f.number == JOB_END_DETAIL)
+		    f.number == JOB_END_DETAIL || f.number == JOB_FAILED_NODE)
 			mu_buf_add(job, f.begin, (size_t)(f.end - f.begin));
 }
 
@@ -421,6 +422,8 @@ static int requeued(struct view_batch *b, const struct view_entry *entry, const 
 		r.state = mu_job_state_ended(was.end_state)    ? was.end_state
 			  : mu_job_state_ended(now->end_state) ? now->end_state
 							       : JOB_REQUEUED;
+		if (now->end_state == JOB_NODE_FAIL && now->attempt == was.attempt) /* A lost node revises the end. */
+			r.state = JOB_NODE_FAIL;
 	}
 	return record_write(b, entry, &r, err);
 }

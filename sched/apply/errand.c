@@ -3,6 +3,7 @@
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/evolve_job.h"
+#include "sched/fault/requeue.h"
 #include "sched/node/power.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -166,6 +167,10 @@ static void prolog_failed(struct sch_ev *ev, struct sch_job *j, const Mu__Errand
 	sch__reason(st, j, REASON_JobLaunchFailure, NULL);
 	j->launch_failures += j->launch_failures < UINT8_MAX;
 	j->requeue_after = sch__job_requeues(st, j);
+	if (j->requeue_after && sch__since(st, SCH_LEVEL_BLAME)) {
+		j->run->requeue_cause = SCH_REQUEUE_LAUNCH;
+		j->run->system_requeues++;
+	}
 	sch__job_ending(ev, j, j->requeue_after ? JOB_REQUEUED : JOB_CANCELLED);
 	sch__job_settle(ev, j);
 }

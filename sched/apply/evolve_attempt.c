@@ -15,6 +15,8 @@
 #include "sched/apply/het.h"
 #include "sched/apply/resolve.h"
 #include "sched/apply/shrink.h"
+#include "sched/fault/node_loss.h"
+#include "sched/fault/requeue.h"
 #include "sched/node/power.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
@@ -112,8 +114,19 @@ void sch__job_settle(struct sch_ev *ev, struct sch_job *j)
 {
 	if (j->state == JOB_COMPLETING && j->errands & SCH_ERRAND(BOOT))
 		sch__errand_boot_ended(ev, j);
-	else if (j->state == JOB_COMPLETING && !j->run->open && !sch__errand_holds(ev, j))
+	else if (j->state == JOB_COMPLETING && !j->run->open && !sch__loss_possible(ev->st, j) &&
+		 !sch__errand_holds(ev, j))
 		sch__job_over(ev, j);
+}
+
+void sch__job_settle_all(struct sch_ev *ev, struct sch_job *j)
+{
+	sch__job_settle(ev, j);
+	for (uint32_t k = 0; k < j->het_count && sch__since(ev->st, SCH_LEVEL_BLAME); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (part && part != j)
+			sch__job_settle(ev, part);
+	}
 }
 
 /* However its run ended, a scrontab job waits for the next. Only a run that a node could not launch is tried again. */
@@ -127,7 +140,7 @@ static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
 		count_end(ev->st, j->end_state);
 	j->requeue_after = false;
 	j->launch_failures = 0;
-	j->run->system_requeues = 0;
+	j->run->system_requeues = j->run->quick_requeues = 0;
 	j->submit_usec = ev->now;
 	sch__job_wait_again(ev, j);
 	sch__cron_plan_again(ev, j);
@@ -316,6 +329,7 @@ void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, uint32_t state, 
 	j->end_pos = ev->at->pos;
 	j->requeue_after = j->hold_after = false;
 	j->run->finished_late = true;
+	sch__str_drop(st, &j->run->failed_node);
 	sch__str_set(st, &j->run->note, "finished while its batch host was not responding");
 	sch__touch(st, &j->rec);
 	if (j->state == JOB_COMPLETING)
@@ -341,7 +355,10 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	/* An operator who released it has forgiven the failures that its reason may still name. */
 	bool launch = j->launch_failures && (prolog || j->reason == REASON_JobLaunchFailure);
 	bool wronged = j->requeue_after && j->end_state == JOB_NODE_FAIL;
-	bool too_often = j->requeue_after && failed_too_often(ev, j, launch);
+	/* The next run of a scrontab job has a time of its own. */
+	bool planned = sch__since(st, SCH_LEVEL_BLAME) && (j->requeue_after || !sch__cron_recurs(st, j));
+	struct sch_requeue_plan plan = planned ? sch__requeue_plan(ev, j) : (struct sch_requeue_plan){0};
+	bool too_often = !planned && j->requeue_after && failed_too_often(ev, j, launch);
 	sch__job_set_state(st, j, JOB_PENDING);
 	nodes_completing(st, j);
 	j->restarts++; /* Also without a run in between: each time it ends is a record of its own. */
@@ -371,6 +388,8 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 		j->held_by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
 		j->eligible_usec = 0;
 		sch__reason(st, j, j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
+	} else if (planned) {
+		sch__requeue_apply(ev, j, &plan);
 	} else if (too_often) {
 		hold_failed(ev, j);
 	} else if (launch) {
@@ -405,6 +424,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->node_list);
 	sch__str_drop(st, &run->batch_host);
 	sch__str_drop(st, &run->end_detail);
+	sch__str_drop(st, &run->failed_node);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
 	forget_interrupted(st, run);
@@ -412,6 +432,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 			       .left_count = run->left_count,
 			       .signal_seq = run->signal_seq,
 			       .resizes = run->resizes,
+			       .quick_requeues = run->quick_requeues,
 			       .system_requeues = run->system_requeues};
 	*run = kept;
 	return run;
@@ -522,11 +543,14 @@ void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch
 		j->requeue_after = sch__job_requeues(ev->st, j);
 		sch__str_set(ev->st, &j->run->end_detail,
 			     mu_arena_printf(ev->arena, "node %s failed", n->row->name));
+		sch__loss_record(ev, j, n);
 		sch__job_ending(ev, j, JOB_NODE_FAIL);
+	} else {
+		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
 	}
 	if (a == j->run->alloc)
 		sch__steps_close(ev, j);
-	sch__job_settle(ev, j);
+	sch__job_settle_all(ev, j);
 }
 
 /* The node, or its fencing, says that nothing of A is left. */
@@ -543,7 +567,7 @@ void sch__alloc_released(struct sch_ev *ev, struct sch_job *j, struct sch_alloc 
 	if (left)
 		sch__run_left_drop(st, j->run, (uint32_t)(a - j->run->left));
 	sch__node_completing(st, n);
-	sch__job_settle(ev, j);
+	sch__job_settle_all(ev, j);
 	sch__tomb_in(st, j);
 }
 
@@ -636,19 +660,4 @@ void sch__steps_close(struct sch_ev *ev, struct sch_job *j)
 		SCH_SET(row, end_usec, end_usec > row->start_usec ? end_usec : row->start_usec);
 		sch__step_put(ev->st, j, j->attempt, row);
 	}
-}
-
-void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
-{
-	/* The drain of an ASAP request would end with the reboot or power-down. This one must outlast it. */
-	if (n->row->power_marks & MU_POWER_DRAINED)
-		sch__power_mark(n, 0, MU_POWER_DRAINED);
-	else if (n->row->flags & NODE_FLAG_DRAIN)
-		return;
-	n->row->flags |= NODE_FLAG_DRAIN;
-	sch__replace(&n->row->reason, reason);
-	sch__replace(&n->row->reason_user, "slurm");
-	SCH_SET(n->row, reason_usec, ev->now);
-	sch__touch(ev->st, &n->rec);
-	sch__node_index(ev->st, n);
 }

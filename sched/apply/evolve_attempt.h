@@ -5,8 +5,6 @@
 #include "sched/state/resv.h"
 #include "sched/record/state.h"
 
-/* By the node's own word it takes no more work */
-void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason);
 /* SHORTER_SEC: a limit below the one it asked for; 0: none. FROM: the moment from which it is counted. */
 void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p, const struct sch_resv *in,
 		    struct sch_alloc *alloc, uint32_t count, bool exclusive, int64_t shorter_sec,
@@ -20,6 +18,8 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, uint32_t end_st
 void sch__job_over(struct sch_ev *ev, struct sch_job *j);
 void sch__job_settle(struct sch_ev *ev,
 		     struct sch_job *j); /* COMPLETING with nothing open -> final, or waiting again */
+/* The same for all components, which wait for each other while their end is provisional. */
+void sch__job_settle_all(struct sch_ev *ev, struct sch_job *j);
 void sch__job_end_waiting(struct sch_ev *ev, struct sch_job *j, uint32_t state); /* likewise */
 void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t state);
 void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n);

@@ -11,6 +11,8 @@
 #include "sched/apply/evolve_update.h"
 #include "sched/apply/het.h"
 #include "sched/apply/suspend.h"
+#include "sched/fault/node_loss.h"
+#include "sched/fault/requeue.h"
 #include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
@@ -486,6 +488,9 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 		cancelled_by(ev, j);
 		j->requeue_after = j->hold_after = false;
 		j->end_state = JOB_CANCELLED;
+	} else if (sch__loss_possible(ev->st, j)) { /* A lost node must not requeue it any more. */
+		sch__loss_rule_out(ev->st, j);
+		sch__job_settle_all(ev, j);
 	}
 }
 
@@ -550,7 +555,7 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	spec.has_priority = spec.has_priority && spec.priority > 0;
 	j->launch_failures = 0;
 	if (j->run)
-		j->run->system_requeues = 0;
+		j->run->system_requeues = j->run->quick_requeues = 0;
 	sch__job_rank(ev, j, sch__priority(ev->st, j, &spec, false), false);
 }
 
@@ -631,6 +636,8 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 	}
 	j->hold_after = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
 	j->special_exit = special;
+	if (j->run && sch__since(ev->st, SCH_LEVEL_BLAME))
+		j->run->requeue_cause = SCH_REQUEUE_REQUEST;
 	if (j->run)
 		j->run->system_requeues = 0;
 	sch__touch(ev->st, &j->rec);

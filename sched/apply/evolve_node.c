@@ -5,7 +5,9 @@
 #include "sched/apply/errand.h"
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
+#include "sched/apply/evolve_job.h"
 #include "sched/apply/evolve_node.h"
+#include "sched/fault/drain.h"
 #include "sched/node/power.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_request.h"
@@ -443,10 +445,24 @@ static void resume(struct sch_ev *ev, struct sch_node *n, bool undrain)
 		set_reason(ev, n, NULL, NULL, 0);
 }
 
+/* Cloud tools drain a node that they cannot start. Its jobs need not wait for ResumeTimeout. */
+static void requeue_booting_jobs(struct sch_ev *ev, struct sch_node *n)
+{
+	uint32_t count;
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || !(n->row->flags & NODE_FLAG_POWERING_UP))
+		return;
+	struct sch_hold *hold = holds_of(ev, n, &count);
+	for (uint32_t i = 0; i < count; i++)
+		if (sch__hold_is_booting(&hold[i]) && sch__job_requeues(ev->st, hold[i].job))
+			sch__job_node_failed(ev, hold[i].job, n);
+}
+
 static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u, enum node_word word)
 {
 	const char *reason = u->reason && *u->reason ? u->reason : NULL;
 	uint32_t uid = u->has_reason_uid ? u->reason_uid : ev->author->uid;
+	if (reason || word != WORD_NONE)
+		sch__drain_take_over(ev, n);
 	if (reason)
 		set_reason(ev, n, reason, u->has_reason_uid ? u->reason_user : ev->author->user, uid);
 	sch__power_state_set(ev, n, u->state);
@@ -457,6 +473,7 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 		break;
 	case WORD_DRAIN:
 		n->row->flags |= NODE_FLAG_DRAIN;
+		requeue_booting_jobs(ev, n);
 		break;
 	case WORD_FAIL:
 		n->row->flags |= NODE_FLAG_FAIL;
@@ -494,6 +511,10 @@ void sch__nodes_resume(struct sch_ev *ev)
 		struct sch_node *n = mu_map_seek(&st->resumes, NULL, 0, 0, NULL, NULL);
 		if (!n || n->resume_key > ev->now)
 			return;
+		if (n->row->resting) {
+			sch__rest_end(ev, n);
+			continue;
+		}
 		SCH_SET(n->row, resume_usec, 0);
 		resume(ev, n, !stays_invalid(st, n));
 		if (stays_invalid(st, n) && keeps_drain(st, n)) /* Only the shortage is left as a reason. */

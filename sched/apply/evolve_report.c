@@ -1,9 +1,14 @@
 /* sched/apply/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
 #include "proto/config/conf.h"
+#include "proto/value/failure.h"
 #include "sched/apply/evolve.h"
 #include "sched/apply/evolve_attempt.h"
 #include "sched/apply/evolve_job.h"
 #include "sched/apply/preempt.h"
+#include "sched/apply/shrink.h"
+#include "sched/fault/drain.h"
+#include "sched/fault/launch.h"
+#include "sched/fault/node_loss.h"
 #include "sched/record/intern.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -12,6 +17,7 @@
 #include "sched/state/room.h"
 
 enum { SIGNAL_KILL = 9, SIGNAL_TERM = 15 };
+enum { LATE_REPORT_SEC = 3 };
 
 static uint32_t steps_of(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t stop)
 {
@@ -54,6 +60,8 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 		return rc;
 	for (size_t i = 0; i < r->n_step; i++) {
 		const Mu__StepRow *row = r->step[i];
+		if (row->step == MU_STEP_BATCH && row->state == JOB_RUNNING)
+			sch__launch_succeeded(ev, j, n);
 		/* A delayed report of its start must not reopen a step. */
 		if (mu_job_state_ended(row->state) || !sch__since(ev->st, SCH_LEVEL_STEP_RECORDS) ||
 		    !sch__step_has_ended(ev, j->id, r->attempt, row->step))
@@ -103,7 +111,7 @@ static void record_exit(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptE
 		sch__str_set(ev->st, &j->run->end_detail, e->detail);
 }
 
-/* The node could not start it. An exit code or signal says that the job itself was to blame; otherwise the
+/* Below SCH_LEVEL_BLAME. An exit code or signal says that the job itself was to blame; otherwise the
  * node is drained with the cause and the job tries again elsewhere. */
 static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 			      const Mu__AttemptEnded *e)
@@ -121,6 +129,34 @@ static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_n
 	/* An allocation is its holder's, who is told of its end. */
 	j->requeue_after = !prolog || sch__job_is_batch(ev->st, j);
 	return JOB_FAILED;
+}
+
+static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
+{
+	uint32_t end = sch__launch_failed(ev, j, n, e);
+	/* --no-requeue allows another try only if the script cannot have started. */
+	bool unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
+	j->requeue_after =
+	    j->run->requeue_cause && (unstarted ? sch__job_is_batch(ev->st, j) : sch__job_requeues(ev->st, j));
+	return end == JOB_REQUEUED && !j->requeue_after ? JOB_NODE_FAIL : end;
+}
+
+/* A report that had to wait for a controller does not lengthen the run. The node's wall clock is not used. */
+static void use_measured_end(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	int64_t room = j->end_usec - j->start_usec - LATE_REPORT_SEC * SCH_USEC;
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || !e->batch || j->het_offset || !e->has_launch_usec ||
+	    e->span_usec <= 0 || e->span_usec >= room || e->launch_usec < 0 || e->launch_usec >= room - e->span_usec)
+		return;
+	int64_t end_usec = j->start_usec + e->launch_usec + e->span_usec;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (part && part->state == JOB_COMPLETING && end_usec < part->end_usec && end_usec > sch__run_since(part) &&
+		    end_usec > part->run->resize_usec && end_usec > part->run->suspend_usec) {
+			part->end_usec = end_usec;
+			sch__touch(ev->st, &part->rec);
+		}
+	}
 }
 
 static bool names_code(const struct sch_state *st, const char *key, int32_t code)
@@ -151,12 +187,19 @@ static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 		     e->cause == END_NODE_FAIL || e->cause == END_NO_SUCH_ATTEMPT;
 	if (!e->batch && !broke)
 		return;
-	uint32_t end = natural_end(e);
+	bool blames = sch__since(ev->st, SCH_LEVEL_BLAME);
+	uint32_t end = blames && e->cause == END_SHEPHERD_LOST ? JOB_NODE_FAIL : natural_end(e);
+	if (blames && end == JOB_NODE_FAIL && sch__shrink_failed(ev, j, sch__alloc_on(j, j->attempt, n)))
+		return;
 	record_exit(ev, j, e, end);
-	if (e->cause == END_LAUNCH_FAILED)
-		end = launch_failed(ev, j, n, e);
-	if (end == JOB_NODE_FAIL)
+	if (e->cause == END_LAUNCH_FAILED) {
+		end = blames ? charge_launch(ev, j, n, e) : launch_failed(ev, j, n, e);
+	} else if (end == JOB_NODE_FAIL) {
 		j->requeue_after = sch__job_requeues(ev->st, j);
+		sch__loss_record(ev, j, n);
+	} else if (!broke) {
+		sch__launch_succeeded(ev, j, n);
+	}
 	if (end == JOB_COMPLETED)
 		j->launch_failures = 0;
 	else if (j->run->preempt_end_usec && !broke) { /* Warned, it went by itself. */
@@ -166,6 +209,8 @@ static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 	if (end == JOB_FAILED && !broke)
 		requeue_by_code(ev->st, j, e);
 	sch__job_ending(ev, j, end);
+	if (!broke)
+		use_measured_end(ev, j, e);
 }
 
 /* When the script ended, by the later of the node's two clocks. */
@@ -182,12 +227,43 @@ static int64_t script_end_usec(const struct sch_ev *ev, const struct sch_job *j,
 /* True if the script came to its own end, and does not ask to run again. A shutdown sends TERM and KILL. */
 static bool ran_to_its_end(const struct sch_state *st, const Mu__AttemptEnded *e)
 {
+	if (sch__reports_loss(st, e))
+		return false;
 	if (e->cause == END_OOM || e->cause == END_TIME_LIMIT)
 		return true;
 	if (e->cause != END_NONE || e->exit_signal == SIGNAL_KILL || e->exit_signal == SIGNAL_TERM)
 		return false;
 	return !e->exit_code || !(names_code(st, "RequeueExit", e->exit_code) ||
 				  names_code(st, "RequeueExitHold", e->exit_code));
+}
+
+/* The controllers ended the job. After an outage they may have timed out one that had finished in time. */
+static void ended_completing(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	bool timed_out = sch__since(ev->st, SCH_LEVEL_BLAME) && j->end_state == JOB_TIMEOUT && ran_to_its_end(ev->st, e);
+	for (uint32_t k = 0; timed_out && k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (!part || part->state != JOB_COMPLETING || part->end_state != JOB_TIMEOUT)
+			continue;
+		part->end_state = (uint8_t)natural_end(e);
+		sch__touch(ev->st, &part->rec);
+	}
+	record_exit(ev, j, e, j->end_state);
+	if (timed_out)
+		use_measured_end(ev, j, e);
+}
+
+/* The node of A has reported the end of the current run. */
+static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a, const Mu__AttemptEnded *e)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || a->lost || a->confirmed)
+		return;
+	/* The script can fail because of a node's failed launch before that node's report arrives. */
+	if (sch__reports_loss(ev->st, e) || (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))
+		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
+	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
+		sch__drain_for_job(ev, a->node, j, SCH_DRAIN_PLAIN, mu_failure_text(e->failure));
+	a->confirmed = true;
 }
 
 /* The batch host was given up, and reports the end of the job's latest run after all. */
@@ -202,6 +278,8 @@ static void ended_late(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEn
 	if ((j->run->alloc_count > 1 || j->het_count) && end_usec > j->end_usec)
 		return;
 	uint32_t state = natural_end(e);
+	if (j->run->failed_node && j->run->alloc[0].confirmed) /* This end was known, and another node is to blame. */
+		return;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);
 		if (!part || !sch__job_interrupted(part))
@@ -258,11 +336,14 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	if (current && sch__lives(j))
 		ended_running(ev, j, n, e);
 	else if (batch && j->state == JOB_COMPLETING && !a->lost)
-		record_exit(ev, j, e, j->end_state);
+		ended_completing(ev, j, e);
 	else if (batch && a->lost)
 		ended_late(ev, j, e);
+	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */
+	if (current && !sch__is_left(j, a))
+		confirm_end(ev, j, a, e);
 	if (e->drain && *e->drain)
-		sch__node_drain(ev, n, e->drain);
+		sch__drain_for_job(ev, n, j, SCH_DRAIN_PLAIN, e->drain);
 	if (e->released)
 		sch__alloc_released(ev, j, a);
 	return 0;

@@ -11,6 +11,7 @@
 #include "sched/apply/resolve.h"
 #include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
+#include "sched/record/intern.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
@@ -84,6 +85,7 @@ void sch__het_ending(struct sch_ev *ev, struct sch_job *j)
 		if (sch__lives(m)) {
 			m->run->exit_code = j->run->exit_code;
 			m->run->exit_signal = j->run->exit_signal;
+			sch__str_set(ev->st, &m->run->failed_node, sch__text(j->run->failed_node));
 			m->has_canceller = j->has_canceller;
 			m->cancelled_by = j->cancelled_by;
 			sch__job_ending_alone(ev, m, j->end_state);
@@ -92,6 +94,8 @@ void sch__het_ending(struct sch_ev *ev, struct sch_job *j)
 		}
 		m->requeue_after = j->requeue_after;
 		m->hold_after = j->hold_after;
+		if (m->run)
+			m->run->requeue_cause = j->run->requeue_cause;
 		sch__touch(ev->st, &m->rec);
 		if (mu_job_state_ended(m->state))
 			sch__job_wait_again(ev, m);

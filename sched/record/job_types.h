@@ -88,6 +88,7 @@ struct sch_alloc {
 			      them alone */
 	struct sch_str *share_name;
 	bool released, lost;
+	bool confirmed; /* the node has reported the end of the run */
 	bool ready; /* of a job that waits for all its nodes */
 };
 /* What a job has from its first start on. */
@@ -100,6 +101,8 @@ struct sch_interrupted {
 struct sch_run {
 	struct sch_interrupted interrupted;
 	bool finished_late;
+	uint32_t quick_requeues, requeue_cause; /* as in JobRow */
+	struct sch_str *failed_node;
 	struct sch_alloc *alloc;    /* first: the batch host */
 	uint32_t alloc_count, open; /* open: neither released nor lost */
 	uint32_t ready;		    /* nodes of them that said so */

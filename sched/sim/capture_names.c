@@ -71,6 +71,8 @@ static const struct {
     {"NodeRow", "name", NODE},
     {"NodeRow", "alloc_cpu_list", KEPT},
     {"NodeRow", "reason_uid", NUMBER},
+    {"NodeRow", "auto_drain_uid", NUMBER},
+    {"NodeRow", "failure_uid", NUMBER},
     {"GresGot", "name", WORD},
     {"GresGot", "type", WORD},
     {"AllocNode", "node", NODE},

@@ -382,6 +382,7 @@ int sch__alloc_from_row(struct sch_state *st, const Mu__AllocNode *row, const ch
 	ret->released = row->released;
 	ret->lost = row->lost;
 	ret->ready = row->ready;
+	ret->confirmed = row->confirmed;
 	ret->parked = (uint8_t)(row->parked > 2 ? 0 : row->parked);
 	ret->share_name = sch__str(st, row->share);
 	ret->share = sch__text(ret->share_name);

@@ -48,6 +48,7 @@ Mu__AllocNode *sch__alloc_row(const struct sch_alloc *a, struct mu_arena *arena)
 	SCH_SET(row, released, a->released);
 	SCH_SET(row, lost, a->lost);
 	SCH_SET(row, ready, a->ready);
+	SCH_SET(row, confirmed, a->confirmed);
 	SCH_SET(row, parked, a->parked);
 	SCH_SET(row, attempt, a->attempt);
 	row->share = (char *)a->share;
@@ -98,6 +99,9 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, preempt_how, run->preempt_how);
 	SCH_SET(row, resizes, run->resizes);
 	SCH_SET(row, system_requeues, run->system_requeues);
+	SCH_SET(row, quick_requeues, run->quick_requeues);
+	SCH_SET(row, requeue_cause, run->requeue_cause);
+	row->failed_node = (char *)sch__text(run->failed_node);
 	SCH_SET(row, resize_usec, run->resize_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
 	SCH_SET(row, start_pos, run->start_pos);
@@ -257,6 +261,7 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	sch__str_drop(st, &run->node_list);
 	sch__str_drop(st, &run->batch_host);
 	sch__str_drop(st, &run->end_detail);
+	sch__str_drop(st, &run->failed_node);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
 	sch__str_drop(st, &run->interrupted.partition);
@@ -335,6 +340,9 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->preempt_how = row->preempt_how;
 	run->resizes = row->resizes;
 	run->system_requeues = row->system_requeues;
+	run->quick_requeues = row->quick_requeues;
+	run->requeue_cause = row->requeue_cause;
+	run->failed_node = sch__str(st, row->failed_node);
 	run->resize_usec = row->resize_usec;
 	run->start_late_usec = row->start_late_usec;
 	run->start_pos = row->start_pos;

@@ -37,6 +37,7 @@ LAYERS = {
     "sched/import": "proto/* sched sched/record sched/state",
     "sched/recurring": "proto/* sched sched/record sched/state",
     "sched/node": "proto/* sched sched/record sched/state",
+    "sched/fault": "proto/* sched sched/record sched/state sched/node",
     "sched/apply": "proto/* sched/*",
     "sched/backfill": "proto/* sched/*",
     "sched/explain": "proto/* sched/*",

@@ -1,0 +1,17 @@
+/* sched/drain_status.h: whether the limits on automatic drains keep failing nodes in service. */
+#ifndef SCHED_DRAIN_STATUS_H
+#define SCHED_DRAIN_STATUS_H
+
+#include "sched/sched.h"
+
+struct sch_drain_status {
+	uint32_t drained;  /* nodes that are drained automatically */
+	uint32_t withheld; /* nodes that would have been in the last ten minutes, but for a limit */
+	const char *node;  /* one of those, valid until the next event; NULL: none */
+	uint32_t job;	   /* that failed there */
+};
+
+/* Visits every node once. */
+struct sch_drain_status sch_drain_status(const struct sch_state *st);
+
+#endif

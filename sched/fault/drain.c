@@ -1,0 +1,182 @@
+/* sched/fault/drain.c: see drain.h. */
+#include "sched/fault/drain.h"
+
+#include "proto/config/conf.h"
+#include "proto/value/units.h"
+#include "sched/drain_status.h"
+#include "sched/node/power.h"
+#include "sched/state/cluster.h"
+#include "sched/state/digest.h"
+
+enum {
+	USER_WINDOW_SEC = 24 * 3600,
+	ALERT_SEC = 600,
+	REST_SEC = 60,
+	REST_DOUBLINGS = 5,
+	SMALL_PARTITION_NODES = 3,
+};
+
+static void node_changed(struct sch_state *st, struct sch_node *n)
+{
+	sch__touch(st, &n->rec);
+	sch__node_index(st, n);
+	sch__node_moments_index(st, n);
+}
+
+static bool is_auto_drained(const Mu__NodeRow *row)
+{
+	return row->flags & NODE_FLAG_DRAIN && row->auto_drain_usec;
+}
+
+/* The drain of an ASAP request ends with the reboot or power-down, and a rest ends by itself. */
+static bool stays_drained(const Mu__NodeRow *row)
+{
+	return row->flags & NODE_FLAG_DRAIN && !(row->power_marks & MU_POWER_DRAINED) && !row->resting;
+}
+
+static void clear_auto_drain(Mu__NodeRow *row)
+{
+	if (row->resting)
+		SCH_SET(row, resume_usec, 0);
+	SCH_SET(row, resting, false);
+	SCH_SET(row, auto_drain_usec, 0);
+	SCH_SET(row, auto_drain_uid, 0);
+}
+
+static void set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec, uint32_t job)
+{
+	SCH_SET(n->row, drain_withheld_usec, usec);
+	SCH_SET(n->row, drain_withheld_job, job);
+	sch__touch(st, &n->rec);
+}
+
+void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
+{
+	if (stays_drained(n->row))
+		return;
+	if (n->row->power_marks & MU_POWER_DRAINED)
+		sch__power_mark(n, 0, MU_POWER_DRAINED);
+	clear_auto_drain(n->row);
+	set_withheld(ev->st, n, 0, 0);
+	n->row->flags |= NODE_FLAG_DRAIN;
+	sch__replace(&n->row->reason, reason);
+	sch__replace(&n->row->reason_user, "slurm");
+	SCH_SET(n->row, reason_usec, ev->now);
+	if (sch__since(ev->st, SCH_LEVEL_BLAME))
+		SCH_SET(n->row, auto_drain_usec, ev->now);
+	node_changed(ev->st, n);
+}
+
+static uint32_t share_of(const struct sch_state *st, const char *key, int64_t percent, uint32_t nodes,
+			 uint32_t least)
+{
+	(void)mu_number_parse(key, mu_conf_get(sch__conf(st), key, ""), 0, 100, &percent, NULL);
+	uint32_t share = (uint32_t)(nodes * percent / 100);
+
+	return share > least ? share : least;
+}
+
+static uint32_t cluster_limit(const struct sch_state *st)
+{
+	return share_of(st, "MusterDrainPercent", 33, st->node_count, 2);
+}
+
+static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct sch_job *j, bool per_user)
+{
+	const struct sch_state *st = ev->st;
+	const struct sch_part *part = sch__part(st, sch__text(j->partition));
+	uint32_t nodes = part ? part->row->total_nodes : st->node_count, all = 0, own = 0;
+
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const Mu__NodeRow *row = st->node[i]->row;
+
+		if (!is_auto_drained(row))
+			continue;
+		all++;
+		own += row->has_auto_drain_uid && row->auto_drain_uid == j->who->uid &&
+		       ev->now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
+		       (!part || mu_bits_test(&part->nodes, st->node[i]->rank));
+	}
+	if (per_user && own >= share_of(st, "MusterDrainUserPercent", 5, nodes, nodes > SMALL_PARTITION_NODES ? 2 : 1))
+		return SCH_DRAIN_USER_LIMIT;
+	return all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
+}
+
+enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+					 enum sch_drain_kind kind, const char *reason)
+{
+	Mu__NodeRow *row = n->row;
+	bool is_out = row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || row->base_state == NODE_DOWN;
+
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME)) {
+		sch__node_drain(ev, n, reason);
+		return SCH_DRAINED;
+	}
+	if (kind == SCH_DRAIN_REST ? is_out : stays_drained(row))
+		return SCH_DRAINED;
+	enum sch_drain_result result = row->resting ? SCH_DRAINED : check_limits(ev, j, kind != SCH_DRAIN_PROVEN);
+
+	if (result != SCH_DRAINED) {
+		set_withheld(ev->st, n, ev->now, j->id);
+		return result;
+	}
+	sch__node_drain(ev, n, reason);
+	row->has_auto_drain_uid = true;
+	row->auto_drain_uid = j->who->uid;
+	if (kind == SCH_DRAIN_REST) {
+		uint32_t doublings = row->rests < REST_DOUBLINGS ? row->rests : REST_DOUBLINGS;
+
+		SCH_SET(row, resting, true);
+		SCH_SET(row, resume_usec, ev->now + (REST_SEC * SCH_USEC << doublings));
+		SCH_SET(row, rests, doublings + 1);
+		node_changed(ev->st, n);
+	}
+	return SCH_DRAINED;
+}
+
+void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
+{
+	struct sch_state *st = ev->st;
+
+	/* There is room below the limits again, so the next failure of these nodes drains them. */
+	for (uint32_t i = 0; is_auto_drained(n->row) && i < st->node_count; i++)
+		if (st->node[i]->row->drain_withheld_usec)
+			set_withheld(st, st->node[i], 0, 0);
+	set_withheld(st, n, 0, 0);
+	clear_auto_drain(n->row);
+	SCH_SET(n->row, failure_usec, 0);
+}
+
+void sch__rest_end(struct sch_ev *ev, struct sch_node *n)
+{
+	Mu__NodeRow *row = n->row;
+
+	if (!(row->flags & NODE_FLAG_INVALID_REG))
+		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+	if (row->reason_usec == row->auto_drain_usec && row->base_state != NODE_DOWN) {
+		sch__replace(&row->reason, NULL);
+		sch__replace(&row->reason_user, NULL);
+		SCH_SET(row, reason_usec, 0);
+	}
+	clear_auto_drain(row);
+	SCH_SET(row, failure_usec, ev->now); /* The series goes on if the next launch fails too. */
+	node_changed(ev->st, n);
+	sch__wake(ev->st);
+}
+
+struct sch_drain_status sch_drain_status(const struct sch_state *st)
+{
+	struct sch_drain_status status = {0};
+
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const Mu__NodeRow *row = st->node[i]->row;
+
+		status.drained += is_auto_drained(row);
+		if (row->drain_withheld_usec && st->cluster->now_usec - row->drain_withheld_usec < ALERT_SEC * SCH_USEC) {
+			status.withheld++;
+			status.node = row->name;
+			status.job = row->drain_withheld_job;
+		}
+	}
+	return status;
+}

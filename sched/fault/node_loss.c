@@ -1,0 +1,139 @@
+/* sched/fault/node_loss.c: see node_loss.h. */
+#include "sched/fault/node_loss.h"
+
+#include "proto/schema/pb.h"
+#include "proto/value/failure.h"
+#include "proto/value/hostlist.h"
+#include "sched/record/intern.h"
+#include "sched/state/digest.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/queue.h"
+
+bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *report)
+{
+	if (!sch__since(st, SCH_LEVEL_BLAME) || report->cause == END_LAUNCH_FAILED)
+		return false;
+	return report->cause == END_NODE_FAIL || report->cause == END_SHEPHERD_LOST ||
+	       report->failure == MU_FAILURE_STEP_DAEMON_KILLED || report->failure == MU_FAILURE_SHUTDOWN ||
+	       report->failure == MU_FAILURE_SPOOL;
+}
+
+void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
+		return;
+	sch__str_set(ev->st, &j->run->failed_node, n->row->name);
+	/* Commands up to 0.2.0 take the node's name from this text. */
+	sch__str_set(ev->st, &j->run->end_detail, mu_arena_printf(ev->arena, "node %s failed", n->row->name));
+	if (!(j->errands & SCH_ERRAND(BOOT)) && ev->event->kind_case != MU__EVENT__KIND_NODE_UPDATE)
+		j->run->system_requeues++;
+}
+
+/* A script can exit with 0 although its srun failed. */
+static bool is_provisional(const struct sch_state *st, const struct sch_job *j)
+{
+	bool step_failed = false;
+
+	if (!sch__since(st, SCH_LEVEL_BLAME) || j->state != JOB_COMPLETING || j->requeue_after)
+		return false;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = sch__het_part(st, j, k);
+
+		if (!part || !part->run)
+			continue;
+		if (part->reason == REASON_JobLaunchFailure || part->reason == REASON_Prolog)
+			return false;
+		step_failed = step_failed || part->run->derived_code || part->run->derived_signal;
+	}
+	return j->end_state == JOB_FAILED || (j->end_state == JOB_COMPLETED && step_failed);
+}
+
+static bool ran_on(const Mu__StepRow *step, const char *node, struct mu_arena *arena)
+{
+	char **names = NULL;
+	size_t count = 0;
+
+	if (!step->node_list || mu_hostlist_expand(step->node_list, SCH_NODES_MAX, arena, &names, &count, NULL))
+		return false;
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(names[i], node) == 0)
+			return true;
+	return false;
+}
+
+static bool last_step_failed(const struct sch_state *st, const struct sch_job *j, const char *node)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	uint8_t key[12];
+	bool failed = false;
+
+	sch__step_key(key, j->id, j->attempt, 0);
+	for (const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
+	     s && s->job == j->id && s->attempt == j->attempt && s->step < MU_STEP_BATCH;
+	     s = mu_map_seek(&st->steps, key, sizeof key, 1, NULL, NULL)) {
+		const Mu__StepRow *row = (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, &arena);
+		bool bad = row && (row->state == JOB_FAILED || row->state == JOB_RUNNING);
+
+		if (row && bad != failed && ran_on(row, node, &arena))
+			failed = bad;
+		sch__step_key(key, j->id, j->attempt, s->step);
+		mu_arena_reset(&arena);
+	}
+	return failed;
+}
+
+void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a, bool requeue)
+{
+	struct sch_state *st = ev->st;
+
+	if (a->confirmed || !is_provisional(st, j))
+		return;
+	if (j->end_state == JOB_COMPLETED &&
+	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a->name->text)))
+		return;
+	/* A component that was cancelled alone has ended for good, and the others cannot start without it. */
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = sch__het_part(st, j, k);
+
+		requeue = requeue && part && part->state == JOB_COMPLETING && !part->has_canceller;
+	}
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(st, j, k);
+
+		if (!part || part->state != JOB_COMPLETING || part->has_canceller)
+			continue;
+		part->end_state = JOB_NODE_FAIL;
+		part->requeue_after = requeue;
+		sch__loss_record(ev, part, a->node);
+		sch__touch(st, &part->rec);
+	}
+}
+
+bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!is_provisional(st, j))
+		return false;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = sch__het_part(st, j, k);
+
+		for (uint32_t i = 0; part && part->state == JOB_COMPLETING && i < part->run->alloc_count; i++) {
+			const struct sch_alloc *a = &part->run->alloc[i];
+
+			if (!a->confirmed && !a->lost && !a->released)
+				return true;
+		}
+	}
+	return false;
+}
+
+void sch__loss_rule_out(struct sch_state *st, const struct sch_job *j)
+{
+	for (uint32_t k = 0; k < sch__het_size(j) && is_provisional(st, j); k++) {
+		struct sch_job *part = sch__het_part(st, j, k);
+
+		for (uint32_t i = 0; part && part->state == JOB_COMPLETING && i < part->run->alloc_count; i++) {
+			part->run->alloc[i].confirmed = !part->run->alloc[i].released;
+			sch__touch(st, &part->rec);
+		}
+	}
+}

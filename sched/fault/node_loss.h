@@ -1,0 +1,26 @@
+/* sched/fault/node_loss.h: tells a job that lost a node from one that failed by itself.
+ *
+ * A script usually fails seconds after a node dies, long before the controllers give that node up. So a failure is
+ * provisional until every node has confirmed the end of the run. If a node is lost instead, or reports that it
+ * killed the tasks, the run ends as NODE_FAIL. Below SCH_LEVEL_BLAME these functions do nothing. */
+#ifndef SCHED_FAULT_NODE_LOSS_H
+#define SCHED_FAULT_NODE_LOSS_H
+
+#include "sched/record/state.h"
+
+/* Whether REPORT says that the node, and not the job, ended tasks or could not start them. */
+bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *report);
+
+/* Names N as the node that ended the run of J, and counts that against MaxBatchRequeue if J may be the cause. */
+void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n);
+
+/* The node of A has failed. If that explains the provisional end of J, all its components end as NODE_FAIL. */
+void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a, bool requeue);
+
+/* Whether a node of any component of J can still change how it ends. */
+bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j);
+
+/* Makes the provisional end of J final. */
+void sch__loss_rule_out(struct sch_state *st, const struct sch_job *j);
+
+#endif

@@ -1,0 +1,80 @@
+/* sched/fault/requeue.c: see requeue.h. */
+#include "sched/fault/requeue.h"
+
+#include "proto/config/conf.h"
+#include "proto/config/requeue_delay.h"
+#include "sched/state/queue.h"
+
+enum {
+	LONG_RUN_SEC = 300, /* after a run of this length, earlier failures no longer count */
+	BACKOFF_STEPS = 4,
+	DEFAULT_MAX_REQUEUES = 5,
+};
+
+/* None at first, then 1/8, 1/4, 1/2 and all of the longest delay. */
+static int64_t back_off(struct sch_run *run, int64_t longest_usec)
+{
+	uint32_t repeats = run->quick_requeues;
+
+	if (repeats >= BACKOFF_STEPS)
+		return longest_usec;
+	run->quick_requeues++;
+	return repeats ? longest_usec >> (BACKOFF_STEPS - repeats) : 0;
+}
+
+struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
+{
+	const Mu__Config *c = sch__conf(ev->st);
+	struct sch_run *run = j->run;
+	struct sch_requeue_plan plan = {.delay_usec = mu_requeue_delay_sec(mu_conf_get(c, "AuthInfo", ""), NULL) * SCH_USEC};
+
+	if (!run)
+		return plan;
+	uint32_t cause = run->requeue_cause;
+	uint32_t limit = c->has_max_batch_requeue ? c->max_batch_requeue : DEFAULT_MAX_REQUEUES;
+	bool launch = cause == SCH_REQUEUE_LAUNCH || cause == SCH_REQUEUE_PROLOG;
+	bool fault = launch || j->end_state == JOB_NODE_FAIL || j->end_state == JOB_PREEMPTED;
+
+	run->requeue_cause = SCH_REQUEUE_BY_STATE;
+	if (!j->requeue_after || !fault || cause == SCH_REQUEUE_REQUEST) {
+		run->quick_requeues = 0;
+		return plan;
+	}
+	int64_t ran_sec = launch ? 0 : (j->end_usec - j->start_usec) / SCH_USEC;
+
+	if (ran_sec >= LONG_RUN_SEC)
+		run->quick_requeues = 0;
+	/* A node that the job crashes at once is only given up after SlurmdTimeout. */
+	if (ran_sec >= LONG_RUN_SEC + (int64_t)c->slurmd_timeout_sec && run->system_requeues > 1)
+		run->system_requeues = 1;
+	plan.delay_usec = back_off(run, plan.delay_usec);
+	plan.goes_first = j->end_state == JOB_NODE_FAIL && !launch;
+	if (j->end_state != JOB_PREEMPTED)
+		plan.detail = mu_arena_strdup(ev->arena, sch__text(run->end_detail));
+	if (cause == SCH_REQUEUE_PROLOG && !mu_conf_has_word(c, "SchedulerParameters", "nohold_on_prolog_fail")) {
+		plan.hold_reason = REASON_launch_failed_requeued_held;
+	} else if (run->system_requeues > limit) {
+		plan.hold_reason = REASON_JobHeldAdmin;
+		plan.detail = mu_arena_printf(ev->arena, "requeued by the system more than %u times, the last time: %s", limit,
+					      plan.detail ? plan.detail : "unknown cause");
+	}
+	return plan;
+}
+
+void sch__requeue_apply(struct sch_ev *ev, struct sch_job *j, const struct sch_requeue_plan *plan)
+{
+	if (plan->hold_reason != REASON_None) {
+		j->priority = 0;
+		j->held_by_admin = true;
+		j->eligible_usec = 0;
+		sch__reason(ev->st, j, plan->hold_reason, plan->detail);
+		return;
+	}
+	if (plan->goes_first && !j->priority_fixed) {
+		j->priority = SCH_PRIORITY_FIRST;
+		j->priority_fixed = true;
+	}
+	j->eligible_usec = ev->now + plan->delay_usec;
+	if (plan->delay_usec)
+		sch__reason(ev->st, j, REASON_BeginTime, plan->detail);
+}
