@@ -261,9 +261,10 @@ static int controller_list(struct cli *c, bool json)
 	for (size_t i = 0; i < reply->ping->n_controller; i++) {
 		const Mu__ControllerState *s = reply->ping->controller[i];
 
-		printf("%-16s %-24s %-10s %-6s %-6" PRIu64 " %12" PRIu64 " %6u %" PRIu64 "%s\n",
+		printf("%-16s %-24s %-10s %-6s %-6" PRIu64 " %12" PRIu64 " %6u %" PRIu64 "%s%s\n",
 		       s->name ? s->name : "?", s->address ? s->address : "?", s->role ? s->role : "?",
-		       s->voter ? "yes" : "no", s->term, s->pos, s->level, s->replica, s->tie_breaker ? " (tie-breaker)" : "");
+		       s->voter ? "yes" : "no", s->term, s->pos, s->level, s->replica, s->tie_breaker ? " (tie-breaker)" : "",
+		       s->holds_level ? " (feature version held)" : "");
 	}
 	return 0;
 }

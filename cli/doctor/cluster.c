@@ -190,7 +190,7 @@ static void check_versions(struct doctor *d)
 		const Mu__ControllerState *self = c->ping ? cli_member(c->ping, c->name) : NULL;
 
 		if (!self || !self->version ||
-		    (strcmp(self->version, MU_VERSION) == 0 && self->level == MU_LEVEL))
+		    (strcmp(self->version, MU_VERSION) == 0 && (self->level == MU_LEVEL || self->holds_level)))
 			continue;
 		report_warning(&d->report, CHECK_VERSIONS,
 			       "musterd on %s is version %s (feature version %u), this command %s (%u)",

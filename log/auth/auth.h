@@ -134,6 +134,7 @@ struct auth_who {
 	/* Names that came with a token, in the arena, or NULL. If one is set, UID is not final: the controller must
 	 * look them up, and check that the token's user may act as AS_USER. */
 	const char *token_user, *as_user;
+	bool unprivileged; /* the token's issuer may not vouch for root or SlurmUser */
 	char verifier[16];	      /* "socket", "munge", "token", "node-key" */
 	char host[64];		      /* address without port; "localhost" on the Unix socket */
 	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */

@@ -101,6 +101,7 @@ static const struct {
      "MULTIPLE_SHARING_GRES_PJ,ONE_TASK_PER_SHARING_GRES"},
     {"SlurmctldParameters",
      "cloud_dns,cloud_reg_addrs,idle_on_node_suspend,max_powered_nodes,node_reg_mem_percent,"
+     "allow_user_triggers,hold_feature_version,trust_remote_admins,"
      "reboot_from_controller,enable_configless,preempt_send_user_signal"},
     {"SlurmdParameters", "config_overrides"},
     {"TaskPluginParam", "none,sockets,cores,threads,verbose,autobind,OOMKillStep"},

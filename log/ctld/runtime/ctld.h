@@ -100,6 +100,7 @@ struct ctl_peer {
 	uint64_t pos;
 	bool disk_low;
 	bool tie_breaker;
+	bool holds_level;
 	char version[32]; /* "": it has not sent one */
 };
 
@@ -129,6 +130,7 @@ struct ctl_options {
 	const char *conf_path, *log_file;
 	char name[64];
 	bool foreground, check, clean, follower, change_dir;
+	bool no_scheduling;
 	uint64_t void_pos; /* --void: let that position be passed over */
 	const char *void_chain;
 	int verbose;
@@ -187,6 +189,7 @@ struct ctl {
 	_Atomic unsigned quorum_lost; /* see quorum.c; 0: it is not */
 	bool suspect;        /* digests differ without a majority */
 	bool closing;
+	uint32_t level_offered; /* MU_LEVEL, unless the feature version is held (policy/level_hold.h) */
 
 	struct ctl_batch *batch; /* being gathered; NULL: nothing */
 	unsigned in_flight;
