@@ -177,6 +177,8 @@ bool sch_wants_decide(const struct sch_state *st);
 /* The next moment at which a Tick would make something due (begin time, silence, time limit backstop, purge);
  * 0: none. */
 int64_t sch_due_usec(const struct sch_state *st);
+/* Whether a request with this ID is refused because its birth time is too far from log time. */
+bool sch_request_is_mistimed(const struct sch_state *st, const Mu__RequestId *id);
 /* Whether the next decision sets a node DOWN for its silence. */
 bool sch_node_loss_is_due(const struct sch_state *st);
 struct sch_silence {
@@ -184,7 +186,6 @@ struct sch_silence {
 	uint32_t silent;      /* those of them that are shown as not responding */
 	uint32_t unreachable; /* nodes that once registered and do not respond, also if they are DOWN */
 	uint32_t usable;      /* nodes that can be given jobs, or are powered down */
-	const char *first_silent;
 };
 /* Visits every node. */
 void sch_node_silence(const struct sch_state *st, struct sch_silence *ret);

@@ -61,7 +61,8 @@ static void expire(int64_t now_usec)
 {
 	while (count > 0) {
 		struct entry *e = &ring[first % AUTH_SEEN_MAX];
-		if (e->live && e->seen.until_usec > now_usec)
+		/* An entry from a clock that was far ahead must not keep all later ones. */
+		if (e->live && e->seen.until_usec > now_usec && e->seen.until_usec - now_usec < 3 * INT64_C(1000000) * AUTH_WINDOW_SEC)
 			return;
 		if (e->live)
 			forget(link_to(&e->seen.mark));

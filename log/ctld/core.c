@@ -32,6 +32,10 @@
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/snapshot.h"
+#include "log/ctld/watch/cluster_time.h"
+#include "log/ctld/watch/peer_status.h"
+#include "log/ctld/watch/progress.h"
+#include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
@@ -116,23 +120,14 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 		ctl_digest_check(c, pos);
 }
 
-static void elect_self(struct ctl *c)
+/* A new leader's first entry waits until it knows the time. */
+static void keep_time(struct ctl *c)
 {
-	Mu__Author author = MU__AUTHOR__INIT;
-	Mu__Event event = MU__EVENT__INIT;
-	Mu__LeaderElected elected = MU__LEADER_ELECTED__INIT;
-
-	author.verifier = "controller";
-	author.has_operator_ = author.operator_ = 1;
-	event.author = &author;
-	event.kind_case = MU__EVENT__KIND_LEADER_ELECTED;
-	event.leader_elected = &elected;
-	elected.has_replica = elected.has_term = 1;
-	elected.replica = c->replica_id;
-	elected.term = c->term;
-	ctl_propose_event(c, &event, NULL);
-	c->batch->term = c->term;
-	ctl_propose_flush(c, true);
+	if (!ctl_cluster_time_update(c) || !c->election_unlogged)
+		return;
+	c->election_unlogged = false;
+	ctl_silence_start_term(c);
+	ctl_propose_elected(c);
 }
 
 /* Without them, configless hosts get files that are generated from the configuration. */
@@ -185,7 +180,7 @@ static void found(struct ctl *c)
 	founded.level = MU_LEVEL;
 	ctl_propose_event(c, &event, NULL);
 	c->founded_in_flight = true;
-	elect_self(c); /* same entry: the new State knows its leader at once */
+	ctl_propose_elected(c); /* same entry: the new State knows its leader at once */
 	diag_info("Cluster %s bootstrapped.", c->conf->cluster_name);
 }
 
@@ -208,12 +203,13 @@ static void on_role(void *arg, enum log_role role, uint64_t term, uint64_t leade
 		c->leader_seen_msec = ctl_mono_msec();
 	if (lost || won) {
 		c->leader_ready = false;
+		c->election_unlogged = won;
 		c->decided_in_flight = c->tick_in_flight = c->level_in_flight = c->founded_in_flight = false;
 		c->decide_void_pos = 0;
 		c->stamp = (struct ctl_stamp){0, 0}; /* others stamped since, or may have */
 	}
 	if (won)
-		elect_self(c);
+		keep_time(c);
 }
 
 /* Our LeaderElected of this term is committed, so all earlier entries are folded: we may admit over State. */
@@ -263,6 +259,9 @@ static void on_message(void *arg, uint64_t from, uint16_t kind, struct mu_view b
 	case CTL_PEER_MEMBER:
 		ctl_member_from_peer(c, from, bytes, reply);
 		return;
+	case CTL_PEER_STATUS:
+		ctl_peer_status_receive(c, from, bytes);
+		return;
 	case CTL_PEER_INFO:
 		ctl_voters_info_from_peer(c, from, bytes);
 		return;
@@ -304,7 +303,8 @@ void ctl_core_round(struct ctl *c)
 {
 	if (c->closing || !c->replica)
 		return;
-	ctl_decide(c);
+	if (ctl_silence_settle(c))
+		ctl_decide(c);
 	ctl_req_send_slice(c);
 	ctl_propose_flush(c, false);
 	ctl_poll_wake(c);
@@ -328,35 +328,6 @@ static void conf_compare(struct ctl *c)
 			  c->opt.conf_path);
 }
 
-static void on_left(void *arg, int code, uint64_t pos)
-{
-	(void)arg;
-	(void)pos;
-	if (code)
-		diag_debug("Leadership transfer failed: %s", mu_strerror(code));
-}
-
-/* A controller whose clock or disk is bad hands leadership to one whose are good. */
-static void leave_when_unfit(struct ctl *c)
-{
-	struct mu_err err = {0};
-	static const int64_t every_msec = 2000;
-	uint64_t to = 0;
-	int64_t now = ctl_mono_msec();
-
-	if (c->role != LOG_LEADER || !(c->clock_bad || c->disk_low) || now % every_msec > 20)
-		return;
-	for (unsigned i = 0; i < c->peers && !to; i++)
-		if (now - c->peer[i].heard_msec < 2000 && !c->peer[i].disk_low && ctl_peer_clock_good(c, &c->peer[i]))
-			to = c->peer[i].id;
-	if (!to)
-		return;
-	diag_info("Controller %s is transferring leadership: its %s.", c->opt.name,
-		  c->clock_bad ? "clock is out of sync" : "disk is full");
-	if (log_replica_transfer(c->replica, to, on_left, NULL, &err))
-		diag_debug("Cannot start a leadership transfer: %s", err.text);
-}
-
 void ctl_core_housekeeping(struct ctl *c)
 {
 	if (c->closing || !c->replica)
@@ -369,7 +340,10 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_member_housekeeping(c);
 	ctl_disk_housekeeping(c);
 	ctl_heap_housekeeping();
-	leave_when_unfit(c);
+	keep_time(c);
+	ctl_progress_housekeeping(c);
+	ctl_peer_status_housekeeping(c);
+	ctl_silence_housekeeping(c);
 	ctl_due(c);
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);

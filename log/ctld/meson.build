@@ -20,6 +20,7 @@ musterd_exe = executable('musterd', files(
     'rpc/analysis.c', 'rpc/restore.c',
     'rpc/crontab.c', 'site/time_zone.c', 'site/triggers.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c',
+    'watch/cluster_time.c', 'watch/node_clocks.c', 'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',
     'check.c', 'core.c', 'main.c',
   ),
   dependencies: musterd_deps,

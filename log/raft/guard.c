@@ -29,6 +29,18 @@ static void die(struct log_guard *g, const char *what, int status)
 	g->config.fatal(g->config.arg, what, status);
 }
 
+static void count_write(struct log_guard *g, int change)
+{
+	if (change < 0 || !g->writes)
+		g->write_progress = g->r->io->time(g->r->io);
+	g->writes += change;
+}
+
+unsigned log_guard_write_wait_msec(const struct log_guard *g)
+{
+	return g->writes ? (unsigned)(g->r->io->time(g->r->io) - g->write_progress) : 0;
+}
+
 /* ---- the log in memory ---- */
 
 const struct raft_entry *log_guard_entry(const struct raft *r, raft_index index)
@@ -342,11 +354,22 @@ static bool refuse(struct log_guard *g, const struct raft_message *m)
 	       r->voted_for && r->voted_for != m->request_vote.candidate_id;
 }
 
+/* libraft stores a term or a vote synchronously, which on a stalled disk would stop the whole loop. */
+static bool would_block(const struct log_guard *g, const struct raft_message *m)
+{
+	if (!g->config.stall_msec || log_guard_write_wait_msec(g) < g->config.stall_msec)
+		return false;
+	if (m->type == RAFT_IO_APPEND_ENTRIES)
+		return m->append_entries.term > g->r->current_term;
+	return m->type != RAFT_IO_APPEND_ENTRIES_RESULT || m->append_entries_result.term > g->r->current_term;
+}
+
 static void receive(struct raft_io *io, struct raft_message *m)
 {
 	struct log_guard *g = guard_of(io);
 	log_guard_flush(g);
-	if (refuse(g, m)) {
+	if (refuse(g, m) || would_block(g, m)) {
+		drop_message(m);
 		g->stats.dropped++;
 		return;
 	}
@@ -624,7 +647,7 @@ static void append_done(struct raft_io_append *inner, int status)
 	struct log_guard *g = a->g;
 	struct raft_io_append *req = a->req;
 	free(a);
-	g->writes--;
+	count_write(g, -1);
 	if (status && status != RAFT_CANCELED && guard_on(g, LOG_G6)) {
 		die(g, "writing entries", status);
 		return;
@@ -652,7 +675,7 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
 			die(g, "writing entries", rv);
 		return rv;
 	}
-	g->writes++;
+	count_write(g, 1);
 	return 0;
 }
 
@@ -698,7 +721,7 @@ static void put_done(struct raft_io_snapshot_put *inner, int status)
 	struct log_guard *g = p->g;
 	struct raft_io_snapshot_put *req = p->req;
 	if (p->trailing == 0)
-		g->writes--;
+		count_write(g, -1);
 	free(p);
 	if (status && status != RAFT_CANCELED && guard_on(g, LOG_G6)) {
 		die(g, "writing a snapshot", status);
@@ -733,7 +756,7 @@ static int guarded_put(struct raft_io *io, unsigned trailing, struct raft_io_sna
 		guard_conf_add(g, snapshot->configuration_index, &snapshot->configuration);
 		int rv = put_now(g, p);
 		if (!rv)
-			g->writes++;
+			count_write(g, 1);
 		return rv;
 	}
 	if (g->config.may_put && !g->config.may_put(g->config.arg, &snapshot->bufs[0])) {

@@ -60,6 +60,7 @@ struct log_guard_config {
 				   complete; 0: no bound */
 	unsigned quiet_msec;	/* votes are refused for so long after a start: a lease that we helped to give
 				   may still run */
+	unsigned stall_msec; /* once no write has ended for so long, votes and new terms are dropped; 0: never */
 	/* A write failed, or the core gave up. In production it must not return; a test may return and crash
 	 * the server itself. */
 	void (*fatal)(void *arg, const char *what, int status);
@@ -119,6 +120,8 @@ bool log_guard_may_change(const struct log_guard *g);
 raft_index log_guard_match(const struct log_guard *g, raft_id id);
 /* The entry at INDEX in the memory log, NULL when it is not there. Borrowed until the next event. */
 const struct raft_entry *log_guard_entry(const struct raft *r, raft_index index);
+/* For how long writes have been outstanding without one of them ending. */
+unsigned log_guard_write_wait_msec(const struct log_guard *g);
 void log_guard_stats(const struct log_guard *g, struct log_guard_stats *ret);
 
 #endif

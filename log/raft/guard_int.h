@@ -50,6 +50,7 @@ struct log_guard {
 
 	/* G4, G5 */
 	unsigned writes;
+	raft_time write_progress; /* when the first of them began, or one last ended */
 	struct guard_sent *sent, **sent_tail;
 	struct raft_message waiting; /* an InstallSnapshot held back */
 	char *waiting_address;

@@ -156,6 +156,16 @@ static void submit_batch(struct log_replica *r)
 	log_guard_flush(r->guard);
 }
 
+bool log_replica_accepts_proposals(const struct log_replica *r)
+{
+	return leads(r);
+}
+
+unsigned log_replica_write_wait_msec(const struct log_replica *r)
+{
+	return r->raft_open ? log_guard_write_wait_msec(r->guard) : 0;
+}
+
 uint64_t log_replica_in_flight_bytes(const struct log_replica *r)
 {
 	return r->in_flight_bytes;
@@ -524,6 +534,7 @@ int replica_start(struct log_replica *r, bool found, struct mu_err *err)
 					 .append_bytes = APPEND_BYTES,
 					 .in_flight_bytes = PEER_BYTES,
 					 .quiet_msec = found ? 0 : r->config.election_msec,
+					 .stall_msec = 2 * r->config.election_msec,
 					 .fatal = guard_fatal,
 					 .may_install = may_install,
 					 .may_put = may_put,

@@ -108,6 +108,10 @@ void log_replica_close(struct log_replica *r, void (*done)(void *arg), void *arg
 typedef void (*log_proposed)(void *arg, int code, uint64_t pos);
 int log_replica_propose(struct log_replica *r, int64_t time_usec, const struct log_part *parts, size_t count,
 			log_proposed cb, void *arg);
+/* It leads at this moment; the role hook reports a change a little later. */
+bool log_replica_accepts_proposals(const struct log_replica *r);
+/* For how long writes to the log have been outstanding without one of them ending. */
+unsigned log_replica_write_wait_msec(const struct log_replica *r);
 uint64_t log_replica_in_flight_bytes(const struct log_replica *r);
 enum {
 	LOG_IN_FLIGHT_BYTES = 8 << 20,
@@ -158,7 +162,7 @@ void log_replica_answer(struct log_replica *r, struct log_reply_to *reply,
  * is 0); or MU_ENOTLEADER, MU_EBUSY, MU_ENOENT, MU_EEXIST, MU_ENOTREADY with what is missing in ERR, and CB
  * never comes. add: joins as a replica that follows the log without a vote; id 0: whoever proves the key at
  * that address and is empty. promote: becomes a voter when level (MU_ETIMEOUT after 60 s). remove: of the
- * leader itself hands leadership over and ends with MU_ENOTLEADER: ask the next leader. transfer: MU_ETIMEOUT
+ * leader itself hands leadership over and ends with MU_ENOTLEADER: ask the next leader. transfer: needs only its target; MU_ETIMEOUT
  * when the other does not lead after one election time-out. */
 int log_replica_add(struct log_replica *r, const struct log_member *m, log_proposed cb, void *arg,
 		    struct mu_err *err);

@@ -36,14 +36,22 @@ static bool level(struct log_replica *r, uint64_t id)
 	return log_guard_match(r->guard, id) + LEVEL_ENTRIES >= raft_last_index(&r->raft);
 }
 
-/* Can a change begin? EXCEPT: the member that leaves. */
-static int may_begin(struct log_replica *r, uint64_t except, struct mu_err *err)
+static int check_idle_leader(struct log_replica *r, struct mu_err *err)
 {
-	const struct raft_configuration *c = &r->raft.configuration;
 	if (!r->raft_open || r->phase != REPLICA_RUNNING || !log_guard_settled(r->guard))
 		return mu_fail(err, MU_ENOTLEADER, "this controller is not the leader");
 	if (r->job.kind != JOB_NONE || !log_guard_may_change(r->guard))
 		return mu_fail(err, MU_EBUSY, "another membership change is in progress");
+	return 0;
+}
+
+/* Can a change begin? EXCEPT: the member that leaves. */
+static int may_begin(struct log_replica *r, uint64_t except, struct mu_err *err)
+{
+	const struct raft_configuration *c = &r->raft.configuration;
+	int rv = check_idle_leader(r, err);
+	if (rv)
+		return rv;
 	for (unsigned i = 0; i < c->n; i++) {
 		char address[64], name[64];
 		uint64_t id = c->servers[i].id;
@@ -345,11 +353,17 @@ int replica_transfer_begin(struct log_replica *r, uint64_t to)
 int log_replica_transfer(struct log_replica *r, uint64_t to, log_proposed cb, void *arg, struct mu_err *err)
 {
 	const struct raft_server *s;
-	int rv = may_begin(r, r->self.id, err);
+	int rv = check_idle_leader(r, err);
 	if (!rv && to)
 		rv = member_of(r, to, &s, err);
 	if (rv)
 		return rv;
+	if (to && (!replica_is_up(r, to) || !level(r, to))) {
+		char address[64], name[64];
+		replica_locate(r, s->address, address, name);
+		return mu_fail(err, MU_ENOTREADY, "controller %s (%s) %s; name another", name, address,
+			       replica_is_up(r, to) ? "has not caught up yet" : "is not responding");
+	}
 	rv = replica_transfer_begin(r, to);
 	if (rv)
 		return mu_fail(err, rv, "no other controller can take over now");

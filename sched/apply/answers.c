@@ -38,6 +38,11 @@ bool sch__answer_stale(const struct sch_state *st, const Mu__RequestId *id)
 	       id->birth_usec < st->cluster->now_usec - SCH_ANSWER_AGE_USEC;
 }
 
+bool sch_request_is_mistimed(const struct sch_state *st, const Mu__RequestId *id)
+{
+	return is_valid(id) && (sch__answer_stale(st, id) || id->birth_usec > st->cluster->now_usec + SCH_BIRTH_AHEAD_USEC);
+}
+
 /* AT: where the answer stands in the change list, UINT32_MAX where it does not. */
 static void count(struct sch_state *st, const struct sch_answer *a, bool gone, struct sch_changes *changes,
 		  uint32_t *at)

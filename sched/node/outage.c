@@ -62,7 +62,5 @@ void sch_node_silence(const struct sch_state *st, struct sch_silence *ret)
 		ret->silent += silent;
 		ret->usable += n->usable || n->row->flags & MU_NODE_OFF;
 		ret->unreachable += n->row->boot_id.len && n->row->flags & NODE_FLAG_NO_RESPOND;
-		if (silent && !ret->first_silent)
-			ret->first_silent = n->row->name;
 	}
 }

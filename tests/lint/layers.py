@@ -56,6 +56,7 @@ LAYERS = {
     "log/ctld/runtime": CONTROLLER,
     "log/ctld/metrics": CONTROLLER,
     "log/ctld/commit": CONTROLLER,
+    "log/ctld/watch": CONTROLLER,
     "log/ctld/view": CONTROLLER,
     "log/ctld/site": CONTROLLER,
     "log/ctld/rpc": CONTROLLER,

@@ -97,6 +97,8 @@ static void answer_committed(struct ctl *c, struct ctl_req *req)
 	reply.job = req->verdict.job;
 	reply.has_pos = 1;
 	reply.pos = req->pos;
+	reply.has_log_usec = reply.code && sch_request_is_mistimed(c->st, req->request->id);
+	reply.log_usec = sch_now_usec(c->st);
 	reply.has_token_checked = reply.token_checked =
 	    req->request->ask_case == MU__REQUEST__ASK_SUBMIT && req->request->submit->token;
 	ctl_req_answer(c, req, &reply);
@@ -193,4 +195,23 @@ void ctl_propose_flush(struct ctl *c, bool force)
 		return;
 	if (force || c->in_flight == 0 || (c->batch->count >= SHARE && c->in_flight < CTL_IN_FLIGHT))
 		send_batch(c);
+}
+
+void ctl_propose_elected(struct ctl *c)
+{
+	Mu__Author author = MU__AUTHOR__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__LeaderElected elected = MU__LEADER_ELECTED__INIT;
+
+	author.verifier = "controller";
+	author.has_operator_ = author.operator_ = 1;
+	event.author = &author;
+	event.kind_case = MU__EVENT__KIND_LEADER_ELECTED;
+	event.leader_elected = &elected;
+	elected.has_replica = elected.has_term = 1;
+	elected.replica = c->replica_id;
+	elected.term = c->term;
+	ctl_propose_event(c, &event, NULL);
+	c->batch->term = c->term;
+	ctl_propose_flush(c, true);
 }

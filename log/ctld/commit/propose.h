@@ -9,6 +9,8 @@
 void ctl_propose_event(struct ctl *c, const Mu__Event *event, struct ctl_req *req);
 int ctl_propose_blob(struct ctl *c, struct mu_view blob);
 void ctl_propose_flush(struct ctl *c, bool force);
+/* Proposes this leader's LeaderElected, with what has been gathered. */
+void ctl_propose_elected(struct ctl *c);
 struct ctl_verdicts *ctl_verdicts_at(struct ctl *c, uint64_t pos, bool make);
 
 #endif

@@ -4,8 +4,10 @@
 
 #include "log/ctld/metrics/samples.h"
 #include "log/ctld/metrics/workload.h"
+#include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
-#include "log/ctld/runtime/quorum.h"
+#include "log/net/metrics.h"
 #include "log/net/metrics_server.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -15,7 +17,7 @@ enum { STALLED_MSEC = 10000 };
 /* What the core thread last said. */
 struct status {
 	int64_t msec;
-	const char *not_ready;
+	bool started;
 	bool leads;
 	unsigned parts; /* enum ctl_workload_part */
 };
@@ -23,10 +25,23 @@ struct status {
 static struct {
 	struct metrics_server *server;
 	bool on_unix_socket;
+	struct mu_buf faults; /* of the server's thread */
 	pthread_mutex_t lock; /* of the rest */
 	struct mu_buf text;
 	struct status status;
 } endpoint = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+/* Read on this thread, so that it is current also while the core thread is stalled. */
+static void print_conditions(struct mu_buf *out)
+{
+	metrics_family(out, "muster_condition", METRICS_GAUGE, "1 while this health condition is raised.");
+	for (enum ctl_health i = 0; i < MU_HEALTH_COUNT; i++) {
+		const char *const labels[] = {"condition", ctl_health_name(i), "level",
+					      ctl_health_is_fault(i) ? "fault" : "warning", NULL};
+
+		metrics_i64(out, "muster_condition", labels, ctl_health_is_raised(i));
+	}
+}
 
 /* Only the leader describes the workload: it alone has all GPU samples, and sums over controllers stay right. */
 static void fill(void *arg, struct mu_buf *out)
@@ -39,9 +54,24 @@ static void fill(void *arg, struct mu_buf *out)
 
 	mu_buf_add(out, endpoint.text.data, endpoint.text.len);
 	pthread_mutex_unlock(&endpoint.lock);
+	print_conditions(out);
 	ctl_samples_print_waits(status.parts & CTL_BY_PARTITION, out);
-	if (status.leads && ctl_workload_print(c->view, status.parts, ctl_wall_usec(c), out, &err))
+	if (status.leads && ctl_workload_print(c->view, status.parts, ctl_now_usec(c), out, &err))
 		diag_error("Cannot compute the metrics by partition, account and node: %s", err.text);
+}
+
+/* One line for each fault; NULL if there is none. Valid until the next call. */
+static const char *list_faults(const struct ctl *c)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__HealthProblem *problems[MU_HEALTH_COUNT];
+	size_t count = ctl_health_list(c->opt.name, &arena, problems);
+
+	mu_buf_reset(&endpoint.faults);
+	for (size_t i = 0; i < count; i++)
+		if (problems[i]->fault)
+			mu_buf_printf(&endpoint.faults, "%s%s", endpoint.faults.len ? "\n" : "", problems[i]->text);
+	return endpoint.faults.len ? (const char *)endpoint.faults.data : NULL;
 }
 
 static const char *trouble(void *arg, bool ready)
@@ -50,9 +80,11 @@ static const char *trouble(void *arg, bool ready)
 	struct status status = endpoint.status;
 
 	pthread_mutex_unlock(&endpoint.lock);
-	if (ctl_mono_msec() - status.msec > STALLED_MSEC)
-		return "the main thread has not run for 10 s";
-	return ready ? status.not_ready : NULL;
+	if (!ready)
+		return ctl_mono_msec() - status.msec > STALLED_MSEC ? "the main thread has not run for 10 s" : NULL;
+	const char *faults = list_faults(arg);
+
+	return faults || status.started ? faults : "starting";
 }
 
 void ctl_metrics_open(struct ctl *c)
@@ -64,7 +96,7 @@ void ctl_metrics_open(struct ctl *c)
 	if (!*configured)
 		return;
 	endpoint.on_unix_socket = *address == '/';
-	endpoint.status = (struct status){.msec = ctl_mono_msec(), .not_ready = "starting"};
+	endpoint.status = (struct status){.msec = ctl_mono_msec()};
 	if (metrics_open(address, &(struct metrics_source){fill, trouble, c}, &endpoint.server, &err))
 		diag_error(
 		    "No metrics are served on MusterMetrics=%s: %s. Give %s, and restart the controller.",
@@ -77,26 +109,12 @@ void ctl_metrics_close(void)
 {
 	endpoint.server = metrics_close(endpoint.server);
 	mu_buf_free(&endpoint.text);
+	mu_buf_free(&endpoint.faults);
 }
 
 bool ctl_metrics_served(void)
 {
 	return endpoint.server != NULL;
-}
-
-static const char *why_not_ready(struct ctl *c)
-{
-	Mu__Quorum quorum;
-
-	if (atomic_load(&c->removed) || !atomic_load(&c->founded))
-		return "not a member of a cluster";
-	if (ctl_quorum_lost(c, &quorum))
-		return "no quorum";
-	if (!c->leader)
-		return "no leader";
-	if (c->suspect)
-		return "the controllers' states differ";
-	return c->disk_low ? "low on disk space" : NULL;
 }
 
 /* Anyone may connect to a TCP port, so PrivateData applies there. */
@@ -117,7 +135,7 @@ static unsigned public_parts(const struct ctl *c)
 
 void ctl_metrics_publish(struct ctl *c, struct mu_view text)
 {
-	struct status status = {ctl_mono_msec(), why_not_ready(c), c->role == LOG_LEADER && c->leader_ready,
+	struct status status = {ctl_mono_msec(), c->leader_seen_msec && sch_founded(c->st), c->role == LOG_LEADER && c->leader_ready,
 				public_parts(c)};
 
 	pthread_mutex_lock(&endpoint.lock);

@@ -2,10 +2,12 @@
  * words to one controller, and what was denied before it became an event. Each is told to the leader as a
  * request that nobody waits for, so the act itself needs no leader, and without one it is only in the
  * diagnostics. */
+#include <string.h>
 #include <sys/random.h>
 
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/request.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/ctld.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
@@ -69,6 +71,23 @@ static void tell(struct ctl *c, void *arg)
 		ctl_req_dispatch(c, req);
 }
 
+/* A command repeats its request many times a second while the controller is not ready for it. */
+static bool is_repetition(const Mu__Request *r)
+{
+	static _Thread_local struct mu_hash recent[16];
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_hash hash;
+
+	if (r->ask_case != MU__REQUEST__ASK_MEMBER || !r->id)
+		return false;
+	struct mu_view bytes = packed(&r->base, &arena);
+	mu_hash_bytes(bytes.data, bytes.len, &hash);
+	struct mu_hash *slot = &recent[hash.b[0] % 16];
+	bool seen = memcmp(slot, &hash, sizeof hash) == 0;
+	*slot = hash;
+	return seen;
+}
+
 void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied)
 {
 	Mu__Asked asked = MU__ASKED__INIT;
@@ -79,7 +98,7 @@ void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied)
 	uint8_t nonce[16];
 
 	asked.what = act_of(of->request, &of->arena);
-	if (!asked.what || c->follow || of->author->node)
+	if (!asked.what || c->follow || of->author->node || (!denied && is_repetition(of->request)))
 		return;
 	for (char *p = asked.what; *p; p++)
 		*p = *p < ' ' || *p > '~' ? '?' : *p;
@@ -93,7 +112,7 @@ void ctl_asked(struct ctl *c, struct ctl_req *of, bool denied)
 	event.asked = &asked;
 	ask.event = &event;
 	id.has_birth_usec = id.has_nonce = 1;
-	id.birth_usec = ctl_wall_usec(c) + atomic_load(&c->clock_off_usec);
+	id.birth_usec = ctl_now_usec(c);
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
 	request.id = &id;
 	request.ask_case = MU__REQUEST__ASK_EVENT;

@@ -17,10 +17,13 @@
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/restore.h"
 #include "log/ctld/rpc/token.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
+#include "log/ctld/watch/node_clocks.h"
+#include "log/ctld/watch/progress.h"
 #include "log/os/diag.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/rights.h"
@@ -152,6 +155,10 @@ static void route(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_ENOTREADY, why);
 		return;
 	}
+	if (req->who.is_node && req->request->ask_case == MU__REQUEST__ASK_POLL)
+		ctl_node_clocks_add(req->who.node, req->request);
+	if (ctl_send_away(c, req))
+		return;
 	switch (req->request->ask_case) {
 	case MU__REQUEST__ASK_QUERY:
 		atomic_fetch_add(&c->n.queries, 1);
@@ -256,7 +263,7 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	req->received_usec = ctl_mono_usec();
 	req->deadline_msec = ctl_mono_msec() + CTL_REQUEST_SEC * 1000;
 	/* By the controllers' common time: one whose own clock is off still hears nodes whose clocks are right. */
-	int64_t now_usec = ctl_wall_usec(c) + atomic_load(&c->clock_off_usec);
+	int64_t now_usec = ctl_now_usec(c);
 	code = auth_join_is_request(bytes)
 		   ? auth_join_verify(&c->keys, bytes, peer, now_usec, &req->arena, &req->who, &body, &err)
 		   : auth_session_verify(&c->keys, bytes, peer, now_usec, ctl_node_key_get, c, &req->arena, &req->who, &body, &err);

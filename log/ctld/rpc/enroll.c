@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -32,11 +33,6 @@ static bool rate_limit_allows(struct rate_limit *limit, const char *key, int64_t
 	return now >= next && atomic_compare_exchange_strong(slot, &next, now + every_msec);
 }
 
-static int64_t cluster_time_usec(struct ctl *c)
-{
-	return ctl_wall_usec(c) + atomic_load(&c->clock_off_usec);
-}
-
 void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *err)
 {
 	const char *line = mu_arena_printf(&req->arena, "A request from %s was refused: %s",
@@ -48,7 +44,7 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 	reply.has_code = reply.has_now_usec = true;
 	reply.code = err->code;
 	reply.text = (char *)err->text;
-	reply.now_usec = cluster_time_usec(c);
+	reply.now_usec = ctl_now_usec(c);
 	ctl_req_answer(c, req, &reply);
 }
 
@@ -103,7 +99,7 @@ static void refuse_node(struct ctl *c, struct ctl_req *req, Mu__NodeProblem prob
 
 	if (rate_limit_allows(&refusal_lines, line, LOG_EVERY_MSEC))
 		diag_error("%s", line);
-	if (!c->disk_low && sch_refusal_applies(c->st, &refusal, cluster_time_usec(c)) &&
+	if (!c->disk_low && sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)) &&
 	    rate_limit_allows(&refusal_events, line, RECORD_EVERY_MSEC)) {
 		author.verifier = "controller";
 		event.author = &author;

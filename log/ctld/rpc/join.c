@@ -8,6 +8,7 @@
 #include "log/client/conf_files.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/rpc/voters.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
@@ -76,7 +77,7 @@ int ctl_join_token(struct ctl *c, struct ctl_req *req, const char **ret_text)
 	}
 	auth_join_token_make(
 	    &c->keys, mu_arena_printf(&req->arena, ipv6 ? "[%s]:%u" : "%s:%u", c->self->addr, c->self->port),
-	    ctl_wall_usec(c) + atomic_load(&c->clock_off_usec) + sec * USEC_PER_SEC, &token);
+	    ctl_now_usec(c) + sec * USEC_PER_SEC, &token);
 	*ret_text = mu_arena_strdup(&req->arena, (const char *)token.data);
 	return 0;
 }

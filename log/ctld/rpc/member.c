@@ -16,6 +16,8 @@
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/backup.h"
+#include "log/ctld/watch/cluster_time.h"
+#include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "log/shared/address.h"
 #include "proto/base/map.h"
@@ -179,6 +181,17 @@ static int new_member(const struct ctl *c, const Mu__MemberAsk *ask, struct log_
 		       ask->name);
 }
 
+static void confirm(struct ctl *c, struct ctl_req *req, const char *what)
+{
+	if (!strcmp(what, "outage"))
+		ctl_silence_confirm(c, req);
+	else if (!strcmp(what, "clock"))
+		ctl_cluster_time_confirm(c, req);
+	else
+		ctl_req_fail(c, req, MU_EINVAL,
+			     mu_arena_printf(&req->arena, "Cannot confirm \"%.40s\"; expected outage or clock.", what));
+}
+
 void ctl_member(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__MemberAsk *ask = req->request->member;
@@ -195,6 +208,10 @@ void ctl_member(struct ctl *c, struct ctl_req *req)
 	ctl_asked(c, req, !req->author->operator_);
 	if (!req->author->operator_) {
 		ctl_req_fail(c, req, MU_EPERM, NULL);
+		return;
+	}
+	if (!strcmp(verb, "confirm")) {
+		confirm(c, req, ask->name ? ask->name : "");
 		return;
 	}
 	struct log_member named = member_by_id(c, id);

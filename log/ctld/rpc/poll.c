@@ -10,9 +10,12 @@
 #include "log/ctld/metrics/samples.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/runtime/clear_text.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/watch/progress.h"
+#include "log/ctld/watch/silence.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
@@ -37,15 +40,6 @@ struct ctl_heard {
 };
 
 /* ---- heartbeats ---- */
-static int64_t beat_msec(const struct ctl *c)
-{
-	const Mu__Config *conf = sch_config(c->st);
-	int64_t sec = conf && conf->heartbeat_sec ? conf->heartbeat_sec : 10;
-	int64_t third = conf && conf->slurmd_timeout_sec ? conf->slurmd_timeout_sec * 1000 / 3 : 100000;
-
-	return sec * 1000 < third ? sec * 1000 : third;
-}
-
 static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 {
 	struct ctl_heard *h = mu_map_get_str(&c->heard, node);
@@ -60,7 +54,7 @@ static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 		h->load_centi = beat->load_centi;
 		h->free_mem_mib = beat->free_mem_mib;
 		h->has_beat = true;
-		ctl_samples_set_gpus(node, beat, 3 * beat_msec(c));
+		ctl_samples_set_gpus(node, beat, 3 * ctl_heartbeat_msec(c));
 	}
 }
 
@@ -172,9 +166,9 @@ static void log_heard(struct ctl *c)
 	}
 	heard_clear(c);
 	thin_beats(c, &m);
-	if (top) {
+	if (top || ctl_silence_needs_summary(c)) {
 		m.heard.len = (top + 7) / 8;
-		m.heard.data = mu_arena_alloc(&arena, m.heard.len);
+		m.heard.data = mu_arena_alloc(&arena, m.heard.len + 1);
 		m.has_heard = 1;
 		for (uint32_t i = mu_bits_next(&bits, 0); i != UINT32_MAX; i = mu_bits_next(&bits, i + 1))
 			m.heard.data[i / 8] |= (uint8_t)(1u << (i % 8));
@@ -194,6 +188,13 @@ static void tell_encryption(struct ctl *c, Mu__Reply *reply)
 	reply->has_refuses_clear_text = reply->refuses_clear_text = !ctl_clear_text_allowed(c->st);
 }
 
+static void tell_time(struct ctl *c, Mu__Reply *reply)
+{
+	reply->has_cluster_usec = reply->has_wall_usec = atomic_load(&c->time_verified);
+	reply->cluster_usec = ctl_now_usec(c);
+	reply->wall_usec = ctl_wall_usec(c);
+}
+
 static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *set, int code)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
@@ -204,6 +205,7 @@ static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *s
 	if (set) {
 		reply.answer_case = MU__REPLY__ANSWER_ORDERS;
 		reply.orders = (Mu__OrderSet *)set;
+		tell_time(c, &reply);
 		tell_encryption(c, &reply);
 	}
 	mu_pb_pack(&reply.base, &body);
@@ -220,7 +222,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 	Mu__OrderSet *set = NULL, none = MU__ORDER_SET__INIT;
 	bool done = true;
 
-	if (atomic_load(&c->removed)) {
+	if (atomic_load(&c->removed) || ctl_sends_agents_away()) {
 		poll_answer(c, p, NULL, MU_ENOTREADY);
 	} else if ((p->folded_orders ? sch_orders_folded : sch_orders)(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
@@ -262,6 +264,7 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 		set->has_register_ = set->register_ = 1;
 		reply.answer_case = MU__REPLY__ANSWER_ORDERS;
 		reply.orders = set;
+		tell_time(c, &reply);
 		tell_encryption(c, &reply);
 		ctl_req_answer(c, req, &reply);
 	}
@@ -299,8 +302,8 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	if (p->has_base)
 		memcpy(p->base_digest, ask->base_digest.data, MU_HASH_BYTES);
 	int64_t wait = ask->wait_msec > CTL_POLL_MSEC_MAX ? CTL_POLL_MSEC_MAX : ask->wait_msec;
-	if (wait > beat_msec(c))
-		wait = beat_msec(c);
+	if (wait > ctl_heartbeat_msec(c))
+		wait = ctl_heartbeat_msec(c);
 	p->deadline_msec = ctl_mono_msec() + wait;
 	atomic_fetch_add(&c->requests, 1); /* the poll's own */
 	ctl_req_free(c, req);
@@ -389,7 +392,7 @@ static void wait_answer(struct ctl *c, struct ctl_wait *w)
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__JobRow copy;
 
-	if (atomic_load(&c->removed)) {
+	if (atomic_load(&c->removed) || (!job && ctl_sends_agents_away())) {
 		ctl_req_fail(c, w->req, MU_ENOTREADY, NULL);
 		free(w);
 		return;
@@ -542,8 +545,10 @@ static void sweep_waits(struct ctl *c)
 
 	while (*at) {
 		struct ctl_wait *w = *at, *next = w->next;
+		/* The command asks again, and then another controller. */
+		bool stale = now >= w->unknown_msec && ctl_sends_agents_away();
 
-		if (now >= w->deadline_msec || atomic_load(&c->removed) || wait_over(c, w)) {
+		if (stale || now >= w->deadline_msec || atomic_load(&c->removed) || wait_over(c, w)) {
 			*at = next;
 			wait_answer(c, w);
 		} else {
@@ -567,15 +572,17 @@ void ctl_poll_housekeeping(struct ctl *c)
 {
 	int64_t now = ctl_mono_msec();
 
+	if (c->polls.count && !c->all_nodes_dirty && ctl_sends_agents_away())
+		all_dirty(c);
 	wake_due(c, POLL_SLICE);
 	if (c->waits)
 		sweep_waits(c);
-	if (!c->heard.count)
+	if (!c->heard.count && (!ctl_silence_needs_summary(c) || c->in_flight))
 		return;
-	if (c->role == LOG_LEADER && c->leader_ready && now - c->heard_logged_msec >= beat_msec(c)) {
+	if (c->role == LOG_LEADER && c->leader_ready && now - c->heard_logged_msec >= ctl_heartbeat_msec(c)) {
 		c->heard_logged_msec = now;
 		log_heard(c);
-	} else if (c->role != LOG_LEADER && c->leader && now - c->heard_sent_msec >= beat_msec(c) / 3) {
+	} else if (c->role != LOG_LEADER && c->leader && now - c->heard_sent_msec >= ctl_heartbeat_msec(c) / 3) {
 		c->heard_sent_msec = now;
 		tell_leader(c);
 	}

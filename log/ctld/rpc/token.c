@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/auth/user_cache.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/tokens.h"
@@ -80,7 +81,7 @@ static int find_name(struct ctl_req *req, uint32_t uid, const char **ret, struct
 static void issue(struct ctl *c, struct ctl_req *req, const char *arg, ctl_audit_fn *audit)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf token = {0};
-	struct auth_jwt_claims claims = {.issued_sec = ctl_wall_usec(c) / 1000000};
+	struct auth_jwt_claims claims = {.issued_sec = ctl_now_usec(c) / 1000000};
 	struct mu_err err = {0};
 	char *end = NULL;
 	int64_t sec = strtoll(arg, &end, 10);

@@ -7,6 +7,8 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
+#include "log/ctld/watch/peer_status.h"
+#include "log/ctld/watch/progress.h"
 #include "log/os/diag.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
@@ -95,11 +97,8 @@ static bool hand_over(struct ctl *c, const struct log_member *m)
 {
 	if (ctl_is_tie_breaker(c, m))
 		return false;
-	const struct ctl_peer *peer = ctl_peer_of(c, m->id);
-
 	/* An unfit controller would hand the leadership straight back. */
-	if (!peer->level || peer->disk_low || !ctl_peer_clock_good(c, peer) ||
-	    log_replica_hand_over(c->replica, m->id))
+	if (!ctl_peer_can_lead(c, m->id) || log_replica_hand_over(c->replica, m->id))
 		return false;
 	diag_info("Tie-breaker %s is handing the leadership to %s.", c->opt.name, m->name);
 	c->hand_over_msec = ctl_mono_msec();
@@ -175,4 +174,5 @@ void ctl_fill_members(struct ctl *c, struct ctl_req *req, Mu__PingReply *ping)
 	ping->has_now_usec = ping->has_slurm_uid = 1;
 	ping->now_usec = ctl_wall_usec(c);
 	ping->slurm_uid = c->slurm_uid;
+	ctl_list_problems(c, &req->arena, ping);
 }

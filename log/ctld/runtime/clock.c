@@ -1,5 +1,5 @@
-/* log/ctld/runtime/clock.c: the time that entries carry: never backwards, never frozen, at most 5 s ahead of the controllers' median.
- * A controller whose own clock is off by more neither leads nor stamps by it, and says so. */
+/* log/ctld/runtime/clock.c: the controllers' wall clocks, and the time that entries carry. A controller whose own clock is over 5 s off
+ * leaves the leadership to others, and says so. */
 #include "log/ctld/runtime/ctld.h"
 
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "proto/base/map.h"
 #include "proto/schema/version.h"
@@ -60,21 +61,41 @@ static int64_t median_offset(const struct ctl *c, unsigned *ret_heard)
 	return off[n / 2];
 }
 
+int64_t ctl_common_wall_usec(const struct ctl *c)
+{
+	unsigned heard;
+	int64_t off = median_offset(c, &heard);
+
+	return ctl_wall_usec(c) + (llabs(off) > CLOCK_AHEAD_USEC ? off : 0);
+}
+
+static int64_t cluster_usec(const struct ctl *c)
+{
+	return clock_boot_usec() + atomic_load(&c->time_base_usec);
+}
+
+int64_t ctl_now_usec(const struct ctl *c)
+{
+	return atomic_load(&c->time_verified) ? cluster_usec(c) : ctl_wall_usec(c) + atomic_load(&c->clock_off_usec);
+}
+
 int64_t ctl_stamp(struct ctl *c)
 {
-	int64_t wall = ctl_wall_usec(c), clock;
-	unsigned heard;
+	return ctl_stamp_next(&c->stamp, cluster_usec(c), ctl_mono_usec(), sch_now_usec(c->st));
+}
 
-	clock = wall + median_offset(c, &heard);
-	if (!c->clock_bad)
-		clock = wall < clock + CLOCK_AHEAD_USEC ? wall : clock + CLOCK_AHEAD_USEC;
-	return ctl_stamp_next(&c->stamp, clock, ctl_mono_usec(), sch_now_usec(c->st));
+/* As median_offset, but to the cluster's time if the median has stepped away from that. */
+static int64_t right_offset(const struct ctl *c, unsigned *ret_heard)
+{
+	int64_t to_median = median_offset(c, ret_heard), to_cluster = cluster_usec(c) - ctl_wall_usec(c);
+
+	return atomic_load(&c->time_verified) && llabs(to_median - to_cluster) > CLOCK_STEP_USEC ? to_cluster : to_median;
 }
 
 bool ctl_peer_clock_good(const struct ctl *c, const struct ctl_peer *p)
 {
 	unsigned heard;
-	int64_t d = ctl_peer_offset_usec(p, ctl_wall_usec(c)) - median_offset(c, &heard);
+	int64_t d = ctl_peer_offset_usec(p, ctl_wall_usec(c)) - right_offset(c, &heard);
 
 	return heard < 3 || llabs(d) <= CLOCK_AHEAD_USEC;
 }
@@ -82,12 +103,12 @@ bool ctl_peer_clock_good(const struct ctl *c, const struct ctl_peer *p)
 static void judge(struct ctl *c)
 {
 	unsigned heard;
-	int64_t off = median_offset(c, &heard);
+	int64_t off = right_offset(c, &heard);
 	bool bad = heard >= 3 && (off > CLOCK_AHEAD_USEC || off < -CLOCK_AHEAD_USEC);
 
 	if (bad && !c->clock_bad)
-		diag_error("The clock of controller %s is %lld s %s the median of the controllers; it cannot "
-			   "act as leader until the clock is synchronized.",
+		diag_error("The clock of controller %s is %lld s %s the cluster's time; it leaves the "
+			   "leadership to others until the clock is synchronized.",
 			   c->opt.name, (long long)(llabs(off) / 1000000), off < 0 ? "ahead of" : "behind");
 	if (!bad && c->clock_bad)
 		diag_info("The clock of controller %s is synchronized again.", c->opt.name);
@@ -107,7 +128,7 @@ void ctl_clock_housekeeping(struct ctl *c)
 	uint8_t bytes[8 + 4 + 8 + 1 + 64] = {0};
 	size_t n;
 
-	if (ctl_mono_msec() - c->clock_sent_msec < CLOCK_EVERY_MSEC)
+	if (ctl_mono_msec() - c->clock_sent_msec < (sch_founded(c->st) ? CLOCK_EVERY_MSEC : CLOCK_EVERY_MSEC / 10))
 		return;
 	c->clock_sent_msec = ctl_mono_msec();
 	judge(c);

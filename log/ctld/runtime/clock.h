@@ -5,6 +5,10 @@
 #include "log/ctld/runtime/ctld.h"
 
 int64_t ctl_stamp(struct ctl *c); /* the time for the next entry */
+/* The cluster's time, or the wall clock while that is unverified. Any thread. */
+int64_t ctl_now_usec(const struct ctl *c);
+/* Our wall clock, or the median of the controllers' if that is more than 5 s away. */
+int64_t ctl_common_wall_usec(const struct ctl *c);
 void ctl_clock_housekeeping(struct ctl *c);
 void ctl_clock_heard(struct ctl *c, uint64_t from, struct mu_view bytes);
 struct ctl_peer *ctl_peer_of(struct ctl *c, uint64_t id);

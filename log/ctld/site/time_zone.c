@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "log/ctld/commit/own_event.h"
+#include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "proto/value/cron.h"
 #include "sched/recurring.h"
@@ -77,7 +78,7 @@ void ctl_time_zone_publish(struct ctl *c)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__TimeZone *logged = sch_recurring(c->st)->zone;
-	int64_t now_sec = ctl_wall_usec(c) / 1000000;
+	int64_t now_sec = ctl_now_usec(c) / 1000000;
 	Mu__TimeZone zone = MU__TIME_ZONE__INIT;
 	Mu__Event event = MU__EVENT__INIT;
 

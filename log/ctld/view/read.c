@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/project.h"
@@ -83,7 +85,8 @@ static void answer_query(struct ctl *c, struct ctl_req *req)
 	int64_t age = req->deadline_msec < 0 ? -req->deadline_msec : 0;
 	int code;
 
-	(void)ctl_project_wait(c, req->pos, READ_WAIT_MSEC);
+	if (!ctl_project_wait(c, req->pos, READ_WAIT_MSEC) && age < READ_WAIT_MSEC)
+		age = READ_WAIT_MSEC;
 	bool events = req->request->query->what == MU__WHAT__WHAT_EVENTS;
 	code = (events ? query_events : query_rows)(c->view, req->request->query, &caller, &req->arena, &rows, &err);
 	if (code) {
@@ -514,7 +517,7 @@ void ctl_readpos_from_peer(struct ctl *c, struct log_reply_to *reply)
 static int64_t age_of_state(const struct ctl *c, int64_t waited_msec)
 {
 	int64_t age = c->leader_seen_msec ? ctl_mono_msec() - c->leader_seen_msec : 0;
-	int64_t behind = (ctl_wall_usec(c) - sch_now_usec(c->st)) / 1000;
+	int64_t behind = (ctl_now_usec(c) - sch_now_usec(c->st)) / 1000;
 
 	age = age > waited_msec ? age : waited_msec;
 	return !c->readers->confirmed && behind > age ? behind : age;
@@ -557,7 +560,7 @@ void ctl_read_housekeeping(struct ctl *c)
 		struct ctl_req *req = *at;
 		int64_t waited = now - (req->deadline_msec - CTL_REQUEST_SEC * 1000);
 
-		if (waited >= READ_NO_LEADER_MSEC) {
+		if (waited >= READ_NO_LEADER_MSEC || (waited > 0 && !c->leader && ctl_health_is_raised(MU_HEALTH_NO_LEADER))) {
 			*at = req->next;
 			req->next = NULL;
 			release(c, req, sch_pos(c->st), age_of_state(c, waited));

@@ -1,0 +1,189 @@
+/* log/ctld/watch/silence.c: see silence.h. */
+#include "log/ctld/watch/silence.h"
+
+#include <stdlib.h>
+
+#include "log/ctld/commit/propose.h"
+#include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/health.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/req.h"
+#include "log/ctld/watch/peer_status.h"
+#include "log/ctld/watch/progress.h"
+#include "log/os/clock.h"
+#include "proto/config/conf.h"
+#include "proto/config/heartbeat.h"
+#include "sched/level.h"
+
+enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3 };
+
+/* Of the leader's present term. */
+static struct watch {
+	int64_t looked_usec;  /* log time */
+	int64_t unheard_usec; /* not logged yet; negative after an advance */
+	int64_t step_usec;    /* likewise */
+	uint64_t wait_pos;    /* of the last extension */
+	bool blocks;	      /* the scheduler waits for it */
+	struct sch_silence nodes;
+	int64_t counted_msec;
+	bool holding, confirmed;
+	int64_t held_msec;
+	unsigned peers;
+	int64_t peer_lost_msec;
+} watch;
+
+static int64_t timeout_msec(const struct ctl *c)
+{
+	return sch_config(c->st)->slurmd_timeout_sec * INT64_C(1000);
+}
+
+int64_t ctl_heartbeat_msec(const struct ctl *c)
+{
+	return mu_conf_heartbeat_msec(sch_founded(c->st) ? sch_config(c->st) : c->conf);
+}
+
+void ctl_silence_start_term(struct ctl *c)
+{
+	watch = (struct watch){.looked_usec = ctl_stamp(c)};
+	/* The election restarts the nodes' time-outs, but time limits may have passed before it. */
+	if (sch_founded(c->st) && watch.looked_usec - sch_now_usec(c->st) > CLOCK_STEP_USEC)
+		watch.unheard_usec = watch.looked_usec - sch_now_usec(c->st);
+}
+
+void ctl_silence_note_step(int64_t step_usec)
+{
+	watch.step_usec += step_usec;
+}
+
+static void propose_extension(struct ctl *c, int64_t unheard_usec)
+{
+	Mu__TimeoutsExtended extended = MU__TIMEOUTS_EXTENDED__INIT;
+
+	if (sch_level(c->st) < SCH_LEVEL_OUTAGES) {
+		ctl_propose_elected(c); /* It restarts the time-outs. */
+	} else {
+		Mu__Author author = MU__AUTHOR__INIT;
+		Mu__Event event = MU__EVENT__INIT;
+
+		author.verifier = "controller";
+		extended.has_unheard_usec = true;
+		extended.unheard_usec = unheard_usec;
+		extended.has_step_usec = watch.step_usec > 0;
+		extended.step_usec = watch.step_usec;
+		event.author = &author;
+		event.kind_case = MU__EVENT__KIND_TIMEOUTS_EXTENDED;
+		event.timeouts_extended = &extended;
+		ctl_propose_event(c, &event, NULL);
+		ctl_propose_flush(c, true);
+	}
+	watch.wait_pos = sch_pos(c->st) + c->in_flight;
+	watch.unheard_usec -= unheard_usec;
+	watch.step_usec = 0;
+}
+
+bool ctl_silence_settle(struct ctl *c)
+{
+	if (!c->leader_ready)
+		return false;
+	int64_t passed_usec = ctl_stamp(c) - watch.looked_usec;
+	int64_t beat_msec = ctl_heartbeat_msec(c);
+	bool agents_move =
+	    watch.peer_lost_msec && ctl_mono_msec() - watch.peer_lost_msec < MOVE_HEARTBEATS * beat_msec;
+
+	watch.looked_usec += passed_usec;
+	if (passed_usec / 1000 >= GAP_MSEC || ctl_commit_wait_msec() >= GAP_MSEC || agents_move ||
+	    watch.holding)
+		watch.unheard_usec += passed_usec;
+	/* An extension rewrites the row of every silent node, so during a hold there are few. */
+	int64_t least_usec = (watch.holding ? timeout_msec(c) / 3 : beat_msec) * 1000;
+	bool loss_due = sch_node_loss_is_due(c->st);
+	bool urgent = watch.step_usec || watch.unheard_usec > CLOCK_STEP_USEC ||
+		      (loss_due && watch.unheard_usec > 0);
+
+	if (sch_pos(c->st) >= watch.wait_pos && (urgent || watch.unheard_usec >= least_usec)) {
+		if (!log_replica_accepts_proposals(c->replica))
+			return false;
+		propose_extension(c, watch.unheard_usec > least_usec ? watch.unheard_usec : least_usec);
+		watch.blocks = urgent;
+	}
+	return sch_pos(c->st) >= watch.wait_pos || !(watch.blocks || urgent || loss_due);
+}
+
+/* Once per time-out, so that a controller that keeps failing does not keep dead nodes in service. */
+static void note_lost_peers(struct ctl *c)
+{
+	unsigned peers = 0;
+
+	for (unsigned i = 0; i < c->peers; i++)
+		peers += ctl_peer_is_available(c, c->peer[i].id);
+	if (peers < watch.peers && timeout_msec(c) &&
+	    (!watch.peer_lost_msec || ctl_mono_msec() - watch.peer_lost_msec > timeout_msec(c)))
+		watch.peer_lost_msec = ctl_mono_msec();
+	watch.peers = peers;
+}
+
+static void update_hold(struct ctl *c)
+{
+	const struct sch_silence *nodes = &watch.nodes;
+	const char *setting = mu_conf_get(sch_config(c->st), "MusterOutageHold", "3600");
+	int64_t left_msec = strtoll(setting, NULL, 10) * 1000 - watch.held_msec;
+
+	if (!timeout_msec(c) || nodes->silent < OUTAGE_NODES_MIN || nodes->silent <= nodes->watched / 2) {
+		watch.holding = watch.confirmed = false;
+		watch.held_msec = 0;
+	} else {
+		watch.holding = !watch.confirmed && left_msec > 0;
+		watch.held_msec += COUNT_MSEC;
+	}
+	if (watch.holding)
+		ctl_health_raise(MU_HEALTH_NODES_SILENT,
+				 "%u of %u nodes are not responding, so the network may be at fault; their "
+				 "jobs are kept for %lld s more",
+				 nodes->silent, nodes->watched, (long long)(left_msec / 1000));
+	else
+		ctl_health_clear(MU_HEALTH_NODES_SILENT);
+	if (!watch.holding && !nodes->usable && nodes->unreachable)
+		ctl_health_raise(MU_HEALTH_NO_NODES, "no node can run jobs; not responding: %u",
+				 nodes->unreachable);
+	else
+		ctl_health_clear(MU_HEALTH_NO_NODES);
+}
+
+void ctl_silence_housekeeping(struct ctl *c)
+{
+	if (!c->leader_ready) {
+		ctl_health_clear(MU_HEALTH_NODES_SILENT);
+		ctl_health_clear(MU_HEALTH_NO_NODES);
+		return;
+	}
+	int64_t late_msec = ctl_mono_msec() - watch.counted_msec - COUNT_MSEC;
+
+	if (late_msec >= 0) {
+		watch.counted_msec += COUNT_MSEC + (late_msec < COUNT_MSEC ? 0 : late_msec);
+		sch_node_silence(c->st, &watch.nodes);
+		note_lost_peers(c);
+		update_hold(c);
+	}
+	(void)ctl_silence_settle(c);
+}
+
+bool ctl_silence_needs_summary(const struct ctl *c)
+{
+	return c->leader_ready && timeout_msec(c) && watch.nodes.silent < watch.nodes.watched;
+}
+
+void ctl_silence_confirm(struct ctl *c, struct ctl_req *req)
+{
+	if (!watch.holding) {
+		ctl_req_fail(c, req, MU_EINVAL,
+			     "There is no outage to confirm: no silent nodes are being held; see muster doctor");
+		return;
+	}
+	watch.confirmed = true;
+	watch.holding = false;
+	watch.unheard_usec = 0;
+	ctl_req_fail(c, req, 0,
+		     mu_arena_printf(&req->arena,
+				     "The %u silent nodes are set DOWN within %lld s, unless they respond.",
+				     watch.nodes.silent, (long long)(timeout_msec(c) / 1000)));
+}

@@ -1,0 +1,63 @@
+/* log/ctld/watch/time_rule.c: see time_rule.h. */
+#include "log/ctld/watch/time_rule.h"
+
+#include <stdlib.h>
+
+#include "log/os/clock.h"
+
+/* Hosts that have just booted may not be synchronized yet. */
+static const int64_t boot_difference_usec = 300 * INT64_C(1000000);
+/* The longest downtime that is believed on the controllers' clocks alone. */
+static const int64_t downtime_max_usec = INT64_C(1000000) * 86400 * 35;
+
+static int64_t earlier(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+static int64_t later(int64_t a, int64_t b)
+{
+	return a > b ? a : b;
+}
+
+static struct ctl_time verified(int64_t usec)
+{
+	return (struct ctl_time){usec, true};
+}
+
+static struct ctl_time after_start(int64_t usec, const struct ctl_time_sources *s)
+{
+	if (s->peer_usec)
+		return verified(s->peer_usec);
+	if (!s->nodes_usec) {
+		if (s->unwitnessed && s->wall_usec > usec && s->wall_usec - usec <= downtime_max_usec)
+			return verified(s->wall_usec);
+		return (struct ctl_time){usec, false};
+	}
+	if (llabs(s->nodes_usec - s->wall_usec) <= (s->nodes_checked ? CLOCK_STEP_USEC : boot_difference_usec))
+		return verified(s->wall_usec);
+	if (s->nodes_checked)
+		return verified(later(usec, s->nodes_usec));
+	return (struct ctl_time){later(usec, earlier(s->wall_usec, s->nodes_usec)), false};
+}
+
+struct ctl_time ctl_time_next(struct ctl_time now, const struct ctl_time_sources *s)
+{
+	int64_t reached_usec = later(now.usec, s->log_usec);
+
+	if (!now.verified)
+		now.usec = reached_usec;
+	/* A peer's message may be old, so it only moves the time forward, or onto the wall clock. */
+	if (s->peer_usec > now.usec + CLOCK_STEP_USEC)
+		return verified(s->peer_usec);
+	if (s->peer_usec && llabs(s->peer_usec - s->wall_usec) <= CLOCK_STEP_USEC)
+		return verified(s->wall_usec);
+	if (s->wall_usec >= now.usec - CLOCK_STEP_USEC && s->wall_usec <= reached_usec + CLOCK_STEP_USEC)
+		return verified(s->wall_usec);
+	if (!now.verified)
+		return after_start(now.usec, s);
+	/* The monotonic clock has stood still, as it does in a suspended virtual machine. */
+	int64_t agreed_usec = earlier(s->wall_usec, s->nodes_usec);
+
+	return s->nodes_checked && agreed_usec > now.usec + CLOCK_STEP_USEC / 2 ? verified(agreed_usec) : now;
+}
