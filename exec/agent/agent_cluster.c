@@ -313,7 +313,9 @@ static bool step_is_news(const struct agent_step *s)
 	bool batch = s->order->step == MU_STEP_BATCH;
 	/* A batch script that is over within the second is told with the attempt's end alone. */
 	bool old = exe_wall_usec() - s->order->start_usec >= AGENT_STEP_REPORT_USEC;
-	return (!s->told_start && (!batch || (old && !s->ended))) || (s->ended && !s->told_end && !batch);
+	/* The controllers take a running script for a successful launch, so a slow failure is corrected at once. */
+	bool misleads = s->told_start && s->ended && s->end->cause == END_LAUNCH_FAILED;
+	return (!s->told_start && (!batch || (old && !s->ended))) || (s->ended && !s->told_end && (!batch || misleads));
 }
 
 static Mu__StepsReported *steps_of(struct agent *a, struct agent_attempt *t, size_t *used_bytes,

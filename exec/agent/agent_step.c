@@ -359,6 +359,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 		m.part = p->part;
 		m.n_part = n;
 		m.whole = p->whole;
+		m.has_spare_nodes = m.spare_nodes = p->t->order->spec->no_kill && n < p->t->order->n_alloc;
 	}
 	return mu_arena_dup(p->arena, &m, sizeof m);
 }

@@ -22,6 +22,7 @@
 
 #include "exec/cgroup/cgroup_scope.h"
 #include "exec/common/private_mounts.h"
+#include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
@@ -98,10 +99,11 @@ static void task_over(struct shep_step *s, struct shep_task *t)
  */
 static void reap(struct shep_step *s)
 {
-	struct signalfd_siginfo info[16];
+	struct signalfd_siginfo info;
 	int status;
-	while (read(s->child_signal, info, sizeof info) > 0) {
-	}
+	while (read(s->child_signal, &info, sizeof info) > 0)
+		if (info.ssi_signo == SIGTERM)
+			s->sigterm_boot_usec = exe_boot_usec();
 	for (pid_t pid; (pid = shep_usage_wait(s, &status)) > 0;) {
 		if (pid == s->clear_pid)
 			s->clear_pid = 0;
@@ -180,6 +182,7 @@ static void finish(struct shep_step *s)
 	judge_memory(s, &usage, &end);
 	if (s->files_failed && end.exit_code == 0 && end.exit_signal == 0)
 		end.exit_signal = IO_STATUS_SIGNAL;
+	shep_blame_describe(s, &end);
 	end.detail = s->detail[0] ? s->detail : NULL;
 	end.start_usec = s->start_usec;
 	end.end_usec = exe_wall_usec();
@@ -431,15 +434,15 @@ static void begin(struct shep_step *s)
 	s->start_boot_usec = exe_boot_usec();
 	if (s->order->time_limit_sec > 0)
 		s->deadline_boot_usec = s->start_boot_usec + s->order->time_limit_sec * 1000000;
-	int code = shep_control_listen(s, &err);
+	int code = shep_blame(s, MU_FAILURE_SPOOL, shep_control_listen(s, &err));
 	if (code == 0 && s->order->daemon_cgroup && !s->host.kind) /* not again for a later step */
-		code = exe_scope_join(s->order->daemon_cgroup, &err);
+		code = shep_blame(s, MU_FAILURE_CONFINEMENT, exe_scope_join(s->order->daemon_cgroup, &err));
 	if (code == 0)
-		code = shep_group_make(s, &err);
+		code = shep_blame(s, MU_FAILURE_CONFINEMENT, shep_group_make(s, &err));
 	if (code == 0)
 		code = shep_pam_open(s, &err);
 	if (code == 0) /* Files are opened in the private directories too. The spool is known by its descriptor. */
-		code = exe_private_mounts_enter(s->order, &err);
+		code = shep_blame(s, MU_FAILURE_CONFINEMENT, exe_private_mounts_enter(s->order, &err));
 	if (code == 0)
 		code = shep_pmi_open(s, &err);
 	if (code == 0)
@@ -448,7 +451,7 @@ static void begin(struct shep_step *s)
 		code = shep_spawn(s, &err);
 	shep_group_full(s);
 	tell_started(s);
-	if (code) {
+	if (shep_blame(s, MU_FAILURE_SYSTEM, code)) {
 		shep_fail(s, END_LAUNCH_FAILED, err.text);
 		shep_say(s, "%s", err.text);
 		s->phase = SHEP_CLEARING;
@@ -462,9 +465,10 @@ static void own_signals(struct shep_step *s)
 	sigset_t set;
 	sigemptyset(&set);
 	sigaddset(&set, SIGCHLD);
+	sigaddset(&set, SIGTERM); /* noted as the sign of a shutdown */
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	s->child_signal = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	static const int deaf[] = {SIGPIPE, SIGHUP,  SIGINT,  SIGTERM, SIGQUIT,
+	static const int deaf[] = {SIGPIPE, SIGHUP,  SIGINT,  SIGQUIT,
 				   SIGUSR1, SIGUSR2, SIGTTOU, SIGTTIN, SIGTSTP};
 	struct sigaction ignore = {.sa_handler = SIG_IGN};
 	for (size_t i = 0; i < sizeof deaf / sizeof *deaf; i++)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "exec/common/pam_report.h"
+#include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_user.h"
 #include "log/os/fds.h"
 
@@ -31,17 +32,20 @@ static _Noreturn void exec_helper(const Mu__StepOrder *o, int fd)
 }
 
 /* Returns why there is no session, or NULL. */
-static const char *read_report(int fd, pid_t helper, struct exe_pam_report *ret)
+static const char *read_report(struct shep_step *s, int fd, pid_t helper, struct exe_pam_report *ret)
 {
 	struct pollfd readable = {fd, POLLIN, 0};
 
 	if (poll(&readable, 1, OPEN_SEC * 1000) <= 0) {
 		kill(helper, SIGKILL);
+		shep_blame(s, MU_FAILURE_SITE_TIMEOUT, MU_ETIMEOUT);
 		return "no answer within a minute";
 	}
 	if (recv(fd, ret, sizeof *ret, MSG_DONTWAIT) != (ssize_t)sizeof *ret)
 		return "muster-pam exited";
 	ret->error[sizeof ret->error - 1] = 0;
+	if (ret->error[0])
+		shep_blame(s, MU_FAILURE_PAM, MU_EPERM);
 	return ret->error[0] ? ret->error : NULL;
 }
 
@@ -53,7 +57,8 @@ int shep_pam_open(struct shep_step *s, struct mu_err *err)
 	if (!o->pam_helper)
 		return 0;
 	if (!o->user)
-		return mu_fail(err, MU_EIO, "UsePAM: uid %u has no user name", o->uid);
+		return shep_blame(s, MU_FAILURE_REQUEST,
+				  mu_fail(err, MU_EIO, "UsePAM: uid %u has no user name", o->uid));
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
 		return mu_fail(err, MU_EIO, "UsePAM: cannot create a socket: %s", strerror(errno));
 	struct exe_pam_report *report = mu_arena_alloc(&s->arena, sizeof *report);
@@ -65,7 +70,7 @@ int shep_pam_open(struct shep_step *s, struct mu_err *err)
 
 	close(pair[1]);
 	if (!reason)
-		reason = read_report(pair[0], pid, report);
+		reason = read_report(s, pair[0], pid, report);
 	if (reason) {
 		close(pair[0]);
 		return mu_fail(err, MU_EIO,

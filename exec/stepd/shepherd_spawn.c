@@ -17,6 +17,7 @@
 #include "exec/common/oom_score.h"
 #include "exec/common/pattern.h"
 #include "exec/common/shepherd.h"
+#include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
@@ -59,9 +60,10 @@ static int say_open_failed(const char *what, const char *path, int error, struct
 	return mu_fail(err, MU_EIO, "cannot open %s %s: %s", what, path, strerror(error));
 }
 
-static int open_as_user(const Mu__StepOrder *o, const char *what, const char *path, int flags,
+static int open_as_user(struct shep_step *s, const char *what, const char *path, int flags,
 			bool make_parents, int *ret_fd, struct mu_err *err)
 {
+	const Mu__StepOrder *o = s->order;
 	int code = shep_become(o, true);
 	if (code == 0) {
 		mode_t old = umask(o->has_umask ? o->umask : 022);
@@ -76,9 +78,12 @@ static int open_as_user(const Mu__StepOrder *o, const char *what, const char *pa
 				       strerror(-made));
 		else if (*ret_fd < 0)
 			code = say_open_failed(what, path, error, err);
+		if (code)
+			shep_blame_path(s, path, flags & O_CREAT);
 		umask(old);
 	} else {
 		code = mu_fail(err, MU_EPERM, "cannot switch to uid %u: %s", o->uid, strerror(-code));
+		shep_blame(s, MU_FAILURE_TASK_SETUP, code);
 	}
 	if (shep_become(o, false) && code == 0)
 		code = mu_fail(err, MU_EINTERNAL, "cannot switch back to root: %s", strerror(errno));
@@ -100,7 +105,7 @@ static int open_output(struct shep_step *s, const struct shep_task *t, const cha
 	int flags = O_WRONLY | O_CREAT | O_APPEND | (fresh ? O_TRUNC : 0);
 	/* A mistyped --chdir alone creates nothing. */
 	bool names_directory = memchr(pattern->data, '/', pattern->len) != NULL;
-	return open_as_user(s->order, what, path, flags, names_directory, ret_fd, err);
+	return open_as_user(s, what, path, flags, names_directory, ret_fd, err);
 }
 
 /* A pipe whose task end is RET_TASK and whose end here is non-blocking. */
@@ -126,7 +131,7 @@ static int open_input(struct shep_step *s, struct shep_task *t, struct task_file
 	bool here = s->srun_there && !o->no_stdin && (!o->has_stdin_task || o->stdin_task == t->number);
 	if (o->std_in.len) {
 		exe_pattern_path(s->order, t->number, &o->std_in, path);
-		return open_as_user(o, "standard input", path, O_RDONLY, false, &f->in, err);
+		return open_as_user(s, "standard input", path, O_RDONLY, false, &f->in, err);
 	}
 	if (here)
 		return make_pipe(o, false, &f->in, &t->in_fd, err);
@@ -609,6 +614,7 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 	struct shep_task *t = &s->task[index];
 	struct task_files f = {-1, -1, -1, ""};
 	int launch[2], enter_errno, code = s->order->multi_prog ? choose_program(s, t, p, err) : 0;
+	shep_blame(s, MU_FAILURE_REQUEST, code);
 	if (code == 0) {
 		code = open_files(s, t, &f, err);
 		s->files_failed = code != 0;
@@ -661,10 +667,10 @@ int shep_spawn(struct shep_step *s, struct mu_err *err)
 	p->root = getuid() == 0;
 	s->plan = p;
 	if (o->n_argv == 0)
-		return mu_fail(err, MU_EINVAL, "no program specified");
+		return shep_blame(s, MU_FAILURE_REQUEST, mu_fail(err, MU_EINVAL, "no program specified"));
 	p->argv = word_list(&s->arena, o->argv, o->n_argv, 0);
 	if (o->multi_prog) {
-		int code = read_programs(s, p, err);
+		int code = shep_blame(s, MU_FAILURE_REQUEST, read_programs(s, p, err));
 		if (code)
 			return code;
 	}
@@ -692,6 +698,7 @@ void shep_launch_read(struct shep_step *s, struct shep_task *t)
 	if (n == (ssize_t)sizeof w && w.stage >= STAGE_GROUP && w.stage <= STAGE_UID) {
 		snprintf(text, sizeof text, "task %u: %s: %s", t->number, stage_text[w.stage],
 			 strerror(w.error));
+		shep_blame(s, w.stage == STAGE_GROUP ? MU_FAILURE_CONFINEMENT : MU_FAILURE_TASK_SETUP, MU_EIO);
 		shep_fail(s, END_LAUNCH_FAILED, text);
 		shep_end(s, END_LAUNCH_FAILED, 0, true);
 	}

@@ -157,7 +157,10 @@ struct shep_step {
 	int64_t deadline_boot_usec; /* 0: none */
 	int64_t kill_boot_usec;	    /* when TERM turns into KILL */
 	uint32_t clear_rounds;
-	bool files_failed; /* the launch failed by what the job named, not by the node */
+	bool files_failed; /* the step ends with the status 0:53 */
+	uint32_t failure;  /* enum mu_failure; see shepherd_blame.h */
+	const char *failure_path;
+	int64_t sigterm_boot_usec; /* when this process was last sent SIGTERM; 0: never */
 	uint32_t cause, by_uid;
 	char detail[MU_ERR_TEXT];
 	int64_t user_usec, sys_usec; /* of everything that was waited for */

@@ -426,6 +426,8 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	snprintf(name, sizeof name, "step_%s.order", word);
 	if (dir >= 0)
 		code = exe_spool_create_pb(dir, name, &order->base, err);
+	if (code)
+		run_failure_set(t, MU_FAILURE_SPOOL);
 	bool again =
 	    code == 0 && stream_fd >= 0 && agent_spare_take(t, order->step, stream_fd, &pid, &control);
 	if (code == 0 && !again)

@@ -22,7 +22,7 @@ void run_failure_set(struct agent_attempt *t, enum mu_failure failure)
 void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
 {
 	/* The agent itself kills step daemons that outlast the job's end. */
-	if (!end->failure || t->record->ending)
+	if (!end->failure || (t->record->ending && end->failure != MU_FAILURE_SHUTDOWN))
 		return;
 	run_failure_set(t, end->failure);
 	agent_attempt_save(t, false);

@@ -1,0 +1,62 @@
+/* exec/stepd/shepherd_blame.c: see shepherd_blame.h. */
+#include "exec/stepd/shepherd_blame.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "exec/common/spool.h"
+#include "proto/value/states.h"
+
+enum { SHUTDOWN_USEC = 120000000 }; /* longer than systemd waits between SIGTERM and SIGKILL by default */
+
+int shep_blame(struct shep_step *s, enum mu_failure failure, int code)
+{
+	if (code && !s->failure)
+		s->failure = failure;
+	return code;
+}
+
+void shep_blame_path(struct shep_step *s, const char *path, bool for_output)
+{
+	char *prefix = mu_arena_strdup(&s->arena, path);
+	struct stat st;
+
+	s->failure = MU_FAILURE_FILE;
+	if (path[0] != '/')
+		return;
+	/* Looks for the first component that cannot be reached. */
+	for (char *parent_end = prefix, *end; *parent_end; parent_end = end) {
+		end = strchrnul(parent_end + 1, '/');
+		char separator = *end;
+
+		*end = 0;
+		if (stat(prefix, &st) == 0) {
+			*end = separator;
+			continue;
+		}
+		if (errno == ENAMETOOLONG)
+			return;
+		s->failure = MU_FAILURE_PATH_MISSING;
+		s->failure_path = prefix;
+		if (for_output && !separator) {
+			s->failure = MU_FAILURE_DIRECTORY_UNWRITABLE;
+			*parent_end = 0;
+		}
+		return;
+	}
+}
+
+void shep_blame_describe(const struct shep_step *s, Mu__StepEnd *end)
+{
+	/* Only root can signal a step daemon, and the agent never sends it SIGTERM. */
+	bool shut_down = s->sigterm_boot_usec && exe_boot_usec() - s->sigterm_boot_usec < SHUTDOWN_USEC;
+
+	end->failure = s->failure;
+	if (shut_down && end->cause == END_NONE && (end->exit_code || end->exit_signal))
+		end->failure = MU_FAILURE_SHUTDOWN;
+	end->has_failure = end->failure != MU_FAILURE_NONE;
+	end->has_failure_path = s->failure_path != NULL;
+	if (s->failure_path)
+		end->failure_path = (ProtobufCBinaryData){strlen(s->failure_path), (uint8_t *)s->failure_path};
+}
