@@ -24,6 +24,14 @@ FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 libc = ctypes.CDLL(None, use_errno=True)
 
 
+@contextlib.contextmanager
+def together(faults):
+    with contextlib.ExitStack() as stack:
+        for fault in faults:
+            stack.enter_context(fault)
+        yield
+
+
 # ---- network: needs a cluster with netns=True
 
 def socket_on(c, name, kind=socket.SOCK_STREAM):
@@ -84,9 +92,11 @@ def process_state(pid):
 
 @contextlib.contextmanager
 def paused(c, *names):
-    pids = [local.signal_daemon(c.c, name, signal.SIGSTOP) for name in names]
+    def pause():
+        pids = [local.signal_daemon(c.c, name, signal.SIGSTOP) for name in names]
+        return all(process_state(pid) == "T" for pid in pids)
     try:
-        wait_until("the pause of " + " ".join(names), 30, lambda: all(process_state(pid) == "T" for pid in pids), 0.01)
+        wait_until("the pause of " + " ".join(names), 30, pause, 0.01)
         yield
     finally:
         for name in names:
@@ -128,7 +138,7 @@ class Clock:
 
     @contextlib.contextmanager
     def stepped(self, seconds):
-        wait_until("%s to use the test's clock" % self.name, 30, self.is_used)
+        wait_until("%s to use the test's clock" % self.name, 30, lambda: not local.child_of(self.cluster.c, self.name) or self.is_used())
         self.set(self.offset_sec + seconds)
         try:
             yield

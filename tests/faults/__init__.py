@@ -1,0 +1,1 @@
+"""The fault campaign. deploy/docs/testing.md describes it."""

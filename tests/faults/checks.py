@@ -1,0 +1,106 @@
+"""The four checks, as pure functions of what was observed. Each yields its violations."""
+import collections
+import re
+
+from .records import Violation
+
+ACTIVE = {"PENDING", "RUNNING"}
+IN_SERVICE = {"idle", "mixed", "allocated", "completing", "planned"}
+
+
+def records(jobs, marks, runs, excuses):
+    """Check 1. Read JOBS and MARKS before RUNS."""
+    ids = collections.defaultdict(set)
+    for run in runs:
+        ids[run.name].add(run.id)
+    for job in jobs:
+        if job.id not in ids[job.name] and not excuses.is_forgotten(job.time):
+            yield Violation(1, "the acknowledged job %d (%s) is lost" % (job.id, job.name))
+    for name in (name for name in ids if len(ids[name]) > 1):
+        yield Violation(1, "one submission of %s made the jobs %s" % (name, sorted(ids[name])))
+    recorded = {(run.name, run.restarts, node) for run in runs for node in run.nodes}
+    started = set()
+    for mark in marks:
+        if mark.event == "shared":
+            yield Violation(1, "%s got a GPU of %s that another run holds" % (mark.name, mark.node))
+        if mark.event != "start" or excuses.is_forgotten(mark.time):
+            continue
+        if (mark.name, mark.restarts) in started:
+            yield Violation(1, "run %d of %s started twice" % (mark.restarts, mark.name))
+        elif (mark.name, mark.restarts, mark.node) not in recorded:
+            yield Violation(1, "run %d of %s on %s is not recorded" % (mark.restarts, mark.name, mark.node))
+        started.add((mark.name, mark.restarts))
+
+
+def outcomes(jobs, marks, runs, excuses):
+    """Check 2, for jobs. Read RUNS before MARKS."""
+    marked = {(mark.event, mark.name, mark.restarts): mark.time for mark in marks}
+    requeue = {job.name for job in jobs if job.requeue}
+    last = {run.name: run for run in sorted(runs, key=lambda run: run.restarts)}
+    for run in (run for run in runs if run.state not in ACTIVE):
+        what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
+        start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
+        is_last = run is last[run.name]
+        if run.state == "COMPLETED":
+            if not end:
+                yield Violation(2, what + " without reaching the end of its script")
+        elif not start and (not is_last or run.nodes & excuses.broken):
+            continue  # A launch failed, and was repeated or had a reason to.
+        elif not (run.nodes & excuses.lost or (end and excuses.is_forgotten(end))):
+            yield Violation(2, what + ", although its nodes were healthy and reachable")
+        elif run.state != "NODE_FAIL":
+            yield Violation(2, what + " instead of NODE_FAIL")
+        elif run.failed_node not in (run.nodes if end else run.nodes & excuses.lost):
+            yield Violation(2, what + " with FailedNode=" + run.failed_node)
+        elif is_last and run.name in requeue:
+            yield Violation(2, what + " and was not requeued")
+
+
+def nodes(states, excused=()):
+    """Check 2, for nodes. STATES is {node: (state, reason)}."""
+    for node, (state, reason) in states.items():
+        if state.rstrip("-+") not in IN_SERVICE and node not in excused:
+            yield Violation(2, "the healthy node %s is %s: %s" % (node, state, reason))
+
+
+def progress(names, marks, when):
+    """Check 3: the new jobs NAMES really run."""
+    missing = set(names) - {mark.name for mark in marks if mark.event == "ready"}
+    if missing:
+        yield Violation(3, "%s, the new jobs %s do not run" % (when, " ".join(sorted(missing))))
+
+
+def finished(runs, age):
+    """Check 3: jobs that have nothing left to wait for end. AGE is that of the cluster."""
+    for run in runs:
+        if run.state in ACTIVE:
+            yield Violation(3, "job %d (%s) stays %s" % (run.id, run.name, run.state))
+        elif run.elapsed > age + 10:
+            yield Violation(3, "job %d (%s) ran for %d s in a cluster that is %d s old" % (run.id, run.name, run.elapsed, age))
+
+
+def agreement(outputs):
+    """Check 3. OUTPUTS is {controller: its sacct}."""
+    if len(set(outputs.values())) > 1:
+        lines = {name: set(text.splitlines()) for name, text in outputs.items()}
+        common = set.intersection(*lines.values())
+        yield Violation(3, "the controllers' sacct differs: %s" % {name: sorted(own - common)[:3] for name, own in lines.items()})
+
+
+def reported(health, alarm, targets, when):
+    """Check 4, during a fault. ALARM is a kinds.Alarm."""
+    pattern = re.compile(alarm.doctor.replace("TARGET", "(%s)" % "|".join(targets)), re.I)
+    if health.code is None or (alarm.fails and health.code == 0) or not pattern.search(health.findings):
+        yield Violation(4, "%s, doctor does not report /%s/: exit code %s, %r" % (when, pattern.pattern, health.code, health.findings))
+    answers = [health.ready[name] for name in targets if name in health.ready] or health.ready.values()
+    if alarm.ready and not any(status == 503 and re.search(alarm.ready, body, re.I) for status, body in answers):
+        yield Violation(4, "%s, /readyz does not report /%s/: %s" % (when, alarm.ready, health.ready))
+
+
+def clean(health, usual=""):
+    """Check 4, after healing. USUAL holds the warnings that the cluster had before any fault."""
+    if health.code != 0 or set(health.findings.splitlines()) - set(usual.splitlines()):
+        yield Violation(4, "after healing, doctor has exit code %s and reports %r" % (health.code, health.findings))
+    for name, (status, body) in health.ready.items():
+        if status != 200:
+            yield Violation(4, "after healing, /readyz of %s answers %s %r" % (name, status, body))

@@ -1,0 +1,113 @@
+"""Damage to a controller's files. The controller must repair it by itself."""
+import shutil
+import signal
+import subprocess
+
+from harness import check
+
+from .hosts import down, end_daemons
+
+PAGE = 4096
+
+
+def remove(path):
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
+
+
+def empty(directory):
+    for path in directory.iterdir():
+        remove(path)
+
+
+def used_bytes(path):
+    return len(path.read_bytes().rstrip(b"\0"))
+
+
+def flip_bit(bed, path, draw):
+    offset = int(used_bytes(path) * draw.uniform(0.1, 0.8))
+    with open(path, "r+b") as f:
+        f.seek(offset)
+        byte = f.read(1)[0]
+        f.seek(offset)
+        f.write(bytes([byte ^ 1 << draw.randrange(8)]))
+    bed.note("flipped a bit at byte %d of %s" % (offset, path.relative_to(bed.root)))
+
+
+def newest_segment(bed, name):
+    """The open segment, or the last closed one if that is empty."""
+    return next(path for path in sorted(bed.state(name).glob("raft/raft/[0o]*-*"), reverse=True) if used_bytes(path) > 64)
+
+
+def flip_log_bit(bed, fault):
+    """A bit flips in the Raft log."""
+    with down(bed, fault.targets):
+        flip_bit(bed, newest_segment(bed, fault.target), fault.draw)
+    yield
+
+
+def flip_log_bit_while_one_lags(bed, fault):
+    """A bit flips in one of the two logs that have the newest jobs, and the intact one starts last."""
+    damaged, intact, lagging = fault.targets
+    end_daemons(bed, [lagging])
+    for _ in range(4):
+        bed.work.submit("recent", [])
+    with down(bed, [intact]):
+        with down(bed, [damaged]):
+            flip_bit(bed, newest_segment(bed, damaged), fault.draw)
+        bed.start(lagging)
+        yield
+
+
+def flip_table_bit(bed, fault):
+    """A bit flips in the largest table of the query database."""
+    def tables():
+        return list(bed.state(fault.target).glob("view/*.sst"))
+    if not tables():
+        with down(bed, fault.targets, signal.SIGTERM):
+            bed.note("restart %s, so that it writes tables" % fault.target)
+        bed.expect("a table", lambda: tables() and bed.listens(fault.target))
+    with down(bed, fault.targets):
+        flip_bit(bed, max(tables(), key=lambda path: path.stat().st_size), fault.draw)
+    yield
+
+
+def remove_files(bed, fault):
+    """A file of the query database or the Raft log is gone, or all of either."""
+    patterns = ["view", "view/CURRENT", "view/MANIFEST-*", "view/*.sst", "view/*.log", "raft/raft", "raft/raft/0*"]
+    fault.draw.shuffle(patterns)
+    with down(bed, fault.targets):
+        path = next(path for pattern in patterns for path in sorted(bed.state(fault.target).glob(pattern), reverse=True))
+        remove(path)
+        bed.note("removed %s" % path.relative_to(bed.root))
+    yield
+
+
+def tear_database_log(bed, fault):
+    """All controllers lose power, and the last page of the database's unsynced log reads as zeros."""
+    def newest_log(name):
+        return max(bed.state(name).glob("view/*.log"))
+    bed.work.submit("recent", [])
+    with down(bed, fault.targets):
+        sizes = {path: path.stat().st_size for path in map(newest_log, fault.targets)}
+        check(any(sizes.values()), "all database logs are empty")
+        for path, size in sizes.items():
+            with open(path, "r+b") as f:
+                f.write(bytes(size - f.seek(max(size - 1, 0) // PAGE * PAGE)))
+        yield
+
+
+def revert(bed, fault):
+    """A controller is put back to an earlier copy of its disk while the others are up."""
+    state, copy = bed.state(fault.target), bed.root / "copy"
+    with down(bed, [fault.target]):
+        subprocess.run(["cp", "-a", "--sparse=always", state, copy], check=True)
+    bed.work.submit("recent", [])
+    yield
+    with down(bed, [fault.target]):
+        bed.work.submit("recent", [])  # Both others now have every entry. Raft cannot keep one that only a minority has.
+        empty(state)
+        subprocess.run(["cp", "-aT", copy, state], check=True)
+    remove(copy)

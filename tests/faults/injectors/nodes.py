@@ -1,0 +1,102 @@
+"""Faults of a compute node."""
+import contextlib
+import os
+import pathlib
+import signal
+import subprocess
+
+import inject
+from harness import check, local
+
+from .. import limits, observe
+from .data import empty, remove
+from .hosts import down
+
+
+def signal_all(bed, node, number):
+    """Signals every process in the node's network namespace, and returns how many there are."""
+    network, pids = os.stat("/run/netns/" + local.netns_name(bed.c, node)), []
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if os.path.samestat((process / "ns/net").stat(), network) and int(process.name) != os.getpid():
+                pids.append(int(process.name))
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+    return len(pids)
+
+
+def power_off(bed, node):
+    def is_empty():
+        signal_all(bed, node, signal.SIGSTOP)
+        count = signal_all(bed, node, signal.SIGKILL)
+        for state in pathlib.Path("/sys/fs/cgroup/freezer/muster_" + bed.c["name"], node).glob("**/freezer.state"):
+            state.write_text("THAWED")
+        return count == 0
+    bed.expect("the end of all processes on " + node, is_empty)
+
+
+def crash(bed, fault):
+    """The agent, step daemons and tasks die at once. Half of the time the node has rebooted."""
+    with down(bed, fault.targets):
+        power_off(bed, fault.target)
+        if fault.draw.random() < 0.5:
+            bed.new_boot_id(fault.target)
+        yield
+
+
+def shut_down(bed, fault):
+    """An orderly reboot: every process gets SIGTERM, and later SIGKILL."""
+    with down(bed, fault.targets, signal.SIGTERM):
+        signal_all(bed, fault.target, signal.SIGTERM)
+        bed.sleep(1)
+        power_off(bed, fault.target)
+        bed.new_boot_id(fault.target)
+        yield
+
+
+def lose_spool(bed, fault):
+    """The agent restarts with -c, with an empty spool, or with job records that are empty or gone."""
+    spool, agent = bed.root / "spool" / fault.target, local.describe(bed.c, fault.target)
+    how = fault.draw.choice(("-c", "an empty spool", "empty records", "no records"))
+    with down(bed, fault.targets, signal.SIGTERM):
+        bed.note("%s restarts with %s" % (fault.target, how))
+        agent["words"] = ["-c"] if how == "-c" else []
+        if how == "an empty spool":
+            empty(spool)
+        for record in spool.glob("job_*/attempt"):
+            if how == "empty records":
+                record.write_bytes(b"")
+            elif how == "no records":
+                remove(record)
+    agent["words"] = []
+    yield
+
+
+def fill_spool(bed, fault):
+    """SlurmdSpoolDir is full, as after unpacking a large container image."""
+    with inject.full(bed.root / "spool" / fault.target):
+        yield
+
+
+def hide_users_files(bed, fault):
+    """The file system of the jobs' output is not mounted."""
+    pid, users = bed.pid(fault.target), bed.work.output.parent
+    on_node = ["nsenter", "--mount", "--target", str(pid)]
+    subprocess.run(on_node + ["mount", "-n", "-t", "tmpfs", "-o", "mode=755", "none", users], check=True)
+    check(not os.path.exists("/proc/%d/root%s" % (pid, bed.work.output)), "%s still sees the output directory", fault.target)
+    yield
+    subprocess.run(on_node + ["umount", "-nl", users], check=True)
+
+
+def hang_gpu_driver(bed, fault):
+    """Calls to NVML block. If that lasts, the node must be drained."""
+    cards = pathlib.Path(local.gpu_root(bed.c, fault.target), "cards")
+    healthy = cards.read_text()
+    local.write(str(cards), healthy + "hang driver=1\n")
+    local.signal_daemon(bed.c, fault.target, signal.SIGHUP)  # starts a scan
+    yield
+    if fault.duration > limits.GPU_TIMEOUT:
+        bed.expect("the drain of " + fault.target, lambda: observe.nodes(bed)[fault.target][0].startswith("drain"))
+    local.write(str(cards), healthy)
+    local.signal_daemon(bed.c, fault.target, signal.SIGHUP)

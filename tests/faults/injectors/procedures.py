@@ -1,0 +1,97 @@
+"""Disasters and maintenance that need an operator, who follows the manual."""
+import shutil
+
+import inject
+
+from ..records import now
+from .data import empty
+from .hosts import down, end_daemons
+
+
+def take_backup(bed, parent):
+    """Returns the backup's directory, and a time before which it has everything."""
+    path, attempts = parent / "backup", []
+
+    def attempt():
+        shutil.rmtree(path, ignore_errors=True)
+        attempts.append(now())
+        result = bed.run("muster", "backup", path)
+        bed.note("backup: " + (result.out + result.err).strip())
+        return result.code == 0
+    bed.expect("a backup", attempt)
+    return path, attempts[-1]
+
+
+def backup_to_slow_disk(bed, _fault):
+    """A backup is written to a slow disk."""
+    if "backups" not in bed.disks:
+        bed.disks["backups"] = inject.Disk(bed.test, bed.dir + "/backups")
+    with bed.disks["backups"].slow(0.7):
+        take_backup(bed, bed.root / "backups")
+    yield
+
+
+def voters(bed):
+    return {row[0] for row in map(str.split, bed.insist("muster", "controller", "list").splitlines()) if "yes" in row}
+
+
+def add_controllers(bed, names):
+    for name in names:
+        empty(bed.state(name))
+        bed.start(name)
+        bed.insist("muster", "controller", "add", name)
+    bed.expect("a vote for every controller", lambda: voters(bed) == set(bed.controllers()))
+
+
+def forget_since(bed, moment):
+    """With all controllers down. A node may act on their last orders until it has heard from their successor."""
+    bed.sleep(1)
+    bed.excuses.forgotten.append((moment, now()))
+
+
+def restore(bed, fault):
+    """All controllers are lost some time after a backup, which is restored."""
+    backup, taken = take_backup(bed, bed.root)
+    for _ in range(6):
+        bed.work.submit("recent", [])
+    yield
+    end_daemons(bed, fault.targets)
+    empty(bed.state(fault.target))
+    # Release 0.2.0 cannot restore into a mount point.
+    target = bed.state(fault.target) if bed.knows("MusterOutageHold") else bed.root / "restored"
+    bed.insist("muster", "restore", backup, target, "--name", fault.target)
+    if target != bed.state(fault.target):
+        shutil.copytree(target, bed.state(fault.target), dirs_exist_ok=True)
+        shutil.rmtree(target)
+    forget_since(bed, taken)
+    bed.start(fault.target)
+    add_controllers(bed, fault.targets[1:])
+
+
+def recover(bed, fault):
+    """Two controllers are lost, and the survivor, which was behind, is recovered."""
+    complete = now()
+    bed.insist("scontrol", "update", "partitionname=debug", "state=up", via=fault.target)
+    bed.insist("squeue", via=fault.target)
+    with down(bed, [fault.target]):
+        yield
+        end_daemons(bed, fault.targets[1:])
+        bed.insist("muster", "controller", "recover", bed.state(fault.target), "--i-have-lost-the-others")
+        forget_since(bed, complete)
+    add_controllers(bed, fault.targets[1:])
+
+
+def replace(bed, fault):
+    """A controller loses its disk and is replaced."""
+    end_daemons(bed, [fault.target])
+    yield
+    bed.insist("muster", "controller", "remove", fault.target)
+    add_controllers(bed, [fault.target])
+
+
+def transfer(bed, fault):
+    """The leadership is moved while one controller is down."""
+    with down(bed, [fault.target]):
+        leader = bed.leader(60)
+        bed.insist("muster", "controller", "transfer", next(name for name in fault.targets[1:] if name != leader))
+        yield

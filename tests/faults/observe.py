@@ -1,0 +1,47 @@
+"""Reads the state of a cluster as its users and operators do."""
+import http.client
+import re
+
+from .records import Health, Run
+from .testbed import METRICS_PORT
+
+SACCT = ("sacct", "-aDnP", "-S", "1970-01-01", "-E", "2100-01-01")
+
+
+def node_set(text):
+    return frozenset("n%d" % k for low, high in re.findall(r"(\d+)(?:-(\d+))?", text) for k in range(int(low), int(high or low) + 1))
+
+
+def runs(bed):
+    text = bed.insist(*SACCT, "-X", "-o", "JobName,JobIDRaw,Restarts,State,NodeList,FailedNode,ElapsedRaw", via="login")
+    return [Run(name, int(job), int(restarts), state.split()[0], node_set(nodes), failed, int(elapsed))
+            for name, job, restarts, state, nodes, failed, elapsed in (line.split("|") for line in text.splitlines()) if name != "fault"]
+
+
+def accounting(bed):
+    """{controller: its records of all jobs and steps}"""
+    fields = "JobID,JobName,Restarts,State,ExitCode,NodeList,Submit,Start,End,AllocTRES"
+    return {name: bed.insist(*SACCT, "-o", fields, via=name) for name in bed.controllers()}
+
+
+def nodes(bed):
+    rows = (line.split("|", 2) for line in bed.insist("sinfo", "-hN", "-p", "debug", "-o", "%N|%T|%E", via="login").splitlines())
+    return {node: ("missing", "") for node in bed.nodes} | {node: (state, reason) for node, state, reason in rows}
+
+
+def readyz(address):
+    connection = http.client.HTTPConnection(address, METRICS_PORT, timeout=2)
+    try:
+        connection.request("GET", "/readyz")
+        reply = connection.getresponse()
+        return reply.status, reply.read().decode().strip()
+    except (OSError, http.client.HTTPException) as error:
+        return None, str(error)
+    finally:
+        connection.close()
+
+
+def health(bed):
+    doctor = bed.remote("muster", "doctor")
+    findings = [" ".join(line.split()) for line in doctor.out.splitlines() if line.lower().startswith(("fault", "warn"))]
+    return Health(doctor.code, "\n".join(findings), {name: readyz(host["addr"]) for name, host in bed.c["controllers"].items()})

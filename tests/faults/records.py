@@ -1,0 +1,81 @@
+"""What the campaign plans and observes."""
+import dataclasses
+import random
+import time
+import typing
+
+
+def now():
+    """The clock of /proc/uptime, which jobs read too."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
+
+
+class Violation(Exception):
+    def __init__(self, check, text):
+        super().__init__("check %d: %s" % (check, text))
+        self.check = check
+
+
+@dataclasses.dataclass(eq=False)
+class Fault:
+    kind: typing.Any
+    targets: list
+    start: float  # seconds into the round
+    duration: float
+    draw: random.Random
+    claims: set
+    after: list  # faults that must heal first
+    began: float = 0
+    ended: float = 0
+
+    @property
+    def target(self):
+        return self.targets[0]
+
+    def __str__(self):
+        return "%s(%s) for %g s" % (self.kind.name, ",".join(self.targets), self.duration)
+
+
+class Job(typing.NamedTuple):
+    """An acknowledged submission. Its name is unique; its ID may be issued again after a restore."""
+    name: str
+    id: int
+    requeue: bool
+    time: float
+
+
+class Mark(typing.NamedTuple):
+    """A line that a job wrote."""
+    event: str  # start, ready, shared or end
+    name: str
+    restarts: int
+    node: str
+    time: float
+
+
+class Run(typing.NamedTuple):
+    """A row of sacct -D."""
+    name: str
+    id: int
+    restarts: int
+    state: str
+    nodes: frozenset
+    failed_node: str
+    elapsed: int
+
+
+class Health(typing.NamedTuple):
+    code: typing.Optional[int]  # doctor's exit code; None if it did not finish
+    findings: str  # its faults and warnings
+    ready: dict  # {controller: (status of /readyz, or None without an answer; body)}
+
+
+@dataclasses.dataclass
+class Excuses:
+    """What the injected faults allow."""
+    lost: set = dataclasses.field(default_factory=set)  # nodes whose runs may end as NODE_FAIL
+    broken: set = dataclasses.field(default_factory=set)  # nodes that may be drained, and where launches may fail
+    forgotten: list = dataclasses.field(default_factory=list)  # (from, to): periods that a restore or recovery discards
+
+    def is_forgotten(self, moment):
+        return any(first <= moment <= last for first, last in self.forgotten)

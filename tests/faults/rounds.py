@@ -1,0 +1,135 @@
+"""Runs rounds on one cluster: inject faults under load, heal them, apply the checks."""
+import collections
+import contextlib
+import random
+import threading
+
+from . import checks, limits, observe
+from .records import Violation, now
+from .testbed import Stopped
+from .workload import Workload
+
+SUBMIT_EVERY_SEC = 3
+
+
+def require(violations):
+    for violation in violations:
+        raise violation
+
+
+class Rounds:
+    def __init__(self, bed, draw):
+        self.bed, self.draw = bed, draw
+        self.work = bed.work = Workload(bed)
+        self.errors, self.judged = [], set()
+        self.counts, self.totals = collections.Counter(), collections.Counter()
+        self.usual_warnings = ""
+
+    def spawn(self, function, *arguments):
+        def guarded():
+            try:
+                function(*arguments)
+            except Stopped:
+                pass
+            except Exception as error:
+                self.errors.append(error)
+                self.bed.stopping.set()
+        thread = threading.Thread(target=guarded, daemon=True)
+        thread.start()
+        return thread
+
+    def check_during(self, fault, faults):
+        """Prolongs a lasting fault until it is reported and, if it is the last one and can be tolerated, until new jobs run."""
+        bed, kind, when = self.bed, fault.kind, "during %s" % fault
+        if kind.alarm and fault.duration >= kind.alarm.after_sec:
+            def alarm():
+                found = list(checks.reported(observe.health(bed), kind.alarm, fault.targets, when))
+                # One fault can hide another, so two that wait for their alarms would wait for ever. The one planned first goes on.
+                if found and any(other.began and not other.ended for other in faults[:faults.index(fault)]):
+                    return []
+                self.totals["alarms seen"] += not found
+                return found
+            bed.eventually(alarm, 2)
+        is_alone = all(other is fault or (other.ended and "data!" not in other.claims) for other in faults)
+        if is_alone and fault.duration >= limits.LASTING and len(bed.controllers()) >= kind.tolerated_by:
+            harmed = bed.excuses.lost | bed.excuses.broken | {node for node in bed.nodes if node + "!" in fault.claims and kind.harms}
+            self.work.probe([node for node in bed.nodes if node not in harmed], when)
+            self.totals["probes during a fault"] += 1
+
+    def run_fault(self, fault, faults):
+        bed = self.bed
+        bed.sleep(fault.start)
+        while not all(other.ended for other in fault.after):
+            bed.sleep(0.2)
+        bed.note("inject %s" % fault)
+        fault.began = now()
+        bed.busy_until = max(bed.busy_until, now() + fault.duration)
+        with contextlib.contextmanager(fault.kind.inject)(bed, fault):
+            bed.busy_until = max(bed.busy_until, now() + fault.duration)
+            bed.sleep(fault.duration)
+            self.check_during(fault, faults)
+        if fault.kind.harms:
+            fault.kind.harms(bed.excuses, fault.targets, now() - fault.began)
+        fault.ended = now()
+        bed.busy_until = max(bed.busy_until, now())
+        bed.note("healed %s" % fault)
+        self.counts[fault.kind.name] += 1
+
+    def run(self, faults):
+        threads = [self.spawn(self.run_fault, fault, faults) for fault in faults]
+        draw, clients = random.Random(self.draw.random()), []
+        for thread in threads:
+            while thread.is_alive() and not self.errors:
+                clients = [client for client in clients if client.is_alive()]
+                if len(clients) < 3:
+                    clients.append(self.spawn(self.work.submit_short, random.Random(draw.random())))
+                thread.join(draw.uniform(0.5, 1.5) * SUBMIT_EVERY_SEC)
+        require(self.errors)
+        for client in clients:
+            client.join()
+        require(self.errors)
+        self.totals["overlapping faults"] += sum(any(a is not b and a.began < b.ended and b.began < a.ended for b in faults) for a in faults)
+        self.check_healed()
+
+    def nodes_in_service(self):
+        """Resumes the nodes that a fault took out, as their operator would. The others must be in service by themselves."""
+        bed = self.bed
+        states = observe.nodes(bed)
+        for node in sorted(bed.excuses.lost | bed.excuses.broken):
+            if states[node][0].startswith(("down", "drain")) and "*" not in states[node][0]:
+                bed.note("resume %s, which is %s: %s" % (node, *states[node]))
+                bed.run("scontrol", "update", "nodename=" + node, "state=resume")
+        return checks.nodes(states)
+
+    def new_runs(self):
+        return [run for run in observe.runs(self.bed) if run.name not in self.judged]
+
+    def check_outcomes(self):
+        runs = self.new_runs()
+        require(checks.outcomes(self.work.jobs, self.work.marks(), runs, self.bed.excuses))
+        return runs
+
+    def check_healed(self):
+        bed, work = self.bed, self.work
+
+        def work_goes_on():
+            yield from self.nodes_in_service()
+            yield from checks.progress(work.long_jobs, work.marks(), "after healing")
+            yield from checks.finished([run for run in self.new_runs() if run.name not in work.long_jobs], now() - bed.born)
+        self.check_outcomes()
+        bed.eventually(self.nodes_in_service, 1)
+        work.replace_long_jobs(self.draw)
+        bed.sleep(0.5)
+        bed.eventually(work_goes_on, 1)
+        bed.eventually(lambda: checks.agreement(observe.accounting(bed)), 1)
+        require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses))
+        self.judged |= {run.name for run in self.check_outcomes()} - set(work.long_jobs)
+        bed.eventually(lambda: checks.clean(observe.health(bed), self.usual_warnings), 2)
+        require(Violation(3, "a program crashed: " + line) for line in bed.errors())
+        bed.excuses.lost.clear()
+        bed.excuses.broken.clear()
+        bed.note("all checks passed")
+
+    def begin(self):
+        self.usual_warnings = observe.health(self.bed).findings
+        self.check_healed()

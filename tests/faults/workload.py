@@ -1,0 +1,57 @@
+"""The jobs that the checks judge: long ones that span a round of faults, and short ones submitted during it."""
+import fcntl
+import itertools
+import pathlib
+
+from harness import USER
+
+from . import checks
+from .records import Job, Mark, now
+
+GPU = "--gres=gpu:1"
+
+
+class Workload:
+    def __init__(self, bed):
+        self.bed, self.jobs, self.refused = bed, [], 0
+        self.numbers = itertools.count(1)
+        self.directory, self.output = bed.shared_directory("work"), bed.shared_directory("users/out")
+        self.script = bed.script(pathlib.Path(__file__).with_name("job.sh").read_text())
+        for name in ("marks", "open"):
+            (self.directory / name).touch()
+            (self.directory / name).chmod(0o666)
+        self.gate, self.long_jobs = None, []
+
+    def marks(self):
+        rows = (line.split() for line in (self.directory / "marks").read_text().split("\n")[:-1])
+        return [Mark(event, name, int(restarts), node, float(time)) for event, name, restarts, node, time in rows]
+
+    def submit(self, label, options, requeue=True, gate="open", insist=True):
+        name = "%s-%d" % (label, next(self.numbers))
+        words = ["sbatch", "--parsable", "-J", name, "-t", "50", "-o", self.output / "%x", "--open-mode=append", *options,
+                 "--requeue" if requeue else "--no-requeue", *["--token=" + name] * insist, self.script, self.bed.dir, self.directory / gate]
+        printed = self.bed.insist(*words, user=USER) if insist else self.bed.remote(*words, user=USER).out
+        if printed:
+            self.jobs.append(Job(name, int(printed), requeue, now()))
+        else:
+            self.refused += 1
+            self.bed.note("the submission of %s failed" % name)
+        return name
+
+    def submit_short(self, draw):
+        options = draw.choice([[GPU], [GPU], [GPU, "-w", draw.choice(self.bed.nodes)], ["-N2"]])
+        self.submit("short", options, draw.random() < 0.7, insist=False)
+
+    def probe(self, nodes, when):
+        names = [self.submit("probe-" + node, ["-w", node]) for node in nodes]
+        self.bed.eventually(lambda: checks.progress(names, self.marks(), when))
+
+    def replace_long_jobs(self, draw):
+        """Lets the long jobs end, and submits one for each node and one for two nodes."""
+        if self.gate:
+            fcntl.flock(self.gate, fcntl.LOCK_UN)
+            self.gate.close()
+        self.gate = open(self.directory / ("gate.%d" % next(self.numbers)), "w")
+        fcntl.flock(self.gate, fcntl.LOCK_EX)
+        shapes = {node: [GPU, "-w", node] for node in self.bed.nodes} | {"pair": ["-N2", "-w", ",".join(draw.sample(self.bed.nodes, 2))]}
+        self.long_jobs = [self.submit("long-" + label, options, draw.random() < 0.6, self.gate.name) for label, options in shapes.items()]
