@@ -7,7 +7,7 @@ entry_dep = declare_dependency(link_with: entry_lib, dependencies: base_dep, inc
 # Request and reply, streams, credentials, and what programs say about themselves. The client half links neither threads nor loops.
 wire_lib = static_library('mu_wire',
   files(
-    'os/clock.c', 'os/diag.c', 'os/pidfile.c', 'os/rmtree.c',
+    'os/clock.c', 'os/diag.c', 'os/pidfile.c', 'os/rmtree.c', 'os/safe_open.c',
     'net/cipher.c', 'net/metrics.c', 'net/secure.c', 'net/stream.c', 'net/stream_secure.c', 'net/wire.c', 'net/x11_link.c',
     'os/daemon.c', 'os/files.c', 'os/fds.c', 'os/log_queue.c', 'os/offload.c',
     'auth/auth_discover.c', 'auth/auth_store.c', 'auth/user_cache.c',

@@ -48,6 +48,7 @@
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/os/pidfile.h"
+#include "log/os/safe_open.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
@@ -251,7 +252,7 @@ static void open_diag(struct agent *a)
 		(void)files_make_parents(file);
 	}
 	if (diag_open("muster-agent", file, level, a->foreground))
-		diag_fatal("SlurmdLogFile=%s cannot be opened: %s%s", file ? file : "", strerror(errno),
+		diag_fatal("SlurmdLogFile=%s cannot be opened: %s%s", file ? file : "", safe_open_error(errno),
 			   geteuid() ? "; run the agent as root" : "");
 	diag_catch_crashes();
 }
@@ -261,11 +262,11 @@ static void open_diag(struct agent *a)
 static void open_spool(struct agent *a)
 {
 	int code = files_make_dirs(a->spool, 0755);
-	a->spool_dir = code ? -1 : open(a->spool, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	a->spool_dir = code ? -1 : safe_open(a->spool, O_RDONLY | O_DIRECTORY, 0);
 	if (a->spool_dir < 0)
-		diag_fatal("SlurmdSpoolDir=%s: %s%s", a->spool, strerror(code ? -code : errno),
+		diag_fatal("SlurmdSpoolDir=%s: %s%s", a->spool, safe_open_error(code ? -code : errno),
 			   geteuid() ? "; run the agent as root" : "");
-	a->lock_fd = openat(a->spool_dir, "agent.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	a->lock_fd = openat(a->spool_dir, "agent.lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (a->lock_fd < 0)
 		diag_fatal("%s/agent.lock: %s", a->spool, strerror(errno));
 	/* One that is being killed may still hold it for a moment. */
@@ -278,7 +279,7 @@ static void open_spool(struct agent *a)
 	}
 	code = files_make_dirs(a->run_dir, 0755);
 	if (code)
-		diag_fatal("MusterRunDir=%s: %s", a->run_dir, strerror(-code));
+		diag_fatal("MusterRunDir=%s: %s", a->run_dir, safe_open_error(-code));
 }
 
 static void find_shepherd(struct agent *a)

@@ -32,6 +32,7 @@
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/read.h"
+#include "log/os/safe_open.h"
 #include "log/shared/address.h"
 #include "log/shared/setup.h"
 #include "log/ctld/runtime/trace.h"
@@ -215,7 +216,7 @@ static void write_pid(const struct ctl *c)
 /* SlurmUser reopens the file on SIGHUP. A link or device that stands in for it keeps its owner. */
 static void give_log_file(const struct ctl *c, const char *path)
 {
-	int fd = geteuid() || !c->slurm_uid ? -1 : open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	int fd = geteuid() || !c->slurm_uid ? -1 : safe_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
 	struct stat st;
 
 	if (fd < 0)
@@ -248,7 +249,7 @@ static void open_diag(struct ctl *c)
 		(void)files_make_parents(path);
 	}
 	if (diag_open(c->opt.follower ? "muster-follower" : "musterd", path, level > DIAG_DEBUG5 ? DIAG_DEBUG5 : level, c->opt.foreground && c->opt.verbose))
-		diag_fatal("Cannot write SlurmctldLogFile %s: %m.", path);
+		diag_fatal("Cannot write SlurmctldLogFile %s: %s.", path, safe_open_error(errno));
 	if (path)
 		give_log_file(c, path);
 	if (c->opt.change_dir) {
@@ -402,6 +403,15 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 	return code;
 }
 
+static void give_directory(const char *path, uid_t uid, gid_t gid)
+{
+	int fd = safe_open(path, O_RDONLY | O_DIRECTORY, 0);
+
+	if (fd < 0 || fchown(fd, uid, gid))
+		diag_fatal("Cannot change the owner of directory %s to SlurmUser: %s.", path, safe_open_error(errno));
+	close(fd);
+}
+
 /* A controller needs no privilege: it goes on as SlurmUser once its socket directory is made. */
 static void drop_privilege(const struct ctl *c)
 {
@@ -415,8 +425,8 @@ static void drop_privilege(const struct ctl *c)
 	if (auth_user_lookup(c->slurm_uid, &user, &err))
 		diag_fatal("SlurmUser cannot be looked up: %s", err.text);
 	for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++)
-		if (dirs[i] && chown(dirs[i], c->slurm_uid, user.gid)) /* a follower has fewer */
-			diag_fatal("Cannot change the owner of directory %s to SlurmUser: %m.", dirs[i]);
+		if (dirs[i]) /* a follower has fewer */
+			give_directory(dirs[i], c->slurm_uid, user.gid);
 	if (initgroups(user.user, user.gid) || setgid(user.gid) || setuid(c->slurm_uid))
 		diag_fatal("Cannot switch to SlurmUser (uid %u): %m.", c->slurm_uid);
 }

@@ -542,7 +542,7 @@ static int bind_unix(int fd, const char *address, unsigned mode, struct mu_err *
 	/* The mode of the unbound socket caps that of the file, so it is never wider than asked, whatever the
 	 * umask. */
 	if (fchmod(fd, mode) < 0 || bind(fd, (struct sockaddr *)&sa, sizeof sa) < 0 ||
-	    chmod(sa.sun_path, mode) < 0)
+	    fchmodat(AT_FDCWD, sa.sun_path, mode, AT_SYMLINK_NOFOLLOW) < 0)
 		return mu_fail(err, MU_EIO, "cannot listen on %s: %s", address, strerror(errno));
 	return 0;
 }

@@ -24,6 +24,7 @@
 
 #include "log/os/clock.h"
 #include "log/os/log_queue.h"
+#include "log/os/safe_open.h"
 #include "proto/base/err.h"
 #include "proto/base/printable.h"
 
@@ -92,7 +93,7 @@ static int stderr_is_journal(void)
 
 static int open_file(void)
 {
-	return open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
+	return safe_open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
 }
 
 int diag_open(const char *program_name, const char *file, enum diag_level level, int also_stderr)

@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "log/os/safe_open.h"
+
 static void sync_parent(const char *path)
 {
 	char copy[PATH_MAX];
@@ -27,10 +29,22 @@ static void sync_parent(const char *path)
 
 static int make_dir(const char *path, mode_t mode)
 {
-	if (mkdir(path, mode))
-		return errno == EEXIST ? 0 : -errno;
-	sync_parent(path);
-	return chmod(path, mode) ? -errno : 0;
+	char above[PATH_MAX], last[PATH_MAX];
+
+	(void)snprintf(above, sizeof above, "%s", path);
+	(void)snprintf(last, sizeof last, "%s", path);
+	const char *name = basename(last);
+	int parent = safe_open(dirname(above), O_PATH | O_DIRECTORY, 0);
+
+	if (parent < 0)
+		return -errno;
+	int rc =
+	    mkdirat(parent, name, mode) || fchmodat(parent, name, mode, AT_SYMLINK_NOFOLLOW) ? -errno : 0;
+
+	close(parent);
+	if (!rc)
+		sync_parent(path);
+	return rc == -EEXIST ? 0 : rc;
 }
 
 int files_make_parents(const char *path)

@@ -1,5 +1,5 @@
 /* log/os/files.h: creating directories, and writing small files so that a crash leaves all or nothing.
- * The functions return 0 or a negated errno value, and ignore the umask. */
+ * The functions return 0 or a negated errno value, and ignore the umask. Directories are reached with safe_open. */
 #ifndef LOG_OS_FILES_H
 #define LOG_OS_FILES_H
 

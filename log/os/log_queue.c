@@ -16,6 +16,7 @@
 #include "log/os/clock.h"
 #include "log/os/fds.h"
 #include "log/os/offload.h"
+#include "log/os/safe_open.h"
 
 enum { QUEUE_BYTES = 1 << 20, FLUSH_MSEC = 2000, PRIORITY_BYTES = sizeof "<3>" - 1 };
 
@@ -49,12 +50,13 @@ static void write_lines(const struct log_queue *q, const char *text)
 
 static void reopen_file(struct log_queue *q)
 {
-	int fd = open(q->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
+	int fd = safe_open(q->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0640);
 
 	if (fd < 0) {
 		char line[512];
 
-		(void)snprintf(line, sizeof line, "error: cannot reopen %.300s: %s\n", q->path, strerror(errno));
+		(void)snprintf(line, sizeof line, "error: cannot reopen %.300s: %s\n", q->path,
+			       strerror(errno));
 		write_lines(q, line);
 		return;
 	}
@@ -70,12 +72,14 @@ static void write_queued(struct log_queue *q)
 	if (atomic_exchange(&q->reopen, false))
 		reopen_file(q);
 	q->text[len > 0 ? len : 0] = 0;
-	for (ssize_t at = 0; at < len; at += (ssize_t)strlen(q->text + at) + 1) /* A NUL only wakes the thread. */
+	for (ssize_t at = 0; at < len;
+	     at += (ssize_t)strlen(q->text + at) + 1) /* A NUL only wakes the thread. */
 		write_lines(q, q->text + at);
 	if (!dropped)
 		return;
-	(void)snprintf(q->text, sizeof q->text, "%serror: %u messages were dropped while the log was blocked\n",
-		       q->path ? "" : "<3>", dropped);
+	(void)snprintf(q->text, sizeof q->text,
+		       "%serror: %u messages were dropped while the log was blocked\n", q->path ? "" : "<3>",
+		       dropped);
 	write_lines(q, q->text);
 }
 

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "log/os/diag.h"
+#include "log/os/safe_open.h"
 
 /* The process id in FD; 0 for an empty file; -1 for anything else. */
 static long read_pid(int fd)
@@ -25,12 +26,12 @@ static long read_pid(int fd)
 
 void pidfile_write(const char *key, const char *path)
 {
-	int fd = open(path, O_RDWR | O_CREAT | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC, 0644);
+	int fd = safe_open(path, O_RDWR | O_CREAT | O_NONBLOCK | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC, 0644);
 
 	if (fd >= 0 && read_pid(fd) < 0)
 		diag_error("%s=%s is not a PID file and was left unchanged; set another path", key, path);
 	else if (fd < 0 || ftruncate(fd, 0) || dprintf(fd, "%d\n", getpid()) < 0)
-		diag_error("cannot write %s=%s: %s", key, path, strerror(errno));
+		diag_error("cannot write %s=%s: %s", key, path, safe_open_error(errno));
 	if (fd >= 0)
 		close(fd);
 }

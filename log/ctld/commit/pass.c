@@ -21,6 +21,7 @@
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/post.h"
+#include "log/os/safe_open.h"
 #include "log/shared/setup.h"
 #include "log/os/diag.h"
 #include "proto/schema/pb.h"
@@ -65,7 +66,7 @@ static void path_of(const struct ctl *c, const char *name, char out[4096])
 
 static int open_owned(const struct ctl *c, const char *path, int flags, struct mu_err *err)
 {
-	int fd = open(path, flags | O_CREAT | O_CLOEXEC, 0600);
+	int fd = safe_open(path, flags | O_CREAT | O_NOFOLLOW, 0600);
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "The file %s cannot be opened: %m.", path);
@@ -163,7 +164,8 @@ static int read_words(struct ctl *c, struct ctl_pass *p, struct mu_err *err)
 	int code = 0;
 
 	path_of(c, "passed", path);
-	f = fopen(path, "re");
+	int fd = safe_open(path, O_RDONLY, 0);
+	f = fd < 0 ? NULL : fdopen(fd, "r");
 	if (!f)
 		return errno == ENOENT ? 0 : mu_fail(err, MU_EIO, "The file %s cannot be read: %m.", path);
 	while (!code && fgets(line, sizeof line, f))

@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/tie_breaker.h"
 #include "log/os/daemon.h"
 #include "log/os/files.h"
+#include "log/os/safe_open.h"
 #include "proto/config/conf.h"
 
 /* NAME's place of "%n" in TEXT. */
@@ -27,8 +28,8 @@ int ctl_own_dir(const struct ctl *c, const char *path, struct mu_err *err)
 	errno = -files_make_dirs(path, 0700);
 	if (errno)
 		return mu_fail(err, MU_EIO,
-			       "Cannot create the state directory %s: %m; create it with owner uid %u.", path,
-			       c->slurm_uid);
+			       "Cannot create the state directory %s: %s; create it with owner uid %u.", path,
+			       safe_open_error(errno), c->slurm_uid);
 	if (stat(path, &st))
 		return mu_fail(err, MU_EIO, "Cannot access the state directory %s: %m.", path);
 	if (!S_ISDIR(st.st_mode))
