@@ -19,6 +19,7 @@ enum {
 	WORKERS_MAX = 128,     /* so many look-ups can hang before others queue behind them */
 	ENTRIES_MAX = 1 << 17, /* beyond this, an idle entry makes room */
 	RETRY_SEC = 1,	       /* how long a failure is remembered */
+	DOUBT_SEC = 5,	       /* the same for a list of groups that may be incomplete */
 	GROUPS_MAX = 8192,     /* they are part of each event, and a log entry has 256 KiB */
 	SCRATCH_MIN = 4096,
 	SCRATCH_MAX = 64 << 20
@@ -35,6 +36,8 @@ struct result {
 	uint32_t uid, gid;
 	struct mu_buf texts;  /* name, home, shell and the groups' names, each with its NUL */
 	struct mu_buf groups; /* gid_t */
+	bool has_unnamed_group;
+	bool lost_group, kept_group; /* compared with the previous result */
 };
 
 struct entry {
@@ -43,6 +46,8 @@ struct entry {
 	struct result result;
 	unsigned generation; /* of the cache when the look-up began */
 	int64_t started_usec, expires_usec;
+	int64_t stale_since_usec; /* since when some of the result is unconfirmed; 0: none is */
+	int64_t doubt_until_usec; /* after the loss of a group */
 	struct entry *next_queued;
 };
 
@@ -83,21 +88,81 @@ static bool grow_for_retry(int error, struct mu_buf *scratch)
 	return true;
 }
 
-static void read_group_name(gid_t gid, struct mu_buf *scratch, struct mu_buf *texts)
+static char *take_text(char **cursor)
+{
+	char *text = *cursor;
+
+	*cursor += strlen(text) + 1;
+	return text;
+}
+
+/* In SCRATCH; NULL if the group is not found. */
+static const char *read_group_name(gid_t gid, struct mu_buf *scratch)
 {
 	struct group group, *found = NULL;
 
 	while (grow_for_retry(getgrgid_r(gid, &group, (char *)scratch->data, scratch->len, &found), scratch))
 		;
-	if (found) {
-		add_text(texts, found->gr_name);
-	} else {
-		mu_buf_printf(texts, "%u", gid);
-		add_text(texts, "");
+	return found ? found->gr_name : NULL;
+}
+
+static size_t group_count(const struct result *r)
+{
+	return r->groups.len / sizeof(gid_t);
+}
+
+static gid_t group_at(const struct result *r, size_t index)
+{
+	gid_t gid;
+
+	memcpy(&gid, r->groups.data + index * sizeof gid, sizeof gid);
+	return gid;
+}
+
+/* NULL if R does not have that group. */
+static const char *name_of_group(const struct result *r, gid_t gid)
+{
+	enum { TEXTS_BEFORE_GROUPS = 3 };
+	char *cursor = (char *)r->texts.data;
+	size_t index = 0;
+
+	while (index < group_count(r) && group_at(r, index) != gid)
+		index++;
+	if (index == group_count(r))
+		return NULL;
+	for (size_t i = 0; i < TEXTS_BEFORE_GROUPS + index; i++)
+		take_text(&cursor);
+	return cursor;
+}
+
+static void add_group(struct result *r, gid_t gid, const char *name)
+{
+	mu_buf_add(&r->groups, &gid, sizeof gid);
+	if (!name)
+		mu_buf_printf(&r->texts, "%u", gid);
+	add_text(&r->texts, name);
+}
+
+static void keep_vanished_groups(struct result *r, const struct result *known, struct mu_buf *scratch)
+{
+	for (size_t i = 0; i < group_count(known) && group_count(r) < GROUPS_MAX; i++) {
+		gid_t gid = group_at(known, i);
+
+		if ((i < group_count(r) && group_at(r, i) == gid) || name_of_group(r, gid))
+			continue;
+		const char *name = name_of_group(known, gid);
+
+		/* A group that never had a name says nothing about its source. */
+		if (!name || !name[strspn(name, "0123456789")] || read_group_name(gid, scratch)) {
+			r->lost_group = true;
+		} else {
+			add_group(r, gid, name);
+			r->kept_group = true;
+		}
 	}
 }
 
-static void read_groups(struct result *r, struct mu_buf *scratch)
+static void read_groups(struct result *r, const struct result *known, struct mu_buf *scratch)
 {
 	gid_t *groups = calloc(GROUPS_MAX, sizeof *groups);
 	const char *name = (const char *)r->texts.data;
@@ -110,13 +175,19 @@ static void read_groups(struct result *r, struct mu_buf *scratch)
 			GROUPS_MAX);
 		count = 0;
 	}
-	mu_buf_add(&r->groups, groups, (size_t)count * sizeof *groups);
-	for (int i = 0; i < count; i++)
-		read_group_name(groups[i], scratch, &r->texts);
+	for (int i = 0; i < count; i++) {
+		const char *group = read_group_name(groups[i], scratch);
+
+		r->has_unnamed_group |= !group;
+		add_group(r, groups[i], group || !known ? group : name_of_group(known, groups[i]));
+	}
+	if (known && count)
+		keep_vanished_groups(r, known, scratch);
 	free(groups);
 }
 
-static void read_user(uint32_t uid, bool with_groups, struct result *r)
+/* KNOWN is the previous record while its grace period lasts, or else NULL. */
+static void read_user(uint32_t uid, bool with_groups, const struct result *known, struct result *r)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf scratch = {0};
 	struct passwd user, *found = NULL;
@@ -138,7 +209,9 @@ static void read_user(uint32_t uid, bool with_groups, struct result *r)
 	add_text(&r->texts, user.pw_dir);
 	add_text(&r->texts, user.pw_shell);
 	if (with_groups)
-		read_groups(r, &scratch);
+		read_groups(
+		    r, known && strcmp((const char *)known->texts.data, user.pw_name) == 0 ? known : NULL,
+		    &scratch);
 }
 
 static void read_uid(const char *name, struct result *r)
@@ -184,12 +257,35 @@ static bool has_record(const struct entry *e)
 	return e->answered && !e->result.err.code;
 }
 
+static int64_t stale_since_usec(const struct entry *e)
+{
+	if (e->stale_since_usec)
+		return e->stale_since_usec;
+	return e->expires_usec < e->started_usec ? e->expires_usec : e->started_usec;
+}
+
+static bool is_in_grace(const struct entry *e)
+{
+	return has_record(e) &&
+	       e->started_usec - stale_since_usec(e) < USER_CACHE_GRACE_SEC * INT64_C(1000000);
+}
+
 static void store(struct entry *e, struct result *fresh)
 {
 	int64_t lifetime_sec = fresh->err.code ? RETRY_SEC : cache.lifetime_sec;
+	int64_t now_usec = clock_mono_usec();
+	bool not_found = fresh->err.code == MU_EUSER && !fresh->texts.len;
+	bool keeps_record = (fresh->err.code == MU_EIO && has_record(e)) || (not_found && is_in_grace(e));
 
-	e->expires_usec = lifetime_sec ? clock_mono_usec() + lifetime_sec * 1000000 : INT64_MAX;
-	if (fresh->err.code == MU_EIO && has_record(e)) {
+	/* A name service's own cache may still know a group whose source is down. */
+	if (fresh->lost_group || (fresh->has_unnamed_group && !e->result.has_unnamed_group))
+		e->doubt_until_usec = now_usec + USER_CACHE_GRACE_SEC * INT64_C(1000000);
+	if ((fresh->kept_group || now_usec < e->doubt_until_usec) &&
+	    (!lifetime_sec || lifetime_sec > DOUBT_SEC))
+		lifetime_sec = DOUBT_SEC;
+	e->stale_since_usec = keeps_record || fresh->kept_group ? stale_since_usec(e) : 0;
+	e->expires_usec = lifetime_sec ? now_usec + lifetime_sec * 1000000 : INT64_MAX;
+	if (keeps_record) {
 		result_free(fresh);
 	} else {
 		result_free(&e->result);
@@ -206,6 +302,8 @@ static void *run_worker(void *unused)
 	for (struct entry *e; (e = cache.queue);) {
 		struct result fresh = {0};
 		bool with_groups = cache.with_groups;
+		/* Nothing else changes or evicts an entry while its look-up runs. */
+		const struct result *known = is_in_grace(e) ? &e->result : NULL;
 
 		cache.queue = e->next_queued;
 		if (!cache.queue)
@@ -214,7 +312,7 @@ static void *run_worker(void *unused)
 		if (e->key.name[0])
 			read_uid(e->key.name, &fresh);
 		else
-			read_user(e->key.uid, with_groups, &fresh);
+			read_user(e->key.uid, with_groups, known, &fresh);
 		pthread_mutex_lock(&cache.lock);
 		store(e, &fresh);
 	}
@@ -292,14 +390,6 @@ static struct entry *entry_of(const struct key *key)
 	return e;
 }
 
-static char *take_text(char **cursor)
-{
-	char *text = *cursor;
-
-	*cursor += strlen(text) + 1;
-	return text;
-}
-
 static void copy_record(const struct result *r, struct mu_arena *arena, struct user_record *ret)
 {
 	char *cursor = mu_arena_dup(arena, r->texts.data, r->texts.len);
@@ -308,7 +398,7 @@ static void copy_record(const struct result *r, struct mu_arena *arena, struct u
 	ret->home = take_text(&cursor);
 	ret->shell = take_text(&cursor);
 	ret->gid = r->gid;
-	ret->group_count = r->groups.len / sizeof(gid_t);
+	ret->group_count = group_count(r);
 	ret->groups = mu_arena_dup(arena, r->groups.data, r->groups.len);
 	ret->group_names = mu_arena_alloc(arena, ret->group_count * sizeof *ret->group_names);
 	for (size_t i = 0; i < ret->group_count; i++)

@@ -1,7 +1,11 @@
 /* log/auth/user_cache.h: users and groups from the name service, without ever blocking the caller.
  *
  * Look-ups run on threads of their own, one at a time for each user. An expired entry is served until its refresh
- * has finished, and also when that fails. There is one cache in a process. All functions are thread-safe. */
+ * has finished, and also when that fails. There is one cache in a process. All functions are thread-safe.
+ *
+ * By nsswitch.conf(5) an unavailable source passes a look-up on to the next, so an outage can read as "no such user" or
+ * as a shorter list of groups. A known user who is not found, and a group that has vanished altogether, are therefore
+ * kept for a grace period. Leaving a group that still exists takes effect at once. */
 #ifndef LOG_AUTH_USER_CACHE_H
 #define LOG_AUTH_USER_CACHE_H
 
@@ -14,6 +18,7 @@
 enum {
 	USER_CACHE_WAIT_MSEC = 2000,	    /* longest wait for a user who is not cached */
 	USER_CACHE_REFRESH_WAIT_MSEC = 250, /* the same before an expired entry is used */
+	USER_CACHE_GRACE_SEC = 4 * 3600,    /* from the expiry of the last complete answer */
 	USER_CACHE_PATIENCE_SEC = 60	    /* after this, a look-up counts as timed out */
 };
 
