@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth_parts.h"
+#include "log/os/safe_open.h"
 
 enum {
 	KEY_FILE_MAX = 1 << 20,
@@ -84,12 +85,44 @@ static int check_times(const json_t *claims, int64_t now_usec, struct mu_err *er
 	return 0;
 }
 
-static int read_user(const struct auth_jwt *jwt, const json_t *claims, struct mu_arena *arena,
-		     struct auth_who *who, struct mu_err *err)
+static bool is_listed(const char *list, const json_t *value)
+{
+	size_t len = json_string_length(value);
+
+	for (const char *p = list; len && *p; p += strcspn(p, "|"), p += *p == '|')
+		if (strcspn(p, "|") == len && memcmp(p, json_string_value(value), len) == 0)
+			return true;
+	return false;
+}
+
+/* A provider signs for all its applications, and may do so for several issuers, with the same keys (RFC 8725,
+ * sections 3.8 and 3.9). */
+static int check_scope(const struct auth_jwt *jwt, const json_t *claims, struct mu_err *err)
+{
+	const json_t *audience = json_object_get(claims, "aud");
+	bool is_for_us = !jwt->audiences || is_listed(jwt->audiences, audience);
+
+	for (size_t i = 0; !is_for_us && i < json_array_size(audience); i++)
+		is_for_us = is_listed(jwt->audiences, json_array_get(audience, i));
+	if (jwt->issuers && !is_listed(jwt->issuers, json_object_get(claims, "iss")))
+		return mu_fail(err, MU_EAUTH,
+			       "the token is from another issuer: its claim iss must be \"%s\"",
+			       jwt->issuers);
+	if (!is_for_us)
+		return mu_fail(err, MU_EAUTH,
+			       "the token is for another application: its claim aud must include \"%s\"",
+			       jwt->audiences);
+	return 0;
+}
+
+static int read_user(const struct auth_jwt *jwt, const json_t *claims, bool from_provider,
+		     struct mu_arena *arena, struct auth_who *who, struct mu_err *err)
 {
 	const char *const names[] = {"sun", "username", jwt->user_claim};
+	/* A provider may let its users choose the other claims. */
+	bool only_configured = from_provider && jwt->user_claim && !jwt->default_claims;
 
-	for (size_t i = 0; i < sizeof names / sizeof *names && names[i]; i++) {
+	for (size_t i = only_configured ? 2 : 0; i < sizeof names / sizeof *names && names[i]; i++) {
 		const char *user = json_string_value(json_object_get(claims, names[i]));
 
 		if (user && *user && strlen(user) < AUTH_NAME_BYTES) {
@@ -97,6 +130,11 @@ static int read_user(const struct auth_jwt *jwt, const json_t *claims, struct mu
 			return 0;
 		}
 	}
+	if (only_configured)
+		return mu_fail(
+		    err, MU_EAUTH,
+		    "the token names no user: it needs the claim %s (AuthAltParameters=userclaimfield)",
+		    jwt->user_claim);
 	return mu_fail(err, MU_EAUTH,
 		       "the token names no user: it needs the claim sun or username, or the one that "
 		       "AuthAltParameters=userclaimfield names");
@@ -123,12 +161,14 @@ static int check(const struct auth_keys *keys, const char *token, int64_t now_us
 	char *text = jwt_get_grants_json(unverified, NULL);
 	MU_CLEANUP(json_release) json_t *claims = text ? json_loads(text, 0, NULL) : NULL;
 	free(text);
-	if (check_times(claims, now_usec, err))
+	bool from_provider = algorithm == JWT_ALG_RS256;
+	if (check_times(claims, now_usec, err) || (from_provider && check_scope(jwt, claims, err)))
 		return MU_EAUTH;
+	who->unprivileged = from_provider && !jwt->allow_root;
 	/* Another issuer may mean something else by "uid". */
 	const json_t *uid = json_object_get(claims, "uid");
 	if (!is_own || !json_is_integer(uid))
-		return read_user(jwt, claims, arena, who, err);
+		return read_user(jwt, claims, from_provider, arena, who, err);
 	who->uid = (uint32_t)json_integer_value(uid);
 	return 0;
 }
@@ -179,13 +219,13 @@ void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 static int read_key_file(const char *path, mode_t forbidden, struct mu_arena *arena, struct mu_view *ret,
 			 struct mu_err *err)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	int fd = safe_open(path, O_RDONLY | O_NONBLOCK, 0);
 	struct stat st;
 	int code = 0;
 
 	if (fd < 0)
 		return mu_fail(err, errno == ENOENT ? MU_ENOENT : MU_EIO, "cannot read %s: %s", path,
-			       strerror(errno));
+			       safe_open_error(errno));
 	if (fstat(fd, &st) || !S_ISREG(st.st_mode) || st.st_size == 0 || st.st_size > KEY_FILE_MAX)
 		code = mu_fail(err, MU_ESYNTAX, "%s must be a file of 1 to %d bytes", path, KEY_FILE_MAX);
 	else if (st.st_mode & forbidden)

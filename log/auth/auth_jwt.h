@@ -3,7 +3,7 @@
  * Three kinds of key are trusted:
  *   the cluster's own, derived from its secret   HS256; the claim "uid" names the user
  *   the site's shared key (jwt_key)              HS256; "sun", "username" or the configured claim names the user
- *   the public keys of a JWKS file               RS256; the same claims
+ *   the public keys of a JWKS file               RS256; the configured claim, or without one the other two
  *
  * Any thread may call the functions that take a const object. */
 #ifndef LOG_AUTH_AUTH_JWT_H
@@ -16,7 +16,11 @@ enum { AUTH_JWT_PUBLIC_KEYS_MAX = 32 };
 struct auth_jwt {
 	struct auth_token_checker checker; /* for auth_keys.tokens */
 	struct mu_arena arena;
-	const char *user_claim; /* tried after "sun" and "username"; may be NULL */
+	const char *user_claim; /* may be NULL */
+	/* Rules for an identity provider's tokens. */
+	const char *audiences, *issuers; /* the accepted values, separated by '|'; NULL: any */
+	bool default_claims;		 /* "sun" and "username" come before user_claim */
+	bool allow_root;		 /* they may name root or SlurmUser */
 	struct {
 		const char *id; /* "kid"; may be NULL */
 		const char *pem;

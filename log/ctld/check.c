@@ -7,6 +7,7 @@
 #include "log/client/conf_files.h"
 #include "log/client/filter_program.h"
 #include "log/ctld/rpc/request.h"
+#include "log/ctld/runtime/tokens.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/shared/setup.h"
 #include "proto/base/printable.h"
@@ -100,6 +101,11 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 	if (parsed)
 		add_error(k, check_bootstrap(k, config, &err), &err);
 	add_error(k, ctl_trace_flags(config, &err), &err);
+	ctl_tokens_review(config, on_finding, k);
+	if (mu_conf_has_word(config, "SlurmctldParameters", "hold_feature_version"))
+		on_finding(k, MU_CONF_WARNING,
+			   "SlurmctldParameters=hold_feature_version: an upgrade does not raise the feature "
+			   "version");
 	int no_user = ctl_slurm_user(config, &uid, &err);
 	add_error(k, no_user, &err);
 	if (!no_user && filter_script_check(config, k->path, uid, &err))

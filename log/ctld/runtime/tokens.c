@@ -27,13 +27,16 @@ const char *ctl_tokens_parameter(const Mu__Config *conf, const char *name, struc
 	return NULL;
 }
 
-/* A misspelled restriction would leave tokens open. */
-static void report_unknown(const Mu__Config *conf)
+void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg)
 {
-	static const char *const known[] = {"disable_token_creation", "max_token_lifespan", "jwt_key", "jwks",
-					    "userclaimfield"};
-	char *rest = mu_arena_strdup(&keys.arena, mu_conf_get(conf, "AuthAltParameters", ""));
+	static const char *const known[] = {
+	    "disable_token_creation", "max_token_lifespan", "jwt_key",	   "jwks",
+	    "userclaimfield",	      "jwks_audience",	    "jwks_issuer", "jwks_allow_root",
+	    "jwks_default_claims"};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char *rest = mu_arena_strdup(&arena, mu_conf_get(conf, "AuthAltParameters", ""));
 
+	/* A misspelled restriction would leave tokens open. */
 	for (char *value; (value = strsep(&rest, ","));) {
 		const char *word = strsep(&value, "=");
 		size_t i = 0;
@@ -42,9 +45,28 @@ static void report_unknown(const Mu__Config *conf)
 		while (i < sizeof known / sizeof *known && strcasecmp(word, known[i]) != 0)
 			i++;
 		if (*word && i == sizeof known / sizeof *known)
-			diag_error("AuthAltParameters: ignoring the unknown option %s; see muster.conf(5).",
-				   word);
+			report(arg, MU_CONF_WARNING,
+			       mu_arena_printf(
+				   &arena,
+				   "AuthAltParameters: ignoring the unknown option %s; see muster.conf(5)",
+				   word));
 	}
+	if (!ctl_tokens_parameter(conf, "jwks", &arena))
+		return;
+	if (!ctl_tokens_parameter(conf, "jwks_audience", &arena))
+		report(
+		    arg, MU_CONF_WARNING,
+		    "AuthAltParameters: the identity provider's tokens for other applications are accepted; "
+		    "set jwks_audience to this cluster's client ID");
+	if (!ctl_tokens_parameter(conf, "jwks_issuer", &arena))
+		report(arg, MU_CONF_WARNING,
+		       "AuthAltParameters: tokens of every issuer that uses the keys in jwks are accepted; "
+		       "set jwks_issuer to the provider's issuer URL");
+}
+
+static void log_finding(void *arg, enum mu_conf_finding kind, const char *text)
+{
+	diag_error("%s.", text);
 }
 
 void ctl_tokens_load(struct ctl *c)
@@ -54,7 +76,7 @@ void ctl_tokens_load(struct ctl *c)
 	auth_jwt_init(&keys);
 	if (!strcasestr(mu_conf_get(c->conf, "AuthAltTypes", ""), "auth/jwt"))
 		return;
-	report_unknown(c->conf);
+	ctl_tokens_review(c->conf, log_finding, NULL);
 	const char *shared = ctl_tokens_parameter(c->conf, "jwt_key", &keys.arena);
 	const char *jwks = ctl_tokens_parameter(c->conf, "jwks", &keys.arena);
 	/* slurm.conf(5): with jwks, no shared key is loaded by default. */
@@ -68,5 +90,9 @@ void ctl_tokens_load(struct ctl *c)
 	if (jwks && auth_jwt_load_jwks(&keys, jwks, &err))
 		diag_error("AuthAltParameters: jwks: %s. RS256 tokens are refused.", err.text);
 	keys.user_claim = ctl_tokens_parameter(c->conf, "userclaimfield", &keys.arena);
+	keys.audiences = ctl_tokens_parameter(c->conf, "jwks_audience", &keys.arena);
+	keys.issuers = ctl_tokens_parameter(c->conf, "jwks_issuer", &keys.arena);
+	keys.allow_root = mu_conf_has_word(c->conf, "AuthAltParameters", "jwks_allow_root");
+	keys.default_claims = mu_conf_has_word(c->conf, "AuthAltParameters", "jwks_default_claims");
 	c->keys.tokens = &keys.checker;
 }

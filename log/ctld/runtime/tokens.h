@@ -4,6 +4,7 @@
 
 #include "log/auth/auth_jwt.h"
 #include "log/ctld/runtime/ctld.h"
+#include "proto/config/conf.h"
 
 /* Enables tokens if the configuration asks for them. Call it once, before privileges are dropped. A key file
  * that cannot be used is logged and left out: the controller must start, and MUNGE still works. */
@@ -14,5 +15,8 @@ const struct auth_jwt *ctl_tokens_keys(void);
 
 /* The value of NAME=VALUE in CONF's AuthAltParameters, "" for a bare NAME, or NULL. In ARENA. */
 const char *ctl_tokens_parameter(const Mu__Config *conf, const char *name, struct mu_arena *arena);
+
+/* Reports unknown options, and missing restrictions, as warnings. */
+void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg);
 
 #endif
