@@ -1,7 +1,8 @@
 /* cli/client/caller.h: for whom a command runs.
  *
  * Normally that is the user of the process. muster-web runs commands on its threads for remote users, and sets a
- * caller for the thread. The command then authenticates only with the caller's token, never as the process. */
+ * caller for the thread. The command then authenticates only with the caller's token, never as the process.
+ * It reads no file, and waits only briefly for the user directory. */
 #ifndef CLI_CLIENT_CALLER_H
 #define CLI_CLIENT_CALLER_H
 
@@ -14,7 +15,9 @@ struct cli_caller {
 	const char *token;
 	const char *as_user; /* the user for whom the token's owner acts, or NULL */
 	uint32_t uid, gid;   /* as a controller has confirmed them */
-	unsigned unanswered; /* requests that were sent and got no reply; SEND counts them */
+	const char *user;
+	const Mu__Author *groups; /* the groups, as a controller knows them; NULL if it runs 0.2.0 */
+	unsigned unanswered;	  /* requests that were sent and got no reply; SEND counts them */
 	/* Replaces wire_request. */
 	int (*send)(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
 		    struct mu_err *err);

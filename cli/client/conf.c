@@ -49,6 +49,8 @@ static int read_all(int fd, const char *path, size_t max, struct mu_buf *text, s
 int cli_read_file(const char *path, size_t max, struct mu_arena *arena, char **ret, size_t *ret_len,
 		  struct mu_err *err)
 {
+	if (cli_caller())
+		return mu_fail(err, MU_EINVAL, "\"%.100s\" names a file, which the server does not read; give the values themselves", path);
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	struct stat st;

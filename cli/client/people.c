@@ -4,14 +4,17 @@
 #include <errno.h>
 #include <grp.h>
 #include <pwd.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
+#include "cli/client/caller.h"
 #include "cli/client/cli.h"
 #include "cli/client/people.h"
+#include "log/auth/user_cache.h"
 #include "proto/value/states.h"
 
 static int64_t zone_local(void *arg, struct tm *tm)
@@ -83,11 +86,53 @@ void cli_date_print(int64_t usec, char out[CLI_DATE_MAX])
 		snprintf(out, CLI_DATE_MAX, "#");
 }
 
+static void post(void *semaphore)
+{
+	(void)sem_post(semaphore);
+}
+
+/* Gives the user cache its bounded time to look up NAME, or UID if that is NULL. */
+static void await_user(const char *name, uint32_t uid)
+{
+	sem_t done;
+
+	(void)sem_init(&done, 0, 0);
+	if (name ? user_cache_wait_name(name, post, &done) : user_cache_wait(uid, post, &done))
+		while (sem_wait(&done))
+			continue;
+	(void)sem_destroy(&done);
+}
+
+static const char *cached_user_name(struct mu_arena *arena, uint32_t uid)
+{
+	const struct cli_caller *caller = cli_caller();
+	struct user_record user;
+
+	if (uid == caller->uid)
+		return caller->user ? mu_arena_strdup(arena, caller->user) : mu_arena_printf(arena, "%u", uid);
+	await_user(NULL, uid);
+	return user_cache_get(uid, arena, &user, NULL) ? mu_arena_printf(arena, "%u", uid) : user.name;
+}
+
+static int cached_user_id(const char *name, uint32_t *ret_uid, struct mu_err *err)
+{
+	const struct cli_caller *caller = cli_caller();
+
+	if (caller->user && strcmp(name, caller->user) == 0) {
+		*ret_uid = caller->uid;
+		return 0;
+	}
+	await_user(name, 0);
+	return user_cache_get_uid(name, ret_uid, err);
+}
+
 const char *cli_user_name(struct mu_arena *arena, uint32_t uid)
 {
 	struct passwd pw, *found = NULL;
 	char buf[4096];
 
+	if (cli_caller())
+		return cached_user_name(arena, uid);
 	if (getpwuid_r(uid, &pw, buf, sizeof buf, &found) == 0 && found)
 		return mu_arena_strdup(arena, pw.pw_name);
 	return mu_arena_printf(arena, "%u", uid);
@@ -97,7 +142,12 @@ const char *cli_group_name(struct mu_arena *arena, uint32_t gid)
 {
 	struct group gr, *found = NULL;
 	char buf[16384];
+	const struct cli_caller *caller = cli_caller();
 
+	if (caller && !caller->user) /* not authenticated */
+		return mu_arena_printf(arena, "%u", gid);
+	if (caller && caller->groups && gid == caller->gid)
+		return caller->groups->group ? mu_arena_strdup(arena, caller->groups->group) : mu_arena_printf(arena, "%u", gid);
 	if (getgrgid_r(gid, &gr, buf, sizeof buf, &found) == 0 && found)
 		return mu_arena_strdup(arena, gr.gr_name);
 	return mu_arena_printf(arena, "%u", gid);
@@ -109,7 +159,15 @@ int cli_user_id(const char *text, uint32_t *ret_uid, struct mu_err *err)
 	char buf[4096], *end;
 	unsigned long n;
 
-	if (getpwnam_r(text, &pw, buf, sizeof buf, &found) == 0 && found) {
+	if (cli_caller()) {
+		struct mu_err cause = {0};
+		int code = cached_user_id(text, ret_uid, &cause);
+
+		if (!code)
+			return 0;
+		if (code != MU_EUSER && !isdigit((unsigned char)*text))
+			return mu_fail(err, MU_EBUSY, "%s", cause.text);
+	} else if (getpwnam_r(text, &pw, buf, sizeof buf, &found) == 0 && found) {
 		*ret_uid = pw.pw_uid;
 		return 0;
 	}
@@ -126,8 +184,14 @@ int cli_group_id(const char *text, uint32_t *ret_gid, struct mu_err *err)
 	struct group gr, *found = NULL;
 	char buf[16384], *end;
 	unsigned long n;
+	const Mu__Author *own = cli_caller() ? cli_caller()->groups : NULL;
 
-	if (getgrnam_r(text, &gr, buf, sizeof buf, &found) == 0 && found) {
+	for (size_t i = 0; own && i < own->n_groups && i < own->n_group_name; i++)
+		if (strcmp(own->group_name[i], text) == 0) {
+			*ret_gid = own->groups[i];
+			return 0;
+		}
+	if (!(own && *text && !text[strspn(text, "0123456789")]) && getgrnam_r(text, &gr, buf, sizeof buf, &found) == 0 && found) {
 		*ret_gid = gr.gr_gid;
 		return 0;
 	}

@@ -2,6 +2,7 @@
 #include "cli/format/visible.h"
 
 #include <grp.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/client/caller.h"
@@ -9,11 +10,29 @@
 
 enum { GROUPS_MAX = 1024 };
 
+static bool names_allowed_group(const Mu__Author *user, const Mu__PartitionConf *partition)
+{
+	for (size_t i = 0; i < partition->n_allow_groups; i++) {
+		const char *allowed = partition->allow_groups[i];
+		char *end = NULL;
+		unsigned long gid = strtoul(allowed, &end, 10);
+
+		if (strcasecmp(allowed, "ALL") == 0)
+			return true;
+		for (size_t k = 0; k < user->n_group_name && k < user->n_groups; k++)
+			if (strcmp(user->group_name[k], allowed) == 0 || (!*end && gid == user->groups[k]))
+				return true;
+	}
+	return false;
+}
+
 static bool in_allowed_group(const char *user, const Mu__PartitionConf *partition)
 {
 	gid_t groups[GROUPS_MAX];
 	int count = GROUPS_MAX;
 
+	if (cli_caller() && cli_caller()->groups)
+		return names_allowed_group(cli_caller()->groups, partition);
 	if (getgrouplist(user, cli_gid(), groups, &count) < 0)
 		return true;
 	for (size_t i = 0; i < partition->n_allow_groups; i++) {

@@ -15,6 +15,7 @@
 #include "cli/client/people.h"
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
+#include "cli/web/deadline.h"
 #include "cli/web/openapi.h"
 #include "cli/web/routes.h"
 #include "cli/web/server.h"
@@ -225,7 +226,6 @@ static void exit_now(int signal_number)
 static int serve(const struct settings *s, struct mu_err *err)
 {
 	sigset_t signals;
-	int received = 0;
 
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGINT);
@@ -239,7 +239,8 @@ static int serve(const struct settings *s, struct mu_err *err)
 	if (!code) {
 		log_listeners(s);
 		daemon_ready(0);
-		(void)sigwait(&signals, &received);
+		while (sigtimedwait(&signals, NULL, &(struct timespec){.tv_nsec = 250000000}) < 0)
+			web_deadline_enforce(s->server.connections);
 		(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = exit_now}, NULL);
 		alarm(STOP_SEC);
 	}

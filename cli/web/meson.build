@@ -9,7 +9,7 @@ web_exe = executable('muster-web', files(
     'views/common.c', 'views/job_json.c', 'views/chart.c', 'views/timeline.c', 'views/plan.c', 'views/queue.c', 'views/history.c',
     'views/entry.c', 'views/usage.c', 'views/audit.c', 'views/cluster.c', 'views/whatif_summary.c', 'views/whatif.c', 'views/view_routes.c',
     'openapi.c', 'routes.c',
-    'static_files.c', 'listener.c', 'server.c', 'main.c',
+    'static_files.c', 'listener.c', 'deadline.c', 'server.c', 'main.c',
   ), web_schemas,
   dependencies: [cli_dep, req_client_dep, microhttpd_dep, jansson_dep, threads_dep], include_directories: root_inc,
   c_args: '-DMU_WEB_DIR="@0@"'.format(web_dir),

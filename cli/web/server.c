@@ -11,6 +11,7 @@
 #include "cli/client/ask.h"
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
+#include "cli/web/deadline.h"
 #include "cli/web/reply.h"
 #include "cli/web/routes.h"
 #include "cli/web/static_files.h"
@@ -45,6 +46,11 @@ static const char *header(struct MHD_Connection *connection, const char *name)
 	const char *value = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
 
 	return value && *value ? value : NULL;
+}
+
+static struct web_deadline *deadline_of(struct MHD_Connection *connection)
+{
+	return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
 static const char *token_of(struct MHD_Connection *connection)
@@ -201,6 +207,7 @@ static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connec
 {
 	struct web_request *r = x->request;
 
+	web_deadline_stop(deadline_of(connection));
 	if (!r->err.code && !r->route) {
 		struct MHD_Response *response = MHD_create_response_from_fd64(x->file.size, x->file.fd);
 
@@ -261,7 +268,10 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 	struct exchange *x = *context;
 
 	if (!x) {
+		web_deadline_stop(deadline_of(connection));
 		*context = x = begin(connection, url, method);
+		if (!x->request->user) /* its body must not trickle in either */
+			web_deadline_restart(deadline_of(connection), 0);
 		/* An early reply leaves the body unread, and closes the connection. */
 		bool has_body =
 		    header(connection, "Content-Length") || header(connection, "Transfer-Encoding");
@@ -286,12 +296,23 @@ static void on_completed(void *arg, struct MHD_Connection *connection, void **co
 	if (!x)
 		return;
 	*context = NULL;
+	web_deadline_restart(deadline_of(connection), WEB_IDLE_SEC);
 	if (x->file.fd >= 0)
 		close(x->file.fd);
 	mu_buf_free(&x->pending);
 	web_upstream_release(x->request);
 	web_limits_leave(&x->ticket);
 	web_request_free(x->request);
+}
+
+static void on_connection(void *arg, struct MHD_Connection *connection, void **context,
+			  enum MHD_ConnectionNotificationCode event)
+{
+	if (event == MHD_CONNECTION_NOTIFY_STARTED)
+		*context = web_deadline_new(
+		    MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
+	else
+		web_deadline_free(*context);
 }
 
 static void on_log(void *arg, const char *format, va_list args) __attribute__((format(printf, 2, 0)));
@@ -314,6 +335,7 @@ static struct MHD_Daemon *start_daemon(const struct web_listener *listener,
 	    {MHD_OPTION_EXTERNAL_LOGGER, (intptr_t)on_log, NULL},
 	    {MHD_OPTION_LISTEN_SOCKET, listener->fd, NULL},
 	    {MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)on_completed, NULL},
+	    {MHD_OPTION_NOTIFY_CONNECTION, (intptr_t)on_connection, NULL},
 	    {MHD_OPTION_CONNECTION_LIMIT, options->connections, NULL},
 	    {MHD_OPTION_PER_IP_CONNECTION_LIMIT, per_address, NULL},
 	    {MHD_OPTION_CONNECTION_TIMEOUT, WEB_IDLE_SEC, NULL},

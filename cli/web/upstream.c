@@ -174,7 +174,7 @@ static int read_identity(struct web_request *r, const char *text)
 	r->caller.uid = number[0];
 	r->caller.gid = number[1];
 	r->is_superuser = number[2];
-	r->user = rest;
+	r->user = r->caller.user = rest;
 	return 0;
 }
 
@@ -208,5 +208,7 @@ int web_upstream_authenticate(struct web_request *r, const char *token, const ch
 		return mu_fail(&r->err, MU_EVERSION,
 			       "The controllers are too old for muster-web; upgrade them");
 	r->err.code = code == MU_EUSER ? MU_EAUTH : code;
+	if (!code)
+		r->caller.groups = reply->caller;
 	return code ? r->err.code : read_identity(r, reply->text);
 }
