@@ -234,10 +234,29 @@ static int choose_address(struct join *j, struct mu_err *err)
 	return 0;
 }
 
+/* These come from the active configuration, which a remote administrator can set, and go into this host's file. */
+static int check_fetched_controllers(const struct join *j, struct mu_err *err)
+{
+	static const char syntax[] = " \t\r\n\v\f=()\"#\\";
+
+	for (size_t i = 0; i < j->fetched->n_controller; i++) {
+		const Mu__ControllerConf *entry = j->fetched->controller[i];
+
+		if (!entry->name || !entry->addr || strpbrk(entry->name, syntax) ||
+		    strpbrk(entry->addr, syntax))
+			return mu_fail(err, MU_EPROTO,
+				       "SlurmctldHost number %zu of the active configuration is malformed; "
+				       "run scontrol reconfigure on a controller",
+				       i + 1);
+	}
+	return 0;
+}
+
 int join_plan(struct join *j, struct mu_err *err)
 {
 	int rc = load_config(j, err);
 
+	rc = rc ? rc : check_fetched_controllers(j, err);
 	rc = rc ? rc : check_keys(j, err);
 	rc = rc ? rc : check_membership(j, err);
 	rc = rc ? rc : choose_address(j, err);

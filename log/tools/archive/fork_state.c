@@ -20,6 +20,7 @@
 #include "log/raft/begin.h"
 #include "log/os/clock.h"
 #include "log/shared/setup.h"
+#include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keep.h"
@@ -152,6 +153,7 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf cgroup = {0};
 	Mu__ControllerConf self = MU__CONTROLLER_CONF__INIT, *only = &self;
+	Mu__Config *defaults = NULL;
 	int code;
 
 	mu_pb_pack(&mu_conf_fold(was, &f->arena)->base, &text);
@@ -170,7 +172,9 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 	for (size_t i = 0; i < c->n_key; i++)
 		c->key[i]->value = (char *)own_value(f, c->key[i]->key, &f->arena, c->key[i]->value);
 	mu_conf_print(c, &text, &gres, &cgroup);
-	code = write_text(f->dir, "muster.conf", &text, 0644, err);
+	code = mu_conf_parse("defaults", "ClusterName=c\nSlurmctldHost=h\nNodeName=n\nPartitionName=p Nodes=n\n", NULL, NULL, NULL, &f->arena, &defaults, err);
+	if (!code)
+		code = write_text(f->dir, "muster.conf", &text, 0644, err);
 	if (!code)
 		code = write_text(f->dir, "gres.conf", &gres, 0644, err);
 	if (!code)
@@ -178,6 +182,14 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 	if (!code)
 		code =
 		    ctl_load_conf(mu_arena_printf(&f->arena, "%s/muster.conf", f->dir), &f->arena, ret, err);
+	/* A crafted value in the log could print as further keys, and the sandbox's daemons may run as root. */
+	for (size_t i = 0; !code && i < (*ret)->n_key; i++) {
+		const Mu__KeyValue *key = (*ret)->key[i];
+
+		if (strcmp(key->value, own_value(f, key->key, &f->arena, key->value)) &&
+		    strcmp(key->value, mu_conf_get(defaults, key->key, "(null)")))
+			code = mu_fail(err, MU_ECORRUPT, "the recorded configuration is malformed: another of its values sets %s", key->key);
+	}
 	if (!code)
 		*ret = mu_conf_fold(*ret, &f->arena);
 	return code;
