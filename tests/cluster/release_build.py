@@ -1,4 +1,4 @@
-"""Builds the programs of the released commit from git history. Run it as a script to fill the cache in advance.
+"""Builds the programs of the releases from git history. Run it as a script to fill the cache in advance.
 
 The cache is outside the work tree, where test users can read it and only root can write. MUSTER_TEST_CACHE moves it."""
 import fcntl
@@ -7,10 +7,11 @@ import pathlib
 import subprocess
 import tempfile
 
-COMMIT = "7b7e75eb43361ce195c268dbcc1b35c558fbf092"
+COMMITS = {"0.1.0": "7b7e75eb43361ce195c268dbcc1b35c558fbf092", "0.2.0": "d6a3122173293210313934a30e8b311013e6f451"}
+FIRST, PREVIOUS = "0.1.0", "0.2.0"
 TOP = pathlib.Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
-# The released muster-pmix is left out because it lets MPI programs delete files in /tmp.
+# muster-pmix is left out: that of 0.1.0 lets MPI programs delete files in /tmp.
 TARGETS = ["log/ctld/musterd", "log/ctld/muster-history", "exec/muster-agent", "exec/muster-shepherd", "cli/muster"]
 OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O0 -w -pipe"]
 OPTIMIZED_OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O2 -w -pipe"]
@@ -18,7 +19,7 @@ OPTIMIZED_OPTIONS = ["--buildtype=plain", "-Dwarning_level=0", "-Dc_args=-O2 -w 
 
 def available():
     """False in a shallow clone or a source archive."""
-    return subprocess.run(GIT + ["cat-file", "-e", COMMIT + "^{tree}"], capture_output=True).returncode == 0
+    return subprocess.run(GIT + ["cat-file", "-e", COMMITS[FIRST] + "^{tree}"], capture_output=True).returncode == 0
 
 
 def run(*command):
@@ -35,15 +36,15 @@ def cache_directory():
     return cache
 
 
-def build_in(name, options, targets):
+def build_in(version, name, options, targets):
     """Returns the build directory. Ninja completes an interrupted build, and rebuilds after a library has changed."""
     cache = cache_directory()
-    source = cache / ("release-" + COMMIT[:7])
+    source = cache / ("release-" + COMMITS[version][:7])
     with open(source.with_suffix(".lock"), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not source.exists():
             with tempfile.TemporaryDirectory(dir=cache) as scratch:
-                run(*GIT, "archive", "--prefix=source/", "-o", scratch + "/source.tar", COMMIT)
+                run(*GIT, "archive", "--prefix=source/", "-o", scratch + "/source.tar", COMMITS[version])
                 run("tar", "--no-same-permissions", "-xf", scratch + "/source.tar", "-C", scratch)
                 os.rename(scratch + "/source", source)
         if not (source / name / "build.ninja").exists():
@@ -52,15 +53,15 @@ def build_in(name, options, targets):
     return str(source / name)
 
 
-def build():
-    """The build directory of all released programs, unoptimized, for the compatibility tests."""
-    return build_in("build", OPTIONS, TARGETS)
+def build(version=FIRST):
+    """The build directory of a release's programs, unoptimized, for the compatibility tests."""
+    return build_in(version, "build", OPTIONS, TARGETS)
 
 
 def build_optimized(*targets):
     """The build directory for benchmarks, at -O2 like a default build. Builds only the given Ninja targets."""
-    return build_in("build-optimized", OPTIMIZED_OPTIONS, targets or TARGETS)
+    return build_in(FIRST, "build-optimized", OPTIMIZED_OPTIONS, targets or TARGETS)
 
 
 if __name__ == "__main__":
-    print(build() if available() else "commit %s is not in this repository" % COMMIT[:7])
+    print("\n".join(map(build, COMMITS)) if available() else "the releases are not in this repository")

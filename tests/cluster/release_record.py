@@ -1,4 +1,4 @@
-"""python3 tests/cluster/release_record.py DIR: records the fixture of the release in the new directory DIR.
+"""python3 tests/cluster/release_record.py DIR: records the fixture of the latest release in the new directory DIR.
 
 Run it as root, with the tree built in build/. See tests/logs/release-0.1.0/README.md."""
 import ctypes
@@ -89,7 +89,7 @@ def main():
         sys.exit(__doc__)
     into = pathlib.Path(sys.argv[1]).resolve()
     into.mkdir()
-    hide_host(release_build.build())
+    hide_host(release_build.build(release_build.PREVIOUS))
     owner = types.SimpleNamespace(dir="/tmp", clusters=[], say=print)
     try:
         record(Cluster(owner, "fixture", name="fixture", controllers=1, nodes=1, gpus=0, settings=release_data.SETTINGS), into)
