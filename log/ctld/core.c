@@ -18,6 +18,7 @@
 #include "log/ctld/runtime/traffic.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/disk.h"
+#include "log/ctld/runtime/drain_health.h"
 #include "log/ctld/runtime/heap.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
@@ -339,6 +340,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_clock_housekeeping(c);
 	ctl_member_housekeeping(c);
 	ctl_disk_housekeeping(c);
+	ctl_drain_health_check(c->st);
 	ctl_heap_housekeeping();
 	keep_time(c);
 	ctl_progress_housekeeping(c);

@@ -4,7 +4,7 @@ musterd_deps = [filter_pb_dep, auth_jwt_dep, microhttpd_dep, client_dep, sched_d
 musterd_exe = executable('musterd', files(
     '../shared/entry_fold.c', '../shared/setup.c',
     '../shared/address.c',
-    'runtime/clock.c', 'runtime/denied.c', 'runtime/disk.c', 'runtime/health.c', 'runtime/heap.c', 'runtime/line.c', 'runtime/clear_text.c', 'runtime/nodekeys.c', 'runtime/post.c',
+    'runtime/clock.c', 'runtime/denied.c', 'runtime/disk.c', 'runtime/drain_health.c', 'runtime/health.c', 'runtime/heap.c', 'runtime/line.c', 'runtime/clear_text.c', 'runtime/nodekeys.c', 'runtime/post.c',
     'runtime/reply.c', 'runtime/req.c', 'runtime/rights.c', 'runtime/stamp.c', 'runtime/startup.c', 'runtime/trace.c',
     'runtime/traffic.c', 'view/workers.c',
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',

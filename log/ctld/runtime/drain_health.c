@@ -1,0 +1,24 @@
+/* log/ctld/runtime/drain_health.c: see drain_health.h. */
+#include "log/ctld/runtime/drain_health.h"
+
+#include "log/ctld/runtime/health.h"
+#include "log/os/clock.h"
+#include "sched/drain_status.h"
+
+void ctl_drain_health_check(const struct sch_state *state)
+{
+	static int64_t due_usec;
+	int64_t now = clock_mono_usec();
+
+	if (!state || now < due_usec)
+		return;
+	due_usec = now + 1000000;
+	struct sch_drain_status status = sch_drain_status(state);
+
+	if (status.withheld)
+		ctl_health_raise(MU_HEALTH_DRAIN_LIMIT,
+				 "automatic drains have reached their limit (drained: %u; failing but in service: %u, such as %s with job %u)",
+				 status.drained, status.withheld, status.node, status.job);
+	else
+		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
+}
