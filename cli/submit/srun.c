@@ -495,11 +495,32 @@ static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_read
 	s->conn[s->conns++] = (struct srun_conn){.fd = fd, .of = of, .node = node, .reader = reader};
 }
 
+/* Has the step placed, on nodes that answer if the job has enough of them. */
+static int place_step(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
+		      struct mu_err *err)
+{
+	Mu__StepAsk narrowed = *ask;
+	struct stream_frame end;
+	int rc;
+
+	while (!(rc = srun_ask_first_node(s, &narrowed, ret_fd, ret_reader, &s->granted, err)) &&
+	       srun_exclude_silent(s, &narrowed)) {
+		/* The step manager hangs up when it has freed the step's resources. */
+		shutdown(*ret_fd, SHUT_WR);
+		stream_read_frame(*ret_fd, ret_reader, RETRY_LAST_MSEC, &end, NULL);
+		close(*ret_fd);
+		stream_reader_free(ret_reader);
+	}
+	if (rc < 0 && narrowed.n_nodes_excluded > ask->n_nodes_excluded)
+		rc = srun_ask_first_node(s, ask, ret_fd, ret_reader, &s->granted, err);
+	return rc;
+}
+
 /* 0: granted; 1: busy, ask again; negative: refused. */
 static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 {
 	struct stream_reader reader = {0};
-	int fd = -1, rc = srun_ask_first_node(s, ask, &fd, &reader, &s->granted, err);
+	int fd = -1, rc = place_step(s, ask, &fd, &reader, err);
 
 	if (rc)
 		return rc;

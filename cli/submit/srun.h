@@ -97,6 +97,9 @@ int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__S
 /* Starts PART of the step WHOLE, node NODE_INDEX of it, as S's; the connection is one of INTO's. */
 int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
 		    const Mu__StepWhole *whole, uint32_t node_index, struct mu_err *err);
+/* If the job has --no-kill and spare nodes, excludes from ASK the granted nodes that do not answer. Returns true if
+ * there were any. */
+bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask);
 /* Waits a little longer each time that a step is refused as busy, and tells so once; false: it must not wait.
  */
 struct srun_patience {

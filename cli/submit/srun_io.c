@@ -687,6 +687,8 @@ static void receive(struct io *io, struct srun_conn *c)
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
 	if (n <= 0) {
+		if (!io->srun->joins)
+			cli_error(io->cli, "Lost the connection to node %s", c->node);
 		lose(io, c);
 		return;
 	}

@@ -1,17 +1,27 @@
 /* Starts the parts of a granted step, one on each of its nodes. Once a part runs, the step must not be requested
  * again, or its tasks would run twice. So a busy node is waited for here, without a limit. */
+#include <poll.h>
+#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "cli/submit/srun.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
 enum {
 	PAUSE_MSEC = 100,
-	SILENCE_MSEC = 30000, /* for a node that has not heard of the job, or whose agent restarts */
+	SILENCE_MSEC = 30000, /* for a node that has not heard of the job */
 	TRIES_PER_JOB_CHECK = 5,
+	HEARD_MSEC = 30000, /* longer than the controllers take to miss a heartbeat by default */
+	LONGEST_MSEC = 900000,
+};
+
+struct silence {
+	int64_t since_msec;
+	int64_t missed_msec; /* when the controllers were last known not to hear the node either */
 };
 
 int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door *door, int *ret_fd,
@@ -38,15 +48,95 @@ static int fail_job_over(struct mu_err *err)
 	    "the job ended before all nodes were ready; if a Prolog failed, sinfo -R shows the node");
 }
 
+/* True also if no controller answers. */
+static bool job_runs_on(struct srun *s, const char *node)
+{
+	struct mu_err err = {0};
+	int rc = cli_job_ask(s->cli, &s->job, 2, 0, &err);
+
+	if (rc)
+		return rc != MU_EJOBID && rc != MU_EPERM && rc != MU_EALREADYDONE;
+	const Mu__JobRow *job = s->job.row;
+
+	for (size_t i = 0; i < job->n_alloc; i++)
+		if (job->alloc[i]->node && strcmp(job->alloc[i]->node, node) == 0)
+			return job->state == JOB_RUNNING || job->state == JOB_SUSPENDED;
+	return false;
+}
+
+static bool controllers_hear(struct srun *s, const char *node)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	struct mu_err err = {0};
+	char *name = (char *)node;
+	void **rows = NULL;
+	size_t count = 0;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_NODES;
+	query.node = &name;
+	query.n_node = 1;
+	if (cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &count, &err) || count != 1)
+		return false;
+	return ((const Mu__NodeRow *)rows[0])->heard_usec == 0;
+}
+
+/* Whether to try NODE again after a connection failed. That is so until the job ends or loses the node, unless the
+ * controllers hear the node and only this host cannot reach it. */
+static bool wait_for_agent(struct srun *s, const char *node, struct silence *silence)
+{
+	struct pollfd stop = {s->cli->stop ? *s->cli->stop : -1, POLLIN, 0};
+	int64_t now = cli_mono_msec();
+
+	if (cli_args_has(s->args, OPT_immediate) || poll(&stop, 1, PAUSE_MSEC) > 0 || !job_runs_on(s, node))
+		return false;
+	if (!silence->since_msec) {
+		silence->since_msec = silence->missed_msec = now;
+		if (!s->cli->quiet)
+			cli_say(s->cli, "The agent on %s is not responding; waiting for it", node);
+	}
+	if (!controllers_hear(s, node))
+		silence->missed_msec = now;
+	return now - silence->missed_msec < HEARD_MSEC && now - silence->since_msec < LONGEST_MSEC;
+}
+
+bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask)
+{
+	const Mu__StepGranted *granted = s->granted;
+	size_t before = ask->n_nodes_excluded;
+
+	if (!granted->spare_nodes || ask->n_host)
+		return false;
+	char **excluded = mu_arena_alloc(&s->cli->arena, (before + granted->n_part) * sizeof *excluded);
+
+	for (size_t i = 0; i < before; i++)
+		excluded[i] = ask->nodes_excluded[i];
+	ask->nodes_excluded = excluded;
+	for (size_t i = 0; i < granted->n_part; i++) {
+		const Mu__StepPart *part = granted->part[i];
+		struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node, part->port};
+
+		if (cli_door_answers(s->cli, &door))
+			continue;
+		excluded[ask->n_nodes_excluded++] = part->node;
+		if (!s->cli->quiet)
+			cli_say(s->cli, "The agent on %s is not responding; trying the job's other nodes", part->node);
+	}
+	return ask->n_nodes_excluded > before;
+}
+
 int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
 			Mu__StepGranted **ret, struct mu_err *err)
 {
 	int64_t answered_msec = cli_mono_msec();
 	bool was_starting = false;
+	struct silence silence = {0};
 	for (unsigned tries = 1;; tries++) {
 		int rc = srun_send_ask(s, ask, &s->job.first, ret_fd, ret_reader, ret, err);
 		if (rc == CLI_NODE_STARTING) {
 			was_starting = true;
+			answered_msec = cli_mono_msec();
+		} else if (rc == MU_ECONNECT && wait_for_agent(s, s->job.first.node, &silence)) {
 			answered_msec = cli_mono_msec();
 		} else if (rc != MU_EJOBID || !s->job.row || cli_mono_msec() - answered_msec > SILENCE_MSEC) {
 			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
@@ -67,6 +157,7 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 				      part->port};
 	Mu__StepGranted *granted = NULL;
 	bool was_busy = false;
+	struct silence silence = {0};
 	if (!cli_door_local(s->cli, part->node) && !s->job.has_key) {
 		int rc = cli_job_ask(s->cli, &s->job, 2, 0, err);
 		if (rc)
@@ -78,7 +169,9 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 		if (rc > 0) {
 			was_busy = true;
 			answered_msec = cli_mono_msec();
-		} else if (rc == MU_EJOBID || (rc == MU_ECONNECT && was_busy)) {
+		} else if ((rc == MU_ECONNECT || rc == MU_ETIMEOUT) && wait_for_agent(s, part->node, &silence)) {
+			answered_msec = cli_mono_msec();
+		} else if (rc == MU_EJOBID) {
 			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s))
 				return fail_job_over(err);
 			if (cli_mono_msec() - answered_msec > SILENCE_MSEC)
