@@ -38,7 +38,7 @@ cli_lib = static_library('mu_cli', files(
     'sacctmgr/sacctmgr.c', 'sacctmgr/sacctmgr_archive.c', 'sacctmgr/sacctmgr_common.c',
     'sacctmgr/sacctmgr_dump.c', 'sacctmgr/sacctmgr_fields.c', 'sacctmgr/sacctmgr_info.c', 'sacctmgr/sacctmgr_json.c',
     'sacctmgr/sacctmgr_list.c', 'sacctmgr/sacctmgr_past.c', 'sacctmgr/sacctmgr_tree.c',
-    'doctor/submit_filter.c',
+    'doctor/health.c', 'doctor/submit_filter.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/network.c', 'doctor/query.c', 'doctor/report.c',
     'client/x11_display.c', 'submit/x11.c', 'doctor/logins.c',

@@ -273,7 +273,7 @@ static int controller(struct cli *c, size_t count, char **words)
 {
 	static const char text[] = "controller list | token [--ttl TIME] | join [--tie-breaker] TOKEN | "
 				   "add NAME [ADDRESS:PORT [REPLICA]] | promote NAME | "
-				   "remove NAME | transfer NAME | "
+				   "remove NAME | transfer NAME | confirm outage|clock | "
 				   "recover DIR --i-have-lost-the-others";
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__MemberAsk ask = MU__MEMBER_ASK__INIT;
@@ -293,7 +293,7 @@ static int controller(struct cli *c, size_t count, char **words)
 	if (strcmp(verb, "add") == 0
 		? count < 2 || count > 4
 		: count != 2 || (strcmp(verb, "promote") != 0 && strcmp(verb, "remove") != 0 &&
-				 strcmp(verb, "transfer") != 0))
+				 strcmp(verb, "transfer") != 0 && strcmp(verb, "confirm") != 0))
 		return usage(c, text);
 	ask.verb = words[0];
 	ask.name = words[1];
@@ -308,7 +308,8 @@ static int controller(struct cli *c, size_t count, char **words)
 	}
 	request.ask_case = MU__REQUEST__ASK_MEMBER;
 	request.member = &ask;
-	if (cli_ask_within(c, &request, MEMBER_MSEC, &reply, &err))
+	bool changes_members = strcmp(verb, "transfer") != 0 && strcmp(verb, "confirm") != 0;
+	if (changes_members ? cli_ask_within(c, &request, MEMBER_MSEC, &reply, &err) : cli_ask(c, &request, &reply, &err))
 		return say(c, &err);
 	if (reply->code) {
 		cli_error(c, "%s", reply->text ? reply->text : mu_strerror(reply->code));
@@ -316,7 +317,7 @@ static int controller(struct cli *c, size_t count, char **words)
 	}
 	if (reply->text && *reply->text)
 		printf("%s\n", reply->text);
-	if (strcmp(verb, "transfer") != 0)
+	if (changes_members)
 		warn_no_takeover(c);
 	return 0;
 }
@@ -527,7 +528,7 @@ static const struct {
     {"digest", "[--json]", "show each controller's log position, state digest and chain hash", digest},
     {"controller",
      "list [--json] | token [--ttl TIME] | join [--tie-breaker] [--name NAME] [--address ADDRESS] TOKEN | "
-     "add NAME [ADDRESS:PORT] | promote NAME | remove NAME | transfer NAME | "
+     "add NAME [ADDRESS:PORT] | promote NAME | remove NAME | transfer NAME | confirm outage|clock | "
      "recover DIR --i-have-lost-the-others",
      "manage controller membership and leadership", controller},
     {"undo", "@POS[.N] --plan | --apply [--force] [--to @POS] [--running] [--json]",

@@ -29,6 +29,7 @@
 
 enum {
 	RETRY_MSEC = 100,
+	EXPLAIN_AFTER_TRIES = 20,
 	BACK_OFF_MSEC = 50,
 	BACK_OFF_DOUBLINGS = 5,
 	AGE_TOLD_USEC = 1000000,
@@ -412,6 +413,7 @@ static bool changes(const Mu__Request *request)
 struct attempts {
 	Mu__Reply *no_quorum; /* the last refusal for that reason */
 	bool maybe_accepted;
+	bool explain_wait; /* print the reason, once, if the controllers keep saying that they are not ready */
 };
 
 /* A controller at its limit of requests refuses without a text, and over TCP without a signature. */
@@ -437,6 +439,13 @@ static bool back_off(unsigned least_msec, unsigned refusals, int64_t until)
 static unsigned count_unanswered(const struct cli *c)
 {
 	return cli_caller() ? cli_caller()->unanswered : wire_client_unanswered(c->local) + wire_client_unanswered(c->remote);
+}
+
+static void turn_to_next(struct cli *c)
+{
+	if (cli_caller())
+		cli_caller()->rotate(cli_caller()->arg);
+	wire_client_rotate(c->local && !c->skip_local ? c->local : c->remote);
 }
 
 static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct attempts *seen, Mu__Reply **ret,
@@ -469,12 +478,48 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 			return rc;
 		/* After a few rounds the one that can help may be on another host. */
 		c->skip_local = c->local && !c->all_local && tries >= c->conf.controllers && !c->skip_local;
-		if (cli_caller())
-			cli_caller()->rotate(cli_caller()->arg);
-		wire_client_rotate(c->local && !c->skip_local ? c->local : c->remote);
+		turn_to_next(c);
+		if (seen->explain_wait && tries == EXPLAIN_AFTER_TRIES && (*ret)->text && !seen->no_quorum)
+			cli_say(c, "waiting: %s", (*ret)->text);
 		long pause_msec = seen->no_quorum && tries > 2 * c->conf.controllers ? NO_QUORUM_RETRY_MSEC : RETRY_MSEC;
 		nanosleep(&(struct timespec){.tv_nsec = pause_msec * 1000000L}, NULL);
 	}
+}
+
+static bool is_stale(const Mu__Reply *reply)
+{
+	if (reply->answer_case == MU__REPLY__ANSWER_ROWS)
+		return reply->rows->age_usec != 0;
+	return reply->answer_case == MU__REPLY__ANSWER_JOB_ROW && reply->no_quorum;
+}
+
+/* A controller that is cut off from the others cannot know that they work. Turns to one that reaches a leader, if
+ * there is one. */
+static bool find_current_controller(struct cli *c)
+{
+	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__PingAsk ask = MU__PING_ASK__INIT;
+	struct cli_page *page = c->page;
+	int64_t until = cli_mono_msec() + PATIENCE_MSEC;
+	bool found = false;
+
+	request.ask_case = MU__REQUEST__ASK_PING;
+	request.ping = &ask;
+	mu_pb_pack(&request.base, &body);
+	c->page = NULL;
+	c->skip_local = c->local && !c->all_local;
+	for (unsigned i = 0; i < c->conf.controllers && !found && cli_mono_msec() < until; i++) {
+		struct mu_err err = {0};
+		Mu__Reply *reply;
+
+		turn_to_next(c);
+		found = !ask_round(c, (struct mu_view){body.data, body.len}, msec_until(until), &reply, &err) && !reply->code &&
+			!reply->no_quorum && reply->answer_case == MU__REPLY__ANSWER_PING && reply->ping->leader;
+	}
+	c->page = page;
+	c->skip_local &= found;
+	return found;
 }
 
 /* The refusal for lack of a quorum, completed with what is known of the request's fate. */
@@ -522,7 +567,7 @@ static void say_exchange(const struct cli *c, const Mu__Request *request, size_t
 			c->conf.path, reply ? (unsigned long long)reply->pos : 0);
 }
 
-static int ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, Mu__Reply **ret,
+static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, unsigned timeout_msec, Mu__Reply **ret,
 		      struct mu_err *err)
 {
 	char client[64];
@@ -543,7 +588,7 @@ static int ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec
 	if (getrandom(nonce, sizeof nonce, 0) != sizeof nonce)
 		return mu_fail(err, MU_EIO, "Cannot generate a random request id: %s", strerror(errno));
 	id.has_birth_usec = id.has_nonce = 1;
-	id.birth_usec = cli_now_usec();
+	id.birth_usec = birth_usec;
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
 	request->id = &id;
 	snprintf(client, sizeof client, "%s " MU_VERSION, c->name);
@@ -556,8 +601,12 @@ static int ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec
 		wire_client_spread(c->local, nonce[0]);
 		wire_client_spread(c->remote, nonce[0]);
 	}
-	struct attempts seen = {0};
+	struct attempts seen = {.explain_wait = request->ask_case == MU__REQUEST__ASK_MEMBER};
 	rc = ask_until(c, (struct mu_view){body.data, body.len}, until, &seen, ret, err);
+	if (!rc && is_stale(*ret) && !c->followed && c->conf.controllers > 1 && find_current_controller(c))
+		rc = ask_until(c, (struct mu_view){body.data, body.len}, cli_mono_msec() + timeout_msec, &seen, ret, err);
+	if (!rc && seen.maybe_accepted) /* Under a new ID it could be executed twice. */
+		(*ret)->has_log_usec = 0;
 	if (c->verbose > 1)
 		say_exchange(c, request, body.len, cli_mono_msec() - (until - timeout_msec), rc ? NULL : *ret, rc);
 	if (seen.no_quorum && changes(request) && (rc || worth_another((*ret)->code))) {
@@ -582,8 +631,10 @@ static int ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec
 int cli_ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, Mu__Reply **ret,
 		   struct mu_err *err)
 {
-	int rc = ask_within(c, request, timeout_msec, ret, err);
+	int rc = ask_within(c, request, cli_now_usec(), timeout_msec, ret, err);
 
+	if (!rc && (*ret)->has_log_usec) /* This host's clock is far from log time. */
+		rc = ask_within(c, request, (*ret)->log_usec, timeout_msec, ret, err);
 	if (cli_caller())
 		cli_caller()->observe(cli_caller()->arg, request, rc ? NULL : *ret, rc);
 	else if (!rc)

@@ -19,6 +19,20 @@ const Mu__ControllerState *cli_member(const Mu__PingReply *ping, const char *nam
 	return NULL;
 }
 
+const char *cli_faults_text(struct cli *c, const Mu__PingReply *ping)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	for (size_t i = 0; i < ping->n_problem; i++) {
+		const Mu__HealthProblem *p = ping->problem[i];
+
+		if (p->fault && p->controller && p->text)
+			mu_buf_printf(&text, "%scontroller %s: %s", text.len ? "; " : "", p->controller,
+				      p->text);
+	}
+	return text.len ? mu_arena_strdup(&c->arena, (char *)text.data) : NULL;
+}
+
 const char *cli_takeover_warning(struct cli *c, const Mu__PingReply *ping)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};

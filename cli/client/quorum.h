@@ -14,5 +14,7 @@ const Mu__ControllerState *cli_member(const Mu__PingReply *ping, const char *nam
 /* If the cluster has several controllers, as members or in C->conf, but too few voters to survive the loss of
  * any one: a sentence with the consequence and the command to run. Otherwise NULL. */
 const char *cli_takeover_warning(struct cli *c, const Mu__PingReply *ping);
+/* The faults that PING lists, as one line; NULL if there is none. */
+const char *cli_faults_text(struct cli *c, const Mu__PingReply *ping);
 
 #endif

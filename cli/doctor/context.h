@@ -28,11 +28,12 @@ struct doctor_role {
 /* A controller of the configuration file, as seen from this host. */
 struct doctor_controller {
 	const char *name;
-	bool reachable;		   /* its client port accepts connections */
-	bool by_socket;		   /* PING came through its Unix socket */
-	const Mu__PingReply *ping; /* NULL if it gave none */
-	int64_t ahead_usec;	   /* its clock minus ours, if PING has the time */
-	int64_t round_trip_usec;   /* bounds the error of ahead_usec */
+	bool reachable;		     /* its client port accepts connections */
+	bool by_socket;		     /* PING came through its Unix socket */
+	const Mu__PingReply *ping;   /* NULL if it gave none */
+	const Mu__PingReply *health; /* the same, or the problems for which it refused the ping */
+	int64_t ahead_usec;	     /* its clock minus ours, if PING has the time */
+	int64_t round_trip_usec;     /* bounds the error of ahead_usec */
 };
 
 struct doctor {

@@ -12,6 +12,7 @@
 #include "cli/doctor/daemons.h"
 #include "cli/doctor/files.h"
 #include "cli/doctor/hardware.h"
+#include "cli/doctor/health.h"
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/query.h"
@@ -76,6 +77,7 @@ static void run_checks(struct doctor *d)
 	}
 	doctor_query_cluster(d);
 	doctor_check_cluster(d);
+	doctor_check_health(d);
 	check_local_host(d);
 	if (d->config)
 		doctor_check_node_addresses(d);

@@ -134,12 +134,19 @@ static void take_ping(struct doctor *d, struct doctor_controller *c, const struc
 {
 	if (!r->tried)
 		return;
+	const Mu__PingReply *ping =
+	    (Mu__PingReply *)mu_pb_unpack(&mu__ping_reply__descriptor, r->packed, r->len, d->arena);
+
+	if (r->done && ping && ping->n_problem && !ping->has_self) { /* Its main thread is stalled. */
+		c->health = ping;
+		return;
+	}
 	if (!r->done || r->err.code) {
 		report_ping_failure(d, c->name, r);
 		return;
 	}
-	c->ping = (Mu__PingReply *)mu_pb_unpack(&mu__ping_reply__descriptor, r->packed, r->len, d->arena);
-	if (!c->ping)
+	c->ping = c->health = ping;
+	if (!ping)
 		return;
 	c->by_socket = by_socket;
 	c->round_trip_usec = r->received_usec - r->sent_usec;

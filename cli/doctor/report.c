@@ -25,7 +25,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_GPUS] = "gpus",	   [CHECK_LOGINS] = "logins",	  [CHECK_DAEMONS] = "daemons",
     [CHECK_NAMES] = "names",	   [CHECK_PORTS] = "ports",	  [CHECK_QUORUM] = "quorum",
     [CHECK_CLOCKS] = "clocks",	   [CHECK_VERSIONS] = "versions", [CHECK_ACTIVE_CONFIG] = "active-config",
-    [CHECK_NODES] = "nodes",
+    [CHECK_NODES] = "nodes",	   [CHECK_HEALTH] = "health",
 };
 static const char *const status_name[STATUS_COUNT] = {"ok", "skipped", "warning", "fault"};
 

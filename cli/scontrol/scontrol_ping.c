@@ -136,6 +136,9 @@ int scontrol_ping(struct scontrol *s, FILE *out)
 	const char *warning = said ? cli_takeover_warning(s->cli, said) : NULL;
 	if (warning)
 		cli_say(s->cli, "warning: %s", warning);
+	const char *faults = said && !lacks_quorum(said) ? cli_faults_text(s->cli, said) : NULL;
+	if (faults)
+		cli_say(s->cli, "warning: %s; see muster doctor", faults);
 	if (lacks_quorum(said))
 		cli_error(s->cli, "%s", cli_quorum_text(s->cli, said->quorum));
 	return said && !lacks_quorum(said) ? 0 : 1;

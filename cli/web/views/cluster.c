@@ -89,9 +89,9 @@ int view_controllers(struct web_request *r)
 	const Mu__PingReply *ping = reply->ping;
 	struct mu_json j = view_reply(r);
 	json_bool(&j, "has_leader", ping->leader != 0);
-	json_text(&j, "problem",
-		  ping->quorum && ping->quorum->lost ? cli_quorum_text(&r->cli, ping->quorum)
-						     : cli_takeover_warning(&r->cli, ping));
+	const char *problem = ping->quorum && ping->quorum->lost ? cli_quorum_text(&r->cli, ping->quorum)
+								 : cli_faults_text(&r->cli, ping);
+	json_text(&j, "problem", problem ? problem : cli_takeover_warning(&r->cli, ping));
 	json_array(&j, "controllers");
 	for (size_t i = 0; i < ping->n_controller; i++)
 		write_member(&j, ping->controller[i], cluster);

@@ -368,8 +368,15 @@ static void propose_or_wait(struct ctl *c, struct ctl_req *req, const Mu__Event 
 
 static void refuse(struct ctl *c, struct ctl_req *req, int code, const struct mu_err *err)
 {
+	Mu__Reply reply = MU__REPLY__INIT;
+
 	atomic_fetch_add(&c->n.refused_admit, 1);
-	ctl_req_fail(c, req, code, err->text);
+	reply.has_code = 1;
+	reply.code = code;
+	reply.text = err->text[0] ? (char *)err->text : NULL;
+	reply.has_log_usec = !req->maybe_in_log && sch_request_is_mistimed(c->st, req->request->id);
+	reply.log_usec = sch_now_usec(c->st);
+	ctl_req_answer(c, req, &reply);
 }
 
 /* An act without the right to it is refused by way of the log. Its id there is ours: under one that the asker
