@@ -41,6 +41,7 @@
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/prog_end.h"
 #include "exec/agent/runtime/listener.h"
+#include "exec/agent/timeouts.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/clock.h"
@@ -53,7 +54,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
 
-enum { FIXED_SLOTS = 5, RETRY_CONNECT_USEC = 100000, LOOP_MAX_MSEC = 60000 };
+enum { FIXED_SLOTS = 5, RETRY_CONNECT_USEC = 100000 };
 
 #ifndef MU_LIBEXECDIR
 #define MU_LIBEXECDIR "/usr/libexec"
@@ -254,6 +255,7 @@ static void open_diag(struct agent *a)
 	if (diag_open("muster-agent", file, level, a->foreground))
 		diag_fatal("SlurmdLogFile=%s cannot be opened: %s%s", file ? file : "", safe_open_error(errno),
 			   geteuid() ? "; run the agent as root" : "");
+	diag_start_queues();
 	diag_catch_crashes();
 }
 
@@ -424,7 +426,10 @@ static bool hear(struct agent_step *s)
 	}
 	stream_feed(&s->reader, chunk, (size_t)n);
 	while (stream_next(&s->reader, &f) > 0) {
-		over = over || f.kind == EXE_SHEPHERD_ENDED;
+		if (f.kind == EXE_SHEPHERD_UNSAVED_END)
+			s->end = (Mu__StepEnd *)mu_pb_unpack(&mu__step_end__descriptor, f.payload.data, f.payload.len,
+							     &s->arena);
+		over = over || f.kind == EXE_SHEPHERD_ENDED || s->end;
 		s->waits = s->waits || f.kind == EXE_SHEPHERD_STAY;
 		if (f.kind == EXE_SHEPHERD_STATE)
 			agent_look_hear(s, &f);
@@ -474,7 +479,7 @@ static int timeout_msec(struct agent *a)
 	if (due <= now)
 		return 0;
 	int64_t msec = (due - now + 999) / 1000;
-	return msec < LOOP_MAX_MSEC ? (int)msec : LOOP_MAX_MSEC;
+	return msec < AGENT_TURN_MSEC ? (int)msec : AGENT_TURN_MSEC;
 }
 
 struct slots {
@@ -526,6 +531,7 @@ static void turn(struct agent *a, struct slots *p)
 	size_t end = watch_controls(a, p, FIXED_SLOTS + clients);
 	if (poll(p->fd, end, timeout_msec(a)) < 0 && errno != EINTR)
 		diag_fatal("poll: %s", strerror(errno));
+	agent_timeouts_extend(a);
 	uint64_t count;
 	if (p->fd[1].revents && read(a->wake_fd, &count, sizeof count) < 0 && errno != EAGAIN)
 		diag_fatal("eventfd: %s", strerror(errno));
@@ -540,6 +546,7 @@ static void turn(struct agent *a, struct slots *p)
 	if (p->fd[4].revents)
 		agent_gpu_serve(a);
 	retry_controls(a);
+	agent_timeouts_extend(a);
 	agent_look_turn(a);
 	agent_attempts_timer(a);
 	agent_prog_timer(a);
@@ -615,6 +622,7 @@ static void start(struct agent *a)
 	own_signals(a);
 	a->start_usec = exe_wall_usec();
 	a->register_wanted = true;
+	a->first_check = *mu_conf_get(a->config, "HealthCheckProgram", "") ? FIRST_CHECK_PENDING : FIRST_CHECK_OVER;
 	diag_info("muster-agent %s started on node %s in cluster %s: %u CPUs%s, cgroup v%d, spool %s",
 		  MU_VERSION, a->node, a->cluster, a->inventory.cpus, a->emulate ? " (emulated)" : "",
 		  a->host.kind, a->spool);

@@ -30,9 +30,11 @@
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/agent_waiting.h"
+#include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/run_failure.h"
+#include "exec/agent/step_kill.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -43,7 +45,8 @@
 #include "proto/value/states.h"
 
 enum {
-	SETTLE_KILL_MSEC = 200, /* how long the loop waits for a group to empty before it comes back later */
+	SETTLE_KILL_MSEC = 50, /* how long the loop waits for a group to empty before it comes back later */
+	DYING_USEC = 3000000, /* a process gets this long to exit after SIGKILL */
 	SETTLE_AGAIN_USEC = 300000
 };
 
@@ -277,8 +280,13 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 		t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;
 		return;
 	}
-	if (epilog_first(a, t) || agent_private_remove(a, t) || agent_images_remove(a, t))
+	if (epilog_first(a, t))
 		return;
+	if (agent_private_remove(a, t) || agent_images_remove(a, t)) {
+		t->phase = EXE_ENDING;
+		t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;
+		return;
+	}
 	t->record->ended = describe_end(a, t);
 	t->phase = EXE_ENDED;
 	agent_shm_after(a, t);
@@ -436,6 +444,10 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	}
 	enum mu_failure failure = code ? MU_FAILURE_USER_LOOKUP : MU_FAILURE_CONFINEMENT;
 	if (code == 0)
+		code = site_files_for_job(a, t, &failure, &err);
+	if (code == MU_EBUSY)
+		return;
+	if (code == 0)
 		code = agent_group_make(a, t, &err);
 	if (code == 0)
 		agent_extern_open(a, t);
@@ -458,8 +470,12 @@ static void open_allocation(struct agent *a, struct agent_attempt *t)
 	struct mu_err err = {0};
 	if (t->order->wait_nodes)
 		return;
-	if (agent_group_make(a, t, &err)) {
-		agent_attempt_fail(a, t, MU_FAILURE_CONFINEMENT, err.text);
+	enum mu_failure failure = MU_FAILURE_CONFINEMENT;
+	int code = site_files_for_job(a, t, &failure, &err);
+	if (code == MU_EBUSY)
+		return;
+	if (code || agent_group_make(a, t, &err)) {
+		agent_attempt_fail(a, t, failure, err.text);
 	} else {
 		agent_extern_open(a, t);
 		t->phase = EXE_RUNNING;
@@ -662,7 +678,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 			   (unsigned long long)(a->floor_pos > a->base_pos ? a->floor_pos : a->base_pos));
 		return;
 	}
-	bool may_start = a->registered && set->pos >= a->register_pos;
+	bool may_start = a->registered && a->first_check == FIRST_CHECK_OVER && set->pos >= a->register_pos;
 	size_t n = 0;
 	for (struct agent_attempt *t = a->attempt; t && n < AGENT_ATTEMPTS_MAX; t = t->next)
 		held[n++] =
@@ -734,7 +750,7 @@ static void look_for_unkillable(struct agent *a, struct agent_attempt *t)
 	if (!t->unkillable_boot_usec)
 		t->unkillable_boot_usec = now + (int64_t)a->config->unkillable_timeout_sec * 1000000;
 	if (now < t->unkillable_boot_usec || t->record->drain ||
-	    exe_cgroup_each(&a->host, t->cgroup, name_process, &n) == 0)
+	    exe_cgroup_each(&a->host, t->cgroup, name_process, &n) + step_kill_survivors(t, name_process, &n) == 0)
 		return;
 	t->record->drain = mu_arena_printf(&t->arena, "Kill task failed:%s", n.text);
 	diag_error("job %u: processes still running after SIGKILL:%s", t->order->job, n.text);
@@ -748,10 +764,15 @@ static void force(struct agent *a, struct agent_attempt *t)
 {
 	/* The shepherds had their time. What survives SIGKILL is the kernel's; it is tried until it is gone.
 	 */
-	if (t->steps_live && exe_cgroup_kill_once(&a->host, t->cgroup) == 0)
-		for (struct agent_step *s = t->step; s; s = s->next)
-			if (!s->ended && s->pid > 0)
-				kill(s->pid, SIGKILL);
+	if (t->steps_live) {
+		/* A step daemon that hangs has killed nothing, so this may be the first SIGKILL. */
+		bool empty = exe_cgroup_kill_once(&a->host, t->cgroup) == 0;
+		if ((empty && step_kill_daemons(t)) || !t->forced)
+			t->unkillable_boot_usec = exe_boot_usec() + DYING_USEC;
+		t->forced = true;
+	}
+	if (t->private_removed || t->images_removed || t->private_pending)
+		tell_early(a, t); /* Removing its directories takes long. */
 	look_for_unkillable(a, t);
 	t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;
 	agent_attempt_settle(a, t);
@@ -775,11 +796,15 @@ static void warn(struct agent_attempt *t)
 
 void agent_attempts_timer(struct agent *a)
 {
+	struct agent_attempt *overdue = NULL;
 	int64_t now = exe_boot_usec();
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && now >= t->user_retry_boot_usec) {
 			t->user_retry_boot_usec = 0;
-			agent_attempt_blobs(a, t);
+			if (has_script(t))
+				agent_attempt_blobs(a, t);
+			else if (t->phase == EXE_STARTING)
+				open_allocation(a, t);
 		}
 		if (agent_mail_due(t) <= now)
 			agent_mail_timer(a, t, now);
@@ -793,9 +818,12 @@ void agent_attempts_timer(struct agent *a)
 			agent_attempt_end(a, t, END_TIME_LIMIT, 0, false);
 		if (t->phase == EXE_RUNNING && t->unheld_boot_usec && now >= t->unheld_boot_usec)
 			agent_attempt_end(a, t, END_CANCEL, t->order->uid, false);
-		if (t->phase == EXE_ENDING && now >= t->force_boot_usec)
-			force(a, t);
+		if (t->phase == EXE_ENDING && now >= t->force_boot_usec &&
+		    (!overdue || t->force_boot_usec < overdue->force_boot_usec))
+			overdue = t;
 	}
+	if (overdue) /* One in a turn: killing waits a little, and a hung mount can hold hundreds of jobs. */
+		force(a, overdue);
 }
 
 int64_t agent_attempts_due(struct agent *a)

@@ -84,6 +84,18 @@ static bool old_ends_untold(const struct agent *a)
 	return false;
 }
 
+/* slurm.conf(5): HealthCheckProgram runs before the node registers. But only a registered agent's heartbeats count,
+ * so a node that is in service or has jobs registers at once, and again after the check. */
+static bool waits_for_health_check(const struct agent *a)
+{
+	if (a->first_check != FIRST_CHECK_PENDING || a->register_early)
+		return false;
+	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
+		if (t->phase != EXE_ENDED && !t->of_old_boot)
+			return false;
+	return true;
+}
+
 static void ask_register(struct agent *a, struct agent_link *link)
 {
 	Mu__Request r = MU__REQUEST__INIT;
@@ -99,6 +111,10 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	row.addr = a->conf->addr && a->conf->addr[0] ? a->conf->addr : a->node;
 	row.port = a->conf->port;
 	node.inventory = &row;
+	if (a->first_check == FIRST_CHECK_ENDED)
+		a->first_check = FIRST_CHECK_SENT;
+	node.has_health_checking = node.health_checking = a->first_check == FIRST_CHECK_PENDING;
+	node.has_health_checked = node.health_checked = a->first_check == FIRST_CHECK_SENT;
 	node.has_booted = node.booted = a->reports_boot;
 	a->listen_fault_sent = a->listen_fault[0];
 	node.fault = a->listen_fault_sent ? a->listen_fault : NULL;
@@ -171,6 +187,7 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set)
 		diag_info("the controller requested node registration");
 		a->register_wanted = a->register_ordered = true;
 	}
+	a->register_early = set->register_early;
 	/* No orders yet: the node is to say first that it is there. */
 	if (!set->has_pos) {
 		a->looked = true;
@@ -195,7 +212,9 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set)
 static void take_registered(struct agent *a, const Mu__Reply *reply)
 {
 	a->registered = true;
-	a->register_wanted = a->register_ordered = false;
+	if (a->first_check == FIRST_CHECK_SENT)
+		a->first_check = FIRST_CHECK_OVER;
+	a->register_wanted = a->register_ordered = a->first_check == FIRST_CHECK_ENDED;
 	a->register_pos = reply->pos;
 	a->base_pos = 0;
 	a->base_digest_len = 0;
@@ -247,10 +266,13 @@ static void take_poll_answer(struct agent *a)
 				   asked == AGENT_ASKED_REGISTER ? "registration" : "polling the controller",
 				   err.text);
 		a->last_code = code;
+		/* An earlier registration may have been applied. The next must rest on newer orders. */
+		a->looked = a->looked && asked != AGENT_ASKED_REGISTER;
 		a->poll_again_usec = exe_boot_usec() + AGENT_RETRY_USEC;
 		return;
 	}
 	a->last_code = 0;
+	a->answered_boot_usec = exe_boot_usec();
 	if (asked == AGENT_ASKED_POLL)
 		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
 	if (asked == AGENT_ASKED_REGISTER)
@@ -263,6 +285,10 @@ static void take_poll_answer(struct agent *a)
 	 * once. */
 	bool soon = a->register_wanted && (unordered_alive(a) || old_ends_untold(a));
 	a->poll_again_usec = soon ? exe_boot_usec() + LOOK_AGAIN_USEC : 0;
+	/* Until the check has ended, polls are answered at once. */
+	if (a->first_check == FIRST_CHECK_PENDING && asked == AGENT_ASKED_POLL &&
+	    (!a->register_wanted || waits_for_health_check(a)))
+		a->poll_again_usec = exe_boot_usec() + AGENT_RETRY_USEC;
 }
 
 /* ---- reports ---- */
@@ -312,7 +338,7 @@ static bool step_is_news(const struct agent_step *s)
 {
 	bool batch = s->order->step == MU_STEP_BATCH;
 	/* A batch script that is over within the second is told with the attempt's end alone. */
-	bool old = exe_wall_usec() - s->order->start_usec >= AGENT_STEP_REPORT_USEC;
+	bool old = agent_step_age_usec(s->order) >= AGENT_STEP_REPORT_USEC;
 	/* The controllers take a running script for a successful launch, so a slow failure is corrected at once. */
 	bool misleads = s->told_start && s->ended && s->end->cause == END_LAUNCH_FAILED;
 	return (!s->told_start && (!batch || (old && !s->ended))) || (s->ended && !s->told_end && (!batch || misleads));
@@ -566,7 +592,7 @@ static void take_other(struct agent *a, struct agent_attempt *t, const Mu__BlobR
 static void register_gpus(struct agent *a)
 {
 	if (!a->gpu.changed || !a->registered || a->register_wanted || a->seen_pos < a->register_pos ||
-	    unordered_alive(a))
+	    unordered_alive(a) || a->first_check != FIRST_CHECK_OVER)
 		return;
 	a->gpu.registering = true;
 	ask_register(a, a->blob_link);
@@ -646,7 +672,8 @@ void agent_cluster_turn(struct agent *a)
 		ask_report(a);
 	if (!agent_link_idle(a->poll_link) || now < a->poll_again_usec)
 		return;
-	if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a))
+	if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
+	    !waits_for_health_check(a))
 		ask_register(a, a->poll_link);
 	else if (a->config_wanted)
 		ask_config(a);

@@ -3,7 +3,10 @@
  * Two watcher processes (exec/hardware/gpu.h) do what may block. A scan looks at all cards from time to time,
  * but not while a prolog, an epilog or the health check runs, since those may reset a GPU. The monitor holds
  * only the cards that jobs use, and is replaced when that set changes. Xids of the other cards come from the
- * kernel log. */
+ * kernel log.
+ *
+ * A driver that hangs returns no error, so a watcher's silence for MusterGpuTimeout is a fault. Watchers are often
+ * stopped sooner than that. If one was slow by then, the driver is suspect, and the next scan is not interrupted. */
 #include "exec/agent/agent_gpu.h"
 
 #include <errno.h>
@@ -29,7 +32,7 @@
 #include "proto/schema/pb.h"
 
 enum {
-	SCAN_LIMIT_USEC = 60000000,
+	RESET_LIMIT_USEC = 300000000, /* a site program holds off scans for no longer */
 	SCAN_EVERY_USEC = 30000000,
 	SCAN_FAULTY_USEC = 15000000, /* seldom enough not to get in the way of a reset */
 	SCAN_SOON_USEC = 1000000,    /* while devices are missing; doubles up to SCAN_FAULTY_USEC */
@@ -48,6 +51,8 @@ struct agent_gpu_state {
 	int64_t scan_due_usec, scan_start_usec, missing_pause_usec, monitor_again_usec;
 	bool scan_forced,
 	    scan_is_forced; /* the next and the running one: SIGHUP, which site programs do not delay */
+	bool scan_is_probe; /* of a suspect driver; site programs do not stop it either */
+	bool scan_disturbed; /* a site program ran meanwhile */
 	const Mu__GpuReport *found; /* the last scan */
 	struct mu_arena found_arena;
 	const Mu__GpuReport *watched; /* the monitor's cards */
@@ -61,6 +66,11 @@ struct agent_gpu_state {
 	struct gpu_health health[EXE_GRES_UNITS_MAX];
 	struct mu_buf saved_map, last_trouble;
 };
+
+static int64_t limit_usec(const struct agent *a)
+{
+	return strtoll(mu_conf_get(a->live, "MusterGpuTimeout", "60"), NULL, 10) * 1000000;
+}
 
 /* ---- the inventory ---- */
 
@@ -297,7 +307,9 @@ static void read_scan(struct agent *a)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct agent_gpu_state *g = a->gpu.state;
 	const Mu__GpuReport *report = gpu_process_read(&g->scan, &arena);
-	if (!report || g->scan.stop_boot_usec)
+	if (report)
+		a->gpu.suspect = false;
+	if (!report || g->scan.stop_boot_usec || g->scan_disturbed)
 		return;
 	struct mu_arena old = g->found_arena;
 	g->found = report;
@@ -393,6 +405,15 @@ bool agent_gpu_reaped(struct agent *a, pid_t pid)
 	return true;
 }
 
+static void interrupt_scan(struct agent *a)
+{
+	struct agent_gpu_state *g = a->gpu.state;
+	if (!g->scan.pid || g->scan.stop_boot_usec || g->scan_is_probe)
+		return;
+	a->gpu.suspect = a->gpu.suspect || exe_boot_usec() - g->scan_start_usec > limit_usec(a) / 4;
+	gpu_process_stop(&g->scan, true);
+}
+
 static bool is_stopping(const struct gpu_process *p)
 {
 	return p->pid && p->stop_boot_usec && exe_boot_usec() < p->stop_boot_usec + GIVE_UP_USEC;
@@ -408,7 +429,7 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 		gpu_process_stop(&g->monitor, false);
 	bool epilog = !t->record->epiloged && mu_conf_get(a->live, "Epilog", NULL);
 	if (epilog)
-		gpu_process_stop(&g->scan, true);
+		interrupt_scan(a);
 	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || (watched && is_stopping(&g->monitor));
 	return !t->waits_for_gpus;
 }
@@ -426,7 +447,8 @@ void agent_gpu_rescan(struct agent *a)
 static bool may_reset_gpus(const struct agent *a)
 {
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
-		if (p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_HEALTH)
+		if ((p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_HEALTH) && !p->abandoned &&
+		    exe_boot_usec() - p->start_boot_usec < RESET_LIMIT_USEC)
 			return true;
 	return false;
 }
@@ -435,10 +457,10 @@ static int64_t scan_due(const struct agent *a)
 {
 	const struct agent_gpu_state *g = a->gpu.state;
 	if (!g->scan.pid)
-		return g->scan_forced ? 0 : may_reset_gpus(a) ? INT64_MAX : g->scan_due_usec;
+		return g->scan_forced || a->gpu.suspect ? 0 : may_reset_gpus(a) ? INT64_MAX : g->scan_due_usec;
 	if (g->scan.stop_boot_usec)
 		return INT64_MAX;
-	return may_reset_gpus(a) && !g->scan_is_forced ? 0 : g->scan_start_usec + SCAN_LIMIT_USEC;
+	return may_reset_gpus(a) && !g->scan_is_forced && !g->scan_disturbed ? 0 : INT64_MAX;
 }
 
 static int64_t monitor_due(const struct agent *a)
@@ -461,17 +483,40 @@ static void scan_timer(struct agent *a)
 {
 	struct agent_gpu_state *g = a->gpu.state;
 	if (g->scan.pid) {
-		if (exe_boot_usec() >= g->scan_start_usec + SCAN_LIMIT_USEC)
-			diag_error("the GPU driver did not respond within %d s", SCAN_LIMIT_USEC / 1000000);
-		gpu_process_stop(&g->scan, true);
+		g->scan_disturbed = true;
+		interrupt_scan(a);
 		return;
 	}
 	g->scan_is_forced = g->scan_forced;
-	g->scan_forced = false;
+	g->scan_is_probe = a->gpu.suspect;
+	g->scan_forced = g->scan_disturbed = a->gpu.suspect = false;
 	if (g->how)
 		start_scan(a);
 	else
 		refresh(a);
+}
+
+/* A watcher that survives SIGKILL is not replaced, so at most two processes hang in the driver. */
+static void check_silence(struct agent *a, struct gpu_process *p)
+{
+	struct agent_gpu_state *g = a->gpu.state;
+	if (!p->pid || p->hung || exe_boot_usec() < p->heard_boot_usec + limit_usec(a))
+		return;
+	diag_error("the GPU driver did not respond within %d s (MusterGpuTimeout)", (int)(limit_usec(a) / 1000000));
+	p->hung = true;
+	g->sampled = false;
+	gpu_process_stop(p, true);
+	if (a->conf->gpu_detect)
+		gpu_health_driver_hangs(a, g->health);
+	scan_soon(g);
+}
+
+void agent_gpu_skip_pause(struct agent *a, int64_t pause_usec)
+{
+	if (!a->gpu.state)
+		return;
+	a->gpu.state->scan.heard_boot_usec += pause_usec;
+	a->gpu.state->monitor.heard_boot_usec += pause_usec;
 }
 
 void agent_gpu_timer(struct agent *a)
@@ -484,10 +529,13 @@ void agent_gpu_timer(struct agent *a)
 	if (a->registered && !a->register_wanted && !a->gpu.changed && !a->gpu.registering)
 		for (size_t i = 0; i < a->inventory.unit_count; i++)
 			g->health[i].registered = true;
+	check_silence(a, &g->scan);
+	check_silence(a, &g->monitor);
 	if (exe_boot_usec() >= scan_due(a))
 		scan_timer(a);
 	if (exe_boot_usec() < monitor_due(a))
 		return;
+	a->gpu.suspect = a->gpu.suspect || g->monitor.stop_boot_usec; /* It did not stop when asked. */
 	if (g->monitor.pid)
 		gpu_process_stop(&g->monitor, g->monitor.stop_boot_usec != 0);
 	else
@@ -530,10 +578,13 @@ static void first_scan(struct agent *a)
 	static Mu__GpuReport none = MU__GPU_REPORT__INIT;
 	static char silent[] = "the driver did not respond";
 	struct agent_gpu_state *g = a->gpu.state;
+	/* No heartbeats are sent meanwhile, and jobs may be running. */
+	int64_t half_timeout_usec = a->config->slurmd_timeout_sec * INT64_C(500000);
+	int64_t wait_usec = half_timeout_usec && half_timeout_usec < limit_usec(a) ? half_timeout_usec : limit_usec(a);
 	none.trouble = silent;
 	g->found = &none;
 	start_scan(a);
-	for (bool over = !g->scan.pid; !over && exe_boot_usec() < g->scan_start_usec + SCAN_LIMIT_USEC;) {
+	for (bool over = !g->scan.pid; !over && exe_boot_usec() < g->scan_start_usec + wait_usec;) {
 		struct pollfd p = {a->gpu.fd, POLLIN, 0};
 		poll(&p, 1, 10);
 		over = waitpid(g->scan.pid, NULL, WNOHANG) != 0;

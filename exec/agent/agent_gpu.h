@@ -13,6 +13,8 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t);
 void agent_gpu_rescan(struct agent *a);
 /* Adds the last sample of each allocated GPU to BEAT, from ARENA. */
 void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat *beat);
+/* The agent did not run for PAUSE_USEC, which does not count as the driver's silence. */
+void agent_gpu_skip_pause(struct agent *a, int64_t pause_usec);
 void agent_gpu_timer(struct agent *a);
 int64_t agent_gpu_due(const struct agent *a);
 bool agent_gpu_reaped(struct agent *a, pid_t pid);

@@ -20,7 +20,7 @@ void agent_limit_steps(struct agent_attempt *t)
 		const Mu__StepOrder *o = s->order;
 		if (s->ended || s->lead)
 			continue;
-		int64_t limit = left ? left + (exe_wall_usec() - o->start_usec + 999999) / 1000000 : 0;
+		int64_t limit = left ? left + (agent_step_age_usec(o) + 999999) / 1000000 : 0;
 		int64_t own =
 		    o->own_limit_sec + (t->order->suspended_usec - o->suspended_before_usec) / 1000000;
 		if (o->own_limit_sec && !t->order->suspended && (limit == 0 || own < limit))

@@ -29,6 +29,7 @@
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/agent_waiting.h"
+#include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/client_handshake.h"
@@ -543,13 +544,16 @@ static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_c
 /* ---- requests ---- */
 
 /* True when C stays. */
-/* The step's environment may need the user's record. False if C has to wait for it, or was refused. */
-static bool user_known(struct agent_attempt *t, struct agent_client *c, const Mu__StepAsk *ask)
+/* The step's environment may need the user's record, and its launch the site's files. False if C has to wait for
+ * them, or was refused. */
+static bool user_known(const struct agent *a, struct agent_attempt *t, struct agent_client *c, const Mu__StepAsk *ask)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf base = {0};
 	struct mu_err err = {0};
 	join_env(ask, &base);
 	int code = exe_env_ready(t->order, (struct mu_view){base.data, base.len}, &err);
+	if (code == 0)
+		code = site_files_for_step(a, ask->container, &err);
 	c->waits_for_user = code == MU_EBUSY && exe_boot_usec() - c->since_usec < USER_CACHE_WAIT_MSEC * INT64_C(1000);
 	if (c->waits_for_user)
 		t->user_retry_boot_usec = exe_boot_usec() + EXE_ENV_RETRY_USEC;
@@ -619,7 +623,7 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	struct agent_attempt *t = ask ? admit_ask(a, c, ask) : NULL;
 	if (t && ask->number_only) {
 		answer_number(c, t);
-	} else if (t && user_known(t, c, ask)) {
+	} else if (t && user_known(a, t, c, ask)) {
 		struct agent_placing p = new_placing(a, t, ask, &arena);
 		int code = place(a, &p, &err);
 		bool here =

@@ -59,8 +59,9 @@ static void tell_job(struct agent_attempt *t, const char *text)
 static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u, const char *fault)
 {
 	char text[640];
-	if (h->fault[0])
+	if (h->fault[0] && !h->hang)
 		return;
+	h->hang = false;
 	snprintf(h->fault, sizeof h->fault, "%s", fault);
 	h->registered = false;
 	u->row->fault = h->fault;
@@ -70,6 +71,17 @@ static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (gpu_job_holds(t, u))
 			tell_job(t, text);
+}
+
+void gpu_health_driver_hangs(struct agent *a, struct gpu_health *health)
+{
+	for (size_t i = 0; i < a->inventory.unit_count; i++) {
+		struct exe_unit *u = &a->inventory.unit[i];
+		if (!u->card || !u->counted || health[i].fault[0])
+			continue;
+		raise_fault(a, &health[i], u, "the driver does not respond");
+		health[i].hang = true;
+	}
 }
 
 static void take_xid(struct agent *a, struct gpu_health *h, struct exe_unit *u, uint32_t xid)
@@ -166,7 +178,7 @@ void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__Gp
 			continue;
 		if (u->missing && u->counted)
 			raise_fault(a, h, u, found->trouble ? found->trouble : EXE_GPU_LOST);
-		if (!h->fault[0] || !h->registered || h->ecc_fault || gpu_in_use(a, u) ||
+		if (!h->fault[0] || !h->registered || h->ecc_fault || (gpu_in_use(a, u) && !h->hang) ||
 		    !found_healthy(a, u, found))
 			continue;
 		diag_info("GPU %u (%s) responds normally after \"%s\"; the node can be resumed", u->index,

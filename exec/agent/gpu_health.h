@@ -11,6 +11,7 @@ struct gpu_health {
 	char uuid[128];	 /* of the card that the rest is about */
 	char fault[200]; /* "": none */
 	bool registered; /* the controllers have the fault */
+	bool hang;	 /* the fault is only that the driver did not answer */
 	uint32_t last_xid;
 	uint64_t ecc_count;
 	bool ecc_known;
@@ -25,6 +26,8 @@ void gpu_health_observe(struct agent *a, struct gpu_health *health, const Mu__Gp
 			const Mu__GpuReport *report);
 /* Takes a scan from which the inventory was just rebuilt: raises, keeps and clears faults. */
 void gpu_health_scanned(struct agent *a, struct gpu_health *health, const Mu__GpuReport *found);
+/* The driver does not answer: a fault of every GPU, which the next good scan clears even if the GPU is in use. */
+void gpu_health_driver_hangs(struct agent *a, struct gpu_health *health);
 /* Takes the Xids that wait in the kernel log FD. True if there was one about an idle GPU. */
 bool gpu_health_read_log(struct agent *a, struct gpu_health *health, int fd);
 

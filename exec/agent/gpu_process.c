@@ -22,7 +22,7 @@ static _Noreturn void become_watcher(const char *how, int fd)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (fd == EXE_GPU_FD ? fcntl(fd, F_SETFD, 0) : dup2(fd, EXE_GPU_FD) < 0)
 		_exit(126);
-	fds_close_range(EXE_GPU_FD + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+	fds_close_range(EXE_GPU_FD + 1, ~0U, 0);
 	execl("/proc/self/exe", "muster-agent", "--watch-gpus", how, NULL);
 	_exit(127);
 }
@@ -43,7 +43,7 @@ int gpu_process_start(struct gpu_process *p, const char *how, const Mu__GpuRepor
 		close(fd[0]);
 		return code;
 	}
-	*p = (struct gpu_process){.pid = pid, .fd = fd[0]};
+	*p = (struct gpu_process){.pid = pid, .fd = fd[0], .heard_boot_usec = exe_boot_usec()};
 	/* The watcher reads this before it calls the driver. If it is dead already, it is reaped as usual. */
 	exe_gpu_send(p->fd, cards);
 	return 0;
@@ -72,6 +72,7 @@ Mu__GpuReport *gpu_process_read(struct gpu_process *p, struct mu_arena *arena)
 		mu_buf_reset(&p->message);
 		if (!report)
 			kill(p->pid, SIGKILL);
+		p->heard_boot_usec = exe_boot_usec();
 		return report;
 	}
 	return NULL;

@@ -15,7 +15,9 @@ struct gpu_process {
 	struct stream_reader reader;
 	struct mu_buf message;
 	int64_t stop_boot_usec; /* when it was told to stop; 0: it was not */
+	int64_t heard_boot_usec; /* its start, or its last report */
 	bool killed;
+	bool hung; /* its silence has been acted on */
 };
 
 /* Starts a watcher of source HOW for CARDS (none: a scan) and adds its socket to EPOLL_FD, edge-triggered. It

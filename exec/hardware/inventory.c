@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "exec/hardware/gres.h"
+#include "log/os/offload.h"
 #include "proto/base/bits.h"
 #include "proto/config/conf.h"
 
@@ -149,16 +150,27 @@ static int take_boot(struct exe_inventory *inv, struct mu_err *err)
 	return 0;
 }
 
+static int read_size_mib(const char *path, const void *data, struct mu_buf *out, struct mu_err *err)
+{
+	struct statvfs fs;
+	uint64_t mib = statvfs(path, &fs) ? 0 : (uint64_t)fs.f_blocks * fs.f_frsize >> 20;
+	mu_buf_add(out, &mib, sizeof mib);
+	return 0;
+}
+
 static void take_system(struct exe_inventory *inv, const Mu__NodeConf *conf, const char *tmp_fs)
 {
 	struct utsname u;
-	struct statvfs fs;
+	MU_CLEANUP(mu_buf_free) struct mu_buf size = {0};
 	if (uname(&u) == 0) {
 		snprintf(inv->arch, sizeof inv->arch, "%s", u.machine);
 		snprintf(inv->os, sizeof inv->os, "%s %s", u.sysname, u.release);
 	}
-	if (statvfs(tmp_fs, &fs) == 0)
-		inv->tmp_disk_mib = (uint64_t)fs.f_blocks * fs.f_frsize >> 20;
+	int code = offload_call(&(struct offload){.work = read_size_mib, .name = tmp_fs, .wait_msec = 3000}, &size, NULL);
+	if (code == 0)
+		memcpy(&inv->tmp_disk_mib, size.data, sizeof inv->tmp_disk_mib);
+	if (code == MU_EBUSY) /* An agent must be able to restart while TmpFS hangs. */
+		inv->tmp_disk_mib = conf->tmp_disk_mib;
 	inv->real_memory_mib = meminfo_kib("MemTotal") >> 10;
 	if (inv->emulated && conf->real_memory_mib)
 		inv->real_memory_mib = conf->real_memory_mib;

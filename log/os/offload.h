@@ -18,7 +18,7 @@ struct offload {
 	/* Returns 0 or a code other than MU_EBUSY. If it opens a file, it calls fds_isolate_thread first. */
 	int (*work)(const char *name, const void *data, struct mu_buf *out, struct mu_err *err);
 	const char *name; /* the path or host that may hang; copied */
-	const void *data; /* copied */
+	const void *data; /* copied; without data_bytes it is borrowed for ever */
 	size_t data_bytes;
 	unsigned wait_msec; /* from the start of the call; 0: OFFLOAD_WAIT_MSEC */
 };

@@ -3,6 +3,7 @@
  * copy and the runtime, which run as the job's user (shepherd_container.c). */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <regex.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/common/shepherd.h"
 #include "log/os/diag.h"
+#include "log/os/offload.h"
 #include "proto/value/states.h"
 
 enum { CONF_MAX = 1 << 20, KEY_MAX = 64 };
@@ -31,6 +33,7 @@ static const struct {
 	       {"DisableHooks", TEXT, offsetof(Mu__ContainerOrder, disable_hooks)},
 	       {"EnvExclude", REGEX, offsetof(Mu__ContainerOrder, env_exclude)},
 	       {"IgnoreFileConfigJson", YES, offsetof(Mu__ContainerOrder, ignore_config)},
+	       {"ImageDir", TEXT, offsetof(Mu__ContainerOrder, image_dir)},
 	       {"ImageImport", TEXT, offsetof(Mu__ContainerOrder, import)},
 	       {"MountSpoolDir", PATTERN, offsetof(Mu__ContainerOrder, spool_at)},
 	       {"RunTimeCreate", PATTERN, offsetof(Mu__ContainerOrder, create)},
@@ -133,22 +136,33 @@ static int take_line(Mu__ContainerOrder *c, char *line, struct mu_arena *arena, 
 	return take_key(c, name, value, arena, err);
 }
 
+static struct {
+	char path[sizeof((struct agent *)0)->conf_path + 16];
+	struct mu_buf text;
+	struct mu_err err;
+} last_read;
+
+int agent_container_read_conf(const struct agent *a, struct mu_err *err)
+{
+	const char *slash = strrchr(a->conf_path, '/');
+	snprintf(last_read.path, sizeof last_read.path, "%.*s/oci.conf", (int)(slash - a->conf_path), a->conf_path);
+	mu_buf_reset(&last_read.text);
+	last_read.err.code = offload_read_file(last_read.path, CONF_MAX, &last_read.text, &last_read.err);
+	mu_buf_add(&last_read.text, "", 1);
+	return last_read.err.code == MU_EBUSY ? mu_fail(err, MU_EBUSY, "%s", last_read.err.text) : 0;
+}
+
 static int read_conf(const struct agent *a, Mu__ContainerOrder *c, struct mu_arena *arena, struct mu_err *err)
 {
-	char path[sizeof a->conf_path + 16], *save = NULL;
-	const char *slash = strrchr(a->conf_path, '/');
-	snprintf(path, sizeof path, "%.*s/oci.conf", (int)(slash - a->conf_path), a->conf_path);
-	int fd = open(path, O_RDONLY | O_CLOEXEC), code = 0;
-	char *text = fd < 0 ? NULL : mu_arena_alloc(arena, CONF_MAX + 1);
-	ssize_t n = text ? read(fd, text, CONF_MAX) : -1;
-	int error = errno;
-	if (fd >= 0)
-		close(fd);
-	if (n < 0)
-		return mu_fail(err, MU_EINVAL, "containers need %s on node %s: %s", path, a->node,
-			       strerror(error));
+	const char *path = last_read.path;
+	char *text = mu_arena_strdup(arena, (char *)last_read.text.data), *save = NULL;
+	int code = 0;
+	if (last_read.err.code)
+		return mu_fail(err, MU_EINVAL, "containers need %s on node %s: %s", path, a->node, last_read.err.text);
 	for (char *line = strtok_r(text, "\n", &save); line && code == 0; line = strtok_r(NULL, "\n", &save))
 		code = take_line(c, line, arena, err);
+	if (code == 0 && c->image_dir && c->image_dir[0] != '/')
+		code = mu_fail(err, MU_EINVAL, "oci.conf: ImageDir=%s: expected an absolute path", c->image_dir);
 	if (code == 0 && !c->run && !(c->create && c->start && c->query))
 		code = mu_fail(
 		    err, MU_EINVAL,
@@ -176,6 +190,8 @@ int agent_container_order(const struct agent *a, const struct agent_attempt *t, 
 			? mu_arena_strdup(arena, bundle)
 			: mu_arena_printf(arena, "%.*s/%s", (int)work_dir.len, (char *)work_dir.data, bundle);
 	c->spool = mu_arena_strdup(arena, t->dir);
+	if (c->image_dir)
+		c->image_dir = mu_arena_printf(arena, "%s/%s.%s.%s", c->image_dir, a->cluster, a->node, t->name);
 	c->n_device = exe_inventory_paths(&a->inventory, o->gres, o->n_gres, arena, &c->device);
 	o->container = c;
 	return 0;
@@ -196,13 +212,14 @@ void agent_container_clear(struct agent *a, struct agent_attempt *t, const struc
 
 bool agent_images_remove(struct agent *a, struct agent_attempt *t)
 {
-	char path[sizeof t->dir + 8];
+	char path[sizeof t->dir + 8], target[sizeof path] = "";
 	struct mu_err err = {0};
 	snprintf(path, sizeof path, "%s/images", t->dir);
-	if (t->images_removed || access(path, F_OK))
+	/* With ImageDir it is a link, which is not followed here: its target may hang. */
+	if (t->images_removed || (readlink(path, target, sizeof target - 1) < 0 && errno != EINVAL))
 		return false;
 	t->images_removed = true;
-	t->prog_running = agent_prog_remove(a, t, path, &err) == 0;
+	t->prog_running = agent_prog_remove(a, t, target[0] ? dirname(target) : path, &err) == 0;
 	if (!t->prog_running)
 		diag_error("%s: %s", t->name, err.text);
 	return t->prog_running;

@@ -4,6 +4,8 @@
 
 #include "exec/agent/runtime/agent.h"
 
+/* Reads oci.conf for the next agent_container_order, which reports any error in it. 0 or MU_EBUSY. */
+int agent_container_read_conf(const struct agent *a, struct mu_err *err);
 /* Puts the container of BUNDLE, relative to WORK_DIR, into O, whose devices are known; nothing where BUNDLE is NULL
  * or empty. With an IMAGE, BUNDLE is its name. 0, or MU_EINVAL with what is wrong with oci.conf. */
 int agent_container_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,

@@ -117,8 +117,6 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 				&limits, err);
 	t->group_made = true;
 	limits.pids_max = a->pids_max;
-	if (code == 0)
-		code = agent_private_make(a, t, err);
 	return code ? code : exe_cgroup_make(&a->host, t->cgroup, &limits, err);
 }
 
@@ -140,6 +138,12 @@ int64_t agent_limit_left_sec(const struct agent_attempt *t)
 int64_t agent_time_left_sec(const struct agent_attempt *t)
 {
 	return t->order->over_time_sec == UINT32_MAX ? 0 : left_sec(t, t->order->over_time_sec);
+}
+
+int64_t agent_step_age_usec(const Mu__StepOrder *o)
+{
+	int64_t age_usec = o->has_start_boot_usec ? exe_boot_usec() - o->start_boot_usec : exe_wall_usec() - o->start_usec;
+	return age_usec > 0 ? age_usec : 0;
 }
 
 void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end)
@@ -257,6 +261,8 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->has_suspended_before_usec = 1;
 	o->suspended_before_usec = t->order->suspended_usec;
 	o->start_usec = exe_wall_usec();
+	o->has_start_boot_usec = 1;
+	o->start_boot_usec = exe_boot_usec();
 	o->has_pids_max = 1;
 	o->pids_max = a->pids_max;
 	agent_order_sampling(o, mu_conf_get(a->live, "JobAcctGatherFrequency", NULL));
@@ -469,11 +475,19 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 	snprintf(name, sizeof name, "step_%s.end", word);
 	int code =
 	    dir < 0 ? MU_EIO : exe_spool_read_pb(dir, name, &mu__step_end__descriptor, &s->arena, &m, &err);
-	s->end = (Mu__StepEnd *)m;
+	if (code && s->end) {
+		diag_error("job %u step %s: its status cannot be saved in %s and is reported from memory; free some "
+			   "space there", t->order->job, word, a->spool);
+		s->stays = false;
+		code = 0;
+	} else {
+		s->end = (Mu__StepEnd *)m;
+	}
 	if (code) {
 		Mu__StepEnd *lost = mu_arena_alloc(&s->arena, sizeof *lost);
 		mu__step_end__init(lost);
-		lost->cause = END_SHEPHERD_LOST;
+		lost->cause = s->killed && t->record->end_cause ? t->record->end_cause : END_SHEPHERD_LOST;
+		lost->by_uid = t->end_by_uid;
 		lost->failure = MU_FAILURE_STEP_DAEMON_KILLED;
 		lost->exit_signal = 9;
 		lost->start_usec = s->order->start_usec;
@@ -483,7 +497,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		diag_error("job %u step %s: muster-shepherd exited without reporting a status", t->order->job,
 			   word);
 		/* What it left behind is ours to end. */
-		if (exe_cgroup_kill(&a->host, s->order->cgroup, 2000, &err) ||
+		if (exe_cgroup_kill(&a->host, s->order->cgroup, 50, &err) ||
 		    exe_cgroup_remove(&a->host, s->order->cgroup, &err))
 			diag_error("job %u step %s: %s", t->order->job, word, err.text);
 		agent_container_clear(a, t, s);

@@ -45,5 +45,7 @@ void agent_end_with_job(const struct agent_attempt *t, Mu__StepEnd *end);
 char *agent_group_path(struct agent *a, const Mu__AttemptOrder *order, struct mu_arena *arena);
 /* Prepares the cgroup of a job that an earlier agent started for the steps that this agent starts. */
 void agent_group_adopt(struct agent *a, const struct agent_attempt *t);
+/* Time since the step was launched, whatever the wall clock has done. */
+int64_t agent_step_age_usec(const Mu__StepOrder *o);
 
 #endif

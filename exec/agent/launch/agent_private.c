@@ -15,6 +15,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "log/os/diag.h"
+#include "log/os/offload.h"
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
@@ -144,10 +145,9 @@ int agent_private_share(const struct agent *a, struct mu_err *err)
 }
 
 /* "/dev/shm" lies in "dev_shm" of the job's folder. */
-static void folder_of(const struct agent *a, const struct agent_attempt *t, const char *dir, size_t len,
-		      char out[4096])
+static void folder_of(const char *job_dir, const char *dir, size_t len, char out[4096])
 {
-	int used = snprintf(out, 4096, "%s/%s/", a->private_base, t->name);
+	int used = snprintf(out, 4096, "%s/", job_dir);
 	for (size_t i = 1; i < len && used < 4094; i++)
 		out[used++] = dir[i] == '/' ? '_' : dir[i];
 	out[used] = 0;
@@ -168,12 +168,12 @@ static bool is_agent_dir(const char *path)
 	return lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid == geteuid() && !(st.st_mode & 077);
 }
 
-int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *err)
+/* Offloaded. It reads only the agent's private_ settings, which never change. */
+static int make_job_dir(const char *job_dir, const void *agent, struct mu_buf *out, struct mu_err *err)
 {
+	const struct agent *a = agent;
 	char path[4096];
-	if (!a->private_base[0])
-		return 0;
-	snprintf(path, sizeof path, "%s/%s", a->private_base, t->name);
+	snprintf(path, sizeof path, "%s", job_dir);
 	struct stat st;
 	if (lstat(path, &st) == 0 && !is_agent_dir(path))
 		return mu_fail(err, MU_EEXIST, "%s was not created by Muster: move it, or change BasePath",
@@ -182,12 +182,24 @@ int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *
 		return mu_fail(err, MU_EIO, "private directory %s: %s", path, strerror(errno));
 	for (const char *p = a->private_dirs; *p; p += strspn(p, ",")) {
 		size_t len = strcspn(p, ",");
-		folder_of(a, t, p, len, path);
+		folder_of(job_dir, p, len, path);
 		if ((mkdir(path, 0700) && errno != EEXIST) || chmod(path, 01777))
 			return mu_fail(err, MU_EIO, "private directory %s: %s", path, strerror(errno));
 		p += len;
 	}
 	return 0;
+}
+
+int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *err)
+{
+	char path[4096];
+	if (!a->private_base[0] || t->private_made)
+		return 0;
+	snprintf(path, sizeof path, "%s/%s", a->private_base, t->name);
+	int code = offload_call(&(struct offload){.work = make_job_dir, .name = path, .data = a}, NULL, err);
+	t->private_pending = code == MU_EBUSY;
+	t->private_made = code == 0;
+	return code;
 }
 
 void agent_private_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,
@@ -202,11 +214,20 @@ void agent_private_order(const struct agent *a, const struct agent_attempt *t, M
 	o->private_to = mu_arena_alloc(arena, most * sizeof *o->private_to);
 	for (const char *p = a->private_dirs; *p; p += strspn(p, ",")) {
 		size_t len = strcspn(p, ",");
-		folder_of(a, t, p, len, path);
+		folder_of(mu_arena_printf(arena, "%s/%s", a->private_base, t->name), p, len, path);
 		o->private_from[o->n_private_from++] = mu_arena_strdup(arena, path);
 		o->private_to[o->n_private_to++] = mu_arena_printf(arena, "%.*s", (int)len, p);
 		p += len;
 	}
+}
+
+/* Offloaded. */
+static int unmount_job_dir(const char *path, const void *data, struct mu_buf *out, struct mu_err *err)
+{
+	if (!is_agent_dir(path))
+		return MU_ENOENT;
+	umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW); /* It may have been made under another Size=. */
+	return 0;
 }
 
 bool agent_private_remove(struct agent *a, struct agent_attempt *t)
@@ -214,10 +235,16 @@ bool agent_private_remove(struct agent *a, struct agent_attempt *t)
 	char path[4096];
 	struct mu_err err = {0};
 	snprintf(path, sizeof path, "%s/%s", a->private_base, t->name);
-	if (!a->private_base[0] || t->private_removed || !is_agent_dir(path))
+	if (!a->private_base[0] || t->private_removed)
 		return false;
-	t->private_removed = true;
-	umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW); /* It may have been made under another Size=. */
+	if (t->private_pending && agent_private_make(a, t, NULL) == MU_EBUSY)
+		return true;
+	int code = offload_call(&(struct offload){.work = unmount_job_dir, .name = path}, NULL, NULL);
+	t->private_made = true; /* Nothing is to be created from here on. */
+	t->private_pending = code == MU_EBUSY;
+	t->private_removed = !t->private_pending;
+	if (code)
+		return t->private_pending;
 	if (agent_prog_remove(a, t, path, &err)) {
 		diag_error("%s: %s", t->name, err.text);
 		return false;

@@ -6,6 +6,7 @@
 
 int agent_private_read(struct agent *a, struct mu_err *err); /* job_container.conf; 0, MU_EINVAL, MU_EIO */
 int agent_private_share(const struct agent *a, struct mu_err *err); /* applies Shared=true; 0, MU_EIO */
+/* MU_EBUSY while BasePath does not answer: call again. */
 int agent_private_make(struct agent *a, struct agent_attempt *t, struct mu_err *err);
 void agent_private_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *o,
 			 struct mu_arena *arena);

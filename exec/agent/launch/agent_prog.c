@@ -7,11 +7,13 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -22,7 +24,9 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/common/oom_score.h"
 #include "exec/common/spool.h"
+#include "log/os/daemon.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
 #include "proto/value/states.h"
@@ -39,6 +43,19 @@ static const struct {
 		[AGENT_FENCE] = {"FenceProgram", "fence"},
 		[AGENT_PROLOG_CTLD] = {"PrologSlurmctld", "prolog_slurmctld"},
 		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld"}};
+
+enum {
+	ABANDON_USEC = 3000000, /* after SIGKILL */
+	STUCK_USEC = 60000000,
+	STUCK_MAX = 32 /* of one kind */
+};
+
+/* What the patterns match. The first child fills this in, under its time limit, because the files may hang. */
+struct agent_prog_files {
+	struct mu_err err;
+	size_t count;
+	char path[FILES_MAX][PATH_MAX];
+};
 
 /* ---- what it is given ---- */
 
@@ -89,30 +106,43 @@ static void make_env(const struct agent *a, const struct agent_attempt *t, struc
  * names, as slurm.conf(5) says. */
 static int find_files(struct agent_prog *p, const char *pattern, struct mu_err *err)
 {
+	struct agent_prog_files *f = p->files;
 	glob_t found = {0};
+	if (!strpbrk(pattern, "*?[\\")) {
+		if (access(pattern, F_OK))
+			return mu_fail(err, MU_ENOENT, "%s=%s: no such file", kind_row[p->kind].word, pattern);
+		if (f->count < FILES_MAX)
+			snprintf(f->path[f->count++], PATH_MAX, "%s", pattern);
+		return 0;
+	}
 	int code = glob(pattern, 0, NULL, &found);
 	if (code && code != GLOB_NOMATCH)
 		return mu_fail(err, MU_EIO, "%s=%s: cannot expand the path", kind_row[p->kind].word, pattern);
-	for (size_t i = 0; code == 0 && i < found.gl_pathc && p->files < FILES_MAX; i++)
-		p->file[p->files++] = mu_arena_strdup(&p->arena, found.gl_pathv[found.gl_pathc - 1 - i]);
+	for (size_t i = 0; code == 0 && i < found.gl_pathc && f->count < FILES_MAX; i++)
+		snprintf(f->path[f->count++], PATH_MAX, "%s", found.gl_pathv[found.gl_pathc - 1 - i]);
 	globfree(&found);
-	if (code && !strpbrk(pattern, "*?["))
+	/* A node does not count as fenced unless a program has run. */
+	if (code && (p->kind == AGENT_FENCE || !strpbrk(pattern, "*?[")))
 		return mu_fail(err, MU_ENOENT, "%s=%s: no such file", kind_row[p->kind].word, pattern);
 	return 0;
 }
 
 /* Prologs and epilogs may be configured on several lines; a relative path starts at slurm.conf's directory. */
-static int find_programs(const struct agent *a, struct agent_prog *p, const char *pattern, struct mu_err *err)
+static void list_patterns(const struct agent *a, struct agent_prog *p, const char *pattern)
 {
 	if (p->kind != AGENT_PROLOG && p->kind != AGENT_EPILOG && p->kind != AGENT_PROLOG_CTLD &&
-	    p->kind != AGENT_EPILOG_CTLD)
-		return find_files(p, pattern, err);
-	int code = 0, dir_len = (int)(strrchr(a->conf_path, '/') - a->conf_path);
-	for (size_t i = 0; !code && (pattern = mu_conf_program(a->live, kind_row[p->kind].word, i)); i++)
-		code = find_files(
-		    p, *pattern == '/' ? pattern : mu_arena_printf(&p->arena, "%.*s/%s", dir_len, a->conf_path, pattern),
-		    err);
-	return code;
+	    p->kind != AGENT_EPILOG_CTLD) {
+		p->pattern[0] = mu_arena_strdup(&p->arena, pattern);
+		return;
+	}
+	int dir_len = (int)(strrchr(a->conf_path, '/') - a->conf_path) + 1;
+	for (size_t i = 0; i < FILES_MAX && (pattern = mu_conf_program(a->live, kind_row[p->kind].word, i)); i++)
+		p->pattern[i] = mu_arena_printf(&p->arena, "%.*s%s", *pattern == '/' ? 0 : dir_len, a->conf_path, pattern);
+}
+
+static const char *current_file(const struct agent_prog *p)
+{
+	return p->at < p->files->count ? p->files->path[p->at] : p->pattern[0];
 }
 
 /* In the child, so that a slow user directory does not hold up the agent. */
@@ -124,7 +154,8 @@ static bool become_user(const struct agent_prog *p)
 	if (getpwnam_r(p->user, &entry, text, sizeof text, &found) || !found)
 		(void)(*p->user && !*end && getpwuid_r((uid_t)uid, &entry, text, sizeof text, &found));
 	if (!found) {
-		diag_error("%s: SlurmUser %s does not exist on this node", kind_row[p->kind].word, p->user);
+		mu_fail(&p->files->err, MU_ENOENT, "%s: SlurmUser %s does not exist on this node",
+			kind_row[p->kind].word, p->user);
 		return false;
 	}
 	return found->pw_uid == getuid() ||
@@ -137,7 +168,6 @@ static void child(struct agent_prog *p)
 {
 	sigset_t none;
 	struct sigaction normal = {.sa_handler = SIG_DFL};
-	p->argv[0] = p->file[p->at];
 	for (int n = 1; n < NSIG; n++)
 		sigaction(n, &normal, NULL);
 	sigemptyset(&none);
@@ -145,14 +175,18 @@ static void child(struct agent_prog *p)
 	setsid();
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	exe_oom_score_reset();
-	if (p->user && !become_user(p))
-		_exit(126);
 	int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 	for (int fd = 0; fd < 3 && null_fd >= 0; fd++)
 		dup2(null_fd, fd);
-	close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
-	if (chdir("/"))
+	fds_close_range(3, ~0U, 0); /* A child that hangs must not hold the agent's lock and sockets. */
+	for (size_t i = 0; p->at == 0 && p->pattern[i]; i++)
+		if (find_files(p, p->pattern[i], &p->files->err))
+			_exit(1);
+	if (p->files->count == 0)
+		_exit(0);
+	if ((p->user && !become_user(p)) || chdir("/"))
 		_exit(126);
+	p->argv[0] = p->files->path[p->at];
 	execve(p->argv[0], p->argv, p->env);
 	_exit(127);
 }
@@ -175,24 +209,42 @@ static int start_file(const struct agent *a, struct agent_prog *p, struct mu_err
 {
 	int64_t limit = limit_usec(a, p->kind);
 	p->deadline_boot_usec = limit ? exe_boot_usec() + limit : 0;
+	p->start_boot_usec = exe_boot_usec();
 	p->late = false;
 	p->pid = fork();
 	if (p->pid == 0)
 		child(p);
 	if (p->pid < 0)
-		return mu_fail(err, MU_EIO, "%s cannot be started: %s", p->file[p->at], strerror(errno));
+		return mu_fail(err, MU_EIO, "%s cannot be started: %s", current_file(p), strerror(errno));
 	return 0;
 }
 
 static void prog_free(struct agent_prog *p)
 {
+	if (p->files != MAP_FAILED)
+		munmap(p->files, sizeof *p->files);
 	mu_arena_free(&p->arena);
 	free(p);
+}
+
+/* Other programs are bounded by the jobs that wait for them. */
+static size_t count_stuck(const struct agent *a, enum agent_prog_kind kind)
+{
+	bool unawaited = kind == AGENT_MAIL || kind == AGENT_UNKILLABLE;
+	int64_t old_usec = exe_boot_usec() - STUCK_USEC;
+	size_t count = 0;
+	for (const struct agent_prog *p = a->prog; p; p = p->next)
+		count += p->kind == kind && (p->abandoned || (unawaited && p->start_boot_usec < old_usec));
+	return count;
 }
 
 static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, const struct agent_attempt *t,
 				   const char *pattern, struct mu_err *err)
 {
+	if (count_stuck(a, kind) >= STUCK_MAX) {
+		mu_fail(err, MU_ELIMIT, "%s is not run, because %d earlier runs hang", kind_row[kind].word, STUCK_MAX);
+		return NULL;
+	}
 	struct agent_prog *p = a->prog_count < PROGS_MAX ? calloc(1, sizeof *p) : NULL;
 	if (!p) {
 		mu_fail(err, MU_ELIMIT, "%s: too many programs are running (%zu)", kind_row[kind].word,
@@ -203,7 +255,10 @@ static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, c
 	p->job = t ? t->order->job : 0;
 	p->attempt = t ? t->order->attempt : 0;
 	p->errand = t ? t->errand : NULL;
-	if (find_programs(a, p, pattern, err)) {
+	list_patterns(a, p, pattern);
+	p->files = mmap(NULL, sizeof *p->files, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (p->files == MAP_FAILED) {
+		mu_fail(err, MU_EIO, "%s cannot be started: %s", kind_row[kind].word, strerror(errno));
 		prog_free(p);
 		return NULL;
 	}
@@ -214,8 +269,8 @@ static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, c
 /* Takes P over. */
 static int prog_run(struct agent *a, struct agent_prog *p, bool *ret_running, struct mu_err *err)
 {
-	int code = p->files ? start_file(a, p, err) : 0;
-	if (code || p->files == 0) {
+	int code = p->pattern[0] ? start_file(a, p, err) : 0;
+	if (code || !p->pattern[0]) {
 		prog_free(p);
 		return code;
 	}
@@ -292,38 +347,55 @@ int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *node, bo
 
 /* ---- ending ---- */
 
-bool agent_prog_reaped(struct agent *a, pid_t pid, int status)
+static void finish(struct agent *a, struct agent_prog *p, int status)
 {
 	char detail[MU_ERR_TEXT];
-	struct mu_err err = {0};
+	const char *word = kind_row[p->kind].word, *file = current_file(p);
+	bool fixed_limit = p->kind == AGENT_HEALTH || p->kind == AGENT_FENCE || p->kind == AGENT_CLEAR;
+	if (p->files->err.code)
+		snprintf(detail, sizeof detail, "%s", p->files->err.text);
+	else if (p->late && fixed_limit)
+		snprintf(detail, sizeof detail, "%s=%.300s took longer than %d s", word, file,
+			 (int)(limit_usec(a, p->kind) / 1000000));
+	else if (p->late)
+		snprintf(detail, sizeof detail, "%s=%.300s took longer than PrologEpilogTimeout", word, file);
+	else if (WIFEXITED(status))
+		snprintf(detail, sizeof detail, "%s=%.300s failed with exit code %d", word, file, WEXITSTATUS(status));
+	else
+		snprintf(detail, sizeof detail, "%s=%.300s was killed by signal %d", word, file, WTERMSIG(status));
+	a->gpu.suspect = a->gpu.suspect || p->late; /* It may have hung in the driver. */
+	a->prog_finished(a, p, status == 0 && !p->files->err.code, status, detail);
+}
+
+bool agent_prog_reaped(struct agent *a, pid_t pid, int status)
+{
 	struct agent_prog **at = &a->prog, *p;
 	while (*at && (*at)->pid != pid)
 		at = &(*at)->next;
 	p = *at;
 	if (!p)
 		return false;
-	kill(-pid, SIGKILL); /* what it left in its group */
-	bool good = WIFEXITED(status) && WEXITSTATUS(status) == 0;
-	if (good && ++p->at < p->files) {
-		if (start_file(a, p, &err) == 0)
-			return true;
-		good = false;
-		snprintf(detail, sizeof detail, "%s", err.text);
-	} else if (p->late) {
-		snprintf(detail, sizeof detail, "%s=%.300s took longer than %s", kind_row[p->kind].word,
-			 p->file[p->at], p->lost ? "five minutes" : "PrologEpilogTimeout");
-	} else if (!good && WIFEXITED(status)) {
-		snprintf(detail, sizeof detail, "%s=%.300s failed with exit code %d", kind_row[p->kind].word,
-			 p->file[p->at], WEXITSTATUS(status));
-	} else {
-		snprintf(detail, sizeof detail, "%s=%.300s was killed by signal %d", kind_row[p->kind].word,
-			 p->file[p->at < p->files ? p->at : 0], WIFSIGNALED(status) ? WTERMSIG(status) : 0);
-	}
+	if (p->kind != AGENT_MAIL)  /* A mailer may deliver in the background. */
+		kill(-pid, SIGKILL); /* what it left in its group */
+	if (status == 0 && !p->abandoned && ++p->at < p->files->count && start_file(a, p, &p->files->err) == 0)
+		return true;
 	*at = p->next;
 	a->prog_count--;
-	a->prog_finished(a, p, good, status, detail);
+	if (!p->abandoned)
+		finish(a, p, status);
 	prog_free(p);
 	return true;
+}
+
+static void time_out(struct agent *a, struct agent_prog *p)
+{
+	p->abandoned = p->late;
+	p->late = true;
+	p->deadline_boot_usec = p->abandoned ? 0 : exe_boot_usec() + ABANDON_USEC;
+	kill(-p->pid, SIGKILL);
+	kill(p->pid, SIGKILL);
+	if (p->abandoned)
+		finish(a, p, W_EXITCODE(0, SIGKILL));
 }
 
 /* ---- health ---- */
@@ -339,17 +411,19 @@ static bool state_matches(const struct agent *a)
 	       (strstr(states, "START_ONLY") && !a->health_done);
 }
 
+/* Not before a controller has answered, since the program needs one to drain the node. */
 static void check_health(struct agent *a, int64_t now)
 {
 	const char *program = mu_conf_get(a->live, "HealthCheckProgram", NULL);
 	int64_t every = (int64_t)strtoul(mu_conf_get(a->live, "HealthCheckInterval", "0"), NULL, 10);
 	struct mu_err err = {0};
-	if (!program || !program[0] || (every == 0 && a->health_done) || !a->registered ||
+	if (!program || !program[0] || (every == 0 && a->health_done) || !a->looked ||
 	    a->health_running || now < a->health_boot_usec)
 		return;
 	a->health_boot_usec = now + (every ? every : 3600) * 1000000;
 	bool wanted = state_matches(a);
 	a->health_done = true;
+	daemon_ready(0); /* Whoever started the agent does not wait for the check. */
 	if (wanted && agent_prog_start(a, AGENT_HEALTH, NULL, program, &a->health_running, &err))
 		diag_error("%s", err.text);
 }
@@ -358,13 +432,15 @@ void agent_prog_timer(struct agent *a)
 {
 	int64_t now = exe_boot_usec();
 	for (struct agent_prog *p = a->prog; p; p = p->next)
-		if (p->deadline_boot_usec && now >= p->deadline_boot_usec) {
-			p->late = true;
-			p->deadline_boot_usec = 0;
-			kill(-p->pid, SIGKILL);
-			kill(p->pid, SIGKILL);
-		}
+		if (p->deadline_boot_usec && now >= p->deadline_boot_usec)
+			time_out(a, p);
 	check_health(a, now);
+	if (a->first_check == FIRST_CHECK_PENDING && a->looked && !a->health_running) {
+		a->first_check = FIRST_CHECK_ENDED;
+		a->register_wanted = a->register_ordered = true;
+		a->looked = false; /* The registration must rest on orders from after the early one. */
+		a->poll_again_usec = 0;
+	}
 }
 
 int64_t agent_prog_due(struct agent *a)
@@ -374,7 +450,7 @@ int64_t agent_prog_due(struct agent *a)
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
 		if (p->deadline_boot_usec && p->deadline_boot_usec < due)
 			due = p->deadline_boot_usec;
-	if (program && program[0] && a->registered && !a->health_running && a->health_boot_usec < due &&
+	if (program && program[0] && a->looked && !a->health_running && a->health_boot_usec < due &&
 	    (!a->health_done || strtoul(mu_conf_get(a->live, "HealthCheckInterval", "0"), NULL, 10)))
 		due = a->health_boot_usec;
 	return due;

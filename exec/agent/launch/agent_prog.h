@@ -17,7 +17,7 @@ enum agent_prog_kind {
 	AGENT_EPILOG_CTLD
 };
 /* Starts the program that PATTERN names (or all that it matches, one after another) for T, or for the node
- * where T is NULL. RET_RUNNING is false where nothing matches. 0, or why it cannot be started. */
+ * where T is NULL. Only the child touches the files, so a missing one shows when it ends. 0, or why it cannot be started. */
 int agent_prog_start(struct agent *a, enum agent_prog_kind kind, const struct agent_attempt *t,
 		     const char *pattern, bool *ret_running, struct mu_err *err);
 /* Runs PROGRAM -s SUBJECT TO with nothing to read; TYPE is the event's word. RET_RUNNING as above. 0, or why not. */
@@ -50,12 +50,15 @@ struct agent_prog {
 	enum agent_prog_kind kind;
 	uint32_t job, attempt;
 	pid_t pid;
-	char *file[FILES_MAX];
-	size_t files, at;
+	const char *pattern[FILES_MAX + 1];
+	struct agent_prog_files *files; /* shared with the child */
+	size_t at;
 	char **env;
 	char *argv[5];
 	int64_t deadline_boot_usec; /* 0: none */
+	int64_t start_boot_usec;
 	bool late;
+	bool abandoned; /* it survived SIGKILL, and its failure has been acted on */
 	struct agent_errand *errand; /* it is one; NULL: not so */
 	struct agent_lost *lost;     /* whom it fences */
 	char *user;		     /* whose it is, where that is not the agent's: SlurmUser */

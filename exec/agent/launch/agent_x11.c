@@ -18,6 +18,8 @@
 #include "log/auth/user_cache.h"
 #include "log/net/x11_link.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
+#include "log/os/offload.h"
 #include "proto/config/conf.h"
 
 /* sshd counts from 10. Starting higher keeps the two apart in a shared ~/.Xauthority. */
@@ -85,6 +87,35 @@ static int reserve_display(struct launch *l, struct mu_err *err)
 		       FIRST_DISPLAY, LAST_DISPLAY, strerror(error));
 }
 
+/* Offloaded, as is the next. Gives the file's name. */
+static int create_file(const char *pattern, const void *owner_ids, struct mu_buf *out, struct mu_err *err)
+{
+	const uint32_t *id = owner_ids;
+
+	(void)fds_isolate_thread(-1, -1);
+	mu_buf_add(out, pattern, strlen(pattern) + 1);
+	MU_CLEANUP(close_fd) int fd = mkostemp((char *)out->data, O_CLOEXEC);
+
+	if (fd >= 0 && (getuid() != 0 || fchown(fd, id[0], id[1]) == 0))
+		return 0;
+	int code = mu_fail(err, MU_EIO, "%s", strerror(errno));
+
+	if (fd >= 0)
+		unlink((char *)out->data);
+	return code;
+}
+
+static int remove_file(const char *path, const void *data, struct mu_buf *out, struct mu_err *err)
+{
+	return unlink(path) ? MU_EIO : 0;
+}
+
+static void remove_temporary_authority(const Mu__X11Tunnel *tunnel)
+{
+	if (tunnel->temporary)
+		(void)offload_call(&(struct offload){.work = remove_file, .name = tunnel->temporary}, NULL, NULL);
+}
+
 /* If TmpFS is in a private directory of the job, the file goes there: the job would not see it otherwise. */
 static int create_temporary_authority(const struct agent *a, struct launch *l, struct mu_err *err)
 {
@@ -101,13 +132,12 @@ static int create_temporary_authority(const struct agent *a, struct launch *l, s
 		}
 	}
 	char *path = mu_arena_printf(&l->arena, "%s/.Xauthority-%u-XXXXXX", host_dir, step->job);
-	MU_CLEANUP(close_fd) int fd = mkostemp(path, O_CLOEXEC);
+	const uint32_t owner[] = {step->uid, step->gid};
+	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
 
-	if (fd >= 0)
-		l->tunnel.temporary = path;
-	if (fd < 0 || (getuid() == 0 && fchown(fd, step->uid, step->gid)))
-		return mu_fail(err, MU_EIO, "cannot create an X authority file in %s (TmpFS): %s", host_dir,
-			       strerror(errno));
+	if (offload_call(&(struct offload){create_file, path, owner, sizeof owner, 0}, &name, err))
+		return mu_wrap(err, "cannot create an X authority file in %s (TmpFS)", host_dir);
+	path = l->tunnel.temporary = mu_arena_strdup(&l->arena, (char *)name.data);
 	l->tunnel.authority = mu_arena_printf(&l->arena, "%s%s", job_dir, strrchr(path, '/'));
 	return 0;
 }
@@ -192,7 +222,8 @@ static int start_tunnel(const struct agent *a, const struct agent_attempt *t, st
 			       "job %u has no extern step: it started before PrologFlags=X11 was set",
 			       t->order->job);
 	agent_x11_clean(t);
-	if (reserve_display(l, err) || choose_authority(a, l, err) || write_tunnel(t, c, l, err))
+	if (offload_probe(a->shepherd, err) || reserve_display(l, err) || choose_authority(a, l, err) ||
+	    write_tunnel(t, c, l, err))
 		return err->code;
 	return spawn_tunnel(a, c->fd, l, err);
 }
@@ -215,8 +246,7 @@ void agent_x11_take(struct agent *a, struct agent_client *c)
 	if (exe_x11_find(t->dir, &l.arena)) {
 		agent_send(c, STREAM_GRANTED, &granted.base);
 	} else if (start_tunnel(a, t, c, &l, &err)) {
-		if (l.tunnel.temporary)
-			unlink(l.tunnel.temporary);
+		remove_temporary_authority(&l.tunnel);
 		agent_refuse(c, err.code, err.code == MU_EBUSY, err.text);
 	} else {
 		diag_info("job %u: forwarding X11 on %s", t->order->job, l.tunnel.display);
@@ -257,7 +287,6 @@ void agent_x11_clean(const struct agent_attempt *t)
 
 	if (!tunnel)
 		return;
-	if (tunnel->temporary)
-		unlink(tunnel->temporary);
+	remove_temporary_authority(tunnel);
 	unlink(mu_arena_printf(&arena, "%s/" EXE_X11_FILE, t->dir));
 }

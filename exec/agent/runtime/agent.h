@@ -81,6 +81,7 @@ struct agent_step {
 	bool stays, waits;    /* its shepherd was asked to stay for another step; it does */
 	struct mu_bits *cpus; /* abstract CPUs it holds alone; NULL: it shares */
 	bool ended;
+	bool killed; /* its step daemon, by this agent */
 	bool lead;	/* a step on several nodes, as its manager sees it: it has no shepherd of its own */
 	bool lead_here; /* its part on this node was started and counts by itself */
 	Mu__StepPart **part; /* of a lead, in ARENA */
@@ -111,7 +112,8 @@ struct agent_attempt {
 	bool group_made, wants_script, wants_env, end_at_once;
 	struct mu_buf script, env; /* blobs so far */
 	struct agent_step *step;
-	int64_t user_retry_boot_usec; /* when to ask the user cache again; 0: nothing waits for it */
+	int64_t user_retry_boot_usec; /* when to ask the user cache or a file server again; 0: nothing waits */
+	int64_t site_deadline_boot_usec; /* see site_files.c; 0: it has not had to wait */
 	struct agent_spare *spare; /* shepherds that wait for another step */
 	struct agent_waiting *waiting; /* see agent_waiting.h; in ARENA */
 	size_t steps_live;
@@ -129,7 +131,8 @@ struct agent_attempt {
 	bool steps_changed, report_sent, extern_told;
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */
-	bool private_removed, images_removed;
+	bool private_pending, private_made, private_removed, images_removed;
+	bool forced; /* the agent itself has sent SIGKILL to its processes */
 	bool waits_for_gpus;	     /* its epilog starts when the agent has let go of them */
 	bool prog_running;	     /* its prolog or epilog */
 	unsigned clearing;	     /* programs that take away what containers left */
@@ -157,6 +160,7 @@ struct agent_gpu {
 	int fd;		  /* readable when a watcher or the kernel log has news; -1: none */
 	bool changed;	  /* the inventory is newer than the last registration */
 	bool registering; /* one is on its way on the blob link */
+	bool suspect;	  /* something hung, perhaps in the driver: a scan is to find out */
 	struct agent_gpu_state *state;
 };
 
@@ -204,6 +208,10 @@ struct agent {
 	struct agent_shm *shm; /* one for each user whose leavings wait */
 	int64_t shm_boot_usec;
 	bool health_running, health_done;
+	/* No job starts until the first health check has run and a registration has said so. */
+	enum { FIRST_CHECK_OVER, FIRST_CHECK_PENDING, FIRST_CHECK_ENDED, FIRST_CHECK_SENT } first_check;
+	bool register_early;	    /* OrderSet.register_early */
+	int64_t answered_boot_usec; /* when a controller last answered on the poll link */
 	int64_t health_boot_usec; /* when the next check is due */
 	int listener, tcp_listener, signal_fd, wake_fd;
 	char listen_fault[MU_ERR_TEXT]; /* why the TCP port is closed; "": it is open */

@@ -172,9 +172,8 @@ bool exe_herd_find(const char *dir, uint32_t step, int *ret_control)
 	exe_step_word(step, word);
 	MU_CLEANUP(close_fd) int folder = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	snprintf(a.sun_path, sizeof a.sun_path, "/proc/self/fd/%d/step_%s.sock", folder, word);
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof a) == 0) {
-		fcntl(fd, F_SETFL, O_NONBLOCK);
 		*ret_control = fd;
 	} else if (fd >= 0) {
 		close(fd);

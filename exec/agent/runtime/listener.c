@@ -9,10 +9,12 @@
 
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
+#include "log/os/offload.h"
 #include "proto/config/conf_net.h"
 
 enum {
 	BIND_AGAIN_USEC = 2000000,
+	FIRST_LOOKUP_MSEC = 5000,
 	LOOKUP_AGAIN_USEC = 30000000,
 	HOST_BYTES = sizeof((struct agent *)0)->address
 };
@@ -76,39 +78,64 @@ static bool route_source(const struct agent *a, const char *host, char ret[HOST_
 	return found;
 }
 
+/* Offloaded, as is the next. Gives HOST_BYTES with the numeric address. Reads only the start-up configuration. */
+static int resolve(const char *host, const void *agent, struct mu_buf *out, struct mu_err *err)
+{
+	struct addrinfo *list = look_up(agent, host);
+	bool found = list && print_address(list->ai_addr, list->ai_addrlen, (char *)mu_buf_grow(out, HOST_BYTES));
+
+	if (list)
+		freeaddrinfo(list);
+	return found ? 0 : MU_ENOENT;
+}
+
 /* Debian's hosts file maps a host's own name to 127.0.1.1, which is of no use to other nodes. The address from
  * which a controller is reached is used then. */
-static void find_own_address(struct agent *a)
+static int resolve_own_address(const char *host, const void *agent, struct mu_buf *out, struct mu_err *err)
 {
-	struct addrinfo *own = look_up(a, configured_host(a));
+	const struct agent *a = agent;
 	char source[HOST_BYTES];
+	int code = resolve(host, a, out, err);
 
-	a->address_again_usec = exe_boot_usec() + LOOKUP_AGAIN_USEC;
-	if (!own)
-		return;
-	bool found = print_address(own->ai_addr, own->ai_addrlen, a->address);
-	freeaddrinfo(own);
-	if (!found || !mu_host_is_loopback(a->address) || mu_host_is_loopback(configured_host(a)))
-		return;
+	if (code || !mu_host_is_loopback((char *)out->data) || mu_host_is_loopback(host))
+		return code;
 	for (size_t i = 0; i < a->config->n_controller; i++) {
 		const Mu__ControllerConf *c = a->config->controller[i];
 
 		if (route_source(a, c->addr && c->addr[0] ? c->addr : c->name, source) &&
 		    !mu_host_is_loopback(source)) {
-			memcpy(a->address, source, sizeof source);
-			return;
+			memcpy(out->data, source, sizeof source);
+			break;
 		}
 	}
+	return 0;
+}
+
+static void find_own_address(struct agent *a, unsigned wait_msec)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
+	int code = offload_call(&(struct offload){resolve_own_address, configured_host(a), a, 0, wait_msec}, &found, NULL);
+
+	a->address_again_usec = exe_boot_usec() + (code == MU_EBUSY ? 0 : LOOKUP_AGAIN_USEC);
+	if (code == 0)
+		memcpy(a->address, found.data, HOST_BYTES);
 }
 
 static void open_port(struct agent *a)
 {
 	const char *host = mu_conf_listen_host(a->config, configured_host(a), "NoInAddrAny");
 	struct mu_err err = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf numeric = {0};
 	char address[320];
 
-	if (!a->address_again_usec)
-		find_own_address(a);
+	if (!a->address_again_usec) {
+		find_own_address(a, FIRST_LOOKUP_MSEC);
+	} else if (strcmp(host, configured_host(a)) == 0) { /* In the loop, stream_listen must not look up a name. */
+		a->listen_again_usec = exe_boot_usec() + BIND_AGAIN_USEC;
+		if (offload_call(&(struct offload){.work = resolve, .name = host, .data = a}, &numeric, NULL))
+			return;
+		host = (char *)numeric.data;
+	}
 	/* A node whose name has only an IPv6 address is reachable without EnableIPv6. */
 	if (strcmp(host, "0.0.0.0") == 0 && strchr(a->address, ':'))
 		host = "*";
@@ -147,6 +174,6 @@ char *agent_client_address(struct agent *a, const struct agent_client *client, s
 	if (client->remote)
 		return socket_address(client->fd, true, peer) ? mu_arena_strdup(arena, peer) : NULL;
 	if (!a->address[0] && exe_boot_usec() >= a->address_again_usec)
-		find_own_address(a);
+		find_own_address(a, 0);
 	return a->address[0] ? mu_arena_strdup(arena, a->address) : NULL;
 }

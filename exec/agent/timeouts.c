@@ -1,0 +1,57 @@
+/* exec/agent/timeouts.c: see timeouts.h. */
+#include "exec/agent/timeouts.h"
+
+#include "exec/agent/agent_gpu.h"
+#include "exec/agent/launch/agent_prog.h"
+#include "exec/common/spool.h"
+#include "log/os/diag.h"
+
+enum { PAUSE_MIN_USEC = 2 * AGENT_TURN_MSEC * 1000 };
+
+static void postpone(int64_t *moment_usec, int64_t pause_usec)
+{
+	if (*moment_usec && *moment_usec != INT64_MAX)
+		*moment_usec += pause_usec;
+}
+
+static void skip_pause(struct agent *a, int64_t pause_usec)
+{
+	diag_info("the agent did not run for %lld s; its time-outs are extended", (long long)(pause_usec / 1000000));
+	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
+		postpone(&t->unheld_boot_usec, pause_usec);
+		postpone(&t->unkillable_boot_usec, pause_usec);
+		postpone(&t->force_boot_usec, pause_usec);
+		postpone(&t->site_deadline_boot_usec, pause_usec);
+		postpone(&t->blob_since_usec, pause_usec);
+		for (struct agent_step *s = t->step; s; s = s->next)
+			postpone(&s->unled_boot_usec, pause_usec);
+	}
+	for (struct agent_prog *p = a->prog; p; p = p->next) {
+		postpone(&p->start_boot_usec, pause_usec);
+		postpone(&p->deadline_boot_usec, pause_usec);
+	}
+	for (struct agent_client *c = a->client; c; c = c->next) {
+		postpone(&c->since_usec, pause_usec);
+		postpone(&c->sent_usec, pause_usec);
+	}
+	agent_gpu_skip_pause(a, pause_usec);
+}
+
+void agent_timeouts_extend(struct agent *a)
+{
+	static int64_t last_usec;
+	int64_t now = exe_boot_usec();
+
+	if (last_usec && now - last_usec >= PAUSE_MIN_USEC)
+		skip_pause(a, now - last_usec);
+	last_usec = now;
+	bool cut_off = now - a->answered_boot_usec > a->heartbeat_sec * INT64_C(1000000) + PAUSE_MIN_USEC;
+
+	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
+		/* salloc learns of its allocation from a controller, and can claim it once the Prolog has run. */
+		if (t->unheld_boot_usec && !t->record->claimed && (cut_off || t->phase == EXE_STARTING))
+			t->unheld_boot_usec = now + AGENT_CLAIM_USEC;
+		if (t->blob_since_usec && cut_off)
+			t->blob_since_usec = now;
+	}
+}
