@@ -19,6 +19,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/disk.h"
 #include "log/ctld/runtime/drain_health.h"
+#include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/heap.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
@@ -224,6 +225,7 @@ void ctl_elected(struct ctl *c, uint64_t pos)
 		return;
 	}
 	c->leader_ready = true;
+	ctl_generation_elected(c, pos);
 	diag_info("Controller %s is ready to lead at position %llu.", c->opt.name, (unsigned long long)pos);
 }
 
@@ -339,6 +341,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_voters_housekeeping(c);
 	ctl_clock_housekeeping(c);
 	ctl_member_housekeeping(c);
+	ctl_generation_housekeeping(c);
 	ctl_disk_housekeeping(c);
 	ctl_drain_health_check(c->st);
 	ctl_heap_housekeeping();

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "log/raft/begin.h"
+#include "log/raft/generation.h"
 #include "log/raft/replica_int.h"
 
 enum { DIAL_MSEC = 5000, LEVEL_MSEC = 60000, LEVEL_ENTRIES = 64, TRAILING_BEGIN = 1 };
@@ -482,7 +483,7 @@ int log_replica_recover(const char *dir, const char *name, const char *address, 
 	if (asprintf(&raft_dir, "%s/raft", dir) < 0 || uv_loop_init(&loop))
 		abort();
 	self.id = log_identity_draw();
-	self.generation++;
+	self.generation = log_generation_after(self.generation);
 	self.founders = 0;
 	self.joined = true;
 	replica_compose(composed, address, name);

@@ -16,6 +16,7 @@
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/resolve.h"
+#include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
@@ -809,6 +810,19 @@ static void answer_join_token(struct ctl *c, struct ctl_req *req)
 	ctl_req_fail(c, req, rc, text);
 }
 
+/* Takes REQ if it comes from a node that has followed another log. */
+static bool divert_other_generation(struct ctl *c, struct ctl_req *req)
+{
+	Mu__Reply refusal;
+	enum ctl_generation_verdict verdict = ctl_generation_check(c, req, &refusal);
+
+	if (verdict == CTL_GENERATION_ASK_LEADER)
+		forward(c, req);
+	else if (verdict == CTL_GENERATION_REFUSE)
+		ctl_req_answer(c, req, &refusal);
+	return verdict != CTL_GENERATION_SAME;
+}
+
 void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 {
 	const char *why = ctl_member_not(c, req->request);
@@ -821,6 +835,8 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_ENOTREADY, why);
 		return;
 	}
+	if (divert_other_generation(c, req))
+		return;
 	switch (req->request->ask_case) {
 	case MU__REQUEST__ASK_POLL:
 		ctl_poll_add(c, req);

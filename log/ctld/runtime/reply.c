@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "log/auth/auth_session.h"
+#include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/os/diag.h"
 #include "proto/schema/pb.h"
@@ -32,11 +33,13 @@ struct ctl_sealers {
 };
 
 /* Encoded messages merge when they are joined. */
-static struct mu_view add_session(const struct auth_who *who, struct mu_view body, struct mu_buf *joined)
+static struct mu_view add_node_fields(const struct auth_who *who, struct mu_view body, struct mu_buf *joined)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__Reply grant = MU__REPLY__INIT;
 
-	grant.has_node_session = 1;
+	grant.origin = ctl_generation_origin(&arena);
+	grant.has_node_session = who->session_use == AUTH_SESSION_GRANTED;
 	grant.node_session = (ProtobufCBinaryData){sizeof who->session, (uint8_t *)&who->session};
 	mu_buf_add(joined, body.data, body.len);
 	mu_pb_pack(&grant.base, joined);
@@ -48,8 +51,8 @@ void ctl_reply_now(struct ctl *c, struct wire_call *call, const struct auth_who 
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0}, joined = {0};
 	struct mu_err err = {0};
 
-	if (who->session_use == AUTH_SESSION_GRANTED)
-		body = add_session(who, body, &joined);
+	if (who->is_node)
+		body = add_node_fields(who, body, &joined);
 	if (who->session_use == AUTH_SESSION_USED)
 		auth_session_seal_reply(who, body, &out);
 	else if (auth_seal_reply(&c->keys, who, body, &out, &err))

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/reply.h"
@@ -65,6 +66,8 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 
 	if (ctl_quorum_lost(c, &quorum))
 		noted.no_quorum = &quorum;
+	if (req->author && !req->author->node) /* See ctl_reply_now for nodes. */
+		noted.origin = ctl_generation_origin(&req->arena);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);
 	mu_pb_pack(&noted.base, &body);

@@ -343,7 +343,7 @@ def recovery():
         c.put(200, c.leader())
         b.may_end = True
         b.start()
-        wait("the old generation is shut out", lambda: b.has("fatal Generation 2 of this cluster"))
+        wait("the old generation is shut out", lambda: b.has("fatal Generation "))
         time.sleep(1)
         if a.status()["role"] != "2" or len(a.status()["members"]) != 1:
             raise Fail("the recovered one does not lead alone")

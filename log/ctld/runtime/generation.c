@@ -1,0 +1,165 @@
+/* log/ctld/runtime/generation.c: see generation.h. */
+#include "log/ctld/runtime/generation.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "log/ctld/runtime/health.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/req.h"
+#include "log/os/clock.h"
+#include "log/os/diag.h"
+#include "log/raft/generation.h"
+#include "log/raft/identity.h"
+
+enum { CLUSTER_ID_MAX = 64, REPORT_MSEC = 15000 };
+
+static struct {
+	_Atomic uint64_t generation; /* once it is set, the next three do not change */
+	uint8_t cluster_id[CLUSTER_ID_MAX];
+	size_t cluster_id_len;
+	uint64_t process;
+	uint64_t alone_from_pos; /* no other process can have reported this position or a later one; 0: unknown */
+	bool was_elected;
+	int64_t superseded_msec, old_agent_msec;
+} own;
+
+static void refresh(struct ctl *c)
+{
+	const ProtobufCBinaryData *id = &sch_cluster(c->st)->cluster_id;
+
+	if (!sch_founded(c->st) || id->len > CLUSTER_ID_MAX)
+		return;
+	if (!own.process) {
+		memcpy(own.cluster_id, id->data, id->len);
+		own.cluster_id_len = id->len;
+		own.process = log_identity_draw();
+	}
+	atomic_store(&own.generation, log_generation(c->replica));
+}
+
+Mu__LogPosition *ctl_generation_origin(struct mu_arena *arena)
+{
+	Mu__LogPosition origin = MU__LOG_POSITION__INIT;
+
+	origin.generation = atomic_load(&own.generation);
+	if (!origin.generation)
+		return NULL;
+	origin.has_cluster_id = origin.has_generation = origin.has_process = true;
+	origin.cluster_id = (ProtobufCBinaryData){own.cluster_id_len, own.cluster_id};
+	origin.process = own.process;
+	return mu_arena_dup(arena, &origin, sizeof origin);
+}
+
+static bool is_alone(const struct ctl *c)
+{
+	struct log_member members[LOG_MEMBERS_MAX];
+
+	return log_replica_members(c->replica, members, LOG_MEMBERS_MAX) == 1;
+}
+
+void ctl_generation_elected(struct ctl *c, uint64_t pos)
+{
+	if (!own.was_elected && is_alone(c))
+		own.alone_from_pos = pos;
+	own.was_elected = true;
+}
+
+void ctl_generation_housekeeping(struct ctl *c)
+{
+	refresh(c);
+	if (own.alone_from_pos && !is_alone(c))
+		own.alone_from_pos = 0;
+	if (ctl_mono_msec() - own.superseded_msec > REPORT_MSEC)
+		ctl_health_clear(MU_HEALTH_SUPERSEDED);
+	if (ctl_mono_msec() - own.old_agent_msec > REPORT_MSEC)
+		ctl_health_clear(MU_HEALTH_AGENT_AHEAD);
+}
+
+static bool knows_end_of_log(const struct ctl *c)
+{
+	return c->role == LOG_LEADER && c->leader_ready && log_replica_lease(c->replica);
+}
+
+static bool is_other_cluster(const Mu__LogPosition *seen)
+{
+	return seen->cluster_id.len && (seen->cluster_id.len != own.cluster_id_len ||
+					memcmp(seen->cluster_id.data, own.cluster_id, own.cluster_id_len) != 0);
+}
+
+/* A generation from the future was started by a wrong clock. It must not outrank all later ones. */
+static bool is_later_generation(const Mu__LogPosition *seen)
+{
+	return seen->generation > own.generation &&
+	       seen->generation <= (uint64_t)(clock_wall_usec() + AUTH_WINDOW_SEC * INT64_C(1000000));
+}
+
+/* A single controller notices an old copy of its directory even after the log has regained its length. */
+static void advance_if_reverted(struct ctl *c, const char *node, const Mu__LogPosition *seen)
+{
+	if (!own.alone_from_pos || seen->generation != own.generation || !seen->process ||
+	    seen->process == own.process || seen->pos < own.alone_from_pos || !is_alone(c))
+		return;
+	log_generation_advance(c->replica);
+	refresh(c);
+	diag_error("Node %s has seen log position %" PRIu64 ", but the log in %s ended at %" PRIu64
+		   ": it is an older copy, and later changes are lost. Continuing as generation %" PRIu64 ".",
+		   node, seen->pos, c->state_dir, own.alone_from_pos - 1, log_generation(c->replica));
+	own.alone_from_pos = 0;
+}
+
+static void check_old_agent(const struct ctl *c, const struct ctl_req *req)
+{
+	if (req->request->ask_case != MU__REQUEST__ASK_POLL || req->request->poll->base_pos <= sch_pos(c->st) ||
+	    !knows_end_of_log(c))
+		return;
+	own.old_agent_msec = ctl_mono_msec();
+	ctl_health_raise(MU_HEALTH_AGENT_AHEAD,
+			 "node %s starts no jobs, because its agent is too old to follow a restored log", req->author->node);
+}
+
+static enum ctl_generation_verdict refuse(const char *text, Mu__Reply *ret)
+{
+	mu__reply__init(ret);
+	ret->has_code = true;
+	ret->code = MU_ENOTREADY;
+	ret->text = (char *)text;
+	return CTL_GENERATION_REFUSE;
+}
+
+enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *req, Mu__Reply *ret_refusal)
+{
+	const Mu__LogPosition *seen = req->request->seen;
+	const char *node = req->author->node;
+
+	refresh(c);
+	if (!node || !own.generation)
+		return CTL_GENERATION_SAME;
+	if (!seen) {
+		check_old_agent(c, req);
+		return CTL_GENERATION_SAME;
+	}
+	bool foreign = is_other_cluster(seen);
+
+	if (!foreign && is_later_generation(seen)) {
+		own.superseded_msec = ctl_mono_msec();
+		ctl_health_raise(MU_HEALTH_SUPERSEDED,
+				 "its data predates a restore or recovery that node %s has followed", node);
+		return refuse("This controller's data predates a restore or recovery; run muster doctor", ret_refusal);
+	}
+	if (!foreign)
+		advance_if_reverted(c, node, seen);
+	bool differs = foreign || (seen->generation && seen->generation != own.generation);
+
+	if (!differs && (seen->pos <= sch_pos(c->st) || !knows_end_of_log(c)))
+		return CTL_GENERATION_SAME;
+	if (c->role != LOG_LEADER && c->leader)
+		return CTL_GENERATION_ASK_LEADER;
+	refuse("The node has followed a log that this controller does not have", ret_refusal);
+	if (knows_end_of_log(c)) {
+		ret_refusal->resync = ctl_generation_origin(&req->arena);
+		ret_refusal->resync->has_pos = true;
+		ret_refusal->resync->pos = sch_pos(c->st);
+	}
+	return CTL_GENERATION_REFUSE;
+}

@@ -1,0 +1,24 @@
+/* log/raft/generation.c: see generation.h. */
+#include "log/raft/generation.h"
+
+#include "log/os/clock.h"
+#include "log/raft/replica_int.h"
+
+uint64_t log_generation_after(uint64_t previous)
+{
+	int64_t now_usec = clock_wall_usec();
+
+	return now_usec > 0 && (uint64_t)now_usec > previous ? (uint64_t)now_usec : previous + 1;
+}
+
+uint64_t log_generation(const struct log_replica *r)
+{
+	return r->self.generation;
+}
+
+void log_generation_advance(struct log_replica *r)
+{
+	r->self.generation = log_generation_after(r->self.generation);
+	replica_store(r);
+	r->reset_links = true;
+}
