@@ -27,9 +27,11 @@
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/launch/agent_lost.h"
 #include "exec/agent/agent_recover.h"
+#include "exec/agent/runtime/agent_wait.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -37,12 +39,19 @@
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
+#include "proto/config/heartbeat.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 
 enum { BLOB_PATIENCE_USEC = 60000000, LOOK_AGAIN_USEC = 200000, EARLY_WAIT_MSEC = 500 };
+
+enum { SMALL_CLUSTER_NODES = 1000, QUICK_POLL_MSEC = 4000, QUICK_ANSWER_MSEC = 2500 };
+
+/* The longest wait of a poll, and the time beyond it in which a controller must answer. */
+static unsigned poll_wait_msec, answer_msec;
+static bool clock_fault_sent;
 
 static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 {
@@ -51,11 +60,12 @@ static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 	if (getrandom(nonce, sizeof nonce, 0) != (ssize_t)sizeof nonce)
 		abort();
 	id.has_birth_usec = id.has_nonce = 1;
-	id.birth_usec = exe_wall_usec();
+	id.birth_usec = agent_clock_birth_usec();
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
 	r->id = &id;
 	r->client = "muster-agent " MU_VERSION;
-	agent_link_ask(l, r, timeout_msec);
+	unsigned wait_msec = r->ask_case == MU__REQUEST__ASK_POLL ? r->poll->wait_msec : QUICK_ANSWER_MSEC;
+	agent_link_ask(l, r, wait_msec + answer_msec, timeout_msec);
 }
 
 /* ---- orders and registration ---- */
@@ -117,7 +127,8 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	node.has_health_checked = node.health_checked = a->first_check == FIRST_CHECK_SENT;
 	node.has_booted = node.booted = a->reports_boot;
 	a->listen_fault_sent = a->listen_fault[0];
-	node.fault = a->listen_fault_sent ? a->listen_fault : NULL;
+	node.fault = a->listen_fault_sent ? a->listen_fault : (char *)agent_clock_fault();
+	clock_fault_sent = agent_clock_fault() != NULL;
 	node.has_seen_pos = a->seen_pos != 0;
 	node.seen_pos = a->seen_pos;
 	node.held = mu_arena_alloc(&arena, (a->attempt_count + 1) * sizeof *node.held);
@@ -160,7 +171,10 @@ static void ask_poll(struct agent *a)
 	p.base_pos = a->base_pos;
 	p.base_digest = (ProtobufCBinaryData){a->base_digest_len, a->base_digest};
 	p.agent_start_usec = a->start_usec;
-	p.wait_msec = a->registered ? a->heartbeat_sec * 1000 : a->looked ? EARLY_WAIT_MSEC : 0;
+	p.has_steady_usec = p.has_steady_checked = 1;
+	p.steady_usec = agent_clock_usec();
+	p.steady_checked = agent_clock_is_checked();
+	p.wait_msec = a->registered ? poll_wait_msec : a->looked ? EARLY_WAIT_MSEC : 0;
 	r.ask_case = MU__REQUEST__ASK_POLL;
 	r.poll = &p;
 	a->asked = AGENT_ASKED_POLL;
@@ -246,6 +260,20 @@ static void take_config(struct agent *a, const Mu__Reply *reply)
 		  a->kill_wait_sec, a->heartbeat_sec);
 }
 
+/* A node with a wrong clock keeps its jobs, and takes no new ones. */
+static void follow_clock_fault(struct agent *a)
+{
+	struct mu_err cause = {0};
+
+	if (clock_fault_sent == (agent_clock_fault() != NULL))
+		return;
+	a->register_wanted = true;
+	if (clock_fault_sent)
+		return;
+	mu_fail(&cause, MU_EAUTH, "%s", agent_clock_fault());
+	agent_wait_report(&cause);
+}
+
 static void take_poll_answer(struct agent *a)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -281,6 +309,7 @@ static void take_poll_answer(struct agent *a)
 		take_config(a, reply);
 	else if (reply->orders)
 		take_orders(a, reply->orders);
+	follow_clock_fault(a);
 	/* What waits for an unordered attempt's end looks again soon; else the next long poll follows at
 	 * once. */
 	bool soon = a->register_wanted && (unordered_alive(a) || old_ends_untold(a));
@@ -704,6 +733,15 @@ void agent_config_follow(struct agent *a, const Mu__Config *config)
 {
 	a->kill_wait_sec = config->has_kill_wait_sec ? config->kill_wait_sec : 30;
 	a->heartbeat_sec = config->heartbeat_sec ? config->heartbeat_sec : 10;
+	poll_wait_msec = mu_conf_heartbeat_msec(config);
+	answer_msec = AGENT_POLL_SLACK_MSEC / 2;
+	/* Where the controllers can afford it, a hung one is left within seconds. */
+	if (a->config->n_node <= SMALL_CLUSTER_NODES) {
+		poll_wait_msec = poll_wait_msec < QUICK_POLL_MSEC ? poll_wait_msec : QUICK_POLL_MSEC;
+		answer_msec = QUICK_ANSWER_MSEC;
+	}
+	if (config->slurmd_timeout_sec && config->slurmd_timeout_sec * 250 < answer_msec)
+		answer_msec = config->slurmd_timeout_sec * 250;
 	a->config->unkillable_timeout_sec =
 	    config->unkillable_timeout_sec ? config->unkillable_timeout_sec : 60;
 	a->config->job_file_append = config->job_file_append;

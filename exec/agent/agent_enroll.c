@@ -168,20 +168,6 @@ static int report_cluster_key(struct client *client, struct mu_err *err)
 	    key_dir(check.agent));
 }
 
-/* Signing with the controllers' time gets the report accepted, and keeps it as fresh as any other request. */
-static int report_clock(struct client *client, struct mu_err *err)
-{
-	struct answer answer;
-
-	if (send_request(client, MU__NODE_PROBLEM__PROBLEM_CLOCK, &answer, NULL) == MU_EAUTH) {
-		client->node = NULL;
-		(void)send_request(client, MU__NODE_PROBLEM__PROBLEM_CLOCK, &answer, NULL);
-	}
-	return mu_fail(err, MU_EAUTH,
-		       "this host's clock is more than %d s %s the controllers'; synchronize the clocks",
-		       AUTH_WINDOW_SEC, client->clock_offset_usec > 0 ? "behind" : "ahead of");
-}
-
 static int enroll_as_root(struct client *client, struct mu_err *err)
 {
 	const struct agent *a = check.agent;
@@ -207,43 +193,23 @@ static int enroll_as_root(struct client *client, struct mu_err *err)
 	return rc;
 }
 
-/* Whether another controller takes this host's time, after one has rejected it. */
-static bool clock_is_accepted_elsewhere(void)
-{
-	const struct agent *a = check.agent;
-	MU_CLEANUP(client_close) struct client client = {.keys = a->keys, .node = a->node};
-	struct answer answer;
-
-	client_open_config(&client, a->config);
-	client.local = wire_client_free(client.local);
-	for (size_t i = 0; i < a->config->n_controller; i++) {
-		if (send_request(&client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, NULL) != MU_EAUTH &&
-		    answer.received)
-			return true;
-		wire_client_rotate(client.remote);
-	}
-	return false;
-}
-
 static int diagnose(struct client *client, struct mu_err *err)
 {
 	struct answer answer;
 	int rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, err);
 
+	if (rc == MU_EAUTH && answer.controller_usec &&
+	    llabs(answer.controller_usec - clock_wall_usec()) >= AUTH_WINDOW_SEC * INT64_C(1000000)) {
+		client->clock_offset_usec = answer.controller_usec - clock_wall_usec();
+		rc = send_request(client, MU__NODE_PROBLEM__PROBLEM_NONE, &answer, err);
+	}
 	if (rc == MU_EPROTO && answer.received) /* An older controller, which has accepted the key. */
 		return 0;
 	if (rc != MU_EAUTH)
 		return rc;
 	if (!answer.received)
 		return report_cluster_key(client, err);
-	int64_t offset_usec = answer.controller_usec ? answer.controller_usec - clock_wall_usec() : 0;
-
-	if (llabs(offset_usec) < AUTH_WINDOW_SEC * INT64_C(1000000))
-		return enroll_as_root(client, err);
-	if (clock_is_accepted_elsewhere())
-		return 0;
-	client->clock_offset_usec = offset_usec;
-	return report_clock(client, err);
+	return enroll_as_root(client, err);
 }
 
 static void *run_check(void *arg)

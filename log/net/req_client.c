@@ -51,6 +51,7 @@ struct req_client {
 	size_t count, current;
 	bool rotated; /* the connection belongs to an earlier address */
 	unsigned unanswered;
+	unsigned patience_msec; /* 0: half of the remaining time */
 	nng_socket socket;
 	nng_aio *aio;		   /* NULL until the socket is open */
 	struct wire_client *plain; /* replaces the dialer for an address that nng cannot dial */
@@ -278,7 +279,9 @@ static int connect_current(struct req_client *c, int64_t deadline_usec, struct m
 	int code = c->aio ? 0 : open_socket(c, err);
 
 	if (!code)
-		code = probe(address, deadline_usec, &peer, err);
+		code = probe(address,
+			     c->patience_msec ? deadline_within(DIAL_MSEC, deadline_usec) : deadline_usec,
+			     &peer, err);
 	if (code)
 		return code;
 	if (peer.ss_family != AF_UNIX && !format_tcp_url(&peer, url)) {
@@ -361,13 +364,23 @@ static int exchange(struct req_client *c, struct mu_view request, int64_t deadli
 }
 
 /* A server that hangs may use half of the remaining time, if there is another one to try. */
-static int64_t attempt_deadline(const struct req_client *c, int64_t deadline_usec)
+static int64_t attempt_deadline(const struct req_client *c, unsigned timeouts, int64_t deadline_usec)
 {
-	int msec = clock_left_msec(deadline_usec) / 2;
+	int64_t msec = clock_left_msec(deadline_usec) / 2;
 
+	if (c->patience_msec)
+		msec = c->patience_msec * (1 + (int64_t)timeouts);
 	if (c->count < 2)
 		return deadline_usec;
 	return deadline_within(msec < ATTEMPT_MIN_MSEC ? ATTEMPT_MIN_MSEC : msec, deadline_usec);
+}
+
+/* With a patience, the address after a Unix socket is the same server's. */
+static void leave_server(struct req_client *c)
+{
+	bool pair = c->patience_msec && strncmp(c->addresses[c->current], "ipc://", strlen("ipc://")) == 0;
+
+	c->current = (c->current + 1 + pair) % c->count;
 }
 
 int req_client_request(struct req_client *c, struct mu_view request, unsigned timeout_msec,
@@ -378,6 +391,7 @@ int req_client_request(struct req_client *c, struct mu_view request, unsigned ti
 	struct mu_err last = {0};
 	bool reached = false;
 	size_t failures = 0;
+	unsigned timeouts = 0;
 
 	if (c->count == 0)
 		return mu_fail(err, MU_EINVAL, "no controller address is configured");
@@ -387,7 +401,7 @@ int req_client_request(struct req_client *c, struct mu_view request, unsigned ti
 	if (c->rotated || wait_for_events(c, DISCONNECTED, 0))
 		disconnect(c);
 	do {
-		int64_t attempt_usec = attempt_deadline(c, deadline_usec);
+		int64_t attempt_usec = attempt_deadline(c, timeouts, deadline_usec);
 		bool reused = c->plain || nng_dialer_id(c->dialer) > 0;
 		int code = reused ? 0 : connect_current(c, attempt_usec, &last);
 
@@ -404,7 +418,11 @@ int req_client_request(struct req_client *c, struct mu_view request, unsigned ti
 		/* The controller may have restarted or closed an idle connection: try a new one first. */
 		if (reused && code == MU_EIO)
 			continue;
-		c->current = (c->current + 1) % c->count;
+		timeouts += code == MU_ETIMEOUT;
+		if (code == MU_ETIMEOUT)
+			leave_server(c);
+		else
+			c->current = (c->current + 1) % c->count;
 		if (++failures % c->count == 0) {
 			clock_sleep_msec(
 			    (unsigned)clock_left_msec(deadline_within(pause_msec, deadline_usec)));
@@ -424,7 +442,23 @@ void req_client_rotate(struct req_client *c)
 {
 	c->rotated = true;
 	if (c->count > 0)
-		c->current = (c->current + 1) % c->count;
+		leave_server(c);
+}
+
+void req_client_set_patience(struct req_client *c, unsigned msec)
+{
+	c->patience_msec = msec;
+}
+
+size_t req_client_current(const struct req_client *c)
+{
+	return c->current;
+}
+
+void req_client_select(struct req_client *c, size_t index)
+{
+	c->rotated |= index != c->current;
+	c->current = index % c->count;
 }
 
 struct req_client *req_client_new(const char *const *addresses, size_t count)

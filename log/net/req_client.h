@@ -33,5 +33,12 @@ unsigned req_client_unanswered(const struct req_client *c);
 
 /* Makes the next request start at the next address. Does not block. */
 void req_client_rotate(struct req_client *c);
+/* The index of the address at which the next request starts. */
+size_t req_client_current(const struct req_client *c);
+void req_client_select(struct req_client *c, size_t index);
+
+/* A server that hangs is left after MSEC instead, the second one of a request after twice that, and so on. Each Unix
+ * socket must then be followed by the TCP address of the same server, which is skipped with it. */
+void req_client_set_patience(struct req_client *c, unsigned msec);
 
 #endif

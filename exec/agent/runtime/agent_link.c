@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "log/auth/auth_session.h"
 #include "log/os/clock.h"
@@ -24,17 +25,30 @@ struct agent_link {
 	int wake_fd;
 	enum { LINK_IDLE, LINK_ASKED, LINK_ANSWERED, LINK_STOP } state;
 	unsigned timeout_msec;
+	bool polls;
+	size_t followed; /* the last polled_address that it has turned to */
+	int64_t sent_usec; /* clock_boot_usec() */
+	int64_t base_usec, offset_usec; /* from that clock to the agent's, and from the agent's to the controller's */
+	bool retimed; /* this request is being repeated with the controller's time */
 	struct mu_buf body, reply;
 	int code;
 	struct mu_err err;
 };
+
+/* Where the last poll was served. The other links follow, instead of each waiting for a failed controller. */
+static size_t polled_address;
+
+static int64_t signing_usec(const struct agent_link *l)
+{
+	return clock_boot_usec() + l->base_usec + l->offset_usec;
+}
 
 static int exchange(struct agent_link *l, struct mu_buf *reply, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf envelope = {0}, answer = {0};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct mu_view body = {l->body.data, l->body.len};
-	int code = auth_session_seal_request(&l->auth, l->keys, l->node, clock_wall_usec(), body, &envelope, err);
+	int code = auth_session_seal_request(&l->auth, l->keys, l->node, signing_usec(l), body, &envelope, err);
 	if (code == 0)
 		code = req_client_request(l->client, (struct mu_view){envelope.data, envelope.len},
 					  l->timeout_msec, &answer, err);
@@ -123,15 +137,40 @@ bool agent_link_idle(struct agent_link *l)
 	return idle;
 }
 
-void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned timeout_msec)
+void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned patience_msec, unsigned timeout_msec)
 {
 	pthread_mutex_lock(&l->lock);
 	mu_buf_reset(&l->body);
 	mu_pb_pack(&request->base, &l->body);
 	l->timeout_msec = timeout_msec;
+	l->polls = request->ask_case == MU__REQUEST__ASK_POLL;
+	l->sent_usec = clock_boot_usec();
+	l->base_usec = agent_clock_usec() - l->sent_usec;
+	l->retimed = false;
+	req_client_set_patience(l->client, patience_msec);
+	if (l->followed != polled_address)
+		req_client_select(l->client, polled_address);
+	l->followed = polled_address;
 	l->state = LINK_ASKED;
 	pthread_cond_signal(&l->work);
 	pthread_mutex_unlock(&l->lock);
+}
+
+/* Repeats a request that was rejected for its time. The rejection is signed and names the request, so the time in it is
+ * the controller's, and the repetition is as fresh as any request. */
+static bool retime(struct agent_link *l, const Mu__Reply *reply)
+{
+	int64_t off_usec = reply->now_usec - signing_usec(l);
+
+	if (l->retimed || reply->code != MU_EAUTH || !reply->has_now_usec || llabs(off_usec) < AUTH_WINDOW_SEC * INT64_C(500000))
+		return false;
+	pthread_mutex_lock(&l->lock);
+	l->offset_usec += off_usec;
+	l->retimed = true;
+	l->state = LINK_ASKED;
+	pthread_cond_signal(&l->work);
+	pthread_mutex_unlock(&l->lock);
+	return true;
 }
 
 bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code, Mu__Reply **ret,
@@ -154,8 +193,15 @@ bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code
 		}
 	}
 	pthread_mutex_unlock(&l->lock);
-	/* MU_EAUTH may be that controller's fault: its clock can be the wrong one. */
-	if (there && *ret && ((*ret)->code == MU_ENOTLEADER || (*ret)->code == MU_ENOTREADY || (*ret)->code == MU_EAUTH))
+	if (!there || !*ret)
+		return there;
+	if (retime(l, *ret))
+		return false;
+	agent_clock_learn(*ret, l->sent_usec);
+	if (l->polls && !(*ret)->code)
+		polled_address = l->followed = req_client_current(l->client);
+	/* MU_EAUTH may be that controller's fault. */
+	if ((*ret)->code == MU_ENOTLEADER || (*ret)->code == MU_ENOTREADY || (*ret)->code == MU_EAUTH)
 		req_client_rotate(l->client);
 	return there;
 }

@@ -8,8 +8,10 @@ struct agent_link *agent_link_new(const char *const *addresses, size_t count, co
 				  const char *node, int wake_fd);
 struct agent_link *agent_link_free(struct agent_link *l);
 bool agent_link_idle(struct agent_link *l);
-/* Hands REQUEST over (only when idle). Its answer comes by agent_link_take after WAKE_FD was written. */
-void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned timeout_msec);
+/* Hands REQUEST over (only when idle). Its answer comes by agent_link_take after WAKE_FD was written. A controller
+ * that has not answered within PATIENCE_MSEC is left for the next. */
+void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned patience_msec,
+		    unsigned timeout_msec);
 /* True once for every answer: RET_CODE 0 and the reply in ARENA, or why there is none. */
 bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code, Mu__Reply **ret,
 		     struct mu_err *err);
