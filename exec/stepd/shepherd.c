@@ -34,6 +34,7 @@
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_pmix.h"
 #include "exec/stepd/shepherd_spawn.h"
+#include "exec/stepd/shepherd_status.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_usage.h"
@@ -144,32 +145,6 @@ static void judge_memory(struct shep_step *s, const Mu__Usage *usage, Mu__StepEn
 	}
 }
 
-static bool agent_listens(const struct shep_step *s)
-{
-	for (size_t i = 0; i < SHEP_CONTROLS; i++)
-		if (s->control[i].fd >= 0)
-			return true;
-	return false;
-}
-
-static void write_end(struct shep_step *s, Mu__StepEnd *end)
-{
-	char name[32];
-	struct mu_err err = {0};
-	/* An agent that is there reports the end at once, and forces it to disk where that must wait. */
-	bool sync = !agent_listens(s);
-	snprintf(name, sizeof name, "step_%s.end", s->word);
-	/* A full or failing disk must not lose the end: it is tried until it is written. A spool that was
-	 * removed takes nothing. */
-	struct stat st;
-	while (exe_spool_write_pb(s->dir, name, &end->base, sync, &err) && fstat(s->dir, &st) == 0 &&
-	       st.st_nlink > 0) {
-		shep_say(s, "%s", err.text);
-		struct timespec pause = {1, 0};
-		nanosleep(&pause, NULL);
-	}
-}
-
 static void finish(struct shep_step *s)
 {
 	Mu__StepEnd end = MU__STEP_END__INIT;
@@ -201,13 +176,8 @@ static void finish(struct shep_step *s)
 	}
 	if (s->order->pmix)
 		shep_pmix_remove_tmpdir(s->dir, s->word);
-	write_end(s, &end);
 	/* The agent first: an srun that hears of the end may ask for the same CPUs at once. */
-	for (size_t i = 0; i < SHEP_CONTROLS; i++)
-		if (s->control[i].fd >= 0) {
-			stream_put(&s->control[i].out, EXE_SHEPHERD_ENDED, 0, NULL, 0);
-			shep_peer_flush(&s->control[i]);
-		}
+	shep_status_publish(s, &end);
 	if (s->srun.fd >= 0 || shep_watched(s)) {
 		Mu__StepEnded m = MU__STEP_ENDED__INIT;
 		m.has_step = m.has_exit_code = m.has_exit_signal = 1;
@@ -507,6 +477,7 @@ static void live(struct shep_step *s)
 	shep_flow_free(s);
 	shep_pmi_close(s);
 	shep_pmix_close(s);
+	shep_status_keep(s);
 }
 
 /* ---- one step after another ---- */

@@ -141,7 +141,10 @@ static int users_folder(const struct shep_step *s, const char *name, struct mu_e
 int shep_container_folder(const struct shep_step *s, const struct shep_task *t, struct mu_err *err)
 {
 	char name[48];
-	int code = s->order->container->image ? users_folder(s, "images", err) : 0;
+	const Mu__ContainerOrder *c = s->order->container;
+	int code = 0;
+	if (c->image)
+		code = c->image_dir ? shep_image_make_dir(s, err) : users_folder(s, "images", err);
 	folder_name(s, t, name);
 	return code || s->order->container->path ? code : users_folder(s, name, err);
 }

@@ -31,7 +31,7 @@ int shep_control_listen(struct shep_step *s, struct mu_err *err)
 	s->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	mode_t old = umask(0177);
 	int code = s->listener < 0 || bind(s->listener, (struct sockaddr *)&a, sizeof a) ||
-		   listen(s->listener, SHEP_CONTROLS);
+		   listen(s->listener, SOMAXCONN);
 	int error = errno;
 	umask(old);
 	return code ? mu_fail(err, MU_EIO, "control socket %s: %s", name, strerror(error)) : 0;

@@ -3,17 +3,20 @@
  * the step's limits. Leaves to the agent: removing the folder. */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
+#include "log/os/clock.h"
 #include "proto/base/hash.h"
 
 static const char unpack_file[] =
@@ -26,20 +29,82 @@ static const char pack_file[] =
     "case $1 in *.sqsh | *.squashfs) mksquashfs \"$2\" \"$new\" -all-root -no-progress >/dev/null;;\n"
     "*) tar -caf \"$new\" -C \"$2\" .;; esac && mv -fT \"$new\" \"$1\"";
 
-/* It takes nothing of the task's input and adds nothing to its output. */
-static bool run(const char *script, const char *source, char *into, const char *as_given, char **env)
+/* An image may have directories that even their owner cannot write to. */
+static const char remove_tree[] = "PATH=/usr/bin:/bin; chmod -R u+rwX \"$2\"; rm -rf \"$2\"";
+
+enum { RESERVE_MAX_BYTES = 1 << 30, SPACE_CHECK_MSEC = 5 };
+
+int shep_image_make_dir(const struct shep_step *s, struct mu_err *err)
+{
+	const char *path = s->order->container->image_dir;
+	char target[4096];
+	struct stat st;
+	int code = 0;
+	if (fstatat(s->dir, "images", &st, AT_SYMLINK_NOFOLLOW) == 0)
+		return 0;
+	snprintf(target, sizeof target, "%s/images", path);
+	int dir = mkdir(path, 0711) && errno != EEXIST ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	/* ImageDir may be a scratch file system in which users create directories of the same name. */
+	if (dir >= 0 && (fstat(dir, &st) || st.st_uid != geteuid() || (st.st_mode & 066)))
+		code = mu_fail(err, MU_EIO, "%s was not created by Muster: move it, or change ImageDir in oci.conf", path);
+	else if (dir < 0 || fchmod(dir, 0711) || (mkdirat(dir, "images", 0700) && errno != EEXIST) ||
+		 (getuid() == 0 && fchownat(dir, "images", s->order->uid, s->order->gid, AT_SYMLINK_NOFOLLOW)) ||
+		 (symlinkat(target, s->dir, "images") && errno != EEXIST))
+		code = mu_fail(err, MU_EIO, "cannot create %s: %s; check ImageDir in oci.conf", path, strerror(errno));
+	if (dir >= 0)
+		close(dir);
+	return code;
+}
+
+/* It takes nothing of the task's input and adds nothing to its output. It leads a process group. */
+static pid_t start(const char *script, const char *source, char *into, const char *as_given, char **env)
 {
 	char *argv[] = {"/bin/sh", "-c", (char *)script, "ImageImport", (char *)source, into, (char *)as_given, NULL};
-	int status = -1;
 	pid_t pid = fork();
+	if (pid >= 0)
+		setpgid(pid, pid);
 	if (pid == 0) {
 		if (dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), 0) == 0 && dup2(2, 1) == 1)
 			execve(argv[0], argv, env);
 		_exit(127);
 	}
+	return pid;
+}
+
+static bool run(const char *script, const char *source, char *into, const char *as_given, char **env)
+{
+	int status = -1;
+	pid_t pid = start(script, source, into, as_given, env);
 	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR) {
 	}
 	return status == 0;
+}
+
+/* The last tenth of the spool's file system, up to 1 GiB, and its last hundredth of inodes are the agent's. */
+static bool eats_reserve(const char *spool, const char *dir)
+{
+	struct stat of_spool, of_dir;
+	struct statvfs fs;
+	if (stat(spool, &of_spool) || stat(dir, &of_dir) || of_spool.st_dev != of_dir.st_dev || statvfs(dir, &fs))
+		return false;
+	return (fs.f_bavail < fs.f_blocks / 10 && fs.f_bavail * fs.f_frsize < RESERVE_MAX_BYTES) ||
+	       fs.f_favail < fs.f_files / 100;
+}
+
+/* Waits for PID, which fills DIR. 0, MU_EIO, or MU_ELIMIT if it was stopped for lack of space. */
+static int await_unpacking(pid_t pid, const char *spool, const char *dir)
+{
+	int status = -1;
+	for (bool over = pid < 0; !over;) {
+		clock_sleep_msec(SPACE_CHECK_MSEC);
+		over = waitpid(pid, &status, WNOHANG) != 0;
+		if (eats_reserve(spool, dir)) {
+			kill(-pid, SIGKILL);
+			waitpid(pid, NULL, 0);
+			return MU_ELIMIT;
+		}
+	}
+	return status ? MU_EIO : 0;
 }
 
 /* Pyxis writes [SCHEME://][USER@]REGISTRY#IMAGE where registry clients expect [SCHEME://]REGISTRY/IMAGE. */
@@ -59,7 +124,7 @@ static int unpack(struct shep_step *s, const struct shep_plan *p, const char *so
 		  struct mu_err *err)
 {
 	const Mu__ContainerOrder *c = s->order->container;
-	char *fresh = mu_arena_printf(&s->arena, "%s/images/fresh.XXXXXX", c->spool);
+	char *fresh = mu_arena_printf(&s->arena, "%s/images/fresh", c->spool);
 	struct stat st;
 	if (!source)
 		return mu_fail(err, MU_ENOENT,
@@ -74,10 +139,17 @@ static int unpack(struct shep_step *s, const struct shep_plan *p, const char *so
 		return mu_fail(err, MU_ENOENT, "image %s is not a file, and oci.conf does not set ImageImport",
 			       source);
 	const char *reference = file ? source : registry_reference(source, &s->arena);
-	if (!mkdtemp(fresh) || !run(file ? unpack_file : c->import, reference, fresh, source, p->env) ||
-	    rename(fresh, root))
-		return mu_fail(err, MU_EIO, "image %s could not be unpacked", source);
-	return 0;
+	if (access(fresh, F_OK) == 0) /* from a step that was cancelled */
+		run(remove_tree, source, fresh, source, p->env);
+	pid_t pid = mkdir(fresh, 0700) ? -1 : start(file ? unpack_file : c->import, reference, fresh, source, p->env);
+	int code = await_unpacking(pid, c->spool, fresh);
+	if (code == 0 && rename(fresh, root) == 0)
+		return 0;
+	run(remove_tree, source, fresh, source, p->env);
+	if (code == MU_ELIMIT)
+		return mu_fail(err, MU_EIO, "image %s does not fit beside the spool of node %s; the administrator can set "
+			       "ImageDir in oci.conf to a larger file system", source, s->order->node);
+	return mu_fail(err, MU_EIO, "image %s could not be unpacked", source);
 }
 
 static int find_root(struct shep_step *s, const struct shep_plan *p, char ret[4096], struct mu_err *err)
