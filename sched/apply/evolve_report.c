@@ -240,7 +240,8 @@ static bool ran_to_its_end(const struct sch_state *st, const Mu__AttemptEnded *e
 /* The controllers ended the job. After an outage they may have timed out one that had finished in time. */
 static void ended_completing(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
 {
-	bool timed_out = sch__since(ev->st, SCH_LEVEL_BLAME) && j->end_state == JOB_TIMEOUT && ran_to_its_end(ev->st, e);
+	bool timed_out = sch__since(ev->st, SCH_LEVEL_BLAME) && j->end_state == JOB_TIMEOUT && e->has_launch_usec &&
+			 ran_to_its_end(ev->st, e);
 	for (uint32_t k = 0; timed_out && k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(ev->st, j, k);
 		if (!part || part->state != JOB_COMPLETING || part->end_state != JOB_TIMEOUT)

@@ -288,4 +288,6 @@ def test_use_pam(t):
     equal(c.read("out").split(), ["300", "300", "250"], "the limits of a script and of steps before and after a change")
     (pam / "slurm").write_text("session required pam_deny.so\n")
     c.run("srun", "true", user=USER).refused("UsePAM: cannot open a session for " + USER, "/etc/pam.d/slurm")
+    job = c.sbatch("--wrap", "true", user=USER)
+    equal(c.wait_ended(job)[job][0], "FAILED", "a batch job that PAM refuses")
     c.wait_idle()
