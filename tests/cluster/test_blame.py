@@ -106,7 +106,7 @@ def lose_node(t, number, returns):
     c.kill("n2")
     for name in names:
         signal_step(c, name + ".n2", number)
-    wait_until("the failure of the scripts", 60, lambda: lines(c, "squeue", "-h", "-tR", "-o", "%i") == [str(jobs["first"])], 0.3)
+    wait_until("the failure of the scripts", 60, lambda: "2" not in lines(c, "squeue", "-h", "-tR", "-o", "%D"), 0.3)
     provisional, output = runs(c, once), c.read("once")
     c.run("scontrol", "update", "nodename=n3", "state=resume").ok()
     if returns:

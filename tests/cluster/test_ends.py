@@ -131,7 +131,8 @@ def test_ends_of_nodes(t):
 @test()
 def test_ends_of_others(t):
     """What ends for another job's sake, and what begins again."""
-    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE",
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "AuthInfo": "cred_expire=0",
+                                                    "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE",
                                                     "PartitionName": "high Nodes=n1 PriorityTier=9 MaxTime=INFINITE State=UP"})
     urgent = ("-p", "high", "--exclusive", "-o", "/dev/null", "--wrap", "true")
     script = "[ ${SLURM_RESTART_COUNT:-0} -gt 0 ] && exit 0; echo >%s; exec sleep 1000"

@@ -65,7 +65,7 @@ def test_het(t):
 @test()
 def test_het_together(t):
     """Components start together or not at all; people end them together, one alone while it runs."""
-    c = t.cluster(controllers=1, nodes=2, cpus=2, gpus=0, settings={"KillWait": "2"})
+    c = t.cluster(controllers=1, nodes=2, cpus=2, gpus=0, settings={"KillWait": "2", "AuthInfo": "cred_expire=0"})
     first = c.sbatch("-N1", "--exclusive", "--wrap", "sleep 600", user=USER)
     job = c.sbatch("-N1", "--exclusive", "-J", "pair", "--wrap", "sleep 600", ":", "-N1", "--exclusive", user=USER)
     names = ["%d+%d" % (job, k) for k in (0, 1)]

@@ -52,7 +52,8 @@ def test_node_power_cut(t):
     library = os.path.join(os.environ["MUSTER_BUILD"], "tests/cluster/libboot.so")
     if not os.path.exists(library):
         raise Skip("the build has no tests/cluster/libboot.so")
-    c = t.cluster(controllers=1, nodes=1, cpus=16, start=False, settings={"KillWait": "2", "SlurmdTimeout": "300", "MaxBatchRequeue": "100"})
+    c = t.cluster(controllers=1, nodes=1, cpus=16, start=False, settings={"KillWait": "2", "SlurmdTimeout": "300", "MaxBatchRequeue": "100",
+                                                                      "AuthInfo": "cred_expire=0"})
     disk = Disk(t, os.path.join(c.dir, "spool"), 64 << 20)
     c.c["nodes"]["n1"]["env"] = {"LD_PRELOAD": library, "MUSTER_BOOT_ID": os.path.join(c.dir, "boot.n1")}
     new_boot(c, "n1")

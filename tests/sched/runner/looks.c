@@ -77,6 +77,7 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"endstate", mu_job_state_long(j->end_state)},
 		 {"reason", mu_job_reason_word(j->reason)},
 		 {"detail", j->reason_detail ? j->reason_detail : "none"},
+		 {"failed", j->failed_node},
 		 {"why", j->end_detail ? j->end_detail : "none"},
 		 {"nodes", j->node_list ? j->node_list : "none"},
 		 {"partition", j->partition},

@@ -47,6 +47,7 @@
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "tests/sched/runner/failure_words.h"
 #include "tests/sched/runner/recurring_words.h"
 #include "tests/sched/runner/story.h"
 
@@ -645,6 +646,7 @@ static bool report(struct story *s, uint32_t job, const char *node, char **word,
 	SET(a, cause, cause_of(story_value(word, "cause")));
 	a->detail = mu_arena_strdup(&s->arena, story_value(word, "detail"));
 	a->drain = mu_arena_strdup(&s->arena, story_value(word, "drain"));
+	story_failure(word, a);
 	if (batch && flag(word, "step")) {
 		static Mu__StepRow step;
 		static Mu__StepRow *list[] = {&step};
@@ -871,6 +873,7 @@ static const struct {
     {"hold", act_hold, false},
     {"release", act_release, false},
     {"requeue", act_requeue, false},
+    {"step", act_step, false},
     {"update", act_update, false},
     {"part", act_part, false},
     {"again", act_again, false},

@@ -1,0 +1,62 @@
+/* See failure_words.h. */
+#include "tests/sched/runner/failure_words.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/value/states.h"
+
+static uint32_t failure_code(const char *name)
+{
+	static const char *const names[] = {
+#define MU_FAILURE(name, number, blame, description) [number] = #name,
+#include "proto/value/failures.def"
+#undef MU_FAILURE
+	};
+
+	for (uint32_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (names[i] && strcmp(names[i], name) == 0)
+			return i;
+	abort();
+}
+
+void story_failure(char **word, Mu__AttemptEnded *report)
+{
+	const char *failure = story_value(word, "failure"), *path = story_value(word, "path");
+	const char *launch = story_value(word, "launch");
+
+	report->has_failure = failure != NULL;
+	report->failure = failure ? failure_code(failure) : 0;
+	report->has_failure_path = path != NULL;
+	report->failure_path = (ProtobufCBinaryData){path ? strlen(path) : 0, (uint8_t *)path};
+	report->has_launch_usec = launch != NULL;
+	report->launch_usec = launch ? strtoll(launch, NULL, 10) * 1000000 : 0;
+}
+
+bool act_step(struct story *s, char **word)
+{
+	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));
+	const char *code = story_value(word, "exit");
+
+	if (!job || !word[1])
+		return false;
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_STEPS_REPORTED);
+	Mu__StepsReported *report = e->steps_reported = mu_arena_alloc(&s->arena, sizeof *report);
+	Mu__StepRow *step = mu_arena_alloc(&s->arena, sizeof *step);
+
+	mu__step_row__init(step);
+	step->has_step = step->has_state = step->has_exit_code = 1;
+	step->step = strcmp(word[1], "batch") == 0 ? MU_STEP_BATCH : (uint32_t)strtoul(word[1], NULL, 10);
+	step->state = code ? JOB_FAILED : JOB_RUNNING;
+	step->exit_code = code ? (int32_t)strtol(code, NULL, 10) : 0;
+	step->node_list = mu_arena_strdup(&s->arena, job->node_list);
+	mu__steps_reported__init(report);
+	report->has_job = report->has_attempt = 1;
+	report->job = job->id;
+	report->attempt = job->attempt;
+	report->step = mu_arena_dup(&s->arena, &step, sizeof(Mu__StepRow *));
+	report->n_step = 1;
+	e->author = story_author(s, word);
+	e->author->node = mu_arena_strdup(&s->arena, job->batch_host);
+	return story_ask(s, e);
+}

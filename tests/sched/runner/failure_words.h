@@ -1,0 +1,11 @@
+/* Scenario commands and arguments for failed launches and steps. */
+#ifndef TESTS_SCHED_RUNNER_FAILURE_WORDS_H
+#define TESTS_SCHED_RUNNER_FAILURE_WORDS_H
+
+#include "tests/sched/runner/story.h"
+
+/* Reads failure=, path= and launch= into REPORT. */
+void story_failure(char **word, Mu__AttemptEnded *report);
+bool act_step(struct story *s, char **word);
+
+#endif
