@@ -23,6 +23,7 @@
 #include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/disk.h"
 #include "log/ctld/runtime/first_start.h"
+#include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
@@ -62,6 +63,8 @@ static const char USAGE[] =
     "  --void POS --chain HASH\n"
     "                 after two crashes at log position POS, skip that entry from\n"
     "                 the next start; the cluster resumes once a majority does so\n"
+    "  --no-scheduling\n"
+    "                 start no jobs; for recovery from a crash in the scheduler\n"
     "  --follower     run as a history server for the clusters in MusterFollow\n"
     "  --clock-skew SECONDS\n"
     "                 offset the clock (for testing)\n"
@@ -121,6 +124,7 @@ static void options(struct ctl *c, int argc, char **argv)
 					      {"follower", no_argument, NULL, 2},
 					      {"void", required_argument, NULL, 3},
 					      {"chain", required_argument, NULL, 4},
+					      {"no-scheduling", no_argument, NULL, 'S'},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {NULL, 0, NULL, 0}};
 	char *end;
@@ -158,6 +162,9 @@ static void options(struct ctl *c, int argc, char **argv)
 			break;
 		case 4:
 			c->opt.void_chain = optarg;
+			break;
+		case 'S':
+			c->opt.no_scheduling = true;
 			break;
 		case 'V':
 			printf("slurm %s (muster %s)\n", MU_SLURM_VERSION, MU_VERSION);
@@ -465,6 +472,8 @@ static void start_or_die(struct ctl *c)
 	if (ctl_project_start(c, &err) || ctl_reply_start(c, &err) || ctl_readers_start(c, &err) || open_replica(c, &err) || ctl_edge_open(c, &err))
 		diag_fatal("%s", err.text);
 	ctl_metrics_open(c);
+	if (c->opt.no_scheduling)
+		ctl_health_raise(MU_HEALTH_SCHEDULING_SUSPENDED, "scheduling is suspended by --no-scheduling: no job starts while it leads");
 	ctl_disk_reserve(c);
 	diag_info("Controller %s of cluster %s (muster %s) is starting at position %llu.", c->opt.name,
 		  c->conf->cluster_name, MU_VERSION, (unsigned long long)sch_pos(c->st));

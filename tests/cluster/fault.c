@@ -1,11 +1,33 @@
 /* tests/cluster/fault.c: a musterd that dies when it folds an event in which the bytes of $MUSTER_FAULT
  * occur. Linked before the real sch_evolve (--wrap), so that the product knows nothing of it.
+ * $MUSTER_FAULT_ERROR makes that an error instead. With $MUSTER_FAULT_PROJECT it dies while it writes such an entry, and
+ * with $MUSTER_FAULT_DECIDE when it is about to start a job of that name.
  * With $MUSTER_FORGE, it alters every decision that starts a job. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "query/store/view.h"
 #include "sched/sched.h"
+
+static bool is_poisoned(const char *variable, const void *data, size_t len)
+{
+	const char *word = getenv(variable);
+
+	return word && *word && memmem(data, len, word, strlen(word));
+}
+
+int __real_view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err);
+int __wrap_view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err);
+
+int __wrap_view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err)
+{
+	for (size_t i = 0; i < count; i++)
+		for (size_t k = 0; k < entries[i].row_count; k++)
+			if (is_poisoned("MUSTER_FAULT_PROJECT", entries[i].rows[k].row.data, entries[i].rows[k].row.len))
+				_exit(99);
+	return __real_view_apply(v, entries, count, err);
+}
 
 int __real_sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *event, size_t len,
 		      struct sch_verdict *ret_verdict, struct sch_changes *changes, struct mu_err *err);
@@ -15,9 +37,9 @@ int __wrap_sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8
 int __wrap_sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *event, size_t len,
 		      struct sch_verdict *ret_verdict, struct sch_changes *changes, struct mu_err *err)
 {
-	const char *word = getenv("MUSTER_FAULT");
-
-	if (word && *word && memmem(event, len, word, strlen(word)))
+	if (is_poisoned("MUSTER_FAULT_ERROR", event, len))
+		return mu_fail(err, MU_EVERSION, "injected error");
+	if (is_poisoned("MUSTER_FAULT", event, len))
 		_exit(99);
 	return __real_sch_evolve(st, at, event, len, ret_verdict, changes, err);
 }
@@ -29,6 +51,12 @@ int __wrap_sch_decide(const struct sch_state *st, uint32_t budget, struct mu_are
 {
 	int code = __real_sch_decide(st, budget, arena, ret);
 
+	for (size_t i = 0; !code && *ret && i < (*ret)->decided->n_start; i++) {
+		const Mu__JobRow *job = sch_job(st, (*ret)->decided->start[i]->job);
+
+		if (job && job->spec->name && is_poisoned("MUSTER_FAULT_DECIDE", job->spec->name, strlen(job->spec->name)))
+			_exit(99);
+	}
 	if (!code && *ret && (*ret)->decided->n_start && getenv("MUSTER_FORGE"))
 		(*ret)->decided->steps++;
 	return code;

@@ -2,8 +2,9 @@
 import json
 import os
 import re
+import subprocess
 
-from harness import check, equal, test, wait_until
+from harness import check, equal, local, test, wait_until
 from test_history import add, promote, wipe
 from test_kills import FAST
 
@@ -82,3 +83,68 @@ def test_void(t):
     equal(passed_over(c, backup), 1, "positions passed over in the backup")
     c.run("muster", "restore", backup, elsewhere, "--name", "c1", timeout=60).ok()
     equal(passed_over(c, elsewhere), 1, "positions passed over in what was restored")
+
+
+def restart_faulty(c, variable, *words):
+    c.stop("c1")
+    c.c["controllers"]["c1"].update(build=os.environ["MUSTER_BUILD"] + "/tests/cluster", env={variable: POISON}, words=list(words))
+    c.start("c1")
+    c.leader(60)
+
+
+def check_job_runs(c, name):
+    c.wait_ended(c.sbatch("-o", name, "--wrap", "echo ran"))
+    equal(c.read(name), "ran\n", "the output of a new job")
+
+
+def crash_loop(c, variable):
+    """Submits an entry that the controller cannot get past. Returns the position and hash that it names."""
+    earlier = words_of(c, "c1")
+    restart_faulty(c, variable)
+    client = subprocess.Popen(["sbatch", "-H", "-J", POISON, "--wrap", "true"], env=local.environment(c.c), cwd=c.home,
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    try:
+        wait_until("the advice to skip a position", 60, lambda: words_of(c, "c1") != earlier)
+    finally:
+        client.kill()
+        client.wait()
+    c.stop("c1")
+    return words_of(c, "c1")
+
+
+@test(build="plain", prolog=False)
+def test_void_projector_and_errors(t):
+    c = t.cluster(controllers=1, nodes=1)
+    for variable in ("MUSTER_FAULT_PROJECT", "MUSTER_FAULT_ERROR"):
+        let_pass(c, "c1", *crash_loop(c, variable)).ok()
+        c.start("c1")
+        c.leader(60)
+        check_job_runs(c, variable)
+    equal(passed_over(c, c.dir + "/state/c1"), 2, "skipped positions")
+    # The other way out: a corrected program applies the entry.
+    crash_loop(c, "MUSTER_FAULT_PROJECT")
+    del c.c["controllers"]["c1"]["build"]
+    c.start("c1")
+    c.leader(60)
+    check_job_runs(c, "corrected")
+    equal(c.run("squeue", "-h", "-t", "PD", "-o", "%j").ok().out.split(), [POISON], "the job in that entry")
+
+
+@test(build="plain", prolog=False)
+def test_scheduler_crash(t):
+    c = t.cluster(controllers=1, nodes=1)
+    restart_faulty(c, "MUSTER_FAULT_DECIDE")
+    running = c.sbatch("--mem=100", "-o", "running", "--wrap", "until [ -e go ]; do sleep 0.2; done; echo survived")
+    c.read("running", 60)
+    poison = c.sbatch("-J", POISON, "--mem=100", "--begin=now+2", "--wrap", "true")
+    wait_until("two crashes", 60, lambda: c.read("../log/c1.log").count("musterd --no-scheduling") >= 2)
+    restart_faulty(c, "MUSTER_FAULT_DECIDE", "--no-scheduling")
+    c.run("muster", "doctor").refused("scheduling is suspended")
+    equal(c.states(poison)[poison][0], "PENDING", "the job that crashes the scheduler")
+    c.run("scontrol", "hold", poison).ok()
+    restart_faulty(c, "MUSTER_FAULT_DECIDE")
+    c.script("", "go")
+    check_job_runs(c, "after")
+    c.wait_ended(running)
+    equal(c.read("running"), "survived\n", "the output of the job that ran throughout")
+    check("scheduling is suspended" not in c.run("muster", "doctor").out, "doctor still reports the suspension")

@@ -2,6 +2,7 @@
 #include "log/ctld/runtime/ctld.h"
 
 #include "log/ctld/commit/decide.h"
+#include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/metrics/endpoint.h"
 #include "log/ctld/runtime/clock.h"
@@ -64,12 +65,14 @@ void ctl_decide(struct ctl *c)
 
 	if (!c->leader_ready || c->suspect || c->decided_in_flight || !sch_founded(c->st) || (c->batch && c->batch->has_decided))
 		return;
-	if (c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
+	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
 		return;
 	mu_arena_reset(&c->scratch);
 	t0 = ctl_mono_usec();
+	ctl_pass_deciding(c, sch_pos(c->st));
 	if (sch_decide(c->st, CTL_DECIDE_STEPS, &c->scratch, &event))
 		diag_error("Scheduling failed at log position %llu.", (unsigned long long)sch_pos(c->st));
+	ctl_pass_deciding(c, 0);
 	span = ctl_mono_usec() - t0;
 	count_slice(c, event ? event->decided : NULL, (uint64_t)span);
 	if (!event) {

@@ -36,6 +36,10 @@ struct folding {
 	struct mu_hash died_chain;
 	uint64_t deaths;   /* there, in a row */
 	int64_t disk_usec; /* when its log's directory was made: another disk begins anew */
+	int64_t program_usec; /* identifies the musterd that last started */
+	uint64_t writing_pos; /* the last of the entries that the projector is writing; 0: none */
+	uint64_t isolate_pos; /* it died in a batch that ended here */
+	uint64_t deciding_pos; /* over which the scheduler runs; 0: it does not */
 };
 
 struct word {
@@ -240,6 +244,51 @@ static bool archived(struct ctl *c, uint64_t pos, struct mu_hash *ret)
 	return !view_mark(c->view, pos, &chain, ret, &known, &usec, NULL) && known;
 }
 
+/* Takes over what the last run left unfinished. False if another musterd was installed since, which gets a try. */
+static bool note_start(const struct ctl *c, struct folding *f)
+{
+	struct stat st = {0};
+	int64_t previous = f->program_usec;
+
+	if (f->deciding_pos && !c->opt.no_scheduling)
+		diag_error("Controller %s last stopped while scheduling, at position %" PRIu64 ". If that repeats, start every "
+			   "controller with `musterd --no-scheduling`, hold or cancel the job that causes it, and restart them "
+			   "without the option.", c->opt.name, f->deciding_pos);
+	if (f->writing_pos)
+		f->isolate_pos = f->writing_pos;
+	f->deciding_pos = f->writing_pos = 0;
+	(void)stat("/proc/self/exe", &st);
+	f->program_usec = st.st_ctim.tv_sec * INT64_C(1000000) + st.st_ctim.tv_nsec / 1000;
+	return f->program_usec == previous;
+}
+
+void ctl_pass_deciding(struct ctl *c, uint64_t pos)
+{
+	c->pass->folding->deciding_pos = pos;
+}
+
+void ctl_pass_writing(struct ctl *c, uint64_t pos)
+{
+	c->pass->folding->writing_pos = pos;
+}
+
+void ctl_pass_write_failed(struct ctl *c)
+{
+	struct folding *f = c->pass->folding;
+
+	f->writing_pos = f->isolate_pos = f->pos = 0;
+}
+
+bool ctl_pass_isolates(const struct ctl *c, uint64_t pos)
+{
+	return pos <= c->pass->folding->isolate_pos;
+}
+
+void ctl_pass_end_isolation(struct ctl *c)
+{
+	c->pass->folding->isolate_pos = 0;
+}
+
 int ctl_pass_open(struct ctl *c, struct mu_err *err)
 {
 	struct ctl_pass *p = calloc(1, sizeof *p);
@@ -259,8 +308,9 @@ int ctl_pass_open(struct ctl *c, struct mu_err *err)
 		if (!p->word[i].recorded && p->word[i].pos <= sch_pos(c->st) &&
 		    archived(c, p->word[i].pos, &digest))
 			doubt(c, p->word[i].pos, &digest);
-	const struct folding *f = p->folding;
-	if (f->deaths < DEATHS || f->died_pos <= sch_pos(c->st) || word_of(p, f->died_pos))
+	struct folding *f = p->folding;
+	bool same_program = note_start(c, f);
+	if (!same_program || f->deaths < DEATHS || f->died_pos <= sch_pos(c->st) || word_of(p, f->died_pos))
 		return 0;
 	mu_hash_print(&f->died_chain, chain);
 	return mu_fail(err, MU_ECORRUPT,

@@ -21,4 +21,15 @@ bool ctl_pass_holds(
 void ctl_pass_housekeeping(struct ctl *c);
 void ctl_pass_from_peer(struct ctl *c, struct mu_view bytes, struct log_reply_to *reply);
 
+/* Marks that the scheduler runs over POS, or with 0 that it has returned. After a crash in between, the next start names
+ * --no-scheduling. */
+void ctl_pass_deciding(struct ctl *c, uint64_t pos);
+/* Projector thread: the same for a batch that ends at POS. After a crash in between, its entries are isolated: the core
+ * waits for each to be written before ctl_pass_end, so that further crashes count against the entry that causes them. */
+void ctl_pass_writing(struct ctl *c, uint64_t pos);
+/* Projector thread, before it ends the process for a fault of the storage, which is no entry's. */
+void ctl_pass_write_failed(struct ctl *c);
+bool ctl_pass_isolates(const struct ctl *c, uint64_t pos);
+void ctl_pass_end_isolation(struct ctl *c);
+
 #endif

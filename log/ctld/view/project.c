@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "log/ctld/commit/pass.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/project.h"
 #include "log/os/diag.h"
@@ -95,8 +96,12 @@ static void apply_round(struct ctl_project *p, struct item *list)
 
 		for (; it && !it->work && n < PROJECT_BATCH; it = it->next)
 			batch[n++] = it->entry;
-		if (n && view_apply(p->ctl->view, batch, n, &err))
+		ctl_pass_writing(p->ctl, n ? batch[n - 1].pos : 0);
+		if (n && view_apply(p->ctl->view, batch, n, &err)) {
+			ctl_pass_write_failed(p->ctl);
 			diag_fatal("Cannot write the query database: %s", err.text);
+		}
+		ctl_pass_writing(p->ctl, 0);
 		while (n--) {
 			struct item *gone = list;
 
