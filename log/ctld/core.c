@@ -9,6 +9,7 @@
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/core.h"
+#include "log/ctld/policy/level_hold.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/poll.h"
@@ -43,6 +44,8 @@
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
+
+enum { ISOLATED_WRITE_MSEC = 2000 };
 
 static struct sch_verdict *verdict_slot(struct ctl_verdicts *v)
 {
@@ -79,7 +82,6 @@ static void fold(struct ctl *c, uint64_t pos, const struct log_entry *entry)
 		}
 		code = sch_evolve(c->st, &at, part.bytes.data, part.bytes.len, verdict, &c->changes, &err);
 		if (code) {
-			ctl_pass_end(c, pos, false); /* a refusal by name is no death */
 			diag_fatal("Position %llu cannot be applied by this musterd (version %s, feature "
 				   "version %u): %s",
 				   (unsigned long long)pos, MU_VERSION, MU_LEVEL,
@@ -110,9 +112,12 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	fold(c, pos, entry);
 	c->chain = *chain;
 	ctl_project_push(c, pos, entry, &c->changes);
+	if (ctl_pass_isolates(c, pos) && !ctl_project_wait(c, pos, ISOLATED_WRITE_MSEC))
+		ctl_pass_end_isolation(c); /* the disk is slow */
 	ctl_poll_changes(c, &c->changes);
 	ctl_triggers_committed(c, pos);
 	ctl_trace_entry(c, pos);
+	ctl_level_hold_committed(c);
 	ctl_node_keys_follow(c->st, &c->changes);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	atomic_store(&c->founded, sch_founded(c->st));
@@ -337,6 +342,7 @@ void ctl_core_housekeeping(struct ctl *c)
 		return;
 	if (c->leader && log_replica_peer_up(c->replica, c->leader)) /* a spare never forgets its leader */
 		c->leader_seen_msec = ctl_mono_msec();
+	ctl_level_hold_housekeeping(c);
 	ctl_quorum_housekeeping(c);
 	ctl_voters_housekeeping(c);
 	ctl_clock_housekeeping(c);

@@ -9,6 +9,7 @@ musterd_exe = executable('musterd', files(
     'runtime/traffic.c', 'view/workers.c',
     '../net/metrics_server.c', 'metrics/endpoint.c', 'metrics/samples.c', 'metrics/workload.c',
     'commit/decide.c', 'commit/pass.c', 'commit/propose.c',
+    'policy/level_hold.c', 'policy/remote_admin.c',
     'site/power.c', 'site/program.c',
     'site/jobcomp.c', 'site/jobcomp_file.c', 'site/jobcomp_text.c',
     'view/backup.c', 'view/base.c', 'view/keep.c', 'view/project.c', 'view/read.c', 'view/snapshot.c',

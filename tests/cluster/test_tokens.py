@@ -108,7 +108,27 @@ def test_token_identity_provider(t):
     equal(user_of(c, released_token(c, USER)), USER, "the user of a token of 0.1.0")
 
     def whoami(owner, user):
-        return rest.Client(rest.local.web_url(c.c), jwt.encode(claims(sun=owner), first, "RS256"), user).get(rest.MUSTER + "whoami")
+        return rest.Client(rest.local.web_url(c.c), jwt.encode(claims(preferred_username=owner), first, "RS256"), user).get(rest.MUSTER + "whoami")
+
+    def signed(**more):
+        return jwt.encode(claims(**{"preferred_username": USER, "iss": "https://id.example", "aud": "hpc", **more}), first, "RS256")
+
+    equal(user_of(c, signed(username="root", sun="games")), USER, "the user of a token with other names")
+    submit_with(c, signed(preferred_username=None, username=USER)).refused("claim preferred_username")
+    whoami("root", "games").refused(401, "jwks_allow_root")
+    warnings = c.run("musterd", "-t").ok().err
+    check("jwks_audience" in warnings and "jwks_issuer" in warnings, "musterd -t does not warn: %s", warnings)
+    parameters = "jwks=%s,userclaimfield=preferred_username," % path
+    restart_with(c, parameters + "jwks_audience=portal|hpc,jwks_issuer=https://id.example")
+    check("jwks_" not in c.run("musterd", "-t").ok().err, "musterd -t still warns")
+    for audience in ("hpc", ["wiki", "portal"]):
+        equal(user_of(c, signed(aud=audience)), USER, "the user of a token for this cluster")
+    for audience in ("wiki", "hp", "portal|hpc", "", None, [], [["hpc"]], 1):
+        submit_with(c, signed(aud=audience)).refused("another application")
+    for issuer in ("https://id.example.org", None, ["https://id.example"]):
+        submit_with(c, signed(iss=issuer)).refused("another issuer")
+    restart_with(c, parameters + "jwks_allow_root,jwks_default_claims")
+    equal(user_of(c, signed(sun="games")), "games", "the user with jwks_default_claims")
 
     equal([whoami(*pair).ok()["user"] for pair in ((USER, None), (USER, USER), ("root", "games"))], [USER, USER, "games"], "users")
     equal(whoami("root", "games").ok()["superuser"], False, "whether a proxy lends its rights")

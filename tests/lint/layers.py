@@ -59,6 +59,7 @@ LAYERS = {
     "log/ctld/watch": CONTROLLER,
     "log/ctld/view": CONTROLLER,
     "log/ctld/site": CONTROLLER,
+    "log/ctld/policy": CONTROLLER,
     "log/ctld/rpc": CONTROLLER,
     "log/ctld": CONTROLLER,
     "log/tools/common": TOOL,

@@ -9,6 +9,7 @@
 #include "log/auth/auth_join.h"
 #include "log/auth/auth_session.h"
 #include "log/auth/user_cache.h"
+#include "log/ctld/policy/remote_admin.h"
 #include "log/ctld/rpc/analysis.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/edge.h"
@@ -71,7 +72,7 @@ static int find_user(struct ctl *c, struct ctl_req *req, struct user_record *ret
 	Mu__Request__AskCase ask = req->request->ask_case;
 	int code = user_cache_get(uid, &req->arena, ret, err);
 
-	if (code == 0 || code == MU_EUSER)
+	if (code == 0 || (code == MU_EUSER && ask != MU__REQUEST__ASK_PING && !is_privileged(c, uid)))
 		return code;
 	if (ask == MU__REQUEST__ASK_PING || (is_privileged(c, uid) && ask != MU__REQUEST__ASK_SUBMIT && ask != MU__REQUEST__ASK_CRON_TABLE)) {
 		*ret = (struct user_record){.name = uid ? mu_arena_printf(&req->arena, "%u", uid) : "root", .gid = req->who.gid};
@@ -142,6 +143,16 @@ static void report_node_version(struct ctl *c, const struct ctl_req *req)
 		ctl_post(c, to_core, report);
 }
 
+static void on_remote_admin_checked(struct ctl *c, struct ctl_req *req, const char *refusal)
+{
+	if (!refusal) {
+		ctl_req_dispatch(c, req);
+		return;
+	}
+	ctl_asked(c, req, true);
+	ctl_req_fail(c, req, MU_EPERM, refusal);
+}
+
 static void route(struct ctl *c, struct ctl_req *req)
 {
 	const char *why;
@@ -179,7 +190,8 @@ static void route(struct ctl *c, struct ctl_req *req)
 		ctl_read(c, req);
 		return;
 	default:
-		ctl_post(c, to_core, req);
+		if (!ctl_remote_admin_check(c, req, on_remote_admin_checked))
+			ctl_post(c, to_core, req);
 	}
 }
 

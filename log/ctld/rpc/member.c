@@ -513,7 +513,7 @@ void ctl_level_housekeeping(struct ctl *c)
 	n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
 	for (size_t i = 0; i < n; i++) {
 		struct ctl_peer *p = m[i].id == c->replica_id ? NULL : ctl_peer_of(c, m[i].id);
-		uint32_t level = p ? p->level : MU_LEVEL, known = voter_level(c, m[i].id);
+		uint32_t level = p ? p->level : c->level_offered, known = voter_level(c, m[i].id);
 
 		if (!m[i].voter) { /* a spare applies the log too */
 			if (level && level < lowest && log_replica_peer_up(c->replica, m[i].id))

@@ -116,13 +116,16 @@ void ctl_token_answer(struct ctl *c, struct ctl_req *req, ctl_audit_fn *audit)
 {
 	const Mu__ControlAsk *ask = req->request->control;
 	const Mu__Author *author = req->author;
+	Mu__Reply reply = MU__REPLY__INIT;
 
-	if (strcmp(ask->verb, "token") == 0)
+	if (strcmp(ask->verb, "token") == 0) {
 		issue(c, req, ask->arg ? ask->arg : "", audit);
-	else
-		ctl_req_fail(c, req, 0,
-			     mu_arena_printf(&req->arena, "%u %u %d %s", author->uid, author->gid,
-					     !!author->operator_, author->user));
+		return;
+	}
+	reply.text = mu_arena_printf(&req->arena, "%u %u %d %s", author->uid, author->gid,
+				     !!author->operator_, author->user);
+	reply.caller = req->author;
+	ctl_req_answer(c, req, &reply);
 }
 
 /* ---- the user of a request ---- */
@@ -170,6 +173,12 @@ static void finish(void *arg)
 	struct mu_err err = {0};
 	int code = who->token_user ? find_uid(id->ctl, who->token_user, &who->uid, &err) : 0;
 
+	if (!code && who->unprivileged && (who->uid == 0 || who->uid == id->ctl->slurm_uid))
+		code =
+		    mu_fail(&err, MU_EAUTH,
+			    "the identity provider's tokens are not accepted for %s; the administrator can "
+			    "allow root and SlurmUser with AuthAltParameters=jwks_allow_root",
+			    who->token_user);
 	if (!code && who->as_user)
 		code = switch_user(id->ctl, who, &err);
 	if (code)

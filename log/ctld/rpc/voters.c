@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/watch/peer_status.h"
@@ -19,6 +20,7 @@ enum {
 	    2000,	     /* after an attempt: a transfer that fails holds up proposals while it lasts */
 	NEAR_ENTRIES = 8192, /* a peer reports its position twice a second */
 	VOTERS_FOR_TAKEOVER = 3,
+	INFO_HOLDS_LEVEL = 128,
 	INFO_TIE_BREAKER = 1
 };
 
@@ -29,6 +31,7 @@ void ctl_voters_info_from_peer(struct ctl *c, uint64_t from, struct mu_view byte
 	struct ctl_peer *peer = ctl_peer_of(c, from);
 	const char *version = (const char *)bytes.data + 1;
 
+	peer->holds_level = bytes.data[0] & INFO_HOLDS_LEVEL;
 	peer->tie_breaker = bytes.data[0] & INFO_TIE_BREAKER;
 	(void)snprintf(peer->version, sizeof peer->version, "%.*s", (int)(bytes.len - 1), version);
 	log_replica_avoid_leader(c->replica, from, peer->tie_breaker);
@@ -38,6 +41,8 @@ static void send_info(struct ctl *c, uint64_t to)
 {
 	uint8_t bytes[1 + sizeof MU_VERSION] = {c->tie_breaker ? INFO_TIE_BREAKER : 0};
 
+	if (ctl_health_is_raised(MU_HEALTH_FEATURE_VERSION_HELD))
+		bytes[0] |= INFO_HOLDS_LEVEL;
 	memcpy(bytes + 1, MU_VERSION, sizeof MU_VERSION);
 	(void)log_replica_send(c->replica, to, CTL_PEER_INFO, (struct mu_view){bytes, sizeof bytes});
 }
@@ -142,7 +147,9 @@ static Mu__ControllerState *describe_member(struct ctl *c, struct ctl_req *req, 
 	s->voter = m->voter;
 	s->term = c->term;
 	s->pos = p ? p->pos : sch_pos(c->st);
-	s->level = p ? p->level : MU_LEVEL;
+	s->level = p ? p->level : c->level_offered;
+	s->has_holds_level = 1;
+	s->holds_level = p ? p->holds_level : ctl_health_is_raised(MU_HEALTH_FEATURE_VERSION_HELD);
 	s->clock_offset_usec = p && p->heard_msec ? ctl_peer_offset_usec(p, ctl_wall_usec(c)) : 0;
 	/* 0.1.0 sends its level, 2, but no version. */
 	s->version = !p ? MU_VERSION : p->version[0] ? p->version : p->level == 2 ? "0.1.0" : NULL;

@@ -133,7 +133,7 @@ void ctl_clock_housekeeping(struct ctl *c)
 	c->clock_sent_msec = ctl_mono_msec();
 	judge(c);
 	mu_put_be64(bytes, (uint64_t)ctl_wall_usec(c));
-	mu_put_be32(bytes + 8, MU_LEVEL);
+	mu_put_be32(bytes + 8, c->level_offered);
 	mu_put_be64(bytes + 12, sch_pos(c->st));
 	bytes[20] = c->disk_low;
 	memcpy(bytes + 21, c->opt.name, strnlen(c->opt.name, 63));

@@ -1,0 +1,131 @@
+/* log/ctld/policy/remote_admin.c: see remote_admin.h. */
+#include "log/ctld/policy/remote_admin.h"
+
+#include <string.h>
+
+#include "log/client/conf_files.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/view/workers.h"
+#include "log/os/diag.h"
+#include "proto/config/conf.h"
+
+/* The settings of the active configuration that make a controller run a program or write a file. A controller takes
+ * all its other paths from its own file. The two keys of a row have a meaning only together. */
+static const struct {
+	const char *key, *word, *second_key;
+} host_settings[] = {
+    {.key = "JobCompType", .second_key = "JobCompLoc"},
+    {.key = "JobSubmitPlugins"},
+    {.key = "RebootProgram"},
+    {.key = "ResumeFailProgram"},
+    {.key = "ResumeProgram"},
+    {.key = "SuspendProgram"},
+    {.key = "SlurmctldParameters", .word = "allow_user_triggers"},
+    {.key = "SlurmctldParameters", .word = "reboot_from_controller"},
+};
+
+struct check {
+	struct ctl_req *req;
+	const char *action;
+	Mu__Config *file;
+	ctl_remote_admin_fn *done;
+};
+
+/* As it is written in the file; "" if it is off. */
+static const char *host_setting(const Mu__Config *config, size_t row, struct mu_arena *arena)
+{
+	const char *key = host_settings[row].key, *word = host_settings[row].word,
+		   *second = host_settings[row].second_key;
+	const char *value = mu_conf_get(config, key, "");
+
+	if (word)
+		return mu_conf_has_word(config, key, word) ? mu_arena_printf(arena, "%s=%s", key, word) : "";
+	if (!*value)
+		return "";
+	return second ? mu_arena_printf(arena, "%s=%s %s=%s", key, value, second,
+					mu_conf_get(config, second, ""))
+		      : mu_arena_printf(arena, "%s=%s", key, value);
+}
+
+/* The first setting of the request that is neither active nor in the file, or NULL. */
+static const char *new_host_setting(const struct ctl *c, const struct check *k)
+{
+	const Mu__Config *wanted = k->req->request->reconfigure->config;
+	struct mu_arena *arena = &k->req->arena;
+
+	for (size_t i = 0; wanted && i < sizeof host_settings / sizeof *host_settings; i++) {
+		const char *setting = host_setting(wanted, i, arena);
+		bool is_active =
+		    sch_founded(c->st) && strcmp(setting, host_setting(sch_config(c->st), i, arena)) == 0;
+
+		if (*setting && !is_active && strcmp(setting, host_setting(k->file, i, arena)) != 0)
+			return setting;
+	}
+	return NULL;
+}
+
+static const char *find_refusal(const struct ctl *c, const struct check *k)
+{
+	struct mu_arena *arena = &k->req->arena;
+
+	if (mu_conf_has_word(k->file, "SlurmctldParameters", "trust_remote_admins"))
+		return NULL;
+	if (k->req->request->ask_case != MU__REQUEST__ASK_RECONFIGURE)
+		return mu_arena_printf(arena,
+				       "%s: %s on a controller's host, without SLURM_JWT, or add "
+				       "SlurmctldParameters=trust_remote_admins to the controllers' files",
+				       mu_strerror(MU_EPERM), k->action);
+	const char *setting = new_host_setting(c, k);
+
+	if (!setting)
+		return NULL;
+	return mu_arena_printf(
+	    arena,
+	    "%s: %.100s is not in the file of controller %s; add it there first, or %s on a "
+	    "controller's host",
+	    mu_strerror(MU_EPERM), setting, c->opt.name, k->action);
+}
+
+static void decide(struct ctl *c, void *arg)
+{
+	const struct check *k = arg;
+
+	k->done(c, k->req, find_refusal(c, k));
+}
+
+/* Task thread. */
+static void read_file(struct ctl *c, void *arg)
+{
+	struct check *k = arg;
+	struct mu_err err = {0};
+
+	if (conf_files_parse(c->opt.conf_path, NULL, NULL, &k->req->arena, &k->file, &err)) {
+		diag_error("Checking a remote request against the file as it was at start: %s", err.text);
+		k->file = c->conf;
+	}
+	ctl_post(c, decide, k);
+}
+
+static const char *host_action(const Mu__Request *r)
+{
+	if (r->ask_case == MU__REQUEST__ASK_RECONFIGURE)
+		return "reconfigure";
+	if (r->ask_case == MU__REQUEST__ASK_CONTROL && r->control->verb &&
+	    strcmp(r->control->verb, "backup") == 0)
+		return "take the backup";
+	if (r->ask_case == MU__REQUEST__ASK_EVENT && r->event->event &&
+	    r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_SET)
+		return "set the trigger";
+	return NULL;
+}
+
+bool ctl_remote_admin_check(struct ctl *c, struct ctl_req *req, ctl_remote_admin_fn *done)
+{
+	struct check k = {.req = req, .action = host_action(req->request), .done = done};
+
+	/* Other users can at most set triggers that run as themselves, and only with allow_user_triggers. */
+	if (!k.action || !req->author->operator_ || strcmp(req->who.verifier, "socket") == 0)
+		return false;
+	ctl_read_task(c, read_file, mu_arena_dup(&req->arena, &k, sizeof k));
+	return true;
+}
