@@ -9,6 +9,21 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no quorum"
           description: Jobs keep running, but none can be submitted or started. Start the stopped controllers; see scontrol ping.
+      - alert: MusterFault
+        # The two conditions that are left out have alerts of their own.
+        expr: muster_condition{level="fault", condition!~"no_quorum|disk_low"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Controller {{ $labels.instance }} reports {{ $labels.condition }}"
+          description: muster doctor gives the details and the remedy.
+      - alert: MusterWarning
+        expr: muster_condition{level="warning"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Controller {{ $labels.instance }} reports {{ $labels.condition }}"
+          description: muster doctor gives the details and the remedy.
       - alert: MusterControllerDown
         expr: up{job=~"muster.*"} == 0
         for: 2m

@@ -798,6 +798,17 @@ static bool act_leader(struct story *s, char **word)
 	return lead(s, e);
 }
 
+static bool act_extend(struct story *s, char **word)
+{
+	Mu__Event *e = story_event(s, MU__EVENT__KIND_TIMEOUTS_EXTENDED);
+	int64_t usec = strtoll(word[0], NULL, 10) * 1000000;
+	e->timeouts_extended = mu_arena_alloc(&s->arena, sizeof(*e->timeouts_extended));
+	mu__timeouts_extended__init(e->timeouts_extended);
+	SET(e->timeouts_extended, unheard_usec, usec);
+	SET(e->timeouts_extended, step_usec, word[1] ? usec : 0);
+	return lead(s, e);
+}
+
 static bool act_tick(struct story *s, char **word)
 {
 	s->h.now_usec += strtoll(word[0], NULL, 10) * 1000000;
@@ -863,6 +874,7 @@ static const struct {
     {"tick", act_tick, false},
     {"decide", act_decide, false},
     {"leader", act_leader, false},
+    {"extend", act_extend, true},
     {"heard", act_heard, false},
     {"end", act_end, false},
     {"report", act_report, false},

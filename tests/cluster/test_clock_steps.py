@@ -1,0 +1,111 @@
+"""A clock step is not elapsed time, and elapsed time is not taken for a step."""
+import time
+
+import inject
+from harness import check, equal, local, test, wait_until
+from survivors import Survivors, expect_fault, expect_health, plan, run_on_every_node
+
+DAY = 86400
+YEAR = 365 * DAY
+
+
+def start(t, **options):
+    c = plan(t, {"PurgeJobAfter": "6months", "SlurmdTimeout": "12"}, **options)
+    clocks = inject.clocks(c)
+    local.up(c.c)
+
+    def set_clocks(offset_sec, *names):
+        for name in names or clocks:
+            clocks[name].set(offset_sec)
+    return c, set_clocks
+
+
+def expect_log_time(c, offset_sec, **how):
+    """New jobs run, and are recorded OFFSET_SEC from the true time."""
+    began = time.time()
+    job = run_on_every_node(c, **how)
+    submitted = int(c.run("squeue", "-h", "-t", "all", "-j", job, "-o", "%V", env={"SLURM_TIME_FORMAT": "%s"}).ok().out) - offset_sec
+    check(began - 20 < submitted < time.time() + 20, "log time is %d s from the expected one", submitted - began)
+
+
+def step_controllers(t, controllers, stepped):
+    c, set_clocks = start(t, controllers=controllers, nodes=1)
+    old = run_on_every_node(c)
+    c.run("scontrol", "create", "reservation", "reservationname=r", "starttime=now+2days", "duration=60", "nodes=n1", "users=root").ok()
+    running = Survivors(c)
+    for offset_sec in (YEAR, 3600, -DAY):
+        set_clocks(offset_sec, *stepped)
+        time.sleep(1)
+        expect_log_time(c, 0, env=local.describe(c.c, "c1")["env"])  # The command runs on that host.
+        expect_fault(c, "c1", "clock is %d" % (abs(offset_sec) // 10))
+    set_clocks(YEAR, *stepped)
+    for action in (c.kill, c.start):
+        for name in c.controllers():
+            action(name)
+    expect_log_time(c, 0)
+    set_clocks(0)
+    expect_health(c)
+    running.finish()
+    c.run("scontrol", "show", "reservation", "r").ok()
+    equal(c.states(old)[old][0], "COMPLETED", "a job from before the steps")
+
+
+@test(build="plain", prolog=False)
+def test_clock_step_of_the_only_controller(t):
+    step_controllers(t, 1, ["c1"])
+
+
+@test(build="plain", prolog=False, seconds=180)
+def test_clock_step_of_most_controllers(t):
+    step_controllers(t, 3, ["c1", "c2"])
+
+
+@test(build="plain", prolog=False)
+def test_clock_step_of_all_hosts(t):
+    """It is held until it is confirmed, and then ends no job. Writes also work after a confirmation that was wrong."""
+    c, set_clocks = start(t, controllers=1, nodes=2)
+    running = Survivors(c)
+    c.run("muster", "controller", "confirm", "clock").refused("no step")
+    set_clocks(2 * DAY)
+    expect_fault(c, "c1", "ahead of the cluster's time")
+    expect_log_time(c, 0)
+    c.run("muster", "controller", "confirm", "clock").ok()
+    expect_log_time(c, 2 * DAY)
+    expect_health(c)
+    set_clocks(0)
+    expect_fault(c, "c1", "behind the cluster's time")
+    c.run("muster", "controller", "confirm", "clock").ok()
+    expect_fault(c, "c1", "the time in the log is")
+    c.stop("n1")
+    c.start("n1")
+    run_on_every_node(c)
+    running.finish()
+
+
+@test(build="plain", prolog=False)
+def test_cluster_off_for_a_week(t):
+    c, set_clocks = start(t, nodes=1)
+    for name in local.daemons(c.c):
+        c.kill(name)
+    set_clocks(7 * DAY)
+    for name in c.controllers():
+        c.start(name)
+    expect_fault(c, c.leader(), "no node confirms it")
+    c.start("n1")
+    expect_health(c)
+    expect_log_time(c, 7 * DAY)
+
+
+@test(build="plain", prolog=False)
+def test_clock_step_of_a_node(t):
+    """The node takes no new jobs, but keeps and reports those that it has, also across a restart of its agent."""
+    c, set_clocks = start(t, controllers=1, nodes=1)
+    running = Survivors(c)
+    set_clocks(YEAR, "n1")
+    wait_until("the reason", 40, lambda: "Wrong clock" in c.run("sinfo", "-R").ok().out, 0.5)
+    c.stop("n1")
+    c.start("n1")
+    running.finish()
+    set_clocks(0)
+    expect_log_time(c, 0)
+    expect_health(c)

@@ -1,0 +1,162 @@
+"""Controllers that stall, pause or lose a link for longer than SlurmdTimeout, and nodes that fall silent together."""
+import contextlib
+import time
+
+import inject
+import wire
+from harness import USER, check, equal, local, test, wait_until
+from survivors import TIMEOUT_SEC, Survivors, expect_fault, expect_health, plan, run_on_every_node
+
+
+@contextlib.contextmanager
+def outlasting_the_timeout():
+    end = time.monotonic() + 2 * TIMEOUT_SEC
+    yield
+    time.sleep(max(0, end - time.monotonic()))
+
+
+def others(c, name):
+    return [other for other in c.controllers() if other != name]
+
+
+@test(build="plain", prolog=False, seconds=180)
+def test_follower_without_its_leader(t):
+    c = plan(t, netns=True, nodes=3)
+    local.up(c.c)
+    running = Survivors(c)
+    leader = c.leader()
+    follower = others(c, leader)[0]
+    with inject.cut_link(c, follower, leader), outlasting_the_timeout():
+        run_on_every_node(c)
+        if c.leader() == leader:
+            expect_fault(c, follower, "no leader")
+    with inject.cut_link(c, "c1", "c2", "c3"):
+        expect_fault(c, "c1", "no quorum")
+        job = run_on_every_node(c)
+        for _ in range(8):  # A query starts at a random controller.
+            check(job in c.states(job), "sacct was answered by the controller that is cut off")
+    expect_health(c)
+    running.finish()
+
+
+def pause_controllers(t, controllers, nodes, settings=None):
+    c = plan(t, settings, controllers=controllers, nodes=nodes)
+    local.up(c.c)
+    running = Survivors(c)
+    with inject.paused(c, *c.controllers()), outlasting_the_timeout():
+        pass
+    run_on_every_node(c)
+    expect_health(c)
+    running.finish()
+    return c
+
+
+@test(prolog=False)
+def test_paused_controller(t):
+    """With one node, which no hold protects. Afterwards its own silence still counts."""
+    c = pause_controllers(t, 1, 1)
+    c.kill("n1")
+    wait_until("n1 to be down", 60, lambda: "down" in c.run("sinfo", "-h", "-o", "%T").out, 0.5)
+    expect_fault(c, "c1", "no node can run jobs")
+
+
+@test(sizes="full", prolog=False)
+def test_paused_controllers(t):
+    pause_controllers(t, 3, 3, {"MusterOutageHold": "0"})
+
+
+@test(sizes="full", prolog=False)
+def test_paused_follower(t):
+    c = plan(t, nodes=3)
+    local.up(c.c)
+    running = Survivors(c)
+    with inject.paused(c, others(c, c.leader())[0]), outlasting_the_timeout():
+        run_on_every_node(c)
+    expect_health(c)
+    running.finish()
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=240)
+def test_stalled_disk(t):
+    c = plan(t, nodes=3)
+    disks = inject.state_disks(c)
+    local.up(c.c)
+    running = Survivors(c)
+    for choose in (c.leader, lambda: others(c, c.leader())[0]):
+        name = choose()
+        with disks[name].stalled(), outlasting_the_timeout():
+            run_on_every_node(c)
+            expect_fault(c, name, "stalled")
+        expect_health(c)
+    running.finish()
+
+
+@test(sizes="full", build="plain", prolog=False)
+def test_all_disks_stalled(t):
+    c = plan(t, nodes=1)
+    disks = inject.state_disks(c)
+    local.up(c.c)
+    running = Survivors(c)
+    leader = c.leader()
+    with disks["c1"].stalled(), disks["c2"].stalled(), disks["c3"].stalled(), outlasting_the_timeout():
+        expect_fault(c, leader, "stalled")
+    run_on_every_node(c)
+    expect_health(c)
+    running.finish()
+
+
+def node_states(c):
+    return c.run("sinfo", "-h", "-N", "-o", "%T").ok().out.split()
+
+
+@test(prolog=False, seconds=180)
+def test_most_nodes_silent(t):
+    c = plan(t, controllers=1, nodes=3)
+    local.up(c.c)
+    running = Survivors(c)
+    with inject.paused(c, "n1", "n2", "n3"), outlasting_the_timeout():
+        expect_fault(c, "c1", "3 of 3 nodes are not responding")
+        waiting = c.sbatch("--mem=16", "-o", "late", "--wrap", "echo ran")
+        wait_until("its reason", 20, lambda: c.run("squeue", "-h", "-j", waiting, "-o", "%r").out != "None\n")
+        equal(c.states(waiting)[waiting][0], "PENDING", "a job while the nodes are silent")
+    c.wait_ended(waiting)
+    equal(c.read("late"), "ran\n", "its output")
+    expect_health(c)
+    running.finish()
+
+    c.run("muster", "controller", "confirm", "outage").refused("no outage")
+    c.run("muster", "controller", "confirm", "weather").refused("weather", "outage or clock")
+    c.kill("n1")
+    c.kill("n2")
+    expect_fault(c, "c1", "2 of 3 nodes")
+    c.run("muster", "controller", "confirm", "outage", user=USER).refused("denied")
+    c.run("muster", "controller", "confirm", "outage").ok()
+    wait_until("two nodes down", 60, lambda: node_states(c) == ["down*", "down*", "idle"], 0.5)
+
+
+@test(sizes="full", prolog=False)
+def test_outage_hold_is_bounded(t):
+    c = plan(t, {"MusterOutageHold": "10"}, controllers=1)
+    local.up(c.c)
+    c.kill("n1")
+    c.kill("n2")
+    expect_fault(c, "c1", "2 of 2 nodes")
+    wait_until("both nodes down", 60, lambda: node_states(c) == ["down*", "down*"], 0.5)
+
+
+@test(build="plain", prolog=False)
+def test_transfer_with_a_controller_down(t):
+    c = plan(t, {"SlurmdTimeout": "300", "MessageTimeout": "3"}, nodes=1)
+    disks = inject.state_disks(c)
+    local.up(c.c)
+    first = c.leader()
+    second, stopped = others(c, first)
+    c.kill(stopped)
+    wait_until("the transfer", 30, lambda: c.run("muster", "controller", "transfer", second, timeout=20).code == 0)
+    equal(c.leader(), second, "the leader")
+    before = wire.digest(c.socket(second))[0]
+    c.run("muster", "controller", "transfer", stopped, timeout=20).refused(stopped, "not responding")
+    check(wire.digest(c.socket(second))[0] < before + 10, "the refused transfer filled the log")
+    with disks[second].full(100):
+        wait_until("the leader with a full disk to leave", 30, lambda: c.leader() == first)
+        run_on_every_node(c)
