@@ -668,7 +668,6 @@ int main(int argc, char **argv)
 		turn(&a, &p);
 	diag_info("muster-agent on node %s is stopping; %zu jobs are left running", a.node, a.attempt_count);
 	agent_gpu_stop(&a);
-	agent_floor_save(&a);
 	agent_step_close(&a);
 	if (a.attempt_count == 0)
 		remove_groups(&a);

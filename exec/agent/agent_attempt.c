@@ -33,6 +33,7 @@
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
+#include "exec/agent/runtime/ledger.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/step_kill.h"
 #include "exec/common/shepherd.h"
@@ -47,6 +48,7 @@
 enum {
 	SETTLE_KILL_MSEC = 50, /* how long the loop waits for a group to empty before it comes back later */
 	DYING_USEC = 3000000, /* a process gets this long to exit after SIGKILL */
+	LOST_REPORT_USEC = 1000000,
 	SETTLE_AGAIN_USEC = 300000
 };
 
@@ -408,7 +410,7 @@ static Mu__AttemptRecord *record_new(struct agent *a, const Mu__AttemptOrder *or
 /* The attempt's folder and record, in the file system before anything of it exists: another agent process
  * finds them. They need not be forced to disk: after a power cut nothing of the attempt runs, and the boot id
  * says so. */
-static struct agent_attempt *take_up(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
+static struct agent_attempt *take_up(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos, uint32_t end_cause)
 {
 	struct mu_arena arena = {0};
 	Mu__AttemptRecord *r =
@@ -419,6 +421,8 @@ static struct agent_attempt *take_up(struct agent *a, const Mu__AttemptOrder *or
 		mu_arena_free(&arena);
 		return NULL;
 	}
+	r->has_ending = r->ending = r->has_end_cause = end_cause != END_NONE;
+	r->end_cause = end_cause;
 	struct agent_attempt *t = agent_attempt_add(a, r, arena);
 	if (mkdirat(a->spool_dir, t->name, 0711) && errno != EEXIST)
 		diag_error("%s: %s", t->dir, strerror(errno));
@@ -458,6 +462,8 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	if (code) {
 		agent_attempt_fail(a, t, failure, err.text);
 	} else {
+		t->record->has_launched = t->record->launched = true;
+		agent_attempt_save(t, false);
 		t->phase = EXE_RUNNING;
 		agent_suspend_apply(a, t);
 		agent_mail_begin(a, t);
@@ -540,11 +546,37 @@ void agent_attempt_begin(struct agent *a, struct agent_attempt *t)
 	agent_attempt_blobs(a, t);
 }
 
-static void start(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
+void agent_attempt_lost(struct agent *a, const Mu__AttemptOrder *order)
 {
-	struct agent_attempt *t = take_up(a, order, pos);
+	struct agent_attempt *t = take_up(a, order, ledger_position()->pos, END_NODE_FAIL);
+	Mu__AttemptEnded ended = MU__ATTEMPT_ENDED__INIT;
 	if (!t)
 		return;
+	diag_error("job %u run %u is not started again: this node no longer has its record", order->job, order->attempt);
+	ended.detail = mu_arena_printf(&t->arena, "node %s no longer has the job", a->node);
+	t->record->ended = mu_arena_dup(&t->arena, &ended, sizeof ended);
+	t->group_made = true;
+	t->phase = EXE_ENDING;
+	/* If its tasks here were killed first, the script on another node would fail before the cause is known. */
+	if (order->n_alloc > 1 || order->n_het) {
+		tell_early(a, t);
+		t->report_boot_usec = exe_boot_usec() + LOST_REPORT_USEC;
+	}
+	agent_attempt_settle(a, t);
+}
+
+/* See ledger.h for the order of these writes. */
+static void accept_run(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
+{
+	if (ledger_has(order->job, order->attempt))
+		agent_attempt_lost(a, order);
+	else if (take_up(a, order, pos, END_NONE))
+		ledger_add(order->job, order->attempt, order->start_usec);
+}
+
+static void start(struct agent *a, struct agent_attempt *t)
+{
+	const Mu__AttemptOrder *order = t->order;
 	diag_info("job %u run %u: starting for uid %u", order->job, order->attempt, order->uid);
 	agent_attempt_begin(a, t);
 }
@@ -552,11 +584,9 @@ static void start(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
 /* An end is ordered for what this node does not have: it says so, by the same path as any other end. */
 static void report_lost(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
 {
-	struct agent_attempt *t = take_up(a, order, pos);
+	struct agent_attempt *t = take_up(a, order, pos, END_NO_SUCH_ATTEMPT);
 	if (!t)
 		return;
-	t->record->has_end_cause = 1;
-	t->record->end_cause = END_NO_SUCH_ATTEMPT;
 	t->group_made = true;
 	t->phase = EXE_ENDING;
 	agent_attempt_settle(a, t);
@@ -642,8 +672,8 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 	struct agent_attempt *t = agent_attempt_find(a, todo->job, todo->attempt);
 	switch (todo->act) {
 	case EXE_START:
-		if (may_start)
-			start(a, todo->order, set->pos);
+		if (t && t->phase == EXE_STARTING)
+			start(a, t);
 		break;
 	case EXE_SIGNAL:
 		deliver(t, todo->order);
@@ -671,24 +701,15 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 {
 	static struct exe_held held[AGENT_ATTEMPTS_MAX];
 	static struct exe_todo todo[2 * AGENT_ATTEMPTS_MAX];
-	/* A controller that lags behind tells what was, not what is. */
-	if (set->pos < a->floor_pos || set->pos < a->base_pos) {
-		diag_debug("ignoring a stale job list from log position %llu (already at %llu)",
-			   (unsigned long long)set->pos,
-			   (unsigned long long)(a->floor_pos > a->base_pos ? a->floor_pos : a->base_pos));
-		return;
-	}
 	bool may_start = a->registered && a->first_check == FIRST_CHECK_OVER && set->pos >= a->register_pos;
 	size_t n = 0;
 	for (struct agent_attempt *t = a->attempt; t && n < AGENT_ATTEMPTS_MAX; t = t->next)
 		held[n++] =
 		    (struct exe_held){t->order->job, t->order->attempt, t->phase, t->record->signal_seq};
-	if (a->floor_pos < set->pos)
-		a->floor_pos = set->pos;
 	for (size_t i = 0; i < set->n_attempt; i++) {
 		struct agent_attempt *t =
 		    agent_attempt_find(a, set->attempt[i]->job, set->attempt[i]->attempt);
-		if (t) {
+		if (t && !t->discarded) {
 			follow_limit(a, t, set->attempt[i]);
 			agent_suspend_follow(a, t, set->attempt[i]);
 			agent_resize_follow(a, t, set->attempt[i]);
@@ -697,12 +718,10 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		}
 	}
 	size_t count = exe_orders_compare(set, held, n, todo, sizeof todo / sizeof *todo);
-	/* Before anything is forgotten the floor is written: no older set may ever start it again. */
-	for (size_t i = 0; i < count && i < sizeof todo / sizeof *todo; i++)
-		if (todo[i].act == EXE_FORGET) {
-			agent_floor_save(a);
-			break;
-		}
+	for (size_t i = 0; may_start && i < count && i < sizeof todo / sizeof *todo; i++)
+		if (todo[i].act == EXE_START)
+			accept_run(a, todo[i].order, set->pos);
+	ledger_save(a);
 	for (size_t i = 0; i < count && i < sizeof todo / sizeof *todo; i++)
 		act(a, set, &todo[i], may_start);
 	if (may_start)

@@ -18,7 +18,9 @@ void agent_attempt_step_ended(struct agent *a, struct agent_attempt *t, struct a
 void agent_attempt_settle(struct agent *a, struct agent_attempt *t); /* finishes what has no step left */
 void agent_attempts_timer(struct agent *a);
 int64_t agent_attempts_due(struct agent *a);
-void agent_attempt_forget(struct agent *a, struct agent_attempt *t); /* the floor is on disk */
+void agent_attempt_forget(struct agent *a, struct agent_attempt *t);
+/* Ends a run that had started and whose record is gone as a node failure, after killing what is left of it. */
+void agent_attempt_lost(struct agent *a, const Mu__AttemptOrder *order);
 
 /* The site's prolog and epilog for T have ended. */
 void agent_attempt_prolog_ended(struct agent *a, struct agent_attempt *t, bool good, const char *detail);

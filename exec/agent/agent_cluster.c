@@ -32,7 +32,9 @@
 #include "exec/agent/launch/agent_lost.h"
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/runtime/agent_wait.h"
+#include "exec/agent/resync.h"
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/ledger.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/auth/user_cache.h"
@@ -63,6 +65,7 @@ static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 	id.birth_usec = agent_clock_birth_usec();
 	id.nonce = (ProtobufCBinaryData){sizeof nonce, nonce};
 	r->id = &id;
+	r->seen = (Mu__LogPosition *)ledger_position();
 	r->client = "muster-agent " MU_VERSION;
 	unsigned wait_msec = r->ask_case == MU__REQUEST__ASK_POLL ? r->poll->wait_msec : QUICK_ANSWER_MSEC;
 	agent_link_ask(l, r, wait_msec + answer_msec, timeout_msec);
@@ -73,7 +76,7 @@ static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 static bool unordered_alive(const struct agent *a)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase == EXE_ENDING && t->record->end_cause == END_NO_SUCH_ATTEMPT)
+		if (t->discarded || (t->phase == EXE_ENDING && t->record->end_cause == END_NO_SUCH_ATTEMPT))
 			return true;
 	return false;
 }
@@ -170,7 +173,7 @@ static void ask_poll(struct agent *a)
 	p.has_folded_orders = p.folded_orders = 1;
 	p.base_pos = a->base_pos;
 	p.base_digest = (ProtobufCBinaryData){a->base_digest_len, a->base_digest};
-	p.agent_start_usec = a->start_usec;
+	p.agent_start_usec = a->registered ? a->start_usec : 0; /* Until then it is no heartbeat. */
 	p.has_steady_usec = p.has_steady_checked = 1;
 	p.steady_usec = agent_clock_usec();
 	p.steady_checked = agent_clock_is_checked();
@@ -193,7 +196,16 @@ static void ask_config(struct agent *a)
 	ask(a->poll_link, &r, AGENT_ASK_MSEC);
 }
 
-static void take_orders(struct agent *a, const Mu__OrderSet *set)
+static void follow_orders(struct agent *a, const Mu__OrderSet *set, const Mu__LogPosition *origin)
+{
+	ledger_advance(origin, set->pos);
+	ledger_follow(set);
+	resync_runs(a, set);
+	agent_strays_end(a, true);
+	agent_apply(a, set);
+}
+
+static void take_orders(struct agent *a, const Mu__OrderSet *set, const Mu__LogPosition *origin)
 {
 	/* A controller that has not yet seen the registration asks for what is done. */
 	bool behind = set->has_pos && set->pos < a->register_pos;
@@ -216,7 +228,7 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set)
 		memcpy(a->config_hash, set->config_hash.data, len);
 	}
 	if (!set->unchanged)
-		agent_apply(a, set);
+		follow_orders(a, set, origin);
 	else
 		a->looked = true;
 	if (a->registered && !a->config_wanted && set->pos >= a->base_pos)
@@ -225,6 +237,8 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set)
 
 static void take_registered(struct agent *a, const Mu__Reply *reply)
 {
+	ledger_registered();
+	ledger_save(a);
 	a->registered = true;
 	if (a->first_check == FIRST_CHECK_SENT)
 		a->first_check = FIRST_CHECK_OVER;
@@ -284,6 +298,10 @@ static void take_poll_answer(struct agent *a)
 		return;
 	int asked = a->asked;
 	a->asked = AGENT_ASKED_NOTHING;
+	if (code == 0)
+		code = resync_check_reply(a, reply, &err);
+	if (code == MU_ECONNECT || code == MU_ETIMEOUT)
+		agent_strays_end(a, false);
 	if (code == 0 && reply->code != 0)
 		code = mu_fail(&err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
 	if (code == 0 && reply->answer_case == MU__REPLY__ANSWER_ORDERS && !exe_orders_unfold(reply->orders, &arena))
@@ -308,7 +326,7 @@ static void take_poll_answer(struct agent *a)
 	else if (asked == AGENT_ASKED_CONFIG)
 		take_config(a, reply);
 	else if (reply->orders)
-		take_orders(a, reply->orders);
+		take_orders(a, reply->orders, reply->origin);
 	follow_clock_fault(a);
 	/* What waits for an unordered attempt's end looks again soon; else the next long poll follows at
 	 * once. */
@@ -351,12 +369,12 @@ static void put_ended(struct agent *a, Mu__ReportAsk *report, size_t *used_bytes
 {
 	for (struct agent_attempt *t = a->attempt;
 	     t && report->n_ended < AGENT_REPORT_BATCH && *used_bytes < REPORT_ROW_BYTES; t = t->next)
-		if (t->phase == EXE_ENDED && !t->record->acknowledged) {
+		if (t->phase == EXE_ENDED && !t->record->acknowledged && !t->discarded) {
 			Mu__AttemptEnded *e = fitting_part(t->record->ended, used_bytes, arena);
 			report->ended[report->n_ended++] = e;
 			t->ended_rows_sent = e == t->record->ended ? 0 : e->n_step;
 			t->report_sent = true;
-		} else if (t->phase == EXE_ENDING && t->early && !t->early_told) {
+		} else if (t->phase == EXE_ENDING && t->early && !t->early_told && !t->discarded) {
 			/* The final report repeats these rows, and has those that did not fit. */
 			report->ended[report->n_ended++] = fitting_part(t->early, used_bytes, arena);
 			t->early_sent = true;
@@ -421,7 +439,7 @@ static void ask_report(struct agent *a)
 	if (now - a->steps_told_usec >= AGENT_STEP_REPORT_USEC)
 		for (struct agent_attempt *t = a->attempt;
 		     t && report.n_ended + report.n_steps < AGENT_REPORT_BATCH; t = t->next) {
-			Mu__StepsReported *s = t->phase == EXE_ENDED ? NULL : steps_of(a, t, &used_bytes, &arena);
+			Mu__StepsReported *s = t->phase == EXE_ENDED || t->discarded ? NULL : steps_of(a, t, &used_bytes, &arena);
 			if (s)
 				report.steps[report.n_steps++] = s;
 		}
@@ -630,7 +648,7 @@ static void register_gpus(struct agent *a)
 static void take_gpus_answer(struct agent *a, const Mu__Reply *reply)
 {
 	a->gpu.registering = false;
-	if (reply && reply->code == 0) {
+	if (reply && reply->code == 0 && a->registered) {
 		take_registered(a, reply);
 		return;
 	}
@@ -697,7 +715,7 @@ void agent_cluster_turn(struct agent *a)
 		ask_blob(a);
 	if (agent_link_idle(a->blob_link) && now >= a->blob_again_usec)
 		register_gpus(a);
-	if (agent_link_idle(a->report_link) && now >= a->report_again_usec)
+	if (agent_link_idle(a->report_link) && now >= a->report_again_usec && (a->looked || !ledger_is_resyncing()))
 		ask_report(a);
 	if (!agent_link_idle(a->poll_link) || now < a->poll_again_usec)
 		return;

@@ -297,6 +297,11 @@ void agent_enroll_registered(struct agent *a)
 	daemon_ready(0);
 }
 
+void agent_enroll_forget_registration(void)
+{
+	last_start_usec = 0;
+}
+
 void agent_enroll_turn(struct agent *a)
 {
 	int64_t starting_usec = exe_boot_usec() - started_usec;

@@ -21,4 +21,7 @@ void agent_enroll_registered(struct agent *a);
 void agent_enroll_turn(struct agent *a);
 int64_t agent_enroll_due(const struct agent *a);
 
+/* After a restore, a dynamic node that the cluster lacks was not deleted, and may add itself again. */
+void agent_enroll_forget_registration(void);
+
 #endif

@@ -17,7 +17,9 @@
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/checked_file.h"
 #include "exec/agent/runtime/herd.h"
+#include "exec/agent/runtime/ledger.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
@@ -31,27 +33,6 @@ static void close_fd(int *fd)
 {
 	if (*fd >= 0)
 		close(*fd);
-}
-
-/* ---- the floor ---- */
-
-/* True when the spool is this cluster's (or empty). */
-static bool floor_load(struct agent *a)
-{
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	ProtobufCMessage *m = NULL;
-	if (exe_spool_read_pb(a->spool_dir, "floor", &mu__spool_floor__descriptor, &arena, &m, NULL))
-		return true;
-	const Mu__SpoolFloor *f = (Mu__SpoolFloor *)m;
-	/* A power cut may leave it empty: it says nothing then, and least of all that the spool is another's.
-	 */
-	if (!f->has_pos && !f->cluster_public.len)
-		return true;
-	if (f->cluster_public.len != sizeof a->keys.cluster_public ||
-	    memcmp(f->cluster_public.data, a->keys.cluster_public, f->cluster_public.len) != 0)
-		return false;
-	a->floor_pos = f->pos;
-	return true;
 }
 
 /* ---- steps ---- */
@@ -183,28 +164,54 @@ static bool script_finished(const struct agent_attempt *t)
 	return false;
 }
 
-static void recover_attempt(struct agent *a, const char *name)
+/* job_ID_ATTEMPT exactly: the spool may hold other directories, such as job_scripts. */
+static bool parse_run_name(const char *name, Mu__AttemptOrder *ret)
+{
+	int end = 0;
+	(void)sscanf(name, "job_%*[0-9]_%*[0-9]%n", &end);
+	if (end == 0 || name[end])
+		return false;
+	mu__attempt_order__init(ret);
+	ret->has_job = ret->has_attempt = true;
+	ret->job = (uint32_t)strtoul(strchr(name, '_') + 1, NULL, 10);
+	ret->attempt = (uint32_t)strtoul(strrchr(name, '_') + 1, NULL, 10);
+	return true;
+}
+
+/* A script that was launched must not be launched again because the files of its step are gone. */
+static bool script_is_lost(const struct agent_attempt *t, int dir)
+{
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		if (s->order->step == MU_STEP_BATCH)
+			return false;
+	return t->record->launched || file_there(dir, "batch", "sock") || file_there(dir, "batch", "end");
+}
+
+static void recover_attempt(struct agent *a, const char *name, const Mu__AttemptOrder *named)
 {
 	struct mu_arena arena = {0};
-	struct mu_err err = {0};
-	ProtobufCMessage *m = NULL;
 	MU_CLEANUP(close_fd)
 	int dir = openat(a->spool_dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-	int code = dir < 0
-		       ? MU_EIO
-		       : exe_spool_read_pb(dir, "attempt", &mu__attempt_record__descriptor, &arena, &m, &err);
-	Mu__AttemptRecord *r = (Mu__AttemptRecord *)m;
-	if (code || !r->order || !r->order->spec || !r->cgroup) {
-		/* Written before anything was launched: a folder without it never ran. */
-		diag_info("%s: removing a spool directory that has no job record", name);
-		exe_spool_remove(a->spool_dir, name, &err);
+	Mu__AttemptRecord *r =
+	    a->clean ? NULL : checked_file_read(dir, "attempt", &mu__attempt_record__descriptor, false, &arena);
+	bool usable = r && r->order && r->order->spec && r->cgroup && r->order->job == named->job &&
+		      r->order->attempt == named->attempt;
+	/* During a resync, the record may be of the former log. */
+	if (usable && (!ledger_is_resyncing() || !ledger_position()->generation))
+		ledger_advance(NULL, r->pos);
+	if (!ledger_is_resyncing() && (usable || file_there(dir, "batch", "order"))) {
+		ledger_add(named->job, named->attempt, usable ? r->order->start_usec : 0);
+		ledger_save(a);
+	}
+	if (!usable) {
+		diag_info("%s: removing a spool directory %s", name,
+			  a->clean ? "for a clean start" : "that has no valid job record");
+		exe_spool_remove(a->spool_dir, name, NULL);
 		mu_arena_free(&arena);
 		return;
 	}
 	struct agent_attempt *t = agent_attempt_add(a, r, arena);
 	t->group_made = true;
-	if (r->pos > a->floor_pos)
-		a->floor_pos = r->pos;
 	bool same_boot = r->boot_id.len == 16 && memcmp(r->boot_id.data, a->inventory.boot_id, 16) == 0;
 	t->of_old_boot = !same_boot;
 	recover_steps(a, t);
@@ -216,6 +223,8 @@ static void recover_attempt(struct agent *a, const char *name)
 		r->end_cause = script_finished(t) ? r->end_cause : END_NODE_FAIL;
 	} else if (r->ending) {
 		t->phase = EXE_ENDING;
+	} else if (script_is_lost(t, dir)) {
+		agent_attempt_end(a, t, END_NODE_FAIL, 0, true);
 	} else if (t->step || (!(t->order->batch_host && t->order->spec->batch) &&
 			       (r->prologed || !mu_conf_get(a->live, "Prolog", NULL)))) {
 		t->phase = EXE_RUNNING;
@@ -233,6 +242,7 @@ static void recover_attempt(struct agent *a, const char *name)
 struct strays {
 	struct agent *a;
 	const char *path;
+	bool spare_ordered;
 };
 static void end_stray(void *arg, const char *name)
 {
@@ -242,51 +252,51 @@ static void end_stray(void *arg, const char *name)
 	for (struct agent_attempt *t = s->a->attempt; t; t = t->next)
 		if (strcmp(t->name, name) == 0)
 			return;
+	Mu__AttemptOrder named;
+	bool is_run = parse_run_name(name, &named);
+	if (!is_run && s->a->has_recovered) /* It may be this agent's own. */
+		return;
+	if (is_run && !s->a->has_recovered && !ledger_is_resyncing())
+		ledger_add(named.job, named.attempt, 0);
+	/* agent_attempt_lost looks only in the present scope. */
+	if (is_run && s->spare_ordered && strcmp(s->path, s->a->scope.node_path) == 0 &&
+	    (!s->a->has_recovered || ledger_has(named.job, named.attempt))) {
+		s->a->has_strays = true;
+		return;
+	}
 	snprintf(path, sizeof path, "%s/%s", s->path, name);
 	diag_info("cgroup %s belongs to no job; killing its processes", path);
 	if (exe_cgroup_kill(&s->a->host, path, STRAY_KILL_MSEC, &err) ||
-	    exe_cgroup_remove(&s->a->host, path, &err))
+	    exe_cgroup_remove(&s->a->host, path, &err)) {
 		diag_error("%s", err.text);
+		if (is_run) /* Its resources stay allocated until it is gone. */
+			agent_attempt_lost(s->a, &named);
+	}
 }
 
-/* job_ID_ATTEMPT exactly: the spool may hold other directories, such as job_scripts. */
-static bool is_attempt_name(const char *name)
+void agent_strays_end(struct agent *a, bool spare_ordered)
 {
-	int end = 0;
-	(void)sscanf(name, "job_%*[0-9]_%*[0-9]%n", &end);
-	return end > 0 && name[end] == 0;
-}
-
-static void drop_everything(struct agent *a)
-{
-	struct mu_err err = {0};
-	diag_info("spool directory %s belongs to another cluster or a clean start was requested; terminating "
-		  "all its jobs",
-		  a->spool);
-	DIR *d = fdopendir(openat(a->spool_dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-	for (struct dirent *e; d && (e = readdir(d));)
-		if (is_attempt_name(e->d_name))
-			exe_spool_remove(a->spool_dir, e->d_name, &err);
-	if (d)
-		closedir(d);
-	unlinkat(a->spool_dir, "floor", 0);
-}
-
-void agent_recover(struct agent *a)
-{
-	struct strays s = {.a = a};
-	if (!floor_load(a) || a->clean)
-		drop_everything(a);
-	DIR *d = fdopendir(openat(a->spool_dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-	for (struct dirent *e; d && (e = readdir(d));)
-		if (is_attempt_name(e->d_name))
-			recover_attempt(a, e->d_name);
-	if (d)
-		closedir(d);
-	s.path = a->scope.root_path;
+	struct strays s = {.a = a, .path = a->scope.root_path, .spare_ordered = spare_ordered};
+	if (a->has_recovered && !a->has_strays)
+		return;
+	a->has_strays = false;
 	exe_cgroup_children(&a->host, s.path, end_stray, &s);
 	s.path = a->scope.node_path;
 	if (a->scope.daemon_path[0])
 		exe_cgroup_children(&a->host, s.path, end_stray, &s);
-	agent_floor_save(a);
+}
+
+void agent_recover(struct agent *a)
+{
+	Mu__AttemptOrder named;
+	ledger_load(a);
+	DIR *d = fdopendir(openat(a->spool_dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+	for (struct dirent *e; d && (e = readdir(d));)
+		if (parse_run_name(e->d_name, &named))
+			recover_attempt(a, e->d_name, &named);
+	if (d)
+		closedir(d);
+	agent_strays_end(a, true);
+	a->has_recovered = true;
+	ledger_save(a);
 }

@@ -27,7 +27,7 @@ struct agent_errand {
 static bool is_same(const Mu__ErrandOrder *a, const Mu__ErrandOrder *b)
 {
 	return a->errand == b->errand && a->job->job == b->job->job && a->job->attempt == b->job->attempt &&
-	       a->job->restarts == b->job->restarts;
+	       a->job->restarts == b->job->restarts && a->job->submit_usec == b->job->submit_usec;
 }
 
 static struct agent_errand *add(struct agent *a, const Mu__ErrandOrder *order)
@@ -145,7 +145,7 @@ void agent_errands_report(struct agent *a, Mu__ReportAsk *report, struct mu_aren
 	report->errand = mu_arena_alloc(arena, (cap + 1) * sizeof *report->errand);
 	size_t left = AGENT_REPORT_BATCH - report->n_ended - report->n_steps;
 	for (struct agent_errand *e = a->errand; e && report->n_errand < left; e = e->next)
-		if (e->done && !e->told) {
+		if (e->done && !e->told && e->ordered) {
 			report->errand[report->n_errand++] = &e->report;
 			e->sent = true;
 		}
@@ -162,6 +162,12 @@ void agent_errands_report(struct agent *a, Mu__ReportAsk *report, struct mu_aren
 		report->errand[report->n_errand++] = r;
 		t->ready_sent = true;
 	}
+}
+
+void agent_errands_report_again(struct agent *a)
+{
+	for (struct agent_errand *e = a->errand; e; e = e->next)
+		e->ordered = e->sent = e->told = false;
 }
 
 void agent_errands_told(struct agent *a, bool done)

@@ -10,6 +10,8 @@ void agent_errand_ended(struct agent *a, struct agent_errand *e, int exit_code, 
 			const char *detail);
 /* Adds what is done and not told to REPORT, in ARENA; and what came of that report. */
 void agent_errands_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *arena);
+/* After a restore: results are reported again if the same errand is still ordered. */
+void agent_errands_report_again(struct agent *a);
 void agent_errands_told(struct agent *a, bool done);
 /* Writes up to AGENT_ERRAND_ENV entries, made in ARENA; returns how many. */
 enum { AGENT_ERRAND_ENV = 8 };

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/agent/runtime/ledger.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
 
@@ -19,8 +20,10 @@ static pid_t program_pid;
 static bool claim_reboot(const struct agent *a, uint64_t pos, struct mu_arena *arena)
 {
 	const char *path = mu_arena_printf(arena, "%s/last_reboot", a->spool);
-	const char *text = mu_arena_printf(arena, "%" PRIu64 "\n", pos);
-	char last[32] = "";
+	uint64_t generation = ledger_position()->generation;
+	const char *text = generation > 1 ? mu_arena_printf(arena, "%" PRIu64 " %" PRIu64 "\n", pos, generation)
+					  : mu_arena_printf(arena, "%" PRIu64 "\n", pos);
+	char last[64] = "";
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (fd >= 0) {

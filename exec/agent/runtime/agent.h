@@ -129,6 +129,7 @@ struct agent_attempt {
 	uint32_t end_by_uid; /* who ended it */
 	struct agent_codes codes; /* as far as this node knows them */
 	bool steps_changed, report_sent, extern_told;
+	bool discarded;   /* a restored log does not have it: see resync.h */
 	bool of_old_boot; /* found in the spool of a node that was off since */
 	bool end_on_disk; /* forced there, for nobody else had it */
 	bool private_pending, private_made, private_removed, images_removed;
@@ -225,9 +226,9 @@ struct agent {
 	bool register_ordered; /* by the controllers, which may have given this node up */
 	bool registered, register_wanted, config_wanted, looked;
 	uint64_t seen_pos; /* position of the orders last received: a registration says what it rests on */
-	uint64_t floor_saved_pos;
-	uint64_t base_pos, floor_pos, register_pos; /* position of the last set; sets before floor are old
-						       news; starts wait for register */
+	uint64_t base_pos, register_pos; /* position of the last set; starts wait for register */
+	bool has_recovered;
+	bool has_strays; /* cgroups without a record may be left */
 	uint8_t base_digest[64];
 	size_t base_digest_len;
 	uint8_t config_hash[64];

@@ -205,3 +205,8 @@ bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code
 		req_client_rotate(l->client);
 	return there;
 }
+
+void agent_link_turn_away(struct agent_link *l)
+{
+	req_client_rotate(l->client);
+}

@@ -15,5 +15,7 @@ void agent_link_ask(struct agent_link *l, const Mu__Request *request, unsigned p
 /* True once for every answer: RET_CODE 0 and the reply in ARENA, or why there is none. */
 bool agent_link_take(struct agent_link *l, struct mu_arena *arena, int *ret_code, Mu__Reply **ret,
 		     struct mu_err *err);
+/* Sends the next request to another controller. Only when idle. */
+void agent_link_turn_away(struct agent_link *l);
 
 #endif

@@ -8,6 +8,5 @@ struct agent_attempt *agent_attempt_find(struct agent *a, uint32_t job, uint32_t
 void agent_attempt_save(struct agent_attempt *t, bool sync);
 /* Before the files of STEP go: the record says by itself that its number was given. */
 void agent_attempt_save_step(struct agent_attempt *t, uint32_t step);
-void agent_floor_save(struct agent *a);
 
 #endif
