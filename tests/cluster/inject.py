@@ -83,6 +83,18 @@ def isolated(c, name):
     return cut_link(c, name, *(other for other in local.daemons(c.c) if other != name))
 
 
+@contextlib.contextmanager
+def unplugged(c, name):
+    """Takes NAME off the bridge, so that it also loses hosts that are not daemons."""
+    port = ("-n", local.netns_name(c.c, "hub"), "link", "set", "v-" + name)
+    local.ip(*port, "nomaster")
+    try:
+        check(not reaches(c, name, next(other for other in local.daemons(c.c) if other != name)), "%s is still connected", name)
+        yield
+    finally:
+        local.ip(*port, "master", "br0")
+
+
 # ---- processes
 
 def process_state(pid):

@@ -2,6 +2,9 @@
 import http.client
 import re
 
+from harness import local
+
+from . import limits
 from .records import Health, Run
 from .testbed import METRICS_PORT
 
@@ -42,6 +45,8 @@ def readyz(address):
 
 
 def health(bed):
-    doctor = bed.remote("muster", "doctor")
+    """Doctor compares its configuration with the cluster's, so here the daemons' sockets are hidden by a mount."""
+    bed.shared_directory(bed.c["run"] + "/login/munge")
+    doctor = bed.run(*local.with_run_dir(bed.c, "login"), "muster", "doctor", timeout=limits.PATIENCE)
     findings = [" ".join(line.split()) for line in doctor.out.splitlines() if line.lower().startswith(("fault", "warn"))]
     return Health(doctor.code, "\n".join(findings), {name: readyz(host["addr"]) for name, host in bed.c["controllers"].items()})

@@ -62,11 +62,8 @@ def cut_from_peers(bed, fault):
 
 def unplug(bed, fault):
     """A host loses its whole network."""
-    port = ("-n", local.netns_name(bed.c, "hub"), "link", "set", "v-" + fault.target)
-    local.ip(*port, "nomaster")
-    check(not inject.reaches(bed, fault.target, peers_of(bed, fault.target)[0]), "%s is still connected", fault.target)
-    yield
-    local.ip(*port, "master", "br0")
+    with inject.unplugged(bed, fault.target):
+        yield
 
 
 def cut_from_controllers(bed, fault):

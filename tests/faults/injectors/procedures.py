@@ -49,11 +49,17 @@ def forget_since(bed, moment):
     bed.excuses.forgotten.append((moment, now()))
 
 
+def advance_log(bed):
+    """Takes the nodes to a position that the shortened log will not reach by chance."""
+    bed.insist("sh", "-c", "yes update partitionname=debug state=up | head -n 200 | scontrol")
+    for node in bed.nodes:
+        bed.work.submit("recent", ["-w", node])
+
+
 def restore(bed, fault):
     """All controllers are lost some time after a backup, which is restored."""
     backup, taken = take_backup(bed, bed.root)
-    for _ in range(6):
-        bed.work.submit("recent", [])
+    advance_log(bed)
     yield
     end_daemons(bed, fault.targets)
     empty(bed.state(fault.target))
@@ -74,6 +80,7 @@ def recover(bed, fault):
     bed.insist("scontrol", "update", "partitionname=debug", "state=up", via=fault.target)
     bed.insist("squeue", via=fault.target)
     with down(bed, [fault.target]):
+        advance_log(bed)
         yield
         end_daemons(bed, fault.targets[1:])
         bed.insist("muster", "controller", "recover", bed.state(fault.target), "--i-have-lost-the-others")
