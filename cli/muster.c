@@ -261,10 +261,13 @@ static int controller_list(struct cli *c, bool json)
 	for (size_t i = 0; i < reply->ping->n_controller; i++) {
 		const Mu__ControllerState *s = reply->ping->controller[i];
 
-		printf("%-16s %-24s %-10s %-6s %-6" PRIu64 " %12" PRIu64 " %6u %" PRIu64 "%s%s\n",
+		printf("%-16s %-24s %-10s %-6s %-6" PRIu64 " %12" PRIu64 " %6u %" PRIu64 "%s%s",
 		       s->name ? s->name : "?", s->address ? s->address : "?", s->role ? s->role : "?",
 		       s->voter ? "yes" : "no", s->term, s->pos, s->level, s->replica, s->tie_breaker ? " (tie-breaker)" : "",
 		       s->holds_level ? " (feature version held)" : "");
+		if (s->has_history_percent)
+			printf(" (copying history: %u%%)", s->history_percent);
+		printf("%s\n", s->repairing ? " (repairing storage)" : "");
 	}
 	return 0;
 }

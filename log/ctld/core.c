@@ -31,6 +31,9 @@
 #include "log/ctld/site/power.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/ctld/site/triggers.h"
+#include "log/ctld/storage/reclaim.h"
+#include "log/ctld/storage/repair.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/read.h"
@@ -101,10 +104,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	struct ctl *c = arg;
 
 	if (pos <= sch_pos(c->st)) { /* the view was ahead of the snapshot: already folded, but it must be the same history */
-		if (pos == sch_pos(c->st) && memcmp(chain->b, c->chain.b, MU_HASH_BYTES))
-			diag_fatal("The query database and the Raft log of this controller differ at "
-				   "position %llu; remove the controller and add it again.",
-				   (unsigned long long)pos);
+		ctl_damage_check_chain(c, pos, chain);
 		return;
 	}
 	sch_changes_reset(&c->changes);
@@ -270,6 +270,9 @@ static void on_message(void *arg, uint64_t from, uint16_t kind, struct mu_view b
 	case CTL_PEER_STATUS:
 		ctl_peer_status_receive(c, from, bytes);
 		return;
+	case CTL_PEER_STORAGE:
+		ctl_repair_from_peer(c, from, bytes);
+		return;
 	case CTL_PEER_INFO:
 		ctl_voters_info_from_peer(c, from, bytes);
 		return;
@@ -367,6 +370,8 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_read_housekeeping(c);
 	if (sch_founded(c->st))
 		ctl_traffic_configure(mu_conf_get(sch_config(c->st), "SlurmctldParameters", ""));
+	ctl_repair_housekeeping(c);
+	ctl_reclaim_housekeeping(c);
 	ctl_backfill_housekeeping(c);
 	ctl_keep_housekeeping(c);
 	ctl_jobcomp_housekeeping(c);

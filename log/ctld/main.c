@@ -30,6 +30,10 @@
 #include "log/ctld/runtime/startup.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/site/filter_pool.h"
+#include "log/ctld/storage/open.h"
+#include "log/ctld/storage/reclaim.h"
+#include "log/ctld/storage/scrub.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/keep.h"
 #include "log/ctld/view/read.h"
@@ -108,8 +112,8 @@ static void slurmctld_option(struct ctl *c, int option)
 			(void)snprintf(c->opt.name, sizeof c->opt.name, "%s", optarg);
 		return;
 	case 'i':
-		diag_fatal("-i is not supported, because ignoring damaged state would lose jobs; restore a backup with "
-			   "muster restore, or join this controller to the others again");
+		diag_fatal("-i is not supported, because ignoring damaged state would lose jobs; start without it, and the "
+			   "controller repairs the damage or names the procedure");
 	default:
 		fprintf(stderr, "Try \"musterd --help\" for more information\n");
 		exit(1);
@@ -275,7 +279,7 @@ static void check_ready(struct ctl *c)
 {
 	enum { WITH_PEERS_MSEC = 3000, ALONE_MSEC = 60000 };
 	static int64_t since_msec;
-	bool founded = sch_founded(c->st);
+	bool founded = sch_founded(c->st) || atomic_load(&c->rebuilding);
 	struct log_member members[LOG_MEMBERS_MAX];
 	bool alone = c->role == LOG_LEADER || log_replica_members(c->replica, members, LOG_MEMBERS_MAX) == 1;
 
@@ -370,6 +374,8 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 		.snapshot_entries = 8192,
 		.trailing_entries = 2048,
 		.found = true,
+		.paused = c->repair.snapshot.pos != 0,
+		.lost_log = c->repair.lost_log,
 		.second_is_spare = true,
 		.family = ctl_address_family(c->conf),
 		.arg = c,
@@ -405,6 +411,8 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 	ctl_core_hooks(&config.hooks);
 	config.hooks.locate = locate_member;
 	code = log_replica_open(&config, &c->replica, err);
+	if (code == MU_ECORRUPT && !c->repair.lost_log)
+		ctl_damage_restart(c, CTL_DAMAGED_LOG, err->text);
 	if (!code)
 		c->replica_id = log_replica_id(c->replica);
 	return code;
@@ -457,8 +465,7 @@ static void start_or_die(struct ctl *c)
 {
 	struct mu_err err = {0};
 
-	if (view_open(c->view_dir, false, &c->view, &err) || view_load_state(c->view, &c->st, &err))
-		diag_fatal("%s", err.text);
+	ctl_storage_open(c);
 	if (sch_level(c->st) > MU_LEVEL)
 		diag_fatal("The cluster state in %s has feature version %u, but this musterd (muster %s) "
 			   "supports only up to %u. Downgrades are not supported; start a newer musterd.",
@@ -475,6 +482,7 @@ static void start_or_die(struct ctl *c)
 	if (c->opt.no_scheduling)
 		ctl_health_raise(MU_HEALTH_SCHEDULING_SUSPENDED, "scheduling is suspended by --no-scheduling: no job starts while it leads");
 	ctl_disk_reserve(c);
+	ctl_scrub_start(c);
 	diag_info("Controller %s of cluster %s (muster %s) is starting at position %llu.", c->opt.name,
 		  c->conf->cluster_name, MU_VERSION, (unsigned long long)sch_pos(c->st));
 }
@@ -486,6 +494,8 @@ static void stop(struct ctl *c)
 	wire_server_close(c->server);
 	ctl_readers_stop(c);
 	ctl_reply_stop(c);
+	ctl_scrub_stop();
+	ctl_reclaim_stop();
 	ctl_project_stop(c);
 	view_close(c->view);
 	if (c->pid_path && *c->pid_path)
@@ -508,6 +518,7 @@ int main(int argc, char **argv)
 	(void)setrlimit(RLIMIT_NOFILE, &files);
 	umask(022);
 	(void)diag_open("musterd", NULL, DIAG_INFO, 1);
+	ctl_damage_init(argv);
 	options(c, argc, argv);
 	if (c->opt.check)
 		return ctl_check_config(ctl_conf_path(c->opt.conf_path));

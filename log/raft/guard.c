@@ -368,7 +368,7 @@ static void receive(struct raft_io *io, struct raft_message *m)
 {
 	struct log_guard *g = guard_of(io);
 	log_guard_flush(g);
-	if (refuse(g, m) || would_block(g, m)) {
+	if (!guard_repair_admit(g, m) || refuse(g, m) || would_block(g, m)) {
 		drop_message(m);
 		g->stats.dropped++;
 		return;
@@ -419,6 +419,8 @@ static void tick(struct raft_io *io)
 	if (guard_on(g, LOG_G8) && r->configuration_uncommitted_index &&
 	    r->configuration_uncommitted_index <= r->last_applied)
 		r->configuration_uncommitted_index = 0;
+	if (!guard_repair_tick(g))
+		return;
 	g->tick(io);
 	open_term(g);
 	touched(g);

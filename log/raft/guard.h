@@ -61,6 +61,8 @@ struct log_guard_config {
 	unsigned quiet_msec;	/* votes are refused for so long after a start: a lease that we helped to give
 				   may still run */
 	unsigned stall_msec; /* once no write has ended for so long, votes and new terms are dropped; 0: never */
+	bool paused;		/* ignore all messages and ticks until log_guard_resume */
+	bool lost_log;		/* follow guard_repair.h until log_guard_rejoin */
 	/* A write failed, or the core gave up. In production it must not return; a test may return and crash
 	 * the server itself. */
 	void (*fatal)(void *arg, const char *what, int status);
@@ -108,6 +110,10 @@ void log_guard_flush(struct log_guard *g);
 /* Leader: tells followers that have everything but do not know yet that it is committed. Cheap when nothing
  * is to tell. */
 void log_guard_announce(struct log_guard *g);
+
+void log_guard_resume(struct log_guard *g);
+/* Ends lost_log if that is safe, and returns whether the server may vote. */
+bool log_guard_rejoin(struct log_guard *g);
 
 /* True when R leads, an entry of its own term is committed and applied, and no transfer is under way. */
 bool log_guard_settled(const struct log_guard *g);

@@ -4,6 +4,7 @@
 #define LOG_GUARD_INT_H
 
 #include "log/raft/guard.h"
+#include "log/raft/guard_repair.h"
 
 /* A configuration that stands in the log or in the snapshot below it. */
 struct guard_conf {
@@ -65,6 +66,7 @@ struct log_guard {
 	size_t confs;
 
 	struct guard_peer peer[GUARD_PEERS_MAX];
+	struct guard_repair repair;
 };
 
 static inline bool guard_on(const struct log_guard *g, enum log_guard_closure closure)

@@ -474,10 +474,7 @@ static int start_failed(struct log_replica *r, int rv, struct mu_err *err)
 {
 	const char *why = r->raft.errmsg[0] ? r->raft.errmsg : raft_strerror(rv);
 	if (rv == RAFT_CORRUPT || rv == RAFT_MALFORMED)
-		return mu_fail(err, MU_ECORRUPT,
-			       "the Raft log in %s is damaged (%s) and this controller cannot start; remove "
-			       "the controller from the cluster, empty %s and add it again",
-			       r->raft_dir, why, r->dir);
+		return mu_fail(err, MU_ECORRUPT, "the Raft log in %s is damaged (%s)", r->raft_dir, why);
 	return mu_fail(err, MU_EIO, "the Raft log in %s cannot be used: %s", r->raft_dir, why);
 }
 
@@ -535,6 +532,8 @@ int replica_start(struct log_replica *r, bool found, struct mu_err *err)
 					 .in_flight_bytes = PEER_BYTES,
 					 .quiet_msec = found ? 0 : r->config.election_msec,
 					 .stall_msec = 2 * r->config.election_msec,
+					 .paused = r->config.paused,
+					 .lost_log = r->config.lost_log,
 					 .fatal = guard_fatal,
 					 .may_install = may_install,
 					 .may_put = may_put,
@@ -698,6 +697,16 @@ int log_replica_open(const struct log_config *config, struct log_replica **ret, 
 		replica_found_tick(r);
 	*ret = r;
 	return 0;
+}
+
+void log_replica_resume(struct log_replica *r)
+{
+	log_guard_resume(r->guard);
+}
+
+bool log_replica_rejoin(struct log_replica *r)
+{
+	return r->raft_open && log_guard_rejoin(r->guard);
 }
 
 /* ---- closing ---- */

@@ -87,6 +87,8 @@ struct log_config {
 	struct log_member founder[LOG_MEMBERS_MAX];
 	unsigned founders;
 	bool second_is_spare; /* of exactly two founders, founder[1] gets no vote */
+	bool paused;	      /* take no part in Raft until log_replica_resume; messages between controllers work */
+	bool lost_log;	      /* it may have lost what it acknowledged: no vote until log_replica_rejoin */
 	struct log_hooks hooks;
 	void *arg;
 };
@@ -139,6 +141,11 @@ bool log_replica_waits_to_be_added(const struct log_replica *r);
  * a leader, which has one, is in reach. False for a replica that is not a member yet. */
 bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsigned *ret_up);
 
+void log_replica_resume(struct log_replica *r);
+/* Call once a position has been applied that a leader confirmed after the loss. Returns whether the replica votes
+ * again; if not, call it again later. */
+bool log_replica_rejoin(struct log_replica *r);
+
 void log_replica_snapshot_ready(struct log_replica *r, const struct log_pointer *pointer);
 void log_replica_install_ready(struct log_replica *r, const struct log_pointer *pointer, bool ok);
 
@@ -179,11 +186,6 @@ void log_replica_avoid_leader(struct log_replica *r, uint64_t id, bool avoid);
  * generation: the others, should they come back, are shut out. Runs its own loop; DIR must not be in use. 0,
  * or as log_replica_open. */
 int log_replica_recover(const char *dir, const char *name, const char *address, struct mu_err *err);
-
-/* Copies DIR, which a replica of this process uses, to TO, which must not be there: what a power cut would leave, so that
- * log_replica_recover takes it. To be called on the loop's thread; some 10 ms. 0, MU_EIO, MU_EBUSY (its files did not come to
- * rest). */
-int log_replica_backup(const char *dir, const char *to, struct mu_err *err);
 
 /* Counters for sdiag and metrics. */
 struct log_stats {

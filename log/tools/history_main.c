@@ -19,6 +19,7 @@
 #include "log/shared/setup.h"
 #include "log/tools/sim/sim.h"
 #include "log/tools/archive/restore.h"
+#include "log/tools/archive/salvage.h"
 #include "log/tools/whatif/whatif.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
@@ -59,6 +60,7 @@ static const char USAGE[] =
     "                            replay; may be repeated\n"
     "  --json                    print JSON lines\n"
     "  --i-have-lost-the-others  confirm for recover that the loss is permanent\n"
+    "  --discard-damaged-history let recover give up history that cannot be read\n"
     "  -f FILE                   configuration file\n"
     "\n"
     "Help options:\n"
@@ -68,7 +70,7 @@ static const char USAGE[] =
 struct args {
 	const char *conf, *dir, *name, *from_text, *to_text;
 	uint64_t from, to, count;
-	bool json, lost;
+	bool json, lost, discard;
 	struct audit_options audit;
 };
 
@@ -306,9 +308,14 @@ static int recover(const struct args *a, const Mu__Config *conf)
 	(void)snprintf(raft, sizeof raft, "%s/raft", a->dir);
 	if (ctl_peer_address(conf, self, address, &err))
 		return die(&err);
+	struct salvage salvage = {.dir = a->dir, .name = name, .address = address};
+	if (a->discard && salvage_allow_discard(&salvage, conf, &err))
+		return die(&err);
 	for (unsigned tries = 0;; tries++) { /* a killed controller's threads may need a moment to let go of its lock */
-		int code = log_replica_recover(raft, name, address, &err);
+		int code = salvage_run(&salvage, &err);
 
+		if (!code)
+			code = log_replica_recover(raft, name, address, &err);
 		if (!code)
 			break;
 		if (code != MU_EBUSY || tries == 20)
@@ -340,6 +347,7 @@ static void options(struct args *a, int argc, char **argv)
 	static const struct option longs[] = {
 		{"from", required_argument, NULL, 1}, {"to", required_argument, NULL, 2},
 		{"name", required_argument, NULL, 3}, {"json", no_argument, NULL, 4},
+		{"discard-damaged-history", no_argument, NULL, 7},
 		{"i-have-lost-the-others", no_argument, NULL, 5}, {"help", no_argument, NULL, 'h'},
 		{"version", no_argument, NULL, 'V'}, {"auditor", required_argument, NULL, 6}, {NULL, 0, NULL, 0}};
 	int o;
@@ -357,6 +365,9 @@ static void options(struct args *a, int argc, char **argv)
 			break;
 		case 4:
 			a->json = true;
+			break;
+		case 7:
+			a->discard = true;
 			break;
 		case 5:
 			a->lost = true;

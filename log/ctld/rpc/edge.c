@@ -21,6 +21,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
 #include "log/ctld/watch/node_clocks.h"
@@ -170,6 +171,11 @@ static void route(struct ctl *c, struct ctl_req *req)
 		ctl_node_clocks_add(req->who.node, req->request);
 	if (ctl_send_away(c, req))
 		return;
+	struct mu_err partial;
+	if (ctl_history_is_needed(req->request) && ctl_history_check(c, &partial)) {
+		ctl_req_fail(c, req, partial.code, partial.text);
+		return;
+	}
 	switch (req->request->ask_case) {
 	case MU__REQUEST__ASK_QUERY:
 		atomic_fetch_add(&c->n.queries, 1);

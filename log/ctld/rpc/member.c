@@ -15,6 +15,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/storage/repair.h"
 #include "log/ctld/view/backup.h"
 #include "log/ctld/watch/cluster_time.h"
 #include "log/ctld/watch/silence.h"
@@ -85,7 +86,7 @@ void ctl_ping(struct ctl *c, struct ctl_req *req)
 	Mu__PingReply ping = MU__PING_REPLY__INIT;
 
 	ctl_fill_members(c, req, &ping);
-	if (atomic_load(&c->removed) || !atomic_load(&c->founded)) { /* others know better who belongs to the cluster */
+	if (atomic_load(&c->removed) || atomic_load(&c->rebuilding) || !atomic_load(&c->founded)) { /* others know better who belongs to the cluster */
 		reply.has_code = 1;
 		reply.code = MU_ENOTREADY;
 		reply.text = (char *)ctl_member_not(c, &(Mu__Request){.ask_case = MU__REQUEST__ASK_MEMBER});
@@ -238,7 +239,9 @@ void ctl_member(struct ctl *c, struct ctl_req *req)
 		code = log_replica_promote(c->replica, id, on_member, op, &err);
 	} else if (!strcmp(verb, "remove")) {
 		op->removes = id;
-		code = log_replica_remove(c->replica, id, on_member, op, &err);
+		code = ctl_repair_check_removal(c, &named, &err);
+		if (!code)
+			code = log_replica_remove(c->replica, id, on_member, op, &err);
 	} else if (!strcmp(verb, "transfer") && named.id && !named.voter) {
 		code = mu_fail(&err, MU_EINVAL,
 			       "%s cannot take over because it is not a voter; it becomes one when a third controller or "

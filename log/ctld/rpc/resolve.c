@@ -11,6 +11,7 @@
 #include "log/ctld/rpc/resolve.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
 #include "proto/value/array.h"
@@ -78,6 +79,8 @@ static int from_history(struct ctl *c, uint32_t id, struct past *ret, struct mu_
 	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err why = {0};
 
+	if (ctl_history_check(c, err))
+		return MU_ENOTREADY;
 	query.has_what = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.job = &id;

@@ -10,6 +10,7 @@
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
+#include "log/ctld/storage/repair.h"
 #include "log/os/diag.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
@@ -34,7 +35,7 @@ void ctl_voters_info_from_peer(struct ctl *c, uint64_t from, struct mu_view byte
 	peer->holds_level = bytes.data[0] & INFO_HOLDS_LEVEL;
 	peer->tie_breaker = bytes.data[0] & INFO_TIE_BREAKER;
 	(void)snprintf(peer->version, sizeof peer->version, "%.*s", (int)(bytes.len - 1), version);
-	log_replica_avoid_leader(c->replica, from, peer->tie_breaker);
+	log_replica_avoid_leader(c->replica, from, peer->tie_breaker || peer->repairing);
 }
 
 static void send_info(struct ctl *c, uint64_t to)
@@ -153,6 +154,7 @@ static Mu__ControllerState *describe_member(struct ctl *c, struct ctl_req *req, 
 	s->clock_offset_usec = p && p->heard_msec ? ctl_peer_offset_usec(p, ctl_wall_usec(c)) : 0;
 	/* 0.1.0 sends its level, 2, but no version. */
 	s->version = !p ? MU_VERSION : p->version[0] ? p->version : p->level == 2 ? "0.1.0" : NULL;
+	ctl_repair_describe(c, p, s);
 	s->has_tie_breaker = 1;
 	s->tie_breaker = ctl_is_tie_breaker(c, m);
 	s->role = !up ? "down" : m->id == c->leader ? "leader" : m->voter ? "follower" : "spare";

@@ -65,6 +65,7 @@ enum ctl_peer_kind {
 	CTL_PEER_PASSED = 9,  /* call: u64 pos, 32 digest there -> 32 digest there (empty: not that far) */
 	CTL_PEER_MEMBER = 10, /* call: "" -> u8, 1: you are a member, 0: you are none (empty: I follow nobody); send: the same, unasked */
 	CTL_PEER_STATUS = 600, /* send: Mu__PeerStatus */
+	CTL_PEER_STORAGE = 620, /* send: see storage/repair.h */
 	CTL_PEER_INFO = 140   /* send: u8 flags (1: tie-breaker), version */
 };
 
@@ -101,6 +102,9 @@ struct ctl_peer {
 	bool disk_low;
 	bool tie_breaker;
 	bool holds_level;
+	int64_t storage_msec; /* when it last reported the next two; 0: never */
+	bool repairing;
+	uint8_t history_percent;
 	char version[32]; /* "": it has not sent one */
 };
 
@@ -229,6 +233,15 @@ struct ctl {
 	_Atomic int64_t clock_off_usec; /* from our wall clock to the controllers' median; 0 while that is unknown */
 	bool disk_low;
 	int64_t disk_checked_msec;
+
+	_Atomic bool rebuilding;     /* it lost its log or view, and serves nothing until it has caught up */
+	_Atomic bool has_whole_peer; /* see ctl_peer_is_whole */
+	_Atomic bool scrub_now;      /* damage is suspected: verify the stored data without waiting */
+	struct {
+		bool lost_log, began_empty;  /* at this start: the log was replaced; the view held nothing */
+		struct log_pointer snapshot; /* Raft is paused until the view reaches it; position 0: it is not */
+	} repair;
+	uint64_t purges; /* rounds of retention that removed something */
 
 	struct ctl_project *project;
 	struct ctl_readers *readers;

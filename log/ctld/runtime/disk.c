@@ -23,7 +23,11 @@ void ctl_disk_reserve(struct ctl *c)
 {
 	char path[512];
 	int fd;
+	struct statvfs fs;
 
+	/* It must not take the room that a start on a full disk has just made. */
+	if (statvfs(c->state_dir, &fs) || (uint64_t)fs.f_bavail * fs.f_frsize < 2 * DISK_RESERVE_BYTES)
+		return;
 	reserve_path(c, path, sizeof path);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)

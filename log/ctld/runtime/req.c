@@ -109,6 +109,8 @@ const char *ctl_member_not(const struct ctl *c, const Mu__Request *request)
 	default:
 		break;
 	}
+	if (atomic_load(&c->rebuilding))
+		return "This controller is rebuilding its damaged storage; see muster doctor.";
 	if (atomic_load(&c->removed))
 		return "This controller was removed from its cluster; stop it, and empty its state directory "
 		       "before adding it again.";

@@ -2,137 +2,159 @@
  * restore_main.c makes a controller's StateSaveLocation out of it.
  *
  * DIR/view is the view at one position, DIR/raft the log with what follows it, DIR/BACKUP a few lines that say so:
- * "muster-backup 1", then cluster, controller, position, digest, chain and time_usec, a word and its value each. Keys are not
- * in it. */
+ * "muster-backup 1", then cluster, controller, position, digest, chain and time_usec, a word and its value each, then the hash
+ * of each file. Keys are not in it. The core thread touches no file. */
 #include "log/ctld/runtime/ctld.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/backup.h"
+#include "log/ctld/view/damage.h"
+#include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
+#include "log/os/files.h"
+#include "log/os/rmtree.h"
+#include "log/raft/identity.h"
+#include "log/shared/address.h"
+#include "log/shared/backup_files.h"
+#include "log/shared/state_dir.h"
+#include "query/check/check.h"
+
+enum { DIR_MAX = 3000, VIEW_WAIT_MSEC = 60000, RETRY_MSEC = 500 };
+
+/* One at a time, so that a slow target cannot occupy all task threads. */
+static bool running;
 
 struct backup {
-	struct ctl_req *req;
-	char dir[3072];
+	struct ctl_req *req; /* owns this struct */
+	const char *dir, *cluster;
+	uint64_t applied_pos;
+	struct log_content log;
 	int code;
-	uint64_t snapshots, pos;
-	struct mu_hash digest, chain;
-	int64_t time_usec;
 	struct mu_err err;
 };
 
-static void path_in(const struct backup *b, const char *name, char *out, size_t cap)
-{
-	(void)snprintf(out, cap, "%s/%s", b->dir, name);
-}
-
-static uint64_t snapshots(struct ctl *c)
-{
-	struct log_stats s;
-
-	log_replica_stats(c->replica, &s, false);
-	return s.snapshots + s.installs;
-}
-
 /* Written last: a directory without it is no backup. */
-static int note(struct ctl *c, struct backup *b)
+static int write_manifest(struct ctl *c, struct backup *b)
 {
-	char path[4096], digest[2 * MU_HASH_BYTES + 1], chain[2 * MU_HASH_BYTES + 1];
-	FILE *out;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	char digest[2 * MU_HASH_BYTES + 1], chain[2 * MU_HASH_BYTES + 1];
+	const struct log_pointer *at = &b->log.snapshot;
 
-	mu_hash_print(&b->digest, digest);
-	mu_hash_print(&b->chain, chain);
-	path_in(b, "BACKUP", path, sizeof path);
-	out = fopen(path, "wxe");
-	if (!out)
-		return mu_fail(&b->err, MU_EIO, "%s: %s", path, strerror(errno));
-	fprintf(out, "muster-backup 1\ncluster %s\ncontroller %s\nposition %llu\ndigest %s\nchain %s\ntime_usec %lld\n", sch_cluster(c->st)->name, c->opt.name,
-		(unsigned long long)b->pos, digest, chain, (long long)b->time_usec);
-	bool bad = fflush(out) || fsync(fileno(out));
-	(void)fclose(out);
-	return bad ? mu_fail(&b->err, MU_EIO, "%s cannot be written", path) : 0;
+	mu_hash_print(&at->digest, digest);
+	mu_hash_print(&at->chain, chain);
+	mu_buf_printf(&text, "muster-backup 1\ncluster %s\ncontroller %s\nposition %llu\ndigest %s\nchain %s\ntime_usec %lld\n",
+		      b->cluster, c->opt.name, (unsigned long long)at->pos, digest, chain, (long long)at->time_usec);
+	int code = backup_files_seal(b->dir, &text, &b->err);
+	return code ? code : state_note_write(b->dir, "BACKUP", (const char *)text.data, &b->err);
 }
 
-/* Core thread: the view is there. A snapshot of the log may lie behind the view's position where one was taken since. */
-static void copy_log(struct ctl *c, void *arg)
+static int copy_log(struct ctl *c, struct backup *b, struct view *copy)
+{
+	struct log_identity self;
+	char address[64];
+	int code = state_log_after_view(STATE_PATH(c->state_dir, STATE_LOG), copy, &b->log, NULL, &b->err);
+
+	(void)files_make_dirs(STATE_PATH(b->dir, STATE_REPLICA), 0700);
+	if (!code)
+		code = ctl_peer_address(c->conf, c->self, address, &b->err);
+	if (!code)
+		code = log_create(STATE_PATH(b->dir, STATE_LOG), &b->log, c->opt.name, address, &b->err);
+	mu_buf_free(&b->log.batches);
+	if (!code)
+		code = log_identity_read(c->raft_dir, &self, &b->err);
+	return code ? code : log_identity_store(STATE_PATH(b->dir, STATE_REPLICA), &self, &b->err);
+}
+
+static int copy_all(struct ctl *c, struct backup *b)
+{
+	const char *path = STATE_PATH(b->dir, STATE_VIEW);
+	struct view *copy = NULL;
+
+	if (!ctl_project_wait(c, b->applied_pos, VIEW_WAIT_MSEC))
+		return mu_fail(&b->err, MU_EBUSY, "the query database is behind; check the controller's disk");
+	int code = view_backup(c->view, path, &b->err);
+	if (!code)
+		code = view_open_checked(path, &copy, &b->err);
+	if (!code && view_pos(copy) < b->applied_pos)
+		code = mu_fail(&b->err, MU_ECORRUPT, "the copy of the query database lacks its latest changes");
+	if (!code)
+		code = copy_log(c, b, copy);
+	view_close(copy);
+	return code ? code : write_manifest(c, b);
+}
+
+static void answer(struct ctl *c, void *arg)
 {
 	struct backup *b = arg;
-	char path[4096];
+	Mu__Reply reply = MU__REPLY__INIT;
 
-	path_in(b, "raft", path, sizeof path);
-	if (!b->code)
-		b->code = log_replica_backup(c->raft_dir, path, &b->err);
-	if (!b->code && snapshots(c) != b->snapshots)
-		b->code = mu_fail(&b->err, MU_EBUSY,
-				  "A Raft snapshot was taken during the backup, so %s is incomplete; remove "
-				  "it and try again.",
-				  b->dir);
-	if (!b->code)
-		b->code = note(c, b);
+	running = false;
 	if (b->code) {
-		ctl_req_fail(c, b->req, b->code, b->err.text);
-	} else {
-		Mu__Reply reply = MU__REPLY__INIT;
-		reply.has_pos = 1;
-		reply.pos = b->pos;
-		reply.text = mu_arena_printf(
-		    &b->req->arena,
-		    "%s contains the state of controller %s at position %llu and the later log entries",
-		    b->dir, c->opt.name, (unsigned long long)b->pos);
-		diag_info("Backup: %s, requested by %s.", reply.text,
-			  b->req->author->user ? b->req->author->user : "?");
-		ctl_req_answer(c, b->req, &reply);
+		/* MU_ENOTREADY would send the command on, to write the backup on another host. */
+		ctl_req_fail(c, b->req, b->code == MU_ENOTREADY ? MU_EBUSY : b->code, b->err.text);
+		return;
 	}
-	free(b);
+	reply.has_pos = 1;
+	reply.pos = b->log.snapshot.pos;
+	reply.text = mu_arena_printf(&b->req->arena,
+				     "%s contains the state of controller %s at position %llu and the later log entries",
+				     b->dir, c->opt.name, (unsigned long long)reply.pos);
+	diag_info("Backup: %s, requested by %s.", reply.text, b->req->author->user ? b->req->author->user : "?");
+	ctl_req_answer(c, b->req, &reply);
 }
 
-/* Reader thread. */
-static void copy_view(struct ctl *c, void *arg)
+/* Task thread. */
+static void write_backup(struct ctl *c, void *arg)
 {
 	struct backup *b = arg;
-	char path[4096];
-	struct view *v = NULL;
 
-	path_in(b, "view", path, sizeof path);
-	b->code = view_backup(c->view, path, &b->err);
-	if (!b->code)
-		b->code = view_open(path, true, &v, &b->err);
-	if (!b->code) {
-		view_tip(v, &b->chain, &b->digest, &b->time_usec);
-		b->pos = view_pos(v);
+	if (mkdir(b->dir, 0700)) {
+		b->code = mu_fail(&b->err, MU_EIO, "Cannot create %s: %s. Specify a new directory on the controller's host.",
+				  b->dir, strerror(errno));
+	} else if ((b->code = copy_all(c, b))) {
+		(void)rmtree(b->dir);
+		(void)mu_wrap(&b->err, "No backup was written%s",
+			      b->code == MU_ECORRUPT ? ", because the data is damaged (see muster doctor)" : "");
+		diag_error("%s", b->err.text);
+		atomic_store(&c->scrub_now, true);
 	}
-	view_close(v);
-	ctl_post(c, copy_log, b);
+	ctl_post(c, answer, b);
+}
+
+static int check_possible(struct ctl *c, const char *dir, struct mu_err *err)
+{
+	struct mu_err why;
+
+	if (*dir != '/' || strlen(dir) > DIR_MAX)
+		return mu_fail(err, MU_EINVAL, "The backup directory must be an absolute path.");
+	if (!sch_founded(c->st) || atomic_load(&c->rebuilding))
+		return mu_fail(err, MU_EBUSY, "Controller %s has not caught up yet; wait, or back up another controller.",
+			       c->opt.name);
+	if (ctl_history_check(c, &why))
+		return mu_fail(err, MU_EBUSY, "%s; wait, or back up another controller.", why.text);
+	return 0;
 }
 
 void ctl_backup(struct ctl *c, struct ctl_req *req)
 {
-	const char *dir = req->request->control->arg ? req->request->control->arg : "";
-	struct backup *b = calloc(1, sizeof *b);
+	struct backup *b = mu_arena_alloc(&req->arena, sizeof *b);
 
-	if (!b)
-		abort();
-	b->req = req;
-	if (*dir != '/' || strlen(dir) > sizeof b->dir - 64)
-		b->code = mu_fail(&b->err, MU_EINVAL, "The backup directory must be an absolute path.");
-	else if (mkdir(dir, 0700))
-		b->code = mu_fail(&b->err, MU_EIO,
-				  "Cannot create %s: %s. Specify a new directory on the controller's host.",
-				  dir, strerror(errno));
-	if (b->code) {
-		ctl_req_fail(c, req, b->code, b->err.text);
-		free(b);
-		return;
+	*b = (struct backup){.req = req, .dir = req->request->control->arg ? req->request->control->arg : ""};
+	if (check_possible(c, b->dir, &b->err)) {
+		ctl_req_fail(c, req, b->err.code, b->err.text);
+	} else if (running) {
+		ctl_req_busy(c, req, RETRY_MSEC, "Another backup is in progress; try again when it has ended.");
+	} else {
+		running = true;
+		b->cluster = mu_arena_strdup(&req->arena, sch_cluster(c->st)->name);
+		b->applied_pos = sch_pos(c->st);
+		ctl_read_task(c, write_backup, b);
 	}
-	(void)snprintf(b->dir, sizeof b->dir, "%s", dir);
-	b->snapshots = snapshots(c);
-	ctl_read_task(c, copy_view, b);
 }

@@ -43,6 +43,7 @@ static void worked(struct ctl *c, void *arg)
 	k->busy = false;
 	if (k->code)
 		diag_error("Cannot purge history: %s", k->err.text);
+	c->purges += k->round.cut_pos || k->round.jobs || k->round.steps || k->round.blobs || k->round.checkpoints;
 	if (k->round.cut_pos)
 		diag_info("Purged log entries up to position %llu (MusterKeepEvents).",
 			  (unsigned long long)k->round.cut_pos);

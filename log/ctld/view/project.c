@@ -9,6 +9,7 @@
 
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/os/diag.h"
 
@@ -99,7 +100,7 @@ static void apply_round(struct ctl_project *p, struct item *list)
 		ctl_pass_writing(p->ctl, n ? batch[n - 1].pos : 0);
 		if (n && view_apply(p->ctl->view, batch, n, &err)) {
 			ctl_pass_write_failed(p->ctl);
-			diag_fatal("Cannot write the query database: %s", err.text);
+			ctl_damage_write_failed(p->ctl, &err);
 		}
 		ctl_pass_writing(p->ctl, 0);
 		while (n--) {

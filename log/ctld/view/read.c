@@ -10,6 +10,7 @@
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
@@ -89,8 +90,10 @@ static void answer_query(struct ctl *c, struct ctl_req *req)
 		age = READ_WAIT_MSEC;
 	bool events = req->request->query->what == MU__WHAT__WHAT_EVENTS;
 	code = (events ? query_events : query_rows)(c->view, req->request->query, &caller, &req->arena, &rows, &err);
+	if (!c->follow && ctl_history_is_needed(req->request) && ctl_history_check(c, &err))
+		code = err.code; /* a snapshot was installed while the query waited */
 	if (code) {
-		ctl_req_fail(c, req, code, err.text);
+		ctl_damage_refuse(c, req, code, err.text);
 		return;
 	}
 	if (age) {
@@ -187,7 +190,7 @@ static void answer_receipt(struct ctl *c, struct ctl_req *req)
 	if (!code && !receipt_parts(req, &e, &receipt))
 		code = mu_fail(&err, MU_EPERM, "That log entry contains no matching submission by this user");
 	if (code) {
-		ctl_req_fail(c, req, code, err.text);
+		ctl_damage_refuse(c, req, code, err.text);
 		return;
 	}
 	auth_chain_sign(c->keys.cluster_secret, pos, &chain, signature);
@@ -262,7 +265,7 @@ static void answer_log(struct ctl *c, struct ctl_req *req)
 
 		int code = view_entry_get(c->view, pos, &raw, &chain, &err);
 		if (code && code != MU_ENOENT) { /* A damaged log must not pass for one that ends here. */
-			ctl_req_fail(c, req, code, err.text);
+			ctl_damage_refuse(c, req, code, err.text);
 			return;
 		}
 		if (code)
@@ -329,7 +332,7 @@ static void answer_blob(struct ctl *c, struct ctl_req *req)
 	if (!code && ask->offset > out.len)
 		code = mu_fail(&err, MU_EINVAL, "The offset is past the end of the script or environment.");
 	if (code) {
-		ctl_req_fail(c, req, code, err.text);
+		ctl_damage_refuse(c, req, code, err.text);
 		return;
 	}
 	blob.has_data = blob.has_total = 1;
@@ -419,7 +422,7 @@ static void answer_old_blob(struct ctl *c, void *arg)
 	if (allowed)
 		answer_blob(c, req);
 	else
-		ctl_req_fail(c, req, MU_EPERM, NULL);
+		ctl_damage_refuse(c, req, MU_EPERM, NULL);
 }
 
 static void release(struct ctl *c, struct ctl_req *list, uint64_t pos, int64_t age_msec)

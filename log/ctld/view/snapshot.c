@@ -12,10 +12,12 @@
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/base.h"
+#include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
 #include "log/ctld/view/snapshot.h"
 #include "log/os/diag.h"
+#include "log/shared/state_dir.h"
 #include "proto/base/map.h"
 #include "query/store/keep.h"
 
@@ -29,7 +31,7 @@ static void sync_view(struct ctl *c, void *arg)
 
 	(void)arg;
 	if (view_sync(c->view, &err))
-		diag_fatal("Cannot sync the query database to disk: %s", err.text);
+		ctl_damage_write_failed(c, &err);
 }
 
 static void synced(struct ctl *c, void *arg)
@@ -76,8 +78,10 @@ struct page_ask {
 
 static struct open_image *image_new(struct ctl *c)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf raw = {0};
 	struct open_image *im = NULL;
+	struct mu_hash digest;
+	int64_t usec;
+	bool known;
 	struct mu_err err = {0};
 
 	for (unsigned i = 0; i < IMAGES_OPEN; i++)
@@ -86,7 +90,7 @@ static struct open_image *image_new(struct ctl *c)
 	if (!im || (im->image && ctl_mono_msec() - im->used_msec < IMAGE_IDLE_MSEC))
 		return NULL;
 	im->image = view_image_close(im->image);
-	if (view_image_open(c->view, &im->image, &im->pos, &err) || view_entry_get(c->view, im->pos, &raw, &im->chain, &err)) {
+	if (view_image_open(c->view, &im->image, &im->pos, &err) || view_mark(c->view, im->pos, &im->chain, &digest, &known, &usec, &err)) {
 		diag_error("Cannot open a snapshot of the query database: %s", err.text);
 		im->image = view_image_close(im->image);
 		return NULL;
@@ -134,7 +138,7 @@ static void image_page(struct ctl *c, void *arg)
 	int code = MU_EBUSY;
 
 	if (im && ask->base)
-		code = view_base_read(im->image, &ask->cursor, IMAGE_PAGE, &rows, &more, &err);
+		code = view_backfill_next(c->view) ? MU_ENOTREADY : view_base_read(im->image, &ask->cursor, IMAGE_PAGE, &rows, &more, &err);
 	else if (im)
 		code = view_image_read(im->image, &ask->cursor, IMAGE_PAGE, &rows, &more, &err);
 	if (!code) {
@@ -205,9 +209,12 @@ static void switch_view(struct ctl *c, void *arg)
 {
 	struct ctl_install *in = arg;
 	struct mu_err err = {0};
+	char pos[24];
 
-	if (view_switch(c->view, in->st, &in->chain, &err) || view_sync(c->view, &err))
-		diag_fatal("Cannot install the fetched snapshot in the query database: %s", err.text);
+	(void)snprintf(pos, sizeof pos, "%llu", (unsigned long long)in->pos);
+	if (state_note_write(c->state_dir, STATE_VIEW_FETCHED, pos, &err) || view_switch(c->view, in->st, &in->chain, &err) ||
+	    view_sync(c->view, &err))
+		ctl_damage_write_failed(c, &err);
 }
 
 static void switched(struct ctl *c, void *arg)
@@ -331,12 +338,9 @@ int ctl_snapshot_restore(void *arg, const struct log_pointer *pointer)
 {
 	struct ctl *c = arg;
 
-	if (sch_pos(c->st) < pointer->pos) {
-		diag_error("The query database is at position %llu, older than the snapshot at %llu; the "
-			   "view directory was lost or replaced.",
-			   (unsigned long long)sch_pos(c->st), (unsigned long long)pointer->pos);
-		return MU_ECORRUPT;
-	}
+	if (sch_pos(c->st) < pointer->pos)
+		return pointer->pos == c->repair.snapshot.pos ? 0 : MU_ECORRUPT;
+	ctl_damage_check_chain(c, pointer->pos, &pointer->chain);
 	return 0;
 }
 
@@ -371,6 +375,8 @@ static void backfill_work(struct ctl *c, void *arg)
 			break;
 		if (view_backfill(c->view, pos, (struct mu_view){p, len}, &chain, &err)) {
 			diag_error("Cannot copy archive entry %llu: %s", (unsigned long long)pos, err.text);
+			if (err.code == MU_ECORRUPT && !c->repair.began_empty) /* what it had before is another history */
+				view_set_damaged(c->view, err.text);
 			b->again_msec = ctl_mono_msec() + 5000;
 			break;
 		}
@@ -406,15 +412,22 @@ static void on_entries(void *arg, int code, struct mu_view bytes)
 	ctl_project_work(c, backfill_work, backfill_worked, b);
 }
 
-/* Another controller that is up, the leader first; 0: none. */
+/* Another controller that is up, in turn. One with complete data comes first, but any may have the next entry. 0: none. */
 static uint64_t some_peer(struct ctl *c)
 {
-	if (c->leader && c->leader != c->replica_id)
-		return c->leader;
-	for (unsigned i = 0; i < c->peers; i++)
-		if (log_replica_peer_up(c->replica, c->peer[i].id))
-			return c->peer[i].id;
-	return 0;
+	static unsigned turn;
+	uint64_t any = 0;
+
+	turn++;
+	for (unsigned i = 0; i < c->peers; i++) {
+		const struct ctl_peer *peer = &c->peer[(turn + i) % c->peers];
+
+		if (ctl_peer_is_whole(c, peer))
+			return peer->id;
+		if (peer->id != c->replica_id && log_replica_peer_up(c->replica, peer->id))
+			any = peer->id;
+	}
+	return any;
 }
 
 void ctl_backfill_housekeeping(struct ctl *c)

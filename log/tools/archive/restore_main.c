@@ -12,9 +12,14 @@
 #include <unistd.h>
 
 #include "log/client/progress.h"
+#include "log/os/rmtree.h"
 #include "log/raft/replica.h"
 #include "log/shared/address.h"
+#include "log/shared/backup_files.h"
 #include "log/shared/setup.h"
+#include "log/shared/state_dir.h"
+#include "log/tools/archive/salvage.h"
+#include "query/check/check.h"
 
 static const char USAGE[] =
     "Usage: muster restore BACKUP DIR --name NAME [-f FILE]\n"
@@ -22,9 +27,11 @@ static const char USAGE[] =
     "Start musterd to get a single-controller cluster, then add the others with\n"
     "`muster controller join`. Backups do not contain the cluster's keys.\n"
     "  --name NAME  controller name in the configuration\n"
-    "  -f FILE      configuration file\n";
+    "  -f FILE      configuration file\n"
+    "  --discard-damaged-history\n"
+    "               restore what can be read of a damaged or incomplete backup\n";
 
-enum { DEPTH_MAX = 3, CHUNK = 1 << 20, PATH_ROOM = 4096 };
+#define STAGING "restore.tmp"
 
 static int die(const struct mu_err *err)
 {
@@ -33,51 +40,23 @@ static int die(const struct mu_err *err)
 	return 1;
 }
 
-static int copy_file(const char *from, const char *to, struct mu_err *err)
+/* DIR may be a mount point, or hold the empty directories of a musterd that could not start. */
+static int check_empty(const char *dir, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
-	uint8_t *chunk = mu_buf_grow(&bytes, CHUNK);
-	int in = open(from, O_RDONLY | O_CLOEXEC), out = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	ssize_t n = -1;
-	bool good = in >= 0 && out >= 0;
+	DIR *d = opendir(dir);
+	int code = d ? 0 : mu_fail(err, MU_EIO, "cannot read %s: %s", dir, strerror(errno));
 
-	while (good && (n = read(in, chunk, CHUNK)) > 0)
-		good = write(out, chunk, (size_t)n) == n;
-	good = good && n == 0 && fsync(out) == 0;
-	if (!good)
-		mu_fail(err, MU_EIO, "%s cannot be copied to %s: %s", from, to, strerror(errno));
-	if (in >= 0)
-		close(in);
-	if (out >= 0)
-		close(out);
-	return good ? 0 : MU_EIO;
-}
+	for (const struct dirent *e; d && !code && (e = readdir(d));) {
+		const char *name = e->d_name;
+		bool ours = !strcmp(name, STATE_VIEW) || !strcmp(name, STATE_REPLICA);
 
-static int copy_tree(const char *from, const char *to, int depth, struct mu_err *err)
-{
-	DIR *d = opendir(from);
-	struct dirent *e;
-	int code = 0;
-
-	if (!d || depth > DEPTH_MAX || mkdir(to, 0700)) {
-		code = mu_fail(err, MU_EIO, "%s cannot be copied to %s: %s", from, to, strerror(errno));
-		if (d)
-			closedir(d);
-		return code;
-	}
-	while (!code && (e = readdir(d))) {
-		char source[PATH_ROOM], target[PATH_ROOM];
-		struct stat st;
-		if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..") || !strcmp(e->d_name, "BACKUP"))
+		if (!strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found") || !strcmp(name, STAGING) ||
+		    (ours && !unlinkat(dirfd(d), name, AT_REMOVEDIR)))
 			continue;
-		(void)snprintf(source, sizeof source, "%s/%s", from, e->d_name);
-		(void)snprintf(target, sizeof target, "%s/%s", to, e->d_name);
-		if (lstat(source, &st) || (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode)))
-			code = mu_fail(err, MU_EIO, "unexpected file in the backup: %s", source);
-		else
-			code = S_ISDIR(st.st_mode) ? copy_tree(source, target, depth + 1, err) : copy_file(source, target, err);
+		code = mu_fail(err, MU_EEXIST, "%s is not empty (it contains %s); move its contents elsewhere first", dir, name);
 	}
-	closedir(d);
+	if (d)
+		closedir(d);
 	return code;
 }
 
@@ -92,32 +71,87 @@ static const char *value_of(const char *text, const char *word, struct mu_arena 
 	return "";
 }
 
-/* The rows give the State whose digest was noted. */
-static int check(const char *dir, const char *text, struct mu_arena *arena, struct mu_err *err)
+/* All of the copy in the working directory can be read, and gives the state whose digest was noted. */
+static int check(const char *text, struct mu_arena *arena, struct mu_err *err)
 {
 	char digest[2 * MU_HASH_BYTES + 1], chain[2 * MU_HASH_BYTES + 1];
-	struct sch_state *st = NULL;
+	struct log_scan log;
 	struct mu_hash d, h;
 	struct view *v = NULL;
 	int64_t usec;
-	int code = view_open(mu_arena_printf(arena, "%s/view", dir), true, &v, err);
+	int code = view_open_checked(STATE_VIEW, &v, err);
 
 	if (!code)
-		code = view_load_state(v, &st, err);
+		code = state_check_log(".", v, view_pos(v), &log, err);
+	if (!code && log.damage.code)
+		code = mu_fail(err, MU_ECORRUPT, "Raft log: %s", log.damage.text);
 	if (!code) {
 		view_tip(v, &h, &d, &usec);
 		mu_hash_print(&d, digest);
 		mu_hash_print(&h, chain);
 		if (strcmp(digest, value_of(text, "digest", arena)) || strcmp(chain, value_of(text, "chain", arena)) ||
 		    view_pos(v) != strtoull(value_of(text, "position", arena), NULL, 10))
-			code = mu_fail(err, MU_ECORRUPT, "%s does not match the BACKUP manifest", dir);
+			code = mu_fail(err, MU_ECORRUPT, "the data does not match the BACKUP manifest");
 	}
-	sch_state_free(st);
 	view_close(v);
 	return code;
 }
 
-static int restore(const char *backup, const char *dir, const char *name, const char *file, struct mu_arena *arena, struct mu_err *err)
+/* In DIR/STAGING. */
+static int build(const char *backup, const char *text, struct salvage *s, struct mu_arena *arena, struct mu_err *err)
+{
+	struct mu_err why = {0};
+	int code = backup_files_restore(backup, ".", s->discard ? "" : text, &why);
+
+	if (!code)
+		code = s->discard ? salvage_run(s, &why) : check(text, arena, &why);
+	if (!s->discard && (code == MU_ECORRUPT || code == MU_ENOTREADY || code == MU_ENOENT))
+		return mu_fail(err, code,
+			       "the backup is damaged or incomplete (%.300s); use another one, or add --discard-damaged-history to "
+			       "restore what can be read",
+			       why.text);
+	if (code)
+		return mu_fail(err, code, "%s", why.text);
+	code = log_replica_recover(STATE_REPLICA, s->name, s->address, err);
+	(void)mkdir(STATE_VIEW, 0700);
+	if (!code && (rename(STATE_VIEW, "../" STATE_VIEW) || rename(STATE_REPLICA, "../" STATE_REPLICA)))
+		code = mu_fail(err, MU_EIO, "cannot move the restored files into place: %s", strerror(errno));
+	return code;
+}
+
+/* Nothing appears in DIR before it is verified. The work is done from inside a private directory, because the owner of
+ * DIR could redirect paths through it. */
+static int restore_into(const char *backup, const char *dir, const char *text, struct salvage *s, struct mu_arena *arena,
+			struct mu_err *err)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+	bool created = mkdir(dir, 0700) == 0;
+	struct stat st;
+
+	if ((!created && errno != EEXIST) || !realpath(dir, to) || !realpath(backup, from))
+		return mu_fail(err, MU_EIO, "%s cannot be copied to %s: %s", backup, dir, strerror(errno));
+	const char *staging = STATE_PATH(to, STAGING);
+	int code = check_empty(to, err);
+	if (code)
+		return code;
+	(void)rmtree(staging);
+	int fd = mkdir(staging, 0700) ? -1 : open(staging, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0 || fstat(fd, &st) || st.st_uid != geteuid() || fchdir(fd))
+		code = mu_fail(err, MU_EIO, "cannot create %s: %s", staging, strerror(errno));
+	if (!code)
+		code = build(from, text, s, arena, err);
+	if (!code && (chmod("..", 0700) || syncfs(fd)))
+		code = mu_fail(err, MU_EIO, "cannot complete %s: %s", dir, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	(void)rmtree(staging);
+	if (code && created)
+		(void)rmdir(to);
+	return code;
+}
+
+static int restore(const char *backup, const char *dir, const char *name, const char *file, bool discard, struct mu_arena *arena,
+		   struct mu_err *err)
 {
 	const Mu__ControllerConf *self = NULL;
 	char address[64];
@@ -139,14 +173,11 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 		return mu_fail(err, MU_ENOENT,
 			       "%s is not listed in SlurmctldHost; specify the controller with --name", name);
 	code = ctl_peer_address(conf, self, address, err);
+	struct salvage salvage = {.dir = ".", .name = name, .address = address};
+	if (!code && discard)
+		code = salvage_allow_discard(&salvage, conf, err);
 	if (!code)
-		(void)rmdir(dir); /* An empty one is as good as none. */
-	if (!code)
-		code = copy_tree(backup, dir, 0, err);
-	if (!code)
-		code = check(dir, text, arena, err);
-	if (!code)
-		code = log_replica_recover(mu_arena_printf(arena, "%s/raft", dir), name, address, err);
+		code = restore_into(backup, dir, text, &salvage, arena, err);
 	progress_pause();
 	if (!code)
 		printf("%s contains cluster %s at position %s with digest %s, and the later log entries\n"
@@ -158,10 +189,12 @@ static int restore(const char *backup, const char *dir, const char *name, const 
 
 int restore_main(int argc, char **argv)
 {
-	static const struct option longs[] = {{"name", 1, NULL, 'n'}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
+	static const struct option longs[] = {
+	    {"name", 1, NULL, 'n'}, {"discard-damaged-history", 0, NULL, 'd'}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
 	const char *name = NULL, *file = NULL;
 	struct mu_arena arena = {0};
 	struct mu_err err = {0};
+	bool discard = false;
 	int o;
 
 	while ((o = getopt_long(argc, argv, "f:h", longs, NULL)) != -1) {
@@ -175,6 +208,8 @@ int restore_main(int argc, char **argv)
 		}
 		if (o == 'n')
 			name = optarg;
+		else if (o == 'd')
+			discard = true;
 		else
 			file = optarg;
 	}
@@ -182,7 +217,7 @@ int restore_main(int argc, char **argv)
 		fputs(USAGE, stderr);
 		return 1;
 	}
-	int code = restore(argv[optind], argv[optind + 1], name, file, &arena, &err);
+	int code = restore(argv[optind], argv[optind + 1], name, file, discard, &arena, &err);
 	mu_arena_free(&arena);
 	return code ? die(&err) : 0;
 }

@@ -1,0 +1,138 @@
+/* log/shared/backup_files.c: see backup_files.h. */
+#include "log/shared/backup_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "log/shared/state_dir.h"
+
+enum { CHUNK = 1 << 20, HEX_BYTES = 2 * MU_HASH_BYTES, LINE_HEAD = sizeof "\nfile " + HEX_BYTES };
+static const char *const PARTS[] = {STATE_VIEW, STATE_REPLICA, STATE_LOG};
+
+static bool write_all(int fd, const uint8_t *p, size_t len)
+{
+	for (ssize_t n; len; p += n, len -= (size_t)n) {
+		n = write(fd, p, len);
+		if (n <= 0)
+			return false;
+	}
+	return true;
+}
+
+/* With TO NULL it only hashes. */
+static int copy_file(const char *from, const char *to, struct mu_hash *ret, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf buffer = {0};
+	uint8_t *chunk = mu_buf_grow(&buffer, CHUNK);
+	struct mu_hasher hasher;
+	int in = open(from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+
+	if (in < 0)
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", from, strerror(errno));
+	int out = to ? open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1, code = 0;
+	bool written = !to || out >= 0;
+	ssize_t n = 0;
+
+	mu_hasher_init(&hasher);
+	while (written && (n = read(in, chunk, CHUNK)) > 0) {
+		mu_hasher_add(&hasher, chunk, (size_t)n);
+		written = !to || write_all(out, chunk, (size_t)n);
+	}
+	if (n < 0)
+		code = mu_fail(err, MU_EIO, "cannot read %s: %s", from, strerror(errno));
+	else if (to && (!written || fsync(out)))
+		code = mu_fail(err, MU_EIO, "cannot write a copy of %s: %s", from, strerror(errno));
+	mu_hasher_done(&hasher, ret);
+	close(in);
+	if (out >= 0)
+		close(out);
+	return code;
+}
+
+/* Copies NAME to the directory TO, or with TO NULL makes sure that it is no hard link. */
+static int take_file(const char *backup, const char *to, const char *name, struct mu_buf *lines, struct mu_err *err)
+{
+	const char *source = STATE_PATH(backup, name), *target = to ? STATE_PATH(to, name) : STATE_PATH(backup, "copy.tmp");
+	char hex[HEX_BYTES + 1];
+	struct mu_hash hash;
+	struct stat st;
+
+	if (lstat(source, &st) || !S_ISREG(st.st_mode))
+		return mu_fail(err, MU_EIO, "unexpected file in the backup: %s", source);
+	bool unshare = !to && st.st_nlink > 1;
+	int code = copy_file(source, to || unshare ? target : NULL, &hash, err);
+	if (code)
+		return code;
+	if (unshare && rename(target, source))
+		return mu_fail(err, MU_EIO, "cannot replace %s: %s", source, strerror(errno));
+	mu_hash_print(&hash, hex);
+	mu_buf_printf(lines, "file %s %s\n", hex, name);
+	return 0;
+}
+
+static int is_file_name(const struct dirent *e)
+{
+	return e->d_name[0] != '.' && strcmp(e->d_name, "raft") != 0;
+}
+
+static int take_part(const char *backup, const char *to, const char *part, struct mu_buf *lines, struct mu_err *err)
+{
+	const char *target = STATE_PATH(to ? to : backup, part);
+	struct dirent **files;
+	int count = scandir(STATE_PATH(backup, part), &files, is_file_name, alphasort), code = 0;
+
+	if (count < 0)
+		return mu_fail(err, MU_EIO, "cannot read %s/%s: %s", backup, part, strerror(errno));
+	if (to && mkdir(target, 0700))
+		code = mu_fail(err, MU_EIO, "cannot create %s: %s", target, strerror(errno));
+	for (int i = 0; i < count; i++) {
+		if (!code)
+			code = take_file(backup, to, STATE_PATH(part, files[i]->d_name), lines, err);
+		free(files[i]);
+	}
+	free((void *)files);
+	int fd = open(target, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (!code && (fd < 0 || (fsync(fd) && errno != EINVAL)))
+		code = mu_fail(err, MU_EIO, "cannot sync %s: %s", target, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return code;
+}
+
+static int take_all(const char *backup, const char *to, struct mu_buf *lines, struct mu_err *err)
+{
+	int code = 0;
+
+	for (size_t i = 0; !code && i < sizeof PARTS / sizeof *PARTS; i++)
+		code = take_part(backup, to, PARTS[i], lines, err);
+	return code;
+}
+
+int backup_files_seal(const char *backup, struct mu_buf *manifest, struct mu_err *err)
+{
+	return take_all(backup, NULL, manifest, err);
+}
+
+int backup_files_restore(const char *backup, const char *to, const char *manifest, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
+
+	mu_buf_printf(&found, "\n");
+	int code = take_all(backup, to, &found, err);
+	for (const char *line = manifest; !code && (line = strstr(line, "\nfile ")); line++) {
+		size_t len = 1 + strcspn(line + 1, "\n");
+
+		if (len <= LINE_HEAD)
+			code = mu_fail(err, MU_ECORRUPT, "its file BACKUP is incomplete");
+		else if (!memmem(found.data, found.len, line, len + 1))
+			code = mu_fail(err, MU_ECORRUPT, "%.*s is missing or has a wrong checksum", (int)(len - LINE_HEAD),
+				       line + LINE_HEAD);
+	}
+	return code;
+}
