@@ -1,0 +1,87 @@
+"""A run starts at most once, whatever the node has lost of its spool."""
+import glob
+import os
+import shutil
+
+from harness import check, equal, local, test, wait_until
+from marked_jobs import Job
+
+
+def spool(c, pattern, node="n1"):
+    found = glob.glob(os.path.join(c.dir, "spool", node, pattern))
+    check(found, "the spool has no %s", pattern)
+    return found
+
+
+def remove(paths):
+    for path in paths:
+        (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
+
+
+def rewrite(paths, change):
+    for path in paths:
+        with open(path, "rb") as file:
+            data = file.read()
+        with open(path, "wb") as file:
+            file.write(change(data))
+
+
+DAMAGE = {
+    "clean": lambda c: local.describe(c.c, "n1").update(words=["-c"]),
+    "empty_record": lambda c: rewrite(spool(c, "job_*/attempt"), lambda data: b""),
+    "flipped_bit": lambda c: rewrite(spool(c, "job_*/attempt"), lambda data: data.replace(b"/job_", b"/kob_")),
+    "no_step_files": lambda c: remove(spool(c, "job_*/step_*")),
+    "no_spool": lambda c: remove(spool(c, "*")),
+}
+
+
+def start_agent(c):
+    local.save(c.c)
+    c.start("n1")
+    local.describe(c.c, "n1").pop("words", None)
+
+
+@test(prolog=False)
+def test_damaged_spool(t):
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    for name, damage in DAMAGE.items():
+        once, ended, requeued = Job(c, name + "-once", "--no-requeue"), Job(c, name + "-ended", "--no-requeue"), Job(c, name + "-requeued")
+        c.kill("n1")
+        ended.let_finish()
+        wait_until("the end of the script", 30, lambda: os.path.exists("%s/spool/n1/job_%d_1/step_batch.end" % (c.dir, ended.id)))
+        assigned = Job(c, name + "-assigned", "--no-requeue", wait=False)
+        wait_until("its allocation", 30, lambda: c.states(assigned.id)[assigned.id][0] == "RUNNING")
+        damage(c)
+        start_agent(c)
+        requeued.wait_started(2)
+        check(not requeued.first_run_is_alive(), "%s: two runs at once", name)
+        wait_until("the end of the lost run", 30, lambda: not once.first_run_is_alive())
+        once.expect(["NODE_FAIL"], [0])
+        equal(c.run("sacct", "-XnP", "-o", "FailedNode", "-j", once.id).ok().out, "n1\n", "FailedNode")
+        ended.expect(["NODE_FAIL"], [0])
+        requeued.expect(["NODE_FAIL", "COMPLETED"], [0, 1])
+        assigned.completes_once()
+
+
+@test(prolog=False)
+def test_second_node_loses_everything(t):
+    """The job ends as NODE_FAIL, and not as FAILED by the death of its tasks."""
+    c = t.cluster(controllers=1, nodes=2)
+    job = c.sbatch("-N2", "--mem=16", "--no-requeue", "--wrap", "srun -K sh -c 'echo >> $SLURMD_NODENAME; exec sleep 300'")
+    c.read("n2", 30)
+    c.kill("n2")
+    remove(spool(c, "*", "n2") + glob.glob(c.c["run"] + "/ledger.n2"))
+    c.start("n2")
+    equal(c.wait_ended(job)[job][0], "NODE_FAIL", "state")
+    equal(c.run("sacct", "-XnP", "-o", "FailedNode", "-j", job).ok().out, "n2\n", "FailedNode")
+    Job(c, "next", "-wn2").completes_once()
+
+
+@test(prolog=False)
+def test_ledger_alone_is_lost(t):
+    c = t.cluster(controllers=1, nodes=1)
+    job = Job(c, "job")
+    c.kill("n1")
+    rewrite(spool(c, "ledger") + [c.c["run"] + "/ledger.n1"], lambda data: data[:-1])
+    c.start("n1")
+    job.completes_once()
