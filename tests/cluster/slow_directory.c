@@ -16,10 +16,17 @@
 
 enum { FIRST_GID = 70000 };
 
+static const char *directory;
+
+/* muster-web clears its environment. */
+__attribute__((constructor)) static void read_environment(void)
+{
+	directory = getenv("SLOW_DIRECTORY");
+}
+
 static const char *path_of(const char *kind, uid_t uid)
 {
 	static _Thread_local char path[4096];
-	const char *directory = getenv("SLOW_DIRECTORY");
 
 	snprintf(path, sizeof path, "%s/%s.%u", directory ? directory : "/nonexistent", kind, uid);
 	return path;

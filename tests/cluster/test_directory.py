@@ -1,8 +1,11 @@
 """A slow or failing user directory, simulated by slow_directory.c."""
 import os
+import pathlib
 import pwd
+import subprocess
 import threading
 
+import rest
 from harness import USER, check, equal, test, wait_until
 
 SLOW = "games"
@@ -120,3 +123,53 @@ def test_directory_hangs_agent(t):
     srun.join()
     c.wait_ended(waiting)
     equal([c.read("home"), steps[0].ok().out], [pwd.getpwnam(SLOW).pw_dir + "\n"] * 2, "HOME in the batch job and in the step")
+
+
+@test(prolog=False)
+def test_directory_outage_reads_as_not_found(t):
+    """Lines vanish from this test's own copies of /etc/passwd and /etc/group, as the entries of an unavailable source do."""
+    local_lines = {name: pathlib.Path("/etc", name).read_text() for name in ("passwd", "group")}
+    user, group = "remote:x:61234:100::/:/bin/sh\n", "project:x:61235:remote\n"
+
+    def serve(**lines):
+        for name, text in local_lines.items():
+            with open(os.path.join(t.dir, name), "a") as f:
+                f.truncate(len(text.encode()))
+                f.write(lines.get(name, ""))
+
+    def run(*words, uid=61234):
+        return c.run("setpriv", "--reuid=%d" % uid, "--regid=100", "--clear-groups", *words)
+
+    def groups():
+        return run("srun", "id", "-G").ok().out.split()
+
+    for name, text in local_lines.items():
+        pathlib.Path(t.dir, name).write_text(text)
+        subprocess.run(["mount", "--bind", os.path.join(t.dir, name), "/etc/" + name], check=True)
+    serve(passwd=user, group=group)
+    c = t.cluster(controllers=1, nodes=1)
+    for lines in ({"passwd": user, "group": group}, {"passwd": user}, {}):
+        serve(**lines)
+        c.run("scontrol", "reconfigure").ok()
+        equal(groups(), ["100", "61235"], "a job's groups with the sources %s" % list(lines))
+    check(" is UP" in run("scontrol", "ping", uid=61299).ok().out, "the controller is not up for an unknown user")
+    run("squeue", uid=61299).refused("has no name")
+    serve(passwd=user, group="project:x:61235:\n")
+    wait_until("the removal from a group that exists", 30, lambda: groups() == ["100"], 0.5)
+    serve(passwd=user, group=group)
+    wait_until("the group's return, long before GroupUpdateTime", 30, lambda: groups() == ["100", "61235"], 1)
+
+
+@test(build="plain", prolog=False)
+def test_directory_hangs_web(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt"})
+    job = c.sbatch("-H", "--wrap", "true", user=SLOW)
+    c.run("scancel", job, user=SLOW).ok()
+    with Directory(t) as directory:
+        os.chmod(directory.dir, 0o777)
+        url = rest.serve(c)
+    directory.set("hang")
+    caller = rest.Client(url, rest.token_of(c, SLOW)).get(rest.SLURM + "jobs").ok()["meta"]["client"]
+    equal((caller["user"], caller["group"], directory.calls()), (SLOW, SLOW, 0), "the caller's names, and the look-ups")
+    record = rest.Client(url, rest.token_of(c)).get(rest.SLURMDB + "job/%d" % job).ok()["jobs"][0]
+    equal(record["kill_request_user"], str(pwd.getpwnam(SLOW).pw_uid), "another user, whose look-up hangs")

@@ -1,4 +1,4 @@
-"""Compatibility with the release: a rolling upgrade from its programs, and the data that they stored."""
+"""Compatibility with the releases: a rolling upgrade from their programs, and the data that they stored."""
 import concurrent.futures
 import fcntl
 import json
@@ -13,11 +13,10 @@ from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from release_data import UTC, check_answers, check_results, gate, open_gate, submit
 from test_clusters import Follower
 
-FIXTURE = os.path.join(TOP, "tests/logs/release-0.1.0")
 JSON_QUERIES = ("squeue", "sinfo", "sacct -a", "sshare -a", "sdiag", "scontrol show nodes", "sacctmgr show qos", "muster digest",
                 "muster controller list", "muster node list", "muster config get", "muster audit acts", "muster why 1",
                 "muster events --from @1", "muster log dump 1-20", "muster replay backup", "muster audit replay backup")
-# The release wrote these as {set, infinite, number}, where the v0.0.41 schema has plain numbers.
+# 0.1.0 wrote these as {set, infinite, number}, where the v0.0.41 schema has plain numbers.
 RETYPED = re.compile(r"\.(cpu_load|core_spec|thread_spec|effective_usage|fairshare\.(factor|level)|tres\.usage\[\]\.value)"
                      r"\.(set|infinite|number)$")
 
@@ -30,10 +29,10 @@ def json_paths(value, path):
     return {path}
 
 
-def interface(c, env):
+def interface(c, env, version):
     """The options, configuration keys and JSON fields that the commands show."""
     names = set(json.loads(c.run("scontrol", "--json", "show", "config", env=env).ok().out)["configuration"])
-    for command in set(local.COMMANDS) - {"scrontab", "strigger"}:  # The release lacks these two.
+    for command in set(local.COMMANDS) - ({"scrontab", "strigger"} if version == "0.1.0" else set()):
         text = c.run(command, "--help", env=env).ok().out
         names.update(command + " " + option for option in re.findall(r"^ {2,6}(?:-\w, )?(--[\w-]+)", text, re.M))
     for query in JSON_QUERIES:
@@ -104,12 +103,11 @@ def check_commands(c, env):
     equal(c.states(job)[job], ("CANCELLED", "0:0", "after"), "a renamed and cancelled job")
 
 
-@test(sizes="ci full", build="plain", seconds=900, prolog=False)
-def test_release_upgrade(t):
+def check_upgrade(t, version):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(cpus=8, gpus=0, settings=release_data.SETTINGS, start=False)
-    new_build, c.c["build"] = c.c["build"], release_build.build()
+    new_build, c.c["build"] = c.c["build"], release_build.build(version)
     local.up(c.c)
     # The cluster's own commands are the released ones until the exports are checked.
     local.link_programs(new_build, t.dir)
@@ -132,7 +130,7 @@ def test_release_upgrade(t):
     answers = release_data.record_answers(c, finished)
     c.check_equal()
     backup = release_data.write_exports(c)
-    released_interface = interface(c, None)
+    released_interface = interface(c, None, version)
 
     for name in ("c1", "n1", "c2", "c3", "n2"):
         if name == "n1":  # One job ends between the old agent and the new one.
@@ -144,8 +142,9 @@ def test_release_upgrade(t):
             check_commands(c, env)
             check_answers(c, answers, "by the %s commands after upgrading %s" % (which, name), env=env)
         c.check_equal()
-    gone = released_interface - interface(c, new_commands)
-    equal(sorted(name for name in gone if not RETYPED.search(name)), [], "options, keys and fields that are gone")
+    gone = released_interface - interface(c, new_commands, version)
+    equal(sorted(name for name in gone if version != "0.1.0" or not RETYPED.search(name)), [],
+          "options, keys and fields that are gone")
     equal(c.run("sstat", "-nP", "-j", "%d.0" % spanning, "-o", "NTasks").ok().out, "2\n", "sstat of a step from before the upgrade")
     c.run("salloc", "--mem=200", "sbcast", "receipt", c.home + "/copy", user=USER).ok()
     equal(c.read("copy"), c.read("receipt"), "a file sent by the released salloc and sbcast")
@@ -160,19 +159,22 @@ def test_release_upgrade(t):
     equal(count_starts(), starts, "how often the tasks started")
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     local.link_programs(new_build, c.dir)
+    auditor = local.find_program(c.c["build"], "muster-history")
+    report = json.loads(c.run("muster", "audit", "replay", c.dir + "/state/c1", "--json", "--auditor", auditor).ok().out)
+    check(report["starts"] and not report["unchecked"], "the release's auditor left decisions unchecked: %s", report)
     check_exports(t, c, answers, backup)
 
 
-@test(seconds=240)
-def test_release_fixture(t):
+def check_fixture(t, version):
     """A cluster starts from the stored files of the release. Needs no git history."""
-    with open(os.path.join(FIXTURE, "expected.json")) as f:
+    fixture = os.path.join(TOP, "tests/logs/release-" + version)
+    with open(os.path.join(fixture, "expected.json")) as f:
         expected = json.load(f)
     # The stored cluster name fixes the names of the cgroups, so concurrent test runs on one host take turns.
     fcntl.flock(os.open("/sys/fs/cgroup", os.O_RDONLY), fcntl.LOCK_EX)
     c = t.cluster(name="fixture", controllers=1, nodes=1, gpus=0, settings=release_data.SETTINGS, start=False)
     local.prepare(c.c)
-    subprocess.run(["tar", "-xf", os.path.join(FIXTURE, "data.tar.xz"), "-C", c.dir], check=True)
+    subprocess.run(["tar", "-xf", os.path.join(fixture, "data.tar.xz"), "-C", c.dir], check=True)
     c.start("c1")
     c.leader(60)
     check_answers(c, expected["answers"], "from the stored state")
@@ -182,3 +184,23 @@ def test_release_fixture(t):
     release_data.release_pending(c)
     check_results(c, expected["results"])
     check_exports(t, c, expected["answers"], expected["backup"])
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_release_upgrade(t):
+    check_upgrade(t, "0.1.0")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_release_upgrade_0_2(t):
+    check_upgrade(t, "0.2.0")
+
+
+@test(seconds=240)
+def test_release_fixture(t):
+    check_fixture(t, "0.1.0")
+
+
+@test(seconds=240, prolog=False)
+def test_release_fixture_0_2(t):
+    check_fixture(t, "0.2.0")

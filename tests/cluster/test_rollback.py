@@ -1,0 +1,103 @@
+"""While the feature version is held, a cluster can go back to the previous release with all its data."""
+import json
+
+import release_build
+import release_data
+from harness import Skip, check, equal, local, test, wait_until
+from release_data import check_answers, check_results, gate, open_gate, submit
+from test_release import check_commands, upgrade
+from test_upgrade import level_of, own_level
+
+HOLD = "SlurmctldParameters=hold_feature_version\n"
+
+
+def install(c, build, names):
+    for name in names:
+        upgrade(c, name, build)
+    local.link_programs(build, c.dir)
+
+
+def start_job(c, name):
+    """Its second step starts after open_gate()."""
+    job = submit(c, name, "srun sh -c '%s' && srun echo done >%s/%s.out" % (gate(c, name), c.home, name), "-N2")
+    wait_until("both tasks of " + name, 60, lambda: len(c.read(name + ".started", 60)) == 2)
+    return job
+
+
+def finish_job(c, name, job):
+    open_gate(c, name)
+    check_results(c, {job: "COMPLETED|0:0"})
+    equal((c.read(name + ".out"), len(c.read(name + ".started"))), ("done\n" * 2, 2), "output and starts of " + name)
+
+
+def check_held(c, level):
+    wait_until("the hold in the list", 30,
+               lambda: c.run("muster", "controller", "list").out.count("(feature version held)") == len(c.controllers()))
+    check("feature version is held at %d" % level in c.run("muster", "doctor").out, "doctor does not show the hold")
+    equal({level_of(c, name) for name in c.controllers()}, {level}, "the feature version")
+
+
+def check_rollback(t, controllers, hold_in_file):
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=release_data.SETTINGS, start=False)
+    new, old = c.c["build"], release_build.build(release_build.PREVIOUS)
+    c.c["build"] = old
+    for controller in c.c["controllers"].values():
+        controller["env"] = {"MUSTER_SNAPSHOT_ENTRIES": "64"}
+    local.up(c.c)
+    daemons, level, original = c.controllers() + list(c.c["nodes"]), level_of(c, "c1"), c.read("../muster.conf")
+    c.script(original + HOLD, "../muster.conf")
+    if not hold_in_file:
+        c.run("scontrol", "reconfigure").ok()
+        c.script(original, "../muster.conf")
+
+    install(c, new, daemons)
+    # A reconfiguration without the word does not overrule a controller's file.
+    c.run("scontrol", "reconfigure", env={"SLURM_CONF": c.script(original + ("" if hold_in_file else HOLD), "../other.conf")}).ok()
+    finished = release_data.make_history(c)
+    pending = release_data.submit_pending(c)
+    requeued = submit(c, "requeued", gate(c, "requeued"))
+    c.read("requeued.started", 60)
+    c.run("scontrol", "requeuehold", requeued).ok()
+    wait_until("the requeue", 60, lambda: c.run("squeue", "-h", "-j", requeued, "-o", "%t").out.strip() in ("PD", "RH"))
+    c.run("scancel", requeued).ok()
+    job = start_job(c, "back")
+    for name in daemons:
+        c.kill(name)
+    for name in daemons:
+        c.start(name)
+    c.leader(60)
+    check_commands(c, None)
+    check_held(c, level)
+    answers = release_data.record_answers(c, finished + [requeued])
+    backup = release_data.write_exports(c)
+
+    install(c, old, reversed(daemons))
+    check_answers(c, answers, "after going back")
+    equal(release_data.replay(c, "backup"), backup, "the release's replay of a backup made under the hold")
+    finish_job(c, "back", job)
+    release_data.release_pending(c)
+    check_results(c, pending)
+    check_commands(c, None)
+    c.check_history()
+
+    job = start_job(c, "forward")
+    install(c, new, daemons)
+    check_held(c, level)
+    c.script(original, "../muster.conf")
+    c.run("scontrol", "reconfigure").ok()
+    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in c.controllers()} == {own_level()})
+    wait_until("the end of the hold in the list", 30, lambda: not any(
+        row.get("holds_level") for row in json.loads(c.run("muster", "controller", "list", "--json").ok().out)["controllers"]))
+    finish_job(c, "forward", job)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_rollback(t):
+    check_rollback(t, 3, hold_in_file=False)
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_rollback_one_controller(t):
+    check_rollback(t, 1, hold_in_file=True)
