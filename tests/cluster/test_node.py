@@ -56,14 +56,14 @@ def test_agent_killed(t):
 def test_shepherd_killed(t):
     """A shepherd that dies is reported as such; nothing of its job stays."""
     c = t.cluster(controllers=1, nodes=1, settings=KILL)
-    job = c.sbatch("-o", "/dev/null", "--wrap", "echo go > started; sleep 300 & sleep 301", user=USER)
+    job = c.sbatch("--no-requeue", "-o", "/dev/null", "--wrap", "echo go > started; sleep 300 & sleep 301", user=USER)
     c.read("started", 30)
     before = shepherds(c)
     check(before, "no shepherd runs")
     for pid in before:
         os.kill(pid, signal.SIGKILL)
     row = c.wait_ended(job, seconds=30)[job]
-    check(row[0] in ("FAILED", "NODE_FAIL", "CANCELLED"), "a job whose shepherd was killed is %s", row)
+    check(row[0] == "NODE_FAIL", "a job whose shepherd was killed is %s", row)
     shown = c.run("scontrol", "show", "job", job).out + "".join(c.run("sacct", "-n", "-P", "-j", job, "-o", "State,ExitCode,Reason").out)
     t.say("shown: %s", " ".join(w for w in shown.split() if w.startswith(("Reason=", "JobState="))))
     wait_until("no process of the job left", 20, lambda: not local.below(c.c))

@@ -109,7 +109,7 @@ def test_controller_programs(t):
     equal(lines[1:], [["prolog", str(job), USER, "n[1-2]", "prolog_slurmctld", "root"], ["epilog", str(job), USER, "n[1-2]", "epilog_slurmctld", "root", "3:0"]],
           "what the programs were told")
     again = c.sbatch("-J", "refused", "-o", "none", "--wrap", "true", user=USER)
-    wait_until("it to wait again", 30, lambda: "Restarts=1" in c.run("scontrol", "show", "job", again).ok().out and
+    wait_until("it to wait again", 30, lambda: "Reason=BeginTime" in c.run("scontrol", "show", "job", again).ok().out and
                "PENDING" in c.run("scontrol", "show", "job", again).ok().out)
     c.run("scancel", again).ok()
     lost = c.run("salloc", "-J", "refused", "-n1", "true", user=USER)

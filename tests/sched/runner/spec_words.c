@@ -122,6 +122,13 @@ static bool set_mem_cpu(struct story *s, Mu__JobSpec *j, const char *v)
 	return true;
 }
 
+static bool set_output(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	j->has_std_out = 1;
+	j->std_out = (ProtobufCBinaryData){strlen(v), (uint8_t *)mu_arena_strdup(&s->arena, v)};
+	return true;
+}
+
 static bool set_begin(struct story *s, Mu__JobSpec *j, const char *v)
 {
 	SET(j, begin_usec, s->h.now_usec + strtoll(v, NULL, 10) * 1000000);
@@ -246,6 +253,7 @@ static const struct word_of words[] = {
     {"--no-requeue", NULL, set_no_requeue, false},
     {"--no-kill", NULL, set_no_kill, false},
     {"--ntasks-per-node", NULL, set_per_node, true},
+    {"--output", "-o", set_output, true},
     {"--job-name", "-J", set_name, true},
     {"--account", "-A", set_account, true},
     {"--qos", "-q", set_qos, true},
