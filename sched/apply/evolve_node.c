@@ -140,6 +140,18 @@ static void release_lost(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRe
 	}
 }
 
+/* Jobs that were given to N while its agent was away do not start there if the first health check has drained it. */
+static void release_unstarted(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r)
+{
+	uint32_t count;
+	if (!sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK) || !r->health_checked || !(n->row->flags & NODE_FLAG_DRAIN))
+		return;
+	struct sch_hold *hold = holds_of(ev, n, &count);
+	for (uint32_t i = 0; i < count; i++)
+		if (!is_held(r, &hold[i]) && hold[i].job->state == JOB_RUNNING && sch__job_requeues(ev->st, hold[i].job))
+			release(ev, n, &hold[i]);
+}
+
 static void set_bytes(ProtobufCBinaryData *dst, protobuf_c_boolean *has, const ProtobufCBinaryData *src)
 {
 	free(dst->data);
@@ -284,6 +296,8 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	else
 		release_lost(ev, n, r);
 	copy_words(n, said);
+	if (sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK))
+		n->row->has_health_checking = n->row->health_checking = r->health_checking;
 	sch__node_address_registered(ev, n);
 	n->row->has_registered_pos = 1;
 	n->row->registered_pos = ev->at->pos;
@@ -302,6 +316,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 		sch__replace(&n->row->reason_user, FAULT_AUTHOR);
 	if (fault)
 		sch__node_drain(ev, n, fault);
+	release_unstarted(ev, n, r);
 	continue_booting_jobs(ev, n);
 	sch__errands_move(ev, NULL);
 	sch__wake(ev->st);

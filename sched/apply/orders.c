@@ -1,5 +1,6 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
 #include "proto/layout/layout.h"
+#include "proto/value/power.h"
 #include "sched/apply/errand.h"
 #include "sched/apply/fence.h"
 #include "sched/node/power_programs.h"
@@ -292,6 +293,13 @@ static bool wants_registration(const struct sch_state *st, const struct sch_node
 	       strcmp(n->row->reason, SCH_NOT_RESPONDING) == 0;
 }
 
+/* Any other node gets no jobs and has none to lose, so its agent registers after its first health check. */
+static bool may_register_early(const struct sch_state *st, const struct sch_node *n)
+{
+	return sch__since(st, SCH_LEVEL_FIRST_HEALTH_CHECK) && n->row->base_state == NODE_IDLE &&
+	       !(n->row->flags & (MU_NODE_OFF | NODE_FLAG_REBOOT_ISSUED));
+}
+
 static int order_set(const struct sch_state *st, const char *node, bool may_fold, struct mu_arena *arena,
 		     Mu__OrderSet **ret)
 {
@@ -302,6 +310,7 @@ static int order_set(const struct sch_state *st, const char *node, bool may_fold
 	struct mu_buf packed = {0};
 	struct mu_hash hash;
 	mu__order_set__init(set);
+	set->has_register_early = set->register_early = may_register_early(st, n);
 	set->node = n->row->name;
 	set->attempt = mu_arena_alloc(arena, (n->hold_count + 1) * sizeof(set->attempt[0]));
 	for (uint32_t i = 0; i < n->hold_count; i++) {

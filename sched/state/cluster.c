@@ -65,7 +65,8 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 	if (!n->hold_count) /* The moment for which these have waited. */
 		bad |= NODE_FLAG_REBOOT | NODE_FLAG_POWER_DOWN;
 	sch__power_index(st, n);
-	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0;
+	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0 &&
+		    !n->row->health_checking;
 	if (n->usable)
 		mu_bits_set(&st->usable, n->rank);
 	else
