@@ -11,8 +11,9 @@
 #include "cli/client/safe_text.h"
 #include "log/net/stream_secure.h"
 #include "proto/schema/pb.h"
+#include "proto/value/states.h"
 
-enum { CONNECT_MSEC = 5000, ANSWER_MSEC = 60000, AGAIN_MSEC = 100, TRIES = 50 };
+enum { CONNECT_MSEC = 5000, ANSWER_MSEC = 60000, AGAIN_MSEC = 100, TRIES = 50, OUTAGE_RETRY_MSEC = 1000, ANSWER_ROUNDS = 15 };
 
 bool cli_door_local(struct cli *c, const char *node)
 {
@@ -50,12 +51,49 @@ int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_
 	return 0;
 }
 
+/* The user has had enough of waiting for a node. */
+static bool told_to_stop(const struct cli *c, int msec)
+{
+	struct pollfd p = {c->stop ? *c->stop : -1, POLLIN, 0};
+
+	return poll(&p, 1, msec) > 0;
+}
+
+bool cli_controllers_are_away(int code)
+{
+	return code == MU_ECONNECT || code == MU_ETIMEOUT || code == MU_ENOTREADY || code == MU_ENOTLEADER ||
+	       code == MU_EBUSY;
+}
+
+/* Whether to repeat a request that ended with CODE. */
+static bool waits_out(const struct cli *c, int code, bool *told)
+{
+	if (!cli_controllers_are_away(code) || (c->command != MU_SRUN && c->command != MU_SALLOC))
+		return false;
+	if (!*told && !c->quiet)
+		cli_say(c, "No controller is responding; waiting for one");
+	*told = true;
+	return !told_to_stop(c, OUTAGE_RETRY_MSEC);
+}
+
+int cli_job_fetch(struct cli *c, struct cli_job *j, struct mu_err *err)
+{
+	bool told = false;
+	int rc;
+
+	do
+		rc = cli_job_ask(c, j, 2, 0, err);
+	while (waits_out(c, rc, &told));
+	return rc;
+}
+
 static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;
 	char *name = (char *)door->node;
 	void **rows;
 	size_t count;
+	bool told = false;
 	int rc;
 
 	query.has_what = 1;
@@ -63,7 +101,9 @@ static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err
 	query.has_slim = query.slim = 1; /* the address only, which PrivateData does not hide */
 	query.node = &name;
 	query.n_node = 1;
-	rc = cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, err);
+	do
+		rc = cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, err);
+	while (waits_out(c, rc, &told));
 	if (rc)
 		return rc;
 	for (size_t i = 0; i < count; i++) {
@@ -87,21 +127,13 @@ int cli_job_door(struct cli *c, struct cli_job *j, struct mu_err *err)
 	if (j->first.node && cli_door_local(c, j->first.node))
 		return 0;
 	if (!j->row)
-		rc = cli_job_ask(c, j, 2, 0, err);
+		rc = cli_job_fetch(c, j, err);
 	if (rc)
 		return rc;
 	if (!j->row->n_alloc || !j->row->alloc[0]->node)
 		return mu_fail(err, MU_EJOBID, "Job %u is not running", j->job);
 	j->first.node = j->row->alloc[0]->node;
 	return cli_door_local(c, j->first.node) ? 0 : find_address(c, &j->first, err);
-}
-
-/* The user has had enough of waiting for a node. */
-static bool told_to_stop(const struct cli *c, int msec)
-{
-	struct pollfd p = {c->stop ? *c->stop : -1, POLLIN, 0};
-
-	return poll(&p, 1, msec) > 0;
 }
 
 /* A node that hangs takes the request and says nothing: a signal ends the wait for its answer. */
@@ -207,6 +239,7 @@ struct call {
 	int fd;
 	struct stream_reader reader;
 	struct mu_buf out, answer;
+	unsigned silent_rounds;
 };
 
 static void hang_up(struct call *k)
@@ -217,6 +250,24 @@ static void hang_up(struct call *k)
 	stream_reader_free(&k->reader);
 	mu_buf_free(&k->out);
 	mu_buf_free(&k->answer);
+}
+
+/* After CODE from a read: a paused agent is waited for while the job still has its node. The request is not sent
+ * again, because the agent would then start the step twice. */
+static bool keeps_waiting(struct cli *c, struct call *k, int code)
+{
+	struct cli_job job = *k->job;
+	struct mu_err err = {0};
+
+	if (code != MU_ETIMEOUT || (k->kind != STREAM_STEP_ASK && k->kind != STREAM_HOLD) ||
+	    ++k->silent_rounds == ANSWER_ROUNDS)
+		return false;
+	int rc = cli_job_ask(c, &job, 2, 0, &err);
+
+	for (size_t i = 0; !rc && i < job.row->n_alloc; i++)
+		if (job.row->alloc[i]->node && strcmp(job.row->alloc[i]->node, k->door->node) == 0)
+			return job.row->state == JOB_RUNNING || job.row->state == JOB_SUSPENDED;
+	return cli_controllers_are_away(rc);
 }
 
 /* The link of release 0.1.0: only the request is authenticated. */
@@ -270,6 +321,8 @@ static int authenticate(struct cli *c, struct call *k, struct mu_err *err)
 	struct stream_frame f;
 	int rc = read_frame(c, k->fd, &k->reader, &f, err);
 
+	while (keeps_waiting(c, k, rc))
+		rc = read_frame(c, k->fd, &k->reader, &f, err);
 	if (rc)
 		return rc;
 	if (f.kind != STREAM_HELLO || f.payload.len != STREAM_NONCE)
@@ -293,8 +346,11 @@ static int exchange(struct cli *c, struct call *k, uint8_t wanted, const Protobu
 		return rc;
 	stream_put(&k->out, k->kind, 0, k->body.data, k->body.len);
 	rc = stream_send(k->fd, &k->reader, &k->out, err);
-	if (!rc)
+	if (rc)
+		return rc;
+	do
 		rc = read_message(c, k->fd, &k->reader, &k->answer, &k->answer_kind, err);
+	while (keeps_waiting(c, k, rc));
 	if (rc)
 		return rc;
 	if (k->answer_kind != wanted)

@@ -26,6 +26,11 @@ bool cli_door_local(struct cli *c, const char *node);
 /* Asks the controllers for J: its row (waiting for its start when UNTIL is 2, for its end when it is 1, at
  * most WAIT_MSEC) and its key. 0, or a code with a sentence. */
 int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_msec, struct mu_err *err);
+/* Whether CODE only means that no controller can answer now. */
+bool cli_controllers_are_away(int code);
+/* cli_job_ask for a job that has started. srun and salloc wait out an outage of the controllers, since their
+ * failure would end the job. So do cli_job_door and cli_door_find. */
+int cli_job_fetch(struct cli *c, struct cli_job *j, struct mu_err *err);
 /* Fills J->first, and asks the controllers for key and address where it cannot be reached without. */
 int cli_job_door(struct cli *c, struct cli_job *j, struct mu_err *err);
 

@@ -25,7 +25,7 @@
 enum {
 	AT_ONCE_MSEC = 1000, /* what starts within this time has not waited */
 	ROUND_MSEC = 1000,   /* one question while waiting; an interrupt is seen between two */
-	LOST_SEC = 300,
+	LOST_MSEC = 300000, /* only --immediate gives up on the controllers */
 	READY_TRIES = 600,
 	READY_FIRST_MSEC = 20,
 	READY_LAST_MSEC = 500,
@@ -213,7 +213,7 @@ static bool waits_for_boot(const struct cli *c, const Mu__JobRow *job, bool told
 /* 0 when it runs, GAVE_UP for --immediate, or else 1. Failures are printed. */
 static int wait_start(struct cli *c, const struct cli_args *args, struct cli_allocation *a, bool told)
 {
-	int64_t lost_usec = 0, began = cli_mono_msec(), give_up = patience(args);
+	int64_t began = cli_mono_msec(), give_up = patience(args);
 	bool booting = false;
 
 	for (;;) {
@@ -225,18 +225,14 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 			say_revoked(c, a->job.job);
 			return 1;
 		}
-		if (rc == MU_ECONNECT || rc == MU_ETIMEOUT || rc == MU_ENOTREADY || rc == MU_ENOTLEADER) {
-			lost_usec = lost_usec ? lost_usec : cli_now_usec();
-			if (cli_now_usec() - lost_usec < LOST_SEC * INT64_C(1000000)) {
-				pause_msec(ROUND_MSEC);
-				continue;
-			}
+		if (cli_controllers_are_away(rc) && (give_up < 0 || cli_mono_msec() - began < give_up + LOST_MSEC)) {
+			pause_msec(ROUND_MSEC);
+			continue;
 		}
 		if (rc) {
 			refuse(c, err.text);
 			return 1;
 		}
-		lost_usec = 0;
 		if (mu_job_state_ended(a->job.row->state) || a->job.row->state == JOB_COMPLETING)
 			return say_ended(c, a->job.row, booting);
 		booting = waits_for_boot(c, a->job.row, booting);

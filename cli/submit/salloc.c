@@ -173,7 +173,7 @@ static void ask_components(struct salloc *s)
 		struct mu_err err = {0};
 
 		*j = (struct cli_job){.job = s->a.job.job + (uint32_t)k};
-		if (cli_job_ask(s->cli, j, 2, 0, &err))
+		if (cli_job_fetch(s->cli, j, &err))
 			cli_error(s->cli, "job %u+%zu: %s", s->a.job.job, k, err.text);
 	}
 }

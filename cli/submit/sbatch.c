@@ -307,7 +307,7 @@ static int highest_exit(struct cli *c, uint32_t job)
 /* Returns the job's exit code when it has ended. */
 static int wait_for(struct cli *c, uint32_t job)
 {
-	int64_t lost_usec = 0;
+	int64_t lost_msec = 0;
 
 	for (;;) {
 		Mu__Request request = MU__REQUEST__INIT;
@@ -325,15 +325,15 @@ static int wait_for(struct cli *c, uint32_t job)
 		request.wait = &ask;
 		rc = cli_ask_within(c, &request, WAIT_MSEC + 15000, &reply, &err);
 		if (rc) { /* a controller that is away for a while does not end the wait */
-			lost_usec = lost_usec ? lost_usec : cli_now_usec();
-			if (cli_now_usec() - lost_usec > WAIT_TRIES_SEC * INT64_C(1000000)) {
+			lost_msec = lost_msec ? lost_msec : cli_mono_msec();
+			if (cli_mono_msec() - lost_msec > WAIT_TRIES_SEC * INT64_C(1000)) {
 				cli_error(c, "waiting for job %u: %s", job, err.text);
 				return 1;
 			}
 			nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
 			continue;
 		}
-		lost_usec = 0;
+		lost_msec = 0;
 		if (reply->code) {
 			cli_error(c, "waiting for job %u: %s", job,
 				  reply->text ? reply->text : mu_strerror(reply->code));

@@ -394,7 +394,7 @@ static int job_size(struct srun *s, uint32_t *ret, struct mu_err *err)
 		*ret = size && *size ? (uint32_t)strtoul(size, NULL, 10) : 1;
 		return 0;
 	}
-	int rc = cli_job_ask(s->cli, &s->job, 2, 0, err);
+	int rc = cli_job_fetch(s->cli, &s->job, err);
 
 	if (!rc)
 		*ret = s->job.row->het_job == s->job.job ? s->job.row->het_count : 1;
@@ -458,7 +458,7 @@ static int shares_of_rows(struct het *h, struct cli_part *parts, size_t count, u
 	for (size_t i = 0; i < count; i++) {
 		struct cli_job j = {.job = first + (uint32_t)i};
 		struct share *share = &h->v[h->count++];
-		int rc = cli_job_ask(h->s->cli, &j, 2, 0, err);
+		int rc = cli_job_fetch(h->s->cli, &j, err);
 
 		if (rc)
 			return rc;

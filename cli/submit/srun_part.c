@@ -13,7 +13,9 @@
 
 enum {
 	PAUSE_MSEC = 100,
-	SILENCE_MSEC = 30000, /* for a node that has not heard of the job */
+	/* For a node that has not heard of the job, which may be in its first health check. Counting tries leaves out
+	 * pauses of srun and of the controllers. */
+	UNKNOWN_JOB_TRIES = 90000 / PAUSE_MSEC,
 	TRIES_PER_JOB_CHECK = 5,
 	HEARD_MSEC = 30000, /* longer than the controllers take to miss a heartbeat by default */
 	LONGEST_MSEC = 900000,
@@ -37,7 +39,7 @@ int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door 
 static bool job_is_over(struct srun *s)
 {
 	struct mu_err err = {0};
-	return cli_job_ask(s->cli, &s->job, 2, 0, &err) == 0 && s->job.row->state != JOB_RUNNING &&
+	return cli_job_fetch(s->cli, &s->job, &err) == 0 && s->job.row->state != JOB_RUNNING &&
 	       s->job.row->state != JOB_SUSPENDED;
 }
 
@@ -128,17 +130,17 @@ bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask)
 int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
 			Mu__StepGranted **ret, struct mu_err *err)
 {
-	int64_t answered_msec = cli_mono_msec();
+	unsigned answered_try = 0;
 	bool was_starting = false;
 	struct silence silence = {0};
 	for (unsigned tries = 1;; tries++) {
 		int rc = srun_send_ask(s, ask, &s->job.first, ret_fd, ret_reader, ret, err);
 		if (rc == CLI_NODE_STARTING) {
 			was_starting = true;
-			answered_msec = cli_mono_msec();
+			answered_try = tries;
 		} else if (rc == MU_ECONNECT && wait_for_agent(s, s->job.first.node, &silence)) {
-			answered_msec = cli_mono_msec();
-		} else if (rc != MU_EJOBID || !s->job.row || cli_mono_msec() - answered_msec > SILENCE_MSEC) {
+			answered_try = tries;
+		} else if (rc != MU_EJOBID || !s->job.row || tries - answered_try > UNKNOWN_JOB_TRIES) {
 			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
 		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)) {
 			return was_starting
@@ -159,22 +161,22 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 	bool was_busy = false;
 	struct silence silence = {0};
 	if (!cli_door_local(s->cli, part->node) && !s->job.has_key) {
-		int rc = cli_job_ask(s->cli, &s->job, 2, 0, err);
+		int rc = cli_job_fetch(s->cli, &s->job, err);
 		if (rc)
 			return rc;
 	}
-	int64_t answered_msec = cli_mono_msec();
+	unsigned answered_try = 0;
 	for (unsigned tries = 1;; tries++) {
 		int rc = srun_send_ask(s, ask, &door, &ret->fd, &ret->reader, &granted, err);
 		if (rc > 0) {
 			was_busy = true;
-			answered_msec = cli_mono_msec();
+			answered_try = tries;
 		} else if ((rc == MU_ECONNECT || rc == MU_ETIMEOUT) && wait_for_agent(s, part->node, &silence)) {
-			answered_msec = cli_mono_msec();
+			answered_try = tries;
 		} else if (rc == MU_EJOBID) {
 			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s))
 				return fail_job_over(err);
-			if (cli_mono_msec() - answered_msec > SILENCE_MSEC)
+			if (tries - answered_try > UNKNOWN_JOB_TRIES)
 				return rc;
 		} else {
 			return rc == MU_EALREADYDONE && was_busy ? fail_job_over(err) : rc;
