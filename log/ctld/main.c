@@ -538,6 +538,7 @@ int main(int argc, char **argv)
 	if (!c->opt.follower)
 		ctl_tokens_load(c);
 	drop_privilege(c);
+	diag_start_queues();
 	if (c->opt.follower)
 		return ctl_follow_run(c);
 	uv_loop_init(&c->loop);

@@ -7,6 +7,7 @@
 #include "log/auth/auth_join.h"
 #include "log/client/conf_files.h"
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/rpc/read_config.h"
 #include "log/ctld/rpc/voters.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
@@ -166,7 +167,8 @@ static void read_files(struct ctl *c, void *arg)
 	Mu__Config *config;
 
 	p->reply.file = mu_arena_alloc(&p->req->arena, FILES_MAX * sizeof(Mu__JoinFile *));
-	if (record_file(p, slash ? slash + 1 : path, path, &text, &err) ||
+	if (ctl_read_config_files(c, NULL, &err) == MU_EIO || /* They may hang. */
+	    record_file(p, slash ? slash + 1 : path, path, &text, &err) ||
 	    mu_conf_parse(path, text, record_companion, NULL, p, &p->req->arena, &config, &err))
 		(void)mu_fail(&p->err, MU_EIO, "%s", err.text);
 	else if (mu_submit_plugin_listed(mu_conf_get(config, "JobSubmitPlugins", ""), MU_SUBMIT_LUA) &&

@@ -6,5 +6,8 @@
 
 /* Answers and frees REQUEST, a struct ctl_req with a ReadConfigAsk. Reads files: not for the core thread. */
 void ctl_read_config(struct ctl *c, void *request);
+/* Appends this controller's configuration files to OUT, which may be NULL, as a packed ReconfigureAsk. Blocks for at
+ * most 3 s, and not at all while an earlier read hangs; both give MU_EIO. */
+int ctl_read_config_files(const struct ctl *c, struct mu_buf *out, struct mu_err *err);
 
 #endif

@@ -257,6 +257,8 @@ static void start_call(struct worker *w, struct user *u)
 	if (!w->process.running) {
 		*w = (struct worker){.process = {.received = on_received, .lost = on_lost}, .fresh = true};
 		if (filter_process_start(pool.ctl, &w->process, &err)) {
+			if (err.code == MU_EBUSY) /* Housekeeping tries again. */
+				return;
 			(void)mu_wrap(&err, "The job submit filter cannot run on controller %s",
 				      pool.ctl->opt.name);
 			refuse_all(end_turn(u), err.text);

@@ -13,6 +13,7 @@
 
 #include "log/client/filter_program.h"
 #include "log/os/diag.h"
+#include "log/os/offload.h"
 
 enum { CHANNEL_FD = 3, LENGTH_BYTES = 4, MESSAGE_BYTES_MAX = 3 * CTL_BLOB_MAX, READ_BYTES = 64 << 10 };
 
@@ -96,6 +97,8 @@ int filter_process_start(struct ctl *c, struct filter_process *p, struct mu_err 
 	char *argv[] = {NULL, filter_script_path(c->opt.conf_path, &arena), NULL};
 	int ends[2];
 
+	if (offload_probe("/proc/self/exe", err)) /* muster-filter is installed with musterd. */
+		return MU_EBUSY;
 	if (filter_program_find(&arena, &argv[0], err))
 		return MU_ENOENT;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))

@@ -3,9 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "log/os/fds.h"
 
 /* Reads up to MAX bytes from the end of a regular file. A device has no end to read. */
 static int read_tail(int fd, size_t max, struct mu_buf *tail)
@@ -55,14 +58,36 @@ static int append(int fd, struct mu_view lines)
 	return fdatasync(fd) && errno != EINVAL ? -1 : 0;
 }
 
+struct appending {
+	const char *path;
+	mode_t mode;
+	struct mu_view lines;
+	int error;
+};
+
+/* On a thread of its own, so that the file is hidden from the processes that musterd starts. */
+static void *open_and_append(void *arg)
+{
+	struct appending *job = arg;
+
+	(void)fds_isolate_thread(-1, -1);
+	int fd = open(job->path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, job->mode);
+
+	job->error = fd < 0 || append(fd, job->lines) ? errno : 0;
+	if (fd >= 0 && close(fd) && !job->error)
+		job->error = errno;
+	return NULL;
+}
+
 int jobcomp_append(const char *path, mode_t mode, struct mu_view lines, struct mu_err *err)
 {
 	if (path[0] != '/')
 		return mu_fail(err, MU_EIO, "JobCompLoc=%s must be an absolute path", path);
-	int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, mode);
-	int cause = fd < 0 || append(fd, lines) ? errno : 0;
+	struct appending job = {path, mode, lines, 0};
+	pthread_t thread;
+	int cause = pthread_create(&thread, NULL, open_and_append, &job);
 
-	if (fd >= 0 && close(fd) && !cause)
-		cause = errno;
+	if (!cause && pthread_join(thread, NULL) == 0)
+		cause = job.error;
 	return cause ? mu_fail(err, MU_EIO, "cannot write JobCompLoc=%s: %s", path, strerror(cause)) : 0;
 }
