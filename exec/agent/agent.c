@@ -40,6 +40,7 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/prog_end.h"
+#include "exec/agent/runtime/kernel_check.h"
 #include "exec/agent/runtime/listener.h"
 #include "exec/agent/timeouts.h"
 #include "exec/common/shepherd.h"
@@ -615,6 +616,7 @@ static void start(struct agent *a)
 	agent_enroll_load_keys(a);
 	if (exe_cgroup_probe(&a->host, &err))
 		diag_fatal("%s", err.text);
+	kernel_check(&a->host);
 	take_stock(a);
 	agent_config_check_hardware(a);
 	if (job_scope_open(&a->scope, a->config, a->cluster, a->node, &err) || agent_private_share(a, &err))

@@ -159,6 +159,7 @@ void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code
 	end->by_uid = by_uid;
 	end->start_usec = s->order->start_usec;
 	end->end_usec = exe_wall_usec();
+	end->span_usec = agent_step_age_usec(s->order);
 	if (usage) {
 		end->usage = mu_arena_alloc(&s->arena, sizeof *end->usage);
 		mu__usage__init(end->usage);

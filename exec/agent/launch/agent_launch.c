@@ -16,10 +16,12 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
+#include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
 #include "proto/config/conf.h"
@@ -260,7 +262,7 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->time_limit_sec = agent_time_left_sec(t);
 	o->has_suspended_before_usec = 1;
 	o->suspended_before_usec = t->order->suspended_usec;
-	o->start_usec = exe_wall_usec();
+	o->start_usec = agent_clock_usec();
 	o->has_start_boot_usec = 1;
 	o->start_boot_usec = exe_boot_usec();
 	o->has_pids_max = 1;
@@ -492,6 +494,7 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		lost->exit_signal = 9;
 		lost->start_usec = s->order->start_usec;
 		lost->end_usec = exe_wall_usec();
+		lost->span_usec = t->of_old_boot ? 0 : agent_step_age_usec(s->order);
 		lost->detail = mu_arena_printf(&s->arena, "muster-shepherd for step %s was killed", word);
 		s->end = lost;
 		diag_error("job %u step %s: muster-shepherd exited without reporting a status", t->order->job,
@@ -540,6 +543,13 @@ static uint32_t step_state(const Mu__StepEnd *e)
 	}
 }
 
+/* WALL_END_USEC, unless the measured SPAN_USEC (0: unknown) shows that the wall clock was stepped. */
+static int64_t steady_end_usec(int64_t start_usec, int64_t span_usec, int64_t wall_end_usec)
+{
+	bool stepped = wall_end_usec < start_usec || llabs(wall_end_usec - start_usec - span_usec) > CLOCK_STEP_USEC;
+	return span_usec && stepped ? start_usec + span_usec : wall_end_usec;
+}
+
 bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over, Mu__StepRow *ret)
 {
 	const char *flags = mu_conf_get(a->live, "PrologFlags", "");
@@ -562,7 +572,8 @@ bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over,
 	if (!over)
 		return true;
 	ret->has_end_usec = ret->has_exit_code = ret->has_exit_signal = 1;
-	ret->end_usec = exe_wall_usec();
+	ret->end_usec = steady_end_usec(ret->start_usec, t->of_old_boot ? 0 : exe_boot_usec() - t->record->begin_mono_usec,
+					exe_wall_usec());
 	ret->usage = t->record->extern_usage;
 	ret->state = t->record->end_cause == END_CANCEL ? JOB_CANCELLED : JOB_COMPLETED;
 	return true;
@@ -600,7 +611,7 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	const Mu__StepEnd *e = s->end;
 	ret->state = step_state(e);
 	ret->has_end_usec = ret->has_exit_code = ret->has_exit_signal = 1;
-	ret->end_usec = e->end_usec;
+	ret->end_usec = steady_end_usec(o->start_usec, e->span_usec, e->end_usec);
 	ret->exit_code = e->exit_code;
 	ret->exit_signal = e->exit_signal;
 	ret->usage = e->usage;
