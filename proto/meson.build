@@ -10,7 +10,7 @@ base_dep = declare_dependency(link_with: base_lib, dependencies: sodium_dep, inc
 subdir('schema')
 
 proto_lib = static_library('mu_proto', files(
-    'schema/pb.c', 'schema/pieces.c',
+    'schema/pb.c', 'schema/pieces.c', 'schema/required.c',
     'value/array.c', 'value/cron.c', 'value/date.c', 'value/depend.c', 'value/het.c', 'value/hostlist.c', 'value/mpi_launchers.c',
     'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/states.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',

@@ -33,6 +33,7 @@
 #include "log/ctld/runtime/traffic.h"
 #include "log/shared/address.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/required.h"
 #include "proto/schema/version.h"
 
 static void reply_now(struct ctl *c, struct wire_call *call, const struct auth_who *who, int code, const char *text)
@@ -313,6 +314,11 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		ctl_req_fail(c, req, MU_EPROTO,
 			     "The controller cannot decode the request; check that the client and controller "
 			     "versions are compatible");
+		return;
+	}
+	if (mu_required_check(&req->request->base, &err)) {
+		atomic_fetch_add(&c->n.refused_bad, 1);
+		ctl_req_fail(c, req, err.code, err.text);
 		return;
 	}
 	struct waiting *w = mu_arena_alloc(&req->arena, sizeof *w);
