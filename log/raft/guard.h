@@ -111,6 +111,8 @@ void log_guard_flush(struct log_guard *g);
  * is to tell. */
 void log_guard_announce(struct log_guard *g);
 
+/* raft_start, except that a paused server does not elect itself. */
+int log_guard_start(struct log_guard *g);
 void log_guard_resume(struct log_guard *g);
 /* Ends lost_log if that is safe, and returns whether the server may vote. */
 bool log_guard_rejoin(struct log_guard *g);

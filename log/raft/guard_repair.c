@@ -60,6 +60,18 @@ bool guard_repair_tick(struct log_guard *g)
 	return !g->config.paused && !g->config.lost_log;
 }
 
+int log_guard_start(struct log_guard *g)
+{
+	raft_id id = g->r->id;
+
+	/* A sole voter would apply its entries inside raft_start. Under an ID that no member has, it waits for a tick. */
+	if (g->config.paused)
+		g->r->id = UINT64_MAX;
+	int rv = raft_start(g->r);
+	g->r->id = id;
+	return rv;
+}
+
 void log_guard_resume(struct log_guard *g)
 {
 	g->config.paused = false;

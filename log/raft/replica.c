@@ -544,7 +544,7 @@ int replica_start(struct log_replica *r, bool found, struct mu_err *err)
 	if (found)
 		rv = bootstrap(r, err);
 	if (!rv) {
-		rv = raft_start(&r->raft);
+		rv = log_guard_start(r->guard);
 		if (rv)
 			rv = start_failed(r, rv, err);
 	}
