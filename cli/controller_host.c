@@ -13,6 +13,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/quorum.h"
+#include "log/auth/auth_rotation.h"
 #include "log/auth/auth_store.h"
 #include "log/os/files.h"
 #include "proto/config/conf.h"
@@ -148,7 +149,7 @@ static int check_keys(struct join *j, struct mu_err *err)
 	return mu_fail(
 	    err, MU_EEXIST,
 	    "%s is the key of another cluster than the token's. If this host is to leave that cluster, stop "
-	    "its daemons and move %s and %s away",
+	    "its daemons and move %s and %s away. If the key was rotated since, remove only that file",
 	    path, j->key_dir, j->state_dir);
 }
 
@@ -296,6 +297,8 @@ static int write_keys(struct join *j, struct mu_err *err)
 		return mu_fail(err, MU_EPROTO, "the controller sent a key that does not match the token");
 	int rc = auth_store_public(j->key_dir, "cluster", j->token.cluster_public, err);
 
+	if (!rc && j->fetched->rotations.len)
+		rc = auth_rotation_store(j->key_dir, (struct mu_view){j->fetched->rotations.data, j->fetched->rotations.len}, err);
 	rc = rc ? rc : create(path_in(j, j->key_dir, "cluster.secret"), 0600, text, err);
 	explicit_bzero(text, sizeof text);
 	return rc;

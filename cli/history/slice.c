@@ -16,6 +16,7 @@
 #include "cli/format/dump.h"
 #include "cli/history/slice.h"
 #include "log/auth/auth.h"
+#include "log/auth/auth_rotation.h"
 #include "log/entry/entry.h"
 #include "proto/base/map.h"
 #include "proto/schema/event.pb-c.h"
@@ -38,8 +39,10 @@ static int say(struct cli *c, const struct mu_err *err)
 	return 1;
 }
 
-static int load_key(struct cli *c, const char *path, uint8_t ret[32], struct mu_err *err)
+static int load_key(struct cli *c, const char *path, const char **ret_path, struct mu_err *err)
 {
+	uint8_t key[32];
+
 	if (!path) {
 		struct cli_conf conf;
 		int rc = cli_conf_read(&c->arena, &conf, err);
@@ -47,7 +50,17 @@ static int load_key(struct cli *c, const char *path, uint8_t ret[32], struct mu_
 			return mu_fail(err, rc, "Specify the cluster's public key with --key: %s", err->text);
 		path = mu_arena_printf(&c->arena, "%s/cluster.pub", conf.key_dir);
 	}
-	return auth_load_public(path, ret, err);
+	*ret_path = path;
+	return auth_load_public(path, key, err);
+}
+
+static bool is_signed(struct cli *c, const char *key_path, uint64_t pos, const struct mu_hash *chain, const uint8_t *signature)
+{
+	enum auth_signer signer = auth_rotation_signer(key_path, pos, chain, signature);
+
+	if (signer == AUTH_SIGNER_RETIRED)
+		cli_say(c, "warning: " AUTH_RETIRED_WARNING);
+	return signer != AUTH_SIGNER_UNKNOWN;
 }
 
 /* ---- export ---- */
@@ -198,15 +211,15 @@ int slice_verify(struct cli *c, const char *path, const char *key_path)
 {
 	struct slice s = {0};
 	struct mu_err err = {0};
-	uint8_t key[32], *raw = mu_arena_alloc(&c->arena, LOG_ENTRY_MAX);
+	uint8_t *raw = mu_arena_alloc(&c->arena, LOG_ENTRY_MAX);
 	FILE *f = fopen(path, "re");
-	int rc = f ? load_key(c, key_path, key, &err) : mu_fail(&err, MU_ENOENT, "Cannot read %s", path);
+	int rc = f ? load_key(c, key_path, &key_path, &err) : mu_fail(&err, MU_ENOENT, "Cannot read %s", path);
 
 	if (!rc)
 		rc = read_head(f, &s, &err);
 	if (!rc)
 		rc = check_entries(f, &s, raw, &err);
-	if (!rc && !auth_chain_check(key, s.last, &s.chain, s.signature))
+	if (!rc && !is_signed(c, key_path, s.last, &s.chain, s.signature))
 		rc = mu_fail(&err, MU_EAUTH, "The signature does not match this cluster's key");
 	if (f)
 		fclose(f);
@@ -222,7 +235,7 @@ int slice_verify(struct cli *c, const char *path, const char *key_path)
 int slice_cut(struct cli *c, const Mu__Cut *cut, const uint8_t *chain, struct mu_err *err)
 {
 	struct mu_hash statement;
-	uint8_t key[32];
+	const char *key_path = NULL;
 	char when[32];
 
 	if (chain && (cut->chain.len != MU_HASH_BYTES || memcmp(cut->chain.data, chain, MU_HASH_BYTES) != 0))
@@ -230,10 +243,10 @@ int slice_cut(struct cli *c, const Mu__Cut *cut, const uint8_t *chain, struct mu
 		    err, MU_ECORRUPT,
 		    "The archive does not continue the hash chain at its purge boundary, @%" PRIu64,
 		    cut->pos);
-	int rc = load_key(c, NULL, key, err);
+	int rc = load_key(c, NULL, &key_path, err);
 	mu_cut_hash(cut, &statement);
 	if (!rc && (cut->signature.len != AUTH_SIGN_BYTES ||
-		    !auth_chain_check(key, cut->pos, &statement, cut->signature.data)))
+		    !auth_rotation_signer(key_path, cut->pos, &statement, cut->signature.data)))
 		rc = mu_fail(err, MU_EAUTH,
 			     "The archive's purge record at @%" PRIu64 " is not signed by this cluster",
 			     cut->pos);
@@ -363,7 +376,7 @@ static bool receipt_line(struct receipt *r, const char *word, char *value)
 	return true;
 }
 
-static int check_receipt(struct receipt *r, const uint8_t key[32], struct mu_err *err)
+static int check_receipt(struct cli *c, struct receipt *r, const char *key_path, struct mu_err *err)
 {
 	struct mu_hash leaf;
 	struct log_part part = {LOG_PART_EVENT, {r->event, r->event_len}};
@@ -378,7 +391,7 @@ static int check_receipt(struct receipt *r, const uint8_t key[32], struct mu_err
 	if (memcmp(r->chain.b, r->told.b, MU_HASH_BYTES) != 0)
 		return mu_fail(err, MU_ECORRUPT,
 			       "The receipt's log entry does not match the signed hash chain");
-	return auth_chain_check(key, r->pos, &r->chain, r->signature)
+	return is_signed(c, key_path, r->pos, &r->chain, r->signature)
 		   ? 0
 		   : mu_fail(err, MU_EAUTH, "The signature does not match this cluster's key");
 }
@@ -387,11 +400,10 @@ static int receipt_verify(struct cli *c, const char *path, const char *key_path)
 {
 	struct receipt r = {0};
 	struct mu_err err = {0};
-	uint8_t key[32];
 	char *text, *line;
 	size_t len;
 
-	if (load_key(c, key_path, key, &err) ||
+	if (load_key(c, key_path, &key_path, &err) ||
 	    cli_read_file(path, RECEIPT_MAX, &c->arena, &text, &len, &err))
 		return say(c, &err);
 	while ((line = strsep(&text, "\n"))) {
@@ -405,7 +417,7 @@ static int receipt_verify(struct cli *c, const char *path, const char *key_path)
 			return 1;
 		}
 	}
-	if (check_receipt(&r, key, &err))
+	if (check_receipt(c, &r, key_path, &err))
 		return say(c, &err);
 	struct mu_buf what MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__Event *e =

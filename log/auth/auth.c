@@ -7,11 +7,12 @@
 #include <string.h>
 
 #include "log/auth/auth_parts.h"
+#include "log/auth/auth_rotation.h"
 #include "log/auth/envelope.pb-c.h"
 #include "proto/base/varint.h"
 
 enum {
-	FIELDS_MAX = 16, /* an envelope has 9; protobuf-c would spend 20 bytes and more on each of millions of
+	FIELDS_MAX = 16, /* an envelope has 10; protobuf-c would spend 20 bytes and more on each of millions of
 			    unknown ones */
 	MUNGE_MAX = AUTH_TOKEN_MAX + 1024,
 	SEAL_PREFIX = MU_HASH_BYTES
@@ -20,7 +21,7 @@ enum {
 /* An envelope as it lies in its bytes: everything is borrowed, nothing is allocated for a stranger. */
 struct envelope {
 	uint64_t version;
-	struct mu_view field[10]; /* by number; data NULL: absent */
+	struct mu_view field[11]; /* by number; data NULL: absent */
 	int64_t node_time_usec;
 	bool has_node_time;
 };
@@ -34,9 +35,10 @@ enum {
 	F_CLUSTER_SIG,
 	F_SEALED,
 	F_REPLY_KEY,
+	F_ROTATIONS,
 	F_END
 };
-_Static_assert((int)F_END == 10, "envelope.field has a place for each number");
+_Static_assert((int)F_END == 11, "envelope.field has a place for each number");
 
 /* ---- parsing ---- */
 
@@ -261,6 +263,8 @@ static void pack(const struct envelope *e, struct mu_buf *out)
 	m.sealed = bytes_of(f[F_SEALED]);
 	m.has_reply_key = f[F_REPLY_KEY].data != NULL;
 	m.reply_key = bytes_of(f[F_REPLY_KEY]);
+	m.has_rotations = f[F_ROTATIONS].data != NULL;
+	m.rotations = bytes_of(f[F_ROTATIONS]);
 	mu__envelope__pack(&m, mu_buf_grow(out, mu__envelope__get_packed_size(&m)));
 }
 
@@ -285,7 +289,8 @@ static int fill_body(const struct auth_keys *keys, struct mu_view body, struct e
 	sent->sealed = true;
 	e->field[F_REPLY_KEY] = (struct mu_view){sent->reply_public, sizeof sent->reply_public};
 	seal_prefix(e, &prefix);
-	if (crypto_sign_ed25519_pk_to_curve25519(curve, keys->cluster_public) != 0 ||
+	auth_rotation_current(keys->cluster_public, sent->cluster_public);
+	if (crypto_sign_ed25519_pk_to_curve25519(curve, sent->cluster_public) != 0 ||
 	    !seal(curve, &prefix, body, room))
 		return mu_fail(err, MU_EAUTH, "the cluster's public key is invalid");
 	e->field[F_SEALED] = (struct mu_view){room->data, room->len};
@@ -389,10 +394,12 @@ int auth_open_reply(const struct auth_keys *keys, const struct auth_sent *sent, 
 				       "unsigned rejection from a controller: it is overloaded or does not "
 				       "have this cluster's key");
 		auth__sodium();
+		uint8_t key[32];
+		auth_rotation_learn(keys->cluster_public, f[F_ROTATIONS]);
+		auth_rotation_current(keys->cluster_public, key);
 		answer_of(&sent->request, &e, &answer);
 		if (f[F_CLUSTER_SIG].len != crypto_sign_BYTES ||
-		    crypto_sign_verify_detached(f[F_CLUSTER_SIG].data, answer.b, sizeof answer.b,
-						keys->cluster_public) != 0)
+		    crypto_sign_verify_detached(f[F_CLUSTER_SIG].data, answer.b, sizeof answer.b, key) != 0)
 			return mu_fail(err, MU_EAUTH, "the reply is not signed by this cluster's key");
 	}
 	if (!f[F_SEALED].data) {
@@ -604,6 +611,10 @@ int auth_verify(const struct auth_keys *keys, struct mu_view envelope, const str
 		code = open_body(keys, &e, arena, ret_body, err);
 	if (!code)
 		*ret_who = who;
+	struct mu_view unused;
+	ret_who->other_key = code == MU_EAUTH && keys && keys->rotations.len && open_body(keys, &e, arena, &unused, NULL);
+	if (ret_who->other_key)
+		return mu_fail(err, MU_ENOTREADY, "the cluster key has been rotated; try again");
 	return code;
 }
 
@@ -628,6 +639,8 @@ int auth_seal_reply(const struct auth_keys *keys, const struct auth_who *who, st
 		answer_of(&who->request, &e, &answer);
 		crypto_sign_detached(sig, NULL, answer.b, sizeof answer.b, keys->cluster_secret);
 		e.field[F_CLUSTER_SIG] = (struct mu_view){sig, sizeof sig};
+		if (who->other_key)
+			e.field[F_ROTATIONS] = keys->rotations;
 	} else if (who && who->is_node) {
 		return mu_fail(err, MU_EAUTH, "this controller has no cluster key to sign with");
 	}

@@ -60,6 +60,7 @@ struct auth_keys {
 	uint8_t node_secret[64]; /* agents only: the node's own */
 	uint8_t node_public[32];
 	bool has_node;
+	struct mu_view rotations; /* servers only: see auth_rotation.h */
 	const struct auth_token_checker *tokens; /* NULL: they are refused */
 };
 
@@ -91,6 +92,7 @@ struct auth_sent {
 	struct mu_hash request;	  /* of the envelope */
 	uint8_t reply_secret[32]; /* X25519 */
 	uint8_t reply_public[32];
+	uint8_t cluster_public[32]; /* that it was sealed to */
 	bool sealed;	 /* the request was; the reply will be */
 	bool credential; /* one was sent: the reply must be signed */
 };
@@ -140,6 +142,7 @@ struct auth_who {
 	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */
 	uint8_t reply_key[32];
 	bool encrypted;	 /* the request was sealed, and the reply will be */
+	bool other_key;	 /* it was sealed to another key, and ours has been rotated */
 	bool seal_reply; /* reply_key was given */
 	bool sign_reply; /* the request came over a network */
 	enum auth_session_use session_use;

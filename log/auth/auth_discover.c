@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth_parts.h"
+#include "log/auth/auth_rotation.h"
 #include "log/os/clock.h"
 
 #define MAGIC "MUSTKEY1"
@@ -226,6 +227,7 @@ int auth_discover_local(const char *key_dir, struct auth_keys *keys, struct mu_e
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof path, "%s/cluster.pub", key_dir);
+	auth_rotation_keep_in(key_dir);
 	keys->has_public = false;
 	if (access(path, R_OK)) {
 		if (errno == ENOENT)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "log/auth/auth_parts.h"
+#include "log/auth/auth_rotation.h"
 #include "proto/base/map.h"
 
 static const uint8_t magic[8] = {0, 'M', 'U', 'S', 'E', 'S', 'S', '1'};
@@ -60,6 +61,12 @@ static bool has_magic(struct mu_view bytes)
 int auth_session_seal_request(struct auth_node_link *link, const struct auth_keys *keys, const char *node,
 			      int64_t now_usec, struct mu_view body, struct mu_buf *out, struct mu_err *err)
 {
+	uint8_t current[32];
+
+	/* Whoever has a retired key can derive its sessions. */
+	auth_rotation_current(link->sent.cluster_public, current);
+	if (memcmp(current, link->sent.cluster_public, sizeof current) != 0)
+		link->has_session = false;
 	/* The controllers' clocks may be a window ahead. */
 	link->in_session =
 	    link->has_session && now_usec + AUTH_WINDOW_SEC * usec_per_sec < expiry_usec(&link->session);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth.h"
+#include "log/auth/auth_rotation.h"
 #include "log/os/files.h"
 
 static int make_key_dir(const char *dir, struct mu_err *err)
@@ -33,13 +34,14 @@ int auth_store_new_pair(const char *dir, const char *name, struct mu_err *err)
 int auth_store_public(const char *dir, const char *name, const uint8_t key[32], struct mu_err *err)
 {
 	char path[PATH_MAX], text[65];
-	uint8_t stored[32];
+	uint8_t stored[32], current[32];
 
+	auth_rotation_current(key, current);
 	(void)snprintf(path, sizeof path, "%s/%s.pub", dir, name);
 	if (access(path, F_OK)) {
 		if (make_key_dir(dir, err))
 			return MU_EIO;
-		auth_public_print(key, text);
+		auth_public_print(current, text);
 		text[sizeof text - 1] = '\n';
 		int rc = files_create(path, 0644, (struct mu_view){(const uint8_t *)text, sizeof text});
 
@@ -48,7 +50,9 @@ int auth_store_public(const char *dir, const char *name, const uint8_t key[32], 
 	}
 	int rc = auth_load_public(path, stored, err);
 
-	if (!rc && memcmp(stored, key, sizeof stored) != 0)
+	if (!rc)
+		auth_rotation_current(stored, stored);
+	if (!rc && memcmp(stored, current, sizeof stored) != 0)
 		return mu_fail(err, MU_EEXIST, "key file '%s' holds another key", path);
 	return rc;
 }

@@ -14,6 +14,7 @@
 
 #include "log/auth/auth.h"
 #include "log/auth/auth_parts.h"
+#include "log/auth/auth_rotation.h"
 
 enum {
 	BASE64 = sodium_base64_VARIANT_URLSAFE_NO_PADDING,
@@ -104,7 +105,10 @@ int auth__token_encode(const struct auth_keys *keys, const struct auth_bearer *b
 	(void)snprintf(time, sizeof time, "%lld", (long long)now_usec);
 	if (!bearer->as_user && encode_proof(bearer->token, time, mark, out))
 		return 0;
-	if (!keys || !keys->has_public || crypto_sign_ed25519_pk_to_curve25519(cluster, keys->cluster_public))
+	uint8_t current[32];
+	if (keys)
+		auth_rotation_current(keys->cluster_public, current);
+	if (!keys || !keys->has_public || crypto_sign_ed25519_pk_to_curve25519(cluster, current))
 		return mu_fail(err, MU_EAUTH, "the token cannot be sent without the cluster's public key");
 	mu_buf_add(&plain, mark->b, sizeof mark->b);
 	mu_buf_printf(&plain, "%s%c%s%c%s%c", time, 0, bearer->as_user ? bearer->as_user : "", 0, bearer->token, 0);

@@ -38,6 +38,7 @@ void client_open_config(struct client *client, const Mu__Config *config)
 	}
 	client->local = locals ? wire_client_new(local, locals) : NULL;
 	client->remote = wire_client_new(remote, remotes);
+	client->servers = remotes;
 	client->slurm_user = mu_conf_get(config, "SlurmUser", "root");
 }
 
@@ -78,6 +79,7 @@ int client_open_servers(struct client *client, const char *servers, struct mu_er
 		address[count++] = one;
 	}
 	client->remote = wire_client_new(address, count);
+	client->servers = count;
 	return 0;
 }
 
@@ -126,6 +128,8 @@ static int exchange_once(struct exchange *x, bool local, unsigned timeout_msec, 
 	if (!rc)
 		rc = auth_open_reply(&client->keys, &sent, (struct mu_view){in.data, in.len}, x->arena, &body,
 				     err);
+	if (rc == MU_EAUTH || rc == MU_EBUSY) /* During a key rotation, another controller may have our key. */
+		wire_client_rotate(wire);
 	if (rc)
 		return rc;
 	x->reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor,
@@ -162,6 +166,8 @@ int client_request(struct client *client, const Mu__Request *request, unsigned t
 
 	if (client_is_unreachable(rc))
 		rc = exchange_once(&x, false, timeout_msec, err);
+	for (size_t i = 1; i < client->servers && (rc == MU_EAUTH || rc == MU_EBUSY); i++)
+		rc = exchange_once(&x, false, (unsigned)clock_left_msec(deadline) + 1, err);
 	while (rc == MU_ENOTREADY && clock_left_msec(deadline) > 2 * RETRY_MSEC) {
 		clock_sleep_msec(RETRY_MSEC);
 		rc = exchange_once(&x, false, (unsigned)clock_left_msec(deadline) + 1, err);

@@ -9,6 +9,7 @@
 
 /* Zero it, open it, then set the public fields that apply. */
 struct client {
+	size_t servers;
 	struct auth_keys keys;	   /* without the cluster's public key, it is discovered through MUNGE */
 	const char *slurm_user;	   /* as auth_discover takes it; borrowed */
 	const char *node;	   /* sign with this node's key; NULL: act as the calling user */

@@ -11,6 +11,13 @@ uint64_t log_generation_after(uint64_t previous)
 	return now_usec > 0 && (uint64_t)now_usec > previous ? (uint64_t)now_usec : previous + 1;
 }
 
+bool log_generation_supersedes(uint64_t generation, uint64_t other)
+{
+	enum { CLOCK_TOLERANCE_USEC = 300000000 };
+
+	return generation > other && generation <= (uint64_t)(clock_wall_usec() + CLOCK_TOLERANCE_USEC);
+}
+
 uint64_t log_generation(const struct log_replica *r)
 {
 	return r->self.generation;

@@ -8,6 +8,8 @@
 /* The generation that follows PREVIOUS: the time in microseconds, if that is higher. A counter would give the same
  * number to two restores of one backup. */
 uint64_t log_generation_after(uint64_t previous);
+/* Whether GENERATION is later than OTHER. One from the future is not: a wrong clock must not outrank all later restores. */
+bool log_generation_supersedes(uint64_t generation, uint64_t other);
 
 uint64_t log_generation(const struct log_replica *r);
 /* Durably starts a new generation. R must be the only member. */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth.h"
+#include "log/auth/auth_rotation.h"
 #include "log/client/progress.h"
 #include "log/raft/replica.h"
 #include "log/shared/analysis_child.h"
@@ -194,6 +195,7 @@ static int verify_cut(const struct args *a, struct view *v, struct mu_err *err)
 	Mu__Config *conf = NULL;
 	struct mu_hash statement;
 	uint8_t key[32];
+	const char *key_path = NULL;
 	Mu__Cut *cut = NULL;
 	int code = view_cut(v, &arena, &cut, err);
 
@@ -204,10 +206,12 @@ static int verify_cut(const struct args *a, struct view *v, struct mu_err *err)
 	if (!code)
 		code = ctl_load_conf(ctl_conf_path(a->conf), &arena, &conf, err);
 	if (!code)
-		code = auth_load_public(mu_arena_printf(&arena, "%s/cluster.pub", mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys")), key, err);
+		key_path = mu_arena_printf(&arena, "%s/cluster.pub", mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"));
+	if (!code)
+		code = auth_load_public(key_path, key, err);
 	if (!code) {
 		mu_cut_hash(cut, &statement);
-		if (cut->signature.len != AUTH_SIGN_BYTES || !auth_chain_check(key, cut->pos, &statement, cut->signature.data))
+		if (cut->signature.len != AUTH_SIGN_BYTES || !auth_rotation_signer(key_path, cut->pos, &statement, cut->signature.data))
 			code = mu_fail(err, MU_EAUTH,
 				       "The purge record at position %llu is not signed by this cluster",
 				       (unsigned long long)cut->pos);

@@ -8,12 +8,12 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "log/auth/auth_rotation.h"
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/startup.h"
-#include "log/ctld/view/keep.h"
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
 #include "log/shared/setup.h"
@@ -27,7 +27,6 @@ enum { AWAY_MSEC = 3000, ADDRESSES_MAX = 8 }; /* a cluster that was not heard fo
 
 struct ctl_follow {
 	struct followed cluster[FOLLOW_CLUSTERS_MAX];
-	struct rollup_builder *rollups[FOLLOW_CLUSTERS_MAX];
 	size_t clusters;
 	const char *address[ADDRESSES_MAX];
 	size_t addresses;
@@ -55,8 +54,11 @@ static int read_addresses(struct ctl *c, struct mu_err *err)
 		f->address[f->addresses++] = mu_arena_printf(&c->conf_arena, *w == '/' ? "ipc://%s" : "tcp://%s", w);
 		if (*w != '/' && !c->keys.has_secret) {
 			char path[4096];
-			(void)snprintf(path, sizeof path, "%s/cluster.secret", mu_conf_get(c->conf, "MusterKeyDir", "/etc/muster/keys"));
+			const char *key_dir = mu_conf_get(c->conf, "MusterKeyDir", "/etc/muster/keys");
+			(void)snprintf(path, sizeof path, "%s/cluster.secret", key_dir);
 			int code = auth_load_secret(path, c->keys.cluster_secret, c->keys.cluster_public, err);
+			if (!code)
+				code = auth_rotation_load(key_dir, c->keys.cluster_public, &c->conf_arena, &c->keys.rotations, err);
 			if (code)
 				return mu_wrap(err, "Reading the key for signing network replies");
 			c->keys.has_secret = c->keys.has_public = true;
@@ -143,8 +145,6 @@ int ctl_follow_run(struct ctl *c)
 	for (size_t i = 0; i < f->clusters; i++)
 		if (followed_start(&f->cluster[i], &f->stop, &err))
 			diag_fatal("%s", err.text);
-	for (size_t i = 0; i < f->clusters; i++)
-		f->rollups[i] = ctl_rollups_start(f->cluster[i].view);
 	diag_info("History server starting for %zu clusters.", f->clusters);
 	daemon_ready(0);
 	while (!sigwait(&wanted, &got) && (got == SIGHUP || got == SIGUSR2))
@@ -154,10 +154,8 @@ int ctl_follow_run(struct ctl *c)
 	wire_server_close(c->server);
 	ctl_readers_stop(c);
 	ctl_reply_stop(c);
-	for (size_t i = 0; i < f->clusters; i++) {
-		rollup_builder_stop(f->rollups[i]);
+	for (size_t i = 0; i < f->clusters; i++)
 		followed_close(&f->cluster[i]);
-	}
 	diag_info("History server stopped (signal %d).", got);
 	mu_arena_free(&c->conf_arena);
 	free(f);
@@ -207,8 +205,10 @@ static void answer_followed(struct ctl *c, struct ctl_req *req)
 		pthread_mutex_unlock(&k->lock);
 		row.name = (char *)k->name;
 		row.has_pos = row.has_age_usec = 1;
+		pthread_rwlock_rdlock(&k->view_lock);
 		row.pos = view_pos(k->view);
 		row.age_usec = away_usec(k);
+		pthread_rwlock_unlock(&k->view_lock);
 		row.trouble = *trouble ? trouble : NULL;
 		mu_pb_pack(&row.base, &out);
 		rows.row[rows.n_row++] = (ProtobufCBinaryData){.len = out.len, .data = mu_arena_dup(&req->arena, out.data, out.len)};
@@ -220,15 +220,25 @@ static void answer_followed(struct ctl *c, struct ctl_req *req)
 	ctl_req_answer(c, req, &reply);
 }
 
+static int read_rows(struct followed *f, struct ctl_req *req, Mu__Rows *rows, struct mu_err *err)
+{
+	struct query_caller caller = query_caller_of(req->author);
+
+	pthread_rwlock_rdlock(&f->view_lock);
+	int code = query_rows(f->view, req->request->query, &caller, &req->arena, rows, err);
+	rows->age_usec = away_usec(f);
+	pthread_rwlock_unlock(&f->view_lock);
+	return code;
+}
+
 static void answer(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
 	struct followed *f = named(c->follow, req->request->cluster);
-	struct query_caller caller = query_caller_of(req->author);
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__Rows rows = MU__ROWS__INIT;
 	struct mu_err err = {0};
-	int code = f ? query_rows(f->view, req->request->query, &caller, &req->arena, &rows, &err)
+	int code = f ? read_rows(f, req, &rows, &err)
 		     : mu_fail(&err, MU_ENOENT, "Cluster '%s' is not followed by this history server",
 			       req->request->cluster ? req->request->cluster : "");
 
@@ -236,7 +246,6 @@ static void answer(struct ctl *c, void *arg)
 		ctl_req_fail(c, req, code, err.text);
 		return;
 	}
-	rows.age_usec = away_usec(f);
 	rows.has_age_usec = rows.age_usec > 0;
 	reply.answer_case = MU__REPLY__ANSWER_ROWS;
 	reply.rows = &rows;

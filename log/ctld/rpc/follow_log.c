@@ -1,6 +1,7 @@
 /* log/ctld/rpc/follow_log.c: follows the log of one cluster: asks, folds, writes. See follow.h. */
 #include "log/ctld/rpc/follow.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -11,7 +12,10 @@
 #include "log/auth/auth_discover.h"
 #include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/view/keep.h"
 #include "log/net/req_client.h"
+#include "log/os/files.h"
+#include "log/raft/generation.h"
 #include "log/shared/entry_fold.h"
 #include "log/shared/setup.h"
 #include "log/os/diag.h"
@@ -65,11 +69,13 @@ static int ask_by(struct followed *f, bool local, struct mu_view body, struct mu
 		return mu_fail(err, MU_EPROTO, "A controller of %s sent a malformed reply", f->name);
 	if ((*ret)->code)
 		return mu_fail(err, (*ret)->code, "%s", (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code));
+	if ((*ret)->origin && log_generation_supersedes(f->generation, (*ret)->origin->generation))
+		return mu_fail(err, MU_ENOTREADY, "a controller's data predates the last restore or recovery");
 	return 0;
 }
 
-/* The entries behind F's position, as many as fit a page. Sockets of this host first. */
-static int ask(struct followed *f, struct mu_arena *arena, Mu__LogReply **ret, struct mu_err *err)
+/* The entries from FROM on, as many as fit a page. Sockets of this host first. */
+static int ask(struct followed *f, uint64_t from, struct mu_arena *arena, Mu__Reply **ret, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	Mu__Request request = MU__REQUEST__INIT;
@@ -89,18 +95,83 @@ static int ask(struct followed *f, struct mu_arena *arena, Mu__LogReply **ret, s
 	request.ask_case = MU__REQUEST__ASK_LOG;
 	request.log = &log;
 	log.has_from = log.has_max_bytes = 1;
-	log.from = view_pos(f->view) + 1;
+	log.from = from;
 	log.max_bytes = PAGE_BYTES;
 	mu_pb_pack(&request.base, &body);
 	if (f->local)
 		code = ask_by(f, true, (struct mu_view){body.data, body.len}, arena, &reply, err);
 	if (code && f->remote)
 		code = ask_by(f, false, (struct mu_view){body.data, body.len}, arena, &reply, err);
+	if (code && f->local)
+		req_client_rotate(f->local);
+	if (code && f->remote)
+		req_client_rotate(f->remote);
 	if (code)
 		return code;
 	if (reply->answer_case != MU__REPLY__ANSWER_LOG)
 		return mu_fail(err, MU_EPROTO, "A controller of %s sent an unexpected reply", f->name);
-	*ret = reply->log;
+	*ret = reply;
+	return 0;
+}
+
+/* ---- generations ---- */
+
+static int open_view(struct followed *f, struct mu_err *err)
+{
+	if (mkdir(f->path, 0700) && access(f->path, W_OK))
+		return mu_fail(err, MU_EIO, "Cannot create directory %s: %m.", f->path);
+	if (view_open(f->path, false, &f->view, err) || view_load_state(f->view, &f->st, err))
+		return mu_wrap(err, "Opening the query database of cluster %s", f->name);
+	view_tip(f->view, &f->chain, NULL, NULL);
+	return 0;
+}
+
+static bool continues_copy(const struct followed *f, const Mu__LogReply *page)
+{
+	return !view_pos(f->view) ||
+	       (page->chain_before.len == MU_HASH_BYTES && memcmp(page->chain_before.data, f->chain.b, MU_HASH_BYTES) == 0);
+}
+
+/* The former copy is kept: it may be the only record of what the restore has discarded. */
+static int start_over(struct followed *f, struct mu_arena *arena, struct mu_err *err)
+{
+	const char *kept = mu_arena_printf(arena, "%s.%" PRIu64 "@%" PRIu64, f->path, f->generation, view_pos(f->view));
+	Mu__Reply *first = NULL;
+	int code = ask(f, 1, arena, &first, err);
+
+	if (code)
+		return code;
+	if (first->log->cut)
+		return mu_fail(err, MU_ENOENT,
+			       "it was restored, and the start of its log is purged; stop this history server, and "
+			       "replace %s with the view directory of a new backup", f->path);
+	rollup_builder_stop(f->rollups);
+	pthread_rwlock_wrlock(&f->view_lock);
+	f->st = sch_state_free(f->st);
+	f->view = view_close(f->view);
+	if (rename(f->path, kept))
+		code = mu_fail(err, MU_EIO, "it was restored, but %s cannot be renamed to %s: %m", f->path, kept);
+	if (open_view(f, err))
+		diag_fatal("%s", err->text);
+	pthread_rwlock_unlock(&f->view_lock);
+	f->rollups = ctl_rollups_start(f->view);
+	if (!code)
+		diag_info("Cluster %s was restored; copying its log again. The former copy is in %s.", f->name, kept);
+	return code;
+}
+
+static int enter_generation(struct followed *f, const Mu__Reply *reply, struct mu_arena *arena, struct mu_err *err)
+{
+	const char *path = mu_arena_printf(arena, "%s.generation", f->path);
+	const char *text = mu_arena_printf(arena, "%" PRIu64 "\n", reply->origin->generation);
+	int code = continues_copy(f, reply->log) ? 0 : start_over(f, arena, err);
+
+	if (code)
+		return code;
+	code = files_replace(path, 0600, (struct mu_view){(const uint8_t *)text, strlen(text)});
+	if (code)
+		return mu_fail(err, MU_EIO, "Cannot write %s: %s", path, strerror(-code));
+	f->generation = reply->origin->generation;
 	return 0;
 }
 
@@ -116,8 +187,8 @@ static int take_page(struct followed *f, const Mu__LogReply *page, struct mu_are
 			       "the archive of cluster %s begins after position %llu; copy a controller's "
 			       "view directory to this history server",
 			       f->name, (unsigned long long)pos + 1);
-	if (pos && (page->chain_before.len != MU_HASH_BYTES || memcmp(page->chain_before.data, f->chain.b, MU_HASH_BYTES) != 0))
-		return mu_fail(err, page->n_entry ? MU_ECORRUPT : MU_ENOTREADY,
+	if (!continues_copy(f, page)) /* A restore may still follow. */
+		return mu_fail(err, MU_ENOTREADY,
 			       "the log of cluster %s does not match the copy replicated up to position %llu",
 			       f->name, (unsigned long long)pos);
 	for (size_t i = 0; i < page->n_entry && !code;) {
@@ -134,20 +205,21 @@ static int take_page(struct followed *f, const Mu__LogReply *page, struct mu_are
 /* The number of entries taken, or an error. */
 static int follow_once(struct followed *f, struct mu_err *err)
 {
-	struct mu_arena arena = {0};
-	Mu__LogReply *page = NULL;
-	int code = ask(f, &arena, &page, err);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__Reply *reply = NULL;
+	int code = ask(f, view_pos(f->view) + 1, &arena, &reply, err);
 
-	if (!code) {
+	if (code)
+		return code;
+	if (reply->origin && reply->origin->generation != f->generation)
+		return enter_generation(f, reply, &arena, err);
+	if (continues_copy(f, reply->log))
 		atomic_store(&f->heard_msec, ctl_mono_msec());
-		code = take_page(f, page, &arena, err);
-		/* What was folded and could not be written cannot be folded again. */
-		if (code && code != MU_ENOTREADY)
-			atomic_store(&f->lost, true);
-	}
-	code = code ? code : (int)page->n_entry;
-	mu_arena_free(&arena);
-	return code;
+	code = take_page(f, reply->log, &arena, err);
+	/* What was folded and could not be written cannot be folded again. */
+	if (code && code != MU_ENOTREADY)
+		atomic_store(&f->lost, true);
+	return code ? code : (int)reply->log->n_entry;
 }
 
 /* ---- the thread ---- */
@@ -206,7 +278,7 @@ static void *follow(void *arg)
 
 int followed_open(struct followed *f, const char *dir, struct mu_err *err)
 {
-	char path[4096];
+	const char *text = NULL;
 	int code = ctl_load_conf(f->conf_path, &f->arena, &f->conf, err);
 
 	if (code)
@@ -216,15 +288,14 @@ int followed_open(struct followed *f, const char *dir, struct mu_err *err)
 	code = auth_discover_local(mu_conf_get(f->conf, "MusterKeyDir", "/etc/muster/keys"), &f->keys, err);
 	if (code)
 		return code;
-	(void)snprintf(path, sizeof path, "%s/%s", dir, f->name);
-	if (mkdir(path, 0700) && access(path, W_OK))
-		return mu_fail(err, MU_EIO, "Cannot create directory %s: %m.", path);
-	code = view_open(path, false, &f->view, err);
-	if (!code)
-		code = view_load_state(f->view, &f->st, err);
+	pthread_rwlock_init(&f->view_lock, NULL);
+	f->path = mu_arena_printf(&f->arena, "%s/%s", dir, f->name);
+	code = open_view(f, err);
 	if (code)
-		return mu_wrap(err, "Opening the query database of cluster %s", f->name);
-	view_tip(f->view, &f->chain, NULL, NULL);
+		return code;
+	f->generation = 1;
+	if (view_pos(f->view) && !ctl_read_file(mu_arena_printf(&f->arena, "%s.generation", f->path), &f->arena, &text, NULL))
+		f->generation = strtoull(text, NULL, 10);
 	connect_to(f);
 	return 0;
 }
@@ -236,6 +307,7 @@ int followed_start(struct followed *f, const _Atomic bool *stop, struct mu_err *
 	if (!w)
 		return mu_fail(err, MU_ENOMEM, "Out of memory following %s.", f->name);
 	*w = (struct work){f, stop};
+	f->rollups = ctl_rollups_start(f->view);
 	if (pthread_create(&f->thread, NULL, follow, w)) {
 		free(w);
 		return mu_fail(err, MU_EINTERNAL, "A thread to follow %s could not be started.", f->name);
@@ -248,6 +320,7 @@ void followed_close(struct followed *f)
 {
 	if (f->started)
 		pthread_join(f->thread, NULL);
+	rollup_builder_stop(f->rollups);
 	f->local = f->local ? req_client_free(f->local) : NULL;
 	f->remote = f->remote ? req_client_free(f->remote) : NULL;
 	f->discovery = wire_client_free(f->discovery);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "log/auth/auth_rotation.h"
 #include "log/auth/auth_store.h"
 #include "log/net/stream.h"
 #include "log/os/diag.h"
@@ -120,6 +121,8 @@ int ctl_first_start_load_key(struct ctl *c, struct mu_err *err)
 			     c->keys.cluster_public, err))
 		return mu_wrap(err, "Reading the cluster's key");
 	c->keys.has_secret = c->keys.has_public = true;
+	if (auth_rotation_load(key_dir, c->keys.cluster_public, &c->conf_arena, &c->keys.rotations, err))
+		return mu_wrap(err, "Reading the cluster's former keys");
 	/* The controller itself does not need this file; an agent and the commands on this host do. */
 	if (auth_store_public(key_dir, "cluster", c->keys.cluster_public, &public_err))
 		diag_info(

@@ -7,7 +7,6 @@
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
-#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/raft/generation.h"
 #include "log/raft/identity.h"
@@ -21,6 +20,7 @@ static struct {
 	uint64_t process;
 	uint64_t alone_from_pos; /* no other process can have reported this position or a later one; 0: unknown */
 	bool was_elected;
+	_Atomic bool has_had_leader;
 	int64_t superseded_msec, old_agent_msec;
 } own;
 
@@ -65,8 +65,15 @@ void ctl_generation_elected(struct ctl *c, uint64_t pos)
 	own.was_elected = true;
 }
 
+bool ctl_generation_has_had_leader(void)
+{
+	return own.has_had_leader;
+}
+
 void ctl_generation_housekeeping(struct ctl *c)
 {
+	if (c->leader)
+		own.has_had_leader = true;
 	refresh(c);
 	if (own.alone_from_pos && !is_alone(c))
 		own.alone_from_pos = 0;
@@ -85,13 +92,6 @@ static bool is_other_cluster(const Mu__LogPosition *seen)
 {
 	return seen->cluster_id.len && (seen->cluster_id.len != own.cluster_id_len ||
 					memcmp(seen->cluster_id.data, own.cluster_id, own.cluster_id_len) != 0);
-}
-
-/* A generation from the future was started by a wrong clock. It must not outrank all later ones. */
-static bool is_later_generation(const Mu__LogPosition *seen)
-{
-	return seen->generation > own.generation &&
-	       seen->generation <= (uint64_t)(clock_wall_usec() + AUTH_WINDOW_SEC * INT64_C(1000000));
 }
 
 /* A single controller notices an old copy of its directory even after the log has regained its length. */
@@ -133,6 +133,11 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 	const char *node = req->author->node;
 
 	refresh(c);
+	if (!node && seen && seen->generation != own.generation) {
+		refuse("The cluster was restored meanwhile, and the ID may now belong to another job", ret_refusal);
+		ret_refusal->code = MU_ESTALE;
+		return CTL_GENERATION_REFUSE;
+	}
 	if (!node || !own.generation)
 		return CTL_GENERATION_SAME;
 	if (!seen) {
@@ -141,7 +146,7 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 	}
 	bool foreign = is_other_cluster(seen);
 
-	if (!foreign && is_later_generation(seen)) {
+	if (!foreign && log_generation_supersedes(seen->generation, own.generation)) {
 		own.superseded_msec = ctl_mono_msec();
 		ctl_health_raise(MU_HEALTH_SUPERSEDED,
 				 "its data predates a restore or recovery that node %s has followed", node);

@@ -22,5 +22,7 @@ void ctl_generation_housekeeping(struct ctl *c);
 enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *req, Mu__Reply *ret_refusal);
 /* The value of Reply.origin, or NULL while this is no member of a cluster. Any thread. */
 Mu__LogPosition *ctl_generation_origin(struct mu_arena *arena);
+/* Whether this process has ever known a leader. Any thread. */
+bool ctl_generation_has_had_leader(void);
 
 #endif

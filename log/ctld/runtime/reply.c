@@ -51,11 +51,14 @@ void ctl_reply_now(struct ctl *c, struct wire_call *call, const struct auth_who 
 	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0}, joined = {0};
 	struct mu_err err = {0};
 
+	/* Clients never return to a retired key, so they learn the new one only when a majority has it. */
+	bool premature = who->other_key && !c->follow && !ctl_generation_has_had_leader();
+
 	if (who->is_node)
 		body = add_node_fields(who, body, &joined);
 	if (who->session_use == AUTH_SESSION_USED)
 		auth_session_seal_reply(who, body, &out);
-	else if (auth_seal_reply(&c->keys, who, body, &out, &err))
+	else if (auth_seal_reply(&c->keys, premature ? NULL : who, body, &out, &err))
 		diag_error("Cannot sign or encrypt a reply: %s", err.text);
 	wire_reply(call, (struct mu_view){out.data, out.len});
 }

@@ -66,7 +66,7 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 
 	if (ctl_quorum_lost(c, &quorum))
 		noted.no_quorum = &quorum;
-	if (req->author && !req->author->node) /* See ctl_reply_now for nodes. */
+	if (!req->author || !req->author->node) /* See ctl_reply_now for nodes. */
 		noted.origin = ctl_generation_origin(&req->arena);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth.h"
+#include "log/auth/auth_rotation.h"
 #include "log/client/progress.h"
 #include "log/shared/entry_fold.h"
 #include "log/shared/setup.h"
@@ -234,7 +235,7 @@ static int export(const struct args *args, const Mu__Config *conf, struct mu_are
 /* ---- import ---- */
 
 /* First reading: chain and signature. */
-static int check(FILE *f, struct archive *a, const uint8_t key[32], struct mu_err *err)
+static int check(FILE *f, struct archive *a, const char *key_path, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	struct mu_hash chain = a->before;
@@ -260,7 +261,10 @@ static int check(FILE *f, struct archive *a, const uint8_t key[32], struct mu_er
 	frames_close(&s);
 	if (!code && (pos != a->last + 1 || memcmp(chain.b, a->chain.b, MU_HASH_BYTES) != 0))
 		code = mu_fail(err, MU_ECORRUPT, "The archive entries do not match the signed chain hash");
-	if (!code && !auth_chain_check(key, a->last, &a->chain, a->signature))
+	enum auth_signer signer = auth_rotation_signer(key_path, a->last, &a->chain, a->signature);
+	if (!code && signer == AUTH_SIGNER_RETIRED)
+		fputs("muster: warning: " AUTH_RETIRED_WARNING "\n", stderr);
+	if (!code && !signer)
 		code = mu_fail(err, MU_EAUTH, "The signature does not match this cluster's key");
 	return code;
 }
@@ -400,7 +404,7 @@ static int import(const struct args *args, const Mu__Config *conf, struct mu_are
 	if (!code)
 		code = auth_load_public(path, key, err);
 	if (!code)
-		code = check(f, &a, key, err);
+		code = check(f, &a, path, err);
 	if (!code)
 		code = head_read(f, &a, err);
 	if (!code)
