@@ -1,6 +1,6 @@
 # Commands. The program links neither RocksDB nor libraft nor nng: mu_wire's client half is one plain socket.
 cli_lib = static_library('mu_cli', files(
-    'client/active_config.c', 'client/ask.c', 'client/conf.c', 'client/door.c', 'client/history_exec.c',
+    'client/active_config.c', 'client/ask.c', 'client/conf.c', 'client/door.c', 'client/generation.c', 'client/history_exec.c',
     'client/message.c', 'client/pages.c', 'client/people.c', 'client/safe_text.c',
     'client/quorum.c', 'client/statistics.c', 'client/caller.c',
     'args/identity.c', 'args/settings.c', 'submit/libraries.c', 'submit/option_check.c', 'submit/refusal.c',
@@ -48,7 +48,7 @@ cli_lib = static_library('mu_cli', files(
     'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',
     'recurring/strigger.c',
     'controller.c', 'controller_host.c',
-    'bench.c', 'main.c', 'muster.c', 'sackd.c',
+    'bench.c', 'main.c', 'key.c', 'muster.c', 'sackd.c',
   ),
   dependencies: [client_dep, proto_dep, wire_dep, entry_dep], include_directories: root_inc,
   c_args: ['-DMU_SYSCONFDIR="@0@"'.format(get_option('prefix') / get_option('sysconfdir'))])

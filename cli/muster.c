@@ -31,6 +31,7 @@
 #include "cli/history/undo.h"
 #include "cli/history/why.h"
 #include "cli/import/import.h"
+#include "cli/key.h"
 #include "cli/muster.h"
 #include "log/auth/auth.h"
 #include "log/auth/auth_store.h"
@@ -70,8 +71,10 @@ static int key_make(struct cli *c, size_t count, char **words)
 	struct mu_err err = {0};
 	const char *who, *secret, *public;
 
+	if (count == 1 && strcmp(words[0], "rotate") == 0)
+		return muster_key_rotate(c);
 	if (count < 2 || count > 3 || strcmp(words[0], "make") != 0)
-		return usage(c, "key make DIR [NODE]");
+		return usage(c, "key make DIR [NODE] | rotate");
 	who = count == 3 ? mu_arena_printf(&c->arena, "node.%s", words[2]) : "cluster";
 	secret = mu_arena_printf(&c->arena, "%s/%s.secret", words[1], who);
 	public = mu_arena_printf(&c->arena, "%s/%s.pub", words[1], who);
@@ -543,7 +546,7 @@ static const struct {
     {"config", "get [KEY|--json] | diff [--json]", "show the active configuration, or compare it with the file",
      muster_config},
     {"bench", "submit [-c CLIENTS] [-n JOBS]", "measure job submissions per second", muster_bench},
-    {"key", "make DIR [NODE]", "generate a cluster or node key pair", key_make},
+    {"key", "make DIR [NODE] | rotate", "generate a key pair, or replace the cluster's", key_make},
 };
 /* Done by muster-history, which has help of its own for each. */
 static const struct {

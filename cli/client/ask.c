@@ -15,6 +15,7 @@
 #include "cli/client/cli.h"
 #include "cli/client/conf.h"
 #include "cli/client/filter_messages.h"
+#include "cli/client/generation.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/quorum.h"
@@ -326,6 +327,13 @@ static int ask_remote(struct cli *c, struct mu_view body, unsigned timeout_msec,
 
 	if (!rc)
 		rc = ask_sealed(c, body, until, ret, err);
+	/* During a key rotation, another controller may have our key. */
+	for (unsigned i = 1; i < c->conf.controllers && c->has_cluster_key && (rc == MU_EAUTH || rc == MU_EBUSY); i++) {
+		if (cli_caller())
+			cli_caller()->rotate(cli_caller()->arg);
+		wire_client_rotate(c->remote);
+		rc = ask_sealed(c, body, until, ret, err);
+	}
 	/* A request that was resent after a long wait may have outlived its credential. */
 	if (!rc && (*ret)->code == MU_EAUTH && cli_mono_msec() - start >= TTL_MIN_MSEC && cli_mono_msec() < until)
 		rc = ask_sealed(c, body, until, ret, err);
@@ -594,6 +602,7 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 	snprintf(client, sizeof client, "%s " MU_VERSION, c->name);
 	request->client = client;
 	request->cluster = (char *)c->followed;
+	request->seen = cli_generation_seen(c, request);
 	mu_pb_pack(&request->base, &body);
 	request->id = NULL;
 	request->client = request->cluster = NULL;
@@ -635,6 +644,8 @@ int cli_ask_within(struct cli *c, Mu__Request *request, unsigned timeout_msec, M
 
 	if (!rc && (*ret)->has_log_usec) /* This host's clock is far from log time. */
 		rc = ask_within(c, request, (*ret)->log_usec, timeout_msec, ret, err);
+	if (!rc)
+		cli_generation_check(c, request, *ret);
 	if (cli_caller())
 		cli_caller()->observe(cli_caller()->arg, request, rc ? NULL : *ret, rc);
 	else if (!rc)

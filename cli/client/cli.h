@@ -50,6 +50,11 @@ struct cli_conf {
 struct wire_client;
 struct cli_page;
 struct cli_model;
+/* The job that the command submitted or waited for last. */
+struct cli_own_job {
+	uint32_t id;
+	uint64_t submit_pos, generation;
+};
 /* The command's context. Zeroed but for name and command. */
 struct cli {
 	const char *name; /* as shown: "squeue" */
@@ -81,6 +86,8 @@ struct cli {
 	const char *pinned;	 /* "@POS" of the first answer; NULL: none yet */
 	int64_t pinned_now_usec; /* given with --at @POS,NOW, or of the first answer; 0: none */
 	uint64_t pos;		 /* of the last answer; 0: none */
+	uint64_t generation;	 /* of the log that answered last; 0: unknown */
+	struct cli_own_job own_job;
 };
 
 #endif

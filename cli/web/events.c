@@ -26,6 +26,19 @@ struct follower {
 	bool ended;
 };
 
+/* An ID is POSITION[.PART][-GENERATION]. Generations that earlier releases counted up are left out, as they did. */
+static uint64_t id_generation(const struct cli *c)
+{
+	return c->generation > UINT32_MAX ? c->generation : 0;
+}
+
+static void end_id(const struct follower *f, const char *next)
+{
+	if (id_generation(f->stream.cli))
+		mu_buf_printf(f->out, "-%" PRIu64, id_generation(f->stream.cli));
+	mu_buf_printf(f->out, "\n%s", next);
+}
+
 static int write_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 {
 	struct follower *f = arg;
@@ -33,7 +46,8 @@ static int write_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	if (row->pos == f->resume_pos && row->part <= f->resume_part)
 		return 0;
 	struct event_changes changes = event_changes(f->stream.cli, row);
-	mu_buf_printf(f->out, "id: %" PRIu64 ".%u\ndata: ", row->pos, row->part);
+	mu_buf_printf(f->out, "id: %" PRIu64 ".%u", row->pos, row->part);
+	end_id(f, "data: ");
 	event_json_line(row, &changes, f->out);
 	mu_buf_str(f->out, "\n");
 	return 0;
@@ -45,10 +59,12 @@ static int read_page(struct follower *f, struct mu_buf *out, struct mu_err *err)
 	int code = event_stream_page(&f->stream, err);
 	if (code)
 		return code;
-	if (f->stream.from > f->resume_pos)
-		mu_buf_printf(out, "id: %" PRIu64 "\n\n", f->stream.from - 1);
-	else /* this controller is behind the client, whose ID must not go back */
+	if (f->stream.from > f->resume_pos) {
+		mu_buf_printf(out, "id: %" PRIu64, f->stream.from - 1);
+		end_id(f, "\n");
+	} else { /* this controller is behind the client, whose ID must not go back */
 		mu_buf_str(out, ":\n\n");
+	}
 	f->ended = f->stream.to && f->stream.at_end;
 	return 0;
 }
@@ -102,14 +118,22 @@ static bool next_piece(struct web_request *r, struct mu_buf *out)
 
 static int resume(struct web_request *r, struct follower *f)
 {
-	char *part = mu_arena_strdup(&r->arena, r->last_event_id);
+	char *suffix = mu_arena_strdup(&r->arena, r->last_event_id);
+	char *part = strsep(&suffix, "-");
 	const char *pos_text = strsep(&part, ".");
-	int64_t pos = 0;
+	int64_t pos = 0, generation = 0;
+	uint64_t end = 0;
 
 	if (mu_number_parse("position", pos_text, 0, INT64_MAX - 1, &pos, NULL) ||
+	    (suffix && mu_number_parse("generation", suffix, 1, INT64_MAX, &generation, NULL)) ||
 	    (part && mu_number_parse("part", part, 0, UINT32_MAX, &f->resume_part, NULL)))
 		return mu_fail(&r->err, MU_EINVAL,
 			       "Invalid Last-Event-ID: \"%.64s\"; send the last id of the stream",
+			       r->last_event_id);
+	if (muster_log_end(&r->cli, &end, &r->err))
+		return r->err.code;
+	if (r->cli.generation && (uint64_t)generation != id_generation(&r->cli))
+		return mu_fail(&r->err, MU_EINVAL, "Last-Event-ID \"%.64s\" is from before a restore; start a new stream",
 			       r->last_event_id);
 	f->resume_pos = part ? (uint64_t)pos : 0;
 	f->stream.from = (uint64_t)pos + (!part || !pos);
