@@ -154,6 +154,8 @@ static void send_secret(struct ctl *c, void *arg)
 	diag_info("Sending the cluster key to %s, which presented a join token.", p->req->who.host);
 	p->reply.has_secret = 1;
 	p->reply.secret = (ProtobufCBinaryData){sizeof c->keys.cluster_secret, c->keys.cluster_secret};
+	p->reply.has_rotations = c->keys.rotations.len > 0;
+	p->reply.rotations = (ProtobufCBinaryData){c->keys.rotations.len, (uint8_t *)c->keys.rotations.data};
 	p->reply.client_address = p->req->who.host;
 	answer(p, NULL);
 }
