@@ -9,6 +9,7 @@
 #include "cli/client/people.h"
 #include "proto/base/printable.h"
 #include "proto/schema/orders.pb-c.h"
+#include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -213,7 +214,9 @@ static void add_end(struct builder *b, const Mu__AttemptEnded *m)
 	add_steps(b, m->job, m->step, m->n_step);
 	struct settings *s = add_job(b, m->batch ? "end" : "clean up", m->job, NULL, true);
 
-	settings_add_message(s, m, "job attempt batch step released");
+	settings_add_message(s, m, "job attempt batch step released failure launch_usec");
+	if (m->failure)
+		settings_add(s, "Failure", mu_failure_text(m->failure));
 	if (m->has_released && !m->released) /* A second report follows, after the Epilog for example. */
 		settings_add(s, "Cleanup", "pending");
 }

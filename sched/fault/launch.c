@@ -179,14 +179,15 @@ static uint32_t charge_node(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 
 	extend_series(ev, n, j->who->uid);
 	j->run->requeue_cause = SCH_REQUEUE_LAUNCH;
-	/* So many nodes fail that the site is at fault. Holding each job in turn would empty the queue. */
-	if (sch__drain_for_job(ev, n, j, kind, reason) == SCH_DRAIN_LIMIT)
-		return JOB_NODE_FAIL;
-	j->run->system_requeues++;
-	if (!prolog)
-		return JOB_NODE_FAIL;
-	j->run->requeue_cause = SCH_REQUEUE_PROLOG;
-	return JOB_FAILED;
+	enum sch_drain_result result = sch__drain_for_job(ev, n, j, kind, reason);
+
+	/* At the cluster's limit so many nodes fail that the site is at fault. */
+	if (result != SCH_DRAIN_LIMIT)
+		j->run->system_requeues++;
+	/* A node that stays in service would get the whole queue held, one job after another. */
+	if (prolog && result == SCH_DRAINED)
+		j->run->requeue_cause = SCH_REQUEUE_PROLOG;
+	return prolog ? JOB_FAILED : JOB_NODE_FAIL;
 }
 
 /* Agents up to 0.2.0 send no code. */

@@ -49,7 +49,7 @@ def test_bad_jobs_drain_little(t):
     with open(prolog, "w") as f:
         f.write('#!/bin/sh\n[ "$SLURM_JOB_NAME" != bad ]\n')
     os.chmod(prolog, 0o755)
-    c = cluster(t, Prolog=prolog)
+    c = cluster(t, Prolog=prolog, MaxBatchRequeue="1")
     c.sbatch("--mem=50", "--wrap", "sleep 600", user=USER)
     for option, status in ("--container-image=x", "1:0"), ("--output=/nowhere/out", "0:53"):
         job = c.sbatch(option, "--array=1-8", "-c2", "--mem=50", "--wrap", "true", user=USER)

@@ -487,6 +487,10 @@ static void attempt_ended(struct world *w, Mu__Event *e)
 	SET(a, released, chance(w, 75));
 	SET(a, cause, chance(w, 70) ? 0 : below(w, 14));
 	SET(a, exit_code, chance(w, 60) ? 0 : (int32_t)below(w, 256));
+	/* Not drawn, so that the recorded seeds keep their events. */
+	SET(a, failure, (id + a->attempt + (uint32_t)a->exit_code) % 18);
+	SET(a, launch_usec, 1);
+	SET(a, span_usec, (int64_t)(id % 3) * 1000000);
 	if (chance(w, 10))
 		SET(a, oom_kills, 1);
 	if (chance(w, 30)) {
