@@ -618,6 +618,8 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 		(*ret)->has_log_usec = 0;
 	if (c->verbose > 1)
 		say_exchange(c, request, body.len, cli_mono_msec() - (until - timeout_msec), rc ? NULL : *ret, rc);
+	if (!rc && request->ask_case == MU__REQUEST__ASK_WAIT && worth_another((*ret)->code)) /* As if none were up. */
+		return mu_fail(err, MU_ETIMEOUT, "%s", (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code));
 	if (seen.no_quorum && changes(request) && (rc || worth_another((*ret)->code))) {
 		*ret = quorum_verdict(c, &seen);
 		return 0;

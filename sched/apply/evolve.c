@@ -8,6 +8,7 @@
 #include "proto/schema/version.h"
 #include "sched/apply/admit.h"
 #include "sched/apply/evolve.h"
+#include "sched/node/outage.h"
 #include "sched/policy/limit.h"
 #include "sched/apply/answers.h"
 #include "sched/recurring/trigger_watch.h"
@@ -112,6 +113,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 		st->cluster->now_usec = at->time_usec;
 	sch__limits_time(st, before);
 	sch__plans_time(st, before);
+	sch__outage_note_gap(st, before);
 	struct sch_ev ev = {
 	    .st = st, .at = at, .now = st->cluster->now_usec, .event = e, .arena = &st->scratch->event};
 	ev.author = e && e->author ? e->author : &nobody;
@@ -151,6 +153,7 @@ void sch_entry_done(struct sch_state *st, uint64_t pos, int64_t time_usec, struc
 		st->cluster->now_usec = time_usec;
 	sch__limits_time(st, before);
 	sch__plans_time(st, before);
+	sch__outage_note_gap(st, before);
 	st->cluster->entries = pos;
 	sch__flush(st, true, changes);
 	mu_arena_reset(&st->scratch->read);

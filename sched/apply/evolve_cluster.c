@@ -281,6 +281,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	Mu__ConfigRow *old = st->config.row;
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
 	struct mu_hash file_hash;
+	SCH_SET(st->cluster, purge_from_usec, 0);
 	sch__power_keep_exclusions(st, kept_config);
 	row.config = kept_config;
 	keep_files(ev, &row, &file_hash);

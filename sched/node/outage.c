@@ -6,6 +6,16 @@
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
 
+enum { DAY_SEC = 86400, SUSPECT_GAP_SEC = 14 * DAY_SEC, PURGE_HOLD_SEC = 7 * DAY_SEC };
+
+void sch__outage_note_gap(struct sch_state *st, int64_t before_usec)
+{
+	int64_t now_usec = st->cluster->now_usec;
+
+	if (now_usec - before_usec > SUSPECT_GAP_SEC * SCH_USEC && sch__since(st, SCH_LEVEL_OUTAGES))
+		SCH_SET(st->cluster, purge_from_usec, now_usec + PURGE_HOLD_SEC * SCH_USEC);
+}
+
 /* Moves the start of a time-out later, but not into the future. An election restarts all of them. */
 static int64_t postpone(const struct sch_ev *ev, int64_t start_usec)
 {

@@ -5,6 +5,8 @@
 
 #include "sched/record/state.h"
 
+/* Log time has advanced from BEFORE_USEC. A gap of weeks may be a wrong clock, so it suspends retention for a while. */
+void sch__outage_note_gap(struct sch_state *st, int64_t before_usec);
 int sch__evolve_timeouts_extended(struct sch_ev *ev);
 
 #endif

@@ -109,3 +109,23 @@ def test_clock_step_of_a_node(t):
     set_clocks(0)
     expect_log_time(c, 0)
     expect_health(c)
+
+
+@test(build="plain", prolog=False)
+def test_all_hosts_start_a_year_ahead(t):
+    """That cannot be told from downtime, so the cluster runs, but keeps its history until an operator has looked."""
+    c, set_clocks = start(t, controllers=1, nodes=1)
+    old = run_on_every_node(c)
+    c.wait_ended(old)
+    set_clocks(YEAR)
+    for _ in range(2):  # The hold outlasts a restart, after which retention runs at once.
+        for action in (c.stop, c.start):
+            for name in ("n1", "c1"):
+                action(name)
+        expect_log_time(c, YEAR)
+    check("no history is purged" in c.run("muster", "doctor").out, "doctor does not warn")
+    check(old in c.states(old), "the job was purged")
+    c.run("scontrol", "reconfigure").ok()
+    c.stop("c1")
+    c.start("c1")
+    wait_until("the purge", 40, lambda: old not in c.states(old), 0.5)

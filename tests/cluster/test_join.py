@@ -284,7 +284,7 @@ def test_tie_breaker(t):
     equal(c.states(kept)[kept][0], "PENDING", "the job that only c1 and the tie-breaker had")
 
     c.kill("c3")
-    wait_until("the loss of the quorum", 30, lambda: "has no quorum" in c.read("../log/c2.log").splitlines()[-1])
+    wait_until("the loss of the quorum", 30, lambda: NO_QUORUM in c.run("sdiag", host="c2").err)
     for host in ("c2", "n1"):
         c.run("scontrol", "ping", host=host).refused(NO_QUORUM)
         done = c.run("sbatch", "-J", "refused", "--wrap", "true", host=host).refused(NO_QUORUM, "was not accepted")

@@ -92,7 +92,7 @@ def load(c):
     c.sbatch("-A", "lab", "-w", "n1", "-c3", "--gres=gpu:2", "--mem=50", "-o", "pid", "--wrap", "echo $$; exec sleep 600", user=USER)
     c.sbatch("-A", "lab", "-w", "n1", "-c2", "--mem=50", "-a", "1-3", "--wrap", "true", user=USER)
     c.sbatch("-w", "n2", "--gres=gpu:2", "--mem=50", "-o", "other", "--wrap", "echo held; exec sleep 600")
-    pid = int(c.read("pid", 60))
+    pid = wait_until("the job's process ID", 60, lambda: int(c.read("pid", 60)))
     cards(c, "n1", lambda text: text + "use card=1 pid=%d mem=512 util=37\n" % pid)
     c.read("other", 60)
     cards(c, "n2", lambda text: text + "lost card=1\n")

@@ -70,7 +70,8 @@ static const char *list_faults(const struct ctl *c)
 	mu_buf_reset(&endpoint.faults);
 	for (size_t i = 0; i < count; i++)
 		if (problems[i]->fault)
-			mu_buf_printf(&endpoint.faults, "%s%s", endpoint.faults.len ? "\n" : "", problems[i]->text);
+			mu_buf_printf(&endpoint.faults, "%s%s", endpoint.faults.len ? "\n" : "",
+				      problems[i]->text);
 	return endpoint.faults.len ? (const char *)endpoint.faults.data : NULL;
 }
 
@@ -81,7 +82,8 @@ static const char *trouble(void *arg, bool ready)
 
 	pthread_mutex_unlock(&endpoint.lock);
 	if (!ready)
-		return ctl_mono_msec() - status.msec > STALLED_MSEC ? "the main thread has not run for 10 s" : NULL;
+		return ctl_mono_msec() - status.msec > STALLED_MSEC ? "the main thread has not run for 10 s"
+								    : NULL;
 	const char *faults = list_faults(arg);
 
 	return faults || status.started ? faults : "starting";
@@ -135,8 +137,8 @@ static unsigned public_parts(const struct ctl *c)
 
 void ctl_metrics_publish(struct ctl *c, struct mu_view text)
 {
-	struct status status = {ctl_mono_msec(), c->leader_seen_msec && sch_founded(c->st), c->role == LOG_LEADER && c->leader_ready,
-				public_parts(c)};
+	struct status status = {ctl_mono_msec(), c->leader_seen_msec && sch_founded(c->st),
+				c->role == LOG_LEADER && c->leader_ready, public_parts(c)};
 
 	pthread_mutex_lock(&endpoint.lock);
 	endpoint.status = status;

@@ -118,7 +118,8 @@ size_t ctl_health_list(const char *controller, struct mu_arena *arena,
 	size_t count = 0;
 
 	for (enum ctl_health i = 0; i < MU_HEALTH_COUNT; i++) {
-		if (!ctl_health_is_raised(i) || (i == MU_HEALTH_NO_LEADER && ctl_health_is_raised(MU_HEALTH_NO_QUORUM)))
+		if (!ctl_health_is_raised(i) ||
+		    (i == MU_HEALTH_NO_LEADER && ctl_health_is_raised(MU_HEALTH_NO_QUORUM)))
 			continue;
 		Mu__HealthProblem *problem = mu_arena_alloc(arena, sizeof *problem);
 

@@ -52,7 +52,8 @@ static void store(struct ctl *c, struct ctl_time time, int64_t boot_usec)
 	int64_t step_usec = time.usec - boot_usec - atomic_load(&c->time_base_usec);
 
 	if (c->role == LOG_LEADER && !c->election_unlogged && step_usec > CLOCK_STEP_USEC) {
-		diag_info("The cluster's time moves forward by %lld s.", (long long)(step_usec / USEC_PER_SEC));
+		diag_info("The cluster's time moves forward by %lld s.",
+			  (long long)(step_usec / USEC_PER_SEC));
 		ctl_silence_note_step(step_usec);
 	}
 	atomic_store(&c->time_base_usec, time.usec - boot_usec);
@@ -68,7 +69,8 @@ static void report(const struct ctl *c, struct ctl_time time, int64_t own_usec)
 	if (llabs(own_ahead_usec) <= CLOCK_STEP_USEC || !(time.verified || c->leader_ready))
 		ctl_health_clear(MU_HEALTH_WRONG_CLOCK);
 	else
-		ctl_health_raise(MU_HEALTH_WRONG_CLOCK, "its clock is %lld s %s the cluster's time, %s", sec, side,
+		ctl_health_raise(MU_HEALTH_WRONG_CLOCK, "its clock is %lld s %s the cluster's time, %s", sec,
+				 side,
 				 time.verified ? "which has not followed it" : "and no node confirms it yet");
 	if (c->leader_ready && log_ahead_usec > CLOCK_STEP_USEC)
 		ctl_health_raise(MU_HEALTH_LOG_TIME_AHEAD,
@@ -76,6 +78,15 @@ static void report(const struct ctl *c, struct ctl_time time, int64_t own_usec)
 				 (long long)(log_ahead_usec / USEC_PER_SEC));
 	else
 		ctl_health_clear(MU_HEALTH_LOG_TIME_AHEAD);
+	int64_t purge_in_usec = sch_cluster(c->st)->purge_from_usec - sch_now_usec(c->st);
+
+	if (c->leader_ready && purge_in_usec > 0)
+		ctl_health_raise(
+		    MU_HEALTH_PURGE_SUSPENDED,
+		    "the cluster's time has jumped by weeks, so no history is purged for %lld hours",
+		    (long long)(purge_in_usec / USEC_PER_SEC / 3600));
+	else
+		ctl_health_clear(MU_HEALTH_PURGE_SUSPENDED);
 }
 
 static bool has_all_clocks(const struct ctl *c)
@@ -101,7 +112,8 @@ bool ctl_cluster_time_update(struct ctl *c)
 	static int64_t followed_msec;
 	bool leads = c->role == LOG_LEADER;
 	int64_t began_usec = clock_boot_usec(), own_usec = ctl_wall_usec(c);
-	struct ctl_time_sources sources = {ctl_common_wall_usec(c), sch_now_usec(c->st), ask_peers(c), 0, false, false};
+	struct ctl_time_sources sources = {
+	    ctl_common_wall_usec(c), sch_now_usec(c->st), ask_peers(c), 0, false, false};
 	int64_t boot_usec = clock_boot_usec();
 	struct ctl_time time = {boot_usec + atomic_load(&c->time_base_usec), atomic_load(&c->time_verified)};
 
@@ -134,9 +146,10 @@ void ctl_cluster_time_confirm(struct ctl *c, struct ctl_req *req)
 	int64_t step_usec = wall_usec - boot_usec - atomic_load(&c->time_base_usec);
 
 	if (llabs(step_usec) <= CLOCK_STEP_USEC) {
-		ctl_req_fail(c, req, MU_EINVAL,
-			     "There is no step to confirm: the cluster's time agrees with most controllers' clocks; "
-			     "correct the others");
+		ctl_req_fail(
+		    c, req, MU_EINVAL,
+		    "There is no step to confirm: the cluster's time agrees with most controllers' clocks; "
+		    "correct the others");
 		return;
 	}
 	store(c, (struct ctl_time){wall_usec, true}, boot_usec);

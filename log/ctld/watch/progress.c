@@ -69,7 +69,9 @@ static void judge(struct ctl *c, int64_t turn_msec)
 	uint64_t stored_pos = view_pos(c->view);
 	Mu__Quorum quorum;
 
-	set(MU_HEALTH_NOT_A_MEMBER, !member && (no_leader || atomic_load(&c->removed)) && !daemon_is_starting(), "not a member of a cluster");
+	set(MU_HEALTH_NOT_A_MEMBER,
+	    !member && (no_leader || atomic_load(&c->removed)) && !daemon_is_starting(),
+	    "not a member of a cluster");
 	set(MU_HEALTH_NO_QUORUM, member && !daemon_is_starting() && ctl_quorum_lost(c, &quorum), "no quorum");
 	set(MU_HEALTH_NO_LEADER, member && no_leader && !daemon_is_starting(), "no leader");
 	set(MU_HEALTH_STATES_DIFFER, c->suspect, "the controllers' states differ");

@@ -97,8 +97,8 @@ bool ctl_silence_settle(struct ctl *c)
 	/* An extension rewrites the row of every silent node, so during a hold there are few. */
 	int64_t least_usec = (watch.holding ? timeout_msec(c) / 3 : beat_msec) * 1000;
 	bool loss_due = sch_node_loss_is_due(c->st);
-	bool urgent = watch.step_usec || watch.unheard_usec > CLOCK_STEP_USEC ||
-		      (loss_due && watch.unheard_usec > 0);
+	bool urgent =
+	    watch.step_usec || watch.unheard_usec > CLOCK_STEP_USEC || (loss_due && watch.unheard_usec > 0);
 
 	if (sch_pos(c->st) >= watch.wait_pos && (urgent || watch.unheard_usec >= least_usec)) {
 		if (!log_replica_accepts_proposals(c->replica))
@@ -175,8 +175,9 @@ bool ctl_silence_needs_summary(const struct ctl *c)
 void ctl_silence_confirm(struct ctl *c, struct ctl_req *req)
 {
 	if (!watch.holding) {
-		ctl_req_fail(c, req, MU_EINVAL,
-			     "There is no outage to confirm: no silent nodes are being held; see muster doctor");
+		ctl_req_fail(
+		    c, req, MU_EINVAL,
+		    "There is no outage to confirm: no silent nodes are being held; see muster doctor");
 		return;
 	}
 	watch.confirmed = true;

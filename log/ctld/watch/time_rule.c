@@ -34,7 +34,8 @@ static struct ctl_time after_start(int64_t usec, const struct ctl_time_sources *
 			return verified(s->wall_usec);
 		return (struct ctl_time){usec, false};
 	}
-	if (llabs(s->nodes_usec - s->wall_usec) <= (s->nodes_checked ? CLOCK_STEP_USEC : boot_difference_usec))
+	if (llabs(s->nodes_usec - s->wall_usec) <=
+	    (s->nodes_checked ? CLOCK_STEP_USEC : boot_difference_usec))
 		return verified(s->wall_usec);
 	if (s->nodes_checked)
 		return verified(later(usec, s->nodes_usec));
