@@ -187,7 +187,7 @@ def full(where, leave_mib=0):
             with contextlib.suppress(OSError):  # Others write meanwhile.
                 os.posix_fallocate(filler.fileno(), os.fstat(filler.fileno()).st_size, excess())
             return excess() <= 0
-        wait_until("a full " + where, 30, fill, 0.01)
+        wait_until("a full %s" % where, 30, fill, 0.01)
         try:
             yield
         finally:

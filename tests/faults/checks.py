@@ -46,7 +46,7 @@ def outcomes(jobs, marks, runs, excuses):
                 yield Violation(2, what + " without reaching the end of its script")
         elif not start and (not is_last or run.nodes & excuses.broken):
             continue  # A launch failed, and was repeated or had a reason to.
-        elif not (run.nodes & excuses.lost or (end and excuses.is_forgotten(end))):
+        elif not (run.nodes & excuses.lost or (run.name, run.restarts) in excuses.forgotten_ends):
             yield Violation(2, what + ", although its nodes were healthy and reachable")
         elif run.state != "NODE_FAIL":
             yield Violation(2, what + " instead of NODE_FAIL")
@@ -56,10 +56,10 @@ def outcomes(jobs, marks, runs, excuses):
             yield Violation(2, what + " and was not requeued")
 
 
-def nodes(states, excused=()):
+def nodes(states):
     """Check 2, for nodes. STATES is {node: (state, reason)}."""
     for node, (state, reason) in states.items():
-        if state.rstrip("-+") not in IN_SERVICE and node not in excused:
+        if state.rstrip("-+") not in IN_SERVICE:
             yield Violation(2, "the healthy node %s is %s: %s" % (node, state, reason))
 
 

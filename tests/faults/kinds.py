@@ -86,12 +86,15 @@ KINDS = [
     Kind("recover", procedures.recover, "controllers", PROCEDURE, needs=3),
     Kind("replace_controller", procedures.replace, "controllers", PROCEDURE, needs=3),
     Kind("transfer", procedures.transfer, "controllers", PROCEDURE, needs=3),
+    Kind("rotate_key", procedures.rotate_key, "controllers", PROCEDURE, weight=0.5),
+    Kind("crash_loop", procedures.crash_loop, "controllers", PROCEDURE, weight=0.5),
 
     Kind("kill_agent", hosts.kill, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences),
     Kind("stop_agent", hosts.stop, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences, weight=0.5),
     Kind("pause_agent", hosts.pause, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences),
     Kind("crash_node", nodes.crash, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=loses_runs, weight=0.5),
     Kind("shut_down_node", nodes.shut_down, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=loses_runs, weight=0.5),
+    Kind("unhealthy_boot", nodes.boot_unhealthy, "node", "@! files jobs", tolerated_by=1, harms=loses_runs, weight=0.5),
     Kind("lost_spool", nodes.lose_spool, "node", "@!", harms=loses_runs, weight=0.5),
     Kind("full_spool", nodes.fill_spool, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
     Kind("missing_mount", nodes.hide_users_files, "node", "@!", tolerated_by=1, harms=breaks_node, weight=0.5),
@@ -103,5 +106,7 @@ KINDS = [
     Kind("hung_file_server", site.hang_file_server, "site", "files"),
 
     Kind("bad_jobs", jobs.submit_bad_array, "site", "jobs", tolerated_by=1),
+    Kind("hung_output", jobs.hang_output, "site", "jobs files", weight=0.5),
+    Kind("no_cloud_capacity", jobs.lack_capacity, "site", "jobs", tolerated_by=1, weight=0.5),
     Kind("requeue_loop", jobs.requeue_for_ever, "site", "jobs", tolerated_by=1, weight=0.5),
 ]

@@ -76,6 +76,7 @@ class Excuses:
     lost: set = dataclasses.field(default_factory=set)  # nodes whose runs may end as NODE_FAIL
     broken: set = dataclasses.field(default_factory=set)  # nodes that may be drained, and where launches may fail
     forgotten: list = dataclasses.field(default_factory=list)  # (from, to): periods that a restore or recovery discards
+    forgotten_ends: set = dataclasses.field(default_factory=set)  # (name, restarts) of the runs whose end it discards
 
     def is_forgotten(self, moment):
         return any(first <= moment <= last for first, last in self.forgotten)

@@ -52,7 +52,7 @@ class Rounds:
             bed.eventually(alarm, 2)
         is_alone = all(other is fault or (other.ended and "data!" not in other.claims) for other in faults)
         if is_alone and fault.duration >= limits.LASTING and len(bed.controllers()) >= kind.tolerated_by:
-            harmed = bed.excuses.lost | bed.excuses.broken | {node for node in bed.nodes if node + "!" in fault.claims and kind.harms}
+            harmed = bed.excuses.lost | bed.excuses.broken | set(fault.targets if kind.target == "node" else ())
             self.work.probe([node for node in bed.nodes if node not in harmed], when)
             self.totals["probes during a fault"] += 1
 

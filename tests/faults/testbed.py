@@ -15,6 +15,25 @@ SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEAR
             "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64}
 # Left out for a build that does not know them.
 NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
+# Some of the clusters have these too.
+SITE_SETTINGS = {"Prolog": "/bin/true", "Epilog": "/bin/true", "UsePAM": 1}
+REFUSED_USER = "daemon"
+PAM_RULES = "auth required pam_permit.so\naccount required pam_permit.so\nsession required pam_succeed_if.so user != %s\n" % REFUSED_USER
+HEALTH_CHECK = """#!/bin/sh
+defect={0}/defect.$SLURMD_NODENAME
+[ -e $defect ] && [ ! -s $defect ] || exit 0
+sleep 3
+until SLURM_CONF={0}/muster.conf {0}/bin/scontrol update nodename=$SLURMD_NODENAME state=drain reason=defect; do sleep 1; done
+echo found >$defect
+"""
+CLOUD = """SuspendProgram=/bin/true
+ResumeProgram=@DIR@/resume
+SuspendTimeout=1
+ResumeTimeout=10
+NodeName=sky[1-20] NodeAddr=127.0.0.1 Port=1 State=CLOUD RealMemory=900
+PartitionName=cloud Nodes=sky[1-20]
+"""
+RESUME = "#!/bin/sh\nSLURM_CONF={0}/muster.conf exec {0}/bin/scontrol update nodename=$1 state=down reason=no-capacity\n"
 
 
 class Stopped(Exception):
@@ -41,8 +60,9 @@ class Testbed(Cluster):
         self.disks, self.clocks = inject.state_disks(self), inject.clocks(self)
         self.file_server = HungMount(self.dir + "/site")
         test.before_down.append(self.file_server.close)
-        self.health_check = pathlib.Path(self.file_server.backing, "health")
-        local.write(str(self.health_check), "#!/bin/sh\n", 0o755)
+        local.write(self.file_server.backing + "/health", HEALTH_CHECK.format(self.dir), 0o755)
+        isolation.mount("tmpfs", "/etc/pam.d", "tmpfs", options="mode=755")
+        local.write("/etc/pam.d/slurm", PAM_RULES)
         self.shared_directory("directory")
         for name in local.daemons(self.c):
             inject.preload(self, name, "slow_directory", SLOW_DIRECTORY=self.dir + "/directory")
@@ -54,12 +74,14 @@ class Testbed(Cluster):
     def knows(self, word, program="musterd"):
         return word.encode() in pathlib.Path(local.find_program(self.c["build"], program)).read_bytes()
 
-    def up(self, prolog):
+    def up(self, with_site_settings):
         settings = self.c["set"]
         settings.update({key: value for key, value in NEWER_SETTINGS.items() if self.knows(key)})
-        settings.update({"Prolog": "/bin/true", "Epilog": "/bin/true"} if prolog else {}, HealthCheckProgram=self.dir + "/site/health")
+        settings.update(SITE_SETTINGS if with_site_settings else {}, HealthCheckProgram=self.dir + "/site/health")
         settings["AuthInfo"] = "cred_expire=%d" % limits.REQUEUE_DELAY
-        local.up(self.c, wait=2 * limits.PATIENCE)
+        local.write(self.dir + "/resume", RESUME.format(self.dir), 0o755)
+        local.write(self.dir + "/planned", local.default_conf(self.c)[0] + CLOUD)
+        local.up(self.c, self.dir + "/planned", 2 * limits.PATIENCE)
         join_network(self)
         self.configure_login_host()
 
@@ -123,9 +145,9 @@ class Testbed(Cluster):
         self.eventually(attempt, 1)
         return results[-1].out
 
-    def submit_unchecked(self, *words):
+    def submit_unchecked(self, *words, user=USER):
         """Submits a job that is part of a fault, and that the checks ignore."""
-        return self.insist("sbatch", "--parsable", "-J", "fault", "--token=%f" % now(), "-o", "/dev/null", *words, user=USER).strip()
+        return self.insist("sbatch", "--parsable", "-J", "fault", "--token=%f" % now(), "-o", "/dev/null", *words, user=user).strip()
 
     def pid(self, name):
         self.expect("a process of " + name, lambda: local.child_of(self.c, name))

@@ -1,4 +1,4 @@
-"""Damage to a controller's files. The controller must repair it by itself."""
+"""Damage to a controller's files. One that has peers must repair it by itself."""
 import shutil
 import signal
 import subprocess
@@ -42,9 +42,20 @@ def newest_segment(bed, name):
 
 
 def flip_log_bit(bed, fault):
-    """A bit flips in the Raft log."""
+    """A bit flips in the Raft log. A controller without peers may ask its operator to recover it."""
+    errors = bed.root / "log" / (fault.target + ".err")
+
+    def asks_for_recovery():
+        return "muster controller recover" in errors.read_text()[known:]
     with down(bed, fault.targets):
+        known = len(errors.read_text())
         flip_bit(bed, newest_segment(bed, fault.target), fault.draw)
+    if len(bed.controllers()) == 1:
+        bed.expect("a start or advice", lambda: asks_for_recovery() or bed.listens(fault.target))
+        if asks_for_recovery():
+            with down(bed, fault.targets):
+                bed.note(bed.insist("muster", "controller", "recover", bed.state(fault.target), "--name", fault.target,
+                                    "--i-have-lost-the-others").strip())
     yield
 
 

@@ -11,8 +11,6 @@ CLOCK_STEPS = (90, 3600, DAY, 365 * DAY, 365 * DAY, -90, -3600, -365 * DAY)
 
 def end_daemons(bed, names, number=signal.SIGKILL):
     for name in names:
-        bed.pid(name)
-    for name in names:
         local.signal_daemon(bed.c, name, number, "down")
     for name in names:
         bed.expect("the exit of " + name, lambda: not local.child_of(bed.c, name))

@@ -1,6 +1,9 @@
 """Jobs that fail through their own fault. They must harm no node and no other job."""
+from harness import ENDED, USER
+
 from .. import limits, observe
 from ..records import Violation, now
+from ..testbed import REFUSED_USER
 
 BAD_OPTIONS = ("--container-image=x", "--container=/nonexistent", "--output=/nonexistent/out", "--input=/nonexistent", "--output=/etc/out")
 
@@ -16,10 +19,11 @@ def wait_for_launch(bed, job):
 
 
 def submit_bad_array(bed, fault):
-    """An array names a container, an input file or an output file that no node can open."""
-    option = fault.draw.choice(BAD_OPTIONS)
-    job = bed.submit_unchecked("--array=1-6", "-c3", option, "--wrap", "true")
-    bed.note("job %s has %s" % (job, option))
+    """An array names a container, an input file or an output file that no node can open, or PAM refuses its user."""
+    cases = [(option, USER) for option in BAD_OPTIONS] + [("--requeue", REFUSED_USER)] * 3 * ("UsePAM" in bed.c["set"])
+    option, user = fault.draw.choice(cases)
+    job = bed.submit_unchecked("--array=1-6", "-c3", option, "--wrap", "true", user=user)
+    bed.note("job %s of %s has %s" % (job, user, option))
     yield
     wait_for_launch(bed, job)
     bed.insist("scancel", "--name=fault")
@@ -34,3 +38,34 @@ def requeue_for_ever(bed, fault):
     count, seconds = len(states(bed, job)), now() - fault.began
     if count > 5 + 2 * seconds / limits.REQUEUE_DELAY:
         raise Violation(3, "job %s ran %d times in %d s" % (job, count, seconds))
+
+
+def hang_output(bed, _fault):
+    """A job's output is on a hung file server. Cancelling the job must free its node."""
+    bed.file_server.hang()
+    job = bed.submit_unchecked("-o", bed.dir + "/site/out", "--wrap", "true")
+    bed.expect("a node that waits for the file server", bed.file_server.has_waiters)
+    yield
+    bed.insist("scancel", "--name=fault")
+    bed.expect("the end of job " + job, lambda: not bed.insist("squeue", "-h", "--name=fault"))
+    bed.file_server.resume()
+
+
+def lack_capacity(bed, _fault):
+    """The cloud has no capacity: ResumeProgram sets each node down. The job must keep waiting, and not be held."""
+    def failed_nodes():
+        return bed.insist("sinfo", "-h", "-p", "cloud", "-t", "down", "-o", "%N").strip()
+    job = bed.submit_unchecked("-p", "cloud", "--wrap", "true")
+    bed.expect("a cloud node that fails", failed_nodes)
+    yield
+    state = bed.insist("squeue", "-h", "-t", "all", "-j", job, "-o", "%T %r").strip()
+    if "held" in state.lower() or state.split()[0] in ENDED:
+        raise Violation(3, "job %s, which waits for the cloud, is %s" % (job, state))
+    bed.insist("scancel", "--name=fault")
+
+    def resume():
+        names = failed_nodes()
+        if names:
+            bed.run("scontrol", "update", "nodename=" + names, "state=resume")
+        return bed.insist("sinfo", "-h", "-p", "cloud", "-o", "%t").split() == ["idle~"]
+    bed.expect("the return of the cloud nodes", resume)

@@ -9,6 +9,7 @@ import inject
 from harness import check, local
 
 from .. import limits, observe
+from ..records import Violation, now
 from .data import empty, remove
 from .hosts import down
 
@@ -53,6 +54,22 @@ def shut_down(bed, fault):
         power_off(bed, fault.target)
         bed.new_boot_id(fault.target)
         yield
+
+
+def boot_unhealthy(bed, fault):
+    """A node boots with a defect that its health check takes seconds to find. It must start no job."""
+    defect = bed.root / ("defect." + fault.target)
+    with down(bed, fault.targets):
+        power_off(bed, fault.target)
+        bed.new_boot_id(fault.target)
+        defect.touch()
+        booted = now()
+    bed.expect("the health check of " + fault.target, defect.read_text)
+    yield
+    for mark in bed.work.marks():
+        if mark.node == fault.target and mark.time > booted:
+            raise Violation(2, "%s ran on %s, which had not passed its health check" % (mark.name, mark.node))
+    defect.unlink()
 
 
 def lose_spool(bed, fault):

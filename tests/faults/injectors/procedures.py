@@ -1,8 +1,11 @@
 """Disasters and maintenance that need an operator, who follows the manual."""
 import shutil
+import signal
 
 import inject
+from harness import local
 
+from .. import checks, observe
 from ..records import now
 from .data import empty
 from .hosts import down, end_daemons
@@ -43,10 +46,15 @@ def add_controllers(bed, names):
     bed.expect("a vote for every controller", lambda: voters(bed) == set(bed.controllers()))
 
 
-def forget_since(bed, moment):
+def ended_runs(bed):
+    return {(run.name, run.restarts) for run in observe.runs(bed) if run.state not in checks.ACTIVE}
+
+
+def forget_since(bed, moment, ended_before):
     """With all controllers down. A node may act on their last orders until it has heard from their successor."""
     bed.sleep(1)
     bed.excuses.forgotten.append((moment, now()))
+    bed.excuses.forgotten_ends |= {(mark.name, mark.restarts) for mark in bed.work.marks() if mark.event == "end"} - ended_before
 
 
 def advance_log(bed):
@@ -58,6 +66,7 @@ def advance_log(bed):
 
 def restore(bed, fault):
     """All controllers are lost some time after a backup, which is restored."""
+    ended = ended_runs(bed)
     backup, taken = take_backup(bed, bed.root)
     advance_log(bed)
     yield
@@ -69,14 +78,14 @@ def restore(bed, fault):
     if target != bed.state(fault.target):
         shutil.copytree(target, bed.state(fault.target), dirs_exist_ok=True)
         shutil.rmtree(target)
-    forget_since(bed, taken)
+    forget_since(bed, taken, ended)
     bed.start(fault.target)
     add_controllers(bed, fault.targets[1:])
 
 
 def recover(bed, fault):
     """Two controllers are lost, and the survivor, which was behind, is recovered."""
-    complete = now()
+    ended, complete = ended_runs(bed), now()
     bed.insist("scontrol", "update", "partitionname=debug", "state=up", via=fault.target)
     bed.insist("squeue", via=fault.target)
     with down(bed, [fault.target]):
@@ -84,7 +93,7 @@ def recover(bed, fault):
         yield
         end_daemons(bed, fault.targets[1:])
         bed.insist("muster", "controller", "recover", bed.state(fault.target), "--i-have-lost-the-others")
-        forget_since(bed, complete)
+        forget_since(bed, complete, ended)
     add_controllers(bed, fault.targets[1:])
 
 
@@ -102,3 +111,33 @@ def transfer(bed, fault):
         leader = bed.leader(60)
         bed.insist("muster", "controller", "transfer", next(name for name in fault.targets[1:] if name != leader))
         yield
+
+
+def rotate_key(bed, fault):
+    """The cluster key is rotated."""
+    bed.insist("muster", "key", "rotate")
+    for name in fault.targets:
+        with down(bed, [name], signal.SIGTERM):
+            bed.note("restart %s with the new key" % name)
+    yield
+
+
+def crash_loop(bed, fault):
+    """A bug makes one job crash every controller, until a corrected version is installed."""
+    variable, word = fault.draw.choice(("MUSTER_FAULT", "MUSTER_FAULT_PROJECT")), "poison%d" % now()
+
+    def crashes():
+        return sum((bed.root / "log" / (name + ".err")).read_text().count("ended with 99") for name in fault.targets)
+
+    def provoke():
+        bed.run("sbatch", "-J", "fault", "--comment", word, "-o", "/dev/null", "--wrap", "true", timeout=3)
+        return crashes() > before
+    before, hosts = crashes(), [local.describe(bed.c, name) for name in fault.targets]
+    with down(bed, fault.targets):
+        for host in hosts:
+            host["build"], host["env"][variable] = bed.c["build"] + "/tests/cluster", word
+    bed.expect("a crash", provoke)
+    yield
+    with down(bed, fault.targets):
+        for host in hosts:
+            del host["build"], host["env"][variable]
