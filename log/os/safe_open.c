@@ -117,7 +117,8 @@ int safe_open(const char *path, int flags, mode_t mode)
 
 	if (fd < 0)
 		return -1;
-	(void)snprintf(pinned, sizeof pinned, "/proc/self/fd/%d", fd);
+	/* Not /proc/self: the thread may have a descriptor table of its own. */
+	(void)snprintf(pinned, sizeof pinned, "/proc/thread-self/fd/%d", fd);
 	return close_and_return(fd, open(pinned, (flags & ~(O_CREAT | O_NOFOLLOW)) | O_CLOEXEC, mode));
 }
 
