@@ -35,7 +35,9 @@ enum exe_shepherd_kind {
 	EXE_SHEPHERD_GPUS = 73,	  /* Mu__GpuSample: what processes use of the job's GPUs now */
 	EXE_SHEPHERD_STAY = 74,	  /* to it: stay when the step is over; from it: here it waits */
 	EXE_SHEPHERD_NEXT = 75,	  /* u32 step; srun's connection and the lock come with it */
-	EXE_SHEPHERD_UNSAVED_END = 80, /* instead of ENDED: the Mu__StepEnd that the spool does not take */
+	/* shepherd -> agent, instead of ENDED: the Mu__StepEnd that the spool does not take. An older agent skips
+	 * only kinds that it knows. */
+	EXE_SHEPHERD_UNSAVED_END = EXE_SHEPHERD_END,
 	EXE_PMIX_ENV = 76,	  /* muster-pmix and the shepherd: see exec/stepd/pmix.c */
 	EXE_PMIX_FENCE = 77,
 	EXE_PMIX_ABORT = 78,
