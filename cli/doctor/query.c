@@ -137,7 +137,7 @@ static void take_ping(struct doctor *d, struct doctor_controller *c, const struc
 	const Mu__PingReply *ping =
 	    (Mu__PingReply *)mu_pb_unpack(&mu__ping_reply__descriptor, r->packed, r->len, d->arena);
 
-	if (r->done && ping && ping->n_problem && !ping->has_self) { /* Its main thread is stalled. */
+	if (r->done && ping && ping->n_problem && !ping->has_self) { /* It is stalled, or rebuilding. */
 		c->health = ping;
 		return;
 	}

@@ -376,6 +376,8 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 		.found = true,
 		.paused = c->repair.snapshot.pos != 0,
 		.lost_log = c->repair.lost_log,
+		.floor_term = c->repair.floor_term,
+		.floor_index = c->repair.floor_index,
 		.second_is_spare = true,
 		.family = ctl_address_family(c->conf),
 		.arg = c,
@@ -410,6 +412,7 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 	c->on.retry_waiting = ctl_req_retry_waiting;
 	ctl_core_hooks(&config.hooks);
 	config.hooks.locate = locate_member;
+	config.hooks.diverged = ctl_damage_diverged;
 	code = log_replica_open(&config, &c->replica, err);
 	if (code == MU_ECORRUPT && !c->repair.lost_log)
 		ctl_damage_restart(c, CTL_DAMAGED_LOG, err->text);

@@ -419,9 +419,8 @@ static void tick(struct raft_io *io)
 	if (guard_on(g, LOG_G8) && r->configuration_uncommitted_index &&
 	    r->configuration_uncommitted_index <= r->last_applied)
 		r->configuration_uncommitted_index = 0;
-	if (!guard_repair_tick(g))
-		return;
-	g->tick(io);
+	if (guard_repair_tick(g))
+		g->tick(io);
 	open_term(g);
 	touched(g);
 }

@@ -63,6 +63,10 @@ struct log_guard_config {
 	unsigned stall_msec; /* once no write has ended for so long, votes and new terms are dropped; 0: never */
 	bool paused;		/* ignore all messages and ticks until log_guard_resume */
 	bool lost_log;		/* follow guard_repair.h until log_guard_rejoin */
+	raft_term floor_term;	/* with lost_log: from log_guard_floor just before the loss; 0: unknown */
+	raft_index floor_index;
+	/* The leader contradicts an entry that this server knows as committed. Must not return. May be NULL. */
+	void (*diverged)(void *arg);
 	/* A write failed, or the core gave up. In production it must not return; a test may return and crash
 	 * the server itself. */
 	void (*fatal)(void *arg, const char *what, int status);
@@ -113,6 +117,8 @@ void log_guard_announce(struct log_guard *g);
 
 /* raft_start, except that a paused server does not elect itself. */
 int log_guard_start(struct log_guard *g);
+/* A term and index at or above all that this server has voted in or acknowledged. */
+void log_guard_floor(const struct log_guard *g, uint64_t *ret_term, uint64_t *ret_index);
 void log_guard_resume(struct log_guard *g);
 /* Ends lost_log if that is safe, and returns whether the server may vote. */
 bool log_guard_rejoin(struct log_guard *g);

@@ -29,7 +29,7 @@ static bool trust_leader(struct log_guard *g, raft_term term, raft_index expecte
 	struct guard_repair *s = &g->repair;
 	raft_time now = g->r->io->time(g->r->io), timeout = g->r->election_timeout;
 
-	if (term < s->term)
+	if (term < s->term || term < g->config.floor_term)
 		return false;
 	if (term > s->term || now - s->latest > timeout)
 		s->since = now;
@@ -37,8 +37,43 @@ static bool trust_leader(struct log_guard *g, raft_term term, raft_index expecte
 		s->target = expected;
 	s->term = term;
 	s->latest = now;
-	s->trusted = s->trusted || now - s->since >= STEADY_TIMEOUTS * timeout;
+	s->trusted = s->trusted || g->config.floor_term || now - s->since >= STEADY_TIMEOUTS * timeout;
 	return s->trusted;
+}
+
+static bool reaches_floor(const struct log_guard *g, const struct raft_request_vote *request)
+{
+	raft_term term = g->config.floor_term;
+
+	if (!term || request->term <= term || request->last_log_term < term)
+		return false;
+	return request->last_log_term > term || request->last_log_index >= g->config.floor_index;
+}
+
+/* Only a server that was started from an old copy can cause this. libraft would shut down, at every start. */
+static void check_committed(struct log_guard *g, const struct raft_append_entries *a)
+{
+	if (!g->config.diverged || a->term < g->r->current_term)
+		return;
+	for (unsigned i = 0; i <= a->n_entries && a->prev_log_index + i <= g->r->commit_index; i++) {
+		raft_term own = guard_term_of(g->r, a->prev_log_index + i);
+		raft_term theirs = i ? a->entries[i - 1].term : a->prev_log_term;
+
+		if (own && theirs && own != theirs) {
+			g->repair.diverged_term = a->term;
+			g->config.diverged(g->config.arg);
+		}
+	}
+}
+
+void log_guard_floor(const struct log_guard *g, uint64_t *ret_term, uint64_t *ret_index)
+{
+	raft_index last = raft_last_index(g->r);
+
+	*ret_term = g->repair.diverged_term ? g->repair.diverged_term : g->r->current_term;
+	*ret_index = guard_term_of(g->r, last) == *ret_term ? last : 0;
+	if (g->config.lost_log)
+		*ret_term = 0;
 }
 
 bool guard_repair_admit(struct log_guard *g, const struct raft_message *m)
@@ -47,8 +82,12 @@ bool guard_repair_admit(struct log_guard *g, const struct raft_message *m)
 		return false;
 	if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT)
 		forget_match(g->r, m->server_id, &m->append_entries_result);
+	if (m->type == RAFT_IO_APPEND_ENTRIES)
+		check_committed(g, &m->append_entries);
 	if (!g->config.lost_log)
 		return true;
+	if (m->type == RAFT_IO_REQUEST_VOTE)
+		return reaches_floor(g, &m->request_vote);
 	if (m->type == RAFT_IO_APPEND_ENTRIES)
 		return trust_leader(g, m->append_entries.term, m->append_entries.prev_log_index);
 	return m->type == RAFT_IO_INSTALL_SNAPSHOT &&
@@ -57,6 +96,11 @@ bool guard_repair_admit(struct log_guard *g, const struct raft_message *m)
 
 bool guard_repair_tick(struct log_guard *g)
 {
+	struct raft *r = g->r;
+
+	/* The core forgets a silent leader only by campaigning. */
+	if (g->config.lost_log && r->state == RAFT_FOLLOWER && r->io->time(r->io) - g->repair.latest > r->election_timeout)
+		r->follower_state.current_leader.id = 0;
 	return !g->config.paused && !g->config.lost_log;
 }
 

@@ -327,6 +327,12 @@ static void guard_fatal(void *arg, const char *what, int status)
 	replica_fatal(r, "%s in %s failed: %s: %s", what, r->raft_dir, raft_strerror(status), r->io.errmsg);
 }
 
+static void guard_diverged(void *arg)
+{
+	struct log_replica *r = arg;
+	r->config.hooks.diverged(r->config.arg);
+}
+
 static void guard_touched(void *arg)
 {
 	replica_later(arg);
@@ -534,6 +540,9 @@ int replica_start(struct log_replica *r, bool found, struct mu_err *err)
 					 .stall_msec = 2 * r->config.election_msec,
 					 .paused = r->config.paused,
 					 .lost_log = r->config.lost_log,
+					 .floor_term = r->config.floor_term,
+					 .floor_index = r->config.floor_index,
+					 .diverged = r->config.hooks.diverged ? guard_diverged : NULL,
 					 .fatal = guard_fatal,
 					 .may_install = may_install,
 					 .may_put = may_put,
@@ -675,7 +684,7 @@ int log_replica_open(const struct log_config *config, struct log_replica **ret, 
 		rv = mu_fail(err, MU_EVERSION,
 			     "the replica in %s belongs to generation %" PRIu64
 			     " of its cluster, which generation %" PRIu64
-			     " has replaced; empty the directory and add the controller again",
+			     " has replaced; move its StateSaveLocation away and add the controller again",
 			     r->dir, r->self.generation, r->self.shut_out);
 		replica_free(r);
 		return rv;
@@ -697,6 +706,11 @@ int log_replica_open(const struct log_config *config, struct log_replica **ret, 
 		replica_found_tick(r);
 	*ret = r;
 	return 0;
+}
+
+void log_replica_floor(const struct log_replica *r, uint64_t *ret_term, uint64_t *ret_index)
+{
+	log_guard_floor(r->guard, ret_term, ret_index);
 }
 
 void log_replica_resume(struct log_replica *r)

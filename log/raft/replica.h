@@ -65,6 +65,8 @@ struct log_hooks {
 	/* One sentence for the diagnostics (founding waits for whom, a peer was refused and why). NULL: not
 	 * told. */
 	void (*say)(void *arg, const char *sentence);
+	/* The leader has other entries than those committed here. Must not return. NULL: that is fatal. */
+	void (*diverged)(void *arg);
 	/* May replace the stored ADDRESS of the member NAME by the one to connect to. Must not block. May be NULL. */
 	void (*locate)(void *arg, const char *name, char address[64]);
 };
@@ -89,6 +91,7 @@ struct log_config {
 	bool second_is_spare; /* of exactly two founders, founder[1] gets no vote */
 	bool paused;	      /* take no part in Raft until log_replica_resume; messages between controllers work */
 	bool lost_log;	      /* it may have lost what it acknowledged: no vote until log_replica_rejoin */
+	uint64_t floor_term, floor_index; /* with lost_log: from log_replica_floor, or 0 */
 	struct log_hooks hooks;
 	void *arg;
 };
@@ -141,6 +144,8 @@ bool log_replica_waits_to_be_added(const struct log_replica *r);
  * a leader, which has one, is in reach. False for a replica that is not a member yet. */
 bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsigned *ret_up);
 
+/* For a replica that ends now and discards its log: what lets it vote safely at its next start. */
+void log_replica_floor(const struct log_replica *r, uint64_t *ret_term, uint64_t *ret_index);
 void log_replica_resume(struct log_replica *r);
 /* Call once a position has been applied that a leader confirmed after the loss. Returns whether the replica votes
  * again; if not, call it again later. */

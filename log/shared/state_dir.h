@@ -19,6 +19,7 @@
 /* Notes: small files with a line of text. */
 #define STATE_VIEW_DAMAGED "view/DAMAGED" /* found while running; the next start acts on it */
 #define STATE_LOG_DAMAGED "raft/raft/DAMAGED"
+#define STATE_LOG_FLOOR "raft/raft/FLOOR" /* with the previous note: the two numbers of log_replica_floor */
 #define STATE_VIEW_LOST "view-lost" /* from setting it aside until its replacement is complete */
 #define STATE_LOG_LOST "raft/log-lost"
 #define STATE_VIEW_FETCHED "view/FETCHED" /* the position of the last snapshot fetched, which the log need not reach */

@@ -91,6 +91,8 @@ void ctl_ping(struct ctl *c, struct ctl_req *req)
 		reply.code = MU_ENOTREADY;
 		reply.text = (char *)ctl_member_not(c, &(Mu__Request){.ask_case = MU__REQUEST__ASK_MEMBER});
 	}
+	if (atomic_load(&c->rebuilding)) /* It may know no members: only its problems count. */
+		ping.has_self = 0;
 	reply.answer_case = MU__REPLY__ANSWER_PING;
 	reply.ping = &ping;
 	ctl_req_answer(c, req, &reply);

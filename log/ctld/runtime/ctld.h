@@ -240,6 +240,7 @@ struct ctl {
 	struct {
 		bool lost_log, began_empty;  /* at this start: the log was replaced; the view held nothing */
 		struct log_pointer snapshot; /* Raft is paused until the view reaches it; position 0: it is not */
+		uint64_t floor_term, floor_index; /* for log_config */
 	} repair;
 	uint64_t purges; /* rounds of retention that removed something */
 

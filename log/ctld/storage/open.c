@@ -7,6 +7,7 @@
 
 #include <dirent.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -107,11 +108,16 @@ static bool check_identity(const struct ctl *c, const struct log_scan *log, bool
 
 static void replace_log(struct ctl *c, struct log_scan *log)
 {
-	struct mu_err err = {0};
+	struct mu_err err = {0}, note;
+	char *rest;
 
+	if (state_note_read(c->state_dir, STATE_LOG_FLOOR, &note)) {
+		c->repair.floor_term = strtoull(note.text, &rest, 10);
+		c->repair.floor_index = strtoull(rest, NULL, 10);
+	}
 	diag_error("The Raft log of controller %s is damaged: %s. Moving it to %s/" STATE_LOG_ASIDE
-		   ". The controller will not vote until it has caught up.",
-		   c->opt.name, log->damage.text, c->state_dir);
+		   ". The controller will not %s until it has caught up.",
+		   c->opt.name, log->damage.text, c->state_dir, c->repair.floor_term ? "lead" : "vote");
 	if (state_set_log_aside(c->state_dir, log->damage.text, &err) ||
 	    log_create_empty(STATE_PATH(c->state_dir, STATE_LOG), &err))
 		diag_fatal("%s", err.text);

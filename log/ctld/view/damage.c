@@ -57,22 +57,33 @@ void ctl_damage_write_failed(struct ctl *c, const struct mu_err *err)
 	diag_fatal("Cannot write the query database: %s", err->text);
 }
 
+void ctl_damage_diverged(void *arg)
+{
+	static const char why[] = "its history differs from the cluster's; if a controller was started from an old copy, "
+				  "acknowledged changes were lost";
+	struct ctl *c = arg;
+	uint64_t term = 0, index = 0;
+	char text[48];
+
+	if (c->replica)
+		log_replica_floor(c->replica, &term, &index);
+	(void)snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64, term, index);
+	/* The floor holds only if this log is never used again. */
+	if (state_note_write(c->state_dir, STATE_LOG_DAMAGED, why, NULL) == 0)
+		(void)state_note_write(c->state_dir, STATE_LOG_FLOOR, text, NULL);
+	ctl_damage_restart(c, CTL_DAMAGED_VIEW, why);
+}
+
 void ctl_damage_check_chain(struct ctl *c, uint64_t pos, const struct mu_hash *chain)
 {
 	struct mu_hash own = c->chain, digest;
-	struct mu_err why;
 	int64_t usec;
 	bool known;
 
 	if (pos != sch_pos(c->st) && view_mark(c->view, pos, &own, &digest, &known, &usec, NULL))
 		return;
-	if (memcmp(&own, chain, sizeof own) == 0)
-		return;
-	(void)mu_fail(&why, MU_ECORRUPT,
-		      "its history differs from the cluster's at position %" PRIu64
-		      "; if a controller was started from an old copy, acknowledged changes were lost",
-		      pos);
-	ctl_damage_restart(c, CTL_DAMAGED_VIEW | CTL_DAMAGED_LOG, why.text);
+	if (memcmp(&own, chain, sizeof own) != 0)
+		ctl_damage_diverged(c);
 }
 
 int ctl_history_check(struct ctl *c, struct mu_err *err)

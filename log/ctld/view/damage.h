@@ -14,7 +14,9 @@ _Noreturn void ctl_damage_restart(struct ctl *c, unsigned parts, const char *why
 /* Ends the controller after a failed write to the view. Any thread. */
 _Noreturn void ctl_damage_write_failed(struct ctl *c, const struct mu_err *err);
 
-/* Restarts to rebuild everything if this controller has another history at POS than the cluster's CHAIN. */
+/* Restarts to rebuild everything, because its history is not the cluster's. ARG is the controller. Core thread. */
+void ctl_damage_diverged(void *arg);
+/* The same if this controller has another history at POS than the cluster's CHAIN. */
 void ctl_damage_check_chain(struct ctl *c, uint64_t pos, const struct mu_hash *chain);
 
 /* 0, or MU_ENOTREADY while history is being copied. Any thread. */

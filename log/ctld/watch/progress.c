@@ -65,7 +65,8 @@ static void judge(struct ctl *c, int64_t turn_msec)
 	static struct standstill leaderless, database;
 	bool leads = c->role == LOG_LEADER, member = atomic_load(&c->founded) && !atomic_load(&c->removed);
 	bool follows = !leads && c->leader && log_replica_peer_up(c->replica, c->leader);
-	bool no_leader = track(&leaderless, 0, !follows && !c->leader_ready, turn_msec) >= NO_LEADER_MSEC;
+	bool seeks_leader = !follows && !c->leader_ready && !atomic_load(&c->rebuilding);
+	bool no_leader = track(&leaderless, 0, seeks_leader, turn_msec) >= NO_LEADER_MSEC;
 	uint64_t stored_pos = view_pos(c->view);
 	Mu__Quorum quorum;
 
@@ -105,7 +106,7 @@ bool ctl_peer_can_lead(struct ctl *c, uint64_t id)
 		return false;
 	const struct ctl_peer *peer = ctl_peer_of(c, id);
 
-	return peer->level && !peer->disk_low && ctl_peer_clock_good(c, peer);
+	return peer->level && !peer->repairing && !peer->disk_low && ctl_peer_clock_good(c, peer);
 }
 
 /* A controller with a stalled disk cannot vote. */
