@@ -16,6 +16,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
+#include "log/ctld/view/read.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
@@ -386,13 +387,22 @@ static bool wait_over(struct ctl *c, const struct ctl_wait *w)
 	       (w->until == MU_WAIT_READY && job->state != JOB_PENDING && !mu_job_configures(job->state, job->errands));
 }
 
+/* Whether JOB, which may be NULL, could be older than what the caller knows. A job's own srun would fail on hearing
+ * that the job does not exist or has not started. */
+static bool may_be_outdated(const struct ctl *c, const struct ctl_req *req, const Mu__JobRow *job)
+{
+	if (req->pos)
+		return sch_pos(c->st) < req->pos;
+	return !job || (job->state == JOB_PENDING && !req->request->wait->wait_msec);
+}
+
 static void wait_answer(struct ctl *c, struct ctl_wait *w)
 {
 	const Mu__JobRow *job = waited_for(c, w->req->request->wait);
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__JobRow copy;
 
-	if (atomic_load(&c->removed) || (!job && ctl_sends_agents_away())) {
+	if (atomic_load(&c->removed) || may_be_outdated(c, w->req, job)) {
 		ctl_req_fail(c, w->req, MU_ENOTREADY, NULL);
 		free(w);
 		return;
@@ -420,7 +430,7 @@ static void wait_answer(struct ctl *c, struct ctl_wait *w)
 	free(w);
 }
 
-void ctl_wait_add(struct ctl *c, struct ctl_req *req)
+static void park_wait(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__WaitAsk *ask = req->request->wait;
 	const Mu__JobRow *job = waited_for(c, ask);
@@ -446,6 +456,11 @@ void ctl_wait_add(struct ctl *c, struct ctl_req *req)
 	w->deadline_msec = ctl_mono_msec() + (ask->wait_msec > CTL_POLL_MSEC_MAX ? CTL_POLL_MSEC_MAX : ask->wait_msec);
 	w->next = c->waits;
 	c->waits = w;
+}
+
+void ctl_wait_add(struct ctl *c, struct ctl_req *req)
+{
+	ctl_read_position(c, req, park_wait);
 }
 
 /* ---- after a round, and every 20 ms ---- */
@@ -547,8 +562,10 @@ static void sweep_waits(struct ctl *c)
 		struct ctl_wait *w = *at, *next = w->next;
 		/* The command asks again, and then another controller. */
 		bool stale = now >= w->unknown_msec && ctl_sends_agents_away();
+		bool behind = sch_pos(c->st) < w->req->pos;
+		bool due = behind ? now >= w->unknown_msec : now >= w->deadline_msec || wait_over(c, w);
 
-		if (stale || now >= w->deadline_msec || atomic_load(&c->removed) || wait_over(c, w)) {
+		if (stale || due || atomic_load(&c->removed)) {
 			*at = next;
 			wait_answer(c, w);
 		} else {

@@ -28,6 +28,7 @@ struct ctl_req {
 	int code;		   /* worst verdict so far */
 	struct sch_verdict verdict;
 	uint64_t pos;
+	void (*on_position)(struct ctl *c, struct ctl_req *req); /* see ctl_read_position */
 	int64_t received_usec;	   /* monotonic; 0: it is not counted in the traffic statistics */
 	bool seal_in_place;	   /* its reply is sealed by the thread that answers it */
 	bool maybe_in_log;	   /* proposed at least once: a give-up answer is "unknown" */

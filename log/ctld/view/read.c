@@ -436,6 +436,11 @@ static void release(struct ctl *c, struct ctl_req *list, uint64_t pos, int64_t a
 			ctl_req_fail(c, req, MU_ENOTREADY, why);
 			continue;
 		}
+		if (req->on_position) {
+			req->pos = age_msec ? 0 : pos;
+			req->on_position(c, req);
+			continue;
+		}
 		bool old = req->request->ask_case == MU__REQUEST__ASK_BLOB && !sch_job(c->st, req->request->blob->job);
 		/* A node may hold an order that this State does not know yet: nobody is forbidden anything by an old State. */
 		if (req->request->ask_case == MU__REQUEST__ASK_BLOB && req->author->node && age_msec && !may_read_blob(c, req)) {
@@ -595,6 +600,12 @@ static void wants_position(struct ctl *c, void *arg)
 	req->next = c->readers->wanting;
 	c->readers->wanting = req;
 	ask_position(c);
+}
+
+void ctl_read_position(struct ctl *c, struct ctl_req *req, void (*then)(struct ctl *c, struct ctl_req *req))
+{
+	req->on_position = then;
+	wants_position(c, req);
 }
 
 void ctl_read(struct ctl *c, struct ctl_req *req)
