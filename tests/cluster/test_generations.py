@@ -1,9 +1,17 @@
 """Nodes and clients follow a log that continues from an earlier position."""
 import os
 import shutil
+import signal
+import subprocess
 
-from harness import check, equal, test, wait_until
+import release_build
+import rest
+from harness import Skip, check, equal, local, test, wait_until
 from marked_jobs import Job
+from test_clusters import Follower
+from test_dynamic import new_host, start_head
+from test_first_start import HEAD, N1
+from test_munge import Munge
 
 
 def state(c, name="c1"):
@@ -165,3 +173,116 @@ def test_jobs_outlive_an_empty_controller(t):
     wait_until("the agent's refusal", 60, lambda: logged(c, "n1", "has started a new cluster"))
     restore(c, saved)
     job.completes_once()
+
+
+@test(prolog=False)
+def test_clients_across_a_restore(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"AuthAltTypes": "auth/jwt", "MessageTimeout": "60"})
+    api, events = rest.Client(rest.serve(c), rest.token_of(c)), rest.MUSTER + "events"
+
+    def spawn(name, *words):
+        with open(os.path.join(c.home, name), "w") as output:
+            child = subprocess.Popen(words, env=local.environment(c.c), cwd=c.home, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        t.before_down.append(lambda: (child.kill(), child.wait()))
+        wait_until("output of " + name, 30, lambda: c.read(name))
+        return child
+
+    def first_id(last_id=None):
+        stream = rest.Stream(api, events + "?from=@1", last_id)
+        next(iter(stream))
+        stream.close()
+        return stream.last_id
+
+    kept = spawn("kept", "sbatch", "-WH", "--wrap", "exit 7")
+    saved = backup(c, "backup")
+    lost = {"sbatch": spawn("sbatch", "sbatch", "-WH", "--wrap", "true"), "srun": spawn("srun", "srun", "-H", "true"),
+            "tail": spawn("tail", "muster", "log", "tail", "-f"), "events": spawn("events", "muster", "events", "--from", "@1", "--follow")}
+    old_id = first_id()
+    for child in (kept, *lost.values()):
+        child.send_signal(signal.SIGSTOP)
+    restore(c, saved)
+    heirs = [Job(c, "heir%d" % n) for n in range(2)]
+    equal([job.id for job in heirs], [2, 3], "job IDs after the restore")
+    lengthen_log(c, 30)
+    for child in (kept, *lost.values()):
+        child.send_signal(signal.SIGCONT)
+    heirs[0].completes_once()
+    for name, child in lost.items():
+        check(child.wait(60) == 1 and "was restored" in c.read(name), "%s: exit code %d: %s", name, child.returncode, c.read(name)[-300:])
+    heirs[1].completes_once()
+    c.run("scontrol", "release", 1).ok()
+    equal(kept.wait(60), 7, "the exit code of sbatch --wait for a job in the backup")
+    api.get(events, {"Last-Event-ID": old_id}).refused(400, "before a restore")
+    check(first_id(first_id()) != first_id(), "the new stream cannot be resumed")
+
+
+@test(build="plain", prolog=False)
+def test_history_server_follows_restore_and_rotation(t):
+    store = os.path.join(t.dir, "store")
+    c = t.cluster(controllers=1, nodes=1, settings={"AuthInfo": "socket=" + Munge(t, t.dir + "/munge").socket,
+                                                    "JobCompType": "jobcomp/filetxt", "JobCompLoc": t.dir + "/completions"})
+    own = c.read(c.dir + "/muster.conf").replace(c.c["run"], t.dir + "/none")  # Without sockets, all links use the key.
+    c.script(own, "followed.conf")
+    conf = c.script(own.replace("ClusterName=", "ClusterName=x") + "MusterFollower=127.0.0.1:%d\nMusterFollow=%s\nMusterFollowerDir=%s\n"
+                    % (local.free_ports(1)[0], c.home + "/followed.conf", store), "server.conf")
+    server = Follower(t, conf, c)
+
+    def run_and_expect(*names):
+        Job(c, names[-1]).completes_once()
+        wait_until("the history server's jobs", 60, lambda: tuple(
+            c.run("sacct", "-XnP", "-o", "JobName", "-M", c.c["name"], env={"SLURM_CONF": conf}).out.split()) == names)
+        wait_until("the completion record", 30, lambda: "Name=%s " % names[-1] in c.read(t.dir + "/completions"))
+
+    run_and_expect("kept")
+    saved = backup(c, "backup")
+    lengthen_log(c)
+    run_and_expect("kept", "lost")
+    restore(c, saved)
+    run_and_expect("kept", "new")
+    c.run("muster", "key", "rotate").ok()
+    c.stop("c1")
+    c.start("c1")
+    server.stop()
+    server.start()
+    run_and_expect("kept", "new", "rotated")
+    equal(len([name for name in os.listdir(store) if "@" in name]), 1, "former copies")
+
+
+@test(prolog=False)
+def test_nodes_enrolled_after_the_backup(t):
+    lines = HEAD + (N1, "MaxNodeCount=4", "StateSaveLocation=/var/lib/state")
+    site, head = start_head(t, *lines)
+    head.run("muster backup /var/lib/backup").ok()
+    new_host(site, "n1", lines).run("slurmd").ok()
+    new_host(site, "d1", lines).run("slurmd -Z --conf 'Port=7011 CPUs=1 RealMemory=200'").ok()
+    head.stop("slurmctld")
+    head.run("rm -r /var/lib/state && muster restore /var/lib/backup /var/lib/state --name head && slurmctld").ok()
+    head.wait_output("sinfo -h -o %D:%t", "2:idle", 60)
+    equal(sorted(head.run("srun -N2 hostname").ok().out.split()), ["d1", "n1"], "a job on both nodes")
+
+
+@test(sizes="full", build="plain", prolog=False, seconds=900)
+def test_restore_of_a_released_cluster(t):
+    """Backup, spool and agent are those of a release. The agent needs an upgrade, and keeps its job through it."""
+    if not release_build.available():
+        raise Skip("the releases are not in this repository")
+    for version in release_build.COMMITS:
+        c = t.cluster("v" + version, controllers=1, nodes=1, cpus=4, start=False)
+        for name in ("c1", "n1"):
+            local.describe(c.c, name)["build"] = release_build.build(version)
+        local.up(c.c)
+        survivor, ended = Job(c, "survivor"), Job(c, "ended", "--no-requeue")
+        saved = backup(c, "backup")
+        lengthen_log(c)
+        ended.completes_once()
+        c.run("muster", "key", "rotate").refused("too old")
+        for name in ("c1", "n1"):
+            del local.describe(c.c, name)["build"]
+        local.save(c.c)
+        restore(c, saved)
+        wait_until("doctor's finding", 60, lambda: "too old to follow" in c.run("muster", "doctor").out, 1)
+        c.stop("n1")
+        c.start("n1")
+        ended.expect(["NODE_FAIL"], [0])
+        Job(c, "new").completes_once()
+        survivor.completes_once()
