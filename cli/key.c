@@ -25,11 +25,13 @@ static int check_controllers(struct cli *c, struct mu_err *err)
 		if (cli_open_one(c, i, &one, err))
 			return err->code;
 		bool is_old = !cli_ask_within(&one, &request, ASK_MSEC, &reply, &ignored) &&
-			      reply->answer_case == MU__REPLY__ANSWER_DIGEST && reply->digest->level && !reply->origin;
+			      reply->answer_case == MU__REPLY__ANSWER_DIGEST && reply->digest->level &&
+			      !reply->origin;
 
 		cli_done(&one);
 		if (is_old)
-			return mu_fail(err, MU_EVERSION, "controller %s is too old for a rotation; upgrade all hosts first",
+			return mu_fail(err, MU_EVERSION,
+				       "controller %s is too old for a rotation; upgrade all hosts first",
 				       c->conf.controller[i].name);
 	}
 	return 0;
@@ -42,7 +44,8 @@ static int rotate(struct cli *c, struct mu_err *err)
 	if (rc)
 		return rc;
 	if (access(mu_arena_printf(&c->arena, "%s/cluster.secret", c->conf.key_dir), R_OK))
-		return mu_fail(err, MU_EPERM, "cannot read %s/cluster.secret: %m; run this as root on a controller",
+		return mu_fail(err, MU_EPERM,
+			       "cannot read %s/cluster.secret: %m; run this as root on a controller",
 			       c->conf.key_dir);
 	rc = check_controllers(c, err);
 	return rc ? rc : auth_rotation_rotate(c->conf.key_dir, err);

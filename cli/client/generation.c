@@ -22,7 +22,8 @@ static void refuse(Mu__Reply *reply, const char *text)
 static bool uses_position(const Mu__Request *request)
 {
 	if (request->ask_case != MU__REQUEST__ASK_QUERY)
-		return request->ask_case == MU__REQUEST__ASK_LOG || request->ask_case == MU__REQUEST__ASK_RECEIPT;
+		return request->ask_case == MU__REQUEST__ASK_LOG ||
+		       request->ask_case == MU__REQUEST__ASK_RECEIPT;
 	const Mu__Query *query = request->query;
 
 	return query->from_pos || query->after_key.len || (query->at && query->at[0] == '@');
@@ -31,7 +32,8 @@ static bool uses_position(const Mu__Request *request)
 /* A generation is the time of its start, and only a requeue changes a job's submit time. */
 static bool has_survived(const struct cli *c, const Mu__JobRow *job, uint64_t generation)
 {
-	return job && job->submit_pos == c->own_job.submit_pos && (job->restarts || (uint64_t)job->submit_usec < generation);
+	return job && job->submit_pos == c->own_job.submit_pos &&
+	       (job->restarts || (uint64_t)job->submit_usec < generation);
 }
 
 static void check_wait(struct cli *c, uint32_t id, Mu__Reply *reply)
@@ -52,7 +54,9 @@ void cli_generation_check(struct cli *c, const Mu__Request *request, Mu__Reply *
 	if (!reply->origin)
 		return;
 	if (c->generation && c->generation != reply->origin->generation && uses_position(request)) {
-		refuse(reply, "The cluster was restored meanwhile, and log positions are being used again; start over");
+		refuse(
+		    reply,
+		    "The cluster was restored meanwhile, and log positions are being used again; start over");
 		return;
 	}
 	c->generation = reply->origin->generation;

@@ -34,11 +34,13 @@ static int begin(struct agent *a, const Mu__LogPosition *to, struct mu_err *err)
 
 	/* A controller that has lost its disk starts an empty cluster. The jobs wait for the restore. */
 	if (other_cluster && a->registered && has_running_jobs(a))
-		return mu_fail(err, MU_EBUSY,
-			       "the controller has started a new cluster, while jobs of the former one run here; "
-			       "restore its backup, or restart slurmd to kill them");
+		return mu_fail(
+		    err, MU_EBUSY,
+		    "the controller has started a new cluster, while jobs of the former one run here; "
+		    "restore its backup, or restart slurmd to kill them");
 	diag_info("the controllers' log continues at position %" PRIu64 " of generation %" PRIu64
-		  ", but this node has seen position %" PRIu64 " of generation %" PRIu64 "; comparing its jobs",
+		  ", but this node has seen position %" PRIu64 " of generation %" PRIu64
+		  "; comparing its jobs",
 		  to->pos, to->generation, from->pos, from->generation);
 	/* Within a generation, only a second such reply moves the position back: a leader may just have been replaced. */
 	ledger_begin_resync(other_log || ledger_is_resyncing() ? to : NULL);
@@ -59,10 +61,12 @@ int resync_check_reply(struct agent *a, const Mu__Reply *reply, struct mu_err *e
 		agent_enroll_forget_registration();
 	if (reply->resync)
 		return begin(a, reply->resync, err);
-	if (reply->answer_case != MU__REPLY__ANSWER_ORDERS || !reply->orders->has_pos || reply->orders->pos >= seen->pos)
+	if (reply->answer_case != MU__REPLY__ANSWER_ORDERS || !reply->orders->has_pos ||
+	    reply->orders->pos >= seen->pos)
 		return 0;
 	agent_link_turn_away(a->poll_link);
-	return mu_fail(err, MU_ENOTREADY, "it is at log position %" PRIu64 ", but this node has seen %" PRIu64,
+	return mu_fail(err, MU_ENOTREADY,
+		       "it is at log position %" PRIu64 ", but this node has seen %" PRIu64,
 		       reply->orders->pos, seen->pos);
 }
 

@@ -76,7 +76,9 @@ static bool parse_records(int fd, struct mu_buf *out)
 	ssize_t len = read(fd, mu_buf_grow(&text, TEXT_MAX), TEXT_MAX);
 	uint8_t *bytes = mu_buf_grow(out, TEXT_MAX / 2);
 
-	if (len < 0 || sodium_hex2bin(bytes, TEXT_MAX / 2, (const char *)text.data, (size_t)len, " \t\r\n", &out->len, NULL) ||
+	if (len < 0 ||
+	    sodium_hex2bin(bytes, TEXT_MAX / 2, (const char *)text.data, (size_t)len, " \t\r\n", &out->len,
+			   NULL) ||
 	    out->len % sizeof(struct record))
 		return false;
 	for (size_t at = 0; at < out->len; at += sizeof(struct record))
@@ -99,7 +101,8 @@ int auth_rotation_load(const char *dir, const uint8_t key[32], struct mu_arena *
 	if (fd >= 0)
 		close(fd);
 	if (!valid)
-		return mu_fail(err, MU_ESYNTAX, "'%s' is damaged; copy it from another host of the cluster", path);
+		return mu_fail(err, MU_ESYNTAX, "'%s' is damaged; copy it from another host of the cluster",
+			       path);
 	*ret = leading_to(key, (struct mu_view){all.data, all.len}, arena);
 	return 0;
 }
@@ -146,14 +149,16 @@ static int replace_pair(const char *dir, uint8_t *old_secret, uint8_t *new_secre
 	MU_CLEANUP(mu_buf_free) struct mu_buf all = {0};
 	struct mu_view earlier = {0};
 	struct record record;
-	int rc = auth_load_secret(mu_arena_printf(&arena, "%s/cluster.secret", dir), old_secret, record.from, err);
+	int rc =
+	    auth_load_secret(mu_arena_printf(&arena, "%s/cluster.secret", dir), old_secret, record.from, err);
 
 	if (!rc)
 		rc = auth_rotation_load(dir, record.from, &arena, &earlier, err);
 	if (rc)
 		return rc;
 	if (earlier.len >= RECORDS_MAX * sizeof record)
-		return mu_fail(err, MU_ELIMIT, "%s/cluster.rotations has %d lines; remove the first ones", dir, RECORDS_MAX);
+		return mu_fail(err, MU_ELIMIT, "%s/cluster.rotations has %d lines; remove the first ones",
+			       dir, RECORDS_MAX);
 	crypto_sign_keypair(record.to, new_secret);
 	struct statement statement = statement_of(&record);
 
@@ -163,7 +168,8 @@ static int replace_pair(const char *dir, uint8_t *old_secret, uint8_t *new_secre
 	mu_buf_add(&all, &record, sizeof record);
 	rc = auth_rotation_store(dir, (struct mu_view){all.data, all.len}, err);
 	if (!rc)
-		rc = write_hex(dir, "cluster.secret", 0600, (struct mu_view){new_secret, SECRET_BYTES}, SECRET_BYTES, err);
+		rc = write_hex(dir, "cluster.secret", 0600, (struct mu_view){new_secret, SECRET_BYTES},
+			       SECRET_BYTES, err);
 	return rc ? rc : store_public(dir, record.to, err);
 }
 
@@ -173,8 +179,9 @@ int auth_rotation_rotate(const char *dir, struct mu_err *err)
 	const char *path = mu_arena_printf(&arena, "%s/.rotation.lock", dir);
 	uint8_t secrets[2][SECRET_BYTES];
 	int lock = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	int rc = lock < 0 || flock(lock, LOCK_EX) ? mu_fail(err, MU_EIO, "cannot lock '%s': %s", path, strerror(errno))
-						  : replace_pair(dir, secrets[0], secrets[1], err);
+	int rc = lock < 0 || flock(lock, LOCK_EX)
+		     ? mu_fail(err, MU_EIO, "cannot lock '%s': %s", path, strerror(errno))
+		     : replace_pair(dir, secrets[0], secrets[1], err);
 
 	sodium_memzero(secrets, sizeof secrets);
 	if (lock >= 0)
@@ -218,7 +225,8 @@ static void update_files(const char *dir, const uint8_t *key, struct mu_view rec
 	    auth_load_public(mu_arena_printf(arena, "%s/cluster.pub", dir), stored, NULL))
 		return;
 	auth_rotation_current(stored, stored);
-	if (memcmp(stored, key, KEY_BYTES) == 0 && !auth_rotation_store(dir, leading_to(key, records, arena), NULL))
+	if (memcmp(stored, key, KEY_BYTES) == 0 &&
+	    !auth_rotation_store(dir, leading_to(key, records, arena), NULL))
 		(void)store_public(dir, key, NULL);
 }
 
@@ -234,7 +242,8 @@ void auth_rotation_learn(const uint8_t key[32], struct mu_view records)
 	memcpy(latest, key, KEY_BYTES);
 	pthread_mutex_lock(&learned.lock);
 	advance(latest);
-	for (size_t i = 0; i < records.len / sizeof *record && learned.records.len < RECORDS_MAX * sizeof *record; i++) {
+	for (size_t i = 0;
+	     i < records.len / sizeof *record && learned.records.len < RECORDS_MAX * sizeof *record; i++) {
 		if (memcmp(record[i].from, latest, KEY_BYTES) == 0 && is_signed(&record[i])) {
 			mu_buf_add(&learned.records, &record[i], sizeof *record);
 			memcpy(latest, record[i].to, KEY_BYTES);
@@ -258,7 +267,8 @@ enum auth_signer auth_rotation_signer(const char *key_path, uint64_t pos, const 
 		return AUTH_SIGNER_CURRENT;
 	(void)auth_rotation_load(dirname(mu_arena_strdup(&arena, key_path)), key, &arena, &records, NULL);
 	for (size_t at = 0; at < records.len; at += sizeof(struct record))
-		if (auth_chain_check(((const struct record *)(records.data + at))->from, pos, chain, signature))
+		if (auth_chain_check(((const struct record *)(records.data + at))->from, pos, chain,
+				     signature))
 			return AUTH_SIGNER_RETIRED;
 	return AUTH_SIGNER_UNKNOWN;
 }

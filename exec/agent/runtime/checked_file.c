@@ -8,7 +8,8 @@
 static const uint8_t TAG[] = {0xc2, 0x2a, MU_HASH_BYTES};
 enum { PREFIX_BYTES = sizeof TAG + MU_HASH_BYTES };
 
-int checked_file_write(int dir, const char *name, const ProtobufCMessage *message, bool sync, struct mu_err *err)
+int checked_file_write(int dir, const char *name, const ProtobufCMessage *message, bool sync,
+		       struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	struct mu_hash sum;
@@ -20,8 +21,8 @@ int checked_file_write(int dir, const char *name, const ProtobufCMessage *messag
 	return exe_spool_write(dir, name, bytes.data, bytes.len, 0600, sync, err);
 }
 
-void *checked_file_read(int dir, const char *name, const ProtobufCMessageDescriptor *type, bool needs_checksum,
-			struct mu_arena *arena)
+void *checked_file_read(int dir, const char *name, const ProtobufCMessageDescriptor *type,
+			bool needs_checksum, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	struct mu_hash sum;

@@ -9,9 +9,10 @@
 #include "exec/common/spool.h"
 
 /* As exe_spool_write_pb. */
-int checked_file_write(int dir, const char *name, const ProtobufCMessage *message, bool sync, struct mu_err *err);
+int checked_file_write(int dir, const char *name, const ProtobufCMessage *message, bool sync,
+		       struct mu_err *err);
 /* The message in ARENA, or NULL if the file is missing or damaged. */
-void *checked_file_read(int dir, const char *name, const ProtobufCMessageDescriptor *type, bool needs_checksum,
-			struct mu_arena *arena);
+void *checked_file_read(int dir, const char *name, const ProtobufCMessageDescriptor *type,
+			bool needs_checksum, struct mu_arena *arena);
 
 #endif

@@ -56,17 +56,20 @@ void ledger_load(const struct agent *a)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__RunLedger *stored = read_newest(a, &arena);
-	const Mu__SpoolFloor *old = checked_file_read(a->spool_dir, OLD_FLOOR, &mu__spool_floor__descriptor, false, &arena);
+	const Mu__SpoolFloor *old =
+	    checked_file_read(a->spool_dir, OLD_FLOOR, &mu__spool_floor__descriptor, false, &arena);
 	Mu__LogPosition *position = &ledger.position;
 
-	position->has_cluster_id = position->has_generation = position->has_pos = position->has_process = true;
+	position->has_cluster_id = position->has_generation = position->has_pos = position->has_process =
+	    true;
 	set_log((ProtobufCBinaryData){0}, 0);
 	ledger.serial = stored ? stored->serial : 0;
 	ledger.last_start_usec = exe_wall_usec();
 	if (old) { /* An agent of an earlier release ran last. Its records are all that is known. */
 		position->pos = old->pos;
-		ledger.resyncing = old->cluster_public.len == sizeof a->keys.cluster_public &&
-				   memcmp(old->cluster_public.data, a->keys.cluster_public, old->cluster_public.len) != 0;
+		ledger.resyncing =
+		    old->cluster_public.len == sizeof a->keys.cluster_public &&
+		    memcmp(old->cluster_public.data, a->keys.cluster_public, old->cluster_public.len) != 0;
 	} else if (stored) {
 		set_log(stored->cluster_id, stored->generation);
 		position->pos = stored->pos;

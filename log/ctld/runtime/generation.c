@@ -18,7 +18,8 @@ static struct {
 	uint8_t cluster_id[CLUSTER_ID_MAX];
 	size_t cluster_id_len;
 	uint64_t process;
-	uint64_t alone_from_pos; /* no other process can have reported this position or a later one; 0: unknown */
+	uint64_t
+	    alone_from_pos; /* no other process can have reported this position or a later one; 0: unknown */
 	bool was_elected;
 	_Atomic bool has_had_leader;
 	int64_t superseded_msec, old_agent_msec;
@@ -90,8 +91,9 @@ static bool knows_end_of_log(const struct ctl *c)
 
 static bool is_other_cluster(const Mu__LogPosition *seen)
 {
-	return seen->cluster_id.len && (seen->cluster_id.len != own.cluster_id_len ||
-					memcmp(seen->cluster_id.data, own.cluster_id, own.cluster_id_len) != 0);
+	return seen->cluster_id.len &&
+	       (seen->cluster_id.len != own.cluster_id_len ||
+		memcmp(seen->cluster_id.data, own.cluster_id, own.cluster_id_len) != 0);
 }
 
 /* A single controller notices an old copy of its directory even after the log has regained its length. */
@@ -110,12 +112,13 @@ static void advance_if_reverted(struct ctl *c, const char *node, const Mu__LogPo
 
 static void check_old_agent(const struct ctl *c, const struct ctl_req *req)
 {
-	if (req->request->ask_case != MU__REQUEST__ASK_POLL || req->request->poll->base_pos <= sch_pos(c->st) ||
-	    !knows_end_of_log(c))
+	if (req->request->ask_case != MU__REQUEST__ASK_POLL ||
+	    req->request->poll->base_pos <= sch_pos(c->st) || !knows_end_of_log(c))
 		return;
 	own.old_agent_msec = ctl_mono_msec();
 	ctl_health_raise(MU_HEALTH_AGENT_AHEAD,
-			 "node %s starts no jobs, because its agent is too old to follow a restored log", req->author->node);
+			 "node %s starts no jobs, because its agent is too old to follow a restored log",
+			 req->author->node);
 }
 
 static enum ctl_generation_verdict refuse(const char *text, Mu__Reply *ret)
@@ -134,7 +137,8 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 
 	refresh(c);
 	if (!node && seen && seen->generation != own.generation) {
-		refuse("The cluster was restored meanwhile, and the ID may now belong to another job", ret_refusal);
+		refuse("The cluster was restored meanwhile, and the ID may now belong to another job",
+		       ret_refusal);
 		ret_refusal->code = MU_ESTALE;
 		return CTL_GENERATION_REFUSE;
 	}
@@ -150,7 +154,8 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 		own.superseded_msec = ctl_mono_msec();
 		ctl_health_raise(MU_HEALTH_SUPERSEDED,
 				 "its data predates a restore or recovery that node %s has followed", node);
-		return refuse("This controller's data predates a restore or recovery; run muster doctor", ret_refusal);
+		return refuse("This controller's data predates a restore or recovery; run muster doctor",
+			      ret_refusal);
 	}
 	if (!foreign)
 		advance_if_reverted(c, node, seen);
