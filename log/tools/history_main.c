@@ -1,15 +1,20 @@
 /* log/tools/history_main.c: muster-history: the offline verbs over one controller's directory. `muster VERB` runs it.
  * It never writes to an archive; `controller recover` alone changes a directory, and says what that means. */
+#include <errno.h>
+#include <fcntl.h>
 #include <getopt.h>
+#include <grp.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "log/auth/auth.h"
 #include "log/auth/auth_rotation.h"
 #include "log/client/progress.h"
+#include "log/os/safe_open.h"
 #include "log/raft/replica.h"
 #include "log/shared/analysis_child.h"
 #include "log/tools/archive/archive.h"
@@ -283,6 +288,20 @@ static int dump(struct args *a, bool tail)
 	return code ? die(&err) : 0;
 }
 
+/* Root must not follow the links of a state directory's owner, nor leave files there that musterd cannot open. */
+static int become_owner(const char *dir, struct mu_err *err)
+{
+	struct stat st;
+	int fd = safe_open(dir, O_PATH | O_DIRECTORY, 0), code = 0;
+
+	if (fd < 0)
+		return mu_fail(err, MU_EIO, "cannot open %s: %s", dir, safe_open_error(errno));
+	if (fstat(fd, &st) || (geteuid() == 0 && st.st_uid && (setgroups(0, NULL) || setgid(st.st_gid) || setuid(st.st_uid))))
+		code = mu_fail(err, MU_EPERM, "cannot switch to the owner of %s: %s", dir, strerror(errno));
+	close(fd);
+	return code;
+}
+
 static int recover(const struct args *a, const Mu__Config *conf)
 {
 	const char *slash = strrchr(a->dir, '/'), *name = a->name ? a->name : slash ? slash + 1 : a->dir;
@@ -314,6 +333,8 @@ static int recover(const struct args *a, const Mu__Config *conf)
 		return die(&err);
 	struct salvage salvage = {.dir = a->dir, .name = name, .address = address};
 	if (a->discard && salvage_allow_discard(&salvage, conf, &err))
+		return die(&err);
+	if (become_owner(a->dir, &err))
 		return die(&err);
 	for (unsigned tries = 0;; tries++) { /* a killed controller's threads may need a moment to let go of its lock */
 		int code = salvage_run(&salvage, &err);
