@@ -7,7 +7,10 @@ import select
 import socket
 
 import rest
+import schema
+import wire
 from harness import USER, check, equal, local, test, wait_until
+from test_absent_fields import send
 
 
 @test(prolog=False)
@@ -49,6 +52,16 @@ def test_remote_administrator(t):
     c.read("fired", 60)
 
 
+@test(prolog=False)
+def test_recorded_value_adds_no_key(t):
+    c = t.cluster(controllers=1, nodes=1)
+    ask = schema.decode("ReconfigureAsk", wire.one(send(c, "read_config", {}), schema.MESSAGES["Reply"]["read_config"][1]))
+    next(pair for pair in ask["config"]["key"] if pair["key"] == b"MailDomain")["value"] = "example\nResumeProgram=/bin/true"
+    equal(wire.one(send(c, "reconfigure", ask), 1), 0, "the code of the reconfiguration")
+    c.run("squeue").ok()
+    c.run("muster", "fork", t.dir + "/fork").refused("sets ResumeProgram")
+
+
 @contextlib.contextmanager
 def replaced_by_link(path, target, owner):
     os.rename(path, path + ".real")
@@ -88,6 +101,8 @@ def test_links_of_slurm_user(t):
         c.start("c1")
         equal(c.run("srun", "echo", "ran").ok().out, "ran\n", "the output of a job")
         c.stop("c1")
+    c.run("muster", "controller", "recover", state, "--i-have-lost-the-others").ok()
+    equal({path.owner() for path in pathlib.Path(state).rglob("*")}, {"daemon"}, "the owners of the files after root's recovery")
     c.start("c1")
     c.leader(60)
 

@@ -1,7 +1,7 @@
 # Fuzz targets. Meson links each with replay.c; tests/fuzz/run builds it again with clang and libFuzzer.
 fuzz_targets = {
   'envelope': [wire_dep],
-  'request': [sched_dep],
+  'request': [sched_dep, exec_dep],
   'step': [exec_dep],
   'config': [],
   'script': [cli_dep, declare_dependency(link_args: '-Wl,--wrap=cli_read_file')],

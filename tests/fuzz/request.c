@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "exec/agent/runtime/env.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "sched/sched.h"
@@ -121,12 +122,28 @@ static Mu__Event *event_of(struct cluster *c, const Mu__Request *request, uint32
 	return event;
 }
 
+/* What the agent of NODE makes of its jobs. With HOME and SHELL it looks up no user. */
+static void build_environments(struct cluster *c, const char *node)
+{
+	static const uint8_t base[] = "HOME=/\0SHELL=/bin/sh";
+	struct exe_env_words words = {.cluster = "c", .node = node, .conf_path = "/c"};
+	Mu__OrderSet *orders;
+	ProtobufCBinaryData *variables;
+	size_t count;
+
+	if (sch_orders(c->state, node, &c->arena, &orders))
+		return;
+	for (size_t i = 0; i < orders->n_attempt; i++)
+		if (orders->attempt[i]->spec)
+			exe_env_build(orders->attempt[i], &words, NULL, (struct mu_view){base, sizeof base},
+				      &c->arena, &variables, &count);
+}
+
 static void run_event(struct cluster *c, const Mu__Request *request, Mu__Event *event)
 {
 	Mu__Reply reply = MU__REPLY__INIT;
 	struct mu_err err = {0};
 	struct mu_hash kept, walked;
-	Mu__OrderSet *orders;
 
 	if (sch_admit(c->state, event, &err))
 		return;
@@ -137,7 +154,8 @@ static void run_event(struct cluster *c, const Mu__Request *request, Mu__Event *
 	}
 	apply(c, event);
 	schedule(c);
-	(void)sch_orders(c->state, "n2", &c->arena, &orders);
+	build_environments(c, "n1");
+	build_environments(c, "n2");
 	sch_digest(c->state, &kept);
 	sch_digest_walk(c->state, &walked);
 	assert(memcmp(&kept, &walked, sizeof kept) == 0);
