@@ -65,13 +65,27 @@ def test_bad_jobs_drain_little(t):
     wait_until("the end of the warning", 30, lambda: "automatic drains" not in c.run("muster", "doctor").out, 0.5)
 
 
-@test(prolog=False)
-def test_node_without_file_system(t):
-    c = cluster(t, start=False, AuthInfo="cred_expire=0")
+def cluster_without_home_on_n2(t, **settings):
+    c = cluster(t, start=False, **settings)
     hide = ["unshare", "-m", "sh", "-c", 'mount -t tmpfs -o mode=755 none "$0" && exec "$@"', c.home]
     plain = local.command_of
     with mock.patch.object(local, "command_of", lambda conf, name: (hide if name == "n2" else []) + plain(conf, name)):
         local.up(c.c)
+    return c
+
+
+@test(sizes="full", build="plain", prolog=False)
+def test_array_survives_node_without_file_system(t):
+    """No job runs anywhere yet when the first launches fail."""
+    c = cluster_without_home_on_n2(t)
+    job = c.sbatch("--array=1-300", "--mem=50", "--wrap", "sleep 600", user=USER)
+    wait_until("the rest of n2", 60, lambda: drained(c) or runs(c, job).count("FAILED|") > 100, 0.3)
+    equal((drained(c), len(lines(c, "squeue", "-hr"))), (["n2"], 300), "drained nodes and remaining tasks")
+
+
+@test(prolog=False)
+def test_node_without_file_system(t):
+    c = cluster_without_home_on_n2(t, AuthInfo="cred_expire=0")
     first = c.sbatch("-w", "n1", "--exclusive", "--wrap", "sleep 600", user=USER)
     wait_until("a script on n1", 60, lambda: "%d.batch" % first in lines(c, "sacct", "-nP", "-o", "JobID"), 0.3)
     job = c.sbatch("--array=1-12", "-c2", "--mem=50", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
