@@ -116,13 +116,15 @@ bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask)
 	ask->nodes_excluded = excluded;
 	for (size_t i = 0; i < granted->n_part; i++) {
 		const Mu__StepPart *part = granted->part[i];
-		struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node, part->port};
+		struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node,
+					part->port};
 
 		if (cli_door_answers(s->cli, &door))
 			continue;
 		excluded[ask->n_nodes_excluded++] = part->node;
 		if (!s->cli->quiet)
-			cli_say(s->cli, "The agent on %s is not responding; trying the job's other nodes", part->node);
+			cli_say(s->cli, "The agent on %s is not responding; trying the job's other nodes",
+				part->node);
 	}
 	return ask->n_nodes_excluded > before;
 }
@@ -171,7 +173,8 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 		if (rc > 0) {
 			was_busy = true;
 			answered_try = tries;
-		} else if ((rc == MU_ECONNECT || rc == MU_ETIMEOUT) && wait_for_agent(s, part->node, &silence)) {
+		} else if ((rc == MU_ECONNECT || rc == MU_ETIMEOUT) &&
+			   wait_for_agent(s, part->node, &silence)) {
 			answered_try = tries;
 		} else if (rc == MU_EJOBID) {
 			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s))

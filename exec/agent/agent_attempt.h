@@ -11,7 +11,8 @@ void agent_attempt_begin(struct agent *a,
 			 struct agent_attempt *t); /* recorded: asks for what it needs, or runs */
 void agent_attempt_blobs(struct agent *a, struct agent_attempt *t); /* runs it if all its blobs are here */
 /* Ends a run that could not be launched. FAILURE decides what happens to the job and the node. */
-void agent_attempt_fail(struct agent *a, struct agent_attempt *t, enum mu_failure failure, const char *detail);
+void agent_attempt_fail(struct agent *a, struct agent_attempt *t, enum mu_failure failure,
+			const char *detail);
 void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause, uint32_t by_uid,
 		       bool at_once);
 void agent_attempt_step_ended(struct agent *a, struct agent_attempt *t, struct agent_step *s);

@@ -58,5 +58,6 @@ void shep_blame_describe(const struct shep_step *s, Mu__StepEnd *end)
 	end->has_failure = end->failure != MU_FAILURE_NONE;
 	end->has_failure_path = s->failure_path != NULL;
 	if (s->failure_path)
-		end->failure_path = (ProtobufCBinaryData){strlen(s->failure_path), (uint8_t *)s->failure_path};
+		end->failure_path =
+		    (ProtobufCBinaryData){strlen(s->failure_path), (uint8_t *)s->failure_path};
 }

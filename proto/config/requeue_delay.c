@@ -18,7 +18,8 @@ int64_t mu_requeue_delay_sec(const char *auth_info, bool *ret_ignored)
 	for (const char *word; (word = strsep(&rest, ","));) {
 		if (strncasecmp(word, key, strlen(key)) != 0)
 			continue;
-		if (mu_number_parse(key, word + strlen(key), 0, MU_REQUEUE_DELAY_SEC, &seconds, NULL) && ret_ignored)
+		if (mu_number_parse(key, word + strlen(key), 0, MU_REQUEUE_DELAY_SEC, &seconds, NULL) &&
+		    ret_ignored)
 			*ret_ignored = true;
 	}
 	return seconds;

@@ -131,13 +131,14 @@ static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_n
 	return JOB_FAILED;
 }
 
-static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
+static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+			      const Mu__AttemptEnded *e)
 {
 	uint32_t end = sch__launch_failed(ev, j, n, e);
 	/* --no-requeue allows another try only if the script cannot have started. */
 	bool unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
-	j->requeue_after =
-	    j->run->requeue_cause && (unstarted ? sch__job_is_batch(ev->st, j) : sch__job_requeues(ev->st, j));
+	j->requeue_after = j->run->requeue_cause &&
+			   (unstarted ? sch__job_is_batch(ev->st, j) : sch__job_requeues(ev->st, j));
 	return end == JOB_REQUEUED && !j->requeue_after ? JOB_NODE_FAIL : end;
 }
 
@@ -146,13 +147,15 @@ static void use_measured_end(struct sch_ev *ev, struct sch_job *j, const Mu__Att
 {
 	int64_t room = j->end_usec - j->start_usec - LATE_REPORT_SEC * SCH_USEC;
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || !e->batch || j->het_offset || !e->has_launch_usec ||
-	    e->span_usec <= 0 || e->span_usec >= room || e->launch_usec < 0 || e->launch_usec >= room - e->span_usec)
+	    e->span_usec <= 0 || e->span_usec >= room || e->launch_usec < 0 ||
+	    e->launch_usec >= room - e->span_usec)
 		return;
 	int64_t end_usec = j->start_usec + e->launch_usec + e->span_usec;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(ev->st, j, k);
-		if (part && part->state == JOB_COMPLETING && end_usec < part->end_usec && end_usec > sch__run_since(part) &&
-		    end_usec > part->run->resize_usec && end_usec > part->run->suspend_usec) {
+		if (part && part->state == JOB_COMPLETING && end_usec < part->end_usec &&
+		    end_usec > sch__run_since(part) && end_usec > part->run->resize_usec &&
+		    end_usec > part->run->suspend_usec) {
 			part->end_usec = end_usec;
 			sch__touch(ev->st, &part->rec);
 		}
@@ -240,8 +243,8 @@ static bool ran_to_its_end(const struct sch_state *st, const Mu__AttemptEnded *e
 /* The controllers ended the job. After an outage they may have timed out one that had finished in time. */
 static void ended_completing(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
 {
-	bool timed_out = sch__since(ev->st, SCH_LEVEL_BLAME) && j->end_state == JOB_TIMEOUT && e->has_launch_usec &&
-			 ran_to_its_end(ev->st, e);
+	bool timed_out = sch__since(ev->st, SCH_LEVEL_BLAME) && j->end_state == JOB_TIMEOUT &&
+			 e->has_launch_usec && ran_to_its_end(ev->st, e);
 	for (uint32_t k = 0; timed_out && k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(ev->st, j, k);
 		if (!part || part->state != JOB_COMPLETING || part->end_state != JOB_TIMEOUT)
@@ -260,7 +263,8 @@ static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || a->lost || a->confirmed)
 		return;
 	/* The script can fail because of a node's failed launch before that node's report arrives. */
-	if (sch__reports_loss(ev->st, e) || (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))
+	if (sch__reports_loss(ev->st, e) ||
+	    (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))
 		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
 	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
 		sch__drain_for_job(ev, a->node, j, SCH_DRAIN_PLAIN, mu_failure_text(e->failure));
@@ -279,7 +283,8 @@ static void ended_late(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEn
 	if ((j->run->alloc_count > 1 || j->het_count) && end_usec > j->end_usec)
 		return;
 	uint32_t state = natural_end(e);
-	if (j->run->failed_node && j->run->alloc[0].confirmed) /* This end was known, and another node is to blame. */
+	if (j->run->failed_node &&
+	    j->run->alloc[0].confirmed) /* This end was known, and another node is to blame. */
 		return;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);

@@ -97,7 +97,8 @@ static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct 
 		       ev->now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
 		       (!part || mu_bits_test(&part->nodes, st->node[i]->rank));
 	}
-	if (per_user && own >= share_of(st, "MusterDrainUserPercent", 5, nodes, nodes > SMALL_PARTITION_NODES ? 2 : 1))
+	if (per_user &&
+	    own >= share_of(st, "MusterDrainUserPercent", 5, nodes, nodes > SMALL_PARTITION_NODES ? 2 : 1))
 		return SCH_DRAIN_USER_LIMIT;
 	return all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
 }
@@ -114,7 +115,8 @@ enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, 
 	}
 	if (kind == SCH_DRAIN_REST ? is_out : stays_drained(row))
 		return SCH_DRAINED;
-	enum sch_drain_result result = row->resting ? SCH_DRAINED : check_limits(ev, j, kind != SCH_DRAIN_PROVEN);
+	enum sch_drain_result result =
+	    row->resting ? SCH_DRAINED : check_limits(ev, j, kind != SCH_DRAIN_PROVEN);
 
 	if (result != SCH_DRAINED) {
 		set_withheld(ev->st, n, ev->now, j->id);
@@ -172,7 +174,8 @@ struct sch_drain_status sch_drain_status(const struct sch_state *st)
 		const Mu__NodeRow *row = st->node[i]->row;
 
 		status.drained += is_auto_drained(row);
-		if (row->drain_withheld_usec && st->cluster->now_usec - row->drain_withheld_usec < ALERT_SEC * SCH_USEC) {
+		if (row->drain_withheld_usec &&
+		    st->cluster->now_usec - row->drain_withheld_usec < ALERT_SEC * SCH_USEC) {
 			status.withheld++;
 			status.node = row->name;
 			status.job = row->drain_withheld_job;

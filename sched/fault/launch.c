@@ -68,8 +68,10 @@ static bool is_similar(const struct search *s, const struct sch_job *other)
 	switch (s->report->failure) {
 	case MU_FAILURE_PATH_MISSING:
 	case MU_FAILURE_DIRECTORY_UNWRITABLE:
-		return needs_path(s, spec, spec->std_out) || (spec->std_err.len && needs_path(s, spec, spec->std_err)) ||
-		       (spec->std_in.len && s->report->failure == MU_FAILURE_PATH_MISSING && needs_path(s, spec, spec->std_in));
+		return needs_path(s, spec, spec->std_out) ||
+		       (spec->std_err.len && needs_path(s, spec, spec->std_err)) ||
+		       (spec->std_in.len && s->report->failure == MU_FAILURE_PATH_MISSING &&
+			needs_path(s, spec, spec->std_in));
 	case MU_FAILURE_CONTAINER:
 		return spec->container && *spec->container;
 	case MU_FAILURE_PAM:
@@ -88,7 +90,8 @@ static bool script_started(struct sch_ev *ev, const struct sch_job *j)
 	sch__step_key(key, j->id, j->attempt, MU_STEP_BATCH);
 	const struct sch_step *step = mu_map_get(&ev->st->steps, key, sizeof key);
 	const Mu__StepRow *row =
-	    step ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, ev->arena) : NULL;
+	    step ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, ev->arena)
+		 : NULL;
 
 	return row && row->state == JOB_RUNNING;
 }
@@ -133,7 +136,8 @@ static bool succeeds_elsewhere(struct sch_ev *ev, const struct sch_job *j, const
 	struct search s = {.ev = ev, .job = j, .node = n, .report = report};
 	int64_t recent_usec = ev->now - RECENT_END_SEC * SCH_USEC;
 
-	return search_jobs(&s, &ev->st->running, 0) || search_jobs(&s, &ev->st->tombs, recent_usec > 0 ? recent_usec : 0);
+	return search_jobs(&s, &ev->st->running, 0) ||
+	       search_jobs(&s, &ev->st->tombs, recent_usec > 0 ? recent_usec : 0);
 }
 
 static void extend_series(struct sch_ev *ev, struct sch_node *n, uint32_t uid)
@@ -157,13 +161,15 @@ static uint32_t charge_job_or_node(struct sch_ev *ev, struct sch_job *j, struct 
 				   const Mu__AttemptEnded *report)
 {
 	/* The reason leaves out the path, which other users may not see. */
-	const char *reason = mu_arena_printf(ev->arena, "launches fail: %s (job %u)", mu_failure_text(report->failure), j->id);
+	const char *reason =
+	    mu_arena_printf(ev->arena, "launches fail: %s (job %u)", mu_failure_text(report->failure), j->id);
 
 	extend_series(ev, n, j->who->uid);
 	if (!succeeds_elsewhere(ev, j, n, report))
 		return JOB_FAILED;
 	SCH_SET(n->row, failures, n->row->failures + 1);
-	if (n->row->failures >= FAILURES_TO_REST && sch__drain_for_job(ev, n, j, SCH_DRAIN_REST, reason) != SCH_DRAINED)
+	if (n->row->failures >= FAILURES_TO_REST &&
+	    sch__drain_for_job(ev, n, j, SCH_DRAIN_REST, reason) != SCH_DRAINED)
 		j->run->system_requeues++;
 	if (j->shape->required) /* With --nodelist it would come back to this node. */
 		return JOB_FAILED;

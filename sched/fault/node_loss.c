@@ -53,7 +53,8 @@ static bool ran_on(const Mu__StepRow *step, const char *node, struct mu_arena *a
 	char **names = NULL;
 	size_t count = 0;
 
-	if (!step->node_list || mu_hostlist_expand(step->node_list, SCH_NODES_MAX, arena, &names, &count, NULL))
+	if (!step->node_list ||
+	    mu_hostlist_expand(step->node_list, SCH_NODES_MAX, arena, &names, &count, NULL))
 		return false;
 	for (size_t i = 0; i < count; i++)
 		if (strcmp(names[i], node) == 0)
@@ -71,7 +72,8 @@ static bool last_step_failed(const struct sch_state *st, const struct sch_job *j
 	for (const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
 	     s && s->job == j->id && s->attempt == j->attempt && s->step < MU_STEP_BATCH;
 	     s = mu_map_seek(&st->steps, key, sizeof key, 1, NULL, NULL)) {
-		const Mu__StepRow *row = (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, &arena);
+		const Mu__StepRow *row =
+		    (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, &arena);
 		bool bad = row && (row->state == JOB_FAILED || row->state == JOB_RUNNING);
 
 		if (row && bad != failed && ran_on(row, node, &arena))
@@ -116,7 +118,8 @@ bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(st, j, k);
 
-		for (uint32_t i = 0; part && part->state == JOB_COMPLETING && i < part->run->alloc_count; i++) {
+		for (uint32_t i = 0; part && part->state == JOB_COMPLETING && i < part->run->alloc_count;
+		     i++) {
 			const struct sch_alloc *a = &part->run->alloc[i];
 
 			if (!a->confirmed && !a->lost && !a->released)
@@ -131,7 +134,8 @@ void sch__loss_rule_out(struct sch_state *st, const struct sch_job *j)
 	for (uint32_t k = 0; k < sch__het_size(j) && is_provisional(st, j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);
 
-		for (uint32_t i = 0; part && part->state == JOB_COMPLETING && i < part->run->alloc_count; i++) {
+		for (uint32_t i = 0; part && part->state == JOB_COMPLETING && i < part->run->alloc_count;
+		     i++) {
 			part->run->alloc[i].confirmed = !part->run->alloc[i].released;
 			sch__touch(st, &part->rec);
 		}

@@ -26,7 +26,8 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 {
 	const Mu__Config *c = sch__conf(ev->st);
 	struct sch_run *run = j->run;
-	struct sch_requeue_plan plan = {.delay_usec = mu_requeue_delay_sec(mu_conf_get(c, "AuthInfo", ""), NULL) * SCH_USEC};
+	struct sch_requeue_plan plan = {
+	    .delay_usec = mu_requeue_delay_sec(mu_conf_get(c, "AuthInfo", ""), NULL) * SCH_USEC};
 
 	if (!run)
 		return plan;
@@ -51,12 +52,14 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 	plan.goes_first = j->end_state == JOB_NODE_FAIL && !launch;
 	if (j->end_state != JOB_PREEMPTED)
 		plan.detail = mu_arena_strdup(ev->arena, sch__text(run->end_detail));
-	if (cause == SCH_REQUEUE_PROLOG && !mu_conf_has_word(c, "SchedulerParameters", "nohold_on_prolog_fail")) {
+	if (cause == SCH_REQUEUE_PROLOG &&
+	    !mu_conf_has_word(c, "SchedulerParameters", "nohold_on_prolog_fail")) {
 		plan.hold_reason = REASON_launch_failed_requeued_held;
 	} else if (run->system_requeues > limit) {
 		plan.hold_reason = REASON_JobHeldAdmin;
-		plan.detail = mu_arena_printf(ev->arena, "requeued by the system more than %u times, the last time: %s", limit,
-					      plan.detail ? plan.detail : "unknown cause");
+		plan.detail =
+		    mu_arena_printf(ev->arena, "requeued by the system more than %u times, the last time: %s",
+				    limit, plan.detail ? plan.detail : "unknown cause");
 	}
 	return plan;
 }

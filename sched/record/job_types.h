@@ -89,7 +89,7 @@ struct sch_alloc {
 	struct sch_str *share_name;
 	bool released, lost;
 	bool confirmed; /* the node has reported the end of the run */
-	bool ready; /* of a job that waits for all its nodes */
+	bool ready;	/* of a job that waits for all its nodes */
 };
 /* What a job has from its first start on. */
 /* InterruptedRun of rows.proto. START_USEC is 0 where there is none. */

@@ -2,10 +2,13 @@
 import contextlib
 import datetime
 import os
+import pwd
+import shlex
 import signal
 import time
 from unittest import mock
 
+import inject
 from harness import USER, check, equal, local, test, wait_until
 
 # In its first run, a task records its own and its step daemon's process IDs, and waits.
@@ -65,9 +68,10 @@ def test_bad_jobs_drain_little(t):
     wait_until("the end of the warning", 30, lambda: "automatic drains" not in c.run("muster", "doctor").out, 0.5)
 
 
-def cluster_without_home_on_n2(t, **settings):
+def cluster_with_mount_on_n2(t, mount='-t tmpfs -o mode=755 none "$0"', **settings):
+    """MOUNT has the arguments of mount(8), in which $0 is the home directory."""
     c = cluster(t, start=False, **settings)
-    hide = ["unshare", "-m", "sh", "-c", 'mount -t tmpfs -o mode=755 none "$0" && exec "$@"', c.home]
+    hide = ["unshare", "-m", "sh", "-c", 'mount %s && exec "$@"' % mount, c.home]
     plain = local.command_of
     with mock.patch.object(local, "command_of", lambda conf, name: (hide if name == "n2" else []) + plain(conf, name)):
         local.up(c.c)
@@ -77,7 +81,7 @@ def cluster_without_home_on_n2(t, **settings):
 @test(sizes="full", build="plain", prolog=False)
 def test_array_survives_node_without_file_system(t):
     """No job runs anywhere yet when the first launches fail."""
-    c = cluster_without_home_on_n2(t)
+    c = cluster_with_mount_on_n2(t)
     job = c.sbatch("--array=1-300", "--mem=50", "--wrap", "sleep 600", user=USER)
     wait_until("the rest of n2", 60, lambda: drained(c) or runs(c, job).count("FAILED|") > 100, 0.3)
     equal((drained(c), len(lines(c, "squeue", "-hr"))), (["n2"], 300), "drained nodes and remaining tasks")
@@ -85,7 +89,7 @@ def test_array_survives_node_without_file_system(t):
 
 @test(prolog=False)
 def test_node_without_file_system(t):
-    c = cluster_without_home_on_n2(t, AuthInfo="cred_expire=0")
+    c = cluster_with_mount_on_n2(t, AuthInfo="cred_expire=0")
     first = c.sbatch("-w", "n1", "--exclusive", "--wrap", "sleep 600", user=USER)
     wait_until("a script on n1", 60, lambda: "%d.batch" % first in lines(c, "sacct", "-nP", "-o", "JobID"), 0.3)
     job = c.sbatch("--array=1-12", "-c2", "--mem=50", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
@@ -95,6 +99,30 @@ def test_node_without_file_system(t):
     wait_gone(c, job)
     equal([c.read("out.%d" % task) for task in range(1, 13)], ["n1\n"] * 12, "the tasks' output")
     equal(set(runs(c, job)), {"NODE_FAIL|n2", "COMPLETED|"}, "their runs")
+
+
+@test(build="plain", prolog=False)
+def test_broken_step_daemon(t):
+    c = cluster_with_mount_on_n2(t, "--bind /bin/false " + shlex.quote(local.find_program(local.find_build(), "muster-shepherd")),
+                                 AuthInfo="cred_expire=0")
+    job = c.sbatch("--array=1-4", "--exclusive", "-o", "out.%a", "--wrap", "echo $SLURMD_NODENAME", user=USER)
+    wait_gone(c, job)
+    equal(drained(c), ["n2"], "drained nodes")
+    equal([c.read("out.%d" % task) for task in range(1, 5)], ["n1\n"] * 4, "the tasks' output")
+
+
+@test(sizes="full", build="plain", seconds=240, prolog=False)
+def test_directory_timeout(t):
+    c = cluster(t, nodes=1, start=False)
+    inject.preload(c, "n1", "slow_directory", SLOW_DIRECTORY=c.home)
+    local.up(c.c)
+    hang = c.script("", "hang.%d" % pwd.getpwnam(USER).pw_uid)
+    job = c.sbatch("--export=NIL", "--no-requeue", "-o", "out", "--wrap", "echo ran", user=USER)
+    wait_until("the time-out", 120, lambda: len(runs(c, job)) > 1, 1)
+    os.unlink(hang)
+    equal(drained(c), [], "drained nodes")
+    wait_gone(c, job)
+    equal((c.read("out"), set(runs(c, job))), ("ran\n", {"REQUEUED|", "COMPLETED|"}), "the job's output and runs")
 
 
 def lose_node(t, number, returns):

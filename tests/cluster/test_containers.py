@@ -191,20 +191,20 @@ def test_container_ends(t):
     c.run("scancel", job, user=USER).ok()
     equal(settle(c, job, 60)[0], "CANCELLED", "the deaf one")
     nothing_left(c, kept)
-    job = c.sbatch("-n1", "-o", "lost.out", "--container=" + path, traps, user=USER)
+    job = c.sbatch("-n1", "--no-requeue", "-o", "lost.out", "--container=" + path, traps, user=USER)
     wait_until("the next to run", 60, lambda: "ready" in c.read("lost.out") and left(kept))
     for pid in shepherds(c):
         os.kill(pid, signal.SIGKILL)
-    check(settle(c, job, 60)[0] in ("FAILED", "NODE_FAIL", "CANCELLED"), "a job whose shepherd was killed")
+    check(settle(c, job, 60)[0] == "NODE_FAIL", "a job whose shepherd was killed")
     nothing_left(c, kept)
-    job = c.sbatch("-n1", "-o", "both.out", "--container=" + path, traps, user=USER)
+    job = c.sbatch("-n1", "--no-requeue", "-o", "both.out", "--container=" + path, traps, user=USER)
     wait_until("the last to run", 60, lambda: "ready" in c.read("both.out") and left(kept))
     pids = shepherds(c)
     c.kill("n1")
     for pid in pids:
         os.kill(pid, signal.SIGKILL)
     c.start("n1")
-    check(settle(c, job, 60)[0] in ("FAILED", "NODE_FAIL", "CANCELLED"), "a job whose agent and shepherd were killed")
+    check(settle(c, job, 60)[0] == "NODE_FAIL", "a job whose agent and shepherd were killed")
     nothing_left(c, kept)
 
 

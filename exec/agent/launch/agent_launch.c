@@ -467,6 +467,15 @@ void agent_step_flush(struct agent_step *s)
 	}
 }
 
+/* A step daemon creates its socket before the first task. Without the order, the spool proves nothing. */
+static bool never_started(int dir, const char *word)
+{
+	char order[40], control[40];
+	snprintf(order, sizeof order, "step_%s.order", word);
+	snprintf(control, sizeof control, "step_%s.sock", word);
+	return faccessat(dir, order, F_OK, 0) == 0 && faccessat(dir, control, F_OK, 0) != 0 && errno == ENOENT;
+}
+
 void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_step *s)
 {
 	char word[16], name[40];
@@ -496,6 +505,13 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		lost->end_usec = exe_wall_usec();
 		lost->span_usec = t->of_old_boot ? 0 : agent_step_age_usec(s->order);
 		lost->detail = mu_arena_printf(&s->arena, "muster-shepherd for step %s was killed", word);
+		if (s->order->step == MU_STEP_BATCH && s->pid >= 0 && !s->killed && !s->told_start &&
+		    never_started(dir, word)) {
+			lost->cause = END_LAUNCH_FAILED;
+			lost->failure = MU_FAILURE_SYSTEM;
+			lost->exit_signal = 0;
+			lost->detail = "muster-shepherd exited at start-up";
+		}
 		s->end = lost;
 		diag_error("job %u step %s: muster-shepherd exited without reporting a status", t->order->job,
 			   word);

@@ -17,7 +17,8 @@ void ctl_drain_health_check(const struct sch_state *state)
 
 	if (status.withheld)
 		ctl_health_raise(MU_HEALTH_DRAIN_LIMIT,
-				 "automatic drains have reached their limit (drained: %u; failing but in service: %u, such as %s with job %u)",
+				 "automatic drains have reached their limit (drained: %u; failing but in "
+				 "service: %u, such as %s with job %u)",
 				 status.drained, status.withheld, status.node, status.job);
 	else
 		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
