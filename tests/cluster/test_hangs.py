@@ -11,7 +11,7 @@ from test_steps import settle
 
 TIMEOUT_SEC = 9
 QUICK = {"SlurmdTimeout": str(TIMEOUT_SEC), "MusterHeartbeat": "1"}
-NO_RUNTIME = 'IgnoreFileConfigJson=true\nRunTimeRun="%@"\n'
+NO_RUNTIME = 'IgnoreFileConfigJson=true\nRunTimeRun="echo inside"\n'
 
 
 def file_server(t):
@@ -85,7 +85,7 @@ def test_hung_site_files(t):
     with hung(share, killable=False):
         wait_until("the health check to hang", 30, share.has_waiters)
         runs_a_step(c, "--mail-type=BEGIN")
-        boxed = c.sbatch("--mem=64", "-o", "boxed", "--container=" + c.home, "--wrap", "echo inside", user=USER)
+        boxed = c.sbatch("--mem=64", "-o", "boxed", "--container=" + c.home, "--wrap", "true", user=USER)
         wait_logged(c, "n1", "oci.conf hangs")
         finishes(c, "first", first)
     equal((settle(c, boxed), c.read("boxed")), (("COMPLETED", "0:0"), "inside\n"), "the container job")
