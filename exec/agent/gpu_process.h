@@ -14,7 +14,7 @@ struct gpu_process {
 	int fd; /* valid while PID is set */
 	struct stream_reader reader;
 	struct mu_buf message;
-	int64_t stop_boot_usec; /* when it was told to stop; 0: it was not */
+	int64_t stop_boot_usec;	 /* when it was told to stop; 0: it was not */
 	int64_t heard_boot_usec; /* its start, or its last report */
 	bool killed;
 	bool hung; /* its silence has been acted on */

@@ -14,7 +14,8 @@ static pid_t daemon_pid(const struct agent_step *s)
 
 	if (s->pid >= 0)
 		return s->pid;
-	return s->control >= 0 && getsockopt(s->control, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0 ? peer.pid : 0;
+	return s->control >= 0 && getsockopt(s->control, SOL_SOCKET, SO_PEERCRED, &peer, &len) == 0 ? peer.pid
+												    : 0;
 }
 
 bool step_kill_daemons(struct agent_attempt *t)
@@ -26,8 +27,10 @@ bool step_kill_daemons(struct agent_attempt *t)
 			continue;
 		pid_t pid = daemon_pid(s);
 
-		diag_error("job %u: step daemon %d did not end within UnkillableStepTimeout and is killed; a file "
-			   "server may hang", t->order->job, pid);
+		diag_error(
+		    "job %u: step daemon %d did not end within UnkillableStepTimeout and is killed; a file "
+		    "server may hang",
+		    t->order->job, pid);
 		if (pid > 0)
 			kill(pid, SIGKILL);
 		first = s->killed = true;

@@ -16,7 +16,8 @@ static void postpone(int64_t *moment_usec, int64_t pause_usec)
 
 static void skip_pause(struct agent *a, int64_t pause_usec)
 {
-	diag_info("the agent did not run for %lld s; its time-outs are extended", (long long)(pause_usec / 1000000));
+	diag_info("the agent did not run for %lld s; its time-outs are extended",
+		  (long long)(pause_usec / 1000000));
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		postpone(&t->unheld_boot_usec, pause_usec);
 		postpone(&t->unkillable_boot_usec, pause_usec);

@@ -85,11 +85,11 @@ static bool read_login(const Mu__StepOrder *o, struct mu_buf *out, const char **
 	while (group > 0 && !find_block(out, &len) && out->len < LOGIN_MAX) {
 		struct pollfd p = {fd[0], POLLIN, 0};
 		left = deadline - exe_boot_usec();
-		if (left <= 0) {
+		if (left <= 0 && poll(&p, 1, 0) <= 0) { /* After a pause the answer may be waiting. */
 			*ret_why = "timed out";
 			break;
 		}
-		if (poll(&p, 1, (int)(left / 1000 + 1)) <= 0)
+		if (left > 0 && poll(&p, 1, (int)(left / 1000 + 1)) <= 0)
 			continue;
 		ssize_t n = read(fd[0], chunk, sizeof chunk);
 		if (n > 0)

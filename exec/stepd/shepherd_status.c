@@ -28,8 +28,8 @@ static void tell_agents(struct shep_step *s)
 	for (struct shep_peer *p = s->control; p < s->control + SHEP_CONTROLS; p++) {
 		if (p->fd < 0)
 			continue;
-		stream_put(&p->out, unsaved.len ? EXE_SHEPHERD_UNSAVED_END : EXE_SHEPHERD_ENDED, 0, unsaved.data,
-			   unsaved.len);
+		stream_put(&p->out, unsaved.len ? EXE_SHEPHERD_UNSAVED_END : EXE_SHEPHERD_ENDED, 0,
+			   unsaved.data, unsaved.len);
 		shep_peer_flush(p);
 	}
 }

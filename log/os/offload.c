@@ -50,6 +50,8 @@ static void *run_call(void *arg)
 {
 	struct call *c = arg;
 
+	if (!c->request.shares_descriptors)
+		(void)fds_isolate_thread(-1, -1);
 	c->code = c->request.work(c->request.name, c->request.data, &c->out, &c->err);
 	pthread_mutex_lock(&lock);
 	c->end_usec = clock_mono_usec();
@@ -146,7 +148,6 @@ static int read_file(const char *path, const void *max_bytes, struct mu_buf *out
 	char block[4096];
 	size_t left = *(const size_t *)max_bytes;
 
-	(void)fds_isolate_thread(-1, -1);
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
 	ssize_t len = fd < 0 ? -1 : 0;
 
@@ -163,12 +164,14 @@ static int read_file(const char *path, const void *max_bytes, struct mu_buf *out
 
 int offload_read_file(const char *path, size_t max_bytes, struct mu_buf *out, struct mu_err *err)
 {
-	return offload_call(&(struct offload){read_file, path, &max_bytes, sizeof max_bytes, 0}, out, err);
+	return offload_call(&(struct offload){read_file, path, &max_bytes, sizeof max_bytes, 0, false}, out,
+			    err);
 }
 
 int offload_probe(const char *path, struct mu_err *err)
 {
 	struct mu_err cause = {0};
 
-	return offload_read_file(path, 0, NULL, &cause) == MU_EBUSY ? mu_fail(err, MU_EBUSY, "%s", cause.text) : 0;
+	return offload_read_file(path, 0, NULL, &cause) == MU_EBUSY ? mu_fail(err, MU_EBUSY, "%s", cause.text)
+								    : 0;
 }

@@ -9,18 +9,21 @@
 #ifndef LOG_OS_OFFLOAD_H
 #define LOG_OS_OFFLOAD_H
 
+#include <stdbool.h>
+
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
 enum { OFFLOAD_THREADS_MAX = 16, OFFLOAD_WAIT_MSEC = 10 };
 
 struct offload {
-	/* Returns 0 or a code other than MU_EBUSY. If it opens a file, it calls fds_isolate_thread first. */
+	/* Returns 0 or a code other than MU_EBUSY. It runs after fds_isolate_thread, so it must not log. */
 	int (*work)(const char *name, const void *data, struct mu_buf *out, struct mu_err *err);
 	const char *name; /* the path or host that may hang; copied */
 	const void *data; /* copied; without data_bytes it is borrowed for ever */
 	size_t data_bytes;
-	unsigned wait_msec; /* from the start of the call; 0: OFFLOAD_WAIT_MSEC */
+	unsigned wait_msec;	 /* from the start of the call; 0: OFFLOAD_WAIT_MSEC */
+	bool shares_descriptors; /* no fds_isolate_thread: name service modules keep theirs open */
 };
 
 /* The work's result, with its output appended to OUT, or MU_EBUSY. OUT and ERR may be NULL. A call that takes

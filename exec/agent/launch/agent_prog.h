@@ -58,7 +58,7 @@ struct agent_prog {
 	int64_t deadline_boot_usec; /* 0: none */
 	int64_t start_boot_usec;
 	bool late;
-	bool abandoned; /* it survived SIGKILL, and its failure has been acted on */
+	bool abandoned;		     /* it survived SIGKILL, and its failure has been acted on */
 	struct agent_errand *errand; /* it is one; NULL: not so */
 	struct agent_lost *lost;     /* whom it fences */
 	char *user;		     /* whose it is, where that is not the agent's: SlurmUser */

@@ -18,7 +18,6 @@
 #include "log/auth/user_cache.h"
 #include "log/net/x11_link.h"
 #include "log/os/diag.h"
-#include "log/os/fds.h"
 #include "log/os/offload.h"
 #include "proto/config/conf.h"
 
@@ -92,7 +91,6 @@ static int create_file(const char *pattern, const void *owner_ids, struct mu_buf
 {
 	const uint32_t *id = owner_ids;
 
-	(void)fds_isolate_thread(-1, -1);
 	mu_buf_add(out, pattern, strlen(pattern) + 1);
 	MU_CLEANUP(close_fd) int fd = mkostemp((char *)out->data, O_CLOEXEC);
 
@@ -113,7 +111,8 @@ static int remove_file(const char *path, const void *data, struct mu_buf *out, s
 static void remove_temporary_authority(const Mu__X11Tunnel *tunnel)
 {
 	if (tunnel->temporary)
-		(void)offload_call(&(struct offload){.work = remove_file, .name = tunnel->temporary}, NULL, NULL);
+		(void)offload_call(&(struct offload){.work = remove_file, .name = tunnel->temporary}, NULL,
+				   NULL);
 }
 
 /* If TmpFS is in a private directory of the job, the file goes there: the job would not see it otherwise. */
@@ -135,7 +134,7 @@ static int create_temporary_authority(const struct agent *a, struct launch *l, s
 	const uint32_t owner[] = {step->uid, step->gid};
 	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
 
-	if (offload_call(&(struct offload){create_file, path, owner, sizeof owner, 0}, &name, err))
+	if (offload_call(&(struct offload){create_file, path, owner, sizeof owner, 0, false}, &name, err))
 		return mu_wrap(err, "cannot create an X authority file in %s (TmpFS)", host_dir);
 	path = l->tunnel.temporary = mu_arena_strdup(&l->arena, (char *)name.data);
 	l->tunnel.authority = mu_arena_printf(&l->arena, "%s%s", job_dir, strrchr(path, '/'));

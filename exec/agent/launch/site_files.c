@@ -15,7 +15,8 @@ int site_files_for_step(const struct agent *a, const char *container, struct mu_
 	return code ? code : offload_probe(a->shepherd, err);
 }
 
-int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure, struct mu_err *err)
+int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure,
+		       struct mu_err *err)
 {
 	int64_t now = exe_boot_usec();
 	int code = agent_private_make(a, t, err);

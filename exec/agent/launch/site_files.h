@@ -11,6 +11,7 @@ int site_files_for_step(const struct agent *a, const char *container, struct mu_
 
 /* Call just before T starts, with its batch step if it has one here. With MU_EBUSY, T's retry timer is set. Any other
  * error is final and sets RET_FAILURE. */
-int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure, struct mu_err *err);
+int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure,
+		       struct mu_err *err);
 
 #endif

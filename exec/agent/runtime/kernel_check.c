@@ -42,6 +42,7 @@ void kernel_check(const struct exe_cgroup_host *host)
 	if (host->kind != EXE_CGROUP_V2 || has_clone_into_cgroup())
 		return;
 	if (!has_v2_freezer(host->mount[EXE_FREEZER]))
-		diag_fatal("this kernel's cgroup v2 has no cgroup.freeze; use Linux 5.2 or later, or boot with cgroup v1");
+		diag_fatal("this kernel's cgroup v2 has no cgroup.freeze; use Linux 5.2 or later, or boot "
+			   "with cgroup v1");
 	diag_info("clone3 into a cgroup (Linux 5.7) is not available; tasks start more slowly");
 }

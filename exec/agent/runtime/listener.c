@@ -82,7 +82,8 @@ static bool route_source(const struct agent *a, const char *host, char ret[HOST_
 static int resolve(const char *host, const void *agent, struct mu_buf *out, struct mu_err *err)
 {
 	struct addrinfo *list = look_up(agent, host);
-	bool found = list && print_address(list->ai_addr, list->ai_addrlen, (char *)mu_buf_grow(out, HOST_BYTES));
+	bool found =
+	    list && print_address(list->ai_addr, list->ai_addrlen, (char *)mu_buf_grow(out, HOST_BYTES));
 
 	if (list)
 		freeaddrinfo(list);
@@ -114,7 +115,8 @@ static int resolve_own_address(const char *host, const void *agent, struct mu_bu
 static void find_own_address(struct agent *a, unsigned wait_msec)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
-	int code = offload_call(&(struct offload){resolve_own_address, configured_host(a), a, 0, wait_msec}, &found, NULL);
+	int code = offload_call(
+	    &(struct offload){resolve_own_address, configured_host(a), a, 0, wait_msec, true}, &found, NULL);
 
 	a->address_again_usec = exe_boot_usec() + (code == MU_EBUSY ? 0 : LOOKUP_AGAIN_USEC);
 	if (code == 0)
@@ -130,9 +132,13 @@ static void open_port(struct agent *a)
 
 	if (!a->address_again_usec) {
 		find_own_address(a, FIRST_LOOKUP_MSEC);
-	} else if (strcmp(host, configured_host(a)) == 0) { /* In the loop, stream_listen must not look up a name. */
+	} else if (strcmp(host, configured_host(a)) ==
+		   0) { /* In the loop, stream_listen must not look up a name. */
 		a->listen_again_usec = exe_boot_usec() + BIND_AGAIN_USEC;
-		if (offload_call(&(struct offload){.work = resolve, .name = host, .data = a}, &numeric, NULL))
+		if (offload_call(
+			&(struct offload){
+			    .work = resolve, .name = host, .data = a, .shares_descriptors = true},
+			&numeric, NULL))
 			return;
 		host = (char *)numeric.data;
 	}

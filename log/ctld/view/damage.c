@@ -9,6 +9,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
+#include "log/os/fds.h"
 #include "log/shared/state_dir.h"
 
 enum { RESTART_PAUSE_MSEC = 1000, REPORT_MSEC = 1000, LEVEL_REPORTS_STORAGE = 4 };
@@ -22,7 +23,8 @@ static struct {
 
 void ctl_damage_init(char **argv)
 {
-	started.argv = readlink("/proc/self/exe", started.program, sizeof started.program - 1) > 0 ? argv : NULL;
+	started.argv =
+	    readlink("/proc/self/exe", started.program, sizeof started.program - 1) > 0 ? argv : NULL;
 	started.uid = geteuid();
 	started.msec = ctl_mono_msec();
 }
@@ -44,8 +46,8 @@ void ctl_damage_restart(struct ctl *c, unsigned parts, const char *why)
 		sigemptyset(&none);
 		(void)pthread_sigmask(SIG_SETMASK, &none, NULL);
 		diag_flush();
-		if (close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) == 0)
-			(void)execv(started.program, started.argv);
+		fds_close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+		(void)execv(started.program, started.argv);
 	}
 	diag_fatal("Exiting. If no service manager restarts musterd, start it again by hand.");
 }
@@ -59,8 +61,9 @@ void ctl_damage_write_failed(struct ctl *c, const struct mu_err *err)
 
 void ctl_damage_diverged(void *arg)
 {
-	static const char why[] = "its history differs from the cluster's; if a controller was started from an old copy, "
-				  "acknowledged changes were lost";
+	static const char why[] =
+	    "its history differs from the cluster's; if a controller was started from an old copy, "
+	    "acknowledged changes were lost";
 	struct ctl *c = arg;
 	uint64_t term = 0, index = 0;
 	char text[48];
@@ -92,7 +95,8 @@ int ctl_history_check(struct ctl *c, struct mu_err *err)
 
 	if (percent == 100)
 		return 0;
-	return mu_fail(err, MU_ENOTREADY, "Controller %s is still copying the history from another controller (%u%% done)",
+	return mu_fail(err, MU_ENOTREADY,
+		       "Controller %s is still copying the history from another controller (%u%% done)",
 		       c->opt.name, percent);
 }
 
@@ -142,5 +146,6 @@ bool ctl_peer_is_whole(const struct ctl *c, const struct ctl_peer *peer)
 	if (peer->level < LEVEL_REPORTS_STORAGE)
 		return true;
 	/* One that has just lost its log knows no members, so it answers pings but reports nothing. */
-	return ctl_mono_msec() - peer->storage_msec < REPORT_MSEC && !peer->repairing && peer->history_percent == 100;
+	return ctl_mono_msec() - peer->storage_msec < REPORT_MSEC && !peer->repairing &&
+	       peer->history_percent == 100;
 }
