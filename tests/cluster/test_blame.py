@@ -134,7 +134,8 @@ def lose_node(t, number, returns):
     def submit(name, *options, srun="srun -K", then=""):
         return c.sbatch("-o", name, "--mem=50", "--wrap", "%s %s %s%s" % (srun, task, name, then), *options, user=USER)
 
-    jobs = {"plain": submit("plain", "-N2"), "array": submit("array", "-N2", "--array=1"), "ignored": submit("ignored", "-N2", then="; true"),
+    jobs = {"plain": submit("plain", "-N2"), "array": submit("array", "-N2", "--array=1"),
+            "ignored": submit("ignored", "-N2", then="; true"),
             "het": submit("het", "-w", "n1", ":", "-x", "n1", "--mem=50", srun="srun -K --het-group=0,1"),
             "first": submit("first", "-x", "n1", srun="exec")}
     once = submit("once", "-N2", "--no-requeue")
