@@ -99,7 +99,8 @@ bool guard_repair_tick(struct log_guard *g)
 	struct raft *r = g->r;
 
 	/* The core forgets a silent leader only by campaigning. */
-	if (g->config.lost_log && r->state == RAFT_FOLLOWER && r->io->time(r->io) - g->repair.latest > r->election_timeout)
+	if (g->config.lost_log && r->state == RAFT_FOLLOWER &&
+	    r->io->time(r->io) - g->repair.latest > r->election_timeout)
 		r->follower_state.current_leader.id = 0;
 	return !g->config.paused && !g->config.lost_log;
 }

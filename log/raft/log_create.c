@@ -70,11 +70,13 @@ void log_content_add(struct log_content *content, const struct log_entry *entry)
 	mu_buf_add(out, entry->raw, entry->raw_len);
 	pad(out);
 	uint8_t *batch = out->data + out->len - length - HEAD;
-	mu_put_le64(batch, (uint64_t)byteCrc32(batch + HEAD, length, 0) << 32 | byteCrc32(batch + 8, HEAD - 8, 0));
+	mu_put_le64(batch,
+		    (uint64_t)byteCrc32(batch + HEAD, length, 0) << 32 | byteCrc32(batch + 8, HEAD - 8, 0));
 	content->count++;
 }
 
-static int write_snapshot(const char *dir, const struct log_pointer *pointer, const char *member, struct mu_err *err)
+static int write_snapshot(const char *dir, const struct log_pointer *pointer, const char *member,
+			  struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf meta = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf data = {0};
@@ -102,7 +104,8 @@ int log_create(const char *dir, const struct log_content *content, const char *n
 	char member[REPLICA_ADDRESS], segment[64];
 
 	replica_compose(member, address, name);
-	(void)snprintf(segment, sizeof segment, "%016d-%016" PRIu64, SNAPSHOT_INDEX + 1, SNAPSHOT_INDEX + content->count);
+	(void)snprintf(segment, sizeof segment, "%016d-%016" PRIu64, SNAPSHOT_INDEX + 1,
+		       SNAPSHOT_INDEX + content->count);
 	int code = write_snapshot(dir, &content->snapshot, member, err);
 	if (!code && content->count)
 		code = write_file(dir, segment, &content->batches, err);

@@ -91,7 +91,8 @@ static bool read_file(struct reader *r, const char *name, struct mu_buf *out)
 }
 
 /* Whether NAME is PREFIX, COUNT numbers with dashes between them, and SUFFIX. */
-static bool parse_name(const char *name, const char *prefix, unsigned count, const char *suffix, uint64_t ret[])
+static bool parse_name(const char *name, const char *prefix, unsigned count, const char *suffix,
+		       uint64_t ret[])
 {
 	if (strncmp(name, prefix, strlen(prefix)) != 0)
 		return false;
@@ -211,7 +212,8 @@ static void take_entry(struct reader *r, const uint8_t *head, const uint8_t *dat
 
 static void take_batch(struct reader *r, const uint8_t *batch)
 {
-	const uint8_t *heads_end = batch + BATCH_HEAD + mu_get_le64(batch + 8) * BATCH_ENTRY_HEAD, *data = heads_end;
+	const uint8_t *heads_end = batch + BATCH_HEAD + mu_get_le64(batch + 8) * BATCH_ENTRY_HEAD,
+		      *data = heads_end;
 
 	for (const uint8_t *head = batch + BATCH_HEAD; head < heads_end; head += BATCH_ENTRY_HEAD) {
 		take_entry(r, head, data);
@@ -338,11 +340,13 @@ static struct metadata read_metadata(struct reader *r, const char *name)
 
 	if (!read_file(r, name, &file) || !file.len)
 		return (struct metadata){0};
-	if (file.len != METADATA_BYTES || mu_get_le64(file.data) != DISK_FORMAT || !mu_get_le64(file.data + 8)) {
+	if (file.len != METADATA_BYTES || mu_get_le64(file.data) != DISK_FORMAT ||
+	    !mu_get_le64(file.data + 8)) {
 		damaged(r, "%s is invalid", name);
 		return (struct metadata){0};
 	}
-	return (struct metadata){mu_get_le64(file.data + 8), mu_get_le64(file.data + 16), mu_get_le64(file.data + 24)};
+	return (struct metadata){mu_get_le64(file.data + 8), mu_get_le64(file.data + 16),
+				 mu_get_le64(file.data + 24)};
 }
 
 /* The files have no checksum, so they are checked against each other and against the entries. */

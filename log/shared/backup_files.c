@@ -56,9 +56,11 @@ static int copy_file(const char *from, const char *to, struct mu_hash *ret, stru
 }
 
 /* Copies NAME to the directory TO, or with TO NULL makes sure that it is no hard link. */
-static int take_file(const char *backup, const char *to, const char *name, struct mu_buf *lines, struct mu_err *err)
+static int take_file(const char *backup, const char *to, const char *name, struct mu_buf *lines,
+		     struct mu_err *err)
 {
-	const char *source = STATE_PATH(backup, name), *target = to ? STATE_PATH(to, name) : STATE_PATH(backup, "copy.tmp");
+	const char *source = STATE_PATH(backup, name),
+		   *target = to ? STATE_PATH(to, name) : STATE_PATH(backup, "copy.tmp");
 	char hex[HEX_BYTES + 1];
 	struct mu_hash hash;
 	struct stat st;
@@ -81,7 +83,8 @@ static int is_file_name(const struct dirent *e)
 	return e->d_name[0] != '.' && strcmp(e->d_name, "raft") != 0;
 }
 
-static int take_part(const char *backup, const char *to, const char *part, struct mu_buf *lines, struct mu_err *err)
+static int take_part(const char *backup, const char *to, const char *part, struct mu_buf *lines,
+		     struct mu_err *err)
 {
 	const char *target = STATE_PATH(to ? to : backup, part);
 	struct dirent **files;
@@ -131,8 +134,8 @@ int backup_files_restore(const char *backup, const char *to, const char *manifes
 		if (len <= LINE_HEAD)
 			code = mu_fail(err, MU_ECORRUPT, "its file BACKUP is incomplete");
 		else if (!memmem(found.data, found.len, line, len + 1))
-			code = mu_fail(err, MU_ECORRUPT, "%.*s is missing or has a wrong checksum", (int)(len - LINE_HEAD),
-				       line + LINE_HEAD);
+			code = mu_fail(err, MU_ECORRUPT, "%.*s is missing or has a wrong checksum",
+				       (int)(len - LINE_HEAD), line + LINE_HEAD);
 	}
 	return code;
 }

@@ -21,7 +21,8 @@ const char *state_path(char path[PATH_MAX], const char *dir, const char *name)
 
 int state_note_write(const char *dir, const char *note, const char *text, struct mu_err *err)
 {
-	int rc = files_replace(STATE_PATH(dir, note), 0600, (struct mu_view){(const uint8_t *)text, strlen(text)});
+	int rc =
+	    files_replace(STATE_PATH(dir, note), 0600, (struct mu_view){(const uint8_t *)text, strlen(text)});
 
 	return rc ? mu_fail(err, MU_EIO, "cannot write %s/%s: %s", dir, note, strerror(-rc)) : 0;
 }
@@ -62,8 +63,9 @@ static int set_aside(const char *dir, const char *part, const char *aside, const
 	(void)files_make_dirs(STATE_PATH(dir, STATE_ASIDE), 0700);
 	(void)rmtree(trash);
 	if (rename(from, access(to, F_OK) == 0 ? trash : to))
-		return mu_fail(err, MU_EIO, "cannot move the damaged %s to %s: %s; move its files elsewhere by hand", from, to,
-			       strerror(errno));
+		return mu_fail(err, MU_EIO,
+			       "cannot move the damaged %s to %s: %s; move its files elsewhere by hand", from,
+			       to, strerror(errno));
 	(void)rmtree(trash);
 	return 0;
 }
@@ -117,7 +119,8 @@ int state_check_log(const char *dir, struct view *v, uint64_t pos, struct log_sc
 	if (ret->snapshot.pos && contradicts(v, &ret->snapshot))
 		(void)mu_fail(&ret->damage, MU_ECORRUPT, "its snapshot does not match the query database");
 	else if (ret->last_pos < pos && !was_fetched(dir, v, pos))
-		(void)mu_fail(&ret->damage, MU_ECORRUPT, "it ends at position %" PRIu64 ", before the query database at %" PRIu64,
+		(void)mu_fail(&ret->damage, MU_ECORRUPT,
+			      "it ends at position %" PRIu64 ", before the query database at %" PRIu64,
 			      ret->last_pos, pos);
 	return 0;
 }
@@ -151,7 +154,8 @@ static void collect_tail(void *arg, uint64_t pos, const struct log_entry *entry)
 		t->phase = t->phase == COPYING ? BROKEN : t->phase;
 		return;
 	}
-	if (t->phase == SEARCHING && pos == tip->pos + 1 && !memcmp(&t->scan.snapshot.chain, &tip->chain, sizeof tip->chain))
+	if (t->phase == SEARCHING && pos == tip->pos + 1 &&
+	    !memcmp(&t->scan.snapshot.chain, &tip->chain, sizeof tip->chain))
 		t->phase = COPYING;
 	if (t->phase == COPYING)
 		log_content_add(t->content, entry);
@@ -179,7 +183,8 @@ int state_log_after_view(const char *log_dir, struct view *v, struct log_content
 static int copy_identity(const char *dir, const char *name, bool save, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *first = STATE_REPLICA "/identity", *second = mu_arena_printf(&arena, STATE_VIEW "/.identity-%s", name);
+	const char *first = STATE_REPLICA "/identity",
+		   *second = mu_arena_printf(&arena, STATE_VIEW "/.identity-%s", name);
 	const char *from = save ? first : second, *to = save ? second : first, *text, *old;
 	int code = ctl_read_file(STATE_PATH(dir, from), &arena, &text, err);
 

@@ -20,9 +20,10 @@
 #define STATE_VIEW_DAMAGED "view/DAMAGED" /* found while running; the next start acts on it */
 #define STATE_LOG_DAMAGED "raft/raft/DAMAGED"
 #define STATE_LOG_FLOOR "raft/raft/FLOOR" /* with the previous note: the two numbers of log_replica_floor */
-#define STATE_VIEW_LOST "view-lost" /* from setting it aside until its replacement is complete */
+#define STATE_VIEW_LOST "view-lost"	  /* from setting it aside until its replacement is complete */
 #define STATE_LOG_LOST "raft/log-lost"
-#define STATE_VIEW_FETCHED "view/FETCHED" /* the position of the last snapshot fetched, which the log need not reach */
+#define STATE_VIEW_FETCHED \
+	"view/FETCHED" /* the position of the last snapshot fetched, which the log need not reach */
 
 /* DIR/NAME, valid until the end of the enclosing block. */
 #define STATE_PATH(dir, name) state_path((char[PATH_MAX]){0}, dir, name)

@@ -12,8 +12,8 @@ static int check_no_gap(const struct view *v, const struct mu_buf *previous, uin
 
 	if (pos <= expected || pos <= v->cut_pos + 1 || v->fill_to.pos)
 		return 0;
-	return mu_fail(err, MU_ECORRUPT, "entries %" PRIu64 " to %" PRIu64 " are missing from the archive", expected,
-		       pos - 1);
+	return mu_fail(err, MU_ECORRUPT, "entries %" PRIu64 " to %" PRIu64 " are missing from the archive",
+		       expected, pos - 1);
 }
 
 int view_check_step(struct view *v, struct view_check_cursor *cursor, size_t max_bytes, struct mu_err *err)
@@ -25,13 +25,16 @@ int view_check_step(struct view *v, struct view_check_cursor *cursor, size_t max
 
 	rocksdb_readoptions_set_fill_cache(read, 0);
 	MU_CLEANUP(view__scan_done)
-	struct view_scan scan = {.read = read, .it = rocksdb_create_iterator_cf(v->db, read, v->cf[cursor->family])};
+	struct view_scan scan = {.read = read,
+				 .it = rocksdb_create_iterator_cf(v->db, read, v->cf[cursor->family])};
 	rocksdb_iter_seek(scan.it, cursor->key.len ? (const char *)cursor->key.data : "", cursor->key.len);
 	/* The first key may be the cursor's own, so a step reads at least two. */
-	for (size_t n = 0; view__scan_valid(&scan) && (n < 2 || bytes < max_bytes); view__scan_next(&scan), n++) {
+	for (size_t n = 0; view__scan_valid(&scan) && (n < 2 || bytes < max_bytes);
+	     view__scan_next(&scan), n++) {
 		struct mu_view key = view__scan_key(&scan);
 
-		code = archive && key.len == 8 ? check_no_gap(v, &cursor->key, mu_get_be64(key.data), err) : 0;
+		code =
+		    archive && key.len == 8 ? check_no_gap(v, &cursor->key, mu_get_be64(key.data), err) : 0;
 		if (code)
 			return code;
 		bytes += key.len + view__scan_value(&scan).len;
@@ -58,8 +61,9 @@ int view_open_checked(const char *dir, struct view **ret, struct mu_err *err)
 	int code = view_open(dir, true, &v, err);
 
 	if (!code && view_backfill_next(v))
-		code = mu_fail(err, MU_ENOTREADY, "%s lacks the history from position %" PRIu64 " to %" PRIu64, dir,
-			       view_backfill_next(v), v->fill_to.pos);
+		code =
+		    mu_fail(err, MU_ENOTREADY, "%s lacks the history from position %" PRIu64 " to %" PRIu64,
+			    dir, view_backfill_next(v), v->fill_to.pos);
 	while (!code && !cursor.done)
 		code = view_check_step(v, &cursor, SIZE_MAX, err);
 	if (!code)

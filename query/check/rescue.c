@@ -14,6 +14,39 @@ struct copy {
 	struct mu_buf last;   /* the highest key read */
 };
 
+static int put_record(struct view *to, enum view_cf family, const struct view_scan *scan, struct mu_err *err)
+{
+	struct mu_view key = view__scan_key(scan), value = view__scan_value(scan);
+	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
+
+	view__put(to, wb, family, key.data, key.len, value.data, value.len);
+	int code = view__write(to, wb, "copying records", err);
+	rocksdb_writebatch_destroy(wb);
+	return code;
+}
+
+int view_copy(struct view *v, const char *dir, struct mu_err *err)
+{
+	const rocksdb_snapshot_t *snapshot = rocksdb_create_snapshot(v->db);
+	struct view *to = NULL;
+	int code = view_open(dir, false, &to, err);
+
+	for (unsigned family = 0; !code && family < VIEW_CFS; family++) {
+		MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+
+		view__scan(v, snapshot, family, (struct mu_view){0}, (struct mu_view){0}, &scan);
+		for (; !code && view__scan_valid(&scan); view__scan_next(&scan))
+			code = put_record(to, family, &scan, err);
+		if (!code)
+			code = view__scan_end(&scan, "copying records", err);
+	}
+	if (!code)
+		code = view_sync(to, err);
+	view_close(to);
+	rocksdb_release_snapshot(v->db, snapshot);
+	return code;
+}
+
 static int copy_record(const struct copy *c, const struct view_scan *scan, struct mu_err *err)
 {
 	struct mu_view key = view__scan_key(scan), value = view__scan_value(scan);
@@ -22,11 +55,7 @@ static int copy_record(const struct copy *c, const struct view_scan *scan, struc
 		return 0;
 	if (c->family == VIEW_HIST)
 		return view__hist_take(c->to, key, value, err);
-	rocksdb_writebatch_t *wb = rocksdb_writebatch_create();
-	view__put(c->to, wb, c->family, key.data, key.len, value.data, value.len);
-	int code = view__write(c->to, wb, "copying records", err);
-	rocksdb_writebatch_destroy(wb);
-	return code;
+	return put_record(c->to, c->family, scan, err);
 }
 
 static void seek(const struct copy *c, struct view_scan *scan, const uint8_t *key, size_t len)
@@ -88,15 +117,16 @@ static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 	return code;
 }
 
-static int begin_archive(struct view *to, const struct sch_state *st, struct view_tip tip, keep_sign sign, void *arg,
-			 struct mu_err *err)
+static int begin_archive(struct view *to, const struct sch_state *st, struct view_tip tip, keep_sign sign,
+			 void *arg, struct mu_err *err)
 {
 	uint8_t signature[KEEP_SIGN_BYTES], header[VIEW_HEADER] = {'M', 'U', 'E', '1', VIEW_HEADER};
 	Mu__Cut cut = MU__CUT__INIT;
 	struct mu_hash statement;
 
 	mu_put_le64(header + 8, (uint64_t)tip.time_usec);
-	cut.has_pos = cut.has_time_usec = cut.has_chain = cut.has_digest = cut.has_conf_pos = cut.has_signature = 1;
+	cut.has_pos = cut.has_time_usec = cut.has_chain = cut.has_digest = cut.has_conf_pos =
+	    cut.has_signature = 1;
 	cut.pos = cut.conf_pos = tip.pos;
 	cut.time_usec = tip.time_usec;
 	cut.chain = (ProtobufCBinaryData){MU_HASH_BYTES, tip.chain.b};
@@ -109,7 +139,8 @@ static int begin_archive(struct view *to, const struct sch_state *st, struct vie
 	return view_begin_at(to, st, &cut, (struct mu_view){header, sizeof header}, err);
 }
 
-int view_rescue(struct view *from, struct view *to, keep_sign sign, void *arg, unsigned *skipped, struct mu_err *err)
+int view_rescue(struct view *from, struct view *to, keep_sign sign, void *arg, unsigned *skipped,
+		struct mu_err *err)
 {
 	struct copy copies[] = {{from, to, VIEW_META, "K", {0}},
 				{from, to, VIEW_HIST, NULL, {0}},

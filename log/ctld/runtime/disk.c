@@ -19,14 +19,21 @@ static void reserve_path(const struct ctl *c, char *out, size_t cap)
 	(void)snprintf(out, cap, "%s/reserve", c->state_dir);
 }
 
+static uint64_t low_mark(const struct statvfs *fs)
+{
+	uint64_t mark = (uint64_t)fs->f_blocks * fs->f_frsize / 20;
+
+	return mark < DISK_LOW_BYTES ? mark : DISK_LOW_BYTES;
+}
+
 void ctl_disk_reserve(struct ctl *c)
 {
 	char path[512];
 	int fd;
 	struct statvfs fs;
 
-	/* It must not take the room that a start on a full disk has just made. */
-	if (statvfs(c->state_dir, &fs) || (uint64_t)fs.f_bavail * fs.f_frsize < 2 * DISK_RESERVE_BYTES)
+	/* It must not take back the room that was just made. */
+	if (statvfs(c->state_dir, &fs) || (uint64_t)fs.f_bavail * fs.f_frsize < low_mark(&fs) + 2 * DISK_RESERVE_BYTES)
 		return;
 	reserve_path(c, path, sizeof path);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -50,9 +57,7 @@ void ctl_disk_housekeeping(struct ctl *c)
 	if (statvfs(c->state_dir, &fs))
 		return;
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-	mark = (uint64_t)fs.f_blocks * fs.f_frsize / 20;
-	if (mark > DISK_LOW_BYTES)
-		mark = DISK_LOW_BYTES;
+	mark = low_mark(&fs);
 	low = c->disk_low ? free_bytes < mark + mark / 4 : free_bytes < mark;
 	reserve_path(c, path, sizeof path);
 	if (low && !c->disk_low) {

@@ -19,7 +19,11 @@
 #include "log/raft/identity.h"
 #include "log/shared/state_dir.h"
 
-enum { START_BYTES = 28 << 20 /* libraft allocates three segments of 8 MiB */, FULL_RETRY_SEC = 1, FULL_LOG_EVERY = 60 };
+enum {
+	START_BYTES = 28 << 20 /* libraft allocates three segments of 8 MiB */,
+	FULL_RETRY_SEC = 1,
+	FULL_LOG_EVERY = 60
+};
 
 /* With the open segments, which libraft cuts to their content before it allocates new ones. */
 static uint64_t usable_bytes(const struct ctl *c)
@@ -46,7 +50,8 @@ static void wait_for_space(const struct ctl *c)
 	if (unlink(STATE_PATH(c->state_dir, "reserve")) == 0)
 		return;
 	if (waits++ % FULL_LOG_EVERY == 0)
-		diag_error("The file system of %s is full. Controller %s will start as soon as space is freed; do not "
+		diag_error("The file system of %s is full. Controller %s will start as soon as space is "
+			   "freed; do not "
 			   "delete files in view or raft.",
 			   c->state_dir, c->opt.name);
 	daemon_ready(1);
@@ -76,11 +81,13 @@ static void open_view(struct ctl *c, struct mu_err *damage)
 static _Noreturn void give_up(const struct ctl *c, const char *part, const char *why, bool alone)
 {
 	diag(DIAG_FATAL,
-	     "The %s of controller %s is damaged: %s. Do not delete anything. %s `muster controller recover %s --name %s "
+	     "The %s of controller %s is damaged: %s. Do not delete anything. %s `muster controller recover "
+	     "%s --name %s "
 	     "--i-have-lost-the-others`, which keeps what is intact or says what it needs.",
 	     part, c->opt.name, why,
 	     alone ? "No other controller has a copy, so run"
-		   : "If the others have a leader, move the directory away and replace this controller. Otherwise run",
+		   : "If the others have a leader, move the directory away and replace this controller. "
+		     "Otherwise run",
 	     c->state_dir, c->opt.name);
 	diag_flush();
 	_exit(EX_DATAERR);
@@ -97,7 +104,8 @@ static bool check_identity(const struct ctl *c, const struct log_scan *log, bool
 		return self.joined;
 	if (code != MU_ENOENT && code != MU_ECORRUPT)
 		diag_fatal("%s", err.text);
-	if (!state_restore_identity(c->state_dir, c->opt.name, NULL) && !log_identity_read(c->raft_dir, &self, NULL)) {
+	if (!state_restore_identity(c->state_dir, c->opt.name, NULL) &&
+	    !log_identity_read(c->raft_dir, &self, NULL)) {
 		diag_error("%s; restored it from its copy in %s.", err.text, c->view_dir);
 		return true;
 	}
@@ -157,7 +165,8 @@ static void repair_view(struct ctl *c, const struct log_scan *log, struct mu_err
 	if (c->view && !pos && log->last_pos)
 		(void)mu_fail(damage, MU_ECORRUPT, "it is missing or empty");
 	else if (c->view && too_old)
-		(void)mu_fail(damage, MU_ECORRUPT, "it ends at position %" PRIu64 ", before the Raft snapshot at %" PRIu64, pos,
+		(void)mu_fail(damage, MU_ECORRUPT,
+			      "it ends at position %" PRIu64 ", before the Raft snapshot at %" PRIu64, pos,
 			      log->snapshot.pos);
 	if (!damage->code)
 		return;
@@ -194,7 +203,8 @@ void ctl_storage_open(struct ctl *c)
 	if (!log.damage.code && member && access(STATE_PATH(c->state_dir, STATE_LOG "/metadata1"), F_OK) != 0)
 		(void)mu_fail(&log.damage, MU_ECORRUPT, "it is missing");
 	if (!log.damage.code && log.placeholder)
-		(void)mu_fail(&log.damage, MU_ECORRUPT, "it is from a backup or a recovery that was not completed");
+		(void)mu_fail(&log.damage, MU_ECORRUPT,
+			      "it is from a backup or a recovery that was not completed");
 	if (log.damage.code && alone)
 		give_up(c, "Raft log", log.damage.text, true);
 	if (log.damage.code)

@@ -32,7 +32,8 @@ static bool has_room(void *arg)
 	const struct ctl *c = arg;
 	struct statvfs fs;
 
-	return !atomic_load(&self.stop) && !statvfs(c->view_dir, &fs) && (uint64_t)fs.f_bavail * fs.f_frsize >= FLOOR_BYTES;
+	return !atomic_load(&self.stop) && !statvfs(c->view_dir, &fs) &&
+	       (uint64_t)fs.f_bavail * fs.f_frsize >= FLOOR_BYTES;
 }
 
 static void *run(void *arg)
@@ -47,7 +48,8 @@ static void *run(void *arg)
 	self.finished = view_compact(c->view, has_room, c);
 	view_stats(c->view, &after);
 	if (after.disk_bytes >> 20 < before.disk_bytes >> 20)
-		diag_info("Compacted the query database from %llu to %llu MiB.", (unsigned long long)(before.disk_bytes >> 20),
+		diag_info("Compacted the query database from %llu to %llu MiB.",
+			  (unsigned long long)(before.disk_bytes >> 20),
 			  (unsigned long long)(after.disk_bytes >> 20));
 	self.ended_msec = ctl_mono_msec();
 	atomic_store(&self.ended, true);
@@ -68,7 +70,8 @@ void ctl_reclaim_housekeeping(struct ctl *c)
 	}
 	bool drop_aside = c->disk_low && atomic_load(&c->has_whole_peer);
 	/* A disk that runs low may hold what was purged before this process started. */
-	self.due = self.due || c->purges != self.purged || (c->disk_low && !self.was_low) || (drop_aside && !self.drop_aside);
+	self.due = self.due || c->purges != self.purged || (c->disk_low && !self.was_low) ||
+		   (drop_aside && !self.drop_aside);
 	self.purged = c->purges;
 	self.was_low = c->disk_low;
 	self.drop_aside = drop_aside;

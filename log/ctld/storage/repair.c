@@ -15,7 +15,8 @@
 enum {
 	ROUND_MSEC = 200,
 	CALL_MSEC = 1000,
-	ANNOUNCE_MSEC = 1000, /* damage is announced for so long first, so that two controllers do not both rebuild */
+	ANNOUNCE_MSEC =
+	    1000, /* damage is announced for so long first, so that two controllers do not both rebuild */
 	STUCK_MSEC = 8000,
 	HAND_OVER_MSEC = 5000,
 	MESSAGE_BYTES = 2 + 8 + MU_HASH_BYTES
@@ -50,7 +51,8 @@ static struct others count_others(struct ctl *c, uint64_t except)
 		o.whole += whole;
 		o.whole_voters += whole && m[i].voter;
 		o.repairing_voters += peer->repairing && m[i].voter;
-		if (whole && m[i].voter && !peer->tie_breaker && !peer->disk_low && ctl_peer_clock_good(c, peer))
+		if (whole && m[i].voter && !peer->tie_breaker && !peer->disk_low &&
+		    ctl_peer_clock_good(c, peer))
 			o.successor = peer->id;
 		if (log_replica_peer_up(c->replica, peer->id) && peer->pos > o.furthest_pos) {
 			o.furthest = peer->id;
@@ -78,7 +80,8 @@ static bool is_voter(struct ctl *c)
 
 static void announce(struct ctl *c)
 {
-	uint8_t bytes[MESSAGE_BYTES] = {is_repairing(c), sch_pos(c->st) ? (uint8_t)view_history_percent(c->view) : 0};
+	uint8_t bytes[MESSAGE_BYTES] = {is_repairing(c),
+					sch_pos(c->st) ? (uint8_t)view_history_percent(c->view) : 0};
 	struct log_member m[LOG_MEMBERS_MAX];
 	size_t n = log_replica_members(c->replica, m, LOG_MEMBERS_MAX);
 
@@ -86,7 +89,8 @@ static void announce(struct ctl *c)
 	memcpy(bytes + 10, c->chain.b, MU_HASH_BYTES);
 	for (size_t i = 0; i < n; i++)
 		if (m[i].id != c->replica_id)
-			(void)log_replica_send(c->replica, m[i].id, CTL_PEER_STORAGE, (struct mu_view){bytes, sizeof bytes});
+			(void)log_replica_send(c->replica, m[i].id, CTL_PEER_STORAGE,
+					       (struct mu_view){bytes, sizeof bytes});
 }
 
 void ctl_repair_from_peer(struct ctl *c, uint64_t from, struct mu_view bytes)
@@ -116,7 +120,8 @@ static bool has_caught_up(struct ctl *c)
 		return true;
 	/* Only once entries arrive has the leader stopped counting on the ones that were lost. */
 	if (!self.target_pos && c->leader && log_replica_pos(c->replica))
-		(void)log_replica_call(c->replica, c->leader, CTL_PEER_READPOS, (struct mu_view){0}, CALL_MSEC, on_position, c);
+		(void)log_replica_call(c->replica, c->leader, CTL_PEER_READPOS, (struct mu_view){0},
+				       CALL_MSEC, on_position, c);
 	return self.target_pos && log_replica_pos(c->replica) >= self.target_pos &&
 	       log_replica_pos(c->replica) >= sch_pos(c->st) && view_pos(c->view) >= self.target_pos &&
 	       log_replica_rejoin(c->replica);
@@ -148,7 +153,8 @@ static void rebuild(struct ctl *c, const struct others *others)
 	if (now - self.helped_msec < STUCK_MSEC)
 		ctl_health_clear(MU_HEALTH_CANNOT_REBUILD);
 	else
-		ctl_health_raise(MU_HEALTH_CANNOT_REBUILD, "it is at position %llu, and no other controller can supply its %s",
+		ctl_health_raise(MU_HEALTH_CANNOT_REBUILD,
+				 "it is at position %llu, and no other controller can supply its %s",
 				 (unsigned long long)sch_pos(c->st), part);
 }
 
@@ -165,13 +171,15 @@ static void handle_damage(struct ctl *c, const struct others *others)
 		return;
 	}
 	const char *why = view.code ? view.text : log.damage.text;
-	ctl_health_raise(MU_HEALTH_STORAGE_DAMAGED, "its %s is damaged: %s", view.code ? "query database" : "Raft log", why);
+	ctl_health_raise(MU_HEALTH_STORAGE_DAMAGED, "its %s is damaged: %s",
+			 view.code ? "query database" : "Raft log", why);
 	if (!self.damaged_msec)
 		self.damaged_msec = ctl_mono_msec();
 	bool can_repair = log.damage.code ? others->whole_voters > (others->voters + is_voter(c)) / 2
 					  : log.last_pos && (others->whole || log.from_start);
 	if (can_repair && ctl_mono_msec() - self.damaged_msec >= ANNOUNCE_MSEC)
-		ctl_damage_restart(c, (view.code ? CTL_DAMAGED_VIEW : 0) | (log.damage.code ? CTL_DAMAGED_LOG : 0), why);
+		ctl_damage_restart(
+		    c, (view.code ? CTL_DAMAGED_VIEW : 0) | (log.damage.code ? CTL_DAMAGED_LOG : 0), why);
 }
 
 static void watch_history(struct ctl *c, const struct others *others)
@@ -233,13 +241,16 @@ int ctl_repair_check_removal(struct ctl *c, const struct log_member *member, str
 		return 0;
 	if (!rest.whole && (!stays || is_repairing(c) || view_history_percent(c->view) < 100))
 		return mu_fail(err, MU_EINVAL,
-			       "%s may hold the last complete copy of the history. Keep it running until `muster controller list` "
-			       "shows another controller with no copy or repair in progress. If it is lost for good, see "
+			       "%s may hold the last complete copy of the history. Keep it running until "
+			       "`muster controller list` "
+			       "shows another controller with no copy or repair in progress. If it is lost "
+			       "for good, see "
 			       "`muster controller recover`.",
 			       member->name);
 	if (member->voter && rest.repairing_voters)
 		return mu_fail(err, MU_EINVAL,
-			       "%s cannot be removed while another controller repairs its storage; see `muster controller list`.",
+			       "%s cannot be removed while another controller repairs its storage; see "
+			       "`muster controller list`.",
 			       member->name);
 	return 0;
 }

@@ -42,7 +42,8 @@ static bool rest(int64_t msec)
 	until.tv_sec += until.tv_nsec / 1000000000;
 	until.tv_nsec %= 1000000000;
 	pthread_mutex_lock(&scrub.lock);
-	while (!scrub.stop && pthread_cond_clockwait(&scrub.stopped, &scrub.lock, CLOCK_MONOTONIC, &until) == 0)
+	while (!scrub.stop &&
+	       pthread_cond_clockwait(&scrub.stopped, &scrub.lock, CLOCK_MONOTONIC, &until) == 0)
 		continue;
 	bool stop = scrub.stop;
 	pthread_mutex_unlock(&scrub.lock);
@@ -68,15 +69,16 @@ static void check_log(struct ctl *c)
 }
 
 /* Sets *PROGRESS if anything was verified. */
-static int check_view_part(struct ctl *c, struct view_check_cursor *cursor, bool *progress, struct mu_err *err)
+static int check_view_part(struct ctl *c, struct view_check_cursor *cursor, bool *progress,
+			   struct mu_err *err)
 {
 	uint64_t written = view_pos(c->view);
 	struct view *stored = NULL;
 	int code = view_open(c->view_dir, true, &stored, err);
 
 	if (!code && view_pos(stored) < written)
-		code = mu_fail(err, MU_ECORRUPT, "its files end at position %" PRIu64 " instead of %" PRIu64, view_pos(stored),
-			       written);
+		code = mu_fail(err, MU_ECORRUPT, "its files end at position %" PRIu64 " instead of %" PRIu64,
+			       view_pos(stored), written);
 	for (unsigned i = 0; !code && !cursor->done && i < STEPS_PER_OPEN; i++) {
 		code = view_check_step(stored, cursor, STEP_BYTES, err);
 		*progress = *progress || !code;
@@ -111,14 +113,16 @@ static void check_view(struct ctl *c)
 static unsigned symptoms(struct ctl *c)
 {
 	return (access(STATE_PATH(c->state_dir, STATE_VIEW "/CURRENT"), F_OK) != 0) +
-	       (access(STATE_PATH(c->state_dir, STATE_LOG "/metadata1"), F_OK) != 0) + view_is_damaged(c->view, NULL);
+	       (access(STATE_PATH(c->state_dir, STATE_LOG "/metadata1"), F_OK) != 0) +
+	       view_is_damaged(c->view, NULL);
 }
 
 static void *run(void *arg)
 {
 	struct ctl *c = arg;
 	const char *for_tests = getenv("MUSTER_SCRUB_MSEC");
-	int64_t least = for_tests ? strtoll(for_tests, NULL, 10) : REST_MSEC, due = ctl_mono_msec() + least / 4;
+	int64_t least = for_tests ? strtoll(for_tests, NULL, 10) : REST_MSEC,
+		due = ctl_mono_msec() + least / 4;
 	bool identity_saved = false;
 	unsigned known = 0;
 

@@ -25,6 +25,7 @@
 #include "log/shared/backup_files.h"
 #include "log/shared/state_dir.h"
 #include "query/check/check.h"
+#include "query/check/rescue.h"
 
 enum { DIR_MAX = 3000, VIEW_WAIT_MSEC = 60000, RETRY_MSEC = 500 };
 
@@ -67,23 +68,40 @@ static int copy_log(struct ctl *c, struct backup *b, struct view *copy)
 	if (!code)
 		code = log_create(STATE_PATH(b->dir, STATE_LOG), &b->log, c->opt.name, address, &b->err);
 	mu_buf_free(&b->log.batches);
+	if (!code && log_identity_read(c->raft_dir, &self, NULL))
+		(void)state_restore_identity(c->state_dir, c->opt.name, NULL);
 	if (!code)
 		code = log_identity_read(c->raft_dir, &self, &b->err);
 	return code ? code : log_identity_store(STATE_PATH(b->dir, STATE_REPLICA), &self, &b->err);
 }
 
-static int copy_all(struct ctl *c, struct backup *b)
+static int copy_view(struct ctl *c, struct backup *b, bool by_record, struct view **ret)
 {
 	const char *path = STATE_PATH(b->dir, STATE_VIEW);
+	int code = (by_record ? view_copy : view_backup)(c->view, path, &b->err);
+
+	if (!code)
+		code = view_open_checked(path, ret, &b->err);
+	if (!code && view_pos(*ret) < b->applied_pos)
+		code = mu_fail(&b->err, MU_ECORRUPT, "the copy of the query database lacks its latest changes");
+	if (code) {
+		*ret = view_close(*ret);
+		(void)rmtree(path);
+		atomic_store(&c->scrub_now, true);
+	}
+	return code;
+}
+
+static int copy_all(struct ctl *c, struct backup *b)
+{
 	struct view *copy = NULL;
+	int code = 0;
 
 	if (!ctl_project_wait(c, b->applied_pos, VIEW_WAIT_MSEC))
 		return mu_fail(&b->err, MU_EBUSY, "the query database is behind; check the controller's disk");
-	int code = view_backup(c->view, path, &b->err);
-	if (!code)
-		code = view_open_checked(path, &copy, &b->err);
-	if (!code && view_pos(copy) < b->applied_pos)
-		code = mu_fail(&b->err, MU_ECORRUPT, "the copy of the query database lacks its latest changes");
+	/* What this process has in memory may be the last good copy. Copying files would first flush to the damaged ones. */
+	if (view_is_damaged(c->view, NULL) || copy_view(c, b, false, &copy))
+		code = copy_view(c, b, true, &copy);
 	if (!code)
 		code = copy_log(c, b, copy);
 	view_close(copy);
@@ -123,7 +141,6 @@ static void write_backup(struct ctl *c, void *arg)
 		(void)mu_wrap(&b->err, "No backup was written%s",
 			      b->code == MU_ECORRUPT ? ", because the data is damaged (see muster doctor)" : "");
 		diag_error("%s", b->err.text);
-		atomic_store(&c->scrub_now, true);
 	}
 	ctl_post(c, answer, b);
 }

@@ -20,8 +20,9 @@
 int salvage_allow_discard(struct salvage *s, const Mu__Config *conf, struct mu_err *err)
 {
 	s->discard = true;
-	return auth_load_secret(STATE_PATH(mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"), "cluster.secret"),
-				s->keys.cluster_secret, s->keys.cluster_public, err);
+	return auth_load_secret(
+	    STATE_PATH(mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"), "cluster.secret"),
+	    s->keys.cluster_secret, s->keys.cluster_public, err);
 }
 
 static void sign(void *arg, uint64_t pos, const struct mu_hash *statement, uint8_t ret[KEEP_SIGN_BYTES])
@@ -60,9 +61,13 @@ static int rescue_view(struct salvage *s, const char *why, struct mu_err *err)
 		from = open_with_state(STATE_PATH(s->dir, STATE_VIEW_ASIDE));
 	if (!from || !s->discard) {
 		(void)mu_fail(err, MU_ECORRUPT,
-			      "the query database is damaged or incomplete (%.200s). Recover another controller, or move the view "
+			      "the query database is damaged or incomplete (%.200s). Recover another "
+			      "controller, or move the view "
 			      "directory away, copy that of a backup into its place and repeat%s",
-			      why, from ? ". To keep the queue and the readable job records instead, add --discard-damaged-history" : "");
+			      why,
+			      from ? ". To keep the queue and the readable job records instead, add "
+				     "--discard-damaged-history"
+				   : "");
 		view_close(from);
 		return MU_ECORRUPT;
 	}
@@ -77,8 +82,8 @@ static int rescue_view(struct salvage *s, const char *why, struct mu_err *err)
 	if (!code)
 		code = install(s, STATE_VIEW, err);
 	if (!code)
-		printf("kept the cluster state and the readable job records; discarded the log entries up to position %" PRIu64
-		       " and %u unreadable range%s of records\n",
+		printf("kept the cluster state and the readable job records; discarded the log entries up to "
+		       "position %" PRIu64 " and %u unreadable range%s of records\n",
 		       pos, skipped, skipped == 1 ? "" : "s");
 	return code;
 }
@@ -104,7 +109,8 @@ static int collect_entries(const struct salvage *s, struct view *v, struct log_c
 	return code;
 }
 
-static int rewrite_log(const struct salvage *s, struct view *v, const struct log_scan *log, struct mu_err *err)
+static int rewrite_log(const struct salvage *s, struct view *v, const struct log_scan *log,
+		       struct mu_err *err)
 {
 	struct log_content content;
 	bool lost = false;
@@ -114,7 +120,8 @@ static int rewrite_log(const struct salvage *s, struct view *v, const struct log
 	if (!code && !s->discard && (lost || (!log->damage.code && end < log->last_pos)))
 		code = mu_fail(err, MU_ECORRUPT,
 			       "the query database and the Raft log are complete only up to position %" PRIu64
-			       ", and later changes would be lost. Recover another controller, use the view of a newer backup, "
+			       ", and later changes would be lost. Recover another controller, use the view "
+			       "of a newer backup, "
 			       "or accept the loss with --discard-damaged-history",
 			       end);
 	if (!code)
@@ -127,7 +134,8 @@ static int rewrite_log(const struct salvage *s, struct view *v, const struct log
 	if (code)
 		return code;
 	state_note_remove(s->dir, STATE_LOG_LOST);
-	printf("rebuilt the Raft log from the query database at position %" PRIu64 " and %" PRIu64 " later entries\n",
+	printf("rebuilt the Raft log from the query database at position %" PRIu64 " and %" PRIu64
+	       " later entries\n",
 	       view_pos(v), content.count);
 	return 0;
 }
@@ -168,7 +176,8 @@ static int salvage_view(struct salvage *s, struct view **v, struct mu_err *err)
 	code = state_check_log(s->dir, NULL, 0, &log, err);
 	if (code)
 		return code;
-	if (log.from_start && !log.empty && !log.damage.code && !state_note_read(s->dir, STATE_LOG_LOST, NULL)) {
+	if (log.from_start && !log.empty && !log.damage.code &&
+	    !state_note_read(s->dir, STATE_LOG_LOST, NULL)) {
 		printf("the query database will be rebuilt from the Raft log (%s)\n", why.text);
 		return state_set_view_aside(s->dir, why.text, err);
 	}
@@ -193,8 +202,8 @@ int salvage_run(struct salvage *s, struct mu_err *err)
 	if (!code && v)
 		code = state_check_log(s->dir, v, view_pos(v), &log, err);
 	if (!code && v &&
-	    (state_note_read(s->dir, STATE_LOG_LOST, &log.damage) || log.damage.code || view_pos(v) < log.snapshot.pos ||
-	     view_pos(v) > log.last_pos))
+	    (state_note_read(s->dir, STATE_LOG_LOST, &log.damage) || log.damage.code ||
+	     view_pos(v) < log.snapshot.pos || view_pos(v) > log.last_pos))
 		code = rewrite_log(s, v, &log, err);
 	if (!code)
 		code = salvage_identity(s, err);
