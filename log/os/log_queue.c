@@ -15,8 +15,8 @@
 
 #include "log/os/clock.h"
 #include "log/os/fds.h"
-#include "log/os/offload.h"
 #include "log/os/safe_open.h"
+#include "log/os/thread.h"
 
 enum { QUEUE_BYTES = 1 << 20, FLUSH_MSEC = 2000, PRIORITY_BYTES = sizeof "<3>" - 1 };
 
@@ -111,7 +111,7 @@ struct log_queue *log_queue_new(int fd, const char *path)
 	(void)fcntl(q->pipe[1], F_SETPIPE_SZ, QUEUE_BYTES);
 	q->fd = fd;
 	q->path = path;
-	if (offload_start_thread(run_writer, q)) {
+	if (thread_start_detached(run_writer, q)) {
 		close(q->pipe[0]);
 		close(q->pipe[1]);
 		free(q);

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/fds.h"
+#include "log/os/thread.h"
 #include "proto/base/arena.h"
 
 enum { KEEP_RESULT_USEC = 5000000, LOG_AFTER_USEC = 3000000 };
@@ -32,19 +32,6 @@ struct call {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t ended = PTHREAD_COND_INITIALIZER;
 static struct call *calls;
-
-int offload_start_thread(void *(*run)(void *), void *arg)
-{
-	pthread_t thread;
-	sigset_t all, before;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	int error = pthread_create(&thread, NULL, run, arg);
-
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return error ? error : pthread_detach(thread);
-}
 
 static void *run_call(void *arg)
 {
@@ -96,7 +83,7 @@ static struct call *find_or_start(const struct offload *request)
 	if (request->data_bytes)
 		c->request.data = mu_arena_dup(&c->arena, request->data, request->data_bytes);
 	calls = c;
-	if (offload_start_thread(run_call, c) == 0)
+	if (thread_start_detached(run_call, c) == 0)
 		return c;
 	remove_calls(c);
 	return NULL;

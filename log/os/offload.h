@@ -37,7 +37,4 @@ int offload_read_file(const char *path, size_t max_bytes, struct mu_buf *out, st
  * posix_spawn, which wait until the child has opened its program. */
 int offload_probe(const char *path, struct mu_err *err);
 
-/* Starts a detached thread with all signals blocked. 0 or an errno value. */
-int offload_start_thread(void *(*run)(void *), void *arg);
-
 #endif

@@ -47,7 +47,8 @@ def wait_logged(c, name, words):
 
 def start_job(c, name, *options, then="echo done"):
     """A running job that does THEN after release(NAME)."""
-    job = c.sbatch("--mem=64", "-o", name, *options, "--wrap", "echo began; until [ -e %s.go ]; do sleep 0.2; done; %s" % (name, then), user=USER)
+    job = c.sbatch("--mem=64", "-o", name, *options, "--wrap",
+                   "echo began; until [ -e %s.go ]; do sleep 0.2; done; %s" % (name, then), user=USER)
     wait_until("job " + name, 60, lambda: "began" in c.read(name, 60))
     return job
 
@@ -206,7 +207,8 @@ def test_hung_gpu_driver(t):
 
 def slow_health_check(t, **options):
     """Each run waits for the file verdict, and runs it."""
-    health = program(t.dir + "/health", "cd %s; touch checking; until [ -e verdict ]; do sleep 0.2; done; . ./verdict; rm checking verdict" % t.dir)
+    health = program(t.dir + "/health",
+                     "cd %s; touch checking; until [ -e verdict ]; do sleep 0.2; done; . ./verdict; rm checking verdict" % t.dir)
     local.write(t.dir + "/verdict", "")
     return t.cluster(controllers=1, nodes=1, gpus=0, settings={"HealthCheckProgram": health, **QUICK}, **options)
 
@@ -229,7 +231,8 @@ def test_first_health_check_drains(t):
         start_agent_until_checking(t, c)
         local.write(t.dir + "/verdict", "sleep 1; %s/bin/scontrol update nodename=n1 state=drain reason=no_mounts" % c.dir)
         wait_until("the drained node", 30, lambda: "State=IDLE+DRAIN " in c.run("scontrol", "show", "node", "n1").ok().out)
-        equal((c.states(job)[job][0], os.path.exists(c.home + "/" + was), reasons(c)), ("PENDING", False, "no_mounts\n"), "a node that was " + was)
+        equal((c.states(job)[job][0], os.path.exists(c.home + "/" + was), reasons(c)),
+              ("PENDING", False, "no_mounts\n"), "a node that was " + was)
         c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
         equal((settle(c, job), c.read(was)), (("COMPLETED", "0:0"), "ran\n"), "the job after the repair")
 

@@ -48,9 +48,11 @@ def test_full_spool(t):
 def test_image_too_large(t):
     """An image cannot fill the spool, and its partial copy is removed at once. With ImageDir it is unpacked elsewhere."""
     c, spool = cluster_with_small_spool(t)
-    conf = 'RunTimeRun="wc -c %r/locked/big"\nImageImport="mkdir $2/locked; cd $2/locked; : >big; chmod 555 .; head -c 12M /dev/zero >big"\n'
+    conf = 'RunTimeRun="wc -c %r/locked/big"\n'
+    conf += 'ImageImport="mkdir $2/locked; cd $2/locked; : >big; chmod 555 .; head -c 12M /dev/zero >big"\n'
     local.write(c.dir + "/oci.conf", conf)
-    done = c.run("salloc", "--mem=128", "sh", "-c", "srun --container-image=big true; srun df --output=pcent " + spool, user=USER, timeout=30).ok()
+    done = c.run("salloc", "--mem=128", "sh", "-c", "srun --container-image=big true; srun df --output=pcent " + spool,
+                 user=USER, timeout=30).ok()
     check("image big does not fit" in done.err and "ImageDir" in done.err, "the error: %r", done.err)
     check(int(done.out.split()[1].rstrip("%")) < 10, "the spool within the same job: %r", done.out)
     scratch = t.dir + "/scratch"

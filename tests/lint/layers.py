@@ -83,7 +83,7 @@ LAYERS = {
     "cli/args": COMMAND + "cli/*",
     "cli/format": COMMAND + "cli/*",
     "cli/history": COMMAND + "cli/*",
-    "cli/submit": COMMAND + "cli/*",
+    "cli/submit": COMMAND + "log/os cli/*",
     "cli/recurring": COMMAND + "cli/*",
     "cli/scontrol": COMMAND + "cli/*",
     "cli/queue": COMMAND + "cli/*",

@@ -33,6 +33,17 @@ void story_failure(char **word, Mu__AttemptEnded *report)
 	report->launch_usec = launch ? strtoll(launch, NULL, 10) * 1000000 : 0;
 }
 
+void story_node_health(struct story *s, char **word, Mu__NodeRegistered *registration)
+{
+	const char *fault = story_value(word, "unable"), *health = story_value(word, "health");
+
+	registration->fault = fault ? mu_arena_strdup(&s->arena, fault) : NULL;
+	if (health && strcmp(health, "checking") == 0)
+		registration->has_health_checking = registration->health_checking = true;
+	if (health && strcmp(health, "checked") == 0)
+		registration->has_health_checked = registration->health_checked = true;
+}
+
 bool act_step(struct story *s, char **word)
 {
 	const Mu__JobRow *job = sch_job(s->h.st, story_job(s, word[0]));

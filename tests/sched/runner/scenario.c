@@ -267,10 +267,7 @@ static bool registers(struct story *s, const char *name, const char *boot, char 
 	mu__node_registered__init(r);
 	mu__node_row__init(n);
 	r->inventory = n;
-	const char *health = story_value(word, "health");
-	r->has_health_checking = r->health_checking = health && strcmp(health, "checking") == 0;
-	r->has_health_checked = r->health_checked = health && strcmp(health, "checked") == 0;
-	r->fault = story_value(word, "unable") ? mu_arena_strdup(&s->arena, story_value(word, "unable")) : NULL;
+	story_node_health(s, word, r);
 	n->name = mu_arena_strdup(&s->arena, name);
 	SET(n, cpus, (uint32_t)number(word, "cpus", row->cpus));
 	SET(n, sockets, row->sockets);
