@@ -55,7 +55,7 @@ bundle_exe = executable('muster-bundle', 'oci/bundle_main.c', dependencies: oci_
 agent_exe = executable('muster-agent',
   files(
     'agent/runtime/agent_clock.c', 'agent/runtime/agent_link.c', 'agent/runtime/attempt_record.c', 'agent/runtime/run_failure.c', 'agent/runtime/client.c',
-    'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c',
+    'agent/runtime/blob_cache.c', 'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c',
     'agent/runtime/client_handshake.c', 'agent/runtime/listener.c',
     'agent/launch/agent_bind.c', 'agent/launch/agent_container.c', 'agent/launch/agent_errand.c',
     'agent/launch/agent_launch.c', 'agent/launch/agent_lost.c', 'agent/launch/agent_reboot.c', 'agent/launch/agent_mail.c',

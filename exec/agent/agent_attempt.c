@@ -11,7 +11,6 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attempt.h"
-#include "exec/agent/agent_cluster.h"
 #include "exec/agent/launch/agent_container.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/agent_extern.h"
@@ -32,6 +31,7 @@
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/ledger.h"
 #include "exec/agent/runtime/run_failure.h"

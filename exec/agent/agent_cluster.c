@@ -34,6 +34,7 @@
 #include "exec/agent/runtime/agent_wait.h"
 #include "exec/agent/resync.h"
 #include "exec/agent/runtime/attempt_record.h"
+#include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/ledger.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -543,37 +544,6 @@ static void take_report_answer(struct agent *a)
 
 /* ---- blobs ---- */
 
-bool agent_blob_known(struct agent *a, const ProtobufCBinaryData *hash, struct mu_buf *out)
-{
-	for (size_t i = 0; i < AGENT_BLOBS_KEPT && hash->len == MU_HASH_BYTES; i++) {
-		struct agent_blob *k = &a->blob[i];
-		if (!k->bytes.len || memcmp(k->hash, hash->data, MU_HASH_BYTES) != 0)
-			continue;
-		k->used = ++a->blob_turn;
-		mu_buf_add(out, k->bytes.data, k->bytes.len);
-		return true;
-	}
-	return false;
-}
-
-/* B has this HASH: it is kept instead of the one that was not wanted for the longest time. */
-static void keep_blob(struct agent *a, const ProtobufCBinaryData *hash, const struct mu_buf *b)
-{
-	struct agent_blob *oldest = &a->blob[0];
-	if (!b->len || b->len > AGENT_BLOB_KEPT_MAX)
-		return;
-	for (size_t i = 0; i < AGENT_BLOBS_KEPT; i++) {
-		if (a->blob[i].bytes.len && memcmp(a->blob[i].hash, hash->data, MU_HASH_BYTES) == 0)
-			return;
-		if (a->blob[i].used < oldest->used)
-			oldest = &a->blob[i];
-	}
-	mu_buf_free(&oldest->bytes);
-	mu_buf_add(&oldest->bytes, b->data, b->len);
-	memcpy(oldest->hash, hash->data, MU_HASH_BYTES);
-	oldest->used = ++a->blob_turn;
-}
-
 static void ask_blob(struct agent *a)
 {
 	Mu__Request r = MU__REQUEST__INIT;
@@ -630,7 +600,7 @@ static void take_other(struct agent *a, struct agent_attempt *t, const Mu__BlobR
 	    !blob_is_right(&other, &t->order->spec->env_hash))
 		return;
 	mu_buf_add(&t->env, other.data, other.len);
-	keep_blob(a, &t->order->spec->env_hash, &t->env);
+	agent_blob_keep(a, &t->order->spec->env_hash, &t->env);
 	t->wants_env = false;
 }
 
@@ -694,7 +664,7 @@ static void take_blob_answer(struct agent *a)
 		blob_failed(a, t, "its hash does not match the launch request");
 		return;
 	}
-	keep_blob(a, hash, b);
+	agent_blob_keep(a, hash, b);
 	if (a->blob_is_env)
 		t->wants_env = false;
 	else

@@ -5,8 +5,6 @@
 #include "exec/agent/runtime/agent.h"
 
 void agent_cluster_turn(struct agent *a); /* takes answers, asks what is due */
-/* Adds the blob of this HASH to OUT if it was fetched lately. */
-bool agent_blob_known(struct agent *a, const ProtobufCBinaryData *hash, struct mu_buf *out);
 int64_t agent_cluster_due(struct agent *a); /* boot clock moment of the next thing to ask */
 
 void agent_config_follow(struct agent *a,

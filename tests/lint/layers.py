@@ -123,7 +123,7 @@ CYCLES = {
     "log/ctld/rpc": "asked member request resolve",
     "exec/stepd": "shepherd_common shepherd_flow shepherd_pmi shepherd_pmix shepherd_watch",
     "exec/agent/launch": "agent_container agent_errand agent_launch agent_mail agent_private agent_prog agent_spare",
-    "exec/agent": "agent_attempt agent_cluster agent_hold agent_limit agent_recover agent_suspend",
+    "exec/agent": "agent_attempt agent_hold agent_limit agent_suspend",
     "cli/submit": "sbcast srun srun_het",
     "cli/sacctmgr": "sacctmgr_json sacctmgr_list",
 }
