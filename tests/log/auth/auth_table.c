@@ -367,9 +367,9 @@ static void malformed(void)
 	    {"\x08\x01\x12\x01x\x3a\x01s", 8, MU_EPROTO}, /* the cluster's signature in a request */
 	    {"\x08\x01\x12\x01x\x03", 6, MU_EPROTO},	  /* a group */
 	    {"\x08\x01\x12\x01x\x00", 6, MU_EPROTO},	  /* field 0 */
-	    {"\x08\x01\x12\x01x\x50\x01", 7, 0},	  /* a later field is skipped */
-	    {"\x08\x01\x12\x01x\x55\x01\x01\x01\x01", 10, 0},
-	    {"\x08\x01\x12\x01x\x51\x01\x01\x01\x01\x01\x01\x01\x01", 14, 0},
+	    {"\x08\x01\x12\x01x\x78\x01", 7, 0},	  /* a later field is skipped */
+	    {"\x08\x01\x12\x01x\x7d\x01\x01\x01\x01", 10, 0},
+	    {"\x08\x01\x12\x01x\x79\x01\x01\x01\x01\x01\x01\x01\x01", 14, 0},
 	    {"\x08\x01\x12\x01x\x42", 6, MU_EPROTO},
 	};
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
