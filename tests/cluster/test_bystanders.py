@@ -54,7 +54,7 @@ def test_bystanders_pmix(t):
     equal(c.run("srun", "--mpi=pmix", "sh", "-c", litter, user=USER).ok().out, USER + " 700\n", "owner and mode of the directory")
     equal(sorted(os.listdir("/tmp")), before, "/tmp after the steps")
 
-    job = c.sbatch("--wrap", "srun --mpi=pmix sh -c 'echo $PPID >pid.new; mv pid.new pid; sleep 600'", user=USER)
+    job = c.sbatch("--no-requeue", "--wrap", "srun --mpi=pmix sh -c 'echo $PPID >pid.new; mv pid.new pid; sleep 600'", user=USER)
     step_daemon = int(c.read("pid", 60))
     equal(len(glob.glob("/tmp/muster-pmix.*")), 1, "PMIx directories of a running step")
     os.kill(step_daemon, signal.SIGKILL)
