@@ -2,6 +2,7 @@
 import glob
 import os
 import shutil
+import time
 
 from harness import check, equal, local, test, wait_until
 from marked_jobs import Job
@@ -85,3 +86,22 @@ def test_ledger_alone_is_lost(t):
     rewrite(spool(c, "ledger") + [c.c["run"] + "/ledger.n1"], lambda data: data[:-1])
     c.start("n1")
     job.completes_once()
+
+
+@test(sizes="full", prolog=False, seconds=300)
+def test_crashes_while_jobs_start(t):
+    """The agent is killed at random moments of a stream of short jobs, and sometimes loses its spool."""
+    c = t.cluster(controllers=1, nodes=1, cpus=8)
+    c.sbatch("--array=1-400", "--mem=16", "--no-requeue", "-o", "/dev/null", "--wrap", "echo $SLURM_ARRAY_TASK_ID >> starts; sleep 0.1")
+    while c.run("squeue", "-h", "-t", "PD").ok().out:
+        time.sleep(t.draw.uniform(0, 0.5))
+        c.kill("n1")
+        for path in glob.glob(c.dir + "/spool/n1/*") if t.draw.random() < 0.5 else ():
+            os.rename(path, "%s/lost-%d" % (t.dir, t.draw.getrandbits(64)))
+        c.start("n1")
+    wait_until("the end of the array", 60, lambda: not c.run("squeue", "-h").ok().out)
+    states = dict(line.split("_", 1)[1].split("|") for line in c.run("sacct", "-XnP", "-o", "JobID,State").ok().out.split())
+    starts = c.read("starts").split()
+    equal(len(starts), len(set(starts)), "the number of starts")
+    equal(set(states.values()), {"COMPLETED", "NODE_FAIL"}, "the states")
+    check(all(task in starts for task in states if states[task] == "COMPLETED"), "a task completed without running")
