@@ -118,7 +118,7 @@ uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
 	const char *text = NULL;
 
 	for (size_t i = 0; n->conf && i < n->conf->n_extra; i++) {
-		if (strcmp(n->conf->extra[i]->key, "CPUSpecList") == 0)
+		if (n->conf->extra[i]->key && strcmp(n->conf->extra[i]->key, "CPUSpecList") == 0)
 			text = n->conf->extra[i]->value;
 	}
 	if (!text || mu_bits_parse(&bits, text, UINT16_MAX)) {
@@ -201,7 +201,7 @@ void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out)
 const char *cli_partition_word(const Mu__PartitionConf *p, const char *key)
 {
 	for (size_t i = 0; i < p->n_extra; i++) {
-		if (strcasecmp(p->extra[i]->key, key) == 0)
+		if (p->extra[i]->key && strcasecmp(p->extra[i]->key, key) == 0)
 			return p->extra[i]->value;
 	}
 	return NULL;

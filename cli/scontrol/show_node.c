@@ -423,7 +423,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		      span_of(a, p->has_default_time_sec, p->default_time_sec, "NONE"),
 		      yes_no(p->disable_root_jobs), yes_no(p->exclusive_user));
 	for (size_t i = 0; i < p->n_extra; i++)
-		if (strcmp(p->extra[i]->key, "ExclusiveTopo") == 0)
+		if (p->extra[i]->key && strcmp(p->extra[i]->key, "ExclusiveTopo") == 0)
 			mu_buf_printf(o, " ExclusiveTopo=%s", p->extra[i]->value);
 	mu_buf_printf(o, " GraceTime=%u Hidden=%s", p->grace_time_sec, yes_no(p->hidden));
 	line(&r);

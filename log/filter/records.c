@@ -70,7 +70,7 @@ static double partition_sharing(const char *word)
 static struct value partition_word(const Mu__PartitionConf *c, const char *key)
 {
 	for (size_t i = 0; i < c->n_extra; i++)
-		if (strcasecmp(c->extra[i]->key, key) == 0)
+		if (c->extra[i]->key && strcasecmp(c->extra[i]->key, key) == 0)
 			return value_text(c->extra[i]->value);
 	return (struct value){0};
 }

@@ -87,7 +87,8 @@ void view__config_changed(struct view *v, struct mu_view config_row)
 
 	for (size_t i = 0; row && row->config && i < row->config->n_key; i++) {
 		const char *words = row->config->key[i]->value;
-		if (strcasecmp(row->config->key[i]->key, "PrivateData") != 0 || !words)
+		if (!row->config->key[i]->key || strcasecmp(row->config->key[i]->key, "PrivateData") != 0 ||
+		    !words)
 			continue;
 		for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
 			if (strcasestr(words, kinds[k].word) || strcasecmp(words, "all") == 0)

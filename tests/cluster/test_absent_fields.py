@@ -96,6 +96,7 @@ def test_absent_fields(t):
         if row[0].endswith(("Ask", "Query")) and ask not in ("event", "reconfigure"):
             send_variants(c, ask, {}, ["x"])
 
+    finish_jobs(c)
     job = c.sbatch("-N2", "--exclusive", "--gres=gpu:1", "-o", "steps", "--wrap", "sleep 600")
     c.read("steps", 60)
     step = {"job": job, "ntasks": 1, "nodes": 1, "argv": "/bin/true", "work_dir": "/", "name": "s", "overlap": 1}
@@ -163,6 +164,8 @@ def test_absent_fields_in_the_log(t):
     jobs = [wire.one(send(c, "submit", submission(c, hint=hint, hold=1)), 3) for hint in hints]
     check(all(jobs), "0.2.0 refused some of the jobs: %s", jobs)
     send_variants(c, "submit", submission(c, hold=1), ["gpu"])
+    partition = {"create": 1, "conf": {"name": "sparse", "nodes": "n1", "extra": [{}, {"key": "ExclusiveTopo"}]}}
+    equal(wire.one(send(c, "event", {"event": {"partition_update": partition}}), 1), 0, "0.2.0's answer to a partition")
     upgrade(c, "c1", c.c["build"])
     check_readers(c, "the upgrade")
     c.run("scontrol", "release", ",".join(c.run("squeue", "-h", "-o", "%A").ok().out.split()))
