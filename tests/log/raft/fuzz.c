@@ -95,6 +95,8 @@ static const struct {
     {WORLD_CUTS | WORLD_CRASHES | WORLD_SNAPSHOTS | WORLD_MEMBERS | WORLD_TRANSFER, 3, 10, false},
     {511, 3, 25, false},
     {511, 5, 10, false},
+    {(511 & ~WORLD_MEMBERS) | WORLD_LOST_LOG, 3, 15, false},
+    {(511 & ~WORLD_MEMBERS) | WORLD_LOST_LOG, 5, 5, false},
 };
 
 static unsigned run_table(unsigned closures, uint64_t first, unsigned seeds, unsigned *unsafe)

@@ -53,6 +53,8 @@ struct world {
 	const struct world_setup *setup;
 	struct replica replica[SIM_MAX];
 	bool healed;
+	struct replica *lost; /* the one that has lost its log and not rejoined */
+	uint64_t rejoin_pos;  /* what it must reach; 0: not known yet */
 	int dead; /* the founder that stays down, -1 */
 	unsigned pace;
 	raft_time next_chaos, next_proposal;
@@ -339,6 +341,12 @@ static void fatal(void *arg, const char *what, int status)
 
 /* ---- processes ---- */
 
+static void diverged(void *arg)
+{
+	struct replica *x = arg;
+	verdict(x->w, WORLD_DIVERGED, "the leader contradicts an entry that server %u has committed", x->number);
+}
+
 static void start(struct world *w, unsigned i, const struct raft_configuration *founding)
 {
 	const struct world_setup *s = w->setup;
@@ -353,6 +361,10 @@ static void start(struct world *w, unsigned i, const struct raft_configuration *
 	memset(&x->chain, 0, sizeof x->chain);
 	x->must_crash = x->was_leader = false;
 	x->put_ready = x->put_asked = x->install_ready = x->install_asked = 0;
+	if (w->lost == x) {
+		w->sim.server[i].disk = (struct sim_disk){.term = 1, .first = 1};
+		w->rejoin_pos = 0;
+	}
 	raft_init(x->raft, io, &x->fsm, i + 1, w->sim.server[i].address);
 	raft_set_election_timeout(x->raft, ELECTION_MSEC);
 	raft_set_heartbeat_timeout(x->raft, HEARTBEAT_MSEC);
@@ -368,6 +380,8 @@ static void start(struct world *w, unsigned i, const struct raft_configuration *
 							    : small	 ? 600
 									 : 4 << 20,
 					 .quiet_msec = founding || !s->closures ? 0 : ELECTION_MSEC,
+					 .lost_log = w->lost == x,
+					 .diverged = s->closures == LOG_GUARD_ALL ? diverged : NULL,
 					 .fatal = fatal,
 					 .may_install = may_install,
 					 .may_put = may_put,
@@ -421,6 +435,18 @@ static void judge_leader(struct world *w, struct replica *x)
 	}
 }
 
+/* As log/ctld/storage/repair.c does. */
+static void try_rejoin(struct world *w, struct replica *x)
+{
+	raft_id id = x->raft->follower_state.current_leader.id;
+	if (!w->rejoin_pos && x->pos && id && w->sim.server[id - 1].up && log_guard_settled(w->replica[id - 1].guard))
+		w->rejoin_pos = w->replica[id - 1].pos;
+	if (w->rejoin_pos && x->pos >= w->rejoin_pos && log_guard_rejoin(x->guard)) {
+		world_say(w, "s%u votes again", x->number);
+		w->lost = NULL;
+	}
+}
+
 static void look(struct world *w, unsigned i)
 {
 	struct replica *x = &w->replica[i];
@@ -429,6 +455,8 @@ static void look(struct world *w, unsigned i)
 	if (w->sim.log_hole)
 		verdict(w, WORLD_LOG_HOLE, "server %u writes an entry that does not follow its log on disk",
 			i);
+	if (w->lost == x && !x->must_crash && x->raft->state == RAFT_FOLLOWER)
+		try_rejoin(w, x);
 	if (x->must_crash) {
 		crash(w, i);
 		return;
@@ -620,6 +648,13 @@ static void chaos(struct world *w)
 	case 20:
 		if ((areas & WORLD_TRANSFER) && leads)
 			transfer(w, &w->replica[i], sim_random(sim, 2) ? 0 : j + 1);
+		break;
+	case 22:
+		if (!(areas & WORLD_LOST_LOG) || w->lost || !s->up)
+			break;
+		crash(w, i);
+		w->lost = &w->replica[i];
+		start(w, i, NULL);
 		break;
 	case 21:
 		sim->loss_1000 = areas & WORLD_CUTS ? sim_random(sim, sim_random(sim, 3) ? 20 : 200) : 0;

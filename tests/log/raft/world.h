@@ -22,6 +22,7 @@ enum world_area {
 	WORLD_TRANSFER = 32, /* leadership handed over */
 	WORLD_REORDER = 64,  /* messages overtake and repeat, in half of the seeds */
 	WORLD_SLOW = 128,    /* disks that take up to a second */
+	WORLD_LOST_LOG = 512, /* one server at a time loses its log, term and vote */
 	WORLD_SMALL = 256 /* AppendEntries cut to a few entries, peers' queues full, in half of the seeds */
 };
 
