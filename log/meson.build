@@ -39,7 +39,7 @@ if with_controller
     files(
       'raft/generation.c', 'raft/guard.c', 'raft/guard_check.c', 'raft/guard_conf.c', 'raft/identity.c', 'raft/replica.c',
       'raft/replica_common.c', 'raft/replica_found.c', 'raft/replica_member.c',
-      'raft/guard_repair.c', 'raft/log_create.c', 'raft/log_scan.c',
+      'raft/guard_log.c', 'raft/guard_repair.c', 'raft/log_create.c', 'raft/log_scan.c',
       'raft/replica_peers.c', 'raft/rpc.c', 'raft/transport.c',
     ),
     dependencies: [entry_dep, wire_dep, raft_dep, uv_dep, sodium_dep], include_directories: root_inc)

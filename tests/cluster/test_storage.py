@@ -1,5 +1,6 @@
 """Damaged, missing and incomplete controller storage is never served or voted on, and is repaired."""
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import shutil
@@ -97,6 +98,7 @@ def reverted_controller(t, snapshots, c2_wins=False):
     wait_healthy(c)
     for name in ["c1", "c3"] if c2_wins else ["c2"]:
         wait_logged(c, name, "its history differs from the cluster's")
+        c.run("muster", "log", "dump", state(c, name) / "damaged").ok()
     equal(sorted(c.states()), first + (overruled if c2_wins else second), "jobs")
     run_jobs(c, first)
 
@@ -153,6 +155,34 @@ def test_rebuild_any_damage_at_start(t):
 @test(sizes="full", prolog=False, seconds=400)
 def test_rebuild_any_damage_while_running(t):
     rebuild_after(t, [*storage.LOG_DAMAGE, *storage.VIEW_DAMAGE], True)
+
+
+@test(sizes="full", build="plain", prolog=False, seconds=400)
+def test_random_damage(t):
+    """Any file of a stopped controller is cut short, emptied, partly zeroed, altered or deleted."""
+    c = storage.cluster(t, snapshots=16, scrub_msec=200)
+    jobs = hold_jobs(c, 40)
+    ways = {"cut": os.truncate, "empty": lambda path, _: os.truncate(path, 0), "delete": lambda path, _: path.unlink(),
+            "flip": storage.flip, "zero": lambda path, at: storage.overwrite(path, at, bytes(512))}
+    patterns = ["view/MANIFEST*", "view/CURRENT", "view/*.log", "view/*.sst", "raft/identity", "raft/raft/0*", "raft/raft/open-*",
+                "raft/raft/metadata*", "raft/raft/snapshot*"]
+    for pattern in patterns * 3:
+        name, way = t.draw.choice(c.controllers()), t.draw.choice(sorted(ways))
+        restart(c, name)
+        jobs += hold_jobs(c, 4)
+        c.run("scancel", jobs[-1]).ok()
+        wait_healthy(c)
+        c.kill(name)
+        used = [(path, size) for path in sorted(state(c, name).glob(pattern)) if (size := len(path.read_bytes().rstrip(b"\0")))]
+        for path, size in t.draw.sample(used, min(1, len(used))):
+            t.say("%s %s of %s", way, path.name, name)
+            ways[way](path, t.draw.randrange(size))
+        c.start(name)
+        wait_healthy(c)
+        wait_until("a sound archive", 60, lambda name=name: c.run("muster", "log", "verify", state(c, name)).code == 0)
+        wait_healthy(c)
+    equal(sorted(c.states()), jobs, "jobs")
+    run_jobs(c, jobs[:1])
 
 
 @test(sizes="ci full", build="plain", prolog=False)
@@ -318,8 +348,11 @@ def test_full_disk_heals(t):
         return sum(path.stat().st_size for path in where.glob("view/*.sst")) >> 20
 
     t.say("retention frees space")
-    with inject.full(str(where), 8):
-        wait_until("a refusal", 30, lambda: c.run("sbatch", "-H", "--wrap", "true").code, 0.3)
+    with inject.full(str(where), 8), contextlib.ExitStack() as fillers:
+        def refused():
+            fillers.enter_context(inject.full(str(where), 36))  # RocksDB may still be compressing its tables.
+            return "No space left" in c.run("sbatch", "-H", "--wrap", "true").err
+        wait_until("a refusal", 30, refused, 0.3)
         check(table_mib() >= 14, "the tables have only %d MiB", table_mib())
         with open(c.dir + "/muster.conf", "a") as conf:
             conf.write("MusterKeepScripts=00:00:01\nMusterKeepEnvironments=00:00:01\n")
