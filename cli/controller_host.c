@@ -298,7 +298,8 @@ static int write_keys(struct join *j, struct mu_err *err)
 	int rc = auth_store_public(j->key_dir, "cluster", j->token.cluster_public, err);
 
 	if (!rc && j->fetched->rotations.len)
-		rc = auth_rotation_store(j->key_dir, (struct mu_view){j->fetched->rotations.data, j->fetched->rotations.len}, err);
+		rc = auth_rotation_store(
+		    j->key_dir, (struct mu_view){j->fetched->rotations.data, j->fetched->rotations.len}, err);
 	rc = rc ? rc : create(path_in(j, j->key_dir, "cluster.secret"), 0600, text, err);
 	explicit_bzero(text, sizeof text);
 	return rc;

@@ -39,6 +39,21 @@ static int open_controller(struct doctor *d, size_t index, bool by_socket, struc
 	return 0;
 }
 
+/* A controller answers a ping whether or not it knows the user, but no other request. */
+static bool is_unknown_user(struct cli *one)
+{
+	enum { WAIT_MSEC = 500 };
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__DigestAsk ask = MU__DIGEST_ASK__INIT;
+	struct mu_err err = {0};
+	Mu__Reply *reply;
+
+	request.ask_case = MU__REQUEST__ASK_DIGEST;
+	request.digest = &ask;
+	return getuid() != 0 && cli_ask_within(one, &request, WAIT_MSEC, &reply, &err) == 0 &&
+	       reply->code == MU_EUSER;
+}
+
 static void ping_task(void *arg, size_t index, void *result)
 {
 	struct doctor *d = arg;
@@ -72,6 +87,10 @@ static void ping_task(void *arg, size_t index, void *result)
 		}
 	}
 	r->done = true;
+	if (!r->err.code && is_unknown_user(&one)) {
+		mu_fail(&r->err, MU_EUSER, "%s", mu_strerror(MU_EUSER));
+		r->len = 0;
+	}
 	cli_done(&one);
 }
 

@@ -101,7 +101,8 @@ def test_absent_fields(t):
     c.read("steps", 60)
     step = {"job": job, "ntasks": 1, "nodes": 1, "argv": "/bin/true", "work_dir": "/", "name": "s", "overlap": 1}
     part = {"part": {"node": "n1", "task": 0, "cpu_list": "0", "cpus": 1, "gres": {"name": "gpu", "count": 1}},
-            "whole": {"step": itertools.count(1000).__next__, "node_list": "n1", "nodes": 1, "ntasks": 1, "tasks_per_node": "1", "mapping": "(vector,(0,1,1))"}}
+            "whole": {"step": itertools.count(1000).__next__, "node_list": "n1", "nodes": 1, "ntasks": 1, "tasks_per_node": "1",
+                      "mapping": "(vector,(0,1,1))"}}
     for base in ({**step, "gres": {"name": "gpu", "count": 1}}, {**step, **part}):
         answer = send_step(c, base)
         check(answer[4] == STREAM_GRANTED, "a complete step was refused: %r", answer)

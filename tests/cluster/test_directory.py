@@ -154,6 +154,7 @@ def test_directory_outage_reads_as_not_found(t):
         equal(groups(), ["100", "61235"], "a job's groups with the sources %s" % list(lines))
     check(" is UP" in run("scontrol", "ping", uid=61299).ok().out, "the controller is not up for an unknown user")
     run("squeue", uid=61299).refused("has no name")
+    run("muster", "doctor", uid=61299).refused("does not know uid 61299")
     serve(passwd=user, group="project:x:61235:\n")
     wait_until("the removal from a group that exists", 30, lambda: groups() == ["100"], 0.5)
     serve(passwd=user, group=group)

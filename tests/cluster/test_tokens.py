@@ -108,7 +108,8 @@ def test_token_identity_provider(t):
     equal(user_of(c, released_token(c, USER)), USER, "the user of a token of 0.1.0")
 
     def whoami(owner, user):
-        return rest.Client(rest.local.web_url(c.c), jwt.encode(claims(preferred_username=owner), first, "RS256"), user).get(rest.MUSTER + "whoami")
+        token = jwt.encode(claims(preferred_username=owner), first, "RS256")
+        return rest.Client(rest.local.web_url(c.c), token, user).get(rest.MUSTER + "whoami")
 
     def signed(**more):
         return jwt.encode(claims(**{"preferred_username": USER, "iss": "https://id.example", "aud": "hpc", **more}), first, "RS256")
