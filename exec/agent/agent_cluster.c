@@ -27,6 +27,8 @@
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
+#include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/launch/agent_lost.h"
@@ -168,6 +170,8 @@ static void ask_poll(struct agent *a)
 	beat.has_load_centi = beat.has_free_mem_mib = 1;
 	exe_inventory_beat(&beat.load_centi, &beat.free_mem_mib);
 	agent_gpu_beat(a, &arena, &beat);
+	site_files_report_stall(a, &beat);
+	agent_prog_report_stall(a, &arena, &beat);
 	p.beat = &beat;
 	p.has_boot_id = p.has_base_pos = p.has_wait_msec = p.has_agent_start_usec = p.has_base_digest = 1;
 	p.boot_id = (ProtobufCBinaryData){sizeof a->inventory.boot_id, a->inventory.boot_id};

@@ -39,6 +39,7 @@
 #include "log/ctld/view/read.h"
 #include "log/ctld/view/snapshot.h"
 #include "log/ctld/watch/cluster_time.h"
+#include "log/ctld/watch/node_stalls.h"
 #include "log/ctld/watch/peer_status.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
@@ -358,6 +359,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_progress_housekeeping(c);
 	ctl_peer_status_housekeeping(c);
 	ctl_silence_housekeeping(c);
+	ctl_node_stalls_housekeeping(c);
 	ctl_due(c);
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);

@@ -1,10 +1,12 @@
 """Controllers that stall, pause or lose a link for longer than SlurmdTimeout, and nodes that fall silent together."""
 import contextlib
+import shutil
 import time
 
 import inject
 import wire
 from harness import USER, check, equal, local, test, wait_until
+from hung_mount import HungMount
 from survivors import TIMEOUT_SEC, Survivors, expect_fault, expect_health, plan, run_on_every_node
 
 
@@ -160,3 +162,19 @@ def test_transfer_with_a_controller_down(t):
     with disks[second].full(100):
         wait_until("the leader with a full disk to leave", 30, lambda: c.leader() == first)
         run_on_every_node(c)
+
+
+@test(build="plain", prolog=False)
+def test_hung_prolog_is_reported(t):
+    server = HungMount(t.dir + "/site")
+    t.after.append(server.close)
+    shutil.copy("/bin/true", server.backing + "/prolog")
+    c = plan(t, {"Prolog": t.dir + "/site/prolog"})
+    local.up(c.c)
+    server.hang()
+    job = c.sbatch("-N2", "-o", "out", "--wrap", "echo ran")
+    expect_fault(c, c.leader(), "site/prolog has waited for its file server")
+    server.resume()
+    c.wait_ended(job)
+    equal(c.read("out"), "ran\n", "the output")
+    expect_health(c)

@@ -47,6 +47,8 @@ static const struct {
 enum {
 	ABANDON_USEC = 3000000, /* after SIGKILL */
 	STUCK_USEC = 60000000,
+	HUNG_FILE_SEC = 5,
+	LONG_RUN_SEC = 600,
 	STUCK_MAX = 32 /* of one kind */
 };
 
@@ -396,6 +398,21 @@ static void time_out(struct agent *a, struct agent_prog *p)
 	kill(p->pid, SIGKILL);
 	if (p->abandoned)
 		finish(a, p, W_EXITCODE(0, SIGKILL));
+}
+
+void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat *beat)
+{
+	for (const struct agent_prog *p = a->prog; p && !beat->stall_blocks_jobs; p = p->next) {
+		long long sec = (exe_boot_usec() - p->start_boot_usec) / 1000000;
+		bool awaited = p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_PROLOG_CTLD ||
+			       p->kind == AGENT_EPILOG_CTLD;
+		bool unopened = p->files->count == 0;
+		if (unopened ? sec < HUNG_FILE_SEC : !awaited || sec < LONG_RUN_SEC)
+			continue;
+		beat->stall = mu_arena_printf(arena, "%s=%s has %s for %lld s", kind_row[p->kind].word, current_file(p),
+					      unopened ? "waited for its file server" : "run", sec);
+		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->abandoned;
+	}
 }
 
 /* ---- health ---- */

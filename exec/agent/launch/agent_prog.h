@@ -63,5 +63,7 @@ struct agent_prog {
 	struct agent_lost *lost;     /* whom it fences */
 	char *user;		     /* whose it is, where that is not the agent's: SlurmUser */
 };
+/* Names in BEAT a program whose file hangs, or a prolog or epilog that has run for very long. */
+void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat *beat);
 
 #endif

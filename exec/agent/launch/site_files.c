@@ -6,7 +6,7 @@
 #include "exec/common/spool.h"
 #include "log/os/offload.h"
 
-enum { WAIT_LIMIT_USEC = 60000000, RETRY_USEC = 20000 };
+enum { WAIT_LIMIT_USEC = 60000000, STALL_USEC = 5000000, RETRY_USEC = 20000 };
 
 int site_files_for_step(const struct agent *a, const char *container, struct mu_err *err)
 {
@@ -36,4 +36,15 @@ int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure
 	}
 	t->user_retry_boot_usec = now + RETRY_USEC;
 	return MU_EBUSY;
+}
+
+void site_files_report_stall(const struct agent *a, Mu__NodeBeat *beat)
+{
+	for (const struct agent_attempt *t = a->attempt; t; t = t->next) {
+		if (t->phase != EXE_STARTING || !t->site_deadline_boot_usec || !t->user_retry_boot_usec ||
+		    t->site_deadline_boot_usec - exe_boot_usec() > WAIT_LIMIT_USEC - STALL_USEC)
+			continue;
+		beat->stall = "a job waits for the file server of BasePath, oci.conf or muster-shepherd";
+		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = true;
+	}
 }

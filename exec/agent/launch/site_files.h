@@ -14,4 +14,7 @@ int site_files_for_step(const struct agent *a, const char *container, struct mu_
 int site_files_for_job(struct agent *a, struct agent_attempt *t, enum mu_failure *ret_failure,
 		       struct mu_err *err);
 
+/* Says in BEAT if a job has waited for these files for seconds. */
+void site_files_report_stall(const struct agent *a, Mu__NodeBeat *beat);
+
 #endif

@@ -14,6 +14,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/watch/node_stalls.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
 #include "log/ctld/view/read.h"
@@ -55,6 +56,7 @@ static void heard(struct ctl *c, const char *node, const Mu__NodeBeat *beat)
 		h->load_centi = beat->load_centi;
 		h->free_mem_mib = beat->free_mem_mib;
 		h->has_beat = true;
+		ctl_node_stalls_set(node, beat);
 		ctl_samples_set_gpus(node, beat, 3 * ctl_heartbeat_msec(c));
 	}
 }
@@ -108,6 +110,7 @@ static void tell_leader(struct ctl *c)
 
 		memcpy(name, key, len);
 		m.beat[m.n_beat] = beat_of(&arena, name, h);
+		ctl_node_stalls_get(name, m.beat[m.n_beat]);
 		ctl_samples_get_gpus(name, &arena, m.beat[m.n_beat++]);
 	}
 	mu_pb_pack(&m.base, &out);
