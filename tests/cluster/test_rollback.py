@@ -1,5 +1,6 @@
 """While the feature version is held, a cluster can go back to the previous release with all its data."""
 import json
+import shutil
 
 import release_build
 import release_data
@@ -69,6 +70,12 @@ def check_rollback(t, controllers, hold_in_file):
         c.start(name)
     c.leader(60)
     check_commands(c, None)
+    if controllers > 1:  # What a controller rebuilds from its peers must suit the release too.
+        for name, part in (("c2", "view"), ("c3", "raft/raft")):
+            c.stop(name)
+            shutil.rmtree("%s/state/%s/%s" % (c.dir, name, part))
+            c.start(name)
+            c.check_equal(90)
     check_held(c, level)
     answers = release_data.record_answers(c, finished + [requeued])
     backup = release_data.write_exports(c)
