@@ -12,7 +12,8 @@ from .records import Excuses, Violation, now
 
 METRICS_PORT = 9341
 SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEARTBEAT, "ReturnToService": 0, "KillWait": 2,
-            "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64}
+            "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64,
+            "UnkillableStepTimeout": 12}
 # Left out for a build that does not know them.
 NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
 # Some of the clusters have these too.
@@ -30,7 +31,7 @@ CLOUD = """SuspendProgram=/bin/true
 ResumeProgram=@DIR@/resume
 SuspendTimeout=1
 ResumeTimeout=10
-NodeName=sky[1-20] NodeAddr=127.0.0.1 Port=1 State=CLOUD RealMemory=900
+NodeName=sky[1-20] NodeAddr=127.0.0.1 Port=1 State=CLOUD CPUs=2 RealMemory=900
 PartitionName=cloud Nodes=sky[1-20]
 """
 RESUME = "#!/bin/sh\nSLURM_CONF={0}/muster.conf exec {0}/bin/scontrol update nodename=$1 state=down reason=no-capacity\n"
