@@ -72,8 +72,7 @@ def test_damaged_log_does_not_vote(t):
 
 def raise_term(c, count):
     for _ in range(count):
-        other = next(name for name in c.up_controllers() if name != c.leader())
-        wait_until("a transfer", 30, lambda name=other: c.run("muster", "controller", "transfer", name).code == 0)
+        restart(c, c.leader())
 
 
 def reverted_controller(t, snapshots, c2_wins=False):
