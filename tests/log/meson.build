@@ -22,7 +22,7 @@ test('wire-stress', executable('test_wire_stress', 'net/wire_stress.c', dependen
 if get_option('b_sanitize') == 'none'
   test('wire-stress-tsan', executable('test_wire_stress_tsan', 'net/wire_stress.c',
       files('../../log/net/wire.c', '../../log/net/wire_server.c', '../../log/net/stream.c',
-        '../../log/net/cipher.c', '../../log/net/secure.c', '../../log/os/clock.c', '../../log/os/diag.c', '../../log/os/log_queue.c', '../../log/os/fds.c', '../../log/os/safe_open.c',
+        '../../log/net/cipher.c', '../../log/net/secure.c', '../../log/os/clock.c', '../../log/os/diag.c', '../../log/os/log_queue.c', '../../log/os/fds.c', '../../log/os/thread.c', '../../log/os/safe_open.c',
         '../../proto/base/buf.c', '../../proto/base/err.c', '../../proto/base/seed.c', '../../proto/base/hash.c'),
       c_args: '-fsanitize=thread', link_args: '-fsanitize=thread', dependencies: [threads_dep, sodium_dep], include_directories: root_inc),
     suite: ['log', 'plain'], env: ['TSAN_OPTIONS=halt_on_error=1'])
