@@ -172,10 +172,10 @@ class Host:
 class Site:
     """Boots the hosts NAMES, each with MUNGE running, the packages in /srv and the accounts of USERS."""
 
-    def __init__(self, t, names):
+    def __init__(self, t, names, with_packages=True):
         if not any(line.split()[-1] == "overlay" for line in pathlib.Path("/proc/filesystems").read_text().splitlines()):
             raise Skip("this kernel has no overlay file system")
-        packages = debs.build()
+        packages = debs.build() if with_packages else {}
         # Cgroups are named after the cluster, and other tests run on this kernel too.
         self.cluster = "lab" + os.urandom(4).hex()
         self.dir = pathlib.Path(t.dir, "site")

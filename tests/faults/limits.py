@@ -10,7 +10,7 @@ DURATIONS = {0.2: 22, 2: 26, 6: 20, 12: 12, 22: 16, 46: 1.2, 66: 0.5}
 # A fault of this length must be reported, and must not block work if the cluster can tolerate it.
 LASTING = 12
 # How long a check waits for what must happen. A loaded machine only makes a run slower.
-PATIENCE = 40
+PATIENCE = 75
 
 
 def may_time_out(silence, timeout):

@@ -1,0 +1,179 @@
+"""Every procedure of the recovery and high-availability pages, run as written after the fault that calls for it."""
+import re
+import struct
+
+import manual_pages
+from harness import check, equal, test, wait_until
+from manual_site import HEADS, NODES, ManualSite
+
+COVERED = set()
+
+
+def procedure(*titles, listed=HEADS, joined=HEADS[1:]):
+    """Makes a test of SCENARIO(site, section...). It must run all commands of those sections; then a new job must run."""
+    def make_test(scenario):
+        def run(t):
+            site = ManualSite(t, listed)
+            sections = [site.sections[title] for title in titles]
+            with site.logs_on_failure():
+                if joined:
+                    site.add(*joined)
+                site.first_job = site.run_job()
+                site.executed.clear()
+                scenario(site, *sections)
+                site.run_job()
+                check(not site.first_job or site.first_job in site.job_names(), "the job from before the procedure has no record")
+            equal({line for section in sections for block in section.blocks for line in block} - site.executed, set(), "commands not run")
+        run.__name__ = "test_procedure_" + scenario.__name__
+        COVERED.update(titles)
+        return test(sizes="full", build="plain", seconds=400, prolog=False)(run)
+    return make_test
+
+
+@test(build="plain", prolog=False)
+def test_procedures_are_covered(t):
+    equal({title for title, section in manual_pages.sections().items() if section.is_procedure} - COVERED, set(), "procedures without a test")
+
+
+@procedure("High availability", "Add a controller", "Failures", joined=())
+def add_and_transfer(site, overview, add, failures):
+    site.add("head2")
+    site["head1"].run("tar -cf /srv/files.tar -C / etc/slurm etc/muster/keys/cluster.secret").ok()
+    site["head3"].run("tar -xf /srv/files.tar -C / && systemctl start musterd").ok()
+    site.type("head1", add.quoted("muster controller add"), NAME="head3")
+    site.wait_output("head1", "muster controller list", r"(?s)( yes .*){3}")
+    site.type("head1", failures.quoted("muster controller transfer"), NAME="head2")
+    check(re.search(r"head2 .* leader", site.type("head1", *overview.blocks[0])), "head2 does not lead")
+    site["head1"].power_off()
+
+
+@procedure("Primary and backup", listed=HEADS[:2], joined=["head2"])
+def tie_breaker(site, section):
+    site.type("head1", section.quoted("muster controller promote"), NAME="head2")
+    site.type("head3", *section.blocks[0])
+    site["head1"].power_off()
+
+
+@procedure("Replace a controller")
+def replace(site, section):
+    site.type("head3", section.quoted("systemctl stop"), "mv /var/lib/muster/head3 /var/lib/muster/old")
+    site.type("head1", *section.blocks[0])
+    site.type("head3", *section.blocks[1])
+    site["head1"].power_off()
+
+
+@procedure("Silent nodes")
+def confirm_outage(site, section):
+    for node in NODES:
+        site[node].power_off()
+    site.wait_output("head1", "muster doctor", section.blocks[0][0])
+    site.type("head1", *section.blocks[0])
+    site.wait_output("head1", "sinfo -h -o %D:%T", "2:down")
+    for node in NODES:
+        site[node].boot()
+        site[node].run("muster-agent").ok()
+    site.wait_output("head1", "sinfo -h -o %D:%T", "2:down\n")
+    site.type("head1", "scontrol update nodename=n[1-2] state=resume")
+
+
+@procedure("Clock steps")
+def confirm_clock(site, section):
+    with open(site["head1"].path("/srv/skew"), "wb", buffering=0) as skew:
+        skew.write(bytes(8))
+        site.service("restart", *HEADS, defaults="LD_PRELOAD=/srv/libskew.so MUSTER_SKEW=/srv/skew")
+        site.run_job()
+        skew.seek(0)
+        skew.write(struct.pack("<q", 120 * 10 ** 6))
+    site.wait_output("head1", "muster doctor", section.blocks[0][0])
+    site.type("head1", *section.blocks[0])
+    wait_until("the end of the condition", 60, lambda: section.blocks[0][0] not in site["head1"].run("muster doctor").out, 0.5)
+
+
+@procedure("Backup", "Restore")
+def restore(site, backup, section):
+    site.type("head2", *backup.blocks[0])
+    later = [site.run_job() for _ in range(5)]
+    site.lose(*HEADS)
+    site.type("head1", *section.blocks[0])
+    site.add("head2", "head3")
+    equal(set(later) & set(site.job_names()), set(), "jobs from after the backup")
+
+
+@procedure("Lost quorum")
+def lost_quorum(site, section):
+    site.lose("head2", "head3")
+    site.wait_output("head1", "scontrol ping", "no quorum")
+    site.type("head1", *section.blocks[0])
+    site.add("head2", "head3")
+
+
+@procedure("No other controller can help", "Lost quorum", listed=["head1"], joined=())
+def lone_damage(site, _section, lost_quorum):
+    """First the log is lost. It then no longer begins at position 1, so a lost database needs a backup's."""
+    head, state = site["head1"], "/var/lib/muster/head1"
+    site.service("stop", "head1")
+    head.run("rm -r %s/raft/raft && systemctl start musterd" % state).refused("muster controller recover")
+    site.type("head1", *lost_quorum.blocks[0])
+    site.run_job()
+    backup = site.sections["Backup"].blocks[0][0]
+    site.type("head1", backup)
+    later = site.run_job()
+    site.service("stop", "head1")
+    head.run("rm %s/view/MANIFEST-* && systemctl start musterd" % state).refused("muster controller recover")
+    head.run("mv {0}/view /var/lib/muster/old && cp -r {1}/view {0}/view".format(state, backup.split()[-1])).ok()
+    site.type("head1", *lost_quorum.blocks[0])
+    check(later in site.job_names(), "the job from after the backup is lost")
+
+
+@procedure("Skip a log entry")
+def skip_entry(site, section):
+    site.service("restart", *HEADS, defaults="PROGRAM=/srv/musterd MUSTER_FAULT=poison")
+    site.run_job()
+    site["n1"].run("timeout 3 sbatch -H -J poison --wrap true").refused()
+    remaining = set(HEADS)
+
+    def skip_where_advised():
+        for name in sorted(remaining):
+            site[name].run("systemctl start musterd")
+            if advice := re.search(r"--void (\d+) --chain (\w+)", site.log(name)):
+                site[name].stop("musterd")
+                site.type(name, *section.blocks[0], POS=advice[1], HASH=advice[2])
+                remaining.remove(name)
+        return not remaining
+    wait_until("advice on every controller", 120, skip_where_advised, 1)
+
+
+@procedure("Suspend scheduling")
+def suspend_scheduling(site, section):
+    def restart_all(defaults):
+        for name in HEADS:
+            site[name].path(section.quoted("/etc/default")).write_text("PROGRAM=/srv/musterd MUSTER_FAULT_DECIDE=poison\n" + defaults)
+            site.type(name, section.quoted("systemctl restart"))
+
+    def has_crashed():
+        for name in HEADS:
+            site[name].run("systemctl start musterd")
+        return any("last stopped while scheduling" in site.log(name) for name in HEADS)
+    restart_all("")
+    job = site.type("n1", "sbatch --parsable -J poison --begin=now+3 --wrap true").strip()
+    wait_until("a crash of the scheduler", 120, has_crashed, 1)
+    restart_all("%s=%s\n" % (section.quoted("SLURMCTLD_OPTIONS"), section.quoted("--no-")))
+    site.wait_output("head1", section.quoted("muster doctor"), "scheduling is suspended")
+    check(re.search(r"\b%s\b" % job, site.type("head1", section.quoted("muster events"))), "the events do not show job %s", job)
+    site.type("head1", "scontrol hold " + job)
+    restart_all("")
+
+
+@procedure("Archives", "Retention", listed=["head1"], joined=())
+def archive_and_purge(site, archives, retention):
+    job, site.first_job = site.first_job, None
+    site.wait_output("head1", "sacct -Xn -o State", "COMPLETED")
+    site.type("head1", *archives.blocks[0], FILE="/srv/archive", DIR="/srv/history")
+    site["head1"].path("/etc/slurm/slurm.conf").write_text(site.conf + "MinJobAge=2\n%s=0-00:00:02\n" % retention.quoted("MusterKeepJobs"))
+    site.type("head1", retention.quoted("scontrol reconfigure"))
+    wait_until("the purge", 120, lambda: site.run_job() and job not in site.job_names(), 2)
+    site.type("head1", retention.quoted("muster log verify"))
+    site["head2"].path("/etc/slurm/slurm.conf").write_text(
+        "ClusterName=history\nSlurmctldHost=head2\nMusterFollower=/run/history.sock\nMusterFollowerDir=/srv/history\n")
+    site.type("head2", "setsid -f musterd --follower >/var/log/slurm/history.log 2>&1")
+    site.wait_output("head2", archives.quoted("sacct -M").replace("CLUSTER", site.cluster) + " -aP", job)
