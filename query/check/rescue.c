@@ -64,40 +64,39 @@ static void seek(const struct copy *c, struct view_scan *scan, const uint8_t *ke
 	view__scan(c->from, NULL, c->family, (struct mu_view){key, len}, (struct mu_view){0}, scan);
 }
 
-/* An iterator cannot step over a bad block. This takes the last key as a number and sets ever more of its low
- * bits, until a seek to it succeeds. With no success, PROBE ends above all keys. */
-static void seek_past_damage(const struct copy *c, struct view_scan *scan, uint8_t probe[PROBE_BYTES])
+static bool can_seek(const struct copy *c, struct view_scan *scan, const uint8_t *probe, const uint8_t *after)
 {
-	memset(probe, 0, PROBE_BYTES);
-	if (c->last.len)
-		memcpy(probe, c->last.data, c->last.len < PROBE_BYTES ? c->last.len : PROBE_BYTES);
-	for (unsigned bit = 0; bit < 8 * PROBE_BYTES && !view__scan_valid(scan); bit++) {
-		uint8_t *byte = &probe[PROBE_BYTES - 1 - bit / 8], mask = (uint8_t)(1U << bit % 8);
-
-		if (*byte & mask)
-			continue;
-		*byte |= mask;
-		seek(c, scan, probe, PROBE_BYTES);
-	}
+	if (memcmp(probe, after, PROBE_BYTES) <= 0)
+		return false;
+	seek(c, scan, probe, PROBE_BYTES);
+	return view__scan_end(scan, "reading", NULL) == 0;
 }
 
-/* Copies what lies between the damage and PROBE. */
-static int copy_backwards(const struct copy *c, const uint8_t probe[PROBE_BYTES], struct mu_err *err)
+/* An iterator cannot step over a bad block. This takes the last key as a number, sets ever more of its low bits until
+ * a seek succeeds, and bisects back to the lowest key for which one does. */
+static void seek_past_damage(const struct copy *c, struct view_scan *scan)
 {
-	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	int code = 0;
+	uint8_t last[PROBE_BYTES] = {0}, probe[PROBE_BYTES];
+	unsigned bit = 0;
 
-	seek(c, &scan, probe, PROBE_BYTES);
-	rocksdb_iter_seek_for_prev(scan.it, (const char *)probe, PROBE_BYTES);
-	for (; !code && view__scan_valid(&scan); rocksdb_iter_prev(scan.it))
-		code = copy_record(c, &scan, err);
-	return code;
+	if (c->last.len)
+		memcpy(last, c->last.data, c->last.len < PROBE_BYTES ? c->last.len : PROBE_BYTES);
+	memcpy(probe, last, PROBE_BYTES);
+	for (; bit < 8 * PROBE_BYTES && !can_seek(c, scan, probe, last); bit++)
+		probe[PROBE_BYTES - 1 - bit / 8] |= (uint8_t)(1U << bit % 8);
+	while (bit--) {
+		uint8_t *byte = &probe[PROBE_BYTES - 1 - bit / 8], mask = (uint8_t)(1U << bit % 8);
+
+		*byte ^= mask;
+		if (!can_seek(c, scan, probe, last))
+			*byte ^= mask;
+	}
+	(void)can_seek(c, scan, probe, last);
 }
 
 static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t probe[PROBE_BYTES];
 	int code = 0;
 
 	seek(c, &scan, NULL, 0);
@@ -110,9 +109,8 @@ static int copy_family(struct copy *c, unsigned *skipped, struct mu_err *err)
 		if (code || !view__scan_end(&scan, "reading", NULL))
 			break;
 		++*skipped;
-		seek_past_damage(c, &scan, probe);
-		code = copy_backwards(c, probe, err);
-	} while (!code && view__scan_valid(&scan));
+		seek_past_damage(c, &scan);
+	} while (view__scan_valid(&scan));
 	mu_buf_free(&c->last);
 	return code;
 }
