@@ -87,7 +87,7 @@ static int write_snapshot(const char *dir, const struct log_pointer *pointer, co
 	add_number(&meta, 0);
 	mu_buf_add(&meta, &(uint8_t){DISK_FORMAT}, 1);
 	add_number(&meta, 1);
-	add_number(&meta, PLACEHOLDER_ID);
+	add_number(&meta, NOBODY_ID);
 	mu_buf_add(&meta, member, strlen(member) + 1);
 	mu_buf_add(&meta, &(uint8_t){RAFT_VOTER}, 1);
 	pad(&meta);

@@ -16,7 +16,7 @@ struct log_content {
 };
 void log_content_add(struct log_content *content, const struct log_entry *entry);
 
-/* A log with CONTENT. Its only member is a placeholder with NAME and ADDRESS, so no replica can run on it before
+/* A log with CONTENT. Its only member has NAME, ADDRESS and an unused ID, so no replica can run on it before
  * log_replica_recover. */
 int log_create(const char *dir, const struct log_content *content, const char *name, const char *address,
 	       struct mu_err *err);

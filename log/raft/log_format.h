@@ -18,7 +18,7 @@ enum {
 	SNAPSHOT_META_HEAD = 32,
 	BATCH_HEAD = 16,
 	BATCH_ENTRY_HEAD = 16,
-	PLACEHOLDER_ID = 1 /* the only member in a log from log_create */
+	NOBODY_ID = 1 /* the only member in a log from log_create */
 };
 
 /* libraft's CRC, which differs from zlib's. The library is linked statically but does not declare it. */

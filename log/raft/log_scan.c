@@ -115,7 +115,7 @@ static void take_configuration(struct reader *r, const uint8_t *p, size_t len)
 	if (len < 17)
 		return;
 	r->out->members = (unsigned)mu_get_le64(p + 1);
-	r->out->placeholder = mu_get_le64(p + 9) == PLACEHOLDER_ID;
+	r->out->unowned = mu_get_le64(p + 9) == NOBODY_ID;
 }
 
 /* Like libraft, this uses the latest snapshot that has both of its files. */

@@ -20,7 +20,7 @@ struct log_scan {
 	unsigned members; /* in the last readable configuration */
 	bool empty;	  /* neither entries nor a snapshot */
 	bool from_start;  /* it has every entry since position 1, so it does not need its snapshot */
-	bool placeholder; /* made by log_create, and not recovered yet */
+	bool unowned;	  /* made by log_create, and not recovered yet */
 };
 
 /* Reads the log in DIR, which may be missing. Returns 0, also for a damaged log, or MU_EIO if a file cannot be

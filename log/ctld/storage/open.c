@@ -202,7 +202,7 @@ void ctl_storage_open(struct ctl *c)
 	(void)state_note_read(c->state_dir, STATE_LOG_LOST, &log.damage);
 	if (!log.damage.code && member && access(STATE_PATH(c->state_dir, STATE_LOG "/metadata1"), F_OK) != 0)
 		(void)mu_fail(&log.damage, MU_ECORRUPT, "it is missing");
-	if (!log.damage.code && log.placeholder)
+	if (!log.damage.code && log.unowned)
 		(void)mu_fail(&log.damage, MU_ECORRUPT,
 			      "it is from a backup or a recovery that was not completed");
 	if (log.damage.code && alone)
