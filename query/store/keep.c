@@ -470,14 +470,17 @@ static void count(struct view *v, const struct keep_round *r)
 	pthread_mutex_unlock(&v->lock);
 }
 
-static bool is_suspended(const struct keeper *k)
+/* 1, 0 or an error. */
+static int is_suspended(const struct keeper *k)
 {
 	enum { CLUSTER_PURGE_FROM = 603 };
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	uint8_t key = SCH_ROW_CLUSTER;
+	int code = view__get(k->v, NULL, VIEW_ROWS, &key, 1, &row, k->err);
 
-	return view__get(k->v, NULL, VIEW_ROWS, &key, 1, &row, NULL) == 0 &&
-	       k->now_usec < (int64_t)pick_number((struct mu_view){row.data, row.len}, CLUSTER_PURGE_FROM);
+	if (code)
+		return code == MU_ENOENT ? 0 : code;
+	return k->now_usec < (int64_t)pick_number((struct mu_view){row.data, row.len}, CLUSTER_PURGE_FROM);
 }
 
 int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret, struct mu_err *err)
@@ -491,8 +494,11 @@ int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret,
 	memcpy(k.sec, v->keep_sec, sizeof k.sec);
 	bool filling = v->fill_to.pos != 0;
 	pthread_mutex_unlock(&v->lock);
-	if (filling || v->read_only || is_suspended(&k))
+	if (filling || v->read_only)
 		return 0;
+	code = is_suspended(&k);
+	if (code)
+		return code < 0 ? code : 0;
 	code = entries(&k, sign, arg);
 	pthread_mutex_lock(&v->lock); /* A cut takes its time. */
 	memcpy(k.sec, v->keep_sec, sizeof k.sec);
