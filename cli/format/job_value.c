@@ -79,7 +79,7 @@ uint32_t job_accounting_state(const Mu__JobRow *job)
 {
 	if (job->state != JOB_COMPLETING)
 		return job->state;
-	if (job->requeue_after && job->end_state != JOB_PREEMPTED)
+	if (job->requeue_after && job->end_state != JOB_PREEMPTED && job->end_state != JOB_NODE_FAIL)
 		return JOB_REQUEUED;
 	return job->end_state && !end_is_provisional(job) ? job->end_state : JOB_RUNNING;
 }

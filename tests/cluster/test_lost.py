@@ -28,3 +28,18 @@ def test_lost_and_fenced(t):
     c.start("n2")
     c.wait_idle()
     equal(c.read("fenced"), "n2 by n1\n", "how often it was fenced")
+
+
+@test(prolog=False)
+def test_node_fail_while_completing(t):
+    """sacct shows the run's final state already while the job's other node has not confirmed its end."""
+    c = t.cluster(controllers=1, gpus=0)
+    job = c.sbatch("-N2", "--requeue", "-o", "out", "--wrap", "sleep 600")
+    c.read("out", 60)
+    c.stop("n1")
+    c.run("scontrol", "update", "nodename=n2", "state=down", "reason=test").ok()
+    equal(c.run("squeue", "-h", "-o", "%T").ok().out, "COMPLETING\n", "the job in squeue")
+    equal(c.run("sacct", "-XDnP", "-o", "State,FailedNode").ok().out, "NODE_FAIL|n2\n", "its run in sacct")
+    c.start("n1")
+    c.run("scancel", job).ok()
+    c.wait_ended(job)
