@@ -94,7 +94,7 @@ class Campaign:
         self.counts, self.totals = {1: collections.Counter(), 3: collections.Counter()}, collections.Counter()
 
     def start(self, number):
-        directory = tempfile.mkdtemp(prefix="muster-faults-%d-%d-" % (self.options.seed, number), dir="/tmp")
+        directory = tempfile.mkdtemp(prefix="muster-faults-%d-%d-" % (self.options.seed, number))
 
         def body():
             os.setsid()

@@ -4,6 +4,8 @@ import contextlib
 import random
 import threading
 
+from harness import equal
+
 from . import checks, limits, observe
 from .records import Violation, now
 from .testbed import Stopped
@@ -133,3 +135,4 @@ class Rounds:
     def begin(self):
         self.usual_warnings = observe.health(self.bed).findings
         self.check_healed()
+        equal(len(list(self.work.directory.glob("gpu.*"))), len(self.bed.nodes), "GPUs that the first jobs have locked")

@@ -13,7 +13,7 @@ from .records import Excuses, Violation, now
 METRICS_PORT = 9341
 SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEARTBEAT, "ReturnToService": 0, "KillWait": 2,
             "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64,
-            "UnkillableStepTimeout": 12}
+            "UnkillableStepTimeout": 12, "GroupUpdateTime": 2}
 # Left out for a build that does not know them.
 NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
 # Some of the clusters have these too.

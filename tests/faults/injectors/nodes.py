@@ -78,6 +78,7 @@ def lose_spool(bed, fault):
     how = fault.draw.choice(("-c", "an empty spool", "empty records", "no records"))
     with down(bed, fault.targets, signal.SIGTERM):
         bed.note("%s restarts with %s" % (fault.target, how))
+        check(any(spool.glob("job_*/attempt")), "the spool of %s has no job record", fault.target)
         agent["words"] = ["-c"] if how == "-c" else []
         if how == "an empty spool":
             empty(spool)
@@ -111,7 +112,9 @@ def hang_gpu_driver(bed, fault):
     cards = pathlib.Path(local.gpu_root(bed.c, fault.target), "cards")
     healthy = cards.read_text()
     local.write(str(cards), healthy + "hang driver=1\n")
+    os.utime(cards, (0, 0))
     local.signal_daemon(bed.c, fault.target, signal.SIGHUP)  # starts a scan
+    bed.expect("a call to the hung driver", lambda: cards.stat().st_atime)
     yield
     if fault.duration > limits.GPU_TIMEOUT:
         bed.expect("the drain of " + fault.target, lambda: observe.nodes(bed)[fault.target][0].startswith("drain"))

@@ -12,6 +12,7 @@ from .hosts import down
 def break_munge(bed, fault):
     """munged is dead or hangs."""
     with down(bed, ["munge"]) if fault.draw.random() < 0.5 else inject.paused(bed, "munge"):
+        check(bed.run("munge", "-nS", bed.c["munge"]["socket"], timeout=0.2).code != 0, "munged still answers")
         yield
 
 
@@ -27,7 +28,9 @@ def break_directory(bed, fault):
     uid = pwd.getpwnam(USER).pw_uid
     switch = bed.root / "directory" / ("%s.%d" % (fault.draw.choice(("fail", "hang")), uid))
     switch.touch()
-    check(switch.with_name("calls.%d" % uid).exists(), "the daemons do not use the test's user directory")
+    calls = switch.with_name("calls.%d" % uid)
+    before = calls.stat().st_size
+    bed.expect("a look-up of the user", lambda: calls.stat().st_size > before)
     bed.note("user directory: " + switch.stem)
     yield
     switch.unlink()

@@ -1,0 +1,96 @@
+"""The fault campaign of tests/faults, and its checks on planted violations."""
+import fcntl
+import os
+import pathlib
+import random
+import subprocess
+
+from faults import checks, kinds, schedule
+from faults.records import Excuses, Health, Job, Mark, Run
+from harness import TOP, check, equal, size, test
+
+JOB = Job("a", 1, True, 10)
+START, END = Mark("start", "a", 0, "n1", 11), Mark("end", "a", 0, "n1", 12)
+DONE = Run("a", 1, 0, "COMPLETED", frozenset({"n1"}), "", 1)
+LOST = DONE._replace(state="NODE_FAIL", failed_node="n1")
+AGAIN = DONE._replace(restarts=1, state="RUNNING")
+NONE, N1_LOST = Excuses(), Excuses(lost={"n1"})
+READY = {"c1": (200, "ok"), "c2": (200, "ok")}
+STALL = Health(1, "FAULT c1: its disk is stalled", READY | {"c1": (503, "disk_stalled")})
+
+# A check, its arguments, and part of the one violation that it must find; None if it must find none.
+PLANTED = [
+    (checks.records, ([JOB], [START, END], [DONE], NONE), None),
+    (checks.records, ([JOB], [], [], NONE), "is lost"),
+    (checks.records, ([JOB], [], [DONE._replace(name="b")], NONE), "is lost"),
+    (checks.records, ([JOB], [START], [], Excuses(forgotten=[(9, 13)])), None),
+    (checks.records, ([JOB], [], [], Excuses(forgotten=[(11, 13)])), "is lost"),
+    (checks.records, ([JOB], [], [DONE, DONE._replace(id=2)], NONE), "one submission"),
+    (checks.records, ([JOB], [START, START], [DONE], N1_LOST), "started twice"),
+    (checks.records, ([JOB], [START, START._replace(restarts=1)], [DONE], NONE), "not recorded"),
+    (checks.records, ([JOB], [START._replace(node="n2")], [DONE], NONE), "not recorded"),
+    (checks.records, ([JOB], [START, START._replace(event="shared")], [DONE], N1_LOST), "GPU"),
+    (checks.outcomes, ([JOB], [START, END], [DONE], NONE), None),
+    (checks.outcomes, ([JOB], [START], [DONE], N1_LOST), "without reaching the end"),
+    (checks.outcomes, ([JOB], [START], [LOST, AGAIN], N1_LOST), None),
+    (checks.outcomes, ([JOB], [START], [LOST, AGAIN], Excuses(lost={"n2"}, broken={"n1"})), "healthy and reachable"),
+    (checks.outcomes, ([JOB], [], [DONE._replace(state="FAILED")], NONE), "healthy and reachable"),
+    (checks.outcomes, ([JOB], [START], [DONE._replace(state="FAILED")], N1_LOST), "instead of NODE_FAIL"),
+    (checks.outcomes, ([JOB], [START], [LOST._replace(failed_node=""), AGAIN], N1_LOST), "FailedNode"),
+    (checks.outcomes, ([JOB], [START], [LOST], N1_LOST), "not requeued"),
+    (checks.nodes, ({"n1": ("mixed", ""), "n2": ("drained", "x")},), "n2 is drained"),
+    (checks.nodes, ({"n1": ("idle*", "")},), "n1 is idle*"),
+    (checks.progress, (["a"], [START._replace(event="ready")], ""), None),
+    (checks.progress, (["a"], [START], ""), "do not run"),
+    (checks.finished, ([DONE, AGAIN], 60), "stays RUNNING"),
+    (checks.finished, ([DONE._replace(elapsed=3600)], 60), "ran for 3600 s"),
+    (checks.agreement, ({"c1": "1\n", "c2": "1\n"},), None),
+    (checks.agreement, ({"c1": "1\n2\n", "c2": "1\n"},), "differs"),
+    (checks.reported, (STALL, kinds.STALLED, ["c1"], ""), None),
+    (checks.reported, (STALL._replace(code=0), kinds.STALLED, ["c1"], ""), "doctor does not"),
+    (checks.reported, (STALL._replace(findings="FAULT c2: its disk is stalled"), kinds.STALLED, ["c1"], ""), "doctor does not"),
+    (checks.reported, (STALL._replace(ready=READY | {"c2": (503, "disk_stalled")}), kinds.STALLED, ["c1"], ""), "/readyz does not"),
+    (checks.clean, (Health(0, "warning old", READY), "warning old"), None),
+    (checks.clean, (Health(0, "warning new", READY), "warning old"), "warning new"),
+    (checks.clean, (Health(0, "", STALL.ready),), "/readyz of c1"),
+]
+
+
+@test(build="plain", prolog=False)
+def test_fault_checks(t):
+    for function, arguments, expected in PLANTED:
+        found = [str(violation) for violation in function(*arguments)]
+        check(len(found) == bool(expected) and all(expected in text for text in found),
+              "%s%s: expected %r, found %s", function.__name__, arguments, expected, found)
+
+
+@test(build="plain", prolog=False)
+def test_fault_schedule(t):
+    """A seed gives the same faults again, every kind occurs, and faults that claim one part never overlap."""
+    def plan():
+        draw = random.Random(t.seed)
+        return [schedule.plan_round(kinds.KINDS, ["c1", "c2", "c3"], ["n1", "n2", "n3"], draw) for _ in range(1000)]
+    rounds = plan()
+    equal(*([(str(fault), fault.start) for faults in planned for fault in faults] for planned in (rounds, plan())), "two plans of one seed")
+    equal({fault.kind for faults in rounds for fault in faults}, set(kinds.KINDS), "the kinds drawn")
+    for first, second in ((a, b) for faults in rounds for k, b in enumerate(faults) for a in faults[:k] if a.claims & b.claims):
+        check(first.start + first.duration < second.start, "%s overlaps %s", first, second)
+
+
+@test(build="plain", prolog=False)
+def test_fault_job_notices_a_shared_gpu(t):
+    work = pathlib.Path(t.dir, "work")
+    work.mkdir()
+    with open(work / "gpu.n1.0", "w") as held:
+        fcntl.flock(held, fcntl.LOCK_EX)
+        for gpu in "01":
+            env = dict(os.environ, SLURM_JOB_NAME="on" + gpu, SLURM_JOB_GPUS=gpu, SLURMD_NODENAME="n1", SLURM_JOB_NUM_NODES="1")
+            subprocess.run(["sh", TOP + "/tests/faults/job.sh", t.dir, work / "gate"], env=env, check=True)
+    equal([line.split()[1] for line in (work / "marks").read_text().splitlines() if line.startswith("shared")], ["on0"], "who complained")
+
+
+@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+def test_fault_campaign(t):
+    words = ["--seed", t.seed, "--minutes", size("fault_minutes"), "--jobs", 3]
+    campaign = subprocess.run([os.path.join(TOP, "tests/faults/run"), *map(str, words)], env=dict(os.environ, TMPDIR=t.dir))
+    equal(campaign.returncode, 0, "the campaign's exit code")
