@@ -66,7 +66,7 @@ def time_to_work(c, env):
 def settle(c, leader):
     """Restarting the agents spreads them over the controllers again, so that every fault hits one."""
     c.check_equal(60)
-    wait_until(leader + " as the leader", 60, lambda: c.leader() == leader or c.run("muster", "controller", "transfer", leader).code == 0, 1)
+    wait_until("the transfer", 60, lambda: c.leader() == leader or c.run("muster", "controller", "transfer", leader).code == 0, 1)
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     for node in c.c["nodes"]:
         c.stop(node)
@@ -81,7 +81,8 @@ def bench_fault_recovery(bench):
     faults = {"stalled disk": disks["c1"].stalled, "cut from its peers": lambda: inject.cut_link(c, "c1", "c2", "c3"),
               "cut from all hosts": lambda: inject.unplugged(c, "c1")}
     cases = [("no fault", contextlib.nullcontext, "c1")]
-    cases += [("%s, %s" % (role, what), fault, leader) for what, fault in faults.items() for role, leader in (("leader", "c1"), ("follower", "c2"))]
+    cases += [("%s, %s" % (role, what), fault, leader) for what, fault in faults.items()
+              for role, leader in (("leader", "c1"), ("follower", "c2"))]
     for what, fault, leader in cases:
         samples = []
         for _ in range(bench.sized(1, 3, 10)):
@@ -101,7 +102,7 @@ def term(c):
 def busy(c):
     """Four processes spin on each CPU, and 16 connections submit as fast as they can."""
     spinners = [subprocess.Popen(["sh", "-c", "while :; do :; done"], start_new_session=True) for _ in range(4 * os.cpu_count())]
-    flood = Clients(c.test, 1, lambda *_: c.run("muster", "bench", "submit", "-c", 16, "-n", 2000).ok() and c.run("scancel", "-u", "root").ok())
+    flood = Clients(c.test, 1, lambda *_: c.run("sh", "-c", "muster bench submit -c 16 -n 2000 && scancel -u root").ok())
     try:
         yield
     finally:

@@ -99,7 +99,12 @@ class ManualSite(Site):
         return self[name].path(LOG).read_text(errors="replace")
 
     def wait_output(self, host, command, pattern):
-        wait_until("%r from %s" % (pattern, command), 90, lambda: re.search(pattern, self[host].run(command + " 2>&1").out), 0.5)
+        def printed():
+            output = self[host].run(command + " 2>&1").out
+            if not re.search(pattern, output):
+                raise ValueError(output)
+            return True
+        wait_until("%r from %s" % (pattern, command), 60, printed, 0.5)
 
     def run_job(self):
         """Runs a new job on both nodes, checks its output, and returns its name."""

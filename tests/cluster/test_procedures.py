@@ -32,7 +32,7 @@ def procedure(*titles, listed=HEADS, joined=HEADS[1:]):
 
 @test(build="plain", prolog=False)
 def test_procedures_are_covered(t):
-    equal({title for title, section in manual_pages.sections().items() if section.is_procedure} - COVERED, set(), "procedures without a test")
+    equal({title for title, section in manual_pages.sections().items() if section.is_procedure} - COVERED, set(), "untested procedures")
 
 
 @procedure("High availability", "Add a controller", "Failures", joined=())

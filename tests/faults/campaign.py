@@ -83,7 +83,8 @@ def run_cluster(options, number, directory, deadline):
     bed.down()
     rounds.totals.update({"jobs": len(rounds.work.jobs), "failed submissions": rounds.work.refused, "clusters": 1})
     with result_file:
-        json.dump({"failure": failure, "controllers": len(bed.controllers()), "counts": rounds.counts, "totals": rounds.totals}, result_file)
+        json.dump({"failure": failure, "controllers": len(bed.controllers()), "counts": rounds.counts, "totals": rounds.totals},
+                  result_file)
     return 0
 
 

@@ -32,11 +32,14 @@ def records(jobs, marks, runs, excuses):
         started.add((mark.name, mark.restarts))
 
 
-def outcomes(jobs, marks, runs, excuses):
+def last_runs(runs):
+    return {run.name: run for run in sorted(runs, key=lambda run: run.restarts)}
+
+
+def outcomes(marks, runs, excuses):
     """Check 2, for jobs. Read RUNS before MARKS."""
     marked = {(mark.event, mark.name, mark.restarts): mark.time for mark in marks}
-    requeue = {job.name for job in jobs if job.requeue}
-    last = {run.name: run for run in sorted(runs, key=lambda run: run.restarts)}
+    last = last_runs(runs)
     for run in (run for run in runs if run.state not in ACTIVE):
         what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
@@ -44,7 +47,7 @@ def outcomes(jobs, marks, runs, excuses):
         if run.state == "COMPLETED":
             if not end:
                 yield Violation(2, what + " without reaching the end of its script")
-        elif not start and (not is_last or run.nodes & excuses.broken):
+        elif not start and (not is_last or run.state == "REQUEUED" or run.nodes & excuses.broken):
             continue  # A launch failed, and was repeated or had a reason to.
         elif not (run.nodes & excuses.lost or (run.name, run.restarts) in excuses.forgotten_ends):
             yield Violation(2, what + ", although its nodes were healthy and reachable")
@@ -52,8 +55,14 @@ def outcomes(jobs, marks, runs, excuses):
             yield Violation(2, what + " instead of NODE_FAIL")
         elif run.failed_node not in (run.nodes if end else run.nodes & excuses.lost):
             yield Violation(2, what + " with FailedNode=" + run.failed_node)
-        elif is_last and run.name in requeue:
-            yield Violation(2, what + " and was not requeued")
+
+
+def requeued(jobs, runs):
+    """Check 2: a job that lost a node gets another run. That has a record only when the other nodes have confirmed the end."""
+    last = last_runs(runs)
+    for job in jobs:
+        if job.requeue and job.name in last and last[job.name].state == "NODE_FAIL":
+            yield Violation(2, "job %d (%s) ended as NODE_FAIL and was not requeued" % (job.id, job.name))
 
 
 def nodes(states):
@@ -73,7 +82,7 @@ def progress(names, marks, when):
 def finished(runs, age):
     """Check 3: jobs that have nothing left to wait for end. AGE is that of the cluster."""
     for run in runs:
-        if run.state in ACTIVE:
+        if run.state in ACTIVE or (run.state == "REQUEUED" and run is last_runs(runs)[run.name]):
             yield Violation(3, "job %d (%s) stays %s" % (run.id, run.name, run.state))
         elif run.elapsed > age + 10:
             yield Violation(3, "job %d (%s) ran for %d s in a cluster that is %d s old" % (run.id, run.name, run.elapsed, age))

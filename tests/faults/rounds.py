@@ -90,7 +90,8 @@ class Rounds:
         for client in clients:
             client.join()
         require(self.errors)
-        self.totals["overlapping faults"] += sum(any(a is not b and a.began < b.ended and b.began < a.ended for b in faults) for a in faults)
+        self.totals["overlapping faults"] += sum(any(a is not b and a.began < b.ended and b.began < a.ended for b in faults)
+                                                 for a in faults)
         self.check_healed()
 
     def nodes_in_service(self):
@@ -108,7 +109,7 @@ class Rounds:
 
     def check_outcomes(self):
         runs = self.new_runs()
-        require(checks.outcomes(self.work.jobs, self.work.marks(), runs, self.bed.excuses))
+        require(checks.outcomes(self.work.marks(), runs, self.bed.excuses))
         return runs
 
     def check_healed(self):
@@ -117,7 +118,9 @@ class Rounds:
         def work_goes_on():
             yield from self.nodes_in_service()
             yield from checks.progress(work.long_jobs, work.marks(), "after healing")
-            yield from checks.finished([run for run in self.new_runs() if run.name not in work.long_jobs], now() - bed.born)
+            runs = [run for run in self.new_runs() if run.name not in work.long_jobs]
+            yield from checks.requeued(work.jobs, runs)
+            yield from checks.finished(runs, now() - bed.born)
         self.check_outcomes()
         bed.eventually(self.nodes_in_service, 1)
         work.replace_long_jobs(self.draw)

@@ -29,7 +29,8 @@ class Workload:
     def submit(self, label, options, requeue=True, gate="open", insist=True):
         name = "%s-%d" % (label, next(self.numbers))
         words = ["sbatch", "--parsable", "-J", name, "-t", "50", "-o", self.output / "%x", "--open-mode=append", *options,
-                 "--requeue" if requeue else "--no-requeue", *["--token=" + name] * insist, self.script, self.bed.dir, self.directory / gate]
+                 "--requeue" if requeue else "--no-requeue", *["--token=" + name] * insist,
+                 self.script, self.bed.dir, self.directory / gate]
         printed = self.bed.insist(*words, user=USER) if insist else self.bed.remote(*words, user=USER).out
         if printed:
             self.jobs.append(Job(name, int(printed), requeue, now()))
