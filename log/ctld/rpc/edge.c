@@ -168,7 +168,7 @@ static void route(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_ENOTREADY, why);
 		return;
 	}
-	if (req->who.is_node && req->request->ask_case == MU__REQUEST__ASK_POLL)
+	if (req->who.is_node)
 		ctl_node_clocks_add(req->who.node, req->request);
 	if (ctl_send_away(c, req))
 		return;

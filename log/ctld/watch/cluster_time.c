@@ -123,7 +123,8 @@ bool ctl_cluster_time_update(struct ctl *c)
 		followed_msec = ctl_mono_msec();
 	int64_t led_msec = ctl_mono_msec() - followed_msec;
 
-	if (!sch_founded(c->st)) {
+	/* A new cluster, or a sandbox or generated history that has never run, has no time to go on from. */
+	if (!sch_founded(c->st) || !sch_cluster(c->st)->leader) {
 		bool founds = leads && (has_all_clocks(c) || led_msec >= PEERS_WAIT_MSEC);
 
 		if (founds)

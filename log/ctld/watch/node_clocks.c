@@ -13,23 +13,28 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 /* By a hash of the name, so that a node has at most one. */
 static struct sample {
 	int64_t steady_usec, boot_usec;
-	bool checked;
+	bool is_steady, checked;
 } samples[SLOTS];
 
 void ctl_node_clocks_add(const char *node, const Mu__Request *request)
 {
-	const Mu__PollAsk *poll = request->poll;
-	struct sample sample = {poll->steady_usec, clock_boot_usec(), poll->steady_checked};
+	bool steady = request->ask_case == MU__REQUEST__ASK_POLL && request->poll->has_steady_usec;
+	struct sample sample = {.boot_usec = clock_boot_usec(), .is_steady = steady};
 	unsigned slot = 0;
 
-	if (!poll->has_steady_usec && request->id) /* An older agent. */
+	if (steady) {
+		sample.steady_usec = request->poll->steady_usec;
+		sample.checked = request->poll->steady_checked;
+	} else if (request->id) { /* Older agents and simulated nodes send only this. */
 		sample.steady_usec = request->id->birth_usec;
+	}
 	if (sample.steady_usec <= 0 || sample.steady_usec > INT64_MAX / 2)
 		return;
 	for (const char *p = node; *p; p++)
 		slot = (slot * 31 + (unsigned char)*p) % SLOTS;
 	pthread_mutex_lock(&lock);
-	samples[slot] = sample;
+	if (steady || !samples[slot].is_steady)
+		samples[slot] = sample;
 	pthread_mutex_unlock(&lock);
 }
 
