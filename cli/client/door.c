@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "proto/value/states.h"
 
 enum { CONNECT_MSEC = 5000, ANSWER_MSEC = 60000, AGAIN_MSEC = 100, TRIES = 50, OUTAGE_RETRY_MSEC = 1000, ANSWER_ROUNDS = 15 };
+enum { MUNGE_WAIT_MSEC = 300000 };
 
 bool cli_door_local(struct cli *c, const char *node)
 {
@@ -65,25 +67,46 @@ bool cli_controllers_are_away(int code)
 	       code == MU_EBUSY;
 }
 
-/* Whether to repeat a request that ended with CODE. */
-static bool waits_out(const struct cli *c, int code, bool *told)
+struct outage {
+	bool told;
+	int64_t auth_since_msec;
+};
+
+/* A job must outlive a restart of munged on its node or on the controllers. The wait is bounded, because a wrong
+ * key gives the same code. */
+static bool waits_for_munge(const struct cli *c, const struct mu_err *err, struct outage *outage)
 {
+	if (c->command != MU_SRUN || !getenv("SLURMD_NODENAME") || getenv("SLURM_JWT"))
+		return false;
+	if (!outage->auth_since_msec) {
+		outage->auth_since_msec = cli_mono_msec();
+		if (!c->quiet)
+			cli_say(c, "%s; retrying for %d s", err ? err->text : mu_strerror(MU_EAUTH), MUNGE_WAIT_MSEC / 1000);
+	}
+	return cli_mono_msec() - outage->auth_since_msec < MUNGE_WAIT_MSEC && !told_to_stop(c, OUTAGE_RETRY_MSEC);
+}
+
+/* Whether to repeat a request that ended with CODE. */
+static bool waits_out(const struct cli *c, int code, const struct mu_err *err, struct outage *outage)
+{
+	if (code == MU_EAUTH)
+		return waits_for_munge(c, err, outage);
 	if (!cli_controllers_are_away(code) || (c->command != MU_SRUN && c->command != MU_SALLOC))
 		return false;
-	if (!*told && !c->quiet)
+	if (!outage->told && !c->quiet)
 		cli_say(c, "No controller is responding; waiting for one");
-	*told = true;
+	outage->told = true;
 	return !told_to_stop(c, OUTAGE_RETRY_MSEC);
 }
 
 int cli_job_fetch(struct cli *c, struct cli_job *j, struct mu_err *err)
 {
-	bool told = false;
+	struct outage outage = {0};
 	int rc;
 
 	do
 		rc = cli_job_ask(c, j, 2, 0, err);
-	while (waits_out(c, rc, &told));
+	while (waits_out(c, rc, err, &outage));
 	return rc;
 }
 
@@ -93,7 +116,7 @@ static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err
 	char *name = (char *)door->node;
 	void **rows;
 	size_t count;
-	bool told = false;
+	struct outage outage = {0};
 	int rc;
 
 	query.has_what = 1;
@@ -103,7 +126,7 @@ static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err
 	query.n_node = 1;
 	do
 		rc = cli_query_all(c, &query, &mu__node_row__descriptor, &rows, &count, err);
-	while (waits_out(c, rc, &told));
+	while (waits_out(c, rc, err, &outage));
 	if (rc)
 		return rc;
 	for (size_t i = 0; i < count; i++) {

@@ -110,3 +110,14 @@ def test_munge_ttl(t):
           ["TTL:", "17"], "the credential's lifetime")
     done = c.run("musterd", "-t", "-f", far(c, "bad", AuthInfo="ttl=soon")["SLURM_CONF"])
     check("ttl=soon is not used as given" in done.out + done.err, "the checker said %r", done.out + done.err)
+
+
+@test(prolog=False)
+def test_job_outlives_munged(t):
+    c = t.cluster(netns=True, controllers=1, gpus=0)
+    c.kill("munge")
+    job = c.sbatch("-N2", "-o", "out", "-e", "err", "--wrap", "srun echo ran", user=USER)
+    wait_until("srun's complaint", 60, lambda: "MUNGE" in c.read("err", 60))
+    c.start("munge")
+    c.wait_ended(job)
+    equal(c.read("out"), "ran\nran\n", "the job's output")
