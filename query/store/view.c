@@ -35,7 +35,7 @@ enum {
 	INDEX_BLOCK = 4096,
 	OPEN_FILES = 512, /* a million jobs are some 250 files; one that is not open is opened for each key */
 	WAL_BYTES = 32 * 1024 * 1024,
-	WARN_LEVEL = 2,
+	NO_MESSAGES_LEVEL = 5,
 	TABLE_FORMAT = 5, /* the newest that RocksDB 7.8 reads; later releases default to higher ones */
 };
 
@@ -58,7 +58,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_wal_recovery_mode(o, rocksdb_point_in_time_recovery);
 	rocksdb_options_set_keep_log_file_num(o, 2);
 	rocksdb_options_set_stats_dump_period_sec(o, 0);
-	rocksdb_options_set_info_log_level(o, WARN_LEVEL);
+	/* RocksDB 7.8 aborts on the second message that it cannot write to its LOG file, as on a full disk. */
+	rocksdb_options_set_info_log_level(o, NO_MESSAGES_LEVEL);
 	/* What is flushed is soon compacted: only where it comes to rest is the slow compression worth its
 	 * time. */
 	rocksdb_options_set_compression(o, rocksdb_lz4_compression);
