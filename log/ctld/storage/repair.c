@@ -154,7 +154,7 @@ static void rebuild(struct ctl *c, const struct others *others)
 		ctl_health_clear(MU_HEALTH_CANNOT_REBUILD);
 	else
 		ctl_health_raise(MU_HEALTH_CANNOT_REBUILD,
-				 "it is at position %llu, and no other controller can supply its %s",
+				 "it is at position %llu with no leader, and no other controller can supply its %s",
 				 (unsigned long long)sch_pos(c->st), part);
 }
 
