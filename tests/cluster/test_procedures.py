@@ -173,7 +173,11 @@ def archive_and_purge(site, archives, retention):
     site.type("head1", retention.quoted("scontrol reconfigure"))
     wait_until("the purge", 120, lambda: site.run_job() and job not in site.job_names(), 2)
     site.type("head1", retention.quoted("muster log verify"))
+    site["head1"].path("/etc/slurm/slurm.conf").write_text(site.conf)
+    site.type("head1", retention.quoted("scontrol reconfigure"))
     site["head2"].path("/etc/slurm/slurm.conf").write_text(
-        "ClusterName=history\nSlurmctldHost=head2\nMusterFollower=/run/history.sock\nMusterFollowerDir=/srv/history\n")
+        "ClusterName=history\nSlurmctldHost=head2\nMusterFollower=/run/history.sock\nMusterFollowerDir=/srv/history\n"
+        "MusterFollow=/srv/cluster.conf\n")
+    site["head2"].path("/srv/cluster.conf").write_text(site.conf)
     site.type("head2", "setsid -f musterd --follower >/var/log/slurm/history.log 2>&1")
     site.wait_output("head2", archives.quoted("sacct -M").replace("CLUSTER", site.cluster) + " -aP", job)

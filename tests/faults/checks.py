@@ -44,16 +44,17 @@ def outcomes(marks, runs, excuses):
         what = "run %d of job %d (%s) on %s ended as %s" % (run.restarts, run.id, run.name, ",".join(sorted(run.nodes)), run.state)
         start, end = (marked.get((event, run.name, run.restarts)) for event in ("start", "end"))
         is_last = run is last[run.name]
+        lost = run.nodes & excuses.may_lose(start)
         if run.state == "COMPLETED":
             if not end:
                 yield Violation(2, what + " without reaching the end of its script")
         elif not start and (not is_last or run.state == "REQUEUED" or run.nodes & excuses.broken):
             continue  # A launch failed, and was repeated or had a reason to.
-        elif not (run.nodes & excuses.lost or (run.name, run.restarts) in excuses.forgotten_ends):
+        elif not (lost or (run.name, run.restarts) in excuses.forgotten_ends):
             yield Violation(2, what + ", although its nodes were healthy and reachable")
         elif run.state != "NODE_FAIL":
             yield Violation(2, what + " instead of NODE_FAIL")
-        elif run.failed_node not in (run.nodes if end else run.nodes & excuses.lost):
+        elif run.failed_node not in (run.nodes if excuses.is_rewound() else lost):  # After a restore, all of them lack the run.
             yield Violation(2, what + " with FailedNode=" + run.failed_node)
 
 

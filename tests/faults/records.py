@@ -75,8 +75,16 @@ class Excuses:
     """What the injected faults allow."""
     lost: set = dataclasses.field(default_factory=set)  # nodes whose runs may end as NODE_FAIL
     broken: set = dataclasses.field(default_factory=set)  # nodes that may be drained, and where launches may fail
+    round_began: float = float("inf")
     forgotten: list = dataclasses.field(default_factory=list)  # (from, to): periods that a restore or recovery discards
     forgotten_ends: set = dataclasses.field(default_factory=set)  # (name, restarts) of the runs whose end it discards
+
+    def may_lose(self, start):
+        """The nodes that a run which started at START may lose. A broken node may fail to launch a new run's step."""
+        return self.lost | (self.broken if start and start >= self.round_began else set())
+
+    def is_rewound(self):
+        return any(last >= self.round_began for _, last in self.forgotten)
 
     def is_forgotten(self, moment):
         return any(first <= moment <= last for first, last in self.forgotten)

@@ -78,6 +78,7 @@ class Rounds:
         self.counts[fault.kind.name] += 1
 
     def run(self, faults):
+        self.bed.excuses.round_began = now()
         threads = [self.spawn(self.run_fault, fault, faults) for fault in faults]
         draw, clients = random.Random(self.draw.random()), []
         for thread in threads:
