@@ -153,9 +153,10 @@ static void rebuild(struct ctl *c, const struct others *others)
 	if (now - self.helped_msec < STUCK_MSEC)
 		ctl_health_clear(MU_HEALTH_CANNOT_REBUILD);
 	else
-		ctl_health_raise(MU_HEALTH_CANNOT_REBUILD,
-				 "it is at position %llu with no leader, and no other controller can supply its %s",
-				 (unsigned long long)sch_pos(c->st), part);
+		ctl_health_raise(
+		    MU_HEALTH_CANNOT_REBUILD,
+		    "it is at position %llu with no leader, and no other controller can supply its %s",
+		    (unsigned long long)sch_pos(c->st), part);
 }
 
 /* A controller with damaged files still has the state in memory, and checksums guard its reads. It gives that up
