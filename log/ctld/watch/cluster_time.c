@@ -133,6 +133,10 @@ bool ctl_cluster_time_update(struct ctl *c)
 	}
 	if (leads && llabs(sources.wall_usec - time.usec) > CLOCK_STEP_USEC) {
 		ask_nodes(c, &sources);
+		/* An agent that has just started is a weak witness. The others get time to report. */
+		if (!sources.nodes_checked && led_msec < NODES_WAIT_MSEC &&
+		    llabs(sources.nodes_usec - sources.wall_usec) > CLOCK_STEP_USEC)
+			sources.nodes_usec = 0;
 		sources.unwitnessed = !time.verified && is_unwitnessed(c, led_msec >= NODES_WAIT_MSEC);
 	}
 	time = ctl_time_next(time, &sources);
