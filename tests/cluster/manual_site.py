@@ -65,7 +65,7 @@ class ManualSite(Site):
             self[name].run("muster-agent" if name in NODES else "systemctl start musterd").ok()
 
     def type(self, host, *lines, **values):
-        """Runs lines of the manual as root, with VALUES for their placeholders. Returns the last one's output."""
+        """Runs lines of the manual as root, with VALUES for the words in capitals. Returns the last one's output."""
         self.values.update(values)
         for line in lines:
             command = re.sub(r"\b[A-Z]{3,}\b", lambda word: self.values.get(word[0], word[0]), line)

@@ -82,7 +82,7 @@ def test_fault_schedule(t):
 
 @test(build="plain", prolog=False)
 def test_fault_job_notices_a_shared_gpu(t):
-    work = pathlib.Path(t.dir, "work")
+    work = pathlib.Path(t.dir, "jobs")
     work.mkdir()
     with open(work / "gpu.n1.0", "w") as held:
         fcntl.flock(held, fcntl.LOCK_EX)

@@ -53,7 +53,7 @@ def keep_evidence(bed, target_fd):
                   ["squeue", "-o", "%i %j %T %N %r"], ["sinfo", "-N", "-o", "%N %T %E"]):
         result = bed.run(*words, timeout=5)
         (bed.root / (words[0] + ".txt")).write_text(result.out + result.err)
-    subprocess.run("cp -a --sparse=always log work users state spool timeline *.conf *.txt /proc/self/fd/%d/" % target_fd,
+    subprocess.run("cp -a --sparse=always log jobs users state spool timeline *.conf *.txt /proc/self/fd/%d/" % target_fd,
                    shell=True, cwd=bed.dir, pass_fds=[target_fd], stderr=subprocess.DEVNULL)
 
 

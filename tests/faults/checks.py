@@ -52,6 +52,8 @@ def outcomes(marks, runs, excuses):
             continue  # A launch failed, and was repeated or had a reason to.
         elif not (lost or (run.name, run.restarts) in excuses.forgotten_ends):
             yield Violation(2, what + ", although its nodes were healthy and reachable")
+        elif run.state == "FAILED" and lost and len(run.nodes) > 1 and excuses.is_rewound():
+            continue  # A restore kept the failure of the script, and discarded the later report of the lost node.
         elif run.state != "NODE_FAIL":
             yield Violation(2, what + " instead of NODE_FAIL")
         elif run.failed_node not in (run.nodes if excuses.is_rewound() else lost):  # After a restore, all of them lack the run.

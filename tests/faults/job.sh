@@ -6,7 +6,7 @@ export SLURM_CONF="$directory/muster.conf"
 
 mark() {
 	read -r uptime _ </proc/uptime
-	echo "$1 $SLURM_JOB_NAME ${SLURM_RESTART_COUNT:-0} $SLURMD_NODENAME $uptime" >>"$directory/work/marks"
+	echo "$1 $SLURM_JOB_NAME ${SLURM_RESTART_COUNT:-0} $SLURMD_NODENAME $uptime" >>"$directory/jobs/marks"
 }
 
 if [ "${3-}" = task ]; then
@@ -15,7 +15,7 @@ if [ "${3-}" = task ]; then
 fi
 mark start
 if [ -n "${SLURM_JOB_GPUS-}" ]; then
-	exec 9>"$directory/work/gpu.$SLURMD_NODENAME.$SLURM_JOB_GPUS"
+	exec 9>"$directory/jobs/gpu.$SLURMD_NODENAME.$SLURM_JOB_GPUS"
 	flock -n 9 || mark shared
 fi
 if [ "$SLURM_JOB_NUM_NODES" -gt 1 ]; then

@@ -58,7 +58,7 @@ KINDS = [
     Kind("cut_all_nodes", network.cut_from_controllers, "nodes", "@!", alarm=NODES_AWAY, harms=silences),
 
     Kind("kill_controller", hosts.kill, "controller", "@", tolerated_by=3, alarm=ABSENT, weight=2),
-    Kind("kill_majority", hosts.kill, "majority", "@", needs=3, alarm=Alarm("quorum")),
+    Kind("kill_majority", hosts.kill, "majority", "@", needs=3, alarm=Alarm("quorum|no leader", "quorum|no leader")),
     Kind("kill_all", hosts.kill, "controllers", "@", needs=3, alarm=ABSENT),
     Kind("stop_controller", hosts.stop, "controller", "@", tolerated_by=3, alarm=ABSENT),
     Kind("pause_controller", hosts.pause, "controller", "@", tolerated_by=3, alarm=ABSENT, weight=2),
