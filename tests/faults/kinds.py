@@ -7,7 +7,8 @@ from .injectors import data, hosts, jobs, network, nodes, procedures, site
 
 class Alarm(typing.NamedTuple):
     doctor: str  # pattern for a fault or warning; TARGET stands for any of the fault's targets
-    ready: str = ""  # pattern for the 503 of a target's /readyz, or any controller's if the targets are nodes
+    ready: str = ""  # pattern for the 503 of a target's /readyz
+    anywhere: bool = False  # or of any controller's
     fails: bool = True  # doctor's exit code is not 0
     after_sec: float = limits.LASTING
 
@@ -39,11 +40,12 @@ def silences(excuses, targets, seconds):
 
 ABSENT = Alarm("TARGET")
 NO_LEADER = Alarm("TARGET.*(leader|quorum)|(leader|quorum).*TARGET", "leader|quorum")
+NO_QUORUM = Alarm("quorum|no leader", "quorum|no leader", anywhere=True)
 STALLED = Alarm("TARGET.*(disk|stall|writ|thread)", "disk|stall|writ|thread")
 NO_SPACE = Alarm("TARGET.*(space|free|full)", "space|free|full")
 WRONG_CLOCK = Alarm("clock")
 NODE_AWAY = Alarm(r"nodes.*(TARGET|n\[)", fails=False, after_sec=limits.NODE_TIMEOUT)
-NODES_AWAY = Alarm("node", "node", after_sec=limits.NODE_TIMEOUT)
+NODES_AWAY = Alarm("node", "node", anywhere=True, after_sec=limits.NODE_TIMEOUT)
 PROCEDURE = "@ @.link @.clock jobs data!"
 
 KINDS = [
@@ -58,7 +60,7 @@ KINDS = [
     Kind("cut_all_nodes", network.cut_from_controllers, "nodes", "@!", alarm=NODES_AWAY, harms=silences),
 
     Kind("kill_controller", hosts.kill, "controller", "@", tolerated_by=3, alarm=ABSENT, weight=2),
-    Kind("kill_majority", hosts.kill, "majority", "@", needs=3, alarm=Alarm("quorum|no leader", "quorum|no leader")),
+    Kind("kill_majority", hosts.kill, "majority", "@", needs=3, alarm=NO_QUORUM),
     Kind("kill_all", hosts.kill, "controllers", "@", needs=3, alarm=ABSENT),
     Kind("stop_controller", hosts.stop, "controller", "@", tolerated_by=3, alarm=ABSENT),
     Kind("pause_controller", hosts.pause, "controller", "@", tolerated_by=3, alarm=ABSENT, weight=2),
@@ -102,7 +104,7 @@ KINDS = [
 
     Kind("munge_outage", site.break_munge, "site", "munge", alarm=Alarm("munge")),
     Kind("munge_key", site.change_munge_key, "site", "munge", tolerated_by=1, weight=0.5),
-    Kind("directory_outage", site.break_directory, "site", "directory"),
+    Kind("directory_outage", site.break_directory, "site", "directory!"),
     Kind("hung_file_server", site.hang_file_server, "site", "files"),
 
     Kind("bad_jobs", jobs.submit_bad_array, "site", "jobs", tolerated_by=1),
