@@ -232,7 +232,7 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 		io->cause = m->cause;
 	if (m->kill_step && io->open && !io->srun->joins)
 		send_signal(io, SIGKILL);
-	if (m->cause == END_GIVEN_BACK)
+	if (m->cause == END_GIVEN_BACK || m->cause == END_NODE_FAIL)
 		io->give_up_msec = cli_mono_msec() + (io->cli->conf.kill_wait_sec + 5) * (int64_t)SECOND_MSEC;
 	if (m->detail && *m->detail)
 		io->detail = m->detail;
@@ -766,7 +766,7 @@ static int time_left(struct io *io)
 	return -1;
 }
 
-/* The job goes on without a node of this step. If that one has failed, its part will never be told. */
+/* The job has lost or released a node of this step. If that one has failed, its part will never be told. */
 static void give_up(struct io *io)
 {
 	if (!io->give_up_msec || cli_mono_msec() < io->give_up_msec)

@@ -102,6 +102,16 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 		add_error(k, check_bootstrap(k, config, &err), &err);
 	add_error(k, ctl_trace_flags(config, &err), &err);
 	ctl_tokens_review(config, on_finding, k);
+	const char *valued =
+	    strcasestr(mu_conf_get(config, "SlurmctldParameters", ""), "hold_feature_version=");
+	if (valued)
+		add_error(
+		    k,
+		    mu_fail(
+			&err, MU_EINVAL,
+			"SlurmctldParameters=%.*s: this option takes no value; write it alone, or remove it",
+			(int)strcspn(valued, ","), valued),
+		    &err);
 	if (mu_conf_has_word(config, "SlurmctldParameters", "hold_feature_version"))
 		on_finding(k, MU_CONF_WARNING,
 			   "SlurmctldParameters=hold_feature_version: an upgrade does not raise the feature "

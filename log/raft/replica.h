@@ -123,6 +123,8 @@ enum {
 	LOG_IN_FLIGHT_ENTRIES = 1024
 }; /* MU_EBUSY beyond; both well below the trailing entries */
 
+/* Writes the replica's identity again, and its directory if that is gone. 0 or MU_EIO. */
+int log_replica_save_identity(const struct log_replica *r);
 uint64_t log_replica_id(const struct log_replica *r);
 void log_replica_cluster(const struct log_replica *r,
 			 uint8_t ret[16]); /* zero before founding or being added */

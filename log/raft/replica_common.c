@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "log/raft/replica_int.h"
 
@@ -73,6 +74,12 @@ int replica_store(struct log_replica *r)
 	if (rv)
 		replica_fatal(r, "%s", err.text);
 	return rv;
+}
+
+int log_replica_save_identity(const struct log_replica *r)
+{
+	(void)mkdir(r->dir, 0700);
+	return log_identity_store(r->dir, &r->self, NULL);
 }
 
 static const uint8_t pointer_magic[8] = {'M', 'U', 'S', 'N', 'A', 'P', '0', '1'};

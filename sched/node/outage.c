@@ -2,6 +2,7 @@
 #include "sched/node/outage.h"
 
 #include "proto/value/power.h"
+#include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
@@ -39,6 +40,30 @@ static void extend_node(struct sch_ev *ev, struct sch_node *n)
 	}
 }
 
+static void skip_usage(struct sch_ev *ev, struct sch_usage *usage, struct sch_rec *rec)
+{
+	int64_t step_usec = ev->event->timeouts_extended->step_usec;
+
+	if (!usage->usec || usage->usec > ev->now - step_usec)
+		return;
+	usage->usec += step_usec;
+	sch__touch(ev->st, rec);
+}
+
+/* Otherwise the step could use up GrpTRESMins, which ends jobs. */
+static void skip_all_usage(struct sch_ev *ev)
+{
+	struct sch_state *st = ev->st;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	for (uint32_t i = 0; i < st->accounts.tree_count; i++)
+		skip_usage(ev, &st->accounts.tree[i]->usage, &st->accounts.tree[i]->rec);
+	for (struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); q;
+	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
+		skip_usage(ev, &q->usage, &q->rec);
+}
+
 int sch__evolve_timeouts_extended(struct sch_ev *ev)
 {
 	const Mu__TimeoutsExtended *e = ev->event->timeouts_extended;
@@ -57,6 +82,8 @@ int sch__evolve_timeouts_extended(struct sch_ev *ev)
 		SCH_SET(cluster, clock_steps_usec, cluster->clock_steps_usec + e->step_usec);
 		SCH_SET(cluster, clock_stepped_usec, ev->now);
 	}
+	if (e->never_passed)
+		skip_all_usage(ev);
 	sch__due_again(ev->st);
 	return 0;
 }

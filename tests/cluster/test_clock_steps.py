@@ -64,6 +64,8 @@ def test_clock_step_of_most_controllers(t):
 def test_clock_step_of_all_hosts(t):
     """It is held until it is confirmed, and then ends no job. Writes also work after a confirmation that was wrong."""
     c, set_clocks = start(t, controllers=1, nodes=2)
+    c.run("sacctmgr", "-i", "add", "account", "lab").ok()
+    c.run("sacctmgr", "-i", "add", "user", "root", "account=lab").ok()
     running = Survivors(c)
     c.run("muster", "controller", "confirm", "clock").refused("no step")
     set_clocks(2 * DAY)
@@ -71,6 +73,8 @@ def test_clock_step_of_all_hosts(t):
     expect_log_time(c, 0)
     c.run("muster", "controller", "confirm", "clock").ok()
     expect_log_time(c, 2 * DAY)
+    usage = max(map(int, c.run("sshare", "-anP", "-o", "RawUsage").ok().out.split()))
+    check(usage < 3600, "the step was charged: %d CPU seconds", usage)
     expect_health(c)
     set_clocks(0)
     expect_fault(c, "c1", "behind the cluster's time")

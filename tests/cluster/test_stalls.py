@@ -93,6 +93,24 @@ def test_stalled_disk(t):
     running.finish()
 
 
+@test(sizes="ci full", build="plain", prolog=False, seconds=180)
+def test_stalled_leader_waits_for_a_majority(t):
+    """The follower that returns is behind, so the first transfer can fail."""
+    c = plan(t, nodes=1)
+    disks = inject.state_disks(c)
+    local.up(c.c)
+    running = Survivors(c)
+    leader = c.leader()
+    absent = others(c, leader)[0]
+    c.kill(absent)
+    with disks[leader].stalled():
+        expect_fault(c, leader, "stalled")
+        c.start(absent)
+        run_on_every_node(c)
+    expect_health(c)
+    running.finish()
+
+
 @test(sizes="full", build="plain", prolog=False)
 def test_all_disks_stalled(t):
     c = plan(t, nodes=1)
@@ -178,3 +196,28 @@ def test_hung_prolog_is_reported(t):
     c.wait_ended(job)
     equal(c.read("out"), "ran\n", "the output")
     expect_health(c)
+
+
+@test(build="plain", prolog=False)
+def test_srun_ends_with_its_lost_node(t):
+    c = plan(t, {"KillWait": "1"}, controllers=1)
+    local.up(c.c)
+    script = "[ $SLURMD_NODENAME = n1 ] || { sleep 1; kill -9 %d; }; sleep 300" % local.child_of(c.c, "n2")
+    c.run("srun", "-N2", "--mem=16", "sh", "-c", script).refused("n2")
+    c.kill("n2")
+    c.start("n2")
+    equal(c.wait_ended(1)[1][0], "NODE_FAIL", "the job's state")
+
+
+@test(sizes="full", prolog=False)
+def test_all_files_deleted_under_the_leader(t):
+    c = plan(t, nodes=1)
+    local.up(c.c)
+    running = Survivors(c)
+    leader = c.leader()
+    for part in ("raft", "view"):
+        shutil.rmtree("%s/state/%s/%s" % (c.dir, leader, part))
+    wait_until("the repair", 120, lambda: "has rebuilt" in c.read("../log/%s.log" % leader), 1)
+    run_on_every_node(c)
+    expect_health(c)
+    running.finish()

@@ -1,6 +1,8 @@
 /* log/ctld/policy/level_hold.c: see level_hold.h. */
 #include "log/ctld/policy/level_hold.h"
 
+#include <string.h>
+
 #include "log/client/conf_files.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
@@ -14,7 +16,8 @@ static atomic_bool reading, file_holds;
 
 static bool has_hold(const Mu__Config *config)
 {
-	return mu_conf_has_word(config, "SlurmctldParameters", "hold_feature_version");
+	/* Also with a value, which musterd -t refuses: raising the version cannot be undone. */
+	return strcasestr(mu_conf_get(config, "SlurmctldParameters", ""), "hold_feature_version") != NULL;
 }
 
 /* Task thread. A file that cannot be read releases nothing. */

@@ -34,6 +34,9 @@ void ctl_damage_restart(struct ctl *c, unsigned parts, const char *why)
 	sigset_t none;
 
 	atomic_store(&c->rebuilding, true);
+	if (c->replica &&
+	    access(STATE_PATH(c->raft_dir, "identity"), F_OK) != 0) /* It would start as a new replica. */
+		(void)log_replica_save_identity(c->replica);
 	/* A note cannot be written if its directory is gone, but the next start sees that too. */
 	if (parts & CTL_DAMAGED_VIEW)
 		(void)state_note_write(c->state_dir, STATE_VIEW_DAMAGED, why, NULL);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
@@ -47,17 +48,19 @@ static int64_t ask_peers(const struct ctl *c)
 	return usec;
 }
 
-static void store(struct ctl *c, struct ctl_time time, int64_t boot_usec)
+static void store(struct ctl *c, struct ctl_time time, int64_t boot_usec, bool never_passed)
 {
 	int64_t step_usec = time.usec - boot_usec - atomic_load(&c->time_base_usec);
+	bool steps = c->role == LOG_LEADER && !c->election_unlogged && step_usec > CLOCK_STEP_USEC;
 
-	if (c->role == LOG_LEADER && !c->election_unlogged && step_usec > CLOCK_STEP_USEC) {
-		diag_info("The cluster's time moves forward by %lld s.",
-			  (long long)(step_usec / USEC_PER_SEC));
-		ctl_silence_note_step(step_usec);
-	}
+	if (steps)
+		ctl_propose_flush(c, true);
 	atomic_store(&c->time_base_usec, time.usec - boot_usec);
 	atomic_store(&c->time_verified, time.verified);
+	if (!steps)
+		return;
+	diag_info("The cluster's time moves forward by %lld s.", (long long)(step_usec / USEC_PER_SEC));
+	ctl_silence_note_step(c, step_usec, never_passed);
 }
 
 static void report(const struct ctl *c, struct ctl_time time, int64_t own_usec)
@@ -128,7 +131,7 @@ bool ctl_cluster_time_update(struct ctl *c)
 		bool founds = leads && (has_all_clocks(c) || led_msec >= PEERS_WAIT_MSEC);
 
 		if (founds)
-			store(c, (struct ctl_time){sources.wall_usec, true}, boot_usec);
+			store(c, (struct ctl_time){sources.wall_usec, true}, boot_usec, false);
 		return founds;
 	}
 	if (leads && llabs(sources.wall_usec - time.usec) > CLOCK_STEP_USEC) {
@@ -140,7 +143,7 @@ bool ctl_cluster_time_update(struct ctl *c)
 		sources.unwitnessed = !time.verified && is_unwitnessed(c, led_msec >= NODES_WAIT_MSEC);
 	}
 	time = ctl_time_next(time, &sources);
-	store(c, time, boot_usec);
+	store(c, time, boot_usec, false);
 	report(c, time, own_usec);
 	return time.verified || led_msec >= NODES_WAIT_MSEC;
 }
@@ -157,7 +160,7 @@ void ctl_cluster_time_confirm(struct ctl *c, struct ctl_req *req)
 		    "correct the others");
 		return;
 	}
-	store(c, (struct ctl_time){wall_usec, true}, boot_usec);
+	store(c, (struct ctl_time){wall_usec, true}, boot_usec, atomic_load(&c->time_verified));
 	ctl_req_fail(c, req, 0,
 		     mu_arena_printf(&req->arena, "The cluster's time was moved %s by %lld s.",
 				     step_usec > 0 ? "forward" : "back", llabs(step_usec) / USEC_PER_SEC));

@@ -15,7 +15,7 @@ enum {
 	NO_LEADER_MSEC = 2000,
 	STALL_MSEC = 4000,
 	DATABASE_STALL_MSEC = 15000, /* the projector also writes checkpoints */
-	HAND_OVER_PAUSE_MSEC = 2000
+	HAND_OVER_PAUSE_MSEC = 1500
 };
 
 /* How long a position has stood still although it had to advance. */
@@ -134,8 +134,11 @@ static bool is_better_leader(struct ctl *c, uint64_t id)
 static void hand_over_if_unfit(struct ctl *c, const struct log_member *members, size_t count)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	static size_t tried;
+	/* After a failed transfer the leader must commit an entry to be ready again, which it cannot on a stalled disk. */
+	bool stalled = c->role == LOG_LEADER && ctl_health_is_raised(MU_HEALTH_DISK_STALLED);
 
-	if (!c->leader_ready || ctl_mono_msec() - c->hand_over_msec < HAND_OVER_PAUSE_MSEC)
+	if (!(c->leader_ready || stalled) || ctl_mono_msec() - c->hand_over_msec < HAND_OVER_PAUSE_MSEC)
 		return;
 	const char *why = ctl_health_why_unavailable(&arena);
 
@@ -143,9 +146,11 @@ static void hand_over_if_unfit(struct ctl *c, const struct log_member *members, 
 		why = "its disk is full";
 	if (!why && c->clock_bad)
 		why = "its clock is out of sync";
-	if (!why || (ctl_health_is_raised(MU_HEALTH_DISK_STALLED) && !others_can_elect(c, members, count)))
+	if (!why || (stalled && !others_can_elect(c, members, count)))
 		return;
-	for (size_t i = 0; i < count; i++) {
+	for (size_t turn = 0; turn < count; turn++) {
+		size_t i = ++tried % count;
+
 		if (!is_better_leader(c, members[i].id) || log_replica_hand_over(c->replica, members[i].id))
 			continue;
 		diag_info("Controller %s is transferring leadership to %s: %s.", c->opt.name, members[i].name,

@@ -22,8 +22,9 @@ static struct watch {
 	int64_t looked_usec;  /* log time */
 	int64_t unheard_usec; /* not logged yet; negative after an advance */
 	int64_t step_usec;    /* likewise */
-	uint64_t wait_pos;    /* of the last extension */
-	bool blocks;	      /* the scheduler waits for it */
+	bool never_passed;
+	uint64_t wait_pos; /* of the last extension */
+	bool blocks;	   /* the scheduler waits for it */
 	struct sch_silence nodes;
 	int64_t counted_msec;
 	bool holding, confirmed;
@@ -50,11 +51,6 @@ void ctl_silence_start_term(struct ctl *c)
 		watch.unheard_usec = watch.looked_usec - sch_now_usec(c->st);
 }
 
-void ctl_silence_note_step(int64_t step_usec)
-{
-	watch.step_usec += step_usec;
-}
-
 static void propose_extension(struct ctl *c, int64_t unheard_usec)
 {
 	Mu__TimeoutsExtended extended = MU__TIMEOUTS_EXTENDED__INIT;
@@ -70,6 +66,7 @@ static void propose_extension(struct ctl *c, int64_t unheard_usec)
 		extended.unheard_usec = unheard_usec;
 		extended.has_step_usec = watch.step_usec > 0;
 		extended.step_usec = watch.step_usec;
+		extended.has_never_passed = extended.never_passed = watch.step_usec && watch.never_passed;
 		event.author = &author;
 		event.kind_case = MU__EVENT__KIND_TIMEOUTS_EXTENDED;
 		event.timeouts_extended = &extended;
@@ -107,6 +104,14 @@ bool ctl_silence_settle(struct ctl *c)
 		watch.blocks = urgent;
 	}
 	return sch_pos(c->st) >= watch.wait_pos || !(watch.blocks || urgent || loss_due);
+}
+
+void ctl_silence_note_step(struct ctl *c, int64_t step_usec, bool never_passed)
+{
+	watch.step_usec += step_usec;
+	watch.never_passed = never_passed;
+	watch.wait_pos = 0;
+	(void)ctl_silence_settle(c);
 }
 
 /* Once per time-out, so that a controller that keeps failing does not keep dead nodes in service. */
