@@ -309,14 +309,12 @@ static int exit_code(struct io *io)
 		cli_say(io->cli, "Force Terminated StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
 	if (io->detail)
 		cli_error(io->cli, "%s", io->detail);
-	bool lost = false;
-
-	for (size_t i = 0; i < io->srun->conns; i++)
-		lost = lost || io->srun->conn[i].lost;
-	if (lost) {
+	for (size_t i = 0; i < io->srun->conns; i++) {
+		if (!io->srun->conn[i].lost)
+			continue;
 		cli_error(io->cli,
-			  "The connection to StepId=%u.%u was lost; use sacct to see how the step ended",
-			  io->srun->job.job, io->srun->granted->step);
+			  "The connection to StepId=%u.%u was lost on %s; use sacct to see how the step ended",
+			  io->srun->job.job, io->srun->granted->step, io->srun->conn[i].node);
 		return highest ? highest : 1;
 	}
 	if (!highest && io->tasks_over < io->tasks) {

@@ -117,7 +117,7 @@ static void begins(struct sch_ev *ev, struct sch_job *j)
 		return;
 	sch__due_clear(st, j);
 	j->start_usec = ev->now;
-	j->run->start_late_usec = 0;
+	j->run->start_late_usec = j->run->start_moved_usec = 0;
 	j->run->suspended_usec = 0;
 	j->run->suspend_usec = j->run->suspend_usec ? ev->now : 0;
 	sch__due_set(st, j);

@@ -486,6 +486,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	j->end_state = 0;
 	j->start_usec = ev->now;
 	run->start_late_usec = ev->now - from_usec;
+	run->start_moved_usec = 0;
 	j->special_exit = false;
 	j->end_usec = 0;
 	j->end_pos = 0;

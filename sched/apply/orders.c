@@ -192,7 +192,7 @@ static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__At
 	o->reservation = (char *)sch__text(j->resv);
 	SCH_SET(o, time_limit_sec, j->time_limit_sec);
 	SCH_SET(o, over_time_sec, sch__over_time_sec(st, j));
-	SCH_SET(o, start_usec, j->start_usec);
+	SCH_SET(o, start_usec, j->start_usec - (j->start_usec && j->run ? j->run->start_moved_usec : 0));
 	SCH_SET(o, submit_usec, j->submit_usec);
 	SCH_SET(o, suspended, j->state == JOB_SUSPENDED);
 	SCH_SET(o, restarts, j->restarts);

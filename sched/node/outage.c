@@ -64,6 +64,29 @@ static void skip_all_usage(struct sch_ev *ev)
 		skip_usage(ev, &q->usage, &q->rec);
 }
 
+/* Their run times and planned ends stay what they were. */
+static void move_running_jobs(struct sch_ev *ev)
+{
+	struct sch_state *st = ev->st;
+	int64_t step_usec = ev->event->timeouts_extended->step_usec;
+	uint64_t id = 0;
+
+	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
+	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
+		if (!sch__lives(j) || j->start_usec > ev->now - step_usec ||
+		    j->run->suspend_usec > ev->now - step_usec)
+			continue;
+		sch__due_clear(st, j);
+		j->start_usec += step_usec;
+		j->run->start_moved_usec += step_usec;
+		if (j->run->suspend_usec)
+			j->run->suspend_usec += step_usec;
+		sch__due_set(st, j);
+		sch__touch(st, &j->rec);
+	}
+	sch__wake(st);
+}
+
 int sch__evolve_timeouts_extended(struct sch_ev *ev)
 {
 	const Mu__TimeoutsExtended *e = ev->event->timeouts_extended;
@@ -78,12 +101,13 @@ int sch__evolve_timeouts_extended(struct sch_ev *ev)
 	int64_t report_sec = sch__conf(ev->st)->slurmd_timeout_sec / 2 + SCH_BACKSTOP_SEC;
 
 	SCH_SET(cluster, backstop_from_usec, ev->now + report_sec * SCH_USEC);
-	if (e->step_usec) {
+	if (e->never_passed) {
+		skip_all_usage(ev);
+		move_running_jobs(ev);
+	} else if (e->step_usec) {
 		SCH_SET(cluster, clock_steps_usec, cluster->clock_steps_usec + e->step_usec);
 		SCH_SET(cluster, clock_stepped_usec, ev->now);
 	}
-	if (e->never_passed)
-		skip_all_usage(ev);
 	sch__due_again(ev->st);
 	return 0;
 }

@@ -126,6 +126,7 @@ struct sch_run {
 	uint64_t billing;
 	uint64_t start_pos;
 	int64_t start_late_usec;
+	int64_t start_moved_usec;
 	int64_t resv_end_usec; /* when its reservation ends it; 0: never */
 	int64_t exempt_key;    /* where it lies among those that are exempt from preemption; 0: nowhere */
 	uint32_t preempted_by, preempt_how; /* of its last run; enum sch_preempt_how */

@@ -104,6 +104,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	row->failed_node = (char *)sch__text(run->failed_node);
 	SCH_SET(row, resize_usec, run->resize_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
+	SCH_SET(row, start_moved_usec, run->start_moved_usec);
 	SCH_SET(row, start_pos, run->start_pos);
 	SCH_SET(row, resv_end_usec, run->resv_end_usec);
 	SCH_SET(row, billing, run->billing);
@@ -345,6 +346,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->failed_node = sch__str(st, row->failed_node);
 	run->resize_usec = row->resize_usec;
 	run->start_late_usec = row->start_late_usec;
+	run->start_moved_usec = row->start_moved_usec;
 	run->start_pos = row->start_pos;
 	run->resv_end_usec = row->resv_end_usec;
 	run->billing = row->billing;

@@ -73,6 +73,8 @@ def test_clock_step_of_all_hosts(t):
     expect_log_time(c, 0)
     c.run("muster", "controller", "confirm", "clock").ok()
     expect_log_time(c, 2 * DAY)
+    end = int(c.run("squeue", "-h", "-j", running.jobs[0], "-o", "%e", env={"SLURM_TIME_FORMAT": "%s"}).ok().out)
+    check(0 < end - time.time() - 2 * DAY <= 600, "the job's end time has not moved with the clock: %d", end)
     usage = max(map(int, c.run("sshare", "-anP", "-o", "RawUsage").ok().out.split()))
     check(usage < 3600, "the step was charged: %d CPU seconds", usage)
     expect_health(c)

@@ -76,8 +76,8 @@ def test_restore(t):
 
 @test(prolog=False)
 def test_repeated_restores(t):
-    """The same backup twice, an older one and the newer one again, at feature version 3. Signals still arrive."""
-    c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"SlurmctldParameters": "hold_feature_version=3"})
+    """The same backup twice, an older one and the newer one again. Signals still arrive."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
     job = c.sbatch("--mem=16", "--wrap", "trap 'echo >> signals' USR1; : > signals; while :; do sleep 0.1; done")
     c.read("signals", 30)
     older = backup(c, "older")

@@ -202,7 +202,7 @@ def test_hung_prolog_is_reported(t):
 def test_srun_ends_with_its_lost_node(t):
     c = plan(t, {"KillWait": "1"}, controllers=1)
     local.up(c.c)
-    script = "[ $SLURMD_NODENAME = n1 ] || { sleep 1; kill -9 %d; }; sleep 300" % local.child_of(c.c, "n2")
+    script = "[ $SLURMD_NODENAME = n1 ] || { sleep 1; kill -STOP %d; }; sleep 300" % local.child_of(c.c, "n2")
     c.run("srun", "-N2", "--mem=16", "sh", "-c", script).refused("n2")
     c.kill("n2")
     c.start("n2")

@@ -806,6 +806,7 @@ static bool act_extend(struct story *s, char **word)
 	mu__timeouts_extended__init(e->timeouts_extended);
 	SET(e->timeouts_extended, unheard_usec, usec);
 	SET(e->timeouts_extended, step_usec, word[1] ? usec : 0);
+	SET(e->timeouts_extended, never_passed, word[1] && !strcmp(word[1], "correction"));
 	return lead(s, e);
 }
 
