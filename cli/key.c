@@ -8,6 +8,8 @@
 #include "cli/client/message.h"
 #include "log/auth/auth_rotation.h"
 
+enum { ROTATION_LEVEL = 4 };
+
 /* A controller of 0.2.0 would not announce the new key, and so lock out every node. */
 static int check_controllers(struct cli *c, struct mu_err *err)
 {
@@ -27,12 +29,18 @@ static int check_controllers(struct cli *c, struct mu_err *err)
 		bool is_old = !cli_ask_within(&one, &request, ASK_MSEC, &reply, &ignored) &&
 			      reply->answer_case == MU__REPLY__ANSWER_DIGEST && reply->digest->level &&
 			      !reply->origin;
+		bool is_held = reply && reply->answer_case == MU__REPLY__ANSWER_DIGEST &&
+			       reply->digest->level && reply->digest->level < ROTATION_LEVEL;
 
 		cli_done(&one);
 		if (is_old)
 			return mu_fail(err, MU_EVERSION,
 				       "controller %s is too old for a rotation; upgrade all hosts first",
 				       c->conf.controller[i].name);
+		if (is_held)
+			return mu_fail(err, MU_EVERSION,
+				       "the upgrade is not finished, and version 0.2.0 cannot follow a "
+				       "rotation; upgrade all hosts and remove hold_feature_version first");
 	}
 	return 0;
 }

@@ -184,6 +184,7 @@ bool sch_node_loss_is_due(const struct sch_state *st);
 struct sch_silence {
 	uint32_t watched;     /* nodes that must send heartbeats */
 	uint32_t silent;      /* those of them that are shown as not responding */
+	uint32_t working, working_silent; /* the same two, without nodes that are drained and empty */
 	uint32_t unreachable; /* nodes that once registered and do not respond, also if they are DOWN */
 	uint32_t usable;      /* nodes that can be given jobs, or are powered down */
 };

@@ -82,6 +82,14 @@ static void check_membership(struct doctor *d)
 	}
 }
 
+static bool answered(const struct doctor *d, const char *name)
+{
+	for (size_t i = 0; name && i < d->controllers; i++)
+		if (d->controller[i].ping && strcmp(d->controller[i].name, name) == 0)
+			return true;
+	return false;
+}
+
 static void check_quorum(struct doctor *d)
 {
 	const char *leader = NULL;
@@ -114,7 +122,12 @@ static void check_quorum(struct doctor *d)
 			continue;
 		report_fault(&d->report, CHECK_QUORUM, "controller %s is down%s", m->name,
 			     m->voter && up == voters / 2 + 1 ? "; one more failure stops the cluster" : "");
-		report_fix(&d->report, "run muster doctor on %s", m->name);
+		if (answered(d, m->name))
+			report_fix(&d->report,
+				   "it runs, but the others cannot talk to it: check the peer port; after a "
+				   "key rotation, copy the key to all controllers and restart them");
+		else
+			report_fix(&d->report, "run muster doctor on %s", m->name);
 	}
 	if (voters == 2 || (voters == 1 && count_controllers(d) > 1)) {
 		report_fault(&d->report, CHECK_QUORUM,
@@ -190,7 +203,8 @@ static void check_versions(struct doctor *d)
 		const Mu__ControllerState *self = c->ping ? cli_member(c->ping, c->name) : NULL;
 
 		if (!self || !self->version ||
-		    (strcmp(self->version, MU_VERSION) == 0 && (self->level == MU_LEVEL || self->holds_level)))
+		    (strcmp(self->version, MU_VERSION) == 0 &&
+		     (self->level == MU_LEVEL || self->holds_level)))
 			continue;
 		report_warning(&d->report, CHECK_VERSIONS,
 			       "musterd on %s is version %s (feature version %u), this command %s (%u)",

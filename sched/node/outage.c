@@ -18,9 +18,10 @@ void sch__outage_note_gap(struct sch_state *st, int64_t before_usec)
 }
 
 /* Moves the start of a time-out later, but not into the future. An election restarts all of them. */
-static int64_t postpone(const struct sch_ev *ev, int64_t start_usec)
+static int64_t postpone(const struct sch_ev *ev, int64_t start_usec, bool held)
 {
-	int64_t by_usec = ev->event->timeouts_extended->unheard_usec;
+	const Mu__TimeoutsExtended *e = ev->event->timeouts_extended;
+	int64_t by_usec = e->unheard_usec + (held ? e->held_usec : 0);
 
 	if (start_usec < ev->st->cluster->leader_since_usec)
 		start_usec = ev->st->cluster->leader_since_usec;
@@ -30,12 +31,12 @@ static int64_t postpone(const struct sch_ev *ev, int64_t start_usec)
 static void extend_node(struct sch_ev *ev, struct sch_node *n)
 {
 	if (n->silent_key > 0) {
-		n->row->heard_usec = postpone(ev, n->row->heard_usec);
+		n->row->heard_usec = postpone(ev, n->row->heard_usec, n->row->flags & NODE_FLAG_NO_RESPOND);
 		sch__node_moments_index(ev->st, n);
 		sch__touch(ev->st, &n->rec);
 	}
 	if (n->row->flags & NODE_FLAG_POWERING_UP || n->row->power_marks & MU_POWER_REBOOTING) {
-		SCH_SET(n->row, power_usec, postpone(ev, n->row->power_usec));
+		SCH_SET(n->row, power_usec, postpone(ev, n->row->power_usec, true));
 		sch__touch(ev->st, &n->rec);
 	}
 }
@@ -92,11 +93,12 @@ int sch__evolve_timeouts_extended(struct sch_ev *ev)
 	const Mu__TimeoutsExtended *e = ev->event->timeouts_extended;
 	Mu__ClusterRow *cluster = ev->st->cluster;
 
-	if (e->unheard_usec < 0 || e->step_usec < 0 || e->step_usec > ev->now - cluster->clock_steps_usec)
+	if (e->unheard_usec < 0 || e->held_usec < 0 || e->held_usec > INT64_MAX - e->unheard_usec ||
+	    e->step_usec < 0 || e->step_usec > ev->now - cluster->clock_steps_usec)
 		return mu_fail(&ev->err, MU_EINVAL, "The extension of the time-outs is out of range");
 	for (uint32_t i = 0; i < ev->st->node_count; i++)
 		extend_node(ev, ev->st->node[i]);
-	cluster->heard_usec = postpone(ev, cluster->heard_usec);
+	cluster->heard_usec = postpone(ev, cluster->heard_usec, false);
 	/* Jobs may have ended in time on nodes that could not report it yet. */
 	int64_t report_sec = sch__conf(ev->st)->slurmd_timeout_sec / 2 + SCH_BACKSTOP_SEC;
 
@@ -121,6 +123,11 @@ void sch_node_silence(const struct sch_state *st, struct sch_silence *ret)
 
 		ret->watched += n->silent_key != 0;
 		ret->silent += silent;
+		if (n->silent_key &&
+		    (n->hold_count || !(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))) {
+			ret->working++;
+			ret->working_silent += silent;
+		}
 		ret->usable += n->usable || n->row->flags & MU_NODE_OFF;
 		ret->unreachable += n->row->boot_id.len && n->row->flags & NODE_FLAG_NO_RESPOND;
 	}

@@ -94,6 +94,8 @@ def test_fault_job_notices_a_shared_gpu(t):
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)
 def test_fault_campaign(t):
-    words = ["--seed", t.seed, "--minutes", size("fault_minutes"), "--jobs", 3]
+    """CI repeats one schedule, so that a failure points to the change under test. Size full searches with new ones."""
+    seed = t.seed if os.environ["MUSTER_TEST_SIZE"] == "full" else 1
+    words = ["--seed", seed, "--minutes", size("fault_minutes"), "--jobs", 3]
     campaign = subprocess.run([os.path.join(TOP, "tests/faults/run"), *map(str, words)], env=dict(os.environ, TMPDIR=t.dir))
     equal(campaign.returncode, 0, "the campaign's exit code")

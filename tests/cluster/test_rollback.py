@@ -35,6 +35,7 @@ def check_held(c, level):
     wait_until("the hold in the list", 30,
                lambda: c.run("muster", "controller", "list").out.count("(feature version held)") == len(c.controllers()))
     check("feature version is held at %d" % level in c.run("muster", "doctor").out, "doctor does not show the hold")
+    c.run("muster", "key", "rotate").refused("hold_feature_version")
     equal({level_of(c, name) for name in c.controllers()}, {level}, "the feature version")
 
 

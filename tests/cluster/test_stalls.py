@@ -149,9 +149,22 @@ def test_most_nodes_silent(t):
     c.kill("n1")
     c.kill("n2")
     expect_fault(c, "c1", "2 of 3 nodes")
+    with inject.paused(c, "n3"):  # The hold does not hide a node that falls silent later.
+        expect_fault(c, "c1", "3 of 3 nodes")
     c.run("muster", "controller", "confirm", "outage", user=USER).refused("denied")
     c.run("muster", "controller", "confirm", "outage").ok()
     wait_until("two nodes down", 60, lambda: node_states(c) == ["down*", "down*", "idle"], 0.5)
+
+
+@test(sizes="full", prolog=False)
+def test_maintenance_is_no_outage(t):
+    c = plan(t, controllers=1, nodes=3)
+    local.up(c.c)
+    c.run("scontrol", "update", "nodename=n[2-3]", "state=drain", "reason=maintenance").ok()
+    c.stop("n2")
+    c.stop("n3")
+    wait_until("n3 to be down", 60, lambda: "State=DOWN" in c.run("scontrol", "show", "node", "n3").out, 0.5)
+    check("nodes_silent" not in c.read("../log/c1.log"), "an outage was reported")
 
 
 @test(sizes="full", prolog=False)

@@ -271,6 +271,7 @@ def test_backups_are_verified(t):
     run_jobs(c, old, 40)
     restart(c, "c1")
     storage.settled_table(c, "c1")
+    c.run("muster", "backup", "%s/view/backup" % where).refused("outside StateSaveLocation")
     c.run("muster", "backup", backup).ok()
     files = [path for path in backup.glob("*/**/*") if path.is_file() and path.stat().st_size]
     equal({path.stat().st_nlink for path in files}, {1}, "link counts in the backup")

@@ -104,7 +104,7 @@ def reported(health, alarm, targets, when):
     pattern = re.compile(alarm.doctor.replace("TARGET", "(%s)" % "|".join(targets)), re.I)
     if health.code is None or (alarm.fails and health.code == 0) or not pattern.search(health.findings):
         yield Violation(4, "%s, doctor does not report /%s/: exit code %s, %r" % (when, pattern.pattern, health.code, health.findings))
-    answers = health.ready.values() if alarm.anywhere else [health.ready[name] for name in targets]
+    answers = [answer for name, answer in health.ready.items() if alarm.anywhere or name in targets]
     if alarm.ready and not any(status == 503 and re.search(alarm.ready, body, re.I) for status, body in answers):
         yield Violation(4, "%s, /readyz does not report /%s/: %s" % (when, alarm.ready, health.ready))
 

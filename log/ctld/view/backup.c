@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -128,6 +129,19 @@ static void answer(struct ctl *c, void *arg)
 	ctl_req_answer(c, b->req, &reply);
 }
 
+/* A repair moves these directories aside and later deletes them, which would take the backup along. */
+static bool is_in_live_data(const struct ctl *c, const char *dir)
+{
+	static const char *const parts[] = {STATE_VIEW, STATE_REPLICA, STATE_ASIDE};
+	char path[PATH_MAX], part[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof parts / sizeof *parts && realpath(dir, path); i++)
+		if (realpath(STATE_PATH(c->state_dir, parts[i]), part) && !strncmp(path, part, strlen(part)) &&
+		    (path[strlen(part)] == '/' || !path[strlen(part)]))
+			return true;
+	return false;
+}
+
 /* Task thread. */
 static void write_backup(struct ctl *c, void *arg)
 {
@@ -136,6 +150,9 @@ static void write_backup(struct ctl *c, void *arg)
 	if (mkdir(b->dir, 0700)) {
 		b->code = mu_fail(&b->err, MU_EIO, "Cannot create %s: %s. Specify a new directory on the controller's host.",
 				  b->dir, strerror(errno));
+	} else if (is_in_live_data(c, b->dir)) {
+		(void)rmdir(b->dir);
+		b->code = mu_fail(&b->err, MU_EINVAL, "%s is inside the controller's own data. Specify a directory outside StateSaveLocation.", b->dir);
 	} else if ((b->code = copy_all(c, b))) {
 		(void)rmtree(b->dir);
 		(void)mu_wrap(&b->err, "No backup was written%s",

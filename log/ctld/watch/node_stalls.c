@@ -67,7 +67,7 @@ void ctl_node_stalls_housekeeping(struct ctl *c)
 	}
 	if (count)
 		sch_node_silence(c->st, &nodes);
-	bool most = blocked > nodes.watched / 2;
+	bool most = blocked > nodes.working / 2;
 
 	if (most)
 		ctl_health_raise(MU_HEALTH_NODES_BLOCKED, "jobs are held up on %u of %u nodes, such as %s",

@@ -15,12 +15,13 @@
 #include "proto/config/heartbeat.h"
 #include "sched/level.h"
 
-enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3 };
+enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3, HOLD_HEARTBEATS = 2 };
 
 /* Of the leader's present term. */
 static struct watch {
 	int64_t looked_usec;  /* log time */
 	int64_t unheard_usec; /* not logged yet; negative after an advance */
+	int64_t held_usec;    /* likewise */
 	int64_t step_usec;    /* likewise */
 	bool never_passed;
 	uint64_t wait_pos; /* of the last extension */
@@ -51,10 +52,23 @@ void ctl_silence_start_term(struct ctl *c)
 		watch.unheard_usec = watch.looked_usec - sch_now_usec(c->st);
 }
 
-static void propose_extension(struct ctl *c, int64_t unheard_usec)
+/* Takes what is owed, and an advance if that is less than LEAST_USEC, so that the next extension is not due at once. */
+static int64_t take(int64_t *owed_usec, int64_t least_usec)
+{
+	if (*owed_usec <= 0)
+		return 0;
+	int64_t usec = *owed_usec > least_usec ? *owed_usec : least_usec;
+
+	*owed_usec -= usec;
+	return usec;
+}
+
+static void propose_extension(struct ctl *c)
 {
 	Mu__TimeoutsExtended extended = MU__TIMEOUTS_EXTENDED__INIT;
 
+	extended.unheard_usec = take(&watch.unheard_usec, ctl_heartbeat_msec(c) * 1000);
+	extended.held_usec = take(&watch.held_usec, ctl_heartbeat_msec(c) * 1000);
 	if (sch_level(c->st) < SCH_LEVEL_OUTAGES) {
 		ctl_propose_elected(c); /* It restarts the time-outs. */
 	} else {
@@ -62,8 +76,7 @@ static void propose_extension(struct ctl *c, int64_t unheard_usec)
 		Mu__Event event = MU__EVENT__INIT;
 
 		author.verifier = "controller";
-		extended.has_unheard_usec = true;
-		extended.unheard_usec = unheard_usec;
+		extended.has_unheard_usec = extended.has_held_usec = true;
 		extended.has_step_usec = watch.step_usec > 0;
 		extended.step_usec = watch.step_usec;
 		extended.has_never_passed = extended.never_passed = watch.step_usec && watch.never_passed;
@@ -74,7 +87,6 @@ static void propose_extension(struct ctl *c, int64_t unheard_usec)
 		ctl_propose_flush(c, true);
 	}
 	watch.wait_pos = sch_pos(c->st) + c->in_flight;
-	watch.unheard_usec -= unheard_usec;
 	watch.step_usec = 0;
 }
 
@@ -88,19 +100,22 @@ bool ctl_silence_settle(struct ctl *c)
 	    watch.peer_lost_msec && ctl_mono_msec() - watch.peer_lost_msec < MOVE_HEARTBEATS * beat_msec;
 
 	watch.looked_usec += passed_usec;
-	if (passed_usec / 1000 >= GAP_MSEC || ctl_commit_wait_msec() >= GAP_MSEC || agents_move ||
-	    watch.holding)
+	if (passed_usec / 1000 >= GAP_MSEC || ctl_commit_wait_msec() >= GAP_MSEC || agents_move)
 		watch.unheard_usec += passed_usec;
-	/* An extension rewrites the row of every silent node, so during a hold there are few. */
-	int64_t least_usec = (watch.holding ? timeout_msec(c) / 3 : beat_msec) * 1000;
+	else if (watch.holding)
+		watch.held_usec += passed_usec;
 	bool loss_due = sch_node_loss_is_due(c->st);
-	bool urgent =
-	    watch.step_usec || watch.unheard_usec > CLOCK_STEP_USEC || (loss_due && watch.unheard_usec > 0);
+	bool urgent = watch.step_usec || watch.unheard_usec > CLOCK_STEP_USEC ||
+		      (loss_due && (watch.unheard_usec > 0 || watch.held_usec > 0));
+	/* An extension rewrites the row of every silent node, so a hold makes few. */
+	bool hold_due =
+	    sch_level(c->st) >= SCH_LEVEL_OUTAGES && watch.held_usec >= HOLD_HEARTBEATS * beat_msec * 1000;
 
-	if (sch_pos(c->st) >= watch.wait_pos && (urgent || watch.unheard_usec >= least_usec)) {
+	if (sch_pos(c->st) >= watch.wait_pos &&
+	    (urgent || hold_due || watch.unheard_usec >= beat_msec * 1000)) {
 		if (!log_replica_accepts_proposals(c->replica))
 			return false;
-		propose_extension(c, watch.unheard_usec > least_usec ? watch.unheard_usec : least_usec);
+		propose_extension(c);
 		watch.blocks = urgent;
 	}
 	return sch_pos(c->st) >= watch.wait_pos || !(watch.blocks || urgent || loss_due);
@@ -133,7 +148,8 @@ static void update_hold(struct ctl *c)
 	const char *setting = mu_conf_get(sch_config(c->st), "MusterOutageHold", "3600");
 	int64_t left_msec = strtoll(setting, NULL, 10) * 1000 - watch.held_msec;
 
-	if (!timeout_msec(c) || nodes->silent < OUTAGE_NODES_MIN || nodes->silent <= nodes->watched / 2) {
+	if (!timeout_msec(c) || nodes->working_silent < OUTAGE_NODES_MIN ||
+	    nodes->working_silent <= nodes->working / 2) {
 		watch.holding = watch.confirmed = false;
 		watch.held_msec = 0;
 	} else {
@@ -144,7 +160,7 @@ static void update_hold(struct ctl *c)
 		ctl_health_raise(MU_HEALTH_NODES_SILENT,
 				 "%u of %u nodes are not responding, so the network may be at fault; their "
 				 "jobs are kept for %lld s more",
-				 nodes->silent, nodes->watched, (long long)(left_msec / 1000));
+				 nodes->working_silent, nodes->working, (long long)(left_msec / 1000));
 	else
 		ctl_health_clear(MU_HEALTH_NODES_SILENT);
 	if (!watch.holding && !nodes->usable && nodes->unreachable)
@@ -187,7 +203,7 @@ void ctl_silence_confirm(struct ctl *c, struct ctl_req *req)
 	}
 	watch.confirmed = true;
 	watch.holding = false;
-	watch.unheard_usec = 0;
+	watch.held_usec = 0;
 	ctl_req_fail(c, req, 0,
 		     mu_arena_printf(&req->arena,
 				     "The %u silent nodes are set DOWN within %lld s, unless they respond.",

@@ -27,9 +27,9 @@ def break_directory(bed, fault):
     """Look-ups of the jobs' user fail or hang in all daemons."""
     uid = pwd.getpwnam(USER).pw_uid
     switch = bed.root / "directory" / ("%s.%d" % (fault.draw.choice(("fail", "hang")), uid))
-    switch.touch()
     calls = switch.with_name("calls.%d" % uid)
-    before = calls.stat().st_size
+    before = calls.stat().st_size  # First, because a look-up that hangs is the last one.
+    switch.touch()
     bed.expect("a look-up of the user", lambda: calls.stat().st_size > before)
     bed.note("user directory: " + switch.stem)
     yield
