@@ -179,7 +179,9 @@ static int ask_issuer(struct join *j, Mu__JoinAsk *ask, Mu__Reply **ret, struct 
 		return mu_wrap(err, "cannot reach the controller that issued the token");
 	rc = auth_open_reply(&keys, &sent, (struct mu_view){in.data, in.len}, arena, &opened, err);
 	if (rc == MU_EAUTH)
-		return mu_fail(err, rc, "the join token belongs to another cluster than the controller at %s, or its key has been rotated",
+		return mu_fail(err, rc,
+			       "the join token belongs to another cluster than the controller at %s, or its "
+			       "key has been rotated",
 			       j->token.address);
 	if (rc)
 		return rc;

@@ -186,7 +186,8 @@ struct sch_silence {
 	uint32_t silent;      /* those of them that are shown as not responding */
 	uint32_t working, working_silent; /* the same two, without nodes that are drained and empty */
 	uint32_t unreachable; /* nodes that once registered and do not respond, also if they are DOWN */
-	uint32_t usable;      /* nodes that can be given jobs, or are powered down */
+	uint32_t usable;      /* nodes that are up and can be given jobs */
+	uint32_t powered_down;
 };
 /* Visits every node. */
 void sch_node_silence(const struct sch_state *st, struct sch_silence *ret);

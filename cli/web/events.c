@@ -133,7 +133,8 @@ static int resume(struct web_request *r, struct follower *f)
 	if (muster_log_end(&r->cli, &end, &r->err))
 		return r->err.code;
 	if (r->cli.generation && (uint64_t)generation != id_generation(&r->cli))
-		return mu_fail(&r->err, MU_EINVAL, "Last-Event-ID \"%.64s\" is from before a restore; start a new stream",
+		return mu_fail(&r->err, MU_EINVAL,
+			       "Last-Event-ID \"%.64s\" is from before a restore; start a new stream",
 			       r->last_event_id);
 	f->resume_pos = part ? (uint64_t)pos : 0;
 	f->stream.from = (uint64_t)pos + (!part || !pos);

@@ -4,7 +4,7 @@
 
 #include "exec/agent/runtime/agent.h"
 
-void agent_cluster_turn(struct agent *a); /* takes answers, asks what is due */
+void agent_cluster_turn(struct agent *a);   /* takes answers, asks what is due */
 int64_t agent_cluster_due(struct agent *a); /* boot clock moment of the next thing to ask */
 
 void agent_config_follow(struct agent *a,

@@ -128,7 +128,8 @@ static int exchange_once(struct exchange *x, bool local, unsigned timeout_msec, 
 	if (!rc)
 		rc = auth_open_reply(&client->keys, &sent, (struct mu_view){in.data, in.len}, x->arena, &body,
 				     err);
-	if (rc == MU_EAUTH || rc == MU_EBUSY) /* During a key rotation, another controller may have our key. */
+	if (rc == MU_EAUTH ||
+	    rc == MU_EBUSY) /* During a key rotation, another controller may have our key. */
 		wire_client_rotate(wire);
 	if (rc)
 		return rc;

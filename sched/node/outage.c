@@ -128,7 +128,11 @@ void sch_node_silence(const struct sch_state *st, struct sch_silence *ret)
 			ret->working++;
 			ret->working_silent += silent;
 		}
-		ret->usable += n->usable || n->row->flags & MU_NODE_OFF;
+		if (n->row->flags & MU_NODE_OFF) {
+			ret->powered_down++;
+			continue;
+		}
+		ret->usable += n->usable;
 		ret->unreachable += n->row->boot_id.len && n->row->flags & NODE_FLAG_NO_RESPOND;
 	}
 }

@@ -238,6 +238,14 @@ def test_first_health_check_drains(t):
 
 
 @test(prolog=False)
+def test_first_health_check_outlasts_its_interval(t):
+    local.write(t.dir + "/check", "#!/bin/sh\nexec sleep 2\n")
+    os.chmod(t.dir + "/check", 0o755)
+    c = t.cluster(controllers=1, nodes=1, settings={"HealthCheckProgram": t.dir + "/check", "HealthCheckInterval": "1"})
+    finishes(c, "new", start_job(c, "new"))
+
+
+@test(prolog=False)
 def test_first_health_check_is_slow(t):
     """A running job survives a first check that is longer than SlurmdTimeout, and a new one stays pending."""
     c = slow_health_check(t)

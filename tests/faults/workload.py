@@ -55,4 +55,6 @@ class Workload:
         self.gate = open(self.directory / ("gate.%d" % next(self.numbers)), "w")
         fcntl.flock(self.gate, fcntl.LOCK_EX)
         shapes = {node: [GPU, "-w", node] for node in self.bed.nodes} | {"pair": ["-N2", "-w", ",".join(draw.sample(self.bed.nodes, 2))]}
-        self.long_jobs = [self.submit("long-" + label, options, draw.random() < 0.6, self.gate.name) for label, options in shapes.items()]
+        # A controller that has just started may not know yet that a node has rebooted, and the job then loses that node.
+        self.long_jobs = [self.submit("long-" + label, options, draw.random() < 0.6 or bool(self.bed.excuses.lost), self.gate.name)
+                          for label, options in shapes.items()]

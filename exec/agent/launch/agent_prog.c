@@ -437,6 +437,8 @@ static void check_health(struct agent *a, int64_t now)
 	if (!program || !program[0] || (every == 0 && a->health_done) || !a->looked ||
 	    a->health_running || now < a->health_boot_usec)
 		return;
+	if (a->health_done && a->first_check == FIRST_CHECK_PENDING) /* It took longer than the interval. */
+		return;
 	a->health_boot_usec = now + (every ? every : 3600) * 1000000;
 	bool wanted = state_matches(a);
 	a->health_done = true;

@@ -21,8 +21,9 @@ static bool claim_reboot(const struct agent *a, uint64_t pos, struct mu_arena *a
 {
 	const char *path = mu_arena_printf(arena, "%s/last_reboot", a->spool);
 	uint64_t generation = ledger_position()->generation;
-	const char *text = generation > 1 ? mu_arena_printf(arena, "%" PRIu64 " %" PRIu64 "\n", pos, generation)
-					  : mu_arena_printf(arena, "%" PRIu64 "\n", pos);
+	const char *text = generation > 1
+			       ? mu_arena_printf(arena, "%" PRIu64 " %" PRIu64 "\n", pos, generation)
+			       : mu_arena_printf(arena, "%" PRIu64 "\n", pos);
 	char last[64] = "";
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 

@@ -17,6 +17,8 @@
 
 enum { NODES_WAIT_MSEC = 2500, PEERS_WAIT_MSEC = 600, USEC_PER_SEC = 1000000 };
 
+static int64_t drift_usec, stored_boot_usec;
+
 /* The best sample among the controllers: a checked one, then the largest. */
 static void ask_nodes(const struct ctl *c, struct ctl_time_sources *sources)
 {
@@ -57,6 +59,8 @@ static void store(struct ctl *c, struct ctl_time time, int64_t boot_usec, bool n
 		ctl_propose_flush(c, true);
 	atomic_store(&c->time_base_usec, time.usec - boot_usec);
 	atomic_store(&c->time_verified, time.verified);
+	drift_usec = time.drift_usec;
+	stored_boot_usec = boot_usec;
 	if (!steps)
 		return;
 	diag_info("The cluster's time moves forward by %lld s.", (long long)(step_usec / USEC_PER_SEC));
@@ -116,9 +120,10 @@ bool ctl_cluster_time_update(struct ctl *c)
 	bool leads = c->role == LOG_LEADER;
 	int64_t began_usec = clock_boot_usec(), own_usec = ctl_wall_usec(c);
 	struct ctl_time_sources sources = {
-	    ctl_common_wall_usec(c), sch_now_usec(c->st), ask_peers(c), 0, false, false};
+	    .wall_usec = ctl_common_wall_usec(c), .log_usec = sch_now_usec(c->st), .peer_usec = ask_peers(c)};
 	int64_t boot_usec = clock_boot_usec();
-	struct ctl_time time = {boot_usec + atomic_load(&c->time_base_usec), atomic_load(&c->time_verified)};
+	struct ctl_time time = {boot_usec + atomic_load(&c->time_base_usec), atomic_load(&c->time_verified),
+				drift_usec};
 
 	if (boot_usec - began_usec > USEC_PER_SEC / 100) /* It was interrupted between the two clocks. */
 		return time.verified;
@@ -131,7 +136,7 @@ bool ctl_cluster_time_update(struct ctl *c)
 		bool founds = leads && (has_all_clocks(c) || led_msec >= PEERS_WAIT_MSEC);
 
 		if (founds)
-			store(c, (struct ctl_time){sources.wall_usec, true}, boot_usec, false);
+			store(c, (struct ctl_time){sources.wall_usec, true, 0}, boot_usec, false);
 		return founds;
 	}
 	if (leads && llabs(sources.wall_usec - time.usec) > CLOCK_STEP_USEC) {
@@ -142,6 +147,7 @@ bool ctl_cluster_time_update(struct ctl *c)
 			sources.nodes_usec = 0;
 		sources.unwitnessed = !time.verified && is_unwitnessed(c, led_msec >= NODES_WAIT_MSEC);
 	}
+	sources.elapsed_usec = boot_usec - stored_boot_usec;
 	time = ctl_time_next(time, &sources);
 	store(c, time, boot_usec, false);
 	report(c, time, own_usec);
@@ -160,7 +166,7 @@ void ctl_cluster_time_confirm(struct ctl *c, struct ctl_req *req)
 		    "correct the others");
 		return;
 	}
-	store(c, (struct ctl_time){wall_usec, true}, boot_usec, atomic_load(&c->time_verified));
+	store(c, (struct ctl_time){wall_usec, true, 0}, boot_usec, atomic_load(&c->time_verified));
 	ctl_req_fail(c, req, 0,
 		     mu_arena_printf(&req->arena, "The cluster's time was moved %s by %lld s.",
 				     step_usec > 0 ? "forward" : "back", llabs(step_usec) / USEC_PER_SEC));

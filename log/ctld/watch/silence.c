@@ -163,9 +163,11 @@ static void update_hold(struct ctl *c)
 				 nodes->working_silent, nodes->working, (long long)(left_msec / 1000));
 	else
 		ctl_health_clear(MU_HEALTH_NODES_SILENT);
-	if (!watch.holding && !nodes->usable && nodes->unreachable)
-		ctl_health_raise(MU_HEALTH_NO_NODES, "no node can run jobs; not responding: %u",
-				 nodes->unreachable);
+	/* Beside nodes that can be powered up, a single failure is no outage. */
+	if (!watch.holding && !nodes->usable &&
+	    nodes->unreachable >= (nodes->powered_down ? OUTAGE_NODES_MIN : 1))
+		ctl_health_raise(MU_HEALTH_NO_NODES, "no node%s can run jobs; not responding: %u",
+				 nodes->powered_down ? " that is powered up" : "", nodes->unreachable);
 	else
 		ctl_health_clear(MU_HEALTH_NO_NODES);
 }

@@ -5,6 +5,9 @@
 
 #include "log/os/clock.h"
 
+/* A clock that is being slewed may gain or lose this part of the elapsed time. */
+enum { SLEW_DIVISOR = 10 };
+
 /* Hosts that have just booted may not be synchronized yet. */
 static const int64_t boot_difference_usec = 300 * INT64_C(1000000);
 /* The longest downtime that is believed on the controllers' clocks alone. */
@@ -22,7 +25,7 @@ static int64_t later(int64_t a, int64_t b)
 
 static struct ctl_time verified(int64_t usec)
 {
-	return (struct ctl_time){usec, true};
+	return (struct ctl_time){.usec = usec, .verified = true};
 }
 
 static struct ctl_time after_start(int64_t usec, const struct ctl_time_sources *s)
@@ -32,14 +35,14 @@ static struct ctl_time after_start(int64_t usec, const struct ctl_time_sources *
 	if (!s->nodes_usec) {
 		if (s->unwitnessed && s->wall_usec > usec && s->wall_usec - usec <= downtime_max_usec)
 			return verified(s->wall_usec);
-		return (struct ctl_time){usec, false};
+		return (struct ctl_time){.usec = usec};
 	}
 	if (llabs(s->nodes_usec - s->wall_usec) <=
 	    (s->nodes_checked ? CLOCK_STEP_USEC : boot_difference_usec))
 		return verified(s->wall_usec);
 	if (s->nodes_checked)
 		return verified(later(usec, s->nodes_usec));
-	return (struct ctl_time){later(usec, earlier(s->wall_usec, s->nodes_usec)), false};
+	return (struct ctl_time){.usec = later(usec, earlier(s->wall_usec, s->nodes_usec))};
 }
 
 struct ctl_time ctl_time_next(struct ctl_time now, const struct ctl_time_sources *s)
@@ -53,8 +56,12 @@ struct ctl_time ctl_time_next(struct ctl_time now, const struct ctl_time_sources
 		return verified(s->peer_usec);
 	if (s->peer_usec && llabs(s->peer_usec - s->wall_usec) <= CLOCK_STEP_USEC)
 		return verified(s->wall_usec);
-	if (s->wall_usec >= now.usec - CLOCK_STEP_USEC && s->wall_usec <= reached_usec + CLOCK_STEP_USEC)
-		return verified(s->wall_usec);
+	int64_t slew_usec = s->elapsed_usec / SLEW_DIVISOR;
+	int64_t step_usec = s->wall_usec - later(now.usec, earlier(s->wall_usec, reached_usec));
+
+	now.drift_usec -= later(-slew_usec, earlier(now.drift_usec, slew_usec));
+	if (llabs(now.drift_usec + step_usec) <= CLOCK_STEP_USEC)
+		return (struct ctl_time){s->wall_usec, true, now.verified ? now.drift_usec + step_usec : 0};
 	if (!now.verified)
 		return after_start(now.usec, s);
 	/* The monotonic clock has stood still, as it does in a suspended virtual machine. */

@@ -12,15 +12,18 @@
 struct ctl_time {
 	int64_t usec;
 	bool verified;
+	int64_t
+	    drift_usec; /* the sum of the small steps that it has followed lately, which is limited like one step */
 };
 
 struct ctl_time_sources {
-	int64_t wall_usec;  /* the controllers' common wall clock */
-	int64_t log_usec;   /* of the last entry */
-	int64_t peer_usec;  /* the verified time of a controller that this one should follow; 0: none */
-	int64_t nodes_usec; /* the nodes' clocks without their steps; 0: none */
-	bool nodes_checked; /* they have agreed with the cluster's time before */
-	bool unwitnessed;   /* no node is expected to report its clock */
+	int64_t wall_usec;    /* the controllers' common wall clock */
+	int64_t log_usec;     /* of the last entry */
+	int64_t peer_usec;    /* the verified time of a controller that this one should follow; 0: none */
+	int64_t nodes_usec;   /* the nodes' clocks without their steps; 0: none */
+	bool nodes_checked;   /* they have agreed with the cluster's time before */
+	int64_t elapsed_usec; /* since the last call */
+	bool unwitnessed;     /* no node is expected to report its clock */
 };
 
 struct ctl_time ctl_time_next(struct ctl_time now, const struct ctl_time_sources *sources);

@@ -51,9 +51,31 @@ Test(time_rule, table)
 						   .nodes_checked = cases[i].flags & CHECKED,
 						   .unwitnessed = cases[i].flags & UNWITNESSED};
 		struct ctl_time next =
-		    ctl_time_next((struct ctl_time){at(0), cases[i].flags & VERIFIED}, &sources);
+		    ctl_time_next((struct ctl_time){at(0), cases[i].flags & VERIFIED, 0}, &sources);
 
 		cr_expect_eq(next.usec, at(cases[i].expected), "%s: time", cases[i].name);
 		cr_expect_eq(next.verified, cases[i].verified, "%s: verified", cases[i].name);
 	}
+}
+
+/* The time after ROUNDS of 20 s, in each of which the wall clock gains GAIN_SEC. */
+static int64_t follow(int rounds, int gain_sec)
+{
+	struct ctl_time time = {at(0), true, 0};
+
+	for (int i = 1; i <= rounds; i++) {
+		struct ctl_time_sources sources = {.wall_usec = at(i * (20 + gain_sec)),
+						   .log_usec = time.usec,
+						   .elapsed_usec = at(20) - at(0)};
+
+		time.usec += sources.elapsed_usec;
+		time = ctl_time_next(time, &sources);
+	}
+	return time.usec;
+}
+
+Test(time_rule, small_steps_add_up)
+{
+	cr_expect_eq(follow(8, 25), at(8 * 20 + 25), "only the first step is followed");
+	cr_expect_eq(follow(100, 1), at(100 * 21), "a slewed clock is followed");
 }

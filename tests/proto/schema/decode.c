@@ -42,6 +42,7 @@ static void put_content(struct mu_buf *out, const ProtobufCFieldDescriptor *f, i
 	case PROTOBUF_C_TYPE_BYTES:
 		mu_buf_add(&inner, &n, mu_seed_below(&rng, 9));
 		break;
+	case PROTOBUF_C_TYPE_FIXED64:
 	case PROTOBUF_C_TYPE_DOUBLE:
 		memcpy(raw, &n, 8);
 		mu_buf_add(out, raw, 8);
@@ -69,7 +70,7 @@ static void put_field(struct mu_buf *out, const ProtobufCFieldDescriptor *f, int
 		mu_buf_free(&packed);
 		return;
 	}
-	put_varint(out, (uint64_t)f->id << 3 | (text ? 2 : f->type == PROTOBUF_C_TYPE_DOUBLE ? 1 : 0));
+	put_varint(out, (uint64_t)f->id << 3 | (text ? 2 : f->type == PROTOBUF_C_TYPE_DOUBLE || f->type == PROTOBUF_C_TYPE_FIXED64 ? 1 : 0));
 	put_content(out, f, depth);
 }
 
