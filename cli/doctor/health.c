@@ -6,7 +6,8 @@
 static bool answered_itself(const struct doctor *d, const char *name)
 {
 	for (size_t i = 0; i < d->controllers; i++)
-		if (d->controller[i].health && strcmp(d->controller[i].name, name) == 0)
+		if (d->controller[i].health && d->controller[i].name &&
+		    strcmp(d->controller[i].name, name) == 0)
 			return true;
 	return false;
 }

@@ -364,8 +364,8 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 	case MU__EVENT__KIND_TIMEOUTS_EXTENDED:
 		add(b, "extend time-outs of", "nodes",
 		    mu_arena_printf(b->arena, "by %lld s",
-				    (long long)(e->timeouts_extended->unheard_usec / 1000000 +
-						e->timeouts_extended->held_usec / 1000000)));
+				    (long long)e->timeouts_extended->unheard_usec / 1000000 +
+					e->timeouts_extended->held_usec / 1000000));
 		break;
 	case MU__EVENT__KIND_CONTROLLERS_SEEN:
 		add_with(b, "record state of", "controllers", "", e->controllers_seen, "");

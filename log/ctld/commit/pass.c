@@ -244,8 +244,8 @@ static bool archived(struct ctl *c, uint64_t pos, struct mu_hash *ret)
 	return !view_mark(c->view, pos, &chain, ret, &known, &usec, NULL) && known;
 }
 
-/* Takes over what the last run left unfinished. False if another musterd was installed since, which gets a try. */
-static bool note_start(const struct ctl *c, struct folding *f)
+/* Takes over what the last run left unfinished. A musterd that was installed since may start until it has crashed there itself. */
+static void note_start(const struct ctl *c, struct folding *f)
 {
 	struct stat st = {0};
 	int64_t previous = f->program_usec;
@@ -259,7 +259,8 @@ static bool note_start(const struct ctl *c, struct folding *f)
 	f->deciding_pos = f->writing_pos = 0;
 	(void)stat("/proc/self/exe", &st);
 	f->program_usec = st.st_ctim.tv_sec * INT64_C(1000000) + st.st_ctim.tv_nsec / 1000;
-	return f->program_usec == previous;
+	if (f->program_usec != previous && f->deaths >= DEATHS)
+		f->deaths = DEATHS - 1;
 }
 
 void ctl_pass_deciding(struct ctl *c, uint64_t pos)
@@ -309,8 +310,8 @@ int ctl_pass_open(struct ctl *c, struct mu_err *err)
 		    archived(c, p->word[i].pos, &digest))
 			doubt(c, p->word[i].pos, &digest);
 	struct folding *f = p->folding;
-	bool same_program = note_start(c, f);
-	if (!same_program || f->deaths < DEATHS || f->died_pos <= sch_pos(c->st) || word_of(p, f->died_pos))
+	note_start(c, f);
+	if (f->deaths < DEATHS || f->died_pos <= sch_pos(c->st) || word_of(p, f->died_pos))
 		return 0;
 	mu_hash_print(&f->died_chain, chain);
 	return mu_fail(err, MU_ECORRUPT,
