@@ -584,6 +584,11 @@ static void start(struct agent *a, struct agent_attempt *t)
 /* An end is ordered for what this node does not have: it says so, by the same path as any other end. */
 static void report_lost(struct agent *a, const Mu__AttemptOrder *order, uint64_t pos)
 {
+	/* The loss of its tasks here may be why the script on another node has ended. */
+	if ((!order->batch_host || order->het_offset) && ledger_has(order->job, order->attempt)) {
+		agent_attempt_lost(a, order);
+		return;
+	}
 	struct agent_attempt *t = take_up(a, order, pos, END_NO_SUCH_ATTEMPT);
 	if (!t)
 		return;

@@ -79,6 +79,21 @@ def test_second_node_loses_everything(t):
 
 
 @test(prolog=False)
+def test_script_fails_before_the_lost_run_is_reported(t):
+    c = t.cluster(controllers=1, nodes=2)
+    job = c.sbatch("-N2", "--mem=16", "--no-requeue", "--wrap", "srun -K sh -c 'echo $$ > $SLURMD_NODENAME; exec sleep 300'")
+    task = wait_until("the task on n2", 30, lambda: int(c.read("n2", 30)))
+    c.kill("n2")
+    os.kill(task, 9)
+    wait_until("the script's end", 30, lambda: c.run("squeue", "-h", "-j", job, "-o", "%t").out == "CG\n")
+    remove(spool(c, "job_*", "n2"))
+    c.start("n2")
+    wait_until("the job's end", 60, lambda: not c.run("squeue", "-h").ok().out)
+    equal(c.run("sacct", "-XnP", "-o", "State,FailedNode", "-j", job).ok().out, "NODE_FAIL|n2\n", "the record")
+    Job(c, "next", "-wn2").completes_once()
+
+
+@test(prolog=False)
 def test_ledger_alone_is_lost(t):
     c = t.cluster(controllers=1, nodes=1)
     job = Job(c, "job")

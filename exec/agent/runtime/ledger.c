@@ -188,9 +188,8 @@ void ledger_follow(const Mu__OrderSet *set)
 		const Mu__AttemptOrder *order = set->attempt[i];
 		uint64_t key = run_key(order->job, order->attempt);
 
-		if (order->phase != MU__PHASE__PHASE_RUN)
-			continue;
-		if (ledger.unlisted_until_usec && order->start_usec <= ledger.unlisted_until_usec)
+		if (order->phase == MU__PHASE__PHASE_RUN && ledger.unlisted_until_usec &&
+		    order->start_usec <= ledger.unlisted_until_usec)
 			ledger_add(order->job, order->attempt, order->start_usec);
 		if (ledger_has(order->job, order->attempt))
 			mu_buf_add(&kept, &key, sizeof key);

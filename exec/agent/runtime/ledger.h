@@ -29,7 +29,7 @@ void ledger_registered(void);
 /* START_USEC is that of the run's order, or 0. */
 void ledger_add(uint32_t job, uint32_t attempt, int64_t start_usec);
 bool ledger_has(uint32_t job, uint32_t attempt);
-/* Drops the runs that SET does not order to run, and adds those that may have started without being listed. */
+/* Drops the runs that SET does not have, and adds those that may have started without being listed. */
 void ledger_follow(const Mu__OrderSet *set);
 
 #endif
