@@ -314,6 +314,9 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	if (n->row->flags & NODE_FLAG_INVALID_REG && r->fault && *r->fault && sch__since(ev->st, SCH_LEVEL_NETWORK) &&
 	    n->row->reason && strncmp(n->row->reason, r->fault, 200) == 0)
 		sch__replace(&n->row->reason_user, FAULT_AUTHOR);
+	/* The drain of an invalid node ends with its next valid registration, so the drain for a GPU replaces it. */
+	if (fault && sch__since(ev->st, SCH_LEVEL_BLAME) && !keeps_drain(ev->st, n))
+		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
 	if (fault)
 		sch__node_drain(ev, n, fault);
 	release_unstarted(ev, n, r);
