@@ -820,6 +820,9 @@ static const char *const result_name[WORLD_RESULTS] = {"good",		"diverged",    "
 						       "lost an entry", "no progress", "left behind",
 						       "no start",	"log hole",    "application"};
 
+/* A child exits with this plus its result. A sanitizer exits with 1, which must count as a crash. */
+enum { FIRST_RESULT_STATUS = 100 };
+
 static void run_child(const struct world_setup *setup, int pipe_end)
 {
 	const char *sentence = "";
@@ -829,7 +832,7 @@ static void run_child(const struct world_setup *setup, int pipe_end)
 	fflush(stdout);
 	if (write(pipe_end, sentence, strlen(sentence)) < 0)
 		_exit(99);
-	_exit((int)result);
+	_exit(FIRST_RESULT_STATUS + (int)result);
 }
 
 unsigned world_run_many(const struct world_setup *setup, uint64_t first, unsigned seeds, unsigned *unsafe)
@@ -851,7 +854,8 @@ unsigned world_run_many(const struct world_setup *setup, uint64_t first, unsigne
 			sentence[0] = 0;
 		close(ends[0]);
 		waitpid(pid, &status, 0);
-		unsigned result = WIFEXITED(status) ? (unsigned)WEXITSTATUS(status) : WORLD_RESULTS;
+		bool finished = WIFEXITED(status) && WEXITSTATUS(status) >= FIRST_RESULT_STATUS;
+		unsigned result = finished ? (unsigned)WEXITSTATUS(status) - FIRST_RESULT_STATUS : WORLD_RESULTS;
 		if (result < WORLD_RESULTS) {
 			count[result]++;
 		} else if (WIFSIGNALED(status) && WTERMSIG(status) == SIGXCPU) {
