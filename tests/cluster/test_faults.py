@@ -17,6 +17,7 @@ AGAIN = DONE._replace(restarts=1, state="RUNNING")
 NONE, N1_LOST = Excuses(), Excuses(lost={"n1"})
 READY = {"c1": (200, "ok"), "c2": (200, "ok")}
 STALL = Health(1, "FAULT c1: its disk is stalled", READY | {"c1": (503, "disk_stalled")})
+REFUSED = Health(1, "FAULT controller c1: connection refused", READY | {"c1": (None, "")})
 
 # A check, its arguments, and part of the one violation that it must find; None if it must find none.
 PLANTED = [
@@ -53,6 +54,9 @@ PLANTED = [
     (checks.reported, (STALL._replace(code=0), kinds.STALLED, ["c1"], ""), "doctor does not"),
     (checks.reported, (STALL._replace(findings="FAULT c2: its disk is stalled"), kinds.STALLED, ["c1"], ""), "doctor does not"),
     (checks.reported, (STALL._replace(ready=READY | {"c2": (503, "disk_stalled")}), kinds.STALLED, ["c1"], ""), "/readyz does not"),
+    (checks.reported, (REFUSED, kinds.STALLED, ["c1"], ""), None),
+    (checks.reported, (REFUSED._replace(code=0), kinds.ABSENT, ["c1"], ""), "doctor does not"),
+    (checks.reported, (REFUSED._replace(findings=REFUSED.findings + "; no quorum"), kinds.NO_QUORUM, ["c1"], ""), "/readyz does not"),
     (checks.clean, (Health(0, "warning old", READY), "warning old"), None),
     (checks.clean, (Health(0, "warning new", READY), "warning old"), "warning new"),
     (checks.clean, (Health(0, "", STALL.ready),), "/readyz of c1"),

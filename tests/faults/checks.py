@@ -102,8 +102,9 @@ def agreement(outputs):
 def reported(health, alarm, targets, when):
     """Check 4, during a fault. ALARM is a kinds.Alarm."""
     # The fault can hit a controller as it starts, before it can say more than that it is not serving.
-    if any(re.search("FAULT.*controller %s.*(refused|does not answer)" % name, health.findings)
-           and (health.ready[name][0] is None or health.ready[name][1].strip() == "starting") for name in targets):
+    if health.code and not alarm.anywhere and any(
+            re.search("FAULT.*controller %s.*(refused|does not answer)" % name, health.findings)
+            and (health.ready[name][0] is None or health.ready[name][1].strip() == "starting") for name in targets):
         return
     pattern = re.compile(alarm.doctor.replace("TARGET", "(%s)" % "|".join(targets)), re.I)
     if health.code is None or (alarm.fails and health.code == 0) or not pattern.search(health.findings):
