@@ -25,10 +25,10 @@
 #include "cli/sackd.h"
 #include "cli/scontrol/scontrol.h"
 #include "cli/submit/salloc.h"
-#include "cli/submit/sattach.h"
+#include "cli/step/sattach.h"
 #include "cli/submit/sbatch.h"
-#include "cli/submit/sbcast.h"
-#include "cli/submit/srun.h"
+#include "cli/step/sbcast.h"
+#include "cli/step/srun.h"
 #include "proto/schema/version.h"
 
 static const struct {

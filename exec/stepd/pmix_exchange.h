@@ -1,6 +1,6 @@
 /* exec/stepd/pmix_exchange.h: the part of muster-pmix that crosses nodes: fences, and direct modex, by which a
  * task's values are fetched from its node on demand. Messages go through the step daemon to srun
- * (cli/submit/srun_pmi.h), as EXE_PMIX_FENCE frames on the channels of log/net/pmi_stream.h. */
+ * (cli/step/srun_pmi.h), as EXE_PMIX_FENCE frames on the channels of log/net/pmi_stream.h. */
 #ifndef EXEC_PMIX_EXCHANGE_H
 #define EXEC_PMIX_EXCHANGE_H
 

@@ -5,7 +5,7 @@
 
 #include "proto/schema/pb.h"
 
-/* The scheduler stores the ID of the preempting job in this text (sched/apply/preempt.c). */
+/* The scheduler stores the ID of the preempting job in this text (sched/job/preempt.c). */
 static void redact_detail(char **detail)
 {
 	static const char preempted[] = "preempted by job ";

@@ -7,7 +7,7 @@
 
 #include "proto/schema/version.h"
 #include "sched/apply/admit.h"
-#include "sched/apply/evolve.h"
+#include "sched/record/handlers.h"
 #include "sched/node/outage.h"
 #include "sched/policy/limit.h"
 #include "sched/apply/answers.h"

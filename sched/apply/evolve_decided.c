@@ -1,16 +1,16 @@
 /* sched/apply/evolve_decided.c: folding a decision. It was made over an older position: each of its parts is
  * checked again, and a start that no longer fits is void and counted, alone. */
-#include "sched/apply/preempt.h"
+#include "sched/job/preempt.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
-#include "sched/apply/evolve.h"
-#include "sched/apply/evolve_attempt.h"
+#include "sched/record/handlers.h"
+#include "sched/job/evolve_attempt.h"
 #include "sched/apply/evolve_node.h"
-#include "sched/apply/suspend.h"
+#include "sched/job/suspend.h"
 #include "sched/policy/limit.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/select/company.h"

@@ -2,10 +2,10 @@
  * A node that fails ends its jobs in the accounts, but what they hold of it stays held until the node's word
  * or its fencing. */
 #include "sched/policy/enroll.h"
-#include "sched/apply/errand.h"
-#include "sched/apply/evolve.h"
-#include "sched/apply/evolve_attempt.h"
-#include "sched/apply/evolve_job.h"
+#include "sched/job/errand.h"
+#include "sched/record/handlers.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/fault/drain.h"
 #include "sched/node/power.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "proto/value/hostlist.h"
-#include "sched/apply/evolve.h"
-#include "sched/apply/evolve_job.h"
+#include "sched/record/handlers.h"
+#include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_resv.h"
 #include "sched/select/filter.h"
 #include "sched/state/account.h"

@@ -4,7 +4,7 @@
 #include "sched/record/state.h"
 
 #include "proto/config/conf.h"
-#include "sched/apply/evolve.h"
+#include "sched/record/handlers.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/fence.h"
 #include "sched/state/digest.h"

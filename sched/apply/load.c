@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "sched/apply/evolve_attempt.h"
-#include "sched/apply/resolve.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/job/resolve.h"
 #include "sched/record/numbered.h"
 #include "sched/recurring/trigger_watch.h"
 #include "sched/state/account.h"

@@ -1,7 +1,7 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
 #include "proto/layout/layout.h"
 #include "proto/value/power.h"
-#include "sched/apply/errand.h"
+#include "sched/job/errand.h"
 #include "sched/apply/fence.h"
 #include "sched/node/power_programs.h"
 #include "sched/state/array.h"

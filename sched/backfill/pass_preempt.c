@@ -2,7 +2,7 @@
  * and which of those that stand still can go on. See preempt.h. */
 #include "sched/backfill/fold.h"
 #include "sched/backfill/pass.h"
-#include "sched/apply/preempt.h"
+#include "sched/job/preempt.h"
 #include "sched/backfill/pass_preempt.h"
 #include "sched/backfill/pass_start.h"
 #include "sched/backfill/promise.h"

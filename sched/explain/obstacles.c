@@ -1,7 +1,7 @@
 /* sched/explain/obstacles.c: see obstacles.h. The obstacles that concern nodes are in node_obstacles.c. */
 #include "sched/explain/obstacles.h"
 
-#include "sched/apply/depend.h"
+#include "sched/job/depend.h"
 #include "sched/explain/node_obstacles.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"

@@ -3,8 +3,8 @@
 #include "sched/select/timeline.h"
 
 #include "proto/value/hostlist.h"
-#include "sched/apply/depend.h"
-#include "sched/apply/resolve.h"
+#include "sched/job/depend.h"
+#include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"

@@ -1,6 +1,6 @@
 /* sched/explain/wait.c: the explanation of a pending job: its request, its obstacles (obstacles.h), the state of the
  * nodes that it may use, and its expected start. Reads only. */
-#include "sched/apply/preempt.h"
+#include "sched/job/preempt.h"
 #include "sched/explain/node_obstacles.h"
 #include "sched/explain/obstacles.h"
 #include "sched/record/intern.h"

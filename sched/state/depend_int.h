@@ -1,4 +1,4 @@
-/* sched/state/depend_int.h: keys and status letters that depend_index.c shares with sched/apply/depend.c. */
+/* sched/state/depend_int.h: keys and status letters that depend_index.c shares with sched/job/depend.c. */
 #ifndef SCHED_STATE_DEPEND_INT_H
 #define SCHED_STATE_DEPEND_INT_H
 

@@ -38,6 +38,7 @@ LAYERS = {
     "sched/recurring": "proto/* sched sched/record sched/state",
     "sched/node": "proto/* sched sched/record sched/state",
     "sched/fault": "proto/* sched sched/record sched/state sched/node",
+    "sched/job": "proto/* sched/*",
     "sched/apply": "proto/* sched/*",
     "sched/backfill": "proto/* sched/*",
     "sched/explain": "proto/* sched/*",
@@ -84,6 +85,7 @@ LAYERS = {
     "cli/format": COMMAND + "cli/*",
     "cli/history": COMMAND + "cli/*",
     "cli/submit": COMMAND + "log/os cli/*",
+    "cli/step": COMMAND + "log/os cli/*",
     "cli/recurring": COMMAND + "cli/*",
     "cli/scontrol": COMMAND + "cli/*",
     "cli/queue": COMMAND + "cli/*",
@@ -115,7 +117,7 @@ CYCLES = {
     "sched/state": "account array cluster demand depend_index digest fairshare features gpus het_lookup inventory licence partition plan "
                    "precedence queue resv room rows rows_job shape share tally topology",
     "sched/select": "choose company place share_timeline timeline",
-    "sched/apply": "depend errand evolve_attempt evolve_job evolve_update het preempt shrink suspend",
+    "sched/job": "depend errand evolve_attempt evolve_job evolve_update het preempt shrink suspend",
     "sched/backfill": "pass_preempt together",
     "sched/sim": "whatif_common whatif_learn whatif_moved",
     "log/raft": "replica replica_found replica_member replica_peers",
@@ -124,7 +126,7 @@ CYCLES = {
     "exec/stepd": "shepherd_common shepherd_flow shepherd_pmi shepherd_pmix shepherd_watch",
     "exec/agent/launch": "agent_container agent_errand agent_launch agent_mail agent_private agent_prog agent_spare",
     "exec/agent": "agent_attempt agent_hold agent_limit agent_suspend",
-    "cli/submit": "sbcast srun srun_het",
+    "cli/step": "sbcast srun srun_het",
     "cli/sacctmgr": "sacctmgr_json sacctmgr_list",
 }
 
@@ -216,7 +218,7 @@ GOOD = {
     "log/ctld/main.c": function("main", "sch_api"),
 }
 BAD_INCLUDES = [
-    ("sched/state", '"sched/apply/evolve.h"'), ("sched/state", "<sched/apply/evolve.h>"), ("sched/state", '"../apply/evolve.h"'),
+    ("sched/state", '"sched/record/handlers.h"'), ("sched/state", "<sched/apply/evolve.h>"), ("sched/state", '"../apply/evolve.h"'),
     ("sched/select", '"sched/policy/limit.h"'), ("sched/state", "<time.h>"), ("sched/state", "<stdio.h>"),
     ("proto/base", '"proto/value/units.h"'), ("log/auth", '"proto/schema/wire.pb-c.h"'), ("log/raft", '"sched/sched.h"'),
     ("query/read", '"sched/record/state.h"'), ("log/tools", '"log/ctld/core.h"'), ("exec/agent", '"query/store/view.h"'),

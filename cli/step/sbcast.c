@@ -1,0 +1,196 @@
+/* cli/step/sbcast.c: copies a file to every node of a job: a step of one task on each node, whose standard input
+ * is the file. It comes whole or not at all: written beside its place and renamed. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/client/ask.h"
+#include "cli/client/conf.h"
+#include "cli/client/message.h"
+#include "cli/client/people.h"
+#include "cli/format/array.h"
+#include "cli/client/door.h"
+#include "cli/args/option.h"
+#include "cli/step/libraries.h"
+#include "cli/step/sbcast.h"
+#include "cli/submit/spec.h"
+#include "cli/step/srun.h"
+#include "proto/value/states.h"
+
+/* $1: where to, $2: mode, $3: 1 to replace, $4: time of the last change, or nothing, $5: 1 to create the directory. */
+static const char receive[] =
+    "f=$1; [ ! -d \"$f\" ] || { echo \"sbcast: error: $SLURMD_NODENAME: $f is a directory\" >&2; exit 1; }\n"
+    "[ \"$3\" = 1 ] || [ ! -e \"$f\" ] || { echo \"sbcast: error: $SLURMD_NODENAME: $f: File exists\" >&2; "
+    "exit 1; }\n"
+    "[ -z \"$5\" ] || mkdir -p -- \"${f%/*}\"\n"
+    "t=$(mktemp -- \"$f.sbcast.XXXXXX\" 2>&1) || { echo \"sbcast: error: $SLURMD_NODENAME: $f: ${t##*: }\" >&2; "
+    "exit 1; }\n"
+    "if cat >\"$t\" && chmod \"$2\" \"$t\" && { [ -z \"$4\" ] || touch -d \"$4\" \"$t\"; } && mv -f \"$t\" "
+    "\"$f\"\n"
+    "then exit 0; fi\nrm -f \"$t\"; exit 1\n";
+
+/* Shared libraries below these directories are taken to be on every node. */
+#define SYSTEM_LIBRARIES "/lib,/usr/lib,/lib64,/usr/lib64"
+
+enum { WORDS_MAX = 32, EXIT_LOOKUP = 255 };
+
+struct transfer {
+	const char *source, *destination;
+	bool is_library;
+};
+
+/* Standard input becomes the file; its mode and time. */
+static int open_source(const char *path, struct stat *ret, struct mu_err *err)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return mu_fail(err, MU_EIO, "Can't open `%s`: %s", path, strerror(errno));
+	if (fstat(fd, ret) || !S_ISREG(ret->st_mode)) {
+		close(fd);
+		return mu_fail(err, MU_EINVAL, "`%s` is not a regular file", path);
+	}
+	if (dup2(fd, STDIN_FILENO) < 0) {
+		close(fd);
+		return mu_fail(err, MU_EIO, "Can't read `%s`: %s", path, strerror(errno));
+	}
+	close(fd);
+	return 0;
+}
+
+static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *ret, struct mu_err *err)
+{
+	const char *word = cli_args_value(args, OPT_bcast_jobid);
+	struct cli_job_id id;
+
+	if (!word)
+		word = getenv("SLURM_JOB_ID");
+	if (!word || !*word)
+		return mu_fail(err, MU_EINVAL, "Need a job id to run this command.  Run from within a Slurm job or use "
+					       "the --jobid option.");
+	if (cli_job_id_parse(&c->arena, word, &id, err))
+		return MU_EINVAL;
+	if (cli_component(c, &id, &ret->job, err) || cli_job_ask(c, ret, 2, 0, err))
+		return mu_wrap(err, "Slurm job %s lookup error", word);
+	if (ret->row->state != JOB_RUNNING)
+		return mu_fail(err, MU_EJOBID, "job %u is not running", ret->job);
+	return 0;
+}
+
+static int copy(struct cli *c, const struct cli_args *args, const struct cli_job *job,
+		const struct transfer *t, const struct stat *st)
+{
+	uint32_t nodes = job->row->node_count ? job->row->node_count : 1;
+	char *number = mu_arena_printf(&c->arena, "%u", nodes);
+	char *words[WORDS_MAX] = {"-Q",
+				  "--overlap",
+				  "-J",
+				  "sbcast",
+				  mu_arena_printf(&c->arena, "--jobid=%u", job->job),
+				  mu_arena_printf(&c->arena, "--nodes=%s", number),
+				  mu_arena_printf(&c->arena, "--ntasks=%s", number),
+				  "--ntasks-per-node=1",
+				  "--input=all",
+				  "--mpi=none",
+				  "--cpu-bind=none",
+				  "sh",
+				  "-c",
+				  (char *)receive,
+				  "sbcast",
+				  (char *)t->destination,
+				  mu_arena_printf(&c->arena, "%04o", (unsigned)st->st_mode & 07777),
+				  t->is_library || cli_args_has(args, OPT_bcast_force) ? "1" : "0",
+				  cli_args_has(args, OPT_bcast_preserve)
+				      ? mu_arena_printf(&c->arena, "@%lld", (long long)st->st_mtim.tv_sec)
+				      : "",
+				  t->is_library ? "1" : ""};
+	struct cli srun = {.name = "srun", .command = MU_SRUN};
+	int count = 0, rc;
+
+	while (count < WORDS_MAX && words[count])
+		count++;
+	unsetenv("SLURM_CONTAINER"); /* the file is for the node itself */
+	rc = cli_srun(&srun, count, words);
+	cli_done(&srun);
+	return rc;
+}
+
+/* Returns the exit code. */
+static int send_file(struct cli *c, const struct cli_args *args, const struct cli_job *job, const struct transfer *t)
+{
+	struct mu_err err = {0};
+	struct stat st;
+
+	if (open_source(t->source, &st, &err)) {
+		cli_error(c, "%s", err.text);
+		return EXIT_LOOKUP;
+	}
+	if (c->verbose)
+		cli_say(c, "copying %s, %lld bytes, to %s", t->source, (long long)st.st_size, t->destination);
+	return copy(c, args, job, t, &st) ? 1 : 0;
+}
+
+/* The libraries of SOURCE go into the directory DEST_libs. */
+static int send_libraries(struct cli *c, const struct cli_args *args, const struct cli_job *job)
+{
+	const char *excluded = cli_args_value(args, OPT_bcast_exclude_libs);
+	struct mu_err err = {0};
+	char **paths;
+	size_t count;
+	int rc = 0;
+
+	if (cli_find_libraries(args->words[0], excluded ? excluded : SYSTEM_LIBRARIES, &c->arena, &paths, &count, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	for (size_t i = 0; i < count && !rc; i++) {
+		const char *to = mu_arena_printf(&c->arena, "%s_libs%s", args->words[1], strrchr(paths[i], '/'));
+
+		rc = send_file(c, args, job, &(struct transfer){paths[i], to, true});
+	}
+	return rc;
+}
+
+static void say_settings(const struct cli *c, const struct cli_args *args, const struct cli_job *job)
+{
+	cli_say(c, "force      = %s", cli_args_has(args, OPT_bcast_force) ? "true" : "false");
+	cli_say(c, "preserve   = %s", cli_args_has(args, OPT_bcast_preserve) ? "true" : "false");
+	cli_say(c, "source     = %s", args->words[0]);
+	cli_say(c, "dest       = %s", args->words[1]);
+	cli_say(c, "jobid      = %u", job->job);
+	cli_say(c, "node_list  = %s", job->row->node_list ? job->row->node_list : "");
+}
+
+bool cli_sends_libraries(const struct cli_given *given)
+{
+	return given && (!given->value || !*given->value || strchr("yY1tT", given->value[0]));
+}
+
+int cli_sbcast(struct cli *c, int argc, char **argv)
+{
+	struct cli_args args = {0};
+	struct cli_job job = {0};
+	struct mu_err err = {0};
+	int rc;
+
+	if (cli_begin(c, argc, argv, false, &args, &rc))
+		return rc;
+	if (args.word_count != 2) {
+		fprintf(stderr, "Need two file names, have %zu names\nTry \"sbcast --help\" for more information\n",
+			args.word_count);
+		return 1;
+	}
+	if (cli_conf_read(&c->arena, &c->conf, &err) || find_job(c, &args, &job, &err)) {
+		cli_error(c, "%s", err.text);
+		return err.code == MU_EJOBID || err.code == MU_EPERM ? EXIT_LOOKUP : 1;
+	}
+	if (c->verbose)
+		say_settings(c, &args, &job);
+	rc = send_file(c, &args, &job, &(struct transfer){args.words[0], args.words[1], false});
+	if (!rc && cli_sends_libraries(cli_args_last(&args, OPT_bcast_send_libs)))
+		rc = send_libraries(c, &args, &job);
+	return rc;
+}

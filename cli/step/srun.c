@@ -1,0 +1,995 @@
+/* cli/step/srun.c: runs a program as a step: of the job that this process belongs to, of another one (--jobid), or
+ * of an allocation of its own. Asks the step manager, which is the agent of the job's first node. A step on
+ * that node alone goes on over the same connection; one on several nodes is started by asking each node's
+ * agent for its part. cli/step/srun_io.c moves the bytes. */
+#include "cli/format/job_request.h"
+#include "cli/step/srun.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/client/conf.h"
+#include "cli/client/message.h"
+#include "cli/format/column.h"
+#include "cli/submit/environment.h"
+#include "cli/submit/option_check.h"
+#include "cli/submit/refusal.h"
+#include "cli/step/sbcast.h"
+#include "cli/submit/host_file.h"
+#include "cli/submit/spec.h"
+#include "cli/submit/step_request.h"
+#include "cli/submit/x11.h"
+#include "cli/submit/srun_image.h"
+#include "proto/base/map.h"
+#include "proto/value/het.h"
+#include "proto/value/hostlist.h"
+#include "proto/layout/near.h"
+#include "proto/value/multiprog.h"
+#include "proto/schema/pb.h"
+#include "proto/value/states.h"
+
+enum {
+	ENVIRONMENT_MAX = 3 << 20,
+	RETRY_FIRST_MSEC = 100,
+	RETRY_LAST_MSEC = 2000,
+	HOSTS_MAX = 65536
+};
+
+extern char **environ;
+
+/* Variables of the job that are no wish of the step: the step has the job's memory and devices anyway. */
+static bool from_job(const struct cli_given *g)
+{
+	switch (g->option->id) {
+	case OPT_ntasks:
+	case OPT_nodes:
+	case OPT_cpus_per_task:
+	case OPT_ntasks_per_node:
+	case OPT_jobid:
+	case OPT_export:
+	case OPT_label:
+	case OPT_overlap:
+	case OPT_exact:
+	case OPT_unbuffered:
+	case OPT_kill_on_bad_exit:
+	case OPT_wait_step:
+	case OPT_output:
+	case OPT_error:
+	case OPT_input:
+	case OPT_open_mode:
+	case OPT_cpu_bind:
+	case OPT_mem_bind:
+	case OPT_gpu_bind:
+	case OPT_tres_bind:
+	case OPT_accel_bind:
+	case OPT_preserve_env:
+	case OPT_bcast:
+	case OPT_send_libs:
+	case OPT_bcast_exclude:
+	case OPT_slurmd_debug:
+	case OPT_distribution:
+	case OPT_disable_status:
+	case OPT_quit_on_interrupt:
+	case OPT_verbose:
+	case OPT_time:
+	case OPT_mpi:
+	case OPT_propagate:
+	case OPT_overcommit:
+	case OPT_prolog:
+	case OPT_epilog:
+	case OPT_task_prolog:
+	case OPT_task_epilog:
+	case OPT_container:
+	case OPT_acctg_freq:
+		return true;
+	default:
+		return cli_image_option(g->option);
+	}
+}
+
+static bool on_line(const struct cli_args *args, int option)
+{
+	const struct cli_given *g = cli_args_last(args, option);
+
+	return g && g->level == CLI_LINE;
+}
+
+static bool asks_for_devices(const struct cli_args *args)
+{
+	return on_line(args, OPT_gpus) || on_line(args, OPT_gpus_per_node) || on_line(args, OPT_gres) ||
+	       on_line(args, OPT_gpus_per_task) ||
+	       (on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
+}
+
+/* A job tells "plane=4" in two variables. */
+static void join_plane(struct cli_args *args, struct mu_arena *arena)
+{
+	const char *size = getenv("SLURM_DIST_PLANESIZE");
+
+	for (size_t i = 0; size && i < args->count; i++)
+		if (args->given[i].option->id == OPT_distribution &&
+		    strcasecmp(args->given[i].value, "plane") == 0)
+			args->given[i].value = mu_arena_printf(arena, "plane=%s", size);
+}
+
+/* Such a step has all that the job holds on its nodes. */
+static bool has_whole_job(const struct cli_args *args)
+{
+	return cli_args_has(args, OPT_external_launcher) || cli_args_has(args, OPT_interactive_step) ||
+	       cli_args_has(args, OPT_whole);
+}
+
+static void drop_job_variables(struct cli_args *args)
+{
+	/* The job's number of tasks is for all of its nodes, and for as many on each as it said. */
+	bool recount = on_line(args, OPT_ntasks_per_node) || on_line(args, OPT_ntasks_per_gpu) ||
+		       (on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
+	/* A step has the job's GPUs per task for its own tasks. */
+	bool share = !asks_for_devices(args) && !on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
+	size_t kept = 0;
+
+	for (size_t i = 0; i < args->count; i++) {
+		const struct cli_given *g = &args->given[i];
+		bool stays = g->option->id == OPT_ntasks	  ? !recount
+			     : g->option->id == OPT_gpus_per_task ? share
+								  : from_job(g);
+
+		if (g->level == CLI_LINE || stays)
+			args->given[kept++] = args->given[i];
+	}
+	args->count = kept;
+}
+
+static ProtobufCBinaryData bytes(const char *text)
+{
+	return (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
+}
+
+static const char *base_name(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash ? slash + 1 : path;
+}
+
+static bool mpi_known(const char *kind)
+{
+	static const char *const known[] = {"none",    "pmi2",	  "pmix",    "pmix_v2",
+					    "pmix_v3", "pmix_v4", "pmix_v5", "list"};
+
+	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+		if (strcasecmp(kind, known[i]) == 0)
+			return true;
+	return false;
+}
+
+/* ---- what is asked ---- */
+
+/* --multi-prog: the file is read here, and every task must have its line before a node is asked. */
+static int read_programs(struct srun *s, uint32_t tasks, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	const char *path = s->args->words[0];
+	struct mu_multiprog prog;
+	char *text, **words;
+	size_t len, count;
+	int rc;
+
+	if (!cli_args_has(s->args, OPT_multi_prog))
+		return 0;
+	rc = cli_read_file(path, MU_MULTIPROG_BYTES, &s->cli->arena, &text, &len, err);
+	if (rc)
+		return rc;
+	rc = mu_multiprog_parse(text, len, &scratch, &prog, err);
+	for (uint32_t t = 0; rc == 0 && t < tasks; t++)
+		rc = mu_multiprog_words(&prog, t, &scratch, &words, &count, err);
+	if (rc)
+		return mu_wrap(err, "Configuration file %s invalid", path);
+	s->programs = (ProtobufCBinaryData){len, (uint8_t *)text};
+	return 0;
+}
+
+static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	struct mu_arena *a = &s->cli->arena;
+	struct mu_buf *env = &s->environment;
+	char *cwd = getcwd(NULL, 0);
+	int rc = cli_environment_make(spec->export, environ, env, err);
+
+	cli_environment_limits(cli_propagate(s->args), env);
+	if (!rc && env->len > ENVIRONMENT_MAX)
+		rc = mu_fail(
+		    err, MU_ELIMIT,
+		    "The environment is %zu bytes, but the maximum for a step is %d; reduce it with --export",
+		    env->len, ENVIRONMENT_MAX);
+	if (rc) {
+		free(cwd);
+		return rc;
+	}
+	ask->env = mu_arena_alloc(a, (env->len / 2 + 1) * sizeof *ask->env);
+	for (size_t at = 0; at < env->len; at += ask->env[ask->n_env - 1].len + 1)
+		ask->env[ask->n_env++] = bytes((char *)env->data + at);
+	ask->argv = mu_arena_alloc(a, s->args->word_count * sizeof *ask->argv);
+	for (size_t i = 0; i < s->args->word_count; i++)
+		ask->argv[ask->n_argv++] = bytes(s->args->words[i]);
+	ask->has_multi_prog = ask->multi_prog = s->programs.len > 0;
+	if (ask->multi_prog)
+		ask->argv[0] = s->programs;
+	ask->has_work_dir = 1;
+	ask->work_dir = spec->work_dir.len && spec->work_dir.data[0] == '/' ? spec->work_dir
+			: spec->work_dir.len
+			    ? bytes(mu_arena_printf(a, "%s/%s", cwd ? cwd : "", (char *)spec->work_dir.data))
+			    : bytes(mu_arena_strdup(a, cwd ? cwd : "/"));
+	free(cwd);
+	return 0;
+}
+
+static int expand(struct srun *s, const char *list, char ***ret, size_t *ret_count, struct mu_err *err)
+{
+	return list ? mu_hostlist_expand(list, HOSTS_MAX, &s->cli->arena, ret, ret_count, err) : 0;
+}
+
+/* A host for each task, in order. */
+static int fill_hosts(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
+{
+	const char *path = cli_spec_by_file(s->args, true), *list = cli_args_value(s->args, OPT_nodelist);
+
+	if (!path && list && !strchr(list, '/'))
+		return expand(s, list, &ask->host, &ask->n_host, err);
+	path = path ? path : list;
+	if (!path)
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "--distribution=arbitrary needs SLURM_HOSTFILE or --nodelist with a host for each task");
+	return cli_host_file(path, &s->cli->arena, &ask->host, &ask->n_host, err);
+}
+
+/* --distribution=arbitrary with a list of nodes: a task for each name, unless -n says otherwise. */
+static int count_hosts(struct srun *s, Mu__JobSpec *spec, struct mu_err *err)
+{
+	const char *how = cli_args_value(s->args, OPT_distribution);
+	Mu__StepAsk ask = MU__STEP_ASK__INIT;
+
+	if (!how || strncasecmp(how, "arbitrary", 9) != 0 || !on_line(s->args, OPT_nodelist) ||
+	    on_line(s->args, OPT_ntasks))
+		return 0;
+	int rc = fill_hosts(s, &ask, err);
+
+	spec->has_ntasks = 1;
+	spec->ntasks = (uint32_t)ask.n_host;
+	return rc;
+}
+
+static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	const struct cli_given *nodes = cli_args_last(s->args, OPT_nodes),
+			       *tasks = cli_args_last(s->args, OPT_ntasks);
+	const char *relative = cli_args_value(s->args, OPT_relative);
+	bool tasks_asked = tasks && (tasks->level == CLI_LINE || !nodes || nodes->level != CLI_LINE);
+	bool nodes_asked = nodes && nodes->level == CLI_LINE;
+	uint32_t n = spec->has_nodes_min ? spec->nodes_min : 1;
+	int64_t first = 0;
+	int rc = expand(s, spec->nodes_required, &ask->nodes_required, &ask->n_nodes_required, err);
+
+	if (!rc)
+		rc = expand(s, spec->nodes_excluded, &ask->nodes_excluded, &ask->n_nodes_excluded, err);
+	if (!rc && relative && mu_number_parse("--relative", relative, 0, HOSTS_MAX, &first, NULL))
+		rc = mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for --relative.", relative);
+	if (!rc && ask->distribution && strncasecmp(ask->distribution, "arbitrary", 9) == 0)
+		rc = fill_hosts(s, ask, err);
+	if (rc)
+		return rc;
+	/* Nodes by name are a wish for at least those. */
+	if (!nodes_asked && ask->n_nodes_required)
+		n = (uint32_t)ask->n_nodes_required;
+	ask->has_ntasks = ask->has_nodes = ask->has_relative = ask->has_nodes_asked = 1;
+	ask->relative = (uint32_t)first;
+	ask->ntasks = spec->has_ntasks && (tasks_asked || !nodes || !tasks)
+			  ? spec->ntasks
+			  : n * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	if (tasks && nodes && nodes->level == CLI_LINE && tasks->level != CLI_LINE)
+		ask->ntasks = spec->ntasks > n ? spec->ntasks : n;
+	if (!tasks_asked && !nodes_asked && ask->n_nodes_required)
+		ask->ntasks = n * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	if (ask->n_host && ask->n_nodes_required && spec->has_ntasks)
+		ask->ntasks = spec->ntasks;
+	/* What the job has is no wish for all of its nodes. */
+	if (!nodes_asked && ask->ntasks < n)
+		n = ask->ntasks;
+	if (n > ask->ntasks)
+		return mu_fail(err, MU_ENODECOUNT, "%u tasks cannot run on %u nodes", ask->ntasks, n);
+	ask->nodes = n;
+	ask->nodes_asked = nodes_asked;
+	if (nodes_asked && spec->has_nodes_max && spec->nodes_max >= n) {
+		ask->has_nodes_max = 1;
+		ask->nodes_max = spec->nodes_max;
+	}
+	ask->has_overcommit = spec->has_overcommit;
+	ask->overcommit = spec->overcommit;
+	return 0;
+}
+
+static void put_path(struct srun *s, const struct cli_args *args, int option, protobuf_c_boolean *ret_has,
+		     ProtobufCBinaryData *ret)
+{
+	const char *value = cli_args_value(args, option);
+	char cwd[4096];
+
+	if (!value || !*value)
+		return;
+	if (value[0] != '/' && getcwd(cwd, sizeof cwd))
+		value = mu_arena_printf(&s->cli->arena, "%s/%s", cwd, value);
+	*ret_has = 1;
+	*ret = bytes(value);
+}
+
+/* The last word on a task's GPUs: --gpu-bind or one of its other names, else one each by --ntasks-per-gpu,
+ * else a share each by --gpus-per-task, but for --gres-flags=allow-task-sharing. */
+static char *gpu_binding(struct srun *s, const Mu__JobSpec *spec)
+{
+	const char *bind = cli_args_value(s->args, OPT_gpu_bind),
+		   *tres = cli_args_value(s->args, OPT_tres_bind),
+		   *near = cli_args_value(s->args, OPT_accel_bind), *each = getenv("SLURM_GPUS_PER_TASK"),
+		   *count = each ? strrchr(each, ':') : NULL, *sharers = getenv("SLURM_NTASKS_PER_GPU");
+
+	if (!getenv("SLURM_GPU_BIND")) /* the job's, and this step asks for devices of its own */
+		bind = NULL;
+	if (bind && *bind && strcasecmp(bind, "verbose") != 0 && strcasecmp(bind, "v") != 0)
+		return (char *)bind;
+	if (tres && (strncasecmp(tres, "gres/gpu:", 9) == 0 || mu_gpu_bind_is_for_shares(tres)))
+		return (char *)tres;
+	if (near)
+		return mu_arena_printf(&s->cli->arena, "%sclosest", strpbrk(near, "vV") ? "verbose," : "");
+	if (sharers && *sharers)
+		return mu_arena_printf(&s->cli->arena, "%ssingle:%s", bind ? "verbose," : "", sharers);
+	if (each && strtoul(count ? count + 1 : each, NULL, 10) && !spec->task_sharing)
+		return mu_arena_printf(&s->cli->arena, "%sper_task:%s", bind ? "verbose," : "",
+				       count ? count + 1 : each);
+	return (char *)bind;
+}
+
+static int fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	const char *bind = cli_args_value(s->args, OPT_cpu_bind),
+		   *tres = cli_args_value(s->args, OPT_tres_bind);
+	struct mu_near near = {0};
+	int rc = 0;
+
+	ask->cpu_bind = (char *)(bind ? bind : cli_args_value(s->args, OPT_cpu_bind_old));
+	if (!ask->cpu_bind && spec->ntasks_per_core)
+		ask->cpu_bind = (char *)(spec->ntasks_per_core == 1 ? "cores" : "threads");
+	if (!ask->cpu_bind && on_line(s->args, OPT_ntasks_per_socket))
+		ask->cpu_bind = (char *)"sockets";
+	ask->mem_bind = (char *)cli_args_value(s->args, OPT_mem_bind);
+	ask->gpu_bind = gpu_binding(s, spec);
+	ask->has_threads_per_core = spec->has_threads_per_core;
+	ask->threads_per_core = spec->threads_per_core;
+	ask->has_preserve_env = ask->preserve_env = cli_args_has(s->args, OPT_preserve_env);
+	if (tres && *tres && strncasecmp(tres, "gres/gpu:", 9) != 0 && !mu_gpu_bind_is_for_shares(tres))
+		return mu_fail(err, MU_EINVAL, "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported", tres);
+	if (ask->mem_bind && *ask->mem_bind)
+		rc = mu_mem_bind_parse(ask->mem_bind, &s->cli->arena, &near, err);
+	mu_bind_free(&near.list);
+	if (!rc && ask->gpu_bind && *ask->gpu_bind)
+		rc = mu_gpu_bind_parse(ask->gpu_bind, &s->cli->arena, &near, err);
+	mu_bind_free(&near.list);
+	return rc;
+}
+
+int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,
+		  struct mu_err *err)
+{
+	const struct cli_args *args = s->args;
+	const char *kill = cli_args_value(args, OPT_kill_on_bad_exit);
+	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
+	mode_t mask = umask(0);
+	int rc;
+
+	ask->distribution = (char *)cli_args_value(args, OPT_distribution);
+	if (cli_spec_by_file(args, true))
+		ask->distribution = (char *)"arbitrary";
+	rc = fill_nodes(s, ask, spec, err);
+	umask(mask);
+	if (!rc)
+		rc = read_programs(s, ask->ntasks, err);
+	if (!rc)
+		rc = fill_words(s, ask, spec, err);
+	if (!rc)
+		rc = srun_files_ask(s, ask, spec, err);
+	if (rc)
+		return rc;
+	if (cli_args_has(args, OPT_pty)) {
+		struct winsize size = {0};
+
+		ioctl(STDIN_FILENO, TIOCGWINSZ, &size);
+		ask->has_pty = ask->has_rows = ask->has_columns = 1;
+		ask->pty = 1;
+		ask->rows = size.ws_row;
+		ask->columns = size.ws_col;
+	}
+	ask->has_job = 1;
+	ask->job = s->job.job;
+	ask->has_cpus_per_task = spec->has_cpus_per_task;
+	ask->cpus_per_task = spec->cpus_per_task;
+	ask->has_ntasks_per_node = spec->has_ntasks_per_node;
+	ask->ntasks_per_node = spec->ntasks_per_node;
+	ask->has_mem_mib = spec->has_mem_node_mib;
+	ask->mem_mib = spec->mem_node_mib;
+	ask->has_mem_cpu_mib = spec->has_mem_cpu_mib;
+	ask->mem_cpu_mib = spec->mem_cpu_mib;
+	cli_step_gres(args, spec, &s->cli->arena, ask);
+	ask->has_inherit_request = ask->inherit_request = !has_whole_job(args);
+	ask->has_overlap = ask->has_exact = ask->has_exclusive = ask->has_label = ask->has_unbuffered = 1;
+	ask->has_kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit);
+	/* mpirun and its like divide what the job has among the tasks that they start, beside other steps. */
+	ask->overlap = cli_args_has(args, OPT_overlap) || cli_args_has(args, OPT_external_launcher) ||
+		       cli_args_has(args, OPT_interactive_step);
+	ask->exact = cli_args_has(args, OPT_exact);
+	ask->exclusive = spec->exclusive;
+	ask->label = cli_args_has(args, OPT_label);
+	ask->unbuffered = cli_args_has(args, OPT_unbuffered);
+	ask->kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit) && (!kill || strcmp(kill, "0") != 0);
+	put_path(s, args, OPT_task_prolog, &ask->has_task_prolog, &ask->task_prolog);
+	put_path(s, args, OPT_task_epilog, &ask->has_task_epilog, &ask->task_epilog);
+	const char *mpi = cli_args_value(args, OPT_mpi);
+
+	ask->has_pmi_routing = ask->pmi_routing = 1;
+	ask->mpi = (char *)(mpi && !mpi_known(mpi) ? "none" : mpi);
+	s->port = s->port ? s->port : srun_reserve_port();
+	ask->srun_port = s->port;
+	ask->has_srun_port = ask->has_umask = ask->has_immediate = 1;
+	ask->umask = mask;
+	ask->immediate = cli_args_has(args, OPT_immediate);
+	ask->container = spec->container;
+	ask->acctg_freq = (char *)cli_args_value(args, OPT_acctg_freq);
+	ask->has_time_limit_sec = spec->has_time_limit_sec;
+	ask->time_limit_sec = spec->time_limit_sec;
+	/* The name in the environment is the job's, not this step's. */
+	ask->name = cli_args_has(args, OPT_job_name) ? spec->name : NULL;
+	if (!ask->name && ask->multi_prog)
+		ask->name = (char *)base_name(s->args->words[0]);
+	rc = fill_binding(s, ask, spec, err);
+	if (!rc)
+		rc = cli_image_ask(s->cli, args, &ask->image, &ask->container, err);
+	if (rc)
+		return rc;
+	mu_buf_str(&text, "srun");
+	for (int i = 0; i < argc && text.len < 8192; i++)
+		mu_buf_printf(&text, " %s", argv[i]);
+	for (size_t i = 0; i < text.len; i++)
+		text.data[i] = text.data[i] < 0x20 || text.data[i] > 0x7e ? '?' : text.data[i];
+	char host[256] = "";
+	gethostname(host, sizeof host - 1);
+	ask->request = cli_step_request_make(spec, host, (uint32_t)getpid(), &s->cli->arena);
+	ask->submit_line = mu_arena_strdup(&s->cli->arena, (char *)text.data);
+	return cli_spec_check(spec, err);
+}
+
+/* ---- asking ---- */
+
+void srun_hang_up(struct srun *s)
+{
+	for (size_t i = 0; i < s->conns; i++) {
+		close(s->conn[i].fd);
+		stream_reader_free(&s->conn[i].reader);
+		mu_buf_free(&s->conn[i].to_send);
+	}
+	s->conns = 0;
+	if (s->manager >= 0)
+		close(s->manager);
+	s->manager = -1;
+	stream_reader_free(&s->manager_reader);
+	s->manager_reader = (struct stream_reader){0};
+}
+
+static void add_conn(struct srun *s, struct srun *of, int fd, struct stream_reader reader, const char *node)
+{
+	s->conn[s->conns++] = (struct srun_conn){.fd = fd, .of = of, .node = node, .reader = reader};
+}
+
+/* Has the step placed, on nodes that answer if the job has enough of them. */
+static int place_step(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
+		      struct mu_err *err)
+{
+	Mu__StepAsk narrowed = *ask;
+	struct stream_frame end;
+	int rc;
+
+	while (!(rc = srun_ask_first_node(s, &narrowed, ret_fd, ret_reader, &s->granted, err)) &&
+	       srun_exclude_silent(s, &narrowed)) {
+		/* The step manager hangs up when it has freed the step's resources. */
+		shutdown(*ret_fd, SHUT_WR);
+		stream_read_frame(*ret_fd, ret_reader, RETRY_LAST_MSEC, &end, NULL);
+		close(*ret_fd);
+		stream_reader_free(ret_reader);
+	}
+	if (rc < 0 && narrowed.n_nodes_excluded > ask->n_nodes_excluded)
+		rc = srun_ask_first_node(s, ask, ret_fd, ret_reader, &s->granted, err);
+	return rc;
+}
+
+/* 0: granted; 1: busy, ask again; negative: refused. */
+static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
+{
+	struct stream_reader reader = {0};
+	int fd = -1, rc = place_step(s, ask, &fd, &reader, err);
+
+	if (rc)
+		return rc;
+	s->conn = mu_arena_alloc(&s->cli->arena, (s->granted->n_part + 1) * sizeof *s->conn);
+	if (!s->granted->n_part || !s->granted->whole) {
+		add_conn(s, s, fd, reader, s->granted->n_node ? s->granted->node[0] : s->job.first.node);
+		return 0;
+	}
+	s->manager = fd;
+	s->manager_reader = reader;
+	for (size_t i = 1; i < s->granted->n_part && rc == 0; i++)
+		rc = srun_await_part(s, s, s->granted->part[i], s->granted->whole, err);
+	for (size_t i = 0; i < s->granted->n_part && rc == 0; i++)
+		rc = srun_start_part(s, s, ask, s->granted->part[i], s->granted->whole, (uint32_t)i, err);
+	if (rc)
+		srun_hang_up(s);
+	return rc;
+}
+
+bool srun_wait(struct srun *s, const Mu__StepAsk *ask, struct srun_patience *p)
+{
+	const char *seconds = cli_args_value(s->args, OPT_immediate);
+
+	if (ask->immediate && p->waited_msec / 1000 >= (seconds ? strtoul(seconds, NULL, 10) : 0))
+		return false;
+	if (!p->told && !s->cli->quiet)
+		cli_say(s->cli, "Job %u step creation temporarily disabled, retrying (%s)", s->job.job,
+			mu_strerror(MU_ENODEBUSY));
+	p->told = true;
+	p->msec = p->msec ? p->msec : RETRY_FIRST_MSEC;
+	nanosleep(&(struct timespec){.tv_sec = p->msec / 1000, .tv_nsec = p->msec % 1000 * 1000000L}, NULL);
+	p->waited_msec += p->msec;
+	p->msec = p->msec * 2 < RETRY_LAST_MSEC ? p->msec * 2 : RETRY_LAST_MSEC;
+	return true;
+}
+
+static int ask_until_granted(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
+{
+	struct srun_patience patience = {0};
+
+	for (;;) {
+		int rc = ask_once(s, ask, err);
+
+		if (rc < 0)
+			return rc;
+		if (rc == 0) {
+			if (patience.told && !s->cli->quiet)
+				cli_say(s->cli, "Step created for StepId=%u.%u", s->job.job,
+					s->granted->step);
+			return 0;
+		}
+		if (!srun_wait(s, ask, &patience))
+			return mu_fail(err, MU_ENODEBUSY, "%s", mu_strerror(MU_ENODEBUSY));
+	}
+}
+
+static void say_launch(const struct srun *s)
+{
+	const Mu__StepGranted *g = s->granted;
+	struct mu_buf nodes MU_CLEANUP(mu_buf_free) = {0};
+
+	if (!s->cli->verbose)
+		return;
+	mu_buf_add(&nodes, "", 0);
+	mu_hostlist_fold((const char *const *)g->node, g->n_node, &nodes);
+	cli_say(s->cli, "jobid %u: nodes(%zu):`%s', cpu counts: %u(x%zu)", s->job.job, g->n_node,
+		nodes.data ? (char *)nodes.data : "", g->n_cpus ? g->cpus[0] : 1, g->n_node);
+	for (size_t i = 0, first = 0; i < g->n_node && i < g->n_tasks; first += g->tasks[i++]) {
+		if (g->tasks[i] == 1)
+			cli_say(s->cli, "launching StepId=%u.%u on host %s, 1 tasks: %zu", s->job.job,
+				g->step, g->node[i], first);
+		else
+			cli_say(s->cli, "launching StepId=%u.%u on host %s, %u tasks: [%zu-%zu]", s->job.job,
+				g->step, g->node[i], g->tasks[i], first, first + g->tasks[i] - 1);
+	}
+}
+
+/* ---- options ---- */
+
+/* What would come to light only once a job is granted. */
+static int check_numbers(const struct srun *s, struct mu_err *err)
+{
+	const char *kill = cli_args_value(s->args, OPT_kill_on_bad_exit);
+
+	if (kill && *kill && strcmp(kill, "0") != 0 && strcmp(kill, "1") != 0)
+		return mu_fail(err, MU_EINVAL, "Invalid --kill-on-bad-exit specification: \"%s\" (0 or 1)",
+			       kill);
+	return 0;
+}
+
+static int check(struct srun *s, struct mu_err *err)
+{
+	const struct cli_given *mpi = cli_args_last(s->args, OPT_mpi);
+
+	if (mpi && !mpi_known(mpi->value) && mpi->level == CLI_LINE)
+		return mu_fail(err, MU_EDISABLED, "--mpi=%s is not supported: use none, pmi2 or pmix",
+			       mpi->value);
+	if (mpi && !mpi_known(mpi->value))
+		cli_say(s->cli,
+			"SLURM_MPI_TYPE=%s is not supported: the tasks start without a process manager",
+			mpi->value);
+	if (cli_args_has(s->args, OPT_pty) && cli_args_value(s->args, OPT_pty))
+		return mu_fail(
+		    err, MU_EDISABLED,
+		    "--pty=%s is not supported: use --pty without a value for the terminal on standard input",
+		    cli_args_value(s->args, OPT_pty));
+	if (!s->args->word_count)
+		return mu_fail(err, MU_EINVAL, "No command given to execute.");
+	return 0;
+}
+
+/* The job whose step it is to be; s->job.job stays 0 where srun is to allocate for itself. */
+static int find_job(struct srun *s, struct mu_err *err)
+{
+	const char *job = cli_args_value(s->args, OPT_jobid), *inside = getenv("SLURM_JOB_ID"),
+		   *list = getenv("SLURM_JOB_NODELIST");
+	char **names;
+	size_t count = 0;
+	int64_t n = 0;
+
+	if (!inside || !*inside)
+		inside = getenv("SLURM_JOBID");
+	if (!job || !*job)
+		job = inside;
+	if (!job || !*job)
+		return 0;
+	if (strchr(job, '_'))
+		return cli_array_task_job(s->cli, job, &s->job.job, err);
+	if (mu_number_parse("--jobid", job, 1, UINT32_MAX, &n, NULL))
+		return mu_fail(err, MU_EINVAL, "Invalid job id: %s", job);
+	s->job.job = (uint32_t)n;
+	if (inside && strcmp(job, inside) == 0 && list && *list &&
+	    mu_hostlist_expand(list, HOSTS_MAX, &s->cli->arena, &names, &count, NULL) == 0 && count)
+		s->job.first.node = names[0];
+	else if (inside && strcmp(job, inside) == 0)
+		s->job.first.node = getenv("SLURMD_NODENAME");
+	if (cli_args_has(s->args, OPT_test_only))
+		return mu_fail(err, MU_EDISABLED,
+			       "--test-only cannot be used inside an existing allocation (job %u)",
+			       s->job.job);
+	return 0;
+}
+
+/* SrunProlog and SrunEpilog, or what --prolog and --epilog name instead: they see the step's command line,
+ * and their end changes nothing. */
+static void run_here(struct srun *s, int option, const char *usual, const char *context)
+{
+	const char *program = cli_args_value(s->args, option);
+	char **argv = mu_arena_alloc(&s->cli->arena, (s->args->word_count + 2) * sizeof *argv);
+	int status;
+
+	program = program ? program : usual;
+	if (!program || !*program || strcasecmp(program, "none") == 0)
+		return;
+	argv[0] = (char *)program;
+	for (size_t i = 0; i < s->args->word_count; i++)
+		argv[i + 1] = s->args->words[i];
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		char id[16];
+
+		snprintf(id, sizeof id, "%u", s->job.job);
+		setenv("SLURM_SCRIPT_CONTEXT", context, 1);
+		setenv("SLURM_JOB_ID", id, 1);
+		setenv("SLURM_JOBID", id, 1);
+		execvp(program, argv);
+		cli_error(s->cli, "%s: %s", program, strerror(errno));
+		_exit(127);
+	}
+	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	if (pid < 0)
+		cli_error(s->cli, "%s: %s", program, strerror(errno));
+	else if (WIFEXITED(status) && WEXITSTATUS(status) && s->cli->verbose)
+		cli_say(s->cli, "%s: %s rc=%d", context, program, WEXITSTATUS(status));
+}
+
+/* --bcast: the program goes to every node by a step of its own, as sbcast does it, and runs from there. */
+static int broadcast(struct srun *s)
+{
+	struct mu_arena *a = &s->cli->arena;
+	const char *where = cli_args_value(s->args, OPT_bcast), *excluded = cli_args_value(s->args, OPT_bcast_exclude),
+		   *path = getenv("LD_LIBRARY_PATH");
+	bool libraries = cli_sends_libraries(cli_args_last(s->args, OPT_send_libs));
+	char *program = cli_find_program(a, s->args->words[0]), cwd[4096] = ".";
+	int status = -1;
+
+	if (!cli_args_has(s->args, OPT_bcast))
+		return 0;
+	if (!program || cli_args_has(s->args, OPT_multi_prog)) {
+		cli_error(s->cli, "--bcast: %s is not an executable file that can be copied",
+			  s->args->words[0]);
+		return 1;
+	}
+	if (!getcwd(cwd, sizeof cwd))
+		cwd[0] = 0;
+	where = where && *where ? where : mu_arena_printf(a, "%s/", cwd);
+	if (where[strlen(where) - 1] == '/')
+		where = mu_arena_printf(a, "%sslurm_bcast_%u_%d_%s", where, s->job.job, getpid(),
+					base_name(program));
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		char *words[] = {"-f", mu_arena_printf(a, "--jobid=%u", s->job.job), libraries ? "--send-libs" : "--send-libs=no",
+				 excluded ? mu_arena_printf(a, "--exclude=%s", excluded) : "-f", program, (char *)where};
+		struct cli sbcast = {.name = "sbcast", .command = MU_SBCAST};
+
+		unsetenv("SLURM_STEP_ID");
+		_exit(cli_sbcast(&sbcast, sizeof words / sizeof *words, words));
+	}
+	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	if (pid < 0 || status != 0) {
+		cli_error(s->cli, "--bcast: %s could not be copied to %s", program, where);
+		return 1;
+	}
+	s->args->words[0] = (char *)where;
+	if (libraries)
+		setenv("LD_LIBRARY_PATH", mu_arena_printf(a, "%s_libs%s%s", where, path && *path ? ":" : "", path ? path : ""), 1);
+	return 0;
+}
+
+struct rlimit srun_raise_file_limit(void)
+{
+	struct rlimit before = {RLIM_INFINITY, RLIM_INFINITY};
+
+	if (getrlimit(RLIMIT_NOFILE, &before) == 0)
+		(void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){before.rlim_max, before.rlim_max});
+	return before;
+}
+
+/* Finds the job's first node. Returns false after reporting why the job cannot take a step. */
+static bool confirm_job(struct srun *s)
+{
+	struct mu_err err = {0};
+	int rc = cli_job_door(s->cli, &s->job, &err);
+	const Mu__JobRow *row = s->job.row;
+	bool inactive = row && row->state != JOB_RUNNING && row->state != JOB_SUSPENDED;
+
+	if (!inactive && rc != MU_EJOBID && rc != MU_EPENDING && rc != MU_EALREADYDONE) {
+		if (rc)
+			cli_error(s->cli, "Unable to create step for job %u: %s", s->job.job, err.text);
+		return rc == 0;
+	}
+	if (inactive && row->state != JOB_PENDING)
+		cli_error(s->cli, "Slurm job %u has expired", s->job.job);
+	else
+		cli_error(s->cli, "Unable to confirm allocation for job %u: %s", s->job.job,
+			  mu_strerror(inactive ? MU_EPENDING : rc));
+	cli_say(s->cli, "Check SLURM_JOB_ID environment variable. Expired or invalid job %u", s->job.job);
+	return false;
+}
+
+int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *arg)
+{
+	struct mu_err err = {0};
+	int rc = 0;
+
+	if (!confirm_job(s)) {
+		mu_buf_free(&s->environment);
+		return cli_error_exit_code();
+	}
+	for (size_t k = 0; !rc && k < (s->parts ? s->parts : 1); k++) {
+		const struct srun *part = s->parts ? &s->part[k] : s;
+
+		rc = cli_x11_forward(s->cli, part->args, part->job.job, &err);
+	}
+	if (!rc)
+		run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "srun_prolog");
+	struct rlimit files = srun_raise_file_limit();
+
+	if (!rc)
+		rc = start(arg, &err);
+	mu_buf_free(&s->environment);
+	if (rc == MU_ECONNECT && s->job.first.node)
+		cli_error(s->cli, "Unable to create step for job %u: the agent on %s is not responding (%s)",
+			  s->job.job, s->failed_node ? s->failed_node : s->job.first.node, err.text);
+	else if (rc == MU_ENODECOUNT && s->one_job)
+		cli_error(s->cli, "%s", err.text);
+	else if (rc)
+		cli_error(s->cli, "Unable to create step for job %u: %s", s->job.job, err.text);
+	if (rc)
+		return cli_error_exit_code();
+	say_launch(s);
+	for (size_t k = 0; k <= s->parts && !rc; k++)
+		rc = srun_files_open(k ? &s->part[k - 1] : s, &err);
+	if (rc)
+		cli_error(s->cli, "%s", err.text);
+	rc = rc ? 1 : srun_stream(s);
+	srun_hang_up(s);
+	(void)setrlimit(RLIMIT_NOFILE, &files);
+	run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "srun_epilog");
+	return rc;
+}
+
+struct step {
+	struct srun *s;
+	Mu__StepAsk ask;
+};
+
+static int start_step(void *arg, struct mu_err *err)
+{
+	struct step *step = arg;
+
+	return ask_until_granted(step->s, &step->ask, err);
+}
+
+/* Runs the step in s->job and gives srun's exit code. */
+static int run_step(struct srun *s, const Mu__JobSpec *spec, int argc, char **argv)
+{
+	struct step step = {.s = s, .ask = MU__STEP_ASK__INIT};
+	struct mu_err err = {0};
+
+	if (broadcast(s))
+		return 1;
+	if (srun_fill_ask(s, &step.ask, spec, argc, argv, &err)) {
+		mu_buf_free(&s->environment);
+		cli_error(s->cli, "%s", err.text);
+		return 1;
+	}
+	return srun_run(s, start_step, &step);
+}
+
+/* The job's nodes that --exclude leaves, and at least 1. An invalid list is reported with the step's request. */
+static uint32_t count_usable_nodes(struct srun *s, const Mu__JobSpec *spec)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map excluded = {0};
+	char **names = NULL;
+	size_t count = 0;
+	uint32_t usable = 0;
+
+	if (expand(s, spec->nodes_excluded, &names, &count, NULL))
+		return 1;
+	for (size_t i = 0; i < count; i++)
+		mu_map_put_str(&excluded, names[i], s);
+	for (size_t i = 0; i < s->job.row->n_alloc; i++)
+		usable += !mu_map_get_str(&excluded, s->job.row->alloc[i]->node);
+	return usable ? usable : 1;
+}
+
+/* Outside the job, no variable gives its number of nodes, which is the step's default. */
+static int run_in_job(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
+{
+	if (!s->job.first.node && !spec->has_nodes_min && !spec->ntasks_per_node &&
+	    !cli_args_has(s->args, OPT_relative)) {
+		if (!confirm_job(s))
+			return cli_error_exit_code();
+		spec->has_nodes_min = 1;
+		spec->nodes_min = count_usable_nodes(s, spec);
+	}
+	return run_step(s, spec, argc, argv);
+}
+
+/* Its own allocation, of which its step is all that there is. */
+static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
+{
+	struct cli_allocation a;
+	Mu__JobSpec job = *spec;
+	struct mu_err err = {0};
+	int rc;
+
+	job.has_std_in = job.has_std_out = job.has_std_err = 0;
+	if (!job.name)
+		job.name = (char *)base_name(s->args->words[0]);
+	if (cli_spec_surroundings(s->cli, "srun", argc, argv, &job, &err))
+		return cli_report_refusal(s->cli, &job, err.code, err.text, false);
+	if (cli_args_has(s->args, OPT_test_only))
+		return cli_allocate_test(s->cli, &job, 0);
+	if (cli_allocate(s->cli, s->args, &job, NULL, 0, true, &a, &rc) == 0) {
+		s->job = a.job;
+		cli_allocation_threads(s->cli, spec, a.job.row);
+		cli_step_of_allocation(spec, a.job.row);
+		rc = run_step(s, spec, argc, argv);
+		cli_allocation_release(s->cli, &a, s->signal ? s->signal << 8 : rc);
+	}
+	cli_allocation_done(s->cli, &a);
+	return rc;
+}
+
+/* How a task is bound to devices is in its environment. What the job around said of it stands until this step
+ * asks for devices of its own. */
+static void tell_task(const struct cli_args *args, int option, const char *name)
+{
+	const struct cli_given *g = cli_args_last(args, option);
+
+	if (g && g->value && (g->level == CLI_LINE || !asks_for_devices(args)))
+		setenv(name, g->value, 1);
+	else
+		unsetenv(name);
+}
+
+/* Of variables that tell of components one by one, that of the group. */
+static uint32_t group_asked;
+
+static const char *of_group(const char *name)
+{
+	char text[128];
+
+	/* The components of a step in an ordinary job divide its nodes. */
+	if (group_asked == SRUN_NO_GROUP)
+		return strcmp(name, "SLURM_NNODES") == 0 || strcmp(name, "SLURM_JOB_NUM_NODES") == 0 ? NULL : getenv(name);
+	if (!getenv("SLURM_HET_SIZE") || !mu_het_variable(name))
+		return group_asked && strcmp(name, "SLURM_NTASKS_PER_NODE") == 0 ? NULL : getenv(name);
+	snprintf(text, sizeof text, "%s_HET_GROUP_%u", name, group_asked);
+	return getenv(text);
+}
+
+int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, struct cli_args *ret_args,
+		    Mu__JobSpec *spec, struct mu_err *err)
+{
+	*ret_args = (struct cli_args){.words = args->words, .word_count = args->word_count};
+	group_asked = group;
+	cli_args_environment(ret_args, MU_SRUN, of_group, &c->arena);
+	cli_args_append(ret_args, args, CLI_LINE, NULL, 0, &c->arena);
+	drop_job_variables(ret_args);
+	join_plane(ret_args, &c->arena);
+	int rc = cli_spec_make(ret_args, &c->arena, spec, err);
+
+	return rc ? rc : cli_step_counts(c, ret_args, false, &c->arena, spec, err);
+}
+
+int cli_srun(struct cli *c, int argc, char **argv)
+{
+	struct cli_args args = {0};
+	struct srun s = {.cli = c, .args = &args, .manager = -1, .usage = MU__USAGE__INIT};
+	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+	struct mu_err err = {0};
+	int rc;
+
+	if (cli_begin(c, argc, argv, true, &args, &rc))
+		return rc;
+	if (cli_args_value(&args, OPT_mpi) && strcasecmp(cli_args_value(&args, OPT_mpi), "list") == 0) {
+		printf("MPI plugin types are...\n\tnone\n\tpmi2\n\tpmix\n");
+		return 0;
+	}
+	join_plane(&args, &c->arena);
+	rc = check(&s, &err);
+	if (!rc)
+		rc = cli_prepare_job_options(c, &args, &err);
+	if (!rc)
+		rc = check_numbers(&s, &err);
+	if (!rc)
+		rc = find_job(&s, &err);
+	if (!rc) {
+		tell_task(&args, OPT_gpus_per_task, "SLURM_GPUS_PER_TASK");
+		tell_task(&args, OPT_ntasks_per_gpu, "SLURM_NTASKS_PER_GPU");
+		tell_task(&args, OPT_gpu_bind, "SLURM_GPU_BIND");
+	}
+	if (!rc && srun_het(&s, &args, argc, argv, &rc))
+		return rc;
+	if (!rc && s.job.job)
+		drop_job_variables(&args);
+	if (!rc && c->verbose)
+		cli_spec_dump(c, &args);
+	if (!rc)
+		rc = cli_spec_make(&args, &c->arena, &spec, &err);
+	if (!rc && on_line(&args, OPT_tres_per_task) && cli_job_hint(&spec, "gpus-per-task"))
+		setenv("SLURM_GPUS_PER_TASK", cli_job_hint(&spec, "gpus-per-task"), 1);
+	if (!rc && !s.job.job)
+		rc = cli_spec_hosts(&args, true, &c->arena, &spec, &err);
+	if (!rc)
+		rc = count_hosts(&s, &spec, &err);
+	if (!rc)
+		rc = s.job.job ? cli_step_counts(c, &args, s.job.first.node != NULL, &c->arena, &spec, &err)
+			       : cli_spec_job(c, &args, &spec, &err);
+	if (!rc)
+		rc = cli_conf_read(&c->arena, &c->conf, &err);
+	if (rc)
+		return cli_report_bad_options(c, &err);
+	return s.job.job ? run_in_job(&s, &spec, argc, argv) : run_alone(&s, &spec, argc, argv);
+}

@@ -1,0 +1,935 @@
+/* cli/step/srun_io.c: srun as the terminal of its step: standard input to the tasks, their output here, signals
+ * there. One thread, poll. Each direction is held by credit, so that neither side buffers without bound. */
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <termios.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/client/ask.h"
+#include "cli/client/message.h"
+#include "cli/submit/option_check.h"
+#include "cli/submit/spec.h"
+#include "cli/step/srun.h"
+#include "cli/step/srun_pmi.h"
+#include "proto/schema/pb.h"
+#include "proto/value/states.h"
+#include "proto/value/usage.h"
+
+enum { READ_BYTES = 64 * 1024, OUT_MAX = 128 * 1024, TASKS_MAX = 65536, SECOND_MSEC = 1000 };
+
+enum { ONLY_ALL = -1, ONLY_NONE = -2 };
+
+struct ended {
+	bool known;
+	int code, signal;
+	bool oom, told;
+	const char *node;
+};
+
+struct io {
+	struct srun *srun;
+	struct cli *cli;
+	int signals;
+	bool pty, raw; /* raw: the terminal is to be given back as BEFORE */
+	struct termios before;
+	bool stdin_open, label;
+	size_t open;   /* nodes whose step is not over */
+	bool kill_all; /* a task failed and -K was given */
+	uint16_t stdin_channel;
+	int label_width;
+	int only[2];	/* --output-filter, --error-filter: this task, ONLY_ALL or ONLY_NONE */
+	bool left;	/* sattach was told to go */
+	struct srun_sink own[2];
+	bool output_lost;
+	bool debug; /* --slurmd-debug: what the nodes report of each task is printed */
+	bool abort_told;
+	bool killed_all; /* the tasks are reported together, when all have ended */
+	struct srun_pmi *pmi;
+	struct ended *task;
+	uint32_t tasks, tasks_over;
+	int64_t interrupt_msec, first_end_msec;
+	int64_t give_up_msec; /* when nodes that have not ended their part are lost; 0: never */
+	int64_t kill_msec;    /* when the SIGTERM of -K turns into SIGKILL; 0: never */
+	unsigned interrupts;
+	int64_t wait_sec;
+	int step_code, step_signal;
+	uint32_t cause; /* as the first node told that had one */
+	const char *detail;
+};
+
+/* ---- output ---- */
+
+static void send_signal(struct io *io, int number);
+
+/* As in a pipe on one host the tasks get SIGPIPE once nobody reads their output, and those that ignore it go
+ * on. */
+static void reader_gone(struct io *io, const struct srun_sink *to, int cause)
+{
+	if (to == &io->own[1] || cause == EBADF)
+		return;
+	if (cause != EPIPE) {
+		cli_error(io->cli, "Cannot write task output: %s", strerror(cause));
+		io->output_lost = true;
+		return;
+	}
+	if (io->srun->joins)
+		io->left = true;
+	else
+		send_signal(io, SIGPIPE);
+}
+
+static void put_all(struct io *io, struct srun_sink *to, const uint8_t *data, size_t len)
+{
+	int fd = to->file;
+
+	while (len && !to->broken) {
+		ssize_t n = write(fd, data, len);
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0 && errno == EAGAIN) {
+			struct pollfd p = {fd, POLLOUT, 0};
+
+			poll(&p, 1, -1);
+			continue;
+		}
+		if (n < 0) {
+			to->broken = true;
+			reader_gone(io, to, errno);
+			return;
+		}
+		data += n;
+		len -= (size_t)n;
+	}
+}
+
+static void put_labelled(struct io *io, const struct srun *of, struct srun_sink *to, uint16_t channel,
+			 const uint8_t *data, size_t len)
+{
+	char label[32];
+	int width = of == io->srun ? io->label_width : snprintf(NULL, 0, "%u", of->last_task);
+	int n = snprintf(label, sizeof label, "%*u: ", width, channel);
+
+	while (len) {
+		const uint8_t *newline = memchr(data, '\n', len);
+		size_t part = newline ? (size_t)(newline - data) + 1 : len;
+
+		/* Another task's line begins: the unfinished one ends here. */
+		if (to->partial && to->partial != channel + 1)
+			put_all(io, to, (const uint8_t *)"\n", 1);
+		if (to->partial != channel + 1)
+			put_all(io, to, (const uint8_t *)label, (size_t)n);
+		put_all(io, to, data, part);
+		to->partial = newline ? 0 : channel + 1;
+		data += part;
+		len -= part;
+	}
+}
+
+static int take_output(struct io *io, struct srun_conn *c, int which, const struct stream_frame *f)
+{
+	struct srun_sink *asked = &c->of->sink[which], *to = asked->file ? asked : &io->own[which];
+	uint32_t grant;
+
+	if (stream_received(&c->out, (uint32_t)f->payload.len))
+		return MU_EPROTO;
+	if ((io->only[which] != ONLY_ALL && io->only[which] != f->channel) ||
+	    (asked->one_task && asked->task != f->channel))
+		;
+	else if (io->label)
+		put_labelled(io, c->of, to, f->channel, f->payload.data, f->payload.len);
+	else
+		put_all(io, to, f->payload.data, f->payload.len);
+	grant = stream_consumed(&c->out, (uint32_t)f->payload.len);
+	if (grant)
+		stream_put_u32(&c->to_send, STREAM_CREDIT_GRANT, 0, grant);
+	return 0;
+}
+
+/* ---- ends ---- */
+
+static void tell_failures(struct io *io);
+
+/* --kill-on-bad-exit. The step ends by itself on the node of FAILED; the other nodes get the same grace. */
+static void terminate_step(struct io *io, const struct srun_conn *failed)
+{
+	io->kill_all = false;
+	tell_failures(io);
+	if (!io->srun->joins && !io->cli->quiet)
+		cli_say(io->cli, "Terminating StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
+	for (size_t i = 0; i < io->srun->conns; i++) {
+		struct srun_conn *c = &io->srun->conn[i];
+
+		if (c == failed || c->over || c->lost)
+			continue;
+		stream_put_u32(&c->to_send, STREAM_SIGNAL, STREAM_ALL, SIGCONT);
+		stream_put_u32(&c->to_send, STREAM_SIGNAL, STREAM_ALL, SIGTERM);
+		io->kill_msec = cli_mono_msec() + io->cli->conf.kill_wait_sec * (int64_t)SECOND_MSEC;
+	}
+}
+
+static void take_task_end(struct io *io, struct srun_conn *c, const struct stream_frame *f)
+{
+	const Mu__TaskEnded *m = (Mu__TaskEnded *)mu_pb_unpack(&mu__task_ended__descriptor, f->payload.data,
+							       f->payload.len, &io->cli->arena);
+
+	if (!m || m->task >= io->tasks || io->task[m->task].known)
+		return;
+	io->task[m->task] =
+	    (struct ended){true, m->exit_code, m->exit_signal, m->oom, false, m->node ? m->node : c->node};
+	io->tasks_over++;
+	if (io->debug)
+		fprintf(stderr, "slurmstepd: debug: task %u ended on %s with exit code %d and signal %d\n", m->task, c->node,
+			m->exit_code, m->exit_signal);
+	if (!io->first_end_msec)
+		io->first_end_msec = cli_mono_msec();
+	if (io->kill_all && (m->exit_code || m->exit_signal))
+		terminate_step(io, c);
+}
+
+/* A PMI exchange can never complete, so its tasks would wait for ever. */
+static void fail_pmi(struct io *io, const struct mu_err *err)
+{
+	if (io->abort_told || !io->open) /* the step is being ended already */
+		return;
+	cli_error(io->cli, "%s", err->text);
+	send_signal(io, SIGKILL);
+}
+
+static void close_conn(struct io *io, struct srun_conn *c, bool lost)
+{
+	struct mu_err err = {0};
+
+	if (c->over || c->lost)
+		return;
+	c->over = !lost;
+	c->lost = lost;
+	io->open--;
+	if (srun_pmi_node_ended(io->pmi, (size_t)(c - io->srun->conn), &err))
+		fail_pmi(io, &err);
+}
+
+static void take_step_end(struct io *io, struct srun_conn *c, const struct stream_frame *f)
+{
+	const Mu__StepEnded *m = (Mu__StepEnded *)mu_pb_unpack(&mu__step_ended__descriptor, f->payload.data,
+							       f->payload.len, &io->cli->arena);
+
+	close_conn(io, c, false);
+	if (!m)
+		return;
+	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;
+	io->step_signal = m->exit_signal > io->step_signal ? m->exit_signal : io->step_signal;
+	if (io->cause == END_NONE)
+		io->cause = m->cause;
+	if (m->kill_step && io->open && !io->srun->joins)
+		send_signal(io, SIGKILL);
+	if (m->cause == END_GIVEN_BACK || m->cause == END_NODE_FAIL)
+		io->give_up_msec = cli_mono_msec() + (io->cli->conf.kill_wait_sec + 5) * (int64_t)SECOND_MSEC;
+	if (m->detail && *m->detail)
+		io->detail = m->detail;
+	if (m->usage)
+		mu_usage_merge(io->srun->one_job ? &io->srun->usage : &c->of->usage, m->usage, c->node, &io->cli->arena);
+}
+
+static bool same_end(const struct ended *a, const struct ended *b)
+{
+	return b->known && !b->told && a->code == b->code && a->signal == b->signal && a->oom == b->oom &&
+	       strcmp(a->node, b->node) == 0;
+}
+
+/* "task 0", "tasks 0-2,5" of those that ended like FIRST; marks them as told. */
+static void name_tasks(struct io *io, uint32_t first, struct mu_buf *out)
+{
+	struct ended like = io->task[first];
+	unsigned count = 0;
+	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
+
+	for (uint32_t i = first; i < io->tasks; i++) {
+		uint32_t last = i;
+
+		if (!same_end(&like, &io->task[i]))
+			continue;
+		while (last + 1 < io->tasks && same_end(&like, &io->task[last + 1]))
+			last++;
+		mu_buf_printf(&list, "%s%u", count ? "," : "", i);
+		if (last > i)
+			mu_buf_printf(&list, "-%u", last);
+		for (uint32_t k = i; k <= last; k++)
+			io->task[k].told = true;
+		count += last - i + 1;
+		i = last;
+	}
+	mu_buf_printf(out, "%s %s", count > 1 ? "tasks" : "task", (char *)list.data);
+}
+
+/* Failures since the last call, those alike on one line. */
+static void tell_failures(struct io *io)
+{
+	for (uint32_t i = 0; i < io->tasks; i++) {
+		const struct ended *e = &io->task[i];
+		struct mu_buf names MU_CLEANUP(mu_buf_free) = {0};
+
+		if (!e->known || e->told || (!e->code && !e->signal && !e->oom))
+			continue;
+		name_tasks(io, i, &names);
+		if (e->oom)
+			cli_error(io->cli, "%s: %s: Out Of Memory", e->node, (char *)names.data);
+		else if (e->signal)
+			cli_error(io->cli, "%s: %s: %s", e->node, (char *)names.data, strsignal(e->signal));
+		else
+			cli_error(io->cli, "%s: %s: Exited with exit code %d", e->node, (char *)names.data,
+				  e->code);
+	}
+}
+
+static int exit_code(struct io *io)
+{
+	int highest = 0;
+	bool killed = false;
+
+	for (uint32_t i = 0; i < io->tasks; i++) {
+		const struct ended *e = &io->task[i];
+		int code = e->signal ? 128 + e->signal : e->code;
+
+		killed = killed || e->signal == SIGKILL;
+		if (code > highest)
+			io->srun->signal = e->signal;
+		highest = code > highest ? code : highest;
+	}
+	if (killed && !io->abort_told && !io->srun->joins)
+		cli_say(io->cli, "Force Terminated StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
+	if (io->detail)
+		cli_error(io->cli, "%s", io->detail);
+	for (size_t i = 0; i < io->srun->conns; i++) {
+		if (!io->srun->conn[i].lost)
+			continue;
+		cli_error(io->cli,
+			  "The connection to StepId=%u.%u was lost on %s; use sacct to see how the step ended",
+			  io->srun->job.job, io->srun->granted->step, io->srun->conn[i].node);
+		return highest ? highest : 1;
+	}
+	if (!highest && io->tasks_over < io->tasks) {
+		io->srun->signal = io->step_signal;
+		highest = io->step_signal ? 128 + io->step_signal : io->step_code ? io->step_code : 1;
+	}
+	if (io->cause == END_OOM)
+		io->srun->signal = io->step_signal;
+	return highest ? highest : io->output_lost || io->cause == END_OOM;
+}
+
+/* ---- signals ---- */
+
+static void send_signal(struct io *io, int number)
+{
+	for (size_t i = 0; i < io->srun->conns; i++)
+		if (!io->srun->conn[i].over && !io->srun->conn[i].lost)
+			stream_put_u32(&io->srun->conn[i].to_send, STREAM_SIGNAL, STREAM_ALL,
+				       (uint32_t)number);
+}
+
+enum task_status { TASK_RUNNING, TASK_FAILED, TASK_EXITED };
+
+static enum task_status status_of(const struct ended *e)
+{
+	return !e->known ? TASK_RUNNING : e->code || e->signal || e->oom ? TASK_FAILED : TASK_EXITED;
+}
+
+static void tell_status(struct io *io, enum task_status status, const char *words)
+{
+	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
+	unsigned count = 0;
+
+	for (uint32_t i = 0; i < io->tasks; i++) {
+		uint32_t last = i;
+
+		if (status_of(&io->task[i]) != status)
+			continue;
+		while (last + 1 < io->tasks && status_of(&io->task[last + 1]) == status)
+			last++;
+		mu_buf_printf(&list, "%s%u", count ? "," : "", i);
+		if (last > i)
+			mu_buf_printf(&list, "-%u", last);
+		count += last - i + 1;
+		i = last;
+	}
+	if (count)
+		cli_say(io->cli, "StepId=%u.%u %s %s: %s", io->srun->job.job, io->srun->granted->step,
+			count > 1 ? "tasks" : "task", (char *)list.data, words);
+}
+
+static void tell_running(struct io *io)
+{
+	tell_status(io, TASK_RUNNING, "running");
+	tell_status(io, TASK_FAILED, "exited abnormally");
+	tell_status(io, TASK_EXITED, "exited");
+}
+
+/* KillWait, and the time that the ends take to come here. */
+static void say_aborted(struct io *io)
+{
+	if (!io->abort_told)
+		cli_say(io->cli, "Job step aborted: Waiting up to %u seconds for job step to finish.",
+			io->cli->conf.kill_wait_sec + 2);
+	io->abort_told = true;
+}
+
+static void abort_step(struct io *io)
+{
+	say_aborted(io);
+	io->killed_all = true;
+	send_signal(io, SIGKILL);
+}
+
+static void send_interrupt(struct io *io)
+{
+	cli_say(io->cli, "sending Ctrl-C to StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
+	send_signal(io, SIGINT);
+}
+
+static void force_termination(struct io *io)
+{
+	cli_say(io->cli, "forcing job termination");
+	abort_step(io);
+}
+
+static void interrupted(struct io *io)
+{
+	int64_t now = cli_mono_msec();
+	const struct cli_args *args = io->srun->args;
+
+	if (cli_args_has(args, OPT_quit_on_interrupt)) {
+		send_interrupt(io);
+		force_termination(io);
+		return;
+	}
+	if (cli_args_has(args, OPT_disable_status) ||
+	    (io->interrupts && now - io->interrupt_msec <= SECOND_MSEC)) {
+		if (io->interrupts < 2)
+			send_interrupt(io);
+		else
+			force_termination(io);
+		io->interrupts++;
+	} else {
+		cli_say(io->cli, "interrupt (one more within 1 sec to abort)");
+		tell_running(io);
+		io->interrupts = 1;
+	}
+	io->interrupt_msec = now;
+}
+
+/* ---- the terminal ---- */
+
+static void send_size(struct io *io)
+{
+	struct winsize size = {0};
+
+	if (!io->pty || io->srun->joins || ioctl(STDIN_FILENO, TIOCGWINSZ, &size))
+		return;
+	const uint8_t payload[4] = {(uint8_t)(size.ws_row >> 8), (uint8_t)size.ws_row,
+				    (uint8_t)(size.ws_col >> 8), (uint8_t)size.ws_col};
+	for (size_t i = 0; i < io->srun->conns; i++)
+		if (!io->srun->conn[i].over && !io->srun->conn[i].lost)
+			stream_put(&io->srun->conn[i].to_send, STREAM_WINSIZE, 0, payload, sizeof payload);
+}
+
+/* Every key is the task's: its own terminal makes signals of them. */
+static void take_terminal(struct io *io)
+{
+	struct termios raw;
+
+	if (!io->pty || tcgetattr(STDIN_FILENO, &io->before))
+		return;
+	raw = io->before;
+	cfmakeraw(&raw);
+	io->raw = tcsetattr(STDIN_FILENO, TCSANOW, &raw) == 0;
+	send_size(io); /* it may have changed since the request */
+}
+
+static void give_terminal_back(struct io *io)
+{
+	if (io->raw)
+		tcsetattr(STDIN_FILENO, TCSADRAIN, &io->before);
+	io->raw = false;
+}
+
+static int open_signals(void)
+{
+	static const int numbers[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
+	sigset_t set;
+
+	sigemptyset(&set);
+	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+		sigaddset(&set, numbers[i]);
+	sigprocmask(SIG_BLOCK, &set, NULL);
+	sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
+	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static void take_signals(struct io *io)
+{
+	struct signalfd_siginfo info;
+
+	while (read(io->signals, &info, sizeof info) == sizeof info) {
+		if (io->srun->joins)
+			io->left = io->left || info.ssi_signo != SIGWINCH;
+		else if (info.ssi_signo == SIGWINCH)
+			send_size(io);
+		else if (info.ssi_signo == SIGINT && !io->raw)
+			interrupted(io);
+		else
+			send_signal(io, (int)info.ssi_signo);
+	}
+}
+
+/* ---- input ---- */
+
+/* Every node gets all of it and hands it to the tasks that it is for. */
+static void send_stdin(struct io *io, const uint8_t *data, size_t len)
+{
+	for (size_t i = 0; i < io->srun->conns; i++) {
+		struct srun_conn *c = &io->srun->conn[i];
+
+		if (c->over || c->lost)
+			continue;
+		stream_put(&c->to_send, STREAM_STDIN, io->stdin_channel, data, len);
+		if (len)
+			stream_sent(&c->in, (uint32_t)len);
+	}
+}
+
+/* What every node can take. */
+static uint32_t stdin_room(const struct io *io)
+{
+	uint32_t least = UINT32_MAX;
+
+	for (size_t i = 0; i < io->srun->conns; i++) {
+		const struct srun_conn *c = &io->srun->conn[i];
+		uint32_t may = stream_may_send(&c->in);
+
+		if (c->over || c->lost)
+			continue;
+		if (c->to_send.len - c->sent >= OUT_MAX)
+			may = 0;
+		least = may < least ? may : least;
+	}
+	return least == UINT32_MAX ? 0 : least;
+}
+
+/* What is typed is then the shell's, and to read it would stop us. */
+static bool in_background(const struct io *io)
+{
+	pid_t front = io->stdin_open ? tcgetpgrp(io->srun->input) : -1;
+
+	return front > 0 && front != getpgrp();
+}
+
+static void take_stdin(struct io *io)
+{
+	uint8_t chunk[READ_BYTES];
+	uint32_t may = stdin_room(io);
+	ssize_t n = read(io->srun->input, chunk, may < sizeof chunk ? may : sizeof chunk);
+
+	if (n < 0 && (errno == EINTR || errno == EAGAIN))
+		return;
+	if (n <= 0) {
+		if (!io->srun->joins)
+			send_stdin(io, NULL, 0);
+		io->stdin_open = false;
+		return;
+	}
+	send_stdin(io, chunk, (size_t)n);
+}
+
+static void choose_stdin(struct io *io)
+{
+	const char *how = cli_args_value(io->srun->args, io->srun->joins ? OPT_attach_input : OPT_input);
+
+	io->stdin_channel = STREAM_ALL;
+	io->stdin_open = !how || io->srun->input || strcmp(how, "all") == 0;
+	if (how && *how && strspn(how, "0123456789") == strlen(how)) {
+		io->stdin_channel = (uint16_t)strtoul(how, NULL, 10);
+		io->stdin_open = true;
+	}
+	/* A closed descriptor is an end of file, not an error. */
+	if (io->stdin_open && fcntl(io->srun->input, F_GETFD) < 0) {
+		io->stdin_open = false;
+		if (!io->srun->joins)
+			send_stdin(io, NULL, 0);
+	}
+}
+
+static int filter(const struct io *io, int option)
+{
+	const char *how = cli_args_value(io->srun->args, option);
+
+	if (!io->srun->joins || !how || strcmp(how, "all") == 0)
+		return ONLY_ALL;
+	return strcmp(how, "none") == 0 ? ONLY_NONE : (int)strtoul(how, NULL, 10);
+}
+
+/* ---- the connection ---- */
+
+uint32_t srun_reserve_port(void)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET};
+	socklen_t len = sizeof address;
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return 0;
+	/* A standard stream that was closed must stay closed. */
+	bool reserved = bind(fd, (struct sockaddr *)&address, len) == 0 &&
+			getsockname(fd, (struct sockaddr *)&address, &len) == 0 && fcntl(fd, F_DUPFD_CLOEXEC, 3) >= 0;
+
+	close(fd);
+	return reserved ? ntohs(address.sin_port) : 0;
+}
+
+/* A node says why it ends the step. */
+static void tell_abort(struct io *io, const struct stream_frame *f)
+{
+	static const char begins[] = "slurmstepd: error: *** STEP ";
+
+	if (io->abort_told || f->payload.len < sizeof begins ||
+	    memcmp(f->payload.data, begins, sizeof begins - 1) != 0)
+		return;
+	say_aborted(io);
+}
+
+static void put_line(struct io *io, struct srun_sink *to, struct mu_view text)
+{
+	put_all(io, to, text.data, text.len);
+	if (!text.len || text.data[text.len - 1] != '\n')
+		put_all(io, to, (const uint8_t *)"\n", 1);
+}
+
+static int take_frame(struct io *io, struct srun_conn *c, const struct stream_frame *f)
+{
+	struct mu_err err = {0};
+	uint32_t bytes;
+
+	switch (f->kind) {
+	case STREAM_STDOUT:
+		return take_output(io, c, 0, f);
+	case STREAM_STDERR:
+		return take_output(io, c, 1, f);
+	case STREAM_CREDIT_GRANT:
+		return stream_get_u32(f, &bytes) ? MU_EPROTO : stream_granted(&c->in, bytes);
+	case STREAM_TASK_ENDED:
+		take_task_end(io, c, f);
+		return 0;
+	case STREAM_STEP_ENDED:
+		take_step_end(io, c, f);
+		return 0;
+	case STREAM_TEXT:
+		tell_abort(io, f);
+		put_line(io, &io->own[1], f->payload);
+		if (c->of->sink[1].file)
+			put_line(io, &c->of->sink[1], f->payload);
+		return 0;
+	case STREAM_STARTED:
+		if (io->debug && stream_get_u32(f, &bytes) == 0)
+			fprintf(stderr, "slurmstepd: debug: task %u (%u) started on %s\n", f->channel, bytes, c->node);
+		__attribute__((fallthrough));
+	case STREAM_PMI:
+		if (srun_pmi_take(io->pmi, (size_t)(c - io->srun->conn), f, &err))
+			fail_pmi(io, &err);
+		return 0;
+	case STREAM_PING:
+		return 0;
+	default:
+		return 0; /* what later versions may add */
+	}
+}
+
+/* A node that is lost takes the step with it. */
+static void lose(struct io *io, struct srun_conn *c)
+{
+	close_conn(io, c, true);
+	if (io->open && !io->srun->joins)
+		send_signal(io, SIGKILL);
+}
+
+static void take_frames(struct io *io, struct srun_conn *c)
+{
+	struct stream_frame f;
+	int rc;
+
+	while (!c->over && (rc = stream_next(&c->reader, &f)) != 0) {
+		if (rc < 0 || take_frame(io, c, &f)) {
+			cli_error(io->cli, "%s on the step's connection to %s",
+				  rc == MU_EAUTH ? "Data was altered in transit" : "Malformed message", c->node);
+			shutdown(c->fd, SHUT_RDWR);
+			lose(io, c);
+			return;
+		}
+	}
+	if (!io->killed_all)
+		tell_failures(io);
+}
+
+static void receive(struct io *io, struct srun_conn *c)
+{
+	uint8_t chunk[READ_BYTES];
+	ssize_t n = recv(c->fd, chunk, sizeof chunk, MSG_DONTWAIT);
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return;
+	if (n <= 0) {
+		if (!io->srun->joins)
+			cli_error(io->cli, "Lost the connection to node %s", c->node);
+		lose(io, c);
+		return;
+	}
+	stream_feed(&c->reader, chunk, (size_t)n);
+	take_frames(io, c);
+}
+
+static void transmit(struct srun_conn *c)
+{
+	/* If this fails, what the step still had to say is read first. */
+	(void)stream_flush(c->fd, &c->reader, &c->to_send, &c->sent);
+}
+
+/* ---- the step manager ---- */
+
+enum {
+	MANAGER_TRIES = 25,
+	MANAGER_PAUSE_MSEC = 1000,
+	MANAGER_END_MSEC = 300000 /* as SlurmdTimeout by default */
+};
+
+/* An agent that was restarted holds what the step was given until its srun comes again. */
+static void lead_again(struct srun *s, int64_t now_msec)
+{
+	Mu__AttachAsk ask = MU__ATTACH_ASK__INIT;
+	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
+	struct mu_err err = {0};
+	Mu__StepGranted *granted;
+
+	if (!s->manager_again_msec || now_msec < s->manager_again_msec)
+		return;
+	/* Streams go on while it is away: one look, and no waiting. */
+	if (!cli_door_answers(s->cli, &s->job.first)) {
+		s->manager_again_msec = cli_mono_msec() + MANAGER_PAUSE_MSEC;
+		return;
+	}
+	ask.has_job = ask.has_step = 1;
+	ask.job = s->job.job;
+	ask.step = s->granted->step;
+	mu_pb_pack(&ask.base, &body);
+	int rc =
+	    cli_door_ask(s->cli, &s->job, &s->job.first, STREAM_LEAD, (struct mu_view){body.data, body.len},
+			 &s->manager, &s->manager_reader, &granted, &err);
+	if (rc)
+		s->manager = -1;
+	s->manager_again_msec =
+	    rc > 0 && ++s->manager_tries < MANAGER_TRIES ? cli_mono_msec() + MANAGER_PAUSE_MSEC : 0;
+}
+
+static void manager_gone(struct srun *s)
+{
+	close(s->manager);
+	stream_reader_free(&s->manager_reader);
+	s->manager_reader = (struct stream_reader){0};
+	s->manager = -1;
+	s->manager_tries = 0;
+	s->manager_again_msec = cli_mono_msec() + 1;
+}
+
+/* --wait: the others get this long after the first task has ended. */
+static int time_left(struct io *io)
+{
+	int64_t left;
+
+	if (!io->wait_sec || !io->first_end_msec)
+		return -1;
+	left = io->first_end_msec + io->wait_sec * 1000 - cli_mono_msec();
+	if (left > 0)
+		return (int)left;
+	cli_say(io->cli, "First task exited %llds ago", (long long)io->wait_sec);
+	tell_running(io);
+	cli_say(io->cli, "Terminating StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
+	abort_step(io);
+	io->wait_sec = 0;
+	return -1;
+}
+
+/* The job has lost or released a node of this step. If that one has failed, its part will never be told. */
+static void give_up(struct io *io)
+{
+	if (!io->give_up_msec || cli_mono_msec() < io->give_up_msec)
+		return;
+	for (size_t i = 0; i < io->srun->conns; i++)
+		close_conn(io, &io->srun->conn[i], true);
+}
+
+static void serve(struct io *io, struct srun_conn *c, short events)
+{
+	if (c->over || c->lost)
+		return;
+	if (c->to_send.len > c->sent)
+		transmit(c);
+	if (events & (POLLIN | POLLHUP | POLLERR))
+		receive(io, c);
+}
+
+static void loop(struct io *io)
+{
+	struct srun *s = io->srun;
+	struct pollfd *p = mu_arena_alloc(&io->cli->arena, (s->conns + 3 + s->parts) * sizeof *p);
+
+	for (size_t i = 0; i < s->conns; i++)
+		take_frames(io, &s->conn[i]); /* what came with the grant */
+	while (io->open && !io->left) {
+		int timeout = time_left(io);
+		bool away = in_background(io);
+
+		if (io->kill_msec && cli_mono_msec() >= io->kill_msec) {
+			io->kill_msec = 0;
+			send_signal(io, SIGKILL);
+		}
+		/* No signal says when these are over. */
+		if ((away || io->give_up_msec || io->kill_msec) && (timeout < 0 || timeout > SECOND_MSEC / 4))
+			timeout = SECOND_MSEC / 4;
+
+		for (size_t k = 0; k <= s->parts; k++) {
+			struct srun *of = k ? &s->part[k - 1] : s;
+
+			lead_again(of, cli_mono_msec());
+			if (of->manager_again_msec && (timeout < 0 || timeout > MANAGER_PAUSE_MSEC))
+				timeout = MANAGER_PAUSE_MSEC;
+			/* It says nothing before it is told that the step is over: only its end is looked
+			 * for. */
+			p[s->conns + 2 + k] = (struct pollfd){of->manager, POLLRDHUP, 0};
+		}
+		for (size_t i = 0; i < s->conns; i++) {
+			struct srun_conn *c = &s->conn[i];
+
+			srun_pmi_next(io->pmi, i, &c->to_send);
+			bool more = c->to_send.len > c->sent;
+
+			p[i] = (struct pollfd){c->over || c->lost ? -1 : c->fd,
+					       (short)(POLLIN | (more ? POLLOUT : 0)), 0};
+		}
+		p[s->conns] = (struct pollfd){io->signals, POLLIN, 0};
+		p[s->conns + 1] =
+		    (struct pollfd){io->stdin_open && stdin_room(io) && !away ? s->input : -1, POLLIN, 0};
+		if (poll(p, s->conns + 3 + s->parts, timeout) < 0 && errno != EINTR)
+			break;
+		for (size_t k = 0; k <= s->parts; k++)
+			if (p[s->conns + 2 + k].revents)
+				manager_gone(k ? &s->part[k - 1] : s);
+		if (p[s->conns].revents)
+			take_signals(io);
+		if (p[s->conns + 1].revents && !in_background(io))
+			take_stdin(io);
+		for (size_t i = 0; i < s->conns; i++)
+			serve(io, &s->conn[i], p[i].revents);
+		give_up(io);
+	}
+	tell_failures(io);
+}
+
+/* Nobody but srun knows how a step on several nodes ended: a manager that is away is waited for, unless a
+ * part of the step was lost too, or a signal comes. */
+static void await_manager(const struct io *io, struct srun *s)
+{
+	struct pollfd gone = {s->manager, POLLRDHUP, 0}, signals = {io->signals, POLLIN, 0};
+	int64_t until_msec = cli_mono_msec() + MANAGER_END_MSEC;
+	bool waits = !io->left && (io->cause == END_NONE || io->cause == END_OOM);
+
+	if (poll(&gone, 1, 0) > 0)
+		manager_gone(s);
+	lead_again(s, INT64_MAX);
+	for (size_t i = 0; i < io->srun->conns; i++)
+		waits = waits && !io->srun->conn[i].lost;
+	if (!waits || !s->manager_again_msec)
+		return;
+	cli_say(io->cli, "The step has finished; waiting for the agent on the job's first node to record it");
+	while (s->manager_again_msec && cli_mono_msec() < until_msec &&
+	       poll(&signals, 1, MANAGER_PAUSE_MSEC / 4) <= 0)
+		lead_again(s, cli_mono_msec());
+}
+
+/* The step manager hears how it ended, and its answer (it hangs up) says that the CPUs are free again. */
+static void tell_manager(const struct io *io, struct srun *s, int code)
+{
+	Mu__StepEnded m = MU__STEP_ENDED__INIT;
+	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0}, out MU_CLEANUP(mu_buf_free) = {0};
+	struct stream_frame f;
+
+	await_manager(io, s);
+	if (s->manager < 0)
+		return;
+	m.has_exit_code = m.has_exit_signal = 1;
+	m.has_cause = 1;
+	m.cause = io->cause;
+	m.detail = (char *)io->detail;
+	m.exit_code = io->cause == END_OOM ? 0 : io->step_signal ? io->step_code : code;
+	m.exit_signal = io->step_signal;
+	m.usage = &s->usage;
+	mu_pb_pack(&m.base, &body);
+	stream_put(&out, STREAM_STEP_DONE, 0, body.data, body.len);
+	if (stream_send(s->manager, &s->manager_reader, &out, NULL) == 0)
+		stream_read_frame(s->manager, &s->manager_reader, 2 * SECOND_MSEC, &f, NULL);
+}
+
+int srun_stream(struct srun *s)
+{
+	struct io io = {
+	    .srun = s,
+	    .cli = s->cli,
+	    .own = {{.file = STDOUT_FILENO}, {.file = STDERR_FILENO}},
+	};
+	const char *wait = cli_args_value(s->args, OPT_wait_step);
+	uint32_t most;
+	int rc;
+
+	io.only[0] = filter(&io, OPT_attach_output);
+	io.only[1] = filter(&io, OPT_attach_error);
+	for (size_t i = 0; i < s->granted->n_tasks; i++)
+		io.tasks += s->granted->tasks[i];
+	if (io.tasks > TASKS_MAX)
+		io.tasks = TASKS_MAX;
+	io.task = mu_arena_alloc(&s->cli->arena, (io.tasks + 1) * sizeof *io.task);
+	io.pty = cli_args_has(s->args, OPT_pty);
+	io.label = cli_args_has(s->args, OPT_label) && !io.pty;
+	io.label_width = 1;
+	for (most = io.tasks ? io.tasks - 1 : 0; most >= 10; most /= 10)
+		io.label_width++;
+	io.wait_sec = wait ? (int64_t)strtoul(wait, NULL, 10) : s->granted->wait_sec;
+	io.open = s->conns;
+	io.debug = cli_wants_node_debug(s->cli, s->args);
+	io.kill_all = s->granted->kill_on_bad_exit;
+	const char **names = mu_arena_alloc(&s->cli->arena, (s->conns + 1) * sizeof *names);
+
+	for (size_t i = 0; i < s->conns; i++) {
+		names[i] = s->conn[i].node;
+		stream_credit_init(&s->conn[i].in, STREAM_CREDIT);
+		stream_credit_init(&s->conn[i].out, STREAM_CREDIT);
+	}
+	io.pmi = srun_pmi_new(names, s->conns);
+	io.signals = open_signals();
+	choose_stdin(&io);
+	take_terminal(&io);
+	loop(&io);
+	srun_pmi_free(io.pmi);
+	give_terminal_back(&io);
+	rc = io.left ? 1 : exit_code(&io);
+	tell_manager(&io, s, rc > 255 ? 255 : rc);
+	for (size_t k = 0; k < s->parts; k++)
+		tell_manager(&io, &s->part[k], rc > 255 ? 255 : rc);
+	if (io.signals >= 0)
+		close(io.signals);
+	return rc > 255 ? 255 : rc;
+}

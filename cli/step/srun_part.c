@@ -1,0 +1,229 @@
+/* Starts the parts of a granted step, one on each of its nodes. Once a part runs, the step must not be requested
+ * again, or its tasks would run twice. So a busy node is waited for here, without a limit. */
+#include <poll.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/client/ask.h"
+#include "cli/client/message.h"
+#include "cli/step/srun.h"
+#include "proto/schema/pb.h"
+#include "proto/value/states.h"
+
+enum {
+	PAUSE_MSEC = 100,
+	/* For a node that has not heard of the job, which may be in its first health check. Counting tries leaves out
+	 * pauses of srun and of the controllers. */
+	UNKNOWN_JOB_TRIES = 90000 / PAUSE_MSEC,
+	TRIES_PER_JOB_CHECK = 5,
+	HEARD_MSEC = 30000, /* longer than the controllers take to miss a heartbeat by default */
+	LONGEST_MSEC = 900000,
+};
+
+struct silence {
+	int64_t since_msec;
+	int64_t missed_msec; /* when the controllers were last known not to hear the node either */
+};
+
+int srun_send_ask(struct srun *s, const Mu__StepAsk *ask, const struct cli_door *door, int *ret_fd,
+		  struct stream_reader *ret_reader, Mu__StepGranted **ret, struct mu_err *err)
+{
+	struct mu_buf body MU_CLEANUP(mu_buf_free) = {0};
+
+	mu_pb_pack(&ask->base, &body);
+	return cli_door_ask(s->cli, &s->job, door, STREAM_STEP_ASK, (struct mu_view){body.data, body.len},
+			    ret_fd, ret_reader, ret, err);
+}
+
+static bool job_is_over(struct srun *s)
+{
+	struct mu_err err = {0};
+	return cli_job_fetch(s->cli, &s->job, &err) == 0 && s->job.row->state != JOB_RUNNING &&
+	       s->job.row->state != JOB_SUSPENDED;
+}
+
+static int fail_job_over(struct mu_err *err)
+{
+	return mu_fail(
+	    err, MU_EALREADYDONE,
+	    "the job ended before all nodes were ready; if a Prolog failed, sinfo -R shows the node");
+}
+
+/* True also if no controller answers. */
+static bool job_runs_on(struct srun *s, const char *node)
+{
+	struct mu_err err = {0};
+	int rc = cli_job_ask(s->cli, &s->job, 2, 0, &err);
+
+	if (rc)
+		return rc != MU_EJOBID && rc != MU_EPERM && rc != MU_EALREADYDONE;
+	const Mu__JobRow *job = s->job.row;
+
+	for (size_t i = 0; i < job->n_alloc; i++)
+		if (job->alloc[i]->node && strcmp(job->alloc[i]->node, node) == 0)
+			return job->state == JOB_RUNNING || job->state == JOB_SUSPENDED;
+	return false;
+}
+
+static bool controllers_hear(struct srun *s, const char *node)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	struct mu_err err = {0};
+	char *name = (char *)node;
+	void **rows = NULL;
+	size_t count = 0;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_NODES;
+	query.node = &name;
+	query.n_node = 1;
+	if (cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &count, &err) || count != 1)
+		return false;
+	return ((const Mu__NodeRow *)rows[0])->heard_usec == 0;
+}
+
+/* Whether to try NODE again after a connection failed. That is so until the job ends or loses the node, unless the
+ * controllers hear the node and only this host cannot reach it. */
+static bool wait_for_agent(struct srun *s, const char *node, struct silence *silence)
+{
+	struct pollfd stop = {s->cli->stop ? *s->cli->stop : -1, POLLIN, 0};
+	int64_t now = cli_mono_msec();
+
+	if (cli_args_has(s->args, OPT_immediate) || poll(&stop, 1, PAUSE_MSEC) > 0 || !job_runs_on(s, node))
+		return false;
+	if (!silence->since_msec) {
+		silence->since_msec = silence->missed_msec = now;
+		if (!s->cli->quiet)
+			cli_say(s->cli, "The agent on %s is not responding; waiting for it", node);
+	}
+	if (!controllers_hear(s, node))
+		silence->missed_msec = now;
+	return now - silence->missed_msec < HEARD_MSEC && now - silence->since_msec < LONGEST_MSEC;
+}
+
+bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask)
+{
+	const Mu__StepGranted *granted = s->granted;
+	size_t before = ask->n_nodes_excluded;
+
+	if (!granted->spare_nodes || ask->n_host)
+		return false;
+	char **excluded = mu_arena_alloc(&s->cli->arena, (before + granted->n_part) * sizeof *excluded);
+
+	for (size_t i = 0; i < before; i++)
+		excluded[i] = ask->nodes_excluded[i];
+	ask->nodes_excluded = excluded;
+	for (size_t i = 0; i < granted->n_part; i++) {
+		const Mu__StepPart *part = granted->part[i];
+		struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node,
+					part->port};
+
+		if (cli_door_answers(s->cli, &door))
+			continue;
+		excluded[ask->n_nodes_excluded++] = part->node;
+		if (!s->cli->quiet)
+			cli_say(s->cli, "The agent on %s is not responding; trying the job's other nodes",
+				part->node);
+	}
+	return ask->n_nodes_excluded > before;
+}
+
+int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struct stream_reader *ret_reader,
+			Mu__StepGranted **ret, struct mu_err *err)
+{
+	unsigned answered_try = 0;
+	bool was_starting = false;
+	struct silence silence = {0};
+	for (unsigned tries = 1;; tries++) {
+		int rc = srun_send_ask(s, ask, &s->job.first, ret_fd, ret_reader, ret, err);
+		if (rc == CLI_NODE_STARTING) {
+			was_starting = true;
+			answered_try = tries;
+		} else if (rc == MU_ECONNECT && wait_for_agent(s, s->job.first.node, &silence)) {
+			answered_try = tries;
+		} else if (rc != MU_EJOBID || !s->job.row || tries - answered_try > UNKNOWN_JOB_TRIES) {
+			return rc == MU_EALREADYDONE && was_starting ? fail_job_over(err) : rc;
+		} else if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s)) {
+			return was_starting
+				   ? fail_job_over(err)
+				   : mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
+		}
+		nanosleep(&(struct timespec){.tv_nsec = PAUSE_MSEC * 1000000L}, NULL);
+	}
+}
+
+/* Sends ASK to the node of its part until it is granted or refused for good. */
+static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *ret, struct mu_err *err)
+{
+	const Mu__StepPart *part = ask->part;
+	const struct cli_door door = {part->node, part->addr && *part->addr ? part->addr : part->node,
+				      part->port};
+	Mu__StepGranted *granted = NULL;
+	bool was_busy = false;
+	struct silence silence = {0};
+	if (!cli_door_local(s->cli, part->node) && !s->job.has_key) {
+		int rc = cli_job_fetch(s->cli, &s->job, err);
+		if (rc)
+			return rc;
+	}
+	unsigned answered_try = 0;
+	for (unsigned tries = 1;; tries++) {
+		int rc = srun_send_ask(s, ask, &door, &ret->fd, &ret->reader, &granted, err);
+		if (rc > 0) {
+			was_busy = true;
+			answered_try = tries;
+		} else if ((rc == MU_ECONNECT || rc == MU_ETIMEOUT) &&
+			   wait_for_agent(s, part->node, &silence)) {
+			answered_try = tries;
+		} else if (rc == MU_EJOBID) {
+			if (tries % TRIES_PER_JOB_CHECK == 0 && job_is_over(s))
+				return fail_job_over(err);
+			if (tries - answered_try > UNKNOWN_JOB_TRIES)
+				return rc;
+		} else {
+			return rc == MU_EALREADYDONE && was_busy ? fail_job_over(err) : rc;
+		}
+		nanosleep(&(struct timespec){.tv_nsec = PAUSE_MSEC * 1000000L}, NULL);
+	}
+}
+
+int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__StepWhole *whole,
+		    struct mu_err *err)
+{
+	if (!s->cli->conf.has_prolog)
+		return 0;
+	/* An agent answers a request for the next step number as soon as it would start a step. */
+	Mu__StepAsk ask = MU__STEP_ASK__INIT;
+	ask.has_job = ask.has_number_only = ask.number_only = 1;
+	ask.job = s->job.job;
+	ask.part = part;
+	ask.whole = whole;
+	struct srun_conn conn = {.fd = -1};
+	int rc = ask_node(s, &ask, &conn, err);
+	if (rc) {
+		into->failed_node = part->node;
+		return rc;
+	}
+	close(conn.fd);
+	stream_reader_free(&conn.reader);
+	return 0;
+}
+
+int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
+		    const Mu__StepWhole *whole, uint32_t node_index, struct mu_err *err)
+{
+	Mu__StepWhole here = *whole;
+	here.has_node_index = 1;
+	here.node_index = node_index;
+	Mu__StepAsk one = *ask;
+	one.part = part;
+	one.whole = &here;
+	struct srun_conn conn = {.fd = -1, .of = s, .node = part->node};
+	int rc = ask_node(s, &one, &conn, err);
+	if (rc)
+		into->failed_node = part->node;
+	else
+		into->conn[into->conns++] = conn;
+	return rc;
+}

@@ -1,0 +1,32 @@
+/* sched/job/depend.h: interface of depend.c. */
+#ifndef SCHED_APPLY_DEPEND_H
+#define SCHED_APPLY_DEPEND_H
+
+#include "sched/record/state.h"
+
+enum sch_depend { SCH_DEPEND_MET, SCH_DEPEND_OPEN, SCH_DEPEND_NEVER };
+enum sch_depend sch__depend(const struct sch_job *j);
+/* Every job named is in State or among RESOLVED, has an id below BELOW, and the kinds are known: 0 or
+ * MU_EDEPENDENCY. */
+/* When the dependencies of a submission by UID would be met, if every job runs to its limit: now or later. 0:
+ * never. */
+int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
+			    struct mu_arena *arena);
+int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t below,
+		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
+		       struct mu_err *err);
+/* Would J wait for itself, by way of others or not, with the dependency TEXT? */
+bool sch__depends_ring(struct sch_ev *ev, const struct sch_job *j, const char *text);
+/* J, in all indexes, has another name in its spec: singletons of both names are looked at. */
+void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name_key);
+void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
+		     Mu__ResolvedParent *const *resolved, size_t count);
+/* Of an array: tasks whose counterparts (aftercorr) have ended leave the others. J is in all indexes. */
+void sch__depend_apart(struct sch_ev *ev, struct sch_job *j, Mu__ResolvedParent *const *resolved,
+		       size_t count);
+void sch__depend_again(struct sch_ev *ev, struct sch_job *j);  /* looks at its open items */
+void sch__depend_parent(struct sch_ev *ev, struct sch_job *p); /* P started or ended */
+void sch__depend_kill(struct sch_ev *ev, struct sch_job *j);   /* where it never can and asked for it */
+bool sch__depend_kills(const struct sch_state *st, const struct sch_job *j);
+
+#endif

@@ -1,0 +1,664 @@
+/* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
+#include "sched/job/errand.h"
+#include "sched/job/preempt.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "proto/config/conf.h"
+#include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
+#include "sched/job/depend.h"
+#include "sched/record/handlers.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/job/evolve_job.h"
+#include "sched/job/het.h"
+#include "sched/job/resolve.h"
+#include "sched/job/shrink.h"
+#include "sched/fault/node_loss.h"
+#include "sched/fault/requeue.h"
+#include "sched/node/power.h"
+#include "sched/policy/limit.h"
+#include "sched/policy/priority.h"
+#include "sched/recurring/crontab.h"
+#include "sched/state/array.h"
+#include "sched/state/cluster.h"
+#include "sched/state/depend_index.h"
+#include "sched/state/digest.h"
+#include "sched/state/het_lookup.h"
+#include "sched/record/intern.h"
+#include "sched/state/partition.h"
+#include "sched/state/plan.h"
+#include "sched/state/queue.h"
+#include "sched/state/resv.h"
+#include "sched/state/room.h"
+#include "sched/state/rows_job.h"
+
+/* ---- small transitions ---- */
+
+void sch__job_set_state(struct sch_state *st, struct sch_job *j, uint32_t state)
+{
+	uint32_t old = j->state;
+	bool was = mu_job_state_ended(old), is = mu_job_state_ended(state);
+	sch__job_count(st, j, -1);
+	j->state = (uint8_t)state;
+	sch__job_count(st, j, 1);
+	if (was != is) {
+		sch__job_part_refs(st, j, is ? -1 : 1);
+		sch__array_moved(st, j, old);
+	}
+	sch__touch(st, &j->rec);
+}
+
+static void nodes_completing(struct sch_state *st, struct sch_job *j)
+{
+	for (uint32_t i = 0; j->run && i < j->run->alloc_count; i++)
+		if (j->run->alloc[i].node)
+			sch__node_completing(st, j->run->alloc[i].node);
+}
+
+static void count_end(struct sch_state *st, uint32_t state)
+{
+	if (state == JOB_COMPLETED)
+		st->cluster->jobs_completed++;
+	else if (state == JOB_CANCELLED)
+		st->cluster->jobs_cancelled++;
+	else
+		st->cluster->jobs_failed++;
+}
+
+/* The word behind an end, where there is one. */
+static uint32_t end_reason(const struct sch_job *j)
+{
+	switch (j->end_state) {
+	case JOB_FAILED:
+		return j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog
+			   ? REASON_JobLaunchFailure
+		       : j->run && j->run->exit_signal ? REASON_RaisedSignal
+						       : REASON_NonZeroExitCode;
+	case JOB_TIMEOUT:
+		return REASON_TimeLimit;
+	case JOB_OUT_OF_MEMORY:
+		return REASON_OutOfMemory;
+	case JOB_NODE_FAIL:
+		return REASON_NodeDown;
+	case JOB_DEADLINE:
+		return REASON_DeadLine;
+	default:
+		return REASON_None;
+	}
+}
+
+void sch__job_ending(struct sch_ev *ev, struct sch_job *j, uint32_t end_state)
+{
+	sch__job_ending_alone(ev, j, end_state);
+	sch__het_ending(ev, j);
+}
+
+void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, uint32_t end_state)
+{
+	assert(sch__lives(j));
+	sch__due_clear(ev->st, j);
+	if (j->state == JOB_SUSPENDED) /* What it has left is held until its nodes have ended it. */
+		j->run->suspended_usec += ev->now - j->run->suspend_usec;
+	j->end_state = (uint8_t)end_state;
+	j->end_usec = ev->now;
+	j->end_pos = ev->at->pos;
+	sch__job_set_state(ev->st, j, JOB_COMPLETING);
+	nodes_completing(ev->st, j);
+	if (ev->st->plans.count)
+		sch__wake(ev->st); /* Plans counted on its limit. */
+}
+
+void sch__job_settle(struct sch_ev *ev, struct sch_job *j)
+{
+	if (j->state == JOB_COMPLETING && j->errands & SCH_ERRAND(BOOT))
+		sch__errand_boot_ended(ev, j);
+	else if (j->state == JOB_COMPLETING && !j->run->open && !sch__loss_possible(ev->st, j) &&
+		 !sch__errand_holds(ev, j))
+		sch__job_over(ev, j);
+}
+
+void sch__job_settle_all(struct sch_ev *ev, struct sch_job *j)
+{
+	sch__job_settle(ev, j);
+	for (uint32_t k = 0; k < j->het_count && sch__since(ev->st, SCH_LEVEL_BLAME); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (part && part != j)
+			sch__job_settle(ev, part);
+	}
+}
+
+/* However its run ended, a scrontab job waits for the next. Only a run that a node could not launch is tried again. */
+static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
+{
+	bool unlaunched = j->requeue_after && j->launch_failures &&
+			  (j->reason == REASON_Prolog || j->reason == REASON_JobLaunchFailure);
+	if (!sch__cron_recurs(ev->st, j) || unlaunched || !sch__first_part(ev->st, j))
+		return false;
+	if (!j->requeue_after)
+		count_end(ev->st, j->end_state);
+	j->requeue_after = false;
+	j->launch_failures = 0;
+	j->run->system_requeues = j->run->quick_requeues = 0;
+	j->submit_usec = ev->now;
+	sch__job_wait_again(ev, j);
+	sch__cron_plan_again(ev, j);
+	return true;
+}
+
+void sch__job_over(struct sch_ev *ev, struct sch_job *j)
+{
+	struct sch_state *st = ev->st;
+	if (wait_for_next_run(ev, j))
+		return;
+	if (j->requeue_after && sch__first_part(st, j)) {
+		sch__job_wait_again(ev, j);
+		return;
+	}
+	sch__cron_disable(ev, j);
+	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
+	sch__job_set_state(st, j, j->end_state);
+	nodes_completing(st, j);
+	count_end(st, j->state);
+	sch__tomb_in(st, j);
+	sch__name_index(st, j, false);
+	sch__depend_parent(ev, j);
+}
+
+void sch__job_end_waiting(struct sch_ev *ev, struct sch_job *j, uint32_t state)
+{
+	sch__job_end_waiting_alone(ev, j, state);
+	sch__het_end_waiting(ev, j, state);
+}
+
+void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t state)
+{
+	struct sch_state *st = ev->st;
+	assert(j->state == JOB_PENDING);
+	sch__cron_disable(ev, j);
+	sch__queue_out(st, j);
+	sch__due_clear(st, j);
+	j->end_state = (uint8_t)state;
+	j->end_usec = ev->now;
+	j->end_pos = ev->at->pos;
+	sch__plan_clear(st, j);
+	sch__reason(st, j, end_reason(j), NULL);
+	sch__job_set_state(st, j, state);
+	sch__errand_mail(ev, j, MU__ERRAND__ERRAND_MAIL_END);
+	count_end(st, state);
+	sch__tomb_in(st, j);
+	sch__name_index(st, j, false);
+	sch__depend_index(st, j, false);
+	sch__depend_parent(ev, j);
+}
+
+/* Launch failures come further and further apart, and in the end the job is held: a broken node or script
+ * must not spin. */
+static void after_launch_failure(struct sch_ev *ev, struct sch_job *j, bool prolog)
+{
+	bool hold = prolog && sch__since(ev->st, SCH_LEVEL_PROLOG_HOLD) &&
+		    !mu_conf_has_word(sch__conf(ev->st), "SchedulerParameters", "nohold_on_prolog_fail");
+	if (hold || j->launch_failures >= SCH_LAUNCH_FAILURES_MAX) {
+		j->priority = 0;
+		j->held_by_admin = true;
+		j->eligible_usec = 0;
+		sch__reason(ev->st, j, REASON_launch_failed_requeued_held, sch__text(j->run->end_detail));
+		return;
+	}
+	/* The first prolog that fails drains its node alone: elsewhere the job may well start at once. */
+	if (prolog && j->launch_failures == 1)
+		return;
+	j->eligible_usec = ev->now + ((int64_t)SCH_LAUNCH_SPACE_SEC << (j->launch_failures - 1)) * SCH_USEC;
+	sch__reason(ev->st, j, REASON_BeginTime, sch__text(j->run->end_detail));
+}
+
+bool sch__job_is_batch(const struct sch_state *st, const struct sch_job *j)
+{
+	struct mu_arena arena = {0};
+	const struct sch_job *first = sch__het_leader(st, j);
+	bool batch = sch__spec_open((first ? first : j)->spec, &arena)->batch;
+	mu_arena_free(&arena);
+	return batch;
+}
+
+/* A batch job that nodes have failed once too often is held: it may be what brings them down. */
+static bool failed_too_often(struct sch_ev *ev, struct sch_job *j, bool launch)
+{
+	const Mu__Config *c = sch__conf(ev->st);
+	if (!c->has_max_batch_requeue || !j->run || (j->end_state != JOB_NODE_FAIL && !launch) ||
+	    !sch__job_is_batch(ev->st, j))
+		return false;
+	return ++j->run->system_requeues > c->max_batch_requeue;
+}
+
+static void hold_failed(struct sch_ev *ev, struct sch_job *j)
+{
+	const char *last = sch__text(j->run->end_detail);
+	j->priority = 0;
+	j->held_by_admin = true;
+	j->eligible_usec = 0;
+	sch__reason(ev->st, j, REASON_JobHeldAdmin,
+		    mu_arena_printf(ev->arena, "requeued by the system more than %u times%s%s",
+				    sch__conf(ev->st)->max_batch_requeue, last ? ", the last time: " : "",
+				    last ? last : ""));
+}
+
+static void forget_interrupted(struct sch_state *st, struct sch_run *run)
+{
+	sch__str_drop(st, &run->interrupted.partition);
+	sch__str_drop(st, &run->interrupted.reservation);
+	run->interrupted = (struct sch_interrupted){0};
+}
+
+/* Keeps what a requeue is about to overwrite, where the batch host may yet report that the run finished. */
+static void keep_interrupted(struct sch_state *st, struct sch_job *j)
+{
+	if (!j->run || !sch__since(st, SCH_LEVEL_LATE_END))
+		return;
+	forget_interrupted(st, j->run);
+	j->run->finished_late = false;
+	if (j->end_state == JOB_NODE_FAIL && j->start_usec && !sch__cron_recurs(st, j))
+		j->run->interrupted = (struct sch_interrupted){j->start_usec, j->eligible_usec, j->time_limit_sec,
+							       sch__str(st, sch__text(j->partition)),
+							       sch__str(st, sch__text(j->resv))};
+}
+
+/* Undoes the requeue of J and ends it in STATE. */
+static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state)
+{
+	struct sch_state *st = ev->st;
+	const struct sch_interrupted *was = &j->run->interrupted;
+	sch__queue_out(st, j);
+	sch__due_clear(st, j);
+	sch__plan_clear(st, j);
+	sch__job_set_state(st, j, state);
+	sch__name_index(st, j, false);
+	sch__depend_index(st, j, false);
+	if (j->priority == SCH_PRIORITY_FIRST) {
+		j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, ev->arena));
+		j->priority_fixed = false;
+	}
+	j->restarts--;
+	j->start_usec = was->start_usec;
+	j->eligible_usec = was->eligible_usec;
+	j->time_limit_sec = was->time_limit_sec;
+	sch__str_set(st, &j->partition, sch__text(was->partition));
+	sch__str_set(st, &j->resv, sch__text(was->reservation));
+	j->cpus_total = 0;
+	j->ntasks = j->shape->grows ? 0 : j->ntasks;
+	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
+		j->cpus_total += j->run->alloc[i].cpus;
+		j->ntasks += j->shape->grows ? j->run->alloc[i].tasks : 0;
+	}
+	forget_interrupted(st, j->run);
+}
+
+/* Replaces the final state NODE_FAIL of J by STATE. */
+static void finish_failed(struct sch_state *st, struct sch_job *j, uint32_t state)
+{
+	sch__tomb_out(st, j);
+	st->cluster->jobs_failed--;
+	if (j->array && state == JOB_COMPLETED) {
+		j->array->failed--;
+		j->array->done++;
+		sch__touch(st, &j->array->rec);
+	}
+	sch__job_set_state(st, j, state);
+}
+
+bool sch__job_interrupted(const struct sch_job *j)
+{
+	if (!j->run || j->end_state != JOB_NODE_FAIL)
+		return false;
+	return j->state == JOB_PENDING ? j->run->interrupted.start_usec != 0
+				       : j->state == JOB_COMPLETING || j->state == JOB_NODE_FAIL;
+}
+
+void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, uint32_t state, int64_t end_usec)
+{
+	struct sch_state *st = ev->st;
+	assert(sch__job_interrupted(j));
+	if (j->state == JOB_PENDING)
+		finish_requeued(ev, j, state);
+	else if (j->state == JOB_NODE_FAIL)
+		finish_failed(st, j, state);
+	j->end_state = (uint8_t)state;
+	int64_t earliest = j->run->resize_usec > sch__run_since(j) ? j->run->resize_usec : sch__run_since(j);
+	j->end_usec = end_usec > earliest ? end_usec : earliest;
+	j->end_pos = ev->at->pos;
+	j->requeue_after = j->hold_after = false;
+	j->run->finished_late = true;
+	sch__str_drop(st, &j->run->failed_node);
+	sch__str_set(st, &j->run->note, "finished while its batch host was not responding");
+	sch__touch(st, &j->rec);
+	if (j->state == JOB_COMPLETING)
+		return;
+	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
+	count_end(st, state);
+	sch__tomb_in(st, j);
+	sch__depend_parent(ev, j);
+}
+
+/* Back to the queue: after a requeue, a lost node, a failed launch; also from a final state. */
+void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
+{
+	struct sch_state *st = ev->st;
+	keep_interrupted(st, j);
+	if (mu_job_state_ended(j->state)) {
+		sch__tomb_out(st, j);
+		sch__name_index(st, j, true);
+		if (!j->run)
+			j->end_usec = 0;
+	}
+	bool prolog = j->reason == REASON_Prolog;
+	/* An operator who released it has forgiven the failures that its reason may still name. */
+	bool launch = j->launch_failures && (prolog || j->reason == REASON_JobLaunchFailure);
+	bool wronged = j->requeue_after && j->end_state == JOB_NODE_FAIL;
+	/* The next run of a scrontab job has a time of its own. */
+	bool planned = sch__since(st, SCH_LEVEL_BLAME) && (j->requeue_after || !sch__cron_recurs(st, j));
+	struct sch_requeue_plan plan = planned ? sch__requeue_plan(ev, j) : (struct sch_requeue_plan){0};
+	bool too_often = !planned && j->requeue_after && failed_too_often(ev, j, launch);
+	sch__job_set_state(st, j, JOB_PENDING);
+	nodes_completing(st, j);
+	j->restarts++; /* Also without a run in between: each time it ends is a record of its own. */
+	j->requeue_after = false;
+	j->has_canceller = false;
+	j->cancelled_by = 0;
+	j->eligible_usec = ev->now;
+	/* Readers tell a job that runs or ran from one that waits again, or ended waiting, by its start. */
+	j->start_usec = 0;
+	j->ntasks = j->shape->ntasks;
+	sch__str_set(st, &j->resv, NULL);
+	sch__plan_clear(st, j);
+	sch__str_set(st, &j->partition, j->shape->part[0]->text);
+	if (j->time_min_sec) { /* The last run may have had less than it asked for. */
+		const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+		const struct sch_part *part = sch__first_part(st, j);
+		j->time_limit_sec = part ? sch__part_limit(part, spec) : j->time_limit_sec;
+	}
+	if (j->run) {
+		j->run->pending_signal = j->run->signal_flags = 0;
+		j->run->start_pos = 0;
+		j->run->resv_end_usec = 0;
+	}
+	sch__reason(st, j, REASON_None, NULL);
+	if (j->priority == 0 || j->hold_after) {
+		j->priority = 0;
+		j->held_by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
+		j->eligible_usec = 0;
+		sch__reason(st, j, j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
+	} else if (planned) {
+		sch__requeue_apply(ev, j, &plan);
+	} else if (too_often) {
+		hold_failed(ev, j);
+	} else if (launch) {
+		after_launch_failure(ev, j, prolog);
+	} else if (wronged && !j->priority_fixed && sch__since(st, SCH_LEVEL_FAULTS)) {
+		j->priority = SCH_PRIORITY_FIRST;
+		j->priority_fixed = true;
+	}
+	j->hold_after = false;
+	sch__queue_in(st, j);
+	sch__due_set(st, j);
+}
+
+/* ---- start ---- */
+
+/* Room for a new attempt: what old ones still hold on lost nodes moves aside. */
+static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
+{
+	struct sch_run *run = j->run;
+	if (!run)
+		return j->run = mu_pool_get(&st->run_pool);
+	for (uint32_t i = 0; i < run->alloc_count; i++) {
+		if (run->alloc[i].released) {
+			sch__alloc_clear(st, &run->alloc[i]);
+			continue;
+		}
+		run->left = sch__grow(st, run->left, run->left_count * sizeof(run->left[0]),
+				      (run->left_count + 1) * sizeof(run->left[0]));
+		run->left[run->left_count++] = run->alloc[i];
+	}
+	sch__free(st, run->alloc, run->alloc_count * sizeof(run->alloc[0]));
+	sch__str_drop(st, &run->node_list);
+	sch__str_drop(st, &run->batch_host);
+	sch__str_drop(st, &run->end_detail);
+	sch__str_drop(st, &run->failed_node);
+	sch__str_drop(st, &run->note);
+	sch__str_drop(st, &run->part_qos);
+	forget_interrupted(st, run);
+	struct sch_run kept = {.left = run->left,
+			       .left_count = run->left_count,
+			       .signal_seq = run->signal_seq,
+			       .resizes = run->resizes,
+			       .quick_requeues = run->quick_requeues,
+			       .system_requeues = run->system_requeues};
+	*run = kept;
+	return run;
+}
+
+void sch__run_name_nodes(struct sch_ev *ev, struct sch_run *run)
+{
+	struct mu_buf list = {0};
+	const char **names = mu_arena_alloc(ev->arena, (run->alloc_count + 1) * sizeof(names[0]));
+	for (uint32_t i = 0; i < run->alloc_count; i++)
+		names[i] = run->alloc[i].name->text;
+	mu_hostlist_fold(names, run->alloc_count,
+			 &list); /* In their order: the first runs the script, and leads. */
+	sch__str_set(ev->st, &run->node_list, (const char *)list.data);
+	sch__str_set(ev->st, &run->batch_host, names[0]);
+	mu_buf_free(&list);
+}
+
+static int64_t limit_at_start(const struct sch_ev *ev, const struct sch_job *j, const struct sch_part *p)
+{
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+	int64_t limit = sch__part_limit(p, spec);
+	int64_t wall =
+	    spec->has_time_limit_sec ? -1 : sch__limit_wall(ev->st, j->assoc, sch__text(j->qos), p);
+	if (wall >= 0 && (limit < 0 || limit > wall))
+		limit = wall;
+	int64_t left = j->deadline_usec ? (j->deadline_usec - ev->now) / SCH_USEC : 0;
+	if (j->deadline_usec && !spec->has_time_limit_sec && left > 0 && (limit < 0 || left < limit))
+		limit = left;
+	return limit;
+}
+
+/* Everything has been checked: ALLOC (taken over) fits, the job waits, P is one of its partitions. */
+void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part *p, const struct sch_resv *in,
+		    struct sch_alloc *alloc, uint32_t count, bool exclusive, int64_t shorter_sec,
+		    int64_t from_usec)
+{
+	struct sch_state *st = ev->st;
+	sch__queue_out(st, j);
+	sch__due_clear(st, j);
+	if (j->priority == SCH_PRIORITY_FIRST) {
+		j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, ev->arena));
+		j->priority_fixed = false;
+	}
+	struct sch_run *run = fresh_run(st, j);
+	run->alloc = alloc;
+	run->alloc_count = run->open = count;
+	j->attempt++;
+	j->exclusive = exclusive;
+	j->cpus_total = 0;
+	j->end_state = 0;
+	j->start_usec = ev->now;
+	run->start_late_usec = ev->now - from_usec;
+	run->start_moved_usec = 0;
+	j->special_exit = false;
+	j->end_usec = 0;
+	j->end_pos = 0;
+	run->start_pos = ev->at->pos;
+	j->last_sched_usec = ev->now;
+	sch__plan_clear(st, j);
+	sch__str_set(st, &j->resv, in ? in->row->name : NULL);
+	run->resv_end_usec = sch__resv_job_end(st, in);
+	sch__str_set(st, &j->partition, p->row->conf->name);
+	j->time_limit_sec = shorter_sec ? shorter_sec : limit_at_start(ev, j, p);
+	sch__reason(st, j, REASON_None, NULL);
+	sch__run_name_nodes(ev, run);
+	sch__steps_drop(st, j->id, j->attempt);
+	if (j->shape->grows)
+		j->ntasks = 0;
+	if (j->array) {
+		j->array->last_start_usec = ev->now;
+		sch__touch(st, &j->array->rec);
+	}
+	for (uint32_t i = 0; i < count; i++) {
+		alloc[i].attempt = j->attempt;
+		j->cpus_total += alloc[i].cpus;
+		j->ntasks += j->shape->grows ? alloc[i].tasks : 0;
+		sch__hold_add(st, j, &alloc[i]);
+	}
+	int64_t exempt = sch__preempt_exempt_sec(st, j);
+	run->preempt_eligible_usec = exempt > 0 ? ev->now + exempt * SCH_USEC : 0;
+	sch__job_set_state(st, j, JOB_RUNNING);
+	sch__power_job_started(ev, j, p);
+	sch__errand_begin(ev, j);
+	sch__due_set(st, j);
+	sch__depend_index(st, j, false);
+	sch__depend_parent(ev, j);
+	st->cluster->jobs_started++;
+}
+
+/* ---- failure of nodes ---- */
+
+void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
+{
+	struct sch_alloc *a = sch__alloc_on(j, j->attempt, n);
+	if (!a || a->lost || a->released)
+		return;
+	if (sch__shrink_failed(ev, j, a))
+		a = sch__alloc_on(j, j->attempt, n);
+	a->lost = true;
+	if (sch__is_left(j, a)) { /* It goes on elsewhere. */
+		sch__hold_leave(ev->st, j, a, false);
+		sch__touch(ev->st, &j->rec);
+		return;
+	}
+	j->run->open--;
+	sch__touch(ev->st, &j->rec);
+	if (sch__lives(j)) {
+		j->requeue_after = sch__job_requeues(ev->st, j);
+		sch__str_set(ev->st, &j->run->end_detail,
+			     mu_arena_printf(ev->arena, "node %s failed", n->row->name));
+		sch__loss_record(ev, j, n);
+		sch__job_ending(ev, j, JOB_NODE_FAIL);
+	} else {
+		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
+	}
+	if (a == j->run->alloc)
+		sch__steps_close(ev, j);
+	sch__job_settle_all(ev, j);
+}
+
+/* The node, or its fencing, says that nothing of A is left. */
+void sch__alloc_released(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a)
+{
+	struct sch_state *st = ev->st;
+	struct sch_node *n = a->node;
+	bool left = sch__is_left(j, a);
+	if (!a->lost && !left)
+		j->run->open--;
+	sch__hold_end(st, j, a);
+	if (a == j->run->alloc)
+		sch__steps_close(ev, j);
+	if (left)
+		sch__run_left_drop(st, j->run, (uint32_t)(a - j->run->left));
+	sch__node_completing(st, n);
+	sch__job_settle_all(ev, j);
+	sch__tomb_in(st, j);
+}
+
+/* ---- steps ---- */
+
+static struct sch_step *step_new(struct sch_state *st, const Mu__StepRow *row)
+{
+	size_t len = mu__step_row__get_packed_size(row);
+	struct sch_step *s = sch__alloc(st, sizeof(*s) + len);
+	s->rec.kind = SCH_ROW_STEP;
+	s->rec.change = UINT32_MAX;
+	s->job = row->job;
+	s->attempt = row->attempt;
+	s->step = row->step;
+	s->len = (uint32_t)len;
+	mu__step_row__pack(row, s->bytes);
+	return s;
+}
+
+void sch__step_put(struct sch_state *st, struct sch_job *j, uint32_t attempt, const Mu__StepRow *row)
+{
+	uint8_t key[12];
+	Mu__StepRow own = *row;
+	SCH_SET(&own, job, j->id);
+	SCH_SET(&own, attempt, attempt);
+	SCH_SET(&own, step, row->step);
+	SCH_SET(&own, state, row->state);
+	if (!sch__since(st, SCH_LEVEL_UPDATES))
+		own.request = NULL;
+	sch__step_key(key, j->id, attempt, row->step);
+	struct sch_step *old = mu_map_get(&st->steps, key, sizeof(key));
+	struct sch_step *s = step_new(st, &own);
+	if (old) {
+		sch__retouch(st, &old->rec, &s->rec);
+		sch__free(st, old, sizeof(*old) + old->len);
+	}
+	mu_map_put(&st->steps, key, sizeof(key), s);
+	sch__touch(st, &s->rec);
+	if (row->step == MU_STEP_BATCH || row->step == MU_STEP_EXTERN || !j->run || attempt != j->attempt)
+		return;
+	if (row->exit_code > j->run->derived_code)
+		j->run->derived_code = row->exit_code;
+	if (row->exit_signal > j->run->derived_signal)
+		j->run->derived_signal = row->exit_signal;
+	sch__touch(st, &j->rec);
+}
+
+int sch__step_load(struct sch_state *st, const Mu__StepRow *row)
+{
+	uint8_t key[12];
+	sch__step_key(key, row->job, row->attempt, row->step);
+	if (!sch__job(st, row->job) || mu_map_get(&st->steps, key, sizeof(key)))
+		return MU_ECORRUPT;
+	struct sch_step *s = step_new(st, row);
+	mu_map_put(&st->steps, key, sizeof(key), s);
+	return 0;
+}
+
+static Mu__StepRow *step_row(struct sch_ev *ev, const struct sch_step *s)
+{
+	return (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, ev->arena);
+}
+
+bool sch__step_has_ended(struct sch_ev *ev, uint32_t job, uint32_t attempt, uint32_t step)
+{
+	uint8_t key[12];
+	sch__step_key(key, job, attempt, step);
+	const struct sch_step *s = mu_map_get(&ev->st->steps, key, sizeof(key));
+	const Mu__StepRow *row = s ? step_row(ev, s) : NULL;
+	return row && mu_job_state_ended(row->state);
+}
+
+/* Only the batch host reports steps. If it reports after all, its rows replace those written here. */
+void sch__steps_close(struct sch_ev *ev, struct sch_job *j)
+{
+	const struct sch_alloc *host = j->run->alloc;
+	uint8_t key[12];
+	if (!sch__since(ev->st, SCH_LEVEL_STEP_RECORDS) || !j->run->alloc_count || !(host->lost || host->released))
+		return;
+	sch__step_key(key, j->id, j->attempt, 0);
+	const struct sch_step *s = mu_map_seek(&ev->st->steps, key, sizeof(key), 0, NULL, NULL);
+	for (; s && s->job == j->id && s->attempt == j->attempt;
+	     s = mu_map_seek(&ev->st->steps, key, sizeof(key), 1, NULL, NULL)) {
+		Mu__StepRow *row = step_row(ev, s);
+		sch__step_key(key, j->id, j->attempt, s->step);
+		if (!row || mu_job_state_ended(row->state))
+			continue;
+		int64_t end_usec = j->end_usec ? j->end_usec : ev->now;
+		SCH_SET(row, state, host->lost ? JOB_NODE_FAIL : JOB_CANCELLED);
+		SCH_SET(row, end_usec, end_usec > row->start_usec ? end_usec : row->start_usec);
+		sch__step_put(ev->st, j, j->attempt, row);
+	}
+}

@@ -1,0 +1,53 @@
+/* sched/job/evolve_job.h: interface of evolve_job.c. */
+#ifndef SCHED_APPLY_EVOLVE_JOB_H
+#define SCHED_APPLY_EVOLVE_JOB_H
+
+#include "proto/value/array.h"
+#include "sched/record/state.h"
+
+void sch__waiting_reason(struct sch_ev *ev, struct sch_job *j);
+
+bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j); /* its owner, and operators */
+/* Coordinators of its account may cancel, hold and requeue it too. They may not change it: its files are
+ * opened with its owner's rights. */
+bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j);
+void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec);
+bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j);
+void sch__job_forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, bool hold);
+
+/* Checks the jobs of a table that sch__crontab_check has accepted. *RET has an element for each, in ARENA. */
+int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set, struct mu_arena *arena,
+			 struct sch_want **ret, struct mu_err *err);
+
+#define SCH_SPEC_BYTES_MAX (96u * 1024u)
+
+/* A job named by a request; of an array's record perhaps only some tasks. */
+struct sch_target {
+	struct sch_job *job;
+	struct mu_runs part; /* total 0: all of it */
+};
+struct sch_targets { /* in the event's arena; the parts are to be freed */
+	struct sch_target *v;
+	size_t count, cap;
+};
+/* What the id of a heterogeneous job's component stands for: all of them; all, unless it is not the first and
+ * runs already; that one. */
+enum sch_targets_of { SCH_TARGETS_WHOLE, SCH_TARGETS_RUNNING, SCH_TARGETS_ALONE };
+/* Adds job ID, or all records of array ID: 0 or MU_EJOBID. */
+int sch__targets_job(struct sch_ev *ev, uint32_t id, enum sch_targets_of of, struct sch_targets *ret);
+/* Those tasks of array ID that TEXT lists and State still has. */
+int sch__targets_tasks(struct sch_ev *ev, uint32_t id, const char *text, struct sch_targets *ret);
+void sch__targets_free(struct sch_targets *t);
+/* The record that T stands for, split off where it is a part of one; NULL when that cannot be. */
+struct sch_job *sch__target_narrow(struct sch_ev *ev, struct sch_target *t, struct mu_err *err);
+
+/* What the spec came to. The job is in no queue. */
+void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, const struct sch_want *w);
+/* Takes the job out of its place, gives it another priority, and puts it where that belongs. */
+void sch__job_rank(struct sch_ev *ev, struct sch_job *j, uint32_t priority, bool by_admin);
+
+/* J's priority once SPEC has another nice value or site factor. A hold and a number given by hand stay as J
+ * has them: what SPEC says of them may have been lifted since, or never granted. */
+uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec);
+
+#endif

@@ -1,0 +1,356 @@
+/* sched/job/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
+#include "proto/config/conf.h"
+#include "proto/value/failure.h"
+#include "sched/record/handlers.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/job/evolve_job.h"
+#include "sched/job/preempt.h"
+#include "sched/job/shrink.h"
+#include "sched/fault/drain.h"
+#include "sched/fault/launch.h"
+#include "sched/fault/node_loss.h"
+#include "sched/record/intern.h"
+#include "sched/state/cluster.h"
+#include "sched/state/digest.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/queue.h"
+#include "sched/state/room.h"
+
+enum { SIGNAL_KILL = 9, SIGNAL_TERM = 15 };
+enum { LATE_REPORT_SEC = 3 };
+
+static uint32_t steps_of(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t stop)
+{
+	uint8_t key[12];
+	uint32_t n = 0;
+	sch__step_key(key, job, attempt, 0);
+	const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof(key), 0, NULL, NULL);
+	for (; s && s->job == job && s->attempt == attempt && n < stop; n++) {
+		sch__step_key(key, job, attempt, s->step);
+		s = mu_map_seek(&st->steps, key, sizeof(key), 1, NULL, NULL);
+	}
+	return n;
+}
+
+static int check_steps(struct sch_ev *ev, const struct sch_job *j, uint32_t attempt, size_t count)
+{
+	const Mu__Config *c = sch__conf(ev->st);
+	uint32_t max = c->max_step_count ? c->max_step_count : 40000;
+	/* The agent enforces the limit. Here it bounds memory; rows may repeat, and two are not srun's. */
+	bool too_many = sch__since(ev->st, SCH_LEVEL_STEP_RECORDS)
+			    ? count && steps_of(ev->st, j->id, attempt, max + 3) > max + 2
+			    : count && steps_of(ev->st, j->id, attempt, max) + count > max;
+	if (too_many)
+		return mu_fail(&ev->err, MU_ELIMIT, "Job %u has more than %u steps", j->id, max);
+	return 0;
+}
+
+int sch__evolve_steps_reported(struct sch_ev *ev)
+{
+	const Mu__StepsReported *r = ev->event->steps_reported;
+	struct sch_job *j = sch__job(ev->st, r->job);
+	struct sch_node *n = sch__node(ev->st, ev->author->node);
+	ev->job = r->job;
+	if (!j || !r->attempt || r->attempt != j->attempt || !j->run)
+		return sch__refuse(&ev->err, MU_EJOBID);
+	if (!n || !j->run->batch_host || strcmp(j->run->batch_host->text, n->row->name) != 0)
+		return sch__refuse(&ev->err, MU_EPERM);
+	int rc = check_steps(ev, j, r->attempt, r->n_step);
+	if (rc)
+		return rc;
+	for (size_t i = 0; i < r->n_step; i++) {
+		const Mu__StepRow *row = r->step[i];
+		if (row->step == MU_STEP_BATCH && row->state == JOB_RUNNING)
+			sch__launch_succeeded(ev, j, n);
+		/* A delayed report of its start must not reopen a step. */
+		if (mu_job_state_ended(row->state) || !sch__since(ev->st, SCH_LEVEL_STEP_RECORDS) ||
+		    !sch__step_has_ended(ev, j->id, r->attempt, row->step))
+			sch__step_put(ev->st, j, r->attempt, row);
+	}
+	sch__steps_close(ev, j);
+	return 0;
+}
+
+static uint32_t natural_end(const Mu__AttemptEnded *e)
+{
+	switch (e->cause) {
+	case END_CANCEL:
+		return JOB_CANCELLED;
+	case END_TIME_LIMIT:
+		return JOB_TIMEOUT;
+	case END_OOM:
+		return JOB_OUT_OF_MEMORY;
+	case END_NODE_FAIL:
+	case END_NO_SUCH_ATTEMPT:
+		return JOB_NODE_FAIL;
+	case END_PREEMPT:
+		return JOB_PREEMPTED;
+	case END_DEADLINE:
+		return JOB_DEADLINE;
+	case END_REQUEUE:
+		return JOB_REQUEUED;
+	case END_LAUNCH_FAILED:
+	case END_SHEPHERD_LOST:
+		return JOB_FAILED;
+	default:
+		break;
+	}
+	if (e->oom_kills)
+		return JOB_OUT_OF_MEMORY;
+	return e->exit_code || e->exit_signal ? JOB_FAILED : JOB_COMPLETED;
+}
+
+static void record_exit(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e, uint32_t end)
+{
+	j->run->exit_code = e->exit_code;
+	j->run->exit_signal = e->exit_signal;
+	j->run->span_usec = e->span_usec;
+	if (end == JOB_OUT_OF_MEMORY && !e->exit_code && !e->exit_signal)
+		j->run->exit_signal = 125; /* What people look for: 0:125. */
+	if (e->detail && *e->detail)
+		sch__str_set(ev->st, &j->run->end_detail, e->detail);
+}
+
+/* Below SCH_LEVEL_BLAME. An exit code or signal says that the job itself was to blame; otherwise the
+ * node is drained with the cause and the job tries again elsewhere. */
+static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+			      const Mu__AttemptEnded *e)
+{
+	bool prolog = e->drain && *e->drain;
+	sch__reason(ev->st, j, prolog ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
+	if (e->exit_code || e->exit_signal)
+		return JOB_FAILED;
+	sch__node_drain(ev, n,
+			prolog ? e->drain
+			       : mu_arena_printf(ev->arena, "launch of job %u failed: %s", j->id,
+						 e->detail ? e->detail : "?"));
+	if (j->launch_failures < UINT8_MAX)
+		j->launch_failures++;
+	/* An allocation is its holder's, who is told of its end. */
+	j->requeue_after = !prolog || sch__job_is_batch(ev->st, j);
+	return JOB_FAILED;
+}
+
+static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+			      const Mu__AttemptEnded *e)
+{
+	uint32_t end = sch__launch_failed(ev, j, n, e);
+	/* --no-requeue allows another try only if the script cannot have started. */
+	bool unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
+	j->requeue_after = j->run->requeue_cause &&
+			   (unstarted ? sch__job_is_batch(ev->st, j) : sch__job_requeues(ev->st, j));
+	return end == JOB_REQUEUED && !j->requeue_after ? JOB_NODE_FAIL : end;
+}
+
+/* A report that had to wait for a controller does not lengthen the run. The node's wall clock is not used. */
+static void use_measured_end(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	int64_t room = j->end_usec - j->start_usec - LATE_REPORT_SEC * SCH_USEC;
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || !e->batch || j->het_offset || !e->has_launch_usec ||
+	    e->span_usec <= 0 || e->span_usec >= room || e->launch_usec < 0 ||
+	    e->launch_usec >= room - e->span_usec)
+		return;
+	int64_t end_usec = j->start_usec + e->launch_usec + e->span_usec;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (part && part->state == JOB_COMPLETING && end_usec < part->end_usec &&
+		    end_usec > sch__run_since(part) && end_usec > part->run->resize_usec &&
+		    end_usec > part->run->suspend_usec) {
+			part->end_usec = end_usec;
+			sch__touch(ev->st, &part->rec);
+		}
+	}
+}
+
+static bool names_code(const struct sch_state *st, const char *key, int32_t code)
+{
+	struct mu_bits codes = {0};
+	bool yes = !mu_bits_parse(&codes, mu_conf_get(sch__conf(st), key, ""), UINT8_MAX) &&
+		   mu_bits_test(&codes, (uint32_t)code);
+	mu_bits_free(&codes);
+	return yes;
+}
+
+/* RequeueExit and RequeueExitHold: codes by which a script asks to run again. */
+static void requeue_by_code(const struct sch_state *st, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	if (!sch__since(st, SCH_LEVEL_FAULTS) || e->exit_signal)
+		return;
+	bool hold = names_code(st, "RequeueExitHold", e->exit_code);
+	if ((!hold && !names_code(st, "RequeueExit", e->exit_code)) || !sch__job_requeues(st, j))
+		return;
+	j->requeue_after = true;
+	j->hold_after = j->special_exit = hold;
+}
+
+/* The batch host's word ends the job; another node's does only when it could not do its part. */
+static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
+{
+	bool broke = e->cause == END_LAUNCH_FAILED || e->cause == END_SHEPHERD_LOST ||
+		     e->cause == END_NODE_FAIL || e->cause == END_NO_SUCH_ATTEMPT;
+	if (!e->batch && !broke)
+		return;
+	bool blames = sch__since(ev->st, SCH_LEVEL_BLAME);
+	uint32_t end = blames && e->cause == END_SHEPHERD_LOST ? JOB_NODE_FAIL : natural_end(e);
+	if (blames && end == JOB_NODE_FAIL && sch__shrink_failed(ev, j, sch__alloc_on(j, j->attempt, n)))
+		return;
+	record_exit(ev, j, e, end);
+	if (e->cause == END_LAUNCH_FAILED) {
+		end = blames ? charge_launch(ev, j, n, e) : launch_failed(ev, j, n, e);
+	} else if (end == JOB_NODE_FAIL) {
+		j->requeue_after = sch__job_requeues(ev->st, j);
+		sch__loss_record(ev, j, n);
+	} else if (!broke) {
+		sch__launch_succeeded(ev, j, n);
+	}
+	if (end == JOB_COMPLETED)
+		j->launch_failures = 0;
+	else if (j->run->preempt_end_usec && !broke) { /* Warned, it went by itself. */
+		sch__preempt_end(ev, j);
+		return;
+	}
+	if (end == JOB_FAILED && !broke)
+		requeue_by_code(ev->st, j, e);
+	sch__job_ending(ev, j, end);
+	if (!broke)
+		use_measured_end(ev, j, e);
+}
+
+/* When the script ended, by the later of the node's two clocks. */
+static int64_t script_end_usec(const struct sch_ev *ev, const struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	int64_t start = j->start_usec ? j->start_usec : j->run->interrupted.start_usec;
+	int64_t end = e->span_usec > 0 && e->span_usec < ev->now - start ? start + e->span_usec : ev->now;
+	for (size_t i = 0; i < e->n_step; i++)
+		if (e->step[i]->step == MU_STEP_BATCH && e->step[i]->end_usec > end)
+			end = e->step[i]->end_usec;
+	return end < ev->now ? end : ev->now;
+}
+
+/* True if the script came to its own end, and does not ask to run again. A shutdown sends TERM and KILL. */
+static bool ran_to_its_end(const struct sch_state *st, const Mu__AttemptEnded *e)
+{
+	if (sch__reports_loss(st, e))
+		return false;
+	if (e->cause == END_OOM || e->cause == END_TIME_LIMIT)
+		return true;
+	if (e->cause != END_NONE || e->exit_signal == SIGNAL_KILL || e->exit_signal == SIGNAL_TERM)
+		return false;
+	return !e->exit_code || !(names_code(st, "RequeueExit", e->exit_code) ||
+				  names_code(st, "RequeueExitHold", e->exit_code));
+}
+
+/* The controllers ended the job. After an outage they may have timed out one that had finished in time. */
+static void ended_completing(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	bool timed_out = sch__since(ev->st, SCH_LEVEL_BLAME) && j->end_state == JOB_TIMEOUT &&
+			 e->has_launch_usec && ran_to_its_end(ev->st, e);
+	for (uint32_t k = 0; timed_out && k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (!part || part->state != JOB_COMPLETING || part->end_state != JOB_TIMEOUT)
+			continue;
+		part->end_state = (uint8_t)natural_end(e);
+		sch__touch(ev->st, &part->rec);
+	}
+	record_exit(ev, j, e, j->end_state);
+	if (timed_out)
+		use_measured_end(ev, j, e);
+}
+
+/* The node of A has reported the end of the current run. */
+static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *a, const Mu__AttemptEnded *e)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME) || a->lost || a->confirmed)
+		return;
+	/* The script can fail because of a node's failed launch before that node's report arrives. */
+	if (sch__reports_loss(ev->st, e) ||
+	    (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))
+		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
+	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
+		sch__drain_for_job(ev, a->node, j, SCH_DRAIN_PLAIN, mu_failure_text(e->failure));
+	a->confirmed = true;
+}
+
+/* The batch host was given up, and reports the end of the job's latest run after all. */
+static void ended_late(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	struct sch_state *st = ev->st;
+	if (!sch__since(st, SCH_LEVEL_LATE_END) || !sch__job_interrupted(j) || !sch__job_is_batch(st, j) ||
+	    !ran_to_its_end(st, e))
+		return;
+	int64_t end_usec = script_end_usec(ev, j, e);
+	/* Its tasks on other nodes were killed when it was given up: a later end may be a result of that. */
+	if ((j->run->alloc_count > 1 || j->het_count) && end_usec > j->end_usec)
+		return;
+	uint32_t state = natural_end(e);
+	if (j->run->failed_node &&
+	    j->run->alloc[0].confirmed) /* This end was known, and another node is to blame. */
+		return;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(st, j, k);
+		if (!part || !sch__job_interrupted(part))
+			continue;
+		sch__str_drop(st, &part->run->end_detail);
+		record_exit(ev, part, e, state);
+		sch__job_finish_late(ev, part, state, end_usec);
+	}
+}
+
+/* The same where fencing or a registration has freed the batch host's resources already. False if the report is
+ * not about such a run. */
+static bool ended_after_release(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_LATE_END) || !e->batch || e->attempt != j->attempt ||
+	    j->het_offset || !sch__job_interrupted(j) || !j->run->alloc_count || !j->run->alloc[0].lost ||
+	    !sch__same(sch__text(j->run->batch_host), e->node) || check_steps(ev, j, e->attempt, e->n_step))
+		return false;
+	for (size_t i = 0; i < e->n_step; i++)
+		sch__step_put(ev->st, j, e->attempt, e->step[i]);
+	ended_late(ev, j, e);
+	return true;
+}
+
+int sch__evolve_attempt_ended(struct sch_ev *ev)
+{
+	const Mu__AttemptEnded *e = ev->event->attempt_ended;
+	struct sch_job *j = sch__job(ev->st, e->job);
+	struct sch_node *n = sch__node(ev->st, e->node);
+	ev->job = e->job;
+	if (!j || !n)
+		return sch__refuse(&ev->err, j ? MU_ENODENAME : MU_EJOBID);
+	if (!sch__same(ev->author->node, e->node))
+		return sch__refuse(&ev->err, MU_EPERM);
+	struct sch_alloc *a = sch__alloc_on(j, e->attempt, n);
+	if (!a && ended_after_release(ev, j, e))
+		return 0;
+	if (!a || !e->attempt)
+		return mu_fail(&ev->err, MU_EVOID, "Job %u attempt %u holds nothing on %s", e->job,
+			       e->attempt, e->node);
+	if (e->attempt == j->attempt && j->errands & SCH_ERRAND(BOOT))
+		return mu_fail(&ev->err, MU_EVOID, "Job %u has not begun: it waits for its nodes to boot",
+			       e->job);
+	int rc = check_steps(ev, j, e->attempt, e->n_step);
+	if (rc && !sch__since(ev->st, SCH_LEVEL_STEP_RECORDS))
+		return rc;
+	bool current = e->attempt == j->attempt && !sch__is_left(j, a);
+	/* Of a heterogeneous job the first component alone has a script: its exit code is that of all. */
+	bool batch = e->batch && current && !j->het_offset && j->run->batch_host &&
+		     strcmp(j->run->batch_host->text, e->node) == 0;
+	sch__touch(ev->st, &j->rec);
+	for (size_t i = 0; i < e->n_step && !rc; i++) /* also those of a run that was given up */
+		sch__step_put(ev->st, j, e->attempt, e->step[i]);
+	if (current && sch__lives(j))
+		ended_running(ev, j, n, e);
+	else if (batch && j->state == JOB_COMPLETING && !a->lost)
+		ended_completing(ev, j, e);
+	else if (batch && a->lost)
+		ended_late(ev, j, e);
+	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */
+	if (current && !sch__is_left(j, a))
+		confirm_end(ev, j, a, e);
+	if (e->drain && *e->drain)
+		sch__drain_for_job(ev, n, j, SCH_DRAIN_PLAIN, e->drain);
+	if (e->released)
+		sch__alloc_released(ev, j, a);
+	return 0;
+}

@@ -1,0 +1,10 @@
+/* sched/job/evolve_update.h: interface of evolve_update.c. */
+#ifndef SCHED_APPLY_EVOLVE_UPDATE_H
+#define SCHED_APPLY_EVOLVE_UPDATE_H
+
+#include "sched/record/state.h"
+
+/* Another spec that asks for the same of nodes. */
+void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSpec *merged);
+
+#endif

@@ -1,0 +1,139 @@
+/* sched/job/shrink.c: a job that runs gives nodes back. What it had there stays held until the node says that
+ * nothing of it is left; the job goes on with the others. Its first node stays: the batch script and the step
+ * manager are there. What it asked for does not change: a run that begins anew has its first size again. */
+
+#include <assert.h>
+
+#include "proto/value/hostlist.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/job/shrink.h"
+#include "sched/state/digest.h"
+#include "sched/record/intern.h"
+#include "sched/state/queue.h"
+#include "sched/state/room.h"
+#include "sched/state/rows_job.h"
+
+static int place_of(const struct sch_job *j, const char *name)
+{
+	for (uint32_t i = 0; i < j->run->alloc_count; i++)
+		if (strcmp(j->run->alloc[i].name->text, name) == 0)
+			return (int)i;
+	return -1;
+}
+
+static int keep_named(struct sch_ev *ev, const struct sch_job *j, const char *nodes, bool *keep,
+		      struct mu_err *err)
+{
+	char **names;
+	size_t count;
+	if (mu_hostlist_expand(nodes, SCH_NODES_MAX, ev->arena, &names, &count, NULL))
+		return sch__refuse(err, MU_ENODENAME);
+	for (size_t i = 0; i < count; i++) {
+		int at = place_of(j, names[i]);
+		if (at < 0)
+			return mu_fail(
+			    err, MU_ENODECONFIG,
+			    "Requested node configuration is not available: %s is no node of job %u, "
+			    "and a job that runs gets no more nodes",
+			    names[i], j->id);
+		keep[at] = true;
+	}
+	return keep[0]
+		   ? 0
+		   : mu_fail(err, MU_ENODECONFIG,
+			     "Requested node configuration is not available: job %u keeps its first node, %s",
+			     j->id, j->run->alloc[0].name->text);
+}
+
+int sch__shrink_check(struct sch_ev *ev, const struct sch_job *j, uint32_t count, const char *nodes,
+		      bool **ret_keep, struct mu_err *err)
+{
+	if (j->state != JOB_RUNNING)
+		return sch__refuse(err, j->state == JOB_SUSPENDED ? MU_ESUSPENDED : MU_EALREADYDONE);
+	if (j->errands & SCH_ERRANDS_BEFORE)
+		return mu_fail(err, MU_EDISABLED, "%s: job %u is still being configured",
+			       mu_strerror(MU_EDISABLED), j->id);
+	if (j->het_first)
+		return mu_fail(err, MU_EDISABLED,
+			       "Requested operation is presently disabled: components of a heterogeneous job "
+			       "keep their nodes");
+	bool *keep = mu_arena_alloc(ev->arena, (j->run->alloc_count + 1) * sizeof(keep[0]));
+	int rc = nodes ? keep_named(ev, j, nodes, keep, err) : 0;
+	uint32_t kept = 0;
+	for (uint32_t i = 0; i < j->run->alloc_count && !rc; i++) {
+		keep[i] = nodes ? keep[i] : i < count;
+		kept += keep[i];
+	}
+	if (!rc && count && kept != count)
+		rc = mu_fail(err, MU_ENODECOUNT, "%s: job %u has %u nodes, and a job that runs gets no more",
+			     mu_strerror(MU_ENODECOUNT), j->id, kept);
+	if (!rc)
+		*ret_keep = keep;
+	return rc;
+}
+
+static void leave(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
+{
+	struct sch_run *run = j->run;
+	if (a->released) {
+		sch__alloc_clear(st, a);
+		return;
+	}
+	assert(!a->lost); /* It would have ended. */
+	run->open--;
+	sch__hold_leave(st, j, a, true);
+	run->left = sch__grow(st, run->left, run->left_count * sizeof(run->left[0]),
+			      (run->left_count + 1) * sizeof(run->left[0]));
+	run->left[run->left_count++] = *a;
+}
+
+void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
+{
+	struct sch_state *st = ev->st;
+	struct sch_run *run = j->run;
+	uint32_t kept = 0, old = run->alloc_count;
+	for (uint32_t i = 0; i < old; i++)
+		kept += keep[i];
+	if (kept == old)
+		return;
+	sch__due_clear(st, j); /* It was counted with all that it had. */
+	sch__job_count(st, j, -1);
+	struct sch_alloc *alloc = sch__alloc(st, kept * sizeof(alloc[0]));
+	j->cpus_total = kept = 0;
+	uint32_t tasks = 0;
+	for (uint32_t i = 0; i < old; i++) {
+		if (!keep[i]) {
+			leave(st, j, &run->alloc[i]);
+			continue;
+		}
+		alloc[kept++] = run->alloc[i];
+		j->cpus_total += run->alloc[i].cpus;
+		tasks += run->alloc[i].tasks;
+	}
+	sch__free(st, run->alloc, old * sizeof(run->alloc[0]));
+	run->alloc = alloc;
+	run->alloc_count = kept;
+	j->ntasks = j->shape->grows ? tasks : j->ntasks;
+	run->resizes++;
+	run->resize_usec = ev->now;
+	sch__run_name_nodes(ev, run);
+	sch__job_count(st, j, 1);
+	sch__due_set(st, j);
+	sch__touch(st, &j->rec);
+	sch__wake(st);
+}
+
+bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)
+{
+	struct mu_err why = {0};
+	bool *keep;
+	if (!sch__since(ev->st, SCH_LEVEL_FAULTS) || sch__is_left(j, a) || a == &j->run->alloc[0] ||
+	    !sch__spec_open(j->spec, ev->arena)->no_kill ||
+	    sch__shrink_check(ev, j, j->run->alloc_count, NULL, &keep, &why))
+		return false;
+	keep[a - j->run->alloc] = false;
+	sch__str_set(ev->st, &j->run->note,
+		     mu_arena_printf(ev->arena, "goes on without node %s, which failed", a->name->text));
+	sch__shrink(ev, j, keep);
+	return true;
+}
