@@ -7,8 +7,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "log/auth/auth_rotation.h"
-
-enum { ROTATION_LEVEL = 4 };
+#include "proto/schema/level.h"
 
 /* A controller of 0.2.0 would not announce the new key, and so lock out every node. */
 static int check_controllers(struct cli *c, struct mu_err *err)
@@ -30,7 +29,7 @@ static int check_controllers(struct cli *c, struct mu_err *err)
 			      reply->answer_case == MU__REPLY__ANSWER_DIGEST && reply->digest->level &&
 			      !reply->origin;
 		bool is_held = reply && reply->answer_case == MU__REPLY__ANSWER_DIGEST &&
-			       reply->digest->level && reply->digest->level < ROTATION_LEVEL;
+			       reply->digest->level && reply->digest->level < SCH_LEVEL_KEY_ROTATION;
 
 		cli_done(&one);
 		if (is_old)

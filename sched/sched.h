@@ -16,6 +16,7 @@
 #include "proto/base/err.h"
 #include "proto/base/hash.h"
 #include "proto/schema/event.pb-c.h"
+#include "proto/schema/level.h"
 #include "proto/schema/orders.pb-c.h"
 #include "proto/schema/version.h"
 #include "proto/schema/why.pb-c.h"
@@ -156,6 +157,7 @@ struct sch_at {
 /* What the event came to: the answer for the client that asked. */
 struct sch_verdict {
 	int code;     /* 0, or why it was voided */
+	enum mu_cause cause;
 	uint32_t job; /* id given or concerned */
 	bool
 	    repeated; /* the request id had been answered before: code, job and text are the first answer's */

@@ -189,7 +189,7 @@ int64_t job_run_before_suspend_sec(const Mu__JobRow *job)
 
 int64_t job_delay_boot_sec(const Mu__JobSpec *spec)
 {
-	const char *text = cli_job_hint(spec, "delay-boot");
+	const char *text = mu_spec_hint(spec, "delay-boot");
 	int64_t sec;
 
 	return text && !mu_span_parse(text, &sec, NULL) ? sec : 0;
@@ -295,7 +295,7 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 
 int64_t job_cpu_freq_khz(const Mu__JobSpec *spec, bool maximum)
 {
-	struct cli_cpu_freq freq = cli_cpu_freq_parse(cli_job_hint(spec, "cpu-freq"));
+	struct cli_cpu_freq freq = cli_cpu_freq_parse(mu_spec_hint(spec, "cpu-freq"));
 	int64_t khz;
 
 	return mu_number_parse("frequency", maximum ? freq.max : freq.min, 1, INT32_MAX, &khz, NULL)
@@ -306,7 +306,7 @@ int64_t job_cpu_freq_khz(const Mu__JobSpec *spec, bool maximum)
 void job_put_profile(const Mu__JobSpec *spec, struct mu_buf *out)
 {
 	static const char *const kinds[] = {"Energy", "Lustre", "Network", "Task"};
-	const char *text = cli_job_hint(spec, "profile");
+	const char *text = mu_spec_hint(spec, "profile");
 	size_t from = out->len;
 
 	for (size_t i = 0; text && i < sizeof kinds / sizeof *kinds; i++)

@@ -8,10 +8,10 @@
 #include "log/client/progress.h"
 #include "proto/base/map.h"
 #include "proto/schema/import_limits.h"
+#include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 
 enum {
-	IMPORT_LEVEL = 3,
 	BATCH_BYTES = 96 << 10,
 	BATCH_NODES = 10000,
 	BATCH_RUNS = 1000,
@@ -207,9 +207,9 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 	if (code || !count)
 		return code ? code : mu_fail(err, MU_ENOTREADY, "The cluster has no state yet");
 	*ret = *(Mu__ClusterRow *)rows[0];
-	if (ret->level < IMPORT_LEVEL)
+	if (ret->level < SCH_LEVEL_IMPORT)
 		return mu_fail(err, MU_EVERSION,
-			       "Importing needs feature version %d; upgrade all controllers", IMPORT_LEVEL);
+			       "Importing needs feature version %d; upgrade all controllers", SCH_LEVEL_IMPORT);
 	return 0;
 }
 

@@ -9,8 +9,9 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "proto/config/conf.h"
+#include "proto/schema/level.h"
 
-enum { CATALOG_LEVEL = 3, KEY_MAX = 1024 };
+enum { KEY_MAX = 1024 };
 
 void *mgr_room(struct mgr *m, void *array, size_t count)
 {
@@ -304,7 +305,7 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	int rc = query(m, MU__WHAT__WHAT_CLUSTER, &mu__cluster_row__descriptor, &state, err);
 	const Mu__ClusterRow *row = !rc && state.count ? state.row[0] : NULL;
 
-	m->has_catalog = row && row->level >= CATALOG_LEVEL;
+	m->has_catalog = row && row->level >= SCH_LEVEL_CATALOG;
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, &accounts, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, &users, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &qos, err);

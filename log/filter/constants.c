@@ -9,59 +9,10 @@ const struct constant filter_constants[] = {
     {"SUCCESS", 0, NULL},
     {"ERROR", SLURM_ERROR, "Unspecified error"},
     {"FAILURE", SLURM_ERROR, NULL},
-    {"ESLURM_INVALID_PARTITION_NAME", 2000, "Invalid partition name specified"},
-    {"ESLURM_DEFAULT_PARTITION_NOT_SET", 2001, "No partition specified or system default partition"},
-    {"ESLURM_ACCESS_DENIED", 2002, "Access/permission denied"},
-    {"ESLURM_JOB_MISSING_REQUIRED_PARTITION_GROUP", 2003, "User's group not permitted to use this partition"},
-    {"ESLURM_REQUESTED_NODES_NOT_IN_PARTITION", 2004, "Requested nodes not in this partition"},
-    {"ESLURM_TOO_MANY_REQUESTED_CPUS", 2005, "More processors requested than permitted"},
-    {"ESLURM_INVALID_NODE_COUNT", 2006, "Node count specification invalid"},
-    {"ESLURM_JOB_MISSING_SIZE_SPECIFICATION", 2008, "Job size specification needs to be provided"},
-    {"ESLURM_JOB_SCRIPT_MISSING", 2009, "Job script not specified"},
-    {"ESLURM_USER_ID_MISSING", 2010, "Invalid user id"},
-    {"ESLURM_PATHNAME_TOO_LONG", 2012, "Pathname of a file, directory or other parameter too long"},
-    {"ESLURM_REQUESTED_NODE_CONFIG_UNAVAILABLE", 2014, "Requested node configuration is not available"},
-    {"ESLURM_REQUESTED_PART_CONFIG_UNAVAILABLE", 2015, "Requested partition configuration not available now"},
-    {"ESLURM_INVALID_JOB_ID", 2017, "Invalid job id specified"},
-    {"ESLURM_INVALID_NODE_NAME", 2018, "Invalid node name specified"},
-    {"ESLURM_BAD_DIST", 2023, "Task distribution specification invalid"},
-    {"ESLURM_BAD_TASK_COUNT", 2025, "Task count specification invalid"},
-    {"ESLURM_INVALID_FEATURE", 2029, "Invalid feature specification"},
-    {"ESLURM_NOT_SUPPORTED", 2036, "Requested operation not supported on this system"},
-    {"ESLURM_DISABLED", 2037, "Requested operation is presently disabled"},
-    {"ESLURM_DEPENDENCY", 2038, "Job dependency problem"},
-    {"ESLURM_BATCH_ONLY", 2039, "Only batch jobs are accepted or processed"},
-    {"ESLURM_INVALID_TASK_MEMORY", 2044, "Memory required by task is not available"},
-    {"ESLURM_INVALID_ACCOUNT", 2045, "Invalid account or account/partition combination specified"},
-    {"ESLURM_INVALID_LICENSES", 2048, "Invalid license specification"},
-    {"ESLURM_ACCOUNTING_POLICY", 2050,
-     "Job violates accounting/QOS policy (job submit limit, user's size and/or time limits)"},
-    {"ESLURM_INVALID_TIME_LIMIT", 2051, "Requested time limit is invalid (missing or exceeds some limit)"},
-    {"ESLURM_RESERVATION_ACCESS", 2052, "Access denied to requested reservation"},
-    {"ESLURM_RESERVATION_INVALID", 2053, "Requested reservation is invalid"},
-    {"ESLURM_INVALID_TIME_VALUE", 2054, "Invalid time specified"},
-    {"ESLURM_RESERVATION_NOT_USABLE", 2056, "Requested reservation not usable now"},
-    {"ESLURM_INVALID_WCKEY", 2057, "Invalid wckey specification"},
-    {"ESLURM_INVALID_QOS", 2066, "Invalid qos specification"},
-    {"ESLURM_NODE_NOT_AVAIL", 2068, "Required node not available (down, drained or reserved)"},
-    {"ESLURM_INVALID_CPU_COUNT", 2069, "CPU count specification invalid"},
-    {"ESLURM_PARTITION_NOT_AVAIL", 2070, "Required partition not available (inactive or drain)"},
-    {"ESLURM_CIRCULAR_DEPENDENCY", 2071, "Circular job dependency"},
-    {"ESLURM_INVALID_GRES", 2072, "Invalid generic resource (gres) specification"},
-    {"ESLURM_JOB_NOT_PENDING", 2073, "Job is no longer pending execution"},
-    {"ESLURM_INVALID_ARRAY", 2081, "Invalid job array specification"},
-    {"ESLURM_INTERNAL", 2090, "Slurm internal error, contact system administrator"},
-    {"ESLURM_PARTITION_DOWN", 2101, "Partition in DOWN state"},
-    {"ESLURM_DUPLICATE_GRES", 2102, "Duplicate generic resource (gres) specification"},
-    {"ESLURM_SUBMISSIONS_DISABLED", 2105, "System submissions disabled"},
-    {"ESLURM_GROUP_ID_MISSING", 2113, "Invalid group id"},
-    {"ESLURM_INVALID_TRES", 2115, "Invalid Trackable RESource (TRES) specification"},
-    {"ESLURM_INVALID_GRES_TYPE", 2119, "Invalid GRES specification (with and without type identification)"},
-    {"ESLURM_INVALID_NICE", 2123, "Invalid --nice value"},
-    {"ESLURM_INVALID_TIME_MIN_LIMIT", 2124,
-     "Invalid time-min specification (exceeds job's time or other limits)"},
-    {"ESLURM_INVALID_PREFER", 2133, "Invalid preferred feature specification"},
-    {"ESLURM_MISSING_TIME_LIMIT", 8000, "Time limit specification required, but not provided"},
+#define MU_ERROR(name, number, status, slurm, lua, text) {lua, slurm, text},
+#define MU_FILTER_ERROR(lua, slurm, text) {#lua, slurm, text},
+#include "proto/base/errors.def"
+#undef MU_ERROR
     {"NO_VAL", NO_VAL, NULL},
     {"NO_VAL16", NO_VAL16, NULL},
     {"NO_VAL64", NO_VAL64, NULL},
@@ -94,13 +45,13 @@ const struct constant filter_constants[] = {
     {"MAIL_JOB_TIME50", 128, NULL},
     {"MAIL_JOB_STAGE_OUT", 256, NULL},
     {"MAIL_INVALID_DEPEND", 1024, NULL},
-    {NULL, 0, NULL},
 };
+const size_t filter_constant_count = sizeof filter_constants / sizeof *filter_constants;
 
 const char *filter_error_text(int code, struct mu_arena *arena)
 {
-	for (const struct constant *c = filter_constants; c->name; c++)
-		if (c->text && (int)c->value == code)
+	for (const struct constant *c = filter_constants; c < filter_constants + filter_constant_count; c++)
+		if (c->name && c->text && (int)c->value == code)
 			return c->text;
 	if (code < 0)
 		return "Unknown negative error number";

@@ -10,7 +10,11 @@
 enum {
 	SLURM_ERROR = -1,
 	ESLURM_INVALID_TIME_LIMIT = 2051,
-	ESLURM_MISSING_TIME_LIMIT = 8000,
+#define MU_ERROR(...)
+#define MU_FILTER_ERROR(lua, slurm, text) lua = (slurm),
+#include "proto/base/errors.def"
+#undef MU_FILTER_ERROR
+#undef MU_ERROR
 };
 
 /* job_desc.bitflags */
@@ -37,8 +41,9 @@ struct constant {
 	const char *text; /* of an error code */
 };
 
-/* Ends with a row that has no name. */
+/* Scripts do not see the rows without a name. */
 extern const struct constant filter_constants[];
+extern const size_t filter_constant_count;
 
 /* The result is static or in ARENA. */
 const char *filter_error_text(int code, struct mu_arena *arena);

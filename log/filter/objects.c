@@ -361,7 +361,9 @@ void objects_open(lua_State *L, const char *cluster)
 	for (unsigned i = 0; i < sizeof log_names / sizeof *log_names; i++)
 		add_formatting_function(L, log_names[i], log_formatted, (enum diag_level)(DIAG_ERROR + i));
 	add_formatting_function(L, "log_user", tell_user_formatted, DIAG_INFO);
-	for (const struct constant *c = filter_constants; c->name; c++) {
+	for (const struct constant *c = filter_constants; c < filter_constants + filter_constant_count; c++) {
+		if (!c->name)
+			continue;
 		lua_pushnumber(L, c->value);
 		lua_setfield(L, -2, c->name);
 	}

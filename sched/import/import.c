@@ -8,7 +8,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/tally.h"
 
-enum { IMPORT_LEVEL = 3, ADMINISTRATOR = 2 };
+enum { ADMINISTRATOR = 2 };
 
 int sch__evolve_jobs_imported(struct sch_ev *ev); /* events.def; its header is in a higher layer */
 
@@ -27,9 +27,9 @@ int sch__import_check(const struct sch_state *st, const Mu__Event *event, struct
 
 	if (!event->author || sch__admin_level(st, event->author) < ADMINISTRATOR)
 		return mu_fail(err, MU_EPERM, "Only an administrator can import job history");
-	if (st->cluster->level < IMPORT_LEVEL)
+	if (st->cluster->level < SCH_LEVEL_IMPORT)
 		return mu_fail(err, MU_EINVAL, "Importing needs feature version %d; upgrade all controllers",
-			       IMPORT_LEVEL);
+			       SCH_LEVEL_IMPORT);
 	if (import->serial != st->cluster->imports + 1)
 		return mu_fail(err, MU_EINVAL,
 			       "Another import is running; repeat this one when it has ended");

@@ -17,7 +17,6 @@
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 #include "sched/bounds.h"
-#include "sched/level.h"
 #include "sched/sched.h"
 #include "sched/record/account_types.h"
 #include "sched/record/answer_table.h"
@@ -137,7 +136,7 @@ struct sch_state {
 	struct sch_scratch *scratch;
 };
 
-/* Whether the rule that comes with LEVEL (sched/level.h) holds in ST. */
+/* Whether the rule that comes with LEVEL (proto/schema/level.h) holds in ST. */
 static inline bool sch__since(const struct sch_state *st, uint32_t level)
 {
 	return st->cluster->level >= level;

@@ -10,7 +10,6 @@
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
-#include "sched/level.h"
 
 enum { LIMIT_SLOTS = 4096, LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000 };
 

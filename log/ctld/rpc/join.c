@@ -20,7 +20,7 @@
 #include "proto/config/submit_plugins.h"
 #include "proto/value/units.h"
 
-enum { TOKEN_SEC_MAX = 24 * 3600, LEVEL_JOIN = 3, FILES_MAX = 256, USEC_PER_SEC = 1000000 };
+enum { TOKEN_SEC_MAX = 24 * 3600, FILES_MAX = 256, USEC_PER_SEC = 1000000 };
 
 /* A request that waits for another thread or for Raft. */
 struct pending {
@@ -39,12 +39,12 @@ static struct pending *pending_new(struct ctl *c, struct ctl_req *req)
 
 static int check_level(const struct ctl *c, struct mu_err *err)
 {
-	if (sch_level(c->st) >= LEVEL_JOIN)
+	if (sch_level(c->st) >= SCH_LEVEL_ADD_CONTROLLERS)
 		return 0;
 	return mu_fail(err, MU_EVERSION,
 		       "Join tokens need feature version %d, but the cluster is at %u; finish upgrading the "
 		       "controllers, or use `muster controller add`",
-		       LEVEL_JOIN, sch_level(c->st));
+		       SCH_LEVEL_ADD_CONTROLLERS, sch_level(c->st));
 }
 
 static int check_token_request(const struct ctl *c, const struct ctl_req *req, int64_t *ret_sec,

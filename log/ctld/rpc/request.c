@@ -29,7 +29,6 @@
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
-#include "sched/level.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
 {

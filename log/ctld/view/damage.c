@@ -12,7 +12,7 @@
 #include "log/os/fds.h"
 #include "log/shared/state_dir.h"
 
-enum { RESTART_PAUSE_MSEC = 1000, REPORT_MSEC = 1000, LEVEL_REPORTS_STORAGE = 4 };
+enum { RESTART_PAUSE_MSEC = 1000, REPORT_MSEC = 1000 };
 
 static struct {
 	char **argv;
@@ -146,7 +146,7 @@ bool ctl_peer_is_whole(const struct ctl *c, const struct ctl_peer *peer)
 {
 	if (!log_replica_peer_up(c->replica, peer->id) || !peer->pos)
 		return false;
-	if (peer->level < LEVEL_REPORTS_STORAGE)
+	if (peer->level < SCH_LEVEL_STORAGE_REPORTS)
 		return true;
 	/* One that has just lost its log knows no members, so it answers pings but reports nothing. */
 	return ctl_mono_msec() - peer->storage_msec < REPORT_MSEC && !peer->repairing &&

@@ -13,7 +13,6 @@
 #include "log/os/clock.h"
 #include "proto/config/conf.h"
 #include "proto/config/heartbeat.h"
-#include "sched/level.h"
 
 enum { COUNT_MSEC = 250, GAP_MSEC = 1000, OUTAGE_NODES_MIN = 2, MOVE_HEARTBEATS = 3, HOLD_HEARTBEATS = 2 };
 

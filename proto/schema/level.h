@@ -1,0 +1,123 @@
+/* proto/schema/level.h: the feature version (level) from which each rule or capability holds.
+ *
+ * History must fold for ever as it did, and controllers of two versions side by side must agree. So whatever
+ * changes what an event does to the rows has a name here and is asked for by sch__since. What only decide
+ * looks at needs none: decisions are recorded, and SCH_PLANNER_VERSION tells them apart. */
+#ifndef PROTO_SCHEMA_LEVEL_H
+#define PROTO_SCHEMA_LEVEL_H
+
+enum sch_level {
+	/* An administrator's hold is his to lift; what a submission said of hold and priority does not come
+	 * back; a job that runs can be held for when it waits again. */
+	SCH_LEVEL_HOLDS = 2,
+	/* A dependency may be changed to any job that makes no ring; new names and dependencies act at once.
+	 */
+	SCH_LEVEL_DEPENDS = 2,
+	/* A job that is over waits again only where all that it names is still there. */
+	SCH_LEVEL_NAMED = 2,
+	/* Every flag and field of a reservation acts or is refused. */
+	SCH_LEVEL_RESVS = 2,
+	/* A deadline counts with --time-min; select/linear gives whole nodes; jobs start before others go on.
+	 */
+	SCH_LEVEL_STARTS = 2,
+	/* A coordinator rules below his account; neither accounts nor preemption make rings. */
+	SCH_LEVEL_TREE = 2,
+	/* Of limits the first in the order of limit.c holds, of groups too; a partition's QOS counts
+	 * submissions; flags and factors of a QOS act; an update is judged as a submission is. */
+	SCH_LEVEL_LIMITS = 2,
+	/* A job that names several partitions keeps those that are open to it; coordinators act on the jobs
+	 * of their accounts. */
+	SCH_LEVEL_ACCESS = 2,
+	/* Billing by the largest resource and by fine weights; licences as resources; accounts that share
+	 * with their parent; factors that follow usage while nobody waits. */
+	SCH_LEVEL_SHARES = 2,
+	/* --no-kill, FenceProgram and RequeueExit act; a job that a node has failed goes first. */
+	SCH_LEVEL_FAULTS = 2,
+	/* A job stays below connected switches; tasks go with their GPUs, and memory with every CPU given. */
+	SCH_LEVEL_PLACES = 2,
+	/* A new EndTime allows for the time that the job stood still. */
+	SCH_LEVEL_END_TIME = 2,
+	/* Jobs that started before their turn are marked and counted. */
+	SCH_LEVEL_BACKFILLED = 2,
+	/* No step stays RUNNING after its job has lost or left its batch host, and MaxStepCount never
+	 * rejects the report of a job's end. */
+	SCH_LEVEL_STEP_RECORDS = 3,
+	/* A batch job that finished while its node was given up, and has not started again, is finished. */
+	SCH_LEVEL_LATE_END = 3,
+	/* A submission may carry a token that makes its repetition harmless. */
+	SCH_LEVEL_TOKENS = 3,
+	/* If a node's CPUs counts its cores or sockets, each CPU is allocated by itself. */
+	SCH_LEVEL_CORES_AS_CPUS = 3,
+	/* A node's key is replaced or removed only from a controller's host; refusals are recorded. */
+	SCH_LEVEL_ENROLL = 3,
+	/* A node that registered with too little hardware cannot be resumed. */
+	SCH_LEVEL_INVALID_NODES = 3,
+	/* The configuration keeps the files that configless hosts fetch. */
+	SCH_LEVEL_CONF_FILES = 3,
+	/* A configuration event can add controllers and leave the rest of the configuration as it is. */
+	SCH_LEVEL_ADD_CONTROLLERS = 3,
+	/* A cluster records that it began encrypted; a node can register as unable to take jobs. */
+	SCH_LEVEL_NETWORK = 3,
+	/* A drain outlasts a time in which the node had too little hardware, as after a late GPU driver. */
+	SCH_LEVEL_KEPT_DRAINS = 3,
+	/* The catalog of other clusters, WCKeys and resources; relative QOS lists; inherited priorities;
+	 * names with spaces, and in any case; MinPrioThreshold; renaming users. */
+	SCH_LEVEL_CATALOG = 3,
+	/* Fair-share ranks ignore fractions of a second; a job has a priority in each of its partitions. */
+	SCH_LEVEL_PRIORITIES = 3,
+	/* Owners may lengthen a pending job; operators may change a running job's QOS and priority; an update
+	 * can name the first component alone; scontrol top accepts a job that is not eligible yet. */
+	SCH_LEVEL_UPDATES = 3,
+	/* Events record what the submit filter changed, which includes fields that are otherwise for operators. */
+	SCH_LEVEL_FILTER = 3,
+	/* A job that was sent SIGSTOP is marked as stopped until SIGCONT. */
+	SCH_LEVEL_STOPPED = 3,
+	/* With aftercorr, a task that has no counterpart waits for the whole array. */
+	SCH_LEVEL_AFTERCORR = 3,
+	/* Reservations follow Slurm 24.05: root may use any, USER_DELETE acts, and updates keep jobs' access. */
+	SCH_LEVEL_RESV_RULES = 3,
+	/* Memory follows usable threads and all GPUs of an exclusive node; GPUs and tasks follow sockets;
+	 * --nodelist may name more nodes than a job needs; a pending job has an estimate of its nodes. */
+	SCH_LEVEL_ALLOCATIONS = 3,
+	/* Power saving, cloud nodes, reboots, and node addresses that scontrol sets. */
+	SCH_LEVEL_POWER = 3,
+	/* A job whose Prolog failed is held, unless SchedulerParameters has nohold_on_prolog_fail. */
+	SCH_LEVEL_PROLOG_HOLD = 3,
+	/* A generic resource without device files can have more than 65,536 units. */
+	SCH_LEVEL_LARGE_COUNTS = 3,
+	/* Nodes can be created and deleted; FUTURE nodes can enter service; partitions follow node sets. */
+	SCH_LEVEL_DYNAMIC_NODES = 3,
+	/* With JobCompType, the cluster row has the cursor of job completion records. */
+	SCH_LEVEL_JOBCOMP = 3,
+	/* Shards and MPS units are shares of particular GPUs. */
+	SCH_LEVEL_GPU_SHARES = 3,
+	/* BlockSizes, --segment and --exclusive=topo act. */
+	SCH_LEVEL_BLOCKS = 3,
+	/* scrontab and strigger. */
+	SCH_LEVEL_RECURRING = 3,
+	/* Job records can be imported from Slurm. */
+	SCH_LEVEL_IMPORT = 3,
+	/* Every controller resolves host names in the membership. */
+	SCH_LEVEL_MEMBER_NAMES = 3,
+	/* The leader can extend the time-outs of nodes and jobs after an outage or a clock step. */
+	SCH_LEVEL_OUTAGES = 4,
+	/* Failures are charged to the job, the node or neither; automatic drains are limited; requeues back off. */
+	SCH_LEVEL_BLAME = 4,
+	/* A node takes no jobs during its agent's first health check. */
+	SCH_LEVEL_FIRST_HEALTH_CHECK = 4,
+	/* The cluster key can be replaced. */
+	SCH_LEVEL_KEY_ROTATION = 4,
+	/* Controllers report the state of their storage to each other. */
+	SCH_LEVEL_STORAGE_REPORTS = 4,
+	/* A node's row has the kind of its reason, so the text of the reason decides nothing. */
+	SCH_LEVEL_REASON_KINDS = 4,
+	/* A JobSpec keeps its fields from SCH_SPEC_LEVEL_4_FIELD on; limits and priorities count a request as
+	 * placement does. */
+	SCH_LEVEL_REQUESTS = 4,
+};
+
+enum { SCH_SPEC_LEVEL_4_FIELD = 600 };
+/* Release 0.1.0 reports no version, and is recognized by its level. */
+enum { SCH_LEVEL_OF_FIRST_RELEASE = 2 };
+
+#endif
