@@ -123,9 +123,8 @@ static int load_config(struct join *j, struct mu_err *err)
 		    j->conf_path, j->config->cluster_name, cluster);
 	if (j->name_is_default)
 		adopt_listed_name(j);
-	j->key_dir = mu_conf_get(j->config, "MusterKeyDir", "/etc/muster/keys");
-	j->state_dir =
-	    mu_conf_path(mu_conf_get(j->config, "StateSaveLocation", "/var/spool/muster"), j->name, arena);
+	j->key_dir = mu_conf_MusterKeyDir(j->config);
+	j->state_dir = mu_conf_path(mu_conf_StateSaveLocation(j->config), j->name, arena);
 	return 0;
 }
 
@@ -225,8 +224,7 @@ static int choose_address(struct join *j, struct mu_err *err)
 	if (entry)
 		*self = *entry;
 	if (!self->port)
-		self->port =
-		    (uint32_t)strtoul(mu_conf_get(j->config, "SlurmctldPort", "6817"), NULL, DECIMAL);
+		self->port = (uint32_t)mu_conf_SlurmctldPort(j->config);
 	if (!self->peer_port)
 		self->peer_port = self->port + PEER_PORT_OFFSET;
 	if (self->peer_port == self->port || self->peer_port > UINT16_MAX)
@@ -432,8 +430,7 @@ static uint64_t local_replica(struct join *j, unsigned timeout_msec)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, out = {0}, in = {0};
 	struct mu_arena *arena = &j->cli->arena;
-	const char *run_dir =
-	    mu_conf_path(mu_conf_get(j->config, "MusterRunDir", "/run/muster"), j->name, arena);
+	const char *run_dir = mu_conf_path(mu_conf_MusterRunDir(j->config), j->name, arena);
 	const char *address = mu_arena_printf(arena, "ipc://%s/musterd.%s.sock", run_dir, j->name);
 	struct wire_client *wire = wire_client_new(&address, 1);
 	Mu__Request request = MU__REQUEST__INIT;

@@ -493,7 +493,7 @@ int muster_config(struct cli *c, size_t count, char **words)
 	if (json)
 		return cli_model_messages(c, "configurations", (void *[]){(void *)held}, 1);
 	if (count == 2) {
-		const char *value = mu_conf_get(held->config, words[1], NULL);
+		const char *value = mu_conf_stored_by_name(held->config, words[1]);
 
 		if (!value) {
 			cli_error(c, "The configuration has no key %s", words[1]);

@@ -15,6 +15,7 @@
 #include "log/client/conf_files.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
+#include "proto/config/keys.h"
 
 enum { FETCH_MSEC = 5000, REFRESH_SEC = 3, CONTINUE = -1 };
 
@@ -105,8 +106,7 @@ static int refresh(struct sackd *s, struct mu_err *err)
 	/* A controller that is cut off from the others may answer with an older configuration. */
 	if (rc || (row->since_pos <= s->written_pos && conf_files_is_cached(CONF_FETCH_RUN_FILE)))
 		return rc;
-	rc = auth_store_public(mu_conf_get(row->config, "MusterKeyDir", "/etc/muster/keys"), "cluster", key,
-			       err);
+	rc = auth_store_public(mu_conf_MusterKeyDir(row->config), "cluster", key, err);
 	if (!rc)
 		rc = conf_files_write(row, CONF_FETCH_RUN_DIR, true, err);
 	if (rc)

@@ -36,9 +36,6 @@
 #define SCH_SWITCHES_MAX 20000u
 #define SCH_SWITCH_LEVELS 16u
 
-/* How long a job waits for few switches at most (max_switch_wait), seconds. */
-#define SCH_SWITCH_WAIT_SEC INT64_C(300)
-
 /* Kinds of nodes that one --constraint may count: each is looked for once whenever the job is tried. */
 #define SCH_FEATURE_GROUPS 16u
 
@@ -89,13 +86,6 @@
 /* A job without a time limit is planned with this: nothing waits for it sooner, nothing waits for ever. */
 #define SCH_NO_LIMIT_SEC (INT64_C(365) * 86400)
 
-/* Defaults of SchedulerParameters: reserved jobs of a pass, and in seconds how far plans reach and how close
- * two tried moments may lie. */
-#define SCH_BF_MAX_JOB_TEST 500u
-#define SCH_BF_MAX_JOB_ARRAY_RESV 20u
-#define SCH_BF_WINDOW_SEC (INT64_C(1440) * 60)
-#define SCH_BF_RESOLUTION_SEC INT64_C(60)
-
 /* Components of a heterogeneous job: all of them start in one decision, whose bytes are bounded above. */
 #define SCH_HET_MAX 128u
 
@@ -105,10 +95,8 @@
 /* Jobs that one scontrol top may name: each looks through the queue of its partition once. */
 #define SCH_TOP_MAX 64u
 
-/* Counted steps after which a search for jobs that give way takes what it has: a slice bears some of them.
- * Jobs that are tried alone, where PreemptParameters does not say (reorder_count). */
+/* Counted steps after which a search for jobs that give way takes what it has: a slice bears some of them. */
 #define SCH_PREEMPT_STEPS 65536u
-#define SCH_PREEMPT_TRIES 32u
 
 /* Kinds of licences that one job or reservation may ask for. */
 #define SCH_LICS_PER_JOB 64u

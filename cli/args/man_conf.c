@@ -6,27 +6,8 @@
 #include "cli/args/man_conf.h"
 #include "cli/args/roff.h"
 #include "cli/client/cli.h"
+#include "proto/config/keys.h"
 #include "proto/schema/version.h"
-
-enum kind { KEEP, NUMBER, LIMIT, MEMORY, SPAN, YESNO, FLAG, WORD, WORDS, NUMBERS, TEXT };
-enum use { USED, ALIAS, KEPT, GONE, HOST, CGROUP };
-
-struct key {
-	const char *name;
-	enum kind kind;
-	long long low, high;
-	const char *words, *unit, *fallback;
-	enum use use;
-	const char *note;
-};
-
-static const struct key keys[] = {
-#define MU_CONF_KEY(name, kind, low, high, words, unit, fallback, use, note) \
-	{#name, kind, low, high, words, unit, fallback, use, note},
-#include "proto/config/confkeys.def"
-#undef MU_CONF_KEY
-};
-enum { KEYS = sizeof keys / sizeof *keys };
 
 /* What TEXT says behind KEY at the beginning of a line; NULL: nothing. */
 static const char *meaning_of(const char *text, const char *key, size_t *ret_len)
@@ -44,9 +25,9 @@ static const char *meaning_of(const char *text, const char *key, size_t *ret_len
 }
 
 /* The words that may be given; of those that are read as another or as nothing, nothing is said. */
-static void put_words(const struct key *key, FILE *out)
+static void put_words(const struct mu_conf_key_row *key, FILE *out)
 {
-	const char *before = key->kind == WORDS ? " Any of " : " One of ";
+	const char *before = key->kind == CONF_WORDS ? " Any of " : " One of ";
 
 	for (const char *p = key->words; *p;) {
 		size_t len = strcspn(p, " ");
@@ -62,60 +43,80 @@ static void put_words(const struct key *key, FILE *out)
 		fputs(".", out);
 }
 
-static void put_key(const struct key *key, const char *meaning, size_t len, FILE *out)
+static void put_option(const struct mu_conf_word_row *word, FILE *out)
 {
+	int value_len = *word->meaning == '=' ? (int)strcspn(word->meaning, " ") : 0;
+	const char *meaning = word->meaning + (value_len > 0);
+
+	fprintf(out, ".RS\n.TP\n.B %s%s%.*s\n", word->name, word->kind == CONF_NUMBER ? "=N" : "", value_len, word->meaning);
+	cli_man_text(out, meaning, strlen(meaning));
+	if (word->fallback)
+		fprintf(out, ". Default: %lld", (long long)word->fallback);
+	fputs(".\n.RE\n", out);
+}
+
+static void put_key(const struct mu_conf_key_row *key, const char *meaning, size_t len, FILE *out)
+{
+	int first = 0;
+
+	while (first < MU_CONF_WORDS && &mu_conf_keys[mu_conf_words[first].key] != key)
+		first++;
 	fprintf(out, ".TP\n.B %s\n", key->name);
 	fwrite(meaning, 1, len, out); /* troff already */
 	fputs(".", out);
-	if ((key->kind == WORD || key->kind == WORDS) && strchr(key->words, ' '))
+	if (first < MU_CONF_WORDS)
+		fputs(" Separate them with commas. Only those below have an effect.", out);
+	else if ((key->kind == CONF_WORD || key->kind == CONF_WORDS) && strchr(key->words, ' '))
 		put_words(key, out);
-	else if (key->kind == NUMBER && key->high && key->high < 4294967293)
-		fprintf(out, " Range: %lld to %lld.", key->low, key->high);
-	if (key->use == USED && strcmp(key->fallback, "(null)") != 0) {
+	else if (key->kind == CONF_NUMBER && key->high && key->high < 4294967293)
+		fprintf(out, " Range: %lld to %lld.", (long long)key->low, (long long)key->high);
+	if (strcmp(key->fallback, "(null)") != 0) {
 		fputs(" Default: ", out);
 		cli_man_text(out, key->fallback, strlen(key->fallback));
 		fputs(".", out);
 	}
 	fputs("\n", out);
+	for (int i = first; i < MU_CONF_WORDS && &mu_conf_keys[mu_conf_words[i].key] == key; i++)
+		put_option(&mu_conf_words[i], out);
 }
 
 /* Keys of one USE with what TEXT says of them. 0, or the first key that it forgets. */
-static const char *put_used(enum use use, const char *text, FILE *out)
+static const char *put_used(enum mu_conf_use use, const char *text, FILE *out)
 {
-	for (size_t i = 0; i < KEYS; i++) {
+	for (size_t i = 0; i < MU_CONF_KEYS; i++) {
 		size_t len;
-		const char *meaning = keys[i].use == use ? meaning_of(text, keys[i].name, &len) : NULL;
+		const char *meaning = mu_conf_keys[i].use == use ? meaning_of(text, mu_conf_keys[i].name, &len) : NULL;
 
 		if (meaning)
-			put_key(&keys[i], meaning, len, out);
-		else if (keys[i].use == use && use == USED)
-			return keys[i].name;
+			put_key(&mu_conf_keys[i], meaning, len, out);
+		else if (mu_conf_keys[i].use == use && (use == CONF_USED || !*mu_conf_keys[i].note))
+			return mu_conf_keys[i].name;
 	}
 	return NULL;
 }
 
 /* One paragraph that names the keys of USE which TEXT does not explain. */
-static void put_idle(enum use use, const char *text, FILE *out)
+static void put_idle(enum mu_conf_use use, const char *text, FILE *out)
 {
 	const char *before = "";
 	size_t len;
 
-	for (size_t i = 0; i < KEYS; i++) {
-		if (keys[i].use != use || meaning_of(text, keys[i].name, &len))
+	for (size_t i = 0; i < MU_CONF_KEYS; i++) {
+		if (mu_conf_keys[i].use != use || meaning_of(text, mu_conf_keys[i].name, &len))
 			continue;
-		fprintf(out, "%s%s", before, keys[i].name);
+		fprintf(out, "%s%s", before, mu_conf_keys[i].name);
 		before = ",\n";
 	}
 	fputs(".\n", out);
 }
 
-static void put_noted(enum use use, FILE *out)
+static void put_noted(enum mu_conf_use use, FILE *out)
 {
-	for (size_t i = 0; i < KEYS; i++) {
-		if (keys[i].use != use || !*keys[i].note)
+	for (size_t i = 0; i < MU_CONF_KEYS; i++) {
+		if (mu_conf_keys[i].use != use || !*mu_conf_keys[i].note)
 			continue;
-		fprintf(out, ".TP\n.B %s\n", keys[i].name);
-		cli_man_text(out, keys[i].note, strlen(keys[i].note));
+		fprintf(out, ".TP\n.B %s\n", mu_conf_keys[i].name);
+		cli_man_text(out, mu_conf_keys[i].note, strlen(mu_conf_keys[i].note));
 		fputs(".\n", out);
 	}
 }
@@ -135,21 +136,21 @@ const char *cli_man_conf(const char *prose, FILE *out)
 	      "One line per controller. The address and ports are optional. PORT defaults to SlurmctldPort.\n"
 	      "PEERPORT carries Raft traffic between controllers and defaults to PORT plus 2.\n.SH KEYS\n",
 	      out);
-	missing = put_used(USED, used + strlen("\n@keys\n"), out);
+	missing = put_used(CONF_USED, used + strlen("\n@keys\n"), out);
 	if (missing)
 		return missing;
 	fputs(".SH IGNORED KEYS\nThese keys are shown by \\fBscontrol show config\\fR but have no effect.\n"
 	      "\\fBmusterd \\-t\\fR lists those that a file sets.\n.PP\n",
 	      out);
-	put_idle(KEPT, "", out);
+	put_idle(CONF_KEPT, "", out);
 	fputs(".SH OBSOLETE KEYS\nThese keys are accepted. Each notice is reported once.\n", out);
-	put_noted(ALIAS, out);
-	put_noted(HOST, out);
-	put_noted(GONE, out);
+	put_noted(CONF_ALIAS, out);
+	put_noted(CONF_HOST, out);
+	put_noted(CONF_GONE, out);
 	fputs(".SH CGROUP.CONF\nJobs always run in cgroups. This file selects what is constrained.\n", out);
-	put_used(CGROUP, cgroup + strlen("\n@cgroup\n"), out);
+	put_used(CONF_CGROUP, cgroup + strlen("\n@cgroup\n"), out);
 	fputs(".PP\nThese keys are accepted and ignored:\n", out);
-	put_idle(CGROUP, cgroup + strlen("\n@cgroup\n"), out);
+	put_idle(CONF_CGROUP, cgroup + strlen("\n@cgroup\n"), out);
 	fputs(end + strlen("\n@end\n"), out);
 	return NULL;
 }

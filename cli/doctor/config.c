@@ -15,6 +15,7 @@
 #include "log/client/conf_files.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 
 enum { FILE_MAX = 64 << 20, FETCH_MSEC = 4000, DIFFERENCES_SHOWN = 5 };
@@ -146,7 +147,7 @@ const struct doctor_role *doctor_find_role(const struct doctor *d, const char *n
 
 const char *doctor_socket_path(const struct doctor *d, const char *name, bool node)
 {
-	const char *directory = d->cli->has_conf ? d->cli->conf.run_dir : "/run/muster";
+	const char *directory = d->cli->has_conf ? d->cli->conf.run_dir : mu_conf_MusterRunDir(NULL);
 
 	return mu_arena_printf(d->arena, "%s/%s.%s.sock", directory, node ? "agent" : "musterd", name);
 }
@@ -165,7 +166,7 @@ static void add_role(struct doctor *d, struct doctor_role role, const char *host
 /* A tie-breaker has no SlurmctldHost line. Its state directory has a file with ADDRESS:PORT:PEERPORT. */
 static void add_tie_breaker(struct doctor *d, struct mu_buf *list)
 {
-	const char *state = mu_conf_path(mu_conf_get(d->config, "StateSaveLocation", ""), d->host, d->arena);
+	const char *state = mu_conf_path(mu_conf_StateSaveLocation(d->config), d->host, d->arena);
 	struct doctor_role role = {.name = d->host};
 	char *text, *colon;
 	size_t len;

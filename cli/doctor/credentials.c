@@ -37,7 +37,7 @@ static void find_user_task(void *arg, size_t index, void *result)
 
 void doctor_check_slurm_user(struct doctor *d)
 {
-	const char *name = mu_conf_get(d->config, "SlurmUser", "root");
+	const char *name = mu_conf_SlurmUser(d->config);
 	const struct user_result *r =
 	    child_run_tasks(find_user_task, (void *)name, 1, sizeof *r, USER_MSEC, d->arena);
 
@@ -121,8 +121,7 @@ void doctor_check_munged(struct doctor *d)
 
 static const char *key_path(struct doctor *d, const char *name)
 {
-	return mu_arena_printf(d->arena, "%s/%s", mu_conf_get(d->config, "MusterKeyDir", "/etc/muster/keys"),
-			       name);
+	return mu_arena_printf(d->arena, "%s/%s", mu_conf_MusterKeyDir(d->config), name);
 }
 
 static bool is_missing(const char *path)
@@ -182,8 +181,7 @@ static bool check_cluster_public(struct doctor *d, uint8_t ret[PUBLIC_BYTES])
 static void check_controller_key(struct doctor *d, const struct doctor_role *role, const uint8_t *public)
 {
 	const char *path = key_path(d, "cluster.secret");
-	const char *state =
-	    mu_conf_path(mu_conf_get(d->config, "StateSaveLocation", ""), role->name, d->arena);
+	const char *state = mu_conf_path(mu_conf_StateSaveLocation(d->config), role->name, d->arena);
 	static const char remedy[] =
 	    "restore cluster.secret from another controller or a backup, with mode 600";
 	uint8_t derived[PUBLIC_BYTES];

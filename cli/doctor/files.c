@@ -22,18 +22,10 @@ static const char *parent_of(struct doctor *d, const char *path)
 	return dirname(mu_arena_strdup(d->arena, path));
 }
 
-/* KEY's value with %n replaced, or NULL. */
-static const char *configured_path(struct doctor *d, const char *key, const struct doctor_role *role)
-{
-	const char *value = mu_conf_get(d->config, key, NULL);
-
-	return value && *value ? mu_conf_path(value, role->name, d->arena) : NULL;
-}
-
 /* True if the directory PATH is there and UID can write to it, as far as the caller can tell. */
 static bool check_writable(struct doctor *d, const char *key, const char *path, uid_t uid)
 {
-	const char *user = uid ? mu_conf_get(d->config, "SlurmUser", "root") : "root";
+	const char *user = uid ? mu_conf_SlurmUser(d->config) : "root";
 	int error = child_access_as(uid, mu_arena_printf(d->arena, "%s/.", path), W_OK | X_OK, d->arena);
 
 	if (error < 0) {
@@ -128,18 +120,19 @@ void doctor_check_directories(struct doctor *d)
 {
 	for (size_t i = 0; i < d->roles; i++) {
 		const struct doctor_role *role = &d->role[i];
-		const char *key = role->node ? "SlurmdSpoolDir" : "StateSaveLocation";
-		const char *log_key = role->node ? "SlurmdLogFile" : "SlurmctldLogFile";
-		const char *path = configured_path(d, key, role), *log = configured_path(d, log_key, role);
+		enum mu_conf_key id = role->node ? MU_KEY_SlurmdSpoolDir : MU_KEY_StateSaveLocation;
+		enum mu_conf_key log_id = role->node ? MU_KEY_SlurmdLogFile : MU_KEY_SlurmctldLogFile;
+		const char *key = mu_conf_keys[id].name,
+			   *path = mu_conf_path(mu_conf_text(d->config, id), role->name, d->arena);
+		const char *log = mu_conf_path(mu_conf_text(d->config, log_id), role->name, d->arena);
 
-		if (path && role->node)
+		if (role->node)
 			check_own_directory(d, key, path, 0);
-		else if (path)
+		else
 			check_state_directory(d, role, path);
-		if (log)
-			check_writable(d, log_key, parent_of(d, log), 0);
-		if (path)
-			report_ok(&d->report, CHECK_DIRECTORIES, "%s %s has enough free space", key, path);
+		if (*log)
+			check_writable(d, mu_conf_keys[log_id].name, parent_of(d, log), 0);
+		report_ok(&d->report, CHECK_DIRECTORIES, "%s %s has enough free space", key, path);
 	}
 }
 
@@ -148,25 +141,25 @@ void doctor_check_directories(struct doctor *d)
 enum runs_as { AS_ROOT, AS_SLURM_USER, AS_CONTROLLER, AS_JOB_USER };
 
 static const struct program {
-	const char *key;
+	enum mu_conf_key key;
 	enum runs_as user;
 	bool on_any_host; /* else on nodes */
 } programs[] = {
-    {"Prolog", AS_ROOT, false},
-    {"Epilog", AS_ROOT, false},
-    {"PrologSlurmctld", AS_SLURM_USER, false},
-    {"EpilogSlurmctld", AS_SLURM_USER, false},
-    {"TaskProlog", AS_JOB_USER, false},
-    {"TaskEpilog", AS_JOB_USER, false},
-    {"HealthCheckProgram", AS_ROOT, false},
-    {"UnkillableStepProgram", AS_ROOT, false},
-    {"FenceProgram", AS_ROOT, false},
-    {"MailProg", AS_ROOT, false},
-    {"SrunProlog", AS_JOB_USER, true},
-    {"SrunEpilog", AS_JOB_USER, true},
-    {"SuspendProgram", AS_CONTROLLER, false},
-    {"ResumeProgram", AS_CONTROLLER, false},
-    {"ResumeFailProgram", AS_CONTROLLER, false},
+    {MU_KEY_Prolog, AS_ROOT, false},
+    {MU_KEY_Epilog, AS_ROOT, false},
+    {MU_KEY_PrologSlurmctld, AS_SLURM_USER, false},
+    {MU_KEY_EpilogSlurmctld, AS_SLURM_USER, false},
+    {MU_KEY_TaskProlog, AS_JOB_USER, false},
+    {MU_KEY_TaskEpilog, AS_JOB_USER, false},
+    {MU_KEY_HealthCheckProgram, AS_ROOT, false},
+    {MU_KEY_UnkillableStepProgram, AS_ROOT, false},
+    {MU_KEY_FenceProgram, AS_ROOT, false},
+    {MU_KEY_MailProg, AS_ROOT, false},
+    {MU_KEY_SrunProlog, AS_JOB_USER, true},
+    {MU_KEY_SrunEpilog, AS_JOB_USER, true},
+    {MU_KEY_SuspendProgram, AS_CONTROLLER, false},
+    {MU_KEY_ResumeProgram, AS_CONTROLLER, false},
+    {MU_KEY_ResumeFailProgram, AS_CONTROLLER, false},
 };
 
 /* The kernel reports a missing interpreter as if the script were missing. CRLF line ends cause that too. */
@@ -196,6 +189,7 @@ static void check_interpreter(struct doctor *d, const char *key, const char *pat
 
 static void check_program(struct doctor *d, const struct program *p, const char *path)
 {
+	const char *key = mu_conf_keys[p->key].name;
 	uid_t uid = p->user == AS_ROOT ? 0 : p->user == AS_JOB_USER ? DOCTOR_ORDINARY_UID : d->slurm_uid;
 	int error =
 	    child_access_as(p->user == AS_JOB_USER && getuid() ? getuid() : uid, path, X_OK, d->arena);
@@ -206,25 +200,26 @@ static void check_program(struct doctor *d, const struct program *p, const char 
 	else if (error <= 0)
 		error = S_ISREG(st.st_mode) && (st.st_mode & 0111) ? 0 : EACCES;
 	if (error < 0) {
-		report_skip(&d->report, CHECK_PROGRAMS, "%s %s: run as root", p->key, path);
+		report_skip(&d->report, CHECK_PROGRAMS, "%s %s: run as root", key, path);
 	} else if (error == EACCES) {
-		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s is not executable", p->key, path);
+		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s is not executable", key, path);
 		report_fix(&d->report, "chmod 755 %s", path);
 	} else if (error) {
-		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s: %s", p->key, path, strerror(error));
+		report_fault(&d->report, CHECK_PROGRAMS, "%s: %s: %s", key, path, strerror(error));
 		report_fix(&d->report, "install it on every %s, or remove %s from the configuration",
 			   p->on_any_host	      ? "host that runs srun"
 			   : p->user == AS_CONTROLLER ? "controller"
 						      : "compute node",
-			   p->key);
+			   key);
 	} else {
-		check_interpreter(d, p->key, path);
+		check_interpreter(d, key, path);
 	}
 }
 
 /* Returns the number of programs that VALUE names. slurm.conf(5) allows a pattern for prologs and epilogs. */
 static size_t check_pattern(struct doctor *d, const struct program *p, const char *value)
 {
+	const char *key = mu_conf_keys[p->key].name;
 	glob_t found = {0};
 
 	if (!strpbrk(value, "*?[")) {
@@ -232,8 +227,8 @@ static size_t check_pattern(struct doctor *d, const struct program *p, const cha
 		return 1;
 	}
 	if (glob(value, 0, NULL, &found)) {
-		report_warning(&d->report, CHECK_PROGRAMS, "%s: %s matches no file", p->key, value);
-		report_fix(&d->report, "install the programs, or remove %s from the configuration", p->key);
+		report_warning(&d->report, CHECK_PROGRAMS, "%s: %s matches no file", key, value);
+		report_fix(&d->report, "install the programs, or remove %s from the configuration", key);
 	}
 	size_t count = found.gl_pathc;
 	for (size_t i = 0; i < count; i++)
@@ -258,13 +253,13 @@ void doctor_check_programs(struct doctor *d)
 		/* Many sites send no mail and leave MailProg at its default. */
 		for (size_t k = 0; (value = mu_conf_program(d->config, p->key, k)); k++)
 			if ((p->user == AS_CONTROLLER ? is_controller : is_node || p->on_any_host) &&
-			    value[0] == '/' && strcmp(value, "/bin/mail") != 0)
+			    value[0] == '/' && strcmp(value, mu_conf_MailProg(NULL)) != 0)
 				count += check_pattern(d, p, value);
 	}
 	for (size_t i = 0; i < d->roles && mu_jobcomp_type(d->config) == MU_JOBCOMP_SCRIPT; i++) {
 		if (d->role[i].node)
 			continue;
-		check_program(d, &(struct program){"JobCompLoc", AS_CONTROLLER, false},
+		check_program(d, &(struct program){MU_KEY_JobCompLoc, AS_CONTROLLER, false},
 			      mu_jobcomp_path(d->config, d->role[i].name, d->arena));
 		count++;
 		break;

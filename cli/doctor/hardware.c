@@ -23,21 +23,21 @@ enum { AGENT_MSEC = 20000 };
 
 static const struct controller {
 	const char *name;
-	const char *key; /* the key that can turn its use off; NULL: none */
-	bool v1_only;	 /* cgroup v2 has the function built in */
+	int key;      /* the key that can turn its use off; -1: none */
+	bool v1_only; /* cgroup v2 has the function built in */
 } controllers[] = {
-    {"cpuset", "ConstrainCores", false},
-    {"memory", "ConstrainRAMSpace", false},
-    {"pids", "MusterPidsMax", false},
-    {"devices", "ConstrainDevices", true},
-    {"freezer", NULL, true},
+    {"cpuset", MU_KEY_ConstrainCores, false},
+    {"memory", MU_KEY_ConstrainRAMSpace, false},
+    {"pids", MU_KEY_MusterPidsMax, false},
+    {"devices", MU_KEY_ConstrainDevices, true},
+    {"freezer", -1, true},
 };
 
 static bool is_needed(const struct doctor *d, const struct controller *c)
 {
-	if (c->key && strcmp(c->name, "pids") == 0)
-		return strcmp(mu_conf_get(d->config, c->key, ""), "0") != 0;
-	return !c->key || mu_conf_on(d->config, c->key, 1);
+	if (c->key == MU_KEY_MusterPidsMax)
+		return strcmp(mu_conf_text(d->config, c->key), "0") != 0;
+	return c->key < 0 || mu_conf_flag(d->config, c->key);
 }
 
 /* Where the controller NAME is mounted, or NULL. */
@@ -94,7 +94,7 @@ static void check_cgroups(struct doctor *d)
 			    &d->report,
 			    "%s it, and remove any cgroup_disable=%s from the kernel command line; or set "
 			    "%s=%s",
-			    v2 ? "delegate" : "mount", c->name, c->key,
+			    v2 ? "delegate" : "mount", c->name, c->key < 0 ? "" : mu_conf_keys[c->key].name,
 			    strcmp(c->name, "pids") == 0 ? "0" : "no in cgroup.conf");
 		} else if (statvfs(mount, &flags) == 0 && (flags.f_flag & ST_RDONLY)) {
 			report_fault(&d->report, CHECK_CGROUPS, "%s is mounted read-only", mount);
@@ -161,7 +161,7 @@ static void check_cpus_and_memory(struct doctor *d, char *agent, const Mu__NodeC
 	int code = child_run_program((char *[]){agent, (char *)"-C", NULL}, AGENT_MSEC, d->arena, &output);
 	uint64_t cpus = number_after(output, " CPUs="), memory_mib = number_after(output, " RealMemory=");
 	uint64_t threads = (uint64_t)node->sockets * node->cores_per_socket * node->threads_per_core;
-	bool overrides = strcasestr(mu_conf_get(d->config, "SlurmdParameters", ""), "config_overrides");
+	bool overrides = mu_conf_SlurmdParameters_config_overrides(d->config);
 
 	if (code || !cpus) {
 		const char *reason = first_error(d, output);

@@ -35,7 +35,7 @@ static char *next_word(char **rest)
 static void check_options(struct doctor *d, const char *file, char *rest)
 {
 	struct mu_adopt_options options = mu_adopt_options_default();
-	const char *run_dir = mu_conf_get(d->config, "MusterRunDir", options.run_dir);
+	const char *run_dir = mu_conf_MusterRunDir(d->config);
 
 	for (const char *word; *(word = next_word(&rest));) {
 		struct mu_err err = {0};
@@ -113,8 +113,7 @@ static void check_adoption(struct doctor *d)
 	read_stack(&s, "sshd", NULL);
 	if (!s.adopt)
 		return;
-	if (!mu_conf_has_word(config, "PrologFlags", "Contain") &&
-	    !mu_conf_has_word(config, "PrologFlags", "X11")) {
+	if (!mu_conf_PrologFlags_Contain(config) && !mu_conf_PrologFlags_X11(config)) {
 		report_fault(
 		    &d->report, CHECK_LOGINS,
 		    "%s uses pam_slurm_adopt.so, but jobs have no extern step, so no login can join one",
@@ -141,7 +140,7 @@ void doctor_check_logins(struct doctor *d)
 	if (!is_node)
 		return;
 	check_adoption(d);
-	if (mu_conf_on(d->config, "UsePAM", 0) && access(PAM_DIR "slurm", F_OK)) {
+	if (mu_conf_UsePAM(d->config) && access(PAM_DIR "slurm", F_OK)) {
 		report_warning(&d->report, CHECK_LOGINS,
 			       "UsePAM is set, but " PAM_DIR
 			       "slurm does not exist, so steps use the rules in " PAM_DIR "other");

@@ -15,10 +15,10 @@ void doctor_check_submit_filter(struct doctor *d)
 
 	for (size_t i = 0; i < d->roles; i++)
 		is_controller = is_controller || !d->role[i].node;
-	if (!mu_submit_plugin_listed(mu_conf_get(config, "JobSubmitPlugins", ""), MU_SUBMIT_LUA))
+	if (!mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA))
 		config = d->config;
 	if (!is_controller || !d->conf_path || !d->has_slurm_uid ||
-	    !mu_submit_plugin_listed(mu_conf_get(config, "JobSubmitPlugins", ""), MU_SUBMIT_LUA))
+	    !mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA))
 		return;
 	if (geteuid() != 0 && geteuid() != d->slurm_uid) {
 		report_skip(&d->report, CHECK_PROGRAMS,

@@ -159,7 +159,7 @@ static bool can_read_database(struct cli *c)
 	(void)gethostname(host, sizeof host - 1);
 	host[strcspn(host, ".")] = 0;
 	for (size_t i = 0; i <= conf->n_controller; i++) {
-		const char *dir = mu_conf_path(mu_conf_get(conf, "StateSaveLocation", "/var/spool/muster"),
+		const char *dir = mu_conf_path(mu_conf_StateSaveLocation(conf),
 					       i ? conf->controller[i - 1]->name : host, &c->arena);
 
 		if (access(mu_arena_printf(&c->arena, "%s/view/CURRENT", dir), R_OK) == 0)

@@ -8,6 +8,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "proto/base/printable.h"
+#include "proto/config/power_program.h"
 #include "proto/schema/orders.pb-c.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
@@ -448,7 +449,7 @@ static void add_cluster_event(struct builder *b, const Mu__Event *e)
 		add_with(b, "deliver", "job completion records", "", e->completions_logged, "key");
 		break;
 	case MU__EVENT__KIND_POWER_PROGRAM_RUN:
-		add_with(b, mu_power_program_key(e->power_program_run->program), "node",
+		add_with(b, mu_conf_keys[mu_power_program_key(e->power_program_run->program)].name, "node",
 			 e->power_program_run->nodes, e->power_program_run,
 			 "program nodes after_pos until_pos");
 		break;

@@ -239,7 +239,7 @@ static void note_private_data(struct cli *c, const struct suspect_report *r)
 	const Mu__ConfigRow *row;
 
 	if (!r->count && !muster_held_config(c, &row, &(struct mu_err){0}) && row->config &&
-	    mu_conf_has_word(row->config, "PrivateData", "jobs"))
+	    mu_conf_PrivateData_jobs(row->config))
 		cli_say(c, "PrivateData=jobs is set: unless you are an operator, only the jobs that you may "
 			   "see were tested");
 }

@@ -104,11 +104,6 @@ static const struct cli_column columns[] = {
 };
 static const struct cli_columns set = {columns, sizeof columns / sizeof *columns};
 
-static uint64_t weight(const Mu__Config *c, const char *key)
-{
-	return strtoull(mu_conf_get(c, key, "0"), NULL, 10);
-}
-
 static int load_config(struct cli *c, const Mu__Config **ret, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
@@ -128,17 +123,17 @@ static int load_config(struct cli *c, const Mu__Config **ret, struct mu_err *err
 static void weights_row(struct cli *c, const Mu__Config *conf, Mu__PriorityRow *row)
 {
 	size_t n;
-	const char *tres = mu_conf_get(conf, "PriorityWeightTRES", "");
+	const char *tres = mu_conf_PriorityWeightTRES(conf);
 	char **words = cli_split(&c->arena, tres, &n);
 
 	mu__priority_row__init(row);
 	row->site = 1;
-	row->age = weight(conf, "PriorityWeightAge");
-	row->assoc = weight(conf, "PriorityWeightAssoc");
-	row->fair = weight(conf, "PriorityWeightFairshare");
-	row->size = weight(conf, "PriorityWeightJobSize");
-	row->part = weight(conf, "PriorityWeightPartition");
-	row->qos_part = weight(conf, "PriorityWeightQOS");
+	row->age = mu_conf_PriorityWeightAge(conf);
+	row->assoc = mu_conf_PriorityWeightAssoc(conf);
+	row->fair = mu_conf_PriorityWeightFairshare(conf);
+	row->size = mu_conf_PriorityWeightJobSize(conf);
+	row->part = mu_conf_PriorityWeightPartition(conf);
+	row->qos_part = mu_conf_PriorityWeightQOS(conf);
 	row->tres_part = mu_arena_alloc(&c->arena, (n + 1) * sizeof *row->tres_part);
 	for (size_t i = 0; i < n; i++) {
 		Mu__TresCount *t = mu_arena_alloc(&c->arena, sizeof *t);
@@ -156,10 +151,11 @@ static void weights_row(struct cli *c, const Mu__Config *conf, Mu__PriorityRow *
 static const char *default_format(struct cli *c, const struct cli_args *args, const Mu__Config *conf)
 {
 	static const struct {
-		const char *weight, *points, *factor;
-	} factors[] = {{"PriorityWeightAge", " %.10A", " %10a"},       {"PriorityWeightAssoc", " %.10B", " %10b"},
-		       {"PriorityWeightFairshare", " %.10F", " %10f"}, {"PriorityWeightJobSize", " %.10J", " %10j"},
-		       {"PriorityWeightPartition", " %.10P", " %10p"}, {"PriorityWeightQOS", " %.10Q", " %10q"}};
+		enum mu_conf_key weight;
+		const char *points, *factor;
+	} factors[] = {{MU_KEY_PriorityWeightAge, " %.10A", " %10a"},       {MU_KEY_PriorityWeightAssoc, " %.10B", " %10b"},
+		       {MU_KEY_PriorityWeightFairshare, " %.10F", " %10f"}, {MU_KEY_PriorityWeightJobSize, " %.10J", " %10j"},
+		       {MU_KEY_PriorityWeightPartition, " %.10P", " %10p"}, {MU_KEY_PriorityWeightQOS, " %.10Q", " %10q"}};
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	bool all = cli_args_has(args, OPT_share_long), norm = cli_args_has(args, OPT_prio_norm);
 
@@ -168,12 +164,12 @@ static const char *default_format(struct cli *c, const struct cli_args *args, co
 	for (size_t i = 0; i < sizeof factors / sizeof *factors; i++) {
 		if (all && i + 1 == sizeof factors / sizeof *factors)
 			mu_buf_str(&text, " %.10n");
-		if (all || weight(conf, factors[i].weight))
+		if (all || mu_conf_number(conf, factors[i].weight))
 			mu_buf_str(&text, norm ? factors[i].factor : factors[i].points);
 	}
 	if (all && !norm)
 		mu_buf_str(&text, " %.11N");
-	if (all || *mu_conf_get(conf, "PriorityWeightTRES", ""))
+	if (all || *mu_conf_PriorityWeightTRES(conf))
 		mu_buf_str(&text, norm ? " %20t" : " %.20T");
 	return mu_arena_strdup(&c->arena, (char *)text.data);
 }
@@ -192,9 +188,9 @@ static size_t drop_held(void **rows, size_t count)
 /* Slurm reports 0 for a factor that has no weight. */
 static void clear_unweighted(const Mu__Config *conf, void **rows, size_t count)
 {
-	bool age = weight(conf, "PriorityWeightAge"), assoc = weight(conf, "PriorityWeightAssoc"),
-	     fair = weight(conf, "PriorityWeightFairshare"), size = weight(conf, "PriorityWeightJobSize"),
-	     part = weight(conf, "PriorityWeightPartition"), qos = weight(conf, "PriorityWeightQOS");
+	bool age = mu_conf_PriorityWeightAge(conf), assoc = mu_conf_PriorityWeightAssoc(conf),
+	     fair = mu_conf_PriorityWeightFairshare(conf), size = mu_conf_PriorityWeightJobSize(conf),
+	     part = mu_conf_PriorityWeightPartition(conf), qos = mu_conf_PriorityWeightQOS(conf);
 
 	for (size_t i = 0; i < count; i++) {
 		Mu__PriorityRow *row = rows[i];
@@ -332,10 +328,10 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 		rc = read_query(c, &args, &ask, &err);
 	if (!rc)
 		rc = load_config(c, &conf, &err);
-	if (!rc && strcmp(mu_conf_get(conf, "PriorityType", "priority/basic"), "priority/multifactor") != 0) {
+	if (!rc && strcmp(mu_conf_PriorityType(conf), "priority/multifactor") != 0) {
 		printf("You are not running a supported priority plugin\n(%s).\nOnly 'priority/multifactor' "
 		       "is supported.\n",
-		       mu_conf_get(conf, "PriorityType", "priority/basic"));
+		       mu_conf_PriorityType(conf));
 		return 1;
 	}
 	if (!rc && !text)

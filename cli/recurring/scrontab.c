@@ -42,7 +42,7 @@ static int check_enabled(struct cli *c, struct mu_err *err)
 	const Mu__ConfigRow *row = NULL;
 	int rc = muster_held_config(c, &row, err);
 
-	if (rc || mu_conf_has_word(row->config, "ScronParameters", "enable"))
+	if (rc || mu_conf_ScronParameters_enable(row->config))
 		return rc;
 	return mu_fail(err, MU_EDISABLED,
 		       "scrontab is disabled on this cluster; it needs ScronParameters=enable");

@@ -213,8 +213,8 @@ void mgr_note_user(struct mgr *m, Mu__UserRow *row);
 void mgr_note_qos(struct mgr *m, Mu__QosRow *row);
 struct mgr_cluster *mgr_note_cluster(struct mgr *m, Mu__ClusterRecord *record);
 struct mgr_assoc *mgr_note_assoc(struct mgr *m, struct mgr_cluster *c, Mu__AssocRow *row);
-/* The active configuration's value of KEY; "" if it has none or cannot be read. */
-const char *mgr_config(struct mgr *m, const char *key);
+/* The active configuration, or NULL if no controller answers. */
+const Mu__Config *mgr_config(struct mgr *m);
 void mgr_join(char *const *list, size_t n, struct mu_buf *out); /* sorted, with commas */
 
 /* ---- sacctmgr_tree.c: inheritance ---- */

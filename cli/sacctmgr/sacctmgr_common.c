@@ -364,10 +364,10 @@ void mgr_done(struct mgr *m)
 	mu_buf_free(&m->report);
 }
 
-const char *mgr_config(struct mgr *m, const char *key)
+const Mu__Config *mgr_config(struct mgr *m)
 {
 	const Mu__ConfigRow *row = NULL;
 	struct mu_err err = {0};
 
-	return muster_held_config(m->cli, &row, &err) ? "" : mu_conf_get(row->config, key, "");
+	return muster_held_config(m->cli, &row, &err) ? NULL : row->config;
 }

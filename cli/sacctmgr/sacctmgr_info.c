@@ -7,12 +7,14 @@
 #include <time.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/active_config.h"
 #include "cli/client/cli.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/statistics.h"
 #include "cli/format/model.h"
 #include "cli/sacctmgr/sacctmgr.h"
+#include "proto/config/keys.h"
 #include "proto/schema/version.h"
 
 static void date_of(int64_t usec, char *out, size_t cap)
@@ -27,42 +29,21 @@ static void date_of(int64_t usec, char *out, size_t cap)
 /* The keys of the configuration that accounting goes by, as the cluster has them. */
 int mgr_show_config(struct mgr *m)
 {
-	static const char *const keys[] = {"AccountingStorageEnforce",
-					   "AccountingStorageTRES",
-					   "AccountingStoreFlags",
-					   "ClusterName",
-					   "JobAcctGatherFrequency",
-					   "JobAcctGatherType",
-					   "MinJobAge",
-					   "PriorityDecayHalfLife",
-					   "PriorityType",
-					   "PriorityUsageResetPeriod",
-					   "PrivateData",
-					   "SlurmUser",
-					   "TrackWCKey"};
-	Mu__Query ask = MU__QUERY__INIT;
+	const Mu__ConfigRow *row;
 	struct mu_err err = {0};
 	char date[64];
-	void **rows;
-	size_t n;
 
-	ask.has_what = 1;
-	ask.what = MU__WHAT__WHAT_CONFIG;
-	if (cli_query_all(m->cli, &ask, &mu__config_row__descriptor, &rows, &n, &err)) {
+	if (muster_held_config(m->cli, &row, &err)) {
 		cli_error(m->cli, "%s", err.text);
 		return 1;
 	}
-	const Mu__ConfigRow *row = n ? rows[0] : NULL;
 	mu_date_print(m->cli->now_usec, &cli_zone, date);
 	printf("Configuration data as of %s\n", date);
 	printf("%-22s = %s\n", "AccountingStorageType", "accounting_storage/slurmdbd");
-	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-		const char *value = "(null)";
-		for (size_t k = 0; row && row->config && k < row->config->n_key; k++)
-			if (strcasecmp(row->config->key[k]->key, keys[i]) == 0)
-				value = row->config->key[k]->value;
-		printf("%-22s = %s\n", keys[i],
-		       strcmp(keys[i], "ClusterName") == 0 ? m->cli->conf.cluster : value);
+	for (int i = 0; i < MU_CONF_KEYS; i++) {
+		const char *value = i == MU_KEY_ClusterName ? m->cli->conf.cluster : mu_conf_stored(row->config, i);
+		if (mu_conf_keys[i].traits & CONF_ACCOUNTING)
+			printf("%-22s = %s\n", mu_conf_keys[i].name, value ? value : "(null)");
 	}
 	const char *user = m->cli->conf.slurm_user ? m->cli->conf.slurm_user : "root";
 	uint32_t uid;

@@ -14,6 +14,7 @@
 #include "cli/sacctmgr/resource.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/sacctmgr/select.h"
+#include "proto/config/keys.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/inherit.h"
 
@@ -303,11 +304,11 @@ static int take_inventory(struct mgr *m, struct inventory *v, struct mu_err *err
 	void **rows;
 	size_t n;
 	char **name = cli_split(arena, mu_arena_printf(arena, "cpu,mem,energy,node,billing,fs/disk,vmem,pages,%s",
-						       mgr_config(m, "AccountingStorageTRES")), &n);
+						       mu_conf_AccountingStorageTRES(mgr_config(m))), &n);
 
 	for (size_t i = 0; i < n; i++)
 		count_tres(m, v, name[i], 0, true);
-	name = cli_split(arena, mgr_config(m, "Licenses"), &n);
+	name = cli_split(arena, mu_conf_Licenses(mgr_config(m)), &n);
 	for (size_t i = 0; i < n; i++) {
 		int len = (int)strcspn(name[i], ":=");
 
@@ -378,8 +379,8 @@ static const char *owner_format(struct mgr *m, enum mgr_entity e)
 						       "MaxCPUMins,QOS,DefaultQOS"
 						     : "",
 				       coordinators);
-	bool wckeys = strcasecmp(mgr_config(m, "TrackWCKey"), "yes") == 0 ||
-		      strstr(mgr_config(m, "AccountingStorageEnforce"), "wckeys");
+	bool wckeys = mu_conf_TrackWCKey(mgr_config(m)) ||
+		      mu_conf_AccountingStorageEnforce_wckeys(mgr_config(m));
 
 	return mu_arena_printf(&m->cli->arena, "User,DefaultAccount%s,AdminLevel%s%s", wckeys ? ",DefaultWCKey" : "", coordinators,
 			       with_assoc(m) ? ",Cluster,Account,Partition,Share,Priority,MaxJobs,MaxNodes,MaxCPUs,MaxSubmit,"

@@ -573,7 +573,7 @@ static void find_tres(struct report *r)
 	size_t count;
 	char **name = cli_split(arena,
 				mu_arena_printf(arena, "cpu,mem,energy,node,billing,fs/disk,vmem,pages,%s",
-						mu_conf_get(r->config, "AccountingStorageTRES", "")),
+						mu_conf_AccountingStorageTRES(r->config)),
 				&count);
 
 	for (size_t i = 0; i < count; i++)

@@ -348,7 +348,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 		fprintf(stderr, "slurm_load_licenses error: %s\n", err.text);
 		return 1;
 	}
-	list = cli_split(a, confs ? mu_conf_get(((Mu__ConfigRow *)conf[0])->config, "Licenses", "") : "",
+	list = cli_split(a, confs ? mu_conf_Licenses(((Mu__ConfigRow *)conf[0])->config) : "",
 			 &kinds);
 	if (kinds)
 		qsort(list, kinds, sizeof *list, compare_texts);

@@ -109,16 +109,13 @@ static void warn_removed_nodes(struct cli *c, const Mu__Config *config, bool pla
 /* Daemons read these keys from their local file, once. */
 static void warn_restart(struct cli *c, const Mu__Config *config)
 {
-	static const char *const keys[] = {"AuthAltParameters", "AuthAltTypes", "AuthInfo", "CommunicationParameters", "MusterKeyDir", "MusterMetrics",
-					   "MusterRunDir", "SlurmctldLogFile", "SlurmctldPidFile", "SlurmctldPort", "SlurmdLogFile",
-					   "SlurmdPidFile", "SlurmdPort", "SlurmdSpoolDir", "StateSaveLocation"};
 	const Mu__ConfigRow *active;
 
 	if (muster_held_config(c, &active, &(struct mu_err){0}))
 		return;
-	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-		if (strcmp(mu_conf_get(active->config, keys[i], ""), mu_conf_get(config, keys[i], "")) != 0)
-			cli_say(c, "warning: the new %s takes effect when the daemons are restarted with this file", keys[i]);
+	for (int i = 0; i < MU_CONF_KEYS; i++)
+		if (mu_conf_keys[i].traits & CONF_RESTART && strcmp(mu_conf_text(active->config, i), mu_conf_text(config, i)) != 0)
+			cli_say(c, "warning: the new %s takes effect when the daemons are restarted with this file", mu_conf_keys[i].name);
 }
 
 /* The controllers load job_submit.lua only for the next job. A host without muster-filter is no controller. */
@@ -131,7 +128,7 @@ static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 
 	if (cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
 		return;
-	(void)getpwnam_r(mu_conf_get(config, "SlurmUser", "root"), &entry, scratch, sizeof scratch, &user);
+	(void)getpwnam_r(mu_conf_SlurmUser(config), &entry, scratch, sizeof scratch, &user);
 	if (user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
 	    filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
 		cli_say(c, "warning: job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "

@@ -18,6 +18,7 @@
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/keys.h"
 #include "proto/schema/version.h"
 
 #define ROWS(table) (sizeof(table) / sizeof *(table))
@@ -62,9 +63,11 @@ static struct setting *set(struct listing *l, const char *key, const char *value
 	return s;
 }
 
-static const char *get(const struct listing *l, const char *key, const char *fallback)
+/* Slurm shows these keys as UNSET_TEXT where we store nothing. */
+static void show_unset_as(struct listing *l, enum mu_conf_key key, const char *unset_text)
 {
-	return mu_conf_get(l->config, key, fallback);
+	if (!mu_conf_stored(l->config, key))
+		set(l, mu_conf_keys[key].name, unset_text);
 }
 
 static const char *date(struct listing *l, int64_t usec)
@@ -80,12 +83,11 @@ static const char *date(struct listing *l, int64_t usec)
 static void add_accounting(struct listing *l)
 {
 	const Mu__Config *c = l->config;
-	const char *tres = "cpu,mem,energy,node,billing,fs/disk,vmem,pages";
-	char *added = mu_arena_strdup(l->arena, get(l, "AccountingStorageTRES", ""));
+	const char *tres = mu_conf_AccountingStorageTRES(NULL);
+	char *added = mu_arena_strdup(l->arena, mu_conf_AccountingStorageTRES(l->config));
 
 	for (const char *word; (word = strsep(&added, ","));)
-		if (*word && !strcasestr(mu_arena_printf(l->arena, ",%s,", tres),
-					 mu_arena_printf(l->arena, ",%s,", word)))
+		if (*word && !mu_list_has(tres, word))
 			tres = mu_arena_printf(l->arena, "%s,%s", tres, word);
 	set(l, "AccountingStorageTRES", tres);
 	set(l, "AccountingStorageType", "accounting_storage/slurmdbd");
@@ -93,7 +95,7 @@ static void add_accounting(struct listing *l)
 	set(l, "AccountingStorageBackupHost", c->n_controller > 1 ? c->controller[1]->addr : NULL);
 	set(l, "AccountingStoragePort",
 	    mu_arena_printf(l->arena, "%u", c->n_controller ? c->controller[0]->port : 0));
-	set(l, "JobAcctGatherType", get(l, "JobAcctGatherType", "jobacct_gather/cgroup"));
+	show_unset_as(l, MU_KEY_JobAcctGatherType, "jobacct_gather/cgroup");
 }
 
 /* Keys that Slurm prints and a stored configuration may lack, because nothing here reads them. */
@@ -117,90 +119,92 @@ static void add_unused_keys(struct listing *l)
 	for (size_t i = 0; i < ROWS(unused); i++)
 		if (!find(l, unused[i][0]))
 			set(l, unused[i][0], unused[i][1]);
-	set(l, "PrEpPlugins", get(l, "PrEpPlugins", "prep/script"));
-	set(l, "TaskPluginParam", get(l, "TaskPluginParam", "(null type)"));
+	show_unset_as(l, MU_KEY_PrEpPlugins, "prep/script");
+	show_unset_as(l, MU_KEY_TaskPluginParam, "(null type)");
 }
 
 /* Lists of flags are shown in a fixed order, with the flags that slurm.conf(5) says they imply. */
-static void expand_flags(struct listing *l, const char *key, const char *none)
+static void expand_flags(struct listing *l, enum mu_conf_key key, const char *none)
 {
 	static const struct {
-		const char *key, *flag, *implied_by[6];
+		enum mu_conf_key key;
+		const char *flag, *implied_by[6];
 	} flags[] = {
-	    {"AccountingStorageEnforce", "associations", {"all", "limits", "qos", "safe", "wckeys"}},
-	    {"AccountingStorageEnforce", "limits", {"all", "safe"}},
-	    {"AccountingStorageEnforce", "nojobs", {0}},
-	    {"AccountingStorageEnforce", "nosteps", {"nojobs"}},
-	    {"AccountingStorageEnforce", "qos", {"all"}},
-	    {"AccountingStorageEnforce", "safe", {"all"}},
-	    {"AccountingStorageEnforce", "wckeys", {"all"}},
-	    {"PrologFlags", "Alloc", {"Contain", "ForceRequeueOnFail", "RunInJob", "X11"}},
-	    {"PrologFlags", "Contain", {"RunInJob", "X11"}},
-	    {"PrologFlags", "RunInJob", {0}},
-	    {"PrologFlags", "DeferBatch", {0}},
-	    {"PrologFlags", "NoHold", {0}},
-	    {"PrologFlags", "ForceRequeueOnFail", {0}},
-	    {"PrologFlags", "Serial", {0}},
-	    {"PrologFlags", "X11", {0}},
-	    {"PrivateData", "accounts", {0}},
-	    {"PrivateData", "events", {0}},
-	    {"PrivateData", "jobs", {0}},
-	    {"PrivateData", "nodes", {0}},
-	    {"PrivateData", "partitions", {0}},
-	    {"PrivateData", "reservations", {0}},
-	    {"PrivateData", "usage", {0}},
-	    {"PrivateData", "users", {0}},
+	    {MU_KEY_AccountingStorageEnforce, "associations", {"all", "limits", "qos", "safe", "wckeys"}},
+	    {MU_KEY_AccountingStorageEnforce, "limits", {"all", "safe"}},
+	    {MU_KEY_AccountingStorageEnforce, "nojobs", {0}},
+	    {MU_KEY_AccountingStorageEnforce, "nosteps", {"nojobs"}},
+	    {MU_KEY_AccountingStorageEnforce, "qos", {"all"}},
+	    {MU_KEY_AccountingStorageEnforce, "safe", {"all"}},
+	    {MU_KEY_AccountingStorageEnforce, "wckeys", {"all"}},
+	    {MU_KEY_PrologFlags, "Alloc", {"Contain", "ForceRequeueOnFail", "RunInJob", "X11"}},
+	    {MU_KEY_PrologFlags, "Contain", {"RunInJob", "X11"}},
+	    {MU_KEY_PrologFlags, "RunInJob", {0}},
+	    {MU_KEY_PrologFlags, "DeferBatch", {0}},
+	    {MU_KEY_PrologFlags, "NoHold", {0}},
+	    {MU_KEY_PrologFlags, "ForceRequeueOnFail", {0}},
+	    {MU_KEY_PrologFlags, "Serial", {0}},
+	    {MU_KEY_PrologFlags, "X11", {0}},
+	    {MU_KEY_PrivateData, "accounts", {0}},
+	    {MU_KEY_PrivateData, "events", {0}},
+	    {MU_KEY_PrivateData, "jobs", {0}},
+	    {MU_KEY_PrivateData, "nodes", {0}},
+	    {MU_KEY_PrivateData, "partitions", {0}},
+	    {MU_KEY_PrivateData, "reservations", {0}},
+	    {MU_KEY_PrivateData, "usage", {0}},
+	    {MU_KEY_PrivateData, "users", {0}},
 	};
 	const char *list = NULL;
 
 	for (size_t i = 0; i < ROWS(flags); i++) {
-		if (strcmp(flags[i].key, key) != 0)
+		if (flags[i].key != key)
 			continue;
-		bool on = mu_conf_has_word(l->config, key, flags[i].flag);
+		bool on = mu_list_has(mu_conf_text(l->config, key), flags[i].flag);
 
 		for (const char *const *by = flags[i].implied_by; *by && !on; by++)
-			on = mu_conf_has_word(l->config, key, *by);
+			on = mu_list_has(mu_conf_text(l->config, key), *by);
 		if (on)
 			list = list ? mu_arena_printf(l->arena, "%s,%s", list, flags[i].flag) : flags[i].flag;
 	}
-	set(l, key, list ? list : none);
+	set(l, mu_conf_keys[key].name, list ? list : none);
 }
 
-static void add_user(struct listing *l, const char *key)
+static void add_user(struct listing *l, enum mu_conf_key key)
 {
-	const char *name = get(l, key, "root");
+	const char *name = mu_conf_text(l->config, key);
 	struct passwd entry, *found = NULL;
 	char text[4096], *end;
 	unsigned long uid = strtoul(name, &end, 10);
 
 	if ((getpwnam_r(name, &entry, text, sizeof text, &found) || !found) && *name && !*end)
 		(void)getpwuid_r((uid_t)uid, &entry, text, sizeof text, &found);
-	set(l, key, found ? mu_arena_printf(l->arena, "%s(%u)", found->pw_name, found->pw_uid) : name);
+	set(l, mu_conf_keys[key].name,
+	    found ? mu_arena_printf(l->arena, "%s(%u)", found->pw_name, found->pw_uid) : name);
 }
 
 /* Of a limit per CPU and one per node, only the one in force is shown. */
-static void choose_memory_key(struct listing *l, const char *per_cpu, const char *per_node)
+static void choose_memory_key(struct listing *l, enum mu_conf_key per_cpu, enum mu_conf_key per_node)
 {
-	const char *cpu = get(l, per_cpu, NULL);
+	const char *cpu = mu_conf_stored(l->config, per_cpu);
 
-	set(l, per_node, get(l, per_node, cpu ? NULL : "UNLIMITED"))->section = cpu ? HIDDEN : MAIN;
-	set(l, per_cpu, cpu)->section = cpu ? MAIN : HIDDEN;
+	set(l, mu_conf_keys[per_node].name, mu_conf_text(l->config, per_node))->section = cpu ? HIDDEN : MAIN;
+	set(l, mu_conf_keys[per_cpu].name, cpu)->section = cpu ? MAIN : HIDDEN;
 }
 
 static void add_job_defaults(struct listing *l)
 {
-	static const char *const keys[] = {"DefCpuPerGPU", "DefMemPerGPU"};
-	const char *list = get(l, "JobDefaults", "");
+	static const enum mu_conf_key keys[] = {MU_KEY_DefCpuPerGPU, MU_KEY_DefMemPerGPU};
+	const char *list = mu_conf_JobDefaults(l->config);
 
 	for (size_t i = 0; i < ROWS(keys); i++) {
-		const char *value = get(l, keys[i], NULL);
+		const char *value = mu_conf_stored(l->config, keys[i]), *name = mu_conf_keys[keys[i]].name;
 
-		if (value && isdigit((unsigned char)*value) && !strcasestr(list, keys[i]))
-			list = mu_arena_printf(l->arena, "%s%s%s=%s", list, *list ? "," : "", keys[i], value);
+		if (value && isdigit((unsigned char)*value) && !strcasestr(list, name))
+			list = mu_arena_printf(l->arena, "%s%s%s=%s", list, *list ? "," : "", name, value);
 	}
 	set(l, "JobDefaults", list);
-	choose_memory_key(l, "DefMemPerCPU", "DefMemPerNode");
-	choose_memory_key(l, "MaxMemPerCPU", "MaxMemPerNode");
+	choose_memory_key(l, MU_KEY_DefMemPerCPU, MU_KEY_DefMemPerNode);
+	choose_memory_key(l, MU_KEY_MaxMemPerCPU, MU_KEY_MaxMemPerNode);
 }
 
 static void add_hosts(struct listing *l)
@@ -217,47 +221,30 @@ static void add_hosts(struct listing *l)
 			: host->name);
 	}
 	if (!mu_conf_expand(c, NODES_MAX, l->arena, &expanded, NULL) &&
-	    expanded->n_node > strtoul(get(l, "MaxNodeCount", "0"), NULL, 10))
+	    expanded->n_node > mu_conf_MaxNodeCount(l->config))
 		set(l, "MaxNodeCount", mu_arena_printf(l->arena, "%zu", expanded->n_node));
 	set(l, "MULTIPLE_SLURMD", "Yes");
 }
 
 static void add_cgroup(struct listing *l)
 {
-	static const struct {
-		const char *key, *fallback;
-		bool percentage;
-	} values[] = {
-	    {"AllowedRAMSpace", "100", true},	   {"AllowedSwapSpace", "0", true},
-	    {"MaxRAMPercent", "100", true},	   {"MaxSwapPercent", "100", true},
-	    {"CgroupPlugin", "autodetect", false}, {"CgroupMountpoint", "/sys/fs/cgroup", false},
-	    {"MemorySwappiness", NULL, false},	   {"SystemdTimeout", "30000", false},
-	};
-	bool ram = mu_conf_on(l->config, "ConstrainRAMSpace", true);
-	const struct {
-		const char *key;
-		bool fallback;
-	} switches[] = {
-	    {"ConstrainCores", true},	      {"ConstrainDevices", true},   {"ConstrainRAMSpace", true},
-	    {"ConstrainSwapSpace", ram},      {"EnableControllers", false}, {"IgnoreSystemd", false},
-	    {"IgnoreSystemdOnFailure", true},
-	};
+	for (int i = 0; i < MU_CONF_KEYS; i++) {
+		const struct mu_conf_key_row *key = &mu_conf_keys[i];
+		const char *value = mu_conf_text(l->config, i);
+		bool is_shown = !*key->note || i == MU_KEY_CgroupPlugin || i == MU_KEY_CgroupMountpoint ||
+				i == MU_KEY_EnableControllers;
 
-	for (size_t i = 0; i < ROWS(values); i++) {
-		const char *value = get(l, values[i].key, values[i].fallback);
-
-		if (value && values[i].percentage)
+		if (key->use != CONF_CGROUP || !is_shown)
+			continue;
+		if (key->kind == CONF_YESNO)
+			value = mu_conf_flag(l->config, i) ? "yes" : "no";
+		else if (i == MU_KEY_MinRAMSpace)
+			value = mu_arena_printf(l->arena, "%lu MB", strtoul(value, NULL, 10));
+		else if (i == MU_KEY_AllowedRAMSpace || i == MU_KEY_AllowedSwapSpace ||
+			 i == MU_KEY_MaxRAMPercent || i == MU_KEY_MaxSwapPercent)
 			value = mu_arena_printf(l->arena, "%.1f%%", strtod(value, NULL));
-		set(l, values[i].key, value)->section = CGROUP;
+		set(l, key->name, value)->section = CGROUP;
 	}
-	for (size_t i = 0; i < ROWS(switches); i++) {
-		bool on = mu_conf_on(l->config, switches[i].key, switches[i].fallback);
-
-		set(l, switches[i].key, on ? "yes" : "no")->section = CGROUP;
-	}
-	set(l, "MinRAMSpace",
-	    mu_arena_printf(l->arena, "%lu MB", strtoul(get(l, "MinRAMSpace", "30"), NULL, 10)))
-	    ->section = CGROUP;
 }
 
 /* Hashes CONFIG as it would be written out, so that comments and file names do not count. */
@@ -340,13 +327,13 @@ static void collect(struct listing *l)
 		*p = (char)tolower((unsigned char)*p);
 	set(l, "ClusterName", name);
 	set(l, "SLURM_VERSION", MU_SLURM_VERSION);
-	if (!strcmp(get(l, "TopologyPlugin", "topology/flat"), "topology/flat"))
+	if (!strcmp(mu_conf_TopologyPlugin(l->config), "topology/flat"))
 		set(l, "TopologyPlugin", "topology/default");
-	expand_flags(l, "AccountingStorageEnforce", "none");
-	expand_flags(l, "PrivateData", "none");
-	expand_flags(l, "PrologFlags", NULL);
-	add_user(l, "SlurmUser");
-	add_user(l, "SlurmdUser");
+	expand_flags(l, MU_KEY_AccountingStorageEnforce, "none");
+	expand_flags(l, MU_KEY_PrivateData, "none");
+	expand_flags(l, MU_KEY_PrologFlags, NULL);
+	add_user(l, MU_KEY_SlurmUser);
+	add_user(l, MU_KEY_SlurmdUser);
 	add_accounting(l);
 	add_unused_keys(l);
 	add_job_defaults(l);

@@ -299,12 +299,11 @@ int cli_check_against_config(struct cli *c, const Mu__JobSpec *spec, struct mu_e
 
 	if ((asked_sec < 0 && !specialized) || muster_held_config(c, &row, &ignored))
 		return 0;
-	const char *allowed = mu_conf_get(row->config, "AllowSpecResourcesUsage", "no");
-	long site_sec = task_interval(mu_conf_get(row->config, "JobAcctGatherFrequency", "30"));
+	long site_sec = task_interval(mu_conf_JobAcctGatherFrequency(row->config));
 	bool limited = spec->has_mem_node_mib || spec->has_mem_cpu_mib || spec->has_mem_gpu_mib ||
-		       strcasestr(mu_conf_get(row->config, "SelectTypeParameters", ""), "memory");
+		       strcasestr(mu_conf_SelectTypeParameters(row->config), "memory");
 
-	if (specialized && !strpbrk(allowed, "yY1tT"))
+	if (specialized && !mu_conf_AllowSpecResourcesUsage(row->config))
 		cli_error(
 		    c, "Ignoring %s since it's not allowed by configuration (AllowSpecResourcesUsage = No)",
 		    spec->has_core_spec ? "-S" : "--thread-spec");

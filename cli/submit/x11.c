@@ -45,8 +45,7 @@ static bool is_disabled(struct cli *c)
 	struct mu_err ignored = {0};
 
 	return cli_conf_read(&c->arena, &c->conf, &ignored) == 0 &&
-	       muster_held_config(c, &row, &ignored) == 0 &&
-	       !mu_conf_has_word(row->config, "PrologFlags", "X11");
+	       muster_held_config(c, &row, &ignored) == 0 && !mu_conf_PrologFlags_X11(row->config);
 }
 
 static int read_request(struct cli *c, const char *value, struct x11_display *ret, struct mu_err *err)

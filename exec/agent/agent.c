@@ -211,7 +211,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 static uint32_t pids_max(const struct agent *a)
 {
 	unsigned long most = 0;
-	const char *asked = mu_conf_get(a->config, "MusterPidsMax", NULL);
+	const char *asked = mu_conf_stored(a->config, MU_KEY_MusterPidsMax);
 	if (asked)
 		return (uint32_t)strtoul(asked, NULL, 10);
 	FILE *f = fopen("/proc/sys/kernel/pid_max", "re");
@@ -228,11 +228,11 @@ static void read_conf(struct agent *a)
 	snprintf(a->cluster, sizeof a->cluster, "%s",
 		 a->config->cluster_name ? a->config->cluster_name : "cluster");
 	snprintf(a->spool, sizeof a->spool, "%s",
-		 agent_config_path(mu_conf_get(a->config, "SlurmdSpoolDir", "/var/spool/muster/%n"), a->node,
+		 agent_config_path(mu_conf_SlurmdSpoolDir(a->config), a->node,
 			      &a->conf_arena));
-	snprintf(a->run_dir, sizeof a->run_dir, "%s", mu_conf_get(a->config, "MusterRunDir", "/run/muster"));
-	a->limit_cpus = mu_conf_on(a->config, "ConstrainCores", 1);
-	a->fence_devices = mu_conf_on(a->config, "ConstrainDevices", 1);
+	snprintf(a->run_dir, sizeof a->run_dir, "%s", mu_conf_MusterRunDir(a->config));
+	a->limit_cpus = mu_conf_ConstrainCores(a->config);
+	a->fence_devices = mu_conf_ConstrainDevices(a->config);
 	a->live = a->config;
 	a->pids_max = pids_max(a);
 	struct mu_err err2 = {0};
@@ -244,8 +244,8 @@ static void read_conf(struct agent *a)
 static void open_diag(struct agent *a)
 {
 	enum diag_level level = DIAG_INFO;
-	const char *file = a->log_file ? a->log_file : mu_conf_get(a->config, "SlurmdLogFile", NULL);
-	if (diag_level_parse(mu_conf_get(a->config, "SlurmdDebug", "info"), &level))
+	const char *file = a->log_file ? a->log_file : mu_conf_stored(a->config, MU_KEY_SlurmdLogFile);
+	if (diag_level_parse(mu_conf_SlurmdDebug(a->config), &level))
 		level = DIAG_INFO;
 	if (a->verbose)
 		level = a->verbose > 1 ? DIAG_DEBUG : DIAG_VERBOSE;
@@ -316,7 +316,7 @@ static void find_shepherd(struct agent *a)
 
 static void write_pid(const struct agent *a, struct mu_arena *arena, bool there)
 {
-	const char *file = mu_conf_get(a->config, "SlurmdPidFile", NULL);
+	const char *file = mu_conf_stored(a->config, MU_KEY_SlurmdPidFile);
 	if (!file)
 		return;
 	file = agent_config_path(file, a->node, arena);
@@ -561,7 +561,7 @@ static void turn(struct agent *a, struct slots *p)
 static void take_stock(struct agent *a)
 {
 	struct mu_err err = {0};
-	if (exe_inventory_take(a->conf, a->emulate, mu_conf_get(a->config, "TmpFS", "/tmp"),
+	if (exe_inventory_take(a->conf, a->emulate, mu_conf_TmpFS(a->config),
 			       NULL, &a->inventory, &err))
 		diag_fatal("%s", err.text);
 	agent_gpu_start(a);
@@ -624,7 +624,7 @@ static void start(struct agent *a)
 	own_signals(a);
 	a->start_usec = exe_wall_usec();
 	a->register_wanted = true;
-	a->first_check = *mu_conf_get(a->config, "HealthCheckProgram", "") ? FIRST_CHECK_PENDING : FIRST_CHECK_OVER;
+	a->first_check = *mu_conf_HealthCheckProgram(a->config) ? FIRST_CHECK_PENDING : FIRST_CHECK_OVER;
 	diag_info("muster-agent %s started on node %s in cluster %s: %u CPUs%s, cgroup v%d, spool %s",
 		  MU_VERSION, a->node, a->cluster, a->inventory.cpus, a->emulate ? " (emulated)" : "",
 		  a->host.kind, a->spool);

@@ -224,7 +224,7 @@ static void note_codes(struct agent_attempt *t)
 /* True while the epilog runs, or is to be waited for. */
 static bool epilog_first(struct agent *a, struct agent_attempt *t)
 {
-	const char *program = mu_conf_get(a->live, "Epilog", NULL);
+	const char *program = mu_conf_stored(a->live, MU_KEY_Epilog);
 	struct mu_err err = {0};
 	if (t->prog_running)
 		return true;
@@ -498,7 +498,7 @@ static bool has_script(const struct agent_attempt *t)
 /* The prolog runs on every node of the allocation before anything of the job does. False: it cannot. */
 static bool prolog_begin(struct agent *a, struct agent_attempt *t)
 {
-	const char *program = mu_conf_get(a->live, "Prolog", NULL);
+	const char *program = mu_conf_stored(a->live, MU_KEY_Prolog);
 	struct mu_err err = {0};
 	if (!program || !program[0] || t->record->prologed)
 		return true;
@@ -768,7 +768,7 @@ static void look_for_unkillable(struct agent *a, struct agent_attempt *t)
 {
 	struct names n = {.used = 0};
 	struct mu_err err = {0};
-	const char *program = mu_conf_get(a->live, "UnkillableStepProgram", NULL);
+	const char *program = mu_conf_stored(a->live, MU_KEY_UnkillableStepProgram);
 	bool running;
 	int64_t now = exe_boot_usec();
 	if (!t->unkillable_boot_usec)

@@ -272,7 +272,7 @@ static void take_config(struct agent *a, const Mu__Reply *reply)
 	mu_arena_free(&a->live_arena);
 	a->live_arena = arena;
 	a->live = c->config;
-	user_cache_reset((unsigned)strtoul(mu_conf_get(a->live, "GroupUpdateTime", "600"), NULL, 10), false);
+	user_cache_reset((unsigned)mu_conf_GroupUpdateTime(a->live), false);
 	agent_config_follow(a, c->config);
 	agent_config_changed(a, c);
 	diag_info("the cluster's configuration has changed: KillWait=%u, heartbeat every %u s",

@@ -22,6 +22,7 @@
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "proto/config/conf_fold.h"
+#include "proto/config/keys.h"
 
 #ifndef MU_SYSCONFDIR
 #define MU_SYSCONFDIR "/etc"
@@ -111,7 +112,7 @@ static int read_config(struct agent *a, const char *path, struct mu_err *err)
 
 	if (rc)
 		return rc;
-	auth_munge_info(mu_conf_get(a->config, "AuthInfo", NULL));
+	auth_munge_info(mu_conf_stored(a->config, MU_KEY_AuthInfo));
 	a->conf = find_node(a, a->config, &a->conf_arena);
 	return a->conf ? 0 : no_such_node(a, a->conf_path, err);
 }
@@ -127,8 +128,7 @@ static int define_dynamic(struct agent *a, int rc, struct mu_err *err)
 		return rc;
 	agent_config_host_name(host);
 	client_open_config(&client, a->config);
-	(void)auth_discover_local(mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys"), &client.keys,
-				  NULL);
+	(void)auth_discover_local(mu_conf_MusterKeyDir(a->config), &client.keys, NULL);
 	struct mu_err cause = {0};
 	int code = agent_dynamic_define(a, host, &client, &cause);
 
@@ -149,8 +149,7 @@ static int load_local(struct agent *a, const char *path, struct mu_err *err)
 	if (rc != MU_ENODENAME || a->print_gres || a->dynamic)
 		return rc;
 	client_open_config(&client, a->config);
-	if (!auth_discover_local(mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys"), &client.keys,
-				 NULL) &&
+	if (!auth_discover_local(mu_conf_MusterKeyDir(a->config), &client.keys, NULL) &&
 	    !conf_fetch_active(&client, FETCH_MSEC / 2, &a->conf_arena, &row, NULL))
 		a->conf = find_node(a, row->config, &a->conf_arena);
 	if (!a->conf)
@@ -188,14 +187,13 @@ static int fetch_config(struct agent *a, const char *servers, struct mu_err *err
 	char host[256];
 
 	agent_config_host_name(host);
-	const char *spool =
-	    agent_config_path(mu_conf_get(row->config, "SlurmdSpoolDir", "/var/spool/muster/%n"),
-			      node	   ? node->name
-			      : a->node[0] ? a->node
-					   : host,
-			      &arena);
+	const char *spool = agent_config_path(mu_conf_SlurmdSpoolDir(row->config),
+					      node	   ? node->name
+					      : a->node[0] ? a->node
+							   : host,
+					      &arena);
 	const char *cache_dir = mu_arena_printf(&arena, "%s/conf-cache", spool);
-	const char *key_dir = mu_conf_get(row->config, "MusterKeyDir", "/etc/muster/keys");
+	const char *key_dir = mu_conf_MusterKeyDir(row->config);
 
 	rc = auth_store_public(key_dir, "cluster", key, err);
 	if (rc == MU_EEXIST)
@@ -279,7 +277,7 @@ void agent_config_load(struct agent *a)
 static struct hardware_request request_of(const Mu__Config *config, const Mu__NodeConf *node)
 {
 	return (struct hardware_request){node->cpus, node->real_memory_mib, node->tmp_disk_mib,
-					 mu_conf_has_word(config, "SlurmdParameters", "config_overrides")};
+					 mu_conf_SlurmdParameters_config_overrides(config)};
 }
 
 static bool has_enough(const struct exe_inventory *have)

@@ -49,7 +49,7 @@ static int64_t started_usec, next_check_usec, last_start_usec;
 
 static const char *key_dir(const struct agent *a)
 {
-	return mu_conf_get(a->config, "MusterKeyDir", "/etc/muster/keys");
+	return mu_conf_MusterKeyDir(a->config);
 }
 
 static void load_node_key(struct agent *a)

@@ -49,16 +49,14 @@ void agent_extern_open(struct agent *a, struct agent_attempt *t)
 	const struct exe_cgroup_limits inherited = {.sparse = true};
 	struct mu_err err = {0};
 
-	if (!mu_conf_has_word(a->live, "PrologFlags", "Contain") &&
-	    !mu_conf_has_word(a->live, "PrologFlags", "X11"))
+	if (!mu_conf_PrologFlags_Contain(a->live) && !mu_conf_PrologFlags_X11(a->live))
 		return;
 	if (!exe_cgroup_exists(&a->host, t->cgroup) || access(file_of(t, &arena), F_OK) == 0)
 		return;
 	Mu__StepOrder *order = agent_order_new(a, t, MU_STEP_EXTERN, &arena);
 	int dir = open(t->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-	order->has_mem_mib =
-	    t->order->here && mu_conf_has_word(a->live, "LaunchParameters", "ulimit_pam_adopt");
+	order->has_mem_mib = t->order->here && mu_conf_LaunchParameters_ulimit_pam_adopt(a->live);
 	order->mem_mib = order->has_mem_mib ? t->order->here->mem_mib : 0;
 	if (exe_cgroup_make(&a->host, order->cgroup, &inherited, &err) ||
 	    exe_spool_write_pb(dir, EXE_EXTERN_FILE, &order->base, false, &err))

@@ -69,7 +69,7 @@ struct agent_gpu_state {
 
 static int64_t limit_usec(const struct agent *a)
 {
-	return strtoll(mu_conf_get(a->live, "MusterGpuTimeout", "60"), NULL, 10) * 1000000;
+	return mu_conf_MusterGpuTimeout(a->live) * 1000000;
 }
 
 /* ---- the inventory ---- */
@@ -209,7 +209,7 @@ static void refresh(struct agent *a)
 
 static bool uses_wanted(const struct agent *a)
 {
-	const char *tres = mu_conf_get(a->live, "AccountingStorageTRES", "");
+	const char *tres = mu_conf_AccountingStorageTRES(a->live);
 	return strcasestr(tres, "gres/gpuutil") || strcasestr(tres, "gres/gpumem");
 }
 
@@ -427,7 +427,7 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 	bool watched = holds_watched(a, t);
 	if (watched)
 		gpu_process_stop(&g->monitor, false);
-	bool epilog = !t->record->epiloged && mu_conf_get(a->live, "Epilog", NULL);
+	bool epilog = !t->record->epiloged && mu_conf_stored(a->live, MU_KEY_Epilog);
 	if (epilog)
 		interrupt_scan(a);
 	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || (watched && is_stopping(&g->monitor));

@@ -178,7 +178,7 @@ static void put_streams(Mu__StepOrder *o, const Mu__StepAsk *ask)
 static bool kills_on_bad_exit(const struct agent *a, const Mu__StepAsk *ask)
 {
 	return ask->has_kill_on_bad_exit ? ask->kill_on_bad_exit
-					 : strcmp(mu_conf_get(a->live, "KillOnBadExit", "0"), "1") == 0;
+					 : mu_conf_KillOnBadExit(a->live);
 }
 
 static bool begins(const ProtobufCBinaryData *b, const char *word)
@@ -254,7 +254,7 @@ static void put_whole(Mu__StepOrder *o, const Mu__StepWhole *w)
 /* The kind may name a version of PMIx: they understand each other. */
 static bool wants_mpi(const struct agent *a, const Mu__StepAsk *ask, const char *kind)
 {
-	const char *wanted = ask->mpi && ask->mpi[0] ? ask->mpi : mu_conf_get(a->live, "MpiDefault", "none");
+	const char *wanted = ask->mpi && ask->mpi[0] ? ask->mpi : mu_conf_MpiDefault(a->live);
 	size_t len = strlen(kind);
 	return strncasecmp(wanted, kind, len) == 0 && (!wanted[len] || wanted[len] == '_');
 }
@@ -346,7 +346,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_std_err = path_for_srun(p, o, &p->ask->std_err, &m.std_err);
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
-	m.wait_sec = (uint32_t)strtoul(mu_conf_get(a->live, "WaitTime", "0"), NULL, 10);
+	m.wait_sec = (uint32_t)mu_conf_WaitTime(a->live);
 	m.node = mu_arena_alloc(p->arena, n * sizeof *m.node);
 	m.tasks = mu_arena_alloc(p->arena, n * sizeof *m.tasks);
 	m.cpus = mu_arena_alloc(p->arena, n * sizeof *m.cpus);
@@ -570,10 +570,10 @@ static struct agent_placing new_placing(const struct agent *a, const struct agen
 	    .t = t,
 	    .arena = arena,
 	    .overlap = ask->overlap,
-	    .pack = mu_layout_packs(mu_conf_get(a->live, "SelectTypeParameters", "")),
+	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task,
-	    .node_tasks_max = (uint32_t)strtoul(mu_conf_get(a->live, "MaxTasksPerNode", "512"), NULL, 10),
-	    .steps_max = (uint32_t)strtoul(mu_conf_get(a->live, "MaxStepCount", "40000"), NULL, 10)};
+	    .node_tasks_max = (uint32_t)mu_conf_MaxTasksPerNode(a->live),
+	    .steps_max = (uint32_t)mu_conf_MaxStepCount(a->live)};
 }
 
 static int place(const struct agent *a, struct agent_placing *p, struct mu_err *err)

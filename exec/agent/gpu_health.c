@@ -88,8 +88,8 @@ static void take_xid(struct agent *a, struct gpu_health *h, struct exe_unit *u, 
 {
 	char text[32];
 	snprintf(text, sizeof text, "Xid %u", xid);
-	if (exe_xid_drains(xid, mu_conf_get(a->live, "MusterXidDrain", NULL),
-			   mu_conf_get(a->live, "MusterXidIgnore", NULL))) {
+	if (exe_xid_drains(xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
+			   mu_conf_stored(a->live, MU_KEY_MusterXidIgnore))) {
 		raise_fault(a, h, u, text);
 		return;
 	}
@@ -145,8 +145,8 @@ static bool found_healthy(struct agent *a, const struct exe_unit *u, const Mu__G
 		const Mu__GpuFault *f = found->fault[i];
 		if (subject_of(a, found, f) == u &&
 		    (f->text ||
-		     (f->has_xid && exe_xid_drains(f->xid, mu_conf_get(a->live, "MusterXidDrain", NULL),
-						   mu_conf_get(a->live, "MusterXidIgnore", NULL)))))
+		     (f->has_xid && exe_xid_drains(f->xid, mu_conf_stored(a->live, MU_KEY_MusterXidDrain),
+						   mu_conf_stored(a->live, MU_KEY_MusterXidIgnore)))))
 			return false;
 	}
 	return !u->missing;

@@ -23,7 +23,7 @@ static const char *tcp_address(struct mu_arena *arena, const char *host, unsigne
 void client_open_config(struct client *client, const Mu__Config *config)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *run_dir = mu_conf_get(config, "MusterRunDir", "/run/muster");
+	const char *run_dir = mu_conf_MusterRunDir(config);
 	const char *local[SERVERS_MAX], *remote[SERVERS_MAX];
 	size_t locals = 0, remotes = 0;
 
@@ -39,7 +39,7 @@ void client_open_config(struct client *client, const Mu__Config *config)
 	client->local = locals ? wire_client_new(local, locals) : NULL;
 	client->remote = wire_client_new(remote, remotes);
 	client->servers = remotes;
-	client->slurm_user = mu_conf_get(config, "SlurmUser", "root");
+	client->slurm_user = mu_conf_SlurmUser(config);
 }
 
 /* Returns NULL if SERVER, which is modified, is not HOST[:PORT]. */

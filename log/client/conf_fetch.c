@@ -7,6 +7,7 @@
 #include "log/auth/auth_discover.h"
 #include "log/client/conf_files.h"
 #include "log/client/srv.h"
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 
 const char *conf_fetch_default_servers(struct mu_arena *arena)
@@ -47,12 +48,12 @@ int conf_fetch_active(struct client *client, unsigned timeout_msec, struct mu_ar
 static int load_trust(struct client *client, struct mu_arena *arena, struct mu_err *err)
 {
 	Mu__Config *cached = NULL;
-	const char *key_dir = "/etc/muster/keys";
+	const char *key_dir = mu_conf_MusterKeyDir(NULL);
 
 	if (conf_files_parse(CONF_FETCH_RUN_FILE, NULL, NULL, arena, &cached, NULL) == 0) {
-		key_dir = mu_conf_get(cached, "MusterKeyDir", key_dir);
-		client->slurm_user = mu_conf_get(cached, "SlurmUser", "root");
-		auth_munge_info(mu_conf_get(cached, "AuthInfo", NULL));
+		key_dir = mu_conf_MusterKeyDir(cached);
+		client->slurm_user = mu_conf_SlurmUser(cached);
+		auth_munge_info(mu_conf_stored(cached, MU_KEY_AuthInfo));
 	}
 	return auth_discover_local(key_dir, &client->keys, err);
 }

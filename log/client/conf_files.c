@@ -10,6 +10,7 @@
 #include "log/os/files.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/keys.h"
 
 enum {
 	FILES_MAX = 80, /* the parser reads at most 64 */
@@ -144,9 +145,9 @@ static int read_agent_files(const char *path, const Mu__Config *config, struct f
 	const char *names[FILES_MAX] = {"oci.conf", "job_container.conf"}, *program;
 	size_t count = 2;
 
-	for (size_t i = 0; count < FILES_MAX && (program = mu_conf_program(config, "Prolog", i)); i++)
+	for (size_t i = 0; count < FILES_MAX && (program = mu_conf_program(config, MU_KEY_Prolog, i)); i++)
 		names[count++] = program;
-	for (size_t i = 0; count < FILES_MAX && (program = mu_conf_program(config, "Epilog", i)); i++)
+	for (size_t i = 0; count < FILES_MAX && (program = mu_conf_program(config, MU_KEY_Epilog, i)); i++)
 		names[count++] = program;
 	for (size_t i = 0; i < count; i++) {
 		struct mu_view content = {0};
@@ -340,5 +341,5 @@ bool conf_files_is_cached(const char *path)
 
 bool conf_files_are_served(const Mu__Config *config)
 {
-	return mu_conf_has_word(config, "SlurmctldParameters", "enable_configless");
+	return mu_conf_SlurmctldParameters_enable_configless(config);
 }

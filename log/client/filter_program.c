@@ -76,7 +76,7 @@ int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_
 	char line[MU_ERR_TEXT] = "";
 	int status = 0;
 
-	if (!mu_submit_plugin_listed(mu_conf_get(config, "JobSubmitPlugins", ""), MU_SUBMIT_LUA))
+	if (!mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA))
 		return 0;
 	if (filter_program_find(&arena, &argv[0], err))
 		return MU_ENOENT;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/base/buf.h"
+#include "proto/config/keys.h"
 
 #define NAME "the node's definition"
 
@@ -62,13 +63,13 @@ int node_line_parse(const char *line, const Mu__Config *config, const char *conf
 {
 	struct reading r = {.conf_path = conf_path, .arena = arena};
 	struct mu_err cause = {0};
-	const char *types = mu_conf_get(config, "GresTypes", NULL);
+	const char *types = mu_conf_stored(config, MU_KEY_GresTypes);
 
 	if (strpbrk(line, "\r\n"))
 		return mu_fail(err, MU_EINVAL, NAME " must be one line");
 	const char *text = mu_arena_printf(arena, "ClusterName=c\nSlurmctldHost=c\nSlurmdPort=%s\n%s%s\n%s\n",
-					   mu_conf_get(config, "SlurmdPort", "6818"),
-					   types ? "GresTypes=" : "", types ? types : "", line);
+					   mu_conf_text(config, MU_KEY_SlurmdPort), types ? "GresTypes=" : "",
+					   types ? types : "", line);
 	int rc = mu_conf_parse(NAME, text, read_file, on_note, &r, arena, ret, &cause);
 
 	if (rc)

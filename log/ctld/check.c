@@ -12,6 +12,7 @@
 #include "log/shared/setup.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf_fold.h"
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
 #include "sched/sched.h"
@@ -102,8 +103,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 		add_error(k, check_bootstrap(k, config, &err), &err);
 	add_error(k, ctl_trace_flags(config, &err), &err);
 	ctl_tokens_review(config, on_finding, k);
-	const char *valued =
-	    strcasestr(mu_conf_get(config, "SlurmctldParameters", ""), "hold_feature_version=");
+	const char *valued = strcasestr(mu_conf_SlurmctldParameters(config), "hold_feature_version=");
 	if (valued)
 		add_error(
 		    k,
@@ -112,7 +112,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 			"SlurmctldParameters=%.*s: this option takes no value; write it alone, or remove it",
 			(int)strcspn(valued, ","), valued),
 		    &err);
-	if (mu_conf_has_word(config, "SlurmctldParameters", "hold_feature_version"))
+	if (mu_conf_SlurmctldParameters_hold_feature_version(config))
 		on_finding(k, MU_CONF_WARNING,
 			   "SlurmctldParameters=hold_feature_version: an upgrade does not raise the feature "
 			   "version");
@@ -124,7 +124,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 		add_error(k, conf_files_read(k->path, NULL, NULL, &k->arena, &request, &err), &err);
 	for (size_t i = 0; i < config->n_controller; i++) {
 		const char *name = config->controller[i]->name;
-		const char *dir = mu_conf_path(mu_conf_get(config, "MusterRunDir", ""), name, &k->arena);
+		const char *dir = mu_conf_path(mu_conf_MusterRunDir(config), name, &k->arena);
 		const char *socket = mu_arena_printf(&k->arena, "%s/musterd.%s.sock", dir, name);
 
 		if (strlen(socket) > SOCKET_PATH_MAX)
@@ -158,7 +158,7 @@ static void check_nodes(struct check *k, const Mu__Config *config)
 		}
 	}
 	/* Nodes may have their own copy of the file. */
-	if (mu_conf_has_word(config, "JobContainerType", "job_container/tmpfs") &&
+	if (mu_list_has(mu_conf_JobContainerType(config), "job_container/tmpfs") &&
 	    (read_beside(k, "job_container.conf", &k->arena, &text, &err) || !strcasestr(text, "BasePath")))
 		on_finding(
 		    k, MU_CONF_WARNING,

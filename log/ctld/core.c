@@ -371,7 +371,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_poll_housekeeping(c);
 	ctl_read_housekeeping(c);
 	if (sch_founded(c->st))
-		ctl_traffic_configure(mu_conf_get(sch_config(c->st), "SlurmctldParameters", ""));
+		ctl_traffic_configure(sch_config(c->st));
 	ctl_repair_housekeeping(c);
 	ctl_reclaim_housekeeping(c);
 	ctl_backfill_housekeeping(c);

@@ -239,7 +239,7 @@ static void give_log_file(const struct ctl *c, const char *path)
 
 static void open_diag(struct ctl *c)
 {
-	const char *file = mu_conf_get(c->conf, "SlurmctldLogFile", NULL), *word = mu_conf_get(c->conf, "SlurmctldDebug", "info");
+	const char *file = mu_conf_stored(c->conf, MU_KEY_SlurmctldLogFile), *word = mu_conf_SlurmctldDebug(c->conf);
 	const char *at;
 	struct mu_err err = {0};
 	enum diag_level level = DIAG_INFO;

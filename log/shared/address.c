@@ -71,7 +71,8 @@ int ctl_peer_address(const Mu__Config *config, const Mu__ControllerConf *control
 int ctl_listen_address(const Mu__Config *config, const Mu__ControllerConf *self, uint32_t port,
 		       char ret[CTL_ADDRESS_BYTES], struct mu_err *err)
 {
-	const char *host = mu_conf_listen_host(config, host_of(self), "NoCtldInAddrAny");
+	const char *host =
+	    mu_conf_listen_host(config, host_of(self), MU_WORD_CommunicationParameters_NoCtldInAddrAny);
 
 	if (host == host_of(self))
 		return resolve(config, self, port, ret, err);

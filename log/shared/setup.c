@@ -102,7 +102,7 @@ int ctl_load_conf(const char *path, struct mu_arena *arena, Mu__Config **ret, st
 
 const char *ctl_archive_dir(const Mu__Config *conf, const char *name, struct mu_arena *arena)
 {
-	const char *pattern = mu_conf_get(conf, "StateSaveLocation", "/var/spool/muster");
+	const char *pattern = mu_conf_StateSaveLocation(conf);
 	char host[HOST_NAME_MAX + 1] = "";
 
 	(void)gethostname(host, sizeof host - 1);
@@ -138,7 +138,7 @@ int ctl_archive_open(const char *dir, const char *conf_option, const char *name,
 
 int ctl_slurm_user(const Mu__Config *conf, uint32_t *ret_uid, struct mu_err *err)
 {
-	const char *name = mu_conf_get(conf, "SlurmUser", "root");
+	const char *name = mu_conf_SlurmUser(conf);
 	char *end;
 	unsigned long uid = strtoul(name, &end, 10);
 	struct passwd space, *pw = NULL;

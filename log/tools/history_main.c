@@ -211,7 +211,7 @@ static int verify_cut(const struct args *a, struct view *v, struct mu_err *err)
 	if (!code)
 		code = ctl_load_conf(ctl_conf_path(a->conf), &arena, &conf, err);
 	if (!code)
-		key_path = mu_arena_printf(&arena, "%s/cluster.pub", mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"));
+		key_path = mu_arena_printf(&arena, "%s/cluster.pub", mu_conf_MusterKeyDir(conf));
 	if (!code)
 		code = auth_load_public(key_path, key, err);
 	if (!code) {

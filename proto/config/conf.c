@@ -47,7 +47,7 @@ static int run(struct conf *c, const char *text, Mu__Config **ret_config)
 {
 	c->config = mu_arena_alloc(c->arena, sizeof(*c->config));
 	mu__config__init(c->config);
-	c->value = mu_arena_alloc(c->arena, conf__keys() * sizeof(*c->value));
+	c->value = mu_arena_alloc(c->arena, MU_CONF_KEYS * sizeof(*c->value));
 	c->nodes.end = &c->nodes.first;
 	c->partitions.end = &c->partitions.first;
 	c->sets.end = &c->sets.first;

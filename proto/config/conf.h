@@ -7,6 +7,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
+#include "proto/config/keys.h"
 #include "proto/schema/conf.pb-c.h"
 #include "proto/schema/event.pb-c.h"
 
@@ -52,23 +53,13 @@ Mu__Config *mu_conf_check(const char *file, const char *text, mu_conf_reader rea
 /* The INDEX-th program of Prolog, Epilog, PrologSlurmctld or EpilogSlurmctld, each of which may be written several
  * times; NULL after the last. The last is stored under KEY, which is all that version 0.1.0 reads, and the others under
  * KEY[0], KEY[1] and so on. Borrowed. */
-const char *mu_conf_program(const Mu__Config *config, const char *key, size_t index);
+const char *mu_conf_program(const Mu__Config *config, enum mu_conf_key key, size_t index);
 
 /* Reads one word of a PartitionName line, as scontrol update and create take it, into UPDATE: its conf gets the value, its clear
  * the numbers of fields that the value makes absent (ALL, UNLIMITED, none). "" takes a word back. Nodes stays text. NOTE gets
  * the remark about a word that acts on nothing; may be NULL. All memory is ARENA's. 0, or MU_EINVAL with what may be given. */
 int mu_conf_partition_word(const char *key, const char *value, mu_conf_note note, void *arg, struct mu_arena *arena,
 			   Mu__PartitionUpdate *update, struct mu_err *err);
-
-/* The value of KEY (case-blind) in CONFIG->key, or DEFAULT_VALUE where the key is not there or unset. Borrowed. Numbers come
- * with their unit ("300 sec"), which strtol leaves alone. */
-const char *mu_conf_get(const Mu__Config *config, const char *key, const char *default_value);
-
-/* True when KEY's value is yes, true, on, up or 1; DEFAULT_VALUE where the key is not there or unset. */
-int mu_conf_on(const Mu__Config *config, const char *key, int default_value);
-
-/* True when KEY's value, a list separated by commas, contains WORD in any letter case. */
-int mu_conf_has_word(const Mu__Config *config, const char *key, const char *word);
 
 /* PreemptMode's words, of the cluster, a partition or a QOS: one of OFF, CANCEL, REQUEUE and SUSPEND at most; GANG with SUSPEND
  * only (time is not sliced), WITHIN with any. 0 or MU_EINVAL with a sentence. Pure. */

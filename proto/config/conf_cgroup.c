@@ -6,24 +6,26 @@
 
 #include "proto/config/conf.h"
 
-enum { MILLI = 1000, DEFAULT_MIN_RAM_MIB = 30 };
+enum { MILLI = 1000 };
 
 enum key { ALLOWED_RAM, ALLOWED_SWAP, MAX_RAM, MAX_SWAP, MIN_RAM, SWAPPINESS, KEYS };
 
 #define PERCENTAGE "a percentage, such as 100 or 101.5"
 static const struct {
-	const char *name;
 	const char *suffixes; /* one of these characters may follow the number */
 	uint64_t max;
 	bool fraction;
-	const char *needs, *expected;
+	enum mu_conf_key key, needs;
+	const char *expected;
 } keys[KEYS] = {
-    [ALLOWED_RAM] = {"AllowedRAMSpace", "%", 100000, true, "ConstrainRAMSpace", PERCENTAGE},
-    [ALLOWED_SWAP] = {"AllowedSwapSpace", "%", 100000, true, "ConstrainSwapSpace", PERCENTAGE},
-    [MAX_RAM] = {"MaxRAMPercent", "%", 100000, true, "ConstrainRAMSpace", PERCENTAGE},
-    [MAX_SWAP] = {"MaxSwapPercent", "%", 100000, true, "ConstrainSwapSpace", PERCENTAGE},
-    [MIN_RAM] = {"MinRAMSpace", "Mm", UINT32_MAX, false, NULL, "a whole number of megabytes, such as 30"},
-    [SWAPPINESS] = {"MemorySwappiness", "", 100, false, "ConstrainSwapSpace", "a whole number from 0 to 100"},
+    [ALLOWED_RAM] = {"%", 100000, true, MU_KEY_AllowedRAMSpace, MU_KEY_ConstrainRAMSpace, PERCENTAGE},
+    [ALLOWED_SWAP] = {"%", 100000, true, MU_KEY_AllowedSwapSpace, MU_KEY_ConstrainSwapSpace, PERCENTAGE},
+    [MAX_RAM] = {"%", 100000, true, MU_KEY_MaxRAMPercent, MU_KEY_ConstrainRAMSpace, PERCENTAGE},
+    [MAX_SWAP] = {"%", 100000, true, MU_KEY_MaxSwapPercent, MU_KEY_ConstrainSwapSpace, PERCENTAGE},
+    [MIN_RAM] = {"Mm", UINT32_MAX, false, MU_KEY_MinRAMSpace, MU_KEY_ConstrainRAMSpace,
+		 "a whole number of megabytes, such as 30"},
+    [SWAPPINESS] = {"", 100, false, MU_KEY_MemorySwappiness, MU_KEY_ConstrainSwapSpace,
+		    "a whole number from 0 to 100"},
 };
 
 /* TEXT in thousandths. Further decimal places are dropped. */
@@ -47,37 +49,32 @@ static bool parse_milli(enum key key, const char *text, uint64_t *ret_milli)
 	return true;
 }
 
+/* Gives the default and returns false if the key is not set. */
 static bool get_milli(const Mu__Config *config, enum key key, uint64_t *ret_milli)
 {
-	return parse_milli(key, mu_conf_get(config, keys[key].name, ""), ret_milli);
+	const char *text = mu_conf_stored(config, keys[key].key);
+
+	parse_milli(key, mu_conf_text(NULL, keys[key].key), ret_milli);
+	return text && parse_milli(key, text, ret_milli);
 }
 
-int mu_cgroup_conf_check(const char *key, const char *value, struct mu_err *err)
+int mu_cgroup_conf_check(enum mu_conf_key key, const char *value, struct mu_err *err)
 {
 	uint64_t milli;
 	for (enum key k = 0; k < KEYS; k++)
-		if (strcmp(key, keys[k].name) == 0 && *value && !parse_milli(k, value, &milli))
-			return mu_fail(err, MU_EINVAL, "%s is \"%.80s\", but must be %s", key, value,
-				       keys[k].expected);
+		if (key == keys[k].key && *value && !parse_milli(k, value, &milli))
+			return mu_fail(err, MU_EINVAL, "%s is \"%.80s\", but must be %s",
+				       mu_conf_keys[key].name, value, keys[k].expected);
 	return 0;
 }
 
-/* ConstrainRAMSpace is on by default, and ConstrainSwapSpace follows it. */
-static bool is_on(const Mu__Config *config, const char *key)
+const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_key key)
 {
-	return mu_conf_on(config, key, mu_conf_on(config, "ConstrainRAMSpace", 1));
-}
-
-const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, const char *key)
-{
-	for (enum key k = 0; k < KEYS; k++) {
-		if (strcmp(key, keys[k].name) != 0)
-			continue;
-		if (keys[k].needs)
-			return is_on(config, keys[k].needs) ? NULL : keys[k].needs;
-		if (!is_on(config, "ConstrainRAMSpace") && !is_on(config, "ConstrainSwapSpace"))
-			return "ConstrainRAMSpace";
-	}
+	if (key == MU_KEY_MinRAMSpace && mu_conf_ConstrainSwapSpace(config))
+		return NULL;
+	for (enum key k = 0; k < KEYS; k++)
+		if (key == keys[k].key && !mu_conf_flag(config, keys[k].needs))
+			return mu_conf_keys[keys[k].needs].name;
 	return NULL;
 }
 
@@ -93,7 +90,7 @@ static uint64_t percent_bytes(uint64_t mib, uint64_t percent_milli)
 static uint64_t bounded_bytes(const Mu__Config *config, enum key cap_key, uint64_t node_mib,
 			      uint64_t allocated_mib, uint64_t percent_milli)
 {
-	uint64_t cap_milli = (uint64_t)100 * MILLI, min_milli = (uint64_t)DEFAULT_MIN_RAM_MIB * MILLI;
+	uint64_t cap_milli = 0, min_milli = 0;
 	bool has_cap = get_milli(config, cap_key, &cap_milli);
 	if (!allocated_mib && !has_cap)
 		return 0;
@@ -109,7 +106,7 @@ static uint64_t bounded_bytes(const Mu__Config *config, enum key cap_key, uint64
 void mu_cgroup_conf_limits(const Mu__Config *config, uint64_t node_mib, uint64_t allocated_mib,
 			   struct mu_memory_limits *ret)
 {
-	bool limit_ram = is_on(config, "ConstrainRAMSpace"), limit_swap = is_on(config, "ConstrainSwapSpace");
+	bool limit_ram = mu_conf_ConstrainRAMSpace(config), limit_swap = mu_conf_ConstrainSwapSpace(config);
 	uint64_t ram_milli = (uint64_t)100 * MILLI, swap_milli = 0, swappiness_milli = 0, ram = 0, total = 0;
 	if (limit_ram) {
 		get_milli(config, ALLOWED_RAM, &ram_milli);

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
-#include "proto/schema/conf.pb-c.h"
+#include "proto/config/keys.h"
 
 struct mu_memory_limits {
 	uint64_t ram_bytes;  /* 0: no limit, and the other fields are zero */
@@ -21,11 +21,11 @@ struct mu_memory_limits {
 /* Whether KEY belongs in cgroup.conf. */
 bool mu_conf_is_cgroup_key(const char *key);
 
-/* Checks VALUE if KEY, in canonical spelling, is a numeric memory key. 0 or MU_EINVAL. */
-int mu_cgroup_conf_check(const char *key, const char *value, struct mu_err *err);
+/* Checks VALUE if KEY is a numeric memory key. 0 or MU_EINVAL. */
+int mu_cgroup_conf_check(enum mu_conf_key key, const char *value, struct mu_err *err);
 
 /* If KEY is set in CONFIG but another key disables it, the name of that other key. Otherwise NULL. */
-const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, const char *key);
+const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_key key);
 
 /* The limits for ALLOCATED_MIB on a node whose RealMemory is NODE_MIB. ALLOCATED_MIB is 0 for a job that was
  * allocated no memory; only an explicit MaxRAMPercent or MaxSwapPercent limits such a job. */

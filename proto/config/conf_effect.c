@@ -5,7 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/config/rate_limit.h"
+#include "proto/config/submit_plugins.h"
+#include "proto/value/units.h"
 
 #define ROWS(table) (sizeof(table) / sizeof *(table))
 
@@ -69,45 +70,6 @@ static const struct {
     {"VSizeFactor", NULL, "virtual memory is not limited"},
 };
 
-/* The words that have an effect, of the keys that take any word. */
-static const struct {
-	const char *key, *words;
-} used_words[] = {
-    {"AccountingStorageEnforce", "none,all,associations,limits,qos,safe,wckeys"},
-    {"CommunicationParameters", "DisableIPv4,EnableIPv6,NoCtldInAddrAny,NoInAddrAny"},
-    {"DependencyParameters", "kill_invalid_depend"},
-    {"JobSubmitPlugins",
-     "none,lua,require_timelimit,all_partitions,job_submit/lua,job_submit/require_timelimit,"
-     "job_submit/all_partitions"},
-    {"LaunchParameters", "ulimit_pam_adopt,use_interactive_step"},
-    {"MpiParams", "disable_slurm_hydra_bootstrap"},
-    {"PreemptParameters", "youngest_first,strict_order,send_user_signal,reorder_count,min_exempt_priority"},
-    {"PriorityFlags",
-     "ACCRUE_ALWAYS,FAIR_TREE,MAX_TRES,MAX_TRES_GRES,NO_NORMAL_ALL,NO_NORMAL_ASSOC,NO_NORMAL_PART,"
-     "NO_NORMAL_QOS,NO_NORMAL_TRES,SMALL_RELATIVE_TO_TIME"},
-    {"PrologFlags", "X11,Alloc,Contain"},
-    {"ReconfigFlags", "KeepPowerSaveSettings"},
-    {"SchedulerParameters",
-#define MU_SCHED_PARAM(name, member, fallback, scale) #name ","
-#define MU_SCHED_FLAG(name, member) #name ","
-#include "proto/config/schedparams.def"
-#undef MU_SCHED_FLAG
-#undef MU_SCHED_PARAM
-     "nohold_on_prolog_fail,kill_invalid_depend,preempt_youngest_first,preempt_strict_order,preempt_reorder_"
-     "count"},
-    {"SelectTypeParameters",
-     "CR_CPU,CR_CPU_MEMORY,CR_CORE,CR_CORE_MEMORY,CR_SOCKET,CR_SOCKET_MEMORY,CR_MEMORY,CR_LLN,"
-     "CR_ONE_TASK_PER_CORE,CR_CORE_DEFAULT_DIST_BLOCK,CR_PACK_NODES,ENFORCE_BINDING_GRES,LL_SHARED_GRES,"
-     "MULTIPLE_SHARING_GRES_PJ,ONE_TASK_PER_SHARING_GRES"},
-    {"SlurmctldParameters",
-     "cloud_dns,cloud_reg_addrs,idle_on_node_suspend,max_powered_nodes,node_reg_mem_percent,"
-     "allow_user_triggers,hold_feature_version,trust_remote_admins,"
-     "reboot_from_controller,enable_configless,preempt_send_user_signal"},
-    {"SlurmdParameters", "config_overrides"},
-    {"TaskPluginParam", "none,sockets,cores,threads,verbose,autobind,OOMKillStep"},
-    {"X11Parameters", "home_xauthority"},
-};
-
 static const char *consequence(const char *key, const char *value)
 {
 	for (size_t i = 0; i < ROWS(consequences); i++) {
@@ -145,27 +107,77 @@ void conf__report_ignored(struct conf *c, const char *key, const char *value, co
 		conf__ignored(c, key);
 }
 
-static void report_words(struct conf *c, const char *key, const char *used)
+static void report_ignored_word(struct conf *c, enum mu_conf_key key, const char *word)
 {
-	char *rest = mu_arena_strdup(c->arena, mu_conf_get(c->config, key, ""));
+	const char *name = mu_conf_keys[key].name, *effect = consequence(name, word);
+	const char *setting = mu_arena_printf(c->arena, "%s=%.80s", name, word);
 
-	for (const char *word; (word = strsep(&rest, ","));) {
-		if (!*word || conf__list_has(used, word) ||
-		    (!strcmp(key, "SlurmctldParameters") && mu_rate_limit_word(word)))
+	if (effect)
+		conf__differs(c, setting, effect);
+	else
+		conf__ignored(c, setting);
+}
+
+/* Why the known option WORD, written as TEXT, does not act as written; NULL if it does. */
+static const char *word_problem(struct conf *c, enum mu_conf_word word, const char *text)
+{
+	const struct mu_conf_word_row *row = &mu_conf_words[word];
+	const char *value = strchr(text, '=') ? strchr(text, '=') + 1 : "";
+	int64_t n;
+
+	if (word == MU_WORD_AuthInfo_ttl && mu_number_parse("", value, 1, 3600, &n, NULL))
+		return mu_arena_printf(c->arena,
+				       "%.40s is not used as given: write ttl=SECONDS, from 1 to 3600", text);
+	if (word == MU_WORD_AuthInfo_cred_expire && mu_number_parse("", value, 0, row->fallback, &n, NULL))
+		return mu_arena_printf(
+		    c->arena,
+		    "cred_expire is not used as given: it sets the requeue delay, from 0 to %lld seconds",
+		    (long long)row->fallback);
+	if (!mu_conf_word_given(c->config, word))
+		return row->kind == CONF_NUMBER && (*value < '0' || *value > '9')
+			   ? mu_arena_printf(c->arena, "%s needs a number; the default is used", row->name)
+			   : mu_arena_printf(c->arena, "\"%.80s\" has no effect; write %s%s", text, row->name,
+					     row->kind == CONF_NUMBER ? "=N" : "");
+	if (word == MU_WORD_SchedulerParameters_bf_max_job_array_resv &&
+	    mu_conf_word_number(c->config, word) > 1)
+		return "bf_max_job_array_resv above 1 acts as 1: backfill reserves resources only for the "
+		       "next task of an array";
+	if (row->kind == CONF_NUMBER && mu_number_parse("", value, 0, INT32_MAX, &n, NULL))
+		return mu_arena_printf(c->arena, "%.80s is read as %lld; write a whole number", text,
+				       (long long)mu_conf_word_number(c->config, word));
+	if (*value && (row->kind == CONF_SUBSTRING || row->kind == CONF_EXACT))
+		return mu_arena_printf(
+		    c->arena, "%.80s turns the option on, whatever the value; remove it to turn it off",
+		    text);
+	return NULL;
+}
+
+static void report_words(struct conf *c, enum mu_conf_key key)
+{
+	char *rest = mu_arena_strdup(c->arena, mu_conf_text(c->config, key));
+
+	for (const char *text; (text = strsep(&rest, ","));) {
+		int word = mu_conf_find_word(key, text + strspn(text, " "));
+		const char *problem = word < 0 ? NULL : word_problem(c, word, text);
+
+		if (selects_nothing(text) ||
+		    (key == MU_KEY_JobSubmitPlugins && mu_submit_plugins_active(text)))
 			continue;
-		const char *setting = mu_arena_printf(c->arena, "%s=%.80s", key, word),
-			   *effect = consequence(key, word);
-
-		if (effect)
-			conf__differs(c, setting, effect);
-		else
-			conf__ignored(c, setting);
+		/* A misspelled restriction would leave tokens open. */
+		if (word < 0 && key == MU_KEY_AuthAltParameters)
+			problem =
+			    mu_arena_printf(c->arena, "ignoring the unknown option %.*s; see muster.conf(5)",
+					    (int)strcspn(text, "="), text);
+		if (problem)
+			conf__note(c, mu_conf_keys[key].name, problem);
+		else if (word < 0)
+			report_ignored_word(c, key, text);
 	}
 }
 
 static void report_jobcomp(struct conf *c)
 {
-	const char *type = mu_conf_get(c->config, "JobCompType", NULL);
+	const char *type = mu_conf_stored(c->config, MU_KEY_JobCompType);
 	const char *setting = mu_arena_printf(c->arena, "JobCompType=%s", type ? type : "");
 	enum mu_jobcomp kind = mu_jobcomp_type(c->config);
 
@@ -173,7 +185,7 @@ static void report_jobcomp(struct conf *c)
 		conf__differs(c, setting,
 			      "no completion records are written or sent; use jobcomp/filetxt, or "
 			      "jobcomp/script with JobCompLoc");
-	else if (kind && mu_conf_get(c->config, "JobCompLoc", "/")[0] != '/')
+	else if (kind && *mu_jobcomp_path(c->config, "name", c->arena) != '/')
 		conf__differs(c, "JobCompLoc", "records are held back until this is an absolute path");
 	else if (kind == MU_JOBCOMP_SCRIPT)
 		conf__differs(
@@ -189,13 +201,15 @@ void conf__report_effects(struct conf *c)
 {
 	const Mu__Config *config = c->config;
 
-	for (size_t i = 0; i < ROWS(used_words); i++)
-		report_words(c, used_words[i].key, used_words[i].words);
+	for (int i = 0; i < MU_CONF_WORDS; i++)
+		if (i == 0 || mu_conf_words[i].key != mu_conf_words[i - 1].key)
+			report_words(c, mu_conf_words[i].key);
+	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
 	if (config->prolog_slurmctld || config->epilog_slurmctld)
 		conf__differs(c, config->prolog_slurmctld ? "PrologSlurmctld" : "EpilogSlurmctld",
 			      "PrologSlurmctld and EpilogSlurmctld run on compute nodes; install them there");
-	for (size_t i = 0; i < config->n_partition && mu_conf_has_word(config, "PreemptMode", "GANG"); i++) {
+	for (size_t i = 0; i < config->n_partition && mu_list_has(mu_conf_PreemptMode(config), "GANG"); i++) {
 		const char *count = strchr(config->partition[i]->oversubscribe, ':');
 
 		if (count && strcmp(count, ":1") != 0)
@@ -206,24 +220,23 @@ void conf__report_effects(struct conf *c)
 void conf__report_confinement(struct conf *c)
 {
 	static const struct {
-		const char *key, *effect;
+		enum mu_conf_key key;
+		const char *effect;
 	} rows[] = {
-	    {"ConstrainCores", "jobs can use only their own CPUs"},
-	    {"ConstrainRAMSpace", "jobs that exceed their memory are killed"},
-	    {"ConstrainSwapSpace", "jobs cannot swap beyond AllowedSwapSpace"},
-	    {"ConstrainDevices", "jobs can open only the GPUs that they requested"},
+	    {MU_KEY_ConstrainCores, "jobs can use only their own CPUs"},
+	    {MU_KEY_ConstrainRAMSpace, "jobs that exceed their memory are killed"},
+	    {MU_KEY_ConstrainSwapSpace, "jobs cannot swap beyond AllowedSwapSpace"},
+	    {MU_KEY_ConstrainDevices, "jobs can open only the GPUs that they requested"},
 	};
 	const Mu__Config *config = c->config;
-	bool has_plugin = mu_conf_has_word(config, "TaskPlugin", "task/cgroup");
+	bool has_plugin = mu_list_has(mu_conf_TaskPlugin(config), "task/cgroup");
 
 	c->file = NULL;
 	for (size_t i = 0; i < ROWS(rows); i++) {
-		const char *key = rows[i].key;
-		bool fallback =
-		    strcmp(key, "ConstrainSwapSpace") != 0 || mu_conf_on(config, "ConstrainRAMSpace", true);
-		bool written = mu_conf_get(config, key, NULL);
+		const char *key = mu_conf_keys[rows[i].key].name;
+		bool written = mu_conf_stored(config, rows[i].key);
 
-		if (mu_conf_on(config, key, fallback) && !(written && has_plugin))
+		if (mu_conf_flag(config, rows[i].key) && !(written && has_plugin))
 			conf__differs(c, key,
 				      mu_arena_printf(c->arena,
 						      "%s, so %s; write %s=no in cgroup.conf to turn it off",

@@ -36,7 +36,7 @@ struct records {
 
 static bool is_declared(const struct conf *c, const char *name)
 {
-	const char *types = conf__value(c, "GresTypes");
+	const char *types = conf__value(c, MU_KEY_GresTypes);
 	size_t len = strlen(name);
 	for (const char *p = types; *p;) {
 		size_t n = strcspn(p, ",");

@@ -115,8 +115,7 @@ int conf__finish_keys(struct conf *c);
 /* Lines for the keys of CONFIG that are not as they are by themselves: of cgroup.conf, or of the main file.
  */
 void conf__print_keys(const Mu__Config *config, bool cgroup, struct mu_buf *out);
-size_t conf__keys(void);					/* rows of confkeys.def */
-const char *conf__value(const struct conf *c, const char *key); /* as shown, default included */
+const char *conf__value(const struct conf *c, enum mu_conf_key key); /* as shown, default included */
 /* True if nodes without a NodeName line may exist, which the companion files can then name. */
 bool conf__allows_dynamic_nodes(const struct conf *c);
 

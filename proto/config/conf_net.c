@@ -14,25 +14,11 @@
 
 enum { HOST_BYTES = 256, IPV6_GROUPS = 8, IPV6_GROUP_DIGITS = 4 };
 
-bool mu_conf_communication(const Mu__Config *config, const char *word)
-{
-	const char *p = mu_conf_get(config, "CommunicationParameters", "");
-
-	while (*p) {
-		size_t len = strcspn(p, ", ");
-
-		if (len == strlen(word) && strncasecmp(p, word, len) == 0)
-			return true;
-		p += len + (p[len] != 0);
-	}
-	return false;
-}
-
 enum mu_families mu_conf_families(const Mu__Config *config)
 {
-	bool ipv6 = mu_conf_communication(config, "EnableIPv6");
+	bool ipv6 = mu_conf_CommunicationParameters_EnableIPv6(config);
 
-	if (mu_conf_communication(config, "DisableIPv4"))
+	if (mu_conf_CommunicationParameters_DisableIPv4(config))
 		return MU_IPV6;
 	for (size_t i = 0; i < config->n_controller; i++)
 		ipv6 = ipv6 || (config->controller[i]->addr && strchr(config->controller[i]->addr, ':'));
@@ -47,11 +33,11 @@ bool mu_host_is_loopback(const char *host)
 	       (strncmp(host, "127.", 4) == 0 && !host[strspn(host, DIGITS ".")]);
 }
 
-const char *mu_conf_listen_host(const Mu__Config *config, const char *addr, const char *bind_word)
+const char *mu_conf_listen_host(const Mu__Config *config, const char *addr, enum mu_conf_word bind_word)
 {
 	enum mu_families families = mu_conf_families(config);
 
-	if (mu_host_is_loopback(addr) || mu_conf_communication(config, bind_word))
+	if (mu_host_is_loopback(addr) || mu_conf_word_given(config, bind_word))
 		return addr;
 	if (families == MU_IPV6)
 		return "*6";

@@ -7,12 +7,10 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
+#include "proto/config/keys.h"
 #include "proto/schema/conf.pb-c.h"
 
 enum mu_families { MU_IPV4 = 1, MU_IPV6 = 2, MU_IP_BOTH = 3 };
-
-/* Whether CommunicationParameters contains WORD, in any letter case. */
-bool mu_conf_communication(const Mu__Config *config, const char *word);
 
 /* The address families in use: IPv4, plus IPv6 with EnableIPv6 or if a controller has an IPv6 literal.
  * DisableIPv4 leaves IPv6 only. */
@@ -21,7 +19,7 @@ enum mu_families mu_conf_families(const Mu__Config *config);
 /* The host part of the listening address of a daemon whose configured address is ADDR: a wildcard as
  * stream_listen takes it, or ADDR itself if that is loopback or CommunicationParameters contains BIND_WORD
  * (NoCtldInAddrAny, NoInAddrAny). */
-const char *mu_conf_listen_host(const Mu__Config *config, const char *addr, const char *bind_word);
+const char *mu_conf_listen_host(const Mu__Config *config, const char *addr, enum mu_conf_word bind_word);
 
 /* Whether HOST is "localhost" or a loopback literal. Other names are not looked up. */
 bool mu_host_is_loopback(const char *host);

@@ -384,7 +384,7 @@ static int add_node(struct conf *c, const Mu__NodeConf *base, const struct names
 	int64_t port;
 	const char *text = pick(n->port, n->ports, i, NULL);
 	if (!text)
-		text = base->has_port ? mu_arena_printf(c->arena, "%u", base->port) : conf__value(c, "SlurmdPort");
+		text = base->has_port ? mu_arena_printf(c->arena, "%u", base->port) : conf__value(c, MU_KEY_SlurmdPort);
 	struct mu_err inner = {0};
 	if (mu_number_parse("Port", text, 1, 65535, &port, &inner))
 		return conf__fail(c, MU_EINVAL, "%s", inner.text);
@@ -768,8 +768,8 @@ int conf__finish_partitions(struct conf *c)
 	base.priority_job_factor = base.priority_tier = 1;
 	base.state = (char *)"UP";
 	base.oversubscribe = (char *)"NO";
-	if (strcasecmp(conf__value(c, "PreemptMode"), "OFF"))
-		base.preempt_mode = (char *)conf__value(c, "PreemptMode");
+	if (strcasecmp(conf__value(c, MU_KEY_PreemptMode), "OFF"))
+		base.preempt_mode = (char *)conf__value(c, MU_KEY_PreemptMode);
 	for (struct conf__line *line = c->sets.first; line && !rc; line = line->next) {
 		stand_at(c, line);
 		rc = conf__recover(c, set_line(c, line));

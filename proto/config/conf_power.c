@@ -55,9 +55,10 @@ static bool is_state(struct conf *c, const char *name)
 }
 
 /* A misspelt exclusion would power off the nodes that it was to protect. */
-static void check_exclusion(struct conf *c, const char *key, bool (*is_known)(struct conf *, const char *))
+static void check_exclusion(struct conf *c, enum mu_conf_key key,
+			    bool (*is_known)(struct conf *, const char *))
 {
-	for (char *rest = mu_arena_strdup(c->arena, mu_conf_get(c->config, key, "")); rest && *rest;) {
+	for (char *rest = mu_arena_strdup(c->arena, mu_conf_text(c->config, key)); rest && *rest;) {
 		const char *list = strsep(&rest, ":"), *count = strsep(&rest, ","), *bad = NULL;
 		char **names = NULL;
 		size_t n = 0;
@@ -70,14 +71,14 @@ static void check_exclusion(struct conf *c, const char *key, bool (*is_known)(st
 			bad = is_known(c, names[i]) ? NULL : names[i];
 		if (bad)
 			conf__note(
-			    c, key,
+			    c, mu_conf_keys[key].name,
 			    mu_arena_printf(c->arena, "\"%.80s\" is unknown, so it excludes nothing", bad));
 	}
 }
 
 static bool sets_suspend_time(const Mu__Config *config)
 {
-	bool set = strchr("0123456789", *mu_conf_get(config, "SuspendTime", "INFINITE")) != NULL;
+	bool set = mu_conf_SuspendTime(config) >= 0;
 
 	for (size_t i = 0; i < config->n_partition; i++)
 		for (size_t k = 0; k < config->partition[i]->n_extra; k++) {
@@ -91,16 +92,17 @@ static bool sets_suspend_time(const Mu__Config *config)
 
 void conf__report_power(struct conf *c)
 {
-	static const char *const programs[] = {"SuspendProgram", "ResumeProgram", "ResumeFailProgram"};
+	static const enum mu_conf_key programs[] = {MU_KEY_SuspendProgram, MU_KEY_ResumeProgram,
+						    MU_KEY_ResumeFailProgram};
 	const Mu__Config *config = c->config;
-	bool suspends = mu_conf_get(config, programs[0], NULL),
-	     resumes = mu_conf_get(config, programs[1], NULL);
+	bool suspends = mu_conf_stored(config, programs[0]), resumes = mu_conf_stored(config, programs[1]);
 
 	for (size_t i = 0; i < sizeof programs / sizeof *programs; i++)
-		if (*mu_conf_get(config, programs[i], "/") != '/')
-			conf__note(c, programs[i], "the program is not run unless its path is absolute");
+		if (mu_conf_stored(config, programs[i]) && *mu_conf_text(config, programs[i]) != '/')
+			conf__note(c, mu_conf_keys[programs[i]].name,
+				   "the program is not run unless its path is absolute");
 	if (suspends != resumes)
-		conf__note(c, programs[resumes], NEEDS_PROGRAMS);
+		conf__note(c, mu_conf_keys[programs[resumes]].name, NEEDS_PROGRAMS);
 	else if (!suspends && sets_suspend_time(config))
 		conf__note(c, "SuspendTime", NEEDS_PROGRAMS);
 	for (size_t i = 0; i < config->n_node; i++) {
@@ -114,7 +116,7 @@ void conf__report_power(struct conf *c)
 			conf__note(c, "State=CLOUD",
 				   "jobs can wake a node only if its line gives CPUs and RealMemory");
 	}
-	check_exclusion(c, "SuspendExcNodes", is_node_or_set);
-	check_exclusion(c, "SuspendExcParts", is_partition);
-	check_exclusion(c, "SuspendExcStates", is_state);
+	check_exclusion(c, MU_KEY_SuspendExcNodes, is_node_or_set);
+	check_exclusion(c, MU_KEY_SuspendExcParts, is_partition);
+	check_exclusion(c, MU_KEY_SuspendExcStates, is_state);
 }

@@ -169,7 +169,7 @@ static int add_line(struct conf *c, const struct conf__line *line)
 
 int conf__finish_topology(struct conf *c)
 {
-	const char *plugin = conf__value(c, "TopologyPlugin");
+	const char *plugin = conf__value(c, MU_KEY_TopologyPlugin);
 	bool drawn = is(plugin, "topology/tree") || is(plugin, "topology/block");
 	int rc = drawn ? conf__companion(c, "topology.conf", conf__take_topology) : 0;
 	if (rc && rc != MU_ENOENT)

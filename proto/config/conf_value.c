@@ -15,42 +15,13 @@ void conf__print_pair(struct mu_buf *out, const char *key, const char *value)
 	mu_buf_printf(out, " %s=%s%s%s", key, quoted ? "\"" : "", value, quoted ? "\"" : "");
 }
 
-const char *mu_conf_get(const Mu__Config *config, const char *key, const char *default_value)
+const char *mu_conf_program(const Mu__Config *config, enum mu_conf_key key, size_t index)
 {
-	for (size_t i = 0; i < config->n_key; i++)
-		if (config->key[i]->key && (config->key[i]->key[0] | 0x20) == (key[0] | 0x20) &&
-		    !strcasecmp(config->key[i]->key, key)) {
-			const char *value = config->key[i]->value;
-			return value && strcmp(value, "(null)") != 0 ? value : default_value;
-		}
-	return default_value;
-}
-
-int mu_conf_on(const Mu__Config *config, const char *key, int default_value)
-{
-	const char *value = mu_conf_get(config, key, NULL);
-	bool on;
-	return value && conf__yes(value, &on) ? on : default_value;
-}
-
-int mu_conf_has_word(const Mu__Config *config, const char *key, const char *word)
-{
-	for (const char *p = mu_conf_get(config, key, ""); *p; p += *p == ',') {
-		size_t len = strcspn(p, ",");
-		if (len == strlen(word) && !strncasecmp(p, word, len))
-			return 1;
-		p += len;
-	}
-	return 0;
-}
-
-const char *mu_conf_program(const Mu__Config *config, const char *key, size_t index)
-{
-	const char *last = mu_conf_get(config, key, NULL);
+	const char *last = mu_conf_stored(config, key);
 	for (size_t i = 0; last && *last; i++) {
 		char name[64];
-		snprintf(name, sizeof name, "%s[%zu]", key, i);
-		const char *earlier = mu_conf_get(config, name, NULL);
+		snprintf(name, sizeof name, "%s[%zu]", mu_conf_keys[key].name, i);
+		const char *earlier = mu_conf_stored_by_name(config, name);
 		if (i == index)
 			return earlier ? earlier : last;
 		if (!earlier)

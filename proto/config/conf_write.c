@@ -7,6 +7,13 @@
 #include "proto/config/conf_shares.h"
 #include "proto/schema/pb.h"
 
+static const char *shown_value(const Mu__Config *config, const char *name)
+{
+	const char *value = mu_conf_stored_by_name(config, name);
+
+	return value ? value : "(null)";
+}
+
 struct written {
 	struct mu_buf *gres, *cgroup;
 };
@@ -85,9 +92,9 @@ static int compare(const Mu__Config *config, const Mu__Config *back, struct mu_e
 	MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
 
 	for (size_t i = 0; i < config->n_key; i++) {
-		const char *key = config->key[i]->key, *value = mu_conf_get(config, key, "(null)");
+		const char *key = config->key[i]->key, *value = shown_value(config, key);
 
-		if (strcmp(mu_conf_get(back, key, "(null)"), value))
+		if (strcmp(shown_value(back, key), value))
 			return mu_fail(err, MU_EINVAL,
 				       "The active setting %s=%s cannot be expressed in a configuration file",
 				       key, value);

@@ -12,7 +12,8 @@
 #include "proto/value/units.h"
 
 static const struct {
-	const char *key, *what;
+	enum mu_conf_key key;
+	const char *what;
 } tiers[MU_KEEP_TIERS] = {
 #define MU_KEEP(tier, key, what) {key, what},
 #include "proto/config/keep.def"
@@ -66,7 +67,7 @@ int mu_keep_parse(const char *text, int64_t *ret_sec, char ret_text[MU_KEEP_TEXT
 
 int64_t mu_keep_sec(const Mu__Config *config, enum mu_keep_tier tier)
 {
-	const char *value = config ? mu_conf_get(config, tiers[tier].key, NULL) : NULL;
+	const char *value = mu_conf_stored(config, tiers[tier].key);
 	char text[MU_KEEP_TEXT];
 	int64_t sec;
 
@@ -75,7 +76,7 @@ int64_t mu_keep_sec(const Mu__Config *config, enum mu_keep_tier tier)
 
 const char *mu_keep_key(enum mu_keep_tier tier)
 {
-	return tiers[tier].key;
+	return mu_conf_keys[tiers[tier].key].name;
 }
 
 const char *mu_keep_what(enum mu_keep_tier tier)

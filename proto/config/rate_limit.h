@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "proto/config/keys.h"
 
 /* A user's bucket holds at most BUCKET_SIZE tokens and gains REFILL_RATE every REFILL_PERIOD_SEC. */
 struct mu_rate_limit {
@@ -15,10 +16,8 @@ struct mu_rate_limit {
 	int64_t log_freq_sec; /* between messages about one user; 0: every refusal; -1: none */
 };
 
-/* Reads the comma-separated PARAMETERS and skips other words. 0, or an error that names the word; RET then
+/* 0, or an error that names the word; RET then
  * has the limit switched off. */
-int mu_rate_limit_parse(const char *parameters, struct mu_rate_limit *ret, struct mu_err *err);
-/* True if WORD, with or without a value, is one of them. */
-bool mu_rate_limit_word(const char *word);
+int mu_rate_limit_parse(const Mu__Config *config, struct mu_rate_limit *ret, struct mu_err *err);
 
 #endif

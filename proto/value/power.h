@@ -34,19 +34,4 @@ enum mu_power_mark {
 	MU_POWER_STAYS_DOWN = 1 << 10,	  /* it is down for another reason than its reboot */
 };
 
-/* The configuration key of one of the MU_POWER_RUN bits. */
-static inline const char *mu_power_program_key(uint32_t program)
-{
-	switch (program) {
-	case MU_POWER_RUN_RESUME:
-		return "ResumeProgram";
-	case MU_POWER_RUN_SUSPEND:
-		return "SuspendProgram";
-	case MU_POWER_RUN_RESUME_FAIL:
-		return "ResumeFailProgram";
-	default:
-		return "RebootProgram";
-	}
-}
-
 #endif

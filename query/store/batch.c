@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 #include "query/store/batch.h"
 #include "query/store/longest_job.h"
@@ -71,29 +72,23 @@ void view__config_changed(struct view *v, struct mu_view config_row)
 {
 	struct mu_arena arena = {0};
 	static const struct {
-		const char *word;
+		enum mu_conf_word word;
 		unsigned bit;
-	} kinds[] = {{"jobs", VIEW_PRIVATE_JOBS},
-		     {"nodes", VIEW_PRIVATE_NODES},
-		     {"partitions", VIEW_PRIVATE_PARTITIONS},
-		     {"accounts", VIEW_PRIVATE_ACCOUNTS},
-		     {"users", VIEW_PRIVATE_USERS},
-		     {"usage", VIEW_PRIVATE_USAGE},
-		     {"reservations", VIEW_PRIVATE_RESERVATIONS},
-		     {"events", VIEW_PRIVATE_EVENTS}};
+	} kinds[] = {{MU_WORD_PrivateData_jobs, VIEW_PRIVATE_JOBS},
+		     {MU_WORD_PrivateData_nodes, VIEW_PRIVATE_NODES},
+		     {MU_WORD_PrivateData_partitions, VIEW_PRIVATE_PARTITIONS},
+		     {MU_WORD_PrivateData_accounts, VIEW_PRIVATE_ACCOUNTS},
+		     {MU_WORD_PrivateData_users, VIEW_PRIVATE_USERS},
+		     {MU_WORD_PrivateData_usage, VIEW_PRIVATE_USAGE},
+		     {MU_WORD_PrivateData_reservations, VIEW_PRIVATE_RESERVATIONS},
+		     {MU_WORD_PrivateData_events, VIEW_PRIVATE_EVENTS}};
 	unsigned private_data = 0;
 	Mu__ConfigRow *row = (Mu__ConfigRow *)mu_pb_unpack(&mu__config_row__descriptor, config_row.data,
 							   config_row.len, &arena);
 
-	for (size_t i = 0; row && row->config && i < row->config->n_key; i++) {
-		const char *words = row->config->key[i]->value;
-		if (!row->config->key[i]->key || strcasecmp(row->config->key[i]->key, "PrivateData") != 0 ||
-		    !words)
-			continue;
-		for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++)
-			if (strcasestr(words, kinds[k].word) || strcasecmp(words, "all") == 0)
-				private_data |= kinds[k].bit;
-	}
+	for (size_t k = 0; row && k < sizeof kinds / sizeof *kinds; k++)
+		if (mu_conf_word_given(row->config, kinds[k].word))
+			private_data |= kinds[k].bit;
 	int64_t keep[MU_KEEP_TIERS];
 	for (int i = 0; i < MU_KEEP_TIERS; i++)
 		keep[i] = mu_keep_sec(row ? row->config : NULL, (enum mu_keep_tier)i);

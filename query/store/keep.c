@@ -141,7 +141,7 @@ static int state_cut(struct keeper *k, const struct view_archived *a, keep_sign 
 	cut.conf_pos = row->since_pos;
 	cut.author = row->author ? row->author : "";
 	cut.rule = mu_arena_printf(&arena, "%s=%s", mu_keep_key(MU_KEEP_EVENTS),
-				   mu_conf_get(row->config, mu_keep_key(MU_KEEP_EVENTS), "0"));
+				   mu_conf_MusterKeepEvents(row->config));
 	mu_cut_hash(&cut, &statement);
 	sign(arg, cut.pos, &statement, signature);
 	cut.has_signature = 1;

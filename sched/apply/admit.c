@@ -96,7 +96,7 @@ static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu
 	if (!sch__since(st, SCH_LEVEL_POWER))
 		return mu_fail(err, MU_EINVAL, "--reboot needs feature version %d; upgrade all controllers",
 			       SCH_LEVEL_POWER);
-	if (*mu_conf_get(sch__conf(st), "RebootProgram", ""))
+	if (*mu_conf_RebootProgram(sch__conf(st)))
 		SCH_SET(spec, exclusive, true);
 	return 0;
 }
@@ -179,7 +179,7 @@ static int check_faults(const struct sch_node *n, struct mu_err *err)
 
 static int admit_node(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err)
 {
-	bool returns = u->state && *u->state && sch__has_word("RESUME,UNDRAIN,IDLE", u->state);
+	bool returns = u->state && *u->state && mu_list_has("RESUME,UNDRAIN,IDLE", u->state);
 	for (size_t i = 0; returns && i < u->n_node; i++)
 		if (check_faults(sch__node(st, u->node[i]), err))
 			return MU_EINVAL;

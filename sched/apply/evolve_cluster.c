@@ -232,8 +232,8 @@ static bool moves_jobs(const struct sch_state *st, const Mu__PartitionConf *conf
 
 static bool counts_otherwise(const struct sch_state *st, const Mu__Config *c)
 {
-	const char *key = "AccountingStorageTRES";
-	bool yes = !sch__same(mu_conf_get(sch__conf(st), key, ""), mu_conf_get(c, key, ""));
+	enum mu_conf_key key = MU_KEY_AccountingStorageTRES;
+	bool yes = !sch__same(mu_conf_text(sch__conf(st), key), mu_conf_text(c, key));
 	for (size_t i = 0; i < c->n_partition && !yes; i++)
 		yes = moves_jobs(st, c->partition[i]);
 	return yes;

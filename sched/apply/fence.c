@@ -16,7 +16,7 @@ enum { FENCES_PER_SET = 64 };
 static bool fences(const struct sch_state *st, const struct sch_node *n)
 {
 	return n && n == sch__first_awake(st) && sch__since(st, SCH_LEVEL_FAULTS) &&
-	       *mu_conf_get(sch__conf(st), "FenceProgram", "");
+	       *mu_conf_FenceProgram(sch__conf(st));
 }
 
 static bool is_due(const struct sch_node *n)
@@ -29,7 +29,7 @@ bool sch__fence_is_due(const struct sch_state *st)
 {
 	for (uint32_t i = 0; i < st->node_count; i++)
 		if (is_due(st->node[i]))
-			return *mu_conf_get(sch__conf(st), "FenceProgram", "") != 0;
+			return *mu_conf_FenceProgram(sch__conf(st)) != 0;
 	return false;
 }
 

@@ -2,7 +2,6 @@
 #include "sched/fault/drain.h"
 
 #include "proto/config/conf.h"
-#include "proto/value/units.h"
 #include "sched/drain_status.h"
 #include "sched/node/power.h"
 #include "sched/state/cluster.h"
@@ -67,10 +66,8 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
 	node_changed(ev->st, n);
 }
 
-static uint32_t share_of(const struct sch_state *st, const char *key, int64_t percent, uint32_t nodes,
-			 uint32_t least)
+static uint32_t share_of(int64_t percent, uint32_t nodes, uint32_t least)
 {
-	(void)mu_number_parse(key, mu_conf_get(sch__conf(st), key, ""), 0, 100, &percent, NULL);
 	uint32_t share = (uint32_t)(nodes * percent / 100);
 
 	return share > least ? share : least;
@@ -78,7 +75,7 @@ static uint32_t share_of(const struct sch_state *st, const char *key, int64_t pe
 
 static uint32_t cluster_limit(const struct sch_state *st)
 {
-	return share_of(st, "MusterDrainPercent", 33, st->node_count, 2);
+	return share_of(mu_conf_MusterDrainPercent(sch__conf(st)), st->node_count, 2);
 }
 
 static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct sch_job *j, bool per_user)
@@ -97,8 +94,8 @@ static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct 
 		       ev->now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
 		       (!part || mu_bits_test(&part->nodes, st->node[i]->rank));
 	}
-	if (per_user &&
-	    own >= share_of(st, "MusterDrainUserPercent", 5, nodes, nodes > SMALL_PARTITION_NODES ? 2 : 1))
+	if (per_user && own >= share_of(mu_conf_MusterDrainUserPercent(sch__conf(st)), nodes,
+					nodes > SMALL_PARTITION_NODES ? 2 : 1))
 		return SCH_DRAIN_USER_LIMIT;
 	return all >= cluster_limit(st) ? SCH_DRAIN_LIMIT : SCH_DRAINED;
 }

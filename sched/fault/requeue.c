@@ -2,7 +2,6 @@
 #include "sched/fault/requeue.h"
 
 #include "proto/config/conf.h"
-#include "proto/config/requeue_delay.h"
 #include "sched/state/queue.h"
 
 enum {
@@ -26,8 +25,9 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 {
 	const Mu__Config *c = sch__conf(ev->st);
 	struct sch_run *run = j->run;
-	struct sch_requeue_plan plan = {
-	    .delay_usec = mu_requeue_delay_sec(mu_conf_get(c, "AuthInfo", ""), NULL) * SCH_USEC};
+	int64_t delay_sec = mu_conf_AuthInfo_cred_expire(c), longest_sec = mu_conf_AuthInfo_cred_expire(NULL);
+	struct sch_requeue_plan plan = {.delay_usec =
+					    (delay_sec < longest_sec ? delay_sec : longest_sec) * SCH_USEC};
 
 	if (!run)
 		return plan;
@@ -52,8 +52,7 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 	plan.goes_first = j->end_state == JOB_NODE_FAIL && !launch;
 	if (j->end_state != JOB_PREEMPTED)
 		plan.detail = mu_arena_strdup(ev->arena, sch__text(run->end_detail));
-	if (cause == SCH_REQUEUE_PROLOG &&
-	    !mu_conf_has_word(c, "SchedulerParameters", "nohold_on_prolog_fail")) {
+	if (cause == SCH_REQUEUE_PROLOG && !mu_conf_SchedulerParameters_nohold_on_prolog_fail(c)) {
 		plan.hold_reason = REASON_launch_failed_requeued_held;
 	} else if (run->system_requeues > limit) {
 		plan.hold_reason = REASON_JobHeldAdmin;

@@ -357,9 +357,8 @@ bool sch__depend_kills(const struct sch_state *st, const struct sch_job *j)
 {
 	struct mu_arena arena = {0};
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, &arena);
-	const char *text = mu_conf_get(sch__conf(st), "DependencyParameters", "");
 	bool yes = spec->has_kill_on_invalid_dep ? spec->kill_on_invalid_dep
-						 : strstr(text, "kill_invalid_depend") != NULL;
+						 : mu_conf_DependencyParameters_kill_invalid_depend(sch__conf(st));
 	mu_arena_free(&arena);
 	return yes;
 }

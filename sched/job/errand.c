@@ -1,5 +1,6 @@
 /* sched/job/errand.c: errands of jobs: when they are due, who does them, what follows. */
 #include "sched/job/errand.h"
+#include "proto/config/keys.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
@@ -227,13 +228,13 @@ static bool wants_mail(const struct sch_job *j, Mu__Errand errand)
 	struct mu_arena arena = {0};
 	const char *types = sch__spec_open(j->spec, &arena)->mail_type;
 	bool whole = !j->array || (j->tasks && j->tasks->total == j->array->tasks.total);
-	bool wanted = types && !j->het_offset && (whole || sch__has_word(types, "ARRAY_TASKS"));
-	if (wanted && !sch__has_word(types, "ALL")) {
+	bool wanted = types && !j->het_offset && (whole || mu_list_has(types, "ARRAY_TASKS"));
+	if (wanted && !mu_list_has(types, "ALL")) {
 		if (errand == MU__ERRAND__ERRAND_MAIL_DEPEND)
-			wanted = sch__has_word(types, "INVALID_DEPEND");
+			wanted = mu_list_has(types, "INVALID_DEPEND");
 		else
-			wanted = sch__has_word(types, "END") ||
-				 (j->state != JOB_CANCELLED && sch__has_word(types, "FAIL"));
+			wanted = mu_list_has(types, "END") ||
+				 (j->state != JOB_CANCELLED && mu_list_has(types, "FAIL"));
 	}
 	mu_arena_free(&arena);
 	return wanted;

@@ -198,7 +198,7 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 static void after_launch_failure(struct sch_ev *ev, struct sch_job *j, bool prolog)
 {
 	bool hold = prolog && sch__since(ev->st, SCH_LEVEL_PROLOG_HOLD) &&
-		    !mu_conf_has_word(sch__conf(ev->st), "SchedulerParameters", "nohold_on_prolog_fail");
+		    !mu_conf_SchedulerParameters_nohold_on_prolog_fail(sch__conf(ev->st));
 	if (hold || j->launch_failures >= SCH_LAUNCH_FAILURES_MAX) {
 		j->priority = 0;
 		j->held_by_admin = true;

@@ -162,10 +162,10 @@ static void use_measured_end(struct sch_ev *ev, struct sch_job *j, const Mu__Att
 	}
 }
 
-static bool names_code(const struct sch_state *st, const char *key, int32_t code)
+static bool names_code(const struct sch_state *st, enum mu_conf_key key, int32_t code)
 {
 	struct mu_bits codes = {0};
-	bool yes = !mu_bits_parse(&codes, mu_conf_get(sch__conf(st), key, ""), UINT8_MAX) &&
+	bool yes = !mu_bits_parse(&codes, mu_conf_text(sch__conf(st), key), UINT8_MAX) &&
 		   mu_bits_test(&codes, (uint32_t)code);
 	mu_bits_free(&codes);
 	return yes;
@@ -176,8 +176,8 @@ static void requeue_by_code(const struct sch_state *st, struct sch_job *j, const
 {
 	if (!sch__since(st, SCH_LEVEL_FAULTS) || e->exit_signal)
 		return;
-	bool hold = names_code(st, "RequeueExitHold", e->exit_code);
-	if ((!hold && !names_code(st, "RequeueExit", e->exit_code)) || !sch__job_requeues(st, j))
+	bool hold = names_code(st, MU_KEY_RequeueExitHold, e->exit_code);
+	if ((!hold && !names_code(st, MU_KEY_RequeueExit, e->exit_code)) || !sch__job_requeues(st, j))
 		return;
 	j->requeue_after = true;
 	j->hold_after = j->special_exit = hold;
@@ -236,8 +236,8 @@ static bool ran_to_its_end(const struct sch_state *st, const Mu__AttemptEnded *e
 		return true;
 	if (e->cause != END_NONE || e->exit_signal == SIGNAL_KILL || e->exit_signal == SIGNAL_TERM)
 		return false;
-	return !e->exit_code || !(names_code(st, "RequeueExit", e->exit_code) ||
-				  names_code(st, "RequeueExitHold", e->exit_code));
+	return !e->exit_code || !(names_code(st, MU_KEY_RequeueExit, e->exit_code) ||
+				  names_code(st, MU_KEY_RequeueExitHold, e->exit_code));
 }
 
 /* The controllers ended the job. After an outage they may have timed out one that had finished in time. */

@@ -28,7 +28,7 @@ bool sch__preempt_within(const struct sch_state *st, const struct sch_qos *q)
 {
 	if (!q)
 		return false;
-	return q->row->preempt_mode ? sch__has_word(q->row->preempt_mode, "WITHIN")
+	return q->row->preempt_mode ? mu_list_has(q->row->preempt_mode, "WITHIN")
 				    : st->config.preempt_within;
 }
 

@@ -22,11 +22,6 @@ struct review {
 	int64_t next_usec;
 };
 
-static bool has_parameter(const struct sch_state *st, const char *word)
-{
-	return mu_conf_has_word(sch__conf(st), "SlurmctldParameters", word);
-}
-
 /* ---- cloud nodes ---- */
 
 static void mark_cloud_node(struct sch_ev *ev, struct sch_node *n)
@@ -118,7 +113,8 @@ static bool rate_allows(struct review *r, uint32_t rate, Mu__RateWindow **window
 static void start_suspend(struct review *r, struct sch_node *n)
 {
 	struct sch_ev *ev = r->ev;
-	bool reset = n->row->power_marks & MU_POWER_FORCED || has_parameter(ev->st, "idle_on_node_suspend");
+	bool reset = n->row->power_marks & MU_POWER_FORCED ||
+		     mu_conf_SlurmctldParameters_idle_on_node_suspend(sch__conf(ev->st));
 
 	if (!rate_allows(r, r->suspend_rate, &ev->st->cluster->suspend_window))
 		return;
@@ -281,11 +277,6 @@ bool sch__power_review_is_due(const struct sch_ev *ev)
 	return ev->st->cluster->power_due_usec && ev->st->cluster->power_due_usec <= ev->now;
 }
 
-static uint32_t rate_of(const struct sch_state *st, const char *key, const char *fallback)
-{
-	return (uint32_t)strtoul(mu_conf_get(sch__conf(st), key, fallback), NULL, 10);
-}
-
 static void review_nodes(struct review *r, bool fencing)
 {
 	struct sch_state *st = r->ev->st;
@@ -317,8 +308,8 @@ void sch__power_review(struct sch_ev *ev, bool fencing, const struct sch_node_ef
 	struct sch_state *st = ev->st;
 	struct review r = {.ev = ev,
 			   .effects = effects,
-			   .suspend_rate = rate_of(st, "SuspendRate", "60"),
-			   .resume_rate = rate_of(st, "ResumeRate", "300"),
+			   .suspend_rate = (uint32_t)mu_conf_SuspendRate(sch__conf(st)),
+			   .resume_rate = (uint32_t)mu_conf_ResumeRate(sch__conf(st)),
 			   .next_usec = INT64_MAX};
 
 	if (!st->imagined) {
@@ -339,8 +330,7 @@ void sch__power_job_started(struct sch_ev *ev, struct sch_job *j, const struct s
 	if (!sch__since(st, SCH_LEVEL_POWER) || st->imagined)
 		return;
 	bool down_after = sch__power_saves(st) && sch__power_down_on_idle(p);
-	bool reboot =
-	    *mu_conf_get(sch__conf(st), "RebootProgram", "") && sch__spec_open(j->spec, ev->arena)->reboot;
+	bool reboot = *mu_conf_RebootProgram(sch__conf(st)) && sch__spec_open(j->spec, ev->arena)->reboot;
 
 	for (uint32_t i = 0; (down_after || reboot) && i < j->run->alloc_count; i++) {
 		struct sch_node *n = j->run->alloc[i].node;

@@ -48,5 +48,5 @@ void sch__reboot_order(const struct sch_state *st, const struct sch_node *n, Mu_
 	SCH_SET(set, reboot_pos, n->row->power_pos);
 	set->has_reboot_boot_id = n->row->has_boot_id;
 	set->reboot_boot_id = n->row->boot_id;
-	set->reboot_program = (char *)mu_conf_get(sch__conf(st), "RebootProgram", NULL);
+	set->reboot_program = (char *)mu_conf_stored(sch__conf(st), MU_KEY_RebootProgram);
 }

@@ -59,7 +59,7 @@ static int check_request(struct sch_ev *ev, const Mu__NodeUpdate *u, struct mu_b
 	if (request <= DOWN_FORCE && !sch__power_saves(st))
 		return mu_fail(&ev->err, MU_EDISABLED,
 			       "Power saving is not enabled; set SuspendProgram and ResumeProgram");
-	if (request == REBOOT && !*mu_conf_get(sch__conf(st), "RebootProgram", ""))
+	if (request == REBOOT && !*mu_conf_RebootProgram(sch__conf(st)))
 		return mu_fail(&ev->err, MU_EDISABLED, "RebootProgram isn't defined");
 	if (u->next_state && !sch__same(u->next_state, "RESUME") && !sch__same(u->next_state, "DOWN"))
 		return mu_fail(&ev->err, MU_EINVAL, "Invalid state: %.40s; use DOWN or RESUME",
@@ -145,17 +145,17 @@ void sch__power_state_set(struct sch_ev *ev, struct sch_node *n, const char *sta
 {
 	if (!sch__since(ev->st, SCH_LEVEL_POWER) || !state || !*state)
 		return;
-	if (sch__has_word("DRAIN,UNDRAIN,RESUME", state))
+	if (mu_list_has("DRAIN,UNDRAIN,RESUME", state))
 		sch__power_mark(n, 0, MU_POWER_DRAINED);
-	if (sch__has_word("DOWN", state) && n->row->flags & NODE_FLAG_REBOOT_ISSUED)
+	if (mu_list_has("DOWN", state) && n->row->flags & NODE_FLAG_REBOOT_ISSUED)
 		sch__power_mark(n, MU_POWER_STAYS_DOWN, 0);
-	if (sch__has_word("FUTURE", state) && (n->row->flags & (MU_NODE_OFF | MU_NODE_POWER_REQUESTS))) {
+	if (mu_list_has("FUTURE", state) && (n->row->flags & (MU_NODE_OFF | MU_NODE_POWER_REQUESTS))) {
 		sch__reboot_cancel(ev, n);
 		sch__power_enter(ev, n, 0);
 		sch__power_mark(n, 0, UINT32_MAX);
 		n->row->flags &= ~(uint32_t)MU_NODE_POWER_REQUESTS;
 	}
-	if (!sch__has_word("RESUME,IDLE", state))
+	if (!mu_list_has("RESUME,IDLE", state))
 		return;
 	if (n->row->flags & (NODE_FLAG_REBOOT | NODE_FLAG_REBOOT_ISSUED))
 		sch__reboot_cancel(ev, n);
@@ -203,7 +203,7 @@ void sch__node_address_registered(struct sch_ev *ev, struct sch_node *n)
 	const char *from = ev->author->host;
 
 	if (n->row->flags & NODE_FLAG_CLOUD && from && *from && !sch__same(from, "localhost") &&
-	    mu_conf_has_word(sch__conf(ev->st), "SlurmctldParameters", "cloud_reg_addrs"))
+	    mu_conf_SlurmctldParameters_cloud_reg_addrs(sch__conf(ev->st)))
 		sch__replace(&n->row->set_addr, from);
 	if (n->row->set_addr)
 		sch__replace(&n->row->addr, n->row->set_addr);

@@ -19,12 +19,11 @@ struct sch_power_partition {
 	int64_t sec[SCH_POWER_TIMES];
 };
 
-static const struct {
-	const char *key, *fallback;
-} times[] = {{"SuspendTime", "INFINITE"}, {"SuspendTimeout", "30"}, {"ResumeTimeout", "60"}};
+static const enum mu_conf_key times[] = {MU_KEY_SuspendTime, MU_KEY_SuspendTimeout, MU_KEY_ResumeTimeout};
 
 enum exclusion { EXC_NODES, EXC_PARTS, EXC_STATES, EXCLUSIONS };
-static const char *const exclusion_keys[] = {"SuspendExcNodes", "SuspendExcParts", "SuspendExcStates"};
+static const enum mu_conf_key exclusion_keys[] = {MU_KEY_SuspendExcNodes, MU_KEY_SuspendExcParts,
+						  MU_KEY_SuspendExcStates};
 
 /* ---- times ---- */
 
@@ -140,7 +139,7 @@ static const char *add_excluded_states(struct sch_power_settings *s, const char 
 #include "proto/value/states.def"
 #undef MU_NODE_FLAG
 		s->excludes_down |= strcasecmp(word, "DOWN") == 0;
-		if (*word && !unknown && !sch__has_word(MU_SUSPEND_EXC_STATES, word))
+		if (*word && !unknown && !mu_list_has(MU_SUSPEND_EXC_STATES, word))
 			unknown = word;
 	}
 	return unknown;
@@ -173,9 +172,9 @@ void sch__power_settings_init(struct sch_power_settings *s, const struct sch_sta
 
 	*s = (struct sch_power_settings){.st = st};
 	for (int t = 0; t < SCH_POWER_TIMES; t++) {
-		const char *text = mu_conf_get(config, times[t].key, "");
+		const char *text = mu_conf_text(config, times[t]);
 
-		s->cluster_sec[t] = parse_seconds(*text ? text : times[t].fallback);
+		s->cluster_sec[t] = parse_seconds(*text ? text : mu_conf_text(NULL, times[t]));
 	}
 	s->part = mu_arena_alloc(arena, (st->part_count + 1) * sizeof *s->part);
 	for (uint32_t i = 0; i < st->part_count; i++) {
@@ -184,13 +183,13 @@ void sch__power_settings_init(struct sch_power_settings *s, const struct sch_sta
 
 		p->part = st->part[i];
 		for (int t = 0; t < SCH_POWER_TIMES; t++) {
-			p->sec[t] = parse_seconds(partition_value(p->part, times[t].key));
+			p->sec[t] = parse_seconds(partition_value(p->part, mu_conf_keys[times[t]].name));
 			any |= p->sec[t] != UNSET;
 		}
 		s->part_count += any;
 	}
 	for (enum exclusion e = 0; e < EXCLUSIONS; e++)
-		(void)add_exclusion(s, e, mu_conf_get(config, exclusion_keys[e], ""), arena);
+		(void)add_exclusion(s, e, mu_conf_text(config, exclusion_keys[e]), arena);
 	if (s->excluded_flags & NODE_FLAG_PLANNED)
 		add_planned_nodes(s, arena);
 }
@@ -212,12 +211,11 @@ static Mu__KeyValue *find_key(const Mu__Config *config, const char *key)
 
 void sch__power_keep_exclusions(const struct sch_state *st, Mu__Config *config)
 {
-	if (!sch__since(st, SCH_LEVEL_POWER) ||
-	    !mu_conf_has_word(config, "ReconfigFlags", "KeepPowerSaveSettings"))
+	if (!sch__since(st, SCH_LEVEL_POWER) || !mu_conf_ReconfigFlags_KeepPowerSaveSettings(config))
 		return;
 	for (enum exclusion e = 0; e < EXCLUSIONS; e++) {
-		Mu__KeyValue *old = find_key(sch__conf(st), exclusion_keys[e]);
-		Mu__KeyValue *next = find_key(config, exclusion_keys[e]);
+		Mu__KeyValue *old = find_key(sch__conf(st), mu_conf_keys[exclusion_keys[e]].name);
+		Mu__KeyValue *next = find_key(config, mu_conf_keys[exclusion_keys[e]].name);
 
 		if (old && next)
 			next->value = old->value;
@@ -278,7 +276,7 @@ int sch__power_update_exclusions(struct sch_ev *ev)
 
 	if (!ev->author->operator_)
 		return sch__refuse(&ev->err, MU_EPERM);
-	while (which < EXCLUSIONS && !sch__same(u->key, exclusion_keys[which]))
+	while (which < EXCLUSIONS && !sch__same(u->key, mu_conf_keys[exclusion_keys[which]].name))
 		which++;
 	Mu__KeyValue *pair = which < EXCLUSIONS && value ? find_key(sch__conf(st), u->key) : NULL;
 	if (!pair)
@@ -286,7 +284,8 @@ int sch__power_update_exclusions(struct sch_ev *ev)
 			       "The configuration has no such list; run scontrol reconfigure");
 	int rc = u->remove ? 0 : check_exclusion(ev, which, value);
 	if (!rc && (u->add || u->remove))
-		rc = edit_list(ev, u, mu_conf_get(sch__conf(st), u->key, ""), which == EXC_NODES, &value);
+		rc = edit_list(ev, u, mu_conf_text(sch__conf(st), exclusion_keys[which]), which == EXC_NODES,
+			       &value);
 	if (rc)
 		return rc;
 	sch__replace(&pair->value, *value ? value : "(null)");

@@ -57,7 +57,7 @@ static void run_reboot_program(struct sch_ev *ev, struct sch_node *n)
 {
 	sch__power_mark(n, MU_POWER_REBOOTING, MU_POWER_JOB_REBOOT);
 	SCH_SET(n->row, power_pos, ev->at->pos);
-	if (mu_conf_has_word(sch__conf(ev->st), "SlurmctldParameters", "reboot_from_controller"))
+	if (mu_conf_SlurmctldParameters_reboot_from_controller(sch__conf(ev->st)))
 		sch__power_run(ev, n, MU_POWER_RUN_REBOOT);
 	else
 		sch__power_mark(n, MU_POWER_AGENT_REBOOTS, 0);

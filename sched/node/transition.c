@@ -2,6 +2,7 @@
 #include "sched/node/transition.h"
 
 #include "proto/config/conf.h"
+#include "proto/config/power_program.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
@@ -35,7 +36,7 @@ void sch__power_enter(struct sch_ev *ev, struct sch_node *n, uint32_t phase)
 
 void sch__power_run(struct sch_ev *ev, struct sch_node *n, uint32_t program)
 {
-	if (!*mu_conf_get(sch__conf(ev->st), mu_power_program_key(program), ""))
+	if (!*mu_conf_text(sch__conf(ev->st), mu_power_program_key(program)))
 		return;
 	sch__power_mark(n, program, 0);
 	SCH_SET(n->row, power_pos, ev->at->pos);

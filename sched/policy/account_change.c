@@ -266,12 +266,12 @@ static bool is_counted(const struct sch_state *st, const char *name)
 {
 	char kind[128] = "";
 	if (!sch__since(st, SCH_LEVEL_LIMITS) ||
-	    sch__has_word(mu_conf_get(sch__conf(st), "AccountingStorageTRES", ""), name))
+	    mu_list_has(mu_conf_AccountingStorageTRES(sch__conf(st)), name))
 		return true;
 	if (strncmp(name, "gres/", 5) != 0)
 		return strncmp(name, SCH_TRES_LICENCE, strlen(SCH_TRES_LICENCE)) != 0;
 	memcpy(kind, name + 5, strcspn(name + 5, ":"));
-	return strcmp(kind, "gpu") == 0 || sch__has_word(mu_conf_get(sch__conf(st), "GresTypes", ""), kind);
+	return strcmp(kind, "gpu") == 0 || mu_list_has(mu_conf_GresTypes(sch__conf(st)), kind);
 }
 
 static int check_limits(struct outlook *o, const Mu__Limits *l)

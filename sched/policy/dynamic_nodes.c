@@ -18,7 +18,7 @@ enum { NAME_BYTES_MAX = 64, HOST_BYTES_MAX = 255, KEY_BYTES = 32, EVENT_BYTES_MA
 
 static bool is_manual(const struct sch_state *st)
 {
-	return mu_conf_has_word(sch__conf(st), "MusterNodeEnrollment", "manual");
+	return mu_list_has(mu_conf_MusterNodeEnrollment(sch__conf(st)), "manual");
 }
 
 /* ---- creating ---- */
@@ -38,7 +38,7 @@ static int check_names(const struct sch_state *st, const Mu__Config *added, stru
 	for (size_t i = 0; i < added->n_node; i++) {
 		const char *name = added->node[i]->name;
 
-		if (!is_plain_name(name, NAME_BYTES_MAX) || sch__has_word("ALL,DEFAULT", name))
+		if (!is_plain_name(name, NAME_BYTES_MAX) || mu_list_has("ALL,DEFAULT", name))
 			return mu_fail(
 			    err, MU_ENODENAME,
 			    "Invalid node name specified: use up to %d letters, digits, '_', '.' and '-', "
@@ -54,7 +54,7 @@ static int check_names(const struct sch_state *st, const Mu__Config *added, stru
 
 static int check_count(const struct sch_state *st, size_t added, struct mu_err *err)
 {
-	uint64_t max = strtoull(mu_conf_get(sch__conf(st), "MaxNodeCount", "0"), NULL, 10);
+	uint64_t max = mu_conf_MaxNodeCount(sch__conf(st));
 
 	if (st->node_count + added <= (max < SCH_NODES_MAX ? max : SCH_NODES_MAX))
 		return 0;
@@ -62,7 +62,7 @@ static int check_count(const struct sch_state *st, size_t added, struct mu_err *
 	    err, MU_ELIMIT,
 	    "The cluster would have %zu nodes, but MaxNodeCount is %s; raise it in slurm.conf and run "
 	    "scontrol reconfigure",
-	    st->node_count + added, mu_conf_get(sch__conf(st), "MaxNodeCount", "not set"));
+	    st->node_count + added, max ? mu_conf_text(sch__conf(st), MU_KEY_MaxNodeCount) : "not set");
 }
 
 /* An agent adds its own node under the rules for enrolling: it holds the enrolled key, or may enroll the first. */

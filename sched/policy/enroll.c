@@ -12,7 +12,7 @@ enum { SILENT_HEARTBEATS = 3, DEFAULT_HEARTBEAT_SEC = 10, REFUSAL_BYTES_MAX = 51
 
 static bool is_manual(const Mu__Config *config)
 {
-	return config && mu_conf_has_word(config, "MusterNodeEnrollment", "manual");
+	return config && mu_list_has(mu_conf_MusterNodeEnrollment(config), "manual");
 }
 
 static bool is_on_controller(const Mu__Author *author)

@@ -79,7 +79,7 @@ int sch__crontab_check(const struct sch_state *st, const Mu__CronTableSet *set, 
 		return mu_fail(err, MU_EINVAL, "A table without an owner or a text");
 	if (!set->text)
 		return 0;
-	if (!mu_conf_has_word(sch__conf(st), "ScronParameters", "enable"))
+	if (!mu_conf_ScronParameters_enable(sch__conf(st)))
 		return mu_fail(err, MU_EDISABLED,
 			       "scrontab is disabled on this cluster; it needs ScronParameters=enable");
 	if (set->n_entry > MU_CRON_ENTRIES_MAX || strlen(set->text) > MU_CRON_TABLE_BYTES_MAX ||
@@ -217,7 +217,7 @@ int sch__cron_check_signal(const struct sch_state *st, const struct sch_job *j, 
 			   struct mu_err *err)
 {
 	if (signal->cron || signal->signal || signal->has_step || !sch__cron_recurs(st, j) ||
-	    !mu_conf_has_word(sch__conf(st), "ScronParameters", "explicit_scancel"))
+	    !mu_conf_ScronParameters_explicit_scancel(sch__conf(st)))
 		return 0;
 	return mu_fail(err, MU_EDISABLED, "Cannot cancel scrontab jobs without --cron flag.");
 }

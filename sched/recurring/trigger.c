@@ -67,8 +67,8 @@ static int check_subject(const struct sch_state *st, const Mu__TriggerRow *t, co
 			 struct mu_err *err)
 {
 	const struct sch_job *j = sch__job(st, t->job);
-	bool private_jobs = !author->operator_ && mu_conf_has_word(sch__conf(st), "PrivateData", "jobs");
-	bool private_nodes = !author->operator_ && mu_conf_has_word(sch__conf(st), "PrivateData", "nodes");
+	bool private_jobs = !author->operator_ && mu_conf_PrivateData_jobs(sch__conf(st));
+	bool private_nodes = !author->operator_ && mu_conf_PrivateData_nodes(sch__conf(st));
 
 	if ((t->job || t->types & MU_TRIGGERS_OF_JOBS) &&
 	    (!j || (private_jobs && j->who->uid != author->uid)))

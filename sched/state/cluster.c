@@ -244,18 +244,6 @@ void sch__part_derive(struct sch_state *st, struct sch_part *p)
 	sch__touch(st, &p->rec);
 }
 
-bool sch__has_word(const char *list, const char *word)
-{
-	size_t len = strlen(word);
-	for (const char *p = list; p && *p;) {
-		size_t n = strcspn(p, ",");
-		if (n == len && strncasecmp(p, word, n) == 0)
-			return true;
-		p += n + (p[n] == ',');
-	}
-	return false;
-}
-
 static bool contains(const char *text, const char *word)
 {
 	size_t n = strlen(word);
@@ -265,48 +253,34 @@ static bool contains(const char *text, const char *word)
 	return false;
 }
 
-/* The number behind KEY= in SchedulerParameters; OTHERWISE where it is not given or no number. */
-static int64_t parameter(const char *text, const char *key, int64_t otherwise)
-{
-	size_t len = strlen(key);
-	for (const char *w = text; w && *w; w = strchr(w, ',') ? strchr(w, ',') + 1 : NULL) {
-		int64_t v = 0;
-		if (strncasecmp(w, key, len) != 0 || w[len] != '=' || w[len + 1] < '0' || w[len + 1] > '9')
-			continue;
-		for (const char *d = w + len + 1; *d >= '0' && *d <= '9' && v < INT32_MAX; d++)
-			v = 10 * v + (*d - '0');
-		return v < INT32_MAX ? v : INT32_MAX;
-	}
-	return otherwise;
-}
-
 static void scheduler_derive(struct sch_config_rec *r, const Mu__Config *c)
 {
-	const char *text = mu_conf_get(c, "SchedulerParameters", "");
-	r->backfill = strcasecmp(mu_conf_get(c, "SchedulerType", "sched/backfill"), "sched/builtin") != 0;
-#define MU_SCHED_PARAM(name, member, fallback, scale) \
-	r->member = (__typeof__(r->member))(parameter(text, #name, fallback) * (scale));
-#define MU_SCHED_FLAG(name, member) r->member = contains(text, #name);
-#include "proto/config/schedparams.def"
-#undef MU_SCHED_FLAG
-#undef MU_SCHED_PARAM
+	r->backfill = strcasecmp(mu_conf_SchedulerType(c), "sched/builtin") != 0;
+	r->bf_max_job = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_test(c);
+	r->bf_max_user = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_user(c);
+	r->bf_max_part = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_part(c);
+	r->bf_max_array = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_array_resv(c);
+	r->bf_window_usec = mu_conf_SchedulerParameters_bf_window(c) * 60 * SCH_USEC;
+	r->bf_resolution_usec = mu_conf_SchedulerParameters_bf_resolution(c) * SCH_USEC;
+	r->switch_wait_sec = mu_conf_SchedulerParameters_max_switch_wait(c);
+	r->serial_at_end = mu_conf_SchedulerParameters_pack_serial_at_end(c);
+	r->user_top = mu_conf_SchedulerParameters_enable_user_top(c);
 }
 
 static void preempt_derive(struct sch_config_rec *r, const Mu__Config *c)
 {
-	const char *type = mu_conf_get(c, "PreemptType", ""), *mode = mu_conf_get(c, "PreemptMode", "OFF"),
-		   *text = mu_conf_get(c, "PreemptParameters", "");
+	const char *type = mu_conf_PreemptType(c), *mode = mu_conf_PreemptMode(c);
 	r->preempt_by = strcasecmp(type, "preempt/partition_prio") == 0 ? SCH_BY_PARTITION
 			: strcasecmp(type, "preempt/qos") == 0		? SCH_BY_QOS
 									: SCH_BY_NOTHING;
 	r->preempt_mode = sch__preempt_mode(mode, SCH_PREEMPT_OFF);
-	r->preempt_within = sch__has_word(mode, "WITHIN");
-	r->youngest_first = sch__has_word(text, "youngest_first");
-	r->strict_order = sch__has_word(text, "strict_order");
-	r->send_user_signal = sch__has_word(text, "send_user_signal");
-	r->min_exempt_priority = (uint32_t)parameter(text, "min_exempt_priority", 0);
-	r->preempt_tries = (uint32_t)parameter(text, "reorder_count", SCH_PREEMPT_TRIES);
-	r->preempt_exempt_sec = sch__conf_span_usec(c, "PreemptExemptTime", 0) / SCH_USEC;
+	r->preempt_within = mu_list_has(mode, "WITHIN");
+	r->youngest_first = mu_conf_PreemptParameters_youngest_first(c);
+	r->strict_order = mu_conf_PreemptParameters_strict_order(c);
+	r->send_user_signal = mu_conf_PreemptParameters_send_user_signal(c);
+	r->min_exempt_priority = (uint32_t)mu_conf_PreemptParameters_min_exempt_priority(c);
+	r->preempt_tries = (uint32_t)mu_conf_PreemptParameters_reorder_count(c);
+	r->preempt_exempt_sec = mu_conf_PreemptExemptTime(c);
 }
 
 void sch__config_derive(struct sch_state *st)
@@ -315,12 +289,10 @@ void sch__config_derive(struct sch_state *st)
 	scheduler_derive(&st->config, c);
 	preempt_derive(&st->config, c);
 	sch__lic_config(st);
-	st->config.power_programs = *mu_conf_get(c, "SuspendProgram", "") && *mu_conf_get(c, "ResumeProgram", "");
-	st->config.max_powered_nodes =
-	    (uint32_t)parameter(mu_conf_get(c, "SlurmctldParameters", ""), "max_powered_nodes", 0);
-	st->config.reg_mem_percent =
-	    (uint32_t)parameter(mu_conf_get(c, "SlurmctldParameters", ""), "node_reg_mem_percent", 0);
-	st->config.linear = contains(mu_conf_get(c, "SelectType", ""), "linear");
+	st->config.power_programs = *mu_conf_SuspendProgram(c) && *mu_conf_ResumeProgram(c);
+	st->config.max_powered_nodes = (uint32_t)mu_conf_SlurmctldParameters_max_powered_nodes(c);
+	st->config.reg_mem_percent = (uint32_t)mu_conf_SlurmctldParameters_node_reg_mem_percent(c);
+	st->config.linear = contains(mu_conf_SelectType(c), "linear");
 	st->config.by_socket = contains(c->select_type_parameters, "CR_SOCKET");
 	st->config.by_core = !st->config.by_socket && !contains(c->select_type_parameters, "CR_CPU");
 	st->config.fill_sockets = contains(c->select_type_parameters, "CR_CORE_DEFAULT_DIST_BLOCK");
@@ -330,7 +302,7 @@ void sch__config_derive(struct sch_state *st)
 	st->config.shares_span_gpus = contains(c->select_type_parameters, "MULTIPLE_SHARING_GRES_PJ");
 	st->config.shares_least_loaded = contains(c->select_type_parameters, "LL_SHARED_GRES");
 	st->config.one_task_per_gpu = contains(c->select_type_parameters, "ONE_TASK_PER_SHARING_GRES");
-	st->config.spec_usage = mu_conf_on(c, "AllowSpecResourcesUsage", 0);
+	st->config.spec_usage = mu_conf_AllowSpecResourcesUsage(c);
 	st->config.memory = contains(c->select_type_parameters, "MEMORY");
 	st->config.enforce = c->enforce_part_limits && (strcasecmp(c->enforce_part_limits, "ALL") == 0 ||
 							strcasecmp(c->enforce_part_limits, "YES") == 0)
@@ -448,9 +420,9 @@ enum sch_preempt_how sch__preempt_mode(const char *words, enum sch_preempt_how o
 {
 	if (!words || !*words)
 		return otherwise;
-	return sch__has_word(words, "SUSPEND")	 ? SCH_PREEMPT_SUSPEND
-	       : sch__has_word(words, "REQUEUE") ? SCH_PREEMPT_REQUEUE
-	       : sch__has_word(words, "CANCEL")	 ? SCH_PREEMPT_CANCEL
-	       : sch__has_word(words, "OFF")	 ? SCH_PREEMPT_OFF
+	return mu_list_has(words, "SUSPEND")	 ? SCH_PREEMPT_SUSPEND
+	       : mu_list_has(words, "REQUEUE") ? SCH_PREEMPT_REQUEUE
+	       : mu_list_has(words, "CANCEL")	 ? SCH_PREEMPT_CANCEL
+	       : mu_list_has(words, "OFF")	 ? SCH_PREEMPT_OFF
 						 : otherwise; /* WITHIN alone, GANG alone */
 }

@@ -24,7 +24,6 @@ void sch__pass_clear(struct sch_state *st);	      /* no unfinished pass */
 void sch__pass_restart(struct sch_state *st);	      /* the same, and a new one is wanted */
 int64_t sch__min_job_age(const struct sch_state *st); /* microseconds */
 void sch__node_completing(struct sch_state *st, struct sch_node *n); /* is anything ending on it? */
-bool sch__has_word(const char *list, const char *word);		     /* LIST of words between commas */
 int sch__node_build(struct sch_state *st, Mu__NodeRow *row, struct sch_node **ret); /* takes ROW */
 void sch__node_free(struct sch_state *st, struct sch_node *n);
 struct sch_part *sch__part_build(struct sch_state *st, Mu__PartitionRow *row); /* takes ROW */

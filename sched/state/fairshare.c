@@ -16,23 +16,6 @@
 
 /* ---- the configuration ---- */
 
-/* "7-00:00:00", "00:05:00" as the configuration shows spans. */
-int64_t sch__conf_span_usec(const Mu__Config *c, const char *key, int64_t otherwise)
-{
-	const char *text = mu_conf_get(c, key, NULL);
-	int64_t days = 0, sec = 0;
-	if (!text)
-		return otherwise * SCH_USEC;
-	const char *dash = strchr(text, '-');
-	if (dash) {
-		days = strtoll(text, NULL, 10);
-		text = dash + 1;
-	}
-	for (const char *p = text; *p; p = strchr(p, ':') ? strchr(p, ':') + 1 : "")
-		sec = sec * 60 + strtoll(p, NULL, 10);
-	return (days * 86400 + sec) * SCH_USEC;
-}
-
 static void tres_weights(struct sch_state *st, const char *text)
 {
 	struct sch_policy *p = &st->accounts.policy;
@@ -58,13 +41,13 @@ static void read_weights(struct sch_state *st, const Mu__Config *c)
 {
 	static const struct {
 		enum sch_weight w;
-		const char *key;
-	} keys[] = {{SCH_W_AGE, "PriorityWeightAge"},	     {SCH_W_ASSOC, "PriorityWeightAssoc"},
-		    {SCH_W_FAIR, "PriorityWeightFairshare"}, {SCH_W_SIZE, "PriorityWeightJobSize"},
-		    {SCH_W_PART, "PriorityWeightPartition"}, {SCH_W_QOS, "PriorityWeightQOS"}};
+		enum mu_conf_key key;
+	} keys[] = {{SCH_W_AGE, MU_KEY_PriorityWeightAge},	     {SCH_W_ASSOC, MU_KEY_PriorityWeightAssoc},
+		    {SCH_W_FAIR, MU_KEY_PriorityWeightFairshare}, {SCH_W_SIZE, MU_KEY_PriorityWeightJobSize},
+		    {SCH_W_PART, MU_KEY_PriorityWeightPartition}, {SCH_W_QOS, MU_KEY_PriorityWeightQOS}};
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-		st->accounts.policy.weight[keys[i].w] = strtoull(mu_conf_get(c, keys[i].key, "0"), NULL, 10);
-	tres_weights(st, mu_conf_get(c, "PriorityWeightTRES", NULL));
+		st->accounts.policy.weight[keys[i].w] = mu_conf_number(c, keys[i].key);
+	tres_weights(st, mu_conf_stored(c, MU_KEY_PriorityWeightTRES));
 }
 
 static void add_node(struct sch_state *st, uint64_t *total, const struct sch_node *n, uint64_t by)
@@ -156,28 +139,26 @@ void sch__policy(struct sch_state *st)
 	static const char *const resets[] = {"NONE", "DAILY", "WEEKLY", "MONTHLY", "QUARTERLY", "YEARLY"};
 	const Mu__Config *c = sch__conf(st);
 	struct sch_policy *p = &st->accounts.policy;
-	const char *enforce = mu_conf_get(c, "AccountingStorageEnforce", "none");
-	const char *flags = mu_conf_get(c, "PriorityFlags", "");
-	bool all = sch__has_word(enforce, "all");
+	bool all = mu_conf_AccountingStorageEnforce_all(c);
 	sch__tres(st, "cpu");
-	p->safe = all || sch__has_word(enforce, "safe");
-	p->limits = p->safe || sch__has_word(enforce, "limits");
-	p->qos = all || sch__has_word(enforce, "qos");
+	p->safe = all || mu_conf_AccountingStorageEnforce_safe(c);
+	p->limits = p->safe || mu_conf_AccountingStorageEnforce_limits(c);
+	p->qos = all || mu_conf_AccountingStorageEnforce_qos(c);
 	p->associations =
-	    p->limits || p->qos || sch__has_word(enforce, "associations") || sch__has_word(enforce, "wckeys");
-	p->wckeys = all || sch__has_word(enforce, "wckeys");
-	p->track_wckeys = p->wckeys || mu_conf_on(c, "TrackWCKey", 0);
+	    p->limits || p->qos || mu_conf_AccountingStorageEnforce_associations(c) || mu_conf_AccountingStorageEnforce_wckeys(c);
+	p->wckeys = all || mu_conf_AccountingStorageEnforce_wckeys(c);
+	p->track_wckeys = p->wckeys || mu_conf_TrackWCKey(c);
 	p->multifactor = c->priority_type && strcmp(c->priority_type, "priority/multifactor") == 0;
-	p->favor_small = mu_conf_on(c, "PriorityFavorSmall", 0);
-	p->accrue_always = sch__has_word(flags, "ACCRUE_ALWAYS");
-	p->small_relative = sch__has_word(flags, "SMALL_RELATIVE_TO_TIME");
-	p->no_normal_part = sch__has_word(flags, "NO_NORMAL_ALL") || sch__has_word(flags, "NO_NORMAL_PART");
-	p->no_normal_qos = sch__has_word(flags, "NO_NORMAL_ALL") || sch__has_word(flags, "NO_NORMAL_QOS");
-	p->no_normal_assoc = sch__has_word(flags, "NO_NORMAL_ALL") || sch__has_word(flags, "NO_NORMAL_ASSOC");
-	p->max_age_usec = sch__conf_span_usec(c, "PriorityMaxAge", 7 * 86400);
-	p->half_life_usec = sch__conf_span_usec(c, "PriorityDecayHalfLife", 7 * 86400);
-	p->calc_usec = sch__conf_span_usec(c, "PriorityCalcPeriod", 300);
-	const char *reset = mu_conf_get(c, "PriorityUsageResetPeriod", "NONE");
+	p->favor_small = mu_conf_PriorityFavorSmall(c);
+	p->accrue_always = mu_conf_PriorityFlags_ACCRUE_ALWAYS(c);
+	p->small_relative = mu_conf_PriorityFlags_SMALL_RELATIVE_TO_TIME(c);
+	p->no_normal_part = mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_PART(c);
+	p->no_normal_qos = mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_QOS(c);
+	p->no_normal_assoc = mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_ASSOC(c);
+	p->max_age_usec = mu_conf_PriorityMaxAge(c) * SCH_USEC;
+	p->half_life_usec = mu_conf_PriorityDecayHalfLife(c) * SCH_USEC;
+	p->calc_usec = mu_conf_PriorityCalcPeriod(c) * SCH_USEC;
+	const char *reset = mu_conf_PriorityUsageResetPeriod(c);
 	p->reset = SCH_RESET_NONE;
 	for (size_t i = 0; i < sizeof(resets) / sizeof(resets[0]); i++)
 		if (strcasecmp(reset, resets[i]) == 0)
@@ -186,11 +167,11 @@ void sch__policy(struct sch_state *st)
 	read_maxima(st);
 	if (sch__since(st, SCH_LEVEL_SHARES)) {
 		p->no_normal_tres =
-		    sch__has_word(flags, "NO_NORMAL_ALL") || sch__has_word(flags, "NO_NORMAL_TRES");
-		p->bill = sch__has_word(flags, "MAX_TRES_GRES") ? SCH_BILL_MAX_AND_GRES
-			  : sch__has_word(flags, "MAX_TRES")	? SCH_BILL_MAX
+		    mu_conf_PriorityFlags_NO_NORMAL_ALL(c) || mu_conf_PriorityFlags_NO_NORMAL_TRES(c);
+		p->bill = mu_conf_PriorityFlags_MAX_TRES_GRES(c) ? SCH_BILL_MAX_AND_GRES
+			  : mu_conf_PriorityFlags_MAX_TRES(c)	? SCH_BILL_MAX
 								: SCH_BILL_SUM;
-		read_licences(st, mu_conf_get(c, "AccountingStorageTRES", ""));
+		read_licences(st, mu_conf_AccountingStorageTRES(c));
 	}
 	sch__limits_timed(st);
 }

@@ -9,7 +9,6 @@
  */
 void sch__limits_timed(struct sch_state *st);
 
-int64_t sch__conf_span_usec(const Mu__Config *c, const char *key, int64_t otherwise_sec);
 void sch__policy(struct sch_state *st); /* from the configuration */
 /* N's share of the totals, before and after what it has changes. */
 /* The partition factor of a job in PART (may be NULL), in 2^-32. */

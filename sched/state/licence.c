@@ -54,7 +54,7 @@ static struct sch_lic *make(struct sch_state *st, const char *name, size_t len)
 
 void sch__lic_config(struct sch_state *st)
 {
-	const char *text = mu_conf_get(sch__conf(st), "Licenses", ""), *name;
+	const char *text = mu_conf_Licenses(sch__conf(st)), *name;
 	const uint8_t *key = NULL;
 	size_t len = 0;
 	uint32_t count;

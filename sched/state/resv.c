@@ -229,7 +229,7 @@ bool sch__resv_open_to(const struct sch_state *st, const struct sch_resv *r, con
 {
 	return sch__resv_lists(st, r, a) ||
 	       (sch__since(st, SCH_LEVEL_RESV_RULES) && a->user &&
-		(strcmp(a->user, "root") == 0 || strcmp(a->user, mu_conf_get(sch__conf(st), "SlurmUser", "root")) == 0));
+		(strcmp(a->user, "root") == 0 || strcmp(a->user, mu_conf_SlurmUser(sch__conf(st))) == 0));
 }
 
 bool sch__resv_wanted_by(const struct sch_resv *r, const struct sch_job *j)
@@ -387,13 +387,8 @@ void sch__resv_cpus(const struct sch_state *st, const struct sch_resv *in, const
 
 static int64_t over_run_usec(const struct sch_state *st)
 {
-	const char *text = mu_conf_get(sch__conf(st), "ResvOverRun", "0");
-	if (strncasecmp(text, "UNLIM", 5) == 0 || strncasecmp(text, "INF", 3) == 0)
-		return -1;
-	int64_t minutes = 0;
-	for (; *text >= '0' && *text <= '9' && minutes < INT32_MAX; text++)
-		minutes = 10 * minutes + (*text - '0');
-	return minutes * 60 * SCH_USEC;
+	int64_t minutes = mu_conf_ResvOverRun(sch__conf(st));
+	return minutes < 0 ? -1 : minutes * 60 * SCH_USEC;
 }
 
 int64_t sch__resv_job_end(const struct sch_state *st, const struct sch_resv *in)

@@ -101,7 +101,7 @@ static void load(const char *path, size_t limit)
 		die(path, err.text);
 	b.conf = conf;
 	(void)snprintf(key, sizeof key, "%s/cluster.pub",
-		       mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"));
+		       mu_conf_MusterKeyDir(conf));
 	if (auth_load_public(key, b.chorus.keys.cluster_public, &err) || chorus_open(&b.chorus, conf, &err))
 		die(key, err.text);
 	b.chorus.keys.has_public = b.chorus.keys.has_node = true;
@@ -158,7 +158,7 @@ static void enroll_one(struct wire_client *client, const struct agent *a)
 
 static void enroll(void)
 {
-	const char *run = mu_conf_get(b.conf, "MusterRunDir", "/run/muster");
+	const char *run = mu_conf_MusterRunDir(b.conf);
 	char *address =
 	    mu_arena_printf(&b.arena, "ipc://%s/musterd.%s.sock", run, b.conf->controller[0]->name);
 	int64_t began = clock_mono_usec();

@@ -11,14 +11,6 @@
 #include "proto/layout/near.h"
 #include "proto/layout/step_gres.h"
 
-static bool has_word(const char *list, const char *word)
-{
-	for (const char *p = list; *p; p += strcspn(p, ",") + (p[strcspn(p, ",")] == ','))
-		if (strcspn(p, ",") == strlen(word) && strncasecmp(p, word, strlen(word)) == 0)
-			return true;
-	return false;
-}
-
 static uint32_t units_of(const struct mu_bits *cpus, uint32_t width)
 {
 	uint32_t n = 0;
@@ -30,8 +22,8 @@ static uint32_t units_of(const struct mu_bits *cpus, uint32_t width)
 
 static bool has_affinity(const struct agent *a)
 {
-	const char *plugins = mu_conf_get(a->live, "TaskPlugin", "");
-	return has_word(plugins, "task/affinity") || has_word(plugins, "affinity");
+	const char *plugins = mu_conf_TaskPlugin(a->live);
+	return mu_list_has(plugins, "task/affinity") || mu_list_has(plugins, "affinity");
 }
 
 /* With TaskPlugin=task/affinity a step is bound without asking where its tasks just fill sockets, cores or
@@ -40,29 +32,30 @@ static void bind_by_itself(const struct agent *a, const struct mu_bits *allowed,
 			   struct mu_bind *ret)
 {
 	static const struct {
-		const char *word, *autobind;
+		enum mu_conf_word word;
+		const char *autobind;
 		enum mu_bind_kind kind;
-	} row[] = {{"sockets", "autobind=sockets", MU_BIND_SOCKETS},
-		   {"cores", "autobind=cores", MU_BIND_CORES},
-		   {"threads", "autobind=threads", MU_BIND_THREADS}};
-	const char *param = mu_conf_get(a->live, "TaskPluginParam", "");
+	} row[] = {{MU_WORD_TaskPluginParam_sockets, "autobind=sockets", MU_BIND_SOCKETS},
+		   {MU_WORD_TaskPluginParam_cores, "autobind=cores", MU_BIND_CORES},
+		   {MU_WORD_TaskPluginParam_threads, "autobind=threads", MU_BIND_THREADS}};
+	const char *param = mu_conf_TaskPluginParam(a->live);
 	const uint32_t threads = a->inventory.threads_per_core ? a->inventory.threads_per_core : 1;
 	const uint32_t width[] = {threads * a->inventory.cores_per_socket, threads, 1};
 	ret->kind = MU_BIND_NONE;
 	if (!has_affinity(a) || wanted == 0)
 		return;
-	ret->verbose = has_word(param, "verbose");
-	if (has_word(param, "none"))
+	ret->verbose = mu_conf_TaskPluginParam_verbose(a->live);
+	if (mu_conf_TaskPluginParam_none(a->live))
 		return;
 	for (size_t i = 0; i < 3; i++)
-		if (has_word(param, row[i].word))
+		if (mu_conf_word_given(a->live, row[i].word))
 			ret->kind = row[i].kind;
 	for (size_t i = 0; ret->kind == MU_BIND_NONE && i < 3; i++)
 		if (width[i] && units_of(allowed, width[i]) == wanted &&
 		    (i > 0 || units_of(allowed, threads) * threads == wanted * width[i]))
 			ret->kind = row[i].kind;
 	for (size_t i = 0; ret->kind == MU_BIND_NONE && i < 3; i++)
-		if (has_word(param, row[i].autobind))
+		if (mu_list_has(param, row[i].autobind))
 			ret->kind = row[i].kind;
 }
 

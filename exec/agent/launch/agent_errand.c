@@ -78,7 +78,7 @@ static void begin(struct agent *a, struct agent_errand *e)
 	int code;
 	if (prolog || e->order->errand == MU__ERRAND__ERRAND_EPILOG) {
 		const char *program =
-		    mu_conf_get(a->live, prolog ? "PrologSlurmctld" : "EpilogSlurmctld", "");
+		    mu_conf_text(a->live, prolog ? MU_KEY_PrologSlurmctld : MU_KEY_EpilogSlurmctld);
 		diag_info("job %u: %s", e->order->job->job, program);
 		code = *program ? agent_prog_start(a, prolog ? AGENT_PROLOG_CTLD : AGENT_EPILOG_CTLD, &shown,
 						   program, &e->running, &err)

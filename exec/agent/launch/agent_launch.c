@@ -171,10 +171,10 @@ void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 	    .cluster = a->cluster,
 	    .node = a->node,
 	    .conf_path = a->conf_path,
-	    .pack = mu_layout_packs(mu_conf_get(a->live, "SelectTypeParameters", "")),
-	    .mpi_params = mu_conf_get(a->live, "MpiParams", NULL),
-	    .propagate = mu_conf_get(a->live, "PropagateResourceLimits", NULL),
-	    .propagate_except = mu_conf_get(a->live, "PropagateResourceLimitsExcept", NULL)};
+	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
+	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
+	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),
+	    .propagate_except = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimitsExcept)};
 }
 
 /* ---- orders ---- */
@@ -214,7 +214,7 @@ void agent_order_sampling(Mu__StepOrder *o, const char *list)
 static void order_nice(const struct agent *a, Mu__StepOrder *o)
 {
 	static const char name[] = "SLURM_PRIO_PROCESS=";
-	long how = strtol(mu_conf_get(a->live, "PropagatePrioProcess", "0"), NULL, 10);
+	long how = mu_conf_PropagatePrioProcess(a->live);
 	if (how == 0)
 		return;
 	o->has_nice = 1;
@@ -246,7 +246,7 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	if (a->scope.daemon_path[0] && !job_scope_is_stopped(&a->scope))
 		o->daemon_cgroup = mu_arena_strdup(arena, a->scope.daemon_path);
 	o->has_oom_kill_step = 1;
-	o->oom_kill_step = strcasestr(mu_conf_get(a->live, "TaskPluginParam", ""), "OOMKillStep") != NULL;
+	o->oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live);
 	o->uid = job->uid;
 	o->gid = job->gid;
 	o->groups = job->groups;
@@ -267,7 +267,7 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->start_boot_usec = exe_boot_usec();
 	o->has_pids_max = 1;
 	o->pids_max = a->pids_max;
-	agent_order_sampling(o, mu_conf_get(a->live, "JobAcctGatherFrequency", NULL));
+	agent_order_sampling(o, mu_conf_stored(a->live, MU_KEY_JobAcctGatherFrequency));
 	for (size_t i = 0; job->spec && i < job->spec->n_hint; i++)
 		if (job->spec->hint[i]->name && strcmp(job->spec->hint[i]->name, "acctg-freq") == 0)
 			agent_order_sampling(o, job->spec->hint[i]->value);
@@ -307,12 +307,12 @@ void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinar
 			 ProtobufCBinaryData epilog, struct mu_arena *arena)
 {
 	add_program(&o->task_prolog, &o->n_task_prolog,
-		    text_bytes(arena, mu_conf_get(a->live, "TaskProlog", "")), arena);
+		    text_bytes(arena, mu_conf_TaskProlog(a->live)), arena);
 	add_program(&o->task_prolog, &o->n_task_prolog, prolog, arena);
 	add_program(&o->task_epilog, &o->n_task_epilog, epilog, arena);
 	o->has_user_epilog = o->user_epilog = epilog.len > 0;
 	add_program(&o->task_epilog, &o->n_task_epilog,
-		    text_bytes(arena, mu_conf_get(a->live, "TaskEpilog", "")), arena);
+		    text_bytes(arena, mu_conf_TaskEpilog(a->live)), arena);
 }
 
 static void batch_files(struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *spec, struct mu_arena *arena)
@@ -342,7 +342,7 @@ static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__JobSp
 	o->has_login_sec = o->has_login_plain = o->has_login_defaults = 1;
 	o->login_sec = login.sec;
 	if (*text < '0' || *text > '9')
-		o->login_sec = (uint32_t)strtoul(mu_conf_get(a->live, "GetEnvTimeout", "8"), NULL, 10);
+		o->login_sec = (uint32_t)mu_conf_GetEnvTimeout(a->live);
 	o->login_plain = login.plain;
 }
 
@@ -425,9 +425,9 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	int control, code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	order_nice(a, order);
-	if (mu_conf_has_word(a->live, "PrologFlags", "X11"))
+	if (mu_conf_PrologFlags_X11(a->live))
 		agent_x11_environment(t, order, &arena);
-	if (mu_conf_on(a->live, "UsePAM", 0))
+	if (mu_conf_UsePAM(a->live))
 		order->pam_helper =
 		    mu_arena_printf(&arena, "%.*s/muster-pam", (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	exe_step_word(order->step, word);
@@ -568,9 +568,8 @@ static int64_t steady_end_usec(int64_t start_usec, int64_t span_usec, int64_t wa
 
 bool agent_extern_row(const struct agent *a, struct agent_attempt *t, bool over, Mu__StepRow *ret)
 {
-	const char *flags = mu_conf_get(a->live, "PrologFlags", "");
 	const Mu__AttemptOrder *o = t->order;
-	if (!o->batch_host || !(strcasestr(flags, "contain") || strcasestr(flags, "x11")))
+	if (!o->batch_host || !(mu_conf_PrologFlags_Contain(a->live) || mu_conf_PrologFlags_X11(a->live)))
 		return false;
 	mu__step_row__init(ret);
 	ret->has_job = ret->has_attempt = ret->has_step = ret->has_state = ret->has_start_usec =

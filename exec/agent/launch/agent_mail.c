@@ -60,7 +60,7 @@ static void span(int64_t usec, char out[32])
 /* NULL where nobody can be written to. */
 static const char *address(const struct agent *a, const Mu__AttemptOrder *o, struct mu_arena *arena)
 {
-	const char *to = o->spec->mail_user, *domain = mu_conf_get(a->live, "MailDomain", NULL);
+	const char *to = o->spec->mail_user, *domain = mu_conf_stored(a->live, MU_KEY_MailDomain);
 	if (!to || !*to)
 		to = o->user;
 	if (to && !strchr(to, '@') && domain && *domain)
@@ -75,7 +75,7 @@ static const char *address(const struct agent *a, const Mu__AttemptOrder *o, str
 static void send(struct agent *a, struct agent_attempt *t, int kind, const char *what)
 {
 	const Mu__AttemptOrder *o = t->order;
-	const char *program = mu_conf_get(a->live, "MailProg", "/bin/mail"), *to = address(a, o, &t->arena);
+	const char *program = mu_conf_MailProg(a->live), *to = address(a, o, &t->arena);
 	const char *name = o->spec->name ? o->spec->name : "";
 	const char *subject =
 	    o->has_array_task ? mu_arena_printf(&t->arena, "Slurm Array Task Job_id=%u_%u (%u) Name=%s %s",
@@ -187,7 +187,7 @@ int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const 
 		 ? mu_arena_printf(arena, "Array Task Job_id=%u_%u (%u)", o->array_job, o->array_task, o->job)
 	     : o->array_job ? mu_arena_printf(arena, "Array Summary Job_id=%u_* (%u)", o->array_job, o->job)
 			    : mu_arena_printf(arena, "Job_id=%u", o->job);
-	return agent_prog_mail(a, shown, mu_conf_get(a->live, "MailProg", "/bin/mail"),
+	return agent_prog_mail(a, shown, mu_conf_MailProg(a->live),
 			       mu_arena_printf(arena, "Slurm %s Name=%s %s", id, name, what), to, type,
 			       ret_running, err);
 }

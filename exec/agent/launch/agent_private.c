@@ -107,7 +107,7 @@ int agent_private_read(struct agent *a, struct mu_err *err)
 	a->private_mib = 0;
 	a->private_shared = AGENT_SHARED_DEFAULT;
 	snprintf(a->private_dirs, sizeof a->private_dirs, "/tmp,/dev/shm");
-	if (strcmp(mu_conf_get(a->config, "JobContainerType", ""), "job_container/tmpfs") != 0)
+	if (strcmp(mu_conf_JobContainerType(a->config), "job_container/tmpfs") != 0)
 		return 0;
 	snprintf(path, sizeof path, "%.*s/job_container.conf", (int)(slash - a->conf_path), a->conf_path);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);

@@ -33,16 +33,17 @@
 
 static const struct {
 	const char *word, *context;
-} kind_row[] = {[AGENT_PROLOG] = {"Prolog", "prolog_slurmd"},
-		[AGENT_EPILOG] = {"Epilog", "epilog_slurmd"},
+	enum mu_conf_key key; /* of prologs and epilogs */
+} kind_row[] = {[AGENT_PROLOG] = {"Prolog", "prolog_slurmd", MU_KEY_Prolog},
+		[AGENT_EPILOG] = {"Epilog", "epilog_slurmd", MU_KEY_Epilog},
 		[AGENT_HEALTH] = {"HealthCheckProgram", "health_check"},
 		[AGENT_UNKILLABLE] = {"UnkillableStepProgram", "unkillable_step"},
 		[AGENT_MAIL] = {"MailProg", "mail"},
 		[AGENT_REMOVE] = {"directory cleanup", "remove"},
 		[AGENT_CLEAR] = {"container", "clear"},
 		[AGENT_FENCE] = {"FenceProgram", "fence"},
-		[AGENT_PROLOG_CTLD] = {"PrologSlurmctld", "prolog_slurmctld"},
-		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld"}};
+		[AGENT_PROLOG_CTLD] = {"PrologSlurmctld", "prolog_slurmctld", MU_KEY_PrologSlurmctld},
+		[AGENT_EPILOG_CTLD] = {"EpilogSlurmctld", "epilog_slurmctld", MU_KEY_EpilogSlurmctld}};
 
 enum {
 	ABANDON_USEC = 3000000, /* after SIGKILL */
@@ -138,7 +139,7 @@ static void list_patterns(const struct agent *a, struct agent_prog *p, const cha
 		return;
 	}
 	int dir_len = (int)(strrchr(a->conf_path, '/') - a->conf_path) + 1;
-	for (size_t i = 0; i < FILES_MAX && (pattern = mu_conf_program(a->live, kind_row[p->kind].word, i)); i++)
+	for (size_t i = 0; i < FILES_MAX && (pattern = mu_conf_program(a->live, kind_row[p->kind].key, i)); i++)
 		p->pattern[i] = mu_arena_printf(&p->arena, "%.*s%s", *pattern == '/' ? 0 : dir_len, a->conf_path, pattern);
 }
 
@@ -195,7 +196,7 @@ static void child(struct agent_prog *p)
 
 static int64_t limit_usec(const struct agent *a, enum agent_prog_kind kind)
 {
-	int64_t sec = (int64_t)strtoul(mu_conf_get(a->live, "PrologEpilogTimeout", "65534"), NULL, 10);
+	int64_t sec = mu_conf_PrologEpilogTimeout(a->live);
 	if (kind == AGENT_HEALTH)
 		sec = HEALTH_LIMIT_SEC;
 	if (kind == AGENT_FENCE)
@@ -290,7 +291,7 @@ int agent_prog_start(struct agent *a, enum agent_prog_kind kind, const struct ag
 	*ret_running = false;
 	/* The programs that Slurm's controller runs are SlurmUser's, who may drain nodes and requeue jobs. */
 	if (p && (kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD))
-		p->user = mu_arena_strdup(&p->arena, mu_conf_get(a->live, "SlurmUser", "root"));
+		p->user = mu_arena_strdup(&p->arena, mu_conf_SlurmUser(a->live));
 	return p ? prog_run(a, p, ret_running, err) : err->code;
 }
 
@@ -338,7 +339,7 @@ int agent_prog_clear(struct agent *a, const struct agent_attempt *t, const char 
 int agent_prog_fence(struct agent *a, struct agent_lost *l, const char *node, bool *ret_running,
 		     struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, AGENT_FENCE, NULL, mu_conf_get(a->live, "FenceProgram", ""), err);
+	struct agent_prog *p = prog_new(a, AGENT_FENCE, NULL, mu_conf_FenceProgram(a->live), err);
 	*ret_running = false;
 	if (!p)
 		return err->code;
@@ -419,7 +420,7 @@ void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__
 
 static bool state_matches(const struct agent *a)
 {
-	const char *states = mu_conf_get(a->live, "HealthCheckNodeState", "ANY");
+	const char *states = mu_conf_HealthCheckNodeState(a->live);
 	uint32_t used = 0;
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
 		used += t->order->here && t->phase != EXE_ENDED ? t->order->here->cpus : 0;
@@ -431,8 +432,8 @@ static bool state_matches(const struct agent *a)
 /* Not before a controller has answered, since the program needs one to drain the node. */
 static void check_health(struct agent *a, int64_t now)
 {
-	const char *program = mu_conf_get(a->live, "HealthCheckProgram", NULL);
-	int64_t every = (int64_t)strtoul(mu_conf_get(a->live, "HealthCheckInterval", "0"), NULL, 10);
+	const char *program = mu_conf_stored(a->live, MU_KEY_HealthCheckProgram);
+	int64_t every = mu_conf_HealthCheckInterval(a->live);
 	struct mu_err err = {0};
 	if (!program || !program[0] || (every == 0 && a->health_done) || !a->looked ||
 	    a->health_running || now < a->health_boot_usec)
@@ -465,12 +466,12 @@ void agent_prog_timer(struct agent *a)
 int64_t agent_prog_due(struct agent *a)
 {
 	int64_t due = INT64_MAX;
-	const char *program = mu_conf_get(a->live, "HealthCheckProgram", NULL);
+	const char *program = mu_conf_stored(a->live, MU_KEY_HealthCheckProgram);
 	for (const struct agent_prog *p = a->prog; p; p = p->next)
 		if (p->deadline_boot_usec && p->deadline_boot_usec < due)
 			due = p->deadline_boot_usec;
 	if (program && program[0] && a->looked && !a->health_running && a->health_boot_usec < due &&
-	    (!a->health_done || strtoul(mu_conf_get(a->live, "HealthCheckInterval", "0"), NULL, 10)))
+	    (!a->health_done || mu_conf_HealthCheckInterval(a->live)))
 		due = a->health_boot_usec;
 	return due;
 }

@@ -138,7 +138,7 @@ void agent_shm_after(struct agent *a, const struct agent_attempt *t)
 	struct agent_shm job = {NULL, t->order->uid, t->record->begin_usec - 20000, exe_wall_usec()};
 	struct agent_shm **at = &a->shm;
 	if (job.uid == 0 || t->of_old_boot ||
-	    strcasecmp(mu_conf_get(a->live, "MusterRemoveIPC", "No"), "Yes") != 0)
+	    !mu_conf_MusterRemoveIPC(a->live))
 		return;
 	while (*at && (*at)->uid != job.uid)
 		at = &(*at)->next;

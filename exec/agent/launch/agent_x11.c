@@ -119,7 +119,7 @@ static void remove_temporary_authority(const Mu__X11Tunnel *tunnel)
 static int create_temporary_authority(const struct agent *a, struct launch *l, struct mu_err *err)
 {
 	const Mu__StepOrder *step = l->tunnel.step;
-	const char *host_dir = mu_conf_get(a->live, "TmpFS", "/tmp"), *job_dir = host_dir;
+	const char *host_dir = mu_conf_TmpFS(a->live), *job_dir = host_dir;
 
 	for (size_t i = 0; i < step->n_private_from && i < step->n_private_to; i++) {
 		size_t len = strlen(step->private_to[i]);
@@ -145,7 +145,7 @@ static int choose_authority(const struct agent *a, struct launch *l, struct mu_e
 {
 	struct user_record user;
 
-	if (!mu_conf_has_word(a->live, "X11Parameters", "home_xauthority"))
+	if (!mu_conf_X11Parameters_home_xauthority(a->live))
 		return create_temporary_authority(a, l, err);
 	int code = user_cache_get(l->tunnel.step->uid, &l->arena, &user, err);
 
@@ -209,7 +209,7 @@ static int spawn_tunnel(const struct agent *a, int link_fd, struct launch *l, st
 static int start_tunnel(const struct agent *a, const struct agent_attempt *t, struct agent_client *c,
 			struct launch *l, struct mu_err *err)
 {
-	if (!mu_conf_has_word(a->live, "PrologFlags", "X11"))
+	if (!mu_conf_PrologFlags_X11(a->live))
 		return mu_fail(err, MU_EDISABLED, "X11 forwarding not available: PrologFlags lacks X11");
 	if (c->remote && !c->reader.cipher)
 		return mu_fail(err, MU_EAUTH, "X11 is forwarded only over encrypted connections");

@@ -19,7 +19,6 @@
 #include "proto/config/conf.h"
 
 enum { UNIT_NAME = 160, OUTPUT_BYTES = 256, RETRY_MSEC = 100, START_TRIES = 20 };
-#define DEFAULT_TIMEOUT_MSEC "30000"
 #define STARTED "scope started"
 
 /* Starts ARGV in a session of its own, with OUTPUT_FD as its output and none of the agent's descriptors. */
@@ -157,15 +156,15 @@ int job_scope_open(struct job_scope *scope, const Mu__Config *config, const char
 	memcpy(scope->node_path, scope->root_path, sizeof scope->node_path);
 	scope->daemon_path[0] = 0;
 	/* sd_booted(3) documents this test. */
-	if (access("/run/systemd/system", F_OK) || mu_conf_on(config, "IgnoreSystemd", 0))
+	if (access("/run/systemd/system", F_OK) || mu_conf_IgnoreSystemd(config))
 		return 0;
 	unit_name(cluster, node, unit);
-	int64_t timeout_msec = strtoll(mu_conf_get(config, "SystemdTimeout", DEFAULT_TIMEOUT_MSEC), NULL, 10);
+	int64_t timeout_msec = mu_conf_SystemdTimeout(config);
 	if (find_or_start(scope, unit, clock_mono_usec() + timeout_msec * 1000, &cause) == 0) {
 		diag_info("jobs run in the systemd scope %s", unit);
 		return 0;
 	}
-	if (!mu_conf_on(config, "IgnoreSystemdOnFailure", 1))
+	if (!mu_conf_IgnoreSystemdOnFailure(config))
 		return mu_fail(err, MU_EIO,
 			       "cannot start %s: %s; to run without it, set IgnoreSystemdOnFailure=yes in "
 			       "cgroup.conf",

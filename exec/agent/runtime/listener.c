@@ -125,7 +125,8 @@ static void find_own_address(struct agent *a, unsigned wait_msec)
 
 static void open_port(struct agent *a)
 {
-	const char *host = mu_conf_listen_host(a->config, configured_host(a), "NoInAddrAny");
+	const char *host =
+	    mu_conf_listen_host(a->config, configured_host(a), MU_WORD_CommunicationParameters_NoInAddrAny);
 	struct mu_err err = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf numeric = {0};
 	char address[320];

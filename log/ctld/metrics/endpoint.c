@@ -91,7 +91,7 @@ static const char *trouble(void *arg, bool ready)
 
 void ctl_metrics_open(struct ctl *c)
 {
-	const char *configured = mu_conf_get(c->conf, "MusterMetrics", "");
+	const char *configured = mu_conf_MusterMetrics(c->conf);
 	const char *address = mu_conf_path(configured, c->opt.name, &c->conf_arena);
 	struct mu_err err = {0};
 
@@ -122,17 +122,15 @@ bool ctl_metrics_served(void)
 /* Anyone may connect to a TCP port, so PrivateData applies there. */
 static unsigned public_parts(const struct ctl *c)
 {
-	const char *hidden = mu_conf_get(sch_founded(c->st) ? sch_config(c->st) : c->conf, "PrivateData", "");
+	const Mu__Config *config = sch_founded(c->st) ? sch_config(c->st) : c->conf;
 
 	if (endpoint.on_unix_socket)
 		return CTL_BY_PARTITION | CTL_BY_ACCOUNT | CTL_BY_NODE;
-	if (strcasestr(hidden, "all"))
-		return 0;
-	bool accounts_hidden =
-	    strcasestr(hidden, "account") || strcasestr(hidden, "job") || strcasestr(hidden, "usage");
+	bool accounts_hidden = mu_conf_PrivateData_accounts(config) || mu_conf_PrivateData_jobs(config) ||
+			       mu_conf_PrivateData_usage(config);
 
-	return (strcasestr(hidden, "partition") ? 0 : CTL_BY_PARTITION) |
-	       (accounts_hidden ? 0 : CTL_BY_ACCOUNT) | (strcasestr(hidden, "node") ? 0 : CTL_BY_NODE);
+	return (mu_conf_PrivateData_partitions(config) ? 0 : CTL_BY_PARTITION) |
+	       (accounts_hidden ? 0 : CTL_BY_ACCOUNT) | (mu_conf_PrivateData_nodes(config) ? 0 : CTL_BY_NODE);
 }
 
 void ctl_metrics_publish(struct ctl *c, struct mu_view text)

@@ -17,7 +17,7 @@ static atomic_bool reading, file_holds;
 static bool has_hold(const Mu__Config *config)
 {
 	/* Also with a value, which musterd -t refuses: raising the version cannot be undone. */
-	return strcasestr(mu_conf_get(config, "SlurmctldParameters", ""), "hold_feature_version") != NULL;
+	return mu_conf_SlurmctldParameters_hold_feature_version(config);
 }
 
 /* Task thread. A file that cannot be read releases nothing. */

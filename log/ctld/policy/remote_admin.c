@@ -10,18 +10,19 @@
 #include "proto/config/conf.h"
 
 /* The settings of the active configuration that make a controller run a program or write a file. A controller takes
- * all its other paths from its own file. The two keys of a row have a meaning only together. */
+ * all its other paths from its own file. */
 static const struct {
-	const char *key, *word, *second_key;
+	enum mu_conf_key key;
+	enum mu_conf_word word; /* of SlurmctldParameters */
 } host_settings[] = {
-    {.key = "JobCompType", .second_key = "JobCompLoc"},
-    {.key = "JobSubmitPlugins"},
-    {.key = "RebootProgram"},
-    {.key = "ResumeFailProgram"},
-    {.key = "ResumeProgram"},
-    {.key = "SuspendProgram"},
-    {.key = "SlurmctldParameters", .word = "allow_user_triggers"},
-    {.key = "SlurmctldParameters", .word = "reboot_from_controller"},
+    {.key = MU_KEY_JobCompType},
+    {.key = MU_KEY_JobSubmitPlugins},
+    {.key = MU_KEY_RebootProgram},
+    {.key = MU_KEY_ResumeFailProgram},
+    {.key = MU_KEY_ResumeProgram},
+    {.key = MU_KEY_SuspendProgram},
+    {.key = MU_KEY_SlurmctldParameters, .word = MU_WORD_SlurmctldParameters_allow_user_triggers},
+    {.key = MU_KEY_SlurmctldParameters, .word = MU_WORD_SlurmctldParameters_reboot_from_controller},
 };
 
 struct check {
@@ -34,17 +35,15 @@ struct check {
 /* As it is written in the file; "" if it is off. */
 static const char *host_setting(const Mu__Config *config, size_t row, struct mu_arena *arena)
 {
-	const char *key = host_settings[row].key, *word = host_settings[row].word,
-		   *second = host_settings[row].second_key;
-	const char *value = mu_conf_get(config, key, "");
+	enum mu_conf_key key = host_settings[row].key;
+	enum mu_conf_word word = host_settings[row].word;
+	const char *value = mu_conf_text(config, key);
 
-	if (word)
-		return mu_conf_has_word(config, key, word) ? mu_arena_printf(arena, "%s=%s", key, word) : "";
-	if (!*value)
-		return "";
-	return second ? mu_arena_printf(arena, "%s=%s %s=%s", key, value, second,
-					mu_conf_get(config, second, ""))
-		      : mu_arena_printf(arena, "%s=%s", key, value);
+	if (key == MU_KEY_SlurmctldParameters)
+		value = mu_conf_word_given(config, word) ? mu_conf_words[word].name : "";
+	if (key == MU_KEY_JobCompType && *value) /* The two have a meaning only together. */
+		value = mu_arena_printf(arena, "%s JobCompLoc=%s", value, mu_conf_JobCompLoc(config));
+	return *value ? mu_arena_printf(arena, "%s=%s", mu_conf_keys[key].name, value) : "";
 }
 
 /* The first setting of the request that is neither active nor in the file, or NULL. */
@@ -68,7 +67,7 @@ static const char *find_refusal(const struct ctl *c, const struct check *k)
 {
 	struct mu_arena *arena = &k->req->arena;
 
-	if (mu_conf_has_word(k->file, "SlurmctldParameters", "trust_remote_admins"))
+	if (mu_conf_SlurmctldParameters_trust_remote_admins(k->file))
 		return NULL;
 	if (k->req->request->ask_case != MU__REQUEST__ASK_RECONFIGURE)
 		return mu_arena_printf(arena,

@@ -51,8 +51,8 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 static char *describe(const struct ctl *c, struct ctl_req *req, Mu__NodeProblem problem)
 {
 	const char *node = req->request->enroll->node;
-	const char *key_dir = mu_conf_get(sch_config(c->st), "MusterKeyDir", "/etc/muster/keys");
-	bool manual = mu_conf_has_word(sch_config(c->st), "MusterNodeEnrollment", "manual");
+	const char *key_dir = mu_conf_MusterKeyDir(sch_config(c->st));
+	bool manual = mu_list_has(mu_conf_MusterNodeEnrollment(sch_config(c->st)), "manual");
 	const char *enroll = mu_arena_printf(
 	    &req->arena,
 	    "copy %s/node.%s.pub to a controller and run there: muster node enroll %s node.%s.pub", key_dir,
@@ -140,7 +140,7 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NODE_KEY);
 	/* Below this feature version, two racing requests could replace each other's key. */
 	else if (req->author->node || sch_level(c->st) < SCH_LEVEL_ENROLL ||
-		 mu_conf_has_word(sch_config(c->st), "MusterNodeEnrollment", "manual"))
+		 mu_list_has(mu_conf_MusterNodeEnrollment(sch_config(c->st)), "manual"))
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NOT_ENROLLED);
 	else
 		return new_enrollment(req);

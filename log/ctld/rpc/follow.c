@@ -38,7 +38,7 @@ struct ctl_follow {
 /* MusterFollower=/run/muster/follower.sock,10.0.0.5:6830 */
 static int read_addresses(struct ctl *c, struct mu_err *err)
 {
-	char *text = mu_arena_strdup(&c->conf_arena, mu_conf_get(c->conf, "MusterFollower", "")), *save = NULL;
+	char *text = mu_arena_strdup(&c->conf_arena, mu_conf_MusterFollower(c->conf)), *save = NULL;
 	struct ctl_follow *f = c->follow;
 
 	for (char *w = strtok_r(text, ", ", &save); w; w = strtok_r(NULL, ", ", &save)) {
@@ -54,7 +54,7 @@ static int read_addresses(struct ctl *c, struct mu_err *err)
 		f->address[f->addresses++] = mu_arena_printf(&c->conf_arena, *w == '/' ? "ipc://%s" : "tcp://%s", w);
 		if (*w != '/' && !c->keys.has_secret) {
 			char path[4096];
-			const char *key_dir = mu_conf_get(c->conf, "MusterKeyDir", "/etc/muster/keys");
+			const char *key_dir = mu_conf_MusterKeyDir(c->conf);
 			(void)snprintf(path, sizeof path, "%s/cluster.secret", key_dir);
 			int code = auth_load_secret(path, c->keys.cluster_secret, c->keys.cluster_public, err);
 			if (!code)
@@ -73,7 +73,7 @@ static int read_addresses(struct ctl *c, struct mu_err *err)
 
 static int read_clusters(struct ctl *c, struct mu_err *err)
 {
-	char *text = mu_arena_strdup(&c->conf_arena, mu_conf_get(c->conf, "MusterFollow", "")), *save = NULL;
+	char *text = mu_arena_strdup(&c->conf_arena, mu_conf_MusterFollow(c->conf)), *save = NULL;
 	struct ctl_follow *f = c->follow;
 
 	for (char *w = strtok_r(text, ", ", &save); w; w = strtok_r(NULL, ", ", &save)) {
@@ -109,9 +109,9 @@ int ctl_follow_setup(struct ctl *c, struct mu_err *err)
 		code = read_addresses(c, err);
 	if (code)
 		return code;
-	auth_munge_info(mu_conf_get(c->conf, "AuthInfo", NULL));
+	auth_munge_info(mu_conf_stored(c->conf, MU_KEY_AuthInfo));
 	c->state_dir = c->raft_dir = c->view_dir =
-		mu_arena_strdup(&c->conf_arena, mu_conf_get(c->conf, "MusterFollowerDir", "/var/spool/muster-follower"));
+		mu_arena_strdup(&c->conf_arena, mu_conf_MusterFollowerDir(c->conf));
 	return ctl_own_dir(c, c->state_dir, err);
 }
 

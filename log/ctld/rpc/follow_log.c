@@ -29,7 +29,7 @@ enum { PAGE_BYTES = 2 << 20, BATCH = 128, ASK_MSEC = 10000, LOCAL_MSEC = 2000, I
 
 static void connect_to(struct followed *f)
 {
-	const char *run = mu_conf_get(f->conf, "MusterRunDir", "/run/muster"), *ipc[LOG_MEMBERS_MAX], *tcp[LOG_MEMBERS_MAX];
+	const char *run = mu_conf_MusterRunDir(f->conf), *ipc[LOG_MEMBERS_MAX], *tcp[LOG_MEMBERS_MAX];
 	size_t ipcs = 0, tcps = 0;
 
 	for (size_t i = 0; i < f->conf->n_controller && i < LOG_MEMBERS_MAX; i++) {
@@ -49,7 +49,7 @@ static int ask_by(struct followed *f, bool local, struct mu_view body, struct mu
 	struct auth_sent sent = {0};
 	struct mu_view opened;
 	int code = local || f->keys.has_public ? 0
-					       : auth_discover(f->discovery, mu_conf_get(f->conf, "SlurmUser", "root"),
+					       : auth_discover(f->discovery, mu_conf_SlurmUser(f->conf),
 							       ASK_MSEC, f->keys.cluster_public, err);
 
 	if (!code && !local) {
@@ -285,7 +285,7 @@ int followed_open(struct followed *f, const char *dir, struct mu_err *err)
 		return code;
 	pthread_mutex_init(&f->lock, NULL);
 	f->name = f->conf->cluster_name;
-	code = auth_discover_local(mu_conf_get(f->conf, "MusterKeyDir", "/etc/muster/keys"), &f->keys, err);
+	code = auth_discover_local(mu_conf_MusterKeyDir(f->conf), &f->keys, err);
 	if (code)
 		return code;
 	pthread_rwlock_init(&f->view_lock, NULL);

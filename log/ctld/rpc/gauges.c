@@ -220,9 +220,8 @@ void ctl_diag_ask(struct ctl *c, struct ctl_req *req)
 		d.metric[d.n_metric++] = m;
 	}
 	add_baseline(&d, &req->arena);
-	const char *hidden = mu_conf_get(sch_founded(c->st) ? sch_config(c->st) : c->conf, "PrivateData", "none");
-	bool users_hidden = strcasestr(hidden, "job") || strcasestr(hidden, "user") || strcasestr(hidden, "usage") ||
-			    strcasestr(hidden, "all");
+	const Mu__Config *config = sch_founded(c->st) ? sch_config(c->st) : c->conf;
+	bool users_hidden = mu_conf_PrivateData_jobs(config) || mu_conf_PrivateData_users(config) || mu_conf_PrivateData_usage(config);
 	ctl_traffic_report(users_hidden && !sch_is_operator(c->st, req->author) ? &req->author->uid : NULL, &req->arena, &d);
 	reply.answer_case = MU__REPLY__ANSWER_DIAG;
 	reply.diag = &d;

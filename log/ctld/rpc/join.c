@@ -173,7 +173,7 @@ static void read_files(struct ctl *c, void *arg)
 	    record_file(p, slash ? slash + 1 : path, path, &text, &err) ||
 	    mu_conf_parse(path, text, record_companion, NULL, p, &p->req->arena, &config, &err))
 		(void)mu_fail(&p->err, MU_EIO, "%s", err.text);
-	else if (mu_submit_plugin_listed(mu_conf_get(config, "JobSubmitPlugins", ""), MU_SUBMIT_LUA) &&
+	else if (mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA) &&
 		 record_companion(p, MU_SUBMIT_SCRIPT, &p->req->arena, &text, &err))
 		diag_error("The new controller gets no " MU_SUBMIT_SCRIPT ": %s", err.text);
 	ctl_post(c, send_secret, p);

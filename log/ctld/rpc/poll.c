@@ -421,7 +421,7 @@ static void wait_answer(struct ctl *c, struct ctl_wait *w)
 		copy = *job;
 		copy.has_job_key = copy.has_job_key && w->want_key && job->uid == w->req->author->uid;
 		if (!sch_is_operator(c->st, w->req->author) &&
-		    strcasestr(mu_conf_get(sch_config(c->st), "PrivateData", ""), "jobs"))
+		    mu_conf_PrivateData_jobs(sch_config(c->st)))
 			query_redact_job(&copy);
 		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
 		reply.job_row = &copy;

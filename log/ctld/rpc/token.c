@@ -16,9 +16,9 @@ enum { DEFAULT_SEC = 1800, MAX_SEC = 365 * 86400 };
 
 /* ---- issuing ---- */
 
-static const char *parameter(struct ctl *c, struct ctl_req *req, const char *name)
+static const char *parameter(struct ctl *c, struct ctl_req *req, enum mu_conf_word word)
 {
-	return ctl_tokens_parameter(sch_founded(c->st) ? sch_config(c->st) : c->conf, name, &req->arena);
+	return mu_conf_word_text(sch_founded(c->st) ? sch_config(c->st) : c->conf, word, &req->arena);
 }
 
 static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct mu_err *err)
@@ -35,11 +35,12 @@ static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct 
 		    "Tokens are issued only to users who authenticate without a token; unset SLURM_JWT");
 	if (uid != author->uid && !author->operator_)
 		return mu_fail(err, MU_EPERM, "Only operators can create tokens for other users");
-	if (parameter(c, req, "jwks") && !parameter(c, req, "jwt_key"))
+	if (parameter(c, req, MU_WORD_AuthAltParameters_jwks) &&
+	    !parameter(c, req, MU_WORD_AuthAltParameters_jwt_key))
 		return mu_fail(err, MU_EDISABLED,
 			       "Tokens come from this site's identity provider: AuthAltParameters "
 			       "has jwks but no jwt_key");
-	if (parameter(c, req, "disable_token_creation") && !author->operator_)
+	if (parameter(c, req, MU_WORD_AuthAltParameters_disable_token_creation) && !author->operator_)
 		return mu_fail(err, MU_EPERM,
 			       "Users cannot create tokens (AuthAltParameters=disable_token_creation); "
 			       "ask an administrator for one");
@@ -50,7 +51,8 @@ static int check_right(struct ctl *c, struct ctl_req *req, uint32_t uid, struct 
 static int choose_lifespan(struct ctl *c, struct ctl_req *req, int64_t asked_sec, int64_t *ret_sec,
 			   struct mu_err *err)
 {
-	const char *text = req->author->operator_ ? NULL : parameter(c, req, "max_token_lifespan");
+	const char *text =
+	    req->author->operator_ ? NULL : parameter(c, req, MU_WORD_AuthAltParameters_max_token_lifespan);
 	int64_t max_sec = MAX_SEC;
 
 	if (asked_sec < 0 || asked_sec > MAX_SEC)

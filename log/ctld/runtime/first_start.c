@@ -105,7 +105,7 @@ static int create_key(const struct ctl *c, const char *key_dir, struct mu_err *e
 
 int ctl_first_start_load_key(struct ctl *c, struct mu_err *err)
 {
-	const char *key_dir = mu_conf_get(c->conf, "MusterKeyDir", "/etc/muster/keys");
+	const char *key_dir = mu_conf_MusterKeyDir(c->conf);
 	struct mu_err public_err = {0};
 	char path[PATH_MAX];
 

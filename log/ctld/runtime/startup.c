@@ -115,14 +115,13 @@ int ctl_setup(struct ctl *c, struct mu_err *err)
 		code = ctl_slurm_user(c->conf, &c->slurm_uid, err);
 	if (code)
 		return code;
-	auth_munge_info(mu_conf_get(c->conf, "AuthInfo", NULL));
-	c->state_dir = named(&c->conf_arena, mu_conf_get(c->conf, "StateSaveLocation", "/var/spool/muster"),
-			     c->opt.name);
+	auth_munge_info(mu_conf_stored(c->conf, MU_KEY_AuthInfo));
+	c->state_dir = named(&c->conf_arena, mu_conf_StateSaveLocation(c->conf), c->opt.name);
 	c->raft_dir = mu_arena_printf(&c->conf_arena, "%s/raft", c->state_dir);
 	c->view_dir = mu_arena_printf(&c->conf_arena, "%s/view", c->state_dir);
-	c->run_dir = named(&c->conf_arena, mu_conf_get(c->conf, "MusterRunDir", "/run/muster"), c->opt.name);
+	c->run_dir = named(&c->conf_arena, mu_conf_MusterRunDir(c->conf), c->opt.name);
 	c->socket_path = mu_arena_printf(&c->conf_arena, "%s/musterd.%s.sock", c->run_dir, c->opt.name);
-	c->pid_path = named(&c->conf_arena, mu_conf_get(c->conf, "SlurmctldPidFile", ""), c->opt.name);
+	c->pid_path = named(&c->conf_arena, mu_conf_SlurmctldPidFile(c->conf), c->opt.name);
 	if (strlen(c->socket_path) > 100)
 		return mu_fail(err, MU_ELIMIT,
 			       "The socket path %s exceeds the limit of 100 bytes; shorten MusterRunDir.",

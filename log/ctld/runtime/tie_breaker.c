@@ -11,8 +11,7 @@
 int ctl_tie_breaker_load(struct ctl *c, struct mu_err *err)
 {
 	struct mu_arena *arena = &c->conf_arena;
-	const char *dir =
-	    mu_conf_path(mu_conf_get(c->conf, "StateSaveLocation", "/var/spool/muster"), c->opt.name, arena);
+	const char *dir = mu_conf_path(mu_conf_StateSaveLocation(c->conf), c->opt.name, arena);
 	const char *path = mu_arena_printf(arena, "%s/tie-breaker", dir), *text;
 	Mu__ControllerConf self = MU__CONTROLLER_CONF__INIT;
 

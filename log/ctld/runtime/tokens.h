@@ -13,9 +13,6 @@ void ctl_tokens_load(struct ctl *c);
 /* The keys, for issuing. */
 const struct auth_jwt *ctl_tokens_keys(void);
 
-/* The value of NAME=VALUE in CONF's AuthAltParameters, "" for a bare NAME, or NULL. In ARENA. */
-const char *ctl_tokens_parameter(const Mu__Config *conf, const char *name, struct mu_arena *arena);
-
 /* Reports unknown options, and missing restrictions, as warnings. */
 void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg);
 

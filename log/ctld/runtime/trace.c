@@ -11,7 +11,7 @@
 
 int ctl_trace_flags(const Mu__Config *conf, struct mu_err *err)
 {
-	const char *flags = mu_conf_get(conf, "DebugFlags", "");
+	const char *flags = mu_conf_DebugFlags(conf);
 
 	if (diag_set_flags(strcmp(flags, "(null)") ? flags : ""))
 		return mu_fail(err, MU_EINVAL, "DebugFlags=%s contains an unknown flag; see musterd(8).",
@@ -34,7 +34,7 @@ void ctl_trace_request(const struct ctl_req *req)
 
 void ctl_reset_user_cache(const Mu__Config *conf)
 {
-	user_cache_reset((unsigned)strtoul(mu_conf_get(conf, "GroupUpdateTime", "600"), NULL, 10), true);
+	user_cache_reset((unsigned)mu_conf_GroupUpdateTime(conf), true);
 }
 
 static void reconfigured(const struct ctl *c)
@@ -43,7 +43,7 @@ static void reconfigured(const struct ctl *c)
 	struct mu_err err = {0};
 	enum diag_level level;
 
-	if (!diag_level_parse(mu_conf_get(conf, "SlurmctldDebug", "info"), &level)) {
+	if (!diag_level_parse(mu_conf_SlurmctldDebug(conf), &level)) {
 		level += (enum diag_level)c->opt.verbose;
 		diag_set_level(level > DIAG_DEBUG5 ? DIAG_DEBUG5 : level);
 	}

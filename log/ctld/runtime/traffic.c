@@ -42,11 +42,11 @@ static void *entry(struct mu_map *map, uint64_t key, size_t size, size_t max)
 	return found;
 }
 
-void ctl_traffic_configure(const char *parameters)
+void ctl_traffic_configure(const Mu__Config *config)
 {
 	struct mu_rate_limit limit;
 
-	(void)mu_rate_limit_parse(parameters, &limit, NULL);
+	(void)mu_rate_limit_parse(config, &limit, NULL);
 	pthread_mutex_lock(&traffic.lock);
 	traffic.limit = limit;
 	pthread_mutex_unlock(&traffic.lock);

@@ -7,7 +7,7 @@
 #include "proto/schema/wire.pb-c.h"
 
 /* Takes the limit from the value of SlurmctldParameters. */
-void ctl_traffic_configure(const char *parameters);
+void ctl_traffic_configure(const Mu__Config *config);
 /* Takes one of UID's tokens and returns 0, or returns the milliseconds until there is one. */
 unsigned ctl_traffic_take_token(uint32_t uid, int64_t now_msec);
 /* Counts an answered REQUEST. The time that a long poll waits is not counted. */

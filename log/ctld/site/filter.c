@@ -189,7 +189,7 @@ static int check_rights(const struct ctl *c, const struct ctl_filter_input *inpu
 
 static bool is_needed(const struct ctl *c, const struct ctl_req *req)
 {
-	return mu_submit_plugins_active(mu_conf_get(sch_config(c->st), "JobSubmitPlugins", "")) &&
+	return mu_submit_plugins_active(mu_conf_JobSubmitPlugins(sch_config(c->st))) &&
 	       !sch_filter_is_repeat(c->st, req->request->id);
 }
 

@@ -75,7 +75,7 @@ void ctl_filter_pack_call(struct ctl *c, struct ctl_req *req, struct mu_view las
 									call.job->data, call.job->len, &arena)
 					   : NULL;
 	sch_filter_context(c->st, call.author, job ? job->user : call.author->user, &arena, &context);
-	call.plugins = (char *)mu_conf_get(config, "JobSubmitPlugins", "");
+	call.plugins = (char *)mu_conf_JobSubmitPlugins(config);
 	call.cluster = config->cluster_name;
 	call.has_config_pos = call.has_log_level = call.has_last_script = true;
 	call.config_pos = context.config_pos;

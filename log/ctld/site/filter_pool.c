@@ -51,8 +51,7 @@ static struct {
 /* Together the two limits end before a command gives up. */
 static int64_t share_of_timeout_msec(unsigned percent)
 {
-	return strtoll(mu_conf_get(sch_config(pool.ctl->st), "MessageTimeout", "10"), NULL, 10) * 10 *
-	       percent;
+	return mu_conf_MessageTimeout(sch_config(pool.ctl->st)) * 10 * percent;
 }
 
 static int64_t run_limit_msec(void)

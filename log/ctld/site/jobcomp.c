@@ -13,6 +13,7 @@
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "proto/config/jobcomp.h"
+#include "proto/config/keys.h"
 #include "query/store/completions.h"
 
 enum {
@@ -186,7 +187,7 @@ static void start_batch(struct ctl *c, struct view_cursor from)
 	batch.max = batch.type == MU_JOBCOMP_SCRIPT ? SCRIPT_BATCH : FILE_BATCH;
 	batch.path = mu_jobcomp_path(config, c->opt.name, &batch.arena);
 	batch.cluster = mu_arena_strdup(&batch.arena, config->cluster_name ? config->cluster_name : "");
-	batch.mode = mu_conf_has_word(config, "PrivateData", "jobs") ? 0640 : 0644;
+	batch.mode = mu_conf_PrivateData_jobs(config) ? 0640 : 0644;
 	busy = true;
 	ctl_read_task(c, read_batch, NULL);
 }

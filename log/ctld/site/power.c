@@ -11,6 +11,7 @@
 #include "log/ctld/site/program.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
+#include "proto/config/power_program.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/json.h"
 #include "proto/value/power.h"
@@ -172,7 +173,8 @@ static void on_exit_of_program(struct ctl *c, const struct ctl_program_result *r
 static bool start_batch(struct ctl *c, struct batch *b)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf file = {0};
-	const char *key = mu_power_program_key(b->program), *path = mu_conf_get(sch_config(c->st), key, "");
+	enum mu_conf_key id = mu_power_program_key(b->program);
+	const char *key = mu_conf_keys[id].name, *path = mu_conf_text(sch_config(c->st), id);
 	struct ctl_program program = {.name = key,
 				      .argv = (const char *[]){path, b->list, NULL},
 				      .limit_sec = LIMIT_SEC,

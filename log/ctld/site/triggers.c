@@ -103,14 +103,13 @@ int ctl_triggers_authorize(struct ctl *c, Mu__Event *event, struct mu_err *err)
 		return 0;
 	}
 	set->has_privileged = set->privileged = author->operator_;
-	if (!author->operator_ &&
-	    !mu_conf_has_word(sch_config(c->st), "SlurmctldParameters", "allow_user_triggers"))
+	if (!author->operator_ && !mu_conf_SlurmctldParameters_allow_user_triggers(sch_config(c->st)))
 		return mu_fail(err, MU_EPERM, "%s", mu_strerror(MU_EPERM));
 	if (!ctl_program_can_run_as(author->uid))
 		return mu_fail(err, MU_EPERM,
 			       "%s: the controllers can run programs only as SlurmUser (%s); set the trigger "
 			       "as that user",
-			       mu_strerror(MU_EPERM), mu_conf_get(sch_config(c->st), "SlurmUser", "root"));
+			       mu_strerror(MU_EPERM), mu_conf_SlurmUser(sch_config(c->st)));
 	/* What happened while no trigger waited for it must not fire the new one. */
 	if (set->trigger && set->trigger->types & MU_TRIGGERS_OF_CONTROLLERS &&
 	    sch_level(c->st) >= SCH_LEVEL_RECURRING)

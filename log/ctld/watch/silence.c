@@ -144,8 +144,7 @@ static void note_lost_peers(struct ctl *c)
 static void update_hold(struct ctl *c)
 {
 	const struct sch_silence *nodes = &watch.nodes;
-	const char *setting = mu_conf_get(sch_config(c->st), "MusterOutageHold", "3600");
-	int64_t left_msec = strtoll(setting, NULL, 10) * 1000 - watch.held_msec;
+	int64_t left_msec = mu_conf_MusterOutageHold(sch_config(c->st)) * 1000 - watch.held_msec;
 
 	if (!timeout_msec(c) || nodes->working_silent < OUTAGE_NODES_MIN ||
 	    nodes->working_silent <= nodes->working / 2) {

@@ -180,7 +180,7 @@ static int describe(const struct args *args, const Mu__Config *conf, struct view
 	if (code)
 		return code;
 	(void)snprintf(path, sizeof path, "%s/cluster.secret",
-		       mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"));
+		       mu_conf_MusterKeyDir(conf));
 	code = auth_load_secret(path, secret, public, err);
 	if (code)
 		return mu_wrap(err, "Signing the archive");
@@ -395,7 +395,7 @@ static int import(const struct args *args, const Mu__Config *conf, struct mu_are
 	uint8_t key[32];
 	const char *path = args->key ? args->key
 				     : mu_arena_printf(arena, "%s/cluster.pub",
-						       mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"));
+						       mu_conf_MusterKeyDir(conf));
 	FILE *f = fopen(args->file, "re");
 	int code = f ? head_read(f, &a, err)
 		     : mu_fail(err, MU_ENOENT, "%s cannot be read: %s", args->file, strerror(errno));
@@ -469,7 +469,7 @@ int archive_main(int argc, char **argv)
 		return usage();
 	int code = ctl_load_conf(ctl_conf_path(a.conf), &arena, &conf, &err);
 	if (!code && !out && !a.dir)
-		a.dir = mu_conf_get(conf, "MusterFollowerDir", "/var/spool/muster-follower");
+		a.dir = mu_conf_MusterFollowerDir(conf);
 	if (!code)
 		code = out ? export(&a, conf, &arena, &err) : import(&a, conf, &arena, &err);
 	mu_arena_free(&arena);

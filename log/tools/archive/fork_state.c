@@ -76,52 +76,28 @@ static void move_message(ProtobufCMessage *m, int64_t by)
 static const char *own_value(const struct fork_plan *f, const char *key, struct mu_arena *arena,
 			     const char *value)
 {
-	static const char *const gone[] = {"SlurmctldPidFile",
-					   "MusterMetrics",
-					   "MusterFollower",
-					   "MusterFollow",
-					   "MusterFollowerDir",
-					   "Prolog",
-					   "Epilog",
-					   "PrologSlurmctld",
-					   "EpilogSlurmctld",
-					   "TaskProlog",
-					   "TaskEpilog",
-					   "SrunProlog",
-					   "SrunEpilog",
-					   "JobSubmitPlugins",
-					   "MailProg",
-					   "JobCompType",
-					   "FenceProgram",
-					   "HealthCheckProgram",
-					   "UnkillableStepProgram",
-					   "RebootProgram",
-					   "ResumeProgram",
-					   "ResumeFailProgram",
-					   "SuspendProgram",
-					   "SlurmdSpoolDir",
-					   "SlurmdLogFile",
-					   "SlurmdPidFile"};
-	static const char *const below[][2] = {{"StateSaveLocation", "state"},
-					       {"MusterRunDir", "run"},
-					       {"MusterKeyDir", "keys"},
-					       {"SlurmctldLogFile", "log/controller.log"}};
+	int id = mu_conf_find_key(key);
 
-	for (size_t i = 0; i < sizeof gone / sizeof *gone; i++)
-		if (!strcasecmp(key, gone[i]))
-			return "(null)";
-	for (size_t i = 0; i < sizeof below / sizeof *below; i++)
-		if (!strcasecmp(key, below[i][0]))
-			return mu_arena_printf(arena, "%s/%s", f->dir, below[i][1]);
-	if (!strcasecmp(key, "ClusterName"))
+	switch (id) {
+	case MU_KEY_StateSaveLocation:
+		return mu_arena_printf(arena, "%s/state", f->dir);
+	case MU_KEY_MusterRunDir:
+		return mu_arena_printf(arena, "%s/run", f->dir);
+	case MU_KEY_MusterKeyDir:
+		return mu_arena_printf(arena, "%s/keys", f->dir);
+	case MU_KEY_SlurmctldLogFile:
+		return mu_arena_printf(arena, "%s/log/controller.log", f->dir);
+	case MU_KEY_ClusterName:
 		return f->name;
-	if (f->empty && !strcasecmp(key, "AuthAltTypes")) /* for the web page */
-		return "auth/jwt";
-	if (f->empty && !strcasecmp(key, "AuthAltParameters"))
-		return "(null)";
-	return strcasecmp(key, "SlurmUser") ? value
-	       : geteuid()		    ? mu_arena_printf(arena, "%u", geteuid())
-					    : "root";
+	case MU_KEY_AuthAltTypes:
+		return f->empty ? "auth/jwt" : value; /* for the web page */
+	case MU_KEY_AuthAltParameters:
+		return f->empty ? "(null)" : value;
+	case MU_KEY_SlurmUser:
+		return geteuid() ? mu_arena_printf(arena, "%u", geteuid()) : "root";
+	default:
+		return id >= 0 && mu_conf_keys[id].traits & CONF_SITE ? "(null)" : value;
+	}
 }
 
 static void own_node(Mu__NodeConf *n)
@@ -172,9 +148,7 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 	for (size_t i = 0; i < c->n_key; i++)
 		c->key[i]->value = (char *)own_value(f, c->key[i]->key, &f->arena, c->key[i]->value);
 	mu_conf_print(c, &text, &gres, &cgroup);
-	code = mu_conf_parse("defaults", "ClusterName=c\nSlurmctldHost=h\nNodeName=n\nPartitionName=p Nodes=n\n", NULL, NULL, NULL, &f->arena, &defaults, err);
-	if (!code)
-		code = write_text(f->dir, "muster.conf", &text, 0644, err);
+	code = write_text(f->dir, "muster.conf", &text, 0644, err);
 	if (!code)
 		code = write_text(f->dir, "gres.conf", &gres, 0644, err);
 	if (!code)
@@ -187,7 +161,7 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 		const Mu__KeyValue *key = (*ret)->key[i];
 
 		if (strcmp(key->value, own_value(f, key->key, &f->arena, key->value)) &&
-		    strcmp(key->value, mu_conf_get(defaults, key->key, "(null)")))
+		    strcmp(key->value, mu_conf_keys[mu_conf_find_key(key->key)].fallback))
 			code = mu_fail(err, MU_ECORRUPT, "the recorded configuration is malformed: another of its values sets %s", key->key);
 	}
 	if (!code)

@@ -20,9 +20,8 @@
 int salvage_allow_discard(struct salvage *s, const Mu__Config *conf, struct mu_err *err)
 {
 	s->discard = true;
-	return auth_load_secret(
-	    STATE_PATH(mu_conf_get(conf, "MusterKeyDir", "/etc/muster/keys"), "cluster.secret"),
-	    s->keys.cluster_secret, s->keys.cluster_public, err);
+	return auth_load_secret(STATE_PATH(mu_conf_MusterKeyDir(conf), "cluster.secret"),
+				s->keys.cluster_secret, s->keys.cluster_public, err);
 }
 
 static void sign(void *arg, uint64_t pos, const struct mu_hash *statement, uint8_t ret[KEEP_SIGN_BYTES])

@@ -10,7 +10,7 @@
 
 const char *ctl_here_socket(const Mu__Config *conf, const char *name, struct mu_arena *arena)
 {
-	const char *run = mu_conf_get(conf, "MusterRunDir", "/run/muster");
+	const char *run = mu_conf_MusterRunDir(conf);
 
 	for (size_t i = 0; !name && i < conf->n_controller; i++) {
 		const char *path = ctl_here_socket(conf, conf->controller[i]->name, arena);

@@ -135,7 +135,7 @@ static void act(struct reader *r, const Mu__Event *e, int64_t usec)
 
 static void reconfigured(struct reader *r, const Mu__Config *conf, int64_t usec)
 {
-	if (strcmp(mu_conf_get(r->conf, ENFORCE, ""), mu_conf_get(conf, ENFORCE, "")) != 0)
+	if (strcmp(mu_conf_AccountingStorageEnforce(r->conf), mu_conf_AccountingStorageEnforce(conf)) != 0)
 		r->w->enforced_usec = usec;
 	r->conf = keep(r, &conf->base);
 }

@@ -145,7 +145,7 @@ static int set_one(Mu__Config *c, struct mu_arena *arena, const char *line, stru
 	if (code)
 		return code;
 	/* A key that is set back to its default differs only from what it was. */
-	const char *key = mu_arena_printf(arena, "%.*s", (int)len, line), *was = mu_conf_get(c, key, NULL);
+	const char *key = mu_arena_printf(arena, "%.*s", (int)len, line), *was = mu_conf_stored_by_name(c, key);
 	if (!was || parse_key(mu_arena_printf(arena, "%s=%s", key, was), arena, &old, &(struct mu_err){0}))
 		old = base;
 	for (unsigned i = 0; i < mu__config__descriptor.n_fields; i++) {

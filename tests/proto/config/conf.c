@@ -13,6 +13,13 @@
 #include "proto/config/conf_print.h"
 #include "proto/schema/pb.h"
 
+static const char *stored_or(const Mu__Config *config, const char *name, const char *absent)
+{
+	const char *value = mu_conf_stored_by_name(config, name);
+
+	return value ? value : absent;
+}
+
 #define ROWS(table) (sizeof(table) / sizeof((table)[0]))
 
 /* A world of files, and the notes that a parse gave. */
@@ -112,14 +119,14 @@ Test(conf, first_file)
 	cr_assert(c->partition[1]->priority_tier == 10 && c->partition[1]->priority_job_factor == 10);
 	cr_assert_str_eq(c->partition[1]->qos, "gpu");
 	cr_assert(c->return_to_service == 2 && c->min_job_age_sec == 300 && c->job_requeue);
-	cr_assert_str_eq(mu_conf_get(c, "SELECTTYPE", ""), "select/cons_tres");
-	cr_assert_str_eq(mu_conf_get(c, "SelectTypeParameters", ""), "CR_CORE");
-	cr_assert_str_eq(mu_conf_get(c, "PriorityDecayHalfLife", ""), "7-00:00:00");
-	cr_assert_str_eq(mu_conf_get(c, "KillWait", ""), "30 sec");
-	cr_assert_str_eq(mu_conf_get(c, "SlurmctldPidFile", ""), "/var/run/slurmctld.pid");
-	cr_assert_str_eq(mu_conf_get(c, "TaskPlugin", "unset"), "unset", "task/none reads as unset");
-	cr_assert_str_eq(mu_conf_get(c, "SwitchType", "unset"), "unset");
-	cr_assert_str_eq(mu_conf_get(c, "NoSuchKey", "unset"), "unset");
+	cr_assert_str_eq(stored_or(c, "SELECTTYPE", ""), "select/cons_tres");
+	cr_assert_str_eq(stored_or(c, "SelectTypeParameters", ""), "CR_CORE");
+	cr_assert_str_eq(stored_or(c, "PriorityDecayHalfLife", ""), "7-00:00:00");
+	cr_assert_str_eq(stored_or(c, "KillWait", ""), "30 sec");
+	cr_assert_str_eq(stored_or(c, "SlurmctldPidFile", ""), "/var/run/slurmctld.pid");
+	cr_assert_str_eq(stored_or(c, "TaskPlugin", "unset"), "unset", "task/none reads as unset");
+	cr_assert_str_eq(stored_or(c, "SwitchType", "unset"), "unset");
+	cr_assert_str_eq(stored_or(c, "NoSuchKey", "unset"), "unset");
 	/* Each remark once for each key. */
 	cr_assert_eq(count_of(w.notes, "select/cons_tres"), 1, "%s", w.notes);
 	cr_assert_geq(count_of(w.notes, "accounting database"), 1, "%s", w.notes);
@@ -147,10 +154,10 @@ Test(conf, site_file)
 	cr_assert(c->node[0]->cpus == 32 && c->node[4]->n_gres == 2 &&
 		  c->node[4]->mem_spec_limit_mib == 4096);
 	cr_assert_str_eq(c->node[3]->state, "DRAIN");
-	cr_assert_str_eq(mu_conf_get(c, "TaskPlugin", ""), "task/affinity,task/cgroup");
-	cr_assert_str_eq(mu_conf_get(c, "EnforcePartLimits", ""), "ANY");
-	cr_assert_str_eq(mu_conf_get(c, "SuspendTime", ""), "INFINITE");
-	cr_assert_str_eq(mu_conf_get(c, "MaxMemPerNode", ""), "UNLIMITED");
+	cr_assert_str_eq(stored_or(c, "TaskPlugin", ""), "task/affinity,task/cgroup");
+	cr_assert_str_eq(stored_or(c, "EnforcePartLimits", ""), "ANY");
+	cr_assert_str_eq(stored_or(c, "SuspendTime", ""), "INFINITE");
+	cr_assert_str_eq(stored_or(c, "MaxMemPerNode", ""), "UNLIMITED");
 	cr_assert_geq(count_of(w.notes, "this key was removed from Slurm"), 1, "%s", w.notes);
 	comes_back(c, NULL);
 	mu_arena_free(&arena);
@@ -201,14 +208,14 @@ Test(conf, syntax_and_companions)
 	cr_assert(c->controller[2]->port == 6817 && !strcmp(c->controller[2]->addr, "c"));
 	cr_assert(c->kill_wait_sec == 7 && c->min_job_age_sec == 10 && c->def_mem_cpu_mib == 2048 &&
 		  !c->has_def_mem_node_mib);
-	cr_assert_str_eq(mu_conf_get(c, "SlurmdDebug", ""), "info");
-	cr_assert_str_eq(mu_conf_get(c, "MailProg", ""), "/bin/a#b");
-	cr_assert_str_eq(mu_conf_get(c, "SchedulerParameters", ""),
+	cr_assert_str_eq(stored_or(c, "SlurmdDebug", ""), "info");
+	cr_assert_str_eq(stored_or(c, "MailProg", ""), "/bin/a#b");
+	cr_assert_str_eq(stored_or(c, "SchedulerParameters", ""),
 			 "a=1,bf_window=x,bf_max_job_array_resv=2,b=2");
-	cr_assert_str_eq(mu_conf_get(c, "DefMemPerCPU", ""), "2048");
-	cr_assert_str_eq(mu_conf_get(c, "DefMemPerNode", "unset"), "unset");
-	cr_assert(!mu_conf_on(c, "ConstrainRAMSpace", 1) && mu_conf_on(c, "ConstrainCores", 0) &&
-		  mu_conf_on(c, "ConstrainDevices", 1));
+	cr_assert_str_eq(stored_or(c, "DefMemPerCPU", ""), "2048");
+	cr_assert_str_eq(stored_or(c, "DefMemPerNode", "unset"), "unset");
+	cr_assert(!mu_conf_ConstrainRAMSpace(c) && mu_conf_ConstrainCores(c) &&
+		  mu_conf_ConstrainDevices(c));
 	const Mu__NodeConf *n1 = c->node[0], *n3 = c->node[2], *n4 = c->node[3], *n5 = c->node[4];
 	cr_assert(n1->cpus == 16 && n1->port == 7101 && n1->weight == 5 && n1->tmp_disk_mib == 10 &&
 		  n1->n_feature == 2);
@@ -410,8 +417,8 @@ Test(conf, keep)
 		int rc = parse(&w, text, &arena, &c, &err);
 		cr_assert_eq(rc != 0, row[i].shown == NULL, "%s: %s", row[i].line, err.text);
 		if (!rc) {
-			cr_assert_str_eq(mu_conf_get(c, row[i].key, ""), row[i].shown, "%s", row[i].line);
-			cr_assert_str_eq(mu_conf_get(c, "BlobRetention", "none"), "none");
+			cr_assert_str_eq(stored_or(c, row[i].key, ""), row[i].shown, "%s", row[i].line);
+			cr_assert_str_eq(stored_or(c, "BlobRetention", "none"), "none");
 			for (int tier = 0; tier < MU_KEEP_TIERS; tier++)
 				if (!strcmp(mu_keep_key(tier), row[i].key))
 					cr_assert_eq(mu_keep_sec(c, tier), row[i].sec, "%s", row[i].line);
