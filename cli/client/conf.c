@@ -19,6 +19,7 @@
 #include "proto/base/text_file.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/conf_print.h"
+#include "proto/config/keys.h"
 
 #ifndef MU_SYSCONFDIR
 #define MU_SYSCONFDIR "/etc"
@@ -136,53 +137,65 @@ static const char *lower_case(const char *text, struct mu_arena *arena)
 	return copy;
 }
 
-static int take(struct cli_conf *conf, const char *key, const char *value, struct mu_arena *arena,
+static int take(struct cli_conf *conf, int key, const char *value, struct mu_arena *arena,
 		struct mu_err *err)
 {
-	if (strcasecmp(key, "ClusterName") == 0)
+	if (key == MU_KEY_ClusterName)
 		conf->cluster = lower_case(value, arena);
-	else if (strcasecmp(key, "SlurmctldHost") == 0)
+	else if (key == MU_KEY_SlurmctldHost)
 		return add_controller(conf, value, arena, err);
-	else if (strcasecmp(key, "ControlMachine") == 0)
+	else if (key == MU_KEY_ControlMachine)
 		conf->obsolete[0].name = value;
-	else if (strcasecmp(key, "ControlAddr") == 0)
+	else if (key == MU_KEY_ControlAddr)
 		conf->obsolete[0].addr = value;
-	else if (strcasecmp(key, "BackupController") == 0)
+	else if (key == MU_KEY_BackupController)
 		conf->obsolete[1].name = value;
-	else if (strcasecmp(key, "BackupAddr") == 0)
+	else if (key == MU_KEY_BackupAddr)
 		conf->obsolete[1].addr = value;
-	else if (strcasecmp(key, "SlurmctldPort") == 0)
+	else if (key == MU_KEY_SlurmctldPort)
 		conf->port = read_port(value);
-	else if (strcasecmp(key, "MessageTimeout") == 0)
+	else if (key == MU_KEY_MessageTimeout)
 		conf->message_timeout_sec =
 		    strtol(value, NULL, 10) > 0 ? (unsigned)strtol(value, NULL, 10) : conf->message_timeout_sec;
-	else if (strcasecmp(key, "AuthInfo") == 0)
+	else if (key == MU_KEY_AuthInfo)
 		auth_munge_info(value);
-	else if (strcasecmp(key, "SlurmUser") == 0)
+	else if (key == MU_KEY_SlurmUser)
 		conf->slurm_user = value;
-	else if (strcasecmp(key, "KillWait") == 0)
+	else if (key == MU_KEY_KillWait)
 		conf->kill_wait_sec = (unsigned)strtoul(value, NULL, 10);
-	else if (strcasecmp(key, "Prolog") == 0)
+	else if (key == MU_KEY_Prolog)
 		conf->has_prolog = *value != 0;
-	else if (strcasecmp(key, "SrunProlog") == 0)
+	else if (key == MU_KEY_SrunProlog)
 		conf->srun_prolog = value;
-	else if (strcasecmp(key, "SrunEpilog") == 0)
+	else if (key == MU_KEY_SrunEpilog)
 		conf->srun_epilog = value;
-	else if (strcasecmp(key, "LaunchParameters") == 0)
+	else if (key == MU_KEY_LaunchParameters)
 		conf->launch = value;
-	else if (strcasecmp(key, "SelectTypeParameters") == 0)
+	else if (key == MU_KEY_SelectTypeParameters)
 		conf->select = value;
-	else if (strcasecmp(key, "MpiParams") == 0)
+	else if (key == MU_KEY_MpiParams)
 		conf->mpi_params = value;
-	else if (strcasecmp(key, "InteractiveStepOptions") == 0)
+	else if (key == MU_KEY_InteractiveStepOptions)
 		conf->interactive_step = value;
-	else if (strcasecmp(key, "MusterRunDir") == 0)
+	else if (key == MU_KEY_MusterRunDir)
 		conf->run_dir = value;
-	else if (strcasecmp(key, "MusterFollower") == 0)
+	else if (key == MU_KEY_MusterFollower)
 		conf->follower = value;
-	else if (strcasecmp(key, "MusterKeyDir") == 0)
+	else if (key == MU_KEY_MusterKeyDir)
 		conf->key_dir = value;
 	return 0;
+}
+
+void cli_conf_adopt(struct cli *c, Mu__KeyValue *const *settings, size_t count)
+{
+	Mu__Config active = {.key = (Mu__KeyValue **)settings, .n_key = count};
+
+	for (size_t i = 0; i < count; i++) {
+		int key = mu_conf_find_key(settings[i]->key);
+
+		if (key >= 0 && mu_conf_keys[key].traits & CONF_STEPS)
+			(void)take(&c->conf, key, mu_arena_strdup(&c->arena, mu_conf_text(&active, key)), &c->arena, NULL);
+	}
 }
 
 static int scan_file(const char *path, unsigned depth, struct mu_arena *arena, struct cli_conf *conf,
@@ -227,7 +240,7 @@ static int scan_pairs(char *line, struct mu_arena *arena, struct cli_conf *conf,
 		line = value + strcspn(value, quoted ? "\"" : " \t");
 		if (*line)
 			*line++ = 0;
-		rc = take(conf, key, value, arena, err);
+		rc = take(conf, mu_conf_find_key(key), value, arena, err);
 	}
 	return rc;
 }
@@ -348,13 +361,13 @@ static struct cli_conf defaults(const char *path)
 	return (struct cli_conf){.path = path,
 				 .cluster = "",
 				 .launch = "",
-				 .interactive_step = "--interactive --preserve-env --pty $SHELL",
-				 .run_dir = "/run/muster",
-				 .key_dir = "/etc/muster/keys",
-				 .slurm_user = "root",
-				 .port = 6817,
-				 .message_timeout_sec = 10,
-				 .kill_wait_sec = 30};
+				 .interactive_step = mu_conf_InteractiveStepOptions(NULL),
+				 .run_dir = mu_conf_MusterRunDir(NULL),
+				 .key_dir = mu_conf_MusterKeyDir(NULL),
+				 .slurm_user = mu_conf_SlurmUser(NULL),
+				 .port = (unsigned)mu_conf_SlurmctldPort(NULL),
+				 .message_timeout_sec = (unsigned)mu_conf_MessageTimeout(NULL),
+				 .kill_wait_sec = (unsigned)mu_conf_KillWait(NULL)};
 }
 
 static void finish(struct cli_conf *conf)

@@ -13,6 +13,8 @@ int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *e
 /* The same from text; INCLUDE lines are followed relative to PATH. */
 int cli_conf_text(const char *path, const char *text, struct mu_arena *arena, struct cli_conf *ret,
 		  struct mu_err *err);
+/* Replaces values of the local file by the active ones that came with an allocation or a step. */
+void cli_conf_adopt(struct cli *c, Mu__KeyValue *const *settings, size_t count);
 /* Where the file is: borrowed from ARENA; MU_ENOENT. */
 int cli_conf_find(struct mu_arena *arena, const char **ret_path, struct mu_err *err);
 /* The whole of PATH in ARENA, at most 64 MiB. 0, MU_ENOENT, MU_EIO, MU_ELIMIT. */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/safe_text.h"
 #include "log/net/stream_secure.h"
@@ -45,6 +46,7 @@ int cli_job_ask(struct cli *c, struct cli_job *j, uint32_t until, uint32_t wait_
 				   ? reply->text
 				   : mu_strerror(reply->code ? reply->code : MU_EPROTO));
 	j->row = reply->job_row;
+	cli_conf_adopt(c, reply->setting, reply->n_setting);
 	if (j->row->has_job_key && j->row->job_key.len == sizeof j->key) {
 		memcpy(j->key, j->row->job_key.data, sizeof j->key);
 		j->has_key = true;
@@ -414,6 +416,7 @@ int cli_door_ask(struct cli *c, const struct cli_job *j, const struct cli_door *
 	if (rc)
 		return rc;
 	*ret = granted;
+	cli_conf_adopt(c, (*ret)->setting, (*ret)->n_setting);
 	*ret_fd = k.fd;
 	*ret_reader = k.reader;
 	k.fd = -1;

@@ -347,6 +347,7 @@ static Mu__StepGranted *describe_grant(const struct agent *a, const struct agent
 	m.has_kill_on_bad_exit = m.has_wait_sec = 1;
 	m.kill_on_bad_exit = kills_on_bad_exit(a, p->ask);
 	m.wait_sec = (uint32_t)mu_conf_WaitTime(a->live);
+	m.setting = mu_conf_step_settings(a->live, p->arena, &m.n_setting);
 	m.node = mu_arena_alloc(p->arena, n * sizeof *m.node);
 	m.tasks = mu_arena_alloc(p->arena, n * sizeof *m.tasks);
 	m.cpus = mu_arena_alloc(p->arena, n * sizeof *m.cpus);

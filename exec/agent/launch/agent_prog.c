@@ -205,7 +205,7 @@ static int64_t limit_usec(const struct agent *a, enum agent_prog_kind kind)
 		sec = CLEAR_LIMIT_SEC;
 	if (kind == AGENT_REMOVE || kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD)
 		return 0;
-	return sec == 0 || sec >= 65534 ? 0 : sec * 1000000;
+	return sec <= 0 || sec >= 65534 ? 0 : sec * 1000000;
 }
 
 static int start_file(const struct agent *a, struct agent_prog *p, struct mu_err *err)

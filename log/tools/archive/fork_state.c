@@ -129,7 +129,6 @@ static int make_conf(struct fork_plan *f, const Mu__Config *was, Mu__Config **re
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf cgroup = {0};
 	Mu__ControllerConf self = MU__CONTROLLER_CONF__INIT, *only = &self;
-	Mu__Config *defaults = NULL;
 	int code;
 
 	mu_pb_pack(&mu_conf_fold(was, &f->arena)->base, &text);
