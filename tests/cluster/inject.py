@@ -203,7 +203,8 @@ class Disk:
         mount_image(t, self.backing + ".img", self.backing, 2 * size_bytes, "-O^has_journal")
         mount_image(t, os.path.join(self.backing, "image"), where, size_bytes, "-Jsize=4")
         os.chmod(where, 0o700)
-        t.before_down.append(self.thaw)
+        self.lock, self.is_closed = threading.Lock(), False
+        t.before_down.append(self.close)
 
     def control(self, request):
         fd = os.open(self.backing, os.O_RDONLY)
@@ -211,6 +212,17 @@ class Disk:
             fcntl.ioctl(fd, request, 0)
         finally:
             os.close(fd)
+
+    def freeze(self):
+        with self.lock:
+            if not self.is_closed:
+                self.control(FIFREEZE)
+
+    def close(self):
+        """A frozen file system outlives the test and blocks sync(2) on the host, so no thread may freeze it again."""
+        with self.lock:
+            self.is_closed = True
+            self.thaw()
 
     def thaw(self):
         try:
@@ -228,7 +240,7 @@ class Disk:
         """No write reaches the device. A process that waits for one cannot be killed or paused meanwhile."""
         probe = threading.Thread(target=self.write_through, daemon=True)
         try:
-            self.control(FIFREEZE)
+            self.freeze()
             probe.start()
             yield
             check(probe.is_alive(), "a write to the stalled %s returned", self.where)
@@ -243,7 +255,7 @@ class Disk:
 
         def throttle():
             while not ending.wait(0.02 if stalls else 0):
-                self.control(FIFREEZE)
+                self.freeze()
                 stalls.append(delay_sec)
                 ending.wait(delay_sec)
                 self.thaw()

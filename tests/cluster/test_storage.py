@@ -370,6 +370,24 @@ def test_full_disk_heals(t):
     equal(local.child_of(c.c, "c1"), pid, "process of c1")
 
 
+@test(build="plain", prolog=False)
+def test_backup_of_lagging_controller(t):
+    """A backup that may lack acknowledged jobs says so."""
+    c = storage.cluster(t)
+    wait_same_accounting(c)
+    c.stop("c1")
+    hold_jobs(c, 1)
+    for name in ("c2", "c3"):
+        c.stop(name)
+    local.launch(c.c, "c1")
+    said = wait_until("a backup", 60, lambda: c.run("muster", "backup", t.dir + "/stale").out)
+    check("may lack changes" in said, "the backup without a leader says %r", said)
+    local.launch(c.c, "c2")
+    hold_jobs(c, 1)
+    said = c.run("muster", "backup", t.dir + "/current").ok().out
+    check("Warning" not in said, "the backup with a leader says %r", said)
+
+
 @test(sizes="ci full", build="plain", prolog=False)
 def test_backup_to_frozen_disk(t):
     """The controller runs jobs while a backup waits for its target."""

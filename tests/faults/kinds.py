@@ -90,6 +90,8 @@ KINDS = [
     Kind("transfer", procedures.transfer, "controllers", PROCEDURE, needs=3),
     Kind("rotate_key", procedures.rotate_key, "controllers", PROCEDURE, weight=0.5),
     Kind("crash_loop", procedures.crash_loop, "controllers", PROCEDURE, weight=0.5),
+    Kind("crash_scheduler", procedures.crash_scheduler, "controllers", PROCEDURE + " n1! n2! n3!", weight=0.5),
+    Kind("purge_on_low_disks", procedures.purge_on_low_disks, "controllers", PROCEDURE, weight=0.5),
 
     Kind("kill_agent", hosts.kill, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences),
     Kind("stop_agent", hosts.stop, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences, weight=0.5),

@@ -17,6 +17,7 @@
 #include "log/ctld/view/backup.h"
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
+#include "log/ctld/view/read.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
@@ -123,8 +124,9 @@ static void answer(struct ctl *c, void *arg)
 	reply.has_pos = 1;
 	reply.pos = b->log.snapshot.pos;
 	reply.text = mu_arena_printf(&b->req->arena,
-				     "%s contains the state of controller %s at position %llu and the later log entries",
-				     b->dir, c->opt.name, (unsigned long long)reply.pos);
+				     "%s contains the state of controller %s at position %llu and the later log entries%s",
+				     b->dir, c->opt.name, (unsigned long long)reply.pos,
+				     b->req->pos ? "" : ". Warning: no leader answered, so it may lack changes that other controllers have");
 	diag_info("Backup: %s, requested by %s.", reply.text, b->req->author->user ? b->req->author->user : "?");
 	ctl_req_answer(c, b->req, &reply);
 }
@@ -176,7 +178,7 @@ static int check_possible(struct ctl *c, const char *dir, struct mu_err *err)
 	return 0;
 }
 
-void ctl_backup(struct ctl *c, struct ctl_req *req)
+static void start_backup(struct ctl *c, struct ctl_req *req)
 {
 	struct backup *b = mu_arena_alloc(&req->arena, sizeof *b);
 
@@ -188,7 +190,13 @@ void ctl_backup(struct ctl *c, struct ctl_req *req)
 	} else {
 		running = true;
 		b->cluster = mu_arena_strdup(&req->arena, sch_cluster(c->st)->name);
-		b->applied_pos = sch_pos(c->st);
+		b->applied_pos = req->pos > sch_pos(c->st) ? req->pos : sch_pos(c->st);
 		ctl_read_task(c, write_backup, b);
 	}
+}
+
+/* A follower may lag, and a backup must have every job that was acknowledged before it. */
+void ctl_backup(struct ctl *c, struct ctl_req *req)
+{
+	ctl_read_position(c, req, start_backup);
 }

@@ -20,7 +20,7 @@ def take_backup(bed, parent):
         attempts.append(now())
         result = bed.run("muster", "backup", path)
         bed.note("backup: " + (result.out + result.err).strip())
-        return result.code == 0
+        return result.code == 0 and "Warning" not in result.out
     bed.expect("a backup", attempt)
     return path, attempts[-1]
 
@@ -122,15 +122,42 @@ def rotate_key(bed, fault):
     yield
 
 
+def purge_on_low_disks(bed, fault):
+    """All disks are too full to accept jobs, and the operator shortens the retention of scripts."""
+    def has_script():
+        bed.insist("scontrol", "reconfigure")  # Retention follows the time of the log.
+        result = bed.run("sacct", "-B", "-j", job)
+        return word in result.out
+    word, conf = "script%d" % now(), bed.root / "muster.conf"
+    job, usual = bed.submit_unchecked("-H", "--wrap", "echo " + word), conf.read_text()
+    bed.insist("scancel", "--name=fault")
+    bed.expect("the script of job " + job, has_script)
+    with inject.together(bed.disks[name].full(60) for name in fault.targets):
+        conf.write_text(usual + "MinJobAge=2\nMusterKeepScripts=00:00:01\nMusterKeepEnvironments=00:00:01\n")
+        bed.expect("the purge of that script", lambda: not has_script())
+        yield
+    conf.write_text(usual)
+    bed.insist("scontrol", "reconfigure")
+
+
 def crash_loop(bed, fault):
     """A bug makes one job crash every controller, until a corrected version is installed."""
-    variable, word = fault.draw.choice(("MUSTER_FAULT", "MUSTER_FAULT_PROJECT")), "poison%d" % now()
+    variable = fault.draw.choice(("MUSTER_FAULT", "MUSTER_FAULT_PROJECT"))
+    word = "poison%d" % now()
+    yield from crash_until_corrected(bed, fault, variable, word, "-J", "fault", "--comment", word)
 
+
+def crash_scheduler(bed, fault):
+    """A bug crashes each leader that tries to start one job, until a corrected version is installed."""
+    yield from crash_until_corrected(bed, fault, "MUSTER_FAULT_DECIDE", "fault", "-J", "fault")
+
+
+def crash_until_corrected(bed, fault, variable, word, *job_options):
     def crashes():
         return sum((bed.root / "log" / (name + ".err")).read_text().count("ended with 99") for name in fault.targets)
 
     def provoke():
-        bed.run("sbatch", "-J", "fault", "--comment", word, "-o", "/dev/null", "--wrap", "true", timeout=3)
+        bed.run("sbatch", *job_options, "-o", "/dev/null", "--wrap", "true", timeout=3)
         return crashes() > before
     before, hosts = crashes(), [local.describe(bed.c, name) for name in fault.targets]
     with down(bed, fault.targets):
