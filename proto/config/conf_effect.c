@@ -24,6 +24,7 @@ static const struct {
     {"CliFilterPlugins", NULL, "the site's filters do not run, so their defaults and checks are lost"},
     {"CpuBind", NULL, "tasks get the cluster's default binding"},
     {"CpuFreqDef,GpuFreqDef", NULL, "clock frequencies are left as they are"},
+    {"DisableRootJobs", NULL, "root can run jobs; set it on the PartitionName lines instead"},
     {"FairShareDampeningFactor", NULL, "fair share always uses the Fair Tree algorithm"},
     {"FederationParameters", NULL, "there are no federations"},
     {"JobAcctGatherParams", "OverMemoryKill", "only ConstrainRAMSpace stops a job that exceeds its memory"},
@@ -145,10 +146,9 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 	if (row->kind == CONF_NUMBER && mu_number_parse("", value, 0, INT32_MAX, &n, NULL))
 		return mu_arena_printf(c->arena, "%.80s is read as %lld; write a whole number", text,
 				       (long long)mu_conf_word_number(c->config, word));
-	if (*value && (row->kind == CONF_SUBSTRING || row->kind == CONF_EXACT))
-		return mu_arena_printf(
-		    c->arena, "%.80s turns the option on, whatever the value; remove it to turn it off",
-		    text);
+	if (strcasecmp(text, row->name) != 0 && (row->kind == CONF_SUBSTRING || row->kind == CONF_EXACT))
+		return mu_arena_printf(c->arena, "%.80s is read as %s; remove it to turn that off", text,
+				       row->name);
 	return NULL;
 }
 

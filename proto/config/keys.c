@@ -46,11 +46,18 @@ int mu_conf_find_key(const char *name)
 	return -1;
 }
 
+static bool is_substring(const char *text, const struct mu_conf_word_row *row)
+{
+	return (row->kind == CONF_SUBSTRING && strcasestr(text, row->name)) ||
+	       (row->kind == CONF_EXACT && strstr(text, row->name));
+}
+
 int mu_conf_find_word(enum mu_conf_key key, const char *text)
 {
-	for (int i = 0; i < MU_CONF_WORDS; i++)
-		if (mu_conf_words[i].key == key && is_named(text, strcspn(text, ",="), mu_conf_words[i].name))
-			return i;
+	for (const struct mu_conf_word_row *row = mu_conf_words; row < mu_conf_words + MU_CONF_WORDS; row++)
+		if (row->key == key &&
+		    (is_named(text, strcspn(text, "="), row->name) || is_substring(text, row)))
+			return (int)(row - mu_conf_words);
 	return -1;
 }
 
@@ -140,10 +147,8 @@ bool mu_conf_word_given(const Mu__Config *config, enum mu_conf_word word)
 {
 	const struct mu_conf_word_row *row = &mu_conf_words[word];
 
-	if (row->kind == CONF_SUBSTRING)
-		return strcasestr(mu_conf_text(config, row->key), row->name);
-	if (row->kind == CONF_EXACT)
-		return strstr(mu_conf_text(config, row->key), row->name);
+	if (row->kind == CONF_SUBSTRING || row->kind == CONF_EXACT)
+		return is_substring(mu_conf_text(config, row->key), row);
 	return find_given(config, word);
 }
 

@@ -71,7 +71,7 @@ extern const struct mu_conf_word_row {
 
 /* The key called NAME in any letter case, or -1. */
 int mu_conf_find_key(const char *name);
-/* The option of KEY that TEXT begins with, up to a comma or equals sign, or -1. */
+/* The option that TEXT, one item of KEY, names with or without a value; or -1. */
 int mu_conf_find_word(enum mu_conf_key key, const char *text);
 
 /* The value as scontrol shows it, without the table's default: NULL if it is unset or absent. Borrowed. */

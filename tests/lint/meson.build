@@ -15,4 +15,5 @@ endforeach
 foreach linter : ['clang-format', 'clang-tidy', 'werror', 'shellcheck', 'flake8', 'mypy', 'tsc', 'eslint']
   test('lint ' + linter, python, args: ['-B', files('linters.py'), build_root, linter], kwargs: lint_options)
 endforeach
+test('lint config keys', python, args: ['-B', files('config_keys.py')], kwargs: lint_options)
 test('lint docs', python, args: ['-B', files('../../deploy/update-docs'), '--check'], kwargs: lint_options)

@@ -187,3 +187,52 @@ Test(conf_check, default_priority_type)
 
 	cr_expect_str_eq(check(&r, "PriorityWeightPartition=1000")->priority_type, "priority/multifactor");
 }
+
+Test(conf_check, getters)
+{
+	struct run r = {0};
+	const Mu__Config *c = check(
+	    &r,
+	    "killwait=7 OverTimeLimit=UNLIMITED PriorityMaxAge=1-2:03:04 UsePAM=on PrivateData=job "
+	    "SchedulerParameters=bf_window=x,BF_RESOLUTION=5 AuthAltParameters=\"jwks_issuer=a=b, jwks=/k\"");
+
+	cr_assert(c, "%s", found(&r, MU_CONF_ERROR));
+	cr_expect_eq(mu_conf_KillWait(c), 7);
+	cr_expect_eq(mu_conf_KillWait(NULL), 30);
+	cr_expect_eq(mu_conf_OverTimeLimit(c), -1);
+	cr_expect_eq(mu_conf_PriorityMaxAge(c), 86400 + 7200 + 180 + 4);
+	cr_expect(mu_conf_UsePAM(c) && mu_conf_ConstrainSwapSpace(c) && !mu_conf_TrackWCKey(c));
+	cr_expect(mu_conf_PrivateData_jobs(c) && !mu_conf_PrivateData_users(c));
+	cr_expect_eq(mu_conf_SchedulerParameters_bf_window(c), 1440);
+	cr_expect_eq(mu_conf_SchedulerParameters_bf_resolution(c), 5);
+	cr_expect_str_eq(mu_conf_Prolog(c), "");
+	cr_expect_str_eq(mu_conf_word_text(c, MU_WORD_AuthAltParameters_jwks, &r.arena), "/k");
+	cr_expect_str_eq(mu_conf_word_text(c, MU_WORD_AuthAltParameters_jwks_issuer, &r.arena), "a=b");
+	run_done(&r);
+}
+
+/* However an option is written, it either acts or the checker names it. */
+Test(conf_check, agrees_with_the_getters)
+{
+	static const char *const endings[] = {"", "=1", "=yes", "x"};
+
+	for (size_t i = 0; i < MU_CONF_WORDS * ROWS(endings); i++) {
+		enum mu_conf_word word = i / ROWS(endings);
+		const struct mu_conf_word_row *row = &mu_conf_words[word];
+		const char *ending = endings[i % ROWS(endings)];
+		struct run r = {0};
+		const char *line =
+		    mu_arena_printf(&r.arena, "%s=%s%s", mu_conf_keys[row->key].name, row->name, ending);
+		const Mu__Config *c = check(&r, line);
+		bool ignored = strstr(found(&r, MU_CONF_IGNORED), row->name);
+
+		if (c && mu_conf_word_given(c, word))
+			cr_expect(!ignored, "%s acts, but is reported as ignored", line);
+		else if (c)
+			cr_expect(ignored || strstr(found(&r, MU_CONF_WARNING), row->name),
+				  "%s is silently ignored", line);
+		if (row->kind != CONF_TEXT && !strcmp(ending, row->kind == CONF_NUMBER ? "=1" : ""))
+			cr_expect(c && mu_conf_word_given(c, word), "%s does not act", line);
+		run_done(&r);
+	}
+}
