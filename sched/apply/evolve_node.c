@@ -140,18 +140,6 @@ static void release_lost(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRe
 	}
 }
 
-/* Jobs that were given to N while its agent was away do not start there if the first health check has drained it. */
-static void release_unstarted(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r)
-{
-	uint32_t count;
-	if (!sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK) || !r->health_checked || !(n->row->flags & NODE_FLAG_DRAIN))
-		return;
-	struct sch_hold *hold = holds_of(ev, n, &count);
-	for (uint32_t i = 0; i < count; i++)
-		if (!is_held(r, &hold[i]) && hold[i].job->state == JOB_RUNNING && sch__job_requeues(ev->st, hold[i].job))
-			release(ev, n, &hold[i]);
-}
-
 static void set_bytes(ProtobufCBinaryData *dst, protobuf_c_boolean *has, const ProtobufCBinaryData *src)
 {
 	free(dst->data);
@@ -257,6 +245,18 @@ static void part_cpus(struct sch_state *st, const struct sch_node *n, uint32_t b
 		SCH_SET(p->row, total_cpus, p->row->total_cpus - before + n->row->cpus);
 		sch__touch(st, &p->rec);
 	}
+}
+
+/* Jobs that were given to N while its agent was away do not start there if the first health check has drained it. */
+static void release_unstarted(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRegistered *r)
+{
+	uint32_t count;
+	if (!sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK) || !r->health_checked || !keeps_drain(ev->st, n))
+		return;
+	struct sch_hold *hold = holds_of(ev, n, &count);
+	for (uint32_t i = 0; i < count; i++)
+		if (!is_held(r, &hold[i]) && hold[i].job->state == JOB_RUNNING && sch__job_requeues(ev->st, hold[i].job))
+			release(ev, n, &hold[i]);
 }
 
 int sch__evolve_node_registered(struct sch_ev *ev)

@@ -80,6 +80,20 @@ def test_node_clock_corrected(t):
     equal(c.run("sinfo", "-h", "-R").ok().out, "", "reasons at the end")
 
 
+@test(build="plain", prolog=False)
+def test_agent_starts_with_wrong_clock(t):
+    """A wrong clock is not taken for a failed first health check, so the node runs the job that it was given meanwhile."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0, settings={"HealthCheckProgram": "/bin/true"})
+    works(c, "before the restart")
+    c.stop("n1")
+    job = c.sbatch("--requeue", "-o", "given", "--wrap", "echo run ${SLURM_RESTART_COUNT:-0}")
+    wait_until("the allocation", 30, lambda: c.states(job)[job][0] == "RUNNING")
+    shim(c, "n1", -3600)
+    local.launch(c.c, "n1")
+    wait_until("the node's report", 60, lambda: "Wrong clock" in c.run("sinfo", "-R").ok().out)
+    equal(c.read("given", 30), "run 0\n", "the job's output")
+
+
 @test(sizes="ci full", build="plain", seconds=240)
 def test_clock_jumps(t):
     """The leader's clock jumps a day ahead, a day back and home again: submissions go on, ends have sane times, the culprit is named."""
