@@ -221,7 +221,7 @@ static void add_hosts(struct listing *l)
 			: host->name);
 	}
 	if (!mu_conf_expand(c, NODES_MAX, l->arena, &expanded, NULL) &&
-	    expanded->n_node > mu_conf_MaxNodeCount(l->config))
+	    expanded->n_node > (size_t)mu_conf_MaxNodeCount(l->config))
 		set(l, "MaxNodeCount", mu_arena_printf(l->arena, "%zu", expanded->n_node));
 	set(l, "MULTIPLE_SLURMD", "Yes");
 }

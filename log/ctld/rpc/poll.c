@@ -425,7 +425,7 @@ static void wait_answer(struct ctl *c, struct ctl_wait *w)
 			query_redact_job(&copy);
 		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
 		reply.job_row = &copy;
-		reply.setting = mu_conf_step_settings(sch_config(c->st), &req->arena, &reply.n_setting);
+		reply.setting = mu_conf_step_settings(sch_config(c->st), &w->req->arena, &reply.n_setting);
 		tell_encryption(c, &reply);
 	}
 	reply.has_pos = 1;

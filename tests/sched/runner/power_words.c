@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "proto/value/hostlist.h"
-#include "proto/value/power.h"
+#include "proto/config/power_program.h"
 #include "tests/sched/runner/story.h"
 
 static bool has_word(char **word, const char *wanted)
@@ -43,8 +43,8 @@ static bool run_program(struct story *s, uint32_t program, char **word)
 	mu_hostlist_fold((const char *const *)names, count, &list);
 	const char *due = count ? (const char *)list.data : "none";
 	if (strcmp(due, word[0]) != 0)
-		return wrong(s, "%s is due for %s instead of %s", mu_power_program_key(program), due,
-			     word[0]);
+		return wrong(s, "%s is due for %s instead of %s",
+			     mu_conf_keys[mu_power_program_key(program)].name, due, word[0]);
 	if (!count || has_word(word, "running"))
 		return true;
 	Mu__Event *e = story_event(s, MU__EVENT__KIND_POWER_PROGRAM_RUN);
@@ -63,7 +63,7 @@ bool act_power(struct story *s, char **word)
 	if (!word[0] || !word[1])
 		return wrong(s, "power needs two words");
 	for (uint32_t program = 1; program < MU_POWER_RUN_ANY; program <<= 1)
-		if (strcmp(word[0], mu_power_program_key(program)) == 0)
+		if (strcmp(word[0], mu_conf_keys[mu_power_program_key(program)].name) == 0)
 			return run_program(s, program, word + 1);
 	if (strcmp(word[0], "config") != 0)
 		return exclude(s, word);
