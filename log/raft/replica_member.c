@@ -160,6 +160,7 @@ static void add_dial(struct log_replica *r)
 		return;
 	}
 	r->job.id = who->id;
+	r->job.deadline_msec = replica_now_msec(r) + LEVEL_MSEC; /* The commits have their own time. */
 	change(r, CHANGE_ADD);
 }
 
@@ -207,7 +208,7 @@ void replica_job_tick(struct log_replica *r)
 	if (raft_state(&r->raft) != RAFT_LEADER)
 		replica_job_end(r, MU_EUNKNOWN);
 	else if (replica_now_msec(r) >= r->job.deadline_msec)
-		replica_job_end(r, r->job.kind == JOB_ADD ? MU_ECONNECT : MU_ETIMEOUT);
+		replica_job_end(r, r->job.kind == JOB_ADD && r->job.step == 0 ? MU_ECONNECT : MU_ETIMEOUT);
 	else if (r->job.kind == JOB_ADD)
 		add_tick(r);
 	else if (r->job.kind == JOB_PROMOTE)
@@ -230,11 +231,13 @@ int log_replica_add(struct log_replica *r, const struct log_member *m, log_propo
 		return mu_fail(err, MU_ELIMIT, "a cluster can have at most %d controllers", LOG_MEMBERS_MAX);
 	for (unsigned i = 0; i < r->raft.configuration.n; i++) {
 		char address[64], name[64];
+		uint64_t id = r->raft.configuration.servers[i].id;
 		replica_locate(r, r->raft.configuration.servers[i].address, address, name);
 		if (!strcmp(name, m->name) || !strcmp(address, m->address))
 			return mu_fail(err, MU_EEXIST,
-				       "controller %s (%s) is already a member; remove it first", name,
-				       address);
+				       "controller %s (%s) is already a member; %s", name, address,
+				       id == r->self.id || replica_is_up(r, id) ? "it is responding, see `muster controller list`"
+										: "if it has lost its data, remove it first");
 	}
 	job_begin(r, JOB_ADD, m->id, DIAL_MSEC, cb, arg);
 	r->job.member = *m;
