@@ -42,7 +42,8 @@ def add_controllers(bed, names):
     for name in names:
         empty(bed.state(name))
         bed.start(name)
-        bed.insist("muster", "controller", "add", name)
+        # An election can hide the success of an attempt.
+        bed.insist("sh", "-c", "muster controller add {0} || muster controller list | grep -w {0}".format(name))
     bed.expect("a vote for every controller", lambda: voters(bed) == set(bed.controllers()))
 
 
