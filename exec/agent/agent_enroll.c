@@ -312,8 +312,8 @@ void agent_enroll_turn(struct agent *a)
 		return;
 	if (starting_usec >= START_MAX_USEC)
 		agent_wait_report(&(struct mu_err){
-		    MU_ETIMEOUT,
-		    "the node has not registered yet; check the controllers with scontrol ping"});
+		    .code = MU_ETIMEOUT,
+		    .text = "the node has not registered yet; check the controllers with scontrol ping"});
 	else if (starting_usec >= CHECK_AFTER_USEC)
 		start_check(a);
 }
