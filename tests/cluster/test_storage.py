@@ -374,6 +374,7 @@ def test_full_disk_heals(t):
 def test_backup_of_lagging_controller(t):
     """A backup that may lack acknowledged jobs says so."""
     c = storage.cluster(t)
+    hold_jobs(c, 1)
     wait_same_accounting(c)
     c.stop("c1")
     hold_jobs(c, 1)
