@@ -2,6 +2,8 @@
  * rules are a table by field; a field without a row may change while the job waits, and is judged as a new
  * request would be. */
 #include "sched/job/depend.h"
+#include "proto/schema/field_numbers.h"
+#include "proto/schema/fields.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
@@ -26,53 +28,51 @@ enum {
 	PLAIN = 2,    /* does not bear on placement: nothing is resolved anew */
 	OPERATOR = 4, /* for operators only */
 	NEVER = 8,
-	RUNS_TOO = 16 /* as RUNS, from SCH_LEVEL_UPDATES on */
+	RUNS_TOO = 16, /* as RUNS, from SCH_LEVEL_UPDATES on */
+	SHARED = 32    /* changes in all components of a heterogeneous job */
 };
-enum { F_NAME = 1, F_QOS = 3, F_WCKEY = 6, F_LIMIT = 40, F_BEGIN = 42, F_DEPENDENCY = 44, F_ARRAY = 45, F_HINT = 76 };
-static const struct {
-	uint32_t field; /* of JobSpec */
-	unsigned rule;
-} rules[] = {
-    {F_NAME, RUNS | PLAIN},
-    {F_QOS, RUNS_TOO},
-    {5, RUNS | PLAIN}, /* comment */
-    {6, PLAIN},	       /* wckey */
-    {F_LIMIT, RUNS},
-    {F_BEGIN, PLAIN},
-    {F_ARRAY, NEVER},
-    {50, PLAIN},	/* hold */
-    {51, RUNS_TOO | PLAIN}, /* priority */
-    {52, RUNS_TOO | PLAIN}, /* nice */
-    {53, RUNS | PLAIN}, /* requeue */
-    {54, PLAIN},	/* no_kill */
-    {55, PLAIN},	/* kill_on_invalid_dep */
-    {56, PLAIN},	/* the signal before the end, in three fields */
-    {57, PLAIN},
-    {58, PLAIN},
-    {60, NEVER}, /* batch, script, environment, arguments, path */
-    {61, NEVER},
-    {62, NEVER},
-    {63, NEVER},
-    {64, NEVER},
-    {65, PLAIN}, /* work_dir, std_in, std_out, std_err, open_append */
-    {66, PLAIN},
-    {67, PLAIN},
-    {68, PLAIN},
-    {69, PLAIN},
-    {73, RUNS | PLAIN}, /* mail_user, mail_type */
-    {74, RUNS | PLAIN},
-    {F_HINT, PLAIN},
-    {77, PLAIN},		    /* submit_line */
-    {78, RUNS | PLAIN | OPERATOR},  /* admin_comment */
-    {112, RUNS | PLAIN | OPERATOR}, /* site_factor */
+
+static const uint8_t rules[] = {
+    [PB_JobSpec_name] = RUNS | PLAIN | SHARED,
+    [PB_JobSpec_account] = SHARED,
+    [PB_JobSpec_qos] = RUNS_TOO | SHARED,
+    [PB_JobSpec_comment] = RUNS | PLAIN | SHARED,
+    [PB_JobSpec_wckey] = PLAIN | SHARED,
+    [PB_JobSpec_time_limit_sec] = RUNS | SHARED,
+    [PB_JobSpec_begin_usec] = PLAIN | SHARED,
+    [PB_JobSpec_deadline_usec] = SHARED,
+    [PB_JobSpec_dependency] = SHARED,
+    [PB_JobSpec_array] = NEVER,
+    [PB_JobSpec_hold] = PLAIN | SHARED,
+    [PB_JobSpec_priority] = RUNS_TOO | PLAIN | SHARED,
+    [PB_JobSpec_nice] = RUNS_TOO | PLAIN | SHARED,
+    [PB_JobSpec_requeue] = RUNS | PLAIN | SHARED,
+    [PB_JobSpec_no_kill] = PLAIN | SHARED,
+    [PB_JobSpec_kill_on_invalid_dep] = PLAIN | SHARED,
+    [PB_JobSpec_signal_number] = PLAIN,
+    [PB_JobSpec_signal_before_sec] = PLAIN,
+    [PB_JobSpec_signal_batch] = PLAIN,
+    [PB_JobSpec_batch] = NEVER,
+    [PB_JobSpec_script_hash] = NEVER,
+    [PB_JobSpec_env_hash] = NEVER,
+    [PB_JobSpec_argv] = NEVER,
+    [PB_JobSpec_command] = NEVER,
+    [PB_JobSpec_work_dir] = PLAIN,
+    [PB_JobSpec_std_in] = PLAIN,
+    [PB_JobSpec_std_out] = PLAIN,
+    [PB_JobSpec_std_err] = PLAIN,
+    [PB_JobSpec_open_append] = PLAIN,
+    [PB_JobSpec_mail_user] = RUNS | PLAIN | SHARED,
+    [PB_JobSpec_mail_type] = RUNS | PLAIN | SHARED,
+    [PB_JobSpec_hint] = PLAIN,
+    [PB_JobSpec_submit_line] = PLAIN,
+    [PB_JobSpec_admin_comment] = RUNS | PLAIN | OPERATOR | SHARED,
+    [PB_JobSpec_site_factor] = RUNS | PLAIN | OPERATOR,
 };
 
 static unsigned rule_of(uint32_t field)
 {
-	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-		if (rules[i].field == field)
-			return rules[i].rule;
-	return 0;
+	return field < sizeof(rules) ? rules[field] : 0;
 }
 
 /* What one job's update comes to. */
@@ -96,14 +96,12 @@ static bool cleared(const Mu__JobUpdate *u, uint32_t field)
 
 static bool changes(const struct change *c, const ProtobufCFieldDescriptor *f)
 {
-	return sch__present(&c->spec.base, f) || cleared(c->asked, f->id);
+	return mu_field_count(&c->spec.base, f) || cleared(c->asked, f->id);
 }
 
 static bool changes_field(const struct change *c, uint32_t field)
 {
-	const ProtobufCFieldDescriptor *f =
-	    protobuf_c_message_descriptor_get_field(c->spec.base.descriptor, field);
-	return f && changes(c, f);
+	return changes(c, protobuf_c_message_descriptor_get_field(c->spec.base.descriptor, field));
 }
 
 /* Words for the site's own use may change at any time, the other hints before the start. */
@@ -111,8 +109,8 @@ static unsigned hint_rule(const Mu__JobSpec *spec)
 {
 	for (size_t i = 0; i < spec->n_hint; i++)
 		if (!sch__same(spec->hint[i]->name, "extra"))
-			return rule_of(F_HINT);
-	return rule_of(F_HINT) | RUNS;
+			return rules[PB_JobSpec_hint];
+	return rules[PB_JobSpec_hint] | RUNS;
 }
 
 static int check_fields(const struct sch_ev *ev, const struct sch_job *j, struct change *c, bool *ret_plain,
@@ -122,11 +120,11 @@ static int check_fields(const struct sch_ev *ev, const struct sch_job *j, struct
 	*ret_plain = true;
 	for (unsigned i = 0; i < d->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &d->fields[i];
-		if (!changes(c, f))
+		if (!changes(c, f) || (f->id >= SCH_SPEC_LEVEL_4_FIELD && !sch__since(ev->st, SCH_LEVEL_REQUESTS)))
 			continue;
-		unsigned rule = f->id == F_HINT ? hint_rule(&c->spec) : rule_of(f->id);
+		unsigned rule = f->id == PB_JobSpec_hint ? hint_rule(&c->spec) : rule_of(f->id);
 		if (rule & NEVER)
-			return f->id == F_ARRAY
+			return f->id == PB_JobSpec_array
 				   ? mu_fail(err, MU_EARRAY, "The tasks of an array cannot be changed")
 				   : mu_fail(err, MU_EINVAL, "A job's %s cannot be changed", f->name);
 		if (rule & OPERATOR && !ev->author->operator_)
@@ -280,7 +278,7 @@ static void merge(struct sch_ev *ev, struct change *c, const Mu__JobSpec *old)
 		const ProtobufCFieldDescriptor *f =
 		    protobuf_c_message_descriptor_get_field(d, c->asked->clear[i]);
 		if (f)
-			sch__absent(&c->merged->base, f);
+			mu_field_clear(&c->merged->base, f);
 	}
 	Mu__JobSpec given = c->spec;
 	if (given.n_hint)
@@ -352,14 +350,14 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 	if (rc)
 		return rc;
 	merge(ev, c, old);
-	if (cleared(c->asked, F_LIMIT) && !ev->author->operator_ && sch__since(ev->st, SCH_LEVEL_HOLDS))
+	if (cleared(c->asked, PB_JobSpec_time_limit_sec) && !ev->author->operator_ && sch__since(ev->st, SCH_LEVEL_HOLDS))
 		return sch__refuse(err, MU_EPERM); /* No limit is a longer one. */
 	rc = check_rights(ev, j, &c->spec, err);
 	rc = rc ? rc : check_fields(ev, j, c, &plain, err);
 	rc = rc ? rc : check_values(ev, j, c, err);
-	if (!rc && changes_field(c, F_WCKEY))
+	if (!rc && changes_field(c, PB_JobSpec_wckey))
 		rc = sch__wckey_resolve(ev->st, sch__text(j->who->user), c->merged->wckey, ev->arena, (const char **)&c->merged->wckey, err);
-	if (!rc && j->state != JOB_PENDING && changes_field(c, F_QOS))
+	if (!rc && j->state != JOB_PENDING && changes_field(c, PB_JobSpec_qos))
 		return check_running_qos(ev, j, c, err);
 	if (rc || j->state != JOB_PENDING || plain)
 		return rc;
@@ -402,7 +400,7 @@ void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSp
 
 static void rename_job(struct sch_state *st, struct sch_job *j, const struct change *c)
 {
-	if (!changes_field(c, F_NAME))
+	if (!changes_field(c, PB_JobSpec_name))
 		return;
 	sch__name_index(st, j, false);
 	sch__name_index(st, j, true);
@@ -433,7 +431,7 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	struct sch_state *st = ev->st;
 	const Mu__JobSpec *s = &c->spec;
 	bool rank = s->has_priority || s->has_nice || s->has_hold || s->has_site_factor;
-	bool depends = changes_field(c, F_DEPENDENCY);
+	bool depends = changes_field(c, PB_JobSpec_dependency);
 	uint32_t priority = j->priority;
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
 		rank = true;
@@ -523,7 +521,7 @@ static bool asks_nothing(const Mu__JobUpdate *u)
 {
 	const ProtobufCMessageDescriptor *d = u->spec->base.descriptor;
 	for (unsigned i = 0; i < d->n_fields; i++)
-		if (sch__present(&u->spec->base, &d->fields[i]))
+		if (mu_field_count(&u->spec->base, &d->fields[i]))
 			return false;
 	return !u->n_clear && !u->begin_now && !u->has_limit_by_sec && !u->has_end_usec && !u->has_cpus &&
 	       !u->accrue_again;
@@ -533,15 +531,11 @@ static bool asks_nothing(const Mu__JobUpdate *u)
  * of nodes. */
 static enum sch_targets_of whose(struct sch_ev *ev, const Mu__JobUpdate *u)
 {
-	static const uint32_t common[] = {1, 2, 3, 5, 6, 40, 42, 43, 44, 50, 51, 52, 53, 54, 55, 73, 74, 78};
 	const struct sch_job *j = sch__job(ev->st, u->job);
 	const ProtobufCMessageDescriptor *d = u->spec->base.descriptor;
 	bool all = j && !j->het_offset && !(u->component && sch__since(ev->st, SCH_LEVEL_UPDATES));
-	for (unsigned i = 0; i < d->n_fields && all; i++) {
-		all = !sch__present(&u->spec->base, &d->fields[i]);
-		for (size_t k = 0; k < sizeof(common) / sizeof(common[0]) && !all; k++)
-			all = d->fields[i].id == common[k];
-	}
+	for (unsigned i = 0; i < d->n_fields && all; i++)
+		all = !mu_field_count(&u->spec->base, &d->fields[i]) || rule_of(d->fields[i].id) & SHARED;
 	return all && !u->has_cpus ? SCH_TARGETS_WHOLE : SCH_TARGETS_ALONE;
 }
 
