@@ -9,8 +9,7 @@ base_dep = declare_dependency(link_with: base_lib, dependencies: sodium_dep, inc
 
 subdir('schema')
 
-proto_lib = static_library('mu_proto', files(
-    'schema/pb.c', 'schema/pieces.c', 'schema/required.c',
+proto_lib = static_library('mu_proto', schema_src, files(
     'value/array.c', 'value/cron.c', 'value/date.c', 'value/depend.c', 'value/het.c', 'value/hostlist.c', 'value/mpi_launchers.c',
     'value/inherit.c', 'value/json.c', 'value/multiprog.c', 'value/options.c', 'value/states.c',
     'value/spec_hints.c', 'value/tasks.c', 'value/tres.c', 'value/units.c', 'value/usage.c', 'value/why.c',
@@ -20,7 +19,7 @@ proto_lib = static_library('mu_proto', files(
     'config/adopt_options.c', 'config/keys.c',
     'config/submit_plugins.c',
     'layout/bind.c', 'layout/distribution_name.c', 'layout/layout.c', 'layout/near.c',
-    'layout/step_cpus.c', 'layout/step_gres.c',
+    'layout/job_env.c', 'layout/request.c', 'layout/step_cpus.c', 'layout/step_gres.c',
   ),
   dependencies: [base_dep, pb_dep], include_directories: root_inc)
 proto_dep = declare_dependency(link_with: proto_lib, dependencies: [base_dep, pb_dep])

@@ -16,6 +16,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "proto/schema/fields.h"
 #include "proto/value/depend.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
@@ -89,7 +90,7 @@ static int by_name(unsigned command, const char *name, size_t len, const struct 
 		matches++;
 	}
 	if (matches == 0 && !fallback)
-		return mu_fail(err, MU_ESYNTAX, "unrecognized option '--%.*s'", (int)len, name);
+		return mu_fail_cause(err, MU_ESYNTAX, MU_CAUSE_UNKNOWN_OPTION, "unrecognized option '--%.*s'", (int)len, name);
 	if (matches > 1)
 		return mu_fail(err, MU_ESYNTAX, "option '--%.*s' is ambiguous; possibilities:%s", (int)len,
 			       name, (char *)list.data);
@@ -287,6 +288,20 @@ bool cli_args_has(const struct cli_args *args, int id)
 	return cli_args_last(args, id) != NULL;
 }
 
+bool cli_args_on_line(const struct cli_args *args, int id)
+{
+	const struct cli_given *g = cli_args_last(args, id);
+
+	return g && g->level == CLI_LINE;
+}
+
+bool cli_args_written(const struct cli_args *args, int id)
+{
+	const struct cli_given *g = cli_args_last(args, id);
+
+	return g && g->level != CLI_ENVIRONMENT;
+}
+
 const char *cli_args_value(const struct cli_args *args, int id)
 {
 	const struct cli_given *g = cli_args_last(args, id);
@@ -296,41 +311,23 @@ const char *cli_args_value(const struct cli_args *args, int id)
 
 /* ---- fields ---- */
 
-static void *member(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
+void cli_field_set_number(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, int64_t value)
 {
-	return (char *)m + f->offset;
-}
-
-static void put_number(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, int64_t value)
-{
-	switch (f->type) {
-	case PROTOBUF_C_TYPE_UINT32:
-	case PROTOBUF_C_TYPE_INT32:
-	case PROTOBUF_C_TYPE_SINT32:
-		*(uint32_t *)member(m, f) = (uint32_t)value;
-		break;
-	case PROTOBUF_C_TYPE_BOOL:
-		*(protobuf_c_boolean *)member(m, f) = value != 0;
-		break;
-	default:
-		*(int64_t *)member(m, f) = value;
-		break;
-	}
-	*(protobuf_c_boolean *)((char *)m + f->quantifier_offset) = 1;
+	if (mu_pb_value_size(f) == sizeof value)
+		mu_field_set(m, f, &value, 1);
+	else
+		mu_field_set(m, f, &(uint32_t){(uint32_t)value}, 1);
 }
 
 static void put_text(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, const char *value,
 		     struct mu_arena *arena)
 {
-	if (f->type == PROTOBUF_C_TYPE_BYTES) {
-		ProtobufCBinaryData *b = member(m, f);
+	char *copy = mu_arena_strdup(arena, value);
 
-		b->len = strlen(value);
-		b->data = (uint8_t *)mu_arena_strdup(arena, value);
-		*(protobuf_c_boolean *)((char *)m + f->quantifier_offset) = 1;
-	} else {
-		*(char **)member(m, f) = mu_arena_strdup(arena, value);
-	}
+	if (f->type == PROTOBUF_C_TYPE_BYTES)
+		mu_field_set(m, f, &(ProtobufCBinaryData){strlen(copy), (uint8_t *)copy}, 1);
+	else
+		mu_field_set(m, f, &copy, 1);
 }
 
 static int put_words(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, const char *value,
@@ -338,20 +335,18 @@ static int put_words(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, con
 {
 	size_t count;
 	char **list = cli_split(arena, value, &count);
-	size_t *have = (size_t *)((char *)m + f->quantifier_offset);
-	char ***words = member(m, f);
+	size_t have = mu_field_count(m, f);
 
 	/* A listing's filters add up; a job's list is replaced as a whole. */
-	if (m->descriptor == &mu__query__descriptor && *have) {
-		char **more = mu_arena_alloc(arena, (*have + count) * sizeof *more);
+	if (m->descriptor == &mu__query__descriptor && have) {
+		char **more = mu_arena_alloc(arena, (have + count) * sizeof *more);
 
-		memcpy(more, *words, *have * sizeof *more);
-		memcpy(more + *have, list, count * sizeof *more);
+		memcpy(more, mu_field_at(m, f, 0), have * sizeof *more);
+		memcpy(more + have, list, count * sizeof *more);
 		list = more;
-		count += *have;
+		count += have;
 	}
-	*words = list;
-	*have = count;
+	mu_field_set(m, f, list, count);
 	return 0;
 }
 
@@ -364,7 +359,8 @@ static int put_hosts(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, con
 	int rc = mu_hostlist_expand(value, 65536, arena, &names, &count, err);
 
 	if (rc)
-		return mu_wrap(err, "Invalid %s specification \"%s\"", what, value);
+		return mu_fail_cause(err, rc, MU_CAUSE_OPTION_VALUE, "Invalid %s specification \"%s\": %s", what, value,
+				     err ? err->text : "");
 	mu_hostlist_fold((const char *const *)names, count, &folded);
 	put_text(m, f, folded.data ? (char *)folded.data : "", arena);
 	return 0;
@@ -394,7 +390,7 @@ int cli_field_set(ProtobufCMessage *message, const struct mu_option *o, const ch
 	case MU_KIND_NUMBER:
 	case MU_KIND_COUNT:
 		if (mu_number_parse(what, value, o->kind == MU_KIND_NUMBER, INT32_MAX, &number, NULL))
-			return mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for %s.", value, what);
+			return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_NUMBER, "Invalid numeric value \"%s\" for %s.", value, what);
 		break;
 	case MU_KIND_SPAN:
 		rc = mu_span_parse(value, &number, err);
@@ -414,8 +410,8 @@ int cli_field_set(ProtobufCMessage *message, const struct mu_option *o, const ch
 		return mu_fail(err, MU_EINTERNAL, "%s is not a scalar field", what);
 	}
 	if (rc)
-		return mu_fail(err, rc, "Invalid %s specification: \"%s\" (%s)", what, value, o->help);
-	put_number(message, f, number);
+		return mu_fail_cause(err, rc, MU_CAUSE_OPTION_VALUE, "Invalid %s specification: \"%s\" (%s)", what, value, o->help);
+	cli_field_set_number(message, f, number);
 	return 0;
 }
 
@@ -437,13 +433,6 @@ static unsigned count_verbose(const struct cli_args *args)
 			n += begins_with_digit(g->value) ? (unsigned)strtoul(g->value, NULL, 10) : 1;
 	}
 	return n;
-}
-
-static bool on_line(const struct cli_args *args, int id)
-{
-	const struct cli_given *g = cli_args_last(args, id);
-
-	return g && g->level == CLI_LINE;
 }
 
 /* Answers --gres=help and its like. */
@@ -505,7 +494,7 @@ int cli_begin(struct cli *c, int argc, char **argv, bool stop_at_word, struct cl
 	c->pin = c->as_of || cli_model_wanted(ret);
 	c->exact_text = cli_model_wanted(ret);
 	rc = cli_model_read(c, ret, &err);
-	if (!rc && c->command == MU_SINFO && on_line(ret, OPT_all) && on_line(ret, OPT_list_partition))
+	if (!rc && c->command == MU_SINFO && cli_args_on_line(ret, OPT_all) && cli_args_on_line(ret, OPT_list_partition))
 		rc = mu_fail(&err, MU_EINVAL, "Conflicting options, -a and -p, specified. Please choose one or the other.");
 	if (!rc && c->command == MU_SCONTROL)
 		rc = cli_take_identity(cli_args_value(ret, OPT_scontrol_uid), NULL, &err);
@@ -546,7 +535,7 @@ int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *e
 			       asked);
 	int rc = asked && strcasecmp(asked, "all") != 0 ? cli_turn_to(c, asked, err) : 0;
 
-	if (!rc && c->command == MU_SSHARE && on_line(args, OPT_clusters) && !cli_model_wanted(args) &&
+	if (!rc && c->command == MU_SSHARE && cli_args_on_line(args, OPT_clusters) && !cli_model_wanted(args) &&
 	    (rc = cli_open(c, err)) == 0)
 		printf("CLUSTER: %s\n", c->conf.cluster);
 	return rc;

@@ -49,6 +49,8 @@ void cli_args_order(struct cli_args *args);
 /* The last and strongest one of ID, or NULL. */
 const struct cli_given *cli_args_last(const struct cli_args *args, int id);
 bool cli_args_has(const struct cli_args *args, int id);
+bool cli_args_on_line(const struct cli_args *args, int id);
+bool cli_args_written(const struct cli_args *args, int id); /* on the command line or in the script */
 /* Its value, or NULL. */
 const char *cli_args_value(const struct cli_args *args, int id);
 
@@ -57,6 +59,8 @@ const char *cli_args_value(const struct cli_args *args, int id);
 struct ProtobufCMessage;
 int cli_field_set(struct ProtobufCMessage *message, const struct mu_option *option, const char *value,
 		  struct mu_arena *arena, struct mu_err *err);
+struct ProtobufCFieldDescriptor;
+void cli_field_set_number(struct ProtobufCMessage *m, const struct ProtobufCFieldDescriptor *f, int64_t value);
 
 /* Common to all commands: parses words and environment and answers --help, --usage, --version and mistakes,
  * printing what is due. 0: go on; else *ret_exit is the exit code to end with (1 returned). */

@@ -85,8 +85,6 @@ uint64_t cli_job_memory(const Mu__JobRow *job, bool held); /* MiB on all nodes t
 void cli_job_tres(const Mu__JobRow *job, bool held, const struct cli_cell *acct, struct mu_buf *out);
 /* Megabytes as "100M", "4G"; in the unit that C asks for with --units or --noconvert. */
 void cli_put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib);
-const char *cli_job_hint(const Mu__JobSpec *s,
-			 const char *name); /* an option that was kept; NULL: not given */
 /* The reservations that it asks for, else the one that took it in; may be NULL. */
 const char *cli_job_reservation(const Mu__JobRow *job);
 const Mu__StepRequest *cli_step_request(const Mu__StepRow *step); /* never NULL */

@@ -10,6 +10,7 @@
 #include "proto/base/map.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/import_limits.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
 
@@ -131,11 +132,11 @@ GET(comment)
 }
 GET(extra)
 {
-	text(out, is_step(c) ? "" : cli_job_hint(SPEC, "extra"));
+	text(out, is_step(c) ? "" : mu_spec_hint(SPEC, "extra"));
 }
 GET(mcs_label)
 {
-	text(out, is_step(c) ? "" : cli_job_hint(SPEC, "mcs-label"));
+	text(out, is_step(c) ? "" : mu_spec_hint(SPEC, "mcs-label"));
 }
 GET(cluster)
 {

@@ -68,11 +68,7 @@ void cli_job_reason(const Mu__JobRow *j, bool full, struct mu_buf *out)
 		mu_buf_str(out, ")");
 	}
 	if (full && j->reason == REASON_ReqNodeNotAvail && j->reason_detail && *j->reason_detail)
-		mu_buf_printf(out,
-			      strncmp(j->reason_detail, "Unavail", 7) == 0 || strchr(j->reason_detail, ' ')
-				  ? ", %s"
-				  : ", UnavailableNodes:%s",
-			      j->reason_detail);
+		mu_buf_printf(out, ", %s", j->reason_detail);
 }
 
 const char *cli_job_reservation(const Mu__JobRow *j)
@@ -80,15 +76,6 @@ const char *cli_job_reservation(const Mu__JobRow *j)
 	const char *asked = cli_job_spec(j)->reservation;
 
 	return asked && *asked ? asked : j->reservation;
-}
-
-const char *cli_job_hint(const Mu__JobSpec *s, const char *name)
-{
-	for (size_t i = 0; i < s->n_hint; i++) {
-		if (s->hint[i]->name && strcmp(s->hint[i]->name, name) == 0)
-			return s->hint[i]->value;
-	}
-	return NULL;
 }
 
 /* A pattern's letter for the batch step of JOB; NULL when only the node knows. */

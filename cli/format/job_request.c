@@ -1,5 +1,6 @@
 /* cli/format/job_request.c: see job_request.h. */
 #include "cli/format/job_request.h"
+#include "proto/value/spec_hints.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -23,7 +24,7 @@ void cli_put_gres_requests(Mu__GresAsk *const *gres, size_t count, char separato
 void cli_put_tres_per_node(const Mu__JobSpec *spec, struct mu_buf *out)
 {
 	/* GPUs per socket are stored as the number per node that follows from them. */
-	bool per_socket = cli_job_hint(spec, "gpus-per-socket") != NULL;
+	bool per_socket = mu_spec_hint(spec, "gpus-per-socket") != NULL;
 	size_t from = out->len;
 
 	for (size_t i = 0; i < spec->n_gres; i++)
@@ -33,7 +34,7 @@ void cli_put_tres_per_node(const Mu__JobSpec *spec, struct mu_buf *out)
 
 static void put_hint(const Mu__JobSpec *spec, const char *name, const char *prefix, struct mu_buf *out)
 {
-	const char *value = cli_job_hint(spec, name);
+	const char *value = mu_spec_hint(spec, name);
 
 	if (value)
 		mu_buf_printf(out, "%s%s", prefix, value);
@@ -56,7 +57,7 @@ void cli_put_tres_per_task(const Mu__JobSpec *spec, struct mu_buf *out)
 
 void cli_put_tres_bind(const Mu__JobSpec *spec, struct mu_buf *out)
 {
-	if (cli_job_hint(spec, "tres-bind"))
+	if (mu_spec_hint(spec, "tres-bind"))
 		put_hint(spec, "tres-bind", "", out);
 	else
 		put_hint(spec, "gpu-bind", "gres/gpu:", out);

@@ -5,6 +5,7 @@
 #define CLI_FORMAT_JOB_VALUE_H
 
 #include "cli/format/column.h"
+#include "proto/value/spec_hints.h"
 
 #define JOB_UNSET INT64_MIN
 #define IF(condition, number) ((condition) ? (int64_t)(number) : JOB_UNSET)

@@ -8,6 +8,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/usage.h"
 
 enum { USEC_PER_SEC = 1000000, HOSTS_MAX = 1 << 20 };
@@ -216,7 +217,7 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 	cli_model_words(j, "flags", "");
 	json_object_end(j);
 	json_object(j, "mcs");
-	json_text(j, "label", cli_job_hint(spec, "mcs-label"));
+	json_text(j, "label", mu_spec_hint(spec, "mcs-label"));
 	json_object_end(j);
 }
 
@@ -320,7 +321,7 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "administrator", spec->admin_comment);
 	json_text(j, "system", job->system_comment);
 	json_object_end(j);
-	json_text(j, "extra", cli_job_hint(spec, "extra"));
+	json_text(j, "extra", mu_spec_hint(spec, "extra"));
 	json_text(j, "container", spec->container);
 	json_text(j, "submit_line", spec->submit_line);
 	json_text(j, "script", ""); /* Listings do not fetch scripts; sacct --batch-script does. */

@@ -10,6 +10,7 @@
 #include "cli/format/array.h"
 #include "cli/scontrol/scontrol.h"
 #include "cli/submit/spec.h"
+#include "proto/schema/fields.h"
 #include "proto/value/states.h"
 
 enum how {
@@ -95,30 +96,23 @@ static int set_option(struct asked *a, const struct scontrol_pair *p, int option
 static int set_yes_no(struct asked *a, const struct scontrol_pair *p, const char *name, struct mu_err *err)
 {
 	const ProtobufCFieldDescriptor *f = field_named(name);
-	char *at = (char *)&a->spec;
 	bool yes = strcasecmp(p->value, "1") == 0 || strcasecmp(p->value, "yes") == 0;
 
 	if (!yes && strcasecmp(p->value, "0") != 0 && strcasecmp(p->value, "no") != 0)
 		return mu_fail(err, MU_EINVAL, "Invalid %s value: %s (yes or no)", p->key, p->value);
-	*(protobuf_c_boolean *)(at + f->quantifier_offset) = 1;
-	*(protobuf_c_boolean *)(at + f->offset) = yes;
+	cli_field_set_number(&a->spec.base, f, yes);
 	return 0;
 }
 
 static int set_count(struct asked *a, const struct scontrol_pair *p, const char *name, struct mu_err *err)
 {
 	const ProtobufCFieldDescriptor *f = field_named(name);
-	char *at = (char *)&a->spec;
 	bool sign = f->type == PROTOBUF_C_TYPE_SINT32;
 	int64_t n;
 
 	if (mu_number_parse(p->key, p->value, sign ? -2147483645 : 0, INT32_MAX - 2, &n, NULL))
 		return mu_fail(err, MU_EINVAL, "Invalid %s value: %s (a number)", p->key, p->value);
-	*(protobuf_c_boolean *)(at + f->quantifier_offset) = 1;
-	if (f->type == PROTOBUF_C_TYPE_INT64)
-		memcpy(at + f->offset, &n, sizeof n);
-	else
-		memcpy(at + f->offset, &(int32_t){(int32_t)n}, sizeof(int32_t));
+	cli_field_set_number(&a->spec.base, f, n);
 	return 0;
 }
 
@@ -182,7 +176,7 @@ static int set_text(struct asked *a, const struct scontrol_pair *p, const char *
 {
 	if (!*p->value)
 		return clear_field(a, p, name, err);
-	*(char **)((char *)&a->spec + field_named(name)->offset) = (char *)p->value;
+	mu_field_set(&a->spec.base, field_named(name), &p->value, 1);
 	return 0;
 }
 

@@ -29,11 +29,13 @@
 #include "cli/submit/x11.h"
 #include "cli/submit/srun_image.h"
 #include "proto/base/map.h"
+#include "proto/layout/request.h"
 #include "proto/value/het.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/near.h"
 #include "proto/value/multiprog.h"
 #include "proto/schema/pb.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 
 enum {
@@ -45,68 +47,11 @@ enum {
 
 extern char **environ;
 
-/* Variables of the job that are no wish of the step: the step has the job's memory and devices anyway. */
-static bool from_job(const struct cli_given *g)
-{
-	switch (g->option->id) {
-	case OPT_ntasks:
-	case OPT_nodes:
-	case OPT_cpus_per_task:
-	case OPT_ntasks_per_node:
-	case OPT_jobid:
-	case OPT_export:
-	case OPT_label:
-	case OPT_overlap:
-	case OPT_exact:
-	case OPT_unbuffered:
-	case OPT_kill_on_bad_exit:
-	case OPT_wait_step:
-	case OPT_output:
-	case OPT_error:
-	case OPT_input:
-	case OPT_open_mode:
-	case OPT_cpu_bind:
-	case OPT_mem_bind:
-	case OPT_gpu_bind:
-	case OPT_tres_bind:
-	case OPT_accel_bind:
-	case OPT_preserve_env:
-	case OPT_bcast:
-	case OPT_send_libs:
-	case OPT_bcast_exclude:
-	case OPT_slurmd_debug:
-	case OPT_distribution:
-	case OPT_disable_status:
-	case OPT_quit_on_interrupt:
-	case OPT_verbose:
-	case OPT_time:
-	case OPT_mpi:
-	case OPT_propagate:
-	case OPT_overcommit:
-	case OPT_prolog:
-	case OPT_epilog:
-	case OPT_task_prolog:
-	case OPT_task_epilog:
-	case OPT_container:
-	case OPT_acctg_freq:
-		return true;
-	default:
-		return cli_image_option(g->option);
-	}
-}
-
-static bool on_line(const struct cli_args *args, int option)
-{
-	const struct cli_given *g = cli_args_last(args, option);
-
-	return g && g->level == CLI_LINE;
-}
-
 static bool asks_for_devices(const struct cli_args *args)
 {
-	return on_line(args, OPT_gpus) || on_line(args, OPT_gpus_per_node) || on_line(args, OPT_gres) ||
-	       on_line(args, OPT_gpus_per_task) ||
-	       (on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
+	return cli_args_on_line(args, OPT_gpus) || cli_args_on_line(args, OPT_gpus_per_node) || cli_args_on_line(args, OPT_gres) ||
+	       cli_args_on_line(args, OPT_gpus_per_task) ||
+	       (cli_args_on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
 }
 
 /* A job tells "plane=4" in two variables. */
@@ -130,17 +75,17 @@ static bool has_whole_job(const struct cli_args *args)
 static void drop_job_variables(struct cli_args *args)
 {
 	/* The job's number of tasks is for all of its nodes, and for as many on each as it said. */
-	bool recount = on_line(args, OPT_ntasks_per_node) || on_line(args, OPT_ntasks_per_gpu) ||
-		       (on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
+	bool recount = cli_args_on_line(args, OPT_ntasks_per_node) || cli_args_on_line(args, OPT_ntasks_per_gpu) ||
+		       (cli_args_on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
 	/* A step has the job's GPUs per task for its own tasks. */
-	bool share = !asks_for_devices(args) && !on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
+	bool share = !asks_for_devices(args) && !cli_args_on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
 	size_t kept = 0;
 
 	for (size_t i = 0; i < args->count; i++) {
 		const struct cli_given *g = &args->given[i];
 		bool stays = g->option->id == OPT_ntasks	  ? !recount
 			     : g->option->id == OPT_gpus_per_task ? share
-								  : from_job(g);
+								  : g->option->from_job || cli_image_option(g->option);
 
 		if (g->level == CLI_LINE || stays)
 			args->given[kept++] = args->given[i];
@@ -258,8 +203,8 @@ static int count_hosts(struct srun *s, Mu__JobSpec *spec, struct mu_err *err)
 	const char *how = cli_args_value(s->args, OPT_distribution);
 	Mu__StepAsk ask = MU__STEP_ASK__INIT;
 
-	if (!how || strncasecmp(how, "arbitrary", 9) != 0 || !on_line(s->args, OPT_nodelist) ||
-	    on_line(s->args, OPT_ntasks))
+	if (!how || strncasecmp(how, "arbitrary", 9) != 0 || !cli_args_on_line(s->args, OPT_nodelist) ||
+	    cli_args_on_line(s->args, OPT_ntasks))
 		return 0;
 	int rc = fill_hosts(s, &ask, err);
 
@@ -268,14 +213,16 @@ static int count_hosts(struct srun *s, Mu__JobSpec *spec, struct mu_err *err)
 	return rc;
 }
 
+static enum mu_step_source source_of(const struct cli_args *args, int option)
+{
+	if (!cli_args_has(args, option))
+		return MU_STEP_UNSET;
+	return cli_args_on_line(args, option) ? MU_STEP_OWN : MU_STEP_FROM_JOB;
+}
+
 static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
 {
-	const struct cli_given *nodes = cli_args_last(s->args, OPT_nodes),
-			       *tasks = cli_args_last(s->args, OPT_ntasks);
 	const char *relative = cli_args_value(s->args, OPT_relative);
-	bool tasks_asked = tasks && (tasks->level == CLI_LINE || !nodes || nodes->level != CLI_LINE);
-	bool nodes_asked = nodes && nodes->level == CLI_LINE;
-	uint32_t n = spec->has_nodes_min ? spec->nodes_min : 1;
 	int64_t first = 0;
 	int rc = expand(s, spec->nodes_required, &ask->nodes_required, &ask->n_nodes_required, err);
 
@@ -287,34 +234,11 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 		rc = fill_hosts(s, ask, err);
 	if (rc)
 		return rc;
-	/* Nodes by name are a wish for at least those. */
-	if (!nodes_asked && ask->n_nodes_required)
-		n = (uint32_t)ask->n_nodes_required;
-	ask->has_ntasks = ask->has_nodes = ask->has_relative = ask->has_nodes_asked = 1;
+	ask->has_relative = 1;
 	ask->relative = (uint32_t)first;
-	ask->ntasks = spec->has_ntasks && (tasks_asked || !nodes || !tasks)
-			  ? spec->ntasks
-			  : n * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
-	if (tasks && nodes && nodes->level == CLI_LINE && tasks->level != CLI_LINE)
-		ask->ntasks = spec->ntasks > n ? spec->ntasks : n;
-	if (!tasks_asked && !nodes_asked && ask->n_nodes_required)
-		ask->ntasks = n * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
-	if (ask->n_host && ask->n_nodes_required && spec->has_ntasks)
-		ask->ntasks = spec->ntasks;
-	/* What the job has is no wish for all of its nodes. */
-	if (!nodes_asked && ask->ntasks < n)
-		n = ask->ntasks;
-	if (n > ask->ntasks)
-		return mu_fail(err, MU_ENODECOUNT, "%u tasks cannot run on %u nodes", ask->ntasks, n);
-	ask->nodes = n;
-	ask->nodes_asked = nodes_asked;
-	if (nodes_asked && spec->has_nodes_max && spec->nodes_max >= n) {
-		ask->has_nodes_max = 1;
-		ask->nodes_max = spec->nodes_max;
-	}
 	ask->has_overcommit = spec->has_overcommit;
 	ask->overcommit = spec->overcommit;
-	return 0;
+	return mu_step_counts(spec, source_of(s->args, OPT_ntasks), source_of(s->args, OPT_nodes), ask, err);
 }
 
 static void put_path(struct srun *s, const struct cli_args *args, int option, protobuf_c_boolean *ret_has,
@@ -366,7 +290,7 @@ static int fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spe
 	ask->cpu_bind = (char *)(bind ? bind : cli_args_value(s->args, OPT_cpu_bind_old));
 	if (!ask->cpu_bind && spec->ntasks_per_core)
 		ask->cpu_bind = (char *)(spec->ntasks_per_core == 1 ? "cores" : "threads");
-	if (!ask->cpu_bind && on_line(s->args, OPT_ntasks_per_socket))
+	if (!ask->cpu_bind && cli_args_on_line(s->args, OPT_ntasks_per_socket))
 		ask->cpu_bind = (char *)"sockets";
 	ask->mem_bind = (char *)cli_args_value(s->args, OPT_mem_bind);
 	ask->gpu_bind = gpu_binding(s, spec);
@@ -628,7 +552,7 @@ static int check(struct srun *s, struct mu_err *err)
 		    "--pty=%s is not supported: use --pty without a value for the terminal on standard input",
 		    cli_args_value(s->args, OPT_pty));
 	if (!s->args->word_count)
-		return mu_fail(err, MU_EINVAL, "No command given to execute.");
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_NO_PROGRAM, "No command given to execute.");
 	return 0;
 }
 
@@ -978,8 +902,8 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		cli_spec_dump(c, &args);
 	if (!rc)
 		rc = cli_spec_make(&args, &c->arena, &spec, &err);
-	if (!rc && on_line(&args, OPT_tres_per_task) && cli_job_hint(&spec, "gpus-per-task"))
-		setenv("SLURM_GPUS_PER_TASK", cli_job_hint(&spec, "gpus-per-task"), 1);
+	if (!rc && cli_args_on_line(&args, OPT_tres_per_task) && mu_spec_hint(&spec, "gpus-per-task"))
+		setenv("SLURM_GPUS_PER_TASK", mu_spec_hint(&spec, "gpus-per-task"), 1);
 	if (!rc && !s.job.job)
 		rc = cli_spec_hosts(&args, true, &c->arena, &spec, &err);
 	if (!rc)

@@ -72,42 +72,25 @@ int cli_parts_split(struct cli *c, const struct cli_args *first, bool anywhere, 
 	return rc;
 }
 
-/* Slurm's guide to heterogeneous jobs lists these. One step also needs one --mpi. */
-static const int inherited[] = {
-    OPT_account, OPT_acctg_freq, OPT_begin, OPT_chdir, OPT_comment, OPT_deadline, OPT_delay_boot, OPT_dependency,
-    OPT_distribution, OPT_error, OPT_exclude, OPT_export, OPT_hold, OPT_immediate, OPT_input, OPT_job_name,
-    OPT_kill_on_bad_exit, OPT_kill_on_invalid_dep, OPT_label, OPT_mcs_label, OPT_mem, OPT_mpi, OPT_nice, OPT_no_kill,
-    OPT_no_requeue, OPT_open_mode, OPT_output, OPT_priority, OPT_profile, OPT_propagate, OPT_pty, OPT_qos,
-    OPT_requeue, OPT_reservation, OPT_signal, OPT_task_epilog, OPT_task_prolog, OPT_time, OPT_time_min,
-    OPT_unbuffered, OPT_wckey};
-
-static bool is_written(const struct cli_args *args, int option)
-{
-	for (size_t i = 0; i < args->count; i++)
-		if ((int)args->given[i].option->id == option && args->given[i].level != CLI_ENVIRONMENT)
-			return true;
-	return false;
-}
-
 /* Does ARGS have OPTION, or one that takes its place? */
 static bool overrides(const struct cli_args *args, int option)
 {
 	if (option == OPT_mem && (cli_args_has(args, OPT_mem_per_cpu) || cli_args_has(args, OPT_mem_per_gpu)))
 		return true;
 	if (option == OPT_requeue || option == OPT_no_requeue)
-		return is_written(args, OPT_requeue) || is_written(args, OPT_no_requeue);
-	return is_written(args, option);
+		return cli_args_written(args, OPT_requeue) || cli_args_written(args, OPT_no_requeue);
+	return cli_args_written(args, option);
 }
 
 void cli_parts_inherit(struct cli *c, struct cli_part *parts, size_t count)
 {
 	for (size_t k = 1; k < count; k++) {
-		int missing[sizeof inherited / sizeof *inherited];
+		int missing[OPT_COUNT];
 		size_t n = 0;
 
-		for (size_t i = 0; i < sizeof inherited / sizeof *inherited; i++)
-			if (!overrides(&parts[k].args, inherited[i]))
-				missing[n++] = inherited[i];
+		for (int id = 0; id < OPT_COUNT; id++)
+			if (mu_options[id].het_shared && !overrides(&parts[k].args, id))
+				missing[n++] = id;
 		if (!n)
 			continue;
 		cli_args_append(&parts[k].args, &parts[k - 1].args, CLI_SCRIPT, missing, n, &c->arena);

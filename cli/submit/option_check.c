@@ -148,7 +148,7 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	case OPT_wait_step:
 		return is_number(g->value, strlen(g->value))
 			   ? 0
-			   : mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for --%s.", g->value,
+			   : mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_NUMBER, "Invalid numeric value \"%s\" for --%s.", g->value,
 				     g->option->name);
 	case OPT_kill_command:
 		return cli_signal_parse(g->value, &signal, NULL)
@@ -174,11 +174,11 @@ int cli_bad_value(const struct cli_given *given, struct mu_err *err)
 
 	if (!err)
 		return code;
-	if (strncmp(err->text, "Invalid numeric", 15) == 0 || err->code == MU_EPATH)
+	if (err->cause == MU_CAUSE_OPTION_NUMBER || err->code == MU_EPATH)
 		return err->code;
 	for (size_t i = 0; i < sizeof exit_1 / sizeof *exit_1; i++)
 		code = given->option->id == exit_1[i] ? MU_EINVAL : code;
-	if (strncmp(err->text, "Invalid --", 10) != 0)
+	if (err->cause != MU_CAUSE_OPTION_VALUE)
 		mu_wrap(err, "Invalid --%s specification", given->option->name);
 	return err->code = code;
 }
@@ -198,11 +198,11 @@ static int check_combinations(struct cli *c, const struct cli_args *args, struct
 		return mu_fail(err, MU_EINVAL,
 			       "-r,--relative not allowed with -w,--nodelist or -x,--exclude.");
 	if (both_given(args, OPT_exclusive, OPT_oversubscribe))
-		return mu_fail(err, MU_EINVAL,
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
 			       "--exclusive and --oversubscribe options are mutually exclusive");
 	if (c->command == MU_SRUN && getenv("SLURM_TEST_EXEC") && args->word_count &&
 	    !cli_args_has(args, OPT_multi_prog) && !cli_find_program(&c->arena, args->words[0]))
-		return mu_fail(err, MU_ENOENT, "Can not execute %s", args->words[0]);
+		return mu_fail_cause(err, MU_ENOENT, MU_CAUSE_NO_PROGRAM, "Can not execute %s", args->words[0]);
 	return 0;
 }
 
@@ -292,7 +292,7 @@ static long task_interval(const char *list)
 
 int cli_check_against_config(struct cli *c, const Mu__JobSpec *spec, struct mu_err *err)
 {
-	long asked_sec = task_interval(cli_job_hint(spec, "acctg-freq"));
+	long asked_sec = task_interval(spec->acctg_freq);
 	bool specialized = spec->has_core_spec || spec->has_thread_spec;
 	const Mu__ConfigRow *row = NULL;
 	struct mu_err ignored = {0}; /* The submission reports a cluster that does not answer. */

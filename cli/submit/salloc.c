@@ -1,7 +1,6 @@
 /* cli/submit/salloc.c: an allocation, and a command or shell on the submitting side while it lasts. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <pwd.h>
 #include <signal.h>
@@ -25,7 +24,7 @@
 #include "cli/submit/step_request.h"
 #include "cli/submit/srun_image.h"
 #include "cli/submit/x11.h"
-#include "proto/layout/distribution_name.h"
+#include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 #include "proto/value/mpi_launchers.h"
 #include "proto/value/states.h"
@@ -48,100 +47,42 @@ struct salloc {
 
 /* ---- the command's variables ---- */
 
-static void put(const char *name, const char *value)
+static void put_variable(void *arg, const char *name, const char *value)
 {
 	if (value && *value)
 		setenv(name, value, 1);
 }
 
-static void put_number(struct salloc *s, const char *name, int64_t value)
-{
-	setenv(name, mu_arena_printf(&s->cli->arena, "%" PRId64, value), 1);
-}
-
-/* What the job's steps take over, as they do from a batch job. */
-static void put_for_steps(const Mu__JobSpec *spec, struct mu_arena *arena)
-{
-	static const struct {
-		const char *option, *variable;
-	} row[] = {{"network", "SLURM_NETWORK"},	     {"gpus", "SLURM_GPUS"},
-		   {"gpus-per-socket", "SLURM_GPUS_PER_SOCKET"}, {"hint", "SLURM_HINT"},
-		   {"gpus-per-node", "SLURM_GPUS_PER_NODE"}, {"gpus-per-task", "SLURM_GPUS_PER_TASK"},
-		   {"gpu-bind", "SLURM_GPU_BIND"},	     {"mem-bind", "SLURM_MEM_BIND"},
-		   {"tres-bind", "SLURM_TRES_BIND"},	     {"cpus-per-gpu", "SLURM_CPUS_PER_GPU"},
-		   {"mem-per-gpu", "SLURM_MEM_PER_GPU"},     {"acctg-freq", "SLURM_ACCTG_FREQ"}};
-
-	for (size_t i = 0; i < spec->n_hint; i++)
-		for (size_t k = 0; k < sizeof row / sizeof *row; k++)
-			if (strcmp(spec->hint[i]->name, row[k].option) == 0)
-				put(row[k].variable, spec->hint[i]->value);
-	const char *plane_size;
-
-	put("SLURM_DISTRIBUTION", mu_distribution_name(cli_job_hint(spec, "distribution"), arena, &plane_size));
-	put("SLURM_DIST_PLANESIZE", plane_size);
-	put("SLURM_OVERCOMMIT", spec->overcommit ? "1" : NULL);
-	put("SLURM_GRES_FLAGS", spec->task_sharing ? "allow-task-sharing" : NULL);
-	put("SLURM_CONTAINER", spec->container);
-}
-
 static void put_variables(struct salloc *s)
 {
 	const Mu__JobRow *row = s->a.job.row;
-	const Mu__JobSpec *spec = s->spec;
+	const struct cli_conf *conf = &s->cli->conf;
 	char cwd[4096];
-	static const char *const lists[] = {"SLURM_JOB_NODELIST", "SLURM_NODELIST"},
-				 *const counts[] = {"SLURM_JOB_NUM_NODES", "SLURM_NNODES"},
-				 *const ids[] = {"SLURM_JOB_ID", "SLURM_JOBID"},
-				 *const tasks[] = {"SLURM_NTASKS", "SLURM_NPROCS"};
+	Mu__AttemptOrder job = {.job = row->id,
+				.spec = (Mu__JobSpec *)s->spec,
+				.uid = row->uid,
+				.gid = row->gid,
+				.user = row->user,
+				.partition = row->partition,
+				.account = row->account,
+				.qos = row->qos,
+				.reservation = row->reservation,
+				.node_list = row->node_list,
+				.alloc = row->alloc,
+				.n_alloc = row->n_alloc,
+				.ntasks = row->ntasks,
+				.mem_cpu_mib = row->mem_cpu_mib,
+				.mem_node_mib = row->mem_node_mib,
+				.start_usec = row->start_usec,
+				.time_limit_sec = row->time_limit_sec};
+	struct mu_job_env env = {.of = MU_ENV_SALLOC,
+				 .cluster = conf->cluster,
+				 .conf_path = strcmp(conf->path, CLI_CONF_FETCHED) != 0 ? conf->path : NULL,
+				 .submit_dir = getcwd(cwd, sizeof cwd),
+				 .pack = mu_layout_packs(conf->select),
+				 .put = put_variable};
 
-	for (size_t i = 0; i < 2; i++) {
-		put_number(s, ids[i], row->id);
-		put(lists[i], row->node_list);
-		put_number(s, counts[i], row->node_count);
-		if (mu_spec_counts_tasks(spec))
-			put_number(s, tasks[i], row->ntasks);
-	}
-	put("SLURM_JOB_CPUS_PER_NODE", mu_job_cpus(row->alloc, row->n_alloc, spec, &s->cli->arena));
-	put("SLURM_TASKS_PER_NODE", mu_alloc_tasks(row->alloc, row->n_alloc, spec,
-						   mu_layout_packs(s->cli->conf.select), &s->cli->arena));
-	if (spec->has_ntasks_per_node)
-		put_number(s, "SLURM_NTASKS_PER_NODE", spec->ntasks_per_node);
-	if (spec->has_ntasks_per_socket)
-		put_number(s, "SLURM_NTASKS_PER_SOCKET", spec->ntasks_per_socket);
-	if (spec->has_ntasks_per_core)
-		put_number(s, "SLURM_NTASKS_PER_CORE", spec->ntasks_per_core);
-	if (spec->has_threads_per_core)
-		put_number(s, "SLURM_THREADS_PER_CORE", spec->threads_per_core);
-	if (spec->ntasks_per_gpu)
-		put_number(s, "SLURM_NTASKS_PER_GPU", spec->ntasks_per_gpu);
-	if (spec->has_cpus_per_task)
-		put_number(s, "SLURM_CPUS_PER_TASK", spec->cpus_per_task);
-	if (row->mem_cpu_mib)
-		put_number(s, "SLURM_MEM_PER_CPU", (int64_t)row->mem_cpu_mib);
-	else if (row->mem_node_mib)
-		put_number(s, "SLURM_MEM_PER_NODE", (int64_t)row->mem_node_mib);
-	put_for_steps(spec, &s->cli->arena);
-	put("SLURM_JOB_RESERVATION", row->reservation);
-	put("SLURM_JOB_NAME", spec->name);
-	put("SLURM_JOB_PARTITION", row->partition);
-	put("SLURM_JOB_ACCOUNT", row->account);
-	put("SLURM_JOB_QOS", row->qos);
-	put("SLURM_JOB_USER", row->user);
-	put_number(s, "SLURM_JOB_UID", row->uid);
-	put_number(s, "SLURM_JOB_GID", row->gid);
-	put("SLURM_SUBMIT_DIR", getcwd(cwd, sizeof cwd));
-	put("SLURM_SUBMIT_HOST", spec->submit_host);
-	put("SLURM_CLUSTER_NAME", s->cli->conf.cluster);
-	if (strcmp(s->cli->conf.path, CLI_CONF_FETCHED) != 0)
-		put("SLURM_CONF", s->cli->conf.path);
-	put_number(s, "SLURM_JOB_START_TIME", row->start_usec / 1000000);
-	if (row->time_limit_sec > 0)
-		put_number(s, "SLURM_JOB_END_TIME", row->start_usec / 1000000 + row->time_limit_sec);
-}
-
-static void put_variable(void *arg, const char *name, const char *value)
-{
-	put(name, value);
+	mu_job_variables(&job, &env, &s->cli->arena);
 }
 
 static const char *get_variable(void *arg, const char *name)
@@ -155,7 +96,7 @@ static void put_components(struct salloc *s)
 
 	if (s->components < 2)
 		return;
-	put_number(s, "SLURM_HET_SIZE", (int64_t)s->components);
+	put_variable(s, "SLURM_HET_SIZE", mu_arena_printf(arena, "%zu", s->components));
 	for (uint32_t k = 0; k < s->components; k++) {
 		const Mu__JobRow *row = k ? s->component[k - 1].row : s->a.job.row;
 

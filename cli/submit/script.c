@@ -100,7 +100,7 @@ static int one_directive(const char *text, size_t len, size_t line, struct cli_a
 	if (rc)
 		return rc;
 	if (args->word_count > before)
-		return mu_fail(err, MU_ESCRIPT, "Invalid directive found in batch script: %s",
+		return mu_fail_cause(err, MU_ESCRIPT, MU_CAUSE_DIRECTIVE, "Invalid directive found in batch script: %s",
 			       args->words[before]);
 	return 0;
 }

@@ -15,6 +15,8 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/submit/spec_gpus.h"
+#include "proto/layout/request.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/layout.h"
@@ -30,19 +32,8 @@ enum {
 
 static int bad(const struct cli_given *g, const char *allowed, struct mu_err *err)
 {
-	return mu_fail(err, MU_EINVAL, "Invalid --%s specification: \"%s\" (%s)", g->option->name,
+	return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE, "Invalid --%s specification: \"%s\" (%s)", g->option->name,
 		       g->value ? g->value : "", allowed);
-}
-
-static int number(const struct cli_given *g, int64_t min, int64_t max, int64_t *ret, struct mu_err *err)
-{
-	char what[64];
-
-	snprintf(what, sizeof what, "--%s", g->option->name);
-	if (!g->value || mu_number_parse(what, g->value, min, max, ret, NULL))
-		return mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for %s.",
-			       g->value ? g->value : "", what);
-	return 0;
 }
 
 /* A count of nodes, times 1024 with k and 1048576 with m. 0 if TEXT starts with no such count. */
@@ -73,7 +64,7 @@ int cli_spec_range(const char *what, const char *text, uint32_t *ret_min, uint32
 	*ret_max = (uint32_t)max;
 	return 0;
 bad:
-	return mu_fail(err, MU_ENODECOUNT, "Invalid %s specification: \"%s\" (a count, or min-max)", what,
+	return mu_fail_cause(err, MU_ENODECOUNT, MU_CAUSE_OPTION_VALUE, "Invalid %s specification: \"%s\" (a count, or min-max)", what,
 		       text);
 }
 
@@ -109,7 +100,7 @@ int cli_spec_signal(const char *text, Mu__JobSpec *spec, struct mu_err *err)
 	spec->signal_batch = batch;
 	return 0;
 bad:
-	return mu_fail(err, MU_EINVAL,
+	return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE,
 		       "Invalid --signal specification: \"%s\" ([B:]SIGNAL[@SECONDS], up to 65535 seconds)",
 		       text);
 }
@@ -184,8 +175,8 @@ static int set_gres(const char *what, const char *value, struct mu_arena *arena,
 	int rc = mu_gres_parse(value, arena, &gres, &n_gres, err);
 
 	if (rc)
-		return mu_fail(
-		    err, rc, "Invalid --%s specification: \"%s\" (name[:type][:count], separated by commas)",
+		return mu_fail_cause(
+		    err, rc, MU_CAUSE_OPTION_VALUE, "Invalid --%s specification: \"%s\" (name[:type][:count], separated by commas)",
 		    what, value);
 	spec->gres = gres;
 	spec->n_gres = n_gres;
@@ -196,7 +187,7 @@ static int set_priority(const struct cli_given *g, Mu__JobSpec *spec, struct mu_
 {
 	int64_t n = UINT32_MAX - 2;
 
-	if (strcasecmp(g->value, "TOP") != 0 && number(g, 0, UINT32_MAX - 2, &n, NULL))
+	if (strcasecmp(g->value, "TOP") != 0 && mu_number_parse(g->option->name, g->value, 0, UINT32_MAX - 2, &n, NULL))
 		return bad(g, "a number up to 4294967293, or TOP", err);
 	spec->has_priority = 1;
 	spec->priority = (uint32_t)n;
@@ -207,8 +198,8 @@ static int set_nice(const struct cli_given *g, Mu__JobSpec *spec, struct mu_err 
 {
 	int64_t n = NICE_DEFAULT;
 
-	if (g->value && number(g, -NICE_MOST, NICE_MOST, &n, NULL))
-		return mu_fail(err, MU_EINVAL, "Invalid --nice value \"%s\": a number between -%d and %d",
+	if (g->value && mu_number_parse(g->option->name, g->value, -NICE_MOST, NICE_MOST, &n, NULL))
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE, "Invalid --nice value \"%s\": a number between -%d and %d",
 			       g->value, NICE_MOST, NICE_MOST);
 	spec->has_nice = 1;
 	spec->nice = (int32_t)n;
@@ -220,7 +211,7 @@ static int set_no_kill(const struct cli_given *g, Mu__JobSpec *spec, struct mu_e
 	bool off = g->value && (strcasecmp(g->value, "off") == 0 || strcasecmp(g->value, "no") == 0);
 
 	if (g->value && *g->value && !off && g->level != CLI_ENVIRONMENT)
-		return mu_fail(err, MU_EINVAL, "Invalid --no-kill specification: \"%s\" (no value, or off)",
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE, "Invalid --no-kill specification: \"%s\" (no value, or off)",
 			       g->value);
 	spec->has_no_kill = 1;
 	spec->no_kill = !off;
@@ -249,27 +240,6 @@ static int set_open_mode(const struct cli_given *g, Mu__JobSpec *spec, struct mu
 	return 0;
 }
 
-static void add_hint(const struct mu_option *o, const char *value, struct mu_arena *arena, Mu__JobSpec *spec)
-{
-	Mu__Hint *hint = mu_arena_alloc(arena, sizeof *hint);
-	Mu__Hint **more;
-
-	for (size_t i = 0; i < spec->n_hint; i++) {
-		if (strcmp(spec->hint[i]->name, o->name) == 0) {
-			spec->hint[i]->value = mu_arena_strdup(arena, value ? value : "");
-			return;
-		}
-	}
-	mu__hint__init(hint);
-	hint->name = (char *)o->name;
-	hint->value = mu_arena_strdup(arena, value ? value : "");
-	more = mu_arena_alloc(arena, (spec->n_hint + 1) * sizeof *more);
-	if (spec->n_hint)
-		memcpy(more, spec->hint, spec->n_hint * sizeof *more);
-	more[spec->n_hint++] = hint;
-	spec->hint = more;
-}
-
 static int set_exclusive(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec,
 			 struct mu_err *err)
 {
@@ -278,7 +248,7 @@ static int set_exclusive(const struct cli_given *g, struct mu_arena *arena, Mu__
 	} else if (strcasecmp(g->value, "user") == 0) {
 		spec->has_exclusive_user = spec->exclusive_user = 1;
 	} else if (strcasecmp(g->value, "mcs") == 0 || strcasecmp(g->value, "topo") == 0) {
-		add_hint(g->option, g->value, arena, spec);
+		mu_spec_hint_set(spec, g->option->name, g->value, arena);
 	} else if (strcasecmp(g->value, "no") != 0) {
 		return bad(g, "no value, user, mcs or topo", err);
 	}
@@ -389,21 +359,6 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 	}
 }
 
-/* Options that are kept as they were given, for the environment of the job or for the scheduler. */
-static bool is_remembered(int option)
-{
-	static const int list[] = {
-	    OPT_gpus,	      OPT_gpus_per_node, OPT_gpus_per_task, OPT_gpus_per_socket,
-	    OPT_cpus_per_gpu, OPT_mem_per_gpu,	 OPT_tres_per_task, OPT_gres_flags,
-	    OPT_segment};
-
-	for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
-		if (list[i] == option)
-			return true;
-	}
-	return false;
-}
-
 /* ---- what options mean together ---- */
 
 /* Of several options that exclude each other the one of the strongest level stands; two of one level are an
@@ -417,17 +372,17 @@ static int one_memory(const struct cli_args *args, Mu__JobSpec *spec, struct mu_
 		const struct cli_given *g = cli_args_last(args, kinds[i]);
 
 		if (g && best && g->level == best->level)
-			return mu_fail(err, MU_EINVAL,
+			return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
 				       "--mem, --mem-per-cpu, and --mem-per-gpu are mutually exclusive.");
 		if (g && (!best || g->level > best->level))
 			best = g;
 	}
 	if (best && best->option->id != OPT_mem)
-		spec->has_mem_node_mib = 0;
+		spec->mem_node_mib = spec->has_mem_node_mib = 0;
 	if (best && best->option->id != OPT_mem_per_cpu)
-		spec->has_mem_cpu_mib = 0;
+		spec->mem_cpu_mib = spec->has_mem_cpu_mib = 0;
 	if (best && best->option->id != OPT_mem_per_gpu)
-		spec->has_mem_gpu_mib = 0;
+		spec->mem_gpu_mib = spec->has_mem_gpu_mib = 0;
 	return 0;
 }
 
@@ -497,7 +452,7 @@ static int together(const struct cli_args *args, struct mu_arena *arena, Mu__Job
 	int rc;
 
 	if (cli_args_has(args, OPT_core_spec) && cli_args_has(args, OPT_thread_spec))
-		return mu_fail(err, MU_EINVAL, "--core-spec and --thread-spec are mutually exclusive.");
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT, "--core-spec and --thread-spec are mutually exclusive.");
 	if (spec->has_begin_usec && spec->has_deadline_usec && spec->begin_usec >= spec->deadline_usec)
 		return mu_fail(err, MU_EINVAL, "Incompatible begin and deadline time specification");
 	if (spec->has_time_min_sec && spec->has_time_limit_sec && spec->time_limit_sec > 0 &&
@@ -507,15 +462,15 @@ static int together(const struct cli_args *args, struct mu_arena *arena, Mu__Job
 	apply_hint(args, spec);
 	if (!rc)
 		rc = per_task(args, arena, spec, err);
-	uint64_t task_gpus = cli_gpu_count(spec->gres_task, spec->n_gres_task);
+	uint64_t task_gpus = mu_gpu_count(spec->gres_task, spec->n_gres_task);
 
 	if (task_gpus) /* --tres-per-task binds tasks too. */
-		add_hint(&mu_options[OPT_gpus_per_task], mu_arena_printf(arena, "%" PRIu64, task_gpus), arena, spec);
+		mu_spec_hint_set(spec, "gpus-per-task", mu_arena_printf(arena, "%" PRIu64, task_gpus), arena);
 	return rc ? rc : cli_spec_gpus(args, arena, spec, err);
 }
 
-/* Most hints have no effect, but a value that means nothing is refused all the same. */
-static int check_hint(const struct cli_given *g, struct mu_err *err)
+/* Options that are stored as text and parsed where they act. */
+static int check_syntax(const struct cli_given *g, struct mu_err *err)
 {
 	struct mu_distribution distribution;
 	struct mu_login login;
@@ -574,25 +529,23 @@ int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 {
 	for (size_t i = 0; i < args->count; i++) {
 		const struct cli_given *g = &args->given[i];
+		const char *value = g->value ? g->value : "";
 		int rc = check_text(g, err);
 
 		if (rc)
 			return rc;
-		if (g->option->kind == MU_KIND_HINT) {
-			if (check_hint(g, err))
-				return cli_bad_value(g, err);
-			add_hint(g->option, g->value, arena, spec);
-		} else if (g->option->kind == MU_KIND_OWN) {
+		if (check_syntax(g, err))
+			return cli_bad_value(g, err);
+		if (g->option->kind == MU_KIND_OWN)
 			rc = set_own(g, arena, spec, err);
-			if (!rc && is_remembered(g->option->id))
-				add_hint(g->option, g->value, arena, spec);
-		} else if (g->option->kind == MU_KIND_HOSTS && strchr(g->value, '/')) {
+		else if (g->option->kind == MU_KIND_HOSTS && strchr(value, '/'))
 			rc = hosts_of_file(g, arena, spec, err);
-		} else {
-			rc = cli_field_set(&spec->base, g->option, g->value, arena, err);
-		}
+		else if (g->option->kind != MU_KIND_HINT)
+			rc = cli_field_set(&spec->base, g->option, value, arena, err);
 		if (rc)
 			return cli_bad_value(g, err);
+		if (g->option->kind == MU_KIND_HINT || g->option->also_hint)
+			mu_spec_hint_set(spec, g->option->name, mu_arena_strdup(arena, value), arena);
 	}
 	return together(args, arena, spec, err);
 }
@@ -668,48 +621,34 @@ void cli_spec_drop_ntasks_per_node(const struct cli *c, Mu__JobSpec *spec)
 	spec->has_ntasks_per_node = spec->ntasks_per_node = 0;
 }
 
-static bool is_written(const struct cli_args *args, int option)
-{
-	const struct cli_given *g = cli_args_last(args, option);
-
-	return g && g->level != CLI_ENVIRONMENT;
-}
-
 int cli_spec_job(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, struct mu_err *err)
 {
 	char **names;
 	size_t count = 0;
 
-	if (is_written(args, OPT_ntasks) && (!spec->has_nodes_min || spec->nodes_max > spec->ntasks) &&
+	if (cli_args_written(args, OPT_ntasks) && (!spec->has_nodes_min || spec->nodes_max > spec->ntasks) &&
 	    spec->nodes_required && !mu_hostlist_expand(spec->nodes_required, 65536, &c->arena, &names, &count, NULL) &&
 	    count > spec->ntasks) {
 		spec->has_nodes_min = spec->has_nodes_max = 1;
 		spec->nodes_min = spec->nodes_max = (uint32_t)count;
 	}
 	/* The environment describes the job around, not the one that is wanted now. */
-	if (is_written(args, OPT_ntasks) && (is_written(args, OPT_nodes) || count))
+	if (cli_args_written(args, OPT_ntasks) && (cli_args_written(args, OPT_nodes) || count))
 		cli_spec_fit_nodes(c, spec);
 	if (c->command == MU_SRUN && spec->ntasks_per_node && spec->nodes_max &&
 	    spec->ntasks > (uint64_t)spec->nodes_max * spec->ntasks_per_node)
 		cli_spec_drop_ntasks_per_node(c, spec);
-	return cli_spec_job_gpus(c, args, spec, err);
+	return cli_spec_job_gpus(c, spec, err);
 }
 
 int cli_spec_check(const Mu__JobSpec *spec, struct mu_err *err)
 {
-	const ProtobufCMessageDescriptor *d = spec->base.descriptor;
-
-	for (unsigned i = 0; i < d->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &d->fields[i];
-		const char *text;
+	MU_FIELD_EACH(f, &spec->base) {
 		size_t most = strcmp(f->name, "name") == 0 ? NAME_MAX_BYTES : TEXT_MAX_BYTES;
 
 		if (f->type != PROTOBUF_C_TYPE_STRING || f->label == PROTOBUF_C_LABEL_REPEATED)
 			continue;
-		text = *(char *const *)((const char *)spec + f->offset);
-		if (!text)
-			continue;
-		if (strlen(text) > most)
+		if (mu_field_count(&spec->base, f) && strlen(mu_field_pointer(&spec->base, f, 0)) > most)
 			return mu_fail(err, MU_EPATH, "%s", mu_strerror(MU_EPATH));
 	}
 	for (size_t i = 0; i < spec->n_partition; i++) {

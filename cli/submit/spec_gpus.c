@@ -7,19 +7,11 @@
 #include <string.h>
 
 #include "cli/client/message.h"
+#include "proto/layout/request.h"
 #include "proto/value/units.h"
 #include "proto/config/conf_shares.h"
 
 enum { COUNT_MAX = 65535 };
-
-uint64_t cli_gpu_count(Mu__GresAsk *const *gres, size_t count)
-{
-	uint64_t sum = 0;
-
-	for (size_t i = 0; i < count; i++)
-		sum += strcmp(gres[i]->name, "gpu") == 0 ? gres[i]->count : 0;
-	return sum;
-}
 
 /* ---- options ---- */
 
@@ -51,7 +43,7 @@ static int add_gpus(const struct cli_given *g, uint64_t times, struct mu_arena *
 	Mu__GresAsk *ask = NULL;
 	int rc = g ? parse_gpus(g, arena, &ask, err) : 0;
 
-	if (!ask || !ask->count || cli_gpu_count(*list, *count))
+	if (!ask || !ask->count || mu_gpu_count(*list, *count))
 		return rc;
 	Mu__GresAsk **longer = mu_arena_alloc(arena, (*count + 1) * sizeof *longer);
 
@@ -68,33 +60,13 @@ static int set_cpus_per_gpu(const struct cli_args *args, Mu__JobSpec *spec, stru
 {
 	const struct cli_given *gpu = cli_args_last(args, OPT_cpus_per_gpu),
 			       *task = cli_args_last(args, OPT_cpus_per_task);
-	int64_t count;
 
-	if (!gpu || (task && task->level > gpu->level))
-		return 0;
-	if (task && task->level == gpu->level)
-		return mu_fail(err, MU_EINVAL, "--cpus-per-gpu is mutually exclusive with --cpus-per-task");
-	if (mu_number_parse("--cpus-per-gpu", gpu->value, 1, COUNT_MAX, &count, NULL))
-		return mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for --cpus-per-gpu.",
-			       gpu->value);
-	spec->has_cpus_per_task = 0;
-	spec->cpus_per_task = 0;
-	spec->has_cpus_per_gpu = 1;
-	spec->cpus_per_gpu = (uint32_t)count;
-	return 0;
-}
-
-static int set_mem_per_gpu(const struct cli_args *args, Mu__JobSpec *spec, struct mu_err *err)
-{
-	const char *value = cli_args_value(args, OPT_mem_per_gpu);
-
-	if (!value || spec->has_mem_node_mib || spec->has_mem_cpu_mib)
-		return 0;
-	if (mu_mem_parse(value, &spec->mem_gpu_mib, NULL))
-		return mu_fail(err, MU_ESYNTAX,
-			       "Invalid --mem-per-gpu specification: \"%s\" (a number with K, M, G or T)",
-			       value);
-	spec->has_mem_gpu_mib = 1;
+	if (gpu && task && task->level == gpu->level)
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT, "--cpus-per-gpu is mutually exclusive with --cpus-per-task");
+	if (gpu && task && task->level > gpu->level)
+		spec->has_cpus_per_gpu = spec->cpus_per_gpu = 0;
+	else if (gpu)
+		spec->has_cpus_per_task = spec->cpus_per_task = 0;
 	return 0;
 }
 
@@ -108,8 +80,8 @@ static int check_ntasks_per_gpu(const struct cli_args *args, struct mu_err *err)
 		const struct cli_given *rival = cli_args_last(args, rivals[i]);
 
 		if (rival && rival->level != CLI_ENVIRONMENT)
-			return mu_fail(
-			    err, MU_EINVAL,
+			return mu_fail_cause(
+			    err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
 			    "--%s is mutually exclusive with --ntasks-per-gpu and SLURM_NTASKS_PER_GPU",
 			    rival->option->name);
 	}
@@ -130,9 +102,7 @@ int cli_spec_gpus(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 		rc = add_gpus(cli_args_last(args, OPT_gpus_per_socket),
 			      spec->sockets_per_node ? spec->sockets_per_node : 1, arena, &spec->gres,
 			      &spec->n_gres, err);
-	if (!rc)
-		rc = set_cpus_per_gpu(args, spec, err);
-	return rc ? rc : set_mem_per_gpu(args, spec, err);
+	return rc ? rc : set_cpus_per_gpu(args, spec, err);
 }
 
 /* ---- a new job ---- */
@@ -218,14 +188,6 @@ static const char *task_problem(const struct gpu_counts *n, const Mu__JobSpec *s
 	       "allowed.";
 }
 
-static uint64_t socket_gpus(const struct cli_args *args)
-{
-	const char *value = cli_args_value(args, OPT_gpus_per_socket),
-		   *colon = value ? strrchr(value, ':') : NULL;
-
-	return value ? strtoull(colon ? colon + 1 : value, NULL, 10) : 0;
-}
-
 static bool asks_for_shares(Mu__GresAsk *const *gres, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
@@ -234,16 +196,16 @@ static bool asks_for_shares(Mu__GresAsk *const *gres, size_t count)
 	return false;
 }
 
-int cli_spec_job_gpus(const struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, struct mu_err *err)
+int cli_spec_job_gpus(const struct cli *c, Mu__JobSpec *spec, struct mu_err *err)
 {
-	struct gpu_counts n = {.job = cli_gpu_count(spec->gres_job, spec->n_gres_job),
-			       .node = cli_gpu_count(spec->gres, spec->n_gres),
-			       .socket = socket_gpus(args),
-			       .task = cli_gpu_count(spec->gres_task, spec->n_gres_task)};
+	struct gpu_counts n = {.job = mu_gpu_count(spec->gres_job, spec->n_gres_job),
+			       .node = mu_gpu_count(spec->gres, spec->n_gres),
+			       .socket = spec->gpus_per_socket,
+			       .task = mu_gpu_count(spec->gres_task, spec->n_gres_task)};
 	bool some = n.job || n.node || n.task || spec->ntasks_per_gpu;
 	char text[256];
 
-	if ((some || cli_args_has(args, OPT_gpu_freq)) &&
+	if ((some || spec->gpu_freq) &&
 	    (asks_for_shares(spec->gres, spec->n_gres) ||
 	     asks_for_shares(spec->gres_task, spec->n_gres_task)))
 		return mu_fail(err, MU_EGRES, "%s: shard and mps cannot be combined with %s",

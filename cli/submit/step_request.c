@@ -8,18 +8,11 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/submit/spec.h"
-#include "cli/submit/spec_gpus.h"
 #include "proto/layout/layout.h"
+#include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
 
 enum { NODES_MAX = 65536 };
-
-static bool on_line(const struct cli_args *args, int option)
-{
-	const struct cli_given *g = cli_args_last(args, option);
-
-	return g && g->level == CLI_LINE;
-}
 
 static uint32_t variable(const char *name)
 {
@@ -40,10 +33,10 @@ static void set_tasks(Mu__JobSpec *spec, uint64_t tasks)
 static void count_tasks_by_gpus(Mu__JobSpec *spec)
 {
 	uint64_t nodes = spec->nodes_min ? spec->nodes_min : 1,
-		 gpus = cli_gpu_count(spec->gres_job, spec->n_gres_job);
+		 gpus = mu_gpu_count(spec->gres_job, spec->n_gres_job);
 
 	if (!gpus)
-		gpus = nodes * cli_gpu_count(spec->gres, spec->n_gres);
+		gpus = nodes * mu_gpu_count(spec->gres, spec->n_gres);
 	if (!gpus)
 		gpus = variable("SLURM_GPUS");
 	if (!gpus)
@@ -77,7 +70,7 @@ static void check_ntasks_per_node(const struct cli *c, const struct cli_args *ar
 	bool matches = spec->ntasks / spec->nodes_min == spec->ntasks_per_node;
 
 	if (spec->ntasks > (uint64_t)spec->nodes_min * spec->ntasks_per_node ||
-	    (!matches && !on_line(args, OPT_ntasks_per_node)))
+	    (!matches && !cli_args_on_line(args, OPT_ntasks_per_node)))
 		cli_spec_drop_ntasks_per_node(!matches && spec->ntasks > spec->ntasks_per_node ? c : NULL,
 					      spec);
 }
@@ -96,15 +89,15 @@ int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_ow
 		    c,
 		    "Job step's --cpus-per-task value exceeds that of job (%u > %u). Job step may never run.",
 		    spec->cpus_per_task, job_cpus);
-	if (!launcher && (!spec->nodes_required || on_line(args, OPT_nodes)) &&
-	    (on_line(args, OPT_nodes) || on_line(args, OPT_ntasks)))
+	if (!launcher && (!spec->nodes_required || cli_args_on_line(args, OPT_nodes)) &&
+	    (cli_args_on_line(args, OPT_nodes) || cli_args_on_line(args, OPT_ntasks)))
 		cli_spec_fit_nodes(c, spec);
 	check_ntasks_per_node(launcher ? NULL : c, args, spec);
-	if (job_nodes && on_line(args, OPT_nodes) && spec->nodes_min > job_nodes)
+	if (job_nodes && cli_args_on_line(args, OPT_nodes) && spec->nodes_min > job_nodes)
 		return mu_fail(err, MU_ENODECOUNT, "Only allocated %u nodes asked for %u", job_nodes,
 			       spec->nodes_min);
 	if (in_own_job && !launcher && spec->cpus_per_task && !spec->has_ntasks && !spec->ntasks_per_node &&
-	    !cli_gpu_count(spec->gres_task, spec->n_gres_task))
+	    !mu_gpu_count(spec->gres_task, spec->n_gres_task))
 		count_tasks_by_cpus(args, arena, spec);
 	return 0;
 }
@@ -131,7 +124,7 @@ static bool asks_for_no_gpus(const struct cli_args *args)
 	static const int options[] = {OPT_gpus, OPT_gpus_per_task, OPT_gpus_per_socket};
 
 	for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
-		const char *value = on_line(args, options[i]) ? cli_args_value(args, options[i]) : NULL;
+		const char *value = cli_args_on_line(args, options[i]) ? cli_args_value(args, options[i]) : NULL;
 
 		if (value && !strtoul(strchr(value, ':') ? strrchr(value, ':') + 1 : value, NULL, 10))
 			return true;
@@ -177,7 +170,7 @@ void cli_step_of_allocation(Mu__JobSpec *spec, const Mu__JobRow *row)
 	spec->nodes_required = spec->nodes_excluded = NULL;
 	spec->has_mem_node_mib = spec->has_mem_cpu_mib = spec->has_mem_gpu_mib = spec->has_cpus_per_gpu = 0;
 	spec->mem_node_mib = spec->mem_cpu_mib = spec->mem_gpu_mib = spec->cpus_per_gpu = 0;
-	if (cli_gpu_count(spec->gres, spec->n_gres))
+	if (mu_gpu_count(spec->gres, spec->n_gres))
 		spec->n_gres_task = 0;
 	spec->n_gres = spec->n_gres_job = 0;
 	/* --exclusive was meant for the job; it makes the step exact only where that knows its size. */

@@ -43,6 +43,7 @@
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/value/signals.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 
 enum {
@@ -69,6 +70,7 @@ struct agent_attempt *agent_attempt_add(struct agent *a, Mu__AttemptRecord *reco
 		abort();
 	t->arena = arena;
 	t->record = record;
+	*record->order->spec = mu_spec_from_hints(record->order->spec);
 	t->order = record->order;
 	snprintf(t->name, sizeof t->name, "job_%u_%u", t->order->job, t->order->attempt);
 	snprintf(t->dir, sizeof t->dir, "%s/%s", a->spool, t->name);

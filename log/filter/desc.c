@@ -9,8 +9,11 @@
 #include "log/filter/constants.h"
 #include "log/filter/desc_gres.h"
 #include "proto/base/text_file.h"
+#include "proto/layout/request.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
+#include "proto/value/spec_hints.h"
 
 #define ROWS(table) (sizeof(table) / sizeof *(table))
 
@@ -79,11 +82,11 @@ static const char *bytes_text(struct desc *d, ProtobufCBinaryData bytes)
 static struct value get_member(struct desc *d, const struct field *f)
 {
 	const ProtobufCFieldDescriptor *m = member_of(f->member);
-	const void *at = (char *)d->spec + m->offset;
+	const void *at = mu_field_at(&d->spec->base, m, 0);
 
 	if (m->type == PROTOBUF_C_TYPE_STRING)
 		return value_text(*(char *const *)at);
-	if (!*(const protobuf_c_boolean *)((char *)d->spec + m->quantifier_offset))
+	if (!mu_field_count(&d->spec->base, m))
 		return (struct value){0};
 	if (m->type == PROTOBUF_C_TYPE_BYTES)
 		return value_text(bytes_text(d, *(const ProtobufCBinaryData *)at));
@@ -99,13 +102,13 @@ static int set_member(struct desc *d, const struct field *f, struct value v, str
 {
 	const ProtobufCFieldDescriptor *m = member_of(f->member);
 	char *text = v.len ? (char *)v.text : NULL;
-	void *at = (char *)d->spec + m->offset;
+	void *at = mu_field_at(&d->spec->base, m, 0);
 
 	if (m->type == PROTOBUF_C_TYPE_STRING) {
 		*(char **)at = text ? mu_text_to_utf8(text, v.len, d->arena) : NULL;
 		return 0;
 	}
-	*(protobuf_c_boolean *)((char *)d->spec + m->quantifier_offset) = v.type == VALUE_NUMBER || text;
+	mu_field_set(&d->spec->base, m, at, v.type == VALUE_NUMBER || text);
 	if (m->type == PROTOBUF_C_TYPE_BYTES)
 		*(ProtobufCBinaryData *)at = (ProtobufCBinaryData){v.len, (uint8_t *)text};
 	else if (m->type == PROTOBUF_C_TYPE_SINT32)
@@ -126,20 +129,20 @@ static struct value get_constant(struct desc *d, const struct field *f)
 
 static struct value get_hint(struct desc *d, const struct field *f)
 {
-	return value_text(hint_get(d->spec, f->hint));
+	return value_text(mu_spec_hint(d->spec, f->hint));
 }
 
 static int set_hint(struct desc *d, const struct field *f, struct value v, struct mu_err *err)
 {
-	hint_set(d->spec, f->hint, v.text ? mu_text_to_utf8(v.text, v.len, d->arena) : NULL, d->arena);
+	mu_spec_hint_set(d->spec, f->hint, v.text ? mu_text_to_utf8(v.text, v.len, d->arena) : NULL, d->arena);
 	return 0;
 }
 
 /* --gpu-bind and --gpu-freq. */
 static struct value get_gpu_hint(struct desc *d, const struct field *f)
 {
-	const char *general = f->detail ? hint_get(d->spec, "tres-bind") : NULL,
-		   *value = hint_get(d->spec, f->hint);
+	const char *general = f->detail ? mu_spec_hint(d->spec, "tres-bind") : NULL,
+		   *value = mu_spec_hint(d->spec, f->hint);
 
 	if (general || !value)
 		return value_text(general);
@@ -153,7 +156,7 @@ static int set_gpu_hint(struct desc *d, const struct field *f, struct value v, s
 	if (v.len && strncmp(text, "gpu:", 4) != 0)
 		return mu_fail(err, MU_EINVAL, "expected gpu:VALUE");
 	if (f->detail)
-		hint_set(d->spec, "tres-bind", NULL, d->arena);
+		mu_spec_hint_set(d->spec, "tres-bind", NULL, d->arena);
 	return set_hint(d, f, value_text(v.len ? text + 4 : NULL), err);
 }
 
@@ -274,16 +277,11 @@ static uint64_t at_least_one(uint32_t count)
 	return count ? count : 1;
 }
 
-static uint64_t task_count(const Mu__JobSpec *s)
-{
-	return s->has_ntasks ? s->ntasks : at_least_one(s->nodes_min) * at_least_one(s->ntasks_per_node);
-}
-
 static struct value get_num_tasks(struct desc *d, const struct field *f)
 {
 	bool known = d->spec->has_ntasks || (!d->update && d->spec->ntasks_per_node);
 
-	return value_optional(known, (double)task_count(d->spec));
+	return value_optional(known, (double)mu_spec_tasks(d->spec, d->spec->nodes_min));
 }
 
 static struct value get_min_cpus(struct desc *d, const struct field *f)
@@ -296,7 +294,7 @@ static struct value get_min_cpus(struct desc *d, const struct field *f)
 		return value_number(d->min_cpus);
 	if (s->overcommit)
 		return value_number((double)at_least_one(s->nodes_min));
-	return value_number((double)task_count(s) * (double)at_least_one(s->cpus_per_task));
+	return value_number((double)mu_spec_tasks(s, s->nodes_min) * (double)at_least_one(s->cpus_per_task));
 }
 
 static int set_min_cpus(struct desc *d, const struct field *f, struct value v, struct mu_err *err)
@@ -314,7 +312,7 @@ static int set_min_cpus(struct desc *d, const struct field *f, struct value v, s
 static void apply_min_cpus(struct desc *d)
 {
 	Mu__JobSpec *s = d->spec;
-	uint64_t tasks = task_count(s), each = tasks ? (d->min_cpus + tasks - 1) / tasks : 0;
+	uint64_t tasks = mu_spec_tasks(s, s->nodes_min), each = tasks ? (d->min_cpus + tasks - 1) / tasks : 0;
 
 	if (each > at_least_one(s->cpus_per_task) && !s->overcommit) {
 		s->has_cpus_per_task = true;
@@ -384,7 +382,7 @@ static struct value get_contiguous(struct desc *d, const struct field *f)
 static struct value get_shared(struct desc *d, const struct field *f)
 {
 	const Mu__JobSpec *s = d->spec;
-	const char *kind = hint_get(s, "exclusive");
+	const char *kind = mu_spec_hint(s, "exclusive");
 
 	if (s->exclusive || s->exclusive_user)
 		return value_number(s->exclusive ? JOB_SHARED_NONE : JOB_SHARED_USER);
@@ -405,7 +403,7 @@ static int set_shared(struct desc *d, const struct field *f, struct value v, str
 	s->has_exclusive = s->exclusive || replace;
 	s->has_oversubscribe = s->oversubscribe || replace;
 	s->has_exclusive_user = s->exclusive_user || replace;
-	hint_set(s, "exclusive", kind == JOB_SHARED_MCS ? "mcs" : NULL, d->arena);
+	mu_spec_hint_set(s, "exclusive", kind == JOB_SHARED_MCS ? "mcs" : NULL, d->arena);
 	return 0;
 }
 

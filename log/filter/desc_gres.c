@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "proto/value/spec_hints.h"
 #include "proto/value/units.h"
 
 /* The hint from which a job's environment repeats each field's option. */
@@ -16,30 +17,6 @@ struct gres_list {
 	Mu__GresAsk **item;
 	size_t count;
 };
-
-const char *hint_get(const Mu__JobSpec *spec, const char *name)
-{
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (spec->hint[i]->name && strcmp(spec->hint[i]->name, name) == 0)
-			return spec->hint[i]->value;
-	return NULL;
-}
-
-void hint_set(Mu__JobSpec *spec, const char *name, const char *value, struct mu_arena *arena)
-{
-	Mu__Hint **list = mu_arena_alloc(arena, (spec->n_hint + 1) * sizeof(void *)), hint = MU__HINT__INIT;
-	size_t count = 0;
-
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (!spec->hint[i]->name || strcmp(spec->hint[i]->name, name) != 0)
-			list[count++] = spec->hint[i];
-	hint.name = (char *)name;
-	hint.value = (char *)value;
-	if (value)
-		list[count++] = mu_arena_dup(arena, &hint, sizeof hint);
-	spec->hint = list;
-	spec->n_hint = count;
-}
 
 static bool is_gpu(const Mu__GresAsk *gres)
 {
@@ -83,7 +60,7 @@ static const char *per_gpu_text(uint64_t amount, struct mu_arena *arena)
 /* A job stores GPUs per socket as the number per node that follows from them. */
 const char *gres_field_get(const Mu__JobSpec *spec, enum gres_field field, struct mu_arena *arena)
 {
-	const char *per_socket = hint_get(spec, hints[GRES_PER_SOCKET]);
+	const char *per_socket = mu_spec_hint(spec, hints[GRES_PER_SOCKET]);
 	struct gres_list per_node = {spec->gres, spec->n_gres};
 
 	switch (field) {
@@ -154,7 +131,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 	case GRES_PER_NODE:
 		set_per_node(spec, list);
 		if (gpus)
-			hint_set(spec, hints[GRES_PER_SOCKET], NULL, arena);
+			mu_spec_hint_set(spec, hints[GRES_PER_SOCKET], NULL, arena);
 		else if (!parse_list(gres_field_get(spec, GRES_PER_SOCKET, arena), arena, &per_socket) &&
 			 per_socket.count)
 			set_per_socket(spec, per_socket.item[0], arena);
@@ -166,7 +143,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 	case GRES_PER_TASK:
 		spec->gres_task = list.item;
 		spec->n_gres_task = list.count;
-		hint_set(spec, "tres-per-task", NULL, arena);
+		mu_spec_hint_set(spec, "tres-per-task", NULL, arena);
 		break;
 	case GRES_PER_SOCKET:
 		set_per_socket(spec, gpus, arena);
@@ -182,7 +159,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 		spec->mem_gpu_mib = gpus ? gpus->count : 0;
 		break;
 	}
-	bool repeated = gpus && (field != GRES_PER_NODE || hint_get(spec, hints[field]));
-	hint_set(spec, hints[field], repeated ? amount_text(gpus, arena) : NULL, arena);
+	bool repeated = gpus && (field != GRES_PER_NODE || mu_spec_hint(spec, hints[field]));
+	mu_spec_hint_set(spec, hints[field], repeated ? amount_text(gpus, arena) : NULL, arena);
 	return 0;
 }

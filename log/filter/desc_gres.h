@@ -1,5 +1,4 @@
-/* log/filter/desc_gres.h: the fields of job_desc that ask for generic resources, as text such as "gres/gpu:a100:2",
- * and the hints in which a job keeps options as they were written. */
+/* log/filter/desc_gres.h: the fields of job_desc that ask for generic resources, as text such as "gres/gpu:a100:2". */
 #ifndef LOG_FILTER_DESC_GRES_H
 #define LOG_FILTER_DESC_GRES_H
 
@@ -14,9 +13,5 @@ const char *gres_field_get(const Mu__JobSpec *spec, enum gres_field field, struc
 /* Takes "gres/gpu:2", "gres/gpu=2", "gres:gpu:2" and "gpu:2". NULL or "" unsets. 0 or MU_EINVAL. */
 int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, struct mu_arena *arena,
 		   struct mu_err *err);
-
-const char *hint_get(const Mu__JobSpec *spec, const char *name);
-/* VALUE is borrowed. NULL removes the hint. */
-void hint_set(Mu__JobSpec *spec, const char *name, const char *value, struct mu_arena *arena);
 
 #endif

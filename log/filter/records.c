@@ -7,6 +7,7 @@
 #include "log/filter/channel.h"
 #include "log/filter/constants.h"
 #include "log/filter/desc.h"
+#include "proto/layout/request.h"
 #include "proto/value/array.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -181,63 +182,18 @@ struct value record_reservation_field(const Mu__ReservationRow *row, const char 
 
 /* ---- jobs ---- */
 
-static void add_gres(struct mu_tres *sum, const char *name, const char *type, uint64_t count,
-		     struct mu_arena *arena)
-{
-	mu_tres_add(sum, arena, mu_arena_printf(arena, "gres/%s", name), count);
-	if (type && *type)
-		mu_tres_add(sum, arena, mu_arena_printf(arena, "gres/%s:%s", name, type), count);
-}
-
-static void add_requests(struct mu_tres *sum, Mu__GresAsk *const *list, size_t count, uint64_t times,
-			 struct mu_arena *arena)
-{
-	for (size_t i = 0; i < count; i++)
-		if (list[i]->name && !mu_tres_get(sum, mu_arena_printf(arena, "gres/%s%s%s", list[i]->name,
-								       list[i]->type ? ":" : "",
-								       list[i]->type ? list[i]->type : "")))
-			add_gres(sum, list[i]->name, list[i]->type, list[i]->count * times, arena);
-}
-
-static struct value tres_text(const struct mu_tres *sum, struct mu_arena *arena)
+static struct value job_tres(const Mu__JobRow *j, bool allocated, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	struct mu_tres sum = {0};
 
-	mu_tres_print(sum, MU_TRES_BY_ID, false, &text);
+	mu_tres_add(&sum, arena, "cpu", j->cpus_total);
+	mu_tres_add(&sum, arena, "mem", mu_job_mem_mib(j, allocated));
+	mu_tres_add(&sum, arena, "node", mu_job_nodes(j));
+	mu_tres_add(&sum, arena, "billing", j->billing ? j->billing : j->cpus_total);
+	mu_job_gres(j, allocated, arena, &sum);
+	mu_tres_print(&sum, MU_TRES_BY_ID, false, &text);
 	return value_text(mu_arena_strdup(arena, (char *)text.data));
-}
-
-static struct value requested_tres(const Mu__JobRow *j, struct mu_arena *arena)
-{
-	const Mu__JobSpec *s = j->spec;
-	struct mu_tres sum = {0};
-
-	mu_tres_add(&sum, arena, "cpu", j->cpus_total);
-	mu_tres_add(&sum, arena, "mem",
-		    j->mem_cpu_mib ? j->mem_cpu_mib * j->cpus_total : j->mem_node_mib * j->nodes_min);
-	mu_tres_add(&sum, arena, "node", j->nodes_min);
-	mu_tres_add(&sum, arena, "billing", j->billing ? j->billing : j->cpus_total);
-	add_requests(&sum, s->gres, s->n_gres, j->nodes_min, arena);
-	add_requests(&sum, s->gres_task, s->n_gres_task, j->ntasks, arena);
-	add_requests(&sum, s->gres_job, s->n_gres_job, 1, arena);
-	return tres_text(&sum, arena);
-}
-
-static struct value allocated_tres(const Mu__JobRow *j, struct mu_arena *arena)
-{
-	struct mu_tres sum = {0};
-
-	mu_tres_add(&sum, arena, "cpu", j->cpus_total);
-	mu_tres_add(&sum, arena, "node", j->node_count);
-	mu_tres_add(&sum, arena, "billing", j->billing ? j->billing : j->cpus_total);
-	for (size_t i = 0; i < j->n_alloc; i++) {
-		const Mu__AllocNode *node = j->alloc[i];
-
-		mu_tres_add(&sum, arena, "mem", node->mem_mib);
-		for (size_t k = 0; k < node->n_gres; k++)
-			add_gres(&sum, node->gres[k]->name, node->gres[k]->type, node->gres[k]->count, arena);
-	}
-	return tres_text(&sum, arena);
 }
 
 static struct value pending_tasks(const Mu__JobRow *j)
@@ -291,7 +247,7 @@ static struct value run_field(const Mu__JobRow *j, const char *name, struct mu_a
 	FIELD("start_time", value_date(j->state == JOB_PENDING ? j->plan_start_usec : j->start_usec));
 	FIELD("total_cpus", value_number(started ? j->cpus_total : 0));
 	FIELD("total_nodes", value_number(started ? j->node_count : 0));
-	FIELD("tres_fmt_alloc_str", started ? allocated_tres(j, arena) : (struct value){0});
+	FIELD("tres_fmt_alloc_str", started ? job_tres(j, true, arena) : (struct value){0});
 	return requested_field(j, name, arena);
 }
 
@@ -307,7 +263,7 @@ struct value record_job_field(const Mu__JobRow *j, const char *name, struct mu_a
 	FIELD("array_task_cnt", pending_tasks(j));
 	FIELD("array_task_id", value_number(j->has_array_task ? j->array_task : NO_VAL));
 	FIELD("direct_set_prio", value_number(j->priority_fixed));
-	FIELD("gres_req", requested_tres(j, arena));
+	FIELD("gres_req", job_tres(j, false, arena));
 	FIELD("het_job_id", value_number(j->het_job));
 	FIELD("het_job_offset", value_number(j->het_offset));
 	FIELD("max_nodes", value_number(s->nodes_max));
@@ -334,7 +290,7 @@ struct value record_job_field(const Mu__JobRow *j, const char *name, struct mu_a
 				? value_minutes(j->time_limit_sec)
 				: value_number(NO_VAL));
 	FIELD("time_min", value_minutes(s->time_min_sec));
-	FIELD("tres_fmt_req_str", requested_tres(j, arena));
+	FIELD("tres_fmt_req_str", job_tres(j, false, arena));
 	FIELD("wait4switch", value_number((double)s->switches_wait_sec));
 	return run_field(j, name, arena);
 }

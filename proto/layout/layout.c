@@ -4,7 +4,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/value/spec_hints.h"
 #include "proto/value/units.h"
 
 /* ---- --distribution ---- */
@@ -338,8 +337,7 @@ const char *mu_job_cpus(Mu__AllocNode *const *alloc, size_t nodes, const Mu__Job
 static bool tasks_are_placed(const Mu__JobSpec *spec)
 {
 	struct mu_distribution how;
-	const char *text = mu_spec_hint(spec, "distribution");
-	if (text && !mu_distribution_parse(text, &how, NULL) &&
+	if (spec->distribution && !mu_distribution_parse(spec->distribution, &how, NULL) &&
 	    (how.pack || how.nodes == MU_SPREAD_PLANE || how.nodes == MU_SPREAD_ARBITRARY))
 		return true;
 	return (spec->n_gres_task && !spec->exclusive) || spec->ntasks_per_gpu;

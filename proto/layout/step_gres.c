@@ -132,14 +132,6 @@ static void take(const Mu__AllocNode *node, const Mu__GresAsk *ask, uint64_t cou
 	}
 }
 
-static bool has_hint(const Mu__JobSpec *spec, const char *name)
-{
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (spec->hint[i]->name && strcmp(spec->hint[i]->name, name) == 0)
-			return true;
-	return false;
-}
-
 static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint64_t *taken)
 {
 	const Mu__JobSpec *spec = job->spec;
@@ -150,7 +142,7 @@ static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint64_t
 	for (size_t i = 0; i < spec->n_gres; i++) {
 		bool is_gpu =
 		    spec->gres[i]->count && matches(&gpu, &(Mu__GresGot){.name = spec->gres[i]->name});
-		bool by_socket = is_gpu && !spec->exclusive && has_hint(spec, "gpus-per-socket");
+		bool by_socket = is_gpu && !spec->exclusive && spec->has_gpus_per_socket;
 
 		take(node, spec->gres[i], by_socket ? UINT64_MAX : spec->gres[i]->count, taken);
 		gpus_counted = gpus_counted || is_gpu;

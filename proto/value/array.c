@@ -59,7 +59,9 @@ static int take_range(const char **p, const char *whole, uint32_t max_size, stru
 		return mu_fail(err, MU_EARRAY, "the array \"%.80s\" has a step of 0", whole);
 	if (high >= max_size || high > MAX_INDEX)
 		return mu_fail(err, MU_EARRAY,
-			       "the array \"%.80s\" has an index above %u (MaxArraySize is %u)", whole,
+			       "the array \"%.80s\" has an index above %u (MaxArraySize is %u); use lower "
+			       "indexes in several arrays, or ask an administrator to raise MaxArraySize",
+			       whole,
 			       max_size ? max_size - 1 : 0, max_size);
 	if (!tasks)
 		return 0;

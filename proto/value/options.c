@@ -5,8 +5,8 @@
 #include <string.h>
 
 const struct mu_option mu_options[OPT_COUNT] = {
-#define MU_OPTION(id, commands, letter, name, arg, kind, field, env, metavar, help) \
-	{OPT_##id, (commands), (letter), name, arg, kind, field, env, metavar, help},
+#define MU_OPTION(id, commands, letter, name, arg, kind, field, env, metavar, ...) \
+	{OPT_##id, (commands), (letter), name, arg, kind, field, env, metavar, .help = __VA_ARGS__},
 #include "proto/value/options.def"
 #undef MU_OPTION
 };

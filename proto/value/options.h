@@ -75,10 +75,13 @@ struct mu_option {
 			    SALLOC_, SLURM_, SQUEUE_ ...) with X, "+X" for X whatever the prefix */
 	const char *metavar; /* shown for the value */
 	const char *help;
+	bool from_job;	 /* srun reads its variable inside a job too; other variables there only describe the job */
+	bool het_shared; /* later components of a heterogeneous job inherit it */
+	bool also_hint;	 /* its text is kept in JobSpec.hint too */
 };
 
 enum mu_option_id {
-#define MU_OPTION(id, commands, letter, name, arg, kind, field, env, metavar, help) OPT_##id,
+#define MU_OPTION(id, ...) OPT_##id,
 #include "proto/value/options.def"
 #undef MU_OPTION
 	OPT_COUNT

@@ -1,21 +1,25 @@
-/* proto/value/spec_hints.h: the options that a JobSpec keeps as text, in its list of hints. Pure. */
+/* proto/value/spec_hints.h: the options that a JobSpec keeps as they were written, to be shown or exported. Pure.
+ *
+ * Releases up to 0.2.0 also act on some hints, and lack the fields that replace them. So commands send both, and
+ * controllers and agents pass each spec through mu_spec_from_hints before they read those fields. */
 #ifndef PROTO_VALUE_SPEC_HINTS_H
 #define PROTO_VALUE_SPEC_HINTS_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
+#include "proto/base/arena.h"
 #include "proto/schema/spec.pb-c.h"
 
 enum { MU_SEGMENT_MAX = 65534 };
 
 /* The value of the option NAME; NULL if it was not given. */
 const char *mu_spec_hint(const Mu__JobSpec *spec, const char *name);
-
-/* Whether that value is a comma-separated list with WORD in it, in any letter case. */
 bool mu_spec_hint_has(const Mu__JobSpec *spec, const char *name, const char *word);
 
-/* The value of --segment; 0 if there is none, or it is not a number from 1 to MU_SEGMENT_MAX. */
-uint32_t mu_spec_segment(const Mu__JobSpec *spec);
+/* Sets the hint and its field, if it has one; a NULL VALUE removes both. NAME and VALUE are borrowed. */
+void mu_spec_hint_set(Mu__JobSpec *spec, const char *name, const char *value, struct mu_arena *arena);
+
+/* A shallow copy of SPEC, with the fields that its hints stand for. Do not store it in the cluster state. */
+Mu__JobSpec mu_spec_from_hints(const Mu__JobSpec *spec);
 
 #endif

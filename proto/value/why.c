@@ -108,9 +108,12 @@ static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_printf(out, "It requests %u node%s with %u CPU%s", w->nodes, plural(w->nodes), w->cpus,
 		      plural(w->cpus));
 	if (w->mem_mib) {
+		const char *unit = w->mem_per_cpu ? "CPU" : "node";
 		mu_mem_print(w->mem_mib, 0, mem);
-		mu_buf_printf(out, ", %s of memory %s", mem, w->mem_per_cpu ? "per CPU" : "per node");
+		mu_buf_printf(out, ", %s of memory per %s", mem, w->mem_per_gpu ? "GPU" : unit);
 	}
+	if (w->gpus)
+		mu_buf_printf(out, ", %" PRIu64 " GPU%s", w->gpus, plural(w->gpus));
 	if (w->devices)
 		mu_buf_printf(out, ", %" PRIu64 " %s per node", w->devices,
 			      w->device ? w->device : "devices");

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "sched/job/evolve_attempt.h"
+#include "proto/layout/request.h"
 #include "sched/job/resolve.h"
 #include "sched/record/numbered.h"
 #include "sched/recurring/trigger_watch.h"
@@ -222,12 +223,12 @@ static void shape_of(struct sch_state *st, struct sch_job *j)
 			     .tasks_follow_nodes = spec->tasks_follow_nodes,
 			     .exclusive = spec->exclusive};
 	w.exclusive = w.exclusive || w.own_spec;
-	sch__want_gpus(spec, &w, NULL); /* Only what follows from the spec alone: it was admitted. */
-	w.nodes_min = j->nodes_min;
-	w.nodes_max = j->nodes_max;
-	w.ntasks = j->ntasks;
+	struct mu_job_counts counts = {.nodes_min = j->nodes_min};
+	mu_job_counts_by_gpus(spec, &counts, NULL); /* Only what follows from the spec alone: it was admitted. */
+	w.job_gpus = counts.job_gpus;
+	w.tasks_by_gpus = counts.tasks_by_gpus;
 	if (sch__grows(spec, &w)) /* The row has what the last attempt came to. */
-		w.ntasks = j->nodes_min * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+		w.ntasks = (uint32_t)mu_spec_tasks(spec, j->nodes_min);
 	sch__mem_asked(spec, &w.mem_kind, &w.mem_mib);
 	if (w.mem_kind == SCH_MEM_CPU)
 		w.mem_mib = j->mem_cpu_mib;

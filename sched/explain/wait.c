@@ -10,6 +10,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/shape.h"
 
 enum { AHEAD_MAX = 8 };
 
@@ -33,6 +34,11 @@ static void say_demand(struct wait *w)
 	SCH_SET(w->row, cpus, j->cpus_total);
 	SCH_SET(w->row, mem_mib, j->mem_cpu_mib ? j->mem_cpu_mib : j->mem_node_mib);
 	SCH_SET(w->row, mem_per_cpu, j->mem_cpu_mib != 0);
+	struct mu_request request = j->shape ? sch__shape_request(j->shape) : (struct mu_request){0};
+	if (request.mem_gpu_mib)
+		SCH_SET(w->row, mem_mib, request.mem_gpu_mib);
+	SCH_SET(w->row, mem_per_gpu, request.mem_gpu_mib != 0);
+	SCH_SET(w->row, gpus, request.node_gpus ? 0 : mu_request_gpus(&request));
 	if (j->shape && j->shape->ask_count) {
 		SCH_SET(w->row, devices, j->shape->ask[0].count);
 		w->row->device = sch__describe_text(j->shape->ask[0].name->text, w->arena);
@@ -152,10 +158,10 @@ static void look_at_nodes(struct wait *w)
 	const struct sch_need *need = &w->c.need;
 	sch__candidates_init(w->st, w->j, w->part, w->arena, &w->c);
 	/* The partition's DefCpuPerGPU is in no row. */
-	uint64_t gpus = need->shape->job_gpus + (uint64_t)need->node_gpus * w->j->nodes_min +
-			(uint64_t)need->task_gpus * w->j->ntasks;
-	if (gpus * need->cpus_per_gpu > w->row->cpus)
-		SCH_SET(w->row, cpus, (uint32_t)(gpus * need->cpus_per_gpu));
+	struct mu_request request = sch__shape_request(need->shape);
+	request.cpus_per_gpu = need->cpus_per_gpu;
+	if (mu_request_cpus(&request) > w->row->cpus)
+		SCH_SET(w->row, cpus, (uint32_t)mu_request_cpus(&request));
 	say_nodes(w);
 	if (!sch__waits(w->st, w->j) || w->c.code)
 		return;

@@ -5,7 +5,6 @@
 
 #include "proto/config/conf_shares.h"
 #include "proto/value/hostlist.h"
-#include "proto/value/spec_hints.h"
 
 enum sch_share_kind sch__share_kind(const char *name)
 {
@@ -299,9 +298,9 @@ int sch__shares_check(const struct sch_state *st, const Mu__JobSpec *spec, struc
 	}
 	if (shares && gpus)
 		return refuse(err, "request whole GPUs or shares of one (shard, mps), not both");
-	if (shares && mu_spec_hint(spec, "gpu-freq"))
+	if (shares && spec->gpu_freq)
 		return refuse(err, "--gpu-freq needs whole GPUs, not shard or mps");
-	if (mu_spec_hint_has(spec, "gres-flags", "one-task-per-sharing") && !st->config.shares_span_gpus)
+	if (spec->one_task_per_sharing && !st->config.shares_span_gpus)
 		return refuse(
 		    err,
 		    "--gres-flags=one-task-per-sharing needs SelectTypeParameters=MULTIPLE_SHARING_GRES_PJ");

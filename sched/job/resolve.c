@@ -5,7 +5,9 @@
 
 #include <assert.h>
 
+#include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/spec_hints.h"
 #include "sched/job/resolve.h"
 #include "sched/gres/gpu_shares.h"
 #include "sched/policy/catalog.h"
@@ -174,32 +176,17 @@ static int want_mem(const struct sch_state *st, const Mu__JobSpec *spec, struct 
 
 /* ---- counts ---- */
 
-static int want_counts(const Mu__JobSpec *s, struct sch_want *ret, struct mu_err *err)
+static int want_counts(const Mu__JobSpec *spec, struct sch_want *ret, struct mu_err *err)
 {
-	uint32_t per_node = s->ntasks_per_node;
-	if ((s->has_nodes_min && !s->nodes_min) ||
-	    (s->has_nodes_max && s->nodes_max && s->nodes_max < s->nodes_min))
-		return sch__refuse(err, MU_ENODECOUNT);
-	if ((s->has_ntasks && !s->ntasks) || (s->has_cpus_per_task && !s->cpus_per_task))
-		return mu_fail(err, MU_EINVAL, "A job needs at least one task of at least one CPU");
-	ret->cpus_per_task = s->has_cpus_per_task ? s->cpus_per_task : 1;
-	ret->nodes_min = s->has_nodes_min ? s->nodes_min : 1;
-	ret->nodes_max = s->nodes_max;
-	if (per_node && !s->has_ntasks && !s->has_nodes_min && !s->n_gres_job &&
-	    !s->nodes_required) /* That many on one node, not over several. */
-		ret->nodes_max = ret->nodes_max ? ret->nodes_max : 1;
-	uint64_t ntasks = s->has_ntasks ? s->ntasks : (uint64_t)ret->nodes_min * (per_node ? per_node : 1);
-	if (ntasks > UINT32_MAX || ret->cpus_per_task > SCH_CPUS_PER_NODE)
-		return sch__refuse(err, MU_ENODECONFIG);
-	ret->ntasks = (uint32_t)ntasks;
-	int rc = sch__want_gpus(s, ret, err);
-	if (rc)
-		return rc;
-	if (per_node && (ret->ntasks + (uint64_t)per_node - 1) / per_node > ret->nodes_min)
-		ret->nodes_min = (uint32_t)((ret->ntasks + (uint64_t)per_node - 1) / per_node);
-	if (ret->nodes_max && ret->nodes_max < ret->nodes_min)
-		return sch__refuse(err, MU_ENODECOUNT);
-	return 0;
+	struct mu_job_counts counts = {0};
+	int rc = mu_job_counts(spec, SCH_CPUS_PER_NODE, &counts, err);
+	ret->nodes_min = counts.nodes_min;
+	ret->nodes_max = counts.nodes_max;
+	ret->ntasks = counts.ntasks;
+	ret->cpus_per_task = spec->has_cpus_per_task ? spec->cpus_per_task : 1;
+	ret->job_gpus = counts.job_gpus;
+	ret->tasks_by_gpus = counts.tasks_by_gpus;
+	return rc;
 }
 
 static int want_times(const struct sch_state *st, const Mu__JobSpec *s, struct mu_err *err)
@@ -288,7 +275,7 @@ static void more_nodes(const struct sch_state *st, const Mu__JobSpec *spec, uint
 	if (w->tasks_by_gpus && sch__since(st, SCH_LEVEL_PLACES))
 		w->ntasks = spec->n_gres_job ? w->ntasks : w->ntasks / w->nodes_min * nodes;
 	else if (!spec->has_ntasks)
-		w->ntasks = nodes * (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+		w->ntasks = (uint32_t)mu_spec_tasks(spec, nodes);
 	w->nodes_min = nodes;
 }
 
@@ -328,7 +315,7 @@ static int want_tasks(const struct sch_state *st, const Mu__JobSpec *s, struct s
 		return mu_fail(err, MU_EARRAY, "%s: only a batch job can be an array",
 			       mu_strerror(MU_EARRAY));
 	if (mu_tasks_parse(s->array, sch__max_array_size(st), &tasks, err))
-		return sch__refuse(err, MU_EARRAY);
+		return sch__since(st, SCH_LEVEL_REQUESTS) ? MU_EARRAY : sch__refuse(err, MU_EARRAY);
 	ret->tasks = tasks.total;
 	mu_tasks_free(&tasks);
 	return 0;
@@ -397,44 +384,6 @@ int sch__part_size(const struct sch_state *st, const struct sch_part *p, const s
 		   const struct sch_want *w, struct mu_arena *arena, struct mu_err *err)
 {
 	return part_size(st, p, shape, w, arena, NULL, err);
-}
-
-static struct sch_str *text_in(struct mu_arena *arena, const char *text)
-{
-	if (!text || !*text)
-		return NULL;
-	size_t len = strlen(text);
-	struct sch_str *s = mu_arena_alloc(arena, sizeof(*s) + len + 1);
-	s->len = (uint32_t)len;
-	memcpy(s->text, text, len + 1);
-	return s;
-}
-
-static struct sch_ask *asks_in(struct mu_arena *arena, Mu__GresAsk *const *list, size_t count)
-{
-	struct sch_ask *v = mu_arena_alloc(arena, (count + 1) * sizeof(v[0]));
-	for (size_t i = 0; i < count; i++)
-		v[i] = (struct sch_ask){.name = text_in(arena, list[i]->name),
-					.type = text_in(arena, list[i]->type),
-					.count = list[i]->count};
-	return v;
-}
-
-void sch__shape_in(struct mu_arena *arena, const Mu__JobSpec *spec, const struct sch_want *w,
-		   struct sch_shape *ret)
-{
-	*ret = (struct sch_shape){.ask_count = (uint32_t)spec->n_gres,
-				  .task_ask_count = (uint32_t)spec->n_gres_task};
-	sch__shape_plain(spec, w, ret);
-	ret->ask = asks_in(arena, spec->gres, spec->n_gres);
-	ret->task_ask = asks_in(arena, spec->gres_task, spec->n_gres_task);
-	ret->gpu_name = w->job_gpus ? text_in(arena, "gpu") : NULL;
-	ret->job_gpu_type = w->job_gpus && spec->n_gres_job ? text_in(arena, spec->gres_job[0]->type) : NULL;
-	ret->features = text_in(arena, spec->features);
-	ret->prefer = text_in(arena, spec->prefer);
-	ret->batch = text_in(arena, spec->batch_features);
-	ret->required = text_in(arena, spec->nodes_required);
-	ret->excluded = text_in(arena, spec->nodes_excluded);
 }
 
 /* No set of nodes serves the job. The text names CPUs or memory if no single node has enough. */
@@ -547,9 +496,10 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	if (rc)
 		return rc;
 	w.time_limit_sec = sch__part_limit(w.part[0], spec);
-	uint64_t tasks = w.ntasks > w.nodes_min && !spec->overcommit ? w.ntasks : w.nodes_min;
-	uint64_t cpus = tasks * w.cpus_per_task, by_gpus = sch__gpus_total(spec, &w) * spec->cpus_per_gpu;
-	cpus = cpus < by_gpus ? by_gpus : cpus;
+	struct mu_request request = mu_spec_request(spec, w.nodes_min, w.ntasks);
+	request.cpus_per_task = w.cpus_per_task;
+	request.job_gpus = w.job_gpus;
+	uint64_t cpus = mu_request_cpus(&request);
 	w.cpus_total = cpus > UINT32_MAX ? UINT32_MAX : (uint32_t)cpus;
 	sch__limit_time(st, spec, &w);
 	*ret = w;
@@ -562,7 +512,8 @@ int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
 {
 	char *open[SCH_PARTS_PER_JOB];
-	int rc = resolve(st, spec, author, arena, ret, err);
+	Mu__JobSpec typed = mu_spec_from_hints(spec);
+	int rc = resolve(st, &typed, author, arena, ret, err);
 	if (rc || ret->part_count == 1 || !sch__since(st, SCH_LEVEL_ACCESS))
 		return rc;
 	Mu__JobSpec fewer = *spec;

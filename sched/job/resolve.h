@@ -16,9 +16,6 @@ int sch__part_size(const struct sch_state *st, const struct sch_part *p, const s
 		   const struct sch_want *w, struct mu_arena *arena, struct mu_err *err);
 /* Refuses what a submission may not ask of AUTHOR's job. */
 int sch__rights(const Mu__JobSpec *spec, const Mu__Author *author, struct mu_err *err);
-/* A shape of ARENA's memory, for one question. */
-void sch__shape_in(struct mu_arena *arena, const Mu__JobSpec *spec, const struct sch_want *w,
-		   struct sch_shape *ret);
 int64_t sch__part_limit(const struct sch_part *p, const Mu__JobSpec *spec); /* the limit a job gets there */
 void sch__mem_asked(const Mu__JobSpec *spec, enum sch_mem_kind *ret_kind, uint64_t *ret_mib);
 

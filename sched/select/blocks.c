@@ -414,10 +414,10 @@ int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, cons
 		       struct mu_err *err)
 {
 	const char *refused = mu_strerror(MU_ENODECONFIG);
-	uint32_t segment = mu_spec_segment(spec);
-	if (!mu_spec_hint(spec, "segment") || !sch__since(st, SCH_LEVEL_BLOCKS))
+	uint32_t segment = spec->segment;
+	if (!spec->has_segment || !sch__since(st, SCH_LEVEL_BLOCKS))
 		return 0;
-	if (!segment)
+	if (!segment || segment > MU_SEGMENT_MAX)
 		return mu_fail(err, MU_EINVAL, "--segment must be a number from 1 to %d", MU_SEGMENT_MAX);
 	if (!st->blocks)
 		return mu_fail(err, MU_ENODECONFIG,

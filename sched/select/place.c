@@ -27,10 +27,8 @@ static bool is_gpu(const struct sch_ask *ask)
 static void need_gpus(const struct sch_state *st, const struct sch_part *p, struct sch_need *ret)
 {
 	const struct sch_shape *s = ret->shape;
-	for (uint32_t i = 0; i < s->ask_count; i++)
-		ret->node_gpus += is_gpu(&s->ask[i]) ? (uint32_t)s->ask[i].count : 0;
-	for (uint32_t i = 0; i < s->task_ask_count; i++)
-		ret->task_gpus += is_gpu(&s->task_ask[i]) ? (uint32_t)s->task_ask[i].count : 0;
+	ret->node_gpus = (uint32_t)s->node_gpus;
+	ret->task_gpus = (uint32_t)s->task_gpus;
 	if (!ret->node_gpus && !ret->task_gpus && !s->job_gpus)
 		return;
 	if (ret->exact && (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks))

@@ -6,6 +6,7 @@
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
 #include "sched/state/licence.h"
+#include "sched/state/shape.h"
 
 static void want(const struct sch_state *st, struct sch_demand *d, const char *name, int64_t total,
 		 int64_t node)
@@ -52,17 +53,6 @@ static void want_licences(const struct sch_state *st, struct sch_demand *d, cons
 		d->v[i] =
 		    sch__lic_asked(text, &(struct sch_lic_ask){.name = name, .len = (uint32_t)strlen(name)});
 	}
-}
-
-static void want_plain(struct sch_demand *d, int64_t nodes, int64_t cpus, int64_t mem)
-{
-	d->v[SCH_TRES_CPU] = cpus;
-	d->v[SCH_TRES_MEM] = mem;
-	d->v[SCH_TRES_NODE] = nodes;
-	d->v[SCH_TRES_WALL] = 1;
-	d->node[SCH_TRES_CPU] = nodes ? (cpus + nodes - 1) / nodes : cpus;
-	d->node[SCH_TRES_MEM] = nodes ? (mem + nodes - 1) / nodes : mem;
-	d->node[SCH_TRES_NODE] = 1;
 }
 
 static const char *extra_value(const Mu__PartitionConf *c, const char *key)
@@ -133,25 +123,57 @@ static void bill(const struct sch_state *st, const struct sch_part *p, struct sc
 	d->node[SCH_TRES_BILLING] = d->v[SCH_TRES_BILLING];
 }
 
+static int64_t per_node(int64_t total, int64_t nodes)
+{
+	return total / nodes + (total % nodes != 0);
+}
+
+/* What R requests, with the generic resources of S. Totals are spread over the NODES_ESTIMATE nodes that they need. */
+static void demand_request(const struct sch_state *st, const struct sch_shape *s, struct mu_request r,
+			   uint32_t nodes_estimate, struct sch_demand *ret)
+{
+	bool current = sch__since(st, SCH_LEVEL_REQUESTS);
+	int64_t nodes = (int64_t)r.nodes, spread = current && nodes_estimate > nodes ? nodes_estimate : nodes;
+	uint64_t cpus = mu_request_cpus(&r);
+	if (!current)
+		r.mem_gpu_mib = 0;
+	memset(ret, 0, sizeof(*ret));
+	ret->v[SCH_TRES_CPU] = (int64_t)cpus;
+	ret->v[SCH_TRES_MEM] = (int64_t)mu_request_mem_mib(&r, cpus);
+	ret->v[SCH_TRES_NODE] = nodes;
+	ret->v[SCH_TRES_WALL] = ret->node[SCH_TRES_NODE] = 1;
+	ret->node[SCH_TRES_CPU] = per_node(ret->v[SCH_TRES_CPU], spread);
+	ret->node[SCH_TRES_MEM] = per_node(ret->v[SCH_TRES_MEM], r.mem_node_mib ? nodes : spread);
+	for (uint32_t i = 0; i < s->ask_count; i++)
+		want_gres(st, ret, s->ask[i].name->text, sch__text(s->ask[i].type), (int64_t)s->ask[i].count * nodes,
+			  (int64_t)s->ask[i].count);
+	for (uint32_t i = 0; i < s->task_ask_count; i++) {
+		const struct sch_ask *ask = &s->task_ask[i];
+		int64_t all = (int64_t)(ask->count * r.tasks);
+		if (current && r.node_gpus && sch__same(ask->name->text, "gpu"))
+			continue; /* The tasks divide the GPUs of their node. */
+		want_gres(st, ret, ask->name->text, sch__text(ask->type), all, per_node(all, spread));
+	}
+	if (s->job_gpus)
+		want_gres(st, ret, "gpu", sch__text(s->job_gpu_type), s->job_gpus, per_node(s->job_gpus, spread));
+}
+
 void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 struct sch_demand *ret)
 {
-	int64_t nodes = j->nodes_min ? j->nodes_min : 1;
-	uint64_t cpus = (uint64_t)(j->ntasks > j->nodes_min ? j->ntasks : j->nodes_min) * j->cpus_per_task;
-	memset(ret, 0, sizeof(*ret));
-	want_plain(ret, nodes, (int64_t)cpus,
-		   (int64_t)(j->mem_cpu_mib ? j->mem_cpu_mib * cpus : j->mem_node_mib * (uint64_t)nodes));
-	for (uint32_t i = 0; j->shape && i < j->shape->ask_count; i++)
-		want_gres(st, ret, j->shape->ask[i].name->text, sch__text(j->shape->ask[i].type),
-			  (int64_t)j->shape->ask[i].count * nodes, (int64_t)j->shape->ask[i].count);
-	for (uint32_t i = 0; j->shape && i < j->shape->task_ask_count; i++) {
-		int64_t all = (int64_t)j->shape->task_ask[i].count * j->ntasks;
-		want_gres(st, ret, j->shape->task_ask[i].name->text, sch__text(j->shape->task_ask[i].type),
-			  all, (all + nodes - 1) / nodes);
+	static const struct sch_shape none;
+	const struct sch_shape *shape = j->shape ? j->shape : &none;
+	struct mu_request r = sch__shape_request(shape);
+	r.nodes = j->nodes_min ? j->nodes_min : 1;
+	r.tasks = j->ntasks;
+	r.cpus_per_task = j->cpus_per_task;
+	r.mem_cpu_mib = j->mem_cpu_mib;
+	r.mem_node_mib = j->mem_node_mib;
+	if (!sch__since(st, SCH_LEVEL_REQUESTS)) {
+		r.cpus_per_gpu = 0;
+		r.overcommit = false;
 	}
-	if (j->shape && j->shape->job_gpus)
-		want_gres(st, ret, "gpu", sch__text(j->shape->job_gpu_type), j->shape->job_gpus,
-			  (j->shape->job_gpus + nodes - 1) / nodes);
+	demand_request(st, shape, r, j->nodes_estimate, ret);
 	want_licences(st, ret, sch__text(j->licenses));
 	bill(st, p, ret);
 }
@@ -159,22 +181,13 @@ void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, co
 void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
 		      struct sch_demand *ret)
 {
-	int64_t nodes = w->nodes_min ? w->nodes_min : 1;
-	memset(ret, 0, sizeof(*ret));
-	want_plain(
-	    ret, nodes, w->cpus_total,
-	    (int64_t)(w->mem_cpu_mib ? w->mem_cpu_mib * w->cpus_total : w->mem_node_mib * (uint64_t)nodes));
-	for (size_t i = 0; i < spec->n_gres; i++)
-		want_gres(st, ret, spec->gres[i]->name, spec->gres[i]->type,
-			  (int64_t)spec->gres[i]->count * nodes, (int64_t)spec->gres[i]->count);
-	for (size_t i = 0; i < spec->n_gres_task; i++) {
-		int64_t all = (int64_t)spec->gres_task[i]->count * w->ntasks;
-		want_gres(st, ret, spec->gres_task[i]->name, spec->gres_task[i]->type, all,
-			  (all + nodes - 1) / nodes);
-	}
-	if (w->job_gpus)
-		want_gres(st, ret, "gpu", spec->n_gres_job ? spec->gres_job[0]->type : NULL, w->job_gpus,
-			  (w->job_gpus + nodes - 1) / nodes);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct sch_shape shape;
+	sch__shape_in(&arena, spec, w, &shape);
+	struct mu_request r = sch__shape_request(&shape);
+	r.mem_cpu_mib = w->mem_cpu_mib;
+	r.mem_node_mib = w->mem_node_mib;
+	demand_request(st, &shape, r, w->nodes_estimate, ret);
 	want_licences(st, ret, spec->licenses);
 	bill(st, w->part[0], ret);
 }

@@ -4,10 +4,6 @@
 
 #include "sched/record/state.h"
 
-/* What GPUs make of counts that were not given, into RET's ntasks, nodes_min, nodes_max. RET->job_gpus is
- * what is left to be shared out over nodes. 0 or a refusal. */
-int sch__want_gpus(const Mu__JobSpec *spec, struct sch_want *ret, struct mu_err *err);
-uint64_t sch__gpus_total(const Mu__JobSpec *spec, const struct sch_want *want);
 bool sch__grows(const Mu__JobSpec *spec, const struct sch_want *want);
 /* Cores near unit UNIT of HAVE, as text; NULL where nobody said. */
 const char *sch__unit_cores(const Mu__GresHave *have, uint32_t unit);

@@ -8,18 +8,10 @@
 #include "sched/state/shape.h"
 #include "sched/record/state.h"
 
-static const char *hint(const Mu__JobSpec *spec, const char *name)
-{
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (sch__same(spec->hint[i]->name, name))
-			return spec->hint[i]->value;
-	return NULL;
-}
-
 /* The commands send --gpus-per-socket as a count for --sockets-per-node sockets. */
 static uint32_t socket_gpus(const Mu__JobSpec *spec)
 {
-	if (!spec->sockets_per_node || !hint(spec, "gpus-per-socket"))
+	if (!spec->sockets_per_node || !spec->has_gpus_per_socket)
 		return 0;
 	for (size_t i = 0; i < spec->n_gres; i++)
 		if (sch__same(spec->gres[i]->name, "gpu") && spec->gres[i]->count % spec->sockets_per_node == 0)
@@ -29,92 +21,16 @@ static uint32_t socket_gpus(const Mu__JobSpec *spec)
 
 static uint8_t socket_spread(const Mu__JobSpec *spec)
 {
-	const char *text = hint(spec, "distribution");
+	const char *text = spec->distribution;
 	struct mu_distribution how;
 	return text && mu_distribution_parse(text, &how, NULL) == 0 ? (uint8_t)how.sockets : MU_SPREAD_DEFAULT;
 }
 
-static void set_placement_hints(const Mu__JobSpec *spec, struct sch_shape *ret)
+/* All of a shape but its lists and texts. The bytes of RET, padding included, are part of the shape's key. */
+static void set_numbers(const Mu__JobSpec *given, const struct sch_want *w, struct sch_shape *ret)
 {
-	ret->segment = mu_spec_segment(spec);
-	ret->own_blocks = mu_spec_hint_has(spec, "exclusive", "topo");
-	ret->one_task_per_gpu = mu_spec_hint_has(spec, "gres-flags", "one-task-per-sharing");
-	ret->many_tasks_per_gpu = mu_spec_hint_has(spec, "gres-flags", "multiple-tasks-per-sharing");
-}
-
-static uint32_t placement_hints_key(const Mu__JobSpec *spec)
-{
-	struct sch_shape s;
-	set_placement_hints(spec, &s);
-	return s.segment << 3 | s.own_blocks << 2 | s.one_task_per_gpu << 1 | s.many_tasks_per_gpu;
-}
-
-/* The part of a spec that placement looks at, with the numbers that admission resolved. SPEC names every
- * partition. */
-static void canonical(const Mu__JobSpec *spec, const struct sch_want *want, Mu__JobSpec *ret)
-{
-	mu__job_spec__init(ret);
-	ret->n_partition = spec->n_partition;
-	ret->partition = spec->partition;
-	SCH_SET(ret, nodes_min, want->nodes_min);
-	SCH_SET(ret, nodes_max, want->nodes_max);
-	SCH_SET(ret, ntasks, want->ntasks);
-	SCH_SET(ret, cpus_per_task, want->cpus_per_task);
-	SCH_SET(ret, ntasks_per_node, spec->ntasks_per_node);
-	SCH_SET(ret, ntasks_per_socket, spec->ntasks_per_socket);
-	SCH_SET(ret, ntasks_per_core, spec->ntasks_per_core);
-	SCH_SET(ret, mincpus, spec->mincpus);
-	SCH_SET(ret, sockets_per_node, spec->sockets_per_node);
-	SCH_SET(ret, cores_per_socket, spec->cores_per_socket);
-	SCH_SET(ret, threads_per_core, spec->threads_per_core);
-	SCH_SET(ret, tmp_mib, spec->tmp_mib);
-	SCH_SET(ret, exclusive, want->exclusive);
-	SCH_SET(ret, overcommit, spec->overcommit);
-	SCH_SET(ret, oversubscribe, spec->oversubscribe);
-	if (want->mem_kind == SCH_MEM_NODE) {
-		ret->has_mem_node_mib = true;
-		ret->mem_node_mib = want->mem_mib;
-	} else if (want->mem_kind == SCH_MEM_CPU) {
-		ret->has_mem_cpu_mib = true;
-		ret->mem_cpu_mib = want->mem_mib;
-	}
-	if (want->mem_kind == SCH_MEM_GPU)
-		SCH_SET(ret, mem_gpu_mib, want->mem_mib);
-	ret->n_gres = spec->n_gres;
-	ret->gres = spec->gres;
-	ret->n_gres_task = spec->n_gres_task;
-	ret->gres_task = spec->gres_task;
-	ret->n_gres_job = want->job_gpus ? spec->n_gres_job : 0;
-	ret->gres_job = spec->gres_job;
-	SCH_SET(ret, ntasks_per_gpu, want->job_gpus); /* Only a number of GPUs without a type. */
-	SCH_SET(ret, cpus_per_gpu, spec->cpus_per_gpu);
-	SCH_SET(ret, contiguous, spec->contiguous);
-	SCH_SET(ret, spread_job, spec->spread_job);
-	SCH_SET(ret, exclusive_user, spec->exclusive_user);
-	SCH_SET(ret, switches, spec->switches);
-	SCH_SET(ret, switches_wait_sec, spec->switches_wait_sec);
-	SCH_SET(ret, use_min_nodes, spec->use_min_nodes);
-	SCH_SET(ret, requeue, sch__grows(spec, want)); /* Six that only the key knows. */
-	SCH_SET(ret, submit_sid, placement_hints_key(spec));
-	SCH_SET(ret, umask, socket_gpus(spec));
-	SCH_SET(ret, signal_number, socket_spread(spec));
-	SCH_SET(ret, priority, spec->ntasks_per_gpu);
-	SCH_SET(ret, no_kill, spec->has_cpus_per_task);
-	ret->features = spec->features;
-	ret->prefer = spec->prefer;
-	ret->batch_features = spec->batch_features;
-	if (want->own_spec) {
-		SCH_SET(ret, core_spec, spec->core_spec + 1);
-		SCH_SET(ret, thread_spec, spec->thread_spec);
-	}
-	SCH_SET(ret, near_gpus, spec->near_gpus);
-	SCH_SET(ret, any_cpus, spec->any_cpus);
-	ret->nodes_required = spec->nodes_required;
-	ret->nodes_excluded = spec->nodes_excluded;
-}
-
-void sch__shape_plain(const Mu__JobSpec *spec, const struct sch_want *w, struct sch_shape *ret)
-{
+	const Mu__JobSpec typed = mu_spec_from_hints(given), *spec = &typed;
+	memset(ret, 0, sizeof(*ret));
 	ret->nodes_min = w->nodes_min;
 	ret->nodes_max = w->nodes_max;
 	ret->ntasks = w->ntasks;
@@ -128,7 +44,7 @@ void sch__shape_plain(const Mu__JobSpec *spec, const struct sch_want *w, struct 
 	ret->cores = spec->cores_per_socket;
 	ret->threads = spec->threads_per_core;
 	ret->mem_kind = w->mem_kind;
-	ret->mem_mib = w->mem_mib;
+	ret->mem_mib = w->mem_kind == SCH_MEM_NONE ? 0 : w->mem_mib;
 	ret->tmp_mib = spec->tmp_mib;
 	ret->exclusive = w->exclusive;
 	ret->overcommit = spec->overcommit;
@@ -141,29 +57,106 @@ void sch__shape_plain(const Mu__JobSpec *spec, const struct sch_want *w, struct 
 	ret->switches_wait_sec = spec->switches_wait_sec;
 	ret->grows = sch__grows(spec, w);
 	ret->cpus_given = spec->has_cpus_per_task;
+	ret->node_gpus = mu_gpu_count(spec->gres, spec->n_gres);
+	ret->task_gpus = mu_gpu_count(spec->gres_task, spec->n_gres_task);
 	ret->job_gpus = w->job_gpus;
 	ret->cpus_per_gpu = spec->cpus_per_gpu;
 	ret->near = spec->near_gpus;
 	ret->anywhere = spec->any_cpus;
 	ret->own_spec = w->own_spec;
-	ret->spec_cores = spec->core_spec;
-	ret->spec_threads = spec->thread_spec;
+	ret->spec_cores = w->own_spec ? spec->core_spec : 0;
+	ret->spec_threads = w->own_spec ? spec->thread_spec : 0;
 	ret->socket_gpus = socket_gpus(spec);
 	ret->socket_spread = socket_spread(spec);
-	set_placement_hints(spec, ret);
-	if (spec->features && *spec->features)
-		sch__features_kind(spec->features, &ret->feature_kind);
+	ret->segment = spec->segment;
+	ret->own_blocks = spec->exclusive_topo;
+	ret->one_task_per_gpu = spec->one_task_per_sharing;
+	ret->many_tasks_per_gpu = spec->multiple_tasks_per_sharing;
 }
 
-static struct sch_ask *asks(struct sch_state *st, Mu__GresAsk *const *list, size_t count)
+/* Copies lie in ARENA or, if that is NULL, in the state. */
+static struct sch_str *copy_text(struct sch_state *st, struct mu_arena *arena, const char *text)
 {
-	struct sch_ask *v = sch__alloc(st, count * sizeof(v[0]));
+	if (!arena)
+		return sch__str(st, text);
+	if (!text || !*text)
+		return NULL;
+	size_t len = strlen(text);
+	struct sch_str *s = mu_arena_alloc(arena, sizeof(*s) + len + 1);
+	s->len = (uint32_t)len;
+	memcpy(s->text, text, len + 1);
+	return s;
+}
+
+static struct sch_ask *copy_gres(struct sch_state *st, struct mu_arena *arena, Mu__GresAsk *const *list, size_t count)
+{
+	size_t size = count * sizeof(struct sch_ask);
+	struct sch_ask *v = arena ? mu_arena_alloc(arena, size) : sch__alloc(st, size);
 	for (size_t i = 0; i < count; i++) {
-		v[i].name = sch__str(st, list[i]->name);
-		v[i].type = sch__str(st, list[i]->type);
+		v[i].name = copy_text(st, arena, list[i]->name);
+		v[i].type = copy_text(st, arena, list[i]->type);
 		v[i].count = list[i]->count;
 	}
 	return v;
+}
+
+static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__JobSpec *spec, struct sch_shape *s)
+{
+	s->ask_count = (uint32_t)spec->n_gres;
+	s->ask = copy_gres(st, arena, spec->gres, spec->n_gres);
+	s->task_ask_count = (uint32_t)spec->n_gres_task;
+	s->task_ask = copy_gres(st, arena, spec->gres_task, spec->n_gres_task);
+	s->gpu_name = s->job_gpus ? copy_text(st, arena, "gpu") : NULL;
+	s->job_gpu_type = s->job_gpus && spec->n_gres_job ? copy_text(st, arena, spec->gres_job[0]->type) : NULL;
+	s->features = copy_text(st, arena, spec->features);
+	s->prefer = copy_text(st, arena, spec->prefer);
+	s->batch = copy_text(st, arena, spec->batch_features);
+	s->required = copy_text(st, arena, spec->nodes_required);
+	s->excluded = copy_text(st, arena, spec->nodes_excluded);
+	if (s->features)
+		sch__features_kind(spec->features, &s->feature_kind);
+}
+
+/* Hashes NUMBERS, the partitions and what set_texts reads. The key is never stored. */
+static void make_key(const Mu__JobSpec *spec, const struct sch_shape *numbers, struct mu_hash *ret)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf buf = {0};
+	Mu__JobSpec texts = MU__JOB_SPEC__INIT;
+	texts.n_partition = spec->n_partition;
+	texts.partition = spec->partition;
+	texts.n_gres = spec->n_gres;
+	texts.gres = spec->gres;
+	texts.n_gres_task = spec->n_gres_task;
+	texts.gres_task = spec->gres_task;
+	texts.n_gres_job = numbers->job_gpus ? spec->n_gres_job : 0;
+	texts.gres_job = spec->gres_job;
+	texts.features = spec->features;
+	texts.prefer = spec->prefer;
+	texts.batch_features = spec->batch_features;
+	texts.nodes_required = spec->nodes_required;
+	texts.nodes_excluded = spec->nodes_excluded;
+	mu_buf_add(&buf, numbers, sizeof(*numbers));
+	mu_pb_pack(&texts.base, &buf);
+	mu_hash_bytes(buf.data, buf.len, ret);
+}
+
+void sch__shape_in(struct mu_arena *arena, const Mu__JobSpec *spec, const struct sch_want *w, struct sch_shape *ret)
+{
+	set_numbers(spec, w, ret);
+	set_texts(NULL, arena, spec, ret);
+}
+
+struct mu_request sch__shape_request(const struct sch_shape *s)
+{
+	return (struct mu_request){.nodes = s->nodes_min,
+				   .tasks = s->ntasks,
+				   .node_gpus = s->node_gpus,
+				   .task_gpus = s->task_gpus,
+				   .job_gpus = s->job_gpus,
+				   .cpus_per_task = s->cpus_per_task,
+				   .cpus_per_gpu = s->cpus_per_gpu,
+				   .mem_gpu_mib = s->mem_kind == SCH_MEM_GPU ? s->mem_mib : 0,
+				   .overcommit = s->overcommit};
 }
 
 static void asks_drop(struct sch_state *st, struct sch_ask *v, uint32_t count)
@@ -191,14 +184,14 @@ void sch__shapes_parts(struct sch_state *st)
 		find_first(st, s);
 }
 
-static struct sch_shape *build(struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *want)
+static struct sch_shape *build(struct sch_state *st, const Mu__JobSpec *spec, const struct sch_shape *numbers)
 {
 	struct sch_shape *s = sch__alloc(st, sizeof(*s));
+	*s = *numbers;
 	s->id = mu_bits_next_clear(&st->shape_ids, 0);
 	mu_bits_set(&st->shape_ids, s->id);
 	if (s->id >= st->shape_id_cap)
 		st->shape_id_cap = s->id + 1;
-	sch__shape_plain(spec, want, s);
 	st->user_shapes += s->user_only;
 	st->block_shapes += s->own_blocks;
 	s->part_count = (uint32_t)spec->n_partition;
@@ -206,32 +199,19 @@ static struct sch_shape *build(struct sch_state *st, const Mu__JobSpec *spec, co
 	for (size_t i = 0; i < spec->n_partition; i++)
 		s->part[i] = sch__str(st, spec->partition[i]);
 	find_first(st, s);
-	s->ask_count = (uint32_t)spec->n_gres;
-	s->ask = asks(st, spec->gres, spec->n_gres);
-	s->task_ask_count = (uint32_t)spec->n_gres_task;
-	s->task_ask = asks(st, spec->gres_task, spec->n_gres_task);
-	s->gpu_name = want->job_gpus ? sch__str(st, "gpu") : NULL;
-	s->job_gpu_type = want->job_gpus && spec->n_gres_job ? sch__str(st, spec->gres_job[0]->type) : NULL;
-	s->features = sch__str(st, spec->features);
-	s->prefer = sch__str(st, spec->prefer);
-	s->batch = sch__str(st, spec->batch_features);
-	s->required = sch__str(st, spec->nodes_required);
-	s->excluded = sch__str(st, spec->nodes_excluded);
+	set_texts(st, NULL, spec, s);
 	return s;
 }
 
 struct sch_shape *sch__shape(struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *want)
 {
-	Mu__JobSpec c;
-	struct mu_buf buf = {0};
+	struct sch_shape numbers;
 	struct mu_hash key;
-	canonical(spec, want, &c);
-	mu_pb_pack(&c.base, &buf);
-	mu_hash_bytes(buf.data, buf.len, &key);
-	mu_buf_free(&buf);
+	set_numbers(spec, want, &numbers);
+	make_key(spec, &numbers, &key);
 	struct sch_shape *s = mu_map_get(&st->shapes, key.b, sizeof(key.b));
 	if (!s) {
-		s = build(st, spec, want);
+		s = build(st, spec, &numbers);
 		s->key = key;
 		mu_map_put(&st->shapes, key.b, sizeof(key.b), s);
 	}

@@ -268,9 +268,7 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	o->has_pids_max = 1;
 	o->pids_max = a->pids_max;
 	agent_order_sampling(o, mu_conf_stored(a->live, MU_KEY_JobAcctGatherFrequency));
-	for (size_t i = 0; job->spec && i < job->spec->n_hint; i++)
-		if (job->spec->hint[i]->name && strcmp(job->spec->hint[i]->name, "acctg-freq") == 0)
-			agent_order_sampling(o, job->spec->hint[i]->value);
+	agent_order_sampling(o, job->spec ? job->spec->acctg_freq : NULL);
 	agent_private_order(a, t, o, arena);
 	return o;
 }
@@ -334,9 +332,8 @@ static void login_order(const struct agent *a, Mu__StepOrder *o, const Mu__JobSp
 {
 	const char *text = spec->export && strcasecmp(spec->export, "NONE") == 0 ? "" : NULL;
 	struct mu_login login;
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (spec->hint[i]->name && strcmp(spec->hint[i]->name, "get-user-env") == 0)
-			text = spec->hint[i]->value ? spec->hint[i]->value : "";
+	if (spec->get_user_env)
+		text = spec->get_user_env;
 	if (!text || mu_login_parse(text, &login, NULL))
 		return;
 	o->has_login_sec = o->has_login_plain = o->has_login_defaults = 1;

@@ -6,6 +6,7 @@
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_place.h"
 #include "proto/base/bits.h"
+#include "proto/layout/request.h"
 #include "proto/value/hostlist.h"
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
@@ -251,7 +252,8 @@ static void look_at(const struct agent_placing *p, uint32_t node, struct room *r
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
 	struct mu_bits all = {0}, free = {0};
-	uint64_t used, mem = p->ask->mem_mib ? p->ask->mem_mib : p->ask->mem_cpu_mib * cpus_each(p);
+	struct mu_request one_task = mu_step_request(p->ask, p->t->order, false, 1, 0);
+	uint64_t used, mem = mu_request_mem_mib(&one_task, cpus_each(p));
 	mu_bits_parse(&all, n->cpu_list ? n->cpu_list : "", EXE_CPUS_MAX);
 	look(p, node, &free, &used);
 	r->all = mu_step_cpus_usable(n, &all, p->threads);
@@ -472,26 +474,26 @@ static bool fills_sockets(const struct agent_placing *p)
 	       how.sockets == MU_SPREAD_BLOCK;
 }
 
-/* The CPUs of PART, whose tasks and devices are known. Sets *RET_USABLE to those that count for its memory. */
+/* The CPUs and memory of PART, whose tasks and devices are known. */
 static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *free, Mu__StepPart *part,
-		      uint32_t *ret_usable, struct mu_err *err)
+		      struct mu_err *err)
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
 	uint32_t tasks = (uint32_t)part->n_task, per_core = p->t->order->spec->ntasks_per_core;
 	uint32_t usable = mu_step_cpus_usable(n, free, p->threads), all = mu_usable_cpus(n, p->threads);
-	uint64_t by_gpus = mu_step_gres_gpus(part->gres, part->n_gres) * p->cpus_per_gpu;
-	uint64_t want = (uint64_t)tasks * cpus_each(p);
+	uint64_t gpus = mu_step_gres_gpus(part->gres, part->n_gres), by_gpus = gpus * p->cpus_per_gpu;
+	struct mu_request size = mu_step_request(p->ask, p->t->order, p->exact, tasks, gpus);
+	uint64_t want = mu_request_cpus(&size);
 	struct mu_bits got = {0};
 	char text[8192];
 	if ((p->ask->cpus_per_gpu || p->ask->has_mem_gpu_mib) && !units_in_all(p) &&
-	    !(p->ask->n_gres ? mu_step_gres_gpus(part->gres, part->n_gres) : mu_step_gres_gpus(n->gres, n->n_gres)))
+	    !(p->ask->n_gres ? gpus : mu_step_gres_gpus(n->gres, n->n_gres)))
 		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
 	if (by_gpus > all && p->ask->cpus_per_gpu && !p->ask->overcommit)
 		return mu_fail(err, MU_ECPUCOUNT, "%s", mu_strerror(MU_ECPUCOUNT));
 	by_gpus = by_gpus < all ? by_gpus : all;
 	if (by_gpus > usable)
 		return busy(p, err);
-	want = want < by_gpus ? by_gpus : want;
 	want = p->exact && want < usable ? want : usable;
 	struct mu_step_cpus_request request = {
 	    .cpus = (uint32_t)want,
@@ -505,26 +507,12 @@ static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *fr
 	part->has_cpus = 1;
 	/* Threads that it leaves idle count for the step, but not the rest of a core that it does not fill. */
 	part->cpus = all < n->cpus ? mu_bits_count(&got) : (uint32_t)want;
-	*ret_usable = (uint32_t)want;
+	part->has_mem_mib = 1;
+	part->mem_mib = mu_request_mem_mib(&size, want);
+	if (!mu_step_has_own_memory(p->ask) && part->mem_mib > n->mem_mib)
+		part->mem_mib = n->mem_mib;
 	mu_bits_free(&got);
 	return 0;
-}
-
-/* A step that asks for no memory has the job's for each CPU or GPU that it takes. 0: all that the job has. */
-static uint64_t part_memory(const struct agent_placing *p, const Mu__AllocNode *n, const Mu__StepPart *part,
-			    uint32_t cpus)
-{
-	const Mu__StepAsk *ask = p->ask;
-	const Mu__AttemptOrder *o = p->t->order;
-	uint64_t gpus = mu_step_gres_gpus(part->gres, part->n_gres), mib = 0;
-	if (ask->has_mem_mib || ask->has_mem_cpu_mib || ask->has_mem_gpu_mib)
-		return ask->mem_mib ? ask->mem_mib : ask->mem_cpu_mib * cpus + ask->mem_gpu_mib * gpus;
-	if (ask->inherit_request && ask->n_gres && o->spec->has_mem_gpu_mib)
-		mib = o->spec->mem_gpu_mib * gpus;
-	else if (ask->inherit_request && p->exact && (o->spec->batch || o->spec->has_mem_cpu_mib) &&
-		 !o->spec->has_mem_gpu_mib)
-		mib = o->mem_cpu_mib * cpus;
-	return mib < n->mem_mib ? mib : n->mem_mib;
 }
 
 static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_layout *layout, uint32_t index,
@@ -532,7 +520,7 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 {
 	const Mu__AttemptOrder *o = p->t->order;
 	struct mu_bits have = {0};
-	uint32_t tasks = layout->tasks_on[index], usable = 0;
+	uint32_t tasks = layout->tasks_on[index];
 	uint64_t used;
 	mu__step_part__init(ret);
 	ret->node = o->alloc[node]->node;
@@ -550,12 +538,10 @@ static int fill_part(struct agent_placing *p, uint32_t node, const struct mu_lay
 	int code = place_gres(p, node, share, ret, err);
 	mu_step_gres_locate(o->alloc[node], p->arena, ret);
 	if (code == 0)
-		code = place_cpus(p, node, &have, ret, &usable, err);
+		code = place_cpus(p, node, &have, ret, err);
 	mu_bits_free(&have);
 	if (code)
 		return code;
-	ret->has_mem_mib = 1;
-	ret->mem_mib = part_memory(p, o->alloc[node], ret, usable);
 	uint64_t most = o->alloc[node]->mem_mib;
 	p->job_mem_mib += most;
 	if (most && ret->mem_mib > most)
@@ -646,9 +632,7 @@ static void inherit(struct agent_placing *p)
 	p->threads = ask->threads_per_core;
 	if (!p->threads && ask->inherit_request && whole_cores)
 		p->threads = job->threads_per_core;
-	p->cpus_per_gpu = ask->cpus_per_gpu;
-	if (!p->cpus_per_gpu && ask->inherit_request && !ask->has_cpus_per_task && (p->exact || ask->n_gres))
-		p->cpus_per_gpu = job->cpus_per_gpu;
+	p->cpus_per_gpu = (uint32_t)mu_step_request(ask, p->t->order, p->exact, 1, 0).cpus_per_gpu;
 	p->exact = p->exact || p->cpus_per_gpu;
 }
 

@@ -9,6 +9,7 @@
 #include "exec/common/shepherd.h"
 #include "log/auth/user_cache.h"
 #include "proto/base/bits.h"
+#include "proto/layout/job_env.h"
 #include "proto/value/array.h"
 #include "proto/config/conf.h"
 #include "proto/value/het.h"
@@ -77,14 +78,6 @@ static const char *gpu_list(struct mu_arena *arena, Mu__GresGot *const *got, siz
 		mu_buf_printf(&b, "%s%u", i ? "," : "", index[i]);
 	*ret_count = n;
 	return n ? mu_arena_strdup(arena, (char *)b.data) : NULL;
-}
-
-static const char *hint(const Mu__JobSpec *spec, const char *name)
-{
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (spec->hint[i]->name && strcmp(spec->hint[i]->name, name) == 0)
-			return spec->hint[i]->value;
-	return NULL;
 }
 
 /* As --tres-per-task would say it, also of what --cpus-per-task and --gpus-per-task said. */
@@ -166,11 +159,9 @@ static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const
 		       struct mu_arena *arena)
 {
 	w->tres_per_task = tres_per_task(arena, o->spec);
-	w->distribution = mu_distribution_name(hint(o->spec, "distribution"), arena, &w->plane_size);
+	w->distribution = mu_distribution_name(o->spec->distribution, arena, &w->plane_size);
 	if (step)
 		fill_het(w, o, step, arena);
-	w->cpus_per_node = mu_job_cpus(o->alloc, o->n_alloc, o->spec, arena);
-	w->tasks_per_node = mu_alloc_tasks(o->alloc, o->n_alloc, o->spec, w->pack, arena);
 	if (o->spec->work_dir.len)
 		w->submit_dir = mu_arena_printf(arena, "%.*s", (int)o->spec->work_dir.len,
 						(char *)o->spec->work_dir.data);
@@ -339,6 +330,14 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	/* What a surrounding job asked for must not size this job's steps. */
 	if (!step && lookup(&l, "SLURM_CPUS_PER_TASK"))
 		put_U(&l, "SLURM_CPUS_PER_TASK", o->cpus_per_task ? o->cpus_per_task : 1);
+	struct mu_job_env job = {.of = step ? MU_ENV_STEP : MU_ENV_BATCH,
+				 .cluster = w.cluster,
+				 .conf_path = w.conf_path,
+				 .submit_dir = w.submit_dir,
+				 .pack = w.pack,
+				 .put = put_variable,
+				 .arg = &l};
+	mu_job_variables(o, &job, arena);
 	put_table(&l, o, &w, step);
 	for (uint32_t k = 0; k < o->n_het; k++)
 		mu_het_variables(o->het[k], k, arena, put_variable, &l);

@@ -27,7 +27,7 @@ struct exe_env_words {
 	const char *cpu_bind_type, *cpu_bind_list; /* of a step; NULL: its tasks are not bound */
 	/* Filled by exe_env_build. */
 	uint32_t step_cpus;
-	const char *cpus_per_node, *tasks_per_node, *submit_dir, *umask;
+	const char *submit_dir, *umask;
 	const char *gpus, *step_gpus, *step_gtids;
 	struct exe_gpu_names visible;
 	const char *tres_per_task, *distribution, *plane_size;
