@@ -9,10 +9,10 @@
 #include "log/client/progress.h"
 #include "log/entry/entry.h"
 #include "proto/base/map.h"
+#include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
 
 enum { PAGE_BYTES = 2 << 20, FOLLOW_MSEC = 20000, LATE_MSEC = 10000, PACE_MSEC = 50 };
-enum { EVENT_ROW_JOB = 7 }; /* see proto/schema/wire.proto */
 
 static int reply_error(const Mu__Reply *reply, struct mu_err *err)
 {
@@ -91,7 +91,7 @@ static const Mu__EventRow *unpack_row(struct cli *c, struct mu_view bytes)
 	struct mu_pb_field f;
 
 	while (mu_pb_next(&bytes, &f)) {
-		void *job = f.number == EVENT_ROW_JOB
+		void *job = f.number == PB_EventRow_job
 				? cli_unpack(c, &mu__job_row__descriptor, f.bytes, &c->arena)
 				: NULL;
 

@@ -9,6 +9,7 @@
 #include "cli/client/people.h"
 #include "proto/base/printable.h"
 #include "proto/config/power_program.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/orders.pb-c.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
@@ -89,17 +90,10 @@ static struct settings *add_job(struct builder *b, const char *action, uint32_t 
 	return &change->settings;
 }
 
-struct targets {
-	const uint32_t *job;
-	size_t n_job;
-	Mu__ArrayTasks *const *some;
-	size_t n_some;
-};
-#define TARGETS(m) ((struct targets){(m)->job, (m)->n_job, (m)->some, (m)->n_some})
-
-static void add_targets(struct builder *b, const char *action, struct targets t,
-			const struct settings *settings)
+static void add_targets(struct builder *b, const char *action, const struct settings *settings)
 {
+	struct mu_event_jobs t = mu_event_jobs(b->row->event);
+
 	for (size_t i = 0; i < t.n_job + t.n_some; i++) {
 		struct settings *s = i < t.n_job ? add_job(b, action, t.job[i], NULL, false)
 						 : add_job(b, action, t.some[i - t.n_job]->job,
@@ -115,7 +109,7 @@ static void add_signal(struct builder *b, const Mu__JobSignal *m)
 
 	settings_add_message(&s, m, m->signal ? "job some flags" : "job some flags signal");
 	settings_add(&s, "To", m->flags & 2 ? "all" : m->flags & 1 ? "batch" : NULL);
-	add_targets(b, m->signal ? "signal" : "cancel", TARGETS(m), &s);
+	add_targets(b, m->signal ? "signal" : "cancel", &s);
 }
 
 static void add_filter_changes(struct settings *s, const Mu__Filtered *filtered, uint32_t component)
@@ -375,18 +369,16 @@ static bool add_job_event(struct builder *b, const Mu__Event *e)
 		add_signal(b, e->job_signal);
 		break;
 	case MU__EVENT__KIND_JOB_HOLD:
-		add_targets(b, e->job_hold->release ? "release" : "hold", TARGETS(e->job_hold), NULL);
+		add_targets(b, e->job_hold->release ? "release" : "hold", NULL);
 		break;
 	case MU__EVENT__KIND_JOB_REQUEUE:
-		add_targets(b, e->job_requeue->hold ? "requeue and hold" : "requeue", TARGETS(e->job_requeue),
-			    NULL);
+		add_targets(b, e->job_requeue->hold ? "requeue and hold" : "requeue", NULL);
 		break;
 	case MU__EVENT__KIND_JOB_SUSPEND:
-		add_targets(b, e->job_suspend->resume ? "resume" : "suspend", TARGETS(e->job_suspend), NULL);
+		add_targets(b, e->job_suspend->resume ? "resume" : "suspend", NULL);
 		break;
 	case MU__EVENT__KIND_JOB_TOP:
-		add_targets(b, "move to top",
-			    (struct targets){.job = e->job_top->job, .n_job = e->job_top->n_job}, NULL);
+		add_targets(b, "move to top", NULL);
 		break;
 	case MU__EVENT__KIND_JOB_UPDATE:
 		add_update(b, e->job_update);
@@ -565,8 +557,6 @@ static void put_change(struct mu_json *j, const struct event_change *c)
 void event_json_line(const Mu__EventRow *row, const struct event_changes *changes, struct mu_buf *out)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	const ProtobufCFieldDescriptor *kind =
-	    protobuf_c_message_descriptor_get_field(&mu__event__descriptor, row->event->kind_case);
 	const Mu__Author *author = row->event->author;
 	struct mu_json j = json_line(out);
 
@@ -575,7 +565,7 @@ void event_json_line(const Mu__EventRow *row, const struct event_changes *change
 	json_unsigned(&j, "pos", row->pos);
 	json_number(&j, "part", row->part);
 	json_number(&j, "time_usec", row->time_usec);
-	json_text(&j, "kind", kind ? kind->name : "event");
+	json_text(&j, "kind", mu_event_type(row->event->kind_case).name);
 	json_text(&j, "user", author ? author->user : NULL);
 	json_text(&j, "host", author ? author->host : NULL);
 	json_text(&j, "by_node", author ? author->node : NULL);

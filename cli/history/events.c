@@ -24,6 +24,7 @@
 #include "cli/format/model.h"
 #include "proto/base/printable.h"
 #include "proto/schema/event.pb-c.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
@@ -138,7 +139,7 @@ static void put_version_1(const Mu__EventRow *row, struct mu_buf *out)
 	json_number(&j, "pos", (int64_t)row->pos);
 	json_number(&j, "part", row->part);
 	json_number(&j, "time_usec", row->time_usec);
-	json_text(&j, "kind", life_event(bare.kind_case));
+	json_text(&j, "kind", mu_event_type(bare.kind_case).name);
 	json_text(&j, "user", author ? author->user : NULL);
 	json_text(&j, "host", author ? author->host : NULL);
 	json_text(&j, "by_node", author ? author->node : NULL);
@@ -166,7 +167,7 @@ static void put_text(const Mu__EventRow *row, const struct event_changes *change
 		mu_buf_printf(out, "%s ", author->user ? author->user : author->node);
 	if (row->code)
 		mu_buf_printf(out, "(refused: %s) ", row->text && *row->text ? row->text : mu_strerror(row->code));
-	mu_buf_printf(out, "%s: ", life_event(row->event->kind_case));
+	mu_buf_printf(out, "%s: ", mu_event_type(row->event->kind_case).name);
 	event_changes_print(changes, out);
 	out->len = mu_mask_unprintable(out->data, out->len, false);
 	mu_buf_str(out, "\n");
@@ -178,7 +179,7 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	struct events *v = arg;
 	const Mu__Event *e = row->event;
 
-	if ((v->kinds && !cli_in_list(v->kinds, life_event(e->kind_case))) ||
+	if ((v->kinds && !cli_in_list(v->kinds, mu_event_type(e->kind_case).name)) ||
 	    (v->users && (!e->author || !e->author->user || !cli_in_list(v->users, e->author->user))))
 		return 0;
 	if (v->json == 1) {

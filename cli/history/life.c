@@ -19,24 +19,17 @@
 #include "cli/history/event_text.h"
 #include "log/client/progress.h"
 #include "proto/schema/event.pb-c.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
-
-const char *life_event(uint32_t tag)
-{
-	const ProtobufCFieldDescriptor *f =
-	    protobuf_c_message_descriptor_get_field(&mu__event__descriptor, tag);
-
-	return f ? f->name : "event";
-}
 
 void life_cause(const Mu__Moment *m, struct mu_buf *out)
 {
 	if (m->event == MU__EVENT__KIND_DECIDED)
 		mu_buf_printf(out, "decided in scheduling cycle %" PRIu64, m->pass);
 	else
-		mu_buf_str(out, m->event ? life_event(m->event) : "a purged log entry");
+		mu_buf_str(out, m->event ? mu_event_type(m->event).name : "a purged log entry");
 	if (m->user && m->verifier && strcmp(m->verifier, "controller") != 0)
 		mu_buf_printf(out, " by %s", m->user);
 	if (m->host && m->event != MU__EVENT__KIND_DECIDED)
@@ -299,7 +292,7 @@ static void describe_act(struct act *a, const Mu__EventRow *row)
 	mu_date_print(m->time_usec, &cli_zone, when);
 	mu_buf_printf(&a->line, "@%" PRIu64 ".%u  %s  %-10s  %-9s  ", m->pos, m->part, when, m->user ? m->user : "?",
 		      m->code ? "denied" : m->event == MU__EVENT__KIND_ASKED ? "asked" : "done");
-	mu_buf_printf(&a->line, asked ? "%s" : "%s: ", asked ? changes.item[0].name : life_event(m->event));
+	mu_buf_printf(&a->line, asked ? "%s" : "%s: ", asked ? changes.item[0].name : mu_event_type(m->event).name);
 	if (!asked)
 		event_changes_print(&changes, &a->line);
 	mu_buf_printf(&a->line, "%s%s\n", m->text ? ": " : "", m->text ? m->text : "");
@@ -324,7 +317,7 @@ void life_describe_act(struct cli *c, const Mu__Moment *m, bool json, struct mu_
 	Mu__Moment act = *m;
 
 	/* The names of jobs take another query. Without it their IDs are shown. */
-	if (m->event >= MU__EVENT__KIND_JOB_SIGNAL && m->event <= MU__EVENT__KIND_JOB_TOP)
+	if (mu_event_type(m->event).subject == MU_SUBJECT_JOBS)
 		(void)event_stream_page(&names, &(struct mu_err){0});
 	if (!a.line.len) {
 		row.event = cli_unpack(c, &mu__event__descriptor, (struct mu_view){m->body.data, m->body.len}, &c->arena);

@@ -6,8 +6,6 @@
 #include "cli/client/people.h"
 #include "proto/schema/why.pb-c.h"
 
-/* Name of an event by its tag, as events.def has it: "job_hold"; "event" for an unknown one. Static. */
-const char *life_event(uint32_t tag);
 /* Appends what brought MOMENT about: "decided in pass 7, @120", "job_hold by root on host c1, @121". */
 void life_cause(const Mu__Moment *moment, struct mu_buf *out);
 /* The job meant by WORD: "42", or "42_3", a task of an array. One that waits with others has their row,

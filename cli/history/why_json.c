@@ -11,6 +11,7 @@
 #include "cli/format/dump.h"
 #include "cli/history/life.h"
 #include "proto/base/map.h"
+#include "proto/schema/event_type.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 
@@ -175,7 +176,7 @@ static void put_event(struct mu_json *j, const char *name, const Mu__Moment *m)
 	json_unsigned(j, "pos", m->pos);
 	json_number(j, "part", m->part);
 	json_number(j, "time_usec", m->time_usec);
-	text_or_null(j, "kind", m->event ? life_event(m->event) : NULL);
+	text_or_null(j, "kind", m->event ? mu_event_type(m->event).name : NULL);
 	number_or_null(j, "cycle", m->has_pass, (int64_t)m->pass);
 	text_or_null(j, "user", m->verifier && strcmp(m->verifier, "controller") != 0 ? m->user : NULL);
 	json_object_end(j);

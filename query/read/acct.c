@@ -136,13 +136,13 @@ static int add_living(struct living *w, struct mu_view row, const struct pick_jo
 	    !pick_job_ran(job))
 		view__clear_run(&w->row);
 	view__begin_resized(&w->row, job);
-	pick_put_bytes(&w->record, HIST_JOB, (struct mu_view){w->row.data, w->row.len});
+	pick_put_bytes(&w->record, PB_HistRow_job, (struct mu_view){w->row.data, w->row.len});
 	if (pick_job_ran(job))
 		for (size_t i = steps_find(&w->steps, job->id, job->attempt);
 		     i < w->steps.count && w->steps.v[i].job == job->id &&
 		     w->steps.v[i].attempt == job->attempt;
 		     i++)
-			pick_put_bytes(&w->record, HIST_STEP, w->steps.v[i].row);
+			pick_put_bytes(&w->record, PB_HistRow_step, w->steps.v[i].row);
 	if (w->a->each)
 		return w->a->each(w->a, (struct mu_view){w->record.data, w->record.len});
 	uint8_t *room = answer_room(w->a, w->record.len);
@@ -248,7 +248,7 @@ static int state_has(struct answer *a, uint32_t job, uint32_t record)
 		return 1;
 	if (record != face.attempt)
 		return 0;
-	return pick_bytes((struct mu_view){row.data, row.len}, VIEW_JOB_INTERRUPTED).len ? 3 : 2;
+	return pick_bytes((struct mu_view){row.data, row.len}, PB_JobRow_interrupted).len ? 3 : 2;
 }
 
 /* The record with the steps that had been told by then: State keeps those of a run until the next one starts.
@@ -264,9 +264,9 @@ static int record_then(struct answer *a, uint32_t job, uint32_t record, struct m
 	int code = source_each(&a->source, SCH_ROW_STEP, (struct mu_view){key, 8}, (struct mu_view){0},
 			       collect_step, &steps, a->err);
 
-	pick_put_bytes(out, HIST_JOB, pick_bytes(row, HIST_JOB));
+	pick_put_bytes(out, PB_HistRow_job, pick_bytes(row, PB_HistRow_job));
 	for (size_t i = 0; i < steps.count; i++)
-		pick_put_bytes(out, HIST_STEP, steps.v[i].row);
+		pick_put_bytes(out, PB_HistRow_step, steps.v[i].row);
 	return code;
 }
 
@@ -282,10 +282,10 @@ static int add_record(struct answer *a, struct mu_view hist_row, struct mu_view 
 		return a->each(a, hist_row);
 	if (a->query->slim) {
 		while (pick_next(&rest, &f)) {
-			if (f.number == HIST_JOB && f.type == 2) {
+			if (f.number == PB_HistRow_job && f.type == 2) {
 				uint8_t *copy = mu_buf_grow(&job, f.bytes.len);
 				job.len = pick_job_public(f.bytes, true, copy);
-				pick_put_bytes(&slim, HIST_JOB, (struct mu_view){job.data, job.len});
+				pick_put_bytes(&slim, PB_HistRow_job, (struct mu_view){job.data, job.len});
 			} else {
 				mu_buf_add(&slim, f.begin, (size_t)(f.end - f.begin));
 			}
@@ -312,7 +312,7 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 	if ((value.data[16] & VIEW_HIST_SUPERSEDED) && !a->query->duplicates)
 		return 0;
 	struct mu_view row = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD},
-		       face = pick_bytes(row, HIST_JOB);
+		       face = pick_bytes(row, PB_HistRow_job);
 	if (face.len == 0)
 		return 0; /* steps of a record that is still to be filled in */
 	pick_job(face, &job);
@@ -325,7 +325,7 @@ static int try_record(struct answer *a, struct mu_view key, struct mu_view value
 	if (held < 0 || held == 1)
 		return held < 0 ? held : 0;
 	/* Until the late report, the run was a node failure. */
-	if (held == 3 ? pick_number(face, VIEW_JOB_FINISHED_LATE) != 0 : replaced)
+	if (held == 3 ? pick_number(face, PB_JobRow_finished_late) != 0 : replaced)
 		return 0;
 	MU_CLEANUP(mu_buf_free) struct mu_buf then = {0};
 	if (held >= 2) {

@@ -20,5 +20,5 @@ enum query_admin query_admin_level(struct view *v, const struct query_caller *ca
 		       (struct mu_view){(const uint8_t *)caller->user, strlen(caller->user)}, &row, &err);
 	source_close(&now);
 	return code ? QUERY_USER
-		    : (enum query_admin)pick_number((struct mu_view){row.data, row.len}, USER_ADMIN);
+		    : (enum query_admin)pick_number((struct mu_view){row.data, row.len}, PB_UserRow_admin);
 }

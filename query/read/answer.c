@@ -9,8 +9,6 @@
 #include "proto/value/hostlist.h"
 #include "query/store/imported.h"
 
-enum { SPEC_NAME = 1, SPEC_PARTITION = 4 }; /* see proto/schema/spec.proto */
-
 uint8_t *answer_room(struct answer *a, size_t len)
 {
 	if (a->count && a->bytes + len > a->limit) {
@@ -106,8 +104,8 @@ int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 		    (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_IMPORTED))
 			continue; /* The cluster's own job with this ID is the one meant. */
 		struct mu_view hist = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
-		if (pick_bytes(hist, HIST_JOB).len)
-			*ret = public_row(a, pick_bytes(hist, HIST_JOB));
+		if (pick_bytes(hist, PB_HistRow_job).len)
+			*ret = public_row(a, pick_bytes(hist, PB_HistRow_job));
 	}
 	return view__scan_end(&scan, "reading history", a->err);
 }
@@ -145,7 +143,7 @@ static bool in_partition(const Mu__Query *q, const struct pick_job *job)
 	if (job->state != JOB_PENDING)
 		return false;
 	while (pick_next(&rest, &f))
-		if (f.number == SPEC_PARTITION && f.type == 2 &&
+		if (f.number == PB_JobSpec_partition && f.type == 2 &&
 		    answer_any_text(q->partition, q->n_partition, f.bytes))
 			return true;
 	return false;
@@ -192,7 +190,7 @@ bool answer_wants_job(const struct answer *a, const struct pick_job *job, bool w
 		 answer_any_number(q->state, q->n_state, JOB_SPECIAL_EXIT)) ||
 		(mu_job_configures(job->state, job->errands) &&
 		 answer_any_number(q->state, q->n_state, JOB_CONFIGURING))) &&
-	       (q->n_name == 0 || has_name(q, pick_bytes(job->spec, SPEC_NAME))) &&
+	       (q->n_name == 0 || has_name(q, pick_bytes(job->spec, PB_JobSpec_name))) &&
 	       answer_on_nodes(a, job->node_list);
 }
 

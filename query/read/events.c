@@ -1,6 +1,8 @@
 /* query/read/events.c: see events.h. Pages end between entries; their key is the next position, as be64. */
 #include "query/read/events.h"
 
+#include "proto/schema/event_type.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "query/read/answer.h"
 #include "query/read/members.h"
@@ -130,19 +132,35 @@ static size_t keep_items(struct reader *r, void *list, size_t *count)
 
 	if (!*count)
 		return 0;
-	unsigned offset =
-	    protobuf_c_message_descriptor_get_field_by_name(items[0]->descriptor, "job")->offset;
+	const ProtobufCFieldDescriptor *job = mu_field_named(items[0], "job");
 	for (size_t i = 0; i < *count; i++)
-		if (keep_job(r, *(uint32_t *)((char *)items[i] + offset)))
+		if (keep_job(r, *(uint32_t *)mu_field_at(items[i], job, 0)))
 			items[kept++] = items[i];
 	return *count = kept;
 }
 
-#define KEEP_TARGETS(r, m) \
-	(keep_ids((r), (m)->job, &(m)->n_job) + keep_items((r), (m)->some, &(m)->n_some) > 0)
-
-static bool keep_decisions(struct reader *r, Mu__Decided *d)
+static bool keep_for_operators(struct reader *r, Mu__EventRow *row)
 {
+	return r->a->caller->operator;
+}
+
+static bool keep_own(struct reader *r, Mu__EventRow *row)
+{
+	return keep_for_operators(r, row) || row->event->author->uid == r->a->caller->uid;
+}
+
+static bool keep_jobs(struct reader *r, Mu__EventRow *row)
+{
+	struct mu_event_jobs jobs = mu_event_jobs(row->event);
+	size_t kept = keep_ids(r, jobs.job, &jobs.n_job) + keep_items(r, jobs.some, &jobs.n_some);
+
+	mu_event_set_jobs(row->event, &jobs);
+	return kept || r->a->caller->operator;
+}
+
+static bool keep_decisions(struct reader *r, Mu__EventRow *row)
+{
+	Mu__Decided *d = row->event->decided;
 	size_t kept = keep_items(r, d->start, &d->n_start) + keep_items(r, d->reason, &d->n_reason) +
 		      keep_items(r, d->plan, &d->n_plan) + keep_items(r, d->stop, &d->n_stop) +
 		      keep_items(r, d->preempt, &d->n_preempt) + keep_ids(r, d->resume, &d->n_resume);
@@ -203,48 +221,37 @@ static bool keep_cron_table(struct reader *r, Mu__EventRow *row)
 	return true;
 }
 
+static bool keep_update(struct reader *r, Mu__EventRow *row)
+{
+	if (!r->a->caller->operator)
+		row->event->job_update->n_resolved = 0;
+	return keep_jobs(r, row);
+}
+
+static bool keep_end(struct reader *r, Mu__EventRow *row)
+{
+	if (!r->a->caller->operator)
+		row->event->attempt_ended->drain = NULL;
+	hide_step_details(r, row->event->attempt_ended->step, row->event->attempt_ended->n_step);
+	return keep_jobs(r, row);
+}
+
+static bool keep_steps(struct reader *r, Mu__EventRow *row)
+{
+	hide_step_details(r, row->event->steps_reported->step, row->event->steps_reported->n_step);
+	return keep_jobs(r, row);
+}
+
 static bool keep_event(struct reader *r, Mu__EventRow *row)
 {
-	Mu__Event *e = row->event;
-	bool all = r->a->caller->operator;
-
-	if (!all && row->code && e->author->uid != r->a->caller->uid)
+	if (row->code && !keep_own(r, row))
 		return false;
-	switch (e->kind_case) {
-	case MU__EVENT__KIND_SUBMITTED:
-		return keep_submission(r, row);
-	case MU__EVENT__KIND_CRON_TABLE_SET:
-		return keep_cron_table(r, row);
-	case MU__EVENT__KIND_TRIGGER_SET:
-	case MU__EVENT__KIND_TRIGGER_CLEAR:
-		return all || e->author->uid == r->a->caller->uid;
-	case MU__EVENT__KIND_DECIDED:
-		return keep_decisions(r, e->decided);
-	case MU__EVENT__KIND_JOB_SIGNAL:
-		return KEEP_TARGETS(r, e->job_signal) || all;
-	case MU__EVENT__KIND_JOB_HOLD:
-		return KEEP_TARGETS(r, e->job_hold) || all;
-	case MU__EVENT__KIND_JOB_REQUEUE:
-		return KEEP_TARGETS(r, e->job_requeue) || all;
-	case MU__EVENT__KIND_JOB_SUSPEND:
-		return KEEP_TARGETS(r, e->job_suspend) || all;
-	case MU__EVENT__KIND_JOB_TOP:
-		return keep_ids(r, e->job_top->job, &e->job_top->n_job) || all;
-	case MU__EVENT__KIND_JOB_UPDATE:
-		e->job_update->n_resolved = all ? e->job_update->n_resolved : 0;
-		return keep_job(r, e->job_update->job);
-	case MU__EVENT__KIND_ATTEMPT_ENDED:
-		e->attempt_ended->drain = all ? e->attempt_ended->drain : NULL;
-		hide_step_details(r, e->attempt_ended->step, e->attempt_ended->n_step);
-		return keep_job(r, e->attempt_ended->job);
-	case MU__EVENT__KIND_STEPS_REPORTED:
-		hide_step_details(r, e->steps_reported->step, e->steps_reported->n_step);
-		return keep_job(r, e->steps_reported->job);
-	case MU__EVENT__KIND_ERRAND_DONE:
-		return keep_job(r, e->errand_done->job);
-	default:
-		return all;
-	}
+#define MU_EVENT(NAME, field, admit, visible, ...)           \
+	if (row->event->kind_case == MU__EVENT__KIND_##NAME) \
+		return visible(r, row);
+#include "proto/schema/events.def"
+#undef MU_EVENT
+	return keep_for_operators(r, row);
 }
 
 /* ---- rows ---- */

@@ -9,7 +9,7 @@
 #include "query/read/members.h"
 #include "query/store/hist.h"
 
-enum { ARRAY_LAST_ID = 6, ID_MAX = 20000 /* of one array for one page: more rows than a page takes */ };
+enum { ID_MAX = 20000 /* of one array for one page: more rows than a page takes */ };
 
 struct members {
 	struct answer *a;
@@ -74,7 +74,7 @@ static int living(struct members *m)
 	int code = source_get(&m->a->source, SCH_ROW_ARRAY, (struct mu_view){key, 4}, &row, m->a->err);
 	if (code)
 		return code == MU_ENOENT ? components(m) : code;
-	m->last_id = (uint32_t)pick_number((struct mu_view){row.data, row.len}, ARRAY_LAST_ID);
+	m->last_id = (uint32_t)pick_number((struct mu_view){row.data, row.len}, PB_ArrayRow_last_id);
 	if (m->a->source.has_live) {
 		struct live_term array = live_number(LIVE_ARRAY, m->array);
 		return live_each_job(&m->a->source.live, &(struct live_filter){&array, 1}, 1, after, add_living, m,

@@ -46,18 +46,19 @@ static bool names_text(struct mu_view body, uint32_t field, const char *value)
 	return false;
 }
 
-/* Has a Decided an item for the job, or gave it the node up? Fields 7 to 11 and 19, each with the job or node
- * first.
- */
+/* Requests and the items of a decision begin with the job or node that they are about. */
+enum { SUBJECT_FIELD = 1 };
+
+/* Has a Decided an item for the job, or gave it the node up? */
 static bool decided_names(struct mu_view body, uint32_t job, const char *node)
 {
 	struct pick f;
 
 	while (pick_next(&body, &f)) {
-		if (f.type != 2 || f.number < 7 || (f.number > 11 && f.number != 19))
-			continue;
-		if (f.number == 11 ? node && names_text(f.bytes, 1, node)
-				   : job && names_number(f.bytes, 1, job))
+		bool of_job = f.number == PB_Decided_start || f.number == PB_Decided_reason || f.number == PB_Decided_plan ||
+			      f.number == PB_Decided_stop || f.number == PB_Decided_preempt;
+		if (f.number == PB_Decided_lost ? node && names_text(f.bytes, SUBJECT_FIELD, node)
+						: of_job && job && names_number(f.bytes, SUBJECT_FIELD, job))
 			return true;
 	}
 	return false;
@@ -67,32 +68,32 @@ static bool decided_names(struct mu_view body, uint32_t job, const char *node)
 static int fits(const struct face *e, uint32_t job, const char *node, uint32_t uid, bool first)
 {
 	switch (e->kind) {
-	case 30:
-		return job && first && pick_number(e->author, AUTHOR_UID) == uid ? 2 : 0;
+	case MU__EVENT__KIND_SUBMITTED:
+		return job && first && pick_number(e->author, PB_Author_uid) == uid ? 2 : 0;
 	case MU__EVENT__KIND_CRON_TABLE_SET:
 		return job && first ? 2 : 1;
-	case 31:
-	case 32:
-	case 33:
-	case 34:
-	case 61:
-		return job && names_number(e->body, 1, job) ? 2 : 0;
-	case 51:
-		return node && names_text(pick_bytes(e->body, 1), 1, node) ? 2 : 1;
-	case 53:
-	case 54:
-		return node && names_text(e->body, 1, node) ? 2 : 1;
-	case 60:
-		return (job && names_number(e->body, 1, job)) || (node && names_text(e->body, 3, node)) ? 2
-													: 1;
-	case 70:
+	case MU__EVENT__KIND_JOB_SIGNAL:
+	case MU__EVENT__KIND_JOB_HOLD:
+	case MU__EVENT__KIND_JOB_REQUEUE:
+	case MU__EVENT__KIND_JOB_UPDATE:
+	case MU__EVENT__KIND_STEPS_REPORTED:
+		return job && names_number(e->body, SUBJECT_FIELD, job) ? 2 : 0;
+	case MU__EVENT__KIND_NODE_REGISTERED:
+		return node && names_text(pick_bytes(e->body, PB_NodeRegistered_inventory), PB_NodeRow_name, node) ? 2 : 1;
+	case MU__EVENT__KIND_NODE_UPDATE:
+	case MU__EVENT__KIND_NODE_FENCED:
+		return node && names_text(e->body, SUBJECT_FIELD, node) ? 2 : 1;
+	case MU__EVENT__KIND_ATTEMPT_ENDED:
+		return (job && names_number(e->body, SUBJECT_FIELD, job)) ||
+		       (node && names_text(e->body, PB_AttemptEnded_node, node)) ? 2 : 1;
+	case MU__EVENT__KIND_DECIDED:
 		/* A task of an array gets its row as it starts: the decision names the row in which it
 		 * waited. Components give way and go on with the first; jobs end with a node that is given
 		 * up. */
 		return decided_names(e->body, job, node)
 			   ? 2
-			   : job && (first || pick_bytes(e->body, 11).len || pick_bytes(e->body, 19).len ||
-				     pick_bytes(e->body, 20).len);
+			   : job && (first || pick_bytes(e->body, PB_Decided_lost).len || pick_bytes(e->body, PB_Decided_preempt).len ||
+				     pick_bytes(e->body, PB_Decided_resume).len);
 	default:
 		return 1;
 	}

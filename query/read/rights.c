@@ -5,14 +5,6 @@
 
 #include "query/store/pick.h"
 
-enum { /* field numbers in proto/schema/account.proto */
-       ACCOUNT_COORDINATOR = 4,
-       ACCOUNT_USERS_ARE_COORDS = 350,
-       USER_ADMIN = 3,
-       ASSOC_ACCOUNT = 2,
-       ASSOC_USER = 3,
-       ASSOC_PARENT = 5,
-};
 enum { TREE_DEPTH_MAX = 256 };
 
 struct loader {
@@ -42,10 +34,10 @@ static int note_coordinated(void *arg, struct mu_view key, struct mu_view row, s
 	struct query_rights *r = l->rights;
 	struct pick field;
 
-	if (pick_number(row, ACCOUNT_USERS_ARE_COORDS))
+	if (pick_number(row, PB_AccountRow_users_are_coords))
 		mu_map_put(&l->led_by_users, key.data, key.len, r);
 	while (pick_next(&row, &field))
-		if (field.number == ACCOUNT_COORDINATOR && pick_equals(field.bytes, r->caller.user))
+		if (field.number == PB_AccountRow_coordinator && pick_equals(field.bytes, r->caller.user))
 			mu_map_put(&r->coordinated, key.data, key.len, r);
 	return 0;
 }
@@ -54,14 +46,15 @@ static int note_association(void *arg, struct mu_view key, struct mu_view row, s
 {
 	struct loader *l = arg;
 	struct query_rights *r = l->rights;
-	struct mu_view account = pick_bytes(row, ASSOC_ACCOUNT), user = pick_bytes(row, ASSOC_USER);
+	struct mu_view account = pick_bytes(row, PB_AssocRow_account),
+		       user = pick_bytes(row, PB_AssocRow_user);
 
 	if (user.len && pick_equals(user, r->caller.user)) {
 		mu_map_put(&r->member, account.data, account.len, copy_text(l->arena, account));
 		if (mu_map_get(&l->led_by_users, account.data, account.len))
 			mu_map_put(&r->coordinated, account.data, account.len, r);
 	} else if (!user.len && account.len && !pick_equals(account, "root")) {
-		struct mu_view parent = pick_bytes(row, ASSOC_PARENT);
+		struct mu_view parent = pick_bytes(row, PB_AssocRow_parent);
 
 		mu_map_put(&r->parent, account.data, account.len,
 			   parent.len ? copy_text(l->arena, parent) : "root");
@@ -98,7 +91,7 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 
 	if (code && code != MU_ENOENT)
 		return code;
-	if (pick_number((struct mu_view){row.data, row.len}, USER_ADMIN)) {
+	if (pick_number((struct mu_view){row.data, row.len}, PB_UserRow_admin)) {
 		r->caller.operator= true;
 		r->hidden = 0;
 	}

@@ -98,7 +98,7 @@ static int add_record(struct walk *w, struct mu_view end_key, struct rollup_writ
 	    (Mu__HistRow *)mu_pb_unpack(&mu__hist_row__descriptor, bytes.data, bytes.len, &w->arena);
 	if (!row || !row->job)
 		return 0;
-	pick_job(pick_bytes(bytes, HIST_JOB), &face);
+	pick_job(pick_bytes(bytes, PB_HistRow_job), &face);
 	record.pos = mu_get_be64(w->hold.data);
 	record.first_sec = face.submit_usec / SEC;
 	if (is_regular(row->job, &face, (int64_t)mu_get_be64(end_key.data + 1)))

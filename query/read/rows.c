@@ -19,19 +19,6 @@
 #include "query/read/why.h"
 #include "query/store/keep.h"
 
-enum { /* see proto/schema/rows.proto, proto/schema/conf.proto */
-       STEP_JOB = 1,
-       STEP_STATE = 5,
-       STEP_NODE_LIST = 12,
-       NODE_NAME = 1,
-       NODE_CONF = 2,
-       NODE_ADDR = 24,
-       NODE_PORT = 25,
-       PARTITION_CONF = 1,
-       CONF_NODE = 3,
-       CONF_HIDDEN = 19,
-};
-
 /* ---- the page ---- */
 
 /* ---- filters ---- */
@@ -186,8 +173,8 @@ static int add_step(void *arg, struct mu_view key, struct mu_view row, struct mu
 		a->nodes = nodes;
 	}
 	if (!w->wanted ||
-	    !answer_any_number(a->query->state, a->query->n_state, (uint32_t)pick_number(row, STEP_STATE)) ||
-	    !answer_on_nodes(a, pick_bytes(row, STEP_NODE_LIST)))
+	    !answer_any_number(a->query->state, a->query->n_state, (uint32_t)pick_number(row, PB_StepRow_state)) ||
+	    !answer_on_nodes(a, pick_bytes(row, PB_StepRow_node_list)))
 		return 0;
 	return answer_plain(a, key, row);
 }
@@ -235,13 +222,13 @@ struct partition_walk {
 static int add_members(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	struct partition_walk *w = arg;
-	struct mu_view rest = pick_bytes(row, PARTITION_CONF);
+	struct mu_view rest = pick_bytes(row, PB_PartitionRow_conf);
 	struct pick f;
 
 	if (!answer_any_text(w->a->query->partition, w->a->query->n_partition, key))
 		return 0;
 	while (pick_next(&rest, &f))
-		if (f.number == CONF_NODE && f.type == 2)
+		if (f.number == PB_PartitionConf_node && f.type == 2)
 			mu_map_put(&w->members, f.bytes.data, f.bytes.len, w);
 	return 0;
 }
@@ -263,7 +250,7 @@ static int add_address(struct answer *a, struct mu_view key, struct mu_view row)
 	struct pick f;
 
 	while (pick_next(&row, &f))
-		if (f.number == NODE_NAME || f.number == NODE_CONF || f.number == NODE_ADDR || f.number == NODE_PORT)
+		if (f.number == PB_NodeRow_name || f.number == PB_NodeRow_conf || f.number == PB_NodeRow_addr || f.number == PB_NodeRow_port)
 			mu_buf_add(&address, f.begin, (size_t)(f.end - f.begin));
 	return answer_plain(a, key, (struct mu_view){address.data, address.len});
 }
@@ -303,7 +290,7 @@ static int add_hidden(void *arg, struct mu_view key, struct mu_view row, struct 
 {
 	struct answer *a = arg;
 
-	if (pick_number(pick_bytes(row, PARTITION_CONF), CONF_HIDDEN))
+	if (pick_number(pick_bytes(row, PB_PartitionRow_conf), PB_PartitionConf_hidden))
 		mu_map_put(&a->hidden, key.data, key.len, a);
 	return 0;
 }

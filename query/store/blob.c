@@ -17,7 +17,7 @@
 #include "query/store/blob.h"
 #include "query/store/pick.h"
 
-enum { SPEC_SCRIPT = 61, SPEC_ENVIRONMENT = 62, SWEEP_KEYS = 512 };
+enum { SWEEP_KEYS = 512 };
 enum {
 	USE_BYTES = 1 + MU_HASH_BYTES + 1,
 	DUE_BYTES = 2 + 8 + MU_HASH_BYTES,
@@ -155,7 +155,7 @@ void view__blob_came(struct view_batch *b, const struct mu_hash *hash, struct mu
 
 void view__blob_used(struct view_batch *b, struct mu_view spec, int64_t usec)
 {
-	struct mu_view script = pick_bytes(spec, SPEC_SCRIPT), env = pick_bytes(spec, SPEC_ENVIRONMENT);
+	struct mu_view script = pick_bytes(spec, PB_JobSpec_script_hash), env = pick_bytes(spec, PB_JobSpec_env_hash);
 
 	if (script.len == MU_HASH_BYTES)
 		stamp_in_batch(b, script.data, 'S', usec);
@@ -213,8 +213,8 @@ static int learn_living(struct sweep *s)
 	view__scan(s->v, NULL, VIEW_ROWS, (struct mu_view){&from, 1}, (struct mu_view){&to, 1}, &scan);
 	for (; view__scan_valid(&scan); view__scan_next(&scan)) {
 		pick_job_head(view__scan_value(&scan), PICK_JOB_STATE, &job);
-		lives(s, pick_bytes(job.spec, SPEC_SCRIPT));
-		lives(s, pick_bytes(job.spec, SPEC_ENVIRONMENT));
+		lives(s, pick_bytes(job.spec, PB_JobSpec_script_hash));
+		lives(s, pick_bytes(job.spec, PB_JobSpec_env_hash));
 	}
 	return view__scan_end(&scan, "reading jobs", s->err);
 }

@@ -17,7 +17,7 @@ static int read_job(struct view *v, const uint8_t key[8], struct mu_arena *arena
 		return rc;
 	if (value.len > VIEW_HIST_HEAD)
 		job = pick_bytes((struct mu_view){value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD},
-				 HIST_JOB);
+				 PB_HistRow_job);
 	if (job.len)
 		job.data = mu_arena_dup(arena, job.data, job.len);
 	*ret_job =

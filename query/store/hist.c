@@ -24,19 +24,7 @@
 
 /* Fields of a row that a record overrides, see proto/schema/rows.proto; in protobuf the last value of a field
  * counts. */
-enum {
-	JOB_STATE = 8,
-	JOB_START = 42,
-	JOB_END = 43,
-	JOB_NODE_LIST = 51,
-	JOB_NODE_COUNT = 52,
-	JOB_EXIT_CODE = 60,
-	JOB_EXIT_SIGNAL = 61,
-	JOB_END_DETAIL = 67,
-	JOB_FAILED_NODE = 642,
-	JOB_END_POS = 73,
-};
-enum { STEP_NUMBER = 3, STEP_KEY = 12, REINDEX_BATCH = 10000 };
+enum { STEP_KEY = 12, REINDEX_BATCH = 10000 };
 
 size_t view__index_key(uint8_t *out, uint8_t kind, struct mu_view name, int64_t usec, uint32_t job,
 		       uint32_t record)
@@ -152,8 +140,8 @@ static void steps_old(struct view_batch *b, struct mu_view old_row, struct mu_ma
 	struct pick f;
 
 	while (pick_next(&old_row, &f))
-		if (f.number == HIST_STEP && f.type == 2)
-			step_put(b, steps, (uint32_t)pick_number(f.bytes, STEP_NUMBER), f.bytes, true);
+		if (f.number == PB_HistRow_step && f.type == 2)
+			step_put(b, steps, (uint32_t)pick_number(f.bytes, PB_StepRow_step), f.bytes, true);
 }
 
 struct gathering {
@@ -230,25 +218,25 @@ static void copy_end(struct mu_buf *job, struct mu_view now)
 	struct pick f;
 
 	while (pick_next(&now, &f))
-		if (f.number == JOB_END || f.number == JOB_EXIT_CODE || f.number == JOB_EXIT_SIGNAL ||
-		    f.number == JOB_END_DETAIL || f.number == JOB_FAILED_NODE)
+		if (f.number == PB_JobRow_end_usec || f.number == PB_JobRow_exit_code || f.number == PB_JobRow_exit_signal ||
+		    f.number == PB_JobRow_end_detail || f.number == PB_JobRow_failed_node)
 			mu_buf_add(job, f.begin, (size_t)(f.end - f.begin));
 }
 
 /* A job that ended while it waited has nothing of the run before. */
 void view__clear_run(struct mu_buf *job)
 {
-	static const uint32_t numbers[] = {JOB_EXIT_CODE, JOB_EXIT_SIGNAL, JOB_NODE_COUNT};
+	static const uint32_t numbers[] = {PB_JobRow_exit_code, PB_JobRow_exit_signal, PB_JobRow_node_count};
 
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
 		pick_put_number(job, numbers[i], 0);
-	pick_put_bytes(job, JOB_NODE_LIST, (struct mu_view){0});
+	pick_put_bytes(job, PB_JobRow_node_list, (struct mu_view){0});
 }
 
 void view__begin_resized(struct mu_buf *job, const struct pick_job *face)
 {
 	if (face->resize_usec && pick_job_ran(face))
-		pick_put_number(job, JOB_START, (uint64_t)face->resize_usec);
+		pick_put_number(job, PB_JobRow_start_usec, (uint64_t)face->resize_usec);
 }
 
 /* The job's part of the record: the row without its secret, with state, end and position filled in. */
@@ -261,15 +249,15 @@ static struct mu_view record_job(struct view_batch *b, const struct record *r, c
 	job.len = pick_job_public(r->job_row, false, copy);
 	copy_end(&job, r->now);
 	if (r->state)
-		pick_put_number(&job, JOB_STATE, r->state);
+		pick_put_number(&job, PB_JobRow_state, r->state);
 	pick_job((struct mu_view){job.data, job.len}, ret);
 	if (!pick_job_ran(ret) && ret->attempt)
 		view__clear_run(&job);
 	view__begin_resized(&job, ret);
 	if (ret->end_usec == 0)
-		pick_put_number(&job, JOB_END, (uint64_t)entry->time_usec);
+		pick_put_number(&job, PB_JobRow_end_usec, (uint64_t)entry->time_usec);
 	if (ret->end_pos == 0)
-		pick_put_number(&job, JOB_END_POS, entry->pos);
+		pick_put_number(&job, PB_JobRow_end_pos, entry->pos);
 	struct mu_view kept = {mu_arena_dup(&b->pending.arena, job.data, job.len), job.len};
 	mu_buf_free(&job);
 	pick_job(kept, ret);
@@ -303,7 +291,7 @@ static int old_read(struct view_batch *b, const uint8_t key[8], struct old_recor
 	ret->last = mu_get_be64(value.data + 8);
 	ret->flags = value.data[16];
 	ret->row = (struct mu_view){value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
-	ret->job = pick_bytes(ret->row, HIST_JOB);
+	ret->job = pick_bytes(ret->row, PB_HistRow_job);
 	pick_job(ret->job, &ret->face);
 	return 0;
 }
@@ -320,7 +308,7 @@ static void keep_replaced(struct view_batch *b, const struct record *r, struct m
 	mu_put_be64(head, pos);
 	mu_put_be64(head + 8, pos);
 	head[16] = VIEW_HIST_SUPERSEDED;
-	pick_put_bytes(&value, HIST_JOB, job);
+	pick_put_bytes(&value, PB_HistRow_job, job);
 	pick_job(job, &face);
 	view__index_record(b, &face, r->job, r->record | VIEW_RECORD_REPLACED, pos, true);
 	view__put(b->v, b->wb, VIEW_HIST, key, sizeof key, value.data, value.len);
@@ -354,10 +342,10 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 		job = r->edited.len && !below ? r->edited : old.job;
 		face = old.face;
 	}
-	bool late = pick_number(job, VIEW_JOB_FINISHED_LATE);
-	if (late && !below && (old.flags & VIEW_HIST_SUPERSEDED) && !pick_number(old.job, VIEW_JOB_FINISHED_LATE))
+	bool late = pick_number(job, PB_JobRow_finished_late);
+	if (late && !below && (old.flags & VIEW_HIST_SUPERSEDED) && !pick_number(old.job, PB_JobRow_finished_late))
 		keep_replaced(b, r, old.job, old.first);
-	if (late && below && r->superseded && !pick_number(r->job_row, VIEW_JOB_FINISHED_LATE))
+	if (late && below && r->superseded && !pick_number(r->job_row, PB_JobRow_finished_late))
 		keep_replaced(b, r, record_job(b, r, entry, &(struct pick_job){0}), entry->pos);
 	if (!below)
 		steps_old(b, old.row, &steps);
@@ -375,10 +363,10 @@ static int record_write(struct view_batch *b, const struct view_entry *entry, co
 	if (late && (below || r->job_row.len))
 		head[16] = below ? old.flags : flags;
 	if (job.len)
-		pick_put_bytes(&value, HIST_JOB, job);
+		pick_put_bytes(&value, PB_HistRow_job, job);
 	uint64_t step = 0;
 	for (struct mu_view *row; (row = mu_map_next_u64(&steps, step, &step)); step++)
-		pick_put_bytes(&value, HIST_STEP, *row);
+		pick_put_bytes(&value, PB_HistRow_step, *row);
 	if (old.job.len)
 		view__index_record(b, &old.face, r->job, r->record, old.first, false);
 	if (job.len)
@@ -527,24 +515,22 @@ static void put_text(struct mu_buf *out, uint32_t field, const char *text)
 /* Appends the encoded JobRow JOB with the values of EDIT. The spec keeps its place, as readers expect. */
 static void put_edited(struct mu_buf *out, struct mu_view job, const Mu__JobEdit *edit)
 {
-	enum { SPEC = 2, DERIVED_CODE = 62, DERIVED_SIGNAL = 63, SYSTEM_COMMENT = 94 };
-	enum { COMMENT = 5, WCKEY = 6, ADMIN_COMMENT = 78 };
 	MU_CLEANUP(mu_buf_free) struct mu_buf changed = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf spec = {0};
 	struct pick f = {0};
 
-	while (pick_next(&job, &f) && f.number != SPEC)
+	while (pick_next(&job, &f) && f.number != PB_JobRow_spec)
 		mu_buf_add(out, f.begin, (size_t)(f.end - f.begin));
-	put_text(&changed, COMMENT, edit->comment);
-	put_text(&changed, WCKEY, edit->wckey);
-	put_text(&changed, ADMIN_COMMENT, edit->admin_comment);
-	put_overridden(&spec, f.number == SPEC ? f.bytes : (struct mu_view){0}, &changed);
-	pick_put_bytes(out, SPEC, (struct mu_view){spec.data, spec.len});
+	put_text(&changed, PB_JobSpec_comment, edit->comment);
+	put_text(&changed, PB_JobSpec_wckey, edit->wckey);
+	put_text(&changed, PB_JobSpec_admin_comment, edit->admin_comment);
+	put_overridden(&spec, f.number == PB_JobRow_spec ? f.bytes : (struct mu_view){0}, &changed);
+	pick_put_bytes(out, PB_JobRow_spec, (struct mu_view){spec.data, spec.len});
 	mu_buf_reset(&changed);
-	put_text(&changed, SYSTEM_COMMENT, edit->system_comment);
+	put_text(&changed, PB_JobRow_system_comment, edit->system_comment);
 	if (edit->has_derived_status) {
-		pick_put_number(&changed, DERIVED_CODE, edit->derived_status >> 8);
-		pick_put_number(&changed, DERIVED_SIGNAL, edit->derived_status & 0xff);
+		pick_put_number(&changed, PB_JobRow_derived_code, edit->derived_status >> 8);
+		pick_put_number(&changed, PB_JobRow_derived_signal, edit->derived_status & 0xff);
 	}
 	put_overridden(out, job, &changed);
 }
@@ -607,7 +593,7 @@ int view__hist_take(struct view *v, struct mu_view key, struct mu_view value, st
 			       "received an invalid history record (%zu bytes, key of %zu bytes)", value.len,
 			       key.len);
 	row = (struct mu_view){value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
-	pick_job(pick_bytes(row, HIST_JOB), &job);
+	pick_job(pick_bytes(row, PB_HistRow_job), &job);
 	if (job.id != mu_get_be32(key.data))
 		return mu_fail(err, MU_EPROTO, "received a history record of job %u under the key of job %u",
 			       job.id, mu_get_be32(key.data));
@@ -639,7 +625,7 @@ static int record_read(struct view *v, const uint8_t key[8], struct mu_buf *hold
 	if (code || hold->len <= VIEW_HIST_HEAD)
 		return code == MU_ENOENT ? 0 : code;
 	pick_job(
-	    pick_bytes((struct mu_view){hold->data + VIEW_HIST_HEAD, hold->len - VIEW_HIST_HEAD}, HIST_JOB),
+	    pick_bytes((struct mu_view){hold->data + VIEW_HIST_HEAD, hold->len - VIEW_HIST_HEAD}, PB_HistRow_job),
 	    ret);
 	return 1;
 }
@@ -670,7 +656,7 @@ int view__hist_strip(struct view *v, rocksdb_writebatch_t *wb, const uint8_t key
 	struct mu_view rest = {hold.data + VIEW_HIST_HEAD, hold.len - VIEW_HIST_HEAD};
 	mu_buf_add(&value, hold.data, VIEW_HIST_HEAD);
 	while (pick_next(&rest, &f))
-		if (f.number != HIST_STEP)
+		if (f.number != PB_HistRow_step)
 			mu_buf_add(&value, f.begin, (size_t)(f.end - f.begin));
 	if (value.len == hold.len)
 		return 0;
@@ -696,7 +682,7 @@ int view__hist_reindex(struct view *v, struct mu_err *err)
 		if (key.len != 8 || value.len <= VIEW_HIST_HEAD)
 			continue;
 		face = pick_bytes((struct mu_view){value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD},
-				  HIST_JOB);
+				  PB_HistRow_job);
 		if (!face.len)
 			continue; /* Steps alone are in no index. */
 		pick_job(face, &job);

@@ -6,8 +6,6 @@
 
 struct pick_job;
 
-enum { VIEW_JOB_INTERRUPTED = 115, VIEW_JOB_FINISHED_LATE = 116 }; /* fields of JobRow */
-
 /* Number of the record that the job's present or last run has or will have. */
 uint32_t view__record(const struct pick_job *job);
 /* Appends to an encoded JobRow what makes nodes and exit of a run before count for nothing. */

@@ -9,7 +9,7 @@
 #include "query/store/hist.h"
 #include "query/store/pick.h"
 
-enum { CLUSTER_IMPORT_POS = 441, CLUSTER_IMPORT_EVENT = 442, FLAGS_AT = 16 };
+enum { FLAGS_AT = 16 };
 
 /* ---- the allocation: Slurm records only totals, so the nodes get equal parts ---- */
 
@@ -119,7 +119,7 @@ static void record_write(struct view_batch *b, const struct record *r)
 	struct mu_view kept = {mu_arena_dup(&b->pending.arena, r->value.data, r->value.len), r->value.len};
 	struct pick_job job;
 
-	pick_job(pick_bytes(record_row(r), HIST_JOB), &job);
+	pick_job(pick_bytes(record_row(r), PB_HistRow_job), &job);
 	view__index_record(b, &job, job.id, mu_get_be32(r->key + 4), mu_get_be64(r->value.data), true);
 	view__put(b->v, b->wb, VIEW_HIST, r->key, sizeof r->key, kept.data, kept.len);
 	view__pending_put(b, VIEW_PENDING_HIST, r->key, sizeof r->key, kept, false);
@@ -184,7 +184,7 @@ static int import_run(struct view_batch *b, const Mu__ImportedRun *run, uint64_t
 			return code;
 		if (!r.value.len)
 			break;
-		pick_job(pick_bytes(record_row(&r), HIST_JOB), &old);
+		pick_job(pick_bytes(record_row(&r), PB_HistRow_job), &old);
 		if (old.submit_usec == j->submit_usec && old.start_usec == j->start_usec)
 			return add_steps(b, &r, run, &arena, err);
 		if (old.submit_usec != j->submit_usec ? old.submit_usec > j->submit_usec
@@ -206,9 +206,9 @@ static struct mu_view applied_import(const struct view_entry *entry)
 
 	while (row > entry->rows && row[-1].key.kind != SCH_ROW_CLUSTER)
 		row--;
-	if (row == entry->rows || pick_number(row[-1].row, CLUSTER_IMPORT_POS) != entry->pos)
+	if (row == entry->rows || pick_number(row[-1].row, PB_ClusterRow_import_pos) != entry->pos)
 		return (struct mu_view){0};
-	uint64_t index = pick_number(row[-1].row, CLUSTER_IMPORT_EVENT);
+	uint64_t index = pick_number(row[-1].row, PB_ClusterRow_import_event);
 	for (size_t i = 0; i < entry->part_count; i++)
 		if ((entry->parts[i].kind & ~VIEW_PART_PASSED) == VIEW_PART_EVENT && index-- == 0)
 			return entry->parts[i].bytes;

@@ -473,14 +473,13 @@ static void count(struct view *v, const struct keep_round *r)
 /* 1, 0 or an error. */
 static int is_suspended(const struct keeper *k)
 {
-	enum { CLUSTER_PURGE_FROM = 603 };
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	uint8_t key = SCH_ROW_CLUSTER;
 	int code = view__get(k->v, NULL, VIEW_ROWS, &key, 1, &row, k->err);
 
 	if (code)
 		return code == MU_ENOENT ? 0 : code;
-	return k->now_usec < (int64_t)pick_number((struct mu_view){row.data, row.len}, CLUSTER_PURGE_FROM);
+	return k->now_usec < (int64_t)pick_number((struct mu_view){row.data, row.len}, PB_ClusterRow_purge_from_usec);
 }
 
 int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret, struct mu_err *err)

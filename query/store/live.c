@@ -11,8 +11,6 @@
 #include "query/store/pick.h"
 
 enum {
-	SPEC_NAME = 1, /* proto/schema/spec.proto */
-	SPEC_PARTITION = 4,
 	BLOCK_JOBS = 64,
 	TERM_BYTES = sizeof(struct live_term),
 	INDEX_KEY_BYTES = TERM_BYTES + 4,
@@ -82,10 +80,10 @@ static void job_terms(const struct pick_job *job, struct mu_buf *out)
 	add_term(out, live_text(LIVE_USER, job->user));
 	add_term(out, live_text(LIVE_ACCOUNT, job->account));
 	add_term(out, live_text(LIVE_QOS, job->qos));
-	add_term(out, live_text(LIVE_NAME, pick_bytes(job->spec, SPEC_NAME)));
+	add_term(out, live_text(LIVE_NAME, pick_bytes(job->spec, PB_JobSpec_name)));
 	add_term(out, live_text(LIVE_PARTITION, job->partition));
 	while (job->state == JOB_PENDING && pick_next(&rest, &field))
-		if (field.number == SPEC_PARTITION && field.type == 2)
+		if (field.number == PB_JobSpec_partition && field.type == 2)
 			add_term(out, live_text(LIVE_PARTITION, field.bytes));
 	add_term(out, live_number(LIVE_STATE, job->state));
 	if (job->special_exit && job->state == JOB_PENDING)

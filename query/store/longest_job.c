@@ -29,7 +29,7 @@ static int check_records(struct view *v, struct mu_err *err)
 		if (view__scan_key(&scan).len != 8 || value.len <= VIEW_HIST_HEAD)
 			continue;
 		struct mu_view row = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
-		pick_job(pick_bytes(row, HIST_JOB), &job);
+		pick_job(pick_bytes(row, PB_HistRow_job), &job);
 		if (job.submit_usec && job.end_usec - job.submit_usec > longest)
 			longest = job.end_usec - job.submit_usec;
 	}

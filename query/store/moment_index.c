@@ -1,6 +1,7 @@
 /* query/store/moment_index.c: writes the index of state changes, admin actions and rejected events. */
 
 #include "proto/value/states.h"
+#include "proto/schema/event_type.h"
 #include "query/store/batch.h"
 #include "query/store/moment_index.h"
 #include "query/store/pick.h"
@@ -22,12 +23,17 @@ static void face_of(struct mu_view row, const uint32_t *list, size_t count, stru
 			mu_buf_add(out, f.begin, (size_t)(f.end - f.begin));
 }
 
-/* uid, state, reason, detail, attempt, restarts, partition, limit, plan, nodes, end, signal, what befell it.
- */
 static void job_face(struct mu_view row, struct mu_buf *out)
 {
-	static const uint32_t list[] = {3,  8,	9,  10, 13, 14, 20, 23, 46, 51, 60, 61,
-					64, 65, 66, 67, 68, 69, 70, 81, 82, 92, 94};
+	static const uint32_t list[] = {
+	    PB_JobRow_uid,	     PB_JobRow_state,	       PB_JobRow_reason,
+	    PB_JobRow_reason_detail, PB_JobRow_attempt,	       PB_JobRow_restarts,
+	    PB_JobRow_partition,     PB_JobRow_time_limit_sec, PB_JobRow_plan_start_usec,
+	    PB_JobRow_node_list,     PB_JobRow_exit_code,      PB_JobRow_exit_signal,
+	    PB_JobRow_cancelled_by,  PB_JobRow_has_canceller,  PB_JobRow_end_state,
+	    PB_JobRow_end_detail,    PB_JobRow_pending_signal, PB_JobRow_signal_seq,
+	    PB_JobRow_signal_flags,  PB_JobRow_signal_step,    PB_JobRow_signal_has_step,
+	    PB_JobRow_depend_state,  PB_JobRow_system_comment, PB_JobRow_preempt_end_usec};
 
 	face_of(row, list, sizeof list / sizeof *list, out);
 }
@@ -35,29 +41,32 @@ static void job_face(struct mu_view row, struct mu_buf *out)
 /* For reports of its time: CPUs, memory, and name, type and count of devices. */
 static void node_size(struct mu_view row, struct mu_buf *out)
 {
-	static const uint32_t plain[] = {10, 14}, device[] = {1, 2, 3};
+	static const uint32_t plain[] = {PB_NodeRow_cpus, PB_NodeRow_real_memory_mib},
+			      device[] = {PB_GresHave_name, PB_GresHave_type, PB_GresHave_count};
 	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
 	struct pick f;
 
 	face_of(row, plain, sizeof plain / sizeof *plain, out);
 	while (pick_next(&row, &f)) {
-		if (f.number != NODE_GRES || f.type != 2)
+		if (f.number != PB_NodeRow_gres || f.type != 2)
 			continue;
 		mu_buf_reset(&gres);
 		face_of(f.bytes, device, sizeof device / sizeof *device, &gres);
-		pick_put_bytes(out, NODE_GRES, (struct mu_view){gres.data, gres.len});
+		pick_put_bytes(out, PB_NodeRow_gres, (struct mu_view){gres.data, gres.len});
 	}
 }
 
 /* What jobs do to a node is no change of its own. */
 static void node_face(struct mu_view row, struct mu_buf *out)
 {
-	static const uint32_t list[] = {NODE_BASE, 32, 33, 34, 35, 47};
-	uint32_t flags = (uint32_t)pick_number(row, NODE_FLAGS);
+	static const uint32_t list[] = {PB_NodeRow_base_state,	PB_NodeRow_reason,
+					PB_NodeRow_reason_uid,	PB_NodeRow_reason_user,
+					PB_NodeRow_reason_usec, PB_NodeRow_registered_pos};
+	uint32_t flags = (uint32_t)pick_number(row, PB_NodeRow_flags);
 
 	face_of(row, list, sizeof list / sizeof *list, out);
 	node_size(row, out);
-	pick_put_number(out, NODE_FLAGS, flags & ~(uint32_t)(NODE_FLAG_COMPLETING | NODE_FLAG_PLANNED));
+	pick_put_number(out, PB_NodeRow_flags, flags & ~(uint32_t)(NODE_FLAG_COMPLETING | NODE_FLAG_PLANNED));
 }
 
 static bool same(const struct mu_buf *a, const struct mu_buf *b)
@@ -85,7 +94,7 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 	struct mu_view before = {0};
 	uint8_t key[JOB_KEY_BYTES] = {'J'};
 	/* A job that came with this entry has no row before; most rows of a busy cluster are such. */
-	int found = pick_number(row->row, JOB_SUBMIT_POS) == entry->pos
+	int found = pick_number(row->row, PB_JobRow_submit_pos) == entry->pos
 			? 0
 			: view__row(b, SCH_ROW_JOB, row->key.bytes, row->key.len, &hold, &before, err);
 
@@ -160,8 +169,8 @@ static int node_went(struct view_batch *b, const struct view_entry *entry, const
 	if (found <= 0 || !entry->header.data)
 		return found < 0 ? found : 0;
 	node_size(before, &is);
-	pick_put_number(&is, NODE_BASE, NODE_FUTURE);
-	pick_put_bytes(&is, NODE_REASON, (struct mu_view){(const uint8_t *)why, sizeof why - 1});
+	pick_put_number(&is, PB_NodeRow_base_state, NODE_FUTURE);
+	pick_put_bytes(&is, PB_NodeRow_reason, (struct mu_view){(const uint8_t *)why, sizeof why - 1});
 	put(b, key, view__moment_name_key(key, 'N', row->key.bytes, row->key.len, entry->pos), entry, &is);
 	return 0;
 }
@@ -172,7 +181,7 @@ static void resv_face(struct mu_view row, struct mu_buf *out)
 	struct pick f;
 
 	while (pick_next(&row, &f))
-		if (f.number != RESV_IDLE)
+		if (f.number != PB_ReservationRow_idle_usec)
 			mu_buf_add(out, f.begin, (size_t)(f.end - f.begin));
 }
 
@@ -206,9 +215,9 @@ void view__moment_event_face(struct mu_view event, struct face *ret)
 	while (pick_next(&event, &f)) {
 		if (f.type != 2)
 			continue;
-		if (f.number == EVENT_AUTHOR)
+		if (f.number == PB_Event_author)
 			ret->author = f.bytes;
-		else if (f.number == EVENT_REQUEST)
+		else if (f.number == PB_Event_request)
 			ret->request = f.bytes;
 		else {
 			ret->kind = f.number;
@@ -221,29 +230,25 @@ void view__moment_event_face(struct mu_view event, struct face *ret)
 static bool is_operator(struct view_batch *b, struct mu_view author)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf hold = {0};
-	struct mu_view name = pick_bytes(author, AUTHOR_USER), row = {0};
+	struct mu_view name = pick_bytes(author, PB_Author_user), row = {0};
 
-	if (pick_number(author, AUTHOR_OPERATOR))
+	if (pick_number(author, PB_Author_operator))
 		return true;
 	return name.len && name.len <= SCH_KEY_MAX &&
 	       view__row(b, SCH_ROW_USER, name.data, name.len, &hold, &row, &b->read_error) > 0 &&
-	       pick_number(row, USER_ADMIN);
+	       pick_number(row, PB_UserRow_admin);
 }
 
 /* What people do to the cluster: configuration, nodes, partitions, accounts; and to jobs as operators. */
 static bool is_act(struct view_batch *b, const struct face *e)
 {
-	bool by_node = pick_bytes(e->author, AUTHOR_NODE).len > 0;
+	bool by_node = pick_bytes(e->author, PB_Author_node).len > 0;
 
-	if (by_node || pick_equals(pick_bytes(e->author, AUTHOR_VERIFIER), "controller"))
+	if (by_node || pick_equals(pick_bytes(e->author, PB_Author_verifier), "controller"))
 		return false;
-	if (e->kind == MU__EVENT__KIND_CONFIG_SET || e->kind == MU__EVENT__KIND_POWER_EXCLUSIONS ||
-	    e->kind == MU__EVENT__KIND_NODES_CHANGED || e->kind == MU__EVENT__KIND_JOBS_IMPORTED ||
-	    (e->kind >= 50 && e->kind <= 59))
-		return true;
-	bool about_jobs = (e->kind >= 31 && e->kind <= 39) || (e->kind >= MU__EVENT__KIND_CRON_TABLE_SET &&
-							       e->kind <= MU__EVENT__KIND_TRIGGER_CLEAR);
-	return about_jobs && is_operator(b, e->author);
+	struct mu_event_type type = mu_event_type(e->kind);
+	return type.audit == MU_AUDIT_ALWAYS ||
+	       (type.audit == MU_AUDIT_OPERATORS && is_operator(b, e->author));
 }
 
 /* The answer that the entry's rows keep for a request. */
@@ -253,7 +258,7 @@ static struct mu_view answer_to(const struct view_entry *entry, struct mu_view n
 		const struct view_row *row = &entry->rows[i];
 		struct mu_view n = {0};
 		if (row->key.kind == SCH_ROW_ANSWER && !row->gone)
-			n = pick_bytes(row->row, ANSWER_NONCE);
+			n = pick_bytes(row->row, PB_AnswerRow_nonce);
 		if (n.len == nonce.len && memcmp(n.data, nonce.data, n.len) == 0)
 			return row->row;
 	}
@@ -262,8 +267,8 @@ static struct mu_view answer_to(const struct view_entry *entry, struct mu_view n
 
 static void put_refusal(struct mu_buf *out, struct mu_view answer, int32_t code)
 {
-	pick_put_number(out, MOMENT_CODE, ((uint32_t)code << 1) ^ (uint32_t)(code >> 31)); /* sint32 */
-	pick_put_bytes(out, MOMENT_TEXT, pick_bytes(answer, ANSWER_TEXT));
+	pick_put_number(out, PB_Moment_code, ((uint32_t)code << 1) ^ (uint32_t)(code >> 31)); /* sint32 */
+	pick_put_bytes(out, PB_Moment_text, pick_bytes(answer, PB_AnswerRow_text));
 }
 
 static void act(struct view_batch *b, const struct view_entry *entry, uint32_t part)
@@ -275,12 +280,12 @@ static void act(struct view_batch *b, const struct view_entry *entry, uint32_t p
 	view__moment_event_face(entry->parts[part].bytes, &e);
 	if (!is_act(b, &e))
 		return;
-	struct mu_view answer = answer_to(entry, pick_bytes(e.request, REQUEST_NONCE));
-	uint64_t code = pick_number(answer, ANSWER_CODE);
+	struct mu_view answer = answer_to(entry, pick_bytes(e.request, PB_RequestId_nonce));
+	uint64_t code = pick_number(answer, PB_AnswerRow_code);
 	int32_t number = (int32_t)code;
-	pick_put_number(&value, MOMENT_EVENT, e.kind);
-	pick_put_bytes(&value, MOMENT_USER, pick_bytes(e.author, AUTHOR_USER));
-	pick_put_number(&value, MOMENT_UID, pick_number(e.author, AUTHOR_UID));
+	pick_put_number(&value, PB_Moment_event, e.kind);
+	pick_put_bytes(&value, PB_Moment_user, pick_bytes(e.author, PB_Author_user));
+	pick_put_number(&value, PB_Moment_uid, pick_number(e.author, PB_Author_uid));
 	if (number)
 		put_refusal(&value, answer, number);
 	mu_put_be64(key + 1, (uint64_t)entry->time_usec);
@@ -293,17 +298,17 @@ static void act(struct view_batch *b, const struct view_entry *entry, uint32_t p
 static void refusal(struct view_batch *b, const struct view_entry *entry, struct mu_view answer)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
-	struct mu_view nonce = pick_bytes(answer, ANSWER_NONCE);
+	struct mu_view nonce = pick_bytes(answer, PB_AnswerRow_nonce);
 	uint8_t key[REFUSAL_KEY_BYTES] = {'Z'};
 
-	put_refusal(&value, answer, (int32_t)pick_number(answer, ANSWER_CODE));
+	put_refusal(&value, answer, (int32_t)pick_number(answer, PB_AnswerRow_code));
 	mu_put_be64(key + 1, entry->pos);
 	for (size_t i = 0; nonce.len && i < entry->part_count; i++) {
 		struct face e = {0};
 
 		if (entry->parts[i].kind == VIEW_PART_EVENT)
 			view__moment_event_face(entry->parts[i].bytes, &e);
-		struct mu_view own = pick_bytes(e.request, REQUEST_NONCE);
+		struct mu_view own = pick_bytes(e.request, PB_RequestId_nonce);
 		if (own.len != nonce.len || memcmp(own.data, nonce.data, own.len) != 0)
 			continue;
 		mu_put_be32(key + 9, (uint32_t)i);
@@ -323,11 +328,11 @@ int view_refusals(struct view *v, uint64_t from, uint64_t to, view_refusal_fn fn
 		   (struct mu_view){high, sizeof high}, &scan);
 	for (; view__scan_valid(&scan); view__scan_next(&scan)) {
 		struct mu_view key = view__scan_key(&scan), value = view__scan_value(&scan);
-		uint32_t code = (uint32_t)pick_number(value, MOMENT_CODE);
+		uint32_t code = (uint32_t)pick_number(value, PB_Moment_code);
 
 		if (key.len == REFUSAL_KEY_BYTES)
 			fn(arg, mu_get_be64(key.data + 1), mu_get_be32(key.data + 9),
-			   (int32_t)(code >> 1) ^ -(int32_t)(code & 1), pick_bytes(value, MOMENT_TEXT));
+			   (int32_t)(code >> 1) ^ -(int32_t)(code & 1), pick_bytes(value, PB_Moment_text));
 	}
 	return view__scan_end(&scan, "reading rejected events", err);
 }
@@ -349,7 +354,7 @@ int view__moments(struct view_batch *b, const struct view_entry *entry, struct m
 			code = job_moment(b, entry, row, err);
 		else if (row->key.kind == SCH_ROW_NODE)
 			code = node_moment(b, entry, row, err);
-		else if (row->key.kind == SCH_ROW_ANSWER && pick_number(row->row, ANSWER_CODE))
+		else if (row->key.kind == SCH_ROW_ANSWER && pick_number(row->row, PB_AnswerRow_code))
 			refusal(b, entry, row->row);
 	}
 	for (size_t i = 0; i < entry->part_count && code == 0; i++)
@@ -373,13 +378,14 @@ void view__moment_author(Mu__Moment *m, const struct face *e, uint32_t part, str
 	m->has_event = m->has_part = m->has_uid = 1;
 	m->event = e->kind;
 	m->part = part;
-	m->uid = (uint32_t)pick_number(e->author, AUTHOR_UID);
-	m->user = text_of(arena, pick_bytes(e->author, AUTHOR_USER));
-	m->host = text_of(arena, pick_bytes(e->author, AUTHOR_NODE).len ? pick_bytes(e->author, AUTHOR_NODE)
-									: pick_bytes(e->author, AUTHOR_HOST));
-	m->verifier = text_of(arena, pick_bytes(e->author, AUTHOR_VERIFIER));
-	if (e->kind == 70) {
+	m->uid = (uint32_t)pick_number(e->author, PB_Author_uid);
+	m->user = text_of(arena, pick_bytes(e->author, PB_Author_user));
+	m->host =
+	    text_of(arena, pick_bytes(e->author, PB_Author_node).len ? pick_bytes(e->author, PB_Author_node)
+								     : pick_bytes(e->author, PB_Author_host));
+	m->verifier = text_of(arena, pick_bytes(e->author, PB_Author_verifier));
+	if (e->kind == MU__EVENT__KIND_DECIDED) {
 		m->has_pass = 1;
-		m->pass = pick_number(e->body, 2);
+		m->pass = pick_number(e->body, PB_Decided_pass);
 	}
 }

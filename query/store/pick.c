@@ -7,39 +7,6 @@
 #include "proto/value/states.h"
 #include "proto/base/varint.h"
 
-enum { /* fields of JobRow and JobSpec, see proto/schema/rows.proto and proto/schema/spec.proto */
-       JOB_ID = 1,
-       JOB_SPEC = 2,
-       JOB_UID = 3,
-       JOB_USER = 5,
-       JOB_STATE = 8,
-       JOB_ATTEMPT = 13,
-       JOB_RESTARTS = 14,
-       JOB_PARTITION = 20,
-       JOB_ACCOUNT = 21,
-       JOB_QOS = 22,
-       JOB_SUBMIT = 40,
-       JOB_ELIGIBLE = 41,
-       JOB_START = 42,
-       JOB_END = 43,
-       JOB_NODE_LIST = 51,
-       JOB_END_STATE = 66,
-       JOB_END_POS = 73,
-       JOB_KEY = 77,
-       JOB_ARRAY_JOB = 140,
-       JOB_HET_JOB = 150,
-       JOB_HET_COUNT = 152,
-       JOB_SPECIAL_EXIT_FLAG = 166,
-       JOB_RESIZES = 169,
-       JOB_SUSPEND = 160,
-       JOB_RESIZED = 170,
-       JOB_ERRANDS = 180,
-       SPEC_ENV_HASH = 62,
-       SPEC_ARGV = 63,
-       SPEC_EXPORT = 75,
-       SPEC_SUBMIT_LINE = 77,
-};
-
 /* Inlined into the walks that every listed job takes. */
 static inline __attribute__((always_inline)) bool next_field(struct mu_view *rest, struct pick *ret)
 {
@@ -99,79 +66,79 @@ void pick_job_head(struct mu_view row, uint32_t last, struct pick_job *ret)
 	memset(ret, 0, sizeof *ret);
 	while (next_field(&row, &f) && f.number <= last) {
 		switch (f.number) {
-		case JOB_ID:
+		case PB_JobRow_id:
 			ret->id = (uint32_t)f.value;
 			break;
-		case JOB_SPEC:
+		case PB_JobRow_spec:
 			ret->spec = f.bytes;
 			break;
-		case JOB_UID:
+		case PB_JobRow_uid:
 			ret->uid = (uint32_t)f.value;
 			break;
-		case JOB_USER:
+		case PB_JobRow_user:
 			ret->user = f.bytes;
 			break;
-		case JOB_STATE:
+		case PB_JobRow_state:
 			ret->state = (uint32_t)f.value;
 			break;
-		case JOB_ATTEMPT:
+		case PB_JobRow_attempt:
 			ret->attempt = (uint32_t)f.value;
 			break;
-		case JOB_RESTARTS:
+		case PB_JobRow_restarts:
 			ret->restarts = (uint32_t)f.value;
 			break;
-		case JOB_PARTITION:
+		case PB_JobRow_partition:
 			ret->partition = f.bytes;
 			break;
-		case JOB_ACCOUNT:
+		case PB_JobRow_account:
 			ret->account = f.bytes;
 			break;
-		case JOB_QOS:
+		case PB_JobRow_qos:
 			ret->qos = f.bytes;
 			break;
-		case JOB_SUBMIT:
+		case PB_JobRow_submit_usec:
 			ret->submit_usec = (int64_t)f.value;
 			break;
-		case JOB_ELIGIBLE:
+		case PB_JobRow_eligible_usec:
 			ret->eligible_usec = (int64_t)f.value;
 			break;
-		case JOB_START:
+		case PB_JobRow_start_usec:
 			ret->start_usec = (int64_t)f.value;
 			break;
-		case JOB_END:
+		case PB_JobRow_end_usec:
 			ret->end_usec = (int64_t)f.value;
 			break;
-		case JOB_NODE_LIST:
+		case PB_JobRow_node_list:
 			ret->node_list = f.bytes;
 			break;
-		case JOB_END_STATE:
+		case PB_JobRow_end_state:
 			ret->end_state = (uint32_t)f.value;
 			break;
-		case JOB_END_POS:
+		case PB_JobRow_end_pos:
 			ret->end_pos = f.value;
 			break;
-		case JOB_SPECIAL_EXIT_FLAG:
+		case PB_JobRow_special_exit:
 			ret->special_exit = f.value != 0;
 			break;
-		case JOB_RESIZES:
+		case PB_JobRow_resizes:
 			ret->resizes = (uint32_t)f.value;
 			break;
-		case JOB_SUSPEND:
+		case PB_JobRow_suspend_usec:
 			ret->suspend_usec = (int64_t)f.value;
 			break;
-		case JOB_RESIZED:
+		case PB_JobRow_resize_usec:
 			ret->resize_usec = (int64_t)f.value;
 			break;
-		case JOB_ERRANDS:
+		case PB_JobRow_errands:
 			ret->errands = (uint32_t)f.value;
 			break;
-		case JOB_ARRAY_JOB:
+		case PB_JobRow_array_job:
 			ret->array_job = (uint32_t)f.value;
 			break;
-		case JOB_HET_JOB:
+		case PB_JobRow_het_job:
 			ret->het_job = (uint32_t)f.value;
 			break;
-		case JOB_HET_COUNT:
+		case PB_JobRow_het_count:
 			ret->het_count = (uint32_t)f.value;
 			break;
 		default:
@@ -213,8 +180,8 @@ uint64_t pick_number(struct mu_view message, uint32_t number)
 
 static bool slim_drops(uint32_t number)
 {
-	return number == SPEC_ENV_HASH || number == SPEC_ARGV || number == SPEC_EXPORT ||
-	       number == SPEC_SUBMIT_LINE;
+	return number == PB_JobSpec_env_hash || number == PB_JobSpec_argv || number == PB_JobSpec_export ||
+	       number == PB_JobSpec_submit_line;
 }
 
 /* The spec without what SLIM leaves out; never longer than it was. */
@@ -237,7 +204,7 @@ static size_t slim_spec(const struct pick *spec, uint8_t *out)
 		run[runs - 1].len += (size_t)(f.end - f.begin);
 		dropped += (size_t)(f.end - f.begin);
 	}
-	n = mu_varint_write(out, (uint64_t)JOB_SPEC << 3 | 2);
+	n = mu_varint_write(out, (uint64_t)PB_JobRow_spec << 3 | 2);
 	n += mu_varint_write(out + n, (uint64_t)(rest.data - from) - dropped);
 	for (size_t i = 0; i <= runs; i++) {
 		const uint8_t *to = i < runs ? run[i].data : rest.data;
@@ -257,11 +224,11 @@ size_t pick_job_public(struct mu_view row, bool slim, uint8_t *out)
 
 	/* Runs of kept fields are copied whole. */
 	while (next_field(&row, &f)) {
-		if (f.number != JOB_KEY && !(slim && f.number == JOB_SPEC && f.type == 2))
+		if (f.number != PB_JobRow_job_key && !(slim && f.number == PB_JobRow_spec && f.type == 2))
 			continue;
 		memcpy(out + n, from, (size_t)(f.begin - from));
 		n += (size_t)(f.begin - from);
-		if (f.number == JOB_SPEC)
+		if (f.number == PB_JobRow_spec)
 			n += slim_spec(&f, out + n);
 		from = f.end;
 	}
@@ -277,11 +244,11 @@ bool pick_fields_init(struct pick_fields *f, const uint32_t *job, size_t job_cou
 		      size_t spec_count)
 {
 	memset(f, 0, sizeof *f);
-	f->job_last = JOB_SPEC;
+	f->job_last = PB_JobRow_spec;
 	for (size_t i = 0; i < job_count; i++) {
 		if (job[i] >= PICK_FIELDS_MAX)
 			return false;
-		f->job[job[i]] = job[i] != JOB_KEY && job[i] != JOB_SPEC;
+		f->job[job[i]] = job[i] != PB_JobRow_job_key && job[i] != PB_JobRow_spec;
 		f->job_last = job[i] > f->job_last ? job[i] : f->job_last;
 	}
 	for (size_t i = 0; i < spec_count; i++) {
@@ -307,7 +274,7 @@ static size_t spec_fields(const struct pick *spec, const struct pick_fields *fie
 		memcpy(body + len, f.begin, (size_t)(f.end - f.begin));
 		len += (size_t)(f.end - f.begin);
 	}
-	head = mu_varint_write(out, (uint64_t)JOB_SPEC << 3 | 2);
+	head = mu_varint_write(out, (uint64_t)PB_JobRow_spec << 3 | 2);
 	head += mu_varint_write(out + head, len);
 	memmove(out + head, body, len);
 	return head + len;
@@ -319,7 +286,7 @@ size_t pick_job_fields(struct mu_view row, const struct pick_fields *fields, uin
 	size_t n = 0;
 
 	while (next_field(&row, &f) && f.number <= fields->job_last) {
-		if (f.number == JOB_SPEC && f.type == 2) {
+		if (f.number == PB_JobRow_spec && f.type == 2) {
 			n += spec_fields(&f, fields, out + n);
 		} else if (fields->job[f.number]) {
 			memcpy(out + n, f.begin, (size_t)(f.end - f.begin));

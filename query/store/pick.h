@@ -11,8 +11,7 @@
 #include <stdint.h>
 
 #include "proto/base/buf.h"
-
-enum { HIST_JOB = 1, HIST_STEP = 2 }; /* fields of a history record; see proto/schema/wire.proto */
+#include "proto/schema/field_numbers.h"
 
 struct pick {
 	uint32_t number;      /* field number */
@@ -27,8 +26,8 @@ struct pick {
 bool pick_next(struct mu_view *rest, struct pick *ret);
 
 enum pick_job_part {
-	PICK_JOB_STATE = 8, /* id, owner, spec, state */
-	PICK_JOB_QOS = 22,  /* and partition, account, QOS */
+	PICK_JOB_STATE = PB_JobRow_state, /* id, owner, spec, state */
+	PICK_JOB_QOS = PB_JobRow_qos,     /* and partition, account, QOS */
 	PICK_JOB_ALL = INT32_MAX
 };
 /* What filters and history ask of a JobRow. Borrowed from the row. A job that waits again, or ended while it

@@ -3,6 +3,7 @@
  * rest are the rules of resolve.c. */
 #include "sched/policy/account_change.h"
 #include "proto/config/conf.h"
+#include "proto/schema/event_type.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
 #include "sched/gres/gpu_shares.h"
@@ -26,42 +27,23 @@
 #include "sched/record/state.h"
 
 enum { REASON_BYTES_MAX = 1024, TOKEN_BYTES_MAX = 256 };
-enum who { CONTROLLER, USER, OPERATOR, NODE };
-
-static int who_may(const Mu__Event *e, enum who *ret)
-{
-	static const struct {
-		uint32_t tag;
-		enum who who;
-	} rows[] = {
-#define MU_EVENT(NAME, field, tag, level, function, who) {tag, who},
-#include "proto/schema/events.def"
-#undef MU_EVENT
-	};
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-		if (rows[i].tag == e->kind_case) {
-			*ret = rows[i].who;
-			return 0;
-		}
-	return MU_EVERSION;
-}
 
 static int check_author(const struct sch_state *st, const Mu__Event *e, struct mu_err *err)
 {
 	const Mu__Author *a = e->author;
-	enum who who;
+	struct mu_event_type type = mu_event_type(e->kind_case);
 	if (!a)
 		return mu_fail(err, MU_EAUTH, "%s", mu_strerror(MU_EAUTH));
-	if (who_may(e, &who))
+	if (e->kind_case == MU__EVENT__KIND__NOT_SET || type.level > MU_LEVEL)
 		return mu_fail(err, MU_EVERSION, "This controller knows no event of type %u", e->kind_case);
 	bool controller = a->verifier && strcmp(a->verifier, "controller") == 0;
-	if (who == CONTROLLER && !controller)
+	if (type.author == MU_AUTHOR_CONTROLLER && !controller)
 		return sch__refuse(err, MU_EPERM);
 	if (e->kind_case == MU__EVENT__KIND_RESERVATION_CHANGED && !a->operator_)
 		return sch__resv_user_deletes(st, a, e->reservation_changed) ? 0 : sch__refuse(err, MU_EUSER);
-	if (who == OPERATOR && !a->operator_)
-		return sch__refuse(err, e->kind_case == MU__EVENT__KIND_NODE_UPDATE ? MU_EUSER : MU_EPERM);
-	if (who == NODE && (!a->node || !*a->node))
+	if (type.author == MU_AUTHOR_OPERATOR && !a->operator_)
+		return sch__refuse(err, type.denial ? (int)type.denial : MU_EPERM);
+	if (type.author == MU_AUTHOR_NODE && (!a->node || !*a->node))
 		return sch__refuse(err, MU_EPERM);
 	return 0;
 }
@@ -136,8 +118,9 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	return rc;
 }
 
-static int admit_cron_table(const struct sch_state *st, Mu__CronTableSet *set, struct mu_err *err)
+static int admit_cron_table(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
+	Mu__CronTableSet *set = e->cron_table_set;
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct sch_want *want;
 	int rc = sch__crontab_check(st, set, err);
@@ -150,8 +133,9 @@ static int admit_cron_table(const struct sch_state *st, Mu__CronTableSet *set, s
 }
 
 /* Lists of partitions are written with commas, lines with blanks. */
-static int admit_partition(const Mu__PartitionUpdate *u, struct mu_err *err)
+static int admit_partition(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
+	const Mu__PartitionUpdate *u = e->partition_update;
 	const char *name = u->conf ? u->conf->name : NULL;
 	for (const unsigned char *p = (const unsigned char *)name; u->create && p && *p; p++)
 		if (*p <= ' ' || *p == 0x7f || strchr(",=|:;[]\"'`\\", *p))
@@ -177,8 +161,9 @@ static int check_faults(const struct sch_node *n, struct mu_err *err)
 	return 0;
 }
 
-static int admit_node(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err)
+static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
+	const Mu__NodeUpdate *u = e->node_update;
 	bool returns = u->state && *u->state && mu_list_has("RESUME,UNDRAIN,IDLE", u->state);
 	for (size_t i = 0; returns && i < u->n_node; i++)
 		if (check_faults(sch__node(st, u->node[i]), err))
@@ -192,24 +177,16 @@ static int admit_node(const struct sch_state *st, const Mu__NodeUpdate *u, struc
 	return 0;
 }
 
-/* A number of nodes, or their names, also mean a job that runs by now: it gives the others back. */
-static void admit_update(const struct sch_state *st, Mu__JobUpdate *u)
-{
-	if (u->spec)
-		fold_names(st, u->spec);
-	if (u->spec && (u->spec->has_nodes_min || (u->spec->nodes_required && *u->spec->nodes_required)))
-		SCH_SET(u, shrink, true);
-}
-
 /* A request about jobs is refused when it fits none of them. */
-static int admit_jobs(const struct sch_state *st, const Mu__Event *e, const uint32_t *id, size_t count,
-		      Mu__ArrayTasks *const *some, size_t some_count, struct mu_err *err)
+static int admit_jobs(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
+	struct mu_event_jobs jobs = mu_event_jobs(e);
+	size_t count = jobs.n_job, some_count = jobs.n_some;
 	int first = count || some_count ? 0 : MU_EJOBID;
 	if (count + some_count > SCH_JOBS_PER_EVENT)
 		return mu_fail(err, MU_ELIMIT, "One request may name at most %u jobs", SCH_JOBS_PER_EVENT);
 	for (size_t i = 0; i < count + some_count; i++) {
-		uint32_t named = i < count ? id[i] : some[i - count]->job;
+		uint32_t named = i < count ? jobs.job[i] : jobs.some[i - count]->job;
 		const struct sch_array *a = sch__array(st, named);
 		struct sch_array_at at = {0};
 		const struct sch_job *j = a	      ? sch__array_each(st, a, &at)
@@ -224,10 +201,59 @@ static int admit_jobs(const struct sch_state *st, const Mu__Event *e, const uint
 }
 
 /* A pending heterogeneous job is cancelled only as a whole, so a request for one later component is a mistake. */
-static bool names_pending_component(const struct sch_state *st, const Mu__JobSignal *s)
+static int admit_signal(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
+	const Mu__JobSignal *s = e->job_signal;
 	const struct sch_job *j = s->n_job == 1 && !s->n_some ? sch__job(st, s->job[0]) : NULL;
-	return j && j->het_offset && j->state == JOB_PENDING;
+	return j && j->het_offset && j->state == JOB_PENDING ? sch__refuse(err, MU_EHETPART) : admit_jobs(st, e, err);
+}
+
+/* A number of nodes, or their names, also mean a job that runs by now: it gives the others back. */
+static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	Mu__JobUpdate *u = e->job_update;
+	if (u->spec && u->spec->reboot)
+		return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
+	if (u->spec)
+		fold_names(st, u->spec);
+	if (u->spec && (u->spec->has_nodes_min || (u->spec->nodes_required && *u->spec->nodes_required)))
+		SCH_SET(u, shrink, true);
+	return admit_jobs(st, e, err);
+}
+
+static int admit_config(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	sch__shares_keep_undivided(st, e->config_set->config);
+	return sch__enroll_check_config(st, e, err);
+}
+
+static int admit_fence(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	return sch__fence_check(st, e->author->node, e->node_fenced, err);
+}
+
+static int admit_accounts(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	return sch__accounts_check(st, e->author, e->accounts_changed, err);
+}
+
+static int admit_reservation(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	for (size_t i = 0; e->reservation_changed->row && i < e->reservation_changed->row->n_account; i++)
+		fold_name(&st->accounts.account, e->reservation_changed->row->account[i]);
+	return 0;
+}
+
+static int admit_power(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	if (sch__since(st, SCH_LEVEL_POWER))
+		return 0;
+	return mu_fail(err, MU_EINVAL, "Power saving needs feature version %d; upgrade all controllers", SCH_LEVEL_POWER);
+}
+
+static int admit_any(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
+{
+	return 0;
 }
 
 static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err)
@@ -239,9 +265,6 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 		return rc;
 	if (event->request && sch__answer_find(st, event->request))
 		return 0; /* Evolve gives the first answer again. */
-	if (event->kind_case == MU__EVENT__KIND_RESERVATION_CHANGED)
-		for (size_t i = 0; event->reservation_changed->row && i < event->reservation_changed->row->n_account; i++)
-			fold_name(&st->accounts.account, event->reservation_changed->row->account[i]);
 	if (sch__answer_stale(st, event->request))
 		return sch__refuse(err, MU_ESTALE);
 	if (sch__input_check(event, err))
@@ -250,56 +273,11 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 	if (rc)
 		return rc;
 	switch (event->kind_case) {
-	case MU__EVENT__KIND_SUBMITTED:
-		return admit_submitted(st, event, err);
-	case MU__EVENT__KIND_CRON_TABLE_SET:
-		return admit_cron_table(st, event->cron_table_set, err);
-	case MU__EVENT__KIND_TRIGGER_SET:
-	case MU__EVENT__KIND_TRIGGER_CLEAR:
-		return sch__trigger_check(st, event, err);
-	case MU__EVENT__KIND_PARTITION_UPDATE:
-		return admit_partition(event->partition_update, err);
-	case MU__EVENT__KIND_NODE_UPDATE:
-		return admit_node(st, event->node_update, err);
-	case MU__EVENT__KIND_NODES_CHANGED:
-		return sch__dynamic_admit(st, event, err);
-	case MU__EVENT__KIND_NODE_ENROLLED:
-		return sch__enroll_check(st, event, err);
-	case MU__EVENT__KIND_CONFIG_SET:
-		sch__shares_keep_undivided(st, event->config_set->config);
-		return sch__enroll_check_config(st, event, err);
-	case MU__EVENT__KIND_JOBS_IMPORTED:
-		return sch__import_check(st, event, err);
-	case MU__EVENT__KIND_NODE_FENCED:
-		return sch__fence_check(st, event->author->node, event->node_fenced, err);
-	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
-		return sch__accounts_check(st, event->author, event->accounts_changed, err);
-	case MU__EVENT__KIND_JOB_SIGNAL:
-		if (names_pending_component(st, event->job_signal))
-			return sch__refuse(err, MU_EHETPART);
-		return admit_jobs(st, event, event->job_signal->job, event->job_signal->n_job,
-				  event->job_signal->some, event->job_signal->n_some, err);
-	case MU__EVENT__KIND_JOB_HOLD:
-		return admit_jobs(st, event, event->job_hold->job, event->job_hold->n_job,
-				  event->job_hold->some, event->job_hold->n_some, err);
-	case MU__EVENT__KIND_JOB_REQUEUE:
-		return admit_jobs(st, event, event->job_requeue->job, event->job_requeue->n_job,
-				  event->job_requeue->some, event->job_requeue->n_some, err);
-	case MU__EVENT__KIND_JOB_SUSPEND:
-		return admit_jobs(st, event, event->job_suspend->job, event->job_suspend->n_job,
-				  event->job_suspend->some, event->job_suspend->n_some, err);
-	case MU__EVENT__KIND_JOB_TOP:
-		return admit_jobs(st, event, event->job_top->job, event->job_top->n_job, NULL, 0, err);
-	case MU__EVENT__KIND_POWER_EXCLUSIONS:
-		return sch__since(st, SCH_LEVEL_POWER)
-			   ? 0
-			   : mu_fail(err, MU_EINVAL, "Power saving needs feature version %d; upgrade all controllers",
-				     SCH_LEVEL_POWER);
-	case MU__EVENT__KIND_JOB_UPDATE:
-		if (event->job_update->spec && event->job_update->spec->reboot)
-			return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
-		admit_update(st, event->job_update);
-		return admit_jobs(st, event, &event->job_update->job, 1, NULL, 0, err);
+#define MU_EVENT(NAME, field, admit, ...) \
+	case MU__EVENT__KIND_##NAME:      \
+		return admit(st, event, err);
+#include "proto/schema/events.def"
+#undef MU_EVENT
 	default:
 		return 0;
 	}
@@ -307,18 +285,17 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 
 bool sch__operates(const struct sch_state *st, const Mu__Event *e)
 {
-	bool machine =
-	    e->kind_case == MU__EVENT__KIND_NODES_CHANGED ||
-	    e->kind_case == MU__EVENT__KIND_POWER_EXCLUSIONS ||
-		       e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE;
-	return sch__admin_level(st, e->author) >= (machine && sch__since(st, SCH_LEVEL_ACCESS) ? 2 : 1);
+	struct mu_event_type type = mu_event_type(e->kind_case);
+	if (type.role == MU_ROLE_OWN_RULES)
+		return e->author->operator_;
+	return sch__admin_level(st, e->author) >= (type.role == MU_ROLE_ADMIN && sch__since(st, SCH_LEVEL_ACCESS) ? 2 : 1);
 }
 
 /* Who is an operator by his row is so for the length of the question: evolve looks again. */
 int sch_admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err)
 {
 	bool vouched = event->author && event->author->operator_;
-	if (event->author && event->kind_case != MU__EVENT__KIND_ACCOUNTS_CHANGED)
+	if (event->author)
 		event->author->operator_ = sch__operates(st, event);
 	int rc = admit(st, event, err);
 	if (event->author)

@@ -22,7 +22,7 @@ struct event_kind {
 };
 
 static const struct event_kind kinds[] = {
-#define MU_EVENT(NAME, field, tag, level, function, who) {tag, level, sch__evolve_##function},
+#define MU_EVENT(NAME, field, admit, visible, whatif, level, ...) {MU__EVENT__KIND_##NAME, level, sch__evolve_##field},
 #include "proto/schema/events.def"
 #undef MU_EVENT
 };
@@ -118,7 +118,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	struct sch_ev ev = {
 	    .st = st, .at = at, .now = st->cluster->now_usec, .event = e, .arena = &st->scratch->event};
 	ev.author = e && e->author ? e->author : &nobody;
-	if (e && e->author && e->kind_case != MU__EVENT__KIND_ACCOUNTS_CHANGED)
+	if (e && e->author)
 		e->author->operator_ = sch__operates(st, e); /* Operators are rows, too. */
 	const struct sch_answer *known = e ? sch__answer_find(st, e->request) : NULL;
 	if (known) {

@@ -3,14 +3,13 @@
 
 #include "proto/schema/import_limits.h"
 #include "proto/value/tres.h"
+#include "sched/record/handlers.h"
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/tally.h"
 
 enum { ADMINISTRATOR = 2 };
-
-int sch__evolve_jobs_imported(struct sch_ev *ev); /* events.def; its header is in a higher layer */
 
 static bool is_finished_run(const Mu__JobRow *j)
 {

@@ -2,6 +2,8 @@
  * Ids are given out in the order of events, so that a submission refused, or tasks of arrays started in
  * another order, shift them: jobs are named by what they are, not by their numbers. */
 #include "sched/sim/whatif_int.h"
+#include "proto/schema/event_type.h"
+#include "proto/schema/fields.h"
 #include "sched/node/power.h"
 #include "sched/state/array.h"
 #include "sched/state/room.h"
@@ -12,6 +14,8 @@ struct translation {
 	struct sch_whatif *w;
 	uint64_t pos;
 	uint32_t n;
+	const struct sch_verdict *real;
+	struct mu_err *err;
 	bool changed;
 };
 
@@ -46,18 +50,20 @@ static bool job_of(const struct sch_whatif *w, uint32_t real, uint32_t *ret_id, 
 }
 
 /* The jobs of a request by people: those that ran are left to what moves with them. */
-static bool jobs(struct translation *t, size_t *n_job, uint32_t *job, size_t *n_some, Mu__ArrayTasks ***some)
+static bool translate_jobs(struct translation *t, Mu__Event *e)
 {
+	struct mu_event_jobs named = mu_event_jobs(e);
+	uint32_t *job = named.job;
 	struct mu_arena *arena = &t->w->event;
-	size_t kept = 0, count = *n_some;
-	Mu__ArrayTasks **list = mu_arena_alloc(arena, (*n_job + *n_some + 1) * sizeof(list[0]));
-	for (size_t i = 0; i < *n_some; i++) {
-		list[i] = (*some)[i];
+	size_t kept = 0, count = named.n_some;
+	Mu__ArrayTasks **list = mu_arena_alloc(arena, (named.n_job + named.n_some + 1) * sizeof(list[0]));
+	for (size_t i = 0; i < named.n_some; i++) {
+		list[i] = named.some[i];
 		uint32_t id = family_of(t->w, list[i]->job);
 		t->changed = t->changed || id != list[i]->job;
 		list[i]->job = id;
 	}
-	for (size_t i = 0; i < *n_job; i++) {
+	for (size_t i = 0; i < named.n_job; i++) {
 		const struct whatif_attempt *spoken = whatif__spoken_to(t->w, t->pos, t->n, job[i]);
 		uint32_t id = 0, array = 0, task = 0;
 		if ((spoken && spoken->told != WHATIF_SAME) || !job_of(t->w, job[i], &id, &array, &task)) {
@@ -74,15 +80,14 @@ static bool jobs(struct translation *t, size_t *n_job, uint32_t *job, size_t *n_
 		SCH_SET(list[count], job, array);
 		list[count++]->tasks = mu_arena_printf(arena, "%u", task);
 	}
-	*n_job = kept;
-	*n_some = count;
-	*some = list;
+	mu_event_set_jobs(e, &(struct mu_event_jobs){job, list, kept, count});
 	return kept || count;
 }
 
 /* Only whole jobs go to the top: a task among others stands for its array. */
-static bool tops(struct translation *t, Mu__JobTop *top)
+static bool translate_top(struct translation *t, Mu__Event *e)
 {
+	Mu__JobTop *top = e->job_top;
 	size_t kept = 0;
 	for (size_t i = 0; i < top->n_job; i++) {
 		uint32_t id = 0, array = 0, task = 0;
@@ -154,8 +159,9 @@ static void parents(struct translation *t, Mu__ResolvedParent **resolved, size_t
 	}
 }
 
-static bool submitted(struct translation *t, Mu__Submitted *s)
+static bool translate_submission(struct translation *t, Mu__Event *e)
 {
+	Mu__Submitted *s = e->submitted;
 	spec(t, s->spec);
 	for (size_t i = 0; i < s->n_component; i++)
 		spec(t, s->component[i]);
@@ -163,8 +169,9 @@ static bool submitted(struct translation *t, Mu__Submitted *s)
 	return true;
 }
 
-static bool updated(struct translation *t, Mu__JobUpdate *u)
+static bool translate_update(struct translation *t, Mu__Event *e)
 {
+	Mu__JobUpdate *u = e->job_update;
 	const struct whatif_attempt *spoken = whatif__spoken_to(t->w, t->pos, t->n, u->job);
 	uint32_t id = 0, array = 0, task = 0;
 	if ((spoken && spoken->told != WHATIF_SAME) || !job_of(t->w, u->job, &id, &array, &task))
@@ -179,8 +186,10 @@ static bool updated(struct translation *t, Mu__JobUpdate *u)
 }
 
 /* A node's word of an attempt. */
-static bool of_attempt(struct translation *t, uint32_t *job, uint32_t number)
+static bool translate_run(struct translation *t, Mu__Event *e)
 {
+	const ProtobufCMessage *report = mu_event_body(e);
+	uint32_t *job = mu_event_jobs(e).job, number = *(uint32_t *)mu_field_at(report, mu_field_named(report, "attempt"), 0);
 	struct whatif_tale *tale = mu_map_get_u64(&t->w->reals, *job);
 	const struct whatif_attempt *a = tale ? whatif__attempt(tale, number) : NULL;
 	uint32_t id = 0, array = 0, task = 0;
@@ -194,8 +203,9 @@ static bool of_attempt(struct translation *t, uint32_t *job, uint32_t number)
 /* ---- nodes ---- */
 
 /* What the node holds in the other history, as long as it is the same boot. */
-static bool registered(struct translation *t, Mu__NodeRegistered *r)
+static bool translate_registration(struct translation *t, Mu__Event *e)
 {
+	Mu__NodeRegistered *r = e->node_registered;
 	struct sch_state *st = t->w->b;
 	const struct sch_node *n = r->inventory ? sch__node(st, r->inventory->name) : NULL;
 	if (!n || (sch__same(n->row->name, t->w->change->alive) && n->row->boot_id.len))
@@ -221,8 +231,9 @@ static bool registered(struct translation *t, Mu__NodeRegistered *r)
 
 /* Heartbeats are by a node's place among those of the configuration. Nodes that are not there in reality are
  * never silent. */
-static bool heard(struct translation *t, Mu__NodesHeard *h)
+static bool translate_heard(struct translation *t, Mu__Event *e)
 {
+	Mu__NodesHeard *h = e->nodes_heard;
 	const struct sch_state *a = t->w->a, *b = t->w->b;
 	if (h->has_config_pos && h->config_pos != a->config.row->since_pos)
 		return false;
@@ -267,8 +278,10 @@ int whatif__register(struct sch_whatif *w, struct mu_err *err)
 
 /* ---- configurations ---- */
 
-static bool configured(struct translation *t, Mu__Config **config, struct mu_err *err)
+static bool translate_config(struct translation *t, Mu__Event *e)
 {
+	Mu__Config **config = e->kind_case == MU__EVENT__KIND_FOUNDED ? &e->founded->config : &e->config_set->config;
+	struct mu_err *err = t->err;
 	Mu__Config *now = NULL;
 	if (!t->w->change->alter)
 		return true;
@@ -280,10 +293,31 @@ static bool configured(struct translation *t, Mu__Config **config, struct mu_err
 	return t->changed = true;
 }
 
+static bool translate_tick(struct translation *t, Mu__Event *e)
+{
+	if (t->w->a->cluster->power_review_usec == t->w->a->cluster->now_usec)
+		sch__power_mirror(t->w->b, t->w->a);
+	return true;
+}
+
+static bool translate_reservation(struct translation *t, Mu__Event *e)
+{
+	bool there = !e->reservation_changed->row || !names_dropped(t->w, e->reservation_changed->row->name);
+	if (e->reservation_changed->create) /* The verdict tells a name that was made up. */
+		there = there && !names_dropped(t->w, t->real->text);
+	t->w->f.dropped += !there;
+	return there;
+}
+
+static bool translate_nothing(struct translation *t, Mu__Event *e)
+{
+	return true;
+}
+
 bool whatif__translate(struct sch_whatif *w, Mu__Event *e, uint64_t pos, uint32_t n,
 		       const struct sch_verdict *real, bool *ret_changed, struct mu_err *err)
 {
-	struct translation t = {.w = w, .pos = pos, .n = n};
+	struct translation t = {.w = w, .pos = pos, .n = n, .real = real, .err = err};
 	bool there = true;
 	if (!whatif__different(w))
 		return true;
@@ -291,66 +325,11 @@ bool whatif__translate(struct sch_whatif *w, Mu__Event *e, uint64_t pos, uint32_
 		return false;
 	if (real->code)
 		return false; /* What was refused then is not asked again. */
-	switch (e->kind_case) {
-	case MU__EVENT__KIND_FOUNDED:
-		there = configured(&t, &e->founded->config, err);
-		break;
-	case MU__EVENT__KIND_CONFIG_SET:
-		there = configured(&t, &e->config_set->config, err);
-		break;
-	case MU__EVENT__KIND_SUBMITTED:
-		there = submitted(&t, e->submitted);
-		break;
-	case MU__EVENT__KIND_JOB_SIGNAL:
-		there = jobs(&t, &e->job_signal->n_job, e->job_signal->job, &e->job_signal->n_some,
-			     &e->job_signal->some);
-		break;
-	case MU__EVENT__KIND_JOB_HOLD:
-		there =
-		    jobs(&t, &e->job_hold->n_job, e->job_hold->job, &e->job_hold->n_some, &e->job_hold->some);
-		break;
-	case MU__EVENT__KIND_JOB_REQUEUE:
-		there = jobs(&t, &e->job_requeue->n_job, e->job_requeue->job, &e->job_requeue->n_some,
-			     &e->job_requeue->some);
-		break;
-	case MU__EVENT__KIND_JOB_SUSPEND:
-		there = jobs(&t, &e->job_suspend->n_job, e->job_suspend->job, &e->job_suspend->n_some,
-			     &e->job_suspend->some);
-		break;
-	case MU__EVENT__KIND_JOB_TOP:
-		there = tops(&t, e->job_top);
-		break;
-	case MU__EVENT__KIND_JOB_UPDATE:
-		there = updated(&t, e->job_update);
-		break;
-	case MU__EVENT__KIND_NODE_REGISTERED:
-		there = registered(&t, e->node_registered);
-		break;
-	case MU__EVENT__KIND_TICK:
-		if (w->a->cluster->power_review_usec == w->a->cluster->now_usec)
-			sch__power_mirror(w->b, w->a);
-		break;
-	case MU__EVENT__KIND_NODES_HEARD:
-		there = heard(&t, e->nodes_heard);
-		break;
-	case MU__EVENT__KIND_ATTEMPT_ENDED:
-		there = of_attempt(&t, &e->attempt_ended->job, e->attempt_ended->attempt);
-		break;
-	case MU__EVENT__KIND_ERRAND_DONE:
-		there = of_attempt(&t, &e->errand_done->job, e->errand_done->attempt);
-		break;
-	case MU__EVENT__KIND_STEPS_REPORTED:
-		there = of_attempt(&t, &e->steps_reported->job, e->steps_reported->attempt);
-		break;
-	case MU__EVENT__KIND_RESERVATION_CHANGED:
-		there = !e->reservation_changed->row || !names_dropped(w, e->reservation_changed->row->name);
-		if (e->reservation_changed->create) /* The verdict tells a name that was made up. */
-			there = there && !names_dropped(w, real->text);
-		w->f.dropped += !there;
-		break;
-	default:
-		break;
-	}
+#define MU_EVENT(NAME, field, admit, visible, whatif, ...) \
+	if (e->kind_case == MU__EVENT__KIND_##NAME)        \
+		there = whatif(&t, e);
+#include "proto/schema/events.def"
+#undef MU_EVENT
 	*ret_changed = t.changed;
 	return there;
 }

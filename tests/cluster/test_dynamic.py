@@ -90,6 +90,25 @@ def test_dynamic_nodes(t):
     head.wait_output(STATES, "d3:idle")
 
 
+@test(build="plain")
+def test_bisect_dynamic_nodes(t):
+    """muster bisect blames a deleted node, and also tries a created node and a power exclusion."""
+    lines = HEAD + (N1, "MaxNodeCount=4")
+    site, head = start_head(t, *lines)
+    for name, port in (("d1", 7011), ("d2", 7012)):
+        new_host(site, name, lines).run("slurmd -Z --conf Port=%d" % port).ok()
+        head.wait_output(STATES, name + ":idle")
+    two_jobs = "sbatch -W --array=1-2 --exclusive --mem=50 -t5 -o /dev/null --wrap 'sleep 3'"
+    head.run(two_jobs).ok()
+    head.wait_output(STATES, "d2:idle")
+    head.run("scontrol create NodeName=f1 State=FUTURE && scontrol update SuspendExcNodes=d1 && scontrol delete NodeName=d2").ok()
+    head.run(two_jobs).ok()
+    good, bad = (line.split(".")[0] for line in head.run("muster log dump").ok().out.splitlines() if " submitted " in line)
+    events = json.loads(head.run("muster bisect --metric wait:p99 --window 1 --json --good %s --bad %s" % (good, bad)).ok().out)["events"]
+    equal(sorted(e["kind"] for e in events), ["nodes_changed", "nodes_changed", "power_exclusions"], "the candidates")
+    check("d2" in str(events[0]) and events[0]["takes_back"] > 0.5 > events[1]["takes_back"], "the events are %s", events)
+
+
 @test()
 def test_future_nodes(t):
     lines = HEAD + SETS + (N1, "MaxNodeCount=9", "MusterHeartbeat=2", "SlurmctldParameters=enable_configless",

@@ -12,13 +12,8 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
-
-enum {
-#define MU_EVENT(NAME, field, tag, level, function, who) LEVEL_OF_##NAME = level,
-#include "proto/schema/events.def"
-#undef MU_EVENT
-};
 
 static const char *word(const char *text)
 {
@@ -65,7 +60,7 @@ static void tell(struct ctl *c, void *arg)
 	struct ctl_req *req = arg;
 	Mu__Event *event = req->request->event->event;
 
-	if (!sch_founded(c->st) || sch_level(c->st) < LEVEL_OF_ASKED ||
+	if (!sch_founded(c->st) || sch_level(c->st) < mu_event_type(event->kind_case).level ||
 	    (event->asked->denied &&
 	     (c->disk_low || !ctl_denied_keep(&c->denied, event, MU_EPERM, ctl_mono_msec()))))
 		ctl_req_free(c, req);

@@ -27,6 +27,7 @@
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf_fold.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 
@@ -576,26 +577,10 @@ static void lead_trigger(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 /* Which events a client may hand in as they are; who may is admission's question. */
 static bool client_event(const Mu__Event *event)
 {
-	switch (event->kind_case) {
-	case MU__EVENT__KIND_ASKED: /* Only a controller gets it past rights.c. */
-	case MU__EVENT__KIND_JOB_HOLD:
-	case MU__EVENT__KIND_JOB_REQUEUE:
-	case MU__EVENT__KIND_JOB_TOP:
-	case MU__EVENT__KIND_JOB_SUSPEND:
-	case MU__EVENT__KIND_JOB_UPDATE:
-	case MU__EVENT__KIND_JOBS_IMPORTED:
-	case MU__EVENT__KIND_NODE_ENROLLED:
-	case MU__EVENT__KIND_NODE_UPDATE:
-	case MU__EVENT__KIND_POWER_EXCLUSIONS:
-	case MU__EVENT__KIND_PARTITION_UPDATE:
-	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
-	case MU__EVENT__KIND_RESERVATION_CHANGED:
-		return true;
-	case MU__EVENT__KIND_NODES_CHANGED: /* What agents ask for comes as an enrollment. */
-		return !event->nodes_changed->has_public_key && !event->nodes_changed->future;
-	default:
-		return false;
-	}
+	if (event->kind_case == MU__EVENT__KIND_NODES_CHANGED &&
+	    (event->nodes_changed->has_public_key || event->nodes_changed->future))
+		return false; /* What agents ask for comes as an enrollment. */
+	return mu_event_type(event->kind_case).sender == MU_SENDER_CLIENT;
 }
 
 static bool speaks_for(const struct ctl_req *req, const char *node)
@@ -762,11 +747,11 @@ static void lead(struct ctl *c, struct ctl_req *req)
 		}
 		r->event->event->author = req->author;
 		r->event->event->request = r->id;
-		if (r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_SET ||
-		    r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_CLEAR)
-			lead_trigger(c, req, r->event->event);
-		else if (!client_event(r->event->event))
+		if (!client_event(r->event->event))
 			ctl_req_fail(c, req, MU_EPERM, NULL);
+		else if (r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_SET ||
+			 r->event->event->kind_case == MU__EVENT__KIND_TRIGGER_CLEAR)
+			lead_trigger(c, req, r->event->event);
 		else if (r->event->event->kind_case == MU__EVENT__KIND_JOB_UPDATE)
 			lead_update(c, req, r->event->event);
 		else

@@ -2,29 +2,11 @@
 #include "log/ctld/runtime/denied.h"
 
 #include "log/os/diag.h"
-#include "proto/base/err.h"
-
-/* Only kinds of which evolve checks the author's right itself, before it changes anything. */
-static bool is_denied_act(const Mu__Event *event, int code)
-{
-	switch (event->kind_case) {
-	case MU__EVENT__KIND_NODE_UPDATE:
-	case MU__EVENT__KIND_NODES_CHANGED:
-	case MU__EVENT__KIND_RESERVATION_CHANGED:
-		return code == MU_EUSER;
-	case MU__EVENT__KIND_ASKED:
-	case MU__EVENT__KIND_POWER_EXCLUSIONS:
-	case MU__EVENT__KIND_PARTITION_UPDATE:
-	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
-		return code == MU_EPERM;
-	default:
-		return false;
-	}
-}
+#include "proto/schema/event_type.h"
 
 bool ctl_denied_keep(struct ctl_denied *d, const Mu__Event *event, int code, int64_t now_msec)
 {
-	if (!is_denied_act(event, code))
+	if (code != (int)mu_event_type(event->kind_case).denial)
 		return false;
 	unsigned at = event->author->uid % CTL_DENIED_SLOTS;
 

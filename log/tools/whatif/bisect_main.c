@@ -8,6 +8,7 @@
 #include "log/tools/whatif/whatif.h"
 #include "log/tools/common/words.h"
 #include "proto/base/printable.h"
+#include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/value/units.h"
 #include "query/audit/history.h"
@@ -69,7 +70,7 @@ static void options(struct args *a, int argc, char **argv)
 
 /* ---- candidates ---- */
 
-static void candidate(struct search *s, const struct sch_at *at, const Mu__Event *e, const char *kind, const ProtobufCMessage *what, const char *alive)
+static void candidate(struct search *s, const struct sch_at *at, const Mu__Event *e, const char *alive)
 {
 	struct mu_buf text = {0};
 
@@ -81,12 +82,12 @@ static void candidate(struct search *s, const struct sch_at *at, const Mu__Event
 		mu_buf_printf(&text, "node %s stopped responding", alive);
 	else if (e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && e->accounts_changed->line)
 		mu_buf_str(&text, mu_mask_string(e->accounts_changed->line));
-	else if (what && e->kind_case != MU__EVENT__KIND_CONFIG_SET)
-		dump_message(what, &text);
+	else if (e->kind_case != MU__EVENT__KIND_CONFIG_SET)
+		dump_message(mu_event_body(e), &text);
 	s->list[s->count++] = (struct candidate){.pos = at->pos,
 						 .n = at->n,
 						 .time_usec = at->time_usec,
-						 .kind = kind,
+						 .kind = alive ? "node_lost" : mu_event_type(e->kind_case).name,
 						 .alive = mu_arena_strdup(&s->arena, alive),
 						 .author = mu_arena_strdup(&s->arena, e->author && e->author->user ? e->author->user : "slurm"),
 						 .text = mu_arena_printf(&s->arena, "%.*s", text.len > TEXT_MAX ? TEXT_MAX : (int)text.len, text.len ? (const char *)text.data : "")};
@@ -104,29 +105,10 @@ static int look(void *arg, const struct sch_state *st, const struct sch_at *at, 
 	const Mu__Event *e = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, event, len, &s->event);
 	if (!e)
 		return MU_ECORRUPT;
-	switch (e->kind_case) {
-	case MU__EVENT__KIND_CONFIG_SET:
-		candidate(s, at, e, "config_set", NULL, NULL);
-		break;
-	case MU__EVENT__KIND_PARTITION_UPDATE:
-		candidate(s, at, e, "partition_update", &e->partition_update->base, NULL);
-		break;
-	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
-		candidate(s, at, e, "accounts_changed", &e->accounts_changed->base, NULL);
-		break;
-	case MU__EVENT__KIND_RESERVATION_CHANGED:
-		candidate(s, at, e, "reservation_changed", &e->reservation_changed->base, NULL);
-		break;
-	case MU__EVENT__KIND_NODE_UPDATE:
-		candidate(s, at, e, "node_update", &e->node_update->base, NULL);
-		break;
-	case MU__EVENT__KIND_DECIDED:
-		for (size_t i = 0; i < e->decided->n_lost; i++)
-			candidate(s, at, e, "node_lost", NULL, e->decided->lost[i]->node);
-		break;
-	default:
-		break;
-	}
+	if (mu_event_type(e->kind_case).bisect == MU_BISECT_YES)
+		candidate(s, at, e, NULL);
+	for (size_t i = 0; e->kind_case == MU__EVENT__KIND_DECIDED && i < e->decided->n_lost; i++)
+		candidate(s, at, e, e->decided->lost[i]->node);
 	return 0;
 }
 
