@@ -14,7 +14,7 @@ sched_src = files(
     'job/evolve_update.c', 'job/het.c', 'job/lifetime.c', 'job/preempt.c', 'job/resolve.c', 'job/shrink.c',
     'job/suspend.c', 'job/top.c',
     'node/node_set.c', 'node/outage.c', 'node/power.c', 'node/power_programs.c', 'node/power_request.c',
-    'node/power_settings.c', 'node/reboot.c', 'node/transition.c',
+    'node/power_settings.c', 'node/reason.c', 'node/reboot.c', 'node/transition.c',
     'policy/account_change.c', 'policy/account_rows.c', 'policy/catalog.c', 'policy/dynamic_nodes.c', 'policy/enroll.c',
     'policy/factor.c', 'policy/input_check.c', 'policy/jobcomp.c', 'policy/limit.c', 'policy/priority.c',
     'record/answer_table.c', 'record/intern.c', 'record/merge.c', 'record/numbered.c', 'record/state.c',

@@ -75,6 +75,8 @@ static int add_users(struct cli *c, const char *list, Mu__Query *query, struct m
 		uint32_t uid;
 		int rc = cli_user_id(words[i], &uid, err);
 
+		if (rc == MU_EUSER && c->command == MU_SCANCEL)
+			return mu_fail(err, rc, "Invalid user name: %s", words[i]);
 		if (rc && (c->command != MU_SACCT || !has_imported_jobs(c)))
 			return rc;
 		if (rc)

@@ -13,6 +13,8 @@
 #include "log/auth/auth.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/released_text.h"
+#include "proto/schema/reply.h"
 
 enum { PING_MSEC = 2000, LIMIT_MSEC = 4000, QUERY_SEC = 4, PING_BYTES = 16384 };
 
@@ -76,9 +78,7 @@ static void ping_task(void *arg, size_t index, void *result)
 	if (cli_ask_within(&one, &request, PING_MSEC, &reply, &r->err) == 0) {
 		r->received_usec = cli_now_usec();
 		r->err = (struct mu_err){0};
-		if (reply->code)
-			mu_fail(&r->err, reply->code, "%s",
-				reply->text ? reply->text : mu_strerror(reply->code));
+		mu_reply_error(reply, &r->err);
 		if (reply->answer_case == MU__REPLY__ANSWER_PING)
 			mu_pb_pack(&reply->ping->base, &packed);
 		if (packed.len && packed.len <= PING_BYTES) {
@@ -94,11 +94,11 @@ static void ping_task(void *arg, size_t index, void *result)
 	cli_done(&one);
 }
 
-/* The quoted phrases are those of munge_strerror(3). */
 static void report_ping_failure(struct doctor *d, const char *name, const struct ping_result *r)
 {
 	struct doctor_report *report = &d->report;
 	const char *text = r->err.text;
+	enum mu_cause cause = r->err.cause ? r->err.cause : mu_released_cause(r->err.code, text);
 
 	if (!r->done || r->err.code == MU_ETIMEOUT || r->err.code == MU_ECONNECT ||
 	    r->err.code == MU_EPROTO) {
@@ -106,22 +106,22 @@ static void report_ping_failure(struct doctor *d, const char *name, const struct
 			     name);
 		report_fix(report, "run muster doctor on %s: musterd hangs, or another program has its port",
 			   name);
-	} else if (strstr(text, "Expired credential") || strstr(text, "Rewound credential")) {
+	} else if (cause == MU_CAUSE_MUNGE_TIME) {
 		report_fault(report, CHECK_CLOCKS,
 			     "the clocks of this host and controller %s differ by more than %d s, so MUNGE "
 			     "rejects their credentials",
 			     name, AUTH_WINDOW_SEC);
 		report_fix(report, DOCTOR_CLOCK_REMEDY);
-	} else if (strstr(text, "Invalid credential")) {
+	} else if (cause == MU_CAUSE_MUNGE_KEY) {
 		report_fault(report, CHECK_MUNGE, "this host and controller %s have different MUNGE keys",
 			     name);
 		report_fix(report,
 			   "copy one /etc/munge/munge.key to all hosts, and systemctl restart munge where "
 			   "it changed");
-	} else if (strstr(text, "MUNGE rejected the credential: Failed to ")) {
+	} else if (cause == MU_CAUSE_MUNGE_DOWN) {
 		report_fault(report, CHECK_MUNGE, "munged is not running on controller %s", name);
 		report_fix(report, "on %s: systemctl start munge", name);
-	} else if (strstr(text, "was sent by uid")) {
+	} else if (cause == MU_CAUSE_SENDER_UID) {
 		report_fault(report, CHECK_USERS,
 			     "controller %s runs under a uid that is not SlurmUser's here", name);
 		report_fix(report, "give SlurmUser the same name and uid on every host");
@@ -135,7 +135,7 @@ static void report_ping_failure(struct doctor *d, const char *name, const struct
 	} else if (r->err.code == MU_ENOTREADY) {
 		report_fault(report, CHECK_QUORUM, "controller %s is not serving: %s", name, text);
 		report_fix(report, "%s", doctor_join_remedy(d, name));
-	} else if (strstr(text, "key")) {
+	} else if (cause == MU_CAUSE_CLUSTER_KEY) {
 		report_fault(report, CHECK_KEYS,
 			     "controller %s and this host disagree on the cluster's key: %s", name, text);
 		report_fix(report,

@@ -6,6 +6,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/format/job_request.h"
+#include "proto/schema/released_text.h"
 #include "proto/value/depend.h"
 #include "proto/value/states.h"
 #include "proto/value/tres.h"
@@ -84,22 +85,12 @@ uint32_t job_accounting_state(const Mu__JobRow *job)
 	return job->end_state && !end_is_provisional(job) ? job->end_state : JOB_RUNNING;
 }
 
-/* Below feature version 4, the row has it only in the sentence "node NAME failed". */
 void job_put_failed_node(const Mu__JobRow *job, struct mu_buf *out)
 {
-	static const char before[] = "node ";
-
-	if (job->failed_node) {
+	if (job->failed_node)
 		mu_buf_str(out, job->failed_node);
-		return;
-	}
-	if (!job->end_detail || strncmp(job->end_detail, before, strlen(before)) != 0)
-		return;
-	const char *name = job->end_detail + strlen(before);
-	size_t len = strcspn(name, " ");
-
-	if (strcmp(name + len, " failed") == 0)
-		mu_buf_add(out, name, len);
+	else
+		mu_released_failed_node(job, out);
 }
 
 /* ---- times ---- */

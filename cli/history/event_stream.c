@@ -11,12 +11,13 @@
 #include "proto/base/map.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 
 enum { PAGE_BYTES = 2 << 20, FOLLOW_MSEC = 20000, LATE_MSEC = 10000, PACE_MSEC = 50 };
 
 static int reply_error(const Mu__Reply *reply, struct mu_err *err)
 {
-	return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+	return mu_reply_error(reply, err);
 }
 
 static int ask_log(struct event_stream *s, Mu__LogAsk *ask, Mu__Reply **ret, struct mu_err *err)

@@ -26,6 +26,7 @@
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/value/array.h"
 #include "proto/value/states.h"
 
@@ -231,7 +232,7 @@ static int pos_of(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err
 	if (rc)
 		return rc;
 	if (reply->code && reply->code != MU_ENOENT)
-		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		return mu_reply_error(reply, err);
 	*ret = reply->code || reply->answer_case != MU__REPLY__ANSWER_ROWS ? 0 : reply->rows->pos;
 	return 0;
 }
@@ -396,7 +397,7 @@ static int wait_once(struct cli *c, const struct waiting *w, unsigned msec, cons
 	if (reply->code == MU_EJOBID)
 		return ended_state(c, w, ret, err);
 	if (reply->code)
-		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		return mu_reply_error(reply, err);
 	*ret = reply->answer_case == MU__REPLY__ANSWER_JOB_ROW ? reply->job_row : NULL;
 	/* Tasks that ended long before the last have left State. */
 	return *ret && (*ret)->array_job && (*ret)->state == JOB_COMPLETED ? ended_state(c, w, ret, err) : 0;

@@ -198,7 +198,7 @@ static void print_help(struct cli *c, const Mu__WhyRow *why)
 	uint32_t reason = last_reason(why);
 
 	mu_date_print(why->help_by_usec, &cli_zone, by);
-	if (why->n_help == 1 && strcmp(why->help[0]->what, "nothing") == 0) {
+	if (why->n_help == 1 && !why->help[0]->from && !why->help[0]->to) {
 		mu_date_print(why->help[0]->start_usec, &cli_zone, start);
 		printf("No change is needed to start by %s: it starts at %s.\n", by, start);
 		return;

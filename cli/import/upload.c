@@ -10,6 +10,7 @@
 #include "proto/schema/import_limits.h"
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 
 enum {
 	BATCH_BYTES = 96 << 10,
@@ -141,7 +142,7 @@ static int send_event(struct upload *u, Mu__JobsImported *import, struct mu_err 
 	if (!code && reply->code == MU_EPERM)
 		code = mu_fail(err, MU_EPERM, "Only an administrator can import job history");
 	else if (!code && reply->code)
-		code = mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		code = mu_reply_error(reply, err);
 	if (code)
 		return code;
 	u->cluster.imports++;
@@ -209,7 +210,8 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 	*ret = *(Mu__ClusterRow *)rows[0];
 	if (ret->level < SCH_LEVEL_IMPORT)
 		return mu_fail(err, MU_EVERSION,
-			       "Importing needs feature version %d; upgrade all controllers", SCH_LEVEL_IMPORT);
+			       "Importing needs feature version %d; upgrade all controllers",
+			       SCH_LEVEL_IMPORT);
 	return 0;
 }
 

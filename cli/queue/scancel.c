@@ -430,8 +430,6 @@ static int prepare(struct scancel *s, struct mu_err *err)
 		rc = read_words(s, err);
 	if (!rc) /* one option of --wckey is shared with submitters and has no field in a query */
 		rc = cli_filter_query(s->cli, s->args, &s->query, err);
-	if (rc == MU_EUSER && strncmp(err->text, "Invalid user: ", 14) == 0)
-		rc = mu_fail(err, rc, "Invalid user name: %s", mu_arena_strdup(&s->cli->arena, err->text + 14));
 	if (!rc && states && cli_filter_states(s->cli, states, &s->query, err))
 		rc = mu_fail(err, MU_ESYNTAX,
 			     "Invalid job state specified: %s\nValid job states are PENDING, RUNNING, and SUSPENDED", states);

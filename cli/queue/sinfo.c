@@ -489,7 +489,7 @@ static int load_error(const struct cli *c, const struct mu_err *err)
 	if (err->code == MU_ECONNECT || err->code == MU_ETIMEOUT)
 		fprintf(stderr, "slurm_load_partitions: %s\n", mu_strerror(err->code));
 	snprintf(text, sizeof text, "%s", err->text);
-	while (strcmp(err->text, mu_strerror(err->code)) != 0 && (line = strsep(&rest, "\n")))
+	while (mu_error_detail(err->code, err->text) && (line = strsep(&rest, "\n")))
 		cli_error(c, "%s", line);
 	return 1;
 }

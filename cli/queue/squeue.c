@@ -538,7 +538,7 @@ static int load_error(const struct cli *c, const struct mu_err *err)
 	if (err->code == MU_EJOBID || err->code == MU_ECONNECT || err->code == MU_ETIMEOUT ||
 	    err->code == MU_EAUTH || err->code == MU_EBUSY || err->code == MU_ENOTREADY)
 		fprintf(stderr, "slurm_load_jobs error: %s\n", mu_strerror(err->code));
-	if (!(err->code == MU_EJOBID) && strcmp(err->text, mu_strerror(err->code)) != 0)
+	if (!(err->code == MU_EJOBID) && mu_error_detail(err->code, err->text))
 		cli_error(c, "%s", err->text);
 	return 1;
 }

@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
+#include "proto/schema/reply.h"
 #include "proto/value/trigger.h"
 
 struct strigger {
@@ -89,7 +90,7 @@ static int send_event(struct strigger *s, const char *call, Mu__Event *event)
 	if (cli_ask(s->cli, &request, &reply, &err) == 0) {
 		if (!reply->code || (reply->code == MU_ENOENT && s->cli->quiet))
 			return 0;
-		mu_fail(&err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		mu_reply_error(reply, &err);
 	}
 	(void)fprintf(stderr, "%s: %s\n", call, err.text);
 	return 1;

@@ -66,10 +66,11 @@ static int add_account_assoc(struct mgr *m, struct mgr_cluster *c, const char *n
 	if (rc || mgr_assoc(m, c, name, NULL, NULL))
 		return rc;
 	if (p->parent && !mgr_assoc(m, c, p->parent, NULL, NULL))
-		return mu_fail(err, MU_EACCOUNT,
-			       " Parent account '%s' doesn't exist on cluster %s\n"
-			       "        Contact your admin to add this account.\n No associations created.",
-			       p->parent, c->name);
+		return mu_fail_cause(
+		    err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
+		    " Parent account '%s' doesn't exist on cluster %s\n"
+		    "        Contact your admin to add this account.\n No associations created.",
+		    p->parent, c->name);
 	mgr_say(m, "%s  A = %-10.10s C = %-10.10s\n", (*count)++ ? "" : " Associations\n", name, c->name);
 	mgr_put_assoc(m, c, p);
 	return 0;

@@ -8,6 +8,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "proto/schema/reply.h"
 #include "proto/value/states.h"
 
 enum { CHANGES_PER_REQUEST = 1000, REQUEST_BYTES_MAX = 48 * 1024, ANSWER_MSEC = 30000 };
@@ -242,7 +243,7 @@ void mgr_print_report(struct mgr *m)
 int mgr_fail(struct mgr *m, const struct mu_err *err)
 {
 	fflush(stdout);
-	if (err->text[0] == ' ')
+	if (err->cause == MU_CAUSE_SACCTMGR_USAGE)
 		fprintf(stderr, "%s\n", err->text);
 	else
 		cli_error(m->cli, "%s", err->text);
@@ -317,7 +318,9 @@ static int send_changes(struct mgr *m, Mu__AccountsChange **change, size_t count
 	ask.event = &event;
 	request.ask_case = MU__REQUEST__ASK_EVENT;
 	request.event = &ask;
-	return cli_ask_done(m->cli, &request, &reply, err);
+	int rc = cli_ask(m->cli, &request, &reply, err);
+
+	return rc ? rc : mu_reply_error(reply, err);
 }
 
 static bool moves_account(const Mu__AccountsChange *c)
@@ -350,7 +353,7 @@ static int dry_run(struct mgr *m, struct mu_err *err)
 	change[count]->kind_case = MU__ACCOUNTS_CHANGE__KIND_DRY_RUN;
 	int rc = send_changes(m, change, count + 1, err);
 
-	return rc == MU_EINVAL && strstr(err->text, "of a kind that this version does not know") ? 0 : rc;
+	return rc && err->cause == MU_CAUSE_UNKNOWN_CHANGE ? 0 : rc;
 }
 
 static int send_all(struct mgr *m, struct mu_err *err)
@@ -437,7 +440,7 @@ static int print_refusal(struct mgr *m, const char *adding, const struct mu_err 
 	if (err->code == MU_EPERM)
 		cli_error(m->cli, "Your user doesn't have privilege to perform this action");
 	mgr_refuse(" Error with request: %s", err->text);
-	if (err->code == MU_EBUSY && strstr(err->text, "active"))
+	if (err->cause == MU_CAUSE_ACTIVE_JOBS)
 		print_active_jobs(m);
 	return 1;
 }

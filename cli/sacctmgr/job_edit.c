@@ -43,7 +43,8 @@ static int find_jobs(struct mgr *m, void ***ret, size_t *ret_count, struct mu_er
 		ask.job[i] = (uint32_t)n;
 	}
 	if (!rc && !ask.n_job && !ask.n_user && !mgr_has(m, F_WCKEY))
-		rc = mu_fail(err, MU_EINVAL, " Name the jobs to modify with JobID=, User= or WCKey=");
+		rc = mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				   " Name the jobs to modify with JobID=, User= or WCKey=");
 	return rc ? rc : cli_query_all(m->cli, &ask, &mu__hist_row__descriptor, ret, ret_count, err);
 }
 

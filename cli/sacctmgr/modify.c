@@ -57,10 +57,11 @@ static int check_move(struct mgr *m, const struct mgr_assoc *a, const char *name
 	const struct mgr_assoc *parent = mgr_assoc(m, a->cluster, name, NULL, NULL);
 
 	if (!mgr_account(m, name))
-		return mu_fail(err, MU_EACCOUNT, " Parent Account %s doesn't exist.", name);
+		return mu_fail_cause(err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
+				     " Parent Account %s doesn't exist.", name);
 	if (!parent)
-		return mu_fail(
-		    err, MU_EACCOUNT,
+		return mu_fail_cause(
+		    err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
 		    " Parent Account %s doesn't exist on cluster %s; name the others with Cluster=.", name,
 		    a->cluster->name);
 	if (mgr_below(parent, a))
@@ -208,11 +209,11 @@ static int modify_user_record(struct mgr *m, const char *name, struct mu_err *er
 
 		set_default(m, name, defaults[i], &missing);
 		if (missing.len)
-			return mu_fail(err, MU_EINVAL,
-				       " Can't modify because these users aren't associated with new default "
-				       "%s '%s'...%s",
-				       i ? "wckey" : "account", mgr_value(m, defaults[i], true),
-				       (char *)missing.data);
+			return mu_fail_cause(
+			    err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+			    " Can't modify because these users aren't associated with new default "
+			    "%s '%s'...%s",
+			    i ? "wckey" : "account", mgr_value(m, defaults[i], true), (char *)missing.data);
 	}
 	if (admin) {
 		Mu__UserPut *p = mgr_put_user(m, name);
@@ -244,7 +245,8 @@ static int modify_user(struct mgr *m, struct mu_err *err)
 		MGR_PUSH(m, chosen, count, m->user[i]->name);
 	}
 	if (count > 1 && mgr_find(m, F_NEW_NAME, true))
-		return mu_fail(err, MU_EINVAL, " Error with request: Can only change one at a time");
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				     " Error with request: Can only change one at a time");
 	int rc = modify_assocs(m, MGR_USER, " Modified user associations...\n", err);
 
 	for (size_t i = 0; i < count && !rc; i++)

@@ -59,8 +59,8 @@ static int read_settings(struct mgr *m, Mu__ResourceRecord *r, bool set, struct 
 	const char *type = mgr_value(m, F_TYPE, set);
 
 	if (type && !is_license(type))
-		return mu_fail(err, MU_EINVAL, " Unknown resource type: '%s'  Valid resources is License.",
-			       type);
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				     " Unknown resource type: '%s'  Valid resources is License.", type);
 	if (flags && *flags->value && strcasecmp(flags->value, "Absolute") != 0)
 		return mu_fail(err, MU_EINVAL, "Unknown resource flag '%s'; the only one is Absolute",
 			       flags->value);
@@ -101,8 +101,8 @@ static int add_shares(struct mgr *m, Mu__ResourceRecord *r, struct mu_err *err)
 	int rc = 0;
 
 	if (count && !mgr_has(m, F_ALLOWED))
-		return mu_fail(err, MU_EINVAL,
-			       " Need to designate an amount to allow on this cluster: Allowed=N");
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				     " Need to designate an amount to allow on this cluster: Allowed=N");
 	for (size_t i = 0; i < count && !rc; i++) {
 		if (has_share(r, cluster[i]))
 			continue;
@@ -138,7 +138,8 @@ static int add_resources(struct mgr *m, struct mu_err *err)
 	Mu__ResourceRecord blank = MU__RESOURCE_RECORD__INIT, *last = NULL;
 	bool created = false;
 	int rc =
-	    count ? mgr_check_clusters(m, err) : mu_fail(err, MU_EINVAL, " Need name of resource to add.");
+	    count ? mgr_check_clusters(m, err)
+		  : mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE, " Need name of resource to add.");
 
 	blank.server = mgr_lower(m, mgr_has(m, F_SERVER) ? mgr_value(m, F_SERVER, false) : "slurmdb");
 	mgr_say(m, " Adding Resource(s)\n");
@@ -150,8 +151,9 @@ static int add_resources(struct mgr *m, struct mu_err *err)
 		mgr_say(m, "  %s@%s\n", r->name, r->server);
 		rc = old ? 0 : read_settings(m, r, false, err);
 		if (!rc && !r->has_count)
-			rc = mu_fail(err, MU_EINVAL,
-				     " Need to designate a resource count to initially add '%s'.", r->name);
+			rc = mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+					   " Need to designate a resource count to initially add '%s'.",
+					   r->name);
 		rc = rc ? rc : add_shares(m, r, err);
 		if (old && r->n_share == old->n_share) {
 			m->changes--;

@@ -553,7 +553,7 @@ static int load_lines(struct loading *l, const char *text, bool first_pass, stru
 		const char *odd = rc ? mu_text_confusable(line, strlen(line)) : NULL;
 
 		if (rc)
-			return mu_fail(err, rc, "%s:%u: %s%s%s", l->file, number, why.text + (why.text[0] == ' '),
+			return mu_fail(err, rc, "%s:%u: %s%s%s", l->file, number, why.text + (why.cause == MU_CAUSE_SACCTMGR_USAGE),
 				       odd ? "; the line contains " : "", odd ? odd : "");
 	}
 	return 0;

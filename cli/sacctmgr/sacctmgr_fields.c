@@ -230,17 +230,19 @@ static int unknown_word(const char *word, enum mgr_entity e, enum verb v, bool s
 	const char *odd = mu_text_confusable(word, strlen(word));
 
 	if (odd)
-		return mu_fail(err, MU_EINVAL, " Unknown option: %s\n It contains %s", word, odd);
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				     " Unknown option: %s\n It contains %s", word, odd);
 	if (e == MGR_ACCOUNT && set && strncasecmp(word, "name=", 5) == 0)
-		return mu_fail(err, MU_EINVAL, " Can't modify the name of an account");
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				     " Can't modify the name of an account");
 	if (set || v == V_ADD)
-		return mu_fail(err, MU_EINVAL,
-			       " Unknown option: %s\n Use keyword 'where' to modify condition", word);
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+				     " Unknown option: %s\n Use keyword 'where' to modify condition", word);
 	bool settable = e == MGR_ACCOUNT || e == MGR_USER || e == MGR_CLUSTER || e == MGR_QOS ||
 			e == MGR_JOB || e == MGR_RESOURCE;
 
-	return mu_fail(err, MU_EINVAL, " Unknown condition: %s%s", word,
-		       settable ? "\n Use keyword 'set' to modify value" : "");
+	return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE, " Unknown condition: %s%s", word,
+			     settable ? "\n Use keyword 'set' to modify value" : "");
 }
 
 static bool is_number_list(const char *text)
@@ -275,9 +277,9 @@ int mgr_parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum ver
 		if (w->field == F_UNKNOWN)
 			return unknown_word(word, e, v, set, err);
 		if (w->field == F_ADMIN && mgr_admin_level(w->value) < 0)
-			return mu_fail(err, MU_EINVAL,
-				       " AdminLevel must be None, Operator or Administrator, not '%s'",
-				       w->value);
+			return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+					     " AdminLevel must be None, Operator or Administrator, not '%s'",
+					     w->value);
 		/* Released versions accept both, so they are not errors. */
 		if (w->field == F_IGNORED && mgr_match("WithDeleted", word, len) < 2)
 			cli_say(

@@ -94,5 +94,5 @@ int mgr_check_qos(struct mgr *m, struct mu_err *err)
 	if (!lines.len)
 		return 0;
 	fprintf(stderr, " These associations don't have access to their default qos.\n%s", (char *)lines.data);
-	return mu_fail(err, MU_EQOS, " Give them access with QOS+=NAME, or another DefaultQOS. Nothing was changed.");
+	return mu_fail_cause(err, MU_EQOS, MU_CAUSE_SACCTMGR_USAGE, " Give them access with QOS+=NAME, or another DefaultQOS. Nothing was changed.");
 }

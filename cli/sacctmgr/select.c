@@ -160,9 +160,10 @@ int mgr_check_clusters(struct mgr *m, struct mu_err *err)
 
 	for (size_t i = 0; i < count; i++)
 		if (!mgr_cluster(m, name[i]))
-			return mu_fail(err, MU_ENOENT,
-				       " This cluster '%s' doesn't exist.\n        Contact your admin to add "
-				       "it to accounting.",
-				       name[i]);
+			return mu_fail_cause(
+			    err, MU_ENOENT, MU_CAUSE_SACCTMGR_USAGE,
+			    " This cluster '%s' doesn't exist.\n        Contact your admin to add "
+			    "it to accounting.",
+			    name[i]);
 	return 0;
 }

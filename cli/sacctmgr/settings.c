@@ -238,13 +238,15 @@ static int set_qos_flags(struct mgr *m, Mu__QosPut *p, const struct mgr_word *w,
 
 		mgr_qos_flags_text(&plain, 1, &known);
 		if (strcasecmp(plain, "Relative") == 0)
-			return mu_fail(err, MU_EINVAL,
-				       " The QOS flag Relative is not supported: give the limits as counts, "
-				       "not percentages");
+			return mu_fail_cause(
+			    err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+			    " The QOS flag Relative is not supported: give the limits as counts, "
+			    "not percentages");
 		if (!known.len)
-			return mu_fail(err, MU_EINVAL,
-				       " Unknown QOS flag used in:\n  '%.64s'\n Valid QOS flags are\n  '%s'",
-				       w->value, (char *)all.data);
+			return mu_fail_cause(
+			    err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
+			    " Unknown QOS flag used in:\n  '%.64s'\n Valid QOS flags are\n  '%s'", w->value,
+			    (char *)all.data);
 	}
 	name = p->set_flags ? mgr_list_value(m, p->flag, p->n_flag, w, &count)
 			    : mgr_list_value(m, old->flag, old->n_flag, w, &count);

@@ -136,16 +136,11 @@ static bool has_fixed_text(int code)
 
 int cli_report_refusal(struct cli *c, const Mu__JobSpec *spec, int code, const char *text, bool test_only)
 {
-	bool detailed = text && *text && strcmp(text, mu_strerror(code)) != 0;
-	const char *last = detailed && !has_fixed_text(code) ? text : summary(spec, code);
+	const char *detail = mu_error_detail(code, text);
+	const char *last = detail && !has_fixed_text(code) ? text : summary(spec, code);
 
-	size_t known = strlen(last);
-
-	if (detailed && code == MU_EPOLICY && strncmp(text, last, known) == 0 &&
-	    strncmp(text + known, ": ", 2) == 0)
-		cli_error(c, "%s", text + known + 2);
-	else if (detailed && last != text)
-		cli_error(c, "%s", text);
+	if (detail && last != text)
+		cli_error(c, "%s", code == MU_EPOLICY ? detail : text);
 	else if (code == MU_EPARTITION)
 		name_unknown_partition(c, spec);
 	else if (code == MU_ENODECONFIG && !test_only)

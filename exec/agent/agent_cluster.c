@@ -47,6 +47,7 @@
 #include "proto/config/heartbeat.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
+#include "proto/schema/reply.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 
@@ -308,7 +309,7 @@ static void take_poll_answer(struct agent *a)
 	if (code == MU_ECONNECT || code == MU_ETIMEOUT)
 		agent_strays_end(a, false);
 	if (code == 0 && reply->code != 0)
-		code = mu_fail(&err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		code = mu_reply_error(reply, &err);
 	if (code == 0 && reply->answer_case == MU__REPLY__ANSWER_ORDERS && !exe_orders_unfold(reply->orders, &arena))
 		code = mu_fail(&err, MU_EPROTO, "the node list of a job is malformed");
 	if (code) {
@@ -516,7 +517,7 @@ static void take_report_answer(struct agent *a)
 	if (!agent_link_take(a->report_link, &arena, &code, &reply, &err))
 		return;
 	if (code == 0 && reply->code != 0)
-		code = mu_fail(&err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		code = mu_reply_error(reply, &err);
 	bool done = !worth_retrying(code);
 	/* A restarted agent repeats reports that the controller may have applied already. */
 	if (code == MU_EVOID)

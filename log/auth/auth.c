@@ -292,7 +292,7 @@ static int fill_body(const struct auth_keys *keys, struct mu_view body, struct e
 	auth_rotation_current(keys->cluster_public, sent->cluster_public);
 	if (crypto_sign_ed25519_pk_to_curve25519(curve, sent->cluster_public) != 0 ||
 	    !seal(curve, &prefix, body, room))
-		return mu_fail(err, MU_EAUTH, "the cluster's public key is invalid");
+		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY, "the cluster's public key is invalid");
 	e->field[F_SEALED] = (struct mu_view){room->data, room->len};
 	return 0;
 }
@@ -400,7 +400,7 @@ int auth_open_reply(const struct auth_keys *keys, const struct auth_sent *sent, 
 		answer_of(&sent->request, &e, &answer);
 		if (f[F_CLUSTER_SIG].len != crypto_sign_BYTES ||
 		    crypto_sign_verify_detached(f[F_CLUSTER_SIG].data, answer.b, sizeof answer.b, key) != 0)
-			return mu_fail(err, MU_EAUTH, "the reply is not signed by this cluster's key");
+			return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY, "the reply is not signed by this cluster's key");
 	}
 	if (!f[F_SEALED].data) {
 		*ret_body = f[F_BODY];
@@ -573,7 +573,7 @@ static int open_body(const struct auth_keys *keys, const struct envelope *e, str
 		return 0;
 	}
 	if (!keys || !keys->has_secret)
-		return mu_fail(err, MU_EAUTH,
+		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY,
 			       "cannot decrypt the request: this controller has no cluster key");
 	seal_prefix(e, &prefix);
 	int code = MU_EAUTH;
@@ -582,7 +582,7 @@ static int open_body(const struct auth_keys *keys, const struct envelope *e, str
 		code = unseal(e->field[F_SEALED], public_key, secret, &prefix, arena, ret_body);
 	sodium_memzero(secret, sizeof secret);
 	if (code)
-		return mu_fail(err, MU_EAUTH, "cannot decrypt the request: wrong cluster key or sender key");
+		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY, "cannot decrypt the request: wrong cluster key or sender key");
 	return 0;
 }
 
@@ -642,7 +642,7 @@ int auth_seal_reply(const struct auth_keys *keys, const struct auth_who *who, st
 		if (who->other_key)
 			e.field[F_ROTATIONS] = keys->rotations;
 	} else if (who && who->is_node) {
-		return mu_fail(err, MU_EAUTH, "this controller has no cluster key to sign with");
+		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY, "this controller has no cluster key to sign with");
 	}
 	pack(&e, out);
 	return 0;

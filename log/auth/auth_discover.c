@@ -25,7 +25,7 @@ enum {
 	REASON_MAX = 200,
 	SERVERS_MAX = 16,
 	STATUS_KEY = 0,
-	STATUS_REFUSED = 1
+	STATUS_REFUSED = 1 /* plus the enum mu_cause; to 0.2.0, any such status is a refusal */
 };
 
 struct exchange {
@@ -71,7 +71,7 @@ static int seal_key(const struct auth_keys *keys, struct mu_view request, struct
 	if (request.len <= KEY_BYTES || request.len > KEY_BYTES + CREDENTIAL_MAX)
 		return mu_fail(err, MU_EPROTO, "malformed key request");
 	if (!keys->has_secret)
-		return mu_fail(err, MU_EAUTH, "the server has no cluster key");
+		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY, "the server has no cluster key");
 	make_mark(request.data, NULL, &mark);
 	int code = auth__munge_decode(skip(request, KEY_BYTES), &mark, &uid, &gid, &replayed, err);
 	if (code)
@@ -95,8 +95,9 @@ bool auth_discover_answer(const struct auth_keys *keys, struct mu_view request, 
 
 	if (!has_magic(request))
 		return false;
-	uint8_t status =
-	    seal_key(keys, skip(request, MAGIC_BYTES), &sealed, &err) ? STATUS_REFUSED : STATUS_KEY;
+	uint8_t status = seal_key(keys, skip(request, MAGIC_BYTES), &sealed, &err)
+			     ? STATUS_REFUSED + err.cause
+			     : STATUS_KEY;
 	mu_buf_add(out, MAGIC, MAGIC_BYTES);
 	mu_buf_add(out, &status, 1);
 	if (status == STATUS_KEY)
@@ -123,15 +124,15 @@ static int check_sender(const char *server, uint32_t uid, const char *slurm_user
 {
 	if (uid == 0 || is_user(slurm_user ? slurm_user : "slurm", uid))
 		return 0;
-	return mu_fail(err, MU_EAUTH,
-		       "the cluster key from %s was sent by uid %u, not by root or %s%s; give SlurmUser the "
-		       "same uid on all hosts, or copy cluster.pub from a controller to MusterKeyDir",
-		       server, uid, slurm_user ? "SlurmUser " : "the local account ",
-		       slurm_user ? slurm_user : "slurm");
+	return mu_fail_cause(
+	    err, MU_EAUTH, MU_CAUSE_SENDER_UID,
+	    "the cluster key from %s was sent by uid %u, not by root or %s%s; give SlurmUser the "
+	    "same uid on all hosts, or copy cluster.pub from a controller to MusterKeyDir",
+	    server, uid, slurm_user ? "SlurmUser " : "the local account ", slurm_user ? slurm_user : "slurm");
 }
 
 /* The text of a refusal is not authenticated, so only printable characters of it are shown. */
-static int report_refusal(const char *server, struct mu_view text, struct mu_err *err)
+static int report_refusal(const char *server, enum mu_cause cause, struct mu_view text, struct mu_err *err)
 {
 	char reason[REASON_MAX + 1];
 	size_t len = text.len < REASON_MAX ? text.len : REASON_MAX;
@@ -139,8 +140,8 @@ static int report_refusal(const char *server, struct mu_view text, struct mu_err
 	for (size_t i = 0; i < len; i++)
 		reason[i] = (char)(isascii(text.data[i]) && isprint(text.data[i]) ? text.data[i] : '?');
 	reason[len] = '\0';
-	return mu_fail(
-	    err, MU_EAUTH,
+	return mu_fail_cause(
+	    err, MU_EAUTH, cause,
 	    "%s refused to send the cluster key: %s; check that both hosts run munged with the same "
 	    "key and that their clocks agree",
 	    server, reason);
@@ -162,10 +163,11 @@ static int open_reply(const char *server, const struct exchange *x, struct mu_vi
 		    server);
 	struct mu_view rest = skip(reply, MAGIC_BYTES + 1);
 	if (reply.data[MAGIC_BYTES] != STATUS_KEY)
-		return report_refusal(server, rest, err);
+		return report_refusal(server, reply.data[MAGIC_BYTES] - STATUS_REFUSED, rest, err);
 	if (rest.len <= crypto_box_SEALBYTES + KEY_BYTES || rest.len > crypto_box_SEALBYTES + sizeof plain ||
 	    crypto_box_seal_open(plain, rest.data, rest.len, x->nonce, x->secret))
-		return mu_fail(err, MU_EAUTH, "the cluster key from %s does not answer this request", server);
+		return mu_fail_cause(err, MU_EAUTH, MU_CAUSE_CLUSTER_KEY,
+				     "the cluster key from %s does not answer this request", server);
 	make_mark(x->nonce, plain, &mark);
 	struct mu_view credential = {plain + KEY_BYTES, rest.len - crypto_box_SEALBYTES - KEY_BYTES};
 	int code = auth__munge_decode(credential, &mark, &uid, &gid, &replayed, err);
@@ -232,13 +234,16 @@ int auth_discover_local(const char *key_dir, struct auth_keys *keys, struct mu_e
 	if (access(path, R_OK)) {
 		if (errno == ENOENT)
 			return 0;
-		return mu_fail(err, MU_EPERM,
-			       "cannot read the cluster key %s: %s; let all users read it (chmod 755 '%s'; "
-			       "chmod 644 '%s')",
-			       path, strerror(errno), key_dir, path);
+		return mu_fail_cause(
+		    err, MU_EPERM, MU_CAUSE_CLUSTER_KEY,
+		    "cannot read the cluster key %s: %s; let all users read it (chmod 755 '%s'; "
+		    "chmod 644 '%s')",
+		    path, strerror(errno), key_dir, path);
 	}
 	int code = auth_load_public(path, keys->cluster_public, err);
 	keys->has_public = code == 0;
+	if (code && err)
+		err->cause = MU_CAUSE_CLUSTER_KEY;
 	return code;
 }
 

@@ -77,6 +77,15 @@ int auth__munge_encode_for(const struct mu_hash *mark, uint32_t uid, struct mu_b
 	return code;
 }
 
+static enum mu_cause cause_of(munge_err_t r)
+{
+	if (r == EMUNGE_CRED_EXPIRED || r == EMUNGE_CRED_REWOUND)
+		return MU_CAUSE_MUNGE_TIME;
+	if (r == EMUNGE_CRED_INVALID)
+		return MU_CAUSE_MUNGE_KEY;
+	return r == EMUNGE_SOCKET ? MU_CAUSE_MUNGE_DOWN : MU_CAUSE_NONE;
+}
+
 int auth__munge_decode(struct mu_view credential, const struct mu_hash *mark, uint32_t *ret_uid,
 		       uint32_t *ret_gid, bool *ret_again, struct mu_err *err)
 {
@@ -90,7 +99,7 @@ int auth__munge_decode(struct mu_view credential, const struct mu_hash *mark, ui
 	munge_err_t r = munge_decode((char *)text.data, m, &payload, &len, &uid, &gid);
 	if (r != EMUNGE_SUCCESS && r != EMUNGE_CRED_REPLAYED) {
 		const char *why = munge_ctx_strerror(m);
-		code = mu_fail(err, MU_EAUTH, "MUNGE rejected the credential: %s",
+		code = mu_fail_cause(err, MU_EAUTH, cause_of(r), "MUNGE rejected the credential: %s",
 			       why ? why : munge_strerror(r));
 	} else if (len != (int)sizeof mark->b || memcmp(payload, mark->b, sizeof mark->b) != 0) {
 		code = mu_fail(err, MU_EAUTH, "the MUNGE credential belongs to another request");

@@ -335,8 +335,8 @@ int mu_login_parse(const char *text, struct mu_login *ret, struct mu_err *err)
 	end += *end == 'S' || *end == 'L';
 	ret->sec = (uint32_t)sec;
 	return *end || sec < 1 || sec > 3600
-		   ? mu_fail(
-			 err, MU_EINVAL,
+		   ? mu_fail_cause(
+			 err, MU_EINVAL, MU_CAUSE_OPTION_VALUE,
 			 "Invalid --get-user-env specification: \"%s\" ([SECONDS][S|L], up to 3600 seconds)",
 			 text)
 		   : 0;

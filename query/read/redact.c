@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "proto/schema/pb.h"
+#include "proto/schema/released_text.h"
+#include "proto/value/states.h"
 
-/* The scheduler stores the ID of the preempting job in this text (sched/job/preempt.c). */
-static void redact_detail(char **detail)
+/* The detail of a PREEMPTED run has the ID of the other job (sched/job/preempt.c). */
+static void redact_detail(char **detail, bool preempted)
 {
-	static const char preempted[] = "preempted by job ";
-
-	if (*detail && strncmp(*detail, preempted, sizeof preempted - 1) == 0)
+	if (*detail && (preempted || mu_released_names_preemptor(*detail)))
 		*detail = "preempted by another job";
 }
 
@@ -19,8 +19,9 @@ void query_redact_job(Mu__JobRow *job)
 	if (!job)
 		return;
 	job->has_preempted_by = 0;
-	redact_detail(&job->end_detail);
-	redact_detail(&job->reason_detail);
+	redact_detail(&job->end_detail, job->preempt_end_usec && !job->failed_node);
+	redact_detail(&job->reason_detail,
+		      job->preempt_end_usec && !job->failed_node && mu_job_state_ended(job->state));
 }
 
 static void redact_job(const struct query_rights *r, void *row)
@@ -35,7 +36,7 @@ static void redact_history(const struct query_rights *r, void *row)
 
 	redact_job(r, record->job);
 	for (size_t i = 0; i < record->n_step; i++)
-		redact_detail(&record->step[i]->detail);
+		redact_detail(&record->step[i]->detail, false);
 }
 
 static void redact_moment(const struct query_rights *r, void *row)
@@ -140,8 +141,8 @@ static void redact_wait(const struct query_rights *r, const Mu__JobRow *job, Mu_
 		wait->n_ahead = keep_visible(r, wait->ahead, wait->n_ahead);
 		wait->n_victim = keep_visible(r, wait->victim, wait->n_victim);
 		wait->has_preempted_by = 0;
-		redact_detail(&wait->detail);
-		redact_detail(&wait->last_failure);
+		redact_detail(&wait->detail, false);
+		redact_detail(&wait->last_failure, wait->preempted_by);
 	}
 	if (r->hidden & VIEW_PRIVATE_NODES) {
 		wait->n_away = wait->has_away_count = 0;
@@ -163,7 +164,7 @@ static void redact_why(const struct query_rights *r, void *row)
 	redact_wait(r, why->job, why->wait);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (r->hidden & VIEW_PRIVATE_JOBS)
-			redact_detail(&why->span[i]->detail);
+			redact_detail(&why->span[i]->detail, false);
 		redact_moment(r, why->span[i]->by);
 		redact_wait(r, why->job, why->span[i]->wait);
 	}

@@ -251,6 +251,10 @@ bool pick_fields_init(struct pick_fields *f, const uint32_t *job, size_t job_cou
 		f->job[job[i]] = job[i] != PB_JobRow_job_key && job[i] != PB_JobRow_spec;
 		f->job_last = job[i] > f->job_last ? job[i] : f->job_last;
 	}
+	if (f->job[PB_JobRow_reason_detail] || f->job[PB_JobRow_end_detail]) { /* Their redaction needs these. */
+		f->job[PB_JobRow_state] = f->job[PB_JobRow_preempt_end_usec] = true;
+		f->job_last = f->job_last > PB_JobRow_preempt_end_usec ? f->job_last : PB_JobRow_preempt_end_usec;
+	}
 	for (size_t i = 0; i < spec_count; i++) {
 		if (spec[i] >= PICK_FIELDS_MAX)
 			return false;

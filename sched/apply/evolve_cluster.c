@@ -4,6 +4,7 @@
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
+#include "sched/node/reason.h"
 #include "sched/record/state.h"
 
 #include <assert.h>
@@ -102,7 +103,7 @@ static int check_config(const struct sch_state *st, uint32_t level, const Mu__Co
 	return rc ? rc : check_parts(st, c, err);
 }
 
-static void initial_state(Mu__NodeRow *row, const Mu__NodeConf *c, int64_t now)
+static void initial_state(const struct sch_state *st, Mu__NodeRow *row, const Mu__NodeConf *c)
 {
 	const char *word = c->state ? c->state : "UNKNOWN";
 	row->base_state = strcasecmp(word, "DOWN") == 0	    ? NODE_DOWN
@@ -112,11 +113,8 @@ static void initial_state(Mu__NodeRow *row, const Mu__NodeConf *c, int64_t now)
 		row->flags |= NODE_FLAG_DRAIN;
 	if (strcasecmp(word, "FAIL") == 0)
 		row->flags |= NODE_FLAG_FAIL;
-	if (c->reason && *c->reason) {
-		row->reason = sch__strdup(c->reason);
-		row->reason_user = sch__strdup("root");
-		row->reason_usec = now;
-	}
+	if (c->reason && *c->reason)
+		sch__reason_set(st, row, MU__REASON_KIND__OTHER, c->reason, "root");
 }
 
 static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, uint32_t order)
@@ -129,7 +127,7 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 			abort();
 		mu__node_row__init(row);
 		row->name = sch__strdup(c->name);
-		initial_state(row, c, st->cluster->now_usec);
+		initial_state(st, row, c);
 		sch__node_build(st, row, &n);
 	}
 	if (n->row->base_state == NODE_FUTURE && n->row->conf && sch__same(n->row->conf->state, "FUTURE") &&

@@ -2,7 +2,9 @@
  * A node that fails ends its jobs in the accounts, but what they hold of it stays held until the node's word
  * or its fencing. */
 #include "sched/policy/enroll.h"
+#include "proto/schema/released_text.h"
 #include "sched/job/errand.h"
+#include "sched/node/reason.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
@@ -21,20 +23,11 @@
 
 #include <stdlib.h>
 
-static void set_reason(struct sch_ev *ev, struct sch_node *n, const char *reason, const char *user,
-		       uint32_t uid)
+/* A reason that the controller itself gives. */
+static void set_reason(struct sch_ev *ev, struct sch_node *n, Mu__ReasonKind kind, const char *reason)
 {
-	sch__replace(&n->row->reason, reason);
-	sch__replace(&n->row->reason_user, reason ? user : NULL);
-	SCH_SET(n->row, reason_uid, reason ? uid : 0);
-	SCH_SET(n->row, reason_usec, reason ? ev->now : 0);
-}
-
-static void state_changed(struct sch_ev *ev, struct sch_node *n)
-{
-	sch__touch(ev->st, &n->rec);
-	sch__node_index(ev->st, n);
-	sch__node_moments_index(ev->st, n);
+	sch__reason_set(ev->st, n->row, kind, reason, "slurm");
+	SCH_SET(n->row, reason_uid, 0);
 }
 
 /* Jobs that hold something of N, in ARENA; each once. Folding may change the node's own list. */
@@ -53,13 +46,18 @@ static void fail_jobs(struct sch_ev *ev, struct sch_node *n)
 			sch__job_node_failed(ev, hold[i].job, n);
 }
 
-void sch__node_down(struct sch_ev *ev, struct sch_node *n, const char *reason, const char *user, uint32_t uid)
+static void set_down(struct sch_ev *ev, struct sch_node *n)
 {
 	n->row->base_state = NODE_DOWN;
-	set_reason(ev, n, reason, user, uid);
-	state_changed(ev, n);
+	sch__node_changed(ev->st, n);
 	fail_jobs(ev, n);
 	sch__errands_move(ev, n->row->name);
+}
+
+void sch__node_give_up(struct sch_ev *ev, struct sch_node *n, const char *reason)
+{
+	set_reason(ev, n, MU__REASON_KIND__NOT_RESPONDING, reason);
+	set_down(ev, n);
 }
 
 /* Nothing of attempt HOLD is left on N. */
@@ -174,7 +172,7 @@ static bool comes_back(const struct sch_ev *ev, const struct sch_node *n)
 	uint32_t rule = sch__conf(ev->st)->return_to_service;
 	if (n->row->flags & NODE_FLAG_REBOOT_ISSUED)
 		return false;
-	return rule >= 2 || (rule == 1 && sch__same(n->row->reason, SCH_NOT_RESPONDING));
+	return rule >= 2 || (rule == 1 && sch__reason_is_silence(n->row));
 }
 
 /* Shown as the user behind a fault that the node reported itself. */
@@ -183,11 +181,8 @@ static const char FAULT_AUTHOR[] = "slurmd";
 /* Whether N is drained for something other than a reason of invalid_reason. */
 static bool keeps_drain(const struct sch_state *st, const struct sch_node *n)
 {
-	const char *reason = n->row->reason ? n->row->reason : "";
-	bool for_shortage = n->row->flags & NODE_FLAG_INVALID_REG && sch__same(n->row->reason_user, "slurm") &&
-			    (strncmp(reason, "Low ", 4) == 0 || strncmp(reason, "gres/", 5) == 0);
-	bool for_fault = n->row->flags & NODE_FLAG_INVALID_REG && sch__same(n->row->reason_user, FAULT_AUTHOR);
-	return sch__since(st, SCH_LEVEL_KEPT_DRAINS) && n->row->flags & NODE_FLAG_DRAIN && !for_shortage && !for_fault;
+	bool invalid = n->row->flags & NODE_FLAG_INVALID_REG && sch__reason_is_invalid(n->row);
+	return sch__since(st, SCH_LEVEL_KEPT_DRAINS) && n->row->flags & NODE_FLAG_DRAIN && !invalid;
 }
 
 static bool leaves_future(const struct sch_state *st, const struct sch_node *n)
@@ -203,26 +198,26 @@ static void registered_state(struct sch_ev *ev, struct sch_node *n, bool reboote
 	} else if (n->row->base_state == NODE_DOWN && comes_back(ev, n) && !too_little) {
 		n->row->base_state = NODE_IDLE;
 		if (!(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))
-			set_reason(ev, n, NULL, NULL, 0);
+			sch__node_set_reason(ev, n, NULL);
 	} else if (n->row->base_state == NODE_IDLE && rebooted && sch__conf(ev->st)->return_to_service < 2) {
 		n->row->base_state = NODE_DOWN;
-		set_reason(ev, n, "Node unexpectedly rebooted", "slurm", 0);
+		set_reason(ev, n, MU__REASON_KIND__OTHER, "Node unexpectedly rebooted");
 	}
 	if (too_little) {
 		n->row->flags |= NODE_FLAG_INVALID_REG | NODE_FLAG_DRAIN;
 		/* The drain of an ASAP reboot ends with the reboot, and so does its reason. */
 		if (!drained || (n->row->power_marks & MU_POWER_DRAINED && n->row->flags & NODE_FLAG_REBOOT_ISSUED))
-			set_reason(ev, n, too_little, "slurm", 0);
+			set_reason(ev, n, MU__REASON_KIND__INVALID, too_little);
 	} else if (drained) {
 		n->row->flags &= ~(uint32_t)NODE_FLAG_INVALID_REG;
 	} else if (n->row->flags & NODE_FLAG_INVALID_REG) {
 		n->row->flags &= ~(uint32_t)(NODE_FLAG_INVALID_REG | NODE_FLAG_DRAIN);
-		set_reason(ev, n, NULL, NULL, 0);
+		sch__node_set_reason(ev, n, NULL);
 	}
 	n->row->flags &= ~(uint32_t)NODE_FLAG_NO_RESPOND;
 	n->row->heard_usec = ev->now;
 	sch__refusal_clear(ev->st, n);
-	state_changed(ev, n);
+	sch__node_changed(ev->st, n);
 }
 
 /* Why the registration is invalid, or NULL. A node's own fault does not replace an operator's drain, since the
@@ -312,8 +307,9 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	registered_state(ev, n, rebooted && !expected, invalid_reason(ev, n, r));
 	sch__power_registered(ev, n, restarted, rebooted || (restarted && r->booted));
 	if (n->row->flags & NODE_FLAG_INVALID_REG && r->fault && *r->fault && sch__since(ev->st, SCH_LEVEL_NETWORK) &&
-	    n->row->reason && strncmp(n->row->reason, r->fault, 200) == 0)
-		sch__replace(&n->row->reason_user, FAULT_AUTHOR);
+	    (sch__since(ev->st, SCH_LEVEL_REASON_KINDS) ? sch__reason_is_invalid(n->row)
+							: mu_released_reason_is_fault(n->row, r->fault)))
+		sch__reason_set_author(ev->st, n->row, FAULT_AUTHOR, false);
 	/* The drain of an invalid node ends with its next valid registration, so the drain for a GPU replaces it. */
 	if (fault && sch__since(ev->st, SCH_LEVEL_BLAME) && !keeps_drain(ev->st, n))
 		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
@@ -340,14 +336,14 @@ static void missed(struct sch_ev *ev, struct sch_node *n, int64_t last_usec)
 	int64_t span = (c->has_slurmd_timeout_sec ? c->slurmd_timeout_sec : 300) * SCH_USEC;
 	if (n->row->heard_usec == 0) {
 		n->row->heard_usec = last_usec > 0 ? last_usec : ev->now;
-		state_changed(ev, n);
+		sch__node_changed(ev->st, n);
 	}
 	int64_t from = n->row->heard_usec > ev->st->cluster->leader_since_usec
 			   ? n->row->heard_usec
 			   : ev->st->cluster->leader_since_usec;
 	if (span && !(n->row->flags & NODE_FLAG_NO_RESPOND) && ev->now - from >= span / 3) {
 		n->row->flags |= NODE_FLAG_NO_RESPOND;
-		state_changed(ev, n);
+		sch__node_changed(ev->st, n);
 	}
 }
 
@@ -460,7 +456,7 @@ static void resume(struct sch_ev *ev, struct sch_node *n, bool undrain)
 		n->row->heard_usec = ev->now;
 	}
 	if (!(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))
-		set_reason(ev, n, NULL, NULL, 0);
+		sch__node_set_reason(ev, n, NULL);
 }
 
 /* Cloud tools drain a node that they cannot start. Its jobs need not wait for ResumeTimeout. */
@@ -475,19 +471,31 @@ static void requeue_booting_jobs(struct sch_ev *ev, struct sch_node *n)
 			sch__job_node_failed(ev, hold[i].job, n);
 }
 
+/* Whoever sets a node down becomes the author of its reason. */
+static void take_over_reason(struct sch_ev *ev, struct sch_node *n, const char *given)
+{
+	if (!n->row->reason)
+		sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, given, NULL);
+	sch__reason_set_author(ev->st, n->row, n->row->reason ? ev->author->user : NULL, true);
+	SCH_SET(n->row, reason_uid, n->row->reason ? ev->author->uid : 0);
+	SCH_SET(n->row, reason_usec, n->row->reason ? ev->now : 0);
+}
+
 static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u, enum node_word word)
 {
 	const char *reason = u->reason && *u->reason ? u->reason : NULL;
 	uint32_t uid = u->has_reason_uid ? u->reason_uid : ev->author->uid;
 	if (reason || word != WORD_NONE)
 		sch__drain_take_over(ev, n);
-	if (reason)
-		set_reason(ev, n, reason, u->has_reason_uid ? u->reason_user : ev->author->user, uid);
+	if (reason) {
+		sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason, u->has_reason_uid ? u->reason_user : ev->author->user);
+		SCH_SET(n->row, reason_uid, uid);
+	}
 	sch__power_state_set(ev, n, u->state);
 	switch (word) {
 	case WORD_DOWN:
-		sch__node_down(ev, n, n->row->reason ? mu_arena_strdup(ev->arena, n->row->reason) : reason,
-			       ev->author->user, ev->author->uid);
+		take_over_reason(ev, n, reason);
+		set_down(ev, n);
 		break;
 	case WORD_DRAIN:
 		n->row->flags |= NODE_FLAG_DRAIN;
@@ -518,7 +526,7 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	if (u->has_resume_after_sec || word == WORD_RESUME || word == WORD_IDLE)
 		SCH_SET(n->row, resume_usec,
 			u->resume_after_sec ? ev->now + u->resume_after_sec * SCH_USEC : 0);
-	state_changed(ev, n);
+	sch__node_changed(ev->st, n);
 }
 
 /* Nodes that were to come back after a while. */
@@ -536,8 +544,8 @@ void sch__nodes_resume(struct sch_ev *ev)
 		SCH_SET(n->row, resume_usec, 0);
 		resume(ev, n, !stays_invalid(st, n));
 		if (stays_invalid(st, n) && keeps_drain(st, n)) /* Only the shortage is left as a reason. */
-			set_reason(ev, n, "Low resources: less hardware than configured", "slurm", 0);
-		state_changed(ev, n);
+			set_reason(ev, n, MU__REASON_KIND__INVALID, "Low resources: less hardware than configured");
+		sch__node_changed(ev->st, n);
 		sch__wake(st);
 	}
 }
@@ -613,7 +621,7 @@ int sch__evolve_node_refused(struct sch_ev *ev)
 	sch__replace(&n->row->refusal, refusal->reason);
 	SCH_SET(n->row, refusal_usec, ev->now);
 	n->row->flags |= NODE_FLAG_NO_RESPOND; /* It gets no new jobs, and must register again. */
-	state_changed(ev, n);
+	sch__node_changed(ev->st, n);
 	return 0;
 }
 

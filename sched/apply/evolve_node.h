@@ -6,8 +6,7 @@
 
 void sch__node_release_all(struct sch_ev *ev,
 			   struct sch_node *n); /* everything held on it is free: fenced or another boot */
-void sch__node_down(struct sch_ev *ev, struct sch_node *n, const char *reason, const char *user,
-		    uint32_t uid);
+void sch__node_give_up(struct sch_ev *ev, struct sch_node *n, const char *reason);
 
 void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key);
 void sch__nodes_resume(struct sch_ev *ev); /* those whose moment has come */

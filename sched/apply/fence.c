@@ -4,6 +4,7 @@
 #include "sched/record/state.h"
 
 #include "proto/config/conf.h"
+#include "sched/node/reason.h"
 #include "sched/record/handlers.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/apply/fence.h"
@@ -22,7 +23,7 @@ static bool fences(const struct sch_state *st, const struct sch_node *n)
 static bool is_due(const struct sch_node *n)
 {
 	return n && n->hold_count && n->row->base_state == NODE_DOWN &&
-	       (n->row->flags & NODE_FLAG_NO_RESPOND) && sch__same(n->row->reason, SCH_NOT_RESPONDING);
+	       (n->row->flags & NODE_FLAG_NO_RESPOND) && sch__reason_is_silence(n->row);
 }
 
 bool sch__fence_is_due(const struct sch_state *st)

@@ -4,6 +4,7 @@
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
 #include "sched/node/power_programs.h"
+#include "sched/node/reason.h"
 #include "sched/state/array.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
@@ -289,8 +290,7 @@ static bool wants_registration(const struct sch_state *st, const struct sch_node
 		return true;
 	if (n->row->flags & NODE_FLAG_INVALID_REG && n->row->registered_pos < st->config.row->since_pos)
 		return true; /* The new configuration may fit its hardware. */
-	return n->row->base_state == NODE_DOWN && sch__conf(st)->return_to_service > 0 && n->row->reason &&
-	       strcmp(n->row->reason, SCH_NOT_RESPONDING) == 0;
+	return n->row->base_state == NODE_DOWN && sch__conf(st)->return_to_service > 0 && sch__reason_is_silence(n->row);
 }
 
 /* Any other node gets no jobs and has none to lose, so its agent registers after its first health check. */

@@ -4,6 +4,7 @@
 #include "proto/config/conf.h"
 #include "sched/drain_status.h"
 #include "sched/node/power.h"
+#include "sched/node/reason.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 
@@ -58,9 +59,7 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason)
 	clear_auto_drain(n->row);
 	set_withheld(ev->st, n, 0, 0);
 	n->row->flags |= NODE_FLAG_DRAIN;
-	sch__replace(&n->row->reason, reason);
-	sch__replace(&n->row->reason_user, "slurm");
-	SCH_SET(n->row, reason_usec, ev->now);
+	sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason, "slurm");
 	if (sch__since(ev->st, SCH_LEVEL_BLAME))
 		SCH_SET(n->row, auto_drain_usec, ev->now);
 	node_changed(ev->st, n);
@@ -152,11 +151,8 @@ void sch__rest_end(struct sch_ev *ev, struct sch_node *n)
 
 	if (!(row->flags & NODE_FLAG_INVALID_REG))
 		row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
-	if (row->reason_usec == row->auto_drain_usec && row->base_state != NODE_DOWN) {
-		sch__replace(&row->reason, NULL);
-		sch__replace(&row->reason_user, NULL);
-		SCH_SET(row, reason_usec, 0);
-	}
+	if (row->reason_usec == row->auto_drain_usec && row->base_state != NODE_DOWN)
+		sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, NULL, NULL);
 	clear_auto_drain(row);
 	SCH_SET(row, failure_usec, ev->now); /* The series goes on if the next launch fails too. */
 	node_changed(ev->st, n);

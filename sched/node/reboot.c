@@ -2,15 +2,14 @@
 #include "sched/node/reboot.h"
 
 #include "proto/config/conf.h"
+#include "sched/node/reason.h"
 
-#define ISSUED " : reboot issued"
-
-static void append_reason(struct sch_ev *ev, struct sch_node *n, const char *text)
+static void append_reason(struct sch_ev *ev, struct sch_node *n, const char *note, bool temporary)
 {
 	if (n->row->reason)
-		sch__replace(&n->row->reason, mu_arena_printf(ev->arena, "%s%s", n->row->reason, text));
+		sch__reason_add_note(ev, n->row, note, temporary);
 	else
-		sch__node_set_reason(ev, n, text + strlen(" : "));
+		sch__node_set_reason(ev, n, note);
 }
 
 static void forget_reboot(struct sch_node *n)
@@ -81,21 +80,12 @@ bool sch__reboot_issue(struct sch_ev *ev, struct sch_node *n)
 	if (for_job)
 		return true;
 	if (n->row->base_state == NODE_DOWN && sch__conf(ev->st)->return_to_service < 2 &&
-	    !(sch__conf(ev->st)->return_to_service == 1 && sch__same(n->row->reason, SCH_NOT_RESPONDING)))
+	    !(sch__conf(ev->st)->return_to_service == 1 && sch__reason_is_silence(n->row)))
 		sch__power_mark(n, MU_POWER_STAYS_DOWN, 0);
 	n->row->base_state = NODE_DOWN;
 	n->row->flags &= ~(uint32_t)NODE_FLAG_REBOOT;
-	append_reason(ev, n, ISSUED);
+	append_reason(ev, n, "reboot issued", true);
 	return true;
-}
-
-/* A node that stays drained or down gets its own reason back. */
-static void restore_reason(struct sch_node *n)
-{
-	char *suffix = n->row->reason ? strstr(n->row->reason, ISSUED) : NULL;
-
-	if (suffix && suffix != n->row->reason)
-		*suffix = 0;
 }
 
 void sch__reboot_complete(struct sch_ev *ev, struct sch_node *n)
@@ -110,9 +100,9 @@ void sch__reboot_complete(struct sch_ev *ev, struct sch_node *n)
 		n->row->flags &= ~(uint32_t)(NODE_FLAG_DRAIN | NODE_FLAG_FAIL);
 	if (sch__same(n->row->next_state, "DOWN")) {
 		n->row->base_state = NODE_DOWN;
-		append_reason(ev, n, " : reboot complete");
+		append_reason(ev, n, "reboot complete", false);
 	} else if (requested) {
-		restore_reason(n);
+		sch__reason_drop_notes(ev->st, n->row); /* for a node that stays drained or down */
 	}
 	forget_reboot(n);
 	sch__power_enter(ev, n, 0);
@@ -128,7 +118,7 @@ void sch__reboot_time_out(struct sch_ev *ev, struct sch_node *n, const struct sc
 	sch__power_undrain(n);
 	sch__power_enter(ev, n, 0);
 	n->row->base_state = NODE_DOWN;
-	append_reason(ev, n, " : reboot timed out");
+	append_reason(ev, n, "reboot timed out", false);
 	sch__node_changed(ev->st, n);
 	effects->fail_jobs(ev, n);
 }

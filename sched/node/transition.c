@@ -3,6 +3,7 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/power_program.h"
+#include "sched/node/reason.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
@@ -16,10 +17,9 @@ void sch__node_changed(struct sch_state *st, struct sch_node *n)
 
 void sch__node_set_reason(struct sch_ev *ev, struct sch_node *n, const char *reason)
 {
-	sch__replace(&n->row->reason, reason);
-	sch__replace(&n->row->reason_user, !reason ? NULL : ev->author->user ? ev->author->user : "slurm");
+	sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason,
+			ev->author->user ? ev->author->user : "slurm");
 	SCH_SET(n->row, reason_uid, reason ? ev->author->uid : 0);
-	SCH_SET(n->row, reason_usec, reason ? ev->now : 0);
 }
 
 void sch__power_mark(struct sch_node *n, uint32_t set, uint32_t clear)

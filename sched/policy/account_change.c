@@ -472,7 +472,7 @@ static bool has_children(struct outlook *o, const char *account)
 
 static int busy(struct outlook *o)
 {
-	return mu_fail(o->err, MU_EBUSY, "Job(s) active, cancel job(s) before remove");
+	return mu_fail_cause(o->err, MU_EBUSY, MU_CAUSE_ACTIVE_JOBS, "Job(s) active, cancel job(s) before remove");
 }
 
 static int remove_user(struct outlook *o, const char *name)
@@ -614,7 +614,7 @@ static int check_change(struct outlook *o, const Mu__AccountsChanged *all, const
 	case MU__ACCOUNTS_CHANGE__KIND_REMOVE:
 		return check_remove(o, c->remove);
 	default:
-		return mu_fail(o->err, MU_EINVAL, "A change of a kind that this version does not know");
+		return mu_fail_cause(o->err, MU_EINVAL, MU_CAUSE_UNKNOWN_CHANGE, "A change of a kind that this version does not know");
 	}
 }
 

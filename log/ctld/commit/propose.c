@@ -11,6 +11,7 @@
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 
 enum { SHARE = 64 }; /* events after which an entry does not wait for the one in flight */
 
@@ -89,10 +90,7 @@ static void answer_committed(struct ctl *c, struct ctl_req *req)
 {
 	Mu__Reply reply = MU__REPLY__INIT;
 
-	reply.has_code = 1;
-	reply.code = req->verdict.code;
-	if (req->verdict.text[0])
-		reply.text = req->verdict.text;
+	mu_reply_set_error(&reply, req->verdict.code, req->verdict.cause, req->verdict.text);
 	reply.has_job = req->verdict.job != 0;
 	reply.job = req->verdict.job;
 	reply.has_pos = 1;

@@ -9,6 +9,7 @@
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 
 enum { LIMIT_SLOTS = 4096, LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000 };
@@ -40,9 +41,8 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 
 	if (rate_limit_allows(&unauthenticated_lines, line, LOG_EVERY_MSEC))
 		diag(DIAG_VERBOSE, "%s", line);
-	reply.has_code = reply.has_now_usec = true;
-	reply.code = err->code;
-	reply.text = (char *)err->text;
+	mu_reply_set_error(&reply, err->code, err->cause, err->text);
+	reply.has_now_usec = true;
 	reply.now_usec = ctl_now_usec(c);
 	ctl_req_answer(c, req, &reply);
 }

@@ -30,6 +30,7 @@
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
+#include "proto/schema/reply.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
 {
@@ -372,9 +373,7 @@ static void refuse(struct ctl *c, struct ctl_req *req, int code, const struct mu
 	Mu__Reply reply = MU__REPLY__INIT;
 
 	atomic_fetch_add(&c->n.refused_admit, 1);
-	reply.has_code = 1;
-	reply.code = code;
-	reply.text = err->text[0] ? (char *)err->text : NULL;
+	mu_reply_set_error(&reply, code, err->cause, err->text);
 	reply.has_log_usec = !req->maybe_in_log && sch_request_is_mistimed(c->st, req->request->id);
 	reply.log_usec = sch_now_usec(c->st);
 	ctl_req_answer(c, req, &reply);

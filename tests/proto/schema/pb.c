@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/schema/wire.pb-c.h"
 
 #define ROWS(table) (sizeof(table) / sizeof((table)[0]))
@@ -101,4 +102,32 @@ Test(pb, round_trip)
 		  !back->has_ntasks);
 	mu_arena_free(&arena);
 	mu_buf_free(&buf);
+}
+
+/* The texts are those of release 0.2.0, which sends no cause. */
+Test(pb, reply_causes)
+{
+	static const struct {
+		int code;
+		enum mu_cause sent, read;
+		const char *text;
+	} row[] = {
+	    {MU_EBUSY, MU_CAUSE_ACTIVE_JOBS, MU_CAUSE_ACTIVE_JOBS, "any wording"},
+	    {MU_EBUSY, 0, MU_CAUSE_ACTIVE_JOBS, "Job(s) active, cancel job(s) before remove"},
+	    {MU_EBUSY, 0, 0, "Account interactive still has users or accounts below it"},
+	    {MU_EFILTER, 0, 0, "Job(s) active, cancel job(s) before remove"},
+	    {MU_EINVAL, 0, MU_CAUSE_UNKNOWN_CHANGE, "A change of a kind that this version does not know"},
+	    {MU_EAUTH, 0, MU_CAUSE_MUNGE_TIME, "MUNGE rejected the credential: Rewound credential"},
+	    {MU_EAUTH, 0, MU_CAUSE_MUNGE_KEY, "MUNGE rejected the credential: Invalid credential"},
+	    {MU_EAUTH, 0, MU_CAUSE_CLUSTER_KEY, "cannot decrypt the request: wrong cluster key or sender key"},
+	    {MU_EAUTH, 0, 0, "user mickey is not known on controller c1"},
+	};
+	for (size_t i = 0; i < ROWS(row); i++) {
+		Mu__Reply reply = MU__REPLY__INIT;
+		struct mu_err err = {.cause = MU_CAUSE_DIRECTIVE};
+		mu_reply_set_error(&reply, row[i].code, row[i].sent, row[i].text);
+		cr_assert_eq(mu_reply_error(&reply, &err), row[i].code);
+		cr_assert_eq(err.cause, row[i].read, "%s", row[i].text);
+		cr_assert_str_eq(err.text, row[i].text);
+	}
 }

@@ -750,6 +750,8 @@ static bool act_node(struct story *s, char **word)
 	if (!strchr(verb, '='))
 		u->state = mu_arena_strdup(&s->arena, verb);
 	u->reason = mu_arena_strdup(&s->arena, story_value(word, "reason"));
+	for (char *p = u->reason; p && (p = strchr(p, '_'));)
+		*p = ' ';
 	u->comment = mu_arena_strdup(&s->arena, story_value(word, "comment"));
 	if (story_value(word, "after"))
 		SET(u, resume_after_sec, (uint32_t)number(word, "after", 0));
