@@ -1,53 +1,10 @@
 /* cli/format/dump.c: see dump.h. */
 #include "cli/format/dump.h"
+#include "proto/schema/fields.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-static const void *member(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
-{
-	return (const char *)m + f->offset;
-}
-
-/* Where the values of F lie, how many there are. */
-static size_t values(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, const void **ret)
-{
-	const char *q = (const char *)m + f->quantifier_offset;
-
-	if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-		*ret = *(void *const *)member(m, f);
-		return *(const size_t *)q;
-	}
-	*ret = member(m, f);
-	if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
-		return *(const uint32_t *)q == f->id;
-	if (f->type == PROTOBUF_C_TYPE_MESSAGE || f->type == PROTOBUF_C_TYPE_STRING)
-		return *(void *const *)*ret != NULL;
-	return *(const protobuf_c_boolean *)q != 0;
-}
-
-static size_t width(const ProtobufCFieldDescriptor *f)
-{
-	switch (f->type) {
-	case PROTOBUF_C_TYPE_INT64:
-	case PROTOBUF_C_TYPE_UINT64:
-	case PROTOBUF_C_TYPE_SINT64:
-	case PROTOBUF_C_TYPE_FIXED64:
-	case PROTOBUF_C_TYPE_SFIXED64:
-	case PROTOBUF_C_TYPE_DOUBLE:
-		return 8;
-	case PROTOBUF_C_TYPE_BOOL:
-		return sizeof(protobuf_c_boolean);
-	case PROTOBUF_C_TYPE_STRING:
-	case PROTOBUF_C_TYPE_MESSAGE:
-		return sizeof(void *);
-	case PROTOBUF_C_TYPE_BYTES:
-		return sizeof(ProtobufCBinaryData);
-	default:
-		return 4;
-	}
-}
 
 static bool is_signed(const ProtobufCFieldDescriptor *f)
 {
@@ -59,7 +16,7 @@ static int64_t number(const ProtobufCFieldDescriptor *f, const void *v)
 {
 	if (f->type == PROTOBUF_C_TYPE_DOUBLE)
 		return (int64_t) * (const double *)v;
-	if (width(f) == 8)
+	if (mu_pb_value_size(f) == 8)
 		return *(const int64_t *)v;
 	return is_signed(f) ? *(const int32_t *)v : (int64_t) * (const uint32_t *)v;
 }
@@ -117,13 +74,11 @@ void cli_dump_text(const ProtobufCMessage *m, struct mu_buf *out)
 {
 	bool some = false;
 
-	for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
-		const void *v;
-		size_t n = values(m, f, &v);
+	MU_FIELD_EACH(f, m) {
+		size_t n = mu_field_count(m, f);
 
 		for (size_t k = 0; k < n; k++) {
-			const void *one = (const char *)v + k * width(f);
+			const void *one = mu_field_at(m, f, k);
 
 			mu_buf_printf(out, "%s%s", some ? " " : "", f->name);
 			some = true;
@@ -168,21 +123,19 @@ static void json_value(struct mu_json *j, const char *name, const ProtobufCField
 
 void cli_dump_members(struct mu_json *j, const ProtobufCMessage *m)
 {
-	for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
-		const void *v;
-		size_t n = values(m, f, &v);
+	MU_FIELD_EACH(f, m) {
+		size_t n = mu_field_count(m, f);
 
 		if (f->label != PROTOBUF_C_LABEL_REPEATED) {
 			if (n)
-				json_value(j, f->name, f, v);
+				json_value(j, f->name, f, mu_field_at(m, f, 0));
 			continue;
 		}
 		if (!n)
 			continue;
 		json_array(j, f->name);
 		for (size_t k = 0; k < n; k++)
-			json_value(j, NULL, f, (const char *)v + k * width(f));
+			json_value(j, NULL, f, mu_field_at(m, f, k));
 		json_array_end(j);
 	}
 }
@@ -200,25 +153,22 @@ static const char *own_name(const ProtobufCMessage *m)
 	static const char *const names[] = {"name", "key", "node"};
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-		const ProtobufCFieldDescriptor *f =
-		    protobuf_c_message_descriptor_get_field_by_name(m->descriptor, names[i]);
+		const ProtobufCFieldDescriptor *f = mu_field_named(m, names[i]);
 
 		if (f && f->type == PROTOBUF_C_TYPE_STRING && f->label == PROTOBUF_C_LABEL_OPTIONAL &&
-		    *(char *const *)member(m, f))
-			return *(char *const *)member(m, f);
+		    mu_field_pointer(m, f, 0))
+			return mu_field_pointer(m, f, 0);
 	}
 	return NULL;
 }
 
 void cli_dump_lines(const ProtobufCMessage *m, const char *prefix, struct mu_buf *out)
 {
-	for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
-		const void *v;
-		size_t n = values(m, f, &v);
+	MU_FIELD_EACH(f, m) {
+		size_t n = mu_field_count(m, f);
 
 		for (size_t k = 0; k < n; k++) {
-			const void *one = (const char *)v + k * width(f);
+			const void *one = mu_field_at(m, f, k);
 			struct mu_buf path MU_CLEANUP(mu_buf_free) = {0};
 
 			mu_buf_printf(&path, "%s%s%s", prefix, *prefix ? "." : "", f->name);

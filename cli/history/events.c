@@ -25,6 +25,7 @@
 #include "proto/base/printable.h"
 #include "proto/schema/event.pb-c.h"
 #include "proto/schema/event_type.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/value/array.h"
@@ -55,28 +56,15 @@ struct events {
 /* Does MESSAGE, or one within it, have a member "job" of this number? */
 static bool mentions(const ProtobufCMessage *m, uint32_t job, int depth)
 {
-	const ProtobufCMessageDescriptor *d = m->descriptor;
-
-	for (unsigned i = 0; i < d->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &d->fields[i];
-		const char *at = (const char *)m + f->offset;
-		bool many = f->label == PROTOBUF_C_LABEL_REPEATED;
-		if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) &&
-		    *(const uint32_t *)((const char *)m + f->quantifier_offset) != f->id)
-			continue;
-		size_t n = many ? *(const size_t *)((const char *)m + f->quantifier_offset) : 1;
-		if (many)
-			at = *(const char *const *)at;
-		for (size_t k = 0; k < n; k++) {
+	MU_FIELD_EACH(f, m)
+		for (size_t k = 0; k < mu_field_count(m, f); k++) {
 			if (f->type == PROTOBUF_C_TYPE_UINT32 && job && strcmp(f->name, "job") == 0 &&
-			    ((const uint32_t *)at)[k] == job)
+			    *(uint32_t *)mu_field_at(m, f, k) == job)
 				return true;
 			if (f->type == PROTOBUF_C_TYPE_MESSAGE && depth < DEPTH_MAX &&
-			    ((ProtobufCMessage *const *)at)[k] &&
-			    mentions(((ProtobufCMessage *const *)at)[k], job, depth + 1))
+			    mentions(mu_field_pointer(m, f, k), job, depth + 1))
 				return true;
 		}
-	}
 	return false;
 }
 

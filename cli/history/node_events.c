@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -118,22 +119,15 @@ static bool holds_node_names(const ProtobufCMessageDescriptor *type, const Proto
 
 static bool mentions(const struct node_events *n, const ProtobufCMessage *m, int depth)
 {
-	for (unsigned i = 0; i < m->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
-		const void *quantifier = (const char *)m + f->quantifier_offset;
-		const void *at = (const char *)m + f->offset;
-		bool many = f->label == PROTOBUF_C_LABEL_REPEATED,
-		     nested = f->type == PROTOBUF_C_TYPE_MESSAGE;
+	MU_FIELD_EACH (f, m) {
+		bool nested = f->type == PROTOBUF_C_TYPE_MESSAGE;
 
 		if (nested ? depth >= DEPTH_MAX
 			   : f->type != PROTOBUF_C_TYPE_STRING || !holds_node_names(m->descriptor, f))
 			continue;
-		if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF && *(const uint32_t *)quantifier != f->id)
-			continue;
-		void *const *value = many ? *(void *const *const *)at : at;
-
-		for (size_t k = 0; k < (many ? *(const size_t *)quantifier : 1); k++)
-			if (value[k] && (nested ? mentions(n, value[k], depth + 1) : lists_node(n, value[k])))
+		for (size_t k = 0; k < mu_field_count(m, f); k++)
+			if (nested ? mentions(n, mu_field_pointer(m, f, k), depth + 1)
+				   : lists_node(n, mu_field_pointer(m, f, k)))
 				return true;
 	}
 	return false;

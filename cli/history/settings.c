@@ -10,6 +10,7 @@
 #include "proto/base/map.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/event.pb-c.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
@@ -113,23 +114,6 @@ void settings_add(struct settings *s, const char *name, const char *value)
 
 /* ---- values ---- */
 
-/* How many values F has in M, and where they are. */
-static size_t values_of(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, const char **ret)
-{
-	const char *base = (const char *)m;
-
-	*ret = base + f->offset;
-	if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-		*ret = *(const char *const *)*ret;
-		return *(const size_t *)(base + f->quantifier_offset);
-	}
-	if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
-		return *(const uint32_t *)(base + f->quantifier_offset) == f->id;
-	if (f->type == PROTOBUF_C_TYPE_STRING || f->type == PROTOBUF_C_TYPE_MESSAGE)
-		return *(void *const *)*ret != NULL;
-	return *(const protobuf_c_boolean *)(base + f->quantifier_offset) != 0;
-}
-
 /* The word for a number that stands for one; NULL for a quantity. */
 static const char *number_word(const ProtobufCMessageDescriptor *type, const char *field, int64_t n)
 {
@@ -180,25 +164,23 @@ static void print_number(const ProtobufCMessageDescriptor *type, const char *fie
 
 static const char *text_field(const ProtobufCMessage *m, const char *name)
 {
-	const ProtobufCFieldDescriptor *f =
-	    protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
-	const char *at;
+	const ProtobufCFieldDescriptor *f = mu_field_named(m, name);
 
-	return f && f->type == PROTOBUF_C_TYPE_STRING && values_of(m, f, &at) ? *(char *const *)at : NULL;
+	return f && f->type == PROTOBUF_C_TYPE_STRING && mu_field_count(m, f) ? mu_field_pointer(m, f, 0)
+									      : NULL;
 }
 
 /* One element of a list of resources, such as "cpu=4" or "gpu:a100:2", or of any other list its name. */
 static void print_element(const ProtobufCMessage *m, struct mu_buf *out)
 {
-	const ProtobufCFieldDescriptor *f =
-	    protobuf_c_message_descriptor_get_field_by_name(m->descriptor, "count");
-	const char *name = text_field(m, "name"), *type = text_field(m, "type"), *at;
+	const ProtobufCFieldDescriptor *f = mu_field_named(m, "count");
+	const char *name = text_field(m, "name"), *type = text_field(m, "type");
 
 	name = name ? name : text_field(m, "node");
 	mu_buf_printf(out, "%s%s%s", name ? name : "", type ? ":" : "", type ? type : "");
-	if (f && mu_pb_value_size(f) == 8 && values_of(m, f, &at))
+	if (f && mu_pb_value_size(f) == 8 && mu_field_count(m, f))
 		mu_buf_printf(out, "%c%" PRId64, m->descriptor == &mu__tres_count__descriptor ? '=' : ':',
-			      *(const int64_t *)at);
+			      *(int64_t *)mu_field_at(m, f, 0));
 	else if (text_field(m, "cpu_list") || text_field(m, "value"))
 		mu_buf_printf(out, ":%s", text_field(m, text_field(m, "value") ? "value" : "cpu_list"));
 }
@@ -235,10 +217,10 @@ static void add_fields(struct settings *s, const ProtobufCMessage *m, const char
 {
 	const ProtobufCMessageDescriptor *type = m->descriptor;
 
-	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
+	MU_FIELD_EACH (f, m) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
-		const char *at;
-		size_t count = values_of(m, f, &at);
+		const char *at = mu_field_at(m, f, 0);
+		size_t count = mu_field_count(m, f);
 		/* Only the bytes of a job's paths and arguments are text. */
 		bool binary = f->type == PROTOBUF_C_TYPE_BYTES &&
 			      (type != &mu__job_spec__descriptor || strstr(f->name, "hash"));
@@ -253,7 +235,7 @@ static void add_fields(struct settings *s, const ProtobufCMessage *m, const char
 		} else {
 			for (size_t i = 0; i < count; i++) {
 				mu_buf_str(&value, !i ? "" : f->type == PROTOBUF_C_TYPE_BYTES ? " " : ",");
-				print_value(type, f, at + i * mu_pb_value_size(f), &value);
+				print_value(type, f, mu_field_at(m, f, i), &value);
 			}
 			add_prefixed(s, prefix, settings_name(type, f, s->arena), (char *)value.data);
 		}

@@ -17,6 +17,7 @@
 #include "cli/history/undo.h"
 #include "cli/history/undo_cancel.h"
 #include "log/client/progress.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/value/units.h"
@@ -39,7 +40,7 @@ static void *row_like(void **rows, size_t count, const ProtobufCMessageDescripto
 			equal = undo_same(
 			    undo_text_of(rows[i], protobuf_c_message_descriptor_get_field_by_name(type, *k)),
 			    undo_text_of(
-				like, protobuf_c_message_descriptor_get_field_by_name(like->descriptor, *k)));
+				like, mu_field_named(like, *k)));
 		if (equal)
 			return rows[i];
 	}
@@ -204,13 +205,13 @@ static void part_fields(struct undo *u, const Mu__PartitionUpdate *did, const Mu
 	back->clear = mu_arena_alloc(&u->c->arena, (mu__partition_conf__descriptor.n_fields + 1) * sizeof back->clear[0]);
 	for (unsigned i = 0; i < mu__partition_conf__descriptor.n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &mu__partition_conf__descriptor.fields[i];
-		bool touched = undo_is_there(&did->conf->base, f);
+		bool touched = mu_field_count(&did->conf->base, f);
 		for (size_t k = 0; k < did->n_clear && !touched; k++)
 			touched = did->clear[k] == f->id;
 		touched = touched || ((did->nodes_more || did->nodes_less) && (!strcmp(f->name, "nodes") || !strcmp(f->name, "node")));
 		if (!touched || !strcmp(f->name, "name"))
 			continue;
-		if (undo_is_there(&was->base, f))
+		if (mu_field_count(&was->base, f))
 			undo_take(&was->base, f, &back->conf->base, f);
 		else
 			back->clear[back->n_clear++] = f->id;
@@ -327,9 +328,9 @@ static bool same_field(const Mu__JobSpec *a, const Mu__JobSpec *b, const Protobu
 	struct mu_buf x MU_CLEANUP(mu_buf_free) = {0}, y MU_CLEANUP(mu_buf_free) = {0};
 	Mu__JobSpec of_a = MU__JOB_SPEC__INIT, of_b = MU__JOB_SPEC__INIT;
 
-	if (undo_is_there(&a->base, f))
+	if (mu_field_count(&a->base, f))
 		undo_take(&a->base, f, &of_a.base, f);
-	if (undo_is_there(&b->base, f))
+	if (mu_field_count(&b->base, f))
 		undo_take(&b->base, f, &of_b.base, f);
 	mu_pb_pack(&of_a.base, &x);
 	mu_pb_pack(&of_b.base, &y);
@@ -357,7 +358,7 @@ static void spec_back(struct undo *u, const Mu__JobRow *const row[], Mu__JobUpda
 			continue;
 		if (!same_field(row[UNDO_AFTER]->spec, row[UNDO_NOW]->spec, f)) {
 			UNDO_CANNOT(u, "%s of job %u has changed since this event", f->name, back->job);
-		} else if (undo_is_there(&was.base, f)) {
+		} else if (mu_field_count(&was.base, f)) {
 			undo_take(&was.base, f, &back->spec->base, f);
 			undo_list(text, f->name);
 		} else if (strcmp(f->name, "priority") == 0) {

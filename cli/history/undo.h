@@ -60,7 +60,6 @@ int undo_rows_at(struct undo *u, enum undo_when when, Mu__What what, const Proto
 bool undo_same(const char *a, const char *b);
 /* Fields of any message, by their descriptors. */
 const char *undo_text_of(const void *row, const ProtobufCFieldDescriptor *f);
-bool undo_is_there(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f);
 void undo_take(const ProtobufCMessage *from, const ProtobufCFieldDescriptor *g, ProtobufCMessage *to,
 	       const ProtobufCFieldDescriptor *f);
 /* Appends WORD to a list between commas. */

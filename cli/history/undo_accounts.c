@@ -6,14 +6,15 @@
 #include "cli/history/undo.h"
 #include "proto/schema/account.pb-c.h"
 #include "proto/base/map.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 
 /* ---- fields ---- */
 
 static int64_t tres_was(const Mu__Limits *was, const ProtobufCFieldDescriptor *f, const char *name)
 {
-	size_t n = was ? *(const size_t *)((const char *)was + f->quantifier_offset) : 0;
-	Mu__TresCount **v = was ? *(Mu__TresCount ***)((const char *)was + f->offset) : NULL;
+	size_t n = was ? mu_field_count(&was->base, f) : 0;
+	Mu__TresCount **v = n ? mu_field_at(&was->base, f, 0) : NULL;
 
 	for (size_t i = 0; i < n; i++)
 		if (undo_same(v[i]->name, name))
@@ -28,21 +29,17 @@ static Mu__Limits *limits_back(struct undo *u, const Mu__Limits *did, const Mu__
 	Mu__Limits *back = mu_arena_alloc(&u->c->arena, sizeof *back);
 
 	mu__limits__init(back);
-	for (unsigned i = 0; i < mu__limits__descriptor.n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &mu__limits__descriptor.fields[i];
-		if (!undo_is_there(&did->base, f))
+	MU_FIELD_EACH(f, &did->base) {
+		if (!mu_field_count(&did->base, f))
 			continue;
 		undo_list(text, settings_name(&mu__limits__descriptor, f, &u->c->arena));
 		if (f->label != PROTOBUF_C_LABEL_REPEATED) {
-			int64_t value = was && undo_is_there(&was->base, f)
-					    ? *(const int64_t *)((const char *)was + f->offset)
-					    : -1;
-			memcpy((char *)back + f->offset, &value, sizeof value);
-			*(protobuf_c_boolean *)((char *)back + f->quantifier_offset) = 1;
+			int64_t value = was && mu_field_count(&was->base, f) ? *(int64_t *)mu_field_at(&was->base, f, 0) : -1;
+			mu_field_set(&back->base, f, &value, 1);
 			continue;
 		}
-		size_t n = *(const size_t *)((const char *)did + f->quantifier_offset);
-		Mu__TresCount **set = *(Mu__TresCount ***)((const char *)did + f->offset),
+		size_t n = mu_field_count(&did->base, f);
+		Mu__TresCount **set = mu_field_at(&did->base, f, 0),
 			      **v = mu_arena_alloc(&u->c->arena, n * sizeof *v);
 		for (size_t k = 0; k < n; k++) {
 			v[k] = mu_arena_alloc(&u->c->arena, sizeof *v[k]);
@@ -51,8 +48,7 @@ static Mu__Limits *limits_back(struct undo *u, const Mu__Limits *did, const Mu__
 			v[k]->has_count = 1;
 			v[k]->count = tres_was(was, f, set[k]->name);
 		}
-		memcpy((char *)back + f->offset, &v, sizeof v);
-		memcpy((char *)back + f->quantifier_offset, &n, sizeof n);
+		mu_field_set(&back->base, f, v, n);
 	}
 	return back;
 }
@@ -69,24 +65,18 @@ static int64_t default_of(const char *name)
 static void fields_back(struct undo *u, const ProtobufCMessage *did, const ProtobufCMessage *was,
 			ProtobufCMessage *back, const char *const *keys, struct mu_buf *text)
 {
-	for (unsigned i = 0; i < did->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &did->descriptor->fields[i],
-					       *g = protobuf_c_message_descriptor_get_field_by_name(
-						   was->descriptor, f->name);
+	MU_FIELD_EACH(f, did) {
+		const ProtobufCFieldDescriptor *g = mu_field_named(was, f->name);
 		bool key = false, word = !strncmp(f->name, "set_", 4);
 		for (const char *const *k = keys; *k; k++)
 			key = key || !strcmp(*k, f->name);
-		if (!undo_is_there(did, f) || !strcmp(f->name, "create") || !strcmp(f->name, "usage_sec"))
+		if (!mu_field_count(did, f) || !strcmp(f->name, "create") || !strcmp(f->name, "usage_sec"))
 			continue;
 		if (key || word) {
 			undo_take(did, f, back, f);
 			if (word) { /* The list that it sets may have been empty, or become so. */
-				const ProtobufCFieldDescriptor *
-				    h = protobuf_c_message_descriptor_get_field_by_name(
-				       was->descriptor, !strcmp(f->name, "set_flags") ? "flag" : f->name + 4),
-				   *to = protobuf_c_message_descriptor_get_field_by_name(
-				       back->descriptor,
-				       !strcmp(f->name, "set_flags") ? "flag" : f->name + 4);
+				const char *list = !strcmp(f->name, "set_flags") ? "flag" : f->name + 4;
+				const ProtobufCFieldDescriptor *h = mu_field_named(was, list), *to = mu_field_named(back, list);
 				if (h && to)
 					undo_take(was, h, back, to);
 				undo_list(text, f->name + 4);
@@ -94,25 +84,22 @@ static void fields_back(struct undo *u, const ProtobufCMessage *did, const Proto
 		} else if (!strcmp(f->name, "reset_usage")) {
 			UNDO_CANNOT(u, "usage that was reset cannot be restored");
 		} else if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
-			Mu__Limits *l = limits_back(
-			    u, *(Mu__Limits *const *)((const char *)did + f->offset),
-			    g ? *(Mu__Limits *const *)((const char *)was + g->offset) : NULL, text);
-			memcpy((char *)back + f->offset, &l, sizeof l);
+			Mu__Limits *l = limits_back(u, mu_field_pointer(did, f, 0), g ? mu_field_pointer(was, g, 0) : NULL, text);
+			mu_field_set(back, f, &l, 1);
 		} else if (f->label == PROTOBUF_C_LABEL_REPEATED) {
 			continue; /* With its set_ word. */
-		} else if (g && undo_is_there(was, g)) {
+		} else if (g && mu_field_count(was, g)) {
 			undo_take(was, g, back, f);
 			undo_list(text, f->name);
 		} else if (f->type == PROTOBUF_C_TYPE_STRING) {
 			const char *empty = !strcmp(f->name, "parent")	       ? "root"
 					    : !strcmp(f->name, "preempt_mode") ? "cluster"
 									       : "";
-			memcpy((char *)back + f->offset, &empty, sizeof empty);
+			mu_field_set(back, f, &empty, 1);
 			undo_list(text, f->name);
 		} else {
 			int64_t value = default_of(f->name);
-			memcpy((char *)back + f->offset, &value, mu_pb_value_size(f));
-			*(protobuf_c_boolean *)((char *)back + f->quantifier_offset) = 1;
+			mu_field_set(back, f, &value, 1);
 			undo_list(text, f->name);
 		}
 	}
@@ -171,11 +158,6 @@ static void back_free(struct back *b)
 	mu_buf_free(&b->text);
 }
 
-static const ProtobufCFieldDescriptor *field(const ProtobufCMessage *m, const char *name)
-{
-	return protobuf_c_message_descriptor_get_field_by_name(m->descriptor, name);
-}
-
 /* "association bio alice", of a row or of a change. */
 static char *title(struct back *b, enum kind k, const ProtobufCMessage *m)
 {
@@ -183,8 +165,8 @@ static char *title(struct back *b, enum kind k, const ProtobufCMessage *m)
 
 	mu_buf_str(&text, kinds[k].word);
 	for (const char *const *key = kinds[k].keys; *key; key++)
-		if (!undo_same(undo_text_of(m, field(m, *key)), ""))
-			mu_buf_printf(&text, " %s", undo_text_of(m, field(m, *key)));
+		if (!undo_same(undo_text_of(m, mu_field_named(m, *key)), ""))
+			mu_buf_printf(&text, " %s", undo_text_of(m, mu_field_named(m, *key)));
 	return undo_taken(b->u, &text);
 }
 
@@ -229,14 +211,13 @@ static void *blank(struct back *b, enum kind k, const ProtobufCMessage *like)
 
 	protobuf_c_message_init(kinds[k].put, change);
 	for (const char *const *key = kinds[k].keys; *key; key++)
-		undo_take(like, field(like, *key), change, field(change, *key));
+		undo_take(like, mu_field_named(like, *key), change, mu_field_named(change, *key));
 	return change;
 }
 
 static void switch_on(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
 {
-	*(protobuf_c_boolean *)((char *)m + f->offset) =
-	    *(protobuf_c_boolean *)((char *)m + f->quantifier_offset) = 1;
+	mu_field_set(m, f, &(protobuf_c_boolean){true}, 1);
 }
 
 /* WAS as it was, behind the account above it. Whom a QOS preempts may not be there yet: mend_lists says it.
@@ -254,12 +235,12 @@ static void make_again(struct back *b, enum kind k, ProtobufCMessage *was)
 	}
 	ProtobufCMessage *change = blank(b, k, was);
 	for (unsigned i = 0; i < change->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &change->descriptor->fields[i], *g = field(was, f->name);
+		const ProtobufCFieldDescriptor *f = &change->descriptor->fields[i], *g = mu_field_named(was, f->name);
 		if (!strcmp(f->name, "set_qos_delta") && !((Mu__AssocRow *)was)->n_qos_delta)
 			continue;
 		if (!strcmp(f->name, "create") || !strncmp(f->name, "set_", 4))
 			switch_on(change, f);
-		else if (g && undo_is_there(was, g) && strcmp(f->name, "preempt") != 0)
+		else if (g && mu_field_count(was, g) && strcmp(f->name, "preempt") != 0)
 			undo_take(was, g, change, f);
 	}
 	add(b, kinds[k].change, change, title(b, k, was), "recreated");
@@ -268,11 +249,9 @@ static void make_again(struct back *b, enum kind k, ProtobufCMessage *was)
 /* How many values ROW, which may be NULL, has in its field NAME. */
 static size_t extent(const ProtobufCMessage *row, const char *name)
 {
-	const ProtobufCFieldDescriptor *f = row ? field(row, name) : NULL;
+	const ProtobufCFieldDescriptor *f = row ? mu_field_named(row, name) : NULL;
 
-	if (f && f->label == PROTOBUF_C_LABEL_REPEATED)
-		return *(const size_t *)((const char *)row + f->quantifier_offset);
-	return f && undo_is_there(row, f);
+	return f ? mu_field_count(row, f) : 0;
 }
 
 /* What is removed also leaves the rows that name it. */
@@ -297,9 +276,9 @@ static void mend_lists(struct back *b)
 			    (now == was ? k >= USER : extent(now, name) != left))
 				continue;
 			ProtobufCMessage *change = blank(b, k, was);
-			undo_take(was, field(was, name), change, field(change, names[n].of_change));
+			undo_take(was, mu_field_named(was, name), change, mu_field_named(change, names[n].of_change));
 			if (names[n].word)
-				switch_on(change, field(change, names[n].word));
+				switch_on(change, mu_field_named(change, names[n].word));
 			add(b, kinds[k].change, change, title(b, k, was), name);
 		}
 }
@@ -333,7 +312,7 @@ static void take_away(struct back *b, enum kind k, const ProtobufCMessage *did)
 	if (k == ASSOC)
 		r->assoc = blank(b, k, did);
 	else
-		*name[k] = (char *)undo_text_of(did, field(did, "name"));
+		*name[k] = (char *)undo_text_of(did, mu_field_named(did, "name"));
 	if (k == ACCOUNT || k == USER)
 		warn_of_associations(b, k, *name[k]);
 	mu_map_del_str(&b->rows[UNDO_NOW], title(b, k, did));
@@ -347,16 +326,16 @@ static void set_back(struct back *b, enum kind k, const ProtobufCMessage *did, c
 
 	fields_back(b->u, did, was, change, kinds[k].keys, &text);
 	if (k == ASSOC && extent(did, "set_qos") && extent(was, "qos_delta")) {
-		switch_on(change, field(change, "set_qos_delta"));
-		undo_take(was, field(was, "qos_delta"), change, field(change, "qos_delta"));
+		switch_on(change, mu_field_named(change, "set_qos_delta"));
+		undo_take(was, mu_field_named(was, "qos_delta"), change, mu_field_named(change, "qos_delta"));
 	} else if (k == ASSOC && extent(did, "set_qos_delta") && !extent(was, "qos_delta")) {
 		((Mu__AssocPut *)change)->has_set_qos_delta = ((Mu__AssocPut *)change)->set_qos_delta = 0;
-		switch_on(change, field(change, "set_qos"));
-		undo_take(was, field(was, "qos"), change, field(change, "qos"));
+		switch_on(change, mu_field_named(change, "set_qos"));
+		undo_take(was, mu_field_named(was, "qos"), change, mu_field_named(change, "qos"));
 	}
 	if (extent(did, "coordinator_add") || extent(did, "coordinator_remove")) {
-		undo_take(did, field(did, "coordinator_add"), change, field(change, "coordinator_remove"));
-		undo_take(did, field(did, "coordinator_remove"), change, field(change, "coordinator_add"));
+		undo_take(did, mu_field_named(did, "coordinator_add"), change, mu_field_named(change, "coordinator_remove"));
+		undo_take(did, mu_field_named(did, "coordinator_remove"), change, mu_field_named(change, "coordinator_add"));
 		undo_list(&text, "coordinators");
 	}
 	if (text.len)

@@ -5,6 +5,7 @@
 #include "cli/client/ask.h"
 #include "cli/history/undo.h"
 #include "proto/base/printable.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 
 void undo_put(struct undo *u, Mu__Request *request, const char *text)
@@ -102,33 +103,14 @@ bool undo_same(const char *a, const char *b)
 
 const char *undo_text_of(const void *row, const ProtobufCFieldDescriptor *f)
 {
-	return f ? *(char *const *)((const char *)row + f->offset) : NULL;
-}
-
-bool undo_is_there(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
-{
-	const char *p = (const char *)m;
-
-	if (f->label == PROTOBUF_C_LABEL_REPEATED)
-		return *(const size_t *)(p + f->quantifier_offset) > 0;
-	if (f->type == PROTOBUF_C_TYPE_STRING || f->type == PROTOBUF_C_TYPE_MESSAGE)
-		return *(void *const *)(p + f->offset) != NULL;
-	return *(const protobuf_c_boolean *)(p + f->quantifier_offset);
+	return f ? mu_field_pointer(row, f, 0) : NULL;
 }
 
 /* FROM's field, which is there, to field F of TO; both of one type and label. */
 void undo_take(const ProtobufCMessage *from, const ProtobufCFieldDescriptor *g, ProtobufCMessage *to,
 	       const ProtobufCFieldDescriptor *f)
 {
-	if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-		memcpy((char *)to + f->offset, (const char *)from + g->offset, sizeof(void *));
-		memcpy((char *)to + f->quantifier_offset, (const char *)from + g->quantifier_offset,
-		       sizeof(size_t));
-		return;
-	}
-	memcpy((char *)to + f->offset, (const char *)from + g->offset, mu_pb_value_size(f));
-	if (f->type != PROTOBUF_C_TYPE_STRING && f->type != PROTOBUF_C_TYPE_MESSAGE)
-		*(protobuf_c_boolean *)((char *)to + f->quantifier_offset) = 1;
+	mu_field_set(to, f, mu_field_at(from, g, 0), mu_field_count(from, g));
 }
 
 void undo_list(struct mu_buf *text, const char *word)

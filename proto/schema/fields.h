@@ -32,7 +32,7 @@ static inline size_t mu_field_count(const ProtobufCMessage *m, const ProtobufCFi
 	return *(const protobuf_c_boolean *)quantifier != 0;
 }
 
-/* The address of value I. A field that is not repeated has address 0 even while it is not set. */
+/* The address of value I. If F is not repeated, I is 0, and the address is valid even while F is not set. */
 static inline void *mu_field_at(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, size_t i)
 {
 	char *member = (char *)m + f->offset;

@@ -6,6 +6,7 @@
 #include "proto/schema/pb.h"
 #include "proto/base/utf8.h"
 #include "proto/base/varint.h"
+#include "proto/schema/fields.h"
 
 #include <string.h>
 
@@ -71,23 +72,14 @@ int mu_pb_is_text(const char *text)
 
 const char *mu_pb_invalid_text(const ProtobufCMessage *message)
 {
-	const ProtobufCMessageDescriptor *type = message->descriptor;
-	const char *base = (const char *)message, *found = NULL;
-	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields && !found; f++) {
-		if (f->type != PROTOBUF_C_TYPE_STRING && f->type != PROTOBUF_C_TYPE_MESSAGE)
-			continue;
-		if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF && *(const uint32_t *)(base + f->quantifier_offset) != f->id)
-			continue;
-		bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;
-		size_t count = repeated ? *(const size_t *)(base + f->quantifier_offset) : 1;
-		void *const *values = repeated ? *(void **const *)(base + f->offset) : (void *const *)(base + f->offset);
-		for (size_t i = 0; i < count && !found; i++) {
-			if (values[i] && f->type == PROTOBUF_C_TYPE_MESSAGE)
-				found = mu_pb_invalid_text(values[i]);
-			else if (values[i] && !mu_pb_is_text(values[i]))
+	const char *found = NULL;
+	MU_FIELD_EACH(f, message)
+		for (size_t i = 0; i < mu_field_count(message, f) && !found; i++) {
+			if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+				found = mu_pb_invalid_text(mu_field_pointer(message, f, i));
+			else if (f->type == PROTOBUF_C_TYPE_STRING && !mu_pb_is_text(mu_field_pointer(message, f, i)))
 				found = f->name;
 		}
-	}
 	return found;
 }
 
@@ -97,46 +89,6 @@ static const uint8_t *take_key(const uint8_t *p, const uint8_t *end, uint64_t *r
 {
 	const uint8_t *after = mu_varint_read(p, end, ret);
 	return after && after - p <= 5 && *ret <= UINT32_MAX ? after : NULL;
-}
-
-size_t mu_pb_value_size(const ProtobufCFieldDescriptor *f)
-{
-	switch (f->type) {
-	case PROTOBUF_C_TYPE_STRING:
-	case PROTOBUF_C_TYPE_MESSAGE:
-		return sizeof(void *);
-	case PROTOBUF_C_TYPE_BYTES:
-		return sizeof(ProtobufCBinaryData);
-	case PROTOBUF_C_TYPE_INT64:
-	case PROTOBUF_C_TYPE_SINT64:
-	case PROTOBUF_C_TYPE_UINT64:
-		return 8;
-	default:
-		return 4;
-	}
-}
-
-bool mu_pb_next(struct mu_view *rest, struct mu_pb_field *ret)
-{
-	const uint8_t *p = rest->data, *end = p + rest->len;
-	uint64_t key, n = 0;
-	if (rest->len == 0 || !(p = take_key(p, end, &key)))
-		return false;
-	*ret = (struct mu_pb_field){.number = (uint32_t)(key >> 3), .whole = {rest->data, 0}};
-	unsigned type = key & 7;
-	if (type == 0 && !(p = mu_varint_read(p, end, &n)))
-		return false;
-	if (type == 2 && !(p = mu_varint_read(p, end, &n)))
-		return false;
-	n = type == 0 ? 0 : type == 1 ? 8 : type == 5 ? 4 : n;
-	if (type == 3 || type == 4 || type > 5 || n > (uint64_t)(end - p))
-		return false;
-	if (type == 2)
-		ret->bytes = (struct mu_view){p, (size_t)n};
-	p += n;
-	ret->whole.len = (size_t)(p - rest->data);
-	*rest = (struct mu_view){p, (size_t)(end - p)};
-	return true;
 }
 
 struct decode {
@@ -208,6 +160,20 @@ static const uint8_t *take_value(const uint8_t *p, const uint8_t *end, struct va
 	}
 }
 
+bool mu_pb_next(struct mu_view *rest, struct mu_pb_field *ret)
+{
+	const uint8_t *p = rest->data, *end = p + rest->len;
+	uint64_t key;
+	if (rest->len == 0 || !(p = take_key(p, end, &key)))
+		return false;
+	struct value v = {.type = key & 7};
+	if (!(p = take_value(p, end, &v)))
+		return false;
+	*ret = (struct mu_pb_field){(uint32_t)(key >> 3), {rest->data, (size_t)(p - rest->data)}, {v.p, (size_t)(v.end - v.p)}};
+	*rest = (struct mu_view){p, (size_t)(end - p)};
+	return true;
+}
+
 /* Of each type of field: bytes of an element, and the wire type that carries it. */
 static const struct {
 	uint8_t bytes, wire;
@@ -231,9 +197,9 @@ static const struct {
     [PROTOBUF_C_TYPE_MESSAGE] = {sizeof(ProtobufCMessage *), 2},
 };
 
-static size_t element_bytes(ProtobufCType type)
+size_t mu_pb_value_size(const ProtobufCFieldDescriptor *f)
 {
-	return type_row[type].bytes;
+	return type_row[f->type].bytes;
 }
 
 static unsigned wire_type(ProtobufCType type)
@@ -257,7 +223,7 @@ static void put_number(ProtobufCType type, uint64_t n, void *at)
 	default:
 		break;
 	}
-	if (element_bytes(type) == 4)
+	if (type_row[type].bytes == 4)
 		memcpy(at, &half, 4);
 	else
 		memcpy(at, &n, 8);
@@ -312,7 +278,7 @@ static void *array_room(void **array, size_t count, size_t more, size_t size, st
 static bool put_packed(const ProtobufCFieldDescriptor *field, const struct value *v, void **array,
 		       size_t *count, struct decode *d)
 {
-	size_t size = element_bytes(field->type), more = 0;
+	size_t size = mu_pb_value_size(field), more = 0;
 	struct value one = {.type = wire_type(field->type)};
 	for (const uint8_t *p = v->p; p < v->end; more++)
 		if (!(p = take_value(p, v->end, &one)))
@@ -335,8 +301,8 @@ static bool put_repeated(ProtobufCMessage *m, const ProtobufCFieldDescriptor *fi
 	size_t *count = (size_t *)((uint8_t *)m + field->quantifier_offset);
 	if (v->type == 2 && wire_type(field->type) != 2)
 		return put_packed(field, v, array, count, d);
-	void *at = array_room(array, *count, 1, element_bytes(field->type), d->arena);
-	memset(at, 0, element_bytes(field->type));
+	void *at = array_room(array, *count, 1, mu_pb_value_size(field), d->arena);
+	memset(at, 0, mu_pb_value_size(field));
 	if (!put_value(field, v, at, depth, d))
 		return false;
 	++*count;
@@ -350,7 +316,7 @@ static bool put_field(ProtobufCMessage *m, const ProtobufCFieldDescriptor *field
 	if (field->label == PROTOBUF_C_LABEL_REPEATED)
 		return put_repeated(m, field, v, depth, d);
 	if (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) {
-		memset(at, 0, element_bytes(field->type));
+		memset(at, 0, mu_pb_value_size(field));
 		*(uint32_t *)says = field->id;
 	} else if (field->quantifier_offset) {
 		*(protobuf_c_boolean *)says = 1;

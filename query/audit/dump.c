@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "proto/schema/event.pb-c.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "query/store/archive.h"
 #include "query/store/store.h"
@@ -129,62 +130,9 @@ static void put_value(const ProtobufCFieldDescriptor *f, const void *at, unsigne
 	}
 }
 
-static size_t value_bytes(ProtobufCType type)
-{
-	switch (type) {
-	case PROTOBUF_C_TYPE_INT64:
-	case PROTOBUF_C_TYPE_SINT64:
-	case PROTOBUF_C_TYPE_SFIXED64:
-	case PROTOBUF_C_TYPE_UINT64:
-	case PROTOBUF_C_TYPE_FIXED64:
-	case PROTOBUF_C_TYPE_DOUBLE:
-		return 8;
-	case PROTOBUF_C_TYPE_BOOL:
-		return sizeof(protobuf_c_boolean);
-	case PROTOBUF_C_TYPE_STRING:
-	case PROTOBUF_C_TYPE_MESSAGE:
-		return sizeof(void *);
-	case PROTOBUF_C_TYPE_BYTES:
-		return sizeof(ProtobufCBinaryData);
-	default:
-		return 4;
-	}
-}
-
-static bool present(const ProtobufCFieldDescriptor *f, const void *message)
-{
-	const uint8_t *base = message;
-
-	if (f->label == PROTOBUF_C_LABEL_REPEATED)
-		return *(const size_t *)(base + f->quantifier_offset) != 0;
-	if (f->label == PROTOBUF_C_LABEL_REQUIRED)
-		return true;
-	if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
-		return *(const uint32_t *)(base + f->quantifier_offset) == f->id;
-	if (f->type == PROTOBUF_C_TYPE_STRING || f->type == PROTOBUF_C_TYPE_MESSAGE)
-		return *(void *const *)(base + f->offset) != NULL;
-	return *(const protobuf_c_boolean *)(base + f->quantifier_offset);
-}
-
 static bool is_secret(const ProtobufCFieldDescriptor *f)
 {
 	return strcmp(f->name, "job_key") == 0;
-}
-
-static void put_repeated(const ProtobufCFieldDescriptor *f, const void *message, unsigned depth,
-			 struct mu_buf *out)
-{
-	const uint8_t *base = message;
-	size_t count = *(const size_t *)(base + f->quantifier_offset), size = value_bytes(f->type);
-	const uint8_t *values = *(uint8_t *const *)(base + f->offset);
-
-	mu_buf_str(out, "[");
-	for (size_t i = 0; i < count; i++) {
-		if (i)
-			mu_buf_str(out, ",");
-		put_value(f, values + i * size, depth, out);
-	}
-	mu_buf_str(out, "]");
 }
 
 static void put_message(const ProtobufCMessage *message, unsigned depth, struct mu_buf *out)
@@ -192,19 +140,20 @@ static void put_message(const ProtobufCMessage *message, unsigned depth, struct 
 	const char *between = "";
 
 	mu_buf_str(out, "{");
-	for (unsigned i = 0; i < message->descriptor->n_fields && depth < DUMP_DEPTH_MAX; i++) {
-		const ProtobufCFieldDescriptor *f = &message->descriptor->fields[i];
+	MU_FIELD_EACH(f, message) {
 		bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;
-		if (!present(f, message))
+		if (!mu_field_count(message, f) || depth >= DUMP_DEPTH_MAX)
 			continue;
-		mu_buf_printf(out, "%s%s=", between, f->name);
+		mu_buf_printf(out, "%s%s=%s", between, f->name, repeated ? "[" : "");
 		between = " ";
-		if (is_secret(f))
-			mu_buf_str(out, "\"(hidden)\"");
-		else if (repeated)
-			put_repeated(f, message, depth, out);
-		else
-			put_value(f, (const uint8_t *)message + f->offset, depth, out);
+		for (size_t i = 0; i < mu_field_count(message, f); i++) {
+			mu_buf_str(out, i ? "," : "");
+			if (is_secret(f))
+				mu_buf_str(out, "\"(hidden)\"");
+			else
+				put_value(f, mu_field_at(message, f, i), depth, out);
+		}
+		mu_buf_str(out, repeated ? "]" : "");
 	}
 	mu_buf_str(out, "}");
 }
@@ -293,23 +242,19 @@ static void value_to_json(struct mu_json *j, const char *name, const ProtobufCFi
 
 static void message_to_json(struct mu_json *j, const char *name, const ProtobufCMessage *message, unsigned depth)
 {
-	const uint8_t *base = (const uint8_t *)message;
-
 	json_object(j, name);
-	for (unsigned i = 0; i < message->descriptor->n_fields && depth < DUMP_DEPTH_MAX; i++) {
-		const ProtobufCFieldDescriptor *f = &message->descriptor->fields[i];
-		if (!present(f, message))
+	MU_FIELD_EACH(f, message) {
+		if (!mu_field_count(message, f) || depth >= DUMP_DEPTH_MAX)
 			continue;
 		if (is_secret(f)) {
 			json_text(j, f->name, "(hidden)");
 		} else if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-			const uint8_t *values = *(uint8_t *const *)(base + f->offset);
 			json_array(j, f->name);
-			for (size_t k = 0; k < *(const size_t *)(base + f->quantifier_offset); k++)
-				value_to_json(j, NULL, f, values + k * value_bytes(f->type), depth);
+			for (size_t k = 0; k < mu_field_count(message, f); k++)
+				value_to_json(j, NULL, f, mu_field_at(message, f, k), depth);
 			json_array_end(j);
 		} else {
-			value_to_json(j, f->name, f, base + f->offset, depth);
+			value_to_json(j, f->name, f, mu_field_at(message, f, 0), depth);
 		}
 	}
 	json_object_end(j);

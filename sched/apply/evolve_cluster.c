@@ -1,5 +1,6 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
 #include "sched/job/errand.h"
+#include "proto/schema/fields.h"
 #include "sched/apply/fence.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
@@ -510,7 +511,7 @@ static int merge_part(struct sch_ev *ev, const Mu__PartitionUpdate *u, Mu__Parti
 		const ProtobufCFieldDescriptor *f =
 		    protobuf_c_message_descriptor_get_field(merged->base.descriptor, u->clear[i]);
 		if (f && f->offset != offsetof(Mu__PartitionConf, name))
-			sch__absent(&merged->base, f);
+			mu_field_clear(&merged->base, f);
 	}
 	if (u->conf->nodes || u->conf->n_node) { /* A new list replaces the old one whole. */
 		merged->node = NULL;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "proto/config/conf.h"
+#include "proto/schema/fields.h"
 #include "proto/value/inherit.h"
 #include "sched/policy/account_change.h"
 #include "sched/record/handlers.h"
@@ -276,13 +277,13 @@ static bool is_counted(const struct sch_state *st, const char *name)
 
 static int check_limits(struct outlook *o, const Mu__Limits *l)
 {
-	const ProtobufCMessage *m = l ? &l->base : NULL;
-	for (unsigned i = 0; m && i < m->descriptor->n_fields; i++) {
-		const ProtobufCFieldDescriptor *f = &m->descriptor->fields[i];
+	if (!l)
+		return 0;
+	MU_FIELD_EACH(f, &l->base) {
 		if (f->label != PROTOBUF_C_LABEL_REPEATED)
 			continue;
-		size_t n = *(const size_t *)((const char *)m + f->quantifier_offset);
-		Mu__TresCount **v = *(Mu__TresCount ***)((const char *)m + f->offset);
+		size_t n = mu_field_count(&l->base, f);
+		Mu__TresCount **v = mu_field_at(&l->base, f, 0);
 		if (n > SCH_TRES_MAX)
 			return mu_fail(o->err, MU_ELIMIT, "A limit names at most %d kinds of resources",
 				       SCH_TRES_MAX);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "proto/schema/fields.h"
 #include "proto/value/mail.h"
 
 /* A field's name ends with its unit. Each bound leaves room to convert to the finest unit and add a few. */
@@ -48,29 +49,17 @@ static bool is_wide(ProtobufCType type)
 static int check_message(const ProtobufCMessage *message, struct mu_err *err)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
-	const char *base = (const char *)message;
 	int code = type == &mu__job_spec__descriptor
 		       ? check_mail_user(((const Mu__JobSpec *)message)->mail_user, err)
 		       : 0;
 
-	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields && !code;
-	     f++) {
-		if (f->type != PROTOBUF_C_TYPE_MESSAGE && !is_wide(f->type))
-			continue;
-		if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF &&
-		    *(const uint32_t *)(base + f->quantifier_offset) != f->id)
-			continue;
-		bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;
-		size_t count = repeated ? *(const size_t *)(base + f->quantifier_offset) : 1;
-		const void *values = repeated ? *(void *const *)(base + f->offset) : base + f->offset;
-
-		for (size_t i = 0; i < count && !code; i++) {
+	MU_FIELD_EACH (f, message)
+		for (size_t i = 0; i < mu_field_count(message, f) && !code; i++) {
 			if (is_wide(f->type))
-				code = check_number(f->name, ((const int64_t *)values)[i], err);
-			else if (((const ProtobufCMessage *const *)values)[i])
-				code = check_message(((const ProtobufCMessage *const *)values)[i], err);
+				code = check_number(f->name, *(int64_t *)mu_field_at(message, f, i), err);
+			else if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+				code = check_message(mu_field_pointer(message, f, i), err);
 		}
-	}
 	return code;
 }
 

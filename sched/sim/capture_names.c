@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "proto/base/map.h"
+#include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
 #include "sched/sim/capture.h"
 
@@ -446,25 +447,24 @@ static void field(struct sch_names *n, enum sch_names_how how, ProtobufCMessage 
 		  const ProtobufCFieldDescriptor *f, struct mu_arena *arena)
 {
 	bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;
-	void *at = (uint8_t *)m + f->offset;
-	size_t one_only = 1, *count = repeated ? (size_t *)((uint8_t *)m + f->quantifier_offset) : &one_only;
-	void *list = repeated ? *(void **)at : at;
+	void *at = mu_field_at(m, f, 0);
+	size_t count = repeated ? mu_field_count(m, f) : 1;
 	if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
-		for (size_t i = 0; i < *count; i++)
-			if (((ProtobufCMessage **)list)[i])
-				sch_names_visit(n, how, ((ProtobufCMessage **)list)[i], arena);
+		for (size_t i = 0; i < mu_field_count(m, f); i++)
+			sch_names_visit(n, how, mu_field_pointer(m, f, i), arena);
 	} else if (f->type == PROTOBUF_C_TYPE_STRING && repeated) {
-		strings(n, how, what_of(m, f), list, count, arena);
+		strings(n, how, what_of(m, f), at, &count, arena);
+		mu_field_set(m, f, at, count);
 	} else if (f->type == PROTOBUF_C_TYPE_STRING) {
 		*(char **)at = text_of(n, how, what_of(m, f), *(char **)at, arena);
 	} else if (f->type == PROTOBUF_C_TYPE_BYTES && how == SCH_NAMES_RENAME) {
 		if (repeated)
-			*count = 0;
+			mu_field_clear(m, f);
 		else if (((ProtobufCBinaryData *)at)->len) /* Only that it is there matters. */
 			*(ProtobufCBinaryData *)at = (ProtobufCBinaryData){1, mu_arena_alloc(arena, 1)};
 	} else if (f->type == PROTOBUF_C_TYPE_UINT32 && what_of(m, f) == NUMBER) {
-		for (size_t i = 0; i < *count; i++)
-			((uint32_t *)list)[i] = number_of(n, how, ((uint32_t *)list)[i]);
+		for (size_t i = 0; i < count; i++)
+			((uint32_t *)at)[i] = number_of(n, how, ((uint32_t *)at)[i]);
 	}
 }
 

@@ -24,6 +24,7 @@
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keep.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -33,41 +34,19 @@ enum { NOWHERE = 1, PAGE = 1 << 20, HIST_HEAD = 17, PATH_ROOM = 4096 };
 #define MOMENT_FROM 1000000000000000 /* smaller numbers of microseconds are spans: this is in 2001 */
 
 /* ---- moments ---- */
-static void move_message(ProtobufCMessage *m, int64_t by);
-
-static void move_field(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, int64_t by)
-{
-	uint8_t *at = (uint8_t *)m + f->offset;
-	size_t count = 1, len = strlen(f->name);
-	bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;
-
-	if (repeated) {
-		memcpy(&count, (uint8_t *)m + f->quantifier_offset, sizeof count);
-		memcpy(&at, at, sizeof at);
-	}
-	if (f->type == PROTOBUF_C_TYPE_MESSAGE) {
-		for (size_t i = 0; i < count; i++) {
-			ProtobufCMessage *part;
-
-			memcpy(&part, at + i * sizeof part, sizeof part);
-			if (part)
-				move_message(part, by);
-		}
-	} else if (f->type == PROTOBUF_C_TYPE_INT64 && len > 5 && !strcmp(f->name + len - 5, "_usec")) {
-		for (size_t i = 0; i < count; i++) {
-			int64_t usec;
-
-			memcpy(&usec, at + i * sizeof usec, sizeof usec);
-			usec += usec >= MOMENT_FROM ? by : 0;
-			memcpy(at + i * sizeof usec, &usec, sizeof usec);
-		}
-	}
-}
-
 static void move_message(ProtobufCMessage *m, int64_t by)
 {
-	for (unsigned i = 0; i < m->descriptor->n_fields; i++)
-		move_field(m, &m->descriptor->fields[i], by);
+	MU_FIELD_EACH(f, m) {
+		size_t len = strlen(f->name);
+		bool is_time = f->type == PROTOBUF_C_TYPE_INT64 && len > 5 && !strcmp(f->name + len - 5, "_usec");
+
+		for (size_t i = 0; i < mu_field_count(m, f); i++) {
+			if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+				move_message(mu_field_pointer(m, f, i), by);
+			else if (is_time && *(int64_t *)mu_field_at(m, f, i) >= MOMENT_FROM)
+				*(int64_t *)mu_field_at(m, f, i) += by;
+		}
+	}
 }
 
 /* ---- the configuration ---- */

@@ -12,6 +12,7 @@
 #include "log/shared/setup.h"
 #include "log/tools/whatif/whatif_imported.h"
 #include "proto/config/conf_fold.h"
+#include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 #include "query/audit/history.h"
@@ -71,28 +72,18 @@ static int parse_key(const char *line, struct mu_arena *arena, Mu__Config **ret,
 
 static bool same_field(const ProtobufCFieldDescriptor *f, const Mu__Config *a, const Mu__Config *b)
 {
-	const char *x = (const char *)a + f->offset, *y = (const char *)b + f->offset;
+	const char *x = mu_field_at(&a->base, f, 0), *y = mu_field_at(&b->base, f, 0);
 
 	if (f->type == PROTOBUF_C_TYPE_STRING) {
 		const char *s = *(char *const *)x, *t = *(char *const *)y;
 		return strcmp(s ? s : "", t ? t : "") == 0;
 	}
-	size_t size = f->type == PROTOBUF_C_TYPE_BOOL ? sizeof(protobuf_c_boolean)
-		      : f->type == PROTOBUF_C_TYPE_UINT64 || f->type == PROTOBUF_C_TYPE_INT64 ? 8
-											      : 4;
-	return memcmp(x, y, size) == 0;
+	return memcmp(x, y, mu_pb_value_size(f)) == 0;
 }
 
 static void take_field(const ProtobufCFieldDescriptor *f, const Mu__Config *from, Mu__Config *to)
 {
-	size_t size = f->type == PROTOBUF_C_TYPE_STRING ? sizeof(char *)
-		      : f->type == PROTOBUF_C_TYPE_BOOL ? sizeof(protobuf_c_boolean)
-		      : f->type == PROTOBUF_C_TYPE_UINT64 || f->type == PROTOBUF_C_TYPE_INT64 ? 8
-											      : 4;
-
-	memcpy((char *)to + f->offset, (const char *)from + f->offset, size);
-	if (f->type != PROTOBUF_C_TYPE_STRING)
-		*(protobuf_c_boolean *)((char *)to + f->quantifier_offset) = 1;
+	mu_field_set(&to->base, f, mu_field_at(&from->base, f, 0), 1);
 }
 
 static void set_key(Mu__Config *c, struct mu_arena *arena, const Mu__KeyValue *k)
