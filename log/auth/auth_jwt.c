@@ -179,12 +179,6 @@ void auth_jwt_init(struct auth_jwt *jwt)
 	*jwt = (struct auth_jwt){.checker.check = check};
 }
 
-void auth_jwt_done(struct auth_jwt *jwt)
-{
-	mu_arena_free(&jwt->arena);
-	auth_jwt_init(jwt);
-}
-
 /* ---- issuing ---- */
 
 void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],

@@ -30,7 +30,6 @@ struct auth_jwt {
 
 /* At first only the cluster's own key is trusted. */
 void auth_jwt_init(struct auth_jwt *jwt);
-void auth_jwt_done(struct auth_jwt *jwt);
 
 /* Read the shared key, which other users must not be able to access, or a JWKS file, which they must not be able
  * to write. Keys in it that are not for RS256 are skipped. 0, MU_ENOENT, MU_EIO, MU_EPERM, MU_ESYNTAX. */

@@ -166,11 +166,6 @@ unsigned log_replica_write_wait_msec(const struct log_replica *r)
 	return r->raft_open ? log_guard_write_wait_msec(r->guard) : 0;
 }
 
-uint64_t log_replica_in_flight_bytes(const struct log_replica *r)
-{
-	return r->in_flight_bytes;
-}
-
 /* ---- the state machine's side ---- */
 
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **result)
@@ -802,11 +797,6 @@ uint64_t log_replica_id(const struct log_replica *r)
 	return r->self.id;
 }
 
-void log_replica_cluster(const struct log_replica *r, uint8_t ret[16])
-{
-	memcpy(ret, r->self.cluster, 16);
-}
-
 bool log_replica_waits_to_be_added(const struct log_replica *r)
 {
 	return r->raft_open && !r->self.joined;
@@ -815,11 +805,6 @@ bool log_replica_waits_to_be_added(const struct log_replica *r)
 enum log_role log_replica_role(const struct log_replica *r)
 {
 	return r->role;
-}
-
-uint64_t log_replica_term(const struct log_replica *r)
-{
-	return r->term;
 }
 
 uint64_t log_replica_leader(const struct log_replica *r)

@@ -117,7 +117,6 @@ int log_replica_propose(struct log_replica *r, int64_t time_usec, const struct l
 bool log_replica_accepts_proposals(const struct log_replica *r);
 /* For how long writes to the log have been outstanding without one of them ending. */
 unsigned log_replica_write_wait_msec(const struct log_replica *r);
-uint64_t log_replica_in_flight_bytes(const struct log_replica *r);
 enum {
 	LOG_IN_FLIGHT_BYTES = 8 << 20,
 	LOG_IN_FLIGHT_ENTRIES = 1024
@@ -126,10 +125,7 @@ enum {
 /* Writes the replica's identity again, and its directory if that is gone. 0 or MU_EIO. */
 int log_replica_save_identity(const struct log_replica *r);
 uint64_t log_replica_id(const struct log_replica *r);
-void log_replica_cluster(const struct log_replica *r,
-			 uint8_t ret[16]); /* zero before founding or being added */
 enum log_role log_replica_role(const struct log_replica *r);
-uint64_t log_replica_term(const struct log_replica *r);
 uint64_t log_replica_leader(const struct log_replica *r); /* id, 0 unknown */
 uint64_t log_replica_pos(const struct log_replica *r);	  /* last delivered by committed */
 const struct mu_hash *log_replica_chain(const struct log_replica *r);
@@ -155,10 +151,6 @@ bool log_replica_rejoin(struct log_replica *r);
 
 void log_replica_snapshot_ready(struct log_replica *r, const struct log_pointer *pointer);
 void log_replica_install_ready(struct log_replica *r, const struct log_pointer *pointer, bool ok);
-
-/* How far the clock of replica ID was ahead of ours when it was last heard, in microseconds (half the round
- * trip uncertain). 0 or MU_ENOENT. */
-int log_replica_clock_offset(const struct log_replica *r, uint64_t id, int64_t *ret_usec);
 
 /* Messages between controllers over the same proven, encrypted connections. BYTES are copied; at most 16 MiB.
  * KIND below 0xff00. send: may be lost. call: CB exactly once, later, with 0 and the answer (borrowed),

@@ -40,8 +40,6 @@ struct replica_peer {
 	/* Pings: when number n was sent, and up to when the peer vouches for our leadership. */
 	uint64_t ping_seq, ping_sent_msec[REPLICA_PINGS], ping_next_msec;
 	uint64_t lease_term, lease_from_msec;
-	int64_t clock_offset_usec;
-	bool clock_known;
 	bool avoid_leader;
 	/* Founding: what it answered last. */
 	uint64_t asked_msec, answered_msec, answer_id;

@@ -117,15 +117,6 @@ bool log_replica_quorum(const struct log_replica *r, unsigned *ret_voters, unsig
 	return *ret_up > *ret_voters / 2 || (r->leader && r->leader != r->self.id && replica_is_up(r, r->leader));
 }
 
-int log_replica_clock_offset(const struct log_replica *r, uint64_t id, int64_t *ret_usec)
-{
-	const struct replica_peer *p = replica_peer_by_id(r, id);
-	if (!p || !p->clock_known)
-		return MU_ENOENT;
-	*ret_usec = p->clock_offset_usec;
-	return 0;
-}
-
 /* ---- who may speak ---- */
 
 static void tell_self(void *arg, struct secure_identity *ret)
@@ -364,12 +355,10 @@ static void take_pong(struct replica_peer *p, uint64_t number, struct mu_view by
 	uint64_t age = 0;
 	if (bytes.len != PONG_BYTES || number > p->ping_seq || p->ping_seq - number >= REPLICA_PINGS)
 		return;
-	uint64_t sent = p->ping_sent_msec[number % REPLICA_PINGS], now = replica_now_msec(r);
+	uint64_t sent = p->ping_sent_msec[number % REPLICA_PINGS];
 	uint64_t term = mu_get_le64(bytes.data), leader = mu_get_le64(bytes.data + 8);
 	for (unsigned i = 4; i--;)
 		age = age << 8 | bytes.data[24 + i];
-	p->clock_offset_usec = (int64_t)mu_get_le64(bytes.data + 16) + (int64_t)(now - sent) * 500 - wall_usec();
-	p->clock_known = true;
 	if (!r->raft_open || raft_state(&r->raft) != RAFT_LEADER || term != r->raft.current_term ||
 	    leader != r->self.id || age > sent)
 		return;

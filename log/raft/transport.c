@@ -830,16 +830,6 @@ const struct secure_identity *transport_link_peer(const struct transport_link *l
 	return link->conn && link->conn->state == CONN_OPEN ? &link->conn->peer : NULL;
 }
 
-const char *transport_link_address(const struct transport_link *link)
-{
-	return link->address;
-}
-
-size_t transport_link_queued(const struct transport_link *link)
-{
-	return link->conn ? link->conn->queued + link->conn->writing : 0;
-}
-
 int transport_link_send(struct transport_link *link, uint16_t kind, uint16_t flags, uint64_t call,
 			struct mu_view bytes, transport_sent sent, void *arg)
 {

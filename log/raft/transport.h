@@ -77,8 +77,6 @@ void transport_link_close(struct transport_link *link); /* NULL is accepted */
 void *transport_link_arg(const struct transport_link *link);
 /* The proven identity at the other end, NULL while not connected. Borrowed until the next change. */
 const struct secure_identity *transport_link_peer(const struct transport_link *link);
-const char *transport_link_address(const struct transport_link *link);
-size_t transport_link_queued(const struct transport_link *link); /* bytes */
 
 /* Queues a message (copied). SENT (may be NULL) is called later, exactly once: true when the kernel has taken
  * the last byte, false when the connection broke before; never before this function returns, not at all when

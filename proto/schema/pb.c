@@ -14,20 +14,6 @@
  * the bytes, so a message of 8 MiB cannot take more than some 256 MiB. */
 enum { MAX_DEPTH = 16, STRUCT_OVERHEAD = 16, ROOM_FACTOR = 32, ROOM_BYTES = 1 << 20 };
 
-static void *pb_alloc(void *data, size_t size)
-{
-	return mu_arena_alloc(data, size);
-}
-
-static void pb_free(void *data, void *pointer)
-{
-}
-
-ProtobufCAllocator mu_pb_allocator(struct mu_arena *arena)
-{
-	return (ProtobufCAllocator){.alloc = pb_alloc, .free = pb_free, .allocator_data = arena};
-}
-
 struct appender {
 	ProtobufCBuffer base;
 	struct mu_buf *out;

@@ -8,9 +8,6 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-/* An allocator for X__unpack that takes from ARENA (borrowed by it); messages unpacked with it are never freed one by one. */
-ProtobufCAllocator mu_pb_allocator(struct mu_arena *arena);
-
 /* Appends the encoding of MESSAGE to OUT; returns its length in bytes. */
 size_t mu_pb_pack(const ProtobufCMessage *message, struct mu_buf *out);
 

@@ -314,12 +314,6 @@ struct sch_job *sch__array_split_one(struct sch_state *st, struct sch_job *j, ui
 
 /* ---- what the array knows ---- */
 
-void sch__array_touch(struct sch_state *st, struct sch_job *j)
-{
-	if (j->array)
-		sch__touch(st, &j->array->rec);
-}
-
 void sch__array_count(const struct sch_job *j, int sign)
 {
 	struct sch_array *a = j->array;

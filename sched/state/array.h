@@ -74,7 +74,6 @@ void sch__array_purge(struct sch_state *st, struct sch_job *j); /* J leaves Stat
 /* J passes from WAS to its present state, of which one is final: counts and wakes. */
 void sch__array_moved(struct sch_state *st, struct sch_job *j, uint32_t was);
 void sch__array_count(const struct sch_job *j, int sign); /* J's tasks among those that wait, or are active */
-void sch__array_touch(struct sch_state *st, struct sch_job *j);
 void sch__array_throttle(struct sch_state *st, struct sch_array *a, uint32_t throttle);
 
 /* Rows. */

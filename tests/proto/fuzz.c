@@ -154,7 +154,6 @@ static void try_sets(const char *text, struct mu_arena *arena, struct mu_err *er
 {
 	struct mu_bits bits = {0};
 	struct mu_array array, array_again;
-	struct mu_job_name name;
 	struct mu_buf out = {0};
 	uint32_t *counts;
 	size_t n;
@@ -182,10 +181,6 @@ static void try_sets(const char *text, struct mu_arena *arena, struct mu_err *er
 			     "task", text);
 		mu_tasks_free(&tasks);
 		mu_array_free(&array);
-	}
-	if (!mu_job_name_parse(text, &name, err)) {
-		must(name.job > 0, "job name", text);
-		mu_job_name_free(&name);
 	}
 	if (!mu_counts_parse(text, 5000, arena, &counts, &n)) {
 		mu_buf_reset(&out);

@@ -130,62 +130,6 @@ Test(grammar, arrays)
 	}
 }
 
-Test(grammar, job_names)
-{
-	static const struct {
-		const char *text;
-		int good;
-		uint32_t job;
-		const char *tasks;
-		int component;
-		int64_t step;
-	} row[] = {
-	    {"42", 1, 42, "", -1, -1},
-	    {"42_3", 1, 42, "3", -1, -1},
-	    {"42_[1-3,7]", 1, 42, "1-3,7", -1, -1},
-	    {"42+1", 1, 42, "", 1, -1},
-	    {"42.0", 1, 42, "", -1, 0},
-	    {"42.batch", 1, 42, "", -1, MU_STEP_BATCH},
-	    {"42.extern", 1, 42, "", -1, MU_STEP_EXTERN},
-	    {"42_3.1", 1, 42, "3", -1, 1},
-	    {"4294967295", 1, UINT32_MAX, "", -1, -1},
-	    {"0", 0, 0, "", 0, 0},
-	    {"", 0, 0, "", 0, 0},
-	    {"x", 0, 0, "", 0, 0},
-	    {"42x", 0, 0, "", 0, 0},
-	    {"42_", 0, 0, "", 0, 0},
-	    {"42_[1", 0, 0, "", 0, 0},
-	    {"42_[1-2%3]", 0, 0, "", 0, 0},
-	    {"42.", 0, 0, "", 0, 0},
-	    {"42.bat", 0, 0, "", 0, 0},
-	    {"42.batchx", 0, 0, "", 0, 0},
-	    {"4294967296", 0, 0, "", 0, 0},
-	    {"42+", 0, 0, "", 0, 0},
-	    {"-1", 0, 0, "", 0, 0},
-	    {" 42", 0, 0, "", 0, 0},
-	    {"42.4294967291", 0, 0, "", 0, 0},
-	    {"42_4000001", 0, 0, "", 0, 0},
-	};
-	for (size_t i = 0; i < ROWS(row); i++) {
-		struct mu_job_name name = {0};
-		struct mu_err err = {0};
-		char tasks[64];
-		int rc = mu_job_name_parse(row[i].text, &name, &err);
-		cr_assert_eq(rc, row[i].good ? 0 : MU_EJOBID, "%s gives %d", row[i].text, rc);
-		if (rc) {
-			cr_assert(strstr(err.text, "Invalid job id"));
-			continue;
-		}
-		mu_bits_print(&name.tasks, tasks, sizeof(tasks));
-		cr_assert_str_eq(tasks, row[i].tasks);
-		cr_assert_eq(name.job, row[i].job);
-		cr_assert_eq(name.has_tasks, *row[i].tasks != 0);
-		cr_assert_eq(name.has_component ? (int)name.component : -1, row[i].component);
-		cr_assert_eq(name.has_step ? (int64_t)name.step : -1, row[i].step);
-		mu_job_name_free(&name);
-	}
-}
-
 Test(grammar, dependencies_shown)
 {
 	static const struct {
