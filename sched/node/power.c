@@ -1,6 +1,7 @@
 /* sched/node/power.c: see power.h. */
 #include "sched/node/power.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proto/config/conf.h"
@@ -105,6 +106,7 @@ static bool rate_allows(struct review *r, uint32_t rate, Mu__RateWindow **window
 		w->count = 0;
 	}
 	SCH_SET(w, count, w->count + 1);
+	assert(w->count <= rate);
 	return true;
 }
 
@@ -116,6 +118,7 @@ static void start_suspend(struct review *r, struct sch_node *n)
 	bool reset = n->row->power_marks & MU_POWER_FORCED ||
 		     mu_conf_SlurmctldParameters_idle_on_node_suspend(sch__conf(ev->st));
 
+	assert(!sch__node_is_busy(n) && !(n->row->flags & NODE_FLAG_POWERING_DOWN));
 	if (!rate_allows(r, r->suspend_rate, &ev->st->cluster->suspend_window))
 		return;
 	r->powered += !!(n->row->flags & NODE_FLAG_POWERED_DOWN);
@@ -145,6 +148,7 @@ static void start_resume(struct review *r, struct sch_node *n)
 {
 	struct sch_state *st = r->ev->st;
 
+	assert(n->row->flags & NODE_FLAG_POWERED_DOWN && !(n->row->power_marks & MU_POWER_RUN_ANY));
 	if ((st->config.max_powered_nodes && r->powered >= st->config.max_powered_nodes) ||
 	    !rate_allows(r, r->resume_rate, &st->cluster->resume_window))
 		return;
@@ -157,6 +161,7 @@ static void start_resume(struct review *r, struct sch_node *n)
 
 static void fail_resume(struct review *r, struct sch_node *n)
 {
+	assert(n->row->flags & NODE_FLAG_POWERING_UP && !(n->row->power_marks & MU_POWER_REBOOTING));
 	if (n->row->base_state != NODE_DOWN)
 		sch__node_set_reason(r->ev, n, "ResumeTimeout reached");
 	n->row->base_state = NODE_DOWN;
@@ -317,6 +322,7 @@ void sch__power_review(struct sch_ev *ev, bool fencing, const struct sch_node_ef
 		review_nodes(&r, fencing);
 		sch__power_settings_done(&r.settings);
 	}
+	assert(r.next_usec > ev->now || r.next_usec == INT64_MAX); /* or the leader would tick without end */
 	SCH_SET(st->cluster, power_review_usec, ev->now);
 	SCH_SET(st->cluster, power_due_usec, r.next_usec == INT64_MAX ? 0 : r.next_usec);
 }

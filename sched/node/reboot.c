@@ -1,6 +1,8 @@
 /* sched/node/reboot.c: see reboot.h. The texts of reasons are those of scontrol(1). */
 #include "sched/node/reboot.h"
 
+#include <assert.h>
+
 #include "proto/config/conf.h"
 #include "sched/node/reason.h"
 
@@ -54,6 +56,7 @@ void sch__reboot_cancel(struct sch_ev *ev, struct sch_node *n)
 
 static void run_reboot_program(struct sch_ev *ev, struct sch_node *n)
 {
+	assert(n->row->flags & MU_NODE_OFF && !(n->row->power_marks & MU_POWER_REBOOTING));
 	sch__power_mark(n, MU_POWER_REBOOTING, MU_POWER_JOB_REBOOT);
 	SCH_SET(n->row, power_pos, ev->at->pos);
 	if (mu_conf_SlurmctldParameters_reboot_from_controller(sch__conf(ev->st)))
@@ -114,6 +117,7 @@ void sch__reboot_complete(struct sch_ev *ev, struct sch_node *n)
 
 void sch__reboot_time_out(struct sch_ev *ev, struct sch_node *n, const struct sch_node_effects *effects)
 {
+	assert(n->row->power_marks & MU_POWER_REBOOTING);
 	forget_reboot(n);
 	sch__power_undrain(n);
 	sch__power_enter(ev, n, 0);

@@ -1,6 +1,8 @@
 /* sched/node/transition.c: see transition.h. */
 #include "sched/node/transition.h"
 
+#include <assert.h>
+
 #include "proto/config/conf.h"
 #include "proto/config/power_program.h"
 #include "sched/node/reason.h"
@@ -29,6 +31,7 @@ void sch__power_mark(struct sch_node *n, uint32_t set, uint32_t clear)
 
 void sch__power_enter(struct sch_ev *ev, struct sch_node *n, uint32_t phase)
 {
+	assert(!(phase & ~(uint32_t)MU_NODE_OFF) && !(phase & (phase - 1))); /* one phase at a time */
 	n->row->flags = (n->row->flags & ~(uint32_t)(MU_NODE_OFF | NODE_FLAG_NO_RESPOND)) | phase;
 	n->row->heard_usec = phase ? 0 : ev->now;
 	SCH_SET(n->row, power_usec, ev->now);
@@ -36,6 +39,7 @@ void sch__power_enter(struct sch_ev *ev, struct sch_node *n, uint32_t phase)
 
 void sch__power_run(struct sch_ev *ev, struct sch_node *n, uint32_t program)
 {
+	assert(program & MU_POWER_RUN_ANY && !(program & (program - 1)));
 	if (!*mu_conf_text(sch__conf(ev->st), mu_power_program_key(program)))
 		return;
 	sch__power_mark(n, program, 0);
