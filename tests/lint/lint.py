@@ -4,7 +4,7 @@
     lint.py RULE [--top DIR] [--build DIR]     one rule; exit 1 and the sentences when it is broken
     lint.py self-test                          every rule against a small tree that breaks it
 
-Rules on the source: banned, words, length, rows. Rules on a build: archives, programs."""
+Rules on the source: banned, messages, words, length, rows. Rules on a build: archives, programs."""
 import argparse
 import os
 import re
@@ -88,6 +88,47 @@ def rule_banned(top, build):
         if room == "sched":
             for match in FLOATING.finditer(text):
                 broken.append("%s:%d: %s in the scheduler" % (path, line_of(text, match.start()), match.group(1)))
+    return broken
+
+
+# ---- conditions on the text of a message -----------------------------------------------------------------------------------------
+
+# Files that read text for which no code exists.
+TEXT_READERS = {
+    "proto/schema/released_text.c": "rows and replies of released versions",
+    "log/tools/archive/auditor.c": "the output of released muster-history programs",
+    "query/store/store.c": "RocksDB's C API",
+    "query/store/view.c": "RocksDB's C API",
+    "log/filter/script.c": "Lua's syntax errors",
+    "cli/step/libraries.c": "the output of ldd",
+    "cli/import/convert.c": "the output of Slurm's sacct",
+}
+MESSAGE = r"(?:\b(?:\w*err\w*|reply|verdict|why|cause|inner)(?:->|\.)text|\b(?:\w*(?:reason|detail|refusal)|reason_user|message|sentence))\b(?![-.(])"
+COMPARISON = re.compile(r"\b(?:strn?(?:case)?cmp|str(?:case)?str|memmem|fnmatch|sscanf|starts_with|has_prefix|\w+_same|same_text)"
+                        r"\(((?:[^()]|\([^()]*\))*)\)")
+FIRST_LETTER = re.compile(MESSAGE + r"\[\d+\] [!=]= '")
+SCRIPT_COMPARISON = re.compile(r"\b(?:message|detail|reason)(?:\.(?:includes|startsWith|endsWith|match|indexOf|search)\(| [!=]==? \"[^\"])"
+                               r"|\.(?:test|exec)\([\w.]*\b(?:message|detail|reason)\)")
+
+
+def message_comparisons(text):
+    """Positions where C text compares a message with a constant, or anything with a phrase."""
+    code = without_comments(text)
+    constants = "|".join(['"', r"\b[A-Z][A-Z_]+\b"] + [r"\b%s\b" % name for name in re.findall(r'const char (\w+)\[\] = "', code)])
+    for call in COMPARISON.finditer(code):
+        phrase = any(re.search(r"[a-z] [a-z]{2}", literal) for literal in text[call.start(1):call.end(1)].split('"')[1::2])
+        if phrase or re.search(MESSAGE, call.group(1)) and re.search(constants, call.group(1).replace('""', "")):
+            yield call.start()
+    yield from (match.start() for match in FIRST_LETTER.finditer(code))
+
+
+def rule_messages(top, build):
+    broken = []
+    for path in sources(top, (".c", ".h", ".def", ".js")):
+        if room_of(path) and path not in TEXT_READERS:
+            text = read(top, path)
+            found = [m.start() for m in SCRIPT_COMPARISON.finditer(text)] if path.endswith(".js") else message_comparisons(text)
+            broken += ["%s:%d: a condition on the text of a message; use enum mu_cause or a field" % (path, line_of(text, at)) for at in found]
     return broken
 
 
@@ -310,6 +351,7 @@ RULES = {name[5:]: function for name, function in list(globals().items()) if nam
 # ---- the rules themselves under test ---------------------------------------------------------------------------------------------
 
 GOOD = {
+    "cli/a.c": 'int changed = strcmp(a->reason ? a->reason : "", b->reason) || strcmp(word, "reason");\n',
     "proto/base/a.h": "#include <stdint.h>\n",
     "proto/base/a.c": '#include "proto/base/a.h"\n\nint a(void)\n{\n\treturn 0; /* calls no strcpy() */\n}\n',
     "sched/a.c": '#include "proto/base/a.h"\nint b(int signal);\n',
@@ -324,6 +366,12 @@ BAD = [
     ("banned", "exec/b.c", "void f(void)\n{\n\tsignal(1, 0);\n}\n"),
     ("banned", "sched/b.c", "int f(void)\n{\n\treturn time(0);\n}\n"),
     ("banned", "sched/b.c", "static double f;\n"),
+    ("messages", "cli/b.c", 'int a = strstr(err->text, "key");\n'),
+    ("messages", "cli/b.c", 'int a = strstr(line, "mutually exclusive");\n'),
+    ("messages", "cli/b.c", "int a = err.text[0] == ' ';\n"),
+    ("messages", "sched/b.c", "int a = sch__same(n->row->reason, SILENT);\n"),
+    ("messages", "query/b.c", 'const char low[] = "Low";\nint a = strncmp(job->end_detail, low, strlen(low));\n'),
+    ("messages", "cli/b.js", 'if (error.message.includes("token")) f();\n'),
     ("words", "cli/b.c", "/* TO" + "DO: later */\n"),
     ("words", "cli/b.md", "See issue" + " 12.\n"),
     ("length", "cli/b.c", "int f(void)\n{\n" + "\tf();\n" * 120 + "}\n"),
