@@ -26,21 +26,15 @@ int cli_immediate_exit_code(void)
 	return exit_code_from("SLURM_EXIT_IMMEDIATE");
 }
 
-static bool starts_with(const char *text, const char *start)
-{
-	return strncmp(text, start, strlen(start)) == 0;
-}
-
 int cli_report_bad_options(const struct cli *c, const struct mu_err *err)
 {
 	char text[MU_ERR_TEXT], *rest = text;
 
-	if (strstr(err->text, "mutually exclusive") || starts_with(err->text, "No command given") ||
-	    starts_with(err->text, "Can not execute")) {
+	if (err->cause == MU_CAUSE_OPTION_CONFLICT || err->cause == MU_CAUSE_NO_PROGRAM) {
 		cli_fatal(c, "%s", err->text);
 		return 1;
 	}
-	if (starts_with(err->text, "unrecognized option")) {
+	if (err->cause == MU_CAUSE_UNKNOWN_OPTION) {
 		cli_say(c, "%s", err->text);
 		(void)fprintf(stderr, "Try \"%s --help\" for more information\n", c->name);
 		return CLI_EXIT_USAGE_SUBMIT;
@@ -48,7 +42,7 @@ int cli_report_bad_options(const struct cli *c, const struct mu_err *err)
 	memcpy(text, err->text, sizeof text);
 	for (const char *line; (line = strsep(&rest, "\n"));)
 		cli_error(c, "%s", line);
-	if (err->code == MU_ESYNTAX || starts_with(err->text, "Invalid directive"))
+	if (err->code == MU_ESYNTAX || err->cause == MU_CAUSE_DIRECTIVE)
 		return CLI_EXIT_USAGE_SUBMIT;
 	return cli_error_exit_code();
 }

@@ -8,7 +8,7 @@ foreach n : ['spec', 'conf', 'rows', 'account', 'reservation', 'recurring', 'eve
     depend_files: pb_files,
     command: pb_command + [meson.current_source_dir() / n + '.proto'])
 endforeach
-pb_lib = static_library('mu_pb', pb_src, 'event_type.c', 'released_text.c', 'reply.c', dependencies: pbc_dep, include_directories: root_inc,
+pb_lib = static_library('mu_pb', pb_src, dependencies: pbc_dep, include_directories: root_inc,
   c_args: ['-Wno-missing-prototypes'])
 pb_headers = [custom_target('field_numbers', input: ['field_numbers.py', pb_files], output: 'field_numbers.h', capture: true,
   command: [find_program('python3'), '@INPUT@'])]

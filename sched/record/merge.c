@@ -6,18 +6,6 @@
 
 #include <assert.h>
 
-/* True when M gives FIELD a value. */
-bool sch__present(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
-{
-	return mu_field_count(m, f);
-}
-
-/* Takes FIELD's value away. */
-void sch__absent(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
-{
-	mu_field_clear(m, f);
-}
-
 /* Fields present in FROM replace those of INTO (shallow: INTO then borrows from FROM). */
 void sch__merge(ProtobufCMessage *into, const ProtobufCMessage *from)
 {

@@ -4,8 +4,6 @@
 
 #include "sched/record/state.h"
 
-bool sch__present(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f);
-void sch__absent(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f);
 void sch__merge(ProtobufCMessage *into, const ProtobufCMessage *from);
 void sch__strip(const struct sch_state *st, ProtobufCMessage *m);
 
