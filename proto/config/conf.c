@@ -85,6 +85,14 @@ int mu_conf_parse(const char *file, const char *text, mu_conf_reader reader, mu_
 	return run(&c, text, ret_config);
 }
 
+int mu_conf_parse_argument(const char *name, const char *text, mu_conf_reader reader, void *arg, struct mu_arena *arena,
+			   Mu__Config **ret_config, struct mu_err *err)
+{
+	struct conf c = {
+	    .reader = reader, .is_argument = true, .arg = arg, .arena = arena, .err = err, .main = name, .file = name};
+	return run(&c, text, ret_config);
+}
+
 Mu__Config *mu_conf_check(const char *file, const char *text, mu_conf_reader reader, mu_conf_report report,
 			  void *arg, struct mu_arena *arena)
 {

@@ -37,6 +37,10 @@ typedef void (*mu_conf_note)(void *arg, const char *sentence);
 int mu_conf_parse(const char *file, const char *text, mu_conf_reader reader, mu_conf_note note, void *arg, struct mu_arena *arena,
 		  Mu__Config **ret_config, struct mu_err *err);
 
+/* The same for TEXT that is made from a command line: errors name no line, and a resource that is not in GresTypes is one. */
+int mu_conf_parse_argument(const char *name, const char *text, mu_conf_reader reader, void *arg, struct mu_arena *arena,
+			   Mu__Config **ret_config, struct mu_err *err);
+
 enum mu_conf_finding {
 	MU_CONF_ERROR,	    /* the daemons refuse the configuration */
 	MU_CONF_DIFFERENCE, /* users will notice that it does not act as under Slurm */

@@ -118,6 +118,9 @@ int conf__node_gres(struct conf *c, const char *value, Mu__NodeConf *node)
 	node->n_gres = 0;
 	for (size_t i = 0; i < count; i++) {
 		if (!is_declared(c, ask[i]->name)) {
+			if (c->is_argument)
+				return conf__fail(c, MU_EINVAL, "Gres has %s, which is not in GresTypes; add it there and run "
+						  "scontrol reconfigure", ask[i]->name);
 			conf__note(c, ask[i]->name, "the resource is ignored, because it is not in GresTypes");
 			continue;
 		}

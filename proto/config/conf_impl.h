@@ -59,6 +59,7 @@ struct conf {
 	mu_conf_reader reader;
 	mu_conf_note note;
 	mu_conf_report report; /* set when checking: errors do not end the parse */
+	bool is_argument; /* the main text comes from a command line */
 	int errors;
 	void *arg;
 	struct mu_arena *arena;

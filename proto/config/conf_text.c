@@ -20,7 +20,7 @@ int conf__fail(struct conf *c, int code, const char *format, ...)
 	const char *confusable = mu_text_confusable(sentence, len);
 	if (confusable)
 		snprintf(sentence + len, sizeof(sentence) - len, " (the text contains %s)", confusable);
-	if (!c->file) /* One word alone. */
+	if (!c->file || (c->is_argument && !strcmp(c->file, c->main)))
 		return mu_fail(c->err, code, "%s", sentence);
 	if (!c->line)
 		return mu_fail(c->err, code, "%s: %s", c->file, sentence);

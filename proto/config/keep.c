@@ -11,11 +11,8 @@
 #include "proto/config/conf.h"
 #include "proto/value/units.h"
 
-static const struct {
-	enum mu_conf_key key;
-	const char *what;
-} tiers[MU_KEEP_TIERS] = {
-#define MU_KEEP(tier, key, what) {key, what},
+static const enum mu_conf_key tiers[MU_KEEP_TIERS] = {
+#define MU_KEEP(tier, key, what) key,
 #include "proto/config/keep.def"
 #undef MU_KEEP
 };
@@ -67,7 +64,7 @@ int mu_keep_parse(const char *text, int64_t *ret_sec, char ret_text[MU_KEEP_TEXT
 
 int64_t mu_keep_sec(const Mu__Config *config, enum mu_keep_tier tier)
 {
-	const char *value = mu_conf_stored(config, tiers[tier].key);
+	const char *value = mu_conf_stored(config, tiers[tier]);
 	char text[MU_KEEP_TEXT];
 	int64_t sec;
 
@@ -76,12 +73,7 @@ int64_t mu_keep_sec(const Mu__Config *config, enum mu_keep_tier tier)
 
 const char *mu_keep_key(enum mu_keep_tier tier)
 {
-	return mu_conf_keys[tiers[tier].key].name;
-}
-
-const char *mu_keep_what(enum mu_keep_tier tier)
-{
-	return tiers[tier].what;
+	return mu_conf_keys[tiers[tier]].name;
 }
 
 static void add_number(struct mu_hasher *h, uint64_t n)

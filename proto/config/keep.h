@@ -29,7 +29,6 @@ int mu_keep_parse(const char *text, int64_t *ret_sec, char ret_text[MU_KEEP_TEXT
 /* For how long TIER is kept by CONFIG (NULL: no configuration yet), in seconds; 0: for ever. */
 int64_t mu_keep_sec(const Mu__Config *config, enum mu_keep_tier tier);
 const char *mu_keep_key(enum mu_keep_tier tier);  /* "MusterKeepJobs" */
-const char *mu_keep_what(enum mu_keep_tier tier); /* "the records of ended jobs" */
 
 /* What the cluster's key signs of a cut: everything in it but the signature. */
 void mu_cut_hash(const Mu__Cut *cut, struct mu_hash *ret);

@@ -148,4 +148,5 @@ def bench_fault_failover(bench):
     (current, failed), (release, release_failed) = (zip(*side) for side in zip(*samples))
     bench.row("kill -9 of the leader to the next job ID, mean", statistics.mean(current), "s", worst=max(current),
               release=statistics.mean(release), ratio=statistics.mean(current) / statistics.mean(release),
+              standard_error=((statistics.variance(current) + statistics.variance(release)) / len(samples)) ** 0.5,
               failed_requests=sum(failed), failed_in_release=sum(release_failed))
