@@ -323,11 +323,6 @@ static uint32_t *cpus_of(Mu__AllocNode *const *alloc, size_t nodes, uint32_t thr
 	return cpus;
 }
 
-const char *mu_alloc_cpus(Mu__AllocNode *const *alloc, size_t nodes, struct mu_arena *arena)
-{
-	return counts_text(cpus_of(alloc, nodes, 0, arena), nodes, arena);
-}
-
 const char *mu_job_cpus(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, struct mu_arena *arena)
 {
 	return counts_text(cpus_of(alloc, nodes, spec->threads_per_core, arena), nodes, arena);

@@ -68,10 +68,8 @@ uint32_t mu_usable_cpus(const Mu__AllocNode *node, uint32_t threads);
 
 /* Does this value of SelectTypeParameters (NULL: none) have tasks fill one node before the next? */
 bool mu_layout_packs(const char *parameters);
-/* In that form and in ARENA, NULL without nodes: a job's CPUs on each node, and where srun would put its
+/* In that form and in ARENA, NULL without nodes: a job's usable CPUs on each node, and where srun would put its
  * tasks. A job that does not count them has as many as fit: mpirun starts so many. */
-const char *mu_alloc_cpus(Mu__AllocNode *const *alloc, size_t nodes, struct mu_arena *arena);
-/* The same of the CPUs that --threads-per-core leaves to the job's tasks. */
 const char *mu_job_cpus(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, struct mu_arena *arena);
 const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__JobSpec *spec, bool pack,
 			   struct mu_arena *arena);

@@ -1,9 +1,7 @@
-/* proto/value/array.c: array indexes and job names. See array.h. */
+/* proto/value/array.c: array indexes. See array.h. */
 #include "proto/value/array.h"
 
 #include <string.h>
-
-#include "proto/value/states.h"
 
 enum { MAX_INDEX = 4000000 };
 
@@ -140,76 +138,4 @@ void mu_array_print(const struct mu_bits *tasks, uint32_t throttle, struct mu_bu
 	}
 	if (throttle)
 		mu_buf_printf(out, "%%%u", throttle);
-}
-
-/* ---- job names ---- */
-
-void mu_job_name_free(struct mu_job_name *name)
-{
-	if (name)
-		mu_bits_free(&name->tasks);
-}
-
-static bool take_tasks(const char **p, struct mu_job_name *out)
-{
-	const char *end = **p == '[' ? strchr(*p, ']') : *p + strspn(*p, "0123456789");
-	char list[1024];
-	struct mu_array array;
-	if (!end)
-		return false;
-	end += *end == ']';
-	size_t len = (size_t)(end - *p);
-	if (!len || len >= sizeof(list) || memchr(*p, '%', len))
-		return false;
-	memcpy(list, *p, len);
-	list[len] = 0;
-	if (mu_array_parse(list, MAX_INDEX + 1, &array, NULL))
-		return false;
-	out->tasks = array.tasks;
-	out->has_tasks = true;
-	*p = end;
-	return true;
-}
-
-static bool take_step(const char **p, struct mu_job_name *out)
-{
-	uint64_t n;
-	out->has_step = true;
-	if (!strcmp(*p, "batch") || !strcmp(*p, "extern")) {
-		out->step = **p == 'b' ? MU_STEP_BATCH : MU_STEP_EXTERN;
-		*p += strlen(*p);
-		return true;
-	}
-	if (!take_number(p, MU_STEP_BATCH - 1, &n) || n >= MU_STEP_BATCH)
-		return false;
-	out->step = (uint32_t)n;
-	return true;
-}
-
-int mu_job_name_parse(const char *text, struct mu_job_name *ret, struct mu_err *err)
-{
-	struct mu_job_name out = {0};
-	const char *p = text;
-	uint64_t n = 0;
-	bool good = take_number(&p, UINT32_MAX, &n) && n > 0 && n <= UINT32_MAX;
-	out.job = (uint32_t)n;
-	if (good && *p == '_') {
-		p++;
-		good = take_tasks(&p, &out);
-	} else if (good && *p == '+') {
-		p++;
-		good = take_number(&p, MAX_INDEX, &n) && n <= MAX_INDEX;
-		out.component = (uint32_t)n;
-		out.has_component = true;
-	}
-	if (good && *p == '.') {
-		p++;
-		good = take_step(&p, &out);
-	}
-	if (!good || *p) {
-		mu_job_name_free(&out);
-		return mu_fail(err, MU_EJOBID, "Invalid job id %.80s", text);
-	}
-	*ret = out;
-	return 0;
 }

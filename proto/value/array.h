@@ -1,4 +1,4 @@
-/* proto/value/array.h: array indexes ("0-9:2%3") and how jobs, tasks and steps are named ("42_3.batch"). Pure. */
+/* proto/value/array.h: array indexes ("0-9:2%3"). Pure. */
 #ifndef PROTO_ARRAY_H
 #define PROTO_ARRAY_H
 
@@ -68,20 +68,5 @@ bool mu_runs_unpack(const uint32_t *v, size_t count, uint32_t total, struct mu_r
 void mu_tasks_select(const struct mu_tasks *tasks, const struct mu_tasks *some, struct mu_runs *ret);
 /* "1-5,7" as mu_array_print without the step form's loss: the indexes of the tasks in R. */
 void mu_runs_print(const struct mu_runs *r, const struct mu_tasks *tasks, uint32_t throttle, struct mu_buf *out);
-
-/* What people call a job: 42, 42_3, 42_[1-3,7], 42+1, 42.0, 42.batch, 42_3.1. */
-struct mu_job_name {
-	uint32_t job;
-	bool has_tasks;	      /* _T or _[...] */
-	struct mu_bits tasks; /* owned: mu_job_name_free */
-	bool has_component;   /* +K of a heterogeneous job */
-	uint32_t component;
-	bool has_step;
-	uint32_t step; /* a number, MU_STEP_BATCH or MU_STEP_EXTERN */
-};
-
-/* 0 or MU_EJOBID with a sentence; job 0 is refused. Task indexes are below 4,000,001. */
-int mu_job_name_parse(const char *text, struct mu_job_name *ret, struct mu_err *err);
-void mu_job_name_free(struct mu_job_name *name);
 
 #endif
