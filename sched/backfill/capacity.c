@@ -8,10 +8,12 @@
 #include "proto/base/fixed.h"
 #include "sched/backfill/pass_preempt.h"
 #include "sched/backfill/promise.h"
+#include "sched/state/gpus.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/shape.h"
 #include "sched/state/share.h"
 
 /* Sums for this many time limits are made outside the budget, so that a slice gets past them. */
@@ -35,6 +37,7 @@ struct sch_capacity {
 	const struct sch_part *part;
 	uint64_t deep_key; /* queue key of the first job that may be ruled out */
 	bool oversubscribed, reserved;
+	bool gpu_memory; /* DefMemPerGPU replaces the default memory of jobs with GPUs */
 	struct mu_map sums; /* struct free_sum, longest first */
 	uint64_t sums_version;
 	uint32_t sums_made;
@@ -111,6 +114,7 @@ static struct sch_capacity *capacity_of(struct sch_pass *p, const struct sch_par
 				   .part = part,
 				   .deep_key = first_deep_key(part),
 				   .oversubscribed = sch__share_most_in(p->st, part->row->conf->name) > 1,
+				   .gpu_memory = sch__job_default(p->st, part, "DefMemPerGPU") != 0,
 				   .reserved = has_special_reservation(p->st)};
 	c->waiting_ahead = waiting_before_cursor(p->st, part);
 	p->capacity = c;
@@ -125,34 +129,21 @@ void sch__capacity_done(struct sch_pass *p)
 
 /* ---- the least that a job needs ---- */
 
-static uint64_t least_tasks(const struct sch_shape *s)
-{
-	return larger(s->ntasks, s->nodes_min);
-}
-
-static uint64_t gpus_asked(const struct sch_ask *ask, uint32_t count)
-{
-	uint64_t most = 0;
-	for (uint32_t i = 0; i < count; i++)
-		if (sch__same(sch__text(ask[i].name), "gpu"))
-			most = larger(most, ask[i].count);
-	return most;
-}
-
-static struct amounts least_needed(const struct sch_state *st, const struct sch_part *part,
+static struct amounts least_needed(const struct sch_state *st, const struct sch_capacity *c,
 				   const struct sch_shape *s)
 {
-	uint64_t per_node = gpus_asked(s->ask, s->ask_count), mib;
-	uint64_t per_task = per_node ? 0 : gpus_asked(s->task_ask, s->task_ask_count);
+	struct mu_request request = sch__shape_request(s);
+	uint64_t mib;
 	enum sch_mem_kind kind;
 	struct amounts need = {.nodes = s->nodes_min,
 			       .cpus = sch__least_cpus(s),
 			       .idle_nodes = s->exclusive ? s->nodes_min : 0,
 			       .node_cpus = s->cpus_per_task,
-			       .node_gpus = larger(per_node, per_task)};
-	need.gpus =
-	    larger(s->job_gpus, larger(product(per_node, s->nodes_min), product(per_task, least_tasks(s))));
-	sch__part_mem(st, part, s->mem_kind, s->mem_mib, &kind, &mib);
+			       .node_gpus = s->node_gpus ? s->node_gpus : s->task_gpus,
+			       .gpus = mu_request_gpus(&request)};
+	if (need.gpus && c->gpu_memory && s->mem_kind == SCH_MEM_NONE)
+		return need;
+	sch__part_mem(st, c->part, s->mem_kind, s->mem_mib, &kind, &mib);
 	if (st->config.memory && kind == SCH_MEM_NODE) {
 		need.node_mem_mib = mib;
 		need.mem_mib = product(mib, s->nodes_min);
@@ -234,7 +225,7 @@ static bool may_start(struct sch_pass *p, struct sch_capacity *c, const struct s
 	int64_t length_usec = sch__length(shortens ? job->time_min_sec : sch__job_limit_in(job, c->part));
 	if (!p->line)
 		length_usec = 0; /* Without plans, what is free now stays free. */
-	struct amounts need = least_needed(p->st, c->part, job->shape);
+	struct amounts need = least_needed(p->st, c, job->shape);
 	if (version != c->sums_version)
 		mu_map_clear(&c->sums);
 	c->sums_version = version;
