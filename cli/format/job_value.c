@@ -277,7 +277,7 @@ const char *job_oversubscribe(const Mu__JobRow *job)
 		return "NO";
 	if (spec->exclusive_user)
 		return "USER";
-	if (mu_spec_hint_has(spec, "exclusive", "topo"))
+	if (mu_spec_from_hints(spec).exclusive_topo)
 		return "TOPO";
 	return spec->oversubscribe ? "YES" : "OK";
 }

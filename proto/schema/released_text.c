@@ -71,3 +71,8 @@ bool mu_released_names_preemptor(const char *detail)
 {
 	return matches(detail, "preempted by job *");
 }
+
+size_t mu_released_node_list_offset(const char *detail)
+{
+	return matches(detail, "UnavailableNodes:*") ? strlen("UnavailableNodes:") : 0;
+}

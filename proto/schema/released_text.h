@@ -23,5 +23,7 @@ bool mu_released_reason_is_fault(const Mu__NodeRow *node, const char *fault);
 void mu_released_failed_node(const Mu__JobRow *job, struct mu_buf *out);
 /* Whether DETAIL, which may be NULL, names the job that preempted another. */
 bool mu_released_names_preemptor(const char *detail);
+/* Where the host list begins in the DETAIL of ReqNodeNotAvail, or 0. This format is Slurm's, so it is still written. */
+size_t mu_released_node_list_offset(const char *detail);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "proto/base/map.h"
 #include "proto/schema/fields.h"
+#include "proto/schema/released_text.h"
 #include "proto/value/hostlist.h"
 #include "sched/sim/capture.h"
 
@@ -367,12 +368,11 @@ static char *expression(struct sch_names *n, enum sch_names_how how, const char 
 
 static char *detail(struct sch_names *n, enum sch_names_how how, char *text, struct mu_arena *arena)
 {
-	static const char unavailable[] = "UnavailableNodes:";
-	size_t len = sizeof(unavailable) - 1;
-	if (strncmp(text, unavailable, len))
+	size_t len = mu_released_node_list_offset(text);
+	if (!len)
 		return how == SCH_NAMES_RENAME ? (char *)"-" : text;
 	char *list = host_list(n, how, text + len, arena);
-	return mu_arena_printf(arena, "%s%s", unavailable, list ? list : "");
+	return mu_arena_printf(arena, "%.*s%s", (int)len, text, list ? list : "");
 }
 
 static char *text_of(struct sch_names *n, enum sch_names_how how, enum what kind, char *text,
