@@ -106,7 +106,8 @@ def test_bisect_dynamic_nodes(t):
     good, bad = (line.split(".")[0] for line in head.run("muster log dump").ok().out.splitlines() if " submitted " in line)
     events = json.loads(head.run("muster bisect --metric wait:p99 --window 1 --json --good %s --bad %s" % (good, bad)).ok().out)["events"]
     equal(sorted(e["kind"] for e in events), ["nodes_changed", "nodes_changed", "power_exclusions"], "the candidates")
-    check("d2" in str(events[0]) and events[0]["takes_back"] > 0.5 > events[1]["takes_back"], "the events are %s", events)
+    equal(events[0]["pos"], max(e["pos"] for e in events), "the position that is blamed")
+    check(events[0]["takes_back"] > 0.5 > events[1]["takes_back"], "the events are %s", events)
 
 
 @test()
