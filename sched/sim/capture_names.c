@@ -108,6 +108,7 @@ static const struct {
     {"JobSpec", "nodes_required", NODE},
     {"JobSpec", "nodes_excluded", NODE},
     {"JobSpec", "dependency", KEPT},
+    {"JobSpec", "distribution", KEPT},
     {"JobSpec", "array", KEPT},
     {"JobSpec", "licenses", WORD},
     {"JobSpec", "prefer", WORD},
@@ -417,7 +418,7 @@ static void pair(struct sch_names *n, enum sch_names_how how, Mu__KeyValue *kv, 
 /* Options that are kept as text and decide a placement. Their values have no names. */
 static bool decides(const Mu__Hint *hint)
 {
-	static const char *const option[] = {"segment", "exclusive", "gres-flags"};
+	static const char *const option[] = {"segment", "exclusive", "gres-flags", "distribution", "gpus-per-socket"};
 	for (size_t i = 0; hint->name && i < sizeof(option) / sizeof(option[0]); i++)
 		if (!strcmp(hint->name, option[i]))
 			return true;
