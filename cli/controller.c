@@ -15,6 +15,7 @@
 #include "log/os/clock.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 
 enum {
@@ -187,7 +188,7 @@ static int ask_issuer(struct join *j, Mu__JoinAsk *ask, Mu__Reply **ret, struct 
 		return rc;
 	Mu__Reply *reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, opened.data, opened.len, arena);
 	if (reply && reply->code)
-		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		return mu_reply_error(reply, err);
 	if (!reply || reply->answer_case != MU__REPLY__ANSWER_JOIN || !reply->join->members)
 		return mu_fail(err, MU_EPROTO, "malformed reply from the controller at %s", j->token.address);
 	*ret = reply;

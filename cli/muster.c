@@ -40,6 +40,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
+#include "proto/schema/reply.h"
 
 enum { MEMBER_MSEC = 120000, SHOWN_HASH = 64, DIGEST_MSEC = 3000, DIGEST_ROUNDS = 20 };
 
@@ -111,7 +112,7 @@ static void ask_digest(struct told *t)
 	if (cli_ask_within(&t->one, &request, DIGEST_MSEC, &reply, &t->err))
 		return;
 	if (reply->code)
-		mu_fail(&t->err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		mu_reply_error(reply, &t->err);
 	else if (reply->answer_case != MU__REPLY__ANSWER_DIGEST)
 		mu_fail(&t->err, MU_EPROTO, "no digest in its reply");
 	else

@@ -36,6 +36,7 @@ static const struct {
 
 enum kind { K_CLUSTER, K_TREE, K_GROUPS, K_TOP, K_SIZES, K_NODES, K_DEVICES, K_RESERVATION };
 #define BIT(key) (1u << (key))
+enum { GPUS_BY_DEFAULT = 1 << 16, WCKEY_FIRST = 1 << 17, TRAITS = GPUS_BY_DEFAULT | WCKEY_FIRST }; /* beside the keys */
 static const struct {
 	const char *family, *report;
 	enum kind kind;
@@ -52,7 +53,7 @@ static const struct {
      "usage by user and account"},
     {"cluster", "UserUtilizationByWCKey", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY),
      "Cluster/User/WCKey Utilization", "cluster,login,proper,wckey%15,used", "usage by user and WCKey"},
-    {"cluster", "WCKeyUtilizationByUser", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY),
+    {"cluster", "WCKeyUtilizationByUser", K_GROUPS, BIT(BY_USER) | BIT(BY_WCKEY) | WCKEY_FIRST,
      "Cluster/WCKey/User Utilization", "cluster,wckey%15,login,proper,used", "usage by WCKey and user"},
     {"cluster", "UtilizationByPartition", K_GROUPS, BIT(BY_PARTITION), "Cluster/Partition Utilization",
      "cluster,partition,jobs,used", "usage by partition"},
@@ -62,9 +63,9 @@ static const struct {
      "cluster,reservation,jobs,used", "usage by reservation"},
     {"cluster", "UtilizationByNode", K_NODES, 0, "Cluster/Node Utilization", "cluster,nodename,used",
      "usage by node"},
-    {"cluster", "UtilizationByDevice", K_DEVICES, 0, "Cluster/Device Utilization",
+    {"cluster", "UtilizationByDevice", K_DEVICES, GPUS_BY_DEFAULT, "Cluster/Device Utilization",
      "cluster,device,used,unused", "allocated and unused time per device"},
-    {"cluster", "UnusedDevices", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER), "Devices held and not used",
+    {"cluster", "UnusedDevices", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER) | GPUS_BY_DEFAULT, "Devices held and not used",
      "cluster,accounts,login,proper,used,unused", "devices not assigned to any step, by user"},
     {"job", "SizesByAccount", K_SIZES, BIT(BY_ACCOUNT), "Job Sizes", "accounts%9",
      "usage by job size and account"},
@@ -82,7 +83,7 @@ struct sreport {
 	struct cli *cli;
 	const struct cli_args *args;
 	enum kind kind;
-	unsigned keys;
+	unsigned keys, traits;
 	const char *title, *format_text;
 	int64_t from, to;
 	bool from_given, to_given;
@@ -128,7 +129,8 @@ static int read_report(struct sreport *s, const char *family, const char *report
 		    strncasecmp(reports[i].report, report, strlen(report)) != 0)
 			continue;
 		s->kind = reports[i].kind;
-		s->keys = reports[i].keys;
+		s->keys = reports[i].keys & ~(unsigned)TRAITS;
+		s->traits = reports[i].keys & TRAITS;
 		s->title = reports[i].title;
 		s->format_text = reports[i].format;
 		return 0;
@@ -260,7 +262,7 @@ static int read_options(struct sreport *s, struct mu_err *err)
 			       "--json and --yaml require -t Seconds, Minutes, Hours or Percent");
 	s->sums.tres = cli_split(&s->cli->arena,
 				 tres			      ? tres
-				 : strstr(s->title, "Device") ? "gres/gpu"
+				 : s->traits & GPUS_BY_DEFAULT ? "gres/gpu"
 							      : "cpu",
 				 &s->sums.tress);
 	if (!s->sums.tress || s->sums.tress > REPORT_TRES_MAX)
@@ -523,7 +525,7 @@ static int by_use(const void *a, const void *b)
 
 static void print_groups(struct sreport *s)
 {
-	bool by_key = strncmp(s->title, "Cluster/WCKey", 13) == 0;
+	bool by_key = s->traits & WCKEY_FIRST;
 	size_t n;
 	struct report_group *v = report_groups(&s->sums, s->keys, &s->cli->arena, &n);
 
