@@ -100,8 +100,8 @@ int cli_host_file_set(const char *path, struct mu_arena *arena, char **ret_list,
 	if (rc)
 		return rc;
 	if (!count)
-		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE, "Invalid --nodefile node file: %s contains no host names",
-			       path);
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_VALUE,
+				     "Invalid --nodefile node file: %s contains no host names", path);
 	qsort(names, count, sizeof *names, compare_names);
 	for (size_t i = 1; i < count; i++)
 		if (strcmp(names[distinct - 1], names[i]) != 0)

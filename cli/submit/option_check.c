@@ -148,8 +148,9 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	case OPT_wait_step:
 		return is_number(g->value, strlen(g->value))
 			   ? 0
-			   : mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_NUMBER, "Invalid numeric value \"%s\" for --%s.", g->value,
-				     g->option->name);
+			   : mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_NUMBER,
+					   "Invalid numeric value \"%s\" for --%s.", g->value,
+					   g->option->name);
 	case OPT_kill_command:
 		return cli_signal_parse(g->value, &signal, NULL)
 			   ? expected(g->value, "a signal's name or number", err)
@@ -199,10 +200,11 @@ static int check_combinations(struct cli *c, const struct cli_args *args, struct
 			       "-r,--relative not allowed with -w,--nodelist or -x,--exclude.");
 	if (both_given(args, OPT_exclusive, OPT_oversubscribe))
 		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
-			       "--exclusive and --oversubscribe options are mutually exclusive");
+				     "--exclusive and --oversubscribe options are mutually exclusive");
 	if (c->command == MU_SRUN && getenv("SLURM_TEST_EXEC") && args->word_count &&
 	    !cli_args_has(args, OPT_multi_prog) && !cli_find_program(&c->arena, args->words[0]))
-		return mu_fail_cause(err, MU_ENOENT, MU_CAUSE_NO_PROGRAM, "Can not execute %s", args->words[0]);
+		return mu_fail_cause(err, MU_ENOENT, MU_CAUSE_NO_PROGRAM, "Can not execute %s",
+				     args->words[0]);
 	return 0;
 }
 

@@ -62,7 +62,8 @@ static int set_cpus_per_gpu(const struct cli_args *args, Mu__JobSpec *spec, stru
 			       *task = cli_args_last(args, OPT_cpus_per_task);
 
 	if (gpu && task && task->level == gpu->level)
-		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT, "--cpus-per-gpu is mutually exclusive with --cpus-per-task");
+		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
+				     "--cpus-per-gpu is mutually exclusive with --cpus-per-task");
 	if (gpu && task && task->level > gpu->level)
 		spec->has_cpus_per_gpu = spec->cpus_per_gpu = 0;
 	else if (gpu)
@@ -205,9 +206,8 @@ int cli_spec_job_gpus(const struct cli *c, Mu__JobSpec *spec, struct mu_err *err
 	bool some = n.job || n.node || n.task || spec->ntasks_per_gpu;
 	char text[256];
 
-	if ((some || spec->gpu_freq) &&
-	    (asks_for_shares(spec->gres, spec->n_gres) ||
-	     asks_for_shares(spec->gres_task, spec->n_gres_task)))
+	if ((some || spec->gpu_freq) && (asks_for_shares(spec->gres, spec->n_gres) ||
+					 asks_for_shares(spec->gres_task, spec->n_gres_task)))
 		return mu_fail(err, MU_EGRES, "%s: shard and mps cannot be combined with %s",
 			       mu_strerror(MU_EGRES), some ? "whole GPUs" : "--gpu-freq");
 	n.node_given = n.node && (!n.socket ||

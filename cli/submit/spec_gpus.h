@@ -12,7 +12,6 @@ int cli_spec_gpus(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 
 /* For a new job: checks that the counts agree, and sets the number of tasks where --gpus-per-task needs it. Prints
  * what is wrong, as Slurm does, and returns MU_EGRES for the caller to print. */
-int cli_spec_job_gpus(const struct cli *c, Mu__JobSpec *spec,
-		      struct mu_err *err);
+int cli_spec_job_gpus(const struct cli *c, Mu__JobSpec *spec, struct mu_err *err);
 
 #endif

@@ -134,7 +134,8 @@ static struct value get_hint(struct desc *d, const struct field *f)
 
 static int set_hint(struct desc *d, const struct field *f, struct value v, struct mu_err *err)
 {
-	mu_spec_hint_set(d->spec, f->hint, v.text ? mu_text_to_utf8(v.text, v.len, d->arena) : NULL, d->arena);
+	mu_spec_hint_set(d->spec, f->hint, v.text ? mu_text_to_utf8(v.text, v.len, d->arena) : NULL,
+			 d->arena);
 	return 0;
 }
 

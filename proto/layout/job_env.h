@@ -10,7 +10,7 @@
 struct mu_job_env {
 	enum { MU_ENV_SALLOC, MU_ENV_BATCH, MU_ENV_STEP } of;
 	const char *cluster, *conf_path, *submit_dir;
-	bool pack; /* CR_Pack_Nodes */
+	bool pack;						     /* CR_Pack_Nodes */
 	void (*put)(void *arg, const char *name, const char *value); /* must ignore a NULL or empty value */
 	void *arg;
 };

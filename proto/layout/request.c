@@ -211,7 +211,8 @@ uint64_t mu_job_mem_mib(const Mu__JobRow *job, bool allocated)
 	return mib;
 }
 
-static void add_gres(const char *name, const char *type, uint64_t count, struct mu_arena *arena, struct mu_tres *sum)
+static void add_gres(const char *name, const char *type, uint64_t count, struct mu_arena *arena,
+		     struct mu_tres *sum)
 {
 	const char *tres = mu_arena_printf(arena, "gres/%s", name ? name : "");
 	mu_tres_add(sum, arena, tres, count);
@@ -234,15 +235,16 @@ void mu_job_gres(const Mu__JobRow *job, bool allocated, struct mu_arena *arena, 
 		add_gres(s->gres[i]->name, s->gres[i]->type, s->gres[i]->count * r.nodes, arena, sum);
 	for (size_t i = 0; i < s->n_gres_task; i++)
 		if (!r.node_gpus || !mu_gpu_count(&s->gres_task[i], 1))
-			add_gres(s->gres_task[i]->name, s->gres_task[i]->type, s->gres_task[i]->count * r.tasks, arena, sum);
+			add_gres(s->gres_task[i]->name, s->gres_task[i]->type,
+				 s->gres_task[i]->count * r.tasks, arena, sum);
 	if (r.job_gpus && !r.node_gpus && !r.task_gpus)
 		add_gres("gpu", s->n_gres_job ? s->gres_job[0]->type : NULL, r.job_gpus, arena, sum);
 }
 
 /* ---- steps ---- */
 
-int mu_step_counts(const Mu__JobSpec *spec, enum mu_step_source tasks, enum mu_step_source nodes, Mu__StepAsk *ask,
-		   struct mu_err *err)
+int mu_step_counts(const Mu__JobSpec *spec, enum mu_step_source tasks, enum mu_step_source nodes,
+		   Mu__StepAsk *ask, struct mu_err *err)
 {
 	bool own_nodes = nodes == MU_STEP_OWN, named = !own_nodes && ask->n_nodes_required;
 	uint32_t count = named ? (uint32_t)ask->n_nodes_required : MAX(spec->nodes_min, 1);
@@ -270,8 +272,8 @@ bool mu_step_has_own_memory(const Mu__StepAsk *ask)
 	return ask->has_mem_mib || ask->has_mem_cpu_mib || ask->has_mem_gpu_mib;
 }
 
-struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder *job, bool exact, uint32_t tasks,
-				  uint64_t gpus)
+struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder *job, bool exact,
+				  uint32_t tasks, uint64_t gpus)
 {
 	const Mu__JobSpec *spec = job->spec;
 	struct mu_request r = {.nodes = 1,

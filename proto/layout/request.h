@@ -23,7 +23,8 @@ struct mu_job_counts {
 };
 
 /* Derives the counts that S omits from those that it gives. On a contradiction, RET has those derived so far. */
-int mu_job_counts(const Mu__JobSpec *s, uint32_t node_cpus_max, struct mu_job_counts *ret, struct mu_err *err);
+int mu_job_counts(const Mu__JobSpec *s, uint32_t node_cpus_max, struct mu_job_counts *ret,
+		  struct mu_err *err);
 /* Only the part of it that concerns GPUs, for W that has its nodes and tasks. */
 int mu_job_counts_by_gpus(const Mu__JobSpec *s, struct mu_job_counts *w, struct mu_err *err);
 
@@ -56,13 +57,13 @@ enum mu_step_source { MU_STEP_UNSET, MU_STEP_FROM_JOB, MU_STEP_OWN };
 
 /* Sets the numbers of tasks and nodes in ASK, which has its lists of nodes. TASKS and NODES are the sources of --ntasks
  * and --nodes in SPEC. 0, or MU_ENODECOUNT for fewer tasks than nodes. */
-int mu_step_counts(const Mu__JobSpec *spec, enum mu_step_source tasks, enum mu_step_source nodes, Mu__StepAsk *ask,
-		   struct mu_err *err);
+int mu_step_counts(const Mu__JobSpec *spec, enum mu_step_source tasks, enum mu_step_source nodes,
+		   Mu__StepAsk *ask, struct mu_err *err);
 
 /* A step's request on one node where it has TASKS and GPUS, with what it inherits from JOB. EXACT: it takes only the
  * CPUs that it requests. Memory of 0 means all that the job has. */
-struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder *job, bool exact, uint32_t tasks,
-				  uint64_t gpus);
+struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder *job, bool exact,
+				  uint32_t tasks, uint64_t gpus);
 bool mu_step_has_own_memory(const Mu__StepAsk *ask);
 
 #endif

@@ -39,8 +39,10 @@ static void convert_hint(Mu__JobSpec *s, const char *name, char *value)
 	const struct {
 		const char *name;
 		char **field;
-	} texts[] = {{"acctg-freq", &s->acctg_freq}, {"distribution", &s->distribution}, {"get-user-env", &s->get_user_env},
-		     {"gpu-bind", &s->gpu_bind}, {"gpu-freq", &s->gpu_freq}, {"mem-bind", &s->mem_bind}, {"tres-bind", &s->tres_bind}};
+	} texts[] = {{"acctg-freq", &s->acctg_freq},	 {"distribution", &s->distribution},
+		     {"get-user-env", &s->get_user_env}, {"gpu-bind", &s->gpu_bind},
+		     {"gpu-freq", &s->gpu_freq},	 {"mem-bind", &s->mem_bind},
+		     {"tres-bind", &s->tres_bind}};
 
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (strcmp(name, texts[i].name) == 0)
@@ -55,8 +57,10 @@ static void convert_hint(Mu__JobSpec *s, const char *name, char *value)
 	} else if (strcmp(name, "exclusive") == 0) {
 		s->has_exclusive_topo = s->exclusive_topo = has_word(value, "topo");
 	} else if (strcmp(name, "gres-flags") == 0) {
-		s->has_one_task_per_sharing = s->one_task_per_sharing = has_word(value, "one-task-per-sharing");
-		s->has_multiple_tasks_per_sharing = s->multiple_tasks_per_sharing = has_word(value, "multiple-tasks-per-sharing");
+		s->has_one_task_per_sharing = s->one_task_per_sharing =
+		    has_word(value, "one-task-per-sharing");
+		s->has_multiple_tasks_per_sharing = s->multiple_tasks_per_sharing =
+		    has_word(value, "multiple-tasks-per-sharing");
 	}
 }
 

@@ -37,7 +37,7 @@ struct sch_capacity {
 	const struct sch_part *part;
 	uint64_t deep_key; /* queue key of the first job that may be ruled out */
 	bool oversubscribed, reserved;
-	bool gpu_memory; /* DefMemPerGPU replaces the default memory of jobs with GPUs */
+	bool gpu_memory;    /* DefMemPerGPU replaces the default memory of jobs with GPUs */
 	struct mu_map sums; /* struct free_sum, longest first */
 	uint64_t sums_version;
 	uint32_t sums_made;

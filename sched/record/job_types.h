@@ -47,7 +47,7 @@ struct sch_shape {
 	struct sch_ask *task_ask; /* of each task */
 	uint32_t task_ask_count;
 	uint64_t node_gpus, task_gpus; /* the GPUs in ASK and in TASK_ASK */
-	uint32_t job_gpus; /* of the whole job; 0 where they follow from nodes or tasks */
+	uint32_t job_gpus;	       /* of the whole job; 0 where they follow from nodes or tasks */
 	struct sch_str *gpu_name, *job_gpu_type;
 	uint32_t cpus_per_gpu;
 	struct sch_features feature_kind;

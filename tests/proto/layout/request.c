@@ -58,7 +58,8 @@ Test(request, contradictions)
 	    {{GPUS(gres_job, 0)}, MU_EGRES},
 	};
 	for (size_t i = 0; i < ROWS(row); i++)
-		cr_expect_eq(mu_job_counts(&row[i].spec, 64, &(struct mu_job_counts){0}, NULL), row[i].code, "row %zu", i);
+		cr_expect_eq(mu_job_counts(&row[i].spec, 64, &(struct mu_job_counts){0}, NULL), row[i].code,
+			     "row %zu", i);
 }
 
 Test(request, pending_rows)
@@ -138,10 +139,16 @@ Test(request, step_with_two_tasks_and_two_gpus)
 Test(request, hints_of_old_commands)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	Mu__Hint *hints[] = {HINT("segment", "4"), HINT("segment", "8"), HINT(NULL, "x"), HINT("exclusive", "TOPO"),
-			     HINT("gpus-per-socket", "a100:2"), HINT("get-user-env", ""), HINT("distribution", NULL),
+	Mu__Hint *hints[] = {HINT("segment", "4"),
+			     HINT("segment", "8"),
+			     HINT(NULL, "x"),
+			     HINT("exclusive", "TOPO"),
+			     HINT("gpus-per-socket", "a100:2"),
+			     HINT("get-user-env", ""),
+			     HINT("distribution", NULL),
 			     HINT("gres-flags", "enforce-binding,one-task-per-sharing")};
-	Mu__JobSpec s = mu_spec_from_hints(&(Mu__JobSpec){.hint = hints, .n_hint = ROWS(hints), .mem_bind = "local"});
+	Mu__JobSpec s =
+	    mu_spec_from_hints(&(Mu__JobSpec){.hint = hints, .n_hint = ROWS(hints), .mem_bind = "local"});
 	cr_expect(s.segment == 4 && s.exclusive_topo && s.gpus_per_socket == 2 && !s.distribution);
 	cr_expect(s.one_task_per_sharing && !s.multiple_tasks_per_sharing);
 	cr_expect_str_eq(s.get_user_env, "");
