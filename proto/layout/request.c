@@ -2,7 +2,8 @@
 #include "proto/layout/request.h"
 
 #include <string.h>
-#include <sys/param.h>
+
+#define MAX(a, b) ((a) > (b) ? (a) : (b))
 
 static uint64_t product(uint64_t a, uint64_t b)
 {
@@ -260,7 +261,8 @@ int mu_step_counts(const Mu__JobSpec *spec, enum mu_step_source tasks, enum mu_s
 	if (own_nodes && count > ask->ntasks)
 		return mu_fail(err, MU_ENODECOUNT, "%u tasks cannot run on %u nodes", ask->ntasks, count);
 	ask->has_ntasks = ask->has_nodes = ask->has_nodes_asked = 1;
-	ask->nodes = MIN(count, ask->ntasks); /* A step need not use all nodes of its job. */
+	/* A step need not use all nodes of its job. */
+	ask->nodes = count < ask->ntasks ? count : ask->ntasks;
 	ask->nodes_asked = own_nodes;
 	ask->has_nodes_max = own_nodes && spec->has_nodes_max && spec->nodes_max >= count;
 	ask->nodes_max = ask->has_nodes_max ? spec->nodes_max : 0;

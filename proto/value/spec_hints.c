@@ -22,11 +22,6 @@ static bool has_word(const char *list, const char *word)
 	return false;
 }
 
-bool mu_spec_hint_has(const Mu__JobSpec *spec, const char *name, const char *word)
-{
-	return has_word(mu_spec_hint(spec, name), word);
-}
-
 /* 0 unless TEXT is a number up to MAX. */
 static uint32_t count_in(const char *text, int64_t max)
 {

@@ -14,7 +14,6 @@ enum { MU_SEGMENT_MAX = 65534 };
 
 /* The value of the option NAME; NULL if it was not given. */
 const char *mu_spec_hint(const Mu__JobSpec *spec, const char *name);
-bool mu_spec_hint_has(const Mu__JobSpec *spec, const char *name, const char *word);
 
 /* Sets the hint and its field, if it has one; a NULL VALUE removes both. NAME and VALUE are borrowed. */
 void mu_spec_hint_set(Mu__JobSpec *spec, const char *name, const char *value, struct mu_arena *arena);

@@ -13,7 +13,6 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
-#include "sched/state/shape.h"
 #include "sched/state/share.h"
 
 /* Sums for this many time limits are made outside the budget, so that a slice gets past them. */
@@ -114,7 +113,8 @@ static struct sch_capacity *capacity_of(struct sch_pass *p, const struct sch_par
 				   .part = part,
 				   .deep_key = first_deep_key(part),
 				   .oversubscribed = sch__share_most_in(p->st, part->row->conf->name) > 1,
-				   .gpu_memory = sch__job_default(p->st, part, "DefMemPerGPU") != 0,
+				   .gpu_memory = sch__since(p->st, SCH_LEVEL_REQUESTS) &&
+						 sch__job_default(p->st, part, "DefMemPerGPU") != 0,
 				   .reserved = has_special_reservation(p->st)};
 	c->waiting_ahead = waiting_before_cursor(p->st, part);
 	p->capacity = c;
@@ -129,18 +129,33 @@ void sch__capacity_done(struct sch_pass *p)
 
 /* ---- the least that a job needs ---- */
 
+static uint64_t least_tasks(const struct sch_shape *s)
+{
+	return larger(s->ntasks, s->nodes_min);
+}
+
+static uint64_t gpus_asked(const struct sch_ask *ask, uint32_t count)
+{
+	uint64_t most = 0;
+	for (uint32_t i = 0; i < count; i++)
+		if (sch__same(sch__text(ask[i].name), "gpu"))
+			most = larger(most, ask[i].count);
+	return most;
+}
+
 static struct amounts least_needed(const struct sch_state *st, const struct sch_capacity *c,
 				   const struct sch_shape *s)
 {
-	struct mu_request request = sch__shape_request(s);
-	uint64_t mib;
+	uint64_t per_node = gpus_asked(s->ask, s->ask_count), mib;
+	uint64_t per_task = per_node ? 0 : gpus_asked(s->task_ask, s->task_ask_count);
 	enum sch_mem_kind kind;
 	struct amounts need = {.nodes = s->nodes_min,
 			       .cpus = sch__least_cpus(s),
 			       .idle_nodes = s->exclusive ? s->nodes_min : 0,
 			       .node_cpus = s->cpus_per_task,
-			       .node_gpus = s->node_gpus ? s->node_gpus : s->task_gpus,
-			       .gpus = mu_request_gpus(&request)};
+			       .node_gpus = larger(per_node, per_task)};
+	need.gpus =
+	    larger(s->job_gpus, larger(product(per_node, s->nodes_min), product(per_task, least_tasks(s))));
 	if (need.gpus && c->gpu_memory && s->mem_kind == SCH_MEM_NONE)
 		return need;
 	sch__part_mem(st, c->part, s->mem_kind, s->mem_mib, &kind, &mib);

@@ -34,6 +34,7 @@ struct sch_shape {
 	    tasks_per_core;
 	uint32_t mincpus, sockets, cores, threads;
 	uint64_t mem_mib, tmp_mib;
+	uint64_t node_gpus, task_gpus; /* the GPUs in ASK and in TASK_ASK */
 	enum sch_mem_kind mem_kind;
 	uint32_t tasks_per_gpu;
 	bool exclusive, overcommit, contiguous, spread;
@@ -46,8 +47,7 @@ struct sch_shape {
 	uint32_t ask_count;
 	struct sch_ask *task_ask; /* of each task */
 	uint32_t task_ask_count;
-	uint64_t node_gpus, task_gpus; /* the GPUs in ASK and in TASK_ASK */
-	uint32_t job_gpus;	       /* of the whole job; 0 where they follow from nodes or tasks */
+	uint32_t job_gpus; /* of the whole job; 0 where they follow from nodes or tasks */
 	struct sch_str *gpu_name, *job_gpu_type;
 	uint32_t cpus_per_gpu;
 	struct sch_features feature_kind;

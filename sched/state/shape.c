@@ -208,7 +208,10 @@ struct sch_shape *sch__shape(struct sch_state *st, const Mu__JobSpec *spec, cons
 	struct sch_shape numbers;
 	struct mu_hash key;
 	set_numbers(spec, want, &numbers);
+	if (want->mem_kind == SCH_MEM_GPU && !want->mem_mib && !sch__since(st, SCH_LEVEL_REQUESTS))
+		numbers.mem_kind = SCH_MEM_NONE; /* These versions have one key for both. */
 	make_key(spec, &numbers, &key);
+	numbers.mem_kind = want->mem_kind;
 	struct sch_shape *s = mu_map_get(&st->shapes, key.b, sizeof(key.b));
 	if (!s) {
 		s = build(st, spec, &numbers);
