@@ -100,10 +100,11 @@ int scontrol_errnumstr(struct scontrol *s, const char *word)
 	/* The numbers that people meet in logs and scripts of Slurm. */
 	static const struct {
 		int number, code;
-	} known[] = {{2000, MU_EPARTITION},   {2002, MU_EPERM},	  {2005, MU_ECPUCOUNT},
-		     {2006, MU_ENODECOUNT},   {2012, MU_EPATH},	  {2014, MU_ENODECONFIG},
-		     {2016, MU_ENODEBUSY},    {2017, MU_EJOBID},  {2018, MU_ENODENAME},
-		     {2021, MU_EALREADYDONE}, {2024, MU_EPENDING}};
+	} known[] = {
+#define MU_ERROR(name, number, status, slurm, ...) {slurm, number},
+#include "proto/base/errors.def"
+#undef MU_ERROR
+	};
 	char *end;
 	long number = strtol(word, &end, 10);
 	const char *text = NULL;
@@ -113,7 +114,7 @@ int scontrol_errnumstr(struct scontrol *s, const char *word)
 		return 1;
 	}
 	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-		if (known[i].number == number)
+		if (known[i].number == number && number / 1000 == 2) /* slurmctld's range, in which the texts are Slurm's */
 			text = mu_strerror(known[i].code);
 	if (!text)
 		text = number < 0 ? mu_strerror((int)number) : strerror((int)number);
