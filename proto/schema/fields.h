@@ -8,8 +8,8 @@
 #include "proto/schema/pb.h"
 
 /* Declares F as each field of message M in turn, set or not, in the order of their numbers. */
-#define MU_FIELD_EACH(f, m)                                               \
-	for (const ProtobufCFieldDescriptor *f = (m)->descriptor->fields; \
+#define MU_FIELD_EACH(f, m)                                                 \
+	for (const ProtobufCFieldDescriptor *(f) = (m)->descriptor->fields; \
 	     (f) < (m)->descriptor->fields + (m)->descriptor->n_fields; (f)++)
 
 /* NULL if M has no such field. */

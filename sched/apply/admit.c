@@ -251,9 +251,13 @@ static int admit_power(const struct sch_state *st, Mu__Event *e, struct mu_err *
 	return mu_fail(err, MU_EINVAL, "Power saving needs feature version %d; upgrade all controllers", SCH_LEVEL_POWER);
 }
 
+/* An event above the cluster's feature version must not reach the log: an older controller would stop at it. */
 static int admit_any(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
-	return 0;
+	struct mu_event_type type = mu_event_type(e->kind_case);
+	if (type.sender != MU_SENDER_CLIENT || type.level <= st->cluster->level)
+		return 0;
+	return mu_fail(err, MU_EINVAL, "%s needs feature version %u; upgrade all controllers", type.name, type.level);
 }
 
 static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err)

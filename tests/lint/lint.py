@@ -250,7 +250,7 @@ ARCHIVES = {
     "mu_cli": (["mu_base", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
 }
 # The object files of libmu_cli.a whose code muster-web never runs.
-NOT_IN_THE_SERVER = ("client_door.", "submit_salloc.", "submit_srun", "submit_sattach.", "submit_sbcast.", "queue_sstat.", "doctor_")
+NOT_IN_THE_SERVER = ("client_door.", "submit_salloc.", "submit_srun", "step_", "queue_sstat.", "doctor_")
 LIBRARY_SYMBOLS = ["uv_", "nng_", "crypto_", "sodium_", "randombytes_", "munge_", "protobuf_c_", "raft_", "rocksdb_", "hwloc_"]
 # All that the scheduler may ask of the C library.
 SCHED_SYMBOLS = {"memcpy", "memset", "memcmp", "memmove", "strlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strcasecmp",

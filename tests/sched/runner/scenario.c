@@ -1,6 +1,5 @@
 /* tests/sched/runner/scenario.c: runs scenario files: stories that drive the core alone. Each line is one act or one
  * expectation.
- *
  *   nodes 4 cpus=8 gpu=2 [mem=MIB] [feature=a,b] [weight=W] [threads=T] [sockets=S] [state=DRAIN]   n1, n2
  * ... numbered on partition debug nodes=n[1-4] default [MaxTime=60] ...       any slurm.conf key of a
  * partition config SlurmdTimeout=300 ...                                any other key of slurm.conf found
@@ -25,7 +24,6 @@
  * with that error show queue|nodes|jobs|orders NODE expect job N key=value ... · expect node NAME key=value
  * ... · expect count jobs|starts_void|voided=N · expect orders NODE JOB.ATTEMPT:run|end JOB:ERRAND
  *   errand JOB NODE ready|prolog|epilog|depend|mail [exit=N] [attempt=N]   the node has done that for the job
- *
  *   account NAME [parent=P] [fairshare=N] [qos=LIST] [coordinator=LIST] <limits> [by=USER]
  *   user NAME account=A [admin=N] <limits> · qos NAME [priority=N] [flags=LIST] <limits> · remove KIND NAME
  *   expect why JOB TEXT...      in the paragraph that says why it waits, an underscore for a blank
