@@ -5,6 +5,8 @@ import subprocess
 
 from harness import check
 
+from .. import checks, observe
+from ..records import now
 from .hosts import down, end_daemons
 
 PAGE = 4096
@@ -20,6 +22,17 @@ def remove(path):
 def empty(directory):
     for path in directory.iterdir():
         remove(path)
+
+
+def ended_runs(bed):
+    return {(run.name, run.restarts) for run in observe.runs(bed) if run.state not in checks.ACTIVE}
+
+
+def forget_since(bed, moment, ended_before):
+    """With all controllers down. A node may act on their last orders until it has heard from their successor."""
+    bed.sleep(1)
+    bed.excuses.forgotten.append((moment, now()))
+    bed.excuses.forgotten_ends |= {(mark.name, mark.restarts) for mark in bed.work.marks() if mark.event == "end"} - ended_before
 
 
 def used_bytes(path):
@@ -47,6 +60,7 @@ def flip_log_bit(bed, fault):
 
     def asks_for_recovery():
         return "muster controller recover" in errors.read_text()[known:]
+    complete, ended = now(), ended_runs(bed) if len(bed.controllers()) == 1 else None
     with down(bed, fault.targets):
         known = len(errors.read_text())
         flip_bit(bed, newest_segment(bed, fault.target), fault.draw)
@@ -54,8 +68,12 @@ def flip_log_bit(bed, fault):
         bed.expect("a start or advice", lambda: asks_for_recovery() or bed.listens(fault.target))
         if asks_for_recovery():
             with down(bed, fault.targets):
-                bed.note(bed.insist("muster", "controller", "recover", bed.state(fault.target), "--name", fault.target,
-                                    "--i-have-lost-the-others").strip())
+                words = "muster", "controller", "recover", bed.state(fault.target), "--name", fault.target, "--i-have-lost-the-others"
+                result = bed.run(*words)
+                bed.note((result.out + result.err).strip())
+                if "--discard-damaged-history" in result.err:  # The bit was in the only copy of an entry.
+                    bed.insist(*words, "--discard-damaged-history")
+                    forget_since(bed, complete, ended)
     yield
 
 

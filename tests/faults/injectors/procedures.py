@@ -5,9 +5,8 @@ import signal
 import inject
 from harness import local
 
-from .. import checks, observe
 from ..records import now
-from .data import empty
+from .data import empty, ended_runs, forget_since
 from .hosts import down, end_daemons
 
 
@@ -45,17 +44,6 @@ def add_controllers(bed, names):
         # An election can hide the success of an attempt.
         bed.insist("sh", "-c", "muster controller add {0} || muster controller list | grep -w {0}".format(name))
     bed.expect("a vote for every controller", lambda: voters(bed) == set(bed.controllers()))
-
-
-def ended_runs(bed):
-    return {(run.name, run.restarts) for run in observe.runs(bed) if run.state not in checks.ACTIVE}
-
-
-def forget_since(bed, moment, ended_before):
-    """With all controllers down. A node may act on their last orders until it has heard from their successor."""
-    bed.sleep(1)
-    bed.excuses.forgotten.append((moment, now()))
-    bed.excuses.forgotten_ends |= {(mark.name, mark.restarts) for mark in bed.work.marks() if mark.event == "end"} - ended_before
 
 
 def advance_log(bed):
