@@ -11,13 +11,17 @@ from driver.results import Results, allowed_skips
 from driver.settings import TOP
 
 # -Og and line tables only: with sanitizers, -O2 -g costs more time to compile than it saves in the tests.
-SANITIZERS = ["-Db_sanitize=address,undefined", "-Db_lundef=false", "-Doptimization=g", "-Ddebug=false", "-Dc_args=-g1"]
+# Undefined behaviour traps, and AddressSanitizer prints the stack: a second runtime would slow the start of every program.
+SANITIZERS = ["-Db_sanitize=address,undefined", "-Db_lundef=false", "-Doptimization=g", "-Ddebug=false",
+              "-Dc_args=-g1 -pipe -fsanitize-undefined-trap-on-error"]
+PLAIN = ["-Ddebug=false", "-Dc_args=-g1 -pipe"]
 
 
 def parse():
     parser = argparse.ArgumentParser(prog="tests/run")
     parser.add_argument("--fast", dest="size", action="store_const", const="fast", default="ci")
     parser.add_argument("--full", dest="size", action="store_const", const="full")
+    parser.add_argument("--long", dest="size", action="store_const", const="long", help="--full with counts that take hours")
     parser.add_argument("--seed", type=int, default=None, help="of every random choice; drawn and printed when absent")
     parser.add_argument("--only", default="", help="tests whose name contains this word")
     parser.add_argument("--build", default=None, help="use this build directory, without sanitizers' own")
@@ -26,6 +30,7 @@ def parse():
     parser.add_argument("--keep", action="store_true", help="leave the directories of failed cluster tests")
     parser.add_argument("--no-install", action="store_true")
     arguments = parser.parse_args()
+    arguments.counts, arguments.size = arguments.size, "full" if arguments.size == "long" else arguments.size
     if arguments.size == "fast":  # Without sanitizers, tests take half the CPU time and less memory.
         arguments.build = arguments.build or os.path.join(TOP, "build")
     if arguments.jobs is None:
@@ -38,22 +43,24 @@ def parse():
 
 
 def in_both(test, size):
-    return size == "full" or (size == "ci" and "seeds" in meson.suites(test))
+    return size != "fast" and bool(meson.suites(test) & ({"seeds", "slow"} if size == "full" else {"seeds"}))
 
 
-def sanitizer_counts(test, size):
-    """Sanitizers make a seed four times as slow. Of a test that also runs without, they get the next smaller counts, except for fuzzing."""
-    smaller = settings.size_variables("ci" if size == "full" else "fast")
-    return {name: value for name, value in smaller.items() if in_both(test, size) and "_FUZZ_" not in name}
+def sanitizer_counts(test, counts):
+    """Sanitizers make a seed four times as slow, so they get small counts of a test that also runs without."""
+    return settings.size_variables("ci" if counts == "long" else "fast") if meson.suites(test) & {"seeds", "slow"} else {}
 
 
 def select(plain, sanitized, arguments):
-    """Meson's tests by the tree that they run in: under sanitizers, unless they are in the suite `plain` or exist only without.
-    Those of the suite `seeds` run in both, as all do at size full."""
-    covered = {test["name"] for test in sanitized.tests}
-    chosen = {plain: [test for test in plain.tests if in_both(test, arguments.size) or "plain" in meson.suites(test) or test["name"] not in covered],
-              sanitized: sanitized.tests}
-    return {tree: [test for test in tests if arguments.only in " ".join(test["suite"] + [test["name"]])] for tree, tests in chosen.items()}
+    """Meson's tests by the tree that they run in, which is the sanitized one unless their suite says otherwise.
+
+    plain: never there. slow: there too only at size full. seeds: in both. full: only at that size."""
+    covered = {test["name"] for test in sanitized.tests if not meson.suites(test) & {"plain", "slow"}}
+    chosen = {sanitized: [test for test in sanitized.tests if test["name"] in covered or in_both(test, arguments.size)]}
+    chosen = {plain: [test for test in plain.tests if plain is sanitized or test["name"] not in covered or in_both(test, arguments.size)],
+              **({} if plain is sanitized else chosen)}
+    return {tree: [test for test in tests if arguments.only in " ".join(test["suite"] + [test["name"]])
+                   and (arguments.size == "full" or "full" not in meson.suites(test))] for tree, tests in chosen.items()}
 
 
 def plan(plain, sanitized, arguments):
@@ -63,7 +70,7 @@ def plan(plain, sanitized, arguments):
     clusters = [test for test in cluster.find_tests(arguments.only) if arguments.size in test.sizes]
     chosen = select(plain, sanitized, arguments)
     programs = {tree: tree.build_task("programs", tree.programs(), background=tree is not plain)
-                for tree in chosen if chosen[tree] or any(tree_of[test.build] is tree for test in clusters)}
+                for tree in chosen if chosen[tree] or any(tree in (plain, tree_of[test.build]) for test in clusters)}
     builds, ranked, ready = [], [], dict(programs)
     for tree in programs:
         built = tree.build_task("tests", {target for test in chosen[tree] for target in test["depends"]}, (programs[tree],), tree is not plain)
@@ -71,13 +78,12 @@ def plan(plain, sanitized, arguments):
         if tree is plain:  # cluster/quickstart runs ninja there, and two at once would damage its logs.
             ready[tree] = built
         for test in chosen[tree]:
-            counts = {} if tree is plain else sanitizer_counts(test, arguments.size)
+            counts = {} if tree is plain else sanitizer_counts(test, arguments.counts)
             ranked.append(((test["priority"], test["timeout"]), tree.test_task(test, arguments.size, counts, (built,))))
     for test in clusters:
-        # At size full, the long tests in emulated guests start last: beside all others they miss deadlines.
-        last = full and "network" in test.host
-        after = tuple(ready.values()) if last else (ready[tree_of[test.build]],)
-        ranked += [((0, 0 if last else test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, after, prolog))
+        # Emulated guests miss deadlines beside the compiler.
+        after = tuple(ready.values()) if full and "network" in test.host else (ready[plain], ready[tree_of[test.build]])
+        ranked += [((0, test.seconds), cluster.task(test, arguments.seed, arguments.keep, full, after, prolog))
                    for prolog in (False, True) if not prolog or cluster.runs_with_prolog(test, arguments.size)]
     return builds, [task for _, task in sorted(ranked, key=lambda pair: pair[0], reverse=True)]
 
@@ -89,10 +95,10 @@ def main():
                             stderr=subprocess.DEVNULL).stdout.strip()
     print("size %s, seed %d, commit %s" % (arguments.size, arguments.seed, commit or "unknown"), flush=True)
     os.environ.update(MUSTER_BUILD=arguments.build or os.path.join(TOP, "build"), MUSTER_BUILD_SAN=arguments.build or os.path.join(TOP, "build-san"))
-    settings.apply(arguments.size, arguments.seed)
+    settings.apply(arguments.size, arguments.seed, arguments.counts)
     results = Results(allowed_skips(arguments.size))
     try:
-        plain = meson.Tree(os.environ["MUSTER_BUILD"])
+        plain = meson.Tree(os.environ["MUSTER_BUILD"], PLAIN)
         sanitized = plain if arguments.build else meson.Tree(os.environ["MUSTER_BUILD_SAN"], SANITIZERS)
     except subprocess.CalledProcessError as failure:
         results.add(" ".join(failure.cmd), "FAIL", output=failure.stdout)

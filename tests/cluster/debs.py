@@ -1,6 +1,6 @@
 """Builds the Debian packages for the tests that need them. Run it as a script to fill the cache in advance.
 
-They are built without optimization, and again only after a source file has changed."""
+They are built without optimization, and again only after a source file has changed. CI takes most object files from its build."""
 import fcntl
 import glob
 import hashlib
@@ -8,7 +8,7 @@ import os
 import shutil
 import subprocess
 
-from release_build import GIT, TOP, cache_directory
+from release_build import GIT, TOP, cache_directory, reuse_objects
 
 NAMES = ("muster-client", "muster-controller", "muster-node", "muster-web")
 QUICK = {"DEB_BUILD_OPTIONS": "noopt noautodbgsym", "DEB_CFLAGS_APPEND": "-g0",
@@ -24,7 +24,8 @@ def sources():
 
 def build():
     """Returns a dictionary from each of NAMES to the path of its .deb file."""
-    digest = hashlib.sha256()
+    reuse = reuse_objects(r"MU_\w*DIR") if os.environ.get("MUSTER_TEST_SIZE") == "ci" else {}
+    digest = hashlib.sha256(repr(reuse).encode())
     for name in sources():
         digest.update(name.encode() + hashlib.sha256((TOP / name).read_bytes()).digest())
     cache = cache_directory() / ("debs-" + hashlib.sha256(bytes(TOP)).hexdigest()[:8])
@@ -33,7 +34,7 @@ def build():
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not stamp.exists():
             shutil.rmtree(cache, ignore_errors=True)
-            ran = subprocess.run([TOP / "deploy/build-packages", cache], env={**os.environ, **QUICK}, stdin=subprocess.DEVNULL,
+            ran = subprocess.run([TOP / "deploy/build-packages", cache], env={**os.environ, **QUICK, **reuse}, stdin=subprocess.DEVNULL,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             if ran.returncode:
                 raise RuntimeError("deploy/build-packages failed:\n" + ran.stdout[-4000:])

@@ -21,6 +21,7 @@ import traceback
 import step_records
 import tripwires
 import wire
+from quick_commands import QuickCommands
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TESTS = []
@@ -44,6 +45,7 @@ def load_local_cluster():
 
 
 local = load_local_cluster()
+quick = QuickCommands()
 
 
 class Skip(Exception):
@@ -89,7 +91,7 @@ def size(name):
 def wait_until(what, seconds, condition, pause=0.1):
     """Waits for CONDITION to give something true and gives it back."""
     end = time.monotonic() + seconds * SLOW
-    last = None
+    last, longest_pause = None, max(pause, min(3 * pause, 0.5))
     while True:
         try:
             found = condition()
@@ -99,6 +101,7 @@ def wait_until(what, seconds, condition, pause=0.1):
             last = trouble
         check(time.monotonic() < end, "%s: not within %s s%s", what, seconds, " (%s)" % last if last else "")
         time.sleep(pause)
+        pause = min(pause * 1.05, longest_pause)
 
 
 def shared_memory():
@@ -161,7 +164,8 @@ class Cluster:
         """Runs a command of the cluster; gives its Result. A time-out is exit code None."""
         words = [str(w) for w in words]
         self.users.add(user)
-        full = ["setpriv", "--reuid", user, "--regid", str(pwd.getpwnam(user).pw_gid), "--init-groups"] + words if user else words
+        full = words if "PATH" in (env or {}) else quick.choose(self.dir, words, user)
+        full = ["setpriv", "--reuid", user, "--regid", str(pwd.getpwnam(user).pw_gid), "--init-groups"] + full if user else full
         began = time.monotonic()
         child = subprocess.Popen(full, env=dict(local.environment(self.c), **(env or {})), cwd=cwd or self.home, text=True,
                                  errors="surrogateescape", stdout=subprocess.PIPE, stderr=subprocess.PIPE,
@@ -491,6 +495,8 @@ def tails(test):
 
 def run_one(function, seed, directory):
     """In namespaces of its own: 0 passed, 1 failed, 77 skipped."""
+    if function.build == "san":
+        quick.enable(local, os.environ["MUSTER_BUILD"], os.environ["MUSTER_BUILD_SAN"])
     os.environ["MUSTER_BUILD"] = os.environ["MUSTER_BUILD_SAN" if function.build == "san" else "MUSTER_BUILD"]
     test = Test(function, seed, directory)
     test.plant_tripwires()
@@ -498,6 +504,7 @@ def run_one(function, seed, directory):
     cause = ""
     try:
         function(test)
+        quick.always = True
         test.check_clean()
         for cluster in test.clusters:
             step_records.check(cluster, 20 * SLOW)

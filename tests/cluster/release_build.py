@@ -4,6 +4,7 @@ The cache is outside the work tree, where test users can read it and only root c
 import fcntl
 import os
 import pathlib
+import shlex
 import subprocess
 import tempfile
 
@@ -26,6 +27,11 @@ def run(*command):
     ran = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, umask=0o022)
     if ran.returncode:
         raise RuntimeError("cannot build the release: %s failed:\n%s" % (" ".join(map(str, command)), ran.stdout[-3000:]))
+
+
+def reuse_objects(unless):
+    """Variables with which a new build of this tree compiles only the sources that match the pattern UNLESS."""
+    return {"CC": shlex.quote(str(TOP / "tests/cluster/reuse-cc")), "REUSE_BUILD": os.environ["MUSTER_BUILD"], "REUSE_UNLESS": unless}
 
 
 def cache_directory():

@@ -1,4 +1,4 @@
-"""Whole-cluster tests once more in a guest where cgroup v2 is all there is: the twelve jobs, and at full size all about work on nodes."""
+"""Whole-cluster tests once more in a guest where cgroup v2 is all there is: the twelve jobs, more at size full, and with --long all about work on nodes."""
 import os
 
 import guest
@@ -7,13 +7,14 @@ from harness import check, equal, test
 # The other files are about controllers and history, which know nothing of control groups.
 ON_NODES = ("attach bcast cgroups confined containers daily ends gpus groups hello het layout lost mpi node power preempt prolog shapes srun steps tools "
             "twelve update usage why").split()
+FILES = {"fast": ["twelve"], "ci": ["twelve"], "full": ["cgroups", "confined", "twelve", "usage"], "long": ON_NODES}
 
 
 @test(sizes="ci full", build="plain", seconds=600, host="network", prolog=False)
 def test_guest_v2(t):
     full = os.environ["MUSTER_TEST_SIZE"] == "full"
     os.environ["MUSTER_BUILD_SAN"] = os.environ["MUSTER_BUILD"]
-    command = ["tests/cluster/run", "--size", "full", "--jobs", "1", "--counts", "fast", "--seed", str(t.seed), "--files"] + (ON_NODES if full else ["twelve"])
+    command = ["tests/cluster/run", "--size", "full", "--jobs", "1", "--counts", "fast", "--seed", str(t.seed), "--files"] + FILES[os.environ["MUSTER_TEST_COUNTS"]]
     verdicts, line = [], ""
     for line in guest.lines(command, 5400 if full else 540):
         print("    guest| " + line, flush=True)

@@ -9,6 +9,7 @@ import time
 import wire
 from harness import TOP, USER, check, equal, local, test, wait_until
 from load import Load
+from release_build import reuse_objects
 from test_kills import FAST
 
 
@@ -20,12 +21,13 @@ def own_level():
 def next_build(level):
     """A build whose programs know one level more."""
     where = os.path.join(TOP, "build-next")
+    env = {**os.environ, **reuse_objects(r"MU_LEVEL|events\.def")}
     os.makedirs(where, exist_ok=True)
     with open(os.path.join(where, "lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # Two tests use this build.
         if not os.path.exists(os.path.join(where, "build.ninja")):
-            subprocess.run(["meson", "setup", where, "--buildtype=plain", "-Dc_args=-DMU_LEVEL=%du" % level], cwd=TOP, check=True, stdout=subprocess.DEVNULL)
-        subprocess.run(["ninja", "-C", where, "-j", "2", "log/ctld/musterd", "log/ctld/muster-history"], cwd=TOP, check=True, stdout=subprocess.DEVNULL)
+            subprocess.run(["meson", "setup", where, "--buildtype=plain", "-Dc_args=-DMU_LEVEL=%du" % level], cwd=TOP, env=env, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(["ninja", "-C", where, "-j", "2", "log/ctld/musterd", "log/ctld/muster-history"], cwd=TOP, env=env, check=True, stdout=subprocess.DEVNULL)
     return where
 
 

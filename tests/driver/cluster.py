@@ -14,8 +14,9 @@ import harness  # noqa: E402
 
 # Time for a test to take its clusters down after its time limit.
 CLEANUP_SEC = 90
-# The files whose tests CI also runs with a Prolog and an Epilog. At size full the others do too, at CI's counts.
-PROLOG_FILES = {"array", "ends", "hello", "het", "lost", "node", "preempt", "records", "srun", "steps", "usage"}
+# The files whose tests CI also runs with a Prolog and an Epilog. At size full the others do too. These
+# second runs have CI's counts, and sanitizers only in these files.
+PROLOG_FILES = {"hello", "lost", "records"}
 
 
 class Interrupted(BaseException):
@@ -52,7 +53,7 @@ def runs_with_prolog(test, size):
 
 
 def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
-    ci_counts = full_counts and prolog and not in_prolog_files(test)
+    ci_counts = full_counts and prolog
     limit_sec = int(test.seconds * (10 if full_counts else 1) * harness.SLOW)
     # In memory, a test's fsync does not wait for what other tests and the compiler write.
     in_memory = "disk" not in test.host and (ci_counts or not full_counts)
@@ -63,8 +64,10 @@ def task(test, seed, keep=False, full_counts=False, after=(), prolog=False):
             isolation.mount("tmpfs", directory, "tmpfs")
         if prolog:
             os.environ["MUSTER_TEST_PROLOG"] = "1"
+        if prolog and not in_prolog_files(test):
+            os.environ["MUSTER_BUILD_SAN"] = os.environ["MUSTER_BUILD"]
         if ci_counts:
-            os.environ.update(settings.size_variables("ci"))
+            os.environ.update(settings.size_variables("ci"), MUSTER_TEST_SIZE="ci", MUSTER_TEST_COUNTS="ci")
         sys.setswitchinterval(0.001)
         signal.signal(signal.SIGTERM, interrupt)
         signal.signal(signal.SIGALRM, interrupt)

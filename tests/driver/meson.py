@@ -12,7 +12,7 @@ from . import isolation, pool, settings
 
 # A test's timeout is for running alone. Here it only has to end a test that hangs.
 TIMEOUT_FACTOR = {"fast": 5, "ci": 10, "full": 40}
-BACKGROUND_SUITES = {"sched", "sim", "lint", "seeds"}
+BACKGROUND_SUITES = {"sched", "sim", "lint", "seeds", "slow"}
 WAITING_SUITES = {"root", "waits"}
 
 
@@ -25,6 +25,14 @@ def judge_tap(code, output):
     planned = sum(int(count) for count in re.findall(r"^1\.\.(\d+)", output, re.M))
     passed = len(re.findall(r"^ok\b(?!.*# *(?i:skip|todo))", output, re.M))
     return "PASS" if code == 0 and 0 < planned == passed and not re.search(r"^not ok", output, re.M) else "FAIL", passed
+
+
+def judge_build(code, output):
+    """A compiler warning fails the build, except in tests and in the files that are exempt from the linters."""
+    with open(os.path.join(settings.TOP, "tests/lint/exempt")) as f:
+        exempt = set(f.read().splitlines())
+    warned = set(re.findall(r"^\.\./(?!tests/|\.)(\S+?):\d+:\d+: warning:", output, re.M))
+    return "FAIL" if code or warned - exempt else "PASS", 0
 
 
 def execute(command, directory, variables):
@@ -42,6 +50,8 @@ class Tree:
         command = ["ninja", "-C", directory, "build.ninja"] if exists else ["meson", "setup", directory, *options]
         subprocess.run(command, cwd=settings.TOP, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.tests = self.introspect("tests")
+        # Other settings give other warnings.
+        self.is_strict = any(option["name"] == "optimization" and option["value"] == "2" for option in self.introspect("buildoptions"))
         self.targets = {target["id"]: target for target in self.introspect("targets")}
 
     def introspect(self, what):
@@ -59,7 +69,7 @@ class Tree:
         files = sorted(os.path.relpath(os.path.realpath(self.targets[target]["filename"][0]), top) for target in targets)
         command = ["ninja", "--quiet", "-j", str(pool.CPUS), "build.ninja", *files]
         return pool.Task("%s: %s" % (os.path.basename(self.directory), what), lambda _: execute(command, self.directory, {}),
-                         pool.CPUS, background, after, judge=lambda code, _: ("FAIL" if code else "PASS", 0))
+                         pool.CPUS, background, after, judge=lambda code, output: judge_build(code, output if self.is_strict else ""))
 
     def test_task(self, test, size, variables, after):
         # As under `meson test`, glibc fills allocated and freed memory.

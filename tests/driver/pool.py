@@ -3,6 +3,7 @@
 There are two lanes. Tasks that compute get one CPU each. Tasks that mostly wait, as cluster tests do, run several to a CPU beside them."""
 import contextlib
 import dataclasses
+import gc
 import os
 import pathlib
 import select
@@ -21,7 +22,7 @@ NICE = 10
 def default_jobs():
     """How many waiting tasks run at a time. Each is allowed 1.5 GiB of memory."""
     memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    return max(1, min(3 * CPUS, memory // (1536 << 20), 16))
+    return max(1, min(4 * CPUS, memory // (1536 << 20), 16))
 
 
 def judge_exit_code(code, _output):
@@ -96,6 +97,7 @@ def has_room(task, running, jobs):
 
 def run(tasks, results, jobs, keep=False):
     """Starts TASKS in their order, as far as lanes and dependencies allow."""
+    gc.freeze()  # A collection in a child would copy every page of this process.
     waiting, running, passed = list(tasks), [], set()
     try:
         while True:

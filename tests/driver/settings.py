@@ -11,7 +11,7 @@ SITE_PREFIXES = ("SLURM", "SBATCH_", "SALLOC_", "SRUN_", "SQUEUE_", "SINFO_", "S
 
 def sizes(column):
     """The rows of tests/sizes for one column, by name."""
-    index = {"fast": 1, "ci": 2, "full": 3}[column]
+    index = {"fast": 1, "ci": 2, "full": 3, "long": 4}[column]
     with open(os.path.join(TOP, "tests/sizes")) as table:
         rows = [line.split() for line in table if line.strip() and not line.startswith("#")]
     return {row[0]: int(row[index]) for row in rows}
@@ -28,7 +28,7 @@ def apply(size, seed, counts=None):
     for name, default in (("MUSTER_BUILD", "build"), ("MUSTER_BUILD_SAN", "build-san")):
         os.environ[name] = os.path.abspath(os.environ.get(name, os.path.join(TOP, default)))
     os.environ.update(size_variables(counts or size), MUSTER_TEST_SIZE=size, MUSTER_TEST_SEED=str(seed), PYTHONDONTWRITEBYTECODE="1",
-                      ASAN_OPTIONS="detect_leaks=1:abort_on_error=0:detect_odr_violation=0",
+                      MUSTER_TEST_COUNTS=counts or size, ASAN_OPTIONS="handle_sigill=1:detect_leaks=1:abort_on_error=0:detect_odr_violation=0",
                       UBSAN_OPTIONS="print_stacktrace=1:halt_on_error=1")
 
 

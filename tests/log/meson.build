@@ -45,7 +45,7 @@ crashes_env = environment({'ASAN_OPTIONS': 'detect_leaks=0'})
 # The guard's judges: random schedules with it, without it (which must fail, and does so by the test's own word), and two by hand.
 fuzz_exe = executable('test_log_fuzz', 'raft/fuzz.c', 'raft/world.c', 'raft/sim_io.c', dependencies: replica_dep)
 test('log-fuzz', fuzz_exe, timeout: 1800, suite: 'log')
-test('log-fuzz-unguarded-fails', fuzz_exe, args: ['off'], timeout: 1800, suite: 'log')
+test('log-fuzz-unguarded-fails', fuzz_exe, args: ['off'], timeout: 1800, suite: ['log', 'slow'])
 test('log-votes', fuzz_exe, args: ['votes'], env: crashes_env, suite: 'log')
 test('log-figure-8', executable('test_log_fig8', 'raft/fig8.c', dependencies: replica_dep), suite: 'log')
 # The whole: the real State on the real guard, with clients and nodes.
@@ -55,7 +55,7 @@ test('vopr', vopr_exe, env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
 foreach late : [['5148', '3', '3'], ['5109', '511', '5'], ['5054', '511', '5'], ['5150', '511', '5']]
   test('vopr-late-registration-' + late[0], vopr_exe, args: ['one'] + late, env: crashes_env, timeout: 300, suite: 'log')
 endforeach
-test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'seeds'])
+test('vopr-careless-nodes-fail', vopr_exe, args: ['careless'], env: crashes_env, timeout: 1800, suite: ['log', 'slow'])
 test('ctld post', executable('test_ctld_post', 'ctld/post.c', '../../log/ctld/runtime/post.c',
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
 test('ctld program', executable('test_ctld_program', 'ctld/program.c', '../../log/ctld/site/program.c',

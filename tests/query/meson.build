@@ -11,7 +11,7 @@ test('view_real', executable('test_view_real', 'store/view_real.c', 'real.c', 'f
 # Retention over the real core.
 test('keep', executable('test_keep', 'store/keep.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep]), timeout: 900, suite: 'seeds')
 test('usage roll-ups', executable('test_rollup', 'read/rollup.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep, criterion_dep]),
-  args: ['--tap'], protocol: 'tap', timeout: 300)
+  args: ['--tap'], protocol: 'tap', timeout: 300, suite: 'slow')
 # Every read of the database fails once, by the linker's --wrap.
 test('query read errors', executable('test_read_errors', 'store/read_errors.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep],
   link_args: ['-Wl,--wrap=rocksdb_get_pinned_cf,--wrap=rocksdb_iter_valid,--wrap=rocksdb_iter_get_error,--wrap=rocksdb_iter_destroy',

@@ -5,7 +5,7 @@ sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / '
 test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched')
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched property', sched_property, suite: ['sched', 'seeds'], timeout: 60)
-test('sched property power', sched_property, args: ['1000000', '45'], suite: 'sched', timeout: 120)
+test('sched property power', sched_property, args: ['1000000', '45'], suite: ['sched', 'slow'], timeout: 120)
 # Tasks that leave their array's row while it has a plan for GPUs.
 test('sched property 292', sched_property, args: ['292'], suite: 'sched')
 # An account that moves below one which the same request removes.
@@ -16,21 +16,21 @@ foreach seed : ['193', '1258', '420', '828', '1171']
   test('sched property ' + seed, sched_property, args: [seed], suite: 'sched')
 endforeach
 sched_limits = executable('sched_limits', 'policy/limits.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched limits', sched_limits, suite: 'sched', timeout: 60)
+test('sched limits', sched_limits, suite: ['sched', 'slow'], timeout: 60)
 # Whole passes over State at once: here a job that ended, and held its nodes still, once woke nobody.
-test('sched limits whole passes', sched_limits, args: ['1', '60', '1000'], suite: 'sched', timeout: 60)
+test('sched limits whole passes', sched_limits, args: ['1', '60', '1000'], suite: ['sched', 'slow'], timeout: 60)
 # A planned start never moves later.
 sched_promise = executable('sched_promise', 'backfill/promise.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched promise', sched_promise, suite: ['sched', 'seeds'], timeout: 300)
+test('sched promise', sched_promise, suite: ['sched', 'slow'], timeout: 300)
 # Nor with shared GPUs, none of which is ever double-booked, or with blocks.
 foreach feature : ['shares', 'blocks']
-  test('sched promise with ' + feature, sched_promise, args: ['1', '10', feature], suite: 'sched', timeout: 300)
+  test('sched promise with ' + feature, sched_promise, args: ['1', '10', feature], suite: ['sched', 'slow'], timeout: 300)
 endforeach
 # Placements in blocks agree with a search of all sets of nodes.
-test('sched block oracle', find_program('python3'), args: ['-B', files('backfill/block_oracle.py'), scenario], suite: ['sched', 'plain'], timeout: 300)
+test('sched block oracle', find_program('python3'), args: ['-B', files('backfill/block_oracle.py'), scenario], suite: ['sched', 'slow'], timeout: 300)
 # Jobs give way to others only when something comes of it, and nothing is given twice.
 sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched preempt', sched_preempt, suite: ['sched', 'seeds'], timeout: 1800)
+test('sched preempt', sched_preempt, suite: ['sched', 'slow'], timeout: 1800)
 test('sched preempt with shards', sched_preempt, args: ['1', '4', 'shards'], suite: 'sched', timeout: 600)
 # Small slices whose budget went into looking after those that others give way to.
 test('sched preempt 281', sched_preempt, args: ['281'], suite: 'sched')
@@ -39,7 +39,7 @@ test('sched preempt 42', sched_preempt, args: ['42'], suite: 'sched')
 # A start beside a job that goes on, under MaxCPUsPerSocket; a late claim that pushed the plans behind it, and one that an overdue job
 # took; components that time alone finds places for; a plan that was left behind without backfill.
 foreach seed : ['799', '516', '784', '885', '320']
-  test('sched preempt ' + seed, sched_preempt, args: [seed], suite: 'sched', timeout: 120)
+  test('sched preempt ' + seed, sched_preempt, args: [seed], suite: ['sched', 'slow'], timeout: 120)
 endforeach
 # Ruling out jobs of a deep queue by totals changes no decision on the random workloads above.
 foreach name, sources : {'property': ['apply/property.c', 'apply/draw_accounts.c'], 'preempt': ['backfill/preempt.c']}
@@ -67,18 +67,18 @@ foreach check : ['captures', 'decisions']
 endforeach
 
 # Removing what muster why names lets the job start.
-test('sched obstacles', find_program('python3'), args: ['-B', files('explain/obstacles.py'), scenario], suite: ['sched', 'plain'], timeout: 600)
+test('sched obstacles', find_program('python3'), args: ['-B', files('explain/obstacles.py'), scenario], suite: ['sched', 'slow'], timeout: 600)
 # Every reason that the core can give has a story and a paragraph.
 test('sched reasons', find_program('explain/reasons.py'), args: meson.project_source_root(), suite: 'sched')
 # The same decisions by two compilers, with and without optimisation.
 if get_option('b_sanitize') == 'none'
-  test('sched four ways', find_program('python3'), args: ['-B', files('backfill/four_ways.py'), meson.project_build_root(), '6'] + sched_logs, suite: ['sched', 'plain'], timeout: 1800)
+  test('sched four ways', find_program('python3'), args: ['-B', files('backfill/four_ways.py'), meson.project_build_root(), '6'] + sched_logs, suite: ['sched', 'plain', 'full'], timeout: 1800)
 endif
 # A naive model in another language follows the same workloads and must decide the same.
 model_feed = executable('sched_model_feed', 'backfill/model_feed.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
-test('sched model', find_program('python3'), args: ['-B', files('backfill/model.py'), model_feed], suite: 'sched', timeout: 1800)
+test('sched model', find_program('python3'), args: ['-B', files('backfill/model.py'), model_feed], suite: ['sched', 'slow'], timeout: 1800)
 # The order of events that have nothing in common changes no decision.
-test('sched permute', executable('sched_permute', 'apply/permute.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc), suite: 'sched', timeout: 60)
+test('sched permute', executable('sched_permute', 'apply/permute.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc), suite: ['sched', 'slow'], timeout: 60)
 # Whole workloads in virtual time: nobody is delayed, nobody starves, twins go by their ids.
 test('sched virtual', executable('sched_virtual', 'sim/virtual.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc), suite: ['sched', 'seeds'], timeout: 600)
 test('sched answer table', executable('test_answer_table', 'record/answer_table.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')

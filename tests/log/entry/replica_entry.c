@@ -7,14 +7,7 @@
 #include "log/entry/entry.h"
 #include "log/raft/guard.h"
 #include "proto/base/seed.h"
-
-#define CHECK(x)                                                                              \
-	do {                                                                                  \
-		if (!(x)) {                                                                   \
-			fprintf(stderr, "%s:%d: %s does not hold\n", __FILE__, __LINE__, #x); \
-			exit(1);                                                              \
-		}                                                                             \
-	} while (0)
+#include "tests/check.h"
 
 static struct mu_view text(const char *s)
 {

@@ -11,15 +11,8 @@
 #include <unistd.h>
 
 #include "proto/base/buf.h"
+#include "tests/check.h"
 #include "tests/size.h"
-
-#define CHECK(x)                                                                              \
-	do {                                                                                  \
-		if (!(x)) {                                                                   \
-			fprintf(stderr, "%s:%d: %s does not hold\n", __FILE__, __LINE__, #x); \
-			exit(1);                                                              \
-		}                                                                             \
-	} while (0)
 
 static inline struct mu_view view(const char *text)
 {

@@ -13,14 +13,7 @@
 #include "log/raft/rpc.h"
 #include "log/net/secure.h"
 #include "proto/base/seed.h"
-
-#define CHECK(x)                                                                              \
-	do {                                                                                  \
-		if (!(x)) {                                                                   \
-			fprintf(stderr, "%s:%d: %s does not hold\n", __FILE__, __LINE__, #x); \
-			exit(1);                                                              \
-		}                                                                             \
-	} while (0)
+#include "tests/check.h"
 
 static struct mu_seed seed;
 

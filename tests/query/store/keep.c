@@ -16,19 +16,11 @@
 #include "query/store/keep.h"
 #include "query/read/rows.h"
 #include "query/store/store.h"
+#include "tests/check.h"
 #include "tests/query/real.h"
 #include "tests/size.h"
 
-static uint64_t seed_now;
 
-#define CHECK(condition)                                                                                  \
-	do {                                                                                              \
-		if (!(condition)) {                                                                       \
-			fprintf(stderr, "seed %llu: %s:%d: %s\n", (unsigned long long)seed_now, __FILE__, \
-				__LINE__, #condition);                                                    \
-			exit(1);                                                                          \
-		}                                                                                         \
-	} while (0)
 #define OK(call)                                                                                       \
 	do {                                                                                           \
 		struct mu_err err = {0};                                                               \

@@ -9,19 +9,12 @@
 
 #include "proto/base/map.h"
 #include "query/read/rows.h"
+#include "tests/check.h"
 #include "tests/query/fake.h"
 
 static struct view *v;
 static struct fake_log history;
 static atomic_bool over;
-
-#define CHECK(condition)                                                                \
-	do {                                                                            \
-		if (!(condition)) {                                                     \
-			fprintf(stderr, "%s:%d: %s\n", __FILE__, __LINE__, #condition); \
-			exit(1);                                                        \
-		}                                                                       \
-	} while (0)
 
 /* The number of job rows after each position, from the entries. */
 static size_t *jobs_at;

@@ -57,9 +57,6 @@ def build_one(build, folder, compiler, level):
 
 def main():
     build, seeds, logs = sys.argv[1], sys.argv[2], sys.argv[3:]
-    if os.environ.get("MUSTER_TEST_SIZE") == "fast":
-        print("skipped: four builds take too long")
-        sys.exit(77)
     said = {}
     with tempfile.TemporaryDirectory() as folder:
         for compiler, level in WAYS:

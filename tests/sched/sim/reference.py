@@ -3,7 +3,7 @@
 the definitions and without a look at the core. It counts processors and knows nothing of nodes.
 
     reference.py SIM generated             workloads out of seeds, as many as MUSTER_SIZE_SIM_WORKLOADS says
-    reference.py SIM traces [DIR]          the public traces (default: ../shared/traces beside the tree); 77 where they are not
+    reference.py SIM traces [DIR]          the public traces (default: $MUSTER_TRACES); 77 where they are not
     reference.py SIM archive               generated sites, simulated out of their own archives
     reference.py SIM table [DIR [JOBS]]    every figure of every trace and policy, ours beside the reference's; of the first JOBS
 
@@ -272,9 +272,9 @@ TRACES = (("KTH-SP2-1996-2.swf.gz", 100), ("NASA-iPSC-1993-3.1-cln.swf.gz", 128)
 
 
 def where(words):
-    folder = words[0] if words else os.path.join(HERE, "../../../../shared/traces")
+    folder = words[0] if words else os.environ.get("MUSTER_TRACES", "")
     if not os.path.isdir(folder):
-        print("the traces are not here: %s" % folder)
+        print("the traces are not here: %s" % (folder or "set MUSTER_TRACES"))
         sys.exit(77)
     return folder
 
