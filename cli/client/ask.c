@@ -25,7 +25,9 @@
 #include "log/client/progress.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
+#include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 
 enum {
@@ -41,7 +43,6 @@ enum {
 	PATIENT_FROM_MSEC = 20000 /* requests with a time-out from here on wait by themselves */
 };
 
-enum { REPLY_ROWS = 20, ROWS_ROW = 1 }; /* fields of proto/schema/wire.proto */
 
 /* A page of rows as it came: thousands of rows are looked at one by one, not unpacked into one reply. */
 struct cli_page {
@@ -227,11 +228,11 @@ static Mu__Reply *read_page(struct cli *c, struct mu_view body, struct mu_buf *i
 	Mu__Reply *reply;
 
 	page->rows = (struct mu_view){0};
-	head = without(body, REPLY_ROWS, &c->arena, &page->rows);
+	head = without(body, PB_Reply_rows, &c->arena, &page->rows);
 	reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, head.data, head.len, &c->arena);
 	if (!reply || !page->rows.data)
 		return reply;
-	head = without(page->rows, ROWS_ROW, &c->arena, &last);
+	head = without(page->rows, PB_Rows_row, &c->arena, &last);
 	reply->rows = (Mu__Rows *)mu_pb_unpack(&mu__rows__descriptor, head.data, head.len, &c->arena);
 	if (!reply->rows)
 		return NULL;
@@ -670,8 +671,7 @@ int cli_ask_done(struct cli *c, Mu__Request *request, Mu__Reply **ret, struct mu
 	if (rc)
 		return rc;
 	if (reply->code)
-		return mu_fail(err, reply->code, "%s",
-			       reply->text && *reply->text ? reply->text : mu_strerror(reply->code));
+		return mu_reply_error(reply, err);
 	if (ret)
 		*ret = reply;
 	return 0;
@@ -765,7 +765,7 @@ static int read_pages(struct cli *c, Mu__Query *query, cli_row_fn row, void *arg
 		}
 		take_moment(c, rows);
 		while (mu_pb_next(&page.rows, &f))
-			if (f.number == ROWS_ROW)
+			if (f.number == PB_Rows_row)
 				row(arg, f.bytes);
 		if (page.rows.len)
 			return mu_fail(err, MU_EPROTO, "Malformed rows in the controller's reply");

@@ -4,6 +4,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/pages.h"
 #include "log/client/progress.h"
+#include "proto/schema/reply.h"
 
 enum { FOLLOW_MSEC = 20000, LATE_MSEC = 10000, PAGE_BYTES = 2 << 20 };
 
@@ -30,7 +31,7 @@ static int take_page(struct muster_pages *p, bool *ret_more, struct mu_err *err)
 	if (rc)
 		return rc;
 	if (reply->code)
-		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+		return mu_reply_error(reply, err);
 	if (reply->answer_case != MU__REPLY__ANSWER_LOG)
 		return mu_fail(err, MU_EPROTO, "The controller's reply has no log entries");
 	if (reply->log->n_entry && reply->log->first > p->from)

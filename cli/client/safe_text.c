@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "proto/base/printable.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 
 /* Paths and arguments are bytes because they need not be UTF-8. All other bytes are hashes, keys or messages. */
@@ -23,31 +24,21 @@ static void mask_bytes(ProtobufCBinaryData *bytes)
 
 static void mask_message(ProtobufCMessage *message)
 {
-	const ProtobufCMessageDescriptor *type = message->descriptor;
-	char *base = (char *)message;
-
-	if (type == &mu__config__descriptor)
+	if (message->descriptor == &mu__config__descriptor)
 		return;
-	for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
+	MU_FIELD_EACH (f, message) {
 		if (f->type != PROTOBUF_C_TYPE_STRING && f->type != PROTOBUF_C_TYPE_BYTES &&
 		    f->type != PROTOBUF_C_TYPE_MESSAGE)
 			continue;
-		if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF &&
-		    *(uint32_t *)(base + f->quantifier_offset) != f->id)
-			continue;
-		bool repeated = f->label == PROTOBUF_C_LABEL_REPEATED;
-		size_t count = repeated ? *(size_t *)(base + f->quantifier_offset) : 1;
-		void *values = repeated ? *(void **)(base + f->offset) : base + f->offset;
+		for (size_t i = 0; i < mu_field_count(message, f); i++) {
+			ProtobufCBinaryData *bytes = mu_field_at(message, f, i);
 
-		for (size_t i = 0; i < count; i++) {
-			if (f->type == PROTOBUF_C_TYPE_BYTES) {
-				if (((ProtobufCBinaryData *)values)[i].len && holds_text(message, f))
-					mask_bytes((ProtobufCBinaryData *)values + i);
-			} else if (((void **)values)[i] && f->type == PROTOBUF_C_TYPE_MESSAGE) {
-				mask_message(((void **)values)[i]);
-			} else if (((void **)values)[i] && ((void **)values)[i] != f->default_value) {
-				mu_mask_string(((char **)values)[i]);
-			}
+			if (f->type == PROTOBUF_C_TYPE_MESSAGE)
+				mask_message(mu_field_pointer(message, f, i));
+			else if (f->type == PROTOBUF_C_TYPE_STRING)
+				mu_mask_string(mu_field_pointer(message, f, i));
+			else if (bytes->len && holds_text(message, f))
+				mask_bytes(bytes);
 		}
 	}
 }

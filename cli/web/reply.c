@@ -5,78 +5,14 @@
 
 #include "cli/format/model.h"
 
-enum { SLURM_ERROR = -1, SLURM_INVALID_QUERY = 9000 };
-
-static const struct failure {
-	int code;
-	unsigned status;
-	int number; /* Slurm's */
-} failures[] = {
-    {MU_EINVAL, 400, SLURM_INVALID_QUERY},
-    {MU_ESYNTAX, 400, 9001},
-    {MU_ESCRIPT, 400, 9001},
-    {MU_EREASON, 400, SLURM_INVALID_QUERY},
-    {MU_EAUTH, 401, 1007},
-    {MU_EPERM, 403, 2002},
-    {MU_EUSER, 403, 2010}, /* also the refusal to change a node */
-    {MU_EGROUPPART, 403, 2003},
-    {MU_ENOENT, 404, 9003},
-    {MU_EJOBID, 404, 2017},
-    {MU_ENODENAME, 404, 2018},
-    {MU_EPARTITION, 404, 2000},
-    {MU_ERESERVATION, 404, 2053},
-    {MU_EEXIST, 409, SLURM_ERROR},
-    {MU_EALREADYDONE, 409, 2021},
-    {MU_EPENDING, 409, 2024},
-    {MU_ENOTPENDING, 409, 2073},
-    {MU_EDISABLED, 409, 2037},
-    {MU_ELIMIT, 413, SLURM_INVALID_QUERY},
-    {MU_EFILTER, 422, SLURM_ERROR},
-    {MU_ECPUCOUNT, 422, 2005},
-    {MU_ENODECOUNT, 422, 2006},
-    {MU_EPATH, 422, 2012},
-    {MU_ENODECONFIG, 422, 2014},
-    {MU_ENODEBUSY, 422, 2016},
-    {MU_EFEATURE, 422, 2029},
-    {MU_EDEPENDENCY, 422, 2038},
-    {MU_EMEMORY, 422, 2044},
-    {MU_EACCOUNT, 422, 2045},
-    {MU_ELICENSE, 422, 2048},
-    {MU_EPOLICY, 422, 2050},
-    {MU_ETIMELIMIT, 422, 2051},
-    {MU_EQOS, 422, 2066},
-    {MU_ENODEUNAVAIL, 422, 2068},
-    {MU_EPARTDOWN, 422, 2070},
-    {MU_EGRES, 422, 2072},
-    {MU_EARRAY, 422, 2081},
-    {MU_EBUSY, 503, 11},
-    {MU_EMAXJOBS, 503, 11},
-    {MU_ENOTREADY, 503, 11},
-    {MU_ENOTLEADER, 503, 11},
-    {MU_EDISKFULL, 503, 28},
-    {MU_ECONNECT, 503, 1800},
-    {MU_ENOQUORUM, 503, 1800},
-    {MU_ETIMEOUT, 504, 5004},
-    {MU_EUNKNOWN, 504, 5004},
-};
-
-static struct failure failure_of(int code)
-{
-	for (size_t i = 0; i < sizeof failures / sizeof *failures; i++)
-		if (failures[i].code == code)
-			return failures[i];
-	/* From MU_EJOBID down, the codes are refusals by the scheduler. */
-	return (struct failure){code, code <= MU_EJOBID ? 422 : 500, SLURM_ERROR};
-}
-
 int web_error_number(int code)
 {
-	return code ? failure_of(code).number : 0;
+	return mu_error_slurm_number(code);
 }
 
 static unsigned status_of(const struct web_request *r)
 {
-	unsigned status = r->err.code ? failure_of(r->err.code).status : 200;
+	unsigned status = mu_error_http_status(r->err.code);
 
 	if (r->status)
 		return r->status;

@@ -11,6 +11,7 @@
 #include "log/auth/auth_discover.h"
 #include "log/net/req_client.h"
 #include "proto/base/printable.h"
+#include "proto/schema/reply.h"
 
 enum { IDLE_MAX = 32, DISCOVER_MSEC = 10000 };
 
@@ -137,8 +138,7 @@ static void observe(void *arg, const Mu__Request *request, const Mu__Reply *repl
 				    r->filter_messages ? "\n" : "", reply->user_message[i]);
 	/* After a refusal, a command may look up details for its message. */
 	if (reply->code)
-		mu_fail(&r->upstream_err, reply->code, "%s",
-			reply->text && *reply->text ? reply->text : mu_strerror(reply->code));
+		mu_reply_error(reply, &r->upstream_err);
 	for (size_t i = 0; i < reply->n_verdict; i++)
 		if (reply->verdict[i]->code)
 			keep_verdict(r, reply->verdict[i]);

@@ -11,6 +11,7 @@
 #include "log/os/clock.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
+#include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 
 enum { SERVERS_MAX = 16, DEFAULT_PORT = 6817, RETRY_MSEC = 100, LOCAL_MSEC = 2000 };
@@ -182,7 +183,7 @@ int client_reply_code(const Mu__Reply *reply, struct mu_err *err)
 {
 	if (!reply->code)
 		return 0;
-	return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+	return mu_reply_error(reply, err);
 }
 
 bool client_is_unreachable(int code)

@@ -11,25 +11,19 @@
 
 #define NAME "the node's definition"
 
-struct reading {
-	const char *conf_path;
-	const char *undeclared; /* the parser's note */
-	struct mu_arena *arena;
-};
-
 /* Only gres.conf and the files that it includes concern a node's line. */
 static int read_file(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
 		     struct mu_err *err)
 {
-	const struct reading *r = arg;
+	const char *conf_path = arg;
 	char *text = NULL;
 	size_t room = 0;
 
-	if (!r->conf_path || strcmp(name, "cgroup.conf") == 0)
+	if (!conf_path || strcmp(name, "cgroup.conf") == 0)
 		return mu_fail(err, MU_ENOENT, "%s is not read", name);
-	const char *slash = name[0] == '/' ? NULL : strrchr(r->conf_path, '/');
+	const char *slash = name[0] == '/' ? NULL : strrchr(conf_path, '/');
 	const char *path =
-	    slash ? mu_arena_printf(arena, "%.*s/%s", (int)(slash - r->conf_path), r->conf_path, name) : name;
+	    slash ? mu_arena_printf(arena, "%.*s/%s", (int)(slash - conf_path), conf_path, name) : name;
 	FILE *file = fopen(path, "re");
 
 	if (!file)
@@ -41,27 +35,9 @@ static int read_file(void *arg, const char *name, struct mu_arena *arena, const 
 	return 0;
 }
 
-/* TEXT without "NAME line 5: "; NULL if it is about another file. */
-static const char *without_place(const char *text)
-{
-	const char *rest = strncmp(text, NAME, strlen(NAME)) == 0 ? strstr(text, ": ") : NULL;
-
-	return rest ? rest + 2 : NULL;
-}
-
-static void on_note(void *arg, const char *sentence)
-{
-	struct reading *r = arg;
-	const char *text = without_place(sentence);
-
-	if (text && strstr(text, "not in GresTypes"))
-		r->undeclared = mu_arena_printf(r->arena, "%.*s", (int)strcspn(text, ":"), text);
-}
-
 int node_line_parse(const char *line, const Mu__Config *config, const char *conf_path, struct mu_arena *arena,
 		    Mu__Config **ret, struct mu_err *err)
 {
-	struct reading r = {.conf_path = conf_path, .arena = arena};
 	struct mu_err cause = {0};
 	const char *types = mu_conf_stored(config, MU_KEY_GresTypes);
 
@@ -70,15 +46,8 @@ int node_line_parse(const char *line, const Mu__Config *config, const char *conf
 	const char *text = mu_arena_printf(arena, "ClusterName=c\nSlurmctldHost=c\nSlurmdPort=%s\n%s%s\n%s\n",
 					   mu_conf_text(config, MU_KEY_SlurmdPort), types ? "GresTypes=" : "",
 					   types ? types : "", line);
-	int rc = mu_conf_parse(NAME, text, read_file, on_note, &r, arena, ret, &cause);
 
-	if (rc)
-		return mu_fail(err, MU_EINVAL, "%s",
-			       without_place(cause.text) ? without_place(cause.text) : cause.text);
-	if (r.undeclared)
-		return mu_fail(
-		    err, MU_EINVAL,
-		    "Gres has %s, which is not in GresTypes; add it there and run scontrol reconfigure",
-		    r.undeclared);
+	if (mu_conf_parse_argument(NAME, text, read_file, (void *)conf_path, arena, ret, &cause))
+		return mu_fail(err, MU_EINVAL, "%s", cause.text);
 	return (*ret)->n_node ? 0 : mu_fail(err, MU_EINVAL, NAME " names no node");
 }

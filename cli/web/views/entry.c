@@ -8,6 +8,7 @@
 #include "cli/history/event_stream.h"
 #include "cli/history/event_text.h"
 #include "cli/web/views/common.h"
+#include "proto/schema/event_type.h"
 
 /* A search reads ranges of doubling length, and gives up after so many entries. */
 enum { RANGE_FIRST = 8, SEARCH_MAX = 1 << 18, EVENTS_MAX = 200, CHANGES_MAX = 200 };
@@ -31,9 +32,7 @@ static int take_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 {
 	struct search *s = arg;
 
-	if (row->event->kind_case == MU__EVENT__KIND_TICK ||
-	    row->event->kind_case == MU__EVENT__KIND_COMPLETIONS_LOGGED ||
-	    row->event->kind_case == MU__EVENT__KIND_NODES_HEARD)
+	if (mu_event_type(row->event->kind_case).subject == MU_SUBJECT_ROUTINE)
 		return 0;
 	if (s->pos && row->pos != s->pos && !s->wants_last)
 		return EVENT_STREAM_STOP;

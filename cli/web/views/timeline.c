@@ -5,11 +5,11 @@
 
 #include "cli/client/ask.h"
 #include "cli/web/views/chart.h"
+#include "proto/schema/field_numbers.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/states.h"
 
-enum { HIST_ROW_JOB = 1 }; /* see proto/schema/wire.proto */
 
 struct reader {
 	struct chart *chart;
@@ -29,7 +29,7 @@ static void take_record(void *arg, struct mu_view record)
 
 	mu_arena_reset(&reader->scratch);
 	while (mu_pb_next(&record, &field)) {
-		if (field.number != HIST_ROW_JOB)
+		if (field.number != PB_HistRow_job)
 			continue;
 		const Mu__JobRow *job = (const Mu__JobRow *)mu_pb_unpack(
 		    &mu__job_row__descriptor, field.bytes.data, field.bytes.len, &reader->scratch);

@@ -10,7 +10,6 @@
 #include "proto/schema/pb.h"
 #include "sched/bounds.h"
 #include "sched/filter_context.h"
-#include "sched/level.h"
 
 static Mu__SubmitAsk *submission_of(const struct ctl_req *req)
 {

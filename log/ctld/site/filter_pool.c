@@ -1,6 +1,7 @@
 /* log/ctld/site/filter_pool.c: see filter_pool.h. */
 #include "log/ctld/site/filter_pool.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -81,6 +82,7 @@ static struct ctl_req *remove_call(struct user *u, struct call *before)
 {
 	struct call **link = before ? &before->next : &u->first, *call = *link;
 
+	assert(call && call->requests);
 	*link = call->next;
 	if (u->last == call)
 		u->last = before;
@@ -95,6 +97,7 @@ static struct ctl_req *end_turn(struct user *u)
 {
 	struct ctl_req *requests = remove_call(u, NULL);
 
+	assert(*find_user(u->uid) == u && !u->first == !u->last);
 	*find_user(u->uid) = u->next;
 	u->next = NULL;
 	u->running = false;
@@ -130,6 +133,7 @@ static struct ctl_req *release(struct worker *w)
 {
 	struct user *u = w->user;
 
+	assert(u && u->running);
 	w->user = NULL;
 	return end_turn(u);
 }
@@ -253,6 +257,7 @@ static void start_call(struct worker *w, struct user *u)
 	MU_CLEANUP(mu_buf_free) struct mu_buf call = {0};
 	struct mu_err err = {0};
 
+	assert(!w->user && !u->running && u->first); /* one call for each worker, and for each user */
 	if (!w->process.running) {
 		*w = (struct worker){.process = {.received = on_received, .lost = on_lost}, .fresh = true};
 		if (filter_process_start(pool.ctl, &w->process, &err)) {

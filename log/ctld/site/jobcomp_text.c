@@ -6,8 +6,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "proto/base/map.h"
 #include "proto/base/printable.h"
+#include "proto/layout/request.h"
 #include "proto/value/states.h"
 #include "proto/value/units.h"
 
@@ -61,66 +61,21 @@ static void put_time(struct mu_buf *out, const char *key, int64_t usec)
 	mu_buf_printf(out, "%s=%s ", key, date);
 }
 
-struct totals {
-	struct mu_map by_name; /* -> uint64_t */
-	struct mu_arena arena;
-};
-
-static void add_total(struct totals *t, const char *name, uint64_t count)
-{
-	uint64_t *total = mu_map_get_str(&t->by_name, name);
-
-	if (!total)
-		mu_map_put_str(&t->by_name, name, total = mu_arena_alloc(&t->arena, sizeof *total));
-	*total += count;
-}
-
-static void add_gres(struct totals *t, const char *name, const char *type, uint64_t count)
-{
-	add_total(t, text(name), count);
-	if (type && *type)
-		add_total(t, mu_arena_printf(&t->arena, "%s:%s", text(name), type), count);
-}
-
-static void add_requested(struct totals *t, Mu__GresAsk *const *ask, size_t count, uint64_t times)
-{
-	for (size_t i = 0; i < count; i++)
-		add_gres(t, ask[i]->name, ask[i]->type, ask[i]->count * times);
-}
-
 /* What the job held, or what it requested if it did not run. */
 static void put_tres(struct mu_buf *out, const Mu__JobRow *job)
 {
-	const Mu__JobSpec *spec = spec_of(job);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	bool ran = job->node_count && job->n_alloc;
-	uint32_t nodes = ran ? job->node_count : job->nodes_min ? job->nodes_min : 1;
-	uint64_t mib = ran		  ? 0
-		       : job->mem_cpu_mib ? job->mem_cpu_mib * job->cpus_total
-					  : job->mem_node_mib * nodes;
-	struct totals gres = {0};
-	struct mu_view name = {0};
+	uint64_t mib = mu_job_mem_mib(job, ran);
+	struct mu_tres gres = {0};
 	char memory[24];
 
-	for (size_t i = 0; ran && i < job->n_alloc; i++) {
-		mib += job->alloc[i]->mem_mib;
-		for (size_t k = 0; k < job->alloc[i]->n_gres; k++)
-			add_gres(&gres, job->alloc[i]->gres[k]->name, job->alloc[i]->gres[k]->type,
-				 job->alloc[i]->gres[k]->count);
-	}
-	if (!ran)
-		add_requested(&gres, spec->gres, spec->n_gres, nodes);
-	if (!ran && !gres.by_name.count)
-		add_requested(&gres, spec->gres_task, spec->n_gres_task, job->ntasks ? job->ntasks : 1);
-	if (!ran && !gres.by_name.count)
-		add_requested(&gres, spec->gres_job, spec->n_gres_job, 1);
+	mu_job_gres(job, ran, &arena, &gres);
 	mu_mem_display(mib, 0, memory);
 	mu_buf_printf(out, "Tres=cpu=%u%s%s,node=%u,billing=%" PRIu64, job->cpus_total, mib ? ",mem=" : "",
-		      mib ? memory : "", nodes, job->billing ? job->billing : job->cpus_total);
-	for (const uint64_t *total; (total = mu_map_seek(&gres.by_name, name.data, name.len,
-							 name.data != NULL, &name.data, &name.len));)
-		mu_buf_printf(out, ",gres/%.*s=%" PRIu64, (int)name.len, name.data, *total);
-	mu_map_clear(&gres.by_name);
-	mu_arena_free(&gres.arena);
+		      mib ? memory : "", mu_job_nodes(job), job->billing ? job->billing : job->cpus_total);
+	mu_buf_str(out, gres.count ? "," : "");
+	mu_tres_print(&gres, MU_TRES_BY_NAME, false, out);
 }
 
 void jobcomp_line(const Mu__JobRow *job, const char *cluster, struct mu_buf *out)

@@ -15,6 +15,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/json.h"
 #include "proto/value/power.h"
+#include "proto/value/spec_hints.h"
 
 enum {
 	PROGRAMS = 4,
@@ -96,14 +97,6 @@ static void put_optional(struct mu_json *j, const char *name, const char *text)
 		json_null(j, name);
 }
 
-static const char *hint_of(const Mu__JobSpec *spec, const char *name)
-{
-	for (size_t i = 0; i < spec->n_hint; i++)
-		if (spec->hint[i]->name && strcmp(spec->hint[i]->name, name) == 0)
-			return spec->hint[i]->value;
-	return NULL;
-}
-
 static void put_job(struct mu_json *j, const Mu__JobRow *job, const struct mu_map *resumed,
 		    struct mu_arena *arena)
 {
@@ -116,7 +109,7 @@ static void put_job(struct mu_json *j, const Mu__JobRow *job, const struct mu_ma
 		if (mu_map_get_str(resumed, names[i]))
 			names[kept++] = names[i];
 	json_object(j, NULL);
-	put_optional(j, "extra", hint_of(spec, "extra"));
+	put_optional(j, "extra", mu_spec_hint(spec, "extra"));
 	put_optional(j, "features", spec->features);
 	json_number(j, "job_id", job->id);
 	json_text(j, "nodes_alloc", job->node_list);

@@ -10,7 +10,6 @@
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/value/trigger.h"
-#include "sched/level.h"
 #include "sched/recurring.h"
 
 enum {

@@ -1,5 +1,6 @@
 /* log/tools/archive/auditor.c: finds and runs the muster-history programs of other versions. */
 #include "log/tools/archive/auditor.h"
+#include "proto/schema/level.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -14,7 +15,7 @@
 
 enum { OUTPUT_MAX = 1 << 20 };
 /* Release 0.1.0 has no `audit version`. */
-enum { RELEASE_PLANNER = 10, RELEASE_LEVEL = 2 };
+enum { RELEASE_PLANNER = 10 };
 
 static const char *text_of(const struct mu_buf *buf)
 {
@@ -92,7 +93,7 @@ static struct auditor identify(const char *path, struct mu_arena *arena)
 	else if (!strstr(text_of(&output), "Usage: muster-history"))
 		auditor.failure = "it is not a muster-history program";
 	else if (!strstr(text_of(&output), "audit version"))
-		planner = RELEASE_PLANNER, level = RELEASE_LEVEL;
+		planner = RELEASE_PLANNER, level = SCH_LEVEL_OF_FIRST_RELEASE;
 	else if (run((const char *const[]){path, "audit", "version", NULL}, &output) ||
 		 !find_number(&output, "planner ", &planner) || !find_number(&output, "level ", &level))
 		auditor.failure = first_line(&output, arena);
