@@ -13,6 +13,7 @@
 #include "cli/bench.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "log/os/files.h"
 #include "proto/base/hash.h"
 #include "proto/value/json.h"
 
@@ -52,20 +53,6 @@ static int submit_one(const struct bench *b, struct cli *c, Mu__JobSpec *spec, M
 	request.ask_case = MU__REQUEST__ASK_SUBMIT;
 	request.submit = &ask;
 	return cli_ask_done(c, &request, NULL, &err) ? (cli_error(b->cli, "%s", err.text), 1) : 0;
-}
-
-static void write_all(int fd, const void *data, size_t len)
-{
-	const char *p = data;
-
-	while (len) {
-		ssize_t n = write(fd, p, len);
-
-		if (n <= 0)
-			return;
-		p += n;
-		len -= (size_t)n;
-	}
 }
 
 static void client(const struct bench *b, unsigned index, int go, int out)
@@ -125,8 +112,8 @@ static void client(const struct bench *b, unsigned index, int go, int out)
 			break;
 	}
 	c.arena = keep;
-	write_all(out, &report, sizeof report);
-	write_all(out, latency, report.count * sizeof *latency);
+	(void)files_write_fd(out, &report, sizeof report);
+	(void)files_write_fd(out, latency, report.count * sizeof *latency);
 	_exit(0);
 }
 
@@ -218,7 +205,7 @@ static int run(struct bench *b, bool json)
 	}
 	begin = mono_usec();
 	for (unsigned i = 0; i < b->clients; i++)
-		write_all(go[1], "g", 1);
+		(void)files_write_fd(go[1], "g", 1);
 	for (unsigned i = 0; i < b->clients; i++) {
 		struct report r;
 

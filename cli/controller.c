@@ -11,6 +11,7 @@
 #include "cli/client/message.h"
 #include "cli/client/quorum.h"
 #include "cli/controller_host.h"
+#include "log/client/client.h"
 #include "log/net/stream.h"
 #include "log/os/clock.h"
 #include "proto/config/conf_net.h"
@@ -156,29 +157,28 @@ static int parse_join(struct join *j, size_t count, char **words, struct mu_err 
 /* One request to the controller that issued the token. A refusal is an error. */
 static int ask_issuer(struct join *j, Mu__JoinAsk *ask, Mu__Reply **ret, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, out = {0}, in = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
 	struct mu_arena *arena = &j->cli->arena;
 	const char *address = mu_arena_printf(arena, "tcp://%s", j->token.address);
 	Mu__Request request = MU__REQUEST__INIT;
 	struct auth_keys keys = {.has_public = true};
-	struct auth_sent sent;
-	struct mu_view opened;
+	struct client_route route = {.keys = &keys,
+				     .join = &j->token,
+				     .wire = wire_client_new(&address, 1),
+				     .timeout_msec = REQUEST_MSEC};
+	Mu__Reply *reply = NULL;
 
 	memcpy(keys.cluster_public, j->token.cluster_public, sizeof keys.cluster_public);
 	request.client = (char *)"muster " MU_VERSION;
 	request.ask_case = MU__REQUEST__ASK_JOIN;
 	request.join = ask;
 	mu_pb_pack(&request.base, &body);
-	int rc = auth_join_seal(&j->token, (struct mu_view){body.data, body.len}, &out, &sent, err);
-	if (rc)
-		return rc;
-	struct wire_client *wire = wire_client_new(&address, 1);
-	wire_client_single_round(wire, true);
-	rc = wire_request(wire, (struct mu_view){out.data, out.len}, REQUEST_MSEC, &in, err);
-	wire_client_free(wire);
-	if (rc)
+	wire_client_single_round(route.wire, true);
+	int rc = client_exchange(&route, (struct mu_view){body.data, body.len}, arena, &reply, err);
+
+	wire_client_free(route.wire);
+	if (client_is_unreachable(rc))
 		return mu_wrap(err, "cannot reach the controller that issued the token");
-	rc = auth_open_reply(&keys, &sent, (struct mu_view){in.data, in.len}, arena, &opened, err);
 	if (rc == MU_EAUTH)
 		return mu_fail(err, rc,
 			       "the join token belongs to another cluster than the controller at %s, or its "
@@ -186,10 +186,9 @@ static int ask_issuer(struct join *j, Mu__JoinAsk *ask, Mu__Reply **ret, struct 
 			       j->token.address);
 	if (rc)
 		return rc;
-	Mu__Reply *reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, opened.data, opened.len, arena);
-	if (reply && reply->code)
+	if (reply->code)
 		return mu_reply_error(reply, err);
-	if (!reply || reply->answer_case != MU__REPLY__ANSWER_JOIN || !reply->join->members)
+	if (reply->answer_case != MU__REPLY__ANSWER_JOIN || !reply->join->members)
 		return mu_fail(err, MU_EPROTO, "malformed reply from the controller at %s", j->token.address);
 	*ret = reply;
 	return 0;

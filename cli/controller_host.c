@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -15,7 +14,9 @@
 #include "cli/client/quorum.h"
 #include "log/auth/auth_rotation.h"
 #include "log/auth/auth_store.h"
+#include "log/client/client.h"
 #include "log/os/files.h"
+#include "log/os/spawn.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
 #include "proto/schema/pb.h"
@@ -322,14 +323,12 @@ static int write_state_dir(struct join *j, struct mu_err *err)
 /* In place, in one write: the file may be a link or a mount, and it keeps its owner and mode. */
 static int append_lines(struct join *j, const char *text, struct mu_err *err)
 {
-	int fd = open(j->conf_path, O_WRONLY | O_APPEND | O_CLOEXEC), rc = 0;
+	int rc = files_write(AT_FDCWD, j->conf_path, O_APPEND | O_SYNC, 0, text, strlen(text));
 
-	if (fd < 0 || write(fd, text, strlen(text)) != (ssize_t)strlen(text) || fsync(fd) != 0)
-		rc = mu_fail(err, MU_EIO, "cannot append to %s: %s; add this yourself and join again:%s",
-			     j->conf_path, strerror(errno), text);
-	if (fd >= 0)
-		close(fd);
-	return rc;
+	if (!rc)
+		return 0;
+	return mu_fail(err, MU_EIO, "cannot append to %s: %s; add this yourself and join again:%s",
+		       j->conf_path, strerror(-rc), text);
 }
 
 int join_write(struct join *j, struct mu_err *err)
@@ -354,29 +353,19 @@ int join_write(struct join *j, struct mu_err *err)
 /* The program's exit code, or -1 if it cannot be run or is killed. */
 static int run(const char *const *argv, bool quiet)
 {
-	posix_spawn_file_actions_t actions;
-	int status = 0;
-	pid_t pid;
+	int output = quiet ? SPAWN_NULL : SPAWN_INHERIT, status = 0;
+	struct spawn s = {.argv = (char *const *)argv, .fd = {[1] = output, output}};
 
 	(void)fflush(stdout);
-	posix_spawn_file_actions_init(&actions);
-	for (int fd = STDOUT_FILENO; quiet && fd <= STDERR_FILENO; fd++)
-		posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_WRONLY, 0);
-	int rc = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)argv, environ);
-	posix_spawn_file_actions_destroy(&actions);
-	return rc || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status) ? -1 : WEXITSTATUS(status);
+	return spawn_run(&s, NULL, &status) || !WIFEXITED(status) ? -1 : WEXITSTATUS(status);
 }
 
 /* The one installed with this program, else the one on PATH. */
 static const char *find_musterd(struct join *j)
 {
-	char self[PATH_MAX] = "";
+	const char *path = spawn_find("musterd", "../sbin/", &j->cli->arena);
 
-	if (readlink("/proc/self/exe", self, sizeof self - 1) <= 0)
-		return "musterd";
-	*strrchr(self, '/') = 0;
-	const char *path = path_in(j, self, "../sbin/musterd");
-	return access(path, X_OK) == 0 ? path : "musterd";
+	return path ? path : "musterd";
 }
 
 /* Whether musterd.service would start this controller: with its name and its configuration file. */
@@ -428,25 +417,16 @@ static int launch(struct join *j, bool running, struct mu_err *err)
 /* A controller that is no member yet refuses a ping, but still gives its id. 0: no answer. */
 static uint64_t local_replica(struct join *j, unsigned timeout_msec)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0}, out = {0}, in = {0};
 	struct mu_arena *arena = &j->cli->arena;
 	const char *run_dir = mu_conf_path(mu_conf_MusterRunDir(j->config), j->name, arena);
-	const char *address = mu_arena_printf(arena, "ipc://%s/musterd.%s.sock", run_dir, j->name);
-	struct wire_client *wire = wire_client_new(&address, 1);
+	const char *path = mu_arena_printf(arena, "%s/musterd.%s.sock", run_dir, j->name);
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__PingAsk ask = MU__PING_ASK__INIT;
-	struct mu_view opened;
+	Mu__Reply *reply = NULL;
 
 	request.ask_case = MU__REQUEST__ASK_PING;
 	request.ping = &ask;
-	mu_pb_pack(&request.base, &body);
-	int rc = auth_seal_user(NULL, (struct mu_view){body.data, body.len}, false, &out, NULL, NULL);
-	rc = rc ? rc : wire_request(wire, (struct mu_view){out.data, out.len}, timeout_msec, &in, NULL);
-	wire_client_free(wire);
-	if (rc || auth_open_reply(NULL, NULL, (struct mu_view){in.data, in.len}, arena, &opened, NULL))
-		return 0;
-	const Mu__Reply *reply =
-	    (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, opened.data, opened.len, arena);
+	(void)client_request_socket(path, &request, timeout_msec, arena, &reply, NULL);
 	return reply && reply->answer_case == MU__REPLY__ANSWER_PING ? reply->ping->self : 0;
 }
 

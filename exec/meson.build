@@ -27,7 +27,7 @@ shepherd_exe = executable('muster-shepherd',
   files(
     '../proto/schema/pb.c',
     '../proto/value/multiprog.c', '../proto/value/units.c', '../proto/value/usage.c',
-    '../log/os/clock.c', '../log/os/fds.c', '../log/os/rmtree.c',
+    '../log/os/clock.c', '../log/os/fds.c', '../log/os/files.c', '../log/os/rmtree.c', '../log/os/safe_open.c',
     '../log/net/cipher.c', '../log/net/secure.c', '../log/net/stream.c',
     'common/pattern.c', 'common/spool.c',
     'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c',

@@ -7,6 +7,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "log/os/files.h"
 #include "proto/config/conf_print.h"
 
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err)
@@ -29,13 +30,11 @@ int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *
 
 static int write_text(struct cli *c, const char *path, const struct mu_buf *text)
 {
-	FILE *f = fopen(path, "we");
+	int rc = files_write(AT_FDCWD, path, O_CREAT | O_TRUNC, 0666, text->data, text->len);
 
-	if (!f || fwrite(text->data ? (void *)text->data : "", 1, text->len, f) != text->len || fclose(f)) {
-		cli_error(c, "failed to write file `%s`: %s", path, strerror(errno));
-		return 1;
-	}
-	return 0;
+	if (rc)
+		cli_error(c, "failed to write file `%s`: %s", path, strerror(-rc));
+	return rc != 0;
 }
 
 /* gres.conf and cgroup.conf are found beside the main file: none may be there that says something else. */

@@ -22,6 +22,7 @@
 #include "cli/client/safe_text.h"
 #include "log/auth/auth.h"
 #include "log/auth/auth_discover.h"
+#include "log/client/client.h"
 #include "log/client/progress.h"
 #include "log/net/stream.h"
 #include "log/net/wire.h"
@@ -243,15 +244,14 @@ static Mu__Reply *read_page(struct cli *c, struct mu_view body, struct mu_buf *i
 	return reply;
 }
 
-static int read_reply(struct cli *c, const struct auth_keys *keys, const struct auth_sent *sent,
-		      struct mu_buf *in, Mu__Reply **ret, struct mu_err *err)
+static int exchange(struct cli *c, const struct client_route *route, struct mu_view body, Mu__Reply **ret, struct mu_err *err)
 {
-	struct mu_view envelope = {in->data, in->len}, body;
-	int rc = auth_open_reply(keys, sent, envelope, &c->arena, &body, err);
+	MU_CLEANUP(mu_buf_free) struct mu_buf in = {0};
+	int rc = client_exchange_bytes(route, body, &in, &c->arena, &body, err);
 
 	if (rc)
 		return rc;
-	*ret = c->page ? read_page(c, body, in)
+	*ret = c->page ? read_page(c, body, &in)
 		       : (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, body.data, body.len, &c->arena);
 	return *ret ? 0 : mu_fail(err, MU_EPROTO, "Malformed reply from the controller");
 }
@@ -259,15 +259,8 @@ static int read_reply(struct cli *c, const struct auth_keys *keys, const struct 
 static int ask_local(struct cli *c, struct mu_view body, unsigned timeout_msec, Mu__Reply **ret,
 		     struct mu_err *err)
 {
-	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0}, in MU_CLEANUP(mu_buf_free) = {0};
-
 	assert(!cli_caller());
-	int rc = auth_seal_user(NULL, body, false, &out, NULL, err);
-
-	if (rc)
-		return rc;
-	rc = wire_request(c->local, (struct mu_view){out.data, out.len}, timeout_msec, &in, err);
-	return rc ? rc : read_reply(c, NULL, NULL, &in, ret, err);
+	return exchange(c, &(struct client_route){.wire = c->local, .timeout_msec = timeout_msec}, body, ret, err);
 }
 
 /* The key that requests are sealed to: from cluster.pub, or else from a server, through MUNGE. */
@@ -301,23 +294,20 @@ static int find_cluster_key(struct cli *c, unsigned timeout_msec, struct mu_err 
 static int ask_sealed(struct cli *c, struct mu_view body, int64_t until_msec, Mu__Reply **ret,
 		      struct mu_err *err)
 {
-	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0}, in MU_CLEANUP(mu_buf_free) = {0};
 	struct auth_keys keys = {.has_public = true};
-	struct auth_sent sent = {0};
 	const struct cli_caller *caller = cli_caller();
 	const struct auth_bearer bearer = {token_of(), caller ? caller->as_user : NULL};
 	int64_t left = until_msec - cli_mono_msec();
-	int rc;
+	struct client_route route = {.keys = &keys, .wire = c->remote, .timeout_msec = left < 1 ? 1 : (unsigned)left};
 
 	memcpy(keys.cluster_public, c->cluster_key, sizeof c->cluster_key);
-	rc = caller || bearer.token ? auth_seal_token(&keys, &bearer, cli_now_usec(), body, &out, &sent, err)
-				    : auth_seal_user(&keys, body, true, &out, &sent, err);
-	if (rc)
-		return rc;
-	struct mu_view request = {out.data, out.len};
-	unsigned msec = left < 1 ? 1 : (unsigned)left;
-	rc = caller ? caller->send(caller->arg, request, msec, &in, err) : wire_request(c->remote, request, msec, &in, err);
-	return rc ? rc : read_reply(c, &keys, &sent, &in, ret, err);
+	if (caller || bearer.token)
+		route.bearer = &bearer;
+	if (caller) {
+		route.send = caller->send;
+		route.arg = caller->arg;
+	}
+	return exchange(c, &route, body, ret, err);
 }
 
 static int ask_remote(struct cli *c, struct mu_view body, unsigned timeout_msec, Mu__Reply **ret,

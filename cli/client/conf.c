@@ -16,6 +16,7 @@
 #include "cli/client/conf.h"
 #include "log/auth/auth.h"
 #include "log/client/conf_fetch.h"
+#include "log/os/files.h"
 #include "proto/base/text_file.h"
 #include "proto/config/conf_net.h"
 #include "proto/config/conf_print.h"
@@ -27,47 +28,21 @@
 
 enum { PIECE_BYTES = 64 * 1024, CONF_DEPTH_MAX = 8 };
 
-/* What FD gives until its end: a pipe has no size, and a file may grow while it is read. */
-static int read_all(int fd, const char *path, size_t max, struct mu_buf *text, struct mu_err *err)
-{
-	char piece[PIECE_BYTES];
-
-	for (;;) {
-		ssize_t n = read(fd, piece, PIECE_BYTES);
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return mu_fail(err, MU_EIO, "Unable to read file %s: %s", path, strerror(errno));
-		if (n == 0)
-			return 0;
-		mu_buf_add(text, piece, (size_t)n);
-		if (text->len > max)
-			return mu_fail(err, MU_ELIMIT, "%s is too large: the maximum is %zu bytes", path, max);
-	}
-}
-
 int cli_read_file(const char *path, size_t max, struct mu_arena *arena, char **ret, size_t *ret_len,
 		  struct mu_err *err)
 {
 	if (cli_caller())
 		return mu_fail(err, MU_EINVAL, "\"%.100s\" names a file, which the server does not read; give the values themselves", path);
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	struct stat st;
-	int rc;
+	int rc = files_read(AT_FDCWD, path, 0, max, &text);
 
-	if (fd < 0)
-		return mu_fail(err, errno == ENOENT ? MU_ENOENT : MU_EIO, "Unable to open file %s: %s", path,
-			       strerror(errno));
-	if (fstat(fd, &st) || S_ISDIR(st.st_mode))
-		rc = mu_fail(err, MU_ELIMIT, "%s is a directory", path);
-	else
-		rc = read_all(fd, path, max, &text, err);
-	close(fd);
+	if (rc == -EISDIR)
+		return mu_fail(err, MU_ELIMIT, "%s is a directory", path);
+	if (rc == -EFBIG)
+		return mu_fail(err, MU_ELIMIT, "%s is too large: the maximum is %zu bytes", path, max);
 	if (rc)
-		return rc;
-	*ret = mu_arena_dup(arena, text.data ? (char *)text.data : "", text.len + 1);
+		return mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "Unable to open file %s: %s", path, strerror(-rc));
+	*ret = mu_arena_dup(arena, text.data, text.len + 1);
 	*ret_len = text.len;
 	return 0;
 }

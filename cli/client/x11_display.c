@@ -1,16 +1,16 @@
 /* cli/client/x11_display.c: see x11_display.h. */
 #include "cli/client/x11_display.h"
+#include "log/os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { CONNECT_MSEC = 5000, DISPLAY_MAX = 65535 - X11_FIRST_PORT, LINE_BYTES = 1024 };
+enum { CONNECT_MSEC = 5000, DISPLAY_MAX = 65535 - X11_FIRST_PORT };
 
 /* X(7), DISPLAY NAMES: [HOST]:NUMBER[.SCREEN]. */
 static int parse_name(const char *name, struct mu_arena *arena, const char **ret_address, struct mu_err *err)
@@ -57,45 +57,21 @@ static bool parse_cookie(const char *line, uint8_t ret[X11_COOKIE_BYTES])
 	return true;
 }
 
-/* Returns 0 or an errno value. -i reads the file even if it cannot be locked, as on a full home directory. */
-static int start_xauth(const char *name, int output_fd, pid_t *ret_pid)
-{
-	char *argv[] = {"xauth", "-i", "list", (char *)name, NULL};
-	posix_spawn_file_actions_t files;
-
-	posix_spawn_file_actions_init(&files);
-	posix_spawn_file_actions_adddup2(&files, output_fd, STDOUT_FILENO);
-	posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-	int error = posix_spawnp(ret_pid, argv[0], &files, NULL, argv, environ);
-
-	posix_spawn_file_actions_destroy(&files);
-	return error;
-}
-
 static int read_cookie(const char *name, uint8_t ret[X11_COOKIE_BYTES], struct mu_err *err)
 {
-	char line[LINE_BYTES];
+	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
+	/* -i reads the file even if it cannot be locked, as on a full home directory. */
+	char *argv[] = {"xauth", "-i", "list", (char *)name, NULL};
+	struct spawn s = {.argv = argv, .fd = {[1] = SPAWN_OUTPUT, SPAWN_NULL}};
+	int status, error = -spawn_run(&s, &output, &status);
 	bool found = false;
-	pid_t pid = 0;
-	int fd[2];
 
-	if (pipe2(fd, O_CLOEXEC))
-		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
-	int error = start_xauth(name, fd[1], &pid);
-	FILE *output = fdopen(fd[0], "r");
-
-	if (!output)
-		abort();
-	close(fd[1]);
-	while (fgets(line, sizeof line, output))
-		found = found || parse_cookie(line, ret);
-	(void)fclose(output);
-	if (error)
+	if (error && error != ECHILD)
 		return mu_fail(err, MU_ESYNTAX,
 			       "--x11 needs xauth, which cannot be run: %s; install it on this host",
 			       strerror(error));
-	while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-		;
+	for (char *rest = (char *)output.data; rest && !found;)
+		found = parse_cookie(strsep(&rest, "\n"), ret);
 	if (!found)
 		return mu_fail(err, MU_ESYNTAX,
 			       "x11_get_xauth: Could not retrieve magic cookie. Cannot use X11 forwarding.\n"

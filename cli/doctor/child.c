@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "log/os/spawn.h"
 
 enum { WORKERS_MAX = 64, OUTPUT_MAX = 1 << 20, ACCESS_MSEC = 3000, EXIT_NOT_RUN = 127 };
 
@@ -47,11 +48,11 @@ static void redirect_output(int fd)
 	(void)dup2(fd, STDERR_FILENO);
 }
 
-static void end_child(pid_t pid, bool finished, int *ret_status)
+static void end_child(pid_t pid, bool finished)
 {
 	if (!finished)
 		(void)kill(pid, SIGKILL);
-	(void)waitpid(pid, ret_status, finished ? 0 : WNOHANG);
+	(void)waitpid(pid, NULL, finished ? 0 : WNOHANG);
 }
 
 void *child_run_tasks(child_task task, void *arg, size_t count, size_t result_bytes, unsigned limit_msec,
@@ -82,7 +83,7 @@ void *child_run_tasks(child_task task, void *arg, size_t count, size_t result_by
 	bool finished = read_until_closed(channel[0], limit_msec, &output);
 	close(channel[0]);
 	for (size_t i = 0; i < workers; i++)
-		end_child(worker[i], finished, NULL);
+		end_child(worker[i], finished);
 	if (output.len)
 		(void)fwrite(output.data, 1, output.len, stderr);
 	void *results = mu_arena_dup(arena, shared->results, count * result_bytes);
@@ -92,24 +93,14 @@ void *child_run_tasks(child_task task, void *arg, size_t count, size_t result_by
 
 int child_run_program(char *const *argv, unsigned limit_msec, struct mu_arena *arena, char **ret_output)
 {
-	struct mu_buf output MU_CLEANUP(mu_buf_free) = {0};
-	int channel[2], status = 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
+	struct spawn s = {.argv = argv, .fd = {[1] = SPAWN_OUTPUT, SPAWN_OUTPUT}, .limit_msec = limit_msec};
+	int status = 0, rc = spawn_run(&s, &output, &status);
 
-	if (pipe2(channel, O_CLOEXEC))
-		abort();
-	pid_t pid = fork();
-	if (pid == 0) {
-		redirect_output(channel[1]);
-		execv(argv[0], argv);
-		_exit(EXIT_NOT_RUN);
-	}
-	close(channel[1]);
-	bool finished = pid > 0 && read_until_closed(channel[0], limit_msec, &output);
-	close(channel[0]);
-	if (pid > 0)
-		end_child(pid, finished, &status);
-	*ret_output = mu_arena_strdup(arena, output.len ? (char *)output.data : "");
-	return finished && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+	*ret_output = mu_arena_strdup(arena, (char *)output.data);
+	if (rc && rc != -ECHILD)
+		return rc == -ETIMEDOUT ? -1 : EXIT_NOT_RUN;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 struct access_query {

@@ -14,6 +14,7 @@
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "log/client/progress.h"
+#include "log/os/files.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
 
@@ -242,12 +243,9 @@ static int read_words(struct command *m, size_t count, char **words, struct mu_e
 
 static int write_picture(const char *path, const struct mu_buf *picture, struct mu_err *err)
 {
-	FILE *file = fopen(path, "we");
-	bool written = file && fwrite(picture->data, 1, picture->len, file) == picture->len;
+	int rc = files_write(AT_FDCWD, path, O_CREAT | O_TRUNC, 0666, picture->data, picture->len);
 
-	if (file && fclose(file))
-		written = false;
-	return written ? 0 : mu_fail(err, MU_EIO, "%s: %m", path);
+	return rc ? mu_fail(err, MU_EIO, "%s: %s", path, strerror(-rc)) : 0;
 }
 
 int muster_analysis(struct cli *c, const char *verb, size_t count, char **words)

@@ -12,9 +12,9 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
-#include "cli/client/history_exec.h"
 #include "cli/client/people.h"
 #include "log/os/rmtree.h"
+#include "log/os/spawn.h"
 
 enum { DAY_SEC = 86400, DATE_BYTES = 32, ADDRESS_BYTES = 256 };
 #define USEC INT64_C(1000000)
@@ -27,16 +27,15 @@ static char *path_in(struct cli *c, const char *dir, const char *name)
 /* Runs muster fork with these words. It prints its own errors. */
 static bool run_fork(struct cli *c, size_t count, const char **words)
 {
+	char **argv = mu_arena_alloc(&c->arena, (count + 3) * sizeof *argv);
+	struct spawn s = {.program = "/proc/self/exe", .argv = argv, .fd[1] = SPAWN_NULL};
 	int status = 1;
 
+	argv[0] = "muster";
+	argv[1] = "fork";
+	memcpy(argv + 2, words, count * sizeof *words);
 	(void)fflush(NULL);
-	pid_t pid = fork();
-	if (pid == 0)
-		_exit(freopen("/dev/null", "w", stdout) ? muster_history(c, "fork", count, (char **)words)
-							: 1);
-	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	return status == 0;
+	return spawn_run(&s, NULL, &status) == 0 && status == 0;
 }
 
 /* The host may have Slurm's commands in its PATH, so the sandbox has links to this program. */

@@ -13,6 +13,7 @@
 #include "cli/client/message.h"
 #include "cli/recurring/crontab_install.h"
 #include "cli/submit/spec.h"
+#include "log/os/spawn.h"
 
 static const char example[] =
     "# Each entry is a batch job that recurs. See scrontab(1).\n"
@@ -53,16 +54,13 @@ static const char *editor(void)
 /* The variable may hold arguments, so a shell runs it. Ctrl-C in the editor is the editor's. */
 static int run_editor(struct cli *c, const char *path, struct mu_err *err)
 {
-	const char *command = mu_arena_printf(&c->arena, "%s \"$1\"", editor());
-	int status = -1;
-	pid_t pid = fork();
+	char *command = mu_arena_printf(&c->arena, "%s \"$1\"", editor());
+	char *argv[] = {"sh", "-c", command, "scrontab", (char *)path, NULL};
+	pid_t pid = 0;
+	int status = -1, rc = spawn_start(&(struct spawn){.program = "/bin/sh", .argv = argv}, &pid);
 
-	if (pid < 0)
-		return mu_fail(err, MU_EIO, "cannot start the editor: %m");
-	if (pid == 0) {
-		execl("/bin/sh", "sh", "-c", command, "scrontab", path, (char *)NULL);
-		_exit(127);
-	}
+	if (rc)
+		return mu_fail(err, MU_EIO, "cannot start the editor: %s", strerror(-rc));
 	struct sigaction ignore = {.sa_handler = SIG_IGN}, before;
 
 	(void)sigaction(SIGINT, &ignore, &before);

@@ -8,6 +8,7 @@
 
 #include "cli/client/caller.h"
 #include "cli/scontrol/scontrol.h"
+#include "log/os/files.h"
 #include "proto/layout/layout.h"
 #include "proto/value/states.h"
 
@@ -47,14 +48,9 @@ static int write_one(const Mu__JobRow *j, bool csh, struct mu_err *err)
 
 	snprintf(name, sizeof name, "slurm_job_%u_resize.%s", j->id, csh ? "csh" : "sh");
 	fill(j, csh, &text);
-	int fd = open(name, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0700);
-	ssize_t n = fd < 0 ? -1 : write(fd, text.data, text.len);
-	int code = n == (ssize_t)text.len
-		       ? 0
-		       : mu_fail(err, MU_EIO, "Could not write %s: %s", name, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	return code;
+	int rc = files_write(AT_FDCWD, name, O_CREAT | O_TRUNC | O_NOFOLLOW, 0700, text.data, text.len);
+
+	return rc ? mu_fail(err, MU_EIO, "Could not write %s: %s", name, strerror(-rc)) : 0;
 }
 
 int scontrol_resized(struct scontrol *s, const struct cli_job_id *id)

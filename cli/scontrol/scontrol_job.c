@@ -16,6 +16,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/safe_text.h"
 #include "cli/scontrol/scontrol.h"
+#include "log/os/files.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/states.h"
@@ -303,7 +304,6 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 	Mu__JobRow **rows;
 	const char *file;
 	size_t ids, n;
-	FILE *f;
 
 	if (count < 3 && strcasecmp(words[0], "config") == 0)
 		return muster_config_write(s->cli, count > 1 ? words[1] : NULL);
@@ -329,10 +329,9 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 		cli_print_verbatim(script.data, script.len);
 		return 0;
 	}
-	f = fopen(file, "we");
-	if (!f || fwrite(script.data ? (void *)script.data : "", 1, script.len, f) != script.len ||
-	    fclose(f)) {
-		fprintf(stderr, "failed to open file `%s`: %s\n", file, strerror(errno));
+	int rc = files_write(AT_FDCWD, file, O_CREAT | O_TRUNC, 0666, script.data, script.len);
+	if (rc) {
+		fprintf(stderr, "failed to open file `%s`: %s\n", file, strerror(-rc));
 		return 1;
 	}
 	printf("batch script for job %u written to %s\n", rows[0]->id, file);

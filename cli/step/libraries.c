@@ -3,38 +3,22 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/client/people.h"
+#include "log/os/spawn.h"
 
 /* What ldd prints for PROGRAM, in ARENA; NULL if it cannot be started. */
 static char *run_ldd(const char *program, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
-	char *words[] = {(char *)"ldd", (char *)"--", (char *)program, NULL}, chunk[4096];
-	posix_spawn_file_actions_t actions;
-	int channel[2];
-	pid_t pid = 0;
+	char *words[] = {"ldd", "--", (char *)program, NULL};
+	struct spawn s = {.argv = words, .fd = {[1] = SPAWN_OUTPUT, SPAWN_OUTPUT}};
+	int status, rc = spawn_run(&s, &output, &status);
 
-	if (pipe2(channel, O_CLOEXEC))
-		return NULL;
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, channel[1], STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, channel[1], STDERR_FILENO);
-	int failed = posix_spawnp(&pid, words[0], &actions, NULL, words, environ);
-
-	posix_spawn_file_actions_destroy(&actions);
-	close(channel[1]);
-	for (ssize_t n; (n = read(channel[0], chunk, sizeof chunk)) > 0 || (n < 0 && errno == EINTR);)
-		mu_buf_add(&output, chunk, n > 0 ? (size_t)n : 0);
-	close(channel[0]);
-	if (failed)
-		return NULL;
-	(void)waitpid(pid, NULL, 0);
-	return mu_arena_strdup(arena, output.len ? (char *)output.data : "");
+	return rc && rc != -ECHILD ? NULL : mu_arena_strdup(arena, (char *)output.data);
 }
 
 static bool is_excluded(const char *path, char *const *directories, size_t count)

@@ -23,6 +23,7 @@
 #include "cli/submit/script_hints.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
+#include "log/os/files.h"
 #include "proto/base/hash.h"
 #include "proto/base/text_file.h"
 #include "proto/value/states.h"
@@ -55,25 +56,13 @@ static const char *absolute(struct mu_arena *arena, const char *path)
 static int read_stdin(struct mu_arena *arena, struct script *s, struct mu_err *err)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-	char chunk[65536];
+	int rc = files_read_fd(STDIN_FILENO, CLI_SCRIPT_MAX, &text);
 
-	for (;;) {
-		ssize_t n = read(STDIN_FILENO, chunk, sizeof chunk);
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return mu_fail(err, MU_EIO, "Unable to read the script from standard input: %s",
-				       strerror(errno));
-		if (n == 0)
-			break;
-		mu_buf_add(&text, chunk, (size_t)n);
-		if (text.len > CLI_SCRIPT_MAX)
-			return mu_fail(err, MU_ELIMIT,
-				       "The batch script is too large: the maximum is %d bytes",
-				       CLI_SCRIPT_MAX);
-	}
-	s->text = mu_arena_dup(arena, text.data ? (char *)text.data : "", text.len + 1);
+	if (rc == -EFBIG)
+		return mu_fail(err, MU_ELIMIT, "The batch script is too large: the maximum is %d bytes", CLI_SCRIPT_MAX);
+	if (rc)
+		return mu_fail(err, MU_EIO, "Unable to read the script from standard input: %s", strerror(-rc));
+	s->text = mu_arena_dup(arena, text.data, text.len + 1);
 	s->len = text.len;
 	s->name = "sbatch";
 	s->command = "";

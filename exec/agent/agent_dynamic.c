@@ -130,7 +130,7 @@ static int ask(struct agent *a, struct client *client, const Mu__Request *reques
 {
 	int rc = client_request(client, request, REQUEST_MSEC, &a->conf_arena, ret, err);
 
-	return rc ? rc : client_reply_code(*ret, err);
+	return rc ? rc : mu_reply_error(*ret, err);
 }
 
 static int fetch_node(struct agent *a, struct client *client, const char *name, Mu__NodeRow **ret,

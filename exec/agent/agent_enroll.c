@@ -103,13 +103,10 @@ static void load_cluster_key(struct agent *a)
 
 void agent_enroll_load_keys(struct agent *a)
 {
-	char text[32] = "";
-	int fd = openat(a->spool_dir, LAST_START, O_RDONLY | O_CLOEXEC);
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-	if (fd >= 0 && read(fd, text, sizeof text - 1) > 0)
-		last_start_usec = strtoll(text, NULL, 10);
-	if (fd >= 0)
-		close(fd);
+	if (files_read(a->spool_dir, LAST_START, 0, 32, &text) == 0)
+		last_start_usec = strtoll((char *)text.data, NULL, 10);
 	load_node_key(a);
 	load_cluster_key(a);
 	agent_wait_end();
@@ -147,7 +144,7 @@ static int send_request(struct client *client, Mu__NodeProblem problem, struct a
 	int rc = client_request(client, &request, REQUEST_MSEC, &arena, &reply, err);
 
 	*ret_answer = (struct answer){rc == 0, rc ? 0 : reply->now_usec};
-	return rc ? rc : client_reply_code(reply, err);
+	return rc ? rc : mu_reply_error(reply, err);
 }
 
 /* The reply was not signed with the stored cluster key. That key is never replaced automatically. */

@@ -1,5 +1,6 @@
 /* exec/cgroup/cgroup_common.c: control file access and tables for both cgroup versions. */
 #include "exec/cgroup/cgroup.h"
+#include "log/os/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,29 +20,15 @@ int exe__cgroup_write(const char *mount, const char *path, const char *file, con
 {
 	char name[EXE_CGROUP_FILE];
 	snprintf(name, sizeof name, "%s/%s/%s", mount, path, file);
-	int fd = open(name, O_WRONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	ssize_t n = write(fd, text, strlen(text));
-	int code = n < 0 ? -errno : 0;
-	close(fd);
-	return code;
+	return files_write(AT_FDCWD, name, 0, 0, text, strlen(text));
 }
 
 int exe__cgroup_read(const char *mount, const char *path, const char *file, char *out, size_t cap)
 {
 	char name[EXE_CGROUP_FILE];
 	snprintf(name, sizeof name, "%s/%s/%s", mount, path, file);
-	out[0] = 0;
-	int fd = open(name, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	size_t used = 0;
-	for (ssize_t n; used + 1 < cap && (n = read(fd, out + used, cap - 1 - used)) > 0;)
-		used += (size_t)n;
-	out[used] = 0;
-	close(fd);
-	return 0;
+	ssize_t len = files_read_start(name, out, cap);
+	return len < 0 ? (int)len : 0;
 }
 
 uint64_t exe__cgroup_number(const char *mount, const char *path, const char *file, const char *key)

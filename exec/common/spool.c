@@ -1,5 +1,6 @@
 /* exec/common/spool.c: atomic small files and the two clocks. */
 #include "exec/common/spool.h"
+#include "log/os/files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -10,28 +11,11 @@
 #include <time.h>
 #include <unistd.h>
 
-static void close_fd(int *fd)
-{
-	if (*fd >= 0)
-		close(*fd);
-}
-
 static int write_file(int dir, const char *name, const void *data, size_t len, mode_t mode, bool sync,
 		      struct mu_err *err)
 {
-	MU_CLEANUP(close_fd)
-	int fd = openat(dir, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
-	if (fd < 0)
-		return mu_fail(err, MU_EIO, "spool file %s: %s", name, strerror(errno));
-	for (size_t done = 0; done < len;) {
-		ssize_t n = write(fd, (const char *)data + done, len - done);
-		if (n < 0 && errno != EINTR)
-			return mu_fail(err, MU_EIO, "spool file %s: %s", name, strerror(errno));
-		done += n > 0 ? (size_t)n : 0;
-	}
-	if (sync && fdatasync(fd))
-		return mu_fail(err, MU_EIO, "spool file %s: %s", name, strerror(errno));
-	return 0;
+	int rc = files_write(dir, name, O_CREAT | O_TRUNC | O_NOFOLLOW | (sync ? O_DSYNC : 0), mode, data, len);
+	return rc ? mu_fail(err, MU_EIO, "spool file %s: %s", name, strerror(-rc)) : 0;
 }
 
 int exe_spool_write(int dir, const char *name, const void *data, size_t len, mode_t mode, bool sync,
@@ -66,26 +50,11 @@ int exe_spool_create_pb(int dir, const char *name, const ProtobufCMessage *messa
 
 int exe_spool_read(int dir, const char *name, struct mu_buf *out, struct mu_err *err)
 {
-	MU_CLEANUP(close_fd) int fd = openat(dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	struct stat st;
-	if (fd < 0 || fstat(fd, &st))
-		return mu_fail(err, errno == ENOENT ? MU_ENOENT : MU_EIO, "spool file %s: %s", name,
-			       strerror(errno));
-	if (st.st_size > EXE_SPOOL_FILE_MAX)
+	int rc = files_read(dir, name, O_NOFOLLOW, EXE_SPOOL_FILE_MAX, out);
+	if (rc == -EFBIG)
 		return mu_fail(err, MU_ELIMIT, "spool file %s is larger than %d bytes", name,
 			       EXE_SPOOL_FILE_MAX);
-	mu_buf_add(out, "", 0);
-	for (;;) {
-		uint8_t chunk[16384];
-		ssize_t n = read(fd, chunk, sizeof chunk);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return mu_fail(err, MU_EIO, "spool file %s: %s", name, strerror(errno));
-		if (n == 0)
-			return 0;
-		mu_buf_add(out, chunk, (size_t)n);
-	}
+	return rc ? mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "spool file %s: %s", name, strerror(-rc)) : 0;
 }
 
 int exe_spool_read_pb(int dir, const char *name, const ProtobufCMessageDescriptor *type,

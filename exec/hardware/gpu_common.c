@@ -1,5 +1,6 @@
 /* exec/hardware/gpu_common.c: helpers for all GPU detection back ends. */
 #include "exec/hardware/gpu.h"
+#include "log/os/files.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -16,11 +17,7 @@ bool exe_gpu_read(const char *root, const char *path, char *out, size_t cap)
 {
 	char whole[4096];
 	snprintf(whole, sizeof whole, "%s%s", root, path);
-	int fd = open(whole, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 ? -1 : read(fd, out, cap - 1);
-	if (fd >= 0)
-		close(fd);
-	out[n > 0 ? n : 0] = 0;
+	ssize_t n = files_read_start(whole, out, cap);
 	if (n > 0 && out[n - 1] == '\n')
 		out[n - 1] = 0;
 	return n >= 0;

@@ -14,6 +14,7 @@
 #include "exec/common/spool.h"
 #include "exec/oci/config.h"
 #include "exec/oci/document.h"
+#include "log/os/files.h"
 
 enum { INPUT_MAX_BYTES = 64 << 20 };
 
@@ -85,16 +86,12 @@ static int run_state(const struct mu_buf *input, struct mu_err *err)
 
 static int read_input(struct mu_buf *out, struct mu_err *err)
 {
-	char chunk[4096];
-	for (size_t n; (n = fread(chunk, 1, sizeof chunk, stdin)) > 0;) {
-		mu_buf_add(out, chunk, n);
-		if (out->len > INPUT_MAX_BYTES)
-			return mu_fail(err, MU_ELIMIT, "the input of muster-bundle exceeds %d bytes",
-				       INPUT_MAX_BYTES);
-	}
-	return ferror(stdin)
-		   ? mu_fail(err, MU_EIO, "muster-bundle cannot read its input: %s", strerror(errno))
-		   : 0;
+	int rc = files_read_fd(fileno(stdin), INPUT_MAX_BYTES, out);
+
+	if (rc == -EFBIG)
+		return mu_fail(err, MU_ELIMIT, "the input of muster-bundle exceeds %d bytes",
+			       INPUT_MAX_BYTES);
+	return rc ? mu_fail(err, MU_EIO, "muster-bundle cannot read its input: %s", strerror(-rc)) : 0;
 }
 
 int main(int argc, char **argv)

@@ -1,6 +1,7 @@
 /* See shepherd_bundle.h. */
 #include "exec/stepd/shepherd_bundle.h"
 #include "log/os/fds.h"
+#include "log/os/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -56,7 +57,6 @@ static _Noreturn void exec_program(const char *verb, int fd)
 /* The program reads all its input before it writes. If it fails, its exit status says so. */
 static void exchange(int fd, const struct mu_buf *input, struct mu_buf *out)
 {
-	char chunk[4096];
 	for (size_t sent = 0; sent < input->len;) {
 		ssize_t n = TEMP_FAILURE_RETRY(send(fd, input->data + sent, input->len - sent, MSG_NOSIGNAL));
 		if (n < 0)
@@ -64,9 +64,7 @@ static void exchange(int fd, const struct mu_buf *input, struct mu_buf *out)
 		sent += (size_t)n;
 	}
 	shutdown(fd, SHUT_WR);
-	mu_buf_str(out, "");
-	for (ssize_t n; (n = TEMP_FAILURE_RETRY(read(fd, chunk, sizeof chunk))) > 0;)
-		mu_buf_add(out, chunk, (size_t)n);
+	(void)files_read_fd(fd, SIZE_MAX, out);
 }
 
 int shep_bundle_run(const char *verb, const struct mu_buf *input, struct mu_buf *out, struct mu_err *err)

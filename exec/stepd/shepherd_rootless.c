@@ -1,5 +1,6 @@
 /* See shepherd_rootless.h. */
 #include "exec/stepd/shepherd_rootless.h"
+#include "log/os/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -71,12 +72,9 @@ static bool enter_user_namespace(void)
 /* In a user namespace, as in a system container, runtimes are rootless already. */
 static bool has_all_ids(void)
 {
-	char map[128] = "";
-	int fd = open("/proc/self/uid_map", O_RDONLY | O_CLOEXEC);
-	bool all = fd >= 0 && read(fd, map, sizeof map - 1) > 0 && strstr(map, " 4294967295\n");
-	if (fd >= 0)
-		close(fd);
-	return all;
+	char map[128];
+
+	return files_read_start("/proc/self/uid_map", map, sizeof map) > 0 && strstr(map, " 4294967295\n");
 }
 
 int shep_rootless_enter(struct mu_err *err)

@@ -13,6 +13,7 @@
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_usage.h"
+#include "log/os/files.h"
 #include "proto/schema/pb.h"
 #include "proto/value/usage.h"
 
@@ -22,11 +23,7 @@ size_t shep_read_proc(pid_t pid, const char *file, char *out, size_t cap)
 {
 	char path[64];
 	snprintf(path, sizeof path, "/proc/%d/%s", pid, file);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 ? -1 : read(fd, out, cap - 1);
-	if (fd >= 0)
-		close(fd);
-	out[n > 0 ? n : 0] = 0;
+	ssize_t n = files_read_start(path, out, cap);
 	return n > 0 ? (size_t)n : 0;
 }
 

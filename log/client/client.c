@@ -90,6 +90,63 @@ void client_close(struct client *client)
 	client->remote = wire_client_free(client->remote);
 }
 
+static int seal(const struct client_route *route, struct mu_view body, struct mu_buf *out,
+		struct auth_sent *sent, struct mu_err *err)
+{
+	int64_t now_usec = clock_wall_usec() + route->clock_offset_usec;
+
+	if (route->node)
+		return auth_seal_node(route->keys, route->node, now_usec, body, out, sent, err);
+	if (route->bearer)
+		return auth_seal_token(route->keys, route->bearer, now_usec, body, out, sent, err);
+	if (route->join)
+		return auth_join_seal(route->join, body, out, sent, err);
+	return auth_seal_user(route->keys, body, route->keys != NULL, out, sent, err);
+}
+
+int client_exchange_bytes(const struct client_route *route, struct mu_view body, struct mu_buf *received,
+			  struct mu_arena *arena, struct mu_view *ret_reply, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct auth_sent sent = {0};
+	int rc = seal(route, body, &out, &sent, err);
+	struct mu_view request = {out.data, out.len};
+
+	if (!rc)
+		rc = route->send ? route->send(route->arg, request, route->timeout_msec, received, err)
+				 : wire_request(route->wire, request, route->timeout_msec, received, err);
+	if (rc)
+		return rc;
+	return auth_open_reply(route->keys, &sent, (struct mu_view){received->data, received->len}, arena,
+			       ret_reply, err);
+}
+
+int client_exchange(const struct client_route *route, struct mu_view body, struct mu_arena *arena,
+		    Mu__Reply **ret_reply, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf received = {0};
+	int rc = client_exchange_bytes(route, body, &received, arena, &body, err);
+
+	if (rc)
+		return rc;
+	*ret_reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, body.data, body.len, arena);
+	return *ret_reply ? 0 : mu_fail(err, MU_EPROTO, "the controller's reply is malformed");
+}
+
+int client_request_socket(const char *path, const Mu__Request *request, unsigned timeout_msec,
+			  struct mu_arena *arena, Mu__Reply **ret_reply, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
+	const char *address = mu_arena_printf(arena, "ipc://%s", path);
+	struct client_route route = {.wire = wire_client_new(&address, 1), .timeout_msec = timeout_msec};
+
+	mu_pb_pack(&request->base, &body);
+	int rc = client_exchange(&route, (struct mu_view){body.data, body.len}, arena, ret_reply, err);
+
+	wire_client_free(route.wire);
+	return rc ? rc : mu_reply_error(*ret_reply, err);
+}
+
 struct exchange {
 	struct client *client;
 	struct mu_view body;
@@ -97,25 +154,15 @@ struct exchange {
 	Mu__Reply *reply;
 };
 
-static int seal(const struct exchange *x, bool local, struct mu_buf *out, struct auth_sent *sent,
-		struct mu_err *err)
-{
-	const struct client *client = x->client;
-
-	if (client->node)
-		return auth_seal_node(&client->keys, client->node,
-				      clock_wall_usec() + client->clock_offset_usec, x->body, out, sent, err);
-	return auth_seal_user(local ? NULL : &client->keys, x->body, !local, out, sent, err);
-}
-
 static int exchange_once(struct exchange *x, bool local, unsigned timeout_msec, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf in = {0};
 	struct client *client = x->client;
 	struct wire_client *wire = local ? client->local : client->remote;
-	struct auth_sent sent = {0};
-	struct mu_view body;
+	struct client_route route = {.keys = local && !client->node ? NULL : &client->keys,
+				     .node = client->node,
+				     .clock_offset_usec = client->clock_offset_usec,
+				     .wire = wire,
+				     .timeout_msec = timeout_msec};
 	int rc = 0;
 
 	if (!local && !client->keys.has_public) {
@@ -123,25 +170,16 @@ static int exchange_once(struct exchange *x, bool local, unsigned timeout_msec, 
 		client->keys.has_public = rc == 0;
 	}
 	if (!rc)
-		rc = seal(x, local, &out, &sent, err);
-	if (!rc)
-		rc = wire_request(wire, (struct mu_view){out.data, out.len}, timeout_msec, &in, err);
-	if (!rc)
-		rc = auth_open_reply(&client->keys, &sent, (struct mu_view){in.data, in.len}, x->arena, &body,
-				     err);
+		rc = client_exchange(&route, x->body, x->arena, &x->reply, err);
 	if (rc == MU_EAUTH ||
 	    rc == MU_EBUSY) /* During a key rotation, another controller may have our key. */
 		wire_client_rotate(wire);
 	if (rc)
 		return rc;
-	x->reply = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor,
-					     mu_arena_dup(x->arena, body.data, body.len), body.len, x->arena);
-	if (!x->reply)
-		return mu_fail(err, MU_EPROTO, "the controller's reply is malformed");
 	if (x->reply->code != MU_ENOTREADY && x->reply->code != MU_ENOTLEADER)
 		return 0;
 	wire_client_rotate(wire);
-	(void)client_reply_code(x->reply, err);
+	(void)mu_reply_error(x->reply, err);
 	return MU_ENOTREADY;
 }
 
@@ -177,13 +215,6 @@ int client_request(struct client *client, const Mu__Request *request, unsigned t
 	if (!rc)
 		*ret_reply = x.reply;
 	return rc == MU_ENOTREADY ? MU_ECONNECT : rc;
-}
-
-int client_reply_code(const Mu__Reply *reply, struct mu_err *err)
-{
-	if (!reply->code)
-		return 0;
-	return mu_reply_error(reply, err);
 }
 
 bool client_is_unreachable(int code)

@@ -1,13 +1,42 @@
-/* log/client/client.h: requests to the controllers from a program that has no connection of its own yet, such as
- * an agent before enrollment. Calls block. One thread at a time may use a client. */
+/* log/client/client.h: requests to the controllers. Calls block. One thread at a time may use a client. */
 #ifndef LOG_CLIENT_CLIENT_H
 #define LOG_CLIENT_CLIENT_H
 
 #include "log/auth/auth.h"
+#include "log/auth/auth_join.h"
 #include "log/net/wire.h"
+#include "proto/schema/reply.h"
 #include "proto/schema/wire.pb-c.h"
 
-/* Zero it, open it, then set the public fields that apply. */
+/* How one request is authenticated and carried. Pointers are borrowed. */
+struct client_route {
+	const struct auth_keys *keys; /* NULL on a Unix socket, where the kernel identifies the user */
+	/* At most one of these three. With KEYS and none of them, MUNGE identifies the user. */
+	const char *node;
+	const struct auth_bearer *bearer;
+	const struct auth_join_token *join;
+	int64_t clock_offset_usec;
+	struct wire_client *wire;
+	/* If set, it replaces wire_request on WIRE. */
+	int (*send)(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
+		    struct mu_err *err);
+	void *arg;
+	unsigned timeout_msec;
+};
+
+/* Seals the encoded request BODY, sends it, and verifies the reply. RET_REPLY lies in RECEIVED or ARENA. */
+int client_exchange_bytes(const struct client_route *route, struct mu_view body, struct mu_buf *received,
+			  struct mu_arena *arena, struct mu_view *ret_reply, struct mu_err *err);
+
+/* The same, with the reply decoded in ARENA. Its code may be an error. */
+int client_exchange(const struct client_route *route, struct mu_view body, struct mu_arena *arena,
+		    Mu__Reply **ret_reply, struct mu_err *err);
+
+/* One request to the Unix socket PATH. An error in the reply is returned, and RET_REPLY is set even then. */
+int client_request_socket(const char *path, const Mu__Request *request, unsigned timeout_msec,
+			  struct mu_arena *arena, Mu__Reply **ret_reply, struct mu_err *err);
+
+/* A client that finds a controller and retries. Zero it, open it, then set the public fields that apply. */
 struct client {
 	size_t servers;
 	struct auth_keys keys;	   /* without the cluster's public key, it is discovered through MUNGE */
@@ -30,9 +59,6 @@ void client_close(struct client *client);
  * controller answers in time, MU_EAUTH, MU_EBUSY, MU_EVERSION, MU_EPROTO. */
 int client_request(struct client *client, const Mu__Request *request, unsigned timeout_msec,
 		   struct mu_arena *arena, Mu__Reply **ret_reply, struct mu_err *err);
-
-/* Converts an error in REPLY to a return code and ERR. */
-int client_reply_code(const Mu__Reply *reply, struct mu_err *err);
 
 /* Whether CODE only means that no controller can serve requests at the moment. */
 bool client_is_unreachable(int code);

@@ -32,7 +32,7 @@ int conf_fetch_active(struct client *client, unsigned timeout_msec, struct mu_ar
 	int rc = client_request(client, &request, timeout_msec, arena, &reply, err);
 
 	if (!rc)
-		rc = client_reply_code(reply, err);
+		rc = mu_reply_error(reply, err);
 	if (rc)
 		return rc;
 	if (reply->answer_case == MU__REPLY__ANSWER_ROWS && reply->rows->n_row)

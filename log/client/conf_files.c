@@ -72,19 +72,13 @@ static int read_file(const char *path, struct mu_arena *arena, struct mu_view *r
 		     struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf content = {0};
-	char piece[16384];
 	struct stat st = {0};
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 || fstat(fd, &st) ? -1 : 0;
-
-	mu_buf_str(&content, "");
-	while (n >= 0 && content.len <= FILE_BYTES_MAX && (n = read(fd, piece, sizeof piece)) > 0)
-		mu_buf_add(&content, piece, (size_t)n);
-	int cause = errno;
+	int cause = fd < 0 || fstat(fd, &st) ? errno : -files_read_fd(fd, FILE_BYTES_MAX, &content);
 
 	if (fd >= 0)
 		close(fd);
-	if (n < 0)
+	if (cause && cause != EFBIG)
 		return mu_fail(err, cause == ENOENT ? MU_ENOENT : MU_EIO, "Unable to %s file %s: %s",
 			       fd < 0 ? "open" : "read", path, strerror(cause));
 	if (content.len > FILE_BYTES_MAX)

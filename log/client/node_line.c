@@ -6,32 +6,32 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/os/files.h"
 #include "proto/base/buf.h"
 #include "proto/config/keys.h"
 
 #define NAME "the node's definition"
+
+enum { FILE_BYTES_MAX = 64 << 20 };
 
 /* Only gres.conf and the files that it includes concern a node's line. */
 static int read_file(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
 		     struct mu_err *err)
 {
 	const char *conf_path = arg;
-	char *text = NULL;
-	size_t room = 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
 	if (!conf_path || strcmp(name, "cgroup.conf") == 0)
 		return mu_fail(err, MU_ENOENT, "%s is not read", name);
 	const char *slash = name[0] == '/' ? NULL : strrchr(conf_path, '/');
 	const char *path =
 	    slash ? mu_arena_printf(arena, "%.*s/%s", (int)(slash - conf_path), conf_path, name) : name;
-	FILE *file = fopen(path, "re");
+	int rc = files_read(AT_FDCWD, path, 0, FILE_BYTES_MAX, &text);
 
-	if (!file)
-		return mu_fail(err, errno == ENOENT ? MU_ENOENT : MU_EIO, "Unable to open file %s: %s", path,
-			       strerror(errno));
-	*ret_text = mu_arena_strdup(arena, getdelim(&text, &room, 0, file) > 0 ? text : "");
-	free(text);
-	(void)fclose(file);
+	if (rc)
+		return mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "Unable to open file %s: %s", path,
+			       strerror(-rc));
+	*ret_text = mu_arena_strdup(arena, (char *)text.data);
 	return 0;
 }
 

@@ -30,7 +30,7 @@ musterd_exe = executable('musterd', files(
   include_directories: root_inc, c_args: sysconfdir_arg,
   install: true, install_dir: get_option('sbindir'))
 filter_exe = executable('muster-filter', filter_sources,
-  dependencies: [filter_pb_dep, lua_dep, proto_dep], include_directories: root_inc,
+  dependencies: [filter_pb_dep, lua_dep, proto_dep, wire_dep], include_directories: root_inc,
   install: true, install_dir: get_option('libexecdir') / 'muster')
 history_exe = executable('muster-history', files(
     '../shared/entry_fold.c', '../shared/setup.c',

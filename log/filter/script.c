@@ -12,9 +12,10 @@
 #include "log/filter/channel.h"
 #include "log/filter/constants.h"
 #include "log/filter/objects.h"
+#include "log/os/files.h"
 #include "proto/base/text_file.h"
 
-enum { MEMORY_MIB_MAX = 512, FILE_BYTES_MAX = 16 << 20, READ_BYTES = 64 << 10 };
+enum { MEMORY_MIB_MAX = 512, FILE_BYTES_MAX = 16 << 20 };
 
 /* What tells two versions of the file apart. Zero if it is missing. */
 struct version {
@@ -172,20 +173,11 @@ static int load_text(const char *path, const char *cluster, struct mu_view text,
 
 static int read_file(const char *path, struct mu_buf *out, struct mu_err *err)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	char block[READ_BYTES];
-	ssize_t n = -1;
+	int rc = files_read(AT_FDCWD, path, 0, FILE_BYTES_MAX, out);
 
-	mu_buf_str(out, "");
-	while (fd >= 0 && out->len <= FILE_BYTES_MAX && (n = read(fd, block, sizeof block)) > 0)
-		mu_buf_add(out, block, (size_t)n);
-	if (n < 0)
-		(void)mu_fail(err, MU_EIO, "uid %u cannot read %s: %s", getuid(), path, strerror(errno));
-	else if (n)
-		(void)mu_fail(err, MU_ELIMIT, "%s is larger than %d MiB", path, FILE_BYTES_MAX >> 20);
-	if (fd >= 0)
-		close(fd);
-	return n ? err->code : 0;
+	if (rc == -EFBIG)
+		return mu_fail(err, MU_ELIMIT, "%s is larger than %d MiB", path, FILE_BYTES_MAX >> 20);
+	return rc ? mu_fail(err, MU_EIO, "uid %u cannot read %s: %s", getuid(), path, strerror(-rc)) : 0;
 }
 
 int script_load(const char *path, const char *cluster, struct mu_err *err)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "log/raft/identity.h"
+#include "log/os/files.h"
 #include "proto/base/hash.h"
 
 enum { IDENTITY_MAX = 4096, PATH_LEN = 4096 };
@@ -146,27 +147,6 @@ static int parse(char *text, struct log_identity *ret)
 	return 0;
 }
 
-static int sync_dir(const char *dir)
-{
-	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return -1;
-	int rv = fsync(fd);
-	close(fd);
-	return rv;
-}
-
-static int write_file(const char *path, const struct mu_buf *text)
-{
-	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return -1;
-	ssize_t n = write(fd, text->data, text->len);
-	int rv = n == (ssize_t)text->len ? fsync(fd) : -1;
-	close(fd);
-	return rv;
-}
-
 int log_identity_store(const char *dir, const struct log_identity *self, struct mu_err *err)
 {
 	char path[PATH_LEN], fresh[PATH_LEN];
@@ -177,7 +157,8 @@ int log_identity_store(const char *dir, const struct log_identity *self, struct 
 	if (rv)
 		return rv;
 	print(self, &text);
-	if (write_file(fresh, &text) || rename(fresh, path) || sync_dir(dir))
+	if (files_write(AT_FDCWD, fresh, O_CREAT | O_TRUNC | O_SYNC, 0600, text.data, text.len) ||
+	    rename(fresh, path) || files_sync_dir(dir))
 		return mu_fail(err, MU_EIO, "cannot write %s: %s", path, strerror(errno));
 	return 0;
 }
@@ -226,18 +207,13 @@ static int read_identity(const char *dir, struct log_identity *ret, bool *ret_ne
 	int rv = path_of(dir, "identity", path, err);
 	if (rv)
 		return rv;
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 && errno == ENOENT) {
+	ssize_t n = files_read_start(path, text, sizeof text);
+	if (n == -ENOENT) {
 		*ret_new = true;
 		return 0;
 	}
-	if (fd < 0)
-		return mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));
-	ssize_t n = read(fd, text, IDENTITY_MAX);
-	close(fd);
 	if (n < 0)
-		return mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));
-	text[n] = 0;
+		return mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror((int)-n));
 	rv = parse(text, ret);
 	if (rv == MU_EVERSION)
 		return mu_fail(err, rv, "%s was written by a newer version of this program", path);

@@ -11,6 +11,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "log/os/files.h"
 #include "proto/schema/pb.h"
 
 enum { OUTPUT_BYTES_MAX = 512 << 20 };
@@ -33,11 +34,7 @@ void analysis_child_begin(void)
 	(void)setpriority(PRIO_PROCESS, 0, 19);
 	(void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_IDLE, 0));
 	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){OUTPUT_BYTES_MAX, OUTPUT_BYTES_MAX});
-	int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-	if (fd >= 0) {
-		(void)!write(fd, "1000", 4);
-		close(fd);
-	}
+	(void)files_write(AT_FDCWD, "/proc/self/oom_score_adj", 0, 0, "1000", 4);
 }
 
 int analysis_child_config(struct mu_arena *arena, Mu__Config **ret, struct mu_err *err)

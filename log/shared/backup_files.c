@@ -10,20 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "log/os/files.h"
 #include "log/shared/state_dir.h"
 
 enum { CHUNK = 1 << 20, HEX_BYTES = 2 * MU_HASH_BYTES, LINE_HEAD = sizeof "\nfile " + HEX_BYTES };
 static const char *const PARTS[] = {STATE_VIEW, STATE_REPLICA, STATE_LOG};
-
-static bool write_all(int fd, const uint8_t *p, size_t len)
-{
-	for (ssize_t n; len; p += n, len -= (size_t)n) {
-		n = write(fd, p, len);
-		if (n <= 0)
-			return false;
-	}
-	return true;
-}
 
 /* With TO NULL it only hashes. */
 static int copy_file(const char *from, const char *to, struct mu_hash *ret, struct mu_err *err)
@@ -42,7 +33,7 @@ static int copy_file(const char *from, const char *to, struct mu_hash *ret, stru
 	mu_hasher_init(&hasher);
 	while (written && (n = read(in, chunk, CHUNK)) > 0) {
 		mu_hasher_add(&hasher, chunk, (size_t)n);
-		written = !to || write_all(out, chunk, (size_t)n);
+		written = !to || files_write_fd(out, chunk, (size_t)n) == 0;
 	}
 	if (n < 0)
 		code = mu_fail(err, MU_EIO, "cannot read %s: %s", from, strerror(errno));
@@ -100,11 +91,8 @@ static int take_part(const char *backup, const char *to, const char *part, struc
 		free(files[i]);
 	}
 	free((void *)files);
-	int fd = open(target, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (!code && (fd < 0 || (fsync(fd) && errno != EINVAL)))
+	if (!code && files_sync_dir(target) && errno != EINVAL)
 		code = mu_fail(err, MU_EIO, "cannot sync %s: %s", target, strerror(errno));
-	if (fd >= 0)
-		close(fd);
 	return code;
 }
 

@@ -12,38 +12,25 @@
 #include <unistd.h>
 
 #include "log/os/diag.h"
+#include "log/os/files.h"
 #include "proto/config/conf.h"
 
 enum { CONF_FILE_MAX = 64 << 20 };
 
 int ctl_read_file(const char *path, struct mu_arena *arena, const char **ret_text, struct mu_err *err)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	struct stat st;
-	size_t got = 0;
-	char *text;
 
-	if (fd < 0)
-		return mu_fail(err, errno == ENOENT ? MU_ENOENT : MU_EIO, "The file %s cannot be read: %m.", path);
-	if (fstat(fd, &st) || !S_ISREG(st.st_mode) || st.st_size > CONF_FILE_MAX) {
-		close(fd);
+	if (stat(path, &st) == 0 && (!S_ISREG(st.st_mode) || st.st_size > CONF_FILE_MAX))
 		return mu_fail(err, MU_EINVAL, "%s must be a regular file of at most %d MiB.", path,
 			       CONF_FILE_MAX >> 20);
-	}
-	text = mu_arena_alloc(arena, (size_t)st.st_size + 1);
-	while (got < (size_t)st.st_size) {
-		ssize_t n = read(fd, text + got, (size_t)st.st_size - got);
-
-		if (n <= 0)
-			break;
-		got += (size_t)n;
-	}
-	close(fd);
-	if (got < (size_t)st.st_size)
-		return mu_fail(err, MU_EIO, "The file %s could not be read completely.", path);
-	if (memchr(text, 0, got))
+	int rc = files_read(AT_FDCWD, path, 0, CONF_FILE_MAX, &text);
+	if (rc)
+		return mu_fail(err, rc == -ENOENT ? MU_ENOENT : MU_EIO, "The file %s cannot be read: %s.", path, strerror(-rc));
+	if (memchr(text.data, 0, text.len))
 		return mu_fail(err, MU_ESYNTAX, "%s is not a text file: it contains a NUL byte.", path);
-	*ret_text = text;
+	*ret_text = mu_arena_strdup(arena, (char *)text.data);
 	return 0;
 }
 

@@ -21,7 +21,7 @@ NODE = "proto/* log/os log/net log/auth log/client "
 SERVER = "proto/* sched query/* log/os log/net log/auth log/client log/entry log/raft log/shared "
 CONTROLLER = SERVER + "log/filter log/ctld/* <uv.h>"
 TOOL = SERVER + "sched/sim log/tools/*"
-COMMAND = "proto/* log/net log/auth log/client log/entry "
+COMMAND = "proto/* log/os log/net log/auth log/client log/entry "
 LAYERS = {
     "proto/base": "<sodium>",
     "proto/schema": "proto/*",
@@ -84,19 +84,19 @@ LAYERS = {
     "cli/args": COMMAND + "cli/*",
     "cli/format": COMMAND + "cli/*",
     "cli/history": COMMAND + "cli/*",
-    "cli/submit": COMMAND + "log/os cli/*",
-    "cli/step": COMMAND + "log/os cli/*",
+    "cli/submit": COMMAND + "cli/*",
+    "cli/step": COMMAND + "cli/*",
     "cli/recurring": COMMAND + "cli/*",
     "cli/scontrol": COMMAND + "cli/*",
     "cli/queue": COMMAND + "cli/*",
     "cli/accounting": COMMAND + "cli/*",
     "cli/sacctmgr": COMMAND + "cli/client cli/args cli/format",
-    "cli/import": COMMAND + "log/os cli/client cli/args cli/sacctmgr",
+    "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr",
     "cli/doctor": COMMAND + "cli/client cli/format",
-    "cli": COMMAND + "log/os cli/*",
+    "cli": COMMAND + "cli/*",
     "cli/web/core": COMMAND + "cli/client",
     "cli/web/views": COMMAND + "cli/* <jansson.h>",
-    "cli/web": COMMAND + "log/os cli/* <jansson.h> <microhttpd.h>",
+    "cli/web": COMMAND + "cli/* <jansson.h> <microhttpd.h>",
 }
 ORDER = list(LAYERS)
 LIBRARIES = ("uv.h", "raft", "nng/", "sodium", "munge.h", "rocksdb/", "hwloc", "zstd.h", "jansson.h", "jwt.h", "microhttpd.h", "pmix",

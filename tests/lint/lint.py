@@ -59,12 +59,24 @@ def line_of(text, position):
 BANNED = {
     "strcpy": "mu_buf or snprintf", "strcat": "mu_buf", "strncpy": "snprintf", "strncat": "mu_buf", "stpcpy": "mu_buf",
     "sprintf": "snprintf", "vsprintf": "vsnprintf", "gets": "getline", "strtok": "strtok_r", "atoi": "mu_u32_parse or strtol",
-    "atol": "strtol", "atoll": "strtoll", "atof": "fixed point", "system": "posix_spawn", "popen": "posix_spawn", "tmpnam": "mkstemp",
+    "atol": "strtol", "atoll": "strtoll", "atof": "fixed point", "system": "spawn_run", "popen": "spawn_run", "tmpnam": "mkstemp",
     "mktemp": "mkstemp", "tempnam": "mkstemp", "signal": "sigaction", "alloca": "an arena", "rand": "mu_seed", "srand": "mu_seed",
     "random": "mu_seed", "localtime": "localtime_r", "gmtime": "gmtime_r", "ctime": "strftime", "asctime": "strftime",
-    "vfork": "posix_spawn or clone", "readdir_r": "readdir", "getpwuid": "getpwuid_r", "getpwnam": "getpwnam_r",
+    "vfork": "spawn_run", "readdir_r": "readdir", "getpwuid": "getpwuid_r", "getpwnam": "getpwnam_r",
     "getgrgid": "getgrgid_r", "getgrnam": "getgrnam_r", "setjmp": "an error code", "longjmp": "an error code", "creat": "open with O_CLOEXEC",
 }
+# Calls that have one home: a pattern for their names, the header to use instead, and the paths that may make them.
+RESERVED = [
+    ("posix_spawnp?|uv_spawn", "log/os/spawn.h", ("log/os/spawn.c",)),
+    ("fork|clone3?|forkpty|daemon", "log/os/spawn.h", (
+        # Task launch.
+        "exec/stepd/", "exec/cgroup/cgroup.c", "exec/agent/runtime/herd.c", "cli/step/srun.c", "cli/submit/salloc.c",
+        # The child must die with the agent, whose loop must not wait for a hung file system.
+        "exec/agent/launch/agent_prog.c", "exec/agent/gpu_process.c",
+        # The child goes on in the same program.
+        "log/os/daemon.c", "cli/bench.c", "cli/doctor/child.c", "cli/submit/x11.c")),
+    ("auth_open_reply", "log/client/client.h", ("log/auth/", "log/client/client.c")),
+]
 # In the pure rooms besides.
 IMPURE = ["time", "clock", "clock_gettime", "gettimeofday", "getenv", "open", "read", "write", "close", "socket", "fopen", "printf",
           "fprintf", "puts", "fputs", "perror", "sleep", "pthread_create", "fork", "getpid", "getrandom"]
@@ -81,6 +93,8 @@ def rule_banned(top, build):
         text = without_comments(read(top, path))
         for match in CALL.finditer(text):
             name, where = match.group(1), "%s:%d" % (path, line_of(text, match.start()))
+            broken += ["%s: use %s instead of %s()" % (where, header, name) for names, header, paths in RESERVED
+                       if re.fullmatch(names, name) and not path.startswith(paths)]
             if name in BANNED:
                 broken.append("%s: %s() is banned, use %s" % (where, name, BANNED[name]))
             elif room == "sched" and name in IMPURE:
@@ -362,6 +376,8 @@ GOOD = {
     "proto/t.proto": "message M { optional uint32 a = 1; optional uint32 b = 2; }\n",
 }
 BAD = [
+    ("banned", "log/b.c", "int a = fork();\n"),
+    ("banned", "exec/stepd/b.c", "int a = posix_spawnp(0);\n"),
     ("banned", "cli/b.c", "void f(char *a)\n{\n\tstrcpy(a, a);\n}\n"),
     ("banned", "exec/b.c", "void f(void)\n{\n\tsignal(1, 0);\n}\n"),
     ("banned", "sched/b.c", "int f(void)\n{\n\treturn time(0);\n}\n"),

@@ -60,4 +60,6 @@ test('ctld post', executable('test_ctld_post', 'ctld/post.c', '../../log/ctld/ru
   dependencies: [proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
 test('ctld program', executable('test_ctld_program', 'ctld/program.c', '../../log/ctld/site/program.c',
   '../../log/ctld/runtime/post.c', dependencies: [wire_dep, proto_dep, uv_dep, threads_dep, criterion_dep]), suite: 'log')
-test('os offload', executable('test_os_offload', 'os/offload.c', dependencies: [wire_dep, threads_dep, criterion_dep]), suite: 'log')
+foreach name : ['files', 'offload', 'spawn']
+  test('os ' + name, executable('test_os_' + name, 'os' / name + '.c', dependencies: [wire_dep, threads_dep, criterion_dep]), suite: 'log')
+endforeach

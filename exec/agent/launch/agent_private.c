@@ -15,6 +15,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "log/os/diag.h"
+#include "log/os/files.h"
 #include "log/os/offload.h"
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
@@ -100,7 +101,8 @@ static int take_line(struct agent *a, const char *text, bool for_node, struct mu
 
 int agent_private_read(struct agent *a, struct mu_err *err)
 {
-	char path[sizeof a->conf_path + 32], *text;
+	char path[sizeof a->conf_path + 32];
+	MU_CLEANUP(mu_buf_free) struct mu_buf content = {0};
 	const char *slash = strrchr(a->conf_path, '/');
 	int code = 0;
 	a->private_base[0] = 0;
@@ -110,16 +112,12 @@ int agent_private_read(struct agent *a, struct mu_err *err)
 	if (strcmp(mu_conf_JobContainerType(a->config), "job_container/tmpfs") != 0)
 		return 0;
 	snprintf(path, sizeof path, "%.*s/job_container.conf", (int)(slash - a->conf_path), a->conf_path);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	text = fd < 0 ? NULL : calloc(1, CONF_MAX + 1);
-	ssize_t n = text ? read(fd, text, CONF_MAX) : -1;
-	if (fd >= 0)
-		close(fd);
-	const char *first = n <= 0 ? "" : text + (strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
+	(void)files_read(AT_FDCWD, path, 0, CONF_MAX, &content);
+	const char *text = (char *)content.data;
+	const char *first = text + (strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0);
 	for (int pass = 0; pass < 2; pass++)
 		for (const char *line = first; *line && !code; line += strcspn(line, "\n"), line += *line != 0)
 			code = take_line(a, line, pass == 1, err);
-	free(text);
 	if (code)
 		return mu_wrap(err, "%s", path);
 	if (strcasecmp(a->private_base, "none") == 0) {

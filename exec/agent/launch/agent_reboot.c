@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -13,6 +12,7 @@
 #include "exec/agent/runtime/ledger.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
+#include "log/os/spawn.h"
 
 static pid_t program_pid;
 
@@ -24,16 +24,10 @@ static bool claim_reboot(const struct agent *a, uint64_t pos, struct mu_arena *a
 	const char *text = generation > 1
 			       ? mu_arena_printf(arena, "%" PRIu64 " %" PRIu64 "\n", pos, generation)
 			       : mu_arena_printf(arena, "%" PRIu64 "\n", pos);
-	char last[64] = "";
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char last[64];
 
-	if (fd >= 0) {
-		bool same = read(fd, last, sizeof last - 1) > 0 && strcmp(last, text) == 0;
-
-		close(fd);
-		if (same)
-			return false;
-	}
+	if (files_read_start(path, last, sizeof last) > 0 && strcmp(last, text) == 0)
+		return false;
 	int rc = files_replace(path, 0600, (struct mu_view){(const uint8_t *)text, strlen(text)});
 	if (rc)
 		diag_error("RebootProgram is not run, because %s cannot be written: %s", path, strerror(-rc));
@@ -47,26 +41,13 @@ static int spawn_program(const struct agent *a, char *command, struct mu_arena *
 	char *env[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		       mu_arena_printf(arena, "SLURM_CONF=%s", a->conf_path),
 		       mu_arena_printf(arena, "SLURMD_NODENAME=%s", a->node), NULL};
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t none, all;
+	struct spawn s = {.argv = argv,
+			  .env = env,
+			  .dir = "/",
+			  .fd = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
+			  .isolation = SPAWN_SESSION};
 
-	sigemptyset(&none);
-	sigfillset(&all);
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setsigdefault(&attributes, &all);
-	posix_spawnattr_setflags(&attributes,
-				 POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
-	posix_spawn_file_actions_init(&actions);
-	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-		posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
-	posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-	posix_spawn_file_actions_addchdir_np(&actions, "/");
-	int error = posix_spawn(&program_pid, argv[0], &actions, &attributes, argv, env);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	return error;
+	return -spawn_start(&s, &program_pid);
 }
 
 void agent_reboot_apply(struct agent *a, const Mu__OrderSet *set)

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -19,6 +18,7 @@
 #include "log/net/x11_link.h"
 #include "log/os/diag.h"
 #include "log/os/offload.h"
+#include "log/os/spawn.h"
 #include "proto/config/conf.h"
 
 /* sshd counts from 10. Starting higher keeps the two apart in a shared ~/.Xauthority. */
@@ -178,31 +178,21 @@ static int spawn_tunnel(const struct agent *a, int link_fd, struct launch *l, st
 	char *program =
 	    mu_arena_printf(&l->arena, "%.*s/muster-x11", (int)(slash - a->shepherd), a->shepherd);
 	char *argv[] = {"muster-x11", NULL}, *env[] = {NULL};
-	int source[] = {l->file, link_fd, l->ipv4, l->ipv6}, count = l->ipv6 >= 0 ? 4 : 3;
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t attr;
-	sigset_t none;
+	struct spawn s = {.program = program,
+			  .argv = argv,
+			  .env = env,
+			  .dir = "/",
+			  .fd = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
+			  .isolation = SPAWN_SESSION};
 	pid_t pid = 0;
 
-	sigemptyset(&none);
-	posix_spawnattr_init(&attr);
-	posix_spawnattr_setsigmask(&attr, &none);
-	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-	posix_spawn_file_actions_init(&files);
-	for (int i = 0; i < count; i++) { /* copied first, so that none is among the targets */
-		source[i] = fcntl(source[i], F_DUPFD_CLOEXEC, EXE_X11_FD_END);
-		posix_spawn_file_actions_adddup2(&files, source[i], EXE_X11_FD_FILE + i);
-	}
-	posix_spawn_file_actions_addclosefrom_np(&files, EXE_X11_FD_FILE + count);
-	for (int fd = 0; fd <= STDERR_FILENO; fd++)
-		posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0);
-	posix_spawn_file_actions_addchdir_np(&files, "/");
-	int error = posix_spawn(&pid, program, &files, &attr, argv, env);
+	s.fd[EXE_X11_FD_FILE] = SPAWN_FD(l->file);
+	s.fd[EXE_X11_FD_LINK] = SPAWN_FD(link_fd);
+	s.fd[EXE_X11_FD_IPV4] = SPAWN_FD(l->ipv4);
+	if (l->ipv6 >= 0)
+		s.fd[EXE_X11_FD_IPV6] = SPAWN_FD(l->ipv6);
+	int error = -spawn_start(&s, &pid);
 
-	for (int i = 0; i < count; i++)
-		close_fd(&source[i]);
-	posix_spawn_file_actions_destroy(&files);
-	posix_spawnattr_destroy(&attr);
 	return error ? mu_fail(err, MU_EIO, "cannot start %s: %s", program, strerror(error)) : 0;
 }
 

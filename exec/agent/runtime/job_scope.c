@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,58 +15,28 @@
 #include "exec/cgroup/cgroup_scope.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
+#include "log/os/spawn.h"
 #include "proto/config/conf.h"
 
 enum { UNIT_NAME = 160, OUTPUT_BYTES = 256, RETRY_MSEC = 100, START_TRIES = 20 };
 #define STARTED "scope started"
 
-/* Starts ARGV in a session of its own, with OUTPUT_FD as its output and none of the agent's descriptors. */
-static int spawn(char *const argv[], int output_fd, pid_t *ret_pid)
-{
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t attr;
-	sigset_t none;
-	sigemptyset(&none);
-	posix_spawnattr_init(&attr);
-	posix_spawnattr_setsigmask(&attr, &none);
-	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-	posix_spawn_file_actions_init(&files);
-	posix_spawn_file_actions_adddup2(&files, output_fd, STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&files, output_fd, STDERR_FILENO);
-	posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-	posix_spawn_file_actions_addchdir_np(&files, "/");
-	int error = posix_spawnp(ret_pid, argv[0], &files, &attr, argv, environ);
-	posix_spawn_file_actions_destroy(&files);
-	posix_spawnattr_destroy(&attr);
-	return error;
-}
-
 /* Runs ARGV until it closes its output, and returns the last line of that. The agent's loop reaps it. */
 static int run(char *const argv[], int64_t deadline_usec, char ret_line[OUTPUT_BYTES], struct mu_err *err)
 {
-	char text[4 * OUTPUT_BYTES];
-	size_t used = 0;
-	int fd[2];
-	pid_t pid;
-	if (pipe2(fd, O_CLOEXEC))
-		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
-	int error = spawn(argv, fd[1], &pid);
-	close(fd[1]);
-	for (ssize_t n = 1; !error && n > 0;) {
-		struct pollfd readable = {fd[0], POLLIN, 0};
-		if (poll(&readable, 1, clock_left_msec(deadline_usec)) == 0) {
-			kill(pid, SIGKILL);
-			error = ETIMEDOUT;
-		} else if ((n = read(fd[0], text + used, sizeof text - 1 - used)) > 0) {
-			used += (size_t)n;
-		}
-	}
-	close(fd[0]);
+	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
+	struct spawn s = {.argv = argv,
+			  .dir = "/",
+			  .fd = {SPAWN_NULL, SPAWN_OUTPUT, SPAWN_OUTPUT},
+			  .isolation = SPAWN_SESSION,
+			  .limit_msec = (unsigned)clock_left_msec(deadline_usec) + 1};
+	int error = -spawn_run(&s, &output, NULL);
+	char *text = (char *)output.data;
+
 	if (error)
 		return mu_fail(err, MU_EIO, "%s: %s", argv[0],
 			       error == ETIMEDOUT ? "no answer within SystemdTimeout" : strerror(error));
-	text[used - (used && text[used - 1] == '\n')] = 0;
+	text[output.len - (output.len && text[output.len - 1] == '\n')] = 0;
 	const char *last = strrchr(text, '\n');
 	snprintf(ret_line, OUTPUT_BYTES, "%.*s", OUTPUT_BYTES - 1, last ? last + 1 : text);
 	return 0;

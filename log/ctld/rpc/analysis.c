@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -18,6 +17,8 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
+#include "log/os/files.h"
+#include "log/os/spawn.h"
 #include "log/shared/analysis_child.h"
 #include "proto/schema/pb.h"
 #include "query/read/admin_level.h"
@@ -57,23 +58,6 @@ static const struct {
     {"audit", "replay", " from= to= json "},
 };
 
-static char *own_program(struct mu_arena *arena)
-{
-	static const char *const places[] = {"muster-history", "../libexec/muster/muster-history"};
-	char self[PATH_MAX] = "";
-
-	if (readlink("/proc/self/exe", self, sizeof self - 1) <= 0 || !strrchr(self, '/'))
-		return NULL;
-	*strrchr(self, '/') = 0;
-	for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-		char *path = mu_arena_printf(arena, "%s/%s", self, places[i]);
-
-		if (access(path, X_OK) == 0)
-			return path;
-	}
-	return NULL;
-}
-
 static int make_argv(const struct ctl *c, const Mu__AnalysisAsk *ask, struct run *r, struct mu_err *err)
 {
 	size_t v = 0, n = 0;
@@ -84,7 +68,7 @@ static int make_argv(const struct ctl *c, const Mu__AnalysisAsk *ask, struct run
 		return mu_fail(err, MU_EINVAL, "The controller cannot run \"%.40s\" with %zu options",
 			       ask->verb, ask->n_option);
 	r->argv = mu_arena_alloc(&r->arena, (ask->n_option + 5) * sizeof *r->argv);
-	r->argv[n++] = own_program(&r->arena);
+	r->argv[n++] = spawn_find("muster-history", SPAWN_LIBEXEC, &r->arena);
 	if (!r->argv[0])
 		return mu_fail(err, MU_ENOENT, "muster-history is not installed on controller %s",
 			       c->opt.name);
@@ -125,12 +109,7 @@ static int open_files(struct run *r, const Mu__Config *config, struct mu_err *er
 	MU_CLEANUP(mu_buf_free) struct mu_buf packed = {0};
 
 	for (int i = 0; i < ANALYSIS_FDS; i++) {
-		int fd = memfd_create("analysis", MFD_CLOEXEC);
-
-		/* Above the numbers that they get in the child, so that no dup2 replaces another's source. */
-		r->fd[i] = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, ANALYSIS_FDS);
-		if (fd >= 0)
-			close(fd);
+		r->fd[i] = memfd_create("analysis", MFD_CLOEXEC);
 		if (r->fd[i] < 0)
 			return mu_fail(err, MU_EIO, "Cannot create a file for the analysis: %m");
 	}
@@ -144,9 +123,6 @@ static int open_files(struct run *r, const Mu__Config *config, struct mu_err *er
 static int spawn(struct run *r, pid_t *ret)
 {
 	size_t count = 0, n = 0;
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t none;
 
 	while (environ[count])
 		count++;
@@ -154,18 +130,12 @@ static int spawn(struct run *r, pid_t *ret)
 	env[n++] = mu_arena_printf(&r->arena, PROGRESS_FD_VARIABLE "=%d", ANALYSIS_FD_PROGRESS);
 	env[n++] = mu_arena_printf(&r->arena, ANALYSIS_PARENT_VARIABLE "=%d", (int)getpid());
 	memcpy(env + n, environ, count * sizeof *env);
-	sigemptyset(&none);
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
-	posix_spawn_file_actions_init(&actions);
+	/* A session would be a scheduling group of its own, in which the nice value has no effect. */
+	struct spawn s = {.argv = r->argv, .env = env, .isolation = SPAWN_GROUP};
+
 	for (int i = 0; i < ANALYSIS_FDS; i++)
-		posix_spawn_file_actions_adddup2(&actions, r->fd[i], i);
-	posix_spawn_file_actions_addclosefrom_np(&actions, ANALYSIS_FDS);
-	int error = posix_spawn(ret, r->argv[0], &actions, &attributes, r->argv, env);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	return error;
+		s.fd[i] = SPAWN_FD(r->fd[i]);
+	return -spawn_start(&s, ret);
 }
 
 static bool uses_too_much_memory(pid_t pid)
@@ -174,11 +144,7 @@ static bool uses_too_much_memory(pid_t pid)
 	char *resident;
 
 	snprintf(path, sizeof path, "/proc/%d/statm", (int)pid);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	resident = read(fd, text, sizeof text - 1) > 0 ? strchr(text, ' ') : NULL;
-	close(fd);
+	resident = files_read_start(path, text, sizeof text) > 0 ? strchr(text, ' ') : NULL;
 	return resident && strtol(resident, NULL, 10) > sysconf(_SC_PHYS_PAGES) / 4;
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth_discover.h"
+#include "log/client/client.h"
 #include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/view/keep.h"
@@ -42,12 +43,15 @@ static void connect_to(struct followed *f)
 	f->discovery = f->keys.has_public ? NULL : wire_client_new(tcp, tcps);
 }
 
+static int send_request(void *client, struct mu_view request, unsigned timeout_msec, struct mu_buf *out, struct mu_err *err)
+{
+	return req_client_request(client, request, timeout_msec, out, err);
+}
+
 static int ask_by(struct followed *f, bool local, struct mu_view body, struct mu_arena *arena, Mu__Reply **ret, struct mu_err *err)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf in = {0};
-	struct auth_sent sent = {0};
-	struct mu_view opened;
+	struct client_route route = {.keys = local ? NULL : &f->keys, .send = send_request, .arg = local ? f->local : f->remote,
+				     .timeout_msec = local ? LOCAL_MSEC : ASK_MSEC};
 	int code = local || f->keys.has_public ? 0
 					       : auth_discover(f->discovery, mu_conf_SlurmUser(f->conf),
 							       ASK_MSEC, f->keys.cluster_public, err);
@@ -57,18 +61,11 @@ static int ask_by(struct followed *f, bool local, struct mu_view body, struct mu
 		f->discovery = wire_client_free(f->discovery);
 	}
 	if (!code)
-		code = auth_seal_user(local ? NULL : &f->keys, body, !local, &out, local ? NULL : &sent, err);
+		code = client_exchange(&route, body, arena, ret, err);
 	if (!code)
-		code = req_client_request(local ? f->local : f->remote, (struct mu_view){out.data, out.len}, local ? LOCAL_MSEC : ASK_MSEC, &in, err);
-	if (!code)
-		code = auth_open_reply(local ? NULL : &f->keys, local ? NULL : &sent, (struct mu_view){in.data, in.len}, arena, &opened, err);
+		code = mu_reply_error(*ret, err);
 	if (code)
 		return code;
-	*ret = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, opened.data, opened.len, arena);
-	if (!*ret)
-		return mu_fail(err, MU_EPROTO, "A controller of %s sent a malformed reply", f->name);
-	if ((*ret)->code)
-		return mu_fail(err, (*ret)->code, "%s", (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code));
 	if ((*ret)->origin && log_generation_supersedes(f->generation, (*ret)->origin->generation))
 		return mu_fail(err, MU_ENOTREADY, "a controller's data predates the last restore or recovery");
 	return 0;

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -14,6 +13,7 @@
 #include "log/client/filter_program.h"
 #include "log/os/diag.h"
 #include "log/os/offload.h"
+#include "log/os/spawn.h"
 
 enum { CHANNEL_FD = 3, LENGTH_BYTES = 4, MESSAGE_BYTES_MAX = 3 * CTL_BLOB_MAX, READ_BYTES = 64 << 10 };
 
@@ -31,30 +31,6 @@ static char **environment(const struct ctl *c, struct mu_arena *arena)
 		    strncmp(environ[i], "NOTIFY_SOCKET=", 14) != 0)
 			list[kept++] = environ[i];
 	return list;
-}
-
-/* Returns 0 or an errno value. */
-static int spawn(char *const *argv, char *const *env, int channel, pid_t *ret)
-{
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t none, all;
-
-	sigemptyset(&none);
-	sigfillset(&all);
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setsigdefault(&attributes, &all);
-	posix_spawnattr_setflags(&attributes,
-				 POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, channel, CHANNEL_FD);
-	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	posix_spawn_file_actions_addclosefrom_np(&actions, CHANNEL_FD + 1);
-	int error = posix_spawn(ret, argv[0], &actions, &attributes, argv, env);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	return error;
 }
 
 static void on_room_wanted(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
@@ -103,7 +79,11 @@ int filter_process_start(struct ctl *c, struct filter_process *p, struct mu_err 
 		return MU_ENOENT;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
 		return mu_fail(err, MU_EIO, "cannot create a socket: %s", strerror(errno));
-	int error = spawn(argv, environment(c, &arena), ends[1], &p->pid);
+	struct spawn s = {.argv = argv,
+			  .env = environment(c, &arena),
+			  .fd = {SPAWN_NULL, [CHANNEL_FD] = SPAWN_FD(ends[1])},
+			  .isolation = SPAWN_SESSION};
+	int error = -spawn_start(&s, &p->pid);
 	close(ends[1]);
 	if (error) {
 		close(ends[0]);

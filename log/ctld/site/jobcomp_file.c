@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "log/os/fds.h"
+#include "log/os/files.h"
 
 /* Reads up to MAX bytes from the end of a regular file. A device has no end to read. */
 static int read_tail(int fd, size_t max, struct mu_buf *tail)
@@ -48,13 +49,8 @@ static int append(int fd, struct mu_view lines)
 	/* Another attempt broke off in a line that has since been delivered elsewhere. */
 	if (!done && tail.len && tail.data[tail.len - 1] != '\n' && write(fd, "\n", 1) < 0)
 		return -1;
-	while (done < lines.len) {
-		ssize_t n = write(fd, lines.data + done, lines.len - done);
-
-		if (n < 0 && errno != EINTR)
-			return -1;
-		done += n > 0 ? (size_t)n : 0;
-	}
+	if (files_write_fd(fd, lines.data + done, lines.len - done))
+		return -1;
 	return fdatasync(fd) && errno != EINVAL ? -1 : 0;
 }
 

@@ -1,14 +1,10 @@
-/* log/ctld/site/program.c: see program.h.
- *
- * posix_spawn does not copy musterd's page tables, which fork would do while every other thread waits. It
- * cannot change the user, so util-linux's setpriv does that, and also looks up the groups. */
+/* log/ctld/site/program.c: see program.h. */
 #include "log/ctld/site/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,14 +16,16 @@
 #include "log/ctld/runtime/post.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
+#include "log/os/files.h"
+#include "log/os/spawn.h"
 
-enum { POLL_MSEC_MAX = 50, SETPRIV_WORDS = 5, KEPT_OUTPUT_BYTES = 4096 };
+enum { POLL_MSEC_MAX = 50, KEPT_OUTPUT_BYTES = 4096 };
 
 struct run {
 	struct ctl *ctl;
 	struct mu_arena arena;
 	struct ctl_program program; /* without argv and env */
-	char *path, **argv, **env;
+	char **argv, **env;
 	size_t env_count;
 	char *file_path;
 	int input_fd, output_fd;
@@ -43,18 +41,6 @@ bool ctl_program_can_run_as(uint32_t uid)
 
 /* ---- the watching thread ---- */
 
-static int write_all(int fd, struct mu_view bytes)
-{
-	for (size_t at = 0; at < bytes.len;) {
-		ssize_t n = pwrite(fd, (const char *)bytes.data + at, bytes.len - at, (off_t)at);
-
-		if (n < 0)
-			return errno;
-		at += (size_t)n;
-	}
-	return 0;
-}
-
 /* Returns 0 or an errno value, as the next functions do. */
 static int write_file(struct run *r)
 {
@@ -65,7 +51,7 @@ static int write_file(struct run *r)
 		return errno;
 	r->file_path = path;
 	r->env[r->env_count++] = mu_arena_printf(&r->arena, "%s=%s", r->program.file_variable, path);
-	int error = write_all(fd, r->program.file);
+	int error = -files_write_fd(fd, r->program.file.data, r->program.file.len);
 	if (!error && r->program.as_user && fchown(fd, r->program.uid, (gid_t)-1))
 		error = errno;
 	close(fd);
@@ -91,33 +77,23 @@ static int prepare(struct run *r)
 	r->output_fd = memfd_create("program-output", MFD_CLOEXEC);
 	if (r->input_fd < 0 || r->output_fd < 0 || fcntl(r->output_fd, F_SETFL, O_APPEND))
 		return errno;
-	int error = write_all(r->input_fd, r->program.input);
+	int error = -files_write_fd(r->input_fd, r->program.input.data, r->program.input.len);
+	(void)lseek(r->input_fd, 0, SEEK_SET);
 	return error || !r->program.file_variable ? error : write_file(r);
 }
 
 static int spawn(struct run *r, pid_t *ret_pid)
 {
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t none, all;
+	struct spawn s = {.argv = r->argv,
+			  .env = r->env,
+			  .dir = "/",
+			  .fd = {SPAWN_FD(r->input_fd), SPAWN_FD(r->output_fd), SPAWN_FD(r->output_fd)},
+			  .isolation = SPAWN_SESSION,
+			  .as_user = r->program.as_user,
+			  .uid = r->program.uid,
+			  .gid = r->program.gid};
 
-	sigemptyset(&none);
-	sigfillset(&all);
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setsigdefault(&attributes, &all);
-	posix_spawnattr_setflags(&attributes,
-				 POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, r->input_fd, STDIN_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, r->output_fd, STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, r->output_fd, STDERR_FILENO);
-	posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-	posix_spawn_file_actions_addchdir_np(&actions, "/");
-	int error = posix_spawn(ret_pid, r->argv[0], &actions, &attributes, r->argv, r->env);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	return error;
+	return -spawn_start(&s, ret_pid);
 }
 
 /* The output is a file and not a pipe, so that the program survives musterd. Only its start takes memory. */
@@ -160,14 +136,11 @@ static void read_output(struct run *r)
 /* The kernel reports a fault in a script's first line as a missing file or an unknown format. NULL if there is none. */
 static const char *first_line_fault(const char *path, int error)
 {
-	int fd = error == ENOENT || error == ENOEXEC ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
-	char line[256] = "";
+	char line[256];
 
-	if (fd < 0)
+	if (error != ENOENT && error != ENOEXEC)
 		return NULL;
-	ssize_t len = read(fd, line, sizeof line - 1);
-	close(fd);
-	if (len < 0 || strncmp(line, "\177ELF", 4) == 0)
+	if (files_read_start(path, line, sizeof line) < 0 || strncmp(line, "\177ELF", 4) == 0)
 		return NULL;
 	if (strncmp(line, "\xef\xbb\xbf", 3) == 0)
 		return "it starts with a byte order mark";
@@ -215,8 +188,8 @@ static void deliver_result(struct ctl *c, void *arg)
 	void *done_arg = r->program.arg;
 
 	if (!result.ok)
-		diag_error("%s %s %s%s%s", r->program.name, r->path, result.text, *result.output ? ": " : ".",
-			   result.output);
+		diag_error("%s %s %s%s%s", r->program.name, r->argv[0], result.text,
+			   *result.output ? ": " : ".", result.output);
 	release_run(r);
 	if (done && !c->closing)
 		done(c, &result, done_arg);
@@ -248,18 +221,17 @@ static void *watch_program(void *arg)
 
 /* ---- the core thread ---- */
 
-/* Leaves BEFORE entries free in front of the copy, and AFTER behind it. */
-static char **copy_words(struct mu_arena *arena, const char *const *words, size_t before, size_t after,
-			 size_t *ret_count)
+/* Leaves AFTER entries free behind the copy. */
+static char **copy_words(struct mu_arena *arena, const char *const *words, size_t after, size_t *ret_count)
 {
 	size_t count = 0;
 
 	while (words && words[count])
 		count++;
-	char **copy = mu_arena_alloc(arena, (before + count + after + 1) * sizeof *copy);
-	memset(copy, 0, (before + count + after + 1) * sizeof *copy);
+	char **copy = mu_arena_alloc(arena, (count + after + 1) * sizeof *copy);
+	memset(copy, 0, (count + after + 1) * sizeof *copy);
 	for (size_t i = 0; i < count; i++)
-		copy[before + i] = mu_arena_strdup(arena, words[i]);
+		copy[i] = mu_arena_strdup(arena, words[i]);
 	*ret_count = count;
 	return copy;
 }
@@ -273,7 +245,7 @@ static struct mu_view copy_bytes(struct mu_arena *arena, struct mu_view bytes)
 
 static void copy_program(struct run *r, const struct ctl_program *program)
 {
-	size_t before = program->as_user && program->uid != geteuid() ? SETPRIV_WORDS : 0, count;
+	size_t count;
 
 	r->program = *program;
 	r->program.name = mu_arena_strdup(&r->arena, program->name);
@@ -281,16 +253,8 @@ static void copy_program(struct run *r, const struct ctl_program *program)
 	r->program.file = copy_bytes(&r->arena, program->file);
 	if (program->file_variable)
 		r->program.file_variable = mu_arena_strdup(&r->arena, program->file_variable);
-	r->env = copy_words(&r->arena, program->env, 0, 3, &r->env_count);
-	r->argv = copy_words(&r->arena, program->argv, before, 0, &count);
-	r->path = r->argv[before];
-	if (!before)
-		return;
-	r->argv[0] = "/usr/bin/setpriv";
-	r->argv[1] = mu_arena_printf(&r->arena, "--reuid=%u", program->uid);
-	r->argv[2] = mu_arena_printf(&r->arena, "--regid=%u", program->gid);
-	r->argv[3] = "--init-groups";
-	r->argv[4] = "--";
+	r->env = copy_words(&r->arena, program->env, 3, &r->env_count);
+	r->argv = copy_words(&r->arena, program->argv, 0, &count);
 }
 
 int ctl_program_start(struct ctl *c, const struct ctl_program *program, struct mu_err *err)

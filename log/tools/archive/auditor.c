@@ -1,5 +1,6 @@
 /* log/tools/archive/auditor.c: finds and runs the muster-history programs of other versions. */
 #include "log/tools/archive/auditor.h"
+#include "log/os/spawn.h"
 #include "proto/schema/level.h"
 
 #include <dirent.h>
@@ -7,13 +8,11 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { OUTPUT_MAX = 1 << 20 };
 /* Release 0.1.0 has no `audit version`. */
 enum { RELEASE_PLANNER = 10 };
 
@@ -22,40 +21,15 @@ static const char *text_of(const struct mu_buf *buf)
 	return buf->len ? (const char *)buf->data : "";
 }
 
-static void read_output(int fd, struct mu_buf *output)
-{
-	char chunk[4096];
-	ssize_t n;
-
-	while ((n = read(fd, chunk, sizeof chunk)) != 0 && (n > 0 || errno == EINTR))
-		if (n > 0 && output->len < OUTPUT_MAX)
-			mu_buf_printf(output, "%.*s", (int)n, chunk);
-}
-
 /* Runs ARGV and collects both of its output streams. Returns its exit status, or -1 with the cause in OUTPUT. */
 static int run(const char *const *argv, struct mu_buf *output)
 {
-	posix_spawn_file_actions_t actions;
-	int fds[2], status = 0;
-	pid_t pid = 0;
+	struct spawn s = {.argv = (char *const *)argv, .fd = {SPAWN_NULL, SPAWN_OUTPUT, SPAWN_OUTPUT}};
+	int status = 0;
 
 	mu_buf_reset(output);
-	if (pipe2(fds, O_CLOEXEC)) {
-		mu_buf_str(output, strerror(errno));
-		return -1;
-	}
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	posix_spawn_file_actions_adddup2(&actions, fds[1], STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, fds[1], STDERR_FILENO);
-	int failure = posix_spawn(&pid, argv[0], &actions, NULL, (char *const *)argv, environ);
-	posix_spawn_file_actions_destroy(&actions);
-	close(fds[1]);
-	if (!failure)
-		read_output(fds[0], output);
-	close(fds[0]);
-	if (!failure && waitpid(pid, &status, 0) < 0)
-		failure = errno;
+	int failure = -spawn_run(&s, output, &status);
+
 	if (!failure && WIFEXITED(status))
 		return WEXITSTATUS(status);
 	mu_buf_reset(output);

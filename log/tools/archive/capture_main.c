@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "log/client/progress.h"
+#include "log/os/files.h"
 #include "log/shared/setup.h"
 #include "log/tools/common/here.h"
 #include "log/tools/common/words.h"
@@ -202,16 +203,10 @@ static int capture(struct view *v, const char *what, const char *path, uint32_t 
 static int read_file(const char *path, struct mu_buf *out, struct mu_err *err)
 {
 	struct stat st;
-	FILE *f = fopen(path, "re");
 
-	if (!f || fstat(fileno(f), &st) || !S_ISREG(st.st_mode) || st.st_size > FILE_MAX) {
-		if (f)
-			fclose(f);
+	if (stat(path, &st) || !S_ISREG(st.st_mode) || st.st_size > FILE_MAX || files_read(AT_FDCWD, path, 0, FILE_MAX, out))
 		return mu_fail(err, MU_EIO, "%s cannot be read", path);
-	}
-	size_t n = fread(mu_buf_grow(out, (size_t)st.st_size), 1, (size_t)st.st_size, f);
-	fclose(f);
-	return n == (size_t)st.st_size ? 0 : mu_fail(err, MU_EIO, "%s cannot be read completely", path);
+	return 0;
 }
 
 bool capture_is(const char *path)

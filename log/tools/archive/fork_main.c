@@ -19,7 +19,9 @@
 #include <unistd.h>
 
 #include "log/auth/auth.h"
+#include "log/client/client.h"
 #include "log/client/progress.h"
+#include "log/os/spawn.h"
 #include "log/shared/setup.h"
 #include "log/tools/archive/fork_web.h"
 #include "log/tools/common/here.h"
@@ -83,17 +85,9 @@ static int ask_backup(const char *dir, const char *file, struct mu_arena *arena,
 /* PROGRAM beside this one, or where it is installed or built; else as the path has it. */
 static const char *find_program(const char *program, struct mu_arena *arena)
 {
-	static const char *const places[] = {"", "../../sbin/", "../sbin/", "../../exec/", "../../cli/web/"};
-	char self[PATH_ROOM] = "";
+	const char *path = spawn_find(program, ":../../sbin/:../sbin/:../../exec/:../../cli/web/", arena);
 
-	if (readlink("/proc/self/exe", self, sizeof self - 1) > 0 && strrchr(self, '/'))
-		strrchr(self, '/')[1] = 0;
-	for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-		const char *path = mu_arena_printf(arena, "%s%s%s", self, places[i], program);
-		if (!access(path, X_OK))
-			return path;
-	}
-	return program;
+	return path ? path : program;
 }
 
 static int lock_of(const char *dir, const char *name, struct mu_err *err)
@@ -101,23 +95,28 @@ static int lock_of(const char *dir, const char *name, struct mu_err *err)
 	char path[PATH_ROOM];
 
 	(void)snprintf(path, sizeof path, "%s/run/%s.pid", dir, name);
-	int fd = open(path, O_RDWR | O_CREAT, 0600); /* not close-on-exec: the daemon keeps it */
+	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		(void)mu_fail(err, MU_ENOENT, "%s is not a fork directory: cannot use %s: %s", dir, path,
 			      strerror(errno));
 	return fd;
 }
 
-static void become(const char *dir, const char *name, char *const *argv)
+/* The daemon keeps LOCK open. Returns 0 or a negated errno value. */
+static int start_daemon(const char *dir, const char *name, char *const *argv, int lock, pid_t *ret)
 {
 	char path[PATH_ROOM];
 
-	(void)setsid();
 	(void)snprintf(path, sizeof path, "%s/log/%s.err", dir, name);
-	int out = open(path, O_WRONLY | O_CREAT | O_APPEND, 0644), in = open("/dev/null", O_RDONLY);
-	if (out >= 0 && in >= 0 && dup2(in, 0) >= 0 && dup2(out, 1) >= 0 && dup2(out, 2) >= 0)
-		execvp(argv[0], argv);
-	_exit(127);
+	int out = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+
+	if (out < 0)
+		return -errno;
+	struct spawn s = {.argv = argv, .fd = {SPAWN_NULL, SPAWN_FD(out), SPAWN_FD(out), SPAWN_FD(lock)}, .isolation = SPAWN_SESSION};
+	int rc = spawn_start(&s, ret);
+
+	close(out);
+	return rc;
 }
 
 static int launch(const char *dir, const char *name, char *const *argv, pid_t *ret, struct mu_err *err)
@@ -130,12 +129,12 @@ static int launch(const char *dir, const char *name, char *const *argv, pid_t *r
 		close(fd);
 		return mu_fail(err, MU_EBUSY, "the fork in %s is already running", dir);
 	}
-	*ret = fork();
-	if (*ret == 0)
-		become(dir, name, argv);
-	bool bad = *ret < 0 || ftruncate(fd, 0) || dprintf(fd, "%d\n", (int)*ret) < 0;
+	int rc = start_daemon(dir, name, argv, fd, ret);
+
+	if (!rc && (ftruncate(fd, 0) || dprintf(fd, "%d\n", (int)*ret) < 0))
+		rc = -errno;
 	close(fd);
-	return bad ? mu_fail(err, MU_EIO, "%s cannot be started: %s", argv[0], strerror(errno)) : 0;
+	return rc ? mu_fail(err, MU_EIO, "%s cannot be started: %s", argv[0], strerror(-rc)) : 0;
 }
 
 static void ring(int signum)
@@ -194,7 +193,7 @@ static int wait_leader(const char *dir, const char *socket_path, pid_t pid, stru
 			return mu_fail(err, MU_EIO, "the fork's controller exited at startup: see %s/log",
 				       dir);
 		if (!access(socket_path, F_OK) &&
-		    !ctl_here_ask(socket_path, &r, ASK_MSEC, &arena, &reply, err) &&
+		    !client_request_socket(socket_path, &r, ASK_MSEC, &arena, &reply, err) &&
 		    reply->answer_case == MU__REPLY__ANSWER_PING && reply->ping->leader)
 			return 0;
 		(void)usleep(START_PAUSE_USEC);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "log/auth/auth.h"
+#include "log/client/client.h"
 #include "log/net/wire.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
@@ -22,35 +23,6 @@ const char *ctl_here_socket(const Mu__Config *conf, const char *name, struct mu_
 		    : NULL;
 }
 
-int ctl_here_ask(const char *socket_path, Mu__Request *r, unsigned msec, struct mu_arena *arena,
-		 Mu__Reply **ret, struct mu_err *err)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf envelope = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf answer = {0};
-	const char *address = mu_arena_printf(arena, "ipc://%s", socket_path);
-	struct wire_client *client = wire_client_new(&address, 1);
-	struct mu_view view;
-
-	mu_pb_pack(&r->base, &body);
-	int code = auth_seal_user(NULL, (struct mu_view){body.data, body.len}, false, &envelope, NULL, err);
-	if (!code)
-		code =
-		    wire_request(client, (struct mu_view){envelope.data, envelope.len}, msec, &answer, err);
-	if (!code)
-		code = auth_open_reply(NULL, &(struct auth_sent){0},
-				       (struct mu_view){answer.data, answer.len}, arena, &view, err);
-	wire_client_free(client);
-	if (code)
-		return code;
-	*ret = (Mu__Reply *)mu_pb_unpack(&mu__reply__descriptor, view.data, view.len, arena);
-	if (!*ret)
-		return mu_fail(err, MU_EPROTO, "malformed reply from the controller");
-	return (*ret)->code
-		   ? mu_fail(err, (*ret)->code, "%s", (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code))
-		   : 0;
-}
-
 int ctl_here_control(const Mu__Config *conf, const char *verb, const char *arg, unsigned msec,
 		     struct mu_arena *arena, struct mu_err *err)
 {
@@ -67,5 +39,5 @@ int ctl_here_control(const Mu__Config *conf, const char *verb, const char *arg, 
 	control.arg = (char *)arg;
 	r.ask_case = MU__REQUEST__ASK_CONTROL;
 	r.control = &control;
-	return ctl_here_ask(path, &r, msec, arena, &reply, err);
+	return client_request_socket(path, &r, msec, arena, &reply, err);
 }

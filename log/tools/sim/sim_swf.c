@@ -1,10 +1,10 @@
 /* log/tools/sim/sim_swf.c: workloads in the Standard Workload Format, plain or compressed. */
 #include "log/tools/sim/sim.h"
+#include "log/os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -63,7 +63,6 @@ int sim_open(const char *path, struct sim_file *ret, struct mu_err *err)
 	unsigned char magic[2] = {0};
 	int fd = open(path, O_RDONLY | O_CLOEXEC), ends[2];
 	char *argv[] = {"gzip", "-dc", NULL};
-	posix_spawn_file_actions_t actions;
 
 	*ret = (struct sim_file){0};
 	if (fd < 0)
@@ -76,11 +75,8 @@ int sim_open(const char *path, struct sim_file *ret, struct mu_err *err)
 		(void)close(fd);
 		return mu_fail(err, MU_EIO, "pipe: %s", strerror(errno));
 	}
-	(void)posix_spawn_file_actions_init(&actions);
-	(void)posix_spawn_file_actions_adddup2(&actions, fd, 0);
-	(void)posix_spawn_file_actions_adddup2(&actions, ends[1], 1);
-	int code = posix_spawnp(&ret->pid, "gzip", &actions, NULL, argv, environ);
-	(void)posix_spawn_file_actions_destroy(&actions);
+	int code = -spawn_start(&(struct spawn){.argv = argv, .fd = {SPAWN_FD(fd), SPAWN_FD(ends[1])}}, &ret->pid);
+
 	(void)close(fd);
 	(void)close(ends[1]);
 	if (code) {
