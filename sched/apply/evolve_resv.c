@@ -11,7 +11,7 @@
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
-#include "sched/state/features.h"
+#include "sched/needs/features.h"
 #include "sched/state/licence.h"
 #include "sched/record/merge.h"
 #include "sched/state/plan.h"

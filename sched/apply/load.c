@@ -17,7 +17,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
 #include "sched/state/fairshare.h"
-#include "sched/state/gpus.h"
+#include "sched/needs/gpus.h"
 #include "sched/record/intern.h"
 #include "sched/state/partition.h"
 #include "sched/state/precedence.h"
@@ -26,7 +26,7 @@
 #include "sched/state/room.h"
 #include "sched/state/rows.h"
 #include "sched/state/rows_job.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 
 static int bad_row(struct mu_err *err, uint8_t kind)
 {

@@ -8,7 +8,7 @@
 #include "proto/base/fixed.h"
 #include "sched/backfill/pass_preempt.h"
 #include "sched/backfill/promise.h"
-#include "sched/state/gpus.h"
+#include "sched/needs/gpus.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"

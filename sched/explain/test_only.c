@@ -10,7 +10,7 @@
 #include "sched/select/place.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 
 struct answer {
 	int64_t start_usec;

@@ -10,7 +10,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 
 enum { AHEAD_MAX = 8 };
 

@@ -26,7 +26,7 @@
 #include "sched/state/partition.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 
 bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)
 {

@@ -17,12 +17,12 @@
 #include "sched/select/place.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
-#include "sched/state/features.h"
-#include "sched/state/gpus.h"
+#include "sched/needs/features.h"
+#include "sched/needs/gpus.h"
 #include "sched/state/licence.h"
 #include "sched/state/partition.h"
 #include "sched/state/resv.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 
 #define LIMIT_SEC_MAX (INT64_C(60) * UINT32_MAX)
 

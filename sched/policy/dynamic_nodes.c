@@ -12,6 +12,7 @@
 #include "proto/value/hostlist.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
+#include "sched/needs/features.h"
 #include "sched/state/resv.h"
 
 enum { NAME_BYTES_MAX = 64, HOST_BYTES_MAX = 255, KEY_BYTES = 32, EVENT_BYTES_MAX = 128 * 1024 };

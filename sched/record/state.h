@@ -205,4 +205,9 @@ void sch__wake(struct sch_state *st);
 void sch__pair_key(uint8_t key[12], int64_t moment, uint32_t id);
 const Mu__Config *sch__conf(const struct sch_state *st); /* never NULL */
 
+static inline uint32_t sch__tpc(const struct sch_node *n)
+{
+	return n->row->threads_per_core ? n->row->threads_per_core : 1;
+}
+
 #endif

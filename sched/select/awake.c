@@ -2,7 +2,7 @@
 #include "sched/select/awake.h"
 
 #include "sched/select/place.h"
-#include "sched/state/features.h"
+#include "sched/needs/features.h"
 #include "sched/state/power_index.h"
 #include "sched/state/room.h"
 

@@ -7,7 +7,7 @@
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/place.h"
-#include "sched/state/features.h"
+#include "sched/needs/features.h"
 #include "sched/record/state.h"
 
 #include <assert.h>

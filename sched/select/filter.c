@@ -10,7 +10,7 @@
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
-#include "sched/state/features.h"
+#include "sched/needs/features.h"
 #include "sched/state/resv.h"
 
 /* ---- node lists ---- */

@@ -2,7 +2,7 @@
 #include "sched/select/gpu_select.h"
 
 #include "sched/gres/gpu_shares.h"
-#include "sched/state/gpus.h"
+#include "sched/needs/gpus.h"
 
 #define NO_GPU UINT32_MAX
 

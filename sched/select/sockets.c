@@ -1,7 +1,7 @@
 /* sched/select/sockets.c: see sockets.h. */
 #include "sched/select/sockets.h"
 
-#include "sched/state/gpus.h"
+#include "sched/needs/gpus.h"
 
 bool sch__has_sockets(const struct sch_node *n)
 {

@@ -13,7 +13,7 @@
 #include "sched/state/power_index.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 #include "sched/state/topology.h"
 
 #include <assert.h>
@@ -146,15 +146,6 @@ void sch__node_unclass(struct sch_state *st, struct sch_node *n)
 	mu_map_del(&st->classes, c->key.b, sizeof(c->key.b));
 	mu_bits_free(&c->nodes);
 	sch__free(st, c, sizeof(*c));
-}
-
-bool sch__node_has_feature(const struct sch_node *n, const char *name, size_t len)
-{
-	const Mu__NodeConf *c = n->row->conf;
-	for (size_t i = 0; c && i < c->n_feature; i++)
-		if (strlen(c->feature[i]) == len && memcmp(c->feature[i], name, len) == 0)
-			return true;
-	return false;
 }
 
 /* A node whose silence counts: it once answered and is not already down. */

@@ -6,7 +6,7 @@
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
 #include "sched/state/licence.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 
 static void want(const struct sch_state *st, struct sch_demand *d, const char *name, int64_t total,
 		 int64_t node)

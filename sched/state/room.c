@@ -12,11 +12,6 @@
 #include <assert.h>
 #include <stdlib.h>
 
-uint32_t sch__tpc(const struct sch_node *n)
-{
-	return n->row->threads_per_core ? n->row->threads_per_core : 1;
-}
-
 void sch__room_init(struct sch_room *r, const struct sch_node *n)
 {
 	memset(r, 0, sizeof(*r));

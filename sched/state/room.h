@@ -4,8 +4,6 @@
 
 #include "sched/record/state.h"
 
-uint32_t sch__tpc(const struct sch_node *n);
-
 /* Taking and giving */
 void sch__room_init(struct sch_room *r, const struct sch_node *n);
 void sch__room_copy(struct sch_room *dst, const struct sch_room *src, const struct sch_node *n);

@@ -12,7 +12,7 @@
 #include "sched/gres/gpu_shares.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 #include "proto/base/varint.h"
 
 static Mu__GresGot *got_row(const struct sch_got *g, struct mu_arena *arena)

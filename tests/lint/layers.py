@@ -31,12 +31,13 @@ LAYERS = {
     "sched": "proto/*",
     "sched/record": "proto/* sched",
     "sched/gres": "proto/* sched sched/record",
+    "sched/needs": "proto/* sched sched/record",
     "sched/state": "proto/* sched/*",
     "sched/policy": "proto/* sched/*",
-    "sched/select": "proto/* sched sched/record sched/gres sched/state",
+    "sched/select": "proto/* sched sched/record sched/gres sched/needs sched/state",
     "sched/import": "proto/* sched sched/record sched/state",
     "sched/recurring": "proto/* sched sched/record sched/state",
-    "sched/node": "proto/* sched sched/record sched/state",
+    "sched/node": "proto/* sched sched/record sched/needs sched/state",
     "sched/fault": "proto/* sched sched/record sched/state sched/node",
     "sched/job": "proto/* sched/*",
     "sched/apply": "proto/* sched/*",
@@ -114,8 +115,8 @@ SYSTEM_HEADERS = {
 # Files of one folder that call each other in a cycle. These groups may shrink; none may grow, and there may be no new one.
 CYCLES = {
     "proto/config": "conf_key conf_topology",
-    "sched/state": "account array cluster demand depend_index digest fairshare features gpus het_lookup inventory licence partition plan "
-                   "precedence queue resv room rows rows_job shape share tally topology",
+    "sched/state": "account array cluster demand depend_index digest fairshare het_lookup inventory licence partition plan "
+                   "precedence queue resv room rows rows_job share tally topology",
     "sched/select": "choose company place share_timeline timeline",
     "sched/job": "depend errand evolve_attempt evolve_job evolve_update het preempt shrink suspend",
     "sched/backfill": "pass_preempt together",

@@ -1,6 +1,6 @@
-/* sched/state/gpus.h: interface of gpus.c. */
-#ifndef SCHED_STATE_GPUS_H
-#define SCHED_STATE_GPUS_H
+/* sched/needs/gpus.h: interface of gpus.c. */
+#ifndef SCHED_NEEDS_GPUS_H
+#define SCHED_NEEDS_GPUS_H
 
 #include "sched/record/state.h"
 

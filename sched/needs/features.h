@@ -1,6 +1,6 @@
-/* sched/state/features.h: interface of features.c. */
-#ifndef SCHED_STATE_FEATURES_H
-#define SCHED_STATE_FEATURES_H
+/* sched/needs/features.h: interface of features.c. */
+#ifndef SCHED_NEEDS_FEATURES_H
+#define SCHED_NEEDS_FEATURES_H
 
 #include "sched/record/state.h"
 
@@ -12,5 +12,6 @@ void sch__features_kind(const char *expr, struct sch_features *ret); /* EXPR pas
 bool sch__features_match(const char *expr, const struct sch_node *n, uint32_t choice);
 /* Whether N is of the counted kind GROUP, and how many of it are wanted. */
 bool sch__features_group(const char *expr, uint32_t group, const struct sch_node *n, uint32_t *ret_count);
+bool sch__node_has_feature(const struct sch_node *n, const char *name, size_t len);
 
 #endif

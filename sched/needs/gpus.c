@@ -1,6 +1,5 @@
-/* sched/state/gpus.c: the defaults that go with GPUs, and which devices of a node go best together. Pure. */
-#include "sched/state/gpus.h"
-#include "sched/state/room.h"
+/* sched/needs/gpus.c: the defaults that go with GPUs, and which devices of a node go best together. Pure. */
+#include "sched/needs/gpus.h"
 #include "sched/record/state.h"
 
 #include <assert.h>

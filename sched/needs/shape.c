@@ -1,11 +1,11 @@
-/* sched/state/shape.c: what a job needs of nodes, shared by all jobs that need the same. A pass tries each shape
+/* sched/needs/shape.c: what a job needs of nodes, shared by all jobs that need the same. A pass tries each shape
  * once. */
 #include "proto/layout/layout.h"
 #include "proto/value/spec_hints.h"
-#include "sched/state/features.h"
-#include "sched/state/gpus.h"
+#include "sched/needs/features.h"
+#include "sched/needs/gpus.h"
 #include "sched/record/intern.h"
-#include "sched/state/shape.h"
+#include "sched/needs/shape.h"
 #include "sched/record/state.h"
 
 /* The commands send --gpus-per-socket as a count for --sockets-per-node sockets. */

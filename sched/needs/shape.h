@@ -1,6 +1,6 @@
-/* sched/state/shape.h: interface of shape.c. */
-#ifndef SCHED_STATE_SHAPE_H
-#define SCHED_STATE_SHAPE_H
+/* sched/needs/shape.h: interface of shape.c. */
+#ifndef SCHED_NEEDS_SHAPE_H
+#define SCHED_NEEDS_SHAPE_H
 
 #include "proto/layout/request.h"
 #include "sched/record/state.h"

@@ -1,4 +1,4 @@
-/* sched/state/features.c: --constraint expressions.
+/* sched/needs/features.c: --constraint expressions.
  *
  *   expression  term { ("&" | "|") term }           from left to right
  *   term        item [ "*" count ]                   so many nodes at least, of all the job's
@@ -8,8 +8,7 @@
  * "[a|b]" is one choice for all nodes of the job: a choice is tried after the other. "[a*2&b*4]" asks for
  * nodes of each kind and no others. Read straight from the text, at most some levels deep: nothing is kept.
  */
-#include "sched/state/cluster.h"
-#include "sched/state/features.h"
+#include "sched/needs/features.h"
 #include "sched/record/state.h"
 
 enum { DEPTH_MAX = 8 };
@@ -183,4 +182,13 @@ int sch__features_check(const struct sch_state *st, const char *expr, struct mu_
 	if (r.bad || *r.at || r.unknown || r.groups > SCH_FEATURE_GROUPS || (r.choices && r.groups))
 		return sch__refuse(err, MU_EFEATURE);
 	return 0;
+}
+
+bool sch__node_has_feature(const struct sch_node *n, const char *name, size_t len)
+{
+	const Mu__NodeConf *c = n->row->conf;
+	for (size_t i = 0; c && i < c->n_feature; i++)
+		if (strlen(c->feature[i]) == len && memcmp(c->feature[i], name, len) == 0)
+			return true;
+	return false;
 }
