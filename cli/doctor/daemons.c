@@ -1,10 +1,12 @@
 /* cli/doctor/daemons.c: see daemons.h. */
 #include "cli/doctor/daemons.h"
 
+#include <fcntl.h>
 #include <glob.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -160,6 +162,19 @@ static void check_start_at_boot(struct doctor *d)
 		   is_node ? "SLURMD" : "SACKD", d->controllers ? d->cli->conf.controller[0].addr : "HOST");
 }
 
+/* An agent locks its spool before it waits for the cluster's key, and opens its socket only afterwards. */
+static bool spool_is_locked(struct doctor *d, const struct doctor_role *role)
+{
+	const char *spool = mu_conf_path(mu_conf_SlurmdSpoolDir(d->config), role->name, d->arena);
+	int fd = open(mu_arena_printf(d->arena, "%s/agent.lock", spool), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	if (fd < 0)
+		return false;
+	bool locked = flock(fd, LOCK_SH | LOCK_NB) != 0;
+	close(fd);
+	return locked;
+}
+
 void doctor_check_daemons(struct doctor *d)
 {
 	struct mu_buf running MU_CLEANUP(mu_buf_free) = {0};
@@ -171,6 +186,10 @@ void doctor_check_daemons(struct doctor *d)
 			mu_buf_printf(&running, "%s%s (pid %d)", running.len ? ", " : "", daemon_of(role),
 				      role->pid);
 			check_restart_pending(d, role);
+		} else if (role->node && spool_is_locked(d, role)) {
+			report_fault(&d->report, CHECK_DAEMONS, "muster-agent is still starting for %s",
+				     role->name);
+			report_fix(&d->report, "correct the other faults; its log says what it waits for");
 		} else {
 			report_fault(&d->report, CHECK_DAEMONS, "%s is not running for %s", daemon_of(role),
 				     role->name);

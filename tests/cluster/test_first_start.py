@@ -218,3 +218,15 @@ def test_refusal_needs_authentication(t):
     peer.ask(node_request(bytes.fromhex(head.read("/etc/k/node.n1.secret")), b"n1", unknown))
     head.wait_output("sinfo -R", "Wrong version")
     peer.close()
+
+
+@test()
+def test_doctor_sees_a_waiting_agent(t):
+    """An agent that cannot fetch the cluster's key has no socket yet, but it runs."""
+    site, head, node = start_pair(t)
+    node.configure(*HEAD, N1, "AuthInfo=socket=/run/no-munge")
+    node.run("slurmd").refused("cluster.pub")
+    out = node.run("muster doctor").refused("muster-agent is still starting for n1").out
+    check("is not running for n1" not in out, "doctor printed %s", out)
+    node.stop("slurmd")
+    node.run("muster doctor").refused("muster-agent is not running for n1")
