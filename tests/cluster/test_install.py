@@ -26,7 +26,7 @@ def test_installed(t):
         with open(os.path.join(prefix, "share/man/man1", name + ".1")) as f:
             check(f.read().lstrip().startswith((".TH", ".\\\"")), "%s.1 is no manual page", name)
     for page in ("man5/muster.conf.5", "man7/muster-ends.7", "man7/muster-containers.7", "man8/musterd.8", "man8/muster-agent.8",
-                 "man5/slurm.conf.5", "man8/slurmctld.8", "man8/slurmd.8", "man8/sackd.8", "man8/muster-web.8"):
+                 "man5/slurm.conf.5", "man8/slurmctld.8", "man8/slurmd.8", "man8/sackd.8", "man8/muster-web.8", "man5/job_submit.lua.5"):
         said = subprocess.run(["groff", "-man", "-ww", "-z", os.path.join(prefix, "share/man", page)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         check(said.returncode == 0 and not said.stdout, "%s: %s", page, said.stdout)
     for name in COMMANDS + ["sstat", "sreport", "seff", "sbcast", "sattach", "scrontab", "strigger"]:
@@ -61,3 +61,4 @@ def test_quickstart(t):
         check(words in ran.stdout, "%r is not in %s", words, ran.stdout)
     url, token = re.search(r"(http://\S+)/#token=(\S+)", ran.stdout).groups()
     equal(rest.Client(url, token).get("/muster/v1/whoami").ok()["user"], "root", "the user of the printed link")
+    check(os.path.exists(os.path.join(os.environ["MUSTER_BUILD"], "tests/exec/nvml/libnvidia-ml.so.1")), "no library for local-cluster --nvml")

@@ -1,4 +1,4 @@
-"""Reads and writes the files in cases/, answers/ and differences/. deploy/docs/testing.md describes their formats."""
+"""Reads and writes the files in cases/, answers/ and differences/. tests/compat/README.md describes their formats."""
 import dataclasses
 import fnmatch
 import hashlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every option in Slurm's manuals is known to Muster's parser, and is on the compatibility page.
+"""Every option in Slurm's manuals is known to Muster's parser, and is refused only if the compatibility page says so.
 
 Usage: manuals.py MUSTER, or manuals.py --record to read the options of 22.05 from Debian's manual pages again."""
 import gzip
@@ -35,19 +35,17 @@ def problems(muster, command, option, listed):
     refused = "is not supported: " in ran.stderr
     if ran.returncode and not refused:
         yield ran.stderr.strip()
-    if option.startswith("--"):
-        statuses = re.findall(r"^\| (\w+) options \|.*`%s`" % option, listed, re.M)
-        if len(statuses) != 1 or (statuses == ["Refused"]) != refused:
-            yield "is %s, but compatibility.md lists it as %s" % ("refused" if refused else "accepted", statuses)
+    if option.startswith("--") and refused != ("`%s`" % option in listed.get("All", "") + listed.get(command, "")):
+        yield "is %s, but compatibility.md says otherwise" % ("refused" if refused else "accepted")
 
 
 def check(muster):
     page = (HERE.parents[1] / "deploy/docs/compatibility.md").read_text()
-    sections = dict(re.findall(r"^## (\w+)\n(.*?)(?=^## |\Z)", page, re.M | re.S))
+    listed = dict(re.findall(r"^\| (\w+) \| (.*)", page.split("## Refused options")[1].split("\n## ")[0], re.M))
     rows = [line.split() for path in RECORDED.parent.iterdir() for line in path.read_text().splitlines() if not line.startswith("#")]
     options = sorted({(command, option) for commands, *names in rows for command in commands.split(",") for option in names})
     assert {command for command, _ in options} == set(COMMANDS), "the lists in manuals/ do not name every command"
-    found = ["%s %s: %s" % (*pair, problem) for pair in options for problem in problems(muster, *pair, sections[pair[0]])]
+    found = ["%s %s: %s" % (*pair, problem) for pair in options for problem in problems(muster, *pair, listed)]
     long = sum(option.startswith("--") for _, option in options)
     print("\n".join(found + ["%d long and %d short options, %d problems" % (long, len(options) - long, len(found))]))
     return 1 if found else 0
