@@ -58,7 +58,7 @@ static int submit_one(const struct bench *b, struct cli *c, Mu__JobSpec *spec, M
 static void client(const struct bench *b, unsigned index, int go, int out)
 {
 	static const char script[] = "#!/bin/sh\nexit 0\n", env[] = "PATH=/usr/bin:/bin";
-	struct cli c = {.name = b->cli->name, .command = b->cli->command};
+	struct cli c = cli_child(b->cli, b->cli->name, b->cli->command);
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	Mu__Blob script_blob = MU__BLOB__INIT, env_blob = MU__BLOB__INIT,
 		 *blobs[] = {&script_blob, &env_blob};

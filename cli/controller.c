@@ -302,14 +302,14 @@ static void report(struct join *j, const Mu__PingReply *members)
 		const Mu__NodeConf *node = j->config->node[i];
 
 		if (strcmp(node->hostname ? node->hostname : node->name, j->name) == 0) {
-			cli_say(j->cli, "warning: this host is also a node, so whoever can run a job as root "
-					"can read the "
-					"cluster's secret key");
+			cli_warning(j->cli, "this host is also a node, so whoever can run a job as root "
+					    "can read the "
+					    "cluster's secret key");
 			break;
 		}
 	}
 	if (cli_open(j->cli, NULL) == 0 && (warning = cli_takeover_warning(j->cli, members)))
-		cli_say(j->cli, "warning: %s", warning);
+		cli_warning(j->cli, "%s", warning);
 }
 
 int muster_controller_join(struct cli *c, size_t count, char **words)

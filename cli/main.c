@@ -8,8 +8,12 @@
 #include "cli/accounting/sreport.h"
 #include "cli/accounting/sshare.h"
 #include "cli/args/help.h"
+#include "cli/args/identity.h"
+#include "cli/args/prompt.h"
 #include "cli/client/ask.h"
 #include "cli/client/cli.h"
+#include "cli/client/history_exec.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/main.h"
 #include "cli/muster.h"
@@ -29,6 +33,8 @@
 #include "cli/submit/sbatch.h"
 #include "cli/step/sbcast.h"
 #include "cli/step/srun.h"
+#include "log/auth/auth_rotation.h"
+#include "log/client/filter_program.h"
 #include "proto/schema/version.h"
 
 static const struct {
@@ -43,12 +49,14 @@ static const struct {
     {"scrontab", cli_scrontab}, {"strigger", cli_strigger},
 };
 
+static const struct cli_host host = {files_write, cli_exec_history, filter_script_check, cli_take_identity, cli_prompt};
+
 static int run(const char *name, int argc, char **argv, bool *ret_known)
 {
 	*ret_known = true;
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
 		if (strcmp(commands[i].name, name) == 0) {
-			struct cli c = {.name = commands[i].name, .command = mu_command_parse(name)};
+			struct cli c = {.name = commands[i].name, .command = mu_command_parse(name), .out = stdout, .host = &host};
 			int rc = commands[i].run(&c, argc, argv);
 
 			cli_as_of(&c);
@@ -73,11 +81,12 @@ int cli_main(int argc, char **argv)
 {
 	const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
 	const char *name = argc > 0 ? (slash ? slash + 1 : argv[0]) : "muster";
-	struct cli c = {.name = "muster", .command = MU_MUSTER};
+	struct cli c = {.name = "muster", .command = MU_MUSTER, .out = stdout, .host = &host};
 	bool known;
 	int rc;
 
 	hold_streams();
+	auth_rotation_enable_saving();
 	if (strcmp(name, "sackd") == 0)
 		return cli_sackd(argc, argv);
 	if (argc > 1 && strcmp(name, "muster") == 0 && strcmp(argv[1], "sackd") == 0)

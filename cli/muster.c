@@ -12,7 +12,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
-#include "cli/client/history_exec.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/doctor/doctor.h"
 #include "cli/client/quorum.h"
@@ -245,7 +245,7 @@ static void warn_no_takeover(struct cli *c)
 	Mu__Reply *reply;
 
 	if (ask_members(c, &reply, &err) == 0 && reply->ping->n_controller == 2)
-		cli_say(c, "warning: %s", cli_takeover_warning(c, reply->ping));
+		cli_warning(c, "%s", cli_takeover_warning(c, reply->ping));
 }
 
 static int controller_list(struct cli *c, bool json)

@@ -4,6 +4,8 @@ subdir('auth')
 entry_lib = static_library('mu_entry', files('entry/entry.c'), dependencies: base_dep, include_directories: root_inc)
 entry_dep = declare_dependency(link_with: entry_lib, dependencies: base_dep, include_directories: root_inc)
 
+# So that muster-web links only the functions that it calls.
+separable = ['-ffunction-sections', '-fdata-sections']
 # Request and reply, streams, credentials, and what programs say about themselves. The client half links neither threads nor loops.
 wire_lib = static_library('mu_wire',
   files(
@@ -13,13 +15,13 @@ wire_lib = static_library('mu_wire',
     'auth/auth_discover.c', 'auth/auth_rotation.c', 'auth/auth_store.c', 'auth/user_cache.c',
     'auth/auth.c', 'auth/auth_join.c', 'auth/auth_keys.c', 'auth/auth_munge.c', 'auth/auth_seen.c', 'auth/auth_session.c', 'auth/auth_token.c', 'auth/auth_user.c',
   ),
-  dependencies: [base_dep, pb_dep, sodium_dep, munge_dep], include_directories: root_inc)
+  dependencies: [base_dep, pb_dep, sodium_dep, munge_dep], include_directories: root_inc, c_args: separable)
 wire_dep = declare_dependency(link_with: wire_lib, dependencies: [base_dep, pb_dep, sodium_dep, munge_dep],
   include_directories: root_inc)
 # Enrollment and configless operation, for the agent, the commands and the controller.
 client_lib = static_library('mu_client', files('client/client.c', 'client/conf_fetch.c', 'client/conf_files.c', 'client/node_line.c', 'client/output_path.c', 'client/srv.c',
     'client/progress.c', 'client/restore.c', 'client/filter_program.c'),
-  dependencies: [proto_dep, wire_dep], include_directories: root_inc)
+  dependencies: [proto_dep, wire_dep], include_directories: root_inc, c_args: separable)
 client_dep = declare_dependency(link_with: client_lib, dependencies: [proto_dep, wire_dep])
 wire_server_lib = static_library('mu_wire_server', files('net/wire_server.c'),
   dependencies: [wire_dep, threads_dep], include_directories: root_inc)

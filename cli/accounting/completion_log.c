@@ -206,7 +206,7 @@ int completion_log_read(struct cli *c, const char *path, const Mu__Query *filter
 		if (job && passes(filter, job))
 			fn(arg, job);
 		else if (!job && !empty && bad++ < WARNINGS_MAX)
-			cli_say(c, "warning: %s line %zu is not a job completion record", path, at);
+			cli_warning(c, "%s line %zu is not a job completion record", path, at);
 	}
 	if (ferror(file))
 		rc = mu_fail(err, MU_EIO, "cannot read %s: %s", path, strerror(errno));

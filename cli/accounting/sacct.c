@@ -241,12 +241,12 @@ static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool enviro
 	const Mu__JobSpec *spec = cli_job_spec(row->job);
 	uint64_t offset = 0, total = 1;
 
-	printf(
+	fprintf(s->cli->out, 
 	    "%s for %u%s\n--------------------------------------------------------------------------------\n",
 	    environment ? "Environment used" : "Batch Script", row->job->id,
 	    environment ? " (must be batch to display)" : "");
 	if (!(environment ? spec->has_env_hash : spec->has_script_hash)) {
-		printf("NONE\n");
+		fprintf(s->cli->out, "NONE\n");
 		return 0;
 	}
 	while (offset < total) {
@@ -270,7 +270,7 @@ static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool enviro
 		for (size_t i = 0; environment && i < reply->blob->data.len; i++)
 			if (!reply->blob->data.data[i])
 				reply->blob->data.data[i] = '\n';
-		cli_print_verbatim(reply->blob->data.data, reply->blob->data.len);
+		cli_print_verbatim(s->cli, reply->blob->data.data, reply->blob->data.len);
 		offset += reply->blob->data.len;
 		total = reply->blob->total;
 	}
@@ -384,11 +384,11 @@ static int list(struct sacct *s)
 		else
 			print_row(s, row, &out);
 		if (!json && out.len > 60000) {
-			fwrite(out.data, 1, out.len, stdout);
+			fwrite(out.data, 1, out.len, s->cli->out);
 			mu_buf_reset(&out);
 		}
 	}
-	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
+	fwrite(out.data ? (char *)out.data : "", 1, out.len, s->cli->out);
 	return rc;
 }
 
@@ -403,7 +403,7 @@ static void print_completion(void *arg, Mu__JobRow *job)
 	row.job = job;
 	if (group_wanted(s, job) && in_range(s->nodes, job->node_count) && in_range(s->cpus, job->cpus_total))
 		print_row(s, &row, &out);
-	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
+	fwrite(out.data ? (char *)out.data : "", 1, out.len, s->cli->out);
 }
 
 static int check_completion(const struct sacct *s, struct mu_err *err)
@@ -435,7 +435,7 @@ static int list_completions(struct sacct *s)
 	s->query.to_usec = cli_args_has(s->args, OPT_endtime) ? s->query.to_usec : 0;
 	if (!rc && !cli_args_has(s->args, OPT_noheader_acct)) {
 		cli_acct_heading(&s->format, &s->style, &out);
-		fwrite(out.data, 1, out.len, stdout);
+		fwrite(out.data, 1, out.len, s->cli->out);
 	}
 	if (!rc)
 		rc = completion_log_read(s->cli, cli_args_value(s->args, OPT_file), &s->query, print_completion, s, &err);
@@ -721,7 +721,7 @@ int cli_sacct(struct cli *c, int argc, char **argv)
 	if (cli_begin(c, argc, argv, false, &args, &rc))
 		return rc;
 	if (cli_args_has(&args, OPT_helpformat)) {
-		cli_table_names(&cli_acct_columns, stdout);
+		cli_table_names(&cli_acct_columns, c->out);
 		return 0;
 	}
 	return cli_each_cluster(c, &args, run);

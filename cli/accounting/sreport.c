@@ -831,7 +831,7 @@ int report_run(struct cli *c, const struct cli_args *args, bool first)
 		return 1;
 	}
 	if (first && s.kind == K_SIZES && s.sums.tress > 1)
-		cli_say(c, "warning: a job report shows one TRES, here %s; run a report for each of the others", s.sums.tres[0]);
+		cli_warning(c, "a job report shows one TRES, here %s; run a report for each of the others", s.sums.tres[0]);
 	if (cli_model_wanted(args))
 		s.model = cli_model_list(c, "report");
 	if (first && !s.model)

@@ -130,15 +130,15 @@ static bool wanted(const struct cli *c, const struct cli_args *args, const Mu__S
 	return self;
 }
 
-static void say_asked(const struct cli_args *args)
+static void say_asked(const struct cli *c, const struct cli_args *args)
 {
 	const char *accounts = cli_args_value(args, OPT_share_accounts),
 		   *users = cli_args_value(args, OPT_share_users);
 
-	printf("Users requested:\n\t: %s\n", users				 ? users
+	fprintf(c->out, "Users requested:\n\t: %s\n", users				 ? users
 					     : cli_args_has(args, OPT_share_all) ? "all"
 										 : "self");
-	printf("Accounts requested:\n\t: %s\n", accounts ? accounts : "all");
+	fprintf(c->out, "Accounts requested:\n\t: %s\n", accounts ? accounts : "all");
 }
 
 static void put_counts(struct mu_json *j, const char *name, Mu__TresCount *const *v, size_t n, int64_t factor)
@@ -249,7 +249,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 	}
 	if (cli_args_has(&args, OPT_share_help_format)) {
 		for (size_t i = 0; i < set.count; i++)
-			printf("%s%s", columns[i].name, i % 4 == 3 || i + 1 == set.count ? "\n" : " ");
+			fprintf(c->out, "%s%s", columns[i].name, i % 4 == 3 || i + 1 == set.count ? "\n" : " ");
 		return 0;
 	}
 	const char *text = cli_args_value(&args, OPT_share_format);
@@ -282,7 +282,7 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 	if (cli_model_wanted(&args))
 		return print_json(c, &args, rows, n);
 	if (c->verbose)
-		say_asked(&args);
+		say_asked(c, &args);
 	if (!cli_args_has(&args, OPT_mgr_noheader))
 		cli_acct_heading(&format, &style, &out);
 	uint32_t *above = mu_arena_alloc(&c->arena, (n + 1) * sizeof *above); /* depths of the printed parents */
@@ -300,6 +300,6 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 		cli_acct_row(&format, &style, &cell, &out);
 		above[indent++] = row.depth;
 	}
-	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
+	fwrite(out.data ? (char *)out.data : "", 1, out.len, c->out);
 	return 0;
 }

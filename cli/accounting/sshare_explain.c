@@ -175,21 +175,21 @@ static void print_runs(const struct account *a, bool all)
 	char start[32], ran[32];
 
 	if (count)
-		printf("  %-14s %-19s %12s %9s %14s\n", "JobID", "Start", "Elapsed", "Billing", "CountsNow");
+		fprintf(a->cli->out, "  %-14s %-19s %12s %9s %14s\n", "JobID", "Start", "Elapsed", "Billing", "CountsNow");
 	for (size_t i = 0; i < shown; i++) {
 		mu_date_print(r[i].start_usec, &cli_zone, start);
 		mu_span_print(r[i].ran_sec, 0, ran);
-		printf("  %-14s %-19s %12s %9g %14.1f\n", r[i].name, start, ran, r[i].rate_milli / 1e3,
+		fprintf(a->cli->out, "  %-14s %-19s %12s %9g %14.1f\n", r[i].name, start, ran, r[i].rate_milli / 1e3,
 		       r[i].left_milli / 1e3);
 	}
 	for (size_t i = shown; i < count; i++)
 		more_milli += r[i].left_milli;
 	if (shown < count)
-		printf("  %-57s %14.1f\n",
+		fprintf(a->cli->out, "  %-57s %14.1f\n",
 		       mu_arena_printf(&a->cli->arena, "%zu more (--long lists them)", count - shown),
 		       more_milli / 1e3);
 	if (rest_sec(a))
-		printf("  %-57s %14.1f\n", "reset by an administrator, or from jobs you cannot view",
+		fprintf(a->cli->out, "  %-57s %14.1f\n", "reset by an administrator, or from jobs you cannot view",
 		       (double)rest_sec(a));
 }
 
@@ -197,17 +197,17 @@ static void print_level(const struct account *a, const Mu__ShareRow *s)
 {
 	char when[32];
 
-	printf("  %s %s has %.1f %% of the shares and %.1f %% of the usage among its siblings",
+	fprintf(a->cli->out, "  %s %s has %.1f %% of the shares and %.1f %% of the usage among its siblings",
 	       s->user ? "User" : "Account", s->user ? s->user : s->account, 100 * real(s->norm_shares),
 	       100 * real(s->effective_usage));
 	if (!is_over(s)) {
-		printf(": within its share.\n");
+		fprintf(a->cli->out, ": within its share.\n");
 	} else if (recovers_usec(a, s)) {
 		mu_date_print(recovers_usec(a, s), &cli_zone, when);
-		printf(": it recovers at %s if it stays idle and its siblings keep their usage rate.\n",
+		fprintf(a->cli->out, ": it recovers at %s if it stays idle and its siblings keep their usage rate.\n",
 		       when);
 	} else {
-		printf(": it recovers only %s.\n",
+		fprintf(a->cli->out, ": it recovers only %s.\n",
 		       s->norm_shares ? "as its siblings use more" : "if it is given shares");
 	}
 }
@@ -218,7 +218,7 @@ static void print_text(const struct account *a, bool all)
 	char half[32];
 
 	mu_span_print(a->rows[0]->half_life_usec / USEC, 0, half);
-	printf("%s in %s%s%s: FairShare %.6f, RawUsage %" PRIu64 ", which %s%s\n", s->user, s->account,
+	fprintf(a->cli->out, "%s in %s%s%s: FairShare %.6f, RawUsage %" PRIu64 ", which %s%s\n", s->user, s->account,
 	       s->partition ? ", partition " : "", s->partition ? s->partition : "", real(s->fair),
 	       s->raw_usage_sec, a->rows[0]->half_life_usec ? "halves in " : "does not decay",
 	       a->rows[0]->half_life_usec ? half : "");

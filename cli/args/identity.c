@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/caller.h"
 #include "cli/client/people.h"
 
 enum { PASSWD_BYTES = 16384 };
@@ -57,7 +56,7 @@ int cli_take_identity(const char *user, const char *group, struct mu_err *err)
 
 	if (!user && !group)
 		return 0;
-	if (getuid() != 0 || cli_caller())
+	if (getuid() != 0)
 		return mu_fail(err, MU_ESYNTAX, "--%s only permitted by root user", option);
 	if (token && *token)
 		return mu_fail(err, MU_EPERM,

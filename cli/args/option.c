@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "cli/args/help.h"
-#include "cli/args/identity.h"
 #include "cli/args/settings.h"
 #include "cli/client/ask.h"
 #include "cli/client/cli.h"
 #include "cli/client/conf.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "proto/schema/fields.h"
@@ -436,7 +436,7 @@ static unsigned count_verbose(const struct cli_args *args)
 }
 
 /* Answers --gres=help and its like. */
-static bool explain_value(const struct cli_args *args)
+static bool explain_value(const struct cli *c, const struct cli_args *args)
 {
 	static const int options[] = {OPT_cpu_bind, OPT_gres, OPT_hint, OPT_mem_bind};
 
@@ -444,7 +444,7 @@ static bool explain_value(const struct cli_args *args)
 		const char *value = cli_args_value(args, options[i]);
 
 		if (value && strcasecmp(value, "help") == 0) {
-			cli_help_option(&mu_options[options[i]], stdout);
+			cli_help_option(&mu_options[options[i]], c->out);
 			return true;
 		}
 	}
@@ -461,7 +461,7 @@ int cli_begin(struct cli *c, int argc, char **argv, bool stop_at_word, struct cl
 	if (rc == MU_ESYNTAX) {
 		cli_say(c, "%s", err.text);
 		if (!(c->command & (MU_SACCT | MU_SSTAT)))
-			fprintf(stderr, "Try \"%s --help\" for more information\n", c->name);
+			cli_message(c, "Try \"%s --help\" for more information\n", c->name);
 		*ret_exit = c->command & MU_SUBMITTERS ? CLI_EXIT_USAGE_SUBMIT : 1;
 		return 1;
 	}
@@ -475,18 +475,18 @@ int cli_begin(struct cli *c, int argc, char **argv, bool stop_at_word, struct cl
 	c->quiet = cli_args_has(ret, OPT_quiet);
 	*ret_exit = 0;
 	if (cli_args_has(ret, OPT_help) || cli_args_has(ret, OPT_help_h)) {
-		cli_help(c, stdout);
+		cli_help(c, c->out);
 		return 1;
 	}
 	if (cli_args_has(ret, OPT_usage) || cli_args_has(ret, OPT_usage_u)) {
-		cli_usage(c, stdout);
+		cli_usage(c, c->out);
 		return 1;
 	}
 	if (cli_args_has(ret, OPT_version)) {
-		(c->command == MU_MUSTER ? cli_muster_version : cli_version)(stdout);
+		(c->command == MU_MUSTER ? cli_muster_version : cli_version)(c->out);
 		return 1;
 	}
-	if (explain_value(ret))
+	if (explain_value(c, ret))
 		return 1;
 	c->argc = argc;
 	c->argv = argv;
@@ -496,8 +496,9 @@ int cli_begin(struct cli *c, int argc, char **argv, bool stop_at_word, struct cl
 	rc = cli_model_read(c, ret, &err);
 	if (!rc && c->command == MU_SINFO && cli_args_on_line(ret, OPT_all) && cli_args_on_line(ret, OPT_list_partition))
 		rc = mu_fail(&err, MU_EINVAL, "Conflicting options, -a and -p, specified. Please choose one or the other.");
-	if (!rc && c->command == MU_SCONTROL)
-		rc = cli_take_identity(cli_args_value(ret, OPT_scontrol_uid), NULL, &err);
+	if (!rc && c->command == MU_SCONTROL && cli_args_has(ret, OPT_scontrol_uid))
+		rc = c->host ? c->host->take_identity(cli_args_value(ret, OPT_scontrol_uid), NULL, &err)
+			     : mu_fail(&err, MU_ESYNTAX, "--uid only permitted by root user");
 	if (!rc && c->verbose && !cli_model_wanted(ret))
 		cli_print_settings(c, ret);
 	if (rc < 0) {
@@ -537,7 +538,7 @@ int cli_one_cluster(struct cli *c, const struct cli_args *args, struct mu_err *e
 
 	if (!rc && c->command == MU_SSHARE && cli_args_on_line(args, OPT_clusters) && !cli_model_wanted(args) &&
 	    (rc = cli_open(c, err)) == 0)
-		printf("CLUSTER: %s\n", c->conf.cluster);
+		fprintf(c->out, "CLUSTER: %s\n", c->conf.cluster);
 	return rc;
 }
 
@@ -566,7 +567,7 @@ int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *er
 	if (!model || !*model)
 		return 0;
 	if (strcmp(model, "list") == 0) {
-		printf("Possible data_parser plugins:\ndata_parser/v0.0.41\ndata_parser/v0.0.40\n");
+		fprintf(c->out, "Possible data_parser plugins:\ndata_parser/v0.0.41\ndata_parser/v0.0.40\n");
 		return 1;
 	}
 	model += skip;
@@ -578,4 +579,22 @@ int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *er
 			       yaml ? "yaml" : "json", model, yaml ? "yaml" : "json");
 	c->model = model[6] == '0' ? MODEL_OLD : MODEL;
 	return 0;
+}
+
+int cli_bad_value(const struct cli_given *given, struct mu_err *err)
+{
+	static const int exit_1[] = {OPT_cpu_bind,	OPT_exclude,   OPT_extra_node_info,
+				     OPT_gpus_per_node, OPT_gres,      OPT_nodelist,
+				     OPT_hint,		OPT_propagate, OPT_switches};
+	int code = MU_ESYNTAX;
+
+	if (!err)
+		return code;
+	if (err->cause == MU_CAUSE_OPTION_NUMBER || err->code == MU_EPATH)
+		return err->code;
+	for (size_t i = 0; i < sizeof exit_1 / sizeof *exit_1; i++)
+		code = given->option->id == exit_1[i] ? MU_EINVAL : code;
+	if (err->cause != MU_CAUSE_OPTION_VALUE)
+		mu_wrap(err, "Invalid --%s specification", given->option->name);
+	return err->code = code;
 }

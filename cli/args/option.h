@@ -82,4 +82,8 @@ bool cli_model_wanted(const struct cli_args *args);
 
 enum { MODEL_OLD = 40, MODEL = 41 };
 
+/* Completes ERR, the failure to parse GIVEN, so that it names the option. Returns its code: MU_ESYNTAX for the
+ * values for which Slurm exits with 255. */
+int cli_bad_value(const struct cli_given *given, struct mu_err *err);
+
 #endif

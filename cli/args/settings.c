@@ -80,15 +80,17 @@ void cli_print_settings(const struct cli *c, const struct cli_args *args)
 
 	if (!(c->command & (MU_SQUEUE | MU_SINFO | MU_SPRIO)))
 		return;
-	printf(RULE);
+	fprintf(c->out, RULE);
 	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
 		if (settings[i].command == c->command)
-			printf("%-*s = %s\n", width, settings[i].label, value_of(&settings[i], args));
+			fprintf(c->out, "%-*s = %s\n", width, settings[i].label,
+				value_of(&settings[i], args));
 	}
-	printf("%-*s = %u\n" RULE "%s", width, "verbose", c->verbose, c->command == MU_SINFO ? "\n" : "\n\n");
+	fprintf(c->out, "%-*s = %u\n" RULE "%s", width, "verbose", c->verbose,
+		c->command == MU_SINFO ? "\n" : "\n\n");
 	/* With --long and --iterate, the listing prints the date itself. */
 	if (c->command == MU_SPRIO || find(args, OPT_long) || find(args, OPT_iterate))
 		return;
 	cli_date_line(date, sizeof date);
-	printf("%s\n", date);
+	fprintf(c->out, "%s\n", date);
 }

@@ -6,8 +6,8 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
-#include "log/os/files.h"
 #include "proto/config/conf_print.h"
 
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err)
@@ -30,7 +30,7 @@ int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *
 
 static int write_text(struct cli *c, const char *path, const struct mu_buf *text)
 {
-	int rc = files_write(AT_FDCWD, path, O_CREAT | O_TRUNC, 0666, text->data, text->len);
+	int rc = cli_write_file(c, path, text);
 
 	if (rc)
 		cli_error(c, "failed to write file `%s`: %s", path, strerror(-rc));
@@ -67,15 +67,15 @@ int muster_config_write(struct cli *c, const char *path)
 		return 1;
 	}
 	if (!path && (gres.len || cgroup.len))
-		fprintf(stderr, "scontrol: gres.conf and cgroup.conf are not shown; write config FILE writes "
-				"them to the directory of FILE\n");
+		cli_message(c, "scontrol: gres.conf and cgroup.conf are not shown; write config FILE writes "
+			       "them to the directory of FILE\n");
 	if (!path) {
-		fwrite(text.data, 1, text.len, stdout);
+		fwrite(text.data, 1, text.len, c->out);
 		return 0;
 	}
 	if (write_beside(c, path, "gres.conf", &gres) || write_beside(c, path, "cgroup.conf", &cgroup) ||
 	    write_text(c, path, &text))
 		return 1;
-	printf("configuration written to %s\n", path);
+	fprintf(c->out, "configuration written to %s\n", path);
 	return 0;
 }

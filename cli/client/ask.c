@@ -197,7 +197,9 @@ int cli_open_one(struct cli *c, unsigned index, struct cli *ret, struct mu_err *
 	if (index >= c->conf.controllers)
 		return mu_fail(err, MU_ENOENT, "Invalid controller index: %u controllers are configured",
 			       c->conf.controllers);
-	*ret = (struct cli){.name = c->name, .command = c->command, .conf = c->conf, .at = c->at};
+	*ret = cli_child(c, c->name, c->command);
+	ret->conf = c->conf;
+	ret->at = c->at;
 	ret->conf.controllers = 1;
 	ret->conf.controller[0] = c->conf.controller[index];
 	open_to(ret);
@@ -714,7 +716,7 @@ static void take_moment(struct cli *c, const Mu__Rows *rows)
 void cli_as_of(struct cli *c)
 {
 	if (c->as_of && c->pos)
-		printf("As of @%" PRIu64 ",%" PRId64 "\n", c->pos, c->now_usec);
+		fprintf(c->out, "As of @%" PRIu64 ",%" PRId64 "\n", c->pos, c->now_usec);
 	c->pinned = NULL;
 	if (!c->at)
 		c->pinned_now_usec = 0;

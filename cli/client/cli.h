@@ -55,10 +55,20 @@ struct cli_own_job {
 	uint32_t id;
 	uint64_t submit_pos, generation;
 };
-/* The command's context. Zeroed but for name and command. */
+/* What muster-web takes from a command in place of its printed output. */
+struct cli_result {
+	struct mu_buf json;	/* the --json object, still open and without errors and warnings */
+	bool no_records;	/* its list of jobs, nodes, partitions or reservations is empty */
+	struct mu_buf messages; /* errors and warnings, one a line, without prefixes */
+};
+
+/* The command's context. Zeroed but for the first five members. */
 struct cli {
 	const char *name; /* as shown: "squeue" */
 	unsigned command; /* enum mu_command */
+	FILE *out;	  /* for all printed output */
+	struct cli_result *result;   /* NULL: JSON goes to OUT, and messages to standard error */
+	const struct cli_host *host; /* NULL in muster-web */
 	struct mu_arena arena;
 	unsigned verbose;
 	bool quiet;
@@ -89,5 +99,11 @@ struct cli {
 	uint64_t generation;	 /* of the log that answered last; 0: unknown */
 	struct cli_own_job own_job;
 };
+
+/* A new context with the output and the host of PARENT. */
+static inline struct cli cli_child(const struct cli *parent, const char *name, unsigned command)
+{
+	return (struct cli){.name = name, .command = command, .out = parent->out, .result = parent->result, .host = parent->host};
+}
 
 #endif

@@ -307,7 +307,7 @@ static int prove_in_clear(const struct cli *c, struct call *k, const uint8_t *no
 			       "upgrade Muster on that node, or have the administrator set MusterAllowClearText=yes",
 			       k->door->node);
 	if (!warned)
-		cli_say(c, "warning: the connection to %s is not encrypted: an older release runs there "
+		cli_warning(c, "the connection to %s is not encrypted: an older release runs there "
 			   "(MusterAllowClearText=no forbids this)", k->door->node);
 	warned = true;
 	stream_proof(k->job->key, nonce, k->body, proof);

@@ -8,7 +8,7 @@
 #include "cli/client/message.h"
 #include "log/os/spawn.h"
 
-int muster_history(struct cli *c, const char *verb, size_t count, char **words)
+int cli_exec_history(struct cli *c, const char *verb, size_t count, char **words)
 {
 	char **argv = mu_arena_alloc(&c->arena, (count + 3) * sizeof *argv);
 	const char *program = spawn_find("muster-history", SPAWN_LIBEXEC, &c->arena);

@@ -5,6 +5,6 @@
 #include "cli/client/cli.h"
 
 /* Becomes the program muster-history VERB WORDS. Returns only when that cannot be started. */
-int muster_history(struct cli *c, const char *verb, size_t count, char **words);
+int cli_exec_history(struct cli *c, const char *verb, size_t count, char **words);
 
 #endif

@@ -60,7 +60,7 @@ int muster_pages_read(struct muster_pages *p, struct mu_err *err)
 		page = p->cli->arena;
 		p->cli->arena = keep;
 		mu_arena_reset(&page);
-		if (fflush(stdout)) /* whoever reads has gone */
+		if (fflush(p->cli->out)) /* whoever reads has gone */
 			break;
 	}
 	progress_resume();

@@ -53,8 +53,8 @@ void *cli_unpack(const struct cli *c, const ProtobufCMessageDescriptor *type, st
 	return message;
 }
 
-void cli_print_verbatim(void *data, size_t len)
+void cli_print_verbatim(const struct cli *c, void *data, size_t len)
 {
 	if (len)
-		fwrite(data, 1, isatty(STDOUT_FILENO) ? mu_mask_unprintable(data, len, true) : len, stdout);
+		fwrite(data, 1, isatty(fileno(c->out)) ? mu_mask_unprintable(data, len, true) : len, c->out);
 }

@@ -12,6 +12,6 @@ void *cli_unpack(const struct cli *c, const ProtobufCMessageDescriptor *type, st
 		 struct mu_arena *arena);
 
 /* Writes part of a script or environment to standard output: byte for byte, but masked in place for a terminal. */
-void cli_print_verbatim(void *data, size_t len);
+void cli_print_verbatim(const struct cli *c, void *data, size_t len);
 
 #endif

@@ -29,7 +29,7 @@ int cli_each_cluster(struct cli *c, const struct cli_args *args, cli_cluster_fn 
 	if (count == 1 && strcasecmp(names[0], own.cluster) == 0) {
 		if ((c->command & (MU_SQUEUE | MU_SINFO)) && !cli_model_wanted(args) &&
 		    !cli_args_has(args, OPT_noheader))
-			printf("CLUSTER: %s\n", own.cluster);
+			fprintf(c->out, "CLUSTER: %s\n", own.cluster);
 		return cli_model_list_end(c, run(c, args, true));
 	}
 	if (count > 1 && cli_model_wanted(args) && !(c->command & (MU_SACCT | MU_SREPORT))) {

@@ -62,7 +62,7 @@ void cli_model_begin(struct cli *c, struct cli_model *m)
 
 	j->out = &m->out;
 	j->yaml = c->yaml;
-	j->compact = cli_caller() != NULL;
+	j->compact = c->result != NULL;
 	m->cli = c;
 	json_object(j, NULL);
 	json_object(j, "meta");
@@ -91,13 +91,19 @@ static void put_as_of(struct cli_model *m)
 int cli_model_end(struct cli_model *m)
 {
 	put_as_of(m);
+	if (m->cli->result) {
+		mu_buf_free(&m->cli->result->json);
+		m->cli->result->json = m->out;
+		m->out = (struct mu_buf){0};
+		return 0;
+	}
 	json_array(&m->json, "errors");
 	json_array_end(&m->json);
 	json_array(&m->json, "warnings");
 	json_array_end(&m->json);
 	json_object_end(&m->json);
 	mu_buf_str(&m->out, "\n");
-	fwrite(m->out.data, 1, m->out.len, stdout);
+	fwrite(m->out.data, 1, m->out.len, m->cli->out);
 	mu_buf_free(&m->out);
 	return 0;
 }
@@ -201,6 +207,13 @@ void cli_model_select_type(struct mu_json *j, const char *parameters)
 			json_text(j, NULL, types[i][0]);
 	}
 	json_array_end(j);
+}
+
+void cli_model_records_end(struct cli_model *m)
+{
+	if (m->cli->result)
+		m->cli->result->no_records = !m->json.some;
+	json_array_end(&m->json);
 }
 
 void cli_model_last_update(struct cli_model *m)

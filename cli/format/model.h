@@ -6,7 +6,7 @@
 #include "cli/client/cli.h"
 #include "proto/value/json.h"
 
-/* The outermost object with its meta part; ends with errors and warnings. Writes to stdout and returns the
+/* The outermost object with its meta part; ends with errors and warnings. Writes to c->out or c->result and returns the
  * exit code. */
 struct cli_model {
 	struct mu_buf out;
@@ -33,6 +33,8 @@ struct cli_cell;
 void cli_model_columns(struct mu_json *j, const struct cli_format *format, const struct cli_cell *cell,
 		       const char *numbers);
 
+/* Closes the array of records, and notes whether it is empty. */
+void cli_model_records_end(struct cli_model *m);
 /* The member that answers about jobs, nodes, partitions, reservations and licenses must have. */
 void cli_model_last_update(struct cli_model *m);
 /* Prints the whole answer for JOBS, whose derived fields it fills in (cli/format/derived.h). Returns 0. */

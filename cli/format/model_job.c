@@ -313,7 +313,7 @@ int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)
 	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)
 		cli_model_job(&m.json, c, jobs[i]);
-	json_array_end(&m.json);
+	cli_model_records_end(&m);
 	/* Backfill follows every change, so it is as recent as the rows. */
 	when(&m.json, "last_backfill", c->now_usec);
 	cli_model_last_update(&m);

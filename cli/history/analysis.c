@@ -9,12 +9,11 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
-#include "cli/client/history_exec.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "log/client/progress.h"
-#include "log/os/files.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
 
@@ -241,9 +240,10 @@ static int read_words(struct command *m, size_t count, char **words, struct mu_e
 	return rc;
 }
 
-static int write_picture(const char *path, const struct mu_buf *picture, struct mu_err *err)
+static int write_picture(const struct cli *c, const char *path, const struct mu_buf *picture,
+			 struct mu_err *err)
 {
-	int rc = files_write(AT_FDCWD, path, O_CREAT | O_TRUNC, 0666, picture->data, picture->len);
+	int rc = cli_write_file(c, path, picture);
 
 	return rc ? mu_fail(err, MU_EIO, "%s: %s", path, strerror(-rc)) : 0;
 }
@@ -263,12 +263,12 @@ int muster_analysis(struct cli *c, const char *verb, size_t count, char **words)
 		return muster_history(c, verb, count, words);
 	if (!rc)
 		rc = analysis_run(c, &m.ask, &result, &err);
-	cli_print_verbatim(result.output.data, result.output.len);
+	cli_print_verbatim(c, result.output.data, result.output.len);
 	if (result.errors.len)
-		fwrite(result.errors.data, 1,
-		       mu_mask_unprintable(result.errors.data, result.errors.len, true), stderr);
+		cli_message(c, "%.*s", (int)mu_mask_unprintable(result.errors.data, result.errors.len, true),
+			    (char *)result.errors.data);
 	if (!rc && m.picture_path && result.picture.len)
-		rc = write_picture(m.picture_path, &result.picture, &err);
+		rc = write_picture(c, m.picture_path, &result.picture, &err);
 	if (rc)
 		cli_error(c, "%s: %s", verb, err.text);
 	return rc ? 1 : result.exit_code;

@@ -212,7 +212,7 @@ int event_stream_read(struct event_stream *s, bool follow, struct mu_err *err)
 		progress_set(s->from - first, last > first ? last - first : 0);
 	} while (!rc && !s->at_end);
 	progress_end();
-	while (!rc && follow && (!s->to || s->from <= s->to) && !fflush(stdout)) {
+	while (!rc && follow && (!s->to || s->from <= s->to) && !fflush(s->cli->out)) {
 		/* On a busy cluster, ask for batches instead of for each entry. */
 		if (s->at_end)
 			nanosleep(&(struct timespec){.tv_nsec = PACE_MSEC * 1000000L}, NULL);

@@ -188,7 +188,7 @@ static int print_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 		else
 			put_text(row, &changes, &out);
 	}
-	fwrite(out.data, 1, out.len, stdout);
+	fwrite(out.data, 1, out.len, v->cli->out);
 	return v->bounded && !--v->left ? EVENT_STREAM_STOP : 0;
 }
 
@@ -422,7 +422,7 @@ static int wait_for(struct cli *c, const struct waiting *w, int64_t until_usec)
 			if (w->json)
 				cli_model_job(cli_model_list(c, "jobs"), c, row);
 			else
-				printf("%s\n", mu_job_state_long(row->state));
+				fprintf(c->out, "%s\n", mu_job_state_long(row->state));
 			return cli_model_list_end(c, !reached(row, state));
 		}
 		if (until_usec && cli_now_usec() >= until_usec) {

@@ -302,7 +302,7 @@ const struct cli_start *cli_forecast_of(const struct cli_forecast *f, uint32_t i
 
 /* ---- the list ---- */
 
-static void print_start(const struct cli_start *s, bool json)
+static void print_start(const struct cli *c, const struct cli_start *s, bool json)
 {
 	char early[32], likely[32], plan[32];
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0};
@@ -321,9 +321,9 @@ static void print_start(const struct cli_start *s, bool json)
 		json_number(&writer, "likely_usec", s->likely_usec);
 		json_number(&writer, "planned_usec", j->plan_start_usec);
 		json_text(&writer, "basis", s->basis);
-		fputs(json_line_end(&writer), stdout);
+		fputs(json_line_end(&writer), c->out);
 	} else {
-		printf("%14s %9.9s %10.10s %19s %19s %19s %s\n", (char *)id.data, j->user ? j->user : "",
+		fprintf(c->out, "%14s %9.9s %10.10s %19s %19s %19s %s\n", (char *)id.data, j->user ? j->user : "",
 		       j->account ? mu_mask_string(j->account) : "", early,
 		       likely, plan, s->basis);
 	}
@@ -338,13 +338,13 @@ static int list(struct cli *c, int64_t days, const char *words, bool json, struc
 	if (rc)
 		return rc;
 	if (!json)
-		printf("%14s %9s %10s %19s %19s %19s %s\n", "JOBID", "USER", "ACCOUNT", "EARLIEST", "LIKELY", "PLANNED", "BASIS");
+		fprintf(c->out, "%14s %9s %10s %19s %19s %19s %s\n", "JOBID", "USER", "ACCOUNT", "EARLIEST", "LIKELY", "PLANNED", "BASIS");
 	for (size_t i = 0; (s = cli_forecast_next(f, i)); i++) {
 		char id[16];
 
 		snprintf(id, sizeof id, "%u", s->job->id);
 		if (!words || cli_in_list(words, id))
-			print_start(s, json);
+			print_start(c, s, json);
 	}
 	cli_forecast_free(f);
 	return 0;
@@ -396,12 +396,12 @@ static int by_start(const void *a, const void *b)
 	return (x->job->start_usec < y->job->start_usec) - (x->job->start_usec > y->job->start_usec);
 }
 
-static void put_error(const char *what, int64_t sec)
+static void put_error(const struct cli *c, const char *what, int64_t sec)
 {
 	char span[32];
 
 	mu_span_print(sec < 0 ? -sec : sec, 0, span);
-	printf("  %s: %s %s\n", what, span,
+	fprintf(c->out, "  %s: %s %s\n", what, span,
 	       sec < 0 ? "before the planned start"
 	       : sec   ? "after the planned start"
 		       : "(on time)");
@@ -443,14 +443,14 @@ static int score(struct cli *c, int64_t from, bool json, struct mu_err *err)
 		json_unsigned(&j, "kept", s->kept);
 		json_number(&j, "median_sec", median);
 		json_number(&j, "ninth_tenth_sec", late);
-		fputs(json_line_end(&j), stdout);
+		fputs(json_line_end(&j), c->out);
 		return 0;
 	}
-	printf("%zu jobs started; %zu had a planned start time, %zu of them started by then\n", started,
+	fprintf(c->out, "%zu jobs started; %zu had a planned start time, %zu of them started by then\n", started,
 	       s->told, s->kept);
 	if (s->told) {
-		put_error("median", median);
-		put_error("90th percentile", late);
+		put_error(c, "median", median);
+		put_error(c, "90th percentile", late);
 	}
 	return 0;
 }

@@ -215,7 +215,7 @@ int life_job(struct cli *c, uint32_t job, bool json, FILE *out)
 	if (life_moments(c, job, &rows, &n))
 		return 1;
 	if (!n) {
-		fprintf(stderr, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
+		cli_message(c, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
 		return 1;
 	}
 	filter_changes_load(c, job, rows, n);
@@ -248,7 +248,7 @@ int life_node(struct cli *c, const char *node, bool json, FILE *out)
 	if (ask(c, &query, &rows, &n))
 		return 1;
 	if (!n) {
-		fprintf(stderr, "Node %s not found\n", node);
+		cli_message(c, "Node %s not found\n", node);
 		return 1;
 	}
 	if (json)
@@ -339,7 +339,7 @@ static void print_act(struct cli *c, const Mu__Moment *m, bool json)
 
 	life_describe_act(c, m, json, &line);
 	progress_pause();
-	fwrite(line.data, 1, line.len, stdout);
+	fwrite(line.data, 1, line.len, c->out);
 	progress_resume();
 }
 
@@ -382,7 +382,7 @@ int muster_acts(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	if (version == 1)
-		return print_json(rows, n, stdout);
+		return print_json(rows, n, c->out);
 	progress_begin("Reading actions");
 	for (size_t i = 0; i < n; i++) {
 		progress_set(i, n);
@@ -425,19 +425,19 @@ int scontrol_plan(struct cli *c, Mu__Config *config, bool model)
 	query.what = MU__WHAT__WHAT_PLAN;
 	query.config = config;
 	if (cli_query_all(c, &query, &mu__plan_row__descriptor, &rows, &n, &err)) {
-		fprintf(stderr, "slurm_reconfigure error: %s\n", err.text);
+		cli_message(c, "slurm_reconfigure error: %s\n", err.text);
 		return 1;
 	}
 	if (model)
 		return cli_model_messages(c, "jobs", rows, n);
-	printf(n ? "%zu jobs would be scheduled differently:\n" : "Nothing would change in the queue.\n", n);
+	fprintf(c->out, n ? "%zu jobs would be scheduled differently:\n" : "Nothing would change in the queue.\n", n);
 	for (size_t i = 0; i < n; i++) {
 		const Mu__PlanRow *r = rows[i];
 		struct mu_buf was MU_CLEANUP(mu_buf_free) = {0};
 		struct mu_buf is MU_CLEANUP(mu_buf_free) = {0};
 		plan_words(r->state, r->reason, r->start_usec, &was);
 		plan_words(r->new_state, r->new_reason, r->new_start_usec, &is);
-		printf("%10u %-10s %s -> %s\n", r->job, r->user ? r->user : "", (char *)was.data,
+		fprintf(c->out, "%10u %-10s %s -> %s\n", r->job, r->user ? r->user : "", (char *)was.data,
 		       (char *)is.data);
 	}
 	return 0;

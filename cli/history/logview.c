@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/args/words.h"
-#include "cli/client/history_exec.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/pages.h"
 #include "cli/client/people.h"

@@ -59,7 +59,7 @@ static bool is_signed(struct cli *c, const char *key_path, uint64_t pos, const s
 	enum auth_signer signer = auth_rotation_signer(key_path, pos, chain, signature);
 
 	if (signer == AUTH_SIGNER_RETIRED)
-		cli_say(c, "warning: " AUTH_RETIRED_WARNING);
+		cli_warning(c, "" AUTH_RETIRED_WARNING);
 	return signer != AUTH_SIGNER_UNKNOWN;
 }
 

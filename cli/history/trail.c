@@ -6,6 +6,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
@@ -196,7 +197,7 @@ int life_trail(struct cli *c, uint32_t job, bool json, FILE *out)
 	char when[32];
 
 	if (take_moments(&t, job, &err) || take_steps(&t, job, &err)) {
-		fprintf(stderr, "slurm_load_jobs error: %s\n", err.text);
+		cli_message(c, "slurm_load_jobs error: %s\n", err.text);
 		return 1;
 	}
 	if (t.count)

@@ -16,7 +16,7 @@
 #include "proto/value/states.h"
 #include "proto/value/why.h"
 
-static void print_span(const Mu__WaitSpan *s, int64_t now)
+static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 {
 	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
 	char from[32], to[32], length[32];
@@ -27,17 +27,17 @@ static void print_span(const Mu__WaitSpan *s, int64_t now)
 	mu_span_print((end - s->from_usec) / 1000000, 0, length);
 	if (s->by)
 		life_cause(s->by, &by);
-	printf("  %s  %-19s  %11s  %s%s%s%s  %s\n", from, s->has_to_usec ? to : "now", length,
+	fprintf(c->out, "  %s  %-19s  %11s  %s%s%s%s  %s\n", from, s->has_to_usec ? to : "now", length,
 	       mu_job_reason_word(s->reason), s->detail ? " (" : "", s->detail ? s->detail : "",
 	       s->detail ? ")" : "", by.data ? (char *)by.data : "");
 }
 
-static void print_wait(const char *head, const Mu__WaitRow *wait)
+static void print_wait(const struct cli *c, const char *head, const Mu__WaitRow *wait)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 
 	mu_why_print(wait, &cli_zone, &text);
-	printf("%s%s", head, (char *)text.data);
+	fprintf(c->out, "%s%s", head, (char *)text.data);
 }
 
 static void print_life(struct cli *c, const Mu__WhyRow *why)
@@ -50,23 +50,23 @@ static void print_life(struct cli *c, const Mu__WhyRow *why)
 	for (size_t i = 0; i < count; i++)
 		sum += causes[i].usec;
 	mu_span_print(sum / 1000000, 0, text);
-	printf("\nIt %s %s in total", why->wait ? "has waited" : "waited", text);
+	fprintf(c->out, "\nIt %s %s in total", why->wait ? "has waited" : "waited", text);
 	for (size_t i = 0; i < count && causes[1 % count].usec >= 1000000 && causes[i].usec >= 1000000; i++) {
 		mu_span_print(causes[i].usec / 1000000, 0, text);
-		printf(", %s for %s", text, mu_job_reason_word(causes[i].reason));
+		fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
 	}
-	printf(":\n");
+	fprintf(c->out, ":\n");
 	for (size_t i = 0; i < why->n_span; i++)
-		print_span(why->span[i], c->now_usec);
+		print_span(c, why->span[i], c->now_usec);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (!why->span[i]->wait)
 			continue;
 		mu_date_print(why->span[i]->from_usec, &cli_zone, text);
-		print_wait(mu_arena_printf(&c->arena, "\nAt %s:\n", text), why->span[i]->wait);
+		print_wait(c, mu_arena_printf(&c->arena, "\nAt %s:\n", text), why->span[i]->wait);
 	}
 }
 
-static void print_head(const Mu__WhyRow *why)
+static void print_head(const struct cli *c, const Mu__WhyRow *why)
 {
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__JobRow *j = why->job;
@@ -75,45 +75,45 @@ static void print_head(const Mu__WhyRow *why)
 
 	cli_job_name(j, &id);
 	mu_date_print(j->submit_usec, &cli_zone, when);
-	printf("Job %s of %s, submitted %s, ", (char *)id.data, j->user ? j->user : "?", when);
+	fprintf(c->out, "Job %s of %s, submitted %s, ", (char *)id.data, j->user ? j->user : "?", when);
 	if (j->state == JOB_PENDING) {
-		printf("is pending: %s%s%s%s.\n", mu_job_reason_word(j->reason), detail ? " (" : "", detail ? detail : "",
+		fprintf(c->out, "is pending: %s%s%s%s.\n", mu_job_reason_word(j->reason), detail ? " (" : "", detail ? detail : "",
 		       detail ? ")" : "");
 		return;
 	}
 	mu_date_print(j->start_usec, &cli_zone, when);
-	printf("is %s", mu_job_state_long(j->state));
+	fprintf(c->out, "is %s", mu_job_state_long(j->state));
 	if (j->start_usec)
-		printf(", started %s%s%s", when, j->node_list ? " on " : "",
+		fprintf(c->out, ", started %s%s%s", when, j->node_list ? " on " : "",
 		       j->node_list ? j->node_list : "");
-	printf(".\n");
+	fprintf(c->out, ".\n");
 	if (why->start && j->start_usec) {
 		life_cause(why->start, &by);
-		printf("Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
+		fprintf(c->out, "Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
 	}
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
-		printf("%s: %s\n", launch ? "It failed to launch" : "Cause of its end",
+		fprintf(c->out, "%s: %s\n", launch ? "It failed to launch" : "Cause of its end",
 		       j->end_detail ? j->end_detail : "see the agent's log on its node");
 	else if (mu_job_state_ended(j->state) && (j->exit_code || j->exit_signal))
-		printf("It ended with exit code %d and signal %d.\n", j->exit_code, j->exit_signal);
+		fprintf(c->out, "It ended with exit code %d and signal %d.\n", j->exit_code, j->exit_signal);
 }
 
 /* ---- before ---- */
 
-static void print_factors(const char *name, const Mu__PriorityRow *p)
+static void print_factors(const struct cli *c, const char *name, const Mu__PriorityRow *p)
 {
 	if (!p) {
-		printf("  %-10s was not pending at that time\n", name);
+		fprintf(c->out, "  %-10s was not pending at that time\n", name);
 		return;
 	}
-	printf("  %-10s priority %u", name, p->priority);
+	fprintf(c->out, "  %-10s priority %u", name, p->priority);
 	if (!p->basic)
-		printf(" = age %" PRIu64 " + assoc %" PRIu64 " + fairshare %" PRIu64 " + size %" PRIu64
+		fprintf(c->out, " = age %" PRIu64 " + assoc %" PRIu64 " + fairshare %" PRIu64 " + size %" PRIu64
 		       " + partition %" PRIu64 " + QOS %" PRIu64 " + TRES %" PRIu64 " - nice %" PRId64
 		       " + site %" PRIu64,
 		       p->age, p->assoc, p->fair, p->size, p->part, p->qos_part, p->tres, p->nice, p->site);
-	printf("\n");
+	fprintf(c->out, "\n");
 }
 
 static void print_before(struct cli *c, uint32_t id, const Mu__Before *b)
@@ -125,17 +125,17 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b)
 	life_cause(b->start, &by);
 	mu_date_print(b->start->time_usec, &cli_zone, when);
 	mu_date_print(b->ends_usec, &cli_zone, ends);
-	printf("Job %u started at %s%s%s, %s. ", other, when, b->start->job->node_list ? " on " : "",
+	fprintf(c->out, "Job %u started at %s%s%s, %s. ", other, when, b->start->job->node_list ? " on " : "",
 	       b->start->job->node_list ? b->start->job->node_list : "", by.data ? (char *)by.data : "");
 	switch (b->rule) {
 	case MU__BEFORE_RULE__BEFORE_ABSENT:
-		printf("Job %u was not pending at that time.\n", id);
+		fprintf(c->out, "Job %u was not pending at that time.\n", id);
 		break;
 	case MU__BEFORE_RULE__BEFORE_NOT_ELIGIBLE:
-		printf("Job %u was not eligible to start at that time.\n", id);
+		fprintf(c->out, "Job %u was not eligible to start at that time.\n", id);
 		break;
 	case MU__BEFORE_RULE__BEFORE_GAP:
-		printf("It was behind job %u in the queue but was backfilled: %s%s%s.\n", id,
+		fprintf(c->out, "It was behind job %u in the queue but was backfilled: %s%s%s.\n", id,
 		       b->ends_usec ? "its time limit expires at "
 				    : "it uses no resources reserved for that job",
 		       b->ends_usec ? ends : "",
@@ -144,20 +144,20 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b)
 			   : "");
 		break;
 	case MU__BEFORE_RULE__BEFORE_PRECEDENCE:
-		printf("It was ahead of job %u regardless of priority, because of its partition's "
+		fprintf(c->out, "It was ahead of job %u regardless of priority, because of its partition's "
 		       "PriorityTier or because it may preempt.\n",
 		       id);
 		break;
 	default:
-		printf("It was ahead of job %u in the queue: %s.\n", id,
+		fprintf(c->out, "It was ahead of job %u in the queue: %s.\n", id,
 		       b->mine && b->theirs && b->mine->priority == b->theirs->priority
 			   ? "at equal priority, the lower job id goes first"
 			   : "its priority was higher");
 	}
-	print_factors(mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
-	print_factors(mu_arena_printf(&c->arena, "Job %u", id), b->mine);
+	print_factors(c, mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
+	print_factors(c, mu_arena_printf(&c->arena, "Job %u", id), b->mine);
 	if (b->wait)
-		print_wait(mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait);
+		print_wait(c, mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait);
 }
 
 /* ---- help ---- */
@@ -200,20 +200,20 @@ static void print_help(struct cli *c, const Mu__WhyRow *why)
 	mu_date_print(why->help_by_usec, &cli_zone, by);
 	if (why->n_help == 1 && !why->help[0]->from && !why->help[0]->to) {
 		mu_date_print(why->help[0]->start_usec, &cli_zone, start);
-		printf("No change is needed to start by %s: it starts at %s.\n", by, start);
+		fprintf(c->out, "No change is needed to start by %s: it starts at %s.\n", by, start);
 		return;
 	}
 	if (is_over_unstarted(why))
-		printf("The job has finished; the following applies to the time when it was pending.\n");
+		fprintf(c->out, "The job has finished; the following applies to the time when it was pending.\n");
 	if (reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin)
-		printf("The job cannot start while it is held: run scontrol release %u first.\n",
+		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
-	printf("To start by %s, simulated from @%" PRIu64 " (%u trials):%s\n", by, why->help_pos,
+	fprintf(c->out, "To start by %s, simulated from @%" PRIu64 " (%u trials):%s\n", by, why->help_pos,
 	       why->help_tried, why->n_help ? "" : " no single change is enough.");
 	for (size_t i = 0; i < why->n_help; i++) {
 		const Mu__Help *h = why->help[i];
 		mu_date_print(h->start_usec, &cli_zone, start);
-		printf("  %s=%s instead of %s: starts at %s%s%s%s\n", h->what, amount(c, h->what, h->to),
+		fprintf(c->out, "  %s=%s instead of %s: starts at %s%s%s%s\n", h->what, amount(c, h->what, h->to),
 		       amount(c, h->what, h->from), start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
 		       h->decided ? "" : " (estimated)");
 	}
@@ -285,9 +285,9 @@ int muster_why(struct cli *c, size_t count, char **words)
 			cli_dump_members(&m.json, &why->base);
 		return cli_model_end(&m);
 	}
-	print_head(why);
+	print_head(c, why);
 	if (why->wait)
-		print_wait("", why->wait);
+		print_wait(c, "", why->wait);
 	if (why->n_span)
 		print_life(c, why);
 	if (why->before)

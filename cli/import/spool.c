@@ -173,7 +173,7 @@ static int bad_line(struct spool *s, struct cli *c, const char *path, uint64_t l
 		return code;
 	if (s->bad_lines++ < WARNINGS_MAX) {
 		progress_pause();
-		cli_say(c, "warning: %s", err->text);
+		cli_warning(c, "%s", err->text);
 		progress_resume();
 	}
 	*err = (struct mu_err){0};

@@ -177,11 +177,11 @@ static bool confirm(const struct scancel *s, const Mu__JobRow *j, bool has_step,
 		return true;
 	do {
 		if (has_step)
-			printf("Cancel step_id=%s name=%s partition=%s [y/n]? ", id_text(s, j->id, true, step), name,
+			fprintf(s->cli->out, "Cancel step_id=%s name=%s partition=%s [y/n]? ", id_text(s, j->id, true, step), name,
 			       partition);
 		else
-			printf("Cancel job_id=%s name=%s partition=%s [y/n]? ", name_of(s, j), name, partition);
-		fflush(stdout);
+			fprintf(s->cli->out, "Cancel job_id=%s name=%s partition=%s [y/n]? ", name_of(s, j), name, partition);
+		fflush(s->cli->out);
 		if (!fgets(answer, sizeof answer, stdin))
 			return false;
 	} while (!strchr("yYnN", answer[0]));
@@ -459,7 +459,7 @@ int cli_scancel(struct cli *c, int argc, char **argv)
 		while ((line = strsep(&rest, "\n"))) {
 			if (err.code == MU_ESYNTAX) {
 				line[mu_mask_unprintable(line, strlen(line), false)] = 0;
-				fprintf(stderr, "%s\n", line);
+				cli_message(c, "%s\n", line);
 			} else {
 				cli_error(c, "%s", line);
 			}

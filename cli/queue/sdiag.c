@@ -18,7 +18,7 @@
 
 enum { EXIT_RESET_REFUSED = 255 };
 
-static void put_date(const char *label, int64_t usec)
+static void put_date(const struct cli *c, const char *label, int64_t usec)
 {
 	char date[64];
 	time_t t = (time_t)(usec / 1000000);
@@ -26,7 +26,7 @@ static void put_date(const char *label, int64_t usec)
 
 	localtime_r(&t, &tm);
 	strftime(date, sizeof date, "%a %b %d %H:%M:%S %Y", &tm);
-	printf("%-15s %s (%" PRId64 ")\n", label, date, usec / 1000000);
+	fprintf(c->out, "%-15s %s (%" PRId64 ")\n", label, date, usec / 1000000);
 }
 
 static bool is_baseline(const Mu__Metric *m)
@@ -61,15 +61,15 @@ static void subtract_baseline(Mu__ClusterRow *row, const Mu__DiagReply *diag)
 }
 
 /* Whole numbers without a fraction: counters are whole, spans are not. */
-static void put_value(const Mu__Metric *m)
+static void put_value(const struct cli *c, const Mu__Metric *m)
 {
 	int64_t whole = (int64_t)m->value;
 
 	if ((double)whole == m->value)
-		printf("\t%s%s%s%s: %" PRId64 "\n", m->name, m->labels && *m->labels ? "{" : "",
+		fprintf(c->out, "\t%s%s%s%s: %" PRId64 "\n", m->name, m->labels && *m->labels ? "{" : "",
 		       m->labels ? m->labels : "", m->labels && *m->labels ? "}" : "", whole);
 	else
-		printf("\t%s%s%s%s: %.6f\n", m->name, m->labels && *m->labels ? "{" : "",
+		fprintf(c->out, "\t%s%s%s%s: %.6f\n", m->name, m->labels && *m->labels ? "{" : "",
 		       m->labels ? m->labels : "", m->labels && *m->labels ? "}" : "", m->value);
 }
 
@@ -102,23 +102,23 @@ static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const M
 {
 	int64_t cycles = (int64_t)metric(diag, "muster_passes_total"), all = cycles ? cycles : 1;
 
-	printf("Main schedule statistics (microseconds):\n\tLast cycle:   %" PRId64
+	fprintf(c->out, "Main schedule statistics (microseconds):\n\tLast cycle:   %" PRId64
 	       "\n\tMax cycle:    %" PRId64 "\n\tTotal cycles: %" PRIu64 "\n\tMean cycle:   %" PRId64
 	       "\n\tMean depth cycle: %" PRId64 "\n\tCycles per minute: %" PRId64 "\n\tLast queue length: %" PRId64 "\n",
 	       usec(diag, "muster_pass_seconds"), usec(diag, "muster_pass_max_seconds"), (uint64_t)cycles,
 	       usec(diag, "muster_pass_seconds_total") / all,
 	       (int64_t)metric(diag, "muster_pass_steps_total") / all, passes_per_minute(row, diag, c->now_usec),
 	       (int64_t)metric(diag, "muster_pass_queue_depth"));
-	printf("\tLast cycle steps: %" PRId64 "\n\tMax cycle steps: %" PRId64 "\n\tSlices: %" PRId64
+	fprintf(c->out, "\tLast cycle steps: %" PRId64 "\n\tMax cycle steps: %" PRId64 "\n\tSlices: %" PRId64
 	       "\n\tStarts void: %" PRIu64 "\n\tEvents void: %" PRIu64 "\n\n",
 	       (int64_t)metric(diag, "muster_pass_steps"), (int64_t)metric(diag, "muster_pass_steps_max"),
 	       (int64_t)metric(diag, "muster_pass_slices_total"), row->starts_void, row->voided);
-	printf("Backfilling stats\n\tTotal backfilled jobs (since last slurm start): %" PRIu64
+	fprintf(c->out, "Backfilling stats\n\tTotal backfilled jobs (since last slurm start): %" PRIu64
 	       "\n\tTotal backfilled jobs (since last stats cycle start): %" PRIu64
 	       "\n\tTotal backfilled heterogeneous job components: %" PRIu64 "\n",
 	       row->jobs_backfilled, since_reset(diag, "jobs_backfilled", row->jobs_backfilled), row->het_backfilled);
 	/* One pass starts jobs in order and behind those that wait: its figures are those of both. */
-	printf("\tTotal cycles: %" PRIu64 "\n\tLast cycle: %" PRId64 "\n\tMax cycle:  %" PRId64
+	fprintf(c->out, "\tTotal cycles: %" PRIu64 "\n\tLast cycle: %" PRId64 "\n\tMax cycle:  %" PRId64
 	       "\n\tMean cycle: %" PRId64 "\n\tLast depth cycle: %" PRId64 "\n\tLast queue length: %" PRId64
 	       "\n\nController statistics:\n",
 	       (uint64_t)cycles, usec(diag, "muster_pass_seconds"), usec(diag, "muster_pass_max_seconds"),
@@ -246,10 +246,10 @@ static int reset(struct cli *c)
 	struct mu_err err = {0};
 
 	if (cli_reset_statistics(c, &err)) {
-		fprintf(stderr, "slurm_reset_statistics: %s\n", err.text);
+		cli_message(c, "slurm_reset_statistics: %s\n", err.text);
 		return EXIT_RESET_REFUSED;
 	}
-	printf("Reset scheduling statistics\n");
+	fprintf(c->out, "Reset scheduling statistics\n");
 	return 0;
 }
 
@@ -258,37 +258,37 @@ static void print_text(const struct cli *c, const Mu__ClusterRow *row, const Mu_
 {
 	int64_t now_usec = diag ? cli_now_usec() : c->now_usec, reset_usec = diag ? (int64_t)baseline(diag, "time_usec") : 0;
 
-	printf(STARS);
-	put_date("sdiag output at", now_usec);
+	fprintf(c->out, STARS);
+	put_date(c, "sdiag output at", now_usec);
 	if (reset_usec)
-		put_date("Data since", reset_usec);
+		put_date(c, "Data since", reset_usec);
 	else
-		printf("Data since      the creation of the cluster\n");
-	printf(STARS);
+		fprintf(c->out, "Data since      the creation of the cluster\n");
+	fprintf(c->out, STARS);
 	/* Agents poll and there is no accounting daemon, so no request waits to be sent to either. */
 	if (diag)
-		printf("Server thread count:  %" PRId64 "\nAgent queue size:     0\nAgent count:          0\n"
+		fprintf(c->out, "Server thread count:  %" PRId64 "\nAgent queue size:     0\nAgent count:          0\n"
 		       "Agent thread count:   0\nDBD Agent queue size: 0\n\n",
 		       (int64_t)metric(diag, "muster_requests_waiting"));
-	printf("Jobs submitted: %" PRIu64 "\nJobs started:   %" PRIu64 "\nJobs completed: %" PRIu64
+	fprintf(c->out, "Jobs submitted: %" PRIu64 "\nJobs started:   %" PRIu64 "\nJobs completed: %" PRIu64
 	       "\nJobs canceled:  %" PRIu64 "\nJobs failed:    %" PRIu64 "\n\n",
 	       row->jobs_submitted, row->jobs_started, row->jobs_completed, row->jobs_cancelled,
 	       row->jobs_failed);
 	if (!diag) {
-		printf("Main schedule statistics:\n\tTotal cycles: %" PRIu64 "\n\tStarts void: %" PRIu64
+		fprintf(c->out, "Main schedule statistics:\n\tTotal cycles: %" PRIu64 "\n\tStarts void: %" PRIu64
 		       "\n\tEvents void: %" PRIu64 "\n",
 		       row->pass, row->starts_void, row->voided);
 		return;
 	}
-	put_date("Job states ts:", now_usec);
-	printf("Jobs pending:   %" PRId64 "\nJobs running:   %" PRId64 "\n\n", labelled(diag, "muster_jobs", "pending"),
+	put_date(c, "Job states ts:", now_usec);
+	fprintf(c->out, "Jobs pending:   %" PRId64 "\nJobs running:   %" PRId64 "\n\n", labelled(diag, "muster_jobs", "pending"),
 	       labelled(diag, "muster_jobs", "running"));
 	print_passes(c, row, diag);
 	for (size_t i = 0; i < diag->n_metric; i++)
 		if (!is_baseline(diag->metric[i]))
-			put_value(diag->metric[i]);
-	sdiag_print_rpcs(diag);
-	printf("\nPending RPC statistics\n\tNo pending RPCs\n");
+			put_value(c, diag->metric[i]);
+	sdiag_print_rpcs(c, diag);
+	fprintf(c->out, "\nPending RPC statistics\n\tNo pending RPCs\n");
 }
 
 int cli_sdiag(struct cli *c, int argc, char **argv)
@@ -318,7 +318,7 @@ int cli_sdiag(struct cli *c, int argc, char **argv)
 		return reset(c);
 	/* What the controllers count of themselves is of the present only. */
 	if (load_cluster(c, &row, &err) || (!c->at && cli_ask_done(c, &request, &reply, &err))) {
-		fprintf(stderr, "slurm_get_statistics: %s\n", err.text);
+		cli_message(c, "slurm_get_statistics: %s\n", err.text);
 		return 1;
 	}
 	if (!c->at && reply->answer_case != MU__REPLY__ANSWER_DIAG) {

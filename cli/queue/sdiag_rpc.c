@@ -140,19 +140,21 @@ void sdiag_gather(struct cli *c, const struct cli_args *args, Mu__DiagReply *dia
 	diag->n_by_user = users.count;
 }
 
-static void print_table(const char *by, Mu__RpcCount *const *rows, size_t count, int name_width, int id_width)
+static void print_table(const struct cli *c, const char *by, Mu__RpcCount *const *rows, size_t count,
+			int name_width, int id_width)
 {
-	printf("\nRemote Procedure Call statistics by %s\n", by);
+	fprintf(c->out, "\nRemote Procedure Call statistics by %s\n", by);
 	for (size_t i = 0; i < count; i++)
-		printf("\t%-*s(%*u) count:%-6" PRIu64 " ave_time:%-6" PRIu64 " total_time:%" PRIu64 "\n",
-		       name_width, rows[i]->name ? rows[i]->name : "", id_width, rows[i]->id, rows[i]->count,
-		       average_usec(rows[i]), rows[i]->total_usec);
+		fprintf(c->out,
+			"\t%-*s(%*u) count:%-6" PRIu64 " ave_time:%-6" PRIu64 " total_time:%" PRIu64 "\n",
+			name_width, rows[i]->name ? rows[i]->name : "", id_width, rows[i]->id, rows[i]->count,
+			average_usec(rows[i]), rows[i]->total_usec);
 }
 
-void sdiag_print_rpcs(const Mu__DiagReply *diag)
+void sdiag_print_rpcs(const struct cli *c, const Mu__DiagReply *diag)
 {
-	print_table("message type", diag->by_type, diag->n_by_type, 40, 5);
-	print_table("user", diag->by_user, diag->n_by_user, 16, 8);
+	print_table(c, "message type", diag->by_type, diag->n_by_type, 40, 5);
+	print_table(c, "user", diag->by_user, diag->n_by_user, 16, 8);
 }
 
 static void json_counts(struct mu_json *j, const Mu__RpcCount *row, bool old_model)

@@ -9,7 +9,7 @@
 /* Asks every controller. DIAG, one controller's reply, then has the leader's metrics, and the request counts of
  * all that answered, in the order that ARGS asks for. */
 void sdiag_gather(struct cli *c, const struct cli_args *args, Mu__DiagReply *diag);
-void sdiag_print_rpcs(const Mu__DiagReply *diag);
+void sdiag_print_rpcs(const struct cli *c, const Mu__DiagReply *diag);
 void sdiag_json_rpcs(const struct cli *c, struct mu_json *j, const Mu__DiagReply *diag);
 
 #endif

@@ -319,9 +319,9 @@ static bool step_wanted(const struct squeue *q, const Mu__JobRow *job, const Mu_
 
 /* ---- printing ---- */
 
-static void flush(struct mu_buf *out)
+static void flush(const struct cli *c, struct mu_buf *out)
 {
-	fwrite(out->data ? (char *)out->data : "", 1, out->len, stdout);
+	fwrite(out->data ? (char *)out->data : "", 1, out->len, c->out);
 	mu_buf_reset(out);
 }
 
@@ -429,7 +429,7 @@ static void list_free(struct squeue_list *l)
 	free(l->value);
 }
 
-static void print_list(const struct squeue_list *l)
+static void print_list(const struct cli *c, const struct squeue_list *l)
 {
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 
@@ -438,9 +438,9 @@ static void print_list(const struct squeue_list *l)
 	for (size_t i = 0; i < l->count; i++) {
 		mu_buf_add(&out, l->text.data + l->line[i].at, l->line[i].len);
 		if (out.len > 60000)
-			flush(&out);
+			flush(c, &out);
 	}
-	flush(&out);
+	flush(c, &out);
 }
 
 /* An unknown id alone is an error; among several, also where one is written twice, it is none. */
@@ -527,7 +527,7 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 	if (l.broken)
 		return mu_fail(err, MU_EPROTO, "Malformed row in the controller's reply");
 	sort_lines(&l);
-	print_list(&l);
+	print_list(q->cli, &l);
 	return 0;
 }
 
@@ -537,7 +537,7 @@ static int load_error(const struct cli *c, const struct mu_err *err)
 	 * has the command's name. */
 	if (err->code == MU_EJOBID || err->code == MU_ECONNECT || err->code == MU_ETIMEOUT ||
 	    err->code == MU_EAUTH || err->code == MU_EBUSY || err->code == MU_ENOTREADY)
-		fprintf(stderr, "slurm_load_jobs error: %s\n", mu_strerror(err->code));
+		cli_message(c, "slurm_load_jobs error: %s\n", mu_strerror(err->code));
 	if (!(err->code == MU_EJOBID) && mu_error_detail(err->code, err->text))
 		cli_error(c, "%s", err->text);
 	return 1;
@@ -730,7 +730,7 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 
 	(void)first;
 	if (c->many && !cli_model_wanted(args))
-		printf("CLUSTER: %s\n", c->conf.cluster);
+		fprintf(c->out, "CLUSTER: %s\n", c->conf.cluster);
 	if (prepare(&q, &err))
 		return load_error(c, &err);
 	iterate = cli_args_value(args, OPT_iterate);
@@ -744,14 +744,14 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		if ((iterate || (cli_args_has(args, OPT_long) && !cli_args_has(args, OPT_noheader))) &&
 		    !q.json) {
 			cli_date_line(date, sizeof date);
-			printf("%s\n", date);
+			fprintf(c->out, "%s\n", date);
 		}
 		rc = list_once(&q);
 		if (!iterate)
 			return rc;
 		cli_as_of(c);
-		printf("\n");
-		fflush(stdout);
+		fprintf(c->out, "\n");
+		fflush(c->out);
 		nanosleep(&(struct timespec){.tv_sec = seconds}, NULL);
 	}
 }
@@ -765,7 +765,7 @@ int cli_squeue(struct cli *c, int argc, char **argv)
 		return rc;
 	if (cli_args_has(&args, OPT_list_helpformat) || cli_args_has(&args, OPT_list_helpFormat)) {
 		cli_table_names(cli_args_has(&args, OPT_steps) ? &cli_step_columns : &cli_job_columns,
-				stdout);
+				c->out);
 		return 0;
 	}
 	return cli_each_cluster(c, &args, run);

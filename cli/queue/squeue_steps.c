@@ -90,5 +90,5 @@ void squeue_print_steps(struct cli *c, const struct cli_format *format, bool hea
 		cli_table_row(format, &cell, &out);
 	}
 	if (out.len)
-		fwrite(out.data, 1, out.len, stdout);
+		fwrite(out.data, 1, out.len, c->out);
 }

@@ -128,7 +128,7 @@ int crontab_install(struct cli *c, uint32_t uid, const char *name, struct mu_vie
 	ask.n_entry = table->count;
 	rc = send_table(c, uid, &ask, err);
 	for (size_t i = 0; !rc && i < table->warning_count; i++)
-		cli_say(c, "warning: %s", table->warning[i]);
+		cli_warning(c, "%s", table->warning[i]);
 	return rc;
 }
 

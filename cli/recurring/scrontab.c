@@ -114,7 +114,7 @@ static int run(struct cli *c, const struct cli_args *args, uint32_t uid, struct 
 	}
 	if (remove)
 		return crontab_remove(c, uid, err);
-	cli_print_verbatim(text, strlen(text));
+	cli_print_verbatim(c, text, strlen(text));
 	return 0;
 }
 

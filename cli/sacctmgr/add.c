@@ -84,7 +84,7 @@ static int add_account(struct mgr *m)
 	size_t assocs = 0;
 
 	if (!accounts.count)
-		return mgr_refuse(" Need name of account to add.");
+		return mgr_refuse(m->cli, " Need name of account to add.");
 	int rc = mgr_check_clusters(m, &err);
 
 	rc = rc ? rc : add_account_records(m, &accounts, &err);
@@ -142,7 +142,8 @@ static int add_user_assocs(struct mgr *m, struct new_users *u, struct mgr_cluste
 			   const char *user, struct mu_err *err)
 {
 	if (!mgr_assoc(m, c, account, NULL, NULL)) {
-		mgr_refuse(" This account '%s' doesn't exist on cluster %s\n        Contact your admin to "
+		mgr_refuse(m->cli,
+			   " This account '%s' doesn't exist on cluster %s\n        Contact your admin to "
 			   "add this account.",
 			   account, c->name);
 		u->skipped = true;
@@ -210,10 +211,11 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 	uint32_t uid;
 
 	if (!u->users.count)
-		return mgr_refuse(" Need name of user to add.");
+		return mgr_refuse(m->cli, " Need name of user to add.");
 	for (size_t i = 0; i < u->accounts.count; i++)
 		if (!mgr_account(m, u->accounts.name[i]))
-			return mgr_refuse(" This account '%s' doesn't exist.\n        Contact your admin to "
+			return mgr_refuse(m->cli,
+					  " This account '%s' doesn't exist.\n        Contact your admin to "
 					  "add this account.\n"
 					  " No associations or wckeys created.",
 					  u->accounts.name[i]);
@@ -222,7 +224,7 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 		bool known = mgr_user(m, name) != NULL;
 
 		if (!u->accounts.count && !u->admin && !(known && u->wckeys.count))
-			return mgr_refuse(" Need name of account to add user to.");
+			return mgr_refuse(m->cli, " Need name of account to add user to.");
 		if (!known && cli_user_id(name, &uid, NULL) &&
 		    !mgr_confirm(m, mu_arena_printf(
 					&m->cli->arena,
@@ -272,7 +274,7 @@ static int add_qos(struct mgr *m)
 	Mu__QosPut *p = NULL;
 
 	if (!qos.count)
-		return mgr_refuse(" Need name of qos to add.");
+		return mgr_refuse(m->cli, " Need name of qos to add.");
 	for (size_t i = 0; i < qos.count; i++) {
 		if (mgr_qos(m, qos.name[i]))
 			continue;
@@ -293,18 +295,19 @@ static int add_coordinator(struct mgr *m)
 	struct names users = names_of(m, F_USER), accounts = names_of(m, F_ACCOUNT);
 
 	if (!users.count || !accounts.count)
-		return mgr_refuse(" You need to specify %s list here.",
+		return mgr_refuse(m->cli, " You need to specify %s list here.",
 				  users.count ? "an account" : "a user");
 	mgr_say(m, " Adding Coordinator User(s)\n");
 	for (size_t i = 0; i < users.count; i++) {
 		if (!mgr_user(m, users.name[i]))
-			return mgr_refuse(" You specified a non-existent user '%s'.", users.name[i]);
+			return mgr_refuse(m->cli, " You specified a non-existent user '%s'.", users.name[i]);
 		mgr_say(m, "  %s\n", users.name[i]);
 	}
 	mgr_say(m, " To Account(s) and all sub-accounts\n");
 	for (size_t i = 0; i < accounts.count; i++) {
 		if (!mgr_account(m, accounts.name[i]))
-			return mgr_refuse(" You specified a non-existent account '%s'.", accounts.name[i]);
+			return mgr_refuse(m->cli, " You specified a non-existent account '%s'.",
+					  accounts.name[i]);
 		mgr_say(m, "  %s\n", accounts.name[i]);
 		Mu__AccountPut *p = mgr_put_account(m, accounts.name[i]);
 
@@ -321,7 +324,7 @@ static int add_cluster(struct mgr *m)
 	Mu__AssocPut *root = NULL;
 
 	if (!clusters.count)
-		return mgr_refuse(" Need name of cluster to add.");
+		return mgr_refuse(m->cli, " Need name of cluster to add.");
 	for (size_t i = 0; i < clusters.count; i++) {
 		if (mgr_cluster(m, clusters.name[i]))
 			mgr_say(m, " This cluster %s already exists.  Not adding.\n", clusters.name[i]);

@@ -235,30 +235,30 @@ void mgr_say_assoc(struct mgr *m, const struct mgr_assoc *a, int width)
 void mgr_print_report(struct mgr *m)
 {
 	if (m->report.len && !m->cli->quiet)
-		fputs((char *)m->report.data, stdout);
+		fputs((char *)m->report.data, m->cli->out);
 	mu_buf_reset(&m->report);
-	fflush(stdout);
+	fflush(m->cli->out);
 }
 
 int mgr_fail(struct mgr *m, const struct mu_err *err)
 {
-	fflush(stdout);
+	fflush(m->cli->out);
 	if (err->cause == MU_CAUSE_SACCTMGR_USAGE)
-		fprintf(stderr, "%s\n", err->text);
+		cli_message(m->cli, "%s\n", err->text);
 	else
 		cli_error(m->cli, "%s", err->text);
 	return 1;
 }
 
-int mgr_refuse(const char *format, ...)
+int mgr_refuse(const struct cli *c, const char *format, ...)
 {
 	va_list args;
 
-	fflush(stdout);
+	fflush(c->out);
 	va_start(args, format);
-	vfprintf(stderr, format, args);
+	cli_vmessage(c, format, args);
 	va_end(args);
-	fputc('\n', stderr);
+	cli_message(c, "\n");
 	return 1;
 }
 
@@ -277,15 +277,15 @@ bool mgr_confirm(struct mgr *m, const char *question)
 
 	if (cli_args_has(m->args, OPT_mgr_immediate))
 		return true;
-	printf("%s (You have 30 seconds to decide)\n(N/y): ", question);
-	fflush(stdout);
+	fprintf(m->cli->out, "%s (You have 30 seconds to decide)\n(N/y): ", question);
+	fflush(m->cli->out);
 	if (poll(&in, 1, ANSWER_MSEC) <= 0 || read(STDIN_FILENO, &answer, 1) != 1)
 		answer = 'n';
 	/* The rest of the line must not answer the next question. */
 	for (char rest = answer; rest != '\n' && poll(&in, 1, 0) > 0 && read(STDIN_FILENO, &rest, 1) == 1;)
 		continue;
 	if (!isatty(STDIN_FILENO))
-		putchar('\n');
+		fputc('\n', m->cli->out);
 	return answer == 'y' || answer == 'Y';
 }
 
@@ -296,7 +296,7 @@ bool mgr_confirm_all(struct mgr *m)
 			return true;
 	if (mgr_confirm(m, "You didn't set any conditions with 'WHERE'.\nAre you sure you want to continue?"))
 		return true;
-	printf("Aborted\n");
+	fprintf(m->cli->out, "Aborted\n");
 	return false;
 }
 
@@ -428,18 +428,18 @@ static void print_active_jobs(struct mgr *m)
 		const Mu__JobRow *j = rows[i];
 
 		if (blocks_removal(m, j))
-			fprintf(stderr, "  JobID = %-10u C = %-10s A = %-10s U = %-9s\n", j->id,
-				m->local->name, j->account ? j->account : "", j->user ? j->user : "");
+			cli_message(m->cli, "  JobID = %-10u C = %-10s A = %-10s U = %-9s\n", j->id,
+				    m->local->name, j->account ? j->account : "", j->user ? j->user : "");
 	}
 }
 
 static int print_refusal(struct mgr *m, const char *adding, const struct mu_err *err)
 {
 	if (adding)
-		return mgr_refuse(" Problem adding %s: %s", adding, err->text);
+		return mgr_refuse(m->cli, " Problem adding %s: %s", adding, err->text);
 	if (err->code == MU_EPERM)
 		cli_error(m->cli, "Your user doesn't have privilege to perform this action");
-	mgr_refuse(" Error with request: %s", err->text);
+	mgr_refuse(m->cli, " Error with request: %s", err->text);
 	if (err->cause == MU_CAUSE_ACTIVE_JOBS)
 		print_active_jobs(m);
 	return 1;
@@ -461,7 +461,7 @@ int mgr_commit(struct mgr *m, const char *adding)
 	if (immediate)
 		return 0;
 	if (!mgr_confirm(m, "Would you like to commit changes?")) {
-		printf(" Changes Discarded\n");
+		fprintf(m->cli->out, " Changes Discarded\n");
 		return 0;
 	}
 	err = (struct mu_err){0};

@@ -42,7 +42,7 @@ int mgr_send(struct mgr *m, bool check_only, struct mu_err *err);
 int mgr_commit(struct mgr *m, const char *adding);
 /* Prints the message: as it is if it begins with a space, else as an error of the command. */
 int mgr_fail(struct mgr *m, const struct mu_err *err);
-int mgr_refuse(const char *format, ...) __attribute__((format(printf, 1, 2)));
+int mgr_refuse(const struct cli *c, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints TEXT instead of the report. */
 int mgr_nothing(struct mgr *m, const char *text);
 

@@ -52,12 +52,13 @@ static bool loses_default(struct mgr *m, const struct mu_map *remaining)
 							      a->cluster->name, account)))
 			continue;
 		if (!any)
-			mgr_refuse(" Error with request: You can not remove the default account of a user");
-		mgr_refuse("  C = %-15s A = %-10s U = %-9s", a->cluster->name, account, user);
+			mgr_refuse(m->cli,
+				   " Error with request: You can not remove the default account of a user");
+		mgr_refuse(m->cli, "  C = %-15s A = %-10s U = %-9s", a->cluster->name, account, user);
 		any = true;
 	}
 	if (any)
-		mgr_refuse(" Give these users another DefaultAccount first.\n Changes Discarded");
+		mgr_refuse(m->cli, " Give these users another DefaultAccount first.\n Changes Discarded");
 	return any;
 }
 
@@ -113,7 +114,7 @@ static int delete_account(struct mgr *m)
 
 	if (mgr_has(m, F_ACCOUNT) && mgr_listed(m, F_ACCOUNT, "root") && !mgr_has(m, F_USER))
 		return mgr_refuse(
-		    " You are not allowed to remove the root account.\n Use remove cluster instead.");
+		    m->cli, " You are not allowed to remove the root account.\n Use remove cluster instead.");
 	for (size_t i = 0; i < m->accounts && whole; i++)
 		if (mgr_account_matches(m, m->account[i]))
 			mgr_say(m, "%s  %s\n", accounts++ ? "" : " Deleting accounts...\n",
@@ -209,13 +210,14 @@ static bool is_default_qos(struct mgr *m)
 		if (!q || !mgr_qos_wanted(m, q))
 			continue;
 		if (!any)
-			mgr_refuse(" Associations listed below have these as their Default QOS.");
-		mgr_refuse("  DefQOS = %-10s C = %-10s A = %-20s%s%s", q->name, m->assoc[i]->cluster->name,
-			   row->account, row->user ? " U = " : "", row->user ? row->user : "");
+			mgr_refuse(m->cli, " Associations listed below have these as their Default QOS.");
+		mgr_refuse(m->cli, "  DefQOS = %-10s C = %-10s A = %-20s%s%s", q->name,
+			   m->assoc[i]->cluster->name, row->account, row->user ? " U = " : "",
+			   row->user ? row->user : "");
 		any = true;
 	}
 	if (any)
-		mgr_refuse(" Give these associations another DefaultQOS first.\n Changes Discarded");
+		mgr_refuse(m->cli, " Give these associations another DefaultQOS first.\n Changes Discarded");
 	return any;
 }
 
@@ -238,7 +240,7 @@ static int delete_cluster(struct mgr *m)
 		if (!mgr_cluster_wanted(m, m->cluster[i]))
 			continue;
 		if (m->cluster[i]->local)
-			return mgr_refuse(" Cluster %s stores the accounts and cannot be deleted",
+			return mgr_refuse(m->cli, " Cluster %s stores the accounts and cannot be deleted",
 					  m->local->name);
 		mgr_say(m, "%s  %s\n", m->changes ? "" : " Deleting clusters...\n", m->cluster[i]->name);
 		Mu__CatalogChange *c = mgr_put_catalog(m);
@@ -262,7 +264,7 @@ static void say_names(struct mgr *m, enum mgr_field field, const char *heading, 
 static int delete_coordinator(struct mgr *m)
 {
 	if (!mgr_has(m, F_USER) && !mgr_has(m, F_ACCOUNT))
-		return mgr_refuse(" You need to specify a user list or account list here.");
+		return mgr_refuse(m->cli, " You need to specify a user list or account list here.");
 	say_names(m, F_USER, "Removing Coordinators with user name", "Removing all Coordinators");
 	say_names(m, F_ACCOUNT, "From Account(s)", "From all accounts");
 	for (size_t i = 0; i < m->accounts; i++) {

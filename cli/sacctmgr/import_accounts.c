@@ -111,10 +111,8 @@ int mgr_import_accounts(struct cli *c, const char *dump, const char *qos_table, 
 	if (!rc)
 		print_summary(m, check_only);
 	if (!rc && undefined.len)
-		cli_say(
-		    c,
-		    "warning: %s does not define the QOS %s, so they have no limits or priority; add --qos",
-		    dump, (char *)undefined.data);
+		cli_warning(c, "%s does not define the QOS %s, so they have no limits or priority; add --qos",
+			    dump, (char *)undefined.data);
 	mgr_done(m);
 	return rc;
 }

@@ -5,6 +5,7 @@
 
 #include "cli/args/help.h"
 #include "cli/args/prompt.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/sacctmgr/add.h"
@@ -49,7 +50,7 @@ static enum mgr_entity entity_of(const char *word, enum verb v)
 	return 0;
 }
 
-static int no_entity(enum verb v)
+static int no_entity(const struct cli *c, enum verb v)
 {
 	const char *list =
 	    v == V_LIST	    ? "\"Account\", \"Association\", \"Cluster\", \"Configuration\",\n"
@@ -59,7 +60,7 @@ static int no_entity(enum verb v)
 	    : v == V_MODIFY ? "\"Account\", \"Cluster\", \"Job\", \"QOS\", \"Resource\" or \"User\""
 			    : "\"Account\", \"Cluster\", \"Coordinator\", \"QOS\", \"Resource\", or \"User\"";
 
-	return mgr_refuse("No valid entity in %s command\nInput line must include %s",
+	return mgr_refuse(c, "No valid entity in %s command\nInput line must include %s",
 			  v == V_ADD	  ? "add"
 			  : v == V_MODIFY ? "modify"
 			  : v == V_DELETE ? "delete"
@@ -147,9 +148,9 @@ static int check_scope(struct mgr *m, enum mgr_entity e, enum verb v)
 		conditions += !m->word[i].set && m->word[i].field < F_WITH_ASSOC;
 	}
 	if (v == V_DELETE && !conditions && e != MGR_COORDINATOR)
-		return mgr_refuse(" No conditions given to remove, not executing.");
+		return mgr_refuse(m->cli, " No conditions given to remove, not executing.");
 	if (v == V_MODIFY && !settings)
-		return mgr_refuse(" You didn't give me anything to set");
+		return mgr_refuse(m->cli, " You didn't give me anything to set");
 	return v == V_MODIFY && e != MGR_JOB && !mgr_confirm_all(m) ? 0 : -1;
 }
 
@@ -159,7 +160,7 @@ static int on_entity(struct mgr *m, enum verb v, char **words, size_t n)
 	enum mgr_entity e = n ? entity_of(words[0], v) : 0;
 
 	if (!e)
-		return n && is_absent(m, words[0]) ? 1 : no_entity(v);
+		return n && is_absent(m, words[0]) ? 1 : no_entity(m->cli, v);
 	if (v == V_CLEAR)
 		return mgr_clear_stats(m);
 	if (mgr_parse(m, words + 1, n - 1, e, v, &err))
@@ -187,7 +188,7 @@ static int ping(struct mgr *m)
 
 	if (rc)
 		return mgr_fail(m, &err);
-	printf("slurmdbd(primary) at %s is UP\n",
+	fprintf(m->cli->out, "slurmdbd(primary) at %s is UP\n",
 	       m->cli->conf.controllers ? m->cli->conf.controller[0].name : "localhost");
 	return 0;
 }
@@ -220,7 +221,7 @@ static int run(struct mgr *m, char **words, size_t n)
 	}
 	if (cli_args_has(m->args, OPT_mgr_readonly) &&
 	    (v == V_ADD || v == V_MODIFY || v == V_DELETE || v == V_LOAD || v == V_CLEAR))
-		return mgr_refuse("Can't run this command in readonly mode.");
+		return mgr_refuse(m->cli, "Can't run this command in readonly mode.");
 	switch (v) {
 	case V_ADD:
 	case V_LIST:
@@ -239,18 +240,18 @@ static int run(struct mgr *m, char **words, size_t n)
 	case V_PING:
 		return ping(m);
 	case V_VERSION:
-		cli_version(stdout);
+		cli_version(m->cli->out);
 		return 0;
 	case V_HELP:
-		cli_help(c, stdout);
-		print_commands(stdout);
+		cli_help(c, m->cli->out);
+		print_commands(m->cli->out);
 		return 0;
 	case V_RECONFIGURE: /* Accounts are part of the log: there is no second daemon to tell. */
 	case V_MODE:
 	case V_END:
 		return 0;
 	}
-	return is_absent(m, words[0]) ? 1 : mgr_refuse("invalid keyword: %s", words[0]);
+	return is_absent(m, words[0]) ? 1 : mgr_refuse(m->cli, "invalid keyword: %s", words[0]);
 }
 
 /* Each line begins without what the one before asked and read. */
@@ -273,7 +274,7 @@ int cli_sacctmgr(struct cli *c, int argc, char **argv)
 
 	if (cli_begin(c, argc, argv, false, &args, &rc)) {
 		if (!rc && cli_args_has(&args, OPT_help_h))
-			print_commands(stdout);
+			print_commands(c->out);
 		return rc;
 	}
 	m = mu_arena_alloc(&c->arena, sizeof *m);
@@ -282,7 +283,10 @@ int cli_sacctmgr(struct cli *c, int argc, char **argv)
 	m->args = &args;
 	if (cli_check_clusters(c, &args, &err) || cli_take_at(c, &args, &err))
 		return mgr_fail(m, &err);
-	rc = args.word_count ? run(m, args.words, args.word_count) : cli_prompt(c, prompt_line, m);
+	if (args.word_count)
+		rc = run(m, args.words, args.word_count);
+	else
+		rc = c->host ? c->host->prompt(c, prompt_line, m) : 1;
 	mgr_done(m);
 	return rc;
 }

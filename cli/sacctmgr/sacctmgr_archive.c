@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "cli/client/ask.h"
-#include "cli/client/history_exec.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/sacctmgr/sacctmgr.h"

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/client/conf.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/sacctmgr/change.h"
@@ -196,23 +197,22 @@ int mgr_dump(struct mgr *m, char **words, size_t n)
 		else if (!words[i][len] || strncasecmp(words[i], "cluster", len) == 0)
 			name = mgr_lower(m, words[i][len] ? words[i] + len + 1 : words[i]);
 		else
-			return mgr_refuse(" Unknown option: %s", words[i]);
+			return mgr_refuse(m->cli, " Unknown option: %s", words[i]);
 	}
 	const struct mgr_cluster *c = name ? mgr_cluster(m, name) : m->local;
 
 	if (!c)
-		return mgr_refuse(" Cluster %s doesn't exist.", name);
+		return mgr_refuse(m->cli, " Cluster %s doesn't exist.", name);
 	file = file ? file : mu_arena_printf(&m->cli->arena, "./%s.cfg", c->name);
 	mu_buf_printf(&text,
 		      "# Accounts of %s. \"sacctmgr load file=FILE\" adds missing entities and updates those that differ.\n"
 		      "# Each line has a type, a quoted name, then :Field=value. Lines after a Parent line belong to that account.\n",
 		      c->name);
 	cluster_out(&text, m, c);
-	FILE *f = fopen(file, "we");
-	bool written = f && fwrite(text.data, 1, text.len, f) == text.len;
+	int rc = cli_write_file(m->cli, file, &text);
 
-	if ((f && fclose(f)) || !written) {
-		cli_error(m->cli, "Cannot write file %s: %s", file, strerror(errno));
+	if (rc) {
+		cli_error(m->cli, "Cannot write file %s: %s", file, strerror(-rc));
 		return 1;
 	}
 	return 0;
@@ -613,10 +613,10 @@ int mgr_read(struct mgr *m, char **words, size_t n)
 		else if (strncasecmp(words[i], "cluster", k) == 0)
 			l.renamed = mgr_lower(m, words[i] + k + 1);
 		else
-			return mgr_refuse(" Unknown option: %s", words[i]);
+			return mgr_refuse(m->cli, " Unknown option: %s", words[i]);
 	}
 	if (!l.file)
-		return mgr_refuse(" No filename given, specify one with file=''");
+		return mgr_refuse(m->cli, " No filename given, specify one with file=''");
 	if (mgr_load(m, &err) || load_file(&l, &err))
 		return mgr_fail(m, &err);
 	if (!m->changes) {

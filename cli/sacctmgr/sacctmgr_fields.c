@@ -282,12 +282,11 @@ int mgr_parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum ver
 					     w->value);
 		/* Released versions accept both, so they are not errors. */
 		if (w->field == F_IGNORED && mgr_match("WithDeleted", word, len) < 2)
-			cli_say(
-			    m->cli,
-			    "warning: WithDeleted is not supported: use --at TIME to see deleted records");
+			cli_warning(m->cli,
+				    "WithDeleted is not supported: use --at TIME to see deleted records");
 		if (w->field == F_EVENT && tolower((unsigned char)*w->value) == 'c')
-			cli_say(m->cli, "warning: Event=Cluster is not supported: use sinfo --at TIME to see "
-					"earlier nodes");
+			cli_warning(m->cli, "Event=Cluster is not supported: use sinfo --at TIME to see "
+					    "earlier nodes");
 		m->words++;
 	}
 	return 0;

@@ -38,18 +38,18 @@ int mgr_show_config(struct mgr *m)
 		return 1;
 	}
 	mu_date_print(m->cli->now_usec, &cli_zone, date);
-	printf("Configuration data as of %s\n", date);
-	printf("%-22s = %s\n", "AccountingStorageType", "accounting_storage/slurmdbd");
+	fprintf(m->cli->out, "Configuration data as of %s\n", date);
+	fprintf(m->cli->out, "%-22s = %s\n", "AccountingStorageType", "accounting_storage/slurmdbd");
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
 		const char *value = i == MU_KEY_ClusterName ? m->cli->conf.cluster : mu_conf_stored(row->config, i);
 		if (mu_conf_keys[i].traits & CONF_ACCOUNTING)
-			printf("%-22s = %s\n", mu_conf_keys[i].name, value ? value : "(null)");
+			fprintf(m->cli->out, "%-22s = %s\n", mu_conf_keys[i].name, value ? value : "(null)");
 	}
 	const char *user = m->cli->conf.slurm_user ? m->cli->conf.slurm_user : "root";
 	uint32_t uid;
 	if (!cli_user_id(user, &uid, NULL))
-		printf("%-22s = %s(%u)\n", "SlurmUserId", user, uid);
-	printf("%-22s = %s\n", "SLURM_VERSION", MU_SLURM_VERSION);
+		fprintf(m->cli->out, "%-22s = %s(%u)\n", "SlurmUserId", user, uid);
+	fprintf(m->cli->out, "%-22s = %s\n", "SLURM_VERSION", MU_SLURM_VERSION);
 	return 0;
 }
 
@@ -90,9 +90,9 @@ static void put_calls(struct mgr *m, const char *by, Mu__RpcCount **call, size_t
 {
 	if (count)
 		qsort_r(call, count, sizeof(Mu__RpcCount *), largest_first, m);
-	printf("\nRemote Procedure Call statistics by %s\n", by);
+	fprintf(m->cli->out, "\nRemote Procedure Call statistics by %s\n", by);
 	for (size_t i = 0; i < count; i++)
-		printf("\t%-24s (%5u) count:%-6" PRIu64 " ave_time:%-6" PRIu64 " total_time:%" PRIu64 "\n",
+		fprintf(m->cli->out, "\t%-24s (%5u) count:%-6" PRIu64 " ave_time:%-6" PRIu64 " total_time:%" PRIu64 "\n",
 		       call[i]->name ? call[i]->name : "", call[i]->id, call[i]->count,
 		       average_usec(call[i]), call[i]->total_usec);
 }
@@ -125,7 +125,7 @@ int mgr_show_stats(struct mgr *m)
 		return 0;
 	}
 	date_of(cli_now_usec(), date, sizeof date);
-	printf("*******************************************************************\n"
+	fprintf(m->cli->out, "*******************************************************************\n"
 	       "sacctmgr show stats output at %s (%" PRId64 ")\n"
 	       "All statistics are in microseconds\n"
 	       "*******************************************************************\n"
@@ -136,7 +136,7 @@ int mgr_show_stats(struct mgr *m)
 		const Mu__Metric *x = reply->diag->metric[i];
 		for (size_t k = 0; k < sizeof shown / sizeof *shown; k++)
 			if (strcmp(x->name, shown[k]) == 0)
-				printf("\t%-32s %-24s count:%.0f\n", x->name, x->labels ? x->labels : "",
+				fprintf(m->cli->out, "\t%-32s %-24s count:%.0f\n", x->name, x->labels ? x->labels : "",
 				       x->value);
 	}
 	put_calls(m, "message type", reply->diag->by_type, reply->diag->n_by_type);

@@ -446,7 +446,7 @@ static int list_table(struct mgr *m, enum mgr_entity e)
 		if (m->word[i].field == F_FORMAT)
 			mu_buf_printf(&asked, "%s,", m->word[i].value);
 	if (mgr_format(m, e, asked.len > 1 ? (char *)asked.data : default_format(m, e), &l.format, &err))
-		return mgr_refuse("%s", err.text);
+		return mgr_refuse(m->cli, "%s", err.text);
 	l.style.trail = cli_args_has(m->args, OPT_mgr_parsable);
 	l.style.delimiter = l.style.trail || cli_args_has(m->args, OPT_mgr_parsable2) ? "|" : NULL;
 	if (!m->model && !cli_args_has(m->args, OPT_mgr_noheader))
@@ -454,7 +454,7 @@ static int list_table(struct mgr *m, enum mgr_entity e)
 	int rc = put_lines(&l, &err);
 
 	if (!rc && l.out.len)
-		fwrite(l.out.data, 1, l.out.len, stdout);
+		fwrite(l.out.data, 1, l.out.len, m->cli->out);
 	mu_buf_free(&l.out);
 	return rc ? mgr_fail(m, &err) : 0;
 }
@@ -468,7 +468,7 @@ static int list(struct mgr *m, enum mgr_entity e)
 	if (e != MGR_RUNAWAY)
 		return list_table(m, e);
 	if (!m->model)
-		printf("Runaway Jobs: No runaway jobs found on cluster %s\n", m->local->name);
+		fprintf(m->cli->out, "Runaway Jobs: No runaway jobs found on cluster %s\n", m->local->name);
 	return 0;
 }
 

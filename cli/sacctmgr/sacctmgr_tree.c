@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "cli/client/message.h"
 #include "proto/value/inherit.h"
 
 char **mgr_qos_list(const struct mgr *m, const struct mgr_assoc *a, size_t *ret_count)
@@ -93,6 +94,6 @@ int mgr_check_qos(struct mgr *m, struct mu_err *err)
 	}
 	if (!lines.len)
 		return 0;
-	fprintf(stderr, " These associations don't have access to their default qos.\n%s", (char *)lines.data);
+	cli_message(m->cli, " These associations don't have access to their default qos.\n%s", (char *)lines.data);
 	return mu_fail_cause(err, MU_EQOS, MU_CAUSE_SACCTMGR_USAGE, " Give them access with QOS+=NAME, or another DefaultQOS. Nothing was changed.");
 }

@@ -223,32 +223,32 @@ static double used_sec(const struct report *r, const struct usage *u, const char
 
 /* ---- text ---- */
 
-static void put_count(const char *key, bool has, int64_t limit, uint64_t used)
+static void put_count(const struct cli *c, const char *key, bool has, int64_t limit, uint64_t used)
 {
 	if (has)
-		printf("%s=%" PRId64 "(%" PRIu64 ")", key, limit, used);
+		fprintf(c->out, "%s=%" PRId64 "(%" PRIu64 ")", key, limit, used);
 	else
-		printf("%s=N(%" PRIu64 ")", key, used);
+		fprintf(c->out, "%s=N(%" PRIu64 ")", key, used);
 }
 
-static void put_if_set(const char *key, bool has, int64_t limit)
+static void put_if_set(const struct cli *c, const char *key, bool has, int64_t limit)
 {
-	printf("%s=", key);
+	fprintf(c->out, "%s=", key);
 	if (has)
-		printf("%" PRId64, limit);
+		fprintf(c->out, "%" PRId64, limit);
 }
 
 static void put_tres_use(const struct report *r, const char *key, Mu__TresCount *const *limit, size_t count,
 			 const int64_t *used)
 {
-	printf("%s=", key);
+	fprintf(r->cli->out, "%s=", key);
 	for (size_t i = 0; i < r->tres_count; i++) {
 		size_t k = 0;
 
 		while (k < count && strcmp(limit[k]->name, r->tres[i]) != 0)
 			k++;
-		printf("%s", i ? "," : "");
-		put_count(r->tres[i], k < count, k < count ? limit[k]->count : 0, (uint64_t)used[i]);
+		fprintf(r->cli->out, "%s", i ? "," : "");
+		put_count(r->cli, r->tres[i], k < count, k < count ? limit[k]->count : 0, (uint64_t)used[i]);
 	}
 }
 
@@ -256,11 +256,11 @@ static void put_tres_limit(const struct report *r, const char *key, Mu__TresCoun
 {
 	const char *comma = "";
 
-	printf("%s%s=", r->gap, key);
+	fprintf(r->cli->out, "%s%s=", r->gap, key);
 	for (size_t i = 0; i < r->tres_count; i++) {
 		for (size_t k = 0; k < count; k++) {
 			if (strcmp(limit[k]->name, r->tres[i]) == 0) {
-				printf("%s%s=%" PRId64, comma, limit[k]->name, limit[k]->count);
+				fprintf(r->cli->out, "%s%s=%" PRId64, comma, limit[k]->name, limit[k]->count);
 				comma = ",";
 			}
 		}
@@ -277,60 +277,60 @@ static void put_group_limits(const struct report *r, const Mu__Limits *l, const 
 		minutes[i] = (int64_t)(used_sec(r, u, r->tres[i], h->rate_milli[i]) / 60);
 		run_minutes[i] = h->run_sec[i] / 60;
 	}
-	printf("%s", r->gap);
-	put_count("GrpJobs", l->has_grp_jobs, l->grp_jobs, h->jobs);
-	put_count(" GrpJobsAccrue", l->has_grp_accrue, l->grp_accrue, h->accruing);
-	printf("%s", split);
-	put_count("GrpSubmitJobs", l->has_grp_submit, l->grp_submit, h->submitted);
-	put_if_set(" GrpWall", l->has_grp_wall_sec, l->grp_wall_sec / 60);
-	printf("%s(%.2f)%s", l->has_grp_wall_sec ? "" : "N", used_sec(r, u, "wall", h->wall_rate_milli) / 60,
-	       r->gap);
+	fprintf(r->cli->out, "%s", r->gap);
+	put_count(r->cli, "GrpJobs", l->has_grp_jobs, l->grp_jobs, h->jobs);
+	put_count(r->cli, " GrpJobsAccrue", l->has_grp_accrue, l->grp_accrue, h->accruing);
+	fprintf(r->cli->out, "%s", split);
+	put_count(r->cli, "GrpSubmitJobs", l->has_grp_submit, l->grp_submit, h->submitted);
+	put_if_set(r->cli, " GrpWall", l->has_grp_wall_sec, l->grp_wall_sec / 60);
+	fprintf(r->cli->out, "%s(%.2f)%s", l->has_grp_wall_sec ? "" : "N",
+		used_sec(r, u, "wall", h->wall_rate_milli) / 60, r->gap);
 	put_tres_use(r, "GrpTRES", l->grp_tres, l->n_grp_tres, h->tres);
-	printf("%s", r->gap);
+	fprintf(r->cli->out, "%s", r->gap);
 	put_tres_use(r, "GrpTRESMins", l->grp_tres_mins, l->n_grp_tres_mins, minutes);
-	printf("%s", r->gap);
+	fprintf(r->cli->out, "%s", r->gap);
 	put_tres_use(r, "GrpTRESRunMins", l->grp_tres_run_mins, l->n_grp_tres_run_mins, run_minutes);
-	printf("%s", r->gap);
+	fprintf(r->cli->out, "%s", r->gap);
 }
 
 static void put_job_limits(const struct report *r, const Mu__Limits *l)
 {
-	put_if_set("MaxWallPJ", l->has_max_wall_sec, l->max_wall_sec / 60);
+	put_if_set(r->cli, "MaxWallPJ", l->has_max_wall_sec, l->max_wall_sec / 60);
 	put_tres_limit(r, "MaxTRESPJ", l->max_tres_job, l->n_max_tres_job);
 	put_tres_limit(r, "MaxTRESPN", l->max_tres_node, l->n_max_tres_node);
 	put_tres_limit(r, "MaxTRESMinsPJ", l->max_tres_mins_job, l->n_max_tres_mins_job);
-	printf("%s", r->gap);
-	put_if_set("MinPrioThresh", l->has_min_priority, l->min_priority);
+	fprintf(r->cli->out, "%s", r->gap);
+	put_if_set(r->cli, "MinPrioThresh", l->has_min_priority, l->min_priority);
 }
 
-static void put_own_count(const char *key, bool has, int64_t limit, uint64_t used)
+static void put_own_count(const struct cli *c, const char *key, bool has, int64_t limit, uint64_t used)
 {
 	if (has)
-		put_count(key, true, limit, used);
+		put_count(c, key, true, limit, used);
 	else
-		printf("%s=", key);
-	printf(" ");
+		fprintf(c->out, "%s=", key);
+	fprintf(c->out, " ");
 }
 
-static void put_user_name(const char *name)
+static void put_user_name(const struct cli *c, const char *name)
 {
 	uint32_t uid;
 
-	printf("UserName=%s", name ? name : "");
+	fprintf(c->out, "UserName=%s", name ? name : "");
 	if (name && !cli_user_id(name, &uid, NULL))
-		printf("(%u)", uid);
+		fprintf(c->out, "(%u)", uid);
 }
 
 static void put_lineage(const struct report *r, const Mu__AssocRow *a, int depth)
 {
 	if (!above(r, a) || depth == DEPTH_MAX) {
-		printf("/");
+		fprintf(r->cli->out, "/");
 		return;
 	}
 	put_lineage(r, above(r, a), depth + 1);
-	printf("%s%s/", a->user ? "0-" : "", a->user ? a->user : a->account);
+	fprintf(r->cli->out, "%s%s/", a->user ? "0-" : "", a->user ? a->user : a->account);
 	if (a->partition)
-		printf("%s/", a->partition);
+		fprintf(r->cli->out, "%s/", a->partition);
 }
 
 static double fraction(uint64_t fixed)
@@ -347,12 +347,12 @@ static void put_shares(struct report *r, const Mu__AssocRow *a, const struct usa
 	bool root = !above(r, a);
 
 	/* Level is the sum of the siblings' shares. */
-	printf("%sSharesRaw/Norm/Level/Factor=%u/%.2f/%.0f/%.2f", r->gap, shares,
-	       root ? 0 : fraction(s->norm_shares),
-	       s->norm_shares && !root ? shares / fraction(s->norm_shares) : 0, fraction(s->fair));
-	printf("%sUsageRaw/Norm/Efctv=%.2f/%.2f/%.2f", r->gap,
-	       used_sec(r, u, "billing", h->rate_milli[tres_index(r, "billing")]), fraction(s->norm_usage),
-	       fraction(s->effective_usage));
+	fprintf(r->cli->out, "%sSharesRaw/Norm/Level/Factor=%u/%.2f/%.0f/%.2f", r->gap, shares,
+		root ? 0 : fraction(s->norm_shares),
+		s->norm_shares && !root ? shares / fraction(s->norm_shares) : 0, fraction(s->fair));
+	fprintf(r->cli->out, "%sUsageRaw/Norm/Efctv=%.2f/%.2f/%.2f", r->gap,
+		used_sec(r, u, "billing", h->rate_milli[tres_index(r, "billing")]), fraction(s->norm_usage),
+		fraction(s->effective_usage));
 }
 
 static void put_assoc(struct report *r, const Mu__AssocRow *a, const struct held *h)
@@ -368,24 +368,26 @@ static void put_assoc(struct report *r, const Mu__AssocRow *a, const struct held
 		l = up->limits ? mu_limits_inherit(l, up->limits, &r->cli->arena) : l;
 		ranked = ranked->priority || ranked->zero_priority ? ranked : up;
 	}
-	printf("ClusterName=%s Account=%s ", r->cli->conf.cluster ? r->cli->conf.cluster : "", a->account);
-	put_user_name(a->user);
-	printf(" Partition=%s Priority=%u ID=%u", a->partition ? a->partition : "", ranked->priority, a->id);
+	fprintf(r->cli->out, "ClusterName=%s Account=%s ", r->cli->conf.cluster ? r->cli->conf.cluster : "",
+		a->account);
+	put_user_name(r->cli, a->user);
+	fprintf(r->cli->out, " Partition=%s Priority=%u ID=%u", a->partition ? a->partition : "",
+		ranked->priority, a->id);
 	put_shares(r, a, &u, h);
-	printf("%sParentAccount=", r->gap);
+	fprintf(r->cli->out, "%sParentAccount=", r->gap);
 	if (parent && !a->user)
-		printf("%s(%u)", parent->account, parent->id);
-	printf(" Lineage=");
+		fprintf(r->cli->out, "%s(%u)", parent->account, parent->id);
+	fprintf(r->cli->out, " Lineage=");
 	put_lineage(r, a, 0);
-	printf(" DefAssoc=%s", user && user->default_account && strcmp(user->default_account, a->account) == 0
-				   ? "Yes"
-				   : "No");
+	fprintf(r->cli->out, " DefAssoc=%s",
+		user && user->default_account && strcmp(user->default_account, a->account) == 0 ? "Yes"
+												: "No");
 	put_group_limits(r, l, h, &u, r->gap);
-	put_own_count("MaxJobs", l->has_max_jobs, l->max_jobs, h->jobs);
-	put_own_count("MaxJobsAccrue", l->has_max_accrue, l->max_accrue, h->accruing);
-	put_own_count("MaxSubmitJobs", l->has_max_submit, l->max_submit, h->submitted);
+	put_own_count(r->cli, "MaxJobs", l->has_max_jobs, l->max_jobs, h->jobs);
+	put_own_count(r->cli, "MaxJobsAccrue", l->has_max_accrue, l->max_accrue, h->accruing);
+	put_own_count(r->cli, "MaxSubmitJobs", l->has_max_submit, l->max_submit, h->submitted);
 	put_job_limits(r, l);
-	printf("\n");
+	fprintf(r->cli->out, "\n");
 }
 
 /* The limits of a QOS for each account or user that has jobs in it. */
@@ -395,34 +397,34 @@ static void put_members(const struct report *r, const Mu__Limits *l, const struc
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
-	printf("%s%s Limits%s", r->gap, users ? "User" : "Account", lines ? "" : "=");
+	fprintf(r->cli->out, "%s%s Limits%s", r->gap, users ? "User" : "Account", lines ? "" : "=");
 	if (!members->count)
-		printf(lines ? "\n        No %s" : "{No %s}", users ? "Users" : "Accounts");
+		fprintf(r->cli->out, lines ? "\n        No %s" : "{No %s}", users ? "Users" : "Accounts");
 	for (const struct held *h; (h = mu_map_seek(members, key, len, key != NULL, &key, &len));) {
-		printf("%s", lines ? "\n      " : "");
+		fprintf(r->cli->out, "%s", lines ? "\n      " : "");
 		if (users)
-			printf("%" PRIu64, mu_get_be64(key));
+			fprintf(r->cli->out, "%" PRIu64, mu_get_be64(key));
 		else
-			printf("%.*s", (int)len, (const char *)key);
-		printf("%s", lines ? "\n        " : "={");
+			fprintf(r->cli->out, "%.*s", (int)len, (const char *)key);
+		fprintf(r->cli->out, "%s", lines ? "\n        " : "={");
 		if (users) {
-			put_count("MaxJobsPU", l->has_max_jobs_user, l->max_jobs_user, h->jobs);
-			put_count(" MaxJobsAccruePU", l->has_max_accrue_user, l->max_accrue_user,
+			put_count(r->cli, "MaxJobsPU", l->has_max_jobs_user, l->max_jobs_user, h->jobs);
+			put_count(r->cli, " MaxJobsAccruePU", l->has_max_accrue_user, l->max_accrue_user,
 				  h->accruing);
-			put_count(" MaxSubmitJobsPU", l->has_max_submit_user, l->max_submit_user,
+			put_count(r->cli, " MaxSubmitJobsPU", l->has_max_submit_user, l->max_submit_user,
 				  h->submitted);
 		} else {
-			put_count("MaxJobsPA", l->has_max_jobs_account, l->max_jobs_account, h->jobs);
-			put_count(" MaxJobsAccruePA", l->has_max_accrue_account, l->max_accrue_account,
-				  h->accruing);
-			put_count(" MaxSubmitJobsPA", l->has_max_submit_account, l->max_submit_account,
-				  h->submitted);
+			put_count(r->cli, "MaxJobsPA", l->has_max_jobs_account, l->max_jobs_account, h->jobs);
+			put_count(r->cli, " MaxJobsAccruePA", l->has_max_accrue_account,
+				  l->max_accrue_account, h->accruing);
+			put_count(r->cli, " MaxSubmitJobsPA", l->has_max_submit_account,
+				  l->max_submit_account, h->submitted);
 		}
-		printf("%s", lines ? "\n        " : " ");
+		fprintf(r->cli->out, "%s", lines ? "\n        " : " ");
 		put_tres_use(r, users ? "MaxTRESPU" : "MaxTRESPA",
 			     users ? l->max_tres_user : l->max_tres_account,
 			     users ? l->n_max_tres_user : l->n_max_tres_account, h->tres);
-		printf("%s", lines ? "" : "}");
+		fprintf(r->cli->out, "%s", lines ? "" : "}");
 	}
 }
 
@@ -434,19 +436,19 @@ static void put_qos(struct report *r, const Mu__QosRow *q, const struct held *h)
 
 	for (size_t i = 0; i < q->n_flag; i++)
 		u.decays = u.decays && strcasecmp(q->flag[i], "NoDecay") != 0;
-	printf("QOS=%s(%u)%sUsageRaw=%f", q->name, q->id, r->gap,
-	       used_sec(r, &u, "billing", h->rate_milli[tres_index(r, "billing")]));
+	fprintf(r->cli->out, "QOS=%s(%u)%sUsageRaw=%f", q->name, q->id, r->gap,
+		used_sec(r, &u, "billing", h->rate_milli[tres_index(r, "billing")]));
 	put_group_limits(r, l, h, &u, " ");
 	put_job_limits(r, l);
-	printf("%s", l->has_min_priority ? "" : " ");
+	fprintf(r->cli->out, "%s", l->has_min_priority ? "" : " ");
 	put_tres_limit(r, "MinTRESPJ", l->min_tres_job, l->n_min_tres_job);
-	printf("%sPreemptMode=", r->gap);
+	fprintf(r->cli->out, "%sPreemptMode=", r->gap);
 	for (const char *c = q->preempt_mode ? q->preempt_mode : "OFF"; *c; c++)
-		printf("%c", *c >= 'a' && *c <= 'z' ? *c - 'a' + 'A' : *c);
-	printf("%sPriority=%u", r->gap, q->priority);
+		fprintf(r->cli->out, "%c", *c >= 'a' && *c <= 'z' ? *c - 'a' + 'A' : *c);
+	fprintf(r->cli->out, "%sPriority=%u", r->gap, q->priority);
 	put_members(r, l, &h->by_account, false);
 	put_members(r, l, &h->by_user, true);
-	printf("\n");
+	fprintf(r->cli->out, "\n");
 }
 
 static void put_user(const struct report *r, const Mu__UserRow *u)
@@ -461,10 +463,10 @@ static void put_user(const struct report *r, const Mu__UserRow *u)
 		    r->cli->conf.cluster && strcasecmp(c->cluster_name, r->cli->conf.cluster) == 0)
 			wckey = c->member->default_wckey;
 	}
-	put_user_name(u->name);
-	printf(" DefAccount=%s DefWckey=%s AdminLevel=%s\n",
-	       u->default_account ? u->default_account : "(null)", wckey,
-	       admin[u->admin <= 2 ? u->admin : 0]);
+	put_user_name(r->cli, u->name);
+	fprintf(r->cli->out, " DefAccount=%s DefWckey=%s AdminLevel=%s\n",
+		u->default_account ? u->default_account : "(null)", wckey,
+		admin[u->admin <= 2 ? u->admin : 0]);
 }
 
 /* ---- the command ---- */
@@ -496,7 +498,7 @@ static bool open_records(const struct report *r, const char *kind, const char *h
 	if (r->json)
 		json_array(r->json, kind);
 	else
-		printf(r->gap[0] == '\n' ? "\n%s Records\n\n" : "%s Records\n", heading);
+		fprintf(r->cli->out, r->gap[0] == '\n' ? "\n%s Records\n\n" : "%s Records\n", heading);
 	return true;
 }
 
@@ -655,7 +657,7 @@ int scontrol_show_assoc_mgr(struct scontrol *s, char **words, size_t count)
 	if (s->json)
 		cli_model_begin(s->cli, &model);
 	else
-		printf("Current Association Manager state\n");
+		fprintf(s->cli->out, "Current Association Manager state\n");
 	if (open_records(&r, "user", "User"))
 		show_users(&r);
 	if (open_records(&r, "assoc", "Association"))

@@ -68,7 +68,7 @@ int scontrol_create_nodes(struct cli *c, char **words, size_t count, size_t name
 
 	if (!create_nodes(c, join_words(c, words, count, name_at), &err))
 		return 0;
-	(void)fprintf(stderr, "Error creating the node(s): %s\n", err.text);
+	cli_message(c, "Error creating the node(s): %s\n", err.text);
 	return 1;
 }
 
@@ -87,6 +87,6 @@ int scontrol_delete_nodes(struct cli *c, char **words, size_t count)
 		return 0;
 	if (err.code != MU_EUSER)
 		cli_error(c, "failed to delete nodes %s", change.remove);
-	(void)fprintf(stderr, "delete_node %s: %s\n", words[0], err.text);
+	cli_message(c, "delete_node %s: %s\n", words[0], err.text);
 	return 1;
 }

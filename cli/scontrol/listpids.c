@@ -135,13 +135,13 @@ int scontrol_listpids(struct scontrol *s, char **words, size_t count)
 		mu_buf_free(&p.out);
 		return 1;
 	}
-	printf("%-8s %-8s %-8s %-7s %-8s\n", "PID", "JOBID", "STEPID", "LOCALID", "GLOBALID");
-	fwrite(p.out.data ? (char *)p.out.data : "", 1, p.out.len, stdout);
+	fprintf(s->cli->out, "%-8s %-8s %-8s %-7s %-8s\n", "PID", "JOBID", "STEPID", "LOCALID", "GLOBALID");
+	fwrite(p.out.data ? (char *)p.out.data : "", 1, p.out.len, s->cli->out);
 	mu_buf_free(&p.out);
 	if (all || p.shown)
 		return 0;
 	gethostname(host, sizeof host - 1);
-	fprintf(stderr, id.has_step ? "StepId=%s does not exist on node %s.\n" : "There are no steps for job %s on node %s.\n",
+	cli_message(s->cli, id.has_step ? "StepId=%s does not exist on node %s.\n" : "There are no steps for job %s on node %s.\n",
 		words[0], p.node ? p.node : host);
 	return 1;
 }
@@ -167,7 +167,7 @@ int scontrol_pidinfo(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	if (!p.found_job) {
-		fprintf(stderr, "Failed to locate job for requested pid\n");
+		cli_message(s->cli, "Failed to locate job for requested pid\n");
 		return 1;
 	}
 	while (n > 1 && (*rows)->id != p.found_job) /* an array's id names all of its tasks */
@@ -175,7 +175,7 @@ int scontrol_pidinfo(struct scontrol *s, char **words, size_t count)
 	time_t end = cli_job_end(*rows) / 1000000, now = cli_now_usec() / 1000000;
 	char date[32];
 
-	printf("Slurm JobId=%u ends at %s", p.found_job, ctime_r(&end, date) ? date : "Unknown\n");
-	printf("Job remaining time is %lld seconds\n", (long long)(end > now ? end - now : 0));
+	fprintf(s->cli->out, "Slurm JobId=%u ends at %s", p.found_job, ctime_r(&end, date) ? date : "Unknown\n");
+	fprintf(s->cli->out, "Job remaining time is %lld seconds\n", (long long)(end > now ? end - now : 0));
 	return 0;
 }

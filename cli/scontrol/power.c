@@ -24,7 +24,7 @@ static Mu__Reply *send_event(struct scontrol *s, Mu__Event *event, const char *w
 	if (cli_ask_done(s->cli, &request, &reply, &err) == 0)
 		return reply;
 	bool reboot_denied = err.code == MU_EUSER && strcmp(s->verb, "reboot") == 0;
-	fprintf(stderr, "%s: %s\n", what, reboot_denied ? "Permission denied" : scontrol_refusal(&err));
+	cli_message(s->cli, "%s: %s\n", what, reboot_denied ? "Permission denied" : scontrol_refusal(&err));
 	return NULL;
 }
 
@@ -33,11 +33,11 @@ static Mu__Reply *send_request(struct scontrol *s, Mu__NodeUpdate *u, const char
 	Mu__Event event = MU__EVENT__INIT;
 
 	if (!list) {
-		fprintf(stderr, "Missing node list. Specify ALL|<NodeList>\n");
+		cli_message(s->cli, "Missing node list. Specify ALL|<NodeList>\n");
 		return NULL;
 	}
 	if (mu_hostlist_expand(list, NODES_MAX, &s->cli->arena, &u->node, &u->n_node, NULL)) {
-		fprintf(stderr, "%s: %s\n", what, mu_strerror(MU_ENODENAME));
+		cli_message(s->cli, "%s: %s\n", what, mu_strerror(MU_ENODENAME));
 		return NULL;
 	}
 	event.kind_case = MU__EVENT__KIND_NODE_UPDATE;
@@ -55,7 +55,7 @@ static char *value_of(char *word, const char *key)
 
 static int too_many(const struct scontrol *s)
 {
-	fprintf(stderr, "too many arguments for keyword:%s\n", s->verb);
+	cli_message(s->cli, "too many arguments for keyword:%s\n", s->verb);
 	return 1;
 }
 
@@ -69,7 +69,7 @@ int scontrol_reboot(struct scontrol *s, char **words, size_t count)
 		const char *next = value_of(words[i], "nextstate");
 
 		if (next && strcasecmp(next, "DOWN") != 0 && strcasecmp(next, "RESUME") != 0) {
-			fprintf(stderr, "Invalid state: %s\nValid states: DOWN, RESUME\n", next);
+			cli_message(s->cli, "Invalid state: %s\nValid states: DOWN, RESUME\n", next);
 			return 1;
 		}
 		if (next)
@@ -95,7 +95,7 @@ int scontrol_cancel_reboot(struct scontrol *s, char **words, size_t count)
 	Mu__NodeUpdate u = MU__NODE_UPDATE__INIT;
 
 	if (!count) {
-		fprintf(stderr, "missing argument for keyword:%s\n", s->verb);
+		cli_message(s->cli, "missing argument for keyword:%s\n", s->verb);
 		return 1;
 	}
 	u.state = "CANCEL_REBOOT";

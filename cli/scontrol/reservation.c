@@ -139,27 +139,27 @@ static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nod
 	int64_t start = start_of(s->cli, r), length = r->end_usec - r->start_usec;
 
 	sizes(r, nodes, node_count, &n, &cores, &cpus);
-	printf("ReservationName=%s StartTime=%s EndTime=%s Duration=%s", r->name, date(a, start),
+	fprintf(s->cli->out, "ReservationName=%s StartTime=%s EndTime=%s Duration=%s", r->name, date(a, start),
 	       date(a, start + length), span(a, length));
-	printf("%sNodes=%s NodeCnt=%u CoreCnt=%u Features=%s PartitionName=%s Flags=%s", sep,
+	fprintf(s->cli->out, "%sNodes=%s NodeCnt=%u CoreCnt=%u Features=%s PartitionName=%s Flags=%s", sep,
 	       or_null(r->nodes), n, cores, or_null(r->features), or_null(r->partition), flags_of(a, r));
 	for (size_t i = 0; i < r->n_cores; i++)
-		printf("%s  NodeName=%s CoreIDs=%s", sep, r->cores[i]->node, r->cores[i]->cpu_list);
+		fprintf(s->cli->out, "%s  NodeName=%s CoreIDs=%s", sep, r->cores[i]->node, r->cores[i]->cpu_list);
 	if (cpus)
-		printf("%sTRES=cpu=%u", sep, cpus);
+		fprintf(s->cli->out, "%sTRES=cpu=%u", sep, cpus);
 	else
-		printf("%sTRES=(null)", sep);
+		fprintf(s->cli->out, "%sTRES=(null)", sep);
 	if (r->gres)
-		printf(",gres/%s%s%s=%llu", r->gres->name, r->gres->type ? ":" : "",
+		fprintf(s->cli->out, ",gres/%s%s%s=%llu", r->gres->name, r->gres->type ? ":" : "",
 		       r->gres->type ? r->gres->type : "", (unsigned long long)r->gres->count);
-	printf("%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null) Watts=n/a", sep,
+	fprintf(s->cli->out, "%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null) Watts=n/a", sep,
 	       names(a, r->user, r->n_user, r->deny_users), names(a, r->group, r->n_group, false),
 	       names(a, r->account, r->n_account, r->deny_accounts), or_null(r->licenses),
 	       state_of(s->cli, r));
-	printf("%sMaxStartDelay=%s", sep, r->max_start_delay_sec ? span(a, r->max_start_delay_sec * 1000000) : "(null)");
+	fprintf(s->cli->out, "%sMaxStartDelay=%s", sep, r->max_start_delay_sec ? span(a, r->max_start_delay_sec * 1000000) : "(null)");
 	if (r->comment && *r->comment)
-		printf("%sComment=%s", sep, r->comment);
-	printf(s->oneline ? "\n" : "\n\n");
+		fprintf(s->cli->out, "%sComment=%s", sep, r->comment);
+	fprintf(s->cli->out, s->oneline ? "\n" : "\n\n");
 }
 
 static void put_json(struct mu_json *j, const struct cli *c, const Mu__ReservationRow *r, void **nodes,
@@ -217,7 +217,7 @@ int scontrol_show_reservations(struct scontrol *s, char **words, size_t count)
 	ask.what = MU__WHAT__WHAT_NODES;
 	if (cli_reservations(s->cli, &rows, &n, &err) ||
 	    cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &nodes, &node_count, &err)) {
-		fprintf(stderr, "slurm_load_reservations error: %s\n", err.text);
+		cli_message(s->cli, "slurm_load_reservations error: %s\n", err.text);
 		return 1;
 	}
 	if (s->json) {
@@ -234,14 +234,14 @@ int scontrol_show_reservations(struct scontrol *s, char **words, size_t count)
 			show_one(s, rows[i], nodes, node_count);
 	}
 	if (s->json) {
-		json_array_end(&m.json);
+		cli_model_records_end(&m);
 		cli_model_last_update(&m);
 		return cli_model_end(&m);
 	}
 	if (!shown && count)
-		printf("Reservation %s not found\n", words[0]);
+		fprintf(s->cli->out, "Reservation %s not found\n", words[0]);
 	else if (!shown)
-		printf("No reservations in the system\n");
+		fprintf(s->cli->out, "No reservations in the system\n");
 	return count && !shown;
 }
 
@@ -257,18 +257,18 @@ int cli_list_reservations(struct cli *c, bool header)
 		return 1;
 	}
 	if (!n) {
-		printf("No reservations in the system\n");
+		fprintf(c->out, "No reservations in the system\n");
 		return 0;
 	}
 	for (size_t i = 0; i < n; i++)
 		width = (int)strlen(rows[i]->name) > width ? (int)strlen(rows[i]->name) : width;
 	if (header)
-		printf("%-*s  %8s  %19s  %19s  %11s  %s\n", width, "RESV_NAME", "STATE", "START_TIME",
+		fprintf(c->out, "%-*s  %8s  %19s  %19s  %11s  %s\n", width, "RESV_NAME", "STATE", "START_TIME",
 		       "END_TIME", "DURATION", "NODELIST");
 	for (size_t i = 0; i < n; i++) {
 		int64_t start = start_of(c, rows[i]), length = rows[i]->end_usec - rows[i]->start_usec;
 
-		printf("%-*s  %8s  %19s  %19s  %11s  %s\n", width, rows[i]->name, state_of(c, rows[i]),
+		fprintf(c->out, "%-*s  %8s  %19s  %19s  %11s  %s\n", width, rows[i]->name, state_of(c, rows[i]),
 		       date(&c->arena, start), date(&c->arena, start + length), span(&c->arena, length),
 		       rows[i]->nodes ? rows[i]->nodes : "");
 	}
@@ -345,7 +345,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	if (cli_query_all(s->cli, &config, &mu__config_row__descriptor, &conf, &confs, &err) ||
 	    cli_query_all(s->cli, &jobs, &mu__job_row__descriptor, &job, &n, &err) ||
 	    cli_reservations(s->cli, &resv, &resvs, &err)) {
-		fprintf(stderr, "slurm_load_licenses error: %s\n", err.text);
+		cli_message(s->cli, "slurm_load_licenses error: %s\n", err.text);
 		return 1;
 	}
 	list = cli_split(a, confs ? mu_conf_Licenses(((Mu__ConfigRow *)conf[0])->config) : "",
@@ -381,20 +381,20 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 			json_object_end(&m.json);
 			continue;
 		}
-		printf("LicenseName=%s%sTotal=%" PRIu64 " Used=%" PRIu64 " Free=%" PRIu64 " Reserved=%" PRIu64
+		fprintf(s->cli->out, "LicenseName=%s%sTotal=%" PRIu64 " Used=%" PRIu64 " Free=%" PRIu64 " Reserved=%" PRIu64
 		       " Remote=%s\n",
 		       name, s->oneline ? " " : "\n    ", total, used, total > used ? total - used : 0, kept,
 		       i < local ? "no" : "yes");
 	}
 	if (s->json) {
-		json_array_end(&m.json);
+		cli_model_records_end(&m);
 		cli_model_last_update(&m);
 		return cli_model_end(&m);
 	}
 	if (!shown && count)
-		printf("License name %s not found.\n", words[0]);
+		fprintf(s->cli->out, "License name %s not found.\n", words[0]);
 	else if (!shown)
-		printf("No licenses configured in Slurm.\n");
+		fprintf(s->cli->out, "No licenses configured in Slurm.\n");
 	return count && !shown;
 }
 
@@ -849,11 +849,11 @@ bool scontrol_names_reservation(const char *word)
 	return len >= 3 && word[len] && strncasecmp(word, "ReservationName", len) == 0;
 }
 
-static int refused(bool create, const char *text)
+static int refused(const struct cli *c, bool create, const char *text)
 {
-	fprintf(stderr, "Error %s the reservation: %s\n", create ? "creating" : "updating", text);
+	cli_message(c, "Error %s the reservation: %s\n", create ? "creating" : "updating", text);
 	if (!create)
-		fprintf(stderr, "slurm_update error: %s\n", text);
+		cli_message(c, "slurm_update error: %s\n", text);
 	return 1;
 }
 
@@ -898,7 +898,7 @@ int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, 
 	if (!rc && c.tres_per_node)
 		rc = apply_tres_per_node(&c);
 	if (rc == MU_EUSER)
-		return refused(create, err.text);
+		return refused(s->cli, create, err.text);
 	if (rc) {
 		cli_error(s->cli, "%s  No reservation %s.", err.text, create ? "created" : "update");
 		return 1;
@@ -917,11 +917,11 @@ int scontrol_change_reservation(struct scontrol *s, char **words, size_t count, 
 		return 1;
 	}
 	if (send(s, &event, &reply, &err))
-		return refused(create, err.text);
+		return refused(s->cli, create, err.text);
 	if (create)
-		printf("Reservation created: %s\n", reply->text && *reply->text ? reply->text : row.name);
+		fprintf(s->cli->out, "Reservation created: %s\n", reply->text && *reply->text ? reply->text : row.name);
 	else
-		printf("Reservation updated.\n");
+		fprintf(s->cli->out, "Reservation updated.\n");
 	return 0;
 }
 
@@ -936,6 +936,6 @@ int scontrol_delete_reservation(struct scontrol *s, const char *name)
 	event.has_remove = event.remove = 1;
 	if (!send(s, &event, NULL, &err))
 		return 0;
-	fprintf(stderr, "delete_reservation ReservationName=%s: %s\n", name, err.text);
+	cli_message(s->cli, "delete_reservation ReservationName=%s: %s\n", name, err.text);
 	return 1;
 }

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/client/caller.h"
+#include "cli/client/host.h"
+#include "cli/client/message.h"
 #include "cli/scontrol/scontrol.h"
-#include "log/os/files.h"
 #include "proto/layout/layout.h"
 #include "proto/value/states.h"
 
@@ -41,14 +41,14 @@ static void fill(const Mu__JobRow *j, bool csh, struct mu_buf *out)
 		mu_buf_printf(out, csh ? "unsetenv %s\n" : "unset %s\n", gone[i]);
 }
 
-static int write_one(const Mu__JobRow *j, bool csh, struct mu_err *err)
+static int write_one(const struct cli_host *host, const Mu__JobRow *j, bool csh, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	char name[64];
 
 	snprintf(name, sizeof name, "slurm_job_%u_resize.%s", j->id, csh ? "csh" : "sh");
 	fill(j, csh, &text);
-	int rc = files_write(AT_FDCWD, name, O_CREAT | O_TRUNC | O_NOFOLLOW, 0700, text.data, text.len);
+	int rc = host->files_write(AT_FDCWD, name, O_CREAT | O_TRUNC | O_NOFOLLOW, 0700, text.data, text.len);
 
 	return rc ? mu_fail(err, MU_EIO, "Could not write %s: %s", name, strerror(-rc)) : 0;
 }
@@ -59,7 +59,7 @@ int scontrol_resized(struct scontrol *s, const struct cli_job_id *id)
 	Mu__JobRow **rows;
 	size_t n;
 
-	if (cli_caller()) /* has no working directory here */
+	if (!s->cli->host)
 		return 0;
 	int code = scontrol_load_jobs(s, id, 1, &rows, &n, &err);
 
@@ -67,15 +67,15 @@ int scontrol_resized(struct scontrol *s, const struct cli_job_id *id)
 		const Mu__JobRow *j = rows[i];
 		if (j->state != JOB_RUNNING || !j->node_list)
 			continue;
-		code = write_one(j, false, &err);
-		code = code ? code : write_one(j, true, &err);
+		code = write_one(s->cli->host, j, false, &err);
+		code = code ? code : write_one(s->cli->host, j, true, &err);
 		if (!code)
-			printf("To reset Slurm environment variables, execute\n"
+			fprintf(s->cli->out, "To reset Slurm environment variables, execute\n"
 			       "  For bash or sh shells:  . ./slurm_job_%u_resize.sh\n"
 			       "  For csh shells:         source ./slurm_job_%u_resize.csh\n",
 			       j->id, j->id);
 	}
 	if (code)
-		fprintf(stderr, "%s\n", err.text);
+		cli_message(s->cli, "%s\n", err.text);
 	return code != 0;
 }

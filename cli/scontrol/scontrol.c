@@ -11,6 +11,7 @@
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/model.h"
@@ -18,7 +19,6 @@
 #include "cli/history/life.h"
 #include "cli/scontrol/power.h"
 #include "log/client/conf_files.h"
-#include "log/client/filter_program.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
@@ -102,7 +102,7 @@ static void warn_removed_nodes(struct cli *c, const Mu__Config *config, bool pla
 	if (!removed)
 		return;
 	mu_hostlist_fold_sorted(names, removed, &list);
-	cli_say(c, "warning: this configuration %s nodes %s; if that is not intended, this host's slurm.conf is out of date",
+	cli_warning(c, "this configuration %s nodes %s; if that is not intended, this host's slurm.conf is out of date",
 		plan ? "would remove" : "removes", (char *)list.data);
 }
 
@@ -115,7 +115,7 @@ static void warn_restart(struct cli *c, const Mu__Config *config)
 		return;
 	for (int i = 0; i < MU_CONF_KEYS; i++)
 		if (mu_conf_keys[i].traits & CONF_RESTART && strcmp(mu_conf_text(active->config, i), mu_conf_text(config, i)) != 0)
-			cli_say(c, "warning: the new %s takes effect when the daemons are restarted with this file", mu_conf_keys[i].name);
+			cli_warning(c, "the new %s takes effect when the daemons are restarted with this file", mu_conf_keys[i].name);
 }
 
 /* The controllers load job_submit.lua only for the next job. A host without muster-filter is no controller. */
@@ -129,9 +129,9 @@ static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 	if (cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
 		return;
 	(void)getpwnam_r(mu_conf_SlurmUser(config), &entry, scratch, sizeof scratch, &user);
-	if (user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
-	    filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
-		cli_say(c, "warning: job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "
+	if (c->host && user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
+	    c->host->filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
+		cli_warning(c, "job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "
 			   "that it has loaded, and refuses all jobs if it has none", err.text);
 }
 
@@ -153,12 +153,12 @@ int scontrol_reconfigure(struct scontrol *s)
 	request.ask_case = MU__REQUEST__ASK_RECONFIGURE;
 	request.reconfigure = &ask;
 	if (cli_ask_done(s->cli, &request, &reply, &err)) {
-		fprintf(stderr, "slurm_reconfigure error: %s\n", err.text);
+		cli_message(s->cli, "slurm_reconfigure error: %s\n", err.text);
 		return 1;
 	}
 	warn_unusable_filter(s->cli, ask.config);
 	if (reply->text && *reply->text && !s->cli->quiet)
-		printf("%s\n", reply->text);
+		fprintf(s->cli->out, "%s\n", reply->text);
 	return 0;
 }
 
@@ -174,11 +174,11 @@ static int control(struct scontrol *s, const char *verb, const char *arg)
 	request.ask_case = MU__REQUEST__ASK_CONTROL;
 	request.control = &ask;
 	if (cli_ask_done(s->cli, &request, &reply, &err)) {
-		fprintf(stderr, "slurm_%s error: %s\n", verb, err.text);
+		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
 	if (reply->text && *reply->text)
-		printf("%s\n", reply->text);
+		fprintf(s->cli->out, "%s\n", reply->text);
 	return 0;
 }
 
@@ -189,7 +189,7 @@ static int control_all(struct scontrol *s, const char *verb, const char *arg)
 	int rc = 0;
 
 	if (cli_open(s->cli, &err)) {
-		fprintf(stderr, "slurm_%s error: %s\n", verb, err.text);
+		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
 	for (unsigned i = 0; i < s->cli->conf.controllers; i++) {
@@ -198,7 +198,7 @@ static int control_all(struct scontrol *s, const char *verb, const char *arg)
 
 		to.cli = &one;
 		if (cli_open_one(s->cli, i, &one, &err)) {
-			fprintf(stderr, "slurm_%s error: %s\n", verb, err.text);
+			cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 			rc = 1;
 			continue;
 		}
@@ -219,7 +219,7 @@ static int takeover(struct scontrol *s, char **words, size_t count)
 	int64_t place;
 
 	if (cli_open(s->cli, &err)) {
-		fprintf(stderr, "slurm_takeover error: %s\n", err.text);
+		cli_message(s->cli, "slurm_takeover error: %s\n", err.text);
 		return 1;
 	}
 	ask.verb = (char *)"transfer";
@@ -238,7 +238,7 @@ static int takeover(struct scontrol *s, char **words, size_t count)
 		rc = cli_ask_done(s->cli, &fresh, NULL, &err);
 	}
 	if (rc) {
-		fprintf(stderr, "slurm_takeover error: %s\n", err.text);
+		cli_message(s->cli, "slurm_takeover error: %s\n", err.text);
 		return 1;
 	}
 	return 0;
@@ -268,7 +268,7 @@ static int shutdown_all(struct scontrol *s, char **words, size_t count)
 
 static int do_ping(struct scontrol *s, char **words, size_t count)
 {
-	return scontrol_ping(s, stdout);
+	return scontrol_ping(s, s->cli->out);
 }
 
 static int do_reconfigure(struct scontrol *s, char **words, size_t count)
@@ -293,7 +293,7 @@ static int do_errnumstr(struct scontrol *s, char **words, size_t count)
 
 static int do_version(struct scontrol *s, char **words, size_t count)
 {
-	cli_version(stdout);
+	cli_version(s->cli->out);
 	return 0;
 }
 
@@ -301,8 +301,8 @@ static void print_commands(FILE *out);
 
 static int do_help(struct scontrol *s, char **words, size_t count)
 {
-	cli_help(s->cli, stdout);
-	print_commands(stdout);
+	cli_help(s->cli, s->cli->out);
+	print_commands(s->cli->out);
 	return 0;
 }
 
@@ -356,7 +356,7 @@ static int do_token(struct scontrol *s, char **words, size_t count)
 		cli_error(s->cli, "%s", err.text);
 		return 1;
 	}
-	printf("SLURM_JWT=%s\n", reply->text);
+	fprintf(s->cli->out, "SLURM_JWT=%s\n", reply->text);
 	return 0;
 }
 
@@ -454,11 +454,11 @@ static int run(struct scontrol *s, char **words, size_t count)
 
 	if (!v) {
 		if (!scontrol_is_absent(s, "", absent, sizeof absent / sizeof *absent, words[0]))
-			fprintf(stderr, "invalid keyword: %s\n", words[0]);
+			cli_message(s->cli, "invalid keyword: %s\n", words[0]);
 		return 1;
 	}
 	if (count - 1 < v->from || count - 1 > v->to) {
-		fprintf(stderr, "too %s arguments for keyword:%s\n", count - 1 < v->from ? "few" : "many", v->name);
+		cli_message(s->cli, "too %s arguments for keyword:%s\n", count - 1 < v->from ? "few" : "many", v->name);
 		return 1;
 	}
 	s->verb = v->name;
@@ -483,7 +483,7 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 	bool flags = argc && strcasecmp(argv[0], "setdebugflags") == 0;
 	if (cli_begin(c, argc, argv, flags, &args, &rc)) {
 		if (!rc && cli_args_has(&args, OPT_help_h))
-			print_commands(stdout);
+			print_commands(c->out);
 		return rc;
 	}
 	s.oneline = cli_args_has(&args, OPT_oneliner);
@@ -499,5 +499,7 @@ int cli_scontrol(struct cli *c, int argc, char **argv)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	return args.word_count ? run(&s, args.words, args.word_count) : cli_prompt(c, prompt_line, &s);
+	if (args.word_count)
+		return run(&s, args.words, args.word_count);
+	return c->host ? c->host->prompt(c, prompt_line, &s) : 1;
 }

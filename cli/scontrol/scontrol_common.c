@@ -91,5 +91,5 @@ void scontrol_say_loaded(const struct scontrol *s, size_t count)
 	if (!s->cli->verbose || s->json)
 		return;
 	cli_date_print(s->cli->now_usec, date);
-	printf("last_update_time=%s, records=%zu\n", date, count);
+	fprintf(s->cli->out, "last_update_time=%s, records=%zu\n", date, count);
 }

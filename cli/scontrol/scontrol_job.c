@@ -9,6 +9,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/door.h"
+#include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -16,7 +17,6 @@
 #include "cli/args/filter.h"
 #include "cli/client/safe_text.h"
 #include "cli/scontrol/scontrol.h"
-#include "log/os/files.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/states.h"
@@ -81,9 +81,9 @@ static void job_failed(struct scontrol *s, const char *verb, uint32_t job, int c
 	bool hold = strcmp(verb, "hold") == 0 || strcmp(verb, "uhold") == 0 || strcmp(verb, "release") == 0;
 	const char *said = code == MU_EPERM && !hold ? mu_strerror(code) : scontrol_job_refusal(s, job, code, text);
 
-	fprintf(stderr, "%s for job %u\n", said, job);
+	cli_message(s->cli, "%s for job %u\n", said, job);
 	if (hold)
-		fprintf(stderr, "slurm_suspend error: %s\n", said);
+		cli_message(s->cli, "slurm_suspend error: %s\n", said);
 }
 
 static void fill_event(struct scontrol *s, const char *verb, uint32_t *jobs, size_t count,
@@ -213,11 +213,11 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	if (named_ids(s, words, count, &id, &ids, &err)) {
-		fprintf(stderr, "%s\n", err.text);
+		cli_message(s->cli, "%s\n", err.text);
 		return 1;
 	}
 	if (!ids) {
-		fprintf(stderr, "Invalid job id specified for job %s\n", words[0]);
+		cli_message(s->cli, "Invalid job id specified for job %s\n", words[0]);
 		return 1;
 	}
 	jobs = mu_arena_alloc(&s->cli->arena, (ids + 1) * sizeof *jobs);
@@ -247,7 +247,7 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 	if (incomplete)
 		e->job_requeue->has_incomplete = e->job_requeue->incomplete = 1;
 	if (send_event(s, e, &reply, &err)) {
-		fprintf(stderr, "slurm_%s error: %s\n", verb, err.text);
+		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
 	if (reply->code && !reply->n_verdict) {
@@ -315,26 +315,26 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 	}
 	if (scontrol_ids(s, words + 1, 1, &id, &ids, &err) ||
 	    scontrol_load_jobs(s, id, ids, &rows, &n, &err) || ids != 1) {
-		fprintf(stderr, "job script retrieval failed: %s\n",
+		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code && err.code != MU_EJOBID ? err.text : mu_strerror(MU_EJOBID));
 		return 1;
 	}
 	if (!cli_job_spec(rows[0])->batch || fetch_blob(s, rows[0], &script, &err)) {
-		fprintf(stderr, "job script retrieval failed: %s\n",
+		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code ? scontrol_refusal(&err) : "The job has no batch script");
 		return 1;
 	}
 	file = count > 2 ? words[2] : mu_arena_printf(&s->cli->arena, "slurm-%u.sh", rows[0]->id);
 	if (strcmp(file, "-") == 0) {
-		cli_print_verbatim(script.data, script.len);
+		cli_print_verbatim(s->cli, script.data, script.len);
 		return 0;
 	}
-	int rc = files_write(AT_FDCWD, file, O_CREAT | O_TRUNC, 0666, script.data, script.len);
+	int rc = cli_write_file(s->cli, file, &script);
 	if (rc) {
-		fprintf(stderr, "failed to open file `%s`: %s\n", file, strerror(-rc));
+		cli_message(s->cli, "failed to open file `%s`: %s\n", file, strerror(-rc));
 		return 1;
 	}
-	printf("batch script for job %u written to %s\n", rows[0]->id, file);
+	fprintf(s->cli->out, "batch script for job %u written to %s\n", rows[0]->id, file);
 	return 0;
 }
 
@@ -377,7 +377,7 @@ int scontrol_notify(struct scontrol *s, char **words, size_t count)
 		text = mu_arena_printf(&s->cli->arena, "%s %s", text, words[i]);
 	if (!cli_job_id_parse(&s->cli->arena, words[0], &id, &err) && !notify(s, &id, text, &err))
 		return 0;
-	fprintf(stderr, "job notify failure: %s\n", err.code == MU_EJOBID ? mu_strerror(err.code) : scontrol_refusal(&err));
+	cli_message(s->cli, "job notify failure: %s\n", err.code == MU_EJOBID ? mu_strerror(err.code) : scontrol_refusal(&err));
 	return 1;
 }
 

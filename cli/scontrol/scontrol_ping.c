@@ -101,10 +101,10 @@ static void print_pings(struct scontrol *s, const struct cli_conf *conf, const M
 			fprintf(out, "Slurmctld(tie-breaker) at %s is %s\n", m->name,
 				is_up(said, m->name) ? "UP" : "DOWN");
 		else if (!listed)
-			cli_say(s->cli,
-				"warning: controller %s has no SlurmctldHost line in %s, so this host cannot "
-				"fail over to it",
-				m->name, conf->path);
+			cli_warning(s->cli,
+				    "controller %s has no SlurmctldHost line in %s, so this host cannot "
+				    "fail over to it",
+				    m->name, conf->path);
 	}
 	(void)fflush(out);
 }
@@ -135,10 +135,10 @@ int scontrol_ping(struct scontrol *s, FILE *out)
 		print_pings(s, &conf, said, out);
 	const char *warning = said ? cli_takeover_warning(s->cli, said) : NULL;
 	if (warning)
-		cli_say(s->cli, "warning: %s", warning);
+		cli_warning(s->cli, "%s", warning);
 	const char *faults = said && !lacks_quorum(said) ? cli_faults_text(s->cli, said) : NULL;
 	if (faults)
-		cli_say(s->cli, "warning: %s; see muster doctor", faults);
+		cli_warning(s->cli, "%s; see muster doctor", faults);
 	if (lacks_quorum(said))
 		cli_error(s->cli, "%s", cli_quorum_text(s->cli, said->quorum));
 	return said && !lacks_quorum(said) ? 0 : 1;

@@ -47,7 +47,7 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 		text = file;
 	}
 	if (mu_hostlist_expand(text, 1 << 20, &s->cli->arena, &names, &n, &err)) {
-		fprintf(stderr, "Invalid hostlist: %s\n", text);
+		cli_message(s->cli, "Invalid hostlist: %s\n", text);
 		return 1;
 	}
 	if (strncasecmp(how, "hostnames", 8) == 0) {
@@ -60,7 +60,7 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 			mu_hostlist_fold((const char *const *)names, n, &out);
 		mu_buf_str(&out, "\n");
 	}
-	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
+	fwrite(out.data ? (char *)out.data : "", 1, out.len, s->cli->out);
 	return 0;
 }
 
@@ -86,7 +86,7 @@ static int show_config(struct scontrol *s, char **words, size_t count)
 
 static int show_version(struct scontrol *s, char **words, size_t count)
 {
-	cli_version(stdout);
+	cli_version(s->cli->out);
 	return 0;
 }
 
@@ -157,6 +157,6 @@ int scontrol_show(struct scontrol *s, char **words, size_t count)
 		return entities[i].show(s, words + 1, count - 1);
 	}
 	if (!scontrol_is_absent(s, "show ", absent, sizeof absent / sizeof *absent, what))
-		fprintf(stderr, "invalid entity:%s for keyword:show \n", what);
+		cli_message(s->cli, "invalid entity:%s for keyword:show \n", what);
 	return 1;
 }

@@ -29,9 +29,9 @@ static inline void end_record(struct record *r)
 	mu_buf_str(&r->out, r->oneline ? "\n" : "\n\n");
 }
 
-static inline void print_record(struct record *r)
+static inline void print_record(const struct cli *c, struct record *r)
 {
-	fwrite(r->out.data ? (char *)r->out.data : "", 1, r->out.len, stdout);
+	fwrite(r->out.data ? (char *)r->out.data : "", 1, r->out.len, c->out);
 	mu_buf_free(&r->out);
 }
 

@@ -122,19 +122,19 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 		if (all.len && !mu_hostlist_expand((char *)all.data, 65536, a, &names, &n, NULL))
 			mu_hostlist_fold((const char *const *)names, n, &folded);
 		if (sw->block) {
-			printf("BlockName=%s BlockIndex=%u Nodes=%s BlockSize=%zu\n", sw->name, index,
+			fprintf(s->cli->out, "BlockName=%s BlockIndex=%u Nodes=%s BlockSize=%zu\n", sw->name, index,
 			       folded.len ? (char *)folded.data : "", c->n_block_size ? (size_t)c->block_size[0] : n);
 			continue;
 		}
-		printf("SwitchName=%s Level=%u LinkSpeed=1", sw->name, level);
+		fprintf(s->cli->out, "SwitchName=%s Level=%u LinkSpeed=1", sw->name, level);
 		if (folded.len)
-			printf(" Nodes=%s", (char *)folded.data);
+			fprintf(s->cli->out, " Nodes=%s", (char *)folded.data);
 		if (sw->switches && *sw->switches)
-			printf(" Switches=%s", sw->switches);
-		printf("\n");
+			fprintf(s->cli->out, " Switches=%s", sw->switches);
+		fprintf(s->cli->out, "\n");
 	}
 	if (!shown) {
-		printf("Topology information contains no switch or node named %s\n", only);
+		fprintf(s->cli->out, "Topology information contains no switch or node named %s\n", only);
 		return 1;
 	}
 	return 0;
@@ -165,7 +165,7 @@ int scontrol_show_daemons(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 0; i < c->n_node; i++)
 		works =
 		    works || is_here(host, c->node[i]->hostname ? c->node[i]->hostname : c->node[i]->name);
-	printf("%s%s%s\n", leads ? "slurmctld" : "", leads && works ? " " : "", works ? "slurmd" : "");
+	fprintf(s->cli->out, "%s%s%s\n", leads ? "slurmctld" : "", leads && works ? " " : "", works ? "slurmd" : "");
 	return 0;
 }
 
@@ -201,29 +201,29 @@ int scontrol_show_slurmd(struct scontrol *s, char **words, size_t count)
 		cli_error(s->cli, "this host is not a node of the cluster");
 		return 1;
 	}
-	printf("%-24s = ", "Active Steps");
+	fprintf(s->cli->out, "%-24s = ", "Active Steps");
 	for (size_t i = 0; i < n_steps; i++) {
 		const Mu__StepRow *step = steps[i];
 
 		if (step->state != JOB_RUNNING || !step->node_list || !among(a, step->node_list, row->name))
 			continue;
 		if (step->step < 0xfffffff0)
-			printf("%s%u.%u", active++ ? "," : "", step->job, step->step);
+			fprintf(s->cli->out, "%s%u.%u", active++ ? "," : "", step->job, step->step);
 		else
-			printf("%s%u.%s", active++ ? "," : "", step->job, step->name ? step->name : "batch");
+			fprintf(s->cli->out, "%s%u.%s", active++ ? "," : "", step->job, step->name ? step->name : "batch");
 	}
-	printf("%s\n", active ? "" : "NONE");
-	printf("%-24s = %u\n", "Actual CPUs", row->cpus);
-	printf("%-24s = %u\n", "Actual Boards", 1u);
-	printf("%-24s = %u\n", "Actual sockets", row->sockets);
-	printf("%-24s = %u\n", "Actual cores", row->cores_per_socket);
-	printf("%-24s = %u\n", "Actual threads per core", row->threads_per_core);
-	printf("%-24s = %" PRIu64 " MB\n", "Actual real memory", row->real_memory_mib);
-	printf("%-24s = %" PRIu64 " MB\n", "Actual temp disk space", row->tmp_disk_mib);
-	printf("%-24s = %s\n", "Boot time", date_of(a, row->agent_start_usec, "NONE"));
-	printf("%-24s = %s\n", "Hostname", row->name);
-	printf("%-24s = %s\n", "Last slurmctld msg time",
+	fprintf(s->cli->out, "%s\n", active ? "" : "NONE");
+	fprintf(s->cli->out, "%-24s = %u\n", "Actual CPUs", row->cpus);
+	fprintf(s->cli->out, "%-24s = %u\n", "Actual Boards", 1u);
+	fprintf(s->cli->out, "%-24s = %u\n", "Actual sockets", row->sockets);
+	fprintf(s->cli->out, "%-24s = %u\n", "Actual cores", row->cores_per_socket);
+	fprintf(s->cli->out, "%-24s = %u\n", "Actual threads per core", row->threads_per_core);
+	fprintf(s->cli->out, "%-24s = %" PRIu64 " MB\n", "Actual real memory", row->real_memory_mib);
+	fprintf(s->cli->out, "%-24s = %" PRIu64 " MB\n", "Actual temp disk space", row->tmp_disk_mib);
+	fprintf(s->cli->out, "%-24s = %s\n", "Boot time", date_of(a, row->agent_start_usec, "NONE"));
+	fprintf(s->cli->out, "%-24s = %s\n", "Hostname", row->name);
+	fprintf(s->cli->out, "%-24s = %s\n", "Last slurmctld msg time",
 	       date_of(a, row->heard_usec ? row->heard_usec : s->cli->now_usec, "NONE"));
-	printf("%-24s = %s\n", "Version", row->version ? row->version : MU_VERSION);
+	fprintf(s->cli->out, "%-24s = %s\n", "Version", row->version ? row->version : MU_VERSION);
 	return 0;
 }

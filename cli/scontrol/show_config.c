@@ -354,10 +354,10 @@ static void print_section(const struct listing *l, enum section section)
 									       : s->key;
 
 		if (s->section == section)
-			printf("%-23s = %s\n", key,
-			       !strcmp(s->value, UNSET) && !strcmp(key, "PriorityFlags") ? "" : s->value);
+			fprintf(l->cli->out, "%-23s = %s\n", key,
+				!strcmp(s->value, UNSET) && !strcmp(key, "PriorityFlags") ? "" : s->value);
 	}
-	printf("\n");
+	fprintf(l->cli->out, "\n");
 }
 
 static int print_json(const struct listing *l)
@@ -379,17 +379,17 @@ int scontrol_show_config(struct scontrol *s)
 	struct mu_err err = {0};
 
 	if (muster_held_config(s->cli, &row, &err)) {
-		fprintf(stderr, "slurm_load_ctl_conf error: %s\n",
-			err.code == MU_ECONNECT ? mu_strerror(err.code) : err.text);
+		cli_message(s->cli, "slurm_load_ctl_conf error: %s\n",
+			    err.code == MU_ECONNECT ? mu_strerror(err.code) : err.text);
 		return 1;
 	}
 	l.config = row->config;
 	collect(&l);
 	if (s->json)
 		return print_json(&l);
-	printf("Configuration data as of %s\n", date(&l, s->cli->now_usec));
+	fprintf(s->cli->out, "Configuration data as of %s\n", date(&l, s->cli->now_usec));
 	print_section(&l, MAIN);
-	printf("Cgroup Support Configuration:\n");
+	fprintf(s->cli->out, "Cgroup Support Configuration:\n");
 	print_section(&l, CGROUP);
-	return scontrol_ping(s, stdout);
+	return scontrol_ping(s, s->cli->out);
 }

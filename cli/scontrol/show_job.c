@@ -85,7 +85,7 @@ static void show_job(const struct scontrol *s, const Mu__JobRow *job)
 	}
 	line(&r);
 	end_record(&r);
-	print_record(&r);
+	print_record(s->cli, &r);
 }
 
 static bool all_found(const struct cli_job_id *id, size_t ids, Mu__JobRow *const *rows, size_t count)
@@ -115,14 +115,14 @@ static int show_history(struct scontrol *s, const struct cli_job_id *id, size_t 
 		if (life_task(s->cli, &id[i], false, &job))
 			rc |= 1;
 		else
-			rc |= (s->trail ? life_trail : life_job)(s->cli, job, s->json, stdout);
+			rc |= (s->trail ? life_trail : life_job)(s->cli, job, s->json, s->cli->out);
 	}
 	return cli_model_list_end(s->cli, rc);
 }
 
-static int unknown_job(void)
+static int unknown_job(const struct cli *c)
 {
-	fprintf(stderr, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
+	cli_message(c, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
 	return 1;
 }
 
@@ -134,7 +134,7 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	size_t ids, n;
 
 	if (scontrol_ids(s, words, count, &id, &ids, &err)) {
-		fprintf(stderr, "scontrol_print_job error: %s\n", mu_strerror(MU_EJOBID));
+		cli_message(s->cli, "scontrol_print_job error: %s\n", mu_strerror(MU_EJOBID));
 		return 1;
 	}
 	if (s->history || s->trail)
@@ -143,7 +143,8 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 		if (err.code != MU_EJOBID || ids != 1 || !id->has_task || s->json ||
 		    scontrol_load_jobs(s, &(struct cli_job_id){.job = id->job}, 1, &rows, &n, &err))
 			return show_load_error(s, "jobs", &err);
-		printf("Job %s not found\n", words[0]); /* the array exists, but not that task */
+		fprintf(s->cli->out, "Job %s not found\n",
+			words[0]); /* the array exists, but not that task */
 		return 1;
 	}
 	scontrol_say_loaded(s, n);
@@ -153,6 +154,6 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	for (size_t i = 0; i < n; i++)
 		show_job(s, rows[i]);
 	if (!n && !ids && !s->cli->quiet)
-		printf("No jobs in the system\n");
-	return all_found(id, ids, rows, n) ? 0 : unknown_job();
+		fprintf(s->cli->out, "No jobs in the system\n");
+	return all_found(id, ids, rows, n) ? 0 : unknown_job(s->cli);
 }

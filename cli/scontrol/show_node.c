@@ -198,7 +198,7 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 	}
 	node_notes(&r, n);
 	end_record(&r);
-	print_record(&r);
+	print_record(sc->cli, &r);
 }
 
 static int load_partitions(struct scontrol *s, Mu__PartitionRow ***ret, size_t *ret_count, struct mu_err *err)
@@ -264,7 +264,7 @@ static void print_nodes_json(struct cli *c, Mu__NodeRow *const *nodes, size_t co
 		}
 		cli_model_node(&m.json, c, nodes[i], in, in_count);
 	}
-	json_array_end(&m.json);
+	cli_model_records_end(&m);
 	cli_model_last_update(&m);
 	cli_model_end(&m);
 }
@@ -287,7 +287,7 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	for (size_t i = 0; s->history && i < wanted; i++)
-		rc |= life_node(s->cli, names[i], s->json, stdout);
+		rc |= life_node(s->cli, names[i], s->json, s->cli->out);
 	if (s->history)
 		return rc;
 	ask.has_what = 1;
@@ -320,7 +320,7 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 		show_one_node(s, nodes[i], parts, n_parts);
 	for (size_t i = 0; i < wanted && !s->json && !s->cli->quiet; i++) {
 		if (!mu_map_get_str(&by_name, names[i]))
-			printf("Node %s not found\n", names[i]);
+			fprintf(s->cli->out, "Node %s not found\n", names[i]);
 	}
 	return shown < wanted;
 }
@@ -461,7 +461,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 	}
 	put_power_settings(&r, p);
 	end_record(&r);
-	print_record(&r);
+	print_record(sc->cli, &r);
 }
 
 int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
@@ -499,16 +499,16 @@ int scontrol_show_partitions(struct scontrol *s, char **words, size_t count)
 			show_one_partition(s, rows[i], tres);
 	}
 	if (s->json) {
-		json_array_end(&m.json);
+		cli_model_records_end(&m);
 		cli_model_last_update(&m);
 		cli_model_end(&m);
 	}
 	if (count && !shown) {
 		if (!s->json && !s->cli->quiet)
-			printf("Partition %s not found\n", words[0]);
+			fprintf(s->cli->out, "Partition %s not found\n", words[0]);
 		return 1;
 	}
 	if (!shown && !s->json)
-		printf("No partitions in the system\n");
+		fprintf(s->cli->out, "No partitions in the system\n");
 	return 0;
 }

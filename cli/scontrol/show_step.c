@@ -2,6 +2,7 @@
 #include "cli/scontrol/show_step.h"
 
 #include "cli/args/filter.h"
+#include "cli/client/message.h"
 #include "cli/client/steps.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
@@ -83,7 +84,7 @@ static void show_step(const struct scontrol *s, const struct cli_step *entry)
 	mu_buf_str(&r.out, "ResvPorts=(null)");
 	put_request(&r, step);
 	end_record(&r);
-	print_record(&r);
+	print_record(s->cli, &r);
 }
 
 static bool is_named(const struct cli_step *entry, const struct cli_job_id *id, size_t ids)
@@ -94,10 +95,10 @@ static bool is_named(const struct cli_step *entry, const struct cli_job_id *id, 
 	return ids == 0;
 }
 
-static int load_error(const char *word, const struct mu_err *err)
+static int load_error(const struct cli *c, const char *word, const struct mu_err *err)
 {
-	fprintf(stderr, "scontrol: error: scontrol_print_step: slurm_get_job_steps(%s) failed: %s\n", word,
-		err->code == MU_EJOBID ? mu_strerror(err->code) : err->text);
+	cli_message(c, "scontrol: error: scontrol_print_step: slurm_get_job_steps(%s) failed: %s\n", word,
+		    err->code == MU_EJOBID ? mu_strerror(err->code) : err->text);
 	return 1;
 }
 
@@ -110,12 +111,12 @@ int scontrol_show_steps(struct scontrol *s, char **words, size_t count)
 	size_t ids = 0, n, shown = 0;
 
 	if (count && scontrol_ids(s, words, count, &id, &ids, &err))
-		return load_error(words[0], &err);
+		return load_error(s->cli, words[0], &err);
 	for (size_t i = 0; i < ids; i++)
 		cli_filter_id(s->cli, &query, &id[i]);
 	query.has_skip_hidden = query.skip_hidden = !s->all && !ids;
 	if (cli_steps_load(s->cli, &query, id, ids, &steps, &n, &err))
-		return load_error(count ? words[0] : "", &err);
+		return load_error(s->cli, count ? words[0] : "", &err);
 	if (s->json)
 		cli_model_list(s->cli, "steps");
 	for (size_t i = 0; i < n; i++) {
@@ -130,8 +131,8 @@ int scontrol_show_steps(struct scontrol *s, char **words, size_t count)
 	if (s->json)
 		cli_model_list_end(s->cli, 0);
 	else if (!shown && ids && !s->cli->quiet)
-		printf("Job step %s not found\n", words[0]);
+		fprintf(s->cli->out, "Job step %s not found\n", words[0]);
 	else if (!shown && !s->cli->quiet)
-		printf("No job steps in the system\n");
+		fprintf(s->cli->out, "No job steps in the system\n");
 	return ids && !shown;
 }

@@ -68,7 +68,7 @@ int scontrol_completing(struct scontrol *s)
 	ask_nodes.what = MU__WHAT__WHAT_NODES;
 	if (cli_query_all(s->cli, &ask, &mu__job_row__descriptor, &jobs, &n, &err) ||
 	    cli_query_all(s->cli, &ask_nodes, &mu__node_row__descriptor, &nodes, &n_nodes, &err)) {
-		fprintf(stderr, "slurm_load_jobs error: %s\n",
+		cli_message(s->cli, "slurm_load_jobs error: %s\n",
 			err.code == MU_ECONNECT ? mu_strerror(err.code) : err.text);
 		return 1;
 	}
@@ -82,13 +82,13 @@ int scontrol_completing(struct scontrol *s)
 		if (job->state != JOB_COMPLETING)
 			continue;
 		mu_span_print(sec > 0 ? sec : 0, 0, span);
-		printf("JobId=%u EndTime=%s CompletingTime=%s", job->id,
+		fprintf(s->cli->out, "JobId=%u EndTime=%s CompletingTime=%s", job->id,
 		       date_of(&s->cli->arena, job->end_usec), span);
 		if (left)
-			printf(" Nodes(COMPLETING)=%s", left);
+			fprintf(s->cli->out, " Nodes(COMPLETING)=%s", left);
 		if (down)
-			printf(" Nodes(DOWN)=%s", down);
-		printf("\n");
+			fprintf(s->cli->out, " Nodes(DOWN)=%s", down);
+		fprintf(s->cli->out, "\n");
 	}
 	return 0;
 }
@@ -118,6 +118,6 @@ int scontrol_errnumstr(struct scontrol *s, const char *word)
 			text = mu_strerror(known[i].code);
 	if (!text)
 		text = number < 0 ? mu_strerror((int)number) : strerror((int)number);
-	printf("%s\n", text);
+	fprintf(s->cli->out, "%s\n", text);
 	return 0;
 }

@@ -44,7 +44,7 @@ static int send(struct scontrol *s, Mu__Event *event, const char *what)
 	request.ask_case = MU__REQUEST__ASK_EVENT;
 	request.event = &ask;
 	if (cli_ask_done(s->cli, &request, &reply, &err)) {
-		fprintf(stderr, "%s: %s\n", what, scontrol_refusal(&err));
+		cli_message(s->cli, "%s: %s\n", what, scontrol_refusal(&err));
 		return 1;
 	}
 	return 0;
@@ -198,25 +198,25 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		if (strcasecmp(p->key, "fenced") == 0) {
 			u.has_fenced = u.fenced = 1;
 		} else if (set_node_key(s, p, &u, &err)) {
-			fprintf(stderr, "%s\nRequest aborted\n", err.text);
+			cli_message(s->cli, "%s\nRequest aborted\n", err.text);
 			return 1;
 		}
 	}
 	if (!said) {
-		fprintf(stderr, "No changes specified\n");
+		cli_message(s->cli, "No changes specified\n");
 		return 1;
 	}
 	if (u.state &&
 	    (strcmp(u.state, "DOWN") == 0 || strcmp(u.state, "DRAIN") == 0 || strcmp(u.state, "FAIL") == 0) &&
 	    (!u.reason || !*u.reason)) {
-		fprintf(stderr, "%s\n", mu_strerror(MU_EREASON));
+		cli_message(s->cli, "%s\n", mu_strerror(MU_EREASON));
 		return 1;
 	}
 	e.kind_case = MU__EVENT__KIND_NODE_UPDATE;
 	e.node_update = &u;
 	return send(s, &e, "slurm_update error");
 bad_name:
-	fprintf(stderr, "slurm_update error: %s\n", mu_strerror(MU_ENODENAME));
+	cli_message(s->cli, "slurm_update error: %s\n", mu_strerror(MU_ENODENAME));
 	return 1;
 }
 
@@ -345,9 +345,9 @@ static int change_partition(struct scontrol *s, const struct scontrol_pair *pair
 	return send(s, &e, create ? "Error creating the partition" : "slurm_update error");
 }
 
-static int too_few(const char *verb)
+static int too_few(const struct cli *c, const char *verb)
 {
-	fprintf(stderr, "too few arguments for %s keyword\n", verb);
+	cli_message(c, "too few arguments for %s keyword\n", verb);
 	return 1;
 }
 
@@ -373,7 +373,7 @@ int scontrol_update(struct scontrol *s, char **words, size_t count)
 	struct mu_err err = {0};
 
 	if (!count)
-		return too_few("update");
+		return too_few(s->cli, "update");
 	if (names_reservation(words, count, false)) {
 		size_t skip = strchr(words[0], '=') || strcasecmp(words[0], "skip") == 0 ? 0 : 1;
 
@@ -412,7 +412,7 @@ int scontrol_update(struct scontrol *s, char **words, size_t count)
 		if (scontrol_is_key(pairs[i].key, "PartitionName", 3) && pairs[i].value)
 			return change_partition(s, pairs, count, false);
 	}
-	fprintf(stderr, "No valid entity in update command\n"
+	cli_message(s->cli, "No valid entity in update command\n"
 			"Input line must include \"NodeName\", \"PartitionName\", \"Reservation\", \"JobId\", or \"StepId\"\n");
 	return 1;
 }
@@ -423,7 +423,7 @@ int scontrol_create(struct scontrol *s, char **words, size_t count)
 	struct mu_err err = {0};
 
 	if (!count)
-		return too_few("create");
+		return too_few(s->cli, "create");
 	if (names_reservation(words, count, true)) {
 		size_t skip = strchr(words[0], '=') ? 0 : 1;
 
@@ -456,7 +456,7 @@ int scontrol_delete(struct scontrol *s, char **words, size_t count)
 	Mu__PartitionConf conf = MU__PARTITION_CONF__INIT;
 
 	if (!count)
-		return too_few("delete");
+		return too_few(s->cli, "delete");
 	if (count == 1 && scontrol_names_reservation(words[0]))
 		return scontrol_delete_reservation(s, strchr(words[0], '=') + 1);
 	if (count == 2 && !strchr(words[0], '=') &&

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/scontrol/scontrol.h"
@@ -266,9 +267,9 @@ static int update_one(struct scontrol *s, Mu__JobUpdate *u, const struct cli_job
 	if (!cli_component(s->cli, id, &u->job, &err) && !cli_ask_done(s->cli, &request, NULL, &err))
 		return u->spec->has_nodes_min || u->spec->nodes_required ? scontrol_resized(s, id) : 0;
 	if (id->has_task && err.code == MU_EJOBID)
-		fprintf(stderr, "%u_%s: %s\n", id->job, id->tasks, mu_strerror(err.code));
+		cli_message(s->cli, "%u_%s: %s\n", id->job, id->tasks, mu_strerror(err.code));
 	else
-		fprintf(stderr, "%s for job %u\n", scontrol_job_refusal(s, id->job, err.code, err.text), id->job);
+		cli_message(s->cli, "%s for job %u\n", scontrol_job_refusal(s, id->job, err.code, err.text), id->job);
 	return 1;
 }
 
@@ -363,11 +364,11 @@ int scontrol_update_jobs(struct scontrol *s, const struct scontrol_pair *pairs, 
 	a.update.spec = &a.spec;
 	if (read_words(&a, pairs, count, &id, &ids, &err) ||
 	    cli_spec_make(&a.args, &s->cli->arena, &a.spec, &err) || cli_spec_check(&a.spec, &err)) {
-		fprintf(stderr, "%s\n", err.text);
+		cli_message(s->cli, "%s\n", err.text);
 		return 1;
 	}
 	if (count < 2) {
-		fprintf(stderr, "No changes specified\n");
+		cli_message(s->cli, "No changes specified\n");
 		return 1;
 	}
 	rc = 0;

@@ -113,6 +113,6 @@ int scontrol_update_step(struct scontrol *s, const struct scontrol_pair *pairs, 
 	if (!rc)
 		rc = change(s->cli, &id, (how == '+') - (how == '-'), sec, &err);
 	if (rc)
-		fprintf(stderr, "slurm_update error: %s\n", err.text);
+		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 	return rc != 0;
 }

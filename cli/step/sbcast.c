@@ -107,7 +107,7 @@ static int copy(struct cli *c, const struct cli_args *args, const struct cli_job
 				      ? mu_arena_printf(&c->arena, "@%lld", (long long)st->st_mtim.tv_sec)
 				      : "",
 				  t->is_library ? "1" : ""};
-	struct cli srun = {.name = "srun", .command = MU_SRUN};
+	struct cli srun = cli_child(c, "srun", MU_SRUN);
 	int count = 0, rc;
 
 	while (count < WORDS_MAX && words[count])

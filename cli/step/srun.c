@@ -651,7 +651,7 @@ static int broadcast(struct srun *s)
 	if (pid == 0) {
 		char *words[] = {"-f", mu_arena_printf(a, "--jobid=%u", s->job.job), libraries ? "--send-libs" : "--send-libs=no",
 				 excluded ? mu_arena_printf(a, "--exclude=%s", excluded) : "-f", program, (char *)where};
-		struct cli sbcast = {.name = "sbcast", .command = MU_SBCAST};
+		struct cli sbcast = cli_child(s->cli, "sbcast", MU_SBCAST);
 
 		unsetenv("SLURM_STEP_ID");
 		_exit(cli_sbcast(&sbcast, sizeof words / sizeof *words, words));

@@ -166,24 +166,6 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	}
 }
 
-int cli_bad_value(const struct cli_given *given, struct mu_err *err)
-{
-	static const int exit_1[] = {OPT_cpu_bind,	OPT_exclude,   OPT_extra_node_info,
-				     OPT_gpus_per_node, OPT_gres,      OPT_nodelist,
-				     OPT_hint,		OPT_propagate, OPT_switches};
-	int code = MU_ESYNTAX;
-
-	if (!err)
-		return code;
-	if (err->cause == MU_CAUSE_OPTION_NUMBER || err->code == MU_EPATH)
-		return err->code;
-	for (size_t i = 0; i < sizeof exit_1 / sizeof *exit_1; i++)
-		code = given->option->id == exit_1[i] ? MU_EINVAL : code;
-	if (err->cause != MU_CAUSE_OPTION_VALUE)
-		mu_wrap(err, "Invalid --%s specification", given->option->name);
-	return err->code = code;
-}
-
 static bool both_given(const struct cli_args *args, int first, int second)
 {
 	const struct cli_given *a = cli_args_last(args, first), *b = cli_args_last(args, second);

@@ -15,9 +15,6 @@ int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err 
 int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err);
 /* Whether --slurmd-debug applies. Tells a user who may not use it. */
 bool cli_wants_node_debug(struct cli *c, const struct cli_args *args);
-/* Completes ERR, the failure to parse GIVEN, so that it names the option. Returns its code: MU_ESYNTAX for the
- * values for which Slurm exits with 255. */
-int cli_bad_value(const struct cli_given *given, struct mu_err *err);
 /* Compares a new job's options with the cluster's configuration, which it asks for only if one of them needs it.
  * Warns of --core-spec and --thread-spec where they have no effect. Refuses an --acctg-freq that samples less often
  * than JobAcctGatherFrequency. */

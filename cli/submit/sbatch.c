@@ -435,14 +435,14 @@ static void warn_of_directives(struct cli *c, const struct script *script)
 	const struct cli_foreign *foreign = &script->foreign;
 
 	for (size_t i = 0; i < foreign->unknowns; i++)
-		cli_say(c, "warning: %s", foreign->unknown[i]);
+		cli_warning(c, "%s", foreign->unknown[i]);
 	bool invisible = false, at_terminal = !c->quiet && isatty(STDERR_FILENO);
 	const char *lost = cli_script_lost_directive(script->text, script->len, &c->arena, &invisible);
 
 	if (lost && (at_terminal || invisible))
-		cli_say(c, "warning: %s", lost);
+		cli_warning(c, "%s", lost);
 	for (size_t i = 0; at_terminal && i < foreign->untranslateds; i++)
-		cli_say(c, "warning: %s", foreign->untranslated[i]);
+		cli_warning(c, "%s", foreign->untranslated[i]);
 }
 
 /* The options of every component: of the line, of the script's part for it, of the environment. --wrap's text

@@ -1,7 +1,6 @@
 /* cli/submit/spec.c: see spec.h. Options with a plain field are set by their row; those with a meaning of their own
  * are here, one case each. */
 #include "cli/submit/host_file.h"
-#include "cli/submit/option_check.h"
 #include "cli/submit/spec.h"
 
 #include <ctype.h>
@@ -606,7 +605,7 @@ void cli_spec_fit_nodes(const struct cli *c, Mu__JobSpec *spec)
 {
 	if (!spec->has_ntasks || !spec->has_nodes_min || !spec->ntasks || spec->ntasks >= spec->nodes_min)
 		return;
-	cli_say(c, "warning: can't run %u processes on %u nodes, setting nnodes to %u", spec->ntasks,
+	cli_warning(c, "can't run %u processes on %u nodes, setting nnodes to %u", spec->ntasks,
 		spec->nodes_min, spec->ntasks);
 	spec->nodes_min = spec->nodes_max = spec->ntasks;
 }
@@ -614,8 +613,8 @@ void cli_spec_fit_nodes(const struct cli *c, Mu__JobSpec *spec)
 void cli_spec_drop_ntasks_per_node(const struct cli *c, Mu__JobSpec *spec)
 {
 	if (c)
-		cli_say(c,
-			"warning: can't honor --ntasks-per-node set to %u which doesn't match the requested tasks %u "
+		cli_warning(c,
+			"can't honor --ntasks-per-node set to %u which doesn't match the requested tasks %u "
 			"with the number of requested nodes %u. Ignoring --ntasks-per-node.",
 			spec->ntasks_per_node, spec->ntasks, spec->nodes_min);
 	spec->has_ntasks_per_node = spec->ntasks_per_node = 0;

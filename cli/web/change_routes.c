@@ -9,15 +9,6 @@
 #include "cli/web/reply.h"
 #include "cli/web/submit.h"
 
-/* These commands print text for people. */
-static int run_quietly(struct web_request *r, const struct web_words *words)
-{
-	int code = web_command_run(r, words, MU_EINVAL);
-
-	mu_buf_reset(&r->out);
-	return code;
-}
-
 /* Commands would also take job names and lists. */
 static int parse_job_id(struct web_request *r, const char *text, struct cli_job_id *ret)
 {
@@ -36,7 +27,7 @@ static int hold_or_release(struct web_request *r, bool hold)
 	web_words_add(r, &words, "scontrol");
 	web_words_add(r, &words, hold ? "hold" : "release");
 	web_words_add(r, &words, "%s", r->path_param);
-	return run_quietly(r, &words);
+	return web_command_run(r, &words, MU_EINVAL);
 }
 
 static int update_job(struct web_request *r)
@@ -56,7 +47,7 @@ static int update_job(struct web_request *r)
 	if (words.count == fixed && !json_is_boolean(hold))
 		return mu_fail(&r->err, MU_EINVAL, "The body has no field that changes the job%s%s",
 			       r->warning_count ? ". " : "", r->warning_count ? r->warning[0] : "");
-	if (words.count > fixed && run_quietly(r, &words))
+	if (words.count > fixed && web_command_run(r, &words, MU_EINVAL))
 		return r->err.code;
 	if (json_is_boolean(hold) && hold_or_release(r, json_is_true(hold)))
 		return words.count > fixed ? mu_wrap(&r->err, "The other fields were changed, but not hold")
@@ -101,7 +92,7 @@ static int update_node(struct web_request *r)
 	if (name && strcmp(name, r->path_param) != 0)
 		return mu_fail(&r->err, MU_EINVAL, "name is %.64s, but the path names node %s", name,
 			       r->path_param);
-	return run_quietly(r, &words);
+	return web_command_run(r, &words, MU_EINVAL);
 }
 
 /* ---- cancellations ---- */
@@ -143,7 +134,7 @@ static int cancel_job(struct web_request *r)
 	if (parse_job_id(r, r->path_param, &id) || add_signal_flags(r, web_query(r, "flags"), &words))
 		return r->err.code;
 	web_words_add(r, &words, "%s", r->path_param);
-	int code = run_quietly(r, &words);
+	int code = web_command_run(r, &words, MU_EINVAL);
 	/* scancel is silent about a job that is unknown or has ended. */
 	const struct web_verdict *verdict = verdict_at(r, 0);
 	if (verdict)
@@ -204,7 +195,7 @@ static int cancel_jobs(struct web_request *r)
 
 	if (web_body_parse(r, &filter) || cancel_words(r, filter, &words))
 		return r->err.code;
-	int code = run_quietly(r, &words);
+	int code = web_command_run(r, &words, MU_EINVAL);
 	if (code && (!verdict_at(r, 0) || (r->upstream_err.code && !web_is_about_job(code))))
 		return code;
 	json_t *status = json_array();

@@ -2,67 +2,40 @@
 #include "cli/web/command.h"
 
 #include <assert.h>
-#include <jansson.h>
 #include <stdarg.h>
-#include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "cli/accounting/sacct.h"
-#include "cli/accounting/sreport.h"
 #include "cli/accounting/sshare.h"
+#include "cli/args/option.h"
 #include "cli/client/ask.h"
-#include "cli/muster.h"
+#include "cli/history/why.h"
 #include "cli/queue/scancel.h"
 #include "cli/queue/sdiag.h"
-#include "cli/queue/sinfo.h"
-#include "cli/queue/sprio.h"
 #include "cli/queue/squeue.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
 
-enum { MESSAGES_MAX = 64 << 10 };
+/* The only verb of muster that the server has. */
+static int run_why(struct cli *c, int argc, char **argv)
+{
+	struct cli_args args = {0};
+	int rc;
+
+	return cli_begin(c, argc, argv, true, &args, &rc)
+		   ? rc
+		   : muster_why(c, args.word_count - 1, args.words + 1);
+}
 
 static const struct command {
 	const char *name;
 	int (*run)(struct cli *c, int argc, char **argv);
 } commands[] = {
-    {"muster", cli_muster},   {"sacct", cli_sacct},	  {"sacctmgr", cli_sacctmgr},
-    {"scancel", cli_scancel}, {"scontrol", cli_scontrol}, {"sdiag", cli_sdiag},
-    {"sinfo", cli_sinfo},     {"sprio", cli_sprio},	  {"squeue", cli_squeue},
-    {"sreport", cli_sreport}, {"sshare", cli_sshare},
+    {"muster", run_why},	{"sacct", cli_sacct}, {"sacctmgr", cli_sacctmgr}, {"scancel", cli_scancel},
+    {"scontrol", cli_scontrol}, {"sdiag", cli_sdiag}, {"squeue", cli_squeue},	  {"sshare", cli_sshare},
 };
-
-static _Thread_local struct web_request *current;
-
-static ssize_t write_output(void *cookie, const char *data, size_t len)
-{
-	if (!current)
-		return write(STDOUT_FILENO, data, len);
-	if (current->out.len <= WEB_REPLY_MAX)
-		mu_buf_add(&current->out, data, len);
-	return (ssize_t)len;
-}
-
-static ssize_t write_message(void *cookie, const char *data, size_t len)
-{
-	if (!current)
-		return write(STDERR_FILENO, data, len);
-	if (current->messages.len <= MESSAGES_MAX)
-		mu_buf_add(&current->messages, data, len);
-	return (ssize_t)len;
-}
-
-static FILE *open_stream(cookie_write_function_t *write_function)
-{
-	FILE *stream = fopencookie(NULL, "w", (cookie_io_functions_t){.write = write_function});
-
-	if (!stream || setvbuf(stream, NULL, _IONBF, 0))
-		abort();
-	return stream;
-}
 
 void web_command_init(void)
 {
@@ -76,16 +49,6 @@ void web_command_init(void)
 	if (notify_socket)
 		(void)setenv("NOTIFY_SOCKET", notify_socket, 1);
 	tzset();
-	stdout = open_stream(write_output);
-	stderr = open_stream(write_message);
-}
-
-void web_command_attach(struct web_request *r)
-{
-	/* A buffer in a shared stream would mix the replies to different users. */
-	assert(__fbufsize(stdout) <= 1 && __fbufsize(stderr) <= 1);
-	current = r;
-	cli_caller_set(r ? &r->caller : NULL);
 }
 
 void web_words_add(struct web_request *r, struct web_words *words, const char *format, ...)
@@ -110,40 +73,25 @@ void web_words_add(struct web_request *r, struct web_words *words, const char *f
 	free(word);
 }
 
-/* Without "NAME: " and "error: ". */
-static const char *strip_prefixes(const char *line, const char *name)
+/* Moves the lines of r->result.messages to the warnings, or if JOINED is given, to that. */
+static void take_messages(struct web_request *r, struct mu_buf *joined)
 {
-	const char *const prefixes[] = {name, "error", "warning", "fatal"};
-
-	line += strspn(line, " ");
-	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
-		size_t len = strlen(prefixes[i]);
-
-		if (strncmp(line, prefixes[i], len) == 0 && strncmp(line + len, ": ", 2) == 0)
-			line += len + 2;
-	}
-	return line;
-}
-
-/* Moves the lines of r->messages to the warnings, or if JOINED is given, to that. */
-static void take_messages(struct web_request *r, const char *name, struct mu_buf *joined)
-{
-	char *rest = r->messages.len ? (char *)r->messages.data : NULL;
+	char *rest = r->result.messages.len ? (char *)r->result.messages.data : NULL;
 
 	for (char *line; (line = strsep(&rest, "\n"));) {
-		const char *text = strip_prefixes(line, name);
+		const char *text = line + strspn(line, " ");
 
 		if (*text && joined)
 			mu_buf_printf(joined, "%s%s", joined->len ? "; " : "", text);
 		else if (*text)
 			web_warn(r, "%s", text);
 	}
-	mu_buf_reset(&r->messages);
+	mu_buf_reset(&r->result.messages);
 }
 
 void web_command_take_warnings(struct web_request *r)
 {
-	take_messages(r, r->cli.name, NULL);
+	take_messages(r, NULL);
 }
 
 int web_command_run(struct web_request *r, const struct web_words *words, int default_code)
@@ -151,20 +99,20 @@ int web_command_run(struct web_request *r, const struct web_words *words, int de
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const struct command *command = NULL;
 
-	assert(current == r && r->user && words->count);
+	assert(cli_caller() == &r->caller && r->user && words->count);
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
 		if (strcmp(commands[i].name, words->word[0]) == 0)
 			command = &commands[i];
 	assert(command);
-	struct cli c = {.name = command->name, .command = mu_command_parse(command->name)};
+	struct cli c = cli_child(&r->cli, command->name, mu_command_parse(command->name));
 
 	r->upstream_err = (struct mu_err){0};
 	int exit_code = command->run(&c, (int)words->count - 1, words->word + 1);
 	cli_done(&c);
-	if (r->route->flags & WEB_REPORT && r->out.len)
+	if (r->route->flags & WEB_REPORT && r->result.json.len)
 		exit_code = 0;
-	take_messages(r, command->name, exit_code ? &text : NULL);
-	if (r->out.len > WEB_REPLY_MAX)
+	take_messages(r, exit_code ? &text : NULL);
+	if (r->result.json.len > WEB_REPLY_MAX)
 		return mu_fail(&r->err, MU_ELIMIT, "The reply exceeds %d MiB; narrow the query with filters",
 			       WEB_REPLY_MAX >> 20);
 	if (!exit_code)
@@ -202,15 +150,6 @@ static void add_params(struct web_request *r, struct web_words *words)
 		web_words_add(r, words, "--at=%s", web_query_time(r, "at"));
 }
 
-static bool has_empty_list(const struct web_request *r)
-{
-	json_t *reply = json_loadb((const char *)r->out.data, r->out.len, JSON_DECODE_INT_AS_REAL, NULL);
-	bool empty = reply && json_array_size(json_object_get(reply, r->route->list)) == 0;
-
-	json_decref(reply);
-	return empty;
-}
-
 int web_command_route(struct web_request *r)
 {
 	const struct web_route *route = r->route;
@@ -219,7 +158,7 @@ int web_command_route(struct web_request *r)
 	add_template(r, &words);
 	add_params(r, &words);
 	int code = web_command_run(r, &words, route->missing ? route->missing : MU_EINVAL);
-	if (!route->missing || (code ? code != route->missing : !route->list || !has_empty_list(r)))
+	if (!route->missing || (code ? code != route->missing : !r->result.no_records))
 		return code;
 	/* Clients recognize an unknown node by the start of this text. */
 	const char *noun_end = strrchr(route->path, '/');

@@ -1,7 +1,6 @@
 /* cli/web/command.h: runs the code of Muster's commands on a request's thread, as its caller.
  *
- * This is how REST and --json stay the same. The process's stdout and stderr streams are replaced by unbuffered
- * ones that append to the buffers of the current thread's request. */
+ * This is how REST and --json stay the same. */
 #ifndef CLI_WEB_COMMAND_H
 #define CLI_WEB_COMMAND_H
 
@@ -9,12 +8,8 @@
 
 enum { WEB_REPLY_MAX = 1 << 30 };
 
-/* Replaces the streams, and removes the environment, in which commands look for options. Call it once, before
- * any thread starts. */
+/* Removes the environment, in which commands look for options. Call it once, before any thread starts. */
 void web_command_init(void);
-
-/* Makes R the request of this thread: its caller and its buffers. NULL ends that. */
-void web_command_attach(struct web_request *r);
 
 /* A command line. Zero-initialise it; the words are in the request's arena. */
 struct web_words {
@@ -24,7 +19,7 @@ struct web_words {
 void web_words_add(struct web_request *r, struct web_words *words, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Runs WORDS, whose first is the command's name. Its output is appended to r->out and its messages become
+/* Runs WORDS, whose first is the command's name. Its JSON goes to r->result and its messages become
  * warnings. If it fails, they become r->err instead, with the controller's code, or with DEFAULT_CODE if no
  * controller refused anything. Returns 0 or that code. */
 int web_command_run(struct web_request *r, const struct web_words *words, int default_code);

@@ -92,7 +92,7 @@ static bool next_piece(struct web_request *r, struct mu_buf *out)
 	struct mu_err err = {0};
 	int code = 0;
 
-	mu_buf_reset(&r->messages);
+	mu_buf_reset(&r->result.messages);
 	if (r->out.len) { /* the first page */
 		mu_buf_add(out, r->out.data, r->out.len);
 		mu_buf_free(&r->out);

@@ -231,7 +231,7 @@ static int serve(const struct settings *s, struct mu_err *err)
 	sigaddset(&signals, SIGINT);
 	sigaddset(&signals, SIGTERM);
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
-	daemon_start(false);
+	daemon_start_foreground();
 	web_upstream_choose_addresses();
 	web_limits_init(&s->limits);
 	web_command_init();

@@ -23,31 +23,18 @@ static unsigned status_of(const struct web_request *r)
 }
 
 /* The meta part names the cluster, so it is only for those who have authenticated. */
-static void write_envelope(struct web_request *r)
+static void begin_reply(struct web_request *r)
 {
 	struct cli_model m = {0};
 
-	mu_buf_reset(&r->out);
-	if (!r->user) {
-		mu_buf_str(&r->out, "{\"errors\":");
-		return;
+	if (r->user && (r->err.code || !r->result.json.len)) {
+		cli_model_begin(&r->cli, &m);
+		cli_model_end(&m);
 	}
-	cli_model_begin(&r->cli, &m);
-	cli_model_end(&m);
-}
-
-/* Removes the last two members, errors and warnings. False if the text has none. */
-static bool cut_notes(struct mu_buf *out)
-{
-	static const char key[] = "\"errors\":";
-
-	for (size_t end = out->len; end >= sizeof key - 1; end--) {
-		if (memcmp(out->data + end - (sizeof key - 1), key, sizeof key - 1) == 0) {
-			out->len = end - (sizeof key - 1);
-			return true;
-		}
-	}
-	return false;
+	mu_buf_free(&r->out);
+	r->out = r->result.json;
+	r->result.json = (struct mu_buf){0};
+	mu_buf_str(&r->out, r->user ? "," : "{");
 }
 
 static void write_notes(struct web_request *r)
@@ -77,12 +64,9 @@ static void write_notes(struct web_request *r)
 
 unsigned web_reply_finish(struct web_request *r)
 {
-	if (r->err.code || !r->out.len)
-		write_envelope(r);
-	if (!r->err.code && !r->members.len && !r->warning_count)
+	if (!r->err.code && r->out.len)
 		return status_of(r);
-	if (!cut_notes(&r->out))
-		return status_of(r);
+	begin_reply(r);
 	if (r->members.len)
 		mu_buf_printf(&r->out, "%s,", (const char *)r->members.data);
 	else if (r->err.code && r->route && r->route->list)

@@ -4,7 +4,7 @@
 
 #include "cli/web/core/request.h"
 
-/* Completes r->out, which is empty or has what cli_model_end wrote, with r->members, r->err and the warnings.
+/* Unless the handler has written r->out itself, builds it from r->result, r->members, r->err and the warnings.
  * After an error the output is dropped. Returns the HTTP status. */
 unsigned web_reply_finish(struct web_request *r);
 

@@ -190,9 +190,9 @@ static ssize_t read_stream(void *arg, uint64_t offset, char *out, size_t capacit
 	if (x->pending_sent == x->pending.len) {
 		mu_buf_reset(&x->pending);
 		x->pending_sent = 0;
-		web_command_attach(x->request);
+		cli_caller_set(&x->request->caller);
 		bool goes_on = x->request->stream_next(x->request, &x->pending);
-		web_command_attach(NULL);
+		cli_caller_set(NULL);
 		if (!goes_on)
 			return MHD_CONTENT_READER_END_OF_STREAM;
 	}
@@ -215,7 +215,7 @@ static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connec
 			x->file.fd = -1;
 		return queue(x, connection, 200, x->file.type, response);
 	}
-	web_command_attach(r);
+	cli_caller_set(&r->caller);
 	if (!r->err.code) {
 		int code = r->route->handle ? r->route->handle(r) : web_command_route(r);
 
@@ -224,7 +224,7 @@ static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connec
 	}
 	bool streams = !r->err.code && r->stream_next;
 	unsigned status = streams ? 200 : web_reply_finish(r);
-	web_command_attach(NULL);
+	cli_caller_set(NULL);
 	if (streams)
 		return queue(
 		    x, connection, status, "text/event-stream",
@@ -254,9 +254,9 @@ static struct exchange *begin(struct MHD_Connection *connection, const char *url
 	*x = (struct exchange){.request = r, .file.fd = -1, .began_msec = cli_mono_msec()};
 	x->method = mu_arena_strdup(&r->arena, method);
 	x->path = normalize_path(&r->arena, url);
-	web_command_attach(r);
+	cli_caller_set(&r->caller);
 	(void)admit(x, connection);
-	web_command_attach(NULL);
+	cli_caller_set(NULL);
 	return x;
 }
 

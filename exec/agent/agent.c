@@ -45,6 +45,7 @@
 #include "exec/agent/timeouts.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
+#include "log/auth/auth_rotation.h"
 #include "log/os/clock.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
@@ -603,6 +604,7 @@ static void print_node(void)
 static void start(struct agent *a)
 {
 	struct mu_err err = {0};
+	auth_rotation_enable_saving();
 	daemon_start(!a->foreground);
 	read_conf(a);
 	open_diag(a);

@@ -30,6 +30,7 @@ static struct {
 	pthread_mutex_t lock;
 	struct mu_buf records; /* verified, oldest first */
 	char dir[PATH_MAX];
+	void (*save)(const char *dir, const uint8_t *key, struct mu_view records, struct mu_arena *arena);
 } learned = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 static struct statement statement_of(const struct record *record)
@@ -230,6 +231,11 @@ static void update_files(const char *dir, const uint8_t *key, struct mu_view rec
 		(void)store_public(dir, key, NULL);
 }
 
+void auth_rotation_enable_saving(void)
+{
+	learned.save = update_files;
+}
+
 void auth_rotation_learn(const uint8_t key[32], struct mu_view records)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -251,7 +257,8 @@ void auth_rotation_learn(const uint8_t key[32], struct mu_view records)
 		}
 	}
 	pthread_mutex_unlock(&learned.lock);
-	update_files(dir, latest, records, &arena);
+	if (learned.save)
+		learned.save(dir, latest, records, &arena);
 }
 
 enum auth_signer auth_rotation_signer(const char *key_path, uint64_t pos, const struct mu_hash *chain,

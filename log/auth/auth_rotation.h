@@ -27,6 +27,8 @@ void auth_rotation_current(const uint8_t key[32], uint8_t ret[32]);
 void auth_rotation_learn(const uint8_t key[32], struct mu_view records);
 /* What is learned from now on also updates DIR, if this process may write there and it has no cluster.secret. */
 void auth_rotation_keep_in(const char *dir);
+/* Without this call, made before any thread starts, DIR is never written and the code for it need not be linked. */
+void auth_rotation_enable_saving(void);
 
 enum auth_signer { AUTH_SIGNER_UNKNOWN, AUTH_SIGNER_CURRENT, AUTH_SIGNER_RETIRED };
 /* As auth_chain_check, for the public key in the file KEY_PATH and those that it has replaced. */

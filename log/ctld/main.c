@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "log/auth/user_cache.h"
+#include "log/auth/auth_rotation.h"
 #include "log/ctld/check.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/core.h"
@@ -533,6 +534,7 @@ int main(int argc, char **argv)
 		insist_on_clean(c);
 	if (c->opt.void_pos)
 		return pass_over(c);
+	auth_rotation_enable_saving();
 	daemon_start(!c->opt.foreground);
 	open_diag(c);
 	diag_catch_crashes();

@@ -60,18 +60,21 @@ static void fill_standard_streams(void)
 			return;
 }
 
-void daemon_start(bool background)
+void daemon_start_foreground(void)
 {
-	struct sigaction ignore = {.sa_handler = SIG_IGN};
-	int ends[2];
-
-	(void)sigaction(SIGPIPE, &ignore, NULL);
+	(void)sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
 	fill_standard_streams();
 	starting = true;
-	if (!background) {
-		diag_copy_errors(STDERR_FILENO);
+	diag_copy_errors(STDERR_FILENO);
+}
+
+void daemon_start(bool background)
+{
+	int ends[2];
+
+	daemon_start_foreground();
+	if (!background)
 		return;
-	}
 	pid_t child = pipe2(ends, O_CLOEXEC) ? -1 : fork();
 
 	if (child < 0)

@@ -11,6 +11,8 @@
  * streams are /dev/null. The parent prints the child's errors and exits when the child calls daemon_ready, or
  * with code 1 if the child exits first. Ignores SIGPIPE. */
 void daemon_start(bool background);
+/* As daemon_start(false), for a program that must not link fork. */
+void daemon_start_foreground(void);
 
 /* Ends start-up; later calls do nothing. The waiting parent exits with EXIT_CODE, which is non-zero for a
  * daemon that keeps running but cannot work yet. systemd is sent READY=1 if it set NOTIFY_SOCKET. */

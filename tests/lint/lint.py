@@ -261,10 +261,16 @@ ARCHIVES = {
     "mu_exec": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope", "mu_exec_pb"], ["hwloc_", "protobuf_c_"]),
     "mu_oci": (["mu_base", "mu_proto", "mu_exec_pb"], []),
     "mu_chorus": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
+    "mu_cli_local": (["mu_base", "mu_cli", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
     "mu_cli": (["mu_base", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
 }
 # The object files of libmu_cli.a whose code muster-web never runs.
-NOT_IN_THE_SERVER = ("client_door.", "submit_salloc.", "submit_srun", "step_", "queue_sstat.", "doctor_")
+NOT_IN_THE_SERVER = ("client_door.",)
+# Calls that start or signal a process, load code, or change the file system.
+HOST_ACTIONS = re.compile(r"(v?fork|_Fork|clone|f?exec[lv].*|posix_spawn.*|system|popen|kill(pg)?|syscall|dlopen|remove|rmdir|creat|"
+                          r"(unlink|rename|link|symlink|mkdir|mknod|mkfifo|[fl]?chmod|[fl]?chown)(at2?)?|mk[dos]+temps?|f?truncate|"
+                          r"u?mount2?|files_(write.*|create|replace))(64)?")
+STANDARD_OUTPUT = {"stdout", "printf", "__printf_chk", "vprintf", "puts", "putchar"}
 LIBRARY_SYMBOLS = ["uv_", "nng_", "crypto_", "sodium_", "randombytes_", "munge_", "protobuf_c_", "raft_", "rocksdb_", "hwloc_"]
 # All that the scheduler may ask of the C library.
 SCHED_SYMBOLS = {"memcpy", "memset", "memcmp", "memmove", "strlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strcasecmp",
@@ -338,12 +344,23 @@ def rule_archives(top, build):
                 broken.append("lib%s.a refers to %s" % (name, symbol))
             elif not owner and name == "mu_sched" and symbol not in SCHED_SYMBOLS and not symbol.startswith("protobuf_c_"):
                 broken.append("libmu_sched.a refers to %s, which is not on the scheduler's list" % symbol)
+        if name == "mu_cli":
+            broken += ["libmu_cli.a refers to %s: use c->out or c->host" % symbol for symbol in sorted(undefined)
+                       if symbol in STANDARD_OUTPUT or HOST_ACTIONS.fullmatch(symbol)]
         if name == "mu_sched":
             broken += ["libmu_sched.a has writable static data: %s" % symbol for symbol in sorted(writable)]
     for member, symbol in shared_state(archives(build)["mu_cli"]) if "mu_cli" in seen else ():
         if not member.startswith(NOT_IN_THE_SERVER):
             broken.append("%s of libmu_cli.a has writable static data, which muster-web's threads would share: %s" % (member, symbol))
     return broken
+
+
+def host_actions(program):
+    """The HOST_ACTIONS among a program's symbols. A dead Unix socket may be unlinked at start-up, before privileges are dropped."""
+    found = set(filter(HOST_ACTIONS.fullmatch, re.findall(r"^\w+", subprocess.check_output(["nm", "-gP", program], text=True), re.M)))
+    functions = subprocess.check_output(["objdump", "-d", "--no-show-raw-insn", program], text=True).split("\n\n")
+    callers = {re.search(r"<([\w.]\w*)", code)[1] for code in functions if re.search(r"<unlink@[\w.@]+>", code)} - {"unlink"}
+    return sorted(found - {"unlink"} if callers <= {"remove_dead_socket", "add_unix", "web_listeners_add"} else found)
 
 
 def rule_programs(top, build):
@@ -353,6 +370,8 @@ def rule_programs(top, build):
         if not path:
             broken.append("no %s in %s" % (name, build))
             continue
+        if name == "muster-web":
+            broken += ["muster-web links " + symbol for symbol in host_actions(path)]
         text = subprocess.run(["readelf", "-d", path], text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
         for library in re.findall(r"NEEDED.*\[(.*?)\]", text):
             if library.startswith(tuple(banned)):
@@ -397,6 +416,8 @@ BAD = [
     ("rows", "proto/u.proto", "message M { optional uint32 a = 1; optional uint32 b = 1; }\n"),
 ]
 BAD_ARCHIVES = [
+    ("mu_cli", "extern int fork(void);\nint c(void) { return fork(); }\n"),
+    ("mu_cli", "extern int putchar(int);\nint c(void) { return putchar(0); }\n"),
     ("mu_sched", "extern int clock_gettime(int, void *);\nint s(void) { return clock_gettime(0, 0); }\n"),
     ("mu_sched", "static int counter;\nint s(void) { return ++counter; }\n"),
     ("mu_cli", "static int counter;\nint c(void) { return ++counter; }\n"),
@@ -450,6 +471,13 @@ def self_test():
             if not rule_archives(top, top):
                 wrong += 1
                 print("rule archives does not see: %s %r" % (name, text))
+    with tempfile.TemporaryDirectory() as top:
+        plant(top, {"a.c": "#include <unistd.h>\nint main(int n, char **v) { return fork() + execv(*v, v) + unlink(*v); }\n"})
+        subprocess.run(["cc", "a.c"], cwd=top, check=True)
+        checked += 1
+        if host_actions(top + "/a.out") != ["execv", "fork", "unlink"]:
+            wrong += 1
+            print("rule programs does not see a program's actions on its host")
     for call in ("strcpy(a, a)", "system(a)", "atoi(a)"):
         checked += 1
         ran = subprocess.run(["cc", "-fsyntax-only", "-include", "proto/base/banned.h", "-xc", "-"], text=True, stderr=subprocess.PIPE,

@@ -11,11 +11,16 @@
 struct web_request *web_request_new(void)
 {
 	struct web_request *r = calloc(1, sizeof *r);
+	FILE *discard = fopencookie(NULL, "w", (cookie_io_functions_t){0}); /* for text that is not JSON */
 
-	if (!r)
+	if (!r || !discard)
 		abort();
 	r->caller.uid = r->caller.gid = UINT32_MAX;
-	r->cli = (struct cli){.name = "muster-web", .command = MU_MUSTER, .exact_text = true};
+	r->cli = (struct cli){.name = "muster-web",
+			      .command = MU_MUSTER,
+			      .out = discard,
+			      .result = &r->result,
+			      .exact_text = true};
 	return r;
 }
 
@@ -24,10 +29,12 @@ void web_request_free(struct web_request *r)
 	if (!r)
 		return;
 	cli_done(&r->cli);
+	(void)fclose(r->cli.out);
+	mu_buf_free(&r->result.json);
 	mu_buf_free(&r->body);
 	mu_buf_free(&r->verdicts);
 	mu_buf_free(&r->out);
-	mu_buf_free(&r->messages);
+	mu_buf_free(&r->result.messages);
 	mu_buf_free(&r->members);
 	mu_arena_free(&r->arena);
 	free(r);

@@ -50,9 +50,9 @@ struct web_request {
 	struct mu_buf verdicts;	     /* pointers to struct web_verdict: the jobs that a controller refused */
 	const char *filter_messages; /* the submit filter's lines for the user, in ARENA; NULL: none */
 
-	struct mu_buf out;	/* what commands wrote to standard output; then the reply */
-	struct mu_buf messages; /* what they wrote to standard error */
-	struct mu_buf members;	/* JSON members to add to the reply */
+	struct cli_result result; /* of CLI and of the commands that the request runs */
+	struct mu_buf out;	  /* the reply */
+	struct mu_buf members;	  /* JSON members to add to the reply */
 	const char *warning[WEB_NOTES_MAX];
 	unsigned warning_count;
 	struct mu_err err;
