@@ -19,7 +19,6 @@
 #include "log/os/spawn.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_net.h"
-#include "proto/schema/pb.h"
 
 enum { CONF_BYTES_MAX = 64 << 20, PROBE_MSEC = 2000, START_MSEC = 60000, PEER_PORT_OFFSET = 2, DECIMAL = 10 };
 

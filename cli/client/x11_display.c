@@ -3,11 +3,9 @@
 #include "log/os/spawn.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum { CONNECT_MSEC = 5000, DISPLAY_MAX = 65535 - X11_FIRST_PORT };

@@ -2,9 +2,7 @@
 #include "cli/step/libraries.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/client/people.h"

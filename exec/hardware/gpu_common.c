@@ -2,7 +2,6 @@
 #include "exec/hardware/gpu.h"
 #include "log/os/files.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -2,10 +2,7 @@
 #include "log/client/filter_program.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "log/os/spawn.h"

@@ -1,9 +1,7 @@
 /* exec/agent/launch/agent_reboot.c: see agent_reboot.h. */
 #include "exec/agent/launch/agent_reboot.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>

@@ -3,11 +3,8 @@
 
 #include <unistd.h>
 
-#include "log/auth/auth.h"
 #include "log/client/client.h"
-#include "log/net/wire.h"
 #include "proto/config/conf.h"
-#include "proto/schema/pb.h"
 
 const char *ctl_here_socket(const Mu__Config *conf, const char *name, struct mu_arena *arena)
 {
