@@ -20,7 +20,8 @@
 #define JOB_READS_NODES "node_count nodes_min nodes_estimate"
 #define JOB_READS_PATH "batch_host user spec.name spec.work_dir"
 #define JOB_READS_REASON "reason reason_detail exit_signal"
-#define JOB_READS_SHARING "alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
+#define JOB_READS_SHARING \
+	"alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
 #define JOB_READS_START "start_usec plan_start_usec eligible_usec"
 #define JOB_READS_STATE "errands special_exit stopped"
 

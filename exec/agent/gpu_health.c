@@ -141,6 +141,8 @@ void gpu_health_observe(struct agent *a, struct gpu_health *health, const Mu__Gp
 
 static bool found_healthy(struct agent *a, const struct exe_unit *u, const Mu__GpuReport *found)
 {
+	if (u->missing)
+		return false;
 	for (size_t i = 0; i < found->n_fault; i++) {
 		const Mu__GpuFault *f = found->fault[i];
 		if (subject_of(a, found, f) == u &&
@@ -149,7 +151,7 @@ static bool found_healthy(struct agent *a, const struct exe_unit *u, const Mu__G
 						   mu_conf_stored(a->live, MU_KEY_MusterXidIgnore)))))
 			return false;
 	}
-	return !u->missing;
+	return true;
 }
 
 /* Carries a unit's state over to the rebuilt inventory, unless another card has taken its index. */

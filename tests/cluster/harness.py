@@ -497,6 +497,7 @@ def run_one(function, seed, directory):
     """In namespaces of its own: 0 passed, 1 failed, 77 skipped."""
     if function.build == "san":
         quick.enable(local, os.environ["MUSTER_BUILD"], os.environ["MUSTER_BUILD_SAN"])
+    os.environ["MUSTER_BUILD_PLAIN"] = os.environ["MUSTER_BUILD"]
     os.environ["MUSTER_BUILD"] = os.environ["MUSTER_BUILD_SAN" if function.build == "san" else "MUSTER_BUILD"]
     test = Test(function, seed, directory)
     test.plant_tripwires()

@@ -31,7 +31,8 @@ def run(*command):
 
 def reuse_objects(unless):
     """Variables with which a new build of this tree compiles only the sources that match the pattern UNLESS."""
-    return {"CC": shlex.quote(str(TOP / "tests/cluster/reuse-cc")), "REUSE_BUILD": os.environ["MUSTER_BUILD"], "REUSE_UNLESS": unless}
+    return {"CC": shlex.quote(str(TOP / "tests/cluster/reuse-cc")), "REUSE_BUILD": os.environ["MUSTER_BUILD_PLAIN"],
+            "REUSE_UNLESS": unless}
 
 
 def cache_directory():

@@ -179,11 +179,11 @@ def test_step_waits_for_prolog(t):
         equal((tasks_run(c, job), c.read("ran.%d.0.n1" % job), c.read("%d.out" % job)), (["0.n1", "0.n2"], "once\n", "out\nout\n"), srun)
         equal(c.run("sacct", "-nP", "-j", job, "-o", "JobID").ok().out.split(), [str(job), "%d.batch" % job, "%d.0" % job], "the steps")
 
-    # If srun's copy of the configuration lacks the key, n1 starts early, but still only once.
+    # The cluster's configuration counts, also if srun's copy lacks the key.
     with open(os.path.join(c.dir, "muster.conf")) as f:
         conf = c.script("".join(line for line in f if not line.startswith("Prolog=")), name="old.conf")
     job = start_before_prolog(c, "MUSTER_CONF={0} SLURM_CONF={0} srun {1}".format(conf, TASK))
-    wait_until("the task on n1", 30, lambda: tasks_run(c, job) == ["0.n1"])
+    equal(tasks_run(c, job), [], "the tasks during the Prolog, with the old file")
     write("%s/gate.%d" % (t.dir, job), "0")
     equal((settle(c, job), tasks_run(c, job)), (("COMPLETED", "0:0"), ["0.n1", "0.n2"]), "a step with the old file")
 

@@ -28,7 +28,8 @@ def apply(size, seed, counts=None):
     for name, default in (("MUSTER_BUILD", "build"), ("MUSTER_BUILD_SAN", "build-san")):
         os.environ[name] = os.path.abspath(os.environ.get(name, os.path.join(TOP, default)))
     os.environ.update(size_variables(counts or size), MUSTER_TEST_SIZE=size, MUSTER_TEST_SEED=str(seed), PYTHONDONTWRITEBYTECODE="1",
-                      MUSTER_TEST_COUNTS=counts or size, ASAN_OPTIONS="handle_sigill=1:detect_leaks=1:abort_on_error=0:detect_odr_violation=0",
+                      MUSTER_TEST_COUNTS=counts or size,
+                      ASAN_OPTIONS="handle_sigill=1:detect_leaks=1:abort_on_error=0:detect_odr_violation=0",
                       UBSAN_OPTIONS="print_stacktrace=1:halt_on_error=1")
 
 

@@ -10,7 +10,8 @@ TABLE = "proto/config/confkeys.def"
 # These ask for what Muster always does.
 ALWAYS = {"AuthType", "PriorityFlags_FAIR_TREE", "PrologFlags_Alloc", "SlurmctldParameters_cloud_dns"}
 # These are read from the whole text of their key.
-BY_NAME = {"AuthInfo_socket", "LaunchParameters_use_interactive_step", "MpiParams_disable_slurm_hydra_bootstrap", "TaskPluginParam_autobind"}
+BY_NAME = {"AuthInfo_socket", "LaunchParameters_use_interactive_step", "MpiParams_disable_slurm_hydra_bootstrap",
+           "TaskPluginParam_autobind"}
 
 
 def main():

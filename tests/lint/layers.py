@@ -219,7 +219,7 @@ GOOD = {
     "log/ctld/main.c": function("main", "sch_api"),
 }
 BAD_INCLUDES = [
-    ("sched/state", '"sched/record/handlers.h"'), ("sched/state", "<sched/apply/evolve.h>"), ("sched/state", '"../apply/evolve.h"'),
+    ("sched/state", '"sched/job/depend.h"'), ("sched/state", "<sched/apply/evolve.h>"), ("sched/state", '"../apply/evolve.h"'),
     ("sched/select", '"sched/policy/limit.h"'), ("sched/state", "<time.h>"), ("sched/state", "<stdio.h>"),
     ("proto/base", '"proto/value/units.h"'), ("log/auth", '"proto/schema/wire.pb-c.h"'), ("log/raft", '"sched/sched.h"'),
     ("query/read", '"sched/record/state.h"'), ("log/tools", '"log/ctld/core.h"'), ("exec/agent", '"query/store/view.h"'),

@@ -6,7 +6,7 @@ endif
 python = find_program('python3')
 build_root = meson.project_build_root()
 lint_options = {'suite': ['lint', 'plain'], 'timeout': 300}
-foreach rule : ['banned', 'words', 'length', 'rows', 'archives', 'programs', 'self-test']
+foreach rule : ['banned', 'messages', 'words', 'length', 'rows', 'archives', 'programs', 'self-test']
   test('lint ' + rule, python, args: ['-B', files('lint.py'), rule, '--build', build_root], kwargs: lint_options)
 endforeach
 foreach check : [['includes'], ['calls', build_root], ['self-test']]

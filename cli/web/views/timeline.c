@@ -10,7 +10,6 @@
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/states.h"
 
-
 struct reader {
 	struct chart *chart;
 	struct mu_arena scratch; /* of one row */
