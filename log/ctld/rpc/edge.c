@@ -186,10 +186,15 @@ static void route(struct ctl *c, struct ctl_req *req)
 		ctl_read_task(c, ctl_read_config, req);
 		return;
 	case MU__REQUEST__ASK_RESTORE:
-		ctl_read_query(c, ctl_restore, req);
+		req->on_view = ctl_restore;
+		ctl_read(c, req);
 		return;
 	case MU__REQUEST__ASK_ANALYSIS:
-		ctl_read_query(c, ctl_analysis, req);
+		req->on_view = ctl_analysis;
+		if (req->request->analysis->verb)
+			ctl_read(c, req);
+		else
+			ctl_read_query(c, ctl_analysis, req);
 		return;
 	case MU__REQUEST__ASK_BLOB:
 	case MU__REQUEST__ASK_LOG:

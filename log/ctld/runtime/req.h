@@ -29,10 +29,11 @@ struct ctl_req {
 	struct sch_verdict verdict;
 	uint64_t pos;
 	void (*on_position)(struct ctl *c, struct ctl_req *req); /* see ctl_read_position */
-	int64_t received_usec;	   /* monotonic; 0: it is not counted in the traffic statistics */
-	bool seal_in_place;	   /* its reply is sealed by the thread that answers it */
-	bool maybe_in_log;	   /* proposed at least once: a give-up answer is "unknown" */
-	bool flying;		   /* its id is in ctl.flying */
+	ctl_fn on_view;	       /* if set, ctl_read runs it on a reader thread once the view is up to date */
+	int64_t received_usec; /* monotonic; 0: it is not counted in the traffic statistics */
+	bool seal_in_place;    /* its reply is sealed by the thread that answers it */
+	bool maybe_in_log;     /* proposed at least once: a give-up answer is "unknown" */
+	bool flying;	       /* its id is in ctl.flying */
 	struct ctl_hashed *hashed; /* one for each blob of a submission, in arena */
 	Mu__Event *event;	   /* admitted, its large blobs on their way before it; in arena */
 	uint64_t sent_term;	   /* they are, in this term */

@@ -247,8 +247,8 @@ static void answer_log(struct ctl *c, struct ctl_req *req)
 		ctl_req_answer(c, req, &reply);
 		return;
 	}
-	if (ask->wait_msec)
-		(void)ctl_project_wait(c, pos < req->pos ? pos : req->pos, READ_WAIT_MSEC);
+	uint64_t needed = ask->wait_msec ? pos : last;
+	(void)ctl_project_wait(c, needed < req->pos ? needed : req->pos, READ_WAIT_MSEC);
 	/* What was asked for may reach before what is kept: then the word on the cut goes with it. */
 	if (!view_cut(c->view, &req->arena, &log.cut, NULL) && pos <= log.cut->pos)
 		pos = log.cut->pos + 1;
@@ -354,6 +354,11 @@ static void answer(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
 
+	if (req->on_view) {
+		(void)ctl_project_wait(c, req->pos, READ_WAIT_MSEC);
+		req->on_view(c, req);
+		return;
+	}
 	switch (req->request->ask_case) {
 	case MU__REQUEST__ASK_QUERY:
 		answer_query(c, req);
@@ -578,11 +583,19 @@ void ctl_read_housekeeping(struct ctl *c)
 	}
 }
 
+static void read_log_page(struct ctl *c, struct ctl_req *req)
+{
+	req->pos = req->pos ? req->pos : sch_pos(c->st);
+	ctl_read_task(c, answer, req);
+}
+
 static void wants_position(struct ctl *c, void *arg)
 {
 	struct ctl_req *req = arg;
 
-	if (req->request->ask_case == MU__REQUEST__ASK_LOG) {
+	if (req->request->ask_case == MU__REQUEST__ASK_LOG && !req->request->log->wait_msec) {
+		req->on_position = read_log_page;
+	} else if (req->request->ask_case == MU__REQUEST__ASK_LOG) {
 		const Mu__LogAsk *ask = req->request->log;
 
 		req->deadline_msec = ctl_mono_msec() + (ask->wait_msec > CTL_POLL_MSEC_MAX ? CTL_POLL_MSEC_MAX : ask->wait_msec);
