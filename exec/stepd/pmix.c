@@ -10,6 +10,7 @@
  *   EXE_PMIX_ABORT  to the shepherd: u32 exit code: a task called for the step's end
  * End of file there is its own end. MUSTER_PMI_ROUTING is set if srun routes PmiMessage. */
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,10 +85,10 @@ static pmix_status_t client_aborts(const pmix_proc_t *proc, void *object, int st
 static void done(pmix_status_t status, void *arg)
 {
 	(void)status;
-	*(volatile bool *)arg = true;
+	*(atomic_bool *)arg = true;
 }
 
-static void wait_for(pmix_status_t started, volatile bool *over, const char *what)
+static void wait_for(pmix_status_t started, atomic_bool *over, const char *what)
 {
 	if (started == PMIX_OPERATION_SUCCEEDED)
 		return;
@@ -210,7 +211,7 @@ static void add_maps(struct facts *f)
 static void register_namespace(const char *tmp)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf peers = {0};
-	volatile bool over = false;
+	atomic_bool over = false;
 	struct facts f = {take(INFO_MAX + g.size, sizeof *f.info), 0};
 	pmix_rank_t first = 0;
 	while (g.node_of[first] != g.here)
@@ -244,7 +245,7 @@ static void register_tasks(void)
 	uint16_t place = 0;
 	for (uint32_t rank = 0; rank < g.size; rank++) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-		volatile bool over = false;
+		atomic_bool over = false;
 		pmix_proc_t proc;
 		char **env = NULL;
 		if (g.node_of[rank] != g.here)
