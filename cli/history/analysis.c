@@ -17,7 +17,7 @@
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
 
-enum { POLL_FIRST_MSEC = 20, POLL_MAX_MSEC = 500, CONF_BYTES_MAX = 64 << 20 };
+enum { POLL_FIRST_MSEC = 20, POLL_MAX_MSEC = 500, CATCH_UP_MSEC = 300, CONF_BYTES_MAX = 64 << 20 };
 
 void analysis_result_free(struct analysis_result *r)
 {
@@ -168,6 +168,26 @@ static bool can_read_database(struct cli *c)
 	return false;
 }
 
+/* A controller's database trails its log until somebody reads from it. A stopped one is read as it is. */
+static void bring_databases_up_to_date(struct cli *c)
+{
+	struct mu_err ignored = {0};
+	struct cli one;
+
+	for (unsigned i = 0; cli_open_one(c, i, &one, &ignored) == 0; i++) {
+		Mu__Request request = MU__REQUEST__INIT;
+		Mu__LogAsk past_the_end = MU__LOG_ASK__INIT;
+		Mu__Reply *reply;
+
+		past_the_end.has_from = 1;
+		past_the_end.from = INT64_MAX;
+		request.ask_case = MU__REQUEST__ASK_LOG;
+		request.log = &past_the_end;
+		(void)cli_ask_within(&one, &request, CATCH_UP_MSEC, &reply, &ignored);
+		cli_done(&one);
+	}
+}
+
 static bool is_one_of(const char *list, const char *name)
 {
 	const char *at = *name ? strstr(list, name) : NULL;
@@ -255,8 +275,13 @@ int muster_analysis(struct cli *c, const char *verb, size_t count, char **words)
 	struct mu_err err = {0};
 	size_t skip = strcmp(verb, "audit") == 0;
 
-	if ((skip && (!count || strcmp(words[0], "replay") != 0)) || can_read_database(c))
+	if (skip && (!count || strcmp(words[0], "replay") != 0))
 		return muster_history(c, verb, count, words);
+	if (can_read_database(c)) {
+		if (count == skip || words[skip][0] == '-') /* Otherwise it names a directory. */
+			bring_databases_up_to_date(c);
+		return muster_history(c, verb, count, words);
+	}
 	m.ask.verb = (char *)verb;
 	int rc = read_words(&m, count - skip, words + skip, &err);
 	if (m.local)
