@@ -25,8 +25,8 @@ with_controller = get_option('controller')
 with_node = get_option('node')
 if with_controller
   # libraft: the consensus engine. The guard reads its public structures, so the version is pinned and linked statically.
-  raft_archive_dep = dependency('raft', version: '0.15.0', static: true,
-    not_found_message: 'The controller needs libraft 0.15.0. To build only the node and the commands, use -Dcontroller=false.')
+  raft_archive_dep = dependency('muster-raft', 'raft', version: '0.15.0', static: true,
+    not_found_message: 'The controller needs libraft 0.15.0: run deploy/install-packages. To build only the node and the commands, use -Dcontroller=false.')
   # libuv: the core thread's loop, required by libraft's disk layer.
   uv_dep = dependency('libuv')
   # lz4: libraft compresses snapshots with it, but raft.pc does not list it.

@@ -55,7 +55,8 @@ def build_in(version, name, options, targets):
                 run("tar", "--no-same-permissions", "-xf", scratch + "/source.tar", "-C", scratch)
                 os.rename(scratch + "/source", source)
         if not (source / name / "build.ninja").exists():
-            run("meson", "setup", *options, source / name, source)
+            libraft = subprocess.run(["pkg-config", "--variable=prefix", "muster-raft"], capture_output=True, text=True).stdout.strip()
+            run("meson", "setup", *options, "--pkg-config-path=" + libraft, source / name, source)
         run("ninja", "-C", source / name, *targets)
     return str(source / name)
 

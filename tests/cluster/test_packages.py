@@ -55,7 +55,7 @@ def test_node_only_build(t):
     """Hides the controller's and the tests' libraries, in this test's mount namespace. Size ci only configures."""
     for pattern in ("include/raft*", "include/rocksdb", "include/criterion", "include/uv*",
                     "lib/librocksdb*", "lib/*/librocksdb*", "lib/*/libraft*", "lib/*/libcriterion*",
-                    "lib/*/pkgconfig/raft.pc", "lib/*/pkgconfig/criterion.pc"):
+                    "lib/*/pkgconfig/raft.pc", "lib/*/pkgconfig/criterion.pc", "local/lib/muster-libraft"):
         for path in glob.glob("/usr/" + pattern):
             if not os.path.islink(path):
                 run("mount", *(["-t", "tmpfs", "none"] if os.path.isdir(path) else ["--bind", "/dev/null"]), path)
