@@ -213,13 +213,19 @@ static bool spaced_name_good(struct outlook *o, const char *name)
 	return name_good(joined);
 }
 
+static bool user_name_good(struct outlook *o, const char *name)
+{
+	return sch__since(o->st, SCH_LEVEL_DIRECTORY) ? spaced_name_good(o, name) : name_good(name);
+}
+
 static int bad_name(struct outlook *o, const char *what, const char *name)
 {
 	if (sch__since(o->st, SCH_LEVEL_CATALOG))
 		return mu_fail(o->err, MU_EINVAL,
 			       "\"%.64s\" is no name for %s: use up to 200 bytes without , = / | or quotes, and "
-			       "spaces only inside the name of an account or QOS",
-			       name ? name : "", what);
+			       "spaces only inside the name of %s or QOS",
+			       name ? name : "", what,
+			       sch__since(o->st, SCH_LEVEL_DIRECTORY) ? "a user, account" : "an account");
 	return mu_fail(o->err, MU_EINVAL,
 		       "\"%.64s\" is no name for %s: letters, digits, and no blank , = / | or quote",
 		       name ? name : "", what);
@@ -248,7 +254,7 @@ static int check_user(struct outlook *o, const Mu__UserPut *p)
 	bool there = has_user(o, p->name);
 	bool self =
 	    o->author->user && p->name && strcmp(o->author->user, p->name) == 0 && there && !p->has_admin;
-	if (!name_good(p->name))
+	if (!user_name_good(o, p->name))
 		return bad_name(o, "a user", p->name);
 	if (!there && !p->create)
 		return mu_fail(o->err, MU_EUSER, "There is no user %s", p->name);
@@ -580,7 +586,7 @@ static int check_rename(struct outlook *o, const Mu__UserRename *r, size_t chang
 		return mu_fail(o->err, MU_EUSER, "There is no user %s", r->name ? r->name : "\"\"");
 	if (o->level == 0 || strcmp(r->name, "root") == 0)
 		return sch__refuse(o->err, MU_EPERM);
-	if (!name_good(r->new_name) || strlen(r->new_name) > SCH_CATALOG_NAME_MAX)
+	if (!user_name_good(o, r->new_name) || strlen(r->new_name) > SCH_CATALOG_NAME_MAX)
 		return bad_name(o, "a user", r->new_name);
 	if (has_user(o, r->new_name))
 		return mu_fail(o->err, MU_EINVAL, "User %s exists already", r->new_name);
