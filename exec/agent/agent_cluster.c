@@ -30,6 +30,7 @@
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
+#include "exec/agent/runtime/slurm_jobs.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/launch/agent_lost.h"
 #include "exec/agent/agent_recover.h"
@@ -57,7 +58,7 @@ enum { SMALL_CLUSTER_NODES = 1000, QUICK_POLL_MSEC = 4000, QUICK_ANSWER_MSEC = 2
 
 /* The longest wait of a poll, and the time beyond it in which a controller must answer. */
 static unsigned poll_wait_msec, answer_msec;
-static bool clock_fault_sent;
+static bool clock_fault_sent, slurm_job_sent;
 
 static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 {
@@ -136,6 +137,9 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	a->listen_fault_sent = a->listen_fault[0];
 	node.fault = a->listen_fault_sent ? a->listen_fault : (char *)agent_clock_fault();
 	clock_fault_sent = agent_clock_fault() != NULL;
+	node.has_slurm_job = node.slurm_job = slurm_job_sent = slurm_jobs_present(a->node);
+	if (!node.fault && node.slurm_job)
+		node.fault = "A Slurm job runs here; the node takes jobs when it has ended";
 	node.has_seen_pos = a->seen_pos != 0;
 	node.seen_pos = a->seen_pos;
 	node.held = mu_arena_alloc(&arena, (a->attempt_count + 1) * sizeof *node.held);
@@ -334,6 +338,8 @@ static void take_poll_answer(struct agent *a)
 	else if (reply->orders)
 		take_orders(a, reply->orders, reply->origin);
 	follow_clock_fault(a);
+	if (slurm_job_sent != slurm_jobs_present(a->node))
+		a->register_wanted = true;
 	/* What waits for an unordered attempt's end looks again soon; else the next long poll follows at
 	 * once. */
 	bool soon = a->register_wanted && (unordered_alive(a) || old_ends_untold(a));

@@ -88,14 +88,23 @@ static bool first_indexed(struct reader *r, uint64_t id, uint64_t *ret_id, uint6
 	return true;
 }
 
+static bool is_from_slurm(struct reader *r, uint64_t id)
+{
+	const Mu__JobRow *j = find_job(r, (uint32_t)id);
+
+	return j && j->spec && j->spec->from_slurm;
+}
+
 /* A submission does not contain its job's ID. IDs grow with the position, so a galloping search of the index finds
- * the jobs of an entry, in the order of its events. 0 if there is none. */
+ * the jobs of an entry, in the order of its events. It steps over jobs from Slurm, whose IDs are out of order.
+ * 0 if there is none. */
 static uint32_t submitted_job(struct reader *r, uint64_t pos, uint32_t uid)
 {
 	uint64_t id, created;
 
 	for (uint64_t step = 1; step;) {
-		bool earlier = first_indexed(r, r->next_id + step - 1, &id, &created) && created < pos;
+		bool earlier = first_indexed(r, r->next_id + step - 1, &id, &created) &&
+			       (created < pos || (step == 1 && is_from_slurm(r, id)));
 
 		r->next_id = earlier ? id + 1 : r->next_id;
 		step = earlier ? 2 * step : step / 2;
@@ -196,7 +205,8 @@ static bool keep_submission(struct reader *r, Mu__EventRow *row)
 	}
 	if (!own && !(r->chosen && r->chosen->submit_pos == row->pos))
 		return false;
-	row->submitted = row->code ? 0 : submitted_job(r, row->pos, uid);
+	if (!row->code)
+		row->submitted = s->moved ? s->moved->job : submitted_job(r, row->pos, uid);
 	row->has_submitted = row->submitted != 0;
 	return (row->submitted && keep_job(r, row->submitted)) || own;
 }

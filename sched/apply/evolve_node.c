@@ -225,6 +225,8 @@ static void registered_state(struct sch_ev *ev, struct sch_node *n, bool reboote
 static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, const Mu__NodeRegistered *r)
 {
 	bool drained = n->row->flags & NODE_FLAG_DRAIN && !(n->row->flags & NODE_FLAG_INVALID_REG);
+	if (r->slurm_job && sch__since(ev->st, SCH_LEVEL_MOVES))
+		drained = false; /* Otherwise resuming the node would put jobs beside Slurm's. */
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		return mu_arena_printf(ev->arena, "%.200s", r->fault);
 	return sch__inventory_short(ev->st, n, r->inventory, ev->arena);

@@ -120,6 +120,17 @@ static int check_submission(struct sch_ev *ev, struct sch_want **ret)
 	return sch__submission_check(st, s, ev->author, ev->arena, ret, &ev->err);
 }
 
+static void restore_moved(const struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec)
+{
+	const Mu__MovedJob *moved = ev->event->submitted->moved;
+
+	if (moved->submit_usec < ev->now)
+		j->submit_usec = moved->submit_usec;
+	if (moved->eligible_usec > 0 && moved->eligible_usec < ev->now && spec->begin_usec <= ev->now)
+		j->eligible_usec = moved->eligible_usec;
+	j->held_by_admin = spec->hold && moved->held_by_admin;
+}
+
 /* Component OFFSET, in all indexes but the queue's. */
 static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct sch_want *want,
 			      uint32_t offset)
@@ -130,7 +141,8 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	struct sch_job *j = mu_pool_get(&st->job_pool);
 	j->rec.kind = SCH_ROW_JOB;
 	j->rec.change = UINT32_MAX;
-	j->id = st->cluster->next_job_id++;
+	j->id = s->moved ? s->moved->job + offset : st->cluster->next_job_id++;
+	spec->has_from_slurm = spec->from_slurm = s->moved != NULL;
 	if (s->n_component) {
 		j->het_first = j->id - offset;
 		j->het_offset = offset;
@@ -148,6 +160,8 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 		sch__array_new(st, j, spec->array);
 	st->job_tasks += sch__job_size(j);
 	j->eligible_usec = spec->begin_usec > ev->now ? spec->begin_usec : ev->now;
+	if (s->moved)
+		restore_moved(ev, j, spec);
 	j->priority = sch__priority(st, j, spec, a->operator_ || sch__filter_changed(s, offset, "priority"));
 	if (!j->priority && spec->begin_usec <= ev->now)
 		j->eligible_usec = 0;
@@ -168,7 +182,7 @@ int sch__evolve_submitted(struct sch_ev *ev)
 	int rc = check_submission(ev, &want);
 	if (rc)
 		return rc;
-	ev->job = st->cluster->next_job_id;
+	ev->job = s->moved ? s->moved->job : st->cluster->next_job_id;
 	for (uint32_t k = 0; k <= s->n_component; k++) {
 		struct sch_job *j = create(ev, k ? s->component[k - 1] : s->spec, &want[k], k);
 		sch__queue_in(st, j);

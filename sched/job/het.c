@@ -12,17 +12,36 @@
 #include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"
+#include "sched/state/array.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 
 /* ---- submission ---- */
 
+/* The cluster never issues an ID below FirstJobId again, so those are free for jobs from Slurm. */
+static int check_moved(const struct sch_state *st, const Mu__Submitted *s, struct mu_err *err)
+{
+	uint32_t first = s->moved->job;
+
+	if (!sch__since(st, SCH_LEVEL_MOVES))
+		return mu_fail(err, MU_EINVAL, "Moving jobs needs feature version %d; upgrade all controllers",
+			       SCH_LEVEL_MOVES);
+	if (!first || s->moved->submit_usec <= 0)
+		return mu_fail(err, MU_EINVAL, "A job from Slurm needs its ID and its submit time");
+	if ((uint64_t)first + s->n_component >= sch__conf(st)->first_job_id)
+		return mu_fail(err, MU_EINVAL, "Job ID %u is not below FirstJobId; raise that", first);
+	for (uint32_t id = first; id <= first + s->n_component; id++)
+		if (sch__job(st, id) || sch__array(st, id))
+			return mu_fail(err, MU_EINVAL, "Job ID %u is in use", id);
+	return 0;
+}
+
 int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, const Mu__Author *author,
 			    struct mu_arena *arena, struct sch_want **ret, struct mu_err *err)
 {
 	size_t count = 1 + s->n_component;
-	int rc = 0;
+	int rc = s->moved ? check_moved(st, s, err) : 0;
 	if (count > SCH_HET_MAX)
 		return mu_fail(err, MU_ELIMIT, "A heterogeneous job has at most %u components", SCH_HET_MAX);
 	if (s->filtered && s->filtered->skipped)
@@ -37,11 +56,11 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 				       "Only the first component of a heterogeneous job has a script");
 		bool restricted = (spec->site_factor && !sch__filter_changed(s, i, "site_factor")) ||
 				  (!sch__same(spec->admin_comment, NULL) && !sch__filter_changed(s, i, "admin_comment"));
-		if (restricted && !author->operator_ && sch__since(st, SCH_LEVEL_HOLDS))
+		if (restricted && !s->moved && !author->operator_ && sch__since(st, SCH_LEVEL_HOLDS))
 			return sch__refuse(err, MU_EPERM);
 		if (spec->reboot && !author->operator_ && sch__since(st, SCH_LEVEL_POWER))
 			return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
-		rc = sch__filter_changed(s, i, "nice") ? 0 : sch__rights(spec, author, err);
+		rc = s->moved || sch__filter_changed(s, i, "nice") ? 0 : sch__rights(spec, author, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
 		if (!rc)

@@ -125,7 +125,8 @@ static const char *task_list(struct mu_arena *arena, const Mu__StepOrder *step)
 static void fill_array(struct exe_env_words *w, const Mu__AttemptOrder *o)
 {
 	struct mu_tasks tasks;
-	if (!o->spec->array || mu_tasks_parse(o->spec->array, UINT32_MAX, &tasks, NULL))
+	const char *array = o->spec->whole_array ? o->spec->whole_array : o->spec->array;
+	if (!array || mu_tasks_parse(array, UINT32_MAX, &tasks, NULL))
 		return;
 	w->array_count = tasks.total;
 	w->array_min = mu_tasks_index(&tasks, 0);

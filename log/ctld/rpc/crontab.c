@@ -4,10 +4,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "log/auth/user_cache.h"
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/rpc/job_owner.h"
 #include "log/ctld/rpc/resolve.h"
-#include "log/ctld/runtime/post.h"
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/os/diag.h"
@@ -16,25 +15,10 @@
 
 enum { REQUEST_BYTES_MAX = 512 * 1024, JOB_KEY_BYTES = 32 };
 
-struct lookup {
-	struct ctl *ctl;
-	struct ctl_req *req;
-	ctl_fn again;
-};
-
-static void on_looked_up(void *arg)
-{
-	const struct lookup *l = arg;
-
-	ctl_post(l->ctl, l->again, l->req);
-}
-
 /* The jobs of a table that root installs belong to the table's user, with that user's groups. */
 static int find_owner(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu__Author *owner, struct mu_err *err)
 {
 	const Mu__CronTableAsk *ask = req->request->cron_table;
-	struct lookup lookup = {c, req, again};
-	struct user_record user;
 
 	*owner = *req->author;
 	if (ask->uid == owner->uid)
@@ -47,25 +31,8 @@ static int find_owner(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu__Auth
 	owner->uid = ask->uid;
 	if (!ask->text) /* The user need not exist any more. */
 		return 0;
-	int code = user_cache_get(ask->uid, &req->arena, &user, err);
-
-	if (code == MU_EBUSY &&
-	    user_cache_wait(ask->uid, on_looked_up, mu_arena_dup(&req->arena, &lookup, sizeof lookup)))
-		return CTL_LATER;
-	if (code == MU_EBUSY)
-		code = user_cache_get(ask->uid, &req->arena, &user, err);
-	if (code)
-		return code;
-	owner->user = user.name;
-	owner->gid = user.gid;
-	owner->n_groups = owner->n_group_name = user.group_count;
-	owner->groups = user.groups;
-	owner->group_name = user.group_names;
-	for (size_t i = 0; i < user.group_count; i++)
-		if (user.groups[i] == user.gid)
-			owner->group = user.group_names[i];
-	owner->has_operator_ = owner->operator_ = ask->uid == 0 || ask->uid == c->slurm_uid;
-	return 0;
+	owner->has_gid = 0;
+	return ctl_job_owner_find(c, req, again, owner, err);
 }
 
 static bool is_plain_blob(const ProtobufCBinaryData *blob)

@@ -9,6 +9,7 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/crontab.h"
+#include "log/ctld/rpc/job_owner.h"
 #include "log/ctld/rpc/enroll.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/join.h"
@@ -472,7 +473,7 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		ctl_req_fail(c, req, MU_EPROTO, "The submission has no job specification.");
 		return;
 	}
-	if (ask->n_component && ask->test_only) {
+	if (ask->n_component && ask->test_only && !ask->moved) {
 		ctl_req_fail(
 		    c, req, MU_EDISABLED,
 		    "--test-only is not supported for heterogeneous jobs: test each component separately");
@@ -495,7 +496,10 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	submitted.job_key.len = sizeof key;
 	event->kind_case = MU__EVENT__KIND_SUBMITTED;
 	event->submitted = &submitted;
-	code = ctl_resolve(c, req, &submitted, &err);
+	submitted.moved = ask->moved;
+	code = ask->moved ? ctl_job_owner_of_moved(c, req, dispatch_forwarded, event, &err) : 0;
+	if (!code)
+		code = ctl_resolve(c, req, &submitted, &err);
 	if (code == CTL_LATER)
 		return;
 	if (!code)
@@ -507,7 +511,8 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	if (ask->test_only) {
 		Mu__Reply reply = MU__REPLY__INIT;
 
-		code = sch_test_only(c->st, event, &req->arena, &reply, &err);
+		/* A move only asks whether the job would be accepted. */
+		code = ask->moved ? 0 : sch_test_only(c->st, event, &req->arena, &reply, &err);
 		if (code)
 			refuse(c, req, code, &err);
 		else

@@ -11,11 +11,13 @@
 #include "sched/bounds.h"
 #include "sched/filter_context.h"
 
+/* A job that moves from Slurm has passed the filter there. */
 static Mu__SubmitAsk *submission_of(const struct ctl_req *req)
 {
 	const Mu__Request *r = req->request;
 
-	return r->ask_case == MU__REQUEST__ASK_SUBMIT && r->submit->spec ? r->submit : NULL;
+	return r->ask_case == MU__REQUEST__ASK_SUBMIT && r->submit->spec && !r->submit->moved ? r->submit
+											      : NULL;
 }
 
 static Mu__Event *change_of(const struct ctl_req *req)

@@ -1,0 +1,64 @@
+/* See job_owner.h. */
+#include "log/ctld/rpc/job_owner.h"
+
+#include "log/auth/user_cache.h"
+#include "log/ctld/rpc/resolve.h"
+#include "log/ctld/runtime/post.h"
+
+struct lookup {
+	struct ctl *ctl;
+	struct ctl_req *req;
+	ctl_fn again;
+};
+
+static void on_looked_up(void *arg)
+{
+	const struct lookup *l = arg;
+
+	ctl_post(l->ctl, l->again, l->req);
+}
+
+int ctl_job_owner_find(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu__Author *owner,
+		       struct mu_err *err)
+{
+	struct lookup lookup = {c, req, again};
+	struct user_record user;
+	int code = user_cache_get(owner->uid, &req->arena, &user, err);
+
+	if (code == MU_EBUSY &&
+	    user_cache_wait(owner->uid, on_looked_up, mu_arena_dup(&req->arena, &lookup, sizeof lookup)))
+		return CTL_LATER;
+	if (code == MU_EBUSY)
+		code = user_cache_get(owner->uid, &req->arena, &user, err);
+	if (code)
+		return code;
+	owner->user = user.name;
+	owner->gid = owner->has_gid ? owner->gid : user.gid;
+	owner->has_gid = 1;
+	owner->n_groups = owner->n_group_name = user.group_count;
+	owner->groups = user.groups;
+	owner->group_name = user.group_names;
+	for (size_t i = 0; i < user.group_count; i++)
+		if (user.groups[i] == owner->gid)
+			owner->group = user.group_names[i];
+	owner->has_operator_ = owner->operator_ = owner->uid == 0 || owner->uid == c->slurm_uid;
+	return 0;
+}
+
+int ctl_job_owner_of_moved(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu__Event *event,
+			   struct mu_err *err)
+{
+	const Mu__MovedJob *moved = req->request->submit->moved;
+
+	if (req->author->uid || !req->author->operator_)
+		return mu_fail(err, MU_EPERM, "%s: only root can move jobs from Slurm",
+			       mu_strerror(MU_EPERM));
+	Mu__Author *owner = mu_arena_dup(&req->arena, req->author, sizeof *owner);
+
+	owner->has_uid = owner->has_gid = 1;
+	owner->uid = moved->uid;
+	owner->gid = moved->gid;
+	owner->group = mu_arena_printf(&req->arena, "%u", moved->gid);
+	event->author = owner;
+	return ctl_job_owner_find(c, req, again, owner, err);
+}
