@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <grp.h>
+#include <libgen.h>
+#include <limits.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -179,6 +181,19 @@ static int drop_privileges(const struct settings *s, struct mu_err *err)
 	return 0;
 }
 
+/* An installation may have been moved, so the page is first looked for beside the program. */
+static int add_page(struct mu_err *err)
+{
+	char self[PATH_MAX] = "", dir[PATH_MAX + 32];
+
+	if (readlink("/proc/self/exe", self, sizeof self - 1) > 0) {
+		(void)snprintf(dir, sizeof dir, "%s/../share/muster/web", dirname(self));
+		if (access(dir, X_OK) == 0)
+			return web_static_add(dir, err);
+	}
+	return web_static_add(MU_WEB_DIR, err);
+}
+
 static int prepare(struct settings *s, char **addresses, int count, struct mu_err *err)
 {
 	struct rlimit files;
@@ -190,7 +205,7 @@ static int prepare(struct settings *s, char **addresses, int count, struct mu_er
 		code = web_listeners_add(&s->listeners, count ? addresses[i] : default_address, err);
 	if (code)
 		return code;
-	if (!s->has_static_dir && web_static_add(MU_WEB_DIR, err))
+	if (!s->has_static_dir && add_page(err))
 		diag_info("%s; only the REST API is served.", err->text);
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
 		files.rlim_cur = files.rlim_max;
