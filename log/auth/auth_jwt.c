@@ -16,7 +16,8 @@
 
 enum {
 	KEY_FILE_MAX = 1 << 20,
-	RSA_BYTES_MIN = 256, /* RFC 7518, section 3.3 */
+	SHARED_BYTES_MIN = 32, /* RFC 7518, section 3.2 */
+	RSA_BYTES_MIN = 256,   /* RFC 7518, section 3.3 */
 	RSA_BYTES_MAX = 2048,
 	PEM_LINE_BYTES = 48,
 	SHORT_NAME_MAX = 48, /* controllers of 0.1.0 read at most 127 bytes of claims */
@@ -185,6 +186,8 @@ void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 		    const struct auth_jwt_claims *claims, struct mu_buf *out)
 {
 	MU_CLEANUP(jwt_release) jwt_t *token = NULL;
+
+	pthread_rwlock_rdlock(&auth__token_keys_lock);
 	struct mu_view key = jwt->checker.shared_key;
 	struct mu_hash own_key;
 	bool is_own = !key.len;
@@ -197,6 +200,7 @@ void auth_jwt_issue(const struct auth_jwt *jwt, const uint8_t secret[64],
 	    (is_own && jwt_add_grant_int(token, "uid", claims->uid)) ||
 	    jwt_set_alg(token, JWT_ALG_HS256, key.data, (int)key.len))
 		abort();
+	pthread_rwlock_unlock(&auth__token_keys_lock);
 	/* This fails for a name that is not UTF-8, which only a token with a uid can do without. */
 	if (!is_own || strlen(claims->user) <= SHORT_NAME_MAX)
 		(void)jwt_add_grant(token, "sun", claims->user);
@@ -235,9 +239,33 @@ static int read_key_file(const char *path, mode_t forbidden, struct mu_arena *ar
 	return code;
 }
 
-int auth_jwt_load_shared_key(struct auth_jwt *jwt, const char *path, struct mu_err *err)
+static void swap_arenas(struct mu_arena *a, struct mu_arena *b)
 {
-	return read_key_file(path, S_IRWXO, &jwt->arena, &jwt->checker.shared_key, err);
+	struct mu_arena first = *a;
+
+	*a = *b;
+	*b = first;
+}
+
+int auth_jwt_load_shared_key(struct auth_jwt *jwt, const char *path, bool is_reload, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_view key = {0};
+	int code = read_key_file(path, S_IRWXO, &arena, &key, err);
+
+	if (code)
+		return code;
+	/* Any bytes are a key, so only the length can show that a file was cut short. */
+	if (is_reload && key.len < SHARED_BYTES_MIN &&
+	    (key.len != jwt->checker.shared_key.len ||
+	     sodium_memcmp(key.data, jwt->checker.shared_key.data, key.len)))
+		return mu_fail(err, MU_ESYNTAX, "%s has only %zu bytes; a new key needs at least %d", path,
+			       key.len, SHARED_BYTES_MIN);
+	pthread_rwlock_wrlock(&auth__token_keys_lock);
+	jwt->checker.shared_key = key;
+	swap_arenas(&jwt->shared_key_arena, &arena);
+	pthread_rwlock_unlock(&auth__token_keys_lock);
+	return 0;
 }
 
 /* Replaces the content of BUF by a DER value that holds it. */
@@ -314,7 +342,7 @@ static bool member_is(const json_t *object, const char *name, const char *value,
 	return text ? strcmp(text, value) == 0 : if_absent;
 }
 
-int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
+static int read_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
 {
 	struct mu_view text = {0};
 	json_error_t error;
@@ -349,4 +377,20 @@ int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *er
 	}
 	jwt->public_key_count = count;
 	return count ? 0 : mu_fail(err, MU_ESYNTAX, "%s has no RS256 key in its array \"keys\"", path);
+}
+
+int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err)
+{
+	struct auth_jwt fresh = {0};
+	int code = read_jwks(&fresh, path, err);
+
+	if (!code) {
+		pthread_rwlock_wrlock(&auth__token_keys_lock);
+		memcpy(jwt->public_key, fresh.public_key, sizeof jwt->public_key);
+		jwt->public_key_count = fresh.public_key_count;
+		swap_arenas(&jwt->public_key_arena, &fresh.arena);
+		pthread_rwlock_unlock(&auth__token_keys_lock);
+	}
+	mu_arena_free(&fresh.arena);
+	return code;
 }

@@ -15,7 +15,7 @@ enum { AUTH_JWT_PUBLIC_KEYS_MAX = 32 };
 
 struct auth_jwt {
 	struct auth_token_checker checker; /* for auth_keys.tokens */
-	struct mu_arena arena;
+	struct mu_arena arena, shared_key_arena, public_key_arena;
 	const char *user_claim; /* may be NULL */
 	/* Rules for an identity provider's tokens. */
 	const char *audiences, *issuers; /* the accepted values, separated by '|'; NULL: any */
@@ -32,8 +32,9 @@ struct auth_jwt {
 void auth_jwt_init(struct auth_jwt *jwt);
 
 /* Read the shared key, which other users must not be able to access, or a JWKS file, which they must not be able
- * to write. Keys in it that are not for RS256 are skipped. 0, MU_ENOENT, MU_EIO, MU_EPERM, MU_ESYNTAX. */
-int auth_jwt_load_shared_key(struct auth_jwt *jwt, const char *path, struct mu_err *err);
+ * to write. Keys in it that are not for RS256 are skipped. 0, MU_ENOENT, MU_EIO, MU_EPERM, MU_ESYNTAX.
+ * One thread may call them while others use the keys. On failure the keys stay as they were. */
+int auth_jwt_load_shared_key(struct auth_jwt *jwt, const char *path, bool is_reload, struct mu_err *err);
 int auth_jwt_load_jwks(struct auth_jwt *jwt, const char *path, struct mu_err *err);
 
 struct auth_jwt_claims {

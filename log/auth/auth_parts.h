@@ -2,6 +2,7 @@
 #ifndef LOG_AUTH_PARTS_H
 #define LOG_AUTH_PARTS_H
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -34,6 +35,8 @@ int auth__token_encode(const struct auth_keys *keys, const struct auth_bearer *b
 /* Sets the user in WHO from CREDENTIAL, which must carry MARK and be of this moment. 0 or MU_EAUTH. */
 int auth__token_decode(const struct auth_keys *keys, struct mu_view credential, const struct mu_hash *mark,
 		       int64_t now_usec, struct mu_arena *arena, struct auth_who *who, struct mu_err *err);
+/* Held for reading while the keys of a token checker are used, and for writing while they are replaced. */
+extern pthread_rwlock_t auth__token_keys_lock;
 /* The HS256 key that is derived from the cluster's secret. */
 void auth__token_key(const uint8_t secret[64], struct mu_hash *ret);
 #define AUTH__TOKEN_FOREIGN \

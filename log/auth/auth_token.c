@@ -183,17 +183,22 @@ static int open_sealed(const struct auth_keys *keys, struct mu_view box, const s
 	return 0;
 }
 
+pthread_rwlock_t auth__token_keys_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
+
 int auth__token_decode(const struct auth_keys *keys, struct mu_view credential, const struct mu_hash *mark,
 		       int64_t now_usec, struct mu_arena *arena, struct auth_who *who, struct mu_err *err)
 {
 	static const int64_t window = AUTH_WINDOW_SEC * INT64_C(1000000);
 	struct mu_view rest = {credential.data + sizeof prefix - 1, credential.len - (sizeof prefix - 1)};
 	struct opened opened = {"", "", ""};
+
+	pthread_rwlock_rdlock(&auth__token_keys_lock);
 	int code = rest.data[0] ? open_proof(keys, rest, mark, arena, &opened, err)
 				: open_sealed(keys, (struct mu_view){rest.data + 1, rest.len - 1}, mark, arena, &opened, err);
 
 	if (!code)
 		code = keys->tokens->check(keys, opened.token, now_usec, arena, who, err);
+	pthread_rwlock_unlock(&auth__token_keys_lock);
 	if (code)
 		return code;
 	int64_t at = strtoll(opened.time, NULL, 10);

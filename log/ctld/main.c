@@ -552,6 +552,7 @@ int main(int argc, char **argv)
 	c->changes.keep_rows = true;
 	ctl_post_init(c);
 	start_or_die(c);
+	ctl_tokens_watch(c);
 	struct rollup_builder *rollups = ctl_rollups_start(c->view);
 	run(c);
 	rollup_builder_stop(rollups);

@@ -143,6 +143,38 @@ def test_token_identity_provider(t):
     whoami(USER, None).refused(401, "not issued by this cluster")
 
 
+@test(prolog=False)
+def test_token_keys_reload(t):
+    def accepted(token):
+        return c.run("squeue", env={"SLURM_JWT": token}).code == 0
+
+    def doctor_says(text):
+        return text in c.run("muster", "doctor").out
+
+    private = [os.path.join(t.dir, name + ".pem") for name in ("old", "new")]
+    sets = [json.dumps({"keys": [jwt.make_rsa_key(key)]}).encode() for key in private]
+    secrets = [os.urandom(32), os.urandom(32)]
+    jwks, shared = key_file(t.dir + "/jwks.json", sets[0]), key_file(t.dir + "/jwt.key", secrets[0])
+    c = t.cluster(controllers=1, nodes=1,
+                  settings={"AuthAltTypes": "auth/jwt", "AuthAltParameters": "jwks=%s,jwt_key=%s" % (jwks, shared)})
+    for path, content, keys, algorithm, faults in (
+            (jwks, sets[1], private, "RS256", ((sets[1][:200], "not JSON"), (sets[1][:-2] + b', {"kty": "RSA"}]}', "key 2 needs"))),
+            (shared, secrets[1], secrets, "HS256", ((secrets[1][:16], "has only 16 bytes"), (b"", "must be a file of 1")))):
+        old, new = (jwt.encode(claims(sun=USER), key, algorithm) for key in keys)
+        for broken, message in (*faults, (None, "cannot read " + path)):
+            if broken is None:
+                os.unlink(path)
+            else:
+                key_file(path, broken)
+            wait_until("doctor's report of " + message, 30, lambda: doctor_says(message), 0.4)
+            equal((accepted(old), accepted(new)), (True, False), "whether the old and the new key work after " + message)
+        os.rename(key_file(path + ".new", content), path)
+        wait_until("the new key in " + path, 30, lambda: accepted(new), 0.2)
+        submit_with(c, old).refused("not issued by this cluster")
+        wait_until("the end of the warning", 30, lambda: not doctor_says("previous keys"))
+    equal(jwt.decode(rest.token_of(c, USER), secrets[1])["sun"], USER, "the user of a token signed with the new key")
+
+
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_token_upgrade(t):
     """During a rolling upgrade, tokens, commands and controllers of both versions work in every combination."""

@@ -3,11 +3,27 @@
 
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
+#include "log/ctld/runtime/health.h"
 #include "log/os/diag.h"
+#include "log/os/thread.h"
 #include "proto/config/conf.h"
 
+/* Polling also sees changes on NFS and behind symbolic links, which inotify does not. */
+enum { POLL_USEC = 200000 };
+
+struct key_file {
+	const char *option, *path;
+	bool is_optional, has_keys;
+	struct stat loaded,
+	    seen; /* at the last attempt to load it, and at the last poll; zero if it is missing */
+	struct mu_err problem;
+};
+
 static struct auth_jwt keys;
+static struct key_file shared_file = {.option = "jwt_key"}, jwks_file = {.option = "jwks"};
 
 const struct auth_jwt *ctl_tokens_keys(void)
 {
@@ -34,10 +50,83 @@ static void log_finding(void *arg, enum mu_conf_finding kind, const char *text)
 	diag_error("%s.", text);
 }
 
-void ctl_tokens_load(struct ctl *c)
+static struct stat version_of(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) ? (struct stat){0} : st;
+}
+
+static bool is_same_version(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev == b->st_dev && a->st_ino == b->st_ino && a->st_size == b->st_size &&
+	       a->st_ctim.tv_sec == b->st_ctim.tv_sec && a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
+}
+
+static const char *consequence(const struct key_file *file)
+{
+	return file->has_keys ? "its previous keys stay in use" : "tokens signed with its keys are refused";
+}
+
+static void load_file(struct key_file *file, bool is_reload)
 {
 	struct mu_err err = {0};
 
+	if (!file->path)
+		return;
+	file->seen = version_of(file->path);
+	bool is_retry = is_reload && is_same_version(&file->seen, &file->loaded);
+	int code = file == &jwks_file ? auth_jwt_load_jwks(&keys, file->path, &err)
+				      : auth_jwt_load_shared_key(&keys, file->path, is_reload, &err);
+
+	file->loaded = file->seen;
+	file->has_keys |= !code;
+	file->problem = code == MU_ENOENT && file->is_optional && !file->has_keys ? (struct mu_err){0} : err;
+	if (file->problem.code && !is_retry)
+		diag_error("AuthAltParameters: %s: %s; %s.", file->option, err.text, consequence(file));
+	else if (!code && is_reload)
+		diag_info("AuthAltParameters: %s: reloaded %s.", file->option, file->path);
+}
+
+/* A file is read once it has stopped changing. An unchanged one is not, because it may be readable only by root. */
+static void poll_file(struct key_file *file)
+{
+	if (!file->path)
+		return;
+	struct stat before = file->seen;
+
+	file->seen = version_of(file->path);
+	if (is_same_version(&file->seen, &before) &&
+	    (!is_same_version(&file->seen, &file->loaded) || file->problem.code == MU_EIO))
+		load_file(file, true);
+}
+
+__attribute__((noreturn)) static void *watch_files(void *unused)
+{
+	for (;;) {
+		const struct key_file *file = shared_file.problem.code ? &shared_file : &jwks_file;
+
+		if (file->problem.code)
+			ctl_health_raise(MU_HEALTH_TOKEN_KEYS, "%s: %s; %s", file->option, file->problem.text,
+					 consequence(file));
+		else
+			ctl_health_clear(MU_HEALTH_TOKEN_KEYS);
+		usleep(POLL_USEC);
+		poll_file(&shared_file);
+		poll_file(&jwks_file);
+	}
+}
+
+void ctl_tokens_watch(const struct ctl *c)
+{
+	int error = c->keys.tokens ? thread_start_detached(watch_files, NULL) : 0;
+
+	if (error)
+		diag_fatal("Cannot start the thread that watches the token keys: %s.", strerror(error));
+}
+
+void ctl_tokens_load(struct ctl *c)
+{
 	auth_jwt_init(&keys);
 	if (!strcasestr(mu_conf_AuthAltTypes(c->conf), "auth/jwt"))
 		return;
@@ -47,18 +136,14 @@ void ctl_tokens_load(struct ctl *c)
 	for (char *word; (word = strsep(&rest, ","));)
 		if (*word && mu_conf_find_word(MU_KEY_AuthAltParameters, word + strspn(word, " ")) < 0)
 			diag_error("AuthAltParameters: ignoring the unknown option %s.", strsep(&word, "="));
-	const char *shared = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwt_key, &keys.arena);
-	const char *jwks = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks, &keys.arena);
+	shared_file.path = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwt_key, &keys.arena);
+	jwks_file.path = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks, &keys.arena);
 	/* slurm.conf(5): with jwks, no shared key is loaded by default. */
-	const char *path =
-	    shared || jwks ? shared : mu_arena_printf(&keys.arena, "%s/jwt_hs256.key", c->state_dir);
-	int code = path ? auth_jwt_load_shared_key(&keys, path, &err) : 0;
-
-	if (code && (shared || code != MU_ENOENT))
-		diag_error("AuthAltParameters: jwt_key: %s. Tokens signed with that key are refused.",
-			   err.text);
-	if (jwks && auth_jwt_load_jwks(&keys, jwks, &err))
-		diag_error("AuthAltParameters: jwks: %s. RS256 tokens are refused.", err.text);
+	shared_file.is_optional = !shared_file.path && !jwks_file.path;
+	if (shared_file.is_optional)
+		shared_file.path = mu_arena_printf(&keys.arena, "%s/jwt_hs256.key", c->state_dir);
+	load_file(&shared_file, false);
+	load_file(&jwks_file, false);
 	keys.user_claim = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_userclaimfield, &keys.arena);
 	keys.audiences = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_audience, &keys.arena);
 	keys.issuers = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_issuer, &keys.arena);

@@ -10,6 +10,10 @@
  * that cannot be used is logged and left out: the controller must start, and MUNGE still works. */
 void ctl_tokens_load(struct ctl *c);
 
+/* Starts a thread that reads the key files again whenever they change. While one is unusable, its previous keys stay
+ * in use and a health condition is raised. Call it after privileges are dropped. */
+void ctl_tokens_watch(const struct ctl *c);
+
 /* The keys, for issuing. */
 const struct auth_jwt *ctl_tokens_keys(void);
 
