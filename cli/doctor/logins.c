@@ -5,13 +5,16 @@
 #include <unistd.h>
 
 #include "cli/client/conf.h"
+#include "cli/doctor/child.h"
 #include "proto/config/adopt_options.h"
 #include "proto/config/conf.h"
 
 #define PAM_DIR "/etc/pam.d/"
+#define SESSION_LINE \
+	"session required pam_slurm_adopt.so action_adopt_failure=deny action_generic_failure=deny"
 #define BLANKS " \t\r"
 
-enum { FILE_BYTES_MAX = 1 << 20, INCLUDES_MAX = 64 };
+enum { FILE_BYTES_MAX = 1 << 20, INCLUDES_MAX = 64, SYSTEMD_LIMIT_MSEC = 5000 };
 
 /* What the stack of sshd holds. The pointers are names of files. */
 struct stack {
@@ -19,7 +22,9 @@ struct stack {
 	unsigned includes;
 	const char *adopt;
 	const char *systemd; /* a pam_systemd line that no later session line of the module undoes */
-	bool skips_next;     /* the last session line may jump over the following one */
+	const char *any_systemd;
+	bool session_may_fail; /* the module's last session line admits a login that could not join its job */
+	bool skips_next;       /* the last session line may jump over the following one */
 };
 
 static char *next_word(char **rest)
@@ -32,7 +37,7 @@ static char *next_word(char **rest)
 	return word;
 }
 
-static void check_options(struct doctor *d, const char *file, char *rest)
+static struct mu_adopt_options check_options(struct doctor *d, const char *file, char *rest)
 {
 	struct mu_adopt_options options = mu_adopt_options_default();
 	const char *run_dir = mu_conf_MusterRunDir(d->config);
@@ -59,6 +64,7 @@ static void check_options(struct doctor *d, const char *file, char *rest)
 			     options.node);
 		report_fix(&d->report, "start muster-agent, or remove the option");
 	}
+	return options;
 }
 
 static void take_module(struct stack *s, const char *file, bool is_session, const char *control, char *rest)
@@ -68,9 +74,13 @@ static void take_module(struct stack *s, const char *file, bool is_session, cons
 	if (strcmp(module, "pam_slurm_adopt.so") == 0) {
 		s->adopt = file;
 		s->systemd = is_session ? NULL : s->systemd;
-		check_options(s->d, file, rest);
+		struct mu_adopt_options options = check_options(s->d, file, rest);
+
+		if (is_session)
+			s->session_may_fail =
+			    strcasecmp(control, "optional") == 0 || options.adopt_failure != MU_ADOPT_DENY;
 	} else if (is_session && strcmp(module, "pam_systemd.so") == 0 && !s->skips_next) {
-		s->systemd = file;
+		s->systemd = s->any_systemd = file;
 	}
 	if (is_session)
 		s->skips_next = strstr(control, "=1") != NULL;
@@ -105,6 +115,52 @@ static void read_stack(struct stack *s, const char *name, const char *only_type)
 	}
 }
 
+/* Whether logind is in use, and a command of systemd prints EXPECTED. */
+static bool systemd_says(struct doctor *d, char *const *argv, const char *expected)
+{
+	char *output = NULL;
+
+	return access("/run/systemd/seats", F_OK) == 0 &&
+	       child_run_program(argv, SYSTEMD_LIMIT_MSEC, d->arena, &output) == 0 &&
+	       strcmp(output, expected) == 0;
+}
+
+static void check_remove_ipc(struct doctor *d)
+{
+	char *argv[] = {"busctl",
+			"get-property",
+			"org.freedesktop.login1",
+			"/org/freedesktop/login1",
+			"org.freedesktop.login1.Manager",
+			"RemoveIPC",
+			NULL};
+
+	if (!systemd_says(d, argv, "b true\n"))
+		return;
+	report_warning(&d->report, CHECK_LOGINS,
+		       "systemd-logind runs with RemoveIPC=yes, so logging out removes the shared memory of "
+		       "the user's jobs");
+	report_fix(&d->report,
+		   "set RemoveIPC=no in the last file that systemd-analyze cat-config systemd/logind.conf "
+		   "lists, and run systemctl restart systemd-logind");
+}
+
+/* Users can start their service manager without pam_systemd too, with loginctl enable-linger. */
+static void check_user_manager(struct doctor *d, const struct stack *s)
+{
+	char *argv[] = {"systemctl", "show", "--value", "--property=LoadState", "user@65534.service", NULL};
+	char target[sizeof "/dev/null"] = "";
+	bool is_masked = readlink("/etc/systemd/system/user@.service", target, sizeof target - 1) > 0 &&
+			 strcmp(target, "/dev/null") == 0;
+
+	if (!(s->any_systemd && !is_masked) && !systemd_says(d, argv, "loaded\n"))
+		return;
+	report_warning(&d->report, CHECK_LOGINS,
+		       "user@.service is not masked, so a login can leave its job and use every GPU with "
+		       "systemd-run --user");
+	report_fix(&d->report, "run systemctl mask user@.service, then systemctl stop 'user@*.service'");
+}
+
 static void check_adoption(struct doctor *d)
 {
 	const Mu__Config *config = d->active ? d->active : d->config;
@@ -125,8 +181,16 @@ static void check_adoption(struct doctor *d)
 		    &d->report, CHECK_LOGINS,
 		    "pam_systemd.so in %s moves SSH logins out of the job that pam_slurm_adopt.so chose",
 		    s.systemd);
-		report_fix(&d->report, "remove that line, or end " PAM_DIR
-				       "sshd with: session optional pam_slurm_adopt.so");
+		report_fix(&d->report, "remove that line, or end " PAM_DIR "sshd with: " SESSION_LINE);
+	} else {
+		check_user_manager(d, &s);
+	}
+	if (s.session_may_fail) {
+		report_warning(
+		    &d->report, CHECK_LOGINS,
+		    "%s: the session line of pam_slurm_adopt.so admits a login that cannot join its job",
+		    s.adopt);
+		report_fix(&d->report, "write: " SESSION_LINE);
 	}
 	report_ok(&d->report, CHECK_LOGINS, "SSH logins join the user's job");
 }
@@ -139,6 +203,7 @@ void doctor_check_logins(struct doctor *d)
 		is_node = is_node || d->role[i].node;
 	if (!is_node)
 		return;
+	check_remove_ipc(d);
 	check_adoption(d);
 	if (mu_conf_UsePAM(d->config) && access(PAM_DIR "slurm", F_OK)) {
 		report_warning(&d->report, CHECK_LOGINS,

@@ -19,6 +19,8 @@
 /* Profiles may print anything: what counts lies between these two. */
 #define BEGIN_MARK "_muster_environment_begins_\n"
 #define END_MARK "_muster_environment_ends_\n"
+/* Keeps pam_systemd from logind, which would move the user's profile out of the job's cgroup into a session. */
+#define NO_SYSTEM_BUS "DBUS_SYSTEM_BUS_ADDRESS=unix:path=/dev/null"
 enum { LOGIN_MAX = 3 << 20 };
 
 /* In a child of the child. No variable of the job's may reach a program that runs as root. */
@@ -29,7 +31,7 @@ static void run_su(const Mu__StepOrder *o, int out)
 				      "; /usr/bin/env -0; /bin/echo "
 				      "_muster_environment_ends_";
 	char *env[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "TERM=dumb",
-		       NULL};
+		       NO_SYSTEM_BUS, NULL};
 	char *login[] = {"su", "-", o->user, "-c", (char *)command, NULL};
 	char *plain[] = {"su", o->user, "-c", (char *)command, NULL};
 	int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
@@ -116,7 +118,7 @@ static bool has(char *const *env, size_t count, const char *entry)
 /* What belongs to the shell that su started, or to Muster. */
 static bool is_passing(const char *entry)
 {
-	static const char *const name[] = {"_=", "SHLVL=", "PWD=", "OLDPWD=", "TERM=", "SLURM_", "PMI_"};
+	static const char *const name[] = {"_=", "SHLVL=", "PWD=", "OLDPWD=", "TERM=", "SLURM_", "PMI_", NO_SYSTEM_BUS};
 	for (size_t i = 0; i < sizeof name / sizeof *name; i++)
 		if (strncmp(entry, name[i], strlen(name[i])) == 0)
 			return true;

@@ -7,6 +7,7 @@ lines() can also boot it into systemd."""
 import contextlib
 import fcntl
 import glob
+import lzma
 import os
 import re
 import shlex
@@ -18,7 +19,10 @@ import tempfile
 sys.dont_write_bytecode = True
 from harness import TOP, Skip, wait_until  # noqa: E402
 
-VIRTIOFSD = "/usr/lib/qemu/virtiofsd"
+# Debian 13 has the rewritten virtiofsd, and Debian 12 the one that came with QEMU.
+VIRTIOFSD = ["/usr/libexec/virtiofsd", "--shared-dir=/", "--cache=always", "--sandbox=none"]
+if not os.path.exists(VIRTIOFSD[0]):
+    VIRTIOFSD = ["/usr/lib/qemu/virtiofsd", "-o", "source=/,cache=always,sandbox=chroot"]
 MODULES = ("virtio_ring", "virtio", "virtio_pci_modern_dev", "virtio_pci_legacy_dev", "virtio_pci", "virtio_blk", "fuse", "virtiofs", "overlay", "veth",
            "loop", "tun", "autofs4", "vsock")  # The devices of these stand in for GPUs.
 HANDED_ON = ("MUSTER_", "ASAN_", "UBSAN_")
@@ -65,7 +69,7 @@ if [ ! -e etc/systemd/system/guest-work.service ]; then
   rm -rf etc/systemd/system etc/systemd/system-generators etc/rc?.d/* etc/fstab etc/slurm etc/muster etc/default/slurm* var/log/journal \\
     .dockerenv usr/sbin/policy-rc.d etc/apt/apt.conf.d/*packagekit var/lib/man-db/auto-update
   mkdir -p etc/systemd/system/multi-user.target.wants etc/systemd/system-generators var/log/journal
-  for unit in getty.target timers.target systemd-logind.service systemd-firstboot.service systemd-binfmt.service; do
+  for unit in getty.target timers.target systemd-firstboot.service systemd-binfmt.service; do
     ln -s /dev/null etc/systemd/system/$unit
   done
   ln -s /dev/null etc/systemd/system-generators/systemd-getty-generator
@@ -100,6 +104,15 @@ def kernel(cache):
     return glob.glob(os.path.join(cache, "boot/vmlinuz-*"))[0]
 
 
+def copy_module(cache, name, directory):
+    """False if the kernel has no such file, because the driver is built in."""
+    for path in glob.glob(os.path.join(cache, "**/kernel/**", name + ".ko*"), recursive=True):
+        with (lzma.open if path.endswith(".xz") else open)(path, "rb") as source, open("%s/%s.ko" % (directory, name), "wb") as copy:
+            shutil.copyfileobj(source, copy)
+        return True
+    return False
+
+
 def make_disks(place, cache, command, systemd, files):
     """PLACE/initrd, which mounts everything and runs COMMAND, and PLACE/disk, which holds a copy of FILES."""
     os.makedirs(os.path.join(place, "content/upper"))
@@ -108,13 +121,12 @@ def make_disks(place, cache, command, systemd, files):
     root = os.path.join(place, "root")
     os.mkdir(root)
     shutil.copy(shutil.which("busybox"), root)
-    for name in MODULES:
-        shutil.copy(glob.glob(os.path.join(cache, "lib/modules/*/kernel/**", name + ".ko"), recursive=True)[0], root)
+    modules = [name for name in MODULES if copy_module(cache, name, root)]
     variables = {name: value for name, value in os.environ.items() if name.startswith(HANDED_ON)}
     variables.update(PATH="/usr/sbin:/usr/bin", HOME="/root", LANG="C.UTF-8", MUSTER_SLOW="8")
     # Its own /tmp must not hide the sources or a build.
     folders = [f for f in [TOP] + [v for name, v in variables.items() if name.startswith("MUSTER_BUILD")] if f.startswith("/tmp/") and os.path.isdir(f)]
-    texts = {"init": INIT.format(modules=" ".join(MODULES), folders=shlex.join(folders), start=START_SYSTEMD if systemd else START_SHELL),
+    texts = {"init": INIT.format(modules=" ".join(modules), folders=shlex.join(folders), start=START_SYSTEMD if systemd else START_SHELL),
              "work": WORK.format(variables=shlex.join("%s=%s" % item for item in variables.items()), top=shlex.quote(TOP),
                                  command=shlex.join(command), ended=ENDED)}
     for name, text in texts.items():
@@ -126,7 +138,7 @@ def make_disks(place, cache, command, systemd, files):
 
 def boot(place, linux, seconds):
     """Yields the lines of the console until the command ends or the guest stops."""
-    children = [subprocess.Popen([VIRTIOFSD, "--socket-path=%s/files" % place, "-o", "source=/,cache=always,sandbox=chroot"], stderr=subprocess.DEVNULL)]
+    children = [subprocess.Popen([*VIRTIOFSD, "--socket-path=%s/files" % place], stderr=subprocess.DEVNULL)]
     try:
         wait_until("virtiofsd", 30, lambda: os.path.exists(place + "/files"))
         children.insert(0, subprocess.Popen(["timeout", str(seconds), *QEMU, "-kernel", linux], cwd=place, stdin=subprocess.DEVNULL,
@@ -147,7 +159,7 @@ def lines(command, seconds, systemd=False, files=None):
     """Boots the guest and yields the lines of its console. The last is ENDED and COMMAND's exit code, if that came within SECONDS.
 
     The directory FILES appears as guest.FILES. If COMMAND prints REBOOTING and the guest then stops, it boots again from the same disk."""
-    for program in ["qemu-system-x86_64", "cpio", "busybox", "mkfs.ext4", VIRTIOFSD] + ["/lib/systemd/systemd"] * systemd:
+    for program in ["qemu-system-x86_64", "cpio", "busybox", "mkfs.ext4", VIRTIOFSD[0]] + ["/lib/systemd/systemd"] * systemd:
         if not shutil.which(program):
             raise Skip("no %s on this machine" % program)
     cache = os.path.join(TOP, "build-guest")

@@ -261,7 +261,16 @@ def test_doctor_logins(t):
     expect(line + " nodename=n1\r\n", "ok: SSH logins join")
     expect(line + "\n@include common-session\n", "fault: pam_systemd.so in /etc/pam.d/common-session")
     expect(line + "\nsession substack common-session\n", "fault: pam_systemd.so")
-    expect(line + "\n@include common-session\n" + line.replace("account", "session"), "ok:")
+    units = pathlib.Path(t.dir, "units")
+    units.mkdir()
+    mount_over(t, units, "/etc/systemd/system")
+    both = line + "\n@include common-session\n" + line.replace("account", "session")
+    strict = both + " action_adopt_failure=deny"
+    expect(strict, "warning: user@.service is not masked")
+    (units / "user@.service").symlink_to("/dev/null")
+    expect(strict, "ok:")
+    for lax in (both, strict.replace("session required", "session optional")):
+        expect(lax, "admits a login that cannot join its job")
     expect(line + "\nsession [default=1 success=ignore] pam_listfile.so\n@include common-session\n", "ok:")
     expect(line + " action_unknown=oldest debug nodename=n9",
            "action_unknown=oldest has an invalid value", "debug is unknown", "nodename=n9")
