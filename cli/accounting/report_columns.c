@@ -2,10 +2,10 @@
 #include "cli/accounting/report_columns.h"
 
 #include <inttypes.h>
-#include <pwd.h>
 #include <string.h>
 
 #include "cli/client/people.h"
+#include "log/os/nss.h"
 #include "proto/value/states.h"
 
 void report_put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out)
@@ -118,13 +118,11 @@ GET(tres)
 }
 GET(proper)
 {
-	struct passwd hold, *p = NULL;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const char *user = c->report->key[BY_USER];
-	char room[4096];
+	const struct passwd *p = user && *user ? nss_user_by_name(user, &arena) : NULL;
 
-	if (user && *user)
-		(void)getpwnam_r(user, &hold, room, sizeof room, &p);
-	if (p && p->pw_gecos)
+	if (p)
 		mu_buf_add(out, p->pw_gecos, strcspn(p->pw_gecos, ","));
 }
 int64_t report_sum_sizes(const int64_t size[REPORT_SIZES])

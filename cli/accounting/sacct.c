@@ -57,6 +57,11 @@ struct sacct {
 	int64_t limit[2];
 	unsigned cell_flags;
 	struct mu_map qos; /* by name, where their numbers are shown */
+	struct wanted_groups {
+		char **names;
+		uint32_t *gids; /* UINT32_MAX: this host does not know the name */
+		size_t count;
+	} groups;
 	char unit;
 	bool completion; /* the jobs come from the file of jobcomp/filetxt */
 	bool jobs_only, duplicates, more; /* more: of another cluster, under the same heading */
@@ -69,23 +74,26 @@ static bool in_range(const uint32_t range[2], uint32_t value)
 	return !range[0] || (value >= range[0] && value <= range[1]);
 }
 
+static struct wanted_groups resolve_groups(struct cli *c, const char *list)
+{
+	struct wanted_groups groups = {0};
+
+	if (!list)
+		return groups;
+	groups.names = cli_split(&c->arena, list, &groups.count);
+	groups.gids = mu_arena_alloc(&c->arena, groups.count * sizeof *groups.gids);
+	for (size_t i = 0; i < groups.count; i++)
+		if (cli_group_id(groups.names[i], &groups.gids[i], NULL))
+			groups.gids[i] = UINT32_MAX;
+	return groups;
+}
+
 static bool group_wanted(const struct sacct *s, const Mu__JobRow *j)
 {
-	const char *groups = cli_args_value(s->args, OPT_list_gid);
-	size_t count;
-	char **words;
-
-	if (!groups)
-		return true;
-	words = cli_split(&s->cli->arena, groups, &count);
-	for (size_t i = 0; i < count; i++) {
-		uint32_t gid;
-
-		if ((j->group && strcmp(j->group, words[i]) == 0) ||
-		    (!cli_group_id(words[i], &gid, NULL) && gid == j->gid))
+	for (size_t i = 0; i < s->groups.count; i++)
+		if ((j->group && strcmp(j->group, s->groups.names[i]) == 0) || s->groups.gids[i] == j->gid)
 			return true;
-	}
-	return false;
+	return !s->groups.names;
 }
 
 /* sacct(1), --starttime: a job belongs to a window from the time it is eligible. That does not limit jobs named with
@@ -696,7 +704,8 @@ static int prepare(struct sacct *s, struct mu_err *err)
 
 static int run(struct cli *c, const struct cli_args *args, bool first)
 {
-	struct sacct s = {.cli = c, .args = args, .more = !first};
+	struct sacct s = {.cli = c, .args = args, .more = !first,
+			  .groups = resolve_groups(c, cli_args_value(args, OPT_list_gid))};
 	struct mu_err err = {0};
 
 	if (prepare(&s, &err)) {

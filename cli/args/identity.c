@@ -4,14 +4,12 @@
 #include <errno.h>
 #include <grp.h>
 #include <limits.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/client/people.h"
-
-enum { PASSWD_BYTES = 16384 };
+#include "log/os/nss.h"
 
 static bool is_member(gid_t group)
 {
@@ -27,12 +25,9 @@ static bool is_member(gid_t group)
 /* USER is NULL for root, and GROUP for the user's primary group. */
 static int become(const char *user, const uint32_t *group, struct mu_err *err)
 {
-	struct passwd entry, *found = NULL;
-	char text[PASSWD_BYTES];
-	uint32_t uid = 0;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct passwd *found = user ? nss_user(user, &arena) : nss_user_by_id(0, &arena);
 
-	if (!user || cli_user_id(user, &uid, NULL) == 0)
-		(void)getpwuid_r(uid, &entry, text, sizeof text, &found);
 	if (!found)
 		return mu_fail(err, MU_ESYNTAX, "Invalid --uid specification: \"%s\" is not a user",
 			       user ? user : "0");
@@ -43,8 +38,8 @@ static int become(const char *user, const uint32_t *group, struct mu_err *err)
 	if (!failed && !is_member(gid))
 		return mu_fail(err, MU_ESYNTAX, "Invalid --gid specification: %s is not a member of group %u",
 			       found->pw_name, gid);
-	if (failed || setgid(gid) || setuid(uid))
-		return mu_fail(err, MU_EPERM, "Unable to become uid %u and gid %u: %s", uid, gid,
+	if (failed || setgid(gid) || setuid(found->pw_uid))
+		return mu_fail(err, MU_EPERM, "Unable to become uid %u and gid %u: %s", found->pw_uid, gid,
 			       strerror(errno));
 	return 0;
 }

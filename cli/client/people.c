@@ -2,8 +2,6 @@
  * that asks the name service. */
 #include <ctype.h>
 #include <errno.h>
-#include <grp.h>
-#include <pwd.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -15,6 +13,7 @@
 #include "cli/client/cli.h"
 #include "cli/client/people.h"
 #include "log/auth/user_cache.h"
+#include "log/os/nss.h"
 #include "proto/value/states.h"
 
 static int64_t zone_local(void *arg, struct tm *tm)
@@ -128,35 +127,29 @@ static int cached_user_id(const char *name, uint32_t *ret_uid, struct mu_err *er
 
 const char *cli_user_name(struct mu_arena *arena, uint32_t uid)
 {
-	struct passwd pw, *found = NULL;
-	char buf[4096];
-
 	if (cli_caller())
 		return cached_user_name(arena, uid);
-	if (getpwuid_r(uid, &pw, buf, sizeof buf, &found) == 0 && found)
-		return mu_arena_strdup(arena, pw.pw_name);
-	return mu_arena_printf(arena, "%u", uid);
+	const struct passwd *user = nss_user_by_id(uid, arena);
+
+	return user ? user->pw_name : mu_arena_printf(arena, "%u", uid);
 }
 
 const char *cli_group_name(struct mu_arena *arena, uint32_t gid)
 {
-	struct group gr, *found = NULL;
-	char buf[16384];
 	const struct cli_caller *caller = cli_caller();
 
 	if (caller && !caller->user) /* not authenticated */
 		return mu_arena_printf(arena, "%u", gid);
 	if (caller && caller->groups && gid == caller->gid)
 		return caller->groups->group ? mu_arena_strdup(arena, caller->groups->group) : mu_arena_printf(arena, "%u", gid);
-	if (getgrgid_r(gid, &gr, buf, sizeof buf, &found) == 0 && found)
-		return mu_arena_strdup(arena, gr.gr_name);
-	return mu_arena_printf(arena, "%u", gid);
+	const char *name = nss_group_name(gid, arena);
+
+	return name ? name : mu_arena_printf(arena, "%u", gid);
 }
 
 int cli_user_id(const char *text, uint32_t *ret_uid, struct mu_err *err)
 {
-	struct passwd pw, *found = NULL;
-	char buf[4096], *end;
+	char *end;
 	unsigned long n;
 
 	if (cli_caller()) {
@@ -167,8 +160,7 @@ int cli_user_id(const char *text, uint32_t *ret_uid, struct mu_err *err)
 			return 0;
 		if (code != MU_EUSER && !isdigit((unsigned char)*text))
 			return mu_fail(err, MU_EBUSY, "%s", cause.text);
-	} else if (getpwnam_r(text, &pw, buf, sizeof buf, &found) == 0 && found) {
-		*ret_uid = pw.pw_uid;
+	} else if (nss_user_id(text, ret_uid)) {
 		return 0;
 	}
 	errno = 0;
@@ -179,21 +171,37 @@ int cli_user_id(const char *text, uint32_t *ret_uid, struct mu_err *err)
 	return 0;
 }
 
+static int cached_group_id(const char *name, uint32_t *ret_gid, struct mu_err *err)
+{
+	sem_t done;
+
+	(void)sem_init(&done, 0, 0);
+	if (user_cache_wait_group(name, post, &done))
+		while (sem_wait(&done))
+			continue;
+	(void)sem_destroy(&done);
+	return user_cache_get_gid(name, ret_gid, err);
+}
+
 int cli_group_id(const char *text, uint32_t *ret_gid, struct mu_err *err)
 {
-	struct group gr, *found = NULL;
-	char buf[16384], *end;
+	char *end;
 	unsigned long n;
 	const Mu__Author *own = cli_caller() ? cli_caller()->groups : NULL;
 
 	for (size_t i = 0; own && i < own->n_groups && i < own->n_group_name; i++)
-		if (strcmp(own->group_name[i], text) == 0) {
+		if (*text && strcmp(own->group_name[i], text) == 0) {
 			*ret_gid = own->groups[i];
 			return 0;
 		}
-	if (!(own && *text && !text[strspn(text, "0123456789")]) && getgrnam_r(text, &gr, buf, sizeof buf, &found) == 0 && found) {
-		*ret_gid = gr.gr_gid;
+	if (!cli_caller() && nss_group_id(text, ret_gid))
 		return 0;
+	if (cli_caller() && text[strspn(text, "0123456789")]) {
+		struct mu_err cause = {0};
+		int code = cached_group_id(text, ret_gid, &cause);
+
+		if (code != MU_EUSER)
+			return code ? mu_fail(err, MU_EBUSY, "%s", cause.text) : 0;
 	}
 	errno = 0;
 	n = strtoul(text, &end, 10);

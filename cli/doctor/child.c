@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -14,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "log/os/nss.h"
 #include "log/os/spawn.h"
 
 enum { WORKERS_MAX = 64, OUTPUT_MAX = 1 << 20, ACCESS_MSEC = 3000, EXIT_NOT_RUN = 127 };
@@ -116,12 +116,12 @@ struct access_result {
 
 static bool become_user(uid_t uid)
 {
-	struct passwd entry, *user = NULL;
-	char buffer[4096];
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
 	if (uid == getuid())
 		return true;
-	(void)getpwuid_r(uid, &entry, buffer, sizeof buffer, &user);
+	const struct passwd *user = nss_user_by_id(uid, &arena);
+
 	return (user ? initgroups(user->pw_name, user->pw_gid) : setgroups(0, NULL)) == 0 &&
 	       setgid(user ? user->pw_gid : uid) == 0 && setuid(uid) == 0;
 }

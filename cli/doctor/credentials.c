@@ -2,7 +2,6 @@
 #include "cli/doctor/credentials.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,6 +9,7 @@
 
 #include "cli/doctor/child.h"
 #include "log/auth/auth.h"
+#include "log/os/nss.h"
 #include "proto/config/conf.h"
 
 enum { MUNGE_MSEC = 3000, USER_MSEC = 3000, PUBLIC_BYTES = 32, SECRET_BYTES = 64 };
@@ -24,14 +24,8 @@ struct user_result {
 static void find_user_task(void *arg, size_t index, void *result)
 {
 	struct user_result *r = result;
-	struct passwd entry, *user = NULL;
-	const char *name = arg;
-	char buffer[4096], *end;
 
-	(void)getpwnam_r(name, &entry, buffer, sizeof buffer, &user);
-	unsigned long number = strtoul(name, &end, 10);
-	r->found = user || (*name && !*end);
-	r->uid = user ? user->pw_uid : (uid_t)number;
+	r->found = nss_user_id(arg, &r->uid);
 	r->done = true;
 }
 

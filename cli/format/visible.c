@@ -1,14 +1,12 @@
 /* cli/format/visible.c: see visible.h. */
 #include "cli/format/visible.h"
 
-#include <grp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/client/caller.h"
 #include "cli/client/people.h"
-
-enum { GROUPS_MAX = 1024 };
+#include "log/os/nss.h"
 
 static bool names_allowed_group(const Mu__Author *user, const Mu__PartitionConf *partition)
 {
@@ -19,8 +17,9 @@ static bool names_allowed_group(const Mu__Author *user, const Mu__PartitionConf 
 
 		if (strcasecmp(allowed, "ALL") == 0)
 			return true;
-		for (size_t k = 0; k < user->n_group_name && k < user->n_groups; k++)
-			if (strcmp(user->group_name[k], allowed) == 0 || (!*end && gid == user->groups[k]))
+		for (size_t k = 0; k < user->n_group_name; k++)
+			if (strcmp(user->group_name[k], allowed) == 0 ||
+			    (!*end && k < user->n_groups && gid == user->groups[k]))
 				return true;
 	}
 	return false;
@@ -28,13 +27,13 @@ static bool names_allowed_group(const Mu__Author *user, const Mu__PartitionConf 
 
 static bool in_allowed_group(const char *user, const Mu__PartitionConf *partition)
 {
-	gid_t groups[GROUPS_MAX];
-	int count = GROUPS_MAX;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	size_t count = 0;
 
 	if (cli_caller() && cli_caller()->groups)
 		return names_allowed_group(cli_caller()->groups, partition);
-	if (getgrouplist(user, cli_gid(), groups, &count) < 0)
-		return true;
+	const uint32_t *groups = nss_group_list(user, cli_gid(), &arena, &count);
+
 	for (size_t i = 0; i < partition->n_allow_groups; i++) {
 		uint32_t gid;
 
@@ -42,7 +41,7 @@ static bool in_allowed_group(const char *user, const Mu__PartitionConf *partitio
 			return true;
 		if (cli_group_id(partition->allow_groups[i], &gid, NULL))
 			continue;
-		for (int k = 0; k < count; k++)
+		for (size_t k = 0; k < count; k++)
 			if (groups[k] == gid)
 				return true;
 	}

@@ -1,7 +1,6 @@
 /* cli/recurring/crontab_install.c: see crontab_install.h. */
 #include "cli/recurring/crontab_install.h"
 
-#include <pwd.h>
 #include <string.h>
 #include <strings.h>
 
@@ -12,8 +11,7 @@
 #include "cli/submit/option_check.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
-
-enum { PASSWD_BYTES = 16384 };
+#include "log/os/nss.h"
 
 static ProtobufCBinaryData bytes_of(char *text)
 {
@@ -106,9 +104,9 @@ int crontab_install(struct cli *c, uint32_t uid, const char *name, struct mu_vie
 	struct crontab *table = mu_arena_alloc(&c->arena, sizeof *table);
 	Mu__CronEntryAsk *entries[MU_CRON_ENTRIES_MAX];
 	Mu__CronTableAsk ask = MU__CRON_TABLE_ASK__INIT;
-	struct passwd record, *user = NULL;
+	const struct passwd *user = nss_user_by_id(uid, &c->arena);
 
-	if (getpwuid_r(uid, &record, mu_arena_alloc(&c->arena, PASSWD_BYTES), PASSWD_BYTES, &user) || !user)
+	if (!user)
 		return mu_fail(err, MU_EUSER, "there is no user with ID %u on this host", uid);
 	const char *home = *user->pw_dir == '/' ? user->pw_dir : "/";
 	int rc = crontab_parse(name, (const char *)text.data, text.len, &c->arena, table, err);

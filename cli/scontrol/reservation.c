@@ -1,7 +1,6 @@
 /* cli/scontrol/reservation.c: reservations and licences as scontrol and sinfo show and change them. */
 #include "cli/scontrol/reservation.h"
 
-#include <grp.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -510,12 +509,9 @@ static int set_groups(struct change *c, const char *value, char sign)
 	c->row->n_gid = 0;
 	c->row->gid = mu_arena_alloc(&c->s->cli->arena, (c->row->n_group + 1) * sizeof *c->row->gid);
 	for (size_t i = 0; i < c->row->n_group; i++) {
-		struct group group, *g = NULL;
-		char text[16384];
-
-		if (getgrnam_r(c->row->group[i], &group, text, sizeof text, &g) || !g)
-			return mu_fail(c->err, MU_EUSER, "Invalid group id");
-		c->row->gid[c->row->n_gid++] = g->gr_gid;
+		rc = cli_group_id(c->row->group[i], &c->row->gid[c->row->n_gid++], c->err);
+		if (rc)
+			return rc == MU_EINVAL ? mu_fail(c->err, MU_EUSER, "Invalid group id") : rc;
 	}
 	c->event->has_set_groups = c->event->set_groups = 1;
 	return 0;

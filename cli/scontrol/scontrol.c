@@ -1,7 +1,6 @@
 /* cli/scontrol/scontrol.c: the verbs of scontrol, and its prompt. */
 #include "cli/scontrol/scontrol.h"
 
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -19,6 +18,7 @@
 #include "cli/history/life.h"
 #include "cli/scontrol/power.h"
 #include "log/client/conf_files.h"
+#include "log/os/nss.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
@@ -121,14 +121,12 @@ static void warn_restart(struct cli *c, const Mu__Config *config)
 /* The controllers load job_submit.lua only for the next job. A host without muster-filter is no controller. */
 static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 {
-	struct passwd entry, *user = NULL;
 	struct mu_err err = {0};
-	char scratch[16384];
 	const char *path;
 
 	if (cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
 		return;
-	(void)getpwnam_r(mu_conf_SlurmUser(config), &entry, scratch, sizeof scratch, &user);
+	const struct passwd *user = nss_user(mu_conf_SlurmUser(config), &c->arena);
 	if (c->host && user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
 	    c->host->filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
 		cli_warning(c, "job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "

@@ -1,6 +1,5 @@
 /* scontrol show config: the active configuration under the keys, and in the forms, that Slurm prints. */
 #include <ctype.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -14,6 +13,7 @@
 #include "cli/format/model.h"
 #include "cli/scontrol/scontrol.h"
 #include "log/client/conf_files.h"
+#include "log/os/nss.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/config/conf_fold.h"
@@ -172,12 +172,8 @@ static void expand_flags(struct listing *l, enum mu_conf_key key, const char *no
 static void add_user(struct listing *l, enum mu_conf_key key)
 {
 	const char *name = mu_conf_text(l->config, key);
-	struct passwd entry, *found = NULL;
-	char text[4096], *end;
-	unsigned long uid = strtoul(name, &end, 10);
+	const struct passwd *found = nss_user(name, l->arena);
 
-	if ((getpwnam_r(name, &entry, text, sizeof text, &found) || !found) && *name && !*end)
-		(void)getpwuid_r((uid_t)uid, &entry, text, sizeof text, &found);
 	set(l, mu_conf_keys[key].name,
 	    found ? mu_arena_printf(l->arena, "%s(%u)", found->pw_name, found->pw_uid) : name);
 }

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +23,7 @@
 #include "cli/submit/step_request.h"
 #include "cli/submit/srun_image.h"
 #include "cli/submit/x11.h"
+#include "log/os/nss.h"
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 #include "proto/value/mpi_launchers.h"
@@ -124,13 +124,12 @@ static void ask_components(struct salloc *s)
 static const char *user_shell(void)
 {
 	const char *shell = getenv("SHELL");
-	static char text[4096];
-	struct passwd entry, *found = NULL;
+	static struct mu_arena arena;
 
 	if (shell && *shell)
 		return shell;
-	getpwuid_r(getuid(), &entry, text, sizeof text, &found);
-	return found && found->pw_shell && *found->pw_shell ? found->pw_shell : "/bin/sh";
+	const struct passwd *found = nss_user_by_id(getuid(), &arena);
+	return found && *found->pw_shell ? found->pw_shell : "/bin/sh";
 }
 
 /* The words of a comma list, as mu_conf has them, are few: one is looked for without taking the list apart.

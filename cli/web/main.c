@@ -5,7 +5,6 @@
 #include <grp.h>
 #include <libgen.h>
 #include <limits.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +24,7 @@
 #include "cli/web/upstream.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
+#include "log/os/nss.h"
 #include "proto/schema/version.h"
 
 enum { PEM_MAX = 1 << 20, LIMIT_MAX = 1000000, EXIT_USAGE = 2, STOP_SEC = 5 };
@@ -144,18 +144,18 @@ static bool print_information(int option)
 
 static int change_user(const char *name, struct mu_err *err)
 {
-	struct passwd entry;
-	struct passwd *found = NULL;
-	char scratch[4096];
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	uint32_t uid = 0;
 
 	if (cli_user_id(name, &uid, err))
 		return MU_EUSER;
 	if (uid == getuid() && uid == geteuid())
 		return 0;
-	if (getpwuid_r(uid, &entry, scratch, sizeof scratch, &found) || !found)
+	const struct passwd *user = nss_user_by_id(uid, &arena);
+
+	if (!user)
 		return mu_fail(err, MU_EUSER, "Invalid user: %s", name);
-	if (setgroups(0, NULL) || setgid(entry.pw_gid) || setuid(uid))
+	if (setgroups(0, NULL) || setgid(user->pw_gid) || setuid(uid))
 		return mu_fail(err, MU_EPERM, "Cannot change to user %s: %s", name, strerror(errno));
 	return 0;
 }

@@ -29,6 +29,7 @@
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/agent_waiting.h"
+#include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/blob_cache.h"
@@ -441,7 +442,7 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	if (t->wants_env && !t->env.len && agent_blob_known(a, &spec->env_hash, &t->env))
 		t->wants_env = false;
 	if (t->wants_script || t->wants_env || t->prog_running || t->order->wait_nodes ||
-	    t->phase != EXE_STARTING)
+	    t->phase != EXE_STARTING || !job_groups_resolve(a, t))
 		return;
 	int code = exe_env_ready(t->order, (struct mu_view){t->env.data, t->env.len}, &err);
 	if (code == MU_EBUSY) {
@@ -476,7 +477,7 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 static void open_allocation(struct agent *a, struct agent_attempt *t)
 {
 	struct mu_err err = {0};
-	if (t->order->wait_nodes)
+	if (t->order->wait_nodes || !job_groups_resolve(a, t))
 		return;
 	enum mu_failure failure = MU_FAILURE_CONFINEMENT;
 	int code = site_files_for_job(a, t, &failure, &err);
@@ -665,6 +666,7 @@ static void follow_nodes(struct agent *a, struct agent_attempt *t, const Mu__Att
 	if (!t->order->wait_nodes || order->wait_nodes || order->phase != MU__PHASE__PHASE_RUN)
 		return;
 	t->record->order->wait_nodes = 0;
+	job_groups_follow(t, order);
 	agent_attempt_save(t, false);
 	if (t->phase != EXE_STARTING || t->prog_running)
 		return;

@@ -28,6 +28,7 @@
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/launch/job_groups.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/slurm_jobs.h"
@@ -41,7 +42,6 @@
 #include "exec/agent/runtime/ledger.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
-#include "log/auth/user_cache.h"
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
@@ -277,7 +277,7 @@ static void take_config(struct agent *a, const Mu__Reply *reply)
 	mu_arena_free(&a->live_arena);
 	a->live_arena = arena;
 	a->live = c->config;
-	user_cache_reset((unsigned)mu_conf_GroupUpdateTime(a->live), false);
+	job_groups_reset_cache(a);
 	agent_config_follow(a, c->config);
 	agent_config_changed(a, c);
 	diag_info("the cluster's configuration has changed: KillWait=%u, heartbeat every %u s",

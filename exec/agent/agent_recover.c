@@ -226,6 +226,7 @@ static void recover_attempt(struct agent *a, const char *name, const Mu__Attempt
 	} else if (script_is_lost(t, dir)) {
 		agent_attempt_end(a, t, END_NODE_FAIL, 0, true);
 	} else if (t->step || (!(t->order->batch_host && t->order->spec->batch) &&
+			       !t->order->wait_nodes && !t->order->node_groups &&
 			       (r->prologed || !mu_conf_stored(a->live, MU_KEY_Prolog)))) {
 		t->phase = EXE_RUNNING;
 		agent_group_adopt(a, t);

@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <limits.h>
-#include <pwd.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 #include "log/auth/auth_parts.h"
 #include "log/auth/auth_rotation.h"
 #include "log/os/clock.h"
+#include "log/os/nss.h"
 
 #define MAGIC "MUSTKEY1"
 
@@ -111,13 +111,9 @@ bool auth_discover_answer(const struct auth_keys *keys, struct mu_view request, 
 
 static bool is_user(const char *name, uint32_t uid)
 {
-	struct passwd entry, *found = NULL;
-	char scratch[16384], *end = NULL;
+	uint32_t found = 0;
 
-	if (getpwnam_r(name, &entry, scratch, sizeof scratch, &found) == 0 && found)
-		return found->pw_uid == uid;
-	unsigned long number = strtoul(name, &end, 10);
-	return *name && !*end && number == uid;
+	return nss_user_id(name, &found) && found == uid;
 }
 
 static int check_sender(const char *server, uint32_t uid, const char *slurm_user, struct mu_err *err)

@@ -2,9 +2,7 @@
 #include "log/auth/user_cache.h"
 
 #include <errno.h>
-#include <grp.h>
 #include <pthread.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +10,7 @@
 #include <time.h>
 
 #include "log/os/clock.h"
+#include "log/os/nss.h"
 #include "proto/base/buf.h"
 #include "proto/base/map.h"
 
@@ -21,22 +20,22 @@ enum {
 	RETRY_SEC = 1,	       /* how long a failure is remembered */
 	DOUBT_SEC = 5,	       /* the same for a list of groups that may be incomplete */
 	GROUPS_MAX = 8192,     /* they are part of each event, and a log entry has 256 KiB */
-	SCRATCH_MIN = 4096,
-	SCRATCH_MAX = 64 << 20
+	FEW_GROUPS = 16,       /* so many of a user's groups can be fetched one by one */
 };
 
-/* A uid, or else a name with the uid 0. */
+enum kind { USER_BY_ID, USER_BY_NAME, GROUP_BY_ID, GROUP_BY_NAME };
+
 struct key {
-	uint32_t uid;
+	enum kind kind;
+	uint32_t id;
 	char name[256];
 };
 
 struct result {
 	struct mu_err err;
-	uint32_t uid, gid;
-	struct mu_buf texts;  /* name, home, shell and the groups' names, each with its NUL */
-	struct mu_buf groups; /* gid_t */
-	bool has_unnamed_group;
+	uint32_t id;		     /* of a name; for USER_BY_ID the primary group */
+	struct mu_buf texts;	     /* the name, and a user's home and shell, each with its NUL */
+	struct mu_buf groups;	     /* uint32_t, ascending */
 	bool lost_group, kept_group; /* compared with the previous result */
 };
 
@@ -45,7 +44,9 @@ struct entry {
 	bool answered, running;
 	struct result result;
 	unsigned generation; /* of the cache when the look-up began */
-	int64_t started_usec, expires_usec;
+	bool has_left_group, has_unnamed_group;
+	int64_t created_usec, started_usec, answered_usec, expires_usec;
+	int64_t result_usec;	  /* start of the look-up that gave the result */
 	int64_t stale_since_usec; /* since when some of the result is unconfirmed; 0: none is */
 	int64_t doubt_until_usec; /* after the loss of a group */
 	struct entry *next_queued;
@@ -54,6 +55,8 @@ struct entry {
 struct waiter {
 	struct waiter *next;
 	struct key key;
+	bool with_names; /* also waits for the watched groups and GID */
+	uint32_t gid;
 	int64_t until_usec;
 	void (*resume)(void *arg);
 	void *arg;
@@ -65,6 +68,7 @@ static struct {
 	struct mu_map entries; /* by key */
 	struct entry *queue, **queue_end;
 	struct waiter *waiters;
+	struct mu_buf watched; /* struct key */
 	unsigned workers, generation, lifetime_sec;
 	bool with_groups, has_resumer, stopped;
 	pthread_t resumer;
@@ -80,14 +84,6 @@ static void add_text(struct mu_buf *texts, const char *text)
 	mu_buf_add(texts, text ? text : "", text ? strlen(text) + 1 : 1);
 }
 
-static bool grow_for_retry(int error, struct mu_buf *scratch)
-{
-	if (error != ERANGE || scratch->len >= SCRATCH_MAX)
-		return false;
-	mu_buf_grow(scratch, scratch->len);
-	return true;
-}
-
 static char *take_text(char **cursor)
 {
 	char *text = *cursor;
@@ -96,151 +92,123 @@ static char *take_text(char **cursor)
 	return text;
 }
 
-/* In SCRATCH; NULL if the group is not found. */
-static const char *read_group_name(gid_t gid, struct mu_buf *scratch)
-{
-	struct group group, *found = NULL;
-
-	while (grow_for_retry(getgrgid_r(gid, &group, (char *)scratch->data, scratch->len, &found), scratch))
-		;
-	return found ? found->gr_name : NULL;
-}
-
 static size_t group_count(const struct result *r)
 {
-	return r->groups.len / sizeof(gid_t);
+	return r->groups.len / sizeof(uint32_t);
 }
 
-static gid_t group_at(const struct result *r, size_t index)
+static const uint32_t *groups_of(const struct result *r)
 {
-	gid_t gid;
-
-	memcpy(&gid, r->groups.data + index * sizeof gid, sizeof gid);
-	return gid;
+	return (const void *)r->groups.data;
 }
 
-/* NULL if R does not have that group. */
-static const char *name_of_group(const struct result *r, gid_t gid)
+static int compare_ids(const void *a, const void *b)
 {
-	enum { TEXTS_BEFORE_GROUPS = 3 };
-	char *cursor = (char *)r->texts.data;
-	size_t index = 0;
+	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
 
-	while (index < group_count(r) && group_at(r, index) != gid)
-		index++;
-	if (index == group_count(r))
-		return NULL;
-	for (size_t i = 0; i < TEXTS_BEFORE_GROUPS + index; i++)
-		take_text(&cursor);
-	return cursor;
+	return (x > y) - (x < y);
 }
 
-static void add_group(struct result *r, gid_t gid, const char *name)
+static const uint32_t *find_id(const uint32_t *sorted, size_t count, uint32_t id)
 {
-	mu_buf_add(&r->groups, &gid, sizeof gid);
-	if (!name)
-		mu_buf_printf(&r->texts, "%u", gid);
-	add_text(&r->texts, name);
+	return count ? bsearch(&id, sorted, count, sizeof id, compare_ids) : NULL;
 }
 
-static void keep_vanished_groups(struct result *r, const struct result *known, struct mu_buf *scratch)
+static bool has_group(const struct result *r, uint32_t gid)
 {
-	for (size_t i = 0; i < group_count(known) && group_count(r) < GROUPS_MAX; i++) {
-		gid_t gid = group_at(known, i);
+	return find_id(groups_of(r), group_count(r), gid) != NULL;
+}
 
-		if ((i < group_count(r) && group_at(r, i) == gid) || name_of_group(r, gid))
+static void read_groups(const struct passwd *user, const struct result *known, struct result *r)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	size_t count = 0;
+	uint32_t *groups = nss_group_list(user->pw_name, user->pw_gid, &arena, &count);
+
+	if (count > GROUPS_MAX) {
+		mu_fail(&r->err, MU_EUSER, "user %s is in %zu groups; at most %d are supported",
+			user->pw_name, count, GROUPS_MAX);
+		return;
+	}
+	qsort(groups, count, sizeof *groups, compare_ids);
+	mu_buf_add(&r->groups, groups, count * sizeof *groups);
+	for (size_t i = 0; known && i < group_count(known) && group_count(r) < GROUPS_MAX; i++) {
+		uint32_t gid = groups_of(known)[i];
+
+		if (find_id(groups, count, gid))
 			continue;
-		const char *name = name_of_group(known, gid);
-
-		/* A group that never had a name says nothing about its source. */
-		if (!name || !name[strspn(name, "0123456789")] || read_group_name(gid, scratch)) {
+		if (gid == known->id || nss_group_name(gid, &arena)) {
 			r->lost_group = true;
 		} else {
-			add_group(r, gid, name);
+			mu_buf_add(&r->groups, &gid, sizeof gid);
 			r->kept_group = true;
 		}
 	}
-}
-
-static void read_groups(struct result *r, const struct result *known, struct mu_buf *scratch)
-{
-	gid_t *groups = calloc(GROUPS_MAX, sizeof *groups);
-	const char *name = (const char *)r->texts.data;
-	int count = GROUPS_MAX;
-
-	if (!groups)
-		abort();
-	if (getgrouplist(name, r->gid, groups, &count) < 0) {
-		mu_fail(&r->err, MU_EUSER, "user %s is in %d groups; at most %d are supported", name, count,
-			GROUPS_MAX);
-		count = 0;
-	}
-	for (int i = 0; i < count; i++) {
-		const char *group = read_group_name(groups[i], scratch);
-
-		r->has_unnamed_group |= !group;
-		add_group(r, groups[i], group || !known ? group : name_of_group(known, groups[i]));
-	}
-	if (known && count)
-		keep_vanished_groups(r, known, scratch);
-	free(groups);
+	qsort(r->groups.data, group_count(r), sizeof *groups, compare_ids);
 }
 
 /* KNOWN is the previous record while its grace period lasts, or else NULL. */
 static void read_user(uint32_t uid, bool with_groups, const struct result *known, struct result *r)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf scratch = {0};
-	struct passwd user, *found = NULL;
-	int error;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct passwd *user = nss_user_by_id(uid, &arena);
 
-	mu_buf_grow(&scratch, SCRATCH_MIN);
-	do
-		error = getpwuid_r(uid, &user, (char *)scratch.data, scratch.len, &found);
-	while (grow_for_retry(error, &scratch));
-	if (!found) {
-		if (error)
-			mu_fail(&r->err, MU_EIO, "cannot look up uid %u: %s", uid, strerror(error));
+	if (!user) {
+		if (errno)
+			mu_fail(&r->err, MU_EIO, "cannot look up uid %u: %s", uid, strerror(errno));
 		else
 			mu_fail(&r->err, MU_EUSER, "uid %u has no name on this host", uid);
 		return;
 	}
-	r->gid = user.pw_gid;
-	add_text(&r->texts, user.pw_name);
-	add_text(&r->texts, user.pw_dir);
-	add_text(&r->texts, user.pw_shell);
+	r->id = user->pw_gid;
+	add_text(&r->texts, user->pw_name);
+	add_text(&r->texts, user->pw_dir);
+	add_text(&r->texts, user->pw_shell);
+	if (known && strcmp((const char *)known->texts.data, user->pw_name) != 0)
+		known = NULL;
 	if (with_groups)
-		read_groups(
-		    r, known && strcmp((const char *)known->texts.data, user.pw_name) == 0 ? known : NULL,
-		    &scratch);
+		read_groups(user, known, r);
 }
 
 static void read_uid(const char *name, struct result *r)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf scratch = {0};
-	struct passwd user, *found = NULL;
-	int error;
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct passwd *user = nss_user_by_name(name, &arena);
 
-	mu_buf_grow(&scratch, SCRATCH_MIN);
-	do
-		error = getpwnam_r(name, &user, (char *)scratch.data, scratch.len, &found);
-	while (grow_for_retry(error, &scratch));
-	if (found)
-		r->uid = user.pw_uid;
-	else if (error)
-		mu_fail(&r->err, MU_EIO, "cannot look up user %s: %s", name, strerror(error));
+	if (user)
+		r->id = user->pw_uid;
+	else if (errno)
+		mu_fail(&r->err, MU_EIO, "cannot look up user %s: %s", name, strerror(errno));
 	else
 		mu_fail(&r->err, MU_EUSER, "there is no user %s on this host", name);
 }
 
-static size_t key_len(const struct key *key)
+static void read_group(const struct key *key, struct result *r)
 {
-	return sizeof key->uid + strlen(key->name);
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *name = NULL;
+
+	if (key->kind == GROUP_BY_ID)
+		name = nss_group_name(key->id, &arena);
+	else if (nss_group_id(key->name, &r->id))
+		name = key->name;
+	if (name)
+		add_text(&r->texts, name);
+	else if (errno)
+		mu_fail(&r->err, MU_EIO, "cannot look up group %s: %s", key->name, strerror(errno));
+	else
+		mu_fail(&r->err, MU_EUSER, "there is no group %s on this host", key->name);
 }
 
-/* False for a name that no user can have. */
-static bool key_of_name(const char *name, struct key *ret)
+static size_t key_len(const struct key *key)
 {
-	*ret = (struct key){0};
+	return offsetof(struct key, name) + strlen(key->name);
+}
+
+/* False for a name that no user or group can have. */
+static bool key_of_name(enum kind kind, const char *name, struct key *ret)
+{
+	*ret = (struct key){.kind = kind};
 	return *name && snprintf(ret->name, sizeof ret->name, "%s", name) < (int)sizeof ret->name;
 }
 
@@ -278,18 +246,21 @@ static void store(struct entry *e, struct result *fresh)
 	bool keeps_record = (fresh->err.code == MU_EIO && has_record(e)) || (not_found && is_in_grace(e));
 
 	/* A name service's own cache may still know a group whose source is down. */
-	if (fresh->lost_group || (fresh->has_unnamed_group && !e->result.has_unnamed_group))
+	if (fresh->lost_group)
 		e->doubt_until_usec = now_usec + USER_CACHE_GRACE_SEC * INT64_C(1000000);
 	if ((fresh->kept_group || now_usec < e->doubt_until_usec) &&
 	    (!lifetime_sec || lifetime_sec > DOUBT_SEC))
 		lifetime_sec = DOUBT_SEC;
 	e->stale_since_usec = keeps_record || fresh->kept_group ? stale_since_usec(e) : 0;
 	e->expires_usec = lifetime_sec ? now_usec + lifetime_sec * 1000000 : INT64_MAX;
+	e->has_left_group |= fresh->lost_group;
+	e->answered_usec = now_usec;
 	if (keeps_record) {
 		result_free(fresh);
 	} else {
 		result_free(&e->result);
 		e->result = *fresh;
+		e->result_usec = e->started_usec;
 	}
 	e->answered = true;
 	e->running = false;
@@ -309,10 +280,12 @@ static void *run_worker(void *unused)
 		if (!cache.queue)
 			cache.queue_end = &cache.queue;
 		pthread_mutex_unlock(&cache.lock);
-		if (e->key.name[0])
+		if (e->key.kind == USER_BY_ID)
+			read_user(e->key.id, with_groups, known, &fresh);
+		else if (e->key.kind == USER_BY_NAME)
 			read_uid(e->key.name, &fresh);
 		else
-			read_user(e->key.uid, with_groups, known, &fresh);
+			read_group(&e->key, &fresh);
 		pthread_mutex_lock(&cache.lock);
 		store(e, &fresh);
 	}
@@ -356,13 +329,14 @@ static void start_lookup(struct entry *e)
 	cache.queue_end = &e->next_queued;
 }
 
-static void evict_one(void)
+/* Only user entries are held while another entry is made, and only while that is a group's. */
+static void evict_one(bool spare_users)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
 	for (struct entry *e; (e = mu_map_seek(&cache.entries, key, len, key != NULL, &key, &len));) {
-		if (e->running)
+		if (e->running || (spare_users && e->key.kind == USER_BY_ID))
 			continue;
 		mu_map_del(&cache.entries, &e->key, key_len(&e->key));
 		result_free(&e->result);
@@ -371,18 +345,24 @@ static void evict_one(void)
 	}
 }
 
+static struct entry *find_entry(const struct key *key)
+{
+	return mu_map_get(&cache.entries, key, key_len(key));
+}
+
 /* The entry of KEY, with a look-up under way unless it is fresh. */
 static struct entry *entry_of(const struct key *key)
 {
-	struct entry *e = mu_map_get(&cache.entries, key, key_len(key));
+	struct entry *e = find_entry(key);
 
 	if (!e) {
 		if (cache.entries.count >= ENTRIES_MAX)
-			evict_one();
+			evict_one(key->kind == GROUP_BY_ID || key->kind == GROUP_BY_NAME);
 		e = calloc(1, sizeof *e);
 		if (!e)
 			abort();
 		e->key = *key;
+		e->created_usec = clock_mono_usec();
 		mu_map_put(&cache.entries, key, key_len(key), e);
 	}
 	if (!e->running && (e->generation != cache.generation || clock_mono_usec() >= e->expires_usec))
@@ -397,15 +377,205 @@ static void copy_record(const struct result *r, struct mu_arena *arena, struct u
 	ret->name = take_text(&cursor);
 	ret->home = take_text(&cursor);
 	ret->shell = take_text(&cursor);
-	ret->gid = r->gid;
+	ret->gid = r->id;
 	ret->group_count = group_count(r);
 	ret->groups = mu_arena_dup(arena, r->groups.data, r->groups.len);
-	ret->group_names = mu_arena_alloc(arena, ret->group_count * sizeof *ret->group_names);
-	for (size_t i = 0; i < ret->group_count; i++)
-		ret->group_names[i] = take_text(&cursor);
+}
+
+/* ---- names of groups; the lock is held ---- */
+
+static size_t watched_count(void)
+{
+	return cache.watched.len / sizeof(struct key);
+}
+
+static const struct entry *watched_entry(size_t index)
+{
+	return entry_of((const struct key *)(const void *)cache.watched.data + index);
+}
+
+static const struct entry *group_entry(uint32_t gid)
+{
+	return entry_of(&(struct key){.kind = GROUP_BY_ID, .id = gid});
+}
+
+static bool is_awaited(const struct entry *e)
+{
+	return !e->answered &&
+	       clock_mono_usec() - e->started_usec < USER_CACHE_PATIENCE_SEC * INT64_C(1000000);
+}
+
+/* A group without a name suggests that a source is down, so the user's list is soon read again. */
+static void doubt_groups(struct entry *user)
+{
+	if (!user || user->has_unnamed_group)
+		return;
+	int64_t soon_usec = user->answered_usec + DOUBT_SEC * INT64_C(1000000);
+
+	user->has_unnamed_group = true;
+	user->doubt_until_usec = clock_mono_usec() + USER_CACHE_GRACE_SEC * INT64_C(1000000);
+	user->expires_usec = soon_usec < user->expires_usec ? soon_usec : user->expires_usec;
+}
+
+static void add_name(struct user_groups *groups, size_t index, const struct entry *group,
+		     struct mu_arena *arena)
+{
+	groups->names[*groups->names[index] ? groups->name_count++ : index] =
+	    mu_arena_strdup(arena, (const char *)group->result.texts.data);
+}
+
+/* Returns a watched name that has no answer yet, or NULL. */
+static const char *name_watched_groups(const struct user_record *user, struct mu_arena *arena,
+				       struct user_groups *groups)
+{
+	const char *missing = NULL;
+
+	for (size_t i = 0; i < watched_count(); i++) {
+		const struct entry *e = watched_entry(i);
+		const uint32_t *at =
+		    has_record(e) ? find_id(user->groups, user->group_count, e->result.id) : NULL;
+
+		if (at)
+			add_name(groups, (size_t)(at - user->groups), e, arena);
+		if (!missing && is_awaited(e))
+			missing = mu_arena_strdup(arena, e->key.name);
+	}
+	return missing;
+}
+
+/* With all their own groups named, users such as local accounts need not wait for a watched one. */
+static bool name_own_groups(const struct user_record *user, struct mu_arena *arena,
+			    struct user_groups *groups)
+{
+	bool complete = true;
+
+	if (user->group_count > FEW_GROUPS)
+		return false;
+	for (size_t i = 0; i < user->group_count; i++) {
+		const struct entry *e = group_entry(user->groups[i]);
+
+		if (has_record(e) && !*groups->names[i])
+			add_name(groups, i, e, arena);
+		complete = complete && !is_awaited(e);
+	}
+	return complete;
+}
+
+/* ---- jobs; the lock is held ---- */
+
+/* An answer since the job's start is final for that job, so a wait always ends. */
+static struct entry *answer_since(const struct key *key, int64_t start_usec)
+{
+	struct entry *e = find_entry(key);
+
+	return e && e->answered && e->answered_usec >= start_usec ? e : NULL;
+}
+
+static bool holds_jobs(const struct entry *e)
+{
+	return e->running && clock_mono_usec() - e->started_usec < USER_CACHE_JOB_WAIT_SEC * INT64_C(1000000);
+}
+
+static bool has_same_groups(const struct result *r, const struct user_job *job)
+{
+	for (size_t i = 0; i < job->group_count; i++)
+		if (!has_group(r, job->groups[i]))
+			return false;
+	return group_count(r) == job->group_count;
+}
+
+/* A new entry has no earlier list that would reveal a source that is down. The job's list stands in for it. */
+static int keep_vanished_groups(struct entry *user, const struct user_job *job, int64_t start_usec,
+				struct mu_arena *arena, struct user_record *record)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf kept = {0};
+	int code = 0;
+
+	for (size_t i = 0; i < job->group_count; i++) {
+		if (has_group(&user->result, job->groups[i]))
+			continue;
+		struct key key = {.kind = GROUP_BY_ID, .id = job->groups[i]};
+		const struct entry *final = answer_since(&key, start_usec);
+		const struct entry *group = final ? final : entry_of(&key);
+
+		if (has_record(group))
+			continue;
+		if (!final && holds_jobs(group))
+			code = MU_EBUSY;
+		else if (group->answered)
+			mu_buf_add(&kept, &key.id, sizeof key.id);
+	}
+	if (kept.len) {
+		doubt_groups(user);
+		mu_buf_add(&kept, record->groups, record->group_count * sizeof(uint32_t));
+		record->groups = mu_arena_dup(arena, kept.data, kept.len);
+		record->group_count = kept.len / sizeof(uint32_t);
+		qsort(record->groups, record->group_count, sizeof(uint32_t), compare_ids);
+	}
+	return code;
+}
+
+static int record_for_job(const struct user_job *job, struct mu_arena *arena, struct user_record *ret)
+{
+	const struct key key = {.id = job->uid};
+	int64_t now_usec = clock_mono_usec();
+	int64_t recorded_usec = now_usec - job->groups_age_usec, start_usec = now_usec - job->start_age_usec;
+	struct entry *e = answer_since(&key, start_usec);
+
+	if (!e) {
+		e = entry_of(&key);
+		/* Another controller took the submission, and had a newer list. */
+		bool is_behind = e->answered_usec < recorded_usec - RETRY_SEC * INT64_C(1000000) &&
+				 !has_same_groups(&e->result, job);
+
+		if (!e->running && (job->is_node || is_behind))
+			start_lookup(e);
+		/* The submission has already waited for an earlier look-up. */
+		if (holds_jobs(e) && (job->is_node || e->started_usec >= recorded_usec))
+			return MU_EBUSY;
+	}
+	if (!has_record(e) || !group_count(&e->result) ||
+	    (!job->is_node && e->result_usec < recorded_usec && (e->running || e->stale_since_usec)))
+		return MU_ENOENT;
+	copy_record(&e->result, arena, ret);
+	if (job->is_node || e->has_left_group ||
+	    now_usec - e->created_usec > USER_CACHE_GRACE_SEC * INT64_C(1000000))
+		return 0;
+	return keep_vanished_groups(e, job, start_usec, arena, ret);
 }
 
 /* ---- waiters; the lock is held ---- */
+
+/* The later of UNTIL_USEC and the end of a request's wait for E. */
+static int64_t extend_wait(int64_t until_usec, const struct entry *e, bool is_usable)
+{
+	int64_t end_usec = e->started_usec +
+			   INT64_C(1000) * (is_usable ? USER_CACHE_REFRESH_WAIT_MSEC : USER_CACHE_WAIT_MSEC);
+
+	return e->running && end_usec > until_usec ? end_usec : until_usec;
+}
+
+/* Starts the look-ups of names that W needs. The result is in the past if W can go on. */
+static int64_t wait_end_usec(const struct waiter *w)
+{
+	const struct entry *e = find_entry(&w->key);
+
+	if (!e || cache.stopped)
+		return 0;
+	int64_t until_usec = extend_wait(0, e, has_record(e));
+
+	if (w->with_names && has_record(e)) {
+		const struct entry *group =
+		    group_entry(has_group(&e->result, w->gid) ? w->gid : e->result.id);
+
+		until_usec = extend_wait(until_usec, group, group->answered);
+		for (size_t i = 0; i < watched_count(); i++) {
+			group = watched_entry(i);
+			until_usec = extend_wait(until_usec, group, group->answered);
+		}
+	}
+	return until_usec < w->until_usec ? until_usec : w->until_usec;
+}
 
 /* Unlinks the waiters that can go on, and gives them oldest first. *RET_NEXT_USEC: the earliest deadline left. */
 static struct waiter *take_ready(int64_t *ret_next_usec)
@@ -415,10 +585,10 @@ static struct waiter *take_ready(int64_t *ret_next_usec)
 
 	*ret_next_usec = INT64_MAX;
 	for (struct waiter **at = &cache.waiters, *w; (w = *at);) {
-		const struct entry *e = mu_map_get(&cache.entries, &w->key, key_len(&w->key));
+		int64_t until_usec = wait_end_usec(w);
 
-		if (e && e->running && now < w->until_usec && !cache.stopped) {
-			*ret_next_usec = w->until_usec < *ret_next_usec ? w->until_usec : *ret_next_usec;
+		if (now < until_usec) {
+			*ret_next_usec = until_usec < *ret_next_usec ? until_usec : *ret_next_usec;
 			at = &w->next;
 			continue;
 		}
@@ -476,7 +646,7 @@ int user_cache_get(uint32_t uid, struct mu_arena *arena, struct user_record *ret
 	int code = 0;
 
 	pthread_mutex_lock(&cache.lock);
-	const struct entry *e = entry_of(&(struct key){.uid = uid});
+	const struct entry *e = entry_of(&(struct key){.id = uid});
 	int64_t waited_sec = (clock_mono_usec() - e->started_usec) / 1000000;
 	if (has_record(e))
 		copy_record(&e->result, arena, ret);
@@ -490,17 +660,18 @@ int user_cache_get(uint32_t uid, struct mu_arena *arena, struct user_record *ret
 	return code;
 }
 
-int user_cache_get_uid(const char *name, uint32_t *ret_uid, struct mu_err *err)
+static int get_id(enum kind kind, const char *name, uint32_t *ret_id, struct mu_err *err)
 {
 	struct key key;
 	int code = 0;
 
-	if (!key_of_name(name, &key))
-		return mu_fail(err, MU_EUSER, "invalid user name \"%.64s\"", name);
+	if (!key_of_name(kind, name, &key))
+		return mu_fail(err, MU_EUSER, "invalid %s name \"%.64s\"",
+			       kind == USER_BY_NAME ? "user" : "group", name);
 	pthread_mutex_lock(&cache.lock);
 	const struct entry *e = entry_of(&key);
 	if (has_record(e))
-		*ret_uid = e->result.uid;
+		*ret_id = e->result.id;
 	else if (e->answered)
 		code = mu_fail(err, e->result.err.code, "%s", e->result.err.text);
 	else
@@ -510,13 +681,75 @@ int user_cache_get_uid(const char *name, uint32_t *ret_uid, struct mu_err *err)
 	return code;
 }
 
-static bool wait_for(const struct key *key, void (*resume)(void *arg), void *arg)
+int user_cache_get_uid(const char *name, uint32_t *ret_uid, struct mu_err *err)
+{
+	return get_id(USER_BY_NAME, name, ret_uid, err);
+}
+
+int user_cache_get_gid(const char *name, uint32_t *ret_gid, struct mu_err *err)
+{
+	return get_id(GROUP_BY_NAME, name, ret_gid, err);
+}
+
+void user_cache_watch_groups(struct mu_view names)
+{
+	const char *text = (const char *)names.data;
+	struct mu_map seen = {0};
+	struct key key;
+
+	pthread_mutex_lock(&cache.lock);
+	cache.watched.len = 0;
+	for (size_t at = 0; at < names.len; at += strlen(text + at) + 1) {
+		if (!key_of_name(GROUP_BY_NAME, text + at, &key) || mu_map_get_str(&seen, key.name))
+			continue;
+		mu_map_put_str(&seen, key.name, entry_of(&key));
+		mu_buf_add(&cache.watched, &key, sizeof key);
+	}
+	pthread_mutex_unlock(&cache.lock);
+	mu_map_clear(&seen);
+}
+
+int user_cache_get_groups(uint32_t uid, const struct user_record *user, uint32_t gid, struct mu_arena *arena,
+			  struct user_groups *ret, struct mu_err *err)
 {
 	pthread_mutex_lock(&cache.lock);
-	const struct entry *e = entry_of(key);
-	int64_t wait_msec = has_record(e) ? USER_CACHE_REFRESH_WAIT_MSEC : USER_CACHE_WAIT_MSEC;
-	int64_t until_usec = e->started_usec + wait_msec * 1000;
-	bool waits = e->running && !cache.stopped && clock_mono_usec() < until_usec;
+	ret->gid = find_id(user->groups, user->group_count, gid) ? gid : user->gid;
+	ret->names = (char **)mu_arena_alloc(arena, (user->group_count + watched_count()) * sizeof(char *));
+	for (ret->name_count = 0; ret->name_count < user->group_count; ret->name_count++)
+		ret->names[ret->name_count] = "";
+	const char *missing = name_watched_groups(user, arena, ret);
+
+	if (missing && name_own_groups(user, arena, ret))
+		missing = NULL;
+	const struct entry *own = group_entry(ret->gid);
+
+	ret->group = has_record(own) ? mu_arena_strdup(arena, (const char *)own->result.texts.data)
+				     : mu_arena_printf(arena, "%u", ret->gid);
+	if (is_awaited(own))
+		missing = ret->group;
+	else if (!has_record(own))
+		doubt_groups(find_entry(&(struct key){.id = uid}));
+	pthread_mutex_unlock(&cache.lock);
+	if (missing)
+		return mu_fail(err, MU_EBUSY, "the user directory (LDAP, SSSD) has not answered for group %s",
+			       missing);
+	return 0;
+}
+
+int user_cache_get_for_job(const struct user_job *job, struct mu_arena *arena, struct user_record *ret)
+{
+	pthread_mutex_lock(&cache.lock);
+	int code = record_for_job(job, arena, ret);
+	pthread_mutex_unlock(&cache.lock);
+	return code;
+}
+
+static bool wait_for(struct waiter *wanted)
+{
+	pthread_mutex_lock(&cache.lock);
+	entry_of(&wanted->key);
+	wanted->until_usec = clock_mono_usec() + USER_CACHE_WAIT_MSEC * INT64_C(1000);
+	bool waits = clock_mono_usec() < wait_end_usec(wanted);
 
 	if (waits && !cache.has_resumer)
 		waits = cache.has_resumer = start_thread(run_resumer, &cache.resumer);
@@ -525,7 +758,8 @@ static bool wait_for(const struct key *key, void (*resume)(void *arg), void *arg
 
 		if (!w)
 			abort();
-		*w = (struct waiter){cache.waiters, *key, until_usec, resume, arg};
+		*w = *wanted;
+		w->next = cache.waiters;
 		cache.waiters = w;
 		pthread_cond_signal(&cache.changed);
 	}
@@ -535,14 +769,27 @@ static bool wait_for(const struct key *key, void (*resume)(void *arg), void *arg
 
 bool user_cache_wait(uint32_t uid, void (*resume)(void *arg), void *arg)
 {
-	return wait_for(&(struct key){.uid = uid}, resume, arg);
+	return wait_for(&(struct waiter){.key.id = uid, .resume = resume, .arg = arg});
+}
+
+bool user_cache_wait_groups(uint32_t uid, uint32_t gid, void (*resume)(void *arg), void *arg)
+{
+	return wait_for(
+	    &(struct waiter){.key.id = uid, .with_names = true, .gid = gid, .resume = resume, .arg = arg});
 }
 
 bool user_cache_wait_name(const char *name, void (*resume)(void *arg), void *arg)
 {
-	struct key key;
+	struct waiter w = {.resume = resume, .arg = arg};
 
-	return key_of_name(name, &key) && wait_for(&key, resume, arg);
+	return key_of_name(USER_BY_NAME, name, &w.key) && wait_for(&w);
+}
+
+bool user_cache_wait_group(const char *name, void (*resume)(void *arg), void *arg)
+{
+	struct waiter w = {.resume = resume, .arg = arg};
+
+	return key_of_name(GROUP_BY_NAME, name, &w.key) && wait_for(&w);
 }
 
 void user_cache_stop(void)

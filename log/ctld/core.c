@@ -16,6 +16,7 @@
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/voters.h"
 #include "log/ctld/runtime/clear_text.h"
+#include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/traffic.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/disk.h"
@@ -120,6 +121,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	ctl_trace_entry(c, pos);
 	ctl_level_hold_committed(c);
 	ctl_node_keys_follow(c->st, &c->changes);
+	ctl_groups_follow(c->st, &c->changes);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	atomic_store(&c->founded, sch_founded(c->st));
 	ctl_pass_end(c, pos, c->passing);

@@ -18,7 +18,7 @@ musterd_exe = executable('musterd', files(
     'rpc/request.c', 'rpc/resolve.c',
     'rpc/join.c', 'rpc/voters.c', 'runtime/quorum.c', 'runtime/tie_breaker.c',
     'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/read_config.c',
-    'runtime/tokens.c', 'rpc/token.c',
+    'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',
     'rpc/crontab.c', 'rpc/job_owner.c', 'site/time_zone.c', 'site/triggers.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c',

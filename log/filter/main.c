@@ -4,7 +4,6 @@
  *   muster-filter --check SCRIPT CLUSTER UID    loads the script, as UID if started by root; prints why it cannot */
 #include <fcntl.h>
 #include <grp.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +13,7 @@
 #include "log/filter/channel.h"
 #include "log/filter/plugins.h"
 #include "log/filter/script.h"
+#include "log/os/nss.h"
 #include "proto/base/printable.h"
 
 enum { CHANNEL_FD = 3, CHECK_SEC = 5, EXIT_USAGE = 2 };
@@ -77,12 +77,12 @@ static void report_exit(void)
 
 static int become_user(uid_t uid, struct mu_err *err)
 {
-	struct passwd entry, *user = NULL;
-	char scratch[16384];
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 
 	if (geteuid() || !uid)
 		return 0;
-	(void)getpwuid_r(uid, &entry, scratch, sizeof scratch, &user);
+	const struct passwd *user = nss_user_by_id(uid, &arena);
+
 	if (!user || initgroups(user->pw_name, user->pw_gid) || setgid(user->pw_gid) || setuid(uid))
 		return mu_fail(err, MU_EPERM, "cannot switch to SlurmUser (uid %u)", uid);
 	return 0;

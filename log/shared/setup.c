@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 
 #include "log/os/diag.h"
 #include "log/os/files.h"
+#include "log/os/nss.h"
 #include "proto/config/conf.h"
 
 enum { CONF_FILE_MAX = 64 << 20 };
@@ -126,16 +126,8 @@ int ctl_archive_open(const char *dir, const char *conf_option, const char *name,
 int ctl_slurm_user(const Mu__Config *conf, uint32_t *ret_uid, struct mu_err *err)
 {
 	const char *name = mu_conf_SlurmUser(conf);
-	char *end;
-	unsigned long uid = strtoul(name, &end, 10);
-	struct passwd space, *pw = NULL;
-	char text[4096];
 
-	if (!getpwnam_r(name, &space, text, sizeof text, &pw) && pw)
-		*ret_uid = pw->pw_uid;
-	else if (*name && !*end)
-		*ret_uid = (uint32_t)uid;
-	else
+	if (!nss_user_id(name, ret_uid))
 		return mu_fail(err, MU_EUSER, "SlurmUser %s does not exist on this host.", name);
 	return 0;
 }

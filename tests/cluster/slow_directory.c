@@ -4,7 +4,9 @@
  *   hang.N    look-ups block while it exists
  *   fail.N    look-ups fail with EIO
  *   groups.N  holds a count of further groups, numbered from 70000
- *   calls.N   grows by one byte with each look-up */
+ *   calls.N   grows by one byte with each look-up
+ *
+ * A further group with gid N is called gN. The files group-hang.N and group-calls.0 do the same for groups. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +17,8 @@
 #include <unistd.h>
 
 enum { FIRST_GID = 70000 };
+
+enum { FURTHER_GROUPS_MAX = 10000 };
 
 static const char *directory;
 
@@ -32,15 +36,49 @@ static const char *path_of(const char *kind, uid_t uid)
 	return path;
 }
 
-int getpwuid_r(uid_t uid, struct passwd *entry, char *text, size_t size, struct passwd **found)
+static void count_call(const char *kind, uid_t id)
 {
-	__typeof__(getpwuid_r) *real = dlsym(RTLD_NEXT, "getpwuid_r");
-	int fd = open(path_of("calls", uid), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
+	int fd = open(path_of(kind, id), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
 
 	if (fd >= 0 && (write(fd, ".", 1) != 1 || close(fd)))
 		abort();
-	while (access(path_of("hang", uid), F_OK) == 0)
+}
+
+static void hang_while(const char *kind, uid_t id)
+{
+	while (access(path_of(kind, id), F_OK) == 0)
 		usleep(10000);
+}
+
+int getgrgid_r(gid_t gid, struct group *entry, char *text, size_t size, struct group **found)
+{
+	__typeof__(getgrgid_r) *real = dlsym(RTLD_NEXT, "getgrgid_r");
+	static char *no_members[] = {NULL};
+
+	if (gid < FIRST_GID || gid >= FIRST_GID + FURTHER_GROUPS_MAX)
+		return real(gid, entry, text, size, found);
+	count_call("group-calls", 0);
+	hang_while("group-hang", gid);
+	snprintf(text, size, "g%u", gid);
+	*entry = (struct group){.gr_name = text, .gr_passwd = "", .gr_gid = gid, .gr_mem = no_members};
+	*found = entry;
+	return 0;
+}
+
+int getgrnam_r(const char *name, struct group *entry, char *text, size_t size, struct group **found)
+{
+	__typeof__(getgrnam_r) *real = dlsym(RTLD_NEXT, "getgrnam_r");
+	gid_t gid = *name == 'g' ? (gid_t)strtoul(name + 1, NULL, 10) : 0;
+
+	return gid ? getgrgid_r(gid, entry, text, size, found) : real(name, entry, text, size, found);
+}
+
+int getpwuid_r(uid_t uid, struct passwd *entry, char *text, size_t size, struct passwd **found)
+{
+	__typeof__(getpwuid_r) *real = dlsym(RTLD_NEXT, "getpwuid_r");
+
+	count_call("calls", uid);
+	hang_while("hang", uid);
 	*found = NULL;
 	return access(path_of("fail", uid), F_OK) == 0 ? EIO : real(uid, entry, text, size, found);
 }

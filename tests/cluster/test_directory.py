@@ -103,6 +103,56 @@ def test_directory_groups(t):
     wait_until("the groups after GroupUpdateTime", 30, lambda: group_count(c) == 3)
 
 
+@test(build="plain", prolog=False)
+def test_directory_group_names(t):
+    """Only the groups that partitions name are fetched. One that hangs is not taken for a denial, and holds up no query."""
+    c, directory = cluster_with(t, "c1", MessageTimeout="3")
+    directory.set("groups", "600")
+    hang = pathlib.Path(directory.dir, "group-hang.70500")
+    hang.touch()
+    c.run("scontrol", "create", "PartitionName=project", "Nodes=n1", "AllowGroups=g70500").ok()
+    c.run("squeue", user=SLOW).ok()
+    c.run("sbatch", "-p", "project", "--wrap", "true", user=SLOW).refused("has not answered for group g70500")
+    c.run("srun", "true", user=USER).ok()
+    hang.unlink()
+    equal(len(c.run("srun", "-p", "project", "id", "-G", user=SLOW).ok().out.split()), 601, "the job's groups")
+    c.run("srun", "-p", "project", "true", user=USER).refused("group not permitted")
+    equal(os.path.getsize(directory.dir + "/group-calls.0"), 1, "look-ups of the 600 groups")
+
+
+@test(build="plain")
+def test_directory_slow_at_start(t):
+    """A job waits for its user's current groups, also across a restart of the agent. Other users' jobs do not."""
+    c, directory = cluster_with(t, "c1")
+    directory.set("groups", "2")
+    job = c.sbatch("-H", "-o", "groups", "--wrap", "id -G; srun id -G", user=SLOW)
+    directory.set("groups", "1")
+    directory.set("hang")
+    c.run("scontrol", "reconfigure").ok()
+    c.run("scontrol", "release", job).ok()
+    wait_until("the job on its node", 30, lambda: "job %d run 1: starting" % job in c.read(c.dir + "/log/n1.log"))
+    c.run("srun", "true", user=USER).ok()
+    c.stop("n1")
+    c.start("n1")
+    directory.set("hang", None)
+    c.wait_ended(job)
+    equal(c.read("groups"), "%d 70000\n" % pwd.getpwnam(SLOW).pw_gid * 2, "the groups of the script and of its step")
+
+
+@test(build="plain", sizes="full", prolog=False)
+def test_directory_hangs_at_start(t):
+    c, directory = cluster_with(t, "c1")
+    directory.set("groups", "1")
+    job = c.sbatch("-H", "--no-requeue", "-o", "groups", "--wrap", "id -G", user=SLOW)
+    directory.set("hang")
+    c.stop("c1")
+    with directory:
+        c.start("c1")
+    c.run("scontrol", "release", job).ok()
+    c.wait_ended(job)
+    equal((c.read("groups").split()[1:], directory.calls()), (["70000"], 2), "the submitted groups, and the look-ups")
+
+
 @test(build="plain")
 def test_directory_hangs_agent(t):
     """Only a job that lacks HOME or SHELL waits for its node's directory."""
@@ -159,6 +209,15 @@ def test_directory_outage_reads_as_not_found(t):
     wait_until("the removal from a group that exists", 30, lambda: groups() == ["100"], 0.5)
     serve(passwd=user, group=group)
     wait_until("the group's return, long before GroupUpdateTime", 30, lambda: groups() == ["100", "61235"], 1)
+    # A controller that has just started tells an outage from a removal too.
+    held = [int(run("sbatch", "--parsable", "-H", "--wrap", "id -G").ok().out) for _ in range(2)]
+    for job, line, expected in zip(held, ("", "project:x:61235:\n"), ("100 61235\n", "100\n")):
+        serve(passwd=user, group=line)
+        c.stop("c1")
+        c.start("c1")
+        c.run("scontrol", "release", job).ok()
+        c.wait_ended(job)
+        equal(c.read("slurm-%d.out" % job), expected, "a held job's groups with the line %r" % line)
 
 
 @test(build="plain", prolog=False)

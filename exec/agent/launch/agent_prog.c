@@ -8,7 +8,6 @@
 #include <glob.h>
 #include <grp.h>
 #include <limits.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,6 +26,7 @@
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
 #include "log/os/fds.h"
+#include "log/os/nss.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
 #include "proto/value/states.h"
@@ -151,11 +151,8 @@ static const char *current_file(const struct agent_prog *p)
 /* In the child, so that a slow user directory does not hold up the agent. */
 static bool become_user(const struct agent_prog *p)
 {
-	struct passwd entry, *found = NULL;
-	char text[4096], *end;
-	unsigned long uid = strtoul(p->user, &end, 10);
-	if (getpwnam_r(p->user, &entry, text, sizeof text, &found) || !found)
-		(void)(*p->user && !*end && getpwuid_r((uid_t)uid, &entry, text, sizeof text, &found));
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct passwd *found = nss_user(p->user, &arena);
 	if (!found) {
 		mu_fail(&p->files->err, MU_ENOENT, "%s: SlurmUser %s does not exist on this node",
 			kind_row[p->kind].word, p->user);

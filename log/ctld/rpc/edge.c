@@ -19,6 +19,7 @@
 #include "log/ctld/rpc/restore.h"
 #include "log/ctld/rpc/token.h"
 #include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/view/damage.h"
@@ -67,6 +68,29 @@ static bool is_rate_limited(const struct ctl_req *req)
 	return is_user(req) && req->request->ask_case != MU__REQUEST__ASK_WAIT && req->request->ask_case != MU__REQUEST__ASK_KILL;
 }
 
+/* With this code a command tries again, and asks the other controllers. */
+static int fail_unidentified(const struct ctl *c, struct mu_err *err)
+{
+	mu_wrap(err, "Controller %s cannot identify you; try again later", c->opt.name);
+	return err->code = MU_ENOTREADY;
+}
+
+/* Whether AllowGroups may decide the request, or a job may record its group. */
+static bool needs_group_names(const struct ctl_req *req)
+{
+	Mu__Request__AskCase ask = req->request->ask_case;
+
+	return ask == MU__REQUEST__ASK_SUBMIT || ask == MU__REQUEST__ASK_CRON_TABLE || ask == MU__REQUEST__ASK_EVENT;
+}
+
+/* True if RESUME is called later. muster-web learns its caller's groups with a control request. */
+static bool wait_for_user(const struct ctl_req *req, void (*resume)(void *arg), void *arg)
+{
+	if (needs_group_names(req) || req->request->ask_case == MU__REQUEST__ASK_CONTROL)
+		return user_cache_wait_groups(req->who.uid, req->who.gid, resume, arg);
+	return req->request->ask_case != MU__REQUEST__ASK_PING && user_cache_wait(req->who.uid, resume, arg);
+}
+
 /* Anyone can ping, and root and SlurmUser can administer, while the user directory does not answer. */
 static int find_user(struct ctl *c, struct ctl_req *req, struct user_record *ret, struct mu_err *err)
 {
@@ -80,9 +104,7 @@ static int find_user(struct ctl *c, struct ctl_req *req, struct user_record *ret
 		*ret = (struct user_record){.name = uid ? mu_arena_printf(&req->arena, "%u", uid) : "root", .gid = req->who.gid};
 		return 0;
 	}
-	/* With this code a command tries again, and asks the other controllers. */
-	mu_wrap(err, "Controller %s cannot identify you; try again later", c->opt.name);
-	return err->code = MU_ENOTREADY;
+	return fail_unidentified(c, err);
 }
 
 static Mu__Author *author_of(struct ctl *c, struct ctl_req *req, struct mu_err *err)
@@ -107,18 +129,13 @@ static Mu__Author *author_of(struct ctl *c, struct ctl_req *req, struct mu_err *
 		return NULL;
 	a->has_uid = a->has_gid = 1;
 	a->uid = req->who.uid;
-	a->gid = user.gid;
-	a->user = user.name;
-	a->n_groups = a->n_group_name = user.group_count; /* Admission keeps the names that matter. */
-	a->groups = user.groups;
-	a->group_name = user.group_names;
-	for (size_t i = 0; i < user.group_count; i++)
-		if (user.groups[i] == req->who.gid)
-			a->gid = req->who.gid; /* He may have chosen another of his groups, by newgrp or sg. */
-	for (size_t i = 0; i < user.group_count; i++)
-		if (user.groups[i] == a->gid)
-			a->group = user.group_names[i];
 	a->has_operator_ = a->operator_ = is_privileged(c, a->uid);
+	/* The user may have chosen another group with newgrp or sg. */
+	bool is_strict = needs_group_names(req) && !a->operator_;
+	if (ctl_groups_set_author(a, &user, req->who.gid, &req->arena, is_strict ? err : NULL) && is_strict) {
+		fail_unidentified(c, err);
+		return NULL;
+	}
 	return a;
 }
 
@@ -261,7 +278,7 @@ static void admit(void *arg)
 		ctl_req_busy(c, req, wait_msec, "RPC rate limit exceeded (SlurmctldParameters=rl_enable); run commands less often");
 		return;
 	}
-	if (!is_user(req) || req->request->ask_case == MU__REQUEST__ASK_PING || !user_cache_wait(req->who.uid, authorize, arg))
+	if (!is_user(req) || !wait_for_user(req, authorize, arg))
 		authorize(arg);
 }
 
@@ -358,6 +375,8 @@ int ctl_edge_listen(struct ctl *c, const char *const *addresses, size_t count, s
 	mu_pb_pack(&reply.base, &body);
 	(void)auth_seal_reply(&c->keys, NULL, (struct mu_view){body.data, body.len}, &busy, err);
 	ctl_reset_user_cache(c->st && sch_founded(c->st) ? sch_config(c->st) : c->conf);
+	if (c->st)
+		ctl_groups_follow(c->st, NULL);
 	code = wire_server_open(addresses, count, CTL_REQUESTS_MAX, (struct mu_view){busy.data, busy.len}, on_request, c, &c->server, err);
 	if (code)
 		return mu_wrap(err, "Listening for clients on %s%s%s", addresses[0], count > 1 ? " and " : "", count > 1 ? addresses[1] : "");

@@ -3,6 +3,7 @@
 
 #include "log/auth/user_cache.h"
 #include "log/ctld/rpc/resolve.h"
+#include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 
 struct lookup {
@@ -18,29 +19,29 @@ static void on_looked_up(void *arg)
 	ctl_post(l->ctl, l->again, l->req);
 }
 
+static int describe_owner(Mu__Author *owner, uint32_t gid, struct mu_arena *arena, struct mu_err *err)
+{
+	struct user_record user;
+	int code = user_cache_get(owner->uid, arena, &user, err);
+
+	return code ? code : ctl_groups_set_author(owner, &user, gid, arena, err);
+}
+
 int ctl_job_owner_find(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu__Author *owner,
 		       struct mu_err *err)
 {
 	struct lookup lookup = {c, req, again};
-	struct user_record user;
-	int code = user_cache_get(owner->uid, &req->arena, &user, err);
+	uint32_t gid = owner->has_gid ? owner->gid : CTL_PRIMARY_GROUP;
+	int code = describe_owner(owner, gid, &req->arena, err);
 
-	if (code == MU_EBUSY &&
-	    user_cache_wait(owner->uid, on_looked_up, mu_arena_dup(&req->arena, &lookup, sizeof lookup)))
+	if (code == MU_EBUSY && user_cache_wait_groups(owner->uid, gid, on_looked_up,
+						       mu_arena_dup(&req->arena, &lookup, sizeof lookup)))
 		return CTL_LATER;
 	if (code == MU_EBUSY)
-		code = user_cache_get(owner->uid, &req->arena, &user, err);
+		code = describe_owner(owner, gid, &req->arena, err);
 	if (code)
 		return code;
-	owner->user = user.name;
-	owner->gid = owner->has_gid ? owner->gid : user.gid;
 	owner->has_gid = 1;
-	owner->n_groups = owner->n_group_name = user.group_count;
-	owner->groups = user.groups;
-	owner->group_name = user.group_names;
-	for (size_t i = 0; i < user.group_count; i++)
-		if (user.groups[i] == owner->gid)
-			owner->group = user.group_names[i];
 	owner->has_operator_ = owner->operator_ = owner->uid == 0 || owner->uid == c->slurm_uid;
 	return 0;
 }
@@ -58,7 +59,6 @@ int ctl_job_owner_of_moved(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu_
 	owner->has_uid = owner->has_gid = 1;
 	owner->uid = moved->uid;
 	owner->gid = moved->gid;
-	owner->group = mu_arena_printf(&req->arena, "%u", moved->gid);
 	event->author = owner;
 	return ctl_job_owner_find(c, req, again, owner, err);
 }

@@ -11,6 +11,7 @@
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/req.h"
@@ -219,6 +220,40 @@ static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *s
 	atomic_fetch_sub(&c->requests, 1);
 }
 
+/* Nodes with a job that waits for its user's groups. */
+static struct {
+	struct mu_map nodes;
+	int64_t checked_msec;
+} group_waits;
+
+static bool holds_set(const struct ctl_poll *p, const Mu__OrderSet *set)
+{
+	return p->has_base && set->digest.len == MU_HASH_BYTES && !memcmp(set->digest.data, p->base_digest, MU_HASH_BYTES);
+}
+
+/* Whether the node must be sent SET, which then has the users' current groups. */
+static bool prepare_set(struct ctl *c, const struct ctl_poll *p, Mu__OrderSet *set, struct mu_arena *arena)
+{
+	if (!holds_set(p, set) && ctl_groups_update_jobs(c->st, ctl_now_usec(c), set, arena))
+		mu_map_put_str(&group_waits.nodes, p->node, c);
+	return !holds_set(p, set);
+}
+
+/* The more nodes wait, the less often they are checked. */
+static void wake_group_waits(struct ctl *c, int64_t now_msec)
+{
+	enum { NODES_PER_MSEC = 20 };
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	if (now_msec - group_waits.checked_msec <= (int64_t)(group_waits.nodes.count / NODES_PER_MSEC))
+		return;
+	group_waits.checked_msec = now_msec;
+	while (mu_map_seek(&group_waits.nodes, key, len, key != NULL, &key, &len))
+		mu_map_put(&c->dirty_nodes, key, len, c);
+	mu_map_clear(&group_waits.nodes);
+}
+
 /* Answers P when its orders differ from what it holds, or when MUST; true when answered. */
 static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 {
@@ -230,7 +265,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 		poll_answer(c, p, NULL, MU_ENOTREADY);
 	} else if ((p->folded_orders ? sch_orders_folded : sch_orders)(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
-	} else if (!p->has_base || set->digest.len != MU_HASH_BYTES || memcmp(set->digest.data, p->base_digest, MU_HASH_BYTES)) {
+	} else if (prepare_set(c, p, set, &arena)) {
 		poll_answer(c, p, set, 0);
 	} else if (must) {
 		none.has_unchanged = none.unchanged = 1;
@@ -265,6 +300,7 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 	if ((req->request->poll->folded_orders ? sch_orders_folded : sch_orders)(c->st, node, &arena, &set)) {
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
 	} else {
+		(void)ctl_groups_update_jobs(c->st, ctl_now_usec(c), set, &arena);
 		set->has_register_ = set->register_ = 1;
 		reply.answer_case = MU__REPLY__ANSWER_ORDERS;
 		reply.orders = set;
@@ -595,6 +631,7 @@ void ctl_poll_housekeeping(struct ctl *c)
 
 	if (c->polls.count && !c->all_nodes_dirty && ctl_sends_agents_away())
 		all_dirty(c);
+	wake_group_waits(c, now);
 	wake_due(c, POLL_SLICE);
 	if (c->waits)
 		sweep_waits(c);

@@ -6,6 +6,7 @@
 #include "log/auth/user_cache.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/request.h"
+#include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "proto/schema/pb.h"
@@ -95,16 +96,9 @@ static int become_owner(struct ctl *c, struct ctl_req *req, const Mu__JobRow *j,
 	if (code)
 		return code;
 	a->uid = j->uid;
-	a->user = user.name;
-	a->gid = user.gid;
-	a->group = NULL;
-	a->n_groups = a->n_group_name = user.group_count;
-	a->groups = user.groups;
-	a->group_name = user.group_names;
-	for (size_t i = 0; i < user.group_count; i++)
-		a->gid = user.groups[i] == j->gid ? j->gid : a->gid;
-	for (size_t i = 0; i < user.group_count; i++)
-		a->group = user.groups[i] == a->gid ? user.group_names[i] : a->group;
+	code = ctl_groups_set_author(a, &user, j->gid, &req->arena, err);
+	if (code)
+		return code;
 	a->has_operator_ = a->operator_ = j->uid == 0 || j->uid == c->slurm_uid;
 	req->author = a;
 	return 0;
@@ -189,6 +183,6 @@ void ctl_restore(struct ctl *c, void *arg)
 		code = make_submission(c, req, r->job, &r->submit, &err);
 	if (code)
 		ctl_req_fail(c, req, code, err.text);
-	else if (!user_cache_wait(r->job->uid, submit_as_owner, r))
+	else if (!user_cache_wait_groups(r->job->uid, r->job->gid, submit_as_owner, r))
 		submit_as_owner(r);
 }

@@ -9,8 +9,10 @@
 #include <string.h>
 
 #include "log/ctld/runtime/clear_text.h"
+#include "log/ctld/runtime/groups.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/trace.h"
 #include "log/ctld/view/base.h"
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
@@ -227,6 +229,9 @@ static void switched(struct ctl *c, void *arg)
 	c->chain = in->chain;
 	c->all_nodes_dirty = true;
 	ctl_node_keys_follow(c->st, NULL);
+	if (sch_founded(c->st))
+		ctl_reset_user_cache(sch_config(c->st));
+	ctl_groups_follow(c->st, NULL);
 	atomic_store(&c->clear_text, ctl_clear_text_allowed(c->st));
 	atomic_store(&c->founded, sch_founded(c->st));
 	diag_info("Controller %s installed a snapshot at position %llu from another controller.", c->opt.name,

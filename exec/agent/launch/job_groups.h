@@ -1,0 +1,17 @@
+/* exec/agent/launch/job_groups.h: the groups that a job runs with. They are fixed at its launch on this node. */
+#ifndef EXEC_AGENT_LAUNCH_JOB_GROUPS_H
+#define EXEC_AGENT_LAUNCH_JOB_GROUPS_H
+
+#include "exec/agent/runtime/agent.h"
+
+/* Takes the groups from a later ORDER, for a job that was told to wait. */
+void job_groups_follow(struct agent_attempt *t, const Mu__AttemptOrder *order);
+
+/* With disable_send_gids, takes them from this node's name service. False while the job waits for that; its retry
+ * timer is then set. If the look-up fails, the controller's list stays. */
+bool job_groups_resolve(const struct agent *a, struct agent_attempt *t);
+
+/* Expires the cached users and applies GroupUpdateTime. */
+void job_groups_reset_cache(const struct agent *a);
+
+#endif

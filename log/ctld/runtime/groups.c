@@ -1,0 +1,106 @@
+/* log/ctld/runtime/groups.c: see groups.h. */
+#include "log/ctld/runtime/groups.h"
+
+#include <string.h>
+
+#include "proto/schema/pb.h"
+
+static int add_allowed_groups(void *names, const struct sch_key *key, const uint8_t *bytes, size_t len)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const Mu__PartitionRow *row =
+	    (Mu__PartitionRow *)mu_pb_unpack(&mu__partition_row__descriptor, bytes, len, &arena);
+
+	for (size_t i = 0; row && row->conf && i < row->conf->n_allow_groups; i++)
+		mu_buf_add(names, row->conf->allow_groups[i], strlen(row->conf->allow_groups[i]) + 1);
+	return 0;
+}
+
+void ctl_groups_follow(const struct sch_state *st, const struct sch_changes *changes)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
+	bool changed = !changes;
+
+	for (size_t i = 0; !changed && i < changes->count; i++)
+		changed = changes->v[i].key.kind == SCH_ROW_PARTITION;
+	if (!changed)
+		return;
+	(void)sch_rows(st, SCH_ROW_PARTITION, add_allowed_groups, &names);
+	user_cache_watch_groups((struct mu_view){names.data, names.len});
+}
+
+int ctl_groups_set_author(Mu__Author *author, const struct user_record *user, uint32_t gid,
+			  struct mu_arena *arena, struct mu_err *err)
+{
+	struct user_groups groups;
+	int code = user_cache_get_groups(author->uid, user, gid, arena, &groups, err);
+
+	author->user = user->name;
+	author->gid = groups.gid;
+	author->group = groups.group;
+	author->groups = user->groups;
+	author->n_groups = user->group_count;
+	author->group_name = groups.names;
+	author->n_group_name = groups.name_count;
+	return code;
+}
+
+static int64_t age_usec(int64_t now_usec, int64_t then_usec)
+{
+	return now_usec > then_usec ? now_usec - then_usec : 0;
+}
+
+/* False if the job must wait. */
+static bool update_job(Mu__AttemptOrder *order, int64_t now_usec, struct mu_arena *arena)
+{
+	/* These jobs get a new submit time with their old groups. */
+	bool is_repeated = order->restarts || (order->spec && order->spec->cron);
+	const struct user_job job = {.uid = order->uid,
+				     .groups = order->groups,
+				     .group_count = order->n_groups,
+				     .groups_age_usec =
+					 age_usec(now_usec, is_repeated ? 0 : order->submit_usec),
+				     .start_age_usec = age_usec(now_usec, order->start_usec)};
+	struct user_record user;
+	struct user_groups primary;
+	int code = user_cache_get_for_job(&job, arena, &user);
+
+	if (code)
+		return code != MU_EBUSY;
+	order->groups = user.groups;
+	order->n_groups = user.group_count;
+	for (size_t i = 0; i < user.group_count; i++)
+		if (user.groups[i] == order->gid)
+			return true;
+	/* The user has left the group that the job was submitted with. */
+	(void)user_cache_get_groups(order->uid, &user, CTL_PRIMARY_GROUP, arena, &primary, NULL);
+	order->has_gid = true;
+	order->gid = primary.gid;
+	order->group = primary.group;
+	return true;
+}
+
+bool ctl_groups_update_jobs(const struct sch_state *st, int64_t now_usec, Mu__OrderSet *set,
+			    struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf waiting = {0};
+	struct mu_hash digest;
+
+	for (size_t i = 0; i < set->n_attempt; i++) {
+		Mu__AttemptOrder *order = set->attempt[i];
+
+		if (order->phase != MU__PHASE__PHASE_RUN)
+			continue;
+		order->has_node_groups = order->node_groups = sch_config(st)->node_groups;
+		if (update_job(order, now_usec, arena))
+			continue;
+		order->has_wait_nodes = order->wait_nodes = true;
+		mu_buf_add(&waiting, &order->job, sizeof order->job);
+	}
+	if (!waiting.len)
+		return false;
+	mu_buf_add(&waiting, set->digest.data, set->digest.len);
+	mu_hash_bytes(waiting.data, waiting.len, &digest);
+	set->digest.data = mu_arena_dup(arena, digest.b, sizeof digest.b);
+	return true;
+}
