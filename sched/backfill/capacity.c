@@ -156,7 +156,8 @@ static struct amounts least_needed(const struct sch_state *st, const struct sch_
 			       .node_gpus = larger(per_node, per_task)};
 	need.gpus =
 	    larger(s->job_gpus, larger(product(per_node, s->nodes_min), product(per_task, least_tasks(s))));
-	if (need.gpus && c->gpu_memory && s->mem_kind == SCH_MEM_NONE)
+	if (need.gpus && c->gpu_memory &&
+	    (s->mem_kind == SCH_MEM_NONE || (s->mem_kind == SCH_MEM_GPU && !s->mem_mib)))
 		return need;
 	sch__part_mem(st, c->part, s->mem_kind, s->mem_mib, &kind, &mib);
 	if (st->config.memory && kind == SCH_MEM_NODE) {

@@ -161,7 +161,9 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 	uint32_t min_nodes =
 	    j->who->uid && c->min_nodes > 1 && !sch__job_flag(p->st, j, QOS_PartitionMinNodes) ? c->min_nodes
 											       : 0;
+	struct sch_node_limit node_limit = sch__limit_per_node(p->st, j, part);
 	while (a && (a->part != part || a->need.min_nodes != min_nodes || a->need.max_nodes != max_nodes ||
+		     memcmp(&a->need.node_limit, &node_limit, sizeof node_limit) != 0 ||
 		     a->need.switches != switches || (p->personal && a->need.uid != j->who->uid)))
 		a = a->next;
 	if (a)
@@ -174,6 +176,7 @@ struct sch_attempt *sch__pass_attempt(struct sch_pass *p, const struct sch_job *
 	a->need.switches = switches;
 	a->need.max_nodes = max_nodes;
 	a->need.min_nodes = min_nodes;
+	a->need.node_limit = node_limit;
 	sch__pass_add(p, &p->attempts, a, 0);
 	judge(p, a);
 	return a;

@@ -5,6 +5,7 @@
  * next test as if that obstacle had been removed. So removing everything that is named lets the job start. */
 #include "sched/explain/node_obstacles.h"
 
+#include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
@@ -72,6 +73,7 @@ void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, c
 
 	*ret = (struct sch_candidates){.resv = requested_reservation(st, j, part, arena)};
 	sch__need(st, j->shape, part, j->who->uid, need);
+	need->node_limit = sch__limit_per_node(st, j, part);
 	need->switches = sch__switch_moment(st, j) > st->cluster->now_usec ? j->shape->switches : 0;
 	need->max_nodes =
 	    conf->has_max_nodes && !sch__job_flag(st, j, QOS_PartitionMaxNodes) ? conf->max_nodes : 0;

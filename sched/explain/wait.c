@@ -29,7 +29,7 @@ struct wait {
 static void say_demand(struct wait *w)
 {
 	const struct sch_job *j = w->j;
-	SCH_SET(w->row, nodes, j->nodes_min);
+	SCH_SET(w->row, nodes, j->nodes_estimate ? j->nodes_estimate : j->nodes_min);
 	SCH_SET(w->row, tasks, j->ntasks);
 	SCH_SET(w->row, cpus, j->cpus_total);
 	SCH_SET(w->row, mem_mib, j->mem_cpu_mib ? j->mem_cpu_mib : j->mem_node_mib);

@@ -296,6 +296,36 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
 	return look(&q, v, n);
 }
 
+struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const struct sch_job *j,
+					  const struct sch_part *p)
+{
+	struct sch_node_limit limit = {0};
+	if (!st->accounts.policy.limits || (j->ntasks < 2 && j->shape->job_gpus < 2) ||
+	    !sch__since(st, SCH_LEVEL_REQUESTS))
+		return limit;
+	struct sch_spot v[SCH_SPOTS];
+	struct asked q = {.st = st};
+	char typed[SCH_TRES_NAME];
+	sch__tres_gres(typed, "gpu", sch__text(j->shape->task_gpus ? j->shape->task_ask[0].type : j->shape->job_gpu_type));
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, NULL, NULL, v);
+	ask_at(&q, sch__text(j->qos), v);
+	for (uint32_t i = 0; i < n; i++)
+		for (uint32_t k = 0; k < v[i].caps->count; k++) {
+			struct sch_cap c = cap_at(&q, &v[i], k);
+			if (c.limit != SCH_LIMIT_MAX_TRES_NODE || !first(&q, c.limit, c.tres))
+				continue;
+			const char *name = st->accounts.tres_name[c.tres];
+			if (c.tres == SCH_TRES_CPU)
+				limit.cpus = (uint64_t)c.count;
+			else if (c.tres == SCH_TRES_MEM)
+				limit.mem_mib = (uint64_t)c.count;
+			else if ((sch__same(name, "gres/gpu") || sch__same(name, typed)) &&
+				 (!limit.gpus || (uint64_t)c.count < limit.gpus))
+				limit.gpus = (uint64_t)c.count;
+		}
+	return limit;
+}
+
 int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 const struct sch_extra *extra, struct mu_bits *ret)
 {

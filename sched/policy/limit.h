@@ -3,6 +3,7 @@
 #define SCHED_POLICY_LIMIT_H
 
 #include "sched/record/state.h"
+#include "sched/record/need_types.h"
 
 /* REASON_None, or why J, wanting D for LIMIT_SEC in P, may not start now. EXTRA may be NULL. */
 uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
@@ -11,6 +12,9 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
  * the group has already, which cost nothing, and gives how many more it may have. Else -1. */
 int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 const struct sch_extra *extra, struct mu_bits *ret);
+/* The MaxTRESPerNode that applies to J in P. */
+struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const struct sch_job *j,
+					  const struct sch_part *p);
 /* Gives the waiting J a place among the jobs whose age counts, or takes it away, as the limits on those say.
  */
 void sch__limit_accrue(struct sch_state *st, struct sch_job *j);

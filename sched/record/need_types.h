@@ -11,6 +11,9 @@ struct sch_share_need { /* shards or MPS units */
 	enum sch_share_kind kind; /* if wanted */
 	bool several_gpus, least_loaded, one_task;
 };
+struct sch_node_limit { /* MaxTRESPerNode; 0: none */
+	uint64_t cpus, mem_mib, gpus;
+};
 struct sch_need { /* a shape in one partition */
 	const struct sch_shape *shape;
 	enum sch_mem_kind mem_kind;
@@ -30,6 +33,7 @@ struct sch_need { /* a shape in one partition */
 	uint32_t socket_gpus;		    /* for each socket that it uses; 0: NODE_GPUS is all */
 	uint32_t tasks_per_gpu;		    /* on each node; 0: any */
 	uint64_t max_mem_cpu, max_mem_node; /* MiB, where the job names its memory; 0: no bound */
+	struct sch_node_limit node_limit;   /* tasks and GPUs are divided within it, if they can be */
 	struct sch_share_need gpu_shares;
 	uint32_t segment;    /* nodes that must be in one block; 0: no segments */
 	bool by_blocks;	     /* BlockSizes or SEGMENT restrict its nodes */

@@ -594,9 +594,41 @@ static bool deal_evenly(struct search *c, struct mu_bits *full)
 	return !left;
 }
 
+/* MOST, lowered to the number of units of EACH that fit into BOUND. Either being 0 sets no bound. */
+static uint32_t fitting(uint32_t most, uint64_t bound, uint64_t each)
+{
+	return bound && each && bound / each < most ? (uint32_t)(bound / each) : most;
+}
+
+/* Filling the first nodes must not break a limit per node that a more even division keeps. */
+static void keep_within_node_limit(struct search *c)
+{
+	const struct sch_need *need = c->need;
+	const struct sch_node_limit *limit = &need->node_limit;
+	uint32_t cpus = fitting(UINT32_MAX, limit->cpus, 1), gpus = fitting(UINT32_MAX, limit->gpus, 1);
+	cpus = fitting(cpus, limit->mem_mib, need->mem_kind == SCH_MEM_CPU ? need->mem_mib : 0);
+	gpus = fitting(gpus, limit->mem_mib, need->mem_kind == SCH_MEM_GPU ? need->mem_mib : 0);
+	gpus = fitting(gpus, cpus, need->cpus_per_gpu);
+	uint32_t tasks = fitting(UINT32_MAX, cpus, need->shape->overcommit ? 0 : need->shape->cpus_per_task);
+	tasks = fitting(tasks, gpus, need->task_gpus);
+	gpus = fitting(gpus, tasks, need->tasks_per_gpu);
+	tasks = c->goal.each ? UINT32_MAX : fitting(tasks, (uint64_t)gpus * need->tasks_per_gpu, 1);
+	uint64_t all_tasks = 0, all_gpus = 0;
+	for (uint32_t i = 0; i < c->count; i++) {
+		all_tasks += least(c->pick[i].tasks, tasks);
+		all_gpus += least(c->pick[i].gpus, gpus);
+	}
+	for (uint32_t i = 0; i < c->count && all_tasks >= c->goal.tasks && all_gpus >= c->goal.gpus; i++) {
+		c->pick[i].tasks = least(c->pick[i].tasks, tasks);
+		c->pick[i].gpus = least(c->pick[i].gpus, gpus);
+	}
+}
+
 static bool deal_out(struct search *c)
 {
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
+	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
+		keep_within_node_limit(c);
 	if (!c->need->shape->spread || c->goal.each)
 		return deal(c);
 	struct mu_bits full = {0};

@@ -37,7 +37,8 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 	ret->cpus_per_gpu = s->cpus_per_gpu;
 	if (!ret->cpus_per_gpu && !s->cpus_given)
 		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, "DefCpuPerGPU");
-	uint64_t mem = s->mem_kind == SCH_MEM_NONE ? sch__job_default(st, p, "DefMemPerGPU") : 0;
+	bool unset = s->mem_kind == SCH_MEM_NONE || (s->mem_kind == SCH_MEM_GPU && ret->mem_kind != SCH_MEM_GPU);
+	uint64_t mem = unset ? sch__job_default(st, p, "DefMemPerGPU") : 0;
 	if (mem) {
 		ret->mem_kind = SCH_MEM_GPU;
 		ret->mem_mib = mem;

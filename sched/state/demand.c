@@ -178,6 +178,22 @@ void sch__demand_waiting(const struct sch_state *st, const struct sch_job *j, co
 	bill(st, p, ret);
 }
 
+/* The least that a request for all memory of a node comes to. */
+static uint64_t smallest_node_mib(const struct sch_state *st, const struct sch_want *w)
+{
+	uint64_t least = UINT64_MAX;
+	for (uint32_t i = 0; i < w->part_count; i++) {
+		const struct mu_bits *nodes = &w->part[i]->nodes;
+		for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
+			const Mu__NodeRow *row = st->by_rank[r]->row;
+			uint64_t kept = row->conf ? row->conf->mem_spec_limit_mib : 0;
+			uint64_t mib = row->real_memory_mib > kept ? row->real_memory_mib - kept : 0;
+			least = mib < least ? mib : least;
+		}
+	}
+	return least == UINT64_MAX ? 0 : least;
+}
+
 void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
 		      struct sch_demand *ret)
 {
@@ -187,6 +203,9 @@ void sch__demand_spec(const struct sch_state *st, const Mu__JobSpec *spec, const
 	struct mu_request r = sch__shape_request(&shape);
 	r.mem_cpu_mib = w->mem_cpu_mib;
 	r.mem_node_mib = w->mem_node_mib;
+	if ((w->mem_kind == SCH_MEM_NODE || w->mem_kind == SCH_MEM_CPU) && !w->mem_mib && !w->mem_node_mib &&
+	    sch__since(st, SCH_LEVEL_REQUESTS))
+		r.mem_node_mib = smallest_node_mib(st, w);
 	demand_request(st, &shape, r, w->nodes_estimate, ret);
 	want_licences(st, ret, spec->licenses);
 	bill(st, w->part[0], ret);

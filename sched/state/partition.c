@@ -43,6 +43,9 @@ void sch__part_mem(const struct sch_state *st, const struct sch_part *p, enum sc
 {
 	const Mu__PartitionConf *c = p->row->conf;
 	const Mu__Config *g = sch__conf(st);
+	/* No job goes without a bound: 0 per CPU is all of the node, and 0 per GPU is the default. */
+	if (!mib && kind != SCH_MEM_NONE && sch__since(st, SCH_LEVEL_REQUESTS))
+		kind = kind == SCH_MEM_GPU ? SCH_MEM_NONE : SCH_MEM_NODE;
 	*ret_kind = kind;
 	*ret_mib = mib;
 	uint64_t max = c->max_mem_node_mib ? c->max_mem_node_mib : g->max_mem_node_mib;
