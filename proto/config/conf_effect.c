@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/config/rate_limit.h"
 #include "proto/config/submit_plugins.h"
 #include "proto/value/units.h"
 
@@ -134,6 +135,12 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 		    c->arena,
 		    "cred_expire is not used as given: it sets the requeue delay, from 0 to %lld seconds",
 		    (long long)row->fallback);
+	if (word == MU_WORD_AuthAltParameters_max_token_lifespan &&
+	    mu_number_parse("", value, 1, INT32_MAX, &n, NULL))
+		return mu_arena_printf(
+		    c->arena, "with %.60s, users cannot create tokens; write a number of seconds", text);
+	if (mu_rate_limit_has_number(word)) /* mu_rate_limit_parse reports it. */
+		return NULL;
 	if (!mu_conf_word_given(c->config, word))
 		return row->kind == CONF_NUMBER && (*value < '0' || *value > '9')
 			   ? mu_arena_printf(c->arena, "%s needs a number; the default is used", row->name)

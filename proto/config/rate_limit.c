@@ -20,6 +20,14 @@ static const struct number {
     {MU_WORD_SlurmctldParameters_rl_log_freq, offsetof(struct mu_rate_limit, log_freq_sec), -1},
 };
 
+bool mu_rate_limit_has_number(enum mu_conf_word word)
+{
+	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+		if (numbers[i].word == word)
+			return true;
+	return false;
+}
+
 int mu_rate_limit_parse(const Mu__Config *config, struct mu_rate_limit *ret, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};

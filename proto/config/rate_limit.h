@@ -19,5 +19,7 @@ struct mu_rate_limit {
 /* 0, or an error that names the word; RET then
  * has the limit switched off. */
 int mu_rate_limit_parse(const Mu__Config *config, struct mu_rate_limit *ret, struct mu_err *err);
+/* Whether WORD is one of the numbers that it reads. */
+bool mu_rate_limit_has_number(enum mu_conf_word word);
 
 #endif
