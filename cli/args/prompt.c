@@ -44,8 +44,12 @@ struct editor {
 
 static struct editor load_editor(void)
 {
-	void *library = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) ? dlopen("libedit.so.2", RTLD_NOW) : NULL;
+	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
+		return (struct editor){0};
+	void *library = dlopen("libedit.so.2", RTLD_NOW);
 
+	if (!library) /* its name outside the Debian family */
+		library = dlopen("libedit.so.0", RTLD_NOW);
 	if (!library)
 		return (struct editor){0};
 	/* In the C locale libedit drops every character outside ASCII. */

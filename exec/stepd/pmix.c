@@ -9,6 +9,7 @@
  *   EXE_PMIX_FENCE  both ways: see exec/stepd/pmix_exchange.h
  *   EXE_PMIX_ABORT  to the shepherd: u32 exit code: a task called for the step's end
  * End of file there is its own end. MUSTER_PMI_ROUTING is set if srun routes PmiMessage. */
+#include <dlfcn.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -161,13 +162,29 @@ struct facts {
 	size_t count;
 };
 
+/* libpmix is the host's. Version 4.2 replaced pmix_value_load with PMIx_Value_load. */
+static void load_info(pmix_info_t *info, const char *key, const void *value, pmix_data_type_t type)
+{
+	static void (*load)(pmix_value_t *, const void *, pmix_data_type_t);
+
+	if (!load)
+		load = dlsym(RTLD_DEFAULT, "PMIx_Value_load");
+	if (!load)
+		load = dlsym(RTLD_DEFAULT, "pmix_value_load");
+	if (!load)
+		fatal("libpmix", "it has no PMIx_Value_load; install PMIx 4 or later");
+	memset(info, 0, sizeof *info);
+	snprintf(info->key, sizeof info->key, "%s", key);
+	load(&info->value, value, type);
+}
+
 static void add_u32(struct facts *f, const char *key, uint32_t value)
 {
-	PMIX_INFO_LOAD(&f->info[f->count++], key, &value, PMIX_UINT32);
+	load_info(&f->info[f->count++], key, &value, PMIX_UINT32);
 }
 static void add_text(struct facts *f, const char *key, const char *value)
 {
-	PMIX_INFO_LOAD(&f->info[f->count++], key, value, PMIX_STRING);
+	load_info(&f->info[f->count++], key, value, PMIX_STRING);
 }
 
 static void add_rank(struct facts *f, uint32_t rank)
@@ -178,10 +195,10 @@ static void add_rank(struct facts *f, uint32_t rank)
 	uint16_t local = (uint16_t)g.local_rank[rank];
 	PMIX_DATA_ARRAY_CREATE(array, FACTS, PMIX_INFO);
 	struct facts one = {array->array, 0};
-	PMIX_INFO_LOAD(&one.info[one.count++], PMIX_RANK, &number, PMIX_PROC_RANK);
+	load_info(&one.info[one.count++], PMIX_RANK, &number, PMIX_PROC_RANK);
 	add_u32(&one, PMIX_APPNUM, 0);
-	PMIX_INFO_LOAD(&one.info[one.count++], PMIX_LOCAL_RANK, &local, PMIX_UINT16);
-	PMIX_INFO_LOAD(&one.info[one.count++], PMIX_NODE_RANK, &local, PMIX_UINT16);
+	load_info(&one.info[one.count++], PMIX_LOCAL_RANK, &local, PMIX_UINT16);
+	load_info(&one.info[one.count++], PMIX_NODE_RANK, &local, PMIX_UINT16);
 	add_u32(&one, PMIX_NODEID, g.node_of[rank]);
 	add_text(&one, PMIX_HOSTNAME, g.node[g.node_of[rank]]);
 	PMIX_LOAD_KEY(f->info[f->count].key, PMIX_PROC_DATA);
@@ -202,8 +219,8 @@ static void add_maps(struct facts *f)
 	if (PMIx_generate_regex((char *)nodes.data, &node_map) != PMIX_SUCCESS ||
 	    PMIx_generate_ppn((char *)tasks.data, &task_map) != PMIX_SUCCESS)
 		fatal("maps of nodes and tasks", "libpmix could not generate them");
-	PMIX_INFO_LOAD(&f->info[f->count++], PMIX_NODE_MAP, node_map, PMIX_REGEX);
-	PMIX_INFO_LOAD(&f->info[f->count++], PMIX_PROC_MAP, task_map, PMIX_REGEX);
+	load_info(&f->info[f->count++], PMIX_NODE_MAP, node_map, PMIX_REGEX);
+	load_info(&f->info[f->count++], PMIX_PROC_MAP, task_map, PMIX_REGEX);
 	free(node_map);
 	free(task_map);
 }
@@ -229,7 +246,7 @@ static void register_namespace(const char *tmp)
 	add_text(&f, PMIX_LOCAL_PEERS, (char *)peers.data);
 	add_text(&f, PMIX_JOBID, g.nspace);
 	add_text(&f, PMIX_TMPDIR, tmp);
-	PMIX_INFO_LOAD(&f.info[f.count++], PMIX_LOCALLDR, &first, PMIX_PROC_RANK);
+	load_info(&f.info[f.count++], PMIX_LOCALLDR, &first, PMIX_PROC_RANK);
 	add_maps(&f);
 	for (uint32_t rank = 0; rank < g.size; rank++)
 		add_rank(&f, rank);
@@ -281,8 +298,8 @@ int main(int argc, char **argv)
 	/* Values in memory: files would outlive us. */
 	setenv("PMIX_MCA_gds", "hash", 1);
 	pmix_info_t info[2];
-	PMIX_INFO_LOAD(&info[0], PMIX_SERVER_TMPDIR, argv[6], PMIX_STRING);
-	PMIX_INFO_LOAD(&info[1], PMIX_HOSTNAME, g.node[g.here], PMIX_STRING);
+	load_info(&info[0], PMIX_SERVER_TMPDIR, argv[6], PMIX_STRING);
+	load_info(&info[1], PMIX_HOSTNAME, g.node[g.here], PMIX_STRING);
 	pmix_status_t code = PMIx_server_init(&module, info, 2);
 	if (code != PMIX_SUCCESS)
 		fatal("libpmix", PMIx_Error_string(code));

@@ -6,12 +6,14 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <signal.h>
+#include <linux/aio_abi.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "log/raft/replica_int.h"
@@ -479,11 +481,25 @@ static int start_failed(struct log_replica *r, int rv, struct mu_err *err)
 	return mu_fail(err, MU_EIO, "the Raft log in %s cannot be used: %s", r->raft_dir, why);
 }
 
+/* libraft writes only through the kernel's asynchronous I/O. */
+static int check_kernel_aio(struct mu_err *err)
+{
+	aio_context_t context = 0;
+
+	if (syscall(SYS_io_setup, 0, &context) == 0 || errno == EINVAL) /* No context has zero events. */
+		return 0;
+	return mu_fail(err, MU_EIO,
+		       "the controller needs the system call io_setup (%m); use a kernel with CONFIG_AIO, and "
+		       "allow the call in any seccomp filter");
+}
+
 static int init_raft(struct log_replica *r, struct mu_err *err)
 {
 	r->no_network = (struct raft_uv_transport){
 	    .init = no_init, .listen = no_listen, .connect = no_connect, .close = no_close};
 	memset(&r->io, 0, sizeof r->io);
+	if (check_kernel_aio(err))
+		return MU_EIO;
 	int rv = raft_uv_init(&r->io, r->config.loop, r->raft_dir, &r->no_network);
 	if (rv)
 		return mu_fail(err, MU_EIO, "the Raft log in %s cannot be used: %s", r->raft_dir,

@@ -133,10 +133,10 @@ def test_allocation_after_long_prolog(t):
     equal(c.run("srun", "--mem=64", "echo", "ran", user=USER, timeout=120).ok().out, "ran\n", "the job")
 
 
-def deny_new_system_calls():
-    """From here on clone3 and close_range, 435 and 436 on every architecture, fail as on an old kernel. See seccomp(2)."""
+def deny_system_calls(first, second):
+    """From here on the calls with these numbers fail as on a kernel that lacks them. See seccomp(2)."""
     load, if_equal, leave, allow, fail, set_seccomp, filter_mode = 0x20, 0x15, 0x06, 0x7fff0000, 0x50000, 22, 2
-    code = [(load, 0, 0, 0), (if_equal, 2, 0, 435), (if_equal, 1, 0, 436), (leave, 0, 0, allow), (leave, 0, 0, fail | errno.ENOSYS)]
+    code = [(load, 0, 0, 0), (if_equal, 2, 0, first), (if_equal, 1, 0, second), (leave, 0, 0, allow), (leave, 0, 0, fail | errno.ENOSYS)]
     packed = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *row) for row in code))
     equal(inject.libc.prctl(set_seccomp, filter_mode, struct.pack("HP", len(code), ctypes.addressof(packed))), 0, "the result of prctl")
 
@@ -144,7 +144,7 @@ def deny_new_system_calls():
 @test(prolog=False)
 def test_old_kernel(t):
     """Without close_range and clone3, a task is in its cgroup and does not get a descriptor that the agent inherited."""
-    deny_new_system_calls()
+    deny_system_calls(435, 436)
     c = t.cluster(controllers=1, nodes=1, gpus=0)
     c.stop("n1")
     with contextlib.ExitStack() as stack:
@@ -156,3 +156,19 @@ def test_old_kernel(t):
         check("secret" not in out and "/job_1_1/step_0" in out, "the task has %s", out)
         wait_logged(c, "n1", "close_range (Linux 5.11) is not available")
         c.wait_idle()
+
+
+@test(prolog=False)
+def test_kernel_without_aio(t):
+    """The controller names the missing call, and leaves its data alone."""
+    c = t.cluster(controllers=1, nodes=1, gpus=0)
+    job = c.sbatch("-H", "-o", "out", "--wrap", "echo ran")
+    c.stop("c1")
+    io_setup = {"x86_64": 206, "aarch64": 0}[os.uname().machine]
+    ran = subprocess.run(["musterd", "-D", "-n", "c1"], env=local.environment(c.c), capture_output=True, text=True, timeout=60,
+                         preexec_fn=lambda: deny_system_calls(io_setup, io_setup))
+    check(ran.returncode and "needs the system call io_setup" in ran.stderr, "musterd says: %s", ran.stderr)
+    c.start("c1")
+    c.run("scontrol", "release", job).ok()
+    c.wait_ended(job)
+    equal(c.read("out"), "ran\n", "the job's output")
