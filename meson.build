@@ -11,12 +11,15 @@ add_project_arguments('-D_GNU_SOURCE', '-Wstrict-prototypes', '-Wmissing-prototy
 
 cc = meson.get_compiler('c')
 root_inc = include_directories('.')
+# In the portable build, what runs outside the installation needs none of its shared libraries: the PAM module in sshd, and
+# the copies of muster-history that outlive an upgrade.
+portable = get_option('portable')
 
 # protobuf-c: the vocabulary's wire form; otherwise we would write and fuzz our own encoding.
-pbc_dep = dependency('libprotobuf-c', version: '>=1.4')
+pbc_dep = dependency('libprotobuf-c', version: '>=1.4', static: portable)
 protoc_c = find_program('protoc-c')
 # libsodium: BLAKE2b, Ed25519 identities of nodes and cluster, encryption between controllers.
-sodium_dep = dependency('libsodium')
+sodium_dep = dependency('libsodium', static: portable)
 # munge: the credential that sites already run; proves a user's identity across hosts.
 munge_dep = dependency('munge')
 threads_dep = dependency('threads')
@@ -28,13 +31,24 @@ if with_controller
   raft_archive_dep = dependency('muster-raft', 'raft', version: '0.15.0', static: true,
     not_found_message: 'The controller needs libraft 0.15.0: run deploy/install-packages. To build only the node and the commands, use -Dcontroller=false.')
   # libuv: the core thread's loop, required by libraft's disk layer.
-  uv_dep = dependency('libuv')
+  uv_dep = dependency(portable ? 'libuv-static' : 'libuv')
   # lz4: libraft compresses snapshots with it, but raft.pc does not list it.
-  raft_dep = declare_dependency(dependencies: [raft_archive_dep, uv_dep, dependency('liblz4'), threads_dep])
+  raft_dep = declare_dependency(dependencies: [raft_archive_dep, uv_dep, dependency('liblz4', static: portable), threads_dep])
   # rocksdb: rows, archive and checkpoints on disk; otherwise our own ordered store.
-  rocksdb_dep = cc.find_library('rocksdb')
+  rocksdb_dep = cc.find_library('rocksdb', static: portable)
   # zstd: archives in files; RocksDB brings it anyway.
-  zstd_dep = dependency('libzstd')
+  zstd_dep = dependency('libzstd', static: portable)
+  if portable
+    # Debian 12's C++ runtime needs two functions that glibc 2.34 lacks. libsodium has the equal of arc4random, and gcc 11's
+    # unwinder does without _dl_find_object.
+    gcc_dir = '/usr/lib/gcc/@0@-linux-gnu'.format(host_machine.cpu_family())
+    rocksdb_deps = [rocksdb_dep, zstd_dep, dependency('liblz4', static: true), sodium_dep, cc.find_library('m')]
+    foreach name : ['snappy', 'z', 'bz2']
+      rocksdb_deps += cc.find_library(name, static: true)
+    endforeach
+    rocksdb_dep = declare_dependency(dependencies: rocksdb_deps,
+      link_args: ['-Wl,--defsym=arc4random=randombytes_random', gcc_dir / '12/libstdc++.a', gcc_dir / '11/libgcc_eh.a'])
+  endif
   # libjwt: checks and signs users' tokens, in musterd only.
   jwt_dep = dependency('libjwt')
   # Lua 5.1, as in Debian's Slurm: runs job_submit.lua, in muster-filter only.

@@ -31,10 +31,12 @@ endforeach
 if with_controller
   install_man('../cli/man/muster-web.8')
   install_data('keep-auditor', install_dir: get_option('libexecdir') / 'muster', install_mode: 'rwxr-xr-x')
-  if meson.can_run_host_binaries()
+  if not meson.is_cross_build()
     meson.add_install_script('keep-auditor', get_option('prefix') / get_option('libexecdir') / 'muster')
   endif
 endif
+
+install_data('create-account', install_dir: get_option('libexecdir') / 'muster', install_mode: 'rwxr-xr-x')
 
 # A relative link also works below DESTDIR.
 bin_from_sbin = run_command('realpath', '--canonicalize-missing', '--no-symlinks', '--relative-to', unit_paths['SBINDIR'],

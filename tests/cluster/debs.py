@@ -22,14 +22,18 @@ def sources():
     return sorted(name for name in names if not name.startswith(("tests/", "build")) and (TOP / name).is_file())
 
 
+def source_digest(options):
+    digest = hashlib.sha256(options.encode())
+    for name in sources():
+        digest.update(name.encode() + hashlib.sha256((TOP / name).read_bytes()).digest())
+    return digest.hexdigest()
+
+
 def build():
     """Returns a dictionary from each of NAMES to the path of its .deb file."""
     reuse = reuse_objects(r"MU_\w*DIR") if os.environ.get("MUSTER_TEST_SIZE") == "ci" else {}
-    digest = hashlib.sha256(repr(reuse).encode())
-    for name in sources():
-        digest.update(name.encode() + hashlib.sha256((TOP / name).read_bytes()).digest())
     cache = cache_directory() / ("debs-" + hashlib.sha256(bytes(TOP)).hexdigest()[:8])
-    stamp = cache / digest.hexdigest()
+    stamp = cache / source_digest(repr(reuse))
     with open(cache.with_suffix(".lock"), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not stamp.exists():

@@ -172,7 +172,7 @@ class Host:
 class Site:
     """Boots the hosts NAMES, each with MUNGE running, the packages in /srv and the accounts of USERS."""
 
-    def __init__(self, t, names, with_packages=True):
+    def __init__(self, t, names, with_packages=True, root="/"):
         if not any(line.split()[-1] == "overlay" for line in pathlib.Path("/proc/filesystems").read_text().splitlines()):
             raise Skip("this kernel has no overlay file system")
         packages = debs.build() if with_packages else {}
@@ -189,10 +189,10 @@ class Site:
             shutil.copy(package, self.dir / "packages")
         run("ip", "link", "add", "site", "type", "bridge")
         run("ip", "link", "set", "site", "up")
-        base = self.prepare_base()
+        base = self.prepare_base(root)
         addresses = {name: NETWORK + str(11 + i) for i, name in enumerate(names)}
         for name in names:
-            host = self.hosts[name] = Host(self, name, "%s:/" % base, addresses[name])
+            host = self.hosts[name] = Host(self, name, "%s:%s" % (base, root), addresses[name])
             host.path("/etc/hostname").write_text(name + "\n")
             host.path("/etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 %s\n" % name
                                                + "".join("%s %s\n" % (addresses[other], other) for other in names if other != name))
@@ -201,8 +201,8 @@ class Site:
     def __getitem__(self, name):
         return self.hosts[name]
 
-    def prepare_base(self):
-        host = self.hosts["base"] = Host(self, "base", "/")
+    def prepare_base(self, root):
+        host = self.hosts["base"] = Host(self, "base", root)
         host.boot()
         host.run(PREPARE, timeout=120).ok()
         for name, uid in USERS.items():

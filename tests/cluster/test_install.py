@@ -62,3 +62,15 @@ def test_quickstart(t):
     url, token = re.search(r"(http://\S+)/#token=(\S+)", ran.stdout).groups()
     equal(rest.Client(url, token).get("/muster/v1/whoami").ok()["user"], "root", "the user of the printed link")
     check(os.path.exists(os.path.join(os.environ["MUSTER_BUILD"], "tests/exec/nvml/libnvidia-ml.so.1")), "no library for local-cluster --nvml")
+
+
+@test(build="plain", prolog=False)
+def test_quickstart_names_its_failure(t):
+    def fails(*words, **variables):
+        env = {"PATH": os.environ["PATH"], "MUSTER_BUILD": t.dir + "/build", **variables}
+        ran = subprocess.run([TOP + "/deploy/quickstart", *words, t.dir + "/c"], env=env, capture_output=True, text=True)
+        equal(ran.returncode, 1, "the exit code")
+        return ran.stderr
+    for said, cause in ((fails(CC="no-such-compiler"), "no-such-compiler"), (fails("--libraft", t.dir + "/none"), "cannot read"),
+                        (fails("--libraft", TOP + "/LICENSE"), "LICENSE is not Debian 12's libraft-dev")):
+        check(cause in said, "%r is not in %s", cause, said)
