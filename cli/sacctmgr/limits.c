@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/client/people.h"
+#include "proto/value/tres.h"
 
 enum { A = 1, Q = 2, AQ = 3, COUNT = 0, WALL = 1, TRES = 2 };
 
@@ -187,7 +188,7 @@ static int parse_resource(char *word, const char *list, Mu__TresCount *t, struct
 		return 0;
 	if (strcmp(word, "mem") != 0 || at[strspn(at, "0123456789")] == 0)
 		return parse_count(word, at, &t->count, err);
-	int rc = mu_mem_parse(at, &mib, err);
+	int rc = mu_tres_memory_parse(at, &mib, err);
 
 	t->count = (int64_t)mib;
 	return rc;

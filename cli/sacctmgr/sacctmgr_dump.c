@@ -310,6 +310,9 @@ static int read_fields(struct loading *l, enum mgr_entity e, char *rest, struct 
 			w.field = F_ACCOUNT;
 		if (w.field == F_UNKNOWN || (w.field == F_ADMIN && mgr_admin_level(w.value) < 0))
 			return mu_fail(err, MU_ESYNTAX, "unknown field '%s=%s'", key, w.value);
+		/* Slurm's dump has seconds here, although its load reads minutes. An import keeps the site's value. */
+		if (l->undefined_qos && w.field == F_EXEMPT && *w.value && !w.value[strspn(w.value, "0123456789")])
+			w.value = mu_arena_printf(&m->cli->arena, "0:%s", w.value);
 		m->word[m->words++] = w;
 	}
 	mgr_spell_names(m, e);

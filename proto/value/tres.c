@@ -80,8 +80,7 @@ void mu_tres_print(const struct mu_tres *tres, enum mu_tres_order order, int noc
 		}
 }
 
-/* Also reads what mu_mem_display writes, such as "1.50G". Changes TEXT. */
-static int parse_memory(char *text, uint64_t *ret, struct mu_err *err)
+int mu_tres_memory_parse(char *text, uint64_t *ret, struct mu_err *err)
 {
 	char *half = strstr(text, ".50");
 	uint64_t unit = 0;
@@ -114,7 +113,7 @@ static int take_item(const char *p, size_t len, const char *whole, struct mu_are
 		*c = (char)(*c >= 'A' && *c <= 'Z' ? *c - 'A' + 'a' : *c);
 	int rc;
 	if (!strcmp(name, "mem")) {
-		rc = parse_memory(value, &count, err);
+		rc = mu_tres_memory_parse(value, &count, err);
 	} else {
 		rc = mu_number_parse(name, value, 0, INT64_MAX / 1024, &n, err);
 		count = rc ? 0 : (uint64_t)n;

@@ -33,5 +33,7 @@ void mu_tres_print(const struct mu_tres *tres, enum mu_tres_order order, int noc
 
 /* Reads the same form back, names case-blind. 0 or MU_EINVAL. */
 int mu_tres_parse(const char *text, struct mu_arena *arena, struct mu_tres *ret, struct mu_err *err);
+/* As mu_mem_parse, and also reads what Slurm and mu_mem_display print, such as "1.50G". Changes TEXT. */
+int mu_tres_memory_parse(char *text, uint64_t *ret, struct mu_err *err);
 
 #endif
