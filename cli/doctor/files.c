@@ -95,6 +95,27 @@ static uid_t expected_owner(struct doctor *d, const struct doctor_role *role, co
 	return st.st_uid == 0 ? 0 : d->slurm_uid;
 }
 
+/* musterd takes over root's directories, but not those of other users, and no files. */
+static void check_state_owners(struct doctor *d, const char *path)
+{
+	glob_t found = {0};
+	struct stat st;
+
+	(void)glob(mu_arena_printf(d->arena, "%s{,/raft,/view,/raft/*,/view/*}", path), GLOB_BRACE, NULL,
+		   &found);
+	for (size_t i = 0; d->has_slurm_uid && i < found.gl_pathc; i++) {
+		if (stat(found.gl_pathv[i], &st) || st.st_uid == d->slurm_uid ||
+		    (S_ISDIR(st.st_mode) ? st.st_uid == 0 : d->slurm_uid == 0))
+			continue;
+		report_fault(&d->report, CHECK_DIRECTORIES,
+			     "StateSaveLocation: %s belongs to uid %u, not to SlurmUser", found.gl_pathv[i],
+			     st.st_uid);
+		report_fix(&d->report, "chown -R %s %s", mu_conf_SlurmUser(d->config), path);
+		break;
+	}
+	globfree(&found);
+}
+
 static void check_state_directory(struct doctor *d, const struct doctor_role *role, const char *path)
 {
 	static const char key[] = "StateSaveLocation";
@@ -111,9 +132,11 @@ static void check_state_directory(struct doctor *d, const struct doctor_role *ro
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
 		const char *part = mu_arena_printf(d->arena, "%s/%s", path, parts[i]);
 
-		if (access(part, F_OK) == 0)
-			check_writable(d, key, part, expected_owner(d, role, part));
+		if (access(part, F_OK) == 0 && !check_writable(d, key, part, expected_owner(d, role, part)))
+			return;
 	}
+	if (!role->running)
+		check_state_owners(d, path);
 }
 
 void doctor_check_directories(struct doctor *d)

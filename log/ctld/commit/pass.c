@@ -112,6 +112,8 @@ static int map_folding(struct ctl *c, struct folding **ret, struct mu_err *err)
 	 * its journal, and what a reboot takes away is only a count. */
 	(void)snprintf(path, sizeof path, "%.*s.folding", (int)(strlen(c->socket_path) - strlen(".sock")),
 		       c->socket_path);
+	if (access(path, R_OK | W_OK) && errno == EACCES) /* left by a controller with another SlurmUser */
+		(void)unlink(path);
 	fd = open_owned(c, path, O_RDWR, err);
 	if (fd < 0)
 		return fd;
