@@ -514,7 +514,7 @@ static const struct {
 	const char *name, *words, *what;
 	int (*run)(struct cli *c, size_t count, char **words);
 } commands[] = {
-    {"doctor", "[--name NAME] [--json]", "check this host and its cluster, and print the fix for each fault",
+    {"doctor", "[--name NAME] [--json] [--install]", "check this host and its cluster, and print the fix for each fault",
      muster_doctor},
     {"receipt", "verify FILE [--key FILE]", "verify a receipt from sbatch --receipt offline",
      muster_receipt},
@@ -540,8 +540,8 @@ static const struct {
      "manage controller membership and leadership", controller},
     {"undo", "@POS[.N] --plan | --apply [--force] [--to @POS] [--running] [--json]",
      "revert an administrative action or a cancellation", muster_undo},
-    {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --export-command",
-     "import Slurm's accounts and job history, or try them in a trial cluster", muster_import},
+    {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",
+     "import Slurm's accounts, job history and queue, or try them in a trial cluster", muster_import},
     {"backup", "DIR", "back up the local controller to DIR", backup},
     {"node", "list [--json] | enroll NODE KEY | remove NODE", "manage node keys", node},
     {"config", "get [KEY|--json] | diff [--json]", "show the active configuration, or compare it with the file",

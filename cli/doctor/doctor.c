@@ -16,15 +16,18 @@
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/query.h"
+#include "cli/doctor/slurmdbd.h"
 #include "cli/doctor/submit_filter.h"
 
 enum { EXIT_USAGE = 2 };
 
-static bool parse_options(struct doctor *d, size_t count, char **words, bool *ret_json)
+static bool parse_options(struct doctor *d, size_t count, char **words, bool *ret_json, bool *ret_install)
 {
 	for (size_t i = 0; i < count; i++) {
 		if (strcmp(words[i], "--json") == 0) {
 			*ret_json = true;
+		} else if (strcmp(words[i], "--install") == 0) {
+			*ret_install = true;
 		} else if (strcmp(words[i], "--name") == 0 && i + 1 < count && *words[i + 1]) {
 			d->host = words[++i];
 		} else if (strncmp(words[i], "--name=", strlen("--name=")) == 0 &&
@@ -32,7 +35,8 @@ static bool parse_options(struct doctor *d, size_t count, char **words, bool *re
 			d->host = words[i] + strlen("--name=");
 		} else {
 			cli_error(d->cli,
-				  "invalid argument \"%s\"; usage: muster doctor [--name NAME] [--json]",
+				  "invalid argument \"%s\"; usage: muster doctor [--name NAME] [--json] "
+				  "[--install]",
 				  words[i]);
 			return false;
 		}
@@ -58,6 +62,7 @@ static void check_local_host(struct doctor *d)
 	doctor_check_node_hardware(d);
 	doctor_check_logins(d);
 	doctor_check_daemons(d);
+	(void)doctor_check_slurmdbd(d, false);
 }
 
 static void run_checks(struct doctor *d)
@@ -89,16 +94,28 @@ static void run_checks(struct doctor *d)
 				      : "needs a valid configuration");
 }
 
+/* For package scripts. A configuration that is missing or incomplete is no finding yet. */
+static int check_installation(struct doctor *d, bool json)
+{
+	doctor_check_config(d);
+	if (d->config)
+		doctor_check_host(d);
+	d->report = (struct doctor_report){.arena = d->arena};
+	return doctor_check_slurmdbd(d, true) || json ? report_print(&d->report, d->cli, json) : 0;
+}
+
 int muster_doctor(struct cli *c, size_t count, char **words)
 {
 	char host[HOST_NAME_MAX + 1] = "";
 	struct doctor d = {.cli = c, .arena = &c->arena, .report = {.arena = &c->arena}, .host = host};
-	bool json = false;
+	bool json = false, install = false;
 
 	(void)gethostname(host, sizeof host - 1);
 	host[strcspn(host, ".")] = 0;
-	if (!parse_options(&d, count, words, &json))
+	if (!parse_options(&d, count, words, &json, &install))
 		return EXIT_USAGE;
+	if (install)
+		return check_installation(&d, json);
 	/* A token would replace MUNGE and the Unix sockets, which are being checked. */
 	(void)unsetenv("SLURM_JWT");
 	run_checks(&d);

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 
+#include "cli/client/people.h"
 #include "proto/base/printable.h"
 #include "proto/base/text_file.h"
 #include "proto/schema/import_limits.h"
@@ -18,13 +20,14 @@
 
 enum { TEXT_BYTES_MAX = 16 << 10, SHOWN_BYTES = 60, ARRAY_SIZE_MAX = 4000001, DAY_SEC = 86400 };
 enum { DAY_DIGITS_MAX = 6, NO_VALUE_DIGITS = 19 };
+#define UNKNOWN_UID (UINT32_MAX - 1)
 #define USEC INT64_C(1000000)
 #define SET(message, name, value) ((message)->name = (value), (message)->has_##name = (message)->name != 0)
 
 /* The first error is kept, and later fields give harmless values, so that callers check once. */
 struct converter {
 	const struct export_record *record;
-	int64_t now_usec;
+	struct convert_context *context;
 	struct mu_arena *arena;
 	struct mu_err *err;
 	int code;
@@ -32,7 +35,12 @@ struct converter {
 
 static const char *field(const struct converter *c, enum export_column column)
 {
-	return c->record->field[column];
+	const char *const *all = c->record->field;
+
+	/* The two IDs differ only for array tasks and components. */
+	if (column == COLUMN_JobIDRaw && !*all[column] && !strpbrk(all[COLUMN_JobID], "_+"))
+		return all[COLUMN_JobID];
+	return all[column];
 }
 
 static void reject(struct converter *c, enum export_column column, const char *reason)
@@ -79,6 +87,34 @@ static char *text(const struct converter *c, enum export_column column)
 	return len ? mu_text_to_utf8(value, len, c->arena) : NULL;
 }
 
+/* 0 if TEXT is no date of the time zone. In the hour that occurs twice, the earlier time unless it is before LEAST_SEC. */
+static time_t local_date(const char *text, time_t least_sec)
+{
+	struct tm given = {0};
+	const char *end = strptime(text, "%Y-%m-%dT%H:%M:%S", &given);
+	time_t found = 0;
+
+	for (int summer = 1; end && !*end && summer >= 0; summer--) {
+		struct tm date = given;
+
+		date.tm_isdst = summer;
+		time_t sec = mktime(&date);
+		bool exists = sec > 0 && date.tm_mday == given.tm_mday && date.tm_hour == given.tm_hour &&
+			      date.tm_min == given.tm_min;
+		if (exists && (!found || found < least_sec || (sec < found && sec >= least_sec)))
+			found = sec;
+	}
+	return found;
+}
+
+static uint64_t local_time_sec(const struct converter *c, enum export_column column)
+{
+	time_t least_sec = local_date(field(c, COLUMN_Submit), 0);
+	time_t start_sec = column == COLUMN_End ? local_date(field(c, COLUMN_Start), least_sec) : 0;
+
+	return (uint64_t)local_date(field(c, column), start_sec ? start_sec : least_sec);
+}
+
 /* 0 for a time that is not set. */
 static int64_t time_usec(struct converter *c, enum export_column column)
 {
@@ -87,10 +123,16 @@ static int64_t time_usec(struct converter *c, enum export_column column)
 
 	if (strcasecmp(p, "Unknown") == 0 || strcasecmp(p, "None") == 0 || (!*p && column == COLUMN_Eligible))
 		return 0;
-	if (!take_number(&p, UINT32_MAX, &sec) || *p)
-		reject(c, column, "is not in seconds since 1970; export with SLURM_TIME_FORMAT=%s");
+	bool is_number = take_number(&p, UINT32_MAX, &sec) && !*p;
+	if (!is_number)
+		sec = c->context->local_times ? local_time_sec(c, column) : 0;
+	if (!is_number && !sec)
+		reject(c, column,
+		       c->context->local_times ? "is not a time of that zone, such as 2025-03-01T10:00:00"
+					       : "is not in seconds since 1970; export with "
+						 "SLURM_TIME_FORMAT=%s, or add --time-zone");
 	else if (column != COLUMN_Eligible && column != COLUMN_Start &&
-		 (int64_t)sec > c->now_usec / USEC + DAY_SEC)
+		 (int64_t)sec > c->context->now_usec / USEC + DAY_SEC)
 		reject(c, column, "is in the future; check this host's clock");
 	return c->code ? 0 : (int64_t)sec * USEC;
 }
@@ -254,7 +296,8 @@ static void read_id(struct converter *c, Mu__JobRow *j)
 		reject(c, COLUMN_JobID, "is not a job ID");
 	SET(j, id, number(c, COLUMN_JobIDRaw));
 	if (!j->id || (!*p && j->id != family))
-		reject(c, COLUMN_JobIDRaw, "does not belong to the JobID");
+		reject(c, COLUMN_JobIDRaw,
+		       j->id ? "does not belong to the JobID" : "is needed for array tasks and components");
 	if (*p == '_') {
 		SET(j, array_job, (uint32_t)family);
 		read_tasks(c, p + 1, j);
@@ -267,12 +310,26 @@ static void read_id(struct converter *c, Mu__JobRow *j)
 	}
 }
 
+/* The jobs of a user whom this host does not know get a UID that nobody has. */
+static uint32_t uid_by_name(const struct converter *c)
+{
+	const char *name = field(c, COLUMN_User);
+	uintptr_t cached = (uintptr_t)mu_map_get_str(&c->context->uids, name);
+	uint32_t uid;
+
+	if (!cached) {
+		cached = 1 + (uintptr_t)(cli_user_id(name, &uid, NULL) ? UNKNOWN_UID : uid);
+		mu_map_put_str(&c->context->uids, name, (void *)cached);
+	}
+	return (uint32_t)(cached - 1);
+}
+
 static void read_owner(struct converter *c, Mu__JobRow *j)
 {
-	if (!*field(c, COLUMN_UID))
+	if (!*field(c, COLUMN_UID) && !*field(c, COLUMN_User))
 		reject(c, COLUMN_UID, "is empty");
 	j->has_uid = j->has_gid = 1;
-	j->uid = number(c, COLUMN_UID);
+	j->uid = *field(c, COLUMN_UID) || c->code ? number(c, COLUMN_UID) : uid_by_name(c);
 	j->gid = number(c, COLUMN_GID);
 	j->user = text(c, COLUMN_User);
 	if (!j->user)
@@ -374,13 +431,13 @@ static void read_run(struct converter *c, Mu__JobRow *j)
 
 bool convert_is_step(const struct export_record *record)
 {
-	return strchr(record->field[COLUMN_JobIDRaw], '.') != NULL;
+	return strchr(field(&(struct converter){.record = record}, COLUMN_JobIDRaw), '.') != NULL;
 }
 
-int convert_job(const struct export_record *record, int64_t now_usec, struct mu_arena *arena,
+int convert_job(const struct export_record *record, struct convert_context *context, struct mu_arena *arena,
 		Mu__JobRow **ret, struct mu_err *err)
 {
-	struct converter c = {record, now_usec, arena, err, 0};
+	struct converter c = {record, context, arena, err, 0};
 	Mu__JobRow *j = mu_arena_dup(arena, &(Mu__JobRow)MU__JOB_ROW__INIT, sizeof *j);
 
 	j->spec = mu_arena_dup(arena, &(Mu__JobSpec)MU__JOB_SPEC__INIT, sizeof *j->spec);
@@ -540,10 +597,10 @@ static bool read_step_id(struct converter *c, Mu__StepRow *s)
 	return !component;
 }
 
-int convert_step(const struct export_record *record, int64_t now_usec, struct mu_arena *arena,
+int convert_step(const struct export_record *record, struct convert_context *context, struct mu_arena *arena,
 		 Mu__StepRow **ret, struct mu_err *err)
 {
-	struct converter c = {record, now_usec, arena, err, 0};
+	struct converter c = {record, context, arena, err, 0};
 	Mu__StepRow *s = mu_arena_dup(arena, &(Mu__StepRow)MU__STEP_ROW__INIT, sizeof *s);
 	bool wanted = read_step_id(&c, s);
 	struct outcome o = outcome(&c);

@@ -211,14 +211,34 @@ static int read_columns(struct export_file *f, char *rest, struct mu_err *err)
 	}
 	f->delimiters = count - 1;
 	if (rest || !seen[COLUMN_JobID])
-		return mu_fail(err, MU_ESYNTAX, "expected sacct's header line, with the column JobID" REMEDY);
+		return mu_fail(err, MU_ESYNTAX,
+			       "expected sacct's header line, with the column JobID, or --columns" REMEDY);
 	for (int c = 0; c < EXPORT_COLUMNS; c++)
 		if (columns[c].required && !seen[c])
 			return mu_fail(err, MU_ESYNTAX, "the column %s is missing" REMEDY, columns[c].name);
 	return 0;
 }
 
-static int read_header(struct export_file *f, struct mu_err *err)
+/* For a file without a header. The first line, which is read again, shows the delimiter and whether it ends a record. */
+static void make_header(struct export_file *f, const char *names)
+{
+	struct mu_buf *line = &f->record;
+	char delimiter = strchr((char *)line->data, '\037') ? '\037' : '|';
+	size_t in_line = 0, in_names = 0;
+
+	for (size_t i = 0; i < line->len; i++)
+		in_line += line->data[i] == (uint8_t)delimiter;
+	mu_buf_add(&f->held, line->data, line->len);
+	mu_buf_reset(line);
+	for (; *names; names++) {
+		in_names += *names == ',';
+		mu_buf_add(line, *names == ',' ? &delimiter : names, 1);
+	}
+	if (in_line > in_names && f->held.data[f->held.len - 1] == (uint8_t)delimiter)
+		mu_buf_add(line, &delimiter, 1);
+}
+
+static int read_header(struct export_file *f, const char *names, struct mu_err *err)
 {
 	struct mu_buf *line = &f->record;
 	int more = read_first_line(f, err), code;
@@ -228,18 +248,20 @@ static int read_header(struct export_file *f, struct mu_err *err)
 	f->crlf = line->data[line->len - 1] == '\r';
 	if (f->crlf)
 		line->data[--line->len] = 0;
+	if (names && !wrong_format(line))
+		make_header(f, names);
 	mu_buf_add(&f->header, line->data, line->len);
 	char *header = (char *)line->data + strspn((char *)line->data, " ");
 	if (wrong_format(line))
 		code = mu_fail(err, MU_ESYNTAX, "%s", wrong_format(line));
 	else if (!find_delimiter(f, header))
-		code = mu_fail(err, MU_ESYNTAX, "expected the header line of sacct -p" REMEDY);
+		code = mu_fail(err, MU_ESYNTAX, "expected the header line of sacct -p, or --columns" REMEDY);
 	else
 		code = read_columns(f, header, err);
 	return code ? mu_wrap(err, "%s:%llu", f->path, (unsigned long long)f->line) : 0;
 }
 
-int export_open(const char *path, struct export_file **ret, struct mu_err *err)
+int export_open(const char *path, const char *names, struct export_file **ret, struct mu_err *err)
 {
 	struct export_file *f = calloc(1, sizeof *f);
 	struct stat st;
@@ -252,7 +274,7 @@ int export_open(const char *path, struct export_file **ret, struct mu_err *err)
 	if (f->fd >= 0 && fstat(f->fd, &st) == 0 && S_ISREG(st.st_mode))
 		f->size = (uint64_t)st.st_size;
 	int code = f->fd < 0 ? mu_fail(err, MU_EIO, "cannot open %s: %s", path, strerror(errno))
-			     : read_header(f, err);
+			     : read_header(f, names, err);
 	if (code)
 		export_close(&f);
 	else

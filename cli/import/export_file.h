@@ -30,8 +30,9 @@ struct export_file;
 void export_command(struct mu_buf *out);
 const char *export_column_name(enum export_column column);
 
-/* PATH is borrowed; "-" is standard input. Reads the header. 0, MU_EIO or MU_ESYNTAX, with PATH in the message. */
-int export_open(const char *path, struct export_file **ret, struct mu_err *err);
+/* PATH is borrowed; "-" is standard input. Reads the header, unless NAMES has the columns, separated by commas.
+ * 0, MU_EIO or MU_ESYNTAX, with PATH in the message. */
+int export_open(const char *path, const char *names, struct export_file **ret, struct mu_err *err);
 void export_close(struct export_file **file);
 /* 1 with the next record, 0 at the end, MU_EIO, or MU_ESYNTAX, after which RET->line is set and reading can go on. */
 int export_next(struct export_file *file, struct export_record *ret, struct mu_err *err);

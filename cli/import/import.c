@@ -9,29 +9,42 @@
 #include "cli/import/export_file.h"
 #include "cli/import/sandbox.h"
 #include "cli/import/upload.h"
+#include "cli/move/move.h"
 #include "cli/sacctmgr/import_accounts.h"
 
 static const char usage[] =
     "Usage: muster import slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE]\n"
-    "                           [--jobs FILE]... [--check] [--skip-bad-lines]\n"
+    "                           [--jobs FILE]... [--plan] [--skip-bad-lines]\n"
+    "       muster import slurm --queue|--return [--plan] [--slurm-bin DIR]\n"
+    "                           [--slurm-conf FILE] [--accept-ambiguous]\n"
     "       muster import slurm --export-command\n"
-    "Import Slurm's accounts and finished jobs. Records that the cluster already has\n"
-    "are left out, so an import can be repeated.\n"
+    "Import Slurm's accounts, finished jobs and queue. What the cluster already has\n"
+    "is left out, so an import can be repeated.\n"
     "  --into DIR        import into a trial cluster in DIR, which needs no root and\n"
     "                    no nodes (default: this cluster, as an administrator)\n"
     "  --conf FILE       the slurm.conf of a new trial cluster\n"
     "  --accounts FILE   written by: sacctmgr dump CLUSTER file=FILE\n"
     "  --qos FILE        output of: sacctmgr -P show qos\n"
     "  --jobs FILE       output of the export command; - is standard input\n"
+    "  --columns LIST    the columns of --jobs files that have no header line\n"
+    "  --time-zone ZONE  the zone of dates in --jobs files, such as Europe/Berlin\n"
     "  --export-command  print the sacct command that exports the jobs\n"
-    "  --check           check the files and change nothing\n"
-    "  --skip-bad-lines  warn about bad lines of --jobs and import the others\n";
+    "  --plan, --check   show what would be done, and change nothing\n"
+    "  --skip-bad-lines  warn about bad lines of --jobs and import the others\n"
+    "  --queue           take pending jobs, drains, reservations and free nodes from\n"
+    "                    a running Slurm\n"
+    "  --return          give the jobs that have not started back to Slurm\n"
+    "  --slurm-bin DIR   Slurm's commands (default: /usr/bin)\n"
+    "  --slurm-conf FILE its configuration (default: /etc/slurm/slurm.conf)\n"
+    "  --accept-ambiguous  also move jobs with several script arguments, split at\n"
+    "                    spaces, or with variables of several lines\n";
 
 struct options {
-	const char *into, *conf, *accounts, *qos;
+	const char *into, *conf, *accounts, *qos, *columns, *time_zone;
 	const char **jobs;
 	size_t job_files;
-	bool check, skip_bad_lines, export_command, help;
+	bool check, skip_bad_lines, export_command, help, queue;
+	struct move move;
 };
 
 /* Reads the option at WORDS[*AT], and moves *AT to its last word. */
@@ -46,6 +59,14 @@ static int read_option(struct options *o, size_t count, char **words, size_t *at
 		     {"--qos", .value = &o->qos},
 		     {"--jobs", .value = &o->jobs[o->job_files]},
 		     {"--check", .flag = &o->check},
+		     {"--columns", .value = &o->columns},
+		     {"--time-zone", .value = &o->time_zone},
+		     {"--plan", .flag = &o->check},
+		     {"--queue", .flag = &o->queue},
+		     {"--return", .flag = &o->move.back},
+		     {"--slurm-bin", .value = &o->move.slurm_bin},
+		     {"--slurm-conf", .value = &o->move.slurm_conf},
+		     {"--accept-ambiguous", .flag = &o->move.accept_ambiguous},
 		     {"--skip-bad-lines", .flag = &o->skip_bad_lines},
 		     {"--export-command", .flag = &o->export_command},
 		     {"--help", .flag = &o->help},
@@ -86,7 +107,21 @@ static int read_options(struct cli *c, size_t count, char **words, struct option
 			return err->code;
 	if (o->help || (has_source && o->export_command))
 		return 0;
-	if (!has_source || (!o->accounts && !o->qos && !o->job_files))
+	bool files = o->accounts || o->qos || o->job_files, moves = o->queue || o->move.back;
+
+	if (!moves &&
+	    (o->move.slurm_bin || o->move.slurm_conf || o->move.accept_ambiguous || (o->check && !files)))
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "add --queue to move jobs from a running Slurm, or --return to give them back");
+	if (moves && o->into)
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "a trial cluster runs no jobs, so --into cannot be combined with --queue or --return");
+	if (o->move.back && (files || o->queue))
+		return mu_fail(err, MU_EINVAL,
+			       "--return cannot be combined with --queue or with files to import");
+	if (!has_source || (!files && !moves))
 		return mu_fail(
 		    err, MU_EINVAL,
 		    "usage: muster import slurm [--into DIR --conf FILE] --accounts FILE --jobs FILE");
@@ -113,7 +148,9 @@ static void print_export(const struct spool *s)
 	printf("\n");
 	if (s->unfinished)
 		printf("          %" PRIu64
-		       " pending or running jobs are left out; a later export adds them\n",
+		       " pending or running jobs are left out; a later export adds them\n"
+		       "          Slurm may have more, with higher IDs: sacct omits held and deferred jobs; "
+		       "see --queue\n",
 		       s->unfinished);
 	if (s->bad_lines)
 		printf("          %" PRIu64 " bad lines are left out\n", s->bad_lines);
@@ -140,9 +177,15 @@ static int import_jobs(struct cli *c, struct spool *s, struct mu_err *err)
 
 static int import(struct cli *c, const struct options *o, struct sandbox *sandbox, struct mu_err *err)
 {
-	MU_CLEANUP(spool_done) struct spool s = {.skip_bad_lines = o->skip_bad_lines};
+	MU_CLEANUP(spool_done)
+	struct spool s = {
+	    .skip_bad_lines = o->skip_bad_lines, .columns = o->columns, .time_zone = o->time_zone};
 	int64_t now_usec = cli_now_usec();
-	int code = 0;
+	struct move move = o->move;
+
+	move.cli = c;
+	move.plan = o->check;
+	int code = o->queue || move.back ? move_check(&move, err) : 0;
 
 	for (size_t i = 0; i < o->job_files && !code; i++)
 		code = spool_add(&s, c, o->jobs[i], err);
@@ -155,6 +198,8 @@ static int import(struct cli *c, const struct options *o, struct sandbox *sandbo
 		print_export(&s);
 	if (!code && o->job_files && !o->check)
 		code = import_jobs(c, &s, err);
+	if (!code && (o->queue || move.back))
+		code = move_run(&move, err);
 	if (!code && o->into)
 		sandbox_describe(c, sandbox, first_usec, s.runs ? s.last_usec : now_usec);
 	return code;

@@ -6,12 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/import/convert.h"
+#include "cli/move/queue.h"
 #include "log/client/progress.h"
+#include "log/os/files.h"
 #include "proto/base/printable.h"
 #include "proto/schema/import_limits.h"
 #include "proto/schema/pb.h"
@@ -22,7 +25,7 @@ enum { CHUNK_STEP_BYTES = 32 << 10, RUN_BYTES_MAX = MU_IMPORT_EVENT_BYTES - 1024
 struct reader {
 	struct spool *spool;
 	struct mu_arena arena; /* of one record */
-	int64_t now_usec;
+	struct convert_context context;
 	struct spool_chunk chunk;
 	struct mu_buf job, steps;
 	bool unwritten;
@@ -32,6 +35,7 @@ struct reader {
 static void reader_done(struct reader *r)
 {
 	mu_arena_free(&r->arena);
+	mu_map_clear(&r->context.uids);
 	mu_buf_free(&r->job);
 	mu_buf_free(&r->steps);
 }
@@ -120,11 +124,15 @@ static int take_job(struct reader *r, const struct export_record *record, struct
 	Mu__ImportedRun run = MU__IMPORTED_RUN__INIT;
 	int code = write_chunk(r, err);
 
-	code = code ? code : convert_job(record, r->now_usec, &r->arena, &run.job, err);
+	code = code ? code : convert_job(record, &r->context, &r->arena, &run.job, err);
 	code = code ? code : check_cluster(r->spool, record->field[COLUMN_Cluster], &r->arena, err);
 	if (code)
 		return code;
 	const Mu__JobRow *j = run.job;
+	/* The copy of a job that has moved is no run. */
+	r->skipping = !j->start_usec && queue_has_mark(record->field[COLUMN_AdminComment]);
+	if (r->skipping)
+		return 0;
 	mu_buf_reset(&r->job);
 	if (j->end_usec && mu_pb_pack(&run.base, &r->job) > RUN_BYTES_MAX)
 		return mu_fail(err, MU_ESYNTAX, "the job's texts exceed %d bytes", RUN_BYTES_MAX);
@@ -143,7 +151,7 @@ static int take_step(struct reader *r, const struct export_record *record, struc
 
 	if (r->skipping)
 		return 0;
-	int code = convert_step(record, r->now_usec, &r->arena, &step, err);
+	int code = convert_step(record, &r->context, &r->arena, &step, err);
 	if (code || !step)
 		return code;
 	if (!r->chunk.job || step->job != r->chunk.job)
@@ -201,16 +209,45 @@ static int read_records(struct reader *r, struct cli *c, struct export_file *fil
 	return write_chunk(r, err);
 }
 
+/* The C library takes a zone that it does not know for UTC. */
+static int check_zone(const char *zone, struct mu_arena *arena, struct mu_err *err)
+{
+	char magic[sizeof "TZif"];
+
+	if (!zone || strcmp(zone, "UTC") == 0 ||
+	    (files_read_start(mu_arena_printf(arena, "/usr/share/zoneinfo/%s", zone), magic, sizeof magic) >
+		 0 &&
+	     strcmp(magic, "TZif") == 0))
+		return 0;
+	return mu_fail(err, MU_EINVAL,
+		       "unknown time zone '%s'; use a name in /usr/share/zoneinfo, such as Europe/Berlin",
+		       zone);
+}
+
+static void set_zone(const char *zone)
+{
+	if (zone ? setenv("TZ", zone, 1) : unsetenv("TZ"))
+		abort();
+	tzset();
+}
+
 int spool_add(struct spool *s, struct cli *c, const char *path, struct mu_err *err)
 {
-	MU_CLEANUP(reader_done) struct reader r = {.spool = s, .now_usec = cli_now_usec()};
+	MU_CLEANUP(reader_done)
+	struct reader r = {.spool = s,
+			   .context = {.now_usec = cli_now_usec(), .local_times = s->time_zone != NULL}};
 	MU_CLEANUP(export_close) struct export_file *file = NULL;
 	int code = s->file ? 0 : create_file(s, &r.arena, err);
 
+	const char *own_zone = mu_arena_strdup(&c->arena, getenv("TZ"));
+
+	code = code ? code : check_zone(s->time_zone, &r.arena, err);
+	set_zone(s->time_zone ? s->time_zone : own_zone);
 	progress_begin("Checking the export");
-	code = code ? code : export_open(path, &file, err);
+	code = code ? code : export_open(path, s->columns, &file, err);
 	code = code ? code : read_records(&r, c, file, path, err);
 	progress_end();
+	set_zone(own_zone);
 	return code || fflush(s->file) == 0 ? code : io_error(err);
 }
 

@@ -12,7 +12,8 @@
 
 /* Zero-initialize. */
 struct spool {
-	bool skip_bad_lines; /* set by the caller: warn about them instead of failing */
+	bool skip_bad_lines;		 /* set by the caller: warn about them instead of failing */
+	const char *columns, *time_zone; /* set by the caller, for exports without a header or with dates */
 	FILE *file;
 	char *cluster;
 	uint64_t bytes, runs, steps, unfinished, bad_lines;

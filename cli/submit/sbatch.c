@@ -24,7 +24,6 @@
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
 #include "log/os/files.h"
-#include "proto/base/hash.h"
 #include "proto/base/text_file.h"
 #include "proto/value/states.h"
 
@@ -198,19 +197,6 @@ static int add_surroundings(struct cli *c, const struct cli_args *args, const st
 	return rc;
 }
 
-static Mu__Blob *blob_of(struct mu_arena *arena, const void *data, size_t len, ProtobufCBinaryData *ret_hash)
-{
-	Mu__Blob *blob = mu_arena_alloc(arena, sizeof *blob);
-	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
-
-	mu_hash_bytes(data, len, hash);
-	mu__blob__init(blob);
-	blob->has_hash = blob->has_data = 1;
-	blob->hash = *ret_hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
-	blob->data = (ProtobufCBinaryData){len, (uint8_t *)data};
-	return blob;
-}
-
 static int make_environment(struct cli *c, const struct cli_args *args, const Mu__JobSpec *spec,
 			    struct mu_buf *env, struct mu_err *err)
 {
@@ -359,8 +345,8 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 		return 1;
 	}
 	spec->has_script_hash = spec->has_env_hash = 1;
-	blobs[0] = blob_of(&c->arena, s->text, s->len, &spec->script_hash);
-	blobs[1] = blob_of(&c->arena, env.data ? (void *)env.data : "", env.len, &spec->env_hash);
+	blobs[0] = cli_blob_make(&c->arena, s->text, s->len, &spec->script_hash);
+	blobs[1] = cli_blob_make(&c->arena, env.data ? (void *)env.data : "", env.len, &spec->env_hash);
 	ask.spec = spec;
 	ask.component = cli_parts_others(c, parts, count);
 	ask.n_component = count - 1;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/submit/spec.h"
+#include "proto/base/hash.h"
 
 static bool is_blank(char c)
 {
@@ -144,4 +145,17 @@ int cli_script_options(const char *text, size_t len, struct cli_args *args, size
 	}
 	*ret_components = at_component + 1;
 	return 0;
+}
+
+Mu__Blob *cli_blob_make(struct mu_arena *arena, const void *data, size_t len, ProtobufCBinaryData *ret_hash)
+{
+	Mu__Blob *blob = mu_arena_alloc(arena, sizeof *blob);
+	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
+
+	mu_hash_bytes(data, len, hash);
+	mu__blob__init(blob);
+	blob->has_hash = blob->has_data = 1;
+	blob->hash = *ret_hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
+	blob->data = (ProtobufCBinaryData){len, (uint8_t *)data};
+	return blob;
 }

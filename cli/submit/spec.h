@@ -50,6 +50,8 @@ int cli_script_options(const char *text, size_t len, struct cli_args *args, size
  * end). */
 int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char ***ret, size_t *ret_count,
 		     struct mu_err *err);
+/* A script or an environment for a request, in ARENA. DATA is borrowed. */
+Mu__Blob *cli_blob_make(struct mu_arena *arena, const void *data, size_t len, ProtobufCBinaryData *ret_hash);
 
 /* ---- environment of the job (cli/submit/environment.c) ---- */
 /* Appends NAME=VALUE NUL ... to OUT as --export asks (NULL: ALL) of ENVIRON. */

@@ -9,7 +9,6 @@
 #include "cli/submit/het.h"
 #include "cli/submit/spec.h"
 #include "cli/web/job_description.h"
-#include "proto/base/hash.h"
 
 enum { ENVIRONMENT_MAX = 3 << 20, JOB_UMASK = 022 };
 
@@ -189,27 +188,13 @@ static int read_script(struct submission *s, const json_t *body, const char **re
 	return cli_script_check(script, strlen(script), &r->err);
 }
 
-static Mu__Blob *make_blob(struct mu_arena *arena, struct mu_view data, ProtobufCBinaryData *ret_hash)
-{
-	Mu__Blob *blob = mu_arena_alloc(arena, sizeof *blob);
-	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
-
-	mu_hash_bytes(data.data, data.len, hash);
-	mu__blob__init(blob);
-	blob->has_hash = blob->has_data = 1;
-	blob->hash = *ret_hash = (ProtobufCBinaryData){sizeof hash->b, hash->b};
-	blob->data = (ProtobufCBinaryData){data.len, (uint8_t *)data.data};
-	return blob;
-}
-
 static int send_job(struct submission *s, const char *script, const struct mu_buf *env)
 {
 	struct web_request *r = s->request;
 	Mu__JobSpec *spec = &s->part[0].spec;
 	Mu__Blob *blobs[] = {
-	    make_blob(&r->arena, (struct mu_view){(const uint8_t *)script, strlen(script)},
-		      &spec->script_hash),
-	    make_blob(&r->arena, (struct mu_view){env->data, env->len}, &spec->env_hash),
+	    cli_blob_make(&r->arena, script, strlen(script), &spec->script_hash),
+	    cli_blob_make(&r->arena, env->data, env->len, &spec->env_hash),
 	};
 	Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
 	Mu__Request request = MU__REQUEST__INIT;

@@ -65,6 +65,8 @@ static int check_corr(const struct sch_state *st, const Mu__JobSpec *spec, const
 /* A job ID that was used, but that nothing is known of, has ended somehow. It may date from before a migration. */
 static bool met_if_unknown(const struct sch_state *st, const struct mu_depend *item)
 {
+	if (st->cluster->took_slurm_jobs && item->job < sch__conf(st)->first_job_id)
+		return false; /* It may still run in Slurm. */
 	return sch__since(st, SCH_LEVEL_AFTERCORR) && item->job < st->cluster->next_job_id &&
 	       !sch__array(st, item->job) &&
 	       (item->kind == MU_DEPEND_AFTER || item->kind == MU_DEPEND_AFTERANY ||

@@ -129,6 +129,7 @@ static void restore_moved(const struct sch_ev *ev, struct sch_job *j, const Mu__
 	if (moved->eligible_usec > 0 && moved->eligible_usec < ev->now && spec->begin_usec <= ev->now)
 		j->eligible_usec = moved->eligible_usec;
 	j->held_by_admin = spec->hold && moved->held_by_admin;
+	SCH_SET(ev->st->cluster, took_slurm_jobs, true);
 }
 
 /* Component OFFSET, in all indexes but the queue's. */

@@ -364,3 +364,31 @@ def test_import_whatif(t):
     import_jobs(c, HEADER + record(9, Submit=BEGIN + 2, AllocTRES="cpu=1,gres/fpga=1,node=1")).ok()
     text = c.run("muster", "whatif", "--from", "2025-01-01", env=UTC).ok().out
     check("warning: 1 jobs are rejected" in text.splitlines()[2], "the figures hide a rejected job: %s", text)
+
+
+@test(prolog=False)
+def test_import_archived(t):
+    """Limits as Slurm prints them, and an export without a header, UIDs or times in seconds."""
+    c = t.cluster(controllers=1, nodes=1)
+    dump = "QOS - 'high':PreemptExemptTime=1800:GraceTime=90:MaxWallDurationPerJob=60\nCluster - 'old'\nParent - 'root'\n" \
+           "Account - 'lab':GrpTRES=mem=1.50T\n"
+    table = "Name|PreemptExemptTime|GraceTime|MaxTRESPU\nlow|00:10:00|00:01:30|mem=62.50G\n"
+    c.run("muster", "import", "slurm", "--accounts", write(c, "dump", dump), "--qos", write(c, "qos", table)).ok()
+    equal(sorted(lines(c, "sacctmgr", "-nP", "show", "qos", "high,low", "format=Name,PreemptExemptTime,GraceTime,MaxWall,MaxTRESPU")),
+          ["high|00:30:00|00:01:30|01:00:00|", "low|00:10:00|00:01:30||mem=64000M"], "QOS")
+    equal(lines(c, "sacctmgr", "-nP", "show", "assoc", "account=lab", "format=GrpTRES"), ["mem=1536G"], "the account's limit")
+
+    columns = ("--columns", "JobID,User,Account,Partition,State,Submit,Start,End,NodeList,AllocTRES")
+    row = "{0}|{1}|lab|main|COMPLETED|{2}T{3}:00|{2}T{3}:00|{2}T{4}:00|n1|cpu=1,mem=1.50G\n".format
+    # Berlin's clocks went back from 03:00 to 02:00 on 26 October, and forward from 02:00 on 30 March.
+    export = row(1, USER, "2025-03-01", "10:00", "11:00") + row(2, "left", "2025-10-26", "02:50", "02:10")
+    berlin = (*columns, "--time-zone", "Europe/Berlin")
+    import_jobs(c, export).refused("--columns")
+    import_jobs(c, export, *columns).refused("jobs.txt:1: ", "--time-zone")
+    import_jobs(c, export, *columns, "--time-zone", "Europe").refused("unknown time zone")
+    import_jobs(c, row(3, USER, "2025-03-30", "02:30", "04:00"), *berlin).refused("not a time of that zone")
+    import_jobs(c, row("3_1", USER, "2025-03-01", "02:30", "04:00"), *berlin).refused("JobIDRaw")
+    import_jobs(c, export, *berlin).ok()
+    check("2 already present" in import_jobs(c, export.replace("\n", "|\r\n"), *berlin).ok().out, "sacct -p gives other records")
+    equal(sacct(c, "User,UID,Start,Elapsed"), ["%s|%d|2025-03-01T09:00:00|01:00:00" % (USER, pwd.getpwnam(USER).pw_uid),
+                                               "left|4294967294|2025-10-26T00:50:00|00:20:00"], "records")

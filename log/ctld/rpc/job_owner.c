@@ -60,5 +60,9 @@ int ctl_job_owner_of_moved(struct ctl *c, struct ctl_req *req, ctl_fn again, Mu_
 	owner->uid = moved->uid;
 	owner->gid = moved->gid;
 	event->author = owner;
-	return ctl_job_owner_find(c, req, again, owner, err);
+	int code = ctl_job_owner_find(c, req, again, owner, err);
+	if (!code && owner->gid != moved->gid)
+		return mu_fail(err, MU_EINVAL, "%s is not a member of the job's group, %u", owner->user,
+			       moved->gid);
+	return code;
 }

@@ -6,13 +6,13 @@
 #ifndef LOG_CTLD_FORK_H
 #define LOG_CTLD_FORK_H
 
+#include "proto/config/sandbox.h"
 #include "query/store/view.h"
 
 /* The verb. ARGV[0] is "fork". */
 int fork_main(int argc, char **argv);
 
 enum { FORK_SEED = 32, FORK_DIR_MAX = 70 /* a Unix socket lies below it, whose path has 107 bytes */ };
-#define FORK_CONTROLLER "fork"
 
 /* One fork being made. */
 struct fork_plan {

@@ -1,0 +1,10 @@
+/* Returns jobs to Slurm that came from there and have not started. */
+#ifndef CLI_MOVE_BACK_H
+#define CLI_MOVE_BACK_H
+
+#include "cli/move/commands.h"
+
+/* Reports each job. After an error no job can start in both schedulers, and another call continues. */
+int move_back(struct move *m, struct mu_err *err);
+
+#endif

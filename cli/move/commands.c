@@ -1,0 +1,167 @@
+/* See commands.h. */
+#include "cli/move/commands.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "cli/client/ask.h"
+#include "cli/scontrol/scontrol.h"
+#include "log/os/files.h"
+#include "log/os/spawn.h"
+#include "proto/base/printable.h"
+
+enum { COMMAND_MSEC = 300000, OUTPUT_BYTES_MAX = 1 << 30 };
+
+/* A copy with room for one more word. */
+static char **copy_words(const char *const *words, struct mu_arena *arena, size_t *ret_count)
+{
+	size_t count = 0;
+
+	while (words[count])
+		count++;
+	char **copy = (char **)mu_arena_alloc(arena, (count + 2) * sizeof *copy);
+	for (size_t i = 0; i < count; i++)
+		copy[i] = mu_arena_strdup(arena, words[i]);
+	*ret_count = count;
+	return copy;
+}
+
+static const char *first_line(struct mu_buf *messages)
+{
+	char *rest = (char *)messages->data;
+
+	return messages->len ? mu_mask_string(strsep(&rest, "\n")) : "no message";
+}
+
+int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
+	      struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
+	const char *libraries = getenv("LD_LIBRARY_PATH");
+	/* Variables such as SQUEUE_USERS would hide jobs, so the caller's are not passed on. */
+	const char *const *env =
+	    WORDS("PATH=/usr/bin:/bin", "TZ=UTC", "SLURM_TIME_FORMAT=%s", "SLURM_BITSTR_LEN=0",
+		  mu_arena_printf(arena, "SLURM_CONF=%s", m->slurm_conf),
+		  libraries ? mu_arena_printf(arena, "LD_LIBRARY_PATH=%s", libraries) : NULL);
+	int fd = memfd_create("output", MFD_CLOEXEC), status = 0;
+	struct spawn command = {.argv = (char *const *)words,
+				.program = mu_arena_printf(arena, "%s/%s", m->slurm_bin, words[0]),
+				.env = (char *const *)env,
+				.fd = {SPAWN_NULL, SPAWN_FD(fd), SPAWN_OUTPUT},
+				.limit_msec = COMMAND_MSEC};
+	int code = fd < 0 ? -errno : spawn_run(&command, &messages, &status);
+
+	if (!code)
+		code = lseek(fd, 0, SEEK_SET) ? -errno : files_read_fd(fd, OUTPUT_BYTES_MAX, &output);
+	if (fd >= 0)
+		close(fd);
+	*ret = mu_arena_strdup(arena, output.len ? (char *)output.data : "");
+	if (code)
+		return mu_fail(err, MU_EIO, "cannot run %s: %s%s", command.program, strerror(-code),
+			       code == -ENOENT ? "; name the directory of Slurm's commands with --slurm-bin"
+					       : "");
+	if (status)
+		return mu_fail(err, MU_EIO, "Slurm's %s %s failed: %s", words[0], words[1],
+			       first_line(messages.len ? &messages : &output));
+	return 0;
+}
+
+int slurm_change(const struct move *m, const char *const *words, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char *output;
+
+	return m->plan ? 0 : slurm_run(m, words, &arena, &output, err);
+}
+
+static char *empty_if_unset(char *value)
+{
+	if (strcmp(value, "(null)") == 0 || strcmp(value, "N/A") == 0)
+		*value = 0;
+	return value;
+}
+
+/* Slurm does not quote. Each cell ends with a random delimiter, so that no job's name can pass for other fields. */
+int slurm_table(const struct move *m, const char *const *words, const char *const *columns,
+		struct mu_arena *arena, struct slurm_table *ret, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf format = {0};
+	size_t count, width = 0, cells = 0;
+	char **line = copy_words(words, arena, &count), *text;
+	uint64_t nonce;
+
+	if (getrandom(&nonce, sizeof nonce, 0) != sizeof nonce)
+		return mu_fail(err, MU_EIO, "cannot get random bytes: %s", strerror(errno));
+	const char *delimiter = mu_arena_printf(arena, "<%016" PRIx64 ">", nonce);
+	do
+		mu_buf_printf(&format, "%s%s:%s", width ? "," : "--Format=", columns[width], delimiter);
+	while (columns[++width]);
+	line[count] = (char *)format.data;
+	if (slurm_run(m, (const char *const *)line, arena, &text, err))
+		return err->code;
+	for (const char *p = text; (p = strstr(p, delimiter)); p++)
+		cells++;
+	char **cell = (char **)mu_arena_alloc(arena, (cells + 1) * sizeof *cell);
+	for (size_t i = 0; i < cells; i++) {
+		char *end = strstr(text, delimiter);
+
+		*end = 0;
+		cell[i] = empty_if_unset(text + (i % width == 0 && *text == '\n'));
+		text = end + strlen(delimiter);
+	}
+	if (cells % width || text[strspn(text, "\n")])
+		return mu_fail(err, MU_EIO,
+			       "the output of Slurm's %s is cut off, or not in the requested format",
+			       words[0]);
+	*ret = (struct slurm_table){cell, cells / width};
+	return 0;
+}
+
+char *slurm_value(const char *text, const char *key, struct mu_arena *arena)
+{
+	const char *at = strstr(text, key), *value = at ? at + strlen(key) : "";
+
+	return empty_if_unset(mu_arena_printf(arena, "%.*s", (int)strcspn(value, " \n"), value));
+}
+
+int own_scontrol(const struct move *m, const char *const *words, struct mu_err *err)
+{
+	struct cli c = cli_child(m->cli, "scontrol", MU_SCONTROL);
+	struct cli_result result = {0};
+	size_t count;
+	int code = 0;
+
+	if (m->plan)
+		return 0;
+	c.result = &result;
+	c.out = fopen("/dev/null", "we");
+	if (!c.out)
+		return mu_fail(err, MU_EIO, "cannot open /dev/null: %s", strerror(errno));
+	char **line = copy_words(words, &c.arena, &count);
+	if (cli_scontrol(&c, (int)count, line))
+		code =
+		    mu_fail(err, MU_EINVAL, "scontrol %s failed: %s", words[0], first_line(&result.messages));
+	(void)fclose(c.out);
+	cli_done(&c);
+	mu_buf_free(&result.json);
+	mu_buf_free(&result.messages);
+	return code;
+}
+
+void move_report(const char *format, ...)
+{
+	char line[2048];
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(line, sizeof line, format, args);
+	va_end(args);
+	puts(mu_mask_string(line));
+	(void)fflush(stdout);
+}

@@ -1,0 +1,42 @@
+/* Runs the commands of Slurm and of this cluster for a move. Every function blocks. Results are in the arena that is passed. */
+#ifndef CLI_MOVE_COMMANDS_H
+#define CLI_MOVE_COMMANDS_H
+
+#include "cli/client/cli.h"
+
+#define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define MOVE_USEC INT64_C(1000000)
+
+struct move {
+	struct cli *cli;
+	const char *slurm_bin, *slurm_conf;
+	bool plan;	       /* change nothing */
+	bool back;	       /* return jobs to Slurm */
+	bool accept_ambiguous; /* read unquoted arguments and variables in the most likely way */
+	unsigned problems;     /* reported, and left for the administrator */
+};
+
+/* The output of Slurm's command WORDS, with times in seconds since 1970. 0, or MU_EIO with Slurm's message. */
+int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
+	      struct mu_err *err);
+/* The same for a command that changes something. With m->plan it does nothing. */
+int slurm_change(const struct move *m, const char *const *words, struct mu_err *err);
+
+/* Row R has the cells from R * columns on. A value that is not set is "". */
+struct slurm_table {
+	char **cell;
+	size_t rows;
+};
+/* Runs squeue or sinfo with --Format for the COLUMNS, a list that ends with NULL. */
+int slurm_table(const struct move *m, const char *const *words, const char *const *columns,
+		struct mu_arena *arena, struct slurm_table *ret, struct mu_err *err);
+/* The word after KEY, such as " Nodes=", in the output of scontrol show; "" if it is not set. */
+char *slurm_value(const char *text, const char *key, struct mu_arena *arena);
+
+/* Runs this cluster's scontrol within the process, without output. With m->plan it does nothing. */
+int own_scontrol(const struct move *m, const char *const *words, struct mu_err *err);
+
+/* Prints a line of the report, with control characters masked. */
+void move_report(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+#endif

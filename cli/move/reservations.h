@@ -1,0 +1,10 @@
+/* Creates the reservations of Slurm that this cluster lacks, on the same nodes. They also stay in Slurm. */
+#ifndef CLI_MOVE_RESERVATIONS_H
+#define CLI_MOVE_RESERVATIONS_H
+
+#include "cli/move/commands.h"
+
+/* Reports each one. One that the cluster refuses counts as a problem. */
+int move_reservations(struct move *m, struct mu_err *err);
+
+#endif
