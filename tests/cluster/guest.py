@@ -19,8 +19,8 @@ import tempfile
 sys.dont_write_bytecode = True
 from harness import TOP, Skip, wait_until  # noqa: E402
 
-# Debian 13 has the rewritten virtiofsd, and Debian 12 the one that came with QEMU.
-VIRTIOFSD = ["/usr/libexec/virtiofsd", "--shared-dir=/", "--cache=always", "--sandbox=none"]
+# Debian 13 has the rewritten virtiofsd, and Debian 12 the one that came with QEMU. An overlay cannot cross submounts.
+VIRTIOFSD = ["/usr/libexec/virtiofsd", "--shared-dir=/", "--cache=always", "--sandbox=none", "--no-announce-submounts"]
 if not os.path.exists(VIRTIOFSD[0]):
     VIRTIOFSD = ["/usr/lib/qemu/virtiofsd", "-o", "source=/,cache=always,sandbox=chroot"]
 MODULES = ("virtio_ring", "virtio", "virtio_pci_modern_dev", "virtio_pci_legacy_dev", "virtio_pci", "virtio_blk", "fuse", "virtiofs", "overlay", "veth",
@@ -29,8 +29,9 @@ HANDED_ON = ("MUSTER_", "ASAN_", "UBSAN_")
 ENDED = "guest: exit code "
 REBOOTING = "guest: rebooting"
 FILES = "/guest-files"
+# QEMU does not see virtiofsd write to memory. Clearing each new page makes it drop the code that it had translated from there.
 QEMU = ["qemu-system-x86_64", "-M", "q35", "-cpu", "qemu64", "-accel", "tcg,thread=multi", "-smp", "2", "-m", "3G", "-nographic", "-no-reboot", "-nic", "none",
-        "-initrd", "initrd", "-append", "console=ttyS0 loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=0 tsc=reliable",
+        "-initrd", "initrd", "-append", "console=ttyS0 loglevel=3 panic=-1 reboot=t cgroup_no_v1=all mitigations=off norandmaps init_on_alloc=1 tsc=reliable",
         "-drive", "file=disk,format=raw,if=virtio,cache=unsafe", "-chardev", "socket,id=files,path=files",
         "-device", "vhost-user-fs-pci,chardev=files,tag=host", "-object", "memory-backend-memfd,id=ram,size=3G,share=on", "-numa", "node,memdev=ram"]
 INIT = """#!/busybox sh
