@@ -196,7 +196,7 @@ __attribute__((visibility("default"))) int pam_sm_open_session(pam_handle_t *pam
 {
 	int result = check_login(pamh, flags | PAM_SILENT, argc, argv);
 
-	return result == PAM_SUCCESS || result == PAM_IGNORE ? result : PAM_SESSION_ERR;
+	return result == PAM_PERM_DENIED ? PAM_SESSION_ERR : result;
 }
 
 __attribute__((visibility("default"))) int pam_sm_close_session(pam_handle_t *pamh, int flags, int argc,
