@@ -22,7 +22,8 @@ def wait_for_logout():
 
 
 def log_in_and_out():
-    check(ssh("printenv XDG_SESSION_ID").stdout.strip(), "the login has no logind session")
+    login = ssh("printenv XDG_SESSION_ID")
+    check(login.stdout.strip(), "the login has no logind session: %s", login.stderr)
     wait_for_logout()
 
 
@@ -50,9 +51,10 @@ def start_job():
     write("/etc/slurm/slurm.conf", CONF.replace("CPUs=2", "CPUs=2 Gres=gpu:2") + "GresTypes=gpu\nPrologFlags=Contain\nGetEnvTimeout=120\n")
     write("/etc/slurm/gres.conf", "Name=gpu File=/dev/gpu[0-1]\n")
     write("/etc/slurm/cgroup.conf", "ConstrainDevices=yes\n")
-    write("/etc/ssh/sshd_config", "ListenAddress 127.0.0.1\nUsePAM yes\nHostKey /root/host-key\n")
+    write("/root/sshd_config", "ListenAddress 127.0.0.1\nUsePAM yes\nHostKey /root/host-key\n")
     sh("chmod 755 /usr/bin/gpus && mknod -m 666 /dev/gpu0 c 10 200 && mknod -m 666 /dev/gpu1 c 10 229")
-    sh("ssh-keygen -q -t ed25519 -N '' -f /root/host-key && systemctl start ssh slurmctld slurmd")
+    sh("ssh-keygen -q -t ed25519 -N '' -f /root/host-key && mkdir -p /run/sshd && /usr/sbin/sshd -f /root/sshd_config")
+    sh("systemctl start slurmctld slurmd")
     sh("mkdir .ssh && ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519 && cp .ssh/id_ed25519.pub .ssh/authorized_keys", "alice")
     saved["job"] = sh("mkfifo gate && sbatch --parsable --gres=gpu:1 --wrap '%s'" % JOB, "alice")
     equal(wait_until("the job", 20, lambda: read(HOME + "/job.gpus"), 1), "0", "the job's GPUs")

@@ -60,10 +60,14 @@ class Sshd:
             "ListenAddress %s\nHostKey %s\nAuthorizedKeysFile %s.pub\nUsePAM yes\nStrictModes no\nPidFile none\n"
             "KbdInteractiveAuthentication yes\nPasswordAuthentication no\n" % (self.address, host_key, self.key))
         os.makedirs("/run/sshd", exist_ok=True)
+        # From OpenSSH 9.8 on, a few denied logins lock the client out.
+        no_penalties = ["-o", "PerSourcePenalties=no"]
+        if subprocess.run(["/usr/sbin/sshd", "-t", "-f", conf, *no_penalties], capture_output=True).returncode:
+            no_penalties = []
         self.configure()
         with open(os.path.join(c.dir, "log", "sshd.log"), "w") as log:
-            server = subprocess.Popen([*on_host(c, "n1"), "/usr/sbin/sshd", "-D", "-e", "-f", conf], stdin=subprocess.DEVNULL,
-                                      stdout=log, stderr=log, env={"PATH": "/usr/bin:/bin"})
+            server = subprocess.Popen([*on_host(c, "n1"), "/usr/sbin/sshd", "-D", "-e", "-f", conf, *no_penalties],
+                                      stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"PATH": "/usr/bin:/bin"})
         t.after.append(lambda: (server.kill(), server.wait()))
         wait_until("sshd", 30, lambda: self.run("true", user="root").code == 0)
 
