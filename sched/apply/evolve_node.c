@@ -608,6 +608,8 @@ int sch__evolve_node_update(struct sch_ev *ev)
 		sch__rank_all(ev->st);
 		sch__pass_restart(ev->st);
 	}
+	/* Plans also depend on nodes that are not usable now. Unlike sch__wake, this changes no row. */
+	ev->st->wake_pos = ev->st->cluster->entries + 1;
 	return 0;
 }
 

@@ -30,8 +30,12 @@ static void say_demand(struct wait *w)
 {
 	const struct sch_job *j = w->j;
 	SCH_SET(w->row, nodes, j->nodes_estimate ? j->nodes_estimate : j->nodes_min);
-	SCH_SET(w->row, tasks, j->ntasks);
-	SCH_SET(w->row, cpus, j->cpus_total);
+	uint32_t tasks = j->ntasks;
+	if (j->shape && j->shape->grows)
+		tasks = w->row->nodes * (j->shape->tasks_per_node ? j->shape->tasks_per_node : 1);
+	uint32_t cpus = tasks > j->ntasks && !j->shape->overcommit ? tasks * j->cpus_per_task : 0;
+	SCH_SET(w->row, tasks, tasks);
+	SCH_SET(w->row, cpus, cpus > j->cpus_total ? cpus : j->cpus_total);
 	SCH_SET(w->row, mem_mib, j->mem_cpu_mib ? j->mem_cpu_mib : j->mem_node_mib);
 	SCH_SET(w->row, mem_per_cpu, j->mem_cpu_mib != 0);
 	struct mu_request request = j->shape ? sch__shape_request(j->shape) : (struct mu_request){0};

@@ -497,8 +497,6 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 		return rc;
 	w.time_limit_sec = sch__part_limit(w.part[0], spec);
 	struct mu_request request = mu_spec_request(spec, w.nodes_min, w.ntasks);
-	if (w.tasks_follow_nodes && w.nodes_estimate && sch__since(st, SCH_LEVEL_REQUESTS))
-		request = mu_spec_request(spec, w.nodes_estimate, (uint32_t)mu_spec_tasks(spec, w.nodes_estimate));
 	request.cpus_per_task = w.cpus_per_task;
 	request.job_gpus = w.job_gpus;
 	uint64_t cpus = mu_request_cpus(&request);
