@@ -308,8 +308,8 @@ static void transferred(struct raft_transfer *req)
 		return;
 	if (r->raft_open)
 		raft_leader(&r->raft, &leader, &address);
-	if (raft_state(&r->raft) == RAFT_LEADER)
-		replica_job_end(r, MU_ETIMEOUT);
+	if (raft_state(&r->raft) == RAFT_LEADER) /* A follower ignores the call while it writes; clients try again. */
+		replica_job_end(r, MU_ENOTREADY);
 	else
 		replica_job_end(r, r->job.step ? MU_ENOTLEADER : 0);
 }
