@@ -61,7 +61,12 @@ void filter_changes_load(struct cli *c, uint32_t job, void *const *moments, size
 		query.n_job = 1;
 		if (cli_query_all(c, &query, &mu__event_row__descriptor, &rows, &events, &err))
 			return;
-		for (size_t k = 0; k < events && !m->filtered; k++)
-			m->filtered = changes_of(rows[k], job);
+		/* Several submissions can share an entry. The job's is the last one that began at or below its ID. */
+		for (size_t k = 0; k < events; k++) {
+			const Mu__EventRow *row = rows[k];
+
+			if (row->submitted ? row->submitted <= job : !m->filtered)
+				m->filtered = changes_of(row, job);
+		}
 	}
 }

@@ -588,17 +588,17 @@ static int find_job(struct srun *s, struct mu_err *err)
 	return 0;
 }
 
-/* SrunProlog and SrunEpilog, or what --prolog and --epilog name instead: they see the step's command line,
- * and their end changes nothing. */
-static void run_here(struct srun *s, int option, const char *usual, const char *context)
+/* SrunProlog and SrunEpilog, or what --prolog and --epilog name instead: they see the step's command line.
+ * Returns the program's exit code. */
+static int run_here(struct srun *s, int option, const char *usual, const char *context)
 {
 	const char *program = cli_args_value(s->args, option);
 	char **argv = mu_arena_alloc(&s->cli->arena, (s->args->word_count + 2) * sizeof *argv);
-	int status;
+	int status = 0;
 
 	program = program ? program : usual;
 	if (!program || !*program || strcasecmp(program, "none") == 0)
-		return;
+		return 0;
 	argv[0] = (char *)program;
 	for (size_t i = 0; i < s->args->word_count; i++)
 		argv[i + 1] = s->args->words[i];
@@ -619,8 +619,7 @@ static void run_here(struct srun *s, int option, const char *usual, const char *
 		;
 	if (pid < 0)
 		cli_error(s->cli, "%s: %s", program, strerror(errno));
-	else if (WIFEXITED(status) && WEXITSTATUS(status) && s->cli->verbose)
-		cli_say(s->cli, "%s: %s rc=%d", context, program, WEXITSTATUS(status));
+	return pid < 0 ? 1 : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
 /* --bcast: the program goes to every node by a step of its own, as sbcast does it, and runs from there. */
@@ -713,8 +712,12 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 
 		rc = cli_x11_forward(s->cli, part->args, part->job.job, &err);
 	}
-	if (!rc)
-		run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "srun_prolog");
+	int failed = rc ? 0 : run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "srun_prolog");
+	if (failed) {
+		cli_error(s->cli, "srun prolog failed rc = %d. Aborting step.", failed);
+		mu_buf_free(&s->environment);
+		return cli_error_exit_code();
+	}
 	struct rlimit files = srun_raise_file_limit();
 
 	if (!rc)
@@ -737,7 +740,9 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 	rc = rc ? 1 : srun_stream(s);
 	srun_hang_up(s);
 	(void)setrlimit(RLIMIT_NOFILE, &files);
-	run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "srun_epilog");
+	failed = run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "srun_epilog");
+	if (failed)
+		cli_error(s->cli, "srun epilog failed status=%d", failed);
 	return rc;
 }
 

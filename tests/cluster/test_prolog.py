@@ -59,6 +59,7 @@ def test_prologs(t):
     write(os.path.join(t.dir, "bad-prolog-n1"), "")
     lost = c.run("salloc", "-w", "n1", "-n1", "true", user=USER)
     check(lost.code != 0 and "has been revoked" in lost.err, "salloc on a node whose prolog fails: %r", lost.err)
+    c.let_complete()  # The node's last report of the run names the failure again.
     os.unlink(os.path.join(t.dir, "bad-prolog-n1"))
     c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
 
@@ -362,3 +363,14 @@ def test_epilog_codes(t):
     wait_until("its epilogs", 30, lambda: not c.run("squeue", "-h").ok().out)
     check("the task ran" not in c.read("out"), "its output is %r", c.read("out"))
     equal(open(t.dir + "/codes").read(), "3:0 256\n" * 2, "what the epilogs were told")
+
+
+@test(prolog=False)
+def test_srun_prolog_fails(t):
+    c = t.cluster(controllers=1, nodes=1)
+    bad = c.script("#!/bin/sh\nexit 3\n", name="bad")
+    ran = c.run("srun", "--prolog=" + bad, "echo", "ran", user=USER)
+    ran.refused("srun prolog failed rc = 3")
+    equal(ran.out, "", "the step's output")
+    ran = c.run("srun", "--epilog=" + bad, "-G1", "--mem-per-gpu=400", "sh", "-c", "squeue -h -o %m -j $SLURM_JOB_ID", user=USER).ok()
+    check(ran.out == "400M\n" and "srun epilog failed status=3" in ran.err, "a step whose epilog fails: %r %r", ran.out, ran.err)
