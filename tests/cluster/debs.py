@@ -32,7 +32,7 @@ def source_digest(options):
 def build():
     """Returns a dictionary from each of NAMES to the path of its .deb file."""
     reuse = reuse_objects(r"MU_\w*DIR") if os.environ.get("MUSTER_TEST_SIZE") == "ci" else {}
-    cache = cache_directory() / ("debs-" + hashlib.sha256(bytes(TOP)).hexdigest()[:8])
+    cache = cache_directory() / ("debs-" + hashlib.sha256(bytes(TOP)).hexdigest()[:8] + ("-ci" if reuse else ""))
     stamp = cache / source_digest(repr(reuse))
     with open(cache.with_suffix(".lock"), "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

@@ -91,7 +91,7 @@ def test_agent_starts_with_wrong_clock(t):
     shim(c, "n1", -3600)
     local.launch(c.c, "n1")
     wait_until("the node's report", 60, lambda: "Wrong clock" in c.run("sinfo", "-R").ok().out)
-    equal(c.read("given", 30), "run 0\n", "the job's output")
+    wait_until("the job's output", 30, lambda: c.read("given", 30) == "run 0\n")
 
 
 @test(sizes="ci full", build="plain", seconds=240)

@@ -257,7 +257,7 @@ def test_gpu_unconfined_container(t):
     c.wait_idle()
     look = "for d in %s/dev/n1-gpu0 %s/dev/n1-gpu1; do (: <$d) 2>/dev/null && basename $d; done; true" % (c.dir, c.dir)
     equal(c.run("srun", "--gres=gpu:1", "sh", "-c", look, user=USER).ok().out.split(), ["n1-gpu0", "n1-gpu1"], "devices outside a container")
-    c.wait_idle()
+    wait_until("the first job's end", 30, lambda: not c.run("squeue", "-h").ok().out)
     equal(c.run("srun", "--gres=gpu:1", "--container=" + path, "sh", "-c", look, user=USER).ok().out.split(), ["n1-gpu0"], "devices inside")
 
 

@@ -289,6 +289,7 @@ def test_backups_are_verified(t):
     c.run("muster", "restore", backup, where, "--name=c1").ok()
     c.start("c1")
     waiting = hold_jobs(c, 1)
+    c.states()  # A write to the database that meets the damage would stop the controller.
 
     t.say("the only copy is damaged: no backup, but jobs run")
     storage.flip(storage.largest(where, "view/*.sst"))
