@@ -85,9 +85,13 @@ def use_glibc(host, prefix, glibc):
     shutil.copytree(glibc, host.path("/glibc"), symlinks=True, ignore=shutil.ignore_patterns("*.a", "gconv", "locale"))
     loader = next(glibc.glob("ld-linux*")).name
     for program in host.path(prefix).rglob("muster*"):
+        if program.name == "muster-pmix":  # The host's PMIx needs the host's glibc.
+            continue
         if program.is_file() and not subprocess.run(["patchelf", "--print-interpreter", program], capture_output=True).returncode:
             portable.run("patchelf", "--set-interpreter", "/glibc/" + loader, program)
             portable.run("patchelf", "--force-rpath", "--set-rpath", "/glibc:%s/lib/muster" % prefix, program)
+    # A library with a RUNPATH of its own would take the rest of glibc from the host.
+    portable.run("patchelf", "--remove-rpath", *host.path(prefix + "/lib/muster").iterdir())
     check("version 2.34" in host.run("/glibc/%s --version" % loader).ok().out, "the loader is not that of glibc 2.34")
 
 
@@ -112,6 +116,7 @@ def test_tar_file(t):
                                                        "function slurm_job_modify() return 0 end\n")
     with site.logs_on_failure():
         for name in ("musterd", "muster-agent", "muster-web"):
+            host.run("%s/sbin/%s -V" % (prefix, name)).ok()
             unit = host.path("/etc/systemd/system/%s.service" % name).read_text()
             check(not re.search("/etc/(default/|sysconfig/|)slurm", unit), "the unit reads Slurm's files: %s", unit)
             host.run("setsid -f %s >/dev/null 2>&1" % re.search("^ExecStart=(.*)", unit, re.M)[1],
