@@ -154,7 +154,10 @@ static void check_start_at_boot(struct doctor *d)
 	for (size_t i = 0; i < d->roles; i++)
 		is_node = is_node || d->role[i].node;
 	const char *unit = is_node ? "slurmd" : "sackd";
-	if (access(mu_arena_printf(d->arena, "/etc/default/%s", unit), F_OK) == 0)
+	if (access("/etc/systemd/system/muster-sackd.service", F_OK) == 0) /* written by muster-setup */
+		unit = is_node ? "muster-agent" : "muster-sackd";
+	if (access(mu_arena_printf(d->arena, "/etc/default/%s", unit), F_OK) == 0 ||
+	    (is_node && access(mu_arena_printf(d->arena, "/etc/sysconfig/%s", unit), F_OK) == 0))
 		return;
 	report_warning(&d->report, CHECK_DAEMONS, "%s will not start at boot: /etc/default/%s does not exist",
 		       unit, unit);

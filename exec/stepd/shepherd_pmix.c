@@ -145,7 +145,7 @@ int shep_pmix_open(struct shep_step *s, struct mu_err *err)
 	for (size_t ready = 0; code == 0 && ready < s->task_count;) {
 		code = stream_read_frame(s->pmix.fd, &s->pmix.reader, READY_MSEC, &f, err);
 		if (code)
-			return mu_wrap(err, "muster-pmix failed to start");
+			return mu_wrap(err, "muster-pmix failed to start (it needs libpmix.so.2 on the node)");
 		if (f.kind == EXE_PMIX_FAIL)
 			return mu_fail(err, MU_EINTERNAL, "muster-pmix: %.*s", (int)f.payload.len,
 				       (const char *)f.payload.data);
