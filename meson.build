@@ -10,6 +10,10 @@ add_project_arguments('-D_GNU_SOURCE', '-Wstrict-prototypes', '-Wmissing-prototy
   '-include', meson.current_source_dir() / 'proto/base/banned.h', language: 'c')
 
 cc = meson.get_compiler('c')
+# Debian 13's gcc 14.2 at -O2 inverts the condition of `r == 0 || r == 25 ? r : 14` when it uses the bt instruction.
+if cc.get_id() == 'gcc' and cc.version().version_compare('>=13') and host_machine.cpu_family() == 'x86_64'
+  add_project_arguments('-mtune-ctrl=^use_bt', language: 'c')
+endif
 root_inc = include_directories('.')
 # In the portable build, what runs outside the installation needs none of its shared libraries: the PAM module in sshd, and
 # the copies of muster-history that outlive an upgrade.

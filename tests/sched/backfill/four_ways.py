@@ -38,6 +38,7 @@ def build_one(build, folder, compiler, level):
     objects, jobs = [], []
     with ThreadPoolExecutor(2) as pool:
         for i, (path, words) in enumerate(commands(build)):
+            words = [word for word in words if compiler == "gcc" or not word.startswith("-mtune-ctrl")]
             objects.append(os.path.join(folder, "%s%s-%d.o" % (compiler, level, i)))
             jobs.append(pool.submit(subprocess.run, [compiler, level, *words, "-w", "-c", path, "-o", objects[-1]], cwd=build,
                                     stderr=subprocess.PIPE, text=True))
