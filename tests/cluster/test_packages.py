@@ -40,6 +40,8 @@ def test_package_contents(t):
     for name, path in packages.items():
         root = os.path.join(t.dir, name)
         run("dpkg-deb", "-x", path, root)
+        if not os.path.exists(root + "/lib"):
+            os.symlink("usr/lib", root + "/lib")  # As on the host: Debian 13's packages have only /usr/lib.
         missing = [f for f in FILES[name].split() if not any(map(os.path.exists, glob.glob(os.path.join(root, f))))]
         equal(missing, [], "missing from " + name)
         conflicts = run("dpkg-deb", "-f", path, "Conflicts").replace(",", " ").split()
