@@ -83,6 +83,15 @@ static pmix_status_t client_aborts(const pmix_proc_t *proc, void *object, int st
 	return PMIX_OPERATION_SUCCEEDED;
 }
 
+/* Open MPI 5 registers its files in /dev/shm for removal with PMIx_Job_control. libpmix serves that request
+ * itself, but only if the server has this function. It passes on the other requests. */
+static pmix_status_t refuse_job_control(const pmix_proc_t *proc, const pmix_proc_t targets[], size_t ntargets,
+					const pmix_info_t directives[], size_t ndirectives,
+					pmix_info_cbfunc_t cbfunc, void *cbdata)
+{
+	return PMIX_ERR_NOT_SUPPORTED;
+}
+
 static void done(pmix_status_t status, void *arg)
 {
 	(void)status;
@@ -283,7 +292,8 @@ int main(int argc, char **argv)
 {
 	static pmix_server_module_t module = {.client_connected = client_comes,
 					      .client_finalized = client_comes,
-					      .abort = client_aborts};
+					      .abort = client_aborts,
+					      .job_control = refuse_job_control};
 	if (argc != 7)
 		fatal("usage",
 		      "muster-pmix NAMESPACE NODES MAPPING NODE TASKS TMP (started by muster-shepherd)");
