@@ -111,7 +111,9 @@ def test_mpirun(t):
     c = t.cluster(controllers=1, nodes=2, cpus=4)
     ring = c.script(RING, name="ring")
     want = ["rank 0 of 4 n1 4", "rank 1 of 4 n1 2", "rank 2 of 4 n2 3", "rank 3 of 4 n2 4"]
-    for words in (("mpiexec.mpich", "-n", "4", ring, "mpich"), ("mpirun.openmpi", "-n", "4", ring, "openmpi")):
+    # Open MPI 5 binds each rank to a core, and the host may have fewer cores than the emulated nodes.
+    mpirun = ("mpirun.openmpi", "--bind-to", "core:overload-allowed")
+    for words in (("mpiexec.mpich", "-n", "4", ring, "mpich"), (*mpirun, "-n", "4", ring, "openmpi")):
         done = c.run("salloc", "-N2", "-n4", *words, user=USER, env={"HOME": c.home}).ok()
         ranks = sorted(line for line in done.out.splitlines() if line.startswith("rank"))
         check([r.split()[:4] for r in ranks] == [w.split()[:4] for w in want] and {r.split()[4] for r in ranks} == {"n1", "n2"},

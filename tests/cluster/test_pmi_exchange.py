@@ -14,9 +14,9 @@ class Proc(C.Structure):
     _fields_ = [("nspace", C.c_char * 256), ("rank", C.c_uint32)]
 class Value(C.Structure):
     _fields_ = [("type", C.c_uint16), ("bytes", C.c_void_p), ("size", C.c_size_t), ("rest", C.c_char * 64)]
-lib.PMIx_Error_string.restype = C.c_char_p
 def name(status):
-    return lib.PMIx_Error_string(status).decode()
+    # The numbers are standard; the texts of PMIx_Error_string differ between versions.
+    return {0: "SUCCESS", -25: "UNREACHABLE", -46: "NOT-FOUND", -47: "NOT-SUPPORTED"}.get(status, str(status))
 def put(key, data):
     value = Value(BYTE_OBJECT, C.cast(data, C.c_void_p), len(data))
     assert lib.PMIx_Put(GLOBAL, key.encode(), C.byref(value)) == 0 and lib.PMIx_Commit() == 0
