@@ -10,9 +10,9 @@
 #define JOB_UNSET INT64_MIN
 #define IF(condition, number) ((condition) ? (int64_t)(number) : JOB_UNSET)
 #define NONZERO(number) job_nonzero((int64_t)(number))
-#define CODE_AND_SIGNAL(code, signal) ((int64_t)(code)*256 + ((signal)&255))
+#define CODE_AND_SIGNAL(code, signal) (256 * (int64_t)(code) + (255 & (signal)))
 #define EXIT_CODE_OF(number) ((int32_t)((number) >> 8))
-#define EXIT_SIGNAL_OF(number) ((int32_t)((number)&255))
+#define EXIT_SIGNAL_OF(number) ((int32_t)(255 & (number)))
 
 /* What groups of rows read. */
 #define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec"

@@ -266,7 +266,7 @@ static void put_times(struct mu_json *j, const Mu__HistRow *row, int64_t now_use
 		    job->eligible_usec
 			? cli_between_sec(job->eligible_usec, waited_until ? waited_until : now_usec)
 			: 0);
-	json_triple(j, "limit", limit_sec > 0, limit_sec<0, limit_sec> 0 ? limit_sec / 60 : 0);
+	json_triple(j, "limit", limit_sec > 0, (limit_sec < 0), limit_sec > 0 ? limit_sec / 60 : 0);
 	put_cpu_time(j, user_usec, system_usec);
 	json_object_end(j);
 }

@@ -59,7 +59,7 @@ static void as_time(const struct member *m)
 
 static void as_minutes(const struct member *m)
 {
-	json_triple(m->json, m->name, m->number > 0, m->number<0, m->number> 0 ? m->number / 60 : 0);
+	json_triple(m->json, m->name, m->number > 0, (m->number < 0), m->number > 0 ? m->number / 60 : 0);
 }
 
 static void as_exit(const struct member *m)

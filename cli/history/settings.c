@@ -203,7 +203,7 @@ static void print_value(const ProtobufCMessageDescriptor *type, const ProtobufCF
 		print_number(type, f->name, *(const int64_t *)at, out);
 	else
 		print_number(type, f->name,
-			     is_signed ? *(const int32_t *)at : (int64_t) * (const uint32_t *)at, out);
+			     is_signed ? *(const int32_t *)at : (int64_t)(*(const uint32_t *)at), out);
 }
 
 /* ---- records ---- */

@@ -537,30 +537,16 @@ static struct value get_context(struct desc *d, const struct field *f)
 	}
 }
 
-#define MEMBER(name, kind, spec)                                               \
-	{                                                                      \
-		name, get_member, set_member, .type = (kind), .member = (spec) \
-	}
-#define OWN(name, kind, function, spec)                                                \
-	{                                                                              \
-		name, get_##function, set_##function, .type = (kind), .member = (spec) \
-	}
-#define GRES(name, which, spec)                                               \
-	{                                                                     \
-		name, get_gres, set_gres, .member = (spec), .detail = (which) \
-	}
-#define CONTEXT(name, kind, which)                                   \
-	{                                                            \
-		name, get_context, .type = (kind), .detail = (which) \
-	}
-#define UNSET(name, kind)            \
-	{                            \
-		name, .type = (kind) \
-	}
-#define ZERO(name)                                \
-	{                                         \
-		name, get_constant, .type = PLAIN \
-	}
+// Versions 14 and 19 lay out these macros differently.
+// clang-format off
+#define MEMBER(name, kind, spec) {name, get_member, set_member, .type = (kind), .member = (spec)}
+#define OWN(name, kind, function, spec) \
+	{name, get_##function, set_##function, .type = (kind), .member = (spec)}
+#define GRES(name, which, spec) {name, get_gres, set_gres, .member = (spec), .detail = (which)}
+#define CONTEXT(name, kind, which) {name, get_context, .type = (kind), .detail = (which)}
+#define UNSET(name, kind) {name, .type = (kind)}
+#define ZERO(name) {name, get_constant, .type = PLAIN}
+// clang-format on
 
 static const struct field fields[] = {
     MEMBER("account", TEXT, "account"),

@@ -279,9 +279,10 @@ static void add_wckey(struct sch_ev *ev, const char *cluster_name, Mu__MemberRec
 	SCH_SET(cluster, last_wckey_id, cluster->last_wckey_id + 1);
 	SCH_SET(&key, id, cluster->last_wckey_id);
 	key.name = name;
-	r->wckey = realloc(r->wckey, (r->n_wckey + 1) * sizeof(*r->wckey));
-	if (!r->wckey)
+	Mu__Wckey **grown = realloc(r->wckey, (r->n_wckey + 1) * sizeof(*grown));
+	if (!grown)
 		abort();
+	r->wckey = grown;
 	r->wckey[r->n_wckey++] = sch__copy_message(&key.base);
 }
 

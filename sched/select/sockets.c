@@ -21,6 +21,7 @@ static uint32_t socket_of(const struct sch_node *n, const Mu__GresHave *have, ui
 {
 	struct mu_bits near = {0};
 	sch__near_cpus(n, sch__unit_cores(have, unit), &near);
+	// NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): sch__has_sockets implies width > 0.
 	uint32_t first = mu_bits_next(&near, 0), socket = first / width;
 	if (first == UINT32_MAX || mu_bits_next(&near, (socket + 1) * width) != UINT32_MAX)
 		socket = UINT32_MAX;
