@@ -31,7 +31,7 @@ def language(top, path):
 def compiler_flags(top, build):
     """{source file: the flags with which BUILD compiles it}, without those that name outputs or tune gcc's code."""
     def flags(command):
-        words = shlex.split(re.sub(r" -MD .*", "", command).replace(" -include ", " -include"))
+        words = shlex.split(re.sub(r"( -include| -isystem) ", r"\1", re.sub(r" -MD .*", "", command)))
         return [word for word in words if word.startswith("-") and not word.startswith(("-fdiagnostics", "-g", "-mtune-ctrl"))]
     return {os.path.relpath(os.path.realpath(os.path.join(build, entry["file"])), os.path.realpath(top)): flags(entry["command"])
             for entry in json.loads(read(build, "compile_commands.json"))}

@@ -191,6 +191,10 @@ Test(suspects, rates)
 	const char *many = getenv("MUSTER_SUSPECT_SEEDS");
 	unsigned months = many ? (unsigned)strtoul(many, NULL, 10) : 2;
 
+	if (months == 0) {
+		cr_expect_fail("MUSTER_SUSPECT_SEEDS must be a positive number");
+		return;
+	}
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct outcome o = try_months(rows[i].plant, months);
 
