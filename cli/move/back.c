@@ -12,6 +12,7 @@
 #include "cli/client/people.h"
 #include "cli/move/depend.h"
 #include "cli/move/forward.h"
+#include "proto/value/array.h"
 #include "proto/value/states.h"
 
 /* Marks this cluster's record, to tell a returned job from one that somebody has cancelled. */
@@ -22,6 +23,50 @@ static bool is_returned(const Mu__JobRow *row)
 	const char *note = row->spec->admin_comment;
 
 	return row->state == JOB_CANCELLED && !row->cancelled_by && note && strcmp(note, RETURNED) == 0;
+}
+
+/* Tasks that were cancelled before they started do not keep the rest of their array from returning. */
+static void set_aside_cancelled(struct queue_job *j)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; j->tasks && i < j->own_count; i++) {
+		Mu__JobRow *row = j->own[i];
+
+		if (row->state == JOB_CANCELLED && !row->attempt && !is_returned(row))
+			continue;
+		j->own[i] = j->own[kept];
+		j->own[kept++] = row;
+	}
+	j->cancelled_count = kept ? j->own_count - kept : 0;
+	j->own_count -= j->cancelled_count;
+}
+
+static int read_own(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+{
+	int code = queue_read_own(m, q, j, err);
+
+	set_aside_cancelled(j);
+	return code;
+}
+
+/* Cancels in Slurm the tasks of ROW. */
+static int cancel_there(const struct move *m, struct queue *q, const Mu__JobRow *row, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	MU_CLEANUP(mu_tasks_free) struct mu_tasks tasks = {0};
+	MU_CLEANUP(mu_runs_free) struct mu_runs runs = {0};
+
+	if (!row->n_array_run)
+		mu_buf_printf(&list, "%u", row->array_task);
+	else if (row->spec->array && !mu_tasks_parse(row->spec->array, UINT32_MAX, &tasks, NULL) &&
+		 mu_runs_unpack(row->array_run, row->n_array_run, tasks.total, &runs))
+		mu_runs_print(&runs, &tasks, 0, &list);
+	else
+		return mu_fail(err, MU_EPROTO, "cannot read the cancelled tasks of job %u", row->array_job);
+	return slurm_change(
+	    m, WORDS("scancel", "--quiet", queue_tasks_name(row->array_job, (char *)list.data, &q->arena)),
+	    err);
 }
 
 static enum move_hold hold_of(const Mu__JobRow *row)
@@ -109,9 +154,11 @@ static int plan(const struct move *m, struct queue *q, Mu__JobRow ***ret_rows, s
 	if (queue_read(m, 0, q, err) ||
 	    cli_query_all(m->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &all, err))
 		return err->code;
-	for (struct queue_job *j = q->first; j; j = j->next)
+	for (struct queue_job *j = q->first; j; j = j->next) {
+		set_aside_cancelled(j);
 		if (obstacle_of(j))
 			queue_block(q, j, obstacle_of(j));
+	}
 	for (size_t i = 0; i < all; i++)
 		if (!mu_job_state_ended(rows[i]->state)) {
 			(void)job_of(q, rows[i]);
@@ -138,11 +185,14 @@ static int prepare(const struct move *m, struct queue *q, struct queue_job *j, s
 			err))
 			return err->code;
 	}
+	for (size_t i = 0; i < j->cancelled_count; i++)
+		if (cancel_there(m, q, j->own[j->own_count + i], err))
+			return err->code;
 	/* If it has just started or ended, the second pass finds that. */
 	if (j->own[0]->state == JOB_PENDING && own_scontrol(m, WORDS("hold", id), err)) {
 		struct mu_err why = *err;
 
-		if (queue_read_own(m, q, j, err))
+		if (read_own(m, q, j, err))
 			return err->code;
 		*err = why;
 		return obstacle_of(j) ? 0 : err->code;
@@ -162,7 +212,7 @@ static int cancel_here(const struct move *m, struct queue *q, struct queue_job *
 	ask.signal = &signal;
 	request.ask_case = MU__REQUEST__ASK_KILL;
 	request.kill = &ask;
-	if (cli_ask(m->cli, &request, &reply, err) || queue_read_own(m, q, j, err))
+	if (cli_ask(m->cli, &request, &reply, err) || read_own(m, q, j, err))
 		return err->code;
 	for (size_t i = 0; i < j->own_count; i++)
 		if (!is_returned(j->own[i]) || j->own[i]->attempt)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "log/os/spawn.h"
+#include "proto/layout/job_env.h"
 
 static bool starts_with(const char *text, const char *prefix)
 {
@@ -46,6 +47,15 @@ static void add_variable(const char *line, struct mu_buf *out)
 	mu_buf_add(out, line, strlen(line) + 1);
 }
 
+static void add_command_directory(struct mu_buf *out)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *commands = command_directory(&arena);
+
+	if (commands)
+		add_variable(mu_arena_printf(&arena, MU_COMMAND_DIR "=%s", commands), out);
+}
+
 int move_environment_parse(const struct move *m, char *text, struct mu_buf *out, struct mu_err *err)
 {
 	static const char title[] = "Environment used for ";
@@ -77,6 +87,8 @@ int move_environment_parse(const struct move *m, char *text, struct mu_buf *out,
 	if (in_function)
 		return mu_fail(err, MU_EINVAL, "sacct does not show where its variable %.*s ends",
 			       (int)strcspn(variable, "="), variable);
+	if (!move_environment_get(out, "PATH"))
+		add_command_directory(out);
 	return 0;
 }
 

@@ -39,6 +39,8 @@ struct queue_job {
 
 	Mu__JobRow **own; /* this cluster's records of the ID */
 	size_t own_count;
+	size_t
+	    cancelled_count; /* during a return: records of cancelled tasks, which follow the OWN_COUNT others */
 
 	/* Jobs that are linked by dependencies move together, or not at all. */
 	struct queue_job *group;   /* towards the group's representative, which has NULL */

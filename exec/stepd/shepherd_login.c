@@ -15,6 +15,7 @@
 #include "exec/stepd/shepherd_login.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
+#include "proto/layout/job_env.h"
 
 /* Profiles may print anything: what counts lies between these two. */
 #define BEGIN_MARK "_muster_environment_begins_\n"
@@ -125,6 +126,14 @@ static bool is_passing(const char *entry)
 	return !strchr(entry, '=') || entry[0] == '=';
 }
 
+static char *with_commands(const struct shep_plan *p, char *entry, struct mu_arena *arena)
+{
+	for (size_t i = 0; i < p->env_count && strncmp(entry, "PATH=", 5) == 0; i++)
+		if (has(&p->env[i], 1, MU_COMMAND_DIR "="))
+			return mu_arena_printf(arena, "PATH=%s:%s", p->env[i] + sizeof MU_COMMAND_DIR, entry + 5);
+	return entry;
+}
+
 void shep_login(struct shep_step *s, struct shep_plan *p, size_t room, int say_fd)
 {
 	const Mu__StepOrder *o = s->order;
@@ -147,7 +156,7 @@ void shep_login(struct shep_step *s, struct shep_plan *p, size_t room, int say_f
 	memcpy(env, p->env, own * sizeof *env);
 	for (size_t at = 0; at < len && entries; at += strlen(block + at) + 1)
 		if (!is_passing(block + at) && !has(env, count, block + at))
-			env[count++] = block + at;
+			env[count++] = with_commands(p, block + at, &s->arena);
 	for (size_t i = own; i < p->env_count; i++)
 		if (!has(env, count, p->env[i]))
 			env[count++] = p->env[i];

@@ -217,6 +217,25 @@ def test_move_real_queue(t):
         shutil.copy(slurm_beside.DIR / "bin/calls", slurm_beside.DATA)
 
 
+@test(sizes="full", seconds=600, prolog=False)
+def test_move_real_remainder(t):
+    """A job without a PATH finds Muster's srun, and an array returns without the tasks that were cancelled here."""
+    with slurm_beside.real() as slurm:
+        s = Site(t, slurm)
+        slurm.do("scontrol update NodeName=n[1-3] State=drain Reason=muster")
+        s.submit("sbatch -H -a 1-9 job; sbatch --export=NIL --wrap 'srun /bin/echo step'", 2)
+        s.move().ok()
+        s.c.wait_ended(2)
+        equal((WORK / "slurm-2.out").read_text(), "step\n", "the step's output")
+        s.c.run("scancel", "1_2", "1_[5,7,9]", user=USER).ok()
+        slurm.before("uhold 1", "false")
+        s.move("--return").refused("repeat")
+        reports(s.move("--return").ok(), {1: "returned"})
+        slurm.do("scontrol update NodeName=n[1-3] State=resume; scontrol release 1_[1,3,4,6,8]")
+        slurm.expect("squeue -h -j 1")
+        equal(sorted((n.job, n.by) for n in notes("start")), [("1_%d" % i, "slurm") for i in (1, 3, 4, 6, 8)], "the runs")
+
+
 def mixed_jobs():
     """Jobs 4 to 50 as {ID: (command, the jobs that must end first)}. 1 to 3 fill Slurm's nodes, and 40 is held until the return."""
     jobs = {4: ("DO='sleep 1' sbatch -a 1-6%2 job", []), 5: ("sbatch -a 1-6 job", []), 6: ("sbatch -d afterok:5 job", [5]),

@@ -123,6 +123,9 @@ def test_tar_file(t):
                      user="bob" if name == "muster-web" else None).ok()
         install_page.wait_idle(host, ["head"])
         equal(host.run("srun --mpi=pmix printenv SLURM_JOB_NAME PMIX_RANK", user="ann").ok().out, "filtered\n0\n", "the job's output")
+        for export in ("NIL", "NONE"):
+            ran = host.run("sbatch -Q -W --export=%s -o out --wrap 'command -v sbatch' && cat out" % export, user="ann").ok()
+            equal(ran.out, prefix + "/bin/sbatch\n", "the commands of a job with --export=" + export)
         wait_until("the web page", 30, lambda: "<title>" in host.run(PAGE).out)
         host.run("muster audit replay").ok()
         maps = [pathlib.Path("/proc/%d/maps" % pid).read_text() for pid in host.pids("musterd", "muster-agent", "muster-web")]

@@ -1,9 +1,11 @@
 /* exec/agent/runtime/env.c: building environments from the table. */
 #include "exec/agent/runtime/env.h"
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 #include <strings.h>
 
 #include "exec/common/shepherd.h"
@@ -236,6 +238,24 @@ static void put_variable(void *arg, const char *name, const char *value)
 	put_S(arg, name, value);
 }
 
+/* An installation beside Slurm has its commands outside the usual PATH. */
+static const char *default_path(struct env_list *l)
+{
+	static const char usual[] = "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin";
+	char self[PATH_MAX] = "";
+
+	if (!lookup(l, "PATH") && !lookup(l, MU_COMMAND_DIR) && readlink("/proc/self/exe", self, sizeof self - 1) > 0) {
+		char *end = strstr(self, "/sbin/muster-agent");
+
+		if (end)
+			*end = 0;
+		if (end && strcmp(self, "/usr") != 0 && strcmp(self, "/usr/local") != 0)
+			put_text(l, MU_COMMAND_DIR, mu_arena_printf(l->arena, "%s/bin", self));
+	}
+	const char *commands = lookup(l, MU_COMMAND_DIR);
+	return commands ? mu_arena_printf(l->arena, "%s:%s", commands, usual) : usual;
+}
+
 /* A user who sent no environment (--export=NONE) has a home and a shell all the same. */
 static void put_login(struct env_list *l, const Mu__AttemptOrder *o)
 {
@@ -247,7 +267,7 @@ static void put_login(struct env_list *l, const Mu__AttemptOrder *o)
 		   {"SHELL", found && user.shell[0] ? user.shell : "/bin/sh"},
 		   {"USER", o->user},
 		   {"LOGNAME", o->user},
-		   {"PATH", "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin"},
+		   {"PATH", default_path(l)},
 		   {"TMPDIR", "/tmp"}};
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++)
 		if (!lookup(l, row[i].name))
