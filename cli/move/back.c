@@ -223,7 +223,8 @@ static int cancel_here(const struct move *m, struct queue *q, struct queue_job *
 
 static int hand_back(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
-	time_t begin = j->own[0]->spec->begin_usec / MOVE_USEC;
+	/* StartTime=now changes only the eligible time. */
+	time_t begin = j->own[0]->eligible_usec / MOVE_USEC;
 	char start[64] = "StartTime=now";
 	struct tm date;
 

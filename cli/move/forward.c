@@ -90,7 +90,7 @@ static const char *evident_obstacle(const struct queue_job *j)
 	return NULL;
 }
 
-static int plan_job(const struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
+static int plan_job(struct move *m, struct queue *q, struct queue_job *j, struct mu_err *err)
 {
 	MU_CLEANUP(queue_done) struct queue now = {0};
 	struct mu_err why = {0};
@@ -102,6 +102,7 @@ static int plan_job(const struct move *m, struct queue *q, struct queue_job *j, 
 	if (!move_submission_make(m, q, j, &why))
 		return test_submission(m, q, j, err);
 	queue_block(q, j, why.text);
+	m->problems += why.code == MU_EIO;
 	/* A failed command concerns only this job, unless Slurm is unreachable. */
 	return why.code == MU_EIO ? queue_read(m, j->id, &now, err) : 0;
 }

@@ -219,14 +219,15 @@ def test_move_real_queue(t):
 
 @test(sizes="full", seconds=600, prolog=False)
 def test_move_real_remainder(t):
-    """A job without a PATH finds Muster's srun, and an array returns without the tasks that were cancelled here."""
+    """A job without a PATH finds Muster's srun, and an array returns without the tasks and the begin time that it lost here."""
     with slurm_beside.real() as slurm:
         s = Site(t, slurm)
         slurm.do("scontrol update NodeName=n[1-3] State=drain Reason=muster")
-        s.submit("sbatch -H -a 1-9 job; sbatch --export=NIL --wrap 'srun /bin/echo step'", 2)
+        s.submit("sbatch -H -b 2090-01-01 -a 1-9 job; sbatch --export=NIL --wrap 'srun /bin/echo step'", 2)
         s.move().ok()
         s.c.wait_ended(2)
         equal((WORK / "slurm-2.out").read_text(), "step\n", "the step's output")
+        s.c.run("scontrol", "update", "JobId=1", "StartTime=now", user=USER).ok()
         s.c.run("scancel", "1_2", "1_[5,7,9]", user=USER).ok()
         slurm.before("uhold 1", "false")
         s.move("--return").refused("repeat")
