@@ -36,7 +36,9 @@ class Site:
         (WORK / "runs").chmod(0o666)
 
     def move(self, *words, **options):
-        return self.c.run("muster", "import", "slurm", *(words or ["--queue"]), *self.slurm.options, timeout=300, **options)
+        # The import looks for its own links in PATH, so the harness must not run another build's program in its place.
+        program = os.path.join(self.c.dir, "bin", "muster")
+        return self.c.run(program, "import", "slurm", *(words or ["--queue"]), *self.slurm.options, timeout=300, **options)
 
     def words(self, *command):
         return self.c.run(*command, env={"TZ": "UTC"}).ok().out.split()

@@ -280,6 +280,7 @@ def test_unkillable(t):
     if not os.path.isdir("/sys/fs/cgroup/freezer"):
         raise Skip("under cgroup v2 SIGKILL ends frozen processes too")
     wait_until("the job to run", 30, lambda: glob.glob(where + "/job_%d_1/step_batch" % job) and c.states(job)[job][0] == "RUNNING")
+    wait_until("its child", 30, lambda: c.run("pgrep", "-xf", "sleep 300").code == 0)
     with open(where + "/freezer.state", "w") as f:
         f.write("FROZEN")
     try:
