@@ -10,7 +10,7 @@ COMPAT = pathlib.Path(TOP, "tests/compat")
 
 def define(name):
     def compare_with_slurm(t):
-        sample = [] if os.environ["MUSTER_TEST_SIZE"] == "full" else ["--sample"]
+        sample = [] if os.environ["MUSTER_TEST_SIZE"] == "full" else ["--sample", os.environ["MUSTER_TEST_SEED"]]
         ran = subprocess.run([COMPAT / "run", "--only", name, *sample], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                              stderr=subprocess.STDOUT, text=True)
         check(ran.returncode == 0, "%s", ran.stdout[-20000:])

@@ -12,7 +12,7 @@ import subprocess
 import types
 
 import harness
-import slurm_packages
+import slurm_root
 from casefile import USERS
 from driver import isolation
 from normalise import FIRST_JOB_ID
@@ -61,6 +61,10 @@ StorageType=accounting_storage/mysql
 StorageHost=127.0.0.1
 StorageUser=root
 """
+JWT_CONF = "AuthAltTypes=auth/jwt\nAuthAltParameters=jwt_key=/tmp/cluster/jwt.key"
+REST_PORT = 6820
+SLURM_COMMANDS = ("sacct sacctmgr salloc sattach sbatch sbcast scancel scontrol scrontab sdiag sinfo sprio squeue sreport srun sshare "
+                  "sstat strigger").split()
 DATABASE = ["--no-defaults", "--user=root", "--datadir=" + DIR + "/db", "--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M",
             "--innodb-use-native-aio=0"]
 # Slurm runs without cgroups here, so Muster must not confine either: that would renumber a step's GPUs.
@@ -157,15 +161,19 @@ class Cluster:
 class Slurm(Cluster):
     kind, name, own_conf = "slurm", NAME, SLURM_CONF
 
-    def __init__(self, directives):
+    def __init__(self, directives, rest=False):
         super().__init__(directives)
-        self.root = slurm_packages.unpack("slurm-accounting", slurm_packages.CLUSTER + slurm_packages.ACCOUNTING)
+        self.root, self.rest = slurm_root.find(), rest
         self.visible, self.daemons = [str(self.root)], []
+        if rest:
+            self.own_conf += "\n" + JWT_CONF
+            self.environment["SLURMRESTD_URL"] = "http://127.0.0.1:%d" % REST_PORT
 
-    def launch(self, program, *words):
+    def launch(self, program, *words, **options):
+        options.setdefault("env", self.environment)
         with open("%s/log/%s.err" % (DIR, program), "a") as log:
-            self.daemons.append(subprocess.Popen(["/usr/sbin/" + program, *words], env=self.environment, stdin=subprocess.DEVNULL,
-                                                 stdout=log, stderr=log, cwd=DIR, start_new_session=True))
+            self.daemons.append(subprocess.Popen(["/usr/sbin/" + program, *words], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                                 cwd=DIR, start_new_session=True, **options))
 
     def check_daemons(self):
         ended = [daemon.args for daemon in self.daemons if daemon.poll() is not None]
@@ -174,26 +182,42 @@ class Slurm(Cluster):
     def wait_for_port(self, port):
         self.wait_until("port %d" % port, lambda: socket.create_connection(("127.0.0.1", port)).close() or True)
 
-    def start_daemons(self):
+    def mount_programs(self):
         isolation.mount("overlay", "/usr", "overlay", options="lowerdir=%s/usr:/usr" % self.root)
+        if (self.root / "etc/alternatives").exists():
+            isolation.mount("overlay", "/etc/alternatives", "overlay", options="lowerdir=%s/etc/alternatives:/etc/alternatives" % self.root)
+        for name in SLURM_COMMANDS:
+            os.symlink("/usr/bin/" + name, DIR + "/bin/" + name)
+
+    def start_daemons(self):
         for directory in ["/run/munge", "/run/mysqld", DIR + "/state", DIR + "/bin"] + [DIR + "/spool/" + name for name in self.nodes]:
             os.makedirs(directory)
-        for program in self.root.glob("usr/bin/s*"):
-            os.symlink("/usr/bin/" + program.name, DIR + "/bin/" + program.name)
         self.write_files()
-        local.write(DIR + "/slurmdbd.conf", SLURMDBD_CONF, 0o600)
+        self.mount_programs()
+        ran = self.run("sinfo", "--version")
+        harness.check(" %s." % slurm_root.VERSION in ran.stdout, "expected Slurm %s: %s%s", slurm_root.VERSION, ran.stdout, ran.stderr)
+        with open(DIR + "/cgroup.conf", "a") as conf:
+            conf.write("CgroupPlugin=disabled\n")
+        if self.rest:
+            local.write(DIR + "/jwt.key", os.urandom(32).hex(), 0o600)
+        local.write(DIR + "/slurmdbd.conf", SLURMDBD_CONF + (JWT_CONF + "\n" if self.rest else ""), 0o600)
         local.write("/run/munge/key", os.urandom(64).hex(), 0o600)
         self.launch("munged", "--foreground", "--force", "--key-file=/run/munge/key", "--seed-file=/run/munge/seed")
         ran = self.run("mariadb-install-db", *DATABASE, "--auth-root-authentication-method=normal", "--skip-test-db")
         harness.check(ran.returncode == 0, "mariadb-install-db: %s%s", ran.stdout, ran.stderr)
         self.launch("mariadbd", *DATABASE, "--bind-address=127.0.0.1", "--skip-name-resolve", "--innodb-lock-wait-timeout=900")
         self.wait_for_port(3306)
+        self.run("mariadb", "--no-defaults", "-e", "create database slurm_acct_db")
         self.launch("slurmdbd", "-D")
         self.wait_for_port(6819)
         self.launch("slurmctld", "-D")
         self.wait_for_port(6817)
         for name in self.nodes:
             self.launch("slurmd", "-D", "-N", name)
+        if self.rest:  # slurmrestd refuses to run as root. With SLURM_JWT set, it forwards each client's token.
+            self.launch("slurmrestd", "-a", "rest_auth/jwt", "127.0.0.1:%d" % REST_PORT, user="nobody", group="nobody", extra_groups=[],
+                        env=dict(self.environment, SLURM_JWT="daemon"))
+            self.wait_for_port(REST_PORT)
 
 
 class Muster(Cluster):
