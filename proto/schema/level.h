@@ -118,6 +118,13 @@ enum sch_level {
 	SCH_LEVEL_DIRECTORY = 4,
 	/* Pending jobs move from Slurm with their IDs; a node reports jobs of Slurm. */
 	SCH_LEVEL_MOVES = 4,
+	/* Job IDs wrap at MaxJobId. */
+	SCH_LEVEL_ID_WRAP = 4,
+	/* Running minutes count with UsageFactor; a QOS list may be empty; an account may move below its own child;
+	 * billing weights may be negative; the query database keeps deleted accounting records. */
+	SCH_LEVEL_ACCOUNTING = 4,
+	/* An array is mailed about as a whole; site programs and power states follow Slurm 24.11. */
+	SCH_LEVEL_SITE_PROGRAMS = 4,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600 };

@@ -48,8 +48,9 @@ struct sch_caps {
 struct sch_tally_item {
 	int64_t used;  /* held by running jobs */
 	uint64_t rate; /* by which usage grows per second, as amounts count */
-	__int128 end;  /* sum of used * expected end in seconds, of those that are not suspended */
-	int64_t still; /* of used: held by suspended jobs */
+	/* Of the jobs that are not suspended: the sum of used * UsageFactor in thousandths, and the sum of that * the
+	 * expected end in seconds. */
+	__int128 weight, end;
 };
 struct sch_tally {
 	uint32_t jobs, submits; /* running; all that have not ended */

@@ -146,14 +146,22 @@ static uint64_t rate(uint32_t tres, int64_t held, uint32_t factor_milli)
 	return mu_fixed_muldiv((uint64_t)held, factor_milli, tres == SCH_TRES_MEM ? 1000 : 1);
 }
 
+static void add_run_time(const struct sch_state *st, struct sch_tally_item *item, int64_t held, uint32_t factor_milli,
+			 int64_t end)
+{
+	__int128 weight = (__int128)held * (sch__since(st, SCH_LEVEL_ACCOUNTING) ? factor_milli : 1000);
+	item->weight += weight;
+	item->end += weight * end;
+}
+
 /* What of T moves with time. */
-static void tally_pace(struct sch_tally *t, const struct sch_demand *d, uint32_t factor, int64_t end,
-		       int sign)
+static void tally_pace(const struct sch_state *st, struct sch_tally *t, const struct sch_demand *d, uint32_t factor,
+		       int64_t end, int sign)
 {
 	for (uint32_t i = 0; i < t->count; i++) {
 		if (!d->v[i])
 			continue;
-		t->item[i].end += (__int128)end * d->v[i] * sign;
+		add_run_time(st, &t->item[i], sign * d->v[i], factor, end);
 		if (sign > 0)
 			t->item[i].rate += rate(i, d->v[i], factor);
 		else
@@ -195,7 +203,7 @@ static void tally_add(struct sch_state *st, struct sch_tally *t, const struct sc
 	}
 	for (int64_t i = 0; i < d->v[SCH_TRES_NODE]; i++)
 		bump(&t->nodes, node_of(d, i), strlen(node_of(d, i)), sign);
-	tally_pace(t, d, factor, end, sign);
+	tally_pace(st, t, d, factor, end, sign);
 	assert(sign > 0 || t->jobs > 0);
 	t->jobs += (uint32_t)sign;
 }
@@ -216,22 +224,27 @@ void sch__tally_sum(struct sch_state *st, struct sch_tally *to, const struct sch
 		to->item[i].used += from->item[i].used;
 		to->item[i].rate += from->item[i].rate;
 		to->item[i].end += from->item[i].end;
-		to->item[i].still += from->item[i].still;
+		to->item[i].weight += from->item[i].weight;
 	}
 	for (void *jobs = mu_map_seek(&from->nodes, NULL, 0, 0, &key, &len); jobs;
 	     jobs = mu_map_seek(&from->nodes, key, len, 1, &key, &len))
 		bump(&to->nodes, key, len, (int)(intptr_t)jobs);
 }
 
+static uint32_t usage_factor_milli(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_qos *q = sch__qos(st, sch__text(j->qos));
+	return q && q->row->has_usage_factor_milli ? q->row->usage_factor_milli : 1000;
+}
+
 /* What the start fixes: it must be the same when the job leaves. */
 static void fix(struct sch_state *st, struct sch_job *j)
 {
 	const struct sch_part *p = sch__part(st, sch__text(j->partition));
-	const struct sch_qos *q = sch__qos(st, sch__text(j->qos));
 	struct sch_demand d;
 	sch__demand_allocs(st, j, p, j->run->alloc, j->run->alloc_count, &d);
 	j->run->billing = (uint64_t)d.v[SCH_TRES_BILLING];
-	j->run->usage_factor_milli = q && q->row->has_usage_factor_milli ? q->row->usage_factor_milli : 1000;
+	j->run->usage_factor_milli = usage_factor_milli(st, j);
 	sch__str_set(st, &j->run->part_qos, p ? p->row->conf->qos : NULL);
 }
 
@@ -276,10 +289,8 @@ static void add_pause(struct sch_state *st, const struct sch_job *j, int sign)
 	for (uint32_t i = 0; i < n; i++) {
 		struct sch_tally *t = v[i].tally;
 		assert(t);
-		tally_pace(t, &d, j->run->usage_factor_milli, end_sec(sch__run_since(j), j->time_limit_sec),
+		tally_pace(st, t, &d, j->run->usage_factor_milli, end_sec(sch__run_since(j), j->time_limit_sec),
 			   -sign);
-		for (uint32_t k = 0; k < t->count; k++)
-			t->item[k].still += sign * d.v[k];
 	}
 }
 
@@ -324,8 +335,7 @@ int64_t sch__tally_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_u
 {
 	if (!t || tres >= t->count)
 		return 0;
-	__int128 ahead =
-	    t->item[tres].end - (__int128)(t->item[tres].used - t->item[tres].still) * (now_usec / SCH_USEC);
+	__int128 ahead = (t->item[tres].end - t->item[tres].weight * (now_usec / SCH_USEC)) / 1000;
 	return ahead < 0 ? 0 : ahead > INT64_MAX ? INT64_MAX : (int64_t)ahead;
 }
 
@@ -419,6 +429,7 @@ void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const 
 	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
 				sch__text(j->account), v);
 	int64_t end = end_sec(st->cluster->now_usec, limit_sec);
+	uint32_t factor = usage_factor_milli(st, j);
 	for (uint32_t i = 0; i < n; i++) {
 		size_t len = extra_key(&v[i], key);
 		struct sch_tally *t = mu_map_get(&extra->tally, key, len);
@@ -435,7 +446,7 @@ void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const 
 		note_nodes(extra, t, &v[i], d, sign);
 		for (uint32_t k = 0; k < st->accounts.tres_count; k++) {
 			t->item[k].used += sign * d->v[k];
-			t->item[k].end += (__int128)end * sign * d->v[k];
+			add_run_time(st, &t->item[k], sign * d->v[k], factor, end);
 		}
 	}
 }
