@@ -24,7 +24,7 @@ sched_src = files(
     'select/gpu_select.c', 'select/place.c', 'select/share_timeline.c', 'select/sockets.c', 'select/timeline.c',
     'select/veil.c',
     'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',
-    'state/errand_index.c', 'state/fairshare.c', 'state/het_lookup.c',
+    'state/errand_index.c', 'state/fairshare.c', 'state/het_lookup.c', 'state/job_ids.c',
     'state/inventory.c', 'state/licence.c', 'state/partition.c', 'state/plan.c', 'state/precedence.c', 'state/queue.c',
     'state/resv.c', 'state/room.c', 'state/rows.c', 'state/rows_job.c', 'state/share.c',
     'state/tally.c', 'state/topology.c',

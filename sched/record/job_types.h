@@ -174,6 +174,8 @@ struct sch_job {
 	int64_t submit_usec, eligible_usec, start_usec, end_usec, last_sched_usec, plan_start_usec;
 	int64_t accrue_usec; /* as in JobRow */
 	uint64_t submit_pos, end_pos;
+	uint64_t id_pos; /* this and the next three as in JobRow */
+	uint32_t id_cycle, id_offset, run_base;
 	uint64_t queue_key; /* while queued */
 	int64_t due_key;    /* where it lies in the due map; 0: nowhere */
 	int64_t switch_key; /* likewise among the switch waits */
