@@ -10,6 +10,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 USERS = {"alice": 2001, "bob": 2002, "carol": 2003, "dave": 2004}
 DIRECTIVES = ("nodes", "conf", "slurm-conf", "muster-conf", "file", "accounts", "mask", "differences", "shell", "ci", "timeout")
 RESULT_LINE = re.compile(r"(\d+)([>!?]) ?(.*)")
+REASON = re.compile(r"(harmful|better|harmless|24\.05) \w+: \S")
 # The exit code of a command that did not finish.
 UNFINISHED = -1
 
@@ -173,8 +174,8 @@ def read_differences(name):
         place = "%s:%d" % (path, number)
         if line.startswith("reason "):
             reason, results = " ".join(line.split()[1:]), None
-            if not reason.startswith(("24.05: ", "design: ")):
-                raise BadFile("%s: a reason starts with `24.05: ` or `design: `" % place)
+            if not REASON.match(reason) and not reason.startswith(("24.05: ", "design: ")):
+                raise BadFile("%s: expected `reason harmful|better|harmless|24.05 COMMAND: SENTENCE`" % place)
             differences.append(Difference(place, reason))
         elif not differences:
             raise BadFile("%s: expected a line `reason ...` first" % place)
