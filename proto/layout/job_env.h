@@ -21,4 +21,8 @@ void mu_job_variables(const Mu__AttemptOrder *o, const struct mu_job_env *e, str
 /* For a job without a PATH of its own, this variable names a directory to put first in the one that it gets. */
 #define MU_COMMAND_DIR "MUSTER_COMMAND_DIR"
 
+/* Lists the variables that repeat the options of a heterogeneous job's component, and returns their number. They lie
+ * in ARENA and SPEC. */
+size_t mu_component_variables(const Mu__JobSpec *spec, struct mu_arena *arena, Mu__Hint ***ret);
+
 #endif

@@ -1,6 +1,7 @@
 /* proto/value/het.c: see het.h. */
 #include "proto/value/het.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,6 +76,22 @@ void mu_het_variables(const Mu__HetComponent *c, uint32_t group, struct mu_arena
 		if (value && *value)
 			put(arg, mu_arena_printf(arena, "%s_HET_GROUP_%u", rows[i].name, group), value);
 	}
+}
+
+bool mu_het_option_variable(const char *name)
+{
+	static const char *const names[] = {
+	    "SLURM_CPUS_PER_GPU",      "SLURM_DISTRIBUTION",	"SLURM_DIST_PLANESIZE",	  "SLURM_GPUS",
+	    "SLURM_GPUS_PER_NODE",     "SLURM_GPUS_PER_SOCKET", "SLURM_GPUS_PER_TASK",	  "SLURM_GPU_BIND",
+	    "SLURM_MEM_PER_GPU",       "SLURM_NTASKS_PER_CORE", "SLURM_NTASKS_PER_GPU",	  "SLURM_NTASKS_PER_NODE",
+	    "SLURM_NTASKS_PER_SOCKET", "SLURM_OVERCOMMIT",	"SLURM_THREADS_PER_CORE", "SLURM_TRES_BIND",
+	    "SLURM_TRES_PER_TASK"};
+
+	static_assert(sizeof names / sizeof *names == MU_HET_OPTION_VARIABLES, "count the names");
+	for (size_t i = 0; i < MU_HET_OPTION_VARIABLES; i++)
+		if (strcmp(names[i], name) == 0)
+			return true;
+	return false;
 }
 
 bool mu_het_variable(const char *name)

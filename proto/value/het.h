@@ -9,7 +9,7 @@
 #include "proto/base/arena.h"
 #include "proto/schema/orders.pb-c.h"
 
-enum { MU_HET_MAX = 128, MU_HET_VARIABLES = 17 };
+enum { MU_HET_MAX = 128, MU_HET_VARIABLES = 17, MU_HET_OPTION_VARIABLES = 17 };
 
 /* Calls PUT with the name (in ARENA) and value of each variable of component GROUP; those without a value are
  * left out. */
@@ -17,6 +17,8 @@ void mu_het_variables(const Mu__HetComponent *c, uint32_t group, struct mu_arena
 		      void (*put)(void *arg, const char *name, const char *value), void *arg);
 /* Is there a variable NAME_HET_GROUP_K? Then NAME alone tells of component 0 only. */
 bool mu_het_variable(const char *name);
+/* Likewise for the variables that repeat a component's options. Controllers before 0.3.0 do not send those. */
+bool mu_het_option_variable(const char *name);
 
 /* The components' lists, joined by commas, in their shortest form and in ARENA: "n1,n[2-3]" gives "n[1-3]", and
  * "4,4(x2)" gives "4(x3)". The order stays. */
