@@ -228,6 +228,19 @@ static void print_row(const struct sacct *s, const Mu__HistRow *row, struct mu_b
 	}
 }
 
+static void put_model(const struct sacct *s, Mu__HistRow *row, struct mu_json *model)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < row->n_step; i++)
+		if (row_wanted(s, row->job, row->step[i]))
+			row->step[kept++] = row->step[i];
+	row->n_step = kept;
+	if (kept)
+		qsort(row->step, kept, sizeof *row->step, compare_steps);
+	cli_model_history(model, s->cli, row);
+}
+
 struct task_of {
 	const struct sacct *s;
 	const Mu__HistRow *row;
@@ -384,7 +397,7 @@ static int list(struct sacct *s)
 		if (!row->job || beside_named(s, row->job))
 			continue;
 		if (json)
-			cli_model_history(model, s->cli, row);
+			put_model(s, row, model);
 		else if (scripts)
 			rc |= print_blob(s, row, env && !cli_args_has(s->args, OPT_batch_script));
 		else if (cli_args_has(s->args, OPT_acct_array))

@@ -342,6 +342,11 @@ static size_t request_size(const struct mgr *m, size_t first)
 	return count;
 }
 
+bool mgr_fits_one_request(const struct mgr *m)
+{
+	return request_size(m, 0) == m->changes;
+}
+
 /* Every version refuses the dry run's own change as unknown, but only after it has checked those before it. */
 static int dry_run(struct mgr *m, struct mu_err *err)
 {
@@ -453,6 +458,10 @@ int mgr_commit(struct mgr *m, const char *adding)
 	if (!m->has_catalog && needs_catalog(m)) {
 		cli_error(m->cli,
 			  "This change needs feature version 3: finish upgrading the controllers first");
+		return 1;
+	}
+	if (m->cli->result && !mgr_fits_one_request(m)) {
+		cli_error(m->cli, "Too many changes for one request; send them in parts");
 		return 1;
 	}
 	if (immediate ? send_all(m, &err) : dry_run(m, &err))

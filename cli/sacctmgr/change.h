@@ -46,4 +46,7 @@ int mgr_refuse(const struct cli *c, const char *format, ...) __attribute__((form
 /* Prints TEXT instead of the report. */
 int mgr_nothing(struct mgr *m, const char *text);
 
+/* Whether the changes are made all together or not at all. */
+bool mgr_fits_one_request(const struct mgr *m);
+
 #endif

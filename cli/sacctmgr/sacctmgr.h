@@ -155,6 +155,8 @@ struct mgr {
 	struct mgr_assoc **assoc;	      /* by cluster in the order of the tree, then those that the command adds */
 	size_t accounts, users, qoses, resources, clusters, assocs;
 	struct mu_map index; /* of all the above and of members, by kind and name */
+	struct mu_map deleted; /* a set of rows, by address */
+	uint32_t level;	       /* the cluster's feature version */
 	bool has_catalog;    /* the cluster's feature version has other clusters, WCKeys and relative QOS lists */
 	struct mgr_word word[MGR_WORDS_MAX];
 	size_t words;
@@ -195,6 +197,8 @@ int mgr_time(const struct mgr *m, enum mgr_field field, int64_t *ret_usec, struc
 
 /* ---- sacctmgr_common.c: the records ---- */
 int mgr_load(struct mgr *m, struct mu_err *err);
+/* Whether ROW, of an account, user, association or QOS, was loaded only because of WithDeleted. */
+bool mgr_is_deleted(const struct mgr *m, const void *row);
 void mgr_done(struct mgr *m);
 Mu__AccountRow *mgr_account(const struct mgr *m, const char *name);
 Mu__UserRow *mgr_user(const struct mgr *m, const char *name);
@@ -228,6 +232,13 @@ bool mgr_coordinates(const struct mgr *m, const char *user, const char *account,
 int mgr_check_qos(struct mgr *m, struct mu_err *err);
 
 /* ---- sacctmgr_list.c ---- */
+struct mgr_inventory {
+	Mu__TresCount **tres; /* in the order of their IDs */
+	char **node;
+	size_t tres_count, nodes;
+};
+/* Adds the local cluster's TRES and nodes to V, which starts as zeros. */
+int mgr_inventory(struct mgr *m, struct mgr_inventory *v, struct mu_err *err);
 int mgr_list(struct mgr *m, enum mgr_entity e);
 /* The same with --json or --yaml (sacctmgr_json.c). */
 int mgr_list_json(struct mgr *m, enum mgr_entity e);

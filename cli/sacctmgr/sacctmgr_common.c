@@ -305,7 +305,8 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	int rc = query(m, MU__WHAT__WHAT_CLUSTER, &mu__cluster_row__descriptor, &state, err);
 	const Mu__ClusterRow *row = !rc && state.count ? state.row[0] : NULL;
 
-	m->has_catalog = row && row->level >= SCH_LEVEL_CATALOG;
+	m->level = row ? row->level : 0;
+	m->has_catalog = m->level >= SCH_LEVEL_CATALOG;
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, &accounts, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, &users, err);
 	rc = rc ? rc : query(m, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &qos, err);
@@ -358,9 +359,15 @@ char *mgr_lower(const struct mgr *m, const char *text)
 	return lower;
 }
 
+bool mgr_is_deleted(const struct mgr *m, const void *row)
+{
+	return mu_map_get_u64(&m->deleted, (uintptr_t)row) != NULL;
+}
+
 void mgr_done(struct mgr *m)
 {
 	mu_map_clear(&m->index);
+	mu_map_clear(&m->deleted);
 	mu_buf_free(&m->report);
 }
 

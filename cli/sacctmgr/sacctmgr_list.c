@@ -257,14 +257,9 @@ static void list_resources(struct listing *l)
 
 /* ---- clusters and their TRES ---- */
 
-struct inventory {
-	Mu__TresCount **tres; /* in the order of their IDs */
-	char **node;
-	size_t tres_count, nodes;
-};
 enum { FIXED_TRES = 8, FIRST_SITE_TRES_ID = 1001 };
 
-static void count_tres(struct mgr *m, struct inventory *v, const char *name, uint64_t count, bool create)
+static void count_tres(struct mgr *m, struct mgr_inventory *v, const char *name, uint64_t count, bool create)
 {
 	size_t i = 0;
 
@@ -279,7 +274,7 @@ static void count_tres(struct mgr *m, struct inventory *v, const char *name, uin
 	v->tres[i]->count += (int64_t)count;
 }
 
-static void count_node(struct mgr *m, struct inventory *v, const Mu__NodeRow *n)
+static void count_node(struct mgr *m, struct mgr_inventory *v, const Mu__NodeRow *n)
 {
 	MGR_PUSH(m, v->node, v->nodes, n->name);
 	count_tres(m, v, "cpu", cli_node_cpus(n), false);
@@ -297,7 +292,7 @@ static void count_node(struct mgr *m, struct inventory *v, const Mu__NodeRow *n)
 }
 
 /* Slurm's fixed TRES, those of AccountingStorageTRES, then the nodes' other GRES. */
-static int take_inventory(struct mgr *m, struct inventory *v, struct mu_err *err)
+int mgr_inventory(struct mgr *m, struct mgr_inventory *v, struct mu_err *err)
 {
 	struct mu_arena *arena = &m->cli->arena;
 	Mu__Query ask = MU__QUERY__INIT;
@@ -327,8 +322,8 @@ static int take_inventory(struct mgr *m, struct inventory *v, struct mu_err *err
 static int list_tres(struct listing *l, struct mu_err *err)
 {
 	struct mgr *m = l->m;
-	struct inventory v = {0};
-	int rc = take_inventory(m, &v, err);
+	struct mgr_inventory v = {0};
+	int rc = mgr_inventory(m, &v, err);
 
 	for (size_t i = 0; !rc && i < v.tres_count; i++) {
 		char *type = mu_arena_strdup(&m->cli->arena, v.tres[i]->name), *name = strchr(type, '/');
@@ -347,8 +342,8 @@ static int list_clusters(struct listing *l, struct mu_err *err)
 	MU_CLEANUP(mu_buf_free) struct mu_buf tres = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf nodes = {0};
 	struct mgr *m = l->m;
-	struct inventory v = {0};
-	int rc = mgr_has(m, F_FORMAT) ? take_inventory(m, &v, err) : 0;
+	struct mgr_inventory v = {0};
+	int rc = mgr_has(m, F_FORMAT) ? mgr_inventory(m, &v, err) : 0;
 
 	mgr_tres(v.tres, v.tres_count, &tres);
 	mu_hostlist_fold((const char *const *)v.node, v.nodes, &nodes);

@@ -123,6 +123,12 @@ enum sch_level {
 	/* Running minutes count with UsageFactor; a QOS list may be empty; an account may move below its own child;
 	 * billing weights may be negative; the query database keeps deleted accounting records. */
 	SCH_LEVEL_ACCOUNTING = 4,
+	/* Inactive features and GRES updates of nodes; scontrol top passes no other user; partition limits bind root; a
+	 * job may wait for more nodes than exist; an array keeps its own record. */
+	SCH_LEVEL_COMMANDS = 4,
+	/* Tasks follow the GPUs of --gpus, and cores the sockets of the GPUs; heterogeneous components prefer separate
+	 * nodes; MaxMemPerNode does not bound --mem-per-gpu. */
+	SCH_LEVEL_TASK_LAYOUT = 4,
 	/* An array is mailed about as a whole; site programs and power states follow Slurm 24.11. */
 	SCH_LEVEL_SITE_PROGRAMS = 4,
 };
