@@ -460,10 +460,8 @@ int mgr_commit(struct mgr *m, const char *adding)
 			  "This change needs feature version 3: finish upgrading the controllers first");
 		return 1;
 	}
-	if (m->cli->result && !mgr_fits_one_request(m)) {
-		cli_error(m->cli, "Too many changes for one request; send them in parts");
-		return 1;
-	}
+	if (m->collect_only)
+		return 0;
 	if (immediate ? send_all(m, &err) : dry_run(m, &err))
 		return print_refusal(m, adding, &err);
 	mgr_print_report(m);

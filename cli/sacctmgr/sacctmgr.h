@@ -162,6 +162,7 @@ struct mgr {
 	size_t words;
 	Mu__AccountsChange **change;
 	size_t changes;
+	bool collect_only;    /* mgr_commit leaves the changes and the report to the caller */
 	struct mu_buf report; /* what the changes do, for the user */
 	const char *line;
 	struct mu_json *model; /* while a listing is written as JSON or YAML; else NULL */
