@@ -1,4 +1,5 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
+#include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 #include "proto/value/power.h"
 #include "sched/job/errand.h"
@@ -164,6 +165,7 @@ static void components(const struct sch_state *st, const struct sch_job *j, Mu__
 		c->partition = (char *)sch__text(m->partition);
 		const Mu__JobSpec *spec = sch__spec_open(m->spec, arena);
 		c->name = spec->name;
+		c->n_variable = mu_component_variables(spec, arena, &c->variable);
 		c->account = (char *)sch__text(m->account);
 		c->qos = (char *)sch__text(m->qos);
 		SCH_SET(c, ntasks, mu_spec_counts_tasks(spec) ? m->ntasks : 0);

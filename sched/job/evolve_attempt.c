@@ -27,6 +27,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -480,7 +481,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	struct sch_run *run = fresh_run(st, j);
 	run->alloc = alloc;
 	run->alloc_count = run->open = count;
-	j->attempt++;
+	j->attempt = sch__next_attempt(j);
 	j->exclusive = exclusive;
 	j->cpus_total = 0;
 	j->end_state = 0;

@@ -3,6 +3,7 @@
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
@@ -213,11 +214,7 @@ void sch__array_new(struct sch_state *st, struct sch_job *j, const char *text)
 
 uint32_t sch__ids_left(const struct sch_state *st)
 {
-	const Mu__Config *c = sch__conf(st);
-	uint32_t last = c->max_job_id && c->max_job_id < UINT32_MAX - 1 ? c->max_job_id : UINT32_MAX - 1;
-	if (st->accounts.ranked && last > (1u << SCH_RANKED_ID_BITS) - 2)
-		last = (1u << SCH_RANKED_ID_BITS) - 2;
-	return st->cluster->next_job_id > last ? 0 : last - st->cluster->next_job_id + 1;
+	return sch__job_ids_left(st);
 }
 
 /* A record like J with the next id and no tasks yet, in no index. */
@@ -227,7 +224,7 @@ static struct sch_job *twin(struct sch_state *st, const struct sch_job *j)
 	assert(!j->run && !j->tallied);
 	*k = *j;
 	k->rec = (struct sch_rec){.kind = SCH_ROW_JOB, .change = UINT32_MAX};
-	k->id = st->cluster->next_job_id++;
+	sch__job_id_take(st, k);
 	k->queued = false;
 	k->errands = 0;
 	k->errand_node = NULL;
@@ -286,7 +283,8 @@ struct sch_job *sch__array_split(struct sch_state *st, struct sch_job *j, struct
 	struct sch_job *k = twin(st, j);
 	set_tasks(st, k, take);
 	a->refs++;
-	a->last_id = k->id;
+	if (k->id > a->last_id)
+		a->last_id = k->id;
 	index_record(st, k, true);
 	mu_map_put_u64(&st->jobs, k->id, k);
 	if (!mu_job_state_ended(k->state)) {

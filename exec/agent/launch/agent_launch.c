@@ -247,6 +247,8 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 		o->daemon_cgroup = mu_arena_strdup(arena, a->scope.daemon_path);
 	o->has_oom_kill_step = 1;
 	o->oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live);
+	if (job->spec->has_oom_kill_step && step != MU_STEP_EXTERN)
+		o->oom_kill_step = job->spec->oom_kill_step;
 	o->uid = job->uid;
 	o->gid = job->gid;
 	o->groups = job->groups;
