@@ -609,8 +609,7 @@ static void fill_fields(struct conf *c)
 	SET(complete_wait_sec, (uint32_t)mu_conf_number(config, MU_KEY_CompleteWait));
 	SET(unkillable_timeout_sec, (uint32_t)mu_conf_UnkillableStepTimeout(config));
 	SET(mail_waiting, mu_conf_program(config, MU_KEY_MailProg, 0) != NULL);
-	if (mu_conf_LaunchParameters_disable_send_gids(config))
-		SET(node_groups, true);
+	SET(is_current, true);
 	if (*mu_conf_PrologSlurmctld(config))
 		SET(prolog_slurmctld, true);
 	if (*mu_conf_EpilogSlurmctld(config))

@@ -149,7 +149,7 @@ bool mu_conf_word_given(const Mu__Config *config, enum mu_conf_word word)
 
 	if (row->kind == CONF_SUBSTRING || row->kind == CONF_EXACT)
 		return is_substring(mu_conf_text(config, row->key), row);
-	return find_given(config, word);
+	return (row->kind != CONF_NEW_FLAG || mu_conf_is_current(config)) && find_given(config, word);
 }
 
 int64_t mu_conf_word_number(const Mu__Config *config, enum mu_conf_word word)

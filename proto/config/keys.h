@@ -43,7 +43,8 @@ enum mu_conf_kind {
 	CONF_NUMBERS,
 	CONF_TEXT,
 	CONF_SUBSTRING,
-	CONF_EXACT
+	CONF_EXACT,
+	CONF_NEW_FLAG
 };
 enum mu_conf_use { CONF_USED, CONF_ALIAS, CONF_KEPT, CONF_GONE, CONF_HOST, CONF_CGROUP };
 enum mu_conf_trait {
@@ -78,6 +79,13 @@ int mu_conf_find_word(enum mu_conf_key key, const char *text);
 const char *mu_conf_stored(const Mu__Config *config, enum mu_conf_key key);
 /* The same for a NAME that comes from a user or from stored data. */
 const char *mu_conf_stored_by_name(const Mu__Config *config, const char *name);
+
+/* Whether the settings that version 0.2.0 ignored may act: CONFIG was read by a later version and, if it is the
+ * cluster's, activated at feature version 4 or above. An upgrade alone does not make it so. */
+static inline bool mu_conf_is_current(const Mu__Config *config)
+{
+	return config && config->is_current;
+}
 
 /* These accept a NULL CONFIG, and then give the default. */
 const char *mu_conf_text(const Mu__Config *config, enum mu_conf_key key);
@@ -122,6 +130,7 @@ bool mu_list_has(const char *list, const char *item);
 #define CONF__WORD_TEXT CONF__WORD_FLAG
 #define CONF__WORD_SUBSTRING CONF__WORD_FLAG
 #define CONF__WORD_EXACT CONF__WORD_FLAG
+#define CONF__WORD_NEW_FLAG CONF__WORD_FLAG
 
 #define MU_CONF_KEY(name, kind, low, high, words, unit, fallback, use, ...) CONF__IF_##use(CONF__##kind(name))
 #define MU_CONF_WORD(key, word, kind, ...) CONF__WORD_##kind(key##_##word)

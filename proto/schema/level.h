@@ -114,8 +114,10 @@ enum sch_level {
 	/* A JobSpec keeps its fields from SCH_SPEC_LEVEL_4_FIELD on; limits and priorities count a request as
 	 * placement does. */
 	SCH_LEVEL_REQUESTS = 4,
-	/* User names may have spaces inside; the configuration keeps node_groups. */
+	/* User names may have spaces inside. */
 	SCH_LEVEL_DIRECTORY = 4,
+	/* The configuration keeps is_current and named topologies. */
+	SCH_LEVEL_CURRENT_CONFIG = 4,
 	/* Pending jobs move from Slurm with their IDs; a node reports jobs of Slurm. */
 	SCH_LEVEL_MOVES = 4,
 	/* Job IDs wrap at MaxJobId. */

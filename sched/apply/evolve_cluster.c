@@ -338,6 +338,10 @@ static void drop_later_fields(Mu__Config *c, uint32_t level)
 {
 	if (level < SCH_LEVEL_BLOCKS)
 		c->n_block_size = 0;
+	if (level < SCH_LEVEL_CURRENT_CONFIG) {
+		c->has_is_current = c->is_current = false;
+		c->n_named_topology = 0;
+	}
 	for (size_t i = 0; level < SCH_LEVEL_GPU_SHARES && i < c->n_node; i++)
 		for (size_t g = 0; g < c->node[i]->n_gres; g++) {
 			c->node[i]->gres[g]->n_gpu_shares = 0;

@@ -20,8 +20,6 @@ void sch__merge(ProtobufCMessage *into, const ProtobufCMessage *from)
 void sch__strip(const struct sch_state *st, ProtobufCMessage *m)
 {
 	bool old_spec = m->descriptor == &mu__job_spec__descriptor && !sch__since(st, SCH_LEVEL_REQUESTS);
-	if (m->descriptor == &mu__config__descriptor && !sch__since(st, SCH_LEVEL_DIRECTORY))
-		((Mu__Config *)m)->has_node_groups = ((Mu__Config *)m)->node_groups = false;
 	m->n_unknown_fields = 0;
 	m->unknown_fields = NULL;
 	MU_FIELD_EACH(f, m) {

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 
 static int add_allowed_groups(void *names, const struct sch_key *key, const uint8_t *bytes, size_t len)
@@ -91,7 +92,8 @@ bool ctl_groups_update_jobs(const struct sch_state *st, int64_t now_usec, Mu__Or
 
 		if (order->phase != MU__PHASE__PHASE_RUN)
 			continue;
-		order->has_node_groups = order->node_groups = sch_config(st)->node_groups;
+		order->has_node_groups = order->node_groups =
+		    mu_conf_LaunchParameters_disable_send_gids(sch_config(st));
 		if (update_job(order, now_usec, arena))
 			continue;
 		order->has_wait_nodes = order->wait_nodes = true;
