@@ -262,6 +262,27 @@ void sch__due_set(struct sch_state *st, struct sch_job *j)
 	}
 }
 
+static bool holds_array_id(const struct sch_job *j)
+{
+	return j->array && j->array->id == j->id;
+}
+
+/* The record that has an array's ID is purged after the array's others. */
+static void keep_array_record(struct sch_state *st, uint32_t id)
+{
+	struct sch_job *j = sch__job(st, id);
+	uint8_t key[12];
+	if (!j || !holds_array_id(j) || !sch__since(st, SCH_LEVEL_COMMANDS))
+		return;
+	sch__pair_key(key, j->end_usec, j->id);
+	if (j->array->refs > 1 && mu_map_del(&st->tombs, key, sizeof(key))) {
+		j->outlives_tasks = true;
+	} else if (j->array->refs == 1 && j->outlives_tasks) {
+		j->outlives_tasks = false;
+		mu_map_put(&st->tombs, key, sizeof(key), j);
+	}
+}
+
 /* KillWait and OverTimeLimit are part of the moment: after a new configuration, or another partition's word.
  */
 void sch__due_again(struct sch_state *st)
@@ -272,6 +293,8 @@ void sch__due_again(struct sch_state *st)
 	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
 		int64_t moment = due_moment(st, j);
 		bool stands = j->due_key > 0;
+		if (holds_array_id(j))
+			keep_array_record(st, j->id);
 		if (moment == j->due_key || (!stands && j->state != JOB_RUNNING))
 			continue;
 		sch__pair_key(key, j->due_key, j->id);
@@ -309,10 +332,12 @@ void sch__tomb_in(struct sch_state *st, struct sch_job *j)
 		if (!m)
 			continue;
 		sch__pair_key(key, m->end_usec, m->id);
-		if (!mu_map_get(&st->tombs, key, sizeof(key)))
+		if (!mu_map_get(&st->tombs, key, sizeof(key)) && !(holds_array_id(m) && m->outlives_tasks))
 			st->tomb_tasks += sch__job_size(m);
 		mu_map_put(&st->tombs, key, sizeof(key), m);
 	}
+	if (j->array)
+		keep_array_record(st, j->array->id);
 }
 
 /* Out of the tombs, wherever it was. */
@@ -320,9 +345,9 @@ void sch__tomb_out(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
 	sch__pair_key(key, j->end_usec, j->id);
-	if (!mu_map_get(&st->tombs, key, sizeof(key)))
+	if (!mu_map_del(&st->tombs, key, sizeof(key)) && !(holds_array_id(j) && j->outlives_tasks))
 		return;
-	mu_map_del(&st->tombs, key, sizeof(key));
+	j->outlives_tasks = false;
 	st->tomb_tasks -= sch__job_size(j);
 }
 
@@ -336,7 +361,9 @@ bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec)
 	sch__steps_drop(st, j->id, UINT32_MAX);
 	mu_map_del_u64(&st->jobs, j->id);
 	st->job_tasks -= sch__job_size(j);
+	uint32_t family = sch__job_family(j);
 	sch__array_purge(st, j);
+	keep_array_record(st, family);
 	sch__gone(st, &j->rec);
 	return true;
 }
