@@ -562,6 +562,8 @@ static int read_window(struct sacct *s, struct mu_err *err)
 		mu_date_print(q->to_usec ? q->to_usec : now, &cli_zone, to);
 		return mu_fail(err, MU_EINVAL, "Start time (%s) requested is after end time (%s).", from, to);
 	}
+	if (q->to_usec && q->to_usec % 1000000 == 0)
+		q->to_usec += 999999; /* The window includes its last second. */
 	if (s->cli->verbose)
 		say_window(s, q->from_usec, q->to_usec ? q->to_usec : now);
 	return 0;

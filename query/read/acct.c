@@ -28,6 +28,12 @@ static bool overlaps(const struct answer *a, int64_t begin, int64_t end)
 	return (to == 0 || begin <= to) && (end == 0 || end >= from);
 }
 
+/* A state does not include the second in which it ends. */
+static bool state_overlaps(const struct answer *a, int64_t begin, int64_t end)
+{
+	return overlaps(a, begin, end ? end - end % 1000000 - 1 : 0);
+}
+
 /* With states a job must have been in one of them within the window; without, it must have touched the
  * window. */
 static bool in_window(const struct answer *a, const struct pick_job *job)
@@ -45,13 +51,13 @@ static bool in_window(const struct answer *a, const struct pick_job *job)
 		} else if (state == JOB_PENDING) {
 			/* While an earlier run lasted the job did not wait for this one. */
 			int64_t since = job->restarts && job->eligible_usec ? job->eligible_usec : born;
-			if (overlaps(a, since, job->start_usec ? job->start_usec : job->end_usec))
+			if (state_overlaps(a, since, job->start_usec ? job->start_usec : job->end_usec))
 				return true;
 		} else if (state == JOB_RUNNING || state == JOB_SUSPENDED) {
 			/* Of its pauses a row knows only when the last one began or ended. */
 			bool resumed = state == JOB_SUSPENDED && job->state == JOB_RUNNING;
 			if (job->start_usec && (state == JOB_RUNNING || job->suspend_usec) &&
-			    overlaps(a, job->start_usec, resumed ? job->suspend_usec : job->end_usec))
+			    state_overlaps(a, job->start_usec, resumed ? job->suspend_usec : job->end_usec))
 				return true;
 		} else if (job->state == state) {
 			if (!mu_job_state_ended(state) ? overlaps(a, born, 0)
