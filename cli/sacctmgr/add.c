@@ -8,6 +8,8 @@
 #include "cli/sacctmgr/select.h"
 #include "cli/sacctmgr/settings.h"
 
+enum { ACCOUNT_WIDTH = 20 };
+
 struct names {
 	char **name;
 	size_t count;
@@ -63,15 +65,19 @@ static int add_account_assoc(struct mgr *m, struct mgr_cluster *c, const char *n
 	Mu__AssocPut *p = mgr_new_assoc_put(m, name, NULL, NULL);
 	int rc = mgr_assoc_settings(m, p, NULL, false, err);
 
-	if (rc || mgr_assoc(m, c, name, NULL, NULL))
+	if (rc)
 		return rc;
+	if (mgr_assoc(m, c, name, NULL, NULL)) {
+		mgr_say(m, "%sAlready existing account %s on cluster %s\n", m->report.len ? "" : " ", name, c->name);
+		++*count;
+		return 0;
+	}
 	if (p->parent && !mgr_assoc(m, c, p->parent, NULL, NULL))
 		return mu_fail_cause(
 		    err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
-		    " Parent account '%s' doesn't exist on cluster %s\n"
-		    "        Contact your admin to add this account.\n No associations created.",
+		    " error: No parent account '%s' on cluster '%s'",
 		    p->parent, c->name);
-	mgr_say(m, "%s  A = %-10.10s C = %-10.10s\n", (*count)++ ? "" : " Associations\n", name, c->name);
+	mgr_say(m, "%s  C = %-10s A = %-20s\n", (*count)++ ? "" : " Associations =\n", c->name, name);
 	mgr_put_assoc(m, c, p);
 	return 0;
 }
@@ -94,10 +100,11 @@ static int add_account(struct mgr *m)
 				rc = add_account_assoc(m, m->cluster[k], accounts.name[i], &assocs, &err);
 	if (rc || mgr_assoc_settings(m, &shown, NULL, false, &err))
 		return mgr_fail(m, &err);
-	if (!m->changes)
-		return nothing_new(m);
+	if (!m->changes) {
+		mgr_print_report(m);
+		return 1;
+	}
 	if (mgr_sets_assoc(m, false) || mgr_has(m, F_DESCRIPTION) || mgr_has(m, F_ORGANIZATION)) {
-		shown.parent = shown.parent ? shown.parent : (char *)"root";
 		mgr_say(m, " Settings\n");
 		mgr_say_assoc_settings(m, &shown);
 	}
@@ -110,7 +117,7 @@ struct new_users {
 	struct names users, accounts, partitions, wckeys;
 	const char *default_account, *default_wckey, *admin;
 	size_t assocs, keys;
-	bool skipped; /* an account does not exist on one of the clusters */
+	const char *skipped; /* a line for each account that one of the clusters lacks */
 };
 
 static void add_user_records(struct mgr *m, const struct new_users *u)
@@ -126,9 +133,9 @@ static void add_user_records(struct mgr *m, const struct new_users *u)
 		p->has_admin = admin > 0;
 		p->admin = (uint32_t)admin;
 	}
-	if (!m->changes || !(u->default_account || u->default_wckey || u->admin))
+	if (!m->changes)
 		return;
-	mgr_say(m, " Settings =\n");
+	mgr_say(m, " Settings\n");
 	if (u->default_account)
 		mgr_say(m, "  Default Account = %s\n", u->default_account);
 	if (u->default_wckey)
@@ -142,11 +149,8 @@ static int add_user_assocs(struct mgr *m, struct new_users *u, struct mgr_cluste
 			   const char *user, struct mu_err *err)
 {
 	if (!mgr_assoc(m, c, account, NULL, NULL)) {
-		mgr_refuse(m->cli,
-			   " This account '%s' doesn't exist on cluster %s\n        Contact your admin to "
-			   "add this account.",
-			   account, c->name);
-		u->skipped = true;
+		u->skipped = mu_arena_printf(&m->cli->arena, "%sNo account %s on cluster %s, skipping.\n",
+					     u->skipped ? u->skipped : "", account, c->name);
 		return 0;
 	}
 	for (size_t i = 0; i < (u->partitions.count ? u->partitions.count : 1); i++) {
@@ -158,10 +162,8 @@ static int add_user_assocs(struct mgr *m, struct new_users *u, struct mgr_cluste
 			return rc;
 		if (mgr_assoc(m, c, account, user, p->partition))
 			continue;
-		mgr_say(m, "%s  U = %-9.9s A = %-10.10s C = %-10.10s", u->assocs++ ? "" : " Associations =\n",
-			user, account, c->name);
-		mgr_say(m, p->partition ? " P = %-10.10s\n" : "%s\n", p->partition ? p->partition : "");
-		mgr_put_assoc(m, c, p);
+		mgr_say(m, "%s", u->assocs++ ? "" : " Associations =\n");
+		mgr_say_assoc(m, mgr_put_assoc(m, c, p), ACCOUNT_WIDTH);
 	}
 	const char *old = mgr_default_account(m, c, user);
 
@@ -181,10 +183,9 @@ static void add_wckeys(struct mgr *m, struct new_users *u, const struct mgr_clus
 			continue;
 		p = p ? p : mgr_put_member(m, c, user);
 		MGR_PUSH(m, p->wckey_add, p->n_wckey_add, u->wckeys.name[i]);
-		mgr_say(m, "%s  U = %-9.9s W = %-10.10s C = %-10.10s\n", u->keys++ ? "" : " WCKeys =\n", user,
-			u->wckeys.name[i], c->name);
+		mgr_say(m, "%s  C = %-10s W = %-10s U = %-9s\n", u->keys++ ? "" : " Wckey(s)\n", c->name, u->wckeys.name[i], user);
 	}
-	if (p && (u->default_wckey || !member->default_wckey))
+	if (p)
 		p->default_wckey = (char *)(u->default_wckey ? u->default_wckey : p->wckey_add[0]);
 }
 
@@ -212,7 +213,8 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 
 	if (!u->users.count)
 		return mgr_refuse(m->cli, " Need name of user to add.");
-	for (size_t i = 0; i < u->accounts.count; i++)
+	/* Of several accounts, none is added if one is misspelt. */
+	for (size_t i = 0; i < u->accounts.count && u->accounts.count > 1; i++)
 		if (!mgr_account(m, u->accounts.name[i]))
 			return mgr_refuse(m->cli,
 					  " This account '%s' doesn't exist.\n        Contact your admin to "
@@ -224,7 +226,7 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 		bool known = mgr_user(m, name) != NULL;
 
 		if (!u->accounts.count && !u->admin && !(known && u->wckeys.count))
-			return mgr_refuse(m->cli, " Need name of account to add user to.");
+			return mgr_refuse(m->cli, " Need name of account or wckey to add.");
 		if (!known && cli_user_id(name, &uid, NULL) &&
 		    !mgr_confirm(m, mu_arena_printf(
 					&m->cli->arena,
@@ -233,6 +235,16 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 			return 1;
 	}
 	return -1;
+}
+
+static int no_user_added(struct mgr *m, const struct new_users *u)
+{
+	mu_buf_reset(&m->report);
+	mu_buf_str(&m->report, u->skipped ? u->skipped : "Request didn't affect anything\n");
+	mgr_say(m, "Nothing added.\nMake sure the accounts requested here have been added to the system/cluster. "
+		   "(sacctmgr add account...)\n");
+	mgr_print_report(m);
+	return 1;
 }
 
 static int add_user(struct mgr *m)
@@ -257,9 +269,12 @@ static int add_user(struct mgr *m)
 	if (mgr_check_clusters(m, &err) || add_memberships(m, &u, &err) ||
 	    mgr_assoc_settings(m, &shown, NULL, false, &err))
 		return mgr_fail(m, &err);
-	if (!m->changes || (u.skipped && !u.assocs && !u.keys))
-		return nothing_new(m);
-	if (u.accounts.count)
+	if (!m->changes || (u.skipped && !u.assocs))
+		return no_user_added(m, &u);
+	if (mgr_check_qos(m, &err))
+		return mgr_fail(m, &err);
+	mu_buf_str(&m->report, u.skipped ? u.skipped : "");
+	if (mgr_sets_assoc(m, false))
 		mgr_say(m, " Non Default Settings\n");
 	mgr_say_assoc_settings(m, &shown);
 	return mgr_commit(m, "users") || u.skipped;
@@ -317,6 +332,18 @@ static int add_coordinator(struct mgr *m)
 	return mgr_commit(m, "coordinator");
 }
 
+static void allow_default_qos(struct mgr *m, const struct mgr_assoc *root)
+{
+	const Mu__AssocRow *row = root->row;
+	Mu__AssocPut *p = mgr_new_assoc_put(m, row->account, NULL, NULL);
+
+	if (!row->default_qos || mgr_contains(row->qos, row->n_qos, row->default_qos))
+		return;
+	p->has_set_qos = p->set_qos = 1;
+	p->qos = mgr_list_value(m, row->qos, row->n_qos, &(struct mgr_word){.sign = '+', .value = row->default_qos}, &p->n_qos);
+	mgr_put_assoc(m, root->cluster, p);
+}
+
 static int add_cluster(struct mgr *m)
 {
 	struct names clusters = names_of(m, F_CLUSTER), added = {0};
@@ -343,7 +370,7 @@ static int add_cluster(struct mgr *m)
 		if (mgr_cluster_settings(m, c, false, &err) ||
 		    mgr_assoc_settings(m, root, mgr_assoc(m, c, "root", NULL, NULL), false, &err))
 			return mgr_fail(m, &err);
-		mgr_put_assoc(m, c, root);
+		allow_default_qos(m, mgr_put_assoc(m, c, root));
 	}
 	if (!root)
 		return 1;

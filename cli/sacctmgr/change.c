@@ -2,8 +2,10 @@
 #include "cli/sacctmgr/change.h"
 
 #include <poll.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <string.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "cli/client/ask.h"
@@ -20,6 +22,8 @@ Mu__AccountsChange *mgr_put(struct mgr *m, Mu__AccountsChange__KindCase kind)
 	Mu__AccountsChange *c = MGR_NEW(m, Mu__AccountsChange, MU__ACCOUNTS_CHANGE__INIT);
 
 	c->kind_case = kind;
+	if (m->origin)
+		mu_map_put_u64(&m->origins, (uintptr_t)c, (void *)m->origin);
 	MGR_PUSH(m, m->change, m->changes, c);
 	return c;
 }
@@ -120,7 +124,7 @@ static void follow(struct mgr *m, struct mgr_assoc *a, Mu__AssocPut *p)
 	}
 	if (p->n_qos_delta) /* Controllers below the catalog's feature version store only this. */
 		p->qos = mgr_qos_list(m, a, &p->n_qos);
-	a->changed = a->changed || p->parent || p->default_qos || p->set_qos;
+	a->changed = a->changed || p->create || p->parent || p->default_qos || p->set_qos;
 }
 
 struct mgr_assoc *mgr_put_assoc(struct mgr *m, struct mgr_cluster *c, Mu__AssocPut *p)
@@ -277,6 +281,17 @@ bool mgr_confirm(struct mgr *m, const char *question)
 
 	if (cli_args_has(m->args, OPT_mgr_immediate))
 		return true;
+	/* On a terminal one key answers. Ctrl-C is such a key, so that the settings are always restored. */
+	struct termios before, keys;
+	bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
+
+	if (terminal) {
+		keys = before;
+		keys.c_lflag &= ~(tcflag_t)(ICANON | ISIG);
+		keys.c_cc[VMIN] = 1;
+		keys.c_cc[VTIME] = 0;
+		tcsetattr(STDIN_FILENO, TCSANOW, &keys);
+	}
 	fprintf(m->cli->out, "%s (You have 30 seconds to decide)\n(N/y): ", question);
 	fflush(m->cli->out);
 	if (poll(&in, 1, ANSWER_MSEC) <= 0 || read(STDIN_FILENO, &answer, 1) != 1)
@@ -284,8 +299,11 @@ bool mgr_confirm(struct mgr *m, const char *question)
 	/* The rest of the line must not answer the next question. */
 	for (char rest = answer; rest != '\n' && poll(&in, 1, 0) > 0 && read(STDIN_FILENO, &rest, 1) == 1;)
 		continue;
-	if (!isatty(STDIN_FILENO))
-		fputc('\n', m->cli->out);
+	if (terminal)
+		tcsetattr(STDIN_FILENO, TCSANOW, &before);
+	fputc('\n', m->cli->out);
+	if (terminal && answer == (char)before.c_cc[VINTR])
+		raise(SIGINT);
 	return answer == 'y' || answer == 'Y';
 }
 
@@ -348,17 +366,51 @@ bool mgr_fits_one_request(const struct mgr *m)
 }
 
 /* Every version refuses the dry run's own change as unknown, but only after it has checked those before it. */
-static int dry_run(struct mgr *m, struct mu_err *err)
+static int check_changes(struct mgr *m, size_t first, size_t count, struct mu_err *err)
 {
-	size_t count = request_size(m, 0);
 	Mu__AccountsChange **change = mu_arena_alloc(&m->cli->arena, (count + 1) * sizeof *change);
 
-	memcpy(change, m->change, count * sizeof *change);
+	memcpy(change, m->change + first, count * sizeof *change);
 	change[count] = MGR_NEW(m, Mu__AccountsChange, MU__ACCOUNTS_CHANGE__INIT);
 	change[count]->kind_case = MU__ACCOUNTS_CHANGE__KIND_DRY_RUN;
 	int rc = send_changes(m, change, count + 1, err);
 
 	return rc && err->cause == MU_CAUSE_UNKNOWN_CHANGE ? 0 : rc;
+}
+
+/* The controller has refused COUNT changes from FIRST on. If they come from a file, finds the line by bisection. */
+static void name_origin(struct mgr *m, size_t first, size_t count, struct mu_err *err)
+{
+	size_t accepted = 0, refused = count + 1;
+
+	if (!m->origins.count || err->code == MU_ECONNECT || err->code == MU_ETIMEOUT)
+		return;
+	while (accepted + 1 < refused) {
+		struct mu_err why = {0};
+		size_t middle = (accepted + refused) / 2;
+		int rc = check_changes(m, first, middle, &why);
+
+		if (rc && rc != err->code)
+			return;
+		if (rc)
+			refused = middle;
+		else
+			accepted = middle;
+	}
+	const char *origin = accepted < count ? mu_map_get_u64(&m->origins, (uintptr_t)m->change[first + accepted]) : NULL;
+
+	if (origin)
+		mu_wrap(err, "%s", origin);
+}
+
+static int dry_run(struct mgr *m, struct mu_err *err)
+{
+	size_t count = request_size(m, 0);
+	int rc = check_changes(m, 0, count, err);
+
+	if (rc)
+		name_origin(m, 0, count, err);
+	return rc;
 }
 
 static int send_all(struct mgr *m, struct mu_err *err)
@@ -372,8 +424,10 @@ static int send_all(struct mgr *m, struct mu_err *err)
 				  "The first %zu of %zu changes were made; correct the following and repeat "
 				  "the command",
 				  done, m->changes);
-		if (rc)
+		if (rc) {
+			name_origin(m, done, count, err);
 			return rc;
+		}
 	}
 	return 0;
 }

@@ -102,10 +102,14 @@ GET(flags)
 {
 	if (c->qos)
 		mgr_qos_flags_text(c->qos->flag, c->qos->n_flag, out);
-	else
-		text(out, c->account && c->account->users_are_coords && !(c->shown && c->shown->user)
-			      ? "UsersAreCoords"
-			      : c->text[T_FLAGS]);
+	else if (!c->assoc && !c->account)
+		text(out, c->text[T_FLAGS]);
+	else if (mgr_is_deleted(c->m, c->assoc ? (const void *)c->assoc->row : c->account))
+		text(out, "Deleted");
+	else if (c->account && c->account->users_are_coords && !(c->shown && c->shown->user))
+		text(out, "UsersAreCoords");
+	else if (c->entity != MGR_CLUSTER)
+		text(out, "None");
 }
 /* Of a user the accounts, of an account the users. */
 GET(coordinators)
@@ -226,9 +230,7 @@ GET(parent)
 GET(parent_id)
 {
 	if (c->assoc)
-		mu_buf_printf(out, "%u",
-			      c->assoc->parent && !mgr_has(c->m, F_NO_PARENT) ? c->assoc->parent->row->id
-									      : 0);
+		mu_buf_printf(out, "%u", c->assoc->parent ? c->assoc->parent->row->id : 0);
 }
 GET(comment)
 {

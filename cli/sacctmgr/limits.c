@@ -86,7 +86,7 @@ void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out)
 		mu_buf_printf(out, "%s%s=", last ? "," : "", next->name);
 		last = next->name;
 		if (strcmp(next->name, "mem") == 0 && next->count > 0) {
-			mu_mem_print((uint64_t)next->count, 0, memory);
+			mu_mem_display((uint64_t)next->count, 0, memory);
 			mu_buf_str(out, memory);
 		} else {
 			mu_buf_printf(out, "%" PRId64, next->count);

@@ -3,10 +3,12 @@
 
 #include <string.h>
 
+#include "cli/client/message.h"
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/limits.h"
 #include "cli/sacctmgr/select.h"
 #include "cli/sacctmgr/settings.h"
+#include "proto/schema/level.h"
 
 enum { ACCOUNT_WIDTH = 20 };
 
@@ -22,6 +24,8 @@ static bool inherits(const Mu__AssocRow *row, const struct mgr_word *w)
 		return !row->priority && !row->zero_priority;
 	case F_QOS:
 		return !row->n_qos || row->n_qos_delta;
+	case F_PARENT:
+		return true;
 	case F_DEFAULT_QOS:
 		return !row->default_qos;
 	default:
@@ -52,7 +56,7 @@ static void say_heirs(struct mgr *m, size_t index)
 			mgr_say_assoc(m, m->assoc[i], ACCOUNT_WIDTH);
 }
 
-static int check_move(struct mgr *m, const struct mgr_assoc *a, const char *name, struct mu_err *err)
+static int prepare_move(struct mgr *m, const struct mgr_assoc *a, const char *name, struct mu_err *err)
 {
 	const struct mgr_assoc *parent = mgr_assoc(m, a->cluster, name, NULL, NULL);
 
@@ -64,10 +68,17 @@ static int check_move(struct mgr *m, const struct mgr_assoc *a, const char *name
 		    err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
 		    " Parent Account %s doesn't exist on cluster %s; name the others with Cluster=.", name,
 		    a->cluster->name);
-	if (mgr_below(parent, a))
-		return mu_fail(err, MU_EINVAL,
-			       "Account %s cannot move below %s, which lies below it; move %s first",
-			       a->row->account, name, name);
+	if (!mgr_below(parent, a))
+		return 0;
+	if (parent == a || !a->parent)
+		return mu_fail(err, MU_EINVAL, "Account %s cannot move below %s", a->row->account, name);
+	/* The new parent takes A's place. Current controllers do that themselves, as part of the same change. */
+	Mu__AssocPut *lift = mgr_new_assoc_put(m, name, NULL, NULL);
+
+	lift->parent = a->parent->row->account;
+	mgr_put_assoc(m, a->cluster, lift);
+	if (a->cluster->local && m->level >= SCH_LEVEL_ACCOUNTING)
+		m->changes--;
 	return 0;
 }
 
@@ -99,7 +110,7 @@ static int modify_assocs(struct mgr *m, enum mgr_entity e, const char *heading, 
 		int rc = mgr_assoc_settings(m, p, chosen[i], true, err);
 
 		if (!rc && p->parent)
-			rc = check_move(m, chosen[i], p->parent, err);
+			rc = prepare_move(m, chosen[i], p->parent, err);
 		if (rc)
 			return rc;
 		mgr_put_assoc(m, chosen[i]->cluster, p);
@@ -264,5 +275,9 @@ int mgr_modify(struct mgr *m, enum mgr_entity e)
 
 	if (rc)
 		return mgr_fail(m, &err);
+	if (!m->changes && (e == MGR_ACCOUNT || e == MGR_USER) && mgr_sets_assoc(m, true) && !m->collect_only) {
+		cli_error(m->cli, "Request didn't affect anything");
+		return mgr_refuse(m->cli, " Error with request: Data has not changed since time specified");
+	}
 	return m->changes ? mgr_commit(m, NULL) : mgr_nothing(m, "Nothing modified");
 }

@@ -111,7 +111,7 @@ static int add_shares(struct mgr *m, Mu__ResourceRecord *r, struct mu_err *err)
 		share->cluster = cluster[i];
 		rc = read_number(m, F_ALLOWED, false, "Allowed", &share->has_allowed, &share->allowed, err);
 		MGR_PUSH(m, r->share, r->n_share, share);
-		mgr_say(m, "   Cluster - %s\t%u%s\n", share->cluster, share->allowed, r->absolute ? "" : "%");
+		mgr_say(m, "   Cluster - %s\t%u\n", share->cluster, share->allowed);
 	}
 	return rc;
 }
@@ -119,15 +119,17 @@ static int add_shares(struct mgr *m, Mu__ResourceRecord *r, struct mu_err *err)
 static void say_settings(struct mgr *m, const Mu__ResourceRecord *r, bool created)
 {
 	mgr_say(m, " Settings\n");
-	if (created)
-		mgr_say(m, "  Name           = %s\n", r->name);
+	mgr_say(m, "  Name           = %s\n", r->name);
 	mgr_say(m, "  Server         = %s\n", r->server);
 	if (created)
 		mgr_say(m, "  Description    = %s\n", r->description);
 	if (mgr_has(m, F_SERVER_TYPE))
 		mgr_say(m, "  ServerType     = %s\n", r->server_type);
-	if (mgr_has(m, F_COUNT))
-		mgr_say(m, "  Count          = %u\n", r->count);
+	mgr_say(m, "  Count          = %u\n", r->count);
+	if (!created || mgr_has(m, F_LAST_CONSUMED))
+		mgr_say(m, "  LastConsumed   = %u\n", r->last_consumed);
+	if (!created || mgr_has(m, F_FLAGS))
+		mgr_say(m, "  Flags          = %s\n", r->absolute ? "Absolute" : "(null)");
 	mgr_say(m, "  Type           = License\n");
 }
 

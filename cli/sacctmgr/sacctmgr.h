@@ -47,7 +47,7 @@ enum verb {
 	V_MODE,
 	V_END
 };
-/* Keywords of the command line. At most 64: sets of them are bit masks. */
+/* Keywords of the command line. At most 128: sets of them are bit masks. */
 enum mgr_field {
 	F_CLUSTER,
 	F_ACCOUNT,
@@ -112,6 +112,7 @@ enum mgr_field {
 	F_NO_PARENT,
 	F_NO_LIMITS,
 	F_RAW_QOS,
+	F_WITH_DELETED,
 	F_IGNORED,
 	F_UNKNOWN
 };
@@ -162,6 +163,8 @@ struct mgr {
 	size_t words;
 	Mu__AccountsChange **change;
 	size_t changes;
+	const char *origin;	/* "FILE:LINE" of the changes that are being collected, or NULL */
+	struct mu_map origins; /* the same of each change, by its address */
 	bool collect_only;    /* mgr_commit leaves the changes and the report to the caller */
 	struct mu_buf report; /* what the changes do, for the user */
 	const char *line;
@@ -229,7 +232,7 @@ char **mgr_qos_list(const struct mgr *m, const struct mgr_assoc *a, size_t *ret_
 const Mu__AssocRow *mgr_inherited(const struct mgr *m, const struct mgr_assoc *a);
 bool mgr_below(const struct mgr_assoc *a, const struct mgr_assoc *top); /* or TOP itself */
 bool mgr_coordinates(const struct mgr *m, const char *user, const char *account, bool inherited);
-/* Fails if a changed association, or one below it, is left without any QOS or without access to its default. */
+/* Fails if a changed association, or one below it, is left without access to its default QOS. */
 int mgr_check_qos(struct mgr *m, struct mu_err *err);
 
 /* ---- sacctmgr_list.c ---- */

@@ -8,6 +8,7 @@
 
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
+#include "cli/client/message.h"
 #include "proto/config/conf.h"
 #include "proto/schema/level.h"
 
@@ -299,6 +300,69 @@ static void note_catalog(struct mgr *m, const struct rows *rows)
 	qsort(m->cluster, m->clusters, sizeof *m->cluster, by_cluster_name);
 }
 
+static int query_deleted(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor *type, struct rows *ret,
+			 struct mu_err *err)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+
+	ask.has_what = ask.has_deleted = ask.deleted = 1;
+	ask.what = what;
+	int rc = cli_query_all(m->cli, &ask, type, &ret->row, &ret->count, err);
+
+	for (size_t i = 0; !rc && i < ret->count; i++)
+		mu_map_put_u64(&m->deleted, (uintptr_t)ret->row[i], m);
+	return rc;
+}
+
+static int by_account_name(const void *x, const void *y)
+{
+	return strcmp((*(Mu__AccountRow *const *)x)->name, (*(Mu__AccountRow *const *)y)->name);
+}
+
+static int by_user_name(const void *x, const void *y)
+{
+	return strcmp((*(Mu__UserRow *const *)x)->name, (*(Mu__UserRow *const *)y)->name);
+}
+
+/* Adds the last record of each name that has no current one. */
+static int load_deleted(struct mgr *m, struct mu_err *err)
+{
+	struct rows accounts = {0}, users = {0}, qos = {0}, assocs = {0};
+	int rc = query_deleted(m, MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, &accounts, err);
+
+	rc = rc ? rc : query_deleted(m, MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, &users, err);
+	rc = rc ? rc : query_deleted(m, MU__WHAT__WHAT_QOS, &mu__qos_row__descriptor, &qos, err);
+	rc = rc ? rc : query_deleted(m, MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, &assocs, err);
+	if (rc)
+		return rc;
+	for (size_t i = accounts.count; i-- > 0;)
+		if (!mgr_account(m, ((Mu__AccountRow *)accounts.row[i])->name))
+			mgr_note_account(m, accounts.row[i]);
+	for (size_t i = qos.count; i-- > 0;)
+		if (!mgr_qos(m, ((Mu__QosRow *)qos.row[i])->name))
+			mgr_note_qos(m, qos.row[i]);
+	for (size_t i = users.count; i-- > 0;) {
+		Mu__UserRow *user = users.row[i];
+
+		user->default_account = NULL;
+		if (!mgr_user(m, user->name))
+			mgr_note_user(m, user);
+	}
+	for (size_t i = assocs.count; i-- > 0;) {
+		Mu__AssocRow *row = assocs.row[i];
+
+		if (!mgr_assoc(m, m->local, row->account, row->user, row->partition))
+			mgr_note_assoc(m, m->local, row);
+	}
+	if (accounts.count)
+		qsort(m->account, m->accounts, sizeof *m->account, by_account_name);
+	if (users.count)
+		qsort(m->user, m->users, sizeof *m->user, by_user_name);
+	if (qos.count)
+		qsort(m->qos, m->qoses, sizeof *m->qos, by_qos_id);
+	return 0;
+}
+
 int mgr_load(struct mgr *m, struct mu_err *err)
 {
 	struct rows state = {0}, accounts = {0}, users = {0}, qos = {0}, assocs = {0}, catalog = {0};
@@ -331,8 +395,13 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	for (size_t i = 0; i < assocs.count; i++)
 		mgr_note_assoc(m, m->local, assocs.row[i]);
 	note_catalog(m, &catalog);
+	if (mgr_has(m, F_WITH_DELETED) && m->level >= SCH_LEVEL_ACCOUNTING)
+		rc = load_deleted(m, err);
+	else if (mgr_has(m, F_WITH_DELETED))
+		cli_warning(m->cli, "WithDeleted needs feature version %d: use --at TIME to see deleted records",
+			    SCH_LEVEL_ACCOUNTING);
 	order_tree(m);
-	return 0;
+	return rc;
 }
 
 int mgr_match(const char *names, const char *key, size_t len)
@@ -368,6 +437,7 @@ void mgr_done(struct mgr *m)
 {
 	mu_map_clear(&m->index);
 	mu_map_clear(&m->deleted);
+	mu_map_clear(&m->origins);
 	mu_buf_free(&m->report);
 }
 

@@ -552,7 +552,10 @@ static int load_lines(struct loading *l, const char *text, bool first_pass, stru
 	for (unsigned number = 1; rest; number++) {
 		struct mu_err why = {0};
 		const char *line = trim(strsep(&rest, "\n"));
+
+		l->m->origin = mu_arena_printf(&l->m->cli->arena, "%s:%u", l->file, number);
 		int rc = *line ? load_line(l, line, first_pass, &why) : 0;
+		l->m->origin = NULL;
 		const char *odd = rc ? mu_text_confusable(line, strlen(line)) : NULL;
 
 		if (rc)

@@ -76,10 +76,12 @@ static const struct {
 		{F_OWN_LIMITS, "WOPLimits", 4},
 		{F_NO_LIMITS, "WOLimits", 3},
 		{F_RAW_QOS, "WithRawQOSLevel", 5},
-		{F_IGNORED, "WithDeleted All_Time All_Clusters", 5}};
+		{F_WITH_DELETED, "WithDeleted", 5},
+		{F_IGNORED, "All_Time All_Clusters", 5}};
 
-_Static_assert(F_UNKNOWN <= 64, "each field needs a bit in a 64-bit mask");
-#define BIT(name) (UINT64_C(1) << F_##name)
+typedef unsigned __int128 field_set;
+_Static_assert(F_UNKNOWN <= 128, "each field needs a bit");
+#define BIT(name) ((field_set)1 << F_##name)
 #define LIMITS (BIT(LIMIT) | BIT(PRIORITY) | BIT(RAW_USAGE))
 #define OF_ASSOC (LIMITS | BIT(SHARES) | BIT(QOS) | BIT(DEFAULT_QOS) | BIT(COMMENT))
 #define OF_QOS                                                                                    \
@@ -100,9 +102,9 @@ _Static_assert(F_UNKNOWN <= 64, "each field needs a bit in a 64-bit mask");
  * over would let a change reach everybody. */
 static const struct {
 	enum mgr_field own; /* what Name and a bare word stand for */
-	uint64_t chooses;   /* conditions */
-	uint64_t sets;
-	uint64_t adds; /* beside those of set */
+	field_set chooses;   /* conditions */
+	field_set sets;
+	field_set adds; /* beside those of set */
 } takes[MGR_WCKEY + 1] = {
     [MGR_ACCOUNT] = {F_ACCOUNT, AMONG | OF_ACCOUNT, OF_ASSOC | OF_ACCOUNT | BIT(PARENT), 0},
     [MGR_ASSOC] = {F_ID, AMONG, 0, 0},
@@ -130,9 +132,9 @@ static const struct {
     [MGR_WCKEY] = {F_WCKEY, BIT(USER) | BIT(ID), 0, 0},
 };
 
-static uint64_t taken(enum mgr_entity e, enum verb v, bool set)
+static field_set taken(enum mgr_entity e, enum verb v, bool set)
 {
-	uint64_t names = BIT(NAME) | BIT(CLUSTER) | UINT64_C(1) << takes[e].own;
+	field_set names = BIT(NAME) | BIT(CLUSTER) | (field_set)1 << takes[e].own;
 
 	if (set)
 		return takes[e].sets;
@@ -142,7 +144,7 @@ static uint64_t taken(enum mgr_entity e, enum verb v, bool set)
 }
 
 /* The keyword in ALLOWED that the first LEN bytes of KEY name. */
-static enum mgr_field field_of(const char *key, size_t len, uint64_t allowed)
+static enum mgr_field field_of(const char *key, size_t len, field_set allowed)
 {
 	enum mgr_field first = F_UNKNOWN, only = F_UNKNOWN;
 	unsigned count = 0;
@@ -162,7 +164,7 @@ static enum mgr_field field_of(const char *key, size_t len, uint64_t allowed)
 }
 
 static struct mgr_word word_among(const char *key, size_t len, const char *value, enum mgr_entity e,
-				  uint64_t allowed)
+				  field_set allowed)
 {
 	struct mgr_word w = {.sign = '=', .value = value};
 
@@ -213,7 +215,7 @@ static const char *unquote(struct mgr *m, const char *value)
 }
 
 /* A word without "=": a switch, or the name of what is meant. */
-static struct mgr_word bare(struct mgr *m, const char *word, enum mgr_entity e, uint64_t allowed)
+static struct mgr_word bare(struct mgr *m, const char *word, enum mgr_entity e, field_set allowed)
 {
 	size_t len = strlen(word);
 
@@ -280,10 +282,9 @@ int mgr_parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum ver
 			return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
 					     " AdminLevel must be None, Operator or Administrator, not '%s'",
 					     w->value);
-		/* Released versions accept both, so they are not errors. */
-		if (w->field == F_IGNORED && mgr_match("WithDeleted", word, len) < 2)
-			cli_warning(m->cli,
-				    "WithDeleted is not supported: use --at TIME to see deleted records");
+		if (w->field == F_WITH_DELETED && v != V_LIST)
+			w->field = F_IGNORED;
+		/* Released versions accept it, so it is not an error. */
 		if (w->field == F_EVENT && tolower((unsigned char)*w->value) == 'c')
 			cli_warning(m->cli, "Event=Cluster is not supported: use sinfo --at TIME to see "
 					    "earlier nodes");

@@ -301,8 +301,13 @@ int mgr_inventory(struct mgr *m, struct mgr_inventory *v, struct mu_err *err)
 	char **name = cli_split(arena, mu_arena_printf(arena, "cpu,mem,energy,node,billing,fs/disk,vmem,pages,%s",
 						       mu_conf_AccountingStorageTRES(mgr_config(m))), &n);
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		count_tres(m, v, name[i], 0, true);
+		if (strcmp(name[i], "gres/gpu") == 0) {
+			count_tres(m, v, "gres/gpumem", 0, true);
+			count_tres(m, v, "gres/gpuutil", 0, true);
+		}
+	}
 	name = cli_split(arena, mu_conf_Licenses(mgr_config(m)), &n);
 	for (size_t i = 0; i < n; i++) {
 		int len = (int)strcspn(name[i], ":=");
@@ -397,7 +402,7 @@ static const char *default_format(struct mgr *m, enum mgr_entity e)
 			"GrpTRESMins,GrpTRESRunMins,GrpJobs,GrpSubmit,GrpWall,MaxTRES,MaxTRESPerNode,MaxTRESMins,MaxWall,"
 			"MaxTRESPU,MaxJobsPU,MaxSubmitPU,MaxTRESPA,MaxTRESRunMinsPA,MaxTRESRunMinsPU,MaxJobsPA,MaxSubmitPA,MinTRES",
 	    [MGR_RESERVATION] = "Cluster,Name%15,TRES%30,Start,End,UnusedWall",
-	    [MGR_RESOURCE] = "Name,Server,Type,Count,Allocated,ServerType",
+	    [MGR_RESOURCE] = "Name,Server,Type,Count,LastConsumed,Allocated,ServerType",
 	    [MGR_TRANSACTION] = "Time,Action,Actor,Where,Info",
 	    [MGR_TRES] = "Type,Name%15,ID",
 	    [MGR_WCKEY] = "WCKey,Cluster,User"};
@@ -407,8 +412,8 @@ static const char *default_format(struct mgr *m, enum mgr_entity e)
 		format = e == MGR_ASSOC ? "Cluster,Account,User,Partition" : "Cluster,ControlHost,ControlPort,RPC";
 	if (e == MGR_CLUSTER && mgr_has(m, F_WITH_FED))
 		more = ",Federation,ID,Features,FedState";
-	if (e == MGR_RESOURCE && mgr_has(m, F_WITH_CLUSTERS))
-		more = ",Cluster,Allowed";
+	if (e == MGR_RESOURCE)
+		more = mgr_has(m, F_WITH_CLUSTERS) ? ",Cluster,Allowed,Flags" : ",Flags";
 	if (e == MGR_TRANSACTION && with_assoc(m))
 		more = ",User,Account,Cluster";
 	return mu_arena_printf(&m->cli->arena, "%s%s", format, more);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/client/message.h"
+#include "proto/schema/level.h"
 #include "proto/value/inherit.h"
 
 char **mgr_qos_list(const struct mgr *m, const struct mgr_assoc *a, size_t *ret_count)
@@ -72,6 +73,14 @@ static bool is_affected(const struct mgr_assoc *a)
 	return a != NULL;
 }
 
+/* False also if PrivateData hides the list that A's is relative to. */
+static bool has_qos_list(const struct mgr_assoc *a)
+{
+	while (a && (!a->row->n_qos || a->row->n_qos_delta))
+		a = a->parent;
+	return a != NULL;
+}
+
 int mgr_check_qos(struct mgr *m, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf lines = {0};
@@ -80,10 +89,12 @@ int mgr_check_qos(struct mgr *m, struct mu_err *err)
 		const struct mgr_assoc *a = m->assoc[i];
 		const Mu__AssocRow *row = is_affected(a) && !a->removed ? mgr_inherited(m, a) : NULL;
 
-		if (row && !row->n_qos && row->n_qos_delta)
+		if (row && !row->n_qos && row->n_qos_delta && m->level < SCH_LEVEL_ACCOUNTING)
 			return mu_fail(err, MU_EQOS, "No QOS would be left for %s; add another QOS first",
 				       row->user ? row->user : row->account);
-		if (!row || !row->default_qos || !row->n_qos || mgr_contains(row->qos, row->n_qos, row->default_qos))
+		if (row && !row->id && !row->user)
+			continue; /* A new account runs no jobs; its users are checked. */
+		if (!row || !row->default_qos || !has_qos_list(a) || mgr_contains(row->qos, row->n_qos, row->default_qos))
 			continue;
 		mu_buf_printf(&lines, "  DefQOS = %-10s C = %-10s A = %-20s", row->default_qos, a->cluster->name, row->account);
 		if (row->user)

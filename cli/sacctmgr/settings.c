@@ -131,9 +131,11 @@ static int set_qos_list(struct mgr *m, Mu__AssocPut *p, const struct mgr_assoc *
 	if (!relative || p->n_qos) {
 		p->n_qos_delta = 0;
 		p->qos = mgr_list_value(m, p->qos, p->n_qos, w, &p->n_qos);
-		if (relative && !p->n_qos)
-			return mu_fail(err, MU_EQOS, "No QOS would be left for %s; add another QOS first",
-				       p->user ? p->user : p->account);
+		/* An emptied list is inherited again. The root has none to inherit, and no list would allow all. */
+		if (relative && !p->n_qos && old && !p->user && strcmp(p->account, "root") == 0) {
+			p->qos_delta = name;
+			p->n_qos_delta = n;
+		}
 		return check_qos_names(m, w, err);
 	}
 	char **delta = mu_arena_alloc(&m->cli->arena, (p->n_qos_delta + n + 1) * sizeof *delta);

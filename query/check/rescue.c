@@ -142,7 +142,7 @@ int view_rescue(struct view *from, struct view *to, keep_sign sign, void *arg, u
 {
 	struct copy copies[] = {{from, to, VIEW_META, "K", {0}},
 				{from, to, VIEW_HIST, NULL, {0}},
-				{from, to, VIEW_INDEX, "JNVXBbP", {0}},
+				{from, to, VIEW_INDEX, "DJNVXBbP", {0}},
 				{from, to, VIEW_BLOB, NULL, {0}}};
 	struct sch_state *st = NULL;
 	int code = view_load_state(from, &st, err);

@@ -5,6 +5,7 @@
 #include "proto/schema/reservation.pb-c.h"
 #include "query/read/answer.h"
 #include "query/read/private.h"
+#include "query/store/deleted.h"
 #include "query/store/store.h"
 
 bool answer_hides(const struct answer *a, unsigned private_bit)
@@ -64,17 +65,58 @@ static int add_catalog_row(void *arg, struct mu_view key, struct mu_view row, st
 	return answer_plain(a, key, row);
 }
 
+static int add_qos(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	return answer_plain(arg, key, row);
+}
+
+/* SINK gets each row's key followed by a NUL and the position of the deletion. */
+static int each_deleted(struct answer *a, uint8_t kind, source_sink sink)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf from = {0};
+	const uint8_t head[] = {VIEW_DELETED_INDEX, kind}, to[] = {VIEW_DELETED_INDEX, kind + 1};
+	struct mu_view after = answer_page_key(a);
+	int code = 0;
+
+	mu_buf_add(&from, head, sizeof head);
+	if (after.len) {
+		mu_buf_add(&from, after.data, after.len);
+		mu_buf_add(&from, "", 1);
+	}
+	view__scan(a->source.v, a->source.snapshot, VIEW_INDEX, (struct mu_view){from.data, from.len},
+		   (struct mu_view){to, sizeof to}, &scan);
+	for (; !code && view__scan_valid(&scan); view__scan_next(&scan)) {
+		struct mu_view key = view__scan_key(&scan);
+
+		if (key.len > sizeof head + VIEW_DELETED_TAIL && mu_get_be64(key.data + key.len - 8) <= a->source.pos)
+			code = sink(a, (struct mu_view){key.data + sizeof head, key.len - sizeof head},
+				    view__scan_value(&scan), a->err);
+	}
+	return code ? code : view__scan_end(&scan, "reading deleted records", a->err);
+}
+
+static int each_row(struct answer *a, uint8_t kind, source_sink sink)
+{
+	if (a->query->deleted)
+		return each_deleted(a, kind, sink);
+	return source_each(&a->source, kind, (struct mu_view){0}, answer_page_key(a), sink, a, a->err);
+}
+
 int answer_people(struct answer *a)
 {
-	struct mu_view all = {0}, after = answer_page_key(a);
-
-	if (a->query->what == MU__WHAT__WHAT_ACCOUNTS)
-		return source_each(&a->source, SCH_ROW_ACCOUNT, all, after, add_account, a, a->err);
-	if (a->query->what == MU__WHAT__WHAT_USERS)
-		return source_each(&a->source, SCH_ROW_USER, all, after, add_user, a, a->err);
-	if (a->query->what == MU__WHAT__WHAT_CATALOG)
-		return source_each(&a->source, SCH_ROW_CATALOG, all, after, add_catalog_row, a, a->err);
-	return source_each(&a->source, SCH_ROW_ASSOC, all, after, add_assoc, a, a->err);
+	switch (a->query->what) {
+	case MU__WHAT__WHAT_ACCOUNTS:
+		return each_row(a, SCH_ROW_ACCOUNT, add_account);
+	case MU__WHAT__WHAT_USERS:
+		return each_row(a, SCH_ROW_USER, add_user);
+	case MU__WHAT__WHAT_CATALOG:
+		return each_row(a, SCH_ROW_CATALOG, add_catalog_row);
+	case MU__WHAT__WHAT_QOS:
+		return each_row(a, SCH_ROW_QOS, add_qos);
+	default:
+		return each_row(a, SCH_ROW_ASSOC, add_assoc);
+	}
 }
 
 static bool admits_user(const struct query_rights *r, const Mu__ReservationRow *v)

@@ -339,9 +339,8 @@ static int answer_what(struct answer *a)
 	case MU__WHAT__WHAT_USERS:
 	case MU__WHAT__WHAT_ASSOCS:
 	case MU__WHAT__WHAT_CATALOG:
-		return answer_people(a);
 	case MU__WHAT__WHAT_QOS:
-		return answer_all(a, SCH_ROW_QOS, add_any);
+		return answer_people(a);
 	case MU__WHAT__WHAT_MOMENTS:
 		return answer_moments(a);
 	case MU__WHAT__WHAT_ACTS:

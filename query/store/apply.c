@@ -11,6 +11,7 @@
 #include "query/store/batch.h"
 #include "query/store/blob.h"
 #include "query/store/ckpt.h"
+#include "query/store/deleted.h"
 #include "query/store/hist.h"
 #include "query/store/imported.h"
 #include "query/store/live_view.h"
@@ -95,6 +96,8 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, s
 		code = view__imported(b, entry, err);
 	if (code == 0)
 		code = view__moments(b, entry, err);
+	if (code == 0)
+		code = view__deleted(b, entry, err);
 	if (code)
 		return code;
 	for (size_t i = 0; i < entry->row_count; i++) {
@@ -105,7 +108,7 @@ static int apply_history(struct view_batch *b, const struct view_entry *entry, s
 				       row->key.kind);
 		/* Only these kinds are looked up again while the batch is being built. */
 		if (row->key.kind == SCH_ROW_JOB || row->key.kind == SCH_ROW_STEP ||
-		    row->key.kind == SCH_ROW_USER || row->key.kind == SCH_ROW_NODE ||
+		    view__keeps_deleted(row->key.kind) || row->key.kind == SCH_ROW_NODE ||
 		    row->key.kind == SCH_ROW_RESERVATION)
 			view__pending_put(b, row->key.kind, row->key.bytes, row->key.len, row->row,
 					  row->gone);

@@ -31,7 +31,7 @@ static const struct {
 		{VIEW_CKPT, "", true},	   {VIEW_ENTRY, "", true},  {VIEW_INDEX, "T", true},
 		{VIEW_HIST, "", false},	   {VIEW_INDEX, "J", true}, {VIEW_INDEX, "N", true},
 		{VIEW_INDEX, "V", true},   {VIEW_INDEX, "X", true}, {VIEW_BLOB, "", false},
-		{VIEW_INDEX, "B", false},  {VIEW_INDEX, "P", false}};
+		{VIEW_INDEX, "B", false},  {VIEW_INDEX, "P", false}, {VIEW_INDEX, "D", true}};
 enum { SECTIONS = sizeof sections / sizeof sections[0] };
 
 /* The position that a key tells of. */

@@ -130,10 +130,9 @@ static bool may_put(const struct outlook *o, const Mu__AssocPut *p)
 }
 
 /* The list of A, or the one that it inherits, has QOS; without any list all are allowed. */
-static bool allows(const struct sch_assoc *a, const char *qos)
+static bool allows(const struct sch_state *st, const struct sch_assoc *a, const char *qos)
 {
-	while (a && !a->row->n_qos)
-		a = a->parent;
+	a = sch__qos_list_owner(st, a);
 	for (size_t i = 0; a && i < a->row->n_qos; i++)
 		if (strcmp(a->row->qos[i], qos) == 0)
 			return true;
@@ -146,11 +145,11 @@ static bool may_grant(const struct outlook *o, const Mu__AssocPut *p, const char
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, p->user, p->partition);
 	const struct sch_assoc *a = sch__assoc_at(o->st, p->account, NULL, NULL);
-	if (o->level > 0 || !sch__since(o->st, SCH_LEVEL_TREE) || (own && allows(own, qos)))
+	if (o->level > 0 || !sch__since(o->st, SCH_LEVEL_TREE) || (own && allows(o->st, own, qos)))
 		return true;
 	for (a = a ? a : sch__assoc_at(o->st, p->parent, NULL, NULL); a && coordinates(o, a->row->account);
 	     a = a->parent)
-		if (allows(a, qos))
+		if (allows(o->st, a, qos))
 			return true;
 	return false;
 }
@@ -335,6 +334,12 @@ static bool will_be_below(const struct outlook *o, const char *account, const ch
 	return account != NULL;
 }
 
+/* Whether A moves below TO, which is below it now. TO then takes A's place first. */
+static bool lifts_parent(const struct sch_state *st, const struct sch_assoc *a, const struct sch_assoc *to)
+{
+	return sch__since(st, SCH_LEVEL_ACCOUNTING) && a && a->parent && to != a && below(to, a);
+}
+
 static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, NULL, NULL);
@@ -347,12 +352,15 @@ static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 		return mu_fail(o->err, MU_EACCOUNT, "There is no parent account %s", p->parent);
 	if (depth_of(above) >= SCH_TREE_DEPTH_MAX)
 		return mu_fail(o->err, MU_ELIMIT, "Accounts lie at most %d deep", SCH_TREE_DEPTH_MAX);
+	bool lifts = lifts_parent(o->st, own, above);
+	if (lifts)
+		mu_map_put_str(&o->parents, p->parent, own->parent->row->account);
 	if (sch__since(o->st, SCH_LEVEL_TREE) && will_be_below(o, p->parent, p->account))
 		return mu_fail(o->err, MU_EINVAL, "Account %s cannot move below %s", p->account, p->parent);
 	mu_map_put_str(&o->parents, p->account, p->parent);
 	if (!there)
 		return 0;
-	if (o->moved || (own && above && below(above, own)) ||
+	if (o->moved || (own && above && below(above, own) && !lifts) ||
 	    (own && own->child_count && depth_of(above) > 32))
 		return mu_fail(o->err, MU_EINVAL, "Account %s cannot move below %s%s", p->account, p->parent,
 			       o->moved ? " in the same request as another move" : "");
@@ -739,6 +747,11 @@ static void put_assoc(struct sch_ev *ev, const Mu__AssocPut *p)
 	struct sch_assoc *a = assoc_of(ev, p);
 	if (p->parent && *p->parent) {
 		struct sch_assoc *to = sch__assoc_at(st, p->parent, NULL, NULL);
+		if (lifts_parent(st, a, to)) {
+			move_usage(st, to, to->parent, a->parent);
+			sch__replace(&to->row->parent, a->row->parent);
+			to->parent = a->parent;
+		}
 		if (a->parent && to != a->parent)
 			move_usage(st, a, a->parent, to);
 	}

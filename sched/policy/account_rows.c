@@ -156,26 +156,31 @@ bool sch__assoc_row_drop_qos(Mu__AssocRow *r, const char *name)
 	return had;
 }
 
+const struct sch_assoc *sch__qos_list_owner(const struct sch_state *st, const struct sch_assoc *a)
+{
+	while (a && !a->row->n_qos && !(a->row->n_qos_delta && sch__since(st, SCH_LEVEL_ACCOUNTING)))
+		a = a->parent;
+	return a;
+}
+
 void sch__qos_lists_follow(struct sch_state *st, struct mu_arena *arena)
 {
 	for (uint32_t i = 0; i < st->accounts.tree_count; i++) {
 		struct sch_assoc *a = st->accounts.tree[i];
-		const struct sch_assoc *above = a->parent;
 		Mu__AssocRow *r = a->row;
 		size_t count;
 
 		if (!r->n_qos_delta)
 			continue;
-		while (above && !above->row->n_qos)
-			above = above->parent;
+		const struct sch_assoc *above = sch__qos_list_owner(st, a->parent);
 		char **list = mu_qos_list_apply(above ? above->row->qos : NULL, above ? above->row->n_qos : 0,
 						r->qos_delta, r->n_qos_delta, arena, &count);
 		bool same = count == r->n_qos;
 
 		for (size_t k = 0; same && k < count; k++)
 			same = strcmp(list[k], r->qos[k]) == 0;
-		/* An empty list would mean the whole list above, so the old one stays. sacctmgr refuses such changes. */
-		if (same || !count)
+		/* Where an empty list would mean the whole list above, the old one stays. */
+		if (same || (!count && !sch__since(st, SCH_LEVEL_ACCOUNTING)))
 			continue;
 		sch__names_set(&r->qos, &r->n_qos, list, count);
 		sch__touch(st, &a->rec);

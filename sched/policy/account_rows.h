@@ -20,4 +20,7 @@ bool sch__assoc_row_drop_qos(Mu__AssocRow *r, const char *name);
 /* Recomputes the QOS lists that are relative to the list above, and marks those that change. Needs a current tree. */
 void sch__qos_lists_follow(struct sch_state *st, struct mu_arena *arena);
 
+/* A, or the nearest association above it, that has a QOS list; a relative list may be empty. NULL if none has. */
+const struct sch_assoc *sch__qos_list_owner(const struct sch_state *st, const struct sch_assoc *a);
+
 #endif

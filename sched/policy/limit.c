@@ -5,6 +5,7 @@
  * no QOS speaks hold at every level of the tree at once. Source: Slurm's page "Resource Limits", Hierarchy.
  */
 #include "sched/policy/limit.h"
+#include "sched/policy/account_rows.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
 #include "sched/state/digest.h"
@@ -158,14 +159,24 @@ static uint32_t running(const struct sch_spot *s, const struct sch_tally *more)
 	return (s->tally ? s->tally->jobs : 0) + (more ? more->jobs : 0);
 }
 
+/* Whether the job's UsageFactor applies before it starts. A factor below 1 never makes it count for more than it will. */
+static bool counts_usage_factor(const struct asked *q)
+{
+	bool safe = sch__qos_flag(q->qos, QOS_UsageFactorSafe);
+	if (!q->qos || !q->qos->row->has_usage_factor_milli)
+		return false;
+	if (!sch__since(q->st, SCH_LEVEL_ACCOUNTING))
+		return safe && q->st->accounts.policy.safe;
+	return safe || q->qos->row->usage_factor_milli < 1000;
+}
+
 /* What runs in the group may still use, and the job with it, in seconds of the resource. */
 static __int128 ahead(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,
 		      uint32_t tres)
 {
 	int64_t now = q->st->cluster->limits_usec;
 	__int128 own = (__int128)q->d->v[tres] * seconds(q);
-	if (q->st->accounts.policy.safe && sch__qos_flag(q->qos, QOS_UsageFactorSafe) &&
-	    q->qos->row->has_usage_factor_milli)
+	if (counts_usage_factor(q))
 		own = mu_fixed_muldiv(own < UINT64_MAX ? (uint64_t)own : UINT64_MAX,
 				      q->qos->row->usage_factor_milli, 1000);
 	return own + sch__tally_ahead(s->tally, tres, now) + sch__tally_ahead(more, tres, now);
@@ -794,8 +805,7 @@ uint32_t sch__access_lost(const struct sch_state *st, const struct sch_job *j, c
 	if (rc)
 		return rc == MU_EQOS ? REASON_QOSNotAllowed : REASON_AccountNotAllowed;
 	const struct sch_assoc *a = st->accounts.policy.qos && j->qos ? sch__assoc(st, j->assoc) : NULL;
-	while (a && !a->row->n_qos)
-		a = a->parent;
+	a = sch__qos_list_owner(st, a);
 	return a && !listed(a->row->qos, a->row->n_qos, j->qos->text) ? REASON_InvalidQOS : REASON_None;
 }
 
@@ -828,8 +838,7 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 	if (!assoc && p->associations)
 		return sch__refuse(err, MU_EACCOUNT);
 	w->assoc = assoc ? assoc->row->id : 0;
-	for (allowed = assoc; allowed && !allowed->row->n_qos;)
-		allowed = allowed->parent;
+	allowed = sch__qos_list_owner(st, assoc);
 	if (!spec->qos || !*spec->qos)
 		w->qos = default_qos(assoc, allowed);
 	else

@@ -88,7 +88,7 @@ static bool adds_up(const struct sch_state *st, const char *name)
 static uint64_t billing(const struct sch_state *st, const struct sch_part *p, const struct sch_demand *d)
 {
 	const char *text = p ? extra_value(p->row->conf, "TRESBillingWeights") : NULL;
-	uint64_t sum = 0, most = 0, one = sch__since(st, SCH_LEVEL_SHARES) ? 1000000000 : 1000;
+	uint64_t sum = 0, most = 0, discount = 0, one = sch__since(st, SCH_LEVEL_SHARES) ? 1000000000 : 1000;
 	if (!text || !*text)
 		return (uint64_t)d->v[SCH_TRES_CPU];
 	while (*text) {
@@ -100,21 +100,25 @@ static uint64_t billing(const struct sch_state *st, const struct sch_part *p, co
 				name[i] = (char)(text[i] >= 'A' && text[i] <= 'Z' ? text[i] + 32 : text[i]);
 			name[k] = 0;
 			uint32_t tres = sch__tres_known(st, name);
-			uint64_t weight = decimal(text + k + 1, one, &end);
+			bool negative = text[k + 1] == '-' && sch__since(st, SCH_LEVEL_ACCOUNTING);
+			uint64_t weight = decimal(text + k + 1 + negative, one, &end);
 			uint64_t unit = tres != SCH_TRES_MEM	     ? 1
 					: *end == 'G' || *end == 'g' ? 1024
 					: *end == 'T' || *end == 't' ? 1024 * 1024
 								     : 1;
 			uint64_t cost =
 			    tres < SCH_TRES_MAX ? mu_fixed_muldiv(weight, (uint64_t)d->v[tres], unit) : 0;
-			if (adds_up(st, name))
+			if (negative)
+				discount = mu_fixed_add(discount, adds_up(st, name) ? cost : 0);
+			else if (adds_up(st, name))
 				sum = mu_fixed_add(sum, cost);
 			else if (cost > most)
 				most = cost;
 		}
 		text += n + (text[n] == ',');
 	}
-	return mu_fixed_add(sum, most) / one;
+	sum = mu_fixed_add(sum, most);
+	return sum > discount ? (sum - discount) / one : 0;
 }
 
 static void bill(const struct sch_state *st, const struct sch_part *p, struct sch_demand *d)
