@@ -135,18 +135,18 @@ int64_t report_sum_sizes(const int64_t size[REPORT_SIZES])
 }
 
 /* A percentage in a size column is a share of its own line. */
-static void put_size(const struct cli_report *r, int n, struct mu_buf *out)
+static void put_size(const struct cli_report *r, int64_t amount, struct mu_buf *out)
 {
 	if (r->counts_jobs)
-		mu_buf_printf(out, "%" PRId64, r->size[n]);
+		mu_buf_printf(out, "%" PRId64, amount);
 	else
 		report_put_amount(&(struct cli_report){.unit = r->unit, .total = report_sum_sizes(r->size)},
-				  r->size[n], out);
+				  amount, out);
 }
 #define SIZE(n)                              \
 	GET(size##n)                         \
 	{                                    \
-		put_size(c->report, n, out); \
+		put_size(c->report, c->report->size[n], out); \
 	}
 SIZE(0)
 SIZE(1)
@@ -158,6 +158,10 @@ SIZE(6)
 SIZE(7)
 SIZE(8)
 SIZE(9)
+GET(total_count)
+{
+	put_size(c->report, report_sum_sizes(c->report->size), out);
+}
 GET(share)
 {
 	int64_t sum = report_sum_sizes(c->report->size);

@@ -56,6 +56,7 @@ struct sacct {
 	uint32_t nodes[2], cpus[2];
 	int64_t limit[2];
 	unsigned cell_flags;
+	const char *tracked_tres;
 	struct mu_map qos; /* by name, where their numbers are shown */
 	struct wanted_groups {
 		char **names;
@@ -186,6 +187,7 @@ static void print_cell(const struct sacct *s, const Mu__HistRow *row, const Mu__
 	cell.cluster = s->cli->conf.cluster;
 	cell.arena = &s->cli->arena;
 	cell.qos_ids = &s->qos;
+	cell.tracked_tres = s->tracked_tres;
 	if (cli_args_has(s->args, OPT_truncate)) {
 		cell.from_usec = s->query.from_usec;
 		cell.to_usec = s->query.to_usec;
@@ -354,6 +356,14 @@ static bool beside_named(const struct sacct *s, const Mu__JobRow *j)
 	return !named;
 }
 
+static bool shows(const struct sacct *s, const char *column)
+{
+	for (size_t i = 0; i < s->format.count; i++)
+		if (strcmp(s->format.item[i].column->name, column) == 0)
+			return true;
+	return false;
+}
+
 static int list(struct sacct *s)
 {
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
@@ -379,6 +389,8 @@ static int list(struct sacct *s)
 	}
 	if (count)
 		qsort(rows, count, sizeof *rows, compare_rows);
+	if (count && (shows(s, "AllocTRES") || shows(s, "ReqTRES")))
+		s->tracked_tres = cli_tracked_tres(s->cli);
 	if (json) {
 		model = cli_model_list(s->cli, "jobs");
 	} else if (!scripts && !s->more && !cli_args_has(s->args, OPT_noheader_acct)) {
@@ -605,13 +617,10 @@ static int read_format(struct sacct *s, struct mu_err *err)
 static int read_qos(struct sacct *s, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
-	bool wanted = false;
 	void **rows;
 	size_t n;
 
-	for (size_t i = 0; i < s->format.count; i++)
-		wanted = wanted || strcmp(s->format.item[i].column->name, "QOSRAW") == 0;
-	if (!wanted)
+	if (!shows(s, "QOSRAW"))
 		return 0;
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_QOS;

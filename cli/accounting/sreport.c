@@ -388,7 +388,7 @@ static int read_window(struct sreport *s, struct mu_err *err)
 
 #define NUMBERS                                                                                              \
 	"used,energy,jobs,unused,cost,allocated,down,planneddown,idle,planned,reported,trescount,totaltime," \
-	"overcommitted,trestime," \
+	"overcommitted,trestime,totalcount," \
 	"share,size0,size1,size2,size3,size4,size5,size6,size7,size8,size9"
 
 /* What title and headings say stands in each. */
@@ -447,8 +447,11 @@ static void print_cluster(struct sreport *s)
 		int64_t maint = report_total(&s->rows, ROW_MAINT, tres);
 		r.planned_down = maint > 0 ? maint : 0; /* Jobs that share may hold more than there is. */
 		free = total - r.allocated - r.down - r.planned_down;
-		r.planned = planned < free ? planned : free > 0 ? free : 0;
-		r.overcommitted = planned - r.planned;
+		/* Jobs that share CPUs, or were imported from before the cluster's start, exceed what nodes reported. */
+		int64_t excess = free < 0 ? -free : 0;
+		free += excess;
+		r.planned = planned < free ? planned : free;
+		r.overcommitted = planned - r.planned + excess;
 		r.idle = free - r.planned;
 		line(s, &r, tres, total);
 	}

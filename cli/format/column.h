@@ -41,6 +41,7 @@ struct cli_cell {
 	int64_t from_usec, to_usec; /* sacct -T: times are cut to it; 0: no limit */
 	unsigned flags;
 	const struct mu_map *qos_ids; /* sacct: name -> Mu__QosRow; NULL: not asked for */
+	const char *tracked_tres;     /* cli_tracked_tres; NULL: all types of GRES are listed */
 	char unit;		      /* sacct --units: 0, or one of K M G T P */
 	/* sacctmgr, sshare, sprio */
 	const struct cli_mgr_cell *mgr;
@@ -76,13 +77,22 @@ int64_t cli_job_end(const Mu__JobRow *job);
 /* The signal of JOB's exit code as accounts have it: 0 for a job that the cluster ended, whose steps tell
  * what they were sent. */
 int32_t cli_job_exit_signal(const Mu__JobRow *job);
+/* A step that a signal or its job's time limit has ended counts as cancelled. */
+uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *step);
 /* "Resources", or "ReqNodeNotAvail, UnavailableNodes:n1" when FULL. */
 void cli_job_reason(const Mu__JobRow *job, bool full, struct mu_buf *out);
 uint32_t cli_job_node_count(const Mu__JobRow *job);	   /* that it has, else the least that it asks for */
+uint64_t cli_job_requested_cpus(const Mu__JobRow *job);	   /* as submitted, whatever it was allocated */
 uint64_t cli_job_memory(const Mu__JobRow *job, bool held); /* MiB on all nodes together */
 /* "cpu=1,mem=100M,node=1,billing=1,gres/gpu=2": id order, or with the cell ACCT of accounting by name and in
  * its unit. HELD: what is allocated. */
 void cli_job_tres(const Mu__JobRow *job, bool held, const struct cli_cell *acct, struct mu_buf *out);
+/* In id order, with only those types of GRES that TRACKED (cli_tracked_tres) lists. */
+void cli_job_tracked_tres(const Mu__JobRow *job, bool held, const char *tracked, struct mu_buf *out);
+void cli_step_tres(const struct cli_cell *acct, struct mu_buf *out);
+struct cli;
+/* Asks the controllers for AccountingStorageTRES. NULL if that fails. */
+const char *cli_tracked_tres(struct cli *c);
 /* Megabytes as "100M", "4G"; in the unit that C asks for with --units or --noconvert. */
 void cli_put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib);
 /* The reservations that it asks for, else the one that took it in; may be NULL. */

@@ -247,7 +247,10 @@ GET(cpu_time_raw)
 }
 GET(start)
 {
-	put_date(out, start_of(c));
+	if (!is_step(c) && !c->job->start_usec && mu_job_state_ended(c->job->state))
+		text(out, "None");
+	else
+		put_date(out, start_of(c));
 }
 GET(end)
 {
@@ -268,6 +271,17 @@ GET(suspended)
 GET(db_index)
 {
 	mu_buf_printf(out, "%" PRIu64, c->job->submit_pos);
+}
+
+/* The number of the run and the job ID, in Crockford's base 32. */
+GET(sluid)
+{
+	uint64_t run = c->job->imported ? c->job->attempt : c->job->run_base + c->job->restarts;
+	uint64_t number = run << 32 | c->job->id;
+
+	text(out, "s");
+	for (int shift = 60; shift >= 0; shift -= 5)
+		mu_buf_printf(out, "%c", "0123456789ABCDEFGHJKMNPQRSTVWXYZ"[number >> shift & 31]);
 }
 
 static void put_job_only(const struct cli_cell *c, struct mu_buf *out, uint64_t value)
@@ -325,14 +339,18 @@ GET(job_name)
 		text(out, is_step(c) ? c->step->name : SPEC->name);
 }
 
+uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *step)
+{
+	bool signalled = step->state == JOB_FAILED && step->exit_signal && !job->imported;
+
+	return signalled || (step->state == JOB_TIMEOUT && !step->has_time_limit_sec) ? JOB_CANCELLED : step->state;
+}
+
 GET(state)
 {
-	uint32_t state = is_step(c) ? c->step->state : job_accounting_state(c->job);
+	uint32_t state = is_step(c) ? cli_step_accounting_state(c->job, c->step) : job_accounting_state(c->job);
 	bool told = is_step(c) ? c->step->has_canceller : c->job->has_canceller;
 
-	/* Steps that end with their job's time limit are cancelled. */
-	if (is_step(c) && state == JOB_TIMEOUT && !c->step->has_time_limit_sec)
-		state = JOB_CANCELLED;
 	mu_buf_str(out, mu_job_state_long(state));
 	if (state == JOB_CANCELLED && told && !is_step(c))
 		mu_buf_printf(out, " by %u", c->job->cancelled_by);
@@ -385,10 +403,7 @@ GET(req_nodes)
 }
 GET(req_cpus)
 {
-	if (!is_step(c) && c->job->imported)
-		mu_buf_printf(out, "%" PRIu64, cli_imported_request(c->job, "cpu"));
-	else
-		mu_buf_printf(out, "%u", is_step(c) ? c->step->cpus : c->job->cpus_total);
+	mu_buf_printf(out, "%" PRIu64, is_step(c) ? c->step->cpus : cli_job_requested_cpus(c->job));
 }
 
 GET(ntasks)
@@ -475,19 +490,10 @@ GET(req_tres)
 
 GET(alloc_tres)
 {
-	if (!is_step(c)) {
-		if (started(c))
-			cli_job_tres(c->job, true, c, out);
-		return;
-	}
-	mu_buf_printf(out, "cpu=%u", c->step->cpus);
-	for (size_t i = 0; i < c->step->n_gres; i++)
-		mu_buf_printf(out, ",gres/%s=%" PRIu64, c->step->gres[i]->name, c->step->gres[i]->count);
-	if (c->step->mem_mib) {
-		mu_buf_str(out, ",mem=");
-		cli_put_mem(c, out, c->step->mem_mib);
-	}
-	mu_buf_printf(out, ",node=%u", c->step->node_count ? c->step->node_count : 1);
+	if (is_step(c))
+		cli_step_tres(c, out);
+	else if (started(c))
+		cli_job_tres(c->job, true, c, out);
 }
 
 static void put_megabytes(struct mu_buf *out, uint64_t bytes)
@@ -558,6 +564,11 @@ static uint64_t picked(const struct cli_cell *c, const Mu__UsageMeasure *m, enum
 			  : m->total;
 }
 
+static bool is_minimum(enum pick p)
+{
+	return p == MIN || p == MIN_NODE || p == MIN_TASK;
+}
+
 static bool is_place(enum pick p)
 {
 	return p == MAX_NODE || p == MAX_TASK || p == MIN_NODE || p == MIN_TASK;
@@ -567,7 +578,7 @@ static void put_measure(const struct cli_cell *c, struct mu_buf *out, uint32_t k
 {
 	Mu__UsageMeasure m;
 
-	if (!find_measure(c, kind, &m))
+	if (!find_measure(c, kind, &m) || (is_minimum(p) && c->job && c->job->imported && c->step->tasks > 1))
 		return;
 	uint64_t value = picked(c, &m, p);
 
@@ -604,6 +615,8 @@ static void put_usage(const struct cli_cell *c, struct mu_buf *out, bool in, enu
 		   {"vmem", MU_MEASURE_VMEM, 0}};
 	bool first = true;
 
+	if (c->job && c->job->imported && is_minimum(p))
+		return; /* An export has no minima. */
 	for (size_t i = 0; usage(c) && i < sizeof row / sizeof *row; i++) {
 		uint32_t kind = in ? row[i].in : row[i].out;
 		Mu__UsageMeasure m = MU__USAGE_MEASURE__INIT;

@@ -1,8 +1,11 @@
 /* cli/format/column_tres.c: what a job asks for and holds in all, as the columns of every command count it. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "cli/format/column.h"
+#include "cli/client/active_config.h"
 #include "cli/format/imported.h"
+#include "proto/config/conf.h"
 #include "proto/layout/request.h"
 
 uint32_t cli_job_node_count(const Mu__JobRow *j)
@@ -10,33 +13,121 @@ uint32_t cli_job_node_count(const Mu__JobRow *j)
 	return mu_job_nodes(j);
 }
 
-uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
+/* J's row with the size that was requested. A start overwrites that, so it is derived from the options again. */
+static Mu__JobRow as_requested(const Mu__JobRow *j)
 {
-	return j->imported && !held ? cli_imported_request(j, "mem") : mu_job_mem_mib(j, held);
+	const Mu__JobSpec *spec = cli_job_spec(j);
+	Mu__JobRow row = *j;
+
+	row.node_count = row.nodes_estimate = 0;
+	if (spec->tasks_follow_nodes || (!spec->has_ntasks && !spec->ntasks_per_gpu && !spec->n_gres_task))
+		row.ntasks = (uint32_t)mu_spec_tasks(spec, mu_job_nodes(&row));
+	struct mu_request request = mu_spec_request(spec, row.nodes_min, row.ntasks);
+	uint64_t cpus = mu_request_cpus(&request);
+
+	row.cpus_total = cpus < UINT32_MAX ? (uint32_t)cpus : UINT32_MAX;
+	if (spec->mem_cpu_mib)
+		row.mem_cpu_mib = spec->mem_cpu_mib;
+	if (spec->mem_gpu_mib)
+		row.n_alloc = 0;
+	if (j->billing == j->cpus_total)
+		row.billing = row.cpus_total;
+	return row;
 }
 
-void cli_job_tres(const Mu__JobRow *j, bool held, const struct cli_cell *acct, struct mu_buf *out)
+uint64_t cli_job_requested_cpus(const Mu__JobRow *j)
+{
+	return j->imported ? cli_imported_request(j, "cpu") : as_requested(j).cpus_total;
+}
+
+uint64_t cli_job_memory(const Mu__JobRow *j, bool held)
+{
+	if (held)
+		return mu_job_mem_mib(j, true);
+	if (j->imported)
+		return cli_imported_request(j, "mem");
+	Mu__JobRow requested = as_requested(j);
+
+	return mu_job_mem_mib(&requested, false);
+}
+
+const char *cli_tracked_tres(struct cli *c)
+{
+	const Mu__ConfigRow *row;
+	struct mu_err err = {0};
+
+	return muster_held_config(c, &row, &err) ? NULL : mu_conf_AccountingStorageTRES(row->config);
+}
+
+/* Appends ",NAME=COUNT" for each. A type is listed only where the site tracks it, since gres/gpu includes it. */
+static void put_gres(struct mu_tres *gres, const char *tracked, enum mu_tres_order order, struct mu_buf *out)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < gres->count; i++)
+		if (!tracked || !strchr(gres->item[i].name, ':') || mu_list_has(tracked, gres->item[i].name))
+			gres->item[kept++] = gres->item[i];
+	gres->count = kept;
+	mu_buf_str(out, kept ? "," : "");
+	mu_tres_print(gres, order, false, out);
+}
+
+static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, const struct cli_cell *acct,
+			 struct mu_buf *out)
 {
 	struct mu_arena arena MU_CLEANUP(mu_arena_free) = {0};
 	struct mu_tres devices = {0};
 	struct mu_buf gres MU_CLEANUP(mu_buf_free) = {0};
 	struct mu_buf mem MU_CLEANUP(mu_buf_free) = {0};
-	uint64_t mib = cli_job_memory(j, held), billing = j->billing ? j->billing : j->cpus_total;
 
-	if (j->imported) {
-		cli_imported_tres(j, held, acct, out);
+	if (job->imported) {
+		cli_imported_tres(job, held, acct, out);
 		return;
 	}
-	mu_job_gres(j, held, &arena, &devices);
-	mu_buf_str(&gres, devices.count ? "," : "");
-	mu_tres_print(&devices, MU_TRES_BY_ID, false, &gres);
+	Mu__JobRow j = held ? *job : as_requested(job);
+	uint64_t mib = mu_job_mem_mib(&j, held), billing = j.billing || j.start_pos ? j.billing : j.cpus_total;
+
+	mu_job_gres(&j, held, &arena, &devices);
+	put_gres(&devices, tracked, MU_TRES_BY_ID, &gres);
 	mu_buf_str(&mem, mib ? ",mem=" : "");
 	if (mib)
 		cli_put_mem(acct ? acct : &(struct cli_cell){0}, &mem, mib);
 	if (acct)
-		mu_buf_printf(out, "billing=%" PRIu64 ",cpu=%u%s%s,node=%u", billing, j->cpus_total,
-			      (char *)gres.data, (char *)mem.data, cli_job_node_count(j));
+		mu_buf_printf(out, "billing=%" PRIu64 ",cpu=%u%s%s,node=%u", billing, j.cpus_total, (char *)gres.data,
+			      (char *)mem.data, mu_job_nodes(&j));
 	else
-		mu_buf_printf(out, "cpu=%u%s,node=%u,billing=%" PRIu64 "%s", j->cpus_total, (char *)mem.data,
-			      cli_job_node_count(j), billing, (char *)gres.data);
+		mu_buf_printf(out, "cpu=%u%s,node=%u,billing=%" PRIu64 "%s", j.cpus_total, (char *)mem.data,
+			      mu_job_nodes(&j), billing, (char *)gres.data);
+}
+
+void cli_job_tres(const Mu__JobRow *j, bool held, const struct cli_cell *acct, struct mu_buf *out)
+{
+	put_job_tres(j, held, acct ? acct->tracked_tres : NULL, acct, out);
+}
+
+void cli_job_tracked_tres(const Mu__JobRow *j, bool held, const char *tracked, struct mu_buf *out)
+{
+	put_job_tres(j, held, tracked, NULL, out);
+}
+
+void cli_step_tres(const struct cli_cell *acct, struct mu_buf *out)
+{
+	struct mu_arena arena MU_CLEANUP(mu_arena_free) = {0};
+	const Mu__StepRow *step = acct->step;
+	struct mu_tres devices = {0};
+
+	for (size_t i = 0; i < step->n_gres; i++) {
+		const Mu__GresGot *g = step->gres[i];
+
+		mu_tres_add(&devices, &arena, mu_arena_printf(&arena, "gres/%s", g->name), g->count);
+		if (g->type && *g->type)
+			mu_tres_add(&devices, &arena, mu_arena_printf(&arena, "gres/%s:%s", g->name, g->type), g->count);
+	}
+	mu_buf_printf(out, "cpu=%u", step->cpus);
+	put_gres(&devices, acct->tracked_tres ? acct->tracked_tres : "", MU_TRES_BY_ID, out);
+	if (step->mem_mib) {
+		mu_buf_str(out, ",mem=");
+		cli_put_mem(acct, out, step->mem_mib);
+	}
+	mu_buf_printf(out, ",node=%u", step->node_count ? step->node_count : 1);
 }

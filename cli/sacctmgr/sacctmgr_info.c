@@ -91,10 +91,22 @@ static void put_calls(struct mgr *m, const char *by, Mu__RpcCount **call, size_t
 	if (count)
 		qsort_r(call, count, sizeof(Mu__RpcCount *), largest_first, m);
 	fprintf(m->cli->out, "\nRemote Procedure Call statistics by %s\n", by);
-	for (size_t i = 0; i < count; i++)
-		fprintf(m->cli->out, "\t%-24s (%5u) count:%-6" PRIu64 " ave_time:%-6" PRIu64 " total_time:%" PRIu64 "\n",
-		       call[i]->name ? call[i]->name : "", call[i]->id, call[i]->count,
-		       average_usec(call[i]), call[i]->total_usec);
+	for (size_t i = 0; i < count; i++) {
+		if (call[i]->name)
+			fprintf(m->cli->out, "\t%-24s (%5u)", call[i]->name, call[i]->id);
+		else
+			fprintf(m->cli->out, "\t%-20s(%10u)", cli_user_name(&m->cli->arena, call[i]->id), call[i]->id);
+		fprintf(m->cli->out, " count:%-6" PRIu64 " ave_time:%-6" PRIu64 " total_time:%" PRIu64 "\n", call[i]->count,
+			average_usec(call[i]), call[i]->total_usec);
+	}
+}
+
+static void put_time(struct mgr *m, const char *label, int64_t usec)
+{
+	char date[64];
+
+	date_of(usec, date, sizeof date);
+	fprintf(m->cli->out, "%-29s %s (%" PRId64 ")\n", label, date, usec / 1000000);
 }
 
 /* What the controller that answers counts of requests; there are no rollups to speak of. */
@@ -106,7 +118,6 @@ int mgr_show_stats(struct mgr *m)
 	Mu__DiagAsk ask = MU__DIAG_ASK__INIT;
 	Mu__Reply *reply;
 	struct mu_err err = {0};
-	char date[64];
 
 	request.ask_case = MU__REQUEST__ASK_DIAG;
 	request.diag = &ask;
@@ -124,14 +135,15 @@ int mgr_show_stats(struct mgr *m)
 		}
 		return 0;
 	}
-	date_of(cli_now_usec(), date, sizeof date);
-	fprintf(m->cli->out, "*******************************************************************\n"
-	       "sacctmgr show stats output at %s (%" PRId64 ")\n"
-	       "All statistics are in microseconds\n"
+	fprintf(m->cli->out, "*******************************************************************\n");
+	put_time(m, "sacctmgr show stats output at", cli_now_usec());
+	for (size_t i = 0; i < reply->diag->n_metric; i++)
+		if (reply->diag->metric[i]->labels && strcmp(reply->diag->metric[i]->labels, "requests_since_usec") == 0)
+			put_time(m, "Data since", (int64_t)reply->diag->metric[i]->value);
+	fprintf(m->cli->out, "All statistics are in microseconds\n"
 	       "*******************************************************************\n"
 	       "\nInternal DBD rollup: not applicable\n"
-	       "\nTotals of the controller that answers, since its start\n",
-	       date, cli_now_usec() / 1000000);
+	       "\nTotals of the controller that answers, since its start\n");
 	for (size_t i = 0; i < reply->diag->n_metric; i++) {
 		const Mu__Metric *x = reply->diag->metric[i];
 		for (size_t k = 0; k < sizeof shown / sizeof *shown; k++)

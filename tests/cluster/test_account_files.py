@@ -1,7 +1,10 @@
 """sacctmgr load: files as editors save them, another cluster's dump, and `clean`."""
 import os
+import re
+import subprocess
+import termios
 
-from harness import check, equal, test
+from harness import USER, check, equal, local, test, wait_until
 
 DUMP = """Cluster - '%s'
 Parent - 'root'
@@ -61,3 +64,38 @@ def test_names_in_any_case(t):
     equal(c.run("sacct", "-XnP", "-S", "1970-01-01", "-o", "jobid", "--wckeys=projb").ok().out.split(), [str(job)], "jobs of the WCKey")
     c.run("scontrol", "create", "reservation=r", "start=now+1hour", "duration=5", "nodes=n1", "accounts=Physics").ok()
     check("Accounts=physics" in c.run("scontrol", "show", "reservation").ok().out, "the reservation lacks the account")
+
+
+@test()
+def test_account_administration(t):
+    c = t.cluster(controllers=1, nodes=1, settings={"PrivateData": "accounts,users"})
+    text = DUMP % show(c, "cluster", "format=cluster")[0]
+    load(c, text.replace("Fairshare=3", "GrpTRESMins=license/x@db=3").encode()).refused("accounts.cfg:3: Unknown TRES license/x@db")
+    load(c, (text + "Account - 'team':GrpTRES=mem=62.50G\n").encode()).ok()
+    c.run("sacctmgr", "-i", "modify", "account", "bio", "set", "parent=team", "grptres=license/x=1").refused("Unknown TRES")
+    equal(show(c, "assoc", "account=team", "format=parentname,grpmem"), ["bio|64000"], "the child after a refused move")
+    c.run("sacctmgr", "-i", "modify", "account", "bio", "set", "parent=team").ok()
+    equal(show(c, "assoc", "user=ann", "format=lineage"), ["/team/bio/0-ann/"], "the tree after the move")
+
+    master, terminal = os.openpty()
+    before = termios.tcgetattr(terminal)
+    with subprocess.Popen(["sacctmgr", "delete", "user", "ann"], env=local.environment(c.c), stdin=terminal, stdout=subprocess.DEVNULL) as asking:
+        wait_until("sacctmgr reads single keys", 30, lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON)
+        os.write(master, b"y")
+    equal((asking.returncode, show(c, "user", "ann")), (0, []), "the result of one key")
+    equal(termios.tcgetattr(terminal), before, "the terminal's settings")
+    os.close(master)
+    os.close(terminal)
+    for entity in ("user", "assoc"):
+        equal(show(c, entity, "withdeleted", "user=ann", "format=user"), ["ann"], "the deleted " + entity)
+        check("ann" not in c.run("sacctmgr", "show", entity, "withdeleted", user=USER).ok().out, "PrivateData shows a deleted %s", entity)
+
+    def times():
+        out = "\n".join(show(c, "stats"))
+        check(re.search(r"\troot +\( +0\) count:", out), "root is not named:\n%s", out)
+        return [int(re.search(label + r".*\((\d+)\)", out).group(1)) for label in ("Data since", "output at")]
+
+    start = times()[0]
+    wait_until("the statistics are two seconds old", 30, lambda: times()[1] > start + 2)
+    c.run("sacctmgr", "clear", "stats").ok()
+    check(times()[0] > start + 1, "clear stats has not moved the start")

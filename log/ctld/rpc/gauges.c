@@ -188,17 +188,15 @@ void ctl_diag_reset(struct ctl *c)
 	ctl_traffic_reset();
 }
 
-static void add_baseline(Mu__DiagReply *d, struct mu_arena *arena)
+static void add_baseline(Mu__DiagReply *d, struct baseline b, struct mu_arena *arena)
 {
-	for (size_t i = 0; i < BASELINE_MAX && baseline[i].name; i++) {
-		Mu__Metric *m = d->metric[d->n_metric++] = mu_arena_alloc(arena, sizeof *m);
+	Mu__Metric *m = d->metric[d->n_metric++] = mu_arena_alloc(arena, sizeof *m);
 
-		mu__metric__init(m);
-		m->name = (char *)"sdiag_baseline";
-		m->labels = (char *)baseline[i].name;
-		m->has_value = 1;
-		m->value = baseline[i].value;
-	}
+	mu__metric__init(m);
+	m->name = (char *)"sdiag_baseline";
+	m->labels = (char *)b.name;
+	m->has_value = 1;
+	m->value = b.value;
 }
 
 void ctl_diag_ask(struct ctl *c, struct ctl_req *req)
@@ -208,7 +206,7 @@ void ctl_diag_ask(struct ctl *c, struct ctl_req *req)
 	Mu__Reply reply = MU__REPLY__INIT;
 	Mu__DiagReply d = MU__DIAG_REPLY__INIT;
 
-	d.metric = mu_arena_alloc(&req->arena, (n + BASELINE_MAX) * sizeof *d.metric);
+	d.metric = mu_arena_alloc(&req->arena, (n + BASELINE_MAX + 1) * sizeof *d.metric);
 	for (size_t i = 0; i < n; i++) {
 		Mu__Metric *m = mu_arena_alloc(&req->arena, sizeof *m);
 
@@ -219,7 +217,9 @@ void ctl_diag_ask(struct ctl *c, struct ctl_req *req)
 		m->value = g[i].micro ? (double)g[i].value / 1e6 : (double)g[i].value;
 		d.metric[d.n_metric++] = m;
 	}
-	add_baseline(&d, &req->arena);
+	for (size_t i = 0; i < BASELINE_MAX && baseline[i].name; i++)
+		add_baseline(&d, baseline[i], &req->arena);
+	add_baseline(&d, (struct baseline){"requests_since_usec", (double)(ctl_wall_usec(c) - ctl_traffic_age_usec())}, &req->arena);
 	const Mu__Config *config = sch_founded(c->st) ? sch_config(c->st) : c->conf;
 	bool users_hidden = mu_conf_PrivateData_jobs(config) || mu_conf_PrivateData_users(config) || mu_conf_PrivateData_usage(config);
 	ctl_traffic_report(users_hidden && !sch_is_operator(c->st, req->author) ? &req->author->uid : NULL, &req->arena, &d);

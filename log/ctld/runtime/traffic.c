@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "proto/base/map.h"
 #include "proto/config/rate_limit.h"
@@ -29,6 +30,7 @@ static struct {
 	pthread_mutex_t lock;
 	struct mu_rate_limit limit;
 	struct mu_map buckets, by_user, by_type;
+	int64_t since_usec; /* monotonic: the last reset, or else the first request */
 	struct bucket overflow; /* shared by the users beyond rl_table_size */
 } traffic = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -113,6 +115,8 @@ void ctl_traffic_count(const Mu__Request *request, uint32_t uid, uint64_t took_u
 	if (type == MU__REQUEST__ASK_QUERY && query_kind(request->query->what))
 		type = QUERY_TYPES_FROM + request->query->what;
 	pthread_mutex_lock(&traffic.lock);
+	if (!traffic.since_usec)
+		traffic.since_usec = clock_mono_usec();
 	add(&traffic.by_type, type, took_usec);
 	add(&traffic.by_user, uid, took_usec);
 	pthread_mutex_unlock(&traffic.lock);
@@ -130,9 +134,18 @@ static void clear(struct mu_map *map)
 void ctl_traffic_reset(void)
 {
 	pthread_mutex_lock(&traffic.lock);
+	traffic.since_usec = clock_mono_usec();
 	clear(&traffic.by_type);
 	clear(&traffic.by_user);
 	pthread_mutex_unlock(&traffic.lock);
+}
+
+int64_t ctl_traffic_age_usec(void)
+{
+	pthread_mutex_lock(&traffic.lock);
+	int64_t age = traffic.since_usec ? clock_mono_usec() - traffic.since_usec : 0;
+	pthread_mutex_unlock(&traffic.lock);
+	return age;
 }
 
 static char *type_name(uint64_t type, struct mu_arena *arena)

@@ -16,5 +16,7 @@ void ctl_traffic_count(const Mu__Request *request, uint32_t uid, uint64_t took_u
 void ctl_traffic_report(const uint32_t *only_uid, struct mu_arena *arena, Mu__DiagReply *ret);
 /* Forgets the counts. Rate limits are not affected. */
 void ctl_traffic_reset(void);
+/* For how long requests have been counted. */
+int64_t ctl_traffic_age_usec(void);
 
 #endif
