@@ -300,13 +300,15 @@ static int print_blob(const struct sacct *s, const Mu__HistRow *row, bool enviro
 	return 0;
 }
 
-/* By job, then attempt: history comes in the order in which jobs ended. */
+/* By ID cycle, job and attempt: history comes in the order in which jobs ended. */
 static int compare_rows(const void *a, const void *b)
 {
 	const Mu__HistRow *x = *(Mu__HistRow *const *)a, *y = *(Mu__HistRow *const *)b;
 	const Mu__JobRow none = MU__JOB_ROW__INIT, *i = x->job ? x->job : &none, *j = y->job ? y->job : &none;
 
-	if (i->id != j->id)
+	if (i->id_cycle != j->id_cycle)
+		return i->id_cycle < j->id_cycle ? -1 : 1;
+	if (i->id != j->id || i->array_job != j->array_job || i->array_task != j->array_task)
 		return cli_job_order(i, j);
 	return (i->attempt > j->attempt) - (i->attempt < j->attempt);
 }
@@ -403,6 +405,7 @@ static int list(struct sacct *s)
 			continue;
 		/* Without -D a job's last attempt is shown. */
 		if (!s->duplicates && next && next->job && next->job->id == row->job->id &&
+		    next->job->run_base == row->job->run_base &&
 		    (s->query.duplicates || next->job->attempt > row->job->attempt))
 			continue;
 		row->job = cli_job_named(&s->cli->arena, row->job, s->id, s->ids);

@@ -166,10 +166,17 @@ static int take_steps(struct trail *t, uint32_t job, struct mu_err *err)
 	query.job = &job;
 	query.n_job = 1;
 	int code = cli_query_all(t->c, &query, &mu__hist_row__descriptor, &rows, &n, err);
+	uint32_t latest = 0; /* Several jobs may have had the ID. */
+	for (size_t i = 0; code == 0 && i < n; i++) {
+		const Mu__JobRow *j = ((const Mu__HistRow *)rows[i])->job;
+
+		if (j && j->id == job && j->run_base > latest)
+			latest = j->run_base;
+	}
 	for (size_t i = 0; code == 0 && i < n; i++) {
 		const Mu__HistRow *h = rows[i];
 
-		for (size_t k = 0; h->job && h->job->id == job && k < h->n_step; k++)
+		for (size_t k = 0; h->job && h->job->id == job && h->job->run_base == latest && k < h->n_step; k++)
 			take_step(t, h->step[k]);
 	}
 	return code;

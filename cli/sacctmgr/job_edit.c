@@ -85,7 +85,7 @@ int mgr_modify_jobs(struct mgr *m)
 		edit.job = j->id;
 		edit.uid = j->uid;
 		edit.attempt = j->start_usec || j->imported ? j->attempt : 0;
-		edit.restarts = j->restarts;
+		edit.restarts = j->run_base + j->restarts;
 		mgr_put_catalog(m)->job = mu_arena_dup(&m->cli->arena, &edit, sizeof edit);
 	}
 	return m->changes ? mgr_commit(m, NULL) : mgr_nothing(m, "Nothing modified");

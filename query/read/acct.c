@@ -15,7 +15,6 @@
 #include "query/read/job_walk.h"
 #include "query/read/members.h"
 #include "query/store/hist.h"
-#include "query/store/imported.h"
 
 enum { STEP_KEY = 12, PAGE_HEAD = 1 + 8 };
 
@@ -128,6 +127,7 @@ struct living {
 	struct answer *a;
 	struct steps steps;
 	struct mu_buf record, row;
+	struct mu_map latest; /* by job ID: struct latest */
 };
 
 /* One job of State with the steps of its present attempt. PAGE_KEY as in the file's head. */
@@ -216,6 +216,7 @@ static int walk_living(void *arg, struct mu_view key, struct mu_view row, struct
 static void living_done(struct living *w)
 {
 	steps_done(&w->steps);
+	mu_map_clear(&w->latest);
 	mu_buf_free(&w->record);
 	mu_buf_free(&w->row);
 }
@@ -437,22 +438,67 @@ int answer_acct_living(struct answer *a)
 
 /* ---- by id ---- */
 
-/* 1 if KEY is of an imported record, and the cluster has given the ID to a job of its own, which is then the one meant. */
-static int is_reused(struct answer *a, struct mu_view key)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
-	const uint32_t first_records[] = {1, VIEW_RECORD_WAITED};
-	uint8_t own[8];
+/* The last job that got a certain ID. Both positions are 0 for an imported one. */
+struct latest {
+	uint64_t id_pos, submit_pos;
+};
 
-	if (key.len != sizeof own || !(mu_get_be32(key.data + 4) & VIEW_RECORD_IMPORTED))
-		return 0;
-	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){key.data, 4}, &value, a->err);
-	memcpy(own, key.data, 4);
-	for (size_t i = 0; i < 2 && code == MU_ENOENT; i++) {
-		mu_put_be32(own + 4, first_records[i]);
-		code = view__get(a->source.v, a->source.read, VIEW_HIST, own, sizeof own, &value, a->err);
+static void note_submission(const struct answer *a, struct mu_view row, struct latest *latest)
+{
+	struct pick_job job;
+
+	pick_job(row, &job);
+	uint64_t pos = job.run_base ? pick_number(row, PB_JobRow_id_pos) : job.submit_pos;
+	if (pos > latest->id_pos && pos <= a->source.pos && overlaps(a, job.submit_usec, 0) &&
+	    answer_wants_job(a, &job, false))
+		*latest = (struct latest){pos, job.submit_pos};
+}
+
+/* Considers only the jobs that pass the query's filters. */
+static int find_latest(struct answer *a, uint32_t id, struct latest *latest)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	uint8_t from[4], to[4];
+
+	mu_put_be32(from, id);
+	mu_put_be32(to, id);
+	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){from, 4}, &row, a->err);
+	if (code == 0)
+		note_submission(a, (struct mu_view){row.data, row.len}, latest);
+	else if (code != MU_ENOENT)
+		return code;
+	view__scan(a->source.v, a->source.snapshot, VIEW_HIST, (struct mu_view){from, 4},
+		   (struct mu_view){to, view__after_prefix(to, 4)}, &scan);
+	for (; view__scan_valid(&scan); view__scan_next(&scan))
+		note_submission(a, view__record_job(view__scan_value(&scan)), latest);
+	return view__scan_end(&scan, "reading history", a->err);
+}
+
+/* sacct(1), --duplicates: an ID means the latest job that has had it. Returns 1 if the query does not mean the record
+ * VALUE by its own ID or by that of its array or heterogeneous job; else 0, or an error. */
+static int is_reused(struct living *w, struct mu_view value)
+{
+	const Mu__Query *q = w->a->query;
+	struct pick_job job;
+
+	pick_job(view__record_job(value), &job);
+	const uint32_t ids[] = {job.array_job, job.het_job, job.id};
+	for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
+		if (!ids[i] || !answer_any_number(q->job, q->n_job, ids[i]))
+			continue;
+		struct latest *latest = mu_map_get_u64(&w->latest, ids[i]);
+		if (!latest) {
+			latest = mu_arena_alloc(w->a->arena, sizeof *latest);
+			mu_map_put_u64(&w->latest, ids[i], latest);
+			int code = find_latest(w->a, ids[i], latest);
+			if (code)
+				return code;
+		}
+		if (job.submit_pos == latest->submit_pos || job.submit_pos > latest->id_pos)
+			return 0;
 	}
-	return code == MU_ENOENT ? 0 : code ? code : 1;
+	return 1;
 }
 
 /* All runs of one job, oldest first; a page never ends within a job unless the job alone fills it. */
@@ -471,7 +517,7 @@ static int one_job(struct living *w, uint32_t id)
 	size_t to_len = view__after_prefix(to, 4);
 	view__scan(a->source.v, a->source.snapshot, VIEW_HIST, key, (struct mu_view){to, to_len}, &scan);
 	for (; code == 0 && view__scan_valid(&scan); view__scan_next(&scan)) {
-		code = a->query->duplicates ? 0 : is_reused(a, view__scan_key(&scan));
+		code = a->query->duplicates ? 0 : is_reused(w, view__scan_value(&scan));
 		if (code == 0)
 			code = try_record(a, view__scan_key(&scan), view__scan_value(&scan), (struct mu_view){page_key, 5});
 		else if (code == 1)

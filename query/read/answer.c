@@ -7,6 +7,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
+#include "query/store/hist.h"
 #include "query/store/imported.h"
 
 uint8_t *answer_room(struct answer *a, size_t len)
@@ -79,7 +80,7 @@ static Mu__JobRow *public_row(struct answer *a, struct mu_view row)
 }
 
 /* Out of State, else the newest record of history that was written by then. */
-int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
+int answer_find_job_at(struct answer *a, uint32_t id, uint64_t pos, Mu__JobRow **ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
@@ -88,6 +89,8 @@ int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 	*ret = NULL;
 	mu_put_be32(key, id);
 	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){key, 4}, &row, a->err);
+	if (code == 0 && pick_number((struct mu_view){row.data, row.len}, PB_JobRow_id_pos) > pos)
+		code = MU_ENOENT;
 	if (code == 0)
 		*ret = public_row(a, (struct mu_view){row.data, row.len});
 	if (code != MU_ENOENT)
@@ -103,11 +106,17 @@ int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 		if (*ret && !(*ret)->imported &&
 		    (mu_get_be32(view__scan_key(&scan).data + 4) & VIEW_RECORD_IMPORTED))
 			continue; /* The cluster's own job with this ID is the one meant. */
-		struct mu_view hist = {value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD};
-		if (pick_bytes(hist, PB_HistRow_job).len)
-			*ret = public_row(a, pick_bytes(hist, PB_HistRow_job));
+		struct mu_view job = view__record_job(value);
+		uint64_t id_pos = pick_number(job, PB_JobRow_id_pos);
+		if (job.len && id_pos <= pos && (!*ret || id_pos >= (*ret)->id_pos))
+			*ret = public_row(a, job);
 	}
 	return view__scan_end(&scan, "reading history", a->err);
+}
+
+int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
+{
+	return answer_find_job_at(a, id, UINT64_MAX, ret);
 }
 
 /* True when the folded LIST has a node that was asked for. */

@@ -47,6 +47,8 @@ bool answer_may_see(const struct answer *a, uint32_t uid, const char *account); 
 /* Job ID without its secrets, from the state or else from history; NULL where neither has it. 0 or a database
  * error. */
 int answer_find_job(struct answer *a, uint32_t id, Mu__JobRow **ret);
+/* Of the jobs that have had ID, the last one that got it by position POS. */
+int answer_find_job_at(struct answer *a, uint32_t id, uint64_t pos, Mu__JobRow **ret);
 int answer_plain(struct answer *a, struct mu_view key, struct mu_view row);
 struct mu_view answer_page_key(const struct answer *a);
 bool answer_on_nodes(const struct answer *a, struct mu_view node_list);

@@ -20,6 +20,8 @@ struct reader {
 	struct mu_map refusals;	  /* position and part -> EventRow with code and text */
 	const Mu__JobRow *chosen; /* the job that the query names; may be NULL */
 	uint64_t next_id;	  /* no job below it was created by the entries still to come */
+	uint64_t pos;		  /* of the current entry */
+	uint32_t next_row;	  /* its rows before this one have been matched with submissions */
 	int code;		  /* the first failed look-up */
 	char missing;
 };
@@ -40,7 +42,7 @@ static void make_key(uint8_t key[KEY_BYTES], uint64_t pos, uint32_t part)
 
 /* ---- jobs ---- */
 
-static Mu__JobRow *find_job(struct reader *r, uint32_t id)
+static Mu__JobRow *find_latest_job(struct reader *r, uint32_t id)
 {
 	void *known = mu_map_get_u64(&r->jobs, id);
 	Mu__JobRow *row = NULL;
@@ -53,6 +55,16 @@ static Mu__JobRow *find_job(struct reader *r, uint32_t id)
 	return row;
 }
 
+/* The job that had ID at the current entry. */
+static Mu__JobRow *find_job(struct reader *r, uint32_t id)
+{
+	Mu__JobRow *row = find_latest_job(r, id);
+
+	if (row && row->id_pos > r->pos && !r->code)
+		r->code = answer_find_job_at(r->a, id, r->pos, &row);
+	return row;
+}
+
 static uint32_t family_of(const Mu__JobRow *j)
 {
 	return j->array_job ? j->array_job : j->het_job ? j->het_job : j->id;
@@ -62,9 +74,11 @@ static uint32_t family_of(const Mu__JobRow *j)
 static bool keep_job(struct reader *r, uint32_t id)
 {
 	Mu__JobRow *j = find_job(r, id);
-	bool shown = r->a->caller->operator||(
-	    j && (j->uid == r->a->caller->uid || (r->chosen && family_of(j) == family_of(r->chosen))));
+	bool namesake = j && r->chosen && (id == r->chosen->id || family_of(j) == family_of(r->chosen));
+	bool shown = r->a->caller->operator||(j && (j->uid == r->a->caller->uid || namesake));
 
+	if (namesake && j->id_cycle != r->chosen->id_cycle)
+		return false; /* An earlier job with the same ID. */
 	if (shown && j)
 		mu_map_put_u64(&r->named, id, j);
 	return shown;
@@ -95,7 +109,35 @@ static bool is_from_slurm(struct reader *r, uint64_t id)
 	return j && j->spec && j->spec->from_slurm;
 }
 
-/* A submission does not contain its job's ID. IDs grow with the position, so a galloping search of the index finds
+static bool is_submission(struct reader *r, uint32_t id, uint32_t uid)
+{
+	const Mu__JobRow *j = find_job(r, id);
+
+	return j && j->uid == uid && j->submit_pos == r->pos && family_of(j) == id;
+}
+
+/* The next job that UID submitted in the current entry, of those that got their IDs after a wrap; or 0. */
+static uint32_t submitted_after_wrap(struct reader *r, uint32_t uid)
+{
+	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
+	uint8_t from[REUSE_KEY_BYTES], to[REUSE_KEY_BYTES];
+
+	view__moment_reuse_key(from, r->pos, r->next_row);
+	view__moment_reuse_key(to, r->pos, UINT32_MAX);
+	view__scan(r->a->source.v, r->a->source.snapshot, VIEW_INDEX, (struct mu_view){from, sizeof from},
+		   (struct mu_view){to, sizeof to}, &scan);
+	for (; view__scan_valid(&scan); view__scan_next(&scan)) {
+		struct mu_view key = view__scan_key(&scan), id = view__scan_value(&scan);
+
+		if (id.len == 4 && is_submission(r, mu_get_be32(id.data), uid)) {
+			r->next_row = mu_get_be32(key.data + key.len - 4) + 1;
+			return mu_get_be32(id.data);
+		}
+	}
+	return 0;
+}
+
+/* A submission does not contain its job's ID. Until they wrap, IDs grow with the position, so a galloping search of the index finds
  * the jobs of an entry, in the order of its events. It steps over jobs from Slurm, whose IDs are out of order.
  * 0 if there is none. */
 static uint32_t submitted_job(struct reader *r, uint64_t pos, uint32_t uid)
@@ -111,14 +153,12 @@ static uint32_t submitted_job(struct reader *r, uint64_t pos, uint32_t uid)
 	}
 	for (uint64_t from = r->next_id; first_indexed(r, from, &id, &created) && created == pos;
 	     from = id + 1) {
-		const Mu__JobRow *j = find_job(r, (uint32_t)id);
-
-		if (j && j->uid == uid && j->submit_pos == pos && family_of(j) == id) {
+		if (is_submission(r, (uint32_t)id, uid) && !find_job(r, (uint32_t)id)->id_pos) {
 			r->next_id = id + 1;
-			return j->id;
+			return (uint32_t)id;
 		}
 	}
-	return 0;
+	return submitted_after_wrap(r, uid);
 }
 
 /* ---- the parts of an event that the caller gets ---- */
@@ -329,6 +369,8 @@ static int add_entry(struct reader *r, uint64_t pos)
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	int code = view__archived(r->a->source.v, pos, &entry, r->a->err);
 
+	r->pos = pos;
+	r->next_row = 0;
 	for (uint32_t n = 0; code == 0 && n < entry.parts; n++) {
 		uint8_t kind;
 
@@ -367,7 +409,7 @@ static int answer_events(struct answer *a)
 	uint64_t last = q->to_pos && q->to_pos < a->source.pos ? q->to_pos : a->source.pos;
 	uint8_t key[8];
 
-	r.chosen = q->n_job ? find_job(&r, q->job[0]) : NULL;
+	r.chosen = q->n_job ? find_latest_job(&r, q->job[0]) : NULL;
 	if (r.code)
 		return r.code;
 	if (q->n_job && (!r.chosen || !answer_may_see(a, r.chosen->uid, r.chosen->account)))

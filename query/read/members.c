@@ -68,7 +68,7 @@ static int living(struct members *m)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
 	uint8_t key[4], from[4];
-	uint32_t after = m->after > m->array - 1 ? m->after : m->array - 1;
+	uint32_t after = m->after; /* Once IDs have wrapped, a task's may be below its array's. */
 
 	mu_put_be32(key, m->array);
 	int code = source_get(&m->a->source, SCH_ROW_ARRAY, (struct mu_view){key, 4}, &row, m->a->err);

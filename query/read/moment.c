@@ -6,6 +6,7 @@
  *   'V' reservation NUL, be64 pos -> i64 usec, ReservationRow; nothing more: it went
  *   'X' be64 usec, be64 pos, be32 part -> Moment of a few fields
  *   'Z' be64 pos, be32 part -> Moment of a code and its sentence: a request that changed nothing
+ *   'Z' be64 pos, 'j', be32 row -> be32 job: a job that the entry created after IDs had wrapped
  *
  * A record is the new face of the row where it differs from the face before, so folding an entry again writes
  * the same. What brought it about stands in the entry itself and is looked up when somebody asks. */
@@ -159,8 +160,12 @@ int answer_life(struct answer *a, uint32_t job, const char *node, uint64_t after
 	if (node) {
 		len = view__moment_name_key(from, 'N', node, strlen(node), after + 1);
 	} else {
+		Mu__JobRow *row;
+		int code = answer_find_job(a, job, &row);
+		if (code)
+			return code;
 		mu_put_be32(from + 1, job);
-		mu_put_be64(from + 5, after + 1);
+		mu_put_be64(from + 5, row && row->id_pos > after ? row->id_pos : after + 1);
 	}
 	memcpy(to, from, len - 8);
 	view__scan(a->source.v, a->source.snapshot, VIEW_INDEX, (struct mu_view){from, len},

@@ -5,7 +5,8 @@
  * the row as it was before becomes the record of the run that is over. The record's number is the attempt,
  * or, for a job that ended while it waited, a bit and the restarts before. What a run had until it gave nodes back is
  * a record as well, with another bit and how often it had done so; its steps are in the run's last record. So folding the same entries again
- * writes the same records. Steps reported after the end are merged into the record. */
+ * writes the same records. Steps reported after the end are merged into the record. All these numbers count
+ * from the job's run_base, which keeps apart the jobs that share an ID. */
 #include "query/store/store.h"
 
 #include <assert.h>
@@ -48,7 +49,14 @@ size_t view__index_key(uint8_t *out, uint8_t kind, struct mu_view name, int64_t 
 
 uint32_t view__record(const struct pick_job *job)
 {
-	return pick_job_ran(job) ? job->attempt : VIEW_RECORD_WAITED | job->restarts;
+	return pick_job_ran(job) ? job->attempt : VIEW_RECORD_WAITED | (job->run_base + job->restarts);
+}
+
+struct mu_view view__record_job(struct mu_view value)
+{
+	if (value.len <= VIEW_HIST_HEAD)
+		return (struct mu_view){0};
+	return pick_bytes((struct mu_view){value.data + VIEW_HIST_HEAD, value.len - VIEW_HIST_HEAD}, PB_HistRow_job);
 }
 
 /* Where changes of the index go: to BATCH if there is one, else to WB. */
@@ -433,7 +441,7 @@ static int resized(struct view_batch *b, const struct view_entry *entry, const s
 	if (was.resizes >= now->resizes || !pick_job_ran(&was))
 		return 0;
 	struct record r = {.job = was.id,
-			   .record = VIEW_RECORD_RESIZED | now->resizes,
+			   .record = VIEW_RECORD_RESIZED | (now->run_base + now->resizes),
 			   .job_row = before,
 			   .superseded = true,
 			   .state = JOB_RESIZING};
@@ -482,7 +490,7 @@ static int hist_step(struct view_batch *b, const struct view_entry *entry, const
 		found = view__row(b, SCH_ROW_JOB, row->key.bytes, 4, &hold, &old, err);
 		if (found > 0)
 			pick_job(old, &job);
-		r.steps_only = found > 0 && attempt > 0 && job.restarts >= attempt;
+		r.steps_only = found > 0 && attempt > 0 && job.run_base + job.restarts >= attempt;
 		found = found < 0 ? found : r.steps_only;
 	}
 	return found <= 0 ? found : record_write(b, entry, &r, err);

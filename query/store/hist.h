@@ -8,6 +8,8 @@ struct pick_job;
 
 /* Number of the record that the job's present or last run has or will have. */
 uint32_t view__record(const struct pick_job *job);
+/* The encoded JobRow in a record's stored VALUE; empty if it has none. */
+struct mu_view view__record_job(struct mu_view value);
 /* Appends to an encoded JobRow what makes nodes and exit of a run before count for nothing. */
 void view__clear_run(struct mu_buf *job);
 int view__hist(struct view_batch *b, const struct view_entry *entry, struct mu_err *err);

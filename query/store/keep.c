@@ -307,43 +307,54 @@ static int each_record(struct keeper *k, rocksdb_writebatch_t *wb, int64_t from_
 	return code ? code : view__scan_end(&scan, "looking for old records", k->err);
 }
 
-/* Has the job other records than those of this round? 1, 0 or an error. */
-static int has_others(struct keeper *k, const uint8_t job[4], const struct mu_map *going)
+static void lower_to_id_pos(uint64_t *pos, struct mu_view job)
+{
+	uint64_t id_pos = pick_number(job, PB_JobRow_id_pos);
+
+	*pos = id_pos < *pos ? id_pos : *pos;
+}
+
+/* From which position on the state changes under the ID JOB are of a job that stays; UINT64_MAX if none stays. */
+static int needed_from(struct keeper *k, const uint8_t job[4], const struct mu_map *going, uint64_t *ret)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t to[4];
-	bool yes = false;
+	MU_CLEANUP(mu_buf_free) struct mu_buf live = {0};
+	uint8_t row[5] = {SCH_ROW_JOB}, to[4];
 
+	*ret = UINT64_MAX;
+	memcpy(row + 1, job, 4);
+	int code = view__get(k->v, NULL, VIEW_ROWS, row, sizeof row, &live, k->err);
+	if (code == 0)
+		lower_to_id_pos(ret, (struct mu_view){live.data, live.len});
+	else if (code != MU_ENOENT)
+		return code;
 	memcpy(to, job, 4);
 	view__scan(k->v, NULL, VIEW_HIST, (struct mu_view){job, 4},
 		   (struct mu_view){to, view__after_prefix(to, 4)}, &scan);
-	for (; !yes && view__scan_valid(&scan); view__scan_next(&scan)) {
+	for (; *ret && view__scan_valid(&scan); view__scan_next(&scan)) {
 		struct mu_view key = view__scan_key(&scan);
-		yes = !mu_map_get((struct mu_map *)going, key.data, key.len);
+		if (!mu_map_get((struct mu_map *)going, key.data, key.len))
+			lower_to_id_pos(ret, view__record_job(view__scan_value(&scan)));
 	}
-	int code = view__scan_end(&scan, "reading a job's records", k->err);
-	return code ? code : yes;
+	return view__scan_end(&scan, "reading a job's records", k->err);
 }
 
 static int drop_record(struct keeper *k, rocksdb_writebatch_t *wb, const uint8_t key[8], void *arg)
 {
 	struct mu_map *going = arg;
-	uint8_t row[5] = {SCH_ROW_JOB}, from[5] = {'J'}, to[5];
+	uint8_t to[1 + 4 + 8] = {'J'};
+	uint64_t needed = 0;
 	int code = view__hist_drop(k->v, wb, key, k->err);
 
 	mu_map_put(going, key, 8, k);
-	memcpy(row + 1, key, 4);
 	if (code == 0)
-		code = view__has(k->v, VIEW_ROWS, row, 5, k->err);
-	if (code == 0)
-		code = has_others(k, key, going);
-	if (code)
-		return code < 0 ? code : 0;
+		code = needed_from(k, key, going, &needed);
+	if (code || !needed)
+		return code;
 	/* Its life goes with the last of it. */
-	memcpy(from + 1, key, 4);
-	memcpy(to, from, 5);
-	view__del_range(k->v, wb, VIEW_INDEX, (struct mu_view){from, 5},
-			(struct mu_view){to, view__after_prefix(to, 5)});
+	memcpy(to + 1, key, 4);
+	mu_put_be64(to + 5, needed);
+	view__del_range(k->v, wb, VIEW_INDEX, (struct mu_view){to, 5}, (struct mu_view){to, sizeof to});
 	return 0;
 }
 

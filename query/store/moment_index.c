@@ -85,6 +85,14 @@ static void put(struct view_batch *b, const uint8_t *key, size_t len, const stru
 	view__batch_index(b, (struct mu_view){key, len}, &(struct mu_view){value.data, value.len});
 }
 
+void view__moment_reuse_key(uint8_t out[REUSE_KEY_BYTES], uint64_t pos, uint32_t row)
+{
+	out[0] = 'Z';
+	mu_put_be64(out + 1, pos);
+	out[9] = 'j';
+	mu_put_be32(out + 10, row);
+}
+
 static int job_moment(struct view_batch *b, const struct view_entry *entry, const struct view_row *row,
 		      struct mu_err *err)
 {
@@ -93,13 +101,19 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 	MU_CLEANUP(mu_buf_free) struct mu_buf is = {0};
 	struct mu_view before = {0};
 	uint8_t key[JOB_KEY_BYTES] = {'J'};
+	bool reuses_id = pick_number(row->row, PB_JobRow_id_pos) == entry->pos;
 	/* A job that came with this entry has no row before; most rows of a busy cluster are such. */
-	int found = pick_number(row->row, PB_JobRow_submit_pos) == entry->pos
+	int found = reuses_id || pick_number(row->row, PB_JobRow_submit_pos) == entry->pos
 			? 0
 			: view__row(b, SCH_ROW_JOB, row->key.bytes, row->key.len, &hold, &before, err);
 
 	if (found < 0 || row->key.len != 4)
 		return found < 0 ? found : 0;
+	if (reuses_id) {
+		uint8_t reuse[REUSE_KEY_BYTES];
+		view__moment_reuse_key(reuse, entry->pos, (uint32_t)(row - entry->rows));
+		view__batch_index(b, (struct mu_view){reuse, sizeof reuse}, &(struct mu_view){row->key.bytes, 4});
+	}
 	job_face(row->row, &is);
 	if (found)
 		job_face(before, &was);

@@ -21,4 +21,8 @@ struct face {
 void view__moment_event_face(struct mu_view event, struct face *ret);
 void view__moment_author(Mu__Moment *m, const struct face *e, uint32_t part, struct mu_arena *arena);
 
+enum { REUSE_KEY_BYTES = 1 + 8 + 1 + 4 };
+/* Once job IDs have wrapped, each new job's ID is stored under the entry and the row that created it. */
+void view__moment_reuse_key(uint8_t out[REUSE_KEY_BYTES], uint64_t pos, uint32_t row);
+
 #endif

@@ -114,6 +114,12 @@ void pick_job_head(struct mu_view row, uint32_t last, struct pick_job *ret)
 		case PB_JobRow_end_state:
 			ret->end_state = (uint32_t)f.value;
 			break;
+		case PB_JobRow_run_base:
+			ret->run_base = (uint32_t)f.value;
+			break;
+		case PB_JobRow_submit_pos:
+			ret->submit_pos = f.value;
+			break;
 		case PB_JobRow_end_pos:
 			ret->end_pos = f.value;
 			break;

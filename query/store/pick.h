@@ -41,7 +41,8 @@ struct pick_job {
 	int64_t resize_usec; /* when it last gave nodes back: what it has left is counted from then */
 	int64_t suspend_usec; /* when it was last suspended or resumed; 0: never */
 	uint32_t resizes;
-	uint64_t end_pos;
+	uint32_t run_base;
+	uint64_t submit_pos, end_pos;
 	bool special_exit;
 	uint32_t errands; /* proto/value/errand.h */
 };

@@ -20,6 +20,7 @@
 #include "sched/state/demand.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -200,7 +201,7 @@ static bool begin_may(const struct begins *g, const struct begin *b)
 	const struct sch_state *st = g->ev->st;
 	const struct sch_job *j = b->j;
 	return j && may_split(st, j, b->s) && j->state == JOB_PENDING && sch__waits(st, j) &&
-	       b->s->attempt == j->attempt + 1 && b->p && in_list(j, b->p) &&
+	       b->s->attempt == sch__next_attempt(j) && b->p && in_list(j, b->p) &&
 	       (b->p->state == SCH_PART_UP || b->p->state == SCH_PART_DRAIN) &&
 	       (b->in || !b->s->reservation || !*b->s->reservation);
 }

@@ -10,6 +10,7 @@
 #include "sched/select/timeline.h"
 #include "sched/state/demand.h"
 #include "sched/state/fairshare.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/plan.h"
 #include "sched/state/power_index.h"
 #include "sched/state/resv.h"
@@ -84,7 +85,7 @@ Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const 
 	Mu__Start *s = mu_arena_alloc(p->arena, sizeof(*s));
 	mu__start__init(s);
 	SCH_SET(s, job, j->id);
-	SCH_SET(s, attempt, j->attempt + 1);
+	SCH_SET(s, attempt, sch__next_attempt(j));
 	s->partition = a->part->row->conf->name;
 	s->reservation = p->in ? p->in->row->name : NULL;
 	SCH_SET(s, limit_sec, p->limit_sec);

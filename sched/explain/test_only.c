@@ -8,6 +8,7 @@
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv.h"
 #include "sched/needs/shape.h"
@@ -131,7 +132,7 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 	mu_buf_free(&buf);
 	SCH_SET(ret, start_usec, best.start_usec);
 	SCH_SET(ret, cpus, best.cpus);
-	SCH_SET(ret, job, st->cluster->next_job_id);
+	SCH_SET(ret, job, sch__job_ids_find(st, 1));
 	ret->partition = best.part->row->conf->name;
 	return 0;
 }

@@ -23,6 +23,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/partition.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
@@ -105,7 +106,6 @@ static int check_submission(struct sch_ev *ev, struct sch_want **ret)
 {
 	const Mu__Submitted *s = ev->event->submitted;
 	const struct sch_state *st = ev->st;
-	const Mu__Config *c = sch__conf(st);
 	size_t bytes = s->spec ? mu__job_spec__get_packed_size(s->spec) : 0;
 	if (!s->spec || s->job_key.len > 32)
 		return mu_fail(&ev->err, MU_EINVAL, "A submission without a job, or with a malformed key");
@@ -114,10 +114,8 @@ static int check_submission(struct sch_ev *ev, struct sch_want **ret)
 	if (bytes > SCH_SPEC_BYTES_MAX)
 		return mu_fail(&ev->err, MU_ELIMIT, "The job's options take more than %u bytes",
 			       SCH_SPEC_BYTES_MAX);
-	if (st->cluster->next_job_id >= UINT32_MAX - s->n_component ||
-	    (c->max_job_id && st->cluster->next_job_id + s->n_component > c->max_job_id))
-		return mu_fail(&ev->err, MU_ELIMIT, "All job ids up to MaxJobId are used; raise it");
-	return sch__submission_check(st, s, ev->author, ev->arena, ret, &ev->err);
+	int rc = sch__job_ids_check(st, 1 + (uint32_t)s->n_component, &ev->err);
+	return rc ? rc : sch__submission_check(st, s, ev->author, ev->arena, ret, &ev->err);
 }
 
 static void restore_moved(const struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec)
@@ -142,7 +140,10 @@ static struct sch_job *create(struct sch_ev *ev, Mu__JobSpec *spec, const struct
 	struct sch_job *j = mu_pool_get(&st->job_pool);
 	j->rec.kind = SCH_ROW_JOB;
 	j->rec.change = UINT32_MAX;
-	j->id = s->moved ? s->moved->job + offset : st->cluster->next_job_id++;
+	if (s->moved)
+		j->id = s->moved->job + offset;
+	else
+		sch__job_id_take(st, j);
 	spec->has_from_slurm = spec->from_slurm = s->moved != NULL;
 	if (s->n_component) {
 		j->het_first = j->id - offset;
@@ -183,7 +184,7 @@ int sch__evolve_submitted(struct sch_ev *ev)
 	int rc = check_submission(ev, &want);
 	if (rc)
 		return rc;
-	ev->job = s->moved ? s->moved->job : st->cluster->next_job_id;
+	ev->job = s->moved ? s->moved->job : sch__job_ids_seek(st, 1 + (uint32_t)s->n_component);
 	for (uint32_t k = 0; k <= s->n_component; k++) {
 		struct sch_job *j = create(ev, k ? s->component[k - 1] : s->spec, &want[k], k);
 		sch__queue_in(st, j);
@@ -229,12 +230,11 @@ int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set
 			 struct sch_want **ret, struct mu_err *err)
 {
 	const Mu__Author owner = cron_owner(st, set);
-	uint32_t max_id = sch__conf(st)->max_job_id ? sch__conf(st)->max_job_id : UINT32_MAX - 1;
 	struct sch_want *want = mu_arena_alloc(arena, (set->n_entry + 1) * sizeof(want[0]));
 	struct sch_job *old[MU_CRON_ENTRIES_MAX];
 	size_t old_count = sch__crontab_pending(st, owner.uid, old);
-	if (set->n_entry && (uint64_t)st->cluster->next_job_id + set->n_entry - 1 > max_id)
-		return mu_fail(err, MU_ELIMIT, "All job ids up to MaxJobId are used; raise it");
+	if (sch__job_ids_check(st, (uint32_t)set->n_entry, err))
+		return MU_ELIMIT;
 	if (set->n_entry > old_count && sch__jobs_full(st, (uint32_t)(set->n_entry - old_count)))
 		return sch__refuse(err, MU_EMAXJOBS);
 	for (size_t i = 0; i < set->n_entry; i++) {
@@ -284,7 +284,7 @@ int sch__evolve_cron_table_set(struct sch_ev *ev)
 		return rc;
 	const Mu__Author owner = cron_owner(ev->st, set);
 	size_t old_count = sch__crontab_pending(ev->st, owner.uid, old);
-	ev->job = set->n_entry ? ev->st->cluster->next_job_id : 0;
+	ev->job = set->n_entry ? sch__job_ids_seek(ev->st, (uint32_t)set->n_entry) : 0;
 	sch__crontab_store(ev, set, ev->job);
 	for (size_t i = 0; i < old_count; i++) {
 		old[i]->has_canceller = true;

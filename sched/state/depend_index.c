@@ -54,7 +54,7 @@ void sch__depend_index(struct sch_state *st, struct sch_job *j, bool in)
 void sch__name_index_twin(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[20];
-	sch__depend_name_key(key, j, sch__job_kin(j), j->id);
+	sch__depend_name_key(key, j, j->id_offset + sch__job_kin(j), j->id);
 	mu_map_put(&st->named, key, sizeof(key), j);
 }
 
@@ -69,7 +69,7 @@ void sch__name_index(struct sch_state *st, struct sch_job *j, bool in)
 		j->name_key = mu_get_be64(hash.b);
 		mu_arena_free(&arena);
 	}
-	sch__depend_name_key(key, j, sch__job_kin(j), j->id);
+	sch__depend_name_key(key, j, j->id_offset + sch__job_kin(j), j->id);
 	if (in)
 		mu_map_put(&st->named, key, sizeof(key), j);
 	else

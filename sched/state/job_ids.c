@@ -1,24 +1,148 @@
 /* sched/state/job_ids.c: see job_ids.h. */
 #include "sched/state/job_ids.h"
 
+#include <assert.h>
+#include <sys/param.h>
+
 #include "sched/state/precedence.h"
+
+enum {
+	/* Run numbers are not tracked in the first cycle. A job that runs every minute takes 19 years to reach this. */
+	FIRST_RUN_BASE = 10000000,
+	RUN_BASE_MAX = 250000000 /* the keys of job records have 28 bits for the run */
+};
+
+static uint32_t first_id(const struct sch_state *st)
+{
+	return MAX(sch__conf(st)->first_job_id, 1);
+}
+
+static uint32_t last_id(const struct sch_state *st)
+{
+	uint32_t max = sch__conf(st)->max_job_id;
+
+	return max && max < UINT32_MAX ? max : UINT32_MAX - 1;
+}
+
+static bool may_wrap(const struct sch_state *st)
+{
+	return sch__since(st, SCH_LEVEL_ID_WRAP) && last_id(st) < 1U << SCH_CYCLE_ID_BITS &&
+	       st->cluster->next_job_id <= 1U << SCH_CYCLE_ID_BITS && st->cluster->next_run_base < RUN_BASE_MAX;
+}
+
+/* Costs one look-up for each ID that is skipped. */
+static uint32_t find_from(const struct sch_state *st, uint32_t from, uint32_t count)
+{
+	for (uint32_t id = from; id <= last_id(st); id++) {
+		if (mu_map_get_u64(&st->jobs, id) || mu_map_get_u64(&st->arrays, id))
+			from = id + 1;
+		else if (id - from + 1 == count)
+			return from;
+	}
+	return 0;
+}
+
+uint32_t sch__job_ids_find(const struct sch_state *st, uint32_t count)
+{
+	uint32_t id = find_from(st, st->cluster->next_job_id, count);
+
+	return id || !may_wrap(st) ? id : find_from(st, first_id(st), count);
+}
+
+int sch__job_ids_check(const struct sch_state *st, uint32_t count, struct mu_err *err)
+{
+	if (!count || sch__job_ids_find(st, count))
+		return 0;
+	if (!may_wrap(st))
+		return mu_fail(err, MU_ELIMIT, "All job ids up to MaxJobId are used; raise it");
+	return mu_fail(err, MU_ELIMIT,
+		       "Too few job IDs from %u to %u are free; an ID is reused MinJobAge after its job has ended. "
+		       "Try again later, or raise MaxJobId",
+		       first_id(st), last_id(st));
+}
+
+/* A lower bound: an array's ID may count twice, and jobs outside the range count too. */
+static int64_t free_in_range(const struct sch_state *st)
+{
+	return (int64_t)last_id(st) - first_id(st) + 1 - (int64_t)(st->jobs.count + st->arrays.count);
+}
 
 uint32_t sch__job_ids_left(const struct sch_state *st)
 {
-	const Mu__Config *c = sch__conf(st);
-	uint32_t last = c->max_job_id && c->max_job_id < UINT32_MAX - 1 ? c->max_job_id : UINT32_MAX - 1;
+	uint32_t last = last_id(st), next = st->cluster->next_job_id;
 
-	if (st->accounts.ranked && last > (1u << SCH_RANKED_ID_BITS) - 2)
-		last = (1u << SCH_RANKED_ID_BITS) - 2;
-	return st->cluster->next_job_id > last ? 0 : last - st->cluster->next_job_id + 1;
+	if (may_wrap(st) && free_in_range(st) > 0)
+		return (uint32_t)free_in_range(st);
+	if (may_wrap(st) || st->cluster->id_cycle)
+		return sch__job_ids_find(st, 1) != 0;
+	if (st->accounts.ranked)
+		last = MIN(last, (1U << SCH_RANKED_ID_BITS) - 2);
+	return next > last ? 0 : last - next + 1;
+}
+
+static void begin_cycle(struct sch_state *st)
+{
+	Mu__ClusterRow *c = st->cluster;
+
+	SCH_SET(c, id_cycle, c->id_cycle + 1);
+	SCH_SET(c, id_offset, c->id_offset + (c->next_job_id - first_id(st)));
+	SCH_SET(c, run_base, MAX(c->next_run_base, FIRST_RUN_BASE));
+	sch__queues_rebuild(st);
+}
+
+uint32_t sch__job_ids_seek(struct sch_state *st, uint32_t count)
+{
+	uint32_t id = sch__job_ids_find(st, count);
+
+	assert(id);
+	if (id < st->cluster->next_job_id)
+		begin_cycle(st);
+	st->cluster->next_job_id = id;
+	return id;
 }
 
 void sch__job_id_take(struct sch_state *st, struct sch_job *j)
 {
-	j->id = st->cluster->next_job_id++;
+	Mu__ClusterRow *c = st->cluster;
+
+	j->id = sch__job_ids_seek(st, 1);
+	c->next_job_id++;
+	j->run_base = c->run_base;
+	j->id_pos = c->id_cycle ? c->entries + 1 : 0;
+	if (j->array)
+		return; /* It is split off, and keeps its array's place. */
+	j->id_cycle = c->id_cycle;
+	j->id_offset = c->id_offset;
+}
+
+void sch__job_id_release(struct sch_state *st, const struct sch_job *j)
+{
+	Mu__ClusterRow *c = st->cluster;
+	uint32_t resizes = j->run ? j->run->resizes : 0;
+	uint32_t above = j->run_base + MAX(j->restarts, resizes) + 1;
+
+	if (may_wrap(st) && st->arrays.count && free_in_range(st) <= 0)
+		sch__wake(st); /* An array may wait for an ID. */
+	if (!c->id_cycle)
+		return;
+	above = MAX(above, j->attempt);
+	SCH_SET(c, next_run_base, MAX(c->next_run_base, above));
+	if (j->id >= c->next_job_id)
+		SCH_SET(c, run_base, MAX(c->run_base, above));
 }
 
 uint32_t sch__next_attempt(const struct sch_job *j)
 {
-	return j->attempt + 1;
+	return MAX(j->attempt, j->run_base) + 1;
+}
+
+bool sch_job_id_is_past(const struct sch_state *st, uint32_t id)
+{
+	int64_t range = (int64_t)last_id(st) - first_id(st) + 1, behind = (int64_t)st->cluster->next_job_id - id;
+
+	if (!may_wrap(st) || id < first_id(st) || id > last_id(st))
+		return behind > 0;
+	if (behind <= 0 && st->cluster->id_cycle)
+		behind += range;
+	return behind > 0 && behind <= range / 2;
 }

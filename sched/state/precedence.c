@@ -1,5 +1,5 @@
-/* sched/state/precedence.c: the order of a queue: priority downwards, then the id, which is the order of submission
- * because ids are never used twice.
+/* sched/state/precedence.c: the order of a queue: priority downwards, then the order of submission, which is
+ * that of the ID cycles and of the IDs within each (job_ids.h).
  *
  * With preempt/qos whoever may preempt goes first (Slurm's page "Multifactor Priority Plugin"): else a job
  * would start only to give way, and its planned start would keep off the one that it has to give way to. The
@@ -11,6 +11,15 @@
 #include "sched/state/queue.h"
 
 enum { RANK_MAX = (1 << (32 - SCH_RANKED_ID_BITS)) - 1, ID_MASK = (1 << SCH_RANKED_ID_BITS) - 1 };
+
+static uint32_t submission_order(const struct sch_state *st, const struct sch_job *j)
+{
+	enum { AGE_MAX = ID_MASK >> SCH_CYCLE_ID_BITS };
+	uint32_t age = st->cluster->id_cycle - j->id_cycle;
+	if (!st->cluster->id_cycle || age >= AGE_MAX)
+		return j->id;
+	return (AGE_MAX - age) << SCH_CYCLE_ID_BITS | j->id;
+}
 
 static uint64_t key_of(const struct sch_state *st, uint32_t rank, uint32_t priority, uint32_t id)
 {
@@ -28,7 +37,7 @@ uint32_t sch__preempt_rank(const struct sch_state *st, const struct sch_job *j)
 
 uint64_t sch__queue_key(const struct sch_state *st, const struct sch_job *j)
 {
-	return key_of(st, sch__preempt_rank(st, j), j->priority, j->id);
+	return key_of(st, sch__preempt_rank(st, j), j->priority, submission_order(st, j));
 }
 
 uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part)
@@ -43,12 +52,14 @@ uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, c
 uint64_t sch__queue_key_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part)
 {
 	uint32_t priority = sch__priority_in(st, j, part);
-	return priority == j->priority ? j->queue_key : key_of(st, sch__preempt_rank(st, j), priority, j->id);
+	return priority == j->priority ? j->queue_key : key_of(st, sch__preempt_rank(st, j), priority, submission_order(st, j));
 }
 
 uint64_t sch__cursor_key(const struct sch_state *st)
 {
-	return key_of(st, st->cluster->cursor_rank, st->cluster->cursor_priority, st->cluster->cursor);
+	const Mu__ClusterRow *c = st->cluster;
+	const struct sch_job *j = c->id_cycle ? sch__job(st, c->cursor) : NULL;
+	return key_of(st, c->cursor_rank, c->cursor_priority, j ? submission_order(st, j) : c->cursor);
 }
 
 static uint32_t chain(const struct sch_state *st, const struct sch_qos *q, uint32_t most)
@@ -101,13 +112,10 @@ static bool give_points(struct sch_state *st)
 	return moved;
 }
 
-void sch__order_again(struct sch_state *st)
+void sch__queues_rebuild(struct sch_state *st)
 {
 	struct mu_map out = {0}; /* All leave before any comes back: a new key may be another's old one. */
 	uint64_t id = 0;
-	bool points_moved = give_points(st);
-	if ((!give_ranks(st) && !points_moved) || st->loading)
-		return;
 	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
 	     j = mu_map_next_u64(&st->jobs, id + 1, &id))
 		if (j->queued) {
@@ -118,4 +126,11 @@ void sch__order_again(struct sch_state *st)
 		sch__queue_in(st, j);
 	mu_map_clear(&out);
 	sch__pass_restart(st);
+}
+
+void sch__order_again(struct sch_state *st)
+{
+	bool points_moved = give_points(st);
+	if ((give_ranks(st) || points_moved) && !st->loading)
+		sch__queues_rebuild(st);
 }

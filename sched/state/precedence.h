@@ -5,6 +5,7 @@
 #include "sched/record/state.h"
 
 enum { SCH_RANKED_ID_BITS = 30 }; /* ranks take the rest of an id's place in a key */
+enum { SCH_CYCLE_ID_BITS = 26 };  /* once IDs have wrapped, the job's cycle takes the bits between the two */
 uint32_t sch__preempt_rank(const struct sch_state *st, const struct sch_job *j);
 /* Where J stands, or would stand, in a queue: the smaller, the earlier. And where a pass goes on. */
 uint64_t sch__queue_key(const struct sch_state *st, const struct sch_job *j);
@@ -13,6 +14,7 @@ uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, c
 /* The key under which J, whose queue_key is current, enters PART's queue. */
 uint64_t sch__queue_key_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part);
 uint64_t sch__cursor_key(const struct sch_state *st);
+void sch__queues_rebuild(struct sch_state *st); /* after the keys have changed */
 void sch__order_again(struct sch_state *st); /* after QOS, the configuration or the level changed */
 
 #endif

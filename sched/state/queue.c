@@ -11,6 +11,7 @@
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
@@ -359,6 +360,7 @@ bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec)
 	sch__tomb_out(st, j);
 	sch__errand_index(st, j, false); /* A mail that no node could send so far is dropped. */
 	sch__steps_drop(st, j->id, UINT32_MAX);
+	sch__job_id_release(st, j);
 	mu_map_del_u64(&st->jobs, j->id);
 	st->job_tasks -= sch__job_size(j);
 	uint32_t family = sch__job_family(j);

@@ -174,6 +174,10 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, has_canceller, j->has_canceller);
 	SCH_SET(row, end_state, j->end_state);
 	SCH_SET(row, submit_pos, j->submit_pos);
+	SCH_SET(row, id_cycle, j->id_cycle);
+	SCH_SET(row, id_offset, j->id_offset);
+	SCH_SET(row, run_base, j->run_base);
+	SCH_SET(row, id_pos, j->id_pos);
 	SCH_SET(row, end_pos, j->end_pos);
 	SCH_SET(row, requeue_after, j->requeue_after);
 	SCH_SET(row, hold_after, j->hold_after);
@@ -401,6 +405,10 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->has_canceller = row->has_canceller;
 	j->end_state = (uint8_t)row->end_state;
 	j->submit_pos = row->submit_pos;
+	j->id_cycle = row->id_cycle;
+	j->id_offset = row->id_offset;
+	j->run_base = row->run_base;
+	j->id_pos = row->id_pos;
 	j->end_pos = row->end_pos;
 	j->requeue_after = row->requeue_after;
 	j->hold_after = row->hold_after;

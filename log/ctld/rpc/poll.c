@@ -408,7 +408,7 @@ static bool wait_over(struct ctl *c, const struct ctl_wait *w)
 	bool start = w->until == 2 || w->until == MU_WAIT_READY;
 	struct sch_array_counts array;
 
-	if (w->until == 3 && w->state == JOB_PENDING && w->job < sch_cluster(c->st)->next_job_id)
+	if (w->until == 3 && w->state == JOB_PENDING && (sch_job_id_is_past(c->st, w->job) || sch_job(c->st, w->job)))
 		return true; /* Every job has been. */
 	if (!ask->has_task &&
 	    sch_array_counts(c->st, w->job,
@@ -417,7 +417,7 @@ static bool wait_over(struct ctl *c, const struct ctl_wait *w)
 		       (w->until == 3 && w->state == JOB_RUNNING && array.active);
 	const Mu__JobRow *job = waited_for(c, ask);
 	if (!job)
-		return w->job < sch_cluster(c->st)->next_job_id || ctl_mono_msec() >= w->unknown_msec;
+		return sch_job_id_is_past(c->st, w->job) || ctl_mono_msec() >= w->unknown_msec;
 	if (mu_job_state_ended(job->state))
 		return true;
 	if (w->until == 3)
