@@ -103,6 +103,7 @@ struct sch_run {
 	struct sch_interrupted interrupted;
 	bool finished_late;
 	uint32_t quick_requeues, requeue_cause; /* as in JobRow */
+	int64_t lost_run_usec;			/* as in JobRow */
 	struct sch_str *failed_node;
 	struct sch_alloc *alloc;    /* first: the batch host */
 	uint32_t alloc_count, open; /* open: neither released nor lost */

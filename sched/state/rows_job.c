@@ -100,6 +100,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, resizes, run->resizes);
 	SCH_SET(row, system_requeues, run->system_requeues);
 	SCH_SET(row, quick_requeues, run->quick_requeues);
+	SCH_SET(row, lost_run_usec, run->lost_run_usec);
 	SCH_SET(row, requeue_cause, run->requeue_cause);
 	row->failed_node = (char *)sch__text(run->failed_node);
 	SCH_SET(row, resize_usec, run->resize_usec);
@@ -346,6 +347,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->resizes = row->resizes;
 	run->system_requeues = row->system_requeues;
 	run->quick_requeues = row->quick_requeues;
+	run->lost_run_usec = row->lost_run_usec;
 	run->requeue_cause = row->requeue_cause;
 	run->failed_node = sch__str(st, row->failed_node);
 	run->resize_usec = row->resize_usec;
