@@ -154,16 +154,14 @@ static void add_job(struct report *r, struct held *h, const Mu__JobRow *j, const
 		       cli_job_accrue_usec(j) <= r->cli->now_usec;
 	if (j->state == JOB_PENDING)
 		return;
-	int64_t left_sec = j->time_limit_sec - cli_job_elapsed_sec(j, r->cli->now_usec);
-	uint64_t factor = j->state != JOB_RUNNING     ? 0
-			  : j->has_usage_factor_milli ? j->usage_factor_milli
-						      : 1000;
+	int64_t left_sec = j->time_limit_sec - cli_job_elapsed_sec(j, r->cli->now_usec) / 60 * 60;
+	uint64_t factor = j->state == JOB_RUNNING ? j->usage_factor_milli : 0;
 
 	h->jobs++;
 	h->wall_rate_milli += factor;
 	for (size_t i = 0; i < r->tres_count; i++) {
 		h->tres[i] += tres[i];
-		h->run_sec[i] += left_sec > 0 ? tres[i] * left_sec : 0;
+		h->run_sec[i] += left_sec > 0 ? (int64_t)mu_fixed_muldiv((uint64_t)(tres[i] * left_sec), factor, 1000) : 0;
 		h->rate_milli[i] += (uint64_t)tres[i] * factor;
 	}
 	for (size_t i = 0; i < j->n_alloc; i++)
@@ -252,6 +250,16 @@ static void put_tres_use(const struct report *r, const char *key, Mu__TresCount 
 	}
 }
 
+static void put_run_minutes(const struct report *r, const char *key, Mu__TresCount *const *limit, size_t count,
+			    const struct held *h)
+{
+	int64_t minutes[TRES_MAX];
+
+	for (size_t i = 0; i < r->tres_count; i++)
+		minutes[i] = h->run_sec[i] / 60;
+	put_tres_use(r, key, limit, count, minutes);
+}
+
 static void put_tres_limit(const struct report *r, const char *key, Mu__TresCount *const *limit, size_t count)
 {
 	const char *comma = "";
@@ -271,12 +279,10 @@ static void put_tres_limit(const struct report *r, const char *key, Mu__TresCoun
 static void put_group_limits(const struct report *r, const Mu__Limits *l, const struct held *h,
 			     const struct usage *u, const char *split)
 {
-	int64_t minutes[TRES_MAX], run_minutes[TRES_MAX];
+	int64_t minutes[TRES_MAX];
 
-	for (size_t i = 0; i < r->tres_count; i++) {
+	for (size_t i = 0; i < r->tres_count; i++)
 		minutes[i] = (int64_t)(used_sec(r, u, r->tres[i], h->rate_milli[i]) / 60);
-		run_minutes[i] = h->run_sec[i] / 60;
-	}
 	fprintf(r->cli->out, "%s", r->gap);
 	put_count(r->cli, "GrpJobs", l->has_grp_jobs, l->grp_jobs, h->jobs);
 	put_count(r->cli, " GrpJobsAccrue", l->has_grp_accrue, l->grp_accrue, h->accruing);
@@ -289,7 +295,7 @@ static void put_group_limits(const struct report *r, const Mu__Limits *l, const 
 	fprintf(r->cli->out, "%s", r->gap);
 	put_tres_use(r, "GrpTRESMins", l->grp_tres_mins, l->n_grp_tres_mins, minutes);
 	fprintf(r->cli->out, "%s", r->gap);
-	put_tres_use(r, "GrpTRESRunMins", l->grp_tres_run_mins, l->n_grp_tres_run_mins, run_minutes);
+	put_run_minutes(r, "GrpTRESRunMins", l->grp_tres_run_mins, l->n_grp_tres_run_mins, h);
 	fprintf(r->cli->out, "%s", r->gap);
 }
 
@@ -387,7 +393,11 @@ static void put_assoc(struct report *r, const Mu__AssocRow *a, const struct held
 	put_own_count(r->cli, "MaxJobsAccrue", l->has_max_accrue, l->max_accrue, h->accruing);
 	put_own_count(r->cli, "MaxSubmitJobs", l->has_max_submit, l->max_submit, h->submitted);
 	put_job_limits(r, l);
-	fprintf(r->cli->out, "\n");
+	MU_CLEANUP(mu_buf_free) struct mu_buf comment = {0};
+
+	mu_buf_str(&comment, a->comment ? a->comment : "(null)");
+	cli_mask(&comment, 0);
+	fprintf(r->cli->out, "%sComment=%.*s\n", r->gap, (int)comment.len, (char *)comment.data);
 }
 
 /* The limits of a QOS for each account or user that has jobs in it. */
@@ -403,7 +413,7 @@ static void put_members(const struct report *r, const Mu__Limits *l, const struc
 	for (const struct held *h; (h = mu_map_seek(members, key, len, key != NULL, &key, &len));) {
 		fprintf(r->cli->out, "%s", lines ? "\n      " : "");
 		if (users)
-			fprintf(r->cli->out, "%" PRIu64, mu_get_be64(key));
+			fprintf(r->cli->out, "%s(%" PRIu64 ")", cli_user_name(&r->cli->arena, (uint32_t)mu_get_be64(key)), mu_get_be64(key));
 		else
 			fprintf(r->cli->out, "%.*s", (int)len, (const char *)key);
 		fprintf(r->cli->out, "%s", lines ? "\n        " : "={");
@@ -424,6 +434,11 @@ static void put_members(const struct report *r, const Mu__Limits *l, const struc
 		put_tres_use(r, users ? "MaxTRESPU" : "MaxTRESPA",
 			     users ? l->max_tres_user : l->max_tres_account,
 			     users ? l->n_max_tres_user : l->n_max_tres_account, h->tres);
+		fprintf(r->cli->out, "%s", lines ? "\n        " : " ");
+		if (users)
+			put_run_minutes(r, "MaxTRESRunMinsPU", l->max_tres_run_mins_user, l->n_max_tres_run_mins_user, h);
+		else
+			put_run_minutes(r, "MaxTRESRunMinsPA", l->max_tres_run_mins_account, l->n_max_tres_run_mins_account, h);
 		fprintf(r->cli->out, "%s", lines ? "" : "}");
 	}
 }
@@ -578,8 +593,13 @@ static void find_tres(struct report *r)
 						mu_conf_AccountingStorageTRES(r->config)),
 				&count);
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
 		note_tres(r, name[i]);
+		if (strcmp(name[i], "gres/gpu") == 0) {
+			note_tres(r, "gres/gpumem");
+			note_tres(r, "gres/gpuutil");
+		}
+	}
 	for (size_t i = 0; i < r->jobs.count; i++) {
 		const Mu__JobRow *j = r->jobs.row[i];
 

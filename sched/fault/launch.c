@@ -6,6 +6,7 @@
 #include "sched/fault/drain.h"
 #include "sched/fault/requeue.h"
 #include "sched/record/intern.h"
+#include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
@@ -135,7 +136,10 @@ static bool succeeds_elsewhere(struct sch_ev *ev, const struct sch_job *j, const
 {
 	struct search s = {.ev = ev, .job = j, .node = n, .report = report};
 	int64_t recent_usec = ev->now - RECENT_END_SEC * SCH_USEC;
+	const struct sch_job *kept = sch__job(ev->st, sch__job_family(j)); /* is in neither index */
 
+	if (kept && kept->outlives_tasks && kept->end_usec >= recent_usec && launched_elsewhere(&s, kept))
+		return true;
 	return search_jobs(&s, &ev->st->running, 0) ||
 	       search_jobs(&s, &ev->st->tombs, recent_usec > 0 ? recent_usec : 0);
 }

@@ -430,6 +430,15 @@ static void answer_old_blob(struct ctl *c, void *arg)
 		ctl_damage_refuse(c, req, MU_EPERM, NULL);
 }
 
+/* Whether the blob that REQ asks for can only be of a job in the history, whose ID may be another's now. */
+static bool is_of_past_job(const struct ctl *c, const struct ctl_req *req)
+{
+	const Mu__BlobAsk *ask = req->request->blob;
+	const Mu__JobRow *job = sch_job(c->st, ask->job);
+
+	return !job || (job->id_pos && !req->author->node && !job_names(job->spec, &ask->hash));
+}
+
 static void release(struct ctl *c, struct ctl_req *list, uint64_t pos, int64_t age_msec)
 {
 	while (list) {
@@ -446,7 +455,7 @@ static void release(struct ctl *c, struct ctl_req *list, uint64_t pos, int64_t a
 			req->on_position(c, req);
 			continue;
 		}
-		bool old = req->request->ask_case == MU__REQUEST__ASK_BLOB && !sch_job(c->st, req->request->blob->job);
+		bool old = req->request->ask_case == MU__REQUEST__ASK_BLOB && is_of_past_job(c, req);
 		/* A node may hold an order that this State does not know yet: nobody is forbidden anything by an old State. */
 		if (req->request->ask_case == MU__REQUEST__ASK_BLOB && req->author->node && age_msec && !may_read_blob(c, req)) {
 			ctl_req_fail(
