@@ -36,6 +36,8 @@ struct srun {
 	struct srun_sink sink[2];
 	bool append;
 	const struct cli_args *args;
+	struct cli_args all_args;   /* ARGS with all of the job's variables, also those that do not size the step */
+	const Mu__JobSpec *own_job; /* the request for srun's own allocation; NULL without one */
 	struct cli_job job;
 	struct srun_conn *conn;
 	size_t conns;

@@ -364,8 +364,8 @@ int mu_bind_masks(const struct mu_cpu_shape *shape, const struct mu_bits *allowe
 			       last == UINT32_MAX ? "the step has no CPUs on the node"
 						  : "the step has CPUs that the node lacks");
 	uint32_t cpus = cpus_per_task ? cpus_per_task : 1, count = mu_bits_count(allowed);
-	if (cpus > count)
-		cpus = count;
+	if (cpus > count * g.unit)
+		cpus = count * g.unit;
 	mu_bits_copy(&g.left, allowed);
 	int rc = give_all(&g, tasks, cpus, bind, spread, ret, err);
 	mu_bits_free(&g.left);

@@ -1,6 +1,7 @@
 /* proto/layout/near.c: memory nodes and GPUs for tasks. See near.h. */
 #include "proto/layout/near.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -109,6 +110,26 @@ int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
 		      err);
 }
 
+const char *mu_tres_bind_of(const struct mu_gpu_options *o, struct mu_arena *arena)
+{
+	const char *bind = o->gpu_bind && *o->gpu_bind ? o->gpu_bind : NULL, *verbose = bind ? "verbose," : "";
+	const char *each = o->gpus_per_task ? o->gpus_per_task : "0";
+
+	if (strchr(each, ':'))
+		each = strrchr(each, ':') + 1;
+	if (bind && strcasecmp(bind, "verbose") != 0 && strcasecmp(bind, "v") != 0)
+		return strncasecmp(bind, "gres/", 5) == 0 ? bind : mu_arena_printf(arena, "gres/gpu:%s", bind);
+	if (o->tres_bind && *o->tres_bind)
+		return o->tres_bind;
+	if (o->accel_bind)
+		return strpbrk(o->accel_bind, "vV") ? "gres/gpu:verbose,closest" : "gres/gpu:closest";
+	if (o->ntasks_per_gpu && *o->ntasks_per_gpu)
+		return mu_arena_printf(arena, "gres/gpu:%ssingle:%s", verbose, o->ntasks_per_gpu);
+	if (strtoul(each, NULL, 10))
+		return mu_arena_printf(arena, "gres/gpu:%sper_task:%s", verbose, each);
+	return bind ? "gres/gpu:verbose" : NULL;
+}
+
 uint64_t mu_near_mems(const struct mu_near *near, uint32_t k)
 {
 	uint32_t node = k;
@@ -129,7 +150,7 @@ uint64_t mu_near_mems(const struct mu_near *near, uint32_t k)
 }
 
 /* EACH GPUs that nobody has, near ones first; when all are given out it begins again. */
-static void give(const struct mu_near *near, uint32_t count, const bool *close, bool *given,
+static void give(const struct mu_near *near, uint32_t count, const bool *close, uint32_t *given,
 		 struct mu_bits *ret)
 {
 	uint32_t left = 0, want = near->each;
@@ -140,36 +161,42 @@ static void give(const struct mu_near *near, uint32_t count, const bool *close, 
 	for (int pass = 0; pass < 2; pass++)
 		for (uint32_t i = 0; i < count && want; i++)
 			if (!given[i] && (pass || close[i])) {
-				given[i] = true;
+				given[i] = 1;
 				mu_bits_set(ret, i);
 				want--;
 			}
 }
 
-static void take_close(const struct mu_near *near, uint32_t k, uint32_t count, const bool *close,
-		       struct mu_bits *ret)
+static void take_close(uint32_t count, const bool *close, struct mu_bits *ret)
 {
-	uint32_t some = 0, at = 0;
+	bool some = memchr(close, true, count) != NULL;
 	for (uint32_t i = 0; i < count; i++)
-		some += close[i];
-	uint32_t turn = near->kind == MU_NEAR_SINGLE ? k / near->each % (some ? some : count) : 0;
-	for (uint32_t i = 0; i < count; i++)
-		if (!some || close[i]) {
-			if (near->kind == MU_NEAR_CLOSEST || at == turn)
-				mu_bits_set(ret, i);
-			at++;
-		}
+		if (!some || close[i])
+			mu_bits_set(ret, i);
 }
 
-void mu_near_gpus(const struct mu_near *near, uint32_t k, uint32_t count, const bool *close, bool *given,
+/* The first GPU that has fewer than EACH tasks, a near one if possible. When all are full, another round begins. */
+static void take_single(uint32_t each, uint32_t count, const bool *close, uint32_t *given, struct mu_bits *ret)
+{
+	uint32_t best = 0;
+	for (uint32_t i = 1; i < count; i++)
+		if (given[i] / each < given[best] / each || (given[i] / each == given[best] / each && close[i] && !close[best]))
+			best = i;
+	given[best]++;
+	mu_bits_set(ret, best);
+}
+
+void mu_near_gpus(const struct mu_near *near, uint32_t k, uint32_t count, const bool *close, uint32_t *given,
 		  struct mu_bits *ret)
 {
 	if (count == 0 || count > MU_NEAR_GPUS)
 		return;
 	if (near->kind == MU_NEAR_PER_TASK) {
 		give(near, count, close, given, ret);
-	} else if (near->kind == MU_NEAR_CLOSEST || near->kind == MU_NEAR_SINGLE) {
-		take_close(near, k, count, close, ret);
+	} else if (near->kind == MU_NEAR_CLOSEST) {
+		take_close(count, close, ret);
+	} else if (near->kind == MU_NEAR_SINGLE) {
+		take_single(near->each, count, close, given, ret);
 	} else if (near->kind == MU_NEAR_MAP) {
 		uint32_t gpu = near->list.map[k % near->list.count];
 		if (gpu < count)

@@ -13,7 +13,7 @@ enum mu_near_kind {
 	MU_NEAR_MAP,	 /* task k on list[k mod n] */
 	MU_NEAR_MASK,	 /* task k on mask[k mod n] */
 	MU_NEAR_CLOSEST, /* GPUs near the task's CPUs; all where none is known to be nearer than others */
-	MU_NEAR_SINGLE,	 /* one of those: EACH tasks share a GPU */
+	MU_NEAR_SINGLE,	 /* EACH tasks share a GPU, a near one first */
 	MU_NEAR_PER_TASK /* EACH GPUs for a task, in the order of tasks, near ones first */
 };
 struct mu_near {
@@ -34,12 +34,19 @@ int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
 /* Whether TEXT begins with gres/shard: or gres/mps:. Its per_task then counts shares, not GPUs. */
 bool mu_gpu_bind_is_for_shares(const char *text);
 
+/* The options that bind tasks to GPUs, as written and in order of precedence; NULL if not given. */
+struct mu_gpu_options {
+	const char *gpu_bind, *tres_bind, *accel_bind, *ntasks_per_gpu, *gpus_per_task;
+};
+/* The value of --tres-bind that means the same, or NULL. It may lie in ARENA. */
+const char *mu_tres_bind_of(const struct mu_gpu_options *o, struct mu_arena *arena);
+
 /* The memory nodes of the K-th task of a node, one bit each; 0: no wish, or the CPU's own. */
 uint64_t mu_near_mems(const struct mu_near *near, uint32_t k);
 /* Which of COUNT GPUs (at most MU_NEAR_GPUS) the K-th task of a node uses: the bits of RET, cleared by the
  * caller. CLOSE[i] says that GPU i is near the task's CPUs; GIVEN (COUNT of them, zeroed before the first
- * task) remembers what PER_TASK has given out. What names no GPU that is there gives none. */
-void mu_near_gpus(const struct mu_near *near, uint32_t k, uint32_t count, const bool *close, bool *given,
+ * task) counts the tasks of each GPU. What names no GPU that is there gives none. */
+void mu_near_gpus(const struct mu_near *near, uint32_t k, uint32_t count, const bool *close, uint32_t *given,
 		  struct mu_bits *ret);
 
 #endif

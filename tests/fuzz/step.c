@@ -36,7 +36,8 @@ static void bind_cpus(const char *text, enum mu_spread spread, uint32_t cpus_per
 
 static void bind_devices(const Mu__StepAsk *ask, struct mu_arena *arena)
 {
-	bool close[GPUS] = {true}, given[GPUS] = {0};
+	bool close[GPUS] = {true};
+	uint32_t given[GPUS] = {0};
 	struct mu_near gpus = {0}, memory = {0};
 	struct mu_bits chosen = {0};
 

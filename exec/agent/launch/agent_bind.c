@@ -135,6 +135,11 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		bind.kind = MU_BIND_THREADS; /* srun(1), --threads-per-core */
 	if (bind.kind == MU_BIND_CORES && p->threads && p->threads < shape.threads)
 		cpus_each = (cpus_each + p->threads - 1) / p->threads * shape.threads;
+	if (bind.kind == MU_BIND_CORES && ask->cpu_bind && ask->cpu_bind[0] && p->threads) { /* with all their threads */
+		p->threads = 0;
+		mu_bits_free(&allowed);
+		mu_bits_parse(&allowed, o->cpu_list, EXE_CPUS_MAX);
+	}
 	if (code == 0 && ask->distribution && ask->distribution[0])
 		code = mu_distribution_parse(ask->distribution, &how, err);
 	o->has_bind_verbose = 1;
@@ -231,7 +236,8 @@ static int bind_gpus(const struct agent *a, Mu__StepOrder *o, const struct agent
 {
 	struct mu_near near = {0};
 	const char *cores[MU_NEAR_GPUS];
-	bool close[MU_NEAR_GPUS], given[MU_NEAR_GPUS] = {false};
+	bool close[MU_NEAR_GPUS];
+	uint32_t given[MU_NEAR_GPUS] = {0};
 	uint32_t index[MU_NEAR_GPUS], count = mu_step_gres_gpu_indexes(o->gres, o->n_gres, index, MU_NEAR_GPUS);
 	char text[2048];
 	if (!p->ask->gpu_bind || !p->ask->gpu_bind[0]) {
@@ -244,6 +250,8 @@ static int bind_gpus(const struct agent *a, Mu__StepOrder *o, const struct agent
 			bind_shares(o, p, near.each);
 		return code;
 	}
+	if (near.kind == MU_NEAR_SINGLE && o->n_task == 1) /* A node's only task is usually a launcher. */
+		near.kind = MU_NEAR_NONE;
 	for (uint32_t i = 0; i < count; i++)
 		cores[i] = cores_of(a, index[i]);
 	o->has_gpu_verbose = 1;

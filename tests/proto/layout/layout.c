@@ -283,7 +283,7 @@ Test(layout, gpus_near)
 	    {"none", "0011", "0-3 0-3 0-3"},
 	    {"closest", "0011", "2-3 2-3 2-3"},
 	    {"closest", "0000", "0-3 0-3 0-3"},
-	    {"single:1", "0011", "2 3 2"},
+	    {"single:1", "0011", "2 3 0"},
 	    {"gres/gpu:single:2", "0000", "0 0 1"},
 	    {"per_task:2", "0011", "2-3 0-1 2-3"},
 	    {"per_task:3", "1111", "0-2 3 0-2"},
@@ -303,7 +303,8 @@ Test(layout, gpus_near)
 		struct mu_near near = {0};
 		struct mu_err err = {0};
 		struct mu_buf out = {0};
-		bool close[4], given[4] = {false};
+		bool close[4];
+		uint32_t given[4] = {0};
 		int rc = mu_gpu_bind_parse(row[i].text, &arena, &near, &err);
 		cr_assert_eq(rc, row[i].gpus ? 0 : MU_EINVAL, "row %zu: %s", i, err.text);
 		for (int g = 0; g < 4; g++)

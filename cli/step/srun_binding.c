@@ -1,0 +1,109 @@
+/* cli/step/srun_binding.c: see srun_binding.h. */
+#include "cli/step/srun_binding.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "proto/layout/near.h"
+#include "proto/value/spec_hints.h"
+
+bool srun_asks_for_devices(const struct cli_args *args)
+{
+	return cli_args_on_line(args, OPT_gpus) || cli_args_on_line(args, OPT_gpus_per_node) ||
+	       cli_args_on_line(args, OPT_gres) || cli_args_on_line(args, OPT_gpus_per_task) ||
+	       (cli_args_on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
+}
+
+static const char *value_in_effect(const struct cli_args *args, int option)
+{
+	return cli_args_on_line(args, option) || !srun_asks_for_devices(args) ? cli_args_value(args, option) : NULL;
+}
+
+static const char *inherited_value(const struct cli_args *args, int option)
+{
+	for (size_t i = 0; i < args->count; i++)
+		if (args->given[i].level == CLI_ENVIRONMENT && (int)args->given[i].option->id == option)
+			return args->given[i].value;
+	return NULL;
+}
+
+/* --tres-bind, unless it is only a SLURM_TRES_BIND that repeats the job's other options. */
+static const char *explicit_tres_bind(const struct cli_args *args, struct mu_arena *arena)
+{
+	struct mu_gpu_options job = {.gpu_bind = inherited_value(args, OPT_gpu_bind),
+				     .ntasks_per_gpu = inherited_value(args, OPT_ntasks_per_gpu),
+				     .gpus_per_task = inherited_value(args, OPT_gpus_per_task)};
+	const char *value = cli_args_value(args, OPT_tres_bind), *implied = mu_tres_bind_of(&job, arena);
+
+	return value && implied && !cli_args_on_line(args, OPT_tres_bind) && strcmp(value, implied) == 0 ? NULL : value;
+}
+
+static void export_variable(const char *name, const char *value)
+{
+	if (value)
+		setenv(name, value, 1);
+	else
+		unsetenv(name);
+}
+
+static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	const struct cli_args *args = &s->all_args;
+	struct mu_arena *arena = &s->cli->arena;
+	struct mu_gpu_options o = {.gpu_bind = value_in_effect(args, OPT_gpu_bind),
+				   .tres_bind = explicit_tres_bind(args, arena),
+				   .ntasks_per_gpu = value_in_effect(args, OPT_ntasks_per_gpu),
+				   .gpus_per_task = value_in_effect(args, OPT_gpus_per_task)};
+	struct mu_near near = {0};
+
+	if (o.tres_bind && *o.tres_bind && strncasecmp(o.tres_bind, "gres/gpu:", 9) != 0 &&
+	    !mu_gpu_bind_is_for_shares(o.tres_bind))
+		return mu_fail(err, MU_EINVAL, "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported",
+			       o.tres_bind);
+	if (cli_args_on_line(args, OPT_tres_per_task) && mu_spec_hint(spec, "gpus-per-task"))
+		o.gpus_per_task = mu_spec_hint(spec, "gpus-per-task");
+	export_variable("SLURM_GPUS_PER_TASK", o.gpus_per_task);
+	export_variable("SLURM_NTASKS_PER_GPU", o.ntasks_per_gpu);
+	export_variable("SLURM_NTASKS_PER_TRES", o.ntasks_per_gpu);
+	export_variable("SLURM_GPU_BIND", o.gpu_bind);
+	export_variable("SLURM_TRES_BIND", mu_tres_bind_of(&o, arena));
+	/* The nodes add the job's values of these. */
+	export_variable("SLURM_GPUS_PER_NODE", cli_args_value(s->args, OPT_gpus_per_node));
+	unsetenv("SLURM_TRES_PER_TASK");
+	o.accel_bind = cli_args_value(args, OPT_accel_bind);
+	ask->gpu_bind = (char *)mu_tres_bind_of(&o, arena);
+	int rc = ask->gpu_bind ? mu_gpu_bind_parse(ask->gpu_bind, arena, &near, err) : 0;
+
+	mu_bind_free(&near.list);
+	return rc;
+}
+
+static const char *cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
+{
+	const char *per_core = cli_args_value(ask->inherit_request ? &s->all_args : s->args, OPT_ntasks_per_core);
+	unsigned long tasks = per_core ? strtoul(per_core, NULL, 10) : 0;
+
+	if (cli_args_value(s->args, OPT_cpu_bind))
+		return cli_args_value(s->args, OPT_cpu_bind);
+	if (cli_args_value(s->args, OPT_cpu_bind_old))
+		return cli_args_value(s->args, OPT_cpu_bind_old);
+	if (tasks)
+		return tasks == 1 ? "cores" : "threads";
+	return cli_args_on_line(s->args, OPT_ntasks_per_socket) ? "sockets" : NULL;
+}
+
+int srun_fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	struct mu_near near = {0};
+	int rc = fill_gpu_binding(s, ask, spec, err);
+
+	ask->cpu_bind = (char *)cpu_binding(s, ask);
+	ask->mem_bind = (char *)cli_args_value(s->args, OPT_mem_bind);
+	ask->has_threads_per_core = spec->has_threads_per_core;
+	ask->threads_per_core = spec->threads_per_core;
+	if (!rc && ask->mem_bind && *ask->mem_bind)
+		rc = mu_mem_bind_parse(ask->mem_bind, &s->cli->arena, &near, err);
+	mu_bind_free(&near.list);
+	return rc;
+}
