@@ -62,13 +62,14 @@ static int check_corr(const struct sch_state *st, const Mu__JobSpec *spec, const
 			     mu_strerror(MU_EDEPENDENCY), item->job);
 }
 
-/* A job ID that was used, but that nothing is known of, has ended somehow. It may date from before a migration. */
+/* A job ID that nothing is known of counts as ended. It may date from before a migration. */
 static bool met_if_unknown(const struct sch_state *st, const struct mu_depend *item)
 {
 	if (st->cluster->took_slurm_jobs && item->job < sch__conf(st)->first_job_id)
 		return false; /* It may still run in Slurm. */
-	return sch__since(st, SCH_LEVEL_AFTERCORR) && item->job < st->cluster->next_job_id &&
-	       !sch__array(st, item->job) &&
+	if (item->job >= st->cluster->next_job_id && !sch__since(st, SCH_LEVEL_COMMANDS))
+		return false;
+	return sch__since(st, SCH_LEVEL_AFTERCORR) && !sch__array(st, item->job) &&
 	       (item->kind == MU_DEPEND_AFTER || item->kind == MU_DEPEND_AFTERANY ||
 		item->kind == MU_DEPEND_AFTERBURST);
 }
@@ -344,7 +345,10 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 			     (r->done || r->failed);
 		bool one = item->kind == MU_DEPEND_AFTERCORR && !item->has_task && j->array && !j->tasks;
 		bool alone = one && r && r->done && !in_list(r->done, j->task) && sch__since(ev->st, SCH_LEVEL_AFTERCORR);
-		if (!r && !here && met_if_unknown(ev->st, item))
+		/* An ID that was unknown at submission may have become the job's own. */
+		bool own = sch__since(ev->st, SCH_LEVEL_COMMANDS) && item->kind != MU_DEPEND_SINGLETON &&
+			   item->job - sch__job_kin(j) < sch__het_size(j);
+		if (own || (!r && !here && met_if_unknown(ev->st, item)))
 			j->depend[i] = DONE;
 		else if (r && !here && one && r->failed)
 			j->depend[i] = in_list(r->failed, j->task) || (alone && *r->failed) ? NEVER : DONE;

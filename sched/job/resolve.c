@@ -350,7 +350,7 @@ int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const
 {
 	const Mu__PartitionConf *c = p->row->conf;
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__part_limit(p, spec);
-	if (author->operator_ && author->uid == 0)
+	if (author->operator_ && author->uid == 0 && !sch__since(st, SCH_LEVEL_COMMANDS))
 		return 0;
 	if (max >= 0 && (limit < 0 || limit > max) && !sch__want_flag(st, w, QOS_PartitionTimeLimit))
 		return MU_ETIMELIMIT;
@@ -408,6 +408,28 @@ static int refuse_nodes(const struct sch_state *st, const struct sch_shape *s, c
 		       has_cpus ? mu_strerror(MU_EMEMORY) : "CPU count per node can not be satisfied");
 }
 
+/* Whether the partition has nodes that suit the job, but too few of them. */
+static bool lacks_only_nodes(const struct sch_state *st, const struct sch_part *p, const struct sch_shape *shape,
+			     struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0}, required = {0};
+	struct sch_need need;
+	sch__need(st, shape, p, 0, &need);
+	if (sch__filter(st, &need, p, arena, &nodes, &required, NULL))
+		return false;
+	uint32_t count = mu_bits_count(&nodes);
+	return count && (shape->nodes_min > count || !shape->nodes_max);
+}
+
+/* A job that fits no nodes now may still wait: if it is held, for the partition to grow. */
+static bool may_wait_for_nodes(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+			       const struct sch_shape *shape, struct mu_arena *arena)
+{
+	if (!sch__since(st, SCH_LEVEL_COMMANDS))
+		return false;
+	return spec->hold && st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
+}
+
 /* EnforcePartLimits: NO takes a job beyond a partition's limits and lets it wait with the reason; ANY needs
  * one partition that takes it; ALL needs every one. What no node could ever give is refused in any case. */
 static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
@@ -425,9 +447,12 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 			rc = sch__part_limits(st, p, spec, w, author);
 		if (!rc)
 			rc = part_size(st, p, &shape, w, arena, i == bad ? &w->nodes_estimate : NULL, &why);
-		if (rc == MU_ENODECOUNT && shape.nodes_min > mu_bits_count(&p->nodes))
+		if (rc == MU_ENODECOUNT && shape.nodes_min > mu_bits_count(&p->nodes) &&
+		    (st->config.enforce == SCH_ENFORCE_NO || !sch__since(st, SCH_LEVEL_COMMANDS)))
 			rc = MU_ENODECONFIG; /* No limit that could be raised: there are not so many. */
 		if (rc == MU_ENODECOUNT && st->config.enforce == SCH_ENFORCE_NO)
+			rc = 0;
+		if (rc == MU_ENODECONFIG && may_wait_for_nodes(st, p, spec, &shape, arena))
 			rc = 0;
 		if (rc && !first)
 			first = rc;

@@ -7,6 +7,8 @@
 #include "sched/state/queue.h"
 #include "sched/record/state.h"
 
+#include <stdlib.h>
+
 enum { NICE_MOST = INT32_MAX - 2 };
 
 /* The same user, partition, account and QOS; in one partition only. */
@@ -65,6 +67,7 @@ struct passing {
 	const uint32_t *done; /* jobs that stay ahead */
 	size_t done_count;
 	struct mu_buf list; /* of the jobs that are passed */
+	bool behind_too;
 };
 
 static void pass(const struct sch_state *st, struct passing *p, struct sch_job *k)
@@ -98,14 +101,14 @@ static void pass_all(const struct sch_state *st, struct passing *p)
 	mu_put_be32(uid, j->who->uid);
 	for (struct sch_job *k = mu_map_seek(&st->named, uid, sizeof(uid), 0, &at, &len);
 	     k && k->who->uid == j->who->uid; k = mu_map_seek(&st->named, at, len, 1, &at, &len))
-		if (k->priority > j->priority || (k->priority == j->priority && k->id < j->id))
+		if (p->behind_too || k->priority > j->priority || (k->priority == j->priority && k->id < j->id))
 			pass(st, p, k);
 }
 
 /* Of its kind J goes before all that stand before it now, apart from those of DONE. */
 static void top(struct sch_ev *ev, struct sch_job *j, const uint32_t *done, size_t done_count)
 {
-	struct passing passing = {j, done, done_count, {0}};
+	struct passing passing = {.job = j, .done = done, .done_count = done_count};
 	bool all = sch__since(ev->st, SCH_LEVEL_UPDATES);
 
 	(all ? pass_all : pass_queued)(ev->st, &passing);
@@ -130,6 +133,78 @@ static void top(struct sch_ev *ev, struct sch_job *j, const uint32_t *done, size
 		be_nicer(ev, j, -((int64_t)passed[0]->priority - j->priority + 1));
 }
 
+static int64_t least(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+static void set_priority(struct sch_ev *ev, struct sch_job *j, int64_t priority)
+{
+	priority = priority < 1 ? 1 : priority;
+	if (j->priority == 1 && priority > 1) /* Its nice value may reach far below the lowest priority. */
+		be_nicer(ev, j, -(int64_t)sch__spec_open(j->spec, ev->arena)->nice);
+	if (j->priority != priority)
+		be_nicer(ev, j, j->priority - priority);
+}
+
+static int highest_first(const void *a, const void *b)
+{
+	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+	return (x < y) - (x > y);
+}
+
+/* The NAMED jobs, which are alike, take the highest priorities of their kind, in their order. The others go below
+ * them, and share the loss of what those gained. So no priority exceeds one that the user already had, except where
+ * an operator needs room above the lowest priority. */
+static void reorder(struct sch_ev *ev, const uint32_t *named, size_t count)
+{
+	struct passing p = {.job = sch__job(ev->st, named[0]), .done = named, .done_count = count, .behind_too = true};
+
+	pass_all(ev->st, &p);
+	size_t others = p.list.len / sizeof(struct sch_job *);
+	struct sch_job **other = (void *)p.list.data;
+	uint32_t *priority = mu_arena_alloc(ev->arena, (count + others) * sizeof *priority);
+	int64_t ceiling = UINT32_MAX, gained = 0;
+
+	for (size_t i = 0; i < count + others; i++)
+		priority[i] = (i < count ? sch__job(ev->st, named[i]) : other[i - count])->priority;
+	qsort(priority, count + others, sizeof *priority, highest_first);
+	for (size_t i = 0; i < count; i++) {
+		struct sch_job *j = sch__job(ev->st, named[i]);
+		int64_t target = least(priority[i], ceiling), needed = (int64_t)(count - i) + (others > 0);
+
+		if (target < needed && (ev->author->operator_ || needed <= least(priority[0], ceiling)))
+			target = needed;
+		gained += target - j->priority;
+		set_priority(ev, j, target);
+		ceiling = target - 1;
+	}
+	for (size_t i = 0; i < others; i++)
+		set_priority(ev, other[i], least(other[i]->priority - (gained > 0 ? gained / (int64_t)others : 0), ceiling));
+	mu_buf_free(&p.list);
+}
+
+static void reorder_each_kind(struct sch_ev *ev, const Mu__JobTop *t)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map done = {0};
+	uint32_t *named = mu_arena_alloc(ev->arena, t->n_job * sizeof *named);
+
+	for (size_t i = 0; i < t->n_job; i++) {
+		size_t count = 0;
+
+		for (size_t k = i; k < t->n_job; k++) {
+			struct sch_job *j = sch__job(ev->st, t->job[k]);
+
+			if (!mu_map_get_u64(&done, j->id) && alike(ev->st, sch__job(ev->st, t->job[i]), j)) {
+				mu_map_put_u64(&done, j->id, j);
+				named[count++] = j->id;
+			}
+		}
+		if (count)
+			reorder(ev, named, count);
+	}
+}
+
 int sch__evolve_job_top(struct sch_ev *ev)
 {
 	const Mu__JobTop *t = ev->event->job_top;
@@ -141,6 +216,10 @@ int sch__evolve_job_top(struct sch_ev *ev)
 		int rc = check(ev, sch__job(ev->st, t->job[i]), &ev->err);
 		if (rc)
 			return rc;
+	}
+	if (sch__since(ev->st, SCH_LEVEL_COMMANDS)) {
+		reorder_each_kind(ev, t);
+		return 0;
 	}
 	for (size_t i = 0; i < t->n_job; i++)
 		top(ev, sch__job(ev->st, t->job[i]), t->job, i);
