@@ -8,6 +8,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
+#include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -77,7 +78,10 @@ static int add_users(struct cli *c, const char *list, Mu__Query *query, struct m
 
 		if (rc == MU_EUSER && c->command == MU_SCANCEL)
 			return mu_fail(err, rc, "Invalid user name: %s", words[i]);
-		if (rc && (c->command != MU_SACCT || !has_imported_jobs(c)))
+		/* Jobs keep their owner's name, so squeue finds them while the directory is down. */
+		if (rc == MU_EUSER && c->command == MU_SQUEUE && !cli_caller())
+			cli_error(c, "Invalid user: %s", words[i]);
+		else if (rc && (c->command != MU_SACCT || !has_imported_jobs(c)))
 			return rc;
 		if (rc)
 			add_user_name(c, query, words[i], err);

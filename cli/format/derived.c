@@ -3,9 +3,11 @@
 
 #include <string.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/query_fields.h"
 #include "cli/format/column.h"
+#include "proto/config/keys.h"
 #include "proto/schema/reservation.pb-c.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -88,6 +90,70 @@ void cli_job_derive_memory(Mu__JobRow *job, const struct mu_map *smallest)
 	job->whole_node_mib = node ? cli_node_memory(node) : 0;
 }
 
+/* The node's shards or MPS units on one GPU, and how many of them ALLOC has. */
+static Mu__GpuShare share_on_gpu(const Mu__AllocNode *alloc, const Mu__NodeRow *node, const char *name, uint32_t gpu)
+{
+	Mu__GpuShare sum = MU__GPU_SHARE__INIT;
+
+	sum.gpu = gpu;
+	for (size_t i = 0; i < node->n_gres; i++)
+		if (strcmp(node->gres[i]->name, name) == 0 && gpu < node->gres[i]->n_gpu_shares)
+			sum.total += node->gres[i]->gpu_shares[gpu];
+	for (size_t i = 0; i < alloc->n_gres; i++)
+		for (size_t k = 0; strcmp(alloc->gres[i]->name, name) == 0 && k < alloc->gres[i]->n_share; k++)
+			if (alloc->gres[i]->share[k]->gpu == gpu)
+				sum.count += alloc->gres[i]->share[k]->count;
+	return sum;
+}
+
+/* Shares are shown without a type, and for every GPU that is shared. A job has shares of only one name. */
+static void derive_shares(Mu__AllocNode *alloc, const Mu__NodeRow *node, struct mu_arena *arena)
+{
+	Mu__GresGot *first = NULL;
+	size_t gpus = 0, count = 0;
+
+	for (size_t i = 0; node && i < node->n_gres; i++)
+		if (node->gres[i]->n_gpu_shares > gpus)
+			gpus = node->gres[i]->n_gpu_shares;
+	for (size_t i = alloc->n_gres; gpus && i-- > 0;) {
+		if (alloc->gres[i]->n_share) {
+			first = alloc->gres[i];
+			first->type = NULL;
+		}
+	}
+	if (!first)
+		return;
+	Mu__GpuShare **all = mu_arena_alloc(arena, gpus * sizeof(Mu__GpuShare *));
+
+	for (uint32_t gpu = 0; gpu < gpus; gpu++) {
+		Mu__GpuShare share = share_on_gpu(alloc, node, first->name, gpu);
+
+		if (share.total)
+			all[count++] = mu_arena_dup(arena, &share, sizeof share);
+	}
+	first->share = all;
+	first->n_share = count;
+}
+
+/* max_switch_wait is both the default and the limit of the time in --switches. */
+static void derive_switch_waits(struct cli *c, Mu__JobRow **jobs, size_t count)
+{
+	const Mu__ConfigRow *active = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		Mu__JobSpec *spec = jobs[i]->spec;
+
+		if (!spec || !spec->switches)
+			continue;
+		if (!active && muster_held_config(c, &active, &(struct mu_err){0}))
+			return;
+		int64_t limit_sec = mu_conf_SchedulerParameters_max_switch_wait(active->config);
+
+		if (!spec->switches_wait_sec || spec->switches_wait_sec > limit_sec)
+			spec->switches_wait_sec = (uint32_t)limit_sec;
+	}
+}
+
 static void derive_layout(Mu__AllocNode *share, const Mu__NodeRow *node)
 {
 	if (!node)
@@ -117,9 +183,14 @@ void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout
 		find_smallest(c, &nodes, &smallest);
 	for (size_t i = 0; i < count; i++) {
 		cli_job_derive_memory(jobs[i], &smallest);
-		for (size_t k = 0; allocations && k < jobs[i]->n_alloc; k++)
-			derive_layout(jobs[i]->alloc[k], mu_map_get_str(&nodes, jobs[i]->alloc[k]->node));
+		for (size_t k = 0; allocations && k < jobs[i]->n_alloc; k++) {
+			const Mu__NodeRow *node = mu_map_get_str(&nodes, jobs[i]->alloc[k]->node);
+
+			derive_layout(jobs[i]->alloc[k], node);
+			derive_shares(jobs[i]->alloc[k], node, &c->arena);
+		}
 	}
+	derive_switch_waits(c, jobs, count);
 }
 
 /* ---- nodes ---- */

@@ -209,6 +209,14 @@ uint32_t job_max_nodes(const Mu__JobRow *job)
 	return job->state == JOB_PENDING && asked > count ? asked : count;
 }
 
+bool job_shows_node_range(const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	bool estimated = spec->cpus_per_task > 1 || spec->ntasks_per_node || spec->ntasks_per_core;
+
+	return job->state == JOB_PENDING && (spec->nodes_max || !estimated);
+}
+
 uint64_t job_min_cpus(const Mu__JobRow *job)
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);

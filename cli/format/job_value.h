@@ -71,4 +71,7 @@ const char *job_mail_user(const Mu__JobRow *job);
 /* "BEGIN,END", with ALL spelt out. JSON has other names for some types. */
 void job_put_mail_types(const Mu__JobSpec *spec, bool json, struct mu_buf *out);
 
+/* Whether scontrol prints NumNodes as MIN-MAX. */
+bool job_shows_node_range(const Mu__JobRow *job);
+
 #endif

@@ -158,20 +158,28 @@ void cli_node_gres(const Mu__NodeRow *n, struct mu_buf *out)
 	}
 }
 
+static bool is_shares(const Mu__GresHave *entry)
+{
+	return entry->n_share || entry->n_gpu_shares;
+}
+
 void cli_node_gres_used(const Mu__NodeRow *n, struct mu_buf *out)
 {
 	size_t from = out->len;
+	bool shared = false;
 
+	for (size_t i = 0; i < n->n_gres; i++)
+		shared = shared || is_shares(n->gres[i]);
 	for (size_t i = 0; i < n->n_gres; i++) {
 		MU_CLEANUP(kind_done) struct kind kind = {0};
 
 		if (!sum_kind(n, i, &kind))
 			continue;
 		bool typed = kind.type && *kind.type;
-		/* Slurm lists indexes only for devices that have a type or are bound to cores. */
-		bool indexes = kind.has_devices && (typed || mu_bits_count(&kind.cores));
+		/* Slurm lists indexes only for devices that have a type, are shared or are bound to cores. */
+		bool indexes = kind.has_devices && (typed || shared || mu_bits_count(&kind.cores));
 
-		put_name(kind.name, typed || !indexes ? kind.type : "(null)", from, out);
+		put_name(kind.name, typed || !(indexes || is_shares(n->gres[i])) ? kind.type : "(null)", from, out);
 		mu_buf_printf(out, ":%" PRIu64, kind.used);
 		if (indexes)
 			put_bits("IDX", &kind.used_index, out);
@@ -201,7 +209,7 @@ void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out)
 	size_t from = out->len;
 
 	for (size_t i = 0; i < n->n_gres; i++) {
-		MU_CLEANUP(mu_bits_free) struct mu_bits index = {0}, gpus MU_CLEANUP(mu_bits_free) = {0};
+		MU_CLEANUP(mu_bits_free) struct mu_bits index = {0};
 		const Mu__GresGot *entry = n->gres[i];
 		uint64_t count = 0;
 		bool first = true;
@@ -213,15 +221,13 @@ void cli_node_gres_given(const Mu__AllocNode *n, struct mu_buf *out)
 			count += n->gres[k]->count;
 			for (size_t m = 0; m < n->gres[k]->n_index; m++)
 				mu_bits_set(&index, n->gres[k]->index[m]);
-			for (size_t m = 0; m < n->gres[k]->n_share; m++)
-				mu_bits_set(&gpus, n->gres[k]->share[m]->gpu);
 		}
 		if (!first)
 			continue;
 		put_name(entry->name, entry->type, from, out);
 		if (entry->n_share) {
 			mu_buf_printf(out, ":%" PRIu64, count);
-			put_bits("IDX", &gpus, out);
+			put_shares(entry->share, entry->n_share, out);
 			continue;
 		}
 		mu_buf_printf(out, entry->n_index ? ":%" PRIu64 : "(CNT:%" PRIu64 ")", count);

@@ -160,57 +160,66 @@ static int format_all(const struct cli_columns *set, struct mu_arena *arena, str
 	return 0;
 }
 
+/* Appends to the text that follows the last column so far. */
+static void add_text(struct cli_format *f, const char *text, size_t len, struct mu_arena *arena)
+{
+	const char **last = f->count ? &f->item[f->count - 1].after : &f->before;
+
+	*last = mu_arena_printf(arena, "%s%.*s", *last, (int)len, text);
+}
+
+static int add_unknown(struct cli_format *f, const char *name, size_t len, struct mu_arena *arena,
+		       struct mu_err *err)
+{
+	enum { UNKNOWN_BYTES_MAX = 512 };
+
+	f->unknown = mu_arena_printf(arena, "%s%.*s\n", f->unknown ? f->unknown : "", (int)len, name);
+	if (strlen(f->unknown) > UNKNOWN_BYTES_MAX)
+		return mu_fail(err, MU_ESYNTAX, "Invalid format specification: too many unknown fields; see --helpformat");
+	return 0;
+}
+
+/* Takes the text up to the next field, and returns where that starts. */
+static const char *read_text(struct cli_format *f, const char *p, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	for (; *p && (*p != '%' || p[1] == '%'); p += *p == '%' ? 2 : 1)
+		mu_buf_add(&text, p, 1);
+	if (text.len)
+		add_text(f, (char *)text.data, text.len, arena);
+	return p;
+}
+
 int cli_format_letters(const struct cli_columns *set, const char *text, struct mu_arena *arena,
 		       struct cli_format *ret, struct mu_err *err)
 {
 	struct cli_format f = {.before = ""};
-	struct mu_buf between MU_CLEANUP(mu_buf_free) = {0};
-	const char *p = text;
 
 	if (strcmp(text, "%all") == 0)
 		return format_all(set, arena, ret, err);
-	mu_buf_add(&between, "", 0);
-	for (;;) {
-		struct cli_item *item;
-		const struct cli_column *column = NULL;
-		bool right = false, widen = false;
-		int width;
+	for (const char *p = read_text(&f, text, arena); *p; p = read_text(&f, p, arena)) {
+		struct cli_item *item, made = {.after = ""};
+		const char *start = p;
 
-		mu_buf_reset(&between);
-		for (; *p && (*p != '%' || p[1] == '%'); p++) {
-			mu_buf_add(&between, p, 1);
-			if (*p == '%')
-				p++;
-		}
-		if (f.count == 0)
-			f.before =
-			    between.len ? mu_arena_printf(arena, "%.*s", (int)between.len, between.data) : "";
-		else
-			f.item[f.count - 1].after =
-			    between.len ? mu_arena_printf(arena, "%.*s", (int)between.len, between.data) : "";
-		if (!*p)
-			break;
-		p = read_width(p + 1, &width, &right, err);
+		p = read_width(p + 1, &made.width, &made.right, err);
 		if (!p)
 			return MU_ELIMIT;
-		if (*p == '#') { /* our own defaults only: as wide as the longest */
-			widen = true;
-			p++;
+		made.widen = *p == '#'; /* our own defaults only: as wide as the longest */
+		p += made.widen;
+		for (size_t i = 0; i < set->count && *p && !made.column; i++)
+			if (set->column[i].letter == *p)
+				made.column = &set->column[i];
+		if (!made.column) {
+			if (add_unknown(&f, p, *p != 0, arena, err))
+				return MU_ESYNTAX;
+			add_text(&f, start, (size_t)(p - start), arena);
+			continue;
 		}
-		for (size_t i = 0; i < set->count && *p; i++) {
-			if (set->column[i].letter == *p) {
-				column = &set->column[i];
-				break;
-			}
-		}
-		if (!column)
-			return mu_fail(err, MU_ESYNTAX,
-				       "Invalid format specification: unknown field \"%%%.1s\"", p);
 		item = add_item(&f, arena);
 		if (!item)
 			return mu_fail(err, MU_ELIMIT, "A format can have at most %d columns", CLI_ITEMS_MAX);
-		*item = (struct cli_item){
-		    .column = column, .width = width, .right = right, .widen = widen, .after = ""};
+		*item = made;
 		p++;
 	}
 	*ret = f;
@@ -285,10 +294,8 @@ int cli_format_names(const struct cli_columns *set, const char *text, struct mu_
 		const struct cli_column *column = by_spelling(set, p, len);
 		struct cli_item *item, made = {.column = column, .width = 20, .after = ""};
 
-		if (!column)
-			return mu_fail(err, MU_ESYNTAX,
-				       "Invalid job format specification: \"%.*s\" is not a field name",
-				       (int)len, p);
+		if (!column && add_unknown(&f, p, len, arena, err))
+			return MU_ESYNTAX;
 		p += len;
 		if (*p == ':') {
 			size_t after;
@@ -300,14 +307,17 @@ int cli_format_names(const struct cli_columns *set, const char *text, struct mu_
 			made.after = mu_arena_printf(arena, "%.*s", (int)after, p);
 			p += after;
 		}
+		p += *p == ',';
+		if (!column) {
+			add_text(&f, made.after, strlen(made.after), arena);
+			continue;
+		}
 		item = add_item(&f, arena);
 		if (!item)
 			return mu_fail(err, MU_ELIMIT, "A format can have at most %d columns", CLI_ITEMS_MAX);
 		*item = made;
-		if (*p == ',')
-			p++;
 	}
-	if (!f.count)
+	if (!f.count && !f.unknown)
 		return mu_fail(err, MU_ESYNTAX, "Invalid format specification: no fields given");
 	*ret = f;
 	return 0;

@@ -48,16 +48,17 @@ struct cli_format {
 	const char *before;
 	struct cli_item *item;
 	size_t count;
+	const char *unknown; /* the letters or names that are no field, each on a line; NULL: none */
 };
 
 enum { CLI_WIDTH_MAX = 4096, CLI_ITEMS_MAX = 1024 };
 
 /* "%[[.]width]letter" with any text between; %% is a per cent sign; \n and \t are not special; "%all" alone
- * is every column, a bar between. MU_ESYNTAX names the letter. */
+ * is every column, a bar between. An unknown letter stays in the text. */
 int cli_format_letters(const struct cli_columns *set, const char *text, struct mu_arena *arena,
 		       struct cli_format *ret, struct mu_err *err);
 /* "Name[:[.][width][suffix]]" divided by commas, case-blind, dashes and underscores left out; default
- * width 20. "all" is every column. */
+ * width 20. "all" is every column. Of an unknown name, only the suffix is printed. */
 int cli_format_names(const struct cli_columns *set, const char *text, struct mu_arena *arena,
 		     struct cli_format *ret, struct mu_err *err);
 /* What --helpformat lists: the names of all columns, four a line. */

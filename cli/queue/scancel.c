@@ -2,8 +2,10 @@
  * request. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/caller.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
@@ -30,6 +32,8 @@ struct scancel {
 	struct cli_job_id *id;
 	size_t ids;
 	int exit_code;
+	uint32_t *retry; /* pending jobs to signal again; NULL: they are reported instead */
+	size_t retries;
 };
 
 /* "5", "5.0", "5.batch", and "5_[1-3]" if the command line named those tasks. */
@@ -63,12 +67,33 @@ static void announce(const struct scancel *s, uint32_t job, bool has_step, uint3
 		cli_say(s->cli, "Terminating %s %s", has_step ? "step" : "job", id_text(s, job, has_step, step));
 }
 
+/* A held job will not start soon, and the running tasks of an array must not be signalled twice. */
+static bool is_worth_retrying(struct scancel *s, uint32_t job)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows;
+	size_t count;
+
+	query.has_what = query.has_slim = query.slim = 1;
+	query.what = MU__WHAT__WHAT_JOBS;
+	cli_filter_job(s->cli, &query, job);
+	if (cli_query_all(s->cli, &query, &mu__job_row__descriptor, &rows, &count, &(struct mu_err){0}) || !count)
+		return false;
+	const Mu__JobRow *row = rows[0];
+
+	return row->priority && !row->array_job;
+}
+
 static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t step, int code,
 		     const char *text)
 {
 	/* A job that is over already is no failure, and is told only to those who watch. */
 	bool over = (code == MU_EALREADYDONE || (code == MU_EJOBID && !has_step)) && !s->ask;
 
+	if (code == MU_EPENDING && s->retry && s->retries < s->ids && is_worth_retrying(s, job)) {
+		s->retry[s->retries++] = job;
+		return;
+	}
 	if (!over)
 		s->exit_code = code == MU_EPERM ? EXIT_ACCESS_DENIED : code == MU_EHETPART ? EXIT_HET_COMPONENT : 1;
 	if (over && (s->cli->quiet || !s->cli->verbose))
@@ -308,6 +333,22 @@ static void by_query(struct scancel *s)
 		say_over(s, (Mu__JobRow *const *)rows, count);
 }
 
+/* A signal for a pending job is repeated for 95 seconds, as in Slurm. REST requests do not wait. */
+static void send_until_started(struct scancel *s, struct victims v)
+{
+	enum { FIRST_PAUSE_SEC = 5, LAST_PAUSE_SEC = 14 };
+
+	for (unsigned pause_sec = FIRST_PAUSE_SEC;; pause_sec++) {
+		s->retry = pause_sec <= LAST_PAUSE_SEC && !cli_caller() ? room_for(s, s->ids).job : NULL;
+		s->retries = 0;
+		send_kill(s, &v, false, 0);
+		if (!s->retries)
+			return;
+		v = (struct victims){.job = s->retry, .count = s->retries};
+		sleep(pause_sec);
+	}
+}
+
 static void by_ids(struct scancel *s)
 {
 	struct victims v = room_for(s, s->ids);
@@ -330,7 +371,7 @@ static void by_ids(struct scancel *s)
 		else
 			v.job[v.count++] = job;
 	}
-	send_kill(s, &v, false, 0);
+	send_until_started(s, v);
 }
 
 /* A step of a task is known by the task's own number. */

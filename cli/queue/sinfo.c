@@ -14,6 +14,7 @@
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/queue/sinfo.h"
+#include "cli/queue/unknown_fields.h"
 #include "cli/scontrol/reservation.h"
 #include "cli/format/derived.h"
 #include "cli/format/model.h"
@@ -37,6 +38,7 @@ struct sinfo {
 	struct cli *cli;
 	const struct cli_args *args;
 	struct cli_format format;
+	bool ignore_partition; /* -a overrides SINFO_PARTITION */
 	struct cli_item *reason_item; /* in the default format of -R; else NULL */
 	Mu__PartitionRow **partition;
 	Mu__NodeRow **node;
@@ -506,6 +508,8 @@ static int list_once(struct sinfo *s)
 
 	if (cli_filter_query(s->cli, s->args, &parts, &err))
 		return load_error(s->cli, &err);
+	if (s->ignore_partition)
+		parts.n_partition = 0;
 	if (names && cli_filter_nodes(s->cli, names, false, &named_query, &err))
 		return load_error(s->cli, &err);
 	for (size_t i = 0; i < named_query.n_node; i++)
@@ -588,6 +592,7 @@ static int prepare(struct sinfo *s, struct mu_err *err)
 {
 	const struct cli_args *args = s->args;
 	const char *states = cli_args_value(args, OPT_list_states);
+	const struct cli_given *all = cli_args_last(args, OPT_all), *partition = cli_args_last(args, OPT_list_partition);
 	int rc;
 
 	s->by_node = cli_args_has(args, OPT_node_oriented);
@@ -595,8 +600,10 @@ static int prepare(struct sinfo *s, struct mu_err *err)
 	s->exact = cli_args_has(args, OPT_exact_list);
 	s->noheader = cli_args_has(args, OPT_noheader);
 	s->sort = cli_args_value(args, OPT_sort);
-	if (args->word_count)
-		return mu_fail(err, MU_EINVAL, "Unrecognized option: %s", args->words[0]);
+	if (all && partition && all->level == CLI_ENVIRONMENT && partition->level == CLI_ENVIRONMENT)
+		return mu_fail(err, MU_EINVAL, "Conflicting options, SINFO_ALL and SINFO_PARTITION, specified. "
+					       "Please choose one or the other.");
+	s->ignore_partition = all && partition && all->level > partition->level;
 	if (!s->sort)
 		s->sort = s->by_node ? "N" : s->reasons ? "E,H,N" : "#P,-t";
 	for (const char *p = s->sort; *p; p++) {
@@ -611,6 +618,7 @@ static int prepare(struct sinfo *s, struct mu_err *err)
 	if (states && (rc = check_states(states, err)))
 		return rc;
 	rc = read_format(s, err);
+	cli_report_unknown_fields(s->cli, &s->format, "job");
 	return rc ? rc : cli_check_clusters(s->cli, args, err);
 }
 

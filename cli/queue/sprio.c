@@ -10,6 +10,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/queue/sprio.h"
+#include "cli/queue/unknown_fields.h"
 #include "proto/config/conf.h"
 
 #define FORMAT_MODEL "%i%r%u%o%n%Y%y%S%A%a%B%b%F%f%J%j%P%p%Q%q%N%T"
@@ -320,6 +321,8 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	if (!text && cli_model_wanted(&args))
 		text = weights ? FORMAT_MODEL_WEIGHTS : FORMAT_MODEL;
 	rc = text ? cli_format_letters(&set, text, &c->arena, &format, &err) : 0;
+	if (text && !rc)
+		cli_report_unknown_fields(c, &format, "job");
 	if (!rc)
 		rc = cli_one_cluster(c, &args, &err);
 	if (!rc)

@@ -24,6 +24,7 @@
 #include "cli/client/query_fields.h"
 #include "cli/queue/squeue.h"
 #include "cli/queue/squeue_steps.h"
+#include "cli/queue/unknown_fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
@@ -733,6 +734,7 @@ static int run(struct cli *c, const struct cli_args *args, bool first)
 		fprintf(c->out, "CLUSTER: %s\n", c->conf.cluster);
 	if (prepare(&q, &err))
 		return load_error(c, &err);
+	cli_report_unknown_fields(c, &q.format, q.steps ? "job step" : "job");
 	iterate = cli_args_value(args, OPT_iterate);
 	if (iterate && mu_number_parse("--iterate", iterate, 1, 86400 * 365, &seconds, &err)) {
 		cli_error(c, "Invalid --iterate specification: \"%s\" (seconds, at least 1)", iterate);

@@ -14,6 +14,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/queue/sstat.h"
+#include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -189,7 +190,7 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 	ask.has_job = 1;
 	ask.job = j->job;
 	mu_pb_pack(&ask.base, &body);
-	for (size_t i = 0; i < j->row->n_alloc; i++) {
+	for (size_t i = 0; i < j->row->n_alloc && !mu_job_configures(j->row->state, j->row->errands); i++) {
 		struct cli_door door = {.node = j->row->alloc[i]->node};
 		Mu__UsageReply *reply;
 

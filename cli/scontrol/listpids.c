@@ -12,6 +12,8 @@
 #include "cli/format/column.h"
 #include "cli/client/door.h"
 #include "cli/args/filter.h"
+#include "cli/format/job_value.h"
+#include "cli/format/model.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -24,7 +26,31 @@ struct pids {
 	size_t nodes, shown; /* nodes that answered */
 	uint32_t wanted, found_job; /* pidinfo: a process, and the job that has it */
 	struct mu_buf out;
+	struct mu_json *json; /* NULL: text */
 };
+
+static void put_process(struct pids *p, uint32_t job, const char *step, const Mu__StepUsage *u, uint32_t pid)
+{
+	size_t local = 0;
+
+	while (local < u->n_task_pid && u->task_pid[local] != pid)
+		local++;
+	bool is_task = local < u->n_task_pid && local < u->n_task;
+
+	if (p->json) {
+		json_object(p->json, NULL);
+		json_triple(p->json, "global_task_id", is_task, false, is_task ? u->task[local] : 0);
+		json_triple(p->json, "local_task_id", is_task, false, is_task ? (int64_t)local : 0);
+		json_number(p->json, "job_id", job);
+		json_number(p->json, "pid", pid);
+		json_text(p->json, "step_id", step);
+		json_object_end(p->json);
+	} else if (is_task) {
+		mu_buf_printf(&p->out, "%-8u %-8u %-8s %-7zu %-8u \n", pid, job, step, local, u->task[local]);
+	} else {
+		mu_buf_printf(&p->out, "%-8u %-8u %-8s %-7s %-8s \n", pid, job, step, "-", "-");
+	}
+}
 
 static void put_step(struct pids *p, uint32_t job, const Mu__StepUsage *u)
 {
@@ -37,15 +63,7 @@ static void put_step(struct pids *p, uint32_t job, const Mu__StepUsage *u)
 	else
 		snprintf(step, sizeof step, "%s", u->step->step == MU_STEP_BATCH ? "batch" : "extern");
 	for (size_t i = 0; i < u->n_process; i++, p->shown++) {
-		size_t local = 0;
-
-		while (local < u->n_task_pid && u->task_pid[local] != u->process[i])
-			local++;
-		mu_buf_printf(&p->out, "%-8u %-8u %-8s ", u->process[i], job, step);
-		if (local < u->n_task_pid && local < u->n_task)
-			mu_buf_printf(&p->out, "%-7zu %-8u\n", local, u->task[local]);
-		else
-			mu_buf_printf(&p->out, "%-7s %-8s\n", "-", "-");
+		put_process(p, job, step, u, u->process[i]);
 		if (u->process[i] == p->wanted)
 			p->found_job = job;
 	}
@@ -127,19 +145,27 @@ int scontrol_listpids(struct scontrol *s, char **words, size_t count)
 	}
 	p.has_step = id.has_step;
 	p.step = id.step;
+	p.json = s->json ? cli_model_list(s->cli, "pids") : NULL;
 	int rc = all ? list_all(&p, &err) : cli_component(s->cli, &id, &id.job, &err);
 	if (!rc && !all)
 		rc = list_job(&p, id.job, &err);
 	if (rc && rc != MU_EJOBID) {
 		cli_error(s->cli, "%s", err.text);
 		mu_buf_free(&p.out);
-		return 1;
+		return cli_model_list_end(s->cli, 1);
 	}
-	fprintf(s->cli->out, "%-8s %-8s %-8s %-7s %-8s\n", "PID", "JOBID", "STEPID", "LOCALID", "GLOBALID");
+	if (p.json)
+		return cli_model_list_end(s->cli, 0);
+	if (p.shown)
+		fprintf(s->cli->out, "%-8s %-8s %-8s %-7s %-8s\n", "PID", "JOBID", "STEPID", "LOCALID", "GLOBALID");
 	fwrite(p.out.data ? (char *)p.out.data : "", 1, p.out.len, s->cli->out);
 	mu_buf_free(&p.out);
-	if (all || p.shown)
+	if (p.shown)
 		return 0;
+	if (all) {
+		cli_message(s->cli, "No job steps exist on this node.\n");
+		return 1;
+	}
 	gethostname(host, sizeof host - 1);
 	cli_message(s->cli, id.has_step ? "StepId=%s does not exist on node %s.\n" : "There are no steps for job %s on node %s.\n",
 		words[0], p.node ? p.node : host);
@@ -172,7 +198,10 @@ int scontrol_pidinfo(struct scontrol *s, char **words, size_t count)
 	}
 	while (n > 1 && (*rows)->id != p.found_job) /* an array's id names all of its tasks */
 		rows++, n--;
-	time_t end = cli_job_end(*rows) / 1000000, now = cli_now_usec() / 1000000;
+	enum { UNLIMITED_SEC = 365 * 86400 }; /* as Slurm */
+	int64_t end_usec = job_end_usec(&(struct cli_cell){.job = *rows, .now_usec = cli_now_usec()});
+	time_t end = end_usec ? end_usec / 1000000 : (*rows)->start_usec / 1000000 + UNLIMITED_SEC;
+	time_t now = cli_now_usec() / 1000000;
 	char date[32];
 
 	fprintf(s->cli->out, "Slurm JobId=%u ends at %s", p.found_job, ctime_r(&end, date) ? date : "Unknown\n");

@@ -84,10 +84,9 @@ int scontrol_reboot(struct scontrol *s, char **words, size_t count)
 			list = words[i];
 	}
 	const Mu__Reply *reply = send_request(s, &u, list, "scontrol_reboot_nodes error");
-	if (!reply || !reply->text || !*reply->text)
-		return !reply;
-	cli_error(s->cli, "%s: not rebooted (powered down, rebooting already, or FUTURE)", reply->text);
-	return 1;
+	if (reply && reply->text && *reply->text)
+		cli_error(s->cli, "Skipping reboot of nodes %s due to current node state.", reply->text);
+	return !reply;
 }
 
 int scontrol_cancel_reboot(struct scontrol *s, char **words, size_t count)

@@ -151,7 +151,7 @@ static void show_one(struct scontrol *s, const Mu__ReservationRow *r, void **nod
 	if (r->gres)
 		fprintf(s->cli->out, ",gres/%s%s%s=%llu", r->gres->name, r->gres->type ? ":" : "",
 		       r->gres->type ? r->gres->type : "", (unsigned long long)r->gres->count);
-	fprintf(s->cli->out, "%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null) Watts=n/a", sep,
+	fprintf(s->cli->out, "%sUsers=%s Groups=%s Accounts=%s Licenses=%s State=%s BurstBuffer=(null)", sep,
 	       names(a, r->user, r->n_user, r->deny_users), names(a, r->group, r->n_group, false),
 	       names(a, r->account, r->n_account, r->deny_accounts), or_null(r->licenses),
 	       state_of(s->cli, r));
@@ -390,11 +390,9 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 		cli_model_last_update(&m);
 		return cli_model_end(&m);
 	}
-	if (!shown && count)
-		fprintf(s->cli->out, "License name %s not found.\n", words[0]);
-	else if (!shown)
+	if (!shown && !count)
 		fprintf(s->cli->out, "No licenses configured in Slurm.\n");
-	return count && !shown;
+	return 0;
 }
 
 /* ---- changing ---- */
@@ -847,9 +845,7 @@ bool scontrol_names_reservation(const char *word)
 
 static int refused(const struct cli *c, bool create, const char *text)
 {
-	cli_message(c, "Error %s the reservation: %s\n", create ? "creating" : "updating", text);
-	if (!create)
-		cli_message(c, "slurm_update error: %s\n", text);
+	cli_message(c, "%s: %s\n", create ? "Error creating the reservation" : "slurm_update error", text);
 	return 1;
 }
 

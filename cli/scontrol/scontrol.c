@@ -16,6 +16,7 @@
 #include "cli/format/model.h"
 #include "cli/args/prompt.h"
 #include "cli/history/life.h"
+#include "cli/scontrol/local_steps.h"
 #include "cli/scontrol/power.h"
 #include "log/client/conf_files.h"
 #include "log/os/nss.h"
@@ -398,6 +399,8 @@ static const struct verb {
     {"token", 5, 0, 2, do_token, "[lifespan=SECONDS] [username=USER]", "create an authentication token"},
     {"wait_job", 4, 1, 1, scontrol_wait_job, "JOB", "wait until a job is running"},
     {"listpids", 5, 0, 2, scontrol_listpids, "[JOB[.STEP] [NODE]]", "list the processes of jobs"},
+    {"listjobs", 5, 0, 1, scontrol_listjobs, "[NODE]", "list the jobs that have steps on this host"},
+    {"liststeps", 5, 0, 1, scontrol_liststeps, "[NODE]", "list the steps on this host"},
     {"pidinfo", 3, 1, 1, scontrol_pidinfo, "PID", "show the job of a process and when it ends"},
     {"notify", 1, 2, MANY, scontrol_notify, "JOB MESSAGE", "write a message to a job's error output"},
     {"version", 2, 0, MANY, do_version, "", "print the version"},
@@ -413,8 +416,6 @@ static const struct verb {
 };
 
 static const struct scontrol_absent absent[] = {
-    {"listjobs", "squeue -w NODE lists the jobs of a node"},
-    {"liststeps", "squeue -s -w NODE lists the steps of a node"},
     {"cluster", "use -M to query other clusters through a history server"},
     {"fsdampeningfactor", "the Fair Tree algorithm has no dampening factor"},
     {"schedloglevel", "use setdebugflags"},

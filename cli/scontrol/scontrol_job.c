@@ -76,6 +76,11 @@ static int send_event(struct scontrol *s, Mu__Event *event, Mu__Reply **ret, str
 	return cli_ask(s->cli, &request, ret, err);
 }
 
+static bool is_failure(const char *verb, int code)
+{
+	return code && !(code == MU_ESUSPENDED && strcmp(verb, "suspend") == 0);
+}
+
 static void job_failed(struct scontrol *s, const char *verb, uint32_t job, int code, const char *text)
 {
 	bool hold = strcmp(verb, "hold") == 0 || strcmp(verb, "uhold") == 0 || strcmp(verb, "release") == 0;
@@ -250,7 +255,7 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
-	if (reply->code && !reply->n_verdict) {
+	if (is_failure(verb, reply->code) && !reply->n_verdict) {
 		for (size_t i = 0; i < kept; i++)
 			job_failed(s, verb, jobs[i], reply->code, reply->text);
 		for (size_t i = 0; i < n_some; i++)
@@ -258,7 +263,7 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		rc = 1;
 	}
 	for (size_t i = 0; i < reply->n_verdict; i++) {
-		if (reply->verdict[i]->code) {
+		if (is_failure(verb, reply->verdict[i]->code)) {
 			job_failed(s, verb, reply->verdict[i]->job, reply->verdict[i]->code,
 				   reply->verdict[i]->text);
 			rc = 1;
@@ -317,12 +322,12 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 	    scontrol_load_jobs(s, id, ids, &rows, &n, &err) || ids != 1) {
 		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code && err.code != MU_EJOBID ? err.text : mu_strerror(MU_EJOBID));
-		return 1;
+		return err.code && err.code != MU_EJOBID;
 	}
 	if (!cli_job_spec(rows[0])->batch || fetch_blob(s, rows[0], &script, &err)) {
 		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code ? scontrol_refusal(&err) : "The job has no batch script");
-		return 1;
+		return err.code && err.code != MU_EPERM; /* as Slurm: prologs call this for every job */
 	}
 	file = count > 2 ? words[2] : mu_arena_printf(&s->cli->arena, "slurm-%u.sh", rows[0]->id);
 	if (strcmp(file, "-") == 0) {
@@ -354,6 +359,8 @@ static int notify(struct scontrol *s, const struct cli_job_id *id, char *text, s
 		rc = cli_job_ask(s->cli, &job, UNTIL_STARTED, 0, err);
 	if (job.row && job.row->state == JOB_PENDING)
 		return mu_fail(err, MU_EDISABLED, "%s", mu_strerror(MU_EDISABLED));
+	if (!rc && job.row && job.row->errands & 1u << MU__ERRAND__ERRAND_BOOT)
+		return 0; /* It has no output yet. */
 	if (rc || (rc = cli_job_door(s->cli, &job, err)))
 		return rc;
 	ask.has_job = 1;

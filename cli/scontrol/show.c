@@ -33,7 +33,7 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 		text = getenv("SLURM_NODELIST");
 	if (!text) {
 		cli_error(s->cli, "host list is empty");
-		return 1;
+		return 0; /* as Slurm: scripts also call this outside a job */
 	}
 	if (text[0] == '/' || strcmp(text, "-") == 0) { /* a file of names, as hostlist takes them */
 		if (cli_read_file(text[0] == '/' ? text : "/dev/stdin", 1 << 24, &s->cli->arena, &file, &len, &err)) {
@@ -46,9 +46,9 @@ static int show_hosts(struct scontrol *s, const char *how, char **words, size_t 
 			file[--len] = 0;
 		text = file;
 	}
-	if (mu_hostlist_expand(text, 1 << 20, &s->cli->arena, &names, &n, &err)) {
+	if (mu_hostlist_expand_as_slurm(text, 1 << 20, &s->cli->arena, &names, &n, &err)) {
 		cli_message(s->cli, "Invalid hostlist: %s\n", text);
-		return 1;
+		return strcmp(how, "hostnames") != 0;
 	}
 	if (strncasecmp(how, "hostnames", 8) == 0) {
 		for (size_t i = 0; i < n; i++)
@@ -119,6 +119,7 @@ static const struct {
     {"daemons", NULL, 1, false, scontrol_show_daemons},
     {"slurmd", NULL, 2, false, scontrol_show_slurmd},
     {"assoc_mgr", NULL, 2, true, scontrol_show_assoc_mgr},
+    {"aliases", NULL, 2, false, scontrol_show_aliases},
     {"federations", NULL, 2, false, show_nothing},
     {"burstbuffer", NULL, 2, false, show_nothing},
 };
@@ -126,7 +127,6 @@ static const struct {
 static const struct scontrol_absent absent[] = {
     {"bbstat", "Muster has no burst buffers"},
     {"dwstat", "Muster has no burst buffers"},
-    {"aliases", "use show node NAME for a node's address"},
     {"frontend", "Muster has no front end nodes"},
     {"powercap", "Muster has no power capping"},
     {"layouts", "Muster has no layouts; use show topology for the network topology"},

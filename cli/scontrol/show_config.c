@@ -219,7 +219,7 @@ static void add_hosts(struct listing *l)
 	if (!mu_conf_expand(c, NODES_MAX, l->arena, &expanded, NULL) &&
 	    expanded->n_node > (size_t)mu_conf_MaxNodeCount(l->config))
 		set(l, "MaxNodeCount", mu_arena_printf(l->arena, "%zu", expanded->n_node));
-	set(l, "MULTIPLE_SLURMD", "Yes");
+	set(l, "MULTIPLE_SLURMD", "yes");
 }
 
 static void add_cgroup(struct listing *l)
@@ -340,6 +340,14 @@ static void collect(struct listing *l)
 	qsort(l->setting, l->count, sizeof *l->setting, compare_settings);
 }
 
+static const char *value_as_text(const struct setting *s)
+{
+	for (int i = 0; i < MU_CONF_KEYS; i++)
+		if (mu_conf_keys[i].kind == CONF_YESNO && !strcmp(mu_conf_keys[i].name, s->key) && strcmp(s->value, UNSET) != 0)
+			return strcasecmp(s->value, "yes") ? "no" : "yes";
+	return !strcmp(s->value, UNSET) && !strcmp(s->key, "PriorityFlags") ? "" : s->value;
+}
+
 static void print_section(const struct listing *l, enum section section)
 {
 	for (size_t i = 0; i < l->count; i++) {
@@ -350,8 +358,7 @@ static void print_section(const struct listing *l, enum section section)
 									       : s->key;
 
 		if (s->section == section)
-			fprintf(l->cli->out, "%-23s = %s\n", key,
-				!strcmp(s->value, UNSET) && !strcmp(key, "PriorityFlags") ? "" : s->value);
+			fprintf(l->cli->out, "%-23s = %s\n", key, value_as_text(s));
 	}
 	fprintf(l->cli->out, "\n");
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <strings.h>
 
 #include "cli/client/ask.h"
@@ -190,6 +191,7 @@ static void show_one_node(struct scontrol *sc, const Mu__NodeRow *n, Mu__Partiti
 	node_tres(&r, n);
 	line(&r);
 	mu_buf_str(o, "CurrentWatts=0 AveWatts=0");
+	line(&r);
 	if (n->reason && *n->reason) {
 		line(&r);
 		mu_buf_printf(o, "Reason=%s [%s@%s]", n->reason,
@@ -325,6 +327,28 @@ int scontrol_show_nodes(struct scontrol *s, char **words, size_t count)
 	return shown < wanted;
 }
 
+int scontrol_show_aliases(struct scontrol *s, char **words, size_t count)
+{
+	Mu__Query ask = MU__QUERY__INIT;
+	struct mu_err err = {0};
+	char here[256] = "";
+	size_t n, shown = 0;
+	void **rows;
+
+	gethostname(here, sizeof here - 1);
+	here[strcspn(here, ".")] = 0;
+	ask.has_what = 1;
+	ask.what = MU__WHAT__WHAT_NODES;
+	if (cli_query_all(s->cli, &ask, &mu__node_row__descriptor, &rows, &n, &err))
+		return show_load_error(s, "node", &err);
+	for (size_t i = 0; i < n; i++)
+		if (strcmp(cli_node_hostname(rows[i]), count ? words[0] : here) == 0)
+			fprintf(s->cli->out, "%s%s", shown++ ? " " : "", ((Mu__NodeRow *)rows[i])->name);
+	if (shown)
+		fputc('\n', s->cli->out);
+	return 0;
+}
+
 /* ---- partitions ---- */
 
 static void put_list(struct mu_buf *o, const char *allow, char *const *allowed, size_t n_allowed,
@@ -397,6 +421,24 @@ static void put_power_settings(struct record *r, const Mu__PartitionConf *p)
 		mu_buf_printf(&r->out, "%s%s=%s", i ? " " : "", keys[i], word_or(p, keys[i], i < 3 ? "GLOBAL" : "NO"));
 }
 
+/* The words of Nodes= that are not nodes themselves. */
+static void put_node_sets(struct record *r, const Mu__PartitionConf *p, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map members = {0};
+	size_t count, sets = 0;
+	char **names;
+
+	if (!p->nodes || mu_hostlist_expand(p->nodes, 1 << 20, arena, &names, &count, NULL))
+		return;
+	for (size_t i = 0; i < p->n_node; i++)
+		mu_map_put_str(&members, p->node[i], p->node[i]);
+	for (size_t i = 0; i < count; i++)
+		if (!mu_map_get_str(&members, names[i]))
+			mu_buf_printf(&r->out, "%s%s", sets++ ? "," : "NodeSets=", names[i]);
+	if (sets)
+		line(r);
+}
+
 static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row, const char *tres)
 {
 	struct record r = {.oneline = sc->oneline};
@@ -422,9 +464,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 	mu_buf_printf(o, "DefaultTime=%s DisableRootJobs=%s ExclusiveUser=%s",
 		      span_of(a, p->has_default_time_sec, p->default_time_sec, "NONE"),
 		      yes_no(p->disable_root_jobs), yes_no(p->exclusive_user));
-	for (size_t i = 0; i < p->n_extra; i++)
-		if (p->extra[i]->key && strcmp(p->extra[i]->key, "ExclusiveTopo") == 0)
-			mu_buf_printf(o, " ExclusiveTopo=%s", p->extra[i]->value);
+	mu_buf_printf(o, " ExclusiveTopo=%s", upper(a, word_or(p, "ExclusiveTopo", "NO")));
 	mu_buf_printf(o, " GraceTime=%u Hidden=%s", p->grace_time_sec, yes_no(p->hidden));
 	line(&r);
 	mu_buf_printf(o, "MaxNodes=%s MaxTime=%s MinNodes=%u LLN=%s MaxCPUsPerNode=%s MaxCPUsPerSocket=%s",
@@ -432,6 +472,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		      span_of(a, p->has_max_time_sec, p->max_time_sec, "UNLIMITED"), p->min_nodes,
 		      yes_no(p->lln), limit_of(a, p->max_cpus_node), limit_of(a, p->max_cpus_socket));
 	line(&r);
+	put_node_sets(&r, p, a);
 	mu_buf_str(o, p->n_node ? "Nodes=" : "Nodes=(null)");
 	mu_hostlist_fold_sorted((const char *const *)p->node, p->n_node, o);
 	line(&r);

@@ -282,6 +282,7 @@ static bool are_billing_weights(struct mu_arena *arena, const char *text)
 		*weight++ = 0;
 		for (char *c = name; *c; c++)
 			*c = (char)tolower((unsigned char)*c);
+		weight += *weight == '-';
 		const char *unit = weight + strspn(weight, "0123456789.");
 		if (unit == weight || (*unit && (unit[1] || !strchr("KMGTPkmgtp", *unit))) ||
 		    (!strchr(name, '/') && !cli_in_list("cpu,mem,energy,node,billing,vmem,pages", name)))

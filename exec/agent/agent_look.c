@@ -12,14 +12,50 @@
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "proto/schema/pb.h"
+#include "proto/value/states.h"
 
 enum { LOOK_USEC = 2000000, LOOK_STEPS_MAX = 256 };
+
+static void list_step(struct mu_buf *list, uint32_t job, uint32_t step, struct mu_arena *arena)
+{
+	Mu__StepUsage *u = mu_arena_alloc(arena, sizeof *u);
+	mu__step_usage__init(u);
+	u->step = mu_arena_alloc(arena, sizeof *u->step);
+	mu__step_row__init(u->step);
+	u->step->has_job = u->step->has_step = true;
+	u->step->job = job;
+	u->step->step = step;
+	mu_buf_add(list, &u, sizeof(Mu__StepUsage *));
+}
+
+/* Answers a request without a job: only the IDs of all running steps, which any local user also sees in ps. */
+static void list_steps(struct agent *a, struct agent_client *c, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	Mu__UsageReply reply = MU__USAGE_REPLY__INIT;
+	for (const struct agent_attempt *t = a->attempt; t; t = t->next) {
+		if (t->phase == EXE_ENDED)
+			continue;
+		if (t->phase != EXE_ENDING && agent_extern_usage(a, t, arena))
+			list_step(&list, t->order->job, MU_STEP_EXTERN, arena);
+		for (const struct agent_step *s = t->step; s; s = s->next)
+			if (!s->ended && !s->lead)
+				list_step(&list, t->order->job, s->order->step, arena);
+	}
+	reply.step = (void *)list.data;
+	reply.n_step = list.len / sizeof(Mu__StepUsage *);
+	agent_send(c, STREAM_USAGE, &reply.base);
+}
 
 bool agent_look_take(struct agent *a, struct agent_client *c)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const Mu__UsageAsk *ask =
 	    (Mu__UsageAsk *)mu_pb_unpack(&mu__usage_ask__descriptor, c->ask.data, c->ask.len, &arena);
+	if (ask && !ask->has_job && !c->remote) {
+		list_steps(a, c, &arena);
+		return false;
+	}
 	struct agent_attempt *t = ask ? agent_step_admit(a, c, ask->job, false) : NULL;
 	if (!t)
 		return false;

@@ -280,9 +280,7 @@ static uint64_t at_least_one(uint32_t count)
 
 static struct value get_num_tasks(struct desc *d, const struct field *f)
 {
-	bool known = d->spec->has_ntasks || (!d->update && d->spec->ntasks_per_node);
-
-	return value_optional(known, (double)mu_spec_tasks(d->spec, d->spec->nodes_min));
+	return value_optional(d->spec->has_ntasks, (double)mu_spec_tasks(d->spec, d->spec->nodes_min));
 }
 
 static struct value get_min_cpus(struct desc *d, const struct field *f)

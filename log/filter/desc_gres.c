@@ -41,6 +41,19 @@ static const char *list_text(struct gres_list list, struct mu_arena *arena)
 	return text;
 }
 
+/* "cpu=2,gres/gpu:a100=1" */
+static const char *per_task_text(const Mu__JobSpec *spec, struct mu_arena *arena)
+{
+	char *text = spec->cpus_per_task ? mu_arena_printf(arena, "cpu=%u", spec->cpus_per_task) : NULL;
+
+	for (size_t i = 0; i < spec->n_gres_task; i++) {
+		text = mu_arena_printf(arena, "%s%s%s", text ? text : "", text ? "," : "",
+				       list_text((struct gres_list){&spec->gres_task[i], 1}, arena));
+		*strrchr(text, ':') = '=';
+	}
+	return text;
+}
+
 /* The list without its GPUs, with room for one more item. */
 static struct gres_list without_gpus(struct gres_list list, struct mu_arena *arena)
 {
@@ -69,7 +82,7 @@ const char *gres_field_get(const Mu__JobSpec *spec, enum gres_field field, struc
 	case GRES_PER_JOB:
 		return list_text((struct gres_list){spec->gres_job, spec->n_gres_job}, arena);
 	case GRES_PER_TASK:
-		return list_text((struct gres_list){spec->gres_task, spec->n_gres_task}, arena);
+		return per_task_text(spec, arena);
 	case GRES_PER_SOCKET:
 		return per_socket ? mu_arena_printf(arena, "gres/gpu:%s", per_socket) : NULL;
 	case GRES_CPUS:
@@ -102,6 +115,20 @@ static void set_per_node(Mu__JobSpec *spec, struct gres_list list)
 {
 	spec->gres = list.item;
 	spec->n_gres = list.count;
+}
+
+static void set_per_task(Mu__JobSpec *spec, struct gres_list list)
+{
+	spec->gres_task = list.item;
+	spec->n_gres_task = 0;
+	for (size_t i = 0; i < list.count; i++) {
+		if (strcmp(list.item[i]->name, "cpu") != 0) {
+			spec->gres_task[spec->n_gres_task++] = list.item[i];
+			continue;
+		}
+		spec->has_cpus_per_task = true;
+		spec->cpus_per_task = list.item[i]->count < UINT32_MAX ? (uint32_t)list.item[i]->count : UINT32_MAX;
+	}
 }
 
 static void set_per_socket(Mu__JobSpec *spec, const Mu__GresAsk *gpus, struct mu_arena *arena)
@@ -141,8 +168,7 @@ int gres_field_set(Mu__JobSpec *spec, enum gres_field field, const char *text, s
 		spec->n_gres_job = list.count;
 		break;
 	case GRES_PER_TASK:
-		spec->gres_task = list.item;
-		spec->n_gres_task = list.count;
+		set_per_task(spec, list);
 		mu_spec_hint_set(spec, "tres-per-task", NULL, arena);
 		break;
 	case GRES_PER_SOCKET:

@@ -93,6 +93,20 @@ static int read_list(const char *text, uint32_t max_size, struct mu_bits *tasks,
 	return rc;
 }
 
+const char *mu_array_tidy(const char *text, struct mu_arena *arena)
+{
+	char *tidy = mu_arena_strdup(arena, text), *end = tidy;
+
+	for (const char *p = text; *p; p++) {
+		bool empty_item = *p == ',' && (end == tidy || strchr(",%]", p[1]));
+
+		if (!empty_item && strcmp(p, "%") != 0)
+			*end++ = *p;
+	}
+	*end = 0;
+	return *tidy ? tidy : text;
+}
+
 int mu_array_check(const char *text, uint32_t max_size, uint32_t *ret_throttle, struct mu_err *err)
 {
 	return read_list(text, max_size, NULL, ret_throttle, err);

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/base/arena.h"
 #include "proto/base/bits.h"
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
@@ -68,5 +69,8 @@ bool mu_runs_unpack(const uint32_t *v, size_t count, uint32_t total, struct mu_r
 void mu_tasks_select(const struct mu_tasks *tasks, const struct mu_tasks *some, struct mu_runs *ret);
 /* "1-5,7" as mu_array_print without the step form's loss: the indexes of the tasks in R. */
 void mu_runs_print(const struct mu_runs *r, const struct mu_tasks *tasks, uint32_t throttle, struct mu_buf *out);
+
+/* TEXT without empty items and without a final "%", which shell loops and unset variables leave. */
+const char *mu_array_tidy(const char *text, struct mu_arena *arena);
 
 #endif

@@ -3,6 +3,7 @@
  * least as wide as the low end is written, so "08-11" is 08 09 10 11 and "8-11" is 8 9 10 11. */
 #include "proto/value/hostlist.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,8 @@ struct names {
 	size_t count, cap, max;
 	const char *whole; /* The text in messages. */
 	struct mu_err *err;
+	bool slurm_order;
+	size_t group_size[MAX_GROUPS]; /* of the current item; 0: it has no such group */
 };
 
 /* As "%0*llu" without the NUL, several times faster. NUMBER and WIDTH fit MAX_DIGITS + 1 digits. */
@@ -87,6 +90,7 @@ static int expand_group(struct names *out, char *stem, size_t len, const char *p
 		return mu_fail(out->err, MU_ESYNTAX,
 			       "a name in the node list \"%.200s\" has more than %d bracket groups",
 			       out->whole, MAX_GROUPS);
+	out->group_size[groups] = 0;
 	while (1) {
 		uint64_t lo, hi;
 		int width, unused;
@@ -113,6 +117,7 @@ static int expand_group(struct names *out, char *stem, size_t len, const char *p
 				    "the node list \"%.200s\" makes a name longer than %d characters",
 				    out->whole, MAX_NAME);
 			memcpy(stem + len, digits, d);
+			out->group_size[groups]++;
 			rc = expand_item(out, stem, len + d, close + 1, end, groups + 1);
 			if (rc)
 				return rc;
@@ -149,28 +154,56 @@ static int expand_item(struct names *out, char *stem, size_t len, const char *p,
 	return add_name(out, stem, len);
 }
 
-int mu_hostlist_expand(const char *text, size_t max, struct mu_arena *arena, char ***ret_names,
-		       size_t *ret_count, struct mu_err *err)
+/* Reorders the names from FROM on, which are those of one item, so that its second group changes slowest. */
+static void swap_first_groups(struct names *out, size_t from)
 {
-	struct names out = {.arena = arena, .max = max, .whole = text, .err = err};
+	const size_t *size = out->group_size;
+	char **old = mu_arena_dup(out->arena, out->name + from, (out->count - from) * sizeof(char *));
+
+	for (size_t a = 0; a < size[0]; a++)
+		for (size_t b = 0; b < size[1]; b++)
+			memcpy(out->name + from + (b * size[0] + a) * size[2], old + (a * size[1] + b) * size[2],
+			       size[2] * sizeof(char *));
+}
+
+static int expand_list(struct names out, char ***ret_names, size_t *ret_count)
+{
 	char stem[MAX_NAME + 1];
-	for (const char *p = text; *p;) {
+	for (const char *p = out.whole; *p;) {
 		const char *end = p;
 		int open = 0;
 		for (; *end && (open || *end != ','); end++)
 			open = *end == '[' ? 1 : *end == ']' ? 0 : open;
 		if (end > p) { /* Two commas in a row or one at the end do no harm. */
+			size_t from = out.count;
+			out.group_size[2] = 0;
 			int rc = expand_item(&out, stem, 0, p, end, 0);
 			if (rc)
 				return rc;
+			if (out.slurm_order && out.group_size[2])
+				swap_first_groups(&out, from);
 		}
 		p = *end ? end + 1 : end;
 	}
 	if (!out.name)
-		out.name = mu_arena_alloc(arena, sizeof(*out.name));
+		out.name = mu_arena_alloc(out.arena, sizeof(*out.name));
 	*ret_names = out.name;
 	*ret_count = out.count;
 	return 0;
+}
+
+int mu_hostlist_expand(const char *text, size_t max, struct mu_arena *arena, char ***ret_names,
+		       size_t *ret_count, struct mu_err *err)
+{
+	struct names out = {.arena = arena, .max = max, .whole = text, .err = err};
+	return expand_list(out, ret_names, ret_count);
+}
+
+int mu_hostlist_expand_as_slurm(const char *text, size_t max, struct mu_arena *arena, char ***ret_names,
+		       size_t *ret_count, struct mu_err *err)
+{
+	struct names out = {.arena = arena, .max = max, .whole = text, .err = err, .slurm_order = true};
+	return expand_list(out, ret_names, ret_count);
 }
 
 /* A name taken apart: LEN is the stem's length, DIGITS what follows it. */

@@ -18,4 +18,9 @@ void mu_hostlist_fold(const char *const *names, size_t count, struct mu_buf *out
 /* The same, sorted by prefix and number first. NAMES itself is not changed. */
 void mu_hostlist_fold_sorted(const char *const *names, size_t count, struct mu_buf *out);
 
+/* mu_hostlist_expand in the order that Slurm prints: of three groups in a name, the second changes slowest.
+ * Only for output, since stored events rely on the other order. */
+int mu_hostlist_expand_as_slurm(const char *text, size_t max, struct mu_arena *arena, char ***ret_names,
+		       size_t *ret_count, struct mu_err *err);
+
 #endif
