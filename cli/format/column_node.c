@@ -7,6 +7,7 @@
 #include "cli/format/column.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
+#include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/states.h"
@@ -590,6 +591,17 @@ GET(features)
 		mu_buf_str(out, "(null)");
 	for (size_t i = 0; n && n->conf && i < n->conf->n_feature; i++)
 		mu_buf_printf(out, "%s%s", i ? "," : "", n->conf->feature[i]);
+}
+
+GET(active_features)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char **active;
+	size_t count = mu_active_features(first(c) ? first(c)->conf : NULL, &arena, &active);
+
+	mu_buf_str(out, count ? "" : "(null)");
+	for (size_t i = 0; i < count; i++)
+		mu_buf_printf(out, "%s%s", i ? "," : "", active[i]);
 }
 
 GET(gres)

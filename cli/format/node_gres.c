@@ -145,7 +145,7 @@ void cli_node_gres(const Mu__NodeRow *n, struct mu_buf *out)
 {
 	size_t from = out->len;
 
-	if (!n->n_gres && n->conf)
+	if (!n->n_gres && n->conf && !n->conf->gres_updated)
 		put_configured(n->conf, out);
 	for (size_t i = 0; i < n->n_gres; i++) {
 		MU_CLEANUP(kind_done) struct kind kind = {0};

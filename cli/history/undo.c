@@ -17,6 +17,7 @@
 #include "cli/history/undo.h"
 #include "cli/history/undo_cancel.h"
 #include "log/client/progress.h"
+#include "proto/config/node_features.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -142,6 +143,18 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 		back->n_feature = was->conf->n_feature;
 		undo_list(&text, mu_arena_printf(&u->c->arena, "Features=%s",
 						 words_of(u, back->feature, back->n_feature)));
+	}
+	char **active;
+	size_t n_active = mu_active_features(is->conf, &u->c->arena, &active);
+	bool still_active = did->set_active && n_active == did->n_active_feature;
+
+	for (size_t i = 0; still_active && i < n_active; i++)
+		still_active = mu_features_have(did->active_feature, n_active, active[i], strlen(active[i]));
+	if (still_active || (back->set_feature && was->conf && was->conf->n_inactive_feature)) {
+		back->has_set_active = back->set_active = 1;
+		back->n_active_feature = mu_active_features(was->conf, &u->c->arena, &back->active_feature);
+		undo_list(&text, mu_arena_printf(&u->c->arena, "ActiveFeatures=%s",
+						 words_of(u, back->active_feature, back->n_active_feature)));
 	}
 	if ((!did->state || !*did->state) && did->reason && undo_same(did->reason, is->reason)) {
 		back->reason = was->reason ? was->reason : (char *)"";

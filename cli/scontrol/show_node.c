@@ -19,6 +19,7 @@
 #include "cli/format/visible.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
+#include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -59,15 +60,16 @@ static void node_head(struct scontrol *sc, struct record *r, const Mu__NodeRow *
 	for (int k = 0; k < 2; k++) {
 		line(r);
 		mu_buf_str(o, k ? "ActiveFeatures=" : "AvailableFeatures=");
-		for (size_t i = 0; n->conf && i < n->conf->n_feature; i++)
-			mu_buf_printf(o, "%s%s", i ? "," : "", n->conf->feature[i]);
+		for (size_t i = 0, shown = 0; n->conf && i < n->conf->n_feature; i++)
+			if (!k || !mu_feature_is_inactive(n->conf, n->conf->feature[i], strlen(n->conf->feature[i])))
+				mu_buf_printf(o, "%s%s", shown++ ? "," : "", n->conf->feature[i]);
 		if (!n->conf || !n->conf->n_feature)
 			mu_buf_str(o, "(null)");
 	}
 	line(r);
 	mu_buf_str(o, "Gres=");
 	cli_node_gres(n, o);
-	if (!n->n_gres && (!n->conf || !n->conf->n_gres))
+	if (!n->n_gres && (!n->conf || !n->conf->n_gres || n->conf->gres_updated))
 		mu_buf_str(o, "(null)");
 	if (sc->details)
 		node_devices(r, n);

@@ -14,7 +14,9 @@
 #include "cli/scontrol/reservation.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/config/conf.h"
+#include "proto/schema/level.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/units.h"
 
 static int split(struct scontrol *s, char **words, size_t count, struct scontrol_pair *pairs,
 		 struct mu_err *err)
@@ -74,17 +76,17 @@ static int all_nodes(struct scontrol *s, char ***ret_names, size_t *ret_count, s
 /* What can be said of a node. */
 static const struct node_key {
 	const char *key;
-	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_REFUSED } kind;
+	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_REFUSED } kind;
 	size_t at;	  /* NODE_TEXT */
 	const char *note; /* NODE_REFUSED: why */
 } node_keys[] = {
-    {"ActiveFeatures", NODE_FEATURES, 0, NULL},
+    {"ActiveFeatures", NODE_ACTIVE, 0, NULL},
     {"AvailableFeatures", NODE_FEATURES, 0, NULL},
     {"Comment", NODE_TEXT, offsetof(Mu__NodeUpdate, comment), NULL},
     {"CpuBind", NODE_REFUSED, 0, "nodes have no default CPU binding; use srun --cpu-bind"},
     {"Extra", NODE_TEXT, offsetof(Mu__NodeUpdate, extra), NULL},
     {"Features", NODE_FEATURES, 0, NULL},
-    {"Gres", NODE_REFUSED, 0, "GRES come from the configuration and from detection on the node"},
+    {"Gres", NODE_GRES, 0, NULL},
     {"InstanceId", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_id), NULL},
     {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type), NULL},
     {"NodeAddr", NODE_ADDR, 0, NULL},
@@ -148,6 +150,13 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 		u->feature = cli_split(a, p->value, &u->n_feature);
 		u->has_set_feature = u->set_feature = 1;
 		return 0;
+	case NODE_ACTIVE:
+		u->active_feature = cli_split(a, p->value, &u->n_active_feature);
+		u->has_set_active = u->set_active = 1;
+		return 0;
+	case NODE_GRES:
+		u->has_set_gres = u->set_gres = 1;
+		return *p->value ? mu_gres_parse(p->value, a, &u->gres, &u->n_gres, err) : 0;
 	case NODE_WEIGHT:
 		u->has_weight = 1;
 		if (mu_number_parse("Weight", p->value, 0, UINT32_MAX - 2, &n, NULL))
@@ -173,6 +182,29 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 			       node_keys[i].note);
 	}
 	return mu_fail(err, MU_EINVAL, "Invalid input: %s=%s (a number)", p->key, p->value);
+}
+
+/* Below SCH_LEVEL_COMMANDS a node has one list of features, and controllers ignore new GRES. */
+static int fit_feature_version(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows;
+	size_t count;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_CLUSTER;
+	int rc = cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, err);
+
+	if (rc || (count && ((Mu__ClusterRow *)rows[0])->level >= SCH_LEVEL_COMMANDS))
+		return rc;
+	if (u->set_gres)
+		return mu_fail(err, MU_EVERSION, "Gres= needs feature version %d; finish the upgrade first", SCH_LEVEL_COMMANDS);
+	u->feature = u->active_feature;
+	u->n_feature = u->n_active_feature;
+	u->has_set_feature = u->set_feature = 1;
+	u->has_set_active = u->set_active = 0;
+	u->n_active_feature = 0;
+	return 0;
 }
 
 static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, size_t count)
@@ -210,6 +242,10 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 	    (strcmp(u.state, "DOWN") == 0 || strcmp(u.state, "DRAIN") == 0 || strcmp(u.state, "FAIL") == 0) &&
 	    (!u.reason || !*u.reason)) {
 		cli_message(s->cli, "%s\n", mu_strerror(MU_EREASON));
+		return 1;
+	}
+	if ((u.set_active || u.set_gres) && fit_feature_version(s->cli, &u, &err)) {
+		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 		return 1;
 	}
 	e.kind_case = MU__EVENT__KIND_NODE_UPDATE;

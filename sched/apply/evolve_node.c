@@ -2,6 +2,7 @@
  * A node that fails ends its jobs in the accounts, but what they hold of it stays held until the node's word
  * or its fencing. */
 #include "sched/policy/enroll.h"
+#include "proto/config/node_features.h"
 #include "proto/schema/released_text.h"
 #include "sched/job/errand.h"
 #include "sched/node/reason.h"
@@ -505,6 +506,7 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 		break;
 	case WORD_FAIL:
 		n->row->flags |= NODE_FLAG_FAIL;
+		requeue_booting_jobs(ev, n);
 		break;
 	case WORD_RESUME:
 	case WORD_IDLE:
@@ -564,11 +566,51 @@ static void update_notes(struct sch_node *n, const Mu__NodeUpdate *u)
 		sch__replace(&n->row->instance_type, u->instance_type);
 }
 
+static bool sets_active(const struct sch_ev *ev, const Mu__NodeUpdate *u)
+{
+	return u->set_active && sch__since(ev->st, SCH_LEVEL_COMMANDS);
+}
+
+static bool sets_gres(const struct sch_ev *ev, const Mu__NodeUpdate *u)
+{
+	return u->set_gres && sch__since(ev->st, SCH_LEVEL_COMMANDS);
+}
+
+static int check_hardware(struct sch_ev *ev, const struct sch_node *n, const Mu__NodeUpdate *u)
+{
+	if (!n)
+		return 0;
+	char *const *available = u->set_feature ? u->feature : n->row->conf->feature;
+	size_t count = u->set_feature ? u->n_feature : n->row->conf->n_feature;
+	for (size_t i = 0; sets_active(ev, u) && i < u->n_active_feature; i++)
+		if (!mu_features_have(available, count, u->active_feature[i], strlen(u->active_feature[i])))
+			return mu_fail(&ev->err, MU_EFEATURE, "Active features not subset of available features");
+	return sets_gres(ev, u) ? sch__inventory_check_update(ev->st, n, u, &ev->err) : 0;
+}
+
+static void update_gres(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u)
+{
+	sch__node_unclass(ev->st, n);
+	sch__policy_node(ev->st, n, -1);
+	sch__inventory_update(n, u);
+	sch__policy_node(ev->st, n, 1);
+	sch__node_class(ev->st, n);
+	sch__pass_restart(ev->st);
+	sch__wake(ev->st);
+}
+
 static void update_features(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u)
 {
 	Mu__NodeConf conf = *n->row->conf;
-	conf.n_feature = u->n_feature;
-	conf.feature = u->feature;
+	if (u->set_feature) {
+		conf.n_feature = u->n_feature;
+		conf.feature = u->feature;
+	}
+	conf.n_inactive_feature = 0;
+	conf.inactive_feature = mu_arena_alloc(ev->arena, (conf.n_feature + 1) * sizeof(char *));
+	for (size_t i = 0; sets_active(ev, u) && i < conf.n_feature; i++)
+		if (!mu_features_have(u->active_feature, u->n_active_feature, conf.feature[i], strlen(conf.feature[i])))
+			conf.inactive_feature[conf.n_inactive_feature++] = conf.feature[i];
 	Mu__NodeConf *copy = sch__copy_message(&conf.base);
 	sch__node_unclass(ev->st, n);
 	mu__node_conf__free_unpacked(n->row->conf, NULL);
@@ -585,6 +627,8 @@ int sch__evolve_node_update(struct sch_ev *ev)
 	int rc = power ? 0 : check_update(ev, u, word, &ev->err);
 	if (!rc && since_power)
 		rc = sch__node_address_check(u, &ev->err);
+	for (size_t i = 0; !rc && i < u->n_node; i++)
+		rc = check_hardware(ev, sch__node(ev->st, u->node[i]), u);
 	if (!rc && power)
 		rc = sch__power_request(ev, sch__node_effects());
 	if (rc)
@@ -601,8 +645,10 @@ int sch__evolve_node_update(struct sch_ev *ev)
 		update_notes(n, u);
 		if (u->has_weight)
 			SCH_SET(n->row->conf, weight, u->weight);
-		if (u->set_feature)
+		if (u->set_feature || sets_active(ev, u))
 			update_features(ev, n, u);
+		if (sets_gres(ev, u))
+			update_gres(ev, n, u);
 	}
 	if (u->has_weight) {
 		sch__rank_all(ev->st);

@@ -421,12 +421,18 @@ static bool lacks_only_nodes(const struct sch_state *st, const struct sch_part *
 	return count && (shape->nodes_min > count || !shape->nodes_max);
 }
 
-/* A job that fits no nodes now may still wait: if it is held, for the partition to grow. */
+/* A job that fits no nodes now may still wait: for a feature to become active, or, if it is held, for the partition
+ * to grow. */
 static bool may_wait_for_nodes(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
-			       const struct sch_shape *shape, struct mu_arena *arena)
+			       const struct sch_shape *shape, const struct sch_want *w, struct mu_arena *arena)
 {
+	struct sch_shape any_features = *shape;
 	if (!sch__since(st, SCH_LEVEL_COMMANDS))
 		return false;
+	any_features.features = NULL;
+	for (uint32_t r = mu_bits_next(&p->nodes, 0); spec->features && r != UINT32_MAX; r = mu_bits_next(&p->nodes, r + 1))
+		if (sch__features_name_inactive(spec->features, st->by_rank[r]))
+			return !sch__part_size(st, p, &any_features, w, arena, NULL);
 	return spec->hold && st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
 }
 
@@ -452,7 +458,7 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 			rc = MU_ENODECONFIG; /* No limit that could be raised: there are not so many. */
 		if (rc == MU_ENODECOUNT && st->config.enforce == SCH_ENFORCE_NO)
 			rc = 0;
-		if (rc == MU_ENODECONFIG && may_wait_for_nodes(st, p, spec, &shape, arena))
+		if (rc == MU_ENODECONFIG && may_wait_for_nodes(st, p, spec, &shape, w, arena))
 			rc = 0;
 		if (rc && !first)
 			first = rc;

@@ -9,6 +9,7 @@
  * nodes of each kind and no others. Read straight from the text, at most some levels deep: nothing is kept.
  */
 #include "sched/needs/features.h"
+#include "proto/config/node_features.h"
 #include "sched/record/state.h"
 
 enum { DEPTH_MAX = 8 };
@@ -26,6 +27,8 @@ struct reader {
 	bool bad, unknown, only;       /* only: the counted kinds stand in brackets */
 };
 
+static const char SEPARATORS[] = "&|()[]*,! ";
+
 static bool expression(struct reader *r, uint32_t depth);
 
 static bool known(const struct sch_state *st, const char *name, size_t len)
@@ -41,7 +44,7 @@ static bool known(const struct sch_state *st, const char *name, size_t len)
 
 static bool name(struct reader *r)
 {
-	size_t len = strcspn(r->at, "&|()[]*,! ");
+	size_t len = strcspn(r->at, SEPARATORS);
 	const char *word = r->at;
 	r->at += len;
 	if (!len) {
@@ -50,7 +53,7 @@ static bool name(struct reader *r)
 	}
 	if (r->known && !known(r->known, word, len))
 		r->unknown = true;
-	return r->node && sch__node_has_feature(r->node, word, len);
+	return r->node && sch__node_has_feature(r->node, word, len) && !mu_feature_is_inactive(r->node->row->conf, word, len);
 }
 
 /* A count behind an item makes it a group: a node need not belong to it. */
@@ -187,8 +190,16 @@ int sch__features_check(const struct sch_state *st, const char *expr, struct mu_
 bool sch__node_has_feature(const struct sch_node *n, const char *name, size_t len)
 {
 	const Mu__NodeConf *c = n->row->conf;
-	for (size_t i = 0; c && i < c->n_feature; i++)
-		if (strlen(c->feature[i]) == len && memcmp(c->feature[i], name, len) == 0)
+	return c && mu_features_have(c->feature, c->n_feature, name, len);
+}
+
+bool sch__features_name_inactive(const char *expr, const struct sch_node *n)
+{
+	for (const char *p = expr; *p; p += strspn(p, SEPARATORS)) {
+		size_t len = strcspn(p, SEPARATORS);
+		if (mu_feature_is_inactive(n->row->conf, p, len))
 			return true;
+		p += len;
+	}
 	return false;
 }

@@ -57,6 +57,7 @@ static const struct {
     {"PartitionConf", "alternate", PART},
     {"NodeConf", "name", NODE},
     {"NodeConf", "feature", WORD},
+    {"NodeConf", "inactive_feature", WORD},
     {"NodeConf", "state", KEPT},
     {"NodeConf", "gpu_detect", KEPT},
     {"GresConf", "name", WORD},

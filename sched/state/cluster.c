@@ -97,6 +97,8 @@ static void class_key(const struct sch_node *n, struct mu_hash *ret)
 		conf.extra = n->row->conf->extra;
 		conf.n_feature = n->row->conf->n_feature;
 		conf.feature = n->row->conf->feature;
+		conf.n_inactive_feature = n->row->conf->n_inactive_feature;
+		conf.inactive_feature = n->row->conf->inactive_feature;
 		SCH_SET(&conf, core_spec_count, n->row->conf->core_spec_count);
 		SCH_SET(&conf, mem_spec_limit_mib, n->row->conf->mem_spec_limit_mib);
 	}

@@ -1,6 +1,7 @@
 /* sched/state/inventory.c: what a node has: the configuration where it says, else what the node said of itself; and
  * whether what it said is enough. */
 #include "sched/gres/gpu_shares.h"
+#include "proto/config/keys.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
 #include "sched/state/inventory.h"
@@ -58,6 +59,19 @@ static bool same_gres(const struct sch_state *st, const Mu__NodeRow *row, const 
 	return !surplus[SCH_SHARE_SHARD] && !surplus[SCH_SHARE_MPS];
 }
 
+static bool same_gres_lines(const Mu__NodeConf *a, const Mu__NodeConf *b)
+{
+	bool same = a && a->n_gres == b->n_gres;
+	for (size_t i = 0; same && i < a->n_gres; i++) {
+		const Mu__GresConf *x = a->gres[i], *y = b->gres[i];
+		same = sch__same(x->name, y->name) && sch__same(x->type, y->type) && x->count == y->count &&
+		       x->all_sharing == y->all_sharing && x->n_gpu_shares == y->n_gpu_shares;
+		for (size_t k = 0; same && k < x->n_gpu_shares; k++)
+			same = x->gpu_shares[k] == y->gpu_shares[k];
+	}
+	return same;
+}
+
 bool sch__inventory_same(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
 {
 	bool same_threads = !c->threads_per_core || c->threads_per_core == sch__tpc(n) ||
@@ -66,7 +80,8 @@ bool sch__inventory_same(const struct sch_state *st, const struct sch_node *n, c
 		return false;
 	if (!c->n_gres && !(n->row->conf && n->row->conf->n_gres))
 		return true;
-	return same_gres(st, n->row, c);
+	/* The row may differ from an unchanged configuration after scontrol update Gres=. */
+	return (sch__since(st, SCH_LEVEL_COMMANDS) && same_gres_lines(n->row->conf, c)) || same_gres(st, n->row, c);
 }
 
 static void cpu_shape(const struct sch_state *st, Mu__NodeRow *row, const Mu__NodeConf *c,
@@ -184,7 +199,7 @@ static void units_take(Mu__GresHave *h, const Mu__GresHave *from)
  * the devices is what was said last. */
 static void gres_set(Mu__NodeRow *row, const Mu__NodeConf *c, const Mu__NodeRow *said)
 {
-	if (!c->n_gres && !said)
+	if ((!c->n_gres && !said) || c->gres_updated)
 		return;
 	const Mu__NodeRow *known = said ? said : row;
 	size_t count = c->n_gres ? c->n_gres : said->n_gres;
@@ -207,6 +222,138 @@ static void gres_set(Mu__NodeRow *row, const Mu__NodeConf *c, const Mu__NodeRow 
 	row->gres = list;
 	row->n_gres = count;
 	sch__inventory_first_index(row);
+}
+
+/* ---- scontrol update Gres= ---- */
+
+static bool is_counter(const char *name, const Mu__GresHave *have)
+{
+	return !sch__same(name, "gpu") && sch__share_kind(name) == SCH_SHARE_NONE && !(have && (have->n_file || have->n_unit));
+}
+
+static bool names_entry(const Mu__GresAsk *ask, const Mu__GresHave *have)
+{
+	return sch__same(ask->name, have->name) && (!ask->type || sch__same(ask->type, have->type));
+}
+
+/* 0 if the update drops the entry. */
+static uint64_t updated_count(const Mu__NodeUpdate *u, const Mu__GresHave *have)
+{
+	for (size_t i = 0; i < u->n_gres; i++)
+		if (names_entry(u->gres[i], have))
+			return u->gres[i]->count;
+	return 0;
+}
+
+struct named_entries {
+	size_t entries;
+	uint64_t units;
+	bool counter;
+};
+
+static struct named_entries named_entries(const Mu__NodeRow *row, const Mu__GresAsk *ask)
+{
+	struct named_entries named = {.counter = is_counter(ask->name, NULL)};
+	for (size_t i = 0; i < row->n_gres; i++) {
+		if (sch__same(ask->name, row->gres[i]->name))
+			named.counter = named.counter && is_counter(ask->name, row->gres[i]);
+		if (names_entry(ask, row->gres[i])) {
+			named.entries++;
+			named.units += row->gres[i]->count;
+		}
+	}
+	return named;
+}
+
+/* Devices are numbered across the entries of a name, and shares refer to the numbers of GPUs. */
+static bool needs_entry(const Mu__GresHave *kept, const Mu__GresHave *dropped)
+{
+	return !is_counter(dropped->name, dropped) &&
+	       (sch__same(kept->name, dropped->name) ||
+		(sch__same(dropped->name, "gpu") && sch__share_kind(kept->name) != SCH_SHARE_NONE));
+}
+
+/* Allocations refer to entries and units by number, so a node with jobs must keep the numbers in use. */
+static bool can_resize_in_use(const struct sch_node *n, size_t entry, uint64_t count)
+{
+	for (size_t i = entry + 1; i < n->row->n_gres; i++)
+		if (sch__same(n->row->gres[i]->name, n->row->gres[entry]->name))
+			return false;
+	if (count > SCH_CPUS_PER_NODE || n->row->gres[entry]->count > SCH_CPUS_PER_NODE)
+		return count > SCH_CPUS_PER_NODE && n->row->gres[entry]->count > SCH_CPUS_PER_NODE && count >= n->room.gres[entry].count;
+	return count >= n->room.gres[entry].count && mu_bits_next(&n->room.gres[entry].used, (uint32_t)count) == UINT32_MAX;
+}
+
+int sch__inventory_check_update(const struct sch_state *st, const struct sch_node *n, const Mu__NodeUpdate *u,
+				struct mu_err *err)
+{
+	const Mu__NodeRow *row = n->row;
+	size_t added = 0;
+	bool needs_idle = false;
+	for (size_t i = 0; i < u->n_gres; i++) {
+		const Mu__GresAsk *ask = u->gres[i];
+		if (!ask->name || i >= SCH_GRES_PER_NODE)
+			return sch__refuse(err, MU_EGRES);
+		struct named_entries named = named_entries(row, ask);
+		if (!named.entries && !mu_list_has(mu_conf_GresTypes(sch__conf(st)), ask->name))
+			return mu_fail(err, MU_EGRES, "%s: %s is not in GresTypes", mu_strerror(MU_EGRES), ask->name);
+		if (ask->count && ask->count != named.units && (!named.counter || named.entries > 1))
+			return mu_fail(err, MU_EGRES, "%s: %s of %s can only be kept or set to 0; use slurm.conf and scontrol reconfigure",
+				       mu_strerror(MU_EGRES), ask->name, row->name);
+		for (size_t k = 0; k < row->n_gres && ask->count != named.units; k++)
+			needs_idle = needs_idle || (names_entry(ask, row->gres[k]) && !can_resize_in_use(n, k, ask->count));
+		added += ask->count && !named.entries;
+	}
+	for (size_t i = 0; i < row->n_gres; i++) {
+		if (updated_count(u, row->gres[i]))
+			continue;
+		needs_idle = true;
+		for (size_t k = 0; k < row->n_gres; k++)
+			if (updated_count(u, row->gres[k]) && needs_entry(row->gres[k], row->gres[i]))
+				return mu_fail(err, MU_EGRES, "%s: remove all %s devices of %s, and their shares, or none",
+					       mu_strerror(MU_EGRES), row->gres[i]->name, row->name);
+	}
+	if (row->n_gres + added > SCH_GRES_PER_NODE)
+		return mu_fail(err, MU_ELIMIT, "Node %s can have at most %u generic resources", row->name, SCH_GRES_PER_NODE);
+	if (n->hold_count && (needs_idle || added))
+		return mu_fail(err, MU_EBUSY, "Node %s has jobs; drain it before adding or removing a resource, or taking "
+					      "away units that are in use", row->name);
+	return 0;
+}
+
+static void add_and_drop_entries(Mu__NodeRow *row, const Mu__NodeUpdate *u)
+{
+	Mu__GresHave **list = calloc(row->n_gres + u->n_gres + 1, sizeof(Mu__GresHave *));
+	size_t count = 0;
+	if (!list)
+		abort();
+	for (size_t i = 0; i < row->n_gres; i++)
+		if (updated_count(u, row->gres[i]))
+			list[count++] = sch__copy_message(&row->gres[i]->base);
+	for (size_t i = 0; i < u->n_gres; i++)
+		if (u->gres[i]->count && !named_entries(row, u->gres[i]).entries)
+			list[count++] = have_new(u->gres[i]->name, u->gres[i]->type, u->gres[i]->count, NULL, 0, NULL);
+	gres_clear(row);
+	row->gres = list;
+	row->n_gres = count;
+}
+
+void sch__inventory_update(struct sch_node *n, const Mu__NodeUpdate *u)
+{
+	Mu__NodeRow *row = n->row;
+	SCH_SET(row->conf, gres_updated, true);
+	for (size_t i = 0; i < u->n_gres; i++)
+		for (size_t k = 0; k < row->n_gres; k++)
+			if (u->gres[i]->count && names_entry(u->gres[i], row->gres[k]) && named_entries(row, u->gres[i]).entries == 1)
+				SCH_SET(row->gres[k], count, u->gres[i]->count);
+	if (n->hold_count)
+		return;
+	sch__room_free(&n->room, n);
+	add_and_drop_entries(row, u);
+	sch__inventory_first_index(row);
+	free(n->sharing);
+	n->sharing = sch__sharing_new(row);
+	sch__room_init(&n->room, n);
 }
 
 /* ---- faults ---- */

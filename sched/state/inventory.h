@@ -14,4 +14,10 @@ const char *sch__inventory_faults(struct sch_ev *ev, struct sch_node *n, const M
 const char *sch__inventory_short(const struct sch_state *st, const struct sch_node *n,
 				 const Mu__NodeRow *said, struct mu_arena *arena);
 
+/* scontrol update Gres=: counters take any count, and devices can only be removed. The result lasts until the next
+ * configuration that finds the node idle. The caller takes the node out of its class and totals meanwhile. */
+int sch__inventory_check_update(const struct sch_state *st, const struct sch_node *n, const Mu__NodeUpdate *u,
+				struct mu_err *err);
+void sch__inventory_update(struct sch_node *n, const Mu__NodeUpdate *u);
+
 #endif

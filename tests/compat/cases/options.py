@@ -17,7 +17,6 @@ file show
   [ -z "$1" ] || scontrol show job $SLURM_JOB_ID | grep -oE "(^| )($1)=[^ ]*" | tr -d ' ' | paste -sd' '
   [ -z "$2" ] || env | grep -E "^S[A-Z]+_($2)=" | sort
   exit 0
-differences messages
 # These lines depend on timing, also in Slurm.
 mask ^s\\w+: (Pending job allocation|job \\S+ (queued and waiting|has been allocated)|\
 Waiting for resource conf|Job allocation \\S+ has been rev).*\\n =>
