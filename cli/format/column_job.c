@@ -94,6 +94,9 @@ static bool put_pattern(const Mu__JobRow *j, char letter, struct mu_buf *out)
 	case 'a':
 		cli_put_number(out, j->has_array_task ? j->array_task : 4294967294u);
 		return true;
+	case 'b':
+		cli_put_number(out, (j->has_array_task ? j->array_task : 4294967294u) % 10);
+		return true;
 	case 'x':
 		mu_buf_str(out, s->name ? s->name : "");
 		return true;

@@ -251,7 +251,7 @@ static const struct cli_column *by_spelling(const struct cli_columns *set, const
 /* An abbreviation of several fields means the first in the table, except that these come before all others. */
 static bool preferred(const char *name, const char *other)
 {
-	static const char *const first[] = {"JobID", "State", "User", "NodeList", "Partition", "MaxRSS", "ReqMem"};
+	static const char *const first[] = {"JobID", "User", "NodeList", "Partition", "MaxRSS", "ReqMem"};
 
 	for (size_t i = 0; i < sizeof first / sizeof *first && strcmp(other, first[i]) != 0; i++)
 		if (strcmp(name, first[i]) == 0)

@@ -363,10 +363,6 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 	for (size_t i = 0; i < n; i++)
 		cli_table_row(&format,
 			      &(struct cli_cell){.cluster = c->conf.cluster, .prio = rows[i], .arena = &c->arena}, &out);
-	if (!n && (ask.n_job || ask.n_uid)) {
-		printf("Unable to find jobs matching user/id(s) specified\n");
-		return 0;
-	}
 	fwrite(out.data ? (char *)out.data : "", 1, out.len, stdout);
 	return 0;
 }

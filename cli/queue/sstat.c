@@ -114,6 +114,9 @@ static void make_columns(struct sstat *s)
 	for (size_t i = 0; i < s->set.count; i++)
 		if (strcmp(s->column[i].name, "NodeList") == 0)
 			s->column[i] = (struct cli_column){0, "Nodelist", "Nodelist", 20, 0, s->column[i].get};
+	for (size_t i = 0; i < s->set.count; i++)
+		if (strncmp(s->column[i].name, "AveDisk", strlen("AveDisk")) == 0)
+			s->column[i].width = 12; /* narrower than in sacct */
 	s->column[s->set.count++] = (struct cli_column){0, PIDS_NAME, PIDS_NAME, 20, 0, get_pids};
 	qsort(s->column, s->set.count, sizeof *s->column, by_column_name);
 	s->set.column = s->column;
