@@ -12,6 +12,7 @@
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/accounting/sshare_explain.h"
+#include "cli/format/model_parts.h"
 
 #define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
 
@@ -141,19 +142,54 @@ static void say_asked(const struct cli *c, const struct cli_args *args)
 	fprintf(c->out, "Accounts requested:\n\t: %s\n", accounts ? accounts : "all");
 }
 
-static void put_counts(struct mu_json *j, const char *name, Mu__TresCount *const *v, size_t n, int64_t factor)
+enum count_kind { RUN_SECONDS, GROUP_MINUTES, USAGE };
+
+/* COUNT is in minutes, or NULL if there is none. */
+static void put_count(struct mu_json *j, enum count_kind kind, const char *name, const Mu__TresCount *count)
 {
-	json_array(j, name);
-	for (size_t i = 0; i < n; i++) {
-		json_object(j, NULL);
-		json_text(j, "name", v[i]->name);
-		if (strcmp(name, "usage") == 0)
-			json_number(j, "value", v[i]->count * factor);
-		else
-			json_triple(j, "value", true, false, v[i]->count * factor);
-		json_object_end(j);
+	int64_t minutes = count ? count->count : 0;
+
+	json_object(j, NULL);
+	json_text(j, "name", name);
+	if (kind == USAGE)
+		json_number(j, "value", minutes * 60);
+	else if (kind == RUN_SECONDS)
+		json_triple(j, "value", true, false, minutes * 60);
+	else
+		json_triple(j, "value", count, !count, minutes);
+	json_object_end(j);
+}
+
+/* Every tracked TRES in the order of the IDs, then the others of V. */
+static void put_counts(struct mu_json *j, struct cli *c, enum count_kind kind, Mu__TresCount *const *v, size_t n)
+{
+	static const char *const names[] = {"run_seconds", "group_minutes", "usage"};
+	bool *written = mu_arena_alloc(&c->arena, n + 1);
+	size_t count = 0;
+	char **tracked = cli_model_tres_names(c, &count);
+
+	json_array(j, names[kind]);
+	for (size_t k = 0; k < count; k++) {
+		size_t i = 0;
+
+		while (i < n && strcmp(v[i]->name, tracked[k]) != 0)
+			i++;
+		written[i] = true;
+		put_count(j, kind, tracked[k], i < n ? v[i] : NULL);
 	}
+	for (size_t i = 0; i < n; i++)
+		if (!written[i])
+			put_count(j, kind, v[i]->name, v[i]);
 	json_array_end(j);
+}
+
+/* A plain number cannot be infinite: VALUE is then the largest one. */
+static void put_factor(struct mu_json *j, const struct cli *c, const char *name, bool infinite, double value)
+{
+	if (cli_model_has(c->model, FORM_OPTIONAL_FAIRSHARE))
+		json_triple_real(j, name, !infinite, infinite, infinite ? 0 : value);
+	else
+		json_real(j, name, value);
 }
 
 static double part(uint64_t q32)
@@ -161,7 +197,7 @@ static double part(uint64_t q32)
 	return (double)q32 / 4294967296.0;
 }
 
-static void put_share(struct mu_json *j, const struct cli *c, const Mu__ShareRow *s, const char *parent)
+static void put_share(struct mu_json *j, struct cli *c, const Mu__ShareRow *s, const char *parent)
 {
 	const Mu__Limits *l = s->limits;
 
@@ -174,17 +210,16 @@ static void put_share(struct mu_json *j, const struct cli *c, const Mu__ShareRow
 	json_triple_real(j, "shares_normalized", s->depth != 0, false, part(s->norm_shares));
 	json_triple(j, "shares", s->depth != 0, s->shares == 2147483647u, s->shares);
 	json_object(j, "tres");
-	put_counts(j, "run_seconds", s->run_mins, s->n_run_mins, 60);
-	put_counts(j, "group_minutes", l ? l->grp_tres_mins : NULL, l ? l->n_grp_tres_mins : 0, 1);
-	put_counts(j, "usage", s->used_mins, s->n_used_mins, 60);
+	put_counts(j, c, RUN_SECONDS, s->run_mins, s->n_run_mins);
+	put_counts(j, c, GROUP_MINUTES, l ? l->grp_tres_mins : NULL, l ? l->n_grp_tres_mins : 0);
+	put_counts(j, c, USAGE, s->used_mins, s->n_used_mins);
 	json_object_end(j);
-	json_real(j, "effective_usage", part(s->effective_usage));
+	put_factor(j, c, "effective_usage", false, part(s->effective_usage));
 	json_triple_real(j, "usage_normalized", s->depth != 0, false, part(s->norm_usage));
 	json_number(j, "usage", (int64_t)s->raw_usage_sec);
 	json_object(j, "fairshare");
-	json_real(j, "factor", is_user(s) ? part(s->fair) : 0);
-	/* The schema has a plain number here, so an infinite level is the largest one. */
-	json_real(j, "level", s->depth ? (double)s->level_fs / 65536.0 : 0);
+	put_factor(j, c, "factor", false, is_user(s) ? part(s->fair) : 0);
+	put_factor(j, c, "level", s->depth && s->level_fs == UINT64_MAX, s->depth ? (double)s->level_fs / 65536.0 : 0);
 	json_object_end(j);
 	json_array(j, "type");
 	json_text(j, NULL, is_user(s) ? "USER" : "ASSOCIATION");

@@ -552,11 +552,38 @@ bool cli_model_wanted(const struct cli_args *args)
 	return cli_args_has(args, OPT_json) || cli_args_has(args, OPT_yaml);
 }
 
+const unsigned cli_model_versions[] = {
+#define MODEL_VERSION(number) number,
+#include "cli/args/model_versions.def"
+    0};
+
+unsigned cli_model_version(const char *text, size_t len)
+{
+	const unsigned *version = cli_model_versions;
+	char name[24];
+
+	for (; *version; version++)
+		if ((size_t)snprintf(name, sizeof name, "v0.0.%u", *version) == len && strncmp(name, text, len) == 0)
+			break;
+	return *version;
+}
+
+bool cli_model_has(unsigned version, enum cli_model_form form)
+{
+	static const unsigned ranges[][2] = {
+#define MODEL_FORM(name, first, last) {first, last},
+#include "cli/args/model_versions.def"
+	};
+
+	version = version ? version : MODEL;
+	return version >= ranges[form][0] && version <= ranges[form][1];
+}
+
 int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *err)
 {
 	bool yaml = cli_args_has(args, OPT_yaml);
 	const char *model = cli_args_value(args, yaml ? OPT_yaml : OPT_json);
-	size_t skip = model && strncmp(model, "data_parser/", 12) == 0 ? 12 : 0, len;
+	size_t skip = model && strncmp(model, "data_parser/", 12) == 0 ? 12 : 0;
 
 	c->model = MODEL;
 	c->yaml = yaml;
@@ -567,17 +594,17 @@ int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *er
 	if (!model || !*model)
 		return 0;
 	if (strcmp(model, "list") == 0) {
-		fprintf(c->out, "Possible data_parser plugins:\ndata_parser/v0.0.41\ndata_parser/v0.0.40\n");
+		fprintf(c->out, "Possible data_parser plugins:\n");
+		for (const unsigned *version = cli_model_versions; *version; version++)
+			fprintf(c->out, "data_parser/v0.0.%u\n", *version);
 		return 1;
 	}
 	model += skip;
-	len = strcspn(model, "+");
-	if (len != 7 || (strncmp(model, "v0.0.41", len) != 0 && strncmp(model, "v0.0.40", len) != 0))
+	c->model = cli_model_version(model, strcspn(model, "+"));
+	if (!c->model)
 		return mu_fail(err, MU_EINVAL,
-			       "Invalid --%s specification: \"%s\" (--%s=list shows the supported versions: "
-			       "v0.0.41 and v0.0.40)",
+			       "Invalid --%s specification: \"%s\" (--%s=list shows the supported versions)",
 			       yaml ? "yaml" : "json", model, yaml ? "yaml" : "json");
-	c->model = model[6] == '0' ? MODEL_OLD : MODEL;
 	return 0;
 }
 

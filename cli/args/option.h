@@ -80,7 +80,16 @@ int cli_model_read(struct cli *c, const struct cli_args *args, struct mu_err *er
 /* Is the output to be JSON or YAML? */
 bool cli_model_wanted(const struct cli_args *args);
 
-enum { MODEL_OLD = 40, MODEL = 41 };
+enum { MODEL = 41 /* of a plain --json */, MODEL_FUTURE = 99 };
+enum cli_model_form {
+#define MODEL_FORM(name, first, last) FORM_##name,
+#include "cli/args/model_versions.def"
+};
+extern const unsigned cli_model_versions[]; /* newest first; the last is 0 */
+/* The version that the first LEN bytes of TEXT name, such as 41 for "v0.0.41"; 0 if there is none. */
+unsigned cli_model_version(const char *text, size_t len);
+/* VERSION 0 stands for MODEL. */
+bool cli_model_has(unsigned version, enum cli_model_form form);
 
 /* Completes ERR, the failure to parse GIVEN, so that it names the option. Returns its code: MU_ESYNTAX for the
  * values for which Slurm exits with 255. */

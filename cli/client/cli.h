@@ -60,6 +60,11 @@ struct cli_result {
 	struct mu_buf json;	/* the --json object, still open and without errors and warnings */
 	bool no_records;	/* its list of jobs, nodes, partitions or reservations is empty */
 	struct mu_buf messages; /* errors and warnings, one a line, without prefixes */
+	/* Whether sacct lists JOB, and with which script. NULL: every job, without its script. */
+	bool (*select_job)(void *arg, const Mu__JobRow *job, const char **ret_script);
+	void *select_arg;
+	/* If the end is not 0, sacctmgr lists what each association or WCKey used in this window. */
+	int64_t usage_from_usec, usage_to_usec;
 };
 
 /* The command's context. Zeroed but for the first five members. */
@@ -89,6 +94,8 @@ struct cli {
 	bool yaml;
 	bool exact_text; /* texts in replies are not masked (cli/client/safe_text.h) */
 	struct cli_model *list; /* that cli_model_list has opened; NULL: none */
+	char **tres_names; /* kept by cli_model_tres_names */
+	size_t tres_count;
 	int argc; /* the words of the command line, behind the name */
 	char **argv;
 	/* Every answer of one showing is of one position and moment (with --json and --as-of). */

@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/caller.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -15,6 +16,7 @@
 #include "cli/args/filter.h"
 #include "cli/format/model_parts.h"
 #include "cli/args/option.h"
+#include "proto/config/keys.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 
@@ -175,6 +177,99 @@ void cli_model_words(struct mu_json *j, const char *name, const char *list)
 		p += len + (p[len] == ',');
 	}
 	json_array_end(j);
+}
+
+void cli_model_enum(struct mu_json *j, const struct cli *c, const char *name, const char *list)
+{
+	static const struct {
+		const char *word, *name;
+		unsigned first;
+	} words[] = {
+#define MODEL_WORD(word, name, first) {word, name, first},
+#include "cli/args/model_versions.def"
+	    {0}};
+
+	json_array(j, name);
+	for (size_t len; list && *list; list += len + (list[len] == ',')) {
+		size_t i = 0;
+
+		len = strcspn(list, ",");
+		while (words[i].word && (strncasecmp(words[i].word, list, len) != 0 || words[i].word[len]))
+			i++;
+		if (!words[i].word)
+			json_bytes(j, NULL, list, len);
+		else if ((c->model ? c->model : MODEL) >= words[i].first)
+			json_text(j, NULL, words[i].name);
+	}
+	json_array_end(j);
+}
+
+const char *cli_model_path(struct model_path *p, const char *path)
+{
+	const char *old = p->open ? p->open : "";
+	char name[64];
+
+	p->open = path;
+	for (size_t len; path[len = strcspn(path, ".")] && strncmp(old, path, len + 1) == 0; path += len + 1)
+		old += len + 1;
+	for (; (old = strchr(old, '.')); old++)
+		json_object_end(p->json);
+	for (size_t len; path[len = strcspn(path, ".")]; path += len + 1) {
+		snprintf(name, sizeof name, "%.*s", (int)len, path);
+		json_object(p->json, name);
+	}
+	return path;
+}
+
+static const char *const built_in_tres[] = {"cpu", "mem", "energy", "node", "billing", "fs/disk", "vmem", "pages"};
+enum { BUILT_IN_TRES = sizeof built_in_tres / sizeof *built_in_tres, FIRST_SITE_TRES_ID = 1001 };
+
+/* COUNT if NAME is not there. */
+static size_t index_of(char *const *names, size_t count, const char *name)
+{
+	size_t i = 0;
+
+	while (i < count && strcmp(names[i], name) != 0)
+		i++;
+	return i;
+}
+
+char **cli_model_tres_names(struct cli *c, size_t *ret_count)
+{
+	if (!c->tres_names) {
+		const Mu__ConfigRow *row = NULL;
+		size_t count = 0;
+		bool known = !muster_held_config(c, &row, &(struct mu_err){0});
+		char **site = cli_split(&c->arena, known ? mu_conf_AccountingStorageTRES(row->config) : "", &count);
+
+		c->tres_names = (char **)mu_arena_alloc(&c->arena, (BUILT_IN_TRES + count) * sizeof *site);
+		for (c->tres_count = 0; c->tres_count < BUILT_IN_TRES; c->tres_count++)
+			c->tres_names[c->tres_count] = (char *)built_in_tres[c->tres_count];
+		for (size_t i = 0; i < count; i++)
+			if (index_of(c->tres_names, c->tres_count, site[i]) == c->tres_count)
+				c->tres_names[c->tres_count++] = site[i];
+	}
+	*ret_count = c->tres_count;
+	return c->tres_names;
+}
+
+int64_t cli_model_tres_id(size_t index)
+{
+	return (int64_t)index + (index < BUILT_IN_TRES ? 1 : FIRST_SITE_TRES_ID - BUILT_IN_TRES);
+}
+
+void cli_model_tres(struct mu_json *j, struct cli *c, const char *name, int64_t count)
+{
+	const char *slash = strchrnul(name, '/');
+	size_t known = BUILT_IN_TRES;
+	char *const *names = c && *slash ? cli_model_tres_names(c, &known) : (char *const *)built_in_tres;
+	size_t index = index_of(names, known, name);
+
+	json_bytes(j, "type", name, (size_t)(slash - name));
+	json_text(j, "name", *slash ? slash + 1 : "");
+	if (index < known)
+		json_number(j, "id", cli_model_tres_id(index));
+	json_number(j, "count", count);
 }
 
 void cli_model_select_type(struct mu_json *j, const char *parameters)

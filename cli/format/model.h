@@ -1,5 +1,4 @@
-/* cli/format/model.h: rows as JSON or YAML, in the data model v0.0.41, or v0.0.40 where it is asked for. The two
- * differ in how a job's resources lie on its nodes, and in sdiag's tables of requests. */
+/* cli/format/model.h: rows as JSON or YAML, in the versions of cli/args/model_versions.def. */
 #ifndef CLI_MODEL_H
 #define CLI_MODEL_H
 
@@ -40,6 +39,10 @@ void cli_model_last_update(struct cli_model *m);
 /* Prints the whole answer for JOBS, whose derived fields it fills in (cli/format/derived.h). Returns 0. */
 int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count);
 void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job);
+/* The whole answers of squeue --only-job-state and --steps. They return 0. */
+int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count);
+struct cli_step;
+int cli_model_running_steps(struct cli *c, const struct cli_step *steps, size_t count);
 void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *node,
 		    const char *const *partitions, size_t count);
 void cli_model_partition(struct mu_json *j, const struct cli *c, const Mu__PartitionRow *partition,
@@ -49,6 +52,6 @@ struct cli_group;
 void cli_model_group(struct mu_json *j, const struct cli *c, const struct cli_group *group,
 		     const char *partition_tres);
 void cli_model_step(struct mu_json *j, const Mu__StepRow *step);
-void cli_model_history(struct mu_json *j, const struct cli *c, const Mu__HistRow *row);
+void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "cli/format/job_request.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
@@ -15,30 +16,15 @@ enum { USEC_PER_SEC = 1000000, HOSTS_MAX = 1 << 20 };
 
 /* ---- trackable resources ---- */
 
-/* Opens the object of one resource, such as "cpu" or "gres/gpu". Only the built-in types have fixed IDs. */
-static void open_tres(struct mu_json *j, const char *name, int64_t count)
+static void put_tres(struct mu_json *j, struct cli *c, const char *name, int64_t count)
 {
-	static const char *const built_in[] = {"cpu",	  "mem",     "energy", "node",
-					       "billing", "fs/disk", "vmem",   "pages"};
-	const char *slash = strchrnul(name, '/');
-
 	json_object(j, NULL);
-	json_bytes(j, "type", name, (size_t)(slash - name));
-	json_text(j, "name", *slash ? slash + 1 : "");
-	for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
-		if (strcmp(built_in[i], name) == 0)
-			json_number(j, "id", (int64_t)i + 1);
-	json_number(j, "count", count);
-}
-
-static void put_tres(struct mu_json *j, const char *name, int64_t count)
-{
-	open_tres(j, name, count);
+	cli_model_tres(j, c, name, count);
 	json_object_end(j);
 }
 
 /* TEXT is "cpu=4,mem=2G", and is modified. Memory counts in MiB. */
-static void put_tres_list(struct mu_json *j, const char *name, struct mu_buf *text)
+static void put_tres_list(struct mu_json *j, struct cli *c, const char *name, struct mu_buf *text)
 {
 	char *rest = text->len ? (char *)text->data : NULL;
 
@@ -51,7 +37,7 @@ static void put_tres_list(struct mu_json *j, const char *name, struct mu_buf *te
 			continue;
 		if (!value[strspn(value, "0123456789")] || mu_mem_parse(value, &count, NULL))
 			count = strtoull(value, NULL, 10);
-		put_tres(j, resource, (int64_t)count);
+		put_tres(j, c, resource, (int64_t)count);
 	}
 	json_array_end(j);
 }
@@ -64,7 +50,9 @@ static void put_measure(struct mu_json *j, const char *name, const Mu__StepRow *
 	const uint64_t values[] = {m->max, m->min, m->total / (step->tasks ? step->tasks : 1), m->total};
 	const char *node = which == MAX ? m->max_node : m->min_node;
 
-	open_tres(j, name, (int64_t)(m->kind == MU_MEASURE_CPU ? values[which] / 1000 : values[which]));
+	json_object(j, NULL);
+	cli_model_tres(j, NULL, name,
+		       (int64_t)(m->kind == MU_MEASURE_CPU ? values[which] / 1000 : values[which]));
 	if (which == MAX || which == MIN) {
 		json_text(j, "node",
 			  node && *node ? node : step->node_list); /* left out if there is only one */
@@ -130,24 +118,43 @@ static void put_step_nodes(struct mu_json *j, const Mu__StepRow *step, struct mu
 	json_object_end(j);
 }
 
-void cli_model_step(struct mu_json *j, const Mu__StepRow *step)
+void cli_model_step_name(struct mu_json *j, const Mu__StepRow *step)
 {
-	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	cli_put_number(&text, step->job);
+	cli_put_step_suffix(step->step, &text);
+	with(j, "id", &text);
+	json_text(j, "name", step->step == MU_STEP_BATCH ? "batch" : step->name);
+}
+
+void cli_model_step_times(struct mu_json *j, const Mu__StepRow *step, int64_t now_usec)
+{
 	const Mu__Usage *usage = step->usage;
 
-	json_object(j, NULL);
-	json_object(j, "time");
-	json_number(j, "elapsed", cli_between_sec(step->start_usec, step->end_usec));
+	json_number(j, "elapsed",
+		    cli_between_sec(step->start_usec, step->end_usec ? step->end_usec : now_usec));
 	when(j, "start", step->start_usec);
 	when(j, "end", step->end_usec);
 	put_cpu_time(j, usage ? usage->user_cpu_usec : 0, usage ? usage->sys_cpu_usec : 0);
-	json_object_end(j);
+}
+
+void cli_model_step_frequency(struct mu_json *j, const Mu__StepRow *step)
+{
+	struct cli_cpu_freq freq = cli_cpu_freq_parse(cli_step_request(step)->cpu_freq);
+
+	some(j, "min", strtoll(freq.min, NULL, 10));
+	some(j, "max", strtoll(freq.max, NULL, 10));
+}
+
+void cli_model_step_state(struct mu_json *j, const Mu__StepRow *step)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
 	exit_code(j, "exit_code", step->exit_code, step->exit_signal);
 	state(j, "state", step->state);
 	json_text(j, "kill_request_user",
 		  step->has_canceller ? cli_user_name(&arena, step->cancelled_by) : "");
-	put_step_nodes(j, step, &arena);
 	json_object(j, "tasks");
 	json_number(j, "count", step->tasks);
 	json_object_end(j);
@@ -155,24 +162,52 @@ void cli_model_step(struct mu_json *j, const Mu__StepRow *step)
 	json_text(j, "distribution", cli_step_distribution(step));
 	json_object_end(j);
 	json_object(j, "step");
-	cli_put_number(&text, step->job);
-	cli_put_step_suffix(step->step, &text);
-	with(j, "id", &text);
-	json_text(j, "name", step->step == MU_STEP_BATCH ? "batch" : step->name);
+	cli_model_step_name(j, step);
 	json_object_end(j);
-	json_object(j, "tres");
+}
+
+void cli_model_step_tres(struct mu_json *j, struct cli *c, const Mu__StepRow *step)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+
 	put_usage(j, step, false);
 	put_usage(j, step, true);
 	json_array(j, "allocated");
-	put_tres(j, "cpu", step->cpus);
-	put_tres(j, "mem", (int64_t)step->mem_mib);
-	put_tres(j, "node", step->node_count);
+	put_tres(j, c, "cpu", step->cpus);
+	put_tres(j, c, "mem", (int64_t)step->mem_mib);
+	put_tres(j, c, "node", step->node_count);
 	for (size_t i = 0; i < step->n_gres; i++)
-		put_tres(j, mu_arena_printf(&arena, "gres/%s", step->gres[i]->name),
+		put_tres(j, c, mu_arena_printf(&arena, "gres/%s", step->gres[i]->name),
 			 (int64_t)step->gres[i]->count);
 	json_array_end(j);
+}
+
+/* C may be NULL. Frequency and energy are not measured. */
+static void put_step(struct mu_json *j, struct cli *c, const Mu__StepRow *step, int64_t suspended_sec)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct cli_cpu_freq freq = cli_cpu_freq_parse(cli_step_request(step)->cpu_freq);
+	struct model_path p = {.json = j};
+
+	json_object(j, NULL);
+	json_number(j, cli_model_path(&p, "time.suspended"), suspended_sec);
+	cli_model_step_times(j, step, c ? c->now_usec : cli_now_usec());
+	json_text(j, cli_model_path(&p, "CPU.governor"), *freq.governor ? freq.governor : "Unknown");
+	cli_model_path(&p, "CPU.requested_frequency.");
+	cli_model_step_frequency(j, step);
+	json_number(j, cli_model_path(&p, "statistics.CPU.actual_frequency"), 0);
+	json_triple(j, cli_model_path(&p, "statistics.energy.consumed"), true, false, 0);
+	cli_model_path(&p, "tres.");
+	cli_model_step_tres(j, c, step);
+	json_text(j, cli_model_path(&p, "pid"), "");
+	cli_model_step_state(j, step);
+	put_step_nodes(j, step, &arena);
 	json_object_end(j);
-	json_object_end(j);
+}
+
+void cli_model_step(struct mu_json *j, const Mu__StepRow *step)
+{
+	put_step(j, NULL, step, 0);
 }
 
 /* ---- jobs ---- */
@@ -210,6 +245,7 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 	json_number(j, "id", job->assoc);
 	json_object_end(j);
 	json_text(j, "qos", job->qos);
+	json_text(j, "qosreq", spec->qos);
 	json_text(j, "user", job->user);
 	json_text(j, "group", job->group);
 	json_object(j, "wckey");
@@ -241,8 +277,8 @@ static void put_outcome(struct mu_json *j, const Mu__JobRow *job)
 		json_bool(j, "imported", true);
 	cli_model_words(j, "flags",
 			!job->start_usec  ? ""
-			: job->backfilled ? "STARTED_ON_BACKFILL"
-					  : "STARTED_ON_SCHEDULE");
+			: job->backfilled ? "STARTED_ON_BACKFILL,START_RECEIVED"
+					  : "STARTED_ON_SCHEDULE,START_RECEIVED");
 }
 
 static void put_times(struct mu_json *j, const Mu__HistRow *row, int64_t now_usec)
@@ -271,7 +307,7 @@ static void put_times(struct mu_json *j, const Mu__HistRow *row, int64_t now_use
 	json_object_end(j);
 }
 
-static void put_resources(struct mu_json *j, const Mu__JobRow *job)
+static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
@@ -291,10 +327,10 @@ static void put_resources(struct mu_json *j, const Mu__JobRow *job)
 	json_object_end(j);
 	json_object(j, "tres");
 	job_put_tres_allocated(job, &text);
-	put_tres_list(j, "allocated", &text);
+	put_tres_list(j, c, "allocated", &text);
 	mu_buf_reset(&text);
 	cli_job_tres(job, false, NULL, &text);
-	put_tres_list(j, "requested", &text);
+	put_tres_list(j, c, "requested", &text);
 	json_object_end(j);
 	mu_buf_reset(&text);
 	job_put_gres_allocated(job, "", &text);
@@ -305,9 +341,15 @@ static void put_file(struct mu_json *j, const char *name, const char *expanded_n
 		     ProtobufCBinaryData pattern, const char *unset)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	const char *first = pattern.len ? (const char *)pattern.data : unset;
 
-	json_bytes(j, name, pattern.data, pattern.len);
-	if (cli_job_spec(job)->batch)
+	if (spec->batch && *first != '/')
+		mu_buf_printf(&path, "%.*s/", (int)spec->work_dir.len, (const char *)spec->work_dir.data);
+	cli_put_bytes(&path, pattern, spec->batch ? unset : "");
+	with(j, name, &path);
+	mu_buf_reset(&path);
+	if (spec->batch)
 		cli_job_path(job, pattern, unset, &path);
 	with(j, expanded_name, &path);
 }
@@ -324,7 +366,6 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "extra", mu_spec_hint(spec, "extra"));
 	json_text(j, "container", spec->container);
 	json_text(j, "submit_line", spec->submit_line);
-	json_text(j, "script", ""); /* Listings do not fetch scripts; sacct --batch-script does. */
 	json_bytes(j, "working_directory", spec->work_dir.data, spec->work_dir.len);
 	put_file(j, "stdin", "stdin_expanded", job, spec->std_in, "/dev/null");
 	put_file(j, "stdout", "stdout_expanded", job, spec->std_out, cli_job_output(job));
@@ -332,10 +373,13 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 		 cli_job_output(job));
 }
 
-void cli_model_history(struct mu_json *j, const struct cli *c, const Mu__HistRow *row)
+void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
 {
 	const Mu__JobRow *job = row->job;
+	const char *script = "";
 
+	if (c->result && c->result->select_job && !c->result->select_job(c->result->select_arg, job, &script))
+		return;
 	json_object(j, NULL);
 	json_number(j, "job_id", job->id);
 	json_text(j, "name", cli_job_spec(job)->name);
@@ -348,11 +392,15 @@ void cli_model_history(struct mu_json *j, const struct cli *c, const Mu__HistRow
 	json_triple(j, "priority", true, false, job->priority);
 	put_outcome(j, job);
 	put_times(j, row, c->now_usec);
-	put_resources(j, job);
+	put_resources(j, c, job);
 	put_submission(j, job);
+	json_text(j, "script", script);
+	json_text(j, "block", "");
 	json_array(j, "steps");
+	/* Suspensions are recorded for the job, so they are known only for the steps that last as long as it does. */
 	for (size_t i = 0; i < row->n_step; i++)
-		cli_model_step(j, row->step[i]);
+		put_step(j, c, row->step[i],
+			 row->step[i]->step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0);
 	json_array_end(j);
 	json_object_end(j);
 }

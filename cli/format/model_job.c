@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/args/option.h"
+#include "cli/format/array.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
 #include "cli/format/job_value.h"
@@ -122,8 +123,8 @@ static void as_sharing(const struct member *m)
 
 	while (words[i].shown && strcmp(words[i].shown, (char *)m->text->data) != 0)
 		i++;
-	cli_model_words(m->json, m->name, words[i].shared);
-	cli_model_words(m->json, "exclusive", words[i].exclusive);
+	cli_model_enum(m->json, m->cli, m->name, words[i].shared);
+	cli_model_enum(m->json, m->cli, "exclusive", words[i].exclusive);
 	json_bool(m->json, "oversubscribe", strcmp(words[i].exclusive, "true") != 0);
 }
 
@@ -180,14 +181,43 @@ static void as_gres_detail(const struct member *m)
 	json_array_end(m->json);
 }
 
-static void put_nodes_v40(struct mu_json *j, const Mu__JobRow *job)
+static bool has_core(const Mu__AllocNode *node, const struct mu_bits *cpus, uint32_t socket, uint32_t core)
+{
+	uint32_t first_cpu = (socket * node->cores_per_socket + core) * node->threads_per_core;
+
+	return mu_bits_next(cpus, first_cpu) < first_cpu + node->threads_per_core;
+}
+
+/* Only the allocated cores, with their numbers as the names of members. */
+static void put_flat_sockets(struct mu_json *j, const Mu__AllocNode *node)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits cpus = {0};
+	struct model_path p = {.json = j};
+
+	if (node->cpu_list)
+		(void)mu_bits_parse(&cpus, node->cpu_list, UINT16_MAX);
+	cli_model_path(&p, "sockets.");
+	for (uint32_t socket = 0; socket < node->sockets; socket++)
+		for (uint32_t core = 0; core < node->cores_per_socket; core++)
+			if (has_core(node, &cpus, socket, core))
+				json_text(j,
+					  cli_model_path(&p, mu_arena_printf(&arena, "sockets.%u.cores.%u",
+									     socket, core)),
+					  "allocated");
+	cli_model_path(&p, "");
+}
+
+static void put_flat_nodes(struct mu_json *j, const Mu__JobRow *job)
 {
 	json_text(j, "nodes", cli_job_nodes(job));
 	json_number(j, "allocated_cores", job->cpus_total);
+	json_number(j, "allocated_cpus", job->cpus_total);
 	json_number(j, "allocated_hosts", job->node_count);
 	json_array(j, "allocated_nodes");
 	for (size_t i = 0; i < allocated_nodes(job); i++) {
 		json_object(j, NULL);
+		put_flat_sockets(j, job->alloc[i]);
 		json_text(j, "nodename", job->alloc[i]->node);
 		json_number(j, "cpus_used", job->alloc[i]->cpus);
 		json_number(j, "memory_used", (int64_t)job->alloc[i]->mem_mib);
@@ -201,7 +231,6 @@ static void put_nodes_v40(struct mu_json *j, const Mu__JobRow *job)
 static void put_sockets(struct mu_json *j, const Mu__AllocNode *node)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits cpus = {0};
-	uint32_t first_cpu = 0;
 
 	if (node->cpu_list)
 		(void)mu_bits_parse(&cpus, node->cpu_list, UINT16_MAX);
@@ -211,13 +240,12 @@ static void put_sockets(struct mu_json *j, const Mu__AllocNode *node)
 		json_number(j, "index", socket);
 		json_array(j, "cores");
 		for (uint32_t core = 0; core < node->cores_per_socket; core++) {
-			bool allocated = mu_bits_next(&cpus, first_cpu) < first_cpu + node->threads_per_core;
+			bool allocated = has_core(node, &cpus, socket, core);
 
 			json_object(j, NULL);
 			json_number(j, "index", core);
 			cli_model_words(j, "status", allocated ? "ALLOCATED" : "UNALLOCATED");
 			json_object_end(j);
-			first_cpu += node->threads_per_core;
 		}
 		json_array_end(j);
 		json_object_end(j);
@@ -263,9 +291,13 @@ static void put_nodes(struct mu_json *j, const Mu__JobRow *job)
 
 static void as_resources(const struct member *m)
 {
+	if (m->job->state == JOB_PENDING || !m->job->start_usec) {
+		json_null(m->json, m->name);
+		return;
+	}
 	json_object(m->json, m->name);
-	if (m->cli->model == MODEL_OLD) {
-		put_nodes_v40(m->json, m->job);
+	if (cli_model_has(m->cli->model, FORM_FLAT_JOB_RESOURCES)) {
+		put_flat_nodes(m->json, m->job);
 	} else {
 		cli_model_select_type(m->json, m->cli->conf.select ? m->cli->conf.select : "CR_Core_Memory");
 		put_nodes(m->json, m->job);
@@ -285,6 +317,19 @@ static const struct {
 #include "proto/value/job_fields.def"
 };
 
+/* Members that are no field of scontrol or squeue. */
+static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
+{
+	json_number(j, "required_switches", cli_job_spec(job)->switches);
+	some(j, "cpu_frequency_governor", 0);
+	cli_model_words(j, "job_size_str", "");
+	cli_model_words(j, "priority_by_partition", "");
+	cli_model_words(j, "show_flags", "ALL,DETAIL,LOCAL");
+	json_object(j, "power");
+	cli_model_words(j, "flags", "");
+	json_object_end(j);
+}
+
 void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
@@ -301,21 +346,50 @@ void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job
 		members[field].write(
 		    &(struct member){j, members[field].name, c, job, &text, set, set ? number : 0});
 	}
+	put_other_members(j, job);
 	json_object_end(j);
+}
+
+static int end_jobs(struct cli_model *m)
+{
+	cli_model_records_end(m);
+	/* Backfill follows every change, so it is as recent as the rows. */
+	when(&m->json, "last_backfill", m->cli->now_usec);
+	cli_model_last_update(m);
+	return cli_model_end(m);
+}
+
+static void put_job_state(void *json, const Mu__JobRow *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
+
+	cli_job_name(job, &id);
+	json_object(json, NULL);
+	with(json, "job_id", &id);
+	as_state(&(struct member){.json = json, .name = "state", .job = job});
+	as_state(&(struct member){.json = json, .name = "job_state", .job = job});
+	json_object_end(json);
+}
+
+int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count)
+{
+	struct cli_model m = {0};
+
+	cli_model_begin(c, &m);
+	json_array(&m.json, "jobs");
+	for (size_t i = 0; i < count; i++)
+		cli_job_each(jobs[i], put_job_state, &m.json);
+	return end_jobs(&m);
 }
 
 int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)
 {
 	struct cli_model m = {0};
 
-	cli_jobs_derive(c, jobs, count, c->model != MODEL_OLD);
+	cli_jobs_derive(c, jobs, count, true);
 	cli_model_begin(c, &m);
 	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)
 		cli_model_job(&m.json, c, jobs[i]);
-	cli_model_records_end(&m);
-	/* Backfill follows every change, so it is as recent as the rows. */
-	when(&m.json, "last_backfill", c->now_usec);
-	cli_model_last_update(&m);
-	return cli_model_end(&m);
+	return end_jobs(&m);
 }

@@ -63,9 +63,17 @@ static void put_specialization(struct mu_json *j, const Mu__NodeRow *n)
 	json_number(j, "specialized_memory", n->conf ? (int64_t)n->conf->mem_spec_limit_mib : 0);
 }
 
-/* Energy is not measured, but clients expect the object. */
-static void put_energy(struct mu_json *j)
+/* Muster has none of these features, but clients expect the members. */
+static void put_unused(struct mu_json *j)
 {
+	json_text(j, "burstbuffer_network_address", "");
+	json_number(j, "cpu_binding", 0);
+	json_text(j, "gpu_spec", "");
+	json_number(j, "res_cores_per_gpu", 0);
+	json_object(j, "external_sensors");
+	json_object_end(j);
+	json_object(j, "power");
+	json_object_end(j);
 	json_object(j, "energy");
 	json_number(j, "average_watts", 0);
 	json_number(j, "base_consumed_energy", 0);
@@ -105,7 +113,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	json_number(j, "threads", cli_node_threads(n));
 	json_number(j, "cpus", cpus);
 	put_specialization(j, n);
-	put_energy(j);
+	put_unused(j);
 	json_text(j, "owner", n->owner);
 	json_text(j, "mcs_label", "");
 	json_text(j, "reservation", n->reservation);
@@ -132,10 +140,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	when(j, "slurmd_start_time", n->agent_start_usec);
 	when(j, "last_busy", n->last_busy_usec);
 	when(j, "resume_after", n->resume_usec);
-	json_array(j, "next_state_after_reboot");
-	if (cli_node_next_state(n))
-		json_text(j, NULL, cli_node_next_state(n));
-	json_array_end(j);
+	cli_model_words(j, "next_state_after_reboot", cli_node_next_state(n) ? cli_node_next_state(n) : "INVALID");
 	json_text(j, "comment", n->comment);
 	json_text(j, "extra", n->extra);
 	json_text(j, "instance_id", n->instance_id);
@@ -146,6 +151,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	mu_buf_reset(&gres);
 	cli_node_tres_used(n, &gres);
 	with(j, "tres_used", &gres);
+	json_real(j, "tres_weighted", n->alloc_cpus);
 	json_object_end(j);
 }
 
@@ -208,7 +214,7 @@ static void partition_limits(struct mu_json *j, const Mu__PartitionConf *p)
 	json_object(j, "defaults");
 	json_number(j, "memory_per_cpu", (int64_t)p->def_mem_cpu_mib);
 	some(j, "partition_memory_per_cpu", (int64_t)p->def_mem_cpu_mib);
-	some(j, "partition_memory_per_node", (int64_t)p->def_mem_node_mib);
+	json_triple(j, "partition_memory_per_node", !p->def_mem_cpu_mib, false, (int64_t)p->def_mem_node_mib);
 	json_triple(j, "time", p->has_default_time_sec && p->default_time_sec >= 0,
 		    p->has_default_time_sec && p->default_time_sec<0, p->default_time_sec> 0
 			? p->default_time_sec / 60
@@ -222,7 +228,7 @@ static void partition_limits(struct mu_json *j, const Mu__PartitionConf *p)
 		    p->max_cpus_socket);
 	json_number(j, "memory_per_cpu", (int64_t)p->max_mem_cpu_mib);
 	some(j, "partition_memory_per_cpu", (int64_t)p->max_mem_cpu_mib);
-	some(j, "partition_memory_per_node", (int64_t)p->max_mem_node_mib);
+	json_triple(j, "partition_memory_per_node", !p->max_mem_cpu_mib, false, (int64_t)p->max_mem_node_mib);
 	json_triple(j, "nodes", p->has_max_nodes, !p->has_max_nodes, p->max_nodes);
 	json_triple(j, "time", p->max_time_sec > 0, p->max_time_sec < 0 || !p->has_max_time_sec,
 		    p->max_time_sec > 0 ? p->max_time_sec / 60 : 0);
@@ -235,22 +241,37 @@ static void partition_limits(struct mu_json *j, const Mu__PartitionConf *p)
 	json_object_end(j);
 }
 
+static void partition_seconds(struct mu_json *j, const char *name, const char *text)
+{
+	int64_t sec = 0;
+	bool finite = *text && !mu_number_parse(name, text, 0, INT64_MAX, &sec, NULL);
+
+	json_triple(j, name, finite, *text && !finite, sec);
+}
+
 static void put_partition(struct mu_json *j, const char *name, const struct cli *c,
 			  const Mu__PartitionRow *row, const char *tres)
 {
 	static const Mu__PartitionConf none = MU__PARTITION_CONF__INIT;
 	const Mu__PartitionConf *p = row->conf ? row->conf : &none;
+	MU_CLEANUP(mu_buf_free) struct mu_buf nodes = {0};
 
 	json_object(j, name);
 	json_text(j, "name", p->name);
 	json_text(j, "alternate", p->alternate);
 	json_text(j, "cluster", c->conf.cluster);
 	json_object(j, "nodes");
-	json_text(j, "configured", p->nodes);
+	mu_hostlist_fold((const char *const *)p->node, p->n_node, &nodes);
+	with(j, "configured", &nodes);
 	json_text(j, "allowed_allocation", p->alloc_nodes);
 	json_number(j, "total", row->total_nodes);
 	json_object_end(j);
-	json_text(j, "node_sets", "");
+	json_text(j, "node_sets", p->nodes && strcasecmp(p->nodes, "ALL") == 0 ? "ALL" : "");
+	partition_seconds(j, "suspend_time", word_of(p, "SuspendTime"));
+	json_object(j, "timeouts");
+	partition_seconds(j, "resume", word_of(p, "ResumeTimeout"));
+	partition_seconds(j, "suspend", word_of(p, "SuspendTimeout"));
+	json_object_end(j);
 	json_object(j, "cpus");
 	json_number(j, "task_binding", 0);
 	json_number(j, "total", row->total_cpus);
@@ -316,6 +337,10 @@ static void bounds(struct mu_json *j, const char *name, const struct cli_group *
 	json_object_end(j);
 }
 
+static uint64_t cpu_count(const Mu__NodeRow *n)
+{
+	return cli_node_cpus(n);
+}
 static uint64_t sockets(const Mu__NodeRow *n)
 {
 	return cli_node_sockets(n);
@@ -343,7 +368,7 @@ static uint64_t free_memory(const Mu__NodeRow *n)
 
 static void group_memory(struct mu_json *j, const struct cli_group *g)
 {
-	int64_t v[2], allocated = 0;
+	int64_t v[2];
 
 	least_and_most(g, cli_node_memory, v);
 	json_object(j, "memory");
@@ -354,9 +379,7 @@ static void group_memory(struct mu_json *j, const struct cli_group *g)
 	json_triple(j, "minimum", v[0] != 0, false, v[0]);
 	json_triple(j, "maximum", v[1] != 0, false, v[1]);
 	json_object_end(j);
-	for (size_t i = 0; i < g->count; i++)
-		allocated += (int64_t)g->node[i]->alloc_mem_mib;
-	json_number(j, "allocated", allocated);
+	json_number(j, "allocated", g->count ? (int64_t)g->node[0]->alloc_mem_mib : 0);
 	json_object_end(j);
 }
 
@@ -385,10 +408,14 @@ static void group_nodes(struct mu_json *j, const struct cli_group *g)
 	json_object(j, "cpus");
 	four(j, cpus);
 	int64_t v[2];
-	least_and_most(g, load, v);
-	json_object(j, "load");
-	json_triple(j, "minimum", g->count != 0, false, v[0]);
-	json_triple(j, "maximum", g->count != 0, false, v[1]);
+	uint32_t limit = g->partition && g->partition->conf ? g->partition->conf->max_cpus_node : 0;
+
+	least_and_most(g, cpu_count, v);
+	json_number(j, "minimum", v[0]);
+	json_number(j, "maximum", v[1]);
+	bounds(j, "load", g, load);
+	json_object(j, "per_node");
+	json_triple(j, "max", limit, !limit, limit);
 	json_object_end(j);
 	json_object_end(j);
 }
@@ -412,6 +439,13 @@ static void group_words(struct mu_json *j, const Mu__NodeRow *n)
 	json_object(j, "gres");
 	with(j, "total", &gres);
 	with(j, "used", &used);
+	json_object_end(j);
+	mu_buf_reset(&used);
+	if (n)
+		(void)cli_node_specialized_cpus(n, &used);
+	json_object(j, "resource_spec");
+	with(j, "cpus", &used);
+	json_number(j, "memory", n && n->conf ? (int64_t)n->conf->mem_spec_limit_mib : 0);
 	json_object_end(j);
 	json_text(j, "comment", n ? n->comment : "");
 	json_text(j, "extra", n ? n->extra : "");

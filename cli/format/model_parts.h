@@ -12,6 +12,31 @@ void cli_model_words(struct mu_json *j, const char *name, const char *list);
 /* The array "select_type" for a value of SelectTypeParameters. */
 void cli_model_select_type(struct mu_json *j, const char *parameters);
 
+/* As cli_model_words, for an enumeration, in the spelling of C's version of the model. */
+void cli_model_enum(struct mu_json *j, const struct cli *c, const char *name, const char *list);
+
+/* Opens and closes nested objects. The members of one object must be written together. */
+struct model_path {
+	struct mu_json *json;
+	const char *open; /* the last path */
+};
+/* For "a.b.c", enters the object b of a and returns "c". A PATH without a dot closes all. PATH is borrowed. */
+const char *cli_model_path(struct model_path *p, const char *path);
+
+/* The built-in TRES, then those of AccountingStorageTRES. The first call asks a controller. */
+char **cli_model_tres_names(struct cli *c, size_t *ret_count);
+/* The ID of the TRES at INDEX of such a list. */
+int64_t cli_model_tres_id(size_t index);
+/* The members of the resource NAME, such as "gres/gpu". It has an ID if it is built in, or if C is given and tracks it. */
+void cli_model_tres(struct mu_json *j, struct cli *c, const char *name, int64_t count);
+
+/* Members that running steps share with their accounting records. */
+void cli_model_step_name(struct mu_json *j, const Mu__StepRow *step);
+void cli_model_step_state(struct mu_json *j, const Mu__StepRow *step);
+void cli_model_step_times(struct mu_json *j, const Mu__StepRow *step, int64_t now_usec);
+void cli_model_step_frequency(struct mu_json *j, const Mu__StepRow *step);
+void cli_model_step_tres(struct mu_json *j, struct cli *c, const Mu__StepRow *step);
+
 static inline void some(struct mu_json *j, const char *name, int64_t value)
 {
 	json_triple(j, name, value != 0, false, value);
@@ -28,7 +53,7 @@ static inline void exit_code(struct mu_json *j, const char *name, int32_t code, 
 	json_array(j, "status");
 	json_text(j, NULL, signal ? "SIGNALED" : code ? "ERROR" : "SUCCESS");
 	json_array_end(j);
-	json_triple(j, "return_code", true, false, code);
+	json_triple(j, "return_code", !signal, false, signal ? 0 : code);
 	json_object(j, "signal");
 	json_triple(j, "id", signal != 0, false, signal);
 	json_text(j, "name", signal ? cli_signal_name(signal) : "");

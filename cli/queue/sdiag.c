@@ -193,6 +193,16 @@ static void put_passes(struct mu_json *j, const Mu__ClusterRow *row, const Mu__D
 	json_number(j, "bf_backfilled_het_jobs", (int64_t)row->het_backfilled);
 }
 
+/* Muster does not count why a cycle ended, nor the sizes of earlier cycles. Clients expect the members. */
+static void put_uncounted(struct mu_json *j)
+{
+	static const char *const paths[] = {"schedule_exit.end_job_queue", "schedule_exit.default_queue_depth", "schedule_exit.max_job_start", "schedule_exit.max_rpc_cnt", "schedule_exit.max_sched_time", "schedule_exit.licenses", "bf_exit.end_job_queue", "bf_exit.bf_max_job_start", "bf_exit.bf_max_job_test", "bf_exit.bf_max_time", "bf_exit.bf_node_space_size", "bf_exit.state_changed", "bf_queue_len_mean", "bf_queue_len_sum", "bf_table_size", "bf_table_size_sum", "bf_table_size_mean"};
+	struct model_path p = {.json = j};
+
+	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+		json_number(j, cli_model_path(&p, paths[i]), 0);
+}
+
 static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
 {
 	struct cli_model m = {0};
@@ -218,6 +228,8 @@ static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagRe
 	json_number(j, "jobs_running", labelled(diag, "muster_jobs", "running"));
 	when(j, "job_states_ts", c->now_usec);
 	put_passes(j, row, diag);
+	put_uncounted(j);
+	when(j, "bf_when_last_cycle", c->now_usec); /* A cycle follows every change. */
 	json_number(j, "schedule_cycle_per_minute", passes_per_minute(row, diag, c->now_usec));
 	sdiag_json_rpcs(c, j, diag);
 	for (int k = 0; k < 2; k++) { /* Agents poll, so no request waits to be sent to one. */

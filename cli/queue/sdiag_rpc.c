@@ -176,7 +176,7 @@ void sdiag_json_rpcs(const struct cli *c, struct mu_json *j, const Mu__DiagReply
 {
 	/* These describe Slurm's queues for single message types, which Muster does not have. */
 	static const char *const queue_fields[] = {"queued", "dropped", "cycle_last", "cycle_max"};
-	bool old_model = c->model == MODEL_OLD;
+	bool old_model = cli_model_has(c->model, FORM_PLAIN_RPC_TIME);
 
 	json_array(j, "rpcs_by_message_type");
 	for (size_t i = 0; i < diag->n_by_type; i++) {

@@ -1,12 +1,17 @@
 /* cli/sacctmgr/sacctmgr_json.c: sacctmgr show with --json and --yaml: accounts, users, associations, QOS, the cluster
  * and TRES in the data model's shape. */
+#include "cli/sacctmgr/sacctmgr_json.h"
+
 #include <string.h>
 
+#include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
-#include "cli/sacctmgr/sacctmgr.h"
+#include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/select.h"
+#include "proto/schema/why.pb-c.h"
+#include "proto/value/hostlist.h"
 
 static void assoc_id(struct mu_json *j, const char *name, const struct mgr_assoc *assoc)
 {
@@ -23,147 +28,211 @@ static void assoc_id(struct mu_json *j, const char *name, const struct mgr_assoc
 
 /* ---- limits ---- */
 
-/* A limit of -1 is none. */
-static void number(struct mu_json *j, const char *name, bool has, int64_t value)
-{
-	bool set = has && value >= 0;
+const struct mgr_json_limit mgr_json_assoc_limits[] = {
+    {"max.jobs.per.count", LIMIT_GRP_JOBS},
+    {"max.jobs.per.accruing", LIMIT_GRP_ACCRUE},
+    {"max.jobs.per.submitted", LIMIT_GRP_SUBMIT},
+    {"max.jobs.per.wall_clock", LIMIT_MAX_WALL},
+    {"max.jobs.active", LIMIT_MAX_JOBS},
+    {"max.jobs.accruing", LIMIT_MAX_ACCRUE},
+    {"max.jobs.total", LIMIT_MAX_SUBMIT},
+    {"max.tres.total", LIMIT_GRP_TRES},
+    {"max.tres.group.minutes", LIMIT_GRP_TRES_MINS},
+    {"max.tres.group.active", LIMIT_GRP_TRES_RUN_MINS},
+    {"max.tres.minutes.total", LIMIT_MAX_TRES_RUN_MINS_USER}, /* always empty: only a QOS has it */
+    {"max.tres.minutes.per.job", LIMIT_MAX_TRES_MINS_JOB},
+    {"max.tres.per.job", LIMIT_MAX_TRES_JOB},
+    {"max.tres.per.node", LIMIT_MAX_TRES_NODE},
+    {"max.per.account.wall_clock", LIMIT_GRP_WALL},
+    {"min.priority_threshold", LIMIT_MIN_PRIORITY},
+    {0},
+};
 
-	json_triple(j, name, set, !set, set ? value : 0);
+const struct mgr_json_limit mgr_json_qos_limits[] = {
+    {"limits.max.active_jobs.count", LIMIT_GRP_JOBS},
+    {"limits.max.active_jobs.accruing", LIMIT_GRP_ACCRUE},
+    {"limits.max.tres.total", LIMIT_GRP_TRES},
+    {"limits.max.tres.minutes.total", LIMIT_GRP_TRES_MINS},
+    {"limits.max.tres.minutes.per.qos", LIMIT_GRP_TRES_RUN_MINS},
+    {"limits.max.tres.minutes.per.job", LIMIT_MAX_TRES_MINS_JOB},
+    {"limits.max.tres.minutes.per.account", LIMIT_MAX_TRES_RUN_MINS_ACCOUNT},
+    {"limits.max.tres.minutes.per.user", LIMIT_MAX_TRES_RUN_MINS_USER},
+    {"limits.max.tres.per.account", LIMIT_MAX_TRES_ACCOUNT},
+    {"limits.max.tres.per.job", LIMIT_MAX_TRES_JOB},
+    {"limits.max.tres.per.node", LIMIT_MAX_TRES_NODE},
+    {"limits.max.tres.per.user", LIMIT_MAX_TRES_USER},
+    {"limits.max.wall_clock.per.qos", LIMIT_GRP_WALL},
+    {"limits.max.wall_clock.per.job", LIMIT_MAX_WALL},
+    {"limits.max.jobs.count", LIMIT_GRP_SUBMIT},
+    {"limits.max.jobs.active_jobs.per.account", LIMIT_MAX_JOBS_ACCOUNT},
+    {"limits.max.jobs.active_jobs.per.user", LIMIT_MAX_JOBS_USER},
+    {"limits.max.jobs.per.account", LIMIT_MAX_SUBMIT_ACCOUNT},
+    {"limits.max.jobs.per.user", LIMIT_MAX_SUBMIT_USER},
+    {"limits.max.accruing.per.account", LIMIT_MAX_ACCRUE_ACCOUNT},
+    {"limits.max.accruing.per.user", LIMIT_MAX_ACCRUE_USER},
+    {"limits.min.priority_threshold", LIMIT_MIN_PRIORITY},
+    {"limits.min.tres.per.job", LIMIT_MIN_TRES_JOB},
+    {0},
+};
+
+static const struct {
+	enum { COUNT, WALL, TRES } kind;
+	size_t value, has; /* offsets in Mu__Limits of the field, and of its flag or count */
+} fields[] = {
+#define MU_LIMIT_PLAIN(id, field, owners, names, heading, width, kind, ...) \
+	{kind, offsetof(Mu__Limits, field), offsetof(Mu__Limits, has_##field)},
+#define MU_LIMIT_TRES(id, field, ...) {TRES, offsetof(Mu__Limits, field), offsetof(Mu__Limits, n_##field)},
+#include "proto/value/limits.def"
+};
+
+bool mgr_json_limit_is_tres(enum mgr_limit limit)
+{
+	return fields[limit].kind == TRES;
 }
 
-static void wall(struct mu_json *j, const char *name, bool has, int64_t sec)
-{
-	number(j, name, has, sec < 0 ? sec : sec / 60);
-}
-
-static void tres(struct mu_json *j, const char *name, Mu__TresCount *const *v, size_t n)
+static void put_tres(struct mu_json *j, struct mgr *m, const char *name, Mu__TresCount *const *v, size_t n)
 {
 	json_array(j, name);
 	for (size_t i = 0; i < n; i++) {
-		const char *slash = strchr(v[i]->name, '/');
-		size_t len = slash ? (size_t)(slash - v[i]->name) : strlen(v[i]->name);
-
 		if (v[i]->count < 0)
 			continue;
 		json_object(j, NULL);
-		json_bytes(j, "type", v[i]->name, len);
-		json_text(j, "name", slash ? slash + 1 : "");
-		json_number(j, "count", v[i]->count);
+		cli_model_tres(j, m->cli, v[i]->name, v[i]->count);
 		json_object_end(j);
 	}
 	json_array_end(j);
 }
 
-static void assoc_limits(struct mu_json *j, const Mu__Limits *l)
-{
-	json_object(j, "max");
-	json_object(j, "jobs");
-	json_object(j, "per");
-	number(j, "count", l->has_grp_jobs, l->grp_jobs);
-	number(j, "accruing", l->has_grp_accrue, l->grp_accrue);
-	number(j, "submitted", l->has_grp_submit, l->grp_submit);
-	wall(j, "wall_clock", l->has_max_wall_sec, l->max_wall_sec);
-	json_object_end(j);
-	number(j, "active", l->has_max_jobs, l->max_jobs);
-	number(j, "accruing", l->has_max_accrue, l->max_accrue);
-	number(j, "total", l->has_max_submit, l->max_submit);
-	json_object_end(j);
-	json_object(j, "tres");
-	tres(j, "total", l->grp_tres, l->n_grp_tres);
-	json_object(j, "group");
-	tres(j, "minutes", l->grp_tres_mins, l->n_grp_tres_mins);
-	tres(j, "active", l->grp_tres_run_mins, l->n_grp_tres_run_mins);
-	json_object_end(j);
-	json_object(j, "minutes");
-	json_object(j, "per");
-	tres(j, "job", l->max_tres_mins_job, l->n_max_tres_mins_job);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "per");
-	tres(j, "job", l->max_tres_job, l->n_max_tres_job);
-	tres(j, "node", l->max_tres_node, l->n_max_tres_node);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "per");
-	json_object(j, "account");
-	wall(j, "wall_clock", l->has_grp_wall_sec, l->grp_wall_sec);
-	json_object_end(j);
-	json_object_end(j);
-	json_object_end(j);
-}
-
-static void qos_limits(struct mu_json *j, const Mu__QosRow *q, const Mu__Limits *l)
-{
-	json_object(j, "limits");
-	json_number(j, "grace_time", q->grace_sec);
-	json_object(j, "max");
-	json_object(j, "active_jobs");
-	number(j, "count", l->has_grp_jobs, l->grp_jobs);
-	number(j, "accruing", l->has_grp_accrue, l->grp_accrue);
-	json_object_end(j);
-	json_object(j, "tres");
-	tres(j, "total", l->grp_tres, l->n_grp_tres);
-	json_object(j, "minutes");
-	tres(j, "total", l->grp_tres_mins, l->n_grp_tres_mins);
-	json_object(j, "per");
-	tres(j, "job", l->max_tres_mins_job, l->n_max_tres_mins_job);
-	tres(j, "account", l->max_tres_run_mins_account, l->n_max_tres_run_mins_account);
-	tres(j, "user", l->max_tres_run_mins_user, l->n_max_tres_run_mins_user);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "per");
-	tres(j, "account", l->max_tres_account, l->n_max_tres_account);
-	tres(j, "job", l->max_tres_job, l->n_max_tres_job);
-	tres(j, "node", l->max_tres_node, l->n_max_tres_node);
-	tres(j, "user", l->max_tres_user, l->n_max_tres_user);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "wall_clock");
-	json_object(j, "per");
-	wall(j, "qos", l->has_grp_wall_sec, l->grp_wall_sec);
-	wall(j, "job", l->has_max_wall_sec, l->max_wall_sec);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "jobs");
-	number(j, "count", l->has_grp_submit, l->grp_submit);
-	json_object(j, "active_jobs");
-	json_object(j, "per");
-	number(j, "account", l->has_max_jobs_account, l->max_jobs_account);
-	number(j, "user", l->has_max_jobs_user, l->max_jobs_user);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "per");
-	number(j, "account", l->has_max_submit_account, l->max_submit_account);
-	number(j, "user", l->has_max_submit_user, l->max_submit_user);
-	json_object_end(j);
-	json_object_end(j);
-	json_object(j, "accruing");
-	json_object(j, "per");
-	number(j, "account", l->has_max_accrue_account, l->max_accrue_account);
-	number(j, "user", l->has_max_accrue_user, l->max_accrue_user);
-	json_object_end(j);
-	json_object_end(j);
-	json_object_end(j);
-	json_triple_real(j, "factor", q->limit_factor_milli != 0, false, q->limit_factor_milli / 1000.0);
-	json_object(j, "min");
-	number(j, "priority_threshold", l->has_min_priority, l->min_priority);
-	json_object(j, "tres");
-	json_object(j, "per");
-	tres(j, "job", l->min_tres_job, l->n_min_tres_job);
-	json_object_end(j);
-	json_object_end(j);
-	json_object_end(j);
-	json_object_end(j);
-}
-
-/* ---- rows ---- */
-
-static void put_assoc(struct mu_json *j, struct mgr *m, const struct mgr_assoc *assoc)
+static void put_limits(struct model_path *p, struct mgr *m, const struct mgr_json_limit *row, const Mu__Limits *limits)
 {
 	static const Mu__Limits none = MU__LIMITS__INIT;
-	const Mu__AssocRow *a = mgr_has(m, F_OWN_LIMITS) ? assoc->row : mgr_inherited(m, assoc);
+	const char *base = (const char *)(limits ? limits : &none);
+
+	for (; row->path; row++) {
+		const char *name = cli_model_path(p, row->path);
+		const void *value = base + fields[row->limit].value;
+		const void *has = base + fields[row->limit].has;
+
+		if (fields[row->limit].kind == TRES) {
+			put_tres(p->json, m, name, *(Mu__TresCount **const *)value, *(const size_t *)has);
+			continue;
+		}
+		int64_t number = *(const protobuf_c_boolean *)has ? *(const int64_t *)value : -1;
+		int unit = fields[row->limit].kind == WALL ? 60 : 1;
+
+		json_triple(p->json, name, number >= 0, number < 0, number < 0 ? 0 : number / unit);
+	}
+	cli_model_path(p, "");
+}
+
+/* ---- usage ---- */
+
+struct listing {
+	struct mgr *m;
+	struct mu_json *json;
+	struct mgr_inventory inventory;
+	struct mu_map usage; /* struct usage, by the address of a struct mgr_assoc or a Mu__Wckey */
+};
+
+struct usage {
+	Mu__TresCount **seconds;
+	size_t count;
+};
+
+static void add_usage(struct listing *l, const void *owner, const Mu__UsageRow *row)
+{
+	if (!mu_map_get_u64(&l->usage, (uintptr_t)owner))
+		mu_map_put_u64(&l->usage, (uintptr_t)owner, MGR_NEW(l->m, struct usage, {0}));
+	struct usage *sum = mu_map_get_u64(&l->usage, (uintptr_t)owner);
+
+	for (size_t i = 0; i < row->n_used; i++) {
+		size_t k = 0;
+
+		while (k < sum->count && strcmp(sum->seconds[k]->name, row->used[i]->name) != 0)
+			k++;
+		if (k == sum->count)
+			MGR_PUSH(l->m, sum->seconds, sum->count, MGR_NEW(l->m, Mu__TresCount, {.name = row->used[i]->name}));
+		sum->seconds[k]->count += row->used[i]->count;
+	}
+}
+
+/* An account's usage includes that of everything below it. */
+static void count_jobs(struct listing *l, const Mu__UsageRow *row)
+{
+	struct mgr *m = l->m;
+	const Mu__MemberRecord *member = mgr_member(m, m->local, row->user);
+	const struct mgr_assoc *a = mgr_assoc(m, m->local, row->account, row->user, row->partition);
+
+	a = a ? a : mgr_assoc(m, m->local, row->account, row->user, NULL);
+	for (a = a ? a : mgr_assoc(m, m->local, row->account, NULL, NULL); a; a = a->parent)
+		add_usage(l, a, row);
+	for (size_t i = 0; row->wckey && i < member->n_wckey; i++)
+		if (strcasecmp(member->wckey[i]->name, row->wckey + (*row->wckey == '*')) == 0)
+			add_usage(l, member->wckey[i], row);
+}
+
+static int load_usage(struct listing *l, struct mu_err *err)
+{
+	enum { KIND_JOBS = 1 };
+	const struct cli_result *asked = l->m->cli->result;
+	Mu__Query ask = MU__QUERY__INIT;
+	void **rows = NULL;
+	size_t count = 0;
+
+	if (!asked || !asked->usage_to_usec)
+		return 0;
+	ask.has_what = ask.has_from_usec = ask.has_to_usec = 1;
+	ask.what = MU__WHAT__WHAT_USAGE;
+	ask.from_usec = asked->usage_from_usec ? asked->usage_from_usec : 1; /* 0 means absent */
+	ask.to_usec = asked->usage_to_usec;
+	int rc = cli_query_all(l->m->cli, &ask, &mu__usage_row__descriptor, &rows, &count, err);
+
+	for (size_t i = 0; !rc && i < count; i++)
+		if (((Mu__UsageRow *)rows[i])->kind == KIND_JOBS)
+			count_jobs(l, rows[i]);
+	return rc;
+}
+
+static void put_usage(struct listing *l, const void *owner, uint32_t id)
+{
+	const struct usage *sum = mu_map_get_u64(&l->usage, (uintptr_t)owner);
+	struct mu_json *j = l->json;
+	struct model_path p = {.json = j};
+
+	json_array(j, "accounting");
+	for (size_t i = 0; sum && i < sum->count; i++) {
+		json_object(j, NULL);
+		json_number(j, cli_model_path(&p, "allocated.seconds"), sum->seconds[i]->count);
+		cli_model_path(&p, "TRES.");
+		cli_model_tres(j, l->m->cli, sum->seconds[i]->name, 0);
+		json_number(j, cli_model_path(&p, "id"), id);
+		json_number(j, "start", l->m->cli->result->usage_from_usec / 1000000);
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
+/* ---- records ---- */
+
+static const char *lineage(struct mu_arena *arena, const struct mgr_assoc *a)
+{
+	const char *text = a->row->partition ? mu_arena_printf(arena, "/%s/", a->row->partition) : "/";
+
+	for (; a && (a->row->user || strcmp(a->row->account, "root") != 0); a = a->parent)
+		text = a->row->user ? mu_arena_printf(arena, "/0-%s%s", a->row->user, text)
+				    : mu_arena_printf(arena, "/%s%s", a->row->account, text);
+	return text;
+}
+
+static void put_assoc(struct listing *l, const struct mgr_assoc *assoc, bool inherited)
+{
+	struct mgr *m = l->m;
+	struct mu_json *j = l->json;
+	const Mu__AssocRow *a = inherited ? mgr_inherited(m, assoc) : assoc->row;
 	const char *default_account = mgr_default_account(m, assoc->cluster, a->user);
-	bool user = a->user != NULL;
+	const char *parent = a->parent ? a->parent : "root";
+	bool has_parent = !a->user && strcmp(a->account, "root") != 0 && !mgr_has(m, F_NO_PARENT);
+	struct model_path p = {.json = j};
 
 	json_object(j, NULL);
 	json_text(j, "account", a->account);
@@ -171,24 +240,23 @@ static void put_assoc(struct mu_json *j, struct mgr *m, const struct mgr_assoc *
 	json_text(j, "partition", a->partition);
 	json_text(j, "user", a->user);
 	json_text(j, "comment", a->comment);
-	json_text(j, "parent_account",
-		  user || strcmp(a->account, "root") == 0 ? ""
-		  : a->parent				  ? a->parent
-							  : "root");
-	assoc_id(j, "id", assoc);
+	json_text(j, "parent_account", has_parent ? parent : "");
+	json_text(j, "lineage", lineage(&m->cli->arena, assoc));
+	if (cli_model_has(m->cli->model, FORM_ASSOCIATION_ID_OBJECT))
+		assoc_id(j, "id", assoc);
+	else
+		json_number(j, "id", a->id);
 	json_bool(j, "is_default", default_account && strcmp(default_account, a->account) == 0);
-	json_object(j, "default");
-	json_text(j, "qos", a->default_qos);
-	json_object_end(j);
-	json_array(j, "flags");
-	json_array_end(j);
-	assoc_limits(j, a->limits ? a->limits : &none);
-	json_object(j, "min");
-	number(j, "priority_threshold", a->limits && a->limits->has_min_priority, a->limits ? a->limits->min_priority : 0);
-	json_object_end(j);
+	cli_model_words(j, "flags", mgr_is_deleted(m, assoc->row) ? "DELETED" : "");
+	json_text(j, cli_model_path(&p, "default.qos"), a->default_qos);
+	put_limits(&p, m, mgr_json_assoc_limits, a->limits);
 	json_triple(j, "priority", a->priority || a->zero_priority, !a->priority && !a->zero_priority, a->priority);
-	texts(j, "qos", a->qos, a->n_qos);
+	if (mgr_has(m, F_RAW_QOS) && assoc->row->n_qos_delta)
+		texts(j, "qos", assoc->row->qos_delta, assoc->row->n_qos_delta);
+	else
+		texts(j, "qos", a->qos, a->n_qos);
 	json_number(j, "shares_raw", a->has_shares ? a->shares : 1);
+	put_usage(l, assoc, a->id);
 	json_object_end(j);
 }
 
@@ -205,97 +273,133 @@ static void assocs_of(struct mu_json *j, const struct mgr *m, const char *name, 
 	json_array_end(j);
 }
 
+/* The account above A in the local cluster, or NULL. */
+static const Mu__AccountRow *parent_of(const struct mgr *m, const Mu__AccountRow *a)
+{
+	const struct mgr_assoc *assoc = mgr_assoc(m, m->local, a->name, NULL, NULL);
+
+	return assoc && assoc->parent ? mgr_account(m, assoc->parent->row->account) : NULL;
+}
+
+/* The nearest account from A upwards that names USER as a coordinator, or NULL. */
+static const Mu__AccountRow *appointed_by(const struct mgr *m, const Mu__AccountRow *a, const char *user)
+{
+	while (a && !mgr_contains(a->coordinator, a->n_coordinator, user))
+		a = parent_of(m, a);
+	return a;
+}
+
+static void put_coordinator(struct mu_json *j, const char *name, bool direct)
+{
+	json_object(j, NULL);
+	json_text(j, "name", name);
+	json_bool(j, "direct", direct);
+	json_object_end(j);
+}
+
 static void put_account(struct mu_json *j, const struct mgr *m, const Mu__AccountRow *a)
 {
+	const char *flags = a->users_are_coords ? "UsersAreCoords" : "";
+
 	json_object(j, NULL);
 	json_text(j, "name", a->name);
 	json_text(j, "description", a->description);
 	json_text(j, "organization", a->organization);
 	json_array(j, "coordinators");
-	for (size_t i = 0; i < a->n_coordinator; i++) {
-		json_object(j, NULL);
-		json_text(j, "name", a->coordinator[i]);
-		json_bool(j, "direct", true);
-		json_object_end(j);
-	}
+	for (const Mu__AccountRow *at = a; at; at = parent_of(m, at))
+		for (size_t i = 0; i < at->n_coordinator; i++)
+			if (appointed_by(m, a, at->coordinator[i]) == at)
+				put_coordinator(j, at->coordinator[i], at == a);
 	json_array_end(j);
 	assocs_of(j, m, a->name, false);
-	json_array(j, "flags");
-	if (a->users_are_coords)
-		json_text(j, NULL, "UsersAreCoords");
-	json_array_end(j);
+	cli_model_enum(j, m->cli, "flags", mgr_is_deleted(m, a) ? "DELETED" : flags);
 	json_object_end(j);
 }
 
-static void put_wckeys(struct mu_json *j, struct mgr *m, const char *user)
+static bool wckey_wanted(const struct mgr *m, const Mu__MemberRecord *member, const Mu__Wckey *key)
 {
+	return mgr_id_wanted(m, F_ID, key->id) && (!mgr_has(m, F_ONLY_DEFAULTS) || (member->default_wckey && strcmp(member->default_wckey, key->name) == 0));
+}
+
+/* In a list of users (E), the conditions ID and OnlyDefaults are about associations. */
+static void put_wckeys(struct listing *l, const char *user, enum mgr_entity e)
+{
+	struct mgr *m = l->m;
+	struct mu_json *j = l->json;
+
 	for (size_t i = 0; i < m->clusters; i++) {
 		const Mu__MemberRecord *member = mgr_member(m, m->cluster[i], user);
 
 		for (size_t k = 0; k < member->n_wckey && mgr_listed(m, F_CLUSTER, m->cluster[i]->name); k++) {
-			if (!mgr_listed(m, F_WCKEY, member->wckey[k]->name))
+			const Mu__Wckey *key = member->wckey[k];
+
+			if (!mgr_listed(m, F_WCKEY, key->name) || (e == MGR_WCKEY && !wckey_wanted(m, member, key)))
 				continue;
 			json_object(j, NULL);
 			json_text(j, "cluster", m->cluster[i]->name);
-			json_number(j, "id", member->wckey[k]->id);
-			json_text(j, "name", member->wckey[k]->name);
+			json_number(j, "id", key->id);
+			json_text(j, "name", key->name);
 			json_text(j, "user", user);
-			json_array(j, "flags");
-			json_array_end(j);
+			cli_model_words(j, "flags", "");
+			put_usage(l, key, key->id);
 			json_object_end(j);
 		}
 	}
 }
 
-static void put_user(struct mu_json *j, struct mgr *m, const Mu__UserRow *u)
+static void put_user(struct listing *l, const Mu__UserRow *u)
 {
+	struct mgr *m = l->m;
+	struct mu_json *j = l->json;
+	bool coordinates = false;
+
 	json_object(j, NULL);
 	json_text(j, "name", u->name);
 	json_text(j, "old_name", "");
-	json_array(j, "administrator_level");
-	json_text(j, NULL, mgr_admin_name(u->admin));
-	json_array_end(j);
+	cli_model_words(j, "administrator_level", mgr_admin_name(u->admin));
 	json_object(j, "default");
 	json_text(j, "account", u->default_account);
 	json_text(j, "wckey", mgr_member(m, m->local, u->name)->default_wckey);
 	json_object_end(j);
 	json_array(j, "coordinators");
-	for (size_t i = 0; i < m->accounts; i++) {
-		for (size_t k = 0; k < m->account[i]->n_coordinator; k++) {
-			if (strcmp(m->account[i]->coordinator[k], u->name) != 0)
-				continue;
-			json_object(j, NULL);
-			json_text(j, "name", m->account[i]->name);
-			json_bool(j, "direct", true);
-			json_object_end(j);
-		}
+	for (size_t i = 0; i < m->accounts && !coordinates; i++)
+		coordinates = mgr_contains(m->account[i]->coordinator, m->account[i]->n_coordinator, u->name);
+	for (size_t i = 0; i < m->accounts && coordinates; i++) {
+		const Mu__AccountRow *by = appointed_by(m, m->account[i], u->name);
+
+		if (by)
+			put_coordinator(j, m->account[i]->name, by == m->account[i]);
 	}
 	json_array_end(j);
 	assocs_of(j, m, u->name, true);
 	json_array(j, "wckeys");
-	put_wckeys(j, m, u->name);
+	put_wckeys(l, u->name, MGR_USER);
 	json_array_end(j);
-	json_array(j, "flags");
-	json_array_end(j);
+	cli_model_words(j, "flags", mgr_is_deleted(m, u) ? "DELETED" : "NONE");
 	json_object_end(j);
 }
 
-static void put_qos(struct mu_json *j, const Mu__QosRow *q)
+static void put_qos(struct mu_json *j, struct mgr *m, const Mu__QosRow *q)
 {
-	static const Mu__Limits none = MU__LIMITS__INIT;
+	MU_CLEANUP(mu_buf_free) struct mu_buf flags = {0};
+	struct model_path p = {.json = j};
+	bool exempt = q->has_exempt_sec && q->exempt_sec >= 0;
 
 	json_object(j, NULL);
 	json_text(j, "name", q->name);
 	json_number(j, "id", q->id);
 	json_text(j, "description", q->description);
-	texts(j, "flags", q->flag, q->n_flag);
-	qos_limits(j, q, q->limits ? q->limits : &none);
+	if (mgr_is_deleted(m, q)) /* The schema has no flag for it. */
+		json_bool(j, "deleted", true);
+	mgr_join(q->flag, q->n_flag, &flags);
+	cli_model_enum(j, m->cli, "flags", (char *)flags.data);
+	json_number(j, cli_model_path(&p, "limits.grace_time"), q->grace_sec);
+	json_triple_real(j, "factor", q->limit_factor_milli, !q->limit_factor_milli, q->limit_factor_milli / 1000.0);
+	put_limits(&p, m, mgr_json_qos_limits, q->limits);
 	json_object(j, "preempt");
 	texts(j, "list", q->preempt, q->n_preempt);
-	json_array(j, "mode");
-	json_text(j, NULL, q->preempt_mode ? q->preempt_mode : "DISABLED");
-	json_array_end(j);
-	json_triple(j, "exempt_time", q->has_exempt_sec, !q->has_exempt_sec, q->exempt_sec);
+	cli_model_enum(j, m->cli, "mode", q->preempt_mode ? q->preempt_mode : "cluster");
+	json_triple(j, "exempt_time", exempt, !exempt, exempt ? q->exempt_sec : 0);
 	json_object_end(j);
 	json_triple(j, "priority", true, false, q->priority);
 	json_triple_real(j, "usage_factor", true, false,
@@ -305,8 +409,11 @@ static void put_qos(struct mu_json *j, const Mu__QosRow *q)
 	json_object_end(j);
 }
 
-static void put_cluster(struct mu_json *j, const struct mgr *m, const struct mgr_cluster *c)
+static void put_cluster(struct listing *l, const struct mgr_cluster *c)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf nodes = {0};
+	struct mgr *m = l->m;
+	struct mu_json *j = l->json;
 	const struct cli_conf *f = &m->cli->conf;
 	const struct mgr_assoc *root = mgr_assoc(m, c, "root", NULL, NULL);
 	bool served = c->local && f->controllers;
@@ -322,6 +429,10 @@ static void put_cluster(struct mu_json *j, const struct mgr *m, const struct mgr
 	json_array(j, "flags");
 	json_array_end(j);
 	json_text(j, "select_plugin", "select/cons_tres");
+	json_number(j, "rpc_version", c->local ? MGR_RPC_VERSION : 0);
+	mu_hostlist_fold((const char *const *)l->inventory.node, c->local ? l->inventory.nodes : 0, &nodes);
+	with(j, "nodes", &nodes);
+	put_tres(j, m, "tres", l->inventory.tres, c->local ? l->inventory.tres_count : 0);
 	if (root) {
 		json_object(j, "associations");
 		assoc_id(j, "root", root);
@@ -330,41 +441,160 @@ static void put_cluster(struct mu_json *j, const struct mgr *m, const struct mgr
 	json_object_end(j);
 }
 
-int mgr_list_json(struct mgr *m, enum mgr_entity e)
+static void put_tres_types(struct listing *l)
+{
+	for (size_t i = 0; i < l->inventory.tres_count; i++) {
+		char *name = mu_arena_strdup(&l->m->cli->arena, l->inventory.tres[i]->name);
+		const char *type = strsep(&name, "/");
+
+		if (!mgr_listed(l->m, F_TYPE, type) || !mgr_listed(l->m, F_NAME, name) || !mgr_id_wanted(l->m, F_ID, (uint64_t)cli_model_tres_id(i)))
+			continue;
+		json_object(l->json, NULL);
+		json_text(l->json, "type", type);
+		json_text(l->json, "name", name);
+		json_number(l->json, "id", cli_model_tres_id(i));
+		json_number(l->json, "count", 0);
+		json_object_end(l->json);
+	}
+}
+
+void mgr_json_assoc(struct mgr *m, const struct mgr_assoc *assoc, bool inherited, struct mu_buf *out)
+{
+	put_assoc(&(struct listing){.m = m, .json = &(struct mu_json){.out = out, .compact = true}}, assoc, inherited);
+}
+
+void mgr_json_qos(struct mgr *m, const Mu__QosRow *qos, struct mu_buf *out)
+{
+	put_qos(&(struct mu_json){.out = out, .compact = true}, m, qos);
+}
+
+/* ---- statistics ---- */
+
+static void put_calls(struct mu_json *j, const char *name, const char *key, Mu__RpcCount *const *call, size_t count)
+{
+	json_array(j, name);
+	for (size_t i = 0; i < count; i++) {
+		json_object(j, NULL);
+		json_text(j, key, call[i]->name);
+		json_unsigned(j, "count", call[i]->count);
+		json_object(j, "time");
+		json_unsigned(j, "average", call[i]->count ? call[i]->total_usec / call[i]->count : 0);
+		json_unsigned(j, "total", call[i]->total_usec);
+		json_object_end(j);
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
+/* Muster has no periodic rollups. */
+static void put_rollups(struct mu_json *j, struct cli *c)
+{
+	static const char *const periods[] = {"hourly", "daily", "monthly"};
+	static const char *const members[] = {"count", "last_run", "duration.last", "duration.max", "duration.time"};
+	struct model_path p = {.json = j};
+
+	if (cli_model_has(c->model, FORM_ROLLUP_LIST)) {
+		cli_model_words(j, "rollups", "");
+		return;
+	}
+	for (size_t i = 0; i < sizeof periods / sizeof *periods; i++)
+		for (size_t k = 0; k < sizeof members / sizeof *members; k++)
+			json_number(j, cli_model_path(&p, mu_arena_printf(&c->arena, "rollups.%s.%s", periods[i], members[k])), 0);
+	cli_model_path(&p, "");
+}
+
+int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
 {
 	struct cli_model model = {0};
 	struct mu_json *j = &model.json;
+	int64_t reset_usec = 0;
 
-	if (e != MGR_ACCOUNT && e != MGR_USER && e != MGR_WCKEY && e != MGR_ASSOC && e != MGR_QOS &&
-	    e != MGR_CLUSTER) {
-		cli_error(m->cli, "show configuration and show problems do not support --json or --yaml");
-		return 1;
-	}
 	cli_model_begin(m->cli, &model);
-	json_array(j, e == MGR_ACCOUNT	 ? "accounts"
-		      : e == MGR_ASSOC	 ? "associations"
-		      : e == MGR_QOS	 ? "qos"
-		      : e == MGR_CLUSTER ? "clusters"
-		      : e == MGR_WCKEY	 ? "wckeys"
-					 : "users");
+	json_object(j, "statistics");
+	put_rollups(j, m->cli);
+	put_calls(j, "RPCs", "rpc", diag->by_type, diag->n_by_type);
+	put_calls(j, "users", "user", diag->by_user, diag->n_by_user);
+	json_array(j, "metrics");
+	for (size_t i = 0; i < diag->n_metric; i++) {
+		const Mu__Metric *metric = diag->metric[i];
+
+		if (strcmp(metric->name, "sdiag_baseline") == 0 && metric->labels && strcmp(metric->labels, "time_usec") == 0)
+			reset_usec = (int64_t)metric->value;
+		json_object(j, NULL);
+		json_text(j, "name", metric->name);
+		json_text(j, "labels", metric->labels);
+		json_real(j, "value", metric->value);
+		json_object_end(j);
+	}
+	json_array_end(j);
+	json_number(j, "time_start", reset_usec / 1000000);
+	json_object_end(j);
+	return cli_model_end(&model);
+}
+
+/* ---- listings ---- */
+
+static const char *const list_names[MGR_WCKEY + 1] = {
+    [MGR_ACCOUNT] = "accounts", [MGR_ASSOC] = "associations", [MGR_CLUSTER] = "clusters", [MGR_QOS] = "qos",
+    [MGR_TRES] = "TRES", [MGR_USER] = "users", [MGR_WCKEY] = "wckeys"};
+
+static void put_list(struct listing *l, const char *name, enum mgr_entity e)
+{
+	struct mgr *m = l->m;
+
+	json_array(l->json, name);
 	for (size_t i = 0; i < m->accounts && e == MGR_ACCOUNT; i++)
 		if (mgr_account_wanted(m, m->account[i]))
-			put_account(j, m, m->account[i]);
+			put_account(l->json, m, m->account[i]);
 	for (size_t i = 0; i < m->users && e == MGR_USER; i++)
 		if (mgr_user_wanted(m, m->user[i]))
-			put_user(j, m, m->user[i]);
+			put_user(l, m->user[i]);
 	for (size_t i = 0; i < m->assocs && e == MGR_ASSOC; i++)
 		if (mgr_assoc_wanted(m, m->assoc[i]))
-			put_assoc(j, m, m->assoc[i]);
+			put_assoc(l, m->assoc[i], !mgr_has(m, F_OWN_LIMITS) && !mgr_has(m, F_NO_PARENT));
 	for (size_t i = 0; i < m->qoses && e == MGR_QOS; i++)
 		if (mgr_qos_wanted(m, m->qos[i]))
-			put_qos(j, m->qos[i]);
+			put_qos(l->json, m, m->qos[i]);
 	for (size_t i = 0; i < m->clusters && e == MGR_CLUSTER; i++)
 		if (mgr_cluster_wanted(m, m->cluster[i]))
-			put_cluster(j, m, m->cluster[i]);
+			put_cluster(l, m->cluster[i]);
 	for (size_t i = 0; i < m->users && e == MGR_WCKEY; i++)
 		if (mgr_listed(m, F_USER, m->user[i]->name))
-			put_wckeys(j, m, m->user[i]->name);
-	json_array_end(j);
+			put_wckeys(l, m->user[i]->name, e);
+	if (e == MGR_TRES)
+		put_tres_types(l);
+	json_array_end(l->json);
+}
+
+/* ONLY is 0 for every kind. */
+static int put_lists(struct mgr *m, enum mgr_entity only)
+{
+	struct cli_model model = {0};
+	struct listing l = {.m = m, .json = &model.json};
+	struct mu_err err = {0};
+	int rc = !only || only == MGR_CLUSTER || only == MGR_TRES ? mgr_inventory(m, &l.inventory, &err) : 0;
+
+	if ((rc && rc != MU_EPERM) || load_usage(&l, &err)) /* PrivateData may hide the nodes. */
+		return mgr_fail(m, &err);
+	cli_model_begin(m->cli, &model);
+	for (enum mgr_entity e = MGR_ACCOUNT; e <= MGR_WCKEY; e++)
+		if (list_names[e] && (!only || e == only))
+			put_list(&l, !only && e == MGR_TRES ? "tres" : list_names[e], e);
+	mu_map_clear(&l.usage);
 	return cli_model_end(&model);
+}
+
+int mgr_json_all(struct mgr *m)
+{
+	return put_lists(m, 0);
+}
+
+int mgr_list_json(struct mgr *m, enum mgr_entity e)
+{
+	if (e == MGR_STATS)
+		return mgr_show_stats(m);
+	if (list_names[e])
+		return put_lists(m, e);
+	cli_error(m->cli, "show configuration and show problems do not support --json or --yaml");
+	return 1;
 }

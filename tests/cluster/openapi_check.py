@@ -28,9 +28,9 @@ def import_debian_module(name):
 
 
 class Document:
-    def __init__(self, client):
+    def __init__(self, client=None, document=None):
         self.validator = import_debian_module("jsonschema").Draft4Validator
-        self.json = client.get("/openapi.json").ok()
+        self.json = document or client.get("/openapi.json").ok()
         self.operations = [(method.upper(), path, operation) for path, methods in self.json["paths"].items()
                            for method, operation in methods.items()]
         schemas = self.json["components"]["schemas"]
