@@ -14,7 +14,7 @@ cli_lib = static_library('mu_cli', files(
     'format/column_node.c', 'format/column_step.c', 'format/column_tres.c', 'format/derived.c', 'format/dump.c',
     'format/imported.c', 'format/job_field.c', 'format/job_request.c', 'format/job_state.c', 'format/job_value.c',
     'format/model.c', 'format/model_history.c', 'format/model_job.c', 'format/model_node.c', 'format/node_gres.c',
-    'format/node_refusal.c', 'format/table.c', 'format/visible.c',
+    'format/model_step.c', 'format/node_refusal.c', 'format/table.c', 'format/visible.c',
     'history/analysis.c', 'history/event_stream.c', 'history/event_text.c', 'history/events.c',
     'history/filter_changes.c', 'history/forecast.c', 'history/life.c', 'history/node_events.c', 'history/settings.c',
     'history/trail.c', 'history/why.c', 'history/why_json.c',

@@ -73,5 +73,7 @@ void job_put_mail_types(const Mu__JobSpec *spec, bool json, struct mu_buf *out);
 
 /* Whether scontrol prints NumNodes as MIN-MAX. */
 bool job_shows_node_range(const Mu__JobRow *job);
+/* job_put_tres_allocated with only the types of GRES in TRACKED (cli_tracked_tres). */
+void job_put_tracked_allocated(const Mu__JobRow *job, const char *tracked, struct mu_buf *out);
 
 #endif

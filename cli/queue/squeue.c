@@ -59,7 +59,7 @@ struct squeue {
 	bool not_mine;
 	bool hide_stopped, hide_unstopped; /* -t names only one kind of running jobs */
 	unsigned cell_flags;
-	const char *licenses, *reservation;
+	const char *licenses, *reservation, *tracked_tres;
 	struct sort_key sort[SORT_LETTERS_MAX];
 	size_t sorts;
 	struct cli_forecast *forecast; /* while jobs are listed; NULL: no column needs it */
@@ -333,6 +333,7 @@ static struct cli_cell cell_of(const struct squeue *q, const Mu__JobRow *j)
 				 .cluster = q->cli->conf.cluster,
 				 .arena = &q->cli->arena,
 				 .start = q->forecast ? cli_forecast_of(q->forecast, j->id) : NULL,
+				 .tracked_tres = q->tracked_tres,
 				 .flags = q->cell_flags};
 }
 
@@ -516,8 +517,10 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 	if (rc)
 		return rc;
 	choose_fields(q, &ask, &fields);
-	if (ask.n_job_field == 0) /* Only the TRES need the whole row. */
+	if (ask.n_job_field == 0) { /* Only the TRES need the whole row. */
 		cli_smallest_nodes(q->cli, &q->smallest_nodes);
+		q->tracked_tres = cli_tracked_tres(q->cli);
+	}
 	if (q->by_partition)
 		load_priorities(q);
 	rc = cli_query(q->cli, &ask, list_row, &l, err);
@@ -560,6 +563,8 @@ static int list_steps(struct squeue *q)
 	for (size_t i = 0; !rc && i < count; i++)
 		if (step_wanted(q, steps[i].job, steps[i].step) && wanted(q, steps[i].job))
 			steps[kept++] = steps[i];
+	if (q->json)
+		return cli_model_running_steps(q->cli, steps, kept);
 	squeue_print_steps(q->cli, &q->format, !cli_args_has(q->args, OPT_noheader), sort ? sort : "P,i", steps, kept);
 	return 0;
 }
@@ -577,6 +582,8 @@ static int list_json(struct squeue *q, struct mu_err *err)
 	for (size_t i = 0; !rc && i < count; i++)
 		if ((rows[kept] = cli_job_named(&q->cli->arena, rows[i], q->id, q->ids)) && wanted(q, rows[kept]))
 			kept++;
+	if (cli_args_has(q->args, OPT_only_job_state))
+		return cli_model_job_states(q->cli, (Mu__JobRow **)rows, kept);
 	return cli_model_jobs(q->cli, (Mu__JobRow **)rows, kept);
 }
 

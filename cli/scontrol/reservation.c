@@ -166,8 +166,6 @@ static void put_json(struct mu_json *j, const struct cli *c, const Mu__Reservati
 {
 	struct mu_arena arena = {0};
 	uint32_t n, cores, cpus;
-	size_t words;
-	char **flags = cli_split(&arena, flags_of(&arena, r), &words);
 
 	sizes(r, nodes, node_count, &n, &cores, &cpus);
 	json_object(j, NULL);
@@ -190,7 +188,9 @@ static void put_json(struct mu_json *j, const struct cli *c, const Mu__Reservati
 	json_text(j, "features", r->features);
 	json_text(j, "licenses", r->licenses);
 	json_text(j, "burst_buffer", "");
-	texts(j, "flags", flags, words);
+	cli_model_enum(j, c, "flags", flags_of(&arena, r));
+	json_number(j, "max_start_delay", r->max_start_delay_sec);
+	some(j, "watts", 0);
 	json_object(j, "purge_completed");
 	json_triple(j, "time", r->purge_sec != 0, false, r->purge_sec);
 	json_object_end(j);

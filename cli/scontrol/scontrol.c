@@ -68,7 +68,7 @@ static int read_config(struct cli *c, Mu__ReconfigureAsk *ret, struct mu_err *er
 {
 	const char *path;
 
-	if (cli_conf_find(&c->arena, &path, err) || conf_files_is_cached(path))
+	if (!c->host || cli_conf_find(&c->arena, &path, err) || conf_files_is_cached(path))
 		return read_controller_config(c, ret, err);
 	return conf_files_read(path, note, c, &c->arena, ret, err);
 }
@@ -125,10 +125,10 @@ static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 	struct mu_err err = {0};
 	const char *path;
 
-	if (cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
+	if (!c->host || cli_conf_find(&c->arena, &path, &err) || conf_files_is_cached(path))
 		return;
 	const struct passwd *user = nss_user(mu_conf_SlurmUser(config), &c->arena);
-	if (c->host && user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
+	if (user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
 	    c->host->filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
 		cli_warning(c, "job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "
 			   "that it has loaded, and refuses all jobs if it has none", err.text);

@@ -58,11 +58,11 @@ static void put_nodes(struct record *r, const char *label, Mu__AllocNode *const 
 	}
 }
 
-static void show_job(const struct scontrol *s, const Mu__JobRow *job)
+static void show_job(const struct scontrol *s, const Mu__JobRow *job, const char *tracked_tres)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
 	const struct cli_cell cell = {
-	    .job = job, .cluster = s->cli->conf.cluster, .now_usec = s->cli->now_usec};
+	    .job = job, .cluster = s->cli->conf.cluster, .now_usec = s->cli->now_usec, .tracked_tres = tracked_tres};
 	unsigned applies = (s->details ? DETAILS : 0) | (cli_job_spec(job)->batch ? BATCH : 0) | EACH_NODE;
 	struct record r = {.oneline = s->oneline};
 
@@ -86,6 +86,16 @@ static void show_job(const struct scontrol *s, const Mu__JobRow *job)
 	line(&r);
 	end_record(&r);
 	print_record(s->cli, &r);
+}
+
+static bool has_gres(const Mu__JobRow *job)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+	bool found = spec->n_gres || spec->n_gres_job || spec->n_gres_task;
+
+	for (size_t i = 0; i < job->n_alloc && !found; i++)
+		found = job->alloc[i]->n_gres;
+	return found;
 }
 
 static bool all_found(const struct cli_job_id *id, size_t ids, Mu__JobRow *const *rows, size_t count)
@@ -140,7 +150,9 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	if (s->history || s->trail)
 		return show_history(s, id, ids);
 	if (scontrol_load_jobs(s, id, ids, &rows, &n, &err)) {
-		if (err.code != MU_EJOBID || ids != 1 || !id->has_task || s->json ||
+		if (err.code == MU_EJOBID && s->json)
+			return cli_model_jobs(s->cli, NULL, 0);
+		if (err.code != MU_EJOBID || ids != 1 || !id->has_task ||
 		    scontrol_load_jobs(s, &(struct cli_job_id){.job = id->job}, 1, &rows, &n, &err))
 			return show_load_error(s, "jobs", &err);
 		fprintf(s->cli->out, "Job %s not found\n",
@@ -151,8 +163,13 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	if (s->json)
 		return cli_model_jobs(s->cli, rows, n);
 	cli_jobs_derive(s->cli, rows, n, s->details);
-	for (size_t i = 0; i < n; i++)
-		show_job(s, rows[i]);
+	const char *tracked_tres = NULL;
+
+	for (size_t i = 0; i < n; i++) {
+		if (!tracked_tres && has_gres(rows[i]))
+			tracked_tres = cli_tracked_tres(s->cli);
+		show_job(s, rows[i], tracked_tres);
+	}
 	if (!n && !ids && !s->cli->quiet)
 		fprintf(s->cli->out, "No jobs in the system\n");
 	return all_found(id, ids, rows, n) ? 0 : unknown_job(s->cli);

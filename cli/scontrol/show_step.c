@@ -117,19 +117,15 @@ int scontrol_show_steps(struct scontrol *s, char **words, size_t count)
 	query.has_skip_hidden = query.skip_hidden = !s->all && !ids;
 	if (cli_steps_load(s->cli, &query, id, ids, &steps, &n, &err))
 		return load_error(s->cli, count ? words[0] : "", &err);
-	if (s->json)
-		cli_model_list(s->cli, "steps");
 	for (size_t i = 0; i < n; i++) {
 		if (!is_named(&steps[i], id, ids))
 			continue;
-		shown++;
-		if (s->json)
-			cli_model_step(cli_model_list(s->cli, "steps"), steps[i].step);
-		else
+		steps[shown++] = steps[i];
+		if (!s->json)
 			show_step(s, &steps[i]);
 	}
 	if (s->json)
-		cli_model_list_end(s->cli, 0);
+		cli_model_running_steps(s->cli, steps, shown);
 	else if (!shown && ids && !s->cli->quiet)
 		fprintf(s->cli->out, "Job step %s not found\n", words[0]);
 	else if (!shown && !s->cli->quiet)
