@@ -36,8 +36,7 @@ struct sch_sim {
 	uint32_t act_count;
 	struct moment *heap;
 	size_t heap_count, heap_cap;
-	uint32_t *by_id; /* index + 1 of the job with the id FIRST_ID + i */
-	uint32_t first_id, id_cap;
+	struct mu_map by_id; /* index + 1 of the latest job with each ID */
 	struct mu_map numbers; /* of a recorded workload: number -> 1 + index */
 	const struct sch_sim_watch *watch;
 	const struct sch_sim_tap *tap;
@@ -182,24 +181,12 @@ int sch_sim_event(struct sch_sim *s, const Mu__Event *event, struct mu_err *err)
 
 static uint32_t index_of(const struct sch_sim *s, uint32_t id)
 {
-	return id >= s->first_id && id - s->first_id < s->id_cap ? s->by_id[id - s->first_id] : 0;
+	return (uint32_t)(uintptr_t)mu_map_get_u64(&s->by_id, id);
 }
 
 static void know_id(struct sch_sim *s, uint32_t id, uint32_t job)
 {
-	if (!s->id_cap)
-		s->first_id = id;
-	if (id < s->first_id)
-		return;
-	if (id - s->first_id >= s->id_cap) {
-		uint32_t cap = 2 * (id - s->first_id) + 1024;
-		s->by_id = realloc(s->by_id, cap * sizeof(s->by_id[0]));
-		if (!s->by_id)
-			abort();
-		memset(s->by_id + s->id_cap, 0, (cap - s->id_cap) * sizeof(s->by_id[0]));
-		s->id_cap = cap;
-	}
-	s->by_id[id - s->first_id] = job + 1;
+	mu_map_put_u64(&s->by_id, id, (void *)((uintptr_t)job + 1));
 }
 
 /* The place of task TASK of J's array in the workload, plus 1; 0: none. J may be a job of its own. */
@@ -386,6 +373,9 @@ static int submit(struct sch_sim *s, uint32_t index, struct mu_err *err)
 	}
 	mine->id = mine->family = v.job;
 	know_id(s, v.job, index);
+	for (uint32_t i = index; i == index || i < index + mine->tasks; i++) /* The workload may reuse numbers. */
+		if (s->job[i].number)
+			mu_map_put_u64(&s->numbers, s->job[i].number, (void *)((uintptr_t)i + 1));
 	if (mine->cancel_usec)
 		push(s, s->now_usec + mine->cancel_usec, index, CANCEL);
 	return 0;
@@ -650,7 +640,7 @@ struct sch_sim *sch_sim_free(struct sch_sim *s)
 	mu_map_clear(&s->numbers);
 	free(s->part_end);
 	free(s->heap);
-	free(s->by_id);
+	mu_map_clear(&s->by_id);
 	free(s->live);
 	free(s);
 	return NULL;

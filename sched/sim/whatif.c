@@ -163,10 +163,12 @@ static int fold_decided(struct sch_whatif *w, const Mu__Event *e, uint64_t pos, 
 static void know_ids(struct sch_whatif *w, uint32_t real, const struct sch_verdict *other, size_t count)
 {
 	uint32_t id = other->code ? 0 : other->job;
-	for (size_t k = 0; k < count && id != real; k++) {
+	uint64_t offset = sch__job(w->a, real) ? sch__job(w->a, real)->id_offset : 0;
+	bool wrapped = w->a->cluster->id_cycle || w->b->cluster->id_cycle;
+	for (size_t k = 0; k < count && (id != real || wrapped); k++) {
 		mu_map_put_u64(&w->ids, real + k, (void *)((uintptr_t)(id ? id + k : 0) + 1));
 		if (id)
-			mu_map_put_u64(&w->backs, id + k, (void *)(uintptr_t)(real + k));
+			mu_map_put_u64(&w->backs, id + k, (void *)(uintptr_t)(offset << 32 | (real + k)));
 	}
 }
 

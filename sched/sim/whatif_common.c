@@ -21,7 +21,7 @@ static struct whatif_tale *tale(struct sch_whatif *w, const struct sch_job *j, b
 	uint32_t family = sch__job_family(j);
 	const void *back = other ? mu_map_get_u64(&w->backs, family) : NULL;
 	family = back ? (uint32_t)(uintptr_t)back : family;
-	mu_put_be32(key, family);
+	mu_put_be32(key, family + (back ? (uint32_t)((uintptr_t)back >> 32) : j->id_offset));
 	mu_put_be32(key + 4, place);
 	struct whatif_tale *t = mu_map_get(&w->tales, key, sizeof(key));
 	if (t)

@@ -31,6 +31,7 @@ struct whatif_attempt {
 struct whatif_tale {
 	struct sch_whatif_job job;
 	struct whatif_attempt *attempt, **tail;
+	uint32_t run_base; /* of the real job */
 	bool in_period;
 	bool whole; /* stands for the tasks of an array that wait, not for a job */
 	/* Where it stands, in both: the attempt that runs (0: none), its CPUs. */
@@ -78,7 +79,7 @@ struct sch_whatif {
 	struct mu_map said;  /* be64 pos, be32 n, be32 job -> attempt that a person spoke to */
 	struct mu_map
 	    ids; /* of a submission: real id -> 1 + the one in the other history, where they differ */
-	struct mu_map backs; /* and back */
+	struct mu_map backs; /* and back, with the real job's id_offset in the upper half */
 	struct mu_map names; /* texts that jobs share */
 	struct whatif_slice *slices;
 	size_t slice_count, slice_cap, slice_at;

@@ -26,6 +26,7 @@ static void attempt_began(struct sch_whatif *w, const struct sch_job *j)
 	struct whatif_tale *t = whatif__tale(w, j, false);
 	struct whatif_attempt *a = mu_arena_alloc(&w->keep, sizeof(*a));
 	a->number = j->attempt;
+	t->run_base = j->run_base;
 	a->start_usec = j->start_usec;
 	a->node_count = j->run->alloc_count;
 	a->node = mu_arena_alloc(&w->keep, (a->node_count + 1) * sizeof(a->node[0]));

@@ -45,6 +45,12 @@ static struct whatif_due pop(struct sch_whatif *w)
 
 /* ---- an attempt begins ---- */
 
+/* The number that J's run ATTEMPT has in the real history. */
+static uint32_t real_attempt(const struct whatif_tale *t, const struct sch_job *j, uint32_t attempt)
+{
+	return attempt ? attempt - j->run_base + t->run_base : 0;
+}
+
 static bool as_it_was(const struct whatif_attempt *a, const struct sch_job *j)
 {
 	bool same = a && a->start_usec == j->start_usec && a->node_count == j->run->alloc_count;
@@ -69,7 +75,7 @@ static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_atte
 	struct whatif_due due = {.tale = t, .generation = t->generation, .attempt = j->attempt, .of = of};
 	int64_t since_usec = sch__run_since(j);
 	whatif__hear_out(w, t);
-	due.of = of = of ? of : whatif__attempt(t, j->attempt);
+	due.of = of = of ? of : whatif__attempt(t, real_attempt(t, j, j->attempt));
 	w->f.moved += !anew;
 	if (of && of->run_usec) {
 		for (const struct whatif_said *s = of->said; s; s = s->next) {
@@ -106,9 +112,9 @@ static bool goes_on(const struct sch_whatif *w, const struct whatif_attempt *a)
 static void began(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j)
 {
 	t->generation++;
-	if (!as_it_was(whatif__attempt(t, j->attempt), j) || w->change->alive)
+	if (!as_it_was(whatif__attempt(t, real_attempt(t, j, j->attempt)), j) || w->change->alive)
 		whatif__hear_out(w, t); /* It may begin at this very moment. */
-	struct whatif_attempt *of = whatif__attempt(t, j->attempt);
+	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
 	if (as_it_was(of, j) && !goes_on(w, of)) {
 		of->told = WHATIF_SAME;
 		return;
@@ -121,7 +127,7 @@ static void began(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 /* The core itself ended it, as it did not do in reality at that moment: its nodes obey at once. */
 static void left(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j)
 {
-	struct whatif_attempt *of = whatif__attempt(t, j->attempt);
+	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
 	if (t == w->firing || !j->run ||
 	    (of && of->told == WHATIF_SAME && !t->real.attempt &&
 	     t->job.real.end_usec == t->job.other.end_usec))
@@ -168,7 +174,7 @@ static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 {
 	struct whatif_now *now = other ? &t->other : &t->real;
 	struct sch_whatif_side *side = other ? &w->f.other : &w->f.real;
-	struct whatif_attempt *of = whatif__attempt(t, j->attempt);
+	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
 	if (now->still == (j->state == JOB_SUSPENDED))
 		return;
 	count_run(w, now, side);
@@ -281,7 +287,7 @@ void whatif__under_way(struct sch_whatif *w)
 		struct whatif_tale *t = j->tasks || (j->state != JOB_RUNNING && j->state != JOB_SUSPENDED)
 					    ? NULL
 					    : whatif__tale(w, j, true);
-		struct whatif_attempt *of = t ? whatif__attempt(t, j->attempt) : NULL;
+		struct whatif_attempt *of = t ? whatif__attempt(t, real_attempt(t, j, j->attempt)) : NULL;
 		if (of && w->change->alive)
 			whatif__hear_out(w, t);
 		if (of && goes_on(w, of)) {
@@ -427,12 +433,13 @@ void whatif__after_pauses(struct sch_whatif *w)
 	struct whatif_tale *t = w->paused;
 	for (w->paused = NULL; t; t = t->next_paused) {
 		const struct sch_job *j = job_of(w, t);
-		struct whatif_attempt *of = whatif__attempt(t, t->other.attempt);
+		uint32_t attempt = j ? real_attempt(t, j, t->other.attempt) : 0;
+		struct whatif_attempt *of = whatif__attempt(t, attempt);
 		t->paused = false;
 		if (!j || !j->run || !of || of->told != WHATIF_SAME)
 			continue;
 		bool spared = !t->real.attempt;
-		if (!spared && (t->real.attempt != t->other.attempt || t->real.still == t->other.still))
+		if (!spared && (t->real.attempt != attempt || t->real.still == t->other.still))
 			continue;
 		of->told = WHATIF_MOVED;
 		t->generation++;

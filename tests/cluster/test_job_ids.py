@@ -1,4 +1,5 @@
 """Job IDs that wrap at MaxJobId: every command tells the jobs that share an ID apart."""
+import json
 import os
 
 from harness import USER, check, equal, test, wait_until
@@ -47,3 +48,10 @@ def test_job_ids_wrap(t):
     equal(c.sbatch("-J", "new-array", "-d", "afterok:10", "-a", "1-4", "-W", "--wrap", "true"), 14, "the array's ID")
     equal(sacct(c, "-Xj14", "-ojobid,jobidraw"), ["14_1|15", "14_2|10", "14_3|12", "14_4|14"], "its tasks")
     equal(sacct(c, "-DXj10", "-ojobname"), ["first", "second", "new-array"], "three jobs")
+
+    def what_if(*words):
+        return json.loads(c.run("muster", "whatif", "--from", "@1", "--json", *words).ok().out)
+
+    same, other = what_if(), what_if("--set", "MaxJobId=1000")
+    equal((same["moved"], other["moved"]), (0, 0), "the runs that move in a what-if, with and without the wrap")
+    print(same, other)

@@ -14,7 +14,7 @@
 #include "tests/sched/make.h"
 #include "tests/size.h"
 
-enum { EVENTS = 160, NODES_MAX = 6, FIRST_POWER_SEED = 1000000 };
+enum { EVENTS = 160, NODES_MAX = 6, FIRST_POWER_SEED = 1000000, FIRST_WRAP_SEED = 2000000, WRAP_IDS = 8 };
 struct world {
 	struct harness h;
 	struct mu_seed seed;
@@ -27,6 +27,7 @@ struct world {
 	bool shrinks;  /* jobs that run give nodes back */
 	bool accounts; /* they and their limits come and go; jobs outlive nodes */
 	bool power;    /* nodes are powered down and rebooted */
+	bool wraps;    /* there are only WRAP_IDS job IDs */
 };
 
 static char *node_name(struct world *w)
@@ -41,7 +42,7 @@ static char *part_name(struct world *w)
 
 static uint32_t job_id(struct world *w)
 {
-	uint32_t next = sch_cluster(w->h.st)->next_job_id;
+	uint32_t next = w->wraps ? WRAP_IDS : sch_cluster(w->h.st)->next_job_id;
 	uint32_t span = next > 12 && chance(w, 80) ? 12 : next + 2;
 	return next + 1 - below(w, span);
 }
@@ -169,6 +170,10 @@ static Mu__Config *random_config(struct world *w)
 	SET(c, requeue_needs_fence, chance(w, 20));
 	SET(c, job_requeue, chance(w, 80));
 	SET(c, max_job_count, 60);
+	if (w->wraps) {
+		SET(c, max_job_id, WRAP_IDS);
+		c->min_job_age_sec /= 25;
+	}
 	c->select_type_parameters = (char *)select[below(w, 6)];
 	c->enforce_part_limits = (char *)enforce[below(w, 3)];
 	if (chance(w, 50))
@@ -782,6 +787,7 @@ static void open_world(struct world *w, uint64_t seed)
 	w->shrinks = seed % 2;
 	w->accounts = seed % 5 == 1;
 	w->power = seed >= FIRST_POWER_SEED;
+	w->wraps = seed >= FIRST_WRAP_SEED;
 	w->config = random_config(w);
 	Mu__Event *e = blank(w);
 	founding(w, e);
@@ -802,7 +808,7 @@ static void open_world(struct world *w, uint64_t seed)
 static bool comes_to_rest(struct world *w)
 {
 	struct sch_counts c;
-	uint32_t last = sch_cluster(w->h.st)->next_job_id;
+	uint32_t last = w->wraps ? WRAP_IDS + 1 : sch_cluster(w->h.st)->next_job_id;
 	for (uint32_t id = 1; id < last; id++) {
 		Mu__Event *e = blank(w);
 		e->request = NULL; /* A chance repetition would be answered, not done. */
