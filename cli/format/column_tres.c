@@ -88,7 +88,7 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 	uint64_t mib = mu_job_mem_mib(&j, held), billing = j.billing || j.start_pos ? j.billing : j.cpus_total;
 
 	mu_job_gres(&j, held, &arena, &devices);
-	put_gres(&devices, tracked, MU_TRES_BY_ID, &gres);
+	put_gres(&devices, tracked, acct ? MU_TRES_BY_NAME : MU_TRES_BY_ID, &gres);
 	mu_buf_str(&mem, mib ? ",mem=" : "");
 	if (mib)
 		cli_put_mem(acct ? acct : &(struct cli_cell){0}, &mem, mib);
@@ -124,7 +124,7 @@ void cli_step_tres(const struct cli_cell *acct, struct mu_buf *out)
 			mu_tres_add(&devices, &arena, mu_arena_printf(&arena, "gres/%s:%s", g->name, g->type), g->count);
 	}
 	mu_buf_printf(out, "cpu=%u", step->cpus);
-	put_gres(&devices, acct->tracked_tres ? acct->tracked_tres : "", MU_TRES_BY_ID, out);
+	put_gres(&devices, acct->tracked_tres ? acct->tracked_tres : "", MU_TRES_BY_NAME, out);
 	if (step->mem_mib) {
 		mu_buf_str(out, ",mem=");
 		cli_put_mem(acct, out, step->mem_mib);

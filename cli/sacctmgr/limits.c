@@ -76,8 +76,8 @@ void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out)
 		char memory[24];
 
 		for (size_t i = 0; i < n; i++)
-			if ((!last || strcmp(v[i]->name, last) > 0) &&
-			    (best == n || strcmp(v[i]->name, v[best]->name) <= 0))
+			if ((!last || mu_tres_name_order(v[i]->name, last) > 0) &&
+			    (best == n || mu_tres_name_order(v[i]->name, v[best]->name) <= 0))
 				best = i;
 		if (best == n)
 			return;

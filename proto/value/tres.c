@@ -45,10 +45,17 @@ static int rank(const char *name)
 	return 99;
 }
 
+int mu_tres_name_order(const char *a, const char *b)
+{
+	for (; *a && *a == *b; a++)
+		b++;
+	return (*a ? (unsigned char)*a : '=') - (*b ? (unsigned char)*b : '=');
+}
+
 /* Which of A and B (places in the list) is printed first. */
 static int before(const struct mu_tres *tres, size_t a, size_t b, enum mu_tres_order order)
 {
-	int c = order == MU_TRES_BY_NAME ? strcmp(tres->item[a].name, tres->item[b].name)
+	int c = order == MU_TRES_BY_NAME ? mu_tres_name_order(tres->item[a].name, tres->item[b].name)
 					 : rank(tres->item[a].name) - rank(tres->item[b].name);
 	return c ? c < 0 : a < b;
 }

@@ -28,6 +28,9 @@ enum mu_tres_order {
 void mu_tres_add(struct mu_tres *tres, struct mu_arena *arena, const char *name, uint64_t n);
 uint64_t mu_tres_get(const struct mu_tres *tres, const char *name); /* 0 when it is not there */
 
+/* Compares as Slurm sorts NAME=COUNT, which puts gres/gpu:a100 before gres/gpu. */
+int mu_tres_name_order(const char *a, const char *b);
+
 /* Appends the text; memory in the largest unit that keeps it whole, unless NOCONVERT. */
 void mu_tres_print(const struct mu_tres *tres, enum mu_tres_order order, int noconvert, struct mu_buf *out);
 

@@ -159,24 +159,14 @@ static uint32_t running(const struct sch_spot *s, const struct sch_tally *more)
 	return (s->tally ? s->tally->jobs : 0) + (more ? more->jobs : 0);
 }
 
-/* Whether the job's UsageFactor applies before it starts. A factor below 1 never makes it count for more than it will. */
-static bool counts_usage_factor(const struct asked *q)
-{
-	bool safe = sch__qos_flag(q->qos, QOS_UsageFactorSafe);
-	if (!q->qos || !q->qos->row->has_usage_factor_milli)
-		return false;
-	if (!sch__since(q->st, SCH_LEVEL_ACCOUNTING))
-		return safe && q->st->accounts.policy.safe;
-	return safe || q->qos->row->usage_factor_milli < 1000;
-}
-
 /* What runs in the group may still use, and the job with it, in seconds of the resource. */
 static __int128 ahead(const struct asked *q, const struct sch_spot *s, const struct sch_tally *more,
 		      uint32_t tres)
 {
 	int64_t now = q->st->cluster->limits_usec;
 	__int128 own = (__int128)q->d->v[tres] * seconds(q);
-	if (counts_usage_factor(q))
+	if (sch__qos_flag(q->qos, QOS_UsageFactorSafe) && q->qos->row->has_usage_factor_milli &&
+	    (q->st->accounts.policy.safe || sch__since(q->st, SCH_LEVEL_ACCOUNTING)))
 		own = mu_fixed_muldiv(own < UINT64_MAX ? (uint64_t)own : UINT64_MAX,
 				      q->qos->row->usage_factor_milli, 1000);
 	return own + sch__tally_ahead(s->tally, tres, now) + sch__tally_ahead(more, tres, now);
@@ -843,6 +833,9 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 		w->qos = default_qos(assoc, allowed);
 	else
 		w->qos = sch__qos_name(st, spec->qos);
+	if (strchr(w->qos, ',') && p->associations && sch__since(st, SCH_LEVEL_ACCOUNTING))
+		return mu_fail(err, MU_EQOS, "%s: a list of QOS is not supported; choose one of %.200s",
+			       mu_strerror(MU_EQOS), w->qos);
 	if (spec->qos && *spec->qos && p->associations && !sch__qos(st, w->qos))
 		return sch__refuse(err, MU_EQOS);
 	if (p->qos && allowed && !listed(allowed->row->qos, allowed->row->n_qos, w->qos))
