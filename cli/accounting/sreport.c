@@ -356,7 +356,7 @@ static int read_format(struct sreport *s, struct mu_err *err)
 			mu_buf_str(&text, ",wckey");
 		for (size_t i = 0; i <= borders; i++)
 			mu_buf_printf(&text, ",size%zu", i);
-		mu_buf_str(&text, ",share");
+		mu_buf_str(&text, ",totalcount,share");
 	} else if (named && s->kind != K_RESERVATION) {
 		const char *amounts = strstr(s->format_text, s->kind == K_CLUSTER ? ",allocated" : ",used");
 		const char *energy = strstr(amounts, ",energy");

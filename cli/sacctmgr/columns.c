@@ -205,13 +205,13 @@ GET(rgt)
 		mu_buf_printf(out, "%u", c->assoc->rgt);
 }
 
-static void put_lineage(const struct mgr_assoc *a, struct mu_buf *out)
+void mgr_lineage(const struct mgr_assoc *a, struct mu_buf *out)
 {
 	if (!a->parent) {
 		text(out, "/");
 		return;
 	}
-	put_lineage(a->parent, out);
+	mgr_lineage(a->parent, out);
 	if (a->row->user)
 		mu_buf_printf(out, "0-%s/", a->row->user);
 	if (!a->row->user || a->row->partition)
@@ -220,7 +220,7 @@ static void put_lineage(const struct mgr_assoc *a, struct mu_buf *out)
 GET(lineage)
 {
 	if (c->assoc)
-		put_lineage(c->assoc, out);
+		mgr_lineage(c->assoc, out);
 }
 GET(parent)
 {

@@ -60,4 +60,7 @@ struct cli_mgr_cell {
 int mgr_format(struct mgr *m, enum mgr_entity e, const char *text, struct cli_format *ret,
 	       struct mu_err *err);
 
+/* Appends the path of A in the tree, such as "/lab/0-alice/". */
+void mgr_lineage(const struct mgr_assoc *a, struct mu_buf *out);
+
 #endif

@@ -129,7 +129,7 @@ static const struct {
     [MGR_TRES] = {F_NAME, BIT(TYPE) | BIT(ID), 0, 0},
     [MGR_USER] = {F_USER, AMONG | OF_USER | BIT(WCKEY), OF_ASSOC | OF_USER | BIT(NEW_NAME),
 		  PLACE | BIT(WCKEY)},
-    [MGR_WCKEY] = {F_WCKEY, BIT(USER) | BIT(ID), 0, 0},
+    [MGR_WCKEY] = {F_WCKEY, BIT(ONLY_DEFAULTS) | BIT(USER) | BIT(ID), 0, 0},
 };
 
 static field_set taken(enum mgr_entity e, enum verb v, bool set)

@@ -12,8 +12,8 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/client/statistics.h"
-#include "cli/format/model.h"
 #include "cli/sacctmgr/sacctmgr.h"
+#include "cli/sacctmgr/sacctmgr_json.h"
 #include "proto/config/keys.h"
 #include "proto/schema/version.h"
 

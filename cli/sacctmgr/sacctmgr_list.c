@@ -174,6 +174,8 @@ static void list_wckeys(struct listing *l)
 			const Mu__Wckey *key = member->wckey[k];
 			struct cli_mgr_cell cell = {.cluster = c, .text = {[T_NAME] = key->name, [T_USER] = member->user}};
 
+			if (mgr_has(m, F_ONLY_DEFAULTS) && (!member->default_wckey || strcmp(member->default_wckey, key->name) != 0))
+				continue;
 			cell.text[T_ID] = number(m, key->id);
 			if (mgr_listed(m, F_CLUSTER, c->name) && mgr_listed(m, F_USER, member->user) &&
 			    mgr_listed(m, F_WCKEY, key->name) && mgr_id_wanted(m, F_ID, key->id))
@@ -476,8 +478,8 @@ int mgr_list(struct mgr *m, enum mgr_entity e)
 {
 	/* What has no data model of its own is written line by line. */
 	static const char *const lines[MGR_WCKEY + 1] = {
-	    [MGR_EVENT] = "events",	  [MGR_TRANSACTION] = "transactions", [MGR_TRES] = "TRES",
-	    [MGR_RUNAWAY] = "jobs",	  [MGR_STATS] = "statistics",	      [MGR_RESERVATION] = "reservations",
+	    [MGR_EVENT] = "events",	  [MGR_TRANSACTION] = "transactions",
+	    [MGR_RUNAWAY] = "jobs",	      [MGR_RESERVATION] = "reservations",
 	    [MGR_RESOURCE] = "resources", [MGR_FEDERATION] = "federations"};
 
 	e = e == MGR_COORDINATOR ? MGR_USER : e;

@@ -101,12 +101,20 @@ uint32_t sch__job_ids_seek(struct sch_state *st, uint32_t count)
 	return id;
 }
 
+/* An array's next task needs an ID, so the last free one matters to the scheduler. */
+static void wake_arrays(struct sch_state *st)
+{
+	if (may_wrap(st) && st->arrays.count && free_in_range(st) <= 1)
+		sch__wake(st);
+}
+
 void sch__job_id_take(struct sch_state *st, struct sch_job *j)
 {
 	Mu__ClusterRow *c = st->cluster;
 
 	j->id = sch__job_ids_seek(st, 1);
 	c->next_job_id++;
+	wake_arrays(st);
 	j->run_base = c->run_base;
 	j->id_pos = c->id_cycle ? c->entries + 1 : 0;
 	if (j->array)
@@ -121,8 +129,7 @@ void sch__job_id_release(struct sch_state *st, const struct sch_job *j)
 	uint32_t resizes = j->run ? j->run->resizes : 0;
 	uint32_t above = j->run_base + MAX(j->restarts, resizes) + 1;
 
-	if (may_wrap(st) && st->arrays.count && free_in_range(st) <= 0)
-		sch__wake(st); /* An array may wait for an ID. */
+	wake_arrays(st);
 	if (!c->id_cycle)
 		return;
 	above = MAX(above, j->attempt);
