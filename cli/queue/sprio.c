@@ -164,7 +164,7 @@ static const char *default_format(struct cli *c, const struct cli_args *args, co
 	mu_buf_str(&text, norm ? " %10y" : " %.10Y %.10S");
 	for (size_t i = 0; i < sizeof factors / sizeof *factors; i++) {
 		if (all && i + 1 == sizeof factors / sizeof *factors)
-			mu_buf_str(&text, " %.10n");
+			mu_buf_str(&text, norm ? " %10n" : " %.10n");
 		if (all || mu_conf_number(conf, factors[i].weight))
 			mu_buf_str(&text, norm ? factors[i].factor : factors[i].points);
 	}

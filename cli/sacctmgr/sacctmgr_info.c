@@ -125,16 +125,8 @@ int mgr_show_stats(struct mgr *m)
 		cli_error(m->cli, "%s", err.code ? err.text : "Unexpected reply type from the controller");
 		return 1;
 	}
-	if (m->model) {
-		for (size_t i = 0; i < reply->diag->n_metric; i++) {
-			json_object(m->model, NULL);
-			json_text(m->model, "name", reply->diag->metric[i]->name);
-			json_text(m->model, "labels", reply->diag->metric[i]->labels);
-			json_real(m->model, "value", reply->diag->metric[i]->value);
-			json_object_end(m->model);
-		}
-		return 0;
-	}
+	if (cli_model_wanted(m->args))
+		return mgr_json_stats(m, reply->diag);
 	fprintf(m->cli->out, "*******************************************************************\n");
 	put_time(m, "sacctmgr show stats output at", cli_now_usec());
 	for (size_t i = 0; i < reply->diag->n_metric; i++)
