@@ -142,7 +142,7 @@ static const char *node_word(uint32_t base, uint32_t flags, bool compact)
 		return compact ? "boot" : "reboot";
 	if (flags & NODE_FLAG_INVALID_REG)
 		return "inval";
-	if (base == NODE_FUTURE || (base == NODE_DOWN && !(flags & NODE_FLAG_DRAIN)))
+	if (base == NODE_FUTURE || (base == NODE_DOWN && !(flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))))
 		return base_word(base, compact);
 	if (flags & NODE_FLAG_FAIL)
 		return busy ? (compact ? "failg" : "failing") : "fail";
@@ -166,6 +166,8 @@ void mu_node_state_print(uint32_t base, uint32_t flags, uint32_t cpus_alloc, uin
 {
 	const char *word = node_word(shown_base(base, cpus_alloc, cpus_total), flags, compact);
 	char suffix = 0;
+	if (flags & NODE_FLAG_FAIL) /* Slurm shows no power state beside it. */
+		flags &= ~(uint32_t)(NODE_FLAG_POWERING_UP | NODE_FLAG_POWERING_DOWN | NODE_FLAG_POWERED_DOWN);
 	/* One suffix at most, in this order. */
 	if (flags & NODE_FLAG_REBOOT_ISSUED)
 		suffix = '^';
@@ -188,6 +190,16 @@ void mu_node_state_print(uint32_t base, uint32_t flags, uint32_t cpus_alloc, uin
 	snprintf(out, 64, "%s%.1s", word, &suffix);
 }
 
+static size_t append_flags(uint32_t flags, char *out, size_t len)
+{
+#define MU_NODE_FLAG(name, bit, suffix, flag_word) \
+	if (flags & NODE_FLAG_##name && len < 128) \
+		len += (size_t)snprintf(out + len, 128 - len, "+%s", flag_word);
+#include "proto/value/states.def"
+#undef MU_NODE_FLAG
+	return len;
+}
+
 void mu_node_state_scontrol(uint32_t base, uint32_t flags, uint32_t cpus_alloc, uint32_t cpus_total,
 			    char *out)
 {
@@ -198,9 +210,11 @@ void mu_node_state_scontrol(uint32_t base, uint32_t flags, uint32_t cpus_alloc, 
 	out[len] = 0;
 	if (flags & NODE_FLAG_POWERING_UP)
 		flags |= NODE_FLAG_NO_RESPOND;
-#define MU_NODE_FLAG(name, bit, suffix, flag_word) \
-	if (flags & NODE_FLAG_##name && len < 128) \
-		len += (size_t)snprintf(out + len, 128 - len, "+%s", flag_word);
-#include "proto/value/states.def"
-#undef MU_NODE_FLAG
+	if (flags & NODE_FLAG_POWERING_DOWN) /* Slurm does not show a request that has to wait. */
+		flags &= ~(uint32_t)NODE_FLAG_POWER_UP;
+	/* Slurm lists these before the power states. */
+	const uint32_t first = NODE_FLAG_CLOUD | NODE_FLAG_DRAIN | NODE_FLAG_COMPLETING | NODE_FLAG_FAIL |
+			       NODE_FLAG_DYNAMIC_FUTURE | NODE_FLAG_DYNAMIC_NORM;
+	len = append_flags(flags & first, out, len);
+	append_flags(flags & ~first, out, len);
 }

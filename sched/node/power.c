@@ -117,6 +117,9 @@ static void start_suspend(struct review *r, struct sch_node *n)
 	struct sch_ev *ev = r->ev;
 	bool reset = n->row->power_marks & MU_POWER_FORCED ||
 		     mu_conf_SlurmctldParameters_idle_on_node_suspend(sch__conf(ev->st));
+	/* The reason of a request stays until the node is up again. */
+	bool keeps_reason = sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS) &&
+			    (n->row->flags & (NODE_FLAG_POWER_DOWN | NODE_FLAG_REBOOT)) == NODE_FLAG_POWER_DOWN;
 
 	assert(!sch__node_is_busy(n) && !(n->row->flags & NODE_FLAG_POWERING_DOWN));
 	if (!rate_allows(r, r->suspend_rate, &ev->st->cluster->suspend_window))
@@ -128,7 +131,10 @@ static void start_suspend(struct review *r, struct sch_node *n)
 	if (reset || n->row->base_state == NODE_UNKNOWN)
 		n->row->base_state = NODE_IDLE;
 	sch__power_enter(ev, n, NODE_FLAG_POWERING_DOWN);
-	sch__reboot_cancel(ev, n); /* It boots anyway when it is needed again. */
+	if (keeps_reason)
+		sch__power_undrain(n);
+	else
+		sch__reboot_cancel(ev, n); /* It boots anyway when it is needed again. */
 	sch__power_mark(n, 0, UINT32_MAX);
 	sch__power_run(ev, n, MU_POWER_RUN_SUSPEND);
 	sch__node_changed(ev->st, n);
@@ -379,6 +385,8 @@ void sch__power_registered(struct sch_ev *ev, struct sch_node *n, bool restarted
 		n->row->flags &= ~(uint32_t)NODE_FLAG_POWER_UP;
 		sch__power_enter(ev, n, 0);
 		sch__power_mark(n, 0, MU_POWER_RUN_RESUME | MU_POWER_SUSPEND_FAILED);
+		if (n->row->reason && sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS))
+			sch__node_settle_reason(ev, n);
 	}
 	if (flags != n->row->flags)
 		sch__node_changed(ev->st, n);

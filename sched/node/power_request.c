@@ -81,10 +81,17 @@ static void request_power_down(struct sch_ev *ev, struct sch_node *n, enum reque
 	n->row->flags &= ~(uint32_t)NODE_FLAG_POWER_UP;
 	if (n->row->flags & NODE_FLAG_POWERING_DOWN && request != DOWN_FORCE)
 		return;
+	bool replaces = sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS);
+
+	if (replaces && n->row->flags & NODE_FLAG_POWERING_DOWN) /* It starts again at once. */
+		sch__power_enter(ev, n, NODE_FLAG_POWERED_DOWN);
+	/* Cloud tools replace a drained node by powering it down, which ends the drain. */
+	if (replaces && n->row->flags & NODE_FLAG_DRAIN)
+		sch__power_mark(n, MU_POWER_DRAINED, 0);
 	n->row->flags |= NODE_FLAG_POWER_DOWN;
 	if (request != DOWN) {
 		sch__power_drain(n);
-		if (!n->row->reason)
+		if (!n->row->reason && !(replaces && request == DOWN_FORCE))
 			sch__node_set_reason(ev, n,
 					     request == DOWN_ASAP ? "POWER_DOWN_ASAP" : "POWER_DOWN_FORCE");
 	}
@@ -141,10 +148,27 @@ int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects
 	return mu_fail(&ev->err, 0, "%.200s", (const char *)list.data);
 }
 
+/* DRAIN and FAIL replace each other, and IDLE ends both. */
+static void clear_replaced_flags(struct sch_ev *ev, struct sch_node *n, const char *state)
+{
+	if (mu_list_has("FAIL,IDLE,UNDRAIN", state) && !(n->row->flags & NODE_FLAG_INVALID_REG)) {
+		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
+		sch__power_mark(n, 0, MU_POWER_DRAINED);
+	}
+	if (mu_list_has("DRAIN,IDLE", state))
+		n->row->flags &= ~(uint32_t)NODE_FLAG_FAIL;
+	if (mu_list_has("UNDRAIN", state))
+		sch__node_settle_reason(ev, n);
+}
+
 void sch__power_state_set(struct sch_ev *ev, struct sch_node *n, const char *state)
 {
 	if (!sch__since(ev->st, SCH_LEVEL_POWER) || !state || !*state)
 		return;
+	bool current = sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS);
+
+	if (current)
+		clear_replaced_flags(ev, n, state);
 	if (mu_list_has("DRAIN,UNDRAIN,RESUME", state))
 		sch__power_mark(n, 0, MU_POWER_DRAINED);
 	if (mu_list_has("DOWN", state) && n->row->flags & NODE_FLAG_REBOOT_ISSUED)
@@ -159,7 +183,7 @@ void sch__power_state_set(struct sch_ev *ev, struct sch_node *n, const char *sta
 		return;
 	if (n->row->flags & (NODE_FLAG_REBOOT | NODE_FLAG_REBOOT_ISSUED))
 		sch__reboot_cancel(ev, n);
-	if (n->row->flags & NODE_FLAG_POWERING_DOWN)
+	if (n->row->flags & NODE_FLAG_POWERING_DOWN && (!current || mu_list_has("RESUME", state)))
 		sch__power_finish_suspend(ev, n);
 	else if (n->row->power_usec && !(n->row->flags & MU_NODE_OFF))
 		SCH_SET(n->row, power_usec, ev->now);

@@ -166,7 +166,7 @@ def test_cloud_node_returns_with_a_new_key(t):
     c.run("scontrol", "power", "down", "n1").ok()
     s.wait_states("idle~")
     equal(c.run("sinfo", "-h", "-N", "-o", "%o %n").ok().out, "127.0.0.1 n1\n", "the same once it is off")
-    c.run("scontrol", "reboot", "n1").refused("n1: not rebooted")
+    check("Skipping reboot of nodes n1 " in c.run("scontrol", "reboot", "n1").ok().err, "a node that is off was rebooted")
     c.run("scontrol", "power", "up", "asap", "n1").refused("asap")
     c.run("scontrol", "update", "SuspendExcNodes+=n1").ok()
     check("SuspendExcNodes         = n1\n" in c.run("scontrol", "show", "config").ok().out, "show config lacks the exclusion")
