@@ -183,6 +183,8 @@ static const struct program {
     {MU_KEY_SuspendProgram, AS_CONTROLLER, false},
     {MU_KEY_ResumeProgram, AS_CONTROLLER, false},
     {MU_KEY_ResumeFailProgram, AS_CONTROLLER, false},
+    {MU_KEY_ResvProlog, AS_CONTROLLER, false},
+    {MU_KEY_ResvEpilog, AS_CONTROLLER, false},
 };
 
 /* The kernel reports a missing interpreter as if the script were missing. CRLF line ends cause that too. */

@@ -30,6 +30,7 @@
 #include "log/ctld/site/filter_pool.h"
 #include "log/ctld/site/jobcomp.h"
 #include "log/ctld/site/power.h"
+#include "log/ctld/site/reservations.h"
 #include "log/ctld/site/time_zone.h"
 #include "log/ctld/site/triggers.h"
 #include "log/ctld/storage/reclaim.h"
@@ -111,6 +112,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	}
 	sch_changes_reset(&c->changes);
 	c->passing = ctl_pass_begin(c, pos, entry, chain);
+	ctl_reservations_before_entry(c);
 	fold(c, pos, entry);
 	c->chain = *chain;
 	ctl_project_push(c, pos, entry, &c->changes);
@@ -118,6 +120,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 		ctl_pass_end_isolation(c); /* the disk is slow */
 	ctl_poll_changes(c, &c->changes);
 	ctl_triggers_committed(c, pos);
+	ctl_reservations_after_entry(c, entry->time_usec);
 	ctl_trace_entry(c, pos);
 	ctl_level_hold_committed(c);
 	ctl_node_keys_follow(c->st, &c->changes);
@@ -366,6 +369,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
 	ctl_triggers_housekeeping(c);
+	ctl_reservations_housekeeping(c);
 	ctl_level_housekeeping(c);
 	ctl_filter_pool_housekeeping(c);
 	if (c->waiting)

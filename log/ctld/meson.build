@@ -20,7 +20,7 @@ musterd_exe = executable('musterd', files(
     'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/read_config.c',
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',
-    'rpc/crontab.c', 'rpc/job_owner.c', 'site/time_zone.c', 'site/triggers.c',
+    'rpc/crontab.c', 'rpc/job_owner.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c',
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c',
     'watch/cluster_time.c', 'watch/node_clocks.c', 'watch/node_stalls.c',
     'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',

@@ -81,8 +81,8 @@ struct source {
 };
 
 /* Lua looks for modules in the working directory first, which differs between musterd and musterd -t.
- * The script's directory takes its place in package.FIELD. */
-static void search_beside_script(lua_State *L, const char *field, const char *script)
+ * The script's directory takes its place in package.FIELD, or comes last if LUA_PATH or LUA_CPATH has replaced it. */
+static void search_beside_script(lua_State *L, const char *field, const char *suffix, const char *script)
 {
 	const char *slash = strrchr(script, '/');
 	int top = lua_gettop(L);
@@ -95,6 +95,12 @@ static void search_beside_script(lua_State *L, const char *field, const char *sc
 		lua_pushstring(L, patterns + 1);
 		lua_concat(L, 2);
 		lua_setfield(L, top + 1, field);
+	} else if (slash && patterns) {
+		lua_pushliteral(L, ";");
+		lua_pushlstring(L, script, (size_t)(slash - script));
+		lua_pushfstring(L, "/?.%s", suffix);
+		lua_concat(L, 4);
+		lua_setfield(L, top + 1, field);
 	}
 	lua_settop(L, top);
 }
@@ -104,8 +110,8 @@ static int run_top_level(lua_State *L)
 	const struct source *s = lua_touserdata(L, 1);
 
 	luaL_openlibs(L);
-	search_beside_script(L, "path", s->chunk_name + 1);
-	search_beside_script(L, "cpath", s->chunk_name + 1);
+	search_beside_script(L, "path", "lua", s->chunk_name + 1);
+	search_beside_script(L, "cpath", "so", s->chunk_name + 1);
 	objects_open(L, s->cluster);
 	if (luaL_loadbuffer(L, s->text, s->len, s->chunk_name))
 		return lua_error(L);

@@ -118,7 +118,8 @@ def test_jobcomp_failing_script(t):
         f.write('#!/bin/sh\n[ $JOBID -lt %d -o -e %s ] || exit 75\necho "$JOBID $JOBNAME" >> %s\nexit 1\n' % (jobs[2], works, path))
     os.chmod(script + ".new", 0o755)
     os.rename(script + ".new", script)
-    held_back(c, "exited with code 75 for job %d" % jobs[2])
+    held_back(c, "exited with code 75")
+    held_back(c, "for job %d, JobCompLoc=" % jobs[2])
     open(works, "w").close()
     wait_until("each record once, in order", 60, lambda: lines_of(path) == ["%d $(id) `id`" % job for job in jobs])
 

@@ -20,6 +20,8 @@ static const struct {
     {.key = MU_KEY_RebootProgram},
     {.key = MU_KEY_ResumeFailProgram},
     {.key = MU_KEY_ResumeProgram},
+    {.key = MU_KEY_ResvEpilog},
+    {.key = MU_KEY_ResvProlog},
     {.key = MU_KEY_SuspendProgram},
     {.key = MU_KEY_SlurmctldParameters, .word = MU_WORD_SlurmctldParameters_allow_user_triggers},
     {.key = MU_KEY_SlurmctldParameters, .word = MU_WORD_SlurmctldParameters_reboot_from_controller},
@@ -41,6 +43,8 @@ static const char *host_setting(const Mu__Config *config, size_t row, struct mu_
 
 	if (key == MU_KEY_SlurmctldParameters)
 		value = mu_conf_word_given(config, word) ? mu_conf_words[word].name : "";
+	if ((key == MU_KEY_ResvEpilog || key == MU_KEY_ResvProlog) && !mu_conf_is_current(config))
+		value = "";
 	if (key == MU_KEY_JobCompType && *value) /* The two have a meaning only together. */
 		value = mu_arena_printf(arena, "%s JobCompLoc=%s", value, mu_conf_JobCompLoc(config));
 	return *value ? mu_arena_printf(arena, "%s=%s", mu_conf_keys[key].name, value) : "";

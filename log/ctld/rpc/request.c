@@ -27,6 +27,7 @@
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
+#include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
@@ -459,6 +460,20 @@ void ctl_req_send_slice(struct ctl *c)
 	ctl_req_dispatch(c, req);
 }
 
+/* SchedulerParameters gives the default of --wait-all-nodes. */
+static void default_wait_all_nodes(const Mu__Config *config, Mu__SubmitAsk *ask)
+{
+	bool waits = ask->spec->batch ? mu_conf_SchedulerParameters_sbatch_wait_nodes(config)
+				      : mu_conf_SchedulerParameters_salloc_wait_nodes(config);
+
+	for (size_t i = 0; waits && i <= ask->n_component; i++) {
+		Mu__JobSpec *spec = i ? ask->component[i - 1] : ask->spec;
+
+		if (!spec->has_wait_all_nodes)
+			spec->has_wait_all_nodes = spec->wait_all_nodes = true;
+	}
+}
+
 static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__SubmitAsk *ask = req->request->submit;
@@ -486,6 +501,8 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	}
 	if (getrandom(key, sizeof key, 0) != sizeof key)
 		diag_fatal("Cannot get random bytes from the kernel.");
+	if (sch_founded(c->st))
+		default_wait_all_nodes(sch_config(c->st), ask);
 	submitted.spec = ask->spec;
 	submitted.filtered = req->filtered;
 	submitted.component = ask->component;

@@ -125,8 +125,8 @@ static void on_script_done(struct ctl *c, const struct ctl_program_result *resul
 	if (ran_to_end && WEXITSTATUS(result->wait_status) != EX_TEMPFAIL)
 		batch.delivered++;
 	else
-		batch.err.code = mu_fail(&batch.err, MU_EIO, "JobCompLoc=%s %s for job %u", batch.path,
-					 result->text, batch.record[batch.delivered].job->id);
+		batch.err.code = mu_fail(&batch.err, MU_EIO, "for job %u, JobCompLoc=%s %s",
+					 batch.record[batch.delivered].job->id, batch.path, result->text);
 	ctl_post(c, run_next_script, arg);
 }
 
