@@ -10,7 +10,7 @@ sched_src = files(
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c',
     'gres/gpu_shares.c',
     'import/import.c',
-    'job/depend.c', 'job/errand.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',
+    'job/depend.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',
     'job/evolve_update.c', 'job/het.c', 'job/lifetime.c', 'job/preempt.c', 'job/resolve.c', 'job/shrink.c',
     'job/suspend.c', 'job/top.c',
     'needs/features.c', 'needs/gpus.c', 'needs/shape.c',

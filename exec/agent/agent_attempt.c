@@ -235,7 +235,6 @@ static bool epilog_first(struct agent *a, struct agent_attempt *t)
 		return false;
 	t->phase = EXE_ENDING;
 	t->record->has_epiloged = 1;
-	note_codes(t);
 	if (agent_prog_start(a, AGENT_EPILOG, t, program, &t->prog_running, &err)) {
 		t->record->epiloged = true;
 		t->record->drain = "Epilog error";
@@ -285,6 +284,7 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 		t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;
 		return;
 	}
+	note_codes(t);
 	if (epilog_first(a, t))
 		return;
 	if (agent_private_remove(a, t) || agent_images_remove(a, t)) {
@@ -613,13 +613,49 @@ static bool is_meant(const struct agent_step *s, const Mu__AttemptOrder *order)
 	       ((order->signal_flags & MU_SIGNAL_BATCH_ONLY) ? batch : !batch);
 }
 
+/* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
+static void warn_steps(struct agent_attempt *t, uint32_t number, bool batch)
+{
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (!s->ended && !s->lead && (s->order->step == MU_STEP_BATCH) == batch) {
+			exe_herd_put_signal(&s->out, SIGCONT, batch);
+			exe_herd_put_signal(&s->out, number, batch);
+			agent_step_flush(s);
+		}
+}
+
+/* A job gets the signal of --signal once. */
+static void warn(struct agent_attempt *t)
+{
+	const Mu__JobSpec *spec = t->order->spec;
+	warn_steps(t, spec->signal_number, spec->signal_batch);
+	diag_info("job %u: signal %u, as requested with --signal", t->order->job, spec->signal_number);
+	t->warn_boot_usec = 0;
+	t->record->has_warned = 1;
+	t->record->warned = true;
+	agent_attempt_save(t, false);
+}
+
+static bool owes_user_signal(const struct agent *a, const struct agent_attempt *t)
+{
+	return mu_conf_PreemptParameters_send_user_signal(a->live) && t->order->spec->signal_number && !t->record->warned;
+}
+
+static void begin_grace_time(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
+{
+	t->record->signal_seq = order->signal_seq;
+	if (owes_user_signal(a, t))
+		warn(t);
+	else
+		warn_steps(t, SIGTERM, false);
+	agent_attempt_save(t, false);
+}
+
 static void deliver(struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		if (!is_meant(s, order))
 			continue;
-		if (order->signal_flags & MU_SIGNAL_CONTINUE)
-			exe_herd_put_signal(&s->out, SIGCONT, false);
 		/* Without a signal's number a step is to end: at once, as in Slurm, if it alone is named. */
 		if (order->signal_number == 0 && order->signal_has_step)
 			exe_herd_put_signal(&s->out, SIGKILL, false);
@@ -676,6 +712,27 @@ static void follow_nodes(struct agent *a, struct agent_attempt *t, const Mu__Att
 		open_allocation(a, t);
 }
 
+static void follow_text(struct agent_attempt *t, char **mine, const char *ordered)
+{
+	if (!ordered)
+		*mine = NULL;
+	else if (!*mine || strcmp(*mine, ordered) != 0)
+		*mine = mu_arena_strdup(&t->arena, ordered);
+}
+
+/* What the epilog and the mails use, and what can change while the job runs. */
+static void follow_outcome(struct agent_attempt *t, const Mu__AttemptOrder *order)
+{
+	if (!order->spec)
+		return;
+	follow_text(t, &t->record->order->spec->mail_type, order->spec->mail_type);
+	follow_text(t, &t->record->order->spec->mail_user, order->spec->mail_user);
+	t->record->order->has_preempted = t->record->order->preempted = order->preempted;
+	t->record->order->has_node_fail_mailed = t->record->order->node_fail_mailed = order->node_fail_mailed;
+	t->record->order->has_requeued = order->has_requeued;
+	t->record->order->requeued = order->requeued;
+}
+
 static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo *todo, bool may_start)
 {
 	struct agent_attempt *t = agent_attempt_find(a, todo->job, todo->attempt);
@@ -685,7 +742,10 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 			start(a, t);
 		break;
 	case EXE_SIGNAL:
-		deliver(t, todo->order);
+		if (todo->order->signal_flags & MU_SIGNAL_CONTINUE) /* Only a preemption sets it. */
+			begin_grace_time(a, t, todo->order);
+		else
+			deliver(t, todo->order);
 		break;
 	case EXE_END:
 		if (!todo->order) {
@@ -694,6 +754,8 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 		}
 		t->codes = (struct agent_codes){todo->order->exit_code, todo->order->exit_signal,
 						todo->order->derived_code};
+		if (todo->order->end_cause == END_PREEMPT && owes_user_signal(a, t))
+			warn(t);
 		agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);
 		break;
 	case EXE_FORGET:
@@ -719,6 +781,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		struct agent_attempt *t =
 		    agent_attempt_find(a, set->attempt[i]->job, set->attempt[i]->attempt);
 		if (t && !t->discarded) {
+			follow_outcome(t, set->attempt[i]);
 			follow_limit(a, t, set->attempt[i]);
 			agent_suspend_follow(a, t, set->attempt[i]);
 			agent_resize_follow(a, t, set->attempt[i]);
@@ -806,22 +869,6 @@ static void force(struct agent *a, struct agent_attempt *t)
 	agent_attempt_settle(a, t);
 }
 
-static void warn(struct agent_attempt *t)
-{
-	const Mu__JobSpec *spec = t->order->spec;
-	for (struct agent_step *s = t->step; s; s = s->next)
-		if (!s->ended && (s->order->step == MU_STEP_BATCH) == (bool)spec->signal_batch) {
-			exe_herd_put_signal(&s->out, spec->signal_number, spec->signal_batch);
-			agent_step_flush(s);
-		}
-	diag_info("job %u: signal %u, %u s before its time limit", t->order->job, spec->signal_number,
-		  spec->signal_before_sec);
-	t->warn_boot_usec = 0;
-	t->record->has_warned = 1;
-	t->record->warned = true;
-	agent_attempt_save(t, false);
-}
-
 void agent_attempts_timer(struct agent *a)
 {
 	struct agent_attempt *overdue = NULL;
@@ -834,6 +881,8 @@ void agent_attempts_timer(struct agent *a)
 			else if (t->phase == EXE_STARTING)
 				open_allocation(a, t);
 		}
+		if (t->freeze_boot_usec && now >= t->freeze_boot_usec)
+			agent_suspend_apply(a, t);
 		if (agent_mail_due(t) <= now)
 			agent_mail_timer(a, t, now);
 		if (agent_hold_due(t) <= now)
@@ -860,6 +909,8 @@ int64_t agent_attempts_due(struct agent *a)
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
 		if (t->user_retry_boot_usec && t->user_retry_boot_usec < due)
 			due = t->user_retry_boot_usec;
+		if (t->freeze_boot_usec && t->freeze_boot_usec < due)
+			due = t->freeze_boot_usec;
 		if (agent_mail_due(t) < due)
 			due = agent_mail_due(t);
 		if (agent_hold_due(t) < due)

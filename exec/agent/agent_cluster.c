@@ -377,13 +377,23 @@ static Mu__AttemptEnded *fitting_part(Mu__AttemptEnded *e, size_t *used_bytes, s
 	return part;
 }
 
+/* A drain is reported once, since an operator may resume the node before the final report. */
+static Mu__AttemptEnded *without_repeated_drain(const struct agent_attempt *t, Mu__AttemptEnded *e, struct mu_arena *arena)
+{
+	if (!t->early || !t->early_told || !t->early->drain || !e->drain || strcmp(t->early->drain, e->drain) != 0)
+		return e;
+	Mu__AttemptEnded *copy = mu_arena_dup(arena, e, sizeof *e);
+	copy->drain = NULL;
+	return copy;
+}
+
 static void put_ended(struct agent *a, Mu__ReportAsk *report, size_t *used_bytes, struct mu_arena *arena)
 {
 	for (struct agent_attempt *t = a->attempt;
 	     t && report->n_ended < AGENT_REPORT_BATCH && *used_bytes < REPORT_ROW_BYTES; t = t->next)
 		if (t->phase == EXE_ENDED && !t->record->acknowledged && !t->discarded) {
 			Mu__AttemptEnded *e = fitting_part(t->record->ended, used_bytes, arena);
-			report->ended[report->n_ended++] = e;
+			report->ended[report->n_ended++] = without_repeated_drain(t, e, arena);
 			t->ended_rows_sent = e == t->record->ended ? 0 : e->n_step;
 			t->report_sent = true;
 		} else if (t->phase == EXE_ENDING && t->early && !t->early_told && !t->discarded) {

@@ -1,6 +1,11 @@
 /* exec/agent/agent_suspend.c: attempts that stand still. The freezer stops the whole group of the job, steps and
  * batch script alike; shepherds live outside of it and go on. The kernel keeps it so while no agent is there,
  * and the record says it to the next one. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_limit.h"
@@ -8,6 +13,9 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
+#include "log/os/files.h"
+
+enum { GRACE_USEC = 2000000 }; /* slurm.conf(5), suspend_grace_time */
 
 static void freeze(struct agent *a, struct agent_attempt *t, bool frozen)
 {
@@ -16,8 +24,36 @@ static void freeze(struct agent *a, struct agent_attempt *t, bool frozen)
 		diag_error("job %u: %s", t->order->job, err.text);
 }
 
+/* Sends SIGTSTP to PID if it has a handler, and then sets the bool at ARG. For other processes the freezer does the same. */
+static void warn_process(void *arg, pid_t pid)
+{
+	static const char label[] = "\nSigCgt:";
+	char path[64], status[16384];
+	snprintf(path, sizeof path, "/proc/%d/status", pid);
+	const char *caught = files_read_start(path, status, sizeof status) > 0 ? strstr(status, label) : NULL;
+	if (caught && strtoull(caught + strlen(label), NULL, 16) >> (SIGTSTP - 1) & 1 && kill(pid, SIGTSTP) == 0)
+		*(bool *)arg = true;
+}
+
+static void suspend(struct agent *a, struct agent_attempt *t)
+{
+	bool warned = false;
+	exe_cgroup_each(&a->host, t->cgroup, warn_process, &warned);
+	if (warned)
+		t->freeze_boot_usec = exe_boot_usec() + GRACE_USEC;
+	else
+		freeze(a, t, true);
+}
+
+static void resume(struct agent *a, struct agent_attempt *t)
+{
+	freeze(a, t, false);
+	exe_cgroup_signal(&a->host, t->cgroup, SIGCONT);
+}
+
 void agent_suspend_apply(struct agent *a, struct agent_attempt *t)
 {
+	t->freeze_boot_usec = 0;
 	if (!t->order->suspended || t->phase != EXE_RUNNING)
 		return;
 	freeze(a, t, true);
@@ -37,7 +73,10 @@ void agent_suspend_follow(struct agent *a, struct agent_attempt *t, const Mu__At
 	agent_attempt_save(t, false);
 	if (t->phase != EXE_RUNNING)
 		return;
-	freeze(a, t, stands);
+	if (stands && !stood)
+		suspend(a, t);
+	else if (stood && !stands)
+		resume(a, t);
 	agent_attempt_limits(t);
 	agent_limit_steps(t);
 	if (stands != stood)

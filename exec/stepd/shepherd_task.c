@@ -98,13 +98,22 @@ static void obey(struct mu_arena *arena, char **env, size_t *room, const char *l
 	}
 }
 
+/* A copy of ENV with SLURM_SCRIPT_CONTEXT, and with room for EXPORTS_MAX entries more. */
+static char **with_context(struct mu_arena *arena, char **env, const char *context)
+{
+	size_t count = 0, room = 1;
+	while (env[count])
+		count++;
+	char **copy = mu_arena_alloc(arena, (count + EXPORTS_MAX + 2) * sizeof *copy);
+	memcpy(copy, env, (count + 1) * sizeof *copy);
+	obey(arena, copy, &room, mu_arena_printf(arena, "export SLURM_SCRIPT_CONTEXT=%s", context));
+	return copy;
+}
+
 void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 {
-	size_t count = 0, room = EXPORTS_MAX;
-	while (plan->env[count])
-		count++;
-	char **env = mu_arena_alloc(&s->arena, (count + EXPORTS_MAX + 1) * sizeof *env);
-	memcpy(env, plan->env, count * sizeof *env);
+	size_t room = EXPORTS_MAX;
+	char **env = with_context(&s->arena, plan->env, "prolog_task");
 	for (size_t i = 0; i < s->order->n_task_prolog; i++) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
 		const char *program = program_path(&s->arena, &s->order->task_prolog[i]);
@@ -127,10 +136,11 @@ void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 void shep_task_epilogs(const struct shep_step *s, const struct shep_plan *plan)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char **env = with_context(&arena, plan->env, "epilog_task");
 	for (size_t i = 0; i < s->order->n_task_epilog; i++) {
 		time_t limit_sec = i == 0 && s->order->user_epilog ? USER_EPILOG_SEC : 0;
-		int status = run(program_path(&arena, &s->order->task_epilog[i]), plan->env, NULL, limit_sec);
+		int status = run(program_path(&arena, &s->order->task_epilog[i]), env, NULL, limit_sec);
 		if (status != 0)
-			dprintf(2, "TaskEpilog failed status=%d\n", status);
+			dprintf(2, "TaskEpilog failed status=%d\n", WIFEXITED(status) ? WEXITSTATUS(status) : status);
 	}
 }

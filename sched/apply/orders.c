@@ -7,6 +7,7 @@
 #include "sched/node/power_programs.h"
 #include "sched/node/reason.h"
 #include "sched/state/array.h"
+#include "sched/state/cluster.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
@@ -199,6 +200,8 @@ static void job_part(const struct sch_state *st, const struct sch_job *j, Mu__At
 	SCH_SET(o, submit_usec, j->submit_usec);
 	SCH_SET(o, suspended, j->state == JOB_SUSPENDED);
 	SCH_SET(o, restarts, j->restarts);
+	o->has_requeued = j->state == JOB_COMPLETING;
+	o->requeued = o->has_requeued && j->requeue_after;
 	SCH_SET(o, ntasks, j->ntasks);
 	SCH_SET(o, cpus_per_task, j->cpus_per_task);
 	SCH_SET(o, mem_cpu_mib, j->mem_cpu_mib);
@@ -251,6 +254,12 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	}
 	job_part(st, j, o, arena);
 	run_part(j, o);
+	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
+	if (o->preempted && sch__lives(j)) { /* It may end by itself during its grace time. */
+		o->has_requeued = true;
+		o->requeued = j->run->preempt_how == SCH_PREEMPT_REQUEUE;
+	}
+	SCH_SET(o, node_fail_mailed, o->spec->mail_type && sch__since(st, SCH_LEVEL_SITE_PROGRAMS));
 	if (j->het_count)
 		components(st, j, o, arena);
 	SCH_SET(o, batch_host, a == &j->run->alloc[0]);
@@ -265,8 +274,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 }
 
 /* What a program is told of J, which may never have had a node. */
-static Mu__AttemptOrder *errand_order(const struct sch_state *st, const struct sch_job *j,
-				      struct mu_arena *arena)
+static Mu__AttemptOrder *errand_job(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena)
 {
 	Mu__AttemptOrder *o = mu_arena_alloc(arena, sizeof(*o));
 	mu__attempt_order__init(o);
@@ -275,10 +283,65 @@ static Mu__AttemptOrder *errand_order(const struct sch_state *st, const struct s
 	job_part(st, j, o, arena);
 	SCH_SET(o, suspended, 0);
 	o->has_array_task = o->has_array_task && !j->tasks;
-	if (j->run && j->run->alloc_count && !mu_job_state_ended(j->state) && j->state != JOB_PENDING) {
+	if (j->run && j->run->alloc_count && j->start_usec) {
 		whole_allocation(st, j, o, arena);
 		o->n_peer = 0;
 		o->here = o->alloc[0];
+	}
+	return o;
+}
+
+/* Identifies an errand of J, and stays the same when J starts. */
+static Mu__AttemptOrder *errand_identity(const struct sch_job *j, struct mu_arena *arena)
+{
+	Mu__AttemptOrder o = MU__ATTEMPT_ORDER__INIT;
+	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+	spec.mail_type = "NONE";
+	o.spec = mu_arena_dup(arena, &spec, sizeof(spec));
+	SCH_SET(&o, job, j->id);
+	SCH_SET(&o, restarts, j->restarts);
+	return mu_arena_dup(arena, &o, sizeof(o));
+}
+
+static void describe_errand_job(const struct sch_state *st, const struct sch_job *j, Mu__ErrandOrder *o,
+				struct mu_arena *arena)
+{
+	o->job = errand_job(st, j, arena);
+	SCH_SET(o, state, j->state == JOB_COMPLETING ? j->end_state : j->state);
+	if (j->run) {
+		SCH_SET(o, exit_code, j->run->exit_code);
+		SCH_SET(o, exit_signal, j->run->exit_signal);
+		SCH_SET(o, derived_code, j->run->derived_code);
+	}
+	if (j->het_count) {
+		components(st, j, o->job, arena);
+		o->het = o->job->het;
+		o->n_het = o->job->n_het;
+		o->job->n_het = 0;
+	}
+}
+
+static Mu__ErrandOrder *errand_order(const struct sch_state *st, const struct sch_job *j, Mu__Errand errand,
+				     struct mu_arena *arena)
+{
+	bool of_array = errand >= MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN && j->array;
+	/* As in Slurm, the job that has the array's ID stands for the array. */
+	const struct sch_job *first = of_array ? sch__job(st, j->array->id) : NULL;
+	const struct sch_job *shown = first && first->array == j->array ? first : j;
+	Mu__ErrandOrder *o = mu_arena_alloc(arena, sizeof(*o));
+	mu__errand_order__init(o);
+	SCH_SET(o, errand, errand);
+	describe_errand_job(st, shown, o, arena);
+	if (errand < MU__ERRAND__ERRAND_MAIL_NODE_FAIL)
+		return o;
+	o->mail_job = o->job;
+	o->job = errand_identity(j, arena);
+	if (of_array) {
+		Mu__ArrayRow row = sch__array_row(j->array);
+		o->array = mu_arena_dup(arena, &row, sizeof(row));
+		SCH_SET(o, run_usec, shown->start_usec && shown->end_usec ? shown->end_usec - shown->start_usec : 0);
+	} else if (j->run) {
+		SCH_SET(o, run_usec, j->run->lost_run_usec);
 	}
 	return o;
 }

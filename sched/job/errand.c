@@ -1,6 +1,7 @@
 /* sched/job/errand.c: errands of jobs: when they are due, who does them, what follows. */
 #include "sched/job/errand.h"
 #include "proto/config/keys.h"
+#include "sched/job/mail.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
@@ -223,27 +224,14 @@ bool sch__errand_holds(struct sch_ev *ev, struct sch_job *j)
 	return errands & SITE;
 }
 
-static bool wants_mail(const struct sch_job *j, Mu__Errand errand)
+void sch__errands_add(struct sch_ev *ev, struct sch_job *j, uint32_t errands)
 {
-	struct mu_arena arena = {0};
-	const char *types = sch__spec_open(j->spec, &arena)->mail_type;
-	bool whole = !j->array || (j->tasks && j->tasks->total == j->array->tasks.total);
-	bool wanted = types && !j->het_offset && (whole || mu_list_has(types, "ARRAY_TASKS"));
-	if (wanted && !mu_list_has(types, "ALL")) {
-		if (errand == MU__ERRAND__ERRAND_MAIL_DEPEND)
-			wanted = mu_list_has(types, "INVALID_DEPEND");
-		else
-			wanted = mu_list_has(types, "END") ||
-				 (j->state != JOB_CANCELLED && mu_list_has(types, "FAIL"));
-	}
-	mu_arena_free(&arena);
-	return wanted;
+	set_errands(ev, j, j->errands | errands);
 }
 
 void sch__errand_mail(struct sch_ev *ev, struct sch_job *j, Mu__Errand errand)
 {
-	if (sch__conf(ev->st)->mail_waiting && !ev->st->imagined && wants_mail(j, errand))
-		set_errands(ev, j, j->errands | 1u << errand);
+	sch__errands_add(ev, j, sch__mail_unstarted(ev, j, errand));
 }
 
 /* ---- what nodes say ---- */
@@ -336,24 +324,12 @@ void sch__errand_orders(const struct sch_state *st, const struct sch_node *n, sc
 	set->errand = mu_arena_alloc(arena, SCH_ERRANDS_PER_SET * sizeof(set->errand[0]));
 	for (const struct sch_job *j = next_of(st, n->row->name, 0); j;
 	     j = next_of(st, n->row->name, j->id + 1)) {
-		Mu__AttemptOrder *job = make(st, j, arena);
 		for (uint32_t e = 0; e < 32; e++) {
 			if (!(j->errands & PROGRAMS & 1u << e))
 				continue;
 			if (set->n_errand == SCH_ERRANDS_PER_SET)
 				return;
-			Mu__ErrandOrder *o = mu_arena_alloc(arena, sizeof(*o));
-			mu__errand_order__init(o);
-			o->has_errand = true;
-			o->errand = (Mu__Errand)e;
-			o->job = job;
-			SCH_SET(o, state, j->state == JOB_COMPLETING ? j->end_state : j->state);
-			if (j->run) {
-				SCH_SET(o, exit_code, j->run->exit_code);
-				SCH_SET(o, exit_signal, j->run->exit_signal);
-				SCH_SET(o, derived_code, j->run->derived_code);
-			}
-			set->errand[set->n_errand++] = o;
+			set->errand[set->n_errand++] = make(st, j, (Mu__Errand)e, arena);
 		}
 	}
 }

@@ -26,12 +26,13 @@ bool sch__errand_holds(struct sch_ev *ev, struct sch_job *j);
 /* J ended without having run (MAIL_END), or can never run (MAIL_DEPEND): a mail is due where it asked for
  * one. */
 void sch__errand_mail(struct sch_ev *ev, struct sch_job *j, Mu__Errand errand);
+void sch__errands_add(struct sch_ev *ev, struct sch_job *j, uint32_t errands); /* from mail.h */
 /* What NODE was to do is for others now, as long as there are any. NULL: what nobody could do so far. */
 void sch__errands_move(struct sch_ev *ev, const char *node);
 void sch__errands_config(struct sch_ev *ev); /* programs and nodes may have gone with the configuration */
-/* Appends what N is to do to SET, whose job orders MAKE builds in ARENA. */
-typedef Mu__AttemptOrder *(*sch_errand_order)(const struct sch_state *st, const struct sch_job *j,
-					      struct mu_arena *arena);
+/* Appends what N is to do to SET, whose orders MAKE builds in ARENA. */
+typedef Mu__ErrandOrder *(*sch_errand_order)(const struct sch_state *st, const struct sch_job *j, Mu__Errand errand,
+					     struct mu_arena *arena);
 void sch__errand_orders(const struct sch_state *st, const struct sch_node *n, sch_errand_order make,
 			struct mu_arena *arena, Mu__OrderSet *set);
 

@@ -1,5 +1,6 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
 #include "sched/job/errand.h"
+#include "sched/job/mail.h"
 #include "sched/job/preempt.h"
 
 #include <assert.h>
@@ -151,6 +152,7 @@ static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
 void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 {
 	struct sch_state *st = ev->st;
+	sch__errands_add(ev, j, sch__mail_node_failure(ev, j));
 	if (wait_for_next_run(ev, j))
 		return;
 	if (j->requeue_after && sch__first_part(st, j)) {
@@ -160,6 +162,7 @@ void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 	sch__cron_disable(ev, j);
 	sch__reason(st, j, end_reason(j), sch__text(j->run->end_detail));
 	sch__job_set_state(st, j, j->end_state);
+	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	nodes_completing(st, j);
 	count_end(st, j->state);
 	sch__tomb_in(st, j);
@@ -187,6 +190,7 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 	sch__reason(st, j, end_reason(j), NULL);
 	sch__job_set_state(st, j, state);
 	sch__errand_mail(ev, j, MU__ERRAND__ERRAND_MAIL_END);
+	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	count_end(st, state);
 	sch__tomb_in(st, j);
 	sch__name_index(st, j, false);
@@ -281,6 +285,7 @@ static void finish_requeued(struct sch_ev *ev, struct sch_job *j, uint32_t state
 		j->priority_fixed = false;
 	}
 	j->restarts--;
+	sch__errands_add(ev, j, sch__mail_array_ended(ev, j));
 	j->start_usec = was->start_usec;
 	j->eligible_usec = was->eligible_usec;
 	j->time_limit_sec = was->time_limit_sec;
@@ -434,6 +439,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 			       .signal_seq = run->signal_seq,
 			       .resizes = run->resizes,
 			       .quick_requeues = run->quick_requeues,
+			       .lost_run_usec = run->lost_run_usec,
 			       .system_requeues = run->system_requeues};
 	*run = kept;
 	return run;
@@ -504,6 +510,8 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	if (j->shape->grows)
 		j->ntasks = 0;
 	if (j->array) {
+		if (!j->array->last_start_usec)
+			sch__errands_add(ev, j, sch__mail_array_began(ev, j));
 		j->array->last_start_usec = ev->now;
 		sch__touch(st, &j->array->rec);
 	}

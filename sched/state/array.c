@@ -365,7 +365,7 @@ void sch__array_purge(struct sch_state *st, struct sch_job *j)
 
 /* ---- rows ---- */
 
-void sch__array_pack(const struct sch_array *a, struct mu_buf *out)
+Mu__ArrayRow sch__array_row(const struct sch_array *a)
 {
 	Mu__ArrayRow row = MU__ARRAY_ROW__INIT;
 	SCH_SET(&row, id, a->id);
@@ -375,6 +375,16 @@ void sch__array_pack(const struct sch_array *a, struct mu_buf *out)
 	SCH_SET(&row, failed, a->failed);
 	SCH_SET(&row, last_id, a->last_id);
 	SCH_SET(&row, last_start_usec, a->last_start_usec);
+	SCH_SET(&row, min_status, a->min_status);
+	SCH_SET(&row, max_status, a->max_status);
+	SCH_SET(&row, task_failed, a->task_failed);
+	SCH_SET(&row, task_requeued, a->task_requeued);
+	return row;
+}
+
+void sch__array_pack(const struct sch_array *a, struct mu_buf *out)
+{
+	Mu__ArrayRow row = sch__array_row(a);
 	mu_pb_pack(&row.base, out);
 }
 
@@ -388,6 +398,10 @@ int sch__array_load(struct sch_state *st, const Mu__ArrayRow *row, struct mu_err
 	a->failed = row->failed;
 	a->last_id = row->last_id;
 	a->last_start_usec = row->last_start_usec;
+	a->min_status = row->min_status;
+	a->max_status = row->max_status;
+	a->task_failed = row->task_failed;
+	a->task_requeued = row->task_requeued;
 	return 0;
 }
 

@@ -34,6 +34,8 @@ struct sch_array {
 	struct sch_rec rec;
 	uint32_t id, throttle, done, failed, last_id;
 	int64_t last_start_usec;
+	uint32_t min_status, max_status; /* these four as in ArrayRow */
+	bool task_failed, task_requeued;
 	struct sch_str *text;
 	struct mu_tasks tasks;
 	uint32_t refs;	  /* records in State */
@@ -77,6 +79,7 @@ void sch__array_count(const struct sch_job *j, int sign); /* J's tasks among tho
 void sch__array_throttle(struct sch_state *st, struct sch_array *a, uint32_t throttle);
 
 /* Rows. */
+Mu__ArrayRow sch__array_row(const struct sch_array *a); /* borrows A's text */
 void sch__array_pack(const struct sch_array *a, struct mu_buf *out);
 int sch__array_load(struct sch_state *st, const Mu__ArrayRow *row, struct mu_err *err);
 /* Joins J, made from ROW, to its array. Job rows come first: the array's own fields follow with its row. */

@@ -24,10 +24,10 @@ def test_mail(t):
         equal(settle(c, job)[0], state, "job %d" % job)
     wait_until("the mails", 30, lambda: len(mails(well)) == 2 and len(mails(bad)) == 2)
     begin, end = mails(well)
-    equal((begin[0], begin[1], end[1]), (USER + "@example.org", "BEGIN", "END"), "who, and what")
+    equal((begin[0], begin[1], end[1]), (USER + "@example.org", "Began", "Ended"), "who, and what")
     check(begin[2].startswith("Slurm Job_id=%d Name=fine Began, Queued time 00:00:" % well), "begin: %r", begin)
     check(end[2].startswith("Slurm Job_id=%d Name=fine Ended, Run time 00:00:" % well) and end[2].endswith(", COMPLETED, ExitCode 0"), "end: %r", end)
-    check(mails(bad)[1][:2] == ["me@there", "FAIL"] and mails(bad)[1][2].endswith(", FAILED, ExitCode 3"), "failed: %r", mails(bad))
+    check(mails(bad)[1][:2] == ["me@there", "Failed"] and mails(bad)[1][2].endswith(", FAILED, ExitCode 3"), "failed: %r", mails(bad))
     c.kill("n1")
     c.start("n1")
     again = c.sbatch("-J", "again", "--mail-type=END", "-o", "none", "--wrap", "true", user=USER)
@@ -38,7 +38,8 @@ def test_mail(t):
     c.sbatch("-J", "quiet", "--array=0-1", "--mail-type=END", "-o", "none", "--wrap", "true", user=USER)
     wait_until("mails of an array's tasks", 30, lambda: all("Slurm Array Task Job_id=%d_%d (" % (tasks, k) in open(box).read() for k in (0, 1)))
     wait_until("an empty queue", 30, lambda: not c.run("squeue", "-h").ok().out.strip())
-    check("Name=quiet" not in open(box).read(), "tasks were told of that nobody asked about")
+    wait_until("the summary", 30, lambda: "Name=quiet Ended, COMPLETED, ExitCode [0-0]" in open(box).read())
+    equal(open(box).read().count("Name=quiet"), 1, "mails about an array without ARRAY_TASKS")
     equal(mails(still), [], "a job that wanted to hear of failure only")
 
 
@@ -60,10 +61,10 @@ def test_mail_without_a_node(t):
     late = submit("late", "-H", "--mail-type=ALL", "--deadline=now+5")
     never = submit("never", "--mail-type=INVALID_DEPEND", "--dependency=afterok:%d" % gone)
     want = ["%s@example.org|%s" % (USER, text) for text in (
-        "END|Slurm Job_id=%d Name=gone Ended, Run time 00:00:00, CANCELLED, ExitCode 0" % gone,
-        "END|Slurm Array Summary Job_id=%d_* (%d) Name=many Ended, Run time 00:00:00, CANCELLED, ExitCode 0" % (many, many),
-        "FAIL|Slurm Job_id=%d Name=late Failed, Run time 00:00:00, DEADLINE, ExitCode 0" % late,
-        "INVALID_DEPEND|Slurm Job_id=%d Name=never Invalid dependency" % never)]
+        "Ended|Slurm Job_id=%d Name=gone Ended, Run time 00:00:00, CANCELLED, ExitCode 0" % gone,
+        "Ended|Slurm Array Summary Job_id=%d_* (%d) Name=many Ended, Mixed, MaxSignal [9]" % (many, many),
+        "Failed|Slurm Job_id=%d Name=late Failed, Run time 00:00:00, DEADLINE, ExitCode 0" % late,
+        "Invalid dependency|Slurm Job_id=%d Name=never Invalid dependency" % never)]
     wait_until("the mails", 60, lambda: len(open(box).read().splitlines()) >= len(want))
     equal(sorted(open(box).read().splitlines()), sorted(want), "the mails")
 
@@ -78,6 +79,6 @@ def test_mail_limits(t):
     late = c.sbatch("-J", "late", "-t", "1", "--mail-type=TIME_LIMIT_50,TIME_LIMIT_80,TIME_LIMIT,FAIL", "-o", "none", "--wrap", "sleep 300", user=USER)
     equal(settle(c, late, 120)[0], "TIMEOUT", "the job without time")
     wait_until("its mails", 30, lambda: len(open(box).read().splitlines()) >= 4)
-    seen = [line.split("|") for line in open(box).read().splitlines()]
-    equal([m[0] for m in seen], ["TIME_LIMIT_50", "TIME_LIMIT_80", "TIME_LIMIT", "FAIL"], "the mails")
-    check("Reached 50% of time limit" in seen[0][1] and ", TIMEOUT, " in seen[3][1], "they say %r", seen)
+    seen = sorted(line.split("|") for line in open(box).read().splitlines())
+    equal([m[0] for m in seen], ["Failed", "Reached 50% of time limit", "Reached 80% of time limit", "Reached time limit"], "the mails")
+    check("Reached 50% of time limit" in seen[1][1] and ", TIMEOUT, " in seen[0][1], "they say %r", seen)

@@ -274,7 +274,7 @@ def test_slow_epilog(t):
 def test_unkillable(t):
     """Processes that survive SIGKILL past UnkillableStepTimeout drain the node, by name and number; when they go at last the job ends."""
     c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1", "UnkillableStepTimeout": "1", "UnkillableStepProgram": t.dir + "/called"})
-    write(os.path.join(t.dir, "called"), "#!/bin/sh\necho $SLURM_JOB_ID >%s/called.out\n" % t.dir)
+    write(os.path.join(t.dir, "called"), "#!/bin/sh\necho $SLURM_JOB_ID $SLURM_STEP_ID >%s/called.out\n" % t.dir)
     job = c.sbatch("-o", "none", "--wrap", "sleep 300", user=USER)
     where = "/sys/fs/cgroup/freezer/muster_%s/n1" % c.c["name"]
     if not os.path.isdir("/sys/fs/cgroup/freezer"):
@@ -288,7 +288,7 @@ def test_unkillable(t):
         wait_until("the node to be drained", 60, lambda: node_of(c, "n1")[1].startswith("Kill task failed: "))
         reason = node_of(c, "n1")[1]
         check("sleep[" in reason and "slurm_script[" in reason, "the reason names no process: %r", reason)
-        wait_until("the site's program", 30, lambda: open(t.dir + "/called.out").read().strip() == str(job))
+        wait_until("the site's program", 30, lambda: open(t.dir + "/called.out").read().split() == [str(job), "4294967291"])
         check("COMPLETING" in c.run("scontrol", "show", "job", job).ok().out, "a job with processes left is not completing")
     finally:
         with open(where + "/freezer.state", "w") as f:

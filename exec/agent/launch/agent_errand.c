@@ -73,9 +73,12 @@ void agent_errand_ended(struct agent *a, struct agent_errand *e, int exit_code, 
 static void begin(struct agent *a, struct agent_errand *e)
 {
 	struct mu_err err = {0};
-	struct agent_attempt shown = {.order = e->order->job, .errand = e};
+	Mu__AttemptOrder *job = e->order->mail_job && e->order->mail_job->spec ? e->order->mail_job : e->order->job;
+	struct agent_attempt shown = {.order = job, .errand = e};
 	bool prolog = e->order->errand == MU__ERRAND__ERRAND_PROLOG;
 	int code;
+	job->het = e->order->het;
+	job->n_het = e->order->n_het;
 	if (prolog || e->order->errand == MU__ERRAND__ERRAND_EPILOG) {
 		const char *program =
 		    mu_conf_text(a->live, prolog ? MU_KEY_PrologSlurmctld : MU_KEY_EpilogSlurmctld);
@@ -184,31 +187,10 @@ void agent_errands_told(struct agent *a, bool done)
 
 /* ---- what the programs are told beside the job's own variables ---- */
 
-size_t agent_errand_env(const struct agent_errand *e, struct mu_arena *arena, char **env)
+void agent_errand_env(const struct agent_errand *e, struct program_env *env)
 {
 	const Mu__ErrandOrder *o = e->order;
-	const Mu__JobSpec *spec = o->job->spec;
-	size_t n = 0;
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_RESTART_COUNT=%u", o->job->restarts);
-	if (spec->work_dir.len)
-		env[n++] = mu_arena_printf(arena, "SLURM_JOB_WORK_DIR=%.*s", (int)spec->work_dir.len,
-					   (const char *)spec->work_dir.data);
-	if (spec->features && *spec->features)
-		env[n++] = mu_arena_printf(arena, "SLURM_JOB_CONSTRAINTS=%s", spec->features);
-	if (spec->licenses && *spec->licenses)
-		env[n++] = mu_arena_printf(arena, "SLURM_JOB_LICENSES=%s", spec->licenses);
-	if (o->errand == MU__ERRAND__ERRAND_PROLOG || o->errand == MU__ERRAND__ERRAND_MAIL_DEPEND)
-		return n;
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_STATE=%s", mu_job_state_long(o->state));
-	return n + agent_codes_env((struct agent_codes){o->exit_code, o->exit_signal, o->derived_code}, arena,
-				   env + n);
-}
-
-size_t agent_codes_env(struct agent_codes codes, struct mu_arena *arena, char **env)
-{
-	size_t n = 0;
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_EXIT_CODE=%d", codes.exit_code << 8 | codes.exit_signal);
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_EXIT_CODE2=%d:%d", codes.exit_code, codes.exit_signal);
-	env[n++] = mu_arena_printf(arena, "SLURM_JOB_DERIVED_EC=%d", codes.derived << 8);
-	return n;
+	struct agent_codes codes = {o->exit_code, o->exit_signal, o->derived_code};
+	program_env_text(env, "SLURM_JOB_STATE", mu_job_state_long(o->state));
+	program_env_end(env, o->job, program_exit_codes(codes, o->state));
 }

@@ -2,6 +2,7 @@
 #ifndef EXEC_AGENT_LAUNCH_AGENT_ERRAND_H
 #define EXEC_AGENT_LAUNCH_AGENT_ERRAND_H
 
+#include "exec/agent/launch/program_env.h"
 #include "exec/agent/runtime/agent.h"
 
 void agent_errands_apply(struct agent *a, const Mu__OrderSet *set);
@@ -13,9 +14,7 @@ void agent_errands_report(struct agent *a, Mu__ReportAsk *report, struct mu_aren
 /* After a restore: results are reported again if the same errand is still ordered. */
 void agent_errands_report_again(struct agent *a);
 void agent_errands_told(struct agent *a, bool done);
-/* Writes up to AGENT_ERRAND_ENV entries, made in ARENA; returns how many. */
-enum { AGENT_ERRAND_ENV = 8 };
-size_t agent_errand_env(const struct agent_errand *e, struct mu_arena *arena, char **env);
-size_t agent_codes_env(struct agent_codes codes, struct mu_arena *arena, char **env); /* likewise */
+/* Adds how the job ended, for EpilogSlurmctld. */
+void agent_errand_env(const struct agent_errand *e, struct program_env *env);
 
 #endif

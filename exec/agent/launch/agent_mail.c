@@ -1,9 +1,9 @@
 /* exec/agent/launch/agent_mail.c: what a job's owner is told by mail. The agent of the job's first node runs MailProg, for
  * what it sees of the job: that it began, how it ended, how much of its time is gone. Each mail is noted in
  * the attempt's record once its program runs, so a restarted agent sends what is still due; between the two a
- * mail may be sent twice, never lost. For jobs that never reached a node the controllers order their mails of
+ * mail may be sent twice, never lost. The controllers order the other mails (sched/job/mail.h) of
  * any node, as errands: agent_errand.c. */
-#include <stdio.h>
+#include <signal.h>
 #include <string.h>
 
 #include "exec/agent/runtime/agent.h"
@@ -15,46 +15,22 @@
 #include "proto/config/conf.h"
 #include "proto/value/mail.h"
 #include "proto/value/states.h"
-#include "proto/value/units.h"
 
-enum { BEGIN, END, FAIL, REQUEUE, PERCENT_50, PERCENT_80, PERCENT_90, PERCENT_100, KINDS };
-
-static const struct {
-	const char *word;
-	bool in_all;
-	int64_t percent;
-} kind_row[KINDS] = {[BEGIN] = {"BEGIN", true, 0},
-		     [END] = {"END", true, 0},
-		     [FAIL] = {"FAIL", true, 0},
-		     [REQUEUE] = {"REQUEUE", true, 0},
-		     [PERCENT_50] = {"TIME_LIMIT_50", false, 50},
-		     [PERCENT_80] = {"TIME_LIMIT_80", false, 80},
-		     [PERCENT_90] = {"TIME_LIMIT_90", false, 90},
-		     [PERCENT_100] = {"TIME_LIMIT", false, 100}};
-
-static bool lists(const char *list, const char *word)
+static bool is_summarized(const Mu__AttemptOrder *job)
 {
-	for (const char *p = list; *p; p += strcspn(p, ",") + (p[strcspn(p, ",")] == ','))
-		if (strcspn(p, ",") == strlen(word) && strncmp(p, word, strlen(word)) == 0)
-			return true;
-	return false;
+	return job->array_job && !(job->spec->mail_type && mu_list_has(job->spec->mail_type, "ARRAY_TASKS"));
 }
 
 /* Asked for, and not yet sent. */
-static bool is_due(const struct agent_attempt *t, int kind)
+static bool is_due(const struct agent_attempt *t, enum mail_kind kind)
 {
-	const char *types = t->order->spec->mail_type;
-	if (!types || !t->order->batch_host || (t->record->mailed >> kind & 1))
-		return false;
-	/* Of an array's tasks each is told of only where that was asked for. */
-	if (t->order->has_array_task && !lists(types, "ARRAY_TASKS"))
-		return false;
-	return lists(types, kind_row[kind].word) || (kind_row[kind].in_all && lists(types, "ALL"));
+	return mail_is_requested(t->order, kind) && t->order->batch_host && !t->order->het_offset &&
+	       !is_summarized(t->order) && !(t->record->mailed >> kind & 1);
 }
 
-static void span(int64_t usec, char out[32])
+static enum mail_kind end_kind(const Mu__AttemptOrder *job, bool failed)
 {
-	mu_span_print(usec > 0 ? usec / 1000000 : 0, 0, out);
+	return failed && mail_is_requested(job, MAIL_FAIL) ? MAIL_FAIL : MAIL_END;
 }
 
 /* NULL where nobody can be written to. */
@@ -72,122 +48,123 @@ static const char *address(const struct agent *a, const Mu__AttemptOrder *o, str
 	return to && *to ? to : NULL;
 }
 
-static void send(struct agent *a, struct agent_attempt *t, int kind, const char *what)
+static void send_if_due(struct agent *a, struct agent_attempt *t, enum mail_kind kind, struct mail mail)
 {
-	const Mu__AttemptOrder *o = t->order;
-	const char *program = mu_conf_MailProg(a->live), *to = address(a, o, &t->arena);
-	const char *name = o->spec->name ? o->spec->name : "";
-	const char *subject =
-	    o->has_array_task ? mu_arena_printf(&t->arena, "Slurm Array Task Job_id=%u_%u (%u) Name=%s %s",
-						o->array_job, o->array_task, o->job, name, what)
-			      : mu_arena_printf(&t->arena, "Slurm Job_id=%u Name=%s %s", o->job, name, what);
 	struct mu_err err = {0};
 	bool running;
+	if (!is_due(t, kind))
+		return;
+	const char *to = address(a, t->order, &t->arena);
+	mail.kind = kind;
+	mail.job = t->order;
 	t->record->has_mailed = 1;
 	t->record->mailed |= 1u << kind;
-	if (to && agent_prog_mail(a, t, program, subject, to, kind_row[kind].word, &running, &err))
-		diag_error("job %u: mail: %s", o->job, err.text);
+	if (to && agent_prog_mail(a, t, &mail, to, &running, &err))
+		diag_error("job %u: mail: %s", t->order->job, err.text);
 	agent_attempt_save(t, false);
 }
 
 void agent_mail_begin(struct agent *a, struct agent_attempt *t)
 {
-	char queued[32];
-	if (!is_due(t, BEGIN))
-		return;
-	span(t->order->start_usec - t->order->submit_usec, queued);
-	send(a, t, BEGIN, mu_arena_printf(&t->arena, "Began, Queued time %s", queued));
-}
-
-static uint32_t state_of(const Mu__AttemptEnded *e)
-{
-	static const struct {
-		uint32_t cause, state;
-	} row[] = {{END_CANCEL, JOB_CANCELLED},	 {END_TIME_LIMIT, JOB_TIMEOUT},
-		   {END_OOM, JOB_OUT_OF_MEMORY}, {END_NODE_FAIL, JOB_NODE_FAIL},
-		   {END_PREEMPT, JOB_PREEMPTED}, {END_REQUEUE, JOB_REQUEUED},
-		   {END_DEADLINE, JOB_DEADLINE}};
-	for (size_t i = 0; i < sizeof row / sizeof *row; i++)
-		if (row[i].cause == e->cause)
-			return row[i].state;
-	if (e->cause == END_LAUNCH_FAILED)
-		return e->exit_code || e->exit_signal ? JOB_FAILED : JOB_REQUEUED;
-	return e->exit_code || e->exit_signal || e->cause == END_SHEPHERD_LOST ? JOB_FAILED : JOB_COMPLETED;
+	send_if_due(a, t, MAIL_BEGIN, (struct mail){.state = JOB_RUNNING});
 }
 
 void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptEnded *e)
 {
-	char run[32];
-	uint32_t state = state_of(e);
-	bool well = state == JOB_COMPLETED || state == JOB_CANCELLED;
-	bool told = (t->record->mailed >> END & 1) || (t->record->mailed >> FAIL & 1);
-	int kind = state == JOB_REQUEUED || state == JOB_PREEMPTED ? REQUEUE
-		   : !well && is_due(t, FAIL)			   ? FAIL
-								   : END;
-	if (e->cause == END_NO_SUCH_ATTEMPT || told || !is_due(t, kind))
+	const Mu__AttemptOrder *job = t->order;
+	struct mail mail = {.codes = {e->exit_code, e->exit_signal, t->codes.derived}, .run_usec = e->span_usec};
+	bool node_failed = e->cause == END_NODE_FAIL || e->cause == END_SHEPHERD_LOST;
+	if (e->cause == END_NO_SUCH_ATTEMPT || (node_failed && job->node_fail_mailed) ||
+	    t->record->mailed & (1u << MAIL_END | 1u << MAIL_FAIL))
 		return;
-	span(e->span_usec, run);
-	if (kind == REQUEUE)
-		send(a, t, kind, mu_arena_printf(&t->arena, "Requeued, Run time %s", run));
-	else
-		send(a, t, kind,
-		     mu_arena_printf(&t->arena, "%s, Run time %s, %s, ExitCode %d",
-				     kind == FAIL ? "Failed" : "Ended", run, mu_job_state_long(state),
-				     e->exit_code));
+	mail.state = program_end_state(job, e->cause, mail.codes);
+	/* Controllers up to 0.2.0 do not say whether a preempted job is requeued. */
+	bool requeued = mail.state == JOB_REQUEUED || (mail.state == JOB_PREEMPTED && (job->requeued || !job->has_requeued));
+	bool failed = !requeued && mail.state != JOB_COMPLETED && mail.state != JOB_CANCELLED;
+	if (mail.state == JOB_TIMEOUT) /* The controllers' clock may be ahead of the timer. */
+		for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100; kind++)
+			send_if_due(a, t, kind, (struct mail){.state = JOB_RUNNING, .run_usec = e->span_usec});
+	if (requeued)
+		send_if_due(a, t, MAIL_REQUEUE, mail);
+	if (mail.state != JOB_REQUEUED)
+		send_if_due(a, t, end_kind(job, failed), mail);
 }
 
 /* When the next share of the time limit is gone; INT64_MAX where nobody wants to know. */
-static int64_t next_percent(const struct agent_attempt *t, int *ret_kind)
+static int64_t next_percent(const struct agent_attempt *t, enum mail_kind *ret_kind)
 {
-	int64_t limit = t->order->has_time_limit_sec ? t->order->time_limit_sec : 0;
-	for (int kind = PERCENT_50; kind <= PERCENT_100 && limit > 0; kind++)
+	static const int64_t percent[] = {[MAIL_PERCENT_50] = 50, [MAIL_PERCENT_80] = 80, [MAIL_PERCENT_90] = 90, [MAIL_PERCENT_100] = 100};
+	int64_t limit = t->order->has_time_limit_sec && !t->order->suspended ? t->order->time_limit_sec : 0;
+	for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100 && limit > 0; kind++)
 		if (is_due(t, kind)) {
 			*ret_kind = kind;
-			return t->record->begin_mono_usec + limit * 10000 * kind_row[kind].percent;
+			return t->record->begin_mono_usec + t->order->suspended_usec + limit * 10000 * percent[kind];
 		}
 	return INT64_MAX;
 }
 
 int64_t agent_mail_due(const struct agent_attempt *t)
 {
-	int kind;
+	enum mail_kind kind;
 	return t->phase == EXE_RUNNING || t->phase == EXE_ENDING ? next_percent(t, &kind) : INT64_MAX;
 }
 
 void agent_mail_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot_usec)
 {
-	char run[32];
-	int kind = 0;
-	while (now_boot_usec >= next_percent(t, &kind)) {
-		span(now_boot_usec - t->record->begin_mono_usec, run);
-		send(a, t, kind,
-		     kind == PERCENT_100
-			 ? mu_arena_printf(&t->arena, "Reached time limit, Run time %s", run)
-			 : mu_arena_printf(&t->arena, "Reached %d%% of time limit, Run time %s",
-					   (int)kind_row[kind].percent, run));
+	int64_t run_usec = now_boot_usec - t->record->begin_mono_usec - t->order->suspended_usec;
+	enum mail_kind kind = MAIL_PERCENT_50;
+	while (now_boot_usec >= next_percent(t, &kind))
+		send_if_due(a, t, kind, (struct mail){.state = JOB_RUNNING, .run_usec = run_usec});
+}
+
+/* Sets MAIL's kind, and the state that the job had at the time. False for an errand of a later version. */
+static bool choose_mail(Mu__Errand errand, struct mail *mail)
+{
+	switch (errand) {
+	case MU__ERRAND__ERRAND_MAIL_DEPEND:
+		mail->kind = MAIL_INVALID_DEPEND;
+		mail->state = JOB_PENDING;
+		return true;
+	case MU__ERRAND__ERRAND_MAIL_END:
+		mail->kind = end_kind(mail->job, mail->state != JOB_CANCELLED);
+		return true;
+	case MU__ERRAND__ERRAND_MAIL_NODE_FAIL:
+		mail->kind = end_kind(mail->job, true);
+		mail->state = JOB_NODE_FAIL;
+		return true;
+	case MU__ERRAND__ERRAND_MAIL_NODE_REQUEUE:
+		mail->kind = MAIL_REQUEUE;
+		mail->state = JOB_NODE_FAIL;
+		return true;
+	case MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN:
+		mail->kind = MAIL_BEGIN;
+		mail->state = JOB_PENDING;
+		return true;
+	case MU__ERRAND__ERRAND_MAIL_ARRAY_END:
+		mail->kind = end_kind(mail->job, mail->array && mail->array->task_failed);
+		return true;
+	case MU__ERRAND__ERRAND_MAIL_ARRAY_REQUEUE:
+		mail->kind = MAIL_REQUEUE;
+		return true;
+	default:
+		return false;
 	}
 }
 
 int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const Mu__ErrandOrder *order,
 		      struct mu_arena *arena, bool *ret_running, struct mu_err *err)
 {
-	const Mu__AttemptOrder *o = order->job;
-	const char *to = address(a, o, arena), *name = o->spec->name ? o->spec->name : "", *id, *what, *type;
-	bool never = order->errand == MU__ERRAND__ERRAND_MAIL_DEPEND, all = lists(o->spec->mail_type, "ALL");
-	bool failed = order->state != JOB_CANCELLED && (all || lists(o->spec->mail_type, "FAIL"));
+	static const Mu__ArrayRow never_started = {.max_status = SIGKILL};
+	const char *to = address(a, shown->order, arena);
+	struct mail mail = {.job = shown->order,
+			    .array = order->array,
+			    .state = order->state,
+			    .codes = {order->exit_code, order->exit_signal, order->derived_code},
+			    .run_usec = order->run_usec};
 	*ret_running = false;
-	if (!to)
-		return 0;
-	type = never ? "INVALID_DEPEND" : failed ? "FAIL" : "END";
-	what = never ? "Invalid dependency"
-		     : mu_arena_printf(arena, "%s, Run time 00:00:00, %s, ExitCode 0",
-				       failed ? "Failed" : "Ended", mu_job_state_long(order->state));
-	/* Tasks that waited together are told of together. */
-	id = o->has_array_task
-		 ? mu_arena_printf(arena, "Array Task Job_id=%u_%u (%u)", o->array_job, o->array_task, o->job)
-	     : o->array_job ? mu_arena_printf(arena, "Array Summary Job_id=%u_* (%u)", o->array_job, o->job)
-			    : mu_arena_printf(arena, "Job_id=%u", o->job);
-	return agent_prog_mail(a, shown, mu_conf_MailProg(a->live),
-			       mu_arena_printf(arena, "Slurm %s Name=%s %s", id, name, what), to, type,
-			       ret_running, err);
+	if (!mail.array && is_summarized(mail.job))
+		mail.array = &never_started;
+	if (order->errand == MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN && order->mail_job)
+		order->mail_job->has_array_task = false; /* Its last task may have started in the meantime. */
+	return to && choose_mail(order->errand, &mail) ? agent_prog_mail(a, shown, &mail, to, ret_running, err) : 0;
 }

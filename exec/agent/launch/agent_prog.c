@@ -19,7 +19,6 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_errand.h"
-#include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/common/oom_score.h"
 #include "exec/common/spool.h"
@@ -62,46 +61,31 @@ struct agent_prog_files {
 
 /* ---- what it is given ---- */
 
-static bool is_for_programs(const char *entry)
+/* The step whose processes cannot be killed: the lowest that has not ended, else any. */
+static void put_unkillable_step(struct program_env *env, const struct agent_attempt *t)
 {
-	static const char *const prefix[] = {"SLURM", "CUDA_", "NVIDIA_", "ROCR_", "GPU_", "ZE_"};
-	for (size_t i = 0; i < sizeof prefix / sizeof *prefix; i++)
-		if (strncmp(entry, prefix[i], strlen(prefix[i])) == 0)
-			return true;
-	return false;
-}
-
-/* As squeue's OverSubscribe field has it. */
-static const char *sharing_of(const Mu__JobSpec *spec)
-{
-	return spec->exclusive ? "NO" : spec->exclusive_user ? "USER" : spec->oversubscribe ? "YES" : "OK";
+	const struct agent_step *found = t->step;
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		if (!s->ended && (found->ended || s->order->step < found->order->step))
+			found = s;
+	program_env_number(env, "SLURM_STEP_ID", found ? found->order->step : MU_STEP_EXTERN);
 }
 
 static void make_env(const struct agent *a, const struct agent_attempt *t, struct agent_prog *p)
 {
-	struct exe_env_words words;
-	ProtobufCBinaryData *entry = NULL;
-	size_t count = 0, used = 0;
-	agent_env_words(a, &words);
-	words.open_devices = true; /* It runs outside the job's cgroup. */
-	if (t && t->order->spec && (t->order->here || t->errand))
-		exe_env_build(t->order, &words, NULL, (struct mu_view){NULL, 0}, &p->arena, &entry, &count);
-	p->env = mu_arena_alloc(&p->arena, (ENV_MAX + 9 + AGENT_ERRAND_ENV) * sizeof *p->env);
-	for (size_t i = 0; i < count && used < ENV_MAX; i++)
-		if (is_for_programs((char *)entry[i].data))
-			p->env[used++] = (char *)entry[i].data;
-	p->env[used++] = mu_arena_printf(&p->arena, "SLURM_SCRIPT_CONTEXT=%s", kind_row[p->kind].context);
-	p->env[used++] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-	if (count)
-		p->env[used++] = mu_arena_printf(&p->arena, "SLURM_JOB_OVERSUBSCRIBE=%s", sharing_of(t->order->spec));
-	if (t && t->errand)
-		used += agent_errand_env(t->errand, &p->arena, p->env + used);
-	else if (t && p->kind == AGENT_EPILOG)
-		used += agent_codes_env(t->codes, &p->arena, p->env + used);
-	if (!t) {
-		p->env[used++] = mu_arena_printf(&p->arena, "SLURMD_NODENAME=%s", a->node);
-		p->env[used++] = mu_arena_printf(&p->arena, "SLURM_CLUSTER_NAME=%s", a->cluster);
-		p->env[used++] = mu_arena_printf(&p->arena, "SLURM_CONF=%s", a->conf_path);
+	p->env.arena = &p->arena;
+	program_env_node(&p->env, a, kind_row[p->kind].context);
+	if (!t)
+		return;
+	if (t->order->here || t->errand)
+		program_env_job(&p->env, a, t->order);
+	if (p->kind == AGENT_EPILOG) {
+		uint32_t state = program_end_state(t->order, t->record->end_cause, t->codes);
+		program_env_end(&p->env, t->order, program_exit_codes(t->codes, state));
+	} else if (p->kind == AGENT_EPILOG_CTLD) {
+		agent_errand_env(t->errand, &p->env);
+	} else if (p->kind == AGENT_UNKILLABLE) {
+		put_unkillable_step(&p->env, t);
 	}
 }
 
@@ -187,7 +171,7 @@ static void child(struct agent_prog *p)
 	if ((p->user && !become_user(p)) || chdir("/"))
 		_exit(126);
 	p->argv[0] = p->files->path[p->at];
-	execve(p->argv[0], p->argv, p->env);
+	execve(p->argv[0], p->argv, p->env.entry);
 	_exit(127);
 }
 
@@ -266,10 +250,21 @@ static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, c
 	return p;
 }
 
+/* With PrologFlags=Serial, one Prolog or Epilog runs at a time. */
+static bool must_wait(const struct agent *a, const struct agent_prog *p)
+{
+	if ((p->kind != AGENT_PROLOG && p->kind != AGENT_EPILOG) || !mu_conf_PrologFlags_Serial(a->live))
+		return false;
+	for (const struct agent_prog *other = a->prog; other; other = other->next)
+		if ((other->kind == AGENT_PROLOG || other->kind == AGENT_EPILOG) && other->pid && !other->abandoned)
+			return true;
+	return false;
+}
+
 /* Takes P over. */
 static int prog_run(struct agent *a, struct agent_prog *p, bool *ret_running, struct mu_err *err)
 {
-	int code = p->pattern[0] ? start_file(a, p, err) : 0;
+	int code = p->pattern[0] && !must_wait(a, p) ? start_file(a, p, err) : 0;
 	if (code || !p->pattern[0]) {
 		prog_free(p);
 		return code;
@@ -292,20 +287,18 @@ int agent_prog_start(struct agent *a, enum agent_prog_kind kind, const struct ag
 	return p ? prog_run(a, p, ret_running, err) : err->code;
 }
 
-int agent_prog_mail(struct agent *a, const struct agent_attempt *t, const char *program, const char *subject,
-		    const char *to, const char *type, bool *ret_running, struct mu_err *err)
+int agent_prog_mail(struct agent *a, const struct agent_attempt *t, const struct mail *mail, const char *to,
+		    bool *ret_running, struct mu_err *err)
 {
-	struct agent_prog *p = prog_new(a, AGENT_MAIL, t, program, err);
-	size_t last = 0;
+	struct agent_prog *p = prog_new(a, AGENT_MAIL, t, mu_conf_MailProg(a->live), err);
 	*ret_running = false;
 	if (!p)
 		return err->code;
 	p->argv[1] = "-s";
-	p->argv[2] = mu_mask_string(mu_arena_strdup(&p->arena, subject));
+	p->argv[2] = mu_mask_string(mail_compose(mail, &p->env));
 	p->argv[3] = mu_arena_strdup(&p->arena, to);
-	for (; p->env[last]; last++)
-		p->env[last] = mu_mask_string(mu_arena_strdup(&p->arena, p->env[last]));
-	p->env[last] = mu_arena_printf(&p->arena, "SLURM_JOB_MAIL_TYPE=%s", type);
+	for (size_t i = 0; i < p->env.count; i++)
+		mu_mask_string(p->env.entry[i]);
 	return prog_run(a, p, ret_running, err);
 }
 
@@ -367,6 +360,26 @@ static void finish(struct agent *a, struct agent_prog *p, int status)
 	a->prog_finished(a, p, status == 0 && !p->files->err.code, status, detail);
 }
 
+/* Starts the programs whose turn has come, the oldest first. */
+static void start_waiting(struct agent *a)
+{
+	for (size_t left = a->prog_count; left > 0; left--) {
+		struct agent_prog **oldest = NULL;
+		for (struct agent_prog **at = &a->prog; *at; at = &(*at)->next)
+			if (!(*at)->pid)
+				oldest = at;
+		if (!oldest || must_wait(a, *oldest))
+			return;
+		struct agent_prog *p = *oldest;
+		if (start_file(a, p, &p->files->err) == 0)
+			continue;
+		*oldest = p->next;
+		a->prog_count--;
+		finish(a, p, 0);
+		prog_free(p);
+	}
+}
+
 bool agent_prog_reaped(struct agent *a, pid_t pid, int status)
 {
 	struct agent_prog **at = &a->prog, *p;
@@ -381,6 +394,7 @@ bool agent_prog_reaped(struct agent *a, pid_t pid, int status)
 		return true;
 	*at = p->next;
 	a->prog_count--;
+	start_waiting(a);
 	if (!p->abandoned)
 		finish(a, p, status);
 	prog_free(p);
@@ -405,7 +419,7 @@ void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__
 		bool awaited = p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_PROLOG_CTLD ||
 			       p->kind == AGENT_EPILOG_CTLD;
 		bool unopened = p->files->count == 0;
-		if (unopened ? sec < HUNG_FILE_SEC : !awaited || sec < LONG_RUN_SEC)
+		if (!p->pid || (unopened ? sec < HUNG_FILE_SEC : !awaited || sec < LONG_RUN_SEC))
 			continue;
 		beat->stall = mu_arena_printf(arena, "%s=%s has %s for %lld s", kind_row[p->kind].word, current_file(p),
 					      unopened ? "waited for its file server" : "run", sec);
@@ -451,6 +465,7 @@ void agent_prog_timer(struct agent *a)
 	for (struct agent_prog *p = a->prog; p; p = p->next)
 		if (p->deadline_boot_usec && now >= p->deadline_boot_usec)
 			time_out(a, p);
+	start_waiting(a);
 	check_health(a, now);
 	if (a->first_check == FIRST_CHECK_PENDING && a->looked && !a->health_running) {
 		a->first_check = FIRST_CHECK_ENDED;

@@ -2,6 +2,7 @@
 #ifndef EXEC_AGENT_LAUNCH_AGENT_PROG_H
 #define EXEC_AGENT_LAUNCH_AGENT_PROG_H
 
+#include "exec/agent/launch/mail_text.h"
 #include "exec/agent/runtime/agent.h"
 
 enum agent_prog_kind {
@@ -20,9 +21,9 @@ enum agent_prog_kind {
  * where T is NULL. Only the child touches the files, so a missing one shows when it ends. 0, or why it cannot be started. */
 int agent_prog_start(struct agent *a, enum agent_prog_kind kind, const struct agent_attempt *t,
 		     const char *pattern, bool *ret_running, struct mu_err *err);
-/* Runs PROGRAM -s SUBJECT TO with nothing to read; TYPE is the event's word. RET_RUNNING as above. 0, or why not. */
-int agent_prog_mail(struct agent *a, const struct agent_attempt *t, const char *program, const char *subject,
-		    const char *to, const char *type, bool *ret_running, struct mu_err *err);
+/* Runs MailProg -s SUBJECT TO with nothing to read. RET_RUNNING as above. 0, or why not. */
+int agent_prog_mail(struct agent *a, const struct agent_attempt *t, const struct mail *mail, const char *to,
+		    bool *ret_running, struct mu_err *err);
 /* Removes the folder PATH and all in it; agent_attempt_settle is called when that is over. */
 int agent_prog_remove(struct agent *a, const struct agent_attempt *t, const char *path, struct mu_err *err);
 /* Runs PROGRAM DIR STEP clear; agent_attempt_settle is called when that is over. */
@@ -38,7 +39,6 @@ int64_t agent_prog_due(struct agent *a);
 enum {
 	PROGS_MAX = 2 * AGENT_ATTEMPTS_MAX,
 	FILES_MAX = 64,
-	ENV_MAX = 160,
 	HEALTH_LIMIT_SEC = 60,
 	FENCE_LIMIT_SEC = 300,
 	CLEAR_LIMIT_SEC = 60
@@ -49,11 +49,11 @@ struct agent_prog {
 	struct mu_arena arena;
 	enum agent_prog_kind kind;
 	uint32_t job, attempt;
-	pid_t pid;
+	pid_t pid; /* 0 while it waits for its turn under PrologFlags=Serial */
 	const char *pattern[FILES_MAX + 1];
 	struct agent_prog_files *files; /* shared with the child */
 	size_t at;
-	char **env;
+	struct program_env env;
 	char *argv[5];
 	int64_t deadline_boot_usec; /* 0: none */
 	int64_t start_boot_usec;

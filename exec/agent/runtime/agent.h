@@ -120,6 +120,7 @@ struct agent_attempt {
 	uint32_t saved_step;	      /* next_step as the record on disk has it */
 	int64_t deadline_boot_usec;   /* of an allocation without a batch script here; 0: none */
 	int64_t warn_boot_usec;	      /* when --signal is due; 0: not any more */
+	int64_t freeze_boot_usec;     /* when the time to handle SIGTSTP ends; 0: it does not run */
 	int64_t unkillable_boot_usec; /* what lives past this moment survives SIGKILL; 0: not ending */
 	int64_t force_boot_usec;      /* an end that did not come by itself is forced from here on */
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */

@@ -677,7 +677,8 @@ static bool act_end(struct story *s, char **word)
 
 const char *story_errand(uint32_t errand)
 {
-	static const char *const words[] = {"none", "ready", "prolog", "epilog", "depend", "mail", "boot"};
+	static const char *const words[] = {"none", "ready", "prolog", "epilog", "depend", "mail", "boot",
+					    "node-fail", "node-requeue", "array-begin", "array-end", "array-requeue"};
 	return errand < sizeof(words) / sizeof(words[0]) ? words[errand] : "unknown";
 }
 

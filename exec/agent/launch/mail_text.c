@@ -1,0 +1,92 @@
+/* exec/agent/launch/mail_text.c: see mail_text.h. tests/compat/cases/mail.txt compares it with Slurm. */
+#include "exec/agent/launch/mail_text.h"
+
+#include "proto/config/conf.h"
+#include "proto/value/states.h"
+#include "proto/value/units.h"
+
+static const struct {
+	const char *option, *text;
+	bool in_all;
+} kinds[] = {[MAIL_BEGIN] = {"BEGIN", "Began", true},
+	     [MAIL_END] = {"END", "Ended", true},
+	     [MAIL_FAIL] = {"FAIL", "Failed", true},
+	     [MAIL_REQUEUE] = {"REQUEUE", "Requeued", true},
+	     [MAIL_PERCENT_50] = {"TIME_LIMIT_50", "Reached 50% of time limit", false},
+	     [MAIL_PERCENT_80] = {"TIME_LIMIT_80", "Reached 80% of time limit", false},
+	     [MAIL_PERCENT_90] = {"TIME_LIMIT_90", "Reached 90% of time limit", false},
+	     [MAIL_PERCENT_100] = {"TIME_LIMIT", "Reached time limit", false},
+	     [MAIL_INVALID_DEPEND] = {"INVALID_DEPEND", "Invalid dependency", true}};
+
+bool mail_is_requested(const Mu__AttemptOrder *job, enum mail_kind kind)
+{
+	const char *types = job->spec->mail_type;
+
+	return types && (mu_list_has(types, kinds[kind].option) || (kinds[kind].in_all && mu_list_has(types, "ALL")));
+}
+
+static void add_time(const struct mail *mail, struct program_env *env, struct mu_buf *subject)
+{
+	bool begins = mail->kind == MAIL_BEGIN;
+	int64_t usec = begins ? mail->job->start_usec - mail->job->submit_usec : mail->run_usec;
+	char text[32];
+
+	if (mail->kind == MAIL_INVALID_DEPEND || (begins && mail->array))
+		return;
+	mu_span_print(usec > 0 ? usec / 1000000 : 0, 0, text);
+	program_env_text(env, begins ? "SLURM_JOB_QUEUED_TIME" : "SLURM_JOB_RUN_TIME", text);
+	if (!mail->array)
+		mu_buf_printf(subject, ", %s time %s", begins ? "Queued" : "Run", text);
+}
+
+static void add_array_result(const Mu__ArrayRow *array, struct program_env *env, struct mu_buf *subject)
+{
+	uint32_t low = array->done ? 0 : array->min_status >> 8, high = array->max_status >> 8;
+	const char *state = low ? "FAILED" : "Mixed";
+
+	if (array->max_status && !high) {
+		program_env_number(env, "SLURM_JOB_TERM_SIGNAL_MAX", array->max_status);
+		mu_buf_printf(subject, ", Mixed, MaxSignal [%u]", array->max_status);
+	} else {
+		program_env_number(env, "SLURM_JOB_EXIT_CODE_MIN", low);
+		program_env_number(env, "SLURM_JOB_EXIT_CODE_MAX", high);
+		mu_buf_printf(subject, ", %s, ExitCode [%u-%u]", high || array->failed ? state : "COMPLETED", low, high);
+	}
+	if (array->task_requeued)
+		mu_buf_str(subject, ", with requeued tasks");
+}
+
+static void add_result(const struct mail *mail, struct program_env *env, struct mu_buf *subject)
+{
+	struct agent_codes codes = program_exit_codes(mail->codes, mail->state);
+
+	program_env_end(env, mail->job, codes);
+	if (mail->array) {
+		add_array_result(mail->array, env, subject);
+		return;
+	}
+	program_env_number(env, "SLURM_JOB_EXIT_CODE_MAX", codes.exit_code);
+	mu_buf_printf(subject, ", %s", mu_job_state_long(mail->state));
+	if (!codes.exit_signal)
+		mu_buf_printf(subject, ", ExitCode %d", codes.exit_code);
+}
+
+char *mail_compose(const struct mail *mail, struct program_env *env)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf subject = {0};
+	const Mu__AttemptOrder *job = mail->job;
+
+	if (mail->array)
+		mu_buf_printf(&subject, "Slurm Array Summary Job_id=%u_* (%u)", job->array_job, job->array_job);
+	else if (job->has_array_task)
+		mu_buf_printf(&subject, "Slurm Array Task Job_id=%u_%u (%u)", job->array_job, job->array_task, job->job);
+	else
+		mu_buf_printf(&subject, "Slurm Job_id=%u", job->job);
+	mu_buf_printf(&subject, " Name=%s %s", job->spec->name ? job->spec->name : "", kinds[mail->kind].text);
+	program_env_text(env, "SLURM_JOB_MAIL_TYPE", kinds[mail->kind].text);
+	program_env_text(env, "SLURM_JOB_STATE", mu_job_state_long(mail->state == JOB_REQUEUED ? JOB_PENDING : mail->state));
+	add_time(mail, env, &subject);
+	if (mail->kind == MAIL_END || mail->kind == MAIL_FAIL)
+		add_result(mail, env, &subject);
+	return mu_arena_strdup(env->arena, (char *)subject.data);
+}

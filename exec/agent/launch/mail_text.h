@@ -1,0 +1,35 @@
+/* exec/agent/launch/mail_text.h: the subject of a mail, and the variables that MailProg gets with it. */
+#ifndef EXEC_AGENT_LAUNCH_MAIL_TEXT_H
+#define EXEC_AGENT_LAUNCH_MAIL_TEXT_H
+
+#include "exec/agent/launch/program_env.h"
+
+/* These are the bits of AttemptRecord.mailed, which is on disk. */
+enum mail_kind {
+	MAIL_BEGIN,
+	MAIL_END,
+	MAIL_FAIL,
+	MAIL_REQUEUE,
+	MAIL_PERCENT_50,
+	MAIL_PERCENT_80,
+	MAIL_PERCENT_90,
+	MAIL_PERCENT_100,
+	MAIL_INVALID_DEPEND
+};
+
+struct mail {
+	enum mail_kind kind;
+	const Mu__AttemptOrder *job;
+	const Mu__ArrayRow *array; /* NULL unless the mail is about a whole array */
+	uint32_t state;
+	struct agent_codes codes;
+	int64_t run_usec;
+};
+
+/* Whether JOB's --mail-type includes KIND. */
+bool mail_is_requested(const Mu__AttemptOrder *job, enum mail_kind kind);
+
+/* Adds the mail's variables to ENV, and returns the subject in ENV's arena. */
+char *mail_compose(const struct mail *mail, struct program_env *env);
+
+#endif
