@@ -58,6 +58,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_wal_recovery_mode(o, rocksdb_point_in_time_recovery);
 	rocksdb_options_set_keep_log_file_num(o, 2);
 	rocksdb_options_set_stats_dump_period_sec(o, 0);
+	/* Otherwise the output of a cancelled compaction stays on the disk for six hours. */
+	rocksdb_options_set_delete_obsolete_files_period_micros(o, 0);
 	/* RocksDB 7.8 aborts on the second message that it cannot write to its LOG file, as on a full disk. */
 	rocksdb_options_set_info_log_level(o, NO_MESSAGES_LEVEL);
 	/* What is flushed is soon compacted: only where it comes to rest is the slow compression worth its

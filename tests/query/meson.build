@@ -21,3 +21,5 @@ executable('view-bench', '../bench/view.c', dependencies: [fake_sched_dep], buil
 executable('history-bench', '../bench/history.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sched_dep], build_by_default: false)
 # A history told again under other rules.
 test('whatif', executable('test_whatif', 'whatif.c', 'real.c', 'fake_log.c', dependencies: [query_dep, sim_dep, sched_dep]), timeout: 300, suite: 'seeds')
+test('compaction', executable('test_compact', 'store/compact.c', dependencies: [query_dep, wire_dep, sched_dep, criterion_dep]), args: ['--tap'], protocol: 'tap',
+  timeout: 120)
