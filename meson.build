@@ -24,6 +24,8 @@ pbc_dep = dependency('libprotobuf-c', version: '>=1.4', static: portable)
 protoc_c = find_program('protoc-c')
 # libsodium: BLAKE2b, Ed25519 identities of nodes and cluster, encryption between controllers.
 sodium_dep = dependency('libsodium', static: portable)
+# libyaml: reads topology.yaml.
+yaml_dep = dependency('yaml-0.1', static: portable)
 # munge: the credential that sites already run; proves a user's identity across hosts.
 munge_dep = dependency('munge')
 threads_dep = dependency('threads')

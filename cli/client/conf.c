@@ -168,7 +168,9 @@ void cli_conf_adopt(struct cli *c, Mu__KeyValue *const *settings, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		int key = mu_conf_find_key(settings[i]->key);
 
-		if (key >= 0 && mu_conf_keys[key].traits & CONF_STEPS)
+		if (key == MU_KEY_SrunPortRange)
+			c->conf.port_range = mu_arena_strdup(&c->arena, mu_conf_text(&active, key));
+		else if (key >= 0 && mu_conf_keys[key].traits & CONF_STEPS)
 			(void)take(&c->conf, key, mu_arena_strdup(&c->arena, mu_conf_text(&active, key)), &c->arena, NULL);
 	}
 }

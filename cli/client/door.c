@@ -12,6 +12,7 @@
 #include "cli/client/message.h"
 #include "cli/client/safe_text.h"
 #include "log/net/stream_secure.h"
+#include "proto/config/conf_net.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
@@ -185,12 +186,15 @@ static int connect_once(struct cli *c, const struct cli_door *door, bool *ret_re
 			struct mu_err *err)
 {
 	*ret_remote = !cli_door_local(c, door->node) && door->addr && door->port;
-	return stream_connect(
+	struct stream_ports from = {0};
+
+	(void)mu_port_range_parse(c->conf.port_range, &from.first, &from.last);
+	return stream_connect_from(
 	    *ret_remote
 		? mu_arena_printf(&c->arena, strchr(door->addr, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u",
 				  door->addr, door->port)
 		: mu_arena_printf(&c->arena, "ipc://%s/agent.%s.sock", c->conf.run_dir, door->node),
-	    CONNECT_MSEC, ret_fd, err);
+	    from, CONNECT_MSEC, ret_fd, err);
 }
 
 bool cli_door_answers(struct cli *c, const struct cli_door *door)

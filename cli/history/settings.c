@@ -269,6 +269,12 @@ void settings_add_config(struct settings *s, const Mu__Config *config)
 	add_lines(s, "Node", c->node, c->n_node, "name");
 	add_lines(s, "Partition", c->partition, c->n_partition, "name node");
 	add_lines(s, "Switch", c->topology, c->n_topology, "name");
+	for (size_t i = 0; i < c->n_other_topology; i++) {
+		const Mu__TopologyConf *t = c->other_topology[i];
+
+		add_lines(s, mu_arena_printf(s->arena, "Topology %s Switch", t->name ? t->name : ""), t->unit,
+			  t->n_unit, "name");
+	}
 }
 
 /* ---- changes ---- */

@@ -16,6 +16,7 @@
 #include "cli/scontrol/show.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
+#include "proto/config/topology.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
@@ -47,17 +48,17 @@ static int load_config(struct scontrol *s, const Mu__Config **ret, struct mu_err
 
 enum { LEVELS_MAX = 16 };
 
-static const Mu__SwitchConf *switch_named(const Mu__Config *c, const char *name)
+static const Mu__SwitchConf *switch_named(const Mu__TopologyConf *c, const char *name)
 {
-	for (size_t i = 0; i < c->n_topology; i++) {
-		if (c->topology[i]->name && strcmp(c->topology[i]->name, name) == 0)
-			return c->topology[i];
+	for (size_t i = 0; i < c->n_unit; i++) {
+		if (c->unit[i]->name && strcmp(c->unit[i]->name, name) == 0)
+			return c->unit[i];
 	}
 	return NULL;
 }
 
 /* The level of SW, and the nodes below it added to NODES, comma-divided. */
-static unsigned gather(struct mu_arena *a, const Mu__Config *c, const Mu__SwitchConf *sw, unsigned depth,
+static unsigned gather(struct mu_arena *a, const Mu__TopologyConf *c, const Mu__SwitchConf *sw, unsigned depth,
 		       struct mu_buf *nodes)
 {
 	char **names = NULL;
@@ -94,20 +95,25 @@ static bool among(struct mu_arena *a, const char *list, const char *name)
 
 int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 {
-	const char *only = count ? words[0] : NULL;
 	struct mu_arena *a = &s->cli->arena;
-	const Mu__Config *c;
+	const Mu__Config *config;
 	struct mu_err err = {0};
 	unsigned shown = 0, block = 0;
 
-	if (load_config(s, &c, &err))
+	if (load_config(s, &config, &err))
 		return show_load_error(s, "topo", &err);
-	if (!c->n_topology) {
+	/* [TOPOLOGY] [[switch=|block=|unit=|node=]NAME] */
+	int at = count ? mu_topology_find(config, words[0]) : -1;
+	const char *only = count > (at >= 0) ? words[at >= 0] : NULL;
+	const Mu__TopologyConf topology = mu_topology_at(config, at < 0 ? 0 : (size_t)at), *c = &topology;
+	if (only && strchr(only, '='))
+		only = strchr(only, '=') + 1;
+	if (!c->n_unit) {
 		cli_error(s->cli, "No topology information available");
 		return 0;
 	}
-	for (size_t i = 0; i < c->n_topology; i++) {
-		const Mu__SwitchConf *sw = c->topology[i];
+	for (size_t i = 0; i < c->n_unit; i++) {
+		const Mu__SwitchConf *sw = c->unit[i];
 		struct mu_buf all MU_CLEANUP(mu_buf_free) = {0}, folded MU_CLEANUP(mu_buf_free) = {0};
 		char **names = NULL;
 		size_t n = 0;

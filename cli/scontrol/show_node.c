@@ -498,6 +498,10 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		      limit_of(a, p->max_mem_cpu_mib ? p->max_mem_cpu_mib : p->max_mem_node_mib));
 	line(&r);
 	mu_buf_printf(o, "TRES=%s", or_null(tres));
+	if (cli_partition_word(p, "Topology")) {
+		line(&r);
+		mu_buf_printf(o, "Topology=%s", cli_partition_word(p, "Topology"));
+	}
 	if (cli_partition_word(p, "TRESBillingWeights")) {
 		line(&r);
 		mu_buf_printf(o, "TRESBillingWeights=%s", cli_partition_word(p, "TRESBillingWeights"));

@@ -22,7 +22,8 @@ static bool put_letter(char letter, const struct exe_oci_words *w, struct mu_buf
 		char letter;
 		const char *text;
 	} text[] = {{'%', "%"},	      {'b', w->bundle}, {'e', w->env_file}, {'m', w->spool},
-		    {'r', w->rootfs}, {'n', w->node},	{'u', w->user},	    {'s', w->step}};
+		    {'r', w->rootfs}, {'n', w->node},	{'u', w->user},	    {'s', w->step},
+		    {'Z', w->work_dir}};
 	const struct {
 		char letter;
 		uint32_t number;

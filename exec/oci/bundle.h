@@ -10,6 +10,7 @@
 
 struct exe_oci_words {
 	const char *bundle, *env_file, *spool, *rootfs, *node, *user, *step; /* %b %e %m %r %n %u %s */
+	const char *work_dir;						     /* %Z */
 	uint32_t job, task, uid;					     /* %j %t %U */
 	uint32_t passed_fds;						     /* %f */
 	int pid;							     /* %p */

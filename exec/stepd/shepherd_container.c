@@ -123,6 +123,7 @@ static void box_open(struct box *b, struct shep_step *s, const struct shep_task 
 					  .pid = t->pid};
 	b->words.spool = mu_arena_printf(b->arena, "%s/%s", o->container->spool, name);
 	b->dir = o->container->path ? task_dir_in_container_path(b, create) : (char *)b->words.spool;
+	b->words.work_dir = mu_arena_printf(b->arena, "%.*s", (int)o->work_dir.len, o->work_dir.len ? (char *)o->work_dir.data : "");
 	b->words.spool = b->dir;
 	b->words.env_file = mu_arena_printf(b->arena, "%s/environment", b->dir);
 	if (!o->container->ignore_config)

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "log/client/conf_files.h"
 #include "log/client/filter_program.h"
@@ -51,15 +52,17 @@ static void add_error(struct check *k, int rc, const struct mu_err *err)
 		on_finding(k, MU_CONF_ERROR, err->text);
 }
 
+static const char *path_beside(const struct check *k, const char *name, struct mu_arena *arena)
+{
+	const char *slash = name[0] == '/' ? NULL : strrchr(k->path, '/');
+
+	return mu_arena_printf(arena, "%.*s%s", slash ? (int)(slash + 1 - k->path) : 0, k->path, name);
+}
+
 static int read_beside(void *arg, const char *name, struct mu_arena *arena, const char **ret_text,
 		       struct mu_err *err)
 {
-	const struct check *k = arg;
-	const char *slash = name[0] == '/' ? NULL : strrchr(k->path, '/');
-
-	return ctl_read_file(
-	    mu_arena_printf(arena, "%.*s%s", slash ? (int)(slash + 1 - k->path) : 0, k->path, name), arena,
-	    ret_text, err);
+	return ctl_read_file(path_beside(arg, name, arena), arena, ret_text, err);
 }
 
 /* Asks the scheduler whether a cluster could begin with CONFIG. */
@@ -169,6 +172,62 @@ static void check_nodes(struct check *k, const Mu__Config *config)
 			   "plugstack.conf: SPANK plugins are not loaded; Pyxis's options are built in");
 }
 
+/* The files of Slurm up to 26.05 that nothing reads. */
+static void check_unread_files(struct check *k)
+{
+	static const struct {
+		const char *name, *effect;
+	} files[] = {
+	    {"acct_gather.conf", NULL},
+	    {"burst_buffer.conf", NULL},
+	    {"burst_buffer.lua", NULL},
+	    {"cli_filter.lua", NULL},
+	    {"helpers.conf", NULL},
+	    {"jobcomp.lua", NULL},
+	    {"knl_generic.conf", NULL},
+	    {"mpi.conf", "jobs do not get PMIxEnv; export those variables in a TaskProlog"},
+	    {"namespace.yaml", "only job_container.conf gives jobs private directories"},
+	    {"nss_slurm.conf", NULL},
+	    {"resources.yaml", "jobs cannot request hierarchical resources; use Licenses"},
+	    {"rpc_queue.yaml", NULL},
+	    {"scrun.lua", NULL},
+	    {"slurm.jwks", NULL},
+	    {"slurm.key", NULL},
+	    {"slurmdbd.conf", NULL},
+	};
+
+	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+		if (access(path_beside(k, files[i].name, &k->arena), F_OK) != 0)
+			continue;
+		if (files[i].effect)
+			on_finding(k, MU_CONF_DIFFERENCE,
+				   mu_arena_printf(&k->arena, "%s: has no effect: %s", files[i].name,
+						   files[i].effect));
+		else
+			on_finding(k, MU_CONF_IGNORED, files[i].name);
+	}
+}
+
+/* Only agents parse this file. */
+static void check_container_keys(struct check *k)
+{
+	static const char *const ignored[] = {"InitScript",	    "CloneNSScript",	  "CloneNSEpilog",
+					      "CloneNSScript_Wait", "CloneNSEpilog_Wait", "EntireStepInNS"};
+	struct mu_err err = {0};
+	const char *text = NULL;
+
+	if (read_beside(k, "job_container.conf", &k->arena, &text, &err))
+		return;
+	for (char *rest = mu_arena_strdup(&k->arena, text), *line; (line = strsep(&rest, "\n"));) {
+		line[strcspn(line, "#")] = 0;
+		for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
+			if (strcasestr(line, mu_arena_printf(&k->arena, "%s=", ignored[i])))
+				on_finding(k, MU_CONF_DIFFERENCE,
+					   mu_arena_printf(&k->arena, "job_container.conf: %s has no effect",
+							   ignored[i]));
+	}
+}
+
 static void print_findings(struct check *k)
 {
 	static const struct {
@@ -203,6 +262,8 @@ int ctl_check_config(const char *path)
 	if (config) {
 		check_controllers(&k, config);
 		check_nodes(&k, config);
+		check_container_keys(&k);
+		check_unread_files(&k);
 	}
 	print_findings(&k);
 	if (config && !k.errors)

@@ -435,12 +435,23 @@ static void tune_tcp(int fd)
 	setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes);
 }
 
-static int connect_one(int family, const struct sockaddr *sa, socklen_t len, int64_t deadline, int *ret_fd)
+/* Connections to different peers can share a local port. */
+static int bind_source(int fd, int family, unsigned port)
+{
+	struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+	struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = v4.sin_port};
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+	return family == AF_INET ? bind(fd, (struct sockaddr *)&v4, sizeof v4) : bind(fd, (struct sockaddr *)&v6, sizeof v6);
+}
+
+/* From the local PORT, unless that is 0. */
+static int connect_one(int family, const struct sockaddr *sa, socklen_t len, unsigned port, int64_t deadline,
+		       int *ret_fd)
 {
 	int fd = socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return -1;
-	if (connect_until(fd, sa, len, deadline) < 0 ||
+	if ((port && bind_source(fd, family, port) < 0) || connect_until(fd, sa, len, deadline) < 0 ||
 	    fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) & ~O_NONBLOCK) < 0) {
 		int keep = errno;
 		close(fd);
@@ -472,7 +483,19 @@ static int resolve(const char *address, struct addrinfo **ret, struct mu_err *er
 	return 0;
 }
 
-static int connect_tcp(const char *address, int64_t deadline, int *ret_fd, struct mu_err *err)
+static int connect_from(const struct addrinfo *a, struct stream_ports from, int64_t deadline, int *ret_fd)
+{
+	unsigned count = from.last - from.first + 1, start = (unsigned)getpid() % count;
+	for (unsigned i = 0; i < count; i++) {
+		int rc = connect_one(a->ai_family, a->ai_addr, a->ai_addrlen, from.first + (start + i) % count, deadline, ret_fd);
+		if (rc == 0 || !from.first || (errno != EADDRINUSE && errno != EADDRNOTAVAIL))
+			return rc;
+	}
+	errno = EADDRINUSE;
+	return -1;
+}
+
+static int connect_tcp(const char *address, struct stream_ports from, int64_t deadline, int *ret_fd, struct mu_err *err)
 {
 	struct addrinfo *list = NULL;
 	int code = resolve(address, &list, err);
@@ -482,11 +505,14 @@ static int connect_tcp(const char *address, int64_t deadline, int *ret_fd, struc
 	for (struct addrinfo *a = list; a && fd < 0 && tried < LOOKUPS_MAX; a = a->ai_next, tried++) {
 		/* An address that drops packets, often the IPv6 one, must leave time for the others. */
 		int64_t until = a->ai_next ? (clock_mono_usec() + deadline) / 2 : deadline;
-		if (connect_one(a->ai_family, a->ai_addr, a->ai_addrlen, until, &fd) < 0)
+		if (connect_from(a, from, until, &fd) < 0)
 			failed = errno;
 	}
 	freeaddrinfo(list);
 	errno = failed;
+	if (fd < 0 && from.first && failed == EADDRINUSE)
+		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: all ports of SrunPortRange=%u-%u are in use; widen the range",
+			       address, from.first, from.last);
 	if (fd < 0)
 		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: %s", address, strerror(failed));
 	*ret_fd = fd;
@@ -495,17 +521,23 @@ static int connect_tcp(const char *address, int64_t deadline, int *ret_fd, struc
 
 int stream_connect(const char *address, unsigned timeout_msec, int *ret_fd, struct mu_err *err)
 {
+	return stream_connect_from(address, (struct stream_ports){0}, timeout_msec, ret_fd, err);
+}
+
+int stream_connect_from(const char *address, struct stream_ports from, unsigned timeout_msec, int *ret_fd,
+			struct mu_err *err)
+{
 	int64_t deadline = clock_mono_usec() + (int64_t)timeout_msec * 1000;
 	int code = check_form(address, err);
 	if (code)
 		return code;
 	if (!is_unix(address))
-		return connect_tcp(address, deadline, ret_fd, err);
+		return connect_tcp(address, from, deadline, ret_fd, err);
 	struct sockaddr_un sa;
 	code = unix_address(address, &sa, err);
 	if (code)
 		return code;
-	if (connect_one(AF_UNIX, (struct sockaddr *)&sa, sizeof sa, deadline, ret_fd) < 0)
+	if (connect_one(AF_UNIX, (struct sockaddr *)&sa, sizeof sa, 0, deadline, ret_fd) < 0)
 		return mu_fail(err, MU_ECONNECT, "cannot connect to %s: %s", address, strerror(errno));
 	return 0;
 }
@@ -520,7 +552,7 @@ static int clear_stale(const char *address, const struct sockaddr_un *sa, struct
 	if (!S_ISSOCK(st.st_mode))
 		return mu_fail(err, MU_EEXIST, "%s exists and is not a socket", sa->sun_path);
 	int64_t deadline = clock_mono_usec() + 1000000;
-	if (connect_one(AF_UNIX, (const struct sockaddr *)sa, sizeof *sa, deadline, &fd) == 0) {
+	if (connect_one(AF_UNIX, (const struct sockaddr *)sa, sizeof *sa, 0, deadline, &fd) == 0) {
 		close(fd);
 		return mu_fail(err, MU_EEXIST, "another process is listening on %s", address);
 	}

@@ -147,6 +147,12 @@ int stream_read_frame(int fd, struct stream_reader *r, unsigned timeout_msec, st
  * RET_FD. A host that is no number is looked up. Blocks for TIMEOUT_MSEC at most, the look-up aside. 0,
  * MU_ECONNECT (errno tells), MU_EINVAL (no such form). */
 int stream_connect(const char *address, unsigned timeout_msec, int *ret_fd, struct mu_err *err);
+/* The same from one of these local TCP ports; zeros: any. */
+struct stream_ports {
+	unsigned first, last;
+};
+int stream_connect_from(const char *address, struct stream_ports from, unsigned timeout_msec, int *ret_fd,
+			struct mu_err *err);
 /* Listens on the same kinds of address, a name's first: a close-on-exec socket. Unix: mode MODE; an old
  * socket file is replaced unless somebody still listens there (MU_EEXIST). TCP port 0 is refused. The host
  * "*" is every IPv4 and IPv6 address (IPv4 on a kernel without IPv6), and "*6" every IPv6 address. 0, MU_EIO,

@@ -1,5 +1,6 @@
 /* Settings that are accepted but have no effect, or another one than under Slurm. See conf_effect.h. */
 #include "proto/config/conf_effect.h"
+#include "proto/config/conf_net.h"
 #include "proto/config/jobcomp.h"
 
 #include <string.h>
@@ -69,6 +70,7 @@ static const struct {
     {"SlurmdParameters", "l3cache_as_socket,numa_node_as_socket", "nodes report their physical sockets"},
     {"SuspendTime", NULL, "for a node, that of its partitions or of the cluster applies"},
     {"SwitchType", NULL, "the interconnect is not set up for jobs"},
+    {"Topology", NULL, "a node is only in the switches and blocks that name it in topology.yaml"},
     {"VSizeFactor", NULL, "virtual memory is not limited"},
 };
 
@@ -213,6 +215,16 @@ void conf__report_effects(struct conf *c)
 			report_words(c, mu_conf_words[i].key);
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
+	const char *ports = mu_conf_SrunPortRange(config);
+	unsigned first, last;
+	if (*ports && strcmp(ports, mu_conf_SrunPortRange(NULL)) != 0 &&
+	    !mu_port_range_parse(ports, &first, &last))
+		conf__differs(c, mu_arena_printf(c->arena, "SrunPortRange=%.40s", ports),
+			      "has no effect; write FIRST-LAST, from 1024 to 65535");
+	if (strcmp(mu_conf_JobContainerType(config), "namespace/linux") == 0)
+		conf__differs(
+		    c, "NamespaceType=namespace/linux",
+		    "has no effect, so jobs share /tmp; use namespace/tmpfs with job_container.conf");
 	if (config->prolog_slurmctld || config->epilog_slurmctld)
 		conf__differs(c, config->prolog_slurmctld ? "PrologSlurmctld" : "EpilogSlurmctld",
 			      "PrologSlurmctld and EpilogSlurmctld run on compute nodes; install them there");

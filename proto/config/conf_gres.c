@@ -178,6 +178,10 @@ static int take_detect(struct conf *c, const char *value, struct record *r)
 {
 	static const char *const works[] = {"nvml", "nvidia", "rsmi"};
 	static const char *const idle[] = {"nrt", "oneapi"};
+	if (!strcasecmp(value, "full")) {
+		conf__differs(c, "AutoDetect=full", "read as nvml; write AutoDetect=rsmi for nodes with AMD GPUs");
+		value = "nvml";
+	}
 	for (size_t i = 0; i < sizeof(works) / sizeof(works[0]); i++)
 		if (!strcasecmp(value, works[i])) {
 			r->detect = works[i];

@@ -24,6 +24,7 @@ enum {
 	CONF__MAX_PROGRAMS = 64,
 	CONF__MAX_ERRORS = 200,
 	CONF__MAX_SWITCHES = 20000,
+	CONF__MAX_TOPOLOGIES = 64,
 	CONF__MAX_FILES_GRES = 256, /* devices in one File= */
 };
 
@@ -105,6 +106,8 @@ int conf__preempt_mode(struct conf *c, const char *value, const char **ret);
 int conf__read(struct conf *c, const char *file, const char *text, int (*take)(struct conf *, struct conf__line *));
 /* Reads a companion file through the reader; MU_ENOENT when there is none. */
 int conf__companion(struct conf *c, const char *name, int (*take)(struct conf *, struct conf__line *));
+/* The same for a file with another syntax, which the caller parses. */
+int conf__companion_text(struct conf *c, const char *name, const char **ret_text);
 /* Of COUNT names the one that is fewest edits away from WORD, or NULL when none is near. */
 const char *conf__nearest(const char *word, const char *const *names, size_t count);
 bool conf__yes(const char *text, bool *ret);

@@ -494,6 +494,8 @@ int conf__take_keys(struct conf *c, struct conf__line *line)
 		append(&c->downs, line);
 	else if (conf__is_topology(first))
 		return conf__take_topology(c, line);
+	else if (!strcasecmp(first, "PowerAction"))
+		conf__differs(c, "PowerAction", "has no effect; give SuspendProgram, ResumeProgram and RebootProgram as paths");
 	else if (!strcasecmp(first, "FrontendName"))
 		conf__note(c, "FrontendName", "front-end nodes are not supported; the line is ignored");
 	else

@@ -2,6 +2,7 @@
 #include "proto/config/conf_net.h"
 
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -116,4 +117,18 @@ const Mu__ControllerConf *mu_conf_controller(const Mu__Config *config, const cha
 		if (config->controller[i]->name && strcmp(config->controller[i]->name, name) == 0)
 			return config->controller[i];
 	return NULL;
+}
+
+bool mu_port_range_parse(const char *text, unsigned *ret_first, unsigned *ret_last)
+{
+	enum { UNPRIVILEGED = 1024 };
+	char *end = NULL;
+	unsigned long first = strtoul(text ? text : "", &end, 10);
+	unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : 0;
+
+	if (*end || first < UNPRIVILEGED || last < first || last > UINT16_MAX)
+		return false;
+	*ret_first = (unsigned)first;
+	*ret_last = (unsigned)last;
+	return true;
 }

@@ -36,4 +36,7 @@ void mu_controller_line(const Mu__ControllerConf *controller, struct mu_buf *out
 /* The SlurmctldHost entry called NAME, or NULL. CONFIG may be NULL. */
 const Mu__ControllerConf *mu_conf_controller(const Mu__Config *config, const char *name);
 
+/* Reads FIRST-LAST, a range of unprivileged ports. False for anything else, and for NULL. */
+bool mu_port_range_parse(const char *text, unsigned *ret_first, unsigned *ret_last);
+
 #endif

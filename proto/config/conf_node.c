@@ -26,7 +26,7 @@ struct word {
 /* X>Y is read as Y. */
 #define NODE_STATES                                                                                     \
 	"UNKNOWN CLOUD DOWN DRAIN FAIL FUTURE IDLE FAILING>FAIL DRAINED>DRAIN DRAINING>DRAIN MIXED>UNKNOWN " \
-	"ALLOCATED>UNKNOWN"
+	"ALLOCATED>UNKNOWN EXTERNAL>FUTURE"
 #define NODE(member) offsetof(Mu__NodeConf, member)
 #define PART(member) offsetof(Mu__PartitionConf, member)
 
@@ -53,6 +53,7 @@ static const struct word node_words[] = {
     {"Sockets", NUMBER, NODE(sockets), NODE(has_sockets), 1, 65535, NULL},
     {"SocketsPerBoard", NUMBER, NODE(sockets), NODE(has_sockets), 1, 65535, NULL},
     {"State", WORD, NODE(state), 0, 0, 0, NODE_STATES},
+    {"SuspendTime", IDLE, 0, 0, 0, 0, NULL},
     {"ThreadsPerCore", NUMBER, NODE(threads_per_core), NODE(has_threads_per_core), 1, 1024, NULL},
     {"TmpDisk", MEMORY, NODE(tmp_disk_mib), NODE(has_tmp_disk_mib), 0, 0, NULL},
     {"Topology", IDLE, 0, 0, 0, 0, NULL},
@@ -75,6 +76,7 @@ static const struct word part_words[] = {
     {"DenyAccounts", LIST, PART(deny_accounts), PART(n_deny_accounts), 0, 0, NULL},
     {"DenyQos", LIST, PART(deny_qos), PART(n_deny_qos), 0, 0, NULL},
     {"DisableRootJobs", YESNO, PART(disable_root_jobs), PART(has_disable_root_jobs), 0, 0, NULL},
+    {"Exclusive", OWN, 0, 0, 0, 0, NULL},
     {"ExclusiveTopo", KEEP, 0, 0, 0, 0, NULL},
     {"ExclusiveUser", YESNO, PART(exclusive_user), PART(has_exclusive_user), 0, 0, NULL},
     {"GraceTime", NUMBER, PART(grace_time_sec), PART(has_grace_time_sec), 0, 4294967293, NULL},
@@ -105,6 +107,7 @@ static const struct word part_words[] = {
     {"State", WORD, PART(state), 0, 0, 0, "UP DOWN DRAIN INACTIVE DRAINED>DRAIN DRAINING>DRAIN"},
     {"SuspendTime", KEEP, 0, 0, 0, 0, NULL},
     {"SuspendTimeout", KEEP, 0, 0, 0, 0, NULL},
+    {"Topology", KEEP, 0, 0, 0, 0, NULL},
     {"TRESBillingWeights", KEEP, 0, 0, 0, 0, NULL},
 };
 
@@ -171,9 +174,12 @@ static int keep(struct conf *c, const struct word *w, const char *value, size_t 
 	mu__key_value__init(pair);
 	pair->key = (char *)w->name;
 	pair->value = (char *)value;
-	if (*n)
-		memcpy(grown, *list, *n * sizeof(*grown));
-	grown[(*n)++] = pair;
+	size_t count = 0;
+	for (size_t i = 0; i < *n; i++)
+		if (strcmp((*list)[i]->key, w->name) != 0)
+			grown[count++] = (*list)[i];
+	grown[count] = pair;
+	*n = count + 1;
 	*list = grown;
 	if (w->kind == IDLE)
 		without_effect(c, w->name, value);
@@ -228,6 +234,8 @@ static int set_word(struct conf *c, const struct word *w, const char *value, uin
 		size_t from = strcspn(p, "> "), skip = from < n ? from + 1 : 0;
 		if (from != strlen(value) || strncasecmp(p, value, from))
 			continue;
+		if (!strcasecmp(value, "EXTERNAL"))
+			conf__differs(c, "State=EXTERNAL", "read as FUTURE: a node without an agent gets no jobs");
 		char *copy = memcpy(mu_arena_alloc(c->arena, n - skip + 1), p + skip, n - skip);
 		memcpy(message + w->at, &copy, sizeof(copy));
 		return 0;
@@ -665,6 +673,21 @@ static int exclusive_topo(struct conf *c, const struct word *w, const char *valu
 	return rc ? rc : keep(c, w, parsed.hidden ? "YES" : "NO", &part->n_extra, &part->extra);
 }
 
+/* Slurm 26.05 has this key in place of OverSubscribe=EXCLUSIVE, ExclusiveUser and ExclusiveTopo. */
+static int exclusive(struct conf *c, const char *value, Mu__PartitionConf *part)
+{
+	static const struct word topo = {"ExclusiveTopo", KEEP, 0, 0, 0, 0, NULL};
+	if (!mu_list_has("NO,NODE,USER,TOPO", value))
+		return conf__fail(c, MU_EINVAL, "Exclusive is \"%.80s\", but must be NO, NODE, USER or TOPO", value);
+	if (mu_list_has("NODE,TOPO", value))
+		part->oversubscribe = (char *)"EXCLUSIVE";
+	else if (!part->oversubscribe || !strcmp(part->oversubscribe, "EXCLUSIVE"))
+		part->oversubscribe = (char *)"NO";
+	part->has_exclusive_user = 1;
+	part->exclusive_user = !strcasecmp(value, "USER");
+	return keep(c, &topo, strcasecmp(value, "TOPO") ? "NO" : "YES", &part->n_extra, &part->extra);
+}
+
 static int part_word(struct conf *c, const struct conf__pair *pair, Mu__PartitionConf *part)
 {
 	const struct word *w = find_word(c, part_words, PART_WORDS, pair->key, "PartitionName");
@@ -672,6 +695,8 @@ static int part_word(struct conf *c, const struct conf__pair *pair, Mu__Partitio
 	int64_t n;
 	if (!w)
 		return MU_EINVAL;
+	if (!strcmp(w->name, "Exclusive"))
+		return exclusive(c, value, part);
 	if (!strcmp(w->name, "ExclusiveTopo"))
 		return exclusive_topo(c, w, pair->value, part);
 	if (w->kind == KEEP || w->kind == IDLE)
@@ -728,6 +753,9 @@ static int part_line(struct conf *c, const struct conf__line *line, Mu__Partitio
 		note_twice(c, line, i);
 		rc = conf__recover(c, part_word(c, &line->pair[i], &part));
 	}
+	for (int i = 1; i < line->count; i++) /* These outrank an OverSubscribe that follows them. */
+		if (!strcasecmp(line->pair[i].key, "Exclusive") && mu_list_has("NODE,TOPO", line->pair[i].value))
+			part.oversubscribe = (char *)"EXCLUSIVE";
 	if (rc)
 		return rc;
 	if (is_base) {

@@ -25,6 +25,9 @@ int conf__power_word(struct conf *c, const char *key, const char **value)
 		*value = yes ? "YES" : "NO";
 	} else if (is_suspend_time && (**value == '-' || conf__list_has("INFINITE,UNLIMITED,NONE", *value))) {
 		*value = "INFINITE";
+	} else if (strcmp(key, "ResumeTimeout") == 0 && conf__list_has("INFINITE,UNLIMITED", *value)) {
+		conf__note(c, key, "INFINITE is read as 65535 seconds");
+		*value = "65535";
 	} else if (conf__list_has("SuspendTime,SuspendTimeout,ResumeTimeout", key) &&
 		   mu_number_parse(key, *value, 0, is_suspend_time ? UINT32_MAX - 2 : UINT16_MAX, &sec,
 				   &inner)) {

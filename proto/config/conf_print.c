@@ -8,6 +8,7 @@
 #include "proto/config/conf_net.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/conf_shares.h"
+#include "proto/config/topology.h"
 
 static void print_extra(Mu__KeyValue *const *extra, size_t count, struct mu_buf *out)
 {
@@ -155,6 +156,17 @@ static void print_switch(const Mu__SwitchConf *s, struct mu_buf *out)
 	mu_buf_str(out, "\n");
 }
 
+static void print_topology(const Mu__Config *config, size_t index, struct mu_buf *out)
+{
+	Mu__TopologyConf t = mu_topology_at(config, index);
+	if (t.name)
+		mu_buf_printf(out, "TopologyName=%s%s\n", t.name, index ? "" : " cluster_default=true");
+	for (size_t i = 0; i < t.n_unit; i++)
+		print_switch(t.unit[i], out);
+	for (size_t i = 0; i < t.n_block_size; i++)
+		mu_buf_printf(out, "%s%u%s", i ? "," : "BlockSizes=", t.block_size[i], i + 1 == t.n_block_size ? "\n" : "");
+}
+
 void mu_conf_print(const Mu__Config *config, struct mu_buf *main, struct mu_buf *gres, struct mu_buf *cgroup)
 {
 	mu_buf_str(gres, "");
@@ -172,9 +184,6 @@ void mu_conf_print(const Mu__Config *config, struct mu_buf *main, struct mu_buf 
 		print_node_set(config->node_set[i], main);
 	for (size_t i = 0; i < config->n_partition; i++)
 		print_partition(config->partition[i], main);
-	for (size_t i = 0; i < config->n_topology; i++)
-		print_switch(config->topology[i], main);
-	for (size_t i = 0; i < config->n_block_size; i++)
-		mu_buf_printf(main, "%s%u%s", i ? "," : "BlockSizes=", config->block_size[i],
-			      i + 1 == config->n_block_size ? "\n" : "");
+	for (size_t i = 0; i < mu_topology_count(config); i++)
+		print_topology(config, i, main);
 }

@@ -315,6 +315,21 @@ static int take_pairs(struct conf *c, const char *text, struct conf__line *line,
 static int read_text(struct conf *c, const char *file, const char *text, int depth,
 		     int (*take)(struct conf *, struct conf__line *));
 
+/* Makes FILE the current one, and cleans its TEXT. */
+static int enter_file(struct conf *c, const char *file, const char **text)
+{
+	char *clean;
+	c->files++;
+	c->file = mu_arena_strdup(c->arena, file);
+	c->line = 0;
+	mu_hasher_add(&c->hash, file, strlen(file) + 1);
+	mu_hasher_add(&c->hash, *text, strlen(*text) + 1);
+	int rc = mu_text_clean(file, *text, strlen(*text), c->arena, &clean, c->err);
+	if (!rc)
+		*text = clean;
+	return rc;
+}
+
 static int fetch(struct conf *c, const char *name, const char **ret_text)
 {
 	struct mu_err inner = {0};
@@ -417,17 +432,8 @@ static int read_text(struct conf *c, const char *file, const char *text, int dep
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf buf = {0};
 	int number = 0, rc = 0;
-	c->files++;
-	c->file = mu_arena_strdup(c->arena, file);
-	mu_hasher_add(&c->hash, file, strlen(file) + 1);
-	mu_hasher_add(&c->hash, text, strlen(text) + 1);
 	bool latin1 = !mu_pb_is_text(text);
-	char *clean;
-	c->line = 0;
-	rc = mu_text_clean(file, text, strlen(text), c->arena, &clean, c->err);
-	if (rc)
-		return rc;
-	text = clean;
+	rc = enter_file(c, file, &text);
 	for (const char *p = text; *p && !rc;) {
 		c->line = ++number;
 		if (++c->lines > CONF__MAX_LINES)
@@ -450,4 +456,10 @@ int conf__companion(struct conf *c, const char *name, int (*take)(struct conf *,
 	const char *text;
 	int rc = fetch(c, name, &text);
 	return rc ? rc : conf__read(c, name, text, take);
+}
+
+int conf__companion_text(struct conf *c, const char *name, const char **ret_text)
+{
+	int rc = fetch(c, name, ret_text);
+	return rc ? rc : enter_file(c, name, ret_text);
 }

@@ -83,6 +83,9 @@ static void pack_lines(const Mu__Config *config, struct mu_buf *out)
 	lines.n_partition = config->n_partition;
 	lines.topology = config->topology;
 	lines.n_topology = config->n_topology;
+	lines.topology_name = config->topology_name;
+	lines.other_topology = config->other_topology;
+	lines.n_other_topology = config->n_other_topology;
 	mu_pb_pack(&lines.base, out);
 }
 

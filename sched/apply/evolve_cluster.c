@@ -1,7 +1,9 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
 #include "sched/job/errand.h"
+#include "proto/config/topology.h"
 #include "proto/schema/fields.h"
 #include "sched/apply/fence.h"
+#include "sched/apply/keep_partitions.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
@@ -340,7 +342,8 @@ static void drop_later_fields(Mu__Config *c, uint32_t level)
 		c->n_block_size = 0;
 	if (level < SCH_LEVEL_CURRENT_CONFIG) {
 		c->has_is_current = c->is_current = false;
-		c->n_named_topology = 0;
+		c->topology_name = NULL;
+		c->n_other_topology = 0;
 	}
 	for (size_t i = 0; level < SCH_LEVEL_GPU_SHARES && i < c->n_node; i++)
 		for (size_t g = 0; g < c->node[i]->n_gres; g++) {
@@ -435,6 +438,8 @@ int sch__evolve_config_set(struct sch_ev *ev)
 		c->n_node_set = 0; /* Older controllers drop the field. */
 	int rc = mu_conf_expand(c, SCH_NODES_MAX, ev->arena, &full, &ev->err);
 	size_t own_nodes = rc ? 0 : sch__dynamic_keep(ev, full);
+	if (!rc)
+		sch__keep_partitions(ev, full);
 	if (!rc)
 		rc = check_config(ev->st, sch_level(ev->st), full, &ev->err);
 	if (!rc && sch__since(ev->st, SCH_LEVEL_ENROLL))
@@ -541,6 +546,10 @@ static int merge_part(struct sch_ev *ev, const Mu__PartitionUpdate *u, Mu__Parti
 		rc = sch__refuse(&ev->err, MU_EQOS);
 	if (!rc && u->conf->alternate && *u->conf->alternate && !sch__part(st, u->conf->alternate))
 		rc = sch__refuse(&ev->err, MU_EPARTITION);
+	const char *topology = mu_partition_topology(u->conf);
+	if (!rc && sch__since(st, SCH_LEVEL_CURRENT_CONFIG) && mu_topology_find(sch__conf(st), topology) < 0)
+		rc = mu_fail(&ev->err, MU_EINVAL, "Topology %.60s is not defined; add it to topology.yaml and run "
+			     "scontrol reconfigure", topology);
 	if (!rc && merged->has_max_nodes && merged->min_nodes > merged->max_nodes)
 		rc = mu_fail(&ev->err, MU_EINVAL, "MinNodes (%u) is above MaxNodes (%u)", merged->min_nodes,
 			     merged->max_nodes);

@@ -42,6 +42,7 @@ struct sch_need { /* a shape in one partition */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;
+	const struct sch_topology *topology; /* of PART */
 	uint32_t cpu_cap;    /* CPUs of one node that jobs of its partition may have at most */
 	uint32_t socket_cap; /* and of one socket; UINT32_MAX: any, as above */
 	uint32_t share_full; /* so many like it may have a CPU; 1: it does not share */

@@ -65,11 +65,22 @@ struct sch_switch {
 	uint32_t level;	       /* 0: a leaf */
 	bool below;	       /* another switch names it */
 };
+/* A tree or a list of blocks; flat if it has no switches. Derived. */
+struct sch_topology {
+	struct sch_switch *switches;
+	uint32_t switch_count;
+	uint32_t
+	    *leaf; /* of each node, by rank: its number from 1, or SWITCH_COUNT + 1 if no switch names it */
+	uint32_t node_count;
+	const uint32_t *block_size; /* borrowed from the configuration */
+	uint32_t block_size_count;  /* 0 unless BLOCKS */
+	bool blocks;		    /* the switches are blocks */
+	bool islands;		    /* no switch of the tree has all nodes below it */
+};
 struct sch_node {
 	struct sch_rec rec;
 	Mu__NodeRow *row; /* own copy; allocated fields are filled when it is packed */
 	uint32_t order, rank;
-	uint32_t leaf;	     /* where a topology is drawn */
 	struct mu_bits spec; /* CPUs that are the system's: CoreSpecCount, CPUSpecList */
 	uint32_t spec_cpus;
 	uint32_t tpc, cpu_end; /* what its class says: threads of a core, CPUs beside those of the system */

@@ -113,12 +113,10 @@ struct sch_state {
 	struct mu_map strs, specs, people, shapes;
 	struct mu_bits shape_ids;
 	uint32_t shape_id_cap;
-	struct sch_switch *switches;
-	uint32_t switch_count;
-	uint32_t block_size_count; /* of BlockSizes; 0 unless BLOCKS */
+	struct sch_topology *topology; /* by the index of proto/config/topology.h */
+	uint32_t topology_count;
 	uint32_t block_shapes;	   /* of the shapes, those that want blocks to themselves */
-	bool blocks;		   /* the switches are blocks */
-	bool islands;		    /* no switch of the tree has all nodes below it */
+	bool has_switches;	   /* some topology is not flat */
 	struct mu_map exempts;	    /* be64 moment, be32 id: running jobs that may then be preempted */
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
 	struct mu_map switch_waits; /* be64 moment, be32 id: waiting jobs that then take any switches */

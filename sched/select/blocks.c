@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "proto/value/spec_hints.h"
+#include "sched/state/topology.h"
 
 /* Node counts for which the candidates suffice by number but not by tasks or GPUs; each costs a sort. */
 enum { COUNTS_TRIED_MAX = 16 };
@@ -34,13 +35,13 @@ struct unit {
 };
 
 struct search {
-	const struct sch_state *st;
+	const struct sch_topology *topology;
 	const struct sch_block_request *request;
 	const struct sch_pick *pick;
 	uint32_t pick_count;
 	uint64_t *steps;
 	bool outside;	      /* among the nodes that are in no block */
-	uint32_t *block_free; /* candidates by sch_node.leaf */
+	uint32_t *block_free; /* candidates by leaf */
 	struct rule rule;
 	bool roomiest, sorted; /* how the candidates are ordered */
 	struct candidate *candidate;
@@ -68,8 +69,8 @@ static uint64_t worth(const struct sch_pick *p)
 
 static struct rule rule_for(const struct search *s, uint32_t nodes)
 {
-	const uint32_t *size = sch__conf(s->st)->block_size;
-	uint32_t sizes = s->st->block_size_count, segment = s->request->segment, level = 0;
+	const uint32_t *size = s->topology->block_size;
+	uint32_t sizes = s->topology->block_size_count, segment = s->request->segment, level = 0;
 	struct rule r = {.unit_span = UINT32_MAX, .group_span = UINT32_MAX, .grain = 1, .top = UINT32_MAX};
 	if (s->outside)
 		return r;
@@ -113,7 +114,7 @@ static int by_size(const void *a, const void *b)
 /* Required nodes come first. Then the roomiest, or those of the fullest base block. */
 static uint64_t order_of(const struct search *s, uint32_t at)
 {
-	uint32_t leaf = s->pick[at].node->leaf;
+	uint32_t leaf = s->topology->leaf[s->pick[at].node->rank];
 	if (at < s->request->fixed)
 		return 0;
 	return s->roomiest ? UINT64_MAX - worth(&s->pick[at])
@@ -131,8 +132,8 @@ static void arrange(struct search *s, struct rule rule, bool roomiest)
 	s->sorted = true;
 	s->roomiest = roomiest;
 	for (uint32_t i = 0; i < s->pick_count; i++) {
-		uint32_t block = s->pick[i].node->leaf - 1;
-		if ((block >= s->st->switch_count) == s->outside)
+		uint32_t block = s->topology->leaf[s->pick[i].node->rank] - 1;
+		if ((block >= s->topology->switch_count) == s->outside)
 			s->candidate[count++] = (struct candidate){i, block / rule.unit_span, order_of(s, i)};
 	}
 	qsort(s->candidate, count, sizeof(s->candidate[0]), by_unit);
@@ -141,7 +142,8 @@ static void arrange(struct search *s, struct rule rule, bool roomiest)
 		const struct candidate *c = &s->candidate[i];
 		if (!i || c->unit != c[-1].unit)
 			s->unit[s->unit_count++] = (struct unit){
-			    .group = (s->pick[c->at].node->leaf - 1) / rule.group_span, .first = i};
+			    .group = (s->topology->leaf[s->pick[c->at].node->rank] - 1) / rule.group_span,
+			    .first = i};
 		s->unit[s->unit_count - 1].count++;
 		s->unit[s->unit_count - 1].fixed += c->at < s->request->fixed;
 	}
@@ -373,23 +375,23 @@ static uint32_t move_to_front(const struct search *s, struct sch_pick *pick)
 	return count;
 }
 
-uint32_t sch__blocks_choose(const struct sch_state *st, const struct sch_block_request *request,
+uint32_t sch__blocks_choose(const struct sch_topology *t, const struct sch_block_request *request,
 			    struct sch_pick *pick, uint32_t count, uint64_t *steps)
 {
-	if (!count || !st->blocks)
+	if (!count || !t->blocks)
 		return 0;
-	struct search s = {.st = st, .request = request, .pick = pick, .pick_count = count};
+	struct search s = {.topology = t, .request = request, .pick = pick, .pick_count = count};
 	s.steps = steps;
-	s.block_free = calloc(st->switch_count + 2, sizeof(s.block_free[0]));
+	s.block_free = calloc(t->switch_count + 2, sizeof(s.block_free[0]));
 	s.candidate = calloc(count, sizeof(s.candidate[0]));
 	s.unit = calloc(count, sizeof(s.unit[0]));
 	if (!s.block_free || !s.candidate || !s.unit)
 		abort();
 	for (uint32_t i = 0; i < count; i++)
-		s.block_free[pick[i].node->leaf]++;
+		s.block_free[t->leaf[pick[i].node->rank]]++;
 	bool found = search(&s);
 	s.outside = true;
-	found = found || (!request->segment && s.block_free[st->switch_count + 1] && search(&s));
+	found = found || (!request->segment && s.block_free[t->switch_count + 1] && search(&s));
 	count = found ? move_to_front(&s, pick) : 0;
 	free(s.block_free);
 	free(s.candidate);
@@ -399,15 +401,35 @@ uint32_t sch__blocks_choose(const struct sch_state *st, const struct sch_block_r
 
 /* ---- admission ---- */
 
-static uint32_t largest_segment(const struct sch_state *st)
+static uint32_t largest_block(const struct sch_topology *t)
 {
 	uint32_t most = 0;
-	if (st->block_size_count)
-		return sch__conf(st)->block_size[st->block_size_count - 1];
-	for (uint32_t i = 0; i < st->switch_count; i++)
-		most = mu_bits_count(&st->switches[i].nodes) > most ? mu_bits_count(&st->switches[i].nodes)
-								    : most;
+	if (t->block_size_count)
+		return t->block_size[t->block_size_count - 1];
+	for (uint32_t i = 0; i < t->switch_count; i++)
+		most =
+		    mu_bits_count(&t->switches[i].nodes) > most ? mu_bits_count(&t->switches[i].nodes) : most;
 	return most;
+}
+
+/* The largest segment that all of SPEC's partitions allow; false if one of them has no blocks. */
+static bool largest_segment(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t *ret)
+{
+	uint32_t largest = UINT32_MAX;
+	for (uint32_t i = 0; i < st->part_count; i++) {
+		const Mu__PartitionConf *conf = st->part[i]->row->conf;
+		const struct sch_topology *t = sch__topology(st, st->part[i]);
+		bool named = !spec->n_partition && conf->is_default;
+		for (size_t k = 0; k < spec->n_partition; k++)
+			named = named || sch__same(spec->partition[k], conf->name);
+		if (!named && st->topology_count > 1)
+			continue;
+		if (!t->blocks)
+			return false;
+		largest = least(largest, largest_block(t));
+	}
+	*ret = largest;
+	return true;
 }
 
 int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *want,
@@ -419,15 +441,16 @@ int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, cons
 		return 0;
 	if (!segment || segment > MU_SEGMENT_MAX)
 		return mu_fail(err, MU_EINVAL, "--segment must be a number from 1 to %d", MU_SEGMENT_MAX);
-	if (!st->blocks)
-		return mu_fail(err, MU_ENODECONFIG,
-			       "%s: --segment needs TopologyPlugin=topology/block and BlockName lines",
-			       refused);
+	uint32_t largest = 0;
+	if (!largest_segment(st, spec, &largest))
+		return mu_fail(err, MU_ENODECONFIG, "%s: --segment needs %s", refused,
+			       st->topology_count > 1 ? "a partition with a block topology"
+						      : "TopologyPlugin=topology/block and BlockName lines");
 	if (spec->contiguous)
 		return mu_fail(err, MU_ENODECONFIG, "%s: give --segment or --contiguous, not both", refused);
-	if (segment > largest_segment(st))
+	if (segment > largest)
 		return mu_fail(err, MU_ENODECONFIG, "%s: --segment=%u exceeds the largest block size, %u",
-			       refused, segment, largest_segment(st));
+			       refused, segment, largest);
 	uint32_t max = want->nodes_max		  ? want->nodes_max
 		       : want->tasks_follow_nodes ? want->job_gpus
 						  : want->ntasks;

@@ -23,7 +23,7 @@ struct sch_block_request {
 /* Chooses among the COUNT candidates in PICK, which are in order of preference, and moves the chosen ones to the front.
  * Returns their number; 0 if there is no placement. The search is exact if all candidates are alike. Adds its work
  * to *STEPS. */
-uint32_t sch__blocks_choose(const struct sch_state *st, const struct sch_block_request *request,
+uint32_t sch__blocks_choose(const struct sch_topology *t, const struct sch_block_request *request,
 			    struct sch_pick *pick, uint32_t count, uint64_t *steps);
 
 /* 0, or the reason why SPEC's --segment can never be met with the nodes of WANT. */

@@ -329,18 +329,23 @@ static bool does(const struct search *c, const struct below *b, uint32_t nodes, 
 	       b->gpus + gpus >= c->goal.gpus;
 }
 
+static uint32_t leaf_of(const struct search *c, const struct sch_pick *pick)
+{
+	return c->need->topology->leaf[pick->node->rank];
+}
+
 /* The smallest switch of the lowest level below which all fixed nodes and enough others are; switch_count:
  * none. */
 static uint32_t lowest(const struct search *c, const struct below *leaf)
 {
-	const struct sch_state *st = c->o->st;
-	uint32_t best = st->switch_count, best_nodes = UINT32_MAX;
-	for (uint32_t i = 0; i < st->switch_count; i++) {
-		const struct sch_switch *s = &st->switches[i];
+	const struct sch_topology *t = c->need->topology;
+	uint32_t best = t->switch_count, best_nodes = UINT32_MAX;
+	for (uint32_t i = 0; i < t->switch_count; i++) {
+		const struct sch_switch *s = &t->switches[i];
 		struct below b = {0};
 		bool all = true;
 		for (uint32_t k = 0; k < c->fixed; k++)
-			all = all && mu_bits_test(&s->leaves, c->pick[k].node->leaf);
+			all = all && mu_bits_test(&s->leaves, leaf_of(c, &c->pick[k]));
 		for (uint32_t l = mu_bits_next(&s->leaves, 0); l != UINT32_MAX;
 		     l = mu_bits_next(&s->leaves, l + 1)) {
 			b.nodes += leaf[l].nodes;
@@ -348,8 +353,8 @@ static uint32_t lowest(const struct search *c, const struct below *leaf)
 			b.gpus += leaf[l].gpus;
 			++*c->steps;
 		}
-		bool better = best == st->switch_count || s->level < st->switches[best].level ||
-			      (s->level == st->switches[best].level && b.nodes < best_nodes);
+		bool better = best == t->switch_count || s->level < t->switches[best].level ||
+			      (s->level == t->switches[best].level && b.nodes < best_nodes);
 		if (all && does(c, &b, 0, 0, 0) && better) {
 			best = i;
 			best_nodes = b.nodes;
@@ -363,7 +368,7 @@ static uint32_t next_leaf(const struct search *c, const struct below *leaf, cons
 {
 	uint32_t best = 0;
 	bool best_does = false;
-	for (uint32_t l = 1; l <= c->o->st->switch_count + 1; l++) {
+	for (uint32_t l = 1; l <= c->need->topology->switch_count + 1; l++) {
 		if (!leaf[l].nodes || mu_bits_test(used, l))
 			continue;
 		bool fits = does(c, &leaf[l], c->count, c->tasks, c->gpus);
@@ -386,7 +391,7 @@ static uint32_t leaf_by_leaf(struct search *c, const struct sch_pick *all, uint3
 	c->count = 0;
 	c->tasks = c->gpus = 0;
 	for (uint32_t i = 0; i < c->fixed; i++) {
-		uint32_t l = all[i].node->leaf;
+		uint32_t l = leaf_of(c, &all[i]);
 		leaves += !mu_bits_test(&used, l) && l;
 		mu_bits_set(&used, l);
 		c->pick[c->count++] = all[i];
@@ -404,7 +409,7 @@ static uint32_t leaf_by_leaf(struct search *c, const struct sch_pick *all, uint3
 			mu_bits_set(&used, l);
 		}
 		for (uint32_t i = c->fixed; i < count && !done(c) && c->count < c->goal.max; i++) {
-			if (all[i].node->leaf != l)
+			if (leaf_of(c, &all[i]) != l)
 				continue;
 			c->pick[c->count++] = all[i];
 			c->tasks += all[i].tasks;
@@ -422,27 +427,27 @@ static uint32_t leaf_by_leaf(struct search *c, const struct sch_pick *all, uint3
 
 static void add_up(const struct search *c, bool fixed, struct below *leaf)
 {
-	memset(leaf, 0, (c->o->st->switch_count + 2) * sizeof(leaf[0]));
+	memset(leaf, 0, (c->need->topology->switch_count + 2) * sizeof(leaf[0]));
 	for (uint32_t i = fixed ? 0 : c->fixed; i < c->count; i++) {
-		leaf[c->pick[i].node->leaf].nodes++;
-		leaf[c->pick[i].node->leaf].tasks += c->pick[i].tasks;
-		leaf[c->pick[i].node->leaf].gpus += c->pick[i].gpus;
+		leaf[leaf_of(c, &c->pick[i])].nodes++;
+		leaf[leaf_of(c, &c->pick[i])].tasks += c->pick[i].tasks;
+		leaf[leaf_of(c, &c->pick[i])].gpus += c->pick[i].gpus;
 	}
 }
 
 static bool few_switches(struct search *c)
 {
-	const struct sch_state *st = c->o->st;
+	const struct sch_topology *t = c->need->topology;
 	take_all(c);
 	struct sch_pick *all = calloc(c->count + 1, sizeof(all[0]));
-	struct below *leaf = calloc(st->switch_count + 2, sizeof(leaf[0]));
+	struct below *leaf = calloc(t->switch_count + 2, sizeof(leaf[0]));
 	if (!all || !leaf)
 		abort();
 	add_up(c, true, leaf);
 	uint32_t top = lowest(c, leaf), count = 0, most = c->need->switches;
 	for (uint32_t i = 0; i < c->count; i++)
-		if (i < c->fixed || top == st->switch_count ||
-		    mu_bits_test(&st->switches[top].leaves, c->pick[i].node->leaf))
+		if (i < c->fixed || top == t->switch_count ||
+		    mu_bits_test(&t->switches[top].leaves, leaf_of(c, &c->pick[i])))
 			all[count++] = c->pick[i];
 	memcpy(c->pick, all, count * sizeof(all[0]));
 	c->count = count;
@@ -463,7 +468,7 @@ static bool within_switches(const struct search *c)
 {
 	struct mu_bits used = {0};
 	for (uint32_t i = 0; c->need->switches && i < c->count; i++)
-		mu_bits_set(&used, c->pick[i].node->leaf);
+		mu_bits_set(&used, leaf_of(c, &c->pick[i]));
 	bool within = mu_bits_count(&used) <= c->need->switches;
 	mu_bits_free(&used);
 	return within;
@@ -481,7 +486,7 @@ static bool in_blocks(struct search *c)
 	take_all(c);
 	if (c->need->emptiest)
 		qsort(c->pick + c->fixed, c->count - c->fixed, sizeof(c->pick[0]), by_idle);
-	c->count = sch__blocks_choose(c->o->st, &request, c->pick, c->count, c->steps);
+	c->count = sch__blocks_choose(c->need->topology, &request, c->pick, c->count, c->steps);
 	return c->count > 0 && within_switches(c);
 }
 
@@ -670,7 +675,7 @@ static bool fill(struct search *c, uint32_t *hint)
 	}
 	if (c->need->by_blocks)
 		return in_blocks(c);
-	return c->o->st->switch_count ? few_switches(c) : first_fit(c);
+	return c->need->topology->switch_count ? few_switches(c) : first_fit(c);
 }
 
 /* The candidates that have the CHOICE-th of the features of which all nodes must have the same. */
@@ -730,18 +735,18 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 	return count;
 }
 
-static bool has_islands(const struct sch_state *st)
+static bool has_islands(const struct sch_state *st, const struct sch_topology *t)
 {
-	return st->islands && sch__since(st, SCH_LEVEL_PLACES);
+	return t->islands && sch__since(st, SCH_LEVEL_PLACES);
 }
 
 /* The CANDIDATES below the switch TOP; for switch_count, those below none. */
-static void island(const struct sch_state *st, uint32_t top, const struct mu_bits *candidates,
+static void island(const struct sch_topology *t, uint32_t top, const struct mu_bits *candidates,
 		   struct mu_bits *ret)
 {
 	for (uint32_t r = mu_bits_next(candidates, 0); r != UINT32_MAX; r = mu_bits_next(candidates, r + 1)) {
-		uint32_t leaf = st->by_rank[r]->leaf;
-		if (top < st->switch_count ? mu_bits_test(&st->switches[top].leaves, leaf) : leaf > top)
+		uint32_t leaf = t->leaf[r];
+		if (top < t->switch_count ? mu_bits_test(&t->switches[top].leaves, leaf) : leaf > top)
 			mu_bits_set(ret, r);
 	}
 }
@@ -752,15 +757,16 @@ static uint32_t choose(const struct sch_need *need, const struct sch_overlay *o,
 		       uint64_t *steps, struct sch_pick *ret)
 {
 	const struct sch_state *st = o->st;
+	const struct sch_topology *t = need->topology;
 	uint32_t count = choose_among(need, o, candidates, required, hint, steps, ret), most = 0;
-	if (count <= 1 || !has_islands(st))
+	if (count <= 1 || !has_islands(st, t))
 		return count;
 	struct mu_bits best = {0};
-	for (uint32_t top = 0; top <= st->switch_count && most < goal_of(need).want; top++) {
+	for (uint32_t top = 0; top <= t->switch_count && most < goal_of(need).want; top++) {
 		struct mu_bits some = {0};
-		if (top < st->switch_count && st->switches[top].below)
+		if (top < t->switch_count && t->switches[top].below)
 			continue;
-		island(st, top, candidates, &some);
+		island(t, top, candidates, &some);
 		*steps += st->node_count / SCH_PASSED_PER_STEP;
 		count = choose_among(need, o, &some, required, NULL, steps, ret);
 		if (count > most) {
@@ -811,7 +817,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 {
 	const struct sch_shape *s = need->shape;
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
-	if (!s->contiguous && !has_islands(st) && !blocks && !(s->features && s->feature_kind.groups))
+	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !(s->features && s->feature_kind.groups))
 		return 0;
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	struct sch_room empty = {.gres = none};

@@ -35,7 +35,7 @@ static bool has_own_blocks(const struct sch_part *p)
 void sch__need_blocks(const struct sch_state *st, struct sch_need *need)
 {
 	need->segment = need->shape->segment;
-	need->by_blocks = need->segment || st->block_size_count;
+	need->by_blocks = need->segment || need->topology->block_size_count;
 	need->own_blocks = need->shape->own_blocks || has_own_blocks(need->part);
 	need->blocks_guarded = need->own_blocks || st->block_shapes;
 	for (uint32_t i = 0; i < st->part_count && !need->blocks_guarded; i++)
@@ -116,13 +116,14 @@ void sch__company(const struct sch_need *need, const struct sch_overlay *o, cons
 		  struct sch_company *ret)
 {
 	const struct sch_state *st = o->st;
+	const struct sch_topology *t = need->topology;
 	meet_on(need, o, n, ret);
-	if (!need->blocks_guarded || n->leaf > st->switch_count) {
+	if (!need->blocks_guarded || t->leaf[n->rank] > t->switch_count) {
 		ret->block_barred = false;
 		return;
 	}
 	/* What a node that is out of service still holds keeps nobody from the rest of its block. */
-	const struct mu_bits *block = &st->switches[n->leaf - 1].nodes;
+	const struct mu_bits *block = &t->switches[t->leaf[n->rank] - 1].nodes;
 	for (uint32_t r = mu_bits_next(block, 0); r != UINT32_MAX && !ret->block_barred; r = mu_bits_next(block, r + 1)) {
 		struct sch_company other;
 		if (r == n->rank || st->by_rank[r]->row->base_state == NODE_DOWN)

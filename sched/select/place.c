@@ -14,6 +14,7 @@
 #include "sched/state/partition.h"
 #include "sched/state/room.h"
 #include "sched/state/share.h"
+#include "sched/state/topology.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -89,7 +90,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 		       (shape->socket_spread ? shape->socket_spread != MU_SPREAD_BLOCK : !st->config.fill_sockets));
 	need_gpus(st, p, ret);
 	sch__shares_need(st, ret);
-	if (st->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
+	ret->topology = sch__topology(st, p);
+	if (ret->topology->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
 		sch__need_blocks(st, ret);
 	if (ret->exact && shape->mem_kind != SCH_MEM_NONE)
 		need_mem_bounds(st, c, ret);

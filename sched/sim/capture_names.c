@@ -40,6 +40,8 @@ static const struct {
     {"Config", "select_type_parameters", KEPT},
     {"Config", "enforce_part_limits", KEPT},
     {"Config", "priority_type", KEPT},
+    {"Config", "topology_name", WORD},
+    {"TopologyConf", "name", WORD},
     {"SwitchConf", "name", SWITCH},
     {"SwitchConf", "nodes", NODE},
     {"SwitchConf", "switches", SWITCH},
@@ -178,6 +180,8 @@ static const struct {
 	    {"JobDefaults", KEPT},
 	    {"DefCpuPerGPU", KEPT},
 	    {"DefMemPerGPU", KEPT},
+	    {"Topology", WORD},
+	    {"ReconfigFlags", KEPT},
 	    {"ExclusiveTopo", KEPT},
 	    {"CPUSpecList", KEPT}};
 

@@ -1,24 +1,40 @@
 /* sched/state/topology.c: switches and blocks as the configuration draws them, by rank of nodes. Derived. */
 #include "sched/record/state.h"
 
+#include "proto/config/topology.h"
 #include "proto/value/hostlist.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/topology.h"
 
+static void topology_done(struct sch_state *st, struct sch_topology *t)
+{
+	for (uint32_t i = 0; i < t->switch_count; i++) {
+		mu_bits_free(&t->switches[i].leaves);
+		mu_bits_free(&t->switches[i].nodes);
+	}
+	sch__free(st, t->switches, t->switch_count * sizeof(t->switches[0]));
+	sch__free(st, t->leaf, t->node_count * sizeof(t->leaf[0]));
+}
+
 void sch__topology_free(struct sch_state *st)
 {
-	for (uint32_t i = 0; i < st->switch_count; i++) {
-		mu_bits_free(&st->switches[i].leaves);
-		mu_bits_free(&st->switches[i].nodes);
-	}
-	sch__free(st, st->switches, st->switch_count * sizeof(st->switches[0]));
-	st->switches = NULL;
-	st->switch_count = st->block_size_count = 0;
-	st->islands = st->blocks = false;
+	for (uint32_t i = 0; i < st->topology_count; i++)
+		topology_done(st, &st->topology[i]);
+	sch__free(st, st->topology, st->topology_count * sizeof(st->topology[0]));
+	st->topology = NULL;
+	st->topology_count = 0;
+	st->has_switches = false;
+}
+
+const struct sch_topology *sch__topology(const struct sch_state *st, const struct sch_part *p)
+{
+	static const struct sch_topology flat;
+	int at = st->topology_count > 1 ? mu_topology_find(sch__conf(st), mu_partition_topology(p->row->conf)) : 0;
+	return st->has_switches ? &st->topology[at > 0 && (uint32_t)at < st->topology_count ? at : 0] : &flat;
 }
 
 /* Every node is below one leaf: its number from 1, and one more for those that no switch names. */
-static void place_nodes(const struct sch_state *st, const char *list, uint32_t leaf, struct mu_arena *arena)
+static void place_nodes(const struct sch_state *st, struct sch_topology *t, const char *list, uint32_t leaf, struct mu_arena *arena)
 {
 	char **names;
 	size_t count;
@@ -27,36 +43,36 @@ static void place_nodes(const struct sch_state *st, const char *list, uint32_t l
 	for (size_t i = 0; i < count; i++) {
 		struct sch_node *n = sch__node(st, names[i]);
 		if (n)
-			n->leaf = leaf;
+			t->leaf[n->rank] = leaf;
 	}
 }
 
-static uint32_t find(const Mu__Config *c, const char *name)
+static uint32_t find(const Mu__TopologyConf *c, const char *name)
 {
-	for (size_t i = 0; i < c->n_topology; i++)
-		if (sch__same(c->topology[i]->name, name))
+	for (size_t i = 0; i < c->n_unit; i++)
+		if (sch__same(c->unit[i]->name, name))
 			return (uint32_t)i;
 	return UINT32_MAX;
 }
 
 /* The leaves of the switches below, once those are known. True when something came in. */
-static bool gather(struct sch_state *st, const Mu__Config *c, uint32_t at, struct mu_arena *arena)
+static bool gather(struct sch_topology *t, const Mu__TopologyConf *c, uint32_t at, struct mu_arena *arena)
 {
-	struct sch_switch *s = &st->switches[at];
+	struct sch_switch *s = &t->switches[at];
 	char **names;
 	size_t count;
 	uint32_t before = mu_bits_count(&s->leaves);
-	if (!c->topology[at]->switches ||
-	    mu_hostlist_expand(c->topology[at]->switches, SCH_SWITCHES_MAX, arena, &names, &count, NULL))
+	if (!c->unit[at]->switches ||
+	    mu_hostlist_expand(c->unit[at]->switches, SCH_SWITCHES_MAX, arena, &names, &count, NULL))
 		return false;
 	for (size_t i = 0; i < count; i++) {
 		uint32_t below = find(c, names[i]);
 		if (below == UINT32_MAX || below == at)
 			continue;
-		st->switches[below].below = true;
-		mu_bits_or(&s->leaves, &st->switches[below].leaves);
-		if (s->level <= st->switches[below].level && st->switches[below].level < SCH_SWITCH_LEVELS)
-			s->level = st->switches[below].level + 1;
+		t->switches[below].below = true;
+		mu_bits_or(&s->leaves, &t->switches[below].leaves);
+		if (s->level <= t->switches[below].level && t->switches[below].level < SCH_SWITCH_LEVELS)
+			s->level = t->switches[below].level + 1;
 	}
 	return mu_bits_count(&s->leaves) != before;
 }
@@ -73,70 +89,78 @@ static void wait_again(struct sch_state *st)
 	}
 }
 
-static bool has_all(const struct sch_state *st, const struct sch_switch *s)
+static bool has_all(const struct sch_topology *t, const struct sch_switch *s)
 {
-	for (uint32_t i = 0; i < st->node_count; i++)
-		if (!mu_bits_test(&s->leaves, st->node[i]->leaf))
+	for (uint32_t i = 0; i < t->node_count; i++)
+		if (!mu_bits_test(&s->leaves, t->leaf[i]))
 			return false;
 	return true;
 }
 
-static void derive_blocks(struct sch_state *st, const Mu__Config *c)
+static void derive_blocks(struct sch_topology *t, const Mu__TopologyConf *c)
 {
-	st->blocks = true;
-	for (uint32_t i = 0; i < st->node_count; i++)
-		if (st->node[i]->leaf <= st->switch_count)
-			mu_bits_set(&st->switches[st->node[i]->leaf - 1].nodes, st->node[i]->rank);
+	t->blocks = true;
+	t->block_size = c->block_size;
+	for (uint32_t i = 0; i < t->node_count; i++)
+		if (t->leaf[i] <= t->switch_count)
+			mu_bits_set(&t->switches[t->leaf[i] - 1].nodes, i);
 	for (uint32_t i = 0; i < c->n_block_size && c->block_size[i] > (i ? c->block_size[i - 1] : 0) &&
 			     c->block_size[i] <= SCH_NODES_MAX;
 	     i++)
-		st->block_size_count++;
+		t->block_size_count++;
 }
 
-static void draw(struct sch_state *st)
+static void draw(struct sch_state *st, const Mu__TopologyConf *c, struct sch_topology *t)
 {
-	const Mu__Config *c = sch__conf(st);
 	struct mu_arena arena = {0};
-	sch__topology_free(st);
-	if (!c->n_topology || c->n_topology > SCH_SWITCHES_MAX)
+	if (!c->n_unit || c->n_unit > SCH_SWITCHES_MAX)
 		return;
-	st->switch_count = (uint32_t)c->n_topology;
-	st->switches = sch__alloc(st, st->switch_count * sizeof(st->switches[0]));
-	for (uint32_t i = 0; i < st->node_count; i++)
-		st->node[i]->leaf = st->switch_count + 1;
-	for (uint32_t i = 0; i < st->switch_count; i++) {
-		if (c->topology[i]->switches && *c->topology[i]->switches)
+	st->has_switches = true;
+	t->node_count = st->node_count;
+	t->leaf = sch__alloc(st, t->node_count * sizeof(t->leaf[0]));
+	t->switch_count = (uint32_t)c->n_unit;
+	t->switches = sch__alloc(st, t->switch_count * sizeof(t->switches[0]));
+	for (uint32_t i = 0; i < t->node_count; i++)
+		t->leaf[i] = t->switch_count + 1;
+	for (uint32_t i = 0; i < t->switch_count; i++) {
+		if (c->unit[i]->switches && *c->unit[i]->switches)
 			continue;
-		mu_bits_set(&st->switches[i].leaves, i + 1);
-		place_nodes(st, c->topology[i]->nodes, i + 1, &arena);
+		mu_bits_set(&t->switches[i].leaves, i + 1);
+		place_nodes(st, t, c->unit[i]->nodes, i + 1, &arena);
 	}
 	/* A level at a time: as many rounds as there are levels. */
 	bool more = true;
 	for (uint32_t round = 0; more && round < SCH_SWITCH_LEVELS; round++) {
 		more = false;
-		for (uint32_t i = 0; i < st->switch_count; i++)
-			more = gather(st, c, i, &arena) || more;
+		for (uint32_t i = 0; i < t->switch_count; i++)
+			more = gather(t, c, i, &arena) || more;
 	}
-	if (c->topology[0]->block)
-		derive_blocks(st, c);
-	st->islands = !c->topology[0]->block;
-	for (uint32_t i = 0; i < st->switch_count && st->islands; i++)
-		st->islands = !has_all(st, &st->switches[i]);
+	if (c->unit[0]->block)
+		derive_blocks(t, c);
+	t->islands = !c->unit[0]->block;
+	for (uint32_t i = 0; i < t->switch_count && t->islands; i++)
+		t->islands = !has_all(t, &t->switches[i]);
 	mu_arena_free(&arena);
 }
 
 void sch__topology_derive(struct sch_state *st)
 {
-	bool was = st->switch_count > 0;
-	draw(st);
-	if (was || st->switch_count)
+	bool was = st->has_switches;
+	sch__topology_free(st);
+	st->topology_count = (uint32_t)mu_topology_count(sch__conf(st));
+	st->topology = sch__alloc(st, st->topology_count * sizeof(st->topology[0]));
+	for (uint32_t i = 0; i < st->topology_count; i++) {
+		Mu__TopologyConf c = mu_topology_at(sch__conf(st), i);
+		draw(st, &c, &st->topology[i]);
+	}
+	if (was || st->has_switches)
 		wait_again(st);
 }
 
 int64_t sch__switch_moment(const struct sch_state *st, const struct sch_job *j)
 {
 	int64_t most = st->config.switch_wait_sec, asked = j->shape->switches_wait_sec;
-	if (!st->switch_count || !j->shape->switches)
+	if (!st->has_switches || !j->shape->switches)
 		return 0;
 	return j->eligible_usec + (asked && asked < most ? asked : most) * SCH_USEC;
 }

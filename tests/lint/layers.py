@@ -26,7 +26,7 @@ LAYERS = {
     "proto/base": "<sodium>",
     "proto/schema": "proto/*",
     "proto/value": "proto/*",
-    "proto/config": "proto/*",
+    "proto/config": "proto/* <yaml.h>",
     "proto/layout": "proto/*",
     "sched": "proto/*",
     "sched/record": "proto/* sched",
@@ -102,7 +102,7 @@ LAYERS = {
 }
 ORDER = list(LAYERS)
 LIBRARIES = ("uv.h", "raft", "nng/", "sodium", "munge.h", "rocksdb/", "hwloc", "zstd.h", "jansson.h", "jwt.h", "microhttpd.h", "pmix",
-             "systemd/", "criterion/")
+             "yaml.h", "systemd/", "criterion/")
 
 # The scheduler and proto/ see a subset of the C library without I/O. The first matching prefix applies.
 PURE = set("stdint.h stdbool.h stddef.h stdarg.h string.h strings.h limits.h inttypes.h stdlib.h assert.h errno.h stdalign.h ctype.h "

@@ -273,7 +273,6 @@ static const struct {
 	const char *text, *line, *value, *cure;
 } wrong[] = {
     {"TopologyPlugin=topology/tree\nSwitchName=s1 Switches=s2", "c", "s2", "is not defined"},
-    {"TopologyPlugin=topology/tree\nSwitchName=s1", "c line 6", "s1", "requires Nodes= or Switches="},
     {"TopologyPlugin=topology/block\nBlockName=b1 Nodes=n1\nBlockName=b1 Nodes=n2", "c line 7", "b1",
      "declared twice"},
     {"TopologyPlugin=topology/block\nBlockName=b1 Switches=n1", "c line 6", "Switches", "does not belong"},

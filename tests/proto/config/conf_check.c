@@ -61,6 +61,11 @@ Test(conf_check, accepted)
 	static const struct {
 		const char *lines, *written, *warning, *gres;
 	} rows[] = {
+	    {"NamespaceType=namespace/tmpfs", "JobContainerType=job_container/tmpfs", NULL, NULL},
+	    {"PartitionName=p Exclusive=node OverSubscribe=NO", "OverSubscribe=EXCLUSIVE", NULL, NULL},
+	    {"PartitionName=p Exclusive=USER", "ExclusiveUser=YES", NULL, NULL},
+	    {"PartitionName=DEFAULT Exclusive=TOPO\nPartitionName=p Exclusive=NO", "!ExclusiveTopo=YES", NULL,
+	     NULL},
 	    {"MinJobAge=172800", "MinJobAge=172800\n", NULL, NULL},
 	    {"KillWait=0 SlurmctldTimeout=0", "KillWait=0\n", NULL, NULL},
 	    {"KillWait=65535", "KillWait=65533\n", "above the maximum", NULL},
@@ -146,11 +151,21 @@ Test(conf_check, classified)
 	    {"JobCompType=jobcomp/script JobCompLoc=/bin/true", MU_CONF_DIFFERENCE, "exits with 75"},
 	    {"SchedulerParameters=bf_continue,assoc_limit_stop", MU_CONF_DIFFERENCE, "=assoc_limit_stop"},
 	    {"SchedulerParameters=bf_continue,assoc_limit_stop", MU_CONF_IGNORED, "=bf_continue"},
-	    {"PrologFlags=Contain,Serial", MU_CONF_DIFFERENCE, "PrologFlags=Serial"},
+	    {"PrologFlags=Contain,RunInJob", MU_CONF_DIFFERENCE, "PrologFlags=RunInJob"},
 	    {"PreemptMode=GANG", MU_CONF_DIFFERENCE, "no time slicing"},
 	    {"TreeWidth=50", MU_CONF_IGNORED, "TreeWidth"},
 	    {"FastSchedule=1\nCacheGroups=0", MU_CONF_WARNING, "CacheGroups"},
-	    {"AuthType=auth/slurm", MU_CONF_ERROR, "run munged"},
+	    {"AuthType=auth/none", MU_CONF_ERROR, "run munged"},
+	    {"AuthType=auth/slurm", MU_CONF_WARNING, "run munged"},
+	    {"NamespaceType=namespace/linux", MU_CONF_DIFFERENCE, "jobs share /tmp"},
+	    {"HealthCheckTimeout=120", MU_CONF_DIFFERENCE, "60 seconds"},
+	    {"MetricsAuthUsers=prom", MU_CONF_DIFFERENCE, "everyone"},
+	    {"SlurmdHttpAuthParameters=jwks=/k", MU_CONF_WARNING, "without effect"},
+	    {"PowerAction=off Location=slurmd Program=/sbin/halt", MU_CONF_DIFFERENCE, "no effect"},
+	    {"TopologyPlugin=topology/ring", MU_CONF_DIFFERENCE, "no effect"},
+	    {"NodeName=n3 SuspendTime=600", MU_CONF_DIFFERENCE, "SuspendTime=600"},
+	    {"SrunPortRange=9000-80", MU_CONF_DIFFERENCE, "FIRST-LAST"},
+	    {"PartitionName=p Exclusive=rack", MU_CONF_ERROR, "NO, NODE, USER or TOPO"},
 	    {"KillWait\xe2\x80\x93=3", MU_CONF_ERROR, "en dash"},
 	};
 

@@ -49,7 +49,8 @@ def build_one(build, folder, compiler, level):
     libraries = [os.path.join(build, "proto", name) for name in ("libmu_proto.a", "schema/libmu_pb.a")]
     base = [os.path.join(at, "libmu_base.a") for at, _, names in os.walk(os.path.join(build, "proto")) if "libmu_base.a" in names]
     extra = ["-fsanitize=address,undefined"] if "sanitize" in open(os.path.join(build, "compile_commands.json"), encoding="utf-8").read() else []
-    done = subprocess.run(["gcc", *extra, *objects, "-Wl,--start-group", *libraries, *base, "-Wl,--end-group", "-lprotobuf-c", "-lsodium", "-lm", "-o", program],
+    done = subprocess.run(["gcc", *extra, *objects, "-Wl,--start-group", *libraries, *base, "-Wl,--end-group", "-lprotobuf-c", "-lsodium", "-lyaml", "-lm",
+                           "-o", program],
                           stderr=subprocess.PIPE, text=True)
     if done.returncode:
         sys.exit("%s %s does not link: %s" % (compiler, level, done.stderr[-2000:]))
