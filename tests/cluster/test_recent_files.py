@@ -99,6 +99,6 @@ def test_recent_site(t):
     head.run("slurmctld").ok()
     node.run("slurmd --conf-server 127.0.0.1").ok()
     for _ in range(12):
-        listed = head.run("srun -pb ss -Htn state established sport = :6818").ok().out
+        listed = head.run("srun -pb ss -Htn state established sport = :7001").ok().out
         ports = [int(port) for port in re.findall(r":(\d+)\s*$", listed, re.M)]
         check(ports and all(20001 <= port <= 20009 for port in ports), "connections to the node: %s", listed)
