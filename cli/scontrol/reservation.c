@@ -14,6 +14,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "proto/base/bits.h"
+#include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/inherit.h"
@@ -297,8 +298,9 @@ static int compare_texts(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-/* LIST, of COUNT words NAME:TOTAL, and then this cluster's share of each sacctmgr resource. */
-static char **with_resources(struct scontrol *s, char **list, size_t *count)
+/* LIST, of COUNT words NAME:TOTAL, and then this cluster's share of each sacctmgr resource.
+ * RET_RECORDS gets the Mu__ResourceRecord of those, by their index in the result. */
+static char **with_resources(struct scontrol *s, char **list, size_t *count, struct mu_map *ret_records)
 {
 	struct mu_arena *a = &s->cli->arena;
 	Mu__Query query = MU__QUERY__INIT;
@@ -314,13 +316,25 @@ static char **with_resources(struct scontrol *s, char **list, size_t *count)
 	for (size_t i = 0; i < *count; i++)
 		all[i] = list[i];
 	for (size_t i = 0; i < n; i++) {
-		const Mu__ResourceRecord *r = ((Mu__CatalogRow *)rows[i])->resource;
+		Mu__ResourceRecord *r = ((Mu__CatalogRow *)rows[i])->resource;
 		uint32_t total;
 
-		if (r && mu_resource_total(r, s->cli->conf.cluster, &total))
-			all[(*count)++] = mu_arena_printf(a, "%s@%s:%u", r->name, r->server, total);
+		if (!r || !mu_resource_total(r, s->cli->conf.cluster, &total))
+			continue;
+		mu_map_put_u64(ret_records, *count, r);
+		all[(*count)++] = mu_arena_printf(a, "%s@%s:%u", r->name, r->server, total);
 	}
 	return all;
+}
+
+/* The deficit is what others use of this cluster's share. The time of the license server's report is not stored. */
+static void put_last_report(struct mu_json *j, const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
+{
+	int64_t deficit = r ? (int64_t)(r->last_consumed + total - r->count - used) : 0;
+
+	json_number(j, "LastConsumed", r ? r->last_consumed : 0);
+	json_number(j, "LastDeficit", deficit > 0 ? deficit : 0);
+	json_number(j, "LastUpdate", 0);
 }
 
 int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
@@ -352,8 +366,9 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 	if (kinds)
 		qsort(list, kinds, sizeof *list, compare_texts);
 	size_t local = kinds;
+	MU_CLEANUP(mu_map_clear) struct mu_map records = {0};
 
-	list = with_resources(s, list, &kinds);
+	list = with_resources(s, list, &kinds, &records);
 	if (s->json) {
 		cli_model_begin(s->cli, &m);
 		json_array(&m.json, "licenses");
@@ -377,6 +392,7 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 			json_number(&m.json, "Free", (int64_t)(total > used ? total - used : 0));
 			json_bool(&m.json, "Remote", i >= local);
 			json_number(&m.json, "Reserved", (int64_t)kept);
+			put_last_report(&m.json, mu_map_get_u64(&records, i), total, used);
 			json_object_end(&m.json);
 			continue;
 		}

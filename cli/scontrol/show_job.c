@@ -10,6 +10,7 @@
 #include "cli/history/life.h"
 #include "cli/scontrol/show.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/states.h"
 
 enum { DETAILS = 1, BATCH = 2, FOLLOWS = 4, EACH_NODE = 8 };
 
@@ -111,6 +112,12 @@ static bool all_found(const struct cli_job_id *id, size_t ids, Mu__JobRow *const
 	return true;
 }
 
+/* In Slurm, a task that is cancelled while pending only leaves its array's record. sacct still lists it. */
+static bool is_removed_task(const struct cli_job_id *id, const Mu__JobRow *job)
+{
+	return id->has_task && job->state == JOB_CANCELLED && !job->start_usec && job->id != job->array_job;
+}
+
 static int show_history(struct scontrol *s, const struct cli_job_id *id, size_t ids)
 {
 	int rc = 0;
@@ -162,6 +169,10 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	scontrol_say_loaded(s, n);
 	if (s->json)
 		return cli_model_jobs(s->cli, rows, n);
+	if (ids == 1 && n == 1 && !s->cli->at && is_removed_task(id, rows[0])) {
+		fprintf(s->cli->out, "Job %s not found\n", words[0]);
+		return 1;
+	}
 	cli_jobs_derive(s->cli, rows, n, s->details);
 	const char *tracked_tres = NULL;
 

@@ -421,19 +421,18 @@ static bool lacks_only_nodes(const struct sch_state *st, const struct sch_part *
 	return count && (shape->nodes_min > count || !shape->nodes_max);
 }
 
-/* A job that fits no nodes now may still wait: for a feature to become active, or, if it is held, for the partition
- * to grow. */
+/* A held job that fits no nodes now may wait for a feature to become active, or for the partition to grow. */
 static bool may_wait_for_nodes(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
 			       const struct sch_shape *shape, const struct sch_want *w, struct mu_arena *arena)
 {
 	struct sch_shape any_features = *shape;
-	if (!sch__since(st, SCH_LEVEL_COMMANDS))
+	if (!spec->hold || !sch__since(st, SCH_LEVEL_COMMANDS))
 		return false;
 	any_features.features = NULL;
 	for (uint32_t r = mu_bits_next(&p->nodes, 0); spec->features && r != UINT32_MAX; r = mu_bits_next(&p->nodes, r + 1))
 		if (sch__features_name_inactive(spec->features, st->by_rank[r]))
 			return !sch__part_size(st, p, &any_features, w, arena, NULL);
-	return spec->hold && st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
+	return st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
 }
 
 /* EnforcePartLimits: NO takes a job beyond a partition's limits and lets it wait with the reason; ANY needs

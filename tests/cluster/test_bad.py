@@ -49,7 +49,7 @@ def test_bad_lines(t):
         done = c.run("sbatch", path, timeout=20)
         if done.code == 0 or done.code is None or done.code < 0 or not done.err.startswith("sbatch: "):
             problems.append("script %r: exit code %s, %r" % (text, done.code, done.err[:200]))
-    for words in (["sbatch", "no/such/file"], ["squeue", "-j", "x"], ["squeue", "-u", "nosuchuser"], ["squeue", "-t", "nosuch"], ["squeue", "-o", "%i", "-O", "JobID"],
+    for words in (["sbatch", "no/such/file"], ["squeue", "-j", "x"], ["scancel", "-u", "nosuchuser"], ["squeue", "-t", "nosuch"], ["squeue", "-o", "%i", "-O", "JobID"],
                   ["squeue", "--at", "yesterday-ish"], ["squeue", "--at", "@99999999999"], ["scancel", "x"], ["scancel", "0"], ["scancel", "-s", "NOSUCH", "1"], ["scontrol", "foo"],
                   ["scontrol", "show", "job", "4242"], ["scontrol", "update", "nodename=nosuch", "state=resume"],
                   ["scontrol", "update", "jobid=4242", "priority=1"], ["scontrol", "hold", "4242"], ["sacct", "-o", "nosuch"], ["sacct", "-S", "x"],

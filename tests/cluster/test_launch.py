@@ -1,4 +1,4 @@
-"""What Slurm 23.02 to 24.05 added around a job's start, and so cannot be compared with 22.05."""
+"""What Slurm 23.02 to 24.05 added around a job's start."""
 import os
 import pwd
 

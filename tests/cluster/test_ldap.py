@@ -151,6 +151,7 @@ def outage(c):
         c.head.run("scontrol reconfigure").ok()
         equal(c.release(held), ["data"], "a queued job after " + fault.__name__)
         held = c.submit(STAYER, READ_SECRET, "--hold -p secret")
+        equal(c.head.run("squeue -h -o %i -t PD -u " + STAYER).ok().out.split(), [str(held)], "squeue -u after " + fault.__name__)
         c.run(LEAVER, "sbatch -p secret --wrap true").refused("group not permitted")
     c.run(NEWCOMER, "sbatch --wrap true").refused("uid %d" % UIDS[NEWCOMER])
     c.head.stop("slurmctld")

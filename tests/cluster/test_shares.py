@@ -65,7 +65,7 @@ def test_shards(t):
     why = c.run("muster", "why", whole).ok().out
     check("devices" in why and str(first) in why, "muster why: %s", why)
     equal(c.run("sinfo", "-h", "-O", "GresUsed:80").ok().out.strip(), "gpu:h100:0(IDX:N/A),shard:h100:5(2/4,3/4)", "GresUsed")
-    check("GRES=shard:h100:3(IDX:1)" in c.run("scontrol", "show", "job", second, "-d").ok().out, "scontrol shows another GPU")
+    check("GRES=shard:3(0/4,3/4)" in c.run("scontrol", "show", "job", second, "-d").ok().out, "scontrol shows another GPU")
     check_capture(t, c, second)
     c.stop("n1")
     c.start("n1")

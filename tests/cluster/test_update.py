@@ -35,7 +35,7 @@ def test_update(t):
                          (["SiteFactor=1"], "Access/permission denied"), (["Partition=nosuch"], "Invalid partition name specified"),
                          (["NumCPUs=3"], "no whole number of tasks"), (["EndTime=now+1hour"], "Job is pending execution"), (["QOS=nosuch"], "Invalid qos specification"),
                          (["Features=nosuch"], "Invalid feature specification"), (["UserID=root"], "owner of a job cannot be changed"), (["BurstBuffer=x"], "has no burst buffers"),
-                         (["Nonsense=1"], "Update of this parameter is not supported: Nonsense=1"), (["NumNodes=9"], "Requested node configuration is not available"), ([], "No changes specified")):
+                         (["Nonsense=1"], "Update of this parameter is not supported: Nonsense=1"), (["MinCPUsNode=99"], "CPU count per node can not be satisfied"), ([], "No changes specified")):
         done = update(*words, user=USER)
         check(done.code == 1 and piece in done.err, "update %s: %d %r", words, done.code, done.err)
     # Jobs by name, of one user.
@@ -75,7 +75,7 @@ def test_update_nodes(t):
     check("Reason=disk [%s@" % USER in text and "ResumeAfterTime=None" not in text, "n2 reads %s", text)
     update("NodeName=n2", "State=RESUME").ok()
     check("ResumeAfterTime=None" in c.run("scontrol", "show", "node", "n2").ok().out, "n2 resumes twice")
-    for words, piece in ((["State=POWER_DOWN"], "Power saving is not enabled"), (["NodeAddr=x;"], "no host name or address"), (["Gres=gpu:9"], "GRES come from"),
+    for words, piece in ((["State=POWER_DOWN"], "Power saving is not enabled"), (["NodeAddr=x;"], "no host name or address"), (["Gres=gpu:9"], "can only be kept or set to 0"),
                          (["Weight=x"], "Invalid input: Weight=x"), (["Nonsense=1"], "Update of this parameter is not supported: Nonsense=1"), ([], "No changes specified")):
         done = update("NodeName=n1", *words)
         check(done.code == 1 and piece in done.err, "update n1 %s: %d %r", words, done.code, done.err)

@@ -192,6 +192,7 @@ const char *const *jobcomp_environment(const Mu__JobRow *job, const Mu__JobRow *
 	set_number(&e, "GID", job->gid);
 	set_text(&e, "USERNAME", job->user);
 	set_text(&e, "GROUPNAME", job->group);
+	set_number(&e, "ELIGIBLE", job->eligible_usec / 1000000);
 	set_number(&e, "SUBMIT", job->submit_usec / 1000000);
 	set_number(&e, "START", start_of(job) / 1000000);
 	set_number(&e, "END", job->end_usec / 1000000);
