@@ -68,7 +68,7 @@ int scontrol_create_nodes(struct cli *c, char **words, size_t count, size_t name
 
 	if (!create_nodes(c, join_words(c, words, count, name_at), &err))
 		return 0;
-	cli_message(c, "Error creating the node(s): %s\n", err.text);
+	cli_message(c, "Error creating node(s): %s\n", err.text);
 	return 1;
 }
 

@@ -93,7 +93,8 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint
 				       mu_depend_word(item->kind));
 		if (item->kind == MU_DEPEND_SINGLETON)
 			continue;
-		if (item->job >= below || !(known(st, item, resolved, count) || met_if_unknown(st, item)))
+		bool met = met_if_unknown(st, item) && item->job != st->cluster->next_job_id; /* not the job itself */
+		if (item->job >= below || !(known(st, item, resolved, count) || met))
 			return sch__refuse(err, MU_EDEPENDENCY);
 		rc = item->kind == MU_DEPEND_AFTERCORR && old ? check_corr(st, spec, item, err) : 0;
 		if (rc)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Every option in Slurm's manuals is known to Muster's parser, and is refused only if the compatibility page says so.
 
-Usage: manuals.py MUSTER, or manuals.py --record to read the options of 22.05 from Debian's manual pages again."""
+Usage: manuals.py MUSTER, or manuals.py --record to read the options of 24.11 from Debian's manual pages again."""
 import gzip
 import pathlib
 import re
@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-RECORDED = HERE / "manuals/22.05.txt"
+RECORDED = HERE / "manuals/24.11.txt"
 COMMANDS = """sacct sacctmgr salloc sattach sbatch sbcast scancel scontrol sdiag sinfo sprio squeue sreport srun sshare sstat
               strigger""".split()
 
@@ -23,10 +23,10 @@ def options_in(page):
 
 def record():
     sys.path.append(str(HERE.parent / "cluster"))
-    import slurm_packages
-    pages = slurm_packages.unpack("slurm", slurm_packages.CLUSTER) / "usr/share/man/man1"
+    import slurm_root
+    pages = slurm_root.find() / "usr/share/man/man1"
     lines = [" ".join([command, *options_in(gzip.decompress((pages / (command + ".1.gz")).read_bytes()).decode())]) for command in COMMANDS]
-    RECORDED.write_text("# The options in the manuals of Slurm 22.05. Written by manuals.py --record.\n" + "\n".join(lines) + "\n")
+    RECORDED.write_text("# The options in the manuals of Slurm 24.11. Written by manuals.py --record.\n" + "\n".join(lines) + "\n")
 
 
 def problems(muster, command, option, listed):
