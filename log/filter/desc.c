@@ -509,7 +509,19 @@ static int set_script(struct desc *d, const struct field *f, struct value v, str
 	return 0;
 }
 
-enum { USER_ID, USER_NAME, GROUP_ID, DEFAULT_ACCOUNT, DEFAULT_QOS, HET_OFFSET, ARGC, CRON_JOB };
+static struct value assoc_qos(struct desc *d)
+{
+	Mu__FilterQuestion question = MU__FILTER_QUESTION__INIT;
+
+	question.user = d->job ? d->job->user : d->call->author->user;
+	question.account = d->spec->account ? d->spec->account : d->call->default_account;
+	question.partition = d->spec->n_partition == 1 ? d->spec->partition[0] : NULL;
+	ProtobufCBinaryData list = channel_ask(&question, d->arena)->blob;
+
+	return value_text(list.len ? bytes_text(d, list) : NULL);
+}
+
+enum { USER_ID, USER_NAME, GROUP_ID, DEFAULT_ACCOUNT, DEFAULT_QOS, ASSOC_QOS, HET_OFFSET, ARGC, CRON_JOB };
 
 static struct value get_context(struct desc *d, const struct field *f)
 {
@@ -526,6 +538,8 @@ static struct value get_context(struct desc *d, const struct field *f)
 		return value_text(call->default_account);
 	case DEFAULT_QOS:
 		return value_text(call->default_qos);
+	case ASSOC_QOS:
+		return assoc_qos(d);
 	case HET_OFFSET:
 		return value_optional(d->update || (call->n_spec > 1 && !call->n_label), d->component);
 	case ARGC:
@@ -570,6 +584,7 @@ static const struct field fields[] = {
     CONTEXT("cron_job", PLAIN, CRON_JOB),
     CONTEXT("default_account", TEXT, DEFAULT_ACCOUNT),
     CONTEXT("default_qos", TEXT, DEFAULT_QOS),
+    CONTEXT("assoc_qos", TEXT, ASSOC_QOS),
     UNSET("delay_boot", U32),
     MEMBER("dependency", TEXT, "dependency"),
     OWN("end_time", DATE, end_time, NULL),

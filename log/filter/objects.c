@@ -320,6 +320,17 @@ static int time_to_minutes(lua_State *L)
 	return push_value(L, sec < 0 ? value_number(-1) : value_minutes(sec));
 }
 
+static int get_qos_priority(lua_State *L)
+{
+	Mu__FilterQuestion question = MU__FILTER_QUESTION__INIT;
+
+	question.priority_of = (char *)luaL_checkstring(L, 1);
+	mu_arena_reset(&row_scratch);
+	const Mu__FilterAnswer *answer = channel_ask(&question, &row_scratch);
+
+	return push_value(L, value_optional(answer->has_priority, answer->priority));
+}
+
 /* An unknown error code must not read as nil, because returning nil accepts the job. */
 static int get_slurm_field(lua_State *L)
 {
@@ -352,6 +363,7 @@ void objects_open(lua_State *L, const char *cluster)
 					     {"error", log_error},
 					     {"user_msg", tell_user},
 					     {"time_str2mins", time_to_minutes},
+					     {"get_qos_priority", get_qos_priority},
 					     {NULL, NULL}};
 	static const char *const log_names[] = {"log_error",  "log_info",   "log_verbose", "log_debug",
 						"log_debug2", "log_debug3", "log_debug4"};

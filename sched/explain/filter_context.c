@@ -4,6 +4,7 @@
 #include "proto/value/array.h"
 #include "proto/value/hostlist.h"
 #include "sched/apply/answers.h"
+#include "sched/policy/account_rows.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/partition.h"
@@ -50,6 +51,28 @@ void sch_filter_partition_nodes(const struct sch_state *st, const char *name, st
 
 	if (part && part->row->conf->n_node)
 		mu_hostlist_fold((const char *const *)part->row->conf->node, part->row->conf->n_node, out);
+}
+
+void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const char *account, const char *partition,
+			  struct mu_buf *out)
+{
+	const struct sch_assoc *a = account ? sch__qos_list_owner(st, sch__assoc_for(st, account, user, partition)) : NULL;
+	const uint8_t *key = NULL;
+	size_t len = 0, from = out->len;
+
+	for (const struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); a && q;
+	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
+		if (sch__listed(a->row->qos, a->row->n_qos, q->row->name))
+			mu_buf_printf(out, "%s%s", out->len > from ? "," : "", q->row->name);
+}
+
+bool sch_filter_qos_priority(const struct sch_state *st, const char *name, uint32_t *ret)
+{
+	const struct sch_qos *qos = sch__qos(st, sch__qos_name(st, name));
+
+	if (qos)
+		*ret = qos->row->priority;
+	return qos != NULL;
 }
 
 bool sch_filter_is_repeat(const struct sch_state *st, const Mu__RequestId *id)

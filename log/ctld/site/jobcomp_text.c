@@ -35,7 +35,10 @@ static const char *state_of(const Mu__JobRow *job)
 /* The signal that a requeue sends is not the job's result. */
 static int exit_signal_of(const Mu__JobRow *job)
 {
-	return job->state == JOB_REQUEUED || job->state == JOB_PREEMPTED ? 0 : job->exit_signal;
+	bool ended_by_cluster = job->state == JOB_REQUEUED || job->state == JOB_PREEMPTED ||
+				job->state == JOB_CANCELLED || job->state == JOB_TIMEOUT;
+
+	return ended_by_cluster ? 0 : job->exit_signal;
 }
 
 static int64_t start_of(const Mu__JobRow *job)
