@@ -80,6 +80,15 @@ static bool value_text(struct web_request *r, const json_t *value, enum web_type
 	return (*ret = scalar_text(r, value)) != NULL;
 }
 
+int web_body_invalid(struct web_request *r, const char *name, const json_t *value, const char *expected)
+{
+	char *given = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT | JSON_ENSURE_ASCII);
+
+	mu_fail(&r->err, MU_EINVAL, "Invalid %s: %.80s; expected %s", name, given, expected);
+	free(given);
+	return MU_EINVAL;
+}
+
 int web_body_text(struct web_request *r, const json_t *object, const char *name, enum web_type type,
 		  const char **ret)
 {
@@ -95,17 +104,52 @@ int web_body_text(struct web_request *r, const json_t *object, const char *name,
 	const json_t *value = json_object_get(object, name);
 	const char *text = NULL;
 
-	if (value && !json_is_null(value) && !value_text(r, value, type, &text)) {
-		char *given = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT | JSON_ENSURE_ASCII);
-
-		mu_fail(&r->err, MU_EINVAL, "Invalid %s: %.80s; expected %s", name, given, expected[type]);
-		free(given);
-		return MU_EINVAL;
-	}
+	if (value && !json_is_null(value) && !value_text(r, value, type, &text))
+		return web_body_invalid(r, name, value, expected[type]);
 	if (type == WEB_TIMESTAMP && text && !text[strspn(text, "0123456789")])
 		text = text[strspn(text, "0")] ? mu_arena_printf(&r->arena, "uts%s", text) : NULL;
 	*ret = text;
 	return 0;
+}
+
+/* Replaces a parameter of the same name. */
+static int set_param(struct web_request *r, const json_t *body, const char *name)
+{
+	const json_t *value = json_object_get(body, name);
+	enum web_type type = json_is_object(value) ? WEB_NUMBER : WEB_LIST;
+	const char *text = NULL;
+	unsigned i = 0;
+
+	if (web_body_text(r, body, name, json_is_boolean(value) ? WEB_BOOLEAN : type, &text))
+		return MU_EINVAL;
+	if (!text && strcmp(r->route->method, "GET") == 0)
+		return 0;
+	while (i < r->query_count && strcasecmp(r->query[i].name, name) != 0)
+		i++;
+	if (!text)
+		return web_body_invalid(r, name, value, "a value; leave it out if it has none");
+	if (i == WEB_PARAMS_MAX)
+		return mu_fail(&r->err, MU_EINVAL, "The query has more than %d parameters", WEB_PARAMS_MAX);
+	r->query_count += i == r->query_count;
+	r->query[i].name = mu_arena_strdup(&r->arena, name);
+	r->query[i].value = mu_arena_strdup(&r->arena, text);
+	return 0;
+}
+
+int web_body_to_query(struct web_request *r)
+{
+	MU_CLEANUP(web_json_release) json_t *body = NULL;
+	const char *text = r->body.len ? (const char *)r->body.data : "";
+
+	text += strspn(text, " \t\r\n");
+	if (r->route->body_schema || !*text || strncmp(text, "null", 4) == 0)
+		return 0;
+	if (web_body_parse(r, &body))
+		return r->err.code;
+	for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at))
+		if (set_param(r, body, json_object_iter_key(at)))
+			return r->err.code;
+	return web_request_check(r);
 }
 
 static int add_member(struct web_request *r, const json_t *object, const struct web_member *member,
@@ -119,13 +163,16 @@ static int add_member(struct web_request *r, const json_t *object, const struct 
 	if (!text || (word && !*word))
 		return 0;
 	/* Typed clients send the zero values of members that they do not use. */
-	if (!word && (!*text || strcmp(text, "false") == 0 || strcmp(text, "0") == 0))
+	bool no_effect = word && strcmp(word, WEB_NO_EFFECT) == 0;
+	if ((!word || no_effect) && (!*text || strcmp(text, "false") == 0 || strcmp(text, "0") == 0))
 		return 0;
 	if (!word)
 		return mu_fail(&r->err, MU_EINVAL, "The field %s %s; remove it from the request",
 			       member->name,
 			       update && member->word ? "cannot be changed" : "is not supported");
-	if (member->type == WEB_BOOLEAN) {
+	if (no_effect) {
+		web_warn(r, "The field %s has no effect", member->name);
+	} else if (member->type == WEB_BOOLEAN) {
 		const char *chosen = *text == 't' ? word : strchr(word, '|') + 1;
 		int len = (int)strcspn(chosen, "|");
 

@@ -16,6 +16,8 @@ enum web_type {
 	WEB_OBJECT
 };
 
+#define WEB_NO_EFFECT "-" /* as a word: the member is accepted with a warning */
+
 /* A member of a body. A list of them ends with a zeroed row. */
 struct web_member {
 	const char *name;
@@ -29,6 +31,12 @@ struct web_member {
 /* Parses r->body, which must be an object. The caller releases *RET. 0 or MU_ESYNTAX. */
 int web_body_parse(struct web_request *r, json_t **ret);
 void web_json_release(json_t **json);
+
+/* On a route that has no body of its own, the members of one are query parameters. 0, or a code in r->err. */
+int web_body_to_query(struct web_request *r);
+
+/* Fails with MU_EINVAL: member NAME is VALUE and not EXPECTED, such as "an array". */
+int web_body_invalid(struct web_request *r, const char *name, const json_t *value, const char *expected);
 
 /* The value of OBJECT's member NAME as text. *RET is NULL if it is absent, null or not set. 0 or MU_EINVAL. */
 int web_body_text(struct web_request *r, const json_t *object, const char *name, enum web_type type,

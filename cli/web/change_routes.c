@@ -4,10 +4,13 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/format/array.h"
 #include "cli/web/job_description.h"
 #include "cli/web/reply.h"
 #include "cli/web/submit.h"
+#include "proto/base/map.h"
 
 /* Commands would also take job names and lists. */
 static int parse_job_id(struct web_request *r, const char *text, struct cli_job_id *ret)
@@ -60,14 +63,14 @@ static int update_job(struct web_request *r)
 }
 
 const struct web_member web_node_members[] = {
-    {"address", WEB_LIST, NULL, NULL},
+    {"address", WEB_LIST, "NodeAddr=", NULL},
     {"comment", WEB_STRING, "Comment=", NULL},
     {"cpu_bind", WEB_INTEGER, NULL, NULL},
     {"extra", WEB_STRING, "Extra=", NULL},
     {"features", WEB_LIST, "AvailableFeatures=", NULL},
     {"features_act", WEB_LIST, "ActiveFeatures=", NULL},
-    {"gres", WEB_STRING, NULL, NULL},
-    {"hostname", WEB_LIST, NULL, NULL},
+    {"gres", WEB_STRING, "Gres=", NULL},
+    {"hostname", WEB_LIST, "NodeHostname=", NULL},
     {"name", WEB_LIST, "", NULL},
     {"reason", WEB_STRING, "Reason=", NULL},
     {"reason_uid", WEB_STRING, "ReasonUid=", NULL},
@@ -83,15 +86,22 @@ static int update_node(struct web_request *r)
 	struct web_words words = {0};
 	const char *name = NULL;
 
-	web_words_add(r, &words, "scontrol");
-	web_words_add(r, &words, "update");
-	web_words_add(r, &words, "NodeName=%s", r->path_param);
-	if (web_body_parse(r, &node) || web_body_words(r, node, web_node_members, false, &words) ||
-	    web_body_text(r, node, "name", WEB_LIST, &name))
+	if (web_body_parse(r, &node) || web_body_text(r, node, "name", WEB_LIST, &name))
 		return r->err.code;
-	if (name && strcmp(name, r->path_param) != 0)
+	if (name && r->path_param && strcmp(name, r->path_param) != 0)
 		return mu_fail(&r->err, MU_EINVAL, "name is %.64s, but the path names node %s", name,
 			       r->path_param);
+	if (!name && !r->path_param)
+		return mu_fail(&r->err, MU_EINVAL, "name is required: the nodes to change");
+	web_words_add(r, &words, "scontrol");
+	web_words_add(r, &words, "update");
+	web_words_add(r, &words, "NodeName=%s", name ? name : r->path_param);
+	/* Typed clients send an empty text for a member that they do not use. */
+	if (json_is_string(json_object_get(node, "gres")) &&
+	    !json_string_length(json_object_get(node, "gres")))
+		json_object_del(node, "gres");
+	if (web_body_words(r, node, web_node_members, false, &words))
+		return r->err.code;
 	return web_command_run(r, &words, MU_EINVAL);
 }
 
@@ -108,7 +118,8 @@ static int add_signal_flags(struct web_request *r, const char *list, struct web_
 			web_words_add(r, words, "--full");
 		else if (strcasecmp(flag, "CRON_JOBS") == 0)
 			web_words_add(r, words, "--cron");
-		else if (strcasecmp(flag, "HURRY") != 0 && strcasecmp(flag, "NO_SIBLING_JOBS") != 0)
+		else if (strcasecmp(flag, "HURRY") != 0 && strcasecmp(flag, "VERBOSE") != 0 &&
+			 strcasecmp(flag, "NO_CRON_JOBS") != 0 && strcasecmp(flag, "NO_SIBLING_JOBS") != 0)
 			return mu_fail(
 			    &r->err, MU_EINVAL,
 			    "Unsupported value \"%.64s\" in flags; use BATCH_JOB, FULL_JOB or CRON_JOBS",
@@ -141,6 +152,7 @@ static int cancel_job(struct web_request *r)
 		code = mu_fail(&r->err, verdict->code, "%s", verdict->text);
 	else if (!code && r->upstream_err.code)
 		code = (r->err = r->upstream_err).code;
+	web_reply_members(r, json_pack("{s[]}", "status"));
 	if (code != MU_EALREADYDONE)
 		return code;
 	web_warn(r, "%s", r->err.text);
@@ -187,24 +199,75 @@ static int cancel_words(struct web_request *r, json_t *filter, struct web_words 
 	return 0;
 }
 
+/* FAILURES has one member for each job. */
+static void set_failure(json_t *failures, uint32_t job, int code)
+{
+	char id[16];
+
+	snprintf(id, sizeof id, "%u", job);
+	json_object_set_new(failures, id,
+			    json_pack("{s{sb sb sI} ss s{ss si ss} s{ss}}", "job_id", "set", 1, "infinite", 0,
+				      "number", (json_int_t)job, "step_id", id, "error", "string",
+				      mu_strerror(code), "code", web_error_number(code), "message",
+				      mu_strerror(code), "federation", "sibling", ""));
+}
+
+/* The controllers do not report an unknown ID among others, so those that are not in the queue are looked up first. */
+static int find_unknown_jobs(struct web_request *r, const json_t *filter, json_t *failures)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map known = {0};
+	Mu__Query query = MU__QUERY__INIT;
+	struct mu_err err = {0};
+	const char *jobs = NULL;
+	void **rows = NULL;
+	size_t count = 0;
+
+	if (web_body_text(r, filter, "jobs", WEB_LIST, &jobs) || !jobs)
+		return r->err.code;
+	char **words = cli_split_ids(&r->arena, jobs, &query.n_job);
+
+	query.has_what = query.has_slim = query.slim = 1;
+	query.what = MU__WHAT__WHAT_JOBS;
+	query.job = mu_arena_alloc(&r->arena, (query.n_job + 1) * sizeof *query.job);
+	for (size_t i = 0; i < query.n_job; i++) {
+		struct cli_job_id id;
+
+		if (parse_job_id(r, words[i], &id))
+			return r->err.code;
+		query.job[i] = id.job;
+	}
+	if (cli_query_all(&r->cli, &query, &mu__job_row__descriptor, &rows, &count, &err) &&
+	    err.code != MU_EJOBID)
+		return (r->err = err).code;
+	for (size_t i = 0; !err.code && i < count; i++) {
+		mu_map_put_u64(&known, ((Mu__JobRow *)rows[i])->id, rows[i]);
+		mu_map_put_u64(&known, cli_job_family(rows[i]), rows[i]);
+	}
+	for (size_t i = 0; i < query.n_job; i++)
+		if (!mu_map_get_u64(&known, query.job[i]))
+			set_failure(failures, query.job[i], MU_EJOBID);
+	return 0;
+}
+
 static int cancel_jobs(struct web_request *r)
 {
 	MU_CLEANUP(web_json_release) json_t *filter = NULL;
+	MU_CLEANUP(web_json_release) json_t *failures = json_object();
 	struct web_words words = {0};
 	const struct web_verdict *verdict = NULL;
 
-	if (web_body_parse(r, &filter) || cancel_words(r, filter, &words))
+	if (web_body_parse(r, &filter) || cancel_words(r, filter, &words) ||
+	    find_unknown_jobs(r, filter, failures))
 		return r->err.code;
 	int code = web_command_run(r, &words, MU_EINVAL);
 	if (code && (!verdict_at(r, 0) || (r->upstream_err.code && !web_is_about_job(code))))
 		return code;
 	json_t *status = json_array();
+
 	for (size_t i = 0; (verdict = verdict_at(r, i)); i++)
-		json_array_append_new(
-		    status, json_pack("{sI ss s{ss si ss} s{ss}}", "job_id", (json_int_t)verdict->job,
-				      "step_id", "", "error", "string", mu_errname(verdict->code), "code",
-				      web_error_number(verdict->code), "message", mu_strerror(verdict->code),
-				      "federation", "sibling", ""));
+		set_failure(failures, verdict->job, verdict->code);
+	for (void *at = json_object_iter(failures); at; at = json_object_iter_next(failures, at))
+		json_array_append(status, json_object_iter_value(at));
 	web_reply_members(r, json_pack("{so}", "status", status));
 	return 0;
 }
@@ -227,16 +290,23 @@ const struct web_route web_change_routes[] = {
     {"POST", "/slurm/v0.0.41/job/submit", "slurm_v0041_post_job_submit", "Submit a batch job",
      .reply_schema = "submit_reply", .body_schema = "submit_request", .params = submit_params,
      .handle = web_submit},
+    {"POST", "/slurm/v0.0.41/job/allocate", "slurm_v0041_post_job_allocate",
+     "Request an allocation without a script", .reply_schema = "allocate_reply",
+     .body_schema = "allocate_request", .params = submit_params, .handle = web_allocate},
     {"POST", "/slurm/v0.0.41/job/{job_id}", "slurm_v0041_post_job", "Change, hold or release a job",
      .reply_schema = "update_reply", .body_schema = "job_description", .missing = MU_EJOBID,
      .handle = update_job},
     {"DELETE", "/slurm/v0.0.41/job/{job_id}", "slurm_v0041_delete_job", "Cancel or signal a job",
-     .reply_schema = "empty_reply", .params = cancel_params, .handle = cancel_job},
+     .reply_schema = "cancel_reply", .params = cancel_params, .handle = cancel_job},
     {"DELETE", "/slurm/v0.0.41/jobs", "slurm_v0041_delete_jobs",
      "Cancel or signal the jobs that match a filter", .reply_schema = "cancel_reply",
      .body_schema = "cancel_request", .list = "status", .handle = cancel_jobs},
     {"POST", "/slurm/v0.0.41/node/{node_name}", "slurm_v0041_post_node",
      "Change a node, for example drain it", .reply_schema = "empty_reply", .body_schema = "node_request",
      .missing = MU_ENODENAME, .handle = update_node},
+    {"POST", "/slurm/v0.0.41/nodes", "slurm_v0041_post_nodes", "Change the nodes that the body names",
+     .reply_schema = "empty_reply", .body_schema = "node_request", .handle = update_node},
+    {"DELETE", "/slurm/v0.0.41/node/{node_name}", "slurm_v0041_delete_node", "Delete a dynamic node",
+     .reply_schema = "empty_reply", .command = "scontrol delete NodeName={}"},
     {0},
 };

@@ -94,9 +94,18 @@ void web_command_take_warnings(struct web_request *r)
 	take_messages(r, NULL);
 }
 
-int web_command_run(struct web_request *r, const struct web_words *words, int default_code)
+int web_command_fail(struct web_request *r, int default_code)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	int code = r->upstream_err.code ? r->upstream_err.code : default_code;
+	const char *fallback = r->upstream_err.code ? r->upstream_err.text : mu_strerror(code);
+
+	take_messages(r, &text);
+	return mu_fail(&r->err, code, "%s", text.len ? (const char *)text.data : fallback);
+}
+
+int web_command_run(struct web_request *r, const struct web_words *words, int default_code)
+{
 	const struct command *command = NULL;
 
 	assert(cli_caller() == &r->caller && r->user && words->count);
@@ -111,15 +120,13 @@ int web_command_run(struct web_request *r, const struct web_words *words, int de
 	cli_done(&c);
 	if (r->route->flags & WEB_REPORT && r->result.json.len)
 		exit_code = 0;
-	take_messages(r, exit_code ? &text : NULL);
+	if (exit_code)
+		return web_command_fail(r, default_code);
+	take_messages(r, NULL);
 	if (r->result.json.len > WEB_REPLY_MAX)
 		return mu_fail(&r->err, MU_ELIMIT, "The reply exceeds %d MiB; narrow the query with filters",
 			       WEB_REPLY_MAX >> 20);
-	if (!exit_code)
-		return 0;
-	int code = r->upstream_err.code ? r->upstream_err.code : default_code;
-	const char *fallback = r->upstream_err.code ? r->upstream_err.text : mu_strerror(code);
-	return mu_fail(&r->err, code, "%s", text.len ? (const char *)text.data : fallback);
+	return 0;
 }
 
 static void add_template(struct web_request *r, struct web_words *words)
@@ -131,23 +138,31 @@ static void add_template(struct web_request *r, struct web_words *words)
 
 		if (hole)
 			web_words_add(r, words, "%.*s%s", (int)(hole - word), word, r->path_param);
+		else if (strcmp(word, "--json") == 0 && r->cli.model && r->cli.model != MODEL)
+			web_words_add(r, words, "--json=v0.0.%u", r->cli.model);
 		else
 			web_words_add(r, words, "%s", word);
 	}
 }
 
-static void add_params(struct web_request *r, struct web_words *words)
+bool web_command_words(struct web_request *r, struct web_words *words)
 {
+	add_template(r, words);
 	for (const struct web_param *p = r->route->params; p && p->name; p++) {
 		const char *value = p->kind == WEB_TIME ? web_query_time(r, p->name) : web_query(r, p->name);
 
 		if (p->kind == WEB_FLAG)
 			value = web_query_flag(r, p->name) ? "" : NULL;
+		if (p->kind == WEB_ENUM && value)
+			value = web_enum_words(r, value);
+		if (p->kind == WEB_NO_MATCH && value)
+			return false;
 		if (p->word && value)
 			web_words_add(r, words, "%s%s", p->word, value);
 	}
 	if (web_query(r, "at"))
 		web_words_add(r, words, "--at=%s", web_query_time(r, "at"));
+	return true;
 }
 
 int web_command_route(struct web_request *r)
@@ -155,8 +170,10 @@ int web_command_route(struct web_request *r)
 	const struct web_route *route = r->route;
 	struct web_words words = {0};
 
-	add_template(r, &words);
-	add_params(r, &words);
+	if (!web_command_words(r, &words)) {
+		mu_buf_printf(&r->members, "\"%s\":[]", route->list);
+		return 0;
+	}
 	int code = web_command_run(r, &words, route->missing ? route->missing : MU_EINVAL);
 	if (!route->missing || (code ? code != route->missing : !r->result.no_records))
 		return code;

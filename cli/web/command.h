@@ -24,6 +24,12 @@ void web_words_add(struct web_request *r, struct web_words *words, const char *f
  * controller refused anything. Returns 0 or that code. */
 int web_command_run(struct web_request *r, const struct web_words *words, int default_code);
 
+/* Makes r->err of the messages of a command that has failed, as web_command_run does. Returns its code. */
+int web_command_fail(struct web_request *r, int default_code);
+
+/* Adds the command of the request's route, with the words of its query parameters. False if no record can match. */
+bool web_command_words(struct web_request *r, struct web_words *words);
+
 /* Turns the messages about r->cli's own requests into warnings. */
 void web_command_take_warnings(struct web_request *r);
 

@@ -1,15 +1,19 @@
 /* cli/web/job_description.c: see job_description.h. */
 #include "cli/web/job_description.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
+#include "cli/args/filter.h"
+#include "cli/client/ask.h"
 #include "cli/client/people.h"
 
 const struct web_member web_job_members[] = {
     {"account", WEB_STRING, "--account=", "Account="},
     {"account_gather_frequency", WEB_STRING, "--acctg-freq=", NULL},
-    {"admin_comment", WEB_STRING, NULL, "AdminComment="},
+    {"admin_comment", WEB_STRING, "", "AdminComment="},
     {"allocation_node_list", WEB_STRING, NULL, NULL},
     {"allocation_node_port", WEB_INTEGER, NULL, NULL},
     {"argv", WEB_LIST, "", NULL},
@@ -25,15 +29,16 @@ const struct web_member web_job_members[] = {
     {"container_id", WEB_STRING, "--container-id=", NULL},
     {"contiguous", WEB_BOOLEAN, "--contiguous|", "Contiguous=yes|Contiguous=no"},
     {"core_specification", WEB_INTEGER, "--core-spec=", "CoreSpec="},
-    {"cpu_binding", WEB_STRING, NULL, NULL},
-    {"cpu_binding_flags", WEB_LIST, NULL, NULL},
+    {"cores_per_socket", WEB_INTEGER, "--cores-per-socket=", NULL},
+    {"cpu_binding", WEB_STRING, WEB_NO_EFFECT, NULL},
+    {"cpu_binding_flags", WEB_LIST, WEB_NO_EFFECT, NULL},
     {"cpu_frequency", WEB_STRING, "--cpu-freq=", NULL},
     {"cpus_per_task", WEB_INTEGER, "--cpus-per-task=", "CPUsPerTask="},
     {"cpus_per_tres", WEB_STRING, "", NULL},
     {"crontab", WEB_OBJECT, NULL, NULL},
     {"current_working_directory", WEB_STRING, "--chdir=", "WorkDir="},
     {"deadline", WEB_TIMESTAMP, "--deadline=", "Deadline="},
-    {"delay_boot", WEB_INTEGER, NULL, NULL},
+    {"delay_boot", WEB_INTEGER, "--delay-boot=0:", NULL},
     {"dependency", WEB_STRING, "--dependency=", "Dependency="},
     {"distribution", WEB_STRING, "", NULL},
     {"distribution_plane_size", WEB_NUMBER, "", NULL},
@@ -55,7 +60,7 @@ const struct web_member web_job_members[] = {
     {"licenses", WEB_STRING, "--licenses=", "Licenses="},
     {"mail_type", WEB_LIST, "", ""},
     {"mail_user", WEB_STRING, "--mail-user=", "MailUser="},
-    {"maximum_cpus", WEB_INTEGER, NULL, NULL},
+    {"maximum_cpus", WEB_INTEGER, WEB_NO_EFFECT, NULL},
     {"maximum_nodes", WEB_INTEGER, "", ""},
     {"mcs_label", WEB_STRING, "--mcs-label=", "MCSLabel="},
     {"memory_binding", WEB_STRING, NULL, NULL},
@@ -73,6 +78,7 @@ const struct web_member web_job_members[] = {
     {"nice", WEB_INTEGER, "--nice=", "Nice="},
     {"nodes", WEB_STRING, "--nodes=", "NumNodes="},
     {"ntasks_per_tres", WEB_INTEGER, "--ntasks-per-gpu=", NULL},
+    {"oom_kill_step", WEB_INTEGER, "--oom-kill-step=", NULL},
     {"open_mode", WEB_LIST, "", NULL},
     {"overcommit", WEB_BOOLEAN, "--overcommit|", NULL},
     {"oversubscribe", WEB_BOOLEAN, "--oversubscribe|", "OverSubscribe=yes|OverSubscribe=no"},
@@ -80,7 +86,7 @@ const struct web_member web_job_members[] = {
     {"power_flags", WEB_LIST, NULL, NULL},
     {"prefer", WEB_STRING, "--prefer=", "Prefer="},
     {"priority", WEB_NUMBER, "--priority=", "Priority="},
-    {"profile", WEB_LIST, NULL, NULL},
+    {"profile", WEB_LIST, "", NULL},
     {"qos", WEB_STRING, "--qos=", "QOS="},
     {"reboot", WEB_BOOLEAN, "--reboot|", "Reboot=yes|Reboot=no"},
     {"requeue", WEB_BOOLEAN, "--requeue|--no-requeue", "Requeue=yes|Requeue=no"},
@@ -94,9 +100,9 @@ const struct web_member web_job_members[] = {
     {"segment_size", WEB_NUMBER, "--segment=", NULL},
     {"selinux_context", WEB_STRING, NULL, NULL},
     {"shared", WEB_LIST, "", NULL},
-    {"site_factor", WEB_INTEGER, NULL, "SiteFactor="},
+    {"site_factor", WEB_INTEGER, "", "SiteFactor="},
     {"sockets_per_node", WEB_INTEGER, "--sockets-per-node=", "ReqSockets="},
-    {"spank_environment", WEB_LIST, NULL, NULL},
+    {"spank_environment", WEB_LIST, WEB_NO_EFFECT, NULL},
     {"standard_error", WEB_STRING, "--error=", "StdErr="},
     {"standard_input", WEB_STRING, "--input=", "StdIn="},
     {"standard_output", WEB_STRING, "--output=", "StdOut="},
@@ -147,6 +153,7 @@ static const struct {
     {"flags", "NO_KILL_INVALID_DEPENDENCY", "--kill-on-invalid-dep=no"},
     {"flags", "GRES_BINDING_ENFORCED", "--gres-flags=enforce-binding"},
     {"flags", "GRES_BINDING_DISABLED", "--gres-flags=disable-binding"},
+    {"flags", "GRES_ALLOW_TASK_SHARING", "--gres-flags=allow-task-sharing"},
     {"flags", "SPREAD_JOB", "--spread-job"},
     {"flags", "PREFER_MINIMUM_NODE_COUNT", "--use-min-nodes"},
     {"kill_warning_flags", "BATCH_JOB", "B:"},
@@ -265,29 +272,61 @@ static int add_signal(struct web_request *r, const json_t *job, struct web_words
 	return 0;
 }
 
-/* sbatch has no option for a total of CPUs: it asks for enough tasks. */
+/* The leading number of a member, or 0. sbatch checks the whole value. */
+static int64_t count_of(struct web_request *r, const json_t *job, const char *name)
+{
+	const char *text = member(r, job, name);
+	long long count = text ? strtoll(text, NULL, 10) : 0;
+
+	return count > 0 && count <= INT32_MAX ? count : 0;
+}
+
+/* The mean number of CPUs on the nodes of the job's partition, or of the default one; 0 if that is unknown. */
+static int64_t cpus_of_a_node(struct web_request *r, const char *partitions)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows = NULL;
+	size_t count = 0;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_PARTITIONS;
+	if (cli_query_all(&r->cli, &query, &mu__partition_row__descriptor, &rows, &count,
+			  &(struct mu_err){0}))
+		return 0;
+	for (size_t i = 0; i < count; i++) {
+		const Mu__PartitionRow *p = rows[i];
+
+		if (p->conf && p->total_nodes &&
+		    (partitions ? cli_in_list(partitions, p->conf->name) : p->conf->is_default))
+			return p->total_cpus / p->total_nodes;
+	}
+	return 0;
+}
+
+/* A job has no total of CPUs apart from its tasks, so each of its nodes gets an equal share. */
 static int add_minimum_cpus(struct web_request *r, const json_t *job, struct web_words *words)
 {
-	static const char *const names[] = {"minimum_cpus", "cpus_per_task", "tasks"};
+	const char *text = member(r, job, "minimum_cpus");
+	int64_t nodes = MAX(count_of(r, job, "nodes"), count_of(r, job, "minimum_nodes"));
+	int64_t tasks = MAX(count_of(r, job, "tasks"), 1);
 	int64_t cpus = 0;
-	int64_t per_task = 1;
-	int64_t tasks = 0;
-	int64_t *const values[] = {&cpus, &per_task, &tasks};
 
-	if (!member(r, job, "minimum_cpus"))
+	if (text && mu_number_parse("minimum_cpus", text, 0, INT32_MAX, &cpus, &r->err))
+		return MU_EINVAL;
+	if (cpus <= tasks * MAX(count_of(r, job, "cpus_per_task"), 1))
 		return 0;
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-		const char *text = member(r, job, names[i]);
+	if (!nodes) {
+		int64_t size = cpus_of_a_node(r, member(r, job, "partition"));
 
-		if (text && mu_number_parse(names[i], text, i > 0, INT32_MAX, values[i], &r->err))
-			return MU_EINVAL;
+		nodes = size ? howmany(cpus, size) : 1;
+		if (count_of(r, job, "maximum_nodes"))
+			nodes = MIN(nodes, count_of(r, job, "maximum_nodes"));
+		if (count_of(r, job, "tasks"))
+			nodes = MIN(nodes, tasks);
+		web_words_add(r, words, "--nodes=%lld", (long long)nodes);
 	}
-	if (tasks && tasks * per_task < cpus)
-		return mu_fail(&r->err, MU_EINVAL,
-			       "minimum_cpus is %lld, but the tasks use %lld; raise cpus_per_task",
-			       (long long)cpus, (long long)(tasks * per_task));
-	if (!tasks && cpus > per_task)
-		web_words_add(r, words, "--ntasks=%lld", (long long)((cpus + per_task - 1) / per_task));
+	if (howmany(cpus, nodes) > count_of(r, job, "minimum_cpus_per_node"))
+		web_words_add(r, words, "--mincpus=%lld", (long long)howmany(cpus, nodes));
 	return 0;
 }
 
@@ -345,16 +384,20 @@ int web_job_options(struct web_request *r, json_t *job, struct web_words *words)
 	    add_choices(r, job, "exclusive", words) || add_choices(r, job, "shared", words) ||
 	    add_choices(r, job, "open_mode", words) || add_choices(r, job, "flags", words) ||
 	    add_mail_type(r, job, "--mail-type=", words) || add_signal(r, job, words) ||
-	    add_minimum_cpus(r, job, words) || add_tres(r, job, "tres_per_node", false, "--gres=", words) ||
+	    add_tres(r, job, "tres_per_node", false, "--gres=", words) ||
 	    add_tres(r, job, "tres_per_job", true, "--gpus=", words) ||
 	    add_tres(r, job, "tres_per_socket", true, "--gpus-per-socket=", words) ||
 	    add_tres(r, job, "cpus_per_tres", true, "--cpus-per-gpu=", words) ||
 	    add_tres(r, job, "memory_per_tres", true, "--mem-per-gpu=", words))
 		return r->err.code;
 	add_node_range(r, job, "--nodes=", words);
+	const char *profile = member(r, job, "profile");
+
+	if (profile && strcmp(profile, "NOT_SET") != 0)
+		web_words_add(r, words, "--profile=%s", profile);
 	add_placement(r, job, words);
 	drop_empty_options(words);
-	return 0;
+	return add_minimum_cpus(r, job, words);
 }
 
 int web_job_update_keys(struct web_request *r, json_t *job, struct web_words *words)

@@ -3,13 +3,11 @@
 
 #include <stddef.h>
 
+#include "cli/web/command.h"
+#include "cli/web/upstream.h"
 #include "proto/base/err.h"
 
 static const char always_complete[] = "the reply always has all records and details";
-static const char filter_yourself[] = "filter the reply instead";
-static const char deleted_at[] = "deleted records are not listed; use at= to see them";
-static const char no_usage[] = "usage is not part of this reply; use /shares or sreport";
-static const char same_reply[] = "the reply is the same either way";
 
 static const struct web_param list_params[] = {
     {"update_time", WEB_HINT, NULL, always_complete},
@@ -23,100 +21,16 @@ static const struct web_param share_params[] = {
     {0},
 };
 
-static const struct web_param history_params[] = {
-    {"account", WEB_TEXT, "--accounts=", "Account names"},
-    {"association", WEB_TEXT, "--associations=", "Association IDs"},
-    {"cluster", WEB_TEXT, "--clusters=", "The name of this cluster"},
-    {"constraints", WEB_TEXT, "--constraints=", "Features that the jobs asked for"},
-    {"end_time", WEB_TIME, "--endtime=", "End of the window"},
-    {"start_time", WEB_TIME, "--starttime=", "Start of the window; by default midnight"},
-    {"groups", WEB_TEXT, "--gid=", "Groups"},
-    {"job_name", WEB_TEXT, "--name=", "Job names"},
-    {"node", WEB_TEXT, "--nodelist=", "Nodes on which the jobs ran"},
-    {"partition", WEB_TEXT, "--partition=", "Partition names"},
-    {"qos", WEB_TEXT, "--qos=", "QOS names"},
-    {"reason", WEB_TEXT, "--reason=", "Pending reasons"},
-    {"state", WEB_TEXT, "--state=", "Job states"},
-    {"step", WEB_TEXT, "--jobs=", "Job or step IDs"},
-    {"users", WEB_TEXT, "--user=", "User names"},
-    {"wckey", WEB_TEXT, "--wckeys=", "Workload characterization keys"},
-    {"show_duplicates", WEB_FLAG, "--duplicates", "Include earlier runs of requeued jobs"},
-    {"skip_steps", WEB_FLAG, "--allocations", "Leave out the steps"},
-    {"whole_hetjob", WEB_FLAG, "--whole-hetjob=yes", "Include all components of a heterogeneous job"},
-    {"disable_whole_hetjob", WEB_FLAG, "--whole-hetjob=no", "Include only the components that match"},
-    {"scheduler_unset", WEB_FLAG, "--flags=SchedNotSet", "Jobs that no scheduler has started"},
-    {"scheduled_on_submit", WEB_FLAG, "--flags=SchedSubmit", "Jobs started at submission"},
-    {"scheduled_by_main", WEB_FLAG, "--flags=SchedMain", "Jobs started in priority order"},
-    {"scheduled_by_backfill", WEB_FLAG, "--flags=SchedBackfill", "Backfilled jobs"},
-    {"disable_truncate_usage_time", WEB_HINT, NULL, "times are never cut to the window"},
-    {"disable_wait_for_result", WEB_HINT, NULL, same_reply},
-    {"format", WEB_HINT, NULL, always_complete},
-    {"exit_code", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"job_started", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"reservation", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"reservation_id", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"usage_time_as_submit_time", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"show_batch_script", WEB_UNSUPPORTED, NULL, "use sacct --batch-script"},
-    {"show_job_environment", WEB_UNSUPPORTED, NULL, "use sacct --env-vars"},
+static const struct web_param state_params[] = {
+    {"job_id", WEB_TEXT, "--jobs=", "Job IDs"},
     {0},
 };
 
-static const struct web_param account_params[] = {
-    {"description", WEB_TEXT, "Description=", "Descriptions"},
-    {"with_assocs", WEB_FLAG, "WithAssoc", "Include the associations"},
-    {"with_coords", WEB_FLAG, "WithCoordinators", "Include the coordinators"},
-    {"WithAssociations", WEB_FLAG, "WithAssoc", "The same as with_assocs"},
-    {"WithCoordinators", WEB_FLAG, "WithCoordinators", "The same as with_coords"},
-    {"with_deleted", WEB_HINT, NULL, deleted_at},
-    {"DELETED", WEB_HINT, NULL, deleted_at},
-    {"NoUsersAreCoords", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"UsersAreCoords", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {0},
-};
-
-static const struct web_param user_params[] = {
-    {"admin_level", WEB_TEXT, "AdminLevel=", "None, Operator or Administrator"},
-    {"default_account", WEB_TEXT, "DefaultAccount=", "Default accounts"},
-    {"with_assocs", WEB_FLAG, "WithAssoc", "Include the associations"},
-    {"with_coords", WEB_FLAG, "WithCoordinators", "Include the coordinators"},
-    {"with_deleted", WEB_HINT, NULL, deleted_at},
-    {"with_wckeys", WEB_HINT, NULL, same_reply},
-    {"without_defaults", WEB_HINT, NULL, same_reply},
-    {"default_wckey", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {0},
-};
-
-static const struct web_param association_params[] = {
-    {"account", WEB_TEXT, "Accounts=", "Account names"},
-    {"cluster", WEB_TEXT, "Clusters=", "The name of this cluster"},
-    {"default_qos", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"id", WEB_TEXT, "IDs=", "Association IDs"},
-    {"parent_account", WEB_TEXT, "Parent=", "Parent accounts"},
-    {"partition", WEB_TEXT, "Partitions=", "Partition names"},
-    {"qos", WEB_TEXT, "QOS=", "QOS names"},
-    {"user", WEB_TEXT, "Users=", "User names"},
-    {"only_defaults", WEB_FLAG, "OnlyDefaults", "Only default associations"},
-    {"with_sub_accts", WEB_FLAG, "WithSubAccounts", "Include sub-accounts"},
-    {"without_parent_limits", WEB_FLAG, "WOPLimits", "Leave out inherited limits"},
-    {"with_deleted", WEB_HINT, NULL, deleted_at},
-    {"format", WEB_HINT, NULL, always_complete},
-    {"with_raw_qos", WEB_HINT, NULL, same_reply},
-    {"without_parent_info", WEB_HINT, NULL, same_reply},
-    {"with_usage", WEB_UNSUPPORTED, NULL, no_usage},
-    {"usage_start", WEB_UNSUPPORTED, NULL, no_usage},
-    {"usage_end", WEB_UNSUPPORTED, NULL, no_usage},
-    {0},
-};
-
-static const struct web_param qos_params[] = {
-    {"name", WEB_TEXT, "Names=", "QOS names"},
-    {"id", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"description", WEB_TEXT, "Description=", "Descriptions"},
-    {"preempt_mode", WEB_UNSUPPORTED, NULL, filter_yourself},
-    {"with_deleted", WEB_HINT, NULL, deleted_at},
-    {"format", WEB_HINT, NULL, always_complete},
-    {0},
-};
+/* The controllers' files may differ, so the same one is always asked for them. */
+static int reconfigure(struct web_request *r)
+{
+	return web_upstream_with_first(r, web_command_route);
+}
 
 const struct web_route web_read_routes[] = {
     {"GET", "/slurm/v0.0.41/ping", "slurm_v0041_get_ping", "Which controllers are up",
@@ -152,41 +66,11 @@ const struct web_route web_read_routes[] = {
     {"GET", "/slurm/v0.0.41/shares", "slurm_v0041_get_shares", "Fair-share values",
      .reply_schema = "shares_reply", .params = share_params, .flags = WEB_AT,
      .command = "sshare --json --all"},
-    {"GET", "/slurmdb/v0.0.41/jobs", "slurmdb_v0041_get_jobs", "Accounting records of jobs",
-     .reply_schema = "job_records_reply", .list = "jobs", .params = history_params, .flags = WEB_AT,
-     .command = "sacct --json --allusers"},
-    {"GET", "/slurmdb/v0.0.41/job/{job_id}", "slurmdb_v0041_get_job", "Accounting records of one job",
-     .reply_schema = "job_records_reply", .list = "jobs", .flags = WEB_AT,
-     .command = "sacct --json --allusers --jobs={}"},
-    {"GET", "/slurmdb/v0.0.41/accounts", "slurmdb_v0041_get_accounts", "All accounts",
-     .reply_schema = "accounts_reply", .list = "accounts", .params = account_params, .flags = WEB_AT,
-     .command = "sacctmgr --json show account"},
-    {"GET", "/slurmdb/v0.0.41/account/{account_name}", "slurmdb_v0041_get_account", "One account",
-     .reply_schema = "accounts_reply", .list = "accounts", .params = account_params, .flags = WEB_AT,
-     .command = "sacctmgr --json show account Names={}"},
-    {"GET", "/slurmdb/v0.0.41/users", "slurmdb_v0041_get_users", "All users", .reply_schema = "users_reply",
-     .list = "users", .params = user_params, .flags = WEB_AT, .command = "sacctmgr --json show user"},
-    {"GET", "/slurmdb/v0.0.41/user/{name}", "slurmdb_v0041_get_user", "One user",
-     .reply_schema = "users_reply", .list = "users", .params = user_params, .flags = WEB_AT,
-     .command = "sacctmgr --json show user Names={}"},
-    {"GET", "/slurmdb/v0.0.41/associations", "slurmdb_v0041_get_associations", "Associations",
-     .reply_schema = "associations_reply", .list = "associations", .params = association_params,
-     .flags = WEB_AT, .command = "sacctmgr --json show association"},
-    {"GET", "/slurmdb/v0.0.41/association", "slurmdb_v0041_get_association", "Associations",
-     .reply_schema = "associations_reply", .list = "associations", .params = association_params,
-     .flags = WEB_AT, .command = "sacctmgr --json show association"},
-    {"GET", "/slurmdb/v0.0.41/qos", "slurmdb_v0041_get_qos", "All QOS", .reply_schema = "qos_reply",
-     .list = "qos", .params = qos_params, .flags = WEB_AT, .command = "sacctmgr --json show qos"},
-    {"GET", "/slurmdb/v0.0.41/qos/{qos}", "slurmdb_v0041_get_single_qos", "One QOS",
-     .reply_schema = "qos_reply", .list = "qos", .params = qos_params, .flags = WEB_AT,
-     .command = "sacctmgr --json show qos Names={}"},
-    {"GET", "/slurmdb/v0.0.41/clusters", "slurmdb_v0041_get_clusters", "The cluster",
-     .reply_schema = "clusters_reply", .list = "clusters", .flags = WEB_AT,
-     .command = "sacctmgr --json show cluster"},
-    {"GET", "/slurmdb/v0.0.41/cluster/{cluster_name}", "slurmdb_v0041_get_cluster", "The cluster, by name",
-     .reply_schema = "clusters_reply", .list = "clusters", .flags = WEB_AT,
-     .command = "sacctmgr --json show cluster Names={}"},
-    {"GET", "/slurmdb/v0.0.41/tres", "slurmdb_v0041_get_tres", "Trackable resources",
-     .reply_schema = "tres_reply", .list = "TRES", .flags = WEB_AT, .command = "sacctmgr --json show tres"},
+    {"GET", "/slurm/v0.0.41/jobs/state", "slurm_v0041_get_jobs_state", "The states of jobs in the queue",
+     .reply_schema = "job_states_reply", .list = "jobs", .params = state_params, .flags = WEB_AT,
+     .command = "squeue --json --all --states=all --only-job-state"},
+    {"GET", "/slurm/v0.0.41/reconfigure", "slurm_v0041_get_reconfigure",
+     "Apply the configuration files of the first controller", .reply_schema = "empty_reply",
+     .command = "scontrol reconfigure", .handle = reconfigure},
     {0},
 };

@@ -39,7 +39,8 @@ static void begin_reply(struct web_request *r)
 
 static void write_notes(struct web_request *r)
 {
-	const char *source = r->route ? r->route->operation : "muster-web";
+	const char *source =
+	    r->route ? web_versioned(&r->arena, r->route->operation, r->cli.model) : "muster-web";
 	struct mu_json j = {.out = &r->out, .compact = true, .depth = 1};
 
 	json_array(&j, "errors");

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "cli/args/option.h"
+#include "cli/web/account_routes.h"
 #include "cli/web/change_routes.h"
 #include "cli/web/muster_routes.h"
 #include "cli/web/openapi.h"
@@ -23,7 +25,13 @@ static const struct web_route openapi_routes[] = {
 };
 
 const struct web_route *const web_route_tables[] = {
-    web_change_routes, web_read_routes, web_muster_routes, web_view_routes, openapi_routes, NULL,
+    web_change_routes,
+    web_read_routes,
+    web_account_routes,
+    web_muster_routes,
+    web_view_routes,
+    openapi_routes,
+    NULL,
 };
 
 /* *RET_PARAM is set to the part of PATH that stands for {name}, or to NULL. */
@@ -64,6 +72,11 @@ static const char *find(struct web_request *r, const char *method, const char *p
 
 const char *web_routes_find(struct web_request *r, const char *method, const char *path)
 {
+	const char *version = *path ? strchr(path + 1, '/') : NULL;
+
+	r->cli.model = version ? cli_model_version(version + 1, strcspn(version + 1, "/")) : 0;
+	if (r->cli.model)
+		path = web_versioned(&r->arena, path, MODEL);
 	const char *allowed = find(r, method, path, false);
 
 	return allowed || r->route ? allowed : find(r, method, path, true);

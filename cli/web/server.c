@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/web/body.h"
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
 #include "cli/web/deadline.h"
@@ -93,9 +94,14 @@ static enum MHD_Result add_query_param(void *arg, enum MHD_ValueKind kind, const
 	return MHD_YES;
 }
 
+static bool takes_body(const struct web_request *r)
+{
+	return r->route && (r->route->body_schema || (r->route->params && !(r->route->flags & WEB_PUBLIC)));
+}
+
 static int refuse_body(struct web_request *r)
 {
-	if (!r->route || !r->route->body_schema)
+	if (!takes_body(r))
 		return mu_fail(&r->err, MU_EINVAL, "This route takes no request body");
 	return mu_fail(&r->err, MU_ELIMIT, "The request body exceeds the limit of %d MiB",
 		       WEB_BODY_MAX >> 20);
@@ -104,7 +110,7 @@ static int refuse_body(struct web_request *r)
 /* Clients send "{}" even where no body is taken. */
 static size_t body_limit(const struct web_request *r)
 {
-	return r->route && r->route->body_schema ? WEB_BODY_MAX : 1024;
+	return takes_body(r) ? WEB_BODY_MAX : 1024;
 }
 
 static int authenticate(struct exchange *x, struct MHD_Connection *connection)
@@ -216,7 +222,7 @@ static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connec
 		return queue(x, connection, 200, x->file.type, response);
 	}
 	cli_caller_set(&r->caller);
-	if (!r->err.code) {
+	if (!r->err.code && !web_body_to_query(r)) {
 		int code = r->route->handle ? r->route->handle(r) : web_command_route(r);
 
 		r->err.code = code;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/args/option.h"
 #include "cli/client/ask.h"
 #include "cli/submit/het.h"
 #include "cli/submit/spec.h"
@@ -20,7 +21,9 @@ static const struct web_member request_members[] = {
 
 struct submission {
 	struct web_request *request;
-	json_t *first; /* the description of the first component */
+	bool batch;
+	const char *list; /* the member that has the components of a heterogeneous job */
+	json_t *first;	  /* the description of the first component */
 	struct cli_part *part;
 	size_t part_count;
 };
@@ -30,6 +33,42 @@ static ProtobufCBinaryData bytes_of(const char *text)
 	return (ProtobufCBinaryData){strlen(text), (uint8_t *)text};
 }
 
+/* slurmrestd also takes an object of names and values. */
+static int list_environment(struct web_request *r, json_t *job)
+{
+	json_t *object = json_object_get(job, "environment");
+	MU_CLEANUP(web_json_release) json_t *list = json_array();
+
+	for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at)) {
+		const char *name = json_object_iter_key(at);
+		const char *value = NULL;
+
+		if (web_body_text(r, object, name, WEB_STRING, &value))
+			return mu_wrap(&r->err, "environment");
+		json_array_append_new(list, json_sprintf("%s=%s", name, value ? value : ""));
+	}
+	if (json_is_object(object))
+		json_object_set(job, "environment", list);
+	return 0;
+}
+
+/* sbatch has no options for these. The controllers take them only from operators. */
+static int set_operator_fields(struct web_request *r, const json_t *job, Mu__JobSpec *spec)
+{
+	const char *comment = NULL;
+	const char *text = NULL;
+	int64_t factor = 0;
+
+	if (web_body_text(r, job, "admin_comment", WEB_STRING, &comment) ||
+	    web_body_text(r, job, "site_factor", WEB_INTEGER, &text) ||
+	    (text && mu_number_parse("site_factor", text, -INT32_MAX, INT32_MAX, &factor, &r->err)))
+		return r->err.code;
+	spec->admin_comment = comment && *comment ? (char *)comment : NULL;
+	spec->has_site_factor = factor != 0;
+	spec->site_factor = (int32_t)factor;
+	return 0;
+}
+
 static int add_component(struct submission *s, json_t *job)
 {
 	struct web_request *r = s->request;
@@ -37,8 +76,9 @@ static int add_component(struct submission *s, json_t *job)
 
 	if (!json_is_object(job))
 		return mu_fail(&r->err, MU_EINVAL,
-			       "The body needs the object job, or the array jobs of such objects");
-	if (web_job_options(r, job, &words) || cli_parts_add(&r->cli, s->part, &s->part_count, &r->err))
+			       "The body needs the object job, or the array %s of such objects", s->list);
+	if (list_environment(r, job) || web_job_options(r, job, &words) ||
+	    cli_parts_add(&r->cli, s->part, &s->part_count, &r->err))
 		return r->err.code;
 	struct cli_args *args = &s->part[s->part_count - 1].args;
 	if (cli_args_words(args, MU_SBATCH, CLI_LINE, words.word, words.count, false, &r->cli.arena, &r->err))
@@ -51,20 +91,24 @@ static int read_components(struct submission *s, json_t *body)
 {
 	struct web_request *r = s->request;
 	json_t *job = json_object_get(body, "job");
-	json_t *jobs = json_object_get(body, "jobs");
+	json_t *jobs = json_object_get(body, s->list);
 	int code = 0;
 
 	s->part = mu_arena_alloc(&r->arena, MU_HET_MAX * sizeof *s->part);
 	for (size_t i = 0; i < MU_HET_MAX; i++)
 		mu__job_spec__init(&s->part[i].spec);
 	if (json_array_size(jobs) && json_is_object(job))
-		return mu_fail(&r->err, MU_EINVAL, "The body has both job and jobs; give only one of them");
+		return mu_fail(&r->err, MU_EINVAL, "The body has both job and %s; give only one of them",
+			       s->list);
 	s->first = json_array_size(jobs) ? json_array_get(jobs, 0) : job;
 	if (!json_array_size(jobs))
 		code = add_component(s, job);
 	for (size_t i = 0; !code && i < json_array_size(jobs); i++)
 		code = add_component(s, json_array_get(jobs, i));
-	return code ? code : cli_parts_specs(&r->cli, s->part, s->part_count, &r->err);
+	code = code ? code : cli_parts_specs(&r->cli, s->part, s->part_count, &r->err);
+	for (size_t i = 0; !code && i < s->part_count; i++)
+		code = set_operator_fields(r, i ? json_array_get(jobs, i) : s->first, &s->part[i].spec);
+	return code;
 }
 
 /* argv[0] is the script's own name. */
@@ -98,8 +142,8 @@ static int complete_specs(struct submission *s)
 		return mu_fail(&r->err, MU_EINVAL,
 			       "current_working_directory is required, and must be an absolute path");
 	if (!first->name)
-		first->name = (char *)"sbatch";
-	first->batch = 1;
+		first->name = (char *)(s->batch ? "sbatch" : "no-shell");
+	first->batch = s->batch;
 	cli_parts_carry(s->part, s->part_count);
 	(void)gethostname(host, sizeof host - 1);
 	for (size_t i = 0; i < s->part_count; i++) {
@@ -108,7 +152,7 @@ static int complete_specs(struct submission *s)
 		spec->has_batch = spec->has_umask = 1;
 		spec->umask = JOB_UMASK;
 		spec->submit_host = mu_arena_strdup(&r->arena, host);
-		spec->submit_line = (char *)r->route->path;
+		spec->submit_line = (char *)web_versioned(&r->arena, r->route->path, r->cli.model);
 		if (cli_spec_check(spec, &r->err))
 			return r->err.code;
 	}
@@ -200,12 +244,12 @@ static int send_job(struct submission *s, const char *script, const struct mu_bu
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__Reply *reply = NULL;
 
-	spec->has_script_hash = spec->has_env_hash = 1;
+	spec->has_script_hash = spec->has_env_hash = s->batch;
 	ask.spec = spec;
 	ask.component = cli_parts_others(&r->cli, s->part, s->part_count);
 	ask.n_component = s->part_count - 1;
 	ask.blob = blobs;
-	ask.n_blob = 2;
+	ask.n_blob = s->batch ? 2 : 0;
 	ask.token = (char *)web_query(r, "submission_key");
 	request.ask_case = MU__REQUEST__ASK_SUBMIT;
 	request.submit = &ask;
@@ -213,19 +257,22 @@ static int send_job(struct submission *s, const char *script, const struct mu_bu
 	if (code)
 		return code;
 	const char *said = r->filter_messages ? r->filter_messages : "";
-	json_t *result = json_pack("{sI ss si ss ss}", "job_id", (json_int_t)reply->job, "step_id", "batch",
-				   "error_code", 0, "error", mu_strerror(0), "job_submit_user_msg", said);
-	web_reply_members(r, json_pack("{so sI ss ss}", "result", result, "job_id", (json_int_t)reply->job,
-				       "step_id", "batch", "job_submit_user_msg", said));
+	web_reply_members(
+	    r, json_pack("{sI ss}", "job_id", (json_int_t)reply->job, "job_submit_user_msg", said));
+	if (s->batch)
+		web_reply_members(r,
+				  json_pack("{ss s{sI ss si ss ss}}", "step_id", "batch", "result", "job_id",
+					    (json_int_t)reply->job, "step_id", "batch", "error_code", 0,
+					    "error", mu_strerror(0), "job_submit_user_msg", said));
 	return 0;
 }
 
-int web_submit(struct web_request *r)
+static int submit(struct web_request *r, bool batch)
 {
 	MU_CLEANUP(web_json_release) json_t *body = NULL;
 	MU_CLEANUP(web_json_release) json_t *rest = NULL;
 	MU_CLEANUP(mu_buf_free) struct mu_buf env = {0};
-	struct submission s = {.request = r};
+	struct submission s = {.request = r, .batch = batch, .list = batch ? "jobs" : "hetjob"};
 	struct web_words none = {0};
 	const char *script = "";
 
@@ -233,9 +280,25 @@ int web_submit(struct web_request *r)
 	if (web_body_parse(r, &body))
 		return r->err.code;
 	rest = json_copy(body);
-	(void)json_object_del(rest, "jobs");
+	(void)json_object_del(rest, s.list);
 	if (web_body_words(r, rest, request_members, false, &none) || read_components(&s, body) ||
-	    read_script(&s, body, &script) || complete_specs(&s) || make_environment(&s, &env))
+	    (batch && read_script(&s, body, &script)) || complete_specs(&s) ||
+	    (batch && make_environment(&s, &env)))
 		return r->err.code;
+	if (!batch && (json_string_length(json_object_get(body, "script")) ||
+		       json_string_length(json_object_get(s.first, "script")) ||
+		       cli_args_has(&s.part[0].args, OPT_array)))
+		return mu_fail(&r->err, MU_EINVAL,
+			       "An allocation has no script or array; use job/submit for a batch job");
 	return send_job(&s, script, &env);
+}
+
+int web_submit(struct web_request *r)
+{
+	return submit(r, true);
+}
+
+int web_allocate(struct web_request *r)
+{
+	return submit(r, false);
 }

@@ -95,6 +95,16 @@ void web_upstream_release(struct web_request *r)
 	r->upstream = req_client_free(r->upstream);
 }
 
+int web_upstream_with_first(struct web_request *r, int (*handle)(struct web_request *r))
+{
+	web_upstream_release(r);
+	r->upstream = req_client_new(pool.address, 1);
+	int code = handle(r);
+
+	r->upstream = req_client_free(r->upstream);
+	return code;
+}
+
 static int send_request(void *arg, struct mu_view request, unsigned timeout_msec, struct mu_buf *out,
 			struct mu_err *err)
 {

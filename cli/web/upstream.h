@@ -22,4 +22,7 @@ int web_upstream_authenticate(struct web_request *r, const char *token, const ch
 /* Returns the request's socket to the pool. */
 void web_upstream_release(struct web_request *r);
 
+/* Returns HANDLE(R), whose requests all go to the first controller. */
+int web_upstream_with_first(struct web_request *r, int (*handle)(struct web_request *r));
+
 #endif

@@ -96,7 +96,7 @@ LAYERS = {
     "cli/import": COMMAND + "cli/client cli/args cli/sacctmgr cli/move",
     "cli/doctor": COMMAND + "cli/client cli/format",
     "cli": COMMAND + "cli/*",
-    "cli/web/core": COMMAND + "cli/client",
+    "cli/web/core": COMMAND + "cli/client cli/args",
     "cli/web/views": COMMAND + "cli/* <jansson.h>",
     "cli/web": COMMAND + "cli/* <jansson.h> <microhttpd.h>",
 }

@@ -40,6 +40,41 @@ void web_request_free(struct web_request *r)
 	free(r);
 }
 
+const char *web_versioned(struct mu_arena *arena, const char *text, unsigned version)
+{
+	static const char *const marks[] = {"/v0.0.", "_v00"};
+
+	for (size_t i = 0; version && i < sizeof marks / sizeof *marks; i++) {
+		const char *at = strstr(text, marks[i]);
+
+		if (!at)
+			continue;
+		at += strlen(marks[i]);
+		return mu_arena_printf(arena, "%.*s%u%s", (int)(at - text), text, version,
+				       at + strspn(at, "0123456789"));
+	}
+	return text;
+}
+
+const char *web_enum_words(struct web_request *r, const char *list)
+{
+	static const char *const words[][2] = {
+#define MODEL_WORD(word, name, first) {name, word},
+#include "cli/args/model_versions.def"
+	    {NULL, NULL}};
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	char *rest = mu_arena_strdup(&r->arena, list);
+
+	for (const char *name; (name = strsep(&rest, ","));) {
+		size_t i = 0;
+
+		while (words[i][0] && strcasecmp(words[i][0], name) != 0)
+			i++;
+		mu_buf_printf(&text, "%s%s", words[i][0] ? words[i][1] : name, rest ? "," : "");
+	}
+	return text.len ? mu_arena_strdup(&r->arena, (const char *)text.data) : "";
+}
+
 static const char *raw_value(const struct web_request *r, const char *name)
 {
 	for (unsigned i = 0; i < r->query_count; i++)
@@ -81,35 +116,55 @@ const char *web_query_time(struct web_request *r, const char *name)
 	return value;
 }
 
-static int refuse_unknown(struct web_request *r, const char *name)
+/* slurmrestd only warns. For a change that would be unsafe: a misspelled filter widens a deletion. */
+static int unknown_param(struct web_request *r, const char *name)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf known = {0};
 
 	mu_buf_str(&known, r->route->flags & WEB_AT ? "at" : "");
 	for (const struct web_param *p = r->route->params; p && p->name; p++)
-		if (p->kind != WEB_HINT && p->kind != WEB_UNSUPPORTED)
+		if (p->kind != WEB_HINT)
 			mu_buf_printf(&known, "%s%s", known.len ? ", " : "", p->name);
-	return mu_fail(&r->err, MU_EINVAL, "Unknown query parameter \"%.64s\"; this route takes %s", name,
-		       known.len ? (const char *)known.data : "none");
+	const char *text =
+	    mu_arena_printf(&r->arena, "Unknown query parameter \"%.64s\"; this route takes %s", name,
+			    known.len ? (const char *)known.data : "none");
+
+	if (!r->cli.model || strcmp(r->route->method, "GET") != 0 || strcasecmp(name, "at") == 0)
+		return mu_fail(&r->err, MU_EINVAL, "%s", text);
+	web_warn(r, "%s", text);
+	return 0;
+}
+
+static void join_repeated(struct web_request *r)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < r->query_count; i++) {
+		unsigned k = 0;
+
+		while (k < kept && strcasecmp(r->query[k].name, r->query[i].name) != 0)
+			k++;
+		if (k == kept)
+			r->query[kept++] = r->query[i];
+		else if (strcmp(r->query[k].value, r->query[i].value) != 0)
+			r->query[k].value =
+			    mu_arena_printf(&r->arena, "%s,%s", r->query[k].value, r->query[i].value);
+	}
+	r->query_count = kept;
 }
 
 static int check_param(struct web_request *r, const char *name, const char *value)
 {
 	const struct web_param *p = r->route->params;
 
-	if (raw_value(r, name) != value)
-		return mu_fail(&r->err, MU_EINVAL,
-			       "Query parameter \"%.64s\" is given twice; separate values with commas", name);
 	if (r->route->flags & WEB_AT && strcasecmp(name, "at") == 0)
 		return *value ? cli_set_at(&r->cli, web_query_time(r, "at"), &r->err) : 0;
 	while (p && p->name && strcasecmp(p->name, name) != 0)
 		p++;
 	if (!p || !p->name)
-		return refuse_unknown(r, name);
+		return unknown_param(r, name);
 	if (p->kind == WEB_FLAG && !is_true(value) && !is_false(value))
 		return mu_fail(&r->err, MU_EINVAL, "Invalid %s: \"%s\"; expected true or false", name, value);
-	if (p->kind == WEB_UNSUPPORTED && *value && !is_false(value))
-		return mu_fail(&r->err, MU_EINVAL, "Query parameter %s is not supported: %s", name, p->help);
 	return 0;
 }
 
@@ -119,6 +174,7 @@ int web_request_check(struct web_request *r)
 	if (r->path_param && r->path_param[0] == '-')
 		return mu_fail(&r->err, MU_EINVAL, "Invalid name \"%s\": it starts with a dash",
 			       r->path_param);
+	join_repeated(r);
 	for (unsigned i = 0; i < r->query_count; i++)
 		if (check_param(r, r->query[i].name, r->query[i].value))
 			return r->err.code = MU_EINVAL;

@@ -67,7 +67,11 @@ struct web_request {
 struct web_request *web_request_new(void);
 void web_request_free(struct web_request *r);
 
-/* Checks the query against the route's parameters, and sets r->cli to ?at=. 0, or MU_EINVAL in r->err. */
+/* TEXT, a route's path or operation, for VERSION of the data model; TEXT itself if it has no version. */
+const char *web_versioned(struct mu_arena *arena, const char *text, unsigned version);
+
+/* Checks the query against the route's parameters, joins repeated ones,
+ * and sets r->cli to ?at=. 0, or MU_EINVAL in r->err. */
 int web_request_check(struct web_request *r);
 
 /* The value of query parameter NAME, or NULL if it is absent or empty. */
@@ -76,6 +80,9 @@ const char *web_query(const struct web_request *r, const char *name);
 bool web_query_flag(const struct web_request *r, const char *name);
 /* As web_query, with Unix seconds rewritten so that mu_date_parse takes them. */
 const char *web_query_time(struct web_request *r, const char *name);
+
+/* LIST, which may be NULL, with the names of the data model's enumerations as the commands spell them. */
+const char *web_enum_words(struct web_request *r, const char *list);
 
 /* Adds to the reply's warnings. */
 void web_warn(struct web_request *r, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -5,11 +5,12 @@
 struct web_request;
 
 enum web_param_kind {
-	WEB_TEXT,	/* an empty value counts as absent */
-	WEB_FLAG,	/* true, false, or no value for true */
-	WEB_TIME,	/* Unix seconds, or a time as the commands take it */
-	WEB_HINT,	/* accepted, without effect */
-	WEB_UNSUPPORTED /* refused by name, unless it is empty or false */
+	WEB_TEXT,    /* an empty value counts as absent */
+	WEB_FLAG,    /* true, false, or no value for true */
+	WEB_TIME,    /* Unix seconds, or a time as the commands take it */
+	WEB_HINT,    /* accepted, without effect */
+	WEB_ENUM,    /* names of MODEL_WORD rows */
+	WEB_NO_MATCH /* a filter for something that no record has */
 };
 
 /* A query parameter. A list of them ends with a zeroed row. */
@@ -28,22 +29,22 @@ enum web_route_flags {
 	WEB_REPORT = 8	/* the command's output is the reply even if its exit code is not 0 */
 };
 
-/* A list of routes ends with a zeroed row. */
+/* A list of routes ends with a zeroed row. A route of v0.0.41 is served in every version of the data model. */
 struct web_route {
 	const char *method;
 	const char *path;      /* may end with one {name} */
 	const char *operation; /* OpenAPI's operationId */
 	const char *summary;
 	const char *reply_schema,
-	    *body_schema;		/* names in schemas.json; body_schema NULL: no body is taken */
-	const char *list;		/* the reply's array, which error replies have too; or NULL */
+	    *body_schema; /* names in schemas.json; body_schema NULL: a body has query parameters */
+	const char *list; /* the reply's array, which error replies have too; or NULL */
 	const struct web_param *params; /* may be NULL */
 	unsigned flags;
 	int missing; /* the error code for an unknown {name}, as when LIST comes out empty; 0: that is no error */
 
-	/* Either a command line whose output is the reply, with {} for the path's parameter, */
+	/* A command line whose output is the reply, with {} for the path's parameter. */
 	const char *command;
-	/* or a function that returns 0, or a code with r->err set. */
+	/* If set, it is called instead. It returns 0, or a code with r->err set. */
 	int (*handle)(struct web_request *r);
 };
 
