@@ -17,6 +17,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "proto/schema/fields.h"
+#include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "proto/value/hostlist.h"
 #include "proto/schema/pb.h"
@@ -381,6 +382,8 @@ int cli_field_set(ProtobufCMessage *message, const struct mu_option *o, const ch
 	switch (o->kind) {
 	case MU_KIND_WORD:
 	case MU_KIND_PATH:
+		if (o->id == OPT_array)
+			value = mu_array_tidy(value, arena);
 		put_text(message, f, o->id == OPT_dependency ? mu_depends_modernize(value, arena) : value, arena);
 		return 0;
 	case MU_KIND_WORDS:

@@ -95,7 +95,8 @@ struct cli {
 	bool yaml;
 	bool exact_text; /* texts in replies are not masked (cli/client/safe_text.h) */
 	struct cli_model *list; /* that cli_model_list has opened; NULL: none */
-	char **tres_names; /* kept by cli_model_tres_names */
+	const char *tracked_tres, *tres_cluster; /* these four are kept by cli_model_tres_names */
+	char **tres_names;
 	size_t tres_count;
 	int argc; /* the words of the command line, behind the name */
 	char **argv;

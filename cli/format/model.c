@@ -8,7 +8,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "cli/client/active_config.h"
 #include "cli/client/caller.h"
 #include "cli/client/people.h"
 #include "cli/format/column.h"
@@ -16,7 +15,6 @@
 #include "cli/args/filter.h"
 #include "cli/format/model_parts.h"
 #include "cli/args/option.h"
-#include "proto/config/keys.h"
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 
@@ -234,23 +232,45 @@ static size_t index_of(char *const *names, size_t count, const char *name)
 	return i;
 }
 
+static void note_tres(struct cli *c, const char *name)
+{
+	if (index_of(c->tres_names, c->tres_count, name) == c->tres_count)
+		c->tres_names[c->tres_count++] = (char *)name;
+}
+
+static void load_tres(struct cli *c)
+{
+	size_t count = 0;
+
+	c->tracked_tres = cli_tracked_tres(c);
+	char **site = cli_split(&c->arena, c->tracked_tres ? c->tracked_tres : "", &count);
+
+	c->tres_count = 0;
+	c->tres_names = (char **)mu_arena_alloc(&c->arena, (BUILT_IN_TRES + count + 2) * sizeof *site);
+	for (size_t i = 0; i < BUILT_IN_TRES; i++)
+		note_tres(c, built_in_tres[i]);
+	for (size_t i = 0; i < count; i++) {
+		note_tres(c, site[i]);
+		if (strcmp(site[i], "gres/gpu") == 0) {
+			note_tres(c, "gres/gpumem");
+			note_tres(c, "gres/gpuutil");
+		}
+	}
+}
+
 char **cli_model_tres_names(struct cli *c, size_t *ret_count)
 {
-	if (!c->tres_names) {
-		const Mu__ConfigRow *row = NULL;
-		size_t count = 0;
-		bool known = !muster_held_config(c, &row, &(struct mu_err){0});
-		char **site = cli_split(&c->arena, known ? mu_conf_AccountingStorageTRES(row->config) : "", &count);
-
-		c->tres_names = (char **)mu_arena_alloc(&c->arena, (BUILT_IN_TRES + count) * sizeof *site);
-		for (c->tres_count = 0; c->tres_count < BUILT_IN_TRES; c->tres_count++)
-			c->tres_names[c->tres_count] = (char *)built_in_tres[c->tres_count];
-		for (size_t i = 0; i < count; i++)
-			if (index_of(c->tres_names, c->tres_count, site[i]) == c->tres_count)
-				c->tres_names[c->tres_count++] = site[i];
-	}
+	if (!c->tres_names || c->tres_cluster != c->followed)
+		load_tres(c);
+	c->tres_cluster = c->followed;
 	*ret_count = c->tres_count;
 	return c->tres_names;
+}
+
+const char *cli_model_tracked_tres(struct cli *c)
+{
+	(void)cli_model_tres_names(c, &(size_t){0});
+	return c->tracked_tres;
 }
 
 int64_t cli_model_tres_id(size_t index)

@@ -314,22 +314,26 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	json_text(j, "constraints", cli_job_spec(job)->features);
 	json_text(j, "licenses", cli_job_spec(job)->licenses);
 	json_object(j, "reservation");
-	json_text(j, "name",
-		  job->reservation && *job->reservation ? job->reservation : cli_job_spec(job)->reservation);
+	const char *reservation =
+	    job->reservation && *job->reservation ? job->reservation : cli_job_spec(job)->reservation;
+
+	json_text(j, "name", reservation);
+	if (!reservation || !*reservation) /* Otherwise only the name is recorded. */
+		json_number(j, "id", 0);
 	json_object_end(j);
 	json_text(j, "partition", job->partition);
 	json_text(j, "nodes", cli_job_nodes(job));
 	json_number(j, "allocation_nodes", job->node_count);
 	json_object(j, "required");
-	json_number(j, "CPUs", job->cpus_total);
+	json_number(j, "CPUs", (int64_t)cli_job_requested_cpus(job));
 	some(j, "memory_per_cpu", (int64_t)job->mem_cpu_mib);
 	some(j, "memory_per_node", (int64_t)job->mem_node_mib);
 	json_object_end(j);
 	json_object(j, "tres");
-	job_put_tres_allocated(job, &text);
+	job_put_tracked_allocated(job, cli_model_tracked_tres(c), &text);
 	put_tres_list(j, c, "allocated", &text);
 	mu_buf_reset(&text);
-	cli_job_tres(job, false, NULL, &text);
+	cli_job_tracked_tres(job, false, cli_model_tracked_tres(c), &text);
 	put_tres_list(j, c, "requested", &text);
 	json_object_end(j);
 	mu_buf_reset(&text);
@@ -337,6 +341,7 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 	with(j, "used_gres", &text);
 }
 
+/* UNSET is the default pattern; "" for standard error, which then goes with standard output. */
 static void put_file(struct mu_json *j, const char *name, const char *expanded_name, const Mu__JobRow *job,
 		     ProtobufCBinaryData pattern, const char *unset)
 {
@@ -344,13 +349,14 @@ static void put_file(struct mu_json *j, const char *name, const char *expanded_n
 	const Mu__JobSpec *spec = cli_job_spec(job);
 	const char *first = pattern.len ? (const char *)pattern.data : unset;
 
-	if (spec->batch && *first != '/')
+	if (spec->batch && *first && *first != '/')
 		mu_buf_printf(&path, "%.*s/", (int)spec->work_dir.len, (const char *)spec->work_dir.data);
 	cli_put_bytes(&path, pattern, spec->batch ? unset : "");
 	with(j, name, &path);
 	mu_buf_reset(&path);
 	if (spec->batch)
-		cli_job_path(job, pattern, unset, &path);
+		cli_job_path(job, *first ? pattern : spec->std_out, *unset ? unset : cli_job_output(job),
+			     &path);
 	with(j, expanded_name, &path);
 }
 
@@ -369,8 +375,7 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 	json_bytes(j, "working_directory", spec->work_dir.data, spec->work_dir.len);
 	put_file(j, "stdin", "stdin_expanded", job, spec->std_in, "/dev/null");
 	put_file(j, "stdout", "stdout_expanded", job, spec->std_out, cli_job_output(job));
-	put_file(j, "stderr", "stderr_expanded", job, spec->std_err.len ? spec->std_err : spec->std_out,
-		 cli_job_output(job));
+	put_file(j, "stderr", "stderr_expanded", job, spec->std_err, "");
 }
 
 void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
@@ -398,9 +403,13 @@ void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
 	json_text(j, "block", "");
 	json_array(j, "steps");
 	/* Suspensions are recorded for the job, so they are known only for the steps that last as long as it does. */
-	for (size_t i = 0; i < row->n_step; i++)
-		put_step(j, c, row->step[i],
-			 row->step[i]->step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0);
+	for (size_t i = 0; i < row->n_step; i++) {
+		Mu__StepRow step = *row->step[i];
+
+		step.state = cli_step_accounting_state(job, &step);
+		put_step(j, c, &step,
+			 step.step >= MU_STEP_BATCH ? cli_job_suspended_sec(job, c->now_usec) : 0);
+	}
 	json_array_end(j);
 	json_object_end(j);
 }

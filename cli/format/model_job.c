@@ -48,6 +48,16 @@ static void as_set(const struct member *m)
 	json_triple(m->json, m->name, true, false, m->number);
 }
 
+static inline void as_limit(const struct member *m)
+{
+	json_triple(m->json, m->name, m->set, !m->set, m->number);
+}
+
+static inline void as_batch_file(const struct member *m)
+{
+	json_bytes(m->json, m->name, m->text->data, cli_job_spec(m->job)->batch ? m->text->len : 0);
+}
+
 static void as_real(const struct member *m)
 {
 	json_triple_real(m->json, m->name, m->set, false, (double)m->number);
@@ -61,6 +71,11 @@ static void as_time(const struct member *m)
 static void as_minutes(const struct member *m)
 {
 	json_triple(m->json, m->name, m->number > 0, (m->number < 0), m->number > 0 ? m->number / 60 : 0);
+}
+
+static inline void as_set_minutes(const struct member *m)
+{
+	json_triple(m->json, m->name, m->number >= 0, m->number < 0, m->number / 60);
 }
 
 static void as_exit(const struct member *m)
@@ -291,12 +306,19 @@ static void put_nodes(struct mu_json *j, const Mu__JobRow *job)
 
 static void as_resources(const struct member *m)
 {
-	if (m->job->state == JOB_PENDING || !m->job->start_usec) {
+	bool flat = cli_model_has(m->cli->model, FORM_FLAT_JOB_RESOURCES);
+	bool allocated = m->job->state != JOB_PENDING && m->job->start_usec;
+
+	if (!allocated && !flat) {
 		json_null(m->json, m->name);
 		return;
 	}
 	json_object(m->json, m->name);
-	if (cli_model_has(m->cli->model, FORM_FLAT_JOB_RESOURCES)) {
+	if (!allocated) {
+		json_object_end(m->json);
+		return;
+	}
+	if (flat) {
 		put_flat_nodes(m->json, m->job);
 	} else {
 		cli_model_select_type(m->json, m->cli->conf.select ? m->cli->conf.select : "CR_Core_Memory");
@@ -324,7 +346,7 @@ static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 	some(j, "cpu_frequency_governor", 0);
 	cli_model_words(j, "job_size_str", "");
 	cli_model_words(j, "priority_by_partition", "");
-	cli_model_words(j, "show_flags", "ALL,DETAIL,LOCAL");
+	cli_model_words(j, "show_flags", "");
 	json_object(j, "power");
 	cli_model_words(j, "flags", "");
 	json_object_end(j);
@@ -333,7 +355,8 @@ static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	const struct cli_cell cell = {.job = job, .cluster = c->conf.cluster, .now_usec = c->now_usec};
+	const struct cli_cell cell = {
+	    .job = job, .cluster = c->conf.cluster, .now_usec = c->now_usec, .tracked_tres = c->tracked_tres};
 
 	json_object(j, NULL);
 	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++) {
@@ -387,6 +410,8 @@ int cli_model_jobs(struct cli *c, Mu__JobRow **jobs, size_t count)
 	struct cli_model m = {0};
 
 	cli_jobs_derive(c, jobs, count, true);
+	if (count)
+		(void)cli_model_tracked_tres(c);
 	cli_model_begin(c, &m);
 	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)

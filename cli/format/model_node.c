@@ -7,6 +7,8 @@
 #include "cli/format/column.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
+#include "proto/base/map.h"
+#include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
@@ -78,7 +80,7 @@ static void put_unused(struct mu_json *j)
 	json_number(j, "average_watts", 0);
 	json_number(j, "base_consumed_energy", 0);
 	json_number(j, "consumed_energy", 0);
-	some(j, "current_watts", 0);
+	json_triple(j, "current_watts", true, false, 0);
 	json_number(j, "previous_consumed_energy", 0);
 	json_number(j, "last_collected", 0);
 	json_object_end(j);
@@ -88,6 +90,9 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 		    const char *const *partitions, size_t count)
 {
 	struct mu_buf gres MU_CLEANUP(mu_buf_free) = {0}, used MU_CLEANUP(mu_buf_free) = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char **active = NULL;
+	size_t active_count = mu_active_features(n->conf, &arena, &active);
 	uint32_t cpus = cli_node_cpus(n);
 	bool usable = n->base_state == NODE_IDLE &&
 		      !(n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_NO_RESPOND | NODE_FLAG_FAIL));
@@ -106,7 +111,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	put_state(j, n);
 	texts(j, "partitions", (char *const *)partitions, count);
 	texts(j, "features", n->conf ? n->conf->feature : NULL, n->conf ? n->conf->n_feature : 0);
-	texts(j, "active_features", n->conf ? n->conf->feature : NULL, n->conf ? n->conf->n_feature : 0);
+	texts(j, "active_features", active, active_count);
 	json_number(j, "boards", cli_node_boards(n));
 	json_number(j, "sockets", cli_node_sockets(n));
 	json_number(j, "cores", cli_node_cores(n));
@@ -118,7 +123,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	json_text(j, "mcs_label", "");
 	json_text(j, "reservation", n->reservation);
 	json_number(j, "alloc_cpus", n->alloc_cpus);
-	json_number(j, "alloc_idle_cpus", usable && n->alloc_cpus < cpus ? cpus - n->alloc_cpus : 0);
+	json_number(j, "alloc_idle_cpus", n->alloc_cpus < cpus ? cpus - n->alloc_cpus : 0);
 	json_number(j, "idle_cpus", usable && n->alloc_cpus < cpus ? cpus - n->alloc_cpus : 0);
 	json_number(j, "real_memory", (int64_t)cli_node_memory(n));
 	json_number(j, "alloc_memory", (int64_t)n->alloc_mem_mib);
@@ -423,6 +428,9 @@ static void group_nodes(struct mu_json *j, const struct cli_group *g)
 /* What the nodes of a group have in common is that of the first. */
 static void group_words(struct mu_json *j, const Mu__NodeRow *n)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	char **active = NULL;
+	size_t active_count = mu_active_features(n ? n->conf : NULL, &arena, &active);
 	struct mu_buf features MU_CLEANUP(mu_buf_free) = {0}, gres MU_CLEANUP(mu_buf_free) = {0},
 			       used MU_CLEANUP(mu_buf_free) = {0};
 
@@ -434,7 +442,7 @@ static void group_words(struct mu_json *j, const Mu__NodeRow *n)
 	}
 	json_object(j, "features");
 	with(j, "total", &features);
-	with(j, "active", &features);
+	joined(j, "active", active, active_count);
 	json_object_end(j);
 	json_object(j, "gres");
 	with(j, "total", &gres);
@@ -456,7 +464,7 @@ static void group_words(struct mu_json *j, const Mu__NodeRow *n)
 	json_object_end(j);
 }
 
-void cli_model_group(struct mu_json *j, const struct cli *c, const struct cli_group *g,
+static void put_group(struct mu_json *j, const struct cli *c, const struct cli_group *g,
 		     const char *partition_tres)
 {
 	static const Mu__PartitionRow none = MU__PARTITION_ROW__INIT;
@@ -479,4 +487,34 @@ void cli_model_group(struct mu_json *j, const struct cli *c, const struct cli_gr
 	json_text(j, "reservation", n ? n->reservation : "");
 	put_partition(j, "partition", c, g->partition ? g->partition : &none, partition_tres);
 	json_object_end(j);
+}
+
+/* A record has the GRES, memory in use and texts of its first node, so nodes that differ in those get their own. */
+void cli_model_group(struct mu_json *j, const struct cli *c, const struct cli_group *g,
+		     const char *partition_tres)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map by_key = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf key = {0};
+	struct mu_buf *nodes = mu_arena_alloc(&arena, (g->count + 1) * sizeof *nodes);
+	size_t count = 0;
+
+	if (!g->count)
+		put_group(j, c, g, partition_tres);
+	for (size_t i = 0; i < g->count; i++) {
+		mu_buf_reset(&key);
+		cli_put_number(&key, g->node[i]->alloc_mem_mib);
+		group_words(&(struct mu_json){.out = &key, .compact = true}, g->node[i]);
+		if (!mu_map_get_str(&by_key, (char *)key.data))
+			mu_map_put_str(&by_key, (char *)key.data, &nodes[count++]);
+		mu_buf_add(mu_map_get_str(&by_key, (char *)key.data), &g->node[i], sizeof(void *));
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct cli_group part = *g;
+
+		part.node = (void *)nodes[i].data;
+		part.count = nodes[i].len / sizeof(void *);
+		put_group(j, c, &part, partition_tres);
+		mu_buf_free(&nodes[i]);
+	}
 }

@@ -25,6 +25,7 @@ const char *cli_model_path(struct model_path *p, const char *path);
 
 /* The built-in TRES, then those of AccountingStorageTRES. The first call asks a controller. */
 char **cli_model_tres_names(struct cli *c, size_t *ret_count);
+const char *cli_model_tracked_tres(struct cli *c); /* cli_tracked_tres, asked once */
 /* The ID of the TRES at INDEX of such a list. */
 int64_t cli_model_tres_id(size_t index);
 /* The members of the resource NAME, such as "gres/gpu". It has an ID if it is built in, or if C is given and tracks it. */

@@ -9,11 +9,12 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "cli/sacctmgr/change.h"
+#include "cli/sacctmgr/columns.h"
 #include "cli/sacctmgr/select.h"
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/hostlist.h"
 
-static void assoc_id(struct mu_json *j, const char *name, const struct mgr_assoc *assoc)
+static void assoc_id(struct mu_json *j, const struct mgr *m, const char *name, const struct mgr_assoc *assoc)
 {
 	const Mu__AssocRow *a = assoc->row;
 
@@ -23,6 +24,8 @@ static void assoc_id(struct mu_json *j, const char *name, const struct mgr_assoc
 	json_text(j, "partition", a->partition);
 	json_text(j, "user", a->user);
 	json_number(j, "id", a->id);
+	if (mgr_is_deleted(m, a))
+		json_bool(j, "deleted", true);
 	json_object_end(j);
 }
 
@@ -214,18 +217,9 @@ static void put_usage(struct listing *l, const void *owner, uint32_t id)
 
 /* ---- records ---- */
 
-static const char *lineage(struct mu_arena *arena, const struct mgr_assoc *a)
-{
-	const char *text = a->row->partition ? mu_arena_printf(arena, "/%s/", a->row->partition) : "/";
-
-	for (; a && (a->row->user || strcmp(a->row->account, "root") != 0); a = a->parent)
-		text = a->row->user ? mu_arena_printf(arena, "/0-%s%s", a->row->user, text)
-				    : mu_arena_printf(arena, "/%s%s", a->row->account, text);
-	return text;
-}
-
 static void put_assoc(struct listing *l, const struct mgr_assoc *assoc, bool inherited)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf lineage = {0};
 	struct mgr *m = l->m;
 	struct mu_json *j = l->json;
 	const Mu__AssocRow *a = inherited ? mgr_inherited(m, assoc) : assoc->row;
@@ -241,9 +235,10 @@ static void put_assoc(struct listing *l, const struct mgr_assoc *assoc, bool inh
 	json_text(j, "user", a->user);
 	json_text(j, "comment", a->comment);
 	json_text(j, "parent_account", has_parent ? parent : "");
-	json_text(j, "lineage", lineage(&m->cli->arena, assoc));
+	mgr_lineage(assoc, &lineage);
+	with(j, "lineage", &lineage);
 	if (cli_model_has(m->cli->model, FORM_ASSOCIATION_ID_OBJECT))
-		assoc_id(j, "id", assoc);
+		assoc_id(j, m, "id", assoc);
 	else
 		json_number(j, "id", a->id);
 	json_bool(j, "is_default", default_account && strcmp(default_account, a->account) == 0);
@@ -268,7 +263,7 @@ static void assocs_of(struct mu_json *j, const struct mgr *m, const char *name, 
 		const char *owner = user ? m->assoc[i]->row->user : m->assoc[i]->row->account;
 
 		if (owner && strcmp(owner, name) == 0)
-			assoc_id(j, NULL, m->assoc[i]);
+			assoc_id(j, m, NULL, m->assoc[i]);
 	}
 	json_array_end(j);
 }
@@ -435,7 +430,7 @@ static void put_cluster(struct listing *l, const struct mgr_cluster *c)
 	put_tres(j, m, "tres", l->inventory.tres, c->local ? l->inventory.tres_count : 0);
 	if (root) {
 		json_object(j, "associations");
-		assoc_id(j, "root", root);
+		assoc_id(j, m, "root", root);
 		json_object_end(j);
 	}
 	json_object_end(j);

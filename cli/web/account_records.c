@@ -80,6 +80,12 @@ static bool has_flag(struct update *u, const json_t *record, const char *flag)
 	return flags && cli_in_list(flags, flag);
 }
 
+/* What a reply lists as deleted stays deleted. */
+static bool is_deleted(struct update *u, const json_t *record)
+{
+	return has_flag(u, record, "DELETED") || json_is_true(json_object_get(record, "deleted"));
+}
+
 /* ---- memberships ---- */
 
 static struct membership *membership(struct update *u, const struct mgr_cluster *c, const char *user)
@@ -218,7 +224,7 @@ static void put_listed_assocs(struct update *u, const json_t *record, const char
 		struct mgr_cluster *c = cluster_of(u, json_array_get(list, i));
 		Mu__AssocPut *p = assoc_named(u, json_array_get(list, i), account, user);
 
-		if (!find_assoc(u, c, p))
+		if (!find_assoc(u, c, p) && !is_deleted(u, json_array_get(list, i)))
 			store_assoc(u, c, p);
 	}
 }
@@ -298,17 +304,33 @@ static void put_user(struct update *u, const json_t *record)
 	const char *text = web_account_text(u->r, record, "administrator_level");
 	const Mu__UserRow *old = mgr_user(u->m, name);
 	int old_level = old ? (int)old->admin : 0;
-	int level = differs(text, "Not Set") && *text ? mgr_admin_level(text) : old_level;
+	bool given = differs(text, "Not Set") && *text;
+	int level = given ? mgr_admin_level(text) : old_level;
 
 	if (level < 0) {
 		mu_fail(&u->r->err, MU_EINVAL,
 			"Invalid administrator_level \"%.64s\"; use None, Operator or Administrator", text);
 	} else if (!old || level != old_level) {
 		Mu__UserPut *p = mgr_put_user(u->m, name);
+		const Mu__UserRow *caller = mgr_user(u->m, u->r->user);
+		bool sees_all = u->r->is_superuser || (caller && caller->admin);
 
-		p->has_admin = level != old_level;
+		/* If PrivateData hides the user, None may be a change too. */
+		p->has_admin = level != old_level || (given && !sees_all);
 		p->admin = (uint32_t)level;
 	}
+}
+
+static bool is_member(const struct mgr *m, const char *account, const char *user)
+{
+	for (size_t i = 0; i < m->assocs; i++) {
+		const Mu__AssocRow *row = m->assoc[i]->row;
+
+		if (m->assoc[i]->cluster->local && !differs(account, row->account) &&
+		    !differs(user, row->user))
+			return true;
+	}
+	return false;
 }
 
 static void put_defaults(struct update *u, const json_t *record, const char *user)
@@ -321,6 +343,10 @@ static void put_defaults(struct update *u, const json_t *record, const char *use
 
 	if (account && !old && !own->default_account) /* as sacctmgr add user DefaultAccount= does */
 		store_assoc(u, m->local, mgr_new_assoc_put(m, account, user, NULL));
+	if (differs(account, old) && !u->r->err.code && !is_member(m, account, user))
+		mu_fail(&u->r->err, MU_EACCOUNT,
+			"User %s has no association with the default account %s; add that first", user,
+			account);
 	if (differs(account, old))
 		own->default_account = account;
 	if (differs(wckey, mgr_member(m, m->local, user)->default_wckey)) {
@@ -432,7 +458,7 @@ static void check_tres(struct update *u, const json_t *record)
 		web_warn(u->r, "Ignoring the TRES %s; add it to AccountingStorageTRES to track it", name);
 }
 
-/* A failure of PUT is in r->err. Records that a reply lists as deleted stay deleted. */
+/* A failure of PUT is in r->err. */
 static void for_each(struct update *u, const json_t *body, const char *list,
 		     void (*put)(struct update *u, const json_t *record))
 {
@@ -441,7 +467,7 @@ static void for_each(struct update *u, const json_t *body, const char *list,
 	for (size_t i = 0; i < json_array_size(records) && !u->r->err.code; i++) {
 		const json_t *record = json_array_get(records, i);
 
-		if (!has_flag(u, record, "DELETED") && !json_is_true(json_object_get(record, "deleted")))
+		if (!is_deleted(u, record))
 			put(u, record);
 		if (u->r->err.code)
 			mu_wrap(&u->r->err, "%s[%zu]", list, i);

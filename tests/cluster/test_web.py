@@ -8,6 +8,7 @@ import select
 import socket
 import ssl
 import time
+import urllib.parse
 
 import rest
 from harness import SLOW, USER, check, equal, local, test, wait_until
@@ -52,7 +53,8 @@ SAME = [
     ({"mail_type": ["END", "TIME=90%"], "mail_user": "ann", "flags": ["KILL_INVALID_DEPENDENCY", "SPREAD_JOB"]},
      "--mail-type END,TIME_LIMIT_90 --mail-user ann --kill-on-invalid-dep=yes --spread-job"),
     ({"shared": ["topo"]}, "--exclusive=topo"),
-    ({"minimum_cpus": 3, "required_switches": 1, "wait_for_switch": 90, "user_id": USER}, "-n3 --switches 1@1:30"),
+    ({"minimum_cpus": 6, "delay_boot": 120, "profile": ["TASK"]}, "-N2 --mincpus 3 --delay-boot 2 --profile TASK"),
+    ({"minimum_cpus": 3, "required_switches": 1, "wait_for_switch": 90, "user_id": USER}, "-N1 --mincpus 3 --switches 1@1:30"),
     ({"account": "", "qos": None, "x11": [], "reboot": False, "priority": {"set": False, "number": 0}, "deadline": 0}, ""),
 ]
 REFUSED = [
@@ -147,19 +149,20 @@ def check_parameters(api, document):
     samples = {"cluster": api.get(SLURM + "ping").ok()["meta"]["slurm"]["cluster"], "state": "COMPLETED", "node": "n1",
                "reason": "Priority",
                "qos": "normal", "default_qos": "normal", "preempt_mode": "cancel", "admin_level": "operator", "step": "1", "id": "1",
-               "association": "1", "start_time": "now-1hour", "end_time": "now", "at": "now"}
+               "association": "1", "start_time": "now-1hour", "end_time": "now", "at": "now", "job_id": "1",
+               "exit_code": "0", "reservation_id": ""}
     problems = []
     for method, path, operation in document.operations:
-        for parameter in operation["parameters"] if method == "GET" and path.startswith("/slurm") and "{" not in path else ():
-            value = "true" if parameter["description"].startswith("true or") else samples.get(parameter["name"], "root")
-            reply = api.get("%s?%s=%s" % (path, parameter["name"], value))
+        for parameter in operation["parameters"] if method == "GET" and path.startswith((SLURM, SLURMDB)) and "{" not in path else ():
+            name = parameter["name"]
+            value = {"true": "true", "Unix": "now", "Mini": "1", "Maxi": "9"}.get(parameter["description"][:4], "root")
+            reply = api.get("%s?%s=%s" % (path, urllib.parse.quote(name), samples.get(name, value)))
             problems += [] if reply.status == 200 or parameter["name"] == "at" else ["%s: %s" % (reply.what, reply.json["errors"])]
     equal(problems, [], "refused parameters")
-    for query, message in (("jobs?user=x", 'Unknown query parameter "user"'), ("jobs?at=soon", "soon"),
-                           ("jobs?at=now&at=now", "given twice"),
+    for query, message in (("ping?at=now", 'Unknown query parameter "at"'), ("jobs?at=soon", "soon"),
                            ("job/--help", "dash"), ("jobs?at=%d" % FUTURE, "not in the past")):
         api.get(SLURM + query).refused(400, message)
-    api.get(SLURMDB + "jobs?exit_code=1").refused(400, "exit_code is not supported")
+    api.get(SLURMDB + "jobs?exit_code=x").refused(400, "exit_code")
     api.get(SLURMDB + "jobs?skip_steps=maybe").refused(400, "true or false")
 
 

@@ -3,6 +3,7 @@ import json
 import os
 import re
 import time
+import urllib.parse
 
 import jwt_signer as jwt
 import rest
@@ -23,6 +24,7 @@ SHOWS = {
     SLURM + "reservations": ("reservation", OWNER), SLURM + "reservation/{reservation_name}": ("reservation", OWNER),
     SLURMDB + "jobs": ("job", LEADS), SLURMDB + "job/{job_id}": ("job", LEADS),
     SLURMDB + "accounts": ("account", MEMBERS), SLURMDB + "associations": ("account", MEMBERS),
+    SLURMDB + "config": ("account", MEMBERS), SLURM + "jobs/state": ("id", LEADS),
     SLURMDB + "users": ("user", OWNER), MUSTER + "why/{job_id}": ("job", LEADS), MUSTER + "events": ("job", OWNER),
     MUSTER + "queue": ("job", LEADS), MUSTER + "job/{job_id}": ("job", LEADS), MUSTER + "node/{node_name}": ("node", STAFF),
 }
@@ -33,8 +35,40 @@ COMMANDS = {
     SLURMDB + "accounts": "sacctmgr show account", SLURMDB + "users": "sacctmgr show user",
     SLURMDB + "associations": "sacctmgr show association", SLURMDB + "qos": "sacctmgr show qos",
 }
+VERSIONS = ("v0.0.40", "v0.0.41", "v0.0.42")
+RECONFIGURE = SLURM + "reconfigure"
+ADMINS = ("admin",) + ROOT
+MANAGERS = ("coordinator",) + STAFF
+LINK = {"account": ACCOUNT, "user": USERS["colleague"], "partition": "debug"}
+LINK_QUERY = "?" + urllib.parse.urlencode(LINK)
+# Each leaves the records that the next one needs: method, route, query, body, and who may.
+ACCOUNTING = [
+    ("POST", "accounts", "", {"accounts": [{"name": "new"}]}, MANAGERS),
+    ("DELETE", "account/{account_name}", "", None, STAFF),
+    ("POST", "accounts_association", "", {"association_condition": {"accounts": ["new"], "association": {"parent": "open"}}}, STAFF),
+    ("DELETE", "account/{account_name}", "", None, STAFF),
+    ("POST", "users", "", {"users": [{"name": "new", "administrator_level": ["Administrator"]}]}, ADMINS),
+    ("POST", "wckeys", "", {"wckeys": [{"name": "new", "user": "new"}]}, STAFF),
+    ("DELETE", "wckey/{id}", "", None, STAFF),
+    ("POST", "config", "", {"users": [{"name": "new", "administrator_level": ["None"]}]}, ADMINS),
+    ("DELETE", "user/{name}", "", None, STAFF),
+    ("POST", "associations", "", {"associations": [LINK]}, MANAGERS),
+    ("DELETE", "association", LINK_QUERY, None, MANAGERS),
+    ("POST", "users_association", "", {"association_condition": {key + "s": [name] for key, name in LINK.items()}}, MANAGERS),
+    ("DELETE", "associations", LINK_QUERY, None, MANAGERS),
+    ("POST", "qos", "", {"qos": [{"name": "new"}]}, STAFF),
+    ("DELETE", "qos/{qos}", "", None, STAFF),
+    ("POST", "clusters", "", {"clusters": [{"name": "new"}]}, ADMINS),
+    ("DELETE", "cluster/{cluster_name}", "", None, ADMINS),
+    ("POST", "tres", "", {"TRES": [{"type": "cpu"}]}, ()),
+]
 CHANGES = {("POST", SLURM + "job/submit"), ("POST", SLURM + "job/{job_id}"), ("DELETE", SLURM + "job/{job_id}"),
-           ("DELETE", SLURM + "jobs"), ("POST", SLURM + "node/{node_name}")}
+           ("DELETE", SLURM + "jobs"), ("POST", SLURM + "node/{node_name}"), ("POST", SLURM + "job/allocate"), ("POST", SLURM + "nodes"),
+           ("DELETE", SLURM + "node/{node_name}")} | {(method, SLURMDB + route) for method, route, *_ in ACCOUNTING}
+
+
+def in_all_versions(path):
+    return [path.replace("v0.0.41", version) for version in VERSIONS]
 
 
 class Site:
@@ -42,14 +76,14 @@ class Site:
         self.key = os.urandom(32)
         with open(os.open(t.dir + "/jwt.key", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as f:
             f.write(self.key)
-        self.scene = Scene(t, MARKUP, PrivateData=VALUES, Licenses="matlab:2", AuthAltTypes="auth/jwt",
+        self.scene = Scene(t, MARKUP, PrivateData=VALUES, Licenses="matlab:2", MaxNodeCount="4", AuthAltTypes="auth/jwt",
                            AuthAltParameters="jwt_key=%s/jwt.key" % t.dir)
         self.c = self.scene.c
         self.url = rest.serve(self.c, "--rate=10000")
         self.clients = {role: rest.Client(self.url, rest.token_of(self.c, user)) for role, user in USERS.items()}
         self.document = Document(rest.Client(self.url))
         self.samples = {"job_id": self.scene.names["job"], "node_name": "n2", "partition_name": "debug", "reservation_name": "hiddenresv",
-                        "account_name": ACCOUNT, "name": USERS["owner"], "qos": "urgent", "cluster_name": self.c.c["name"]}
+                        "id": "w", "account_name": ACCOUNT, "name": USERS["owner"], "qos": "urgent", "cluster_name": self.c.c["name"]}
 
     def target(self, path, *query):
         words = [word for word in (QUERIES.get(path, "").format(**self.scene.names), *query) if word]
@@ -74,11 +108,12 @@ def check_document(document):
     equal(set(re.findall(r'"#/components/schemas/(\w+)"', text)) - set(document.json["components"]["schemas"]), set(), "undefined schemas")
     names = [operation["operationId"] for _, _, operation in document.operations]
     equal(len(set(names)), len(names), "distinct operation IDs")
-    equal({(method, path) for method, path, _ in document.operations if method != "GET" and path.startswith("/slurm")}, CHANGES,
-          "routes that make changes")
+    equal({(method, path) for method, path, _ in document.operations if method != "GET" and path.startswith("/slurm")},
+          {(method, path) for method, route in CHANGES for path in in_all_versions(route)}, "routes that make changes")
     timeless = {path for method, path, operation in document.operations if method == "GET" and path.startswith("/slurm")
                 and "at" not in [parameter["name"] for parameter in operation["parameters"]]}
-    equal(timeless, {SLURM + "ping"}, "reads without ?at=")
+    equal(timeless, {path for route in (SLURM + "ping", SLURMDB + "ping", SLURMDB + "diag", RECONFIGURE) for path in in_all_versions(route)},
+          "reads without ?at=")
     planted = {"jobs": [{"job_id": "7", "no_such_member": 1}], "errors": []}
     found = " ".join(document.problems({"$ref": "#/components/schemas/jobs_reply"}, planted, True))
     check(all(word in found for word in ("job_id", "no_such_member", "warnings")), "planted faults were missed: %s", found)
@@ -123,18 +158,21 @@ def read(site, role, path, *query):
 def check_reads(site):
     problems, count = set(), 0
     for method, path, operation in site.document.operations:
-        if method != "GET" or operation.get("security") == []:
+        if method != "GET" or operation.get("security") == [] or path in in_all_versions(RECONFIGURE):
             continue
-        has_at = "at" in [parameter["name"] for parameter in operation["parameters"]]
+        route = re.sub(r"v0\.0\.\d+", "v0.0.41", path)
+        has_at = route == path and "at" in [parameter["name"] for parameter in operation["parameters"]]
         for role in USERS:
             for query in ("", "at=" + site.scene.names["past"])[:1 + (has_at and not is_stream(operation))]:
                 target, text, found = read_stream(site, role, path, operation) if is_stream(operation) else read(site, role, path, query)
                 seen = site.secrets_in(text, target + (USERS[role] or ""))
                 problems |= set(found) | {"%s, as %s: leaks %s" % (target, role, name) for name in seen if role not in SECRETS[name][1]}
-                secret, readers = SHOWS.get(path, (None, ()))
+                secret, readers = SHOWS.get(route, (None, ()))
                 if role in readers and not re.search(SECRETS[secret][0].format(**site.scene.names), text):
                     problems.add("%s, as %s: does not show %s" % (target, role, secret))
                 count += 1
+    scripts = SLURMDB + "jobs?show_batch_script=true&step=%d" % site.scene.names["job"]
+    equal({role for role in USERS if "# hiddenscript" in site.clients[role].get(scripts).text}, {"owner", "root"}, "readers of a script")
     check(not problems, "%d problems:\n%s", len(problems), "\n".join(sorted(problems)[:60]))
     return count
 
@@ -178,12 +216,40 @@ def check_changes(site):
         reply = site.change(role, "DELETE", SLURM + "job/{job_id}", job_id=first)
         expect(reply, role in LEADS, show(first, "%T") == "CANCELLED")
         failures = site.change(role, "DELETE", SLURM + "jobs", {"jobs": [str(second)]}).ok()["status"]
-        equal((show(second, "%T"), [failure["job_id"] for failure in failures]),
+        equal((show(second, "%T"), [failure["job_id"]["number"] for failure in failures]),
               ("CANCELLED", []) if role in LEADS else ("PENDING", [second]), "a list cancelled by " + role)
         reply = site.change(role, "POST", SLURM + "node/{node_name}", {"comment": role}, node_name="n1")
         expect(reply, role in ROOT + ("admin",), "Comment=" + role in site.c.run("scontrol", "show", "node", "n1").ok().out)
-        site.c.run("scancel", first, second).ok()
+        reply = site.change(role, "POST", SLURM + "nodes", {"name": ["n1"], "extra": role})
+        expect(reply, role in ADMINS, "Extra=" + role in site.c.run("scontrol", "show", "node", "n1").ok().out)
+        site.c.run("scontrol", "create", "NodeName=d1", "State=FUTURE").ok()
+        reply = site.change(role, "DELETE", SLURM + "node/{node_name}", node_name="d1")
+        expect(reply, role in ADMINS, site.c.run("scontrol", "delete", "NodeName=d1").code != 0)
+        equal(site.change(role, "GET", RECONFIGURE).status, 200 if role in ROOT else 403, "reconfigure as " + role)
+        own = site.change(role, "POST", SLURM + "job/allocate", {"job": body["job"]}).ok()["job_id"]
+        equal(show(own, "%u"), user or "root", "the owner of an allocation of " + role)
+        site.c.run("scancel", first, second, own).ok()
     return len(CHANGES) * len(USERS)
+
+
+def check_accounting_changes(site):
+    """What a role may not do, root does for it. The version changes from role to role."""
+    def records():
+        return {name: value for name, value in site.clients["root"].get(SLURMDB + "config").ok().items() if name != "meta"}
+
+    problems = []
+    for number, role in enumerate(USERS):
+        for method, route, query, body, allowed in ACCOUNTING:
+            path = in_all_versions(SLURMDB + route)[number % len(VERSIONS)]
+            target, before = re.sub("{.*}", "new", path) + query, records()
+            reply = site.document.check_reply(method, path, site.clients[role].request(method, target, body))
+            changed = records() != before
+            if changed != (role in allowed) or reply.status not in ((200,) if changed else (200, 403, 422)):
+                problems.append("%s, as %s: status %d, changed: %s, %s" % (reply.what, role, reply.status, changed, reply.json["errors"]))
+            if not changed:
+                check(not allowed or reply.json["errors"] or reply.json["warnings"], "%s, as %s, claims success", reply.what, role)
+                site.clients["root"].request(method, target, body).ok()
+    check(not problems, "%s", "\n".join(problems))
 
 
 @test(seconds=400)
@@ -192,5 +258,6 @@ def test_web_roles(t):
     check_document(site.document)
     counts = check_bad_tokens(site), check_reads(site)
     check_same_as_commands(site)
+    check_accounting_changes(site)
     t.say("%d routes: %d requests with bad tokens, %d reads, %d changes", len(site.document.operations), *counts, check_changes(site))
     site.scene.end()

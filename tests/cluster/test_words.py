@@ -64,9 +64,9 @@ def test_words_of_scontrol(t):
     check(str(long) in c.run("scontrol", "listpids").ok().out, "processes of all jobs")
     c.run("scontrol", "listpids", other).refused("")
     equal(c.run("scontrol", "show", "federations").ok().out, "", "federations")
-    for word in ("bbstat", "dwstat", "aliases"):
+    for word in ("bbstat", "dwstat"):
         c.run("scontrol", "show", word).refused("show %s is not supported" % word)
-    for word in ("fsdampeningfactor", "schedloglevel", "liststeps"):
+    for word in ("fsdampeningfactor", "schedloglevel"):
         c.run("scontrol", word, "x").refused("%s is not supported" % word)
     c.run("scontrol", "ping", "x").refused("too many arguments for keyword:ping")
     c.run("scontrol", "errnumstr").refused("too few arguments for keyword:errnumstr")

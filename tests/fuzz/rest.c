@@ -1,7 +1,9 @@
 /* tests/fuzz/rest.c: the body of a REST request, sent to every route that takes one. The request that results must
  * decode, and the reply must be JSON. No controller is contacted. */
 #include <assert.h>
+#include <string.h>
 
+#include "cli/web/account_routes.h"
 #include "cli/web/body.h"
 #include "cli/web/change_routes.h"
 #include "cli/web/reply.h"
@@ -20,10 +22,16 @@ int __wrap_client_exchange_bytes(const struct client_route *route, struct mu_vie
 	const Mu__Request *request =
 	    (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, arena);
 	Mu__Reply reply = MU__REPLY__INIT;
+	Mu__Rows no_rows = MU__ROWS__INIT;
 
 	assert(request && route->bearer);
-	mu_reply_set_error(&reply, request->ask_case == MU__REQUEST__ASK_QUERY ? MU_EJOBID : 0, MU_CAUSE_NONE,
-			   "");
+	bool query = request->ask_case == MU__REQUEST__ASK_QUERY;
+
+	mu_reply_set_error(&reply, query && request->query->n_job ? MU_EJOBID : 0, MU_CAUSE_NONE, "");
+	if (query && !reply.code) {
+		reply.answer_case = MU__REPLY__ANSWER_ROWS;
+		reply.rows = &no_rows;
+	}
 	mu_pb_pack(&reply.base, received);
 	*ret_reply = (struct mu_view){received->data, received->len};
 	return 0;
@@ -52,7 +60,8 @@ static void post(const struct web_route *route, const uint8_t *data, size_t size
 	    .conf = &conf, .cluster_key = key, .token = "a.b.c", .user = r->user, .observe = ignore_reply};
 	mu_buf_add(&r->body, data, size);
 	cli_caller_set(&r->caller);
-	r->err.code = route->handle(r);
+	if (!web_body_to_query(r))
+		r->err.code = route->handle(r);
 	web_command_take_warnings(r);
 	unsigned status = web_reply_finish(r);
 	json_t *reply = json_loadb((const char *)r->out.data, r->out.len, JSON_REJECT_DUPLICATES, NULL);
@@ -68,6 +77,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	for (const struct web_route *route = web_change_routes; route->path; route++)
 		if (route->body_schema)
+			post(route, data, size);
+	for (const struct web_route *route = web_account_routes; route->path; route++)
+		if (route->handle && strcmp(route->method, "GET") != 0)
 			post(route, data, size);
 	return 0;
 }
