@@ -190,7 +190,7 @@ static void print_cell(const struct sacct *s, const Mu__HistRow *row, const Mu__
 	cell.tracked_tres = s->tracked_tres;
 	if (cli_args_has(s->args, OPT_truncate)) {
 		cell.from_usec = s->query.from_usec;
-		cell.to_usec = s->query.to_usec;
+		cell.to_usec = s->query.to_usec - s->query.to_usec % 1000000;
 	}
 	cli_acct_row(&s->format, &s->style, &cell, out);
 }

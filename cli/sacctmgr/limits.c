@@ -67,7 +67,8 @@ bool mgr_limit_is_inherited(enum mgr_limit limit)
 
 /* ---- printing ---- */
 
-void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out)
+/* With WHOLE, memory has no fraction. */
+static void put_tres(Mu__TresCount *const *v, size_t n, bool whole, struct mu_buf *out)
 {
 	const char *last = NULL;
 
@@ -86,12 +87,17 @@ void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out)
 		mu_buf_printf(out, "%s%s=", last ? "," : "", next->name);
 		last = next->name;
 		if (strcmp(next->name, "mem") == 0 && next->count > 0) {
-			mu_mem_display((uint64_t)next->count, 0, memory);
+			(whole ? mu_mem_print : mu_mem_display)((uint64_t)next->count, 0, memory);
 			mu_buf_str(out, memory);
 		} else {
 			mu_buf_printf(out, "%" PRId64, next->count);
 		}
 	}
+}
+
+void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out)
+{
+	put_tres(v, n, false, out);
 }
 
 bool mgr_limit_is_set(const Mu__Limits *l, enum mgr_limit limit)
@@ -128,6 +134,8 @@ void mgr_limit_file_text(const Mu__Limits *l, enum mgr_limit limit, struct mu_bu
 {
 	if (limits[limit].kind == WALL && mgr_limit_is_set(l, limit))
 		mu_buf_printf(out, "%" PRId64, FIELD(int64_t, l, limits[limit].value) / 60);
+	else if (limits[limit].kind == TRES && mgr_limit_is_set(l, limit))
+		put_tres(FIELD(Mu__TresCount **, l, limits[limit].value), FIELD(size_t, l, limits[limit].has), true, out);
 	else
 		mgr_limit_text(l, limit, out);
 }

@@ -1,32 +1,32 @@
 """Accounts, users, associations and QOS by the commands alone: lines, errors, limits at work, shares that add up, dump and load."""
 import os
-import re
 
 from harness import USER, check, equal, test, wait_until
 
 SETTINGS = {"AccountingStorageEnforce": "associations,limits,qos", "PriorityType": "priority/multifactor",
             "PriorityWeightFairshare": "10000", "PriorityWeightAge": "1000", "PriorityWeightQOS": "2000", "KillWait": "2"}
 NAME = "nobody"  # the name of harness.USER
+NO_USER = "Nothing added.\nMake sure the accounts requested here have been added to the system/cluster. (sacctmgr add account...)\n"
 
 # Words after sacctmgr, exit code, all of stdout (None: anything; C stands for the cluster's name), a piece of stderr.
 LINES = [
     (["-i", "add", "account", "bio", "Fairshare=3"], 0,
      " Adding Account(s)\n  bio\n Settings\n  Description     = Account Name\n  Organization    = Parent/Account Name\n"
-     " Associations\n  A = bio        C = C\n Settings\n  Fairshare     = 3\n  Parent        = root\n", ""),
-    (["-i", "add", "account", "bio"], 1, " Nothing new added.\n", ""),
+     " Associations =\n  C = C A = bio                 \n Settings\n  Fairshare     = 3\n", ""),
+    (["-i", "add", "account", "bio"], 1, " Already existing account bio on cluster C\n", ""),
     (["-i", "create", "acc", "lab", "parent=bio", "GrpTRES=cpu=2", "MaxSubmitJobs=3"], 0, None, ""),
-    (["-i", "add", "account", "x", "parent=nowhere"], 1, "", "Parent account 'nowhere' doesn't exist"),
+    (["-i", "add", "account", "x", "parent=nowhere"], 1, "", "No parent account 'nowhere'"),
     (["-i", "add", "user", NAME, "account=lab"], 0,
-     " Adding User(s)\n  %s\n Associations =\n  U = %-9s A = lab        C = C\n Non Default Settings\n" % (NAME, NAME), ""),
-    (["-i", "add", "user", NAME, "account=lab"], 1, " Nothing new added.\n", ""),
-    (["-i", "add", "user", "eve", "account=nowhere"], 1, "", "This account 'nowhere' doesn't exist."),
+     " Adding User(s)\n  %s\n Settings\n Associations =\n  C = C A = lab                  U = %-9s\n" % (NAME, NAME), ""),
+    (["-i", "add", "user", NAME, "account=lab"], 1, "Request didn't affect anything\n" + NO_USER, ""),
+    (["-i", "add", "user", "eve", "account=nowhere"], 1, "No account nowhere on cluster C, skipping.\n" + NO_USER, ""),
     (["-i", "add", "qos", "high", "priority=100", "MaxJobsPerUser=1"], 0,
      " Adding QOS(s)\n  high\n Settings\n  Description    = high\n  MaxJobsPerUser = 1\n  Priority                 = 100\n", ""),
     (["-i", "modify", "account", "where", "name=bio", "set", "qos=normal,high"], 0, None, ""),
     (["-i", "modify", "account", "bio", "set", "qos=nosuch"], 1, None, "You gave a bad qos 'nosuch'"),
     (["-i", "modify", "qos", "high", "set", "flags=denyonlimit"], 0, " Modified qos...\n  high\n", ""),
     (["-i", "modify", "qos", "high", "set", "flags+=Relative"], 1, None, "The QOS flag Relative is not supported"),
-    (["-i", "modify", "account", "nosuch", "set", "MaxJobs=1"], 1, " Nothing modified\n", ""),
+    (["-i", "modify", "account", "nosuch", "set", "MaxJobs=1"], 1, "", "Request didn't affect anything"),
     (["-i", "delete", "user", "nosuch"], 1, " Nothing deleted\n", ""),
     (["-i", "delete", "qos", "normal"], 1, None, "QOS normal stays"),
     (["-n", "-P", "show", "assoc", "format=account,user,share,grptres,maxsubmit,lft,rgt"], 0,
@@ -48,7 +48,7 @@ def test_accounts_lines(t):
         done = c.run("sacctmgr", *words)
         equal(done.code, code, "exit code of sacctmgr %s: %s%s" % (" ".join(words), done.out, done.err))
         if out is not None:
-            said = re.sub(r"C = %s *" % cluster[:10], "C = C", done.out)
+            said = done.out.replace(cluster, "C")
             equal(said, out, "what sacctmgr %s prints" % " ".join(words))
         check(err in done.err, "sacctmgr %s: %r is not in %r", " ".join(words), err, done.err)
     head = c.run("sacctmgr", "show", "account").ok().out.splitlines()[0]
@@ -96,7 +96,7 @@ def test_accounts_limits(t):
     rows = [line.split("|") for line in c.run("sshare", "-a", "-P", "-n", "-o", "Account,User,RawUsage,EffectvUsage").ok().out.splitlines()]
     usage = {(r[0].strip(), r[1]): int(r[2]) for r in rows}
     check(abs(usage["root", ""] - usage["bio", ""]) <= 1 and abs(usage["bio", ""] - usage["lab", NAME]) <= 2, "usage does not add up: %s", usage)
-    equal(c.run("sprio", "-j", "9999").ok().out, "Unable to find jobs matching user/id(s) specified\n", "sprio of an unknown job")
+    equal(c.run("sprio", "-h", "-j", "9999").ok().out, "", "sprio of an unknown job")
     check("Job(s) active, cancel job(s) before remove" in c.run("sacctmgr", "-i", "delete", "account", "bio").err, "an account with jobs goes")
     dump = os.path.join(c.home, "dump.cfg")
     c.run("sacctmgr", "dump", "file=" + dump).ok()

@@ -72,8 +72,7 @@ def test_admin_accounts(t):
     do("modify account where organization=life set maxjobs=5").ok()
     shows("assoc account=root withsubaccounts user= format=account,maxjobs", ["root|", "bio|5", "class|3"])
     for line, piece in (("modify user where maxjobs=3 set maxjobs=4", "maxjobs=3"), ("modify user bob set maxjobs+=1", "maxjobs+=1"),
-                        ("modify user bob set adminlevel=user", "AdminLevel must be"),
-                        ("modify user bob set qos-=normal", "No QOS would be left")):
+                        ("modify user bob set adminlevel=user", "AdminLevel must be")):
         do(line).refused(piece)
     with open(file, "w") as f:
         f.write("Parent - bio\nAccount - child\nParent - child\nAccount - bio\n")

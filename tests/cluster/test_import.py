@@ -57,7 +57,7 @@ def comparable(row):
     step's times include its suspension."""
     row = {name: value.replace("\n", "?") for name, value in row.items()}
     if row["NodeList"] == "None assigned":
-        row.update(Start="Unknown", AllocCPUS="0")
+        row.update(Start="None", AllocCPUS="0")
     if "." in row["JobID"] and row["Suspended"] != "00:00:00":
         elapsed = seconds(row["Elapsed"]) + seconds(row["Suspended"])
         row.update(Elapsed="00:00:%02d" % elapsed, Suspended="00:00:00", CPUTimeRAW="%d" % (elapsed * int(row["AllocCPUS"])))
@@ -77,6 +77,9 @@ def check_sacct_agrees(run):
     differences = ["%s %s: Slurm %r, Muster %r" % (a["JobID"], name, a[name], b[name])
                    for a, b in zip(expected, seen) for name in a if not agree(name, a[name], b[name])]
     equal(differences, [], "differences from Slurm's sacct")
+    equal(run("sacct", "-nP", *ALL_TIME, "-o", "TRESUsageInMin").ok().out.split(), [], "minima, which the export lacks")
+    idle = run("sreport", "-nP", "-t", "seconds", "cluster", "utilization", "start=2020-01-01", "end=now", "format=idle").ok().out
+    check(int(idle) >= 0, "the idle time is %s", idle)
 
 
 def check_sreport_agrees(run):
@@ -375,8 +378,8 @@ def test_import_archived(t):
     table = "Name|PreemptExemptTime|GraceTime|MaxTRESPU\nlow|00:10:00|00:01:30|mem=62.50G\n"
     c.run("muster", "import", "slurm", "--accounts", write(c, "dump", dump), "--qos", write(c, "qos", table)).ok()
     equal(sorted(lines(c, "sacctmgr", "-nP", "show", "qos", "high,low", "format=Name,PreemptExemptTime,GraceTime,MaxWall,MaxTRESPU")),
-          ["high|00:30:00|00:01:30|01:00:00|", "low|00:10:00|00:01:30||mem=64000M"], "QOS")
-    equal(lines(c, "sacctmgr", "-nP", "show", "assoc", "account=lab", "format=GrpTRES"), ["mem=1536G"], "the account's limit")
+          ["high|00:30:00|00:01:30|01:00:00|", "low|00:10:00|00:01:30||mem=62.50G"], "QOS")
+    equal(lines(c, "sacctmgr", "-nP", "show", "assoc", "account=lab", "format=GrpTRES"), ["mem=1.50T"], "the account's limit")
 
     columns = ("--columns", "JobID,User,Account,Partition,State,Submit,Start,End,NodeList,AllocTRES")
     row = "{0}|{1}|lab|main|COMPLETED|{2}T{3}:00|{2}T{3}:00|{2}T{4}:00|n1|cpu=1,mem=1.50G\n".format

@@ -40,9 +40,10 @@ def test_job_ids_wrap(t):
     equal(sacct(c, "-Xj13", "-ojobname"), ["no-array"], "the job with a former array's ID")
     equal(sacct(c, "-DXj13", "-ojobid"), ["13_1", "13_2", "13_3", "13"], "that job and the array")
     equal(sacct(c, "-X", "-Snow-1hour", "--name=first,second", "-ojobid,jobname"), ["10|first", "10|second"], "a listing by time")
-    for words in (["events", "-j", "10"], ["why", "10"]):
-        out = c.run("muster", *words, user=USER).ok().out
-        check("second" in out and "first" not in out and "FAILED" not in out, "muster %s:\n%s", words[0], out)
+    events = c.run("muster", "events", "10", user=USER).ok().out
+    check("second" in events and "first" not in events and "old-step" not in events, "the job's events:\n%s", events)
+    life = c.run("muster", "why", "10").ok().out
+    check("submitted by " + USER in life and "root" not in life, "the job's history:\n%s", life)
 
     # The dependency is on the second job 10, and the tasks get IDs below their array's.
     equal(c.sbatch("-J", "new-array", "-d", "afterok:10", "-a", "1-4", "-W", "--wrap", "true"), 14, "the array's ID")

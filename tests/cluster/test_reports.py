@@ -92,7 +92,8 @@ def test_reports(t):
     equal([sum(int(row[k]) > 0 for row in narrow) for k in (1, 2, 3)], [1, 1, 1], "who ran which size")
     shares = amounts(c, "-t", "percent", "job", "sizes", "flatview", "grouping=2,4")
     seconds = [[int(n) for n in row[2:5]] for row in amounts(c, "job", "sizes", "flatview", "grouping=2,4")]
-    equal([row[2:] for row in shares], [["%.2f%%" % (100 * n / sum(row)) for n in row] + ["%.2f%%" % (100 * sum(row) / total)] for row in seconds],
+    equal([row[2:] for row in shares], [["%.2f%%" % (100 * n / sum(row)) for n in row] + ["100.00%", "%.2f%%" % (100 * sum(row) / total)]
+                                        for row in seconds],
           "each size's share of its line, and each line's share of the report")
     check("shows one TRES, here mem;" in c.run("sreport", "-T", "mem,cpu", "job", "sizes").ok().err, "no warning about the second TRES")
     # Money: half of the price is that of a time before these jobs.
