@@ -109,7 +109,9 @@ static void started(struct sch_whatif *w, const struct sch_state *st, const stru
 	const struct sch_job *j = sch__job(st, s->job);
 	if (j && j->array && s->has_task_index)
 		j = sch__array_task(st, j->array, s->task_index);
-	if (j && j->state == JOB_RUNNING && j->attempt == s->attempt && j->run->start_pos == at->pos)
+	/* A task that is split off gets its ID, and so its first run's number, only as it starts. */
+	if (j && j->state == JOB_RUNNING && (j->attempt == s->attempt || j->id_pos == at->pos) &&
+	    j->run->start_pos == at->pos)
 		attempt_began(w, j);
 }
 

@@ -190,13 +190,14 @@ static bool translate_run(struct translation *t, Mu__Event *e)
 {
 	const ProtobufCMessage *report = mu_event_body(e);
 	uint32_t *job = mu_event_jobs(e).job, *number = mu_field_at(report, mu_field_named(report, "attempt"), 0);
-	struct whatif_tale *tale = mu_map_get_u64(&t->w->reals, *job);
+	const struct sch_job *real = sch__job(t->w->a, *job);
+	struct whatif_tale *tale = real && real->run ? whatif__tale(t->w, real, false) : mu_map_get_u64(&t->w->reals, *job);
 	const struct whatif_attempt *a = tale ? whatif__attempt(tale, *number) : NULL;
 	uint32_t id = 0, array = 0, task = 0;
 	if ((a && a->told != WHATIF_SAME) || !job_of(t->w, *job, &id, &array, &task) || array)
 		return false;
 	t->changed = t->changed || id != *job;
-	const struct sch_job *real = sch__job(t->w->a, *job), *other = sch__job(t->w->b, id);
+	const struct sch_job *other = sch__job(t->w->b, id);
 	if (real && other && real->run_base != other->run_base) {
 		*number += other->run_base - real->run_base;
 		t->changed = true;

@@ -53,6 +53,6 @@ def test_job_ids_wrap(t):
     def what_if(*words):
         return json.loads(c.run("muster", "whatif", "--from", "@1", "--json", *words).ok().out)
 
-    same, other = what_if(), what_if("--set", "MaxJobId=1000")
-    equal((same["moved"], other["moved"]), (0, 0), "the runs that move in a what-if, with and without the wrap")
-    print(same, other)
+    equal(what_if()["moved"], 0, "the runs that move in a what-if without a change")
+    unwrapped = what_if("--set", "MaxJobId=1000")
+    equal((unwrapped["what_if"]["starts"], unwrapped["assumed"]), (10, 0), "runs, and runs of unknown length, without the wrap")
