@@ -143,9 +143,9 @@ static void put_size(const struct cli_report *r, int64_t amount, struct mu_buf *
 		report_put_amount(&(struct cli_report){.unit = r->unit, .total = report_sum_sizes(r->size)},
 				  amount, out);
 }
-#define SIZE(n)                              \
-	GET(size##n)                         \
-	{                                    \
+#define SIZE(n)                                               \
+	GET(size##n)                                          \
+	{                                                     \
 		put_size(c->report, c->report->size[n], out); \
 	}
 SIZE(0)

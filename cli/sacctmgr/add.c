@@ -68,15 +68,14 @@ static int add_account_assoc(struct mgr *m, struct mgr_cluster *c, const char *n
 	if (rc)
 		return rc;
 	if (mgr_assoc(m, c, name, NULL, NULL)) {
-		mgr_say(m, "%sAlready existing account %s on cluster %s\n", m->report.len ? "" : " ", name, c->name);
+		mgr_say(m, "%sAlready existing account %s on cluster %s\n", m->report.len ? "" : " ", name,
+			c->name);
 		++*count;
 		return 0;
 	}
 	if (p->parent && !mgr_assoc(m, c, p->parent, NULL, NULL))
-		return mu_fail_cause(
-		    err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
-		    " error: No parent account '%s' on cluster '%s'",
-		    p->parent, c->name);
+		return mu_fail_cause(err, MU_EACCOUNT, MU_CAUSE_SACCTMGR_USAGE,
+				     " error: No parent account '%s' on cluster '%s'", p->parent, c->name);
 	mgr_say(m, "%s  C = %-10s A = %-20s\n", (*count)++ ? "" : " Associations =\n", c->name, name);
 	mgr_put_assoc(m, c, p);
 	return 0;
@@ -183,7 +182,8 @@ static void add_wckeys(struct mgr *m, struct new_users *u, const struct mgr_clus
 			continue;
 		p = p ? p : mgr_put_member(m, c, user);
 		MGR_PUSH(m, p->wckey_add, p->n_wckey_add, u->wckeys.name[i]);
-		mgr_say(m, "%s  C = %-10s W = %-10s U = %-9s\n", u->keys++ ? "" : " Wckey(s)\n", c->name, u->wckeys.name[i], user);
+		mgr_say(m, "%s  C = %-10s W = %-10s U = %-9s\n", u->keys++ ? "" : " Wckey(s)\n", c->name,
+			u->wckeys.name[i], user);
 	}
 	if (p)
 		p->default_wckey = (char *)(u->default_wckey ? u->default_wckey : p->wckey_add[0]);
@@ -241,8 +241,9 @@ static int no_user_added(struct mgr *m, const struct new_users *u)
 {
 	mu_buf_reset(&m->report);
 	mu_buf_str(&m->report, u->skipped ? u->skipped : "Request didn't affect anything\n");
-	mgr_say(m, "Nothing added.\nMake sure the accounts requested here have been added to the system/cluster. "
-		   "(sacctmgr add account...)\n");
+	mgr_say(
+	    m, "Nothing added.\nMake sure the accounts requested here have been added to the system/cluster. "
+	       "(sacctmgr add account...)\n");
 	mgr_print_report(m);
 	return 1;
 }
@@ -340,7 +341,8 @@ static void allow_default_qos(struct mgr *m, const struct mgr_assoc *root)
 	if (!row->default_qos || mgr_contains(row->qos, row->n_qos, row->default_qos))
 		return;
 	p->has_set_qos = p->set_qos = 1;
-	p->qos = mgr_list_value(m, row->qos, row->n_qos, &(struct mgr_word){.sign = '+', .value = row->default_qos}, &p->n_qos);
+	p->qos = mgr_list_value(m, row->qos, row->n_qos,
+				&(struct mgr_word){.sign = '+', .value = row->default_qos}, &p->n_qos);
 	mgr_put_assoc(m, root->cluster, p);
 }
 

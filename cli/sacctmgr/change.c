@@ -397,7 +397,8 @@ static void name_origin(struct mgr *m, size_t first, size_t count, struct mu_err
 		else
 			accepted = middle;
 	}
-	const char *origin = accepted < count ? mu_map_get_u64(&m->origins, (uintptr_t)m->change[first + accepted]) : NULL;
+	const char *origin =
+	    accepted < count ? mu_map_get_u64(&m->origins, (uintptr_t)m->change[first + accepted]) : NULL;
 
 	if (origin)
 		mu_wrap(err, "%s", origin);

@@ -135,7 +135,8 @@ void mgr_limit_file_text(const Mu__Limits *l, enum mgr_limit limit, struct mu_bu
 	if (limits[limit].kind == WALL && mgr_limit_is_set(l, limit))
 		mu_buf_printf(out, "%" PRId64, FIELD(int64_t, l, limits[limit].value) / 60);
 	else if (limits[limit].kind == TRES && mgr_limit_is_set(l, limit))
-		put_tres(FIELD(Mu__TresCount **, l, limits[limit].value), FIELD(size_t, l, limits[limit].has), true, out);
+		put_tres(FIELD(Mu__TresCount **, l, limits[limit].value), FIELD(size_t, l, limits[limit].has),
+			 true, out);
 	else
 		mgr_limit_text(l, limit, out);
 }

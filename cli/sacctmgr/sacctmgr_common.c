@@ -300,8 +300,8 @@ static void note_catalog(struct mgr *m, const struct rows *rows)
 	qsort(m->cluster, m->clusters, sizeof *m->cluster, by_cluster_name);
 }
 
-static int query_deleted(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor *type, struct rows *ret,
-			 struct mu_err *err)
+static int query_deleted(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor *type,
+			 struct rows *ret, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 
@@ -398,7 +398,8 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	if (mgr_has(m, F_WITH_DELETED) && m->level >= SCH_LEVEL_ACCOUNTING)
 		rc = load_deleted(m, err);
 	else if (mgr_has(m, F_WITH_DELETED))
-		cli_warning(m->cli, "WithDeleted needs feature version %d: use --at TIME to see deleted records",
+		cli_warning(m->cli,
+			    "WithDeleted needs feature version %d: use --at TIME to see deleted records",
 			    SCH_LEVEL_ACCOUNTING);
 	order_tree(m);
 	return rc;

@@ -102,7 +102,7 @@ _Static_assert(F_UNKNOWN <= 128, "each field needs a bit");
  * over would let a change reach everybody. */
 static const struct {
 	enum mgr_field own; /* what Name and a bare word stand for */
-	field_set chooses;   /* conditions */
+	field_set chooses;  /* conditions */
 	field_set sets;
 	field_set adds; /* beside those of set */
 } takes[MGR_WCKEY + 1] = {

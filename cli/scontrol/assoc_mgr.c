@@ -161,7 +161,8 @@ static void add_job(struct report *r, struct held *h, const Mu__JobRow *j, const
 	h->wall_rate_milli += factor;
 	for (size_t i = 0; i < r->tres_count; i++) {
 		h->tres[i] += tres[i];
-		h->run_sec[i] += left_sec > 0 ? (int64_t)mu_fixed_muldiv((uint64_t)(tres[i] * left_sec), factor, 1000) : 0;
+		h->run_sec[i] +=
+		    left_sec > 0 ? (int64_t)mu_fixed_muldiv((uint64_t)(tres[i] * left_sec), factor, 1000) : 0;
 		h->rate_milli[i] += (uint64_t)tres[i] * factor;
 	}
 	for (size_t i = 0; i < j->n_alloc; i++)
@@ -250,8 +251,8 @@ static void put_tres_use(const struct report *r, const char *key, Mu__TresCount 
 	}
 }
 
-static void put_run_minutes(const struct report *r, const char *key, Mu__TresCount *const *limit, size_t count,
-			    const struct held *h)
+static void put_run_minutes(const struct report *r, const char *key, Mu__TresCount *const *limit,
+			    size_t count, const struct held *h)
 {
 	int64_t minutes[TRES_MAX];
 
@@ -413,7 +414,8 @@ static void put_members(const struct report *r, const Mu__Limits *l, const struc
 	for (const struct held *h; (h = mu_map_seek(members, key, len, key != NULL, &key, &len));) {
 		fprintf(r->cli->out, "%s", lines ? "\n      " : "");
 		if (users)
-			fprintf(r->cli->out, "%s(%" PRIu64 ")", cli_user_name(&r->cli->arena, (uint32_t)mu_get_be64(key)), mu_get_be64(key));
+			fprintf(r->cli->out, "%s(%" PRIu64 ")",
+				cli_user_name(&r->cli->arena, (uint32_t)mu_get_be64(key)), mu_get_be64(key));
 		else
 			fprintf(r->cli->out, "%.*s", (int)len, (const char *)key);
 		fprintf(r->cli->out, "%s", lines ? "\n        " : "={");
@@ -436,9 +438,11 @@ static void put_members(const struct report *r, const Mu__Limits *l, const struc
 			     users ? l->n_max_tres_user : l->n_max_tres_account, h->tres);
 		fprintf(r->cli->out, "%s", lines ? "\n        " : " ");
 		if (users)
-			put_run_minutes(r, "MaxTRESRunMinsPU", l->max_tres_run_mins_user, l->n_max_tres_run_mins_user, h);
+			put_run_minutes(r, "MaxTRESRunMinsPU", l->max_tres_run_mins_user,
+					l->n_max_tres_run_mins_user, h);
 		else
-			put_run_minutes(r, "MaxTRESRunMinsPA", l->max_tres_run_mins_account, l->n_max_tres_run_mins_account, h);
+			put_run_minutes(r, "MaxTRESRunMinsPA", l->max_tres_run_mins_account,
+					l->n_max_tres_run_mins_account, h);
 		fprintf(r->cli->out, "%s", lines ? "" : "}");
 	}
 }

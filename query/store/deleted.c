@@ -7,7 +7,8 @@
 
 bool view__keeps_deleted(uint8_t kind)
 {
-	return kind == SCH_ROW_ACCOUNT || kind == SCH_ROW_USER || kind == SCH_ROW_ASSOC || kind == SCH_ROW_QOS;
+	return kind == SCH_ROW_ACCOUNT || kind == SCH_ROW_USER || kind == SCH_ROW_ASSOC ||
+	       kind == SCH_ROW_QOS;
 }
 
 static uint64_t level_after(const struct view_entry *entry)
@@ -42,7 +43,8 @@ int view__deleted(struct view_batch *b, const struct view_entry *entry, struct m
 	for (size_t i = 0; entry->header.data && i < entry->row_count && !code; i++) {
 		const struct view_row *row = &entry->rows[i];
 
-		if (row->gone && view__keeps_deleted(row->key.kind) && level_after(entry) >= SCH_LEVEL_ACCOUNTING)
+		if (row->gone && view__keeps_deleted(row->key.kind) &&
+		    level_after(entry) >= SCH_LEVEL_ACCOUNTING)
 			code = keep_row(b, &row->key, entry->pos, err);
 	}
 	return code;

@@ -112,7 +112,8 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 	if (reuses_id) {
 		uint8_t reuse[REUSE_KEY_BYTES];
 		view__moment_reuse_key(reuse, entry->pos, (uint32_t)(row - entry->rows));
-		view__batch_index(b, (struct mu_view){reuse, sizeof reuse}, &(struct mu_view){row->key.bytes, 4});
+		view__batch_index(b, (struct mu_view){reuse, sizeof reuse},
+				  &(struct mu_view){row->key.bytes, 4});
 	}
 	job_face(row->row, &is);
 	if (found)

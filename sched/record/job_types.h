@@ -152,7 +152,8 @@ struct sch_job {
 	bool depend_any : 1;  /* one dependency is enough */
 	bool plan_claim : 1;  /* jobs give way to its plan: nobody may push it */
 	bool special_exit : 1;
-	bool outlives_tasks : 1; /* counted in tomb_tasks, but not among the tombs until its array's other records go */
+	bool
+	    outlives_tasks : 1; /* counted in tomb_tasks, but not among the tombs until its array's other records go */
 	bool priority_fixed : 1, tallied : 1; /* tallied: what it holds is counted */
 	uint32_t errands;		      /* errand.h */
 	struct sch_spec *spec;

@@ -27,7 +27,8 @@ static uint32_t last_id(const struct sch_state *st)
 static bool may_wrap(const struct sch_state *st)
 {
 	return sch__since(st, SCH_LEVEL_ID_WRAP) && last_id(st) < 1U << SCH_CYCLE_ID_BITS &&
-	       st->cluster->next_job_id <= 1U << SCH_CYCLE_ID_BITS && st->cluster->next_run_base < RUN_BASE_MAX;
+	       st->cluster->next_job_id <= 1U << SCH_CYCLE_ID_BITS &&
+	       st->cluster->next_run_base < RUN_BASE_MAX;
 }
 
 /* Costs one look-up for each ID that is skipped. */
@@ -55,10 +56,11 @@ int sch__job_ids_check(const struct sch_state *st, uint32_t count, struct mu_err
 		return 0;
 	if (!may_wrap(st))
 		return mu_fail(err, MU_ELIMIT, "All job ids up to MaxJobId are used; raise it");
-	return mu_fail(err, MU_ELIMIT,
-		       "Too few job IDs from %u to %u are free; an ID is reused MinJobAge after its job has ended. "
-		       "Try again later, or raise MaxJobId",
-		       first_id(st), last_id(st));
+	return mu_fail(
+	    err, MU_ELIMIT,
+	    "Too few job IDs from %u to %u are free; an ID is reused MinJobAge after its job has ended. "
+	    "Try again later, or raise MaxJobId",
+	    first_id(st), last_id(st));
 }
 
 /* A lower bound: an array's ID may count twice, and jobs outside the range count too. */
@@ -145,7 +147,8 @@ uint32_t sch__next_attempt(const struct sch_job *j)
 
 bool sch_job_id_is_past(const struct sch_state *st, uint32_t id)
 {
-	int64_t range = (int64_t)last_id(st) - first_id(st) + 1, behind = (int64_t)st->cluster->next_job_id - id;
+	int64_t range = (int64_t)last_id(st) - first_id(st) + 1,
+		behind = (int64_t)st->cluster->next_job_id - id;
 
 	if (!may_wrap(st) || id < first_id(st) || id > last_id(st))
 		return behind > 0;

@@ -15,6 +15,6 @@ uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, c
 uint64_t sch__queue_key_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part);
 uint64_t sch__cursor_key(const struct sch_state *st);
 void sch__queues_rebuild(struct sch_state *st); /* after the keys have changed */
-void sch__order_again(struct sch_state *st); /* after QOS, the configuration or the level changed */
+void sch__order_again(struct sch_state *st);	/* after QOS, the configuration or the level changed */
 
 #endif

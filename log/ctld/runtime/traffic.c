@@ -30,7 +30,7 @@ static struct {
 	pthread_mutex_t lock;
 	struct mu_rate_limit limit;
 	struct mu_map buckets, by_user, by_type;
-	int64_t since_usec; /* monotonic: the last reset, or else the first request */
+	int64_t since_usec;	/* monotonic: the last reset, or else the first request */
 	struct bucket overflow; /* shared by the users beyond rl_table_size */
 } traffic = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
