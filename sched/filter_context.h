@@ -18,8 +18,8 @@ void sch_filter_context(const struct sch_state *st, const Mu__Author *author, co
 /* Appends the host list of the partition NAME, if there is one. */
 void sch_filter_partition_nodes(const struct sch_state *st, const char *name, struct mu_buf *out);
 /* Appends the QOS that USER may use with ACCOUNT, by name and with commas. ACCOUNT and PARTITION may be NULL. */
-void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const char *account, const char *partition,
-			  struct mu_buf *out);
+void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const char *account,
+			  const char *partition, struct mu_buf *out);
 /* Returns false if there is no such QOS. */
 bool sch_filter_qos_priority(const struct sch_state *st, const char *name, uint32_t *ret);
 /* Whether the request with ID has been answered. */

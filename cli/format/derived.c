@@ -91,7 +91,8 @@ void cli_job_derive_memory(Mu__JobRow *job, const struct mu_map *smallest)
 }
 
 /* The node's shards or MPS units on one GPU, and how many of them ALLOC has. */
-static Mu__GpuShare share_on_gpu(const Mu__AllocNode *alloc, const Mu__NodeRow *node, const char *name, uint32_t gpu)
+static Mu__GpuShare share_on_gpu(const Mu__AllocNode *alloc, const Mu__NodeRow *node, const char *name,
+				 uint32_t gpu)
 {
 	Mu__GpuShare sum = MU__GPU_SHARE__INIT;
 
@@ -100,7 +101,8 @@ static Mu__GpuShare share_on_gpu(const Mu__AllocNode *alloc, const Mu__NodeRow *
 		if (strcmp(node->gres[i]->name, name) == 0 && gpu < node->gres[i]->n_gpu_shares)
 			sum.total += node->gres[i]->gpu_shares[gpu];
 	for (size_t i = 0; i < alloc->n_gres; i++)
-		for (size_t k = 0; strcmp(alloc->gres[i]->name, name) == 0 && k < alloc->gres[i]->n_share; k++)
+		for (size_t k = 0; strcmp(alloc->gres[i]->name, name) == 0 && k < alloc->gres[i]->n_share;
+		     k++)
 			if (alloc->gres[i]->share[k]->gpu == gpu)
 				sum.count += alloc->gres[i]->share[k]->count;
 	return sum;

@@ -179,7 +179,8 @@ void cli_node_gres_used(const Mu__NodeRow *n, struct mu_buf *out)
 		/* Slurm lists indexes only for devices that have a type, are shared or are bound to cores. */
 		bool indexes = kind.has_devices && (typed || shared || mu_bits_count(&kind.cores));
 
-		put_name(kind.name, typed || !(indexes || is_shares(n->gres[i])) ? kind.type : "(null)", from, out);
+		put_name(kind.name, typed || !(indexes || is_shares(n->gres[i])) ? kind.type : "(null)", from,
+			 out);
 		mu_buf_printf(out, ":%" PRIu64, kind.used);
 		if (indexes)
 			put_bits("IDX", &kind.used_index, out);

@@ -19,7 +19,8 @@ static int ask_agent(struct cli *c, const char *node, struct mu_map *steps, stru
 			       (struct mu_view){(const uint8_t *)"", 0}, &reply, err);
 
 	if (rc == MU_EJOBID)
-		return mu_fail(err, MU_EVERSION, "the agent of %s is too old to list its jobs; restart it", node);
+		return mu_fail(err, MU_EVERSION, "the agent of %s is too old to list its jobs; restart it",
+			       node);
 	for (size_t i = 0; !rc && i < reply->n_step; i++) {
 		Mu__StepRow *step = reply->step[i]->step;
 
@@ -41,7 +42,8 @@ static int ask_agents(struct cli *c, const char *only, struct mu_map *steps, str
 	const char *pattern = mu_arena_printf(&c->arena, "%s%s.sock", prefix, only ? only : "*");
 
 	if (glob(pattern, 0, NULL, &found))
-		return mu_fail(err, MU_ENOENT, "no agent listens at %s; run this on a node whose agent is up", pattern);
+		return mu_fail(err, MU_ENOENT, "no agent listens at %s; run this on a node whose agent is up",
+			       pattern);
 	for (size_t i = 0; !rc && i < found.gl_pathc; i++) {
 		char *node = strrchr(found.gl_pathv[i], '/') + strlen("/agent.");
 

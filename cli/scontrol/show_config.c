@@ -343,7 +343,8 @@ static void collect(struct listing *l)
 static const char *value_as_text(const struct setting *s)
 {
 	for (int i = 0; i < MU_CONF_KEYS; i++)
-		if (mu_conf_keys[i].kind == CONF_YESNO && !strcmp(mu_conf_keys[i].name, s->key) && strcmp(s->value, UNSET) != 0)
+		if (mu_conf_keys[i].kind == CONF_YESNO && !strcmp(mu_conf_keys[i].name, s->key) &&
+		    strcmp(s->value, UNSET) != 0)
 			return strcasecmp(s->value, "yes") ? "no" : "yes";
 	return !strcmp(s->value, UNSET) && !strcmp(s->key, "PriorityFlags") ? "" : s->value;
 }

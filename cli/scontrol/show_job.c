@@ -62,8 +62,10 @@ static void put_nodes(struct record *r, const char *label, Mu__AllocNode *const 
 static void show_job(const struct scontrol *s, const Mu__JobRow *job, const char *tracked_tres)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
-	const struct cli_cell cell = {
-	    .job = job, .cluster = s->cli->conf.cluster, .now_usec = s->cli->now_usec, .tracked_tres = tracked_tres};
+	const struct cli_cell cell = {.job = job,
+				      .cluster = s->cli->conf.cluster,
+				      .now_usec = s->cli->now_usec,
+				      .tracked_tres = tracked_tres};
 	unsigned applies = (s->details ? DETAILS : 0) | (cli_job_spec(job)->batch ? BATCH : 0) | EACH_NODE;
 	struct record r = {.oneline = s->oneline};
 

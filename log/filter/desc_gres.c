@@ -127,7 +127,8 @@ static void set_per_task(Mu__JobSpec *spec, struct gres_list list)
 			continue;
 		}
 		spec->has_cpus_per_task = true;
-		spec->cpus_per_task = list.item[i]->count < UINT32_MAX ? (uint32_t)list.item[i]->count : UINT32_MAX;
+		spec->cpus_per_task =
+		    list.item[i]->count < UINT32_MAX ? (uint32_t)list.item[i]->count : UINT32_MAX;
 	}
 }
 

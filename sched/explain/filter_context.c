@@ -53,10 +53,11 @@ void sch_filter_partition_nodes(const struct sch_state *st, const char *name, st
 		mu_hostlist_fold((const char *const *)part->row->conf->node, part->row->conf->n_node, out);
 }
 
-void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const char *account, const char *partition,
-			  struct mu_buf *out)
+void sch_filter_assoc_qos(const struct sch_state *st, const char *user, const char *account,
+			  const char *partition, struct mu_buf *out)
 {
-	const struct sch_assoc *a = account ? sch__qos_list_owner(st, sch__assoc_for(st, account, user, partition)) : NULL;
+	const struct sch_assoc *a =
+	    account ? sch__qos_list_owner(st, sch__assoc_for(st, account, user, partition)) : NULL;
 	const uint8_t *key = NULL;
 	size_t len = 0, from = out->len;
 

@@ -122,7 +122,7 @@ def test_container(t):
     job = c.sbatch("-n1", "-o", "batch", "--container=" + path, "--container-id=mine", c.script("#!/bin/sh\necho $0 $1 $(uname -n) $SLURM_CONTAINER; exit 9\n"),
                    "word", user=USER)
     shown = c.run("scontrol", "show", "job", job).ok().out
-    check("Container=%s\n" % path in shown and "ContainerID=mine" in shown, "the job is shown as %r", shown)
+    check("Container=%s ContainerID=mine\n" % path in shown, "the job is shown as %r", shown)
     equal(settle(c, job)[0], "FAILED", "the batch job")
     equal(c.read("batch").split(), ["/dev/slurm/slurm_script", "word", "n1", path], "what its script said")
     equal(set(c.run("sacct", "-nP", "-j", job, "-o", "Container,ExitCode").ok().out.split()), {path + "|9:0"}, "job and batch step in the accounts")

@@ -1,7 +1,7 @@
 """scontrol update: fields of jobs, nodes and partitions, and what is refused."""
 import re
 
-from harness import USER, check, equal, test
+from harness import USER, check, equal, test, wait_until
 
 
 def shown(c, *words):
@@ -188,3 +188,37 @@ def test_shrink(t):
         check(piece in text, "%r is not in %s", piece, text)
     rows = c.run("sacct", "-D", "-X", "-n", "-P", "-j", job, "-o", "State,NNodes,NodeList").ok().out.split()
     equal(sorted(rows), ["COMPLETED|2|n[1,3]", "RESIZING|3|n[1-3]"], "the records of the job")
+
+
+@test(prolog=False)
+def test_updated_hardware_outlasts_restarts(t):
+    c = t.cluster(controllers=1, nodes=2)
+    c.run("scontrol", "update", "NodeName=ALL", "Features=a,b").ok()
+    configured = shown(c, "node", "n1")["Gres"]
+    c.run("scontrol", "update", "NodeName=n1", "ActiveFeatures=a", "Gres=gpu:0").ok()
+    for name in ("c1", "n1"):
+        c.stop(name)
+        c.start(name)
+    c.leader()
+    for option, node in (("-Ca", "n1"), ("-Cb", "n2"), ("--gres=gpu:1", "n2")):
+        equal(c.run("srun", option, "-w", node, "printenv", "SLURMD_NODENAME").ok().out, node + "\n", "the node for " + option)
+    for option in ("-Cb", "--gres=gpu:1"):
+        c.run("srun", option, "-w", "n1", "true").refused("Requested node configuration is not available")
+    c.wait_idle()
+    c.run("scontrol", "reconfigure").ok()
+    equal(shown(c, "node", "n1")["Gres"], configured, "the GRES after a reconfiguration")
+
+
+@test(prolog=False)
+def test_listjobs_without_controller(t):
+    c = t.cluster(controllers=1, nodes=1)
+    job = c.sbatch("-o", "/dev/null", "--wrap", "sleep 600")
+    wait_until("the batch step", 30, lambda: "batch" in c.run("scontrol", "liststeps").ok().out)
+    c.stop("c1")
+    equal(c.run("scontrol", "listjobs").ok().out.split(), ["JOBID", str(job)], "the local jobs")
+    c.start("c1")
+    c.stop("n1")
+    c.run("scontrol", "listjobs").refused("agent")
+    c.start("n1")
+    c.run("scancel", job).ok()
+    c.wait_ended(job)
