@@ -133,6 +133,8 @@ enum sch_level {
 	SCH_LEVEL_TASK_LAYOUT = 4,
 	/* An array is mailed about as a whole; site programs and power states follow Slurm 24.11. */
 	SCH_LEVEL_SITE_PROGRAMS = 4,
+	/* Runs record their faults and steps their first failed task; --requeue=expedite acts. */
+	SCH_LEVEL_RESUME = 4,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600 };

@@ -44,6 +44,7 @@ struct pick_job {
 	uint32_t run_base;
 	uint64_t submit_pos, end_pos;
 	bool special_exit;
+	bool expediting;
 	uint32_t errands; /* proto/value/errand.h */
 };
 void pick_job(struct mu_view row, struct pick_job *ret);

@@ -3,6 +3,7 @@
 #define SCHED_RECORD_JOB_TYPES_H
 
 #include "proto/base/bits.h"
+#include "proto/schema/rows.pb-c.h"
 #include "sched/bounds.h"
 #include "sched/record/record_types.h"
 
@@ -99,7 +100,17 @@ struct sch_interrupted {
 	struct sch_str *partition, *reservation;
 };
 
+/* As in JobRow; see sched/state/recovery.h. */
+struct sch_recovery {
+	Mu__RunFault *fault;
+	Mu__ResumePhase phase;
+	int64_t keep_until_usec;
+	uint32_t expedited_requeues, hang_requeues;
+	struct sch_str *restart_cause;
+};
+
 struct sch_run {
+	struct sch_recovery recovery;
 	struct sch_interrupted interrupted;
 	bool finished_late;
 	uint32_t quick_requeues, requeue_cause; /* as in JobRow */

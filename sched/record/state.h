@@ -118,6 +118,7 @@ struct sch_state {
 	uint32_t block_shapes;	   /* of the shapes, those that want blocks to themselves */
 	bool has_switches;	   /* some topology is not flat */
 	struct mu_map exempts;	    /* be64 moment, be32 id: running jobs that may then be preempted */
+	struct mu_map keepers;	    /* be64 moment, be32 id: jobs that keep their nodes until then */
 	struct mu_map stopped;	    /* by id: jobs that stand still by preemption */
 	struct mu_map switch_waits; /* be64 moment, be32 id: waiting jobs that then take any switches */
 	uint32_t user_shapes;	    /* of the shapes, those that are user_only */

@@ -210,6 +210,7 @@ struct agent {
 	struct agent_shm *shm; /* one for each user whose leavings wait */
 	int64_t shm_boot_usec;
 	bool health_running, health_done;
+	bool health_passed, health_failed; /* some periodic check has exited with 0; with another code */
 	/* No job starts until the first health check has run and a registration has said so. */
 	enum { FIRST_CHECK_OVER, FIRST_CHECK_PENDING, FIRST_CHECK_ENDED, FIRST_CHECK_SENT } first_check;
 	bool register_early;	    /* OrderSet.register_early */
