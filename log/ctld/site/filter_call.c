@@ -88,6 +88,20 @@ void ctl_filter_pack_call(struct ctl *c, struct ctl_req *req, struct mu_view las
 	mu_pb_pack(&call.base, out);
 }
 
+static void pack_qos(const struct sch_state *st, const Mu__FilterQuestion *question, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	Mu__FilterAnswer answer = MU__FILTER_ANSWER__INIT;
+
+	if (question->priority_of)
+		answer.has_priority = sch_filter_qos_priority(st, question->priority_of, &answer.priority);
+	else
+		sch_filter_assoc_qos(st, question->user, question->account, question->partition, &list);
+	answer.has_blob = list.len > 0;
+	answer.blob = (ProtobufCBinaryData){list.len, list.data};
+	mu_pb_pack(&answer.base, out);
+}
+
 /* Encoded messages merge when they are joined, so each row is an answer of its own. */
 static int pack_row(void *out, const struct sch_key *key, const uint8_t *row, size_t len)
 {
@@ -137,6 +151,8 @@ bool ctl_filter_pack_answer(struct ctl *c, const struct ctl_req *req, const Mu__
 		(void)sch_rows(c->st, SCH_ROW_RESERVATION, pack_row, out);
 	else if (question->nodes_of)
 		pack_nodes(c, question->nodes_of, out);
+	else if (question->priority_of || question->user)
+		pack_qos(c->st, question, out);
 	else if (question->has_jobs_from)
 		pack_jobs(c, question->jobs_from, out);
 	if (question->blob.len != MU_HASH_BYTES)
