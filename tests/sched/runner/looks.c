@@ -43,6 +43,13 @@ static const char *devices(struct story *s, const Mu__AllocNode *a)
 	return text;
 }
 
+const char *story_errand(uint32_t errand)
+{
+	static const char *const words[] = {"none", "ready", "prolog", "epilog", "depend", "mail", "boot",
+					    "node-fail", "node-requeue", "array-begin", "array-end", "array-requeue"};
+	return errand < sizeof(words) / sizeof(words[0]) ? words[errand] : "unknown";
+}
+
 /* What a node is still to do for it, "prolog@n1"; being ready is no one node's. */
 static const char *errands(struct story *s, const Mu__JobRow *j)
 {

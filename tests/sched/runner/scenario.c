@@ -675,13 +675,6 @@ static bool act_end(struct story *s, char **word)
 	return ok;
 }
 
-const char *story_errand(uint32_t errand)
-{
-	static const char *const words[] = {"none", "ready", "prolog", "epilog", "depend", "mail", "boot",
-					    "node-fail", "node-requeue", "array-begin", "array-end", "array-requeue"};
-	return errand < sizeof(words) / sizeof(words[0]) ? words[errand] : "unknown";
-}
-
 static bool act_errand(struct story *s, char **word)
 {
 	uint32_t job = story_job(s, word[0]), errand = 1;
