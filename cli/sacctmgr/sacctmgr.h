@@ -254,6 +254,9 @@ typedef void (*mgr_line_fn)(void *arg, const struct cli_mgr_cell *cell);
  * the call. 0, MU_EINVAL for a time that is none, or why nobody answered. */
 int mgr_past(struct mgr *m, enum mgr_entity e, mgr_line_fn put, void *arg, struct mu_err *err);
 
+/* The controller's counts of requests; NULL after reporting a failure. */
+const Mu__DiagReply *mgr_ask_stats(struct mgr *m);
+
 /* ---- exit codes ---- */
 int mgr_show_config(struct mgr *m);
 int mgr_show_stats(struct mgr *m);

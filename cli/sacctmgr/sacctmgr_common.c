@@ -300,6 +300,14 @@ static void note_catalog(struct mgr *m, const struct rows *rows)
 	qsort(m->cluster, m->clusters, sizeof *m->cluster, by_cluster_name);
 }
 
+static bool wants_deleted(const struct mgr *m)
+{
+	for (size_t i = 0; i < m->words; i++)
+		if (m->word[i].field == F_WITH_DELETED)
+			return true;
+	return false;
+}
+
 static int query_deleted(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor *type,
 			 struct rows *ret, struct mu_err *err)
 {
@@ -395,9 +403,9 @@ int mgr_load(struct mgr *m, struct mu_err *err)
 	for (size_t i = 0; i < assocs.count; i++)
 		mgr_note_assoc(m, m->local, assocs.row[i]);
 	note_catalog(m, &catalog);
-	if (mgr_has(m, F_WITH_DELETED) && m->level >= SCH_LEVEL_ACCOUNTING)
+	if (wants_deleted(m) && m->level >= SCH_LEVEL_ACCOUNTING)
 		rc = load_deleted(m, err);
-	else if (mgr_has(m, F_WITH_DELETED))
+	else if (wants_deleted(m))
 		cli_warning(m->cli,
 			    "WithDeleted needs feature version %d: use --at TIME to see deleted records",
 			    SCH_LEVEL_ACCOUNTING);

@@ -13,7 +13,6 @@
 #include "cli/client/people.h"
 #include "cli/client/statistics.h"
 #include "cli/sacctmgr/sacctmgr.h"
-#include "cli/sacctmgr/sacctmgr_json.h"
 #include "proto/config/keys.h"
 #include "proto/schema/version.h"
 
@@ -109,11 +108,8 @@ static void put_time(struct mgr *m, const char *label, int64_t usec)
 	fprintf(m->cli->out, "%-29s %s (%" PRId64 ")\n", label, date, usec / 1000000);
 }
 
-/* What the controller that answers counts of requests; there are no rollups to speak of. */
-int mgr_show_stats(struct mgr *m)
+const Mu__DiagReply *mgr_ask_stats(struct mgr *m)
 {
-	static const char *const shown[] = {"muster_requests_total", "muster_queries_total",
-					    "muster_submits_total", "muster_refused_total"};
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__DiagAsk ask = MU__DIAG_ASK__INIT;
 	Mu__Reply *reply;
@@ -123,27 +119,37 @@ int mgr_show_stats(struct mgr *m)
 	request.diag = &ask;
 	if (cli_ask_done(m->cli, &request, &reply, &err) || reply->answer_case != MU__REPLY__ANSWER_DIAG) {
 		cli_error(m->cli, "%s", err.code ? err.text : "Unexpected reply type from the controller");
-		return 1;
+		return NULL;
 	}
-	if (cli_model_wanted(m->args))
-		return mgr_json_stats(m, reply->diag);
+	return reply->diag;
+}
+
+/* What the controller that answers counts of requests; there are no rollups to speak of. */
+int mgr_show_stats(struct mgr *m)
+{
+	static const char *const shown[] = {"muster_requests_total", "muster_queries_total",
+					    "muster_submits_total", "muster_refused_total"};
+	const Mu__DiagReply *diag = mgr_ask_stats(m);
+
+	if (!diag)
+		return 1;
 	fprintf(m->cli->out, "*******************************************************************\n");
 	put_time(m, "sacctmgr show stats output at", cli_now_usec());
-	for (size_t i = 0; i < reply->diag->n_metric; i++)
-		if (reply->diag->metric[i]->labels && strcmp(reply->diag->metric[i]->labels, "requests_since_usec") == 0)
-			put_time(m, "Data since", (int64_t)reply->diag->metric[i]->value);
+	for (size_t i = 0; i < diag->n_metric; i++)
+		if (diag->metric[i]->labels && strcmp(diag->metric[i]->labels, "requests_since_usec") == 0)
+			put_time(m, "Data since", (int64_t)diag->metric[i]->value);
 	fprintf(m->cli->out, "All statistics are in microseconds\n"
 	       "*******************************************************************\n"
 	       "\nInternal DBD rollup: not applicable\n"
 	       "\nTotals of the controller that answers, since its start\n");
-	for (size_t i = 0; i < reply->diag->n_metric; i++) {
-		const Mu__Metric *x = reply->diag->metric[i];
+	for (size_t i = 0; i < diag->n_metric; i++) {
+		const Mu__Metric *x = diag->metric[i];
 		for (size_t k = 0; k < sizeof shown / sizeof *shown; k++)
 			if (strcmp(x->name, shown[k]) == 0)
 				fprintf(m->cli->out, "\t%-32s %-24s count:%.0f\n", x->name, x->labels ? x->labels : "",
 				       x->value);
 	}
-	put_calls(m, "message type", reply->diag->by_type, reply->diag->n_by_type);
-	put_calls(m, "user", reply->diag->by_user, reply->diag->n_by_user);
+	put_calls(m, "message type", diag->by_type, diag->n_by_type);
+	put_calls(m, "user", diag->by_user, diag->n_by_user);
 	return 0;
 }

@@ -13,6 +13,7 @@
 #include "cli/sacctmgr/limits.h"
 #include "cli/sacctmgr/resource.h"
 #include "cli/sacctmgr/sacctmgr.h"
+#include "cli/sacctmgr/sacctmgr_json.h"
 #include "cli/sacctmgr/select.h"
 #include "proto/config/keys.h"
 #include "proto/value/hostlist.h"
@@ -485,6 +486,11 @@ int mgr_list(struct mgr *m, enum mgr_entity e)
 	e = e == MGR_COORDINATOR ? MGR_USER : e;
 	if (!cli_model_wanted(m->args))
 		return list(m, e);
+	if (e == MGR_STATS) {
+		const Mu__DiagReply *diag = mgr_ask_stats(m);
+
+		return diag ? mgr_json_stats(m, diag) : 1;
+	}
 	if (!lines[e])
 		return mgr_list_json(m, e);
 	m->model = cli_model_list(m->cli, lines[e]);

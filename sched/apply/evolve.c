@@ -15,6 +15,7 @@
 #include "sched/state/digest.h"
 #include "sched/record/merge.h"
 #include "sched/state/plan.h"
+#include "sched/state/precedence.h"
 
 struct event_kind {
 	uint32_t tag, level;
@@ -85,7 +86,10 @@ static void fold(struct sch_ev *ev, const struct event_kind *kind, struct sch_ve
 		ret->code = sch__token_match(first, ev->event, ev->arena, &ev->err);
 		ret->repeated = !ret->code;
 	} else if (!ret->code) {
+		uint32_t id_cycle = ev->st->cluster->id_cycle;
 		ret->code = kind->fold(ev);
+		if (ev->st->cluster->id_cycle != id_cycle)
+			sch__queues_rebuild(ev->st);
 	}
 	sch__triggers_watch(ev, !ret->code);
 	ret->job = ev->job;

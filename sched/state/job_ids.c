@@ -2,7 +2,6 @@
 #include "sched/state/job_ids.h"
 
 #include <assert.h>
-#include <sys/param.h>
 
 #include "sched/state/precedence.h"
 
@@ -12,9 +11,14 @@ enum {
 	RUN_BASE_MAX = 250000000 /* the keys of job records have 28 bits for the run */
 };
 
+static uint32_t larger(uint32_t a, uint32_t b)
+{
+	return a > b ? a : b;
+}
+
 static uint32_t first_id(const struct sch_state *st)
 {
-	return MAX(sch__conf(st)->first_job_id, 1);
+	return larger(sch__conf(st)->first_job_id, 1);
 }
 
 static uint32_t last_id(const struct sch_state *st)
@@ -77,8 +81,8 @@ uint32_t sch__job_ids_left(const struct sch_state *st)
 		return (uint32_t)free_in_range(st);
 	if (may_wrap(st) || st->cluster->id_cycle)
 		return sch__job_ids_find(st, 1) != 0;
-	if (st->accounts.ranked)
-		last = MIN(last, (1U << SCH_RANKED_ID_BITS) - 2);
+	if (st->accounts.ranked && last > (1U << SCH_RANKED_ID_BITS) - 2)
+		last = (1U << SCH_RANKED_ID_BITS) - 2;
 	return next > last ? 0 : last - next + 1;
 }
 
@@ -88,8 +92,7 @@ static void begin_cycle(struct sch_state *st)
 
 	SCH_SET(c, id_cycle, c->id_cycle + 1);
 	SCH_SET(c, id_offset, c->id_offset + (c->next_job_id - first_id(st)));
-	SCH_SET(c, run_base, MAX(c->next_run_base, FIRST_RUN_BASE));
-	sch__queues_rebuild(st);
+	SCH_SET(c, run_base, larger(c->next_run_base, FIRST_RUN_BASE));
 }
 
 uint32_t sch__job_ids_seek(struct sch_state *st, uint32_t count)
@@ -129,20 +132,20 @@ void sch__job_id_release(struct sch_state *st, const struct sch_job *j)
 {
 	Mu__ClusterRow *c = st->cluster;
 	uint32_t resizes = j->run ? j->run->resizes : 0;
-	uint32_t above = j->run_base + MAX(j->restarts, resizes) + 1;
+	uint32_t above = j->run_base + larger(j->restarts, resizes) + 1;
 
 	wake_arrays(st);
 	if (!c->id_cycle)
 		return;
-	above = MAX(above, j->attempt);
-	SCH_SET(c, next_run_base, MAX(c->next_run_base, above));
+	above = larger(above, j->attempt);
+	SCH_SET(c, next_run_base, larger(c->next_run_base, above));
 	if (j->id >= c->next_job_id)
-		SCH_SET(c, run_base, MAX(c->run_base, above));
+		SCH_SET(c, run_base, larger(c->run_base, above));
 }
 
 uint32_t sch__next_attempt(const struct sch_job *j)
 {
-	return MAX(j->attempt, j->run_base) + 1;
+	return larger(j->attempt, j->run_base) + 1;
 }
 
 bool sch_job_id_is_past(const struct sch_state *st, uint32_t id)

@@ -5,7 +5,8 @@
  *
  * - A job's runs are numbered from its run_base on, which is above every number that earlier jobs with its ID used. So
  *   a job ID and an attempt name one run for ever: in orders, spools, step keys and job records.
- * - A job keeps the cycle of its submission, which orders it before the jobs of later cycles. */
+ * - A job keeps the cycle of its submission, which orders it before the jobs of later cycles. The queues are
+ *   rebuilt after an event that begins a cycle. */
 #ifndef SCHED_STATE_JOB_IDS_H
 #define SCHED_STATE_JOB_IDS_H
 

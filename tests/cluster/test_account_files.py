@@ -79,7 +79,8 @@ def test_account_administration(t):
 
     master, terminal = os.openpty()
     before = termios.tcgetattr(terminal)
-    with subprocess.Popen(["sacctmgr", "delete", "user", "ann"], env=local.environment(c.c), stdin=terminal, stdout=subprocess.DEVNULL) as asking:
+    with subprocess.Popen(["sacctmgr", "delete", "user", "ann"], env=local.environment(c.c), stdin=terminal,
+                          stdout=subprocess.DEVNULL) as asking:
         wait_until("sacctmgr reads single keys", 30, lambda: not termios.tcgetattr(terminal)[3] & termios.ICANON)
         os.write(master, b"y")
     equal((asking.returncode, show(c, "user", "ann")), (0, []), "the result of one key")

@@ -22,7 +22,8 @@ def test_job_ids_wrap(t):
     equal(c.sbatch("-J", "old-array", "-a", "1-3", "--wrap", "true"), 13, "the array's ID")
     wait_purged(c)
 
-    equal(c.sbatch("-J", "second", "-W", "-o", "second.out", "--wrap", "srun -J new-step printenv SLURM_JOB_ID", user=USER), 10, "the next ID")
+    equal(c.sbatch("-J", "second", "-W", "-o", "second.out", "--wrap", "srun -J new-step printenv SLURM_JOB_ID", user=USER),
+          10, "the next ID")
     equal(c.read(os.path.join(c.home, "second.out")), "10\n", "the output")
     equal(c.sbatch("-J", "cancelled-too", "-H", "--wrap", "true"), 12, "the ID after the one in use")
     c.run("scancel", 12).ok()
