@@ -574,7 +574,7 @@ unsigned cli_model_version(const char *text, size_t len)
 bool cli_model_has(unsigned version, enum cli_model_form form)
 {
 	static const unsigned ranges[][2] = {
-#define MODEL_FORM(name, first, last) {first, last},
+#define MODEL_FORM(first, last, name) {first, last},
 #include "cli/args/model_versions.def"
 	};
 

@@ -82,7 +82,7 @@ bool cli_model_wanted(const struct cli_args *args);
 
 enum { MODEL = 41 /* of a plain --json */, MODEL_FUTURE = 99 };
 enum cli_model_form {
-#define MODEL_FORM(name, first, last) FORM_##name,
+#define MODEL_FORM(first, last, name) FORM_##name,
 #include "cli/args/model_versions.def"
 };
 extern const unsigned cli_model_versions[]; /* newest first; the last is 0 */

@@ -322,7 +322,7 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 		json_number(j, "id", 0);
 	json_object_end(j);
 	json_text(j, "partition", job->partition);
-	json_text(j, "nodes", cli_job_nodes(job));
+	json_text(j, "nodes", job->start_usec ? cli_job_nodes(job) : "None assigned");
 	json_number(j, "allocation_nodes", job->node_count);
 	json_object(j, "required");
 	json_number(j, "CPUs", (int64_t)cli_job_requested_cpus(job));

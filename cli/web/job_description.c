@@ -317,16 +317,19 @@ static int add_minimum_cpus(struct web_request *r, const json_t *job, struct web
 		return 0;
 	if (!nodes) {
 		int64_t size = cpus_of_a_node(r, member(r, job, "partition"));
+		int64_t most = count_of(r, job, "maximum_nodes");
 
 		nodes = size ? howmany(cpus, size) : 1;
-		if (count_of(r, job, "maximum_nodes"))
-			nodes = MIN(nodes, count_of(r, job, "maximum_nodes"));
-		if (count_of(r, job, "tasks"))
-			nodes = MIN(nodes, tasks);
+		if (most && nodes > most)
+			nodes = most;
+		if (count_of(r, job, "tasks") && nodes > tasks)
+			nodes = tasks;
 		web_words_add(r, words, "--nodes=%lld", (long long)nodes);
 	}
-	if (howmany(cpus, nodes) > count_of(r, job, "minimum_cpus_per_node"))
-		web_words_add(r, words, "--mincpus=%lld", (long long)howmany(cpus, nodes));
+	int64_t share = nodes > 1 ? howmany(cpus, nodes) : cpus;
+
+	if (share > count_of(r, job, "minimum_cpus_per_node"))
+		web_words_add(r, words, "--mincpus=%lld", (long long)share);
 	return 0;
 }
 

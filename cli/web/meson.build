@@ -3,9 +3,10 @@ web_dir = get_option('prefix') / get_option('datadir') / 'muster' / 'web'
 web_schemas = custom_target('web_schemas', input: 'schemas.json', output: 'schemas.c', capture: true,
   command: [find_program('python3'), '-c',
     'import json, sys; print("const char web_schemas_json[] =", json.dumps(json.dumps(json.load(open(sys.argv[1])))), ";")', '@INPUT@'])
+web_schemas_dep = declare_dependency(link_with: static_library('web_schemas', web_schemas))
 # From a request's body to the reply; a fuzz target uses these too.
 web_body_sources = files('core/request.c', 'reply.c', 'command.c', 'body.c', 'job_description.c', 'submit.c', 'change_routes.c',
-  'openapi.c', 'account_words.c', 'account_records.c', 'account_changes.c', 'account_reads.c', 'account_routes.c') + [web_schemas]
+  'openapi.c', 'account_words.c', 'account_records.c', 'account_changes.c', 'account_reads.c', 'account_routes.c')
 web_exe = executable('muster-web', web_body_sources, files(
     'upstream.c', 'admission.c', 'read_routes.c', 'events.c', 'muster_routes.c',
     'views/common.c', 'views/job_json.c', 'views/chart.c', 'views/timeline.c', 'views/plan.c', 'views/queue.c', 'views/history.c',
@@ -13,7 +14,7 @@ web_exe = executable('muster-web', web_body_sources, files(
     'routes.c',
     'static_files.c', 'listener.c', 'deadline.c', 'server.c', 'main.c',
   ),
-  dependencies: [cli_shared_dep, req_client_dep, microhttpd_dep, jansson_dep, threads_dep], include_directories: root_inc,
+  dependencies: [web_schemas_dep, cli_shared_dep, req_client_dep, microhttpd_dep, jansson_dep, threads_dep], include_directories: root_inc,
   c_args: '-DMU_WEB_DIR="@0@"'.format(web_dir), link_args: '-Wl,--gc-sections',
   install: true, install_dir: get_option('sbindir'))
 install_subdir('page', install_dir: web_dir, strip_directory: true, exclude_files: ['types.d.ts'])

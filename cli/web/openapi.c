@@ -44,7 +44,7 @@ static json_t *shape_of_members(const struct web_member *members)
 static json_t *load_shapes(unsigned version)
 {
 	static const char *const forms[] = {
-#define MODEL_FORM(name, first, last) #name,
+#define MODEL_FORM(first, last, name) #name,
 #include "cli/args/model_versions.def"
 	};
 	MU_CLEANUP(web_json_release) json_t *all = json_loads(web_schemas_json, JSON_REJECT_DUPLICATES, NULL);

@@ -261,7 +261,7 @@ def test_requeued(t):
     check(rows[0].startswith("REQUEUED|n1|2") and rows[1] == "PENDING|None assigned|Unknown", "sacct of a requeued job: %s", rows)
     shown = c.run("scontrol", "show", "job", job).ok().out
     check(" NodeList=\n" in shown and " EndTime=Unknown " in shown, "scontrol of a requeued job: %s", shown)
-    check('"nodes": "",' in c.run("sacct", "-X", "--json", "-j", job).ok().out, "JSON of a requeued job has nodes")
+    check('"nodes": "None assigned",' in c.run("sacct", "-X", "--json", "-j", job).ok().out, "JSON of a requeued job has nodes")
     c.run("scancel", job).ok()
     wait_until("its end", 10, lambda: c.states(job)[job][0] == "CANCELLED")
     check(" NodeList=\n" in c.run("scontrol", "show", "job", job).ok().out, "a job that was cancelled while pending has nodes")

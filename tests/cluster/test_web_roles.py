@@ -112,8 +112,8 @@ def check_document(document):
           {(method, path) for method, route in CHANGES for path in in_all_versions(route)}, "routes that make changes")
     timeless = {path for method, path, operation in document.operations if method == "GET" and path.startswith("/slurm")
                 and "at" not in [parameter["name"] for parameter in operation["parameters"]]}
-    equal(timeless, {path for route in (SLURM + "ping", SLURMDB + "ping", SLURMDB + "diag", RECONFIGURE) for path in in_all_versions(route)},
-          "reads without ?at=")
+    equal(timeless, {path for route in (SLURM + "ping", SLURMDB + "ping", SLURMDB + "diag", RECONFIGURE)
+                     for path in in_all_versions(route)}, "reads without ?at=")
     planted = {"jobs": [{"job_id": "7", "no_such_member": 1}], "errors": []}
     found = " ".join(document.problems({"$ref": "#/components/schemas/jobs_reply"}, planted, True))
     check(all(word in found for word in ("job_id", "no_such_member", "warnings")), "planted faults were missed: %s", found)

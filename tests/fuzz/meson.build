@@ -5,7 +5,7 @@ fuzz_targets = {
   'step': [exec_dep],
   'config': [],
   'script': [cli_dep, declare_dependency(link_args: '-Wl,--wrap=cli_read_file')],
-  'rest': [cli_shared_dep, jansson_dep, declare_dependency(sources: web_body_sources, link_args: '-Wl,--wrap=client_exchange_bytes')],
+  'rest': [web_schemas_dep, cli_shared_dep, jansson_dep, declare_dependency(sources: web_body_sources, link_args: '-Wl,--wrap=client_exchange_bytes')],
 }
 fuzz_programs = []
 foreach name, deps : fuzz_targets
