@@ -89,7 +89,7 @@ def record_answers(c, finished):
 def corrected(text):
     """TEXT without the differences from Slurm's output that the release had."""
     for old, new in (("Partition_Limit", "UNLIMITED"), ("root||||", "root|||0.000000|"), ("normal,high", "high,normal"),
-                     ("Par Name", "ParentName"), ("|Unknown|", "|None|")):
+                     ("Par Name", "ParentName"), ("|Unknown|", "|None|"), (" Watts=n/a", "")):
         text = text.replace(old, new)
     return text
 

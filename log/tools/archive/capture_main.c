@@ -92,15 +92,17 @@ static int places(struct view *v, uint32_t job, uint64_t *ret_start, uint64_t *r
 	int code = view_load_state(v, &st, err);
 	const Mu__JobRow *j = code ? NULL : sch_job(st, job);
 
-	if (!code && !j) {
-		mu_put_be64(mu_buf_grow(&cursor, 8), (uint64_t)job << 32);
+	/* The first record of the latest job that has had the ID. */
+	mu_put_be64(mu_buf_grow(&cursor, 8), (uint64_t)job << 32);
+	for (more = !j; more && !code; mu_buf_reset(&page)) {
 		code = view_hist_read(v, &cursor, 1, &page, &more, err);
-		if (!code && page.len > RECORD_HEAD + HIST_HEAD && mu_get_be32(page.data) == job) {
-			const Mu__HistRow *h = (Mu__HistRow *)mu_pb_unpack(
-			    &mu__hist_row__descriptor, page.data + RECORD_HEAD + HIST_HEAD,
-			    mu_get_be32(page.data + 8) - HIST_HEAD, &arena);
-			j = h ? h->job : NULL;
-		}
+		if (code || page.len <= RECORD_HEAD + HIST_HEAD || mu_get_be32(page.data) != job)
+			break;
+		size_t len = mu_get_be32(page.data + 8) - HIST_HEAD;
+		const Mu__HistRow *h = (Mu__HistRow *)mu_pb_unpack(
+		    &mu__hist_row__descriptor, mu_arena_dup(&arena, page.data + RECORD_HEAD + HIST_HEAD, len), len, &arena);
+		if (h && h->job && (!j || h->job->id_pos > j->id_pos))
+			j = h->job;
 	}
 	if (!code && !j)
 		code = mu_fail(err, MU_EJOBID, "job %u not found in the recorded history", job);
