@@ -55,6 +55,7 @@ struct sch_group {
 	uint32_t count, *order;
 	struct step *step;
 	size_t begun;
+	bool apart;	   /* no two components may share a node */
 	int64_t wait_usec; /* until those are out that give way to it */
 };
 
@@ -123,6 +124,8 @@ static uint32_t choose_now(struct sch_group *g, struct part *m, bool by_plan)
 	until += g->wait_usec;
 	mu_bits_copy(&nodes, &m->a->nodes);
 	mu_bits_and(&nodes, &p->avail);
+	for (const struct step *s = g->apart ? g->step : NULL; s; s = s->before)
+		mu_bits_clear(&nodes, s->node->rank);
 	p->steps += nodes.words / 16;
 	if (p->st->resvs.count)
 		sch__resv_mask(p->st, m->in, now, end + g->wait_usec, &nodes);
@@ -244,6 +247,16 @@ static bool lay_all(struct sch_group *g, bool by_plan, uint32_t *why)
 	if (!ok)
 		take_off(g);
 	return ok;
+}
+
+/* Programs that listen on fixed ports expect each component to have its own nodes. */
+static bool place_apart(struct sch_group *g)
+{
+	uint32_t why = REASON_None;
+	g->apart = sch__since(g->p->st, SCH_LEVEL_TASK_LAYOUT);
+	bool placed = g->apart && lay_all(g, false, &why);
+	g->apart = false;
+	return placed;
 }
 
 /* ---- starting ---- */
@@ -638,7 +651,7 @@ bool sch__pass_together(struct sch_pass *p, struct sch_lane *l, struct sch_job *
 	put_in_order(&g);
 	sch__pass_line(p);
 	bool planned = sch__pass_plan_of(p, j) != 0;
-	if (lay_all(&g, false, &why) || (planned && lay_all(&g, true, &why))) {
+	if (place_apart(&g) || lay_all(&g, false, &why) || (planned && lay_all(&g, true, &why))) {
 		start(&g);
 		return true;
 	}

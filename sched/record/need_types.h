@@ -29,6 +29,7 @@ struct sch_need { /* a shape in one partition */
 	bool careful;			    /* company matters: see sch__fit_in */
 	bool exact;			    /* SCH_LEVEL_PLACES holds */
 	bool refined;			    /* SCH_LEVEL_ALLOCATIONS holds */
+	bool balanced;			    /* SCH_LEVEL_TASK_LAYOUT holds */
 	bool cyclic;			    /* its tasks get CPUs of one socket after another */
 	uint32_t socket_gpus;		    /* for each socket that it uses; 0: NODE_GPUS is all */
 	uint32_t tasks_per_gpu;		    /* on each node; 0: any */

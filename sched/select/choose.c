@@ -27,6 +27,7 @@ struct search {
 	struct sch_pick *pick;
 	uint32_t count, fixed; /* fixed: the first ones that cannot be given up */
 	uint32_t passed;       /* nodes that were told by their CPUs alone */
+	uint32_t most_gpus;    /* of one pick, once the GPUs are divided */
 	uint64_t tasks, gpus;
 };
 
@@ -536,11 +537,13 @@ static bool deal_gpus(struct search *c)
 	return !gpus;
 }
 
-/* The tasks for which the node gives CPUs in any case, because of --mincpus or its GPUs. */
+/* The tasks for which the node gives CPUs in any case, because of --mincpus, its GPUs or the threads of a core. */
 static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pick *p)
 {
 	uint64_t cpus = (uint64_t)(need->node_gpus ? need->node_gpus : p->gpus) * need->cpus_per_gpu;
 	cpus = cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
+	if (need->balanced && !need->tasks_per_core && !need->cpus_per_gpu && cpus < sch__core_cpus(need, p->node))
+		cpus = sch__core_cpus(need, p->node);
 	if (!need->refined || need->shape->overcommit || cpus <= need->shape->cpus_per_task)
 		return 1;
 	cpus /= need->shape->cpus_per_task;
@@ -629,12 +632,104 @@ static void keep_within_node_limit(struct search *c)
 	}
 }
 
+/* The tasks for each GPU of --gpus, if that is a whole number; else 0. */
+static uint32_t tasks_per_job_gpu(const struct search *c)
+{
+	return c->goal.gpus && !c->goal.each && c->goal.tasks % c->goal.gpus == 0 ? c->goal.tasks / c->goal.gpus : 0;
+}
+
+/* No more GPUs than the node has CPUs for their tasks. */
+static struct sch_pick bound_gpus_by_cpus(const struct search *c, struct sch_pick p)
+{
+	uint64_t cpus = c->need->by_core ? p.idle / p.node->tpc * sch__core_cpus(c->need, p.node) : p.idle;
+	p.gpus = fitting(p.gpus, cpus, (uint64_t)tasks_per_job_gpu(c) * c->need->shape->cpus_per_task);
+	return p;
+}
+
+static struct sch_pick bound_tasks_by_gpus(const struct search *c, struct sch_pick p)
+{
+	uint32_t ratio = tasks_per_job_gpu(c);
+	/* If tasks share GPUs anyway, Slurm gives each node the bound of the one with most GPUs. */
+	p.tasks = fitting(p.tasks, (uint64_t)ratio * (ratio == 1 ? p.gpus : c->most_gpus), 1);
+	return p;
+}
+
+/* No more tasks than the cores near the node's GPUs hold. */
+static struct sch_pick bound_tasks_by_affinity(const struct search *c, struct sch_pick p)
+{
+	struct sch_need near = *c->need;
+	near.near = true;
+	p.tasks = least(p.tasks, sch__fit_in(&near, c->o, p.node).tasks);
+	return p;
+}
+
+/* Applies BOUND to every pick, unless the nodes would no longer hold the job. */
+static void prefer_bound(struct search *c, struct sch_pick (*bound)(const struct search *, struct sch_pick))
+{
+	uint64_t tasks = 0, gpus = 0;
+	for (uint32_t i = 0; i < c->count; i++) {
+		struct sch_pick p = bound(c, c->pick[i]);
+		if (!p.tasks || (c->goal.gpus && !p.gpus))
+			return;
+		tasks += p.tasks;
+		gpus += p.gpus;
+	}
+	for (uint32_t i = 0; i < c->count && tasks >= c->goal.tasks && gpus >= c->goal.gpus; i++)
+		c->pick[i] = bound(c, c->pick[i]);
+}
+
+static void keep_tasks_with_gpus(struct search *c)
+{
+	const struct sch_shape *s = c->need->shape;
+	if (tasks_per_job_gpu(c)) {
+		prefer_bound(c, bound_gpus_by_cpus);
+		deal_gpus(c);
+		for (uint32_t i = 0; i < c->count; i++)
+			c->most_gpus = c->pick[i].gpus > c->most_gpus ? c->pick[i].gpus : c->most_gpus;
+		prefer_bound(c, bound_tasks_by_gpus);
+	} else if (c->need->node_gpus && !s->tasks_per_node && !s->anywhere && c->goal.tasks > c->count) {
+		prefer_bound(c, bound_tasks_by_affinity);
+	}
+}
+
+/* Bounds each node by the job's remaining CPUs, less one core for each later node. Tasks of several cores can leave
+ * some slack, which an even division takes from the fullest nodes. */
+static void leave_cores_for_later(struct search *c)
+{
+	uint32_t each = c->need->shape->cpus_per_task, left = c->goal.tasks;
+	uint64_t later_cpus = 0;
+	for (uint32_t i = 0; i < c->count; i++)
+		later_cpus += least(each, sch__core_cpus(c->need, c->pick[i].node));
+	for (uint32_t i = 0; i < c->count; i++) {
+		later_cpus -= least(each, sch__core_cpus(c->need, c->pick[i].node));
+		uint32_t kept = (uint32_t)((later_cpus + each - 1) / each);
+		c->pick[i].tasks = least(c->pick[i].tasks, left > kept ? left - kept : 1);
+		left -= least(left, c->pick[i].tasks);
+	}
+}
+
+/* Narrows the picks to Slurm's division of a number of tasks. Returns whether to divide evenly within them. */
+static bool prepare_division(struct search *c)
+{
+	const struct sch_need *need = c->need;
+	const struct sch_shape *s = need->shape;
+	if (!need->balanced || c->count == 1)
+		return false;
+	keep_tasks_with_gpus(c);
+	if (s->tasks_per_node)
+		return !need->task_gpus;
+	if (s->cpus_per_task == 1 || s->job_gpus || need->task_gpus || s->mincpus || s->overcommit)
+		return false;
+	leave_cores_for_later(c);
+	return true;
+}
+
 static bool deal_out(struct search *c)
 {
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
 	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
 		keep_within_node_limit(c);
-	if (!c->need->shape->spread || c->goal.each)
+	if (c->goal.each || !(c->need->shape->spread || prepare_division(c)))
 		return deal(c);
 	struct mu_bits full = {0};
 	uint32_t tasks = c->goal.tasks;

@@ -47,17 +47,31 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 }
 
 /* MaxMemPerCPU and MaxMemPerNode bound memory in whatever form it is asked for; more of it brings more CPUs.
- */
+ * As in Slurm, MaxMemPerNode does not apply to --mem-per-gpu. */
 static void need_mem_bounds(const struct sch_state *st, const Mu__PartitionConf *c, struct sch_need *ret)
 {
 	bool own = c->max_mem_cpu_mib || c->max_mem_node_mib;
 	ret->max_mem_cpu = own ? c->max_mem_cpu_mib : sch__conf(st)->max_mem_cpu_mib;
 	ret->max_mem_node = own ? c->max_mem_node_mib : sch__conf(st)->max_mem_node_mib;
+	if (ret->balanced && ret->mem_kind == SCH_MEM_GPU)
+		ret->max_mem_node = 0;
 	if (ret->mem_kind != SCH_MEM_GPU || !ret->max_mem_cpu)
 		return;
 	uint64_t cpus = (ret->mem_mib + ret->max_mem_cpu - 1) / ret->max_mem_cpu;
 	if (cpus > ret->cpus_per_gpu)
 		ret->cpus_per_gpu = (uint32_t)(cpus < SCH_CPUS_PER_NODE ? cpus : SCH_CPUS_PER_NODE);
+}
+
+static bool alternates_sockets(const struct sch_state *st, const struct sch_need *need)
+{
+	const struct sch_shape *s = need->shape;
+	if (s->tasks_per_socket)
+		return true;
+	if (s->socket_spread)
+		return s->socket_spread != MU_SPREAD_BLOCK;
+	if (need->balanced && s->tasks_per_node && !s->node_gpus && !s->task_gpus && !s->job_gpus)
+		return false;
+	return !st->config.fill_sockets;
 }
 
 void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
@@ -85,9 +99,8 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);
 	ret->exact = sch__since(st, SCH_LEVEL_PLACES);
 	ret->refined = sch__since(st, SCH_LEVEL_ALLOCATIONS);
-	ret->cyclic = ret->refined && !ret->exclusive &&
-		      (shape->tasks_per_socket ||
-		       (shape->socket_spread ? shape->socket_spread != MU_SPREAD_BLOCK : !st->config.fill_sockets));
+	ret->balanced = sch__since(st, SCH_LEVEL_TASK_LAYOUT);
+	ret->cyclic = ret->refined && !ret->exclusive && alternates_sockets(st, ret);
 	need_gpus(st, p, ret);
 	sch__shares_need(st, ret);
 	ret->topology = sch__topology(st, p);
@@ -136,6 +149,11 @@ static uint32_t cpus_per_core(const struct sch_need *need, const struct sch_node
 {
 	uint32_t tpc = n->tpc, threads = need->shape->threads;
 	return need->by_core && threads && threads < tpc ? threads : tpc;
+}
+
+uint32_t sch__core_cpus(const struct sch_need *need, const struct sch_node *n)
+{
+	return need->by_core ? cpus_per_core(need, n) : 1;
 }
 
 /* The fewest CPUs that it has on N. Who asks for all memory needs no more than all CPUs. */
@@ -436,6 +454,7 @@ struct cpu_search {
 	const struct mu_bits *among; /* NULL: all */
 	uint32_t step, load;	     /* LOAD: jobs like it that may have them already */
 	struct mu_bits *taken;
+	bool by_single_steps; /* sockets take turns within a task, too */
 };
 
 /* Finds up to WANTED steps from CPU FROM to END, and with TAKE takes them. Returns how many. */
@@ -460,7 +479,7 @@ static uint64_t take_in_turn(const struct cpu_search *c, uint64_t units)
 {
 	uint32_t width = sch__socket_cpus(c->node), usable = (uint32_t)usable_cpus(c->need, c->node, c->step);
 	uint64_t each = (c->need->shape->cpus_per_task + usable - 1) / usable;
-	if (c->need->shape->socket_spread == MU_SPREAD_FCYCLIC)
+	if (c->by_single_steps)
 		each = 1;
 	for (uint64_t before = 0; units && units != before;) {
 		before = units;
@@ -484,6 +503,9 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 		     (need->near || !spreads_tasks(need, n));
 	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->exclusive ? 1 : 2); pass++) {
 		c.among = pass ? NULL : near;
+		/* A node's only task gets cores near each of its GPUs. */
+		c.by_single_steps = need->shape->socket_spread == MU_SPREAD_FCYCLIC ||
+				    (need->balanced && c.among && pick->tasks == 1);
 		if (units > 1 && need->cyclic && sch__has_sockets(n))
 			units = take_in_turn(&c, units);
 		units -= find_steps(&c, 0, n->row->cpus, units, true);

@@ -51,4 +51,7 @@ uint32_t sch__use_most(const struct sch_need *need, struct sch_node *n);
 void sch__use(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
 	      struct mu_arena *arena, struct sch_use *ret);
 
+/* The usable CPUs that come with one core of N; 1 unless whole cores are allocated. */
+uint32_t sch__core_cpus(const struct sch_need *need, const struct sch_node *n);
+
 #endif
