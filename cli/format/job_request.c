@@ -59,8 +59,10 @@ void cli_put_tres_bind(const Mu__JobSpec *spec, struct mu_buf *out)
 {
 	if (mu_spec_hint(spec, "tres-bind"))
 		put_hint(spec, "tres-bind", "", out);
-	else
+	else if (mu_spec_hint(spec, "gpu-bind"))
 		put_hint(spec, "gpu-bind", "gres/gpu:", out);
+	else if (spec->n_gres_task)
+		mu_buf_printf(out, "gres/%s:per_task:%" PRIu64, spec->gres_task[0]->name, spec->gres_task[0]->count);
 }
 
 void cli_put_tres_freq(const Mu__JobSpec *spec, struct mu_buf *out)
@@ -88,9 +90,9 @@ Mu__StepRequest *cli_step_request_make(const Mu__JobSpec *spec, const char *host
 	r->srun_host = mu_arena_strdup(arena, host);
 	r->has_srun_pid = 1;
 	r->srun_pid = pid;
-	if (spec->cpus_per_task)
+	if (spec->cpus_per_task || spec->n_gres || spec->n_gres_job || spec->n_gres_task)
 		mu_buf_printf(&text, "cpu:%" PRIu64,
-			      (uint64_t)spec->cpus_per_task * (spec->ntasks ? spec->ntasks : 1));
+			      (uint64_t)(spec->cpus_per_task ? spec->cpus_per_task : 1) * (spec->ntasks ? spec->ntasks : 1));
 	for (size_t i = 0; i < spec->n_gres_job; i++)
 		put_gres(spec->gres_job[i], ':', 0, &text);
 	r->tres_per_step = take(&text, arena);
@@ -101,9 +103,6 @@ Mu__StepRequest *cli_step_request_make(const Mu__JobSpec *spec, const char *host
 	cli_put_tres_per_task(spec, &text);
 	r->tres_per_task = take(&text, arena);
 	cli_put_tres_bind(spec, &text);
-	if (!text.len && spec->n_gres_task)
-		mu_buf_printf(&text, "gres/%s:per_task:%" PRIu64, spec->gres_task[0]->name,
-			      spec->gres_task[0]->count);
 	r->tres_bind = take(&text, arena);
 	cli_put_tres_freq(spec, &text);
 	r->tres_freq = take(&text, arena);
@@ -155,6 +154,8 @@ struct cli_cpu_freq cli_cpu_freq_parse(const char *text)
 	}
 	if (*colon)
 		spell(colon + 1, strlen(colon + 1), freq.governor);
+	else if (!dash && *freq.max) /* Only this governor holds one frequency. */
+		snprintf(freq.governor, sizeof freq.governor, "UserSpace");
 	return freq;
 }
 

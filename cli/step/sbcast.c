@@ -18,6 +18,7 @@
 #include "cli/step/sbcast.h"
 #include "cli/submit/spec.h"
 #include "cli/step/srun.h"
+#include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 
 /* $1: where to, $2: mode, $3: 1 to replace, $4: time of the last change, or nothing, $5: 1 to create the directory. */
@@ -35,7 +36,7 @@ static const char receive[] =
 /* Shared libraries below these directories are taken to be on every node. */
 #define SYSTEM_LIBRARIES "/lib,/usr/lib,/lib64,/usr/lib64"
 
-enum { WORDS_MAX = 32, EXIT_LOOKUP = 255 };
+enum { WORDS_MAX = 32, NODES_MAX = 65536, EXIT_LOOKUP = 255 };
 
 struct transfer {
 	const char *source, *destination;
@@ -83,9 +84,18 @@ static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *
 static int copy(struct cli *c, const struct cli_args *args, const struct cli_job *job,
 		const struct transfer *t, const struct stat *st)
 {
-	uint32_t nodes = job->row->node_count ? job->row->node_count : 1;
-	char *number = mu_arena_printf(&c->arena, "%u", nodes);
+	const char *list = cli_args_value(args, OPT_bcast_nodelist);
+	size_t nodes = job->row->node_count ? job->row->node_count : 1;
+	struct mu_err err = {0};
+	char **names;
+
+	if (list && mu_hostlist_expand(list, NODES_MAX, &c->arena, &names, &nodes, &err)) {
+		cli_error(c, "--nodelist: %s", err.text);
+		return 1;
+	}
+	char *number = mu_arena_printf(&c->arena, "%zu", nodes);
 	char *words[WORDS_MAX] = {"-Q",
+				  list ? mu_arena_printf(&c->arena, "--nodelist=%s", list) : "-Q",
 				  "--overlap",
 				  "-J",
 				  "sbcast",

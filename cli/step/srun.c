@@ -19,6 +19,7 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/column.h"
+#include "cli/step/srun_binding.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
@@ -32,7 +33,6 @@
 #include "proto/layout/request.h"
 #include "proto/value/het.h"
 #include "proto/value/hostlist.h"
-#include "proto/layout/near.h"
 #include "proto/value/multiprog.h"
 #include "proto/schema/pb.h"
 #include "proto/value/spec_hints.h"
@@ -46,13 +46,6 @@ enum {
 };
 
 extern char **environ;
-
-static bool asks_for_devices(const struct cli_args *args)
-{
-	return cli_args_on_line(args, OPT_gpus) || cli_args_on_line(args, OPT_gpus_per_node) || cli_args_on_line(args, OPT_gres) ||
-	       cli_args_on_line(args, OPT_gpus_per_task) ||
-	       (cli_args_on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
-}
 
 /* A job tells "plane=4" in two variables. */
 static void join_plane(struct cli_args *args, struct mu_arena *arena)
@@ -72,15 +65,18 @@ static bool has_whole_job(const struct cli_args *args)
 	       cli_args_has(args, OPT_whole);
 }
 
-static void drop_job_variables(struct cli_args *args)
+/* Copies of ARGS keep the variables. */
+static void drop_job_variables(struct cli_args *args, struct mu_arena *arena)
 {
 	/* The job's number of tasks is for all of its nodes, and for as many on each as it said. */
 	bool recount = cli_args_on_line(args, OPT_ntasks_per_node) || cli_args_on_line(args, OPT_ntasks_per_gpu) ||
 		       (cli_args_on_line(args, OPT_nodes) && cli_args_has(args, OPT_ntasks_per_node));
 	/* A step has the job's GPUs per task for its own tasks. */
-	bool share = !asks_for_devices(args) && !cli_args_on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
+	bool share = !srun_asks_for_devices(args) && !cli_args_on_line(args, OPT_ntasks_per_gpu) && !has_whole_job(args);
 	size_t kept = 0;
 
+	args->given = mu_arena_dup(arena, args->given, args->count * sizeof *args->given);
+	args->cap = args->count;
 	for (size_t i = 0; i < args->count; i++) {
 		const struct cli_given *g = &args->given[i];
 		bool stays = g->option->id == OPT_ntasks	  ? !recount
@@ -255,57 +251,23 @@ static void put_path(struct srun *s, const struct cli_args *args, int option, pr
 	*ret = bytes(value);
 }
 
-/* The last word on a task's GPUs: --gpu-bind or one of its other names, else one each by --ntasks-per-gpu,
- * else a share each by --gpus-per-task, but for --gres-flags=allow-task-sharing. */
-static char *gpu_binding(struct srun *s, const Mu__JobSpec *spec)
+/* The step of srun's own allocation shows the job's request as its own. */
+static Mu__StepRequest *describe_request(struct srun *s, const Mu__StepAsk *ask, const Mu__JobSpec *spec)
 {
-	const char *bind = cli_args_value(s->args, OPT_gpu_bind),
-		   *tres = cli_args_value(s->args, OPT_tres_bind),
-		   *near = cli_args_value(s->args, OPT_accel_bind), *each = getenv("SLURM_GPUS_PER_TASK"),
-		   *count = each ? strrchr(each, ':') : NULL, *sharers = getenv("SLURM_NTASKS_PER_GPU");
+	Mu__JobSpec shown = s->own_job ? *s->own_job : *spec;
+	char host[256] = "";
 
-	if (!getenv("SLURM_GPU_BIND")) /* the job's, and this step asks for devices of its own */
-		bind = NULL;
-	if (bind && *bind && strcasecmp(bind, "verbose") != 0 && strcasecmp(bind, "v") != 0)
-		return (char *)bind;
-	if (tres && (strncasecmp(tres, "gres/gpu:", 9) == 0 || mu_gpu_bind_is_for_shares(tres)))
-		return (char *)tres;
-	if (near)
-		return mu_arena_printf(&s->cli->arena, "%sclosest", strpbrk(near, "vV") ? "verbose," : "");
-	if (sharers && *sharers)
-		return mu_arena_printf(&s->cli->arena, "%ssingle:%s", bind ? "verbose," : "", sharers);
-	if (each && strtoul(count ? count + 1 : each, NULL, 10) && !spec->task_sharing)
-		return mu_arena_printf(&s->cli->arena, "%sper_task:%s", bind ? "verbose," : "",
-				       count ? count + 1 : each);
-	return (char *)bind;
+	gethostname(host, sizeof host - 1);
+	shown.ntasks = ask->ntasks;
+	mu_spec_hint_set(&shown, "tres-bind", ask->gpu_bind, &s->cli->arena);
+	return cli_step_request_make(&shown, host, (uint32_t)getpid(), &s->cli->arena);
 }
 
-static int fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
+static uint32_t ports_requested(const struct cli_args *args)
 {
-	const char *bind = cli_args_value(s->args, OPT_cpu_bind),
-		   *tres = cli_args_value(s->args, OPT_tres_bind);
-	struct mu_near near = {0};
-	int rc = 0;
+	const char *count = cli_args_value(args, OPT_resv_ports);
 
-	ask->cpu_bind = (char *)(bind ? bind : cli_args_value(s->args, OPT_cpu_bind_old));
-	if (!ask->cpu_bind && spec->ntasks_per_core)
-		ask->cpu_bind = (char *)(spec->ntasks_per_core == 1 ? "cores" : "threads");
-	if (!ask->cpu_bind && cli_args_on_line(s->args, OPT_ntasks_per_socket))
-		ask->cpu_bind = (char *)"sockets";
-	ask->mem_bind = (char *)cli_args_value(s->args, OPT_mem_bind);
-	ask->gpu_bind = gpu_binding(s, spec);
-	ask->has_threads_per_core = spec->has_threads_per_core;
-	ask->threads_per_core = spec->threads_per_core;
-	ask->has_preserve_env = ask->preserve_env = cli_args_has(s->args, OPT_preserve_env);
-	if (tres && *tres && strncasecmp(tres, "gres/gpu:", 9) != 0 && !mu_gpu_bind_is_for_shares(tres))
-		return mu_fail(err, MU_EINVAL, "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported", tres);
-	if (ask->mem_bind && *ask->mem_bind)
-		rc = mu_mem_bind_parse(ask->mem_bind, &s->cli->arena, &near, err);
-	mu_bind_free(&near.list);
-	if (!rc && ask->gpu_bind && *ask->gpu_bind)
-		rc = mu_gpu_bind_parse(ask->gpu_bind, &s->cli->arena, &near, err);
-	mu_bind_free(&near.list);
-	return rc;
+	return count ? (uint32_t)strtoul(count, NULL, 10) : 0;
 }
 
 int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int argc, char **argv,
@@ -322,6 +284,9 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 		ask->distribution = (char *)"arbitrary";
 	rc = fill_nodes(s, ask, spec, err);
 	umask(mask);
+	ask->has_inherit_request = ask->inherit_request = !has_whole_job(args);
+	if (!rc)
+		rc = srun_fill_binding(s, ask, spec, err);
 	if (!rc)
 		rc = read_programs(s, ask->ntasks, err);
 	if (!rc)
@@ -350,7 +315,11 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->has_mem_cpu_mib = spec->has_mem_cpu_mib;
 	ask->mem_cpu_mib = spec->mem_cpu_mib;
 	cli_step_gres(args, spec, &s->cli->arena, ask);
-	ask->has_inherit_request = ask->inherit_request = !has_whole_job(args);
+	ask->has_preserve_env = ask->preserve_env = cli_args_has(args, OPT_preserve_env);
+	ask->has_oom_kill_step = spec->has_oom_kill_step;
+	ask->oom_kill_step = spec->oom_kill_step;
+	ask->resv_ports = ports_requested(args);
+	ask->has_resv_ports = ask->resv_ports > 0;
 	ask->has_overlap = ask->has_exact = ask->has_exclusive = ask->has_label = ask->has_unbuffered = 1;
 	ask->has_kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit);
 	/* mpirun and its like divide what the job has among the tasks that they start, beside other steps. */
@@ -380,9 +349,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->name = cli_args_has(args, OPT_job_name) ? spec->name : NULL;
 	if (!ask->name && ask->multi_prog)
 		ask->name = (char *)base_name(s->args->words[0]);
-	rc = fill_binding(s, ask, spec, err);
-	if (!rc)
-		rc = cli_image_ask(s->cli, args, &ask->image, &ask->container, err);
+	rc = cli_image_ask(s->cli, args, &ask->image, &ask->container, err);
 	if (rc)
 		return rc;
 	mu_buf_str(&text, "srun");
@@ -390,9 +357,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 		mu_buf_printf(&text, " %s", argv[i]);
 	for (size_t i = 0; i < text.len; i++)
 		text.data[i] = text.data[i] < 0x20 || text.data[i] > 0x7e ? '?' : text.data[i];
-	char host[256] = "";
-	gethostname(host, sizeof host - 1);
-	ask->request = cli_step_request_make(spec, host, (uint32_t)getpid(), &s->cli->arena);
+	ask->request = describe_request(s, ask, spec);
 	ask->submit_line = mu_arena_strdup(&s->cli->arena, (char *)text.data);
 	return cli_spec_check(spec, err);
 }
@@ -455,8 +420,10 @@ static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 	}
 	s->manager = fd;
 	s->manager_reader = reader;
-	for (size_t i = 1; i < s->granted->n_part && rc == 0; i++)
-		rc = srun_await_part(s, s, s->granted->part[i], s->granted->whole, err);
+	for (size_t i = ask->resv_ports ? 0 : 1; i < s->granted->n_part && rc == 0; i++)
+		rc = srun_await_part(s, s, ask, s->granted->part[i], s->granted->whole, err);
+	if (rc == MU_EBUSY && ask->resv_ports) /* The next try gets other ports. */
+		rc = 1;
 	for (size_t i = 0; i < s->granted->n_part && rc == 0; i++)
 		rc = srun_start_part(s, s, ask, s->granted->part[i], s->granted->whole, (uint32_t)i, err);
 	if (rc)
@@ -588,6 +555,28 @@ static int find_job(struct srun *s, struct mu_err *err)
 	return 0;
 }
 
+static void export_number(const char *name, const char *old_name, uint32_t value)
+{
+	char text[16];
+
+	snprintf(text, sizeof text, "%u", value);
+	setenv(name, text, 1);
+	setenv(old_name, text, 1);
+}
+
+static void export_step(struct srun *s)
+{
+	const Mu__JobSpec *own_job = s->parts ? s->part[0].own_job : s->own_job;
+
+	if (own_job && s->job.row) {
+		cli_allocation_export(s->cli, cli_job_spec(s->job.row), s->job.row);
+		export_number("SLURM_NTASKS", "SLURM_NPROCS", s->job.row->ntasks);
+	}
+	export_number("SLURM_JOB_ID", "SLURM_JOBID", s->job.job);
+	if (s->granted)
+		export_number("SLURM_STEP_ID", "SLURM_STEPID", s->granted->step);
+}
+
 /* SrunProlog and SrunEpilog, or what --prolog and --epilog name instead: they see the step's command line.
  * Returns the program's exit code. */
 static int run_here(struct srun *s, int option, const char *usual, const char *context)
@@ -605,12 +594,8 @@ static int run_here(struct srun *s, int option, const char *usual, const char *c
 	pid_t pid = fork();
 
 	if (pid == 0) {
-		char id[16];
-
-		snprintf(id, sizeof id, "%u", s->job.job);
 		setenv("SLURM_SCRIPT_CONTEXT", context, 1);
-		setenv("SLURM_JOB_ID", id, 1);
-		setenv("SLURM_JOBID", id, 1);
+		export_step(s);
 		execvp(program, argv);
 		cli_error(s->cli, "%s: %s", program, strerror(errno));
 		_exit(127);
@@ -712,7 +697,7 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 
 		rc = cli_x11_forward(s->cli, part->args, part->job.job, &err);
 	}
-	int failed = rc ? 0 : run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "srun_prolog");
+	int failed = rc ? 0 : run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "prolog_srun");
 	if (failed) {
 		cli_error(s->cli, "srun prolog failed rc = %d. Aborting step.", failed);
 		mu_buf_free(&s->environment);
@@ -740,7 +725,7 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 	rc = rc ? 1 : srun_stream(s);
 	srun_hang_up(s);
 	(void)setrlimit(RLIMIT_NOFILE, &files);
-	failed = run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "srun_epilog");
+	failed = run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "epilog_srun");
 	if (failed)
 		cli_error(s->cli, "srun epilog failed status=%d", failed);
 	return rc;
@@ -821,6 +806,7 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 		return cli_allocate_test(s->cli, &job, 0);
 	if (cli_allocate(s->cli, s->args, &job, NULL, 0, true, &a, &rc) == 0) {
 		s->job = a.job;
+		s->own_job = mu_arena_dup(&s->cli->arena, spec, sizeof *spec);
 		cli_allocation_threads(s->cli, spec, a.job.row);
 		cli_step_of_allocation(spec, a.job.row);
 		rc = run_step(s, spec, argc, argv);
@@ -830,42 +816,46 @@ static int run_alone(struct srun *s, Mu__JobSpec *spec, int argc, char **argv)
 	return rc;
 }
 
-/* How a task is bound to devices is in its environment. What the job around said of it stands until this step
- * asks for devices of its own. */
-static void tell_task(const struct cli_args *args, int option, const char *name)
-{
-	const struct cli_given *g = cli_args_last(args, option);
-
-	if (g && g->value && (g->level == CLI_LINE || !asks_for_devices(args)))
-		setenv(name, g->value, 1);
-	else
-		unsetenv(name);
-}
-
 /* Of variables that tell of components one by one, that of the group. */
 static uint32_t group_asked;
 
-static const char *of_group(const char *name)
+static const char *component_variable(const char *name, uint32_t group)
 {
 	char text[128];
 
-	/* The components of a step in an ordinary job divide its nodes. */
-	if (group_asked == SRUN_NO_GROUP)
-		return strcmp(name, "SLURM_NNODES") == 0 || strcmp(name, "SLURM_JOB_NUM_NODES") == 0 ? NULL : getenv(name);
-	if (!getenv("SLURM_HET_SIZE") || !mu_het_variable(name))
-		return group_asked && strcmp(name, "SLURM_NTASKS_PER_NODE") == 0 ? NULL : getenv(name);
-	snprintf(text, sizeof text, "%s_HET_GROUP_%u", name, group_asked);
+	snprintf(text, sizeof text, "%s_HET_GROUP_%u", name, group);
 	return getenv(text);
 }
 
-int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, struct cli_args *ret_args,
-		    Mu__JobSpec *spec, struct mu_err *err)
+/* The plain variable repeats the first component's option, unless the user has changed it. */
+static bool is_of_first_component(const char *name)
+{
+	const char *plain = getenv(name), *first = component_variable(name, 0);
+
+	return !plain || (first && strcmp(plain, first) == 0);
+}
+
+static const char *of_group(const char *name)
+{
+	/* The components of a step in an ordinary job divide its nodes. */
+	if (group_asked == SRUN_NO_GROUP)
+		return strcmp(name, "SLURM_NNODES") == 0 || strcmp(name, "SLURM_JOB_NUM_NODES") == 0 ? NULL : getenv(name);
+	if (group_asked && mu_het_option_variable(name) && is_of_first_component(name))
+		return component_variable(name, group_asked);
+	if (!getenv("SLURM_HET_SIZE") || !mu_het_variable(name))
+		return group_asked && strcmp(name, "SLURM_NTASKS_PER_NODE") == 0 ? NULL : getenv(name);
+	return component_variable(name, group_asked);
+}
+
+int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, struct cli_args *ret_all,
+		    struct cli_args *ret_args, Mu__JobSpec *spec, struct mu_err *err)
 {
 	*ret_args = (struct cli_args){.words = args->words, .word_count = args->word_count};
 	group_asked = group;
 	cli_args_environment(ret_args, MU_SRUN, of_group, &c->arena);
 	cli_args_append(ret_args, args, CLI_LINE, NULL, 0, &c->arena);
-	drop_job_variables(ret_args);
+	*ret_all = *ret_args;
+	drop_job_variables(ret_args, &c->arena);
 	join_plane(ret_args, &c->arena);
 	int rc = cli_spec_make(ret_args, &c->arena, spec, err);
 
@@ -894,21 +884,15 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		rc = check_numbers(&s, &err);
 	if (!rc)
 		rc = find_job(&s, &err);
-	if (!rc) {
-		tell_task(&args, OPT_gpus_per_task, "SLURM_GPUS_PER_TASK");
-		tell_task(&args, OPT_ntasks_per_gpu, "SLURM_NTASKS_PER_GPU");
-		tell_task(&args, OPT_gpu_bind, "SLURM_GPU_BIND");
-	}
+	s.all_args = args;
 	if (!rc && srun_het(&s, &args, argc, argv, &rc))
 		return rc;
 	if (!rc && s.job.job)
-		drop_job_variables(&args);
+		drop_job_variables(&args, &c->arena);
 	if (!rc && c->verbose)
 		cli_spec_dump(c, &args);
 	if (!rc)
 		rc = cli_spec_make(&args, &c->arena, &spec, &err);
-	if (!rc && cli_args_on_line(&args, OPT_tres_per_task) && mu_spec_hint(&spec, "gpus-per-task"))
-		setenv("SLURM_GPUS_PER_TASK", mu_spec_hint(&spec, "gpus-per-task"), 1);
 	if (!rc && !s.job.job)
 		rc = cli_spec_hosts(&args, true, &c->arena, &spec, &err);
 	if (!rc)

@@ -94,7 +94,8 @@ int srun_ask_first_node(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, str
 			Mu__StepGranted **ret, struct mu_err *err);
 /* If the cluster has a Prolog, waits until PART's node has finished it. Call it for all parts but the first before
  * starting any, so that no task runs while srun does not read its output or forward signals. */
-int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__StepWhole *whole,
+int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step,
+		    Mu__StepPart *part, Mu__StepWhole *whole,
 		    struct mu_err *err);
 /* Starts PART of the step WHOLE, node NODE_INDEX of it, as S's; the connection is one of INTO's. */
 int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, Mu__StepPart *part,
@@ -114,7 +115,8 @@ bool srun_wait(struct srun *s, const Mu__StepAsk *ask, struct srun_patience *p);
 int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *arg);
 /* Reads what is said of GROUP's step (SRUN_NO_GROUP: of a component's in an ordinary job):
  * the environment's words for it, then ARGS's own. */
-int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, struct cli_args *ret_args,
+int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, struct cli_args *ret_all,
+		    struct cli_args *ret_args,
 		    Mu__JobSpec *ret_spec, struct mu_err *err);
 
 /* True where the step is to run in other components than the first, or in several: then it has run, and

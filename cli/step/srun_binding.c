@@ -20,6 +20,16 @@ static const char *value_in_effect(const struct cli_args *args, int option)
 	return cli_args_on_line(args, option) || !srun_asks_for_devices(args) ? cli_args_value(args, option) : NULL;
 }
 
+/* The job's --gpu-bind also applies to a step with its own GPUs, unless it lists GPUs, which that step may lack. */
+static const char *gpu_bind_in_effect(const struct cli_args *args)
+{
+	const char *value = cli_args_value(args, OPT_gpu_bind);
+
+	if (value && (strcasestr(value, "map_gpu") || strcasestr(value, "mask_gpu")))
+		return value_in_effect(args, OPT_gpu_bind);
+	return value;
+}
+
 static const char *inherited_value(const struct cli_args *args, int option)
 {
 	for (size_t i = 0; i < args->count; i++)
@@ -51,7 +61,7 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 {
 	const struct cli_args *args = &s->all_args;
 	struct mu_arena *arena = &s->cli->arena;
-	struct mu_gpu_options o = {.gpu_bind = value_in_effect(args, OPT_gpu_bind),
+	struct mu_gpu_options o = {.gpu_bind = gpu_bind_in_effect(args),
 				   .tres_bind = explicit_tres_bind(args, arena),
 				   .ntasks_per_gpu = value_in_effect(args, OPT_ntasks_per_gpu),
 				   .gpus_per_task = value_in_effect(args, OPT_gpus_per_task)};
@@ -88,6 +98,8 @@ static const char *cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
 		return cli_args_value(s->args, OPT_cpu_bind);
 	if (cli_args_value(s->args, OPT_cpu_bind_old))
 		return cli_args_value(s->args, OPT_cpu_bind_old);
+	if (ask->threads_per_core || cli_args_has(&s->all_args, OPT_threads_per_core))
+		return NULL; /* The nodes then bind to threads. */
 	if (tasks)
 		return tasks == 1 ? "cores" : "threads";
 	return cli_args_on_line(s->args, OPT_ntasks_per_socket) ? "sockets" : NULL;
@@ -98,10 +110,10 @@ int srun_fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	struct mu_near near = {0};
 	int rc = fill_gpu_binding(s, ask, spec, err);
 
-	ask->cpu_bind = (char *)cpu_binding(s, ask);
 	ask->mem_bind = (char *)cli_args_value(s->args, OPT_mem_bind);
 	ask->has_threads_per_core = spec->has_threads_per_core;
 	ask->threads_per_core = spec->threads_per_core;
+	ask->cpu_bind = (char *)cpu_binding(s, ask);
 	if (!rc && ask->mem_bind && *ask->mem_bind)
 		rc = mu_mem_bind_parse(ask->mem_bind, &s->cli->arena, &near, err);
 	mu_bind_free(&near.list);

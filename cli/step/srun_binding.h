@@ -4,7 +4,7 @@
 
 #include "cli/step/srun.h"
 
-/* Whether the command line requests generic resources. That replaces the job's request, and its GPU binding. */
+/* Whether the command line requests generic resources. That replaces the job's request. */
 bool srun_asks_for_devices(const struct cli_args *args);
 
 /* Sets the binding in ASK, and the variables that describe it in this process's environment, for the tasks. */

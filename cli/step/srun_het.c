@@ -12,10 +12,10 @@
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/submit/het.h"
+#include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
-#include "cli/submit/x11.h"
 #include "cli/step/srun.h"
 #include "proto/value/hostlist.h"
 
@@ -23,7 +23,8 @@ enum { TRIES = 300, PAUSE_MSEC = 100, NUMBER_TRIES = 20, HOSTS_MAX = 65536, ALL_
 
 /* One component's share. */
 struct share {
-	struct cli_args args;
+	struct cli_args args, all_args; /* as in struct srun */
+	const Mu__JobSpec *own_job;
 	Mu__JobSpec spec;
 	Mu__StepAsk ask;
 	uint32_t group;
@@ -251,7 +252,7 @@ static int start_all(struct het *h, struct mu_err *err)
 		const Mu__StepGranted *g = s->part[k].granted;
 
 		for (size_t i = k ? 0 : 1; i < g->n_part && rc == 0; i++)
-			rc = srun_await_part(&s->part[k], s, g->part[i], s->granted->whole, err);
+			rc = srun_await_part(&s->part[k], s, &h->v[k].ask, g->part[i], s->granted->whole, err);
 	}
 	for (size_t k = 0; k < h->count; k++) {
 		const Mu__StepGranted *g = s->part[k].granted;
@@ -328,6 +329,8 @@ static int open_parts(struct het *h, uint32_t first, int argc, char **argv, stru
 
 		*part = (struct srun){.cli = s->cli,
 				      .args = &share->args,
+				      .all_args = share->all_args,
+				      .own_job = share->own_job,
 				      .job = {.job = first + share->group},
 				      .manager = -1,
 				      .group = share->group,
@@ -367,7 +370,7 @@ static int add_share(struct het *h, const struct cli_args *args, uint32_t group,
 
 	share->group = group;
 	mu__job_spec__init(&share->spec);
-	return srun_read_group(h->s->cli, args, group, &share->args, &share->spec, err);
+	return srun_read_group(h->s->cli, args, group, &share->all_args, &share->args, &share->spec, err);
 }
 
 static int add_local_shares(struct het *h, struct cli_part *parts, size_t count, struct mu_err *err)
@@ -379,8 +382,8 @@ static int add_local_shares(struct het *h, struct cli_part *parts, size_t count,
 		struct share *share = &h->v[h->count];
 
 		mu__job_spec__init(&share->spec);
-		rc = srun_read_group(h->s->cli, &parts[h->count].args, SRUN_NO_GROUP, &share->args, &share->spec,
-				     err);
+		rc = srun_read_group(h->s->cli, &parts[h->count].args, SRUN_NO_GROUP, &share->all_args,
+				     &share->args, &share->spec, err);
 	}
 	return rc;
 }
@@ -463,7 +466,8 @@ static int shares_of_rows(struct het *h, struct cli_part *parts, size_t count, u
 		if (rc)
 			return rc;
 		share->group = (uint32_t)i;
-		share->args = parts[i].args;
+		share->args = share->all_args = parts[i].args;
+		share->own_job = &parts[i].spec;
 		share->spec = parts[i].spec;
 		cli_step_of_allocation(&share->spec, j.row);
 	}
@@ -519,6 +523,9 @@ static int run(struct het *h, struct cli_part *parts, size_t count, int argc, ch
 		rc = mu_fail(&err, MU_EDISABLED,
 			     "--bcast is not supported for heterogeneous steps: copy the program to each "
 			     "component with sbcast");
+	for (size_t i = 0; i < count && !rc; i++)
+		if (cli_args_value(&parts[i].args, OPT_resv_ports))
+			rc = mu_fail(&err, MU_EDISABLED, "--resv-ports is not supported for heterogeneous steps");
 	if (!rc && !first)
 		return run_alone(h, parts, count, argc, argv);
 	if (!rc)
@@ -564,11 +571,10 @@ bool srun_het(struct srun *s, struct cli_args *args, int argc, char **argv, int 
 	/* Outside a job the groups are those of its own allocation. */
 	if (count == 1 && (!group || !s->job.job || strcmp(group, "0") == 0))
 		return false;
-	for (size_t i = 1; i < count; i++)
-		if (cli_x11_check(s->cli, &parts[i].args, &err)) {
-			*ret_exit = cli_report_bad_options(s->cli, &err);
-			return true;
-		}
+	if (cli_check_later_parts(s->cli, parts, count, &err)) {
+		*ret_exit = cli_report_bad_options(s->cli, &err);
+		return true;
+	}
 	h.v = mu_arena_alloc(&s->cli->arena, MU_HET_MAX * sizeof *h.v);
 	if (!parts[count - 1].args.word_count) {
 		cli_fatal(s->cli, "No command given to execute.");

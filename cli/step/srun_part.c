@@ -188,10 +188,11 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 	}
 }
 
-int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__StepWhole *whole,
+int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step,
+		    Mu__StepPart *part, Mu__StepWhole *whole,
 		    struct mu_err *err)
 {
-	if (!s->cli->conf.has_prolog)
+	if (!s->cli->conf.has_prolog && !step->resv_ports)
 		return 0;
 	/* An agent answers a request for the next step number as soon as it would start a step. */
 	Mu__StepAsk ask = MU__STEP_ASK__INIT;
@@ -199,6 +200,8 @@ int srun_await_part(struct srun *s, struct srun *into, Mu__StepPart *part, Mu__S
 	ask.job = s->job.job;
 	ask.part = part;
 	ask.whole = whole;
+	ask.has_resv_ports = step->has_resv_ports;
+	ask.resv_ports = step->resv_ports;
 	struct srun_conn conn = {.fd = -1};
 	int rc = ask_node(s, &ask, &conn, err);
 	if (rc) {

@@ -12,11 +12,14 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/spec.h"
+#include "proto/layout/job_env.h"
+#include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
@@ -505,4 +508,41 @@ int cli_array_task_job(struct cli *c, const char *name, uint32_t *ret_job, struc
 		return mu_fail(err, MU_EPENDING, "%s: %s", name, mu_strerror(MU_EPENDING));
 	*ret_job = found->id;
 	return 0;
+}
+
+void cli_export_variable(void *arg, const char *name, const char *value)
+{
+	if (value && *value)
+		setenv(name, value, 1);
+}
+
+void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__JobRow *row)
+{
+	const struct cli_conf *conf = &c->conf;
+	char cwd[4096];
+	Mu__AttemptOrder job = {.job = row->id,
+				.spec = (Mu__JobSpec *)spec,
+				.uid = row->uid,
+				.gid = row->gid,
+				.user = row->user,
+				.partition = row->partition,
+				.account = row->account,
+				.qos = row->qos,
+				.reservation = row->reservation,
+				.node_list = row->node_list,
+				.alloc = row->alloc,
+				.n_alloc = row->n_alloc,
+				.ntasks = row->ntasks,
+				.mem_cpu_mib = row->mem_cpu_mib,
+				.mem_node_mib = row->mem_node_mib,
+				.start_usec = row->start_usec,
+				.time_limit_sec = row->time_limit_sec};
+	struct mu_job_env env = {.of = MU_ENV_SALLOC,
+				 .cluster = conf->cluster,
+				 .conf_path = strcmp(conf->path, CLI_CONF_FETCHED) != 0 ? conf->path : NULL,
+				 .submit_dir = getcwd(cwd, sizeof cwd),
+				 .pack = mu_layout_packs(conf->select),
+				 .put = cli_export_variable};
+
+	mu_job_variables(&job, &env, &c->arena);
 }

@@ -45,4 +45,9 @@ void cli_allocation_done(struct cli *c, struct cli_allocation *a);
  * started; MU_EJOBID. */
 int cli_array_task_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_err *err);
 
+/* Sets the variables that describe an allocation in this process's environment. */
+void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__JobRow *row);
+/* Sets one, unless VALUE is NULL or empty. ARG is unused. */
+void cli_export_variable(void *arg, const char *name, const char *value);
+
 #endif

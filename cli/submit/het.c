@@ -6,6 +6,7 @@
 
 #include "cli/format/column.h"
 #include "cli/submit/spec.h"
+#include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 
 static const char *from_environment(const char *name)
@@ -162,6 +163,7 @@ Mu__HetComponent *cli_het_component(const Mu__JobRow *row, struct mu_arena *aren
 	c->mem_cpu_mib = row->mem_cpu_mib;
 	c->mem_node_mib = row->mem_node_mib;
 	c->nodes = row->node_count;
+	c->n_variable = mu_component_variables(cli_job_spec(row), arena, &c->variable);
 	c->cpus_per_node = counts(row, false, arena);
 	c->tasks_per_node = counts(row, true, arena);
 	return c;

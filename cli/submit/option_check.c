@@ -144,6 +144,7 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	case OPT_immediate:
 	case OPT_kill_on_bad_exit:
 	case OPT_msg_timeout:
+	case OPT_resv_ports:
 	case OPT_threads:
 	case OPT_wait_step:
 		return is_number(g->value, strlen(g->value))
@@ -236,7 +237,7 @@ int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err 
 	return 0;
 }
 
-int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
+int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
 {
 	for (size_t i = 1; i < count; i++) {
 		if (cli_args_has(&parts[i].args, OPT_uid) || cli_args_has(&parts[i].args, OPT_gid))
@@ -245,7 +246,12 @@ int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struc
 		if (check_options(c, &parts[i].args, err))
 			return mu_wrap(err, "component %zu", i);
 	}
-	return cli_prepare_job_options(c, &parts[0].args, err);
+	return 0;
+}
+
+int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
+{
+	return cli_check_later_parts(c, parts, count, err) ? err->code : cli_prepare_job_options(c, &parts[0].args, err);
 }
 
 bool cli_wants_node_debug(struct cli *c, const struct cli_args *args)

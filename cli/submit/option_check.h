@@ -20,4 +20,7 @@ bool cli_wants_node_debug(struct cli *c, const struct cli_args *args);
  * than JobAcctGatherFrequency. */
 int cli_check_against_config(struct cli *c, const Mu__JobSpec *spec, struct mu_err *err);
 
+/* Only checks the options of the components after the first. */
+int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err);
+
 #endif

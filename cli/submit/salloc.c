@@ -24,8 +24,6 @@
 #include "cli/submit/srun_image.h"
 #include "cli/submit/x11.h"
 #include "log/os/nss.h"
-#include "proto/layout/job_env.h"
-#include "proto/layout/layout.h"
 #include "proto/value/mpi_launchers.h"
 #include "proto/value/states.h"
 
@@ -47,44 +45,6 @@ struct salloc {
 
 /* ---- the command's variables ---- */
 
-static void put_variable(void *arg, const char *name, const char *value)
-{
-	if (value && *value)
-		setenv(name, value, 1);
-}
-
-static void put_variables(struct salloc *s)
-{
-	const Mu__JobRow *row = s->a.job.row;
-	const struct cli_conf *conf = &s->cli->conf;
-	char cwd[4096];
-	Mu__AttemptOrder job = {.job = row->id,
-				.spec = (Mu__JobSpec *)s->spec,
-				.uid = row->uid,
-				.gid = row->gid,
-				.user = row->user,
-				.partition = row->partition,
-				.account = row->account,
-				.qos = row->qos,
-				.reservation = row->reservation,
-				.node_list = row->node_list,
-				.alloc = row->alloc,
-				.n_alloc = row->n_alloc,
-				.ntasks = row->ntasks,
-				.mem_cpu_mib = row->mem_cpu_mib,
-				.mem_node_mib = row->mem_node_mib,
-				.start_usec = row->start_usec,
-				.time_limit_sec = row->time_limit_sec};
-	struct mu_job_env env = {.of = MU_ENV_SALLOC,
-				 .cluster = conf->cluster,
-				 .conf_path = strcmp(conf->path, CLI_CONF_FETCHED) != 0 ? conf->path : NULL,
-				 .submit_dir = getcwd(cwd, sizeof cwd),
-				 .pack = mu_layout_packs(conf->select),
-				 .put = put_variable};
-
-	mu_job_variables(&job, &env, &s->cli->arena);
-}
-
 static const char *get_variable(void *arg, const char *name)
 {
 	return getenv(name);
@@ -96,12 +56,13 @@ static void put_components(struct salloc *s)
 
 	if (s->components < 2)
 		return;
-	put_variable(s, "SLURM_HET_SIZE", mu_arena_printf(arena, "%zu", s->components));
+	cli_export_variable(s, "SLURM_HET_SIZE", mu_arena_printf(arena, "%zu", s->components));
+	cli_export_variable(s, "SLURM_PACK_SIZE", mu_arena_printf(arena, "%zu", s->components));
 	for (uint32_t k = 0; k < s->components; k++) {
 		const Mu__JobRow *row = k ? s->component[k - 1].row : s->a.job.row;
 
 		if (row)
-			mu_het_variables(cli_het_component(row, arena), k, arena, put_variable, s);
+			mu_het_variables(cli_het_component(row, arena), k, arena, cli_export_variable, s);
 	}
 }
 
@@ -172,9 +133,9 @@ static void run_child(struct salloc *s)
 	sigaction(SIGTTOU, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	put_variables(s);
+	cli_allocation_export(s->cli, s->spec, s->a.job.row);
 	put_components(s);
-	mu_mpi_launcher_variables(s->cli->conf.mpi_params, get_variable, put_variable, s);
+	mu_mpi_launcher_variables(s->cli->conf.mpi_params, get_variable, cli_export_variable, s);
 	cli_image_export(s->cli, s->args);
 	if (cli_args_has(s->args, OPT_chdir) && chdir((char *)s->spec->work_dir.data)) {
 		cli_error(s->cli, "%s: %s", (char *)s->spec->work_dir.data, strerror(errno));

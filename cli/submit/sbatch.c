@@ -197,6 +197,14 @@ static int add_surroundings(struct cli *c, const struct cli_args *args, const st
 	return rc;
 }
 
+static bool has_variable(const struct mu_buf *env, const char *prefix)
+{
+	for (size_t at = 0; at < env->len; at += strlen((char *)env->data + at) + 1)
+		if (strncmp((char *)env->data + at, prefix, strlen(prefix)) == 0)
+			return true;
+	return false;
+}
+
 static int make_environment(struct cli *c, const struct cli_args *args, const Mu__JobSpec *spec,
 			    struct mu_buf *env, struct mu_err *err)
 {
@@ -226,8 +234,11 @@ static int make_environment(struct cli *c, const struct cli_args *args, const Mu
 			return rc;
 	}
 	cli_environment_limits(cli_propagate(args), env);
-	if (spec->export)
-		mu_buf_printf(env, "SLURM_EXPORT_ENV=%s%c", spec->export, 0);
+	/* The default for the job's steps, unless the caller has set one. */
+	const char *for_steps = getenv("SLURM_EXPORT_ENV");
+
+	if (spec->export && strcasecmp(spec->export, "ALL") != 0 && !has_variable(env, "SLURM_EXPORT_ENV="))
+		mu_buf_printf(env, "SLURM_EXPORT_ENV=%s%c", for_steps ? for_steps : spec->export, 0);
 	if (env->len > ENVIRONMENT_MAX)
 		return mu_fail(
 		    err, MU_ELIMIT,

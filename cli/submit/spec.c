@@ -137,7 +137,8 @@ static int set_wait_all_nodes(const struct cli_given *g, Mu__JobSpec *spec, stru
 	int64_t yes = 0;
 	int rc = mu_number_parse("--wait-all-nodes", g->value, 0, 1, &yes, err);
 
-	spec->has_wait_all_nodes = spec->wait_all_nodes = yes == 1;
+	spec->has_wait_all_nodes = 1;
+	spec->wait_all_nodes = yes == 1;
 	return rc;
 }
 
@@ -278,7 +279,7 @@ static int set_switches(const struct cli_given *g, Mu__JobSpec *spec, struct mu_
 		return MU_EINVAL;
 	spec->has_switches = 1;
 	spec->switches = (uint32_t)number;
-	spec->has_switches_wait_sec = at != NULL;
+	spec->has_switches_wait_sec |= at != NULL;
 	if (at && (mu_pause_parse(at + 1, &spec->switches_wait_sec, NULL) || spec->switches_wait_sec < 0))
 		return bad(g, "count[@time]", err);
 	return 0;
@@ -340,6 +341,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return set_no_kill(g, spec, err);
 	case OPT_nodefile:
 		return cli_host_file_set(g->value, arena, &spec->nodes_required, err);
+	case OPT_oom_kill_step:
+		return g->value && strcmp(g->value, "0") != 0 && strcmp(g->value, "1") != 0 ? bad(g, "0 or 1", err) : 0;
 	case OPT_open_mode:
 		return set_open_mode(g, spec, err);
 	case OPT_priority:
@@ -615,7 +618,7 @@ void cli_spec_drop_ntasks_per_node(const struct cli *c, Mu__JobSpec *spec)
 	if (c)
 		cli_warning(c,
 			"can't honor --ntasks-per-node set to %u which doesn't match the requested tasks %u "
-			"with the number of requested nodes %u. Ignoring --ntasks-per-node.",
+			"with the maximum number of requested nodes %u. Ignoring --ntasks-per-node.",
 			spec->ntasks_per_node, spec->ntasks, spec->nodes_min);
 	spec->has_ntasks_per_node = spec->ntasks_per_node = 0;
 }

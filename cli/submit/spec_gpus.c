@@ -63,7 +63,7 @@ static int set_cpus_per_gpu(const struct cli_args *args, Mu__JobSpec *spec, stru
 
 	if (gpu && task && task->level == gpu->level)
 		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
-				     "--cpus-per-gpu is mutually exclusive with --cpus-per-task");
+				     "--cpus-per-task, --tres-per-task=cpu:#, and --cpus-per-gpu are mutually exclusive");
 	if (gpu && task && task->level > gpu->level)
 		spec->has_cpus_per_gpu = spec->cpus_per_gpu = 0;
 	else if (gpu)
@@ -184,9 +184,8 @@ static const char *task_problem(const struct gpu_counts *n, const Mu__JobSpec *s
 	if (n->job || n->node || spec->has_ntasks || spec->ntasks_per_node ||
 	    (spec->has_nodes_min && spec->nodes_min == spec->nodes_max))
 		return NULL;
-	return "Failed to validate job spec. --gpus-per-task used without either --gpus or -n/--ntasks is "
-	       "not "
-	       "allowed.";
+	return "Failed to validate job spec. --gpus-per-task or --tres-per-task used without either "
+	       "--gpus or -n/--ntasks is not allowed.";
 }
 
 static bool asks_for_shares(Mu__GresAsk *const *gres, size_t count)

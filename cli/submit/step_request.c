@@ -67,12 +67,10 @@ static void check_ntasks_per_node(const struct cli *c, const struct cli_args *ar
 {
 	if (!spec->has_ntasks || !spec->ntasks_per_node || !spec->nodes_min)
 		return;
-	bool matches = spec->ntasks / spec->nodes_min == spec->ntasks_per_node;
-
-	if (spec->ntasks > (uint64_t)spec->nodes_min * spec->ntasks_per_node ||
-	    (!matches && !cli_args_on_line(args, OPT_ntasks_per_node)))
-		cli_spec_drop_ntasks_per_node(!matches && spec->ntasks > spec->ntasks_per_node ? c : NULL,
-					      spec);
+	if (spec->ntasks > (uint64_t)spec->nodes_min * spec->ntasks_per_node)
+		cli_spec_drop_ntasks_per_node(c, spec);
+	else if (spec->ntasks / spec->nodes_min != spec->ntasks_per_node && !cli_args_on_line(args, OPT_ntasks_per_node))
+		cli_spec_drop_ntasks_per_node(NULL, spec);
 }
 
 int cli_step_counts(const struct cli *c, const struct cli_args *args, bool in_own_job, struct mu_arena *arena,

@@ -30,6 +30,7 @@
 #include "exec/agent/agent_step.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/site_files.h"
+#include "exec/agent/step_ports.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/agent/runtime/client_handshake.h"
@@ -269,7 +270,12 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->has_cpus_per_task = ask->has_cpus_per_task;
 	o->cpus_per_task = ask->cpus_per_task;
 	o->overlap = p->overlap;
-	o->gres_counted = ask->n_gres > 0;
+	o->gres_counted = ask->n_gres > 0 || ask->inherit_request;
+	if (ask->has_oom_kill_step)
+		o->oom_kill_step = ask->oom_kill_step;
+	o->has_resv_ports = o->has_first_port = ask->resv_ports > 0;
+	o->resv_ports = ask->resv_ports;
+	o->first_port = ask->resv_ports ? p->part[0]->first_port : 0;
 	o->has_spread = o->has_job_mem_mib = 1;
 	o->spread = p->spread;
 	o->job_mem_mib = p->job_mem_mib;
@@ -622,11 +628,15 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	if (!ask)
 		agent_refuse(c, MU_EPROTO, false, "the step request is malformed");
 	struct agent_attempt *t = ask ? admit_ask(a, c, ask) : NULL;
-	if (t && ask->number_only) {
+	if (t && step_ports_check(a, ask, &err)) {
+		agent_refuse(c, err.code, false, err.text);
+	} else if (t && ask->number_only) {
 		answer_number(c, t);
 	} else if (t && user_known(a, t, c, ask)) {
 		struct agent_placing p = new_placing(a, t, ask, &arena);
 		int code = place(a, &p, &err);
+		if (code == 0 && !ask->part)
+			code = step_ports_choose(a, &p, &err);
 		bool here =
 		    ask->part || (p.n_part == 1 && !ask->as_parts && strcmp(p.part[0]->node, a->node) == 0);
 		if (code == 0 && here) {

@@ -39,6 +39,9 @@ static bool put_letter(struct mu_buf *out, char letter, int pad, const struct ex
 	case 'a':
 		put_number(out, w->has_array ? w->array_task : UINT32_MAX - 1, pad);
 		return true;
+	case 'b':
+		put_number(out, (w->has_array ? w->array_task : UINT32_MAX - 1) % 10, pad);
+		return true;
 	case 'J':
 	case 's':
 		exe_step_word(w->step, word);

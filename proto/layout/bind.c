@@ -243,6 +243,8 @@ static void take_unit(struct giver *g, struct mu_bits *task)
 
 static void give_task(struct giver *g, uint32_t units, enum mu_spread spread, struct mu_bits *task)
 {
+	if (g->unit > 1 && mu_bits_next(&g->left, 0) == UINT32_MAX) /* Slurm shares cores from the next socket on. */
+		g->socket = (g->socket + 1) % g->shape->sockets;
 	if (spread == MU_SPREAD_BLOCK)
 		g->socket = 0;
 	else if (spread != MU_SPREAD_FCYCLIC) /* A socket that holds the whole task, where there is one. */

@@ -3,11 +3,40 @@
 
 #include "proto/layout/distribution_name.h"
 #include "proto/layout/layout.h"
+#include "proto/layout/near.h"
 #include "proto/value/het.h"
 #include "proto/value/spec_hints.h"
 
 #define AS_text(value) (value)
 #define AS_number(value) mu_arena_printf(arena, "%lld", (long long)(value))
+
+/* A job without a time limit reports an end after one year, as in Slurm. */
+enum { UNLIMITED_SEC = 365 * 24 * 3600 };
+
+/* As --tres-per-task would say it, also of what --cpus-per-task and --gpus-per-task said. */
+static const char *tres_per_task(struct mu_arena *arena, const Mu__JobSpec *spec)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
+	if (spec->has_cpus_per_task)
+		mu_buf_printf(&b, "cpu=%u", spec->cpus_per_task);
+	for (size_t i = 0; i < spec->n_gres_task; i++) {
+		const Mu__GresAsk *g = spec->gres_task[i];
+		mu_buf_printf(&b, "%sgres/%s%s%s=%llu", b.len ? "," : "", g->name ? g->name : "",
+			      g->type && *g->type ? ":" : "", g->type ? g->type : "",
+			      (unsigned long long)g->count);
+	}
+	return b.len ? mu_arena_strdup(arena, (char *)b.data) : NULL;
+}
+
+static const char *tres_bind(struct mu_arena *arena, const Mu__JobSpec *spec)
+{
+	struct mu_gpu_options options = {.gpu_bind = spec->gpu_bind,
+					 .tres_bind = spec->tres_bind,
+					 .ntasks_per_gpu = spec->ntasks_per_gpu && spec->gpu_bind ? AS_number(spec->ntasks_per_gpu) : NULL,
+					 .gpus_per_task = mu_spec_hint(spec, "gpus-per-task")};
+
+	return mu_tres_bind_of(&options, arena);
+}
 
 void mu_job_variables(const Mu__AttemptOrder *o, const struct mu_job_env *e, struct mu_arena *arena)
 {

@@ -315,6 +315,13 @@ uint32_t mu_usable_cpus(const Mu__AllocNode *node, uint32_t threads)
 	return threads && threads < node->threads_per_core ? node->cpus / node->threads_per_core * threads : node->cpus;
 }
 
+uint32_t mu_cpus_within_core_limit(const Mu__AllocNode *node, const Mu__JobSpec *spec, uint32_t cpus_per_task,
+				   uint32_t cpus)
+{
+	uint64_t tasks = (uint64_t)(node->cpus / (node->threads_per_core ? node->threads_per_core : 1)) * spec->ntasks_per_core;
+	return tasks && tasks < cpus / cpus_per_task ? (uint32_t)tasks * cpus_per_task : cpus;
+}
+
 static uint32_t *cpus_of(Mu__AllocNode *const *alloc, size_t nodes, uint32_t threads, struct mu_arena *arena)
 {
 	uint32_t *cpus = mu_arena_alloc(arena, (nodes + 1) * sizeof *cpus);
@@ -342,8 +349,9 @@ const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__
 			   struct mu_arena *arena)
 {
 	uint32_t *tasks = mu_arena_alloc(arena, (nodes + 1) * sizeof *tasks);
+	uint32_t *cpus = cpus_of(alloc, nodes, spec->threads_per_core, arena);
 	struct mu_layout_ask ask = {.nodes = (uint32_t)nodes,
-				    .cpus = cpus_of(alloc, nodes, spec->threads_per_core, arena),
+				    .cpus = cpus,
 				    .cpus_per_task = spec->cpus_per_task,
 				    .tasks_per_node = spec->ntasks_per_node,
 				    .overcommit = spec->overcommit,
@@ -356,6 +364,7 @@ const char *mu_alloc_tasks(Mu__AllocNode *const *alloc, size_t nodes, const Mu__
 		if (!mu_spec_counts_tasks(spec) && ask.cpus[i] / each > tasks[i])
 			tasks[i] = ask.cpus[i] / each;
 		ask.tasks += tasks[i];
+		cpus[i] = mu_cpus_within_core_limit(alloc[i], spec, each, cpus[i]);
 	}
 	if (nodes > 1 && mu_spec_counts_tasks(spec) && !pack && !tasks_are_placed(spec) &&
 	    !mu_layout_make(&ask, arena, &even, NULL))

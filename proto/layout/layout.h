@@ -65,6 +65,9 @@ int mu_counts_parse(const char *text, size_t max, struct mu_arena *arena, uint32
 
 /* Of NODE's CPUs those that tasks may use with THREADS threads of each core; 0: all. */
 uint32_t mu_usable_cpus(const Mu__AllocNode *node, uint32_t threads);
+/* Of CPUS on NODE, those that tasks can fill within SPEC's --ntasks-per-core. CPUS_PER_TASK is at least 1. */
+uint32_t mu_cpus_within_core_limit(const Mu__AllocNode *node, const Mu__JobSpec *spec, uint32_t cpus_per_task,
+				   uint32_t cpus);
 
 /* Does this value of SelectTypeParameters (NULL: none) have tasks fill one node before the next? */
 bool mu_layout_packs(const char *parameters);

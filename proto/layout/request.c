@@ -207,6 +207,8 @@ uint64_t mu_job_mem_mib(const Mu__JobRow *job, bool allocated)
 	/* A request without an amount of its own, such as --mem=0, is what the nodes gave. */
 	if (!job->n_alloc || (!allocated && (job->mem_cpu_mib || job->mem_node_mib)))
 		return mu_request_mem_mib(&r, job->cpus_total);
+	if (!allocated && job->spec && job->spec->has_mem_node_mib && r.nodes < job->n_alloc)
+		return product(job->alloc[0]->mem_mib, r.nodes);
 	for (size_t i = 0; i < job->n_alloc; i++)
 		mib += job->alloc[i]->mem_mib;
 	return mib;
@@ -287,12 +289,12 @@ struct mu_request mu_step_request(const Mu__StepAsk *ask, const Mu__AttemptOrder
 			       .mem_node_mib = ask->mem_mib,
 			       .mem_gpu_mib = ask->mem_gpu_mib};
 
-	if (ask->inherit_request && !r.cpus_per_gpu && !ask->has_cpus_per_task && (exact || ask->n_gres))
+	if (ask->inherit_request && !r.cpus_per_gpu && !ask->has_cpus_per_task)
 		r.cpus_per_gpu = spec->cpus_per_gpu;
 	if (!ask->inherit_request || mu_step_has_own_memory(ask))
 		return r;
 	if (spec->has_mem_gpu_mib)
-		r.mem_gpu_mib = ask->n_gres ? spec->mem_gpu_mib : 0;
+		r.mem_gpu_mib = spec->mem_gpu_mib;
 	else if (exact && (spec->batch || spec->has_mem_cpu_mib))
 		r.mem_cpu_mib = job->mem_cpu_mib;
 	return r;

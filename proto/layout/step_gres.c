@@ -142,7 +142,7 @@ static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint64_t
 	for (size_t i = 0; i < spec->n_gres; i++) {
 		bool is_gpu =
 		    spec->gres[i]->count && matches(&gpu, &(Mu__GresGot){.name = spec->gres[i]->name});
-		bool by_socket = is_gpu && !spec->exclusive && spec->has_gpus_per_socket;
+		bool by_socket = is_gpu && spec->has_gpus_per_socket;
 
 		take(node, spec->gres[i], by_socket ? UINT64_MAX : spec->gres[i]->count, taken);
 		gpus_counted = gpus_counted || is_gpu;

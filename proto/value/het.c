@@ -70,11 +70,17 @@ static const char *value_of(const Mu__HetComponent *c, enum what what, struct mu
 void mu_het_variables(const Mu__HetComponent *c, uint32_t group, struct mu_arena *arena,
 		      void (*put)(void *arg, const char *name, const char *value), void *arg)
 {
-	for (size_t i = 0; i < MU_HET_VARIABLES; i++) {
-		const char *value = value_of(c, rows[i].what, arena);
+	size_t options = c->n_variable < MU_HET_OPTION_VARIABLES ? c->n_variable : MU_HET_OPTION_VARIABLES;
 
-		if (value && *value)
-			put(arg, mu_arena_printf(arena, "%s_HET_GROUP_%u", rows[i].name, group), value);
+	for (size_t i = 0; i < MU_HET_VARIABLES + options; i++) {
+		const Mu__Hint *option = i < MU_HET_VARIABLES ? NULL : c->variable[i - MU_HET_VARIABLES];
+		const char *name = option ? option->name : rows[i].name;
+		const char *value = option ? option->value : value_of(c, rows[i].what, arena);
+
+		if (!name || !value || !*value)
+			continue;
+		put(arg, mu_arena_printf(arena, "%s_HET_GROUP_%u", name, group), value);
+		put(arg, mu_arena_printf(arena, "%s_PACK_GROUP_%u", name, group), value);
 	}
 }
 

@@ -10,6 +10,8 @@
 #include "proto/schema/orders.pb-c.h"
 
 enum { MU_HET_MAX = 128, MU_HET_VARIABLES = 17, MU_HET_OPTION_VARIABLES = 17 };
+/* Of one component. Each variable also has its older name, with _PACK_GROUP_K. */
+enum { MU_HET_ALL_VARIABLES = 2 * (MU_HET_VARIABLES + MU_HET_OPTION_VARIABLES) };
 
 /* Calls PUT with the name (in ARENA) and value of each variable of component GROUP; those without a value are
  * left out. */

@@ -49,6 +49,9 @@ static void convert_hint(Mu__JobSpec *s, const char *name, char *value)
 		const char *colon = value ? strrchr(value, ':') : NULL;
 		s->has_gpus_per_socket = value != NULL;
 		s->gpus_per_socket = count_in(colon ? colon + 1 : value, UINT32_MAX);
+	} else if (strcmp(name, "oom-kill-step") == 0) {
+		s->has_oom_kill_step = value != NULL;
+		s->oom_kill_step = value && strcmp(value, "0") != 0;
 	} else if (strcmp(name, "exclusive") == 0) {
 		s->has_exclusive_topo = s->exclusive_topo = has_word(value, "topo");
 	} else if (strcmp(name, "gres-flags") == 0) {

@@ -53,6 +53,8 @@ def test_oom_kills_one_process(t):
     c = t.cluster(controllers=1, nodes=1)
     job = c.sbatch("--mem=50", "-o", "out", "-e", "err", "--wrap", EAT + "; sleep 1; echo continued", user=USER)
     equal((c.wait_ended(job)[job][0], c.read("out")), ("OUT_OF_MEMORY", "continued\n"), "state and output")
+    job = c.sbatch("--mem=50", "--oom-kill-step", "--wrap", EAT + "; sleep 900", user=USER)
+    equal(c.wait_ended(job)[job][0], "OUT_OF_MEMORY", "with --oom-kill-step")
 
 
 @test()
@@ -62,6 +64,8 @@ def test_oom_kill_step(t):
     equal(c.wait_ended(job)[job][0], "OUT_OF_MEMORY", "the batch job")
     ran = c.run("srun", "-N2", "--mem=50", "sh", "-c", "[ $SLURM_PROCID = 0 ] || %s; sleep 900" % EAT, user=USER)
     check(ran.code and "oom_kill event" in ran.err, "a step on two nodes: %r", ran.err)
+    script = "%s; sleep 2; echo continued" % EAT
+    equal(c.run("srun", "--oom-kill-step=0", "--mem=50", "sh", "-c", script, user=USER).out, "continued\n", "the option overrides the key")
 
 
 @test()

@@ -135,7 +135,8 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		bind.kind = MU_BIND_THREADS; /* srun(1), --threads-per-core */
 	if (bind.kind == MU_BIND_CORES && p->threads && p->threads < shape.threads)
 		cpus_each = (cpus_each + p->threads - 1) / p->threads * shape.threads;
-	if (bind.kind == MU_BIND_CORES && ask->cpu_bind && ask->cpu_bind[0] && p->threads) { /* with all their threads */
+	/* These two bindings include the threads that the job leaves idle. */
+	if ((bind.kind == MU_BIND_CORES || bind.kind == MU_BIND_NONE) && ask->cpu_bind && ask->cpu_bind[0] && p->threads) {
 		p->threads = 0;
 		mu_bits_free(&allowed);
 		mu_bits_parse(&allowed, o->cpu_list, EXE_CPUS_MAX);

@@ -168,6 +168,37 @@ static bool is_uncounted(const struct agent_placing *p, uint32_t node, const Mu_
 	return false;
 }
 
+static bool inherits_gres(const struct agent_placing *p)
+{
+	bool inherits = p->ask->inherit_request;
+	for (size_t i = 0; i < p->ask->n_gres; i++) /* Counts for each task may be the job's own. */
+		inherits = inherits && per_of(p, i) == MU__GRES_PER__GRES_PER_TASK;
+	return inherits;
+}
+
+/* Gives PART as many free devices as the job requested for NODE. False if other steps hold too many. */
+static bool inherit_free_gres(const struct agent_placing *p, uint32_t node, Mu__StepPart *part)
+{
+	const Mu__AllocNode *n = p->t->order->alloc[node];
+	mu_step_gres_inherit(p->t->order, node, p->arena, part);
+	for (size_t g = 0, entry = 0; g < part->n_gres && !p->overlap; g++) {
+		Mu__GresGot *got = part->gres[g];
+		if (!got->n_index || asks_for(p, got->name))
+			continue;
+		while (n->gres[entry]->index != got->index) /* GOT is the beginning of one of the job's entries. */
+			entry++;
+		const Mu__GresGot *have = n->gres[entry];
+		size_t found = 0;
+		got->index = mu_arena_alloc(p->arena, got->n_index * sizeof *got->index);
+		for (size_t i = 0; i < have->n_index && found < got->n_index; i++)
+			if (!unit_is_taken(p, node, have->name, have->index[i]))
+				got->index[found++] = have->index[i];
+		if (found < got->n_index)
+			return false;
+	}
+	return true;
+}
+
 /* The devices of PART, whose tasks are known; SHARE of those that are counted for the step as a whole. */
 static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu__StepPart *part,
 		      struct mu_err *err)
@@ -176,11 +207,9 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 	uint32_t index[EXE_GRES_UNITS_MAX];
 	part->gres = n->gres;
 	part->n_gres = n->n_gres;
-	bool inherits = p->ask->inherit_request;
-	for (size_t i = 0; i < p->ask->n_gres; i++) /* Counts for each task may be the job's own. */
-		inherits = inherits && per_of(p, i) == MU__GRES_PER__GRES_PER_TASK;
-	if (inherits)
-		mu_step_gres_inherit(p->t->order, node, p->arena, part);
+	bool inherits = inherits_gres(p);
+	if (inherits && !inherit_free_gres(p, node, part))
+		return busy(p, err);
 	if (p->ask->n_gres == 0)
 		return 0;
 	Mu__GresGot **inherited = part->gres;
@@ -275,6 +304,8 @@ static void look_at(const struct agent_placing *p, uint32_t node, struct room *r
 		r->lack = MU_EGRES;
 	r->all = usable;
 	r->now = with_devices(p, node, true, r->now, &r->units_now);
+	if (r->now && r->in_use && inherits_gres(p) && !inherit_free_gres(p, node, &(Mu__StepPart){0}))
+		r->now = 0;
 }
 
 static bool named(char *const *list, size_t count, const char *name)
@@ -439,6 +470,22 @@ static void keep_to_gpus(const struct agent_placing *p, const struct room *room,
 		memcpy(cpus, kept, nodes * sizeof *cpus);
 }
 
+/* Likewise for the job's --ntasks-per-core. */
+static void keep_to_cores(const struct agent_placing *p, const struct room *room, uint32_t count, uint32_t *cpus)
+{
+	const Mu__AttemptOrder *o = p->t->order;
+	uint32_t *kept = mu_arena_alloc(p->arena, (count + 1) * sizeof *kept), nodes = 0;
+	uint64_t fit = 0;
+	for (uint32_t i = 0; i < count; i++) {
+		if (!room[i].chosen)
+			continue;
+		kept[nodes] = mu_cpus_within_core_limit(o->alloc[i], o->spec, cpus_each(p), cpus[nodes]);
+		fit += tasks_in(p, kept[nodes++]);
+	}
+	if (fit >= p->tasks)
+		memcpy(cpus, kept, nodes * sizeof *cpus);
+}
+
 static int lay_out(struct agent_placing *p, const struct room *room, uint32_t count, struct mu_layout *ret,
 		   struct mu_err *err)
 {
@@ -451,6 +498,7 @@ static int lay_out(struct agent_placing *p, const struct room *room, uint32_t co
 		if (room[i].chosen)
 			cpus[nodes++] = room[i].now;
 	keep_to_gpus(p, room, count, cpus);
+	keep_to_cores(p, room, count, cpus);
 	p->spread = how.nodes;
 	if (code == 0 && how.nodes == MU_SPREAD_ARBITRARY)
 		code = host_list(p, room, count, &host, err);
@@ -502,6 +550,8 @@ static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *fr
 	    .cores = !p->exact ? UINT32_MAX : per_core ? (tasks + per_core - 1) / per_core : 0,
 	    .fill_sockets = !p->exact || fills_sockets(p)};
 	mu_step_cpus_take(n, &request, free, &got);
+	if (per_core) /* Tasks that have cores to themselves are charged for all their threads. */
+		want = mu_step_cpus_usable(n, &got, p->threads);
 	mu_bits_print(&got, text, sizeof text);
 	part->cpu_list = mu_arena_strdup(p->arena, text);
 	part->has_cpus = 1;
@@ -747,7 +797,7 @@ int agent_place_part(struct agent_placing *p, struct mu_err *err)
 				return mu_fail(err, MU_EPERM,
 					       "the step requests a device that is not allocated to job %u",
 					       o->job);
-			if (asks_for(p, name) && !p->overlap &&
+			if ((p->ask->inherit_request || asks_for(p, name)) && !p->overlap &&
 			    unit_is_taken(p, node, name, part->gres[g]->index[i]))
 				return busy(p, err);
 		}

@@ -12,6 +12,7 @@
 #include "log/auth/user_cache.h"
 #include "proto/base/bits.h"
 #include "proto/layout/job_env.h"
+#include "proto/layout/request.h"
 #include "proto/value/array.h"
 #include "proto/config/conf.h"
 #include "proto/value/het.h"
@@ -82,19 +83,23 @@ static const char *gpu_list(struct mu_arena *arena, Mu__GresGot *const *got, siz
 	return n ? mu_arena_strdup(arena, (char *)b.data) : NULL;
 }
 
-/* As --tres-per-task would say it, also of what --cpus-per-task and --gpus-per-task said. */
-static const char *tres_per_task(struct mu_arena *arena, const Mu__JobSpec *spec)
+/* The GPUs that a step requests with this unit, as "[TYPE:]COUNT"; NULL without. */
+static const char *requested_gpus(const Mu__StepAsk *ask, Mu__GresPer per, struct mu_arena *arena)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
-	if (spec->has_cpus_per_task)
-		mu_buf_printf(&b, "cpu=%u", spec->cpus_per_task);
-	for (size_t i = 0; i < spec->n_gres_task; i++) {
-		const Mu__GresAsk *g = spec->gres_task[i];
-		mu_buf_printf(&b, "%sgres/%s%s%s=%llu", b.len ? "," : "", g->name ? g->name : "",
-			      g->type && *g->type ? ":" : "", g->type ? g->type : "",
-			      (unsigned long long)g->count);
+	for (size_t i = 0; ask && i < ask->n_gres && i < ask->n_gres_per; i++) {
+		const Mu__GresAsk *g = ask->gres[i];
+		if (ask->gres_per[i] == per && mu_gpu_count(&ask->gres[i], 1))
+			return mu_arena_printf(arena, "%s%s%llu", g->type ? g->type : "", g->type && *g->type ? ":" : "",
+					       (unsigned long long)g->count);
 	}
-	return b.len ? mu_arena_strdup(arena, (char *)b.data) : NULL;
+	return NULL;
+}
+
+static const char *port_range(const Mu__StepOrder *step, struct mu_arena *arena)
+{
+	if (step->resv_ports == 1)
+		return mu_arena_printf(arena, "%u", step->first_port);
+	return mu_arena_printf(arena, "%u-%u", step->first_port, step->first_port + step->resv_ports - 1);
 }
 
 /* A step over several components sees their allocations as one. */
@@ -161,7 +166,6 @@ static void fill_shares(struct exe_env_words *w, Mu__GresGot *const *got, size_t
 static void fill_words(struct exe_env_words *w, const Mu__AttemptOrder *o, const Mu__StepOrder *step,
 		       struct mu_arena *arena)
 {
-	w->tres_per_task = tres_per_task(arena, o->spec);
 	w->distribution = mu_distribution_name(o->spec->distribution, arena, &w->plane_size);
 	if (step)
 		fill_het(w, o, step, arena);
@@ -323,7 +327,7 @@ static bool is_kept_back(const struct exe_env_words *w, const char *entry)
 void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words, const Mu__StepOrder *step,
 		   struct mu_view base, struct mu_arena *arena, ProtobufCBinaryData **ret, size_t *ret_count)
 {
-	const size_t table_max = 128 + MU_MPI_LAUNCHER_VARIABLES + o->n_het * MU_HET_VARIABLES;
+	const size_t table_max = 160 + MU_MPI_LAUNCHER_VARIABLES + o->n_het * MU_HET_ALL_VARIABLES;
 	struct exe_env_words w = *words;
 	size_t sent = 0;
 	for (size_t i = 0; i < base.len; i++)
@@ -344,7 +348,7 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 	if (from)
 		w.submit_dir = mu_arena_strdup(arena, from);
 	bool inherited = !w.gpus && (lookup(&l, "SLURM_JOB_GPUS") || lookup(&l, "SLURM_STEP_GPUS"));
-	if (inherited || (step && w.gpus && !w.step_gpus) || (step && step->gres_counted && !w.step_gpus))
+	if (inherited || (step && !w.step_gpus && (w.gpus || (w.ask && w.ask->n_gres))))
 		drop_gpus(&l);
 	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
 		drop_shares(&l);

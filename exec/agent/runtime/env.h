@@ -31,7 +31,7 @@ struct exe_env_words {
 	const char *submit_dir, *umask;
 	const char *gpus, *step_gpus, *step_gtids;
 	struct exe_gpu_names visible;
-	const char *tres_per_task, *distribution, *plane_size;
+	const char *distribution, *plane_size;
 	uint32_t step_ntasks;
 	const char *step_tasks_per_node;
 	const char *het_node_list, *het_cpus_per_node; /* of all components that a step spans; NULL: it has one */
