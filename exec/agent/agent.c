@@ -86,6 +86,8 @@ static void usage(FILE *to)
 		    "  -Z               add this host to the cluster as a dynamic node\n"
 		    "  --conf TEXT      with -Z, its parameters, as in \"Gres=gpu:4 Feature=fast\"\n"
 		    "  -F[FEATURE]      take a FUTURE node that matches this host\n"
+		    "  --extra TEXT, --instance-id ID, --instance-type TYPE\n"
+		    "                   set these fields of the node at start-up\n"
 		    "  --emulate        report the configured hardware on a smaller host (testing)\n"
 		    "  -d, --shepherd PATH\n"
 		    "                   path of the step daemon\n"
@@ -95,10 +97,10 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, NODE_NOTE };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE };
 
-/* The other options of slurmd(8). NAME is that of a long option. */
-static void slurmd_option(struct agent *a, int option, const char *name)
+/* The other options of slurmd(8). */
+static void slurmd_option(struct agent *a, int option)
 {
 	switch (option) {
 	case CONF_SERVER:
@@ -132,10 +134,15 @@ static void slurmd_option(struct agent *a, int option, const char *name)
 	case DYNAMIC_CONF:
 		a->dynamic_conf = optarg;
 		return;
-	case NODE_NOTE:
-		diag_fatal("--%s is not supported; set Extra, InstanceId or InstanceType with scontrol update "
-			   "NodeName=NAME",
-			   name);
+	case EXTRA:
+		a->extra = optarg;
+		return;
+	case INSTANCE_ID:
+		a->instance_id = optarg;
+		return;
+	case INSTANCE_TYPE:
+		a->instance_type = optarg;
+		return;
 	default:
 		usage(stderr);
 		exit(1);
@@ -149,15 +156,15 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"conf-server", required_argument, NULL, CONF_SERVER},
 					      {"authinfo", required_argument, NULL, AUTHINFO},
 					      {"conf", required_argument, NULL, DYNAMIC_CONF},
-					      {"extra", required_argument, NULL, NODE_NOTE},
-					      {"instance-id", required_argument, NULL, NODE_NOTE},
-					      {"instance-type", required_argument, NULL, NODE_NOTE},
+					      {"extra", required_argument, NULL, EXTRA},
+					      {"instance-id", required_argument, NULL, INSTANCE_ID},
+					      {"instance-type", required_argument, NULL, INSTANCE_TYPE},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"watch-gpus", required_argument, NULL, WATCH_GPUS},
 					      {"help", no_argument, NULL, 'h'},
 					      {"version", no_argument, NULL, 'V'},
 					      {0}};
-	for (int c, at = 0; (c = getopt_long(argc, argv, "DvcCGf:N:hVbd:F::L:Mn:sZ", longs, &at)) != -1;)
+	for (int c; (c = getopt_long(argc, argv, "DvcCGf:N:hVbd:F::L:Mn:sZ", longs, NULL)) != -1;)
 		switch (c) {
 		case 'D':
 			a->foreground = true;
@@ -195,7 +202,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 			printf("slurm %s (muster %s)\n", MU_SLURM_VERSION, MU_VERSION);
 			exit(0);
 		default:
-			slurmd_option(a, c, longs[at].name);
+			slurmd_option(a, c);
 		}
 	if (a->dynamic_conf && a->dynamic != AGENT_DYNAMIC_NORMAL)
 		diag_fatal("--conf needs -Z");

@@ -213,7 +213,7 @@ static void tell_early(struct agent *a, struct agent_attempt *t)
 static void note_codes(struct agent_attempt *t)
 {
 	const struct agent_step *batch = batch_of(t);
-	if (!t->order->batch_host)
+	if (!t->order->batch_host || t->order->het_offset)
 		return;
 	t->codes.exit_code =
 	    batch && batch->end ? batch->end->exit_code : (int32_t)(t->record->release_code & 0xff);

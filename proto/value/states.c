@@ -166,6 +166,8 @@ void mu_node_state_print(uint32_t base, uint32_t flags, uint32_t cpus_alloc, uin
 {
 	const char *word = node_word(shown_base(base, cpus_alloc, cpus_total), flags, compact);
 	char suffix = 0;
+	if (flags & NODE_FLAG_POWERING_UP)
+		flags |= NODE_FLAG_NO_RESPOND;
 	if (flags & NODE_FLAG_FAIL) /* Slurm shows no power state beside it. */
 		flags &= ~(uint32_t)(NODE_FLAG_POWERING_UP | NODE_FLAG_POWERING_DOWN | NODE_FLAG_POWERED_DOWN);
 	/* One suffix at most, in this order. */

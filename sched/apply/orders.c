@@ -291,15 +291,15 @@ static Mu__AttemptOrder *errand_job(const struct sch_state *st, const struct sch
 	return o;
 }
 
-/* Identifies an errand of J, and stays the same when J starts. */
-static Mu__AttemptOrder *errand_identity(const struct sch_job *j, struct mu_arena *arena)
+/* Identifies an errand, and stays the same when its job starts. */
+static Mu__AttemptOrder *errand_identity(uint32_t job, uint32_t restarts, struct mu_arena *arena)
 {
 	Mu__AttemptOrder o = MU__ATTEMPT_ORDER__INIT;
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	spec.mail_type = "NONE";
 	o.spec = mu_arena_dup(arena, &spec, sizeof(spec));
-	SCH_SET(&o, job, j->id);
-	SCH_SET(&o, restarts, j->restarts);
+	SCH_SET(&o, job, job);
+	SCH_SET(&o, restarts, restarts);
 	return mu_arena_dup(arena, &o, sizeof(o));
 }
 
@@ -335,7 +335,8 @@ static Mu__ErrandOrder *errand_order(const struct sch_state *st, const struct sc
 	if (errand < MU__ERRAND__ERRAND_MAIL_NODE_FAIL)
 		return o;
 	o->mail_job = o->job;
-	o->job = errand_identity(j, arena);
+	/* An array begins once, even if that task is requeued before the mail is reported. */
+	o->job = errand_identity(j->id, errand == MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN ? 0 : j->restarts, arena);
 	if (of_array) {
 		Mu__ArrayRow row = sch__array_row(j->array);
 		o->array = mu_arena_dup(arena, &row, sizeof(row));

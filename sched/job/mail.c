@@ -14,7 +14,8 @@ enum { BEGIN = 1, END = 2, FAIL = 4, REQUEUE = 8, INVALID_DEPEND = 16, ARRAY_TAS
 /* J's --mail-type. */
 static unsigned types_of(const struct sch_state *st, const struct sch_job *j)
 {
-	static const char *const words[] = {"BEGIN", "END", "FAIL", "REQUEUE", "INVALID_DEPEND", "ARRAY_TASKS"};
+	static const char *const words[] = {"BEGIN",	      "END",	    "FAIL", "REQUEUE",
+					    "INVALID_DEPEND", "ARRAY_TASKS"};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const char *list = st->imagined || j->het_offset ? NULL : sch__spec_open(j->spec, &arena)->mail_type;
 

@@ -118,8 +118,9 @@ static void start_suspend(struct review *r, struct sch_node *n)
 	bool reset = n->row->power_marks & MU_POWER_FORCED ||
 		     mu_conf_SlurmctldParameters_idle_on_node_suspend(sch__conf(ev->st));
 	/* The reason of a request stays until the node is up again. */
-	bool keeps_reason = sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS) &&
-			    (n->row->flags & (NODE_FLAG_POWER_DOWN | NODE_FLAG_REBOOT)) == NODE_FLAG_POWER_DOWN;
+	bool keeps_reason =
+	    sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS) && !(reset && n->row->base_state == NODE_DOWN) &&
+	    (n->row->flags & (NODE_FLAG_POWER_DOWN | NODE_FLAG_REBOOT)) == NODE_FLAG_POWER_DOWN;
 
 	assert(!sch__node_is_busy(n) && !(n->row->flags & NODE_FLAG_POWERING_DOWN));
 	if (!rate_allows(r, r->suspend_rate, &ev->st->cluster->suspend_window))

@@ -148,14 +148,14 @@ int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects
 	return mu_fail(&ev->err, 0, "%.200s", (const char *)list.data);
 }
 
-/* DRAIN and FAIL replace each other, and IDLE ends both. */
+/* DRAIN and FAIL replace each other, and IDLE and UNDRAIN end both. */
 static void clear_replaced_flags(struct sch_ev *ev, struct sch_node *n, const char *state)
 {
 	if (mu_list_has("FAIL,IDLE,UNDRAIN", state) && !(n->row->flags & NODE_FLAG_INVALID_REG)) {
 		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
 		sch__power_mark(n, 0, MU_POWER_DRAINED);
 	}
-	if (mu_list_has("DRAIN,IDLE", state))
+	if (mu_list_has("DRAIN,IDLE,UNDRAIN", state))
 		n->row->flags &= ~(uint32_t)NODE_FLAG_FAIL;
 	if (mu_list_has("UNDRAIN", state))
 		sch__node_settle_reason(ev, n);
@@ -222,10 +222,23 @@ void sch__node_address_update(struct sch_node *n, const Mu__NodeUpdate *u, size_
 		sch__replace(&n->row->set_hostname, u->hostname[index]);
 }
 
+/* slurmd --extra, --instance-id and --instance-type. */
+static void take_instance(struct sch_node *n, const Mu__NodeRow *reported)
+{
+	if (reported->extra)
+		sch__replace(&n->row->extra, reported->extra);
+	if (reported->instance_id)
+		sch__replace(&n->row->instance_id, reported->instance_id);
+	if (reported->instance_type)
+		sch__replace(&n->row->instance_type, reported->instance_type);
+}
+
 void sch__node_address_registered(struct sch_ev *ev, struct sch_node *n)
 {
 	const char *from = ev->author->host;
 
+	if (sch__since(ev->st, SCH_LEVEL_SITE_PROGRAMS))
+		take_instance(n, ev->event->node_registered->inventory);
 	if (n->row->flags & NODE_FLAG_CLOUD && from && *from && !sch__same(from, "localhost") &&
 	    mu_conf_SlurmctldParameters_cloud_reg_addrs(sch__conf(ev->st)))
 		sch__replace(&n->row->set_addr, from);

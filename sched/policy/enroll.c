@@ -23,8 +23,11 @@ static bool is_on_controller(const Mu__Author *author)
 bool sch_node_may_change_key(const struct sch_state *st, const char *name)
 {
 	const struct sch_node *n = sch__node(st, name);
+	uint32_t replaceable = NODE_FLAG_CLOUD;
 
-	return n && n->row->flags & NODE_FLAG_CLOUD &&
+	if (sch__since(st, SCH_LEVEL_SITE_PROGRAMS))
+		replaceable |= NODE_FLAG_DYNAMIC_NORM;
+	return n && n->row->flags & replaceable &&
 	       n->row->flags & (NODE_FLAG_POWERING_UP | NODE_FLAG_REBOOT_ISSUED) && !is_manual(sch__conf(st));
 }
 

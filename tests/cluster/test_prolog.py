@@ -312,7 +312,7 @@ def test_task_prologs(t):
     equal(sorted(done.out.splitlines()), sorted(["%d: task %d begins" % (n, n) for n in (0, 1)] + ["%d: by the site and me, gone" % n for n in (0, 1)]),
           "what the tasks say")
     lines = sorted(open(said).read().splitlines())
-    equal(lines, ["epilog 0 " + USER, "epilog 1 " + USER, "srun_epilog sh -c echo $GIVEN, ${GONE-gone}", "srun_prolog sh -c echo $GIVEN, ${GONE-gone}"],
+    equal(lines, ["epilog 0 " + USER, "epilog 1 " + USER, "epilog_srun sh -c echo $GIVEN, ${GONE-gone}", "prolog_srun sh -c echo $GIVEN, ${GONE-gone}"],
           "the programs that ran")
     equal(c.run("srun", "--prolog=none", "sh", "-c", "exit 4", user=USER).code, 4, "a task's exit code with an epilog behind it")
     job = c.sbatch("-o", "out", "--wrap", "echo $GIVEN", user=USER)

@@ -19,6 +19,7 @@
 
 #include "exec/agent/runtime/agent.h"
 #include "exec/agent/launch/agent_errand.h"
+#include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/common/oom_score.h"
 #include "exec/common/spool.h"
@@ -77,8 +78,10 @@ static void make_env(const struct agent *a, const struct agent_attempt *t, struc
 	program_env_node(&p->env, a, kind_row[p->kind].context);
 	if (!t)
 		return;
+	struct exe_env_words node;
+	agent_env_words(a, &node);
 	if (t->order->here || t->errand)
-		program_env_job(&p->env, a, t->order);
+		program_env_job(&p->env, &node, t->order);
 	if (p->kind == AGENT_EPILOG) {
 		uint32_t state = program_end_state(t->order, t->record->end_cause, t->codes);
 		program_env_end(&p->env, t->order, program_exit_codes(t->codes, state));

@@ -22,7 +22,8 @@ bool mail_is_requested(const Mu__AttemptOrder *job, enum mail_kind kind)
 {
 	const char *types = job->spec->mail_type;
 
-	return types && (mu_list_has(types, kinds[kind].option) || (kinds[kind].in_all && mu_list_has(types, "ALL")));
+	return types &&
+	       (mu_list_has(types, kinds[kind].option) || (kinds[kind].in_all && mu_list_has(types, "ALL")));
 }
 
 static void add_time(const struct mail *mail, struct program_env *env, struct mu_buf *subject)
@@ -47,10 +48,14 @@ static void add_array_result(const Mu__ArrayRow *array, struct program_env *env,
 	if (array->max_status && !high) {
 		program_env_number(env, "SLURM_JOB_TERM_SIGNAL_MAX", array->max_status);
 		mu_buf_printf(subject, ", Mixed, MaxSignal [%u]", array->max_status);
+	} else if (high && !low && !array->done) { /* The lowest status is a signal. */
+		program_env_number(env, "SLURM_JOB_EXIT_CODE_MAX", high);
+		mu_buf_printf(subject, ", Mixed, MaxExitCode [%u]", high);
 	} else {
 		program_env_number(env, "SLURM_JOB_EXIT_CODE_MIN", low);
 		program_env_number(env, "SLURM_JOB_EXIT_CODE_MAX", high);
-		mu_buf_printf(subject, ", %s, ExitCode [%u-%u]", high || array->failed ? state : "COMPLETED", low, high);
+		mu_buf_printf(subject, ", %s, ExitCode [%u-%u]", high || array->failed ? state : "COMPLETED",
+			      low, high);
 	}
 	if (array->task_requeued)
 		mu_buf_str(subject, ", with requeued tasks");
@@ -77,14 +82,18 @@ char *mail_compose(const struct mail *mail, struct program_env *env)
 	const Mu__AttemptOrder *job = mail->job;
 
 	if (mail->array)
-		mu_buf_printf(&subject, "Slurm Array Summary Job_id=%u_* (%u)", job->array_job, job->array_job);
+		mu_buf_printf(&subject, "Slurm Array Summary Job_id=%u_* (%u)", job->array_job,
+			      job->array_job);
 	else if (job->has_array_task)
-		mu_buf_printf(&subject, "Slurm Array Task Job_id=%u_%u (%u)", job->array_job, job->array_task, job->job);
+		mu_buf_printf(&subject, "Slurm Array Task Job_id=%u_%u (%u)", job->array_job, job->array_task,
+			      job->job);
 	else
 		mu_buf_printf(&subject, "Slurm Job_id=%u", job->job);
-	mu_buf_printf(&subject, " Name=%s %s", job->spec->name ? job->spec->name : "", kinds[mail->kind].text);
+	mu_buf_printf(&subject, " Name=%s %s", job->spec->name ? job->spec->name : "",
+		      kinds[mail->kind].text);
 	program_env_text(env, "SLURM_JOB_MAIL_TYPE", kinds[mail->kind].text);
-	program_env_text(env, "SLURM_JOB_STATE", mu_job_state_long(mail->state == JOB_REQUEUED ? JOB_PENDING : mail->state));
+	program_env_text(env, "SLURM_JOB_STATE",
+			 mu_job_state_long(mail->state == JOB_REQUEUED ? JOB_PENDING : mail->state));
 	add_time(mail, env, &subject);
 	if (mail->kind == MAIL_END || mail->kind == MAIL_FAIL)
 		add_result(mail, env, &subject);

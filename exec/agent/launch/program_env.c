@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "exec/agent/launch/agent_launch.h"
 #include "exec/common/spool.h"
 #include "proto/layout/layout.h"
 #include "proto/value/hostlist.h"
@@ -57,14 +56,14 @@ void program_env_node(struct program_env *env, const struct agent *a, const char
 	program_env_text(env, "SLURM_CONF", a->conf_path);
 }
 
-static void put_script_variables(struct program_env *env, const struct agent *a, const Mu__AttemptOrder *job)
+static void put_script_variables(struct program_env *env, const struct exe_env_words *node,
+				 const Mu__AttemptOrder *job)
 {
 	static const char *const prefixes[] = {"SLURM", "CUDA_", "NVIDIA_", "ROCR_", "GPU_", "ZE_"};
-	struct exe_env_words words;
+	struct exe_env_words words = *node;
 	ProtobufCBinaryData *entry = NULL;
 	size_t count = 0;
 
-	agent_env_words(a, &words);
 	words.open_devices = true; /* The program runs outside the job's cgroup. */
 	exe_env_build(job, &words, NULL, (struct mu_view){NULL, 0}, env->arena, &entry, &count);
 	for (size_t i = 0; i < count; i++)
@@ -88,12 +87,13 @@ static void put_file(struct program_env *env, const char *name, const char *dir,
 	program_env_text(env, name, path);
 }
 
-static void put_paths(struct program_env *env, const Mu__JobSpec *spec)
+static void put_paths(struct program_env *env, const Mu__AttemptOrder *job)
 {
+	const Mu__JobSpec *spec = job->spec;
 	const char *dir = text_of(env, spec->work_dir);
 
 	program_env_text(env, "SLURM_JOB_WORK_DIR", dir);
-	if (!spec->batch)
+	if (!spec->batch && !job->het_offset)
 		return;
 	program_env_text(env, "SLURM_JOB_STDIN", "/dev/null");
 	put_file(env, "SLURM_JOB_STDIN", dir, spec->std_in);
@@ -138,18 +138,19 @@ static const char *sharing_of(const Mu__JobSpec *spec)
 	return spec->oversubscribe ? "YES" : "OK";
 }
 
-void program_env_job(struct program_env *env, const struct agent *a, const Mu__AttemptOrder *job)
+void program_env_job(struct program_env *env, const struct exe_env_words *node, const Mu__AttemptOrder *job)
 {
 	const Mu__JobSpec *spec = job->spec;
 	int64_t limit_sec = job->time_limit_sec > 0 ? job->time_limit_sec : UNLIMITED_SEC;
 
-	put_script_variables(env, a, job);
+	put_script_variables(env, node, job);
 	/* Unlike its tasks, the programs of a component get its own ID. */
 	program_env_number(env, "SLURM_JOB_ID", job->job);
 	program_env_number(env, "SLURM_JOBID", job->job);
 	program_env_number(env, "SLURM_UID", job->uid);
 	program_env_number(env, "SLURM_JOB_RESTART_COUNT", job->restarts + spec->slurm_restarts);
-	program_env_number(env, "SLURM_JOB_CORE_SPEC_COUNT", spec->thread_spec ? spec->thread_spec : spec->core_spec);
+	program_env_number(env, "SLURM_JOB_CORE_SPEC_COUNT",
+			   spec->thread_spec ? spec->thread_spec : spec->core_spec);
 	program_env_text(env, "SLURM_JOB_CORE_SPEC_TYPE", spec->thread_spec ? "threads" : "cores");
 	program_env_text(env, "SLURM_JOB_OVERSUBSCRIBE", sharing_of(spec));
 	program_env_text(env, "SLURM_JOB_CONSTRAINTS", spec->features);
@@ -162,7 +163,7 @@ void program_env_job(struct program_env *env, const struct agent *a, const Mu__A
 		program_env_number(env, "SLURM_JOB_NTASKS", job->ntasks);
 	if (job->start_usec)
 		program_env_number(env, "SLURM_JOB_END_TIME", job->start_usec / 1000000 + limit_sec);
-	put_paths(env, spec);
+	put_paths(env, job);
 	if (job->n_het)
 		put_component(env, job);
 }
@@ -199,5 +200,6 @@ void program_env_end(struct program_env *env, const Mu__AttemptOrder *job, struc
 	program_env_number(env, "SLURM_JOB_DERIVED_EC", (int64_t)codes.derived * 256);
 	program_env_number(env, "SLURM_JOB_END_TIME", exe_wall_usec() / 1000000);
 	if (job->requeued)
-		program_env_number(env, "SLURM_JOB_RESTART_COUNT", job->restarts + job->spec->slurm_restarts + 1);
+		program_env_number(env, "SLURM_JOB_RESTART_COUNT",
+				   job->restarts + job->spec->slurm_restarts + 1);
 }

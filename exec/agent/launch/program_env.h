@@ -3,6 +3,7 @@
 #define EXEC_AGENT_LAUNCH_PROGRAM_ENV_H
 
 #include "exec/agent/runtime/agent.h"
+#include "exec/agent/runtime/env.h"
 
 /* Start with only ARENA set, which holds all memory. */
 struct program_env {
@@ -19,7 +20,7 @@ void program_env_number(struct program_env *env, const char *name, int64_t value
 void program_env_node(struct program_env *env, const struct agent *a, const char *context);
 
 /* The variables of Slurm's prologs, and those of the job's batch script. Nothing comes from the user's environment. */
-void program_env_job(struct program_env *env, const struct agent *a, const Mu__AttemptOrder *job);
+void program_env_job(struct program_env *env, const struct exe_env_words *node, const Mu__AttemptOrder *job);
 
 /* As in Slurm, a job that was terminated has no exit status of its own. STATE is its final state. */
 struct agent_codes program_exit_codes(struct agent_codes codes, uint32_t state);

@@ -196,6 +196,7 @@ struct agent {
 	int64_t start_usec;
 	/* What it holds. */
 	bool reports_boot; /* -b */
+	char *extra, *instance_id, *instance_type; /* from the command line; may be NULL */
 	int spool_dir, lock_fd;
 	struct agent_attempt *attempt;
 	size_t attempt_count;

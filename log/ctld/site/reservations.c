@@ -37,7 +37,9 @@ static int64_t due_usec(const uint8_t *packed, size_t len, int64_t *ret_start_us
 	int64_t purge_usec = row->idle_usec + row->purge_sec * 1000000;
 
 	*ret_start_usec = row->start_usec;
-	return row->flags & RESV_FLAG_PURGE_COMP && row->idle_usec && purge_usec < row->end_usec ? purge_usec : row->end_usec;
+	return row->flags & RESV_FLAG_PURGE_COMP && row->idle_usec && purge_usec < row->end_usec
+		   ? purge_usec
+		   : row->end_usec;
 }
 
 static void remember(const struct sch_key *key, int64_t end_usec)
@@ -116,7 +118,8 @@ void ctl_reservations_housekeeping(struct ctl *c)
 		return;
 	const struct call *call = &calls[first_call];
 	const char *argv[] = {mu_conf_text(sch_config(c->st), call->program), call->reservation, NULL};
-	struct ctl_program program = {.name = mu_conf_keys[call->program].name, .argv = argv, .limit_sec = LIMIT_SEC, .done = on_done};
+	struct ctl_program program = {
+	    .name = mu_conf_keys[call->program].name, .argv = argv, .limit_sec = LIMIT_SEC, .done = on_done};
 	struct mu_err err = {0};
 	int code = ctl_program_start(c, &program, &err);
 
