@@ -48,14 +48,16 @@ static void as_set(const struct member *m)
 	json_triple(m->json, m->name, true, false, m->number);
 }
 
-static inline void as_limit(const struct member *m)
+static void as_limit(const struct member *m)
 {
 	json_triple(m->json, m->name, m->set, !m->set, m->number);
 }
 
-static inline void as_batch_file(const struct member *m)
+static void as_batch_file(const struct member *m)
 {
-	json_bytes(m->json, m->name, m->text->data, cli_job_spec(m->job)->batch ? m->text->len : 0);
+	bool batch = cli_job_spec(m->job)->batch || m->job->het_offset; /* only the first component says so */
+
+	json_bytes(m->json, m->name, m->text->data, batch ? m->text->len : 0);
 }
 
 static void as_real(const struct member *m)
@@ -73,7 +75,7 @@ static void as_minutes(const struct member *m)
 	json_triple(m->json, m->name, m->number > 0, (m->number < 0), m->number > 0 ? m->number / 60 : 0);
 }
 
-static inline void as_set_minutes(const struct member *m)
+static void as_set_minutes(const struct member *m)
 {
 	json_triple(m->json, m->name, m->number >= 0, m->number < 0, m->number / 60);
 }

@@ -586,8 +586,6 @@ int mgr_json_all(struct mgr *m)
 
 int mgr_list_json(struct mgr *m, enum mgr_entity e)
 {
-	if (e == MGR_STATS)
-		return mgr_show_stats(m);
 	if (list_names[e])
 		return put_lists(m, e);
 	cli_error(m->cli, "show configuration and show problems do not support --json or --yaml");

@@ -38,6 +38,8 @@ static int commit(struct web_request *r, struct mgr *m)
 
 	if (code && r->err.cause == MU_CAUSE_ACTIVE_JOBS)
 		r->status = 409;
+	if (code == MU_EUSER) /* a user in the body, not the caller */
+		r->status = 422;
 	return code;
 }
 

@@ -66,7 +66,7 @@ static const struct web_param account_params[] = {
 };
 
 static const struct web_param user_params[] = {
-    {"admin_level", WEB_TEXT, "AdminLevel=", "None, Operator or Administrator"},
+    {"admin_level", WEB_ENUM, "AdminLevel=", "None, Operator or Administrator"},
     {"default_account", WEB_TEXT, "DefaultAccount=", "Default accounts"},
     {"with_assocs", WEB_FLAG, "WithAssoc", "Include the associations"},
     {"with_coords", WEB_FLAG, "WithCoordinators", "Include the coordinators"},

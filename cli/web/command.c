@@ -154,7 +154,7 @@ bool web_command_words(struct web_request *r, struct web_words *words)
 		if (p->kind == WEB_FLAG)
 			value = web_query_flag(r, p->name) ? "" : NULL;
 		if (p->kind == WEB_ENUM && value)
-			value = web_enum_words(r, value);
+			value = strcmp(value, "Not Set") == 0 ? NULL : web_enum_words(r, value);
 		if (p->kind == WEB_NO_MATCH && value)
 			return false;
 		if (p->word && value)

@@ -324,7 +324,8 @@ static int add_minimum_cpus(struct web_request *r, const json_t *job, struct web
 			nodes = most;
 		if (count_of(r, job, "tasks") && nodes > tasks)
 			nodes = tasks;
-		web_words_add(r, words, "--nodes=%lld", (long long)nodes);
+		if (nodes > 1)
+			web_words_add(r, words, "--nodes=%lld", (long long)nodes);
 	}
 	int64_t share = nodes > 1 ? howmany(cpus, nodes) : cpus;
 

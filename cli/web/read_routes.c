@@ -3,6 +3,7 @@
 
 #include <stddef.h>
 
+#include "cli/format/model.h"
 #include "cli/web/command.h"
 #include "cli/web/upstream.h"
 #include "proto/base/err.h"
@@ -25,6 +26,14 @@ static const struct web_param state_params[] = {
     {"job_id", WEB_TEXT, "--jobs=", "Job IDs"},
     {0},
 };
+
+/* job_id is a filter, so an unknown one is no error. */
+static int read_states(struct web_request *r)
+{
+	int code = web_command_route(r);
+
+	return code == MU_EJOBID ? cli_model_job_states(&r->cli, NULL, 0) : code;
+}
 
 /* The controllers' files may differ, so the same one is always asked for them. */
 static int reconfigure(struct web_request *r)
@@ -68,7 +77,7 @@ const struct web_route web_read_routes[] = {
      .command = "sshare --json --all"},
     {"GET", "/slurm/v0.0.41/jobs/state", "slurm_v0041_get_jobs_state", "The states of jobs in the queue",
      .reply_schema = "job_states_reply", .list = "jobs", .params = state_params, .flags = WEB_AT,
-     .command = "squeue --json --all --states=all --only-job-state"},
+     .command = "squeue --json --all --states=all --only-job-state", .handle = read_states},
     {"GET", "/slurm/v0.0.41/reconfigure", "slurm_v0041_get_reconfigure",
      "Apply the configuration files of the first controller", .reply_schema = "empty_reply",
      .command = "scontrol reconfigure", .handle = reconfigure},

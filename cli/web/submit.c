@@ -238,7 +238,7 @@ static int send_job(struct submission *s, const char *script, const struct mu_bu
 	Mu__JobSpec *spec = &s->part[0].spec;
 	Mu__Blob *blobs[] = {
 	    cli_blob_make(&r->arena, script, strlen(script), &spec->script_hash),
-	    cli_blob_make(&r->arena, env->data, env->len, &spec->env_hash),
+	    cli_blob_make(&r->arena, env->len ? (const char *)env->data : "", env->len, &spec->env_hash),
 	};
 	Mu__SubmitAsk ask = MU__SUBMIT_ASK__INIT;
 	Mu__Request request = MU__REQUEST__INIT;

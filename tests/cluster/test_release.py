@@ -19,6 +19,8 @@ JSON_QUERIES = ("squeue", "sinfo", "sacct -a", "sshare -a", "sdiag", "scontrol s
 # 0.1.0 wrote these as {set, infinite, number}, where the v0.0.41 schema has plain numbers.
 RETYPED = re.compile(r"\.(cpu_load|core_spec|thread_spec|effective_usage|fairshare\.(factor|level)|tres\.usage\[\]\.value)"
                      r"\.(set|infinite|number)$")
+# The same in 0.1.0 and 0.2.0.
+RETYPED_LOAD = re.compile(r"\.cpus\.load\.(minimum|maximum)\.(set|infinite|number)$")
 
 
 def json_paths(value, path):
@@ -143,7 +145,7 @@ def check_upgrade(t, version):
             check_answers(c, answers, "by the %s commands after upgrading %s" % (which, name), env=env)
         c.check_equal()
     gone = released_interface - interface(c, new_commands, version)
-    equal(sorted(name for name in gone if version != "0.1.0" or not RETYPED.search(name)), [],
+    equal(sorted(name for name in gone if not RETYPED_LOAD.search(name) and (version != "0.1.0" or not RETYPED.search(name))), [],
           "options, keys and fields that are gone")
     equal(c.run("sstat", "-nP", "-j", "%d.0" % spanning, "-o", "NTasks").ok().out, "2\n", "sstat of a step from before the upgrade")
     c.run("salloc", "--mem=200", "sbcast", "receipt", c.home + "/copy", user=USER).ok()

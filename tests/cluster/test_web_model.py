@@ -94,6 +94,7 @@ def check_refusals(s):
             ({"account": "lab", "parent_account": "team"}, 400, "lies below it")):
         s.post("associations", good, record).refused(status, message)
     s.post("users", {"name": "cat"}, {"name": "ann", "default": {"account": "team"}}).refused(422, "team")
+    s.post("accounts", {"name": "new", "coordinators": [{"name": "ghost"}]}).refused(422, "ghost")
     s.post("users", *({"name": "u%d" % i} for i in range(1500))).refused(413, "in parts")
     s.api.post(SLURMDB + "users", {"name": "cat"}).refused(400, "users_request")
     s.api.post(SLURMDB + "users_association", {"association_condition": {"users": ["cat"], "accounts": ["lab", "no"]}}).refused(422)
