@@ -1,9 +1,10 @@
 """Slurm's data model through REST and --json. The expected values are those of Slurm 24.11, which tests/compat/rest runs."""
 import json
+import os
 import subprocess
 
 import rest
-from harness import TOP, USER, check, equal, test, wait_until
+from harness import TOP, USER, Skip, check, equal, test, wait_until
 from rest import SLURM, SLURMDB
 from test_web import SUBMIT, TOKENS, job_body, number
 
@@ -204,6 +205,8 @@ def test_web_values(t):
 
 @test(sizes="full", build="plain", seconds=1200, prolog=False)
 def test_web_beside_slurmrestd(t):
+    if not os.environ.get("MUSTER_SLURM_ROOT"):
+        raise Skip("MUSTER_SLURM_ROOT is not set")
     ran = subprocess.run([TOP + "/tests/compat/rest/run"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
     check(ran.returncode == 0, "%s", (ran.stdout + ran.stderr)[-20000:])
     t.say("%s", ran.stdout.splitlines()[-1])
