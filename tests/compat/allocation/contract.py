@@ -1,9 +1,10 @@
-"""What the manuals promise of a job's allocation, checked without Slurm. It judges the cases whose placement may differ from Slurm's."""
+"""What the manuals promise of a job's allocation, checked without Slurm. No accepted difference may break it."""
 import math
 import re
 
 from facts import numbers
 
+HARDWARE = ("flat", "smt")
 SOCKETS, CPUS, MEMORY, GPUS, DEFAULT_MEMORY_PER_CPU = 2, 8, 8000, 4, 100
 # (CPUs, memory, GPUs) that are free on each node.
 FREE = {"idle": {node: (CPUS, MEMORY, GPUS) for node in (1, 2, 3)}, "busy": {1: (2, 2000, 1), 2: (4, 4000, 2), 3: (CPUS, MEMORY, GPUS)}}
@@ -41,14 +42,6 @@ class Options:
     @property
     def one_thread(self):
         return "threads_per_core" in self or "hint" in self and not self.any("ntasks_per_core", "cpu_bind")
-
-
-def is_too_large(o):
-    """True only if not even idle nodes hold the job."""
-    each, nodes = o.cpus_per_task or 1, min(o.node_range[1], o.gpus or 3, 3 - ("exclude" in o))
-    cpus = min(CPUS, MEMORY // (o.mem_per_cpu or 1))
-    tasks = min(cpus // each, SOCKETS * o.ntasks_per_socket or CPUS, GPUS // (o.gpus_per_task or 1) if o.gpus_per_task else CPUS)
-    return o.mincpus > cpus or "overcommit" not in o and o.ntasks > nodes * tasks
 
 
 def integers(text):

@@ -1,11 +1,16 @@
 """Reduces an observation to the facts that are compared: a flat dictionary of short texts."""
 import re
+from string import ascii_letters
 
 # Variables that describe resources. A step has them once for each task.
 VARIABLES = re.compile(r"SLURM_(NTASKS|NPROCS|NNODES|JOB_NUM_NODES|(JOB_|STEP_)?NODELIST|NODEID|LOCALID|GTIDS|(STEP_)?TASKS_PER_NODE"
                        r"|STEP_NUM_\w+|JOB_CPUS_PER_NODE|CPUS_(ON_NODE|PER_\w+)|MEM_PER_\w+|NTASKS_PER_(NODE|SOCKET|CORE|GPU)"
-                       r"|THREADS_PER_CORE|OVERCOMMIT|DISTRIBUTION|DIST_PLANESIZE|HINT|GPUS(_\w+)?|(JOB|STEP)_GPUS|GPU_BIND)"
+                       r"|THREADS_PER_CORE|OVERCOMMIT|DISTRIBUTION|DIST_PLANESIZE|HINT|GPUS(_\w+)?|(JOB|STEP)_GPUS|GPU_BIND"
+                       r"|TRES_(BIND|PER_TASK)|NTASKS_PER_TRES|OOM_KILL_STEP)"
                        r"|SLURMD_NODENAME|CUDA_VISIBLE_DEVICES")
+# The nodes, tasks, CPUs, memory and GPUs of the job, of the step and of each task, and which tasks share CPUs or GPUs.
+RESOURCES = ("outcome", "exit", "job.nodes", "job.tasks", "job.cpus", "job.memory", "job.gpus", "sacct.job",
+             "step.exit", "step.layout", "step.cpus", "step.gpus", "sacct.step")
 # Progress reports, which depend on timing.
 PROGRESS = re.compile(r"queued and waiting|has been allocated resources|(Pending|Granted|Relinquishing) job allocation|has been revoked"
                       r"|Waiting for resource configuration|are ready for job")
@@ -51,7 +56,7 @@ def task_cpus(env):
 def pattern(nodes, sets):
     """How many items each task has, and which tasks share them: the items of each node become a, b, ... in order of appearance."""
     seen = {}
-    return ["".join(sorted(chr(ord("a") + seen.setdefault(node, {}).setdefault(item, len(seen[node]))) for item in items)) or "-"
+    return ["".join(sorted(ascii_letters[seen.setdefault(node, {}).setdefault(item, len(seen[node]))] for item in items)) or "-"
             for node, items in zip(nodes, sets)]
 
 
@@ -76,10 +81,12 @@ def step_facts(out, job_nodes):
 def accounting_facts(rows, has_other_step):
     facts = {}
     for row in rows:
-        job, _, _, tasks, tres = row.split("|")
+        job, _, requested, tasks, tres = row.split("|")
         step = job.partition(".")[2]
         name = {"": "job", "batch": "batch", str(int(has_other_step)): "step"}.get(step, "beside")
         facts["sacct." + name] = f"{tasks} tasks {tres}" if step else tres
+        if not step:
+            facts["sacct.request"] = requested
     return facts
 
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 
 class Case(NamedTuple):
-    hardware: str  # "flat": 2 sockets of 4 cores; "smt": 2 sockets of 2 cores of 2 threads
+    hardware: str  # a key of observe.HARDWARE
     load: str  # "idle" or "busy"
     command: str
     job: tuple
@@ -103,10 +103,10 @@ def make_case(rng):
     return Case(hardware, load, command, tuple(job), tuple(step + binding), beside)
 
 
-def cases(seed, count):
+def cases(seed, count, make=make_case):
     """The first COUNT distinct cases of SEED."""
     rng, found = random.Random(seed), {}
     while len(found) < count:
-        case = make_case(rng)
+        case = make(rng)
         found[str(case)] = case
     return list(found.values())

@@ -17,8 +17,8 @@ BATCH = 250  # cases between two reads of the accounting
 def directives(lanes):
     given = collections.defaultdict(list, accounts=["none"])
     for lane in lanes:
-        given["nodes"].append("3 Sockets=%d CoresPerSocket=%d ThreadsPerCore=%d RealMemory=8000 Gres=gpu:a:4"
-                              % observe.TOPOLOGY[lane.hardware])
+        nodes, memory, topology = observe.HARDWARE[lane.hardware]
+        given["nodes"].append("%d Sockets=%d CoresPerSocket=%d ThreadsPerCore=%d RealMemory=%d Gres=gpu:a:4" % (nodes, *topology, memory))
         given["conf"].append(f"PartitionName={lane.name} Nodes={','.join(lane.nodes)} MaxTime=INFINITE State=UP")
     given["conf"] += ["TaskPlugin=task/affinity", "AccountingStorageEnforce=", "JobAcctGatherType=", "PriorityType=priority/basic"]
     given["slurm-conf"] += ["ProctrackType=proctrack/pgid", "MinJobAge=30"]
@@ -37,12 +37,12 @@ def skip_affinity_calls():
 
 
 class Lanes:
-    """Each node has four GPUs. On "smt" nodes gres.conf places two at each socket; on the others it does not say where they are."""
+    """Each node has four GPUs. On nodes with SMT gres.conf places two at each socket; on the others it does not say where they are."""
 
     def __init__(self, lanes):
         super().__init__(directives(lanes))
         self.lanes = lanes
-        self.topology = {node: observe.TOPOLOGY[lane.hardware] for lane in lanes for node in lane.nodes}
+        self.topology = {node: observe.HARDWARE[lane.hardware].topology for lane in lanes for node in lane.nodes}
 
     def gres_conf(self):
         lines = []
@@ -55,6 +55,8 @@ class Lanes:
 
 
 class Slurm(Lanes, clusters.Slurm):
+    lane_count = 12  # It schedules once a second.
+
     def launch(self, program, *words):
         if program == "slurmd":
             self.environment["HWLOC_SYNTHETIC"] = "pack:%d numa:1 core:%d pu:%d" % self.topology[words[-1]]
@@ -67,7 +69,7 @@ class Slurm(Lanes, clusters.Slurm):
 
 
 class Muster(Lanes, clusters.Muster):
-    pass
+    lane_count = 6
 
 
 def run_cases(cluster, cases):

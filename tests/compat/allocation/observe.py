@@ -1,6 +1,7 @@
 """Runs allocation cases on a cluster, Slurm or Muster, and returns what its commands and tasks report.
 
-The cluster has several lanes: partitions of three nodes each, which run one case at a time."""
+The cluster has several lanes: partitions of equally many nodes, which run one case at a time."""
+import collections
 import os
 import queue
 import re
@@ -12,9 +13,19 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 PATIENCE_SEC = 90
-TOPOLOGY = {"flat": (2, 4, 1), "smt": (2, 2, 2)}  # sockets, cores per socket, threads per core
+ACCOUNTING_FIELDS = "jobid,state,reqtres,ntasks,alloctres"
 # What runs on the first two nodes of a busy lane. The third is idle.
 BACKGROUND = ["-w n1 -c4 --mem=4000 --gres=gpu:2", "-w n1 -c2 --mem=2000 --gres=gpu:1", "-w n2 -c4 --mem=4000 --gres=gpu:2"]
+
+
+class Hardware(NamedTuple):
+    nodes: int  # of one lane
+    memory: int
+    topology: tuple  # sockets, cores per socket, threads per core
+
+
+HARDWARE = {"flat": Hardware(3, 8000, (2, 4, 1)), "smt": Hardware(3, 8000, (2, 2, 2)),
+            "large": Hardware(4, 16000, (2, 8, 1)), "large-smt": Hardware(4, 16000, (2, 8, 2))}
 
 
 class Lane(NamedTuple):
@@ -28,19 +39,21 @@ class Lane(NamedTuple):
 
     @property
     def nodes(self):
-        return [f"n{3 * self.index + i}" for i in (1, 2, 3)]
+        size = HARDWARE[self.hardware].nodes
+        return [f"n{size * self.index + i + 1}" for i in range(size)]
 
 
-def lanes(flat, smt):
-    """FLAT and SMT lanes of that hardware for each load."""
-    kinds = [(hardware, load) for hardware, count in (("flat", flat), ("smt", smt)) for load in ("idle", "busy") * count]
+def lanes(cases, count):
+    """About COUNT lanes, divided as CASES need them."""
+    needed = collections.Counter((case.hardware, case.load) for case in cases)
+    kinds = [kind for kind in sorted(needed) for _ in range(min(needed[kind], max(1, round(count * needed[kind] / len(cases)))))]
     return [Lane(i, *kind) for i, kind in enumerate(kinds)]
 
 
-def in_first_lane(text):
-    """TEXT with the node names of any lane replaced by n1, n2 and n3."""
+def in_first_lane(text, lane):
+    """TEXT with the node names of any lane of LANE's size replaced by n1, n2 and so on."""
     def renumber(names):
-        return re.sub(r"\d+", lambda number: str((int(number[0]) - 1) % 3 + 1), names[0])
+        return re.sub(r"\d+", lambda number: str((int(number[0]) - 1) % len(lane.nodes) + 1), names[0])
     return re.sub(r"\bn(\d+\b|\[[\d,-]+\])", renumber, text)
 
 
@@ -62,7 +75,7 @@ class Observer:
         os.close(self.release)
 
     def start(self, words, env=None, stdin=subprocess.DEVNULL):
-        words = [re.sub(r"\bn([123])\b", lambda name: self.lane.nodes[int(name[1]) - 1], word) for word in words]
+        words = [re.sub(r"\bn([1-4])\b", lambda name: self.lane.nodes[int(name[1]) - 1], word) for word in words]
         return subprocess.Popen(words, env=env or self.env, cwd=self.directory, stdin=stdin, stdout=subprocess.PIPE,
                                 stderr=subprocess.PIPE, text=True)
 
@@ -72,7 +85,7 @@ class Observer:
         except subprocess.TimeoutExpired:
             process.kill()
             out, err = process.communicate()
-        return {"exit": process.returncode, "out": in_first_lane(out), "err": in_first_lane(err)}
+        return {"exit": process.returncode, "out": in_first_lane(out, self.lane), "err": in_first_lane(err, self.lane)}
 
     def run(self, *words):
         return self.finish(self.start(words))["out"]
@@ -111,9 +124,6 @@ class Observer:
         return dict(line.split("=", 1) for line in text.decode().splitlines() if "=" in line)
 
     def run_step(self, case, env, seen):
-        # Slurm 22.05 alone does not pass --cpus-per-task on to steps; its manual gives this variable for that.
-        if "SLURM_CPUS_PER_TASK" in env and not any(word.startswith("--cpus-per-gpu") for word in case.step):
-            env = dict(env, SRUN_CPUS_PER_TASK=env["SLURM_CPUS_PER_TASK"])
         other = None
         if case.beside is not None:
             other = self.start(["srun", "-I", *case.beside, "sh", "-c", "echo; exec cat"], env, subprocess.PIPE)
@@ -142,7 +152,7 @@ class Observer:
             self.run("scancel", waiting[0])
         elif select.select([self.report], [], [], 0)[0]:
             env = self.job_environment()
-            seen["env"] = {name: in_first_lane(value) for name, value in env.items()}
+            seen["env"] = {name: in_first_lane(value, self.lane) for name, value in env.items()}
             self.run_step(case, env, seen)
             seen["show"] = self.run("scontrol", "-d", "show", "job", env["SLURM_JOB_ID"])
             os.write(self.release, b"\n")
@@ -155,15 +165,15 @@ class Observer:
         return seen
 
 
-def add_accounting(env, results):
+def add_accounting(env, lane, results):
     """Gives each job that ran the sacct rows of itself and its steps, once all have ended there."""
     by_id = {re.match(r"JobId=(\d+)", seen["show"])[1]: seen for seen in results if seen.get("show")}
     deadline = time.monotonic() + PATIENCE_SEC
     while by_id:
-        out = subprocess.run(["sacct", "-nP", "--noconvert", "-j", ",".join(by_id), "-o", "jobid,state,nodelist,ntasks,alloctres"],
+        out = subprocess.run(["sacct", "-nP", "--noconvert", "-j", ",".join(by_id), "-o", ACCOUNTING_FIELDS],
                              env=env, check=True, text=True, stdout=subprocess.PIPE).stdout
         rows = {}
-        for line in in_first_lane(out).splitlines():
+        for line in in_first_lane(out, lane).splitlines():
             rows.setdefault(re.match(r"\d+", line)[0], []).append(line)
         for job, lines in rows.items():
             if time.monotonic() > deadline or not any(re.search(r"\|(RUNNING|PENDING)\|", line) for line in lines):
@@ -196,5 +206,5 @@ def observe_all(env, all_lanes, cases):
 
     with ThreadPoolExecutor(len(all_lanes)) as pool:
         list(pool.map(work, all_lanes))
-    add_accounting(env, results.values())
+    add_accounting(env, all_lanes[0], results.values())
     return results
