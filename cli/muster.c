@@ -24,6 +24,7 @@
 #include "cli/history/diff.h"
 #include "cli/history/events.h"
 #include "cli/history/forecast.h"
+#include "cli/history/interruptions.h"
 #include "cli/history/life.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
@@ -529,6 +530,8 @@ static const struct {
      "estimate start times from past run times, or score earlier estimates", muster_forecast},
     {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
      "list nodes and GPUs on which jobs fail more often than chance", muster_suspects},
+    {"interruptions", "[--from TIME] [--to TIME] [--json]",
+     "report the GPU-hours of runs ended by faults, preemption and hangs", muster_interruptions},
     {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]", "show changes between two times", muster_diff},
     {"audit", "acts [--who USERS] [--since TIME] [--until TIME] [--json[=2]] | replay [DIR]",
      "list administrative actions, or verify recorded scheduling decisions", muster_audit},

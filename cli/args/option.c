@@ -232,7 +232,7 @@ void cli_args_environment(struct cli_args *args, unsigned command, const char *(
 				continue;
 			if (o->id == OPT_switches)
 				value = with_switch_wait(name, value, get, arena);
-			if (o->arg == MU_ARG_NONE) {
+			if (o->arg == MU_ARG_NONE || (o->id == OPT_requeue && strcasecmp(value, "expedite") != 0)) {
 				if (!says_no(value))
 					add(args, o, o->id == OPT_verbose ? value : NULL, CLI_ENVIRONMENT,
 					    arena);

@@ -9,6 +9,8 @@ uint32_t cli_job_state(const Mu__JobRow *j)
 		return JOB_CONFIGURING;
 	if (j->state == JOB_RUNNING && j->stopped)
 		return JOB_STOPPED;
+	if (j->resume_phase == MU__RESUME_PHASE__RESUME_EXPEDITING)
+		return JOB_EXPEDITING;
 	return j->state == JOB_PENDING && j->special_exit ? JOB_SPECIAL_EXIT : j->state;
 }
 

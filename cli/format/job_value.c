@@ -68,6 +68,8 @@ static bool end_is_provisional(const Mu__JobRow *job)
 	bool failed = job->end_state == JOB_FAILED ||
 		      (job->end_state == JOB_COMPLETED && (job->derived_code || job->derived_signal));
 
+	if (failed && job->resume_phase == MU__RESUME_PHASE__RESUME_CHECKING)
+		return true;
 	if (!failed || !job->spec || !job->spec->batch || !job->n_alloc || !job->alloc[0]->confirmed)
 		return false;
 	for (size_t i = 0; i < job->n_alloc; i++)

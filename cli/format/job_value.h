@@ -23,7 +23,7 @@
 #define JOB_READS_SHARING \
 	"alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
 #define JOB_READS_START "start_usec plan_start_usec eligible_usec"
-#define JOB_READS_STATE "errands special_exit stopped"
+#define JOB_READS_STATE "errands resume_phase special_exit stopped"
 
 static inline int64_t job_nonzero(int64_t number)
 {

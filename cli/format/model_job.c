@@ -107,7 +107,7 @@ static void as_state(const struct member *m)
 		base = job->end_state;
 	json_array(m->json, m->name);
 	json_text(m->json, NULL, mu_job_state_long(base));
-	if (shown != base)
+	if (shown != base && shown != JOB_EXPEDITING) /* Data models before v0.0.44 lack that flag. */
 		json_text(m->json, NULL, mu_job_state_long(shown));
 	json_array_end(m->json);
 }

@@ -14,6 +14,7 @@
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
+#include "proto/value/run_cause.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
 #include "proto/value/trigger.h"
@@ -209,7 +210,9 @@ static void add_end(struct builder *b, const Mu__AttemptEnded *m)
 	add_steps(b, m->job, m->step, m->n_step);
 	struct settings *s = add_job(b, m->batch ? "end" : "clean up", m->job, NULL, true);
 
-	settings_add_message(s, m, "job attempt batch step released failure launch_usec");
+	settings_add_message(s, m, "job attempt batch step released failure launch_usec gpu_fault");
+	if (m->gpu_fault)
+		settings_add(s, "Fault", mu_run_fault_text(m->gpu_fault, s->arena));
 	if (m->failure)
 		settings_add(s, "Failure", mu_failure_text(m->failure));
 	if (m->has_released && !m->released) /* A second report follows, after the Epilog for example. */

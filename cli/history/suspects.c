@@ -12,6 +12,7 @@
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/column.h"
+#include "cli/history/period.h"
 #include "cli/history/suspect_stats.h"
 #include "proto/config/conf.h"
 #include "proto/layout/step_gres.h"
@@ -19,7 +20,7 @@
 #include "proto/value/json.h"
 #include "proto/value/states.h"
 
-enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_DAYS = 30, DEFAULT_BURST_SEC = 6 * 3600 };
+enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_BURST_SEC = 6 * 3600 };
 
 struct search {
 	struct cli *cli;
@@ -194,15 +195,6 @@ static void print_text(const struct search *s, const struct suspect_report *r)
 
 /* ---- the command ---- */
 
-static int read_time(const char *option, const char *text, int64_t *ret_usec, struct mu_err *err)
-{
-	if (text && mu_date_parse(text, cli_now_usec(), 0, &cli_zone, ret_usec, NULL))
-		return mu_fail(err, MU_EINVAL,
-			       "Invalid time specification: \"%s\" for %s (such as 2026-10-01 or now-7days)",
-			       text, option);
-	return 0;
-}
-
 struct options {
 	const char *from, *to, *alpha, *burst, *json;
 };
@@ -211,15 +203,8 @@ static int read_options(struct search *s, const struct options *o, struct mu_err
 {
 	char *end = NULL;
 
-	s->to_usec = cli_now_usec();
-	if (read_time("--to", o->to, &s->to_usec, err))
+	if (period_parse(o->from, o->to, &s->from_usec, &s->to_usec, err))
 		return MU_EINVAL;
-	s->from_usec = s->to_usec - DEFAULT_DAYS * INT64_C(86400000000);
-	if (read_time("--from", o->from, &s->from_usec, err))
-		return MU_EINVAL;
-	s->from_usec = s->from_usec > 0 ? s->from_usec : 0;
-	if (s->from_usec >= s->to_usec)
-		return mu_fail(err, MU_EINVAL, "--from must be before --to, which is now by default");
 	s->alpha = o->alpha ? strtod(o->alpha, &end) : 0.01;
 	if ((end && *end) || !(s->alpha > 0 && s->alpha < 1))
 		return mu_fail(err, MU_EINVAL,

@@ -10,6 +10,7 @@
 #include "cli/format/dump.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
+#include "cli/history/runs.h"
 #include "cli/history/why.h"
 #include "cli/history/why_json.h"
 #include "cli/format/array.h"
@@ -97,6 +98,40 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why)
 		       j->end_detail ? j->end_detail : "see the agent's log on its node");
 	else if (mu_job_state_ended(j->state) && (j->exit_code || j->exit_signal))
 		fprintf(c->out, "It ended with exit code %d and signal %d.\n", j->exit_code, j->exit_signal);
+}
+
+/* The first run of a job needs no line until something happens to it. */
+static void print_runs(const struct cli *c, const struct job_run *runs, size_t count)
+{
+	if (!count || (runs[0].number == 1 && runs[0].cause == MU_RUN_ACTIVE && !runs[0].record->job->fault))
+		return;
+	for (size_t i = 0; i < count; i++)
+		run_print(&runs[i], c->out);
+	fprintf(c->out, "\n");
+}
+
+static void put_runs(struct mu_json *json, const struct job_run *runs, size_t count)
+{
+	json_array(json, "runs");
+	for (size_t i = 0; i < count; i++) {
+		json_object(json, NULL);
+		run_json(json, &runs[i]);
+		json_object_end(json);
+	}
+	json_array_end(json);
+}
+
+static void print_expediting(const struct cli *c, const Mu__JobRow *j)
+{
+	char until[32];
+
+	if (j->resume_phase != MU__RESUME_PHASE__RESUME_EXPEDITING)
+		return;
+	mu_date_print(j->keep_until_usec, &cli_zone, until);
+	if (j->keep_until_usec)
+		fprintf(c->out, "It is ahead of the queue, and keeps its healthy nodes until %s.\n", until);
+	else
+		fprintf(c->out, "It is ahead of the queue, but no longer keeps its nodes.\n");
 }
 
 /* ---- before ---- */
@@ -272,20 +307,27 @@ int muster_why(struct cli *c, size_t count, char **words)
 		ask.has_before = 1;
 		ask.before = other;
 	}
-	if (why_fetch(c, id, &ask, &why, &err)) {
+	struct job_run *runs = NULL;
+	size_t run_count = 0;
+	if (why_fetch(c, id, &ask, &why, &err) ||
+	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err))) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
 	if (json) {
 		struct cli_model m = {0};
 		cli_model_begin(c, &m);
-		if (version == 2)
+		if (version == 2) {
 			why_json(&m.json, why, c->now_usec);
-		else
+			put_runs(&m.json, runs, run_count);
+		} else {
 			cli_dump_members(&m.json, &why->base);
+		}
 		return cli_model_end(&m);
 	}
+	print_runs(c, runs, run_count);
 	print_head(c, why);
+	print_expediting(c, why->job);
 	if (why->wait)
 		print_wait(c, "", why->wait);
 	if (why->n_span)

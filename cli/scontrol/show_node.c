@@ -467,6 +467,8 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		      span_of(a, p->has_default_time_sec, p->default_time_sec, "NONE"),
 		      yes_no(p->disable_root_jobs), yes_no(p->exclusive_user));
 	mu_buf_printf(o, " ExclusiveTopo=%s", upper(a, word_or(p, "ExclusiveTopo", "NO")));
+	if (cli_partition_word(p, "ExpeditedRequeue"))
+		mu_buf_printf(o, " ExpeditedRequeue=%s", cli_partition_word(p, "ExpeditedRequeue"));
 	mu_buf_printf(o, " GraceTime=%u Hidden=%s", p->grace_time_sec, yes_no(p->hidden));
 	line(&r);
 	mu_buf_printf(o, "MaxNodes=%s MaxTime=%s MinNodes=%u LLN=%s MaxCPUsPerNode=%s MaxCPUsPerSocket=%s",

@@ -291,6 +291,7 @@ static const char *partition_key(const char *word)
 	    "AllocNodes", "AllowAccounts", "AllowGroups", "AllowQos", "Alternate", "Default", "DefaultTime",
 	    "DefMemPerCPU", "DefMemPerNode", "DenyAccounts", "DenyQos", "DisableRootJobs", "ExclusiveUser",
 	    "ExclusiveTopo",
+	    "ExpeditedRequeue",
 	    "GraceTime", "Hidden", "JobDefaults", "MaxCPUsPerNode", "MaxMemPerCPU", "MaxMemPerNode", "MaxNodes",
 	    "MaxTime", "MinNodes", "Nodes", "OverSubscribe", "OverTimeLimit", "PreemptMode", "Priority",
 	    "PriorityJobFactor", "PriorityTier", "ReqResv", "RootOnly", "State", "TRESBillingWeights"};

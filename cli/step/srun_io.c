@@ -22,6 +22,7 @@
 #include "cli/step/srun_pmi.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
+#include "proto/value/task_failure.h"
 #include "proto/value/usage.h"
 
 enum { READ_BYTES = 64 * 1024, OUT_MAX = 128 * 1024, TASKS_MAX = 65536, SECOND_MSEC = 1000 };
@@ -55,6 +56,7 @@ struct io {
 	bool killed_all; /* the tasks are reported together, when all have ended */
 	struct srun_pmi *pmi;
 	struct ended *task;
+	Mu__TaskFailure *first_failure;
 	uint32_t tasks, tasks_over;
 	int64_t interrupt_msec, first_end_msec;
 	int64_t give_up_msec; /* when nodes that have not ended their part are lost; 0: never */
@@ -187,6 +189,7 @@ static void take_task_end(struct io *io, struct srun_conn *c, const struct strea
 	io->task[m->task] =
 	    (struct ended){true, m->exit_code, m->exit_signal, m->oom, false, m->node ? m->node : c->node};
 	io->tasks_over++;
+	mu_task_failure_note(&io->first_failure, m->task, io->task[m->task].node, m->exit_code, m->exit_signal, &io->cli->arena);
 	if (io->debug)
 		fprintf(stderr, "slurmstepd: debug: task %u ended on %s with exit code %d and signal %d\n", m->task, c->node,
 			m->exit_code, m->exit_signal);
@@ -878,6 +881,7 @@ static void tell_manager(const struct io *io, struct srun *s, int code)
 	m.exit_code = io->cause == END_OOM ? 0 : io->step_signal ? io->step_code : code;
 	m.exit_signal = io->step_signal;
 	m.usage = &s->usage;
+	m.first_failure = io->first_failure;
 	mu_pb_pack(&m.base, &body);
 	stream_put(&out, STREAM_STEP_DONE, 0, body.data, body.len);
 	if (stream_send(s->manager, &s->manager_reader, &out, NULL) == 0)

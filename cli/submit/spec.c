@@ -206,6 +206,15 @@ static int set_nice(const struct cli_given *g, Mu__JobSpec *spec, struct mu_err 
 	return 0;
 }
 
+static int set_requeue(const struct cli_given *g, Mu__JobSpec *spec, struct mu_err *err)
+{
+	if (g->value && strcasecmp(g->value, "expedite") != 0)
+		return bad(g, "no value, or expedite", err);
+	spec->has_requeue = spec->requeue = 1;
+	spec->has_expedite = spec->expedite = g->value != NULL;
+	return 0;
+}
+
 static int set_no_kill(const struct cli_given *g, Mu__JobSpec *spec, struct mu_err *err)
 {
 	bool off = g->value && (strcasecmp(g->value, "off") == 0 || strcasecmp(g->value, "no") == 0);
@@ -347,6 +356,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return set_open_mode(g, spec, err);
 	case OPT_priority:
 		return set_priority(g, spec, err);
+	case OPT_requeue:
+		return set_requeue(g, spec, err);
 	case OPT_segment:
 		return mu_number_parse("--segment", g->value, 1, MU_SEGMENT_MAX, &(int64_t){0}, err);
 	case OPT_signal:

@@ -30,6 +30,7 @@
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/job_groups.h"
+#include "exec/agent/launch/run_health.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/blob_cache.h"
@@ -192,6 +193,7 @@ static Mu__AttemptEnded *describe_end(struct agent *a, struct agent_attempt *t)
 	if (!e->detail && t->record->ended)
 		e->detail = t->record->ended->detail;
 	e->drain = t->record->drain;
+	e->gpu_fault = run_health_gpu_fault(a, t);
 	run_failure_describe(t, batch ? batch->end : NULL, e);
 	put_steps(a, t, e);
 	return e;
@@ -287,6 +289,10 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 	note_codes(t);
 	if (epilog_first(a, t))
 		return;
+	if (run_health_start(a, t)) {
+		tell_early(a, t);
+		return;
+	}
 	if (agent_private_remove(a, t) || agent_images_remove(a, t)) {
 		t->phase = EXE_ENDING;
 		t->force_boot_usec = exe_boot_usec() + SETTLE_AGAIN_USEC;

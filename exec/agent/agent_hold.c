@@ -20,6 +20,7 @@
 #include "log/os/diag.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
+#include "proto/value/task_failure.h"
 #include "proto/value/usage.h"
 
 int agent_hold_add(struct agent *a, struct agent_attempt *t, struct agent_client *c,
@@ -273,6 +274,10 @@ static void step_done(struct agent_attempt *t, struct agent_step *s, const struc
 	bool known = m->cause == END_OOM || exe_cause_is_everywhere(m->cause);
 	agent_lead_end(t, s, m->exit_code & 0xff, m->exit_signal & 0x7f, known ? m->cause : END_NONE,
 		       t->order->uid, m->usage);
+	const Mu__TaskFailure *first = m->first_failure;
+	if (first)
+		mu_task_failure_note(&s->end->first_failure, first->task, first->node, first->exit_code & 0xff,
+				     first->exit_signal & 0x7f, &s->arena);
 	if (m->detail)
 		s->end->detail = mu_arena_printf(&s->arena, "%.*s", MU_ERR_TEXT, m->detail);
 	for (char *p = s->end->detail; p && *p; p++)

@@ -9,6 +9,7 @@
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_lost.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/launch/run_health.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/prog_end.h"
 #include "log/os/diag.h"
@@ -34,6 +35,9 @@ void agent_prog_finished(struct agent *a, struct agent_prog *p, bool good, int s
 	} else if (t && p->kind == AGENT_CLEAR) {
 		t->clearing--;
 		agent_attempt_settle(a, t);
-	} else if (p->kind == AGENT_HEALTH)
-		a->health_running = false;
+	} else if (t && p->kind == AGENT_HEALTH) {
+		run_health_ended(a, t, good);
+		agent_attempt_settle(a, t);
+	} else if (!p->job && p->kind == AGENT_HEALTH)
+		run_health_ended(a, NULL, good);
 }

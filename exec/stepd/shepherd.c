@@ -44,6 +44,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "proto/schema/wire.pb-c.h"
+#include "proto/value/task_failure.h"
 
 enum {
 	CLEAR_PAUSE_MSEC = 5,
@@ -70,6 +71,9 @@ static void task_ended(struct shep_step *s, struct shep_task *t, int status)
 {
 	t->ended = true;
 	t->status = status;
+	if (s->order->step < MU_STEP_BATCH && s->phase == SHEP_RUNNING)
+		mu_task_failure_note(&s->first_failure, t->number, s->order->node, WIFEXITED(status) ? WEXITSTATUS(status) : 0,
+				     WIFSIGNALED(status) ? WTERMSIG(status) : 0, &s->arena);
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL) {
 		uint32_t kills = oom_count(s);
 		t->oom = kills > s->oom_seen;
@@ -163,6 +167,7 @@ static void finish(struct shep_step *s)
 	end.end_usec = exe_wall_usec();
 	end.span_usec = exe_boot_usec() - s->start_boot_usec;
 	end.usage = &usage;
+	end.first_failure = s->first_failure;
 	end.by_uid = s->by_uid;
 	struct mu_err err = {0};
 	/* An srun need not wait until the empty group is taken away: whatever stays of it goes with the

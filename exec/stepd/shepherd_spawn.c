@@ -629,6 +629,8 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 		close_files(&f);
 		return code;
 	}
+	if (s->order->notice && index == 0)
+		dprintf(f.err, "slurmstepd: %s\n", s->order->notice);
 	pid_t pid = exe_cgroup_fork(&s->door, &enter_errno);
 	if (pid == 0) {
 		errno = enter_errno;

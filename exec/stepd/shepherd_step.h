@@ -127,6 +127,7 @@ struct shep_kept {
 struct shep_step {
 	struct mu_arena arena;
 	Mu__StepOrder *order;
+	Mu__TaskFailure *first_failure;
 	char word[16]; /* "batch", "0" */
 	int dir, lock, listener, child_signal;
 	struct exe_cgroup_host host;

@@ -79,6 +79,7 @@ static const struct word part_words[] = {
     {"Exclusive", OWN, 0, 0, 0, 0, NULL},
     {"ExclusiveTopo", KEEP, 0, 0, 0, 0, NULL},
     {"ExclusiveUser", YESNO, PART(exclusive_user), PART(has_exclusive_user), 0, 0, NULL},
+    {"ExpeditedRequeue", KEEP, 0, 0, 0, 0, NULL},
     {"GraceTime", NUMBER, PART(grace_time_sec), PART(has_grace_time_sec), 0, 4294967293, NULL},
     {"Hidden", YESNO, PART(hidden), PART(has_hidden), 0, 0, NULL},
     {"JobDefaults", KEEP, 0, 0, 0, 0, NULL},
@@ -665,7 +666,7 @@ static int over_time(struct conf *c, const char *value, Mu__PartitionConf *part)
 }
 
 /* Kept as a word, as older programs keep it, but always spelled YES or NO. */
-static int exclusive_topo(struct conf *c, const struct word *w, const char *value, Mu__PartitionConf *part)
+static int keep_yes_no(struct conf *c, const struct word *w, const char *value, Mu__PartitionConf *part)
 {
 	const struct word flag = {w->name, YESNO, PART(hidden), PART(has_hidden), 0, 0, NULL};
 	Mu__PartitionConf parsed = MU__PARTITION_CONF__INIT;
@@ -697,8 +698,8 @@ static int part_word(struct conf *c, const struct conf__pair *pair, Mu__Partitio
 		return MU_EINVAL;
 	if (!strcmp(w->name, "Exclusive"))
 		return exclusive(c, value, part);
-	if (!strcmp(w->name, "ExclusiveTopo"))
-		return exclusive_topo(c, w, pair->value, part);
+	if (mu_list_has("ExclusiveTopo,ExpeditedRequeue", w->name))
+		return keep_yes_no(c, w, pair->value, part);
 	if (w->kind == KEEP || w->kind == IDLE)
 		return conf__power_word(c, w->name, &value) ? MU_EINVAL : keep(c, w, value, &part->n_extra, &part->extra);
 	if (w->kind != OWN)

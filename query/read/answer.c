@@ -197,6 +197,7 @@ bool answer_wants_job(const struct answer *a, const struct pick_job *job, bool w
 	       (!with_state || answer_any_number(q->state, q->n_state, job->state) ||
 		(job->special_exit && job->state == JOB_PENDING &&
 		 answer_any_number(q->state, q->n_state, JOB_SPECIAL_EXIT)) ||
+		(job->expediting && answer_any_number(q->state, q->n_state, JOB_EXPEDITING)) ||
 		(mu_job_configures(job->state, job->errands) &&
 		 answer_any_number(q->state, q->n_state, JOB_CONFIGURING))) &&
 	       (q->n_name == 0 || has_name(q, pick_bytes(job->spec, PB_JobSpec_name))) &&

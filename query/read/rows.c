@@ -44,7 +44,7 @@ static uint32_t filter_reach(const struct answer *a)
 	const Mu__Query *q = a->query;
 
 	if (q->n_node || q->n_job || filters_substate(q, JOB_SPECIAL_EXIT, JOB_PENDING) ||
-	    filters_substate(q, JOB_CONFIGURING, JOB_RUNNING))
+	    filters_substate(q, JOB_EXPEDITING, JOB_PENDING) || filters_substate(q, JOB_CONFIGURING, JOB_RUNNING))
 		return PICK_JOB_ALL;
 	if (q->n_partition || q->n_account || q->n_qos || a->hidden.count || a->rights.coordinated.count)
 		return PICK_JOB_QOS;

@@ -88,6 +88,8 @@ static void job_terms(const struct pick_job *job, struct mu_buf *out)
 	add_term(out, live_number(LIVE_STATE, job->state));
 	if (job->special_exit && job->state == JOB_PENDING)
 		add_term(out, live_number(LIVE_STATE, JOB_SPECIAL_EXIT));
+	if (job->expediting)
+		add_term(out, live_number(LIVE_STATE, JOB_EXPEDITING));
 	if (mu_job_configures(job->state, job->errands))
 		add_term(out, live_number(LIVE_STATE, JOB_CONFIGURING));
 	if (job->array_job)

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "proto/schema/rows.pb-c.h"
 #include "proto/value/states.h"
 #include "proto/base/varint.h"
 
@@ -122,6 +123,9 @@ void pick_job_head(struct mu_view row, uint32_t last, struct pick_job *ret)
 			break;
 		case PB_JobRow_end_pos:
 			ret->end_pos = f.value;
+			break;
+		case PB_JobRow_resume_phase:
+			ret->expediting = f.value == MU__RESUME_PHASE__RESUME_EXPEDITING;
 			break;
 		case PB_JobRow_special_exit:
 			ret->special_exit = f.value != 0;

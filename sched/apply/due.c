@@ -65,6 +65,7 @@ int64_t sch_due_usec(const struct sch_state *st)
 		       first_moment(&st->resumes),
 		       st->cluster->power_due_usec,
 		       sch__plans_due(st, last_tick),
+		       first_moment(&st->keepers),
 		       first_moment(&st->exempts)};
 	if (v[3])
 		v[3] += sch__min_job_age(st);

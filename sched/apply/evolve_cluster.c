@@ -4,6 +4,7 @@
 #include "proto/schema/fields.h"
 #include "sched/apply/fence.h"
 #include "sched/apply/keep_partitions.h"
+#include "sched/fault/resume.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
@@ -817,6 +818,7 @@ int sch__evolve_tick(struct sch_ev *ev)
 	begin_times(ev);
 	sch__switch_waits_end(ev);
 	sch__preempt_exempts_end(ev);
+	sch__resume_expire(ev);
 	sch__plans_tick(ev->st);
 	purge(ev);
 	sch__priorities_tick(ev);

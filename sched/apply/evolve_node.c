@@ -5,6 +5,7 @@
 #include "proto/config/node_features.h"
 #include "proto/schema/released_text.h"
 #include "sched/job/errand.h"
+#include "sched/job/hardware_fault.h"
 #include "sched/node/reason.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
@@ -316,8 +317,10 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	/* The drain of an invalid node ends with its next valid registration, so the drain for a GPU replaces it. */
 	if (fault && sch__since(ev->st, SCH_LEVEL_BLAME) && !keeps_drain(ev->st, n))
 		n->row->flags &= ~(uint32_t)NODE_FLAG_DRAIN;
-	if (fault)
+	if (fault) {
 		sch__node_drain(ev, n, fault);
+		sch__gpu_faults_registered(ev, n);
+	}
 	release_unstarted(ev, n, r);
 	continue_booting_jobs(ev, n);
 	sch__errands_move(ev, NULL);

@@ -2,6 +2,7 @@
 #include "proto/layout/job_env.h"
 #include "proto/layout/layout.h"
 #include "proto/value/power.h"
+#include "sched/fault/resume.h"
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
 #include "sched/node/power_programs.h"
@@ -254,6 +255,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	}
 	job_part(st, j, o, arena);
 	run_part(j, o);
+	sch__resume_order(st, j, o);
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
 	if (o->preempted && sch__lives(j)) { /* It may end by itself during its grace time. */
 		o->has_requeued = true;

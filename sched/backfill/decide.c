@@ -13,6 +13,7 @@
  * those behind it. A plan moves earlier when something became free, and gives up its old place only then. */
 #include "sched/apply/due.h"
 #include "sched/backfill/capacity.h"
+#include "sched/backfill/expedite.h"
 #include "sched/backfill/pass.h"
 #include "sched/backfill/pass_preempt.h"
 #include "sched/backfill/pass_start.h"
@@ -31,6 +32,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/tally.h"
 
@@ -459,6 +461,12 @@ static bool visit(struct sch_pass *p, struct sch_lane *l, struct sch_job *j)
 		if (m->due_key && m->due_key <= p->st->cluster->now_usec)
 			return false; /* Past its deadline: stopped by this same decision. */
 	}
+	if (sch__resume_is_expediting(j)) {
+		sch__expedite_enter(p, j, l->part, false);
+		try(p, l, j);
+		sch__expedite_leave(p, j);
+		return false;
+	}
 	while (try(p, l, j)) {
 		if (sch__pass_all_taken(p, j))
 			return false;
@@ -637,7 +645,7 @@ static void start_claims(struct sch_pass *p)
 	for (struct sch_job *j = p->claims ? mu_map_next_u64(&p->st->plans, 0, &id) : NULL; j;
 	     j = mu_map_next_u64(&p->st->plans, id + 1, &id)) {
 		struct sch_lane *l = p->lane;
-		if (!j->plan_claim || !j->queued || p->st->resvs.count || j->licenses)
+		if (!j->plan_claim || !j->queued || sch__pass_taken(p, j) || p->st->resvs.count || j->licenses)
 			continue;
 		while (l < p->lane + p->lane_count && l->part != sch__first_part(p->st, j))
 			l++;
@@ -656,9 +664,58 @@ static void start_claims(struct sch_pass *p)
 	}
 }
 
+/* Starts J in L if it fits now, without planning or preempting. */
+static bool start_if_fits(struct sch_pass *p, struct sch_lane *l, struct sch_job *j)
+{
+	if (j->het_count)
+		return sch__pass_together_claimed(p, l, j);
+	struct sch_attempt *a = sch__pass_attempt(p, j, l->part);
+	if (a->reason || sch__pass_never(p, l->part, j))
+		return false;
+	const struct sch_resv **choice = mu_arena_alloc(p->arena, (p->st->resvs.count + 1) * sizeof(choice[0]));
+	uint32_t count = sch__resv_choices(p->st, j, choice), why = REASON_None;
+	bool started = false;
+	for (uint32_t i = 0; i < count && !started; i++)
+		try_in(p, l, a, j, choice[i], &why, &started);
+	return started;
+}
+
+static bool start_expedited_job(struct sch_pass *p, struct sch_job *j, bool same_nodes)
+{
+	bool started = false;
+	for (struct sch_lane *l = p->lane; l < p->lane + p->lane_count && !started; l++) {
+		if ((l->part->state != SCH_PART_UP && l->part->state != SCH_PART_DRAIN) ||
+		    mu_map_get_u64(&l->part->queue, sch__queue_key_in(p->st, j, l->part)) != j)
+			continue;
+		sch__expedite_enter(p, j, l->part, same_nodes);
+		started = start_if_fits(p, l, j);
+		sch__expedite_leave(p, j);
+	}
+	return started;
+}
+
+/* Jobs that resume wait neither for the cycle to come round, nor for the plans of others. Where there are very many,
+ * the rest have their turn at the head of the queue. */
+static void start_expedited(struct sch_pass *p)
+{
+	enum { TRIES_MAX = 32 };
+	uint32_t tries = 0;
+	for (struct sch_job *j = sch__keeper_next(p->st, NULL); j && tries < TRIES_MAX && p->bytes < SCH_SLICE_BYTES;
+	     j = sch__keeper_next(p->st, j)) {
+		if (!j->queued || (j->due_key && j->due_key <= p->st->cluster->now_usec))
+			continue;
+		tries++;
+		if (p->line_due)
+			sch__pass_line(p);
+		if (!start_expedited_job(p, j, true))
+			start_expedited_job(p, j, false);
+	}
+}
+
 static void walk(struct sch_pass *p)
 {
 	p->claiming = true;
+	start_expedited(p);
 	start_claims(p);
 	p->claiming = false;
 	p->setup = p->steps; /* The next slice does all that again. */
@@ -672,7 +729,7 @@ static void walk(struct sch_pass *p)
 			sch__pass_resume(p, l->tier, l->head_key);
 		l->seen_key = l->head_key;
 		/* A new job is visited all the same, for its reason. */
-		if (sch__capacity_rules_out(p, l, j) && sch__reason_settled(j->reason)) {
+		if (sch__capacity_rules_out(p, l, j) && sch__reason_settled(j->reason) && !sch__resume_is_expediting(j)) {
 			l->head = mu_map_walk_next_u64(&l->queue, &l->head_key);
 			continue;
 		}
@@ -746,6 +803,7 @@ static void close_pass(struct sch_pass *p)
 	sch__capacity_done(p);
 	sch__overlay_free(&p->overlay);
 	mu_bits_free(&p->avail);
+	mu_bits_free(&p->set_aside);
 	mu_bits_free(&p->kept);
 	mu_bits_free(&p->named);
 	mu_map_clear(&p->started);
@@ -772,6 +830,7 @@ int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_aren
 	lose_nodes(&p);
 	stop_jobs(&p);
 	stop_spent(&p);
+	sch__expedite_set_aside(&p);
 	open_plans(&p);
 	open_lanes(&p);
 	walk(&p);

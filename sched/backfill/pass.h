@@ -76,6 +76,7 @@ struct sch_pass {
 	struct sch_pass_list start, reason, plan, stop, lost, preempt, resume;
 	struct sch_overlay overlay;
 	struct mu_bits avail; /* open nodes that no blocked job keeps */
+	struct mu_bits set_aside; /* open nodes that only jobs which resume may have; see expedite.h */
 	struct mu_bits kept;  /* nodes kept for blocked jobs, of stopped partitions and others */
 	struct mu_bits named; /* of those: required by jobs that stopped no partition */
 	struct sch_lane *lane;

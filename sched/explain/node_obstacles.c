@@ -19,6 +19,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/topology.h"
 
 Mu__Obstacle *sch__obstacle_add(struct sch_obstacles *o, Mu__ObstacleKind kind, uint32_t reason, bool never)
@@ -303,6 +304,23 @@ static void find_planned(const struct search *s, struct mu_map *ret)
 		}
 }
 
+/* Adds to RET the jobs that keep some of the job's nodes in order to resume. True if there are any. */
+static bool find_keepers(const struct search *s, struct mu_map *ret)
+{
+	bool found = false;
+
+	for (struct sch_job *j = sch__keeper_next(s->st, NULL); j; j = sch__keeper_next(s->st, j)) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+
+		sch__kept_nodes(s->st, j, &kept);
+		if (sch__het_same(j, s->job) || !mu_bits_intersects(&kept, &s->c.nodes))
+			continue;
+		mu_map_put_u64(ret, j->id, j);
+		found = true;
+	}
+	return found;
+}
+
 /* True if the job has a temporary obstacle with that reason in this partition. */
 static bool shares_obstacle(const struct search *s, uint32_t reason)
 {
@@ -334,7 +352,7 @@ static bool wants_same_nodes(struct search *s, const struct sch_job *j, const st
 }
 
 /* The pending jobs that go first: those ahead in the queue that wait for the same nodes or behind the same obstacle,
- * and those planned on its nodes. Sets *RET_SHARED if one of them waits behind the same obstacle. */
+ * and those planned on its nodes. Sets *RET_SHARED if one of them waits behind the same obstacle, or keeps nodes. */
 static struct sch_job_list jobs_ahead(struct search *s, bool *ret_shared)
 {
 	struct sch_job_list list = {0};
@@ -343,6 +361,7 @@ static struct sch_job_list jobs_ahead(struct search *s, bool *ret_shared)
 	uint32_t tier = sch__tier(s->o->part);
 
 	find_planned(s, &planned);
+	*ret_shared = find_keepers(s, &planned) || *ret_shared;
 	for (uint32_t i = 0; i < s->st->part_count; i++) {
 		const struct sch_part *p = s->st->part[i];
 

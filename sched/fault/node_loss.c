@@ -4,10 +4,12 @@
 #include "proto/schema/pb.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
+#include "sched/fault/resume.h"
 #include "sched/record/intern.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 
 bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *report)
 {
@@ -84,11 +86,17 @@ static bool last_step_failed(const struct sch_state *st, const struct sch_job *j
 	return failed;
 }
 
+/* With automatic resume, a node can be blamed until its epilog and its health check have passed. */
+static bool is_cleared(const struct sch_job *j, const struct sch_alloc *a)
+{
+	return a->confirmed && !sch__resume_is_checking(j);
+}
+
 void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a, bool requeue)
 {
 	struct sch_state *st = ev->st;
 
-	if (a->confirmed || !is_provisional(st, j))
+	if (is_cleared(j, a) || !is_provisional(st, j))
 		return;
 	if (j->end_state == JOB_COMPLETED &&
 	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a->name->text)))
@@ -122,7 +130,7 @@ bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
 		     i++) {
 			const struct sch_alloc *a = &part->run->alloc[i];
 
-			if (!a->confirmed && !a->lost && !a->released)
+			if (!is_cleared(part, a) && !a->lost && !a->released)
 				return true;
 		}
 	}
@@ -131,6 +139,7 @@ bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j)
 
 void sch__loss_rule_out(struct sch_state *st, const struct sch_job *j)
 {
+	sch__resume_give_up(st, j);
 	for (uint32_t k = 0; k < sch__het_size(j) && is_provisional(st, j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);
 

@@ -17,6 +17,7 @@ struct sch_requeue_plan {
 	uint32_t hold_reason; /* REASON_None: it is not held */
 	const char *detail;   /* of its pending reason, in the event's arena; may be NULL */
 	bool goes_first;
+	bool expedited; /* resume.h */
 };
 
 /* Call once for each requeue, while J still has the times and state of its run. Updates the job's counters. */

@@ -1,5 +1,6 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
 #include "sched/job/errand.h"
+#include "sched/fault/resume.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
 
@@ -32,6 +33,7 @@
 #include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
@@ -45,6 +47,7 @@ void sch__job_set_state(struct sch_state *st, struct sch_job *j, uint32_t state)
 	sch__job_count(st, j, -1);
 	j->state = (uint8_t)state;
 	sch__job_count(st, j, 1);
+	sch__resume_follow_state(st, j);
 	if (was != is) {
 		sch__job_part_refs(st, j, is ? -1 : 1);
 		sch__array_moved(st, j, old);
@@ -434,7 +437,9 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
 	forget_interrupted(st, run);
+	sch__fault_forget(&run->recovery);
 	struct sch_run kept = {.left = run->left,
+			       .recovery = run->recovery,
 			       .left_count = run->left_count,
 			       .signal_seq = run->signal_seq,
 			       .resizes = run->resizes,
@@ -607,6 +612,8 @@ void sch__step_put(struct sch_state *st, struct sch_job *j, uint32_t attempt, co
 	SCH_SET(&own, state, row->state);
 	if (!sch__since(st, SCH_LEVEL_UPDATES))
 		own.request = NULL;
+	if (!sch__since(st, SCH_LEVEL_RESUME))
+		own.first_failure = NULL;
 	sch__step_key(key, j->id, attempt, row->step);
 	struct sch_step *old = mu_map_get(&st->steps, key, sizeof(key));
 	struct sch_step *s = step_new(st, &own);

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "proto/value/cron.h"
+#include "sched/fault/resume.h"
 #include "sched/policy/account_change.h"
 #include "sched/job/depend.h"
 #include "sched/record/handlers.h"
@@ -503,6 +504,7 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 		cancelled_by(ev, j);
 		j->requeue_after = j->hold_after = false;
 		j->end_state = JOB_CANCELLED;
+		sch__resume_give_up(ev->st, j);
 	} else if (sch__loss_possible(ev->st, j)) { /* A lost node must not requeue it any more. */
 		sch__loss_rule_out(ev->st, j);
 		sch__job_settle_all(ev, j);
@@ -538,6 +540,8 @@ void sch__job_rank(struct sch_ev *ev, struct sch_job *j, uint32_t priority, bool
 {
 	struct sch_state *st = ev->st;
 	j->held_by_admin = priority == 0 && by_admin;
+	if (j->state == JOB_PENDING && priority < j->priority)
+		sch__resume_give_up(st, j);
 	sch__touch(st, &j->rec);
 	if (j->state != JOB_PENDING) { /* It runs on; a hold is for when it waits again. */
 		j->priority = priority;
@@ -589,7 +593,7 @@ bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
 	const Mu__JobSpec *spec = sch__spec_open((first ? first : j)->spec, &arena);
 	const Mu__Config *c = sch__conf(st);
 	bool by_default = c->has_job_requeue ? c->job_requeue : true;
-	bool yes = spec->batch && (spec->has_requeue ? spec->requeue : by_default);
+	bool yes = spec->batch && (spec->has_requeue ? spec->requeue : by_default || sch__resume_wanted(st, j));
 	mu_arena_free(&arena);
 	return yes;
 }

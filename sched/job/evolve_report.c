@@ -1,6 +1,7 @@
 /* sched/job/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
 #include "proto/config/conf.h"
 #include "proto/value/failure.h"
+#include "sched/job/hardware_fault.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
@@ -350,6 +351,8 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 		confirm_end(ev, j, a, e);
 	if (e->drain && *e->drain)
 		sch__drain_for_job(ev, n, j, SCH_DRAIN_PLAIN, e->drain);
+	if (current && !sch__is_left(j, a) && !a->lost)
+		sch__hardware_judge_report(ev, j, n, e);
 	if (e->released)
 		sch__alloc_released(ev, j, a);
 	return 0;

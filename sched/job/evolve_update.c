@@ -4,6 +4,7 @@
 #include "sched/job/depend.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
+#include "sched/fault/resume.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
@@ -467,10 +468,25 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 		sch__depend_kill(ev, j);
 }
 
+/* The place at the head of the queue is for the request that a node interrupted, not for a new one. */
+static void leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j)
+{
+	sch__resume_give_up(ev->st, j);
+	for (uint32_t k = 0; k < sch__het_size(j) && sch__since(ev->st, SCH_LEVEL_RESUME); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+		if (!part || part->priority != SCH_PRIORITY_FIRST)
+			continue;
+		part->priority_fixed = false;
+		sch__job_rank(ev, part, sch__priority_plain(ev->st, part, sch__spec_open(part->spec, ev->arena)), false);
+	}
+}
+
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	sch__touch(ev->st, &j->rec);
 	if (j->state == JOB_PENDING) {
+		if ((c->resolved || c->spec.has_begin_usec) && !ev->author->operator_)
+			leave_head_of_queue(ev, j);
 		update_waiting(ev, j, c);
 		return;
 	}

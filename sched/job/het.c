@@ -6,6 +6,7 @@
  * same way, and none is forgotten or waits again without the others. The one exception is a person who ends a
  * component other than the first while it runs. */
 #include "sched/job/depend.h"
+#include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/het.h"
 #include "sched/job/resolve.h"
@@ -61,6 +62,8 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 		if (spec->reboot && !author->operator_ && sch__since(st, SCH_LEVEL_POWER))
 			return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
 		rc = s->moved || sch__filter_changed(s, i, "nice") ? 0 : sch__rights(spec, author, err);
+		if (!rc)
+			rc = sch__resume_check(st, spec, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
 		if (!rc)

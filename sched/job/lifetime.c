@@ -105,7 +105,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	struct mu_map *index[] = {&st->begins,	&st->due,     &st->running,	 &st->tombs,
 				  &st->silent,	&st->plans,   &st->plan_starts,	 &st->children,
 				  &st->named,	&st->tasks,   &st->switch_waits, &st->resumes,
-				  &st->exempts, &st->stopped, &st->errands};
+				  &st->exempts, &st->keepers, &st->stopped,	 &st->errands};
 	for (size_t i = 0; i < sizeof(index) / sizeof(index[0]); i++)
 		mu_map_clear(index[i]);
 	mu_map_clear(&st->tokens);

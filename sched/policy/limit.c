@@ -13,6 +13,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/partition.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/tally.h"
 
 #define MINUTE_USEC (60 * SCH_USEC)
@@ -532,18 +533,25 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 	}
 }
 
-/* What the other components of J's job would take. */
+static void note_request(const struct sch_state *st, const struct sch_job *j, struct sch_extra *extra)
+{
+	const struct sch_part *p = j ? sch__first_part(st, j) : NULL;
+	struct sch_demand d;
+	if (!p)
+		return;
+	sch__demand_waiting(st, j, p, &d);
+	sch__limit_note(st, j, p, &d, j->time_limit_sec, 1, extra);
+}
+
+/* What the other components of J's job would take, and what is set aside for jobs that resume. */
 static void note_others(const struct sch_state *st, const struct sch_job *j, struct sch_extra *extra)
 {
-	struct sch_demand d;
-	for (uint32_t k = 0; k < j->het_count; k++) {
-		const struct sch_job *m = sch__het_part(st, j, k);
-		const struct sch_part *p = m && m != j ? sch__first_part(st, m) : NULL;
-		if (!p)
-			continue;
-		sch__demand_waiting(st, m, p, &d);
-		sch__limit_note(st, m, p, &d, m->time_limit_sec, 1, extra);
-	}
+	for (uint32_t k = 0; k < j->het_count; k++)
+		if (k != j->het_offset)
+			note_request(st, sch__het_part(st, j, k), extra);
+	for (const struct sch_job *m = sch__keeper_next(st, NULL); m; m = sch__keeper_next(st, m))
+		if (!sch__het_same(m, j))
+			note_request(st, m, extra);
 }
 
 /* True if the usage under Q's limit neither decays nor is reset. */

@@ -183,6 +183,7 @@ static const struct {
 	    {"Topology", WORD},
 	    {"ReconfigFlags", KEPT},
 	    {"ExclusiveTopo", KEPT},
+    {"ExpeditedRequeue", KEPT},
 	    {"CPUSpecList", KEPT}};
 
 /* Names that mean something by themselves, and what resources are called everywhere. */

@@ -372,6 +372,20 @@ static bool holds_unit(struct sch_job *j, uint32_t attempt, const struct sch_nod
 	return false;
 }
 
+const char *sch__inventory_held_fault(struct sch_job *j, const struct sch_node *n, uint32_t *ret_index)
+{
+	for (uint32_t g = 0; g < n->row->n_gres; g++) {
+		const Mu__GresHave *have = n->row->gres[g];
+		for (uint32_t u = 0; u < have->n_unit; u++) {
+			if (sch__same(have->unit[u]->fault, NULL) || !holds_unit(j, j->attempt, n, g, have->first_index + u))
+				continue;
+			*ret_index = have->first_index + u;
+			return have->unit[u]->fault;
+		}
+	}
+	return NULL;
+}
+
 /* The job with the device is told; it may go on. */
 static void tell_holders(struct sch_ev *ev, const struct sch_node *n, uint32_t entry, uint32_t index,
 			 const char *what)

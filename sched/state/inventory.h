@@ -20,4 +20,7 @@ int sch__inventory_check_update(const struct sch_state *st, const struct sch_nod
 				struct mu_err *err);
 void sch__inventory_update(struct sch_node *n, const Mu__NodeUpdate *u);
 
+/* The fault of the first faulty GPU that the present run of J holds on N, or NULL. */
+const char *sch__inventory_held_fault(struct sch_job *j, const struct sch_node *n, uint32_t *ret_index);
+
 #endif

@@ -10,6 +10,7 @@
 #include "sched/record/intern.h"
 #include "sched/state/plan.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/record/recovery_row.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
 #include "sched/needs/shape.h"
@@ -103,6 +104,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, lost_run_usec, run->lost_run_usec);
 	SCH_SET(row, requeue_cause, run->requeue_cause);
 	row->failed_node = (char *)sch__text(run->failed_node);
+	sch__recovery_row(&run->recovery, row);
 	SCH_SET(row, resize_usec, run->resize_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
 	SCH_SET(row, start_moved_usec, run->start_moved_usec);
@@ -268,6 +270,7 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	sch__str_drop(st, &run->batch_host);
 	sch__str_drop(st, &run->end_detail);
 	sch__str_drop(st, &run->failed_node);
+	sch__recovery_done(st, &run->recovery);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
 	sch__str_drop(st, &run->interrupted.partition);
@@ -350,6 +353,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->lost_run_usec = row->lost_run_usec;
 	run->requeue_cause = row->requeue_cause;
 	run->failed_node = sch__str(st, row->failed_node);
+	sch__recovery_load(st, j, row);
 	run->resize_usec = row->resize_usec;
 	run->start_late_usec = row->start_late_usec;
 	run->start_moved_usec = row->start_moved_usec;

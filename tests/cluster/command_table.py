@@ -123,6 +123,8 @@ ROWS = [
     Row("muster forecast --score"),
     Row("muster suspects"),
     Row("muster suspects --json"),
+    Row("muster interruptions"),
+    Row("muster interruptions --json"),
     Row("muster diff --from @1", "id", LEADS),
     Row("muster diff --from @1 --json", "id", LEADS),
     Row("muster diff --from @1 --json=2", "job", LEADS),

@@ -367,6 +367,9 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	agent_order_limits(o, &limits, &arena);
 	o->gres = job->here->gres;
 	o->n_gres = job->here->n_gres;
+	if (job->restart_cause)
+		o->notice = mu_arena_printf(&arena, "*** JOB %u RESTARTED ON %s, RUN %u; PREVIOUS RUN: %s ***", job->job,
+					    job->node_list, job->restarts + 1, job->restart_cause);
 	code = agent_container_order(a, t, o, spec->container, spec->image, spec->work_dir, &arena, err);
 	*ret_failure = code ? MU_FAILURE_CONTAINER : MU_FAILURE_SYSTEM;
 	if (code) {
@@ -631,6 +634,7 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	ret->exit_signal = e->exit_signal;
 	ret->usage = e->usage;
 	ret->detail = e->detail;
+	ret->first_failure = e->first_failure;
 	if (e->cause == END_CANCEL) {
 		ret->has_has_canceller = ret->has_cancelled_by = 1;
 		ret->has_canceller = true;

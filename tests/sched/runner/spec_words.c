@@ -59,7 +59,12 @@ TEXT(set_licenses, licenses)
 TEXT(set_reservation, reservation)
 TEXT(set_comment, comment)
 SWITCH(set_hold, hold, 1)
-SWITCH(set_requeue, requeue, 1)
+static bool set_requeue(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	j->has_requeue = j->requeue = 1;
+	j->has_expedite = j->expedite = v && strcmp(v, "expedite") == 0;
+	return true;
+}
 SWITCH(set_no_requeue, requeue, 0)
 SWITCH(set_no_kill, no_kill, 1)
 SWITCH(set_exclusive, exclusive, 1)

@@ -1,0 +1,284 @@
+/* cli/history/interruptions.c: see interruptions.h.
+ *
+ * A run counts in full if it ended within the period. Its time to resume lasts until the start of the job's next
+ * run, which may lie after the period. Memory grows with the interrupted and restarted runs only. */
+#include "cli/history/interruptions.h"
+
+#include <string.h>
+
+#include "cli/args/words.h"
+#include "cli/client/ask.h"
+#include "cli/client/message.h"
+#include "cli/client/people.h"
+#include "cli/client/safe_text.h"
+#include "cli/history/period.h"
+#include "cli/history/runs.h"
+#include "proto/base/map.h"
+
+enum { RUN_KEY_BYTES = 12 };
+#define HOUR_USEC 3.6e9
+
+struct sum {
+	const char *name;
+	enum mu_run_cause cause;
+	uint64_t runs, resumed;
+	double gpu_hours, waiting_gpu_hours;
+	int64_t resume_usec, longest_resume_usec;
+};
+
+struct interruption {
+	uint8_t key[RUN_KEY_BYTES];
+	int64_t end_usec, run_usec;
+	uint64_t gpus;
+	bool is_component; /* of a heterogeneous job, beside the first: it adds only its GPUs */
+	struct sum *account, *node;
+};
+
+struct report {
+	struct cli *cli;
+	int64_t from_usec, to_usec;
+	struct mu_arena scratch;
+	struct mu_buf found;	       /* struct interruption */
+	struct mu_map restarts;	       /* run key -> start time */
+	struct mu_map accounts, nodes; /* name and cause -> struct sum */
+	struct sum total;
+	bool malformed;
+};
+
+static void run_key(const Mu__JobRow *job, uint8_t key[RUN_KEY_BYTES])
+{
+	mu_put_be32(key, job->id_cycle);
+	mu_put_be32(key + 4, job->id);
+	mu_put_be32(key + 8, job->restarts);
+}
+
+static uint64_t gpus_of(const Mu__JobRow *job)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < job->n_alloc; i++)
+		for (size_t k = 0; k < job->alloc[i]->n_gres; k++) {
+			const Mu__GresGot *got = job->alloc[i]->gres[k];
+
+			count += got->name && strcmp(got->name, "gpu") == 0 ? got->count : 0;
+		}
+	return count;
+}
+
+static struct sum *sum_for(struct report *r, struct mu_map *sums, const char *name, enum mu_run_cause cause)
+{
+	const char *key = mu_arena_printf(&r->scratch, "%s\t%d", name ? name : "", (int)cause);
+	struct sum *sum = mu_map_get_str(sums, key);
+
+	if (!sum) {
+		sum = mu_arena_alloc(&r->cli->arena, sizeof *sum);
+		*sum =
+		    (struct sum){.name = mu_arena_strdup(&r->cli->arena, name ? name : ""), .cause = cause};
+		mu_map_put_str(sums, key, sum);
+	}
+	return sum;
+}
+
+/* A run that shrank has several records. */
+static void note_restart(struct report *r, const Mu__JobRow *job)
+{
+	uint8_t key[RUN_KEY_BYTES];
+
+	run_key(job, key);
+	const int64_t *known = mu_map_get(&r->restarts, key, sizeof key);
+
+	if (!known || job->start_usec < *known)
+		mu_map_put(&r->restarts, key, sizeof key,
+			   mu_arena_dup(&r->cli->arena, &job->start_usec, sizeof job->start_usec));
+}
+
+static void add_record(void *arg, struct mu_view bytes)
+{
+	struct report *r = arg;
+
+	mu_arena_reset(&r->scratch);
+	const Mu__HistRow *record = cli_unpack(r->cli, &mu__hist_row__descriptor, bytes, &r->scratch);
+	const Mu__JobRow *job = record ? record->job : NULL;
+
+	r->malformed |= !record;
+	if (!job || !job->start_usec)
+		return;
+	if (job->restarts)
+		note_restart(r, job);
+	struct job_run run = run_describe(record, &r->scratch);
+
+	if (run.cause >= MU_RUN_INTERRUPTIONS || job->end_usec < r->from_usec || job->end_usec >= r->to_usec)
+		return;
+	int64_t run_usec = job->end_usec - job->start_usec - job->suspended_usec;
+	struct interruption found = {.end_usec = job->end_usec,
+				     .run_usec = run_usec > 0 ? run_usec : 0,
+				     .gpus = gpus_of(job),
+				     .is_component = job->het_offset > 0,
+				     .account = sum_for(r, &r->accounts, job->account, run.cause),
+				     .node = sum_for(r, &r->nodes, run.node, run.cause)};
+
+	run_key(job, found.key);
+	mu_buf_add(&r->found, &found, sizeof found);
+}
+
+/* -1 if the job has not started again. */
+static int64_t time_to_resume(const struct report *r, const struct interruption *x)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	const int64_t *start = mu_map_seek(&r->restarts, x->key, sizeof x->key, 1, &key, &len);
+
+	if (!start || memcmp(key, x->key, RUN_KEY_BYTES - sizeof(uint32_t)) != 0)
+		return -1;
+	return *start > x->end_usec ? *start - x->end_usec : 0;
+}
+
+static void add_to(struct sum *sum, const struct interruption *x, int64_t resume_usec)
+{
+	sum->gpu_hours += (double)x->gpus * (double)x->run_usec / HOUR_USEC;
+	sum->runs += !x->is_component;
+	if (resume_usec < 0)
+		return;
+	sum->waiting_gpu_hours += (double)x->gpus * (double)resume_usec / HOUR_USEC;
+	if (x->is_component)
+		return;
+	sum->resumed++;
+	sum->resume_usec += resume_usec;
+	if (resume_usec > sum->longest_resume_usec)
+		sum->longest_resume_usec = resume_usec;
+}
+
+static int collect(struct report *r, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+
+	query.has_what = query.has_from_usec = true;
+	query.has_slim = query.slim = query.has_duplicates = query.duplicates = true;
+	query.what = MU__WHAT__WHAT_ACCT;
+	query.from_usec = r->from_usec;
+	int rc = cli_query(r->cli, &query, add_record, r, err);
+
+	if (rc)
+		return rc;
+	if (r->malformed)
+		return mu_fail(err, MU_EPROTO, "The controller sent a malformed job record");
+	const struct interruption *found = (const void *)r->found.data;
+
+	for (size_t i = 0; i < r->found.len / sizeof *found; i++) {
+		int64_t resume_usec = time_to_resume(r, &found[i]);
+
+		add_to(found[i].account, &found[i], resume_usec);
+		add_to(found[i].node, &found[i], resume_usec);
+		add_to(&r->total, &found[i], resume_usec);
+	}
+	return 0;
+}
+
+/* ---- output ---- */
+
+static void put_figures(struct mu_json *json, const struct sum *sum)
+{
+	json_unsigned(json, "runs", sum->runs);
+	json_fixed(json, "gpu_hours", sum->gpu_hours, 6);
+	json_unsigned(json, "resumed", sum->resumed);
+	if (sum->resumed) {
+		json_number(json, "mean_resume_usec", sum->resume_usec / (int64_t)sum->resumed);
+		json_number(json, "max_resume_usec", sum->longest_resume_usec);
+	} else {
+		json_null(json, "mean_resume_usec");
+		json_null(json, "max_resume_usec");
+	}
+	json_fixed(json, "waiting_gpu_hours", sum->waiting_gpu_hours, 6);
+}
+
+static void put_table(struct mu_json *json, const char *table, const char *column, const struct mu_map *sums)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	json_array(json, table);
+	for (const struct sum *sum = mu_map_seek(sums, NULL, 0, 0, &key, &len); sum;
+	     sum = mu_map_seek(sums, key, len, 1, &key, &len)) {
+		json_object(json, NULL);
+		json_text(json, column, sum->name);
+		json_text(json, "cause", mu_run_cause_name(sum->cause));
+		put_figures(json, sum);
+		json_object_end(json);
+	}
+	json_array_end(json);
+}
+
+static void print_json(const struct report *r)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
+	struct mu_json json = json_line(&line);
+
+	json_number(&json, "from_usec", r->from_usec);
+	json_number(&json, "to_usec", r->to_usec);
+	put_figures(&json, &r->total);
+	put_table(&json, "accounts", "account", &r->accounts);
+	put_table(&json, "nodes", "node", &r->nodes);
+	(void)fputs(json_line_end(&json), stdout);
+}
+
+static void print_table(const char *column, const struct mu_map *sums)
+{
+	const uint8_t *key = NULL;
+	size_t len = 0;
+
+	printf("\n%-16s %-12s %6s %11s %7s %11s %11s %14s\n", column, "CAUSE", "RUNS", "GPU_HOURS", "RESUMED",
+	       "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS");
+	for (const struct sum *sum = mu_map_seek(sums, NULL, 0, 0, &key, &len); sum;
+	     sum = mu_map_seek(sums, key, len, 1, &key, &len)) {
+		char mean[32] = "-", longest[32] = "-";
+
+		if (sum->resumed) {
+			mu_span_print(sum->resume_usec / (int64_t)sum->resumed / 1000000, 0, mean);
+			mu_span_print(sum->longest_resume_usec / 1000000, 0, longest);
+		}
+		printf("%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f\n", *sum->name ? sum->name : "-",
+		       mu_run_cause_name(sum->cause), (unsigned long long)sum->runs, sum->gpu_hours,
+		       (unsigned long long)sum->resumed, mean, longest, sum->waiting_gpu_hours);
+	}
+}
+
+static void print_text(const struct report *r)
+{
+	char from[32], to[32];
+
+	mu_date_print(r->from_usec, &cli_zone, from);
+	mu_date_print(r->to_usec, &cli_zone, to);
+	printf("Runs interrupted from %s to %s: %llu, with %.2f GPU-hours. Resumed: %llu.\n", from, to,
+	       (unsigned long long)r->total.runs, r->total.gpu_hours, (unsigned long long)r->total.resumed);
+	if (!r->found.len)
+		return;
+	print_table("ACCOUNT", &r->accounts);
+	print_table("NODE", &r->nodes);
+}
+
+int muster_interruptions(struct cli *c, size_t count, char **words)
+{
+	const char *from = NULL, *to = NULL, *json = NULL;
+	const struct muster_word list[] = {
+	    {"from", MUSTER_VALUE, &from}, {"to", MUSTER_VALUE, &to}, {"json", MUSTER_FLAG, &json}};
+	struct report r = {.cli = c};
+	struct mu_err err = {0};
+	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
+
+	if (left > 0)
+		cli_error(c, "usage: muster interruptions [--from TIME] [--to TIME] [--json]");
+	if (left)
+		return 1;
+	bool failed = period_parse(from, to, &r.from_usec, &r.to_usec, &err) || collect(&r, &err);
+
+	if (failed)
+		cli_error(c, "%s", err.text);
+	else
+		(json ? print_json : print_text)(&r);
+	mu_arena_free(&r.scratch);
+	mu_buf_free(&r.found);
+	mu_map_clear(&r.restarts);
+	mu_map_clear(&r.accounts);
+	mu_map_clear(&r.nodes);
+	return failed;
+}

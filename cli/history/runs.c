@@ -1,0 +1,186 @@
+/* cli/history/runs.c: see runs.h. */
+#include "cli/history/runs.h"
+
+#include <stdlib.h>
+
+#include "cli/args/filter.h"
+#include "cli/client/ask.h"
+#include "cli/client/people.h"
+#include "cli/format/job_value.h"
+#include "proto/value/states.h"
+
+/* Tasks that were killed because the run had ended are no cause. */
+static const Mu__StepRow *first_failed_step(const Mu__HistRow *record)
+{
+	const Mu__StepRow *first = NULL;
+
+	for (size_t i = 0; i < record->n_step; i++) {
+		const Mu__StepRow *step = record->step[i];
+		bool by_itself = step->state == JOB_FAILED || step->state == JOB_OUT_OF_MEMORY ||
+				 record->job->state == JOB_FAILED || step->end_usec < record->job->end_usec;
+
+		if (step->first_failure && by_itself && (!first || step->end_usec < first->end_usec))
+			first = step;
+	}
+	return first;
+}
+
+static void put_exit(int code, int signal_number, struct mu_buf *out)
+{
+	if (signal_number)
+		mu_buf_printf(out, "signal %d", signal_number);
+	else
+		mu_buf_printf(out, "exit code %d", code);
+}
+
+static void put_cause(const struct job_run *run, struct mu_arena *arena, struct mu_buf *out)
+{
+	const Mu__JobRow *job = run->record->job;
+
+	if (job->reason == REASON_JobLaunchFailure || job->reason == REASON_Prolog) {
+		mu_buf_printf(out, "failed to launch%s%s: %s", run->node ? " on " : "",
+			      run->node ? run->node : "",
+			      job->end_detail ? job->end_detail : "see the agent's log on its node");
+		return;
+	}
+	mu_buf_str(out, mu_run_cause_text(mu_run_end_state(run->state, job->preempt_end_usec), job->fault,
+					  run->node, arena));
+	if (run->cause == MU_RUN_PREEMPTION) {
+		if (job->preempted_by)
+			mu_buf_printf(out, " by job %u", job->preempted_by);
+	} else if (run->cause == MU_RUN_CANCELLED && job->has_canceller) {
+		if (job->cancelled_by == job->uid)
+			mu_buf_str(out, " by its owner");
+		else
+			mu_buf_printf(out, " by uid %u", job->cancelled_by);
+	} else if (run->cause == MU_RUN_FAILED) {
+		mu_buf_str(out, " with ");
+		put_exit(job->exit_code, job->exit_signal, out);
+	}
+	if (job->end_detail && run->cause >= MU_RUN_INTERRUPTIONS)
+		mu_buf_printf(out, " (%s)", job->end_detail);
+	if (job->fault && !mu_run_cause_is_fault(run->cause))
+		mu_buf_printf(out, "; during the run: %s", mu_run_fault_text(job->fault, arena));
+}
+
+struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf node = {0}, text = {0};
+	const Mu__JobRow *job = record->job;
+	struct job_run run = {.record = record,
+			      .number = job->restarts + 1,
+			      .state = job_accounting_state(job),
+			      .failed_step = first_failed_step(record)};
+
+	run.cause = mu_run_cause(mu_run_end_state(run.state, job->preempt_end_usec), job->fault);
+	job_put_failed_node(job, &node);
+	if (job->fault && mu_run_cause_is_fault(run.cause))
+		run.node = job->fault->node;
+	else if (node.len)
+		run.node = mu_arena_strdup(arena, (char *)node.data);
+	put_cause(&run, arena, &text);
+	if (run.failed_step) {
+		const Mu__TaskFailure *task = run.failed_step->first_failure;
+
+		mu_buf_printf(&text, "; task %u of step %u failed first, on %s with ", task->task,
+			      run.failed_step->step, task->node ? task->node : "?");
+		put_exit(task->exit_code, task->exit_signal, &text);
+	}
+	run.text = mu_arena_strdup(arena, (char *)text.data);
+	return run;
+}
+
+static int oldest_first(const void *a, const void *b)
+{
+	const struct job_run *x = a, *y = b;
+	int64_t start_x = x->record->job->start_usec, start_y = y->record->job->start_usec;
+
+	if (x->number != y->number)
+		return x->number < y->number ? -1 : 1;
+	return (start_x > start_y) - (start_x < start_y);
+}
+
+int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	uint32_t id_cycle = 0;
+	size_t row_count, count = 0;
+	void **rows;
+
+	query.has_what = query.has_duplicates = query.duplicates = true;
+	query.what = MU__WHAT__WHAT_ACCT;
+	cli_filter_job(c, &query, job_id);
+	int rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &row_count, err);
+
+	if (rc)
+		return rc;
+	struct job_run *runs = mu_arena_alloc(&c->arena, (row_count + 1) * sizeof *runs);
+
+	for (size_t i = 0; i < row_count; i++) {
+		const Mu__JobRow *job = ((const Mu__HistRow *)rows[i])->job;
+
+		if (!job || job->id != job_id || job->id_cycle < id_cycle)
+			continue;
+		if (job->id_cycle > id_cycle) /* Those so far belong to an earlier job with this ID. */
+			count = 0;
+		id_cycle = job->id_cycle;
+		if (job->start_usec && job->state != JOB_RESIZING)
+			runs[count++] = run_describe(rows[i], &c->arena);
+	}
+	qsort(runs, count, sizeof *runs, oldest_first);
+	*ret = runs;
+	*ret_count = count;
+	return 0;
+}
+
+void run_print(const struct job_run *run, FILE *out)
+{
+	const Mu__JobRow *job = run->record->job;
+	char start[32], length[32] = "";
+
+	mu_date_print(job->start_usec, &cli_zone, start);
+	if (job->end_usec >= job->start_usec)
+		mu_span_print((job->end_usec - job->start_usec) / 1000000, 0, length);
+	(void)fprintf(out, "Run %u, %s%s%s on %s: %s.\n", run->number, start, *length ? " for " : "", length,
+		      job->node_list ? job->node_list : "?", run->text);
+}
+
+static void put_task(struct mu_json *json, const char *name, const Mu__StepRow *step)
+{
+	if (!step) {
+		json_null(json, name);
+		return;
+	}
+	json_object(json, name);
+	json_number(json, "step", step->step);
+	json_number(json, "task", step->first_failure->task);
+	json_text(json, "node", step->first_failure->node);
+	json_number(json, "exit_code", step->first_failure->exit_code);
+	json_number(json, "signal", step->first_failure->exit_signal);
+	json_object_end(json);
+}
+
+void run_json(struct mu_json *json, const struct job_run *run)
+{
+	const Mu__JobRow *job = run->record->job;
+
+	json_number(json, "run", run->number);
+	json_text(json, "state", mu_job_state_long(run->state));
+	json_number(json, "start_usec", job->start_usec);
+	if (job->end_usec)
+		json_number(json, "end_usec", job->end_usec);
+	else
+		json_null(json, "end_usec");
+	json_text(json, "nodes", job->node_list);
+	json_text(json, "cause", mu_run_cause_name(run->cause));
+	if (run->node)
+		json_text(json, "node", run->node);
+	else
+		json_null(json, "node");
+	if (run->cause == MU_RUN_GPU_FAULT)
+		json_number(json, "gpu", job->fault->gpu);
+	else
+		json_null(json, "gpu");
+	put_task(json, "first_failed_task", run->failed_step);
+	json_text(json, "text", run->text);
+}

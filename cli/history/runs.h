@@ -1,0 +1,30 @@
+/* cli/history/runs.h: the runs of a job, each with the cause of its end. */
+#ifndef CLI_HISTORY_RUNS_H
+#define CLI_HISTORY_RUNS_H
+
+#include "cli/client/cli.h"
+#include "proto/value/json.h"
+#include "proto/value/run_cause.h"
+
+struct job_run {
+	const Mu__HistRow *record;
+	uint32_t number; /* from 1 */
+	uint32_t state;	 /* as sacct shows it */
+	enum mu_run_cause cause;
+	const char *node;		/* that is to blame, or NULL */
+	const Mu__StepRow *failed_step; /* has the first task that failed; or NULL */
+	const char *text;		/* all this in one line */
+};
+
+/* RECORD must have a job. */
+struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena);
+
+/* The runs of the latest job with this ID, the oldest first, in the arena of C. Blocks. */
+int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err);
+
+void run_print(const struct job_run *run, FILE *out);
+
+/* Writes the members of an object that is open. */
+void run_json(struct mu_json *json, const struct job_run *run);
+
+#endif

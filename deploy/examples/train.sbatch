@@ -1,0 +1,21 @@
+#!/bin/bash
+#SBATCH --nodes=2 --ntasks-per-node=1 --gpus-per-node=1 --time=4:00:00
+#SBATCH --requeue=expedite
+#SBATCH --signal=B:USR1@120
+
+# A signal would kill torchrun, so the program is asked to stop through a file.
+export STOP_FILE=$PWD/stop.$SLURM_JOB_ID
+rm -f "$STOP_FILE"
+trap 'touch "$STOP_FILE"' USR1
+
+MASTER_ADDR=$(scontrol show hostnames "$SLURM_JOB_NODELIST" | head -n 1)
+export MASTER_ADDR MASTER_PORT=$((20000 + SLURM_JOB_ID % 10000))
+srun --kill-on-bad-exit bash -c "exec torchrun --nnodes=$SLURM_NNODES --node_rank=\$SLURM_NODEID \
+    --nproc_per_node=$SLURM_GPUS_ON_NODE --master_addr=$MASTER_ADDR --master_port=$MASTER_PORT \"\$@\"" - "$@" &
+step=$!
+while kill -0 $step 2>/dev/null; do wait $step; done # the signal interrupts wait
+wait $step || exit
+
+if [ -e "$STOP_FILE" ]; then
+    scontrol requeue "$SLURM_JOB_ID"
+fi

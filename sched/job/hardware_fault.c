@@ -1,0 +1,98 @@
+/* sched/job/hardware_fault.c: see hardware_fault.h. */
+#include "sched/job/hardware_fault.h"
+
+#include "sched/fault/drain.h"
+#include "sched/fault/node_loss.h"
+#include "sched/fault/resume.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/record/intern.h"
+#include "sched/state/inventory.h"
+#include "sched/state/recovery.h"
+#include "sched/state/room.h"
+
+enum { REPORT_DELAY_SEC = 2 }; /* an epilog's scontrol can overtake the report of the script's end */
+
+static bool has_fault_on(const struct sch_job *j, const struct sch_node *n)
+{
+	const Mu__RunFault *fault = j->run->recovery.fault;
+
+	return fault && fault->kind != MU__FAULT_KIND__FAULT_HANG && sch__same(fault->node, n->row->name);
+}
+
+static void blame_node(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n)
+{
+	const struct sch_alloc *a = sch__alloc_on(j, j->attempt, n);
+
+	if (!a || sch__is_left(j, a) || !has_fault_on(j, n) || !sch__resume_wanted(ev->st, j))
+		return;
+	if (sch__resume_is_checking(j)) {
+		sch__loss_revise_end(ev, j, a, true);
+	} else if (sch__lives(j) && !sch__spec_open(j->spec, ev->arena)->no_kill) {
+		j->requeue_after = true;
+		sch__loss_record(ev, j, n);
+		sch__job_ending(ev, j, JOB_NODE_FAIL);
+	}
+}
+
+void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n)
+{
+	uint32_t count = n->hold_count;
+	const struct sch_hold *hold = mu_arena_dup(ev->arena, n->hold, count * sizeof *n->hold);
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct sch_job *j = hold[i].job;
+		uint32_t gpu = 0;
+		const char *fault = sch__inventory_held_fault(j, n, &gpu);
+
+		if (!fault || hold[i].attempt != j->attempt || hold[i].leaving)
+			continue;
+		sch__fault_note_gpu(ev->st, j, n->row->name, gpu, fault);
+		blame_node(ev, j, n);
+		if (sch__resume_is_checking(j))
+			sch__job_settle_all(ev, j);
+	}
+}
+
+/* Why N was found unfit after J had failed, or NULL. Only a node that is out of service counts, so the limits on
+ * automatic drains also bound a job that makes the checks fail. A drain from before the failure explains nothing. */
+static const char *failed_check(const struct sch_job *j, const struct sch_node *n,
+				const Mu__AttemptEnded *report)
+{
+	if (j->end_state != JOB_FAILED || report->cause == END_LAUNCH_FAILED ||
+	    !(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))
+		return NULL;
+	if (report->drain && *report->drain)
+		return report->drain;
+	if (sch__resume_is_checking(j) && n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
+		return n->row->reason;
+	return NULL;
+}
+
+static void take_gpu_fault(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+			   const Mu__RunFault *fault)
+{
+	const char *detail =
+	    mu_arena_printf(ev->arena, "%.200s", fault->detail ? fault->detail : "unknown fault");
+
+	sch__fault_note_gpu(ev->st, j, n->row->name, fault->gpu, detail);
+	if (sch__resume_is_checking(j)) /* The next run may be placed before the node registers. */
+		sch__node_drain(ev, n, mu_arena_printf(ev->arena, "gpu %u: %s", fault->gpu, detail));
+}
+
+void sch__hardware_judge_report(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+				const Mu__AttemptEnded *report)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_RESUME) || j->state != JOB_COMPLETING)
+		return;
+	const char *unfit = failed_check(j, n, report);
+
+	if (report->gpu_fault && !has_fault_on(j, n))
+		take_gpu_fault(ev, j, n, report->gpu_fault);
+	else if (unfit)
+		sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HEALTH, n->row->name, unfit);
+	blame_node(ev, j, n);
+	/* Tasks that are stuck in a GPU's driver survive SIGKILL. The next run does not wait for them. */
+	if (sch__resume_is_checking(j) && j->requeue_after && !report->released && report->drain &&
+	    !n->usable && report->cause != END_LAUNCH_FAILED)
+		sch__job_node_failed(ev, j, n);
+}

@@ -1,0 +1,54 @@
+/* sched/record/recovery_row.c: see recovery_row.h. */
+#include "sched/record/recovery_row.h"
+
+#include "sched/record/intern.h"
+
+void sch__fault_forget(struct sch_recovery *recovery)
+{
+	if (recovery->fault)
+		mu__run_fault__free_unpacked(recovery->fault, NULL);
+	recovery->fault = NULL;
+}
+
+void sch__recovery_keep_until(struct sch_state *st, struct sch_job *j, int64_t usec)
+{
+	uint8_t key[12];
+
+	if (j->run->recovery.keep_until_usec > 0) {
+		sch__pair_key(key, j->run->recovery.keep_until_usec, j->id);
+		mu_map_del(&st->keepers, key, sizeof key);
+	}
+	j->run->recovery.keep_until_usec = usec;
+	if (usec > 0) {
+		sch__pair_key(key, usec, j->id);
+		mu_map_put(&st->keepers, key, sizeof key, j);
+	}
+}
+
+void sch__recovery_row(const struct sch_recovery *recovery, Mu__JobRow *row)
+{
+	row->fault = recovery->fault;
+	SCH_SET(row, resume_phase, recovery->phase);
+	SCH_SET(row, keep_until_usec, recovery->keep_until_usec);
+	SCH_SET(row, expedited_requeues, recovery->expedited_requeues);
+	SCH_SET(row, hang_requeues, recovery->hang_requeues);
+	row->restart_cause = (char *)sch__text(recovery->restart_cause);
+}
+
+void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRow *row)
+{
+	j->run->recovery = (struct sch_recovery){
+	    .fault = row->fault ? sch__copy_message(&row->fault->base) : NULL,
+	    .phase = row->resume_phase,
+	    .expedited_requeues = row->expedited_requeues,
+	    .hang_requeues = row->hang_requeues,
+	    .restart_cause = sch__str(st, row->restart_cause),
+	};
+	sch__recovery_keep_until(st, j, mu_job_state_ended(row->state) ? 0 : row->keep_until_usec);
+}
+
+void sch__recovery_done(struct sch_state *st, struct sch_recovery *recovery)
+{
+	sch__fault_forget(recovery);
+	sch__str_drop(st, &recovery->restart_cause);
+}
