@@ -62,7 +62,8 @@ void cli_put_tres_bind(const Mu__JobSpec *spec, struct mu_buf *out)
 	else if (mu_spec_hint(spec, "gpu-bind"))
 		put_hint(spec, "gpu-bind", "gres/gpu:", out);
 	else if (spec->n_gres_task)
-		mu_buf_printf(out, "gres/%s:per_task:%" PRIu64, spec->gres_task[0]->name, spec->gres_task[0]->count);
+		mu_buf_printf(out, "gres/%s:per_task:%" PRIu64, spec->gres_task[0]->name,
+			      spec->gres_task[0]->count);
 }
 
 void cli_put_tres_freq(const Mu__JobSpec *spec, struct mu_buf *out)
@@ -92,7 +93,8 @@ Mu__StepRequest *cli_step_request_make(const Mu__JobSpec *spec, const char *host
 	r->srun_pid = pid;
 	if (spec->cpus_per_task || spec->n_gres || spec->n_gres_job || spec->n_gres_task)
 		mu_buf_printf(&text, "cpu:%" PRIu64,
-			      (uint64_t)(spec->cpus_per_task ? spec->cpus_per_task : 1) * (spec->ntasks ? spec->ntasks : 1));
+			      (uint64_t)(spec->cpus_per_task ? spec->cpus_per_task : 1) *
+				  (spec->ntasks ? spec->ntasks : 1));
 	for (size_t i = 0; i < spec->n_gres_job; i++)
 		put_gres(spec->gres_job[i], ':', 0, &text);
 	r->tres_per_step = take(&text, arena);

@@ -12,12 +12,14 @@ bool srun_asks_for_devices(const struct cli_args *args)
 {
 	return cli_args_on_line(args, OPT_gpus) || cli_args_on_line(args, OPT_gpus_per_node) ||
 	       cli_args_on_line(args, OPT_gres) || cli_args_on_line(args, OPT_gpus_per_task) ||
-	       (cli_args_on_line(args, OPT_tres_per_task) && strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
+	       (cli_args_on_line(args, OPT_tres_per_task) &&
+		strstr(cli_args_value(args, OPT_tres_per_task), "gres"));
 }
 
 static const char *value_in_effect(const struct cli_args *args, int option)
 {
-	return cli_args_on_line(args, option) || !srun_asks_for_devices(args) ? cli_args_value(args, option) : NULL;
+	return cli_args_on_line(args, option) || !srun_asks_for_devices(args) ? cli_args_value(args, option)
+									      : NULL;
 }
 
 /* The job's --gpu-bind also applies to a step with its own GPUs, unless it lists GPUs, which that step may lack. */
@@ -46,7 +48,9 @@ static const char *explicit_tres_bind(const struct cli_args *args, struct mu_are
 				     .gpus_per_task = inherited_value(args, OPT_gpus_per_task)};
 	const char *value = cli_args_value(args, OPT_tres_bind), *implied = mu_tres_bind_of(&job, arena);
 
-	return value && implied && !cli_args_on_line(args, OPT_tres_bind) && strcmp(value, implied) == 0 ? NULL : value;
+	return value && implied && !cli_args_on_line(args, OPT_tres_bind) && strcmp(value, implied) == 0
+		   ? NULL
+		   : value;
 }
 
 static void export_variable(const char *name, const char *value)
@@ -69,7 +73,8 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 
 	if (o.tres_bind && *o.tres_bind && strncasecmp(o.tres_bind, "gres/gpu:", 9) != 0 &&
 	    !mu_gpu_bind_is_for_shares(o.tres_bind))
-		return mu_fail(err, MU_EINVAL, "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported",
+		return mu_fail(err, MU_EINVAL,
+			       "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported",
 			       o.tres_bind);
 	if (cli_args_on_line(args, OPT_tres_per_task) && mu_spec_hint(spec, "gpus-per-task"))
 		o.gpus_per_task = mu_spec_hint(spec, "gpus-per-task");
@@ -91,7 +96,8 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 
 static const char *cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
 {
-	const char *per_core = cli_args_value(ask->inherit_request ? &s->all_args : s->args, OPT_ntasks_per_core);
+	const char *per_core =
+	    cli_args_value(ask->inherit_request ? &s->all_args : s->args, OPT_ntasks_per_core);
 	unsigned long tasks = per_core ? strtoul(per_core, NULL, 10) : 0;
 
 	if (cli_args_value(s->args, OPT_cpu_bind))

@@ -188,9 +188,8 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 	}
 }
 
-int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step,
-		    Mu__StepPart *part, Mu__StepWhole *whole,
-		    struct mu_err *err)
+int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step, Mu__StepPart *part,
+		    Mu__StepWhole *whole, struct mu_err *err)
 {
 	if (!s->cli->conf.has_prolog && !step->resv_ports)
 		return 0;

@@ -251,7 +251,8 @@ int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, s
 
 int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
 {
-	return cli_check_later_parts(c, parts, count, err) ? err->code : cli_prepare_job_options(c, &parts[0].args, err);
+	return cli_check_later_parts(c, parts, count, err) ? err->code
+							   : cli_prepare_job_options(c, &parts[0].args, err);
 }
 
 bool cli_wants_node_debug(struct cli *c, const struct cli_args *args)

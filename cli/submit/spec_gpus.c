@@ -62,8 +62,9 @@ static int set_cpus_per_gpu(const struct cli_args *args, Mu__JobSpec *spec, stru
 			       *task = cli_args_last(args, OPT_cpus_per_task);
 
 	if (gpu && task && task->level == gpu->level)
-		return mu_fail_cause(err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
-				     "--cpus-per-task, --tres-per-task=cpu:#, and --cpus-per-gpu are mutually exclusive");
+		return mu_fail_cause(
+		    err, MU_EINVAL, MU_CAUSE_OPTION_CONFLICT,
+		    "--cpus-per-task, --tres-per-task=cpu:#, and --cpus-per-gpu are mutually exclusive");
 	if (gpu && task && task->level > gpu->level)
 		spec->has_cpus_per_gpu = spec->cpus_per_gpu = 0;
 	else if (gpu)

@@ -69,7 +69,8 @@ static void check_ntasks_per_node(const struct cli *c, const struct cli_args *ar
 		return;
 	if (spec->ntasks > (uint64_t)spec->nodes_min * spec->ntasks_per_node)
 		cli_spec_drop_ntasks_per_node(c, spec);
-	else if (spec->ntasks / spec->nodes_min != spec->ntasks_per_node && !cli_args_on_line(args, OPT_ntasks_per_node))
+	else if (spec->ntasks / spec->nodes_min != spec->ntasks_per_node &&
+		 !cli_args_on_line(args, OPT_ntasks_per_node))
 		cli_spec_drop_ntasks_per_node(NULL, spec);
 }
 

@@ -73,8 +73,10 @@ int step_ports_check(const struct agent *a, const Mu__StepAsk *ask, struct mu_er
 	uint32_t first = ask->part->first_port;
 
 	if (!first || first >= PORT_END)
-		return mu_fail(err, MU_EVERSION, "the agent on the job's first node cannot reserve ports; upgrade it");
+		return mu_fail(err, MU_EVERSION,
+			       "the agent on the job's first node cannot reserve ports; upgrade it");
 	if (!find_free_ports(a, ask, &ports) || find_run(&ports, first, ask->resv_ports) != first)
-		return mu_fail(err, MU_EBUSY, "Requested ports are in use on %s; run the step again", a->node);
+		return mu_fail(err, MU_EBUSY, "Requested ports are in use on %s; run the step again",
+			       a->node);
 	return 0;
 }

@@ -30,10 +30,11 @@ static const char *tres_per_task(struct mu_arena *arena, const Mu__JobSpec *spec
 
 static const char *tres_bind(struct mu_arena *arena, const Mu__JobSpec *spec)
 {
-	struct mu_gpu_options options = {.gpu_bind = spec->gpu_bind,
-					 .tres_bind = spec->tres_bind,
-					 .ntasks_per_gpu = spec->ntasks_per_gpu && spec->gpu_bind ? AS_number(spec->ntasks_per_gpu) : NULL,
-					 .gpus_per_task = mu_spec_hint(spec, "gpus-per-task")};
+	struct mu_gpu_options options = {
+	    .gpu_bind = spec->gpu_bind,
+	    .tres_bind = spec->tres_bind,
+	    .ntasks_per_gpu = spec->ntasks_per_gpu && spec->gpu_bind ? AS_number(spec->ntasks_per_gpu) : NULL,
+	    .gpus_per_task = mu_spec_hint(spec, "gpus-per-task")};
 
 	return mu_tres_bind_of(&options, arena);
 }
@@ -70,10 +71,12 @@ static void collect_option(void *arg, const char *name, const char *value)
 
 size_t mu_component_variables(const Mu__JobSpec *spec, struct mu_arena *arena, Mu__Hint ***ret)
 {
-	struct variable_list list = {arena, mu_arena_alloc(arena, MU_HET_OPTION_VARIABLES * sizeof(void *)), 0};
+	struct variable_list list = {arena, mu_arena_alloc(arena, MU_HET_OPTION_VARIABLES * sizeof(void *)),
+				     0};
 
 	mu_job_variables(&(Mu__AttemptOrder){.spec = (Mu__JobSpec *)spec},
-			 &(struct mu_job_env){.of = MU_ENV_BATCH, .put = collect_option, .arg = &list}, arena);
+			 &(struct mu_job_env){.of = MU_ENV_BATCH, .put = collect_option, .arg = &list},
+			 arena);
 	*ret = list.item;
 	return list.count;
 }
