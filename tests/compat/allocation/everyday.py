@@ -24,7 +24,8 @@ def task_cpus(pick, tasks_per_node):
 def one_process(pick):
     gpus = pick(1, 1, 2, 3, 4)
     cpus = pick(task_cpus(pick, 1), task_cpus(pick, 1), f"--cpus-per-gpu={pick(2, 4)}")
-    return [pick("", "--nodes=1", "--ntasks=1", "--nodes=1 --ntasks=1"), pick(node_gpus(pick, gpus), f"--gpus={gpus}"), cpus], ["--ntasks=1"]
+    job = [pick("", "--nodes=1", "--ntasks=1", "--nodes=1 --ntasks=1"), pick(node_gpus(pick, gpus), f"--gpus={gpus}"), cpus]
+    return job, ["--ntasks=1"]
 
 
 def launcher_per_node(pick):
