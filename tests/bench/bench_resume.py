@@ -7,7 +7,7 @@ import time
 import benchlib
 import slurm_beside
 from bench_faults import in_namespaces
-from harness import wait_until
+from harness import Skip, wait_until
 
 GOAL_SEC = 2
 JOB = "-N2 --exclusive -t 60 -o /dev/null --wrap 'echo $(date +%s.%N) $(scontrol show hostnames) >>starts; srun sleep 3000'"
@@ -49,12 +49,14 @@ def bench_resume(bench):
 
 
 @in_namespaces
+def measure_slurm(bench):
+    """Slurm's best case. With a queue of equal priority, the requeued job waits behind all of it."""
+    with slurm_beside.real() as slurm:
+        samples = list(measure(slurm.do, slurm_beside.WORK, "--requeue", 0, bench.sized(1, 3, 5)))
+        report(bench, "%s: restart after a node fault, empty queue" % slurm.do("sinfo -V").strip(), samples)
+
+
 def bench_resume_slurm(bench):
     if not os.environ.get("MUSTER_SLURM_ROOT"):
-        bench.say("resume_slurm needs MUSTER_SLURM_ROOT")
-        return
-    queued = bench.sized(500, 10000, 10000)
-    slurm_beside.FILES["slurm.conf"] += "MaxJobCount=20000\n"
-    with slurm_beside.real() as slurm:
-        samples = list(measure(slurm.do, slurm_beside.WORK, "--requeue", queued, bench.sized(1, 2, 5)))
-        report(bench, "%s: restart after a node fault, %d jobs queued" % (slurm.do("sinfo -V").strip(), queued), samples)
+        raise Skip("MUSTER_SLURM_ROOT is not set")
+    measure_slurm(bench)

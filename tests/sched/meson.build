@@ -8,6 +8,7 @@ test('sched property', sched_property, suite: ['sched', 'seeds'], timeout: 60)
 test('sched property power', sched_property, args: ['1000000', '45'], suite: ['sched', 'slow'], timeout: 120)
 # Tasks that leave their array's row while it has a plan for GPUs.
 test('sched property wrapping IDs', sched_property, args: ['2000000', '45'], suite: ['sched', 'slow'], timeout: 120)
+test('sched property resume', sched_property, args: ['3000000', '30'], suite: ['sched', 'slow'], timeout: 120)
 test('sched property 292', sched_property, args: ['292'], suite: 'sched')
 # An account that moves below one which the same request removes.
 test('sched property 91', sched_property, args: ['91'], suite: 'sched')

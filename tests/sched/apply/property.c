@@ -15,6 +15,7 @@
 #include "tests/size.h"
 
 enum { EVENTS = 160, NODES_MAX = 6, FIRST_POWER_SEED = 1000000, FIRST_WRAP_SEED = 2000000, WRAP_IDS = 8 };
+enum { FIRST_RESUME_SEED = 3000000 };
 struct world {
 	struct harness h;
 	struct mu_seed seed;
@@ -27,6 +28,7 @@ struct world {
 	bool shrinks;  /* jobs that run give nodes back */
 	bool accounts; /* they and their limits come and go; jobs outlive nodes */
 	bool power;    /* nodes are powered down and rebooted */
+	bool resumes;  /* most jobs have --requeue=expedite */
 	bool wraps;    /* there are only WRAP_IDS job IDs */
 };
 
@@ -187,6 +189,14 @@ static Mu__Config *random_config(struct world *w)
 		c->key = mu_arena_dup(&w->arena, &k, sizeof(k));
 		c->n_key = 1;
 	}
+	if (w->resumes) {
+		Mu__KeyValue *k = NEW(w, Mu__KeyValue, mu__key_value__init);
+		k->key = (char *)"SlurmctldParameters";
+		k->value = (char *)"enable_expedited_requeue,expedited_keep_time=200,max_expedited_requeues=2";
+		c->key = mu_arena_dup(&w->arena, &k, sizeof(k));
+		c->n_key = 1;
+		SET(c, is_current, true);
+	}
 	if (chance(w, 50))
 		draw_preemption(w, c);
 	if (w->accounts)
@@ -335,6 +345,8 @@ static Mu__JobSpec *random_spec(struct world *w)
 	}
 	if (chance(w, 20))
 		SET(s, requeue, chance(w, 50));
+	if (w->resumes)
+		SET(s, expedite, chance(w, 80));
 	if (w->accounts) {
 		SET(s, no_kill, chance(w, 50));
 		s->qos = chance(w, 30) ? draw_qos(&w->seed) : NULL;
@@ -496,6 +508,10 @@ static void attempt_ended(struct world *w, Mu__Event *e)
 	SET(a, failure, (id + a->attempt + (uint32_t)a->exit_code) % 18);
 	SET(a, launch_usec, 1);
 	SET(a, span_usec, (int64_t)(id % 3) * 1000000);
+	if (w->resumes && chance(w, 25))
+		a->drain = (char *)"Epilog error";
+	if (w->resumes && chance(w, 15))
+		a->gpu_fault = NEW(w, Mu__RunFault, mu__run_fault__init);
 	if (chance(w, 10))
 		SET(a, oom_kills, 1);
 	if (chance(w, 30)) {
@@ -786,8 +802,9 @@ static void open_world(struct world *w, uint64_t seed)
 	w->sharing = seed % 3 == 0;
 	w->shrinks = seed % 2;
 	w->accounts = seed % 5 == 1;
-	w->power = seed >= FIRST_POWER_SEED;
-	w->wraps = seed >= FIRST_WRAP_SEED;
+	w->resumes = seed >= FIRST_RESUME_SEED;
+	w->power = seed >= FIRST_POWER_SEED && !w->resumes;
+	w->wraps = seed >= FIRST_WRAP_SEED && !w->resumes;
 	w->config = random_config(w);
 	Mu__Event *e = blank(w);
 	founding(w, e);
