@@ -92,6 +92,8 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why)
 		life_cause(why->start, &by);
 		fprintf(c->out, "Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
 	}
+	if (j->fault || (j->attempt && !j->start_usec)) /* The line for the run says it better. */
+		return;
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
 		fprintf(c->out, "%s: %s\n", launch ? "It failed to launch" : "Cause of its end",

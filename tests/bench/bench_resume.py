@@ -52,6 +52,7 @@ def bench_resume(bench):
 def measure_slurm(bench):
     """Slurm's best case. With a queue of equal priority, the requeued job waits behind all of it."""
     with slurm_beside.real() as slurm:
+        slurm.configure("ReturnToService=2", "ReturnToService=0")
         samples = list(measure(slurm.do, slurm_beside.WORK, "--requeue", 0, bench.sized(1, 3, 5)))
         report(bench, "%s: restart after a node fault, empty queue" % slurm.do("sinfo -V").strip(), samples)
 

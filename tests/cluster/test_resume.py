@@ -96,3 +96,13 @@ def test_gpu_fault_without_resume(t):
     for words in (("muster", "why", job), ("muster", "events", "--job", job), ("sacct", "-Pj", job, "-o", "SystemComment")):
         out = c.run(*words, user=USER).ok().out
         check("Xid 79" in out, "%s: %s", words, out)
+
+
+@test()
+def test_abort_before_the_fault_is_seen(t):
+    """The script itself loses its GPU, without an Xid, and exits at once."""
+    c = cluster(t, nvml=1, nodes=2, settings=ENABLED)
+    script = "if [ $SLURMD_NODENAME = n1 ]; then echo lost card=0 >>%s/cards; exit 1; fi" % local.gpu_root(c.c, "n1")
+    job = c.sbatch("--requeue=expedite", "--gpus=1", "--wrap", script)
+    wait_until("the end", 60, lambda: shown(c, "job", job)["JobState"] in ("COMPLETED", "FAILED"))
+    equal([run["cause"] for run in runs(c, job)], ["gpu_fault", "completed"], "the runs")
