@@ -245,7 +245,7 @@ static int read_files(struct conf *c, bool has_plugin)
 	int rc = conf__companion_text(c, CONF__TOPOLOGY_YAML, &text);
 	if (!rc) {
 		c->switches = (struct conf__lines){.end = &c->switches.first};
-		return conf__read_topology_yaml(c, text);
+		return conf__read_topology_yaml(c, text, conf__take_topology);
 	}
 	if (rc == MU_ENOENT && has_plugin && !begins_topology(c->switches.first))
 		rc = conf__companion(c, "topology.conf", conf__take_topology);

@@ -10,6 +10,7 @@ enum { LINE_PAIRS = 3, VALUE_BYTES_MAX = 1 << 20 };
 
 struct reader {
 	struct conf *c;
+	int (*take)(struct conf *, struct conf__line *);
 	yaml_document_t document;
 };
 
@@ -122,7 +123,7 @@ static int add_line(struct reader *r, const yaml_node_t *map, const struct conf_
 		if (*text)
 			line->pair[line->count++] = (struct conf__pair){keys[i].value, text};
 	}
-	return conf__take_topology(c, line);
+	return r->take(c, line);
 }
 
 static int read_list(struct reader *r, const yaml_node_t *list, const char *what,
@@ -233,9 +234,10 @@ static int syntax_error(struct conf *c, const yaml_parser_t *parser)
 			  parser->problem ? parser->problem : "out of memory");
 }
 
-int conf__read_topology_yaml(struct conf *c, const char *text)
+int conf__read_topology_yaml(struct conf *c, const char *text,
+			     int (*take)(struct conf *, struct conf__line *))
 {
-	struct reader r = {.c = c};
+	struct reader r = {.c = c, .take = take};
 	yaml_parser_t parser;
 	int rc = 0;
 

@@ -6,7 +6,8 @@
 
 #define CONF__TOPOLOGY_YAML "topology.yaml"
 
-/* Gives conf__take_topology the TopologyName, SwitchName, BlockName and BlockSizes lines that TEXT stands for. */
-int conf__read_topology_yaml(struct conf *c, const char *text);
+/* Gives TAKE the TopologyName, SwitchName, BlockName and BlockSizes lines that TEXT stands for. */
+int conf__read_topology_yaml(struct conf *c, const char *text,
+			     int (*take)(struct conf *, struct conf__line *));
 
 #endif
