@@ -331,7 +331,8 @@ int cli_sprio(struct cli *c, int argc, char **argv)
 		rc = read_query(c, &args, &ask, &err);
 	if (!rc)
 		rc = load_config(c, &conf, &err);
-	if (!rc && strcmp(mu_conf_PriorityType(conf), "priority/multifactor") != 0) {
+	if (!rc && strcmp(mu_conf_PriorityType(conf), "priority/multifactor") != 0 &&
+	    strcmp(mu_conf_MusterSchedulerPolicy(conf), "responsive") != 0) {
 		printf("You are not running a supported priority plugin\n(%s).\nOnly 'priority/multifactor' "
 		       "is supported.\n",
 		       mu_conf_PriorityType(conf));

@@ -118,6 +118,8 @@ enum sch_level {
 	SCH_LEVEL_DIRECTORY = 4,
 	/* The configuration keeps is_current and named topologies. */
 	SCH_LEVEL_CURRENT_CONFIG = 4,
+	/* MusterSchedulerPolicy acts; a change of it or of PriorityType reaches the pending jobs at once. */
+	SCH_LEVEL_RESPONSIVE = 4,
 	/* Pending jobs move from Slurm with their IDs; a node reports jobs of Slurm. */
 	SCH_LEVEL_MOVES = 4,
 	/* Job IDs wrap at MaxJobId. */

@@ -9,6 +9,7 @@
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
 #include "sched/node/reason.h"
+#include "sched/policy/priority.h"
 #include "sched/record/state.h"
 
 #include <assert.h>
@@ -279,6 +280,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 {
 	struct sch_state *st = ev->st;
 	struct mu_map kept = {0};
+	const struct sch_policy *policy = &st->accounts.policy, before = *policy;
 	bool recount = st->jobs.count && counts_otherwise(st, c);
 	Mu__ConfigRow *old = st->config.row;
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
@@ -315,6 +317,9 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	if (st->cluster->next_job_id < c->first_job_id)
 		st->cluster->next_job_id = c->first_job_id;
 	sch__order_again(st);
+	if (sch__since(st, SCH_LEVEL_RESPONSIVE) &&
+	    (before.multifactor != policy->multifactor || before.responsive != policy->responsive))
+		sch__priorities_reset(st);
 	sch__errands_config(ev);
 	sch__power_configure(ev);
 	sch__jobcomp_configure(ev);

@@ -27,6 +27,7 @@
 #include "sched/state/rows.h"
 #include "sched/state/rows_job.h"
 #include "sched/needs/shape.h"
+#include "sched/state/user_load.h"
 
 static int bad_row(struct mu_err *err, uint8_t kind)
 {
@@ -306,6 +307,8 @@ static int count_row(void *arg, const struct sch_key *key, const uint8_t *row, s
 		rec->hash = hash;
 		rec->counted = true;
 	}
+	if (rec && key->kind == SCH_ROW_JOB)
+		sch__user_load_update(st, (struct sch_job *)rec);
 	return 0;
 }
 

@@ -45,6 +45,10 @@ void sch__pass_drop_plan(struct sch_pass *p, const struct sch_job *j)
 		return;
 	sch__pass_say_plan(p, j, 0, p->pick, 0);
 	p->given_up++;
+	if (p->line && p->st->accounts.policy.responsive) {
+		sch__line_unplan(p->line, j, p->pick, sch__plan_picks(p->st, j, p->arena, p->pick));
+		p->moves++;
+	}
 }
 
 /* Whose plans J must respect: all, unless it is new here; then those of jobs before it. */
@@ -123,7 +127,27 @@ static bool over_share(const struct sch_pass *p, const struct sch_job *j, const 
 		user += k->who->uid == j->who->uid;
 		here += sch__first_part(p->st, k) == part;
 	}
-	return (c->bf_max_user && user >= c->bf_max_user) || (c->bf_max_part && here >= c->bf_max_part);
+	return (c->bf_max_user && user >= c->bf_max_user) ||
+	       (c->bf_max_part && here >= c->bf_max_part && !p->st->accounts.policy.responsive);
+}
+
+/* The responsive policy plans for the first jobs of each partition only, because more plans keep short jobs out. */
+static bool enough_planned_ahead(const struct sch_pass *p, const struct sch_job *j, const struct sch_part *part)
+{
+	uint32_t ahead = 0;
+	uint64_t id = 0;
+	if (!p->st->accounts.policy.responsive || j->resv_want)
+		return false;
+	for (const struct sch_job *k = mu_map_next_u64(&p->st->plans, 0, &id); k; k = mu_map_next_u64(&p->st->plans, id + 1, &id))
+		ahead += k->queued && !k->resv_want && sch__first_part(p->st, k) == part && sch__pass_plan_of(p, k) &&
+			 sch__behind(p->st, j, k);
+	for (size_t i = 0; i < p->plan.count; i++) {
+		const Mu__PlanSet *s = p->plan.v[i];
+		const struct sch_job *k = sch__job(p->st, s->job);
+		if (k->queued && !k->resv_want && sch__first_part(p->st, k) == part && sch__behind(p->st, j, k))
+			ahead += (s->start_usec != 0) - (sch__pass_plan_of(p, k) != 0);
+	}
+	return ahead >= (p->st->config.bf_max_part ? p->st->config.bf_max_part : 1);
 }
 
 static void put_plan(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j, int64_t start,
@@ -150,6 +174,8 @@ bool sch__pass_may_plan(const struct sch_pass *p, const struct sch_job *j, const
 		return false;
 	if (c->backfill && (sch__job_flag(p->st, j, QOS_NoReserve) || sch__below_reserve_priority(p->st, j, part)))
 		return false;
+	if (enough_planned_ahead(p, j, part))
+		return false;
 	return planned || (!behind && !over_share(p, j, part));
 }
 
@@ -172,7 +198,7 @@ void sch__pass_reserve(struct sch_pass *p, struct sch_attempt *a, struct sch_job
 	mu_bits_and(&nodes, &p->st->usable);
 	if (sch__resv_confines(p->st, p->in))
 		mu_bits_and(&nodes, &p->in->nodes);
-	bool first = p->reserved == 0;
+	bool first = p->reserved == 0 || p->st->accounts.policy.responsive;
 	uint32_t count = planned ? standing(p, a, j, length) : 0;
 	bool stands = count > 0;
 	int64_t before = stands ? j->plan_start_usec : INT64_MAX;

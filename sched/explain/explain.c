@@ -130,6 +130,10 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 	SCH_SET(row, qos_part, f.part[SCH_W_QOS]);
 	SCH_SET(row, tres, f.part[SCH_W_TRES]);
 	SCH_SET(row, site, f.site);
+	SCH_SET(row, responsive, f.responsive.points);
+	SCH_SET(row, responsive_weight, f.responsive.weight);
+	SCH_SET(row, length_sec, f.responsive.length_sec);
+	SCH_SET(row, length_source, f.responsive.source);
 	SCH_SET(row, nice, f.nice);
 	SCH_SET(row, age_factor, f.factor[SCH_W_AGE]);
 	SCH_SET(row, assoc_factor, f.factor[SCH_W_ASSOC]);

@@ -9,6 +9,7 @@
 #include "sched/state/rows_job.h"
 #include "sched/record/state.h"
 #include "sched/state/topology.h"
+#include "sched/state/user_load.h"
 
 #include <stdlib.h>
 
@@ -102,6 +103,8 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	sch__free(st, st->part, st->part_count * sizeof(struct sch_part *));
 	mu_map_clear(&st->classes);
 	sch__topology_free(st);
+	sch__user_loads_free(st);
+	mu_bits_free(&st->in_use);
 	struct mu_map *index[] = {&st->begins,	&st->due,     &st->running,	 &st->tombs,
 				  &st->silent,	&st->plans,   &st->plan_starts,	 &st->children,
 				  &st->named,	&st->tasks,   &st->switch_waits, &st->resumes,

@@ -16,7 +16,7 @@
 
 enum { PRIORITIES_PER_TICK = 1000 };
 
-static uint64_t age_factor(const struct sch_state *st, const struct sch_job *j)
+static uint64_t age_usec(const struct sch_state *st, const struct sch_job *j)
 {
 	const struct sch_policy *p = &st->accounts.policy;
 	int64_t from = p->accrue_always ? j->submit_usec : j->eligible_usec, now = st->cluster->now_usec;
@@ -24,7 +24,7 @@ static uint64_t age_factor(const struct sch_state *st, const struct sch_job *j)
 		from = j->accrue_usec;
 	if (!from || from >= now || j->accrue_usec < 0)
 		return 0;
-	return p->max_age_usec ? mu_fixed_ratio((uint64_t)(now - from), (uint64_t)p->max_age_usec) : 0;
+	return (uint64_t)(now - from);
 }
 
 static uint64_t size_factor(const struct sch_state *st, const struct sch_job *j, const struct sch_demand *d)
@@ -75,7 +75,7 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 	struct sch_demand d;
 	memset(ret, 0, sizeof(*ret));
 	sch__demand_waiting(st, j, part, &d);
-	ret->factor[SCH_W_AGE] = age_factor(st, j);
+	ret->factor[SCH_W_AGE] = mu_fixed_ratio(age_usec(st, j), (uint64_t)p->max_age_usec);
 	if (a)
 		ret->factor[SCH_W_ASSOC] = normal(sch__since(st, SCH_LEVEL_CATALOG) ? a->priority : a->row->priority,
 						  p->assoc_max, p->no_normal_assoc);
@@ -90,7 +90,9 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 		sum = mu_fixed_add(sum, ret->part[i]);
 	}
 	ret->nice = spec->nice;
-	ret->site = spec->site_factor;
+	if (p->responsive)
+		ret->responsive = sch__responsive(st, j, age_usec(st, j) / SCH_USEC);
+	ret->site = (int64_t)spec->site_factor + ret->responsive.points;
 	int64_t total = (int64_t)(sum > UINT32_MAX ? UINT32_MAX : sum) + ret->site - ret->nice;
 	ret->priority = total < 1 ? 1 : total > UINT32_MAX - 2 ? UINT32_MAX - 2 : (uint32_t)total;
 }

@@ -3,6 +3,7 @@
 #define SCHED_POLICY_FACTOR_H
 
 #include "sched/record/state.h"
+#include "sched/policy/responsive.h"
 
 struct sch_factors {
 	uint64_t factor[SCH_WEIGHTS]; /* Q32 */
@@ -10,6 +11,7 @@ struct sch_factors {
 	uint64_t tres[SCH_TRES_MAX],
 	    tres_factor[SCH_TRES_MAX]; /* weighted, whole; part[SCH_W_TRES] is their sum */
 	int64_t nice, site;
+	struct sch_responsive responsive; /* its points are part of SITE */
 	uint32_t priority;
 };
 void sch__factors(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,

@@ -3,9 +3,12 @@
  * stood. priority/multifactor adds up factors (factor.c). */
 #include "sched/policy/factor.h"
 #include "sched/policy/priority.h"
+#include "sched/record/intern.h"
+#include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 #include "sched/record/state.h"
+#include "sched/state/user_load.h"
 
 #define PRIORITY_TOP 4294901760u
 
@@ -44,4 +47,20 @@ uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__
 		j->priority_fixed = true;
 	}
 	return bounded(p);
+}
+
+void sch__priorities_reset(struct sch_state *st)
+{
+	uint64_t id = 0;
+	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j; j = mu_map_next_u64(&st->jobs, id + 1, &id))
+		sch__user_load_update(st, j);
+	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j; j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
+		if (j->state != JOB_PENDING || !j->priority || j->priority_fixed || j->priority == SCH_PRIORITY_FIRST)
+			continue;
+		mu_arena_reset(&st->scratch->read);
+		sch__queue_out(st, j);
+		j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, &st->scratch->read));
+		sch__queue_in(st, j);
+		sch__touch(st, &j->rec);
+	}
 }

@@ -8,5 +8,7 @@
 uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec, bool operator);
 /* What J has that is neither held nor given a number by anybody. */
 uint32_t sch__priority_plain(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec);
+/* Computes the priorities of all pending jobs after a change of the method, whose numbers cannot be mixed. */
+void sch__priorities_reset(struct sch_state *st);
 
 #endif

@@ -107,7 +107,7 @@ enum { SCH_WEIGHTS = 7 };
 enum sch_weight { SCH_W_AGE, SCH_W_ASSOC, SCH_W_FAIR, SCH_W_SIZE, SCH_W_PART, SCH_W_QOS, SCH_W_TRES };
 /* What the configuration says of accounts and priorities. */
 struct sch_policy {
-	bool associations, limits, safe, qos, multifactor;
+	bool associations, limits, safe, qos, multifactor, responsive;
 	bool favor_small, accrue_always, small_relative, no_normal_part, no_normal_qos, no_normal_assoc;
 	bool no_normal_tres;
 	bool wckeys, track_wckeys; /* jobs must use one of their user's WCKeys; they get the default one */

@@ -109,6 +109,14 @@ struct sch_recovery {
 	struct sch_str *restart_cause;
 };
 
+/* What a job adds to the load of its user; see sched/state/user_load.h. */
+enum { SCH_LOAD_CPUS, SCH_LOAD_GPUS, SCH_LOAD_NODES, SCH_LOAD_KINDS };
+struct sch_job_load {
+	uint64_t amount[SCH_LOAD_KINDS];
+	uint32_t uid;
+	bool counted, running;
+};
+
 struct sch_run {
 	struct sch_recovery recovery;
 	struct sch_interrupted interrupted;
@@ -193,6 +201,7 @@ struct sch_job {
 	uint64_t queue_key; /* while queued */
 	int64_t due_key;    /* where it lies in the due map; 0: nowhere */
 	int64_t switch_key; /* likewise among the switch waits */
+	struct sch_job_load load;
 	uint8_t job_key[32];
 	struct sch_str *resv_want; /* --reservation: names, the first that can will have it */
 	struct sch_str *resv;	   /* the one it runs or ran in */

@@ -9,7 +9,7 @@ struct sch_share_need { /* shards or MPS units */
 	bool enforced;	/* SCH_LEVEL_GPU_SHARES holds */
 	bool wanted, invalid;
 	enum sch_share_kind kind; /* if wanted */
-	bool several_gpus, least_loaded, one_task;
+	bool several_gpus, least_loaded, fullest, one_task;
 };
 struct sch_node_limit { /* MaxTRESPerNode; 0: none */
 	uint64_t cpus, mem_mib, gpus;
@@ -40,6 +40,7 @@ struct sch_need { /* a shape in one partition */
 	bool by_blocks;	     /* BlockSizes or SEGMENT restrict its nodes */
 	bool own_blocks;     /* it shares its blocks with no other job */
 	bool blocks_guarded; /* some job or partition may have blocks to itself */
+	bool packing;	     /* it is about to start, and sch__pack may choose its nodes */
 	bool user_only;
 	uint32_t uid;
 	const struct sch_part *part;

@@ -84,6 +84,8 @@ struct sch_node {
 	struct mu_bits spec; /* CPUs that are the system's: CoreSpecCount, CPUSpecList */
 	uint32_t spec_cpus;
 	uint32_t tpc, cpu_end; /* what its class says: threads of a core, CPUs beside those of the system */
+	uint32_t gpus;
+	uint64_t gpu_entries;	     /* a bit for each gres entry that is GPUs */
 	struct sch_sharing *sharing; /* NULL: it has no shares of GPUs */
 	struct sch_room room;
 	struct sch_hold *hold; /* by job, attempt */

@@ -39,6 +39,7 @@ struct sch_config_rec {
 	bool linear;		      /* SelectType */
 	bool backfill;		      /* SchedulerType */
 	bool serial_at_end, user_top; /* SchedulerParameters: pack_serial_at_end, enable_user_top */
+	bool first_fit;
 	uint32_t bf_max_job, bf_max_user, bf_max_part,
 	    bf_max_array; /* SchedulerParameters; 0: no bound of its own */
 	int64_t bf_window_usec, bf_resolution_usec, switch_wait_sec;
@@ -113,6 +114,8 @@ struct sch_state {
 	struct mu_map strs, specs, people, shapes;
 	struct mu_bits shape_ids;
 	uint32_t shape_id_cap;
+	struct mu_map user_loads; /* struct sch_user_load by UID */
+	struct mu_bits in_use;	  /* nodes that have jobs, by rank */
 	struct sch_topology *topology; /* by the index of proto/config/topology.h */
 	uint32_t topology_count;
 	uint32_t block_shapes;	   /* of the shapes, those that want blocks to themselves */

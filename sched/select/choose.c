@@ -6,6 +6,7 @@
 #include "sched/select/awake.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/pack.h"
 #include "sched/select/place.h"
 #include "sched/needs/features.h"
 #include "sched/record/state.h"
@@ -106,7 +107,8 @@ static bool done(const struct search *c)
 static struct sch_pick look(struct search *c, uint32_t rank, uint32_t wanted)
 {
 	struct sch_node *n = c->o->st->by_rank[rank];
-	if (!sch__cpus_reach(c->need, c->o, n, wanted)) {
+	bool now = !c->o->line || c->o->from_usec <= c->o->line->now_usec;
+	if ((now && !sch__gpus_reach(c->need, c->o, n)) || !sch__cpus_reach(c->need, c->o, n, wanted)) {
 		*c->steps += ++c->passed % SCH_PASSED_PER_STEP == 0;
 		return (struct sch_pick){.node = n};
 	}
@@ -741,6 +743,27 @@ static bool deal_out(struct search *c)
 
 /* ---- all together ---- */
 
+/* Moves a job that has its nodes to better ones. Always true. */
+static bool pack(struct search *c)
+{
+	const struct sch_need *need = c->need;
+	if (!need->packing || c->fixed || need->emptiest || need->share_full > 1 ||
+	    (need->gpu_shares.wanted && need->gpu_shares.least_loaded))
+		return true;
+	struct sch_packing request = {need, c->o, c->candidates, .steps = c->steps};
+	request.tasks = c->goal.each ? c->goal.each : (c->goal.tasks + c->count - 1) / c->count;
+	request.gpus = (c->goal.gpus + c->count - 1) / c->count;
+	if (!sch__pack(&request, c->pick, c->count))
+		return true;
+	c->tasks = c->gpus = 0;
+	for (uint32_t i = 0; i < c->count; i++) {
+		c->pick[i].tasks = c->goal.each ? c->goal.each : c->pick[i].tasks;
+		c->tasks += c->pick[i].tasks;
+		c->gpus += c->pick[i].gpus;
+	}
+	return true;
+}
+
 static bool fill(struct search *c, uint32_t *hint)
 {
 	const struct sch_shape *s = c->need->shape;
@@ -764,13 +787,13 @@ static bool fill(struct search *c, uint32_t *hint)
 		return last(c);
 	if (!c->fixed && c->goal.min <= 1 && c->goal.want <= 1) {
 		if ((!hint || *hint != UINT32_MAX) && alone(c, hint))
-			return true;
+			return pack(c);
 		if ((c->goal.tasks == 1 && c->goal.gpus <= 1) || c->goal.max == 1)
 			return false;
 	}
 	if (c->need->by_blocks)
-		return in_blocks(c);
-	return c->need->topology->switch_count ? few_switches(c) : first_fit(c);
+		return in_blocks(c) && pack(c);
+	return (c->need->topology->switch_count ? few_switches(c) : first_fit(c)) && pack(c);
 }
 
 /* The candidates that have the CHOICE-th of the features of which all nodes must have the same. */

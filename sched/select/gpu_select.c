@@ -34,6 +34,7 @@ void sch__shares_need(const struct sch_state *st, struct sch_need *need)
 	}
 	ret->several_gpus = st->config.shares_span_gpus;
 	ret->least_loaded = st->config.shares_least_loaded;
+	ret->fullest = !ret->least_loaded && !st->config.first_fit && sch__since(st, SCH_LEVEL_TASK_LAYOUT);
 	ret->one_task = ret->several_gpus &&
 			(s->one_task_per_gpu || (st->config.one_task_per_gpu && !s->many_tasks_per_gpu));
 }
@@ -103,6 +104,9 @@ static bool is_preferred(const struct choice *c, uint32_t gpu, uint32_t other)
 	const struct sch_gpu_load *load = c->room->load;
 	if (c->need->near && free_cpus_near(c, gpu) != free_cpus_near(c, other))
 		return free_cpus_near(c, gpu) > free_cpus_near(c, other);
+	if (c->need->gpu_shares.fullest && load)
+		return g[gpu].total[c->kind] - load[gpu].shares[c->kind] <
+		       g[other].total[c->kind] - load[other].shares[c->kind];
 	return c->need->gpu_shares.least_loaded && load &&
 	       (uint64_t)load[gpu].shares[c->kind] * g[other].total[c->kind] <
 		   (uint64_t)load[other].shares[c->kind] * g[gpu].total[c->kind];

@@ -718,7 +718,7 @@ static void keep_near(const struct sch_need *need, const struct sch_room *r, str
 		p->tasks = 0; /* Not settled: nothing is promised. */
 }
 
-static uint64_t mem_of(const struct sch_need *need, const struct sch_pick *pick, uint32_t cpus)
+uint64_t sch__use_mem(const struct sch_need *need, const struct sch_pick *pick, uint32_t cpus)
 {
 	if (need->mem_kind == SCH_MEM_NODE)
 		return need->mem_mib ? need->mem_mib : mem_end(pick->node);
@@ -765,7 +765,7 @@ void sch__use(const struct sch_need *need, const struct sch_pick *pick, const st
 	uint32_t tpc = n->tpc;
 	ret->cpus = sch__use_cpus(need, pick);
 	ret->cores = (ret->cpus + tpc - 1) / tpc;
-	ret->mem_mib = mem_of(need, pick, ret->cpus);
+	ret->mem_mib = sch__use_mem(need, pick, ret->cpus);
 	ret->exclusive = need->exclusive;
 	ret->share = need->share_full > 1 ? need->part->row->conf->name : NULL;
 	ret->gres = mu_arena_alloc(arena, (n->row->n_gres + 1) * sizeof(ret->gres[0]));
@@ -799,7 +799,7 @@ static Mu__AllocNode *cut(const struct sch_need *need, const struct sch_pick *pi
 	mu_bits_print(&cpu, row->cpu_list, len + 1);
 	SCH_SET(row, cpus, mu_bits_count(&cpu));
 	SCH_SET(row, tasks, pick->tasks);
-	SCH_SET(row, mem_mib, mem_of(need, pick, row->cpus));
+	SCH_SET(row, mem_mib, sch__use_mem(need, pick, row->cpus));
 	if (need->share_full > 1)
 		row->share = need->part->row->conf->name;
 	mu_bits_free(&cpu);

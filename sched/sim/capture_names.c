@@ -171,6 +171,7 @@ static const struct {
 	    {"PriorityCalcPeriod", KEPT},
 	    {"PriorityMaxAge", KEPT},
 	    {"Preempt", KEPT},
+	    {"MusterSchedulerPolicy", KEPT},
 	    {"SchedulerType", KEPT},
 	    {"SchedulerParameters", KEPT},
 	    {"AccountingStorageEnforce", KEPT},

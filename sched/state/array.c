@@ -223,6 +223,7 @@ static struct sch_job *twin(struct sch_state *st, const struct sch_job *j)
 	struct sch_job *k = mu_pool_get(&st->job_pool);
 	assert(!j->run && !j->tallied);
 	*k = *j;
+	k->load = (struct sch_job_load){0};
 	k->rec = (struct sch_rec){.kind = SCH_ROW_JOB, .change = UINT32_MAX};
 	sch__job_id_take(st, k);
 	k->queued = false;

@@ -39,6 +39,7 @@ void sch__rank_all(struct sch_state *st)
 		memcpy(st->by_rank, st->node, st->node_count * sizeof(st->node[0]));
 	if (st->node_count > 1)
 		qsort(st->by_rank, st->node_count, sizeof(st->by_rank[0]), by_weight);
+	mu_bits_free(&st->in_use);
 	mu_bits_free(&st->open);
 	mu_bits_free(&st->usable);
 	mu_bits_free(&st->off);
@@ -75,6 +76,10 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 		mu_bits_set(&st->open, n->rank);
 	else
 		mu_bits_clear(&st->open, n->rank);
+	if (n->room.jobs)
+		mu_bits_set(&st->in_use, n->rank);
+	else
+		mu_bits_clear(&st->in_use, n->rank);
 	if (was != n->usable)
 		sch__wake(st);
 }
@@ -122,6 +127,12 @@ void sch__node_class(struct sch_state *st, struct sch_node *n)
 	class_key(n, &key);
 	n->tpc = sch__tpc(n);
 	n->cpu_end = n->row->cpus - n->spec_cpus;
+	n->gpu_entries = n->gpus = 0;
+	for (size_t g = 0; g < n->row->n_gres; g++)
+		if (sch__same(n->row->gres[g]->name, "gpu")) {
+			n->gpu_entries |= UINT64_C(1) << g;
+			n->gpus += (uint32_t)n->row->gres[g]->count;
+		}
 	struct sch_class *c = mu_map_get(&st->classes, key.b, sizeof(key.b));
 	if (!c) {
 		c = sch__alloc(st, sizeof(*c));
@@ -249,6 +260,7 @@ static bool contains(const char *text, const char *word)
 static void scheduler_derive(struct sch_config_rec *r, const Mu__Config *c)
 {
 	r->backfill = strcasecmp(mu_conf_SchedulerType(c), "sched/builtin") != 0;
+	r->first_fit = mu_conf_SchedulerParameters_first_fit(c) || mu_conf_SchedulerParameters_pack_serial_at_end(c);
 	r->bf_max_job = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_test(c);
 	r->bf_max_user = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_user(c);
 	r->bf_max_part = (uint32_t)mu_conf_SchedulerParameters_bf_max_job_part(c);

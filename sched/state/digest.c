@@ -3,6 +3,7 @@
 #include "sched/state/digest.h"
 #include "sched/state/rows.h"
 #include "sched/record/state.h"
+#include "sched/state/user_load.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -123,6 +124,9 @@ static bool is_wide_job(const struct sch_rec *rec)
 void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *changes)
 {
 	size_t kept = 0;
+	for (size_t i = 0; i < st->touched_count; i++)
+		if (st->touched[i]->kind == SCH_ROW_JOB)
+			sch__user_load_update(st, (struct sch_job *)st->touched[i]);
 	for (size_t i = 0; i < st->touched_count; i++)
 		if (!entry_done && is_wide_job(st->touched[i]))
 			st->touched[kept++] = st->touched[i];

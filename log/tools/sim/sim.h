@@ -68,7 +68,9 @@ struct sim_openb {
 	bool by_gpus; /* nodes of few GPUs first */
 	struct mu_buf conf;
 	uint32_t nodes, started, samples;
-	uint64_t held;
+	bool first_fit, shards;
+	uint64_t sample_percent, seed, gpus;
+	uint64_t held; /* in shards */
 	double held_sum, fragment_sum, held_last, fragment_last;
 };
 int sim_openb_read(struct sim_openb *o, const char *nodes, const char *tasks, struct mu_arena *arena, Mu__Config **ret,

@@ -36,8 +36,10 @@ static const char USAGE[] =
     "                   the StateSaveLocation of the one controller in FILE\n"
     "  --openb FILE     node table of the openb GPU trace\n"
     "    --tasks FILE     its task table\n"
-    "    --select RULE    first (first fit), spread (least loaded node) or few\n"
-    "                     (nodes with fewer GPUs first)\n"
+    "    --select RULE    pack (the default), first (first fit), spread (least loaded\n"
+    "                     node) or few (first fit, nodes with fewer GPUs first)\n"
+    "    --shards         give tasks the parts of a GPU that they ask for\n"
+    "    --sample PERCENT draw tasks by --seed until they ask for this share of all GPUs\n"
     "    --stay           never end tasks, to measure how many fit\n"
     "\n"
     "Cluster:\n"
@@ -45,7 +47,8 @@ static const char USAGE[] =
     "  --nodes N        number of equal nodes; must divide --procs (default: 1)\n"
     "  --conf FILE      take nodes, partitions and scheduler settings from FILE\n"
     "  --policy POLICY  fcfs (no backfill), easy (reserve for the first pending job),\n"
-    "                   conservative (reserve for all) or default (as configured)\n"
+    "                   conservative (reserve for all), responsive (short jobs first)\n"
+    "                   or default (as configured)\n"
     "  --steps N        split scheduling cycles after N work units (default: never)\n"
     "\n"
     "Output:\n"
@@ -56,9 +59,9 @@ static const char USAGE[] =
 
 struct args {
 	const char *openb, *tasks, *select;
-	bool stay, year, demo;
+	bool stay, year, demo, shards;
 	const char *swf, *archive, *conf, *policy, *out, *report, *svg, *into;
-	uint64_t generate, seed, load, users, procs, nodes, steps, begin;
+	uint64_t generate, seed, load, users, procs, nodes, steps, begin, sample;
 };
 
 static int die(const struct mu_err *err)
@@ -79,7 +82,7 @@ static uint64_t number(const char *what, const char *text, int64_t low, int64_t 
 }
 
 enum { OPT_SWF = 1, OPT_ARCHIVE, OPT_GENERATE, OPT_SEED, OPT_LOAD, OPT_USERS, OPT_PROCS, OPT_NODES, OPT_CONF, OPT_POLICY, OPT_OUT, OPT_REPORT,
-       OPT_SVG, OPT_STEPS, OPT_OPENB, OPT_TASKS, OPT_SELECT, OPT_STAY, OPT_INTO, OPT_YEAR, OPT_BEGIN, OPT_DEMO };
+       OPT_SVG, OPT_STEPS, OPT_OPENB, OPT_TASKS, OPT_SELECT, OPT_STAY, OPT_INTO, OPT_YEAR, OPT_BEGIN, OPT_DEMO, OPT_SHARDS, OPT_SAMPLE };
 
 static void options(struct args *a, int argc, char **argv)
 {
@@ -88,7 +91,7 @@ static void options(struct args *a, int argc, char **argv)
 		{"load", 1, NULL, OPT_LOAD}, {"users", 1, NULL, OPT_USERS}, {"procs", 1, NULL, OPT_PROCS}, {"nodes", 1, NULL, OPT_NODES},
 		{"conf", 1, NULL, OPT_CONF}, {"policy", 1, NULL, OPT_POLICY}, {"out", 1, NULL, OPT_OUT}, {"report", 1, NULL, OPT_REPORT},
 		{"svg", 1, NULL, OPT_SVG}, {"steps", 1, NULL, OPT_STEPS}, {"openb", 1, NULL, OPT_OPENB}, {"tasks", 1, NULL, OPT_TASKS}, {"select", 1, NULL, OPT_SELECT}, {"stay", 0, NULL, OPT_STAY}, {"into", 1, NULL, OPT_INTO}, {"year", 0, NULL, OPT_YEAR}, {"begin", 1, NULL, OPT_BEGIN},
-		{"demo", 0, NULL, OPT_DEMO}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
+		{"demo", 0, NULL, OPT_DEMO}, {"shards", 0, NULL, OPT_SHARDS}, {"sample", 1, NULL, OPT_SAMPLE}, {"help", 0, NULL, 'h'}, {NULL, 0, NULL, 0}};
 	const char **words[] = {[OPT_SWF] = &a->swf, [OPT_ARCHIVE] = &a->archive, [OPT_CONF] = &a->conf, [OPT_POLICY] = &a->policy, [OPT_OUT] = &a->out,
 				[OPT_REPORT] = &a->report, [OPT_SVG] = &a->svg, [OPT_OPENB] = &a->openb, [OPT_TASKS] = &a->tasks, [OPT_SELECT] = &a->select, [OPT_INTO] = &a->into};
 	uint64_t *numbers[] = {[OPT_GENERATE] = &a->generate, [OPT_SEED] = &a->seed, [OPT_LOAD] = &a->load, [OPT_USERS] = &a->users,
@@ -106,6 +109,10 @@ static void options(struct args *a, int argc, char **argv)
 		}
 		if (o == OPT_STAY)
 			a->stay = true;
+		else if (o == OPT_SHARDS)
+			a->shards = true;
+		else if (o == OPT_SAMPLE)
+			a->sample = number(longs[at].name, optarg, 1, 1000);
 		else if (o == OPT_DEMO)
 			a->demo = true;
 		else if (o == OPT_YEAR)
@@ -130,6 +137,7 @@ static const struct policy {
 	{"fcfs", "SchedulerType=sched/builtin\n"},
 	{"easy", "SchedulerType=sched/backfill\nSchedulerParameters=bf_max_job_test=1,bf_resolution=1,bf_window=10000000\n"},
 	{"conservative", "SchedulerType=sched/backfill\nSchedulerParameters=bf_max_job_test=1000000,bf_resolution=1,bf_window=10000000\n"},
+	{"responsive", "SchedulerType=sched/backfill\nMusterSchedulerPolicy=responsive\n"},
 	{"default", ""},
 };
 
@@ -140,7 +148,7 @@ static int policy(const char *name, const char **ret_lines, struct mu_err *err)
 			*ret_lines = POLICIES[i].lines;
 			return 0;
 		}
-	return mu_fail(err, MU_EINVAL, "unknown policy \"%s\"; expected fcfs, easy, conservative or default",
+	return mu_fail(err, MU_EINVAL, "unknown policy \"%s\"; expected fcfs, easy, conservative, responsive or default",
 		       name);
 }
 
@@ -210,6 +218,10 @@ static int machine(const struct args *a, struct sim_work *w, Mu__Config *own, st
 	if (code)
 		return code;
 	set_policy(*ret, arena, lines);
+	if (a->policy && !strcmp(a->policy, "responsive"))
+		(*ret)->has_is_current = (*ret)->is_current = true;
+	else if (*lines)
+		set_key(*ret, arena, mu_conf_keys[MU_KEY_MusterSchedulerPolicy].name, mu_conf_MusterSchedulerPolicy(NULL));
 	(*ret)->has_slurmd_timeout_sec = 1;
 	(*ret)->slurmd_timeout_sec = 0;
 	return 0;
@@ -349,18 +361,24 @@ int sim_main(int argc, char **argv)
 		return sim_demo(a.conf, a.into, a.seed, &err) ? die(&err) : 0;
 	w.begin_usec = (int64_t)a.begin * 1000000;
 	openb.stay = a.stay;
+	openb.shards = a.shards;
+	openb.sample_percent = a.sample;
+	openb.seed = a.seed;
+	openb.first_fit = a.select && strcmp(a.select, "pack") != 0;
 	openb.spread = a.select && !strcmp(a.select, "spread");
 	openb.by_gpus = a.select && !strcmp(a.select, "few");
 	if (!!a.swf + !!a.archive + !!a.generate + !!a.openb != 1 || !a.openb != !a.tasks)
 		code = mu_fail(
 		    &err, MU_EINVAL,
 		    "specify exactly one workload: --swf, --archive, --generate, or --openb with --tasks");
+	if (!code && (a.shards || a.sample) && !(a.openb && (a.stay || !a.sample)))
+		code = mu_fail(&err, MU_EINVAL, "--shards requires --openb, and --sample also --stay");
 	if (!code && a.year && !a.generate)
 		code = mu_fail(&err, MU_EINVAL, "--year requires --generate");
-	if (!code && a.select && strcmp(a.select, "first") && strcmp(a.select, "spread") && strcmp(a.select, "few"))
+	if (!code && openb.first_fit && strcmp(a.select, "first") && strcmp(a.select, "spread") && strcmp(a.select, "few"))
 		code =
 		    mu_fail(&err, MU_EINVAL,
-			    "unknown node selection method \"%s\"; expected first, spread or few", a.select);
+			    "unknown node selection method \"%s\"; expected pack, first, spread or few", a.select);
 	if (!code && a.openb)
 		code = sim_openb_read(&openb, a.openb, a.tasks, &arena, &own, &err);
 	if (!code && a.swf)

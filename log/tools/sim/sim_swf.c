@@ -163,6 +163,12 @@ static void add_job(struct sim_work *w, const struct swf_line *l)
 	j->spec->batch = 1;
 	(void)snprintf(name, sizeof name, "u%" PRId64, f[SWF_USER] < 0 ? 0 : f[SWF_USER]);
 	j->author = sim_work_user(w, name, 1000 + (uint32_t)(f[SWF_USER] < 0 ? 0 : f[SWF_USER] % 1000000));
+	if (f[SWF_USER] < 0) { /* Jobs of unknown users do not count as one user's load. */
+		Mu__Author *unknown = mu_arena_dup(&w->arena, j->author, sizeof *j->author);
+
+		unknown->uid = 2000000 + w->count;
+		j->author = unknown;
+	}
 	j->submit_usec = w->begin_usec + f[SWF_SUBMIT] * 1000000;
 	j->run_usec = f[SWF_RUN] * 1000000;
 }

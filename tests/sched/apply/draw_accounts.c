@@ -20,6 +20,7 @@ void draw_policy(struct mu_seed *seed, struct mu_arena *arena, Mu__Config *c)
 					      {"AccountingStorageTRES", "cpu", "license/cad"},
 					      {"Licenses", "cad:2", "cad:9"},
 					      {"PriorityWeightFairshare", "0", "1000"},
+					      {"MusterSchedulerPolicy", "default", "responsive"},
 					      {"RequeueExit", "1", "9"},
 					      {"RequeueExitHold", "2", "9"}};
 	size_t count = sizeof(keys) / sizeof(keys[0]);
@@ -33,6 +34,7 @@ void draw_policy(struct mu_seed *seed, struct mu_arena *arena, Mu__Config *c)
 		k->value = (char *)keys[i][1 + mu_seed_below(seed, 2)];
 	}
 	c->priority_type = (char *)"priority/multifactor";
+	c->has_is_current = c->is_current = true;
 }
 
 enum { ACCRUE_LIMITS = 4 };

@@ -1,0 +1,300 @@
+/* sched/select/pack.c: see pack.h. */
+#include "sched/select/pack.h"
+
+#include <stdlib.h>
+
+#include "proto/base/fixed.h"
+#include "proto/layout/request.h"
+#include "sched/select/company.h"
+#include "sched/select/gpu_select.h"
+
+enum { GPU = 1000, IDLE_FRACTION = 16, LOOKS_MAX = 128 };
+/* A GPU counts as usable with a little less than its share of the node. */
+enum { SLACK_PER_MILLE = 1125 };
+
+enum { BY_COST, BY_IDLE_NEIGHBORS, BY_GPUS_LEFT, BY_CPUS_LEFT, BY_RANK, CRITERIA };
+struct option {
+	struct sch_pick pick;
+	int64_t key[CRITERIA];
+};
+
+struct search {
+	const struct sch_packing *request;
+	const struct sch_state *st;
+	uint32_t weight, wanted;
+	struct option *option;
+	uint32_t count, cap;
+	uint32_t looks_left, passed;
+};
+
+struct amounts {
+	int64_t cpus, mem_mib, gpus; /* GPUS in thousandths */
+};
+
+static const struct sch_room *room_now(const struct sch_overlay *o, const struct sch_node *n)
+{
+	const struct sch_room *own = (o->line ? o->line->rooms : o)->room[n->rank];
+
+	return own ? own : &n->room;
+}
+
+static uint64_t whole_gpus_taken(const struct sch_node *n, const struct sch_room *r)
+{
+	uint64_t sum = 0;
+
+	for (uint64_t entries = n->gpu_entries; entries; entries &= entries - 1)
+		sum += r->gres[__builtin_ctzll(entries)].count;
+	return sum;
+}
+
+bool sch__gpus_reach(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n)
+{
+	bool wanted = need->node_gpus || need->task_gpus || need->shape->job_gpus || need->gpu_shares.wanted;
+
+	return !wanted || !n->gpus || whole_gpus_taken(n, room_now(o, n)) < n->gpus;
+}
+
+/* ---- the cost of one node ---- */
+
+static int64_t shared_part(const struct sch_node *n, const struct sch_room *r, uint32_t gpu)
+{
+	int64_t sum = 0;
+
+	for (int k = 0; k < SCH_SHARE_KINDS; k++)
+		if (r->load[gpu].shares[k] && n->sharing->gpu[gpu].total[k])
+			sum += (int64_t)r->load[gpu].shares[k] * GPU / n->sharing->gpu[gpu].total[k];
+	return sum;
+}
+
+static struct amounts free_of(const struct sch_node *n, const struct sch_room *r)
+{
+	struct amounts left = {(int64_t)n->cpu_end - r->cpus, (int64_t)(n->row->real_memory_mib - r->mem_mib),
+			       (int64_t)(n->gpus - whole_gpus_taken(n, r)) * GPU};
+
+	for (uint32_t g = 0; r->load && g < n->sharing->gpu_count; g++)
+		left.gpus -= shared_part(n, r, g);
+	return left;
+}
+
+static int64_t usable_with(const struct sch_node *n, int64_t left, uint64_t total)
+{
+	return left > 0 ? (int64_t)mu_fixed_muldiv((uint64_t)n->gpus * SLACK_PER_MILLE, left, total) : 0;
+}
+
+static int64_t stranded(const struct sch_need *need, const struct sch_node *n, struct amounts left)
+{
+	int64_t usable = usable_with(n, left.cpus, n->cpu_end);
+
+	if (need->memory && n->row->real_memory_mib) {
+		int64_t by_memory = usable_with(n, left.mem_mib, n->row->real_memory_mib);
+
+		usable = by_memory < usable ? by_memory : usable;
+	}
+	return left.gpus > usable ? left.gpus - usable : 0;
+}
+
+/* Adds the job's shards or MPS units to USE, and returns what they leave of their GPUs. */
+static int64_t add_shares(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
+			  struct amounts *use)
+{
+	const struct sch_node *n = pick->node;
+	uint64_t taken[SCH_GRES_PER_NODE];
+	uint32_t by_gpu[SCH_SHARED_GPUS_MAX];
+	int64_t rest = 0;
+
+	sch__shares_choose(need, pick, r, taken, by_gpu);
+	for (uint32_t g = 0; g < n->sharing->gpu_count; g++) {
+		if (!by_gpu[g])
+			continue;
+		int64_t part = (int64_t)by_gpu[g] * GPU / n->sharing->gpu[g].total[need->gpu_shares.kind];
+		use->gpus += part;
+		rest += GPU - shared_part(n, r, g) - part;
+	}
+	return rest;
+}
+
+static struct option rate(const struct sch_packing *request, struct sch_pick offer)
+{
+	const struct sch_need *need = request->need;
+	const struct sch_node *n = offer.node;
+	const struct sch_room *r = sch__overlay_see(request->overlay, n);
+	struct sch_pick pick = {.node = offer.node, .tasks = request->tasks, .gpus = request->gpus};
+	uint32_t cpus = sch__use_cpus(need, &pick);
+	struct mu_request size = {.nodes = 1,
+				  .tasks = pick.tasks,
+				  .node_gpus = need->node_gpus,
+				  .task_gpus = need->task_gpus,
+				  .job_gpus = pick.gpus};
+	struct amounts use = {cpus, (int64_t)sch__use_mem(need, &pick, cpus),
+			      (int64_t)mu_request_gpus(&size) * GPU};
+	int64_t cost = r->load && sch__needs_shares(need, n) ? add_shares(need, &pick, r, &use) : 0;
+	struct amounts before = free_of(n, r);
+	struct amounts after = {before.cpus - use.cpus, before.mem_mib - use.mem_mib, before.gpus - use.gpus};
+
+	if (n->gpus)
+		cost += stranded(need, n, after) - stranded(need, n, before);
+	if (!room_now(request->overlay, n)->jobs)
+		cost +=
+		    1 + (use.gpus ? (int64_t)n->gpus * GPU / IDLE_FRACTION : (int64_t)n->gpus * INT32_MAX);
+	return (struct option){offer,
+			       {[BY_COST] = cost,
+				[BY_GPUS_LEFT] = after.gpus,
+				[BY_CPUS_LEFT] = after.cpus,
+				[BY_RANK] = n->rank}};
+}
+
+/* ---- the search ---- */
+
+static uint32_t weight_of(const struct sch_node *n)
+{
+	return n->row->conf && n->row->conf->has_weight ? n->row->conf->weight : 1;
+}
+
+static bool offers_enough(const struct sch_packing *request, const struct sch_pick *offer)
+{
+	return offer->tasks >= request->tasks && offer->gpus >= request->gpus;
+}
+
+/* Adds up to MOST options from NODES. Ranks ascend with weights. */
+static void collect(struct search *s, const struct mu_bits *nodes, uint32_t from, uint32_t most)
+{
+	const struct sch_packing *q = s->request;
+
+	for (uint32_t r = mu_bits_next(nodes, from); r != UINT32_MAX && most && s->looks_left;
+	     r = mu_bits_next(nodes, r + 1)) {
+		struct sch_node *n = s->st->by_rank[r];
+
+		if (!sch__gpus_reach(q->need, q->overlay, n) ||
+		    !sch__cpus_reach(q->need, q->overlay, n, q->tasks)) {
+			*q->steps += ++s->passed % SCH_PASSED_PER_STEP == 0;
+			continue;
+		}
+		if (weight_of(n) > s->weight)
+			return;
+		++*q->steps;
+		struct sch_pick offer = sch__fit_in(q->need, q->overlay, n);
+		if (!offers_enough(q, &offer))
+			continue;
+		s->option[s->count++] = rate(q, offer);
+		s->looks_left--;
+		most--;
+	}
+}
+
+static void collect_by_kind(struct search *s, const struct mu_bits *idle, uint32_t from)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits rest = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits alike = {0};
+
+	mu_bits_copy(&rest, idle);
+	for (uint32_t r = mu_bits_next(&rest, from), kinds = 0; r != UINT32_MAX && kinds < LOOKS_MAX;
+	     r = mu_bits_next(&rest, r + 1), kinds++) {
+		mu_bits_copy(&alike, &s->st->by_rank[r]->class->nodes);
+		mu_bits_and(&alike, &rest);
+		mu_bits_andnot(&rest, &alike);
+		collect(s, &alike, r, s->wanted);
+	}
+}
+
+/* For a job of one node: the first idle node of each kind on each leaf, from the leaves with the fewest idle nodes up. */
+static void collect_by_leaf(struct search *s, const struct mu_bits *idle, uint32_t from)
+{
+	const struct sch_topology *t = s->request->need->topology;
+	uint32_t *count = calloc(t->switch_count + 2, sizeof(*count)), first = s->count, done = 0;
+
+	if (!count)
+		abort();
+	for (uint32_t r = mu_bits_next(idle, 0); r != UINT32_MAX; r = mu_bits_next(idle, r + 1))
+		count[t->leaf[r]]++;
+	while (s->count == first && done < UINT32_MAX) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+		uint32_t fewest = UINT32_MAX;
+
+		for (uint32_t leaf = 1; leaf <= t->switch_count + 1; leaf++)
+			fewest = count[leaf] > done && count[leaf] < fewest ? count[leaf] : fewest;
+		for (uint32_t r = mu_bits_next(idle, from); r != UINT32_MAX; r = mu_bits_next(idle, r + 1))
+			if (count[t->leaf[r]] == fewest)
+				mu_bits_set(&nodes, r);
+		*s->request->steps += idle->words;
+		collect_by_kind(s, &nodes, from);
+		done = fewest;
+	}
+	/* A node of another kind may cost less. */
+	collect_by_kind(s, idle, from);
+	for (uint32_t i = 0; i < s->count; i++)
+		s->option[i].key[BY_IDLE_NEIGHBORS] = count[t->leaf[s->option[i].pick.node->rank]];
+	free(count);
+}
+
+static int by_key(const void *a, const void *b)
+{
+	const struct option *x = a, *y = b;
+
+	for (int i = 0; i < CRITERIA; i++)
+		if (x->key[i] != y->key[i])
+			return x->key[i] < y->key[i] ? -1 : 1;
+	return 0;
+}
+
+static int by_rank(const void *a, const void *b)
+{
+	const struct option *x = a, *y = b;
+
+	return (int)(x->key[BY_RANK] - y->key[BY_RANK]);
+}
+
+/* Divides the candidates. A job of several nodes stays on the leaf of FIRST. */
+static void divide(const struct search *s, uint32_t first, struct mu_bits *ret_used, struct mu_bits *ret_idle)
+{
+	const struct sch_overlay *o = s->request->overlay, *now = o->line ? o->line->rooms : o;
+	const struct sch_topology *t = s->request->need->topology;
+
+	mu_bits_copy(ret_idle, s->request->candidates);
+	mu_bits_andnot(ret_idle, &s->st->off);
+	for (uint32_t r = 0; s->wanted > 1 && t->switch_count && r < t->node_count; r++)
+		if (t->leaf[r] != t->leaf[first])
+			mu_bits_clear(ret_idle, r);
+	mu_bits_copy(ret_used, &s->st->in_use);
+	for (uint32_t i = 0; i < now->used_count; i++)
+		if (now->room[now->used[i]]->jobs)
+			mu_bits_set(ret_used, now->used[i]);
+	mu_bits_and(ret_used, ret_idle);
+	mu_bits_andnot(ret_idle, ret_used);
+}
+
+bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_t count)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits used = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits idle = {0};
+	const struct sch_topology *t = request->need->topology;
+	struct search s = {request, request->overlay->st, weight_of(pick[0].node), count,
+			   .cap = count + LOOKS_MAX};
+	uint32_t first = pick[0].node->rank, from = count > 1 ? 0 : first;
+	bool changed = false;
+
+	for (uint32_t i = 0; i < count; i++)
+		if (weight_of(pick[i].node) != s.weight || !offers_enough(request, &pick[i]) ||
+		    (t->switch_count && t->leaf[pick[i].node->rank] != t->leaf[first]))
+			return false;
+	s.option = malloc(3 * sizeof(*s.option) * s.cap);
+	if (!s.option)
+		abort();
+	divide(&s, first, &used, &idle);
+	s.looks_left = request->need->exclusive ? 0 : s.cap;
+	collect(&s, &used, from, s.cap);
+	s.looks_left = 2 * s.cap;
+	if (count == 1 && t->switch_count)
+		collect_by_leaf(&s, &idle, from);
+	else
+		collect_by_kind(&s, &idle, from);
+	if (s.count >= count) {
+		qsort(s.option, s.count, sizeof(*s.option), by_key);
+		qsort(s.option, count, sizeof(*s.option), by_rank);
+		for (uint32_t i = 0; i < count; i++)
+			changed = changed || pick[i].node != s.option[i].pick.node;
+	}
+	for (uint32_t i = 0; changed && i < count; i++)
+		pick[i] = s.option[i].pick;
+	free(s.option);
+	return changed;
+}

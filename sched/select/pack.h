@@ -1,0 +1,26 @@
+/* sched/select/pack.h: chooses among nodes of equal weight so that whole nodes stay free and GPUs stay usable.
+ *
+ * A node's cost, in thousandths of a GPU, is the sum of: the free GPUs that the job would leave without their share of
+ * CPUs or memory; what it would leave of a shared GPU; and, for an idle node, a sixteenth of its GPUs. A job without GPUs
+ * takes an idle GPU node last. Ties go to the block or leaf switch with the fewest idle nodes, then to the fullest node.
+ * The search looks at a bounded number of nodes in use, and at the first idle ones of each kind. */
+#ifndef SCHED_SELECT_PACK_H
+#define SCHED_SELECT_PACK_H
+
+#include "sched/select/place.h"
+
+struct sch_packing {
+	const struct sch_need *need;
+	const struct sch_overlay *overlay;
+	const struct mu_bits *candidates;
+	uint32_t tasks, gpus; /* that each node must offer */
+	uint64_t *steps;
+};
+
+/* Replaces the COUNT nodes in PICK, which a first fit has found, if there are better ones; true if it did. */
+bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_t count);
+
+/* False if N now has too few GPUs for any task of NEED. True promises nothing. */
+bool sch__gpus_reach(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n);
+
+#endif

@@ -1,0 +1,85 @@
+/* sched/state/user_load.c: see user_load.h. */
+#include "sched/state/user_load.h"
+
+#include "proto/base/fixed.h"
+#include "proto/value/array.h"
+#include "sched/needs/shape.h"
+
+/* These keep the sums of many jobs within 64 bits. */
+#define JOB_LOAD_MAX (UINT64_C(1) << 40)
+enum { LIMIT_SEC_MAX = 365 * 86400 };
+
+static struct sch_job_load load_of(const struct sch_job *job, bool running)
+{
+	struct sch_job_load load = {.counted = true, .running = running, .uid = job->who->uid};
+	struct mu_request r = sch__shape_request(job->shape);
+	uint64_t sec = job->time_limit_sec > 0 && job->time_limit_sec < LIMIT_SEC_MAX ? job->time_limit_sec
+										      : LIMIT_SEC_MAX;
+	uint64_t times = running ? 1 : sec * (job->tasks ? job->tasks->total : 1);
+
+	r.nodes = running ? job->run->alloc_count : job->nodes_min;
+	r.tasks = job->ntasks;
+	r.cpus_per_task = job->cpus_per_task;
+	load.amount[SCH_LOAD_CPUS] = mu_request_cpus(&r);
+	load.amount[SCH_LOAD_GPUS] = mu_request_gpus(&r);
+	load.amount[SCH_LOAD_NODES] = job->shape->exclusive ? r.nodes : 0;
+	for (int i = 0; i < SCH_LOAD_KINDS; i++) {
+		uint64_t amount = mu_fixed_muldiv(load.amount[i], times, 1);
+
+		load.amount[i] = amount < JOB_LOAD_MAX ? amount : JOB_LOAD_MAX;
+	}
+	return load;
+}
+
+static void add(struct sch_user_load *sum, const struct sch_job_load *load, int sign)
+{
+	uint64_t *to = load->running ? sum->running : sum->pending_sec;
+
+	for (int i = 0; i < SCH_LOAD_KINDS; i++)
+		to[i] += (uint64_t)sign * load->amount[i];
+	sum->jobs += sign;
+}
+
+static void count(struct sch_state *st, const struct sch_job_load *load, int sign)
+{
+	if (!load->counted)
+		return;
+	struct sch_user_load *sum = mu_map_get_u64(&st->user_loads, load->uid);
+	if (!sum) {
+		sum = sch__alloc(st, sizeof(*sum));
+		mu_map_put_u64(&st->user_loads, load->uid, sum);
+	}
+	add(sum, load, sign);
+	if (!sum->jobs)
+		sch__free(st, mu_map_del_u64(&st->user_loads, load->uid), sizeof(*sum));
+}
+
+void sch__user_load_update(struct sch_state *st, struct sch_job *job)
+{
+	struct sch_job_load before = job->load;
+	bool running = job->state == JOB_RUNNING, pending = job->state == JOB_PENDING && job->priority;
+	bool counts = st->accounts.policy.responsive && !job->rec.gone && (running || pending);
+
+	job->load = counts ? load_of(job, running) : (struct sch_job_load){0};
+	count(st, &job->load, 1);
+	count(st, &before, -1);
+}
+
+struct sch_user_load sch__user_load(const struct sch_state *st, const struct sch_job *job)
+{
+	const struct sch_user_load *stored = mu_map_get_u64(&st->user_loads, job->who->uid);
+	struct sch_user_load sum = stored ? *stored : (struct sch_user_load){0};
+	struct sch_job_load own = load_of(job, false);
+
+	if (job->load.counted && job->load.uid == own.uid)
+		add(&sum, &job->load, -1);
+	add(&sum, &own, 1);
+	return sum;
+}
+
+void sch__user_loads_free(struct sch_state *st)
+{
+	for (uint64_t uid = 0; mu_map_next_u64(&st->user_loads, 0, &uid);)
+		sch__free(st, mu_map_del_u64(&st->user_loads, uid), sizeof(struct sch_user_load));
+	mu_map_clear(&st->user_loads);
+}

@@ -1,0 +1,31 @@
+"""MusterSchedulerPolicy=responsive on a live cluster: turned on and off with jobs pending, and across a restart."""
+import pathlib
+
+from harness import equal, test
+
+
+@test(prolog=False)
+def test_responsive_policy(t):
+    c = t.cluster(controllers=3, nodes=1, settings={"PriorityType": "priority/basic", "PriorityCalcPeriod": "0:01"})
+    conf = pathlib.Path(c.dir, "muster.conf")
+    plain = conf.read_text()
+
+    def order(policy):
+        conf.write_text(f"{plain}MusterSchedulerPolicy={policy}\n")
+        c.run("scontrol", "reconfigure").ok()
+        return c.run("squeue", "-h", "-tPD", "-S-p", "-o%j").ok().out.split()
+
+    blocker = c.sbatch("--exclusive", "-t60", "--wrap", "echo up >up; sleep 600")
+    c.read("up")
+    jobs = [c.sbatch("--exclusive", "-Jlong", "-t2-0", "--wrap", "echo long >>order"),
+            c.sbatch("--exclusive", "-Jshort", "-t5", "--wrap", "echo short >>order", user="daemon")]
+    c.run("sh", "-c", "touch order; chmod 666 order").ok()
+    equal([order("responsive"), order("default"), order("responsive")], [["short", "long"], ["long", "short"], ["short", "long"]], "queues")
+    leader = c.leader()
+    c.kill(leader)
+    c.start(leader)
+    jobs.append(c.sbatch("--exclusive", "-t600", "--wrap", "echo middle >>order", user="bin"))
+    c.run("scancel", blocker).ok()
+    c.wait_ended(*jobs)
+    equal(c.read("order").split(), ["short", "middle", "long"], "the order in which they ran")
+    c.check_history()
