@@ -417,6 +417,9 @@ const char *sch__inventory_faults(struct sch_ev *ev, struct sch_node *n, const M
 			    mu_arena_printf(ev->arena, "%s %u (%s): %s", have->name, have->first_index + u,
 					    unit->uuid ? unit->uuid : "no UUID", unit->fault);
 			tell_holders(ev, n, g, have->first_index + u, what);
+			if (sch__since(ev->st, SCH_LEVEL_RESUME)) /* sinfo -R shows 20 characters. */
+				what = mu_arena_printf(ev->arena, "%s %u: %s (%s)", have->name, have->first_index + u,
+						       unit->fault, unit->uuid ? unit->uuid : "no UUID");
 			all = all ? mu_arena_printf(ev->arena, "%s; %s", all, what) : what;
 		}
 		units_take(have, now);

@@ -126,7 +126,7 @@ def test_gpu_faults(t):
     wait_until("sstat's figures", 60, used)
     # An error of a program on its card is nothing; one of the card is.
     cards(c, "n1", lambda text: text + "xid card=1 code=31\nxid card=3 code=79\n")
-    drained(c, "n1", "gpu 3 (GPU-00000003): Xid 79")
+    drained(c, "n1", "gpu 3: Xid 79 (GPU-00000003)")
     state = c.run("scontrol", "show", "node", "n1", "-d").ok().out
     check("GresDrain=gpu:h100:1(IDX:3)" in state and "Fault=Xid 79" in state, "the node's devices: %s", state)
     wait_until("the word in job 1's output", 60, lambda: "slurmstepd: error: GPU 3 (GPU-00000003) of node n1: Xid 79" in c.read("out.1"))
@@ -183,7 +183,7 @@ def test_gpu_identity(t):
     lines = local.cards(4, 4).splitlines(True)
     cards(c, "n1", lambda text: text + "lost card=0\n")
     c.start("n1")
-    drained(c, "n1", "gpu 0 (GPU-00000000): device no longer present")
+    drained(c, "n1", "gpu 0: device no longer present (GPU-00000000)")
     equal(finish(c, "second", second), ["held 1", "GPU-00000001 0", "nvidia-uvm", "nvidia1"], "a step after the loss of another card")
     finish(c, "first", first)
     cards(c, "n1", lambda text: "".join(lines))
@@ -229,7 +229,7 @@ def test_gpu_reset(t):
     first, second = start_holder(c, "first"), start_holder(c, "second")
     wait_until("the agent to hold the cards in use, and no other", 60, lambda: [is_open(k) for k in range(4)] == [True, True, False, False])
     cards(c, "n1", lambda text: text + "xid card=0 code=63\nxid card=0 code=94\necc card=0 count=1\nxid card=0 code=119\nxid card=1 code=109\n")
-    drained(c, "n1", "Reason=gpu 1 (GPU-00000001): Xid 109")
+    drained(c, "n1", "Reason=gpu 1: Xid 109 (GPU-00000001)")
     c.run("scontrol", "update", "nodename=n1", "state=resume").refused("gpu 1 of node n1")
     cards(c, "n1", lambda text: text.replace("xid card=1 code=109\n", ""))
     finish(c, "second", second)
@@ -240,7 +240,7 @@ def test_gpu_reset(t):
     # The kernel log tells of cards that are not open.
     with open(root + "/dev/kmsg", "w") as log:
         log.write("4,1,1,-;NVRM: Xid (PCI:0000:10:00): 13, pid=1\n4,2,2,-;NVRM: Xid (PCI:0000:12:00): 92, High single-bit ECC error rate\n")
-    drained(c, "n1", "Reason=gpu 2 (GPU-00000002): Xid 92")
+    drained(c, "n1", "Reason=gpu 2: Xid 92 (GPU-00000002)")
     c.check_history()
 
 

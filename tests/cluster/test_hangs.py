@@ -196,7 +196,7 @@ def test_hung_gpu_driver(t):
         test_gpus.cards(c, "n1", lambda text: text + "hang driver=1\n")
         if watcher == "scan":
             test_gpus.rescan(c)
-        test_gpus.drained(c, "n1", "gpu 1 (GPU-00000001): the driver does not respond")
+        test_gpus.drained(c, "n1", "gpu 1: the driver does not respond (GPU-00000001)")
         c.run("scontrol", "update", "nodename=n1", "state=resume").refused("is at fault")
         test_gpus.cards(c, "n1", lambda text: text.replace("hang driver=1\n", ""))
         test_gpus.resume(c, idle=False)

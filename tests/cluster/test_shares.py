@@ -87,7 +87,7 @@ def test_shards(t):
     c.run("scontrol", "reconfigure").ok()
     six = started(c, "six", "--gres=shard:6")
     cards(c, "n1", lambda text: text + "xid card=1 code=79\n")
-    drained(c, "n1", "gpu 1 (GPU-00000001): Xid 79")
+    drained(c, "n1", "gpu 1: Xid 79 (GPU-00000001)")
     wait_until("the fault in the job's output", 60, lambda: "GPU 1 (GPU-00000001) of node n1: Xid 79" in c.read("six"))
     finish(c, "six", six)
     c.run("sbatch", "--gres=shard:1", "--gpus=1", "--wrap", "true").refused("cannot be combined with whole GPUs")
