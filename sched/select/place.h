@@ -2,11 +2,10 @@
 #ifndef SCHED_SELECT_PLACE_H
 #define SCHED_SELECT_PLACE_H
 
+#include "sched/select/need.h"
 #include "sched/select/timeline.h"
 #include "sched/record/state.h"
 
-void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
-	       uint32_t uid, struct sch_need *ret);
 bool sch__node_serves(const struct sch_need *need, struct sch_node *n); /* could ever, when empty */
 /* What N could give of R at most; no tasks: it cannot serve. */
 struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const struct sch_room *r);

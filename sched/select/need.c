@@ -1,0 +1,97 @@
+/* sched/select/need.c: see need.h. */
+#include "sched/select/need.h"
+
+#include "proto/layout/layout.h"
+#include "sched/needs/gpus.h"
+#include "sched/select/company.h"
+#include "sched/select/gpu_select.h"
+#include "sched/state/partition.h"
+#include "sched/state/share.h"
+#include "sched/state/topology.h"
+
+/* What GPUs bring along: by the job, else by the partition, else by the configuration. */
+static void need_gpus(const struct sch_state *st, const struct sch_part *p, struct sch_need *ret)
+{
+	const struct sch_shape *s = ret->shape;
+	ret->node_gpus = (uint32_t)s->node_gpus;
+	ret->task_gpus = (uint32_t)s->task_gpus;
+	if (!ret->node_gpus && !ret->task_gpus && !s->job_gpus)
+		return;
+	if (ret->exact && (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks))
+		ret->tasks_per_gpu = s->tasks_per_gpu;
+	ret->socket_gpus = ret->refined && !ret->exclusive ? s->socket_gpus : 0;
+	ret->cpus_per_gpu = s->cpus_per_gpu;
+	if (!ret->cpus_per_gpu && !s->cpus_given)
+		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, "DefCpuPerGPU");
+	bool unset =
+	    s->mem_kind == SCH_MEM_NONE || (s->mem_kind == SCH_MEM_GPU && ret->mem_kind != SCH_MEM_GPU);
+	uint64_t mem = unset ? sch__job_default(st, p, "DefMemPerGPU") : 0;
+	if (mem) {
+		ret->mem_kind = SCH_MEM_GPU;
+		ret->mem_mib = mem;
+	}
+}
+
+/* MaxMemPerCPU and MaxMemPerNode bound memory in whatever form it is asked for; more of it brings more CPUs.
+ * As in Slurm, MaxMemPerNode does not apply to --mem-per-gpu. */
+static void need_mem_bounds(const struct sch_state *st, const Mu__PartitionConf *c, struct sch_need *ret)
+{
+	bool own = c->max_mem_cpu_mib || c->max_mem_node_mib;
+	ret->max_mem_cpu = own ? c->max_mem_cpu_mib : sch__conf(st)->max_mem_cpu_mib;
+	ret->max_mem_node = own ? c->max_mem_node_mib : sch__conf(st)->max_mem_node_mib;
+	if (ret->balanced && ret->mem_kind == SCH_MEM_GPU)
+		ret->max_mem_node = 0;
+	if (ret->mem_kind != SCH_MEM_GPU || !ret->max_mem_cpu)
+		return;
+	uint64_t cpus = (ret->mem_mib + ret->max_mem_cpu - 1) / ret->max_mem_cpu;
+	if (cpus > ret->cpus_per_gpu)
+		ret->cpus_per_gpu = (uint32_t)(cpus < SCH_CPUS_PER_NODE ? cpus : SCH_CPUS_PER_NODE);
+}
+
+static bool alternates_sockets(const struct sch_state *st, const struct sch_need *need)
+{
+	const struct sch_shape *s = need->shape;
+	if (s->tasks_per_socket)
+		return true;
+	if (s->socket_spread)
+		return s->socket_spread != MU_SPREAD_BLOCK;
+	if (need->balanced && s->tasks_per_node && !s->node_gpus && !s->task_gpus && !s->job_gpus)
+		return false;
+	return !st->config.fill_sockets;
+}
+
+void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
+	       uint32_t uid, struct sch_need *ret)
+{
+	const Mu__PartitionConf *c = p->row->conf;
+	*ret = (struct sch_need){.shape = shape,
+				 .by_core = st->config.by_core,
+				 .by_socket = st->config.by_socket,
+				 .memory = st->config.memory,
+				 .emptiest = st->config.lln || c->lln,
+				 .near = shape->near || (st->config.near && !shape->anywhere),
+				 .max_nodes = c->has_max_nodes ? c->max_nodes : 0,
+				 .user_only = shape->user_only || c->exclusive_user,
+				 .uid = uid,
+				 .part = p,
+				 .cpu_cap = c->max_cpus_node ? c->max_cpus_node : UINT32_MAX,
+				 .socket_cap = c->max_cpus_socket ? c->max_cpus_socket : UINT32_MAX};
+	ret->careful = c->max_cpus_node || c->max_cpus_socket || sch__personal(st);
+	ret->share = ret->share_full = sch__share_most(p, shape);
+	bool whole = shape->exclusive || (st->config.linear && sch__since(st, SCH_LEVEL_STARTS));
+	ret->exclusive = (whole && ret->share == 1) ||
+			 (c->oversubscribe && strcasecmp(c->oversubscribe, "EXCLUSIVE") == 0);
+	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
+	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);
+	ret->exact = sch__since(st, SCH_LEVEL_PLACES);
+	ret->refined = sch__since(st, SCH_LEVEL_ALLOCATIONS);
+	ret->balanced = sch__since(st, SCH_LEVEL_TASK_LAYOUT);
+	ret->cyclic = ret->refined && !ret->exclusive && alternates_sockets(st, ret);
+	need_gpus(st, p, ret);
+	sch__shares_need(st, ret);
+	ret->topology = sch__topology(st, p);
+	if (ret->topology->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
+		sch__need_blocks(st, ret);
+	if (ret->exact && shape->mem_kind != SCH_MEM_NONE)
+		need_mem_bounds(st, c, ret);
+}

@@ -1,0 +1,11 @@
+/* sched/select/need.h: a job's request in one partition, with the defaults and limits that apply there. */
+#ifndef SCHED_SELECT_NEED_H
+#define SCHED_SELECT_NEED_H
+
+#include "sched/record/state.h"
+
+/* RET points to SHAPE and P. */
+void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
+	       uint32_t uid, struct sch_need *ret);
+
+#endif
