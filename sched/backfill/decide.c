@@ -232,7 +232,7 @@ static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch
 	p->steps += candidates.words / 16;
 	bool masked =
 	    p->st->resvs.count && (sch__resv_mask(p->st, p->in, now, now + length, &candidates) || p->veiled);
-	a->need.packing = !p->st->config.first_fit && p->st->node_count > 1;
+	a->need.packing = !p->st->config.first_fit && sch__since(p->st, SCH_LEVEL_TASK_LAYOUT);
 	if (p->line && p->line->span_count && (p->st->config.backfill || p->claims)) {
 		sch__pass_look_as(p, j);
 		p->line->above_only = p->line->above_only || ahead;

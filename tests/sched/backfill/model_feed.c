@@ -154,6 +154,7 @@ static void found(struct world *w)
 	mu_buf_str(
 	    &text,
 	    "ClusterName=model\nSlurmctldHost=c1\nSelectTypeParameters=CR_CPU_Memory\nSlurmdTimeout=0\n"
+	    "SchedulerParameters=first_fit\n"
 	    "SchedulerType=sched/builtin\nAccountingStorageEnforce=limits\nPriorityType=priority/"
 	    "multifactor\n"
 	    "PriorityWeightFairshare=10000\nPriorityWeightAge=1000\nPriorityMaxAge=01:00:00\n"
