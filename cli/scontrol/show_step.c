@@ -44,7 +44,7 @@ static void put_request(struct record *r, const Mu__StepRow *step)
 
 	line(r);
 	cli_put_cpu_freq(request->cpu_freq, &r->out);
-	mu_buf_str(&r->out, request->cpu_freq ? " " : "CPUFreqReq=Default");
+	mu_buf_str(&r->out, request->cpu_freq ? "" : "CPUFreqReq=Default");
 	if (step->step < MU_STEP_BATCH)
 		mu_buf_printf(&r->out, " Dist=%s", cli_step_distribution(step));
 	line(r);
