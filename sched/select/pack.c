@@ -8,7 +8,7 @@
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
 
-enum { GPU = 1000, IDLE_FRACTION = 16, LOOKS_MAX = 128 };
+enum { GPU = 1000, NODE_REST_FACTOR = 4, GPU_REST_FACTOR = 8, LOOKS_MAX = 128 };
 /* A GPU counts as usable with a little less than its share of the node. */
 enum { SLACK_PER_MILLE = 1125 };
 
@@ -76,6 +76,15 @@ static struct amounts free_of(const struct sch_node *n, const struct sch_room *r
 	return left;
 }
 
+static int64_t untouched_gpus(const struct sch_node *n, const struct sch_room *r)
+{
+	int64_t count = (int64_t)(n->gpus - whole_gpus_taken(n, r));
+
+	for (uint32_t g = 0; r->load && g < n->sharing->gpu_count; g++)
+		count -= shared_part(n, r, g) > 0;
+	return count;
+}
+
 static int64_t usable_with(const struct sch_node *n, int64_t left, uint64_t total)
 {
 	return left > 0 ? (int64_t)mu_fixed_muldiv((uint64_t)n->gpus * SLACK_PER_MILLE, left, total) : 0;
@@ -93,7 +102,7 @@ static int64_t stranded(const struct sch_need *need, const struct sch_node *n, s
 	return left.gpus > usable ? left.gpus - usable : 0;
 }
 
-/* Adds the job's shards or MPS units to USE, and returns what they leave of their GPUs. */
+/* Adds the job's shards or MPS units to USE, and returns the cost of what they leave of their GPUs. */
 static int64_t add_shares(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,
 			  struct amounts *use)
 {
@@ -110,7 +119,7 @@ static int64_t add_shares(const struct sch_need *need, const struct sch_pick *pi
 		use->gpus += part;
 		rest += GPU - shared_part(n, r, g) - part;
 	}
-	return rest;
+	return rest * GPU_REST_FACTOR;
 }
 
 static struct option rate(const struct sch_packing *request, struct sch_pick offer)
@@ -133,9 +142,10 @@ static struct option rate(const struct sch_packing *request, struct sch_pick off
 
 	if (n->gpus)
 		cost += stranded(need, n, after) - stranded(need, n, before);
+	if (n->gpus && use.gpus && !need->gpu_shares.wanted)
+		cost += (untouched_gpus(n, r) * GPU - use.gpus) * NODE_REST_FACTOR / n->gpus;
 	if (!room_now(request->overlay, n)->jobs)
-		cost +=
-		    1 + (use.gpus ? (int64_t)n->gpus * GPU / IDLE_FRACTION : (int64_t)n->gpus * INT32_MAX);
+		cost += use.gpus ? 1 : 1 + (int64_t)n->gpus * INT32_MAX;
 	return (struct option){offer,
 			       {[BY_COST] = cost,
 				[BY_GPUS_LEFT] = after.gpus,

@@ -1,9 +1,9 @@
 /* sched/select/pack.h: chooses among nodes of equal weight so that whole nodes stay free and GPUs stay usable.
  *
- * A node's cost, in thousandths of a GPU, is the sum of: the free GPUs that the job would leave without their share of
- * CPUs or memory; what it would leave of a shared GPU; and, for an idle node, a sixteenth of its GPUs. A job without GPUs
- * takes an idle GPU node last. Ties go to the block or leaf switch with the fewest idle nodes, then to the fullest node.
- * The search looks at a bounded number of nodes in use, and at the first idle ones of each kind. */
+ * A node's cost is the number of free GPUs that the job would leave without their share of CPUs or memory. Added to that,
+ * with a factor each, is the part of the node's GPUs that stays free or, for shards, the part of the shared GPU. A job without
+ * GPUs takes an idle GPU node last. Ties go to nodes in use, to the block or leaf switch with the fewest idle nodes, then to
+ * the fullest node. The search rates a bounded number of nodes in use, and the first idle ones of each kind. */
 #ifndef SCHED_SELECT_PACK_H
 #define SCHED_SELECT_PACK_H
 
