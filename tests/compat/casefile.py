@@ -8,7 +8,7 @@ import runpy
 
 HERE = pathlib.Path(__file__).resolve().parent
 USERS = {"alice": 2001, "bob": 2002, "carol": 2003, "dave": 2004}
-DIRECTIVES = ("nodes", "conf", "slurm-conf", "muster-conf", "file", "accounts", "mask", "differences", "shell", "ci", "timeout")
+DIRECTIVES = ("nodes", "conf", "slurm-conf", "muster-conf", "file", "accounts", "mask", "shell", "ci", "timeout")
 RESULT_LINE = re.compile(r"(\d+)([>!?]) ?(.*)")
 REASON = re.compile(r"(harmful|better|harmless|24\.05) \w+: \S")
 # The exit code of a command that did not finish.
@@ -46,11 +46,9 @@ class CaseFile:
 
 @dataclasses.dataclass
 class Difference:
-    """One reason, with its rewrites and trims [(pattern, replacement)], and pins [(case name patterns, results)]."""
+    """One reason, with Muster's exact results: [(case names, results)]."""
     place: str
     reason: str
-    rewrites: list = dataclasses.field(default_factory=list)
-    trims: list = dataclasses.field(default_factory=list)
     pins: list = dataclasses.field(default_factory=list)
 
     def pinned(self, name):
@@ -174,15 +172,11 @@ def read_differences(name):
         place = "%s:%d" % (path, number)
         if line.startswith("reason "):
             reason, results = " ".join(line.split()[1:]), None
-            if not REASON.match(reason) and not reason.startswith(("24.05: ", "design: ")):
+            if not REASON.match(reason):
                 raise BadFile("%s: expected `reason harmful|better|harmless|24.05 COMMAND: SENTENCE`" % place)
             differences.append(Difference(place, reason))
         elif not differences:
             raise BadFile("%s: expected a line `reason ...` first" % place)
-        elif line.startswith("rewrite "):
-            differences[-1].rewrites.append(substitution(line.removeprefix("rewrite "), place))
-        elif line.startswith("trim "):
-            differences[-1].trims.append(substitution(line.removeprefix("trim "), place))
         elif line.startswith("== "):
             differences[-1].pins.append((line.split()[1:], results := {}))
         else:
