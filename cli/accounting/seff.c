@@ -8,6 +8,7 @@
 #include "cli/client/message.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/format/gpu_usage.h"
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
@@ -62,7 +63,42 @@ static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, doub
 	json_real(j, "memory_held_mib", held_mib);
 	json_real(j, "memory_used_mib", peak_mib(h));
 	json_real(j, "memory_percent", percent(peak_mib(h), held_mib));
+	cli_gpu_usage_json(j, h->job, &c->arena);
 	json_object_end(j);
+}
+
+static void print_gpus(struct cli *c, const Mu__JobRow *job)
+{
+	struct cli_gpu *gpu;
+	size_t count = cli_gpus_of(job, NULL, &c->arena, &gpu);
+	int64_t measured_sec = 0, idle_sec = 0;
+	double busy_sec = 0, peak = -1;
+	char span[32];
+
+	if (!count)
+		return;
+	for (size_t i = 0; i < count; i++) {
+		const Mu__GpuUsage *u = gpu[i].usage;
+
+		measured_sec += u->measured_sec;
+		idle_sec += u->idle_sec;
+		busy_sec += (double)u->percent_sec / 100;
+		if (u->has_mem_peak_mib && u->mem_peak_mib > peak)
+			peak = u->mem_peak_mib;
+	}
+	printf("GPUs: %zu\n", count);
+	if (measured_sec) {
+		mu_span_print(measured_sec, 0, span);
+		printf("GPU Efficiency: %.2f%% of %s measured GPU-walltime\n", percent(busy_sec, (double)measured_sec), span);
+		mu_span_print(idle_sec, 0, span);
+		printf("GPU Idle: %s\n", span);
+	} else {
+		printf("GPU Efficiency: not measured\n");
+	}
+	if (peak >= 0) {
+		print_memory("GPU Peak: ", peak);
+		printf(" on one GPU\n");
+	}
 }
 
 static void print(struct cli *c, const Mu__HistRow *h, bool model)
@@ -109,6 +145,7 @@ static void print(struct cli *c, const Mu__HistRow *h, bool model)
 	printf("\nMemory Efficiency: %.2f%% of ", percent(peak_mib(h), held_mib));
 	print_memory("", held_mib);
 	printf("\n");
+	print_gpus(c, j);
 }
 
 int cli_seff(struct cli *c, int argc, char **argv)

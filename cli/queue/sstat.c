@@ -11,6 +11,7 @@
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/client/door.h"
+#include "cli/format/gpu_usage.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
 #include "cli/queue/sstat.h"
@@ -91,6 +92,7 @@ struct sstat {
 	struct cli_acct_style style;
 	struct mu_buf out;
 	struct seen *seen;
+	Mu__NodeGpuUsage **gpus; /* by node of the job */
 	size_t count, cap;
 	unsigned flags;
 };
@@ -129,6 +131,8 @@ static int read_format(struct sstat *s, struct mu_err *err)
 
 	for (size_t i = 0; i < SHOWN_BY_DEFAULT; i++)
 		mu_buf_printf(&all, "%s%s", i ? "," : "", shown[i]);
+	if (cli_args_has(s->args, OPT_gpus_stat) && (text || cli_args_has(s->args, OPT_pidformat)))
+		return mu_fail(err, MU_EINVAL, "--gpus has fixed columns; omit --format and --pidformat");
 	if (cli_args_has(s->args, OPT_pidformat) && cli_model_wanted(s->args))
 		return mu_fail(err, MU_EINVAL, "--pidformat does not support --json or --yaml");
 	if (cli_args_has(s->args, OPT_pidformat))
@@ -193,6 +197,7 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 	ask.has_job = 1;
 	ask.job = j->job;
 	mu_pb_pack(&ask.base, &body);
+	s->gpus = mu_arena_alloc(&c->arena, (j->row->n_alloc + 1) * sizeof *s->gpus);
 	for (size_t i = 0; i < j->row->n_alloc && !mu_job_configures(j->row->state, j->row->errands); i++) {
 		struct cli_door door = {.node = j->row->alloc[i]->node};
 		Mu__UsageReply *reply;
@@ -202,6 +207,7 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 			rc = cli_door_look(c, j, &door, (struct mu_view){body.data, body.len}, &reply, err);
 		if (rc == 0) {
 			add(s, reply, door.node);
+			s->gpus[i] = reply->gpu_usage;
 			answered++;
 		} else if (rc != MU_EJOBID) {
 			cli_error(c, "%s: %s", door.node, err->text);
@@ -245,6 +251,25 @@ static void print(struct sstat *s, const Mu__JobRow *job, struct seen *e)
 		cli_acct_row(&s->format, &s->style, &cell, &s->out);
 }
 
+static void print_gpus(struct sstat *s, const Mu__JobRow *job)
+{
+	struct cli_gpu *gpu;
+	size_t count = cli_gpus_of(job, s->gpus, &s->cli->arena, &gpu);
+
+	for (size_t i = 0; i < count; i++) {
+		if (!cli_model_wanted(s->args)) {
+			cli_gpu_line(job->id, &gpu[i], &s->style, &s->out);
+			continue;
+		}
+		struct mu_json *j = cli_model_list(s->cli, "gpus");
+
+		json_object(j, NULL);
+		json_number(j, "job_id", job->id);
+		cli_gpu_json(j, &gpu[i]);
+		json_object_end(j);
+	}
+}
+
 /* Of one job: the step that was named, all with -a, else the lowest number, or the batch script. */
 static int show(struct sstat *s, const char *word)
 {
@@ -258,6 +283,11 @@ static int show(struct sstat *s, const char *word)
 		rc = cli_component(s->cli, &id, &job.job, &err);
 	if (!rc)
 		rc = collect(s, &job, &err);
+	if (!rc && cli_args_has(s->args, OPT_gpus_stat)) {
+		print_gpus(s, job.row);
+		found = true;
+		all = false;
+	}
 	if (!rc && s->count)
 		qsort(s->seen, s->count, sizeof *s->seen, compare);
 	for (size_t i = 0; !rc && i < s->count; i++) {
@@ -304,7 +334,9 @@ int cli_sstat(struct cli *c, int argc, char **argv)
 	}
 	c->pin = false; /* Nodes know the present alone. */
 	if (cli_model_wanted(&args))
-		(void)cli_model_list(c, "steps");
+		(void)cli_model_list(c, cli_args_has(&args, OPT_gpus_stat) ? "gpus" : "steps");
+	else if (!cli_args_has(&args, OPT_noheader_acct) && cli_args_has(&args, OPT_gpus_stat))
+		cli_gpu_line(0, NULL, &s.style, &s.out);
 	else if (!cli_args_has(&args, OPT_noheader_acct))
 		cli_acct_heading(&s.format, &s.style, &s.out);
 	rc = 0;

@@ -215,6 +215,28 @@ static int set_requeue(const struct cli_given *g, Mu__JobSpec *spec, struct mu_e
 	return 0;
 }
 
+static int set_gpu_idle(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+{
+	enum { MINUTES_MAX = 525600 };
+	static const char allowed[] = "MINUTES[:SECONDS][,requeue|,[B:]SIGNAL]";
+	char *action = mu_arena_strdup(arena, g->value), *seconds_text = strsep(&action, ",");
+	const char *minutes_text = strsep(&seconds_text, ":");
+	Mu__JobSpec parsed = MU__JOB_SPEC__INIT;
+	int64_t minutes = 0, seconds = 0;
+
+	if (mu_number_parse("minutes", minutes_text, 0, MINUTES_MAX, &minutes, err) ||
+	    (seconds_text && mu_number_parse("seconds", seconds_text, 0, 59, &seconds, err)))
+		return bad(g, allowed, err);
+	if (action && strcasecmp(action, "requeue") != 0 &&
+	    (strchr(action, '@') || cli_spec_signal(action, &parsed, err) || !parsed.signal_number))
+		return bad(g, allowed, err);
+	spec->gpu_idle_sec = (uint32_t)(minutes * 60 + seconds);
+	spec->gpu_idle_signal = parsed.signal_number;
+	spec->gpu_idle_batch = parsed.signal_batch;
+	spec->has_gpu_idle_sec = spec->has_gpu_idle_signal = spec->has_gpu_idle_batch = spec->gpu_idle_sec != 0;
+	return 0;
+}
+
 static int set_no_kill(const struct cli_given *g, Mu__JobSpec *spec, struct mu_err *err)
 {
 	bool off = g->value && (strcasecmp(g->value, "off") == 0 || strcasecmp(g->value, "no") == 0);
@@ -356,6 +378,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return set_open_mode(g, spec, err);
 	case OPT_priority:
 		return set_priority(g, spec, err);
+	case OPT_gpu_idle:
+		return set_gpu_idle(g, arena, spec, err);
 	case OPT_requeue:
 		return set_requeue(g, spec, err);
 	case OPT_segment:

@@ -30,6 +30,7 @@
 #include "exec/agent/agent_suspend.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/job_groups.h"
+#include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/run_health.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -299,6 +300,8 @@ void agent_attempt_settle(struct agent *a, struct agent_attempt *t)
 		return;
 	}
 	t->record->ended = describe_end(a, t);
+	if (t->order->report_gpu_usage)
+		t->record->ended->gpu_usage = run_gpus_usage(t, &t->arena);
 	t->phase = EXE_ENDED;
 	agent_shm_after(a, t);
 	agent_attempt_save(t, false); /* forced to disk where the report of it must wait */

@@ -23,6 +23,7 @@
 #include "exec/agent/gpu_process.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/launch/run_gpus.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
@@ -58,10 +59,7 @@ struct agent_gpu_state {
 	const Mu__GpuReport *watched; /* the monitor's cards */
 	struct mu_arena watched_arena;
 	bool is_watched[EXE_GRES_UNITS_MAX];
-	struct {
-		uint32_t percent;
-		uint64_t mem_bytes;
-	} use[EXE_GRES_UNITS_MAX]; /* of watched units, in the last sample */
+	struct gpu_reading use[EXE_GRES_UNITS_MAX]; /* of watched units, in the last sample */
 	bool sampled;		   /* by the present monitor */
 	struct gpu_health health[EXE_GRES_UNITS_MAX];
 	struct mu_buf saved_map, last_trouble;
@@ -238,6 +236,10 @@ static void send_uses(struct agent *a, struct agent_attempt *t, const Mu__GpuRep
 		sample.process[sample.n_process] = mu_arena_dup(&arena, p, sizeof *p);
 		sample.process[sample.n_process++]->card = u->index;
 	}
+	sample.has_no_utilization = sample.no_utilization = true;
+	for (size_t i = 0; i < a->inventory.unit_count; i++)
+		if (a->gpu.state->use[i].has_percent && gpu_job_holds(t, &a->inventory.unit[i]))
+			sample.no_utilization = false;
 	mu_pb_pack(&sample.base, &body);
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (!s->ended && s->control >= 0) {
@@ -251,14 +253,16 @@ static void keep_use(struct agent *a, const Mu__GpuReport *report)
 	struct agent_gpu_state *g = a->gpu.state;
 	memset(g->use, 0, sizeof g->use);
 	g->sampled = true;
-	for (size_t i = 0; i < report->n_process; i++) {
-		const Mu__GpuProcess *p = report->process[i];
+	for (size_t i = 0; i < report->n_total; i++) {
+		const Mu__GpuProcess *p = report->total[i];
 		const struct exe_unit *u = p->card < g->watched->n_card ? gpu_unit_of(a, g->watched->card[p->card]) : NULL;
 		if (!u)
 			continue;
-		g->use[u - a->inventory.unit].percent += p->util_percent;
-		g->use[u - a->inventory.unit].mem_bytes += p->mem_bytes;
+		g->use[u - a->inventory.unit] = (struct gpu_reading){.has_percent = p->has_util_percent,
+			.has_memory = p->has_mem_bytes, .percent = p->util_percent < 100 ? p->util_percent : 100,
+			.mem_mib = (uint32_t)(p->mem_bytes >> 20)};
 	}
+	run_gpus_sample(a, g->use);
 }
 
 void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat *beat)
@@ -272,10 +276,12 @@ void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat 
 			continue;
 		Mu__GpuUse *use = beat->gpu[beat->n_gpu++] = mu_arena_alloc(arena, sizeof *use);
 		mu__gpu_use__init(use);
-		use->has_index = use->has_percent = use->has_mem_mib = 1;
+		use->has_index = 1;
+		use->has_percent = g->use[i].has_percent;
+		use->has_mem_mib = g->use[i].has_memory;
 		use->index = a->inventory.unit[i].index;
-		use->percent = g->use[i].percent < 100 ? g->use[i].percent : 100;
-		use->mem_mib = (uint32_t)(g->use[i].mem_bytes >> 20);
+		use->percent = g->use[i].percent;
+		use->mem_mib = g->use[i].mem_mib;
 	}
 }
 
@@ -296,7 +302,7 @@ static void read_monitor(struct agent *a)
 		if (report->sampled)
 			keep_use(a, report);
 		for (struct agent_attempt *t = a->attempt; t && uses_wanted(a); t = t->next)
-			if (holds_watched(a, t))
+			if (report->n_total && holds_watched(a, t))
 				send_uses(a, t, report);
 	}
 }
@@ -522,6 +528,7 @@ void agent_gpu_skip_pause(struct agent *a, int64_t pause_usec)
 void agent_gpu_timer(struct agent *a)
 {
 	struct agent_gpu_state *g = a->gpu.state;
+	gpu_health_warn_unmeasured(a);
 	if (!g)
 		return;
 	if (!g->settled)

@@ -7,6 +7,7 @@
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/agent_look.h"
+#include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/client.h"
 #include "exec/common/shepherd.h"
@@ -86,6 +87,7 @@ static void answer(struct agent *a, struct agent_client *c, const struct agent_a
 	reply.step = mu_arena_alloc(&arena, LOOK_STEPS_MAX * sizeof *reply.step);
 	reply.step[0] = t ? agent_extern_usage(a, t, &arena) : NULL;
 	reply.n_step = reply.step[0] != NULL;
+	reply.gpu_usage = t ? run_gpus_usage(t, &arena) : NULL;
 	for (const struct agent_step *s = t ? t->step : NULL; s && reply.n_step < LOOK_STEPS_MAX;
 	     s = s->next) {
 		if (s->ended || (!s->look && !s->lead))

@@ -8,6 +8,7 @@
 
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/common/shepherd.h"
+#include "exec/common/spool.h"
 #include "exec/hardware/gres.h"
 #include "exec/hardware/xid.h"
 #include "log/os/diag.h"
@@ -15,6 +16,7 @@
 #include "proto/value/states.h"
 
 enum {
+	FIRST_SAMPLE_USEC = 20000000,
 	LOG_RECORD_MAX = 8192,
 	LOG_READS_MAX = 65536 /* more records than the kernel's buffer usually holds */
 };
@@ -54,6 +56,31 @@ static void tell_job(struct agent_attempt *t, const char *text)
 			stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
 			agent_step_flush(s);
 		}
+}
+
+static bool is_measured(const Mu__GpuMeter *m)
+{
+	for (size_t i = 0; m && i < m->usage->n_gpu; i++)
+		if (!m->usage->gpu[i]->measured_sec)
+			return false;
+	return m != NULL;
+}
+
+void gpu_health_warn_unmeasured(struct agent *a)
+{
+	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
+		if (!t->order->spec->gpu_idle_sec || t->phase != EXE_RUNNING || !t->steps_live || t->order->suspended)
+			continue;
+		if (t->order->n_het && !t->order->here->n_gres) /* Another component may have GPUs. */
+			continue;
+		if (!t->gpu_check_boot_usec)
+			t->gpu_check_boot_usec = exe_boot_usec() + FIRST_SAMPLE_USEC;
+		if (exe_boot_usec() < t->gpu_check_boot_usec)
+			continue;
+		t->gpu_check_boot_usec = INT64_MAX;
+		if (!is_measured(t->record->gpu_meter))
+			tell_job(t, "--gpu-idle has no effect: it needs whole GPUs, found by AutoDetect=nvml or rsmi");
+	}
 }
 
 static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *u, const char *fault)

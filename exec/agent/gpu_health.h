@@ -31,6 +31,9 @@ void gpu_health_driver_hangs(struct agent *a, struct gpu_health *health);
 /* Takes the Xids that wait in the kernel log FD. True if there was one about an idle GPU. */
 bool gpu_health_read_log(struct agent *a, struct gpu_health *health, int fd);
 
+/* Tells each job with --gpu-idle, once, if its GPUs on this node are not measured. */
+void gpu_health_warn_unmeasured(struct agent *a);
+
 /* The unit that is CARD, or NULL. */
 struct exe_unit *gpu_unit_of(struct agent *a, const Mu__GpuCard *card);
 bool gpu_job_holds(const struct agent_attempt *t, const struct exe_unit *u);

@@ -65,6 +65,11 @@ struct exe_cgroup_limits {
 	uint32_t swappiness;
 	bool memory_group;     /* v2: the kernel kills the whole group, not one process of it */
 	const char *cpus;      /* host CPUs, "0-3,8" */
+	const char *mems;      /* NUMA nodes, likewise */
+	/* Of the character devices with this major number, only the minor number OWN is allowed. */
+	struct {
+		uint32_t major, own, count;
+	} channels;
 	uint32_t pids_max;
 	const struct exe_device *denied; /* cannot be opened or created; every other device can */
 	size_t denied_count;

@@ -48,7 +48,7 @@ struct exe_gpu_source {
 		     Mu__GpuReport *report);
 	/* Appends the state of each card that is unusable, and its ECC count. */
 	void (*check)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
-	/* Fills REPORT->process, at most EXE_GPU_USERS, from ARENA. */
+	/* Fills REPORT->process, at most EXE_GPU_USERS, and REPORT->total, from ARENA. */
 	void (*sample)(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report);
 };
 extern const struct exe_gpu_source exe_gpu_nvml, exe_gpu_proc, exe_gpu_kfd;
@@ -60,6 +60,8 @@ Mu__GpuFault *exe_gpu_fault(Mu__GpuReport *report, struct mu_arena *arena, uint3
 /* Adds a use of CARD to REPORT, if there is room. */
 void exe_gpu_use(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, uint32_t pid,
 		 uint64_t mem_bytes, uint32_t util_percent);
+/* Adds the total of CARD to REPORT: the sums of its uses so far. The caller marks what was measured. */
+Mu__GpuProcess *exe_gpu_total(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card);
 /* Reads a small file below ROOT into OUT, NUL-terminated, without the last newline. False: there is none. */
 bool exe_gpu_read(const char *root, const char *path, char *out, size_t cap);
 

@@ -51,3 +51,20 @@ void exe_gpu_use(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, u
 	p->util_percent = util_percent;
 	report->process[report->n_process++] = p;
 }
+
+Mu__GpuProcess *exe_gpu_total(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card)
+{
+	if (!report->total)
+		report->total = (Mu__GpuProcess **)mu_arena_alloc(arena, EXE_GPUS_MAX * sizeof(Mu__GpuProcess *));
+	Mu__GpuProcess *total = report->total[report->n_total++] = mu_arena_alloc(arena, sizeof *total);
+	mu__gpu_process__init(total);
+	total->has_card = 1;
+	total->card = card;
+	for (size_t i = 0; i < report->n_process; i++) {
+		if (report->process[i]->card != card)
+			continue;
+		total->mem_bytes += report->process[i]->mem_bytes;
+		total->util_percent += report->process[i]->util_percent;
+	}
+	return total;
+}

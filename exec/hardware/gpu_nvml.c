@@ -12,6 +12,8 @@
 
 enum { AFFINITY_WORDS = 128, CPU_BITS = 8 * sizeof(unsigned long), FAULTS_A_TURN = 64, SAMPLES = 1024 };
 
+#define FABRIC_DOWN "the NVLink fabric is not ready; check nvidia-fabricmanager"
+
 struct card {
 	nvml_device_t device, parent; /* of a part of a card its card, else NULL */
 	unsigned gpu_instance, compute_instance;
@@ -90,7 +92,8 @@ static Mu__GpuCard *add_card(Mu__GpuReport *report, struct mu_arena *arena, nvml
 	mu__gpu_card__init(c);
 	c->uuid = mu_arena_strdup(arena, uuid);
 	c->product = mu_arena_strdup(arena, name);
-	c->has_mem_mib = c->has_number = 1;
+	c->has_mem_mib = c->has_number = c->has_by_nvml = c->by_nvml = 1;
+	c->has_numa_node = nvml.nvmlDeviceGetNumaNodeId && nvml.nvmlDeviceGetNumaNodeId(device, &c->numa_node) == NVML_OK;
 	c->mem_mib = memory.total >> 20;
 	c->file = mu_arena_alloc(arena, EXE_GPU_FILES * sizeof *c->file);
 	nvml.card[report->n_card] = (struct card){.device = device};
@@ -169,6 +172,16 @@ static unsigned add_parts(const char *minors, unsigned minor, nvml_device_t devi
 	return added;
 }
 
+/* On NVSwitch systems CUDA fails until the fabric manager has registered the card. */
+static bool fabric_is_down(nvml_device_t device)
+{
+	struct nvml_fabric fabric = {.version = NVML_FABRIC_V2};
+	if (!nvml.nvmlDeviceGetGpuFabricInfoV || nvml.nvmlDeviceGetGpuFabricInfoV(device, &fabric) ||
+	    fabric.state == NVML_FABRIC_NONE)
+		return false;
+	return fabric.state != NVML_FABRIC_COMPLETED || fabric.status != NVML_OK;
+}
+
 static void take_card(const char *minors, unsigned index, Mu__GpuReport *report, struct mu_arena *arena)
 {
 	nvml_device_t device;
@@ -177,6 +190,10 @@ static void take_card(const char *minors, unsigned index, Mu__GpuReport *report,
 	int code = nvml.nvmlDeviceGetHandleByIndex_v2(index, &device);
 	if (code && code != NVML_GPU_IS_LOST)
 		report->trouble = mu_arena_printf(arena, "%s (NVML error %d)", error_text(code), code);
+	if (!code && fabric_is_down(device)) { /* As with a late driver, the node enters service by itself. */
+		report->trouble = mu_arena_strdup(arena, FABRIC_DOWN);
+		return;
+	}
 	Mu__GpuCard *c = code ? NULL : add_card(report, arena, device);
 	if (!c)
 		return;
@@ -406,7 +423,7 @@ static const char *state_of(const struct card *s)
 	if (nvml.nvmlDeviceGetRemappedRows &&
 	    nvml.nvmlDeviceGetRemappedRows(device, &corrected, &remapped, &pending, &failed) == NVML_OK && failed)
 		return "memory row remapping failed";
-	return recovery_action(device);
+	return fabric_is_down(device) ? FABRIC_DOWN : recovery_action(device);
 }
 
 static void check_nvml(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report)
@@ -439,29 +456,58 @@ static unsigned util_of(const struct nvml_process_sample *sample, unsigned count
 	return most;
 }
 
+/* Compute, graphics and MPS processes, each once. False: NVML gives none of the lists. */
+static bool list_processes(nvml_device_t device, struct nvml_process process[SAMPLES], unsigned *ret_count)
+{
+	int (*const list[])(nvml_device_t, unsigned *, struct nvml_process *) = {
+	    nvml.nvmlDeviceGetComputeRunningProcesses_v3, nvml.nvmlDeviceGetGraphicsRunningProcesses_v3,
+	    nvml.nvmlDeviceGetMPSComputeRunningProcesses_v3};
+	unsigned count = 0;
+	bool listed = false;
+	for (size_t i = 0; i < sizeof list / sizeof *list; i++) {
+		unsigned first = count, more = SAMPLES - count;
+		if (!list[i] || list[i](device, &more, process + first))
+			continue;
+		listed = true;
+		for (unsigned k = first; k < first + more && k < SAMPLES; k++) {
+			unsigned at = 0;
+			while (at < count && process[at].pid != process[k].pid)
+				at++;
+			if (at == count)
+				process[count++] = process[k];
+		}
+	}
+	*ret_count = count;
+	return listed;
+}
+
 static void sample_card(uint32_t at, struct mu_arena *arena, Mu__GpuReport *report)
 {
 	static struct nvml_process process[SAMPLES];
 	static struct nvml_process_sample sample[SAMPLES];
 	struct card *s = &nvml.card[at];
-	unsigned count = SAMPLES, samples = SAMPLES;
+	unsigned count, samples = SAMPLES;
 	struct nvml_utilization use = {0};
-	bool by_process = nvml.nvmlDeviceGetProcessUtilization && !s->parent;
-	if (!nvml.nvmlDeviceGetComputeRunningProcesses_v3 ||
-	    nvml.nvmlDeviceGetComputeRunningProcesses_v3(s->device, &count, process))
-		return;
-	if (!by_process || nvml.nvmlDeviceGetProcessUtilization(s->device, sample, &samples, s->sampled_usec))
+	bool listed = list_processes(s->device, process, &count);
+	/* NVML has no utilization for MIG instances. */
+	bool has_rate = !s->parent && nvml.nvmlDeviceGetUtilizationRates &&
+			nvml.nvmlDeviceGetUtilizationRates(s->device, &use) == NVML_OK;
+	if (s->parent || !nvml.nvmlDeviceGetProcessUtilization ||
+	    nvml.nvmlDeviceGetProcessUtilization(s->device, sample, &samples, s->sampled_usec))
 		samples = 0;
 	for (unsigned k = 0; k < samples; k++)
 		s->sampled_usec =
 		    sample[k].time_usec > s->sampled_usec ? sample[k].time_usec : s->sampled_usec;
-	/* Where processes are not told apart, one that is alone did it all. */
-	if (samples == 0 && count == 1 && nvml.nvmlDeviceGetUtilizationRates)
-		nvml.nvmlDeviceGetUtilizationRates(s->device, &use);
-	for (unsigned k = 0; k < count && k < SAMPLES; k++)
+	/* Where processes are not told apart, they share the card's rate. */
+	for (unsigned k = 0; k < count; k++)
 		exe_gpu_use(report, arena, at, process[k].pid,
 			    process[k].used_memory == ~0ULL ? 0 : process[k].used_memory,
-			    samples ? util_of(sample, samples, process[k].pid) : use.gpu);
+			    samples ? util_of(sample, samples, process[k].pid) : use.gpu / count);
+	Mu__GpuProcess *total = exe_gpu_total(report, arena, at);
+	total->has_mem_bytes = listed;
+	total->has_util_percent = has_rate || samples;
+	if (use.gpu) /* It covers less time than the processes' samples, so 0 may have missed a kernel. */
+		total->util_percent = use.gpu;
 }
 
 static void sample_nvml(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__GpuReport *report)

@@ -235,6 +235,13 @@ static void sample_kfd(const Mu__GpuReport *cards, struct mu_arena *arena, Mu__G
 				exe_gpu_use(report, arena, i, (uint32_t)pid[k], bytes,
 					    c->partition ? 0 : (uint32_t)number_in(c->sysfs, "gpu_busy_percent"));
 		}
+	for (uint32_t i = 0; i < cards->n_card; i++) {
+		const char *busy = cards->card[i]->partition ? NULL : text_in(cards->card[i]->sysfs, "gpu_busy_percent", arena);
+		Mu__GpuProcess *total = exe_gpu_total(report, arena, i);
+		total->has_mem_bytes = 1;
+		total->has_util_percent = busy && *busy;
+		total->util_percent = busy ? (uint32_t)strtoul(busy, NULL, 10) : 0;
+	}
 }
 
 const struct exe_gpu_source exe_gpu_kfd = {"rsmi", open_kfd, attach_sysfs, wait_sysfs, check_sysfs, sample_kfd};

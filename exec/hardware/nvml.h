@@ -10,11 +10,16 @@ enum {
 	NVML_OK = 0,
 	NVML_NOT_SUPPORTED = 3,
 	NVML_NOT_FOUND = 6,
+	NVML_INSUFFICIENT_SIZE = 7,
 	NVML_DRIVER_NOT_LOADED = 9,
 	NVML_TIMEOUT = 10,
 	NVML_GPU_IS_LOST = 15,
 	NVML_RESET_REQUIRED = 16,
 	NVML_VERSION_MISMATCH = 18,
+	NVML_ARGUMENT_VERSION_MISMATCH = 25,
+	NVML_FABRIC_V2 = 0x02000024, /* version and size of struct nvml_fabric */
+	NVML_FABRIC_NONE = 0,
+	NVML_FABRIC_COMPLETED = 3,
 	NVML_FIELD_RECOVERY_ACTION = 230, /* 0 none, 1 reset, 2 reboot, 3 drain P2P, 4 drain and reset */
 	NVML_LINKS = 36, /* NvLinks of one card, at most */
 	NVML_EVENT_DOUBLE_BIT = 0x2,
@@ -53,6 +58,14 @@ struct nvml_field {
 		unsigned long long wide;
 	} value;
 };
+struct nvml_fabric {
+	unsigned version;
+	unsigned char cluster_uuid[16];
+	int status; /* valid once the state is NVML_FABRIC_COMPLETED */
+	unsigned clique;
+	unsigned char state;
+	unsigned health_mask;
+};
 struct nvml_event {
 	nvml_device_t device;
 	unsigned long long type, data;
@@ -87,6 +100,12 @@ struct nvml_event {
 	CALL(0, nvmlDeviceGetUtilizationRates, (nvml_device_t d, struct nvml_utilization * use))             \
 	CALL(0, nvmlDeviceGetComputeRunningProcesses_v3,                                                     \
 	     (nvml_device_t d, unsigned *count, struct nvml_process *process))                               \
+	CALL(0, nvmlDeviceGetGraphicsRunningProcesses_v3,                                                    \
+	     (nvml_device_t d, unsigned *count, struct nvml_process *process))                               \
+	CALL(0, nvmlDeviceGetMPSComputeRunningProcesses_v3,                                                  \
+	     (nvml_device_t d, unsigned *count, struct nvml_process *process))                               \
+	CALL(0, nvmlDeviceGetGpuFabricInfoV, (nvml_device_t d, struct nvml_fabric * fabric))                 \
+	CALL(0, nvmlDeviceGetNumaNodeId, (nvml_device_t d, unsigned *node))                                  \
 	CALL(0, nvmlDeviceGetProcessUtilization,                                                             \
 	     (nvml_device_t d, struct nvml_process_sample * sample, unsigned *count,                         \
 	      unsigned long long since_usec))                                                                \

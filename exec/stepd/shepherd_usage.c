@@ -125,9 +125,13 @@ static void sample(struct shep_step *s)
 
 void shep_usage_gpus(struct shep_step *s, struct mu_view bytes)
 {
+	bool was_measured = s->gpu && !s->gpu->no_utilization;
 	mu_arena_free(&s->gpu_arena);
-	s->gpu =
+	Mu__GpuSample *gpu =
 	    (Mu__GpuSample *)mu_pb_unpack(&mu__gpu_sample__descriptor, bytes.data, bytes.len, &s->gpu_arena);
+	if (gpu && was_measured) /* The peak stays valid when a GPU is lost. */
+		gpu->no_utilization = false;
+	s->gpu = gpu;
 	if (s->gpu)
 		sample(s);
 }
@@ -233,6 +237,8 @@ void shep_usage(struct shep_step *s, Mu__Usage *ret)
 	ret->measure = s->measure_list;
 	for (uint32_t kind = 1; kind <= MU_MEASURES; kind++) {
 		if ((kind == MU_MEASURE_GPU_UTIL || kind == MU_MEASURE_GPU_MEM) && !s->gpu)
+			continue;
+		if (kind == MU_MEASURE_GPU_UTIL && s->gpu->no_utilization)
 			continue;
 		Mu__UsageMeasure *m = s->measure_list[ret->n_measure] = &s->measure[kind - 1];
 		mu__usage_measure__init(m);

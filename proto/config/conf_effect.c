@@ -69,7 +69,6 @@ static const struct {
     {"SlurmctldParameters", "user_resv_delete", "only operators can delete reservations"},
     {"SlurmdParameters", "l3cache_as_socket,numa_node_as_socket", "nodes report their physical sockets"},
     {"SuspendTime", NULL, "for a node, that of its partitions or of the cluster applies"},
-    {"SwitchType", NULL, "the interconnect is not set up for jobs"},
     {"Topology", NULL, "a node is only in the switches and blocks that name it in topology.yaml"},
     {"VSizeFactor", NULL, "virtual memory is not limited"},
 };
@@ -215,6 +214,10 @@ void conf__report_effects(struct conf *c)
 			report_words(c, mu_conf_words[i].key);
 	report_words(c, MU_KEY_JobSubmitPlugins);
 	report_jobcomp(c);
+	const char *interconnect = mu_conf_SwitchType(config);
+	if (!selects_nothing(interconnect) && strcasecmp(interconnect, "switch/nvidia_imex") != 0)
+		conf__differs(c, mu_arena_printf(c->arena, "SwitchType=%s", interconnect),
+			      "the interconnect is not set up for jobs");
 	const char *ports = mu_conf_SrunPortRange(config);
 	unsigned first, last;
 	if (*ports && strcmp(ports, mu_conf_SrunPortRange(NULL)) != 0 &&

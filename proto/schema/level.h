@@ -137,6 +137,8 @@ enum sch_level {
 	SCH_LEVEL_SITE_PROGRAMS = 4,
 	/* Runs record their faults and steps their first failed task; --requeue=expedite acts. */
 	SCH_LEVEL_RESUME = 4,
+	/* Runs record the use of their GPUs; --gpu-idle acts. */
+	SCH_LEVEL_GPU_USAGE = 4,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600 };

@@ -220,6 +220,25 @@ struct record {
 	struct mu_view edited; /* without job_row: replaces the record's own job, of which it keeps the indexed fields */
 };
 
+/* The last node's final report comes in the entry that requeues the job. A list cannot be overridden by appending. */
+static void replace_gpu_usage(struct mu_buf *job, struct mu_view now)
+{
+	struct mu_view old = {job->data, job->len};
+	struct mu_buf merged = {0};
+	struct pick f;
+
+	if (!pick_bytes(now, PB_JobRow_gpu_usage).len)
+		return;
+	while (pick_next(&old, &f))
+		if (f.number != PB_JobRow_gpu_usage)
+			mu_buf_add(&merged, f.begin, (size_t)(f.end - f.begin));
+	while (pick_next(&now, &f))
+		if (f.number == PB_JobRow_gpu_usage)
+			mu_buf_add(&merged, f.begin, (size_t)(f.end - f.begin));
+	mu_buf_free(job);
+	*job = merged;
+}
+
 /* What the row of a job that waits again still tells of the run that is over. */
 static void copy_end(struct mu_buf *job, struct mu_view now)
 {
@@ -256,6 +275,7 @@ static struct mu_view record_job(struct view_batch *b, const struct record *r, c
 
 	job.len = pick_job_public(r->job_row, false, copy);
 	copy_end(&job, r->now);
+	replace_gpu_usage(&job, r->now);
 	if (r->state)
 		pick_put_number(&job, PB_JobRow_state, r->state);
 	pick_job((struct mu_view){job.data, job.len}, ret);

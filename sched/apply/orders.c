@@ -256,6 +256,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	job_part(st, j, o, arena);
 	run_part(j, o);
 	sch__resume_order(st, j, o);
+	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
 	if (o->preempted && sch__lives(j)) { /* It may end by itself during its grace time. */
 		o->has_requeued = true;

@@ -11,6 +11,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
 #include "sched/job/depend.h"
+#include "sched/record/gpu_record.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
@@ -438,6 +439,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->part_qos);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
+	sch__gpu_records_free(st, run);
 	struct sch_run kept = {.left = run->left,
 			       .recovery = run->recovery,
 			       .left_count = run->left_count,

@@ -1,6 +1,7 @@
 /* sched/job/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
 #include "proto/config/conf.h"
 #include "proto/value/failure.h"
+#include "sched/job/gpu_idle.h"
 #include "sched/job/hardware_fault.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
@@ -54,6 +55,10 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 	ev->job = r->job;
 	if (!j || !r->attempt || r->attempt != j->attempt || !j->run)
 		return sch__refuse(&ev->err, MU_EJOBID);
+	if (r->gpu_usage && sch__since(ev->st, SCH_LEVEL_GPU_USAGE) && n && sch__alloc_on(j, r->attempt, n)) {
+		sch__gpu_usage_reported(ev, j, n, r->gpu_usage);
+		return 0;
+	}
 	if (!n || !j->run->batch_host || strcmp(j->run->batch_host->text, n->row->name) != 0)
 		return sch__refuse(&ev->err, MU_EPERM);
 	int rc = check_steps(ev, j, r->attempt, r->n_step);
@@ -346,6 +351,8 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 		ended_completing(ev, j, e);
 	else if (batch && a->lost)
 		ended_late(ev, j, e);
+	if (current)
+		sch__gpu_usage_reported(ev, j, n, e->gpu_usage);
 	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */
 	if (current && !sch__is_left(j, a))
 		confirm_end(ev, j, a, e);

@@ -8,6 +8,7 @@
 #include "sched/job/depend.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
+#include "sched/job/gpu_idle.h"
 #include "sched/job/het.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/input_check.h"
@@ -64,6 +65,8 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 		rc = s->moved || sch__filter_changed(s, i, "nice") ? 0 : sch__rights(spec, author, err);
 		if (!rc)
 			rc = sch__resume_check(st, spec, err);
+		if (!rc && i == 0) /* All components share the option. */
+			rc = sch__gpu_idle_check(st, spec, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
 		if (!rc)

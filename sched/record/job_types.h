@@ -119,6 +119,8 @@ struct sch_job_load {
 
 struct sch_run {
 	struct sch_recovery recovery;
+	Mu__NodeGpuUsage **gpu_usage; /* these three: as in JobRow */
+	uint32_t gpu_usage_count, imex_channel;
 	struct sch_interrupted interrupted;
 	bool finished_late;
 	uint32_t quick_requeues, requeue_cause; /* as in JobRow */

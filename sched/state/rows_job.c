@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "sched/state/array.h"
+#include "sched/record/gpu_record.h"
 #include "sched/state/depend_index.h"
 #include "sched/record/intern.h"
 #include "sched/state/plan.h"
@@ -105,6 +106,9 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, requeue_cause, run->requeue_cause);
 	row->failed_node = (char *)sch__text(run->failed_node);
 	sch__recovery_row(&run->recovery, row);
+	row->gpu_usage = run->gpu_usage;
+	row->n_gpu_usage = run->gpu_usage_count;
+	SCH_SET(row, imex_channel, run->imex_channel);
 	SCH_SET(row, resize_usec, run->resize_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
 	SCH_SET(row, start_moved_usec, run->start_moved_usec);
@@ -271,6 +275,7 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	sch__str_drop(st, &run->end_detail);
 	sch__str_drop(st, &run->failed_node);
 	sch__recovery_done(st, &run->recovery);
+	sch__gpu_records_free(st, run);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
 	sch__str_drop(st, &run->interrupted.partition);
@@ -354,6 +359,9 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->requeue_cause = row->requeue_cause;
 	run->failed_node = sch__str(st, row->failed_node);
 	sch__recovery_load(st, j, row);
+	for (size_t i = 0; i < row->n_gpu_usage; i++)
+		sch__gpu_record_put(st, run, row->gpu_usage[i]);
+	run->imex_channel = row->imex_channel;
 	run->resize_usec = row->resize_usec;
 	run->start_late_usec = row->start_late_usec;
 	run->start_moved_usec = row->start_moved_usec;

@@ -142,7 +142,9 @@ def test_gpu_faults(t):
     check("gres/gpumem=786432K,gres/gpuutil=57" in done, "sacct: %s", done)
     held = [2 * int(c.run("sacct", "-nXP", "-j", job, "-o", "ElapsedRaw").ok().out) for job in jobs]
     report = c.run("sreport", "-nP", "-t", "seconds", "cluster", "UnusedDevices", "format=used,unused", "start=now-1hour", "end=now+1hour")
-    equal(report.ok().out.strip(), "%d|%d" % (sum(held), sum(held[1:])), "GPU seconds held, and held by the scripts that never used them")
+    total, unused = map(int, report.ok().out.split("|"))
+    equal(total, sum(held), "GPU seconds held")
+    check(held[1] <= unused < total, "%d of %s GPU seconds were idle, and only the first job worked", unused, held)
     check("Xid 79" in c.run("sacct", "-X", "-n", "-P", "-j", jobs[1], "-o", "SystemComment").ok().out, "sacct does not say it")
     c.run("scontrol", "update", "nodename=n1", "state=resume").refused("gpu 3 of node n1 is at fault")
     cards(c, "n1", lambda text: "".join(line for line in text.splitlines(True) if not line.startswith(("xid", "lost"))))

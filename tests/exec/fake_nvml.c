@@ -4,6 +4,9 @@
  *   card uuid=GPU-0 pci=00000000:10:00.0 minor=0 name=NVIDIA_H100 mem=81920 cpus=0-1 links=1:6,2:6 mig=1
  *   part card=0 uuid=MIG-0 gi=3 ci=0 name=NVIDIA_H100_MIG_1g.10gb mem=9728       a part of a card with mig=1
  *   use card=0 pid=4711 mem=512 util=37   MiB, percent; part=0: of that part
+ *                           list=1: a graphics process; list=2: an MPS client
+ *   fabric card=0 state=2 status=0   its registration with the NVLink fabric
+ *   numa card=0 node=1      its memory is a NUMA node
  *   xid card=2 code=79      an event, once for each process that registered for the card; gi=3: of that part
  *   lost card=3             it fell off the bus
  *   ecc card=1 count=1      uncorrected errors
@@ -311,9 +314,37 @@ int nvmlDeviceGetRemappedRows(nvml_device_t d, unsigned *corrected, unsigned *un
 	return code;
 }
 
-int nvmlDeviceGetUtilizationRates(nvml_device_t d, struct nvml_utilization *use)
+/* Begins a call that MIG does not support. */
+static int check_whole_card(nvml_device_t d)
 {
 	int code = look(d);
+	return !code && (id_of(d) >= PART_BASE || number(line_of(d), "mig", 0)) ? NVML_NOT_SUPPORTED : code;
+}
+
+int nvmlDeviceGetGpuFabricInfoV(nvml_device_t d, struct nvml_fabric *fabric)
+{
+	int code = look(d);
+	if (fabric->version != (sizeof *fabric | 2 << 24))
+		return NVML_ARGUMENT_VERSION_MISMATCH;
+	fabric->state = (unsigned char)said("fabric", d, "state", NVML_FABRIC_NONE);
+	fabric->status = (int)said("fabric", d, "status", 0);
+	return code;
+}
+
+int nvmlDeviceGetNumaNodeId(nvml_device_t d, unsigned *node)
+{
+	int code = look(d);
+	if (code || said("numa", d, "node", -1) < 0)
+		return code ? code : NVML_NOT_SUPPORTED;
+	*node = (unsigned)said("numa", d, "node", 0);
+	return SUCCESS;
+}
+
+int nvmlDeviceGetUtilizationRates(nvml_device_t d, struct nvml_utilization *use)
+{
+	int code = check_whole_card(d);
+	if (code)
+		return code;
 	use->gpu = (unsigned)said("use", d, "util", 0);
 	use->memory = 0;
 	return code;
@@ -332,22 +363,38 @@ static const char *use_of(nvml_device_t d, unsigned n)
 	return NULL;
 }
 
-int nvmlDeviceGetComputeRunningProcesses_v3(nvml_device_t d, unsigned *count, struct nvml_process *process)
+static int list_processes(nvml_device_t d, long list, unsigned *count, struct nvml_process *process)
 {
 	int code = look(d);
 	const char *l;
 	unsigned cap = *count;
-	for (*count = 0; !code && *count < cap && (l = use_of(d, *count)); ++*count) {
-		process[*count] = (struct nvml_process){.pid = (unsigned)number(l, "pid", 0)};
-		process[*count].used_memory = (unsigned long long)number(l, "mem", 0) << 20;
-	}
-	return code;
+	*count = 0;
+	for (unsigned i = 0; !code && (l = use_of(d, i)); i++)
+		if (number(l, "list", 0) == list && ++*count <= cap)
+			process[*count - 1] = (struct nvml_process){.pid = (unsigned)number(l, "pid", 0),
+				.used_memory = (unsigned long long)number(l, "mem", 0) << 20};
+	return *count > cap ? NVML_INSUFFICIENT_SIZE : code;
+}
+
+int nvmlDeviceGetComputeRunningProcesses_v3(nvml_device_t d, unsigned *count, struct nvml_process *process)
+{
+	return list_processes(d, 0, count, process);
+}
+
+int nvmlDeviceGetGraphicsRunningProcesses_v3(nvml_device_t d, unsigned *count, struct nvml_process *process)
+{
+	return list_processes(d, 1, count, process);
+}
+
+int nvmlDeviceGetMPSComputeRunningProcesses_v3(nvml_device_t d, unsigned *count, struct nvml_process *process)
+{
+	return list_processes(d, 2, count, process);
 }
 
 int nvmlDeviceGetProcessUtilization(nvml_device_t d, struct nvml_process_sample *sample, unsigned *count,
 				    unsigned long long since_usec)
 {
-	int code = look(d);
+	int code = check_whole_card(d);
 	const char *l;
 	unsigned cap = *count;
 	for (*count = 0; !code && *count < cap && (l = use_of(d, *count)); ++*count) {

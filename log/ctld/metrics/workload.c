@@ -184,10 +184,12 @@ static struct capacity add_gpus(struct workload *w, const Mu__NodeRow *n)
 	}
 	ctl_samples_get_gpus(n->name, &w->arena, &samples);
 	for (size_t i = 0; i < samples.n_gpu; i++) {
-		*gpu_value(w, GPU_UTILIZATION, n->name, samples.gpu[i]->index) =
-		    samples.gpu[i]->percent * INT64_C(10000);
-		*gpu_value(w, GPU_MEMORY, n->name, samples.gpu[i]->index) = (int64_t)samples.gpu[i]->mem_mib
-									    << 20;
+		const Mu__GpuUse *use = samples.gpu[i];
+
+		if (use->has_percent)
+			*gpu_value(w, GPU_UTILIZATION, n->name, use->index) = use->percent * INT64_C(10000);
+		if (use->has_mem_mib)
+			*gpu_value(w, GPU_MEMORY, n->name, use->index) = (int64_t)use->mem_mib << 20;
 	}
 	return gpus;
 }

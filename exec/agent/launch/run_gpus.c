@@ -1,0 +1,125 @@
+/* exec/agent/launch/run_gpus.c: see run_gpus.h. */
+#include "exec/agent/launch/run_gpus.h"
+
+#include <string.h>
+
+#include "exec/agent/runtime/attempt_record.h"
+#include "exec/common/spool.h"
+
+enum { SAVE_EVERY_SEC = 60, USEC = 1000000 };
+
+static uint32_t age_sec(const struct agent_attempt *t)
+{
+	return (uint32_t)((exe_boot_usec() - t->record->begin_mono_usec + USEC / 2) / USEC);
+}
+
+static Mu__GpuMeter *new_meter(struct agent_attempt *t)
+{
+	const Mu__AllocNode *here = t->order->here;
+	uint32_t index[EXE_GRES_UNITS_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; here && i < here->n_gres; i++)
+		for (size_t k = 0; k < here->gres[i]->n_index && count < EXE_GRES_UNITS_MAX; k++)
+			if (strcmp(here->gres[i]->name, "gpu") == 0)
+				index[count++] = here->gres[i]->index[k];
+	return count ? gpu_meter_new(index, count, t->order->n_alloc, t->order->start_usec, &t->arena) : NULL;
+}
+
+static void sample_run(struct agent *a, struct agent_attempt *t, const struct gpu_reading *by_unit)
+{
+	struct gpu_reading reading[EXE_GRES_UNITS_MAX] = {0};
+	Mu__GpuMeter *m = t->record->gpu_meter;
+	uint32_t before_sec = m->usage->elapsed_sec, limit_sec = t->order->spec->gpu_idle_sec;
+	bool measured = false;
+
+	for (size_t i = 0; i < m->usage->n_gpu && !t->order->suspended; i++) {
+		const struct exe_unit *u = exe_inventory_unit(&a->inventory, "gpu", m->usage->gpu[i]->index);
+
+		if (u)
+			reading[i] = by_unit[u - a->inventory.unit];
+		measured = measured || reading[i].has_percent || reading[i].has_memory;
+	}
+	if (!measured && !before_sec) /* The monitor has yet to open its GPUs, or cannot measure them. */
+		return;
+	gpu_meter_add(m, age_sec(t), reading);
+	bool too_long = limit_sec && m->idle_for_sec >= limit_sec;
+	bool changed = too_long != (bool)m->usage->idle_too_long;
+
+	if (changed) {
+		m->usage->has_idle_too_long = m->usage->idle_too_long = too_long;
+		m->unconfirmed = true;
+		t->gpu_usage_sent = false;
+	}
+	if (changed || before_sec / SAVE_EVERY_SEC != m->usage->elapsed_sec / SAVE_EVERY_SEC)
+		agent_attempt_save(t, false);
+}
+
+void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit)
+{
+	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
+		if (t->phase != EXE_RUNNING)
+			continue;
+		if (!t->record->gpu_meter)
+			t->record->gpu_meter = new_meter(t);
+		if (t->record->gpu_meter)
+			sample_run(a, t, by_unit);
+	}
+}
+
+Mu__NodeGpuUsage *run_gpus_usage(const struct agent_attempt *t, struct mu_arena *arena)
+{
+	const Mu__GpuMeter *m = t->record->gpu_meter;
+
+	return m && m->usage->elapsed_sec ? gpu_meter_read(m, age_sec(t), arena) : NULL;
+}
+
+static bool has_room(const Mu__ReportAsk *report)
+{
+	return report->n_ended + report->n_steps < AGENT_REPORT_BATCH;
+}
+
+static void add_report(const struct agent_attempt *t, Mu__NodeGpuUsage *usage, Mu__ReportAsk *report,
+		       struct mu_arena *arena)
+{
+	Mu__StepsReported *r = report->steps[report->n_steps++] = mu_arena_alloc(arena, sizeof *r);
+
+	mu__steps_reported__init(r);
+	r->has_job = r->has_attempt = true;
+	r->job = t->order->job;
+	r->attempt = t->order->attempt;
+	r->gpu_usage = usage;
+}
+
+void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *arena)
+{
+	static struct gpu_budget budget;
+	int64_t now_sec = exe_boot_usec() / USEC;
+	struct agent_attempt *stalest = NULL;
+	uint32_t stalest_sec = 0;
+
+	for (struct agent_attempt *t = a->attempt; t && has_room(report); t = t->next) {
+		const Mu__GpuMeter *m = t->record->gpu_meter;
+
+		if (!m || !t->order->report_gpu_usage || t->phase != EXE_RUNNING || t->discarded)
+			continue;
+		if (m->unconfirmed) {
+			add_report(t, run_gpus_usage(t, arena), report, arena);
+			t->gpu_usage_sent = true;
+		} else if (gpu_meter_is_due(m, &budget, now_sec) && m->usage->elapsed_sec - m->reported_sec > stalest_sec) {
+			stalest = t;
+			stalest_sec = m->usage->elapsed_sec - m->reported_sec;
+		}
+	}
+	if (!stalest || !has_room(report))
+		return;
+	add_report(stalest, gpu_meter_report(stalest->record->gpu_meter, &budget, now_sec, arena), report, arena);
+	agent_attempt_save(stalest, false); /* A restarted agent must not report less than this. */
+}
+
+void run_gpus_reported(struct agent_attempt *t, bool done)
+{
+	if (t->gpu_usage_sent && done)
+		t->record->gpu_meter->unconfirmed = false;
+	t->gpu_usage_sent = false;
+}

@@ -1,0 +1,35 @@
+/* exec/hardware/gpu_meter.h: sums up the samples of one run's GPUs on one node, and paces the reports. Pure.
+ *
+ * A series has a fixed number of points. When it is full, neighbors are merged and the interval doubles. */
+#ifndef EXEC_HARDWARE_GPU_METER_H
+#define EXEC_HARDWARE_GPU_METER_H
+
+#include <stdbool.h>
+
+#include "exec/common/shepherd.pb-c.h"
+#include "proto/base/arena.h"
+
+struct gpu_reading {
+	bool has_percent, has_memory;
+	uint32_t percent, mem_mib;
+};
+
+/* A meter for the COUNT > 0 GPUs in INDEX, from ARENA. A job of many NODES gets fewer points. */
+Mu__GpuMeter *gpu_meter_new(const uint32_t *index, size_t count, size_t nodes, int64_t start_usec,
+			    struct mu_arena *arena);
+/* Takes one reading for each GPU, SEC after the run's start. A long time since the last one stays unmeasured. */
+void gpu_meter_add(Mu__GpuMeter *m, uint32_t sec, const struct gpu_reading *reading);
+/* A copy of the figures as of SEC, with the series, from ARENA. */
+Mu__NodeGpuUsage *gpu_meter_read(const Mu__GpuMeter *m, uint32_t sec, struct mu_arena *arena);
+
+/* What a node's periodic reports may add to the log: 24 kB a day, however many jobs it runs. Zero-initialize. */
+struct gpu_budget {
+	int64_t repaid_sec; /* on the clock of NOW_SEC */
+};
+
+/* Whether M has enough news for a periodic report, and B allows one. */
+bool gpu_meter_is_due(const Mu__GpuMeter *m, const struct gpu_budget *b, int64_t now_sec);
+/* Reads M for a report, which is charged to B. */
+Mu__NodeGpuUsage *gpu_meter_report(Mu__GpuMeter *m, struct gpu_budget *b, int64_t now_sec, struct mu_arena *arena);
+
+#endif

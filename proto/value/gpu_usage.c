@@ -1,0 +1,55 @@
+/* proto/value/gpu_usage.c: see gpu_usage.h. */
+#include "proto/value/gpu_usage.h"
+
+#include <string.h>
+
+bool mu_gpu_usage_find(Mu__NodeGpuUsage *const *list, size_t count, const char *node, size_t *ret_at)
+{
+	size_t low = 0, high = count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+		int order = strcmp(list[middle]->node ? list[middle]->node : "", node);
+
+		if (order == 0) {
+			*ret_at = middle;
+			return true;
+		}
+		if (order < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	*ret_at = low;
+	return false;
+}
+
+struct split {
+	uint64_t zero_sec, other_sec;
+};
+
+static struct split split_until(const Mu__NodeGpuUsage *node, const Mu__GpuUsage *gpu, int64_t sec)
+{
+	struct split sum = {0};
+
+	for (size_t i = 0; i < gpu->series.len && sec > 0; i++) {
+		int64_t length = i + 1 == gpu->series.len || sec < node->interval_sec ? sec : node->interval_sec;
+
+		if (gpu->series.data[i] == 0)
+			sum.zero_sec += (uint64_t)length;
+		else if (gpu->series.data[i] != MU_GPU_NOT_MEASURED)
+			sum.other_sec += (uint64_t)length;
+		sec -= length;
+	}
+	return sum;
+}
+
+int64_t mu_gpu_idle_until(const Mu__NodeGpuUsage *node, const Mu__GpuUsage *gpu, int64_t sec)
+{
+	struct split all = split_until(node, gpu, node->elapsed_sec), part = split_until(node, gpu, sec);
+	uint64_t rest = gpu->idle_sec > all.zero_sec ? gpu->idle_sec - all.zero_sec : 0;
+
+	if (rest > all.other_sec)
+		rest = all.other_sec;
+	return (int64_t)(part.zero_sec + (rest ? part.other_sec * rest / all.other_sec : 0));
+}

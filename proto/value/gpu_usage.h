@@ -1,0 +1,18 @@
+/* proto/value/gpu_usage.h: reading the recorded use of a run's GPUs. Pure. */
+#ifndef PROTO_VALUE_GPU_USAGE_H
+#define PROTO_VALUE_GPU_USAGE_H
+
+#include <stdbool.h>
+
+#include "proto/schema/rows.pb-c.h"
+
+enum { MU_GPU_POINTS_MAX = 32, MU_GPU_NOT_MEASURED = 255 };
+
+/* Whether LIST, which is sorted by name, has NODE. *RET_AT is where it is or belongs. */
+bool mu_gpu_usage_find(Mu__NodeGpuUsage *const *list, size_t count, const char *node, size_t *ret_at);
+
+/* The idle seconds of GPU among the first SEC of the run; it never falls as SEC grows. Intervals at 0 % are idle
+ * throughout, and the other measured ones share the rest of the idle time. The last lasts until the next report. */
+int64_t mu_gpu_idle_until(const Mu__NodeGpuUsage *node, const Mu__GpuUsage *gpu, int64_t sec);
+
+#endif

@@ -1,0 +1,103 @@
+/* sched/job/gpu_idle.c: see gpu_idle.h. */
+#include "sched/job/gpu_idle.h"
+
+#include "proto/value/signals.h"
+#include "sched/job/evolve_job.h"
+#include "sched/record/gpu_record.h"
+#include "sched/record/intern.h"
+#include "sched/state/digest.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/recovery.h"
+
+enum { REPORT_MAX_BYTES = 32768, SIGNAL_MAX = 64 };
+
+int sch__gpu_idle_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	if (!spec->gpu_idle_sec)
+		return 0;
+	if (!sch__since(st, SCH_LEVEL_GPU_USAGE))
+		return mu_fail(err, MU_EINVAL, "--gpu-idle needs feature version %d; finish the cluster's upgrade", SCH_LEVEL_GPU_USAGE);
+	if (spec->gpu_idle_signal > SIGNAL_MAX)
+		return mu_fail(err, MU_EINVAL, "--gpu-idle: there is no signal %u", spec->gpu_idle_signal);
+	if (!spec->gpu_idle_signal && (!spec->batch || (spec->has_requeue && !spec->requeue)))
+		return mu_fail(err, MU_EINVAL, "--gpu-idle cannot requeue this job; name a signal, as in --gpu-idle=10,TERM");
+	return 0;
+}
+
+static bool hangs(const struct sch_state *st, const struct sch_job *j)
+{
+	bool was_busy = false;
+
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *part = sch__het_part(st, j, k);
+
+		if (!part || !sch__lives(part))
+			continue;
+		if (part->state != JOB_RUNNING || part->run->stopped || part->run->preempt_end_usec)
+			return false;
+		for (uint32_t i = 0; i < part->run->alloc_count; i++) {
+			const struct sch_alloc *a = &part->run->alloc[i];
+			const Mu__NodeGpuUsage *usage = sch__gpu_record(part->run, a->name->text);
+
+			if (!sch__alloc_has_gpus(a))
+				continue;
+			if (!usage || !usage->idle_too_long)
+				return false;
+			for (size_t g = 0; g < usage->n_gpu; g++)
+				was_busy = was_busy || usage->gpu[g]->percent_sec;
+		}
+	}
+	return was_busy;
+}
+
+static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(ev->st, j, k);
+
+		if (!part || !sch__lives(part))
+			continue;
+		part->run->pending_signal = spec->gpu_idle_signal;
+		part->run->signal_flags = spec->gpu_idle_batch ? MU_SIGNAL_BATCH_ONLY : 0;
+		part->run->signal_step = 0;
+		part->run->signal_has_step = false;
+		part->run->signal_seq++;
+		part->run->signal_pos = ev->at->pos;
+		sch__touch(ev->st, &part->rec);
+	}
+}
+
+static void act_on_hang(struct sch_ev *ev, struct sch_job *j)
+{
+	const Mu__JobSpec *spec = j && sch__lives(j) ? sch__spec_open(j->spec, ev->arena) : NULL;
+
+	if (!spec || !spec->gpu_idle_sec)
+		return;
+	sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HANG, NULL,
+			mu_arena_printf(ev->arena, "GPUs idle for %u s", spec->gpu_idle_sec));
+	if (spec->gpu_idle_signal) {
+		send_signal(ev, j, spec);
+		return;
+	}
+	/* The option asks for a requeue even under JobRequeue=0, but scontrol may have forbidden it since. */
+	j->requeue_after = !spec->has_requeue || spec->requeue;
+	sch__job_ending(ev, j, j->requeue_after ? JOB_REQUEUED : JOB_FAILED);
+}
+
+void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n, const Mu__NodeGpuUsage *usage)
+{
+	if (!usage || !sch__since(ev->st, SCH_LEVEL_GPU_USAGE) || !(sch__lives(j) || j->state == JOB_COMPLETING))
+		return;
+	const Mu__NodeGpuUsage *old = sch__gpu_record(j->run, n->row->name);
+
+	if ((old && old->elapsed_sec > usage->elapsed_sec) || mu__node_gpu_usage__get_packed_size(usage) > REPORT_MAX_BYTES)
+		return;
+	bool became_idle = usage->idle_too_long && !(old && old->idle_too_long);
+	Mu__NodeGpuUsage named = *usage;
+
+	named.node = n->row->name;
+	sch__gpu_record_put(ev->st, j->run, &named);
+	sch__touch(ev->st, &j->rec);
+	if (became_idle && j->state == JOB_RUNNING && hangs(ev->st, j))
+		act_on_hang(ev, sch__het_part(ev->st, j, 0));
+}

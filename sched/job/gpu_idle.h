@@ -1,0 +1,15 @@
+/* sched/job/gpu_idle.h: takes the nodes' reports of GPU use, and carries out --gpu-idle.
+ *
+ * Each node times its own GPUs, and reports when they have all been idle for too long and when that ends. The job
+ * hangs when the last of its nodes says so, in all its components, and some GPU was busy during the run. */
+#ifndef SCHED_JOB_GPU_IDLE_H
+#define SCHED_JOB_GPU_IDLE_H
+
+#include "sched/job/evolve_attempt.h"
+
+/* USAGE, which may be NULL, is N's report about J's present run. An outdated or oversized one is ignored. */
+void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n, const Mu__NodeGpuUsage *usage);
+/* 0, or why SPEC's --gpu-idle cannot be honored. */
+int sch__gpu_idle_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err);
+
+#endif
