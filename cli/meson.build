@@ -44,7 +44,7 @@ cli_local_lib = static_library('mu_cli_local', files(
     'client/history_exec.c', 'client/x11_display.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/health.c', 'doctor/logins.c', 'doctor/network.c',
-    'doctor/query.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
+    'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/query.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
     'history/diff.c', 'history/exact_tail.c', 'history/logview.c', 'history/slice.c', 'history/suspect_stats.c',
     'history/interruptions.c', 'history/period.c',
     'history/suspects.c', 'history/undo.c', 'history/undo_accounts.c', 'history/undo_cancel.c', 'history/undo_common.c',

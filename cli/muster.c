@@ -515,7 +515,7 @@ static const struct {
 	const char *name, *words, *what;
 	int (*run)(struct cli *c, size_t count, char **words);
 } commands[] = {
-    {"doctor", "[--name NAME] [--json] [--install]", "check this host and its cluster, and print the fix for each fault",
+    {"doctor", "[--name NAME] [--json] [--install] [--gpu-test NODE]", "check this host and its cluster, and print the fix for each fault",
      muster_doctor},
     {"receipt", "verify FILE [--key FILE]", "verify a receipt from sbatch --receipt offline",
      muster_receipt},

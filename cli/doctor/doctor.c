@@ -11,6 +11,8 @@
 #include "cli/doctor/credentials.h"
 #include "cli/doctor/daemons.h"
 #include "cli/doctor/files.h"
+#include "cli/doctor/gpu_probe.h"
+#include "cli/doctor/gpu_test.h"
 #include "cli/doctor/hardware.h"
 #include "cli/doctor/health.h"
 #include "cli/doctor/logins.h"
@@ -36,7 +38,7 @@ static bool parse_options(struct doctor *d, size_t count, char **words, bool *re
 		} else {
 			cli_error(d->cli,
 				  "invalid argument \"%s\"; usage: muster doctor [--name NAME] [--json] "
-				  "[--install]",
+				  "[--install] [--gpu-test NODE [SRUN_OPTION...]]",
 				  words[i]);
 			return false;
 		}
@@ -104,6 +106,25 @@ static int check_installation(struct doctor *d, bool json)
 	return doctor_check_slurmdbd(d, true) || json ? report_print(&d->report, d->cli, json) : 0;
 }
 
+/* WORDS are the node and the options for srun, among which --json may be. */
+static int test_gpus(struct doctor *d, size_t count, char **words, bool json)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (strcmp(words[i], "--json") == 0)
+			json = true;
+		else
+			words[kept++] = words[i];
+	}
+	if (!kept || words[0][0] == '-' || (kept > 1 && words[1][0] != '-')) {
+		cli_error(d->cli, "usage: muster doctor --gpu-test NODE [SRUN_OPTION...]");
+		return EXIT_USAGE;
+	}
+	doctor_test_gpus(d, words[0], kept - 1, words + 1);
+	return report_print(&d->report, d->cli, json);
+}
+
 int muster_doctor(struct cli *c, size_t count, char **words)
 {
 	char host[HOST_NAME_MAX + 1] = "";
@@ -112,8 +133,16 @@ int muster_doctor(struct cli *c, size_t count, char **words)
 
 	(void)gethostname(host, sizeof host - 1);
 	host[strcspn(host, ".")] = 0;
-	if (!parse_options(&d, count, words, &json, &install))
+	if (count && strcmp(words[0], "--" GPU_PROBE_WORD) == 0)
+		return gpu_probe_run(count - 1, words + 1);
+	size_t own = 0;
+
+	while (own < count && strcmp(words[own], "--gpu-test") != 0)
+		own++;
+	if (!parse_options(&d, own, words, &json, &install))
 		return EXIT_USAGE;
+	if (own < count)
+		return test_gpus(&d, count - own - 1, words + own + 1, json);
 	if (install)
 		return check_installation(&d, json);
 	/* A token would replace MUNGE and the Unix sockets, which are being checked. */

@@ -26,6 +26,10 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_NAMES] = "names",	   [CHECK_PORTS] = "ports",	  [CHECK_QUORUM] = "quorum",
     [CHECK_CLOCKS] = "clocks",	   [CHECK_VERSIONS] = "versions", [CHECK_ACTIVE_CONFIG] = "active-config",
     [CHECK_NODES] = "nodes",	   [CHECK_HEALTH] = "health",
+    [CHECK_GPU_DETECTION] = "detection",
+    [CHECK_GPU_ISOLATION] = "isolation",
+    [CHECK_GPU_NUMBERING] = "numbering",
+    [CHECK_GPU_ACCOUNTING] = "accounting",
 };
 static const char *const status_name[STATUS_COUNT] = {"ok", "skipped", "warning", "fault"};
 

@@ -1,0 +1,89 @@
+/* cli/doctor/gpu_probe.c: see gpu_probe.h. */
+#include "cli/doctor/gpu_probe.h"
+
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "log/os/clock.h"
+#include "proto/base/arena.h"
+#include "proto/base/buf.h"
+
+enum { WORK_USEC = 4000000, CALLS = 9, BUS_BYTES = 32 };
+
+/* CUDA's driver API and HIP have these with the same arguments. */
+struct runtime {
+	int (*init)(unsigned flags);
+	int (*count)(int *ret);
+	int (*device)(int *ret, int ordinal);
+	int (*bus)(char *ret, int size, int device);
+	int (*retain_context)(void **ret, int device);
+	int (*set_context)(void *context);
+	int (*allocate)(unsigned long long *ret, size_t bytes);
+	int (*fill)(unsigned long long memory, unsigned char value, size_t bytes);
+	int (*synchronize)(void);
+};
+
+static const struct library {
+	const char *file, *call[CALLS];
+} cuda = {"libcuda.so.1", {"cuInit", "cuDeviceGetCount", "cuDeviceGet", "cuDeviceGetPCIBusId", "cuDevicePrimaryCtxRetain", "cuCtxSetCurrent", "cuMemAlloc_v2", "cuMemsetD8_v2", "cuCtxSynchronize"}},
+  hip = {"libamdhip64.so", {"hipInit", "hipGetDeviceCount", "hipDeviceGet", "hipDeviceGetPCIBusId", "hipDevicePrimaryCtxRetain", "hipCtxSetCurrent", "hipMalloc", "hipMemsetD8", "hipDeviceSynchronize"}};
+
+static bool load(const struct library *library, struct runtime *ret)
+{
+	void *handle = dlopen(library->file, RTLD_NOW), *found[CALLS];
+
+	for (size_t i = 0; i < CALLS; i++) {
+		found[i] = handle ? dlsym(handle, library->call[i]) : NULL;
+		if (!found[i])
+			return false;
+	}
+	memcpy(ret, (void *)found, sizeof *ret);
+	return true;
+}
+
+static int work(const struct runtime *r, int *ret_count, char bus[BUS_BYTES])
+{
+	const size_t bytes = (size_t)GPU_PROBE_MIB << 20;
+	unsigned long long memory = 0;
+	void *context = NULL;
+	int device = 0, code = r->init(0);
+
+	*ret_count = 0;
+	code = code ? code : r->count(ret_count);
+	code = code ? code : r->device(&device, 0);
+	code = code ? code : r->bus(bus, BUS_BYTES, device);
+	code = code ? code : r->retain_context(&context, device);
+	code = code ? code : r->set_context(context);
+	code = code ? code : r->allocate(&memory, bytes);
+	for (int64_t end = clock_mono_usec() + WORK_USEC; !code && clock_mono_usec() < end;) {
+		code = r->fill(memory, 1, bytes);
+		code = code ? code : r->synchronize();
+	}
+	return code;
+}
+
+int gpu_probe_run(size_t count, char **files)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const char *root = getenv("MUSTER_GPU_ROOT"), *job = getenv("SLURM_JOB_ID"), *own = getenv("SLURM_STEP_GPUS");
+	char *opened = mu_arena_alloc(&arena, count + 1), bus[BUS_BYTES] = "-";
+	struct runtime runtime;
+	int visible = -1, code = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		int fd = open(mu_arena_printf(&arena, "%s%s", root ? root : "", files[i]), O_RDWR | O_CLOEXEC | O_NOCTTY);
+
+		opened[i] = fd < 0 ? 'n' : 'y';
+		if (fd >= 0)
+			close(fd);
+	}
+	if (own && count && load(strstr(files[0], "/dri/") ? &hip : &cuda, &runtime))
+		code = work(&runtime, &visible, bus);
+	printf(GPU_PROBE_WORD " %s %s %s %d %s %d\n", job ? job : "0", own ? own : "-1", opened, visible, bus, code);
+	return 0;
+}

@@ -1,0 +1,19 @@
+/* cli/doctor/gpu_probe.h: the task that muster doctor --gpu-test runs. It prints one line:
+ *
+ *   gpu-probe JOB INDEX OPENED COUNT BUS ERROR
+ *
+ * INDEX is the GPU that the task was given, or -1. OPENED has y or n for each device file. COUNT is the number of
+ * GPUs that CUDA or HIP shows, or -1 without either library; BUS is the first one's PCI address, or "-". ERROR is the
+ * library's code. */
+#ifndef CLI_DOCTOR_GPU_PROBE_H
+#define CLI_DOCTOR_GPU_PROBE_H
+
+#include <stddef.h>
+
+#define GPU_PROBE_WORD "gpu-probe"
+enum { GPU_PROBE_MIB = 256 };
+
+/* Tries to open FILES, and works for a few seconds on GPU_PROBE_MIB of its GPU. Returns the exit code. */
+int gpu_probe_run(size_t count, char **files);
+
+#endif
