@@ -10,6 +10,7 @@ exec_lib = static_library('mu_exec', files(
     'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c',
     'cgroup/cgroup_scope.c', 'agent/runtime/job_scope.c',
     'hardware/gpu.c', 'hardware/gpu_common.c', 'hardware/gpu_nvml.c', 'hardware/gpu_sysfs.c', 'hardware/inventory.c',
+    'hardware/gpu_numa.c', 'hardware/nvidia_files.c',
     'hardware/gpu_meter.c', 'hardware/gpu_names.c', 'hardware/gres.c', 'hardware/xid.c',
     'common/extern_step.c', 'common/private_mounts.c', 'cgroup/cgroup_join.c',
     'oci/bundle.c',

@@ -66,7 +66,7 @@ static const struct {
     {"cluster", "UtilizationByDevice", K_DEVICES, GPUS_BY_DEFAULT, "Cluster/Device Utilization",
      "cluster,device,used,unused", "allocated and unused time per device"},
     {"cluster", "UnusedDevices", K_GROUPS, BIT(BY_ACCOUNT) | BIT(BY_USER) | GPUS_BY_DEFAULT, "Devices held and not used",
-     "cluster,accounts,login,proper,used,unused", "devices not assigned to any step, by user"},
+     "cluster,accounts,login,proper,used,unused", "idle GPUs, and devices in no step, by user"},
     {"job", "SizesByAccount", K_SIZES, BIT(BY_ACCOUNT), "Job Sizes", "accounts%9",
      "usage by job size and account"},
     {"job", "SizesByAccountAndWcKey", K_SIZES, BIT(BY_ACCOUNT) | BIT(BY_WCKEY),

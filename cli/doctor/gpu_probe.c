@@ -30,8 +30,12 @@ struct runtime {
 
 static const struct library {
 	const char *file, *call[CALLS];
-} cuda = {"libcuda.so.1", {"cuInit", "cuDeviceGetCount", "cuDeviceGet", "cuDeviceGetPCIBusId", "cuDevicePrimaryCtxRetain", "cuCtxSetCurrent", "cuMemAlloc_v2", "cuMemsetD8_v2", "cuCtxSynchronize"}},
-  hip = {"libamdhip64.so", {"hipInit", "hipGetDeviceCount", "hipDeviceGet", "hipDeviceGetPCIBusId", "hipDevicePrimaryCtxRetain", "hipCtxSetCurrent", "hipMalloc", "hipMemsetD8", "hipDeviceSynchronize"}};
+} cuda = {"libcuda.so.1",
+	  {"cuInit", "cuDeviceGetCount", "cuDeviceGet", "cuDeviceGetPCIBusId", "cuDevicePrimaryCtxRetain",
+	   "cuCtxSetCurrent", "cuMemAlloc_v2", "cuMemsetD8_v2", "cuCtxSynchronize"}},
+  hip = {"libamdhip64.so",
+	 {"hipInit", "hipGetDeviceCount", "hipDeviceGet", "hipDeviceGetPCIBusId", "hipDevicePrimaryCtxRetain",
+	  "hipCtxSetCurrent", "hipMalloc", "hipMemsetD8", "hipDeviceSynchronize"}};
 
 static bool load(const struct library *library, struct runtime *ret)
 {
@@ -70,13 +74,15 @@ static int work(const struct runtime *r, int *ret_count, char bus[BUS_BYTES])
 int gpu_probe_run(size_t count, char **files)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const char *root = getenv("MUSTER_GPU_ROOT"), *job = getenv("SLURM_JOB_ID"), *own = getenv("SLURM_STEP_GPUS");
+	const char *root = getenv("MUSTER_GPU_ROOT"), *job = getenv("SLURM_JOB_ID"),
+		   *own = getenv("SLURM_STEP_GPUS");
 	char *opened = mu_arena_alloc(&arena, count + 1), bus[BUS_BYTES] = "-";
 	struct runtime runtime;
 	int visible = -1, code = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		int fd = open(mu_arena_printf(&arena, "%s%s", root ? root : "", files[i]), O_RDWR | O_CLOEXEC | O_NOCTTY);
+		int fd = open(mu_arena_printf(&arena, "%s%s", root ? root : "", files[i]),
+			      O_RDWR | O_CLOEXEC | O_NOCTTY);
 
 		opened[i] = fd < 0 ? 'n' : 'y';
 		if (fd >= 0)
@@ -84,6 +90,7 @@ int gpu_probe_run(size_t count, char **files)
 	}
 	if (own && count && load(strstr(files[0], "/dri/") ? &hip : &cuda, &runtime))
 		code = work(&runtime, &visible, bus);
-	printf(GPU_PROBE_WORD " %s %s %s %d %s %d\n", job ? job : "0", own ? own : "-1", opened, visible, bus, code);
+	printf(GPU_PROBE_WORD " %s %s %s %d %s %d\n", job ? job : "0", own ? own : "-1", opened, visible, bus,
+	       code);
 	return 0;
 }

@@ -45,7 +45,8 @@ static const Mu__NodeRow *find_node(struct gpu_test *t)
 	for (size_t i = 0; !code && i < count; i++)
 		if (strcmp(((Mu__NodeRow *)rows[i])->name, t->node) == 0)
 			return rows[i];
-	report_fault(t->report, CHECK_GPU_DETECTION, "node %s: %s", t->node, code ? err.text : "no such node");
+	report_fault(t->report, CHECK_GPU_DETECTION, "node %s: %s", t->node,
+		     code ? err.text : "no such node");
 	report_fix(t->report, "name one node that sinfo -N lists");
 	return NULL;
 }
@@ -55,7 +56,8 @@ static bool check_detection(struct gpu_test *t, const Mu__NodeRow *node)
 	uint64_t configured = 0;
 
 	if (node->reason && *node->reason) {
-		report_fault(t->report, CHECK_GPU_DETECTION, "%s is out of service: %s", t->node, node->reason);
+		report_fault(t->report, CHECK_GPU_DETECTION, "%s is out of service: %s", t->node,
+			     node->reason);
 		report_fix(t->report, "run muster doctor and slurmd -G on it, repair it and resume it");
 		return false;
 	}
@@ -71,7 +73,8 @@ static bool check_detection(struct gpu_test *t, const Mu__NodeRow *node)
 		}
 	}
 	if (!configured || t->count != configured) {
-		report_fault(t->report, CHECK_GPU_DETECTION, "%s has %llu GPUs and %zu device files for them", t->node, (unsigned long long)configured, t->count);
+		report_fault(t->report, CHECK_GPU_DETECTION, "%s has %llu GPUs and %zu device files for them",
+			     t->node, (unsigned long long)configured, t->count);
 		report_fix(t->report, "set Gres= for the node, and AutoDetect or File in gres.conf");
 		return false;
 	}
@@ -88,8 +91,12 @@ static bool parse_probe(const struct gpu_test *t, char *line, struct probe *ret)
 		word[i] = strsep(&line, " ");
 	if (!word[WORDS - 1] || strcmp(word[0], GPU_PROBE_WORD) != 0 || strlen(word[3]) != t->count)
 		return false;
-	*ret = (struct probe){.job = strtol(word[1], NULL, 10), .index = strtol(word[2], NULL, 10), .opened = word[3],
-			      .visible = strtol(word[4], NULL, 10), .bus = word[5], .error = strtol(word[6], NULL, 10)};
+	*ret = (struct probe){.job = strtol(word[1], NULL, 10),
+			      .index = strtol(word[2], NULL, 10),
+			      .opened = word[3],
+			      .visible = strtol(word[4], NULL, 10),
+			      .bus = word[5],
+			      .error = strtol(word[6], NULL, 10)};
 	return ret->index < (long)t->count;
 }
 
@@ -97,10 +104,21 @@ static char **job_command(const struct gpu_test *t, size_t gpus)
 {
 	struct mu_arena *arena = t->d->arena;
 	const char *srun = spawn_find("srun", ":", arena), *muster = spawn_find("muster", ":", arena);
-	const char *const head[] = {srun ? srun : "srun", "--job-name=gpu-test", "--immediate=60", "--time=2", "--input=none",
-		"--chdir=/", "--quiet", "--overcommit", "--nodes=1", "--nodelist", t->node,
-		mu_arena_printf(arena, "--ntasks=%zu", gpus ? gpus : 1), gpus ? "--gpus-per-task=1" : "--gres=none"};
-	const char *const probe[] = {muster ? muster : "muster", "doctor", "--" GPU_PROBE_WORD}, *const end = NULL;
+	const char *const head[] = {srun ? srun : "srun",
+				    "--job-name=gpu-test",
+				    "--immediate=60",
+				    "--time=2",
+				    "--input=none",
+				    "--chdir=/",
+				    "--quiet",
+				    "--overcommit",
+				    "--nodes=1",
+				    "--nodelist",
+				    t->node,
+				    mu_arena_printf(arena, "--ntasks=%zu", gpus ? gpus : 1),
+				    gpus ? "--gpus-per-task=1" : "--gres=none"};
+	const char *const probe[] = {muster ? muster : "muster", "doctor", "--" GPU_PROBE_WORD}, *const end =
+												     NULL;
 	MU_CLEANUP(mu_buf_free) struct mu_buf argv = {0};
 
 	mu_buf_add(&argv, (const void *)head, sizeof head);
@@ -119,7 +137,8 @@ static bool run_job(struct gpu_test *t, enum doctor_check check, size_t gpus, st
 	int code = child_run_program(job_command(t, gpus), JOB_MSEC, t->d->arena, &output);
 
 	for (char *rest = mu_arena_strdup(t->d->arena, output); rest && count < tasks;)
-		if (parse_probe(t, strsep(&rest, "\n"), &probe[count]) && (probe[count].index >= 0) == (gpus > 0))
+		if (parse_probe(t, strsep(&rest, "\n"), &probe[count]) &&
+		    (probe[count].index >= 0) == (gpus > 0))
 			count++;
 	if (!code && count == tasks)
 		return true;
@@ -128,19 +147,23 @@ static bool run_job(struct gpu_test *t, enum doctor_check check, size_t gpus, st
 		report_skip(t->report, check, "a job without GPUs did not run: %s", output);
 		return false;
 	}
-	report_fault(t->report, check, "a job with %zu of the GPUs did not run: %s", gpus, code < 0 ? "timed out" : output);
-	report_fix(t->report, "wait until the node is idle, and give the options that srun needs after its name, such as -p PARTITION");
+	report_fault(t->report, check, "a job with %zu of the GPUs did not run: %s", gpus,
+		     code < 0 ? "timed out" : output);
+	report_fix(t->report, "wait until the node is idle, and give the options that srun needs after its "
+			      "name, such as -p PARTITION");
 	return false;
 }
 
 static void check_isolation(struct gpu_test *t, const struct probe *p)
 {
 	for (size_t i = 0; i < t->count; i++) {
-		bool own = p->index >= 0 && strcmp(t->file[i], t->file[p->index]) == 0; /* MIG instances share a file. */
+		bool own = p->index >= 0 &&
+			   strcmp(t->file[i], t->file[p->index]) == 0; /* MIG instances share a file. */
 
 		if (own || p->opened[i] == 'n')
 			continue;
-		report_fault(t->report, CHECK_GPU_ISOLATION, "job %ld can open %s, which it was not given", p->job, t->file[i]);
+		report_fault(t->report, CHECK_GPU_ISOLATION, "job %ld can open %s, which it was not given",
+			     p->job, t->file[i]);
 		report_fix(t->report, "set ConstrainDevices=yes in cgroup.conf, and restart muster-agent");
 		return;
 	}
@@ -159,19 +182,28 @@ static bool check_numbering(struct gpu_test *t, const struct probe *p)
 	const char *pci = t->pci[p->index];
 
 	if (p->opened[p->index] == 'n') {
-		report_fault(t->report, CHECK_GPU_DETECTION, "a task cannot open its GPU, %s", t->file[p->index]);
+		report_fault(t->report, CHECK_GPU_DETECTION, "a task cannot open its GPU, %s",
+			     t->file[p->index]);
 		report_fix(t->report, "check that the file exists, and its permissions");
 	} else if (p->visible < 0) {
-		report_fault(t->report, CHECK_GPU_DETECTION, "tasks cannot load libcuda.so.1 or libamdhip64.so");
+		report_fault(t->report, CHECK_GPU_DETECTION,
+			     "tasks cannot load libcuda.so.1 or libamdhip64.so");
 		report_fix(t->report, "install it on the node, or set LD_LIBRARY_PATH");
 	} else if (p->error) {
-		report_fault(t->report, CHECK_GPU_DETECTION, "GPU %ld cannot be used: CUDA or HIP error %ld", p->index, p->error);
-		report_fix(t->report, "check the node's kernel log, its driver modules and the fabric manager");
+		report_fault(t->report, CHECK_GPU_DETECTION, "GPU %ld cannot be used: CUDA or HIP error %ld",
+			     p->index, p->error);
+		report_fix(t->report,
+			   "check the node's kernel log, its driver modules and the fabric manager");
 	} else if (p->visible != 1 || (pci && !same_bus(pci, p->bus))) {
-		report_fault(t->report, CHECK_GPU_NUMBERING, "the task with GPU %ld (%s) sees %ld GPUs, the first at %s", p->index, pci ? pci : t->file[p->index], p->visible, p->bus);
-		report_fix(t->report, "set Flags=env_uuid in gres.conf, and check that TaskProlog keeps the GPU variables");
+		report_fault(t->report, CHECK_GPU_NUMBERING,
+			     "the task with GPU %ld (%s) sees %ld GPUs, the first at %s", p->index,
+			     pci ? pci : t->file[p->index], p->visible, p->bus);
+		report_fix(
+		    t->report,
+		    "set Flags=env_uuid in gres.conf, and check that TaskProlog keeps the GPU variables");
 	} else if (!pci) {
-		report_skip(t->report, CHECK_GPU_NUMBERING, "without AutoDetect, the PCI addresses are unknown");
+		report_skip(t->report, CHECK_GPU_NUMBERING,
+			    "without AutoDetect, the PCI addresses are unknown");
 	} else {
 		report_ok(t->report, CHECK_GPU_NUMBERING, "each task computes on the GPU that it was given");
 	}
@@ -191,7 +223,8 @@ static const Mu__JobRow *fetch_record(struct gpu_test *t, uint32_t id)
 		query.what = MU__WHAT__WHAT_ACCT;
 		query.job = &id;
 		query.n_job = 1;
-		if (cli_query_all(t->d->cli, &query, &mu__hist_row__descriptor, &rows, &count, &err) || !count)
+		if (cli_query_all(t->d->cli, &query, &mu__hist_row__descriptor, &rows, &count, &err) ||
+		    !count)
 			return NULL;
 		const Mu__JobRow *job = ((Mu__HistRow *)rows[count - 1])->job;
 
@@ -209,18 +242,25 @@ static void check_accounting(struct gpu_test *t, uint32_t id)
 	size_t count = job ? cli_gpus_of(job, NULL, t->d->arena, &gpu) : 0;
 
 	if (count != t->count) {
-		report_fault(t->report, CHECK_GPU_ACCOUNTING, "job %u has no final record with its %zu GPUs", id, t->count);
+		report_fault(t->report, CHECK_GPU_ACCOUNTING, "job %u has no final record with its %zu GPUs",
+			     id, t->count);
 		report_fix(t->report, "see muster why %u", id);
 	}
 	for (size_t i = 0; i < count; i++) {
 		const Mu__GpuUsage *u = gpu[i].usage;
 
 		if (u->mem_peak_mib < GPU_PROBE_MIB) {
-			report_fault(t->report, CHECK_GPU_ACCOUNTING, "the %d MiB that job %u used on GPU %u were not recorded", GPU_PROBE_MIB, id, u->index);
-			report_fix(t->report, "set AutoDetect=nvml or rsmi, and run muster-agent in the host's PID namespace");
+			report_fault(t->report, CHECK_GPU_ACCOUNTING,
+				     "the %d MiB that job %u used on GPU %u were not recorded", GPU_PROBE_MIB,
+				     id, u->index);
+			report_fix(
+			    t->report,
+			    "set AutoDetect=nvml or rsmi, and run muster-agent in the host's PID namespace");
 		} else if (!u->percent_sec) {
-			report_warning(t->report, CHECK_GPU_ACCOUNTING, "no utilization was recorded for GPU %u", u->index);
-			report_fix(t->report, "MIG instances and partitions have none; otherwise try sstat --gpus on a real job");
+			report_warning(t->report, CHECK_GPU_ACCOUNTING,
+				       "no utilization was recorded for GPU %u", u->index);
+			report_fix(t->report, "MIG instances and partitions have none; otherwise try sstat "
+					      "--gpus on a real job");
 		}
 	}
 	report_ok(t->report, CHECK_GPU_ACCOUNTING, "job %u has the memory and utilization of each GPU", id);
@@ -228,10 +268,11 @@ static void check_accounting(struct gpu_test *t, uint32_t id)
 
 void doctor_test_gpus(struct doctor *d, const char *node, size_t count, char **options)
 {
-	struct gpu_test t = {.d = d, .report = &d->report, .node = node, .options = options, .option_count = count};
+	struct gpu_test t = {
+	    .d = d, .report = &d->report, .node = node, .options = options, .option_count = count};
 	struct probe probe[GPUS_MAX];
 
-	d->cli->pin = false; /* Later queries must see the jobs. */
+	d->cli->pin = false;		/* Later queries must see the jobs. */
 	(void)unsetenv("SLURM_JOB_ID"); /* Within a job, srun would start steps. */
 	(void)unsetenv("SLURM_JOBID");
 	const Mu__NodeRow *row = find_node(&t);

@@ -254,6 +254,21 @@ static void check_gpus(struct doctor *d, char *agent, const Mu__NodeConf *node)
 	    found ? "check the cards" : "install and load the driver", tool);
 }
 
+static void check_locked_memory(struct doctor *d)
+{
+	const char *only = mu_conf_stored(d->config, MU_KEY_PropagateResourceLimits);
+	const char *except = mu_conf_stored(d->config, MU_KEY_PropagateResourceLimitsExcept);
+	const char *list = except ? except : only;
+	bool listed = !list || strcasestr(list, "MEMLOCK") || strcasestr(list, "ALL");
+
+	if (listed == (except != NULL) || access("/dev/infiniband", F_OK))
+		return;
+	report_warning(
+	    &d->report, CHECK_HARDWARE,
+	    "jobs inherit the submitter's limit on locked memory, which is often too low for InfiniBand");
+	report_fix(&d->report, "set PropagateResourceLimitsExcept=MEMLOCK");
+}
+
 /* An agent that was started with --emulate reports its configuration instead of the hardware. */
 static bool is_emulated(const struct doctor *d, const struct doctor_role *role)
 {
@@ -271,6 +286,7 @@ void doctor_check_node_hardware(struct doctor *d)
 		if (!role->node)
 			continue;
 		check_cgroups(d);
+		check_locked_memory(d);
 		char *agent = find_agent(d);
 		if (!agent) {
 			report_fault(&d->report, CHECK_HARDWARE,

@@ -7,8 +7,8 @@
 #include "proto/value/gpu_usage.h"
 #include "proto/value/units.h"
 
-static struct cli_gpu find_gpu(const Mu__JobRow *job, const char *node, uint32_t index, const Mu__NodeGpuUsage *live,
-			       struct mu_arena *arena)
+static struct cli_gpu find_gpu(const Mu__JobRow *job, const char *node, uint32_t index,
+			       const Mu__NodeGpuUsage *live, struct mu_arena *arena)
 {
 	const Mu__NodeGpuUsage *source = live;
 	Mu__GpuUsage usage = MU__GPU_USAGE__INIT;
@@ -22,10 +22,12 @@ static struct cli_gpu find_gpu(const Mu__JobRow *job, const char *node, uint32_t
 			usage = *source->gpu[i];
 	if (!live)
 		usage.has_percent = usage.has_mem_mib = false;
-	return (struct cli_gpu){node, source ? source->interval_sec : 0, mu_arena_dup(arena, &usage, sizeof usage)};
+	return (struct cli_gpu){node, source ? source->interval_sec : 0,
+				mu_arena_dup(arena, &usage, sizeof usage)};
 }
 
-size_t cli_gpus_of(const Mu__JobRow *job, Mu__NodeGpuUsage *const *live, struct mu_arena *arena, struct cli_gpu **ret)
+size_t cli_gpus_of(const Mu__JobRow *job, Mu__NodeGpuUsage *const *live, struct mu_arena *arena,
+		   struct cli_gpu **ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 
@@ -36,7 +38,8 @@ size_t cli_gpus_of(const Mu__JobRow *job, Mu__NodeGpuUsage *const *live, struct 
 			const Mu__GresGot *got = alloc->gres[g];
 
 			for (size_t k = 0; k < got->n_index && strcmp(got->name, "gpu") == 0; k++) {
-				struct cli_gpu gpu = find_gpu(job, alloc->node, got->index[k], live ? live[i] : NULL, arena);
+				struct cli_gpu gpu =
+				    find_gpu(job, alloc->node, got->index[k], live ? live[i] : NULL, arena);
 
 				mu_buf_add(&list, &gpu, sizeof gpu);
 			}
@@ -124,9 +127,11 @@ static void put_line(const char *const cell[COLUMNS], const struct cli_acct_styl
 	mu_buf_str(out, "\n");
 }
 
-void cli_gpu_line(uint32_t job, const struct cli_gpu *gpu, const struct cli_acct_style *style, struct mu_buf *out)
+void cli_gpu_line(uint32_t job, const struct cli_gpu *gpu, const struct cli_acct_style *style,
+		  struct mu_buf *out)
 {
-	static const char *const heading[COLUMNS] = {"JobID", "Node", "GPU", "Now", "Mean", "Idle", "Mem", "MaxMem", "History"};
+	static const char *const heading[COLUMNS] = {"JobID", "Node", "GPU",	"Now",	  "Mean",
+						     "Idle",  "Mem",  "MaxMem", "History"};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	char idle[32];
 

@@ -14,12 +14,14 @@ struct cli_gpu {
 
 /* JOB's whole GPUs, from ARENA. LIVE is NULL, or has for each of JOB->alloc that node's own answer or NULL.
  * Only such an answer gives current values. */
-size_t cli_gpus_of(const Mu__JobRow *job, Mu__NodeGpuUsage *const *live, struct mu_arena *arena, struct cli_gpu **ret);
+size_t cli_gpus_of(const Mu__JobRow *job, Mu__NodeGpuUsage *const *live, struct mu_arena *arena,
+		   struct cli_gpu **ret);
 /* Writes the members of GPU's object. What was not measured is null. */
 void cli_gpu_json(struct mu_json *j, const struct cli_gpu *gpu);
 /* Writes the member "gpus" from JOB's stored figures. */
 void cli_gpu_usage_json(struct mu_json *j, const Mu__JobRow *job, struct mu_arena *arena);
 /* Appends GPU's line of the table, or the heading if GPU is NULL. */
-void cli_gpu_line(uint32_t job, const struct cli_gpu *gpu, const struct cli_acct_style *style, struct mu_buf *out);
+void cli_gpu_line(uint32_t job, const struct cli_gpu *gpu, const struct cli_acct_style *style,
+		  struct mu_buf *out);
 
 #endif

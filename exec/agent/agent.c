@@ -15,6 +15,7 @@
 #include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -45,6 +46,7 @@
 #include "exec/agent/timeouts.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
+#include "exec/hardware/gpu_numa.h"
 #include "log/auth/auth_rotation.h"
 #include "log/os/clock.h"
 #include "log/os/daemon.h"
@@ -583,34 +585,41 @@ static void print_node(void)
 	MU_CLEANUP(mu_buf_free) struct mu_buf gpus = {0};
 	struct mu_err err = {0};
 	char host[256];
-	static const char *const how[] = {"nvml", "nvidia", "rsmi"};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__GpuReport cards = MU__GPU_REPORT__INIT;
+	const struct exe_gpu_source *source = exe_gpu_detect(exe_gpu_root(), &arena, &cards, &err);
 	agent_config_host_name(host);
 	if (exe_inventory_take(&conf, false, "/tmp", NULL, &inv, &err))
 		diag_fatal("%s", err.text);
 	printf("NodeName=%s CPUs=%u Boards=1 SocketsPerBoard=%u CoresPerSocket=%u ThreadsPerCore=%u "
 	       "RealMemory=%llu",
 	       host, inv.cpus, inv.sockets, inv.cores_per_socket, inv.threads_per_core,
-	       (unsigned long long)inv.real_memory_mib);
-	for (size_t i = 0; i < sizeof how / sizeof *how && gpus.len == 0; i++) {
-		struct mu_arena arena = {0};
-		Mu__GpuReport cards = MU__GPU_REPORT__INIT;
-		if (exe_gpu_source_find(how[i])->open(exe_gpu_root(), &arena, &cards, &err) == 0)
-			agent_gpu_counts(&cards, &gpus);
-		if (gpus.len)
-			printf(" Gres=%s\nFound %s with AutoDetect=%s (a part of a GPU's name may be used "
-			       "instead)",
-			       (char *)gpus.data, (char *)gpus.data, how[i]);
-		mu_arena_free(&arena);
-	}
+	       (unsigned long long)(inv.real_memory_mib - exe_gpu_numa_mib(&cards)));
+	agent_gpu_counts(&cards, &gpus);
+	if (gpus.len)
+		printf(" Gres=%s\nFound %s with AutoDetect=%s (a part of a GPU's name may be used instead)",
+		       (char *)gpus.data, (char *)gpus.data, source->word);
 	int64_t up = exe_boot_usec() / 1000000;
 	printf("\nUpTime=%lld-%02d:%02d:%02d\n", (long long)(up / 86400), (int)(up / 3600 % 24),
 	       (int)(up / 60 % 60), (int)(up % 60));
 	exe_inventory_free(&inv);
 }
 
+/* Raises RESOURCE to WANTED or, where that is not permitted, to its hard limit. */
+static void raise_limit(__rlimit_resource_t resource, rlim_t wanted)
+{
+	struct rlimit now;
+	if (getrlimit(resource, &now) || now.rlim_cur >= wanted)
+		return;
+	if (setrlimit(resource, &(struct rlimit){wanted, now.rlim_max > wanted ? now.rlim_max : wanted}))
+		(void)setrlimit(resource, &(struct rlimit){now.rlim_max, now.rlim_max});
+}
+
 static void start(struct agent *a)
 {
 	struct mu_err err = {0};
+	raise_limit(RLIMIT_MEMLOCK, RLIM_INFINITY); /* for RDMA in jobs */
+	raise_limit(RLIMIT_NOFILE, 131072); /* a step needs several for each task */
 	auth_rotation_enable_saving();
 	daemon_start(!a->foreground);
 	read_conf(a);

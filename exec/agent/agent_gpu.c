@@ -626,7 +626,7 @@ void agent_gpu_start(struct agent *a)
 		diag_fatal("%s", err.text);
 	if (a->print_gres)
 		log_trouble(a);
-	else if (exe_gpu_source_find(how) == &exe_gpu_nvml)
+	else if (exe_gpu_source_find(how) == &exe_gpu_nvml || (how && strcmp(how, EXE_GPU_ANY) == 0))
 		open_kernel_log(a);
 }
 

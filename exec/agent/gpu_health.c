@@ -69,7 +69,8 @@ static bool is_measured(const Mu__GpuMeter *m)
 void gpu_health_warn_unmeasured(struct agent *a)
 {
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (!t->order->spec->gpu_idle_sec || t->phase != EXE_RUNNING || !t->steps_live || t->order->suspended)
+		if (!t->order->spec->gpu_idle_sec || t->phase != EXE_RUNNING || !t->steps_live ||
+		    t->order->suspended)
 			continue;
 		if (t->order->n_het && !t->order->here->n_gres) /* Another component may have GPUs. */
 			continue;
@@ -79,7 +80,8 @@ void gpu_health_warn_unmeasured(struct agent *a)
 			continue;
 		t->gpu_check_boot_usec = INT64_MAX;
 		if (!is_measured(t->record->gpu_meter))
-			tell_job(t, "--gpu-idle has no effect: it needs whole GPUs, found by AutoDetect=nvml or rsmi");
+			tell_job(t, "--gpu-idle has no effect: it needs whole GPUs, found by AutoDetect=nvml "
+				    "or rsmi");
 	}
 }
 

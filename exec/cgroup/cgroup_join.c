@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "exec/cgroup/affinity.h"
+
 bool exe_cgroup_exists(const struct exe_cgroup_host *host, const char *path)
 {
 	struct exe_cgroup_host present;
@@ -27,5 +29,7 @@ int exe_cgroup_join(const struct exe_cgroup_host *host, const char *path, struct
 		if (door.fd[c] >= 0 && write(door.fd[c], "0", 1) < 0)
 			error = errno;
 	exe_cgroup_close(&door);
+	if (!error)
+		exe_affinity_reset();
 	return error ? mu_fail(err, MU_EIO, "cannot join cgroup %s: %s", path, strerror(error)) : 0;
 }

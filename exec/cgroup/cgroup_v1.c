@@ -210,12 +210,19 @@ int exe__v1_limit(const struct exe_cgroup_host *host, const char *path,
 		code = limit_memory(host, path, limits, err);
 	if (code == 0 && limits->cpus)
 		code = set(host, EXE_CPUSET, path, "cpuset.cpus", limits->cpus, err);
+	if (code == 0 && limits->mems)
+		code = set(host, EXE_CPUSET, path, "cpuset.mems", limits->mems, err);
 	if (code == 0 && limits->pids_max) {
 		snprintf(text, sizeof text, "%u", limits->pids_max);
 		code = set(host, EXE_PIDS, path, "pids.max", text, err);
 	}
 	if (code == 0 && limits->denied_count)
 		code = deny_devices(host, path, limits, err);
+	for (uint32_t minor = 0; code == 0 && minor < limits->channels.count; minor++) { /* v1 has no ranges. */
+		snprintf(text, sizeof text, "c %u:%u rwm", limits->channels.major, minor);
+		if (minor != limits->channels.own)
+			code = set(host, EXE_DEVICES, path, "devices.deny", text, err);
+	}
 	return code;
 }
 

@@ -15,7 +15,7 @@ enum {
 	FREEZE_POLLS = 100,
 	FREEZE_PAUSE_NSEC = 200000,
 	RULE_INSNS = 5, /* kind, major, minor, verdict, exit */
-	PROGRAM_MAX = 8 + RULE_INSNS * EXE_DEVICES_MAX
+	PROGRAM_MAX = 8 + RULE_INSNS * (EXE_DEVICES_MAX + 1)
 };
 
 /* The cgroup of a slice or scope, which only systemd may create or give controllers to. */
@@ -65,12 +65,12 @@ static int set(const struct exe_cgroup_host *host, enum exe_controller c, const 
 
 /* R2 kind (1 block, 2 character), R3 major, R4 minor. A rule returns 0 (deny) if all three match; the end of
  * the program returns 1. */
-static size_t program_rule(struct bpf_insn *p, const struct exe_device *d)
+static size_t program_rule(struct bpf_insn *p, const struct exe_device *d, bool other_minors)
 {
 	size_t n = 0;
 	p[n++] = INSN(BPF_JMP | BPF_JNE | BPF_K, 2, 0, 4, d->kind == 'b' ? 1 : 2);
 	p[n++] = INSN(BPF_JMP | BPF_JNE | BPF_K, 3, 0, 3, (int32_t)d->major);
-	p[n++] = INSN(BPF_JMP | BPF_JNE | BPF_K, 4, 0, 2, (int32_t)d->minor);
+	p[n++] = INSN(BPF_JMP | (other_minors ? BPF_JEQ : BPF_JNE) | BPF_K, 4, 0, 2, (int32_t)d->minor);
 	p[n++] = INSN(BPF_ALU64 | BPF_MOV | BPF_K, 0, 0, 0, 0);
 	p[n++] = INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
 	return n;
@@ -84,7 +84,9 @@ static size_t program_make(struct bpf_insn *p, const struct exe_cgroup_limits *l
 	p[n++] = INSN(BPF_LDX | BPF_MEM | BPF_W, 3, 1, 4, 0);
 	p[n++] = INSN(BPF_LDX | BPF_MEM | BPF_W, 4, 1, 8, 0);
 	for (size_t i = 0; i < limits->denied_count; i++)
-		n += program_rule(p + n, &limits->denied[i]);
+		n += program_rule(p + n, &limits->denied[i], false);
+	if (limits->channels.major)
+		n += program_rule(p + n, &(struct exe_device){'c', limits->channels.major, limits->channels.own}, true);
 	p[n++] = INSN(BPF_ALU64 | BPF_MOV | BPF_K, 0, 0, 0, 1);
 	p[n++] = INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0);
 	return n;
@@ -147,11 +149,13 @@ int exe__v2_limit(const struct exe_cgroup_host *host, const char *path,
 		code = limit_memory(host, path, limits, err);
 	if (code == 0 && limits->cpus)
 		code = set(host, EXE_CPUSET, path, "cpuset.cpus", limits->cpus, err);
+	if (code == 0 && limits->mems)
+		code = set(host, EXE_CPUSET, path, "cpuset.mems", limits->mems, err);
 	if (code == 0 && limits->pids_max) {
 		snprintf(text, sizeof text, "%u", limits->pids_max);
 		code = set(host, EXE_PIDS, path, "pids.max", text, err);
 	}
-	if (code == 0 && limits->denied_count)
+	if (code == 0 && (limits->denied_count || limits->channels.major))
 		code = fence_devices(host, path, limits, err);
 	return code;
 }

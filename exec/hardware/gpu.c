@@ -13,13 +13,37 @@
 #include "log/net/stream.h"
 #include "proto/schema/pb.h"
 
+static const struct exe_gpu_source *const all[] = {&exe_gpu_nvml, &exe_gpu_proc, &exe_gpu_kfd};
+
 const struct exe_gpu_source *exe_gpu_source_find(const char *word)
 {
-	static const struct exe_gpu_source *const all[] = {&exe_gpu_nvml, &exe_gpu_proc, &exe_gpu_kfd};
 	for (size_t i = 0; word && i < sizeof all / sizeof *all; i++)
 		if (strcasecmp(all[i]->word, word) == 0)
 			return all[i];
 	return NULL;
+}
+
+const struct exe_gpu_source *exe_gpu_detect(const char *root, struct mu_arena *arena, Mu__GpuReport *report,
+					    struct mu_err *err)
+{
+	struct mu_err first = {0};
+	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+		/* If NVML is installed but fails, the driver's files would list cards that cannot be used. */
+		if (all[i] == &exe_gpu_proc && first.code != MU_ENOENT)
+			continue;
+		if (all[i]->open(root, arena, report, i ? err : &first) == 0 && (report->n_card || report->trouble))
+			return all[i];
+		mu__gpu_report__init(report);
+	}
+	mu_fail(err, MU_ENOENT, "no NVIDIA or AMD GPU found%s%s", first.code ? "; " : "", first.text);
+	return NULL;
+}
+
+static const struct exe_gpu_source *source_of(const Mu__GpuCard *card)
+{
+	if (card->by_nvml)
+		return &exe_gpu_nvml;
+	return card->has_kfd_id ? &exe_gpu_kfd : &exe_gpu_proc;
 }
 
 /* ---- the watcher ---- */
@@ -57,7 +81,11 @@ static int scan(const struct exe_gpu_source *source, int fd)
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	Mu__GpuReport found = MU__GPU_REPORT__INIT;
 	struct mu_err err = {0};
-	if (source->open(exe_gpu_root(), &arena, &found, &err)) {
+	if (!source)
+		source = exe_gpu_detect(exe_gpu_root(), &arena, &found, &err);
+	else if (source->open(exe_gpu_root(), &arena, &found, &err))
+		source = NULL;
+	if (!source) {
 		found.n_card = 0;
 		found.trouble = err.text;
 	} else {
@@ -105,8 +133,10 @@ int exe_gpu_watch(const char *word, int fd)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const struct exe_gpu_source *source = exe_gpu_source_find(word);
-	const Mu__GpuReport *cards = source ? read_request(fd, &arena) : NULL;
+	const Mu__GpuReport *cards = source || strcmp(word, EXE_GPU_ANY) == 0 ? read_request(fd, &arena) : NULL;
 	if (!cards || cards->n_card > EXE_GPUS_MAX)
 		return 1;
+	if (!source && cards->n_card)
+		source = source_of(cards->card[0]);
 	return cards->n_card ? monitor(source, cards, fd) : scan(source, fd);
 }

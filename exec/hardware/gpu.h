@@ -24,6 +24,7 @@
 #include "proto/config/conf_gres.h"
 
 #define EXE_GPU_LOST "device no longer present"
+#define EXE_GPU_ANY "full" /* as a value of AutoDetect */
 
 enum {
 	EXE_GPU_REPORT = 74, /* a kind beside those of exec/common/shepherd.h */
@@ -55,6 +56,9 @@ extern const struct exe_gpu_source exe_gpu_nvml, exe_gpu_proc, exe_gpu_kfd;
 
 /* The source that AutoDetect=WORD means, or NULL. */
 const struct exe_gpu_source *exe_gpu_source_find(const char *word);
+/* Opens each source in turn, and returns the first that knows of cards. NULL: none does, and ERR says so. */
+const struct exe_gpu_source *exe_gpu_detect(const char *root, struct mu_arena *arena, Mu__GpuReport *report,
+					    struct mu_err *err);
 /* Adds an empty observation about CARD to REPORT, from ARENA. If REPORT is full, the result is not in it. */
 Mu__GpuFault *exe_gpu_fault(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card);
 /* Adds a use of CARD to REPORT, if there is room. */

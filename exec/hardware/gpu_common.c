@@ -55,7 +55,8 @@ void exe_gpu_use(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card, u
 Mu__GpuProcess *exe_gpu_total(Mu__GpuReport *report, struct mu_arena *arena, uint32_t card)
 {
 	if (!report->total)
-		report->total = (Mu__GpuProcess **)mu_arena_alloc(arena, EXE_GPUS_MAX * sizeof(Mu__GpuProcess *));
+		report->total =
+		    (Mu__GpuProcess **)mu_arena_alloc(arena, EXE_GPUS_MAX * sizeof(Mu__GpuProcess *));
 	Mu__GpuProcess *total = report->total[report->n_total++] = mu_arena_alloc(arena, sizeof *total);
 	mu__gpu_process__init(total);
 	total->has_card = 1;

@@ -119,7 +119,8 @@ Mu__NodeGpuUsage *gpu_meter_read(const Mu__GpuMeter *m, uint32_t sec, struct mu_
 	u->gpu = (Mu__GpuUsage **)mu_arena_alloc(arena, u->n_gpu * sizeof(Mu__GpuUsage *));
 	for (size_t i = 0; i < u->n_gpu; i++) {
 		Mu__GpuUsage *g = u->gpu[i] = mu_arena_dup(arena, m->usage->gpu[i], sizeof *g);
-		const uint64_t *sum = m->percent_sec + i * points_of(m), *measured = m->measured_sec + i * points_of(m);
+		const uint64_t *sum = m->percent_sec + i * points_of(m),
+			       *measured = m->measured_sec + i * points_of(m);
 
 		if (sec > u->elapsed_sec + GAP_MAX_SEC)
 			g->has_percent = g->has_mem_mib = false;
@@ -128,7 +129,8 @@ Mu__NodeGpuUsage *gpu_meter_read(const Mu__GpuMeter *m, uint32_t sec, struct mu_
 		g->has_series = true;
 		g->series = (ProtobufCBinaryData){used, mu_arena_alloc(arena, used)};
 		for (size_t k = 0; k < used; k++)
-			g->series.data[k] = measured[k] ? (uint8_t)((sum[k] + measured[k] - 1) / measured[k]) : MU_GPU_NOT_MEASURED;
+			g->series.data[k] = measured[k] ? (uint8_t)((sum[k] + measured[k] - 1) / measured[k])
+							: MU_GPU_NOT_MEASURED;
 	}
 	return u;
 }
@@ -142,7 +144,8 @@ bool gpu_meter_is_due(const Mu__GpuMeter *m, const struct gpu_budget *b, int64_t
 	return news_sec >= REPORT_EVERY_SEC || news_sec >= m->reported_sec + FIRST_REPORT_SEC;
 }
 
-Mu__NodeGpuUsage *gpu_meter_report(Mu__GpuMeter *m, struct gpu_budget *b, int64_t now_sec, struct mu_arena *arena)
+Mu__NodeGpuUsage *gpu_meter_report(Mu__GpuMeter *m, struct gpu_budget *b, int64_t now_sec,
+				   struct mu_arena *arena)
 {
 	Mu__NodeGpuUsage *u = gpu_meter_read(m, m->usage->elapsed_sec, arena);
 	int64_t bytes = (int64_t)mu__node_gpu_usage__get_packed_size(u) + ENTRY_BYTES;

@@ -30,6 +30,7 @@ struct gpu_budget {
 /* Whether M has enough news for a periodic report, and B allows one. */
 bool gpu_meter_is_due(const Mu__GpuMeter *m, const struct gpu_budget *b, int64_t now_sec);
 /* Reads M for a report, which is charged to B. */
-Mu__NodeGpuUsage *gpu_meter_report(Mu__GpuMeter *m, struct gpu_budget *b, int64_t now_sec, struct mu_arena *arena);
+Mu__NodeGpuUsage *gpu_meter_report(Mu__GpuMeter *m, struct gpu_budget *b, int64_t now_sec,
+				   struct mu_arena *arena);
 
 #endif

@@ -66,8 +66,16 @@ static void find_others(struct view *v, const struct exe_inventory *inv)
 	}
 }
 
+static bool is_amd(const struct exe_unit *u)
+{
+	return u->card && u->card->has_kfd_id;
+}
+
+/* HIP applies the CUDA and OpenCL variables to what ROCR_VISIBLE_DEVICES has left, so they must not repeat it. */
 static bool is_for(const struct exe_unit *u, uint32_t env)
 {
+	if (u && is_amd(u) && (u->env & MU_GPU_ENV_AMD) && (env & (MU_GPU_ENV_NVIDIA | MU_GPU_ENV_OPENCL)))
+		return false;
 	return !u || (u->env & env);
 }
 

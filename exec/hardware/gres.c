@@ -14,6 +14,7 @@
 
 /* The state of one exe_gres_take. */
 struct join {
+	bool any_vendor; /* AutoDetect=full */
 	struct exe_inventory *inv;
 	struct mu_arena *arena;
 	const Mu__GpuReport *found;
@@ -149,6 +150,8 @@ static void set_card(const struct join *j, struct exe_unit *u, const Mu__GpuCard
 	u->card = c;
 	if (!j->detect)
 		return;
+	if (j->any_vendor && !c->has_kfd_id)
+		u->env &= ~(uint32_t)MU_GPU_ENV_AMD;
 	Mu__GresUnit *row = row_of(j, u);
 	row->uuid = c->uuid;
 	row->pci = c->pci;
@@ -364,6 +367,7 @@ int exe_gres_take(struct exe_inventory *inv, const Mu__NodeConf *conf, const Mu_
 	struct mu_arena arena = {0};
 	struct join j = {
 	    .inv = inv, .arena = &arena, .found = found, .detect = found && conf->gpu_detect, .err = err};
+	j.any_vendor = conf->gpu_detect && strcmp(conf->gpu_detect, EXE_GPU_ANY) == 0;
 	if (previous && previous->layout && strcmp(previous->layout, layout_of(conf, &arena)) == 0)
 		j.previous = previous;
 	inv->unit_count = inv->gres_count = 0;

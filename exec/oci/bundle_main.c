@@ -27,10 +27,9 @@ static void *allocate_or_abort(size_t size)
 	return memory;
 }
 
-static json_t *load_config(const char *bundle, struct mu_arena *arena, struct mu_err *err)
+static json_t *load_json(const char *path, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	const char *path = mu_arena_printf(arena, "%s/config.json", bundle);
 	if (exe_spool_read(AT_FDCWD, path, &text, err))
 		return NULL;
 	json_t *config = oci_document_parse(text.data, text.len, err);
@@ -47,10 +46,16 @@ static int write_config(const Mu__BundleRequest *r, struct mu_err *err)
 		return mu_fail(
 		    err, MU_EPROTO,
 		    "invalid request: muster-bundle and muster-shepherd must be of the same version");
-	json_auto_t *config =
-	    r->image ? oci_config_for_image(r, &arena) : load_config(r->bundle, &arena, err);
+	json_auto_t *config = r->image ? oci_config_for_image(r, &arena)
+				       : load_json(mu_arena_printf(&arena, "%s/config.json", r->bundle), err);
 	if (!config)
 		return MU_EINVAL;
+	if (r->image && r->image_hooks && *r->image_hooks) {
+		json_t *hooks = load_json(r->image_hooks, err);
+		if (!hooks)
+			return mu_wrap(err, "ImageHooks in oci.conf");
+		json_object_set_new(config, "hooks", hooks);
+	}
 	const char *root = oci_config_fill(config, r, &arena);
 	if (!root)
 		return mu_fail(err, MU_EINVAL, "%s/config.json must set root.path", r->bundle);

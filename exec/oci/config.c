@@ -1,6 +1,7 @@
 /* See config.h. jansson's getters accept NULL and values of the wrong type, so missing members need no checks. */
 #include "exec/oci/config.h"
 
+#include <glob.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -204,6 +205,30 @@ static void add_mount(json_t *mounts, const char *spec, const char *dir, struct 
 	json_array_append_new(mounts, bind_mount(from, to && *to ? to : from, options, arena));
 }
 
+/* LIST is ImageMounts. Nodes differ, so a pattern may match nothing. */
+static void add_site_mounts(json_t *mounts, const char *list, struct mu_arena *arena)
+{
+	for (char *rest = mu_arena_strdup(arena, list); rest;) {
+		char *flags = strsep(&rest, ", ");
+		const char *pattern = strsep(&flags, ":");
+		const char *to = flags ? strsep(&flags, ":") : "";
+		bool into = *to && to[strlen(to) - 1] == '/';
+		glob_t found;
+		if (!*pattern || glob(mu_arena_printf(arena, "%s%s", *pattern == '/' ? "" : "/", pattern), 0,
+				      NULL, &found))
+			continue;
+		for (size_t i = 0; i < found.gl_pathc; i++) {
+			const char *from = found.gl_pathv[i];
+			const char *target = mu_arena_printf(arena, "%s%s", *to ? to : from,
+							     into ? strrchr(from, '/') + 1 : "");
+			const char *options = mu_arena_printf(arena, "rbind,%s", flags ? flags : "");
+			if (access(from, F_OK) == 0)
+				json_array_append_new(mounts, bind_mount(from, target, options, arena));
+		}
+		globfree(&found);
+	}
+}
+
 static json_t *image_mounts(const Mu__BundleRequest *r, struct mu_arena *arena)
 {
 	static const char *const always[] = {"/proc", "/sys", "/dev/shm"};
@@ -218,6 +243,7 @@ static json_t *image_mounts(const Mu__BundleRequest *r, struct mu_arena *arena)
 		if (access(if_present[i], F_OK) == 0 &&
 		    access(mu_arena_printf(arena, "%s%s", r->image_root, if_present[i]), F_OK) == 0)
 			add_mount(mounts, if_present[i], "", arena);
+	add_site_mounts(mounts, r->image_mounts, arena);
 	for (size_t i = 0; i < r->image->n_mount; i++)
 		add_mount(mounts, r->image->mount[i], r->work_dir, arena);
 	return mounts;

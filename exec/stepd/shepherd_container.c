@@ -254,6 +254,8 @@ static int write_config(struct box *b, struct shep_plan *p, char **env, const ch
 	r.device = b->o->device;
 	r.n_device = b->o->n_device;
 	r.disable_hooks = b->o->disable_hooks;
+	r.image_mounts = b->o->image_mounts;
+	r.image_hooks = b->o->image_hooks;
 	mu_pb_pack(&r.base, &packed);
 	code = shep_bundle_run("config", &packed, &root, err);
 	if (code == 0)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "exec/common/oom_score.h"
+#include "exec/cgroup/affinity.h"
 #include "exec/common/pattern.h"
 #include "exec/common/shepherd.h"
 #include "exec/stepd/shepherd_blame.h"
@@ -428,6 +429,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	}
 	if (o->has_nice)
 		setpriority(PRIO_PROCESS, 0, o->nice);
+	exe_affinity_reset();
 	child_bind(s, index);
 	child_bind_memory(s, index);
 	if (o->gpu_verbose && index < o->n_task_gpus)

@@ -176,12 +176,8 @@ static int check_files(struct conf *c, const struct record *r)
 
 static int take_detect(struct conf *c, const char *value, struct record *r)
 {
-	static const char *const works[] = {"nvml", "nvidia", "rsmi"};
+	static const char *const works[] = {"nvml", "nvidia", "rsmi", "full"};
 	static const char *const idle[] = {"nrt", "oneapi"};
-	if (!strcasecmp(value, "full")) {
-		conf__differs(c, "AutoDetect=full", "read as nvml; write AutoDetect=rsmi for nodes with AMD GPUs");
-		value = "nvml";
-	}
 	for (size_t i = 0; i < sizeof(works) / sizeof(works[0]); i++)
 		if (!strcasecmp(value, works[i])) {
 			r->detect = works[i];
@@ -196,7 +192,7 @@ static int take_detect(struct conf *c, const char *value, struct record *r)
 	r->detect = "";
 	return strcasecmp(value, "off")
 		   ? conf__fail(c, MU_EINVAL,
-				"AutoDetect is \"%.80s\", but must be nvml, nvidia, rsmi or off", value)
+				"AutoDetect is \"%.80s\", but must be nvml, nvidia, rsmi, full or off", value)
 		   : 0;
 }
 
@@ -554,6 +550,8 @@ static void set_env(Mu__NodeConf *node, const struct records *list)
 		env = r->detect && node->gpu_detect && r->env >= 0 ? r->env : env;
 		uuid |= r->uuid ? MU_GPU_ENV_UUID : 0;
 	}
+	if (env < 0 && node->gpu_detect && !strcmp(node->gpu_detect, "full"))
+		env = MU_GPU_ENV_NVIDIA | MU_GPU_ENV_AMD; /* The agent keeps the one that fits the card. */
 	if (env < 0 && node->gpu_detect)
 		env = !strcmp(node->gpu_detect, "rsmi") ? MU_GPU_ENV_AMD : MU_GPU_ENV_NVIDIA;
 	for (size_t i = 0; i < node->n_gres && (node->gpu_detect || uuid); i++) {

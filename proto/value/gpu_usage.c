@@ -33,7 +33,8 @@ static struct split split_until(const Mu__NodeGpuUsage *node, const Mu__GpuUsage
 	struct split sum = {0};
 
 	for (size_t i = 0; i < gpu->series.len && sec > 0; i++) {
-		int64_t length = i + 1 == gpu->series.len || sec < node->interval_sec ? sec : node->interval_sec;
+		int64_t length =
+		    i + 1 == gpu->series.len || sec < node->interval_sec ? sec : node->interval_sec;
 
 		if (gpu->series.data[i] == 0)
 			sum.zero_sec += (uint64_t)length;

@@ -1,5 +1,6 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
 #include "proto/layout/job_env.h"
+#include "proto/config/imex.h"
 #include "proto/layout/layout.h"
 #include "proto/value/power.h"
 #include "sched/fault/resume.h"
@@ -257,6 +258,8 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	run_part(j, o);
 	sch__resume_order(st, j, o);
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
+	o->has_imex_channel = mu_imex_channel_count(sch__conf(st)) != 0;
+	o->imex_channel = j->run->imex_channel;
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
 	if (o->preempted && sch__lives(j)) { /* It may end by itself during its grace time. */
 		o->has_requeued = true;

@@ -1,6 +1,7 @@
 /* sched/job/evolve_attempt.c: the life of an attempt: its start, its steps, what becomes of the job. */
 #include "sched/job/errand.h"
 #include "sched/fault/resume.h"
+#include "sched/job/imex.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
 
@@ -494,6 +495,7 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 	struct sch_run *run = fresh_run(st, j);
 	run->alloc = alloc;
 	run->alloc_count = run->open = count;
+	sch__imex_assign(st, j);
 	j->attempt = sch__next_attempt(j);
 	j->exclusive = exclusive;
 	j->cpus_total = 0;

@@ -16,11 +16,14 @@ int sch__gpu_idle_check(const struct sch_state *st, const Mu__JobSpec *spec, str
 	if (!spec->gpu_idle_sec)
 		return 0;
 	if (!sch__since(st, SCH_LEVEL_GPU_USAGE))
-		return mu_fail(err, MU_EINVAL, "--gpu-idle needs feature version %d; finish the cluster's upgrade", SCH_LEVEL_GPU_USAGE);
+		return mu_fail(err, MU_EINVAL,
+			       "--gpu-idle needs feature version %d; finish the cluster's upgrade",
+			       SCH_LEVEL_GPU_USAGE);
 	if (spec->gpu_idle_signal > SIGNAL_MAX)
 		return mu_fail(err, MU_EINVAL, "--gpu-idle: there is no signal %u", spec->gpu_idle_signal);
 	if (!spec->gpu_idle_signal && (!spec->batch || (spec->has_requeue && !spec->requeue)))
-		return mu_fail(err, MU_EINVAL, "--gpu-idle cannot requeue this job; name a signal, as in --gpu-idle=10,TERM");
+		return mu_fail(err, MU_EINVAL,
+			       "--gpu-idle cannot requeue this job; name a signal, as in --gpu-idle=10,TERM");
 	return 0;
 }
 
@@ -84,13 +87,16 @@ static void act_on_hang(struct sch_ev *ev, struct sch_job *j)
 	sch__job_ending(ev, j, j->requeue_after ? JOB_REQUEUED : JOB_FAILED);
 }
 
-void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n, const Mu__NodeGpuUsage *usage)
+void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
+			     const Mu__NodeGpuUsage *usage)
 {
-	if (!usage || !sch__since(ev->st, SCH_LEVEL_GPU_USAGE) || !(sch__lives(j) || j->state == JOB_COMPLETING))
+	if (!usage || !sch__since(ev->st, SCH_LEVEL_GPU_USAGE) ||
+	    !(sch__lives(j) || j->state == JOB_COMPLETING))
 		return;
 	const Mu__NodeGpuUsage *old = sch__gpu_record(j->run, n->row->name);
 
-	if ((old && old->elapsed_sec > usage->elapsed_sec) || mu__node_gpu_usage__get_packed_size(usage) > REPORT_MAX_BYTES)
+	if ((old && old->elapsed_sec > usage->elapsed_sec) ||
+	    mu__node_gpu_usage__get_packed_size(usage) > REPORT_MAX_BYTES)
 		return;
 	bool became_idle = usage->idle_too_long && !(old && old->idle_too_long);
 	Mu__NodeGpuUsage named = *usage;

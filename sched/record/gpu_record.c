@@ -24,7 +24,8 @@ void sch__gpu_record_put(struct sch_state *st, struct sch_run *run, const Mu__No
 	if (mu_gpu_usage_find(run->gpu_usage, count, usage->node, &at)) {
 		mu__node_gpu_usage__free_unpacked(run->gpu_usage[at], NULL);
 	} else {
-		run->gpu_usage = (Mu__NodeGpuUsage **)sch__grow(st, (void *)run->gpu_usage, count * SLOT_BYTES, (count + 1) * SLOT_BYTES);
+		run->gpu_usage = (Mu__NodeGpuUsage **)sch__grow(st, (void *)run->gpu_usage,
+								count * SLOT_BYTES, (count + 1) * SLOT_BYTES);
 		for (size_t i = run->gpu_usage_count++; i > at; i--)
 			run->gpu_usage[i] = run->gpu_usage[i - 1];
 	}

@@ -12,7 +12,8 @@ struct totals {
 	size_t jobs, reports, bytes;
 };
 
-static void run_jobs(size_t gpus, uint32_t start_sec, uint32_t job_sec, struct gpu_budget *budget, struct totals *sum)
+static void run_jobs(size_t gpus, uint32_t start_sec, uint32_t job_sec, struct gpu_budget *budget,
+		     struct totals *sum)
 {
 	static const uint32_t index[GPUS] = {0, 1, 2, 3, 4, 5, 6, 7};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -30,11 +31,13 @@ static void run_jobs(size_t gpus, uint32_t start_sec, uint32_t job_sec, struct g
 			if (!gpu_meter_is_due(meter[i], budget, start_sec + sec))
 				continue;
 			sum->reports++;
-			sum->bytes += FIELD_BYTES + mu__node_gpu_usage__get_packed_size(gpu_meter_report(meter[i], budget, start_sec + sec, &arena));
+			sum->bytes += FIELD_BYTES + mu__node_gpu_usage__get_packed_size(gpu_meter_report(
+							meter[i], budget, start_sec + sec, &arena));
 		}
 	}
 	for (size_t i = 0; i < jobs; i++)
-		sum->bytes += FIELD_BYTES + mu__node_gpu_usage__get_packed_size(gpu_meter_read(meter[i], job_sec, &arena));
+		sum->bytes += FIELD_BYTES +
+			      mu__node_gpu_usage__get_packed_size(gpu_meter_read(meter[i], job_sec, &arena));
 	sum->jobs += jobs;
 }
 

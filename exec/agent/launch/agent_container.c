@@ -16,6 +16,7 @@
 #include "exec/agent/launch/agent_container.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/common/shepherd.h"
+#include "exec/hardware/nvidia_files.h"
 #include "log/os/diag.h"
 #include "log/os/offload.h"
 #include "proto/value/states.h"
@@ -34,7 +35,9 @@ static const struct {
 	       {"EnvExclude", REGEX, offsetof(Mu__ContainerOrder, env_exclude)},
 	       {"IgnoreFileConfigJson", YES, offsetof(Mu__ContainerOrder, ignore_config)},
 	       {"ImageDir", TEXT, offsetof(Mu__ContainerOrder, image_dir)},
+	       {"ImageHooks", TEXT, offsetof(Mu__ContainerOrder, image_hooks)},
 	       {"ImageImport", TEXT, offsetof(Mu__ContainerOrder, import)},
+	       {"ImageMounts", TEXT, offsetof(Mu__ContainerOrder, image_mounts)},
 	       {"MountSpoolDir", PATTERN, offsetof(Mu__ContainerOrder, spool_at)},
 	       {"RunTimeCreate", PATTERN, offsetof(Mu__ContainerOrder, create)},
 	       {"RunTimeDelete", PATTERN, offsetof(Mu__ContainerOrder, delete_)},
@@ -192,7 +195,12 @@ int agent_container_order(const struct agent *a, const struct agent_attempt *t, 
 	c->spool = mu_arena_strdup(arena, t->dir);
 	if (c->image_dir)
 		c->image_dir = mu_arena_printf(arena, "%s/%s.%s.%s", c->image_dir, a->cluster, a->node, t->name);
+	struct mu_err uvm = {0};
+	if (o->n_gres && exe_uvm_make(&uvm))
+		diag_error("%s", uvm.text);
 	c->n_device = exe_inventory_paths(&a->inventory, o->gres, o->n_gres, arena, &c->device);
+	if (t->order->has_imex_channel)
+		c->n_device = exe_imex_filter(c->device, c->n_device, t->order->imex_channel, arena);
 	o->container = c;
 	return 0;
 }

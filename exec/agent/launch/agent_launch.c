@@ -21,11 +21,14 @@
 #include "exec/agent/runtime/run_failure.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
+#include "exec/hardware/gpu_numa.h"
+#include "exec/hardware/nvidia_files.h"
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
+#include "proto/config/imex.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
@@ -108,6 +111,19 @@ void agent_group_adopt(struct agent *a, const struct agent_attempt *t)
 		diag_error("job %u: %s", t->order->job, err.text);
 }
 
+static int set_up_imex(const struct agent *a, const Mu__AttemptOrder *order, struct exe_cgroup_limits *limits, struct mu_err *err)
+{
+	uint32_t major = order->has_imex_channel ? exe_imex_major() : 0;
+	if (!major)
+		return 0;
+	if (a->fence_devices) {
+		limits->channels.major = major;
+		limits->channels.count = mu_imex_channel_count(a->live);
+		limits->channels.own = order->imex_channel ? order->imex_channel : INT32_MAX;
+	}
+	return order->imex_channel ? exe_imex_make(order->imex_channel, err) : 0;
+}
+
 int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -119,6 +135,10 @@ int agent_group_make(struct agent *a, struct agent_attempt *t, struct mu_err *er
 				&limits, err);
 	t->group_made = true;
 	limits.pids_max = a->pids_max;
+	if (a->fence_devices && a->host.mount[EXE_CPUSET][0])
+		limits.mems = exe_gpu_numa_mems(&a->inventory, here->gres, here->n_gres, &arena);
+	if (code == 0)
+		code = set_up_imex(a, t->order, &limits, err);
 	return code ? code : exe_cgroup_make(&a->host, t->cgroup, &limits, err);
 }
 

@@ -106,14 +106,16 @@ void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *ar
 		if (m->unconfirmed) {
 			add_report(t, run_gpus_usage(t, arena), report, arena);
 			t->gpu_usage_sent = true;
-		} else if (gpu_meter_is_due(m, &budget, now_sec) && m->usage->elapsed_sec - m->reported_sec > stalest_sec) {
+		} else if (gpu_meter_is_due(m, &budget, now_sec) &&
+			   m->usage->elapsed_sec - m->reported_sec > stalest_sec) {
 			stalest = t;
 			stalest_sec = m->usage->elapsed_sec - m->reported_sec;
 		}
 	}
 	if (!stalest || !has_room(report))
 		return;
-	add_report(stalest, gpu_meter_report(stalest->record->gpu_meter, &budget, now_sec, arena), report, arena);
+	add_report(stalest, gpu_meter_report(stalest->record->gpu_meter, &budget, now_sec, arena), report,
+		   arena);
 	agent_attempt_save(stalest, false); /* A restarted agent must not report less than this. */
 }
 

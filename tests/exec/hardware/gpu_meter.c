@@ -31,7 +31,8 @@ Test(gpu_meter, a_month_of_work_silence_and_idleness)
 	cr_assert_eq(mu_gpu_idle_until(node, gpu, INT64_C(2) * third), 0);
 	cr_assert_eq(mu_gpu_idle_until(node, gpu, INT64_C(3) * third), third);
 	cr_assert(gpu->has_percent);
-	cr_assert_not(gpu_meter_read(m, 4 * third, &arena)->gpu[0]->has_percent, "an old sample is not current");
+	cr_assert_not(gpu_meter_read(m, 4 * third, &arena)->gpu[0]->has_percent,
+		      "an old sample is not current");
 }
 
 Test(gpu_meter, short_pauses_of_a_wide_job)

@@ -193,6 +193,16 @@ static void amd_partitions(void)
 	take(&inv, "gpu:3", "AutoDetect=rsmi Flags=env_uuid\n", &r, &arena);
 	NAMED(&inv, 0, true, true, "GPU-0000000000001001");
 	NAMED(&inv, 1, false, true, "1"); /* ROCm would take its UUID for both partitions */
+	take(&inv, "gpu:2", "Name=gpu File=/dev/dri/renderD[137-138]\n", &r, &arena);
+	NAMED(&inv, 1, false, true, "2");
+	NAMED(&inv, 1, false, false, text_of(NULL)); /* HIP would apply it to the one GPU that is left */
+	take(&inv, "gpu:3", "AutoDetect=full\n", &r, &arena);
+	NAMED(&inv, 2, false, true, "2");
+	NAMED(&inv, 2, false, false, text_of(NULL));
+	CHECK(news.n_total == 3 && news.total[0]->has_util_percent && !news.total[2]->has_util_percent,
+	      "only a whole card has a utilization");
+	mu__gpu_report__init(&news);
+	CHECK(exe_gpu_detect(root, &arena, &news, &err) == &exe_gpu_kfd && news.n_card == 3, "%s", err.text);
 	exe_inventory_free(&inv);
 	mu_arena_free(&arena);
 }

@@ -1,0 +1,154 @@
+"""What real GPU nodes need: the NVLink fabric, IMEX channels, GPU memory as NUMA nodes, CUDA images, and muster doctor --gpu-test."""
+import json
+import os
+import pathlib
+import re
+import resource
+
+from harness import USER, check, equal, local, test, wait_until
+from test_containers import bundle, oci, runtime
+from test_gpus import cards, cluster, drained, rescan
+
+
+def put(c, node, path, text):
+    """Writes one of the driver's files."""
+    file = pathlib.Path(local.gpu_root(c.c, node), path)
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(text)
+
+
+def restart(c):
+    c.stop("n1")
+    c.start("n1")
+
+
+def edit(c, name, old, new):
+    file = pathlib.Path(c.dir, name)
+    file.write_text(file.read_text().replace(old, new))
+    c.run("scontrol", "reconfigure").ok()
+    restart(c)
+    c.wait_idle()
+
+
+def driver_env(c):
+    env = local.describe(c.c, "n1")["env"]
+    return {name: env[name] for name in ("FAKE_NVML", "MUSTER_GPU_ROOT", "LD_LIBRARY_PATH")}
+
+
+def failed_checks(c, fault=""):
+    cards(c, "n1", lambda text: re.sub(r"use .*\n", "", text))
+    done = c.run("muster", "doctor", "--gpu-test", "n1", "--json", env={**driver_env(c), "FAKE_CUDA": fault})
+    found = json.loads(done.out)["checks"]
+    failed = {row["check"]: row["message"] for row in found if row["status"] == "fault"}
+    equal(done.code, int(bool(failed)), "the exit code")
+    check(failed or [row["status"] for row in found] == ["ok"] * 4, "not all four checks passed: %s", found)
+    return failed
+
+
+@test()
+def test_gpu_doctor(t):
+    """A healthy node passes, under AutoDetect=full. Each of five faults fails the check that it belongs to, and no other."""
+    c = cluster(t, nvml=2, nodes=1)
+
+    def expect(name, words, fault=""):
+        failed = failed_checks(c, fault)
+        check(list(failed) == [name] and words in failed[name], "expected %s to fail: %s", name, failed)
+    c.run("muster", "doctor", "--gpu-test").refused("usage")
+    edit(c, "gres.conf", "=nvml", "=full")
+    equal(failed_checks(c), {}, "a healthy node")
+    expect("detection", "error 802", "init")
+    expect("numbering", "the first at", "order")
+    expect("accounting", "were not recorded", "unseen")
+    edit(c, "cgroup.conf", "ConstrainDevices=yes", "ConstrainDevices=no")
+    expect("isolation", "can open /dev/nvidia")
+    cards(c, "n1", lambda text: text + "lost card=1\n")
+    rescan(c)
+    drained(c, "n1", "no longer present")
+    expect("detection", "no longer present")
+
+
+@test()
+def test_gpu_fabric(t):
+    """A node waits for its NVLink fabric at boot, and is drained when that fails later."""
+    c = cluster(t, nvml=2, nodes=1)
+    c.stop("n1")
+    cards(c, "n1", lambda text: text + "fabric card=1 state=2 status=0\n")
+    c.start("n1")
+    drained(c, "n1", "(1 < 2)")
+    cards(c, "n1", lambda text: text.replace("state=2", "state=3"))
+    c.wait_idle()
+    cards(c, "n1", lambda text: text.replace("status=0", "status=999"))
+    rescan(c)
+    drained(c, "n1", "NVLink fabric is not ready")
+
+
+@test()
+def test_gpu_imex(t):
+    """A job has one channel on all its nodes, and no access to others. A channel is reused once it is free."""
+    c = cluster(t, nvml=2, nodes=2, settings={"SwitchType": "switch/nvidia_imex"})
+    for node in "n1", "n2":
+        put(c, node, "proc/devices", "Character devices:\n 60 nvidia-caps-imex-channels\n")  # a number for local use
+    show = "cd %s/dev/nvidia-caps-imex-channels && find . -type c -readable" % local.gpu_root(c.c, "$SLURMD_NODENAME")
+
+    def channels(*options):
+        return c.run("srun", "--mem=50", *options, "sh", "-c", show, user=USER).ok().out.split()
+    first = c.sbatch("-wn1", "--mem=50", "--gres=gpu:1", "-o", "out", "--wrap", show + "; sleep 900", user=USER)
+    wait_until("the first job's channel", 60, lambda: c.read("out", 60) == "./channel1\n")
+    equal(channels("-N2", "--gres=gpu:1"), ["./channel2"] * 2, "the second job")
+    equal(channels("-N2"), [], "a job without GPUs")
+    c.run("scancel", first).ok()
+    c.wait_idle()
+    equal(channels("-N2", "--gres=gpu:1"), ["./channel1"] * 2, "after the first has ended")
+    c.check_history()
+
+
+@test()
+def test_gpu_numa(t):
+    """GPU memory is not RealMemory. The kernel would refuse node 900, which the other GPU claims, in the job's cpuset.mems."""
+    c = cluster(t, nvml=2, nodes=1)
+
+    def real_memory():
+        return int(re.search(r"RealMemory=(\d+)", c.run("muster-agent", "-C", env=driver_env(c)).ok().out)[1])
+    whole = real_memory()
+    for name, text in ("has_cpu", "0"), ("has_memory", "0,900"), ("node900/meminfo", "Node 900 MemTotal:  102400 kB"):
+        put(c, "n1", "sys/devices/system/node/" + name, text + "\n")
+    cards(c, "n1", lambda text: text + "numa card=1 node=900\n")
+    equal(real_memory(), whole - 100, "RealMemory")
+    restart(c)
+    c.wait_idle()
+    equal(c.run("srun", "--gres=gpu:1", "grep", "Mems_allowed_list", "/proc/self/status").ok().out.split()[1], "0", "the job's nodes")
+    c.wait_idle()
+    put(c, "n1", "sys/devices/system/node/has_memory", "0,900-901\n")
+    c.run("srun", "--gres=gpu:1", "true").refused("cpuset.mems")  # so the list does reach the kernel
+
+
+@test()
+def test_agent_inheritance(t):
+    """Jobs inherit neither the agent's CPU mask nor the low limits of the shell that started it."""
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (1024, files[1]))
+    try:
+        c = t.cluster(controllers=1, nodes=1, cpus=2, settings={"PropagateResourceLimits": "NONE"})
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, files)
+    host = os.sched_getaffinity(0)
+    os.sched_setaffinity(local.child_of(c.c, "n1"), {min(host)})
+    cpus, limit = map(int, c.run("srun", "-c2", "--cpu-bind=none", "sh", "-c", "nproc; ulimit -n").ok().out.split())
+    check(cpus >= min(2, len(host)) and limit >= min(files[1], 131072), "the task has %d CPUs and %d files", cpus, limit)
+
+
+@test()
+def test_gpu_image(t):
+    """An image finds the node's libcuda through its own LD_LIBRARY_PATH, and gets the UVM device and the site's hooks."""
+    path = bundle(t)
+    c = cluster(t, nvml=1, nodes=1)
+    put(c, "n1", "proc/devices", " 61 nvidia-uvm\n")
+    put(c, "n1", "lib/libcuda.so.1", "driver\n")
+    put(c, "n1", "hooks", json.dumps({"createRuntime": [{"path": "/bin/sh", "args": ["sh", "-c", "cat >/dev/null; echo ran >%s/hook" % c.home]}]}))
+    root = local.gpu_root(c.c, "n1")
+    oci(c, t, runtime(t, path), more="ImageMounts=%s/*/libcuda.so.*:/driver/:ro,/usr,/proc/nosuch\nImageHooks=%s/hooks\n" % (root, root))
+    c.run("sh", "-ec", "cd %s/rootfs; mkdir etc; echo LD_LIBRARY_PATH=/driver >etc/environment; tar -cf %s/root.tar ." % (path, c.home)).ok()
+    job = "srun", "--gres=gpu:1", "--container-image=root.tar", "sh", "-c", "cat $LD_LIBRARY_PATH/libcuda.so.1; test -c %s/dev/nvidia-uvm" % root
+    equal(c.run(*job, user=USER).ok().out + c.read("hook"), "driver\nran\n", "the library and the hook")
+    put(c, "n1", "hooks", "{")
+    c.run(*job, user=USER).refused("ImageHooks")
