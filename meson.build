@@ -57,8 +57,9 @@ if with_controller
   endif
   # libjwt: checks and signs users' tokens, in musterd only.
   jwt_dep = dependency('libjwt')
-  # Lua 5.1, as in Debian's Slurm: runs job_submit.lua, in muster-filter only.
+  # Lua 5.1 and 5.4: run job_submit.lua, each in a muster-filter of its own.
   lua_dep = dependency('lua5.1', 'lua-5.1')
+  lua54_dep = dependency('lua5.4', 'lua-5.4')
   # libmicrohttpd: HTTP and TLS for clients that are not trusted.
   microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.71')
 endif

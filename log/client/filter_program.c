@@ -10,13 +10,18 @@
 #include "proto/config/conf.h"
 #include "proto/config/submit_plugins.h"
 
-int filter_program_find(struct mu_arena *arena, char **ret_path, struct mu_err *err)
+const char *filter_program_name(const Mu__Config *config)
 {
-	*ret_path = spawn_find("muster-filter", SPAWN_LIBEXEC, arena);
+	return strcmp(mu_conf_MusterLuaVersion(config), "5.4") == 0 ? "muster-filter-lua5.4"
+								    : "muster-filter";
+}
+
+int filter_program_find(const char *name, struct mu_arena *arena, char **ret_path, struct mu_err *err)
+{
+	*ret_path = spawn_find(name, SPAWN_LIBEXEC, arena);
 	if (*ret_path)
 		return 0;
-	return mu_fail(err, MU_ENOENT,
-		       "the program muster-filter, which comes with musterd, is not installed");
+	return mu_fail(err, MU_ENOENT, "the program %s, which comes with musterd, is not installed", name);
 }
 
 char *filter_script_path(const char *conf_path, struct mu_arena *arena)
@@ -42,7 +47,7 @@ int filter_script_check(const Mu__Config *config, const char *conf_path, uint32_
 
 	if (!mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA))
 		return 0;
-	if (filter_program_find(&arena, &argv[0], err))
+	if (filter_program_find(filter_program_name(config), &arena, &argv[0], err))
 		return MU_ENOENT;
 	int error = -spawn_run(&(struct spawn){.argv = argv, .fd[1] = SPAWN_OUTPUT}, &output, &status);
 	char *line = (char *)output.data;

@@ -8,8 +8,10 @@
 #include "proto/base/err.h"
 #include "proto/schema/conf.pb-c.h"
 
-/* The path of muster-filter in the running program's installation or build tree. 0 or MU_ENOENT. */
-int filter_program_find(struct mu_arena *arena, char **ret_path, struct mu_err *err);
+/* The muster-filter for CONFIG's MusterLuaVersion; static. */
+const char *filter_program_name(const Mu__Config *config);
+/* The path of NAME in the running program's installation or build tree. 0 or MU_ENOENT. */
+int filter_program_find(const char *name, struct mu_arena *arena, char **ret_path, struct mu_err *err);
 /* job_submit.lua in the directory of the configuration file. */
 char *filter_script_path(const char *conf_path, struct mu_arena *arena);
 /* If CONFIG names the plugin lua, has muster-filter load the script, as SLURM_UID if the caller is root. That runs its

@@ -10,6 +10,7 @@
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/runtime/trace.h"
+#include "log/ctld/site/lua_review.h"
 #include "log/shared/setup.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf_fold.h"
@@ -123,6 +124,7 @@ static void check_controllers(struct check *k, const Mu__Config *config)
 	add_error(k, no_user, &err);
 	if (!no_user && filter_script_check(config, k->path, uid, &err))
 		add_error(k, mu_wrap(&err, "JobSubmitPlugins=lua"), &err);
+	lua_review(config, k->path, on_finding, k);
 	if (parsed && conf_files_are_served(config))
 		add_error(k, conf_files_read(k->path, NULL, NULL, &k->arena, &request, &err), &err);
 	for (size_t i = 0; i < config->n_controller; i++) {

@@ -21,7 +21,7 @@ musterd_exe = executable('musterd', files(
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',
     'rpc/crontab.c', 'rpc/job_owner.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c',
-    'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c',
+    'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',
     'watch/cluster_time.c', 'watch/node_clocks.c', 'watch/node_stalls.c',
     'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',
     'check.c', 'core.c', 'main.c',
@@ -29,8 +29,11 @@ musterd_exe = executable('musterd', files(
   dependencies: musterd_deps,
   include_directories: root_inc, c_args: sysconfdir_arg,
   install: true, install_dir: get_option('sbindir'))
-filter_exe = executable('muster-filter', filter_sources,
+filter_exe = executable('muster-filter', filter_sources, filter_lua_sources,
   dependencies: [filter_pb_dep, lua_dep, proto_dep, wire_dep], include_directories: root_inc,
+  install: true, install_dir: get_option('libexecdir') / 'muster')
+executable('muster-filter-lua5.4', filter_lua_sources, objects: filter_exe.extract_objects(filter_sources),
+  dependencies: [filter_pb_dep, lua54_dep, proto_dep, wire_dep], include_directories: root_inc,
   install: true, install_dir: get_option('libexecdir') / 'muster')
 history_exe = executable('muster-history', files(
     '../shared/entry_fold.c', '../shared/setup.c',

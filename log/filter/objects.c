@@ -30,12 +30,21 @@ void objects_set_request(struct desc *desc, struct mu_buf *messages)
 	user_messages = messages;
 }
 
+/* Lua 5.4 would write a whole floating-point number as 7.0. */
+static void push_number(lua_State *L, double number)
+{
+	if (number > -0x1p53 && number < 0x1p53 && number == (double)(lua_Integer)number)
+		lua_pushinteger(L, (lua_Integer)number);
+	else
+		lua_pushnumber(L, number);
+}
+
 static int push_value(lua_State *L, struct value v)
 {
 	if (v.type == VALUE_TEXT)
 		lua_pushlstring(L, v.text, v.len);
 	else if (v.type == VALUE_NUMBER)
-		lua_pushnumber(L, v.number);
+		push_number(L, v.number);
 	else if (v.type == VALUE_BOOLEAN)
 		lua_pushboolean(L, v.number > 0);
 	else
@@ -227,7 +236,7 @@ int objects_push_arguments(lua_State *L)
 		push_message_record(L, PARTITION, &call->partition[i]->base);
 		lua_setfield(L, -2, call->partition[i]->conf->name);
 	}
-	lua_pushnumber(L, call->author->uid);
+	push_number(L, call->author->uid);
 	return request->job ? 4 : 3;
 }
 
@@ -369,14 +378,17 @@ void objects_open(lua_State *L, const char *cluster)
 						"log_debug2", "log_debug3", "log_debug4"};
 
 	push_proxy(L, get_slurm_field, 0, NULL);
-	luaL_register(L, NULL, functions);
+	for (const luaL_Reg *f = functions; f->name; f++) {
+		lua_pushcfunction(L, f->func);
+		lua_setfield(L, -2, f->name);
+	}
 	for (unsigned i = 0; i < sizeof log_names / sizeof *log_names; i++)
 		add_formatting_function(L, log_names[i], log_formatted, (enum diag_level)(DIAG_ERROR + i));
 	add_formatting_function(L, "log_user", tell_user_formatted, DIAG_INFO);
 	for (const struct constant *c = filter_constants; c < filter_constants + filter_constant_count; c++) {
 		if (!c->name)
 			continue;
-		lua_pushnumber(L, c->value);
+		push_number(L, c->value);
 		lua_setfield(L, -2, c->name);
 	}
 	lua_pushstring(L, cluster);

@@ -31,6 +31,7 @@ static void *allocate(void *arg, void *old, size_t old_size, size_t size)
 {
 	void *block = NULL;
 
+	old_size = old ? old_size : 0; /* For a new block, Lua 5.4 passes its type. */
 	if (size > old_size && memory_bytes + (size - old_size) > (size_t)MEMORY_MIB_MAX << 20)
 		return NULL;
 	if (!size)
@@ -59,7 +60,13 @@ static void join_lines(char *text)
 
 static int run_protected(lua_State *L, lua_CFunction function, void *arg, struct mu_err *err)
 {
+#if LUA_VERSION_NUM > 501
+	lua_pushcfunction(L, function);
+	lua_pushlightuserdata(L, arg);
+	int status = lua_pcall(L, 1, 0, 0);
+#else
 	int status = lua_cpcall(L, function, arg);
+#endif
 
 	if (status == LUA_ERRMEM)
 		(void)mu_fail(err, MU_ENOMEM, "it needs more than %d MiB of memory", MEMORY_MIB_MAX);
@@ -80,7 +87,7 @@ struct source {
 	size_t len;
 };
 
-/* Lua looks for modules in the working directory first, which differs between musterd and musterd -t.
+/* Lua looks for modules in the working directory, which differs between musterd and musterd -t.
  * The script's directory takes its place in package.FIELD, or comes last if LUA_PATH or LUA_CPATH has replaced it. */
 static void search_beside_script(lua_State *L, const char *field, const char *suffix, const char *script)
 {
@@ -94,6 +101,10 @@ static void search_beside_script(lua_State *L, const char *field, const char *su
 		lua_pushlstring(L, script, (size_t)(slash - script));
 		lua_pushstring(L, patterns + 1);
 		lua_concat(L, 2);
+		lua_setfield(L, top + 1, field);
+	} else if (slash && patterns && LUA_VERSION_NUM > 501 && strstr(patterns, ";./")) {
+		lua_pushlstring(L, script, (size_t)(slash - script));
+		(void)luaL_gsub(L, patterns, ";./", lua_pushfstring(L, ";%s/", lua_tostring(L, -1)));
 		lua_setfield(L, top + 1, field);
 	} else if (slash && patterns) {
 		lua_pushliteral(L, ";");

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/client/filter_program.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/site/filter_call.h"
 #include "log/ctld/site/filter_process.h"
@@ -239,11 +240,14 @@ static void on_received(struct filter_process *process, struct mu_view message)
 static struct worker *available_worker(void)
 {
 	struct worker *idle = NULL, *unused = NULL;
+	const char *program = filter_program_name(sch_config(pool.ctl->st));
 	int64_t now = ctl_mono_msec();
 
 	for (struct worker *w = pool.worker; w < pool.worker + WORKERS_MAX; w++) {
 		if (w->user && now - w->started_msec < STALLED_MSEC)
 			return NULL;
+		if (!w->user && w->process.running && strcmp(w->process.program, program) != 0)
+			filter_process_stop(&w->process);
 		if (!idle && !w->user && w->process.running)
 			idle = w;
 		if (!unused && filter_process_is_free(&w->process))

@@ -75,7 +75,8 @@ int filter_process_start(struct ctl *c, struct filter_process *p, struct mu_err 
 
 	if (offload_probe("/proc/self/exe", err)) /* muster-filter is installed with musterd. */
 		return MU_EBUSY;
-	if (filter_program_find(&arena, &argv[0], err))
+	p->program = filter_program_name(sch_config(c->st));
+	if (filter_program_find(p->program, &arena, &argv[0], err))
 		return MU_ENOENT;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
 		return mu_fail(err, MU_EIO, "cannot create a socket: %s", strerror(errno));

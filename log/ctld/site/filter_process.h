@@ -12,6 +12,7 @@ struct filter_process {
 	/* The process has ended by itself or broken the protocol, and is stopped now. */
 	void (*lost)(struct filter_process *p);
 
+	const char *program; /* static */
 	bool running;
 	pid_t pid; /* 0 once it is reaped */
 	bool pipe_open;
