@@ -49,7 +49,7 @@ scontrol --uid=0 update jobid=$J comment=y; job_fields $J Comment
 
 
 def generate(_seed):
-    lines = ["differences messages"]
+    lines = []
     for command in COMMANDS:
         lines += ["== version-%s as root,alice" % command, command + " -V", command + " --version",
                   "== help-%s as root,alice" % command,
