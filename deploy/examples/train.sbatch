@@ -1,6 +1,6 @@
 #!/bin/bash
 #SBATCH --nodes=2 --ntasks-per-node=1 --gpus-per-node=1 --time=4:00:00
-#SBATCH --requeue=expedite
+#SBATCH --requeue=expedite --gpu-idle=15
 #SBATCH --signal=B:USR1@120
 
 # A signal would kill torchrun, so the program is asked to stop through a file.

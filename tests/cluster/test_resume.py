@@ -3,6 +3,7 @@ import json
 import pathlib
 
 from harness import USER, check, equal, local, test, wait_until
+from test_gpu_usage import use, wait_current
 from test_gpus import cards, cluster, shown
 
 ENABLED = {"SlurmctldParameters": "enable_expedited_requeue"}
@@ -106,3 +107,18 @@ def test_abort_before_the_fault_is_seen(t):
     job = c.sbatch("--requeue=expedite", "--gpus=1", "--wrap", script)
     wait_until("the end", 60, lambda: shown(c, "job", job)["JobState"] in ("COMPLETED", "FAILED"))
     equal([run["cause"] for run in runs(c, job)], ["gpu_fault", "completed"], "the runs")
+
+
+@test()
+def test_hangs_are_bounded(t):
+    """A job that hangs in every run is held, and its output says why it was restarted."""
+    c = cluster(t, nvml=1, nodes=1, settings={**ENABLED, "MaxBatchRequeue": "1"})
+    job = c.sbatch("--requeue=expedite", "--gpu-idle=0:01", "--gpus=1", "-o", "out", c.script(SCRIPT), user=USER)
+    for number in 1, 2:
+        wait_for_run(c, number, "n1")
+        use(c, "n1", 90)
+        wait_current(c, job, [90])
+        use(c, "n1", 0)
+    wait_until("the hold", 60, lambda: shown(c, "job", job)["Priority"] == "0")
+    check("PREVIOUS RUN: hung" in c.read("out"), "the output: %s", c.read("out"))
+    equal([run["cause"] for run in runs(c, job)], ["hang", "hang"], "the runs")

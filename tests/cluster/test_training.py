@@ -7,6 +7,7 @@ import signal
 import subprocess
 
 from harness import TOP, USER, Skip, check, equal, local, test, wait_until
+from test_gpu_usage import use, wait_current
 from test_gpus import shown
 from test_resume import ENABLED, break_gpu, runs
 
@@ -49,7 +50,8 @@ class Training:
 
 
 def submit(c, program, name):
-    return c.sbatch("--mem=1500", "-o", name + ".out", "train.sbatch", program, name + ".pt", STEPS, user=USER, env=ENVIRONMENT)
+    return c.sbatch("--mem=1500", "--gpu-idle=0:05", "-o", name + ".out", "train.sbatch", program, name + ".pt", STEPS,
+                    user=USER, env=ENVIRONMENT)
 
 
 def weights(c, job, name):
@@ -68,6 +70,16 @@ def kill_node(c, node):
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, number)
+
+
+def hang_rank(c, job, ranks):
+    """The ranks compute on CPUs, so the test also sets what the simulated GPUs report."""
+    for node, _ in ranks:
+        use(c, node, 95)
+    wait_current(c, job, [95, 95])
+    os.kill(ranks[1][1], signal.SIGSTOP)
+    for node, _ in ranks:
+        use(c, node, 0)
 
 
 def start_cluster(t):
@@ -107,6 +119,9 @@ def test_training(t):
     wait_until("the old limit", 60, lambda: c.run("scontrol", "update", "jobid=%s" % training.job, "timelimit=240").code == 0)
     training.restarts()
 
+    hang_rank(c, training.job, training.advance())
+    training.restarts()
+
     node, _ = training.advance()[0]
     leader = c.leader()
     break_gpu(c, node)
@@ -117,7 +132,8 @@ def test_training(t):
     local.write(str(training.home / "gate"), str(STEPS + 1))
     equal(weights(c, training.job, "disturbed"), expected, "the weights")
     t.say("%s", c.run("muster", "why", training.job).ok().out.split("\n\n")[0] + "\n" + c.run("muster", "interruptions").ok().out)
-    equal([run["cause"] for run in runs(c, training.job)], ["node_fault", "preemption", "requeued", "gpu_fault", "completed"], "the runs")
+    equal([run["cause"] for run in runs(c, training.job)],
+          ["node_fault", "preemption", "requeued", "hang", "gpu_fault", "completed"], "the runs")
     starts = [int(line.split()[-1]) for line in c.read("disturbed.out").splitlines() if "rank 0 starts" in line]
-    equal(starts, [0, 10, 34, 51, 60], "the checkpoints: every tenth step, and the step of each warning")
+    equal(starts, [0, 10, 34, 51, 60, 80], "the checkpoints: every tenth step, and the step of each warning")
     c.check_history()
