@@ -94,7 +94,8 @@ def test_gpu_fault_without_resume(t):
     pathlib.Path(c.home, "fail.1.1").touch()
     wait_until("the end", 60, lambda: shown(c, "job", job)["JobState"] == "FAILED")
     equal([(run["cause"], run["first_failed_task"]["task"]) for run in runs(c, job)], [("gpu_fault", 1)], "the runs")
-    for words in (("muster", "why", job), ("muster", "events", "--job", job), ("sacct", "-Pj", job, "-o", "SystemComment"), ("sinfo", "-R")):
+    for words in (("muster", "why", job), ("muster", "events", "--job", job), ("sacct", "-Pj", job, "-o", "SystemComment"),
+                  ("sinfo", "-R")):
         out = c.run(*words, user=USER).ok().out
         check("Xid 79" in out, "%s: %s", words, out)
 
