@@ -8,6 +8,8 @@ conf PriorityWeightQOS=4000
 conf PartitionName=short Nodes=n1 MaxTime=60 PriorityJobFactor=2
 conf KillWait=2
 conf TrackWCKey=yes
+# A node that is slow to register at the start has an event for that time.
+mask (?s)^testbed[|]n[0-9][|][-:A-Za-z|]+[|]UNKNOWN[|][|]$. =>
 shell names() { sacct -XnP -o jobname "$@" | sort | paste -sd' '; }
 shell shape() { sed -E 's/[0-9]+(\\.[0-9]+)?[KMG]?/N/g'; }
 shell start() { as "$1" sbatch --parsable -o /dev/null -J "${@:2}"; }
