@@ -13,7 +13,7 @@ function slurm_job_submit(d, parts, uid) -- if not os.execute(x) in a comment
     if d.name == "new" then d.comment = table.unpack{require("part")} .. " " .. uid .. " " .. d.time_limit end
     if d.name == "old" then d.comment = unpack{_VERSION} end
     os.execute([[true | true
-        true & ]] .. "wait // \\" goto x")
+        true & ]] .. "wait # // \\" goto x")
     return slurm.SUCCESS
 end
 function slurm_job_modify() return slurm.SUCCESS end

@@ -38,7 +38,7 @@ static const struct rule {
     {"\\<format[[:space:]]*\\(.*,[[:space:]]*job_(desc|rec)\\.[a-z_]+[[:space:]]*[,)]",
      "format raises an error for a field that is not set; use tostring", .in_5_4 = NULL},
     {"\\<(table\\.(getn|setn|maxn|foreachi?)|string\\.gfind|math\\.mod|package\\.(loaders|seeall))\\>|" GLOBAL
-     "((unpack|loadstring|[gs]etfenv|module|newproxy)[[:space:]]*\\(|bit32\\.)",
+     "((unpack|loadstring|[gs]etfenv|module|newproxy)[[:space:]]*[({]|bit32\\.)",
      .in_5_4 = "this name does not exist"},
     {"(\\.\\.|\\<(tostring|format)\\>).*[^/]/[^/]|[^/]/[^/].*\\.\\.",
      .in_5_4 = "a quotient becomes text such as 2.0, and %d refuses a fraction; use //"},
