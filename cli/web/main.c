@@ -28,7 +28,17 @@
 #include "proto/schema/version.h"
 
 enum { PEM_MAX = 1 << 20, LIMIT_MAX = 1000000, EXIT_USAGE = 2, STOP_SEC = 5 };
-enum { TLS_CERT = 256, TLS_KEY, STATIC_DIR, MAX_CONNECTIONS, MAX_REQUESTS, MAX_STREAMS, RATE, OPENAPI };
+enum {
+	TLS_CERT = 256,
+	TLS_KEY,
+	STATIC_DIR,
+	MAX_CONNECTIONS,
+	MAX_REQUESTS,
+	MAX_STREAMS,
+	RATE,
+	OPENAPI,
+	SIGN_ON
+};
 
 static const char default_address[] = "127.0.0.1:6820";
 static const char usage[] =
@@ -38,6 +48,7 @@ static const char usage[] =
     "  -u, --user=USER          change to this user after opening the sockets and files\n"
     "      --tls-cert=FILE      serve HTTPS with this certificate chain (PEM)\n"
     "      --tls-key=FILE       and this private key (PEM)\n"
+    "      --sign-on=HEADER     log users in with the token that a proxy passes in HEADER\n"
     "      --static=DIR         serve the page from DIR; can be repeated\n"
     "      --max-connections=N  open connections for each address listened on (default 512)\n"
     "      --max-requests=N     requests in progress; a user gets a quarter (default 64)\n"
@@ -53,6 +64,7 @@ static const struct option long_options[] = {
     {"user", required_argument, NULL, 'u'},
     {"tls-cert", required_argument, NULL, TLS_CERT},
     {"tls-key", required_argument, NULL, TLS_KEY},
+    {"sign-on", required_argument, NULL, SIGN_ON},
     {"static", required_argument, NULL, STATIC_DIR},
     {"max-connections", required_argument, NULL, MAX_CONNECTIONS},
     {"max-requests", required_argument, NULL, MAX_REQUESTS},
@@ -110,6 +122,14 @@ static int take_option(struct settings *s, int option, const char *value, struct
 		return read_pem(s, value, &s->server.tls_cert, err);
 	case TLS_KEY:
 		return read_pem(s, value, &s->server.tls_key, err);
+	case SIGN_ON:
+		if (!*value || strpbrk(value, ":=, \t\r\n"))
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "Invalid --sign-on: \"%.64s\"; expected a header name such as Authorization",
+			    value);
+		s->server.sign_on_header = value;
+		return 0;
 	case STATIC_DIR:
 		s->has_static_dir = true;
 		return web_static_add(value, err);

@@ -34,11 +34,13 @@ struct exchange {
 	struct web_file file;
 	struct mu_buf pending; /* of a stream */
 	size_t pending_sent;
+	bool signed_on; /* the token is from the proxy */
 	int64_t began_msec;
 };
 
 static struct MHD_Daemon *daemons[WEB_LISTENERS_MAX];
 static unsigned daemon_count;
+static const char *sign_on_header;
 
 /* ---- admission ---- */
 
@@ -54,14 +56,29 @@ static struct web_deadline *deadline_of(struct MHD_Connection *connection)
 	return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
 }
 
-static const char *token_of(struct MHD_Connection *connection)
+static const char *bearer_token(const char *value)
+{
+	return value && strncasecmp(value, "Bearer ", 7) == 0 ? value + 7 + strspn(value + 7, " ") : NULL;
+}
+
+/* Another site can make a browser send a header of its choice only after a CORS preflight, which is never granted. */
+static bool is_from_page(struct MHD_Connection *connection)
+{
+	const char *site = header(connection, "Sec-Fetch-Site");
+
+	return header(connection, "X-Muster-Page") && (!site || strcmp(site, "same-origin") == 0);
+}
+
+static const char *token_of(struct MHD_Connection *connection, bool *ret_signed_on)
 {
 	const char *token = header(connection, "X-SLURM-USER-TOKEN");
-	const char *authorization = header(connection, "Authorization");
+	const char *passed = sign_on_header ? header(connection, sign_on_header) : NULL;
 
-	if (!token && authorization && strncasecmp(authorization, "Bearer ", 7) == 0)
-		return authorization + 7 + strspn(authorization + 7, " ");
-	return token;
+	*ret_signed_on = passed != NULL;
+	if (passed)
+		return bearer_token(passed) ? bearer_token(passed) : passed;
+	/* The page never sends Authorization. A proxy's is ignored, so that sign-on cannot work unprotected. */
+	return token || is_from_page(connection) ? token : bearer_token(header(connection, "Authorization"));
 }
 
 static struct mu_view address_of(struct MHD_Connection *connection)
@@ -116,9 +133,14 @@ static size_t body_limit(const struct web_request *r)
 static int authenticate(struct exchange *x, struct MHD_Connection *connection)
 {
 	struct web_request *r = x->request;
-	const char *token = token_of(connection);
+	const char *token = token_of(connection, &x->signed_on);
 	const char *as_user = header(connection, "X-SLURM-USER-NAME");
 
+	if (x->signed_on && !is_from_page(connection))
+		return mu_fail(&r->err, MU_EPERM,
+			       "A token in %s is accepted only from Muster's own page; "
+			       "a program must add the header X-Muster-Page: 1",
+			       sign_on_header);
 	if (!token)
 		return mu_fail(&r->err, MU_EAUTH,
 			       "The request has no token; create one with scontrol token, and "
@@ -163,13 +185,14 @@ static enum MHD_Result queue(struct exchange *x, struct MHD_Connection *connecti
 			     const char *type, struct MHD_Response *response)
 {
 	const struct web_request *r = x->request;
+	const char *challenge = x->signed_on ? "Bearer error=\"invalid_token\"" : "Bearer";
 	const char *const headers[][2] = {
 	    {"Content-Type", type},
 	    {"Cache-Control", r->route ? "no-store" : "no-cache"},
 	    {"Content-Security-Policy", content_policy},
 	    {"X-Content-Type-Options", "nosniff"},
 	    {"Referrer-Policy", "no-referrer"},
-	    {"WWW-Authenticate", status == 401 ? "Bearer" : NULL},
+	    {"WWW-Authenticate", status == 401 ? challenge : NULL},
 	    {"Retry-After", status == 429 || status == 503 ? "1" : NULL},
 	    {"Allow", x->allowed},
 	    {"X-Accel-Buffering", r->stream_next ? "no" : NULL}, /* for nginx as a proxy */
@@ -362,6 +385,7 @@ static struct MHD_Daemon *start_daemon(const struct web_listener *listener,
 int web_server_start(const struct web_listeners *listeners, const struct web_server_options *options,
 		     struct mu_err *err)
 {
+	sign_on_header = options->sign_on_header;
 	for (unsigned i = 0; i < listeners->count; i++) {
 		struct MHD_Daemon *daemon = start_daemon(&listeners->item[i], options);
 

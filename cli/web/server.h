@@ -9,6 +9,7 @@ enum { WEB_BODY_MAX = 8 << 20, WEB_IDLE_SEC = 30, WEB_HEADERS_MAX = 32 << 10 };
 struct web_server_options {
 	unsigned connections;		/* of each listener; a remote address gets a quarter */
 	const char *tls_cert, *tls_key; /* PEM text, borrowed; NULL: no TLS. Unix sockets never use it */
+	const char *sign_on_header;	/* in which a proxy passes the token, borrowed; or NULL */
 };
 
 /* Serves all listeners and takes their sockets. 0 or MU_EIO; call web_server_stop in either case. */
