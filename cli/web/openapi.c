@@ -16,6 +16,8 @@ static json_t *named_schema(const char *name)
 {
 	static const char *const types[] = {"string", "integer", "number", "boolean", "object"};
 
+	if (strcmp(name, "integer?") == 0) /* for the elements of an array */
+		return json_pack("{ss ss sb}", "type", "integer", "format", "int64", "nullable", true);
 	if (strcmp(name, "integer") == 0)
 		return json_pack("{ss ss}", "type", name, "format", "int64");
 	for (size_t i = 0; i < sizeof types / sizeof *types; i++)

@@ -27,6 +27,7 @@ SHOWS = {
     SLURMDB + "config": ("account", MEMBERS), SLURM + "jobs/state": ("id", LEADS),
     SLURMDB + "users": ("user", OWNER), MUSTER + "why/{job_id}": ("job", LEADS), MUSTER + "events": ("job", OWNER),
     MUSTER + "queue": ("job", LEADS), MUSTER + "job/{job_id}": ("job", LEADS), MUSTER + "node/{node_name}": ("node", STAFF),
+    MUSTER + "nodes": ("node", STAFF),
 }
 # A route, and the command that must give the same data for the same user and moment.
 COMMANDS = {
@@ -173,6 +174,8 @@ def check_reads(site):
                 count += 1
     scripts = SLURMDB + "jobs?show_batch_script=true&step=%d" % site.scene.names["job"]
     equal({role for role in USERS if "# hiddenscript" in site.clients[role].get(scripts).text}, {"owner", "root"}, "readers of a script")
+    for route, text, readers in (("script/{job_id}", "# hiddenscript", {"owner", *ROOT}), ("run/{job_id}", '"has_script"', set(LEADS))):
+        equal({role for role in USERS if text in site.clients[role].get(site.target(MUSTER + route)).text}, readers, "readers of " + route)
     check(not problems, "%d problems:\n%s", len(problems), "\n".join(sorted(problems)[:60]))
     return count
 

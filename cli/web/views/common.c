@@ -1,6 +1,7 @@
 /* cli/web/views/common.c: see common.h. */
 #include "cli/web/views/common.h"
 
+#include "cli/client/ask.h"
 #include "cli/client/people.h"
 #include "proto/value/states.h"
 
@@ -86,6 +87,30 @@ Mu__Query view_query_usage_without_jobs(struct web_request *r, struct view_perio
 	query.uid = mu_arena_dup(&r->arena, &nobody, sizeof nobody);
 	query.n_uid = 1;
 	return query;
+}
+
+const Mu__JobRow *view_find_job(struct web_request *r, bool slim)
+{
+	Mu__Query query = view_query(MU__WHAT__WHAT_ACCT);
+	Mu__HistRow **records = NULL;
+	size_t count = 0;
+	int64_t number = 0;
+
+	if (mu_number_parse("job ID", r->path_param, 1, UINT32_MAX, &number, &r->err)) {
+		r->err.code = MU_EINVAL;
+		return NULL;
+	}
+	uint32_t id = (uint32_t)number;
+	query.job = &id;
+	query.n_job = 1;
+	query.has_slim = query.slim = slim;
+	if (cli_query_all(&r->cli, &query, &mu__hist_row__descriptor, (void ***)&records, &count, &r->err))
+		return NULL;
+	while (count--) /* The ID of an array also selects its other tasks. */
+		if (records[count]->job && records[count]->job->id == id)
+			return records[count]->job;
+	mu_fail(&r->err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+	return NULL;
 }
 
 struct mu_json view_reply(struct web_request *r)

@@ -25,6 +25,9 @@ void view_query_active_jobs(struct web_request *r, Mu__Query *query);
 /* A usage query that counts no job, for its rows about the cluster and its reservations. */
 Mu__Query view_query_usage_without_jobs(struct web_request *r, struct view_period period);
 
+/* The latest record of the job in the path; NULL with r->err set. SLIM is as in a query. */
+const Mu__JobRow *view_find_job(struct web_request *r, bool slim);
+
 /* Values of UsageRow.kind. */
 enum { VIEW_USAGE_JOBS = 1, VIEW_USAGE_CLUSTER = 3, VIEW_USAGE_DOWN = 4, VIEW_USAGE_RESERVATION = 6 };
 

@@ -1,11 +1,15 @@
 /* cli/web/views/history.c: see history.h. */
 #include "cli/web/views/history.h"
 
+#include <string.h>
+
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
 #include "cli/history/life.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/job_json.h"
+#include "cli/web/views/nodes.h"
+#include "proto/schema/event_type.h"
 #include "proto/value/states.h"
 
 enum { CHANGES_MAX = 200, STATE_BYTES = 128 };
@@ -32,6 +36,8 @@ static void write_change(struct mu_json *j, const Mu__Moment *m)
 	json_unsigned(j, "pos", m->pos);
 	json_number(j, "time_usec", m->time_usec);
 	json_text(j, "cause", (const char *)cause.data);
+	json_text(j, "event", m->event ? mu_event_type(m->event).name : NULL);
+	json_text(j, "user", m->verifier && strcmp(m->verifier, "controller") != 0 ? m->user : NULL);
 	if (m->node) {
 		mu_node_state_scontrol(m->node->base_state, m->node->flags, 0, 1, state);
 		json_text(j, "state", state);
@@ -61,26 +67,16 @@ static void write_changes(struct mu_json *j, struct changes changes)
 
 int view_job(struct web_request *r)
 {
-	Mu__Query query = view_query(MU__WHAT__WHAT_ACCT);
-	const Mu__JobRow *job = NULL;
-	Mu__HistRow **records = NULL;
+	Mu__Query life = view_query(MU__WHAT__WHAT_MOMENTS);
+	const Mu__JobRow *job = view_find_job(r, true);
 	struct changes changes = {0};
-	size_t count = 0;
-	int64_t number = 0;
 
-	if (mu_number_parse("job ID", r->path_param, 1, UINT32_MAX, &number, &r->err))
-		return r->err.code = MU_EINVAL;
-	uint32_t id = (uint32_t)number;
-	query.job = &id;
-	query.n_job = 1;
-	query.has_slim = query.slim = 1;
-	Mu__Query life = query;
-	if (cli_query_all(&r->cli, &query, &mu__hist_row__descriptor, (void ***)&records, &count, &r->err))
-		return r->err.code;
-	for (size_t i = 0; i < count; i++) /* The ID of an array also selects its other tasks. */
-		job = records[i]->job && records[i]->job->id == id ? records[i]->job : job;
 	if (!job)
-		return mu_fail(&r->err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+		return r->err.code;
+	uint32_t id = job->id;
+	life.job = &id;
+	life.n_job = 1;
+	life.has_slim = life.slim = 1;
 	if (read_changes(r, &life, &changes))
 		return r->err.code;
 	struct mu_json j = view_reply(r);
@@ -89,32 +85,11 @@ int view_job(struct web_request *r)
 	json_object_end(&j);
 	json_text(&j, "qos", job->qos);
 	json_bool(&j, "imported", job->imported != NULL);
+	json_number(&j, "signal", cli_job_exit_signal(job));
 	json_number(&j, "exit_code", job->exit_code);
 	json_unsigned(&j, "memory_mib", cli_job_memory(job, job->state != JOB_PENDING));
 	write_changes(&j, changes);
 	return 0;
-}
-
-static void write_node(struct mu_json *j, const Mu__NodeRow *node)
-{
-	MU_CLEANUP(mu_buf_free) struct mu_buf gres = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf gres_used = {0};
-	char state[STATE_BYTES];
-
-	cli_node_state_flags(node, state);
-	cli_node_gres(node, &gres);
-	cli_node_gres_used(node, &gres_used);
-	json_object(j, "node");
-	json_text(j, "name", node->name);
-	json_text(j, "state", state);
-	json_text(j, "reason", node->reason);
-	json_number(j, "cpus", cli_node_cpus(node));
-	json_number(j, "cpus_allocated", node->alloc_cpus);
-	json_unsigned(j, "memory_mib", cli_node_memory(node));
-	json_unsigned(j, "memory_allocated_mib", node->alloc_mem_mib);
-	json_text(j, "gres", (const char *)gres.data);
-	json_text(j, "gres_used", (const char *)gres_used.data);
-	json_object_end(j);
 }
 
 int view_node(struct web_request *r)
@@ -135,7 +110,7 @@ int view_node(struct web_request *r)
 	if (read_changes(r, &life, &changes))
 		return r->err.code;
 	struct mu_json j = view_reply(r);
-	write_node(&j, nodes[0]);
+	view_node_json(&j, "node", nodes[0]);
 	write_changes(&j, changes);
 	return 0;
 }

@@ -11,10 +11,10 @@
 
 const char view_job_label_fields[] =
     "user account special_exit stopped nodes_min node_count ntasks spec.name spec.gres spec.gres_job "
-    "spec.gres_task spec.ntasks_per_gpu";
+    "spec.gres_task spec.ntasks_per_gpu resume_phase";
 const char view_job_summary_fields[] =
     "partition reason reason_detail priority cpus_total node_list submit_usec start_usec end_usec "
-    "plan_start_usec time_limit_sec suspend_usec suspended_usec";
+    "plan_start_usec time_limit_sec suspend_usec suspended_usec restarts held_by_admin";
 
 uint64_t view_job_gpus(const Mu__JobRow *job)
 {
@@ -24,6 +24,19 @@ uint64_t view_job_gpus(const Mu__JobRow *job)
 	cli_job_tres(job, job->state != JOB_PENDING, NULL, &tres);
 	const char *found = strstr((const char *)tres.data, key);
 	return found ? strtoull(found + strlen(key), NULL, 10) : 0;
+}
+
+static void count_task(void *count, const Mu__JobRow *task)
+{
+	++*(uint64_t *)count;
+}
+
+uint64_t view_job_count(const Mu__JobRow *job)
+{
+	uint64_t count = 0;
+
+	cli_job_each(job, count_task, &count);
+	return count;
 }
 
 void view_job_label(struct mu_json *j, const Mu__JobRow *job)
@@ -50,6 +63,9 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 	json_text(j, "reason", (const char *)reason.data);
 	json_text(j, "partition", job->partition);
 	json_number(j, "priority", job->priority);
+	json_bool(j, "waiting", pending);
+	json_bool(j, "held_by_admin", job->held_by_admin);
+	json_number(j, "restarts", job->restarts);
 	json_number(j, "node_count", cli_job_node_count(job));
 	json_number(j, "cpus", job->cpus_total);
 	json_unsigned(j, "gpus", view_job_gpus(job));

@@ -32,6 +32,7 @@ struct queue {
 	const char *search, *reason;
 	enum order order;
 	bool descending;
+	bool ended;		 /* list ended jobs, from accounting records */
 	struct mu_arena scratch; /* of one row */
 	struct mu_buf entries;
 	struct mu_map reasons; /* reason -> uint64_t count of pending jobs */
@@ -107,13 +108,20 @@ static void count_job(struct queue *q, const Mu__JobRow *job)
 		count = mu_arena_alloc(&q->request->arena, sizeof *count);
 		mu_map_put_u64(&q->reasons, job->reason, count);
 	}
-	++*count;
-	q->pending++;
+	uint64_t jobs = view_job_count(job);
+	*count += jobs;
+	q->pending += jobs;
 }
 
 static const Mu__JobRow *unpack_job(struct queue *q, struct mu_view row)
 {
 	mu_arena_reset(&q->scratch);
+	if (q->ended) {
+		const Mu__HistRow *record = (const Mu__HistRow *)mu_pb_unpack(&mu__hist_row__descriptor,
+									      row.data, row.len, &q->scratch);
+
+		return record ? record->job : NULL;
+	}
 	return (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row.data, row.len, &q->scratch);
 }
 
@@ -125,11 +133,13 @@ static void take_job(void *arg, struct mu_view row)
 	q->malformed = q->malformed || !job;
 	if (!job || !matches_search(q->search, job))
 		return;
+	if (q->ended && !mu_job_state_ended(job->state))
+		return;
 	count_job(q, job);
 	if (q->reason &&
 	    (job->state != JOB_PENDING || strcasecmp(q->reason, mu_job_reason_word(job->reason)) != 0))
 		return;
-	int64_t key = sort_key(q->order, job);
+	int64_t key = q->ended ? -job->end_usec : sort_key(q->order, job);
 	struct entry entry = {q->descending ? -key : key,
 			      job->id,
 			      {mu_arena_dup(&q->request->arena, row.data, row.len), row.len}};
@@ -194,21 +204,40 @@ static void write_page(struct queue *q, size_t offset, size_t limit)
 	json_array_end(&j);
 }
 
-int view_queue(struct web_request *r)
+static int list_jobs(struct web_request *r, Mu__Query *query)
 {
-	MU_CLEANUP(queue_done) struct queue q = {.request = r};
+	MU_CLEANUP(queue_done) struct queue q = {.request = r, .ended = query->what == MU__WHAT__WHAT_ACCT};
 	int64_t offset = 0;
 	int64_t limit = LIMIT_DEFAULT;
-	Mu__Query query;
 
 	q.search = web_query(r, "search");
 	q.reason = web_query(r, "reason");
 	if (view_number(r, "offset", 0, INT32_MAX, &offset) ||
-	    view_number(r, "limit", 1, LIMIT_MAX, &limit) || read_order(&q) || make_query(r, &query) ||
-	    cli_query(&r->cli, &query, take_job, &q, &r->err))
+	    view_number(r, "limit", 1, LIMIT_MAX, &limit) || read_order(&q) ||
+	    cli_query(&r->cli, query, take_job, &q, &r->err))
 		return r->err.code;
 	if (q.malformed)
 		return mu_fail(&r->err, MU_EPROTO, "Malformed row in the controller's reply");
 	write_page(&q, (size_t)offset, (size_t)limit);
 	return 0;
+}
+
+int view_queue(struct web_request *r)
+{
+	Mu__Query query;
+
+	return make_query(r, &query) ? r->err.code : list_jobs(r, &query);
+}
+
+int view_ended_jobs(struct web_request *r)
+{
+	struct view_period period = {0};
+
+	if (view_period(r, &period))
+		return r->err.code;
+	Mu__Query query = view_query_period(MU__WHAT__WHAT_ACCT, period);
+	uint32_t uid = r->caller.uid;
+	query.uid = &uid;
+	query.n_uid = 1;
+	return list_jobs(r, &query);
 }

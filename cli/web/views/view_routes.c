@@ -5,8 +5,10 @@
 #include "cli/web/views/cluster.h"
 #include "cli/web/views/entry.h"
 #include "cli/web/views/history.h"
+#include "cli/web/views/nodes.h"
 #include "cli/web/views/plan.h"
 #include "cli/web/views/queue.h"
+#include "cli/web/views/run.h"
 #include "cli/web/views/timeline.h"
 #include "cli/web/views/usage.h"
 #include "cli/web/views/whatif.h"
@@ -29,6 +31,26 @@ static const struct web_param queue_params[] = {
     {"sort", WEB_TEXT, NULL, "state, id, priority, submit or cpus; with a leading - for descending order"},
     {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
     {"limit", WEB_TEXT, NULL, "How many jobs to list: 100 by default, 1000 at most"},
+    {0},
+};
+
+static const struct web_param ended_params[] = {
+    {"from", WEB_TIME, NULL, from_help},
+    {"to", WEB_TIME, NULL, to_help},
+    {"search", WEB_TEXT, NULL, "A job ID, or part of a job name"},
+    {"offset", WEB_TEXT, NULL, "How many jobs to skip"},
+    {0},
+};
+
+static const struct web_param run_params[] = {
+    {"run", WEB_TEXT, NULL, "The number of the run, from 1; by default the latest"},
+    {0},
+};
+
+static const struct web_param nodes_params[] = {
+    {"search", WEB_TEXT, NULL, "Part of a node name"},
+    {"state", WEB_TEXT, NULL, "States or flags, as scontrol shows them"},
+    {"offset", WEB_TEXT, NULL, "How many nodes to skip"},
     {0},
 };
 
@@ -84,6 +106,15 @@ const struct web_route web_view_routes[] = {
      .reply_schema = "view_chart_reply", .params = chart_params, .flags = WEB_AT, .handle = view_plan},
     {"GET", "/muster/v1/job/{job_id}", "muster_v1_get_job", "A job and its changes of state",
      .reply_schema = "view_job_reply", .flags = WEB_AT, .missing = MU_EJOBID, .handle = view_job},
+    {"GET", "/muster/v1/ended", "muster_v1_get_ended", "One page of the caller's ended jobs",
+     .reply_schema = "view_queue_reply", .params = ended_params, .flags = WEB_AT, .handle = view_ended_jobs},
+    {"GET", "/muster/v1/run/{job_id}", "muster_v1_get_run", "The output paths, steps and GPU use of a run",
+     .reply_schema = "view_run_reply", .params = run_params, .flags = WEB_AT, .missing = MU_EJOBID,
+     .handle = view_run},
+    {"GET", "/muster/v1/script/{job_id}", "muster_v1_get_script", "A job's batch script, up to 256 KiB",
+     .reply_schema = "view_script_reply", .flags = WEB_AT, .missing = MU_EJOBID, .handle = view_script},
+    {"GET", "/muster/v1/nodes", "muster_v1_get_nodes", "One page of the nodes",
+     .reply_schema = "view_nodes_reply", .params = nodes_params, .flags = WEB_AT, .handle = view_nodes},
     {"GET", "/muster/v1/node/{node_name}", "muster_v1_get_node", "A node and its changes of state",
      .reply_schema = "view_node_reply", .flags = WEB_AT, .missing = MU_ENODENAME, .handle = view_node},
     {"GET", "/muster/v1/entry", "muster_v1_get_entry", "The events at, before or after a moment",
