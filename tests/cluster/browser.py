@@ -73,6 +73,18 @@ class Browser:
         """Since the last call, without the failed requests that the page reports itself."""
         return [entry["message"] for entry in self.driver.get_log("browser") if entry["source"] != "network"]
 
+    def fits_width(self, width, name):
+        """Whether the page needs no horizontal scrolling in a window of WIDTH. Takes a screenshot of its whole height."""
+        def resize(height):
+            self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
+                                        {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
+        resize(600)
+        resize(self.script("return document.documentElement.scrollHeight"))
+        fits = self.script("return document.documentElement.scrollWidth") <= width
+        self.screenshot("%s-%d" % (name, width))
+        self.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+        return fits
+
     def screenshot(self, name):
         if "MUSTER_SCREENSHOTS" in os.environ:
             self.driver.save_screenshot(os.path.join(os.environ["MUSTER_SCREENSHOTS"], name + ".png"))

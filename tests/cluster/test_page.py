@@ -29,6 +29,11 @@ def check_queue_matches_squeue(b, c):
     return expected
 
 
+def check_layout(b, name):
+    equal([width for width in (390, 1280) if not b.fits_width(width, name)], [], "widths at which %s overflows" % name)
+    equal(b.script("return document.querySelectorAll('main img, main b').length"), 0, "elements made of users' text in " + name)
+
+
 def log_in(b, c, user=None):
     b.type("#token", "SLURM_JWT=" + rest.token_of(c, user), b.keys.ENTER)
     b.wait_for("#user", user or "root")
@@ -74,7 +79,7 @@ def follow_wait(b, c, blocker, waiter):
     b.click("#decision a")
     position = re.search(r"decided in scheduling cycle \d+, (@\d+)", c.run("muster", "why", waiter).ok().out)[1]
     b.wait_for("main", "Event " + position, "job %d" % waiter, MARKUP)
-    b.screenshot("event")
+    check_layout(b, "event")
     b.driver.back()
     b.type("#causes .blockers a", b.keys.ENTER)
     b.wait_for("h1", "Job %d" % blocker, "CANCELLED")
@@ -102,12 +107,11 @@ def visit_other_views(b, c):
                                      ("/queue?user=nobody", "#jobs", ("No job matches",)), ("/nothing", "main", ("No such page",))):
         b.go(address)
         b.wait_for(selector, *parts)
-        equal(b.script("return document.querySelectorAll('main img, main b').length"), 0, "elements made of users' text in " + address)
-        b.screenshot(re.sub(r"\W+", "-", address[1:]))
+        check_layout(b, re.sub(r"\W+", "-", address[1:]))
     b.go("/whatif")
     b.type("[name=add_nodes]", "n[3-4]=n1", b.keys.ENTER)
     b.wait_for("#result", "Jobs that start sooner\n1")
-    b.screenshot("whatif")
+    check_layout(b, "whatif")
     c.run("scontrol", "update", "nodename=n2", "state=resume").ok()
 
 

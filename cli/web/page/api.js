@@ -3,10 +3,11 @@
 const TOKEN_KEY = "muster-token";
 
 export class ApiError extends Error {
-  /** @param {number} status 0 if no reply came @param {string} message */
-  constructor(status, message) {
+  /** @param {number} status 0 if no reply came @param {string} message @param {boolean} isProxyToken whether the proxy's token was refused */
+  constructor(status, message, isProxyToken = false) {
     super(message);
     this.status = status;
+    this.isProxyToken = isProxyToken;
   }
 
   /** Whether the same request may succeed a little later. */
@@ -40,18 +41,31 @@ export function queryString(params) {
 }
 
 /**
+ * @param {string} method
  * @param {string} path below /muster/v1/, or below the server's root if it starts with a slash
  * @param {Params} params
+ * @param {object} [body]
  * @returns {Promise<any>} the reply; the caller declares its type
  */
-export async function get(path, params = {}) {
+export async function request(method, path, params = {}, body = undefined) {
   const url = `${path.startsWith("/") ? "." : "muster/v1/"}${path}?${queryString(params)}`;
-  const headers = { "X-SLURM-USER-TOKEN": sessionStorage.getItem(TOKEN_KEY) || "" };
-  const response = await fetch(url, { headers, cache: "no-store" }).catch(() => {
+  const headers = { "X-SLURM-USER-TOKEN": sessionStorage.getItem(TOKEN_KEY) || "", "X-Muster-Page": "1", "Content-Type": "application/json" };
+  const response = await fetch(url, { method, headers, body: JSON.stringify(body), cache: "no-store", redirect: "manual" }).catch(() => {
     throw new ApiError(0, "muster-web does not answer.");
   });
+  if (response.type === "opaqueredirect") throw new ApiError(401, "The proxy asks for a new login. Reload the page.", true);
   const reply = await response.json().catch(() => null);
   if (response.ok && reply) return reply;
   const error = reply && reply.errors && reply.errors[0];
-  throw new ApiError(response.ok ? 0 : response.status, error ? error.description : `Unreadable reply with status ${response.status}.`);
+  throw new ApiError(response.ok ? 0 : response.status, error ? error.description : `Unreadable reply with status ${response.status}.`,
+    (response.headers.get("WWW-Authenticate") || "").includes("invalid_token"));
 }
+
+/** @param {string} path @param {Params} params */
+export const get = (path, params = {}) => request("GET", path, params);
+
+/**
+ * Gives null for what the user may not see.
+ * @param {string} path @param {Params} params
+ */
+export const getIfAllowed = (path, params) => get(path, params).catch((error) => (error.status === 403 ? null : Promise.reject(error)));

@@ -5,6 +5,7 @@ import { ApiError, get } from "./api.js";
 import { createHeader } from "./header.js";
 import { listenForShortcuts } from "./shortcuts.js";
 import { createTimeBar } from "./time_bar.js";
+import { listenForActions } from "./ui/actions.js";
 import { h, update } from "./ui/dom.js";
 import { errorState } from "./ui/parts.js";
 import { openView } from "./views/index.js";
@@ -37,6 +38,7 @@ class Application {
   start() {
     document.body.replaceChildren(h("div", { class: "top" }, this.header.element, this.timeBar.element), this.banner, this.main);
     listenForShortcuts({ "[": this.timeBar.stepBack, "]": this.timeBar.stepForward, l: this.timeBar.goLive, "/": this.header.focusSearch });
+    listenForActions(this.main, () => this.refresh(false));
     addEventListener("hashchange", () => this.refresh(false));
     this.refresh(false);
   }

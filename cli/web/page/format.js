@@ -27,6 +27,9 @@ export function hours(seconds) {
   return (seconds / 3600).toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits });
 }
 
+/** @param {{exit_code: number, signal: number}} end */
+export const exitStatus = (end) => (end.signal ? `signal ${end.signal}` : `exit code ${end.exit_code}`);
+
 /** @param {number} mib */
 export const memory = (mib) => (mib >= 1024 ? `${count(Math.round(mib / 102.4) / 10)} GiB` : `${mib} MiB`);
 

@@ -1,10 +1,12 @@
 // The top row: the cluster's name, the navigation, the search for a job or node, and the user.
 
 import { linkTo } from "./address.js";
+import { hasToken } from "./api.js";
+import { mayOpen } from "./rights.js";
 import { button, h, update } from "./ui/dom.js";
 import { toggleTheme } from "./ui/theme.js";
 
-const TABS = { timeline: "Timeline", queue: "Queue", usage: "Usage", whatif: "What-if", audit: "Audit", health: "Health" };
+const TABS = { jobs: "My jobs", timeline: "Timeline", queue: "Queue", nodes: "Nodes", usage: "Usage", whatif: "What-if", audit: "Audit", health: "Health" };
 
 function createSearch() {
   const input = h("input", { id: "search", type: "search", placeholder: "Job ID or node  ( / )", "aria-label": "Go to a job or node" });
@@ -29,11 +31,11 @@ export function createHeader(cluster, logOut) {
     search.form,
     h("span", { id: "user", class: "muted" }, cluster.user),
     button("◐", toggleTheme, { id: "theme", class: "quiet", "aria-label": "Switch between light and dark", title: "Light or dark" }),
-    button("Log out", logOut, { id: "log-out", class: "quiet" }));
+    hasToken() && button("Log out", logOut, { id: "log-out", class: "quiet" }));
 
   /** @param {string} open the name of the open view */
   function show(open) {
-    update(tabs, Object.entries(TABS).map(([name, label]) => (
+    update(tabs, Object.entries(TABS).filter(([name]) => mayOpen(name)).map(([name, label]) => (
       h("a", { href: linkTo(`/${name}`), "aria-current": name === open && "page" }, label))));
   }
 

@@ -19,7 +19,7 @@ interface JobLabel { job_id: number; id: string; name: string; user: string; acc
 interface Job extends JobLabel {
   reason: string; partition: string; priority: number; node_count: number; cpus: number; gpus: number; nodes: string;
   submit_usec: number; start_usec: number | null; end_usec: number | null; planned_start_usec: number | null;
-  elapsed_sec: number; limit_sec: number | null;
+  elapsed_sec: number; limit_sec: number | null; waiting: boolean; held_by_admin: boolean; restarts: number;
 }
 interface QueueReply extends Reply {
   total: number; offset: number; running: number; pending: number; reasons: { reason: string; count: number }[]; jobs: Job[];
@@ -36,15 +36,39 @@ interface Totals {
 }
 interface PlanReply extends ChartReply { totals: Totals }
 
-interface StateChange { pos: number; time_usec: number; cause: string; state: string; detail: string }
+interface StateChange { pos: number; time_usec: number; event: string; user: string; state: string; detail: string }
 interface Changes { change_count: number; changes: StateChange[] }
-interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: number; memory_mib: number; imported: boolean }
+interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: number; signal: number; memory_mib: number; imported: boolean }
 interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
     memory_allocated_mib: number; gres: string; gres_used: string;
   };
 }
+
+interface NodesReply extends Reply { total: number; offset: number; nodes: NodeReply["node"][] }
+interface OptionalNumber { set: boolean; infinite: boolean; number: number }
+interface Partition {
+  name: string; default: boolean; partition: { state: string[] }; nodes: { configured: string }; cpus: { total: number };
+  defaults: { time: OptionalNumber }; maximums: { time: OptionalNumber; nodes: OptionalNumber }; qos: { assigned: string };
+  accounts: { allowed: string; deny: string };
+}
+interface UsersReply { users: { administrator_level: string[]; coordinators: { name: string }[] }[] }
+
+interface Run { run: number; state: string; start_usec: number; end_usec: number | null; nodes: string; text: string }
+interface Step {
+  id: string; name: string; state: string; nodes: string; tasks: number; start_usec: number; end_usec: number | null;
+  exit_code: number; signal: number; max_rss_kib: number | null;
+}
+interface GpuUse {
+  node: string; index: number; mean_percent: number | null; idle_sec: number | null; memory_peak_mib: number | null;
+  interval_sec: number; series: (number | null)[];
+}
+interface RunDetails {
+  number: number; elapsed_sec: number; memory_mib: number; max_rss_kib: number | null; step_count: number; steps: Step[]; gpus: GpuUse[];
+}
+interface RunReply extends Reply { stdout: string; stderr: string; has_script: boolean; run: RunDetails | null }
+interface ScriptReply extends Reply { script: string; truncated: boolean }
 
 interface EventId { pos: number; time_usec: number; cycle: number | null }
 interface Obstacle {
@@ -56,7 +80,7 @@ interface WaitPeriod { from_usec: number; to_usec: number | null; reason: string
 interface WhyReply extends Reply {
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;
-  periods: WaitPeriod[]; started_by: EventId | null;
+  periods: WaitPeriod[]; started_by: EventId | null; runs: Run[];
 }
 
 interface EventChange {
@@ -89,6 +113,8 @@ interface WhatIfReply extends Reply {
 
 type Params = Record<string, string | number | null | undefined>;
 type Child = Node | string | number | null | undefined | false | Child[];
+type JobAction = "Cancel" | "Hold" | "Release";
+interface Column<T> { label: Child; cell: (row: T) => Child; kind?: "number" | "wide" | "text" }
 interface Period { from: number; to: number }
 
 /** The selected moment. `at` is the API's parameter, and null while the page is live. */

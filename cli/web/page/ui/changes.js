@@ -2,6 +2,7 @@
 
 import { count, dateTime } from "../format.js";
 import { h } from "./dom.js";
+import { eventTitle } from "./event_names.js";
 import { entryLink, jobLink, momentLink, nodesLink } from "./links.js";
 import { badge, card, emptyState, table } from "./parts.js";
 
@@ -17,6 +18,9 @@ export const changeSettings = (change) => change.settings.map(({ name, value, ol
   old !== undefined && [h("del", {}, old === null ? "unset" : old), " → "],
   value === null ? "unset" : value));
 
+/** @param {StateChange} change */
+const describeCause = ({ event, user }) => eventTitle(event) + (user ? ` by ${user}` : "");
+
 /** @param {Changes} history @param {number | null} job */
 export function stateChangesCard({ changes, change_count: total }, job) {
   if (!changes.length) return card("Changes of state", emptyState("None that you may see"));
@@ -25,7 +29,7 @@ export function stateChangesCard({ changes, change_count: total }, job) {
       { label: "Time", cell: (change) => momentLink(change.pos, change.time_usec) },
       { label: "State", cell: (change) => badge(change.state) },
       { label: "Detail", cell: (change) => change.detail, kind: "text" },
-      { label: "Cause", cell: (change) => entryLink(change.pos, change.time_usec, change.cause, job), kind: "wide" },
+      { label: "Cause", cell: (change) => entryLink(change.pos, change.time_usec, describeCause(change), job), kind: "wide" },
     ], changes),
     total > changes.length && h("p", { class: "muted" },
       `The latest ${count(changes.length)} of ${count(total)}. For earlier ones, go to a moment before ${dateTime(changes[changes.length - 1].time_usec)}.`));

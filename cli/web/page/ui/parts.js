@@ -8,7 +8,7 @@ import { h, styled } from "./dom.js";
 /** @type {[RegExp, string][]} */
 const TONES = [
   [/FAIL|DOWN|TIMEOUT|OUT_OF|DEADLINE|DENIED|NEVER/i, "bad"],
-  [/PENDING|DRAIN|SUSPENDED|STOPPED|HOLD|PREEMPTED|CANDIDATE/i, "warn"],
+  [/PENDING|EXPEDITING|REQUEUED|DRAIN|SUSPENDED|STOPPED|HOLD|PREEMPTED|CANDIDATE/i, "warn"],
   [/RUNNING|LEADER|ALLOCATED|MIXED/i, "good"],
 ];
 
@@ -17,6 +17,12 @@ export function badge(state) {
   const tone = TONES.find(([pattern]) => pattern.test(state));
   return h("span", { class: `badge ${tone ? tone[1] : ""}` }, state);
 }
+
+/**
+ * One line of limited width, with the whole text as its tooltip.
+ * @param {string} text
+ */
+export const clipped = (text) => h("span", { class: "clipped", title: text }, text);
 
 /** @param {Child} title @param {Child} subtitle */
 export const heading = (title, subtitle = null) => h("div", { class: "heading" }, h("h1", {}, title), subtitle && h("p", { class: "muted" }, subtitle));
@@ -55,17 +61,17 @@ export const stackedBar = (parts) => h("div", { class: "bar" }, parts.filter((pa
 
 /**
  * @template T
- * @param {{label: Child, cell: (row: T) => Child, kind?: "number" | "wide" | "text"}[]} columns
+ * @param {Column<T>[]} columns
  * @param {T[]} rows
  */
 export const table = (columns, rows) => h("div", { class: "scroll" }, h("table", {},
   h("thead", {}, h("tr", {}, columns.map(({ label, kind }) => h("th", { scope: "col", class: kind }, label)))),
   h("tbody", {}, rows.map((row) => h("tr", {}, columns.map(({ cell, kind }) => h("td", { class: kind }, cell(row))))))));
 
-/** @param {{offset: number, total: number}} list @param {number} size of a page */
-export function pager({ offset, total }, size) {
+/** @param {{offset: number, total: number}} list @param {number} size of a page @param {string} name of the offset in the address */
+export function pager({ offset, total }, size, name = "offset") {
   return total > size && h("nav", { class: "pager", "aria-label": "Pages" },
     h("span", { class: "muted" }, `${count(offset + 1)}–${count(Math.min(offset + size, total))} of ${count(total)}`),
-    h("a", { href: offset > 0 && linkWith({ offset: Math.max(offset - size, 0) || null }) }, "‹ Previous"),
-    h("a", { href: offset + size < total && linkWith({ offset: offset + size }) }, "Next ›"));
+    h("a", { href: offset > 0 && linkWith({ [name]: Math.max(offset - size, 0) || null }) }, "‹ Previous"),
+    h("a", { href: offset + size < total && linkWith({ [name]: offset + size }) }, "Next ›"));
 }

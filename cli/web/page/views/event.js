@@ -5,12 +5,13 @@ import { get } from "../api.js";
 import { dateTime, plural } from "../format.js";
 import { changeSettings, changeSubject } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
+import { eventTitle } from "../ui/event_names.js";
 import { card, emptyState, heading, table } from "../ui/parts.js";
 
 /** @param {LogEvent} event */
 function eventCard({ kind, cycle, user, host, by_node: node, refused, changes }) {
   const author = node ? ` from node ${node}` : user ? ` by ${user}${host ? ` from ${host}` : ""}` : "";
-  return card(cycle ? `Decided in scheduling cycle ${cycle}` : `${kind}${author}`,
+  return card(cycle ? `Decided in scheduling cycle ${cycle}` : `${eventTitle(kind)}${author}`,
     refused && h("p", { class: "notice bad" }, `Refused: ${refused.text}`),
     table([
       { label: "Action", cell: (change) => change.action },

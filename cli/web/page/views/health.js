@@ -1,9 +1,19 @@
-// The controllers and the scheduler's counters.
+// The nodes that are out of service, the controllers, and the scheduler's counters.
 
-import { get } from "../api.js";
-import { NONE, count, dateTime } from "../format.js";
+import { linkTo } from "../address.js";
+import { get, getIfAllowed } from "../api.js";
+import { NONE, count, dateTime, plural } from "../format.js";
 import { h, update } from "../ui/dom.js";
 import { badge, card, facts, heading, table, tiles } from "../ui/parts.js";
+import { OUT_OF_SERVICE, nodeTable } from "./nodes.js";
+
+const NODES_MAX = 10;
+
+/** @param {NodesReply} out */
+const nodesCard = ({ total, nodes }) => total > 0 && card("Nodes",
+  h("p", { class: "notice warn" }, `${plural(total, "node")} out of service. `,
+    total > NODES_MAX && h("a", { href: linkTo("/nodes", { state: OUT_OF_SERVICE }) }, "List all")),
+  nodeTable(nodes.slice(0, NODES_MAX)));
 
 /** @param {ControllersReply} reply */
 function verdict({ controllers, problem, has_leader: hasLeader }) {
@@ -36,6 +46,7 @@ export function healthView() {
     async load({ at, usec }) {
       /** @type {[ControllersReply, DiagReply]} */
       const [reply, { statistics }] = await Promise.all([get("controllers", { at }), get("/slurm/v0.0.41/diag", { at })]);
+      const out = await getIfAllowed("nodes", { at, state: OUT_OF_SERVICE });
       const leader = reply.controllers.find((controller) => controller.leader_since_usec);
       const byName = [...reply.controllers].sort((a, b) => a.name.localeCompare(b.name));
       const counter = (/** @type {string} */ name) => count(statistics[name] || 0);
@@ -45,6 +56,7 @@ export function healthView() {
           ["Log position", count(reply.meta.as_of.position)],
           ["Scheduling cycles", counter("schedule_cycle_total")],
         ]),
+        out && nodesCard(out),
         h("div", { id: "controllers" }, card("Controllers now", verdict(reply), controllerTable(byName))),
         card("Job counters of sdiag", facts([
           ["Submitted", counter("jobs_submitted")], ["Started", counter("jobs_started")], ["Backfilled", counter("bf_backfilled_jobs")],

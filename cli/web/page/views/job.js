@@ -1,11 +1,14 @@
 // One job: what it asks for, why it waits or waited, and what happened to it.
 
 import { get } from "../api.js";
-import { SECOND, dateTime, duration, memory, plural } from "../format.js";
+import { SECOND, dateTime, duration, exitStatus, memory, plural } from "../format.js";
+import { mayReadScript } from "../rights.js";
+import { actionButtons } from "../ui/actions.js";
 import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { entryLink, nodesLink } from "../ui/links.js";
 import { badge, card, facts, heading } from "../ui/parts.js";
+import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
 import { obstaclesCard, waitCard } from "./job_wait.js";
 
 /** @param {WhyReply} why */
@@ -15,7 +18,8 @@ function decision({ started_by: event, job }) {
 }
 
 /** @param {JobReply} reply @param {WhyReply | null} why */
-function summaryCard({ job, qos, memory_mib: mib, exit_code: exitCode }, why) {
+function summaryCard(reply, why) {
+  const { job, qos, memory_mib: mib } = reply;
   const size = [plural(job.node_count, "node"), plural(job.cpus, "CPU"), job.gpus && plural(job.gpus, "GPU"), mib && memory(mib)];
   return card("Summary", facts([
     ["User", job.user],
@@ -31,10 +35,19 @@ function summaryCard({ job, qos, memory_mib: mib, exit_code: exitCode }, why) {
     ["Started by", why ? decision(why) : "Slurm; the record is imported"],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
     ["Ran", job.start_usec && duration(job.elapsed_sec * SECOND)],
-    ["Ended", job.end_usec && `${dateTime(job.end_usec)}, exit code ${exitCode}`],
+    ["Ended", job.end_usec && dateTime(job.end_usec)],
+    ["Ended with", job.start_usec && job.end_usec && exitStatus(reply)],
     ["Last failure", why && why.last_failure],
   ]));
 }
+
+/** @param {RunReply} files @param {ScriptReply | Error | null} source */
+const filesCard = ({ stdout, stderr }, source) => (stdout || source) && h("div", { id: "files" }, card(source ? "Output and script" : "Output",
+  facts([["Standard output", stdout], ["Standard error", stderr !== stdout && stderr]]),
+  source instanceof Error ? h("p", { class: "muted" }, `The script is not available: ${source.message}`) : source && [
+    h("pre", { class: "script", tabindex: 0 }, source.script),
+    source.truncated && h("p", { class: "muted" }, "Only the beginning is shown. sacct --batch-script prints all of it."),
+  ]));
 
 /**
  * A job that was imported from Slurm has no explanation, and is the same at every moment.
@@ -53,14 +66,29 @@ async function loadJob(id, at) {
 /** @param {string} id as the commands take it, such as 12 or 12_3 @returns {View} */
 export function jobView(id) {
   const element = h("div", { class: "view" }, heading(`Job ${id}`));
+  /** @type {Map<string, ScriptReply | Error>} A script never changes, so it is loaded once. */
+  const scripts = new Map();
   return {
     title: `Job ${id}`,
     element,
-    async load({ at }) {
+    async load({ at, usec }, params) {
       const { reply, why } = await loadJob(id, at);
+      const { job } = reply;
+      const chosen = Number(params.get("run"));
+      /** @type {RunReply} */
+      const details = await get(`run/${job.job_id}`, { at: why && at, run: why && why.runs.some(({ run }) => run === chosen) ? chosen : null });
+      const key = `${job.job_id} ${job.submit_usec}`;
+      if (details.has_script && mayReadScript(job) && !scripts.has(key)) {
+        scripts.set(key, await get(`script/${job.job_id}`, { at }).catch((error) => (error.isTransient ? Promise.reject(error) : error)));
+      }
       update(element,
-        heading([`Job ${reply.job.id} `, h("span", { id: "job-name", class: "light" }, reply.job.name), " ", badge(reply.job.state)]),
-        summaryCard(reply, why), why && obstaclesCard(why), why && waitCard(why), why && stateChangesCard(reply, reply.job.job_id));
+        h("div", { class: "title-row" },
+          heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
+        why && [runsCard(why, details.run), obstaclesCard(why)],
+        summaryCard(reply, why),
+        details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
+        filesCard(details, scripts.get(key) || null),
+        why && [waitCard(why), stateChangesCard(reply, job.job_id)]);
     },
   };
 }

@@ -6,7 +6,7 @@ import { TimelineChart } from "../timeline/chart.js";
 import { stateChangesCard } from "../ui/changes.js";
 import { h, update } from "../ui/dom.js";
 import { jobLink } from "../ui/links.js";
-import { badge, card, emptyState, facts, heading, table } from "../ui/parts.js";
+import { badge, card, clipped, emptyState, facts, heading, table } from "../ui/parts.js";
 
 const JOBS_MAX = 25;
 
@@ -18,7 +18,7 @@ function jobsCard(past, momentUsec) {
   if (!runs.length) return card("Jobs", emptyState(past.aggregated ? "Too many to list: zoom in" : "None in the period above"));
   return card(runs.length > JOBS_MAX ? `The latest ${JOBS_MAX} of ${count(runs.length)} jobs` : "Jobs", table([
     { label: "Job", cell: ({ job }) => jobLink(job.job_id, job.id) },
-    { label: "Name", cell: ({ job }) => job.name, kind: "text" },
+    { label: "Name", cell: ({ job }) => clipped(job.name) },
     { label: "User", cell: ({ job }) => job.user },
     { label: "State", cell: (run) => badge(hasEnded(run) ? run.job.state : "RUNNING") },
     { label: "CPUs", cell: ({ job }) => job.cpus, kind: "number" },

@@ -6,7 +6,7 @@ import { NONE, SECOND, count, dateTime, duration } from "../format.js";
 import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
 import { jobLink, nodesLink } from "../ui/links.js";
-import { badge, emptyState, heading, pager, table } from "../ui/parts.js";
+import { badge, clipped, emptyState, heading, pager, table } from "../ui/parts.js";
 
 const PAGE_SIZE = 100;
 const FILTERS = ["search", "user", "account", "partition", "state", "reason"];
@@ -19,10 +19,9 @@ function sortable(label, key, sort) {
 
 /** @param {QueueReply} queue @param {string | null} sort */
 function jobTable({ jobs, meta }, sort) {
-  const waited = (/** @type {Job} */ job) => (job.start_usec || job.end_usec || meta.as_of.now_usec) - job.submit_usec;
   return table([
     { label: sortable("Job", "id", sort), cell: (job) => jobLink(job.job_id, job.id) },
-    { label: "Name", cell: (job) => job.name, kind: "text" },
+    { label: "Name", cell: (job) => clipped(job.name) },
     { label: "User", cell: (job) => job.user },
     { label: "Account", cell: (job) => job.account || NONE },
     { label: "Partition", cell: (job) => job.partition },
@@ -31,7 +30,7 @@ function jobTable({ jobs, meta }, sort) {
     { label: sortable("CPUs", "cpus", sort), cell: (job) => count(job.cpus), kind: "number" },
     { label: "GPUs", cell: (job) => (job.gpus ? count(job.gpus) : NONE), kind: "number" },
     { label: sortable("Priority", "priority", sort), cell: (job) => count(job.priority), kind: "number" },
-    { label: sortable("Waited", "submit", sort), cell: (job) => duration(waited(job)), kind: "number" },
+    { label: sortable("Submitted", "submit", sort), cell: (job) => `${duration(meta.as_of.now_usec - job.submit_usec)} ago`, kind: "number" },
     { label: "Ran", cell: (job) => (job.start_usec ? duration(job.elapsed_sec * SECOND) : NONE), kind: "number" },
     { label: "Planned start", cell: (job) => dateTime(job.planned_start_usec) },
   ], jobs);

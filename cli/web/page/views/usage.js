@@ -52,7 +52,7 @@ function accountsCard({ accounts, account_count: total, allocated }) {
 function idleCard({ users }) {
   const idle = users.filter((usage) => usage.idle_gpu_sec > 0).slice(0, IDLE_USERS_MAX);
   return card("GPUs held but idle, by user",
-    h("p", { class: "muted" }, "A GPU is idle while a job holds it and no step has it, or while its sampled utilization and memory stay zero."),
+    h("p", { class: "muted" }, "Idle time comes from the measured utilization. A GPU that is not measured counts as idle while no step has it."),
     !idle.length ? emptyState("None in this period") : table([
       { label: "User", cell: (usage) => usage.user },
       { label: "Account", cell: accountName },

@@ -1,0 +1,36 @@
+// What the user may do, so that the page offers nothing else. The controllers check every request themselves.
+
+import { get } from "./api.js";
+
+const OPERATOR_VIEWS = ["whatif", "audit"];
+
+/** `accounts` are those that the user coordinates. */
+export const me = { user: "", isSuperuser: false, isOperator: false, accounts: new Set() };
+
+export async function loadRights() {
+  const { user, superuser } = await get("whoami");
+  /** @type {UsersReply} */
+  const { users } = await get(`/slurmdb/v0.0.41/user/${encodeURIComponent(user)}`).catch((error) => {
+    if (error.isTransient) throw error;
+    return { users: [] };
+  });
+  me.user = user;
+  me.isSuperuser = superuser;
+  me.isOperator = superuser || users.some((record) => record.administrator_level.some((level) => /^(Operator|Administrator)$/.test(level)));
+  me.accounts = new Set(users.flatMap((record) => record.coordinators.map(({ name }) => name)));
+}
+
+/** @param {string} view */
+export const mayOpen = (view) => me.isOperator || !OPERATOR_VIEWS.includes(view);
+
+/** @param {Job} job */
+export const mayReadScript = (job) => me.isSuperuser || job.user === me.user;
+
+/** @param {Job} job @returns {JobAction[]} */
+export function allowedActions(job) {
+  const manages = me.isOperator || me.accounts.has(job.account);
+  if (job.end_usec || job.state === "COMPLETING" || !(manages || job.user === me.user)) return [];
+  if (!job.waiting) return ["Cancel"];
+  if (job.priority) return ["Hold", "Cancel"];
+  return me.isOperator || !job.held_by_admin ? ["Release", "Cancel"] : ["Cancel"];
+}

@@ -1,0 +1,23 @@
+// The kinds of events in plain words.
+
+const TITLES = new Map(Object.entries({
+  attempt_ended: "The run ended on a node",
+  config_set: "Configuration loaded",
+  decided: "Scheduler's decision",
+  errand_done: "A node finished a request",
+  founded: "Cluster created",
+  job_hold: "Held or released",
+  job_requeue: "Requeued",
+  job_signal: "Cancelled or signalled",
+  job_suspend: "Suspended or resumed",
+  job_top: "Moved to the top",
+  job_update: "Job changed",
+  node_fenced: "The node was cut off",
+  node_registered: "The node reported its hardware and health",
+  node_update: "Node changed",
+  nodes_heard: "Contact with nodes changed",
+  tick: "A timer expired",
+}));
+
+/** @param {string} kind empty if the log entry is purged */
+export const eventTitle = (kind) => TITLES.get(kind) || kind.replace(/_/g, " ").replace(/^./, (first) => first.toUpperCase()) || "A purged log entry";
