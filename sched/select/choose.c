@@ -8,6 +8,7 @@
 #include "sched/select/company.h"
 #include "sched/select/pack.h"
 #include "sched/select/place.h"
+#include "sched/select/sockets.h"
 #include "sched/needs/features.h"
 #include "sched/record/state.h"
 
@@ -665,6 +666,26 @@ static struct sch_pick bound_tasks_by_affinity(const struct search *c, struct sc
 	return p;
 }
 
+/* An equal part of --gpus, as Slurm mostly gives it: if --ntasks-per-node takes more than half of the node's CPUs, or if
+ * the job has more than two nodes and the part is at one socket. */
+static struct sch_pick bound_gpus_evenly(const struct search *c, struct sch_pick p)
+{
+	const struct sch_shape *s = c->need->shape;
+	const struct sch_node *n = p.node;
+	uint32_t part = (c->goal.gpus + c->count - 1) / c->count;
+	uint64_t cpus = c->need->by_core ? n->cpu_end / n->tpc * sch__core_cpus(c->need, n) : n->cpu_end;
+	bool even = (uint64_t)s->tasks_per_node * s->cpus_per_task > cpus / 2;
+	if (!even && c->count > 2 && sch__has_sockets(n)) {
+		struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
+		struct sch_ask ask = {.name = s->gpu_name, .type = s->job_gpu_type};
+		struct sch_sockets sockets;
+		sch__sockets_free(n, &(struct sch_room){.gres = none}, &ask, part, &sockets);
+		even = sockets.located && sockets.usable;
+	}
+	p.gpus = even ? least(p.gpus, part) : p.gpus;
+	return p;
+}
+
 /* Applies BOUND to every pick, unless the nodes would no longer hold the job. */
 static void prefer_bound(struct search *c, struct sch_pick (*bound)(const struct search *, struct sch_pick))
 {
@@ -718,7 +739,7 @@ static bool prepare_division(struct search *c)
 	if (!need->balanced || c->count == 1)
 		return false;
 	keep_tasks_with_gpus(c);
-	if (s->tasks_per_node)
+	if (s->tasks_per_node || (need->near && need->node_gpus))
 		return !need->task_gpus;
 	if (s->cpus_per_task == 1 || s->job_gpus || need->task_gpus || s->mincpus || s->overcommit)
 		return false;
@@ -731,6 +752,8 @@ static bool deal_out(struct search *c)
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
 	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
 		keep_within_node_limit(c);
+	if (c->need->balanced && c->goal.gpus && c->count > 1 && !c->need->near && !c->need->tasks_per_gpu)
+		prefer_bound(c, bound_gpus_evenly);
 	if (c->goal.each || !(c->need->shape->spread || prepare_division(c)))
 		return deal(c);
 	struct mu_bits full = {0};
