@@ -46,6 +46,8 @@
 /* How many budgets of steps a slice may take before it has anything to say: what the loop can bear now and
  * then. */
 #define SCH_QUIET_BUDGETS 4u
+/* The most steps that this adds: about 3 ms. */
+#define SCH_QUIET_EXTRA_STEPS 30000u
 
 /* Nodes that have too few CPUs free, which two numbers tell, go for one look at a node. */
 #define SCH_PASSED_PER_STEP 8u

@@ -256,7 +256,7 @@ void mu_map_walk_from_u64(struct mu_map_walk *walk, const struct mu_map *map, ui
 {
 	walk->depth = 0;
 	for (const struct mu_map_node *n = map->root; n;) {
-		assert(n->len == sizeof(from));
+		assert(n->len >= sizeof(from));
 		int before = mu_get_be64(n->key) < from;
 		if (!before)
 			walk->pending[walk->depth++] = n;

@@ -12,7 +12,7 @@ struct mu_map_walk {
 	int depth;
 };
 
-/* Positions WALK before the first entry whose key is FROM or more. The keys of MAP must be numbers. */
+/* Positions WALK before the first entry whose key is FROM or more. Of longer keys, the first 8 bytes count. */
 void mu_map_walk_from_u64(struct mu_map_walk *walk, const struct mu_map *map, uint64_t from);
 /* Returns the next value and its key, or NULL at the end. */
 void *mu_map_walk_next_u64(struct mu_map_walk *walk, uint64_t *ret_key);

@@ -18,6 +18,8 @@
 /* Sums for this many time limits are made outside the budget, so that a slice gets past them. */
 enum { UNBUDGETED_SUMS = 4 };
 enum { MOMENTS_PER_STEP = 64 };
+/* A job deep in the queue is rarely in the CPU's cache, and takes about twice as long as a node. */
+enum { STEPS_PER_JOB = 2 };
 
 struct amounts {
 	uint64_t nodes, cpus, gpus, mem_mib;
@@ -190,7 +192,7 @@ static void add_node(struct amounts *sum, const struct sch_node *n, const struct
 	if (!cpus || taken->exclusive)
 		return;
 	for (size_t g = 0; g < n->row->n_gres; g++)
-		if (sch__same(n->row->gres[g]->name, "gpu"))
+		if (n->gpu_entries >> g & 1)
 			gpus = mu_fixed_add(gpus, remainder_of(n->row->gres[g]->count, taken->gres[g].count));
 	sum->nodes++;
 	sum->idle_nodes += taken->jobs == 0;
@@ -221,7 +223,7 @@ static const struct free_sum *add_up(struct sch_pass *p, struct sch_capacity *c,
 		const struct sch_room *taken = sch__overlay_see(&p->overlay, n);
 		if (taken->stack || (p->line && p->line->sharing))
 			taken = &empty;
-		else if (p->line)
+		else if (p->line && p->line->spans[r])
 			taken = sch__line_room(p->line, n, now, now + length_usec);
 		add_node(&sum->free, n, taken);
 		p->steps++;
@@ -329,7 +331,7 @@ static bool rules_out(struct sch_pass *p, const struct sch_lane *lane, const str
 		return false; /* It does not see the plans that the sums do. */
 	if (job->shape->part_count > 1 && p->made)
 		return false; /* This slice may have planned it in another partition. */
-	p->steps++;
+	p->steps += STEPS_PER_JOB;
 	bool plans_here = sch__first_part(p->st, job) == lane->part;
 	if (may_start(p, c, job) || (plans_here && may_get_plan(p, c, job)))
 		return false;

@@ -181,7 +181,8 @@ static void block(struct sch_pass *p, struct sch_lane *l, struct sch_attempt *a,
 		sch__pass_drop_plan(p, j);
 	if (mine)
 		sch__capacity_count_waiting(p, l->part);
-	mu_bits_or(&p->kept, keep);
+	if (by_name || !l->blocked)
+		mu_bits_or(&p->kept, keep);
 	if (!p->st->config.backfill)
 		mu_bits_andnot(&p->avail, keep);
 	if (by_name)
@@ -492,7 +493,10 @@ static bool hopeless(const struct sch_pass *p, const struct sch_lane *l)
 
 static void step_lane(const struct sch_pass *p, struct sch_lane *l)
 {
-	l->head = hopeless(p, l) ? NULL : mu_map_walk_next_u64(&l->queue, &l->head_key);
+	if (hopeless(p, l))
+		l->head = NULL;
+	else
+		sch__lane_advance(l);
 }
 
 /* Where the lane begins: at its first job, or where the last slice stopped. */
@@ -732,7 +736,7 @@ static void walk(struct sch_pass *p)
 		l->seen_key = l->head_key;
 		/* A new job is visited all the same, for its reason. */
 		if (sch__capacity_rules_out(p, l, j) && sch__reason_settled(j->reason) && !sch__resume_is_expediting(j)) {
-			l->head = mu_map_walk_next_u64(&l->queue, &l->head_key);
+			sch__lane_advance(l);
 			continue;
 		}
 		if (visit(p, l, j)) {

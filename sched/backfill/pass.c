@@ -3,6 +3,8 @@
 #include "sched/backfill/pass.h"
 #include "sched/state/array.h"
 
+enum { CACHE_LINE_BYTES = 64 };
+
 void sch__pass_add(struct sch_pass *p, struct sch_pass_list *l, void *item, size_t bytes)
 {
 	if (l->count == l->cap) {
@@ -20,10 +22,39 @@ void sch__pass_add(struct sch_pass *p, struct sch_pass_list *l, void *item, size
 /* A slice that has nothing to say yet goes on for a while: it would be an entry for its place alone. */
 bool sch__pass_exhausted(const struct sch_pass *p)
 {
-	uint64_t budget = p->bytes ? p->budget : p->budget * SCH_QUIET_BUDGETS;
+	uint64_t extra = p->bytes ? 0 : p->budget * (SCH_QUIET_BUDGETS - 1);
+	uint64_t budget = p->budget + (extra < SCH_QUIET_EXTRA_STEPS ? extra : SCH_QUIET_EXTRA_STEPS);
 	if (p->setup > SCH_LONG_SETUP_STEPS && p->setup > budget)
 		budget = p->setup;
 	return p->steps - p->setup >= budget || p->bytes >= SCH_SLICE_BYTES;
+}
+
+/* Passing over a deep queue is bound by memory latency. This prefetches what capacity.c reads, many jobs at a time. */
+static void read_batch(struct sch_lane *l)
+{
+	struct sch_job *j;
+	l->batch_next = l->batch_count = 0;
+	while (l->batch_count < SCH_LANE_BATCH && (j = mu_map_walk_next_u64(&l->queue, &l->batch_key[l->batch_count]))) {
+		l->batch[l->batch_count++] = j;
+		__builtin_prefetch(&j->het_count);
+		__builtin_prefetch(&j->shape);
+		__builtin_prefetch(&j->priority);
+		__builtin_prefetch(&j->time_min_sec);
+		__builtin_prefetch(&j->plan_start_usec);
+		__builtin_prefetch(&j->resv_want);
+	}
+	for (uint32_t i = 0; i < l->batch_count; i++)
+		for (size_t at = 0; at < sizeof(struct sch_shape); at += CACHE_LINE_BYTES)
+			__builtin_prefetch((const char *)l->batch[i]->shape + at);
+}
+
+void sch__lane_advance(struct sch_lane *l)
+{
+	if (l->batch_next == l->batch_count)
+		read_batch(l);
+	l->head = l->batch_count ? l->batch[l->batch_next] : NULL;
+	if (l->head)
+		l->head_key = l->batch_key[l->batch_next++];
 }
 
 /* ---- arrays ---- */

@@ -35,6 +35,7 @@ struct sch_pass_begun { /* one node of a start of this slice */
 	const struct sch_job *job;
 	const struct sch_part *part;
 };
+enum { SCH_LANE_BATCH = 32 };
 struct sch_lane {
 	struct sch_part *part;
 	uint32_t tier;
@@ -42,7 +43,10 @@ struct sch_lane {
 	uint64_t head_key, blocked_key, seen_key; /* seen: visited last by this pass */
 	bool blocked;
 	struct sch_job *blocker;
-	struct mu_map_walk queue; /* the jobs behind HEAD */
+	struct sch_job *batch[SCH_LANE_BATCH]; /* from BATCH_NEXT on, the jobs right behind HEAD */
+	uint64_t batch_key[SCH_LANE_BATCH];
+	uint32_t batch_next, batch_count;
+	struct mu_map_walk queue; /* the jobs behind those */
 };
 struct sch_pass_list {
 	void **v;
@@ -108,6 +112,9 @@ struct sch_pass {
 	uint32_t given_up;    /* plans in State whose jobs started in this slice or lost them */
 	struct sch_job *last; /* of the jobs with plans, the one visited last */
 };
+
+/* Makes the next job of the queue the head; NULL at the end. */
+void sch__lane_advance(struct sch_lane *l);
 
 /* What a slice has said and taken so far */
 void sch__pass_add(struct sch_pass *p, struct sch_pass_list *l, void *item, size_t bytes);

@@ -136,7 +136,8 @@ static void judge(struct sch_pass *p, struct sch_attempt *a)
 	struct mu_bits up = {0};
 	mu_bits_copy(&up, &a->nodes);
 	mu_bits_and(&up, &st->usable);
-	if (sch__feasible(st, &a->need, a->part, &up, &a->required)) {
+	bool all_up = memcmp(up.word, a->nodes.word, a->nodes.words * sizeof(up.word[0])) == 0;
+	if (!all_up && sch__feasible(st, &a->need, a->part, &up, &a->required)) {
 		a->reason = REASON_ReqNodeNotAvail;
 		a->detail = sch__fold_unavailable(p->st, &a->nodes, &a->required, p->arena);
 	} else if (st->config.max_powered_nodes && sch__power_saves(st)) {

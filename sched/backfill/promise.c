@@ -75,7 +75,7 @@ uint32_t sch__pass_own_places(struct sch_pass *p, const struct sch_attempt *a, c
 			      const struct mu_bits *among, int64_t from, int64_t until)
 {
 	struct sch_overlay view = {.st = p->st, .line = p->line, .from_usec = from, .until_usec = until};
-	uint32_t count = sch__plan_picks(p->st, j, p->arena, p->pick);
+	uint32_t count = sch__cached_plan(p->st, j, p->arena, p->pick);
 	if (!sch__line_licences(p->line, from, until))
 		return 0;
 	for (uint32_t i = 0; i < count; i++) {

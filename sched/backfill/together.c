@@ -73,7 +73,7 @@ static void note_nodes(struct sch_group *g, const struct part *m)
 				   .exclusive = m->a->need.exclusive,
 				   .avail = mu_bits_test(&p->avail, n->rank),
 				   .guest = p->overlay.guest ? p->overlay.guest[n->rank] : NULL,
-				   .ends = p->line->ends[n->rank]};
+				   .ends = sch__line_own_ends(p->line, n)};
 		g->step = s;
 	}
 }

@@ -1,5 +1,6 @@
 /* sched/job/lifetime.c: creates and frees the cluster state. */
 #include "sched/record/numbered.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -129,6 +130,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_arena_free(&st->scratch->event);
 	mu_arena_free(&st->scratch->read);
 	mu_buf_free(&st->scratch->row);
+	sch__timeline_cache_drop(st);
 	free(st->scratch);
 	free(st);
 	return NULL;

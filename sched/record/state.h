@@ -58,6 +58,7 @@ struct sch_scratch {
 	struct mu_arena event; /* the event being folded */
 	struct mu_arena read;  /* rows given out by sch_job and sch_node, until the next evolve */
 	struct mu_buf row;
+	struct sch_timeline_cache *timeline;
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
 };
 

@@ -497,8 +497,9 @@ static bool in_blocks(struct search *c)
 /* The first node that takes all alone; *hint moves past nodes that cannot, which stay so within a pass. */
 static bool alone(struct search *c, uint32_t *hint)
 {
-	for (uint32_t r = mu_bits_next(c->candidates, hint ? *hint : 0); r != UINT32_MAX;
-	     r = mu_bits_next(c->candidates, r + 1)) {
+	MU_CLEANUP(mu_bits_free) struct mu_bits buffer = {0};
+	const struct mu_bits *nodes = sch__with_free_gpus(c->need, c->o, c->candidates, &buffer);
+	for (uint32_t r = mu_bits_next(nodes, hint ? *hint : 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
 		struct sch_pick p = look(c, r, c->goal.each ? 1 : c->goal.tasks);
 		if (hint)
 			*hint = r;

@@ -66,7 +66,7 @@ static uint32_t part_cpus_at(const struct sch_need *need, const struct sch_line 
 {
 	uint32_t sum = 0;
 	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next)
-		sum += e->at_usec > at && !e->out && e->part == need->part ? e->use.cpus : 0;
+		sum += sch__end_time(line, e) > at && !e->out && e->part == need->part ? e->use.cpus : 0;
 	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next)
 		if (s->from_usec <= at && at < s->until_usec && sees(line, s, n) &&
 		    sch__first_part(line->st, s->job) == need->part)
@@ -78,7 +78,7 @@ static void meet_line(const struct sch_need *need, struct sch_line *line, const 
 		      int64_t from, int64_t until, struct sch_company *ret)
 {
 	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps)
-		if (e->at_usec > from && !e->out)
+		if (sch__end_time(line, e) > from && !e->out)
 			meet(need, e->job, e->part, e->use.cpus, ret);
 	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next, ++*line->steps)
 		if (s->from_usec < until && s->until_usec > from && sees(line, s, n))

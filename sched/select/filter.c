@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/map_walk.h"
 #include "proto/value/hostlist.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
@@ -52,11 +53,11 @@ int sch__filter(const struct sch_state *st, const struct sch_need *need, const s
 		struct mu_arena *arena, struct mu_bits *ret_nodes, struct mu_bits *ret_required,
 		struct mu_err *err)
 {
-	const uint8_t *key = NULL;
-	size_t len = 0;
+	struct mu_map_walk walk;
+	uint64_t key = 0;
 	int rc = 0;
-	for (const struct sch_class *c = mu_map_seek(&st->classes, NULL, 0, 0, &key, &len); c;
-	     c = mu_map_seek(&st->classes, key, len, 1, &key, &len))
+	mu_map_walk_from_u64(&walk, &st->classes, 0);
+	for (const struct sch_class *c; (c = mu_map_walk_next_u64(&walk, &key));)
 		if (sch__node_serves(need, c->sample))
 			mu_bits_or(ret_nodes, &c->nodes);
 	mu_bits_and(ret_nodes, &p->nodes);
@@ -101,10 +102,11 @@ static size_t kinds(const struct sch_state *st, const struct sch_need *need, con
 {
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	struct sch_room empty = {.gres = none};
-	const uint8_t *key = NULL;
-	size_t len = 0, n = 0;
-	for (const struct sch_class *c = mu_map_seek(&st->classes, NULL, 0, 0, &key, &len); c;
-	     c = mu_map_seek(&st->classes, key, len, 1, &key, &len)) {
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+	size_t n = 0;
+	mu_map_walk_from_u64(&walk, &st->classes, 0);
+	for (const struct sch_class *c; (c = mu_map_walk_next_u64(&walk, &key));) {
 		uint32_t count = 0;
 		for (uint32_t i = 0; i < nodes->words && i < c->nodes.words; i++)
 			count += ones(nodes->word[i] & c->nodes.word[i]);
@@ -137,10 +139,10 @@ static int blame(const struct sch_state *st, const struct sch_need *need, const 
 static void of_choice(const struct sch_state *st, const struct sch_shape *s, uint32_t choice,
 		      const struct mu_bits *nodes, struct mu_bits *ret)
 {
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	for (const struct sch_class *c = mu_map_seek(&st->classes, NULL, 0, 0, &key, &len); c;
-	     c = mu_map_seek(&st->classes, key, len, 1, &key, &len))
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+	mu_map_walk_from_u64(&walk, &st->classes, 0);
+	for (const struct sch_class *c; (c = mu_map_walk_next_u64(&walk, &key));)
 		if (sch__features_match(s->features->text, c->sample, choice))
 			mu_bits_or(ret, &c->nodes);
 	mu_bits_and(ret, nodes);

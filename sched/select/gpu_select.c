@@ -39,6 +39,16 @@ void sch__shares_need(const struct sch_state *st, struct sch_need *need)
 			(s->one_task_per_gpu || (st->config.one_task_per_gpu && !s->many_tasks_per_gpu));
 }
 
+uint64_t sch__least_shares(const struct sch_need *need)
+{
+	const struct sch_shape *s = need->shape;
+	uint64_t least = need->gpu_shares.several_gpus ? 1 : UINT32_MAX;
+	for (uint32_t i = 0; i < s->ask_count + s->task_ask_count; i++)
+		if (kind_of(ask_at(s, i)) != SCH_SHARE_NONE && ask_at(s, i)->count < least)
+			least = ask_at(s, i)->count;
+	return least;
+}
+
 /* ---- choosing ---- */
 
 /* One job's shares on one node, while they are chosen. */

@@ -56,4 +56,7 @@ static inline const struct sch_room *sch__gpu_view(const struct sch_need *need, 
 	return r->load && need->gpu_shares.enforced ? sch__gpu_view_of(n, r, view) : r;
 }
 
+/* The fewest shares that NEED, which wants some, must find free on one GPU. */
+uint64_t sch__least_shares(const struct sch_need *need);
+
 #endif

@@ -7,6 +7,8 @@
 #include "proto/layout/request.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
+#include "sched/select/timeline.h"
+#include "sched/state/room.h"
 
 enum { GPU = 1000, NODE_REST_FACTOR = 4, GPU_REST_FACTOR = 8, LOOKS_MAX = 128 };
 /* A GPU counts as usable with a little less than its share of the node. */
@@ -38,20 +40,39 @@ static const struct sch_room *room_now(const struct sch_overlay *o, const struct
 	return own ? own : &n->room;
 }
 
-static uint64_t whole_gpus_taken(const struct sch_node *n, const struct sch_room *r)
+static bool wants_gpus(const struct sch_need *need)
 {
-	uint64_t sum = 0;
-
-	for (uint64_t entries = n->gpu_entries; entries; entries &= entries - 1)
-		sum += r->gres[__builtin_ctzll(entries)].count;
-	return sum;
+	return need->node_gpus || need->task_gpus || need->shape->job_gpus || need->gpu_shares.wanted;
 }
 
 bool sch__gpus_reach(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n)
 {
-	bool wanted = need->node_gpus || need->task_gpus || need->shape->job_gpus || need->gpu_shares.wanted;
+	return !wants_gpus(need) || !n->gpus || sch__room_whole_gpus(room_now(o, n), n) < n->gpus;
+}
 
-	return !wanted || !n->gpus || whole_gpus_taken(n, room_now(o, n)) < n->gpus;
+const struct mu_bits *sch__with_free_gpus(const struct sch_need *need, const struct sch_overlay *o,
+					  const struct mu_bits *nodes, struct mu_bits *buffer)
+{
+	if (!o->line || o->from_usec > o->line->now_usec || !wants_gpus(need) || !need->gpu_shares.enforced)
+		return nodes;
+	const struct sch_overlay *changed = o->line->rooms;
+	uint32_t whole = need->node_gpus ? need->node_gpus : 1;
+	uint64_t shares = need->gpu_shares.wanted ? sch__least_shares(need) : 0;
+
+	mu_bits_copy(buffer, nodes);
+	mu_bits_and(buffer, shares ? &o->line->cache->with_shares : &o->line->cache->with_whole);
+	for (uint32_t w = 0; (shares > 1 || whole > 1) && w < buffer->words; w++)
+		for (uint64_t rest = buffer->word[w]; rest; rest &= rest - 1) {
+			uint32_t bit = (uint32_t)__builtin_ctzll(rest);
+			const struct sch_free_gpus *left = &o->line->cache->gpus[w * 64 + bit];
+
+			buffer->word[w] ^= (uint64_t)(shares ? left->shares < shares : left->whole < whole)
+					   << bit;
+		}
+	for (uint32_t i = 0; i < changed->used_count; i++)
+		if (mu_bits_test(nodes, changed->used[i]))
+			mu_bits_set(buffer, changed->used[i]);
+	return buffer;
 }
 
 /* ---- the cost of one node ---- */
@@ -69,7 +90,7 @@ static int64_t shared_part(const struct sch_node *n, const struct sch_room *r, u
 static struct amounts free_of(const struct sch_node *n, const struct sch_room *r)
 {
 	struct amounts left = {(int64_t)n->cpu_end - r->cpus, (int64_t)(n->row->real_memory_mib - r->mem_mib),
-			       (int64_t)(n->gpus - whole_gpus_taken(n, r)) * GPU};
+			       (int64_t)(n->gpus - sch__room_whole_gpus(r, n)) * GPU};
 
 	for (uint32_t g = 0; r->load && g < n->sharing->gpu_count; g++)
 		left.gpus -= shared_part(n, r, g);
@@ -78,7 +99,7 @@ static struct amounts free_of(const struct sch_node *n, const struct sch_room *r
 
 static int64_t untouched_gpus(const struct sch_node *n, const struct sch_room *r)
 {
-	int64_t count = (int64_t)(n->gpus - whole_gpus_taken(n, r));
+	int64_t count = (int64_t)(n->gpus - sch__room_whole_gpus(r, n));
 
 	for (uint32_t g = 0; r->load && g < n->sharing->gpu_count; g++)
 		count -= shared_part(n, r, g) > 0;

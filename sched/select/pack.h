@@ -22,5 +22,8 @@ bool sch__pack(const struct sch_packing *request, struct sch_pick *pick, uint32_
 
 /* False if N now has too few GPUs for any task of NEED. True promises nothing. */
 bool sch__gpus_reach(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n);
+/* NODES without those that the timeline knows to have too few GPUs or shares now. The result is NODES or BUFFER. */
+const struct mu_bits *sch__with_free_gpus(const struct sch_need *need, const struct sch_overlay *o,
+					  const struct mu_bits *nodes, struct mu_bits *buffer);
 
 #endif

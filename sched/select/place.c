@@ -747,10 +747,10 @@ static const struct sch_room *room_now(const struct sch_overlay *o, const struct
 static void taken_at(const struct sch_overlay *o, const struct sch_node *n, struct sch_room *ret)
 {
 	const struct sch_room *now = room_now(o, n);
-	const struct sch_line_end *e = o->line ? o->line->ends[n->rank] : NULL;
+	const struct sch_line_end *e = o->line && o->from_usec > o->line->now_usec ? o->line->ends[n->rank] : NULL;
 	ret->cpus = now->cpus;
 	ret->cores = now->cores;
-	for (; e; e = e->next) {
+	for (; sch__any_end_by(e, o->from_usec); e = e->next) {
 		if (e->at_usec > o->from_usec || e->out)
 			continue;
 		ret->cpus -= e->use.cpus;
@@ -885,10 +885,11 @@ struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const 
 bool sch__node_serves(const struct sch_need *need, struct sch_node *n)
 {
 	const struct sch_shape *s = need->shape;
-	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
+	struct sch_gres_room none[SCH_GRES_PER_NODE];
 	struct sch_room empty = {.gres = none};
 	if (n->row->base_state == NODE_FUTURE || n->row->n_gres > SCH_GRES_PER_NODE)
 		return false;
+	memset(none, 0, n->row->n_gres * sizeof(none[0]));
 	if ((s->sockets && n->row->sockets < s->sockets) ||
 	    (s->cores && n->row->cores_per_socket < s->cores) || (s->threads && n->tpc < s->threads) ||
 	    (s->tmp_mib && n->row->tmp_disk_mib < s->tmp_mib))

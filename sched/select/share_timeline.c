@@ -70,7 +70,7 @@ static void count_stacks(struct sch_line *line, const struct sch_node *n, const 
 	}
 	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps) {
 		const struct mu_bits *cpu = e->use.share_cpu;
-		if (!e->use.share || !cpu || e->at_usec > at || e->out)
+		if (!e->use.share || !cpu || sch__end_time(line, e) > at || e->out)
 			continue;
 		uint16_t *v = line->share && strcmp(e->use.share, line->share) == 0 ? own : others;
 		for (uint32_t b = mu_bits_next(cpu, 0); b != UINT32_MAX; b = mu_bits_next(cpu, b + 1)) {

@@ -1,10 +1,11 @@
 /* sched/select/timeline.c: what will be free when. A line is made for one slice from State: what is taken now, the
- * moments at which running jobs reach their limits, and the places of planned jobs. It answers two questions:
+ * moments at which running jobs reach their limits (timeline_cache.h), and the places of planned jobs. It answers:
  * what is the most that is taken of a node within a span of time, and when does a job first find its places.
  *
  * A job that is ending, or is past its limit, gives its places back "right after now": a plan may count on
  * them, a start may not. */
 #include "sched/gres/gpu_shares.h"
+#include "proto/base/map_walk.h"
 #include "sched/select/choose.h"
 #include "sched/select/gpu_select.h"
 #include "sched/select/place.h"
@@ -26,16 +27,15 @@ static void add_time(struct sch_line *line, int64_t at)
 {
 	if (at <= line->now_usec || at == INT64_MAX)
 		return;
-	if (line->time_count == line->time_cap) {
-		uint32_t cap = line->time_cap ? 2 * line->time_cap : 256;
+	if (line->new_count == line->new_cap) {
+		uint32_t cap = line->new_cap ? 2 * line->new_cap : 256;
 		int64_t *v = mu_arena_alloc(line->arena, cap * sizeof(v[0]));
-		if (line->time_count)
-			memcpy(v, line->times, line->time_count * sizeof(v[0]));
-		line->times = v;
-		line->time_cap = cap;
+		if (line->new_count)
+			memcpy(v, line->new_times, line->new_count * sizeof(v[0]));
+		line->new_times = v;
+		line->new_cap = cap;
 	}
-	line->times[line->time_count++] = at;
-	line->sorted = false;
+	line->new_times[line->new_count++] = at;
 }
 
 static struct sch_line_end *add_end(struct sch_line *line, struct sch_line_end *e, const struct sch_node *n,
@@ -48,9 +48,21 @@ static struct sch_line_end *add_end(struct sch_line *line, struct sch_line_end *
 	return e;
 }
 
+struct sch_line_end *sch__line_own_ends(struct sch_line *line, const struct sch_node *n)
+{
+	for (struct sch_line_end **link = &line->ends[n->rank]; *link; link = &(*link)->next) {
+		if (!(*link)->cached)
+			continue;
+		*link = mu_arena_dup(line->arena, *link, sizeof(**link));
+		(*link)->cached = false;
+		line->order[n->rank].ends = NULL;
+	}
+	return line->ends[n->rank];
+}
+
 void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out)
 {
-	for (struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps)
+	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ++*line->steps)
 		if (e->job == j)
 			e->out = out;
 }
@@ -76,28 +88,6 @@ const struct mu_bits *sch__row_cpus(const Mu__AllocNode *row, struct mu_arena *a
 	ret->words = cpu.words;
 	mu_bits_free(&cpu);
 	return ret;
-}
-
-static void alloc_ends(struct sch_line *line, struct sch_line_end *e, const struct sch_job *j,
-		       const struct sch_part *p, const struct sch_alloc *a, int64_t at)
-{
-	uint32_t tpc = a->node->tpc;
-	add_end(line, e, a->node, at);
-	e->job = j;
-	e->use.parked = a->parked;
-	e->part = p;
-	e->use.cpus = a->parked ? 0 : mu_bits_count(&a->cpu);
-	e->use.share = a->share;
-	e->use.share_cpu = a->share && !a->parked ? &a->cpu : NULL;
-	e->use.cores = (e->use.cpus + tpc - 1) / tpc;
-	e->use.mem_mib = a->mem_mib;
-	e->use.exclusive = a->node->room.exclusive && !a->parked;
-	e->use.gres = a->got_count ? new_gres(line, a->node) : NULL;
-	for (uint32_t i = 0; i < a->got_count; i++)
-		e->use.gres[a->got[i].entry] += a->got[i].count;
-	e->use.load = a->got_count ? new_load(line, a->node) : NULL;
-	for (uint32_t i = 0; e->use.load && i < a->got_count; i++)
-		sch__load_add_got(a->node, e->use.load, &a->got[i], 1);
 }
 
 void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struct sch_job *j,
@@ -127,42 +117,19 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 	add_time(line, e->at_usec);
 }
 
-static void running_ends(struct sch_line *line)
-{
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	const struct mu_map *running = &line->st->running;
-	for (struct sch_job *j = mu_map_seek(running, NULL, 0, 0, &key, &len); j;
-	     j = mu_map_seek(running, key, len, 1, &key, &len)) {
-		int64_t at = sch__line_end_usec(j);
-		add_time(line, at);
-		/* Whoever is past its limit has its licences until it is gone. */
-		sch__line_lic(line, j, 0, at > line->now_usec ? at : line->now_usec + 1, false);
-		const struct sch_part *part = sch__part(line->st, sch__text(j->partition));
-		struct sch_line_end *e = mu_arena_alloc(line->arena, (j->run->alloc_count + 1) * sizeof(*e));
-		for (uint32_t i = 0; i < j->run->alloc_count; i++)
-			if (!j->run->alloc[i].released && !j->run->alloc[i].lost)
-				alloc_ends(line, e++, j, part, &j->run->alloc[i], at);
-	}
-}
-
-static void completing_ends(struct sch_line *line)
-{
-	const struct sch_state *st = line->st;
-	for (uint32_t r = 0; st->completing + st->leaving && r < st->node_count; r++) {
-		struct sch_node *n = st->by_rank[r];
-		for (uint32_t i = 0; n->row->flags & NODE_FLAG_COMPLETING && i < n->hold_count; i++) {
-			const struct sch_alloc *a = sch__alloc_on(n->hold[i].job, n->hold[i].attempt, n);
-			if ((n->hold[i].job->state == JOB_COMPLETING || n->hold[i].leaving) && !a->lost)
-				alloc_ends(line, mu_arena_alloc(line->arena, sizeof(struct sch_line_end)),
-					   n->hold[i].job,
-					   sch__part(st, sch__text(n->hold[i].job->partition)), a,
-					   line->now_usec);
-		}
-	}
-}
-
 /* ---- licences ---- */
+
+/* A job that is past its limit has its licenses until it is gone. */
+static void running_licenses(struct sch_line *line)
+{
+	struct mu_map_walk walk;
+	uint64_t end = 0;
+	if (!line->st->lics.count)
+		return;
+	mu_map_walk_from_u64(&walk, &line->st->running, 0);
+	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &end));)
+		sch__line_lic(line, j, 0, (int64_t)end > line->now_usec ? (int64_t)end : line->now_usec + 1, false);
+}
 
 void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
 		   bool plan)
@@ -211,6 +178,12 @@ bool sch__line_licences(struct sch_line *line, int64_t from_usec, int64_t until_
 	       sch__lic_fits(line->st, line->licenses, line->in, from_usec, until_usec, lic_taken, &s);
 }
 
+/* Whether a job that takes no devices uses the same of both nodes. */
+static bool same_use(const struct sch_pick *a, const struct sch_pick *b)
+{
+	return a->tasks == b->tasks && a->node->class == b->node->class && !a->node->sharing;
+}
+
 void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct sch_need *need,
 		    int64_t from_usec, int64_t until_usec, struct sch_pick *pick, uint32_t count)
 {
@@ -218,12 +191,15 @@ void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct
 	line->above_only = line->claims_only = line->no_spans = line->siblings = false;
 	/* What else is on the node only decides which devices the job gets. */
 	bool devices = need->shape->ask_count || need->shape->task_ask_count || need->shape->job_gpus;
-	for (uint32_t i = 0; i < count; i++) {
+	struct sch_line_span *s = mu_arena_alloc(line->arena, count * sizeof(*s));
+	for (uint32_t i = 0; i < count; i++, s++) {
 		const struct sch_node *n = pick[i].node;
-		struct sch_line_span *s = mu_arena_alloc(line->arena, sizeof(*s));
 		bool look = devices || (need->exclusive && n->sharing);
-		sch__use(need, &pick[i], look ? sch__line_room(line, n, from_usec, until_usec) : &n->room,
-			 line->arena, &s->use);
+		if (i && !devices && !need->exclusive && same_use(&pick[i - 1], &pick[i]))
+			s->use = s[-1].use;
+		else
+			sch__use(need, &pick[i], look ? sch__line_room(line, n, from_usec, until_usec) : &n->room,
+				 line->arena, &s->use);
 		pick[i].gpu_set = s->use.load ? sch__gpu_set(n, s->use.load) : 0;
 		s->job = j;
 		s->from_usec = from_usec;
@@ -252,7 +228,7 @@ void sch__line_unplan(struct sch_line *line, const struct sch_job *j, const stru
 static void standing_plan(struct sch_line *line, const struct sch_job *j, struct sch_pick *pick)
 {
 	const struct sch_part *p = sch__first_part(line->st, j);
-	uint32_t count = p && sch__waits(line->st, j) ? sch__plan_picks(line->st, j, line->arena, pick) : 0;
+	uint32_t count = p && sch__waits(line->st, j) ? sch__cached_plan(line->st, j, line->arena, pick) : 0;
 	if (!count)
 		return;
 	struct sch_need need;
@@ -331,12 +307,12 @@ void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, stru
 	const struct sch_state *st = rooms->st;
 	*line = (struct sch_line){
 	    .st = st, .arena = arena, .rooms = rooms, .now_usec = st->cluster->now_usec, .steps = steps};
-	line->ends = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->ends[0]));
+	line->cache = sch__timeline_update(st);
+	line->ends = mu_arena_dup(arena, line->cache->first, (st->node_count + 1) * sizeof(line->ends[0]));
 	line->spans = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->spans[0]));
 	line->order = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->order[0]));
 	add_time(line, line->now_usec + 1);
-	running_ends(line);
-	completing_ends(line);
+	running_licenses(line);
 	reservations(line);
 	standing_plans(line);
 }
@@ -444,12 +420,12 @@ static const struct sch_line_order *order_of(struct sch_line *line, const struct
 	for (const struct sch_line_span *s = o->spans; s; s = s->next)
 		count += 2;
 	if (count > o->cap) {
-		o->cap = 2 * count;
+		o->cap = first ? count : 2 * count;
 		o->v = mu_arena_alloc(line->arena, o->cap * sizeof(o->v[0]));
 	}
 	o->count = 0;
 	for (const struct sch_line_end *e = o->ends; e; e = e->next)
-		o->v[o->count++] = (struct sch_line_delta){e->at_usec, &e->use, NULL, e, false};
+		o->v[o->count++] = (struct sch_line_delta){sch__end_time(line, e), &e->use, NULL, e, false};
 	for (const struct sch_line_span *s = o->spans; s; s = s->next) {
 		o->v[o->count++] = (struct sch_line_delta){s->from_usec, &s->use, s, NULL, true};
 		o->v[o->count++] = (struct sch_line_delta){s->until_usec, &s->use, s, NULL, false};
@@ -525,7 +501,8 @@ const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_no
 	    line->no_spans) { /* Most nodes: nothing is taken later, all only comes free. */
 		copy_room(&line->peak, base, n);
 		sch__share_apart(n, base, &line->peak);
-		for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps)
+		const struct sch_line_end *e = from_usec > line->now_usec ? line->ends[n->rank] : NULL;
+		for (; sch__any_end_by(e, from_usec); e = e->next, ++*line->steps)
 			if (e->at_usec <= from_usec && !e->out)
 				give(&line->peak, n, &e->use);
 		if (base->stack)
@@ -581,17 +558,36 @@ static int by_time(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
+static void running_times(struct sch_line *line)
+{
+	int64_t *v = mu_arena_alloc(line->arena, (line->st->running.count + 1) * sizeof(v[0]));
+	struct mu_map_walk walk;
+	uint64_t end = 0;
+	mu_map_walk_from_u64(&walk, &line->st->running, (uint64_t)line->now_usec + 1);
+	while (mu_map_walk_next_u64(&walk, &end) && end < INT64_MAX)
+		v[line->time_count++] = (int64_t)end;
+	line->times = v;
+}
+
+/* Merges into a new array, because profiles refer to the old one. */
 static void sort_times(struct sch_line *line)
 {
-	uint32_t out = 0;
-	if (line->sorted)
+	if (!line->new_count)
 		return;
-	qsort(line->times, line->time_count, sizeof(line->times[0]), by_time);
-	for (uint32_t i = 0; i < line->time_count; i++)
-		if (!out || line->times[i] != line->times[out - 1])
-			line->times[out++] = line->times[i];
-	line->time_count = out;
-	line->sorted = true;
+	if (!line->times)
+		running_times(line);
+	int64_t *v = mu_arena_alloc(line->arena, (line->time_count + line->new_count) * sizeof(v[0]));
+	uint32_t count = 0;
+	qsort(line->new_times, line->new_count, sizeof(v[0]), by_time);
+	for (uint32_t i = 0, k = 0; i < line->time_count || k < line->new_count;) {
+		bool old = k == line->new_count || (i < line->time_count && line->times[i] < line->new_times[k]);
+		int64_t at = old ? line->times[i++] : line->new_times[k++];
+		if (!count || at != v[count - 1])
+			v[count++] = at;
+	}
+	line->times = v;
+	line->time_count = count;
+	line->new_count = 0;
 }
 
 /* The index of the first moment after AT; time_count if there is none. The moments must be sorted. */
@@ -624,13 +620,29 @@ struct profile_sum {
 	int64_t *change; /* by index of the moment */
 	int64_t at_usec[REMEMBERED_MOMENTS];
 	uint32_t index[REMEMBERED_MOMENTS];
+	const struct sch_job *planned[REMEMBERED_MOMENTS];
+	bool seen[REMEMBERED_MOMENTS];
 };
+
+static bool in_profile(const struct sch_line *line, const struct sch_line_delta *d, const struct sch_node *n,
+		       struct profile_sum *sum, uint32_t slot)
+{
+	if (d->use->share || !d->span)
+		return !d->use->share && !d->end->out;
+	if (d->span->resv || d->span->dead)
+		return false;
+	if (sum->planned[slot] != d->span->job) {
+		sum->planned[slot] = d->span->job;
+		sum->seen[slot] = sch__line_sees(line, d->span, n);
+	}
+	return sum->seen[slot];
+}
 
 /* Shared and reserved CPUs count as free. */
 static void add_free_changes(struct sch_line *line, const struct sch_node *n, struct profile_sum *sum)
 {
 	const struct sch_room *base = line->rooms->room[n->rank] ? line->rooms->room[n->rank] : &n->room;
-	int64_t left = (int64_t)n->row->cpus - (base->stack ? 0 : base->cpus), counted = left > 0 ? left : 0;
+	int64_t left = (int64_t)n->cpu_end + n->spec_cpus - (base->stack ? 0 : base->cpus), counted = left > 0 ? left : 0;
 	sum->change[0] += counted;
 	if (base->stack)
 		return;
@@ -639,7 +651,7 @@ static void add_free_changes(struct sch_line *line, const struct sch_node *n, st
 	for (uint32_t i = 0; i < o->count; i++) {
 		const struct sch_line_delta *d = &o->v[i];
 		uint32_t slot = i % REMEMBERED_MOMENTS;
-		if (d->use->share || (d->span && d->span->resv) || !counts(line, d, n))
+		if (!in_profile(line, d, n, sum, slot))
 			continue;
 		if (sum->at_usec[slot] != d->at_usec) {
 			sum->at_usec[slot] = d->at_usec;
@@ -652,17 +664,35 @@ static void add_free_changes(struct sch_line *line, const struct sch_node *n, st
 	}
 }
 
+enum { PREFETCH_NODES = 8 };
+
+/* Without the attribute, GCC may drop calls to a function that only prefetches. */
+__attribute__((always_inline)) static inline void prefetch_node(const struct sch_line *line, uint32_t rank)
+{
+	const struct sch_node *n = line->st->by_rank[rank];
+	__builtin_prefetch(&n->rank);
+	__builtin_prefetch(&n->room.cpus);
+	__builtin_prefetch(&n->room.stack);
+	if (line->ends[rank]) {
+		__builtin_prefetch(line->ends[rank]);
+		__builtin_prefetch(&line->ends[rank]->use.share);
+	}
+}
+
 struct sch_cpu_profile sch__line_profile(struct sch_line *line, const struct mu_bits *nodes)
 {
 	sort_times(line);
 	uint32_t count = line->time_count;
 	struct profile_sum sum = {.change = mu_arena_alloc(line->arena, (count + 1) * sizeof(int64_t))};
-	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
-		if (line->st->by_rank[r]->usable)
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
+		if (r + PREFETCH_NODES < line->st->node_count)
+			prefetch_node(line, r + PREFETCH_NODES);
+		if (mu_bits_test(&line->st->usable, r))
 			add_free_changes(line, line->st->by_rank[r], &sum);
+	}
 	for (uint32_t i = 1; i < count; i++)
 		sum.change[i] += sum.change[i - 1];
-	return (struct sch_cpu_profile){mu_arena_dup(line->arena, line->times, count * sizeof(int64_t)), sum.change, count};
+	return (struct sch_cpu_profile){line->times, sum.change, count};
 }
 
 uint32_t sch__profile_fit(const struct sch_cpu_profile *profile, uint32_t from, uint64_t cpus, int64_t length_usec)
@@ -684,6 +714,15 @@ uint64_t sch__least_cpus(const struct sch_shape *shape)
 
 /* ---- the earliest start ---- */
 
+static bool fits_without_plans(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
+			       const struct mu_bits *required, int64_t at_usec, struct sch_pick *pick)
+{
+	line->no_spans = true;
+	uint32_t count = sch__line_choose(line, need, nodes, required, at_usec, at_usec + 1, pick);
+	line->no_spans = false;
+	return count > 0;
+}
+
 /* The first moment from LOW on at which running jobs leave enough, whoever is planned: from there on they always do.
  * time_count when never. */
 static uint32_t first_time(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
@@ -691,20 +730,18 @@ static uint32_t first_time(struct sch_line *line, const struct sch_need *need, c
 {
 	uint32_t high = line->time_count - 1;
 	int64_t first = line->times[low], last = line->times[high];
-	line->no_spans = true;
-	if (low && sch__line_choose(line, need, nodes, required, first, first + 1, pick))
+	if (low && fits_without_plans(line, need, nodes, required, first, pick))
 		high = low;
-	else if (!sch__line_choose(line, need, nodes, required, last, last + 1, pick))
+	else if (!fits_without_plans(line, need, nodes, required, last, pick))
 		low = high = line->time_count;
 	while (low < high) { /* HIGH is late enough; before LOW it is too early. */
 		uint32_t middle = low + (high - low) / 2;
 		int64_t at = line->times[middle];
-		if (sch__line_choose(line, need, nodes, required, at, at + 1, pick))
+		if (fits_without_plans(line, need, nodes, required, at, pick))
 			high = middle;
 		else
 			low = middle + 1;
 	}
-	line->no_spans = false;
 	return low;
 }
 
@@ -713,6 +750,10 @@ int64_t sch__line_earliest(struct sch_line *line, const struct sch_need *need, c
 			   struct sch_pick *pick, uint32_t *ret_count)
 {
 	*ret_count = 0;
+	/* The total of free CPUs rarely rules out a single task, but one search can show that its plan is the best. */
+	if (before_usec != INT64_MAX && sch__least_cpus(need->shape) == need->shape->cpus_per_task && !line->licenses &&
+	    !fits_without_plans(line, need, nodes, required, before_usec - 1, pick))
+		return 0;
 	/* Nodes are looked at only for moments at which the total of free CPUs is enough. */
 	struct sch_cpu_profile profile = sch__line_profile(line, nodes);
 	uint64_t cpus = need->share_full > 1 ? 0 : sch__least_cpus(need->shape);

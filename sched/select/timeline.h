@@ -5,6 +5,7 @@
 
 #include "sched/state/resv.h"
 #include "sched/record/state.h"
+#include "sched/select/timeline_update.h"
 
 struct sch_overlay;
 
@@ -16,14 +17,6 @@ struct sch_line_span { /* a planned job on one node */
 	int64_t from_usec, until_usec;
 	bool dead;
 	struct sch_use use;
-};
-struct sch_line_end { /* something on one node becomes free */
-	struct sch_line_end *next;
-	int64_t at_usec;
-	const struct sch_job *job;
-	const struct sch_part *part;
-	struct sch_use use;
-	bool out; /* it is not in the rooms: nothing of it comes free */
 };
 struct sch_line_delta;
 struct sch_line_order { /* of one node: made again when the heads of its lists have changed */
@@ -47,9 +40,10 @@ struct sch_line {
 	struct sch_line_span **spans; /* by rank */
 	struct sch_line_order *order; /* by rank */
 	uint32_t span_count;
-	int64_t *times; /* moments at which something becomes free, ascending once sorted */
-	uint32_t time_count, time_cap;
-	bool sorted;
+	const struct sch_timeline_cache *cache; /* of State, without ROOMS */
+	const int64_t *times; /* moments at which something becomes free, ascending; NULL until needed */
+	int64_t *new_times;   /* not yet merged into TIMES */
+	uint32_t time_count, new_count, new_cap;
 	uint64_t *steps;
 	uint64_t *setup_steps; /* if not NULL, also counts the first sorting of each node, which every line repeats */
 	/* Whose eyes look: */
@@ -72,7 +66,8 @@ struct sch_line {
 	struct sch_gres_room gres[SCH_GRES_PER_NODE];
 	struct sch_gpu_load *load; /* SCH_SHARED_GPUS_MAX of them, once a node with sharing was looked at */
 };
-/* Builds the line over ROOMS from the running jobs and the plans in State. All memory is ARENA's. */
+/* Builds the line over ROOMS from the running jobs and the plans in State. It is valid until State changes or
+ * ARENA is reset. */
 void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, struct mu_arena *arena,
 		    uint64_t *steps);
 bool sch__line_sees(const struct sch_line *line, const struct sch_line_span *s, const struct sch_node *n);
@@ -80,6 +75,18 @@ const struct mu_bits *sch__row_cpus(const Mu__AllocNode *row, struct mu_arena *a
 void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struct sch_job *j,
 		    const struct sch_part *p, const Mu__AllocNode *row, bool exclusive,
 		    int64_t at_usec); /* a start made meanwhile */
+/* Replaces N's cached ends by copies that may be changed, and returns the list. */
+struct sch_line_end *sch__line_own_ends(struct sch_line *line, const struct sch_node *n);
+/* A job that is completing or overdue ends right after now. */
+static inline int64_t sch__end_time(const struct sch_line *line, const struct sch_line_end *e)
+{
+	return e->at_usec > line->now_usec ? e->at_usec : line->now_usec + 1;
+}
+/* False if nothing in the list from E on ends by AT. */
+static inline bool sch__any_end_by(const struct sch_line_end *e, int64_t at_usec)
+{
+	return e && (!e->cached || e->at_usec <= at_usec);
+}
 /* J was taken OUT of the rooms, or put back: its end on N gives nothing, or does again. */
 void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out);
 /* Sets gpu_set in PICK. */

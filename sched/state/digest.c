@@ -1,6 +1,7 @@
 /* sched/state/digest.c: the sum over all rows, moved with each change, and the change list that the view feeds on.
  * The cluster's row changes with every entry: its hash is added when somebody asks, never kept in the sum. */
 #include "sched/state/digest.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/state/rows.h"
 #include "sched/record/state.h"
 #include "sched/state/user_load.h"
@@ -124,9 +125,14 @@ static bool is_wide_job(const struct sch_rec *rec)
 void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *changes)
 {
 	size_t kept = 0;
-	for (size_t i = 0; i < st->touched_count; i++)
+	for (size_t i = 0; i < st->touched_count; i++) {
 		if (st->touched[i]->kind == SCH_ROW_JOB)
 			sch__user_load_update(st, (struct sch_job *)st->touched[i]);
+		if (!entry_done && is_wide_job(st->touched[i]))
+			sch__timeline_cache_defer(st);
+		else
+			sch__timeline_cache_mark(st, st->touched[i]);
+	}
 	for (size_t i = 0; i < st->touched_count; i++)
 		if (!entry_done && is_wide_job(st->touched[i]))
 			st->touched[kept++] = st->touched[i];

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "sched/state/array.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
@@ -258,6 +259,7 @@ void sch__due_set(struct sch_state *st, struct sch_job *j)
 		mu_map_put_u64(&st->stopped, j->id, j);
 	if (j->state == JOB_RUNNING) {
 		exempt_in(st, j);
+		sch__timeline_cache_mark(st, &j->rec);
 		sch__pair_key(key, sch__line_end_usec(j), j->id);
 		mu_map_put(&st->running, key, sizeof(key), j);
 	}

@@ -39,4 +39,14 @@ bool sch__room_parks(const struct sch_state *st, const struct sch_room *r, const
 void sch__room_unpark(struct sch_room *r, const struct sch_node *n, const struct sch_alloc *a,
 		      bool exclusive);
 
+/* The GPUs of N that are allocated whole. */
+static inline uint64_t sch__room_whole_gpus(const struct sch_room *r, const struct sch_node *n)
+{
+	uint64_t sum = 0;
+
+	for (uint64_t entries = n->gpu_entries; entries; entries &= entries - 1)
+		sum += r->gres[__builtin_ctzll(entries)].count;
+	return sum;
+}
+
 #endif

@@ -9,6 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "sched/select/timeline_update.h"
 
 bool h_fail(struct harness *h, const char *format, ...)
 {
@@ -267,6 +268,31 @@ static bool says_something(const struct sch_state *st, const struct mu_buf *b)
 	return yes;
 }
 
+static bool same_end(const struct sch_node *n, const struct sch_line_end *a, const struct sch_line_end *b)
+{
+	const struct sch_use *x = &a->use, *y = &b->use;
+	if (!x->gres != !y->gres || !x->load != !y->load || !a->part != !b->part)
+		return false;
+	return a->at_usec == b->at_usec && a->job->id == b->job->id && a->out == b->out &&
+	       (!a->part || a->part->order == b->part->order) && x->cpus == y->cpus && x->cores == y->cores &&
+	       x->mem_mib == y->mem_mib && x->exclusive == y->exclusive && sch__same(x->share, y->share) &&
+	       (!x->gres || memcmp(x->gres, y->gres, n->row->n_gres * sizeof(*x->gres)) == 0) &&
+	       (!x->load || memcmp(x->load, y->load, n->sharing->gpu_count * sizeof(*x->load)) == 0);
+}
+
+/* A missed update shows here even if no decision depends on it yet. */
+static void check_timeline_cache(struct harness *h, const struct sch_state *copy)
+{
+	const struct sch_timeline_cache *kept = sch__timeline_update(h->st), *fresh = sch__timeline_update(copy);
+	for (uint32_t r = 0; r < copy->node_count; r++) {
+		const struct sch_line_end *a = kept->first[r], *b = fresh->first[r];
+		for (; a && b && same_end(copy->by_rank[r], a, b); a = a->next)
+			b = b->next;
+		if (a || b || memcmp(&kept->gpus[r], &fresh->gpus[r], sizeof(kept->gpus[r])) != 0)
+			h_fail(h, "the cached ends of %s are out of date", copy->by_rank[r]->row->name);
+	}
+}
+
 static void check_copy(struct harness *h)
 {
 	struct mu_err err = {0};
@@ -284,6 +310,7 @@ static void check_copy(struct harness *h)
 	decide_bytes(h->st, h->budget, &x);
 	decide_bytes(h->st, h->budget, &y);
 	decide_bytes(copy, h->budget, &z);
+	check_timeline_cache(h, copy);
 	if (x.len != y.len || (x.len && memcmp(x.data, y.data, x.len) != 0))
 		h_fail(h, "decide gives other bytes the second time");
 	if (x.len != z.len || (x.len && memcmp(x.data, z.data, x.len) != 0))

@@ -1,0 +1,51 @@
+/* sched/record/timeline_cache.h: what timelines keep between slices: for each node, which resources its jobs release
+ * and when, and which GPUs are free; for each planned job, its nodes.
+ *
+ * A change to a node or to one of its jobs marks the node, and sched/select/timeline_update.c rebuilds the marked ones.
+ * The contents depend on the rows alone and cost no steps, so a decision is the same with an empty cache. */
+#ifndef SCHED_RECORD_TIMELINE_CACHE_H
+#define SCHED_RECORD_TIMELINE_CACHE_H
+
+#include "sched/record/state.h"
+
+struct sch_line_end { /* something on one node becomes free */
+	struct sch_line_end *next;
+	int64_t at_usec; /* may be in the past */
+	bool out;	 /* it is not in the rooms: nothing of it comes free */
+	bool cached;	 /* read-only, and the rest of the list ends no earlier */
+	struct sch_use use;
+	const struct sch_job *job;
+	const struct sch_part *part;
+};
+
+/* Upper bounds of what a node can give now. */
+struct sch_free_gpus {
+	uint32_t whole;
+	uint32_t shares; /* of any one GPU */
+};
+
+struct sch_end_storage {
+	const struct sch_node *node;
+	struct sch_line_end
+	    *end; /* one for each hold, followed by all their GRES counts, then their GPU loads */
+	uint32_t count;
+};
+
+struct sch_timeline_cache {
+	struct sch_line_end **first;		/* by rank */
+	struct sch_free_gpus *gpus;		/* by rank */
+	struct mu_bits with_whole, with_shares; /* nodes for which these are not 0 */
+	struct sch_end_storage *storage;	/* by rank */
+	uint32_t node_count;
+	struct mu_bits stale;
+	struct mu_map plans; /* struct sch_cached_plan by job ID */
+	bool deferred;
+};
+
+/* Marks the nodes that a change to REC may affect. */
+void sch__timeline_cache_mark(const struct sch_state *st, const struct sch_rec *rec);
+/* Leaves the marking for the records in st->touched to the next reader. */
+void sch__timeline_cache_defer(const struct sch_state *st);
+void sch__timeline_cache_drop(const struct sch_state *st);
+
+#endif
