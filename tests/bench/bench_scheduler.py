@@ -1,4 +1,5 @@
-"""The scheduler without I/O: diverse queues, and what-if runs against the released commit. Times are CPU times."""
+"""The scheduler without I/O: diverse queues, GPU packing and what-if runs, some against a release. Times are CPU times."""
+import gzip
 import json
 import os
 import re
@@ -25,6 +26,8 @@ PartitionName=urgent Nodes=n[1-8] MaxTime=1-0 PriorityTier=10 PreemptMode=OFF
 PartitionName=debug Nodes=n[1-2] MaxTime=1:00:00 PriorityTier=2
 """
 HISTORY = "log/ctld/muster-history"
+EVOLVE = "tests/sched/bench_evolve"
+OPENB_FILES = {"--openb": "openb_node_list_gpu_node.csv", "--tasks": "openb_pod_list_default.csv"}
 BUILD = os.environ.get("MUSTER_BUILD") or str(release_build.TOP / "build")
 
 
@@ -36,9 +39,9 @@ def run(*words):
     return commands_cpu() - before, ran.stdout
 
 
-def first_start(jobs, nodes, requests, policies):
+def first_start(jobs, nodes, requests, policies, build=BUILD):
     """Milliseconds from a freed node to the first start, and of the longest slice in that time."""
-    _, out = run(BUILD + "/tests/sched/bench_evolve", jobs, nodes, requests, *(["policies"] if policies else []))
+    _, out = run(os.path.join(build, EVOLVE), jobs, nodes, requests, *(["policies"] if policies else []))
     found = re.search(r"until the first start after that +([\d.]+) ms decide.*worst ([\d.]+) ms.* (\d+) starts", out)
     harness.check(found and int(found[3]) > 0, "no job started on the freed node:\n%s", out)
     return float(found[1]), float(found[2])
@@ -52,6 +55,72 @@ def bench_diverse_queue(bench):
         alike, diverse, longest = map(statistics.median, zip(*samples))
         bench.row("free node to start, %d requests%s" % (requests, ", with policies" if policies else ""), diverse, "ms",
                   with_200_requests=alike, ratio=diverse / max(alike, 0.1), target_at_most=10, longest_slice_ms=longest)
+
+
+def previous_release(bench, target):
+    """The directory in which TARGET of the previous release is built, or None."""
+    if release_build.available():
+        return release_build.build_optimized(target, version=release_build.PREVIOUS)
+    bench.say("skipped: the released commit is not in this repository")
+    return None
+
+
+def bench_longest_slice(bench):
+    """The longest slice between a freed node and the first start, against the previous release."""
+    released = previous_release(bench, EVOLVE)
+    if not released:
+        return
+    *size, rounds = bench.sized((10000, 1000, 2000, 1), (100000, 10000, 20000, 3), (100000, 10000, 20000, 11))
+    for policies in (False, True):
+        samples = [[first_start(*size, policies, build)[1] for build in (released, BUILD)] for _ in range(rounds)]
+        before, now = map(statistics.median, zip(*samples))
+        bench.row("longest slice, %d jobs on %d nodes%s" % (*size[:2], ", with policies" if policies else ""), now, "ms",
+                  released=before, ratio=before / max(now, 0.1), target_at_least=2)
+
+
+def openb_options(bench):
+    """Unpacks Alibaba's openb trace, a tenth of it at the smallest size. Returns the options that name it, or None."""
+    traces, options = os.environ.get("MUSTER_TRACES"), []
+    for option, name in OPENB_FILES.items():
+        if not traces or not os.path.exists(os.path.join(traces, name + ".gz")):
+            bench.say("skipped: set MUSTER_TRACES to a directory with %s.gz", name)
+            return None
+        options += [option, os.path.join(bench.dir, name)]
+        with gzip.open(os.path.join(traces, name + ".gz")) as packed, open(options[-1], "wb") as out:
+            out.writelines(packed.readlines()[::bench.sized(10, 1, 1)])
+    return options
+
+
+def fill_cluster(build, *options):
+    """Submits tasks that never end. Returns the CPU seconds, and the percentage of GPUs allocated at the end."""
+    seconds, out = run(os.path.join(build, HISTORY), "sim", "--stay", *options)
+    found = re.search(r"tasks placed, GPUs allocated ([\d.]+) %", out)
+    harness.check(found, "the simulator reported no allocation:\n%s", out)
+    return seconds, float(found[1])
+
+
+def bench_openb_time(bench):
+    """A cycle for each submission on a mixed GPU cluster, against the previous release."""
+    trace = openb_options(bench)
+    released = trace and previous_release(bench, HISTORY)
+    if not released:
+        return
+    before, allocated_before = fill_cluster(released, *trace)
+    now, allocated = fill_cluster(BUILD, *trace)
+    harness.check(allocated > allocated_before - 1, "%.2f %% of GPUs are allocated, %.2f %% by the release", allocated, allocated_before)
+    bench.row("muster sim of openb", now, "s", released=before, ratio=before / now, target_at_least=10)
+
+
+def bench_openb_packing(bench):
+    """GPUs allocated when tasks that share GPUs request 130 % of them, against first fit."""
+    trace = openb_options(bench)
+    if not trace:
+        return
+    seeds = range(1, 1 + bench.sized(1, 3, 10))
+    packed, first = ([fill_cluster(BUILD, *trace, "--shards", "--sample", 130, "--seed", seed, *select)[1] for seed in seeds]
+                     for select in ([], ["--select", "first"]))
+    bench.row("openb with shards: GPUs allocated, mean of %d seeds" % len(seeds), statistics.mean(packed), "%",
+              lowest=min(packed), first_fit=statistics.mean(first), target_at_least=95)
 
 
 def bench_whatif(bench):

@@ -66,9 +66,9 @@ def build(version=FIRST):
     return build_in(version, "build", OPTIONS, TARGETS)
 
 
-def build_optimized(*targets):
+def build_optimized(*targets, version=FIRST):
     """The build directory for benchmarks, at -O2 like a default build. Builds only the given Ninja targets."""
-    return build_in(FIRST, "build-optimized", OPTIMIZED_OPTIONS, targets or TARGETS)
+    return build_in(version, "build-optimized", OPTIMIZED_OPTIONS, targets or TARGETS)
 
 
 if __name__ == "__main__":
