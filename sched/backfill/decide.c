@@ -208,6 +208,34 @@ static bool give_way(struct sch_pass *p, struct sch_lane *l, struct sch_attempt 
 	return false;
 }
 
+/* A plan outlives changes to its job. True if a search among the nodes of p->pick takes them all, for the same totals. */
+static bool picks_match_request(struct sch_pass *p, const struct sch_attempt *a, uint32_t count)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_pick *found = mu_arena_alloc(p->arena, (p->st->node_count + 1) * sizeof(*found));
+	int64_t tasks = 0, gpus = 0;
+	for (uint32_t i = 0; i < count; i++)
+		mu_bits_set(&nodes, p->pick[i].node->rank);
+	if (sch__choose(&a->need, &p->overlay, &nodes, &a->required, NULL, &p->steps, found) != count)
+		return false;
+	for (uint32_t i = 0; i < count; i++) {
+		tasks += (int64_t)found[i].tasks - p->pick[i].tasks;
+		gpus += (int64_t)found[i].gpus - p->pick[i].gpus;
+	}
+	return !tasks && !gpus;
+}
+
+/* Where CPUs are shared, a search assumes that the job takes the most it could of each node, and so may fail although
+ * the planned tasks fit. */
+static uint32_t planned_shared_nodes(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
+				     const struct mu_bits *candidates, int64_t until_usec)
+{
+	if (a->need.share_full <= 1 || a->part != sch__first_part(p->st, j))
+		return 0;
+	uint32_t count = sch__pass_own_places(p, a, j, candidates, p->st->cluster->now_usec, until_usec);
+	return count && picks_match_request(p, a, count) ? count : 0;
+}
+
 /* How many nodes of p->pick the job gets now for LIMIT_SEC; 0: it does not fit. */
 static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch_job *j, int64_t limit_sec)
 {
@@ -240,6 +268,8 @@ static uint32_t choose_for(struct sch_pass *p, struct sch_attempt *a, struct sch
 		p->line->me_in = ahead ? a->part : NULL;
 		until = sch__pass_past_claims(p, j, until);
 		count = sch__line_choose(p->line, &a->need, &candidates, &a->required, now, until, p->pick);
+		if (!count && planned && planned <= now)
+			count = planned_shared_nodes(p, a, j, &candidates, until);
 		p->line->me_in = NULL;
 		if (count && a->need.near && !sch__pass_near_now(p, a, count))
 			count = 0;
