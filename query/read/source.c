@@ -1,5 +1,6 @@
 /* query/read/source.c: the same rows from a snapshot of the present and from a past State. */
 #include "query/read/source.h"
+#include "query/read/past_rows.h"
 #include "query/store/cut.h"
 #include "query/store/live_view.h"
 #include "query/store/past.h"
@@ -51,7 +52,7 @@ static int open_now(struct source *s, struct mu_err *err)
 	return 0;
 }
 
-int source_open(struct view *v, const char *at, struct source *ret, struct mu_err *err)
+static int open_at(struct view *v, const char *at, bool rows_only, struct source *ret, struct mu_err *err)
 {
 	uint64_t pos = 0;
 	int code;
@@ -65,10 +66,13 @@ int source_open(struct view *v, const char *at, struct source *ret, struct mu_er
 	code = open_now(ret, err);
 	if (code == 0 && pos && pos != ret->pos) {
 		source_close(ret);
-		code = view__past_get(v, pos, &ret->past, err);
+		code = rows_only ? past_rows_get(v, pos, &ret->live, err) : MU_ENOENT;
+		ret->has_past_rows = code == 0;
+		if (code == MU_ENOENT)
+			code = view__past_get(v, pos, &ret->past, err);
 		if (code == 0) {
 			ret->pos = pos;
-			ret->now_usec = sch_now_usec(ret->past->state);
+			ret->now_usec = ret->past ? sch_now_usec(ret->past->state) : ret->live.time_usec;
 		}
 	}
 	if (code)
@@ -76,10 +80,15 @@ int source_open(struct view *v, const char *at, struct source *ret, struct mu_er
 	return code;
 }
 
+int source_open(struct view *v, const char *at, struct source *ret, struct mu_err *err)
+{
+	return open_at(v, at, false, ret, err);
+}
+
 int source_open_rows(struct view *v, const char *at, struct source *ret, struct mu_err *err)
 {
 	if (v->read_only || (at && *at))
-		return source_open(v, at, ret, err);
+		return open_at(v, at, !v->read_only, ret, err);
 	struct live live = view__live_snapshot(v);
 	*ret = (struct source){.v = v, .pos = live.pos, .now_usec = live.time_usec, .live = live, .has_live = true};
 	return 0;
@@ -88,7 +97,7 @@ int source_open_rows(struct view *v, const char *at, struct source *ret, struct 
 void source_close(struct source *s)
 {
 	live_done(&s->live);
-	s->has_live = false;
+	s->has_live = s->has_past_rows = false;
 	if (s->past)
 		view__past_put(s->v, s->past);
 	if (s->read)
@@ -141,7 +150,7 @@ int source_each(struct source *s, uint8_t kind, struct mu_view prefix, struct mu
 		return sch_rows(s->past->state, kind, walk_state, &w);
 	if (prefix.len > SCH_KEY_MAX || after.len > SCH_KEY_MAX)
 		return mu_fail(err, MU_EINVAL, "a page key of %zu bytes is too long", after.len);
-	if (s->has_live && live_holds(kind))
+	if ((s->has_live || s->has_past_rows) && live_holds(kind))
 		return live_each(&s->live, kind, prefix, after, sink, arg, err);
 	from[0] = to[0] = kind;
 	if (prefix.len)
@@ -175,7 +184,7 @@ int source_get(struct source *s, uint8_t kind, struct mu_view key, struct mu_buf
 		memcpy(state_key.bytes, key.data, key.len);
 		return sch_row_pack(s->past->state, &state_key, out);
 	}
-	if (s->has_live && live_holds(kind)) {
+	if ((s->has_live || s->has_past_rows) && live_holds(kind)) {
 		struct mu_view row;
 		if (!live_get(&s->live, kind, key, &row))
 			return MU_ENOENT;

@@ -16,6 +16,7 @@ struct source {
 	bool has_live;
 	/* The past. */
 	struct view_past *past;
+	bool has_past_rows; /* instead of PAST: LIVE has the rows, but no job indexes */
 };
 
 /* Opens the moment AT ("" or NULL: now, "@POS", "=USEC"): 0, MU_EINVAL, MU_ENOENT, MU_ENOTREADY, ... */

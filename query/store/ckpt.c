@@ -572,11 +572,6 @@ static int overlay(struct view *v, const struct ckpt_ref *ref, struct mu_map *ma
 	return view__scan_end(&scan, "reading a checkpoint", err);
 }
 
-static int load_row(struct sch_state *st, const uint8_t *key, const struct set_row *row, struct mu_err *err)
-{
-	return row->gone ? 0 : sch_load_row(st, key[0], row->bytes.data, row->bytes.len, err);
-}
-
 static int compare_keys(struct mu_view a, struct mu_view b)
 {
 	int order = memcmp(a.data, b.data, a.len < b.len ? a.len : b.len);
@@ -585,7 +580,7 @@ static int compare_keys(struct mu_view a, struct mu_view b)
 }
 
 /* Full set FULL with the newer rows of MAP over it, in key order. */
-static int merge(struct view *v, const struct ckpt_ref *full, struct mu_map *map, struct sch_state *st,
+static int merge(struct view *v, const struct ckpt_ref *full, struct mu_map *map, live_sink sink, void *arg,
 		 struct mu_err *err)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
@@ -611,11 +606,11 @@ static int merge(struct view *v, const struct ckpt_ref *full, struct mu_map *map
 			order = -1;
 		}
 		if (order <= 0) {
-			code = load_row(st, newer.data, row, err);
+			code = row->gone ? 0 : sink(arg, newer, row->bytes, err);
 			row = mu_map_seek(map, newer.data, newer.len, 1, &newer.data, &newer.len);
 		} else {
 			struct mu_view value = view__scan_value(&scan);
-			code = value.len ? sch_load_row(st, key.data[0], value.data + 1, value.len - 1, err)
+			code = value.len ? sink(arg, key, (struct mu_view){value.data + 1, value.len - 1}, err)
 					 : MU_ECORRUPT;
 		}
 		if (order >= 0)
@@ -624,9 +619,7 @@ static int merge(struct view *v, const struct ckpt_ref *full, struct mu_map *map
 	return code ? code : view__scan_end(&scan, "reading a checkpoint", err);
 }
 
-/* The State of the newest checkpoint at or before POS; an empty one where history begins before the first
- * checkpoint. */
-static int load_checkpoint(struct view *v, uint64_t pos, struct sch_state *st, struct mu_err *err)
+int view__ckpt_rows(struct view *v, uint64_t pos, live_sink sink, void *arg, struct mu_err *err)
 {
 	struct ckpt_ref chain[CHAIN_MAX];
 	struct mu_arena arena = {0};
@@ -639,12 +632,45 @@ static int load_checkpoint(struct view *v, uint64_t pos, struct sch_state *st, s
 	for (size_t i = 0; i + 1 < n && code == 0; i++)
 		code = overlay(v, &chain[i], &map, &arena, err);
 	if (code == 0)
-		code = merge(v, &chain[n - 1], &map, st, err);
-	if (code == 0)
-		code = sch_load_done(st, err);
+		code = merge(v, &chain[n - 1], &map, sink, arg, err);
 	mu_map_clear(&map);
 	mu_arena_free(&arena);
 	return code;
+}
+
+int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_arena *arena,
+			  struct mu_err *err)
+{
+	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_META]);
+	struct ckpt_ref ref;
+	uint8_t key[10];
+
+	rocksdb_iter_seek(it, (const char *)key, index_key(key, pos + 1, CKPT_FULL));
+	if (ref_read(it, &ref) && ref.type == CKPT_FULL)
+		rocksdb_iter_next(it);
+	bool found = ref_read(it, &ref) && ref.type == CKPT_DELTA && ref.before == pos;
+	int code = view__iter_end(it, "searching for a checkpoint", err);
+	if (code)
+		return code;
+	return found ? overlay(v, &ref, keys, arena, err) : MU_ENOENT;
+}
+
+static int load_row(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	return sch_load_row(arg, key.data[0], row.data, row.len, err);
+}
+
+/* The State of the newest checkpoint at or before POS; an empty one where history begins before the first
+ * checkpoint. */
+static int load_checkpoint(struct view *v, uint64_t pos, struct sch_state *st, struct mu_err *err)
+{
+	uint64_t found, base;
+	int code = view__ckpt_before(v, pos, &found, &base, err);
+
+	if (code || !found)
+		return code;
+	code = view__ckpt_rows(v, found, load_row, st, err);
+	return code ? code : sch_load_done(st, err);
 }
 
 /* One archived entry folded into ST. */
@@ -684,7 +710,20 @@ static int check_digest(const struct sch_state *st, const struct mu_hash *record
 	return 0;
 }
 
-int view__fold(struct view *v, struct sch_state *st, uint64_t to, struct mu_err *err)
+static void add_keys(struct mu_map *keys, const struct sch_changes *changes)
+{
+	uint8_t key[VIEW_KEY_MAX];
+
+	for (size_t i = 0; i < changes->count; i++) {
+		const struct sch_key *k = &changes->v[i].key;
+		key[0] = k->kind;
+		memcpy(key + 1, k->bytes, k->len);
+		mu_map_put(keys, key, k->len + 1u, keys);
+	}
+}
+
+int view__fold_unchecked(struct view *v, struct sch_state *st, uint64_t to, struct mu_map *changed,
+			 struct mu_err *err)
 {
 	MU_CLEANUP(view__archived_done) struct view_archived a = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf part = {0};
@@ -695,15 +734,14 @@ int view__fold(struct view *v, struct sch_state *st, uint64_t to, struct mu_err 
 		code = view__archived(v, pos, &a, err);
 		if (code == 0)
 			code = fold_entry(v, st, &a, &part, &changes, err);
+		if (changed)
+			add_keys(changed, &changes);
 		sch_changes_reset(&changes);
 	}
 	sch_changes_free(&changes);
-	if (code || a.pos != to || !a.digest_known)
-		return code;
-	return check_digest(st, &a.digest, to, err);
+	return code;
 }
 
-/* A checkpoint at the very position has nothing folded over it that would show a fault. */
 static int check_recorded(struct view *v, const struct sch_state *st, uint64_t pos, struct mu_err *err)
 {
 	MU_CLEANUP(view__archived_done) struct view_archived a = {0};
@@ -729,10 +767,10 @@ int view__state_at(struct view *v, uint64_t pos, struct sch_state **ret, struct 
 		return view__too_old(v, err);
 	st = sch_state_new();
 	code = load_checkpoint(v, pos, st, err);
-	if (code == 0 && pos && sch_pos(st) == pos)
+	if (code == 0)
+		code = view__fold_unchecked(v, st, pos, NULL, err);
+	if (code == 0 && pos)
 		code = check_recorded(v, st, pos, err);
-	else if (code == 0)
-		code = view__fold(v, st, pos, err);
 	if (code == 0) {
 		*ret = st;
 		return 0;

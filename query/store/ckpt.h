@@ -27,7 +27,14 @@ void view__ckpt_stop(struct view *v, struct view_line *line); /* drops what is i
 void view__ckpt_close(struct view *v, struct view_line *line);
 /* view_state_at, also of a position that is not applied yet but taken over (base.c). */
 int view__state_at(struct view *v, uint64_t pos, struct sch_state **ret, struct mu_err *err);
-/* Folds entries (sch_pos + 1)..TO of the archive into ST. */
-int view__fold(struct view *v, struct sch_state *st, uint64_t to, struct mu_err *err);
+/* Folds entries (sch_pos + 1)..TO of the archive into ST, without comparing digests. Adds the keys of the changed
+ * rows to CHANGED, which may be NULL. Here and below, a key begins with the kind of its row. */
+int view__fold_unchecked(struct view *v, struct sch_state *st, uint64_t to, struct mu_map *changed,
+			 struct mu_err *err);
+/* The rows of the newest checkpoint at or before POS, if there is one, in key order. */
+int view__ckpt_rows(struct view *v, uint64_t pos, live_sink sink, void *arg, struct mu_err *err);
+/* Adds the keys of the delta that follows the checkpoint at POS to KEYS. MU_ENOENT if there is none. */
+int view__ckpt_next_delta(struct view *v, uint64_t pos, struct mu_map *keys, struct mu_arena *arena,
+			  struct mu_err *err);
 
 #endif

@@ -70,10 +70,53 @@ void view__past_put(struct view *v, struct view_past *past)
 	pthread_mutex_unlock(&v->past_lock);
 }
 
+bool view__past_has(struct view *v, uint64_t pos)
+{
+	pthread_mutex_lock(&v->past_lock);
+	bool found = find(v, pos) != NULL;
+	pthread_mutex_unlock(&v->past_lock);
+	return found;
+}
+
+static void move_to_front(struct live *list, size_t index)
+{
+	struct live moved = list[index];
+
+	memmove(list + 1, list, index * sizeof *list);
+	list[0] = moved;
+}
+
+bool view__past_rows_find(struct view *v, uint64_t pos, struct live *ret)
+{
+	size_t i = 0;
+
+	pthread_mutex_lock(&v->past_lock);
+	while (i < VIEW_PAST_STATES && v->past_rows[i].pos != pos)
+		i++;
+	if (i < VIEW_PAST_STATES) {
+		move_to_front(v->past_rows, i);
+		*ret = live_snapshot(&v->past_rows[0]);
+	}
+	pthread_mutex_unlock(&v->past_lock);
+	return i < VIEW_PAST_STATES;
+}
+
+void view__past_rows_add(struct view *v, const struct live *rows)
+{
+	pthread_mutex_lock(&v->past_lock);
+	move_to_front(v->past_rows, VIEW_PAST_STATES - 1);
+	struct live oldest = v->past_rows[0];
+	v->past_rows[0] = live_snapshot(rows);
+	pthread_mutex_unlock(&v->past_lock);
+	live_done(&oldest);
+}
+
 void view__past_free(struct view *v)
 {
 	for (int i = 0; i < VIEW_PAST_STATES; i++) {
 		v->past[i].state = sch_state_free(v->past[i].state);
 		v->past[i].pos = 0;
+		live_done(&v->past_rows[i]);
+		v->past_rows[i].pos = 0;
 	}
 }

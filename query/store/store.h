@@ -137,6 +137,7 @@ struct view {
 
 	pthread_mutex_t past_lock;
 	struct view_past past[VIEW_PAST_STATES];
+	struct live past_rows[VIEW_PAST_STATES]; /* the most recently used first */
 	uint64_t past_clock;
 	struct view_stats stats;
 };

@@ -168,6 +168,10 @@ void sch_digest(const struct sch_state *st, struct mu_hash *ret)
 	*ret = st->digest;
 }
 
+void sch_digest_on_demand(struct sch_state *st)
+{
+}
+
 uint64_t sch_pos(const struct sch_state *st)
 {
 	return st->pos;

@@ -9,7 +9,9 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "query/audit/history.h"
+#include "query/read/past_rows.h"
 #include "query/read/rows.h"
+#include "query/store/ckpt.h"
 #include "tests/check.h"
 #include "tests/query/real.h"
 #include "tests/size.h"
@@ -92,9 +94,6 @@ static void look_again(struct view *v)
 		snprintf(at, sizeof at, "@%llu", (unsigned long long)seen[i].pos);
 		struct mu_hash now;
 		uint64_t pos;
-		/* Else a page of then and the next one of now would have a job twice, or not at all. */
-		ask(v, MU__WHAT__WHAT_ACCT, at, false, &pos, &now);
-		CHECK(memcmp(now.b, seen[i].order.b, 32) == 0);
 		for (int k = 0; k < 4; k++) {
 			ask(v, kinds[k], at, true, &pos, &now);
 			CHECK(pos == seen[i].pos);
@@ -104,6 +103,9 @@ static void look_again(struct view *v)
 				exit(1);
 			}
 		}
+		/* Else a page of then and the next one of now would have a job twice, or not at all. */
+		ask(v, MU__WHAT__WHAT_ACCT, at, false, &pos, &now);
+		CHECK(memcmp(now.b, seen[i].order.b, 32) == 0);
 	}
 }
 
@@ -205,6 +207,41 @@ static void check_loaded(struct view *v, const struct real *r)
 	sch_state_free(st);
 }
 
+static int expect_row(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
+{
+	struct mu_view got;
+
+	if (live_holds(key->kind)) {
+		CHECK(live_get(arg, key->kind, (struct mu_view){key->bytes, key->len}, &got));
+		CHECK(got.len == len && memcmp(got.data, row, len) == 0);
+	}
+	return 0;
+}
+
+/* Moments after a checkpoint need no whole state, and have the same rows as one. */
+static void check_past_rows(struct view *v)
+{
+	unsigned tried = 0, derived = 0;
+
+	for (uint64_t pos = view_pos(v) - 1; pos > 40; pos -= 40) {
+		uint64_t checkpoint, full;
+		struct sch_state *st;
+		struct live rows;
+
+		OK(view__ckpt_before(v, pos, &checkpoint, &full, &err));
+		tried += checkpoint != 0;
+		if (past_rows_get(v, pos, &rows, &(struct mu_err){0}))
+			continue;
+		derived++;
+		OK(view_state_at(v, pos, &st, &err));
+		CHECK(rows.time_usec == sch_now_usec(st));
+		OK(sch_rows(st, 0, expect_row, &rows));
+		sch_state_free(st);
+		live_done(&rows);
+	}
+	CHECK(tried > 0 && derived == tried);
+}
+
 static void one(uint64_t seed, const char *dir, size_t entries)
 {
 	struct real r;
@@ -224,6 +261,8 @@ static void one(uint64_t seed, const char *dir, size_t entries)
 		if (r.log.count >= next) {
 			apply(v, &r);
 			look(v);
+			if (seen_count % 4 == 0)
+				OK(view__ckpt_now(v, &v->now, &err));
 			next += entries / 30 + mu_seed_below(&g, 5);
 		}
 		if (mu_seed_below(&g, 400) == 0) {
@@ -235,6 +274,7 @@ static void one(uint64_t seed, const char *dir, size_t entries)
 	}
 	apply(v, &r);
 	check_accounts(v, &r);
+	check_past_rows(v);
 	look_again(v);
 	OK(hist_replay(v, 0, 0, NULL, NULL, &replay, &bad, &err));
 	CHECK(replay.last == r.log.count && replay.digests_checked == r.log.count);
