@@ -1,6 +1,8 @@
-"""A private Slurm cluster, tuned for many short jobs, from Debian's packages. They are unpacked, never installed.
+"""A private Slurm 24.11, tuned for many short jobs, from the files of tests/compat/slurm_root.py.
 
 It has one controller, no cgroups and no accounting, and does not sync a submission. All its sockets are on loopback."""
+import concurrent.futures
+import multiprocessing
 import os
 import pathlib
 import socket
@@ -8,13 +10,13 @@ import subprocess
 
 import benchlib
 import harness
-import slurm_packages
+from compat import slurm_root
+from driver import isolation
 
 CONF = """ClusterName=bench
 SlurmctldHost={host}(127.0.0.1)
 SlurmctldPort={port}
 SlurmUser=root
-PluginDir={plugins}
 AuthInfo=socket={dir}/munge.sock
 CommunicationParameters=NoInAddrAny,NoCtldInAddrAny
 StateSaveLocation={dir}/state
@@ -44,10 +46,9 @@ bf_continue,bf_interval=30,bf_max_job_test=500,bf_resolution=600,bf_yield_interv
 {nodes}
 PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP
 """
-NODE = "NodeName=n%d NodeHostname=localhost NodeAddr=127.0.0.1 Port=%d CPUs=%d RealMemory=16000"
-# slurmd runs /usr/sbin/slurmstepd by that path, so it gets a mount namespace. The PID namespace ends its steps with it.
-SLURMD = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c",
-          'mount -t overlay overlay -o "lowerdir=$0/usr/sbin:/usr/sbin" /usr/sbin && exec /usr/sbin/slurmd -D -N "$1"']
+NODE = "NodeName=slurm%d NodeHostname=localhost NodeAddr=127.0.0.1 Port=%d CPUs=%d RealMemory=16000"
+# The PID namespace ends slurmd's steps with it.
+SLURMD = ["unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "/usr/sbin/slurmd", "-D", "-N"]
 
 
 class Slurm:
@@ -55,15 +56,13 @@ class Slurm:
 
     def __init__(self, directory, nodes, cpus):
         self.dir, self.nodes, self.daemons = directory, nodes, []
-        self.root = slurm_packages.unpack("slurm", slurm_packages.CLUSTER)
-        plugins = next(self.root.glob("usr/lib/*/slurm-wlm"))
-        self.environment = dict(os.environ, SLURM_CONF=directory + "/slurm.conf", LD_LIBRARY_PATH=str(plugins),
-                                PATH="%s/usr/bin:%s" % (self.root, os.environ["PATH"]))
+        self.environment = dict(os.environ, SLURM_CONF=directory + "/slurm.conf", PATH="/usr/sbin:/usr/bin")
         port, *node_ports = harness.local.free_ports(1 + nodes)
         lines = [NODE % (number, node_port, cpus) for number, node_port in enumerate(node_ports, 1)]
         os.makedirs(directory + "/state")
+        pathlib.Path(directory, "cgroup.conf").write_text("CgroupPlugin=disabled\n")
         pathlib.Path(directory, "slurm.conf").write_text(
-            CONF.format(host=socket.gethostname().split(".")[0], port=port, plugins=plugins, dir=directory, nodes="\n".join(lines)))
+            CONF.format(host=socket.gethostname().split(".")[0], port=port, dir=directory, nodes="\n".join(lines)))
 
     def start(self, *words):
         with open(self.dir + "/daemons.log", "a") as log:
@@ -88,9 +87,9 @@ class Slurm:
             self.start("munged", "--foreground", "--force", "--num-threads=10", "--key-file=%s" % key,
                        "--socket=%s/munge.sock" % self.dir, "--pid-file=%s/munge.pid" % self.dir, "--seed-file=%s/munge.seed" % self.dir)
             self.wait_until("munged", lambda: os.path.exists(self.dir + "/munge.sock"))
-            self.start(self.root / "usr/sbin/slurmctld", "-D")
+            self.start("/usr/sbin/slurmctld", "-D")
             for number in range(1, self.nodes + 1):
-                self.start(*SLURMD, self.root, "n%d" % number)
+                self.start(*SLURMD, "slurm%d" % number)
             self.wait_until("Slurm's nodes", lambda: self.idle_nodes() == self.nodes)
         except BaseException:
             self.__exit__()
@@ -101,3 +100,21 @@ class Slurm:
         for daemon in reversed(self.daemons):
             daemon.kill()
             daemon.wait()
+
+
+def call_in_namespace(root, shape, function, arguments):
+    harness.check(isolation.libc.unshare(isolation.CLONE_NEWNS) == 0, "cannot create a mount namespace")
+    isolation.mount("none", "/", flags=isolation.MS_REC | isolation.MS_PRIVATE)
+    isolation.mount("overlay", "/usr", "overlay", options="lowerdir=%s/usr:/usr" % root)
+    if (root / "etc/alternatives").exists():
+        isolation.mount("overlay", "/etc/alternatives", "overlay", options="lowerdir=%s/etc/alternatives:/etc/alternatives" % root)
+    with Slurm(*shape) as commands:
+        version, = commands.lines("sinfo", "--version")
+        harness.check(slurm_root.VERSION in version, "%s has %s, not %s", root, version, slurm_root.VERSION)
+        return function(commands, *arguments)
+
+
+def call(directory, nodes, cpus, function, *arguments):
+    """Returns FUNCTION(commands, *ARGUMENTS), called in a child process that has Slurm's files in /usr."""
+    with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as child:
+        return child.submit(call_in_namespace, slurm_root.find(), (directory, nodes, cpus), function, arguments).result()

@@ -1,4 +1,6 @@
-"""tests/bench/run --vs-slurm: the same commands against Muster and against Debian's Slurm (slurm.py), one cluster at a time."""
+"""tests/bench/run --vs-slurm: the same commands against Muster and against Slurm 24.11 (slurm.py), one cluster at a time."""
+import pathlib
+import statistics
 import time
 
 import benchlib
@@ -22,6 +24,13 @@ def array_rate(commands, tasks):
     return tasks / (time.perf_counter() - began)
 
 
+def first_line_seconds(commands, number):
+    output, began = pathlib.Path(commands.directory, "first-line-%d" % number), time.time()
+    commands.run("sbatch", "-o", output, "--wrap", "date +%s.%N")
+    commands.wait_empty()
+    return float(output.read_text()) - began
+
+
 def cancel_seconds(commands):
     began = time.perf_counter()
     commands.run("scancel", "-u", "root")
@@ -31,7 +40,8 @@ def cancel_seconds(commands):
 
 def measure(commands, jobs, tasks):
     """The figures that both systems have. The submissions fill the queue that is then listed and cancelled."""
-    figures = {"array": array_rate(commands, tasks), "sbatch": commands.rate(CLIENTS, jobs, *HELD)}
+    first_line = statistics.median(first_line_seconds(commands, number) for number in range(9)) * 1e3
+    figures = {"first": first_line, "array": array_rate(commands, tasks), "sbatch": commands.rate(CLIENTS, jobs, *HELD)}
     queued = commands.queued()
     harness.check(queued == jobs, "%d jobs are queued after %d submissions", queued, jobs)
     figures["squeue"] = commands.median_seconds(15, "squeue") * 1e3
@@ -51,8 +61,7 @@ def measure_muster(bench, jobs, tasks, controllers):
 
 def bench_slurm(bench):
     jobs, tasks = bench.sized((1000, 100), (10000, 500), (10000, 2000))
-    with slurm.Slurm(bench.dir + "/slurm", NODES, CPUS) as commands:
-        theirs = measure(commands, jobs, tasks)
+    theirs = slurm.call(bench.dir + "/slurm", NODES, CPUS, measure, jobs, tasks)
     theirs["open"] = theirs["sbatch"]
     # The targets are for three controllers. One shows what it costs that all three share this machine's CPUs.
     ours, single = (measure_muster(bench, jobs, tasks, controllers) for controllers in (3, 1))
@@ -60,6 +69,7 @@ def bench_slurm(bench):
                                     ("sbatch", "sbatch -H, %d processes at a time" % CLIENTS, "jobs/s", 3),
                                     ("open", "256 open connections, against Slurm's %d processes" % CLIENTS, "jobs/s", 35),
                                     ("array", "array of %d tasks of true, finished" % tasks, "tasks/s", 10),
+                                    ("first", "sbatch to the script's first line", "ms", 67),
                                     ("scancel", "scancel of %d jobs, until gone" % jobs, "ms", 10)):
         ratio, alone = (theirs[key] / run[key] if unit == "ms" else run[key] / theirs[key] for run in (ours, single))
         bench.row(what, ours[key], unit, slurm=round(theirs[key]), ratio=ratio, target=target, one_controller_ratio=alone)
