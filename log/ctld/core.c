@@ -345,6 +345,16 @@ static void conf_compare(struct ctl *c)
 			  c->opt.conf_path);
 }
 
+/* Ticks purge ended jobs faster than the query database is written, and every read waits for that backlog. So
+ * while there is one, they come only once a second. */
+static bool may_tick(struct ctl *c)
+{
+	enum { BACKLOG_BYTES = 1024 * 1024, SLOW_TICK_USEC = 1000 * 1000 };
+
+	return ctl_project_bytes(c) < BACKLOG_BYTES ||
+	       ctl_stamp(c) - sch_cluster(c->st)->last_tick_usec >= SLOW_TICK_USEC;
+}
+
 void ctl_core_housekeeping(struct ctl *c)
 {
 	if (c->closing || !c->replica)
@@ -365,7 +375,8 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_peer_status_housekeeping(c);
 	ctl_silence_housekeeping(c);
 	ctl_node_stalls_housekeeping(c);
-	ctl_due(c);
+	if (may_tick(c))
+		ctl_due(c);
 	ctl_power_housekeeping(c);
 	ctl_time_zone_housekeeping(c);
 	ctl_triggers_housekeeping(c);
