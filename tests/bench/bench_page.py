@@ -50,7 +50,7 @@ def measure(bench, nodes, jobs, build=None):
     def sample(name, function, argument):
         before = clocks()
         function(argument)
-        samples.setdefault(name, []).append([now - then for now, then in zip(clocks(), before)])
+        samples.setdefault(name, []).append([end - start for end, start in zip(clocks(), before)])
 
     samples, period = {}, "from=%d&to=%d" % (time.time() - 3600, time.time() + 3600)
     movers = {"squeue --at": lambda at: commands.run("squeue", "--at", at),
