@@ -54,3 +54,28 @@ int64_t mu_gpu_idle_until(const Mu__NodeGpuUsage *node, const Mu__GpuUsage *gpu,
 		rest = all.other_sec;
 	return (int64_t)(part.zero_sec + (rest ? part.other_sec * rest / all.other_sec : 0));
 }
+
+int64_t mu_gpu_idle_between(const Mu__JobRow *job, const char *name, uint32_t index, int64_t from, int64_t to)
+{
+	enum { USEC = 1000000 };
+	size_t at;
+
+	if (!name || !mu_gpu_usage_find(job->gpu_usage, job->n_gpu_usage, name, &at))
+		return -1;
+	const Mu__NodeGpuUsage *node = job->gpu_usage[at];
+	/* The record of a resized job starts later than its series. */
+	int64_t origin = (job->resize_usec ? node->start_usec : job->start_usec) / USEC;
+
+	if (from < job->start_usec / USEC)
+		from = job->start_usec / USEC;
+	if (job->end_usec && to > job->end_usec / USEC)
+		to = job->end_usec / USEC;
+	for (size_t i = 0; i < node->n_gpu; i++) {
+		const Mu__GpuUsage *gpu = node->gpu[i];
+
+		if (gpu->index == index && gpu->measured_sec)
+			return mu_gpu_idle_until(node, gpu, to - origin) -
+			       mu_gpu_idle_until(node, gpu, from - origin);
+	}
+	return -1;
+}

@@ -14,5 +14,8 @@ bool mu_gpu_usage_find(Mu__NodeGpuUsage *const *list, size_t count, const char *
 /* The idle seconds of GPU among the first SEC of the run; it never falls as SEC grows. Intervals at 0 % are idle
  * throughout, and the other measured ones share the rest of the idle time. The last lasts until the next report. */
 int64_t mu_gpu_idle_until(const Mu__NodeGpuUsage *node, const Mu__GpuUsage *gpu, int64_t sec);
+/* The idle seconds of JOB's GPU INDEX on NAME between two Unix times; -1 if it was not measured. */
+int64_t mu_gpu_idle_between(const Mu__JobRow *job, const char *name, uint32_t index, int64_t from,
+			    int64_t to);
 
 #endif

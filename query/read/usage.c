@@ -493,27 +493,6 @@ static void count_device(struct usage *u, const struct device *d, int64_t held, 
 	add_gres(u, &r->unused, &r->n_unused, d->kind->name, d->kind->type, unused);
 }
 
-/* For how many of the SEC seconds that J held D in the window it was idle; -1 if that was not measured. */
-static int64_t measured_idle_sec(const struct usage *u, const Mu__JobRow *j, const struct device *d, int64_t sec)
-{
-	size_t at;
-
-	if (!d->node || !same_text(d->kind->name, "gpu") || !mu_gpu_usage_find(j->gpu_usage, j->n_gpu_usage, d->node, &at))
-		return -1;
-	const Mu__NodeGpuUsage *node = j->gpu_usage[at];
-	int64_t start = floor_sec(j->start_usec), origin = j->resize_usec ? floor_sec(node->start_usec) : start;
-	int64_t from = start > u->from ? start : u->from;
-	int64_t to = j->end_usec && floor_sec(j->end_usec) < u->to ? floor_sec(j->end_usec) : u->to;
-
-	for (size_t i = 0; i < node->n_gpu; i++) {
-		if (node->gpu[i]->index != d->index || !node->gpu[i]->measured_sec)
-			continue;
-		int64_t idle = mu_gpu_idle_until(node, node->gpu[i], to - origin) - mu_gpu_idle_until(node, node->gpu[i], from - origin);
-		return idle < sec ? idle : sec;
-	}
-	return -1;
-}
-
 /* Counts into R what the job held of devices in SEC seconds while no step had them. Sorts ROW's steps. */
 static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *row, int64_t sec)
 {
@@ -532,7 +511,9 @@ static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *
 			int64_t each = got->n_index ? 1 : (int64_t)got->count;
 			for (size_t k = 0; k == 0 || k < got->n_index; k++) {
 				struct device d = {j->alloc[i]->node, got, got->n_index ? got->index[k] : 0};
-				int64_t unused = measured_idle_sec(u, j, &d, sec);
+				int64_t unused = same_text(got->name, "gpu") ? mu_gpu_idle_between(j, d.node, d.index, u->from, u->to) : -1;
+				if (unused > sec)
+					unused = sec;
 				if (unused < 0)
 					unused = batch && !asked && !script_left_idle(row, &d) ? 0 : each * (sec - used_sec(u, row, &d));
 				if (unused)

@@ -9,23 +9,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/recovery.h"
 
-enum { REPORT_MAX_BYTES = 32768, SIGNAL_MAX = 64 };
-
-int sch__gpu_idle_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
-{
-	if (!spec->gpu_idle_sec)
-		return 0;
-	if (!sch__since(st, SCH_LEVEL_GPU_USAGE))
-		return mu_fail(err, MU_EINVAL,
-			       "--gpu-idle needs feature version %d; finish the cluster's upgrade",
-			       SCH_LEVEL_GPU_USAGE);
-	if (spec->gpu_idle_signal > SIGNAL_MAX)
-		return mu_fail(err, MU_EINVAL, "--gpu-idle: there is no signal %u", spec->gpu_idle_signal);
-	if (!spec->gpu_idle_signal && (!spec->batch || (spec->has_requeue && !spec->requeue)))
-		return mu_fail(err, MU_EINVAL,
-			       "--gpu-idle cannot requeue this job; name a signal, as in --gpu-idle=10,TERM");
-	return 0;
-}
+enum { REPORT_MAX_BYTES = 32768 };
 
 static bool hangs(const struct sch_state *st, const struct sch_job *j)
 {

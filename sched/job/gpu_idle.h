@@ -10,7 +10,5 @@
 /* USAGE, which may be NULL, is N's report about J's present run. An outdated or oversized one is ignored. */
 void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
 			     const Mu__NodeGpuUsage *usage);
-/* 0, or why SPEC's --gpu-idle cannot be honored. */
-int sch__gpu_idle_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err);
 
 #endif

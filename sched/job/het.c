@@ -8,7 +8,7 @@
 #include "sched/job/depend.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
-#include "sched/job/gpu_idle.h"
+#include "sched/policy/gpu_idle_check.h"
 #include "sched/job/het.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/input_check.h"

@@ -81,6 +81,7 @@ static const struct {
     {"GresGot", "name", WORD},
     {"GresGot", "type", WORD},
     {"AllocNode", "node", NODE},
+    {"NodeGpuUsage", "node", NODE},
     {"AllocNode", "cpu_list", KEPT},
     {"AllocNode", "share", PART},
     {"JobRow", "uid", NUMBER},

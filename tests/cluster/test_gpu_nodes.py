@@ -7,6 +7,7 @@ import resource
 
 from harness import USER, check, equal, local, test, wait_until
 from test_containers import bundle, oci, runtime
+from test_gpu_usage import wait_released
 from test_gpus import cards, cluster, drained, rescan
 
 
@@ -97,7 +98,7 @@ def test_gpu_imex(t):
     equal(channels("-N2", "--gres=gpu:1"), ["./channel2"] * 2, "the second job")
     equal(channels("-N2"), [], "a job without GPUs")
     c.run("scancel", first).ok()
-    c.wait_idle()
+    wait_released(c)
     equal(channels("-N2", "--gres=gpu:1"), ["./channel1"] * 2, "after the first has ended")
     c.check_history()
 
@@ -117,9 +118,11 @@ def test_gpu_numa(t):
     restart(c)
     c.wait_idle()
     equal(c.run("srun", "--gres=gpu:1", "grep", "Mems_allowed_list", "/proc/self/status").ok().out.split()[1], "0", "the job's nodes")
-    c.wait_idle()
+    wait_released(c)
     put(c, "n1", "sys/devices/system/node/has_memory", "0,900-901\n")
-    c.run("srun", "--gres=gpu:1", "true").refused("cpuset.mems")  # so the list does reach the kernel
+    check(c.run("srun", "--gres=gpu:1", "true").code, "the list does not reach the kernel, which has no node 901")
+    log = next(pathlib.Path(c.dir).glob("**/n1.log"))
+    wait_until("the refused list in the agent's log", 30, lambda: "cpuset.mems=0,901 " in log.read_text())
 
 
 @test()
@@ -144,11 +147,14 @@ def test_gpu_image(t):
     c = cluster(t, nvml=1, nodes=1)
     put(c, "n1", "proc/devices", " 61 nvidia-uvm\n")
     put(c, "n1", "lib/libcuda.so.1", "driver\n")
-    put(c, "n1", "hooks", json.dumps({"createRuntime": [{"path": "/bin/sh", "args": ["sh", "-c", "cat >/dev/null; echo ran >%s/hook" % c.home]}]}))
+    hook = {"path": "/bin/sh", "args": ["sh", "-c", "cat >/dev/null; echo ran >%s/hook" % c.home]}
+    put(c, "n1", "hooks", json.dumps({"createRuntime": [hook]}))
     root = local.gpu_root(c.c, "n1")
     oci(c, t, runtime(t, path), more="ImageMounts=%s/*/libcuda.so.*:/driver/:ro,/usr,/proc/nosuch\nImageHooks=%s/hooks\n" % (root, root))
-    c.run("sh", "-ec", "cd %s/rootfs; mkdir etc; echo LD_LIBRARY_PATH=/driver >etc/environment; tar -cf %s/root.tar ." % (path, c.home)).ok()
-    job = "srun", "--gres=gpu:1", "--container-image=root.tar", "sh", "-c", "cat $LD_LIBRARY_PATH/libcuda.so.1; test -c %s/dev/nvidia-uvm" % root
+    pack = "cd %s/rootfs; mkdir etc; echo LD_LIBRARY_PATH=/driver >etc/environment; tar -cf %s/root.tar ." % (path, c.home)
+    c.run("sh", "-ec", pack).ok()
+    script = "cat $LD_LIBRARY_PATH/libcuda.so.1; test -c %s/dev/nvidia-uvm" % root
+    job = "srun", "--gres=gpu:1", "--container-image=root.tar", "sh", "-c", script
     equal(c.run(*job, user=USER).ok().out + c.read("hook"), "driver\nran\n", "the library and the hook")
     put(c, "n1", "hooks", "{")
     c.run(*job, user=USER).refused("ImageHooks")

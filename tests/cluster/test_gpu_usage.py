@@ -28,6 +28,10 @@ def idle_for(c, job, seconds):
     wait_until("idle time", 60, lambda: live(c, job)[0]["idle_sec"] >= goal)
 
 
+def wait_released(c):
+    wait_until("the nodes to release all jobs", 60, lambda: not c.run("squeue", "-h").ok().out)
+
+
 def held_and_unused(c):
     report = c.run("sreport", "-nP", "-t", "seconds", "cluster", "UnusedDevices", "format=used,unused", "start=now-1hour", "end=now+1hour")
     return [int(number) for number in report.ok().out.split("|")]
@@ -41,7 +45,8 @@ def test_gpu_usage(t):
     job = c.sbatch("-N2", "--gres=gpu:2", "--wrap", "sleep 900", user=USER)
     wait_until("both nodes' reports", 60, lambda: [gpu["mean_percent"] for gpu in stored(c, job)] == [80, 0, 0, 0])
     held, unused = held_and_unused(c)
-    equal(unused * 4, held * 3, "three of the running job's four GPUs are idle")
+    unmeasured = sum(gpu["series"].count(None) * gpu["interval_sec"] for gpu in stored(c, job)[1:])  # after a slow start
+    equal((unused + unmeasured) * 4, held * 3, "three of the running job's four GPUs are idle")
     line = c.run("sstat", "--gpus", "-nP", "-j", job, user=USER).ok().out.splitlines()[0]
     check(re.fullmatch(r"%d\|n1\|0\|80%%\|80%%\|00:00:00\|512M\|512M\|\?*8+" % job, line), "sstat: %s", line)
     c.stop("n1")
@@ -50,7 +55,7 @@ def test_gpu_usage(t):
     wait_current(c, job, [0, 0, 0, 0])
     idle_for(c, job, 4)
     c.run("scancel", job).ok()
-    c.wait_idle()
+    wait_released(c)
     gpu = stored(c, job)[0]
     check(0 < gpu["mean_percent"] < 80 and gpu["idle_sec"] >= 4 and 80 in gpu["series"] and gpu["series"][-1] == 0, "at the end: %s", gpu)
     check("GPUs: 4\nGPU Efficiency: " in c.run("seff", job).ok().out, "seff has no GPU lines")
@@ -91,6 +96,6 @@ def test_gpu_idle(t):
         use(c, "n2", 0)
         wait_until("the " + name, 60, lambda: expected in c.read(name))
         c.run("scancel", job).ok()
-        c.wait_idle()
+        wait_released(c)
     check("GPUs idle for 2 s" in c.run("muster", "why", job).ok().out, "muster why does not name the hang")
     c.check_history()

@@ -358,7 +358,7 @@ static const struct {
     {"gres.conf", "Name=gpu File=/dev/nvidia[0-1", "gres.conf line 1", "/dev/nvidia[0-1", "does not close"},
     {"gres.conf", "File=/dev/nvidia0", "gres.conf line 1", "Name=", "name is missing"},
     {"gres.conf", "Name=gpu Cores=a", "gres.conf line 1", "\"a\"", "0-3,8"},
-    {"gres.conf", "AutoDetect=nvlm", "gres.conf line 1", "\"nvlm\"", "nvml, nvidia, rsmi or off"},
+    {"gres.conf", "AutoDetect=nvlm", "gres.conf line 1", "\"nvlm\"", "nvml, nvidia, rsmi, full or off"},
     {"gres.conf", "Name=gpu Count=4 Flags=nvidia_gpu_env,x", "gres.conf line 1", "x", "unknown value x in Flags"},
     {"gres.conf", "Name=gpu Count=4 Links=a", "gres.conf line 1", "\"a\"", "-1,16,16"},
     {"gres.conf", "Name=gpu Count=x", "gres.conf line 1", "\"x\"", "whole number"},
