@@ -151,14 +151,39 @@ static void send_some(struct scancel *s, uint32_t *jobs, size_t count, Mu__Array
 	}
 }
 
+/* A query is answered once the controller has stored all earlier changes. If it fails, so will the next request. */
+static void wait_until_stored(struct scancel *s)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows;
+	size_t count;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_CLUSTER;
+	(void)cli_query_all(s->cli, &query, &mu__cluster_row__descriptor, &rows, &count, &(struct mu_err){0});
+}
+
+/* What does not fit in one request goes in small parts, at the controller's pace, so that others are served
+ * meanwhile. The newest jobs go first: otherwise they could start in the place of the cancelled ones. */
 static void send_kill(struct scancel *s, const struct victims *v, bool has_step, uint32_t step)
 {
-	for (size_t at = 0; at < v->count; at += IDS_MAX)
-		send_some(s, v->job + at, v->count - at < IDS_MAX ? v->count - at : IDS_MAX, NULL, 0,
-			  has_step, step);
-	for (size_t at = 0; at < v->n_some; at += IDS_MAX)
-		send_some(s, NULL, 0, v->some + at, v->n_some - at < IDS_MAX ? v->n_some - at : IDS_MAX,
-			  has_step, step);
+	enum { IDS_PER_PART = 1000 };
+	size_t most = v->count > IDS_MAX || v->n_some > IDS_MAX ? IDS_PER_PART : IDS_MAX;
+
+	for (size_t jobs = v->count, arrays = v->n_some; jobs || arrays;) {
+		size_t left = jobs ? jobs : arrays;
+		size_t count = left < most ? left : most;
+
+		if (jobs) {
+			jobs -= count;
+			send_some(s, v->job + jobs, count, NULL, 0, has_step, step);
+		} else {
+			arrays -= count;
+			send_some(s, NULL, 0, v->some + arrays, count, has_step, step);
+		}
+		if (most == IDS_PER_PART)
+			wait_until_stored(s);
+	}
 }
 
 static void send_step(struct scancel *s, uint32_t job, uint32_t step)
