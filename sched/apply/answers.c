@@ -6,6 +6,7 @@
  * A submission token is one more answer: its nonce is a hash of user and token, and its text marks it and
  * holds a hash of the script. So it is stored, replicated and forgotten like the others. */
 #include "sched/apply/answers.h"
+#include "sched/row_hash.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
@@ -56,7 +57,7 @@ static void count(struct sch_state *st, const struct sch_answer *a, bool gone, s
 	}
 	mu_buf_reset(&st->scratch->row);
 	sch__answer_pack(a, &st->scratch->row);
-	sch__row_hash(&key, st->scratch->row.data, st->scratch->row.len, &hash);
+	sch_row_hash(&key, st->scratch->row.data, st->scratch->row.len, &hash);
 	if (gone)
 		mu_hash_sum_sub(&st->sum, &hash);
 	else

@@ -9,6 +9,7 @@
 #include "sched/job/resolve.h"
 #include "sched/record/numbered.h"
 #include "sched/recurring/trigger_watch.h"
+#include "sched/row_hash.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
 #include "sched/state/array.h"
@@ -298,7 +299,7 @@ static int count_row(void *arg, const struct sch_key *key, const uint8_t *row, s
 {
 	struct sch_state *st = arg;
 	struct mu_hash hash;
-	sch__row_hash(key, row, len, &hash);
+	sch_row_hash(key, row, len, &hash);
 	if (key->kind == SCH_ROW_CLUSTER)
 		return 0;
 	mu_hash_sum_add(&st->sum, &hash);

@@ -2,6 +2,7 @@
  * The cluster's row changes with every entry: its hash is added when somebody asks, never kept in the sum. */
 #include "sched/state/digest.h"
 #include "sched/record/timeline_cache.h"
+#include "sched/row_hash.h"
 #include "sched/state/rows.h"
 #include "sched/record/state.h"
 #include "sched/state/user_load.h"
@@ -41,17 +42,6 @@ void sch__retouch(struct sch_state *st, struct sch_rec *old, struct sch_rec *fre
 			st->touched[i - 1] = fresh;
 			return;
 		}
-}
-
-void sch__row_hash(const struct sch_key *key, const uint8_t *row, size_t len, struct mu_hash *ret)
-{
-	struct mu_hasher h;
-	mu_hasher_init(&h);
-	mu_hasher_add(&h, &key->kind, 1);
-	mu_hasher_add(&h, &key->len, 1);
-	mu_hasher_add(&h, key->bytes, key->len);
-	mu_hasher_add(&h, row, len);
-	mu_hasher_done(&h, ret);
 }
 
 static struct sch_change *change_at(struct sch_changes *changes, uint32_t *at, const struct sch_key *key)
@@ -105,7 +95,7 @@ static void flush_one(struct sch_state *st, struct sch_rec *rec, struct sch_chan
 	struct mu_hash hash;
 	mu_buf_reset(&st->scratch->row);
 	sch__rec_pack(st, rec, &st->scratch->row);
-	sch__row_hash(&key, st->scratch->row.data, st->scratch->row.len, &hash);
+	sch_row_hash(&key, st->scratch->row.data, st->scratch->row.len, &hash);
 	if (rec->counted && memcmp(&hash, &rec->hash, sizeof(hash)) == 0)
 		return;
 	if (rec->counted)
@@ -156,7 +146,7 @@ void sch_digest(const struct sch_state *st, struct mu_hash *ret)
 	struct mu_hash own;
 	struct mu_buf row = {0};
 	sch__cluster_pack(st, &row);
-	sch__row_hash(&key, row.data, row.len, &own);
+	sch_row_hash(&key, row.data, row.len, &own);
 	mu_buf_free(&row);
 	*ret = st->sum;
 	mu_hash_sum_add(ret, &own);
@@ -165,7 +155,7 @@ void sch_digest(const struct sch_state *st, struct mu_hash *ret)
 static int walk_one(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
 {
 	struct mu_hash hash;
-	sch__row_hash(key, row, len, &hash);
+	sch_row_hash(key, row, len, &hash);
 	mu_hash_sum_add(arg, &hash);
 	return 0;
 }

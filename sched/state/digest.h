@@ -10,7 +10,6 @@ void sch__retouch(struct sch_state *st, struct sch_rec *old,
 		  struct sch_rec *fresh); /* FRESH takes OLD's place */
 /* Rows of wide jobs wait until ENTRY_DONE. */
 void sch__flush(struct sch_state *st, bool entry_done, struct sch_changes *changes);
-void sch__row_hash(const struct sch_key *key, const uint8_t *row, size_t len, struct mu_hash *ret);
 /* ROW: its bytes, NULL where it is gone or was not packed. */
 void sch__note(struct sch_changes *changes, uint32_t *at, const struct sch_key *key, bool gone,
 	       const struct mu_buf *row);
