@@ -23,6 +23,8 @@
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/filter.h"
+#include "sched/select/line_search.h"
+#include "sched/select/need.h"
 #include "sched/select/place.h"
 #include "sched/select/timeline.h"
 #include "sched/select/veil.h"

@@ -9,6 +9,7 @@
 #include "sched/backfill/together.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"

@@ -5,6 +5,7 @@
 #include "sched/backfill/promise.h"
 #include "sched/policy/limit.h"
 #include "sched/select/company.h"
+#include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/select/timeline.h"
 #include "sched/state/fairshare.h"

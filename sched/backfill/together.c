@@ -14,6 +14,7 @@
 #include "sched/policy/limit.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
+#include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/select/timeline.h"
 #include "sched/select/veil.h"

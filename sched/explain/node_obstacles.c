@@ -10,6 +10,7 @@
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
+#include "sched/select/line_search.h"
 #include "sched/select/timeline.h"
 #include "sched/select/veil.h"
 #include "sched/state/demand.h"

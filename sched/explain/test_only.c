@@ -7,6 +7,7 @@
 #include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
+#include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/plan.h"

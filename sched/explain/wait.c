@@ -4,6 +4,7 @@
 #include "sched/explain/node_obstacles.h"
 #include "sched/explain/obstacles.h"
 #include "sched/record/intern.h"
+#include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/select/timeline.h"
 #include "sched/state/het_lookup.h"

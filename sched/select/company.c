@@ -3,6 +3,7 @@
  * node (MaxCPUsPerNode) or of a socket (MaxCPUsPerSocket). Nobody knows which CPUs planned jobs will have: a
  * plan keeps to the sum of the sockets, a start to each of them. */
 #include "sched/select/company.h"
+#include "sched/select/need.h"
 #include "sched/select/place.h"
 #include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"
@@ -14,35 +15,6 @@ bool sch__user_only(const struct sch_job *j, const struct sch_part *p)
 	return j->shape->user_only || (p && p->row->conf->exclusive_user);
 }
 
-bool sch__personal(const struct sch_state *st)
-{
-	bool any = st->user_shapes > 0;
-	for (uint32_t i = 0; i < st->part_count && !any; i++)
-		any = st->part[i]->row->conf->exclusive_user;
-	return any;
-}
-
-static bool has_own_blocks(const struct sch_part *p)
-{
-	for (size_t i = 0; p && i < p->row->conf->n_extra; i++) {
-		const Mu__KeyValue *word = p->row->conf->extra[i];
-		if (sch__same(word->key, "ExclusiveTopo"))
-			return word->value && strcasecmp(word->value, "YES") == 0;
-	}
-	return false;
-}
-
-void sch__need_blocks(const struct sch_state *st, struct sch_need *need)
-{
-	need->segment = need->shape->segment;
-	need->by_blocks = need->segment || need->topology->block_size_count;
-	need->own_blocks = need->shape->own_blocks || has_own_blocks(need->part);
-	need->blocks_guarded = need->own_blocks || st->block_shapes;
-	for (uint32_t i = 0; i < st->part_count && !need->blocks_guarded; i++)
-		need->blocks_guarded = has_own_blocks(st->part[i]);
-	need->careful = need->careful || need->blocks_guarded;
-}
-
 static void meet(const struct sch_need *need, const struct sch_job *j, const struct sch_part *p,
 		 uint32_t cpus, struct sch_company *ret)
 {
@@ -51,7 +23,7 @@ static void meet(const struct sch_need *need, const struct sch_job *j, const str
 	ret->strangers = ret->strangers || stranger;
 	ret->owned = ret->owned || (stranger && sch__user_only(j, p));
 	ret->block_barred = ret->block_barred ||
-			    (need->blocks_guarded && (need->own_blocks || j->shape->own_blocks || has_own_blocks(p)));
+			    (need->blocks_guarded && (need->own_blocks || j->shape->own_blocks || sch__has_own_blocks(p)));
 }
 
 /* Reservations keep nobody company: only planned jobs do. */

@@ -12,9 +12,6 @@ struct sch_company {
 	bool block_barred;  /* another job is in the node's block, and one of the two wants it alone */
 };
 bool sch__user_only(const struct sch_job *j, const struct sch_part *p);
-bool sch__personal(const struct sch_state *st); /* it matters whose job is where */
-/* Sets the members of NEED that concern blocks, in a cluster that has them. */
-void sch__need_blocks(const struct sch_state *st, struct sch_need *need);
 void sch__company(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n,
 		  struct sch_company *ret);
 /* Notes a start with CPU, as long as O lives, that is laid over O. */

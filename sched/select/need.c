@@ -3,11 +3,39 @@
 
 #include "proto/layout/layout.h"
 #include "sched/needs/gpus.h"
-#include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
 #include "sched/state/partition.h"
 #include "sched/state/share.h"
 #include "sched/state/topology.h"
+
+bool sch__personal(const struct sch_state *st)
+{
+	bool any = st->user_shapes > 0;
+	for (uint32_t i = 0; i < st->part_count && !any; i++)
+		any = st->part[i]->row->conf->exclusive_user;
+	return any;
+}
+
+bool sch__has_own_blocks(const struct sch_part *p)
+{
+	for (size_t i = 0; p && i < p->row->conf->n_extra; i++) {
+		const Mu__KeyValue *word = p->row->conf->extra[i];
+		if (sch__same(word->key, "ExclusiveTopo"))
+			return word->value && strcasecmp(word->value, "YES") == 0;
+	}
+	return false;
+}
+
+static void need_blocks(const struct sch_state *st, struct sch_need *need)
+{
+	need->segment = need->shape->segment;
+	need->by_blocks = need->segment || need->topology->block_size_count;
+	need->own_blocks = need->shape->own_blocks || sch__has_own_blocks(need->part);
+	need->blocks_guarded = need->own_blocks || st->block_shapes;
+	for (uint32_t i = 0; i < st->part_count && !need->blocks_guarded; i++)
+		need->blocks_guarded = sch__has_own_blocks(st->part[i]);
+	need->careful = need->careful || need->blocks_guarded;
+}
 
 /* What GPUs bring along: by the job, else by the partition, else by the configuration. */
 static void need_gpus(const struct sch_state *st, const struct sch_part *p, struct sch_need *ret)
@@ -91,7 +119,7 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 	sch__shares_need(st, ret);
 	ret->topology = sch__topology(st, p);
 	if (ret->topology->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
-		sch__need_blocks(st, ret);
+		need_blocks(st, ret);
 	if (ret->exact && shape->mem_kind != SCH_MEM_NONE)
 		need_mem_bounds(st, c, ret);
 }

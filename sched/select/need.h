@@ -7,5 +7,7 @@
 /* RET points to SHAPE and P. */
 void sch__need(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *p,
 	       uint32_t uid, struct sch_need *ret);
+bool sch__personal(const struct sch_state *st);	    /* it matters whose job is where */
+bool sch__has_own_blocks(const struct sch_part *p); /* ExclusiveTopo; P may be NULL */
 
 #endif

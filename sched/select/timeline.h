@@ -102,14 +102,6 @@ void sch__line_unplan(struct sch_line *line, const struct sch_job *j, const stru
 /* The most that is taken of N at any moment from FROM to before UNTIL; valid until the next call. */
 const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_node *n, int64_t from_usec,
 				      int64_t until_usec);
-uint32_t sch__line_choose(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			  const struct mu_bits *required, int64_t from_usec, int64_t until_usec,
-			  struct sch_pick *pick);
-/* The earliest moment after now and before BEFORE (INT64_MAX: any) at which NEED has its places for LENGTH;
- * 0 when there is none or the tries are used up. */
-int64_t sch__line_earliest(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			   const struct mu_bits *required, int64_t length_usec, int64_t before_usec,
-			   struct sch_pick *pick, uint32_t *ret_count);
 /* An upper bound of the CPUs that are free on a set of nodes, at each moment at which something becomes free.
  * It stays one when starts and plans are added to the line. */
 struct sch_cpu_profile {

@@ -62,7 +62,8 @@ def bench_schedules_packing(bench):
             waited = [row[swf_waits.WAIT] for row in swf_waits.read(simulate(bench, "--openb", nodes, "--tasks", tasks, "--conf", conf))]
             harness.check(len(waited) == len(jobs) and min(waited) >= 0, "not all jobs ran")
             waits[option] += [wait for job, wait in zip(jobs, waited) if job[0] == GPUS]
-            used[option].append(sum(gpus * max(0, min(seconds, MONTH - at - wait)) for (gpus, _, _, at, seconds), wait in zip(jobs, waited)))
+            used[option].append(sum(gpus * max(0, min(seconds, MONTH - at - wait))
+                                    for (gpus, _, _, at, seconds), wait in zip(jobs, waited)))
     packed, first = (statistics.fmean(each) for each in waits.values())
     packed_use, first_use = (100 * statistics.fmean(each) / (NODES * GPUS * MONTH) for each in used.values())
     bench.row("GPU month, mean wait of whole-node jobs", packed, "s", first_fit=first, ratio=packed / max(first, 1))

@@ -44,7 +44,8 @@ def test_topology_yaml(t):
 
     equal([nodes(), nodes("-pb", "--segment=2"), nodes("-pf")], [["n1", "n4"], ["n1", "n3"], ["n1", "n2"]], "nodes by partition")
     c.run("srun", "-pf", "-N2", "--segment=2", "true").refused("a partition with a block topology")
-    equal(c.run("scontrol", "show", "topology", "racks", "node=n4").ok().out, "BlockName=r2 BlockIndex=1 Nodes=n[2,4] BlockSize=2\n", "a block")
+    equal(c.run("scontrol", "show", "topology", "racks", "node=n4").ok().out,
+          "BlockName=r2 BlockIndex=1 Nodes=n[2,4] BlockSize=2\n", "a block")
     c.run("scontrol", "update", "partitionname=f", "topology=rack").refused("Topology rack is not defined")
     c.run("scontrol", "update", "partitionname=f", "topology=racks").ok()
     for old, new, message in (("children", "childs", 'line 16: a switch has no attribute "childs"'),

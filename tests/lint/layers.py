@@ -118,7 +118,7 @@ CYCLES = {
     "proto/config": "conf_key conf_topology",
     "sched/state": "account array cluster demand depend_index digest fairshare het_lookup inventory licence partition plan "
                    "precedence queue resv room rows rows_job share tally topology",
-    "sched/select": "choose company place share_timeline timeline",
+    "sched/select": "place share_timeline timeline",
     "sched/job": "depend errand evolve_attempt evolve_job evolve_update het preempt shrink suspend",
     "sched/backfill": "pass_preempt together",
     "sched/sim": "whatif_common whatif_learn whatif_moved",
