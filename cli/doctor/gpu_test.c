@@ -11,6 +11,7 @@
 #include "cli/doctor/gpu_probe.h"
 #include "cli/format/gpu_usage.h"
 #include "log/os/spawn.h"
+#include "proto/config/keys.h"
 #include "proto/value/states.h"
 
 enum { GPUS_MAX = 256, JOB_MSEC = 180000, RECORD_TRIES = 300, RECORD_PAUSE_USEC = 200000 };
@@ -266,15 +267,30 @@ static void check_accounting(struct gpu_test *t, uint32_t id)
 	report_ok(t->report, CHECK_GPU_ACCOUNTING, "job %u has the memory and utilization of each GPU", id);
 }
 
+/* srun takes options from its environment, and within a job it would start steps. */
+static void forget_job_options(struct mu_arena *arena)
+{
+	for (size_t i = 0; environ[i];) {
+		const char *entry = environ[i];
+		const char *name = mu_arena_printf(arena, "%.*s", (int)strcspn(entry, "="), entry);
+
+		if ((strncmp(name, "SLURM_", 6) == 0 || strncmp(name, "SRUN_", 5) == 0) &&
+		    !mu_list_has(
+			"SLURM_CONF,SLURM_CONF_SERVER,SLURM_JWT,SLURM_ACCOUNT,SLURM_QOS,SLURM_RESERVATION",
+			name))
+			(void)unsetenv(name);
+		i += environ[i] == entry;
+	}
+}
+
 void doctor_test_gpus(struct doctor *d, const char *node, size_t count, char **options)
 {
 	struct gpu_test t = {
 	    .d = d, .report = &d->report, .node = node, .options = options, .option_count = count};
 	struct probe probe[GPUS_MAX];
 
-	d->cli->pin = false;		/* Later queries must see the jobs. */
-	(void)unsetenv("SLURM_JOB_ID"); /* Within a job, srun would start steps. */
-	(void)unsetenv("SLURM_JOBID");
+	d->cli->pin = false; /* Later queries must see the jobs. */
+	forget_job_options(d->arena);
 	const Mu__NodeRow *row = find_node(&t);
 
 	if (!row || !check_detection(&t, row) || !run_job(&t, CHECK_GPU_ISOLATION, 1, probe))

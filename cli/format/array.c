@@ -280,7 +280,7 @@ void cli_job_het_set(const Mu__JobRow *j, struct mu_buf *out)
 		mu_buf_printf(out, "%u-%u", j->het_job, j->het_job + j->het_count - 1);
 }
 
-int cli_component(struct cli *c, const struct cli_job_id *id, uint32_t *ret, struct mu_err *err)
+int cli_one_job(struct cli *c, const struct cli_job_id *id, uint32_t *ret, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
 	void **rows;
@@ -288,7 +288,7 @@ int cli_component(struct cli *c, const struct cli_job_id *id, uint32_t *ret, str
 	int rc;
 
 	*ret = id->job;
-	if (!id->has_component)
+	if (!id->has_component && !id->has_task)
 		return 0;
 	ask.has_what = ask.has_slim = ask.slim = 1;
 	ask.what = MU__WHAT__WHAT_ACCT;
@@ -297,12 +297,18 @@ int cli_component(struct cli *c, const struct cli_job_id *id, uint32_t *ret, str
 	for (size_t i = 0; i < count && !rc; i++) {
 		const Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
 
-		if (j && same_job(id, j)) {
+		if (j && (id->has_task ? cli_id_names(id, j) : same_job(id, j))) {
 			*ret = j->id;
 			return 0;
 		}
 	}
 	return rc && rc != MU_EJOBID ? rc : mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
+}
+
+int cli_component(struct cli *c, const struct cli_job_id *id, uint32_t *ret, struct mu_err *err)
+{
+	*ret = id->job;
+	return id->has_component ? cli_one_job(c, id, ret, err) : 0;
 }
 
 const char *cli_job_output(const Mu__JobRow *j)

@@ -15,6 +15,8 @@ void cli_job_tasks(const Mu__JobRow *j, struct mu_buf *out);
 void cli_job_het_set(const Mu__JobRow *j, struct mu_buf *out); /* "12-14"; "" of other jobs */
 /* The number of the job that ID names: of 12+1 the component's own, which is asked for. 0, or MU_EJOBID. */
 int cli_component(struct cli *c, const struct cli_job_id *id, uint32_t *ret, struct mu_err *err);
+/* The same, also for a task of an array. */
+int cli_one_job(struct cli *c, const struct cli_job_id *id, uint32_t *ret, struct mu_err *err);
 uint32_t cli_job_family(const Mu__JobRow *j); /* the array's id, else its own */
 uint32_t cli_job_first_task(const Mu__JobRow *j);
 /* Order of listings: by array, task, id. */

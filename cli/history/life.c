@@ -60,7 +60,7 @@ int life_task(struct cli *c, const struct cli_job_id *id, bool alone, uint32_t *
 				*ret = j->id;
 				return 0;
 			}
-			if (j && j->state == JOB_PENDING && cli_id_names(id, j))
+			if (j && (j->state == JOB_PENDING || !alone) && cli_id_names(id, j))
 				shared = j->id;
 		}
 	if (shared && !alone) {

@@ -9,8 +9,8 @@
 #include "cli/format/job_value.h"
 #include "proto/value/states.h"
 
-/* Tasks that were killed because the run had ended are no cause. */
-static const Mu__StepRow *first_failed_step(const Mu__HistRow *record)
+/* Tasks that were killed because the run had ended are no cause. Only steps that began from SINCE_USEC on count. */
+static const Mu__StepRow *first_failed_step(const Mu__HistRow *record, int64_t since_usec)
 {
 	const Mu__StepRow *first = NULL;
 
@@ -19,7 +19,8 @@ static const Mu__StepRow *first_failed_step(const Mu__HistRow *record)
 		bool by_itself = step->state == JOB_FAILED || step->state == JOB_OUT_OF_MEMORY ||
 				 record->job->state == JOB_FAILED || step->end_usec < record->job->end_usec;
 
-		if (step->first_failure && by_itself && (!first || step->end_usec < first->end_usec))
+		if (step->first_failure && by_itself && step->start_usec >= since_usec &&
+		    (!first || step->end_usec < first->end_usec))
 			first = step;
 	}
 	return first;
@@ -63,6 +64,31 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 		mu_buf_printf(out, "; during the run: %s", mu_run_fault_text(job->fault, arena));
 }
 
+static void put_failed_task(const Mu__StepRow *step, const char *when, struct mu_buf *out)
+{
+	const Mu__TaskFailure *task = step->first_failure;
+
+	mu_buf_printf(out, "; task %u of step %u failed %s, on %s with ", task->task, step->step, when,
+		      task->node ? task->node : "?");
+	put_exit(task->exit_code, task->exit_signal, out);
+}
+
+/* A script may go on after a failed step, so the last one that failed can be the real cause. */
+static void put_failed_tasks(const Mu__HistRow *record, const Mu__StepRow *first, struct mu_buf *out)
+{
+	int64_t latest_usec = 0;
+
+	for (size_t i = 0; i < record->n_step; i++)
+		if (record->step[i]->first_failure && record->step[i]->start_usec > latest_usec)
+			latest_usec = record->step[i]->start_usec;
+	const Mu__StepRow *last =
+	    latest_usec > first->start_usec ? first_failed_step(record, latest_usec) : NULL;
+
+	put_failed_task(first, "first", out);
+	if (last)
+		put_failed_task(last, "later", out);
+}
+
 struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf node = {0}, text = {0};
@@ -70,7 +96,7 @@ struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
 	struct job_run run = {.record = record,
 			      .number = job->restarts + 1,
 			      .state = job_accounting_state(job),
-			      .failed_step = first_failed_step(record)};
+			      .failed_step = first_failed_step(record, 0)};
 
 	run.cause = mu_run_cause(mu_run_end_state(run.state, job->preempt_end_usec), job->fault);
 	job_put_failed_node(job, &node);
@@ -79,13 +105,8 @@ struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
 	else if (node.len)
 		run.node = mu_arena_strdup(arena, (char *)node.data);
 	put_cause(&run, arena, &text);
-	if (run.failed_step) {
-		const Mu__TaskFailure *task = run.failed_step->first_failure;
-
-		mu_buf_printf(&text, "; task %u of step %u failed first, on %s with ", task->task,
-			      run.failed_step->step, task->node ? task->node : "?");
-		put_exit(task->exit_code, task->exit_signal, &text);
-	}
+	if (run.failed_step)
+		put_failed_tasks(record, run.failed_step, &text);
 	run.text = mu_arena_strdup(arena, (char *)text.data);
 	return run;
 }

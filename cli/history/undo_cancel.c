@@ -12,10 +12,11 @@
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "log/client/restore.h"
+#include "proto/value/signals.h"
 #include "proto/value/states.h"
 
-/* scancel sends at most so many IDs in one request, and its requests follow each other within this time. */
-enum { SCANCEL_IDS_MAX = 10000, SAME_COMMAND_USEC = 2000000 };
+/* The requests of one scancel follow each other within this time. After a part, it waits for the controller. */
+enum { SAME_COMMAND_USEC = 2000000, NEXT_PART_USEC = 15000000 };
 
 /* Cancelled jobs that are submitted again as one: a job, or tasks of an array that have the same options. */
 struct group {
@@ -84,7 +85,10 @@ static void add_targets(struct plan *p, const Mu__JobSignal *signal)
 /* One scancel sends whole jobs first and then array tasks, each in as many requests as it takes. */
 static bool continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next)
 {
-	return last->n_job + last->n_some == SCANCEL_IDS_MAX || (!last->n_some && !next->n_job);
+	size_t count = last->n_job + last->n_some;
+
+	return count == MU_SIGNAL_IDS_MAX || count == MU_SIGNAL_IDS_PER_PART ||
+	       (!last->n_some && !next->n_job);
 }
 
 static int take_later_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
@@ -92,8 +96,9 @@ static int take_later_event(void *arg, const Mu__EventRow *row, struct mu_err *e
 	struct plan *p = arg;
 	const struct undo *u = p->u;
 	const Mu__Event *e = row->event;
+	bool after_part = p->last_counts.n_job + p->last_counts.n_some == MU_SIGNAL_IDS_PER_PART;
 
-	if (!u->to_pos && row->time_usec > p->last_usec + SAME_COMMAND_USEC)
+	if (!u->to_pos && row->time_usec > p->last_usec + (after_part ? NEXT_PART_USEC : SAME_COMMAND_USEC))
 		return EVENT_STREAM_STOP;
 	if (e->kind_case != MU__EVENT__KIND_JOB_SIGNAL || e->job_signal->signal || e->job_signal->has_step ||
 	    row->code || !e->author || e->author->uid != u->event->author->uid ||

@@ -17,9 +17,10 @@
 #include "cli/submit/host_file.h"
 #include "proto/base/printable.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/signals.h"
 #include "proto/value/states.h"
 
-enum { BATCH_ONLY = 1, FULL = 2, IDS_MAX = 10000 /* ids in one request: 5 bytes each */ };
+enum { BATCH_ONLY = 1, FULL = 2 };
 enum { EXIT_ACCESS_DENIED = 210, EXIT_HET_COMPONENT = 60 /* as Slurm */ };
 
 struct scancel {
@@ -167,8 +168,7 @@ static void wait_until_stored(struct scancel *s)
  * meanwhile. The newest jobs go first: otherwise they could start in the place of the cancelled ones. */
 static void send_kill(struct scancel *s, const struct victims *v, bool has_step, uint32_t step)
 {
-	enum { IDS_PER_PART = 1000 };
-	size_t most = v->count > IDS_MAX || v->n_some > IDS_MAX ? IDS_PER_PART : IDS_MAX;
+	size_t most = v->count > MU_SIGNAL_IDS_MAX || v->n_some > MU_SIGNAL_IDS_MAX ? MU_SIGNAL_IDS_PER_PART : MU_SIGNAL_IDS_MAX;
 
 	for (size_t jobs = v->count, arrays = v->n_some; jobs || arrays;) {
 		size_t left = jobs ? jobs : arrays;
@@ -181,7 +181,7 @@ static void send_kill(struct scancel *s, const struct victims *v, bool has_step,
 			arrays -= count;
 			send_some(s, NULL, 0, v->some + arrays, count, has_step, step);
 		}
-		if (most == IDS_PER_PART)
+		if (most == MU_SIGNAL_IDS_PER_PART)
 			wait_until_stored(s);
 	}
 }

@@ -280,7 +280,7 @@ static int show(struct sstat *s, const char *word)
 	struct cli_job job = {0};
 
 	if (!rc)
-		rc = cli_component(s->cli, &id, &job.job, &err);
+		rc = cli_one_job(s->cli, &id, &job.job, &err);
 	if (!rc)
 		rc = collect(s, &job, &err);
 	if (!rc && cli_args_has(s->args, OPT_gpus_stat)) {

@@ -146,7 +146,7 @@ int scontrol_listpids(struct scontrol *s, char **words, size_t count)
 	p.has_step = id.has_step;
 	p.step = id.step;
 	p.json = s->json ? cli_model_list(s->cli, "pids") : NULL;
-	int rc = all ? list_all(&p, &err) : cli_component(s->cli, &id, &id.job, &err);
+	int rc = all ? list_all(&p, &err) : cli_one_job(s->cli, &id, &id.job, &err);
 	if (!rc && !all)
 		rc = list_job(&p, id.job, &err);
 	if (rc && rc != MU_EJOBID) {

@@ -353,7 +353,7 @@ static int notify(struct scontrol *s, const struct cli_job_id *id, char *text, s
 	Mu__NotifyAsk ask = MU__NOTIFY_ASK__INIT;
 	struct cli_job job = {0};
 	Mu__StepGranted *granted;
-	int fd, rc = cli_component(s->cli, id, &job.job, err);
+	int fd, rc = cli_one_job(s->cli, id, &job.job, err);
 
 	if (!rc)
 		rc = cli_job_ask(s->cli, &job, UNTIL_STARTED, 0, err);

@@ -58,7 +58,7 @@ static int change(struct cli *c, const struct cli_job_id *id, int sign, int64_t 
 	Mu__UsageReply *running = NULL;
 	struct cli_job job = {0};
 	uint32_t last = UINT32_MAX;
-	int rc = cli_component(c, id, &job.job, err);
+	int rc = cli_one_job(c, id, &job.job, err);
 
 	ask.has_job = 1;
 	ask.job = job.job;

@@ -131,7 +131,7 @@ int cli_sattach(struct cli *c, int argc, char **argv)
 		return rc;
 	if (check(&s, &id, &err))
 		return cli_report_bad_options(c, &err);
-	rc = cli_component(c, &id, &s.job.job, &err);
+	rc = cli_one_job(c, &id, &s.job.job, &err);
 	if (!rc)
 		rc = cli_conf_read(&c->arena, &c->conf, &err);
 	if (!rc)

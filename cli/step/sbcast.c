@@ -74,7 +74,7 @@ static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *
 					       "the --jobid option.");
 	if (cli_job_id_parse(&c->arena, word, &id, err))
 		return MU_EINVAL;
-	if (cli_component(c, &id, &ret->job, err) || cli_job_ask(c, ret, 2, 0, err))
+	if (cli_one_job(c, &id, &ret->job, err) || cli_job_ask(c, ret, 2, 0, err))
 		return mu_wrap(err, "Slurm job %s lookup error", word);
 	if (ret->row->state != JOB_RUNNING)
 		return mu_fail(err, MU_EJOBID, "job %u is not running", ret->job);

@@ -71,6 +71,18 @@ static void act_on_hang(struct sch_ev *ev, struct sch_job *j)
 	sch__job_ending(ev, j, j->requeue_after ? JOB_REQUEUED : JOB_FAILED);
 }
 
+static void forget_hang(struct sch_state *st, const struct sch_job *j)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *part = sch__het_part(st, j, k);
+
+		if (part && part->state == JOB_RUNNING && sch__fault_is(part, MU__FAULT_KIND__FAULT_HANG)) {
+			sch__fault_forget(&part->run->recovery);
+			sch__touch(st, &part->rec);
+		}
+	}
+}
+
 void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
 			     const Mu__NodeGpuUsage *usage)
 {
@@ -85,6 +97,8 @@ void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct 
 	bool became_idle = usage->idle_too_long && !(old && old->idle_too_long);
 	Mu__NodeGpuUsage named = *usage;
 
+	if (old && old->idle_too_long && !usage->idle_too_long)
+		forget_hang(ev->st, j);
 	named.node = n->row->name;
 	sch__gpu_record_put(ev->st, j->run, &named);
 	sch__touch(ev->st, &j->rec);

@@ -1,6 +1,7 @@
 /* sched/job/hardware_fault.c: see hardware_fault.h. */
 #include "sched/job/hardware_fault.h"
 
+#include "proto/config/keys.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/node_loss.h"
 #include "sched/fault/resume.h"
@@ -55,7 +56,7 @@ void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n)
 
 /* Why N was found unfit after J had failed, or NULL. Only a node that is out of service counts, so the limits on
  * automatic drains also bound a job that makes the checks fail. A drain from before the failure explains nothing. */
-static const char *failed_check(const struct sch_job *j, const struct sch_node *n,
+static const char *failed_check(const Mu__Config *config, const struct sch_job *j, const struct sch_node *n,
 				const Mu__AttemptEnded *report)
 {
 	if (j->end_state != JOB_FAILED || report->cause == END_LAUNCH_FAILED ||
@@ -63,6 +64,8 @@ static const char *failed_check(const struct sch_job *j, const struct sch_node *
 		return NULL;
 	if (report->drain && *report->drain)
 		return report->drain;
+	if (!*mu_conf_Epilog(config) && !*mu_conf_HealthCheckProgram(config))
+		return NULL;
 	if (sch__resume_is_checking(j) && n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
 		return n->row->reason;
 	return NULL;
@@ -84,7 +87,7 @@ void sch__hardware_judge_report(struct sch_ev *ev, struct sch_job *j, struct sch
 {
 	if (!sch__since(ev->st, SCH_LEVEL_RESUME) || j->state != JOB_COMPLETING)
 		return;
-	const char *unfit = failed_check(j, n, report);
+	const char *unfit = failed_check(sch__conf(ev->st), j, n, report);
 
 	if (report->gpu_fault && !has_fault_on(j, n))
 		take_gpu_fault(ev, j, n, report->gpu_fault);

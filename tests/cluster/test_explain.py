@@ -194,8 +194,8 @@ def test_wide_scancel(t):
     c.run("muster", "bench", "submit", "-c", "16", "-n", "10016", timeout=300).ok()
     c.run("scancel", "-u", "root").ok()
     acts = [line for line in c.run("muster", "audit", "acts").ok().out.splitlines() if "job_signal" in line]
-    equal(len(acts), 2, "the events of one scancel")
-    has(acts[0], "cancel job 1 (root, ", "and 9988 more")
+    equal(len(acts), 11, "the events of one scancel")
+    has(acts[0], "cancel job 9017 (root, ", "and 988 more")
     equal(c.run("muster", "undo", acts[0].split()[0], "--plan").ok().out.count("\nwould: job"), 10016, "the jobs that would be restored")
 
 

@@ -38,7 +38,7 @@ def driver_env(c):
 
 def failed_checks(c, fault=""):
     cards(c, "n1", lambda text: re.sub(r"use .*\n", "", text))
-    done = c.run("muster", "doctor", "--gpu-test", "n1", "--json", env={**driver_env(c), "FAKE_CUDA": fault})
+    done = c.run("muster", "doctor", "--gpu-test", "n1", "--json", env={**driver_env(c), "FAKE_CUDA": fault, "SLURM_LABELIO": "1"})
     found = json.loads(done.out)["checks"]
     failed = {row["check"]: row["message"] for row in found if row["status"] == "fault"}
     equal(done.code, int(bool(failed)), "the exit code")

@@ -99,3 +99,37 @@ def test_gpu_idle(t):
         wait_released(c)
     check("GPUs idle for 2 s" in c.run("muster", "why", job).ok().out, "muster why does not name the hang")
     c.check_history()
+
+
+@test(prolog=False)
+def test_gpu_idle_recovered(t):
+    """A job that works again after the signal is not recorded as hung."""
+    c = cluster(t, nvml=1, nodes=1)
+    use(c, "n1", 90)
+    script = "trap 'echo signalled' USR1; echo began; until [ -e go ]; do sleep 0.2; done; srun false; srun sh -c 'exit 3'"
+    job = c.sbatch("--gres=gpu:1", "--gpu-idle=0:02,B:USR1", "-o", "out", "--wrap", script, user=USER)
+    wait_until("busy time", 60, lambda: any(gpu["mean_percent"] for gpu in live(c, job)))
+    use(c, "n1", 0)
+    wait_until("the signal", 60, lambda: "signalled" in c.read("out"))
+    at_signal = stored(c, job)
+    use(c, "n1", 90)
+    wait_current(c, job, [90])
+    wait_until("the node's report", 60, lambda: stored(c, job) != at_signal)
+    c.script("", "go")
+    wait_released(c)
+    told = c.run("muster", "why", job).ok().out
+    check("failed with exit code 3" in told and "hung" not in told and "of step 1 failed" in told, "muster why: %s", told)
+
+
+@test(prolog=False)
+def test_gpu_array_tasks(t):
+    """Each task has its own figures, also the last, which has the array's ID."""
+    c = cluster(t, nvml=2, nodes=1)
+    use(c, "n1", 90)
+    job = c.sbatch("-a0-1", "--gres=gpu:1", "--mem=50", "--wrap", "sleep 900", user=USER)
+    for name, percent in (f"{job}_0", 90), (f"{job}_1", 0), (job, 0):
+        wait_current(c, name, [percent])
+    held = c.sbatch("-H", "-a1-5", "--wrap", "true", user=USER)
+    c.run("scancel", job, held).ok()
+    wait_released(c)
+    check("CANCELLED" in c.run("muster", "why", f"{held}_3").ok().out, "muster why does not know the cancelled task")

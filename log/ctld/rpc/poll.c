@@ -397,7 +397,8 @@ static const Mu__JobRow *waited_for(struct ctl *c, const Mu__WaitAsk *ask)
 {
 	if (ask->has_task)
 		return sch_task(c->st, ask->job, ask->task);
-	const Mu__JobRow *job = sch_array_job(c->st, ask->job);
+	/* A key is for one job: the task that has the array's ID. */
+	const Mu__JobRow *job = ask->want_key ? NULL : sch_array_job(c->st, ask->job);
 
 	return job ? job : sch_job(c->st, ask->job);
 }
