@@ -1,6 +1,7 @@
 /* cli/history/runs.c: see runs.h. */
 #include "cli/history/runs.h"
 
+#include <signal.h>
 #include <stdlib.h>
 
 #include "cli/args/filter.h"
@@ -16,8 +17,12 @@ static const Mu__StepRow *first_failed_step(const Mu__HistRow *record, int64_t s
 
 	for (size_t i = 0; i < record->n_step; i++) {
 		const Mu__StepRow *step = record->step[i];
-		bool by_itself = step->state == JOB_FAILED || step->state == JOB_OUT_OF_MEMORY ||
-				 record->job->state == JOB_FAILED || step->end_usec < record->job->end_usec;
+		int signal_number = step->first_failure ? step->first_failure->exit_signal : 0;
+		/* The two ends come from different clocks, and a killed step ends within milliseconds. */
+		bool early = signal_number != SIGTERM && signal_number != SIGKILL &&
+			     (step->state == JOB_FAILED || step->end_usec < record->job->end_usec);
+		bool by_itself = early || step->state == JOB_OUT_OF_MEMORY ||
+				 record->job->state == JOB_FAILED || record->job->state == JOB_COMPLETED;
 
 		if (step->first_failure && by_itself && step->start_usec >= since_usec &&
 		    (!first || step->end_usec < first->end_usec))

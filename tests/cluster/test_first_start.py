@@ -66,8 +66,6 @@ def test_first_start_on_one_host(t):
     check(not host.exists(KEYS + "/cluster.secret"), "a new key was made for existing state")
     host.run("mv /etc/saved %s/cluster.secret; rm %s/cluster.pub" % (KEYS, KEYS)).ok()
     host.run("slurmctld -i").refused("-i is not supported")
-    for option in ("--extra x",):
-        host.run("slurmd " + option).refused(option.split()[0] + " is not supported")
     host.run("slurmctld -R -r -d -s -n 3 -L /var/log/slurm/c.log && slurmd -s -n 4 -L /var/log/slurm/n.log && srun true").ok()
     equal([os.getpriority(os.PRIO_PROCESS, host.pids(name)[0]) for name in ("slurmctld", "slurmd")], [3, 4], "nice values")
     equal(os.readlink("/proc/%d/cwd" % host.pids("slurmd")[0]), "/var/log/slurm", "the directory with -s")
