@@ -521,7 +521,7 @@ static const struct {
      muster_receipt},
     {"log", "dump|verify [FROM[-TO]|DIR|FILE] [--json] | tail [-n N] [-f] | export FILE [--from @POS|TIME]",
      "print, verify or export the replicated log", muster_log},
-    {"why", "JOB [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]]",
+    {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]]",
      "explain why a job is or was pending", muster_why},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",
      "print cluster events, one per line", muster_events},

@@ -53,10 +53,10 @@ int life_task(struct cli *c, const struct cli_job_id *id, bool alone, uint32_t *
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &query, id->job);
-	if (end && !*end && cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &n, &err) == 0)
+	if (end && cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &n, &err) == 0)
 		for (size_t i = 0; i < n; i++) {
 			const Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
-			if (j && j->has_array_task && j->array_job == id->job && j->array_task == task) {
+			if (j && !*end && j->has_array_task && j->array_job == id->job && j->array_task == task) {
 				*ret = j->id;
 				return 0;
 			}

@@ -33,15 +33,47 @@ static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 	       s->detail ? ")" : "", by.data ? (char *)by.data : "");
 }
 
-static void print_wait(const struct cli *c, const char *head, const Mu__WaitRow *wait)
+static void print_wait(const struct cli *c, const char *head, const Mu__WaitRow *wait, bool verbose)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 
-	mu_why_print(wait, &cli_zone, &text);
+	mu_why_print(wait, &cli_zone, verbose, &text);
 	fprintf(c->out, "%s%s", head, (char *)text.data);
 }
 
-static void print_life(struct cli *c, const Mu__WhyRow *why)
+static void print_summary(const struct cli *c, const Mu__JobRow *job, const Mu__WaitRow *wait)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	why_summary(job, wait, &text);
+	fprintf(c->out, "%s\n", (char *)text.data);
+}
+
+/* The last periods, and for a job that no longer waits the cause of the longest. */
+static void print_periods_briefly(const struct cli *c, const Mu__WhyRow *why)
+{
+	size_t most = why->wait ? 2 : 8, first = why->n_span > most ? why->n_span - most : 0;
+	const Mu__WaitSpan *longest = NULL;
+	char from[32];
+
+	for (size_t i = 0; i < why->n_span; i++) {
+		const Mu__WaitSpan *s = why->span[i];
+
+		if (i >= first)
+			print_span(c, s, c->now_usec);
+		if (s->wait && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
+			longest = s;
+	}
+	if (longest && !why->wait) {
+		mu_date_print(longest->from_usec, &cli_zone, from);
+		fprintf(c->out, "At %s: ", from);
+		print_summary(c, why->job, longest->wait);
+	}
+	if (first || longest || why->wait)
+		fprintf(c->out, "--verbose shows all periods, obstacles and runs.\n");
+}
+
+static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 {
 	struct why_cause *causes = mu_arena_alloc(&c->arena, why->n_span * sizeof *causes);
 	size_t count = why_causes(why, c->now_usec, causes);
@@ -57,13 +89,17 @@ static void print_life(struct cli *c, const Mu__WhyRow *why)
 		fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
 	}
 	fprintf(c->out, ":\n");
+	if (!verbose) {
+		print_periods_briefly(c, why);
+		return;
+	}
 	for (size_t i = 0; i < why->n_span; i++)
 		print_span(c, why->span[i], c->now_usec);
 	for (size_t i = 0; i < why->n_span; i++) {
 		if (!why->span[i]->wait)
 			continue;
 		mu_date_print(why->span[i]->from_usec, &cli_zone, text);
-		print_wait(c, mu_arena_printf(&c->arena, "\nAt %s:\n", text), why->span[i]->wait);
+		print_wait(c, mu_arena_printf(&c->arena, "\nAt %s:\n", text), why->span[i]->wait, true);
 	}
 }
 
@@ -103,11 +139,11 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why)
 }
 
 /* The first run of a job needs no line until something happens to it. */
-static void print_runs(const struct cli *c, const struct job_run *runs, size_t count)
+static void print_runs(const struct cli *c, const struct job_run *runs, size_t count, size_t most)
 {
 	if (!count || (runs[0].number == 1 && runs[0].cause == MU_RUN_ACTIVE && !runs[0].record->job->fault))
 		return;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = count > most ? count - most : 0; i < count; i++)
 		run_print(&runs[i], c->out);
 	fprintf(c->out, "\n");
 }
@@ -150,10 +186,12 @@ static void print_factors(const struct cli *c, const char *name, const Mu__Prior
 		       " + partition %" PRIu64 " + QOS %" PRIu64 " + TRES %" PRIu64 " - nice %" PRId64
 		       " + site %" PRIu64,
 		       p->age, p->assoc, p->fair, p->size, p->part, p->qos_part, p->tres, p->nice, p->site);
+	if (p->responsive_weight)
+		fprintf(c->out, " + responsive %" PRIu64, (uint64_t)p->responsive);
 	fprintf(c->out, "\n");
 }
 
-static void print_before(struct cli *c, uint32_t id, const Mu__Before *b)
+static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool verbose)
 {
 	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
 	uint32_t other = b->other->id;
@@ -194,7 +232,7 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b)
 	print_factors(c, mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
 	print_factors(c, mu_arena_printf(&c->arena, "Job %u", id), b->mine);
 	if (b->wait)
-		print_wait(c, mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait);
+		print_wait(c, mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait, verbose);
 }
 
 /* ---- help ---- */
@@ -274,11 +312,12 @@ static int read_by(struct cli *c, const char *text, Mu__Query *ask)
 
 int muster_why(struct cli *c, size_t count, char **words)
 {
-	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL;
+	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL, *verbose = NULL;
 	const struct muster_word list[] = {{"before", MUSTER_VALUE, &before},
 					   {"what-would-help", MUSTER_MAYBE, &help},
 					   {"at", MUSTER_VALUE, &at},
 					   {"as-of", MUSTER_FLAG, &as_of},
+					   {"verbose", MUSTER_FLAG, &verbose},
 					   {"json", MUSTER_MAYBE, &json}};
 	Mu__Query ask = MU__QUERY__INIT;
 	struct mu_err err = {0};
@@ -294,7 +333,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 	if (left != 1) {
 		cli_error(
 		    c,
-		    "usage: muster why JOB [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2]]");
+		    "usage: muster why JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--json[=2]]");
 		return 1;
 	}
 	if (life_id(c, words[0], false, &id) || (before && life_id(c, before, true, &other)) ||
@@ -327,15 +366,19 @@ int muster_why(struct cli *c, size_t count, char **words)
 		}
 		return cli_model_end(&m);
 	}
-	print_runs(c, runs, run_count);
+	size_t brief_runs = why->wait ? 1 : 8;
+
+	if (why->wait)
+		print_summary(c, why->job, why->wait);
+	print_runs(c, runs, run_count, verbose ? run_count : brief_runs);
 	print_head(c, why);
 	print_expediting(c, why->job);
 	if (why->wait)
-		print_wait(c, "", why->wait);
+		print_wait(c, "", why->wait, verbose != NULL);
 	if (why->n_span)
-		print_life(c, why);
+		print_life(c, why, verbose != NULL);
 	if (why->before)
-		print_before(c, id, why->before);
+		print_before(c, id, why->before, verbose != NULL);
 	if (why->has_help_tried)
 		print_help(c, why);
 	return 0;

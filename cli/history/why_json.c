@@ -60,6 +60,14 @@ size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret
 	return count;
 }
 
+void why_summary(const Mu__JobRow *job, const Mu__WaitRow *wait, struct mu_buf *out)
+{
+	mu_buf_str(out, "Job ");
+	cli_job_name(job, out);
+	mu_buf_str(out, " ");
+	mu_why_summary(wait, &cli_zone, out);
+}
+
 /* Every member is always there; what is unknown or does not apply is null. */
 static void text_or_null(struct mu_json *j, const char *name, const char *text)
 {
@@ -96,8 +104,12 @@ static void put_enum(struct mu_json *j, const char *name, const ProtobufCEnumDes
 
 static void put_blocker(struct mu_json *j, const Mu__WaitJob *job)
 {
+	char number[16];
+
+	snprintf(number, sizeof number, "%u", job->job);
 	json_object(j, NULL);
 	json_number(j, "job_id", job->job);
+	json_text(j, "id", job->id ? job->id : number);
 	text_or_null(j, "user", job->user);
 	json_text(j, "state", mu_job_state_long(job->state));
 	text_or_null(j, "nodes", job->node_list);
@@ -295,8 +307,15 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 {
 	const Mu__WaitRow *wait = why->wait;
 	bool has_start = wait && mu_why_has_start(wait);
+	MU_CLEANUP(mu_buf_free) struct mu_buf summary = {0}, policy MU_CLEANUP(mu_buf_free) = {0};
 
+	if (wait) {
+		why_summary(why->job, wait, &summary);
+		mu_why_responsive(wait->factors, &policy);
+	}
 	json_number(j, "v", 2);
+	text_or_null(j, "summary", (char *)summary.data);
+	text_or_null(j, "policy", (char *)policy.data);
 	put_job(j, why->job);
 	json_bool(j, "never", wait && wait->never);
 	put_obstacles(j, wait);

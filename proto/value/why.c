@@ -1,6 +1,7 @@
 /* proto/value/why.c: see why.h. */
 #include "proto/value/why.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -53,6 +54,33 @@ static void when(int64_t usec, const struct mu_zone *zone, struct mu_buf *out)
 
 /* ---- jobs ---- */
 
+static void print_id(const Mu__WaitJob *j, struct mu_buf *out)
+{
+	if (j->id)
+		mu_buf_str(out, j->id);
+	else
+		mu_buf_printf(out, "%u", j->job);
+}
+
+/* "job 1", "jobs 1 and 2", "jobs 1, 2 and 5 more". PrivateData may have hidden any of them. */
+static void print_ids(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	size_t named = o->n_job < 2 ? o->n_job : 2;
+
+	if (!named) {
+		mu_buf_printf(out, "%u other job%s", o->job_count, plural(o->job_count));
+		return;
+	}
+	mu_buf_printf(out, "job%s ", plural(o->job_count));
+	for (size_t i = 0; i < named; i++) {
+		if (i)
+			mu_buf_str(out, i + 1 == o->job_count ? " and " : ", ");
+		print_id(o->job[i], out);
+	}
+	if (o->job_count > named)
+		mu_buf_printf(out, " and %zu more", o->job_count - named);
+}
+
 static void print_holding(const Mu__WaitJob *j, struct mu_buf *out)
 {
 	char mem[24];
@@ -69,13 +97,16 @@ static void print_holding(const Mu__WaitJob *j, struct mu_buf *out)
 
 static void print_job(const Mu__WaitJob *j, const struct mu_zone *zone, struct mu_buf *out)
 {
-	mu_buf_printf(out, "      job %u (%s, ", j->job, j->user ? j->user : "?");
+	mu_buf_str(out, "      job ");
+	print_id(j, out);
+	mu_buf_printf(out, " (%s, ", j->user ? j->user : "?");
 	if (j->state == JOB_PENDING) {
 		mu_buf_printf(out, "priority %u%s", j->priority, j->plan_usec ? ", expected at " : "");
 		if (j->plan_usec)
 			when(j->plan_usec, zone, out);
 	} else {
 		print_holding(j, out);
+		mu_buf_str(out, j->in_grace ? ", preempted and in its grace time" : "");
 		mu_buf_str(out, j->state == JOB_COMPLETING  ? ", completing"
 				: j->state == JOB_SUSPENDED ? ", suspended"
 				: j->until_usec		    ? ", until "
@@ -86,14 +117,16 @@ static void print_job(const Mu__WaitJob *j, const struct mu_zone *zone, struct m
 	mu_buf_str(out, ")\n");
 }
 
-static void print_jobs(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+static void print_jobs(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
 {
-	for (size_t i = 0; i < o->n_job; i++)
+	size_t named = o->n_job < most ? o->n_job : most;
+
+	for (size_t i = 0; i < named; i++)
 		print_job(o->job[i], zone, out);
-	if (o->job_count <= o->n_job)
+	if (o->job_count <= named)
 		return;
-	if (o->n_job)
-		mu_buf_printf(out, "      and %zu more\n", o->job_count - o->n_job);
+	if (named)
+		mu_buf_printf(out, "      and %zu more\n", o->job_count - named);
 	else if (o->job_count == 1) /* PrivateData hides it. */
 		mu_buf_str(out, "      another user's job\n");
 	else
@@ -107,7 +140,9 @@ static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
 	char mem[24], span[32];
 	mu_buf_printf(out, "It requests %u node%s with %u CPU%s", w->nodes, plural(w->nodes), w->cpus,
 		      plural(w->cpus));
-	if (w->mem_mib) {
+	if (w->all_memory) {
+		mu_buf_str(out, " and all memory of each node");
+	} else if (w->mem_mib) {
 		const char *unit = w->mem_per_cpu ? "CPU" : "node";
 		mu_mem_print(w->mem_mib, 0, mem);
 		mu_buf_printf(out, ", %s of memory per %s", mem, w->mem_per_gpu ? "GPU" : unit);
@@ -126,27 +161,36 @@ static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
 	mu_buf_str(out, ".\n");
 }
 
-static void print_short(uint32_t n, const char *what, bool *some, struct mu_buf *out)
+/* "8 GPUs on n1" */
+static void print_lacking(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
 {
-	if (!n)
-		return;
-	mu_buf_printf(out, "%s%u lack%s %s", *some ? ", " : " (", n, n == 1 ? "s" : "", what);
-	*some = true;
+	uint64_t amount = (uint64_t)o->requested;
+	char mem[24];
+
+	mu_mem_print(amount, 0, mem);
+	if (!o->resource)
+		mu_buf_str(out, "resources");
+	else if (strcmp(o->resource, "mem") == 0)
+		mu_buf_printf(out, w->all_memory ? "all memory (%s)" : "%s of memory", mem);
+	else if (strcmp(o->resource, "node") == 0)
+		mu_buf_str(out, "exclusive access");
+	else if (strcmp(o->resource, "cpu") == 0)
+		mu_buf_printf(out, "%" PRIu64 " CPU%s", amount, plural(amount));
+	else if (strcmp(o->resource, "gpu") == 0)
+		mu_buf_printf(out, "%" PRIu64 " GPU%s", amount, plural(amount));
+	else
+		mu_buf_printf(out, "%" PRIu64 " of gres/%s", amount, o->resource);
+	if (o->held_nodes)
+		mu_buf_printf(out, " on %s", o->held_nodes);
 }
 
 static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
 {
-	bool some = false;
-	if (!o->has_node_count) {
-		mu_buf_str(out, "The resources it needs are allocated to other jobs.");
-		return;
-	}
-	mu_buf_printf(out, "Of %u node%s that it may use, %u ha%s free resources for one of its tasks", o->node_count,
-		      plural(o->node_count), o->nodes_free, o->nodes_free == 1 ? "s" : "ve");
-	print_short(o->short_cpus, "CPUs", &some, out);
-	print_short(o->short_mem, "memory", &some, out);
-	print_short(o->short_devices, w->device ? w->device : "devices", &some, out);
-	mu_buf_str(out, some ? ")." : ".");
+	mu_buf_str(out, "It needs ");
+	print_lacking(w, o, out);
+	mu_buf_str(out, ", held by ");
+	print_ids(o, out);
+	mu_buf_str(out, ".");
 	if (o->name && o->nodes_free)
 		mu_buf_printf(out, " The rules of %s limit which of them it can get.", o->name);
 }
@@ -162,10 +206,10 @@ static void print_down(const Mu__Obstacle *o, struct mu_buf *out)
 			      o->node_count, o->node_count == 1 ? "is" : "are", o->node_list);
 }
 
-static void print_nodes(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+static void print_nodes(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
 {
 	char state[128];
-	for (size_t i = 0; i < o->n_node; i++) {
+	for (size_t i = 0; i < o->n_node && i < most; i++) {
 		const Mu__WaitNode *n = o->node[i];
 		mu_node_state_scontrol(n->base_state, n->flags, 0, 1, state);
 		mu_buf_printf(out, "      node %s (%s", n->name, state);
@@ -179,6 +223,31 @@ static void print_nodes(const Mu__Obstacle *o, const struct mu_zone *zone, struc
 		}
 		mu_buf_str(out, ")\n");
 	}
+}
+
+static void print_kept(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_printf(out, "%s, kept for the restart of ", o->node_list ? o->node_list : "nodes");
+	print_ids(o, out);
+}
+
+static void print_switches(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_printf(out, "nodes below at most %" PRId64 " switch%s (--switches)", o->requested, o->requested == 1 ? "" : "es");
+}
+
+/* " until 06:33", with the date unless that is today. */
+static void print_until(const Mu__WaitRow *w, int64_t usec, const struct mu_zone *zone, struct mu_buf *out)
+{
+	enum { DATE_LEN = sizeof "2000-01-01T" - 1, TIME_LEN = sizeof "00:00" - 1 };
+	char then[32], now[32];
+
+	if (usec <= w->now_usec)
+		return;
+	mu_date_print(usec, zone, then);
+	mu_date_print(w->now_usec, zone, now);
+	then[DATE_LEN + TIME_LEN] = 0;
+	mu_buf_printf(out, " until %s", strncmp(then, now, DATE_LEN) == 0 ? then + DATE_LEN : then);
 }
 
 static void print_constraints(const Mu__Obstacle *o, struct mu_buf *out)
@@ -372,6 +441,13 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 	case KIND(RESOURCES):
 		print_busy(w, o, out);
 		break;
+	case KIND(SWITCHES):
+	case KIND(KEPT_NODES):
+		mu_buf_str(out, "It waits for ");
+		(o->kind == KIND(SWITCHES) ? print_switches : print_kept)(o, out);
+		print_until(w, o->until_usec, zone, out);
+		mu_buf_str(out, ".");
+		break;
 	case KIND(PRIORITY):
 		mu_buf_printf(out, "%u pending job%s first on the same nodes.", o->job_count, o->job_count == 1 ? " goes" : "s go");
 		break;
@@ -387,6 +463,14 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(LIMIT):
 		return o->never ? "A request within the limit, another QOS or account, or a change of the limit."
 				: mu_why_help(o->reason);
+	case KIND(SWITCHES):
+		return "The end of that wait, or scontrol update Switches= with more switches.";
+	case KIND(KEPT_NODES):
+		return "The restart of that job, or the end of the time for which it keeps its nodes.";
+	case KIND(RESOURCES):
+		if (w->all_memory && o->resource && strcmp(o->resource, "mem") == 0)
+			return "A --mem request for what it needs, or DefMemPerCPU in the configuration.";
+		return mu_why_help(o->reason);
 	case KIND(NODES_DOWN):
 		return "The return of those nodes, or a request for other nodes.";
 	case KIND(CONSTRAINTS):
@@ -405,7 +489,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	}
 }
 
-static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+/* MOST bounds its lists; with 0 it takes one line. */
+static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
 {
 	mu_buf_printf(out, "  - %s", mu_job_reason_word(o->reason));
 	if (o->has_component)
@@ -415,8 +500,10 @@ static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const st
 	mu_buf_str(out, o->never ? " (never): " : ": ");
 	mu_why_obstacle(w, o, zone, out);
 	mu_buf_str(out, "\n");
-	print_nodes(o, zone, out);
-	print_jobs(o, zone, out);
+	if (!most)
+		return;
+	print_nodes(o, most, zone, out);
+	print_jobs(o, most, zone, out);
 	if (mu_why_remedy(w, o))
 		mu_buf_printf(out, "      What helps: %s\n", mu_why_remedy(w, o));
 }
@@ -441,11 +528,13 @@ Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)
 
 bool mu_why_has_start(const Mu__WaitRow *w)
 {
-	return w->start_usec && !w->never && (w->planned || w->reason == REASON_Resources || w->reason == REASON_Priority);
+	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->reason == REASON_Resources || w->reason == REASON_Priority);
 }
 
 static void print_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
+	if (w->start_unknown && !w->never)
+		mu_buf_str(out, "Its start time is unknown: a job in its way has no known end.\n");
 	if (!mu_why_has_start(w))
 		return;
 	mu_buf_str(out, w->planned ? "It is planned to start at " : "Its estimated start time is ");
@@ -459,8 +548,10 @@ static void print_preemption(const Mu__WaitRow *w, const struct mu_zone *zone, s
 {
 	if (w->preempted_by)
 		mu_buf_printf(out, "Its last run was preempted by job %u.\n", w->preempted_by);
-	for (size_t i = 0; i < w->n_victim; i++)
-		mu_buf_printf(out, "%s %u", i ? "," : w->n_victim > 1 ? "Jobs" : "Job", w->victim[i]->job);
+	for (size_t i = 0; i < w->n_victim; i++) {
+		mu_buf_printf(out, i ? ", " : "Job%s ", plural(w->n_victim));
+		print_id(w->victim[i], out);
+	}
 	if (w->n_victim)
 		mu_buf_printf(out, " yield%s to it by preemption.\n", w->n_victim > 1 ? "" : "s");
 	if (w->exempt_usec) {
@@ -470,8 +561,86 @@ static void print_preemption(const Mu__WaitRow *w, const struct mu_zone *zone, s
 	}
 }
 
-void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
+	mu_buf_str(out, "waits for ");
+	print_lacking(w, o, out);
+	mu_buf_str(out, ", held by ");
+	print_ids(o, out);
+	print_until(w, o->until_usec, zone, out);
+	if (o->n_job && o->n_job == o->job_count && o->job[o->n_job - 1]->in_grace)
+		mu_buf_str(out, ", when the grace time of the preemption ends");
+	for (size_t i = 0; i + 1 < w->n_obstacle; i++)
+		if (w->obstacle[i] == o && w->obstacle[i + 1]->kind == KIND(PRIORITY)) {
+			mu_buf_str(out, ", and is behind ");
+			print_ids(w->obstacle[i + 1], out);
+		}
+}
+
+/* Permanent obstacles come first, but may concern only one of its partitions. */
+static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
+{
+	const Mu__Obstacle *first = NULL;
+
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		const Mu__Obstacle *o = w->obstacle[i];
+
+		if (o->never != w->never)
+			continue;
+		if (o->reason == w->reason || (w->reason == REASON_Priority && o->reason == REASON_Resources))
+			return o;
+		first = first ? first : o;
+	}
+	return first;
+}
+
+void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+	const Mu__Obstacle *o = main_obstacle(w);
+
+	o = o ? o : &only;
+	if (o->kind == KIND(RESOURCES)) {
+		summarize_holders(w, o, zone, out);
+	} else if (o->kind == KIND(PRIORITY)) {
+		mu_buf_str(out, "waits behind ");
+		print_ids(o, out);
+		mu_buf_printf(out, ", which need%s the same resources first", o->job_count == 1 ? "s" : "");
+	} else if (o->kind == KIND(SWITCHES) || o->kind == KIND(KEPT_NODES)) {
+		mu_buf_str(out, "waits for ");
+		(o->kind == KIND(SWITCHES) ? print_switches : print_kept)(o, out);
+		print_until(w, o->until_usec, zone, out);
+	} else {
+		mu_buf_str(out, w->never ? "cannot start: " : "waits: ");
+		size_t start = out->len;
+
+		mu_why_obstacle(w, o, zone, out);
+		out->data[start] = (uint8_t)tolower(out->data[start]);
+		return;
+	}
+	mu_buf_str(out, ".");
+}
+
+void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
+{
+	const char *source = "its time limit";
+	char length[32];
+
+	if (!factors || !factors->responsive_weight)
+		return;
+	if (factors->length_source == MU__LENGTH_SOURCE__LENGTH_PENDING)
+		source = "all of its user's pending jobs";
+	if (factors->length_source == MU__LENGTH_SOURCE__LENGTH_RUNNING)
+		source = "the share of the cluster that its user holds";
+	mu_span_print(factors->length_sec, 0, length);
+	mu_buf_printf(out, "The responsive policy favors short jobs and long waits: it gets %" PRIu64 " of %" PRIu64
+		      " priority points, and counts as %s long because of %s.",
+		      (uint64_t)factors->responsive, (uint64_t)factors->responsive_weight, length, source);
+}
+
+void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
+{
+	enum { BRIEF_DETAILED = 2, BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 8 };
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	size_t count = w->n_obstacle ? w->n_obstacle : 1;
 	print_demand(w, out);
@@ -480,8 +649,16 @@ void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_bu
 	mu_buf_printf(out, "%s%zu obstacle%s:\n",
 		      w->never ? "It can never start unless its request or the configuration changes. " : "", count,
 		      plural(count));
-	for (size_t i = 0; i < count; i++)
-		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+	size_t items = count > BRIEF_DETAILED ? 0 : BRIEF_ITEMS;
+
+	for (size_t i = 0; i < count && (verbose || i < BRIEF_OBSTACLES); i++)
+		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, verbose ? SIZE_MAX : items, zone, out);
+	if (!verbose && count > BRIEF_OBSTACLES)
+		mu_buf_printf(out, "  and %zu more\n", count - BRIEF_OBSTACLES);
+	if (w->factors && w->factors->responsive_weight) {
+		mu_why_responsive(w->factors, out);
+		mu_buf_str(out, "\n");
+	}
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
 }

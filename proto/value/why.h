@@ -22,7 +22,12 @@ Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *wait);
 /* True if WAIT's start time allows for all of its obstacles. */
 bool mu_why_has_start(const Mu__WaitRow *wait);
 
-/* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the expected start. */
-void mu_why_print(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
+/* Appends the main cause as the rest of a sentence that begins with the job: "waits for 8 GPUs on n1, ...". */
+void mu_why_summary(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
+/* Appends the sentence about the responsive policy's term; nothing if FACTORS is NULL or has none. */
+void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out);
+/* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the expected start. Without
+ * VERBOSE, lists are cut so that all fits a screen. */
+void mu_why_print(const Mu__WaitRow *wait, const struct mu_zone *zone, bool verbose, struct mu_buf *out);
 
 #endif

@@ -106,10 +106,17 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 {
 	bool reservation = o->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION ||
 			   o->kind == MU__OBSTACLE_KIND__OBSTACLE_OWN_RESERVATION;
+	size_t named = o->n_job;
 
 	redact_limit(r, job, &o->limit);
 	if (r->hidden & VIEW_PRIVATE_JOBS)
 		o->n_job = keep_visible(r, o->job, o->n_job);
+	if (o->n_job < named) { /* These tell where and how long the hidden jobs run. */
+		o->held_nodes = NULL;
+		o->has_until_usec = 0;
+		if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES)
+			o->node_list = NULL;
+	}
 	if (r->hidden & VIEW_PRIVATE_RESERVATIONS && reservation &&
 	    !(o->open_to_job && job->uid == r->caller.uid)) {
 		if (o->kind ==
@@ -119,7 +126,7 @@ static void redact_obstacle(const struct query_rights *r, const Mu__JobRow *job,
 		o->has_from_usec = o->has_until_usec = o->has_maintenance = o->has_open_to_job = 0;
 	}
 	if (r->hidden & VIEW_PRIVATE_NODES) {
-		o->node_list = NULL;
+		o->node_list = o->held_nodes = NULL;
 		o->n_node = o->has_node_count = o->has_nodes_free = 0;
 		o->has_short_cpus = o->has_short_mem = o->has_short_devices = 0;
 		o->has_allowed = o->has_allowed && o->kind != MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN;

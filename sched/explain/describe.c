@@ -5,6 +5,7 @@
 
 #include "proto/value/hostlist.h"
 #include "sched/record/intern.h"
+#include "sched/state/array.h"
 
 char *sch__describe_text(const char *text, struct mu_arena *arena)
 {
@@ -39,12 +40,29 @@ Mu__WaitNode *sch__describe_node(const struct sch_node *n, struct mu_arena *aren
 	return row;
 }
 
+static char *display_id(const struct sch_job *j, struct mu_arena *arena)
+{
+	enum { TASKS_TEXT_MAX = 32 };
+	MU_CLEANUP(mu_buf_free) struct mu_buf tasks = {0};
+
+	if (j->het_count)
+		return mu_arena_printf(arena, "%u+%u", j->id - j->het_offset, j->het_offset);
+	if (!j->array)
+		return NULL;
+	if (!j->tasks)
+		return mu_arena_printf(arena, "%u_%u", j->array->id, j->task);
+	mu_runs_print(j->tasks, &j->array->tasks, j->array->throttle, &tasks);
+	return mu_arena_printf(arena, "%u_[%.*s%s]", j->array->id, TASKS_TEXT_MAX, (const char *)tasks.data,
+			       tasks.len > TASKS_TEXT_MAX ? "..." : "");
+}
+
 Mu__WaitJob *sch__describe_job(const struct sch_job *j, struct mu_arena *arena)
 {
 	Mu__WaitJob *row = mu_arena_alloc(arena, sizeof(*row));
 
 	mu__wait_job__init(row);
 	SCH_SET(row, job, j->id);
+	row->id = display_id(j, arena);
 	row->user = sch__describe_text(sch__text(j->who->user), arena);
 	row->account = sch__describe_text(sch__text(j->account), arena);
 	row->partition = sch__describe_text(sch__text(j->partition), arena);
@@ -58,14 +76,26 @@ Mu__WaitJob *sch__describe_job(const struct sch_job *j, struct mu_arena *arena)
 	return row;
 }
 
+void sch__job_list_append(struct sch_job_list *list, const struct sch_job *pending, struct mu_arena *arena)
+{
+	if (!list->job)
+		list->job = mu_arena_alloc(arena, SCH_DESCRIBE_JOBS_MAX * sizeof(void *));
+	list->count++;
+	if (list->named < SCH_DESCRIBE_JOBS_MAX)
+		list->job[list->named++] = sch__describe_job(pending, arena);
+}
+
 /* When J releases its resources at the latest; 0: unknown. */
 static int64_t release_time(const struct sch_job *j, int64_t now_usec)
 {
 	if (j->state == JOB_COMPLETING)
 		return now_usec;
-	if (j->state != JOB_RUNNING || j->time_limit_sec < 0)
+	if (j->state != JOB_RUNNING)
 		return 0;
-	return sch__run_since(j) + j->time_limit_sec * SCH_USEC;
+	int64_t limit = j->time_limit_sec < 0 ? 0 : sch__run_since(j) + j->time_limit_sec * SCH_USEC;
+	int64_t grace = j->run->preempt_end_usec;
+
+	return grace && (!limit || grace < limit) ? grace : limit;
 }
 
 Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_job *j,
@@ -92,6 +122,7 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 	row->has_devices = row->devices != 0;
 	row->node_list = sch__describe_nodes(st, &nodes, arena);
 	SCH_SET(row, until_usec, release_time(j, st->cluster->now_usec));
+	SCH_SET(row, in_grace, j->state == JOB_RUNNING && j->run->preempt_end_usec);
 	return row;
 }
 
@@ -105,17 +136,28 @@ static int by_release_time(const void *a, const void *b)
 	return s != t ? (s < t ? -1 : 1) : x->id < y->id ? -1 : x->id > y->id;
 }
 
+struct sch_job **sch__by_release_time(const struct mu_map *jobs, struct mu_arena *arena)
+{
+	struct sch_job **sorted = mu_arena_alloc(arena, (jobs->count + 1) * sizeof(void *));
+	uint64_t id = 0;
+	size_t count = 0;
+
+	for (struct sch_job *j = mu_map_next_u64(jobs, 0, &id); j; j = mu_map_next_u64(jobs, id + 1, &id))
+		sorted[count++] = j;
+	qsort(sorted, count, sizeof(void *), by_release_time);
+	return sorted;
+}
+
 struct sch_job_list sch__describe_holders(const struct sch_state *st, struct mu_map *jobs,
 					  const struct mu_bits *only, struct mu_arena *arena)
 {
-	const struct sch_job **sorted = mu_arena_alloc(arena, (jobs->count + 1) * sizeof(void *));
-	struct sch_job_list list = {.job = mu_arena_alloc(arena, SCH_DESCRIBE_JOBS_MAX * sizeof(void *))};
-	uint64_t id = 0;
+	struct sch_job **sorted = sch__by_release_time(jobs, arena);
+	struct sch_job_list list = {.job = mu_arena_alloc(arena, SCH_DESCRIBE_JOBS_MAX * sizeof(void *)),
+				    .count = (uint32_t)jobs->count};
 
-	for (struct sch_job *j = mu_map_next_u64(jobs, 0, &id); j; j = mu_map_next_u64(jobs, id + 1, &id))
-		sorted[list.count++] = j;
 	mu_map_clear(jobs);
-	qsort(sorted, list.count, sizeof(void *), by_release_time);
+	if (list.count)
+		list.until_usec = release_time(sorted[list.count - 1], st->cluster->now_usec);
 	for (; list.named < list.count && list.named < SCH_DESCRIBE_JOBS_MAX; list.named++)
 		list.job[list.named] = sch__describe_holder(st, sorted[list.named], only, arena);
 	return list;

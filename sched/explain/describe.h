@@ -22,7 +22,11 @@ struct sch_job_list {
 	Mu__WaitJob **job; /* those that end first */
 	size_t named;
 	uint32_t count;
+	int64_t until_usec; /* of holders: when the last has ended; 0: unknown */
 };
+void sch__job_list_append(struct sch_job_list *list, const struct sch_job *pending, struct mu_arena *arena);
+/* The values of JOBS (struct sch_job with an allocation), those that end first in front. */
+struct sch_job **sch__by_release_time(const struct mu_map *jobs, struct mu_arena *arena);
 /* Describes JOBS (values: struct sch_job with an allocation), and clears that map. */
 struct sch_job_list sch__describe_holders(const struct sch_state *st, struct mu_map *jobs,
 					  const struct mu_bits *only, struct mu_arena *arena);

@@ -5,7 +5,9 @@
  * next test as if that obstacle had been removed. So removing everything that is named lets the job start. */
 #include "sched/explain/node_obstacles.h"
 
-#include "sched/policy/limit.h"
+#include <stdlib.h>
+
+#include "sched/explain/blockers.h"
 #include "sched/policy/priority.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
@@ -45,105 +47,16 @@ void sch__obstacle_set_jobs(Mu__Obstacle *obstacle, struct sch_job_list jobs)
 	SCH_SET(obstacle, job_count, jobs.count);
 }
 
-/* ---- the nodes that the job may use ---- */
-
-/* How long J needs its nodes, at the least. */
-static int64_t least_length(const struct sch_job *j, const struct sch_part *part)
-{
-	return sch__length(sch__job_limit_may(j, part, j->time_min_sec) ? j->time_min_sec
-									: sch__job_limit_in(j, part));
-}
-
-/* Of the reservations that J asked for, one that is open to it now, else the first. */
-static const struct sch_resv *requested_reservation(const struct sch_state *st, const struct sch_job *j,
-						    const struct sch_part *part, struct mu_arena *arena)
-{
-	const struct sch_resv **choice = mu_arena_alloc(arena, (st->resvs.count + 1) * sizeof(void *));
-	uint32_t count = j->resv_want ? sch__resv_choices(st, j, choice) : 0;
-
-	for (uint32_t i = 0; i < count; i++)
-		if (!sch__resv_reason(st, j, choice[i], st->cluster->now_usec, least_length(j, part)))
-			return choice[i];
-	return count ? choice[0] : NULL;
-}
-
-void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
-			  struct mu_arena *arena, struct sch_candidates *ret)
-{
-	const Mu__PartitionConf *conf = part->row->conf;
-	struct sch_need *need = &ret->need;
-
-	*ret = (struct sch_candidates){.resv = requested_reservation(st, j, part, arena)};
-	sch__need(st, j->shape, part, j->who->uid, need);
-	need->node_limit = sch__limit_per_node(st, j, part);
-	need->switches = sch__switch_moment(st, j) > st->cluster->now_usec ? j->shape->switches : 0;
-	need->max_nodes =
-	    conf->has_max_nodes && !sch__job_flag(st, j, QOS_PartitionMaxNodes) ? conf->max_nodes : 0;
-	bool has_least = j->who->uid && conf->min_nodes > 1 && !sch__job_flag(st, j, QOS_PartitionMinNodes);
-	need->min_nodes = has_least ? conf->min_nodes : 0;
-	/* A node count outside the partition's bounds is an obstacle of its own. */
-	if (j->who->uid && need->max_nodes < j->nodes_min)
-		need->max_nodes = 0;
-	if (j->nodes_max && j->nodes_max < need->min_nodes)
-		need->min_nodes = 0;
-	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
-	if (!ret->code)
-		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
-	if (!ret->code && sch__resv_confines(st, ret->resv)) {
-		mu_bits_and(&ret->nodes, &ret->resv->nodes);
-		ret->confined = true;
-		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
-	}
-	uint32_t named = mu_bits_count(&ret->required);
-	bool others_useless =
-	    named && (j->shape->ntasks <= named || (j->shape->nodes_max && j->shape->nodes_max <= named));
-	if (!ret->code && others_useless && !sch__feasible(st, need, part, &ret->required, &ret->required))
-		mu_bits_and(&ret->nodes, &ret->required);
-}
-
-void sch__candidates_done(struct sch_candidates *c)
-{
-	mu_bits_free(&c->nodes);
-	mu_bits_free(&c->required);
-}
-
-void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret)
-{
-	struct sch_need no_memory = *need, no_gpu_cpus = *need, no_devices = *need;
-	struct sch_shape plain = *need->shape;
-
-	no_memory.mem_kind = no_gpu_cpus.mem_kind = SCH_MEM_NONE;
-	no_gpu_cpus.cpus_per_gpu = 0;
-	plain.ask_count = plain.task_ask_count = plain.job_gpus = 0;
-	no_devices.shape = &plain;
-	no_devices.node_gpus = no_devices.task_gpus = no_devices.cpus_per_gpu = 0;
-	if (sch__fit(need, n, &n->room).tasks)
-		ret->nodes_free++;
-	else if (sch__fit(&no_memory, n, &n->room).tasks)
-		SCH_SET(ret, short_mem, ret->short_mem + 1);
-	else if (!sch__fit(&no_gpu_cpus, n, &n->room).tasks && sch__fit(&no_devices, n, &n->room).tasks)
-		SCH_SET(ret, short_devices, ret->short_devices + 1);
-	else
-		SCH_SET(ret, short_cpus, ret->short_cpus + 1);
-}
-
 /* ---- the tests ---- */
 
 struct search {
 	struct sch_obstacles *o;
-	const struct sch_state *st;
-	const struct sch_job *job;
-	struct sch_candidates c;
-	int64_t from_usec, until_usec; /* when it would run */
-	struct sch_overlay rooms;
-	struct sch_line line;
-	struct sch_pick *pick;
-	uint64_t steps;
+	struct sch_trial t;
 };
 
 static bool suffice(const struct search *s, const struct mu_bits *nodes)
 {
-	return !sch__feasible(s->st, &s->c.need, s->o->part, nodes, &s->c.required);
+	return !sch__feasible(s->t.st, &s->t.c.need, s->o->part, nodes, &s->t.c.required);
 }
 
 /* PASSED is a subset of the candidates. Drops the failed nodes that the job can do without, and leaves the others in
@@ -153,10 +66,10 @@ static void apply_test(struct search *s, const struct mu_bits *passed, struct mu
 	MU_CLEANUP(mu_bits_free) struct mu_bits with_required = {0};
 
 	mu_bits_copy(&with_required, passed);
-	mu_bits_or(&with_required, &s->c.required);
+	mu_bits_or(&with_required, &s->t.c.required);
 	if (suffice(s, &with_required))
-		mu_bits_and(&s->c.nodes, &with_required);
-	mu_bits_copy(ret_missing, &s->c.nodes);
+		mu_bits_and(&s->t.c.nodes, &with_required);
+	mu_bits_copy(ret_missing, &s->t.c.nodes);
 	mu_bits_andnot(ret_missing, passed);
 }
 
@@ -164,20 +77,20 @@ static void test_in_service(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0}, missing MU_CLEANUP(mu_bits_free) = {0};
 
-	mu_bits_copy(&up, &s->c.nodes);
-	mu_bits_and(&up, &s->st->usable);
+	mu_bits_copy(&up, &s->t.c.nodes);
+	mu_bits_and(&up, &s->t.st->usable);
 	apply_test(s, &up, &missing);
 	if (!mu_bits_count(&missing))
 		return;
 	Mu__Obstacle *row =
 	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN, REASON_ReqNodeNotAvail, false);
 	SCH_SET(row, node_count, mu_bits_count(&missing));
-	SCH_SET(row, allowed, mu_bits_count(&s->c.nodes));
-	row->node_list = sch__describe_nodes(s->st, &missing, s->o->arena);
+	SCH_SET(row, allowed, mu_bits_count(&s->t.c.nodes));
+	row->node_list = sch__describe_nodes(s->t.st, &missing, s->o->arena);
 	row->node = mu_arena_alloc(s->o->arena, SCH_DESCRIBE_NODES_MAX * sizeof(void *));
 	for (uint32_t r = mu_bits_next(&missing, 0); r != UINT32_MAX && row->n_node < SCH_DESCRIBE_NODES_MAX;
 	     r = mu_bits_next(&missing, r + 1))
-		row->node[row->n_node++] = sch__describe_node(s->st->by_rank[r], s->o->arena);
+		row->node[row->n_node++] = sch__describe_node(s->t.st->by_rank[r], s->o->arena);
 }
 
 /* Adds R with its first period that ends after the job's start. */
@@ -186,15 +99,15 @@ static Mu__Obstacle *add_reservation(struct search *s, const struct sch_resv *r,
 {
 	struct sch_resv_asker who;
 	Mu__Obstacle *row = sch__obstacle_add(
-	    s->o, kind, s->job->resv_want ? REASON_Reservation : REASON_ReqNodeNotAvail, never);
+	    s->o, kind, s->t.job->resv_want ? REASON_Reservation : REASON_ReqNodeNotAvail, never);
 	int64_t from, until;
 
-	sch__resv_asker(s->job, &who);
+	sch__resv_asker(s->t.job, &who);
 	row->name = sch__describe_text(r->row->name, s->o->arena);
 	SCH_SET(row, maintenance, sch__resv_flag(r, RESV_FLAG_MAINT));
-	SCH_SET(row, open_to_job, sch__resv_open_to(s->st, r, &who));
-	for (uint32_t k = 0; k < SCH_RESV_TIMES_MAX && row->until_usec <= s->from_usec &&
-			     sch__resv_time(r, s->st->cluster->now_usec, k, &from, &until);
+	SCH_SET(row, open_to_job, sch__resv_open_to(s->t.st, r, &who));
+	for (uint32_t k = 0; k < SCH_RESV_TIMES_MAX && row->until_usec <= s->t.from_usec &&
+			     sch__resv_time(r, s->t.st->cluster->now_usec, k, &from, &until);
 	     k++) {
 		SCH_SET(row, from_usec, from);
 		SCH_SET(row, until_usec, until);
@@ -205,13 +118,13 @@ static Mu__Obstacle *add_reservation(struct search *s, const struct sch_resv *r,
 /* True if R repeats or floats so that the job's time limit fits into none of its gaps. */
 static bool leaves_no_gap(const struct search *s, const struct sch_resv *r)
 {
-	int64_t now = s->st->cluster->now_usec, free_from = now, from, until;
+	int64_t now = s->t.st->cluster->now_usec, free_from = now, from, until;
 
 	if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
 		return true;
 	for (uint32_t k = 0; k <= SCH_RESV_LINE_TIMES; k++) {
 		if (!sch__resv_time(r, now, k, &from, &until) ||
-		    from - free_from >= s->until_usec - s->from_usec)
+		    from - free_from >= s->t.until_usec - s->t.from_usec)
 			return false;
 		free_from = until;
 	}
@@ -221,19 +134,21 @@ static bool leaves_no_gap(const struct search *s, const struct sch_resv *r)
 /* Names each reservation that keeps some of NODES from the job: whole nodes, or with CORES some of their cores. */
 static void add_reservations_on(struct search *s, const struct mu_bits *nodes, bool cores)
 {
-	for (const struct sch_resv *r = sch__resv_next(s->st, NULL); r; r = sch__resv_next(s->st, r)) {
+	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r)) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits some = {0};
 
 		if ((r->part_count > 0) != cores || !mu_bits_intersects(&r->nodes, nodes) ||
-		    !sch__resv_bars(r, s->c.resv, s->st->cluster->now_usec, s->from_usec, s->until_usec))
+		    !sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec, s->t.until_usec))
 			continue;
-		mu_bits_copy(&some, &s->c.nodes);
+		mu_bits_copy(&some, &s->t.c.nodes);
 		mu_bits_andnot(&some, &r->nodes);
 		bool never = !cores && !suffice(s, &some) && leaves_no_gap(s, r);
 		Mu__Obstacle *row = add_reservation(s, r, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION, never);
+		if (cores && (s->t.job->reason == REASON_Resources || s->t.job->reason == REASON_Priority))
+			row->reason = REASON_Resources;
 		mu_bits_copy(&some, nodes);
 		mu_bits_and(&some, &r->nodes);
-		row->node_list = sch__describe_nodes(s->st, &some, s->o->arena);
+		row->node_list = sch__describe_nodes(s->t.st, &some, s->o->arena);
 	}
 }
 
@@ -241,8 +156,8 @@ static void test_not_reserved(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits open = {0}, missing MU_CLEANUP(mu_bits_free) = {0};
 
-	mu_bits_copy(&open, &s->c.nodes);
-	(void)sch__resv_mask(s->st, s->c.resv, s->from_usec, s->until_usec, &open);
+	mu_bits_copy(&open, &s->t.c.nodes);
+	(void)sch__resv_mask(s->t.st, s->t.c.resv, s->t.from_usec, s->t.until_usec, &open);
 	apply_test(s, &open, &missing);
 	add_reservations_on(s, &missing, false);
 }
@@ -250,24 +165,24 @@ static void test_not_reserved(struct search *s)
 /* Moves the job's run to the start of its reservation, if that is still to come. */
 static void test_own_reservation(struct search *s)
 {
-	const struct sch_resv *r = s->c.resv;
-	int64_t now = s->from_usec, length = s->until_usec - now, from, until;
+	const struct sch_resv *r = s->t.c.resv;
+	int64_t now = s->t.from_usec, length = s->t.until_usec - now, from, until;
 
-	if (s->job->resv_want && !r) {
+	if (s->t.job->resv_want && !r) {
 		sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_OWN_RESERVATION, REASON_Reservation, true)
-		    ->name = sch__describe_text(sch__text(s->job->resv_want), s->o->arena);
-	} else if (sch__resv_reason(s->st, s->job, r, now, length)) {
+		    ->name = sch__describe_text(sch__text(s->t.job->resv_want), s->o->arena);
+	} else if (sch__resv_reason(s->t.st, s->t.job, r, now, length)) {
 		bool repeats = sch__resv_time(r, now, 1, &from, &until);
-		int64_t start = r->row->start_usec, end = sch__resv_job_end(s->st, r);
+		int64_t start = r->row->start_usec, end = sch__resv_job_end(s->t.st, r);
 		bool too_long =
-		    s->job->limit_given && end && (repeats || start > now ? start : now) + length > end;
+		    s->t.job->limit_given && end && (repeats || start > now ? start : now) + length > end;
 		Mu__Obstacle *row =
 		    add_reservation(s, r, MU__OBSTACLE_KIND__OBSTACLE_OWN_RESERVATION, too_long);
 
 		SCH_SET(row, requested, length / SCH_USEC);
-		s->from_usec = row->from_usec > now ? row->from_usec : now;
+		s->t.from_usec = row->from_usec > now ? row->from_usec : now;
 	}
-	s->until_usec = s->from_usec + sch__resv_length(s->st, r, s->from_usec, length);
+	s->t.until_usec = s->t.from_usec + sch__resv_length(s->t.st, r, s->t.from_usec, length);
 }
 
 /* ---- competing jobs ---- */
@@ -275,51 +190,12 @@ static void test_own_reservation(struct search *s)
 /* The job's key in the queue. A held job is placed where it would be after its release. */
 static uint64_t queue_position(const struct search *s)
 {
-	const struct sch_job *leader = sch__het_leader(s->st, s->job);
-	struct sch_job j = leader ? *leader : *s->job;
+	const struct sch_job *leader = sch__het_leader(s->t.st, s->t.job);
+	struct sch_job j = leader ? *leader : *s->t.job;
 
 	if (!j.priority)
-		j.priority = sch__priority_plain(s->st, &j, sch__spec_open(j.spec, s->o->arena));
-	return j.queued ? j.queue_key : sch__queue_key(s->st, &j);
-}
-
-static void append_pending(struct search *s, struct sch_job_list *list, const struct sch_job *j)
-{
-	if (!list->job)
-		list->job = mu_arena_alloc(s->o->arena, SCH_DESCRIBE_JOBS_MAX * sizeof(void *));
-	list->count++;
-	if (list->named < SCH_DESCRIBE_JOBS_MAX)
-		list->job[list->named++] = sch__describe_job(j, s->o->arena);
-}
-
-/* Adds to RET the pending jobs whose planned run overlaps the job's on one of its nodes. */
-static void find_planned(const struct search *s, struct mu_map *ret)
-{
-	for (uint32_t r = mu_bits_next(&s->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->c.nodes, r + 1))
-		for (const struct sch_line_span *span = s->line.spans[r]; span; span = span->next) {
-			bool earlier = span->from_usec < s->until_usec;
-			const struct sch_job *j = span->job ? sch__het_leader(s->st, span->job) : NULL;
-
-			if (j && earlier && !sch__het_same(j, s->job))
-				mu_map_put_u64(ret, j->id, (void *)j);
-		}
-}
-
-/* Adds to RET the jobs that keep some of the job's nodes in order to resume. True if there are any. */
-static bool find_keepers(const struct search *s, struct mu_map *ret)
-{
-	bool found = false;
-
-	for (struct sch_job *j = sch__keeper_next(s->st, NULL); j; j = sch__keeper_next(s->st, j)) {
-		MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
-
-		sch__kept_nodes(s->st, j, &kept);
-		if (sch__het_same(j, s->job) || !mu_bits_intersects(&kept, &s->c.nodes))
-			continue;
-		mu_map_put_u64(ret, j->id, j);
-		found = true;
-	}
-	return found;
+		j.priority = sch__priority_plain(s->t.st, &j, sch__spec_open(j.spec, s->o->arena));
+	return j.queued ? j.queue_key : sch__queue_key(s->t.st, &j);
 }
 
 /* True if the job has a temporary obstacle with that reason in this partition. */
@@ -334,101 +210,179 @@ static bool shares_obstacle(const struct search *s, uint32_t reason)
 	return false;
 }
 
-/* Whether J, which waits in PART, may use one of the job's nodes. KNOWN remembers the answer for each shape. */
-static bool wants_same_nodes(struct search *s, const struct sch_job *j, const struct sch_part *part,
-			     struct mu_map *known)
-{
-	struct sch_candidates theirs;
-	void *answer = mu_map_get_u64(known, j->shape->id);
+struct queued_job {
+	const struct sch_job *job;
+	uint32_t tier;
+	uint64_t key;
+};
 
-	if (j->het_count || j->resv_want)
-		return true;
-	if (answer)
-		return answer == s;
-	sch__candidates_init(s->st, j, part, s->o->arena, &theirs);
-	bool same = mu_bits_intersects(&theirs.nodes, &s->c.nodes);
-	sch__candidates_done(&theirs);
-	mu_map_put_u64(known, j->shape->id, same ? (void *)s : known);
-	return same;
+static int by_queue_order(const void *a, const void *b)
+{
+	const struct queued_job *x = a, *y = b;
+
+	if (x->tier != y->tier)
+		return x->tier > y->tier ? -1 : 1;
+	return x->key < y->key ? -1 : x->key > y->key;
 }
 
-/* The pending jobs that go first: those ahead in the queue that wait for the same nodes or behind the same obstacle,
- * and those planned on its nodes. Sets *RET_SHARED if one of them waits behind the same obstacle, or keeps nodes. */
-static struct sch_job_list jobs_ahead(struct search *s, bool *ret_shared)
+/* Appends the jobs ahead in the queue that wait for nodes, or behind an obstacle of this job. */
+static void find_ahead(const struct search *s, struct mu_buf *ret)
 {
-	struct sch_job_list list = {0};
-	struct mu_map planned = {0}, shapes = {0};
 	uint64_t position = queue_position(s), key = 0;
 	uint32_t tier = sch__tier(s->o->part);
 
-	find_planned(s, &planned);
-	*ret_shared = find_keepers(s, &planned) || *ret_shared;
-	for (uint32_t i = 0; i < s->st->part_count; i++) {
-		const struct sch_part *p = s->st->part[i];
+	for (uint32_t i = 0; i < s->t.st->part_count; i++) {
+		const struct sch_part *p = s->t.st->part[i];
 
-		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, &s->c.nodes))
+		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, &s->t.c.nodes))
 			continue;
 		for (const struct sch_job *j = mu_map_next_u64(&p->queue, 0, &key);
-		     j && (sch__tier(p) > tier || key < position);
-		     j = mu_map_next_u64(&p->queue, key + 1, &key)) {
-			bool shared = shares_obstacle(s, j->reason);
-			bool competes = shared || j->plan_start_usec || j->reason == REASON_Resources ||
-					j->reason == REASON_Priority || j->reason == REASON_None;
+		     j && (sch__tier(p) > tier || key < position); j = mu_map_next_u64(&p->queue, key + 1, &key)) {
+			bool competes = j->plan_start_usec || j->reason == REASON_Resources || j->reason == REASON_Priority ||
+					j->reason == REASON_None || j->reason == REASON_Licenses || shares_obstacle(s, j->reason);
 
-			if (!competes || sch__first_part(s->st, j) != p || sch__het_same(j, s->job))
-				continue;
-			/* Without backfill, a job that waits for its turn stops its whole partition. */
-			bool stops_all = !s->st->config.backfill && j->reason != REASON_ReqNodeNotAvail;
-			if (!stops_all && !wants_same_nodes(s, j, p, &shapes))
-				continue;
-			*ret_shared = *ret_shared || shared;
-			append_pending(s, &list, j);
-			mu_map_del_u64(&planned, j->id);
+			if (competes && sch__first_part(s->t.st, j) == p && !sch__het_same(j, s->t.job))
+				mu_buf_add(ret, &(struct queued_job){j, sch__tier(p), key}, sizeof(struct queued_job));
 		}
 	}
-	for (struct sch_job *j = mu_map_next_u64(&planned, 0, &key); j;
-	     j = mu_map_next_u64(&planned, key + 1, &key))
-		append_pending(s, &list, j);
-	mu_map_clear(&planned);
-	mu_map_clear(&shapes);
-	return list;
 }
 
-/* How many nodes of s->pick the job would get beside the running jobs; 0: it does not fit. */
+static void test_pending_jobs(struct search *s)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map planned_ahead = {0};
+	uint64_t id = 0;
+	/* A job that enters the queue passes the plans of the jobs behind it. */
+	bool respects_later_plans = s->t.st->config.backfill && sch__waits(s->t.st, s->t.job) && s->t.job->reason != REASON_None;
+
+	find_ahead(s, &found);
+	size_t ahead = found.len / sizeof(struct queued_job), count = 0;
+	const struct sch_job **jobs = mu_arena_alloc(s->o->arena, (ahead + s->t.st->plans.count + 1) * sizeof(void *));
+
+	if (ahead)
+		qsort(found.data, ahead, sizeof(struct queued_job), by_queue_order);
+	for (; count < ahead; count++) {
+		jobs[count] = ((const struct queued_job *)(void *)found.data)[count].job;
+		if (jobs[count]->plan_start_usec)
+			mu_map_put_u64(&planned_ahead, jobs[count]->id, s);
+	}
+	for (const struct sch_job *j = mu_map_next_u64(&s->t.st->plans, 0, &id); j; j = mu_map_next_u64(&s->t.st->plans, id + 1, &id))
+		if (j->queued && j->plan_start_usec < s->t.until_usec && (respects_later_plans || j->plan_claim) &&
+		    !sch__het_same(j, s->t.job) && !mu_map_get_u64(&planned_ahead, j->id))
+			jobs[count++] = j;
+	struct sch_job_list list = sch__pending_blockers(&s->t, jobs, count, ahead);
+
+	if (list.count)
+		sch__obstacle_set_jobs(sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false), list);
+}
+
+/* Names the jobs that keep nodes in order to resume, unless the job can do without those nodes. */
+static void test_kept_nodes(struct search *s)
+{
+	for (struct sch_job *j = sch__keeper_next(s->t.st, NULL); j; j = sch__keeper_next(s->t.st, j)) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+		struct sch_job_list list = {0};
+
+		if (sch__het_same(j, s->t.job))
+			continue;
+		sch__kept_nodes(s->t.st, j, &kept);
+		mu_bits_and(&kept, &s->t.c.nodes);
+		mu_bits_andnot(&s->t.c.nodes, &kept);
+		if (sch__trial_fit(&s->t))
+			continue;
+		mu_bits_or(&s->t.c.nodes, &kept);
+		Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES, REASON_Resources, false);
+
+		sch__job_list_append(&list, j, s->o->arena);
+		sch__obstacle_set_jobs(row, list);
+		row->node_list = sch__describe_nodes(s->t.st, &kept, s->o->arena);
+		SCH_SET(row, until_usec, j->run->recovery.keep_until_usec);
+	}
+}
+
+/* --switches is an obstacle if the nodes that are free, or will be first, are below too many switches. */
+static void test_switches(struct search *s, uint32_t switches)
+{
+	s->t.c.need.switches = switches;
+	if (!switches || sch__trial_fit(&s->t))
+		return;
+	s->t.c.need.switches = 0;
+	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_SWITCHES, REASON_Resources, false);
+
+	SCH_SET(row, requested, switches);
+	SCH_SET(row, until_usec, sch__switch_moment(s->t.st, s->t.job));
+}
+
+/* How many nodes of s->t.pick the job would get beside the running jobs; 0: it does not fit. */
 static uint32_t choose_now(struct search *s)
 {
-	return sch__choose(&s->c.need, &s->rooms, &s->c.nodes, &s->c.required, NULL, &s->steps, s->pick);
+	return sch__choose(&s->t.c.need, &s->t.rooms, &s->t.c.nodes, &s->t.c.required, NULL, &s->t.steps, s->t.pick);
 }
 
-static void add_busy_nodes(struct search *s)
+/* False if no set of running jobs explains why the job does not fit. */
+static bool test_running_jobs(struct search *s)
 {
-	struct sch_job_list holders = sch__holders_on(s->st, s->job, &s->c.nodes, 0, s->o->arena);
+	struct mu_map blockers = {0};
+	bool explained = sch__running_blockers(&s->t, &blockers);
+	struct sch_job_list holders = explained ? sch__describe_holders(s->t.st, &blockers, &s->t.c.nodes, s->o->arena)
+						: sch__holders_on(s->t.st, s->t.job, &s->t.c.nodes, 0, s->o->arena);
 
 	if (!holders.count)
-		return;
+		return explained;
 	Mu__Obstacle *row =
 	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_RESOURCES, REASON_Resources, false);
 	sch__obstacle_set_jobs(row, holders);
-	SCH_SET(row, node_count, mu_bits_count(&s->c.nodes));
-	row->node_list = sch__describe_nodes(s->st, &s->c.nodes, s->o->arena);
+	SCH_SET(row, node_count, mu_bits_count(&s->t.c.nodes));
+	row->node_list = sch__describe_nodes(s->t.st, &s->t.c.nodes, s->o->arena);
 	row->has_nodes_free = 1;
-	if ((s->c.need.by_blocks && s->job->nodes_max != 1 && s->job->ntasks > 1) || s->c.need.blocks_guarded)
+	if ((s->t.c.need.by_blocks && s->t.job->nodes_max != 1 && s->t.job->ntasks > 1) || s->t.c.need.blocks_guarded)
 		row->name = mu_arena_strdup(s->o->arena, "topology/block");
-	for (uint32_t r = mu_bits_next(&s->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->c.nodes, r + 1))
-		sch__count_shortage(&s->c.need, s->st->by_rank[r], row);
+	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->t.c.nodes, r + 1))
+		sch__count_shortage(&s->t.c.need, s->t.st->by_rank[r], row);
+	SCH_SET(row, until_usec, holders.until_usec);
+	sch__describe_shortage(s->t.st, &s->t.c.need, s->t.pick, sch__trial_fit(&s->t), s->o->arena, row);
+	return explained;
 }
 
-/* Reservations have had their own test. */
-static void drop_reservation_spans(struct sch_line *line)
+static bool is_named(const struct search *s, const struct sch_resv *r)
 {
+	Mu__Obstacle *const *found = (Mu__Obstacle *const *)s->o->list.data;
+
+	for (size_t i = 0; i < s->o->list.len / sizeof(void *); i++)
+		if (found[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION && sch__same(found[i]->name, r->row->name))
+			return true;
+	return false;
+}
+
+static void drop_named_reservations(struct search *s)
+{
+	struct sch_line *line = &s->t.line;
+
 	for (uint32_t r = 0; r < line->st->node_count; r++) {
 		line->order[r] = (struct sch_line_order){0};
 		for (struct sch_line_span **at = &line->spans[r]; *at;)
-			if ((*at)->resv && !(*at)->resv->part_count)
+			if ((*at)->resv && is_named(s, (*at)->resv))
 				*at = (*at)->next;
 			else
 				at = &(*at)->next;
 	}
+}
+
+static bool size_is_fixed(const struct search *s, uint32_t count)
+{
+	const struct sch_node *first = s->t.pick[0].node;
+
+	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->t.c.nodes, r + 1)) {
+		const Mu__NodeRow *n = s->t.st->by_rank[r]->row;
+
+		if (n->cpus != first->row->cpus || n->real_memory_mib != first->row->real_memory_mib ||
+		    n->threads_per_core != first->row->threads_per_core || n->n_gres != first->row->n_gres)
+			return false;
+		for (size_t g = 0; g < n->n_gres; g++)
+			if (n->gres[g]->count != first->row->gres[g]->count || !sch__same(n->gres[g]->type, first->row->gres[g]->type))
+				return false;
+	}
+	return count <= s->t.job->nodes_min;
 }
 
 static void demand_of_picks(struct search *s, uint32_t count, struct sch_demand *ret)
@@ -436,8 +390,9 @@ static void demand_of_picks(struct search *s, uint32_t count, struct sch_demand 
 	Mu__AllocNode **rows = mu_arena_alloc(s->o->arena, count * sizeof(void *));
 
 	for (uint32_t i = 0; i < count; i++)
-		rows[i] = sch__cut(&s->c.need, &s->pick[i], &s->pick[i].node->room, s->o->arena);
-	sch__demand_rows(s->st, s->job, s->o->part, rows, count, ret);
+		rows[i] = sch__cut(&s->t.c.need, &s->t.pick[i], sch__overlay_see(&s->t.rooms, s->t.pick[i].node), s->o->arena);
+	sch__demand_rows(s->t.st, s->t.job, s->o->part, rows, count, ret);
+	s->o->fixed_size = size_is_fixed(s, count);
 }
 
 static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
@@ -447,55 +402,69 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 
 	if (count)
 		demand_of_picks(s, count, ret_demand);
-	sch__veil_on(&veil, &s->rooms, s->o->arena, s->c.resv, s->from_usec, s->until_usec);
+	sch__veil_on(&veil, &s->t.rooms, s->o->arena, s->t.c.resv, s->t.from_usec, s->t.until_usec);
 	bool fits = choose_now(s) > 0;
 	sch__veil_off(&veil);
-	if (!fits) {
-		add_reservations_on(s, &s->c.nodes, true);
-		add_busy_nodes(s);
+	if (!fits)
+		add_reservations_on(s, &s->t.c.nodes, true);
+	drop_named_reservations(s);
+	uint32_t switches = s->t.c.need.switches;
+
+	s->t.c.need.switches = 0;
+	if (test_running_jobs(s)) {
+		if (!count && (count = choose_now(s)))
+			demand_of_picks(s, count, ret_demand);
+		test_switches(s, switches);
+		test_kept_nodes(s);
+		test_pending_jobs(s);
 	}
-	drop_reservation_spans(&s->line);
-	bool backfills = fits && s->st->config.backfill && s->job->reason != REASON_Priority &&
-			 sch__line_choose(&s->line, &s->c.need, &s->c.nodes, &s->c.required, s->from_usec,
-					  s->until_usec, s->pick);
-	/* Nodes or licenses that come back change the plans of all who wait. */
-	bool replanned = shares_obstacle(s, REASON_ReqNodeNotAvail) || shares_obstacle(s, REASON_Licenses);
-	struct sch_job_list ahead = jobs_ahead(s, &replanned);
-	if (ahead.count && (replanned || !backfills))
-		sch__obstacle_set_jobs(
-		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false),
-		    ahead);
 	return count > 0;
 }
 
 /* ---- licenses ---- */
 
-/* The jobs that hold the license, then those that are planned to get it. */
+static bool license_free_of_holders(struct search *s)
+{
+	s->t.line.no_spans = true;
+	bool available = sch__line_licences(&s->t.line, s->t.from_usec, s->t.until_usec);
+
+	s->t.line.no_spans = false;
+	return available;
+}
+
+/* The jobs that end first and give back enough of the license. If enough is free, those that are planned to get it. */
 static struct sch_job_list license_users(struct search *s, const struct sch_lic_ask *ask)
 {
-	struct mu_map holders = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map holders = {0};
+	struct mu_map needed = {0};
 	uint64_t id = 0;
 
-	for (struct sch_job *j = mu_map_next_u64(&s->st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&s->st->jobs, id + 1, &id))
+	for (struct sch_job *j = mu_map_next_u64(&s->t.st->jobs, 0, &id); j;
+	     j = mu_map_next_u64(&s->t.st->jobs, id + 1, &id))
 		if (sch__lives(j) && sch__lic_of(j, ask))
 			mu_map_put_u64(&holders, j->id, j);
-	struct sch_job_list list = sch__describe_holders(s->st, &holders, NULL, s->o->arena);
-	for (const struct sch_line_lic *l = s->line.lic; l; l = l->next)
-		if (l->plan && !sch__het_same(l->job, s->job) && sch__lic_of(l->job, ask))
-			append_pending(s, &list, l->job);
+	struct sch_job **sorted = sch__by_release_time(&holders, s->o->arena);
+
+	for (size_t i = 0; i < holders.count && !license_free_of_holders(s); i++) {
+		sch__trial_remove(&s->t, sorted[i]);
+		mu_map_put_u64(&needed, sorted[i]->id, sorted[i]);
+	}
+	s->t.with_licenses = s->t.with_licenses && license_free_of_holders(s);
+	struct sch_job_list list = sch__describe_holders(s->t.st, &needed, NULL, s->o->arena);
+	for (const struct sch_line_lic *l = list.count ? NULL : s->t.line.lic; l; l = l->next)
+		if (l->plan && l->from_usec < s->t.until_usec && !sch__het_same(l->job, s->t.job) &&
+		    !sch__outranks(s->t.st, s->t.job, l->job) && sch__lic_of(l->job, ask))
+			sch__job_list_append(&list, l->job, s->o->arena);
 	return list;
 }
 
 static void test_license(struct search *s, const struct sch_lic_ask *ask)
 {
-	const struct sch_lic *lic = mu_map_get(&s->st->lics, ask->name, ask->len);
+	const struct sch_lic *lic = mu_map_get(&s->t.st->lics, ask->name, ask->len);
 	char *name = mu_arena_printf(s->o->arena, "%.*s", (int)ask->len, ask->name);
 
-	s->line.licenses = mu_arena_printf(s->o->arena, "%s:%u", name, ask->count);
-	bool available = sch__line_licences(&s->line, s->from_usec, s->until_usec);
-	s->line.licenses = NULL;
-	if (available)
+	s->t.line.licenses = mu_arena_printf(s->o->arena, "%s:%u", name, ask->count);
+	if (sch__line_licences(&s->t.line, s->t.from_usec, s->t.until_usec))
 		return;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_LICENSES, REASON_Licenses,
 					      !lic || ask->count > lic->total);
@@ -504,25 +473,25 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 	SCH_SET(row, used, lic ? lic->used : 0);
 	SCH_SET(row, requested, ask->count);
 	sch__obstacle_set_jobs(row, license_users(s, ask));
-	for (const struct sch_resv *r = sch__resv_next(s->st, NULL); r; r = sch__resv_next(s->st, r))
+	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		if (sch__lic_asked(r->row->licenses, ask) &&
-		    sch__resv_bars(r, s->c.resv, s->st->cluster->now_usec, s->from_usec, s->until_usec))
+		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec, s->t.until_usec))
 			add_reservation(s, r, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION, false)->reason =
 			    REASON_Licenses;
 }
 
 static void add_constraints(struct search *s)
 {
-	bool too_many = s->job->shape->nodes_min > mu_bits_count(&s->o->part->nodes);
-	uint32_t reason = s->c.confined		       ? REASON_Reservation
-			  : s->c.code != MU_ENODECOUNT ? REASON_BadConstraints
+	bool too_many = s->t.job->shape->nodes_min > mu_bits_count(&s->o->part->nodes);
+	uint32_t reason = s->t.c.confined		       ? REASON_Reservation
+			  : s->t.c.code != MU_ENODECOUNT ? REASON_BadConstraints
 			  : too_many		       ? REASON_PartitionConfig
 						       : REASON_PartitionNodeLimit;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, reason, true);
 
 	row->has_node_count = 1;
-	row->node_count = mu_bits_count(&s->c.nodes);
-	row->name = s->c.confined ? sch__describe_text(s->c.resv->row->name, s->o->arena) : NULL;
+	row->node_count = mu_bits_count(&s->t.c.nodes);
+	row->name = s->t.c.confined ? sch__describe_text(s->t.c.resv->row->name, s->o->arena) : NULL;
 }
 
 bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
@@ -530,32 +499,33 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 	const struct sch_state *st = o->st;
 	int64_t now = st->cluster->now_usec;
 	struct search s = {.o = o,
-			   .st = st,
+			   .t = {.st = st, .arena = o->arena, .with_licenses = true,
 			   .job = o->job,
 			   .from_usec = now,
-			   .until_usec = now + least_length(o->job, o->part)};
+			   .until_usec = now + sch__least_length(o->job, o->part)}};
 	struct sch_lic_ask *licenses;
 	uint32_t license_count = sch__lic_parse(sch__text(o->job->licenses), o->arena, &licenses);
 	bool fits = false;
 
-	s.pick = mu_arena_alloc(o->arena, (st->node_count + 1) * sizeof(s.pick[0]));
-	sch__candidates_init(st, o->job, o->part, o->arena, &s.c);
-	sch__overlay_init(&s.rooms, st, o->arena);
-	sch__line_init(&s.line, &s.rooms, o->arena, &s.steps);
-	s.line.me = o->job;
-	s.line.in = s.c.resv;
+	s.t.pick = mu_arena_alloc(o->arena, (st->node_count + 1) * sizeof(s.t.pick[0]));
+	sch__candidates_init(st, o->job, o->part, o->arena, &s.t.c);
+	sch__overlay_init(&s.t.rooms, st, o->arena);
+	sch__line_init(&s.t.line, &s.t.rooms, o->arena, &s.t.steps);
+	s.t.line.me = o->job;
+	s.t.line.in = s.t.c.resv;
 	test_own_reservation(&s);
 	for (uint32_t i = 0; i < license_count; i++)
 		test_license(&s, &licenses[i]);
-	if (s.c.code) {
+	if (s.t.c.code) {
 		add_constraints(&s);
 	} else {
 		test_in_service(&s);
 		test_not_reserved(&s);
 		/* What runs now says nothing about a reservation that is still to come. */
-		fits = s.from_usec == now && test_not_busy(&s, ret_demand);
+		fits = s.t.from_usec == now && test_not_busy(&s, ret_demand);
 	}
-	sch__overlay_free(&s.rooms);
-	sch__candidates_done(&s.c);
+	mu_map_clear(&s.t.removed);
+	sch__overlay_free(&s.t.rooms);
+	sch__candidates_done(&s.t.c);
 	return fits;
 }

@@ -184,22 +184,24 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 /* Whole cores and nodes can be more than the job asked for, and limits count them. ALLOCATED may be NULL. */
 static void add_limits(struct sch_obstacles *o, const struct sch_demand *allocated)
 {
-	struct sch_blame blame[LIMITS_MAX];
+	struct sch_blame blame[LIMITS_MAX], rounded[LIMITS_MAX];
 	struct sch_demand requested;
 
 	sch__demand_waiting(o->st, o->job, o->part, &requested);
 	size_t count = sch__limit_blame(o->st, o->job, o->part, &requested, blame, LIMITS_MAX);
-	if (!count && allocated) {
-		count = sch__limit_blame(o->st, o->job, o->part, allocated, blame, LIMITS_MAX);
-		/* Other nodes, or fewer, might do. */
-		size_t kept = 0;
-		for (size_t i = 0; i < count; i++)
-			if (blame[i].reason == o->job->reason)
-				blame[kept++] = blame[i];
-		count = kept;
-	}
 	for (size_t i = 0; i < count; i++)
 		add_limit(o, &blame[i]);
+	size_t more = allocated ? sch__limit_blame(o->st, o->job, o->part, allocated, rounded, LIMITS_MAX) : 0;
+
+	for (size_t i = 0; i < more; i++) {
+		bool named = false;
+
+		for (size_t k = 0; k < count; k++)
+			named = named || blame[k].reason == rounded[i].reason;
+		/* Other nodes, or fewer, might do. */
+		if (!named && (o->fixed_size || rounded[i].reason == o->job->reason))
+			add_limit(o, &rounded[i]);
+	}
 }
 
 /* ---- all of them ---- */

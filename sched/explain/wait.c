@@ -158,6 +158,50 @@ static void say_ahead(struct wait *w)
 	row->has_ahead_count = row->ahead_count != 0;
 }
 
+/* A plan keeps to --switches, but the job takes other nodes once that wait is over. */
+static void start_after_switch_wait(struct wait *w)
+{
+	const Mu__Obstacle *o = w->row->obstacle[0];
+
+	if (w->row->n_obstacle > 1 || o->kind != MU__OBSTACLE_KIND__OBSTACLE_SWITCHES ||
+	    (w->row->start_usec && w->row->start_usec <= o->until_usec))
+		return;
+	SCH_SET(w->row, start_usec, o->until_usec);
+	SCH_SET(w->row, planned, 0);
+	w->row->start_nodes = NULL;
+}
+
+/* The timeline takes a year for no time limit, and does not know of kept nodes. */
+static bool start_is_unknown(const struct wait *w)
+{
+	for (size_t i = 0; i < w->row->n_obstacle; i++)
+		if (w->row->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES &&
+		    w->row->start_usec < w->row->obstacle[i]->until_usec)
+			return true;
+	for (uint32_t r = 0; r < w->st->node_count; r++)
+		for (uint32_t i = 0; i < w->st->by_rank[r]->hold_count; i++) {
+			const struct sch_job *j = w->st->by_rank[r]->hold[i].job;
+
+			if (j->state == JOB_RUNNING && j->time_limit_sec < 0 &&
+			    sch__run_since(j) - j->run->start_late_usec + sch__span(-1) <= w->row->start_usec)
+				return true;
+		}
+	return w->row->start_usec >= w->row->now_usec + sch__span(-1);
+}
+
+static void add_responsive_term(struct wait *w)
+{
+	Mu__PriorityRow *all, term = MU__PRIORITY_ROW__INIT;
+
+	if (!w->st->accounts.policy.responsive || sch_explain_priority(w->st, w->j->id, 0, w->arena, &all))
+		return;
+	SCH_SET(&term, responsive, all->responsive);
+	SCH_SET(&term, responsive_weight, all->responsive_weight);
+	SCH_SET(&term, length_sec, all->length_sec);
+	SCH_SET(&term, length_source, all->length_source);
+	w->row->factors = mu_arena_dup(w->arena, &term, sizeof(term));
+}
+
 static void look_at_nodes(struct wait *w)
 {
 	const struct sch_need *need = &w->c.need;
@@ -167,10 +211,14 @@ static void look_at_nodes(struct wait *w)
 	request.cpus_per_gpu = need->cpus_per_gpu;
 	if (mu_request_cpus(&request) > w->row->cpus)
 		SCH_SET(w->row, cpus, (uint32_t)mu_request_cpus(&request));
+	SCH_SET(w->row, all_memory, need->memory && need->mem_kind == SCH_MEM_NODE && !need->mem_mib);
 	say_nodes(w);
 	if (!sch__waits(w->st, w->j) || w->c.code)
 		return;
 	say_start(w);
+	start_after_switch_wait(w);
+	SCH_SET(w->row, start_unknown, start_is_unknown(w));
+	add_responsive_term(w);
 	say_holders(w);
 	say_ahead(w);
 }

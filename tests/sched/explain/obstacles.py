@@ -3,7 +3,8 @@
     obstacles.py SCENARIO_PROGRAM [FIRST_SEED [COUNT]]
 
 Each seed makes a small cluster with a random set of obstacles and distractions. Everything that is named is removed,
-and the job must run. A job that "can never start" must still wait two days after its other obstacles were removed."""
+and the job must run. A job that "can never start" must still wait two days after its other obstacles were removed.
+Then each named obstacle and job in turn is left in place while all others are removed, and the job must still wait."""
 import collections
 import os
 import random
@@ -19,11 +20,13 @@ START = 1500  # when the reservations that lie ahead begin
 def workload(seed):
     """The lines of a scenario, and the ID of the job that is explained."""
     r = random.Random(seed)
-    lines = ["nodes 4 cpus=4", "partition debug Nodes=ALL default", "partition other Nodes=ALL",
+    lines = ["nodes 4 cpus=4 gpu=4 mem=4000", "partition debug Nodes=ALL default", "partition other Nodes=ALL",
              "config Licenses=lic:2 AccountingStorageEnforce=associations,limits,qos", "qos q", "account a qos=q", "account b",
              "user alice account=a", "user bob account=b"]
     if r.random() < .2:
         lines.insert(0, "config SchedulerType=sched/builtin")
+    if r.random() < .5:
+        lines.insert(0, "config PriorityType=priority/multifactor PriorityWeightPartition=1000")
     jobs = 0
 
     def submit(options):
@@ -38,9 +41,10 @@ def workload(seed):
     for _ in range(r.choice([0, 0, 2, 4, 6])):
         submit("user=bob -p %s -N%d --ntasks-per-node=%d -t%d%s" % (
             r.choice(["debug", "other"]), r.choice([1, 1, 2, 4]), r.choice([1, 3, 4]), r.choice([10, 40, 90]),
-            r.choice(["", "", "", " --licenses=lic:2"])))
+            r.choice(["", "", " --gres=gpu:3", " --mem=3000", " --licenses=lic:2"])))
     nodes = r.choice([1, 1, 2, 3])
-    options = ["user=alice --qos=q -N%d --ntasks-per-node=%d -t60" % (nodes, r.choice([1, 2, 4]))]
+    options = ["user=alice --qos=q -N%d --ntasks-per-node=%d -t120" % (nodes, r.choice([1, 2, 4]))]
+    options.append(r.choice(["", "", "--gpus=%d" % (2 * nodes), "--mem=2000", "--exclusive"]))
     options += [option for option in ("--hold", "--begin=100", "-d afterok:%d" % parent, "--licenses=lic:1", "-w n3") if r.random() < .25]
     lines.append("submit " + " ".join(options).replace("--hold", "") + " --hold")
     job = jobs = jobs + 1
@@ -51,25 +55,29 @@ def workload(seed):
         if r.random() < .25:
             lines.append("resv %s create start=%d duration=60 nodes=%s users=root flags=MAINT,IGNORE_JOBS" % (
                 name, r.choice([0, START, 86400]), ",".join(r.sample(NODES, r.randint(1, 4)))))
-    rules = ("part debug MaxTime=30", "part debug MaxNodes=1", "part debug State=DOWN", "account a GrpTRES=cpu=2", "account a GrpJobs=1",
+    wide_rivals = any(re.search(r"-p debug -N[24]", line) for line in lines)  # Raising MaxNodes would let them in too.
+    rules = ("part debug MaxTime=100", "part debug MaxNodes=1", "part debug State=DOWN", "account a GrpTRES=cpu=2", "account a GrpJobs=1",
              "qos q MaxWall=45", "qos q MaxTRESPerUser=cpu=4", "qos q MaxTRES=node=1")
-    lines += [rule for rule in rules if r.random() < .15]
+    lines += [rule for rule in rules if r.random() < .15 and not (wide_rivals and "MaxNodes" in rule)]
     if "--hold" not in options:
         lines.append("release %d" % job)
-    return lines + ["decide"], job
+    lines.append("decide")
+    for _ in range(r.choice([0, 0, 2])):
+        submit("user=bob -N1 --ntasks-per-node=%d -t%d --nice=100" % (r.choice([1, 4]), r.choice([10, 90])))
+    return lines, job
 
 
-def removal(reason, text, job):
+def removal(reason, text, job, raise_limits=False):
     """Scenario lines that remove one obstacle, knowing only its text."""
     limit = re.search(r"The limit (\w+)(?: of (\w+))? of (QOS|association) (\w+)", text)
-    bound = re.search(r"Partition \w+ has (MaxTime=00:|MaxNodes=)(\d+)", text)
+    bound = re.search(r"Partition \w+ has (MaxTime=|MaxNodes=)(\d+)", text)
     reservation = re.search(r"eservation (\w+) has", text)
     jobs = ["%s %s" % ("cancel" if pending else "end", n) for n, pending in re.findall(r"^ +job (\d+) \(\w+, (priority)?", text, re.M)]
-    if limit and "(never)" in text:
+    if limit and ("(never)" in text or raise_limits):
         name, tres, kind, owner = limit.groups()
         return ["%s %s %s=%s" % ("qos" if kind == "QOS" else "account", owner, name, tres + "=1000" if tres else "1000")]
     if bound:
-        return ["update %d %s%s" % (job, "-t" if "Time" in bound[1] else "-N", bound[2])]
+        return ["part debug %s1000" % bound[1]]
     if reservation:
         return ["resv %s delete" % reservation.group(1)]
     return {"JobHeldUser": ["release %d" % job], "BeginTime": ["tick 100"], "Dependency": ["update %d --dependency=" % job],
@@ -79,15 +87,15 @@ def removal(reason, text, job):
 
 def run(program, folder, scenarios):
     """Runs {seed: lines}; returns what each one printed."""
-    paths = [os.path.join(folder, "seed-%d.scn" % seed) for seed in scenarios]
+    paths = [os.path.join(folder, "seed-%s.scn" % seed) for seed in scenarios]
     for path, lines in zip(paths, scenarios.values()):
         with open(path, "w") as f:
             f.write("\n".join(lines) + "\n")
     done = subprocess.run([program] + paths, capture_output=True, text=True, env=dict(os.environ, SHOW="1"))
     outputs = re.split(r"^(?:ok|FAILED) .*\n", done.stdout, flags=re.M)
     if done.returncode:
-        failed = re.search(r"seed-(\d+)", done.stderr)
-        sys.exit(done.stderr + ("\n".join(scenarios[int(failed.group(1))]) if failed else ""))
+        failed = re.search(r"seed-([\d-]+)", done.stderr)
+        sys.exit(done.stderr + ("\n".join(scenarios[failed[1]]) if failed else ""))
     return dict(zip(scenarios, outputs))
 
 
@@ -95,11 +103,22 @@ def after(removals, job, state):
     return list(dict.fromkeys(removals)) + ["decide", "expect job %d state=%s" % (job, state)]
 
 
+def all_but_one(obstacles, job):
+    """For each named thing, the removal of all the others. Nodes that are out of service or reserved are alternatives
+    to each other, so they count as one thing."""
+    things = {}
+    for reason, text in obstacles:
+        ended = set(removal(reason, text, job)) <= set(things)  # The jobs that use up a limit may hold its nodes too.
+        for line in [] if ended else removal(reason, text, job, raise_limits=True):
+            things.setdefault(reason if reason == "ReqNodeNotAvail" else line, []).append(line)
+    return [["# left: " + left] + [line for name in things if name != left for line in things[name]] for left in things]
+
+
 def main():
     program, first, count = sys.argv[1], int((sys.argv[2:] or [1])[0]), int((sys.argv[3:] or [150])[0])
     print("seeds %d to %d" % (first, first + count - 1))
-    cases = {seed: workload(seed) for seed in range(first, first + count)}
-    seen, checks, lasting = collections.Counter(), {}, {}
+    cases = {str(seed): workload(seed) for seed in range(first, first + count)}
+    seen, checks, lasting, needed = collections.Counter(), {}, {}, {}
     with tempfile.TemporaryDirectory() as folder:
         texts = run(program, folder, {seed: lines + ["show why %d" % job] for seed, (lines, job) in cases.items()})
         for seed, (lines, job) in cases.items():
@@ -107,12 +126,16 @@ def main():
             seen.update(reason for reason, _ in obstacles)
             note = ["# " + line for line in texts[seed].splitlines()]
             checks[seed] = lines + note + after([line for reason, text in obstacles for line in removal(reason, text, job)], job, "RUNNING")
+            for n, others in enumerate(all_but_one(obstacles, job)):
+                needed["%s-%d" % (seed, n)] = lines + note + after(others, job, "PENDING")
             assert ("can never start" in texts[seed]) == ("(never)" in texts[seed]), texts[seed]
             if "can never start" in texts[seed]:
                 passing = [line for reason, text in obstacles if "(never)" not in text for line in removal(reason, text, job)]
                 lasting[seed] = lines + note + after(passing + ["tick 200000"], job, "PENDING")
         run(program, folder, checks)
         run(program, folder, lasting)
+        run(program, folder, needed)
+    print("each of %d named obstacles and jobs kept its job waiting" % len(needed))
     print("%d jobs started, %d of them only after a permanent obstacle was removed; %s" % (len(checks), len(lasting), dict(seen)))
     missing = {"Resources", "Priority", "Licenses", "ReqNodeNotAvail", "Dependency", "BeginTime", "JobHeldUser", "PartitionDown",
                "PartitionTimeLimit", "AssocGrpCpuLimit"} - set(seen)

@@ -198,7 +198,9 @@ static char *explanation(struct story *s, uint32_t id)
 	const Mu__JobRow *j = sch_job(s->h.st, id);
 	if (!j || sch_explain_wait(s->h.st, id, &s->arena, &wait))
 		return NULL;
-	mu_why_print(wait, &zone, &out);
+	mu_why_summary(wait, &zone, &out);
+	mu_buf_str(&out, "\n");
+	mu_why_print(wait, &zone, true, &out);
 	return mu_arena_strdup(&s->arena, (const char *)out.data);
 }
 
@@ -241,7 +243,7 @@ static bool has_why(struct story *s, const Mu__JobRow *j)
 	       wait->limit || wrong(s, "%s names no limit", word);
 }
 
-/* expect why JOB WORDS...: each piece is in the paragraph, an underscore for a blank. */
+/* expect why JOB WORDS...: each piece is in the paragraph, an underscore for a blank; !WORD is not. */
 static bool expect_why(struct story *s, char **word)
 {
 	const char *text = paragraph(s, (uint32_t)strtoul(word[0], NULL, 10));
@@ -250,8 +252,8 @@ static bool expect_why(struct story *s, char **word)
 	if (s->show)
 		printf("%s: %s\n", word[0], text);
 	for (char **w = word + 1; *w; w++)
-		if (!strstr(text, *w))
-			return wrong(s, "\"%s\" is not in \"%s\"", *w, text);
+		if (**w == '!' ? strstr(text, *w + 1) != NULL : !strstr(text, *w))
+			return wrong(s, "\"%s\" does not hold for \"%s\"", *w, text);
 	return true;
 }
 

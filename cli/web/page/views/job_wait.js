@@ -7,9 +7,9 @@ import { jobLink } from "../ui/links.js";
 import { Palette } from "../ui/palette.js";
 import { badge, card, emptyState, stackedBar, swatch, table } from "../ui/parts.js";
 
-/** @param {number[]} ids @param {number} total @param {Params} params */
-const blockerLinks = (ids, total, params = {}) => h("span", { class: "blockers" },
-  ids.map((id) => [jobLink(id, String(id), params), " "]), total > ids.length && `and ${count(total - ids.length)} more`);
+/** @param {number[]} ids @param {number} total @param {Params} params @param {string[]} labels */
+const blockerLinks = (ids, total, params = {}, labels = []) => h("span", { class: "blockers" },
+  ids.map((id, i) => [jobLink(id, labels[i] ?? String(id), params), " "]), total > ids.length && `and ${count(total - ids.length)} more`);
 
 /** @param {Obstacle} obstacle */
 function describeObstacle({ reason, never, text, remedy, jobs, job_count: total, depends_on: parent }) {
@@ -17,14 +17,17 @@ function describeObstacle({ reason, never, text, remedy, jobs, job_count: total,
   return h("li", {},
     h("div", {}, h("strong", {}, reason), " ", never && badge("never")),
     h("div", {}, text),
-    ids.length > 0 && h("div", {}, h("span", { class: "muted" }, "Blocking jobs: "), blockerLinks(ids, total)),
+    ids.length > 0 && h("div", {}, h("span", { class: "muted" }, "Blocking jobs: "),
+      blockerLinks(ids, total, {}, jobs.map((job) => job.id))),
     remedy && h("div", { class: "muted" }, `What helps: ${remedy}`));
 }
 
 /** @param {WhyReply} why */
-export const obstaclesCard = ({ obstacles, never }) => obstacles.length > 0 && card("Why it does not start",
+export const obstaclesCard = ({ obstacles, never, summary, policy }) => obstacles.length > 0 && card("Why it does not start",
+  h("p", {}, h("strong", {}, summary)),
   never && h("p", { class: "notice bad" }, "It can never start unless its request or the configuration changes."),
-  h("ul", { id: "obstacles", class: "obstacles" }, obstacles.map(describeObstacle)));
+  h("ul", { id: "obstacles", class: "obstacles" }, obstacles.map(describeObstacle)),
+  policy && h("p", { class: "muted" }, policy));
 
 /** @param {WhyReply} why */
 export function waitCard({ causes, periods, waited_usec: total, meta }) {

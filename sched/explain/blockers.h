@@ -1,0 +1,38 @@
+/* sched/explain/blockers.h: finds the jobs that keep a pending job from starting now, by trials with the scheduler's
+ * node selection on a private timeline. Each function removes the jobs that it finds from that timeline, so that the
+ * next one names only what is still in the way. */
+#ifndef SCHED_EXPLAIN_BLOCKERS_H
+#define SCHED_EXPLAIN_BLOCKERS_H
+
+#include "sched/explain/candidates.h"
+#include "sched/select/place.h"
+
+struct sch_trial {
+	const struct sch_state *st;
+	const struct sch_job *job;
+	struct mu_arena *arena;
+	struct sch_candidates c;
+	int64_t from_usec, until_usec; /* when it would run */
+	struct sch_overlay rooms;
+	struct sch_line line;
+	struct sch_pick *pick;
+	struct mu_map removed; /* running jobs, by ID */
+	bool with_licenses;    /* only pending jobs can still keep its licenses from it */
+	uint64_t steps;
+};
+
+/* How many nodes of t->pick the job gets beside the running jobs; 0: it does not fit. */
+uint32_t sch__trial_fit(struct sch_trial *t);
+/* Takes the running job J out of the trial. */
+void sch__trial_remove(struct sch_trial *t, struct sch_job *j);
+
+/* Adds to RET, by ID, running jobs whose end lets the job fit, none of which can be spared. It prefers those on the
+ * job's planned nodes, then those that end first. False if the job would not fit even on idle nodes. */
+bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret);
+
+/* Places the COUNT pending JOBS in order, and returns those after which the job would no longer fit. The first AHEAD
+ * of them are before it in the queue; the others only keep their planned starts. */
+struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs, size_t count,
+					  size_t ahead);
+
+#endif

@@ -1,0 +1,172 @@
+/* sched/explain/candidates.c: see candidates.h. */
+#include "sched/explain/candidates.h"
+
+#include "sched/policy/limit.h"
+#include "sched/select/filter.h"
+#include "sched/select/place.h"
+#include "sched/state/fairshare.h"
+#include "sched/state/plan.h"
+#include "sched/state/queue.h"
+#include "sched/state/room.h"
+#include "sched/state/topology.h"
+
+int64_t sch__least_length(const struct sch_job *j, const struct sch_part *part)
+{
+	return sch__length(sch__job_limit_may(j, part, j->time_min_sec) ? j->time_min_sec
+									: sch__job_limit_in(j, part));
+}
+
+/* Of the reservations that J asked for, one that is open to it now, else the first. */
+static const struct sch_resv *requested_reservation(const struct sch_state *st, const struct sch_job *j,
+						    const struct sch_part *part, struct mu_arena *arena)
+{
+	const struct sch_resv **choice = mu_arena_alloc(arena, (st->resvs.count + 1) * sizeof(void *));
+	uint32_t count = j->resv_want ? sch__resv_choices(st, j, choice) : 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		if (!sch__resv_reason(st, j, choice[i], st->cluster->now_usec, sch__least_length(j, part)))
+			return choice[i];
+	return count ? choice[0] : NULL;
+}
+
+void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
+			  struct mu_arena *arena, struct sch_candidates *ret)
+{
+	const Mu__PartitionConf *conf = part->row->conf;
+	struct sch_need *need = &ret->need;
+
+	*ret = (struct sch_candidates){.resv = requested_reservation(st, j, part, arena)};
+	sch__need(st, j->shape, part, j->who->uid, need);
+	need->node_limit = sch__limit_per_node(st, j, part);
+	need->switches = sch__switch_moment(st, j) > st->cluster->now_usec ? j->shape->switches : 0;
+	need->max_nodes =
+	    conf->has_max_nodes && !sch__job_flag(st, j, QOS_PartitionMaxNodes) ? conf->max_nodes : 0;
+	bool has_least = j->who->uid && conf->min_nodes > 1 && !sch__job_flag(st, j, QOS_PartitionMinNodes);
+	need->min_nodes = has_least ? conf->min_nodes : 0;
+	/* A node count outside the partition's bounds is an obstacle of its own. */
+	if (j->who->uid && need->max_nodes < j->nodes_min)
+		need->max_nodes = 0;
+	if (j->nodes_max && j->nodes_max < need->min_nodes)
+		need->min_nodes = 0;
+	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
+	if (!ret->code)
+		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
+	if (!ret->code && sch__resv_confines(st, ret->resv)) {
+		mu_bits_and(&ret->nodes, &ret->resv->nodes);
+		ret->confined = true;
+		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
+	}
+	uint32_t named = mu_bits_count(&ret->required);
+	bool others_useless =
+	    named && (j->shape->ntasks <= named || (j->shape->nodes_max && j->shape->nodes_max <= named));
+	if (!ret->code && others_useless && !sch__feasible(st, need, part, &ret->required, &ret->required))
+		mu_bits_and(&ret->nodes, &ret->required);
+}
+
+void sch__candidates_done(struct sch_candidates *c)
+{
+	mu_bits_free(&c->nodes);
+	mu_bits_free(&c->required);
+}
+
+/* ---- what is lacking ---- */
+
+/* Where several are short, the last is reported. */
+enum shortage { SHORT_NOTHING, SHORT_MEMORY, SHORT_CPUS, SHORT_DEVICES };
+
+static bool has_room(const struct sch_need *need, const struct sch_pick *want, const struct sch_room *room)
+{
+	struct sch_pick got = sch__fit(need, want->node, room);
+
+	return got.tasks >= want->tasks && got.gpus >= want->gpus;
+}
+
+static enum shortage shortage_of(const struct sch_need *need, const struct sch_pick *want)
+{
+	const struct sch_room *room = &want->node->room;
+	struct sch_room devices_only = {.gres = room->gres, .load = room->load}, without_memory = *room;
+
+	without_memory.mem_mib = 0;
+	if (has_room(need, want, room))
+		return SHORT_NOTHING;
+	if (has_room(need, want, &without_memory))
+		return SHORT_MEMORY;
+	return has_room(need, want, &devices_only) ? SHORT_CPUS : SHORT_DEVICES;
+}
+
+void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret)
+{
+	struct sch_pick want = {.node = n, .tasks = 1};
+
+	if (need->shape->nodes_max == 1)
+		want.gpus = (uint32_t)need->shape->job_gpus;
+	enum shortage shortage = shortage_of(need, &want);
+
+	ret->nodes_free += shortage == SHORT_NOTHING;
+	SCH_SET(ret, short_mem, ret->short_mem + (shortage == SHORT_MEMORY));
+	SCH_SET(ret, short_cpus, ret->short_cpus + (shortage == SHORT_CPUS));
+	SCH_SET(ret, short_devices, ret->short_devices + (shortage == SHORT_DEVICES));
+}
+
+/* The GRES of USE that N has too little of, else the first that it takes; NULL if it takes none. */
+static const char *scarce_gres(const struct sch_node *n, const struct sch_use *use)
+{
+	const char *first = NULL;
+
+	for (size_t g = 0; use->gres && g < n->row->n_gres; g++) {
+		if (use->gres[g] + n->room.gres[g].count > n->row->gres[g]->count)
+			return n->row->gres[g]->name;
+		if (use->gres[g] && !first)
+			first = n->row->gres[g]->name;
+	}
+	return first;
+}
+
+/* How much PICK takes of *RESOURCE, which the first call chooses by SHORTAGE. */
+static uint64_t amount_of(const struct sch_need *need, const struct sch_pick *pick, enum shortage shortage,
+			  struct mu_arena *arena, const char **resource)
+{
+	const struct sch_node *n = pick->node;
+	struct sch_room idle;
+	struct sch_use use = {0};
+	uint64_t devices = 0;
+
+	sch__room_init(&idle, n);
+	sch__use(need, pick, &idle, arena, &use);
+	sch__room_free(&idle, n);
+	if (shortage != SHORT_DEVICES) {
+		*resource = shortage == SHORT_MEMORY ? "mem" : "cpu";
+		return shortage == SHORT_MEMORY ? use.mem_mib : use.cpus;
+	}
+	if (!*resource)
+		*resource = scarce_gres(n, &use);
+	for (size_t g = 0; use.gres && g < n->row->n_gres; g++)
+		if (sch__same(n->row->gres[g]->name, *resource))
+			devices += use.gres[g];
+	return devices;
+}
+
+void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need, const struct sch_pick *pick,
+			    uint32_t count, struct mu_arena *arena, Mu__Obstacle *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
+	enum shortage worst = SHORT_NOTHING;
+	const char *resource = need->exclusive ? "node" : NULL;
+	uint64_t amount = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		enum shortage shortage = shortage_of(need, &pick[i]);
+
+		if (shortage != SHORT_NOTHING)
+			mu_bits_set(&held, pick[i].node->rank);
+		worst = shortage > worst ? shortage : worst;
+	}
+	for (uint32_t i = 0; i < count; i++)
+		if (mu_bits_test(&held, pick[i].node->rank))
+			amount += need->exclusive ? 1 : amount_of(need, &pick[i], worst, arena, &resource);
+	if (!amount)
+		return;
+	ret->resource = sch__describe_text(resource, arena);
+	ret->held_nodes = sch__describe_nodes(st, &held, arena);
+	SCH_SET(ret, requested, (int64_t)amount);
+}

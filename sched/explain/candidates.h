@@ -1,0 +1,29 @@
+/* sched/explain/candidates.h: the nodes that a pending job may use, and what it lacks on them. */
+#ifndef SCHED_EXPLAIN_CANDIDATES_H
+#define SCHED_EXPLAIN_CANDIDATES_H
+
+#include "sched/explain/describe.h"
+
+/* How long J needs its nodes, at the least. */
+int64_t sch__least_length(const struct sch_job *j, const struct sch_part *part);
+
+/* The nodes that a job may use in one partition, whatever their state. */
+struct sch_candidates {
+	struct sch_need need;
+	const struct sch_resv *resv;	/* the reservation that it would run in; may be NULL */
+	struct mu_bits nodes, required; /* by rank */
+	int code;			/* of sch__feasible: not 0 if they could not run it even when idle */
+	bool confined;			/* the reservation has made them fewer */
+};
+void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
+			  struct mu_arena *arena, struct sch_candidates *ret);
+void sch__candidates_done(struct sch_candidates *c);
+/* Counts N in RET's nodes_free, or in the short_ field of the resource that it lacks for one task. */
+void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret);
+
+/* Sets RET's resource, requested and held_nodes to what the job lacks now for the COUNT places of PICK. Sets nothing
+ * if each of them is free by itself. */
+void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need, const struct sch_pick *pick,
+			    uint32_t count, struct mu_arena *arena, Mu__Obstacle *ret);
+
+#endif
