@@ -42,6 +42,7 @@ history_exe = executable('muster-history', files(
     '../tools/sim/demo.c', '../tools/sim/demo_workload.c',
     '../tools/sim/sim_archive.c', '../tools/sim/sim_into.c', '../tools/sim/sim_main.c', '../tools/sim/sim_openb.c',
     '../tools/sim/sim_picture.c', '../tools/sim/sim_report.c', '../tools/sim/sim_swf.c',
+    '../tools/whatif/event_summary.c', '../tools/whatif/limit_changes.c',
     '../tools/whatif/bisect_main.c', '../tools/whatif/whatif_main.c', '../tools/whatif/whatif_report.c',
     '../tools/whatif/whatif_run.c', '../tools/whatif/entry_cache.c',
     '../tools/archive/archive_main.c', '../tools/archive/capture_main.c', '../tools/archive/fork_main.c',

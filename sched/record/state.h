@@ -133,6 +133,7 @@ struct sch_state {
 	size_t bytes;	     /* allocated outside the pools */
 	bool loading;
 	bool imagined; /* a simulation: no node is there that could run programs */
+	bool tries_policy; /* a what-if: MusterSchedulerPolicy acts at any feature version */
 
 	struct sch_rec **touched;
 	size_t touched_count, touched_cap;

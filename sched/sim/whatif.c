@@ -17,7 +17,7 @@ struct sch_whatif *sch_whatif_new(const struct sch_whatif_change *change, int64_
 	int64_t patience =
 	    to_usec - from_usec > WHATIF_PATIENCE_USEC ? to_usec - from_usec : WHATIF_PATIENCE_USEC;
 	w->last_usec = to_usec < INT64_MAX - patience ? to_usec + patience : INT64_MAX;
-	w->altered = change->alter || change->drop_count || change->skip_pos || change->alive;
+	w->altered = change->alter || change->drop_count || change->skip_pos || change->alive || change->limit_count;
 	return w;
 }
 
@@ -159,6 +159,28 @@ static int fold_decided(struct sch_whatif *w, const Mu__Event *e, uint64_t pos, 
 
 /* ---- entries ---- */
 
+static int set_limits(struct sch_whatif *w, struct mu_err *err)
+{
+	w->limits_due = false;
+	for (size_t i = 0; i < w->change->limit_count && sch_founded(w->b); i++) {
+		struct sch_whatif_limit *limit = &w->change->limit[i];
+		Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_ACCOUNTS_CHANGED, "socket");
+		struct sch_verdict v = {0};
+
+		e->author->user = (char *)"root";
+		e->accounts_changed = &limit->change;
+		int rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
+		if (rc)
+			return rc;
+		if (v.code)
+			mu_fail(&limit->refusal, v.code, "%s", v.text);
+		limit->applied = limit->applied || !v.code;
+		limit->enforced = limit->enforced || w->b->accounts.policy.limits;
+		whatif__close_entry(w, true);
+	}
+	return 0;
+}
+
 /* Of a heterogeneous job those of all COUNT components, which follow one another. */
 static void know_ids(struct sch_whatif *w, uint32_t real, const struct sch_verdict *other, size_t count)
 {
@@ -184,6 +206,8 @@ static int fold_other(struct sch_whatif *w, uint64_t pos, uint32_t n, struct mu_
 		return whatif__different(w) ? 0 : whatif__fold(w, w->b, (*at)++, bytes, &v, err);
 	if (e->kind_case == MU__EVENT__KIND_DECIDED)
 		return fold_decided(w, e, pos, n, at, bytes, err);
+	w->limits_due = w->limits_due || e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED ||
+			e->kind_case == MU__EVENT__KIND_FOUNDED || e->kind_case == MU__EVENT__KIND_CONFIG_SET;
 	bool submission = e->kind_case == MU__EVENT__KIND_SUBMITTED && !real->code && !real->repeated;
 	err->code = 0;
 	bool there = whatif__translate(w, e, pos, n, real, &changed, err);
@@ -235,6 +259,8 @@ int sch_whatif_entry(struct sch_whatif *w, uint64_t pos, int64_t time_usec, cons
 		whatif__count_up(w);
 	if (w->config_new)
 		rc = whatif__register(w, err);
+	if (!rc && w->limits_due)
+		rc = set_limits(w, err);
 	if (!rc)
 		rc = decide_at(w, pos);
 	if (!rc)
@@ -298,6 +324,7 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
 	w->a = real;
 	w->b = other;
 	other->imagined = whatif__different(w);
+	other->tries_policy = w->change->sets_policy;
 	w->now_usec = w->cpus_from_usec = now_usec;
 	whatif__hear(w, sch_pos(real), now_usec);
 	w->budget = w->slice_count ? w->slices[0].budget : UINT32_MAX;
@@ -313,6 +340,8 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
 		rc = set_config(w, err);
 	if (!rc)
 		rc = drop_reservations(w, err);
+	if (!rc)
+		rc = set_limits(w, err);
 	return rc ? rc : decide_at(w, sch_pos(real));
 }
 

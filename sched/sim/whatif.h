@@ -23,6 +23,7 @@ struct sch_whatif_life {
 	int64_t ready_usec;	      /* from when on it could have started: its wait counts from there */
 	uint32_t starts, state;
 	uint64_t start_pos; /* of the first start */
+	bool exists;	    /* the job was accepted in this history */
 };
 struct sch_whatif_job {
 	uint32_t id, array, task; /* as it was; ARRAY 0: no task of an array */
@@ -47,6 +48,14 @@ struct sch_whatif_figures {
 	uint32_t refused;	   /* submissions that the other rules refuse */
 	uint32_t dropped;	   /* reservations, and changes of them, that were left out */
 	uint64_t different;	   /* position of the first difference; 0: none */
+	int64_t horizon_usec;	   /* waits that have not ended count up to here */
+};
+/* A limit that the other history has throughout, from when its account or QOS exists. */
+struct sch_whatif_limit {
+	const char *text;
+	Mu__AccountsChanged change;
+	bool applied, enforced; /* results: at some time of the run */
+	struct mu_err refusal;
 };
 struct sch_whatif_change {
 	/* Another configuration for each that was in force: the same arena memory or borrowed; NULL: as the
@@ -59,6 +68,9 @@ struct sch_whatif_change {
 	uint64_t skip_pos; /* an event that did not happen; 0: none */
 	uint32_t skip_n;
 	const char *alive; /* a node that never falls silent; NULL: none */
+	struct sch_whatif_limit *limit;
+	size_t limit_count;
+	bool sets_policy; /* MusterSchedulerPolicy acts, also in a history from before it existed */
 };
 
 struct sch_whatif;
@@ -88,7 +100,9 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
  * MU_EVERSION. */
 int sch_whatif_entry(struct sch_whatif *w, uint64_t pos, int64_t time_usec, const struct mu_view *event,
 		     size_t count, struct mu_err *err);
-/* Then what is still to come of attempts that were moved, until nothing of the period waits or nothing more
+/* Then, to compare the two: ends both at the last entry, and lists the array tasks that still wait. */
+void sch_whatif_stop(struct sch_whatif *w);
+/* Or else what is still to come of attempts that were moved, until nothing of the period waits or nothing more
  * can happen. */
 int sch_whatif_finish(struct sch_whatif *w, struct mu_err *err);
 /* True when the period is over and none of its jobs waits in either history, but for those that are held or

@@ -72,7 +72,7 @@ struct sch_whatif {
 	struct mu_arena keep, entry, event, slice, hear;
 	uint8_t walk[8]; /* the last job that was asked for */
 	struct mu_buf buf, decided;
-	bool decided_ready, altered, seeded, config_new;
+	bool decided_ready, altered, seeded, config_new, limits_due;
 	size_t decided_for;  /* slice */
 	struct mu_map tales; /* by job (or array) and task */
 	struct mu_map reals; /* real id -> tale of a job that ran */

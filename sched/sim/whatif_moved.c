@@ -1,6 +1,7 @@
 /* sched/sim/whatif_moved.c: attempts that the other history begins at another moment or elsewhere, and what
  * becomes of jobs: see whatif.h. */
 #include "sched/sim/whatif_int.h"
+#include "sched/needs/shape.h"
 #include "sched/state/array.h"
 
 #include <stdlib.h>
@@ -201,6 +202,58 @@ static void wait_or_not(struct sch_whatif *w, struct whatif_tale *t, bool waits,
 	now->waits = waits;
 }
 
+/* J has not started. Until it does in one history, its size is what it requests. */
+static void note_wait(struct whatif_tale *t, const struct sch_job *j, bool other)
+{
+	struct sch_whatif_life *life = other ? &t->job.other : &t->job.real;
+	bool eligible = hopes(j) && j->eligible_usec && j->reason != REASON_Dependency;
+
+	life->state = j->state;
+	if (mu_job_state_ended(j->state))
+		life->end_usec = j->end_usec;
+	if (j->state == JOB_PENDING || !life->exists)
+		life->ready_usec = eligible ? j->eligible_usec : 0;
+	if (life->ready_usec && life->ready_usec < j->submit_usec)
+		life->ready_usec = j->submit_usec;
+	life->exists = true;
+	if (t->job.cpus)
+		return;
+	struct mu_request request = j->shape ? sch__shape_request(j->shape) : (struct mu_request){0};
+
+	t->job.cpus = j->cpus_total;
+	t->job.nodes = j->nodes_min;
+	t->job.gpus = j->shape ? (uint32_t)mu_request_gpus(&request) : 0;
+	t->job.limit_sec = j->time_limit_sec;
+}
+
+/* Tasks that share the record J count one by one, as they do in a history in which they start. */
+static void note_tasks(struct sch_whatif *w, const struct sch_job *j, bool other)
+{
+	struct sch_job task = *j;
+
+	if (!whatif__whole(w, j, other)->in_period)
+		return;
+	for (uint32_t n = mu_runs_next(j->tasks, 0); n != UINT32_MAX; n = mu_runs_next(j->tasks, n + 1)) {
+		task.task = mu_tasks_index(&j->array->tasks, n);
+		note_wait(whatif__tale(w, &task, other), &task, other);
+	}
+}
+
+void sch_whatif_stop(struct sch_whatif *w)
+{
+	uint64_t id = 0;
+
+	whatif__count_up(w);
+	w->f.horizon_usec = w->now_usec;
+	for (int other = 0; other < 2; other++) {
+		const struct mu_map *jobs = other ? &w->b->jobs : &w->a->jobs;
+
+		for (const struct sch_job *j = mu_map_next_u64(jobs, 0, &id); j; j = mu_map_next_u64(jobs, id + 1, &id))
+			if (j->tasks && j->state == JOB_PENDING)
+				note_tasks(w, j, other);
+	}
+}
+
 static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool other)
 {
 	struct whatif_now *now = other ? &t->other : &t->real;
@@ -208,8 +261,8 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	struct sch_whatif_side *side = other ? &w->f.other : &w->f.real;
 	bool runs = j->state == JOB_RUNNING || j->state == JOB_SUSPENDED;
 	life->state = j->state;
-	if (!life->starts && mu_job_state_ended(j->state))
-		life->end_usec = j->end_usec;
+	if (!life->starts)
+		note_wait(t, j, other);
 	wait_or_not(w, t, j->state == JOB_PENDING && hopes(j), other);
 	if (now->attempt && (!runs || now->attempt != j->attempt)) {
 		life->end_usec = j->end_usec ? j->end_usec : w->now_usec;
@@ -311,6 +364,8 @@ void whatif__observe(struct sch_whatif *w, bool other)
 			wait_or_not(w, whatif__whole(w, j, other), j->array->waiting && hopes(j), other);
 		if (j && !j->tasks)
 			stand(w, whatif__tale(w, j, other), j, other);
+		else if (j && mu_job_state_ended(j->state))
+			note_tasks(w, j, other);
 	}
 	if (capacity)
 		whatif__capacity(w);

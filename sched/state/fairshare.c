@@ -164,7 +164,8 @@ void sch__policy(struct sch_state *st)
 		if (strcasecmp(reset, resets[i]) == 0)
 			p->reset = i;
 	read_weights(st, c);
-	p->responsive = mu_conf_is_current(c) && mu_list_has(mu_conf_MusterSchedulerPolicy(c), "responsive");
+	p->responsive = (mu_conf_is_current(c) || st->tries_policy) &&
+			mu_list_has(mu_conf_MusterSchedulerPolicy(c), "responsive");
 	if (p->responsive && !p->multifactor) { /* Its term is then the only factor. */
 		memset(p->weight, 0, sizeof(p->weight));
 		memset(p->tres_weight, 0, sizeof(p->tres_weight));

@@ -109,7 +109,8 @@ interface MovedJob {
 }
 interface WhatIfReply extends Reply {
   from_usec: number; to_usec: number; all: WaitComparison;
-  accounts: WaitComparison[]; real: Record<Measure, number[]>; what_if: Record<Measure, number[]>; moved: MovedJob[];
+  accounts: WaitComparison[];
+  users: WaitComparison[]; shapes: WaitComparison[]; same_start: number; real: Record<Measure, number[]>; what_if: Record<Measure, number[]>; moved: MovedJob[];
 }
 
 type Params = Record<string, string | number | null | undefined>;

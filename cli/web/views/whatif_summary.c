@@ -1,11 +1,11 @@
 /* cli/web/views/whatif_summary.c: see whatif_summary.h.
  *
- * The replay goes on until every job has started, while the real history stops at the present. To compare like with
- * like, waits in both runs count only up to the end of the period. */
+ * The waits are those of the report, so that the page and the command agree. */
 #include "cli/web/views/whatif_summary.h"
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { SAMPLES = 240, MOVED_MAX = 30 };
 enum measure { PENDING, CPUS, GPUS, MEASURES };
@@ -41,50 +41,36 @@ static void increase(json_t *object, const char *name, int64_t amount)
 	json_object_set_new(object, name, json_integer(number(object, name) + amount));
 }
 
-static void add_wait(json_t *group, const json_t *job, const char *side, struct period period)
+static json_t *make_side(const json_t *group, const char *side)
 {
-	json_t *sums = json_object_get(group, side);
-	int64_t start_usec = number(json_object_get(job, side), "start_usec");
+	const json_t *tally = json_object_get(group, side);
+	double wait_sec = json_number_value(json_object_get(tally, "wait_mean")) * (double)number(tally, "jobs");
 
-	increase(sums, "started", start_usec && start_usec <= period.to_usec);
-	increase(sums, "wait_sec", (wait_end(job, side, period) - number(job, "submit_usec")) / 1000000);
+	return json_pack("{sI sI}", "started", (json_int_t)number(tally, "started"), "wait_sec", (json_int_t)wait_sec);
 }
 
-static void add_to_group(json_t *group, const json_t *job, struct period period)
+static json_t *make_group(const json_t *group, const char *name)
 {
-	increase(group, "jobs", 1);
-	increase(group, "sooner", shift_of(job, period) < 0);
-	increase(group, "later", shift_of(job, period) > 0);
-	add_wait(group, job, "real", period);
-	add_wait(group, job, "what_if", period);
+	json_t *made = json_pack("{ss? so so}", "name", name, "real", make_side(group, "real"), "what_if", make_side(group, "what_if"));
+
+	increase(made, "jobs", number(json_object_get(group, "real"), "jobs"));
+	increase(made, "sooner", number(group, "sooner"));
+	increase(made, "later", number(group, "later"));
+	return made;
 }
 
-static json_t *new_group(const char *name)
+static void add_groups(json_t *summary, const json_t *report, const char *member)
 {
-	return json_pack("{ss si si si s{si si} s{si si}}", "name", name, "jobs", 0, "sooner", 0, "later", 0,
-			 "real", "started", 0, "wait_sec", 0, "what_if", "started", 0, "wait_sec", 0);
-}
+	const json_t *groups = json_object_get(report, member);
+	json_t *made = json_array();
 
-static void add_groups(json_t *summary, const json_t *jobs, struct period period)
-{
-	json_auto_t *by_name = json_object();
-	json_t *accounts = json_array();
-	json_t *all = new_group("");
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const json_t *group = json_array_get(groups, i);
+		const char *name = json_string_value(json_object_get(group, "name"));
 
-	for (size_t i = 0; i < json_array_size(jobs); i++) {
-		const json_t *job = json_array_get(jobs, i);
-		const char *account = json_string_value(json_object_get(job, "account"));
-		const char *name = account ? account : "";
-
-		if (!json_object_get(by_name, name)) {
-			json_object_set_new(by_name, name, new_group(name));
-			json_array_append(accounts, json_object_get(by_name, name));
-		}
-		add_to_group(json_object_get(by_name, name), job, period);
-		add_to_group(all, job, period);
+		json_array_append_new(made, make_group(group, name && strcmp(name, "(no account)") != 0 ? name : ""));
 	}
-	json_object_set_new(summary, "all", all);
-	json_object_set_new(summary, "accounts", accounts);
+	json_object_set_new(summary, member, made);
 }
 
 /* The first sample at or after USEC; SAMPLES for 0, which means never. */
@@ -172,9 +158,20 @@ bool view_whatif_summarize(struct mu_view report, struct mu_buf *out)
 	json_auto_t *summary = json_object();
 	increase(summary, "from_usec", period.from_usec);
 	increase(summary, "to_usec", period.to_usec);
-	add_groups(summary, jobs, period);
+	json_t *all = make_group(json_object_get(whole, "all"), "");
+
+	/* Controllers of 0.2.0 have these two only at the top. */
+	json_object_set(all, "sooner", json_object_get(whole, "sooner"));
+	json_object_set(all, "later", json_object_get(whole, "later"));
+	json_object_set_new(summary, "all", all);
+	increase(summary, "same_start", number(whole, "same_start"));
+	add_groups(summary, whole, "accounts");
+	add_groups(summary, whole, "users");
+	add_groups(summary, whole, "shapes");
 	json_object_set_new(summary, "real", make_series(jobs, "real", period));
 	json_object_set_new(summary, "what_if", make_series(jobs, "what_if", period));
+	if (number(whole, "horizon_usec"))
+		period.to_usec = number(whole, "horizon_usec");
 	json_object_set_new(summary, "moved", find_most_moved(jobs, period));
 	return json_dump_callback(summary, append, out, JSON_COMPACT | JSON_EMBED) == 0;
 }

@@ -5,6 +5,7 @@
 
 #include "log/client/progress.h"
 #include "log/shared/setup.h"
+#include "log/tools/whatif/event_summary.h"
 #include "log/tools/whatif/whatif.h"
 #include "log/tools/common/words.h"
 #include "proto/base/printable.h"
@@ -80,10 +81,10 @@ static void candidate(struct search *s, const struct sch_at *at, const Mu__Event
 	}
 	if (alive)
 		mu_buf_printf(&text, "node %s stopped responding", alive);
-	else if (e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && e->accounts_changed->line)
-		mu_buf_str(&text, mu_mask_string(e->accounts_changed->line));
-	else if (e->kind_case != MU__EVENT__KIND_CONFIG_SET)
-		dump_message(mu_event_body(e), &text);
+	else
+		event_summary(e, &text);
+	if (text.len)
+		mu_mask_string((char *)text.data);
 	s->list[s->count++] = (struct candidate){.pos = at->pos,
 						 .n = at->n,
 						 .time_usec = at->time_usec,
@@ -116,7 +117,6 @@ static int without(struct view *v, struct candidate *c, int64_t from, int64_t to
 {
 	struct whatif_rules rules = {0};
 	struct whatif_run run;
-	uint32_t jobs, real_jobs;
 
 	if (c->alive) {
 		rules.alive = c->alive;
@@ -128,11 +128,12 @@ static int without(struct view *v, struct candidate *c, int64_t from, int64_t to
 	int code = whatif_tell(v, &rules, from, to, &run, err);
 	progress_end();
 	if (!code) {
-		c->value = whatif_measure(&run, m, true, &jobs);
-		(void)whatif_measure(&run, m, false, &real_jobs);
-		c->dropped = real_jobs > jobs ? real_jobs - jobs : 0;
-		c->needed = c->dropped > real_jobs / 10;
-		c->back = c->needed ? 0 : (bad - c->value) / (bad - good);
+		struct whatif_measured got = whatif_measure(&run, m);
+
+		c->value = got.other;
+		c->dropped = got.dropped;
+		c->needed = got.dropped > got.jobs / 10;
+		c->back = c->needed ? 0 : (got.real - got.other) / (bad - good);
 	}
 	whatif_done(&run);
 	return code;
@@ -168,6 +169,8 @@ static void print(const struct search *s, const struct found *f)
 			printf("%u of the %u jobs would not start%s  ", c->dropped, f->bad_jobs, c->needed ? ": not comparable" : "");
 		printf("%s\n", c->text);
 	}
+	if (s->count)
+		printf("(muster events --from @POS --to @POS shows an event in full)\n");
 	if (s->left_out)
 		printf("(%zu later events were not tested: narrow the range between --good and --bad)\n",
 		       s->left_out);
@@ -220,12 +223,13 @@ static int search(const struct args *a, struct view *v, int64_t good, int64_t ba
 	int code = whatif_tell(v, &nothing, good, bad, &run, err);
 
 	if (!code) {
-		f.good = whatif_measure(&run, &before, false, &f.good_jobs);
-		f.bad = whatif_measure(&run, &after, false, &f.bad_jobs);
+		struct whatif_measured first = whatif_measure(&run, &before), last = whatif_measure(&run, &after);
+
+		f = (struct found){a, first.real, last.real, first.jobs, last.jobs};
 		if (!f.good_jobs || !f.bad_jobs)
 			code = mu_fail(err, MU_ENOENT, "no matching job %s",
-				       f.good_jobs ? "submitted in the window before --bad has started"
-						   : "submitted in the window after --good has started");
+				       f.good_jobs ? "was submitted in the window before --bad"
+						   : "was submitted in the window after --good");
 		else if (f.bad <= f.good)
 			code =
 			    mu_fail(err, MU_EINVAL, "%s is %.1f at --good and %.1f at --bad: no regression",

@@ -23,6 +23,7 @@ static int make_config(const struct sch_state *present, const struct sch_whatif_
 	c->has_slurmd_timeout_sec = 1;
 	c->slurmd_timeout_sec = 0; /* Simulated nodes send no heartbeats. */
 	SCH_SET(c, first_job_id, 1);
+	SCH_SET(c, is_current, c->is_current || change->sets_policy);
 	c->partition = mu_arena_dup(arena, c->partition, c->n_partition * sizeof *c->partition);
 	c->node = mu_arena_dup(arena, c->node, c->n_node * sizeof *c->node);
 	for (size_t i = 0; i < c->n_partition; i++) {
@@ -113,6 +114,16 @@ static int charge_earlier_jobs(struct view *v, struct sch_sim *sim, int64_t unti
 	return code;
 }
 
+static void set_limit(struct sch_sim *sim, struct sch_whatif_limit *limit)
+{
+	Mu__Event event = MU__EVENT__INIT;
+
+	event.kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
+	event.accounts_changed = &limit->change;
+	limit->applied = sch_sim_root_event(sim, &event, &limit->refusal) == 0;
+	limit->enforced = sch_sim_state(sim)->accounts.policy.limits;
+}
+
 int imported_cluster_new(struct view *v, const struct sch_state *present,
 			 const struct sch_whatif_change *change, int64_t from_usec,
 			 struct imported_workload *w, struct sch_sim **ret, uint32_t *ret_adapted,
@@ -129,5 +140,7 @@ int imported_cluster_new(struct view *v, const struct sch_state *present,
 	*ret_adapted = 0;
 	for (uint32_t i = 0; i < w->count; i++)
 		*ret_adapted += sch_sim_adapt_job(*ret, present, &w->job[i]);
+	for (size_t i = 0; i < change->limit_count; i++)
+		set_limit(*ret, &change->limit[i]);
 	return charge_earlier_jobs(v, *ret, from_usec, err);
 }

@@ -61,6 +61,11 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 void whatif_done(struct whatif_run *r);
 
 /* ---- figures ---- */
+/* Every figure is of the jobs that both histories accept, started or not. */
+bool whatif_compares(const struct sch_whatif_job *j);
+/* From when the job became eligible to its first start, its cancellation or the end of the replay. */
+double whatif_wait_sec(const struct whatif_run *r, const struct sch_whatif_life *l);
+
 struct whatif_tally {
 	uint32_t jobs, started, waiting; /* submitted; that began; that still waited at the end */
 	double p50, p90, p99, mean,
@@ -69,10 +74,11 @@ struct whatif_tally {
 struct whatif_group {
 	const char *name;
 	struct whatif_tally real, other;
+	uint32_t sooner, later;
 };
 struct whatif_groups {
-	struct whatif_group all, *account, *shape;
-	size_t accounts, shapes;
+	struct whatif_group all, *account, *user, *shape;
+	size_t accounts, users, shapes;
 	uint32_t same, sooner, later; /* jobs by their first start, beside the real one */
 };
 void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_groups *ret);
@@ -90,7 +96,11 @@ struct whatif_metric {
 	int64_t from_usec, to_usec;
 };
 bool whatif_metric_known(const char *word);
-double whatif_measure(struct whatif_run *r, const struct whatif_metric *m, bool other, uint32_t *ret_jobs);
+struct whatif_measured {
+	double real, other;
+	uint32_t jobs, dropped; /* submitted; how many fewer start in the other history */
+};
+struct whatif_measured whatif_measure(struct whatif_run *r, const struct whatif_metric *m);
 
 /* The verbs. ARGV[0] is the verb. */
 int bisect_main(int argc, char **argv);

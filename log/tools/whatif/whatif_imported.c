@@ -78,6 +78,10 @@ static void report(struct whatif_run *r, struct imported_workload *w, uint64_t r
 						   .ready_usec = j.real.ready_usec,
 						   .starts = simulated->start_usec != 0,
 						   .state = simulated->state};
+		j.real.exists = true;
+		j.other.exists = !j.refused;
+		f.horizon_usec = j.real.end_usec > f.horizon_usec ? j.real.end_usec : f.horizon_usec;
+		f.horizon_usec = j.other.end_usec > f.horizon_usec ? j.other.end_usec : f.horizon_usec;
 		f.real.busy_cpu_usec += cpu_usec(r, &j.real, j.cpus);
 		f.other.busy_cpu_usec += cpu_usec(r, &j.other, j.cpus);
 		if (j.submit_usec < first_submit_usec)

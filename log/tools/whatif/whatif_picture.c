@@ -31,12 +31,13 @@ static void add_run(struct picture *p, const struct sch_whatif_job *j, int side)
 {
 	const struct sch_whatif_life *l = side ? &j->other : &j->real;
 	double width = (double)(p->run->to_usec - p->run->from_usec) / WIDTH;
-	double wait = l->start_usec > l->ready_usec ? (double)(l->start_usec - l->ready_usec) / 1e6 : 0;
+	double wait = whatif_wait_sec(p->run, l);
 	int64_t until = l->end_usec >= l->last_usec ? l->end_usec : p->run->to_usec;
 
+	if (whatif_compares(j))
+		mu_buf_add(&p->waits[side], &wait, sizeof wait);
 	if (!l->starts || width <= 0)
 		return;
-	mu_buf_add(&p->waits[side], &wait, sizeof wait);
 	double from = (double)(l->last_usec - p->run->from_usec) / width,
 	       to = (double)(until - p->run->from_usec) / width;
 	for (int c = from >= WIDTH ? WIDTH : from > 0 ? (int)from : 0; c < WIDTH && c < to; c++)
@@ -182,7 +183,7 @@ static void put_waits(struct picture *p)
 			      by_size);
 		most = fmax(most, 1.05 * log1p(wait_at(&p->waits[side], 1)));
 	}
-	put_panel(p->out, BOTTOM, "Wait time by percentile of the started jobs");
+	put_panel(p->out, BOTTOM, "Wait time by percentile of the jobs");
 	for (size_t i = 0; i < sizeof ticks / sizeof *ticks && log1p(ticks[i].sec) <= most; i++)
 		put_y_tick(p->out, BOTTOM, log1p(ticks[i].sec) / most, ticks[i].label);
 	for (size_t i = 0; i < sizeof percentiles / sizeof *percentiles; i++) {

@@ -52,40 +52,56 @@ static struct group *group_of(struct sums *s, const char *name, struct mu_arena 
 	return g;
 }
 
-static double wait_of(const struct sch_whatif_life *l)
+bool whatif_compares(const struct sch_whatif_job *j)
 {
-	return l->start_usec > l->ready_usec ? (double)(l->start_usec - l->ready_usec) / 1e6 : 0;
+	return j->real.exists && j->other.exists;
 }
 
-static void add_life(struct whatif_tally *t, struct samples *s, const struct sch_whatif_life *l)
+static int64_t wait_end_usec(const struct whatif_run *r, const struct sch_whatif_life *l)
+{
+	if (l->starts)
+		return l->start_usec;
+	return l->end_usec ? l->end_usec : sch_whatif_figures(r->w)->horizon_usec;
+}
+
+double whatif_wait_sec(const struct whatif_run *r, const struct sch_whatif_life *l)
+{
+	int64_t end_usec = wait_end_usec(r, l);
+
+	return l->ready_usec && end_usec > l->ready_usec ? (double)(end_usec - l->ready_usec) / 1e6 : 0;
+}
+
+/* Slowdown is of the jobs that really ended, with their real run time on both sides. */
+static void add_life(struct whatif_tally *t, struct samples *s, const struct sch_whatif_life *l, double wait,
+		     const struct sch_whatif_life *real)
 {
 	t->jobs++;
 	t->waiting += l->state == JOB_PENDING && !l->starts;
-	if (!l->starts)
-		return;
-	t->started++;
+	t->started += l->starts > 0;
 	if (s->count == s->cap)
 		s->wait = more(s->wait, &s->cap, sizeof s->wait[0]);
-	double wait = wait_of(l);
 	s->wait[s->count++] = wait;
 	t->mean += wait;
-	if (l->end_usec < l->last_usec)
+	if (!real->starts || real->end_usec < real->last_usec)
 		return;
-	double run = (double)(l->end_usec - l->last_usec) / 1e6,
+	double run = (double)(real->end_usec - real->last_usec) / 1e6,
 	       slow = (wait + run) / (run > BOUND_SEC ? run : BOUND_SEC);
 	s->slowdown += slow > 1 ? slow : 1;
 	s->ended++;
 }
 
-static void add(struct group *g, const struct sch_whatif_job *j)
+static void add(const struct whatif_run *r, struct group *g, const struct sch_whatif_job *j)
 {
-	struct sch_whatif_life other = j->other;
-
-	/* A job that still runs has a slowdown on neither side. */
-	if (j->real.starts && j->real.end_usec < j->real.last_usec)
-		other.end_usec = 0;
-	add_life(&g->g.real, &g->real, &j->real);
-	add_life(&g->g.other, &g->other, &other);
+	if (!whatif_compares(j)) {
+		g->g.later += j->real.starts > 0;
+		return;
+	}
+	if (j->real.starts || j->other.starts) {
+		g->g.sooner += wait_end_usec(r, &j->other) < wait_end_usec(r, &j->real);
+		g->g.later += wait_end_usec(r, &j->other) > wait_end_usec(r, &j->real);
+	}
+	add_life(&g->g.real, &g->real, &j->real, whatif_wait_sec(r, &j->real), &j->real);
+	add_life(&g->g.other, &g->other, &j->other, whatif_wait_sec(r, &j->other), &j->real);
 }
 
 static int by_size(const void *a, const void *b)
@@ -110,7 +126,7 @@ static void settle(struct whatif_tally *t, struct samples *s)
 	t->p50 = quantile(s, 50);
 	t->p90 = quantile(s, 90);
 	t->p99 = quantile(s, 99);
-	t->mean = t->started ? t->mean / t->started : 0;
+	t->mean = t->jobs ? t->mean / t->jobs : 0;
 	t->slowdown = s->ended ? s->slowdown / s->ended : 0;
 	free(s->wait);
 	s->wait = NULL;
@@ -167,7 +183,7 @@ static void shape_of(const struct sch_whatif_job *j, char *out, size_t cap)
 
 void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_groups *ret)
 {
-	struct sums accounts = {0}, shapes = {0};
+	struct sums accounts = {0}, users = {0}, shapes = {0};
 	struct group all = {.g.name = "all"};
 	char shape[64];
 
@@ -175,19 +191,20 @@ void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_grou
 	size_t at = 0;
 	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
 		shape_of(j, shape, sizeof shape);
-		add(&all, j);
-		add(group_of(&accounts, *j->account ? j->account : "(no account)", arena), j);
-		add(group_of(&shapes, shape, arena), j);
-		ret->same += j->real.start_usec == j->other.start_usec;
-		ret->sooner +=
-		    j->other.start_usec && (!j->real.start_usec || j->other.start_usec < j->real.start_usec);
-		ret->later +=
-		    j->real.start_usec && (!j->other.start_usec || j->other.start_usec > j->real.start_usec);
+		add(r, &all, j);
+		add(r, group_of(&accounts, *j->account ? j->account : "(no account)", arena), j);
+		add(r, group_of(&users, j->user, arena), j);
+		add(r, group_of(&shapes, shape, arena), j);
+		ret->same++;
 	}
+	ret->sooner = all.g.sooner;
+	ret->later = all.g.later;
+	ret->same -= ret->sooner + ret->later;
 	settle(&all.g.real, &all.real);
 	settle(&all.g.other, &all.other);
 	ret->all = all.g;
 	list_of(&accounts, arena, &ret->account, &ret->accounts);
+	list_of(&users, arena, &ret->user, &ret->users);
 	list_of(&shapes, arena, &ret->shape, &ret->shapes);
 }
 
@@ -201,22 +218,33 @@ bool whatif_metric_known(const char *word)
 	return false;
 }
 
-double whatif_measure(struct whatif_run *r, const struct whatif_metric *m, bool other, uint32_t *ret_jobs)
+static double metric_of(const struct whatif_tally *t, const char *word)
 {
-	struct whatif_tally t = {0};
-	struct samples s = {0};
-	size_t at = 0;
+	const double value[] = {t->p50, t->p90, t->p99, t->mean, t->slowdown};
 
-	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++))
-		if (j->submit_usec >= m->from_usec && j->submit_usec < m->to_usec && (!m->account || !strcmp(m->account, j->account)))
-			add_life(&t, &s, other ? &j->other : &j->real);
-	settle(&t, &s);
-	*ret_jobs = t.started;
-	const double value[] = {t.p50, t.p90, t.p99, t.mean, t.slowdown};
 	for (size_t i = 0; i < sizeof METRICS / sizeof METRICS[0]; i++)
-		if (!strcmp(METRICS[i], m->word))
+		if (!strcmp(METRICS[i], word))
 			return value[i];
 	return 0;
+}
+
+struct whatif_measured whatif_measure(struct whatif_run *r, const struct whatif_metric *m)
+{
+	struct group g = {0};
+	uint32_t jobs = 0, started = 0;
+	size_t at = 0;
+
+	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
+		if (j->submit_usec < m->from_usec || j->submit_usec >= m->to_usec || (m->account && strcmp(m->account, j->account)))
+			continue;
+		add(r, &g, j);
+		jobs++;
+		started += j->real.starts > 0;
+	}
+	settle(&g.g.real, &g.real);
+	settle(&g.g.other, &g.other);
+	return (struct whatif_measured){metric_of(&g.g.real, m->word), metric_of(&g.g.other, m->word), jobs,
+					started > g.g.other.started ? started - g.g.other.started : 0};
 }
 
 static double utilisation(const struct sch_whatif_side *s)
@@ -245,6 +273,43 @@ static void rows(FILE *out, const char *what, const struct whatif_group *g, size
 	}
 	if (count > GROUPS_TEXT)
 		fprintf(out, "(%zu more with --json)\n", count - GROUPS_TEXT);
+}
+
+static int by_loss(const void *a, const void *b)
+{
+	const struct whatif_group *x = a, *y = b;
+	double s = x->other.mean - x->real.mean, t = y->other.mean - y->real.mean;
+	int order = by_size(&t, &s);
+
+	return order ? order : strcmp(x->name, y->name);
+}
+
+/* Prints the groups whose mean wait grows most, by a second at least. Returns how many grow. */
+static size_t print_losers(FILE *out, const char *what, const struct whatif_group *groups, size_t count)
+{
+	enum { LOSERS_TEXT = 3 };
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct whatif_group *g = mu_arena_dup(&arena, groups, (count + 1) * sizeof *g);
+	size_t n = 0;
+
+	qsort(g, count, sizeof *g, by_loss);
+	for (; n < count && g[n].other.mean >= g[n].real.mean + 1; n++)
+		if (n < LOSERS_TEXT)
+			fprintf(out, "  %-8s %-22s %8.0f -> %8.0f  %u of %u jobs start later\n", what, g[n].name, g[n].real.mean,
+				g[n].other.mean, g[n].later, g[n].real.jobs);
+	if (n > LOSERS_TEXT)
+		fprintf(out, "  %-8s (%zu more with --json)\n", what, n - LOSERS_TEXT);
+	return n;
+}
+
+static void print_outcome(FILE *out, const struct whatif_groups *g)
+{
+	fprintf(out, "mean wait: real %.0f s, what-if %.0f s\n\nwho waits longer (mean in seconds)\n", g->all.real.mean, g->all.other.mean);
+	size_t losers = print_losers(out, "user", g->user, g->users);
+
+	losers += print_losers(out, "account", g->account, g->accounts);
+	losers += print_losers(out, "job size", g->shape, g->shapes);
+	fputs(losers ? "\n" : "  no user, account or job size\n\n", out);
 }
 
 void whatif_changes(const struct whatif_run *r, struct mu_buf *out)
@@ -328,27 +393,28 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 			(unsigned long long)f->slices, (unsigned long long)f->equal,
 			(unsigned long long)f->other.starts,
 			(unsigned long long)sch_pos(sch_whatif_other(r->w)));
+	else if (!g->sooner && !g->later)
+		fprintf(out, "no effect: all %u jobs start at the same time\n", g->same);
 	else
 		fprintf(out,
 			"history diverges at position %llu: %u jobs start at the same time, %u sooner, %u "
 			"later\n",
 			(unsigned long long)(f->different ? f->different : r->from), g->same, g->sooner,
 			g->later);
-	if (r->imported.is_set && f->refused)
+	if (f->refused)
 		fprintf(out, "warning: %u jobs are rejected (see below); they count as later, and add no wait or utilisation\n",
 			f->refused);
-	fprintf(out, "utilisation: real %.2f %%, what-if %.2f %%\n\n", 100 * utilisation(&f->real),
+	fprintf(out, "utilisation: real %.2f %%, what-if %.2f %%\n", 100 * utilisation(&f->real),
 		100 * utilisation(&f->other));
+	print_outcome(out, g);
 	fprintf(out, "%-20s %-8s %7s %7s %7s %10s %10s %10s %10s %9s\n", "wait in seconds", "", "jobs",
 		"started", "waiting", "median", "90%", "99%", "mean", "slowdown");
 	row(out, "all", "real", &g->all.real);
 	row(out, "", "what-if", &g->all.other);
 	rows(out, "account", g->account, g->accounts);
 	rows(out, "job size (max nodes, CPUs, GPUs; time limit)", g->shape, g->shapes);
-	if (g->all.real.waiting > g->all.other.waiting)
-		fprintf(out, "\nThe waits are not comparable: %llu jobs have not started in reality, and the what-if goes on into the future\n"
-			     "to start them. Choose a --to before they were submitted.\n",
-			(unsigned long long)g->all.real.waiting);
+	if (g->all.real.waiting || g->all.other.waiting)
+		fprintf(out, "\nJobs that still wait count with their wait so far, on both sides.\n");
 	(r->imported.is_set ? imported_assumptions : assumptions)(r, f, out);
 }
 
@@ -372,6 +438,8 @@ static void group(struct mu_json *j, const char *name, const struct whatif_group
 {
 	json_object(j, name);
 	json_text(j, "name", g->name);
+	json_unsigned(j, "sooner", g->sooner);
+	json_unsigned(j, "later", g->later);
 	tally(j, "real", &g->real);
 	tally(j, "what_if", &g->other);
 	json_object_end(j);
@@ -455,6 +523,7 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 	json_unsigned(&j, "to", r->to);
 	json_number(&j, "from_usec", r->from_usec);
 	json_number(&j, "to_usec", r->to_usec);
+	json_number(&j, "horizon_usec", f->horizon_usec);
 	words(&j, "set", r->rules.set, r->rules.set_count);
 	words(&j, "add_nodes", r->rules.add, r->rules.add_count);
 	words(&j, "drop_reservation", r->rules.drop, r->rules.drop_count);
@@ -476,6 +545,7 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 	side(&j, "what_if", sch_whatif_other(r->w), &f->other);
 	group(&j, "all", &g->all);
 	groups(&j, "accounts", g->account, g->accounts);
+	groups(&j, "users", g->user, g->users);
 	groups(&j, "shapes", g->shape, g->shapes);
 	if (with_jobs)
 		jobs(&j, r);

@@ -10,6 +10,7 @@
 #include "log/client/progress.h"
 #include "log/shared/analysis_child.h"
 #include "log/shared/setup.h"
+#include "log/tools/whatif/limit_changes.h"
 #include "log/tools/whatif/whatif_imported.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/fields.h"
@@ -235,7 +236,8 @@ static int alter(void *arg, const Mu__Config *was, struct mu_arena *arena, Mu__C
 		return code;
 	c = mu_arena_dup(arena, c, sizeof *c);
 	for (size_t i = 0; i < r->rules.set_count && !code; i++)
-		code = set_one(c, arena, r->rules.set[i], err);
+		if (!limit_change_is(r->rules.set[i]))
+			code = set_one(c, arena, r->rules.set[i], err);
 	for (size_t i = 0; i < r->rules.add_count && !code; i++)
 		code = add_nodes(c, arena, r->rules.add[i], err);
 	if (!code)
@@ -359,6 +361,26 @@ static int begin(struct whatif_run *r, struct mu_err *err)
 	return sch_whatif_begin(r->w, real, other, r->from > 1 ? sch_now_usec(real) : r->from_usec, err);
 }
 
+static int read_settings(struct whatif_run *r, struct mu_err *err)
+{
+	static const char policy[] = "MusterSchedulerPolicy=";
+	struct sch_whatif_change *change = &r->change;
+	int code = 0;
+
+	change->limit = mu_arena_alloc(&r->arena, (r->rules.set_count + 1) * sizeof *change->limit);
+	change->sets_policy = r->rules.conf != NULL;
+	for (size_t i = 0; i < r->rules.set_count && !code; i++) {
+		const char *word = r->rules.set[i];
+
+		change->sets_policy = change->sets_policy || strncasecmp(word, policy, strlen(policy)) == 0;
+		if (limit_change_is(word))
+			code = limit_change_parse(word, &r->arena, &change->limit[change->limit_count++], err);
+		else
+			change->alter = alter;
+	}
+	return code;
+}
+
 int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_usec, int64_t to_usec,
 		struct whatif_run *ret, struct mu_err *err)
 {
@@ -366,13 +388,15 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 
 	*ret = (struct whatif_run){.rules = *rules, .view = v, .from_usec = from_usec, .to_usec = to_usec};
 	ret->change = (struct sch_whatif_change){
-	    .alter = rules->set_count || rules->add_count || rules->conf ? alter : NULL,
+	    .alter = rules->add_count || rules->conf ? alter : NULL,
 	    .arg = ret,
 	    .drop = rules->drop,
 	    .drop_count = rules->drop_count,
 	    .skip_pos = rules->skip_pos,
 	    .skip_n = rules->skip_n,
 	    .alive = rules->alive};
+	if (read_settings(ret, err))
+		return err->code;
 	ret->w = sch_whatif_new(&ret->change, from_usec, to_usec);
 	int code = !rules->conf		 ? 0
 		   : analysis_is_child() ? analysis_child_config(&ret->arena, &conf, err)
@@ -381,7 +405,7 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 	if (!code && rules->with_imported)
 		code = whatif_imported(ret, err);
 	if (ret->imported.is_set)
-		return code;
+		return code ? code : limit_changes_check(&ret->change, err);
 	if (!code)
 		code = bounds(v, ret, err);
 	if (!code)
@@ -396,7 +420,10 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 		int bad = check(ret, err);
 		code = bad ? bad : code;
 	}
-	return code == ENOUGH ? 0 : code ? code : sch_whatif_finish(ret->w, err);
+	if (code && code != ENOUGH)
+		return code;
+	sch_whatif_stop(ret->w);
+	return limit_changes_check(&ret->change, err);
 }
 
 void whatif_done(struct whatif_run *r)

@@ -33,6 +33,20 @@ const waitsCard = ({ all, accounts }) => card("By account", table([
   { label: "Change", cell: (group) => difference(meanWait(group, "what_if") - meanWait(group, "real")), kind: "number" },
 ], [all, ...accounts]));
 
+/** @param {WaitComparison} group */
+const loss = (group) => meanWait(group, "what_if") - meanWait(group, "real");
+
+/** @param {WhatIfReply} reply */
+function losersCard({ users, accounts, shapes }) {
+  const rows = Object.entries({ User: users, Account: accounts, "Job size": shapes }).flatMap(([kind, groups]) => (
+    groups.filter((group) => loss(group) >= SECOND).sort((a, b) => loss(b) - loss(a)).slice(0, 3).map((group) => ({ kind, group }))));
+  return rows.length > 0 && card("Who waits longer", table([
+    { label: "Group", cell: ({ kind, group }) => `${kind} ${group.name || NONE}` },
+    { label: "Jobs", cell: ({ group }) => count(group.jobs), kind: "number" },
+    { label: "Change of mean wait", cell: ({ group }) => difference(loss(group)), kind: "number" },
+  ], rows));
+}
+
 /** @param {number} usec */
 const start = (usec) => (usec ? dateTime(usec) : "not started");
 
@@ -58,17 +72,18 @@ export function comparison(reply) {
   const hasGpus = [...reply.real.gpus, ...reply.what_if.gpus].some(Boolean);
   return [
     h("p", { class: "muted" }, `The ${count(all.jobs)} jobs submitted from ${dateTime(reply.from_usec)} to ${dateTime(reply.to_usec)}. `,
-      "Waits count from submission up to the end of that period."),
+      "Waits count from when a job became eligible. A job that has not started counts with its wait so far."),
     tiles([
       ["Jobs that start sooner", count(all.sooner)],
       ["Jobs that start later", count(all.later)],
-      ["Jobs unchanged", count(all.jobs - all.sooner - all.later)],
+      ["Jobs unchanged", count(reply.same_start)],
       ["Mean wait", duration(meanWait(all, "what_if")), `was ${duration(meanWait(all, "real"))}`],
     ]),
     h("div", { class: "columns" },
       chartCard(reply, "pending", "Jobs waiting"),
       hasGpus ? chartCard(reply, "gpus", "GPUs that these jobs hold") : chartCard(reply, "cpus", "CPUs that these jobs hold")),
     waitsCard(reply),
+    losersCard(reply),
     movedCard(reply),
   ];
 }
