@@ -11,8 +11,8 @@
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
 
-/* The work of one search. Past it, the remaining jobs on the same nodes are counted without a trial. */
-enum { STEPS_MAX = 4000000 };
+/* The work of one search. Past it, the jobs that have not been ruled out count as blockers. */
+enum { STEPS_MAX = 4000000, STEPS_PER_SPAN = 32 };
 
 static uint32_t choose_nodes(struct sch_trial *t)
 {
@@ -148,62 +148,143 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
 
 /* ---- pending jobs ---- */
 
+/* One component of a pending job. */
 struct rival {
 	const struct sch_job *job;
 	struct sch_candidates c;
+	struct sch_pick *plan;
+	uint32_t plan_count;
 	int64_t length_usec;
+	bool ahead, feasible;
 };
 
-static void clear_plans(struct sch_trial *t, const struct sch_job *only)
+struct contest {
+	struct sch_trial *t;
+	const struct sch_job *const *jobs;
+	size_t ahead;
+	struct mu_map present; /* struct rival, by index in JOBS and component */
+	struct mu_map known;   /* the same for all that were ever present */
+	uint64_t until_steps;
+};
+
+static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, const struct sch_part *part)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0};
+	struct rival *r = mu_arena_alloc(t->arena, sizeof(*r));
+
+	r->job = j;
+	r->length_usec = sch__length(sch__job_limit_in(j, part));
+	sch__candidates_init(t->st, j, part, t->arena, &r->c);
+	mu_bits_copy(&up, &t->st->usable);
+	mu_bits_or(&up, &t->c.nodes);
+	mu_bits_and(&r->c.nodes, &up);
+	r->feasible = !r->c.code && !sch__feasible(t->st, &r->c.need, part, &r->c.nodes, &r->c.required);
+	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && (t->st->config.backfill || j->plan_claim))
+		r->plan_count = sch__plan_picks(t->st, j, t->arena, t->pick);
+	r->plan = mu_arena_dup(t->arena, t->pick, (r->plan_count + 1) * sizeof(*r->plan));
+	t->steps += t->st->node_count + STEPS_PER_SPAN;
+	return r;
+}
+
+static void set_present(struct contest *c, const struct sch_job *leader, size_t index, bool present)
+{
+	for (uint32_t k = 0; k < sch__het_size(leader); k++) {
+		const struct sch_job *j = sch__het_part(c->t->st, leader, k);
+		const struct sch_part *part = j ? sch__first_part(c->t->st, j) : NULL;
+		uint64_t key = (uint64_t)index << 32 | k;
+		struct rival *r = mu_map_get_u64(&c->known, key);
+
+		if (!r && part) {
+			r = rival_new(c->t, j, part);
+			r->ahead = index < c->ahead;
+			mu_map_put_u64(&c->known, key, r);
+		}
+		if (r && present)
+			mu_map_put_u64(&c->present, key, r);
+		else
+			mu_map_del_u64(&c->present, key);
+	}
+}
+
+/* Plans are at the heads of the lists, before reservations and running jobs. */
+static void clear_plans(struct sch_trial *t)
 {
 	for (uint32_t r = 0; r < t->st->node_count; r++, t->steps++)
-		for (struct sch_line_span *s = t->line.spans[r]; s; s = s->next, t->steps++)
-			s->dead = s->dead || !only || (s->job && sch__het_same(s->job, only));
-	for (struct sch_line_lic *l = t->line.lic; l; l = l->next)
-		l->dead = l->dead || (l->plan && (!only || sch__het_same(l->job, only)));
+		while (t->line.spans[r] && t->line.spans[r]->job)
+			t->line.spans[r] = t->line.spans[r]->next;
+	while (t->line.lic && t->line.lic->plan)
+		t->line.lic = t->line.lic->next;
+}
+
+static void add_plan(struct sch_trial *t, const struct rival *r, int64_t usec, struct sch_pick *pick, uint32_t count)
+{
+	sch__line_plan(&t->line, r->job, &r->c.need, usec, usec + r->length_usec, pick, count);
+	t->steps += (uint64_t)count * STEPS_PER_SPAN;
+}
+
+static void look_as(struct sch_trial *t, const struct rival *r)
+{
+	t->line.me = r->job;
+	t->line.siblings = true; /* Its earlier tasks and components count. */
+	t->line.in = r->c.resv;
+	t->line.licenses = sch__text(r->job->licenses);
 }
 
 static bool place_at(struct sch_trial *t, struct rival *r, int64_t usec)
 {
-	t->line.me = NULL;
-	t->line.in = r->c.resv;
-	t->line.licenses = sch__text(r->job->licenses);
+	look_as(t, r);
 	r->c.need.packing = usec == t->from_usec && !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
 	uint32_t count = sch__line_choose(&t->line, &r->c.need, &r->c.nodes, &r->c.required, usec, usec + r->length_usec, t->pick);
 
 	if (count)
-		sch__line_plan(&t->line, r->job, &r->c.need, usec, usec + r->length_usec, t->pick, count);
+		add_plan(t, r, usec, t->pick, count);
 	return count > 0;
 }
 
-static void place_as_planned(struct sch_trial *t, struct rival *r)
+static void place_as_planned(struct sch_trial *t, const struct rival *r)
 {
 	int64_t usec = r->job->plan_start_usec;
-	uint32_t count = usec ? sch__plan_picks(t->st, r->job, t->arena, t->pick) : 0;
 
-	usec = usec > t->from_usec ? usec : t->from_usec + 1;
-	if (count)
-		sch__line_plan(&t->line, r->job, &r->c.need, usec, usec + r->length_usec, t->pick, count);
+	if (r->plan_count)
+		add_plan(t, r, usec > t->from_usec ? usec : t->from_usec + 1, r->plan, r->plan_count);
 }
 
-/* Starts or plans R as the next cycle would. False if it keeps all of its nodes from the jobs behind it. */
-static bool place_earliest(struct sch_trial *t, struct rival *r, uint64_t until_steps)
+/* Without backfill, a job that waits for nodes stops the queue, unless it waits for licenses or reserved nodes. */
+static bool stops_queue(struct sch_trial *t, const struct rival *r)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits open = {0};
+	int64_t until = t->from_usec + r->length_usec;
+
+	look_as(t, r);
+	mu_bits_copy(&open, &r->c.nodes);
+	for (uint32_t n = 0; n < t->st->node_count; n++)
+		for (const struct sch_line_span *s = t->line.spans[n]; s; s = s->next)
+			if (s->resv && !s->resv->part_count && s->from_usec < until && sch__line_sees(&t->line, s, t->st->by_rank[n]))
+				mu_bits_clear(&open, n);
+	return sch__line_licences(&t->line, t->from_usec, until) &&
+	       !sch__feasible(t->st, &r->c.need, r->c.need.part, &open, &r->c.required);
+}
+
+/* Starts or plans R as the next cycle would. False if it stops the queue. */
+static bool place_earliest(const struct contest *c, struct rival *r)
+{
+	struct sch_trial *t = c->t;
 	const struct sch_job *j = r->job;
 	uint32_t tasks = sch__job_size(j);
-	int64_t before = j->plan_start_usec ? j->plan_start_usec : t->until_usec;
+	int64_t before = r->plan_count ? j->plan_start_usec : t->until_usec;
 
+	sch__line_unplan(&t->line, j, r->plan, r->plan_count);
 	if (j->array && j->array->throttle > j->array->active && j->array->throttle - j->array->active < tasks)
 		tasks = j->array->throttle - j->array->active;
-	while (tasks && t->steps < until_steps && place_at(t, r, t->from_usec))
+	while (tasks && t->steps < c->until_steps && place_at(t, r, t->from_usec))
 		tasks--;
 	if (!tasks)
 		return true;
 	if (!t->st->config.backfill)
-		return j->reason == REASON_Licenses || j->reason == REASON_ReqNodeNotAvail;
+		return !stops_queue(t, r);
 	if (!j->plan_start_usec && j->reason == REASON_Priority) /* It is beyond what backfill plans for. */
 		return true;
-	for (int64_t at = sch__line_after(&t->line, t->from_usec); at && at < before && t->steps < until_steps;
+	for (int64_t at = sch__line_after(&t->line, t->from_usec); at && at < before && t->steps < c->until_steps;
 	     at = sch__line_after(&t->line, at))
 		if (place_at(t, r, at))
 			return true;
@@ -211,60 +292,73 @@ static bool place_earliest(struct sch_trial *t, struct rival *r, uint64_t until_
 	return true;
 }
 
-static bool blocks(struct sch_trial *t, const struct sch_job *j, bool ahead, uint64_t until_steps)
+/* Whether the job starts in a cycle with the rivals that are present. */
+static bool job_starts(const struct contest *c)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0};
-	bool passable = true;
+	struct sch_trial *t = c->t;
+	uint64_t key = 0;
 
-	mu_bits_copy(&up, &t->st->usable);
-	mu_bits_or(&up, &t->c.nodes);
-	for (uint32_t k = 0; k < sch__het_size(j) && passable; k++) {
-		struct rival r = {.job = sch__het_part(t->st, j, k)};
-		const struct sch_part *part = r.job ? sch__first_part(t->st, r.job) : NULL;
-
-		if (!part)
-			continue;
-		r.length_usec = sch__length(sch__job_limit_in(r.job, part));
-		sch__candidates_init(t->st, r.job, part, t->arena, &r.c);
-		t->steps += t->st->node_count;
-		mu_bits_and(&r.c.nodes, &up);
-		bool feasible = !r.c.code && !sch__feasible(t->st, &r.c.need, part, &r.c.nodes, &r.c.required);
-
-		if (ahead && feasible && !(j->het_count && j->plan_start_usec && t->st->config.backfill))
-			passable = place_earliest(t, &r, until_steps);
-		else if (feasible)
-			place_as_planned(t, &r);
-		sch__candidates_done(&r.c);
-	}
+	clear_plans(t);
+	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r; r = mu_map_next_u64(&c->present, key + 1, &key), t->steps++)
+		place_as_planned(t, r);
+	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r; r = mu_map_next_u64(&c->present, key + 1, &key))
+		if (r->ahead && r->feasible && !(r->job->het_count && r->plan_count) && !place_earliest(c, r))
+			return false;
+	t->line.siblings = false;
+	/* A job that enters the queue passes the plans of the jobs behind it. */
+	t->line.above_only = !sch__waits(t->st, t->job) || t->job->reason == REASON_None;
 	t->line.licenses = t->with_licenses ? sch__text(t->job->licenses) : NULL;
-	if (passable && choose_nodes(t))
-		return false;
-	clear_plans(t, j);
-	return true;
+	bool starts = choose_nodes(t) > 0;
+
+	t->line.above_only = false;
+	return starts;
 }
 
-static bool same_request(const struct sch_job *a, const struct sch_job *b)
+/* Lets in each absent job beside which the job still starts, those behind it first. True if there was one. */
+static bool admit_harmless(struct contest *c, bool *harmless, size_t count)
 {
-	return a->shape == b->shape && a->time_limit_sec == b->time_limit_sec && a->licenses == b->licenses &&
-	       a->resv_want == b->resv_want && a->reason == b->reason && !a->plan_start_usec && !b->plan_start_usec &&
-	       !a->het_count && !b->het_count && !a->tasks;
+	bool any = false;
+
+	for (size_t n = 0; n < count && c->t->steps < c->until_steps; n++) {
+		size_t i = (n + c->ahead) % count;
+
+		if (harmless[i])
+			continue;
+		set_present(c, c->jobs[i], i, true);
+		harmless[i] = job_starts(c);
+		set_present(c, c->jobs[i], i, harmless[i]);
+		any = any || harmless[i];
+	}
+	return any;
 }
 
 struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs, size_t count,
 					  size_t ahead)
 {
+	struct contest c = {.t = t, .jobs = jobs, .ahead = ahead, .until_steps = t->steps + STEPS_MAX};
+	bool *harmless = mu_arena_alloc(t->arena, count + 1);
 	struct sch_job_list list = {0};
-	uint64_t until_steps = t->steps + STEPS_MAX;
-	bool blocked = false;
+	uint64_t key = 0;
 
-	clear_plans(t, NULL);
-	for (size_t i = 0; i < count; i++) {
-		if (t->steps >= until_steps)
-			blocked = i < ahead;
-		else if (!blocked || !same_request(jobs[i - 1], jobs[i]))
-			blocked = blocks(t, jobs[i], i < ahead, until_steps);
-		if (blocked)
-			sch__job_list_append(&list, jobs[i], t->arena);
+	set_present(&c, t->job, count, true); /* Others may have to respect its own plan. */
+	/* Mostly all jobs behind it are harmless, which one trial shows. */
+	for (size_t i = ahead; i < count; i++)
+		set_present(&c, jobs[i], i, true);
+	bool starts = job_starts(&c);
+
+	for (size_t i = ahead; i < count; i++) {
+		harmless[i] = starts;
+		set_present(&c, jobs[i], i, starts);
 	}
+	/* A job that was let in can move another out of the way. */
+	while (admit_harmless(&c, harmless, count))
+		;
+	for (size_t i = 0; i < count; i++)
+		if (!harmless[i] && (i < ahead || t->steps < c.until_steps))
+			sch__job_list_append(&list, jobs[i], t->arena);
+	for (struct rival *r = mu_map_next_u64(&c.known, 0, &key); r; r = mu_map_next_u64(&c.known, key + 1, &key))
+		sch__candidates_done(&r->c);
+	mu_map_clear(&c.known);
+	mu_map_clear(&c.present);
 	return list;
 }

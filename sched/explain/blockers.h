@@ -30,7 +30,7 @@ void sch__trial_remove(struct sch_trial *t, struct sch_job *j);
  * job's planned nodes, then those that end first. False if the job would not fit even on idle nodes. */
 bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret);
 
-/* Places the COUNT pending JOBS in order, and returns those after which the job would no longer fit. The first AHEAD
+/* Of the COUNT pending JOBS, those without which the job starts, and with any of which it does not. The first AHEAD
  * of them are before it in the queue; the others only keep their planned starts. */
 struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs, size_t count,
 					  size_t ahead);

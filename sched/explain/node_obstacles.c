@@ -152,14 +152,33 @@ static void add_reservations_on(struct search *s, const struct mu_bits *nodes, b
 	}
 }
 
+static bool is_named(const struct search *s, const struct sch_resv *r)
+{
+	Mu__Obstacle *const *found = (Mu__Obstacle *const *)s->o->list.data;
+
+	for (size_t i = 0; i < s->o->list.len / sizeof(void *); i++)
+		if (found[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION && sch__same(found[i]->name, r->row->name))
+			return true;
+	return false;
+}
+
 static void test_not_reserved(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits open = {0}, missing MU_CLEANUP(mu_bits_free) = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits freed = {0};
 
+	mu_bits_copy(&freed, &s->t.c.nodes);
 	mu_bits_copy(&open, &s->t.c.nodes);
 	(void)sch__resv_mask(s->t.st, s->t.c.resv, s->t.from_usec, s->t.until_usec, &open);
 	apply_test(s, &open, &missing);
 	add_reservations_on(s, &missing, false);
+	/* The end of a reservation frees all of its nodes, not only those that the job must have. */
+	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
+		if (!r->part_count && !is_named(s, r) &&
+		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec, s->t.until_usec))
+			mu_bits_andnot(&freed, &r->nodes);
+	if (mu_bits_count(&missing))
+		mu_bits_or(&s->t.c.nodes, &freed);
 }
 
 /* Moves the job's run to the start of its reservation, if that is still to come. */
@@ -252,8 +271,6 @@ static void test_pending_jobs(struct search *s)
 	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
 	MU_CLEANUP(mu_map_clear) struct mu_map planned_ahead = {0};
 	uint64_t id = 0;
-	/* A job that enters the queue passes the plans of the jobs behind it. */
-	bool respects_later_plans = s->t.st->config.backfill && sch__waits(s->t.st, s->t.job) && s->t.job->reason != REASON_None;
 
 	find_ahead(s, &found);
 	size_t ahead = found.len / sizeof(struct queued_job), count = 0;
@@ -267,7 +284,7 @@ static void test_pending_jobs(struct search *s)
 			mu_map_put_u64(&planned_ahead, jobs[count]->id, s);
 	}
 	for (const struct sch_job *j = mu_map_next_u64(&s->t.st->plans, 0, &id); j; j = mu_map_next_u64(&s->t.st->plans, id + 1, &id))
-		if (j->queued && j->plan_start_usec < s->t.until_usec && (respects_later_plans || j->plan_claim) &&
+		if (j->queued &&
 		    !sch__het_same(j, s->t.job) && !mu_map_get_u64(&planned_ahead, j->id))
 			jobs[count++] = j;
 	struct sch_job_list list = sch__pending_blockers(&s->t, jobs, count, ahead);
@@ -342,16 +359,6 @@ static bool test_running_jobs(struct search *s)
 	SCH_SET(row, until_usec, holders.until_usec);
 	sch__describe_shortage(s->t.st, &s->t.c.need, s->t.pick, sch__trial_fit(&s->t), s->o->arena, row);
 	return explained;
-}
-
-static bool is_named(const struct search *s, const struct sch_resv *r)
-{
-	Mu__Obstacle *const *found = (Mu__Obstacle *const *)s->o->list.data;
-
-	for (size_t i = 0; i < s->o->list.len / sizeof(void *); i++)
-		if (found[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION && sch__same(found[i]->name, r->row->name))
-			return true;
-	return false;
 }
 
 static void drop_named_reservations(struct search *s)

@@ -189,19 +189,21 @@ static void add_limits(struct sch_obstacles *o, const struct sch_demand *allocat
 
 	sch__demand_waiting(o->st, o->job, o->part, &requested);
 	size_t count = sch__limit_blame(o->st, o->job, o->part, &requested, blame, LIMITS_MAX);
-	for (size_t i = 0; i < count; i++)
-		add_limit(o, &blame[i]);
 	size_t more = allocated ? sch__limit_blame(o->st, o->job, o->part, allocated, rounded, LIMITS_MAX) : 0;
 
 	for (size_t i = 0; i < more; i++) {
-		bool named = false;
+		size_t k = 0;
 
-		for (size_t k = 0; k < count; k++)
-			named = named || blame[k].reason == rounded[i].reason;
-		/* Other nodes, or fewer, might do. */
-		if (!named && (o->fixed_size || rounded[i].reason == o->job->reason))
-			add_limit(o, &rounded[i]);
+		while (k < count && (blame[k].reason != rounded[i].reason || !sch__same(blame[k].owner, rounded[i].owner)))
+			k++;
+		/* Unless its size is fixed, other nodes or fewer might do. */
+		if (k == count && count < LIMITS_MAX && (o->fixed_size || rounded[i].reason == o->job->reason))
+			blame[count++] = rounded[i];
+		else if (k < count && o->fixed_size && rounded[i].never && !blame[k].never)
+			blame[k] = rounded[i];
 	}
+	for (size_t i = 0; i < count; i++)
+		add_limit(o, &blame[i]);
 }
 
 /* ---- all of them ---- */
