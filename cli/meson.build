@@ -39,7 +39,7 @@ cli_shared_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)
 cli_local_lib = static_library('mu_cli_local', files(
     'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c',
     'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
-    'accounting/report_sums.c', 'accounting/seff.c', 'accounting/sreport.c',
+    'accounting/report_sums.c', 'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',
     'args/identity.c', 'args/man_conf.c', 'args/prompt.c',
     'client/history_exec.c', 'client/x11_display.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',

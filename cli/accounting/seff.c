@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/accounting/seff.h"
+#include "cli/accounting/suggest.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/format/column.h"
@@ -45,7 +46,8 @@ static double peak_mib(const Mu__HistRow *h)
 	return most;
 }
 
-static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, double cpu_sec, double held_mib)
+static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, double cpu_sec, double held_mib,
+			const struct suggestion *suggested)
 {
 	struct mu_json *j = cli_model_list(c, "jobs");
 	int64_t wall = cli_job_elapsed_sec(h->job, c->now_usec);
@@ -64,6 +66,7 @@ static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, doub
 	json_real(j, "memory_used_mib", peak_mib(h));
 	json_real(j, "memory_percent", percent(peak_mib(h), held_mib));
 	cli_gpu_usage_json(j, h->job, &c->arena);
+	suggestion_json(j, suggested);
 	json_object_end(j);
 }
 
@@ -101,7 +104,7 @@ static void print_gpus(struct cli *c, const Mu__JobRow *job)
 	}
 }
 
-static void print(struct cli *c, const Mu__HistRow *h, bool model)
+static void print(struct cli *c, const Mu__HistRow *h, const struct suggestion *suggested, bool model)
 {
 	const Mu__JobRow *j = h->job;
 	char span[32];
@@ -120,7 +123,7 @@ static void print(struct cli *c, const Mu__HistRow *h, bool model)
 	}
 	cpus = cpus ? cpus : j->cpus_total;
 	if (model) {
-		print_model(c, h, cpus, cpu_sec, held_mib);
+		print_model(c, h, cpus, cpu_sec, held_mib, suggested);
 		return;
 	}
 	printf("Job ID: %u\n", j->id);
@@ -146,6 +149,7 @@ static void print(struct cli *c, const Mu__HistRow *h, bool model)
 	print_memory("", held_mib);
 	printf("\n");
 	print_gpus(c, j);
+	suggestion_print(suggested);
 }
 
 int cli_seff(struct cli *c, int argc, char **argv)
@@ -176,6 +180,10 @@ int cli_seff(struct cli *c, int argc, char **argv)
 	while (n > 1 &&
 	       ((Mu__HistRow *)rows[n - 1])->job->id != id) /* The id of an array brings all its tasks. */
 		n--;
-	print(c, rows[n - 1], cli_model_wanted(&args));
+	struct suggestion suggested = {0};
+
+	if (suggestion_find(c, ((Mu__HistRow *)rows[n - 1])->job, &suggested, &err))
+		cli_say(c, "cannot read similar runs: %s", err.text);
+	print(c, rows[n - 1], &suggested, cli_model_wanted(&args));
 	return cli_model_list_end(c, 0);
 }

@@ -115,3 +115,13 @@ def test_trail(t):
     row("OUT_OF_MEMORY", "attempt_ended")
     c.run("scontrol", "show", "job", "--trail").refused("--trail requires a job id")
     c.run("scontrol", "show", "job", "99999", "--trail").refused("Invalid job id specified")
+
+
+@test(build="plain")
+def test_suggested_memory(t):
+    c = t.cluster(controllers=1, nodes=1)
+    for _ in range(3):
+        job = c.sbatch("--mem=500", "--wrap", "dd if=/dev/zero of=/dev/null bs=150M count=1")
+        c.wait_ended(job)
+    equal(json.loads(c.run("seff", "--json", job).ok().out)["jobs"][0]["suggested"],
+          {"similar_runs": 3, "time_sec": 300, "memory_mib": 256}, "the suggestion for 150 MiB")
