@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <time.h>
 
 #include "cli/args/words.h"
@@ -281,6 +282,27 @@ static int check_kinds(struct cli *c, const char *list, struct mu_err *err)
 	return 0;
 }
 
+/* LIST with "me" and UIDs as names. An unknown name stays, because it may be a former user's. */
+static const char *user_names(struct cli *c, const char *list)
+{
+	size_t count;
+	char **words = cli_split(&c->arena, list, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		uint32_t uid;
+
+		if (cli_user_id(words[i], &uid, &(struct mu_err){0})) {
+			if (strcmp(words[i], "me") != 0) {
+				cli_say(c, "warning: this host knows no user %s", words[i]);
+				continue;
+			}
+			uid = getuid();
+		}
+		list = mu_arena_printf(&c->arena, "%s,%s", list, cli_user_name(&c->arena, uid));
+	}
+	return list;
+}
+
 int muster_events(struct cli *c, size_t count, char **words)
 {
 	const char *from = NULL, *to = NULL, *kind = NULL, *user = NULL, *job = NULL, *node = NULL,
@@ -308,7 +330,7 @@ int muster_events(struct cli *c, size_t count, char **words)
 		return 1;
 	}
 	v.kinds = kind;
-	v.users = user;
+	v.users = user ? user_names(c, user) : NULL;
 	v.node = node;
 	v.follow = follow != NULL;
 	if (job && read_job(&v, job))

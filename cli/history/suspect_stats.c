@@ -180,13 +180,15 @@ static int by_user_and_start(const void *a, const void *b)
 	return order ? order : compare_numbers(x->job, y->job);
 }
 
-/* Which run of a burst counts must not depend on the outcomes, so it is the first. */
-static void count_bursts(struct unit *u, int64_t burst_usec)
+/* Which run of a burst counts must not depend on the outcomes, so it is the first. Returns how many runs
+ * count here that counted on no node before. */
+static size_t count_bursts(struct unit *u, int64_t burst_usec)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map arrays = {0};
 	struct run **runs = ITEMS(u->runs, struct run *), *last = NULL;
 	size_t count = COUNT(u->runs, struct run *);
 	enum level level = level_of(u);
+	size_t added = 0;
 
 	if (count)
 		qsort(runs, count, sizeof(struct run *), by_user_and_start);
@@ -202,8 +204,10 @@ static void count_bursts(struct unit *u, int64_t burst_usec)
 		mu_buf_add(&u->counted, &r, sizeof(struct run *));
 		r->stratum->total[level] += !r->counts[level];
 		r->stratum->failed[level] += !r->counts[level] && r->failed;
+		added += level == NODE_LEVEL && !r->counts[level];
 		r->counts[level] = true;
 	}
+	return added;
 }
 
 /* ---- the tests ---- */
@@ -402,9 +406,11 @@ struct suspect_report suspect_find(struct suspect_data *d, double alpha, int64_t
 {
 	struct unit **units = ITEMS(d->units, struct unit *);
 	size_t count = COUNT(d->units, struct unit *);
+	size_t counted = 0;
 
 	for (size_t i = 0; i < count; i++)
-		count_bursts(units[i], burst_usec);
+		counted += count_bursts(units[i], burst_usec);
+	d->report.left_out = d->report.runs - counted;
 	for (size_t round = 0; round < count; round++) {
 		double limit = alpha / (double)count;
 		struct unit *best = units[0];

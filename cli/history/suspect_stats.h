@@ -48,6 +48,7 @@ struct suspect_report {
 	const struct suspect *suspect;
 	size_t count;
 	size_t runs, failures, nodes, gpus; /* of everything that was added */
+	size_t left_out; /* runs that count on none of their nodes, because they are later in a burst */
 };
 
 struct suspect_data;

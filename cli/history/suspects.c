@@ -139,6 +139,7 @@ static void print_json(const struct search *s, const struct suspect_report *r)
 	json_real(&j, "alpha", s->alpha);
 	json_unsigned(&j, "runs", r->runs);
 	json_unsigned(&j, "failures", r->failures);
+	json_unsigned(&j, "runs_left_out", r->left_out);
 	json_unsigned(&j, "nodes_tested", r->nodes);
 	json_unsigned(&j, "gpus_tested", r->gpus);
 	json_array(&j, "suspects");
@@ -173,6 +174,8 @@ static void print_text(const struct search *s, const struct suspect_report *r)
 	mu_date_print(s->to_usec, &cli_zone, to);
 	printf("%zu runs ended from %s to %s, and %zu failed. Tested: %zu nodes, %zu GPUs.\n", r->runs, from,
 	       to, r->failures, r->nodes, r->gpus);
+	if (r->left_out)
+		printf("%zu runs were left out because they follow another of the same user on the same node; --burst 0 counts them.\n", r->left_out);
 	if (!r->count) {
 		printf("No node or GPU fails more often than chance (corrected p-value at most %g).\n",
 		       s->alpha);

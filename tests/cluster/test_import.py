@@ -369,6 +369,24 @@ def test_import_whatif(t):
     check("warning: 1 jobs are rejected" in text.splitlines()[2], "the figures hide a rejected job: %s", text)
 
 
+@test()
+def test_import_policy_and_suggestions(t):
+    """The responsive policy lets ben's three short jobs pass ann's long one, and seff learns from them."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"PriorityType": "priority/basic"})
+    whole = {"AllocTRES": "billing=4,cpu=4,mem=100M,node=1"}
+    export = [record(1 + i, Submit=BEGIN + i, Start=BEGIN + 9000 * i, End=BEGIN + 9000 * (i + 1), Timelimit="10:00:00", **whole) for i in range(2)]
+    export += [record(3 + i, Submit=BEGIN + 5, Start=BEGIN + 18000 + 600 * i, End=BEGIN + 18600 + 600 * i, Timelimit="00:20:00",
+                      User="ben", UID=5002, **whole) for i in range(3)]
+    import_jobs(c, HEADER + "".join(export)).ok()
+    text = c.run("muster", "whatif", "--from", "2025-01-01", "--set", "MusterSchedulerPolicy=responsive", env=UTC).ok().out
+    losers = [line.split()[1] for line in text.splitlines() if line.startswith("  user ")]
+    check("3 sooner, 1 later" in text and losers == ["ann"], "the report: %s", text)
+    text = c.run("seff", 5).ok().out
+    check("Suggested: --time=00:15:00 (from 3 similar runs)" in text, "seff: %s", text)
+    check("Suggested" not in c.run("seff", 2).ok().out, "two runs are enough")
+    check("3 runs were left out" in c.run("muster", "suspects", "--from", "2025-01-01").ok().out, "suspects hides the bursts")
+
+
 @test(prolog=False)
 def test_import_archived(t):
     """Limits as Slurm prints them, and an export without a header, UIDs or times in seconds."""

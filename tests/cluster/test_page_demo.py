@@ -69,6 +69,11 @@ def test_page_demo(t):
     unchanged = client.get(MUSTER + "whatif?from=now-6hours").ok()
     equal((unchanged["what_if"], unchanged["all"]["what_if"], unchanged["moved"]), (unchanged["real"], unchanged["all"]["real"], []),
           "a what-if without a change")
+    no_effect = client.get(MUSTER + "whatif?from=now-1day&set=KillWait%3D31").ok()["all"]
+    equal((no_effect["what_if"], no_effect["sooner"], no_effect["later"]), (no_effect["real"], 0, 0), "a change without effect")
+    for job in c.run("squeue", "-h", "-tPD", "-o", "%A").ok().out.split()[:3]:
+        text = c.run("muster", "why", job).ok().out
+        check(len(text.splitlines()) <= 24, "muster why does not fit a screen:\n%s", text)
     check(any(unchanged["real"]["pending"]), "no job waited in the last six hours")
     for query, message in (("queue?sort=size", "sort"), ("queue?limit=0", "limit"), ("timeline?from=9&to=8", "earlier"),
                            ("timeline?nodes=gpu[", "gpu["), ("entry?seek=up", "seek"), ("whatif?set=NoSuchKey=1", "NoSuchKey")):

@@ -252,3 +252,29 @@ def test_undo_accounts(t):
     c.run("scontrol", "update", "jobid=%d" % job, "timelimit+=40", "comment=oops", "numcpus=2").ok()
     undo(c, last(c, "job_update"), "time_limit_sec", "comment")
     equal(c.run("squeue", "-ho", "%l %k %C").ok().out, "10:00 (null) 1\n", "the job")
+
+
+@test(build="plain")
+def test_whatif_pending(t):
+    """Pending jobs and tasks count on both sides, and limits can be changed."""
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "2", "AccountingStorageEnforce": "limits"})
+    for line in ("add account lab grpjobs=1", "add user root account=lab"):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+    array = c.sbatch("-A", "lab", "--array=1-3", "--mem=10", "-t5", "--wrap", "touch begun; sleep 300")
+    c.read("begun", 30)
+    c.sbatch("-H", "--wrap", "true")
+    same = told(c, "--set", "KillWait=3")["all"]
+    equal((same["what_if"], same["sooner"], same["later"]), (same["real"], 0, 0), "a change without effect")
+    equal((same["real"]["jobs"], same["real"]["waiting"]), (4, 3), "the jobs that count")
+    for word, started in (("account:lab:GrpJobs=2", 2), ("account:lab:grpjobs=-1", 3), ("qos:normal:GrpTRES=cpu=0", 0)):
+        equal(told(c, "--set", word)["users"][0]["what_if"]["started"], started, "the starts with " + word)
+    for word, message in (("GrpTRES=cpu=1", "account:NAME:LIMIT"), ("account:nosuch:GrpJobs=1", "nosuch"), ("qos:normal:Foo=1", "no limit Foo"),
+                          ("account:lab:GrpJobs=many", "many")):
+        c.run("muster", "whatif", "--from", "@1", "--set", word).refused(message)
+    text = c.run("muster", "why", "%d_[2-3]" % array).ok().out
+    check(text.startswith("Job %d_[2-3] waits: the limit GrpJobs" % array) and "job %d_1 (" % array in text, "why says %s", text)
+    second = int(time.time()) + 1
+    wait_until("the next second", 10, lambda: time.time() > second)
+    for moment in (second, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))):
+        equal(len(c.run("squeue", "-hr", "--at", moment, env={"TZ": "JST-9"}).ok().out.splitlines()), 4, "the queue at %s" % moment)
+    check("submit" in c.run("muster", "events", "--user", "me").ok().out, "--user me finds no submission")
