@@ -15,7 +15,7 @@ struct search {
 	struct cli *cli;
 	const Mu__JobRow *job;
 	uint32_t runs;
-	int64_t longest_sec, peak_mib;	     /* of completed runs */
+	int64_t longest_sec, peak_mib;	    /* of completed runs */
 	int64_t exceeded_sec, exceeded_mib; /* the largest limits that were too small */
 };
 
@@ -45,7 +45,9 @@ static int64_t node_peak_mib(const Mu__HistRow *row)
 		uint64_t nodes = (uint64_t)larger(s->node_count, 1), tasks = (uint64_t)larger(s->tasks, 1);
 
 		if (s->usage)
-			peak = larger(peak, (int64_t)((s->usage->max_rss_kib * ((tasks + nodes - 1) / nodes) + 1023) / 1024));
+			peak = larger(
+			    peak,
+			    (int64_t)((s->usage->max_rss_kib * ((tasks + nodes - 1) / nodes) + 1023) / 1024));
 	}
 	return peak;
 }
@@ -57,7 +59,8 @@ static void add_record(void *arg, struct mu_view bytes)
 	const Mu__HistRow *row = cli_unpack(s->cli, &mu__hist_row__descriptor, bytes, &arena);
 	const Mu__JobRow *j = row ? row->job : NULL;
 
-	if (!j || j->node_count != s->job->node_count || j->cpus_total != s->job->cpus_total || gpus_of(j) != gpus_of(s->job))
+	if (!j || j->node_count != s->job->node_count || j->cpus_total != s->job->cpus_total ||
+	    gpus_of(j) != gpus_of(s->job))
 		return;
 	int64_t elapsed_sec = cli_job_elapsed_sec(j, s->cli->now_usec);
 

@@ -175,7 +175,9 @@ static void print_text(const struct search *s, const struct suspect_report *r)
 	printf("%zu runs ended from %s to %s, and %zu failed. Tested: %zu nodes, %zu GPUs.\n", r->runs, from,
 	       to, r->failures, r->nodes, r->gpus);
 	if (r->left_out)
-		printf("%zu runs were left out because they follow another of the same user on the same node; --burst 0 counts them.\n", r->left_out);
+		printf("%zu runs were left out because they follow another of the same user on the same "
+		       "node; --burst 0 counts them.\n",
+		       r->left_out);
 	if (!r->count) {
 		printf("No node or GPU fails more often than chance (corrected p-value at most %g).\n",
 		       s->alpha);

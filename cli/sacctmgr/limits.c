@@ -26,7 +26,8 @@ bool mgr_limit_find(const char *key, size_t len, bool qos, enum mgr_limit *ret, 
 	/* An exact name first; an abbreviation means the first that it fits. */
 	for (int how = 0; how < (len >= ABBREVIATION_MIN ? 2 : 1); how++) {
 		for (enum mgr_limit i = 0; i < MGR_LIMITS; i++) {
-			if (mu_limit_fields[i].owners & owner && mgr_match(mu_limit_fields[i].names, key, len) == how) {
+			if (mu_limit_fields[i].owners & owner &&
+			    mgr_match(mu_limit_fields[i].names, key, len) == how) {
 				*ret = i;
 				*ret_tres = NULL;
 				return true;
@@ -86,8 +87,9 @@ void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out)
 
 bool mgr_limit_is_set(const Mu__Limits *l, enum mgr_limit limit)
 {
-	return l && (mu_limit_fields[limit].kind == MU_LIMIT_IS_TRES ? MU_LIMIT_AT(size_t, l, mu_limit_fields[limit].has) > 0
-						: MU_LIMIT_AT(protobuf_c_boolean, l, mu_limit_fields[limit].has) != 0);
+	return l && (mu_limit_fields[limit].kind == MU_LIMIT_IS_TRES
+			 ? MU_LIMIT_AT(size_t, l, mu_limit_fields[limit].has) > 0
+			 : MU_LIMIT_AT(protobuf_c_boolean, l, mu_limit_fields[limit].has) != 0);
 }
 
 void mgr_limit_text(const Mu__Limits *l, enum mgr_limit limit, struct mu_buf *out)
@@ -119,8 +121,8 @@ void mgr_limit_file_text(const Mu__Limits *l, enum mgr_limit limit, struct mu_bu
 	if (mu_limit_fields[limit].kind == MU_LIMIT_IS_WALL && mgr_limit_is_set(l, limit))
 		mu_buf_printf(out, "%" PRId64, MU_LIMIT_AT(int64_t, l, mu_limit_fields[limit].value) / 60);
 	else if (mu_limit_fields[limit].kind == MU_LIMIT_IS_TRES && mgr_limit_is_set(l, limit))
-		put_tres(MU_LIMIT_AT(Mu__TresCount **, l, mu_limit_fields[limit].value), MU_LIMIT_AT(size_t, l, mu_limit_fields[limit].has),
-			 true, out);
+		put_tres(MU_LIMIT_AT(Mu__TresCount **, l, mu_limit_fields[limit].value),
+			 MU_LIMIT_AT(size_t, l, mu_limit_fields[limit].has), true, out);
 	else
 		mgr_limit_text(l, limit, out);
 }
@@ -153,12 +155,15 @@ Mu__Limits *mgr_limits_cleared(struct mgr *m, const Mu__Limits *old)
 	for (enum mgr_limit i = 0; i < MGR_LIMITS; i++) {
 		if (!mgr_limit_is_set(old, i))
 			continue;
-		for (size_t k = 0; k < (mu_limit_fields[i].kind == MU_LIMIT_IS_TRES ? MU_LIMIT_AT(size_t, old, mu_limit_fields[i].has) : 1);
+		for (size_t k = 0; k < (mu_limit_fields[i].kind == MU_LIMIT_IS_TRES
+					    ? MU_LIMIT_AT(size_t, old, mu_limit_fields[i].has)
+					    : 1);
 		     k++) {
 			struct mgr_word w = {.limit = i, .value = "-1"};
 
 			if (mu_limit_fields[i].kind == MU_LIMIT_IS_TRES)
-				w.tres = MU_LIMIT_AT(Mu__TresCount **, old, mu_limit_fields[i].value)[k]->name;
+				w.tres =
+				    MU_LIMIT_AT(Mu__TresCount **, old, mu_limit_fields[i].value)[k]->name;
 			(void)mgr_limit_set(m, &l, &w, NULL);
 		}
 	}

@@ -9,10 +9,12 @@
 #include "proto/value/units.h"
 
 const struct mu_limit_field mu_limit_fields[] = {
-#define MU_LIMIT_PLAIN(id, field, owners, names, heading, width, kind, ...) \
-	{names, MU_LIMIT_OF_##owners, MU_LIMIT_IS_##kind, offsetof(Mu__Limits, field), offsetof(Mu__Limits, has_##field)},
-#define MU_LIMIT_TRES(id, field, owners, names, ...) \
-	{names, MU_LIMIT_OF_##owners, MU_LIMIT_IS_TRES, offsetof(Mu__Limits, field), offsetof(Mu__Limits, n_##field)},
+#define MU_LIMIT_PLAIN(id, field, owners, names, heading, width, kind, ...)            \
+	{names, MU_LIMIT_OF_##owners, MU_LIMIT_IS_##kind, offsetof(Mu__Limits, field), \
+	 offsetof(Mu__Limits, has_##field)},
+#define MU_LIMIT_TRES(id, field, owners, names, ...)                                 \
+	{names, MU_LIMIT_OF_##owners, MU_LIMIT_IS_TRES, offsetof(Mu__Limits, field), \
+	 offsetof(Mu__Limits, n_##field)},
 #include "proto/value/limits.def"
 };
 
@@ -84,8 +86,8 @@ static int parse_resource(char *word, const char *list, Mu__TresCount *t, struct
 	return rc;
 }
 
-static int add_resources(const struct mu_limit_field *field, const char *text, struct mu_arena *arena, Mu__Limits *limits,
-			 struct mu_err *err)
+static int add_resources(const struct mu_limit_field *field, const char *text, struct mu_arena *arena,
+			 Mu__Limits *limits, struct mu_err *err)
 {
 	size_t *count = &MU_LIMIT_AT(size_t, limits, field->has);
 	Mu__TresCount **list = mu_arena_alloc(arena, (*count + strlen(text) + 1) * sizeof(void *));
@@ -106,8 +108,8 @@ static int add_resources(const struct mu_limit_field *field, const char *text, s
 	return rc;
 }
 
-int mu_limit_field_parse(const struct mu_limit_field *field, const char *text, struct mu_arena *arena, Mu__Limits *limits,
-			 struct mu_err *err)
+int mu_limit_field_parse(const struct mu_limit_field *field, const char *text, struct mu_arena *arena,
+			 Mu__Limits *limits, struct mu_err *err)
 {
 	if (field->kind == MU_LIMIT_IS_TRES)
 		return add_resources(field, text, arena, limits, err);

@@ -21,7 +21,7 @@ extern const struct mu_limit_field mu_limit_fields[]; /* in the order of limits.
 /* The limit of one of OWNERS with that full name, in any case; NULL if there is none. */
 const struct mu_limit_field *mu_limit_field_find(const char *name, unsigned owners);
 /* Sets FIELD of LIMITS to TEXT; resources are added to those that it has. "-1" means no limit. */
-int mu_limit_field_parse(const struct mu_limit_field *field, const char *text, struct mu_arena *arena, Mu__Limits *limits,
-			 struct mu_err *err);
+int mu_limit_field_parse(const struct mu_limit_field *field, const char *text, struct mu_arena *arena,
+			 Mu__Limits *limits, struct mu_err *err);
 
 #endif

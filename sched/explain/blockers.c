@@ -19,7 +19,7 @@ static uint32_t choose_nodes(struct sch_trial *t)
 	const struct mu_bits *nodes = &t->c.nodes;
 	const struct sch_need *need = &t->c.need;
 
-	t->line.me = t->job;
+	t->line.me = t->job->priority ? t->job : &t->released;
 	t->line.in = t->c.resv;
 	/* The timeline knows how many CPUs are free, but not which. */
 	if (need->near && !need->careful &&
@@ -39,7 +39,8 @@ uint32_t sch__trial_fit(struct sch_trial *t)
 
 /* ---- running jobs ---- */
 
-static void set_allocation_removed(struct sch_trial *t, const struct sch_job *j, const struct sch_alloc *a, bool removed)
+static void set_allocation_removed(struct sch_trial *t, const struct sch_job *j, const struct sch_alloc *a,
+				   bool removed)
 {
 	if (a->released || !a->node)
 		return;
@@ -179,7 +180,7 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 	mu_bits_or(&up, &t->c.nodes);
 	mu_bits_and(&r->c.nodes, &up);
 	r->feasible = !r->c.code && !sch__feasible(t->st, &r->c.need, part, &r->c.nodes, &r->c.required);
-	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && (t->st->config.backfill || j->plan_claim))
+	if (j->plan_start_usec && sch__waits(t->st, j) && !t->replanned)
 		r->plan_count = sch__plan_picks(t->st, j, t->arena, t->pick);
 	r->plan = mu_arena_dup(t->arena, t->pick, (r->plan_count + 1) * sizeof(*r->plan));
 	t->steps += t->st->node_count + STEPS_PER_SPAN;
@@ -214,11 +215,18 @@ static void clear_plans(struct sch_trial *t)
 			t->line.spans[r] = t->line.spans[r]->next;
 	while (t->line.lic && t->line.lic->plan)
 		t->line.lic = t->line.lic->next;
+	mu_bits_free(&t->started);
 }
 
-static void add_plan(struct sch_trial *t, const struct rival *r, int64_t usec, struct sch_pick *pick, uint32_t count)
+static void add_plan(struct sch_trial *t, const struct rival *r, int64_t usec, struct sch_pick *pick,
+		     uint32_t count)
 {
-	sch__line_plan(&t->line, r->job, &r->c.need, usec, usec + r->length_usec, pick, count);
+	if (usec == t->from_usec || t->st->config.backfill || r->job->plan_claim)
+		sch__line_plan(&t->line, r->job, &r->c.need, usec, usec + r->length_usec, pick, count);
+	else /* Without backfill, a plan keeps only licenses from others. */
+		sch__line_lic(&t->line, r->job, usec, usec + r->length_usec, true);
+	for (uint32_t i = 0; usec == t->from_usec && i < count; i++)
+		mu_bits_set(&t->started, pick[i].node->rank);
 	t->steps += (uint64_t)count * STEPS_PER_SPAN;
 }
 
@@ -230,12 +238,26 @@ static void look_as(struct sch_trial *t, const struct rival *r)
 	t->line.licenses = sch__text(r->job->licenses);
 }
 
+/* Packing prefers nodes that are in use, which it reads from the rooms and not from the timeline. */
+static void count_started(struct sch_trial *t, int sign)
+{
+	for (uint32_t n = mu_bits_next(&t->started, 0); n != UINT32_MAX;
+	     n = mu_bits_next(&t->started, n + 1), t->steps++)
+		sch__overlay_own(&t->rooms, t->st->by_rank[n], t->arena)->jobs += (uint32_t)sign;
+}
+
 static bool place_at(struct sch_trial *t, struct rival *r, int64_t usec)
 {
 	look_as(t, r);
-	r->c.need.packing = usec == t->from_usec && !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
-	uint32_t count = sch__line_choose(&t->line, &r->c.need, &r->c.nodes, &r->c.required, usec, usec + r->length_usec, t->pick);
+	r->c.need.packing =
+	    usec == t->from_usec && !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
+	if (r->c.need.packing)
+		count_started(t, 1);
+	uint32_t count = sch__line_choose(&t->line, &r->c.need, &r->c.nodes, &r->c.required, usec,
+					  usec + r->length_usec, t->pick);
 
+	if (r->c.need.packing)
+		count_started(t, -1);
 	if (count)
 		add_plan(t, r, usec, t->pick, count);
 	return count > 0;
@@ -259,7 +281,8 @@ static bool stops_queue(struct sch_trial *t, const struct rival *r)
 	mu_bits_copy(&open, &r->c.nodes);
 	for (uint32_t n = 0; n < t->st->node_count; n++)
 		for (const struct sch_line_span *s = t->line.spans[n]; s; s = s->next)
-			if (s->resv && !s->resv->part_count && s->from_usec < until && sch__line_sees(&t->line, s, t->st->by_rank[n]))
+			if (s->resv && !s->resv->part_count && s->from_usec < until &&
+			    sch__line_sees(&t->line, s, t->st->by_rank[n]))
 				mu_bits_clear(&open, n);
 	return sch__line_licences(&t->line, t->from_usec, until) &&
 	       !sch__feasible(t->st, &r->c.need, r->c.need.part, &open, &r->c.required);
@@ -274,18 +297,20 @@ static bool place_earliest(const struct contest *c, struct rival *r)
 	int64_t before = r->plan_count ? j->plan_start_usec : t->until_usec;
 
 	sch__line_unplan(&t->line, j, r->plan, r->plan_count);
-	if (j->array && j->array->throttle > j->array->active && j->array->throttle - j->array->active < tasks)
+	if (j->array && j->array->throttle > j->array->active &&
+	    j->array->throttle - j->array->active < tasks)
 		tasks = j->array->throttle - j->array->active;
 	while (tasks && t->steps < c->until_steps && place_at(t, r, t->from_usec))
 		tasks--;
 	if (!tasks)
 		return true;
-	if (!t->st->config.backfill)
-		return !stops_queue(t, r);
-	if (!j->plan_start_usec && j->reason == REASON_Priority) /* It is beyond what backfill plans for. */
+	if (!t->st->config.backfill && stops_queue(t, r))
+		return false;
+	if (t->st->config.backfill && !j->plan_start_usec &&
+	    j->reason == REASON_Priority) /* It is beyond what backfill plans for. */
 		return true;
-	for (int64_t at = sch__line_after(&t->line, t->from_usec); at && at < before && t->steps < c->until_steps;
-	     at = sch__line_after(&t->line, at))
+	for (int64_t at = sch__line_after(&t->line, t->from_usec);
+	     at && at < before && t->steps < c->until_steps; at = sch__line_after(&t->line, at))
 		if (place_at(t, r, at))
 			return true;
 	place_as_planned(t, r);
@@ -299,9 +324,11 @@ static bool job_starts(const struct contest *c)
 	uint64_t key = 0;
 
 	clear_plans(t);
-	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r; r = mu_map_next_u64(&c->present, key + 1, &key), t->steps++)
+	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r;
+	     r = mu_map_next_u64(&c->present, key + 1, &key), t->steps++)
 		place_as_planned(t, r);
-	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r; r = mu_map_next_u64(&c->present, key + 1, &key))
+	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r;
+	     r = mu_map_next_u64(&c->present, key + 1, &key))
 		if (r->ahead && r->feasible && !(r->job->het_count && r->plan_count) && !place_earliest(c, r))
 			return false;
 	t->line.siblings = false;
@@ -332,8 +359,8 @@ static bool admit_harmless(struct contest *c, bool *harmless, size_t count)
 	return any;
 }
 
-struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs, size_t count,
-					  size_t ahead)
+struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs,
+					  size_t count, size_t ahead)
 {
 	struct contest c = {.t = t, .jobs = jobs, .ahead = ahead, .until_steps = t->steps + STEPS_MAX};
 	bool *harmless = mu_arena_alloc(t->arena, count + 1);
@@ -356,8 +383,10 @@ struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_
 	for (size_t i = 0; i < count; i++)
 		if (!harmless[i] && (i < ahead || t->steps < c.until_steps))
 			sch__job_list_append(&list, jobs[i], t->arena);
-	for (struct rival *r = mu_map_next_u64(&c.known, 0, &key); r; r = mu_map_next_u64(&c.known, key + 1, &key))
+	for (struct rival *r = mu_map_next_u64(&c.known, 0, &key); r;
+	     r = mu_map_next_u64(&c.known, key + 1, &key))
 		sch__candidates_done(&r->c);
+	clear_plans(t);
 	mu_map_clear(&c.known);
 	mu_map_clear(&c.present);
 	return list;

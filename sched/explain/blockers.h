@@ -16,8 +16,11 @@ struct sch_trial {
 	struct sch_overlay rooms;
 	struct sch_line line;
 	struct sch_pick *pick;
-	struct mu_map removed; /* running jobs, by ID */
-	bool with_licenses;    /* only pending jobs can still keep its licenses from it */
+	struct mu_map removed;	 /* running jobs, by ID */
+	bool with_licenses;	 /* only pending jobs can still keep its licenses from it */
+	bool replanned;		 /* a reservation was taken out, which drops all plans */
+	struct mu_bits started;	 /* the nodes of pending jobs that start in the trial */
+	struct sch_job released; /* the job with the priority that it has when it is not held */
 	uint64_t steps;
 };
 
@@ -32,7 +35,7 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret);
 
 /* Of the COUNT pending JOBS, those without which the job starts, and with any of which it does not. The first AHEAD
  * of them are before it in the queue; the others only keep their planned starts. */
-struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs, size_t count,
-					  size_t ahead);
+struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_job *const *jobs,
+					  size_t count, size_t ahead);
 
 #endif

@@ -146,8 +146,9 @@ static uint64_t amount_of(const struct sch_need *need, const struct sch_pick *pi
 	return devices;
 }
 
-void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need, const struct sch_pick *pick,
-			    uint32_t count, struct mu_arena *arena, Mu__Obstacle *ret)
+void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need,
+			    const struct sch_pick *pick, uint32_t count, struct mu_arena *arena,
+			    Mu__Obstacle *ret)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
 	enum shortage worst = SHORT_NOTHING;

@@ -23,7 +23,8 @@ void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Ob
 
 /* Sets RET's resource, requested and held_nodes to what the job lacks now for the COUNT places of PICK. Sets nothing
  * if each of them is free by itself. */
-void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need, const struct sch_pick *pick,
-			    uint32_t count, struct mu_arena *arena, Mu__Obstacle *ret);
+void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need,
+			    const struct sch_pick *pick, uint32_t count, struct mu_arena *arena,
+			    Mu__Obstacle *ret);
 
 #endif

@@ -138,7 +138,8 @@ static void add_reservations_on(struct search *s, const struct mu_bits *nodes, b
 		MU_CLEANUP(mu_bits_free) struct mu_bits some = {0};
 
 		if ((r->part_count > 0) != cores || !mu_bits_intersects(&r->nodes, nodes) ||
-		    !sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec, s->t.until_usec))
+		    !sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec,
+				    s->t.until_usec))
 			continue;
 		mu_bits_copy(&some, &s->t.c.nodes);
 		mu_bits_andnot(&some, &r->nodes);
@@ -157,7 +158,8 @@ static bool is_named(const struct search *s, const struct sch_resv *r)
 	Mu__Obstacle *const *found = (Mu__Obstacle *const *)s->o->list.data;
 
 	for (size_t i = 0; i < s->o->list.len / sizeof(void *); i++)
-		if (found[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION && sch__same(found[i]->name, r->row->name))
+		if (found[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_RESERVATION &&
+		    sch__same(found[i]->name, r->row->name))
 			return true;
 	return false;
 }
@@ -175,7 +177,8 @@ static void test_not_reserved(struct search *s)
 	/* The end of a reservation frees all of its nodes, not only those that the job must have. */
 	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		if (!r->part_count && !is_named(s, r) &&
-		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec, s->t.until_usec))
+		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec,
+				   s->t.until_usec))
 			mu_bits_andnot(&freed, &r->nodes);
 	if (mu_bits_count(&missing))
 		mu_bits_or(&s->t.c.nodes, &freed);
@@ -256,12 +259,15 @@ static void find_ahead(const struct search *s, struct mu_buf *ret)
 		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, &s->t.c.nodes))
 			continue;
 		for (const struct sch_job *j = mu_map_next_u64(&p->queue, 0, &key);
-		     j && (sch__tier(p) > tier || key < position); j = mu_map_next_u64(&p->queue, key + 1, &key)) {
-			bool competes = j->plan_start_usec || j->reason == REASON_Resources || j->reason == REASON_Priority ||
-					j->reason == REASON_None || j->reason == REASON_Licenses || shares_obstacle(s, j->reason);
+		     j && (sch__tier(p) > tier || key < position);
+		     j = mu_map_next_u64(&p->queue, key + 1, &key)) {
+			bool competes = j->plan_start_usec || j->reason == REASON_Resources ||
+					j->reason == REASON_Priority || j->reason == REASON_None ||
+					j->reason == REASON_Licenses || shares_obstacle(s, j->reason);
 
 			if (competes && sch__first_part(s->t.st, j) == p && !sch__het_same(j, s->t.job))
-				mu_buf_add(ret, &(struct queued_job){j, sch__tier(p), key}, sizeof(struct queued_job));
+				mu_buf_add(ret, &(struct queued_job){j, sch__tier(p), key},
+					   sizeof(struct queued_job));
 		}
 	}
 }
@@ -274,7 +280,8 @@ static void test_pending_jobs(struct search *s)
 
 	find_ahead(s, &found);
 	size_t ahead = found.len / sizeof(struct queued_job), count = 0;
-	const struct sch_job **jobs = mu_arena_alloc(s->o->arena, (ahead + s->t.st->plans.count + 1) * sizeof(void *));
+	const struct sch_job **jobs =
+	    mu_arena_alloc(s->o->arena, (ahead + s->t.st->plans.count + 1) * sizeof(void *));
 
 	if (ahead)
 		qsort(found.data, ahead, sizeof(struct queued_job), by_queue_order);
@@ -283,14 +290,16 @@ static void test_pending_jobs(struct search *s)
 		if (jobs[count]->plan_start_usec)
 			mu_map_put_u64(&planned_ahead, jobs[count]->id, s);
 	}
-	for (const struct sch_job *j = mu_map_next_u64(&s->t.st->plans, 0, &id); j; j = mu_map_next_u64(&s->t.st->plans, id + 1, &id))
-		if (j->queued &&
-		    !sch__het_same(j, s->t.job) && !mu_map_get_u64(&planned_ahead, j->id))
+	for (const struct sch_job *j = mu_map_next_u64(&s->t.st->plans, 0, &id); j;
+	     j = mu_map_next_u64(&s->t.st->plans, id + 1, &id))
+		if (j->queued && !sch__het_same(j, s->t.job) && !mu_map_get_u64(&planned_ahead, j->id))
 			jobs[count++] = j;
 	struct sch_job_list list = sch__pending_blockers(&s->t, jobs, count, ahead);
 
 	if (list.count)
-		sch__obstacle_set_jobs(sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false), list);
+		sch__obstacle_set_jobs(
+		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false),
+		    list);
 }
 
 /* Names the jobs that keep nodes in order to resume, unless the job can do without those nodes. */
@@ -308,7 +317,8 @@ static void test_kept_nodes(struct search *s)
 		if (sch__trial_fit(&s->t))
 			continue;
 		mu_bits_or(&s->t.c.nodes, &kept);
-		Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES, REASON_Resources, false);
+		Mu__Obstacle *row =
+		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES, REASON_Resources, false);
 
 		sch__job_list_append(&list, j, s->o->arena);
 		sch__obstacle_set_jobs(row, list);
@@ -324,7 +334,8 @@ static void test_switches(struct search *s, uint32_t switches)
 	if (!switches || sch__trial_fit(&s->t))
 		return;
 	s->t.c.need.switches = 0;
-	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_SWITCHES, REASON_Resources, false);
+	Mu__Obstacle *row =
+	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_SWITCHES, REASON_Resources, false);
 
 	SCH_SET(row, requested, switches);
 	SCH_SET(row, until_usec, sch__switch_moment(s->t.st, s->t.job));
@@ -333,7 +344,8 @@ static void test_switches(struct search *s, uint32_t switches)
 /* How many nodes of s->t.pick the job would get beside the running jobs; 0: it does not fit. */
 static uint32_t choose_now(struct search *s)
 {
-	return sch__choose(&s->t.c.need, &s->t.rooms, &s->t.c.nodes, &s->t.c.required, NULL, &s->t.steps, s->t.pick);
+	return sch__choose(&s->t.c.need, &s->t.rooms, &s->t.c.nodes, &s->t.c.required, NULL, &s->t.steps,
+			   s->t.pick);
 }
 
 /* False if no set of running jobs explains why the job does not fit. */
@@ -341,8 +353,9 @@ static bool test_running_jobs(struct search *s)
 {
 	struct mu_map blockers = {0};
 	bool explained = sch__running_blockers(&s->t, &blockers);
-	struct sch_job_list holders = explained ? sch__describe_holders(s->t.st, &blockers, &s->t.c.nodes, s->o->arena)
-						: sch__holders_on(s->t.st, s->t.job, &s->t.c.nodes, 0, s->o->arena);
+	struct sch_job_list holders =
+	    explained ? sch__describe_holders(s->t.st, &blockers, &s->t.c.nodes, s->o->arena)
+		      : sch__holders_on(s->t.st, s->t.job, &s->t.c.nodes, 0, s->o->arena);
 
 	if (!holders.count)
 		return explained;
@@ -352,9 +365,11 @@ static bool test_running_jobs(struct search *s)
 	SCH_SET(row, node_count, mu_bits_count(&s->t.c.nodes));
 	row->node_list = sch__describe_nodes(s->t.st, &s->t.c.nodes, s->o->arena);
 	row->has_nodes_free = 1;
-	if ((s->t.c.need.by_blocks && s->t.job->nodes_max != 1 && s->t.job->ntasks > 1) || s->t.c.need.blocks_guarded)
+	if ((s->t.c.need.by_blocks && s->t.job->nodes_max != 1 && s->t.job->ntasks > 1) ||
+	    s->t.c.need.blocks_guarded)
 		row->name = mu_arena_strdup(s->o->arena, "topology/block");
-	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->t.c.nodes, r + 1))
+	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&s->t.c.nodes, r + 1))
 		sch__count_shortage(&s->t.c.need, s->t.st->by_rank[r], row);
 	SCH_SET(row, until_usec, holders.until_usec);
 	sch__describe_shortage(s->t.st, &s->t.c.need, s->t.pick, sch__trial_fit(&s->t), s->o->arena, row);
@@ -379,14 +394,16 @@ static bool size_is_fixed(const struct search *s, uint32_t count)
 {
 	const struct sch_node *first = s->t.pick[0].node;
 
-	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&s->t.c.nodes, r + 1)) {
+	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&s->t.c.nodes, r + 1)) {
 		const Mu__NodeRow *n = s->t.st->by_rank[r]->row;
 
 		if (n->cpus != first->row->cpus || n->real_memory_mib != first->row->real_memory_mib ||
 		    n->threads_per_core != first->row->threads_per_core || n->n_gres != first->row->n_gres)
 			return false;
 		for (size_t g = 0; g < n->n_gres; g++)
-			if (n->gres[g]->count != first->row->gres[g]->count || !sch__same(n->gres[g]->type, first->row->gres[g]->type))
+			if (n->gres[g]->count != first->row->gres[g]->count ||
+			    !sch__same(n->gres[g]->type, first->row->gres[g]->type))
 				return false;
 	}
 	return count <= s->t.job->nodes_min;
@@ -397,7 +414,8 @@ static void demand_of_picks(struct search *s, uint32_t count, struct sch_demand 
 	Mu__AllocNode **rows = mu_arena_alloc(s->o->arena, count * sizeof(void *));
 
 	for (uint32_t i = 0; i < count; i++)
-		rows[i] = sch__cut(&s->t.c.need, &s->t.pick[i], sch__overlay_see(&s->t.rooms, s->t.pick[i].node), s->o->arena);
+		rows[i] = sch__cut(&s->t.c.need, &s->t.pick[i],
+				   sch__overlay_see(&s->t.rooms, s->t.pick[i].node), s->o->arena);
 	sch__demand_rows(s->t.st, s->t.job, s->o->part, rows, count, ret);
 	s->o->fixed_size = size_is_fixed(s, count);
 }
@@ -415,6 +433,8 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 	if (!fits)
 		add_reservations_on(s, &s->t.c.nodes, true);
 	drop_named_reservations(s);
+	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
+		s->t.replanned = s->t.replanned || is_named(s, r);
 	uint32_t switches = s->t.c.need.switches;
 
 	s->t.c.need.switches = 0;
@@ -482,7 +502,8 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 	sch__obstacle_set_jobs(row, license_users(s, ask));
 	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		if (sch__lic_asked(r->row->licenses, ask) &&
-		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec, s->t.until_usec))
+		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec,
+				   s->t.until_usec))
 			add_reservation(s, r, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION, false)->reason =
 			    REASON_Licenses;
 }
@@ -490,10 +511,10 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 static void add_constraints(struct search *s)
 {
 	bool too_many = s->t.job->shape->nodes_min > mu_bits_count(&s->o->part->nodes);
-	uint32_t reason = s->t.c.confined		       ? REASON_Reservation
+	uint32_t reason = s->t.c.confined		 ? REASON_Reservation
 			  : s->t.c.code != MU_ENODECOUNT ? REASON_BadConstraints
-			  : too_many		       ? REASON_PartitionConfig
-						       : REASON_PartitionNodeLimit;
+			  : too_many			 ? REASON_PartitionConfig
+							 : REASON_PartitionNodeLimit;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, reason, true);
 
 	row->has_node_count = 1;
@@ -506,10 +527,12 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 	const struct sch_state *st = o->st;
 	int64_t now = st->cluster->now_usec;
 	struct search s = {.o = o,
-			   .t = {.st = st, .arena = o->arena, .with_licenses = true,
-			   .job = o->job,
-			   .from_usec = now,
-			   .until_usec = now + sch__least_length(o->job, o->part)}};
+			   .t = {.st = st,
+				 .arena = o->arena,
+				 .with_licenses = true,
+				 .job = o->job,
+				 .from_usec = now,
+				 .until_usec = now + sch__least_length(o->job, o->part)}};
 	struct sch_lic_ask *licenses;
 	uint32_t license_count = sch__lic_parse(sch__text(o->job->licenses), o->arena, &licenses);
 	bool fits = false;
@@ -518,7 +541,11 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 	sch__candidates_init(st, o->job, o->part, o->arena, &s.t.c);
 	sch__overlay_init(&s.t.rooms, st, o->arena);
 	sch__line_init(&s.t.line, &s.t.rooms, o->arena, &s.t.steps);
-	s.t.line.me = o->job;
+	s.t.released = *o->job;
+	if (!o->job->priority)
+		s.t.released.priority =
+		    sch__priority_plain(st, o->job, sch__spec_open(o->job->spec, o->arena));
+	s.t.line.me = o->job->priority ? o->job : &s.t.released;
 	s.t.line.in = s.t.c.resv;
 	test_own_reservation(&s);
 	for (uint32_t i = 0; i < license_count; i++)

@@ -189,15 +189,18 @@ static void add_limits(struct sch_obstacles *o, const struct sch_demand *allocat
 
 	sch__demand_waiting(o->st, o->job, o->part, &requested);
 	size_t count = sch__limit_blame(o->st, o->job, o->part, &requested, blame, LIMITS_MAX);
-	size_t more = allocated ? sch__limit_blame(o->st, o->job, o->part, allocated, rounded, LIMITS_MAX) : 0;
+	size_t more =
+	    allocated ? sch__limit_blame(o->st, o->job, o->part, allocated, rounded, LIMITS_MAX) : 0;
 
 	for (size_t i = 0; i < more; i++) {
 		size_t k = 0;
 
-		while (k < count && (blame[k].reason != rounded[i].reason || !sch__same(blame[k].owner, rounded[i].owner)))
+		while (k < count &&
+		       (blame[k].reason != rounded[i].reason || !sch__same(blame[k].owner, rounded[i].owner)))
 			k++;
 		/* Unless its size is fixed, other nodes or fewer might do. */
-		if (k == count && count < LIMITS_MAX && (o->fixed_size || rounded[i].reason == o->job->reason))
+		if (k == count && count < LIMITS_MAX &&
+		    (o->fixed_size || rounded[i].reason == o->job->reason))
 			blame[count++] = rounded[i];
 		else if (k < count && o->fixed_size && rounded[i].never && !blame[k].never)
 			blame[k] = rounded[i];

@@ -38,6 +38,7 @@ def fit(site, text):
         return text
     text = text.replace("ClusterName=lab", "ClusterName=" + site.cluster)
     text = text.replace("CPUs=32 RealMemory=250000", "CPUs=%d RealMemory=1000" % len(os.sched_getaffinity(0)))
+    text = text.replace("DefMemPerCPU=4000", "DefMemPerCPU=100")
     return text + "SlurmctldLogFile=/var/log/slurm/slurmctld.log\nSlurmdLogFile=/var/log/slurm/slurmd.log\n"
 
 

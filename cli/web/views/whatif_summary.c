@@ -44,14 +44,17 @@ static void increase(json_t *object, const char *name, int64_t amount)
 static json_t *make_side(const json_t *group, const char *side)
 {
 	const json_t *tally = json_object_get(group, side);
-	double wait_sec = json_number_value(json_object_get(tally, "wait_mean")) * (double)number(tally, "jobs");
+	double wait_sec =
+	    json_number_value(json_object_get(tally, "wait_mean")) * (double)number(tally, "jobs");
 
-	return json_pack("{sI sI}", "started", (json_int_t)number(tally, "started"), "wait_sec", (json_int_t)wait_sec);
+	return json_pack("{sI sI}", "started", (json_int_t)number(tally, "started"), "wait_sec",
+			 (json_int_t)wait_sec);
 }
 
 static json_t *make_group(const json_t *group, const char *name)
 {
-	json_t *made = json_pack("{ss? so so}", "name", name, "real", make_side(group, "real"), "what_if", make_side(group, "what_if"));
+	json_t *made = json_pack("{ss? so so}", "name", name, "real", make_side(group, "real"), "what_if",
+				 make_side(group, "what_if"));
 
 	increase(made, "jobs", number(json_object_get(group, "real"), "jobs"));
 	increase(made, "sooner", number(group, "sooner"));
@@ -68,7 +71,8 @@ static void add_groups(json_t *summary, const json_t *report, const char *member
 		const json_t *group = json_array_get(groups, i);
 		const char *name = json_string_value(json_object_get(group, "name"));
 
-		json_array_append_new(made, make_group(group, name && strcmp(name, "(no account)") != 0 ? name : ""));
+		json_array_append_new(
+		    made, make_group(group, name && strcmp(name, "(no account)") != 0 ? name : ""));
 	}
 	json_object_set_new(summary, member, made);
 }

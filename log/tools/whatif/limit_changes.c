@@ -27,7 +27,8 @@ static Mu__AccountsChange *new_change(bool is_qos, char *name, Mu__Limits *limit
 	return mu_arena_dup(arena, &change, sizeof change);
 }
 
-int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_whatif_limit *ret, struct mu_err *err)
+int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_whatif_limit *ret,
+		       struct mu_err *err)
 {
 	char *value = mu_arena_strdup(arena, word), *key = strsep(&value, "=");
 	char *kind = strsep(&key, ":"), *name = strsep(&key, ":");
@@ -35,7 +36,9 @@ int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_what
 	Mu__Limits limits = MU__LIMITS__INIT;
 
 	if (!value || !*value || !key || !*name || (!is_qos && strcasecmp(kind, "account") != 0))
-		return mu_fail(err, MU_EINVAL, "--set %s: write a limit as account:NAME:LIMIT=VALUE or qos:NAME:LIMIT=VALUE", word);
+		return mu_fail(err, MU_EINVAL,
+			       "--set %s: write a limit as account:NAME:LIMIT=VALUE or qos:NAME:LIMIT=VALUE",
+			       word);
 	const struct mu_limit_field *field = mu_limit_field_find(key, is_qos ? MU_LIMIT_OF_Q : MU_LIMIT_OF_A);
 
 	if (!field)
@@ -45,7 +48,8 @@ int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_what
 
 	if (rc)
 		return rc;
-	Mu__AccountsChange *change = new_change(is_qos, name, mu_arena_dup(arena, &limits, sizeof limits), arena);
+	Mu__AccountsChange *change =
+	    new_change(is_qos, name, mu_arena_dup(arena, &limits, sizeof limits), arena);
 
 	*ret = (struct sch_whatif_limit){.text = word, .change = MU__ACCOUNTS_CHANGED__INIT};
 	ret->change.change = mu_arena_dup(arena, &change, sizeof(void *));
@@ -61,7 +65,10 @@ int limit_changes_check(const struct sch_whatif_change *change, struct mu_err *e
 		if (!limit->applied)
 			return mu_fail(err, MU_EINVAL, "--set %s: %s", limit->text, limit->refusal.text);
 		if (!limit->enforced)
-			return mu_fail(err, MU_EINVAL, "--set %s: limits were not enforced; add AccountingStorageEnforce=limits", limit->text);
+			return mu_fail(
+			    err, MU_EINVAL,
+			    "--set %s: limits were not enforced; add AccountingStorageEnforce=limits",
+			    limit->text);
 	}
 	return 0;
 }

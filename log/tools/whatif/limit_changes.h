@@ -7,7 +7,8 @@
 /* Whether the word of --set is meant as a limit, and not as a configuration key. */
 bool limit_change_is(const char *word);
 /* RET borrows WORD, and is otherwise in ARENA. */
-int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_whatif_limit *ret, struct mu_err *err);
+int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_whatif_limit *ret,
+		       struct mu_err *err);
 /* After a run: fails if one of CHANGE's limits never applied. */
 int limit_changes_check(const struct sch_whatif_change *change, struct mu_err *err);
 
