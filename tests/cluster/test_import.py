@@ -374,7 +374,8 @@ def test_import_policy_and_suggestions(t):
     """The responsive policy lets ben's three short jobs pass ann's long one, and seff learns from them."""
     c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"PriorityType": "priority/basic"})
     whole = {"AllocTRES": "billing=4,cpu=4,mem=100M,node=1"}
-    export = [record(1 + i, Submit=BEGIN + i, Start=BEGIN + 9000 * i, End=BEGIN + 9000 * (i + 1), Timelimit="10:00:00", **whole) for i in range(2)]
+    export = [record(1 + i, Submit=BEGIN + i, Start=BEGIN + 9000 * i, End=BEGIN + 9000 * (i + 1), Timelimit="10:00:00", **whole)
+              for i in range(2)]
     export += [record(3 + i, Submit=BEGIN + 5, Start=BEGIN + 18000 + 600 * i, End=BEGIN + 18600 + 600 * i, Timelimit="00:20:00",
                       User="ben", UID=5002, **whole) for i in range(3)]
     import_jobs(c, HEADER + "".join(export)).ok()

@@ -115,7 +115,7 @@ def all_but_one(obstacles, job):
 
 
 def main():
-    program, first, count = sys.argv[1], int((sys.argv[2:] or [1])[0]), int((sys.argv[3:] or [150])[0])
+    program, first, count = sys.argv[1], int((sys.argv[2:] or [1])[0]), int((sys.argv[3:] or [300])[0])
     print("seeds %d to %d" % (first, first + count - 1))
     cases = {str(seed): workload(seed) for seed in range(first, first + count)}
     seen, checks, lasting, needed = collections.Counter(), {}, {}, {}
