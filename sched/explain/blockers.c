@@ -180,7 +180,7 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 	mu_bits_or(&up, &t->c.nodes);
 	mu_bits_and(&r->c.nodes, &up);
 	r->feasible = !r->c.code && !sch__feasible(t->st, &r->c.need, part, &r->c.nodes, &r->c.required);
-	if (j->plan_start_usec && sch__waits(t->st, j) && !t->replanned)
+	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && !t->replanned)
 		r->plan_count = sch__plan_picks(t->st, j, t->arena, t->pick);
 	r->plan = mu_arena_dup(t->arena, t->pick, (r->plan_count + 1) * sizeof(*r->plan));
 	t->steps += t->st->node_count + STEPS_PER_SPAN;

@@ -5,7 +5,6 @@
 
 #include <jansson.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { SAMPLES = 240, MOVED_MAX = 30 };
 enum measure { PENDING, CPUS, GPUS, MEASURES };
@@ -70,9 +69,10 @@ static void add_groups(json_t *summary, const json_t *report, const char *member
 	for (size_t i = 0; i < json_array_size(groups); i++) {
 		const json_t *group = json_array_get(groups, i);
 		const char *name = json_string_value(json_object_get(group, "name"));
+		bool unnamed = json_is_true(json_object_get(group, "unnamed"));
 
 		json_array_append_new(
-		    made, make_group(group, name && strcmp(name, "(no account)") != 0 ? name : ""));
+		    made, make_group(group, unnamed ? "" : name));
 	}
 	json_object_set_new(summary, member, made);
 }

@@ -75,6 +75,7 @@ struct whatif_group {
 	const char *name;
 	struct whatif_tally real, other;
 	uint32_t sooner, later;
+	bool unnamed; /* NAME is only a label */
 };
 struct whatif_groups {
 	struct whatif_group all, *account, *user, *shape;

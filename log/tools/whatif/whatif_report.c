@@ -192,7 +192,10 @@ void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_grou
 	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
 		shape_of(j, shape, sizeof shape);
 		add(r, &all, j);
-		add(r, group_of(&accounts, *j->account ? j->account : "(no account)", arena), j);
+		struct group *account = group_of(&accounts, *j->account ? j->account : "(no account)", arena);
+
+		account->g.unnamed = !*j->account;
+		add(r, account, j);
 		add(r, group_of(&users, j->user, arena), j);
 		add(r, group_of(&shapes, shape, arena), j);
 		ret->same++;
@@ -438,6 +441,7 @@ static void group(struct mu_json *j, const char *name, const struct whatif_group
 {
 	json_object(j, name);
 	json_text(j, "name", g->name);
+	json_bool(j, "unnamed", g->unnamed);
 	json_unsigned(j, "sooner", g->sooner);
 	json_unsigned(j, "later", g->later);
 	tally(j, "real", &g->real);

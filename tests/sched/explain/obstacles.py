@@ -55,6 +55,7 @@ def workload(seed):
         if r.random() < .25:
             lines.append("resv %s create start=%d duration=60 nodes=%s users=root flags=MAINT,IGNORE_JOBS" % (
                 name, r.choice([0, START, 86400]), ",".join(r.sample(NODES, r.randint(1, 4)))))
+    lines.append("decide")  # A partition that is down would keep plans on drained nodes, for one cycle after its return.
     wide_rivals = any(re.search(r"-p debug -N[24]", line) for line in lines)  # Raising MaxNodes would let them in too.
     rules = ("part debug MaxTime=100", "part debug MaxNodes=1", "part debug State=DOWN", "account a GrpTRES=cpu=2", "account a GrpJobs=1",
              "qos q MaxWall=45", "qos q MaxTRESPerUser=cpu=4", "qos q MaxTRES=node=1")
