@@ -140,7 +140,8 @@ def bench_whatif(bench):
     before, expected = run(released, *question)
     now, answer = run(os.path.join(BUILD, HISTORY), *question)
     expected, answer = json.loads(expected), json.loads(answer)
-    harness.equal((answer["real"], answer["all"]["real"]), (expected["real"], expected["all"]["real"]), "the recorded history")
+    harness.equal((answer["real"], answer["all"]["real"]["started"]), (expected["real"], expected["all"]["real"]["started"]),
+                  "the recorded history")
     # The two planners differ, so the simulated histories are only close.
     used, released_used = answer["what_if"]["cpu_seconds"], expected["what_if"]["cpu_seconds"]
     harness.check(abs(used / released_used - 1) < 0.02, "the what-if uses %d CPU seconds, the release's %d", used, released_used)

@@ -96,10 +96,8 @@ static void add(const struct whatif_run *r, struct group *g, const struct sch_wh
 		g->g.later += j->real.starts > 0;
 		return;
 	}
-	if (j->real.starts || j->other.starts) {
-		g->g.sooner += wait_end_usec(r, &j->other) < wait_end_usec(r, &j->real);
-		g->g.later += wait_end_usec(r, &j->other) > wait_end_usec(r, &j->real);
-	}
+	g->g.sooner += j->other.starts && (!j->real.starts || j->other.start_usec < j->real.start_usec);
+	g->g.later += j->real.starts && (!j->other.starts || j->other.start_usec > j->real.start_usec);
 	add_life(&g->g.real, &g->real, &j->real, whatif_wait_sec(r, &j->real), &j->real);
 	add_life(&g->g.other, &g->other, &j->other, whatif_wait_sec(r, &j->other), &j->real);
 }
