@@ -21,6 +21,7 @@
 #include "sched/record/intern.h"
 #include "sched/record/merge.h"
 #include "sched/state/partition.h"
+#include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/tally.h"
 
@@ -427,6 +428,22 @@ static bool admin_holds(const struct sch_ev *ev, const struct sch_job *j, const 
 	return ev->author->operator_ && (ev->author->uid != j->who->uid || sch__since(ev->st, SCH_LEVEL_UPDATES));
 }
 
+/* The planner checks only that a plan's nodes stay free, so a plan for another request must go. */
+static void change_request(struct sch_state *st, struct sch_job *j, struct change *c)
+{
+	struct mu_hash shape = j->shape->key;
+
+	sch__job_part_refs(st, j, -1);
+	sch__job_apply(st, j, c->merged, &c->want);
+	sch__job_part_refs(st, j, 1);
+	bool same = memcmp(&shape, &j->shape->key, sizeof(shape)) == 0 && !changes_field(c, PB_JobSpec_reservation);
+
+	if (same || !sch__since(st, SCH_LEVEL_REQUESTS))
+		return;
+	sch__plan_clear(st, j);
+	sch__het_unplan(st, j);
+}
+
 static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	struct sch_state *st = ev->st;
@@ -445,9 +462,7 @@ static void update_waiting(struct sch_ev *ev, struct sch_job *j, struct change *
 	if (c->asked->accrue_again && j->eligible_usec && j->eligible_usec < ev->now)
 		j->eligible_usec = ev->now;
 	if (c->resolved) {
-		sch__job_part_refs(st, j, -1);
-		sch__job_apply(st, j, c->merged, &c->want);
-		sch__job_part_refs(st, j, 1);
+		change_request(st, j, c);
 	} else {
 		sch__job_swap_spec(st, j, c->merged);
 	}
