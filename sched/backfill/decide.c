@@ -210,7 +210,8 @@ static bool give_way(struct sch_pass *p, struct sch_lane *l, struct sch_attempt 
 	return false;
 }
 
-/* A plan outlives changes to its job. True if a search among the nodes of p->pick takes them all, for the same totals. */
+/* Below level 4, a plan outlives changes to its job. True if a search among the nodes of p->pick takes them all, for
+ * the same totals. */
 static bool picks_match_request(struct sch_pass *p, const struct sch_attempt *a, uint32_t count)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -613,6 +614,33 @@ static bool fill_behind(struct sch_pass *p, struct sch_lane *l)
 	return true;
 }
 
+/* False if nothing is left that could have given J its reason. */
+static bool has_own_obstacle(struct sch_pass *p, const struct sch_lane *l, struct sch_job *j)
+{
+	if (j->het_count || j->resv_want || j->reason == REASON_Licenses || sch__pass_never(p, l->part, j))
+		return true;
+	struct sch_attempt *a = sch__pass_attempt(p, j, l->part);
+	return a->reason || sch__resv_kept(p->st, &a->need, a->part, &a->nodes, &a->required, NULL,
+					   sch__length(sch__job_limit_in(j, a->part)));
+}
+
+/* Without backfill, no cycle visits the jobs behind the one that stops the partition. Of the first of them, those whose
+ * limit, drained node or reservation is gone now wait for Priority. */
+static void renew_reasons_behind(struct sch_pass *p, struct sch_lane *l)
+{
+	uint64_t key = l->seen_key > l->blocked_key ? l->seen_key : l->blocked_key;
+	for (uint32_t n = 0; n < SCH_FULL_VISITS && p->bytes < SCH_SLICE_BYTES; n++) {
+		struct sch_job *j = mu_map_next_u64(&l->part->queue, key + 1, &key);
+		if (!j)
+			return;
+		if (j->reason == REASON_Priority || !sch__reason_settled(j->reason) || j->plan_claim ||
+		    sch__first_part(p->st, j) != l->part || sch__pass_taken(p, j) || has_own_obstacle(p, l, j))
+			continue;
+		set_reason(p, l, j, REASON_Priority, NULL);
+		sch__pass_drop_plan(p, j);
+	}
+}
+
 /* Nobody starts in a partition that is down or inactive. */
 static bool fill_closed(struct sch_pass *p, struct sch_lane *l)
 {
@@ -643,6 +671,9 @@ static bool fill(struct sch_pass *p)
 		else if (l->blocked)
 			done = fill_behind(p, l);
 	}
+	for (uint32_t i = 0; i < p->lane_count && done && !p->st->config.backfill; i++)
+		if (p->lane[i].blocked && sch__since(p->st, SCH_LEVEL_REQUESTS))
+			renew_reasons_behind(p, &p->lane[i]);
 	return done;
 }
 

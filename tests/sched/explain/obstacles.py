@@ -88,6 +88,8 @@ def removal(reason, text, job, raise_limits=False):
 
 def run(program, folder, scenarios):
     """Runs {seed: lines}; returns what each one printed."""
+    if not scenarios:
+        return {}
     paths = [os.path.join(folder, "seed-%s.scn" % seed) for seed in scenarios]
     for path, lines in zip(paths, scenarios.values()):
         with open(path, "w") as f:

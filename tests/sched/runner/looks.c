@@ -221,6 +221,9 @@ static bool explains_reason(const Mu__WaitRow *wait)
 		const Mu__Obstacle *o = wait->obstacle[i];
 		if (o->reason == wait->reason || (queue && (o->reason == REASON_Resources || o->reason == REASON_Priority)))
 			return true;
+		/* A job that holds both its licenses and its nodes is named only once. */
+		if (queue && o->reason == REASON_Licenses && o->job_count)
+			return true;
 	}
 	return wait->reason == REASON_None;
 }
