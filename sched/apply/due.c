@@ -47,7 +47,7 @@ bool sch_wants_decide(const struct sch_state *st)
 	if (st->cluster->cursor || (due && due <= now) || sch_node_loss_is_due(st))
 		return true;
 	uint64_t seen = st->pass_basis > st->scratch->quiet_pos ? st->pass_basis : st->scratch->quiet_pos;
-	return st->wake_pos > seen;
+	return st->wake_pos > seen && !sch__priorities_mixed(st);
 }
 
 int64_t sch_due_usec(const struct sch_state *st)

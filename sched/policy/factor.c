@@ -107,9 +107,17 @@ static bool usage_moves(const struct sch_state *st)
 	       (root->tally.jobs || root->usage.usec > st->cluster->priority_usec);
 }
 
+/* A periodic round sets priority_usec before it moves the cursor. */
+bool sch__priorities_mixed(const struct sch_state *st)
+{
+	return st->cluster->priority_cursor && !st->cluster->priority_usec;
+}
+
 int64_t sch__priorities_due(const struct sch_state *st)
 {
 	const struct sch_policy *p = &st->accounts.policy;
+	if (sch__priorities_mixed(st))
+		return st->cluster->now_usec;
 	if (!p->multifactor || !sch_founded(st))
 		return 0;
 	if (st->cluster->priority_cursor)
@@ -138,7 +146,7 @@ void sch__priorities_tick(struct sch_ev *ev)
 	struct sch_state *st = ev->st;
 	Mu__ClusterRow *c = st->cluster;
 	int64_t due = sch__priorities_due(st);
-	if (!due || due > ev->now)
+	if (!due || due > ev->now || sch__priorities_mixed(st))
 		return;
 	if (!c->priority_cursor) {
 		c->priority_usec = ev->now;

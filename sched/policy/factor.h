@@ -18,5 +18,7 @@ void sch__factors(const struct sch_state *st, const struct sch_job *j, const str
 		  const Mu__JobSpec *spec, struct sch_factors *ret);
 void sch__priorities_tick(struct sch_ev *ev); /* a slice of computing them anew, when that is due */
 int64_t sch__priorities_due(const struct sch_state *st);
+/* True while a change of the method has reached only some of the pending jobs. */
+bool sch__priorities_mixed(const struct sch_state *st);
 
 #endif

@@ -11,6 +11,7 @@
 #include "sched/state/user_load.h"
 
 #define PRIORITY_TOP 4294901760u
+enum { RESETS_PER_EVENT = 5000 };
 
 static int64_t computed(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec)
 {
@@ -49,12 +50,13 @@ uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__
 	return bounded(p);
 }
 
-void sch__priorities_reset(struct sch_state *st)
+/* A simulation has no other work to keep up with, and does all jobs at once. */
+static void reset_after(struct sch_state *st, uint64_t id)
 {
-	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j; j = mu_map_next_u64(&st->jobs, id + 1, &id))
-		sch__user_load_update(st, j);
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j; j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
+	uint32_t left = st->imagined || st->tries_policy ? UINT32_MAX : RESETS_PER_EVENT;
+	if (sch__priorities_mixed(st))
+		st->cluster->priority_cursor = 0;
+	for (struct sch_job *j; (j = mu_map_next_u64(&st->jobs, id + 1, &id));) {
 		if (j->state != JOB_PENDING || !j->priority || j->priority_fixed || j->priority == SCH_PRIORITY_FIRST)
 			continue;
 		mu_arena_reset(&st->scratch->read);
@@ -62,5 +64,24 @@ void sch__priorities_reset(struct sch_state *st)
 		j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, &st->scratch->read));
 		sch__queue_in(st, j);
 		sch__touch(st, &j->rec);
+		if (--left == 0) {
+			st->cluster->priority_cursor = j->id;
+			st->cluster->priority_usec = 0;
+			return;
+		}
 	}
+}
+
+void sch__priorities_reset(struct sch_state *st)
+{
+	uint64_t id = 0;
+	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j; j = mu_map_next_u64(&st->jobs, id + 1, &id))
+		sch__user_load_update(st, j);
+	reset_after(st, 0);
+}
+
+void sch__priorities_reset_more(struct sch_state *st)
+{
+	if (sch__priorities_mixed(st))
+		reset_after(st, st->cluster->priority_cursor);
 }

@@ -8,7 +8,9 @@
 uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec, bool operator);
 /* What J has that is neither held nor given a number by anybody. */
 uint32_t sch__priority_plain(const struct sch_state *st, const struct sch_job *j, const Mu__JobSpec *spec);
-/* Computes the priorities of all pending jobs after a change of the method, whose numbers cannot be mixed. */
+/* Computes the priorities of all pending jobs after a change of the method, whose numbers cannot be mixed.
+ * A long queue is left to sch__priorities_reset_more, a part at each tick. */
 void sch__priorities_reset(struct sch_state *st);
+void sch__priorities_reset_more(struct sch_state *st);
 
 #endif
