@@ -5,7 +5,7 @@ sched_src = files(
     'apply/keep_partitions.c', 'apply/orders.c',
     'backfill/capacity.c', 'backfill/decide.c', 'backfill/fold.c', 'backfill/pass.c', 'backfill/pass_preempt.c',
     'backfill/pass_start.c', 'backfill/promise.c', 'backfill/together.c', 'backfill/expedite.c',
-    'explain/blockers.c', 'explain/candidates.c',
+    'explain/blockers.c', 'explain/candidates.c', 'explain/estimate.c',
     'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
     'explain/obstacles.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',

@@ -184,6 +184,12 @@ static void print_lacking(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu
 		mu_buf_printf(out, " on %s", o->held_nodes);
 }
 
+static void print_other_nodes(uint32_t count, const char *state, struct mu_buf *out)
+{
+	if (count)
+		mu_buf_printf(out, " %u other suitable node%s %s.", count, count == 1 ? " is" : "s are", state);
+}
+
 static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
 {
 	mu_buf_str(out, "It needs ");
@@ -192,7 +198,16 @@ static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_bu
 	print_ids(o, out);
 	mu_buf_str(out, ".");
 	if (o->name && o->nodes_free)
-		mu_buf_printf(out, " The rules of %s limit which of them it can get.", o->name);
+		mu_buf_printf(out, " The rules of %s limit which free resources it can get.", o->name);
+	if (o->has_component || w->partition_count > 1 || !o->has_node_count)
+		return;
+	/* These may look idle. */
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN)
+			return;
+	print_other_nodes(w->away_count, "out of service", out);
+	if (w->nodes_up > o->node_count)
+		print_other_nodes(w->nodes_up - o->node_count, "reserved before it would finish", out);
 }
 
 static void print_down(const Mu__Obstacle *o, struct mu_buf *out)
@@ -334,6 +349,8 @@ static void print_limit(const Mu__Obstacle *o, struct mu_buf *out)
 		mu_buf_str(out, " is used and this job would add ");
 	}
 	print_amount(l, l->wanted, out);
+	if (o->has_component && !alone)
+		mu_buf_str(out, " beside its other components");
 	mu_buf_str(out, ".");
 }
 
@@ -342,7 +359,11 @@ static void print_dependency(const Mu__Obstacle *o, struct mu_buf *out)
 	mu_buf_printf(out, "It depends on %s%s", o->item->item, o->alternative ? " (or an alternative)" : "");
 	if (o->item->never)
 		mu_buf_str(out, ", which can never be satisfied");
-	if (o->item->has_state)
+	if (o->n_job) {
+		mu_buf_str(out, o->item->never ? ": " : ", and ");
+		print_ids(o, out);
+		mu_buf_printf(out, " is %s", mu_job_state_long(o->job[0]->state));
+	} else if (o->item->has_state)
 		mu_buf_printf(out, "%s job %u is %s", o->item->never ? ":" : ", and", o->item->job,
 			      mu_job_state_long(o->item->state));
 	mu_buf_str(out, ".");
@@ -503,7 +524,8 @@ static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t m
 	if (!most)
 		return;
 	print_nodes(o, most, zone, out);
-	print_jobs(o, most, zone, out);
+	if (!o->item)
+		print_jobs(o, most, zone, out);
 	if (mu_why_remedy(w, o))
 		mu_buf_printf(out, "      What helps: %s\n", mu_why_remedy(w, o));
 }
@@ -535,6 +557,8 @@ static void print_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 {
 	if (w->start_unknown && !w->never)
 		mu_buf_str(out, "Its start time is unknown: a job in its way has no known end.\n");
+	else if (!w->start_usec && !w->never && w->reason == REASON_Priority)
+		mu_buf_str(out, "It has no planned start yet; muster forecast gives an estimate.\n");
 	if (!mu_why_has_start(w))
 		return;
 	mu_buf_str(out, w->planned ? "It is planned to start at " : "Its estimated start time is ");
@@ -570,11 +594,49 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 	print_until(w, o->until_usec, zone, out);
 	if (o->n_job && o->n_job == o->job_count && o->job[o->n_job - 1]->in_grace)
 		mu_buf_str(out, ", when the grace time of the preemption ends");
+	if (w->exempt_usec && w->exempt_usec == o->until_usec)
+		mu_buf_str(out, ", when the exemption from preemption ends");
 	for (size_t i = 0; i + 1 < w->n_obstacle; i++)
 		if (w->obstacle[i] == o && w->obstacle[i + 1]->kind == KIND(PRIORITY)) {
 			mu_buf_str(out, ", and is behind ");
 			print_ids(w->obstacle[i + 1], out);
 		}
+}
+
+static bool is_alone_in_partition(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		const Mu__Obstacle *other = w->obstacle[i];
+
+		if (other != o && other->partition && o->partition && strcmp(other->partition, o->partition) == 0)
+			return false;
+	}
+	return true;
+}
+
+/* A job starts when the first of its partitions is free, but only with the last of its components. */
+static const Mu__Obstacle *decisive_holders(const Mu__WaitRow *w, const Mu__Obstacle *best)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		const Mu__Obstacle *o = w->obstacle[i];
+		int64_t end = o->until_usec ? o->until_usec : INT64_MAX;
+		int64_t best_end = best->until_usec ? best->until_usec : INT64_MAX;
+
+		if (o->kind != KIND(RESOURCES))
+			continue;
+		if (o->component != best->component ? end > best_end : end < best_end && is_alone_in_partition(w, o))
+			best = o;
+	}
+	return best;
+}
+
+static void summarize_licenses(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	bool planned = o->n_job && o->job[0]->state == JOB_PENDING;
+
+	mu_buf_printf(out, "waits for %" PRId64 " of license %s, %s ", o->requested, o->name, planned ? "kept for" : "held by");
+	print_ids(o, out);
+	print_until(w, o->until_usec, zone, out);
 }
 
 /* Permanent obstacles come first, but may concern only one of its partitions. */
@@ -601,7 +663,9 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 
 	o = o ? o : &only;
 	if (o->kind == KIND(RESOURCES)) {
-		summarize_holders(w, o, zone, out);
+		summarize_holders(w, decisive_holders(w, o), zone, out);
+	} else if (o->kind == KIND(LICENSES) && o->name && o->job_count && !o->never) {
+		summarize_licenses(w, o, zone, out);
 	} else if (o->kind == KIND(PRIORITY)) {
 		mu_buf_str(out, "waits behind ");
 		print_ids(o, out);

@@ -1,6 +1,7 @@
 /* sched/explain/blockers.c: see blockers.h. */
 #include "sched/explain/blockers.h"
 
+#include "sched/job/preempt.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
@@ -132,13 +133,48 @@ static bool find_on(struct sch_trial *t, const struct mu_bits *nodes, struct mu_
 	return true;
 }
 
+/* Takes out the jobs that it may preempt now, since it does not wait for their end. If it then fits, something else
+ * has kept the scheduler from preempting them, and they stay. A suspension frees only CPUs, so it counts only where
+ * nothing else is needed. */
+static void remove_preemptable(struct sch_trial *t)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map holders = {0};
+	const struct sch_shape *shape = t->job->shape;
+	bool only_cpus = !t->c.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
+	size_t count = 0;
+	uint32_t rank;
+
+	for (uint32_t r = mu_bits_next(&t->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&t->c.nodes, r + 1))
+		add_holders(t, t->st->by_rank[r], &holders);
+	struct sch_job **jobs = sch__by_release_time(&holders, t->arena);
+
+	for (size_t i = 0; i < holders.count; i++) {
+		enum sch_preempt_how how =
+		    sch__preempt_way(t->st, jobs[i], &t->released, t->c.need.part, &rank);
+
+		if (how != SCH_PREEMPT_OFF && (how != SCH_PREEMPT_SUSPEND || only_cpus) &&
+		    !sch__preempt_exempt(t->st, jobs[i]))
+			jobs[count++] = jobs[i];
+	}
+	remove_first(t, jobs, count, count);
+	if (t->job->reason == REASON_Resources && !t->job->het_count && sch__trial_fit(t))
+		remove_first(t, jobs, count, 0);
+}
+
 bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits planned = {0};
 
 	if (sch__trial_fit(t))
 		return true;
-	uint32_t count = t->job->plan_start_usec ? sch__plan_picks(t->st, t->job, t->arena, t->pick) : 0;
+	size_t removed = t->removed.count;
+
+	if (t->st->config.preempt_by != SCH_BY_NOTHING && !t->job->plan_claim)
+		remove_preemptable(t);
+	/* A plan does not count on preemption. */
+	uint32_t count = t->job->plan_start_usec && t->removed.count == removed
+			     ? sch__plan_picks(t->st, t->job, t->arena, t->pick)
+			     : 0;
 
 	for (uint32_t i = 0; i < count; i++)
 		mu_bits_set(&planned, t->pick[i].node->rank);
@@ -207,14 +243,17 @@ static void set_present(struct contest *c, const struct sch_job *leader, size_t 
 	}
 }
 
-/* Plans are at the heads of the lists, before reservations and running jobs. */
+/* Plans are at the head of each node's list, before reservations. */
 static void clear_plans(struct sch_trial *t)
 {
 	for (uint32_t r = 0; r < t->st->node_count; r++, t->steps++)
 		while (t->line.spans[r] && t->line.spans[r]->job)
 			t->line.spans[r] = t->line.spans[r]->next;
-	while (t->line.lic && t->line.lic->plan)
-		t->line.lic = t->line.lic->next;
+	for (struct sch_line_lic **at = &t->line.lic; *at; t->steps++)
+		if ((*at)->plan)
+			*at = (*at)->next;
+		else
+			at = &(*at)->next;
 	mu_bits_free(&t->started);
 }
 

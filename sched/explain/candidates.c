@@ -1,6 +1,8 @@
 /* sched/explain/candidates.c: see candidates.h. */
 #include "sched/explain/candidates.h"
 
+#include <stdlib.h>
+
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
@@ -67,6 +69,59 @@ void sch__candidates_done(struct sch_candidates *c)
 {
 	mu_bits_free(&c->nodes);
 	mu_bits_free(&c->required);
+}
+
+/* ---- the jobs ahead ---- */
+
+struct queued_job {
+	const struct sch_job *job;
+	uint32_t tier;
+	uint64_t key;
+};
+
+static int by_queue_order(const void *a, const void *b)
+{
+	const struct queued_job *x = a, *y = b;
+
+	if (x->tier != y->tier)
+		return x->tier > y->tier ? -1 : 1;
+	return x->key < y->key ? -1 : x->key > y->key;
+}
+
+const struct sch_job **sch__jobs_ahead(const struct sch_state *st, const struct sch_part *part,
+				       uint64_t position, const struct mu_bits *nodes, struct mu_arena *arena,
+				       size_t *ret_count)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
+	uint32_t tier = sch__tier(part);
+	uint64_t key = 0;
+
+	for (uint32_t i = 0; i < st->part_count; i++) {
+		const struct sch_part *p = st->part[i];
+
+		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, nodes))
+			continue;
+		for (const struct sch_job *j = mu_map_next_u64(&p->queue, 0, &key);
+		     j && (sch__tier(p) > tier || key < position);
+		     j = mu_map_next_u64(&p->queue, key + 1, &key))
+			if (sch__first_part(st, j) == p)
+				mu_buf_add(&found, &(struct queued_job){j, sch__tier(p), key},
+					   sizeof(struct queued_job));
+	}
+	size_t count = found.len / sizeof(struct queued_job);
+	const struct sch_job **jobs = mu_arena_alloc(arena, (count + 1) * sizeof(void *));
+
+	if (count)
+		qsort(found.data, count, sizeof(struct queued_job), by_queue_order);
+	for (size_t i = 0; i < count; i++)
+		jobs[i] = ((const struct queued_job *)(void *)found.data)[i].job;
+	*ret_count = count;
+	return jobs;
+}
+
+bool sch__waits_for_nodes(const struct sch_job *j)
+{
+	return j->reason == REASON_Resources || j->reason == REASON_Priority || j->reason == REASON_None;
 }
 
 /* ---- what is lacking ---- */

@@ -5,8 +5,6 @@
  * next test as if that obstacle had been removed. So removing everything that is named lets the job start. */
 #include "sched/explain/node_obstacles.h"
 
-#include <stdlib.h>
-
 #include "sched/explain/blockers.h"
 #include "sched/policy/priority.h"
 #include "sched/record/intern.h"
@@ -23,6 +21,7 @@
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
+#include "sched/state/room.h"
 #include "sched/state/topology.h"
 
 Mu__Obstacle *sch__obstacle_add(struct sch_obstacles *o, Mu__ObstacleKind kind, uint32_t reason, bool never)
@@ -47,16 +46,94 @@ void sch__obstacle_set_jobs(Mu__Obstacle *obstacle, struct sch_job_list jobs)
 	SCH_SET(obstacle, job_count, jobs.count);
 }
 
-/* ---- the tests ---- */
-
 struct search {
 	struct sch_obstacles *o;
 	struct sch_trial t;
+	const struct sch_placed_component *others; /* of the same heterogeneous job */
 };
+
+/* ---- the other components ---- */
+
+static void take_components(const struct search *s, struct sch_overlay *rooms)
+{
+	for (const struct sch_placed_component *c = s->others; c; c = c->next)
+		for (uint32_t i = 0; i < c->count; i++)
+			sch__room_take_row(sch__overlay_own(rooms, c->pick[i].node, s->o->arena),
+					   c->pick[i].node, c->rows[i], c->exclusive);
+}
+
+/* Whether NODES could run the job if they had nothing but the other components. */
+static bool fits_beside_components(const struct search *s, const struct mu_bits *nodes)
+{
+	struct sch_need need = s->t.c.need;
+	struct sch_overlay idle;
+	uint64_t steps = 0;
+
+	need.careful = false;
+	need.switches = 0;
+	sch__overlay_init(&idle, s->t.st, s->o->arena);
+	for (uint32_t r = 0; r < s->t.st->node_count; r++) {
+		const struct sch_node *n = s->t.st->by_rank[r];
+
+		if (!n->hold_count)
+			continue;
+		struct sch_room *room = sch__overlay_own(&idle, n, s->o->arena);
+
+		sch__room_free(room, n);
+		sch__room_init(room, n);
+	}
+	take_components(s, &idle);
+	bool fits = sch__choose(&need, &idle, nodes, &s->t.c.required, NULL, &steps, s->t.pick) > 0;
+
+	sch__overlay_free(&idle);
+	return fits;
+}
+
+/* Starts the components that were explained before this one in the trial. */
+static void start_components(struct search *s)
+{
+	s->others = s->o->placed;
+	if (s->others && s->others->job == s->t.job) /* from another of its partitions */
+		s->others = s->others->next;
+	if (s->others && (s->t.c.code || !fits_beside_components(s, &s->t.c.nodes)))
+		s->others = NULL;
+	for (const struct sch_placed_component *c = s->others; c; c = c->next) {
+		for (size_t i = 0; i < c->removed_count; i++)
+			sch__trial_remove(&s->t, c->removed[i]);
+		for (uint32_t i = 0; i < c->count; i++)
+			sch__line_ends(&s->t.line, c->pick[i].node, c->job, c->part, c->rows[i], c->exclusive,
+				       c->until_usec);
+		sch__line_lic(&s->t.line, c->job, s->t.from_usec, c->until_usec, false);
+	}
+	take_components(s, &s->t.rooms);
+}
+
+/* Records the COUNT places of s->t.pick for the next components, unless they could overlap those recorded so far. */
+static void record_component(struct search *s, Mu__AllocNode *const *rows, uint32_t count)
+{
+	if (s->others != s->o->placed)
+		return;
+	struct sch_placed_component c = {.next = s->o->placed,
+					 .job = s->t.job,
+					 .part = s->o->part,
+					 .pick =
+					     mu_arena_dup(s->o->arena, s->t.pick, count * sizeof(*s->t.pick)),
+					 .rows = rows,
+					 .count = count,
+					 .exclusive = s->t.c.need.exclusive,
+					 .until_usec = s->t.until_usec,
+					 .removed = sch__by_release_time(&s->t.removed, s->o->arena),
+					 .removed_count = s->t.removed.count};
+
+	s->o->placed = mu_arena_dup(s->o->arena, &c, sizeof(c));
+}
+
+/* ---- the tests ---- */
 
 static bool suffice(const struct search *s, const struct mu_bits *nodes)
 {
-	return !sch__feasible(s->t.st, &s->t.c.need, s->o->part, nodes, &s->t.c.required);
+	return !sch__feasible(s->t.st, &s->t.c.need, s->o->part, nodes, &s->t.c.required) &&
+	       (!s->others || fits_beside_components(s, nodes));
 }
 
 /* PASSED is a subset of the candidates. Drops the failed nodes that the job can do without, and leaves the others in
@@ -232,64 +309,31 @@ static bool shares_obstacle(const struct search *s, uint32_t reason)
 	return false;
 }
 
-struct queued_job {
-	const struct sch_job *job;
-	uint32_t tier;
-	uint64_t key;
-};
-
-static int by_queue_order(const void *a, const void *b)
+/* True if J, which is ahead in the queue, waits for nodes or behind an obstacle of this job. */
+static bool competes(const struct search *s, const struct sch_job *j)
 {
-	const struct queued_job *x = a, *y = b;
-
-	if (x->tier != y->tier)
-		return x->tier > y->tier ? -1 : 1;
-	return x->key < y->key ? -1 : x->key > y->key;
-}
-
-/* Appends the jobs ahead in the queue that wait for nodes, or behind an obstacle of this job. */
-static void find_ahead(const struct search *s, struct mu_buf *ret)
-{
-	uint64_t position = queue_position(s), key = 0;
-	uint32_t tier = sch__tier(s->o->part);
-
-	for (uint32_t i = 0; i < s->t.st->part_count; i++) {
-		const struct sch_part *p = s->t.st->part[i];
-
-		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, &s->t.c.nodes))
-			continue;
-		for (const struct sch_job *j = mu_map_next_u64(&p->queue, 0, &key);
-		     j && (sch__tier(p) > tier || key < position);
-		     j = mu_map_next_u64(&p->queue, key + 1, &key)) {
-			bool competes = j->plan_start_usec || j->reason == REASON_Resources ||
-					j->reason == REASON_Priority || j->reason == REASON_None ||
-					j->reason == REASON_Licenses || shares_obstacle(s, j->reason);
-
-			if (competes && sch__first_part(s->t.st, j) == p && !sch__het_same(j, s->t.job))
-				mu_buf_add(ret, &(struct queued_job){j, sch__tier(p), key},
-					   sizeof(struct queued_job));
-		}
-	}
+	return !sch__het_same(j, s->t.job) && (j->plan_start_usec || sch__waits_for_nodes(j) ||
+					       j->reason == REASON_Licenses || shares_obstacle(s, j->reason));
 }
 
 static void test_pending_jobs(struct search *s)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf found = {0};
 	MU_CLEANUP(mu_map_clear) struct mu_map planned_ahead = {0};
 	uint64_t id = 0;
-
-	find_ahead(s, &found);
-	size_t ahead = found.len / sizeof(struct queued_job), count = 0;
+	size_t queued, ahead = 0;
+	const struct sch_job **queue =
+	    sch__jobs_ahead(s->t.st, s->o->part, queue_position(s), &s->t.c.nodes, s->o->arena, &queued);
 	const struct sch_job **jobs =
-	    mu_arena_alloc(s->o->arena, (ahead + s->t.st->plans.count + 1) * sizeof(void *));
+	    mu_arena_alloc(s->o->arena, (queued + s->t.st->plans.count + 1) * sizeof(void *));
 
-	if (ahead)
-		qsort(found.data, ahead, sizeof(struct queued_job), by_queue_order);
-	for (; count < ahead; count++) {
-		jobs[count] = ((const struct queued_job *)(void *)found.data)[count].job;
-		if (jobs[count]->plan_start_usec)
-			mu_map_put_u64(&planned_ahead, jobs[count]->id, s);
+	for (size_t i = 0; i < queued; i++) {
+		if (competes(s, queue[i]))
+			jobs[ahead++] = queue[i];
+		if (queue[i]->plan_start_usec)
+			mu_map_put_u64(&planned_ahead, queue[i]->id, s);
 	}
+	size_t count = ahead;
+
 	for (const struct sch_job *j = mu_map_next_u64(&s->t.st->plans, 0, &id); j;
 	     j = mu_map_next_u64(&s->t.st->plans, id + 1, &id))
 		if (j->queued && !sch__het_same(j, s->t.job) && !mu_map_get_u64(&planned_ahead, j->id))
@@ -348,11 +392,48 @@ static uint32_t choose_now(struct search *s)
 			   s->t.pick);
 }
 
+static void nodes_of_jobs(const struct sch_state *st, const struct mu_map *jobs, struct mu_bits *ret)
+{
+	for (uint32_t r = 0; r < st->node_count; r++)
+		for (uint32_t i = 0; i < st->by_rank[r]->hold_count; i++)
+			if (mu_map_get_u64(jobs, st->by_rank[r]->hold[i].job->id))
+				mu_bits_set(ret, r);
+}
+
+/* Says what the job lacks on those of its nodes that are among HELD. */
+static void describe_held(struct search *s, const struct mu_bits *held, Mu__Obstacle *row)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_need *need = &s->t.c.need;
+	uint32_t picked = sch__trial_fit(&s->t), count = 0;
+
+	for (uint32_t i = 0; i < picked; i++)
+		if (mu_bits_test(held, s->t.pick[i].node->rank)) {
+			mu_bits_set(&nodes, s->t.pick[i].node->rank);
+			s->t.pick[count++] = s->t.pick[i];
+		}
+	sch__describe_shortage(s->t.st, need, s->t.pick, count, s->o->arena, row);
+	if (row->resource)
+		return;
+	row->held_nodes = sch__describe_nodes(s->t.st, &nodes, s->o->arena);
+	if (row->name || s->others || !need->careful)
+		return;
+	if (need->cpu_cap != UINT32_MAX)
+		row->name = mu_arena_strdup(s->o->arena, "MaxCPUsPerNode");
+	else if (need->socket_cap != UINT32_MAX)
+		row->name = mu_arena_strdup(s->o->arena, "MaxCPUsPerSocket");
+	else
+		row->name = mu_arena_strdup(s->o->arena, "--exclusive=user");
+}
+
 /* False if no set of running jobs explains why the job does not fit. */
 static bool test_running_jobs(struct search *s)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits held = {0};
 	struct mu_map blockers = {0};
 	bool explained = sch__running_blockers(&s->t, &blockers);
+
+	nodes_of_jobs(s->t.st, &blockers, &held);
 	struct sch_job_list holders =
 	    explained ? sch__describe_holders(s->t.st, &blockers, &s->t.c.nodes, s->o->arena)
 		      : sch__holders_on(s->t.st, s->t.job, &s->t.c.nodes, 0, s->o->arena);
@@ -372,7 +453,7 @@ static bool test_running_jobs(struct search *s)
 	     r = mu_bits_next(&s->t.c.nodes, r + 1))
 		sch__count_shortage(&s->t.c.need, s->t.st->by_rank[r], row);
 	SCH_SET(row, until_usec, holders.until_usec);
-	sch__describe_shortage(s->t.st, &s->t.c.need, s->t.pick, sch__trial_fit(&s->t), s->o->arena, row);
+	describe_held(s, &held, row);
 	return explained;
 }
 
@@ -409,14 +490,19 @@ static bool size_is_fixed(const struct search *s, uint32_t count)
 	return count <= s->t.job->nodes_min;
 }
 
-static void demand_of_picks(struct search *s, uint32_t count, struct sch_demand *ret)
+static Mu__AllocNode **rows_of_picks(struct search *s, uint32_t count)
 {
 	Mu__AllocNode **rows = mu_arena_alloc(s->o->arena, count * sizeof(void *));
 
 	for (uint32_t i = 0; i < count; i++)
 		rows[i] = sch__cut(&s->t.c.need, &s->t.pick[i],
 				   sch__overlay_see(&s->t.rooms, s->t.pick[i].node), s->o->arena);
-	sch__demand_rows(s->t.st, s->t.job, s->o->part, rows, count, ret);
+	return rows;
+}
+
+static void demand_of_picks(struct search *s, uint32_t count, struct sch_demand *ret)
+{
+	sch__demand_rows(s->t.st, s->t.job, s->o->part, rows_of_picks(s, count), count, ret);
 	s->o->fixed_size = size_is_fixed(s, count);
 }
 
@@ -444,6 +530,10 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 		test_switches(s, switches);
 		test_kept_nodes(s);
 		test_pending_jobs(s);
+		uint32_t taken = s->t.job->het_count ? choose_now(s) : 0;
+
+		if (taken)
+			record_component(s, rows_of_picks(s, taken), taken);
 	}
 	return count > 0;
 }
@@ -468,7 +558,7 @@ static struct sch_job_list license_users(struct search *s, const struct sch_lic_
 
 	for (struct sch_job *j = mu_map_next_u64(&s->t.st->jobs, 0, &id); j;
 	     j = mu_map_next_u64(&s->t.st->jobs, id + 1, &id))
-		if (sch__lives(j) && sch__lic_of(j, ask))
+		if (sch__lives(j) && sch__lic_of(j, ask) && !mu_map_get_u64(&s->t.removed, j->id))
 			mu_map_put_u64(&holders, j->id, j);
 	struct sch_job **sorted = sch__by_release_time(&holders, s->o->arena);
 
@@ -499,7 +589,12 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 	SCH_SET(row, allowed, lic ? lic->total : 0);
 	SCH_SET(row, used, lic ? lic->used : 0);
 	SCH_SET(row, requested, ask->count);
-	sch__obstacle_set_jobs(row, license_users(s, ask));
+	for (const struct sch_placed_component *c = s->others; c; c = c->next)
+		row->requested += sch__lic_of(c->job, ask);
+	struct sch_job_list users = license_users(s, ask);
+
+	sch__obstacle_set_jobs(row, users);
+	SCH_SET(row, until_usec, users.until_usec);
 	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		if (sch__lic_asked(r->row->licenses, ask) &&
 		    sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec,
@@ -547,6 +642,7 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 		    sch__priority_plain(st, o->job, sch__spec_open(o->job->spec, o->arena));
 	s.t.line.me = o->job->priority ? o->job : &s.t.released;
 	s.t.line.in = s.t.c.resv;
+	start_components(&s);
 	test_own_reservation(&s);
 	for (uint32_t i = 0; i < license_count; i++)
 		test_license(&s, &licenses[i]);

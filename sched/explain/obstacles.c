@@ -11,6 +11,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
+#include "sched/state/queue.h"
 
 enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32 };
 
@@ -31,17 +32,46 @@ static void add_hold(struct sch_obstacles *o)
 		sch__obstacle_add(o, KIND(HOLD), reason, false);
 }
 
-static Mu__WaitItem *describe_dependency(struct sch_obstacles *o, const struct mu_depend *item, bool never)
+/* The job or task that ITEM of J waits for; NULL if it is no longer known. */
+static const struct sch_job *parent_of(const struct sch_state *st, const struct sch_job *j,
+				       const struct mu_depend *item)
+{
+	const struct sch_array *array = sch__array(st, item->job);
+	const struct sch_job *unfinished = NULL;
+	struct sch_array_at at = {0};
+	uint8_t key[20];
+
+	if (item->kind == MU_DEPEND_SINGLETON) {
+		sch__depend_name_key(key, j, 0, 0);
+		return mu_map_seek(&st->named, key, sizeof(key), 0, NULL, NULL);
+	}
+	if (!array)
+		return sch__job(st, item->job);
+	if (item->has_task)
+		return sch__array_task(st, array, item->task);
+	if (item->kind == MU_DEPEND_AFTERCORR && j->array && !j->tasks)
+		return sch__array_task(st, array, j->task);
+	for (const struct sch_job *task = sch__array_each(st, array, &at); task;
+	     task = sch__array_each(st, array, &at)) {
+		if (!mu_job_state_ended(task->state))
+			unfinished = unfinished ? unfinished : task;
+		else if (task->state != JOB_COMPLETED && item->kind == MU_DEPEND_AFTEROK)
+			return task;
+	}
+	return unfinished ? unfinished : sch__job(st, item->job);
+}
+
+static Mu__WaitItem *describe_dependency(struct sch_obstacles *o, const struct mu_depend *item,
+					 const struct sch_job *parent, bool never)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
-	const struct sch_job *parent = sch__job(o->st, item->job);
 	Mu__WaitItem *row = mu_arena_alloc(o->arena, sizeof(*row));
 
 	mu__wait_item__init(row);
 	mu_depend_print(item, &text);
 	row->item = sch__describe_text((const char *)text.data, o->arena);
 	SCH_SET(row, job, item->job);
-	row->has_state = parent != NULL;
+	row->has_state = parent && item->job;
 	row->state = parent ? parent->state : 0;
 	SCH_SET(row, never, never);
 	return row;
@@ -64,7 +94,15 @@ static void add_dependencies(struct sch_obstacles *o)
 			continue;
 		Mu__Obstacle *row = sch__obstacle_add(
 		    o, KIND(DEPENDENCY), never ? REASON_DependencyNeverSatisfied : REASON_Dependency, never);
-		row->item = describe_dependency(o, &d.item[i], failed);
+		const struct sch_job *parent = parent_of(o->st, j, &d.item[i]);
+
+		row->item = describe_dependency(o, &d.item[i], parent, failed);
+		if (parent && (parent->array || parent->id != d.item[i].job)) {
+			struct sch_job_list list = {0};
+
+			sch__job_list_append(&list, parent, o->arena);
+			sch__obstacle_set_jobs(row, list);
+		}
 		SCH_SET(row, alternative, j->depend_any && d.count > 1);
 		named++;
 	}
@@ -249,17 +287,35 @@ static bool add_component(struct sch_obstacles *o)
 	return never || !possible;
 }
 
+/* Like the scheduler, begins with the components that the fewest nodes can run. */
+static void order_components(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
+			     struct mu_map *ret)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *component = sch__het_part(st, j, k);
+		struct sch_candidates c = {0};
+
+		if (!component || component->state != JOB_PENDING)
+			continue;
+		if (j->het_count && sch__first_part(st, component))
+			sch__candidates_init(st, component, sch__first_part(st, component), arena, &c);
+		mu_map_put_u64(ret, (uint64_t)mu_bits_count(&c.nodes) << 32 | k, component);
+		sch__candidates_done(&c);
+	}
+}
+
 void sch__obstacles(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
 		    Mu__WaitRow *ret)
 {
 	struct sch_obstacles o = {.st = st, .arena = arena};
+	MU_CLEANUP(mu_map_clear) struct mu_map components = {0};
+	uint64_t key = 0;
 	bool never = false;
 
-	for (uint32_t k = 0; k < sch__het_size(j); k++) {
-		o.job = sch__het_part(st, j, k);
-		if (o.job && o.job->state == JOB_PENDING && add_component(&o))
-			never = true;
-	}
+	order_components(st, j, arena, &components);
+	for (o.job = mu_map_next_u64(&components, 0, &key); o.job;
+	     o.job = mu_map_next_u64(&components, key + 1, &key))
+		never = add_component(&o) || never;
 	o.job = j;
 	o.part = NULL;
 	if (!o.list.len)

@@ -1,12 +1,10 @@
 /* sched/explain/wait.c: the explanation of a pending job: its request, its obstacles (obstacles.h), the state of the
  * nodes that it may use, and its expected start. Reads only. */
 #include "sched/job/preempt.h"
+#include "sched/explain/estimate.h"
 #include "sched/explain/node_obstacles.h"
 #include "sched/explain/obstacles.h"
 #include "sched/record/intern.h"
-#include "sched/select/line_search.h"
-#include "sched/select/place.h"
-#include "sched/select/timeline.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
@@ -84,42 +82,46 @@ static void say_nodes(struct wait *w)
 
 static void start_at(struct wait *w, int64_t usec, const struct sch_pick *pick, uint32_t count)
 {
+	mu_bits_free(&w->start);
 	for (uint32_t i = 0; i < count; i++)
 		mu_bits_set(&w->start, pick[i].node->rank);
 	w->row->start_nodes = sch__describe_nodes(w->st, &w->start, w->arena);
 	SCH_SET(w->row, start_usec, usec);
 }
 
-/* Its planned start, else when it would find its places behind all that runs and is planned. */
+/* True if something other than jobs and reservations keeps the job out of PART. */
+static bool is_barred_from(const struct wait *w, const struct sch_part *part)
+{
+	for (size_t i = 0; i < w->row->n_obstacle; i++) {
+		const Mu__Obstacle *o = w->row->obstacle[i];
+
+		if (sch__same(o->partition, part->row->conf->name) &&
+		    (o->never || o->limit || o->kind == MU__OBSTACLE_KIND__OBSTACLE_PARTITION_STATE))
+			return true;
+	}
+	return false;
+}
+
+/* Its planned start, else an estimate. A plan is for its first partition, and another may be free sooner. */
 static void say_start(struct wait *w)
 {
 	const struct sch_state *st = w->st;
 	struct sch_pick *pick = mu_arena_alloc(w->arena, (st->node_count + 1) * sizeof(pick[0]));
-	struct sch_overlay rooms;
-	struct sch_line line;
-	struct mu_bits up = {0};
-	uint64_t steps = 0;
 	uint32_t count = sch__plan_picks(st, w->j, w->arena, pick);
-	int64_t now = st->cluster->now_usec, length = sch__length(sch__job_limit_in(w->j, w->part)), at = now;
 	if (w->j->plan_start_usec && count) {
 		SCH_SET(w->row, planned, 1);
 		start_at(w, w->j->plan_start_usec, pick, count);
-		return;
 	}
-	sch__overlay_init(&rooms, st, w->arena);
-	sch__line_init(&line, &rooms, w->arena, &steps);
-	line.me = w->j;
-	line.in = w->c.resv;
-	mu_bits_copy(&up, &w->c.nodes);
-	mu_bits_and(&up, &st->usable);
-	count = sch__line_choose(&line, &w->c.need, &up, &w->c.required, now, now + length, pick);
-	if (!count)
-		at = sch__line_earliest(&line, &w->c.need, &up, &w->c.required, length, INT64_MAX, pick,
-					&count);
-	if (count)
+	for (uint32_t i = 0; i < w->j->shape->part_count && !w->j->het_count; i++) {
+		const struct sch_part *part = sch__part(st, w->j->shape->part[i]->text);
+		if (!part || (part == w->part ? w->row->planned : is_barred_from(w, part)))
+			continue;
+		int64_t at = sch__estimate_start(st, w->j, part, w->arena, pick, &count);
+		if (!at || (w->row->start_usec && w->row->start_usec <= at))
+			continue;
+		SCH_SET(w->row, planned, 0);
 		start_at(w, at, pick, count);
-	sch__overlay_free(&rooms);
-	mu_bits_free(&up);
+	}
 }
 
 static void say_holders(struct wait *w)
@@ -137,33 +139,65 @@ static void say_ahead(struct wait *w)
 {
 	const struct sch_state *st = w->st;
 	Mu__WaitRow *row = w->row;
-	uint32_t tier = sch__tier(w->part);
+	size_t count;
+	const struct sch_job **ahead =
+	    sch__jobs_ahead(st, w->part, sch__het_leader(st, w->j)->queue_key, &w->c.nodes, w->arena, &count);
 	row->ahead = mu_arena_alloc(w->arena, AHEAD_MAX * sizeof(row->ahead[0]));
-	for (uint32_t i = 0; i < st->part_count; i++) {
-		const struct sch_part *p = st->part[i];
-		uint64_t key = 0;
-		if (sch__tier(p) < tier || !mu_bits_intersects(&p->nodes, &w->c.nodes))
+	for (size_t i = 0; i < count; i++) {
+		if (!sch__waits_for_nodes(ahead[i]))
 			continue;
-		for (const struct sch_job *j = mu_map_next_u64(&p->queue, 0, &key);
-		     j && (sch__tier(p) > tier || key < sch__het_leader(st, w->j)->queue_key);
-		     j = mu_map_next_u64(&p->queue, key + 1, &key)) {
-			if (sch__first_part(st, j) != p ||
-			    (j->reason != REASON_Resources && j->reason != REASON_Priority && j->reason))
-				continue;
-			row->ahead_count++;
-			if (row->n_ahead < AHEAD_MAX)
-				row->ahead[row->n_ahead++] = sch__describe_job(j, w->arena);
-		}
+		row->ahead_count++;
+		if (row->n_ahead < AHEAD_MAX)
+			row->ahead[row->n_ahead++] = sch__describe_job(ahead[i], w->arena);
 	}
 	row->has_ahead_count = row->ahead_count != 0;
 }
 
-/* A plan keeps to --switches, but the job takes other nodes once that wait is over. */
-static void start_after_switch_wait(struct wait *w)
+static bool may_preempt(const struct wait *w, const struct sch_job *victim)
+{
+	uint32_t rank;
+
+	return sch__preempt_way(w->st, victim, w->j, w->part, &rank) != SCH_PREEMPT_OFF;
+}
+
+/* A job that is exempt from preemption is in the way only until that ends. */
+static void end_at_exemptions(const struct wait *w, Mu__Obstacle *o)
+{
+	int64_t last = 0;
+
+	if (o->kind != MU__OBSTACLE_KIND__OBSTACLE_RESOURCES || o->n_job < o->job_count)
+		return;
+	for (size_t i = 0; i < o->n_job; i++) {
+		const struct sch_job *holder = sch__job(w->st, o->job[i]->job);
+		int64_t end = o->job[i]->until_usec ? o->job[i]->until_usec : INT64_MAX;
+
+		if (may_preempt(w, holder) && sch__preempt_exempt(w->st, holder)) {
+			int64_t gone = holder->run->preempt_eligible_usec + sch__preempt_grace_sec(w->st, holder) * SCH_USEC;
+
+			end = gone < end ? gone : end;
+		}
+		last = end > last ? end : last;
+	}
+	if (last < INT64_MAX)
+		SCH_SET(o, until_usec, last);
+}
+
+static bool has_victims(const struct wait *w)
+{
+	for (uint32_t r = mu_bits_next(&w->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&w->c.nodes, r + 1))
+		for (uint32_t i = 0; i < w->st->by_rank[r]->hold_count; i++)
+			if (may_preempt(w, w->st->by_rank[r]->hold[i].job))
+				return true;
+	return false;
+}
+
+/* A plan keeps to --switches and counts on no later preemption, so the job may start when its only obstacle ends. */
+static void start_before_plan(struct wait *w)
 {
 	const Mu__Obstacle *o = w->row->obstacle[0];
+	bool preempts = o->kind == MU__OBSTACLE_KIND__OBSTACLE_RESOURCES && !w->j->plan_claim && has_victims(w);
 
-	if (w->row->n_obstacle > 1 || o->kind != MU__OBSTACLE_KIND__OBSTACLE_SWITCHES ||
+	if (w->row->n_obstacle > 1 || (o->kind != MU__OBSTACLE_KIND__OBSTACLE_SWITCHES && !preempts) || !o->until_usec ||
 	    (w->row->start_usec && w->row->start_usec <= o->until_usec))
 		return;
 	SCH_SET(w->row, start_usec, o->until_usec);
@@ -216,7 +250,9 @@ static void look_at_nodes(struct wait *w)
 	if (!sch__waits(w->st, w->j) || w->c.code)
 		return;
 	say_start(w);
-	start_after_switch_wait(w);
+	for (size_t i = 0; i < w->row->n_obstacle; i++)
+		end_at_exemptions(w, w->row->obstacle[i]);
+	start_before_plan(w);
 	SCH_SET(w->row, start_unknown, start_is_unknown(w));
 	add_responsive_term(w);
 	say_holders(w);
