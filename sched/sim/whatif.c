@@ -1,5 +1,6 @@
 /* sched/sim/whatif.c: two histories side by side: see whatif.h. */
 #include "sched/sim/whatif_int.h"
+#include "sched/sim/whatif_lockstep.h"
 #include "sched/state/resv.h"
 
 #include <stdlib.h>
@@ -40,6 +41,7 @@ struct sch_whatif *sch_whatif_free(struct sch_whatif *w)
 	mu_map_clear(&w->said);
 	mu_map_clear(&w->ids);
 	mu_map_clear(&w->backs);
+	mu_map_clear(&w->offsets);
 	mu_map_clear(&w->names);
 	free(w->slices);
 	free(w->heap);
@@ -102,8 +104,15 @@ static int decide_at(struct sch_whatif *w, uint64_t pos)
 	w->decided_ready = true;
 	mu_buf_reset(&w->decided);
 	mu_arena_reset(&w->slice);
-	int rc =
-	    sch_wants_decide(w->b) || !whatif__different(w) ? sch_decide(w->b, s->budget, &w->slice, &e) : 0;
+	bool due = sch_wants_decide(w->b) || !whatif__different(w) || w->lockstep;
+	int rc = due ? sch_decide(w->b, s->budget, &w->slice, &e) : 0;
+	w->adopt_basis = 0;
+	/* What another planner did differently is no effect of the change. */
+	if (!rc && w->lockstep && s->foreign && w->a->cluster->pass == w->b->cluster->pass) {
+		Mu__Event *unchanged = NULL;
+		rc = sch_decide(w->a, s->budget, &w->slice, &unchanged);
+		w->adopt_basis = whatif__same_decision(e, unchanged, true) ? sch_pos(w->b) : 0;
+	}
 	if (rc || !e)
 		return rc;
 	if (s->bare)
@@ -141,6 +150,14 @@ static int fold_decided(struct sch_whatif *w, const Mu__Event *e, uint64_t pos, 
 	}
 	if (!mine)
 		return 0;
+	if (w->adopt_basis && w->lockstep) {
+		e->decided->basis = w->adopt_basis;
+		w->f.equal++;
+		return whatif__fold(w, w->b, (*at)++, whatif__packed(w, e), &v, err);
+	}
+	if (w->lockstep &&
+	    !whatif__same_decision(e, w->decided.len ? whatif__open(w->decided.data, w->decided.len, &w->event) : NULL, false))
+		whatif__leave_lockstep(w);
 	Mu__Event head = MU__EVENT__INIT;
 	head.author = e->author;
 	head.request = e->request;
@@ -150,7 +167,8 @@ static int fold_decided(struct sch_whatif *w, const Mu__Event *e, uint64_t pos, 
 	mu_pb_pack(&head.base, &w->buf);
 	mu_buf_add(&w->buf, w->decided.data, w->decided.len);
 	struct mu_view bytes = {w->buf.data, w->buf.len};
-	if (w->decided.len && bytes.len == recorded.len && memcmp(bytes.data, recorded.data, bytes.len) == 0)
+	if (w->lockstep ||
+	    (w->decided.len && bytes.len == recorded.len && memcmp(bytes.data, recorded.data, bytes.len) == 0))
 		w->f.equal++;
 	else if (!w->f.different)
 		w->f.different = pos;
@@ -225,6 +243,7 @@ static int fold_other(struct sch_whatif *w, uint64_t pos, uint32_t n, struct mu_
 	know_ids(w, real->job, &v, 1 + e->submitted->n_component);
 	if (v.code) {
 		const struct sch_job *j = sch__job(w->a, real->job);
+		whatif__leave_lockstep(w);
 		w->f.refused++;
 		if (j && !j->tasks)
 			whatif__tale(w, j, false)->job.refused = true;
@@ -254,6 +273,7 @@ int sch_whatif_entry(struct sch_whatif *w, uint64_t pos, int64_t time_usec, cons
 	if (rc)
 		return rc;
 	whatif__close_entry(w, true);
+	whatif__note_position(w);
 	whatif__after_pauses(w);
 	if (w->now_usec > w->to_usec)
 		whatif__count_up(w);
@@ -323,7 +343,8 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
 	uint64_t id = 0;
 	w->a = real;
 	w->b = other;
-	other->imagined = whatif__different(w);
+	other->imagined = w->change->alive != NULL;
+	w->lockstep = w->altered && !other->imagined;
 	other->tries_policy = w->change->sets_policy;
 	w->now_usec = w->cpus_from_usec = now_usec;
 	whatif__hear(w, sch_pos(real), now_usec);
@@ -355,6 +376,7 @@ int sch_whatif_finish(struct sch_whatif *w, struct mu_err *err)
 	whatif__count_up(w);
 	if (!whatif__different(w))
 		return 0;
+	whatif__leave_lockstep(w);
 	rc = whatif__own_passes(w, err);
 	for (uint32_t i = 0; i < FINISH_MAX && fired && !rc && !sch_whatif_over(w) && idle < IDLE_TICKS;
 	     i++) {

@@ -6,7 +6,8 @@
  * other history gives an attempt that there never was, or one that was cut short by what is no longer so, its
  * run time is that of the job's other attempt, else its time limit: these are counted.
  *
- * With nothing changed the second State is the first, position for position.
+ * With nothing changed the second State is the first, position for position. A change without effect
+ * leaves every job as it was: see whatif_lockstep.h.
  *
  * Owns: the pairing of events with attempts, the second State's entries, what became of each job in both.
  * Leaves to others: reading an archive, changing a configuration, figures and words. Pure, like the room. */

@@ -1,5 +1,6 @@
 /* sched/sim/whatif_common.c: job records and event helpers of a what-if run. */
 #include "sched/sim/whatif_int.h"
+#include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
 
 /* Slices at one moment of the other history's own; a pass over all that wait ends long before. */
@@ -123,6 +124,14 @@ int whatif__own_passes(struct sch_whatif *w, struct mu_err *err)
 		int rc = sch_decide(w->b, w->budget, &w->slice, &e);
 		if (rc || !e)
 			return rc;
+		if (w->lockstep) {
+			Mu__Event *unchanged = NULL;
+			rc = sch_decide(w->a, w->budget, &w->slice, &unchanged);
+			if (rc || (unchanged && whatif__same_decision(e, unchanged, false)))
+				return rc; /* The real controller was late with it. */
+			if (!whatif__same_decision(e, NULL, false))
+				whatif__leave_lockstep(w);
+		}
 		own_author(&leader);
 		e->author = &leader;
 		rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);

@@ -73,6 +73,8 @@ struct sch_whatif {
 	uint8_t walk[8]; /* the last job that was asked for */
 	struct mu_buf buf, decided;
 	bool decided_ready, altered, seeded, config_new, limits_due;
+	bool lockstep;	     /* see whatif_lockstep.h */
+	uint64_t adopt_basis; /* if not 0, the next recorded slice holds for the other history too, with this basis */
 	size_t decided_for;  /* slice */
 	struct mu_map tales; /* by job (or array) and task */
 	struct mu_map reals; /* real id -> tale of a job that ran */
@@ -80,6 +82,7 @@ struct sch_whatif {
 	struct mu_map
 	    ids; /* of a submission: real id -> 1 + the one in the other history, where they differ */
 	struct mu_map backs; /* and back, with the real job's id_offset in the upper half */
+	struct mu_map offsets; /* UINT64_MAX - recorded position -> how far the other history is ahead from there on */
 	struct mu_map names; /* texts that jobs share */
 	struct whatif_slice *slices;
 	size_t slice_count, slice_cap, slice_at;

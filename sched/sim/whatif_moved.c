@@ -2,6 +2,7 @@
  * becomes of jobs: see whatif.h. */
 #include "sched/sim/whatif_int.h"
 #include "sched/needs/shape.h"
+#include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
 
 #include <stdlib.h>
@@ -216,6 +217,8 @@ static void note_wait(struct whatif_tale *t, const struct sch_job *j, bool other
 	if (life->ready_usec && life->ready_usec < j->submit_usec)
 		life->ready_usec = j->submit_usec;
 	life->exists = true;
+	if (!other && j->array) /* A task may have got another ID in the other history first. */
+		t->job.id = j->id;
 	if (t->job.cpus)
 		return;
 	struct mu_request request = j->shape ? sch__shape_request(j->shape) : (struct mu_request){0};
@@ -516,6 +519,7 @@ static int fire(struct sch_whatif *w, const struct whatif_due *due, struct mu_er
 	size_t count = due->said ? said_now(w, j, due, e) : all_end(w, j, due, 0, e);
 	if (!count)
 		return 0;
+	whatif__leave_lockstep(w);
 	w->firing = due->tale;
 	int rc = whatif__own_entry(w, e, count, err);
 	w->firing = NULL;
@@ -538,6 +542,8 @@ int whatif__fire_next(struct sch_whatif *w, int64_t until_usec, bool *ret_fired,
 	if (!whatif__different(w))
 		return 0;
 	if (due && due <= w->b->cluster->last_tick_usec)
+		due = 0;
+	if (due && w->lockstep && sch_due_usec(w->a) && sch_due_usec(w->a) <= due)
 		due = 0;
 	/* Recorded ticks come a little late, and none between a pass and its commit: they do here, too. */
 	if (due && (w->decided_ready || due > until_usec - WHATIF_NEAR_USEC))

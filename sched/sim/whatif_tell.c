@@ -5,6 +5,7 @@
 #include "proto/schema/event_type.h"
 #include "proto/schema/fields.h"
 #include "sched/node/power.h"
+#include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
 #include "sched/state/room.h"
 
@@ -263,6 +264,7 @@ int whatif__register(struct sch_whatif *w, struct mu_err *err)
 	struct mu_arena arena = {0};
 	int rc = 0;
 	w->config_new = false;
+	whatif__check_programs(w);
 	for (uint32_t i = 0; i < w->b->node_count && !rc; i++) {
 		Mu__NodeRow *row = w->b->node[i]->row;
 		if (row->base_state != NODE_UNKNOWN || sch__node(w->a, row->name))
@@ -301,7 +303,7 @@ static bool translate_config(struct translation *t, Mu__Event *e)
 
 static bool translate_tick(struct translation *t, Mu__Event *e)
 {
-	if (t->w->a->cluster->power_review_usec == t->w->a->cluster->now_usec)
+	if (!t->w->lockstep && t->w->a->cluster->power_review_usec == t->w->a->cluster->now_usec)
 		sch__power_mirror(t->w->b, t->w->a);
 	return true;
 }
@@ -327,10 +329,14 @@ bool whatif__translate(struct sch_whatif *w, Mu__Event *e, uint64_t pos, uint32_
 	bool there = true;
 	if (!whatif__different(w))
 		return true;
-	if (w->change->skip_pos == pos && w->change->skip_n == n)
+	if (w->change->skip_pos == pos && w->change->skip_n == n) {
+		whatif__leave_lockstep(w);
 		return false;
+	}
 	if (real->code)
 		return false; /* What was refused then is not asked again. */
+	if (w->lockstep && whatif__shift_positions(w, e))
+		return *ret_changed = true;
 #define MU_EVENT(NAME, field, admit, visible, whatif, ...) \
 	if (e->kind_case == MU__EVENT__KIND_##NAME)        \
 		there = whatif(&t, e);

@@ -114,6 +114,10 @@ def test_power_cycle_with_failovers(t):
         check("start job %d " % job in events and "ResumeProgram node n[1-2]" in events, "events that name n2 in a list: %s", events)
     other = c.run("muster", "whatif", "--from", "now-1hour", "--set", "SchedulerType=sched/builtin", "--jobs").ok().out
     check("NODE_FAIL" not in other and "COMPLETED" in other, "in a simulation, booting is no failure: %s", other)
+    for change in ("SuspendTime=77", "KillWait=7"):
+        report = json.loads(c.run("muster", "whatif", "--from", "@5", "--set", change, "--jobs").ok().out)
+        check("NODE_FAIL" not in str(report) and "COMPLETED" in str(report), "with %s: %s", change, report)
+    equal([job["what_if"] for job in report["jobs"]], [job["real"] for job in report["jobs"]], "the jobs after a change without effect")
 
 
 @test()

@@ -278,3 +278,15 @@ def test_whatif_pending(t):
     for moment in (second, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))):
         equal(len(c.run("squeue", "-hr", "--at", moment, env={"TZ": "JST-9"}).ok().out.splitlines()), 4, "the queue at %s" % moment)
     check("submit" in c.run("muster", "events", "--user", "me").ok().out, "--user me finds no submission")
+
+
+@test(build="plain")
+def test_whatif_site_programs(t):
+    """The time that the site's programs take is no effect of a change."""
+    c = t.cluster(controllers=1, nodes=1, settings={"PrologSlurmctld": "/bin/true", "EpilogSlurmctld": "/bin/true"})
+    jobs = [c.sbatch("-H", "--exclusive", "-t5", "--wrap", "true") for _ in range(4)]
+    c.run("scontrol", "release", ",".join(map(str, jobs))).ok()
+    c.wait_ended(*jobs)
+    report = told(c, "--set", "KillWait=7", "--jobs")
+    equal([job["what_if"] for job in report["jobs"]], [job["real"] for job in report["jobs"]], "the jobs after a change without effect")
+    equal((report["different"], report["all"]["what_if"]["started"]), (0, 4), "the first difference, and the starts")
