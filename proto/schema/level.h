@@ -139,6 +139,10 @@ enum sch_level {
 	SCH_LEVEL_RESUME = 4,
 	/* Runs record the use of their GPUs; --gpu-idle acts. */
 	SCH_LEVEL_GPU_USAGE = 4,
+	/* A run keeps its recent signals, so a node that lags delivers each. */
+	SCH_LEVEL_SIGNAL_QUEUE = 4,
+	/* A job may name several QOS. */
+	SCH_LEVEL_QOS_CHOICE = 4,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600 };

@@ -1,11 +1,14 @@
 /* sched/apply/orders.c: what should exist on a node, from State alone: applying it twice changes nothing. */
 #include "proto/layout/job_env.h"
+#include "proto/config/cpu_bind.h"
 #include "proto/config/imex.h"
 #include "proto/layout/layout.h"
+#include "proto/layout/near.h"
 #include "proto/value/power.h"
 #include "sched/fault/resume.h"
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
+#include "sched/needs/gpus.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/reason.h"
 #include "sched/state/array.h"
@@ -58,6 +61,31 @@ static void add_cpu_layout(const struct sch_state *st, const struct sch_node *n,
 		return;
 	SCH_SET(row, cores_per_socket, n->row->cores_per_socket * (st->config.by_core ? 1 : n->tpc));
 	SCH_SET(row, threads_per_core, st->config.by_core ? n->tpc : 1);
+}
+
+/* The step manager gives a step the cores near its GPUs. */
+static void add_gpu_cores(const struct sch_node *n, Mu__AllocNode *row, struct mu_arena *arena)
+{
+	char *cores[MU_NEAR_GPUS];
+	size_t count = 0;
+	for (size_t g = 0; n && row->n_gres && g < n->row->n_gres; g++) {
+		const Mu__GresHave *have = n->row->gres[g];
+		if (!sch__same(have->name, "gpu"))
+			continue;
+		for (uint32_t u = 0; u < have->count && have->first_index + u < MU_NEAR_GPUS; u++) {
+			const char *near = sch__unit_cores(have, u);
+			if (!near || !*near)
+				continue;
+			while (count <= have->first_index + u)
+				cores[count++] = (char *)"";
+			cores[have->first_index + u] = (char *)near;
+		}
+	}
+	if (!count)
+		return;
+	row->gpu_cores = mu_arena_dup(arena, cores, count * sizeof(cores[0]));
+	row->n_gpu_cores = count;
+	SCH_SET(row, gpu_core_cpus, n->tpc);
 }
 
 /* A node lists a resource once for each line of gres.conf; steps count it once for each name and type. */
@@ -227,6 +255,23 @@ static void run_part(const struct sch_job *j, Mu__AttemptOrder *o)
 	SCH_SET(o, signal_flags, j->run->signal_flags);
 	SCH_SET(o, signal_step, j->run->signal_step);
 	SCH_SET(o, signal_has_step, j->run->signal_has_step);
+	o->earlier_signal = j->run->earlier_signal;
+	o->n_earlier_signal = j->run->earlier_signal_count;
+}
+
+/* slurm.conf(5), CpuBind: that of J's nodes, among them N, if all have the same; otherwise that of its partition. */
+static const char *default_cpu_bind(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n)
+{
+	struct mu_cpu_bind own = mu_node_cpu_bind(n->row->conf);
+	if (!mu_conf_is_current(sch__conf(st)))
+		return NULL;
+	for (uint32_t i = 0; own.name && i < j->run->alloc_count; i++) {
+		const struct sch_node *other = j->run->alloc[i].node;
+		if (other && mu_node_cpu_bind(other->row->conf).number != own.number)
+			own.name = NULL;
+	}
+	const struct sch_part *p = j->partition && !own.name ? sch__part(st, j->partition->text) : NULL;
+	return p ? mu_partition_cpu_bind(p->row->conf).name : own.name;
 }
 
 static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node *n, const struct sch_hold *h,
@@ -273,6 +318,10 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		folded_allocation(st, j, o, arena);
 	else
 		whole_allocation(st, j, o, arena);
+	for (size_t i = 0; o->batch_host && i < o->n_alloc; i++)
+		add_gpu_cores(sch__node(st, o->alloc[i]->node), o->alloc[i], arena);
+	if (o->phase == MU__PHASE__PHASE_RUN)
+		o->cpu_bind = (char *)default_cpu_bind(st, j, n);
 	SCH_SET(o, wait_nodes, o->batch_host && (j->errands & SCH_ERRAND(READY)));
 	SCH_SET(o, node_index, (uint32_t)(a - j->run->alloc));
 	o->here = o->n_alloc_repeat ? order_alloc(st, a, arena) : o->alloc[a - j->run->alloc];

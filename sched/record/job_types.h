@@ -137,6 +137,8 @@ struct sch_run {
 	bool signal_has_step, backfilled;
 	bool stopped; /* the whole job was sent SIGSTOP, and no SIGCONT since */
 	uint64_t signal_seq, signal_pos;
+	Mu__RunSignal **earlier_signal; /* as in JobRow */
+	uint32_t earlier_signal_count;
 	int64_t span_usec, kill_usec, preempt_usec;
 	int64_t suspend_usec, suspended_usec; /* last suspended or resumed; how long up to then */
 	int64_t preempt_eligible_usec;	      /* exempt from preemption until then; 0: never was */
@@ -169,6 +171,7 @@ struct sch_job {
 	bool queued : 1;      /* in the queues of its partitions */
 	bool exclusive : 1;   /* holds its nodes whole */
 	bool limit_given : 1; /* the spec names a time limit */
+	bool several_qos : 1; /* the spec has a list of QOS; see sched/policy/qos_choice.h */
 	bool wait_nodes : 1;  /* --wait-all-nodes */
 	bool depend_any : 1;  /* one dependency is enough */
 	bool plan_claim : 1;  /* jobs give way to its plan: nobody may push it */
