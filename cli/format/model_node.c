@@ -8,6 +8,7 @@
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
 #include "proto/base/map.h"
+#include "proto/config/cpu_bind.h"
 #include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -59,6 +60,7 @@ static void put_specialization(struct mu_json *j, const Mu__NodeRow *n)
 {
 	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
 
+	json_number(j, "cpu_binding", mu_node_cpu_bind(n->conf).number);
 	json_number(j, "effective_cpus", cli_node_cpus(n) - cli_node_specialized_cpus(n, &list));
 	json_number(j, "specialized_cores", n->conf ? n->conf->core_spec_count : 0);
 	with(j, "specialized_cpus", &list);
@@ -69,7 +71,6 @@ static void put_specialization(struct mu_json *j, const Mu__NodeRow *n)
 static void put_unused(struct mu_json *j)
 {
 	json_text(j, "burstbuffer_network_address", "");
-	json_number(j, "cpu_binding", 0);
 	json_text(j, "gpu_spec", "");
 	json_number(j, "res_cores_per_gpu", 0);
 	json_object(j, "external_sensors");
@@ -278,7 +279,7 @@ static void put_partition(struct mu_json *j, const char *name, const struct cli 
 	partition_seconds(j, "suspend", word_of(p, "SuspendTimeout"));
 	json_object_end(j);
 	json_object(j, "cpus");
-	json_number(j, "task_binding", 0);
+	json_number(j, "task_binding", mu_partition_cpu_bind(p).number);
 	json_number(j, "total", row->total_cpus);
 	json_object_end(j);
 	json_object(j, "tres");

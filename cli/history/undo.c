@@ -17,6 +17,7 @@
 #include "cli/history/undo.h"
 #include "cli/history/undo_cancel.h"
 #include "log/client/progress.h"
+#include "proto/config/cpu_bind.h"
 #include "proto/config/node_features.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
@@ -143,6 +144,12 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 		back->n_feature = was->conf->n_feature;
 		undo_list(&text, mu_arena_printf(&u->c->arena, "Features=%s",
 						 words_of(u, back->feature, back->n_feature)));
+	}
+	struct mu_cpu_bind old_bind = mu_node_cpu_bind(was->conf), bind = mu_node_cpu_bind(is->conf);
+
+	if (did->cpu_bind && mu_cpu_bind_parse(did->cpu_bind).number == bind.number && bind.number != old_bind.number) {
+		back->cpu_bind = (char *)(old_bind.word ? old_bind.word : "off");
+		undo_list(&text, mu_arena_printf(&u->c->arena, "CpuBind=%s", back->cpu_bind));
 	}
 	char **active;
 	size_t n_active = mu_active_features(is->conf, &u->c->arena, &active);

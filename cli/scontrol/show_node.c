@@ -19,6 +19,7 @@
 #include "cli/format/visible.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
+#include "proto/config/cpu_bind.h"
 #include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -49,6 +50,8 @@ static void node_head(struct scontrol *sc, struct record *r, const Mu__NodeRow *
 	mu_buf_printf(o, "NodeName=%s ", n->name);
 	if (n->arch && *n->arch)
 		mu_buf_printf(o, "Arch=%s ", n->arch);
+	if (mu_node_cpu_bind(n->conf).name)
+		mu_buf_printf(o, "CpuBind=%s ", mu_node_cpu_bind(n->conf).name);
 	mu_buf_printf(o, "CoresPerSocket=%u ", cli_node_cores(n));
 	line(r);
 	mu_buf_printf(o, "CPUAlloc=%u CPUEfctv=%u CPUTot=%u CPULoad=", n->alloc_cpus,
@@ -456,8 +459,10 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		 p->deny_accounts, p->n_deny_accounts);
 	put_list(o, " AllowQos", p->allow_qos, p->n_allow_qos, " DenyQos", p->deny_qos, p->n_deny_qos);
 	line(&r);
-	mu_buf_printf(o, "AllocNodes=%s Default=%s QoS=%s", p->alloc_nodes ? p->alloc_nodes : "ALL",
-		      yes_no(p->is_default), p->qos && *p->qos ? p->qos : "N/A");
+	mu_buf_printf(o, "AllocNodes=%s Default=%s", p->alloc_nodes ? p->alloc_nodes : "ALL", yes_no(p->is_default));
+	if (mu_partition_cpu_bind(p).name)
+		mu_buf_printf(o, " CpuBind=%s ", mu_partition_cpu_bind(p).name);
+	mu_buf_printf(o, " QoS=%s", p->qos && *p->qos ? p->qos : "N/A");
 	line(&r);
 	if (p->alternate && *p->alternate) {
 		mu_buf_printf(o, "Alternate=%s", p->alternate);

@@ -14,6 +14,7 @@
 #include "cli/scontrol/reservation.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/config/conf.h"
+#include "proto/config/cpu_bind.h"
 #include "proto/schema/level.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
@@ -76,26 +77,25 @@ static int all_nodes(struct scontrol *s, char ***ret_names, size_t *ret_count, s
 /* What can be said of a node. */
 static const struct node_key {
 	const char *key;
-	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_REFUSED } kind;
+	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_BIND } kind;
 	size_t at;	  /* NODE_TEXT */
-	const char *note; /* NODE_REFUSED: why */
 } node_keys[] = {
-    {"ActiveFeatures", NODE_ACTIVE, 0, NULL},
-    {"AvailableFeatures", NODE_FEATURES, 0, NULL},
-    {"Comment", NODE_TEXT, offsetof(Mu__NodeUpdate, comment), NULL},
-    {"CpuBind", NODE_REFUSED, 0, "nodes have no default CPU binding; use srun --cpu-bind"},
-    {"Extra", NODE_TEXT, offsetof(Mu__NodeUpdate, extra), NULL},
-    {"Features", NODE_FEATURES, 0, NULL},
-    {"Gres", NODE_GRES, 0, NULL},
-    {"InstanceId", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_id), NULL},
-    {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type), NULL},
-    {"NodeAddr", NODE_ADDR, 0, NULL},
-    {"NodeHostName", NODE_HOST, 0, NULL},
-    {"Reason", NODE_TEXT, offsetof(Mu__NodeUpdate, reason), NULL},
-    {"ReasonUid", NODE_UID, 0, NULL},
-    {"ResumeAfter", NODE_AFTER, 0, NULL},
-    {"State", NODE_STATE, 0, NULL},
-    {"Weight", NODE_WEIGHT, 0, NULL},
+    {"ActiveFeatures", NODE_ACTIVE, 0},
+    {"AvailableFeatures", NODE_FEATURES, 0},
+    {"Comment", NODE_TEXT, offsetof(Mu__NodeUpdate, comment)},
+    {"CpuBind", NODE_BIND, 0},
+    {"Extra", NODE_TEXT, offsetof(Mu__NodeUpdate, extra)},
+    {"Features", NODE_FEATURES, 0},
+    {"Gres", NODE_GRES, 0},
+    {"InstanceId", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_id)},
+    {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type)},
+    {"NodeAddr", NODE_ADDR, 0},
+    {"NodeHostName", NODE_HOST, 0},
+    {"Reason", NODE_TEXT, offsetof(Mu__NodeUpdate, reason)},
+    {"ReasonUid", NODE_UID, 0},
+    {"ResumeAfter", NODE_AFTER, 0},
+    {"State", NODE_STATE, 0},
+    {"Weight", NODE_WEIGHT, 0},
 };
 
 static int set_node_state(struct scontrol *s, const struct scontrol_pair *p, Mu__NodeUpdate *u,
@@ -177,14 +177,16 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 		return mu_hostlist_expand(p->value, 65536, a, &u->addr, &u->n_addr, err);
 	case NODE_HOST:
 		return mu_hostlist_expand(p->value, 65536, a, &u->hostname, &u->n_hostname, err);
-	case NODE_REFUSED:
-		return mu_fail(err, MU_EINVAL, "Invalid input: %s=%s (%s)", p->key, p->value,
-			       node_keys[i].note);
+	case NODE_BIND:
+		u->cpu_bind = (char *)mu_cpu_bind_parse(p->value).word;
+		if (u->cpu_bind)
+			return 0;
+		return mu_fail(err, MU_EINVAL, "Invalid input: %s=%s (" MU_CPU_BIND_VALUES ")", p->key, p->value);
 	}
 	return mu_fail(err, MU_EINVAL, "Invalid input: %s=%s (a number)", p->key, p->value);
 }
 
-/* Below SCH_LEVEL_COMMANDS a node has one list of features, and controllers ignore new GRES. */
+/* Below SCH_LEVEL_COMMANDS a node has one list of features, and controllers ignore new GRES and CpuBind. */
 static int fit_feature_version(struct cli *c, Mu__NodeUpdate *u, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;
@@ -197,8 +199,9 @@ static int fit_feature_version(struct cli *c, Mu__NodeUpdate *u, struct mu_err *
 
 	if (rc || (count && ((Mu__ClusterRow *)rows[0])->level >= SCH_LEVEL_COMMANDS))
 		return rc;
-	if (u->set_gres)
-		return mu_fail(err, MU_EVERSION, "Gres= needs feature version %d; finish the upgrade first", SCH_LEVEL_COMMANDS);
+	if (u->set_gres || u->cpu_bind)
+		return mu_fail(err, MU_EVERSION, "%s= needs feature version %d; finish the upgrade first",
+			       u->set_gres ? "Gres" : "CpuBind", SCH_LEVEL_COMMANDS);
 	u->feature = u->active_feature;
 	u->n_feature = u->n_active_feature;
 	u->has_set_feature = u->set_feature = 1;
@@ -244,7 +247,7 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		cli_message(s->cli, "%s\n", mu_strerror(MU_EREASON));
 		return 1;
 	}
-	if ((u.set_active || u.set_gres) && fit_feature_version(s->cli, &u, &err)) {
+	if ((u.set_active || u.set_gres || u.cpu_bind) && fit_feature_version(s->cli, &u, &err)) {
 		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 		return 1;
 	}

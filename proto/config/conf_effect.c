@@ -24,7 +24,6 @@ static const struct {
     {"BcastParameters,SbcastParameters", NULL, "sbcast and srun --bcast use their built-in defaults"},
     {"BurstBufferType", NULL, "burst buffer directives are not carried out"},
     {"CliFilterPlugins", NULL, "the site's filters do not run, so their defaults and checks are lost"},
-    {"CpuBind", NULL, "tasks get the cluster's default binding"},
     {"CpuFreqDef,GpuFreqDef", NULL, "clock frequencies are left as they are"},
     {"DisableRootJobs", NULL, "root can run jobs; set it on the PartitionName lines instead"},
     {"FairShareDampeningFactor", NULL, "fair share always uses the Fair Tree algorithm"},

@@ -7,6 +7,7 @@
 #include "proto/config/conf_effect.h"
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_power.h"
+#include "proto/config/cpu_bind.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -42,7 +43,7 @@ static const struct word node_words[] = {
     {"CPUSpecList", KEEP, 0, 0, 0, 0, NULL},
     {"CoreSpecCount", NUMBER, NODE(core_spec_count), NODE(has_core_spec_count), 0, 65535, NULL},
     {"CoresPerSocket", NUMBER, NODE(cores_per_socket), NODE(has_cores_per_socket), 1, 65535, NULL},
-    {"CpuBind", IDLE, 0, 0, 0, 0, NULL},
+    {"CpuBind", KEEP, 0, 0, 0, 0, NULL},
     {"Feature", LIST, NODE(feature), NODE(n_feature), 0, 0, NULL},
     {"Features", LIST, NODE(feature), NODE(n_feature), 0, 0, NULL},
     {"Gres", OWN, 0, 0, 0, 0, NULL},
@@ -66,7 +67,7 @@ static const struct word part_words[] = {
     {"AllowGroups", LIST, PART(allow_groups), PART(n_allow_groups), 0, 0, NULL},
     {"AllowQos", LIST, PART(allow_qos), PART(n_allow_qos), 0, 0, NULL},
     {"Alternate", TEXT, PART(alternate), 0, 0, 0, NULL},
-    {"CpuBind", IDLE, 0, 0, 0, 0, NULL},
+    {"CpuBind", KEEP, 0, 0, 0, 0, NULL},
     {"Default", YESNO, PART(is_default), PART(has_is_default), 0, 0, NULL},
     {"DefaultTime", SPAN, PART(default_time_sec), PART(has_default_time_sec), 0, 0, NULL},
     {"DefCpuPerGPU", KEEP, 0, 0, 0, 0, NULL},
@@ -184,6 +185,12 @@ static int keep(struct conf *c, const struct word *w, const char *value, size_t 
 	*list = grown;
 	if (w->kind == IDLE)
 		without_effect(c, w->name, value);
+	if (strcmp(w->name, "CpuBind") != 0 || mu_cpu_bind_parse(value).word)
+		return 0;
+	if (!c->file)
+		return conf__fail(c, MU_EINVAL, "CpuBind=%s: use " MU_CPU_BIND_VALUES, value);
+	/* Earlier releases started with any value. */
+	conf__note(c, w->name, mu_arena_printf(c->arena, "\"%s\" is ignored; use " MU_CPU_BIND_VALUES, value));
 	return 0;
 }
 

@@ -2,6 +2,8 @@
  * A node that fails ends its jobs in the accounts, but what they hold of it stays held until the node's word
  * or its fencing. */
 #include "sched/policy/enroll.h"
+#include "proto/config/cpu_bind.h"
+#include "proto/config/keys.h"
 #include "proto/config/node_features.h"
 #include "proto/schema/released_text.h"
 #include "sched/job/errand.h"
@@ -579,6 +581,11 @@ static bool sets_gres(const struct sch_ev *ev, const Mu__NodeUpdate *u)
 	return u->set_gres && sch__since(ev->st, SCH_LEVEL_COMMANDS);
 }
 
+static bool sets_cpu_bind(const struct sch_ev *ev, const Mu__NodeUpdate *u)
+{
+	return u->cpu_bind && sch__since(ev->st, SCH_LEVEL_COMMANDS);
+}
+
 static int check_hardware(struct sch_ev *ev, const struct sch_node *n, const Mu__NodeUpdate *u)
 {
 	if (!n)
@@ -588,6 +595,10 @@ static int check_hardware(struct sch_ev *ev, const struct sch_node *n, const Mu_
 	for (size_t i = 0; sets_active(ev, u) && i < u->n_active_feature; i++)
 		if (!mu_features_have(available, count, u->active_feature[i], strlen(u->active_feature[i])))
 			return mu_fail(&ev->err, MU_EFEATURE, "Active features not subset of available features");
+	if (sets_cpu_bind(ev, u) && !mu_cpu_bind_parse(u->cpu_bind).word)
+		return mu_fail(&ev->err, MU_EINVAL, "CpuBind must be " MU_CPU_BIND_VALUES);
+	if (sets_cpu_bind(ev, u) && !mu_conf_is_current(sch__conf(ev->st)))
+		return mu_fail(&ev->err, MU_EVERSION, "CpuBind has no effect yet; run scontrol reconfigure first");
 	return sets_gres(ev, u) ? sch__inventory_check_update(ev->st, n, u, &ev->err) : 0;
 }
 
@@ -602,6 +613,33 @@ static void update_gres(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpd
 	sch__wake(ev->st);
 }
 
+static void replace_conf(struct sch_ev *ev, struct sch_node *n, const Mu__NodeConf *conf)
+{
+	Mu__NodeConf *copy = sch__copy_message(&conf->base);
+	sch__node_unclass(ev->st, n);
+	mu__node_conf__free_unpacked(n->row->conf, NULL);
+	n->row->conf = copy;
+	sch__node_class(ev->st, n);
+	sch__wake(ev->st);
+}
+
+static void update_cpu_bind(struct sch_ev *ev, struct sch_node *n, char *value)
+{
+	const Mu__NodeConf *old = n->row->conf;
+	Mu__NodeConf conf = *old;
+	Mu__KeyValue word = MU__KEY_VALUE__INIT;
+	word.key = (char *)"CpuBind";
+	word.value = value;
+	conf.extra = mu_arena_alloc(ev->arena, (old->n_extra + 1) * sizeof(Mu__KeyValue *));
+	conf.n_extra = 0;
+	for (size_t i = 0; i < old->n_extra; i++)
+		if (!sch__same(old->extra[i]->key, word.key))
+			conf.extra[conf.n_extra++] = old->extra[i];
+	if (mu_cpu_bind_parse(value).name)
+		conf.extra[conf.n_extra++] = &word;
+	replace_conf(ev, n, &conf);
+}
+
 static void update_features(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUpdate *u)
 {
 	Mu__NodeConf conf = *n->row->conf;
@@ -614,12 +652,7 @@ static void update_features(struct sch_ev *ev, struct sch_node *n, const Mu__Nod
 	for (size_t i = 0; sets_active(ev, u) && i < conf.n_feature; i++)
 		if (!mu_features_have(u->active_feature, u->n_active_feature, conf.feature[i], strlen(conf.feature[i])))
 			conf.inactive_feature[conf.n_inactive_feature++] = conf.feature[i];
-	Mu__NodeConf *copy = sch__copy_message(&conf.base);
-	sch__node_unclass(ev->st, n);
-	mu__node_conf__free_unpacked(n->row->conf, NULL);
-	n->row->conf = copy;
-	sch__node_class(ev->st, n);
-	sch__wake(ev->st);
+	replace_conf(ev, n, &conf);
 }
 
 int sch__evolve_node_update(struct sch_ev *ev)
@@ -652,6 +685,8 @@ int sch__evolve_node_update(struct sch_ev *ev)
 			update_features(ev, n, u);
 		if (sets_gres(ev, u))
 			update_gres(ev, n, u);
+		if (sets_cpu_bind(ev, u))
+			update_cpu_bind(ev, n, u->cpu_bind);
 	}
 	if (u->has_weight) {
 		sch__rank_all(ev->st);

@@ -59,6 +59,17 @@ static void bind_by_itself(const struct agent *a, const struct mu_bits *allowed,
 			ret->kind = row[i].kind;
 }
 
+/* The CpuBind of the job's nodes or partition. Launchers and salloc's shell keep all CPUs for what they start. */
+static void apply_default_binding(const struct agent *a, const struct agent_placing *p, struct mu_bind *bind)
+{
+	const char *name = p->t->order->cpu_bind;
+	struct mu_bind site = {0};
+	bool launcher = p->overlap && !p->ask->inherit_request;
+	if (name && !launcher && has_affinity(a) && mu_bind_parse(name, p->arena, &site, NULL) == 0 && !site.count)
+		bind->kind = site.kind;
+	mu_bind_free(&site);
+}
+
 /* --threads-per-core: of each core only its first threads. */
 static void keep_threads(const struct agent *a, uint32_t keep, struct mu_bits *allowed)
 {
@@ -130,9 +141,14 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		code = mu_bind_parse(ask->cpu_bind, p->arena, &bind, err);
 	else
 		bind_by_itself(a, &allowed, (uint32_t)o->n_task * cpus_each, &bind);
+	if (!(ask->cpu_bind && ask->cpu_bind[0]) || bind.kind == MU_BIND_DEFAULT)
+		apply_default_binding(a, p, &bind);
 	bool by_threads = p->threads || (ask->inherit_request && p->t->order->spec->threads_per_core && shape.threads == 1);
 	if (!(ask->cpu_bind && ask->cpu_bind[0]) && by_threads && has_affinity(a) && !p->cpus_per_gpu)
 		bind.kind = MU_BIND_THREADS; /* srun(1), --threads-per-core */
+	bool by_unit = bind.kind == MU_BIND_THREADS || bind.kind == MU_BIND_CORES || bind.kind == MU_BIND_SOCKETS;
+	if (by_unit && o->n_task > mu_bits_count(&allowed)) /* Overcommitted tasks share all CPUs. */
+		bind.kind = MU_BIND_NONE;
 	if (bind.kind == MU_BIND_CORES && p->threads && p->threads < shape.threads)
 		cpus_each = (cpus_each + p->threads - 1) / p->threads * shape.threads;
 	/* These two bindings include the threads that the job leaves idle. */
@@ -251,7 +267,8 @@ static int bind_gpus(const struct agent *a, Mu__StepOrder *o, const struct agent
 			bind_shares(o, p, near.each);
 		return code;
 	}
-	if (near.kind == MU_NEAR_SINGLE && o->n_task == 1) /* A node's only task is usually a launcher. */
+	/* A node's only task is usually a launcher. */
+	if ((near.kind == MU_NEAR_SINGLE || near.kind == MU_NEAR_CLOSEST) && o->n_task == 1)
 		near.kind = MU_NEAR_NONE;
 	for (uint32_t i = 0; i < count; i++)
 		cores[i] = cores_of(a, index[i]);
