@@ -99,6 +99,7 @@ void cli_put_mem(const struct cli_cell *c, struct mu_buf *out, uint64_t mib);
 const char *cli_job_reservation(const Mu__JobRow *job);
 const Mu__StepRequest *cli_step_request(const Mu__StepRow *step); /* never NULL */
 void cli_put_step_suffix(uint32_t step, struct mu_buf *out);	  /* ".0", ".batch" */
+void cli_put_step_ports(const Mu__StepRow *step, const char *none, struct mu_buf *out);
 const char *cli_step_distribution(const Mu__StepRow *step);	  /* "Block" */
 bool cli_gres_has_devices(const Mu__GresHave *entry); /* false for a mere counter */
 /* "gpu:a100:2(S:0-1)" of a node; "" when there is none. */

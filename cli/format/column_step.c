@@ -25,6 +25,16 @@ void cli_put_step_suffix(uint32_t step, struct mu_buf *out)
 		mu_buf_printf(out, ".%u", step);
 }
 
+void cli_put_step_ports(const Mu__StepRow *step, const char *none, struct mu_buf *out)
+{
+	if (!step->port_count)
+		mu_buf_str(out, none);
+	else if (step->port_count == 1)
+		cli_put_number(out, step->first_port);
+	else
+		mu_buf_printf(out, "%u-%u", step->first_port, step->first_port + step->port_count - 1);
+}
+
 const char *cli_step_distribution(const Mu__StepRow *step)
 {
 	static const char *const words[] = {[MU_SPREAD_DEFAULT] = "Block",
@@ -70,7 +80,7 @@ GET_TEXT(nodes, c->step->node_list, "")
 GET_TEXT(state, mu_job_state_long(c->step->state), "")
 GET_TEXT(cluster, c->cluster, "N/A")
 GET_TEXT(container, c->step->container, "(null)")
-GET_TEXT(null, NULL, "(null)")
+#define get_null get_ports
 GET_NUMBER(user_id, c->job->uid)
 GET_NUMBER(tasks, c->step->tasks)
 GET_NUMBER(cpus, c->step->cpus)
@@ -91,6 +101,11 @@ GET(id)
 {
 	cli_job_name(c->job, out);
 	cli_put_step_suffix(c->step->step, out);
+}
+
+GET(ports)
+{
+	cli_put_step_ports(c->step, "(null)", out);
 }
 
 GET(array_task)

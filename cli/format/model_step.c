@@ -39,6 +39,7 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 {
 	const Mu__StepRequest *request = cli_step_request(step);
 	int64_t limit_sec = step->time_limit_sec > 0 ? step->time_limit_sec : 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf ports = {0};
 	struct model_path p = {.json = j};
 
 	json_object(j, NULL);
@@ -52,7 +53,8 @@ static void put_step(struct mu_json *j, struct cli *c, const Mu__JobRow *job, co
 	json_text(j, "container", step->container);
 	json_text(j, "container_id", request->container_id);
 	json_text(j, "network", request->network);
-	json_text(j, "reserved_ports", "");
+	cli_put_step_ports(step, "", &ports);
+	with(j, "reserved_ports", &ports);
 	json_number(j, cli_model_path(&p, "array.job_id"), job->array_job);
 	json_number(j, "task_id", job->has_array_task ? job->array_task : no_array_task);
 	some(j, cli_model_path(&p, "cpu.frequency.governor"), 0);

@@ -81,7 +81,8 @@ static void show_step(const struct scontrol *s, const struct cli_step *entry)
 	line(&r);
 	put_tres(&r, step, &arena);
 	line(&r);
-	mu_buf_str(&r.out, "ResvPorts=(null)");
+	mu_buf_str(&r.out, "ResvPorts=");
+	cli_put_step_ports(step, "(null)", &r.out);
 	put_request(&r, step);
 	end_record(&r);
 	print_record(s->cli, &r);

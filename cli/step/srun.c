@@ -320,6 +320,7 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	ask->oom_kill_step = spec->oom_kill_step;
 	ask->resv_ports = ports_requested(args);
 	ask->has_resv_ports = ask->resv_ports > 0;
+	ask->has_default_ports = ask->default_ports = !cli_args_has(args, OPT_resv_ports);
 	ask->has_overlap = ask->has_exact = ask->has_exclusive = ask->has_label = ask->has_unbuffered = 1;
 	ask->has_kill_on_bad_exit = cli_args_has(args, OPT_kill_on_bad_exit);
 	/* mpirun and its like divide what the job has among the tasks that they start, beside other steps. */
@@ -420,9 +421,11 @@ static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 	}
 	s->manager = fd;
 	s->manager_reader = reader;
-	for (size_t i = ask->resv_ports ? 0 : 1; i < s->granted->n_part && rc == 0; i++)
+	bool has_ports = ask->resv_ports || s->granted->part[0]->port_count;
+
+	for (size_t i = has_ports ? 0 : 1; i < s->granted->n_part && rc == 0; i++)
 		rc = srun_await_part(s, s, ask, s->granted->part[i], s->granted->whole, err);
-	if (rc == MU_EBUSY && ask->resv_ports) /* The next try gets other ports. */
+	if (rc == MU_EBUSY && has_ports) /* The next try gets other ports. */
 		rc = 1;
 	for (size_t i = 0; i < s->granted->n_part && rc == 0; i++)
 		rc = srun_start_part(s, s, ask, s->granted->part[i], s->granted->whole, (uint32_t)i, err);

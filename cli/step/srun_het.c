@@ -241,6 +241,41 @@ static int join(struct het *h, uint32_t step, struct mu_err *err)
 	return 0;
 }
 
+/* All components have the same ports. The first requests as many as all need together. */
+static void pool_ports(struct het *h)
+{
+	Mu__StepAsk *first = &h->v[0].ask;
+	uint64_t named = 0, by_default = 0;
+
+	if (h->count == 1)
+		return;
+	for (size_t k = 0; k < h->count; k++) {
+		const Mu__StepAsk *ask = &h->v[k].ask;
+		uint32_t nodes = ask->nodes ? ask->nodes : 1, tasks = ask->ntasks ? ask->ntasks : 1;
+
+		named += ask->resv_ports;
+		by_default += ask->default_ports ? (tasks - 1) / nodes + 2 : 0;
+		h->v[k].ask.resv_ports = h->v[k].ask.default_ports = 0;
+	}
+	first->has_resv_ports = first->has_default_ports = 1;
+	first->resv_ports = named + by_default < UINT32_MAX ? (uint32_t)(named + by_default) : UINT32_MAX;
+	first->default_ports = !named && by_default;
+}
+
+static void share_ports(struct het *h, const Mu__StepPart *first)
+{
+	for (size_t k = 0; first->port_count && k < h->count; k++) {
+		const Mu__StepGranted *g = h->s->part[k].granted;
+
+		for (size_t i = 0; i < g->n_part; i++) {
+			g->part[i]->has_first_port = g->part[i]->has_port_count = 1;
+			g->part[i]->first_port = first->first_port;
+			g->part[i]->port_count = first->port_count;
+		}
+	}
+}
+
+/* Returns 1 if no task has started because the step's ports are in use on a node. */
 static int start_all(struct het *h, struct mu_err *err)
 {
 	struct srun *s = h->s;
@@ -251,9 +286,11 @@ static int start_all(struct het *h, struct mu_err *err)
 	for (size_t k = 0; k < h->count; k++) {
 		const Mu__StepGranted *g = s->part[k].granted;
 
-		for (size_t i = k ? 0 : 1; i < g->n_part && rc == 0; i++)
+		for (size_t i = k || h->v[0].ask.resv_ports ? 0 : 1; i < g->n_part && rc == 0; i++)
 			rc = srun_await_part(&s->part[k], s, &h->v[k].ask, g->part[i], s->granted->whole, err);
 	}
+	if (rc == MU_EBUSY)
+		return 1;
 	for (size_t k = 0; k < h->count; k++) {
 		const Mu__StepGranted *g = s->part[k].granted;
 
@@ -264,9 +301,8 @@ static int start_all(struct het *h, struct mu_err *err)
 	return rc;
 }
 
-static int start(void *arg, struct mu_err *err)
+static int try_start(struct het *h, struct mu_err *err)
 {
-	struct het *h = arg;
 	int rc = h->s->one_job ? grant_in_one_job(h, err) : MU_EBUSY;
 	uint32_t step = rc ? 0 : h->s->granted->step;
 
@@ -277,6 +313,10 @@ static int start(void *arg, struct mu_err *err)
 		if (rc)
 			give_back(h);
 	}
+	const Mu__StepGranted *first = h->s->one_job ? h->s->granted : h->s->part[0].granted;
+
+	if (!rc && first->n_part)
+		share_ports(h, first->part[0]);
 	if (!rc)
 		rc = join(h, step, err);
 	if (!rc)
@@ -285,6 +325,19 @@ static int start(void *arg, struct mu_err *err)
 		srun_hang_up(h->s);
 		give_back(h);
 	}
+	return rc;
+}
+
+static int start(void *arg, struct mu_err *err)
+{
+	struct het *h = arg;
+	struct srun_patience patience = {0};
+	int rc;
+
+	pool_ports(h);
+	while ((rc = try_start(h, err)) > 0)
+		if (!srun_wait(h->s, &h->v[0].ask, &patience))
+			return MU_EBUSY;
 	return rc;
 }
 
@@ -523,9 +576,6 @@ static int run(struct het *h, struct cli_part *parts, size_t count, int argc, ch
 		rc = mu_fail(&err, MU_EDISABLED,
 			     "--bcast is not supported for heterogeneous steps: copy the program to each "
 			     "component with sbcast");
-	for (size_t i = 0; i < count && !rc; i++)
-		if (cli_args_value(&parts[i].args, OPT_resv_ports))
-			rc = mu_fail(&err, MU_EDISABLED, "--resv-ports is not supported for heterogeneous steps");
 	if (!rc && !first)
 		return run_alone(h, parts, count, argc, argv);
 	if (!rc)

@@ -191,7 +191,7 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step, Mu__StepPart *part,
 		    Mu__StepWhole *whole, struct mu_err *err)
 {
-	if (!s->cli->conf.has_prolog && !step->resv_ports)
+	if (!s->cli->conf.has_prolog && !step->resv_ports && !part->port_count)
 		return 0;
 	/* An agent answers a request for the next step number as soon as it would start a step. */
 	Mu__StepAsk ask = MU__STEP_ASK__INIT;
@@ -201,6 +201,7 @@ int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step, 
 	ask.whole = whole;
 	ask.has_resv_ports = step->has_resv_ports;
 	ask.resv_ports = step->resv_ports;
+	ask.has_default_ports = ask.default_ports = step->default_ports;
 	struct srun_conn conn = {.fd = -1};
 	int rc = ask_node(s, &ask, &conn, err);
 	if (rc) {

@@ -273,9 +273,9 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->gres_counted = ask->n_gres > 0 || ask->inherit_request;
 	if (ask->has_oom_kill_step)
 		o->oom_kill_step = ask->oom_kill_step;
-	o->has_resv_ports = o->has_first_port = ask->resv_ports > 0;
-	o->resv_ports = ask->resv_ports;
-	o->first_port = ask->resv_ports ? p->part[0]->first_port : 0;
+	o->has_resv_ports = o->has_first_port = p->part[0]->port_count > 0;
+	o->resv_ports = p->part[0]->port_count;
+	o->first_port = p->part[0]->first_port;
 	o->has_spread = o->has_job_mem_mib = 1;
 	o->spread = p->spread;
 	o->job_mem_mib = p->job_mem_mib;
@@ -578,6 +578,7 @@ static struct agent_placing new_placing(const struct agent *a, const struct agen
 	    .arena = arena,
 	    .overlap = ask->overlap,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
+	    .strict_gpus = mu_conf_is_current(a->live),
 	    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task,
 	    .node_tasks_max = (uint32_t)mu_conf_MaxTasksPerNode(a->live),
 	    .steps_max = (uint32_t)mu_conf_MaxStepCount(a->live)};

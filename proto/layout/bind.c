@@ -243,7 +243,9 @@ static void take_unit(struct giver *g, struct mu_bits *task)
 
 static void give_task(struct giver *g, uint32_t units, enum mu_spread spread, struct mu_bits *task)
 {
-	if (g->unit > 1 && mu_bits_next(&g->left, 0) == UINT32_MAX) /* Slurm shares cores from the next socket on. */
+	/* When tasks begin to share cores, Slurm skips a socket, unless the previous one was used to its end. */
+	uint32_t previous_end = (g->socket ? g->socket : g->shape->sockets) * socket_cpus(g);
+	if (g->unit > 1 && mu_bits_next(&g->left, 0) == UINT32_MAX && !mu_bits_test(g->allowed, previous_end - 1))
 		g->socket = (g->socket + 1) % g->shape->sockets;
 	if (spread == MU_SPREAD_BLOCK)
 		g->socket = 0;

@@ -38,16 +38,14 @@ static uint32_t find_cores(uint32_t width, uint32_t from, uint32_t end, uint32_t
 	return found;
 }
 
-void mu_step_cpus_take(const Mu__AllocNode *node, const struct mu_step_cpus_request *request,
-		       struct mu_bits *free, struct mu_bits *ret)
+/* Moves up to LEFT cores from FREE to RET. Returns how many are still missing. */
+static uint32_t take_cores(const Mu__AllocNode *node, const struct mu_step_cpus_request *request, uint32_t left,
+			   struct mu_bits *free, struct mu_bits *ret)
 {
 	uint32_t width = core_width(node), threads = core_threads(node, request->threads);
 	uint32_t socket = request->fill_sockets ? 0 : node->cores_per_socket * width;
 	uint32_t each = (request->cpus_per_task + threads - 1) / threads;
-	uint32_t left = (request->cpus + threads - 1) / threads;
 
-	if (left < request->cores)
-		left = request->cores;
 	for (uint32_t before = 0; socket && left && left != before;) {
 		before = left;
 		for (uint32_t from = 0; left && mu_bits_next(free, from) != UINT32_MAX; from += socket) {
@@ -57,5 +55,32 @@ void mu_step_cpus_take(const Mu__AllocNode *node, const struct mu_step_cpus_requ
 				left -= find_cores(width, from, from + socket, wanted, free, ret);
 		}
 	}
-	find_cores(width, 0, UINT32_MAX, left, free, ret);
+	return left - find_cores(width, 0, UINT32_MAX, left, free, ret);
+}
+
+/* Adds to RET those of FREE that are near the GPU of this INDEX. */
+static void add_near_cpus(const Mu__AllocNode *node, uint32_t index, const struct mu_bits *free, struct mu_bits *ret)
+{
+	struct mu_bits cores = {0};
+
+	if (index < node->n_gpu_cores && node->gpu_core_cpus)
+		mu_bits_parse(&cores, node->gpu_cores[index], UINT16_MAX);
+	for (uint32_t cpu = mu_bits_next(free, 0); cores.words && cpu != UINT32_MAX; cpu = mu_bits_next(free, cpu + 1))
+		if (mu_bits_test(&cores, cpu / node->gpu_core_cpus))
+			mu_bits_set(ret, cpu);
+	mu_bits_free(&cores);
+}
+
+void mu_step_cpus_take(const Mu__AllocNode *node, const struct mu_step_cpus_request *request,
+		       struct mu_bits *free, struct mu_bits *ret)
+{
+	uint32_t threads = core_threads(node, request->threads), left = (request->cpus + threads - 1) / threads;
+	struct mu_bits near = {0};
+
+	for (uint32_t i = 0; i < request->gpu_count; i++)
+		add_near_cpus(node, request->gpu[i], free, &near);
+	left = take_cores(node, request, left > request->cores ? left : request->cores, &near, ret);
+	mu_bits_free(&near);
+	mu_bits_andnot(free, ret);
+	take_cores(node, request, left, free, ret);
 }

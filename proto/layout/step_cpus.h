@@ -12,6 +12,8 @@ struct mu_step_cpus_request {
 	uint32_t threads;	/* usable threads of each core; 0: all */
 	uint32_t cores;		/* at least so many */
 	bool fill_sockets;	/* otherwise each task comes from the next socket */
+	const uint32_t *gpu;	/* indexes of the step's GPUs; the cores near them come first */
+	uint32_t gpu_count;
 };
 
 /* How many of CPUS, which are CPUs of NODE, a step with THREADS threads per core can use. */

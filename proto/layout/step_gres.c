@@ -6,6 +6,7 @@
 
 #include "proto/base/bits.h"
 #include "proto/base/buf.h"
+#include "proto/layout/request.h"
 
 static bool matches(const Mu__GresAsk *ask, const Mu__GresGot *got)
 {
@@ -103,21 +104,50 @@ uint32_t mu_step_gres_shares(Mu__GresGot *const *gres, size_t count, const char 
 	return sum;
 }
 
-/* The part of a count for the whole job that falls to NODE, if the nodes take turns. */
-static uint64_t node_share(const Mu__AttemptOrder *job, uint32_t node, const Mu__GresAsk *ask)
+/* The job's --gpus, unless a count for each node or task says where they are. */
+static const Mu__GresAsk *total_gpus(const Mu__JobSpec *spec)
 {
-	uint64_t left = ask->count, share = 0;
+	bool placed = mu_gpu_count(spec->gres, spec->n_gres) || mu_gpu_count(spec->gres_task, spec->n_gres_task);
 
-	for (uint64_t round = 0, before = 0; left && left != before; round++) {
-		before = left;
-		for (uint32_t i = 0; i < job->n_alloc && left; i++) {
-			if (held(ask, job->alloc[i]->gres, job->alloc[i]->n_gres) <= round)
-				continue;
-			share += i == node;
-			left--;
-		}
+	return spec->n_gres_job && !placed ? spec->gres_job[0] : NULL;
+}
+
+uint64_t mu_step_gres_divide(uint64_t count, const uint32_t *most, size_t nodes, uint32_t *share)
+{
+	for (size_t i = 0; i < nodes; i++) {
+		share[i] = share[i] < most[i] ? share[i] : most[i];
+		share[i] = share[i] < count ? share[i] : (uint32_t)count;
+		count -= share[i];
 	}
-	return share;
+	for (size_t i = 0; i < nodes; i++) {
+		uint32_t more = most[i] - share[i] < count ? most[i] - share[i] : (uint32_t)count;
+
+		share[i] += more;
+		count -= more;
+	}
+	return count;
+}
+
+uint64_t mu_step_gres_divide_inherited(const Mu__AttemptOrder *job, const uint32_t *tasks, struct mu_arena *arena,
+				       uint32_t *ret_share)
+{
+	const Mu__GresAsk *ask = total_gpus(job->spec);
+	uint32_t *most = mu_arena_alloc(arena, (job->n_alloc + 1) * sizeof *most), each = job->spec->ntasks_per_gpu;
+	uint64_t all = 0, all_tasks = 0;
+
+	if (!ask)
+		return 0;
+	for (size_t i = 0; i < job->n_alloc; i++)
+		all_tasks += tasks[i];
+	for (size_t i = 0; i < job->n_alloc; i++) {
+		uint64_t here = held(ask, job->alloc[i]->gres, job->alloc[i]->n_gres);
+
+		all += here;
+		most[i] = tasks[i] ? (uint32_t)here : 0;
+		ret_share[i] = each && all_tasks == ask->count * each && tasks[i] > each ? tasks[i] / each : 1;
+	}
+	/* A job that has lost nodes holds fewer than it requested. */
+	return mu_step_gres_divide(ask->count < all ? ask->count : all, most, job->n_alloc, ret_share);
 }
 
 /* Raises TAKEN, which has a count for each of the node's resources, by COUNT of those that ASK names. */
@@ -132,7 +162,7 @@ static void take(const Mu__AllocNode *node, const Mu__GresAsk *ask, uint64_t cou
 	}
 }
 
-static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint64_t *taken)
+static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint32_t share, uint64_t *taken)
 {
 	const Mu__JobSpec *spec = job->spec;
 	const Mu__AllocNode *node = job->alloc[index];
@@ -154,20 +184,20 @@ static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint64_t
 			take(node, spec->gres_task[i], spec->gres_task[i]->count * node->tasks, taken);
 		gpus_counted = gpus_counted || is_gpu;
 	}
-	if (!gpus_counted && spec->n_gres_job)
-		take(node, spec->gres_job[0], node_share(job, index, spec->gres_job[0]), taken);
+	if (total_gpus(spec))
+		take(node, spec->gres_job[0], share, taken);
 	else if (!gpus_counted && spec->ntasks_per_gpu)
 		take(node, &gpu, (node->tasks + spec->ntasks_per_gpu - 1) / spec->ntasks_per_gpu, taken);
 }
 
-void mu_step_gres_inherit(const Mu__AttemptOrder *job, uint32_t node, struct mu_arena *arena,
+void mu_step_gres_inherit(const Mu__AttemptOrder *job, uint32_t node, uint32_t share, struct mu_arena *arena,
 			  Mu__StepPart *part)
 {
 	const Mu__AllocNode *have = job->alloc[node];
 	uint64_t *taken = mu_arena_alloc(arena, (have->n_gres + 1) * sizeof *taken);
 
 	if (have->n_gres)
-		take_requested(job, node, taken);
+		take_requested(job, node, share, taken);
 	part->gres = mu_arena_alloc(arena, (have->n_gres + 1) * sizeof *part->gres);
 	part->n_gres = 0;
 	for (size_t g = 0; g < have->n_gres; g++) {

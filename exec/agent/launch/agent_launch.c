@@ -641,6 +641,9 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	ret->n_gres = o->n_gres;
 	ret->submit_line = o->submit_line;
 	ret->request = o->request;
+	ret->has_first_port = ret->has_port_count = o->resv_ports > 0;
+	ret->first_port = o->first_port;
+	ret->port_count = o->resv_ports;
 	ret->has_time_limit_sec = o->has_own_limit_sec;
 	ret->time_limit_sec = o->own_limit_sec;
 	ret->container = o->container ? o->container->bundle : NULL;

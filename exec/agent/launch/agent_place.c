@@ -12,6 +12,7 @@
 #include "proto/layout/near.h"
 #include "proto/layout/step_cpus.h"
 #include "proto/layout/step_gres.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 
 enum { TASKS_MAX = 4096, ALL_TASKS_MAX = 65535 /* channels of a stream */ };
@@ -177,10 +178,10 @@ static bool inherits_gres(const struct agent_placing *p)
 }
 
 /* Gives PART as many free devices as the job requested for NODE. False if other steps hold too many. */
-static bool inherit_free_gres(const struct agent_placing *p, uint32_t node, Mu__StepPart *part)
+static bool inherit_free_gres(const struct agent_placing *p, uint32_t node, uint32_t share, Mu__StepPart *part)
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
-	mu_step_gres_inherit(p->t->order, node, p->arena, part);
+	mu_step_gres_inherit(p->t->order, node, share, p->arena, part);
 	for (size_t g = 0, entry = 0; g < part->n_gres && !p->overlap; g++) {
 		Mu__GresGot *got = part->gres[g];
 		if (!got->n_index || asks_for(p, got->name))
@@ -208,7 +209,7 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 	part->gres = n->gres;
 	part->n_gres = n->n_gres;
 	bool inherits = inherits_gres(p);
-	if (inherits && !inherit_free_gres(p, node, part))
+	if (inherits && !inherit_free_gres(p, node, share, part))
 		return busy(p, err);
 	if (p->ask->n_gres == 0)
 		return 0;
@@ -246,7 +247,7 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 /* What a node could take: in all, and now. */
 struct room {
 	uint32_t all, now;		      /* CPUs; now: 0 when another step is in the way */
-	uint32_t units_all, units_now, share; /* of the devices that are counted for the step as a whole */
+	uint32_t units_all, units_now; /* of the devices that are counted for the step as a whole */
 	int lack; /* the code for what it has less of than its CPUs would need; 0: nothing */
 	bool wanted, chosen, in_use;
 };
@@ -304,7 +305,7 @@ static void look_at(const struct agent_placing *p, uint32_t node, struct room *r
 		r->lack = MU_EGRES;
 	r->all = usable;
 	r->now = with_devices(p, node, true, r->now, &r->units_now);
-	if (r->now && r->in_use && inherits_gres(p) && !inherit_free_gres(p, node, &(Mu__StepPart){0}))
+	if (r->now && r->in_use && inherits_gres(p) && !inherit_free_gres(p, node, 1, &(Mu__StepPart){0}))
 		r->now = 0;
 }
 
@@ -398,20 +399,44 @@ static bool choose(const struct agent_placing *p, struct room *room, uint32_t le
 	       (even > 1 && choose_with(p, room, least, most, 1, among));
 }
 
-/* Deals the devices that are counted for the whole step to the nodes with tasks, one by one. False: some are
- * left over. */
-static bool deal(const struct agent_placing *p, struct room *room, uint32_t count,
-		 const struct mu_layout *layout)
+/* Divides the step's --gpus, or else the job's, among the nodes with tasks. */
+static int divide_gpus(const struct agent_placing *p, const struct room *room, uint32_t count,
+		       const struct mu_layout *layout, uint32_t *ret_share, struct mu_err *err)
 {
-	uint32_t left = units_in_all(p);
-	for (uint32_t round = 0; left && round < EXE_GRES_UNITS_MAX; round++)
-		for (uint32_t i = 0, index = 0; left && i < count; i++)
-			if (room[i].chosen && layout->tasks_on[index++] &&
-			    room[i].share < room[i].units_now) {
-				room[i].share++;
-				left--;
-			}
-	return left == 0;
+	uint32_t *tasks = mu_arena_alloc(p->arena, (count + 1) * sizeof *tasks);
+	uint32_t *most = mu_arena_alloc(p->arena, (count + 1) * sizeof *most);
+	for (uint32_t i = 0, index = 0; i < count; i++) {
+		tasks[i] = room[i].chosen ? layout->tasks_on[index++] : 0;
+		most[i] = tasks[i] ? room[i].units_now : 0;
+		ret_share[i] = 1;
+	}
+	if (mu_step_gres_divide(units_in_all(p), most, count, ret_share))
+		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
+	if (!inherits_gres(p) || asks_for(p, "gpu"))
+		return 0;
+	uint64_t missing = mu_step_gres_divide_inherited(p->t->order, tasks, p->arena, ret_share);
+	if (!missing || !p->strict_gpus || p->overlap)
+		return 0;
+	return mu_fail(err, MU_EGRES,
+		       "%s: the step inherits the job's --gpus, and its nodes lack %u of them; give srun its own "
+		       "--gpus, or --gres=none",
+		       mu_strerror(MU_EGRES), (unsigned)missing);
+}
+
+/* A step inherits the job's --gpus-per-node, and its GPU options must all name a type or all name none. */
+static int check_gpu_types(const struct agent_placing *p, struct mu_err *err)
+{
+	const char *per_node = mu_spec_hint(p->t->order->spec, "gpus-per-node");
+	for (size_t i = 0; per_node && p->strict_gpus && inherits_gres(p) && i < p->ask->n_gres; i++) {
+		const Mu__GresAsk *ask = p->ask->gres[i];
+		bool typed = ask->type && ask->type[0];
+		if (ask->name && strcmp(ask->name, "gpu") == 0 && typed != (strchr(per_node, ':') != NULL))
+			return mu_fail(err, MU_EGRES,
+				       "Invalid GRES specification (with and without type identification): the job has "
+				       "--gpus-per-node=%.64s, so give --gpus-per-task %s type",
+				       per_node, typed ? "no" : "the same");
+	}
+	return 0;
 }
 
 /* ---- the tasks ---- */
@@ -522,6 +547,17 @@ static bool fills_sockets(const struct agent_placing *p)
 	       how.sockets == MU_SPREAD_BLOCK;
 }
 
+/* The fewest cores for TASKS on N. An exclusive job that has a task for each core gives each its own. */
+static uint32_t least_cores(const struct agent_placing *p, const Mu__AllocNode *n, uint32_t tasks)
+{
+	const Mu__JobSpec *job = p->t->order->spec;
+	if (!p->exact)
+		return UINT32_MAX;
+	if (job->ntasks_per_core)
+		return (tasks + job->ntasks_per_core - 1) / job->ntasks_per_core;
+	return job->exclusive && tasks == mu_usable_cpus(n, 1) && p->tasks == p->t->order->ntasks ? tasks : 0;
+}
+
 /* The CPUs and memory of PART, whose tasks and devices are known. */
 static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *free, Mu__StepPart *part,
 		      struct mu_err *err)
@@ -543,11 +579,14 @@ static int place_cpus(struct agent_placing *p, uint32_t node, struct mu_bits *fr
 	if (by_gpus > usable)
 		return busy(p, err);
 	want = p->exact && want < usable ? want : usable;
+	uint32_t gpu[MU_NEAR_GPUS];
 	struct mu_step_cpus_request request = {
 	    .cpus = (uint32_t)want,
 	    .cpus_per_task = cpus_each(p),
 	    .threads = p->threads,
-	    .cores = !p->exact ? UINT32_MAX : per_core ? (tasks + per_core - 1) / per_core : 0,
+	    .cores = least_cores(p, n, tasks),
+	    .gpu = gpu,
+	    .gpu_count = mu_step_gres_gpu_indexes(part->gres, part->n_gres, gpu, MU_NEAR_GPUS),
 	    .fill_sockets = !p->exact || fills_sockets(p)};
 	mu_step_cpus_take(n, &request, free, &got);
 	if (per_core) /* Tasks that have cores to themselves are charged for all their threads. */
@@ -642,15 +681,16 @@ static int fill_parts(struct agent_placing *p, struct room *room, uint32_t count
 	uint32_t *tasks = mu_arena_alloc(p->arena, (count + 1) * sizeof *tasks), index = 0;
 	uint32_t *place = mu_arena_alloc(p->arena, (count + 1) * sizeof *place);
 	int code = lay_out(p, room, count, &layout, err);
-	if (code == 0 && !deal(p, room, count, &layout))
-		code = mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
+	uint32_t *share = mu_arena_alloc(p->arena, (count + 1) * sizeof *share);
+	if (code == 0)
+		code = divide_gpus(p, room, count, &layout, share, err);
 	p->part = mu_arena_alloc(p->arena, (count + 1) * sizeof *p->part);
 	for (uint32_t i = 0; code == 0 && i < count; i++) {
 		if (!room[i].chosen)
 			continue;
 		if (layout.tasks_on[index]) { /* a node without a task is no node of the step */
 			Mu__StepPart *part = mu_arena_alloc(p->arena, sizeof *part);
-			code = fill_part(p, i, &layout, index, room[i].share, part, err);
+			code = fill_part(p, i, &layout, index, share[i], part, err);
 			place[index] = (uint32_t)p->n_part;
 			names[p->n_part] = part->node;
 			tasks[p->n_part] = layout.tasks_on[index];
@@ -702,6 +742,8 @@ int agent_place(struct agent_placing *p, struct mu_err *err)
 	if (p->tasks > ALL_TASKS_MAX)
 		return mu_fail(err, MU_ELIMIT, "%u tasks exceed the limit of %d per step", p->tasks,
 			       ALL_TASKS_MAX);
+	if (check_gpu_types(p, err))
+		return MU_EGRES;
 	inherit(p);
 	struct room *room = mu_arena_alloc(p->arena, (count + 1) * sizeof *room);
 	int code = check_names(p, err), lack = MU_ECPUCOUNT;
