@@ -76,7 +76,7 @@ def raise_term(c, count):
 
 
 def reverted_controller(t, snapshots, c2_wins=False):
-    """An old copy of c1 and the lagging c3 make a history of their own. The side with the lower term must give up its history."""
+    """An old copy of c1 and the lagging c3 make a history of their own. The side that loses the next election must give up its history."""
     c = storage.cluster(t, snapshots=snapshots)
     first = hold_jobs(c, 1)
     c.stop("c3")
@@ -93,7 +93,13 @@ def reverted_controller(t, snapshots, c2_wins=False):
     c.start("c3")
     raise_term(c, 0 if c2_wins else 4)
     second = hold_jobs(c, 1)
+    if c2_wins:  # Together, c1 and c3 could win the election that c2's term causes.
+        c.stop("c3")
+    terms_led = storage.logged(c, "c2").count("leader in term")
     c.start("c2")
+    if c2_wins:
+        wait_logged(c, "c2", "leader in term", terms_led)
+        c.start("c3")
     wait_healthy(c)
     for name in ["c1", "c3"] if c2_wins else ["c2"]:
         wait_logged(c, name, "its history differs from the cluster's")
