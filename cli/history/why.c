@@ -70,7 +70,7 @@ static void print_periods_briefly(const struct cli *c, const Mu__WhyRow *why)
 		print_summary(c, why->job, longest->wait);
 	}
 	if (first || longest || why->wait)
-		fprintf(c->out, "--verbose shows all periods, obstacles and runs.\n");
+		fprintf(c->out, "--verbose shows all periods and obstacles.\n");
 }
 
 static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
@@ -139,11 +139,11 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why)
 }
 
 /* The first run of a job needs no line until something happens to it. */
-static void print_runs(const struct cli *c, const struct job_run *runs, size_t count, size_t most)
+static void print_runs(const struct cli *c, const struct job_run *runs, size_t count)
 {
 	if (!count || (runs[0].number == 1 && runs[0].cause == MU_RUN_ACTIVE && !runs[0].record->job->fault))
 		return;
-	for (size_t i = count > most ? count - most : 0; i < count; i++)
+	for (size_t i = 0; i < count; i++)
 		run_print(&runs[i], c->out);
 	fprintf(c->out, "\n");
 }
@@ -366,11 +366,9 @@ int muster_why(struct cli *c, size_t count, char **words)
 		}
 		return cli_model_end(&m);
 	}
-	size_t brief_runs = why->wait ? 1 : 8;
-
 	if (why->wait)
 		print_summary(c, why->job, why->wait);
-	print_runs(c, runs, run_count, verbose ? run_count : brief_runs);
+	print_runs(c, runs, run_count);
 	print_head(c, why);
 	print_expediting(c, why->job);
 	if (why->wait)

@@ -268,7 +268,9 @@ static void print_until(const Mu__WaitRow *w, int64_t usec, const struct mu_zone
 static void print_constraints(const Mu__Obstacle *o, struct mu_buf *out)
 {
 	const char *place = o->name ? "reservation" : "partition", *name = o->name ? o->name : o->partition;
-	if (!o->has_node_count)
+	if (o->reason == REASON_Resources)
+		mu_buf_str(out, "The available nodes cannot hold all of its components at once, even when idle.");
+	else if (!o->has_node_count)
 		mu_buf_printf(out, "The nodes of %s %s cannot run it, even when idle.", place, name);
 	else if (!o->node_count)
 		mu_buf_printf(out, "No node in %s %s can run it, even when idle.", place, name);
@@ -495,7 +497,7 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(NODES_DOWN):
 		return "The return of those nodes, or a request for other nodes.";
 	case KIND(CONSTRAINTS):
-		return mu_why_help(o->name ? REASON_BadConstraints : o->reason);
+		return mu_why_help(o->name || o->reason == REASON_Resources ? REASON_BadConstraints : o->reason);
 	case KIND(RESERVATION):
 		return o->never	      ? "A shorter time limit, or other nodes."
 		       : ends_in_time ? "A time limit that expires before the reservation starts, or its end."
@@ -514,7 +516,8 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
 {
 	mu_buf_printf(out, "  - %s", mu_job_reason_word(o->reason));
-	if (o->has_component)
+	bool of_all = o->kind == KIND(PRIORITY) || (o->kind == KIND(RESOURCES) && !o->resource);
+	if (o->has_component && !of_all)
 		mu_buf_printf(out, " of component %u", o->component);
 	if (o->partition && w->partition_count > 1)
 		mu_buf_printf(out, " in partition %s", o->partition);
@@ -614,7 +617,7 @@ static bool is_alone_in_partition(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	return true;
 }
 
-/* A job starts when the first of its partitions is free, but only with the last of its components. */
+/* A job starts when the first of its partitions is free. */
 static const Mu__Obstacle *decisive_holders(const Mu__WaitRow *w, const Mu__Obstacle *best)
 {
 	for (size_t i = 0; i < w->n_obstacle; i++) {
@@ -622,9 +625,7 @@ static const Mu__Obstacle *decisive_holders(const Mu__WaitRow *w, const Mu__Obst
 		int64_t end = o->until_usec ? o->until_usec : INT64_MAX;
 		int64_t best_end = best->until_usec ? best->until_usec : INT64_MAX;
 
-		if (o->kind != KIND(RESOURCES))
-			continue;
-		if (o->component != best->component ? end > best_end : end < best_end && is_alone_in_partition(w, o))
+		if (o->kind == KIND(RESOURCES) && end < best_end && is_alone_in_partition(w, o))
 			best = o;
 	}
 	return best;

@@ -13,20 +13,86 @@
 #include "sched/state/room.h"
 
 /* The work of one search. Past it, the jobs that have not been ruled out count as blockers. */
-enum { STEPS_MAX = 4000000, STEPS_PER_SPAN = 32 };
+enum { STEPS_MAX = 4000000, STEPS_PER_SPAN = 32, STEPS_PER_ALLOCATION = 128 };
+
+static uint32_t choose_among(struct sch_trial *t, const struct sch_candidates *c, int64_t until_usec,
+			     const struct mu_bits *barred)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+	mu_bits_copy(&nodes, &c->nodes);
+	mu_bits_andnot(&nodes, barred);
+	t->line.me = t->job->priority ? t->job : &t->released;
+	t->line.in = c->resv;
+	/* The timeline knows how many CPUs are free, but not which. */
+	if (c->need.near && !c->need.careful &&
+	    !sch__choose(&c->need, &t->rooms, &nodes, &c->required, NULL, &t->steps, t->pick))
+		return 0;
+	return sch__line_choose(&t->line, &c->need, &nodes, &c->required, t->from_usec, until_usec, t->pick);
+}
+
+/* What one component takes of one node during a trial. */
+struct taken {
+	struct taken *before;
+	const struct sch_node *node;
+	const Mu__AllocNode *row;
+	bool exclusive;
+	struct sch_line_end *ends; /* as they were */
+};
+
+static bool start_component(struct sch_trial *t, struct sch_component *m, const struct mu_bits *barred,
+			    struct taken **last)
+{
+	const struct sch_need *need = &m->c.need;
+
+	m->count = choose_among(t, &m->c, m->until_usec, barred);
+	m->pick = mu_arena_dup(t->arena, t->pick, (m->count + 1) * sizeof(*m->pick));
+	for (const struct sch_pick *p = m->pick; p < m->pick + m->count; p++) {
+		struct sch_room *room = sch__overlay_own(&t->rooms, p->node, t->arena);
+		struct sch_pick fit = sch__fit(need, p->node, room);
+
+		if (fit.tasks < p->tasks || fit.gpus < p->gpus)
+			return false;
+		struct taken now = {*last, p->node, sch__cut(need, p, room, t->arena), need->exclusive,
+				    sch__line_own_ends(&t->line, p->node)};
+
+		*last = mu_arena_dup(t->arena, &now, sizeof(now));
+		sch__room_take_row(room, p->node, now.row, now.exclusive);
+		sch__line_ends(&t->line, p->node, m->job, need->part, now.row, now.exclusive, m->until_usec);
+		t->steps += STEPS_PER_ALLOCATION;
+	}
+	return m->count > 0;
+}
+
+/* Places the other components and then the job, with APART each on nodes of its own. */
+static uint32_t choose_together(struct sch_trial *t, bool apart)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits barred = {0};
+	struct taken *last = NULL;
+	bool fits = true;
+
+	mu_bits_copy(&barred, &t->barred);
+	for (uint32_t k = 0; k < t->other_count && fits; k++) {
+		fits = start_component(t, &t->others[k], &barred, &last);
+		for (uint32_t i = 0; apart && i < t->others[k].count; i++)
+			mu_bits_set(&barred, t->others[k].pick[i].node->rank);
+	}
+	uint32_t count = fits ? choose_among(t, &t->c, t->until_usec, &barred) : 0;
+
+	for (; last; last = last->before) {
+		sch__room_give_row(sch__overlay_own(&t->rooms, last->node, t->arena), last->node, last->row,
+				   last->exclusive);
+		t->line.ends[last->node->rank] = last->ends;
+	}
+	return count;
+}
 
 static uint32_t choose_nodes(struct sch_trial *t)
 {
-	const struct mu_bits *nodes = &t->c.nodes;
-	const struct sch_need *need = &t->c.need;
+	uint32_t count =
+	    t->other_count && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT) ? choose_together(t, true) : 0;
 
-	t->line.me = t->job->priority ? t->job : &t->released;
-	t->line.in = t->c.resv;
-	/* The timeline knows how many CPUs are free, but not which. */
-	if (need->near && !need->careful &&
-	    !sch__choose(need, &t->rooms, nodes, &t->c.required, NULL, &t->steps, t->pick))
-		return 0;
-	return sch__line_choose(&t->line, need, nodes, &t->c.required, t->from_usec, t->until_usec, t->pick);
+	return count ? count : choose_together(t, false);
 }
 
 uint32_t sch__trial_fit(struct sch_trial *t)
@@ -144,7 +210,8 @@ static void remove_preemptable(struct sch_trial *t)
 	size_t count = 0;
 	uint32_t rank;
 
-	for (uint32_t r = mu_bits_next(&t->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&t->c.nodes, r + 1))
+	for (uint32_t r = mu_bits_next(&t->all_nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&t->all_nodes, r + 1))
 		add_holders(t, t->st->by_rank[r], &holders);
 	struct sch_job **jobs = sch__by_release_time(&holders, t->arena);
 
@@ -157,7 +224,7 @@ static void remove_preemptable(struct sch_trial *t)
 			jobs[count++] = jobs[i];
 	}
 	remove_first(t, jobs, count, count);
-	if (t->job->reason == REASON_Resources && !t->job->het_count && sch__trial_fit(t))
+	if (t->job->reason == REASON_Resources && sch__trial_fit(t))
 		remove_first(t, jobs, count, 0);
 }
 
@@ -172,14 +239,15 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
 	if (t->st->config.preempt_by != SCH_BY_NOTHING && !t->job->plan_claim)
 		remove_preemptable(t);
 	/* A plan does not count on preemption. */
-	uint32_t count = t->job->plan_start_usec && t->removed.count == removed
-			     ? sch__plan_picks(t->st, t->job, t->arena, t->pick)
-			     : 0;
+	for (uint32_t k = 0; k <= t->other_count && t->removed.count == removed; k++) {
+		const struct sch_job *j = k < t->other_count ? t->others[k].job : t->job;
+		uint32_t count = j->plan_start_usec ? sch__plan_picks(t->st, j, t->arena, t->pick) : 0;
 
-	for (uint32_t i = 0; i < count; i++)
-		mu_bits_set(&planned, t->pick[i].node->rank);
+		for (uint32_t i = 0; i < count; i++)
+			mu_bits_set(&planned, t->pick[i].node->rank);
+	}
 	/* A job elsewhere in a block can have all of that block to itself. */
-	return find_on(t, &planned, ret) || find_on(t, &t->c.nodes, ret) ||
+	return find_on(t, &planned, ret) || find_on(t, &t->all_nodes, ret) ||
 	       (t->c.need.blocks_guarded && find_on(t, &t->st->usable, ret));
 }
 
@@ -201,6 +269,8 @@ struct contest {
 	size_t ahead;
 	struct mu_map present; /* struct rival, by index in JOBS and component */
 	struct mu_map known;   /* the same for all that were ever present */
+	uint32_t
+	    *waiting; /* by index of the partition: the rivals that have not started so far in this trial */
 	uint64_t until_steps;
 };
 
@@ -213,7 +283,7 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 	r->length_usec = sch__length(sch__job_limit_in(j, part));
 	sch__candidates_init(t->st, j, part, t->arena, &r->c);
 	mu_bits_copy(&up, &t->st->usable);
-	mu_bits_or(&up, &t->c.nodes);
+	mu_bits_or(&up, &t->all_nodes);
 	mu_bits_and(&r->c.nodes, &up);
 	r->feasible = !r->c.code && !sch__feasible(t->st, &r->c.need, part, &r->c.nodes, &r->c.required);
 	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && !t->replanned)
@@ -327,6 +397,19 @@ static bool stops_queue(struct sch_trial *t, const struct rival *r)
 	       !sch__feasible(t->st, &r->c.need, r->c.need.part, &open, &r->c.required);
 }
 
+/* Whether backfill would plan for R, which cannot start. */
+static bool gets_plan(const struct contest *c, const struct rival *r)
+{
+	const struct sch_state *st = c->t->st;
+	uint32_t part = 0;
+
+	if (!st->accounts.policy.responsive || r->job->resv_want)
+		return r->job->plan_start_usec || r->job->reason != REASON_Priority;
+	while (st->part[part] != r->c.need.part)
+		part++;
+	return c->waiting[part]++ < (st->config.bf_max_part ? st->config.bf_max_part : 1);
+}
+
 /* Starts or plans R as the next cycle would. False if it stops the queue. */
 static bool place_earliest(const struct contest *c, struct rival *r)
 {
@@ -345,8 +428,7 @@ static bool place_earliest(const struct contest *c, struct rival *r)
 		return true;
 	if (!t->st->config.backfill && stops_queue(t, r))
 		return false;
-	if (t->st->config.backfill && !j->plan_start_usec &&
-	    j->reason == REASON_Priority) /* It is beyond what backfill plans for. */
+	if (t->st->config.backfill && !gets_plan(c, r))
 		return true;
 	for (int64_t at = sch__line_after(&t->line, t->from_usec);
 	     at && at < before && t->steps < c->until_steps; at = sch__line_after(&t->line, at))
@@ -363,6 +445,7 @@ static bool job_starts(const struct contest *c)
 	uint64_t key = 0;
 
 	clear_plans(t);
+	memset(c->waiting, 0, t->st->part_count * sizeof(*c->waiting));
 	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r;
 	     r = mu_map_next_u64(&c->present, key + 1, &key), t->steps++)
 		place_as_planned(t, r);
@@ -406,6 +489,7 @@ struct sch_job_list sch__pending_blockers(struct sch_trial *t, const struct sch_
 	struct sch_job_list list = {0};
 	uint64_t key = 0;
 
+	c.waiting = mu_arena_alloc(t->arena, t->st->part_count * sizeof(*c.waiting));
 	set_present(&c, t->job, count, true); /* Others may have to respect its own plan. */
 	/* Mostly all jobs behind it are harmless, which one trial shows. */
 	for (size_t i = ahead; i < count; i++)

@@ -7,11 +7,26 @@
 #include "sched/explain/candidates.h"
 #include "sched/select/place.h"
 
+/* A component of a heterogeneous job that must start together with the job of a trial. */
+struct sch_component {
+	const struct sch_job *job;
+	struct sch_candidates c;
+	int64_t until_usec;
+	struct sch_job **license_holders; /* already named as obstacles */
+	size_t license_holder_count;
+	struct sch_pick *pick; /* its places in the last trial that fitted */
+	uint32_t count;
+};
+
 struct sch_trial {
 	const struct sch_state *st;
 	const struct sch_job *job;
 	struct mu_arena *arena;
 	struct sch_candidates c;
+	struct sch_component *others;
+	uint32_t other_count;
+	struct mu_bits all_nodes;      /* the candidates of all components */
+	struct mu_bits barred;	       /* those that none of them may have */
 	int64_t from_usec, until_usec; /* when it would run */
 	struct sch_overlay rooms;
 	struct sch_line line;

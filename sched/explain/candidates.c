@@ -201,7 +201,7 @@ static uint64_t amount_of(const struct sch_need *need, const struct sch_pick *pi
 	return devices;
 }
 
-void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need,
+bool sch__describe_shortage(const struct sch_state *st, const struct sch_need *need,
 			    const struct sch_pick *pick, uint32_t count, struct mu_arena *arena,
 			    Mu__Obstacle *ret)
 {
@@ -221,8 +221,9 @@ void sch__describe_shortage(const struct sch_state *st, const struct sch_need *n
 		if (mu_bits_test(&held, pick[i].node->rank))
 			amount += need->exclusive ? 1 : amount_of(need, &pick[i], worst, arena, &resource);
 	if (!amount)
-		return;
+		return false;
 	ret->resource = sch__describe_text(resource, arena);
 	ret->held_nodes = sch__describe_nodes(st, &held, arena);
 	SCH_SET(ret, requested, (int64_t)amount);
+	return true;
 }

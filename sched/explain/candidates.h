@@ -30,9 +30,9 @@ bool sch__waits_for_nodes(const struct sch_job *j);
 /* Counts N in RET's nodes_free, or in the short_ field of the resource that it lacks for one task. */
 void sch__count_shortage(const struct sch_need *need, struct sch_node *n, Mu__Obstacle *ret);
 
-/* Sets RET's resource, requested and held_nodes to what the job lacks now for the COUNT places of PICK. Sets nothing
- * if each of them is free by itself. */
-void sch__describe_shortage(const struct sch_state *st, const struct sch_need *need,
+/* Sets RET's resource, requested and held_nodes to what the job lacks now for the COUNT places of PICK. False if
+ * each of them is free by itself. */
+bool sch__describe_shortage(const struct sch_state *st, const struct sch_need *need,
 			    const struct sch_pick *pick, uint32_t count, struct mu_arena *arena,
 			    Mu__Obstacle *ret);
 

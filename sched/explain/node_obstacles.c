@@ -49,28 +49,26 @@ void sch__obstacle_set_jobs(Mu__Obstacle *obstacle, struct sch_job_list jobs)
 struct search {
 	struct sch_obstacles *o;
 	struct sch_trial t;
-	const struct sch_placed_component *others; /* of the same heterogeneous job */
 };
 
 /* ---- the other components ---- */
 
-static void take_components(const struct search *s, struct sch_overlay *rooms)
+static uint32_t choose_idle(const struct search *s, const struct sch_candidates *c,
+			    const struct mu_bits *nodes, const struct sch_overlay *idle)
 {
-	for (const struct sch_placed_component *c = s->others; c; c = c->next)
-		for (uint32_t i = 0; i < c->count; i++)
-			sch__room_take_row(sch__overlay_own(rooms, c->pick[i].node, s->o->arena),
-					   c->pick[i].node, c->rows[i], c->exclusive);
+	struct sch_need need = c->need;
+	uint64_t steps = 0;
+
+	need.careful = false;
+	need.switches = 0;
+	return sch__choose(&need, idle, nodes, &c->required, NULL, &steps, s->t.pick);
 }
 
 /* Whether NODES could run the job if they had nothing but the other components. */
 static bool fits_beside_components(const struct search *s, const struct mu_bits *nodes)
 {
-	struct sch_need need = s->t.c.need;
 	struct sch_overlay idle;
-	uint64_t steps = 0;
 
-	need.careful = false;
-	need.switches = 0;
 	sch__overlay_init(&idle, s->t.st, s->o->arena);
 	for (uint32_t r = 0; r < s->t.st->node_count; r++) {
 		const struct sch_node *n = s->t.st->by_rank[r];
@@ -82,50 +80,51 @@ static bool fits_beside_components(const struct search *s, const struct mu_bits 
 		sch__room_free(room, n);
 		sch__room_init(room, n);
 	}
-	take_components(s, &idle);
-	bool fits = sch__choose(&need, &idle, nodes, &s->t.c.required, NULL, &steps, s->t.pick) > 0;
+	for (uint32_t k = 0; k < s->t.other_count; k++) {
+		const struct sch_candidates *c = &s->t.others[k].c;
+		uint32_t count = choose_idle(s, c, &c->nodes, &idle);
+
+		for (const struct sch_pick *p = s->t.pick; p < s->t.pick + count; p++) {
+			struct sch_room *room = sch__overlay_own(&idle, p->node, s->o->arena);
+
+			sch__room_take_row(room, p->node, sch__cut(&c->need, p, room, s->o->arena),
+					   c->need.exclusive);
+		}
+	}
+	bool fits = choose_idle(s, &s->t.c, nodes, &idle) > 0;
 
 	sch__overlay_free(&idle);
 	return fits;
 }
 
-/* Starts the components that were explained before this one in the trial. */
-static void start_components(struct search *s)
+/* Adds the components that were explained before this one to the trial. */
+static void join_components(struct search *s)
 {
-	s->others = s->o->placed;
-	if (s->others && s->others->job == s->t.job) /* from another of its partitions */
-		s->others = s->others->next;
-	if (s->others && (s->t.c.code || !fits_beside_components(s, &s->t.c.nodes)))
-		s->others = NULL;
-	for (const struct sch_placed_component *c = s->others; c; c = c->next) {
-		for (size_t i = 0; i < c->removed_count; i++)
-			sch__trial_remove(&s->t, c->removed[i]);
-		for (uint32_t i = 0; i < c->count; i++)
-			sch__line_ends(&s->t.line, c->pick[i].node, c->job, c->part, c->rows[i], c->exclusive,
-				       c->until_usec);
-		sch__line_lic(&s->t.line, c->job, s->t.from_usec, c->until_usec, false);
+	s->t.others = s->o->earlier;
+	for (; s->t.other_count < s->o->earlier_count; s->t.other_count++) {
+		const struct sch_component *m = &s->t.others[s->t.other_count];
+
+		if (m->job == s->t.job) /* in another of its partitions */
+			break;
+		for (size_t i = 0; i < m->license_holder_count; i++)
+			sch__trial_remove(&s->t, m->license_holders[i]);
+		sch__line_lic(&s->t.line, m->job, s->t.from_usec, m->until_usec, false);
+		mu_bits_or(&s->t.all_nodes, &m->c.nodes);
 	}
-	take_components(s, &s->t.rooms);
 }
 
-/* Records the COUNT places of s->t.pick for the next components, unless they could overlap those recorded so far. */
-static void record_component(struct search *s, Mu__AllocNode *const *rows, uint32_t count)
+/* Hands the candidates over to the later components. Of several partitions, the first counts. */
+static void record_component(struct search *s)
 {
-	if (s->others != s->o->placed)
+	if (s->t.other_count < s->o->earlier_count)
 		return;
-	struct sch_placed_component c = {.next = s->o->placed,
-					 .job = s->t.job,
-					 .part = s->o->part,
-					 .pick =
-					     mu_arena_dup(s->o->arena, s->t.pick, count * sizeof(*s->t.pick)),
-					 .rows = rows,
-					 .count = count,
-					 .exclusive = s->t.c.need.exclusive,
-					 .until_usec = s->t.until_usec,
-					 .removed = sch__by_release_time(&s->t.removed, s->o->arena),
-					 .removed_count = s->t.removed.count};
-
-	s->o->placed = mu_arena_dup(s->o->arena, &c, sizeof(c));
+	s->o->earlier[s->o->earlier_count++] =
+	    (struct sch_component){.job = s->t.job,
+				   .c = s->t.c,
+				   .until_usec = s->t.until_usec,
+				   .license_holders = sch__by_release_time(&s->t.removed, s->o->arena),
+				   .license_holder_count = s->t.removed.count};
+	s->t.c = (struct sch_candidates){0};
 }
 
 /* ---- the tests ---- */
@@ -133,7 +132,7 @@ static void record_component(struct search *s, Mu__AllocNode *const *rows, uint3
 static bool suffice(const struct search *s, const struct mu_bits *nodes)
 {
 	return !sch__feasible(s->t.st, &s->t.c.need, s->o->part, nodes, &s->t.c.required) &&
-	       (!s->others || fits_beside_components(s, nodes));
+	       (!s->t.other_count || fits_beside_components(s, nodes));
 }
 
 /* PASSED is a subset of the candidates. Drops the failed nodes that the job can do without, and leaves the others in
@@ -322,7 +321,7 @@ static void test_pending_jobs(struct search *s)
 	uint64_t id = 0;
 	size_t queued, ahead = 0;
 	const struct sch_job **queue =
-	    sch__jobs_ahead(s->t.st, s->o->part, queue_position(s), &s->t.c.nodes, s->o->arena, &queued);
+	    sch__jobs_ahead(s->t.st, s->o->part, queue_position(s), &s->t.all_nodes, s->o->arena, &queued);
 	const struct sch_job **jobs =
 	    mu_arena_alloc(s->o->arena, (queued + s->t.st->plans.count + 1) * sizeof(void *));
 
@@ -356,11 +355,12 @@ static void test_kept_nodes(struct search *s)
 		if (sch__het_same(j, s->t.job))
 			continue;
 		sch__kept_nodes(s->t.st, j, &kept);
-		mu_bits_and(&kept, &s->t.c.nodes);
-		mu_bits_andnot(&s->t.c.nodes, &kept);
+		mu_bits_and(&kept, &s->t.all_nodes);
+		mu_bits_andnot(&kept, &s->t.barred);
+		mu_bits_or(&s->t.barred, &kept);
 		if (sch__trial_fit(&s->t))
 			continue;
-		mu_bits_or(&s->t.c.nodes, &kept);
+		mu_bits_andnot(&s->t.barred, &kept);
 		Mu__Obstacle *row =
 		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES, REASON_Resources, false);
 
@@ -405,18 +405,32 @@ static void describe_held(struct search *s, const struct mu_bits *held, Mu__Obst
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	const struct sch_need *need = &s->t.c.need;
-	uint32_t picked = sch__trial_fit(&s->t), count = 0;
+	struct sch_component own = {
+	    .job = s->t.job, .c = s->t.c, .pick = s->t.pick, .count = sch__trial_fit(&s->t)};
+	uint32_t lacking = 0;
 
-	for (uint32_t i = 0; i < picked; i++)
-		if (mu_bits_test(held, s->t.pick[i].node->rank)) {
-			mu_bits_set(&nodes, s->t.pick[i].node->rank);
-			s->t.pick[count++] = s->t.pick[i];
+	for (uint32_t k = 0; own.count && k <= s->t.other_count; k++) {
+		struct sch_component *m = k < s->t.other_count ? &s->t.others[k] : &own;
+		uint32_t count = 0;
+
+		for (uint32_t i = 0; i < m->count; i++)
+			if (mu_bits_test(held, m->pick[i].node->rank)) {
+				mu_bits_set(&nodes, m->pick[i].node->rank);
+				m->pick[count++] = m->pick[i];
+			}
+		if (count && sch__describe_shortage(s->t.st, &m->c.need, m->pick, count, s->o->arena, row)) {
+			row->component = m->job->het_offset;
+			lacking++;
 		}
-	sch__describe_shortage(s->t.st, need, s->t.pick, count, s->o->arena, row);
+	}
+	if (lacking > 1) {
+		row->resource = NULL;
+		SCH_SET(row, requested, 0);
+	}
 	if (row->resource)
 		return;
 	row->held_nodes = sch__describe_nodes(s->t.st, &nodes, s->o->arena);
-	if (row->name || s->others || !need->careful)
+	if (row->name || s->t.other_count || !need->careful)
 		return;
 	if (need->cpu_cap != UINT32_MAX)
 		row->name = mu_arena_strdup(s->o->arena, "MaxCPUsPerNode");
@@ -435,8 +449,8 @@ static bool test_running_jobs(struct search *s)
 
 	nodes_of_jobs(s->t.st, &blockers, &held);
 	struct sch_job_list holders =
-	    explained ? sch__describe_holders(s->t.st, &blockers, &s->t.c.nodes, s->o->arena)
-		      : sch__holders_on(s->t.st, s->t.job, &s->t.c.nodes, 0, s->o->arena);
+	    explained ? sch__describe_holders(s->t.st, &blockers, &s->t.all_nodes, s->o->arena)
+		      : sch__holders_on(s->t.st, s->t.job, &s->t.all_nodes, 0, s->o->arena);
 
 	if (!holders.count)
 		return explained;
@@ -518,6 +532,11 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 	sch__veil_off(&veil);
 	if (!fits)
 		add_reservations_on(s, &s->t.c.nodes, true);
+	if (!s->o->is_last) {
+		record_component(s);
+		return count > 0;
+	}
+	mu_bits_or(&s->t.all_nodes, &s->t.c.nodes);
 	drop_named_reservations(s);
 	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		s->t.replanned = s->t.replanned || is_named(s, r);
@@ -530,10 +549,6 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 		test_switches(s, switches);
 		test_kept_nodes(s);
 		test_pending_jobs(s);
-		uint32_t taken = s->t.job->het_count ? choose_now(s) : 0;
-
-		if (taken)
-			record_component(s, rows_of_picks(s, taken), taken);
 	}
 	return count > 0;
 }
@@ -589,8 +604,8 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 	SCH_SET(row, allowed, lic ? lic->total : 0);
 	SCH_SET(row, used, lic ? lic->used : 0);
 	SCH_SET(row, requested, ask->count);
-	for (const struct sch_placed_component *c = s->others; c; c = c->next)
-		row->requested += sch__lic_of(c->job, ask);
+	for (uint32_t k = 0; k < s->t.other_count; k++)
+		row->requested += sch__lic_of(s->t.others[k].job, ask);
 	struct sch_job_list users = license_users(s, ask);
 
 	sch__obstacle_set_jobs(row, users);
@@ -642,18 +657,22 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 		    sch__priority_plain(st, o->job, sch__spec_open(o->job->spec, o->arena));
 	s.t.line.me = o->job->priority ? o->job : &s.t.released;
 	s.t.line.in = s.t.c.resv;
-	start_components(&s);
+	join_components(&s);
 	test_own_reservation(&s);
 	for (uint32_t i = 0; i < license_count; i++)
 		test_license(&s, &licenses[i]);
 	if (s.t.c.code) {
 		add_constraints(&s);
+	} else if (s.t.other_count && !o->job->plan_start_usec && !fits_beside_components(&s, &s.t.c.nodes)) {
+		sch__obstacle_add(o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, REASON_Resources, false);
 	} else {
 		test_in_service(&s);
 		test_not_reserved(&s);
 		/* What runs now says nothing about a reservation that is still to come. */
 		fits = s.t.from_usec == now && test_not_busy(&s, ret_demand);
 	}
+	mu_bits_free(&s.t.all_nodes);
+	mu_bits_free(&s.t.barred);
 	mu_map_clear(&s.t.removed);
 	sch__overlay_free(&s.t.rooms);
 	sch__candidates_done(&s.t.c);

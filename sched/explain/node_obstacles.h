@@ -2,21 +2,7 @@
 #ifndef SCHED_EXPLAIN_NODE_OBSTACLES_H
 #define SCHED_EXPLAIN_NODE_OBSTACLES_H
 
-#include "sched/explain/candidates.h"
-
-/* What a component of a heterogeneous job would take once its obstacles are gone. */
-struct sch_placed_component {
-	struct sch_placed_component *next;
-	const struct sch_job *job;
-	const struct sch_part *part;
-	const struct sch_pick *pick;
-	Mu__AllocNode *const *rows;
-	uint32_t count;
-	bool exclusive;
-	int64_t until_usec;
-	struct sch_job **removed; /* the running jobs that it counts on being gone */
-	size_t removed_count;
-};
+#include "sched/explain/blockers.h"
 
 /* Where obstacles are collected, and what the next ones are about. */
 struct sch_obstacles {
@@ -26,7 +12,10 @@ struct sch_obstacles {
 	struct mu_arena *arena;
 	struct mu_buf list; /* pointers to Mu__Obstacle */
 	bool fixed_size;    /* no other choice of nodes would give the job a smaller allocation */
-	struct sch_placed_component *placed; /* the latest first */
+	/* Other jobs are in the way of all components together, so they are sought with the last. */
+	bool is_last;
+	struct sch_component *earlier; /* room for all components; the caller frees their candidates */
+	uint32_t earlier_count;
 };
 Mu__Obstacle *sch__obstacle_add(struct sch_obstacles *o, Mu__ObstacleKind kind, uint32_t reason, bool never);
 void sch__obstacle_set_jobs(Mu__Obstacle *obstacle, struct sch_job_list jobs);

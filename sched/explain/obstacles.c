@@ -313,9 +313,14 @@ void sch__obstacles(const struct sch_state *st, const struct sch_job *j, struct 
 	bool never = false;
 
 	order_components(st, j, arena, &components);
+	o.earlier = mu_arena_alloc(arena, sch__het_size(j) * sizeof(*o.earlier));
 	for (o.job = mu_map_next_u64(&components, 0, &key); o.job;
-	     o.job = mu_map_next_u64(&components, key + 1, &key))
+	     o.job = mu_map_next_u64(&components, key + 1, &key)) {
+		o.is_last = !mu_map_next_u64(&components, key + 1, NULL);
 		never = add_component(&o) || never;
+	}
+	for (uint32_t k = 0; k < o.earlier_count; k++)
+		sch__candidates_done(&o.earlier[k].c);
 	o.job = j;
 	o.part = NULL;
 	if (!o.list.len)

@@ -68,6 +68,25 @@ def workload(seed):
     return lines, job
 
 
+def packed_workload(seed):
+    """Like workload(), but only jobs are in the way: of a heterogeneous job, of an array, in blocks or under the responsive policy."""
+    r = random.Random(seed)
+    kind = r.choice(["components", "array", "blocks", "responsive"])
+    lines = ["nodes 4 cpus=4 gpu=4 mem=4000"] + {
+        "blocks": ["config TopologyPlugin=topology/block BlockSizes=2", "switch b1 Nodes=n[1-2]", "switch b2 Nodes=n[3-4]"],
+        "responsive": ["config MusterSchedulerPolicy=responsive"]}.get(kind, [])
+
+    def request():
+        return "-N%d --ntasks-per-node=%d -t%d%s" % (
+            r.choice([1, 1, 2]), r.choice([1, 2, 4]), r.choice([10, 40, 90]), r.choice(["", "", " --gres=gpu:3", " --exclusive"]))
+
+    others = r.randint(3, 8)
+    for _ in range(others):
+        lines += ["submit user=%s %s" % (r.choice(["bob", "carol"]), request()), "decide"]
+    lines += ["submit user=alice " + request() + {"components": " : " + request(), "array": " --array=3"}.get(kind, ""), "decide"]
+    return lines, others + 1
+
+
 def removal(reason, text, job, raise_limits=False):
     """Scenario lines that remove one obstacle, knowing only its text."""
     limit = re.search(r"The limit (\w+)(?: of (\w+))? of (QOS|association) (\w+)", text)
@@ -120,7 +139,7 @@ def all_but_one(obstacles, job):
 def main():
     program, first, count = sys.argv[1], int((sys.argv[2:] or [1])[0]), int((sys.argv[3:] or [300])[0])
     print("seeds %d to %d" % (first, first + count - 1))
-    cases = {str(seed): workload(seed) for seed in range(first, first + count)}
+    cases = {str(seed): (workload if seed % 5 else packed_workload)(seed) for seed in range(first, first + count)}
     seen, checks, lasting, needed = collections.Counter(), {}, {}, {}
     with tempfile.TemporaryDirectory() as folder:
         texts = run(program, folder, {seed: lines + ["show why %d" % job] for seed, (lines, job) in cases.items()})
