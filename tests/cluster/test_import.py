@@ -382,6 +382,9 @@ def test_import_policy_and_suggestions(t):
     text = c.run("muster", "whatif", "--from", "2025-01-01", "--set", "MusterSchedulerPolicy=responsive", env=UTC).ok().out
     losers = [line.split()[1] for line in text.splitlines() if line.startswith("  user ")]
     check("3 sooner, 1 later" in text and losers == ["ann"], "the report: %s", text)
+    check("the change alone: 3 jobs start sooner, 1 later" in text, "the report: %s", text)
+    text = c.run("muster", "whatif", "--from", "2025-01-01", "--set", "KillWait=7", env=UTC).ok().out
+    check("the change alone has no effect" in text, "the report: %s", text)
     text = c.run("seff", 5).ok().out
     check("Suggested: --time=00:15:00 (from 3 similar runs)" in text, "seff: %s", text)
     check("Suggested" not in c.run("seff", 2).ok().out, "two runs are enough")

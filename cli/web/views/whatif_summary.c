@@ -71,8 +71,7 @@ static void add_groups(json_t *summary, const json_t *report, const char *member
 		const char *name = json_string_value(json_object_get(group, "name"));
 		bool unnamed = json_is_true(json_object_get(group, "unnamed"));
 
-		json_array_append_new(
-		    made, make_group(group, unnamed ? "" : name));
+		json_array_append_new(made, make_group(group, unnamed ? "" : name));
 	}
 	json_object_set_new(summary, member, made);
 }

@@ -47,6 +47,10 @@ struct whatif_run {
 	struct {
 		bool is_set;
 		uint32_t never_started, adapted; /* jobs: see imported_workload.h and imported_cluster.h */
+		/* With a change: the same simulation without it, and how many starts the change moves. */
+		bool has_baseline;
+		double baseline_wait_sec;
+		uint32_t sooner, later;
 	} imported;
 };
 

@@ -116,10 +116,42 @@ static int simulate(struct whatif_run *r, const struct sch_state *present, struc
 	return 0;
 }
 
+/* The simulation differs from Slurm by itself, so the effect of a change shows only beside a run without it. */
+static int compare_with_baseline(struct whatif_run *r, const struct sch_state *present, int64_t from_usec,
+				 int64_t to_usec, struct mu_err *err)
+{
+	MU_CLEANUP(imported_workload_done) struct imported_workload w = {0};
+	struct whatif_run base = {.view = r->view, .from_usec = from_usec, .to_usec = to_usec};
+	const struct sch_whatif_job *with, *without;
+	double sum_sec = 0;
+	uint32_t count = 0;
+	int code = imported_workload_read(r->view, from_usec, to_usec, &w, err);
+
+	base.w = sch_whatif_new(&base.change, from_usec, to_usec);
+	code = code ? code : simulate(&base, present, &w, err);
+	for (size_t i = 0; !code && (with = sch_whatif_job(r->w, i)) && (without = sch_whatif_job(base.w, i));
+	     i++) {
+		if (!whatif_compares(with) || !whatif_compares(without))
+			continue;
+		double before = whatif_wait_sec(&base, &without->other),
+		       after = whatif_wait_sec(r, &with->other);
+
+		r->imported.sooner += after < before;
+		r->imported.later += after > before;
+		sum_sec += before;
+		count++;
+	}
+	r->imported.has_baseline = count > 0;
+	r->imported.baseline_wait_sec = count ? sum_sec / count : 0;
+	sch_whatif_free(base.w);
+	return code;
+}
+
 int whatif_imported(struct whatif_run *r, struct mu_err *err)
 {
 	MU_CLEANUP(imported_workload_done) struct imported_workload w = {0};
 	struct sch_state *present = NULL;
+	int64_t from_usec = r->from_usec, to_usec = r->to_usec;
 	bool any = false;
 	int code = has_imports(r->view, &any, err);
 
@@ -135,6 +167,8 @@ int whatif_imported(struct whatif_run *r, struct mu_err *err)
 	r->imported.never_started = w.never_started;
 	code = view_load_state(r->view, &present, err);
 	code = code ? code : simulate(r, present, &w, err);
+	if (!code && (r->change.alter || r->change.limit_count))
+		code = compare_with_baseline(r, present, from_usec, to_usec, err);
 	sch_state_free(present);
 	return code;
 }

@@ -405,6 +405,11 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	if (f->refused)
 		fprintf(out, "warning: %u jobs are rejected (see below); they count as later, and add no wait or utilisation\n",
 			f->refused);
+	if (r->imported.has_baseline && !r->imported.sooner && !r->imported.later && !f->refused)
+		fprintf(out, "the change alone has no effect: Muster's scheduler gives the same figures without it\n");
+	else if (r->imported.has_baseline)
+		fprintf(out, "the change alone: %u jobs start sooner, %u later; mean wait %.0f s without it, %.0f s with it\n",
+			r->imported.sooner, r->imported.later, r->imported.baseline_wait_sec, g->all.other.mean);
 	fprintf(out, "utilisation: real %.2f %%, what-if %.2f %%\n", 100 * utilisation(&f->real),
 		100 * utilisation(&f->other));
 	print_outcome(out, g);
@@ -531,6 +536,13 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 	words(&j, "drop_reservation", r->rules.drop, r->rules.drop_count);
 	json_text(&j, "conf", r->rules.conf);
 	json_bool(&j, "imported", r->imported.is_set);
+	if (r->imported.has_baseline) {
+		json_object(&j, "change_alone");
+		json_unsigned(&j, "sooner", r->imported.sooner);
+		json_unsigned(&j, "later", r->imported.later);
+		json_fixed(&j, "wait_mean_without", r->imported.baseline_wait_sec, 6);
+		json_object_end(&j);
+	}
 	json_unsigned(&j, "slices", f->slices);
 	json_unsigned(&j, "equal", f->equal);
 	json_unsigned(&j, "own_slices", f->own);
