@@ -52,6 +52,7 @@ struct cli_cell {
 	    *start; /* squeue: of a job that waits, where a column of the forecast is shown */
 	struct mu_arena *arena;
 	const char *pids; /* sstat */
+	const struct cli_column *column; /* set by cli_acct_row and cli_model_columns, for getters of several columns */
 };
 
 extern const struct cli_columns cli_job_columns;  /* squeue */
