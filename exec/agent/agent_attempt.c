@@ -611,15 +611,15 @@ static void report_lost(struct agent *a, const Mu__AttemptOrder *order, uint64_t
 
 /* ---- orders ---- */
 
-static bool is_meant(const struct agent_step *s, const Mu__AttemptOrder *order)
+static bool is_meant(const struct agent_step *s, const Mu__RunSignal *sent)
 {
 	bool batch = s->order->step == MU_STEP_BATCH;
 	if (s->ended || s->lead)
 		return false;
-	if (order->signal_has_step)
-		return s->order->step == order->signal_step;
-	return (order->signal_flags & MU_SIGNAL_FULL) ||
-	       ((order->signal_flags & MU_SIGNAL_BATCH_ONLY) ? batch : !batch);
+	if (sent->has_step)
+		return s->order->step == sent->step;
+	return (sent->flags & MU_SIGNAL_FULL) ||
+	       ((sent->flags & MU_SIGNAL_BATCH_ONLY) ? batch : !batch);
 }
 
 /* Sends SIGCONT and then NUMBER to the batch script alone, or else to the other steps. */
@@ -650,34 +650,45 @@ static bool owes_user_signal(const struct agent *a, const struct agent_attempt *
 	return mu_conf_PreemptParameters_send_user_signal(a->live) && t->order->spec->signal_number && !t->record->warned;
 }
 
-static void begin_grace_time(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
+static void begin_grace_time(struct agent *a, struct agent_attempt *t)
 {
-	t->record->signal_seq = order->signal_seq;
 	if (owes_user_signal(a, t))
 		warn(t);
 	else
 		warn_steps(t, SIGTERM, false);
-	agent_attempt_save(t, false);
 }
 
-static void deliver(struct agent_attempt *t, const Mu__AttemptOrder *order)
+static void deliver(struct agent_attempt *t, const Mu__RunSignal *sent)
 {
 	for (struct agent_step *s = t->step; s; s = s->next) {
-		if (!is_meant(s, order))
+		if (!is_meant(s, sent))
 			continue;
 		/* Without a signal's number a step is to end: at once, as in Slurm, if it alone is named. */
-		if (order->signal_number == 0 && order->signal_has_step)
+		if (sent->number == 0 && sent->has_step)
 			exe_herd_put_signal(&s->out, SIGKILL, false);
-		if (order->signal_number == 0)
-			exe_herd_put_end(&s->out, END_CANCEL, t->order->uid, order->signal_has_step);
+		if (sent->number == 0)
+			exe_herd_put_end(&s->out, END_CANCEL, t->order->uid, sent->has_step);
 		else
-			exe_herd_put_signal(&s->out, order->signal_number,
+			exe_herd_put_signal(&s->out, sent->number,
 					    s->order->step == MU_STEP_BATCH &&
-						(order->signal_flags & MU_SIGNAL_BATCH_ONLY));
+						(sent->flags & MU_SIGNAL_BATCH_ONLY));
 		agent_step_flush(s);
 	}
-	diag_info("job %u: signal %u delivered", order->job, order->signal_number);
-	t->record->signal_seq = order->signal_seq;
+	diag_info("job %u: signal %u delivered", t->order->job, sent->number);
+}
+
+static void deliver_new_signals(struct agent *a, struct agent_attempt *t, const Mu__AttemptOrder *order)
+{
+	if (t->phase != EXE_RUNNING || order->signal_seq <= t->record->signal_seq)
+		return;
+	if (order->signal_seq - t->record->signal_seq > order->n_earlier_signal + 1)
+		diag_error("job %u: signals came faster than this node fetched them; the oldest are lost", order->job);
+	for (Mu__RunSignal sent; exe_orders_next_signal(order, &t->record->signal_seq, &sent);) {
+		if (sent.flags & MU_SIGNAL_CONTINUE) /* Only a preemption sets it. */
+			begin_grace_time(a, t);
+		else
+			deliver(t, &sent);
+	}
 	agent_attempt_save(t, false);
 }
 
@@ -751,10 +762,7 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 			start(a, t);
 		break;
 	case EXE_SIGNAL:
-		if (todo->order->signal_flags & MU_SIGNAL_CONTINUE) /* Only a preemption sets it. */
-			begin_grace_time(a, t, todo->order);
-		else
-			deliver(t, todo->order);
+		deliver_new_signals(a, t, todo->order);
 		break;
 	case EXE_END:
 		if (!todo->order) {
@@ -763,6 +771,8 @@ static void act(struct agent *a, const Mu__OrderSet *set, const struct exe_todo 
 		}
 		t->codes = (struct agent_codes){todo->order->exit_code, todo->order->exit_signal,
 						todo->order->derived_code};
+		if (todo->order->signal_number) /* A signal may come just before scancel. */
+			deliver_new_signals(a, t, todo->order);
 		if (todo->order->end_cause == END_PREEMPT && owes_user_signal(a, t))
 			warn(t);
 		agent_attempt_end(a, t, todo->order->end_cause, todo->order->end_by_uid, false);

@@ -25,10 +25,12 @@ bool agent_waiting_may_start(struct agent_attempt *t, uint32_t step)
 
 void agent_waiting_follow(struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
-	bool ends = order->signal_number == 0 || order->signal_number == SIGKILL;
-	if (!ends || !order->signal_has_step || order->signal_seq <= t->record->signal_seq)
-		return;
-	for (struct agent_waiting *w = t->waiting; w; w = w->next)
-		if (w->step == order->signal_step)
-			w->cancelled = true;
+	Mu__RunSignal sent;
+	for (uint64_t seq = t->record->signal_seq; exe_orders_next_signal(order, &seq, &sent);) {
+		if (!sent.has_step || (sent.number && sent.number != SIGKILL))
+			continue;
+		for (struct agent_waiting *w = t->waiting; w; w = w->next)
+			if (w->step == sent.step)
+				w->cancelled = true;
+	}
 }

@@ -9,6 +9,7 @@
 #include "sched/gres/gpu_shares.h"
 #include "sched/node/power_request.h"
 #include "sched/policy/enroll.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/apply/evolve_resv.h"
@@ -111,7 +112,11 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	if (denied)
 		return denied;
 	const char *qos = e->submitted->spec->qos;
-	if (qos && *qos && !sch__qos(st, qos))
+	for (size_t i = 0; e->submitted->n_component && i <= e->submitted->n_component; i++)
+		if (sch__names_several_qos(st, i ? e->submitted->component[i - 1] : e->submitted->spec))
+			return mu_fail(err, MU_EQOS, "%s: give each component of a heterogeneous job one QOS",
+				       mu_strerror(MU_EQOS));
+	if (qos && *qos && !sch__qos(st, qos) && !sch__names_several_qos(st, e->submitted->spec))
 		return sch__refuse(err, MU_EQOS);
 	int rc = sch__submission_check(st, e->submitted, e->author, &arena, &want, err);
 	mu_arena_free(&arena);

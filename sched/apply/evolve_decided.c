@@ -7,12 +7,16 @@
 
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
+#include "sched/job/evolve_job.h"
+#include "sched/policy/priority.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/job/suspend.h"
 #include "sched/policy/limit.h"
 #include "sched/gres/gpu_shares.h"
+#include "sched/record/intern.h"
 #include "sched/select/company.h"
 #include "sched/select/place.h"
 #include "sched/state/array.h"
@@ -22,6 +26,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/licence.h"
+#include "sched/state/partition.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
@@ -400,6 +405,29 @@ static void hand_over(struct sch_ev *ev, const Mu__Decided *d)
 		c->seen[c->n_seen] = d->seen[c->n_seen];
 }
 
+/* See sched/backfill/pass_qos.h. Earlier moves of the same decision may have filled the QOS. */
+static void move_to_qos(struct sch_ev *ev, const Mu__ReasonSet *r)
+{
+	struct sch_state *st = ev->st;
+	struct sch_job *j = sch__job(st, r->job);
+	if (!j || j->state != JOB_PENDING || !j->queued || r->reason >= SCH_REASONS)
+		return;
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+	struct sch_qos_choice choice = sch__qos_choice(st, spec);
+	bool listed = false;
+	for (uint32_t i = 0; i < choice.count; i++)
+		listed = listed || sch__same(choice.qos[i]->row->name, r->qos);
+	if (!listed || !sch__limit_may_join(st, j, r->qos))
+		return;
+	sch__queue_out(st, j);
+	sch__job_part_refs(st, j, -1);
+	sch__str_set(st, &j->qos, r->qos);
+	sch__job_part_refs(st, j, 1);
+	sch__queue_in(st, j);
+	sch__job_rank(ev, j, j->priority_fixed ? j->priority : sch__priority_plain(st, j, spec), false);
+	sch__reason(st, j, r->reason, NULL);
+}
+
 int sch__evolve_decided(struct sch_ev *ev)
 {
 	const Mu__Decided *d = ev->event->decided;
@@ -432,6 +460,12 @@ int sch__evolve_decided(struct sch_ev *ev)
 		moved = reason(ev, d->reason[i]) || moved;
 	for (size_t i = 0; i < d->n_plan; i++)
 		moved = plan(ev, d->plan[i]) || moved;
+	for (size_t i = 0; i < d->n_reason; i++) {
+		if (d->reason[i]->qos && sch__since(ev->st, SCH_LEVEL_QOS_CHOICE)) {
+			move_to_qos(ev, d->reason[i]);
+			moved = true;
+		}
+	}
 	hand_over(ev, d);
 	if (moved) {
 		sch__wake(ev->st);

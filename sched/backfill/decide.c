@@ -16,6 +16,7 @@
 #include "sched/backfill/expedite.h"
 #include "sched/backfill/pass.h"
 #include "sched/backfill/pass_preempt.h"
+#include "sched/backfill/pass_qos.h"
 #include "sched/backfill/pass_start.h"
 #include "sched/backfill/promise.h"
 #include "sched/backfill/together.h"
@@ -124,10 +125,10 @@ static bool over_limit(struct sch_pass *p, const struct sch_lane *l, struct sch_
 		return false;
 	sch__demand_rows(p->st, j, l->part, row, count, &d);
 	uint32_t reason = sch__limit_start(p->st, j, l->part, &d, j->time_limit_sec, &p->extra);
-	if (reason)
-		set_reason(p, l, j, reason, NULL);
-	else
+	if (!reason)
 		sch__limit_note(p->st, j, l->part, &d, j->time_limit_sec, 1, &p->extra);
+	else if (!sch__pass_move_to_next_qos(p, l, j, &d))
+		set_reason(p, l, j, reason, NULL);
 	return reason != REASON_None;
 }
 
@@ -459,6 +460,8 @@ static bool try(struct sch_pass *p, struct sch_lane *l, struct sch_job *j)
 	p->steps++;
 	if (j->het_count)
 		return sch__pass_together(p, l, j);
+	if (sch__pass_move_to_best_qos(p, l, j))
+		return false;
 	uint32_t never = sch__pass_never(p, l->part, j);
 	bool no_id = j->tasks && p->ids >= sch__ids_left(p->st), started = false;
 	if (never) {
@@ -798,7 +801,8 @@ static void walk(struct sch_pass *p)
 			sch__pass_resume(p, l->tier, l->head_key);
 		l->seen_key = l->head_key;
 		/* A new job is visited all the same, for its reason. */
-		if (sch__capacity_rules_out(p, l, j) && sch__reason_settled(j->reason) && !sch__resume_is_expediting(j)) {
+		if (sch__capacity_rules_out(p, l, j) && sch__reason_settled(j->reason) && !j->several_qos &&
+		    !sch__resume_is_expediting(j)) {
 			sch__lane_advance(l);
 			continue;
 		}
@@ -806,7 +810,8 @@ static void walk(struct sch_pass *p)
 			hand_over(p, l);
 			return;
 		}
-		step_lane(p, l);
+		if (l->head) /* A move to another QOS can end the cycle. */
+			step_lane(p, l);
 	}
 	uint64_t budgeted = p->steps - p->setup;
 	if (p->st->stopped.count)

@@ -24,6 +24,7 @@
 #include "sched/node/power.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
+#include "sched/record/signals.h"
 #include "sched/recurring/crontab.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -441,6 +442,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
 	sch__gpu_records_free(st, run);
+	sch__signals_free(st, run);
 	struct sch_run kept = {.left = run->left,
 			       .recovery = run->recovery,
 			       .left_count = run->left_count,
@@ -618,6 +620,10 @@ void sch__step_put(struct sch_state *st, struct sch_job *j, uint32_t attempt, co
 		own.request = NULL;
 	if (!sch__since(st, SCH_LEVEL_RESUME))
 		own.first_failure = NULL;
+	if (!sch__since(st, SCH_LEVEL_TASK_LAYOUT)) {
+		SCH_SET(&own, first_port, 0);
+		SCH_SET(&own, port_count, 0);
+	}
 	sch__step_key(key, j->id, attempt, row->step);
 	struct sch_step *old = mu_map_get(&st->steps, key, sizeof(key));
 	struct sch_step *s = step_new(st, &own);

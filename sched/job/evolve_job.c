@@ -17,6 +17,7 @@
 #include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
+#include "sched/record/signals.h"
 #include "sched/recurring/crontab.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
@@ -67,6 +68,7 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	j->deadline_usec = spec->deadline_usec;
 	j->time_min_sec = spec->time_min_sec;
 	j->limit_given = spec->has_time_limit_sec;
+	j->several_qos = spec->qos && strchr(spec->qos, ',');
 	j->wait_nodes = spec->wait_all_nodes;
 	sch__str_set(st, &j->resv_want, spec->reservation);
 	sch__str_set(st, &j->licenses, spec->licenses);
@@ -478,15 +480,10 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 	if (s->signal || s->has_step) {
 		if (!sch__lives(j))
 			return;
-		j->run->pending_signal = s->signal;
-		j->run->signal_flags = s->flags;
-		j->run->signal_step = s->has_step ? s->step : 0;
-		j->run->signal_has_step = s->has_step;
-		j->run->signal_seq++;
+		sch__signal_send(ev, j->run, s->signal, s->flags, s->has_step ? &s->step : NULL);
 		if (!s->has_step && j->state == JOB_RUNNING && sch__since(ev->st, SCH_LEVEL_STOPPED) &&
 		    (s->signal == SIGNAL_STOP || s->signal == SIGNAL_CONT))
 			j->run->stopped = s->signal == SIGNAL_STOP;
-		j->run->signal_pos = ev->at->pos;
 		return;
 	}
 	sch__cron_disable(ev, j);

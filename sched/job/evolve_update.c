@@ -5,6 +5,7 @@
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "sched/fault/resume.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/evolve_update.h"
@@ -204,7 +205,7 @@ static int check_values(struct sch_ev *ev, const struct sch_job *j, const struct
 		return mu_fail(err, MU_EINVAL, "Begin time lies outside the calendar");
 	if ((c->asked->begin_now || c->asked->accrue_again) && j->state != JOB_PENDING)
 		return sch__refuse(err, MU_ENOTPENDING);
-	if (u->qos && *u->qos && !sch__qos(ev->st, u->qos))
+	if (u->qos && *u->qos && !sch__qos(ev->st, u->qos) && !sch__names_several_qos(ev->st, u))
 		return sch__refuse(err, MU_EQOS);
 	if (mu__job_spec__get_packed_size(c->merged) > SCH_SPEC_BYTES_MAX)
 		return mu_fail(err, MU_ELIMIT, "The job's options take more than %u bytes",
@@ -363,6 +364,8 @@ static int check(struct sch_ev *ev, struct sch_job *j, struct change *c, struct 
 		return check_running_qos(ev, j, c, err);
 	if (rc || j->state != JOB_PENDING || plain)
 		return rc;
+	if (j->het_count && sch__names_several_qos(ev->st, &c->spec))
+		return sch__refuse(err, MU_EQOS);
 	Mu__Author owner = *ev->author;
 	owner.uid = ev->author->operator_ ? ev->author->uid : j->who->uid;
 	owner.user = (char *)sch__text(j->who->user); /* Whose account it is. */
@@ -396,6 +399,7 @@ void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSp
 	sch__spec_drop(st, &j->spec);
 	j->spec = packed;
 	j->limit_given = merged->has_time_limit_sec;
+	j->several_qos = merged->qos && strchr(merged->qos, ',');
 	sch__str_set(st, &j->resv_want, merged->reservation);
 	sch__str_set(st, &j->licenses, merged->licenses);
 }

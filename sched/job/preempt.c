@@ -8,6 +8,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/suspend.h"
+#include "sched/record/signals.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -91,13 +92,8 @@ static void warn(struct sch_ev *ev, struct sch_job *j)
 {
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
 	bool own = ev->st->config.send_user_signal && spec->signal_number;
-	j->run->pending_signal = own ? spec->signal_number : 15;
-	j->run->signal_flags = own && spec->signal_batch ? MU_SIGNAL_BATCH_ONLY : 0;
-	j->run->signal_flags |= MU_SIGNAL_CONTINUE;
-	j->run->signal_step = 0;
-	j->run->signal_has_step = false;
-	j->run->signal_seq++;
-	j->run->signal_pos = ev->at->pos;
+	uint32_t flags = MU_SIGNAL_CONTINUE | (own && spec->signal_batch ? MU_SIGNAL_BATCH_ONLY : 0);
+	sch__signal_send(ev, j->run, own ? spec->signal_number : 15, flags, NULL);
 }
 
 void sch__preempt_end(struct sch_ev *ev, struct sch_job *j)

@@ -12,6 +12,7 @@
 #include "sched/gres/gpu_shares.h"
 #include "sched/policy/catalog.h"
 #include "sched/policy/limit.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/select/blocks.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
@@ -536,11 +537,57 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	return 0;
 }
 
+static void add_partitions(struct sch_want *to, const struct sch_want *from)
+{
+	for (uint32_t i = 0; i < from->part_count; i++) {
+		uint32_t at = 0;
+		while (at < to->part_count && to->part[at] != from->part[i])
+			at++;
+		if (at == to->part_count && at < SCH_PARTS_PER_JOB)
+			to->part[to->part_count++] = from->part[i];
+	}
+}
+
+/* The association must have each QOS of the list. The job begins in the first that a partition admits, which also
+ * gives it its default time limit. */
+static int resolve_qos_list(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
+			    struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
+{
+	struct sch_qos_choice choice = sch__qos_choice(st, spec);
+	struct sch_want first = {0}, other;
+	struct mu_err why = {0};
+	Mu__JobSpec one = *spec;
+	if (choice.invalid)
+		return sch__refuse(err, MU_EQOS);
+	for (uint32_t i = 0; i < choice.count; i++) {
+		one.qos = choice.qos[i]->row->name;
+		if (sch__resolve(st, &one, author, arena, &other, &why))
+			continue;
+		if (first.part_count)
+			add_partitions(&first, &other);
+		else
+			first = other;
+	}
+	if (!first.part_count) /* For the error. */
+		return sch__resolve(st, &one, author, arena, ret, err);
+	for (uint32_t i = 0; i < choice.count; i++) {
+		one.qos = choice.qos[i]->row->name;
+		other = first;
+		int rc = sch__account_resolve(st, &one, author, &other, err);
+		if (rc)
+			return rc;
+	}
+	*ret = first;
+	return 0;
+}
+
 /* One partition that takes the job is enough. It must not wait in the others: a pass knows no groups or
  * hosts. */
 int sch__resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *author,
 		 struct mu_arena *arena, struct sch_want *ret, struct mu_err *err)
 {
+	if (sch__names_several_qos(st, spec))
+		return resolve_qos_list(st, spec, author, arena, ret, err);
 	char *open[SCH_PARTS_PER_JOB];
 	Mu__JobSpec typed = mu_spec_from_hints(spec);
 	int rc = resolve(st, &typed, author, arena, ret, err);

@@ -313,8 +313,9 @@ static void put_member(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__Membe
 		sch__replace(&r->default_wckey, NULL);
 }
 
-static void put_resource(struct sch_state *st, Mu__CatalogRow *blank, const Mu__ResourceRecord *p)
+static void put_resource(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__ResourceRecord *p)
 {
+	struct sch_state *st = ev->st;
 	const struct sch_catalog *old = find(st, blank->key);
 	Mu__ResourceRecord resource = *p;
 	uint32_t last_id = 0;
@@ -324,6 +325,7 @@ static void put_resource(struct sch_state *st, Mu__CatalogRow *blank, const Mu__
 		if (c->row->resource->id > last_id)
 			last_id = c->row->resource->id;
 	SCH_SET(&resource, id, old ? old->row->resource->id : last_id + 1);
+	SCH_SET(&resource, changed_usec, sch__since(st, SCH_LEVEL_ACCOUNTING) ? ev->now : 0);
 	blank->resource = &resource;
 	replace_row(st, blank);
 	blank->resource = NULL;
@@ -411,7 +413,7 @@ void sch__catalog_apply(struct sch_ev *ev, const Mu__CatalogChange *c)
 	} else if (c->member) {
 		put_member(ev, &blank, c->member);
 	} else if (c->resource) {
-		put_resource(ev->st, &blank, c->resource);
+		put_resource(ev, &blank, c->resource);
 	} else {
 		put_job(ev, &blank, c->job);
 	}

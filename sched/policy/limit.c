@@ -7,6 +7,7 @@
 #include "sched/policy/limit.h"
 #include "sched/policy/account_rows.h"
 #include "sched/state/account.h"
+#include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -759,6 +760,17 @@ int sch__limit_submit(const struct sch_state *st, const Mu__JobSpec *spec, const
 		   : 0;
 }
 
+bool sch__limit_may_join(const struct sch_state *st, const struct sch_job *j, const char *qos)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct asked q = {.st = st};
+	if (!st->accounts.policy.limits)
+		return true;
+	uint32_t n = sch__spots(st, 0, qos, NULL, sch__text(j->who->user), sch__text(j->account), v);
+	ask_at(&q, qos, v);
+	return submits(&q, n, sch__job_size(j)) == REASON_None;
+}
+
 static void cut_to(struct sch_want *w, int64_t limit_sec)
 {
 	if (limit_sec <= 0 || limit_sec > SCH_UNLIMITED_SEC ||
@@ -841,8 +853,8 @@ int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, co
 		w->qos = default_qos(assoc, allowed);
 	else
 		w->qos = sch__qos_name(st, spec->qos);
-	if (strchr(w->qos, ',') && p->associations && sch__since(st, SCH_LEVEL_ACCOUNTING))
-		return mu_fail(err, MU_EQOS, "%s: a list of QOS is not supported; choose one of %.200s",
+	if (strchr(w->qos, ',') && sch__since(st, SCH_LEVEL_QOS_CHOICE))
+		return mu_fail(err, MU_EQOS, "%s: a running job has one QOS; choose one of %.200s",
 			       mu_strerror(MU_EQOS), w->qos);
 	if (spec->qos && *spec->qos && p->associations && !sch__qos(st, w->qos))
 		return sch__refuse(err, MU_EQOS);

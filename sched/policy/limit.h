@@ -59,5 +59,7 @@ bool sch__want_flag(const struct sch_state *st, const struct sch_want *w,
 /* Account, association and QOS of a submission; defaults filled in. */
 int sch__account_resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__Author *a,
 			 struct sch_want *w, struct mu_err *err);
+/* Whether the limits of QOS on submitted jobs leave room for J, which is in another. */
+bool sch__limit_may_join(const struct sch_state *st, const struct sch_job *j, const char *qos);
 
 #endif

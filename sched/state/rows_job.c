@@ -7,6 +7,7 @@
 
 #include "sched/state/array.h"
 #include "sched/record/gpu_record.h"
+#include "sched/record/signals.h"
 #include "sched/state/depend_index.h"
 #include "sched/record/intern.h"
 #include "sched/state/plan.h"
@@ -89,6 +90,8 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, signal_pos, run->signal_pos);
 	SCH_SET(row, signal_step, run->signal_step);
 	SCH_SET(row, signal_has_step, run->signal_has_step);
+	row->earlier_signal = run->earlier_signal;
+	row->n_earlier_signal = run->earlier_signal_count;
 	SCH_SET(row, stopped, run->stopped);
 	SCH_SET(row, span_usec, run->span_usec);
 	SCH_SET(row, kill_usec, run->kill_usec);
@@ -276,6 +279,7 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	sch__str_drop(st, &run->failed_node);
 	sch__recovery_done(st, &run->recovery);
 	sch__gpu_records_free(st, run);
+	sch__signals_free(st, run);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
 	sch__str_drop(st, &run->interrupted.partition);
@@ -342,6 +346,8 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->signal_pos = row->signal_pos;
 	run->signal_step = row->signal_step;
 	run->signal_has_step = row->signal_has_step;
+	for (size_t i = 0; i < row->n_earlier_signal; i++)
+		sch__signal_keep(st, run, row->earlier_signal[i]);
 	run->stopped = row->stopped;
 	run->span_usec = row->span_usec;
 	run->kill_usec = row->kill_usec;
@@ -455,6 +461,7 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	j->spec = sch__spec(st, row->spec);
 	j->deadline_usec = row->spec->deadline_usec;
 	j->limit_given = row->spec->has_time_limit_sec;
+	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
 	j->wait_nodes = row->spec->wait_all_nodes;
 	j->time_min_sec = row->spec->time_min_sec;
 	j->resv_want = sch__str(st, row->spec->reservation);

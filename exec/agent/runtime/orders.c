@@ -52,6 +52,24 @@ static void for_held(const struct exe_held *h, const Mu__AttemptOrder *order, st
 	}
 }
 
+bool exe_orders_next_signal(const Mu__AttemptOrder *order, uint64_t *seq, Mu__RunSignal *ret)
+{
+	if (*seq >= order->signal_seq)
+		return false;
+	uint64_t later = order->signal_seq - *seq - 1;
+	if (later > order->n_earlier_signal)
+		later = order->n_earlier_signal;
+	*seq = order->signal_seq - later;
+	if (later)
+		*ret = *order->earlier_signal[order->n_earlier_signal - later];
+	else
+		*ret = (Mu__RunSignal){.number = order->signal_number,
+				       .flags = order->signal_flags,
+				       .has_step = order->signal_has_step,
+				       .step = order->signal_step};
+	return true;
+}
+
 size_t exe_orders_compare(const Mu__OrderSet *set, const struct exe_held *held, size_t held_count,
 			  struct exe_todo *ret, size_t cap)
 {

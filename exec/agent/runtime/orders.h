@@ -39,6 +39,8 @@ struct exe_todo {
  * nothing the second time. */
 size_t exe_orders_compare(const Mu__OrderSet *set, const struct exe_held *held, size_t held_count,
 			  struct exe_todo *ret, size_t cap);
+/* Advances *SEQ to the next signal that ORDER still has, and returns that. False if there is none. */
+bool exe_orders_next_signal(const Mu__AttemptOrder *order, uint64_t *seq, Mu__RunSignal *ret);
 /* Gives each folded order of SET one element of alloc for each node, in ARENA. Only this node's has a name and
  * resources; alloc_repeat stays as the sign of that. False if an order is inconsistent. */
 bool exe_orders_unfold(Mu__OrderSet *set, struct mu_arena *arena);
