@@ -97,6 +97,40 @@ static int64_t passes_per_minute(const Mu__ClusterRow *row, const Mu__DiagReply 
 	return (int64_t)metric(diag, "muster_passes_total") / (minutes > 1 ? minutes : 1);
 }
 
+/* Why cycles ended. A cycle pauses between slices instead of giving up, so most of Slurm's causes cannot occur. */
+static const struct cycle_exit {
+	bool backfill;
+	const char *path, *label;
+	const char *counted, *except; /* metrics */
+} exits[] = {
+    {false, "schedule_exit.end_job_queue", "End of job queue", "muster_passes_total", NULL},
+    {false, "schedule_exit.default_queue_depth", "Hit default_queue_depth", NULL, NULL},
+    {false, "schedule_exit.max_job_start", "Hit sched_max_job_start", NULL, NULL},
+    {false, "schedule_exit.licenses", "Blocked on licenses", NULL, NULL},
+    {false, "schedule_exit.max_rpc_cnt", "Hit max_rpc_cnt", NULL, NULL},
+    {false, "schedule_exit.max_sched_time", "Timeout (max_sched_time)", NULL, NULL},
+    {true, "bf_exit.end_job_queue", "End of job queue", "muster_passes_total", "muster_passes_plan_limit_total"},
+    {true, "bf_exit.bf_max_job_start", "Hit bf_max_job_start", NULL, NULL},
+    {true, "bf_exit.bf_max_job_test", "Hit bf_max_job_test", "muster_passes_plan_limit_total", NULL},
+    {true, "bf_exit.state_changed", "System state changed", NULL, NULL},
+    {true, "bf_exit.bf_node_space_size", "Hit table size limit (bf_node_space_size)", NULL, NULL},
+    {true, "bf_exit.bf_max_time", "Timeout (bf_max_time)", NULL, NULL},
+};
+
+static int64_t exit_count(const Mu__DiagReply *diag, const struct cycle_exit *e)
+{
+	return (int64_t)((e->counted ? metric(diag, e->counted) : 0) - (e->except ? metric(diag, e->except) : 0));
+}
+
+static void print_exits(const struct cli *c, const Mu__DiagReply *diag, bool backfill)
+{
+	fputs(backfill ? "Backfill exit\n" : "Main scheduler exit:\n", c->out);
+	for (size_t i = 0; i < sizeof exits / sizeof *exits; i++)
+		if (exits[i].backfill == backfill)
+			fprintf(c->out, "\t%s: %" PRId64 "\n", exits[i].label, exit_count(diag, &exits[i]));
+	fputc('\n', c->out);
+}
+
 /* Passes are those of the leader. */
 static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
 {
@@ -113,6 +147,7 @@ static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const M
 	       "\n\tStarts void: %" PRIu64 "\n\tEvents void: %" PRIu64 "\n\n",
 	       (int64_t)metric(diag, "muster_pass_steps"), (int64_t)metric(diag, "muster_pass_steps_max"),
 	       (int64_t)metric(diag, "muster_pass_slices_total"), row->starts_void, row->voided);
+	print_exits(c, diag, false);
 	fprintf(c->out, "Backfilling stats\n\tTotal backfilled jobs (since last slurm start): %" PRIu64
 	       "\n\tTotal backfilled jobs (since last stats cycle start): %" PRIu64
 	       "\n\tTotal backfilled heterogeneous job components: %" PRIu64 "\n",
@@ -120,11 +155,13 @@ static void print_passes(const struct cli *c, const Mu__ClusterRow *row, const M
 	/* One pass starts jobs in order and behind those that wait: its figures are those of both. */
 	fprintf(c->out, "\tTotal cycles: %" PRIu64 "\n\tLast cycle: %" PRId64 "\n\tMax cycle:  %" PRId64
 	       "\n\tMean cycle: %" PRId64 "\n\tLast depth cycle: %" PRId64 "\n\tLast queue length: %" PRId64
-	       "\n\nController statistics:\n",
+	       "\n\n",
 	       (uint64_t)cycles, usec(diag, "muster_pass_seconds"), usec(diag, "muster_pass_max_seconds"),
 	       usec(diag, "muster_pass_seconds_total") / all,
 	       (int64_t)metric(diag, "muster_pass_backfill_depth"),
 	       (int64_t)metric(diag, "muster_pass_queue_depth"));
+	print_exits(c, diag, true);
+	fputs("Controller statistics:\n", c->out);
 }
 
 static int load_cluster(struct cli *c, Mu__ClusterRow **ret, struct mu_err *err)
@@ -193,14 +230,21 @@ static void put_passes(struct mu_json *j, const Mu__ClusterRow *row, const Mu__D
 	json_number(j, "bf_backfilled_het_jobs", (int64_t)row->het_backfilled);
 }
 
-/* Muster does not count why a cycle ended, nor the sizes of earlier cycles. Clients expect the members. */
-static void put_uncounted(struct mu_json *j)
+/* The table of the backfill scheduler is that of the planned starts. */
+static void put_exits_and_sizes(struct mu_json *j, const Mu__DiagReply *diag)
 {
-	static const char *const paths[] = {"schedule_exit.end_job_queue", "schedule_exit.default_queue_depth", "schedule_exit.max_job_start", "schedule_exit.max_rpc_cnt", "schedule_exit.max_sched_time", "schedule_exit.licenses", "bf_exit.end_job_queue", "bf_exit.bf_max_job_start", "bf_exit.bf_max_job_test", "bf_exit.bf_max_time", "bf_exit.bf_node_space_size", "bf_exit.state_changed", "bf_queue_len_mean", "bf_queue_len_sum", "bf_table_size", "bf_table_size_sum", "bf_table_size_mean"};
+	int64_t cycles = (int64_t)metric(diag, "muster_passes_total"), all = cycles ? cycles : 1;
+	int64_t queued = (int64_t)metric(diag, "muster_pass_queue_depth_total");
+	int64_t planned = (int64_t)metric(diag, "muster_pass_backfill_depth_total");
 	struct model_path p = {.json = j};
 
-	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
-		json_number(j, cli_model_path(&p, paths[i]), 0);
+	for (size_t i = 0; i < sizeof exits / sizeof *exits; i++)
+		json_number(j, cli_model_path(&p, exits[i].path), exit_count(diag, &exits[i]));
+	json_number(j, cli_model_path(&p, "bf_queue_len_mean"), queued / all);
+	json_number(j, "bf_queue_len_sum", queued);
+	json_number(j, "bf_table_size", (int64_t)metric(diag, "muster_pass_backfill_depth"));
+	json_number(j, "bf_table_size_sum", planned);
+	json_number(j, "bf_table_size_mean", planned / all);
 }
 
 static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagReply *diag)
@@ -228,7 +272,7 @@ static int print_json(struct cli *c, const Mu__ClusterRow *row, const Mu__DiagRe
 	json_number(j, "jobs_running", labelled(diag, "muster_jobs", "running"));
 	when(j, "job_states_ts", c->now_usec);
 	put_passes(j, row, diag);
-	put_uncounted(j);
+	put_exits_and_sizes(j, diag);
 	when(j, "bf_when_last_cycle", c->now_usec); /* A cycle follows every change. */
 	json_number(j, "schedule_cycle_per_minute", passes_per_minute(row, diag, c->now_usec));
 	sdiag_json_rpcs(c, j, diag);

@@ -8,6 +8,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/post.h"
 #include "log/os/diag.h"
+#include "proto/config/keys.h"
 
 static void own_author(Mu__Author *author)
 {
@@ -51,6 +52,11 @@ static void count_slice(struct ctl *c, const Mu__Decided *d, uint64_t usec)
 	atomic_store(&c->n.pass_usec_last, pass_usec);
 	atomic_store(&c->n.pass_depth, k.jobs_pending);
 	atomic_store(&c->n.pass_planned, k.jobs_planned);
+	atomic_fetch_add(&c->n.pass_depth_sum, k.jobs_pending);
+	atomic_fetch_add(&c->n.pass_planned_sum, k.jobs_planned);
+	if (k.jobs_pending > k.jobs_planned &&
+	    (int64_t)k.jobs_planned >= mu_conf_SchedulerParameters_bf_max_job_test(sch_config(c->st)))
+		atomic_fetch_add(&c->n.passes_plan_limit, 1);
 	if (d)
 		atomic_store(&c->n.pass_steps_last, pass_steps);
 	keep_most(&c->n.pass_usec_max, pass_usec);

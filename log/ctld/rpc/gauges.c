@@ -126,6 +126,12 @@ static size_t gather(struct ctl *c, struct gauge *g)
 	    "Pending jobs at the last scheduling cycle.", c->n.pass_depth);
 	add(g, &n, "muster_pass_backfill_depth", NULL, NULL, METRICS_GAUGE,
 	    "Jobs with a planned start time at the last scheduling cycle.", c->n.pass_planned);
+	add(g, &n, "muster_pass_queue_depth_total", NULL, NULL, METRICS_COUNTER,
+	    "Sum of muster_pass_queue_depth over all cycles.", c->n.pass_depth_sum);
+	add(g, &n, "muster_pass_backfill_depth_total", NULL, NULL, METRICS_COUNTER,
+	    "Sum of muster_pass_backfill_depth over all cycles.", c->n.pass_planned_sum);
+	add(g, &n, "muster_passes_plan_limit_total", NULL, NULL, METRICS_COUNTER,
+	    "Cycles in which bf_max_job_test jobs had a planned start and more were pending.", c->n.passes_plan_limit);
 	add(g, &n, "muster_starts_total", NULL, NULL, METRICS_COUNTER,
 	    "Jobs started by this controller's scheduler.", c->n.starts);
 	add(g, &n, "muster_requests_waiting", NULL, NULL, METRICS_GAUGE, "Open requests and long polls.",
@@ -178,6 +184,9 @@ void ctl_diag_reset(struct ctl *c)
 	    {"jobs_backfilled", (double)row->jobs_backfilled},
 	    {"pass", (double)row->pass},
 	    {"passes_total", (double)c->n.passes},
+	    {"passes_plan_limit_total", (double)c->n.passes_plan_limit},
+	    {"pass_queue_depth_total", (double)c->n.pass_depth_sum},
+	    {"pass_backfill_depth_total", (double)c->n.pass_planned_sum},
 	    {"pass_steps_total", (double)c->n.pass_steps},
 	    {"pass_slices_total", (double)c->n.pass_slices},
 	    {"pass_seconds_total", (double)c->n.pass_usec / 1e6},

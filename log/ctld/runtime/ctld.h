@@ -146,6 +146,8 @@ struct ctl_counters {
 	_Atomic uint64_t passes, pass_steps, pass_usec_last, pass_usec_max, starts;
 	_Atomic uint64_t pass_slices, pass_usec, pass_steps_last, pass_steps_max; /* of whole passes, but slices */
 	_Atomic uint64_t pass_depth, pass_planned; /* jobs that waited, that had a planned start, at the last pass */
+	_Atomic uint64_t pass_depth_sum, pass_planned_sum;
+	_Atomic uint64_t passes_plan_limit; /* that left jobs without a planned start at bf_max_job_test */
 };
 
 /* Calls from lower layers into the ones above them. Set once, before any request arrives. */
