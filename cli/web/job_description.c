@@ -30,8 +30,8 @@ const struct web_member web_job_members[] = {
     {"contiguous", WEB_BOOLEAN, "--contiguous|", "Contiguous=yes|Contiguous=no"},
     {"core_specification", WEB_INTEGER, "--core-spec=", "CoreSpec="},
     {"cores_per_socket", WEB_INTEGER, "--cores-per-socket=", NULL},
-    {"cpu_binding", WEB_STRING, WEB_NO_EFFECT, NULL},
-    {"cpu_binding_flags", WEB_LIST, WEB_NO_EFFECT, NULL},
+    {"cpu_binding", WEB_STRING, "", NULL},
+    {"cpu_binding_flags", WEB_LIST, "", NULL},
     {"cpu_frequency", WEB_STRING, "--cpu-freq=", NULL},
     {"cpus_per_task", WEB_INTEGER, "--cpus-per-task=", "CPUsPerTask="},
     {"cpus_per_tres", WEB_STRING, "", NULL},
@@ -60,7 +60,7 @@ const struct web_member web_job_members[] = {
     {"licenses", WEB_STRING, "--licenses=", "Licenses="},
     {"mail_type", WEB_LIST, "", ""},
     {"mail_user", WEB_STRING, "--mail-user=", "MailUser="},
-    {"maximum_cpus", WEB_INTEGER, WEB_NO_EFFECT, NULL},
+    {"maximum_cpus", WEB_INTEGER, "", NULL},
     {"maximum_nodes", WEB_INTEGER, "", ""},
     {"mcs_label", WEB_STRING, "--mcs-label=", "MCSLabel="},
     {"memory_binding", WEB_STRING, NULL, NULL},
@@ -156,6 +156,18 @@ static const struct {
     {"flags", "GRES_ALLOW_TASK_SHARING", "--gres-flags=allow-task-sharing"},
     {"flags", "SPREAD_JOB", "--spread-job"},
     {"flags", "PREFER_MINIMUM_NODE_COUNT", "--use-min-nodes"},
+    {"cpu_binding_flags", "CPU_BIND_TO_THREADS", "threads"},
+    {"cpu_binding_flags", "CPU_BIND_TO_CORES", "cores"},
+    {"cpu_binding_flags", "CPU_BIND_TO_SOCKETS", "sockets"},
+    {"cpu_binding_flags", "CPU_BIND_TO_LDOMS", "ldoms"},
+    {"cpu_binding_flags", "CPU_BIND_NONE", "none"},
+    {"cpu_binding_flags", "CPU_BIND_RANK", "rank"},
+    {"cpu_binding_flags", "CPU_BIND_MAP", "map_cpu:"},
+    {"cpu_binding_flags", "CPU_BIND_MASK", "mask_cpu:"},
+    {"cpu_binding_flags", "CPU_BIND_LDRANK", "rank_ldom"},
+    {"cpu_binding_flags", "CPU_BIND_LDMAP", "map_ldom:"},
+    {"cpu_binding_flags", "CPU_BIND_LDMASK", "mask_ldom:"},
+    {"cpu_binding_flags", "VERBOSE", "verbose"},
     {"kill_warning_flags", "BATCH_JOB", "B:"},
     {"mail_type", "BEGIN", "BEGIN"},
     {"mail_type", "END", "END"},
@@ -334,6 +346,61 @@ static int add_minimum_cpus(struct web_request *r, const json_t *job, struct web
 	return 0;
 }
 
+/* As in Slurm, the bound is at least what the tasks need. The scheduler knows no such bound, so a job whose size it
+ * would choose is refused. */
+static int check_maximum_cpus(struct web_request *r, const json_t *job, const struct web_words *words)
+{
+	static const char *const sizing[] = {"--exclusive",
+					     "--cpus-per-gpu=", "--core-spec=", "--thread-spec="};
+	int64_t most = count_of(r, job, "maximum_cpus");
+	int64_t nodes = MAX(MAX(count_of(r, job, "nodes"), count_of(r, job, "minimum_nodes")), 1);
+	int64_t least =
+	    MAX(count_of(r, job, "minimum_cpus"), nodes * count_of(r, job, "minimum_cpus_per_node"));
+	const char *range = member(r, job, "nodes");
+	bool open = (range && strpbrk(range, "-,")) || count_of(r, job, "maximum_nodes") > nodes;
+
+	if (!most)
+		return 0;
+	if (least > MAX(most, count_of(r, job, "tasks") * MAX(count_of(r, job, "cpus_per_task"), 1)))
+		return mu_fail(&r->err, MU_ENODECONFIG, "maximum_cpus is %lld, but the job needs %lld CPUs",
+			       (long long)most, (long long)least);
+	for (size_t i = 0; i < words->count; i++)
+		for (size_t k = 0; k < sizeof sizing / sizeof *sizing; k++)
+			open = open || strncmp(words->word[i], sizing[k], strlen(sizing[k])) == 0;
+	if (open)
+		return mu_fail(
+		    &r->err, MU_EINVAL,
+		    "maximum_cpus is not supported with a range of nodes, whole nodes or CPUs per GPU; "
+		    "remove it from the request");
+	return 0;
+}
+
+int web_job_cpu_binding(struct web_request *r, const json_t *job, const char **ret)
+{
+	const char *list = member(r, job, "cpu_binding");
+	const char *verbose = "", *type = "";
+	struct web_words flags = {0};
+
+	if (add_choices(r, job, "cpu_binding_flags", &flags))
+		return MU_EINVAL;
+	for (size_t i = 0; i < flags.count; i++) {
+		if (strcmp(flags.word[i], "verbose") == 0)
+			verbose = flags.word[i];
+		else if (*type)
+			return mu_fail(&r->err, MU_EINVAL,
+				       "cpu_binding_flags has two types of binding; give one");
+		else
+			type = flags.word[i];
+	}
+	if (!list != !strchr(type, ':'))
+		return mu_fail(
+		    &r->err, MU_EINVAL,
+		    "cpu_binding is the list for a map or mask in cpu_binding_flags; give both or neither");
+	*ret = mu_arena_printf(&r->arena, "%s%s%s%s", verbose, *verbose && *type ? "," : "", type,
+			       list ? list : "");
+	return 0;
+}
+
 static void add_placement(struct web_request *r, const json_t *job, struct web_words *words)
 {
 	const char *distribution = member(r, job, "distribution");
@@ -401,7 +468,7 @@ int web_job_options(struct web_request *r, json_t *job, struct web_words *words)
 		web_words_add(r, words, "--profile=%s", profile);
 	add_placement(r, job, words);
 	drop_empty_options(words);
-	return add_minimum_cpus(r, job, words);
+	return check_maximum_cpus(r, job, words) ? r->err.code : add_minimum_cpus(r, job, words);
 }
 
 int web_job_update_keys(struct web_request *r, json_t *job, struct web_words *words)

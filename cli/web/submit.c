@@ -205,6 +205,12 @@ static int make_environment(struct submission *s, struct mu_buf *env)
 		has_submit_dir = has_submit_dir || strncmp(entry, "SLURM_SUBMIT_DIR=", 17) == 0;
 		mu_buf_add(env, entry, strlen(entry) + 1);
 	}
+	const char *binding = "";
+
+	if (web_job_cpu_binding(r, s->first, &binding))
+		return r->err.code;
+	if (*binding)
+		mu_buf_printf(env, "SLURM_CPU_BIND=%s%c", binding, 0);
 	if (!has_submit_dir)
 		mu_buf_printf(env, "SLURM_SUBMIT_DIR=%.*s%c", (int)dir->len, (const char *)dir->data, 0);
 	if (env->len > ENVIRONMENT_MAX)

@@ -17,7 +17,8 @@ QOS = {"name": "high", "description": "Fast", "flags": ["DENY_LIMIT", "NO_DECAY"
 
 class Site:
     def __init__(self, t, *name, nodes=1):
-        self.c = t.cluster(*name, controllers=1, nodes=nodes, settings={**TOKENS, "KillWait": "1", "AccountingStorageTRES": "gres/gpu"})
+        self.c = t.cluster(*name, controllers=1, nodes=nodes, settings={**TOKENS, "KillWait": "1", "TaskPlugin": "task/affinity",
+                                                                        "AccountingStorageTRES": "gres/gpu"})
         self.url = rest.serve(self.c, "--rate=10000")
         self.api = rest.Client(self.url, rest.token_of(self.c))
 
@@ -131,13 +132,18 @@ def test_web_accounts(t):
 
 
 def check_finished_job(s):
-    body = job_body(s.c, "srun echo $A; kill -9 $$", minimum_cpus=4, maximum_cpus=8, admin_comment="note", site_factor=3,
+    body = job_body(s.c, "srun printenv A SLURM_CPU_BIND_LIST; kill -9 $$", minimum_cpus=4, maximum_cpus=8, admin_comment="note",
+                    site_factor=3, cpu_binding_flags=["CPU_BIND_MAP", "VERBOSE"], cpu_binding="2",
                     environment={"A": "b", "PATH": s.c.dir + "/bin:/usr/bin", "SLURM_CONF": s.c.dir + "/muster.conf"})
     rest.Client(s.url, rest.token_of(s.c, USER)).post(SUBMIT, body).refused(403)
     reply = s.api.post(SUBMIT, body).ok()
     job = reply["job_id"]
-    equal([w["description"] for w in reply["warnings"]], ["The field maximum_cpus has no effect"], "warnings")
+    equal(reply["warnings"], [], "warnings")
+    for status, fields in ((422, {"minimum_cpus": 3, "maximum_cpus": 2}), (400, {"maximum_cpus": 2, "shared": ["none"]}),
+                           (400, {"cpu_binding": "0"}), (400, {"cpu_binding_flags": ["CPU_BIND_NONE", "CPU_BIND_TO_CORES"]})):
+        s.api.post(SUBMIT, job_body(s.c, "true", **fields)).refused(status)
     s.c.wait_ended(job)
+    equal(s.c.read("slurm-%d.out" % job).splitlines().count("0x4"), 1, "the step's binding")
     equal(s.c.read("slurm-%d.out" % job).split().count("b"), 1, "tasks of a job with four CPUs")
     record, = s.read("jobs?exit_code=9&cpus_min=4&show_batch_script=true")["jobs"]
     equal((record["exit_code"]["return_code"], record["stdout"], record["script"], record["comment"]["administrator"]),
