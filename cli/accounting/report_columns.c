@@ -2,6 +2,7 @@
 #include "cli/accounting/report_columns.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/client/people.h"
@@ -125,11 +126,11 @@ GET(proper)
 	if (p)
 		mu_buf_add(out, p->pw_gecos, strcspn(p->pw_gecos, ","));
 }
-int64_t report_sum_sizes(const int64_t size[REPORT_SIZES])
+int64_t report_sum_sizes(const int64_t *size, size_t count)
 {
 	int64_t sum = 0;
 
-	for (int i = 0; i < REPORT_SIZES; i++)
+	for (size_t i = 0; i < count; i++)
 		sum += size[i];
 	return sum;
 }
@@ -140,31 +141,32 @@ static void put_size(const struct cli_report *r, int64_t amount, struct mu_buf *
 	if (r->counts_jobs)
 		mu_buf_printf(out, "%" PRId64, amount);
 	else
-		report_put_amount(&(struct cli_report){.unit = r->unit, .total = report_sum_sizes(r->size)},
-				  amount, out);
+		report_put_amount(
+		    &(struct cli_report){.unit = r->unit, .total = report_sum_sizes(r->size, r->sizes)},
+		    amount, out);
 }
-#define SIZE(n)                                               \
-	GET(size##n)                                          \
-	{                                                     \
-		put_size(c->report, c->report->size[n], out); \
-	}
-SIZE(0)
-SIZE(1)
-SIZE(2)
-SIZE(3)
-SIZE(4)
-SIZE(5)
-SIZE(6)
-SIZE(7)
-SIZE(8)
-SIZE(9)
+GET(size)
+{
+	size_t n = strtoul(c->column->name + strlen("Size"), NULL, 10);
+
+	put_size(c->report, n < c->report->sizes ? c->report->size[n] : 0, out);
+}
+GET(assocs)
+{
+	mu_buf_str(out, c->report->assocs ? c->report->assocs : "");
+}
+GET(reservation_id)
+{
+	if (c->report->reservation_id)
+		mu_buf_printf(out, "%u", c->report->reservation_id);
+}
 GET(total_count)
 {
-	put_size(c->report, report_sum_sizes(c->report->size), out);
+	put_size(c->report, report_sum_sizes(c->report->size, c->report->sizes), out);
 }
 GET(share)
 {
-	int64_t sum = report_sum_sizes(c->report->size);
+	int64_t sum = report_sum_sizes(c->report->size, c->report->sizes);
 
 	mu_buf_printf(out, "%.2f%%", c->report->total ? 100.0 * (double)sum / (double)c->report->total : 0.0);
 }

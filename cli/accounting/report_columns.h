@@ -12,6 +12,6 @@ extern const size_t report_column_count;
 void report_put_amount(const struct cli_report *r, int64_t amount, struct mu_buf *out);
 
 /* The total of a line of a job report. */
-int64_t report_sum_sizes(const int64_t size[REPORT_SIZES]);
+int64_t report_sum_sizes(const int64_t *size, size_t count);
 
 #endif

@@ -70,44 +70,6 @@ static bool set_mode(struct session *s, char **words, size_t count)
 	return true;
 }
 
-/* Slurm's reservation report has two fields that the usage records lack. */
-static int refuse_fields(struct cli *c, const char *format, struct mu_err *err)
-{
-	size_t count;
-	char **words = cli_split(&c->arena, format, &count);
-
-	for (size_t i = 0; i < count; i++) {
-		size_t len = strcspn(words[i], "%");
-
-		if (len > 1 && strncasecmp(words[i], "Associations", len) == 0)
-			return mu_fail(
-			    err, MU_EINVAL,
-			    "The field Associations is not supported: scontrol --at TIME show reservation "
-			    "lists a reservation's users and accounts");
-		if (len > strlen("Reservation") && strncasecmp(words[i], "ReservationId", len) == 0)
-			return mu_fail(err, MU_EINVAL,
-				       "The field ReservationId is not supported: reservations have no "
-				       "number; use Name");
-	}
-	return 0;
-}
-
-static int check_formats(struct cli *c, char **words, size_t count)
-{
-	struct mu_err err = {0};
-
-	for (size_t i = 2; i < count; i++) {
-		size_t len = strcspn(words[i], "=");
-
-		if (len && words[i][len] && strncasecmp(words[i], "format", len) == 0 &&
-		    refuse_fields(c, words[i] + len + 1, &err)) {
-			cli_error(c, "%s", err.text);
-			return 1;
-		}
-	}
-	return 0;
-}
-
 static int run_command(void *arg, char **words, size_t count)
 {
 	struct session *s = arg;
@@ -126,8 +88,6 @@ static int run_command(void *arg, char **words, size_t count)
 	}
 	if (set_mode(s, words, count))
 		return 0;
-	if (check_formats(s->cli, words, count))
-		return 1;
 	args.words = words;
 	args.word_count = count;
 	take_clusters(s->cli, &args);

@@ -265,7 +265,7 @@ static bool listed(const char *list, const char *word)
 	return !list || cli_in_list(list, word);
 }
 
-static bool wanted(const struct report_filter *f, const Mu__UsageRow *u)
+bool report_row_wanted(const struct report_filter *f, const Mu__UsageRow *u)
 {
 	return u->kind == ROW_JOBS && listed(f->users, key_of(u, BY_USER)) &&
 	       (!f->accounts || cli_names_account(f->accounts, key_of(u, BY_ACCOUNT))) &&
@@ -295,7 +295,8 @@ void report_count_row(const struct report_sums *s, struct report_group *g, size_
 	}
 	while (size < s->borders && u->cpus >= s->border[size])
 		size++;
-	g->size[size] += s->count_jobs ? (int64_t)u->jobs : report_used(u, s->tres[0]);
+	if (g->size)
+		g->size[size] += s->count_jobs ? (int64_t)u->jobs : report_used(u, s->tres[0]);
 	g->jobs += u->jobs;
 	g->cost += s->rows->cost[index];
 }
@@ -310,7 +311,7 @@ struct report_group *report_groups(const struct report_sums *s, unsigned keys, s
 	for (size_t i = 0; i < s->rows->count; i++) {
 		const Mu__UsageRow *u = s->rows->row[i];
 		struct report_group *g;
-		if (!wanted(s->filter, u))
+		if (!report_row_wanted(s->filter, u))
 			continue;
 		mu_buf_reset(&name);
 		for (int k = 0; k < REPORT_KEYS; k++)
@@ -320,6 +321,7 @@ struct report_group *report_groups(const struct report_sums *s, unsigned keys, s
 		if (!g) {
 			g = list[n++] = mu_arena_alloc(arena, sizeof *g);
 			memset(g, 0, sizeof *g);
+			g->size = mu_arena_alloc(arena, (s->borders + 1) * sizeof *g->size);
 			for (int k = 0; k < REPORT_KEYS; k++)
 				g->key[k] = keys & 1u << k ? key_of(u, k) : "";
 			mu_map_put(&seen, name.data, name.len, g);

@@ -15,6 +15,7 @@
 #include "cli/client/people.h"
 #include "cli/format/clusters.h"
 #include "cli/format/model.h"
+#include "cli/accounting/reservation_assocs.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 
@@ -95,7 +96,11 @@ struct sreport {
 	struct report_sums sums;
 	struct report_price *price;
 	size_t prices;
-	uint32_t border[REPORT_SIZES - 1];
+	uint32_t *border;
+	bool individual;   /* grouping=individual */
+	uint32_t *job_size; /* then, once the rows are loaded: the CPUs of each size column */
+	size_t sizes;
+	const char *numbers; /* the columns that are numbers in JSON */
 	unsigned top;
 	bool print_jobs, group, tree, flat, as_parent, format_given;
 	const char *top_accounts; /* SizesByAccount: the accounts whose sub-accounts are added up */
@@ -115,7 +120,7 @@ void report_print_help(FILE *out)
 	fputs("\nReport arguments (the default period is yesterday):\n"
 	      "  start=TIME end=TIME format=FIELDS prices=FILE\n"
 	      "  users=LIST accounts=LIST wckeys=LIST partitions=LIST clusters=LIST\n"
-	      "  cluster: tree                 job: grouping=N,N,... printjobcount flatview acctasparent\n"
+	      "  cluster: tree                 job: grouping=N,N,...|individual printjobcount flatview acctasparent\n"
 	      "                                     jobs=LIST nodes=LIST gid=LIST\n"
 	      "  reservation: names=LIST nodes=LIST\n"
 	      "  user: topcount=N group\n",
@@ -289,11 +294,11 @@ static int read_sizes(struct sreport *s, struct mu_err *err)
 	size_t count;
 	char **words = cli_split(&s->cli->arena, s->grouping ? s->grouping : "50,250,500,1000", &count);
 
-	if (count && strcasecmp(words[0], "individual") == 0)
-		return mu_fail(err, MU_EINVAL,
-			       "grouping=individual is not supported: list the sizes, such as grouping=2,4,8");
-	if (count >= REPORT_SIZES)
-		return mu_fail(err, MU_EINVAL, "grouping= takes at most %d numbers", REPORT_SIZES - 1);
+	s->individual = count == 1 && strcasecmp(words[0], "individual") == 0;
+	if (s->individual)
+		return 0;
+	s->border = mu_arena_alloc(&s->cli->arena, (count + 1) * sizeof *s->border);
+	s->sizes = count + 1;
 	for (size_t i = 0; i < count; i++) {
 		int64_t n;
 		int rc = mu_number_parse("grouping", words[i], i ? (int64_t)s->border[i - 1] + 1 : 1, UINT32_MAX, &n, err);
@@ -322,27 +327,57 @@ static int used_width(const struct sreport *s)
 	return (int)width;
 }
 
+#define NUMBERS                                                                                              \
+	"used,energy,jobs,unused,cost,allocated,down,planneddown,idle,planned,reported,trescount,totaltime," \
+	"overcommitted,trestime,totalcount," \
+	"reservationid,share,size0,size1,size2,size3,size4,size5,size6,size7,size8,size9"
+
+static const char *size_heading(const struct sreport *s, size_t n)
+{
+	const char *of = strcasecmp(s->sums.tres[0], "cpu") == 0 ? "CPUs" : "TRES";
+	uint32_t from = n ? s->border[n - 1] : 0;
+
+	if (s->individual)
+		return mu_arena_printf(&s->cli->arena, "%u %s", s->job_size[n], of);
+	if (n + 1 == s->sizes)
+		return mu_arena_printf(&s->cli->arena, ">= %u %s", from, of);
+	return mu_arena_printf(&s->cli->arena, "%u-%u %s", from, s->border[n] - 1, of);
+}
+
+/* The table of columns, with one for each size. */
+static struct cli_columns make_columns(struct sreport *s)
+{
+	struct mu_arena *arena = &s->cli->arena;
+	size_t count = report_column_count, first = 0;
+
+	s->column = mu_arena_alloc(arena, (count + s->sizes) * sizeof *s->column);
+	memcpy(s->column, report_columns, count * sizeof *s->column);
+	s->numbers = NUMBERS;
+	while (strcmp(s->column[first].name, "Size0") != 0)
+		first++;
+	for (size_t n = 0; n < s->sizes && n <= CLI_ITEMS_MAX; n++) {
+		struct cli_column *column = &s->column[n < REPORT_SIZES ? first + n : count++];
+
+		*column = report_columns[first];
+		column->name = mu_arena_printf(arena, "Size%zu", n);
+		column->heading = size_heading(s, n);
+		s->numbers = mu_arena_printf(arena, "%s,size%zu", s->numbers, n);
+	}
+	return (struct cli_columns){s->column, count};
+}
+
 /* The columns, of which those of sizes have their headings from grouping=. */
 static int read_format(struct sreport *s, struct mu_err *err)
 {
-	s->column = mu_arena_dup(&s->cli->arena, report_columns, report_column_count * sizeof *report_columns);
-	struct cli_columns set = {s->column, report_column_count};
+	struct cli_columns set = make_columns(s);
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
-	size_t borders = s->sums.borders;
 	bool named = s->sums.tress > 1 || strcasecmp(s->sums.tres[0], "cpu") != 0;
 
 	for (size_t i = 0; i < report_column_count; i++) {
-		size_t n = strncmp(s->column[i].name, "Size", 4) == 0 ? (size_t)(s->column[i].name[4] - '0') : REPORT_SIZES;
 		if (strcasecmp(s->column[i].name, "Used") == 0)
 			s->column[i].width = used_width(s);
 		if (strcasecmp(s->column[i].name, "WCKey") == 0 && s->kind == K_SIZES)
 			s->column[i].heading = "Wckey";
-		if (n > borders)
-			continue;
-		uint32_t from = n ? s->border[n - 1] : 0;
-		const char *of = strcasecmp(s->sums.tres[0], "cpu") == 0 ? "CPUs" : "TRES";
-		s->column[i].heading = n == borders ? mu_arena_printf(&s->cli->arena, ">= %u %s", from, of)
-						    : mu_arena_printf(&s->cli->arena, "%u-%u %s", from, s->border[n] - 1, of);
 	}
 	if (s->format_given)
 		return cli_format_acct(&set, s->format_text, &s->cli->arena, &s->format, err);
@@ -354,7 +389,7 @@ static int read_format(struct sreport *s, struct mu_err *err)
 		mu_buf_printf(&text, "cluster,%s", s->format_text);
 		if (s->keys == (BIT(BY_ACCOUNT) | BIT(BY_WCKEY)) && cli_model_wanted(s->args))
 			mu_buf_str(&text, ",wckey");
-		for (size_t i = 0; i <= borders; i++)
+		for (size_t i = 0; i < s->sizes; i++)
 			mu_buf_printf(&text, ",size%zu", i);
 		mu_buf_str(&text, ",totalcount,share");
 	} else if (named && s->kind != K_RESERVATION) {
@@ -386,26 +421,21 @@ static int read_window(struct sreport *s, struct mu_err *err)
 
 /* ---- lines ---- */
 
-#define NUMBERS                                                                                              \
-	"used,energy,jobs,unused,cost,allocated,down,planneddown,idle,planned,reported,trescount,totaltime," \
-	"overcommitted,trestime,totalcount," \
-	"share,size0,size1,size2,size3,size4,size5,size6,size7,size8,size9"
-
 /* What title and headings say stands in each. */
 static void model_line(struct sreport *s, const struct cli_cell *cell)
 {
 	struct mu_json *j = s->model;
 
 	json_object(j, NULL);
-	cli_model_columns(j, &s->format, cell, NUMBERS);
+	cli_model_columns(j, &s->format, cell, s->numbers);
 	json_text(j, "tres", cell->report->tres);
 	json_text(j, "unit", cell->report->counts_jobs ? "Jobs" : s->unit_heading);
 	json_number(j, "from", s->from / 1000000);
 	json_number(j, "to", s->to / 1000000);
 	if (s->kind == K_SIZES) {
 		json_array(j, "grouping");
-		for (size_t i = 0; i < s->sums.borders; i++)
-			json_number(j, NULL, s->border[i]);
+		for (size_t i = 0; i < (s->individual ? s->sizes : s->sums.borders); i++)
+			json_number(j, NULL, s->individual ? s->job_size[i] : s->border[i]);
 		json_array_end(j);
 	}
 	json_object_end(j);
@@ -589,7 +619,7 @@ static size_t merge_accounts(const struct sreport *s, struct report_group *v, si
 			continue;
 		}
 		add_group(s, &v[k], &v[i]);
-		for (int size = 0; size < REPORT_SIZES; size++)
+		for (size_t size = 0; size < s->sizes; size++)
 			v[k].size[size] += v[i].size[size];
 	}
 	return kept;
@@ -605,11 +635,12 @@ static void print_sizes(struct sreport *s)
 		n = merge_accounts(s, v, n);
 	/* Despite its heading, "% of cluster" is a share of the listed lines. */
 	for (size_t i = 0; i < n; i++)
-		sum += report_sum_sizes(v[i].size);
+		sum += report_sum_sizes(v[i].size, s->sizes);
 	for (size_t i = 0; i < n; i++) {
 		struct cli_report r = {.counts_jobs = s->print_jobs, .cost = v[i].cost, .jobs = v[i].jobs};
 		memcpy(r.key, v[i].key, sizeof r.key);
-		memcpy(r.size, v[i].size, sizeof r.size);
+		r.size = v[i].size;
+		r.sizes = s->sizes;
 		if (s->keys == (BIT(BY_ACCOUNT) | BIT(BY_WCKEY)) && !s->format_given && !s->model)
 			r.key[BY_ACCOUNT] = mu_arena_printf(&s->cli->arena, "%s:%s", r.key[BY_ACCOUNT], r.key[BY_WCKEY]);
 		line(s, &r, s->sums.tres[0], sum);
@@ -685,6 +716,8 @@ static void print_reservations(struct sreport *s)
 			struct cli_report r = {.key = {[BY_RESERVATION] = u->reservation}, .nodes = u->nodes, .flags = u->flags,
 					       .start_usec = u->start_usec, .end_usec = end,
 					       .allocated = held_in(s, u->reservation, s->sums.tres[t])};
+			r.reservation_id = last->definition ? last->definition->id : 0;
+			r.assocs = cli_reservation_assocs(last->definition, s->rows.assoc, s->rows.assocs, &s->cli->arena);
 			r.used = r.allocated;
 			r.idle = total > r.allocated ? total - r.allocated : 0;
 			line(s, &r, s->sums.tres[t], total);
@@ -805,6 +838,23 @@ static unsigned detail_needed(const struct sreport *s)
 	return (s->kind == K_DEVICES ? REPORT_DEVICES : 0) | (shapes ? REPORT_SHAPES : 0);
 }
 
+static void find_job_sizes(struct sreport *s)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
+
+	for (size_t i = 0; i < s->rows.count; i++) {
+		Mu__UsageRow *u = s->rows.row[i];
+
+		if (report_row_wanted(&s->filter, u))
+			mu_map_put_u64(&seen, u->cpus, u);
+	}
+	s->job_size = mu_arena_alloc(&s->cli->arena, (seen.count + 1) * sizeof *s->job_size);
+	for (uint64_t cpus = 0; mu_map_next_u64(&seen, cpus, &cpus); cpus++)
+		s->job_size[s->sizes++] = (uint32_t)cpus;
+	s->sums.border = s->border = s->job_size + 1;
+	s->sums.borders = s->sizes ? s->sizes - 1 : 0;
+}
+
 static int load(struct sreport *s, struct mu_err *err)
 {
 	mu__query__init(&s->scope);
@@ -820,7 +870,11 @@ static int load(struct sreport *s, struct mu_err *err)
 		asked->size_border = s->border;
 		asked->n_size_border = s->sums.borders;
 	}
-	return rc ? rc : report_rows_load(s->cli, asked, s->price, s->prices, detail_needed(s), &s->rows, err);
+	if (!rc)
+		rc = report_rows_load(s->cli, asked, s->price, s->prices, detail_needed(s), &s->rows, err);
+	if (!rc && s->individual)
+		find_job_sizes(s);
+	return rc;
 }
 
 int report_run(struct cli *c, const struct cli_args *args, bool first)

@@ -9,7 +9,7 @@
 #include "cli/args/option.h"
 #include "proto/schema/why.pb-c.h"
 
-enum { REPORT_SIZES = 10, REPORT_TRES_MAX = 64, REPORT_PRICES_MAX = 10000 };
+enum { REPORT_SIZES = 10 /* that format= can name */, REPORT_TRES_MAX = 64, REPORT_PRICES_MAX = 10000 };
 enum report_unit { U_SECONDS, U_MINUTES, U_HOURS, U_PERCENT, U_SEC_PER, U_MIN_PER, U_HOUR_PER };
 /* What jobs are grouped by; several together. */
 enum report_key { BY_ACCOUNT, BY_USER, BY_WCKEY, BY_PARTITION, BY_QOS, BY_RESERVATION, REPORT_KEYS };
@@ -34,7 +34,10 @@ struct cli_report {
 	int64_t used, unused;	/* TRES-seconds */
 	int64_t total;		/* of the cluster, or of what the line is about */
 	int64_t allocated, down, planned_down, idle, planned, overcommitted;
-	int64_t size[REPORT_SIZES];
+	const int64_t *size;
+	size_t sizes;
+	const char *assocs;
+	uint32_t reservation_id;
 	int64_t start_usec, end_usec;
 	uint64_t flags, jobs;
 	report_cost cost;
@@ -80,7 +83,7 @@ int report_rows_load(struct cli *c, const Mu__Query *scope, const struct report_
 struct report_group {
 	const char *key[REPORT_KEYS];
 	int64_t used[REPORT_TRES_MAX], unused[REPORT_TRES_MAX];
-	int64_t size[REPORT_SIZES];
+	int64_t *size; /* from report_groups: one more than there are borders */
 	uint64_t jobs;
 	report_cost cost;
 };
@@ -100,6 +103,8 @@ void report_count_row(const struct report_sums *s, struct report_group *g, size_
 /* Jobs grouped by KEYS (bits 1 << enum report_key), each group once, sorted by its names. In the arena. */
 struct report_group *report_groups(const struct report_sums *s, unsigned keys, struct mu_arena *arena,
 				   size_t *ret_count);
+/* Whether U is a row of jobs that F selects. */
+bool report_row_wanted(const struct report_filter *f, const Mu__UsageRow *u);
 /* Of rows of KIND. */
 int64_t report_total(const struct report_rows *r, enum report_row kind, const char *tres);
 int64_t report_used(const Mu__UsageRow *r, const char *tres);

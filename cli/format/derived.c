@@ -7,6 +7,7 @@
 #include "cli/client/ask.h"
 #include "cli/client/query_fields.h"
 #include "cli/format/column.h"
+#include "proto/config/job_defaults.h"
 #include "proto/config/keys.h"
 #include "proto/schema/reservation.pb-c.h"
 #include "proto/value/hostlist.h"
@@ -156,6 +157,47 @@ static void derive_switch_waits(struct cli *c, Mu__JobRow **jobs, size_t count)
 	}
 }
 
+static bool holds_gpus(const Mu__JobRow *job)
+{
+	for (size_t i = 0; i < job->n_alloc && job->state != JOB_PENDING; i++)
+		for (size_t k = 0; k < job->alloc[i]->n_gres; k++)
+			if (strcmp(job->alloc[i]->gres[k]->name, "gpu") == 0)
+				return true;
+	return false;
+}
+
+struct cli_gpu_defaults cli_gpu_defaults(struct cli *c)
+{
+	struct cli_gpu_defaults defaults = {0};
+	void **rows;
+
+	if (load(c, (Mu__Query)MU__QUERY__INIT, MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, &rows)) {
+		defaults.active = rows[0];
+		defaults.partition_count = load_partitions(c, &defaults.partitions);
+	}
+	return defaults;
+}
+
+void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults *defaults)
+{
+	const Mu__JobSpec *spec = cli_job_spec(job);
+
+	if (!defaults->active || !defaults->active->config || !job->partition || !holds_gpus(job))
+		return;
+	const Mu__Config *config = defaults->active->config;
+
+	for (size_t i = 0; i < defaults->partition_count; i++) {
+		const Mu__PartitionConf *partition = ((Mu__PartitionRow *)defaults->partitions[i])->conf;
+
+		if (!partition || strcmp(partition->name, job->partition) != 0)
+			continue;
+		if (!spec->has_cpus_per_task)
+			job->default_cpus_per_gpu =
+			    (uint32_t)mu_job_default(config, partition, "DefCpuPerGPU");
+		job->default_mem_gpu_mib = mu_job_default(config, partition, "DefMemPerGPU");
+	}
+}
+
 static void derive_layout(Mu__AllocNode *share, const Mu__NodeRow *node)
 {
 	if (!node)
@@ -173,18 +215,22 @@ static void derive_layout(Mu__AllocNode *share, const Mu__NodeRow *node)
 void cli_jobs_derive(struct cli *c, Mu__JobRow **jobs, size_t count, bool layout)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map nodes = {0}, smallest = {0};
-	bool memory = false, allocations = false;
+	bool memory = false, allocations = false, gpus = false;
 
 	for (size_t i = 0; i < count; i++) {
 		memory = memory || wants_whole_memory(jobs[i]);
 		allocations = allocations || (layout && jobs[i]->n_alloc);
+		gpus = gpus || holds_gpus(jobs[i]);
 	}
+	struct cli_gpu_defaults defaults = gpus ? cli_gpu_defaults(c) : (struct cli_gpu_defaults){0};
+
 	if (memory || allocations)
 		load_nodes(c, &nodes);
 	if (memory)
 		find_smallest(c, &nodes, &smallest);
 	for (size_t i = 0; i < count; i++) {
 		cli_job_derive_memory(jobs[i], &smallest);
+		cli_job_derive_gpu_defaults(jobs[i], &defaults);
 		for (size_t k = 0; allocations && k < jobs[i]->n_alloc; k++) {
 			const Mu__NodeRow *node = mu_map_get_str(&nodes, jobs[i]->alloc[k]->node);
 

@@ -275,10 +275,19 @@ void job_put_gres_allocated(const Mu__JobRow *job, const char *none, struct mu_b
 		mu_buf_printf(out, "%s%s:%" PRIu64, i ? "," : "", sum.item[i].name, sum.item[i].count);
 }
 
-void job_put_per_gpu(uint64_t count, struct mu_buf *out)
+void job_put_per_gpu(uint64_t count, uint64_t by_default, struct mu_buf *out)
 {
 	if (count)
 		mu_buf_printf(out, "gres/gpu:%" PRIu64, count);
+	else if (by_default)
+		mu_buf_printf(out, "gpu:%" PRIu64, by_default);
+}
+
+const char *job_qos_shown(const Mu__JobRow *job)
+{
+	const char *asked = cli_job_spec(job)->qos;
+
+	return job->state == JOB_PENDING && asked && strchr(asked, ',') ? asked : job->qos;
 }
 
 const char *job_oversubscribe(const Mu__JobRow *job)

@@ -59,7 +59,8 @@ void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out); /* "2:*:*" */
 void job_put_tres_allocated(const Mu__JobRow *job, struct mu_buf *out);
 /* "gpu:a100:4" over all nodes; NONE if the job has nodes but no GRES. */
 void job_put_gres_allocated(const Mu__JobRow *job, const char *none, struct mu_buf *out);
-void job_put_per_gpu(uint64_t count, struct mu_buf *out);
+void job_put_per_gpu(uint64_t count, uint64_t by_default, struct mu_buf *out);
+const char *job_qos_shown(const Mu__JobRow *job); /* of a pending job, its whole list */
 const char *job_oversubscribe(const Mu__JobRow *job);
 
 int64_t job_cpu_freq_khz(const Mu__JobSpec *spec, bool maximum);

@@ -144,6 +144,8 @@ int cli_model_messages(struct cli *c, const char *name, void *const *message, si
 void cli_model_columns(struct mu_json *j, const struct cli_format *format, const struct cli_cell *cell,
 		       const char *numbers)
 {
+	struct cli_cell own = *cell;
+
 	for (size_t i = 0; i < format->count; i++) {
 		struct mu_buf value MU_CLEANUP(mu_buf_free) = {0};
 		char name[64];
@@ -152,7 +154,8 @@ void cli_model_columns(struct mu_json *j, const struct cli_format *format, const
 		for (char *p = name; *p; p++)
 			*p = (char)tolower((unsigned char)*p);
 		mu_buf_str(&value, "");
-		format->item[i].column->get(cell, &value);
+		own.column = format->item[i].column;
+		own.column->get(&own, &value);
 		const char *text = (char *)value.data;
 		if (!cli_in_list(numbers, name))
 			json_text(j, name, text);

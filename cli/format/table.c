@@ -481,13 +481,15 @@ void cli_acct_row(const struct cli_format *f, const struct cli_acct_style *style
 		  struct mu_buf *out)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
+	struct cli_cell own = *cell;
 
 	for (size_t i = 0; i < f->count; i++) {
 		const struct cli_item *it = &f->item[i];
 
 		mu_buf_reset(&text);
 		mu_buf_add(&text, "", 0);
-		it->column->get(cell, &text);
+		own.column = it->column;
+		it->column->get(&own, &text);
 		if (style->delimiter) {
 			put_delimited(out, (char *)text.data, text.len, style->delimiter);
 			if (style->trail || i + 1 < f->count)

@@ -64,6 +64,7 @@ struct squeue {
 	size_t sorts;
 	struct cli_forecast *forecast; /* while jobs are listed; NULL: no column needs it */
 	struct mu_map smallest_nodes;  /* while jobs are listed with their TRES: see cli_smallest_nodes */
+	struct cli_gpu_defaults gpu_defaults; /* likewise */
 	struct mu_map partitions;      /* -P: name -> Mu__PartitionRow */
 	struct mu_map priorities;      /* -P: "JOB PARTITION" -> Mu__PriorityRow */
 };
@@ -413,6 +414,7 @@ static void list_row(void *arg, struct mu_view row)
 		return;
 	if (q->smallest_nodes.count)
 		cli_job_derive_memory(j, &q->smallest_nodes);
+	cli_job_derive_gpu_defaults(j, &q->gpu_defaults);
 	if (q->by_task)
 		cli_job_each(j, list_job, l);
 	else
@@ -519,6 +521,7 @@ static int list_jobs(struct squeue *q, struct mu_err *err)
 	choose_fields(q, &ask, &fields);
 	if (ask.n_job_field == 0) { /* Only the TRES need the whole row. */
 		cli_smallest_nodes(q->cli, &q->smallest_nodes);
+		q->gpu_defaults = cli_gpu_defaults(q->cli);
 		q->tracked_tres = cli_tracked_tres(q->cli);
 	}
 	if (q->by_partition)

@@ -20,6 +20,8 @@ enum mgr_text {
 	T_END,
 	T_DURATION,
 	T_NODES,
+	T_CLUSTER_NODES,
+	T_ASSOCS,
 	T_NODE_COUNT,
 	T_TRES,
 	T_STATE,

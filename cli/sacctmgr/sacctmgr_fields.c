@@ -284,10 +284,6 @@ int mgr_parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum ver
 					     w->value);
 		if (w->field == F_WITH_DELETED && v != V_LIST)
 			w->field = F_IGNORED;
-		/* Released versions accept it, so it is not an error. */
-		if (w->field == F_EVENT && tolower((unsigned char)*w->value) == 'c')
-			cli_warning(m->cli, "Event=Cluster is not supported: use sinfo --at TIME to see "
-					    "earlier nodes");
 		m->words++;
 	}
 	return 0;

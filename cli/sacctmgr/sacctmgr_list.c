@@ -413,6 +413,8 @@ static const char *default_format(struct mgr *m, enum mgr_entity e)
 
 	if (mgr_has(m, F_NO_LIMITS) && (e == MGR_ASSOC || e == MGR_CLUSTER))
 		format = e == MGR_ASSOC ? "Cluster,Account,User,Partition" : "Cluster,ControlHost,ControlPort,RPC";
+	if (e == MGR_EVENT && !mgr_lists_events(m, "Node"))
+		format = "Cluster,TRES,Start,End,ClusterNodes";
 	if (e == MGR_CLUSTER && mgr_has(m, F_WITH_FED))
 		more = ",Federation,ID,Features,FedState";
 	if (e == MGR_RESOURCE)

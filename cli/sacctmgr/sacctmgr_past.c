@@ -4,9 +4,12 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/args/filter.h"
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/column.h"
+#include "cli/accounting/reservation_assocs.h"
+#include "cli/sacctmgr/cluster_events.h"
 #include "cli/sacctmgr/columns.h"
 #include "cli/sacctmgr/sacctmgr.h"
 #include "proto/schema/event.pb-c.h"
@@ -129,6 +132,7 @@ static int list_transactions(struct listing *l, struct mu_err *err)
 
 	ask.has_what = ask.has_from_usec = ask.has_to_usec = 1;
 	ask.what = MU__WHAT__WHAT_ACTS;
+	ask.has_accounting_only = ask.accounting_only = 1;
 	ask.from_usec = l->from_usec;
 	ask.to_usec = l->to_usec;
 	int rc = cli_query_all(l->m->cli, &ask, &mu__moment__descriptor, &rows, &n, err);
@@ -145,6 +149,35 @@ static bool in_service(const Mu__NodeRow *n)
 	       !(n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL | NODE_FLAG_NO_RESPOND));
 }
 
+bool mgr_lists_events(const struct mgr *m, const char *type)
+{
+	const char *asked = mgr_value(m, F_EVENT, false);
+	size_t count = 0;
+	char **words = asked ? cli_split(&m->cli->arena, asked, &count) : NULL;
+
+	for (size_t i = 0; i < count; i++)
+		if (strncasecmp(words[i], type, strlen(words[i])) == 0)
+			return true;
+	return !count;
+}
+
+static bool event_wanted(const struct mgr *m, uint64_t cpus, const char *reason)
+{
+	const char *least = mgr_value(m, F_MIN_CPUS, false), *most = mgr_value(m, F_MAX_CPUS, false);
+
+	if ((least && cpus < strtoul(least, NULL, 10)) || (most && cpus > strtoul(most, NULL, 10)))
+		return false;
+	return mgr_listed(m, F_CLUSTER, m->local->name) && mgr_listed(m, F_REASON, reason);
+}
+
+/* END_USEC is 0 for an open event. */
+static bool period_wanted(const struct listing *l, int64_t start_usec, int64_t end_usec)
+{
+	if ((end_usec && end_usec < l->from_usec) || (l->to_usec && start_usec > l->to_usec))
+		return false;
+	return !end_usec || !mgr_has(l->m, F_FLAGS) || !mgr_listed(l->m, F_FLAGS, "Open");
+}
+
 /* STATE is wanted by any of its words: "IDLE+DRAIN". */
 static bool outage_wanted(const struct mgr *m, const Mu__NodeRow *n, const char *state)
 {
@@ -153,12 +186,7 @@ static bool outage_wanted(const struct mgr *m, const Mu__NodeRow *n, const char 
 
 	while ((word = strsep(&rest, "+*")))
 		wanted = wanted || mgr_listed(m, F_STATE, word);
-	const char *least = mgr_value(m, F_MIN_CPUS, false), *most = mgr_value(m, F_MAX_CPUS, false);
-
-	if ((least && cli_node_cpus(n) < strtoul(least, NULL, 10)) || (most && cli_node_cpus(n) > strtoul(most, NULL, 10)))
-		return false;
-	return wanted && mgr_listed(m, F_CLUSTER, m->local->name) && mgr_listed(m, F_REASON, n->reason) && mgr_listed(m, F_USER, n->reason_user) &&
-	       mgr_listed(m, F_EVENT, "Node");
+	return wanted && event_wanted(m, cli_node_cpus(n), n->reason) && mgr_listed(m, F_USER, n->reason_user);
 }
 
 static void put_outage(struct listing *l, const char *node, const Mu__Moment *from, const Mu__Moment *to)
@@ -168,9 +196,7 @@ static void put_outage(struct listing *l, const char *node, const Mu__Moment *fr
 	/* A node that is new is UNKNOWN for the moment until it registers: that is no outage. */
 	if (to && from->node->base_state == NODE_UNKNOWN && to->time_usec - from->time_usec < 1000000)
 		return;
-	if ((to && to->time_usec < l->from_usec) || (l->to_usec && from->time_usec > l->to_usec))
-		return;
-	if (to && mgr_has(l->m, F_FLAGS) && mgr_listed(l->m, F_FLAGS, "Open"))
+	if (!period_wanted(l, from->time_usec, to ? to->time_usec : 0))
 		return;
 
 	cli_date_print(from->time_usec, begin);
@@ -251,12 +277,47 @@ static int event_nodes(struct mgr *m, char ***ret, size_t *ret_count, struct mu_
 	return 0;
 }
 
+static int list_cluster_events(struct listing *l, struct mu_err *err)
+{
+	static const char reason[] = "Cluster Registered TRES";
+	struct mgr *m = l->m;
+	struct cluster_event *event = NULL;
+
+	if (!mgr_lists_events(m, "Cluster") || mgr_has(m, F_NODE) || mgr_has(m, F_STATE) || mgr_has(m, F_USER))
+		return 0;
+	int rc = cluster_events_load(m->cli, &event, err);
+
+	for (; event; event = event->next) {
+		char begin[CLI_DATE_MAX], end[CLI_DATE_MAX] = "Unknown", lasted[32];
+
+		if (!period_wanted(l, event->start_usec, event->end_usec) || !event_wanted(m, event->cpus, reason))
+			continue;
+		cli_date_print(event->start_usec, begin);
+		if (event->end_usec)
+			cli_date_print(event->end_usec, end);
+		mu_span_print(cli_between_sec(event->start_usec, event->end_usec ? event->end_usec : m->cli->now_usec), 0, lasted);
+		l->put(l->arg, &(struct cli_mgr_cell){.cluster = m->local,
+						      .text = {[T_CLUSTER_NODES] = event->nodes,
+							       [T_START] = begin,
+							       [T_END] = end,
+							       [T_STATE_RAW] = "0",
+							       [T_REASON] = reason,
+							       [T_TRES] = event->tres,
+							       [T_DURATION] = lasted,
+							       [T_EVENT] = "Cluster",
+							       [T_EVENT_RAW] = "1"}});
+	}
+	return rc;
+}
+
 static int list_events(struct listing *l, struct mu_err *err)
 {
 	char **node = NULL;
 	size_t n = 0;
-	int rc = event_nodes(l->m, &node, &n, err);
+	int rc = list_cluster_events(l, err);
 
+	if (!rc && mgr_lists_events(l->m, "Node"))
+		rc = event_nodes(l->m, &node, &n, err);
 	for (size_t i = 0; !rc && i < n; i++)
 		rc = list_node_events(l->m, l, node[i], err);
 	return rc;
@@ -290,6 +351,18 @@ static bool has_wanted_node(struct mgr *m, const char *nodes)
 	return false;
 }
 
+static const char *reservation_assocs(const struct mgr *m, const Mu__ReservationRow *r)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
+	Mu__AssocRow **rows = mu_arena_alloc(&scratch, (m->assocs + 1) * sizeof *rows);
+	size_t count = 0;
+
+	for (size_t i = 0; i < m->assocs; i++)
+		if (m->assoc[i]->cluster == m->local)
+			rows[count++] = m->assoc[i]->row;
+	return cli_reservation_assocs(r, rows, count, &m->cli->arena);
+}
+
 static void put_reservation(struct listing *l, const Mu__UsageRow *r, int64_t job_cpu_sec)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf flags = {0};
@@ -310,6 +383,8 @@ static void put_reservation(struct listing *l, const Mu__UsageRow *r, int64_t jo
 	l->put(l->arg, &(struct cli_mgr_cell){.cluster = l->m->local,
 					      .text = {[T_NAME] = r->reservation,
 						       [T_NODES] = r->nodes,
+						       [T_ID] = r->definition ? mu_arena_printf(arena, "%u", r->definition->id) : NULL,
+						       [T_ASSOCS] = reservation_assocs(l->m, r->definition),
 						       [T_FLAGS] = flags.len ? (char *)flags.data : "",
 						       [T_START] = begin,
 						       [T_END] = end,

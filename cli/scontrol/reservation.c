@@ -327,14 +327,29 @@ static char **with_resources(struct scontrol *s, char **list, size_t *count, str
 	return all;
 }
 
-/* The deficit is what others use of this cluster's share. The time of the license server's report is not stored. */
-static void put_last_report(struct mu_json *j, const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
+/* What others use of this cluster's share. */
+static int64_t deficit_of(const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
 {
 	int64_t deficit = r ? (int64_t)(r->last_consumed + total - r->count - used) : 0;
 
+	return deficit > 0 ? deficit : 0;
+}
+
+static void put_last_report(struct mu_json *j, const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
+{
 	json_number(j, "LastConsumed", r ? r->last_consumed : 0);
-	json_number(j, "LastDeficit", deficit > 0 ? deficit : 0);
-	json_number(j, "LastUpdate", 0);
+	json_number(j, "LastDeficit", deficit_of(r, total, used));
+	json_number(j, "LastUpdate", r ? r->changed_usec / 1000000 : 0);
+}
+
+static void print_last_report(const struct scontrol *s, const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
+{
+	char date[CLI_DATE_MAX] = "Unknown";
+
+	if (r->changed_usec)
+		cli_date_print(r->changed_usec, date);
+	fprintf(s->cli->out, "%sLastConsumed=%u LastDeficit=%" PRId64 " LastUpdate=%s", s->oneline ? " " : "\n    ",
+		r->last_consumed, deficit_of(r, total, used), date);
 }
 
 int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
@@ -397,9 +412,12 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 			continue;
 		}
 		fprintf(s->cli->out, "LicenseName=%s%sTotal=%" PRIu64 " Used=%" PRIu64 " Free=%" PRIu64 " Reserved=%" PRIu64
-		       " Remote=%s\n",
+		       " Remote=%s",
 		       name, s->oneline ? " " : "\n    ", total, used, total > used ? total - used : 0, kept,
 		       i < local ? "no" : "yes");
+		if (i >= local)
+			print_last_report(s, mu_map_get_u64(&records, i), total, used);
+		fputc('\n', s->cli->out);
 	}
 	if (s->json) {
 		cli_model_records_end(&m);

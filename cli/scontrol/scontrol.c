@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/args/filter.h"
 #include "cli/args/help.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
@@ -280,6 +281,40 @@ static int do_setdebug(struct scontrol *s, char **words, size_t count)
 	return control_all(s, s->verb, words[0]);
 }
 
+/* The scheduler log is always off, as in a Slurm without SlurmSchedLogFile. */
+static int do_schedloglevel(struct scontrol *s, char **words, size_t count)
+{
+	if (cli_in_list("0,1,disable,enable", words[0]))
+		cli_message(s->cli, "slurm_set_schedlog_level error: Requested operation is presently disabled\n");
+	else
+		cli_message(s->cli, "invalid schedlog level: %s\n", words[0]);
+	return 1;
+}
+
+static int do_dampening(struct scontrol *s, char **words, size_t count)
+{
+	int64_t factor;
+
+	if (mu_number_parse("factor", words[0], 1, UINT16_MAX, &factor, NULL)) {
+		cli_message(s->cli, "invalid dampening factor: %s\n", words[0]);
+		return 1;
+	}
+	if (factor != 1)
+		cli_warning(s->cli, "fsdampeningfactor has no effect: fair share always uses the Fair Tree algorithm");
+	return 0;
+}
+
+static int do_cluster(struct scontrol *s, char **words, size_t count)
+{
+	struct mu_err err = {0};
+	struct cli_conf conf;
+
+	s->cluster_unknown = cli_conf_read(&s->cli->arena, &conf, &err) || cli_turn_to(s->cli, count ? words[0] : conf.cluster, &err);
+	if (s->cluster_unknown)
+		cli_error(s->cli, "%s", err.text);
+	return s->cluster_unknown;
+}
+
 static int do_completing(struct scontrol *s, char **words, size_t count)
 {
 	return scontrol_completing(s);
@@ -390,6 +425,9 @@ static const struct verb {
     {"reconfigure", 3, 0, 0, do_reconfigure, "[--plan]", "apply this host's configuration file"},
     {"setdebug", 4, 1, 1, do_setdebug, "LEVEL", "set the controllers' log level"},
     {"setdebugflags", 9, 1, 1, do_setdebug, "FLAGS", "set the controllers' debug flags"},
+    {"schedloglevel", 3, 1, 1, do_schedloglevel, "LEVEL", "fails: there is no scheduler log; see muster events"},
+    {"fsdampeningfactor", 3, 1, 1, do_dampening, "FACTOR", "accepted; has no effect on Fair Tree"},
+    {"cluster", 3, 0, 1, do_cluster, "[NAME]", "at the prompt: show another cluster, or this one again"},
     {"completing", 4, 0, 0, do_completing, "", "list jobs that are still being cleaned up"},
     {"errnumstr", 3, 1, 1, do_errnumstr, "NUMBER", "print the message for an error number"},
     {"takeover", 4, 0, 1, takeover, "[NAME|INDEX]", "transfer leadership to another controller"},
@@ -416,9 +454,6 @@ static const struct verb {
 };
 
 static const struct scontrol_absent absent[] = {
-    {"cluster", "use -M to query other clusters through a history server"},
-    {"fsdampeningfactor", "the Fair Tree algorithm has no dampening factor"},
-    {"schedloglevel", "use setdebugflags"},
     {"abort", "stop the controller with its service manager"},
     {"getent", "nodes take users and groups from their own name service"},
     {"gethost", "scontrol show node NAME shows a node's address"},
@@ -458,6 +493,13 @@ static int run(struct scontrol *s, char **words, size_t count)
 	}
 	if (count - 1 < v->from || count - 1 > v->to) {
 		cli_message(s->cli, "too %s arguments for keyword:%s\n", count - 1 < v->from ? "few" : "many", v->name);
+		return 1;
+	}
+	/* Commands that were meant for another cluster must not reach this one. */
+	bool elsewhere = s->cluster_unknown || (s->cli->followed && v->run != scontrol_show);
+
+	if (elsewhere && v->run != do_cluster && v->run != do_mode && v->run != do_help) {
+		cli_error(s->cli, "%s does not reach the chosen cluster; enter \"cluster\" to return to this one", v->name);
 		return 1;
 	}
 	s->verb = v->name;

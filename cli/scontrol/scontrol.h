@@ -7,6 +7,7 @@
 #include "cli/client/people.h"
 
 struct scontrol {
+	bool cluster_unknown; /* the last cluster command failed */
 	struct cli *cli;
 	const struct cli_args *args;
 	const char *verb; /* the one under way, spelt out */

@@ -279,6 +279,14 @@ int answer_node_names(struct answer *a, source_sink sink, void *arg)
 	return code ? code : view__scan_end(&scan, "reading node history", a->err);
 }
 
+static int select_node(void *arg, struct mu_view name, struct mu_view row, struct mu_err *err)
+{
+	struct answer *a = arg;
+
+	mu_map_put(&a->nodes, name.data, name.len, a);
+	return 0;
+}
+
 int answer_moments(struct answer *a)
 {
 	const Mu__Query *q = a->query;
@@ -297,6 +305,8 @@ int answer_moments(struct answer *a)
 			code = add_life(a, index, q->job[i], NULL, index == from ? after : 0);
 	if (answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_EVENTS))
 		return code;
+	if (code == 0 && q->all_nodes)
+		code = answer_node_names(a, select_node, a);
 	while (code == 0 && mu_map_seek(&a->nodes, key, len, key != NULL, &key, &len)) {
 		char *name = mu_arena_alloc(a->arena, len + 1);
 		memcpy(name, key, len);
@@ -348,8 +358,10 @@ int answer_acts(struct answer *a)
 	uint8_t from[ACT_KEY_BYTES] = {'X'}, to[9] = {'X'};
 	int code = 0;
 
-	if (!a->caller->operator)
+	if (!a->caller->operator && !q->accounting_only)
 		return mu_fail(a->err, MU_EPERM, "only operators can list administrative actions");
+	if (answer_hides(a, VIEW_PRIVATE_ACCOUNTS | VIEW_PRIVATE_USERS | VIEW_PRIVATE_JOBS | VIEW_PRIVATE_USAGE))
+		return mu_fail(a->err, MU_EPERM, "with PrivateData, only operators can list transactions");
 	mu_put_be64(from + 1, q->from_usec > 0 ? (uint64_t)q->from_usec : 0);
 	mu_put_be64(to + 1, q->to_usec > 0 ? (uint64_t)q->to_usec + 1 : UINT64_MAX);
 	struct mu_view first = {from, sizeof from};
@@ -371,7 +383,7 @@ int answer_acts(struct answer *a)
 		m->pos = mu_get_be64(key.data + 9);
 		m->part = mu_get_be32(key.data + 17);
 		code = act_event(a, m);
-		if (code == 0)
+		if (code == 0 && (!q->accounting_only || (m->event == PB_Event_accounts_changed && !m->code)))
 			code = add_message(a, &m->base, key.data, key.len);
 	}
 	return code ? code : view__scan_end(&scan, "reading administrative actions", a->err);

@@ -798,6 +798,7 @@ static int keep_span(struct usage *u, const Mu__ReservationRow *v, int64_t begin
 	}
 	r->end_usec = to;
 	r->flags = v->flags;
+	r->definition = (Mu__ReservationRow *)v;
 	r->nodes = copy(u, v->nodes);
 	r->has_cpus = 1;
 	r->cpus = 0;

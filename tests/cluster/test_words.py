@@ -66,8 +66,11 @@ def test_words_of_scontrol(t):
     equal(c.run("scontrol", "show", "federations").ok().out, "", "federations")
     for word in ("bbstat", "dwstat"):
         c.run("scontrol", "show", word).refused("show %s is not supported" % word)
-    for word in ("fsdampeningfactor", "schedloglevel"):
-        c.run("scontrol", word, "x").refused("%s is not supported" % word)
+    c.run("scontrol", "schedloglevel", "1").refused("presently disabled")
+    c.run("scontrol", "fsdampeningfactor", "x").refused("invalid dampening factor: x")
+    check("no effect" in c.run("scontrol", "fsdampeningfactor", "5").ok().err, "no warning about the dampening factor")
+    done = c.run("scontrol", stdin="cluster nosuch\nping\ncluster\nversion\n")
+    check("ping does not reach" in done.err and "slurm 24" in done.out, "after an unknown cluster: %r %r", done.out, done.err)
     c.run("scontrol", "ping", "x").refused("too many arguments for keyword:ping")
     c.run("scontrol", "errnumstr").refused("too few arguments for keyword:errnumstr")
     done = c.run("scontrol", "shutdown", user=USER)
