@@ -25,12 +25,20 @@ struct cli_given {
 
 enum { CLI_GIVEN_MAX = 4096 };
 
+/* What SPANK plugins add to the options of one job component. */
+struct cli_plugin_args {
+	/* NULL, or rows up to one without a name. Their ids start at OPT_COUNT. They hide built-in rows of their names. */
+	const struct mu_option *options;
+	char **env; /* for JobSpec.spank_env, terminated by NULL; cli_spank_take_options sets it */
+};
+
 /* Zero-initialise. In the order of levels, then as written. Memory is the arena's. */
 struct cli_args {
 	struct cli_given *given;
 	size_t count, cap;
 	char **words; /* what is no option */
 	size_t word_count;
+	struct cli_plugin_args plugins;
 };
 
 /* Reads COUNT words (the command's name not among them). STOP_AT_WORD: the first word that is no option ends

@@ -36,6 +36,12 @@ struct cli_conf {
 	const char *mpi_params;		       /* MpiParams; NULL without */
 	const char *interactive_step;	       /* InteractiveStepOptions: srun's words for salloc's shell */
 	const char *port_range;		       /* SrunPortRange, as the cluster sends it; NULL: none */
+	struct {
+		bool on;
+		unsigned timeout_sec;
+		const char *stack, *plugin_dir; /* PlugStackConfig and PluginDir; NULL without */
+		const char *text;		/* plugstack.conf, if it came from a server */
+	} spank;
 	unsigned port;
 	unsigned message_timeout_sec, kill_wait_sec;
 	struct {
@@ -49,6 +55,7 @@ struct cli_conf {
 };
 
 struct wire_client;
+struct mu_option;
 struct cli_page;
 struct cli_model;
 /* The job that the command submitted or waited for last. */
@@ -76,6 +83,7 @@ struct cli {
 	struct cli_result *result;   /* NULL: JSON goes to OUT, and messages to standard error */
 	const struct cli_host *host; /* NULL in muster-web */
 	struct mu_arena arena;
+	const struct mu_option *plugin_options; /* as in struct cli_plugin_args */
 	unsigned verbose;
 	bool quiet;
 	bool has_conf;

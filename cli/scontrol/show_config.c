@@ -112,8 +112,6 @@ static void add_unused_keys(struct listing *l)
 	    {"JobCompType", NULL},
 	    {"JobCompUser", "root"},
 	    {"MaxDBDMsgs", "0"},
-	    {"PluginDir", NULL},
-	    {"PlugStackConfig", NULL},
 	};
 
 	for (size_t i = 0; i < ROWS(unused); i++)
