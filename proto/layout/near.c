@@ -175,13 +175,15 @@ static void take_close(uint32_t count, const bool *close, struct mu_bits *ret)
 			mu_bits_set(ret, i);
 }
 
-/* The first GPU that has fewer than EACH tasks, a near one if possible. When all are full, another round begins. */
+/* The first GPU that has fewer than EACH tasks, a near one if possible. When all are full, they take turns. */
 static void take_single(uint32_t each, uint32_t count, const bool *close, uint32_t *given, struct mu_bits *ret)
 {
 	uint32_t best = 0;
-	for (uint32_t i = 1; i < count; i++)
-		if (given[i] / each < given[best] / each || (given[i] / each == given[best] / each && close[i] && !close[best]))
+	for (uint32_t i = 1; i < count; i++) {
+		uint32_t load = given[i] < each ? 0 : given[i], best_load = given[best] < each ? 0 : given[best];
+		if (load < best_load || (load == best_load && close[i] && !close[best]))
 			best = i;
+	}
 	given[best]++;
 	mu_bits_set(ret, best);
 }

@@ -77,3 +77,26 @@ def test_layouts(t):
     equal((out, err.splitlines()[0].rsplit(".", 1)[0]), ("there\n" * 8, "srun: Step created for StepId=%d" % job), "when it went on")
     c.run("scancel", job, user=USER).ok()
     equal(settle(c, job)[0], "CANCELLED", "the allocation")
+
+
+@test()
+def test_default_binding(t):
+    """CpuBind: the nodes' common value, else the partition's; --cpu-bind overrides both."""
+    c = t.cluster(controllers=1, nodes=2, cpus=4)
+    partition = c.run("sinfo", "-h", "-o", "%R").ok().out.split()[0]
+
+    def masks(*words):
+        return set(c.run("srun", "--mincpus=4", "--ntasks-per-node=3", *words, "printenv", "SLURM_CPU_BIND_LIST", user=USER).ok().out.split())
+
+    unbound, bound = {"0xF"}, masks("-N1", "--cpu-bind=threads")
+    equal([len(set(text.split(","))) for text in bound], [3], "CPUs of three bound tasks")
+    equal(masks("-N2"), unbound, "without CpuBind")
+    c.run("scontrol", "update", "PartitionName=" + partition, "CpuBind=thread").ok()
+    equal(masks("-N2"), bound, "the partition's")
+    equal(masks("-N2", "--cpu-bind=none"), unbound, "the step's own")
+    c.run("scontrol", "update", "NodeName=n1", "CpuBind=none").ok()
+    equal(masks("-w", "n1"), unbound, "the node's")
+    equal(masks("-N2"), bound, "nodes that disagree")
+    c.run("scontrol", "update", "NodeName=n1", "CpuBind=off").ok()
+    equal(masks("-w", "n1"), bound, "after its removal")
+    c.run("scontrol", "update", "NodeName=n1", "CpuBind=board").refused("none, socket, ldom")

@@ -149,10 +149,13 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 	bool by_unit = bind.kind == MU_BIND_THREADS || bind.kind == MU_BIND_CORES || bind.kind == MU_BIND_SOCKETS;
 	if (by_unit && o->n_task > mu_bits_count(&allowed)) /* Overcommitted tasks share all CPUs. */
 		bind.kind = MU_BIND_NONE;
-	if (bind.kind == MU_BIND_CORES && p->threads && p->threads < shape.threads)
+	else if (by_unit && o->n_task * cpus_each > mu_bits_count(&allowed))
+		cpus_each = mu_bits_count(&allowed) / (uint32_t)o->n_task;
+	bool whole_cores = bind.kind == MU_BIND_CORES || (bind.kind == MU_BIND_SOCKETS && ask->cpu_bind && ask->cpu_bind[0]);
+	if (whole_cores && p->threads && p->threads < shape.threads)
 		cpus_each = (cpus_each + p->threads - 1) / p->threads * shape.threads;
-	/* These two bindings include the threads that the job leaves idle. */
-	if ((bind.kind == MU_BIND_CORES || bind.kind == MU_BIND_NONE) && ask->cpu_bind && ask->cpu_bind[0] && p->threads) {
+	/* These bindings include the threads that the job leaves idle. */
+	if ((whole_cores || bind.kind == MU_BIND_NONE) && ask->cpu_bind && ask->cpu_bind[0] && p->threads) {
 		p->threads = 0;
 		mu_bits_free(&allowed);
 		mu_bits_parse(&allowed, o->cpu_list, EXE_CPUS_MAX);
