@@ -79,6 +79,24 @@ static Mu__AllocNode *cut_beside_plans(struct sch_pass *p, const struct sch_atte
 	return row;
 }
 
+/* CPUs that J does not need must not take it over a limit, or be missing for its other components. */
+static void drop_optional_cpus(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j, Mu__Start *s)
+{
+	struct sch_demand d;
+	bool any = false;
+	for (size_t i = 0; i < s->n_alloc; i++)
+		any = any || p->pick[i].optional_cpus;
+	if (!any || !(p->st->accounts.policy.limits || j->het_count))
+		return;
+	sch__demand_rows(p->st, j, a->part, s->alloc, (uint32_t)s->n_alloc, &d);
+	if (!j->het_count && !sch__limit_start(p->st, j, a->part, &d, j->time_limit_sec, &p->extra))
+		return;
+	for (size_t i = 0; i < s->n_alloc; i++) {
+		p->pick[i].optional_cpus = 0;
+		s->alloc[i] = cut_beside_plans(p, a, j, &p->pick[i]);
+	}
+}
+
 Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
 			 uint32_t count)
 {
@@ -96,6 +114,7 @@ Mu__Start *sch__pass_cut(struct sch_pass *p, const struct sch_attempt *a, const 
 		if (!p->claiming && mu_bits_test(&p->kept, p->pick[i].node->rank))
 			SCH_SET(s, backfilled, true);
 	}
+	drop_optional_cpus(p, a, j, s);
 	return s;
 }
 

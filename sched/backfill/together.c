@@ -62,6 +62,14 @@ struct sch_group {
 
 /* ---- laying components over the rooms, and taking them off again ---- */
 
+/* Removes from NODES those that other components than M require. */
+static void leave_required_nodes(const struct sch_group *g, const struct part *m, struct mu_bits *nodes)
+{
+	for (uint32_t k = 0; k < g->count; k++)
+		if (&g->v[k] != m && g->v[k].a)
+			mu_bits_andnot(nodes, &g->v[k].a->required);
+}
+
 static void note_nodes(struct sch_group *g, const struct part *m)
 {
 	struct sch_pass *p = g->p;
@@ -127,6 +135,8 @@ static uint32_t choose_now(struct sch_group *g, struct part *m, bool by_plan)
 	mu_bits_and(&nodes, &p->avail);
 	for (const struct step *s = g->apart ? g->step : NULL; s; s = s->before)
 		mu_bits_clear(&nodes, s->node->rank);
+	if (g->apart)
+		leave_required_nodes(g, m, &nodes);
 	p->steps += nodes.words / 16;
 	if (p->st->resvs.count)
 		sch__resv_mask(p->st, m->in, now, end + g->wait_usec, &nodes);
@@ -250,14 +260,31 @@ static bool lay_all(struct sch_group *g, bool by_plan, uint32_t *why)
 	return ok;
 }
 
-/* Programs that listen on fixed ports expect each component to have its own nodes. */
-static bool place_apart(struct sch_group *g)
+/* Programs that listen on fixed ports expect each component to have its own nodes. Components share nodes only if
+ * waiting for other jobs could not give them that. */
+static bool can_be_apart(struct sch_group *g)
 {
-	uint32_t why = REASON_None;
-	g->apart = sch__since(g->p->st, SCH_LEVEL_TASK_LAYOUT);
-	bool placed = g->apart && lay_all(g, false, &why);
-	g->apart = false;
-	return placed;
+	struct sch_pass *p = g->p;
+	MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0}, nodes = {0};
+	int64_t now = p->st->cluster->now_usec;
+	if (!sch__since(p->st, SCH_LEVEL_TASK_LAYOUT))
+		return false;
+	for (uint32_t i = 0; i < g->count; i++) {
+		const struct part *m = &g->v[g->order[i]];
+		mu_bits_copy(&nodes, &m->a->nodes);
+		mu_bits_and(&nodes, &p->st->usable);
+		mu_bits_andnot(&nodes, &taken);
+		if (p->st->resvs.count)
+			sch__resv_mask(p->st, m->in, now, now + 1, &nodes);
+		leave_required_nodes(g, m, &nodes);
+		p->steps += nodes.words;
+		uint32_t count = sch__choose_when_idle(p->st, &m->a->need, &nodes, &m->a->required, &p->steps, p->pick);
+		if (!count)
+			return false;
+		for (uint32_t k = 0; k < count; k++)
+			mu_bits_set(&taken, p->pick[k].node->rank);
+	}
+	return true;
 }
 
 /* ---- starting ---- */
@@ -302,6 +329,20 @@ static void forget(struct sch_group *g, uint32_t count)
 	}
 }
 
+/* The nodes on which the I-th of the order may be planned. */
+static void nodes_for_plan(const struct sch_group *g, uint32_t i, struct mu_bits *ret)
+{
+	mu_bits_copy(ret, &g->v[g->order[i]].among);
+	if (!g->apart)
+		return;
+	leave_required_nodes(g, &g->v[g->order[i]], ret);
+	for (uint32_t before = 0; before < i; before++) {
+		const struct part *m = &g->v[g->order[before]];
+		for (uint32_t k = 0; k < m->count; k++)
+			mu_bits_clear(ret, m->pick[k].node->rank);
+	}
+}
+
 /* Puts all on the line for AT: where the plan in State has them, or anywhere. */
 static bool plan_at(struct sch_group *g, int64_t at, bool by_plan)
 {
@@ -313,8 +354,10 @@ static bool plan_at(struct sch_group *g, int64_t at, bool by_plan)
 		look(g, m);
 		p->line->siblings = true;
 		p->line->claims_only = by_plan && m->j->plan_claim; /* Where that comes late, others move. */
-		uint32_t count = by_plan ? sch__pass_own_places(p, m->a, m->j, &m->among, at, until)
-					 : sch__line_choose(p->line, &m->a->need, &m->among, &m->a->required,
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+		nodes_for_plan(g, i, &nodes);
+		uint32_t count = by_plan ? sch__pass_own_places(p, m->a, m->j, &nodes, at, until)
+					 : sch__line_choose(p->line, &m->a->need, &nodes, &m->a->required,
 							    at, until, p->pick);
 		if (!count) {
 			forget(g, i);
@@ -652,7 +695,8 @@ bool sch__pass_together(struct sch_pass *p, struct sch_lane *l, struct sch_job *
 	put_in_order(&g);
 	sch__pass_line(p);
 	bool planned = sch__pass_plan_of(p, j) != 0;
-	if (place_apart(&g) || lay_all(&g, false, &why) || (planned && lay_all(&g, true, &why))) {
+	g.apart = can_be_apart(&g);
+	if (lay_all(&g, false, &why) || (planned && lay_all(&g, true, &why))) {
 		start(&g);
 		return true;
 	}
@@ -679,8 +723,11 @@ bool sch__pass_together_claimed(struct sch_pass *p, struct sch_lane *l, struct s
 		m->a = next_part(&g, m, &at, &never, &detail);
 		if (!m->a)
 			return false;
+		const struct sch_resv **choice;
+		choices(&g, m, &choice);
 	}
 	put_in_order(&g);
+	g.apart = can_be_apart(&g);
 	sch__pass_line(p);
 	p->limit_sec = 0;
 	if (!lay_all(&g, false, &why) && !lay_all(&g, true, &why))

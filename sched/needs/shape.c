@@ -60,6 +60,7 @@ static void set_numbers(const Mu__JobSpec *given, const struct sch_want *w, stru
 	ret->node_gpus = mu_gpu_count(spec->gres, spec->n_gres);
 	ret->task_gpus = mu_gpu_count(spec->gres_task, spec->n_gres_task);
 	ret->job_gpus = w->job_gpus;
+	ret->gpus_without_tasks = w->job_gpus && !mu_spec_counts_tasks(spec) && !spec->threads_per_core;
 	ret->cpus_per_gpu = spec->cpus_per_gpu;
 	ret->near = spec->near_gpus;
 	ret->anywhere = spec->any_cpus;

@@ -42,6 +42,7 @@ struct sch_shape {
 	bool fewest;	     /* of a range of nodes the least, not the most */
 	bool grows;	     /* tasks follow from the number of nodes */
 	bool cpus_given;     /* the job names its CPUs per task */
+	bool gpus_without_tasks; /* --gpus, and no option that implies a number of tasks */
 	bool user_only;	     /* shares nodes with jobs of its user only */
 	bool shares;	     /* asks to share CPUs */
 	struct sch_ask *ask; /* of each node */

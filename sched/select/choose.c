@@ -527,8 +527,6 @@ static bool last(struct search *c)
 	return false;
 }
 
-/* ---- what each gets ---- */
-
 /* GPUs that are counted for the whole job: at least one each, the first nodes filled. */
 static bool deal_gpus(struct search *c)
 {
@@ -642,11 +640,20 @@ static uint32_t tasks_per_job_gpu(const struct search *c)
 	return c->goal.gpus && !c->goal.each && c->goal.tasks % c->goal.gpus == 0 ? c->goal.tasks / c->goal.gpus : 0;
 }
 
-/* No more GPUs than the node has CPUs for their tasks. */
+static uint64_t all_tasks_of(const struct search *c)
+{
+	return c->goal.each ? (uint64_t)c->goal.each * c->count : c->goal.tasks;
+}
+
+/* No more GPUs than belong to the tasks that the node has CPUs for. */
 static struct sch_pick bound_gpus_by_cpus(const struct search *c, struct sch_pick p)
 {
 	uint64_t cpus = c->need->by_core ? p.idle / p.node->tpc * sch__core_cpus(c->need, p.node) : p.idle;
-	p.gpus = fitting(p.gpus, cpus, (uint64_t)tasks_per_job_gpu(c) * c->need->shape->cpus_per_task);
+	uint64_t tasks = all_tasks_of(c), fit = cpus / c->need->shape->cpus_per_task;
+	if (tasks % c->goal.gpus == 0)
+		p.gpus = fitting(p.gpus, fit, tasks / c->goal.gpus);
+	else if (c->goal.gpus % tasks == 0)
+		p.gpus = fitting(p.gpus, fit * (c->goal.gpus / tasks), 1);
 	return p;
 }
 
@@ -654,7 +661,9 @@ static struct sch_pick bound_tasks_by_gpus(const struct search *c, struct sch_pi
 {
 	uint32_t ratio = tasks_per_job_gpu(c);
 	/* If tasks share GPUs anyway, Slurm gives each node the bound of the one with most GPUs. */
-	p.tasks = fitting(p.tasks, (uint64_t)ratio * (ratio == 1 ? p.gpus : c->most_gpus), 1);
+	uint32_t tasks = fitting(p.tasks, (uint64_t)ratio * (ratio == 1 ? p.gpus : c->most_gpus), 1);
+	uint32_t paid = c->need->cpus_per_gpu || c->need->shape->tasks_per_node ? 1 : tasks_paid_for(c->need, &p);
+	p.tasks = tasks > paid ? tasks : paid;
 	return p;
 }
 
@@ -667,23 +676,21 @@ static struct sch_pick bound_tasks_by_affinity(const struct search *c, struct sc
 	return p;
 }
 
-/* An equal part of --gpus, as Slurm mostly gives it: if --ntasks-per-node takes more than half of the node's CPUs, or if
- * the job has more than two nodes and the part is at one socket. */
+/* An equal part of --gpus, if one socket has that many and the node's tasks would stay on one socket. */
 static struct sch_pick bound_gpus_evenly(const struct search *c, struct sch_pick p)
 {
 	const struct sch_shape *s = c->need->shape;
 	const struct sch_node *n = p.node;
 	uint32_t part = (c->goal.gpus + c->count - 1) / c->count;
-	uint64_t cpus = c->need->by_core ? n->cpu_end / n->tpc * sch__core_cpus(c->need, n) : n->cpu_end;
-	bool even = (uint64_t)s->tasks_per_node * s->cpus_per_task > cpus / 2;
-	if (!even && c->count > 2 && sch__has_sockets(n)) {
-		struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
-		struct sch_ask ask = {.name = s->gpu_name, .type = s->job_gpu_type};
-		struct sch_sockets sockets;
-		sch__sockets_free(n, &(struct sch_room){.gres = none}, &ask, part, &sockets);
-		even = sockets.located && sockets.usable;
-	}
-	p.gpus = even ? least(p.gpus, part) : p.gpus;
+	bool one_core = all_tasks_of(c) * s->cpus_per_task <= (uint64_t)c->count * sch__core_cpus(c->need, n);
+	bool equal_tasks = s->tasks_per_node || all_tasks_of(c) == c->count;
+	if (!sch__has_sockets(n) || !(one_core || (s->cpus_per_task > 1 && equal_tasks)))
+		return p;
+	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
+	struct sch_ask ask = {.name = s->gpu_name, .type = s->job_gpu_type};
+	struct sch_sockets sockets;
+	sch__sockets_free(n, &(struct sch_room){.gres = none}, &ask, part, &sockets);
+	p.gpus = sockets.located && sockets.usable ? least(p.gpus, part) : p.gpus;
 	return p;
 }
 
@@ -706,7 +713,6 @@ static void keep_tasks_with_gpus(struct search *c)
 {
 	const struct sch_shape *s = c->need->shape;
 	if (tasks_per_job_gpu(c)) {
-		prefer_bound(c, bound_gpus_by_cpus);
 		deal_gpus(c);
 		for (uint32_t i = 0; i < c->count; i++)
 			c->most_gpus = c->pick[i].gpus > c->most_gpus ? c->pick[i].gpus : c->most_gpus;
@@ -753,7 +759,10 @@ static bool deal_out(struct search *c)
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
 	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
 		keep_within_node_limit(c);
-	if (c->need->balanced && c->goal.gpus && c->count > 1 && !c->need->near && !c->need->tasks_per_gpu)
+	bool divides_gpus = c->need->balanced && c->goal.gpus && c->count > 1;
+	if (divides_gpus && !c->need->shape->gpus_without_tasks)
+		prefer_bound(c, bound_gpus_by_cpus);
+	if (divides_gpus && c->count > 2 && !c->need->near && !c->need->tasks_per_gpu && !c->need->cpus_per_gpu)
 		prefer_bound(c, bound_gpus_evenly);
 	if (c->goal.each || !(c->need->shape->spread || prepare_division(c)))
 		return deal(c);
@@ -874,6 +883,7 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 	}
 	for (uint32_t i = 0; i < count && need->tasks_per_gpu && s->job_gpus; i++)
 		ret[i].tasks = ret[i].gpus * need->tasks_per_gpu;
+	sch__equalize_cpus(need, o, ret, count);
 	return count;
 }
 
@@ -953,6 +963,24 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 	return sch__choose_awake(&awake, choose_least_shared(need, o, candidates, required, hint, steps, ret));
 }
 
+uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
+			       const struct mu_bits *required, uint64_t *steps, struct sch_pick *ret)
+{
+	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
+	struct sch_room empty = {.gres = none};
+	struct sch_overlay o = {.st = st, .room = calloc(st->node_count + 1, sizeof(o.room[0]))};
+	if (!o.room)
+		abort();
+	for (uint32_t i = 0; i < st->node_count; i++)
+		o.room[i] = &empty;
+	struct sch_need by_itself = *need; /* Nobody else is there. */
+	by_itself.careful = by_itself.packing = false;
+	by_itself.switches = 0; /* That wish ends by itself. */
+	uint32_t count = choose_least_shared(&by_itself, &o, nodes, required, NULL, steps, ret);
+	free(o.room);
+	return count;
+}
+
 /* Where sums over kinds of nodes do not tell: neighbours, islands, and kinds that are counted. */
 int sch__possible(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
 		  const struct mu_bits *required)
@@ -961,20 +989,11 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
 	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !(s->features && s->feature_kind.groups))
 		return 0;
-	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
-	struct sch_room empty = {.gres = none};
-	struct sch_overlay o = {.st = st, .room = calloc(st->node_count + 1, sizeof(o.room[0]))};
 	struct sch_pick *pick = calloc(st->node_count + 1, sizeof(pick[0]));
 	uint64_t steps = 0;
-	if (!o.room || !pick)
+	if (!pick)
 		abort();
-	for (uint32_t i = 0; i < st->node_count; i++)
-		o.room[i] = &empty;
-	struct sch_need by_itself = *need; /* Nobody else is there. */
-	by_itself.careful = false;
-	by_itself.switches = 0; /* That wish ends by itself. */
-	uint32_t count = choose_least_shared(&by_itself, &o, nodes, required, NULL, &steps, pick);
+	uint32_t count = sch__choose_when_idle(st, need, nodes, required, &steps, pick);
 	free(pick);
-	free(o.room);
 	return count ? 0 : MU_ENODECONFIG;
 }

@@ -369,6 +369,7 @@ struct cpu_search {
 	uint32_t step, load;	     /* LOAD: jobs like it that may have them already */
 	struct mu_bits *taken;
 	bool by_single_steps; /* sockets take turns within a task, too */
+	bool fill_sockets;    /* a socket gives as many whole tasks as it can in its turn */
 };
 
 /* Finds up to WANTED steps from CPU FROM to END, and with TAKE takes them. Returns how many. */
@@ -398,9 +399,9 @@ static uint64_t take_in_turn(const struct cpu_search *c, uint64_t units)
 	for (uint64_t before = 0; units && units != before;) {
 		before = units;
 		for (uint32_t from = 0; from < c->node->row->cpus && units; from += width) {
-			uint64_t wanted = each < units ? each : units;
-			if (find_steps(c, from, from + width, wanted, false) == wanted)
-				units -= find_steps(c, from, from + width, wanted, true);
+			uint64_t wanted = each < units && !c->fill_sockets ? each : units;
+			uint64_t found = find_steps(c, from, from + width, wanted, false);
+			units -= find_steps(c, from, from + width, found == wanted ? found : found / each * each, true);
 		}
 	}
 	return units;
@@ -413,13 +414,15 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 	const struct sch_node *n = pick->node;
 	struct cpu_search c = {
 	    .need = need, .node = n, .room = r, .step = sch__step_of(need, n), .load = load, .taken = ret};
+	c.fill_sockets = need->balanced && need->shape->cpus_per_task > 1 && !gpus_on(need, pick) &&
+			 !need->shape->socket_spread && !need->shape->tasks_per_socket;
 	bool first = mu_bits_next(near, 0) != UINT32_MAX && !need->shape->anywhere &&
 		     (need->near || !spreads_tasks(need, n));
 	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->exclusive ? 1 : 2); pass++) {
 		c.among = pass ? NULL : near;
-		/* A node's only task gets cores near each of its GPUs. */
+		/* A job gets equally many cores at each socket that has some of its GPUs. */
 		c.by_single_steps = need->shape->socket_spread == MU_SPREAD_FCYCLIC ||
-				    (need->balanced && c.among && pick->tasks == 1);
+				    (need->balanced && c.among);
 		if (units > 1 && need->cyclic && sch__has_sockets(n))
 			units = take_in_turn(&c, units);
 		units -= find_steps(&c, 0, n->row->cpus, units, true);
@@ -432,7 +435,9 @@ static void cut_cpus(const struct sch_need *need, const struct sch_pick *pick, c
 {
 	const struct sch_stack *s =
 	    need->share > 1 && r->stack ? sch__stack_of(r, need->part->row->conf->name) : NULL;
-	uint64_t units = units_of(need, pick);
+	uint64_t units = units_of(need, pick), each = usable_cpus(need, pick->node, sch__step_of(need, pick->node));
+	if (pick->optional_cpus && units * each < pick->optional_cpus)
+		units = (pick->optional_cpus + each - 1) / each;
 	for (uint32_t load = 0; load <= (s ? s->levels : 0) && units; load++)
 		units = cut_loaded(need, pick, r, near, load, units, ret);
 }
@@ -880,6 +885,22 @@ struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const 
 	struct sch_pick p = fit(need, n, &seen);
 	sch__share_unsee(&seen);
 	return p;
+}
+
+void sch__equalize_cpus(const struct sch_need *need, const struct sch_overlay *o, struct sch_pick *pick, uint32_t count)
+{
+	uint64_t most = 0;
+	if (!need->balanced || !need->shape->cpus_per_gpu || need->node_gpus || need->exclusive || need->share_full > 1)
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		uint64_t own = gpus_on(need, &pick[i]);
+		most = own > most ? own : most;
+		if (own == most)
+			continue;
+		struct sch_pick room = sch__fit_in(need, o, pick[i].node);
+		uint64_t possible = gpus_on(need, &room);
+		pick[i].optional_cpus = (uint32_t)((possible < most ? possible : most) * need->cpus_per_gpu);
+	}
 }
 
 bool sch__node_serves(const struct sch_need *need, struct sch_node *n)

@@ -208,7 +208,7 @@ uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, st
 		pick[i].node = follows ? st->by_rank[next] : sch__node(st, names[i]);
 		pick[i].tasks = j->plan_tasks[j->plan_task_count == 1 ? 0 : i];
 		pick[i].gpus = !j->plan_gpu_count ? 0 : j->plan_gpus[j->plan_gpu_count == 1 ? 0 : i];
-		pick[i].idle = 0;
+		pick[i].idle = pick[i].optional_cpus = 0;
 		pick[i].gpu_set = j->plan_gpu_set_count == count ? j->plan_gpu_set[i] : 0;
 		if (!pick[i].node)
 			return 0;
