@@ -28,6 +28,8 @@ void event_summary(const Mu__Event *e, struct mu_buf *out)
 {
 	if (e->kind_case == MU__EVENT__KIND_NODE_UPDATE) {
 		put_node_update(e->node_update, out);
+	} else if (e->kind_case == MU__EVENT__KIND_CONFIG_SET) {
+		mu_buf_str(out, "reconfigure");
 	} else if (e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && e->accounts_changed->line) {
 		mu_buf_str(out, e->accounts_changed->line);
 	} else if (e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE && e->partition_update->conf) {

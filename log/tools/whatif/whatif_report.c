@@ -240,7 +240,7 @@ struct whatif_measured whatif_measure(struct whatif_run *r, const struct whatif_
 			continue;
 		add(r, &g, j);
 		jobs++;
-		started += j->real.starts > 0;
+		started += j->real.starts > 0 || !whatif_compares(j); /* A rejected job is lost even if it still waits. */
 	}
 	settle(&g.g.real, &g.real);
 	settle(&g.g.other, &g.other);
@@ -394,6 +394,8 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 			(unsigned long long)f->slices, (unsigned long long)f->equal,
 			(unsigned long long)f->other.starts,
 			(unsigned long long)sch_pos(sch_whatif_other(r->w)));
+	else if (!g->sooner && !g->later && f->real.busy_cpu_usec != f->other.busy_cpu_usec)
+		fprintf(out, "all %u jobs of the period start at the same time, but other runs differ\n", g->same);
 	else if (!g->sooner && !g->later)
 		fprintf(out, "no effect: all %u jobs start at the same time\n", g->same);
 	else
