@@ -323,11 +323,17 @@ int muster_why(struct cli *c, size_t count, char **words)
 	struct mu_err err = {0};
 	uint32_t id, other = 0;
 	const Mu__WhyRow *why;
+
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(words[i], "-v") == 0)
+			words[i] = (char *)"--verbose";
 	int left = muster_words(c, count, words, list, sizeof list / sizeof *list);
 	int version = left < 0 ? -1 : muster_json_version(c, json);
 
 	if (version < 0)
 		return 1;
+	if (c->verbose)
+		verbose = "";
 	if (left == 2 && help && !*help)
 		help = words[--left];
 	if (left != 1) {

@@ -1,5 +1,6 @@
 """Why a job waits: now, over its life, beside another one, and what would have let it start. Lives of jobs and nodes, and acts."""
 import json
+import os
 
 from harness import USER, check, equal, test, wait_until
 
@@ -24,6 +25,8 @@ def test_why(t):
     said = c.run("muster", "why", whole).ok().out
     for piece in ("is pending: Resources.", "It requests 2 nodes", "  - Resources: ", "job %d (root, 4 CPUs" % first, "planned to start at", "decided in scheduling cycle "):
         check(piece in said, "muster why says %r, without %r", said, piece)
+    for words in (("why", "-v"), ("-v", "why")):
+        check("--verbose shows" not in c.run("muster", *words, whole).ok().out, "muster %s is brief", words)
     answer = why(c, long)
     equal([job["job"] for job in answer["wait"]["ahead"]], [int(whole)], "the jobs before the long one")
     spans = answer["span"]
@@ -125,3 +128,25 @@ def test_suggested_memory(t):
         c.wait_ended(job)
     equal(json.loads(c.run("seff", "--json", job).ok().out)["jobs"][0]["suggested"],
           {"similar_runs": 3, "time_sec": 300, "memory_mib": 256}, "the suggestion for 150 MiB")
+
+
+@test(build="plain")
+def test_policy_reaches_a_long_queue(t):
+    """More jobs than one event handles get their new priorities, and scheduling goes on."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterSchedulerPolicy": "responsive"})
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
+    first = c.sbatch("--exclusive", "--wrap", "touch begun; sleep 300")
+    c.run("muster", "bench", "submit", "-c", 16, "-n", 5100, timeout=240).ok()
+    c.run("scontrol", "release", "jobname=bench").ok()
+    with open(os.path.join(c.dir, "muster.conf"), "r+") as f:
+        lines = [line for line in f if not line.startswith(("MusterSchedulerPolicy", "PriorityType"))]
+        f.seek(0)
+        f.writelines(lines + ["PriorityType=priority/basic\n"])
+        f.truncate()
+    c.run("scontrol", "reconfigure").ok()
+    c.run("scontrol", "update", "nodename=n1", "state=resume").ok()
+    c.read("begun", 60)
+    rows = [line.split() for line in c.run("squeue", "-ho", "%A %Q").ok().out.splitlines()]
+    equal((len(rows), len({int(job) + int(priority) for job, priority in rows})), (5101, 1), "jobs, and sums of ID and priority")
+    c.run("scancel", "--name=bench").ok()
+    c.run("scancel", first).ok()

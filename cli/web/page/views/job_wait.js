@@ -9,7 +9,7 @@ import { badge, card, emptyState, stackedBar, swatch, table } from "../ui/parts.
 
 /** @param {number[]} ids @param {number} total @param {Params} params @param {string[]} labels */
 const blockerLinks = (ids, total, params = {}, labels = []) => h("span", { class: "blockers" },
-  ids.map((id, i) => [jobLink(id, labels[i] ?? String(id), params), " "]), total > ids.length && `and ${count(total - ids.length)} more`);
+  ids.map((id, i) => [jobLink(id, labels[i] || String(id), params), " "]), total > ids.length && `and ${count(total - ids.length)} more`);
 
 /** @param {Obstacle} obstacle */
 function describeObstacle({ reason, never, text, remedy, jobs, job_count: total, depends_on: parent }) {
