@@ -349,9 +349,17 @@ static void start_scan(struct agent *a)
 		diag_error("%s", err.text);
 }
 
+static bool can_watch(const struct agent *a, const struct exe_unit *u)
+{
+	return a->conf->gpu_detect && u->card && !u->missing;
+}
+
 static bool wants_watching(const struct agent *a, const struct exe_unit *u)
 {
-	return a->conf->gpu_detect && u->card && !u->missing && gpu_in_use(a, u);
+	bool wanted = gpu_in_use(a, u);
+	for (const struct agent_attempt *t = a->attempt; t && !wanted; t = t->next)
+		wanted = t->waits_for_gpus && !t->gpus_checked && gpu_job_holds(t, u);
+	return wanted && can_watch(a, u);
 }
 
 static bool monitor_is_current(const struct agent *a)
@@ -425,18 +433,35 @@ static bool is_stopping(const struct gpu_process *p)
 	return p->pid && p->stop_boot_usec && exe_boot_usec() < p->stop_boot_usec + GIVE_UP_USEC;
 }
 
+/* A run can fail before a monitor has its GPUs, or between two monitors. One of them may still be the cause. */
+static bool needs_check(const struct agent *a, const struct agent_attempt *t)
+{
+	if (t->gpus_checked || !(t->codes.exit_code || t->codes.exit_signal))
+		return false;
+	for (size_t i = 0; i < a->inventory.unit_count; i++)
+		if (can_watch(a, &a->inventory.unit[i]) && gpu_job_holds(t, &a->inventory.unit[i]))
+			return true;
+	return false;
+}
+
 bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 {
 	struct agent_gpu_state *g = a->gpu.state;
 	if (!g)
 		return true;
+	bool check = needs_check(a, t);
+	if (check && !g->monitor.pid) {
+		t->waits_for_gpus = true;
+		start_monitor(a);
+	}
 	bool watched = holds_watched(a, t);
-	if (watched)
+	if (watched || check)
 		gpu_process_stop(&g->monitor, false);
 	bool epilog = !t->record->epiloged && mu_conf_stored(a->live, MU_KEY_Epilog);
 	if (epilog)
 		interrupt_scan(a);
-	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || (watched && is_stopping(&g->monitor));
+	t->waits_for_gpus = (epilog && is_stopping(&g->scan)) || ((watched || check) && is_stopping(&g->monitor));
+	t->gpus_checked = t->gpus_checked || watched || !t->waits_for_gpus;
 	return !t->waits_for_gpus;
 }
 
@@ -536,6 +561,11 @@ void agent_gpu_timer(struct agent *a)
 	if (a->registered && !a->register_wanted && !a->gpu.changed && !a->gpu.registering)
 		for (size_t i = 0; i < a->inventory.unit_count; i++)
 			g->health[i].registered = true;
+	/* A run whose GPUs have all vanished has no monitor, and --gpu-idle must still count. */
+	if (a->conf->gpu_detect && !g->monitor.pid && monitor_is_current(a)) {
+		memset(g->use, 0, sizeof g->use);
+		run_gpus_sample(a, g->use);
+	}
 	check_silence(a, &g->scan);
 	check_silence(a, &g->monitor);
 	if (exe_boot_usec() >= scan_due(a))

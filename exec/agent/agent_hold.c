@@ -56,6 +56,27 @@ void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause)
 			tell_over(c, cause);
 }
 
+void agent_tell_job(struct agent_attempt *t, const char *text)
+{
+	bool batch = false;
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		batch = batch || (s->order->step == MU_STEP_BATCH && !s->ended);
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (!s->ended && s->control >= 0 && (!batch || s->order->step == MU_STEP_BATCH)) {
+			stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
+			agent_step_flush(s);
+		}
+}
+
+void agent_tell_preempted(struct agent_attempt *t)
+{
+	char text[80];
+
+	(void)snprintf(text, sizeof text, "*** JOB %u PREEMPTED; ITS GRACE TIME HAS BEGUN ***", t->order->job);
+	if (t->order->batch_host)
+		agent_tell_job(t, text);
+}
+
 void agent_hold_notify(struct agent *a, struct agent_client *c)
 {
 	enum { TEXT_MAX = 900 };
@@ -64,19 +85,11 @@ void agent_hold_notify(struct agent *a, struct agent_client *c)
 	const Mu__NotifyAsk *ask =
 	    (Mu__NotifyAsk *)mu_pb_unpack(&mu__notify_ask__descriptor, c->ask.data, c->ask.len, &arena);
 	struct agent_attempt *t = ask && ask->text ? agent_step_admit(a, c, ask->job, false) : NULL;
-	bool batch = false;
 
 	if (!t)
 		return;
 	size_t len = strnlen(ask->text, TEXT_MAX);
-	for (const struct agent_step *s = t->step; s; s = s->next)
-		batch = batch || s->order->step == MU_STEP_BATCH;
-	for (struct agent_step *s = t->step; s; s = s->next) {
-		if (s->ended || s->control < 0 || (batch && s->order->step != MU_STEP_BATCH))
-			continue;
-		stream_put(&s->out, EXE_SHEPHERD_SAY, 0, ask->text, len);
-		agent_step_flush(s);
-	}
+	agent_tell_job(t, mu_arena_printf(&arena, "%.*s", (int)len, ask->text));
 	for (struct agent_client *h = a->client; h; h = h->next) {
 		if (h->kind != AGENT_HOLDS || h->dead || h->job != ask->job || h->out.len > STREAM_MAX)
 			continue;

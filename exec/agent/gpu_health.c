@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -45,19 +46,6 @@ bool gpu_in_use(const struct agent *a, const struct exe_unit *u)
 	return false;
 }
 
-/* The batch script's own output has it, else every step's. */
-static void tell_job(struct agent_attempt *t, const char *text)
-{
-	bool batch = false;
-	for (const struct agent_step *s = t->step; s; s = s->next)
-		batch = batch || (s->order->step == MU_STEP_BATCH && !s->ended);
-	for (struct agent_step *s = t->step; s; s = s->next)
-		if (!s->ended && s->control >= 0 && (!batch || s->order->step == MU_STEP_BATCH)) {
-			stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
-			agent_step_flush(s);
-		}
-}
-
 static bool is_measured(const Mu__GpuMeter *m)
 {
 	for (size_t i = 0; m && i < m->usage->n_gpu; i++)
@@ -80,8 +68,9 @@ void gpu_health_warn_unmeasured(struct agent *a)
 			continue;
 		t->gpu_check_boot_usec = INT64_MAX;
 		if (!is_measured(t->record->gpu_meter))
-			tell_job(t, "--gpu-idle has no effect: it needs whole GPUs, found by AutoDetect=nvml "
-				    "or rsmi");
+			agent_tell_job(
+			    t, "--gpu-idle has no effect: it needs whole GPUs, found by AutoDetect=nvml "
+			       "or rsmi");
 	}
 }
 
@@ -99,7 +88,7 @@ static void raise_fault(struct agent *a, struct gpu_health *h, struct exe_unit *
 	diag_error("%s", text);
 	for (struct agent_attempt *t = a->attempt; t; t = t->next)
 		if (gpu_job_holds(t, u))
-			tell_job(t, text);
+			agent_tell_job(t, text);
 }
 
 void gpu_health_driver_hangs(struct agent *a, struct gpu_health *health)

@@ -105,7 +105,7 @@ void gpu_meter_add(Mu__GpuMeter *m, uint32_t sec, const struct gpu_reading *read
 	make_room(m, sec);
 	for (size_t i = 0; i < m->usage->n_gpu; i++) {
 		add_reading(m, i, from, sec, reading[i]);
-		idle = idle && reading[i].has_percent && reading[i].percent == 0;
+		idle = idle && (reading[i].has_percent ? reading[i].percent == 0 : reading[i].failed);
 	}
 	m->idle_for_sec = idle ? m->idle_for_sec + (sec - from) : 0;
 	m->usage->elapsed_sec = sec;

@@ -12,6 +12,7 @@
 struct gpu_reading {
 	bool has_percent, has_memory;
 	uint32_t percent, mem_mib;
+	bool failed; /* if it is not measured for that reason, --gpu-idle takes it as idle */
 };
 
 /* A meter for the COUNT > 0 GPUs in INDEX, from ARENA. A job of many NODES gets fewer points. */

@@ -26,18 +26,27 @@ static Mu__GpuMeter *new_meter(struct agent_attempt *t)
 	return count ? gpu_meter_new(index, count, t->order->n_alloc, t->order->start_usec, &t->arena) : NULL;
 }
 
+static bool has_been_busy(const Mu__GpuMeter *m)
+{
+	for (size_t i = 0; i < m->usage->n_gpu; i++)
+		if (m->usage->gpu[i]->percent_sec)
+			return true;
+	return false;
+}
+
 static void sample_run(struct agent *a, struct agent_attempt *t, const struct gpu_reading *by_unit)
 {
 	struct gpu_reading reading[EXE_GRES_UNITS_MAX] = {0};
 	Mu__GpuMeter *m = t->record->gpu_meter;
 	uint32_t before_sec = m->usage->elapsed_sec, limit_sec = t->order->spec->gpu_idle_sec;
-	bool measured = false;
+	bool measured = false, was_busy = has_been_busy(m);
 
 	for (size_t i = 0; i < m->usage->n_gpu && !t->order->suspended; i++) {
 		const struct exe_unit *u = exe_inventory_unit(&a->inventory, "gpu", m->usage->gpu[i]->index);
 
 		if (u)
 			reading[i] = by_unit[u - a->inventory.unit];
+		reading[i].failed = u && u->row && u->row->fault;
 		measured = measured || reading[i].has_percent || reading[i].has_memory;
 	}
 	if (!measured && !before_sec) /* The monitor has yet to open its GPUs, or cannot measure them. */
@@ -51,7 +60,9 @@ static void sample_run(struct agent *a, struct agent_attempt *t, const struct gp
 		m->unconfirmed = true;
 		t->gpu_usage_sent = false;
 	}
-	if (changed || before_sec / SAVE_EVERY_SEC != m->usage->elapsed_sec / SAVE_EVERY_SEC)
+	/* --gpu-idle needs to know that they were busy, also after a crash of the agent. */
+	if (changed || was_busy != has_been_busy(m) ||
+	    before_sec / SAVE_EVERY_SEC != m->usage->elapsed_sec / SAVE_EVERY_SEC)
 		agent_attempt_save(t, false);
 }
 

@@ -137,6 +137,7 @@ struct agent_attempt {
 	bool private_pending, private_made, private_removed, images_removed;
 	bool forced; /* the agent itself has sent SIGKILL to its processes */
 	bool waits_for_gpus;	     /* its epilog starts when the agent has let go of them */
+	bool gpus_checked;	     /* a monitor has had its GPUs at its end, or none can */
 	bool gpu_usage_sent;	     /* a report with the present idle_too_long is on its way */
 	bool prog_running;	     /* its prolog or epilog */
 	unsigned clearing;	     /* programs that take away what containers left */
