@@ -62,7 +62,9 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 	uint32_t limit = c->has_max_batch_requeue ? c->max_batch_requeue : DEFAULT_MAX_REQUEUES;
 	bool launch = cause == SCH_REQUEUE_LAUNCH || cause == SCH_REQUEUE_PROLOG;
 	bool resumes = sch__resume_wanted(ev->st, j);
-	bool hung = j->end_state == JOB_REQUEUED && sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG);
+	/* If --gpu-idle requeues a run that has had a GPU fault, that stays its fault. */
+	bool hung = j->end_state == JOB_REQUEUED && (sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG) ||
+						     (run->recovery.fault && cause == SCH_REQUEUE_BY_STATE));
 	bool fault = launch || hung || j->end_state == JOB_NODE_FAIL || j->end_state == JOB_PREEMPTED;
 
 	set_restart_cause(ev, j, resumes || hung);

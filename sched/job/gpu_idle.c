@@ -11,9 +11,19 @@
 
 enum { REPORT_MAX_BYTES = 32768 };
 
-static bool hangs(const struct sch_state *st, const struct sch_job *j)
+/* Nodes that the run has given back count too. */
+static bool has_been_busy(const struct sch_run *run)
 {
-	bool was_busy = false;
+	for (uint32_t i = 0; i < run->gpu_usage_count; i++)
+		for (size_t g = 0; g < run->gpu_usage[i]->n_gpu; g++)
+			if (run->gpu_usage[i]->gpu[g]->percent_sec)
+				return true;
+	return false;
+}
+
+bool sch__gpus_hang(const struct sch_state *st, const struct sch_job *j)
+{
+	bool was_busy = false, has_gpus = false;
 
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(st, j, k);
@@ -30,11 +40,11 @@ static bool hangs(const struct sch_state *st, const struct sch_job *j)
 				continue;
 			if (!usage || !usage->idle_too_long)
 				return false;
-			for (size_t g = 0; g < usage->n_gpu; g++)
-				was_busy = was_busy || usage->gpu[g]->percent_sec;
+			has_gpus = true;
 		}
+		was_busy = was_busy || has_been_busy(part->run);
 	}
-	return was_busy;
+	return has_gpus && was_busy;
 }
 
 static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec)
@@ -71,6 +81,20 @@ static void act_on_hang(struct sch_ev *ev, struct sch_job *j)
 	sch__job_ending(ev, j, j->requeue_after ? JOB_REQUEUED : JOB_FAILED);
 }
 
+void sch__gpu_idle_act(struct sch_ev *ev, const struct sch_job *j)
+{
+	if (sch__gpus_hang(ev->st, j))
+		act_on_hang(ev, sch__het_part(ev->st, j, 0));
+}
+
+/* Whether J is a component that ends alone. It may have had the last busy GPUs. */
+static bool ends_alone(const struct sch_state *st, const struct sch_job *j)
+{
+	const struct sch_job *first = sch__het_part(st, j, 0);
+
+	return j->state == JOB_COMPLETING && first && sch__lives(first) && !first->run->recovery.fault;
+}
+
 static void forget_hang(struct sch_state *st, const struct sch_job *j)
 {
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
@@ -102,6 +126,6 @@ void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct 
 	named.node = n->row->name;
 	sch__gpu_record_put(ev->st, j->run, &named);
 	sch__touch(ev->st, &j->rec);
-	if (became_idle && j->state == JOB_RUNNING && hangs(ev->st, j))
-		act_on_hang(ev, sch__het_part(ev->st, j, 0));
+	if ((became_idle && j->state == JOB_RUNNING) || ends_alone(ev->st, j))
+		sch__gpu_idle_act(ev, j);
 }

@@ -11,4 +11,9 @@
 void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n,
 			     const Mu__NodeGpuUsage *usage);
 
+bool sch__gpus_hang(const struct sch_state *st, const struct sch_job *j);
+
+/* Signals or requeues J if it hangs. Call after a change before which it did not. */
+void sch__gpu_idle_act(struct sch_ev *ev, const struct sch_job *j);
+
 #endif

@@ -54,6 +54,12 @@ void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n)
 	}
 }
 
+/* Checks run as the daemons' user. A drain by any other operator is manual. */
+static bool check_may_have_drained(const Mu__Config *config, const struct sch_node *n)
+{
+	return !n->row->reason_uid || sch__same(n->row->reason_user, mu_conf_SlurmUser(config));
+}
+
 /* Why N was found unfit after J had failed, or NULL. Only a node that is out of service counts, so the limits on
  * automatic drains also bound a job that makes the checks fail. A drain from before the failure explains nothing. */
 static const char *failed_check(const Mu__Config *config, const struct sch_job *j, const struct sch_node *n,
@@ -66,7 +72,8 @@ static const char *failed_check(const Mu__Config *config, const struct sch_job *
 		return report->drain;
 	if (!*mu_conf_Epilog(config) && !*mu_conf_HealthCheckProgram(config))
 		return NULL;
-	if (sch__resume_is_checking(j) && n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
+	if (sch__resume_is_checking(j) && check_may_have_drained(config, n) &&
+	    n->row->reason_usec >= j->end_usec - REPORT_DELAY_SEC * SCH_USEC)
 		return n->row->reason;
 	return NULL;
 }

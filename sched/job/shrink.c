@@ -6,6 +6,7 @@
 
 #include "proto/value/hostlist.h"
 #include "sched/job/evolve_attempt.h"
+#include "sched/job/gpu_idle.h"
 #include "sched/job/shrink.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
@@ -96,6 +97,7 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 		kept += keep[i];
 	if (kept == old)
 		return;
+	bool hung = sch__gpus_hang(st, j);
 	sch__due_clear(st, j); /* It was counted with all that it had. */
 	sch__job_count(st, j, -1);
 	struct sch_alloc *alloc = sch__alloc(st, kept * sizeof(alloc[0]));
@@ -121,6 +123,8 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	sch__due_set(st, j);
 	sch__touch(st, &j->rec);
 	sch__wake(st);
+	if (!hung) /* The nodes that it gave back may have been the last busy ones. */
+		sch__gpu_idle_act(ev, j);
 }
 
 bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)

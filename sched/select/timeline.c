@@ -14,6 +14,7 @@
 #include "sched/state/licence.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
 
@@ -146,6 +147,12 @@ struct lic_span {
 	int64_t from, until;
 };
 
+/* Whether J resumes and keeps its licenses from the job that looks (sched/fault/resume.h). */
+static bool keeps_licenses(const struct lic_span *s, const struct sch_job *j)
+{
+	return j->run && j->run->recovery.keep_until_usec > s->from && !sch__het_same(j, s->line->me);
+}
+
 /* What suspended jobs have is never given back; of plans all that touch the span count. */
 static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 {
@@ -153,8 +160,10 @@ static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 	const struct sch_line *line = s->line;
 	const struct sch_lic *lic = mu_map_get(&line->st->lics, ask->name, ask->len);
 	uint64_t used = lic ? lic->used : 0;
+	for (const struct sch_job *j = sch__keeper_next(line->st, NULL); j; j = sch__keeper_next(line->st, j))
+		used += keeps_licenses(s, j) ? sch__lic_of(j, ask) : 0;
 	for (const struct sch_line_lic *l = line->lic; l; l = l->next, ++*line->steps) {
-		if (l->dead)
+		if (l->dead || keeps_licenses(s, l->job))
 			continue;
 		bool theirs = line->no_spans || (sch__het_same(l->job, line->me) && !line->siblings) ||
 			      sch__outranks(line->st, line->me, l->job) ||
