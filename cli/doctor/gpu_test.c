@@ -131,7 +131,7 @@ static char **job_command(const struct gpu_test *t, size_t gpus)
 }
 
 /* Runs a task for each of GPUS, or one without any, and fills an element of PROBE for each. */
-static bool run_job(struct gpu_test *t, enum doctor_check check, size_t gpus, struct probe *probe)
+static bool run_job(struct gpu_test *t, size_t gpus, struct probe *probe)
 {
 	size_t tasks = gpus ? gpus : 1, count = 0;
 	char *output;
@@ -145,10 +145,10 @@ static bool run_job(struct gpu_test *t, enum doctor_check check, size_t gpus, st
 		return true;
 	output[strcspn(output, "\n")] = 0;
 	if (!gpus) { /* Many sites keep such jobs off their GPU nodes. */
-		report_skip(t->report, check, "a job without GPUs did not run: %s", output);
+		report_skip(t->report, CHECK_GPU_ISOLATION, "a job without GPUs did not run: %s", output);
 		return false;
 	}
-	report_fault(t->report, check, "a job with %zu of the GPUs did not run: %s", gpus,
+	report_fault(t->report, CHECK_GPU_JOBS, "a job with %zu of the GPUs did not run: %s", gpus,
 		     code < 0 ? "timed out" : output);
 	report_fix(t->report, "wait until the node is idle, and give the options that srun needs after its "
 			      "name, such as -p PARTITION");
@@ -293,14 +293,14 @@ void doctor_test_gpus(struct doctor *d, const char *node, size_t count, char **o
 	forget_job_options(d->arena);
 	const Mu__NodeRow *row = find_node(&t);
 
-	if (!row || !check_detection(&t, row) || !run_job(&t, CHECK_GPU_ISOLATION, 1, probe))
+	if (!row || !check_detection(&t, row) || !run_job(&t, 1, probe))
 		return;
 	check_isolation(&t, probe);
 	bool worked = check_numbering(&t, probe);
 
-	if (run_job(&t, CHECK_GPU_ISOLATION, 0, probe))
+	if (run_job(&t, 0, probe))
 		check_isolation(&t, probe);
-	if (!run_job(&t, CHECK_GPU_NUMBERING, t.count, probe))
+	if (!run_job(&t, t.count, probe))
 		return;
 	for (size_t i = 0; i < t.count; i++)
 		worked = check_numbering(&t, &probe[i]) && worked;

@@ -40,6 +40,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_NODES] = "nodes",
     [CHECK_HEALTH] = "health",
     [CHECK_GPU_DETECTION] = "detection",
+    [CHECK_GPU_JOBS] = "test-jobs",
     [CHECK_GPU_ISOLATION] = "isolation",
     [CHECK_GPU_NUMBERING] = "numbering",
     [CHECK_GPU_ACCOUNTING] = "accounting",

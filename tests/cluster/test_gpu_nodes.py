@@ -57,6 +57,8 @@ def test_gpu_doctor(t):
     c.run("muster", "doctor", "--gpu-test").refused("usage")
     edit(c, "gres.conf", "=nvml", "=full")
     equal(failed_checks(c), {}, "a healthy node")
+    found = json.loads(c.run("muster", "doctor", "--json", "--gpu-test", "n1", "-p", "typo").out)["checks"]
+    equal([row["check"] for row in found if row["status"] == "fault"], ["test-jobs"], "the faults with a wrong partition")
     expect("detection", "error 802", "init")
     expect("numbering", "the first at", "order")
     expect("accounting", "were not recorded", "unseen")
