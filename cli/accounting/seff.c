@@ -13,6 +13,7 @@
 #include "cli/history/life.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
+#include "cli/history/runs.h"
 #include "proto/value/states.h"
 
 static double percent(double part, double whole)
@@ -46,8 +47,8 @@ static double peak_mib(const Mu__HistRow *h)
 	return most;
 }
 
-static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, double cpu_sec, double held_mib,
-			const struct suggestion *suggested)
+static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, int64_t core_sec, double cpu_sec,
+			double held_mib, const struct suggestion *suggested)
 {
 	struct mu_json *j = cli_model_list(c, "jobs");
 	int64_t wall = cli_job_elapsed_sec(h->job, c->now_usec);
@@ -61,7 +62,7 @@ static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, doub
 	json_number(j, "cpus", cpus);
 	json_number(j, "wall_sec", wall);
 	json_real(j, "cpu_sec", cpu_sec);
-	json_real(j, "cpu_percent", percent(cpu_sec, (double)wall * cpus));
+	json_real(j, "cpu_percent", percent(cpu_sec, (double)core_sec));
 	json_real(j, "memory_held_mib", held_mib);
 	json_real(j, "memory_used_mib", peak_mib(h));
 	json_real(j, "memory_percent", percent(peak_mib(h), held_mib));
@@ -104,7 +105,8 @@ static void print_gpus(struct cli *c, const Mu__JobRow *job)
 	}
 }
 
-static void print(struct cli *c, const Mu__HistRow *h, const struct suggestion *suggested, bool model)
+static void print(struct cli *c, const Mu__HistRow *h, double held_cpu_sec, const struct suggestion *suggested,
+		  bool model)
 {
 	const Mu__JobRow *j = h->job;
 	char span[32];
@@ -122,8 +124,10 @@ static void print(struct cli *c, const Mu__HistRow *h, const struct suggestion *
 		held_mib += (double)j->alloc[i]->mem_mib;
 	}
 	cpus = cpus ? cpus : j->cpus_total;
+	int64_t core_sec = j->resize_usec ? (int64_t)held_cpu_sec : wall * cpus;
+
 	if (model) {
-		print_model(c, h, cpus, cpu_sec, held_mib, suggested);
+		print_model(c, h, cpus, core_sec, cpu_sec, held_mib, suggested);
 		return;
 	}
 	printf("Job ID: %u\n", j->id);
@@ -140,8 +144,8 @@ static void print(struct cli *c, const Mu__HistRow *h, const struct suggestion *
 		       mu_job_state_long(j->state));
 	mu_span_print((int64_t)cpu_sec, 0, span);
 	printf("CPU Utilized: %s\n", span);
-	mu_span_print(wall * cpus, 0, span);
-	printf("CPU Efficiency: %.2f%% of %s core-walltime\n", percent(cpu_sec, (double)wall * cpus), span);
+	mu_span_print(core_sec, 0, span);
+	printf("CPU Efficiency: %.2f%% of %s core-walltime\n", percent(cpu_sec, (double)core_sec), span);
 	mu_span_print(wall, 0, span);
 	printf("Job Wall-clock time: %s\n", span);
 	print_memory("Memory Utilized: ", peak_mib(h));
@@ -184,6 +188,14 @@ int cli_seff(struct cli *c, int argc, char **argv)
 
 	if (suggestion_find(c, ((Mu__HistRow *)rows[n - 1])->job, &suggested, &err))
 		cli_say(c, "cannot read similar runs: %s", err.text);
-	print(c, rows[n - 1], &suggested, cli_model_wanted(&args));
+	Mu__HistRow record = *(Mu__HistRow *)rows[n - 1];
+	struct whole_run whole;
+
+	if (run_fetch_whole(c, record.job, &whole, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
+	}
+	record.job = &whole.job;
+	print(c, &record, whole.cpu_sec, &suggested, cli_model_wanted(&args));
 	return cli_model_list_end(c, 0);
 }

@@ -28,8 +28,9 @@ struct sum {
 
 struct interruption {
 	uint8_t key[RUN_KEY_BYTES];
-	int64_t end_usec, run_usec;
-	uint64_t gpus;
+	int64_t end_usec;
+	double gpu_sec;
+	uint64_t gpus;	   /* at its start, which the next run waits for */
 	bool is_component; /* of a heterogeneous job, beside the first: it adds only its GPUs */
 	struct sum *account, *node;
 };
@@ -39,6 +40,7 @@ struct report {
 	int64_t from_usec, to_usec;
 	struct mu_arena scratch;
 	struct mu_buf found;	       /* struct interruption */
+	struct mu_buf shrunk;	       /* struct job_run: these need further queries */
 	struct mu_map restarts;	       /* run key -> start time */
 	struct mu_map accounts, nodes; /* name and cause -> struct sum */
 	struct sum total;
@@ -50,19 +52,6 @@ static void run_key(const Mu__JobRow *job, uint8_t key[RUN_KEY_BYTES])
 	mu_put_be32(key, job->id_cycle);
 	mu_put_be32(key + 4, job->id);
 	mu_put_be32(key + 8, job->restarts);
-}
-
-static uint64_t gpus_of(const Mu__JobRow *job)
-{
-	uint64_t count = 0;
-
-	for (size_t i = 0; i < job->n_alloc; i++)
-		for (size_t k = 0; k < job->alloc[i]->n_gres; k++) {
-			const Mu__GresGot *got = job->alloc[i]->gres[k];
-
-			count += got->name && strcmp(got->name, "gpu") == 0 ? got->count : 0;
-		}
-	return count;
 }
 
 static struct sum *sum_for(struct report *r, struct mu_map *sums, const char *name, enum mu_run_cause cause)
@@ -92,6 +81,23 @@ static void note_restart(struct report *r, const Mu__JobRow *job)
 			   mu_arena_dup(&r->cli->arena, &job->start_usec, sizeof job->start_usec));
 }
 
+static int add_run(struct report *r, const struct job_run *run, struct mu_err *err)
+{
+	const Mu__JobRow *job = run->record->job;
+	struct whole_run whole;
+	int rc = run_fetch_whole(r->cli, job, &whole, err);
+	struct interruption found = {.end_usec = job->end_usec,
+				     .gpu_sec = whole.gpu_sec,
+				     .gpus = run_gpu_count(&whole.job),
+				     .is_component = job->het_offset > 0,
+				     .account = sum_for(r, &r->accounts, job->account, run->root_cause),
+				     .node = sum_for(r, &r->nodes, run->node, run->root_cause)};
+
+	run_key(job, found.key);
+	mu_buf_add(&r->found, &found, sizeof found);
+	return rc;
+}
+
 static void add_record(void *arg, struct mu_view bytes)
 {
 	struct report *r = arg;
@@ -107,18 +113,17 @@ static void add_record(void *arg, struct mu_view bytes)
 		note_restart(r, job);
 	struct job_run run = run_describe(record, &r->scratch);
 
-	if (run.cause >= MU_RUN_INTERRUPTIONS || job->end_usec < r->from_usec || job->end_usec >= r->to_usec)
+	if (run.root_cause >= MU_RUN_INTERRUPTIONS || job->end_usec < r->from_usec ||
+	    job->end_usec >= r->to_usec)
 		return;
-	int64_t run_usec = job->end_usec - job->start_usec - job->suspended_usec;
-	struct interruption found = {.end_usec = job->end_usec,
-				     .run_usec = run_usec > 0 ? run_usec : 0,
-				     .gpus = gpus_of(job),
-				     .is_component = job->het_offset > 0,
-				     .account = sum_for(r, &r->accounts, job->account, run.cause),
-				     .node = sum_for(r, &r->nodes, run.node, run.cause)};
+	if (job->resize_usec) {
+		struct mu_arena *arena = &r->cli->arena;
 
-	run_key(job, found.key);
-	mu_buf_add(&r->found, &found, sizeof found);
+		run = run_describe(cli_unpack(r->cli, &mu__hist_row__descriptor, bytes, arena), arena);
+		mu_buf_add(&r->shrunk, &run, sizeof run);
+	} else {
+		(void)add_run(r, &run, NULL); /* Without a query it cannot fail. */
+	}
 }
 
 /* -1 if the job has not started again. */
@@ -135,7 +140,7 @@ static int64_t time_to_resume(const struct report *r, const struct interruption 
 
 static void add_to(struct sum *sum, const struct interruption *x, int64_t resume_usec)
 {
-	sum->gpu_hours += (double)x->gpus * (double)x->run_usec / HOUR_USEC;
+	sum->gpu_hours += x->gpu_sec / 3600;
 	sum->runs += !x->is_component;
 	if (resume_usec < 0)
 		return;
@@ -157,7 +162,10 @@ static int collect(struct report *r, struct mu_err *err)
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.from_usec = r->from_usec;
 	int rc = cli_query(r->cli, &query, add_record, r, err);
+	const struct job_run *shrunk = (const void *)r->shrunk.data;
 
+	for (size_t i = 0; !rc && i < r->shrunk.len / sizeof *shrunk; i++)
+		rc = add_run(r, &shrunk[i], err);
 	if (rc)
 		return rc;
 	if (r->malformed)
@@ -277,6 +285,7 @@ int muster_interruptions(struct cli *c, size_t count, char **words)
 		(json ? print_json : print_text)(&r);
 	mu_arena_free(&r.scratch);
 	mu_buf_free(&r.found);
+	mu_buf_free(&r.shrunk);
 	mu_map_clear(&r.restarts);
 	mu_map_clear(&r.accounts);
 	mu_map_clear(&r.nodes);

@@ -28,6 +28,9 @@ void life_cause(const Mu__Moment *m, struct mu_buf *out)
 {
 	if (m->event == MU__EVENT__KIND_DECIDED)
 		mu_buf_printf(out, "decided in scheduling cycle %" PRIu64, m->pass);
+	else if (m->event == MU__EVENT__KIND_JOB_HOLD && m->job && m->job->state == JOB_PENDING &&
+		 m->job->reason != REASON_JobHeldUser && m->job->reason != REASON_JobHeldAdmin)
+		mu_buf_str(out, "released");
 	else
 		mu_buf_str(out, m->event ? mu_event_type(m->event).name : "a purged log entry");
 	if (m->user && m->verifier && strcmp(m->verifier, "controller") != 0)

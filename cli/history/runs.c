@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
@@ -39,6 +40,24 @@ static void put_exit(int code, int signal_number, struct mu_buf *out)
 		mu_buf_printf(out, "exit code %d", code);
 }
 
+/* The job's fault, unless the run survived it and then lost another node. */
+static const Mu__RunFault *last_fault(const Mu__JobRow *job)
+{
+	if (job->fault && job->fault->node && job->failed_node &&
+	    strcmp(job->fault->node, job->failed_node) != 0)
+		return NULL;
+	return job->fault;
+}
+
+/* A run that is stuck after a fault is cancelled or times out. One that is preempted may save its work and exit. */
+static enum mu_run_cause root_cause(enum mu_run_cause cause, const Mu__JobRow *job)
+{
+	if (job->fault &&
+	    (cause == MU_RUN_CANCELLED || cause == MU_RUN_TIME_LIMIT || cause == MU_RUN_DEADLINE))
+		return mu_run_cause(JOB_FAILED, job->fault);
+	return cause == MU_RUN_COMPLETED && job->preempt_end_usec ? MU_RUN_PREEMPTION : cause;
+}
+
 static void put_cause(const struct job_run *run, struct mu_arena *arena, struct mu_buf *out)
 {
 	const Mu__JobRow *job = run->record->job;
@@ -49,8 +68,8 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 			      job->end_detail ? job->end_detail : "see the agent's log on its node");
 		return;
 	}
-	mu_buf_str(out, mu_run_cause_text(mu_run_end_state(run->state, job->preempt_end_usec), job->fault,
-					  run->node, arena));
+	mu_buf_str(out, mu_run_cause_text(mu_run_end_state(run->state, job->preempt_end_usec),
+					  last_fault(job), run->node, arena));
 	if (run->cause == MU_RUN_PREEMPTION) {
 		if (job->preempted_by)
 			mu_buf_printf(out, " by job %u", job->preempted_by);
@@ -59,6 +78,8 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 			mu_buf_str(out, " by its owner");
 		else
 			mu_buf_printf(out, " by uid %u", job->cancelled_by);
+	} else if (run->root_cause == MU_RUN_PREEMPTION) {
+		mu_buf_str(out, " in its grace time");
 	} else if (run->cause == MU_RUN_FAILED) {
 		mu_buf_str(out, " with ");
 		put_exit(job->exit_code, job->exit_signal, out);
@@ -103,15 +124,18 @@ struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
 			      .state = job_accounting_state(job),
 			      .failed_step = first_failed_step(record, 0)};
 
-	run.cause = mu_run_cause(mu_run_end_state(run.state, job->preempt_end_usec), job->fault);
+	run.cause = mu_run_cause(mu_run_end_state(run.state, job->preempt_end_usec), last_fault(job));
+	run.root_cause = root_cause(run.cause, job);
 	job_put_failed_node(job, &node);
-	if (job->fault && mu_run_cause_is_fault(run.cause))
+	if (job->fault && mu_run_cause_is_fault(run.root_cause))
 		run.node = job->fault->node;
 	else if (node.len)
 		run.node = mu_arena_strdup(arena, (char *)node.data);
 	put_cause(&run, arena, &text);
 	if (run.failed_step)
 		put_failed_tasks(record, run.failed_step, &text);
+	if (job->resize_usec && job->node_list)
+		mu_buf_printf(&text, "; shrank to %s", job->node_list);
 	run.text = mu_arena_strdup(arena, (char *)text.data);
 	return run;
 }
@@ -126,32 +150,128 @@ static int oldest_first(const void *a, const void *b)
 	return (start_x > start_y) - (start_x < start_y);
 }
 
-int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err)
+static int fetch_records(struct cli *c, uint32_t job_id, void ***ret, size_t *ret_count, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;
-	uint32_t id_cycle = 0;
-	size_t row_count, count = 0;
-	void **rows;
 
 	query.has_what = query.has_duplicates = query.duplicates = true;
 	query.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &query, job_id);
-	int rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &row_count, err);
+	return cli_query_all(c, &query, &mu__hist_row__descriptor, ret, ret_count, err);
+}
+
+uint64_t run_gpu_count(const Mu__JobRow *job)
+{
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < job->n_alloc; i++)
+		for (size_t k = 0; k < job->alloc[i]->n_gres; k++) {
+			const Mu__GresGot *got = job->alloc[i]->gres[k];
+
+			count += got->name && strcmp(got->name, "gpu") == 0 ? got->count : 0;
+		}
+	return count;
+}
+
+static const Mu__JobRow *previous_size(const Mu__JobRow *job, void *const *rows, size_t count)
+{
+	const Mu__JobRow *found = NULL;
+
+	for (size_t i = 0; job->resize_usec && i < count; i++) {
+		const Mu__JobRow *other = ((const Mu__HistRow *)rows[i])->job;
+
+		if (other && other->state == JOB_RESIZING && other->id == job->id &&
+		    other->id_cycle == job->id_cycle && other->restarts == job->restarts &&
+		    other->resizes < job->resizes && (!found || other->resizes > found->resizes))
+			found = other;
+	}
+	return found;
+}
+
+static struct whole_run join_sizes(const Mu__JobRow *last, void *const *rows, size_t count, int64_t now_usec)
+{
+	struct whole_run whole = {.job = *last};
+	int64_t until_usec = last->state == JOB_SUSPENDED ? last->suspend_usec : now_usec;
+
+	for (const Mu__JobRow *size = last, *previous; size && size->start_usec; size = previous) {
+		previous = previous_size(size, rows, count);
+		/* Each record counts the suspensions since the start of the run. */
+		int64_t suspended_usec = size->suspended_usec - (previous ? previous->suspended_usec : 0);
+		int64_t usec =
+		    (size->end_usec ? size->end_usec : until_usec) - size->start_usec - suspended_usec;
+		double sec = usec > 0 ? (double)usec / 1e6 : 0;
+
+		whole.cpu_sec += sec * size->cpus_total;
+		whole.gpu_sec += sec * (double)run_gpu_count(size);
+		whole.job.start_usec = size->start_usec;
+		whole.job.node_list = size->node_list;
+		whole.job.node_count = size->node_count;
+		whole.job.cpus_total = size->cpus_total;
+		whole.job.alloc = size->alloc;
+		whole.job.n_alloc = size->n_alloc;
+	}
+	return whole;
+}
+
+int run_fetch_whole(struct cli *c, const Mu__JobRow *last, struct whole_run *ret, struct mu_err *err)
+{
+	void **rows = NULL;
+	size_t count = 0;
+	int rc = last->resize_usec ? fetch_records(c, last->id, &rows, &count, err) : 0;
+
+	*ret = join_sizes(last, rows, rc ? 0 : count, c->now_usec);
+	return rc;
+}
+
+/* The task that ends a heterogeneous job can belong to any component. */
+static struct job_run describe_with_components(const Mu__HistRow *record, void *const *rows, size_t count,
+					       struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf steps = {0};
+	const Mu__JobRow *job = record->job;
+	Mu__HistRow all = *record;
+
+	if (!job->het_job)
+		return run_describe(record, arena);
+	for (size_t i = 0; i < count; i++) {
+		const Mu__HistRow *other = rows[i];
+
+		if (other->job && other->job->het_job == job->het_job &&
+		    other->job->id_cycle == job->id_cycle && other->job->restarts == job->restarts &&
+		    other->n_step)
+			mu_buf_add(&steps, (const void *)other->step, other->n_step * sizeof(Mu__StepRow *));
+	}
+	all.step = (Mu__StepRow **)steps.data;
+	all.n_step = steps.len / sizeof(Mu__StepRow *);
+	struct job_run run = run_describe(&all, arena);
+
+	run.record = record;
+	return run;
+}
+
+int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err)
+{
+	uint32_t id_cycle = 0;
+	size_t row_count, count = 0;
+	void **rows;
+	int rc = fetch_records(c, job_id, &rows, &row_count, err);
 
 	if (rc)
 		return rc;
 	struct job_run *runs = mu_arena_alloc(&c->arena, (row_count + 1) * sizeof *runs);
 
 	for (size_t i = 0; i < row_count; i++) {
-		const Mu__JobRow *job = ((const Mu__HistRow *)rows[i])->job;
+		Mu__JobRow *job = ((Mu__HistRow *)rows[i])->job;
 
 		if (!job || job->id != job_id || job->id_cycle < id_cycle)
 			continue;
 		if (job->id_cycle > id_cycle) /* Those so far belong to an earlier job with this ID. */
 			count = 0;
 		id_cycle = job->id_cycle;
-		if (job->start_usec && job->state != JOB_RESIZING)
-			runs[count++] = run_describe(rows[i], &c->arena);
+		if (!job->start_usec || job->state == JOB_RESIZING)
+			continue;
+		runs[count++] = describe_with_components(rows[i], rows, row_count, &c->arena);
+		*job = join_sizes(job, rows, row_count, c->now_usec).job;
 	}
 	qsort(runs, count, sizeof *runs, oldest_first);
 	*ret = runs;
@@ -203,7 +323,7 @@ void run_json(struct mu_json *json, const struct job_run *run)
 		json_text(json, "node", run->node);
 	else
 		json_null(json, "node");
-	if (run->cause == MU_RUN_GPU_FAULT)
+	if (run->root_cause == MU_RUN_GPU_FAULT)
 		json_number(json, "gpu", job->fault->gpu);
 	else
 		json_null(json, "gpu");

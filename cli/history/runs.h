@@ -11,15 +11,28 @@ struct job_run {
 	uint32_t number; /* from 1 */
 	uint32_t state;	 /* as sacct shows it */
 	enum mu_run_cause cause;
-	const char *node;		/* that is to blame, or NULL */
+	enum mu_run_cause
+	    root_cause;	  /* also a fault or preemption after which the run ended in another way */
+	const char *node; /* that is to blame, or NULL */
 	const Mu__StepRow *failed_step; /* has the first task that failed; or NULL */
 	const char *text;		/* all this in one line */
 };
 
+/* A run that shrank has a record for each of its sizes. */
+struct whole_run {
+	Mu__JobRow job;		 /* the last record, with the start and the nodes of the first */
+	double cpu_sec, gpu_sec; /* allocated, without the time in suspension */
+};
+
+uint64_t run_gpu_count(const Mu__JobRow *job);
+
+/* LAST is the last record of a run. Sends a query only if it has resize_usec. */
+int run_fetch_whole(struct cli *c, const Mu__JobRow *last, struct whole_run *ret, struct mu_err *err);
+
 /* RECORD must have a job. */
 struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena);
 
-/* The runs of the latest job with this ID, the oldest first, in the arena of C. Blocks. */
+/* The whole runs of the latest job with this ID, the oldest first, in the arena of C. Blocks. */
 int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret_count, struct mu_err *err);
 
 void run_print(const struct job_run *run, FILE *out);
