@@ -102,6 +102,16 @@ def manage_jobs(b, c, running, array):
     reason_becomes("")
 
 
+def check_limits(b, c):
+    for words in ("add account lab GrpJobs=7 GrpWall=120", "modify account staff set parent=lab GrpTRES=cpu=64,mem=2G",
+                  "modify user %s set MaxJobs=3 MaxSubmitJobs=9 MaxWall=60" % USER, "modify qos normal set MaxTRESPerUser=node=5 MaxJobsPerUser=4"):
+        c.run("sacctmgr", "-i", *words.split()).ok()
+    b.go("/nodes")
+    b.wait_for("#limits", "Account lab", "GrpJobs 7", "GrpWall 2 h", "GrpTRES cpu=64, mem=2 GiB", "MaxJobs 3", "MaxSubmitJobs 9", "MaxWall 1 h",
+               "MaxTRESPerUser node=5", "MaxJobsPerUser 4")
+    check_layout(b, "limits")
+
+
 def check_other_site(b, c, proxy, other, job):
     path = "%sjob/%d" % (SLURM, job)
     b.driver.get(other.url + "/blank")
@@ -156,6 +166,7 @@ def test_page_jobs(t):
         c.run("sacctmgr", "-i", *words).ok()
     b.driver.refresh()
     b.wait_for("body", "Audit", "Release")
+    check_limits(b, c)
     check_other_site(b, c, proxy, expired, held)
     b.driver.get(expired.url)
     b.wait_for("[role=alert]", "has expired")

@@ -1,8 +1,11 @@
 /* cli/web/views/common.c: see common.h. */
 #include "cli/web/views/common.h"
 
+#include <string.h>
+
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/format/array.h"
 #include "proto/value/states.h"
 
 static const int64_t day_usec = INT64_C(86400) * 1000000;
@@ -89,18 +92,30 @@ Mu__Query view_query_usage_without_jobs(struct web_request *r, struct view_perio
 	return query;
 }
 
+/* Takes 12, 12_3 and 12+1. */
+static int read_job_id(struct web_request *r, uint32_t *ret)
+{
+	struct cli_job_id id;
+	int64_t number = 0;
+
+	if (strpbrk(r->path_param, "_+") && !cli_job_id_parse(&r->arena, r->path_param, &id, NULL) &&
+	    !id.has_step)
+		return cli_one_job(&r->cli, &id, ret, &r->err);
+	if (mu_number_parse("job ID", r->path_param, 1, UINT32_MAX, &number, &r->err))
+		return r->err.code = MU_EINVAL;
+	*ret = (uint32_t)number;
+	return 0;
+}
+
 const Mu__JobRow *view_find_job(struct web_request *r, bool slim)
 {
 	Mu__Query query = view_query(MU__WHAT__WHAT_ACCT);
 	Mu__HistRow **records = NULL;
 	size_t count = 0;
-	int64_t number = 0;
+	uint32_t id = 0;
 
-	if (mu_number_parse("job ID", r->path_param, 1, UINT32_MAX, &number, &r->err)) {
-		r->err.code = MU_EINVAL;
+	if (read_job_id(r, &id))
 		return NULL;
-	}
-	uint32_t id = (uint32_t)number;
 	query.job = &id;
 	query.n_job = 1;
 	query.has_slim = query.slim = slim;

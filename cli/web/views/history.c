@@ -6,6 +6,7 @@
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
 #include "cli/history/life.h"
+#include "cli/history/runs.h"
 #include "cli/web/views/common.h"
 #include "cli/web/views/job_json.h"
 #include "cli/web/views/nodes.h"
@@ -70,9 +71,12 @@ int view_job(struct web_request *r)
 	Mu__Query life = view_query(MU__WHAT__WHAT_MOMENTS);
 	const Mu__JobRow *job = view_find_job(r, true);
 	struct changes changes = {0};
+	struct whole_run whole;
 
-	if (!job)
+	if (!job || run_fetch_whole(&r->cli, job, &whole, &r->err))
 		return r->err.code;
+	Mu__JobRow present = *job;
+	present.start_usec = whole.job.start_usec;
 	uint32_t id = job->id;
 	life.job = &id;
 	life.n_job = 1;
@@ -81,7 +85,7 @@ int view_job(struct web_request *r)
 		return r->err.code;
 	struct mu_json j = view_reply(r);
 	json_object(&j, "job");
-	view_job_summary(&j, job, r->cli.now_usec);
+	view_job_summary(&j, &present, r->cli.now_usec);
 	json_object_end(&j);
 	json_text(&j, "qos", job->qos);
 	json_bool(&j, "imported", job->imported != NULL);

@@ -30,6 +30,8 @@ struct entry {
 struct queue {
 	struct web_request *request;
 	const char *search, *reason;
+	struct cli_job_id search_id;
+	bool search_is_id;
 	enum order order;
 	bool descending;
 	bool ended;		 /* list ended jobs, from accounting records */
@@ -87,15 +89,12 @@ static int compare_entries(const void *left, const void *right)
 	return (a->id > b->id) - (a->id < b->id);
 }
 
-static bool matches_search(const char *search, const Mu__JobRow *job)
+static bool matches_search(const struct queue *q, const Mu__JobRow *job)
 {
 	const char *name = cli_job_spec(job)->name;
-	char *end = NULL;
 
-	if (!search || (name && strcasestr(name, search)))
-		return true;
-	uint64_t id = strtoull(search, &end, 10);
-	return !*end && (id == job->id || id == cli_job_family(job));
+	return !q->search || (name && strcasestr(name, q->search)) ||
+	       (q->search_is_id && cli_id_names(&q->search_id, job));
 }
 
 static void count_job(struct queue *q, const Mu__JobRow *job)
@@ -131,7 +130,7 @@ static void take_job(void *arg, struct mu_view row)
 	const Mu__JobRow *job = unpack_job(q, row);
 
 	q->malformed = q->malformed || !job;
-	if (!job || !matches_search(q->search, job))
+	if (!job || !matches_search(q, job))
 		return;
 	if (q->ended && !mu_job_state_ended(job->state))
 		return;
@@ -211,6 +210,7 @@ static int list_jobs(struct web_request *r, Mu__Query *query)
 	int64_t limit = LIMIT_DEFAULT;
 
 	q.search = web_query(r, "search");
+	q.search_is_id = q.search && !cli_job_id_parse(&r->arena, q.search, &q.search_id, NULL);
 	q.reason = web_query(r, "reason");
 	if (view_number(r, "offset", 0, INT32_MAX, &offset) ||
 	    view_number(r, "limit", 1, LIMIT_MAX, &limit) || read_order(&q) ||

@@ -1,4 +1,4 @@
-// The partitions with their limits, and the nodes.
+// The partitions with their limits, the user's limits, and the nodes.
 
 import { linkTo } from "../address.js";
 import { getIfAllowed } from "../api.js";
@@ -7,6 +7,7 @@ import { h, update } from "../ui/dom.js";
 import { createFilters } from "../ui/filters.js";
 import { nodesLink } from "../ui/links.js";
 import { badge, card, emptyState, heading, pager, table } from "../ui/parts.js";
+import { limitsCard, loadLimits } from "./limits.js";
 
 const PAGE_SIZE = 100;
 export const OUT_OF_SERVICE = "down,drain,fail,not_responding,invalid_reg";
@@ -53,13 +54,15 @@ export function nodesView() {
     element: h("div", { class: "view" }, h("div", { class: "title-row" }, heading("Nodes and partitions"), filters.element), lists),
     async load({ at }, params) {
       filters.show();
-      /** @type {[{partitions: Partition[]} | null, NodesReply | null]} */
-      const [reply, list] = await Promise.all([
+      /** @type {[{partitions: Partition[]} | null, NodesReply | null, import("./limits.js").Limits[]]} */
+      const [reply, list, limits] = await Promise.all([
         getIfAllowed("/slurm/v0.0.41/partitions", { at }),
         getIfAllowed("nodes", { at, search: params.get("search"), state: params.get("state"), offset: params.get("offset") }),
+        loadLimits(at),
       ]);
       update(lists,
         card("Partitions", reply && reply.partitions.length ? partitionTable(reply.partitions) : emptyState("None that you may see")),
+        limitsCard(limits),
         card("Nodes", list && list.total ? [nodeTable(list.nodes), pager(list, PAGE_SIZE)] : emptyState("No matching node that you may see")));
     },
   };
