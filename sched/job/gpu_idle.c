@@ -5,6 +5,7 @@
 #include "sched/job/evolve_job.h"
 #include "sched/record/gpu_record.h"
 #include "sched/record/intern.h"
+#include "sched/record/signals.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/recovery.h"
@@ -54,12 +55,8 @@ static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__Jo
 
 		if (!part || !sch__lives(part))
 			continue;
-		part->run->pending_signal = spec->gpu_idle_signal;
-		part->run->signal_flags = spec->gpu_idle_batch ? MU_SIGNAL_BATCH_ONLY : 0;
-		part->run->signal_step = 0;
-		part->run->signal_has_step = false;
-		part->run->signal_seq++;
-		part->run->signal_pos = ev->at->pos;
+		sch__signal_send(ev, part->run, spec->gpu_idle_signal,
+				 spec->gpu_idle_batch ? MU_SIGNAL_BATCH_ONLY : 0, NULL);
 		sch__touch(ev->st, &part->rec);
 	}
 }
