@@ -11,6 +11,7 @@
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
+#include "sched/state/recovery.h"
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
 
@@ -116,6 +117,10 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	run->alloc = alloc;
 	run->alloc_count = kept;
 	j->ntasks = j->shape->grows ? tasks : j->ntasks;
+	/* A job that chooses to go on without a bad node has got over that fault. */
+	if (ev->event->kind_case == MU__EVENT__KIND_JOB_UPDATE && run->recovery.fault && run->recovery.fault->node &&
+	    place_of(j, run->recovery.fault->node) < 0)
+		sch__fault_forget(&run->recovery);
 	run->resizes++;
 	run->resize_usec = ev->now;
 	sch__run_name_nodes(ev, run);

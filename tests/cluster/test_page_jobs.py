@@ -104,11 +104,12 @@ def manage_jobs(b, c, running, array):
 
 def check_limits(b, c):
     for words in ("add account lab GrpJobs=7 GrpWall=120", "modify account staff set parent=lab GrpTRES=cpu=64,mem=2G",
-                  "modify user %s set MaxJobs=3 MaxSubmitJobs=9 MaxWall=60" % USER, "modify qos normal set MaxTRESPerUser=node=5 MaxJobsPerUser=4"):
+                  "modify user %s set MaxJobs=3 MaxSubmitJobs=9 MaxWall=60" % USER,
+                  "modify qos normal set MaxTRESPerUser=node=5 MaxJobsPerUser=4"):
         c.run("sacctmgr", "-i", *words.split()).ok()
     b.go("/nodes")
-    b.wait_for("#limits", "Account lab", "GrpJobs 7", "GrpWall 2 h", "GrpTRES cpu=64, mem=2 GiB", "MaxJobs 3", "MaxSubmitJobs 9", "MaxWall 1 h",
-               "MaxTRESPerUser node=5", "MaxJobsPerUser 4")
+    b.wait_for("#limits", "Account lab", "GrpJobs 7", "GrpWall 2 h", "GrpTRES cpu=64, mem=2 GiB", "MaxJobs 3", "MaxSubmitJobs 9",
+               "MaxWall 1 h", "MaxTRESPerUser node=5", "MaxJobsPerUser 4")
     check_layout(b, "limits")
 
 

@@ -80,7 +80,10 @@ def test_shrunk_run(t):
     c.run("scontrol", "update", "nodename=n2", "state=resume").ok()
     job = start(c, "second", "-N2")
     wait_until("run time", 60, lambda: seff()["wall_sec"] >= 3)
+    break_gpu(c, "n2")
+    wait_until("the fault", 60, lambda: "Xid 79" in runs(c, job)[0]["text"])
     c.run("scontrol", "update", "job=%d" % job, "numnodes=1", user=USER).ok()
+    equal(runs(c, job)[0]["text"], "has not ended; shrank to n1", "the run without its bad node")
     check(seff()["wall_sec"] >= 3 and len(seff()["gpus"]) == 2, "seff after a shrink: %s", seff())
     c.run("scancel", job).ok()
 
@@ -131,7 +134,8 @@ def test_run_routes(t):
     equal(get("run/%d_3" % array)["stdout"], c.home + "/old.batch.%a", "the output of a pending task")
     c.run("scancel", array).ok()
     wait_released(c)
-    equal((found("ended", task), get("run/" + task)["stdout"], get("script/" + task)["script"]), ([task], c.home + "/old.batch.1", SCRIPT), "after its end")
+    equal((found("ended", task), get("run/" + task)["stdout"], get("script/" + task)["script"]),
+          ([task], c.home + "/old.batch.1", SCRIPT), "after its end")
     client.get("%sjob/%d_9" % (rest.MUSTER, array)).refused(404, "Invalid job id")
 
     het = start(c, "het", "--requeue=expedite", ":", "--gpus-per-node=1")
