@@ -138,7 +138,7 @@ static bool is_sruns(const Mu__StepAsk *ask, const ProtobufCBinaryData *name)
 	if (!ask->srun_files || !name->len || is_word(name, "all") || is_word(name, "none"))
 		return false;
 	snprintf(text, sizeof text, "%.*s", (int)name->len, (const char *)name->data);
-	if (name == &ask->std_in && (ask->as_parts || !text[strspn(text, "0123456789")]))
+	if (name == &ask->std_in && ((ask->as_parts && !ask->one_component) || !text[strspn(text, "0123456789")]))
 		return false;
 	return exe_pattern_shared(text);
 }

@@ -39,7 +39,6 @@ static const struct {
     {"MCSPlugin", NULL, "jobs with different security labels share nodes"},
     {"MetricsAuthUsers", NULL, "everyone who can reach MusterMetrics can read the metrics"},
     {"NodeFeaturesPlugins", NULL, "nodes do not change their features for a job"},
-    {"PlugStackConfig", NULL, "SPANK plugins are not loaded; Pyxis's options are built in"},
     {"PreemptParameters", "reclaim_licenses", "jobs are not preempted for their licenses"},
     {"PreemptParameters", "suspend_grace_time", "the time between SIGTSTP and SIGSTOP is fixed"},
     {"PriorityFlags", "DEPTH_OBLIVIOUS,NO_FAIR_TREE", "fair share always uses the Fair Tree algorithm"},
