@@ -64,8 +64,15 @@ static bool start_component(struct sch_trial *t, struct sch_component *m, const 
 	return m->count > 0;
 }
 
-/* Places the other components and then the job, with APART each on nodes of its own. */
-static uint32_t choose_together(struct sch_trial *t, bool apart)
+void sch__required_after(const struct sch_trial *t, uint32_t k, struct mu_bits *ret)
+{
+	while (++k < t->other_count)
+		mu_bits_or(ret, &t->others[k].c.required);
+	mu_bits_or(ret, &t->c.required);
+}
+
+/* Places the other components, and then the job. */
+static uint32_t choose_nodes(struct sch_trial *t)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits barred = {0};
 	struct taken *last = NULL;
@@ -73,8 +80,13 @@ static uint32_t choose_together(struct sch_trial *t, bool apart)
 
 	mu_bits_copy(&barred, &t->barred);
 	for (uint32_t k = 0; k < t->other_count && fits; k++) {
-		fits = start_component(t, &t->others[k], &barred, &last);
-		for (uint32_t i = 0; apart && i < t->others[k].count; i++)
+		MU_CLEANUP(mu_bits_free) struct mu_bits avoided = {0};
+
+		mu_bits_copy(&avoided, &barred);
+		if (t->apart)
+			sch__required_after(t, k, &avoided);
+		fits = start_component(t, &t->others[k], &avoided, &last);
+		for (uint32_t i = 0; t->apart && i < t->others[k].count; i++)
 			mu_bits_set(&barred, t->others[k].pick[i].node->rank);
 	}
 	uint32_t count = fits ? choose_among(t, &t->c, t->until_usec, &barred) : 0;
@@ -85,14 +97,6 @@ static uint32_t choose_together(struct sch_trial *t, bool apart)
 		t->line.ends[last->node->rank] = last->ends;
 	}
 	return count;
-}
-
-static uint32_t choose_nodes(struct sch_trial *t)
-{
-	uint32_t count =
-	    t->other_count && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT) ? choose_together(t, true) : 0;
-
-	return count ? count : choose_together(t, false);
 }
 
 uint32_t sch__trial_fit(struct sch_trial *t)

@@ -25,6 +25,7 @@ struct sch_trial {
 	struct sch_candidates c;
 	struct sch_component *others;
 	uint32_t other_count;
+	bool apart;		       /* each component gets nodes of its own */
 	struct mu_bits all_nodes;      /* the candidates of all components */
 	struct mu_bits barred;	       /* those that none of them may have */
 	int64_t from_usec, until_usec; /* when it would run */
@@ -39,6 +40,8 @@ struct sch_trial {
 	uint64_t steps;
 };
 
+/* Adds to RET the nodes that are required by the components after the Kth of t->others, the job included. */
+void sch__required_after(const struct sch_trial *t, uint32_t k, struct mu_bits *ret);
 /* How many nodes of t->pick the job gets beside the running jobs; 0: it does not fit. */
 uint32_t sch__trial_fit(struct sch_trial *t);
 /* Takes the running job J out of the trial. */

@@ -64,11 +64,42 @@ static uint32_t choose_idle(const struct search *s, const struct sch_candidates 
 	return sch__choose(&need, idle, nodes, &c->required, NULL, &steps, s->t.pick);
 }
 
+/* Whether each component could have nodes of its own on an idle cluster, this one among NODES. */
+static bool fits_apart(const struct search *s, const struct mu_bits *nodes)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0};
+	uint64_t steps = 0;
+
+	if (!s->t.other_count || s->t.c.code || !sch__since(s->t.st, SCH_LEVEL_TASK_LAYOUT))
+		return false;
+	for (uint32_t k = 0; k <= s->t.other_count; k++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits left = {0}, required MU_CLEANUP(mu_bits_free) = {0};
+		bool own = k == s->t.other_count;
+		const struct sch_candidates *c = own ? &s->t.c : &s->t.others[k].c;
+
+		if (!own)
+			sch__required_after(&s->t, k, &required);
+		mu_bits_copy(&left, own ? nodes : &c->nodes);
+		mu_bits_andnot(&left, &required);
+		mu_bits_andnot(&left, &taken);
+		uint32_t count =
+		    sch__choose_when_idle(s->t.st, &c->need, &left, &c->required, &steps, s->t.pick);
+
+		if (!count)
+			return false;
+		for (uint32_t i = 0; i < count; i++)
+			mu_bits_set(&taken, s->t.pick[i].node->rank);
+	}
+	return true;
+}
+
 /* Whether NODES could run the job if they had nothing but the other components. */
 static bool fits_beside_components(const struct search *s, const struct mu_bits *nodes)
 {
 	struct sch_overlay idle;
 
+	if (s->t.apart)
+		return fits_apart(s, nodes);
 	sch__overlay_init(&idle, s->t.st, s->o->arena);
 	for (uint32_t r = 0; r < s->t.st->node_count; r++) {
 		const struct sch_node *n = s->t.st->by_rank[r];
@@ -111,6 +142,12 @@ static void join_components(struct search *s)
 		sch__line_lic(&s->t.line, m->job, s->t.from_usec, m->until_usec, false);
 		mu_bits_or(&s->t.all_nodes, &m->c.nodes);
 	}
+	MU_CLEANUP(mu_bits_free) struct mu_bits available = {0};
+
+	mu_bits_copy(&available, &s->t.c.nodes);
+	mu_bits_and(&available, &s->t.st->usable);
+	(void)sch__resv_mask(s->t.st, s->t.c.resv, s->t.from_usec, s->t.from_usec + 1, &available);
+	s->t.apart = fits_apart(s, &available);
 }
 
 /* Hands the candidates over to the later components. Of several partitions, the first counts. */
@@ -537,6 +574,7 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 		return count > 0;
 	}
 	mu_bits_or(&s->t.all_nodes, &s->t.c.nodes);
+	s->t.apart = fits_apart(s, &s->t.c.nodes);
 	drop_named_reservations(s);
 	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		s->t.replanned = s->t.replanned || is_named(s, r);
