@@ -125,10 +125,10 @@ static bool over_limit(struct sch_pass *p, const struct sch_lane *l, struct sch_
 		return false;
 	sch__demand_rows(p->st, j, l->part, row, count, &d);
 	uint32_t reason = sch__limit_start(p->st, j, l->part, &d, j->time_limit_sec, &p->extra);
-	if (!reason)
-		sch__limit_note(p->st, j, l->part, &d, j->time_limit_sec, 1, &p->extra);
-	else if (!sch__pass_move_to_next_qos(p, l, j, &d))
+	if (reason)
 		set_reason(p, l, j, reason, NULL);
+	else
+		sch__limit_note(p->st, j, l->part, &d, j->time_limit_sec, 1, &p->extra);
 	return reason != REASON_None;
 }
 

@@ -7,10 +7,8 @@
 #include "sched/policy/limit.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/intern.h"
+#include "sched/select/choose.h"
 #include "sched/state/queue.h"
-
-/* The reason of a job that sch__pass_move_to_next_qos moved. It keeps the next cycle from moving the job back. */
-#define REASON_MOVED_DOWN REASON_QOSNotAllowed
 
 static struct sch_qos_choice choice_of(struct sch_pass *p, const struct sch_job *j)
 {
@@ -32,25 +30,42 @@ static struct sch_job with_qos(struct sch_pass *p, const struct sch_job *j, cons
 	return copy;
 }
 
-static bool may_start_somewhere(const struct sch_pass *p, const struct sch_job *j)
+/* Limits count whole cores and nodes, which only a placement shows. This one ignores plans and the order of the
+ * queue: they change with the QOS, and would move the job back and forth. True also if J does not fit now. */
+static bool placement_allowed(struct sch_pass *p, const struct sch_part *part, const struct sch_job *j)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_attempt *a = sch__pass_attempt(p, j, part);
+	struct sch_need need = a->need;
+
+	if (a->reason || !p->st->accounts.policy.limits)
+		return !a->reason;
+	if (j->shape->nodes_max)
+		need.max_nodes = j->shape->nodes_min;
+	mu_bits_copy(&nodes, &a->nodes);
+	mu_bits_and(&nodes, &p->st->open);
+	uint32_t count = sch__choose(&need, &p->overlay, &nodes, &a->required, NULL, &p->steps, p->pick);
+
+	return !count || sch__pass_allowed(p, a, j, count);
+}
+
+static bool may_start_somewhere(struct sch_pass *p, const struct sch_job *j)
 {
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
 		const struct sch_part *part = sch__part(p->st, j->shape->part[i]->text);
 
-		if (part && !sch__pass_never(p, part, j))
+		if (part && !sch__pass_never(p, part, j) && placement_allowed(p, part, j))
 			return true;
 	}
 	return false;
 }
 
-static void move(struct sch_pass *p, const struct sch_lane *l, const struct sch_job *j, char *qos,
-		 uint32_t reason)
+static void move(struct sch_pass *p, const struct sch_lane *l, const struct sch_job *j, char *qos)
 {
 	Mu__ReasonSet *set = mu_arena_alloc(p->arena, sizeof *set);
 
 	mu__reason_set__init(set);
 	SCH_SET(set, job, j->id);
-	SCH_SET(set, reason, reason);
 	set->qos = qos;
 	sch__pass_add(p, &p->reason, set, 16 + strlen(qos));
 	if (l->blocked)
@@ -62,7 +77,7 @@ static void move(struct sch_pass *p, const struct sch_lane *l, const struct sch_
 
 bool sch__pass_move_to_best_qos(struct sch_pass *p, const struct sch_lane *l, const struct sch_job *j)
 {
-	if (!j->several_qos || (j->reason == REASON_MOVED_DOWN && may_start_somewhere(p, j)))
+	if (!j->several_qos)
 		return false;
 	struct sch_qos_choice choice = choice_of(p, j);
 
@@ -75,31 +90,9 @@ bool sch__pass_move_to_best_qos(struct sch_pass *p, const struct sch_lane *l, co
 		if (sch__same(qos, sch__text(j->qos)))
 			return false;
 		if (sch__limit_may_join(p->st, j, qos)) {
-			move(p, l, j, qos, REASON_None);
+			move(p, l, j, qos);
 			return true;
 		}
-	}
-	return false;
-}
-
-bool sch__pass_move_to_next_qos(struct sch_pass *p, const struct sch_lane *l, const struct sch_job *j,
-				const struct sch_demand *demand)
-{
-	if (!j->several_qos)
-		return false;
-	struct sch_qos_choice choice = choice_of(p, j);
-	bool lower = false;
-
-	for (uint32_t i = 0; i < choice.count; i++) {
-		char *qos = choice.qos[i]->row->name;
-		struct sch_job moved = with_qos(p, j, qos);
-
-		if (lower && !sch__pass_never(p, l->part, &moved) && sch__limit_may_join(p->st, j, qos) &&
-		    !sch__limit_start(p->st, &moved, l->part, demand, j->time_limit_sec, &p->extra)) {
-			move(p, l, j, qos, REASON_MOVED_DOWN);
-			return true;
-		}
-		lower = lower || sch__same(qos, sch__text(j->qos));
 	}
 	return false;
 }

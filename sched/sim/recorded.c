@@ -2,6 +2,7 @@
 #include "sched/sim/recorded.h"
 
 #include "proto/schema/pb.h"
+#include "sched/policy/qos_choice.h"
 #include "sched/state/account.h"
 
 struct merger {
@@ -119,7 +120,7 @@ bool sch_sim_adapt_job(struct sch_sim *sim, const struct sch_state *present, str
 	bool lost_partition = spec->n_partition && !has_partition(sch_config(st), spec->partition[0]);
 	const char *partition = spec->n_partition && !lost_partition ? spec->partition[0] : NULL;
 	bool lost_association = spec->account && !sch__assoc_for(present, spec->account, user, partition);
-	bool lost_qos = spec->qos && !sch__qos(st, spec->qos);
+	bool lost_qos = sch__qos_choice(st, spec).invalid;
 
 	if (lost_partition)
 		spec->n_partition = 0;
