@@ -652,6 +652,7 @@ static bool owes_user_signal(const struct agent *a, const struct agent_attempt *
 
 static void begin_grace_time(struct agent *a, struct agent_attempt *t)
 {
+	agent_tell_preempted(t);
 	if (owes_user_signal(a, t))
 		warn(t);
 	else

@@ -65,12 +65,12 @@ static bool decided_names(struct mu_view body, uint32_t job, const char *node)
 	return false;
 }
 
-/* 2: the event names it; 1: it may well have been this; 0: no. */
+/* 2: the event names it; 1: it may well have been this; 0: only if nothing else fits; -1: no. */
 static int fits(const struct face *e, uint32_t job, const char *node, uint32_t uid, bool first)
 {
 	switch (e->kind) {
 	case MU__EVENT__KIND_SUBMITTED:
-		return job && first && pick_number(e->author, PB_Author_uid) == uid ? 2 : 0;
+		return job && first && pick_number(e->author, PB_Author_uid) == uid ? 2 : -1;
 	case MU__EVENT__KIND_CRON_TABLE_SET:
 		return job && first ? 2 : 1;
 	case MU__EVENT__KIND_JOB_SIGNAL:
@@ -78,7 +78,8 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 	case MU__EVENT__KIND_JOB_REQUEUE:
 	case MU__EVENT__KIND_JOB_UPDATE:
 	case MU__EVENT__KIND_STEPS_REPORTED:
-		return job && names_number(e->body, SUBJECT_FIELD, job) ? 2 : 0;
+		/* A request for a task or a component names its array or the first component. */
+		return !job ? -1 : names_number(e->body, SUBJECT_FIELD, job) ? 2 : 0;
 	case MU__EVENT__KIND_NODE_REGISTERED:
 		return node && names_text(pick_bytes(e->body, PB_NodeRegistered_inventory), PB_NodeRow_name, node) ? 2 : 1;
 	case MU__EVENT__KIND_NODE_UPDATE:
@@ -94,7 +95,7 @@ static int fits(const struct face *e, uint32_t job, const char *node, uint32_t u
 		return decided_names(e->body, job, node)
 			   ? 2
 			   : job && (first || pick_bytes(e->body, PB_Decided_lost).len || pick_bytes(e->body, PB_Decided_preempt).len ||
-				     pick_bytes(e->body, PB_Decided_resume).len);
+				     pick_bytes(e->body, PB_Decided_resume).len) ? 1 : -1;
 	default:
 		return 1;
 	}
@@ -104,7 +105,7 @@ int answer_cause(struct answer *a, Mu__Moment *m, uint32_t job, const char *node
 {
 	MU_CLEANUP(view__archived_done) struct view_archived entry = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf part = {0};
-	int best = 0, code = view__archived(a->source.v, m->pos, &entry, a->err);
+	int best = -1, code = view__archived(a->source.v, m->pos, &entry, a->err);
 
 	if (code)
 		return code == MU_ENOENT ? 0 : code;
