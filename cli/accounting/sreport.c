@@ -15,7 +15,7 @@
 #include "cli/client/people.h"
 #include "cli/format/clusters.h"
 #include "cli/format/model.h"
-#include "cli/accounting/reservation_assocs.h"
+#include "cli/client/reservation_assocs.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 

@@ -92,11 +92,11 @@ int cluster_events_load(struct cli *c, struct cluster_event **ret, struct mu_err
 	if (count)
 		qsort((void *)rows, count, sizeof *rows, by_position);
 	for (size_t i = 0; i < count; i++) {
-		const Mu__Moment *at = rows[i], *next = i + 1 < count ? rows[i + 1] : NULL;
+		const Mu__Moment *at = rows[i], *next = rows[i + 1 < count ? i + 1 : i];
 
 		if (at->node && at->node->name && update(&nodes, at->node))
 			changed = true;
-		if (!changed || (next && next->time_usec / 1000000 == at->time_usec / 1000000))
+		if (!changed || (next != at && next->time_usec / 1000000 == at->time_usec / 1000000))
 			continue;
 		struct cluster_event event = add_up(&nodes, &c->arena);
 

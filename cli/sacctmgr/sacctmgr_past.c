@@ -8,7 +8,7 @@
 #include "cli/client/people.h"
 #include "cli/client/safe_text.h"
 #include "cli/format/column.h"
-#include "cli/accounting/reservation_assocs.h"
+#include "cli/client/reservation_assocs.h"
 #include "cli/sacctmgr/cluster_events.h"
 #include "cli/sacctmgr/columns.h"
 #include "cli/sacctmgr/sacctmgr.h"
@@ -279,7 +279,7 @@ static int event_nodes(struct mgr *m, char ***ret, size_t *ret_count, struct mu_
 
 static int list_cluster_events(struct listing *l, struct mu_err *err)
 {
-	static const char reason[] = "Cluster Registered TRES";
+	static const char registered[] = "Cluster Registered TRES";
 	struct mgr *m = l->m;
 	struct cluster_event *event = NULL;
 
@@ -290,7 +290,7 @@ static int list_cluster_events(struct listing *l, struct mu_err *err)
 	for (; event; event = event->next) {
 		char begin[CLI_DATE_MAX], end[CLI_DATE_MAX] = "Unknown", lasted[32];
 
-		if (!period_wanted(l, event->start_usec, event->end_usec) || !event_wanted(m, event->cpus, reason))
+		if (!period_wanted(l, event->start_usec, event->end_usec) || !event_wanted(m, event->cpus, registered))
 			continue;
 		cli_date_print(event->start_usec, begin);
 		if (event->end_usec)
@@ -301,7 +301,7 @@ static int list_cluster_events(struct listing *l, struct mu_err *err)
 							       [T_START] = begin,
 							       [T_END] = end,
 							       [T_STATE_RAW] = "0",
-							       [T_REASON] = reason,
+							       [T_REASON] = registered,
 							       [T_TRES] = event->tres,
 							       [T_DURATION] = lasted,
 							       [T_EVENT] = "Cluster",

@@ -1,6 +1,6 @@
-/* cli/accounting/reservation_assocs.h: the associations that accounting lists for a reservation. */
-#ifndef CLI_ACCOUNTING_RESERVATION_ASSOCS_H
-#define CLI_ACCOUNTING_RESERVATION_ASSOCS_H
+/* cli/client/reservation_assocs.h: the associations that accounting lists for a reservation. */
+#ifndef CLI_CLIENT_RESERVATION_ASSOCS_H
+#define CLI_CLIENT_RESERVATION_ASSOCS_H
 
 #include "proto/base/arena.h"
 #include "proto/schema/account.pb-c.h"

@@ -1,5 +1,5 @@
-/* cli/accounting/reservation_assocs.c: see reservation_assocs.h. */
-#include "cli/accounting/reservation_assocs.h"
+/* cli/client/reservation_assocs.c: see reservation_assocs.h. */
+#include "cli/client/reservation_assocs.h"
 
 #include <string.h>
 
