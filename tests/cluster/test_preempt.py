@@ -140,9 +140,11 @@ def test_preempt_cancel(t):
     inner = "trap 'echo told > %s; exit 0' TERM; touch %s.ready; while :; do sleep 0.1; done" % (seen, seen)
     with open(os.path.join(c.home, "inner.sh"), "w") as f:
         f.write("#!/bin/sh\n" + inner + "\n")
-    job = submit(c, "--no-requeue", "--exclusive", "-t10", "--wrap=srun -n1 sh %s; exit 3" % os.path.join(c.home, "inner.sh"))
+    job = submit(c, "--no-requeue", "--exclusive", "-t10", "-o", "grace.out",
+                 "--wrap=srun -n1 sh %s; exit 3" % os.path.join(c.home, "inner.sh"))
     wait_until("its step runs", 60, lambda: os.path.exists(seen + ".ready"))
     fast = submit(c, "-p", "high", "--exclusive", "-t5", "--wrap=sleep 1000")
     wait_until("its step was warned", 60, lambda: os.path.exists(seen))
     wait_until("the urgent job runs, long before the grace is over", 60, lambda: state(c, fast) == "RUNNING")
     equal(acct(c, job, "state"), ["PREEMPTED"], "the state of the one that was warned")
+    check("JOB %d PREEMPTED" % job in c.read("grace.out"), "its output: %s", c.read("grace.out"))

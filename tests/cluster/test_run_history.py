@@ -132,9 +132,13 @@ def test_run_routes(t):
     equal(found("queue", get("job/" + task)["job"]["job_id"])[0], task, "the search for its own ID")
     equal(get("run/" + task)["stdout"], c.home + "/old.batch.1", "the output after a rename")
     equal(get("run/%d_3" % array)["stdout"], c.home + "/old.batch.%a", "the output of a pending task")
+    c.run("scontrol", "requeuehold", task).ok()
+    wait_until("the requeue", 60, lambda: get("job/" + task)["job"]["waiting"])
+    c.run("scontrol", "release", task).ok()
+    check("released by root" in c.run("muster", "why", task, "--verbose").ok().out, "why does not name the release of a task")
     c.run("scancel", array).ok()
     wait_released(c)
-    equal((found("ended", task), get("run/" + task)["stdout"], get("script/" + task)["script"]),
+    equal((found("ended", task), get("run/%s?run=1" % task)["stdout"], get("script/" + task)["script"]),
           ([task], c.home + "/old.batch.1", SCRIPT), "after its end")
     client.get("%sjob/%d_9" % (rest.MUSTER, array)).refused(404, "Invalid job id")
 
