@@ -6,30 +6,24 @@
 #include "sched/select/awake.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/divide.h"
 #include "sched/select/pack.h"
 #include "sched/select/place.h"
-#include "sched/select/sockets.h"
 #include "sched/needs/features.h"
 #include "sched/record/state.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
-struct goal {
-	uint32_t tasks, gpus, min, max;
-	uint32_t want; /* nodes, where that many can be had */
-	uint32_t each; /* tasks of each node, whatever the number of nodes; 0: tasks are dealt out */
-};
 struct search {
 	const struct sch_need *need;
 	const struct sch_overlay *o;
 	const struct mu_bits *candidates, *required;
 	uint64_t *steps;
-	struct goal goal;
+	struct sch_goal goal;
 	struct sch_pick *pick;
 	uint32_t count, fixed; /* fixed: the first ones that cannot be given up */
 	uint32_t passed;       /* nodes that were told by their CPUs alone */
-	uint32_t most_gpus;    /* of one pick, once the GPUs are divided */
 	uint64_t tasks, gpus;
 };
 
@@ -38,10 +32,10 @@ static uint32_t least(uint32_t a, uint32_t b)
 	return a < b ? a : b;
 }
 
-static struct goal goal_of(const struct sch_need *need)
+static struct sch_goal goal_of(const struct sch_need *need)
 {
 	const struct sch_shape *s = need->shape;
-	struct goal g = {.tasks = s->ntasks > s->nodes_min ? s->ntasks : s->nodes_min,
+	struct sch_goal g = {.tasks = s->ntasks > s->nodes_min ? s->ntasks : s->nodes_min,
 			 .gpus = s->job_gpus,
 			 .min = s->nodes_min,
 			 .max = s->nodes_max ? s->nodes_max : UINT32_MAX};
@@ -527,254 +521,13 @@ static bool last(struct search *c)
 	return false;
 }
 
-/* GPUs that are counted for the whole job: at least one each, the first nodes filled. */
-static bool deal_gpus(struct search *c)
-{
-	uint32_t gpus = c->goal.gpus;
-	for (uint32_t i = 0; i < c->count; i++) {
-		uint32_t later = c->count - 1 - i;
-		c->pick[i].gpus = least(c->pick[i].gpus, gpus > later ? gpus - later : 1);
-		gpus -= least(gpus, c->pick[i].gpus);
-	}
-	return !gpus;
-}
-
-/* The tasks for which the node gives CPUs in any case, because of --mincpus, its GPUs or the threads of a core. */
-static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pick *p)
-{
-	uint64_t cpus = (uint64_t)(need->node_gpus ? need->node_gpus : p->gpus) * need->cpus_per_gpu;
-	cpus = cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
-	if (need->balanced && !need->tasks_per_core && !need->cpus_per_gpu && cpus < sch__core_cpus(need, p->node))
-		cpus = sch__core_cpus(need, p->node);
-	if (!need->refined || need->shape->overcommit || cpus <= need->shape->cpus_per_task)
-		return 1;
-	cpus /= need->shape->cpus_per_task;
-	return cpus < p->tasks ? (uint32_t)cpus : p->tasks;
-}
-
-/* Turns what each chosen node could take into what it gets: at least one task each, then as many as its CPUs
- * hold anyway, then the first nodes filled. */
-static bool deal(struct search *c)
-{
-	uint32_t tasks = c->goal.tasks;
-	uint64_t paid = 0;
-	bool gpus_dealt = deal_gpus(c);
-	for (uint32_t i = 0; i < c->count; i++)
-		paid += tasks_paid_for(c->need, &c->pick[i]);
-	for (uint32_t i = 0; i < c->count; i++) {
-		uint32_t later = c->count - 1 - i, own = tasks_paid_for(c->need, &c->pick[i]);
-		uint32_t most = tasks > later ? tasks - later : 1;
-		paid -= own;
-		if (!c->goal.each)
-			c->pick[i].tasks =
-			    least(least(c->pick[i].tasks, most), tasks > paid + own ? (uint32_t)(tasks - paid) : own);
-		tasks -= least(tasks, c->pick[i].tasks);
-	}
-	return !tasks && gpus_dealt;
-}
-
-/* The same, as evenly as the nodes allow. Each round fills one node at least, or is the last. */
-static bool deal_evenly(struct search *c, struct mu_bits *full)
-{
-	uint32_t left = c->goal.tasks, open = c->count;
-	uint32_t *most = calloc(c->count + 1, sizeof(most[0]));
-	if (!most)
-		abort();
-	for (uint32_t i = 0; i < c->count; i++) {
-		most[i] = c->pick[i].tasks;
-		c->pick[i].tasks = 0;
-	}
-	while (left && open) {
-		uint32_t share = left / open, extra = left % open;
-		for (uint32_t i = 0; i < c->count && left; i++) {
-			uint32_t more = share + (extra > 0), room = most[i] - c->pick[i].tasks;
-			if (mu_bits_test(full, i))
-				continue;
-			extra -= extra > 0;
-			more = least(least(more, room), left);
-			c->pick[i].tasks += more;
-			left -= more;
-			if (c->pick[i].tasks == most[i]) {
-				mu_bits_set(full, i);
-				open--;
-			}
-		}
-	}
-	free(most);
-	return !left;
-}
-
-/* MOST, lowered to the number of units of EACH that fit into BOUND. Either being 0 sets no bound. */
-static uint32_t fitting(uint32_t most, uint64_t bound, uint64_t each)
-{
-	return bound && each && bound / each < most ? (uint32_t)(bound / each) : most;
-}
-
-/* Filling the first nodes must not break a limit per node that a more even division keeps. */
-static void keep_within_node_limit(struct search *c)
-{
-	const struct sch_need *need = c->need;
-	const struct sch_node_limit *limit = &need->node_limit;
-	uint32_t cpus = fitting(UINT32_MAX, limit->cpus, 1), gpus = fitting(UINT32_MAX, limit->gpus, 1);
-	cpus = fitting(cpus, limit->mem_mib, need->mem_kind == SCH_MEM_CPU ? need->mem_mib : 0);
-	gpus = fitting(gpus, limit->mem_mib, need->mem_kind == SCH_MEM_GPU ? need->mem_mib : 0);
-	gpus = fitting(gpus, cpus, need->cpus_per_gpu);
-	uint32_t tasks = fitting(UINT32_MAX, cpus, need->shape->overcommit ? 0 : need->shape->cpus_per_task);
-	tasks = fitting(tasks, gpus, need->task_gpus);
-	gpus = fitting(gpus, tasks, need->tasks_per_gpu);
-	tasks = c->goal.each ? UINT32_MAX : fitting(tasks, (uint64_t)gpus * need->tasks_per_gpu, 1);
-	uint64_t all_tasks = 0, all_gpus = 0;
-	for (uint32_t i = 0; i < c->count; i++) {
-		all_tasks += least(c->pick[i].tasks, tasks);
-		all_gpus += least(c->pick[i].gpus, gpus);
-	}
-	for (uint32_t i = 0; i < c->count && all_tasks >= c->goal.tasks && all_gpus >= c->goal.gpus; i++) {
-		c->pick[i].tasks = least(c->pick[i].tasks, tasks);
-		c->pick[i].gpus = least(c->pick[i].gpus, gpus);
-	}
-}
-
-/* The tasks for each GPU of --gpus, if that is a whole number; else 0. */
-static uint32_t tasks_per_job_gpu(const struct search *c)
-{
-	return c->goal.gpus && !c->goal.each && c->goal.tasks % c->goal.gpus == 0 ? c->goal.tasks / c->goal.gpus : 0;
-}
-
-static uint64_t all_tasks_of(const struct search *c)
-{
-	return c->goal.each ? (uint64_t)c->goal.each * c->count : c->goal.tasks;
-}
-
-/* No more GPUs than belong to the tasks that the node has CPUs for. */
-static struct sch_pick bound_gpus_by_cpus(const struct search *c, struct sch_pick p)
-{
-	uint64_t cpus = c->need->by_core ? p.idle / p.node->tpc * sch__core_cpus(c->need, p.node) : p.idle;
-	uint64_t tasks = all_tasks_of(c), fit = cpus / c->need->shape->cpus_per_task;
-	if (tasks % c->goal.gpus == 0)
-		p.gpus = fitting(p.gpus, fit, tasks / c->goal.gpus);
-	else if (c->goal.gpus % tasks == 0)
-		p.gpus = fitting(p.gpus, fit * (c->goal.gpus / tasks), 1);
-	return p;
-}
-
-static struct sch_pick bound_tasks_by_gpus(const struct search *c, struct sch_pick p)
-{
-	uint32_t ratio = tasks_per_job_gpu(c);
-	/* If tasks share GPUs anyway, Slurm gives each node the bound of the one with most GPUs. */
-	uint32_t tasks = fitting(p.tasks, (uint64_t)ratio * (ratio == 1 ? p.gpus : c->most_gpus), 1);
-	uint32_t paid = c->need->cpus_per_gpu || c->need->shape->tasks_per_node ? 1 : tasks_paid_for(c->need, &p);
-	p.tasks = tasks > paid ? tasks : paid;
-	return p;
-}
-
-/* No more tasks than the cores near the node's GPUs hold. */
-static struct sch_pick bound_tasks_by_affinity(const struct search *c, struct sch_pick p)
-{
-	struct sch_need near = *c->need;
-	near.near = true;
-	p.tasks = least(p.tasks, sch__fit_in(&near, c->o, p.node).tasks);
-	return p;
-}
-
-/* An equal part of --gpus, if one socket has that many and the node's tasks would stay on one socket. */
-static struct sch_pick bound_gpus_evenly(const struct search *c, struct sch_pick p)
-{
-	const struct sch_shape *s = c->need->shape;
-	const struct sch_node *n = p.node;
-	uint32_t part = (c->goal.gpus + c->count - 1) / c->count;
-	bool one_core = all_tasks_of(c) * s->cpus_per_task <= (uint64_t)c->count * sch__core_cpus(c->need, n);
-	bool equal_tasks = s->tasks_per_node || all_tasks_of(c) == c->count;
-	if (!sch__has_sockets(n) || !(one_core || (s->cpus_per_task > 1 && equal_tasks)))
-		return p;
-	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
-	struct sch_ask ask = {.name = s->gpu_name, .type = s->job_gpu_type};
-	struct sch_sockets sockets;
-	sch__sockets_free(n, &(struct sch_room){.gres = none}, &ask, part, &sockets);
-	p.gpus = sockets.located && sockets.usable ? least(p.gpus, part) : p.gpus;
-	return p;
-}
-
-/* Applies BOUND to every pick, unless the nodes would no longer hold the job. */
-static void prefer_bound(struct search *c, struct sch_pick (*bound)(const struct search *, struct sch_pick))
-{
-	uint64_t tasks = 0, gpus = 0;
-	for (uint32_t i = 0; i < c->count; i++) {
-		struct sch_pick p = bound(c, c->pick[i]);
-		if (!p.tasks || (c->goal.gpus && !p.gpus))
-			return;
-		tasks += p.tasks;
-		gpus += p.gpus;
-	}
-	for (uint32_t i = 0; i < c->count && tasks >= c->goal.tasks && gpus >= c->goal.gpus; i++)
-		c->pick[i] = bound(c, c->pick[i]);
-}
-
-static void keep_tasks_with_gpus(struct search *c)
-{
-	const struct sch_shape *s = c->need->shape;
-	if (tasks_per_job_gpu(c)) {
-		deal_gpus(c);
-		for (uint32_t i = 0; i < c->count; i++)
-			c->most_gpus = c->pick[i].gpus > c->most_gpus ? c->pick[i].gpus : c->most_gpus;
-		prefer_bound(c, bound_tasks_by_gpus);
-	} else if (c->need->node_gpus && !s->tasks_per_node && !s->anywhere && c->goal.tasks > c->count) {
-		prefer_bound(c, bound_tasks_by_affinity);
-	}
-}
-
-/* Bounds each node by the job's remaining CPUs, less one core for each later node. Tasks of several cores can leave
- * some slack, which an even division takes from the fullest nodes. */
-static void leave_cores_for_later(struct search *c)
-{
-	uint32_t each = c->need->shape->cpus_per_task, left = c->goal.tasks;
-	uint64_t later_cpus = 0;
-	for (uint32_t i = 0; i < c->count; i++)
-		later_cpus += least(each, sch__core_cpus(c->need, c->pick[i].node));
-	for (uint32_t i = 0; i < c->count; i++) {
-		later_cpus -= least(each, sch__core_cpus(c->need, c->pick[i].node));
-		uint32_t kept = (uint32_t)((later_cpus + each - 1) / each);
-		c->pick[i].tasks = least(c->pick[i].tasks, left > kept ? left - kept : 1);
-		left -= least(left, c->pick[i].tasks);
-	}
-}
-
-/* Narrows the picks to Slurm's division of a number of tasks. Returns whether to divide evenly within them. */
-static bool prepare_division(struct search *c)
-{
-	const struct sch_need *need = c->need;
-	const struct sch_shape *s = need->shape;
-	if (!need->balanced || c->count == 1)
-		return false;
-	keep_tasks_with_gpus(c);
-	if (s->tasks_per_node || (need->near && need->node_gpus))
-		return !need->task_gpus;
-	if (s->cpus_per_task == 1 || s->job_gpus || need->task_gpus || s->mincpus || s->overcommit)
-		return false;
-	leave_cores_for_later(c);
-	return true;
-}
+/* ---- all together ---- */
 
 static bool deal_out(struct search *c)
 {
 	qsort(c->pick, c->count, sizeof(c->pick[0]), by_rank);
-	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
-		keep_within_node_limit(c);
-	bool divides_gpus = c->need->balanced && c->goal.gpus && c->count > 1;
-	if (divides_gpus && !c->need->shape->gpus_without_tasks)
-		prefer_bound(c, bound_gpus_by_cpus);
-	if (divides_gpus && c->count > 2 && !c->need->near && !c->need->tasks_per_gpu && !c->need->cpus_per_gpu)
-		prefer_bound(c, bound_gpus_evenly);
-	if (c->goal.each || !(c->need->shape->spread || prepare_division(c)))
-		return deal(c);
-	struct mu_bits full = {0};
-	uint32_t tasks = c->goal.tasks;
-	c->goal.tasks = tasks > c->count ? tasks : c->count;
-	bool ok = deal_evenly(c, &full);
-	mu_bits_free(&full);
-	return deal_gpus(c) && ok;
+	return sch__divide(&(struct sch_division){c->need, c->o, c->goal, .pick = c->pick, .count = c->count});
 }
-
-/* ---- all together ---- */
 
 /* Moves a job that has its nodes to better ones. Always true. */
 static bool pack(struct search *c)
