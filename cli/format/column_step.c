@@ -80,7 +80,6 @@ GET_TEXT(nodes, c->step->node_list, "")
 GET_TEXT(state, mu_job_state_long(c->step->state), "")
 GET_TEXT(cluster, c->cluster, "N/A")
 GET_TEXT(container, c->step->container, "(null)")
-#define get_null get_ports
 GET_NUMBER(user_id, c->job->uid)
 GET_NUMBER(tasks, c->step->tasks)
 GET_NUMBER(cpus, c->step->cpus)

@@ -306,7 +306,8 @@ int srun_fill_ask(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, int
 	}
 	ask->has_job = 1;
 	ask->job = s->job.job;
-	ask->has_cpus_per_task = spec->has_cpus_per_task;
+	/* A launcher starts all of a node's tasks, so the CPUs of one must not confine it. */
+	ask->has_cpus_per_task = spec->has_cpus_per_task && !cli_args_has(args, OPT_external_launcher);
 	ask->cpus_per_task = spec->cpus_per_task;
 	ask->has_ntasks_per_node = spec->has_ntasks_per_node;
 	ask->ntasks_per_node = spec->ntasks_per_node;

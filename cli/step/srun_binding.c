@@ -94,21 +94,28 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 	return rc;
 }
 
-static const char *cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
+static const char *implied_cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
 {
 	const char *per_core =
 	    cli_args_value(ask->inherit_request ? &s->all_args : s->args, OPT_ntasks_per_core);
 	unsigned long tasks = per_core ? strtoul(per_core, NULL, 10) : 0;
 
-	if (cli_args_value(s->args, OPT_cpu_bind))
-		return cli_args_value(s->args, OPT_cpu_bind);
-	if (cli_args_value(s->args, OPT_cpu_bind_old))
-		return cli_args_value(s->args, OPT_cpu_bind_old);
 	if (ask->threads_per_core || cli_args_has(&s->all_args, OPT_threads_per_core))
 		return NULL; /* The nodes then bind to threads. */
 	if (tasks)
 		return tasks == 1 ? "cores" : "threads";
 	return cli_args_on_line(s->args, OPT_ntasks_per_socket) ? "sockets" : NULL;
+}
+
+static const char *cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
+{
+	const char *given = cli_args_value(s->args, OPT_cpu_bind), *implied = implied_cpu_binding(s, ask);
+
+	if (!given)
+		given = cli_args_value(s->args, OPT_cpu_bind_old);
+	if (given && implied && (strcasecmp(given, "verbose") == 0 || strcasecmp(given, "v") == 0))
+		return mu_arena_printf(&s->cli->arena, "verbose,%s", implied);
+	return given ? given : implied;
 }
 
 int srun_fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)

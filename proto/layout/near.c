@@ -181,7 +181,7 @@ static void take_single(uint32_t each, uint32_t count, const bool *close, uint32
 	uint32_t best = 0;
 	for (uint32_t i = 1; i < count; i++) {
 		uint32_t load = given[i] < each ? 0 : given[i], best_load = given[best] < each ? 0 : given[best];
-		if (load < best_load || (load == best_load && close[i] && !close[best]))
+		if (load < best_load || (!load && close[i] && !close[best]))
 			best = i;
 	}
 	given[best]++;

@@ -422,7 +422,7 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 		c.among = pass ? NULL : near;
 		/* A job gets equally many cores at each socket that has some of its GPUs. */
 		c.by_single_steps = need->shape->socket_spread == MU_SPREAD_FCYCLIC ||
-				    (need->balanced && c.among);
+				    (need->balanced && (c.among || (spreads_tasks(need, n) && pick->tasks % n->row->sockets == 0)));
 		if (units > 1 && need->cyclic && sch__has_sockets(n))
 			units = take_in_turn(&c, units);
 		units -= find_steps(&c, 0, n->row->cpus, units, true);

@@ -16,7 +16,7 @@ def test_gpu_counts(t):
     runs = {
         "job": (["-G", "3", "--cpus-per-gpu=1", "--mem-per-gpu=20"],
                 {"SLURM_GPUS": "3", "SLURM_CPUS_PER_GPU": "1", "SLURM_MEM_PER_GPU": "20", "SLURM_JOB_NUM_NODES": "2", "SLURM_GPUS_ON_NODE": "2"},
-                {"TresPerJob": "gres/gpu:3", "CpusPerTres": "gres/gpu:1", "MemPerTres": "gres/gpu:20", "NumNodes": "2", "NumCPUs": "3"}),
+                {"TresPerJob": "gres/gpu:3", "CpusPerTres": "gres/gpu:1", "MemPerTres": "gres/gpu:20", "NumNodes": "2", "NumCPUs": "4"}),
         "task": (["-n2", "--gpus-per-task=1", "-c2", "--mem=20"],
                  {"SLURM_GPUS_PER_TASK": "1", "SLURM_TRES_PER_TASK": "cpu=2,gres/gpu=1", "SLURM_NTASKS": "2", "SLURM_JOB_GPUS": "0,1", "SLURM_CPUS_ON_NODE": "4"},
                  {"TresPerTask": "cpu=2,gres/gpu=1", "NumNodes": "1", "NumCPUs": "4"}),

@@ -139,23 +139,26 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		cpus_each = mu_bits_count(&allowed) / (uint32_t)o->n_task;
 	if (ask->cpu_bind && ask->cpu_bind[0])
 		code = mu_bind_parse(ask->cpu_bind, p->arena, &bind, err);
-	else
+	/* "verbose" alone reports the default binding. */
+	bool verbose = bind.verbose, named = bind.kind != MU_BIND_DEFAULT;
+	if (!named && (!verbose || has_affinity(a))) {
 		bind_by_itself(a, &allowed, (uint32_t)o->n_task * cpus_each, &bind);
-	if (!(ask->cpu_bind && ask->cpu_bind[0]) || bind.kind == MU_BIND_DEFAULT)
 		apply_default_binding(a, p, &bind);
+		bind.verbose = ask->cpu_bind && ask->cpu_bind[0] ? verbose : bind.verbose;
+	}
 	bool by_threads = p->threads || (ask->inherit_request && p->t->order->spec->threads_per_core && shape.threads == 1);
-	if (!(ask->cpu_bind && ask->cpu_bind[0]) && by_threads && has_affinity(a) && !p->cpus_per_gpu)
+	if (!named && by_threads && has_affinity(a) && !p->cpus_per_gpu)
 		bind.kind = MU_BIND_THREADS; /* srun(1), --threads-per-core */
 	bool by_unit = bind.kind == MU_BIND_THREADS || bind.kind == MU_BIND_CORES || bind.kind == MU_BIND_SOCKETS;
 	if (by_unit && o->n_task > mu_bits_count(&allowed)) /* Overcommitted tasks share all CPUs. */
 		bind.kind = MU_BIND_NONE;
 	else if (by_unit && o->n_task * cpus_each > mu_bits_count(&allowed))
 		cpus_each = mu_bits_count(&allowed) / (uint32_t)o->n_task;
-	bool whole_cores = bind.kind == MU_BIND_CORES || (bind.kind == MU_BIND_SOCKETS && ask->cpu_bind && ask->cpu_bind[0]);
+	bool whole_cores = bind.kind == MU_BIND_CORES || (bind.kind == MU_BIND_SOCKETS && named);
 	if (whole_cores && p->threads && p->threads < shape.threads)
 		cpus_each = (cpus_each + p->threads - 1) / p->threads * shape.threads;
 	/* These bindings include the threads that the job leaves idle. */
-	if ((whole_cores || bind.kind == MU_BIND_NONE) && ask->cpu_bind && ask->cpu_bind[0] && p->threads) {
+	if ((whole_cores || bind.kind == MU_BIND_NONE) && named && p->threads) {
 		p->threads = 0;
 		mu_bits_free(&allowed);
 		mu_bits_parse(&allowed, o->cpu_list, EXE_CPUS_MAX);
@@ -170,7 +173,7 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 				     task, err);
 	for (size_t i = 0; !bound && i < o->n_task; i++)
 		mu_bits_copy(&task[i], &allowed);
-	if (code == 0 && (bound || p->threads))
+	if (code == 0 && (bound || p->threads || (verbose && !named)))
 		code = put_cpus(a, o, task, p->threads, p->arena, err);
 	if (code == 0 && (bound || has_affinity(a)))
 		describe_binding(a, p, task, bound ? o->n_task : 1);
