@@ -19,12 +19,20 @@ exec_lib = static_library('mu_exec', files(
   dependencies: [base_dep, proto_dep, exec_pb_dep, wire_dep, hwloc_dep, dl_dep], include_directories: root_inc)
 exec_dep = declare_dependency(link_with: exec_lib, dependencies: [exec_pb_dep, proto_dep, base_dep, wire_dep, hwloc_dep])
 
+stepd_src = files(
+  'stepd/shepherd.c', 'stepd/shepherd_blame.c', 'stepd/shepherd_bundle.c', 'stepd/shepherd_common.c',
+  'stepd/shepherd_container.c', 'stepd/shepherd_control.c', 'stepd/shepherd_flow.c', 'stepd/shepherd_group.c',
+  'stepd/shepherd_hooks.c', 'stepd/shepherd_image.c', 'stepd/shepherd_login.c', 'stepd/shepherd_oom.c',
+  'stepd/shepherd_pam.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_rootless.c',
+  'stepd/shepherd_spawn.c', 'stepd/shepherd_status.c', 'stepd/shepherd_task.c', 'stepd/shepherd_usage.c',
+  'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
+)
 # One shepherd for each running step: static and not relocatable where no sanitizer forbids it, so that it stays under 2 MiB.
 shepherd_static = get_option('b_sanitize') == 'none'
 # log/net/stream.c can look hosts up, which a shepherd never does; the linker would warn of it in a static program.
 shepherd_link = shepherd_static ? ['-static', '-no-pie'] + cc.get_supported_link_arguments('-Wl,--no-warnings') : []
 # It is made from sources because libraries would bring the shared protobuf-c along.
-shepherd_exe = executable('muster-shepherd',
+shepherd_exe = executable('muster-shepherd', 'stepd/shepherd_main.c', stepd_src,
   files(
     '../proto/schema/pb.c',
     '../proto/value/multiprog.c', '../proto/value/units.c', '../proto/value/usage.c',
@@ -33,19 +41,19 @@ shepherd_exe = executable('muster-shepherd',
     'common/pattern.c', 'common/spool.c',
     'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c',
     'oci/bundle.c',
-    'cgroup/cgroup_scope.c', 'stepd/shepherd_bundle.c',
-    '../log/client/output_path.c', 'stepd/shepherd_rootless.c', 'stepd/shepherd_status.c',
-    'common/private_mounts.c', 'stepd/shepherd_pam.c', 'stepd/shepherd_blame.c',
-    'stepd/shepherd.c', 'stepd/shepherd_common.c', 'stepd/shepherd_container.c', 'stepd/shepherd_control.c',
-    'stepd/shepherd_flow.c', 'stepd/shepherd_group.c', 'stepd/shepherd_image.c', 'stepd/shepherd_login.c',
-    'stepd/shepherd_oom.c', 'stepd/shepherd_pmi.c', 'stepd/shepherd_pmix.c', 'stepd/shepherd_spawn.c',
-    'stepd/shepherd_task.c', 'stepd/shepherd_usage.c', 'stepd/shepherd_user.c', 'stepd/shepherd_watch.c',
+    'cgroup/cgroup_scope.c',
+    '../log/client/output_path.c',
+    'common/private_mounts.c',
   ),
   pb_src, exec_pb, gpu_pb, link_with: base_lib,
   dependencies: [dependency('libprotobuf-c', static: shepherd_static), dependency('libsodium', static: shepherd_static)],
   c_args: ['-Wno-missing-prototypes', '-ffunction-sections'] + (shepherd_static ? ['-fno-pie'] : []),
   link_args: ['-Wl,--gc-sections'] + shepherd_link,
   pie: false, include_directories: root_inc, install: true, install_dir: get_option('libexecdir') / 'muster')
+
+# The step daemon again, linked dynamically so that it can load SPANK plugins.
+spank_exe = executable('muster-spank', 'spank/job_items.c', 'spank/main.c', 'spank/step.c', 'spank/worker.c', stepd_src,
+  dependencies: [exec_dep, spank_dep], install: true, install_dir: get_option('libexecdir') / 'muster')
 
 # A container's JSON is handled by a separate program, so that the shepherd stays small.
 oci_lib = static_library('mu_oci', files('oci/config.c', 'oci/document.c'), dependencies: [exec_pb_dep, jansson_dep])
@@ -60,7 +68,7 @@ agent_exe = executable('muster-agent',
     'agent/runtime/blob_cache.c', 'agent/runtime/checked_file.c', 'agent/runtime/ledger.c', 'agent/resync.c',
     'agent/runtime/client_handshake.c', 'agent/runtime/listener.c',
     'agent/launch/agent_bind.c', 'agent/launch/agent_container.c', 'agent/launch/agent_errand.c',
-    'agent/launch/mail_text.c', 'agent/launch/program_env.c',
+    'agent/launch/mail_text.c', 'agent/launch/plugin_host.c', 'agent/launch/program_env.c',
     'agent/launch/agent_launch.c', 'agent/launch/agent_lost.c', 'agent/launch/agent_reboot.c', 'agent/launch/agent_mail.c',
     'agent/launch/agent_place.c', 'agent/launch/agent_private.c', 'agent/launch/agent_prog.c',
     'agent/launch/agent_components.c', 'agent/launch/agent_shm.c', 'agent/launch/agent_spare.c',

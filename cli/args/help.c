@@ -150,6 +150,14 @@ static void put_synopsis(const struct cli *c, FILE *out)
 	fprintf(out, "%s%s %s\n", label, c->name, about[about_index(c->command)].words);
 }
 
+bool cli_option_replaced(const struct mu_option *o, const struct mu_option *of_plugins)
+{
+	for (; of_plugins && of_plugins->name && o->id < OPT_COUNT; of_plugins++)
+		if (strcmp(of_plugins->name, o->name) == 0)
+			return true;
+	return false;
+}
+
 void cli_help(const struct cli *c, FILE *out)
 {
 	const char *heading;
@@ -162,10 +170,15 @@ void cli_help(const struct cli *c, FILE *out)
 			const struct mu_option *o = &mu_options[i];
 
 			if ((o->commands & c->command) && o->kind != MU_KIND_REFUSED &&
-			    section_of(c->command, o) == section)
+			    section_of(c->command, o) == section && !cli_option_replaced(o, c->plugin_options))
 				cli_help_option(o, out);
 		}
 	}
+	if (!c->plugin_options || !(c->command & MU_SUBMITTERS))
+		return;
+	fputs("\nOptions provided by plugins:\n", out);
+	for (const struct mu_option *o = c->plugin_options; o->name; o++)
+		cli_help_option(o, out);
 }
 
 void cli_usage(const struct cli *c, FILE *out)

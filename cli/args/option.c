@@ -58,8 +58,8 @@ static const struct mu_option *by_alias(unsigned command, const char *name, size
 }
 
 /* NAME of length LEN, whole or a unique beginning. Aliases and refused options make no beginning ambiguous. */
-static int by_name(unsigned command, const char *name, size_t len, const struct mu_option **ret,
-		   struct mu_err *err)
+static int by_name(const struct mu_option *of_plugins, unsigned command, const char *name, size_t len,
+		   const struct mu_option **ret, struct mu_err *err)
 {
 	const struct mu_option *found = by_alias(command, name, len, true),
 			       *fallback = by_alias(command, name, len, false);
@@ -70,10 +70,10 @@ static int by_name(unsigned command, const char *name, size_t len, const struct 
 		*ret = found;
 		return 0;
 	}
-	for (int i = 0; i < OPT_COUNT; i++) {
-		const struct mu_option *o = &mu_options[i];
+	for (int i = 0; i < OPT_COUNT || (of_plugins && of_plugins[i - OPT_COUNT].name); i++) {
+		const struct mu_option *o = i < OPT_COUNT ? &mu_options[i] : &of_plugins[i - OPT_COUNT];
 
-		if (!(o->commands & command) || strncmp(o->name, name, len) != 0)
+		if (!(o->commands & command) || strncmp(o->name, name, len) != 0 || cli_option_replaced(o, of_plugins))
 			continue;
 		if (!o->name[len]) {
 			*ret = o;
@@ -119,7 +119,7 @@ static int read_long(struct cli_args *args, unsigned command, enum cli_level lev
 	size_t len = equals ? (size_t)(equals - name) : strlen(name);
 	const char *value = equals ? equals + 1 : NULL;
 	const struct mu_option *o = NULL;
-	int rc = by_name(command, name, len, &o, err);
+	int rc = by_name(args->plugins.options, command, name, len, &o, err);
 
 	if (rc || (rc = refuse(o, err)))
 		return rc;
@@ -219,11 +219,14 @@ static const char *with_switch_wait(const char *name, const char *count, const c
 void cli_args_environment(struct cli_args *args, unsigned command, const char *(*get)(const char *name),
 			  struct mu_arena *arena)
 {
+	for (const struct mu_option *o = args->plugins.options; o && o->name; o++)
+		if (get(o->env))
+			add(args, o, get(o->env), CLI_ENVIRONMENT, arena);
 	for (int i = 0; i < OPT_COUNT; i++) {
 		const struct mu_option *o = &mu_options[i];
 		char name[MU_VARIABLE_SIZE];
 
-		if (o->kind == MU_KIND_REFUSED)
+		if (o->kind == MU_KIND_REFUSED || cli_option_replaced(o, args->plugins.options))
 			continue;
 		for (const char *at = o->env; mu_option_variable(o, command, &at, name);) {
 			const char *value = get(name);
@@ -459,6 +462,7 @@ int cli_begin(struct cli *c, int argc, char **argv, bool stop_at_word, struct cl
 	struct mu_err err = {0};
 	int rc;
 
+	ret->plugins.options = c->command & MU_SUBMITTERS ? c->plugin_options : NULL;
 	cli_args_environment(ret, c->command, from_environment, &c->arena);
 	rc = cli_args_words(ret, c->command, CLI_LINE, argv, (size_t)argc, stop_at_word, &c->arena, &err);
 	if (rc == MU_ESYNTAX) {

@@ -178,7 +178,7 @@ int cli_open(struct cli *c, struct mu_err *err)
 
 	if (c->has_conf)
 		return 0;
-	rc = cli_conf_read(&c->arena, &c->conf, err);
+	rc = c->conf_result ? cli_conf_load(c, err) : cli_conf_read(&c->arena, &c->conf, err);
 	if (rc)
 		return rc;
 	if (!c->conf.controllers)

@@ -34,6 +34,7 @@ struct cli_conf {
 	const char *launch;		       /* LaunchParameters; "" without */
 	const char *select;		       /* SelectTypeParameters; NULL without */
 	const char *mpi_params;		       /* MpiParams; NULL without */
+	const char *mpi_default;
 	const char *interactive_step;	       /* InteractiveStepOptions: srun's words for salloc's shell */
 	const char *port_range;		       /* SrunPortRange, as the cluster sends it; NULL: none */
 	struct {
@@ -87,6 +88,7 @@ struct cli {
 	unsigned verbose;
 	bool quiet;
 	bool has_conf;
+	struct mu_err *conf_result; /* of cli_conf_load; NULL before it */
 	struct cli_conf conf;
 	struct wire_client *local, *remote;
 	bool all_local, skip_local;

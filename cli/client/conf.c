@@ -16,6 +16,7 @@
 #include "cli/client/conf.h"
 #include "log/auth/auth.h"
 #include "log/client/conf_fetch.h"
+#include "log/client/plugstack.h"
 #include "log/os/files.h"
 #include "proto/base/text_file.h"
 #include "proto/config/conf_net.h"
@@ -158,6 +159,16 @@ static int take(struct cli_conf *conf, int key, const char *value, struct mu_are
 		conf->follower = value;
 	else if (key == MU_KEY_MusterKeyDir)
 		conf->key_dir = value;
+	else if (key == MU_KEY_MpiDefault)
+		conf->mpi_default = value;
+	else if (key == MU_KEY_MusterSpank)
+		conf->spank.on = mu_list_has("yes,true,up,on,1", lower_case(value, arena));
+	else if (key == MU_KEY_MusterSpankTimeout)
+		conf->spank.timeout_sec = (unsigned)strtoul(value, NULL, 10);
+	else if (key == MU_KEY_PlugStackConfig)
+		conf->spank.stack = value;
+	else if (key == MU_KEY_PluginDir)
+		conf->spank.plugin_dir = value;
 	return 0;
 }
 
@@ -199,7 +210,8 @@ static bool may_matter(const char *line, size_t len)
 	char c = (char)tolower((unsigned char)*line);
 
 	if (c == 'p')
-		return len > strlen("Prolog") && strncasecmp(line, "Prolog", strlen("Prolog")) == 0;
+		return len > strlen("Prolog") &&
+		       (strncasecmp(line, "Prolog", strlen("Prolog")) == 0 || strncasecmp(line, "Plug", strlen("Plug")) == 0);
 	return c == 'a' || c == 'b' || c == 'c' || c == 'i' || c == 'k' || c == 'l' || c == 'm' || c == 's';
 }
 
@@ -338,6 +350,8 @@ static struct cli_conf defaults(const char *path)
 	return (struct cli_conf){.path = path,
 				 .cluster = "",
 				 .launch = "",
+				 .mpi_default = "none",
+				 .spank.timeout_sec = (unsigned)mu_conf_MusterSpankTimeout(NULL),
 				 .interactive_step = mu_conf_InteractiveStepOptions(NULL),
 				 .run_dir = mu_conf_MusterRunDir(NULL),
 				 .key_dir = mu_conf_MusterKeyDir(NULL),
@@ -379,6 +393,20 @@ int cli_conf_text(const char *path, const char *text, struct mu_arena *arena, st
 	return 0;
 }
 
+/* NULL if it is a file of this host. */
+static const char *fetched_plugstack(const Mu__ConfigRow *row, struct mu_arena *arena)
+{
+	const char *name = plugstack_path("", mu_conf_PlugStackConfig(row->config), arena);
+
+	for (size_t i = 0; i < row->n_file; i++) {
+		const Mu__ConfFile *file = row->file[i];
+
+		if (file->name && file->content.len && strcmp(file->name, name) == 0)
+			return mu_arena_printf(arena, "%.*s", (int)file->content.len, (const char *)file->content.data);
+	}
+	return name[0] == '/' ? NULL : "";
+}
+
 /* Leaves ERR, which says that there is no file, as it is if no server is known either. */
 static int fetch(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err)
 {
@@ -392,7 +420,10 @@ static int fetch(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *er
 	if (rc)
 		return rc;
 	mu_conf_print(row->config, &text, &unused, &unused);
-	return cli_conf_text(CLI_CONF_FETCHED, (const char *)text.data, arena, ret, err);
+	rc = cli_conf_text(CLI_CONF_FETCHED, (const char *)text.data, arena, ret, err);
+	if (!rc)
+		ret->spank.text = fetched_plugstack(row, arena);
+	return rc;
 }
 
 int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err)
@@ -415,4 +446,15 @@ int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *e
 	finish(&conf);
 	*ret = conf;
 	return 0;
+}
+
+int cli_conf_load(struct cli *c, struct mu_err *err)
+{
+	if (!c->conf_result) {
+		c->conf_result = mu_arena_alloc(&c->arena, sizeof *c->conf_result);
+		c->conf_result->code = cli_conf_read(&c->arena, &c->conf, c->conf_result);
+	}
+	if (c->conf_result->code && err)
+		*err = *c->conf_result;
+	return c->conf_result->code;
 }

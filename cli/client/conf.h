@@ -10,6 +10,8 @@
 /* Reads the keys above from $SLURM_CONF, else $MUSTER_CONF, else the default places, else a server. Skips
  * everything else unread. 0, MU_ENOENT (no file: names the places), MU_EIO, MU_ESYNTAX. Strings live in ARENA. */
 int cli_conf_read(struct mu_arena *arena, struct cli_conf *ret, struct mu_err *err);
+/* Reads c->conf the first time, and repeats that result afterwards. */
+int cli_conf_load(struct cli *c, struct mu_err *err);
 /* The same from text; INCLUDE lines are followed relative to PATH. */
 int cli_conf_text(const char *path, const char *text, struct mu_arena *arena, struct cli_conf *ret,
 		  struct mu_err *err);

@@ -68,6 +68,7 @@ static int parse_options(struct parser *p, const char *text, struct mu_err *err)
 	size_t count = 0;
 	int rc = cli_script_words(text, strlen(text), p->arena, &words, &count, err);
 
+	p->next.options.plugins.options = p->table->plugin_options;
 	if (!p->next.first_line)
 		p->next.first_line = p->line;
 	if (!rc)

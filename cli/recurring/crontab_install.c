@@ -109,6 +109,8 @@ int crontab_install(struct cli *c, uint32_t uid, const char *name, struct mu_vie
 	if (!user)
 		return mu_fail(err, MU_EUSER, "there is no user with ID %u on this host", uid);
 	const char *home = *user->pw_dir == '/' ? user->pw_dir : "/";
+
+	table->plugin_options = c->plugin_options;
 	int rc = crontab_parse(name, (const char *)text.data, text.len, &c->arena, table, err);
 
 	if (rc)

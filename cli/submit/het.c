@@ -21,6 +21,7 @@ int cli_parts_add(struct cli *c, struct cli_part *parts, size_t *count, struct m
 			       MU_HET_MAX);
 	struct cli_part *p = &parts[(*count)++];
 
+	p->args.plugins.options = c->plugin_options;
 	cli_args_environment(&p->args, c->command, from_environment, &c->arena);
 	return 0;
 }

@@ -584,6 +584,9 @@ int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 		if (g->option->kind == MU_KIND_HINT || g->option->also_hint)
 			mu_spec_hint_set(spec, g->option->name, mu_arena_strdup(arena, value), arena);
 	}
+	spec->spank_env = args->plugins.env;
+	for (spec->n_spank_env = 0; spec->spank_env && spec->spank_env[spec->n_spank_env];)
+		spec->n_spank_env++;
 	return together(args, arena, spec, err);
 }
 

@@ -31,6 +31,7 @@
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_reboot.h"
+#include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/agent_look.h"
 #include "exec/agent/launch/agent_private.h"
@@ -566,6 +567,7 @@ static void turn(struct agent *a, struct slots *p)
 	agent_listener_turn(a);
 	agent_enroll_turn(a);
 	agent_cluster_turn(a);
+	plugin_host_refresh(a, false);
 }
 
 static void take_stock(struct agent *a)
@@ -687,6 +689,7 @@ int main(int argc, char **argv)
 	while (!a.stop)
 		turn(&a, &p);
 	diag_info("muster-agent on node %s is stopping; %zu jobs are left running", a.node, a.attempt_count);
+	plugin_host_stop();
 	agent_gpu_stop(&a);
 	agent_step_close(&a);
 	if (a.attempt_count == 0)

@@ -14,6 +14,14 @@
 #include "exec/agent/prog_end.h"
 #include "log/os/diag.h"
 
+/* A job's options can make a plugin crash, so that drains no node. */
+static void end_prolog(struct agent *a, struct agent_attempt *t, const struct agent_prog *p, bool good, const char *detail)
+{
+	if (p->job_at_fault && t->phase == EXE_STARTING)
+		agent_attempt_fail(a, t, MU_FAILURE_PLUGIN, detail);
+	agent_attempt_prolog_ended(a, t, good || p->job_at_fault, detail);
+}
+
 void agent_prog_finished(struct agent *a, struct agent_prog *p, bool good, int status, const char *detail)
 {
 	struct agent_attempt *t = p->job ? agent_attempt_find(a, p->job, p->attempt) : NULL;
@@ -26,9 +34,9 @@ void agent_prog_finished(struct agent *a, struct agent_prog *p, bool good, int s
 	else if (p->lost)
 		agent_lost_ended(p->lost, good);
 	else if (t && p->kind == AGENT_PROLOG)
-		agent_attempt_prolog_ended(a, t, good, detail);
+		end_prolog(a, t, p, good, detail);
 	else if (t && p->kind == AGENT_EPILOG)
-		agent_attempt_epilog_ended(a, t, good, detail);
+		agent_attempt_epilog_ended(a, t, good || p->job_at_fault, detail);
 	else if (t && p->kind == AGENT_REMOVE) {
 		t->prog_running = false;
 		agent_attempt_settle(a, t);

@@ -213,6 +213,12 @@ pid_t exe_cgroup_fork(const struct exe_cgroup_door *door, int *ret_errno)
 	return 0;
 }
 
+pid_t exe_cgroup_libc_fork(const struct exe_cgroup_door *door, int *ret_errno)
+{
+	*ret_errno = 0;
+	return door->kind == EXE_CGROUP_V2 ? fork_and_join(door->fd[0], ret_errno) : exe_cgroup_fork(door, ret_errno);
+}
+
 /* ---- walking ---- */
 
 static unsigned visit_procs(const char *mount, const char *path, exe_cgroup_visit visit, void *arg)

@@ -105,6 +105,9 @@ void exe_cgroup_close(struct exe_cgroup_door *door);
  * first). In the child RET_ERRNO says why it could not enter (then it must leave), 0 when it is inside. -1
  * and errno in the parent on failure. The caller is single-threaded. */
 pid_t exe_cgroup_fork(const struct exe_cgroup_door *door, int *ret_errno);
+/* The same, but slower, for a child that runs foreign code. Only fork(3) runs atfork handlers and updates the thread ID
+ * that shared mutexes rely on. */
+pid_t exe_cgroup_libc_fork(const struct exe_cgroup_door *door, int *ret_errno);
 
 /* Sends SIGNAL to every process of PATH and below; returns how many there were. A path that is gone has none.
  */

@@ -22,12 +22,14 @@
 
 #include "exec/cgroup/cgroup_scope.h"
 #include "exec/common/private_mounts.h"
+#include "exec/stepd/shepherd.h"
 #include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
 #include "exec/stepd/shepherd_flow.h"
 #include "exec/stepd/shepherd_group.h"
+#include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_oom.h"
 #include "exec/stepd/shepherd_pam.h"
@@ -90,6 +92,8 @@ static void task_over(struct shep_step *s, struct shep_task *t)
 	if (t->epilog_pid)
 		shep_epilog_ended(s, t);
 	t->epilog_pid = 0;
+	if (shep_hooks)
+		shep_hooks->task_ended(s, t);
 	s->tasks_live--;
 	shep_flow_task_ended(s, t);
 	if (s->tasks_live == 0) {
@@ -153,6 +157,8 @@ static void finish(struct shep_step *s)
 {
 	Mu__StepEnd end = MU__STEP_END__INIT;
 	Mu__Usage usage = MU__USAGE__INIT;
+	if (shep_hooks)
+		shep_hooks->close(s);
 	shep_usage(s, &usage);
 	end.has_exit_code = end.has_exit_signal = end.has_cause = end.has_start_usec = end.has_end_usec = 1;
 	end.has_span_usec = end.has_by_uid = 1;
@@ -161,6 +167,8 @@ static void finish(struct shep_step *s)
 	judge_memory(s, &usage, &end);
 	if (s->files_failed && end.exit_code == 0 && end.exit_signal == 0)
 		end.exit_signal = IO_STATUS_SIGNAL;
+	if ((s->failure == MU_FAILURE_PLUGIN || s->failure == MU_FAILURE_PLUGIN_LOAD) && end.exit_code == 0)
+		end.exit_code = 1;
 	shep_blame_describe(s, &end);
 	end.detail = s->detail[0] ? s->detail : NULL;
 	end.start_usec = s->start_usec;
@@ -223,6 +231,9 @@ static bool ready(const struct poll_set *p, size_t at)
 static int timeout_msec(struct shep_step *s)
 {
 	int64_t now = exe_boot_usec(), due = now + (int64_t)IDLE_MSEC * 1000;
+	int64_t plugins_due = shep_hooks ? shep_hooks->check_tasks(s) : due;
+	if (plugins_due < due)
+		due = plugins_due;
 	if (s->phase == SHEP_CLEARING) {
 		int msec = CLEAR_PAUSE_MSEC << (s->clear_rounds < 8 ? s->clear_rounds / 4 : 7);
 		return msec < CLEAR_PAUSE_MAX_MSEC ? msec : CLEAR_PAUSE_MAX_MSEC;
@@ -409,11 +420,15 @@ static void begin(struct shep_step *s)
 	s->start_boot_usec = exe_boot_usec();
 	if (s->order->time_limit_sec > 0)
 		s->deadline_boot_usec = s->start_boot_usec + s->order->time_limit_sec * 1000000;
-	int code = shep_blame(s, MU_FAILURE_SPOOL, shep_control_listen(s, &err));
+	int code = shep_blame(s, MU_FAILURE_PLUGIN_LOAD, shep_hooks_hand_over(s, &err));
+	if (code == 0)
+		code = shep_blame(s, MU_FAILURE_SPOOL, shep_control_listen(s, &err));
 	if (code == 0 && s->order->daemon_cgroup && !s->host.kind) /* not again for a later step */
 		code = shep_blame(s, MU_FAILURE_CONFINEMENT, exe_scope_join(s->order->daemon_cgroup, &err));
 	if (code == 0)
 		code = shep_blame(s, MU_FAILURE_CONFINEMENT, shep_group_make(s, &err));
+	if (code == 0 && shep_hooks)
+		code = shep_hooks->open(s, &err);
 	if (code == 0)
 		code = shep_pam_open(s, &err);
 	if (code == 0) /* Files are opened in the private directories too. The spool is known by its descriptor. */
@@ -422,8 +437,12 @@ static void begin(struct shep_step *s)
 		code = shep_pmi_open(s, &err);
 	if (code == 0)
 		code = shep_pmix_open(s, &err);
+	if (code == 0 && shep_hooks)
+		code = shep_hooks->before_tasks(s, &err);
 	if (code == 0)
 		code = shep_spawn(s, &err);
+	if (code == 0 && shep_hooks)
+		code = shep_hooks->tasks_forked(s, &err);
 	shep_group_full(s);
 	tell_started(s);
 	if (shep_blame(s, MU_FAILURE_SYSTEM, code)) {
@@ -493,7 +512,7 @@ static bool as_new(const struct shep_step *s)
 {
 	const Mu__StepOrder *o = s->order;
 	siginfo_t info;
-	return !o->n_private_from && !o->container && s->task_count <= STAY_TASKS_MAX &&
+	return !shep_hooks && !o->n_private_from && !o->container && s->task_count <= STAY_TASKS_MAX &&
 	       waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) < 0 && errno == ECHILD;
 }
 
@@ -577,7 +596,7 @@ static bool another(struct shep_step *s)
 	return true;
 }
 
-int main(int argc, char **argv)
+int shep_main(int argc, char **argv)
 {
 	static struct shep_step s;
 	struct mu_err err = {0};

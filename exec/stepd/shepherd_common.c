@@ -23,6 +23,11 @@ void shep_say(struct shep_step *s, const char *format, ...)
 	va_start(args, format);
 	vsnprintf(line + used, sizeof line - (size_t)used - 1, format, args);
 	va_end(args);
+	shep_say_line(s, line);
+}
+
+void shep_say_line(struct shep_step *s, const char *line)
+{
 	if (s->srun.fd >= 0)
 		stream_put(&s->srun.out, STREAM_TEXT, 0, line, strlen(line));
 	shep_watch_put(s, STREAM_TEXT, 0, line, strlen(line), false);

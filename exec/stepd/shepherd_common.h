@@ -5,6 +5,7 @@
 #include "exec/stepd/shepherd_step.h"
 
 void shep_say(struct shep_step *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void shep_say_line(struct shep_step *s, const char *line); /* without a prefix */
 /* Begins the end: TERM, KillWait, KILL. The first cause stays. AT_ONCE: KILL now. */
 void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once);
 void shep_fail(struct shep_step *s, uint32_t cause, const char *detail);

@@ -22,6 +22,7 @@
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
+#include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_login.h"
 #include "exec/stepd/shepherd_pam.h"
@@ -232,6 +233,19 @@ static void close_files(struct task_files *f)
 	}
 }
 
+void shep_open_batch_output(struct shep_step *s)
+{
+	struct task_files f = {-1, -1, -1, ""};
+	struct shep_step scratch = {.order = s->order, .task = s->task}; /* takes the blame for a failure */
+	struct mu_err err = {0};
+	if (s->order->step == MU_STEP_BATCH && s->say_fd < 0 && open_files(&scratch, s->task, &f, &err) == 0) {
+		s->say_fd = fcntl(f.err, F_DUPFD_CLOEXEC, 6);
+		s->order->open_append = true;
+	}
+	close_files(&f);
+	mu_arena_free(&scratch.arena);
+}
+
 /* ---- the child ---- */
 
 /* The limits that a job takes along; without it the agent's hold. */
@@ -280,6 +294,11 @@ static void set_limits(const struct shep_plan *p)
 		now.rlim_cur = p->limit[k] < now.rlim_max ? p->limit[k] : now.rlim_max;
 		setrlimit(resource, &now);
 	}
+}
+
+static pid_t fork_into_step(struct shep_step *s, int *ret_errno)
+{
+	return (shep_hooks ? exe_cgroup_libc_fork : exe_cgroup_fork)(&s->door, ret_errno);
 }
 
 static void child_fail(int launch_fd, int stage)
@@ -411,6 +430,8 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	if (dup2(f->in, 0) < 0 || dup2(f->out, 1) < 0 || dup2(f->err, 2) < 0)
 		child_fail(launch_fd, STAGE_GROUP);
 	shep_pam_set_limits(s);
+	if (shep_hooks) /* before the user's limits, which could make root's code fail halfway */
+		shep_hooks->task_as_root(s, index, p);
 	set_limits(p);
 	struct mu_err err = {0};
 	if (o->container && (shep_bundle_open(&err) || shep_container_folder(s, &s->task[index], &err))) {
@@ -434,6 +455,8 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	child_bind_memory(s, index);
 	if (o->gpu_verbose && index < o->n_task_gpus)
 		report_gpus(o, index);
+	if (shep_hooks)
+		shep_hooks->task_as_user(s, p);
 	if (o->n_task_prolog)
 		shep_task_prologs(s, p);
 	if (o->container)
@@ -573,7 +596,7 @@ int shep_epilog_start(struct shep_step *s, struct shep_task *t)
 		close(report[1]);
 		return MU_EIO;
 	}
-	pid_t pid = exe_cgroup_fork(&s->door, &enter_errno);
+	pid_t pid = fork_into_step(s, &enter_errno);
 	exe_cgroup_close(&s->door);
 	if (pid == 0) {
 		shep_plain_signals();
@@ -633,7 +656,7 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 	}
 	if (s->order->notice && index == 0)
 		dprintf(f.err, "slurmstepd: %s\n", s->order->notice);
-	pid_t pid = exe_cgroup_fork(&s->door, &enter_errno);
+	pid_t pid = fork_into_step(s, &enter_errno);
 	if (pid == 0) {
 		errno = enter_errno;
 		if (enter_errno)

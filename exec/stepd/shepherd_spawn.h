@@ -12,5 +12,7 @@ int shep_epilog_start(struct shep_step *s, struct shep_task *t);
 void shep_epilog_ended(struct shep_step *s, struct shep_task *t);
 /* The child's word on its launch, or the end of file that means success. */
 void shep_launch_read(struct shep_step *s, struct shep_task *t);
+/* Lets shep_say reach the error file of a batch script that has not started. shep_spawn reports any failure. */
+void shep_open_batch_output(struct shep_step *s);
 
 #endif

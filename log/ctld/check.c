@@ -7,6 +7,7 @@
 
 #include "log/client/conf_files.h"
 #include "log/client/filter_program.h"
+#include "log/client/plugin_file.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/runtime/trace.h"
@@ -168,10 +169,38 @@ static void check_nodes(struct check *k, const Mu__Config *config)
 		on_finding(
 		    k, MU_CONF_WARNING,
 		    "JobContainerType: an agent starts only with a job_container.conf that sets BasePath");
-	if (!read_beside(k, "plugstack.conf", &k->arena, &text, &err) &&
-	    (strstr(text, ".so") || strcasestr(text, "include")))
-		on_finding(k, MU_CONF_DIFFERENCE,
-			   "plugstack.conf: SPANK plugins are not loaded; Pyxis's options are built in");
+}
+
+static void on_bad_plugin_line(void *arg, const char *message)
+{
+	on_finding(arg, MU_CONF_ERROR, message);
+}
+
+static void check_plugins(struct check *k, const Mu__Config *config)
+{
+	struct plugstack stack = {.arena = &k->arena,
+				  .path = plugstack_path(k->path, mu_conf_PlugStackConfig(config), &k->arena),
+				  .plugin_dir = mu_conf_PluginDir(config),
+				  .arg = k};
+	struct mu_err err = {0};
+
+	if (!mu_conf_MusterSpank(config)) {
+		if (*mu_conf_PlugStackConfig(config) || access(stack.path, F_OK) == 0)
+			on_finding(k, MU_CONF_DIFFERENCE, mu_arena_printf(&k->arena, "%s: SPANK plugins are not loaded; set MusterSpank=yes to load them", stack.path));
+		return;
+	}
+	stack.admin = mu_conf_SlurmUser(config);
+	stack.on_bad_line = on_bad_plugin_line;
+	add_error(k, plugstack_read(&stack, &err), &err);
+	for (const struct plugstack_entry *entry = stack.first; entry; entry = entry->next) {
+		const char *path = NULL;
+		int rc = plugin_file_find(&stack, entry, &path, &err);
+
+		if (rc == MU_ENOENT) /* A controller needs no plugins. */
+			on_finding(k, MU_CONF_WARNING, mu_arena_printf(&k->arena, "%s: not checked, because %s on this host", entry->where, err.text));
+		else if (rc)
+			add_error(k, mu_wrap(&err, "%s", entry->where), &err);
+	}
 }
 
 /* The files of Slurm up to 26.05 that nothing reads. */
@@ -264,6 +293,7 @@ int ctl_check_config(const char *path)
 	if (config) {
 		check_controllers(&k, config);
 		check_nodes(&k, config);
+		check_plugins(&k, config);
 		check_container_keys(&k);
 		check_unread_files(&k);
 	}

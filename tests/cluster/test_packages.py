@@ -11,13 +11,14 @@ from harness import TOP, check, equal, test
 
 FILES = {
     "muster-client": "usr/bin/sbatch usr/sbin/sackd usr/share/man/man5/slurm.conf.5.gz usr/share/man/man8/sackd.8.gz "
+                     "usr/include/muster/slurm/spank.h "
                      "usr/share/bash-completion/completions/sbatch lib/systemd/system/sackd.service etc/muster/keys etc/slurm",
     "muster-controller": "usr/sbin/slurmctld usr/libexec/muster/muster-filter "
                          "usr/libexec/muster/muster-history usr/share/man/man8/slurmctld.8.gz "
                          "lib/systemd/system/slurmctld.service etc/logrotate.d/muster-controller "
                          "usr/share/doc/muster-controller/libraft.notice.gz",
     "muster-node": "usr/sbin/slurmd usr/libexec/muster/muster-shepherd usr/libexec/muster/muster-pmix usr/share/man/man8/slurmd.8.gz "
-                   "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node usr/libexec/muster/muster-pam "
+                   "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node usr/libexec/muster/muster-pam usr/libexec/muster/muster-spank "
                    "usr/libexec/muster/muster-x11 lib/*/security/pam_slurm_adopt.so usr/share/man/man8/pam_slurm_adopt.8.gz",
     "muster-web": "usr/sbin/muster-web usr/share/man/man8/muster-web.8.gz lib/systemd/system/muster-web.service "
                   "usr/share/muster/web/index.html",

@@ -21,6 +21,8 @@
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/launch/plugin_host.h"
+#include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/oom_score.h"
 #include "exec/common/spool.h"
 #include "log/os/daemon.h"
@@ -50,15 +52,24 @@ enum {
 	STUCK_USEC = 60000000,
 	HUNG_FILE_SEC = 5,
 	LONG_RUN_SEC = 600,
+	PLUGIN_GRACE_USEC = 5000000,  /* before job_prolog is killed because its job has ended */
+	PLUGIN_REPORT_USEC = 3000000, /* to name the plugin that has exceeded the limit */
 	STUCK_MAX = 32 /* of one kind */
 };
 
 /* What the patterns match. The first child fills this in, under its time limit, because the files may hang. */
 struct agent_prog_files {
+	struct exe_plugin_report plugins;
+	bool in_plugins;
 	struct mu_err err;
 	size_t count;
 	char path[FILES_MAX][PATH_MAX];
 };
+
+static bool is_prolog_or_epilog(enum agent_prog_kind kind)
+{
+	return kind == AGENT_PROLOG || kind == AGENT_EPILOG || kind == AGENT_PROLOG_CTLD || kind == AGENT_EPILOG_CTLD;
+}
 
 /* ---- what it is given ---- */
 
@@ -82,6 +93,8 @@ static void make_env(const struct agent *a, const struct agent_attempt *t, struc
 	agent_env_words(a, &node);
 	if (t->order->here || t->errand)
 		program_env_job(&p->env, &node, t->order);
+	if (is_prolog_or_epilog(p->kind) && t->order->spec && mu_conf_MusterSpank(a->live))
+		program_env_plugins(&p->env, t->order->spec);
 	if (p->kind == AGENT_EPILOG) {
 		uint32_t state = program_end_state(t->order, t->record->end_cause, t->codes);
 		program_env_end(&p->env, t->order, program_exit_codes(t->codes, state));
@@ -120,8 +133,7 @@ static int find_files(struct agent_prog *p, const char *pattern, struct mu_err *
 /* Prologs and epilogs may be configured on several lines; a relative path starts at slurm.conf's directory. */
 static void list_patterns(const struct agent *a, struct agent_prog *p, const char *pattern)
 {
-	if (p->kind != AGENT_PROLOG && p->kind != AGENT_EPILOG && p->kind != AGENT_PROLOG_CTLD &&
-	    p->kind != AGENT_EPILOG_CTLD) {
+	if (!is_prolog_or_epilog(p->kind)) {
 		p->pattern[0] = mu_arena_strdup(&p->arena, pattern);
 		return;
 	}
@@ -132,6 +144,8 @@ static void list_patterns(const struct agent *a, struct agent_prog *p, const cha
 
 static const char *current_file(const struct agent_prog *p)
 {
+	if (p->files->in_plugins || !p->pattern[0])
+		return "(SPANK plugins)";
 	return p->at < p->files->count ? p->files->path[p->at] : p->pattern[0];
 }
 
@@ -166,6 +180,11 @@ static void child(struct agent_prog *p)
 	for (int fd = 0; fd < 3 && null_fd >= 0; fd++)
 		dup2(null_fd, fd);
 	fds_close_range(3, ~0U, 0); /* A child that hangs must not hold the agent's lock and sockets. */
+	if (p->at == 0 && p->spank) {
+		p->files->in_plugins = true;
+		plugin_host_job_script(p->spank, p->kind == AGENT_EPILOG, p->env.entry, &p->files->plugins);
+		p->files->in_plugins = false;
+	}
 	for (size_t i = 0; p->at == 0 && p->pattern[i]; i++)
 		if (find_files(p, p->pattern[i], &p->files->err))
 			_exit(1);
@@ -195,6 +214,11 @@ static int64_t limit_usec(const struct agent *a, enum agent_prog_kind kind)
 static int start_file(const struct agent *a, struct agent_prog *p, struct mu_err *err)
 {
 	int64_t limit = limit_usec(a, p->kind);
+	if (limit && p->spank && p->at == 0) {
+		if (p->spank->spank->timeout_sec > limit / 1000000)
+			p->spank->spank->timeout_sec = (uint32_t)(limit / 1000000);
+		limit += PLUGIN_REPORT_USEC;
+	}
 	p->deadline_boot_usec = limit ? exe_boot_usec() + limit : 0;
 	p->start_boot_usec = exe_boot_usec();
 	p->late = false;
@@ -250,6 +274,11 @@ static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, c
 		return NULL;
 	}
 	make_env(a, t, p);
+	if (t && (kind == AGENT_PROLOG || kind == AGENT_EPILOG) && mu_conf_MusterSpank(a->live)) {
+		plugin_host_refresh(a, kind == AGENT_PROLOG);
+		p->spank = agent_order_new(a, t, MU_STEP_EXTERN, &p->arena);
+		plugin_host_order(a, t, p->spank, &p->arena);
+	}
 	return p;
 }
 
@@ -267,8 +296,9 @@ static bool must_wait(const struct agent *a, const struct agent_prog *p)
 /* Takes P over. */
 static int prog_run(struct agent *a, struct agent_prog *p, bool *ret_running, struct mu_err *err)
 {
-	int code = p->pattern[0] && !must_wait(a, p) ? start_file(a, p, err) : 0;
-	if (code || !p->pattern[0]) {
+	bool has_work = p->pattern[0] || p->spank;
+	int code = has_work && !must_wait(a, p) ? start_file(a, p, err) : 0;
+	if (code || !has_work) {
 		prog_free(p);
 		return code;
 	}
@@ -350,6 +380,8 @@ static void finish(struct agent *a, struct agent_prog *p, int status)
 	bool fixed_limit = p->kind == AGENT_HEALTH || p->kind == AGENT_FENCE || p->kind == AGENT_CLEAR;
 	if (p->files->err.code)
 		snprintf(detail, sizeof detail, "%s", p->files->err.text);
+	else if (p->late && p->files->in_plugins)
+		snprintf(detail, sizeof detail, "the SPANK plugins of the %s were interrupted", word);
 	else if (p->late && fixed_limit)
 		snprintf(detail, sizeof detail, "%s=%.300s took longer than %d s", word, file,
 			 (int)(limit_usec(a, p->kind) / 1000000));
@@ -360,7 +392,10 @@ static void finish(struct agent *a, struct agent_prog *p, int status)
 	else
 		snprintf(detail, sizeof detail, "%s=%.300s was killed by signal %d", word, file, WTERMSIG(status));
 	a->gpu.suspect = a->gpu.suspect || p->late; /* It may have hung in the driver. */
-	a->prog_finished(a, p, status == 0 && !p->files->err.code, status, detail);
+	bool good = status == 0 && !p->files->err.code;
+	enum mu_failure of_plugins = good ? p->files->plugins.failure : MU_FAILURE_NONE;
+	p->job_at_fault = of_plugins == MU_FAILURE_PLUGIN || (p->late && p->files->in_plugins);
+	a->prog_finished(a, p, good && !of_plugins, status, of_plugins ? p->files->plugins.text : detail);
 }
 
 /* Starts the programs whose turn has come, the oldest first. */
@@ -419,14 +454,13 @@ void agent_prog_report_stall(const struct agent *a, struct mu_arena *arena, Mu__
 {
 	for (const struct agent_prog *p = a->prog; p && !beat->stall_blocks_jobs; p = p->next) {
 		long long sec = (exe_boot_usec() - p->start_boot_usec) / 1000000;
-		bool awaited = p->kind == AGENT_PROLOG || p->kind == AGENT_EPILOG || p->kind == AGENT_PROLOG_CTLD ||
-			       p->kind == AGENT_EPILOG_CTLD;
-		bool unopened = p->files->count == 0;
+		bool awaited = is_prolog_or_epilog(p->kind);
+		bool unopened = p->files->count == 0 && !p->files->in_plugins;
 		if (!p->pid || (unopened ? sec < HUNG_FILE_SEC : !awaited || sec < LONG_RUN_SEC))
 			continue;
 		beat->stall = mu_arena_printf(arena, "%s=%s has %s for %lld s", kind_row[p->kind].word, current_file(p),
 					      unopened ? "waited for its file server" : "run", sec);
-		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->abandoned;
+		beat->has_stall_blocks_jobs = beat->stall_blocks_jobs = awaited && !p->abandoned && !p->files->in_plugins;
 	}
 }
 
@@ -462,11 +496,19 @@ static void check_health(struct agent *a, int64_t now)
 		diag_error("%s", err.text);
 }
 
+static bool plugin_holds_ended_job(struct agent *a, const struct agent_prog *p, int64_t now)
+{
+	if (p->kind != AGENT_PROLOG || !p->files->in_plugins || p->late || now - p->start_boot_usec < PLUGIN_GRACE_USEC)
+		return false;
+	const struct agent_attempt *t = agent_attempt_find(a, p->job, p->attempt);
+	return t && t->phase == EXE_ENDING;
+}
+
 void agent_prog_timer(struct agent *a)
 {
 	int64_t now = exe_boot_usec();
 	for (struct agent_prog *p = a->prog; p; p = p->next)
-		if (p->deadline_boot_usec && now >= p->deadline_boot_usec)
+		if ((p->deadline_boot_usec && now >= p->deadline_boot_usec) || plugin_holds_ended_job(a, p, now))
 			time_out(a, p);
 	start_waiting(a);
 	check_health(a, now);

@@ -52,6 +52,8 @@ struct agent_prog {
 	pid_t pid; /* 0 while it waits for its turn under PrologFlags=Serial */
 	const char *pattern[FILES_MAX + 1];
 	struct agent_prog_files *files; /* shared with the child */
+	Mu__StepOrder *spank;		/* SPANK plugins run before the first file; NULL: none */
+	bool job_at_fault;		/* it failed only because a plugin crashed or hung */
 	size_t at;
 	struct program_env env;
 	char *argv[5];

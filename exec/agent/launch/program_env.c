@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "exec/agent/launch/plugin_host.h"
 #include "exec/common/spool.h"
 #include "proto/layout/layout.h"
 #include "proto/value/hostlist.h"
@@ -54,6 +55,15 @@ void program_env_node(struct program_env *env, const struct agent *a, const char
 	program_env_text(env, "SLURMD_NODENAME", a->node);
 	program_env_text(env, "SLURM_CLUSTER_NAME", a->cluster);
 	program_env_text(env, "SLURM_CONF", a->conf_path);
+}
+
+void program_env_plugins(struct program_env *env, const Mu__JobSpec *spec)
+{
+	size_t count = 0;
+	char **entry = plugin_host_job_env(spec, env->arena, &count);
+
+	for (size_t i = 0; i < count; i++)
+		put_entry(env, entry[i]);
 }
 
 static void put_script_variables(struct program_env *env, const struct exe_env_words *node,

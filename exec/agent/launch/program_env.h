@@ -22,6 +22,9 @@ void program_env_node(struct program_env *env, const struct agent *a, const char
 /* The variables of Slurm's prologs, and those of the job's batch script. Nothing comes from the user's environment. */
 void program_env_job(struct program_env *env, const struct exe_env_words *node, const Mu__AttemptOrder *job);
 
+/* The options and job-control variables of SPANK plugins. The user chooses them, so all names start with SPANK_. */
+void program_env_plugins(struct program_env *env, const Mu__JobSpec *spec);
+
 /* As in Slurm, a job that was terminated has no exit status of its own. STATE is its final state. */
 struct agent_codes program_exit_codes(struct agent_codes codes, uint32_t state);
 

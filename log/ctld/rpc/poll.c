@@ -22,6 +22,8 @@
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
+#include "proto/config/keys.h"
+#include "proto/schema/level.h"
 #include "proto/value/errand.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
@@ -290,6 +292,15 @@ static bool must_register(const Mu__NodeRow *row, const Mu__PollAsk *ask)
 	return row->base_state == NODE_UNKNOWN || (row->flags & NODE_FLAG_NO_RESPOND);
 }
 
+/* Agents before 0.3.0, which send no steady clock, know no SPANK. Their next registration takes them out of service. */
+static bool would_skip_plugins(const struct ctl *c, const Mu__NodeRow *row, const Mu__PollAsk *ask)
+{
+	uint32_t level = sch_level(c->st), stopped = level >= SCH_LEVEL_MOVES ? NODE_FLAG_INVALID_REG : NODE_FLAG_DRAIN;
+
+	return !ask->has_steady_usec && level >= SCH_LEVEL_NETWORK && !(row->flags & stopped) &&
+	       mu_conf_MusterSpank(sch_config(c->st));
+}
+
 /* With the orders as they are: a node that returns ends what is not in them before it registers, and says which it had seen. */
 static void answer_register(struct ctl *c, struct ctl_req *req, const char *node)
 {
@@ -325,7 +336,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, sch_founded(c->st) ? MU_ENODENAME : MU_ENOTREADY, NULL);
 		return;
 	}
-	if (must_register(row, ask)) {
+	if (must_register(row, ask) || would_skip_plugins(c, row, ask)) {
 		answer_register(c, req, ask->node);
 		return;
 	}

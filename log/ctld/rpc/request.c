@@ -29,6 +29,7 @@
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_fold.h"
+#include "proto/config/keys.h"
 #include "proto/schema/event_type.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
@@ -616,6 +617,10 @@ static void lead_register(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	if (!ask->node || !ask->node->inventory || !speaks_for(req, ask->node->inventory->name)) {
 		ctl_req_fail(c, req, MU_EPERM, "A node can register only itself.");
 		return;
+	}
+	if (sch_founded(c->st) && mu_conf_MusterSpank(sch_config(c->st)) && ask->version && strverscmp(ask->version, "0.3.0") < 0) {
+		ask->node->fault = "MusterSpank needs muster-agent 0.3.0 or later; upgrade this node";
+		ask->node->has_slurm_job = ask->node->slurm_job = true; /* so that it also holds for a drained node */
 	}
 	event->kind_case = MU__EVENT__KIND_NODE_REGISTERED;
 	event->node_registered = ask->node;

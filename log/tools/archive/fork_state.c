@@ -72,6 +72,8 @@ static const char *own_value(const struct fork_plan *f, const char *key, struct 
 		return f->empty ? "auth/jwt" : value; /* for the web page */
 	case MU_KEY_AuthAltParameters:
 		return f->empty ? "(null)" : value;
+	case MU_KEY_MusterSpank:
+		return "No";
 	case MU_KEY_SlurmUser:
 		return geteuid() ? mu_arena_printf(arena, "%u", geteuid()) : "root";
 	default:

@@ -1,0 +1,23 @@
+/* exec/agent/launch/plugin_host.h: the agent's side of SPANK. Plugins, and plugstack.conf, are opened only by its
+ * children: see exec/common/plugin_report.h. */
+#ifndef EXEC_AGENT_LAUNCH_PLUGIN_HOST_H
+#define EXEC_AGENT_LAUNCH_PLUGIN_HOST_H
+
+#include "exec/agent/runtime/agent.h"
+#include "exec/common/plugin_report.h"
+
+/* With MusterSpank, sets ORDER->spank for a step of T. */
+void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena *arena);
+
+/* The job's variables that may be given to root's programs. The array is in ARENA. */
+char **plugin_host_job_env(const Mu__JobSpec *spec, struct mu_arena *arena, size_t *ret_count);
+
+/* Starts the slurmd context anew if the configuration has changed or, with RETRY, if it has failed. */
+void plugin_host_refresh(const struct agent *a, bool retry);
+/* Calls slurmd_exit, and waits a few seconds for it. */
+void plugin_host_stop(void);
+
+/* Runs job_prolog or job_epilog with ENV. It blocks, so call it in a child of the agent. */
+void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env, struct exe_plugin_report *ret);
+
+#endif

@@ -1,0 +1,345 @@
+/* exec/spank/step.c: see step.h. */
+#include "exec/spank/step.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "exec/common/shepherd.h"
+#include "exec/spank/job_items.h"
+#include "exec/spank/worker.h"
+#include "exec/stepd/shepherd_blame.h"
+#include "exec/stepd/shepherd_common.h"
+#include "exec/stepd/shepherd_flow.h"
+#include "exec/stepd/shepherd_spawn.h"
+#include "exec/stepd/shepherd_user.h"
+#include "log/os/clock.h"
+#include "log/os/diag.h"
+#include "log/os/files.h"
+#include "log/spank/env_list.h"
+#include "proto/value/states.h"
+
+enum { LINK_BYTES_MAX = 4 << 20, HELD_BYTES_MAX = 16 * 1024, GRACE_USEC = 3000000, CHECK_USEC = 1000000 };
+
+/* What the supervisor needs to go on in the worker's place. */
+struct takeover {
+	bool output_opened;
+	_Atomic size_t link_len; /* 0: unknown; valid only during a call */
+	size_t unread_len;
+	uint8_t bytes[LINK_BYTES_MAX]; /* srun's connection: stream_export, then its unread input */
+};
+
+static struct {
+	struct shep_step *step;
+	struct worker worker;
+	pid_t worker_pid;
+	struct takeover *takeover;
+	struct worker_call *task_call; /* one for each task */
+	int gate[2];		       /* each task reads a byte before task_init */
+	bool initialized, released, in_task;
+	struct mu_buf held; /* messages of init and init_post_opt, which the user sees only if those fail */
+} remote;
+
+/* ---- messages ---- */
+
+static void save_link(void)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf link = {0};
+	struct shep_peer *srun = &remote.step->srun;
+	struct takeover *to = remote.takeover;
+
+	to->link_len = 0;
+	if (!shep_peer_flush(srun))
+		return;
+	stream_export(&srun->reader, &srun->out, srun->out_used, &link);
+	to->unread_len = srun->reader.in.len - srun->reader.used;
+	if (to->unread_len)
+		mu_buf_add(&link, srun->reader.in.data + srun->reader.used, to->unread_len);
+	if (link.len > sizeof to->bytes)
+		return;
+	memcpy(to->bytes, link.data, link.len);
+	to->link_len = link.len - to->unread_len;
+}
+
+static void on_enter(const char *file, enum plugin_hook hook)
+{
+	if (!remote.in_task)
+		save_link();
+	worker_enter(file, hook);
+}
+
+static void on_log(enum plugin_log_level level, const char *text)
+{
+	const char *prefix = level == PLUGIN_LOG_ERROR ? "slurmstepd: error: " : "";
+	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
+
+	worker_log(level, text);
+	if (level > PLUGIN_LOG_ERROR)
+		return;
+	if (remote.in_task)
+		dprintf(STDERR_FILENO, "%s%s\n", prefix, text);
+	/* A plugin's own threads and children cannot use the connection. In Slurm, it is closed before exit. */
+	if (gettid() != remote.worker_pid || (plugins.hook == PLUGIN_EXIT && remote.step->srun_there))
+		return;
+	if (remote.initialized) {
+		mu_buf_printf(&line, "%s%s", prefix, text);
+		shep_say_line(remote.step, (char *)line.data);
+		save_link();
+	} else if (remote.held.len < HELD_BYTES_MAX) {
+		mu_buf_printf(&remote.held, "%s%s%s", remote.held.len ? "\n" : "", prefix, text);
+	}
+}
+
+static void open_output(struct shep_step *s)
+{
+	s->order->open_append = s->order->open_append || remote.takeover->output_opened;
+	shep_open_batch_output(s);
+	remote.takeover->output_opened = true;
+}
+
+/* ---- the supervisor ---- */
+
+/* Looks at what the worker, which is busy in a plugin, has not read yet. */
+static bool end_is_requested(const struct shep_step *s)
+{
+	static uint8_t bytes[256 * 1024];
+	struct stream_reader reader = {0};
+	struct stream_frame frame;
+	ssize_t len = recv(s->control[0].fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
+	bool requested = poll(&(struct pollfd){s->srun.fd, POLLRDHUP, 0}, 1, 0) > 0;
+
+	if (len > 0)
+		stream_feed(&reader, bytes, (size_t)len);
+	while (!requested && stream_next(&reader, &frame) > 0)
+		requested = frame.kind == EXE_SHEPHERD_END;
+	stream_reader_free(&reader);
+	return requested;
+}
+
+/* Cleanup is not interrupted. */
+static bool must_interrupt(struct shep_step *s)
+{
+	const struct worker_call *call = remote.worker.call;
+	int64_t since_usec = call->since_usec, now = clock_boot_usec();
+
+	if (!since_usec || call->hook >= PLUGIN_TASK_EXIT || now - since_usec < GRACE_USEC)
+		return false;
+	if (s->deadline_boot_usec && now >= s->deadline_boot_usec)
+		s->cause = END_TIME_LIMIT;
+	else if (end_is_requested(s))
+		s->cause = END_CANCEL;
+	return s->cause != END_NONE;
+}
+
+static void take_over_link(struct shep_step *s)
+{
+	struct takeover *from = remote.takeover;
+	int fd = from->link_len && remote.worker.call->since_usec ? fcntl(s->srun.fd, F_DUPFD_CLOEXEC, 0) : -1;
+
+	shep_peer_close(&s->srun);
+	if (fd < 0)
+		return;
+	s->srun.reader = (struct stream_reader){0};
+	s->order->link = (ProtobufCBinaryData){from->link_len, from->bytes};
+	s->order->leftover = (ProtobufCBinaryData){from->unread_len, from->bytes + from->link_len};
+	shep_flow_open(s, fd);
+}
+
+/* Returns only if the worker has failed. */
+static int supervise(struct shep_step *s, struct mu_err *err)
+{
+	const struct exe_plugin_report *report = remote.worker.report;
+
+	while (!remote.worker.ended)
+		worker_poll(&remote.worker, must_interrupt(s));
+	/* The agent has its own rules for a step daemon that was killed. */
+	if (!report->failure || report->failure == MU_FAILURE_STEP_DAEMON_KILLED)
+		_exit(0);
+	diag_error("job %u step %s: %s", s->order->job, s->word, report->text);
+	take_over_link(s);
+	open_output(s);
+	return shep_blame(s, report->failure, mu_fail(err, MU_EIO, "%s", report->text));
+}
+
+/* ---- the worker ---- */
+
+static int initialize(struct shep_step *s, struct mu_err *err)
+{
+	if (worker_load(s->order, err))
+		return shep_blame(s, MU_FAILURE_PLUGIN_LOAD, err->code);
+	if (plugins_call(PLUGIN_INIT, err) || job_items_apply_options(err) || plugins_call(PLUGIN_INIT_POST_OPT, err))
+		return shep_blame(s, MU_FAILURE_PLUGIN, err->code);
+	remote.initialized = true;
+	return 0;
+}
+
+static int open_step(struct shep_step *s, struct mu_err *err)
+{
+	remote.step = s;
+	remote.takeover = worker_shared_memory(sizeof *remote.takeover);
+	remote.task_call = worker_shared_memory(s->task_count * sizeof *remote.task_call);
+	if (worker_fork(s->order, S_CTX_REMOTE, &remote.worker, err))
+		return err->code;
+	if (remote.worker.pid)
+		return supervise(s, err);
+	prctl(PR_SET_CHILD_SUBREAPER, 1);
+	remote.worker_pid = getpid();
+	plugins.on_enter = on_enter;
+	plugins.log = on_log;
+	int rc = initialize(s, err);
+
+	if (rc)
+		open_output(s);
+	if (rc && remote.held.len)
+		shep_say_line(s, (char *)remote.held.data);
+	return rc;
+}
+
+/* A missing directory is reported by the task. */
+static void enter_work_dir(const Mu__StepOrder *o)
+{
+	if (o->work_dir.len)
+		(void)!chdir(mu_arena_printf(&plugins.arena, "%.*s", (int)o->work_dir.len, (char *)o->work_dir.data));
+}
+
+static int before_tasks(struct shep_step *s, struct mu_err *err)
+{
+	Mu__StepOrder *o = s->order;
+
+	open_output(s);
+	int error = shep_become(o, true), rc = 0;
+
+	if (!error) {
+		enter_work_dir(o);
+		rc = shep_blame(s, MU_FAILURE_PLUGIN, plugins_call(PLUGIN_USER_INIT, err));
+	}
+	if (shep_become(o, false) || error)
+		return shep_blame(s, MU_FAILURE_TASK_SETUP, mu_fail(err, MU_EPERM, "spank: cannot switch to uid %u and back", o->uid));
+	if (!rc && pipe2(remote.gate, O_CLOEXEC))
+		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
+	o->n_env = env_list_count(plugins.job.env);
+	o->env = mu_arena_alloc(&s->arena, (o->n_env + 1) * sizeof *o->env);
+	for (size_t i = 0; i < o->n_env; i++)
+		o->env[i] = (ProtobufCBinaryData){strlen(plugins.job.env[i]), (uint8_t *)plugins.job.env[i]};
+	return rc;
+}
+
+static int call_for_task(enum plugin_hook hook, size_t index, struct mu_err *err)
+{
+	plugins.task = &plugins.job.task[index];
+	int rc = plugins_call(hook, err);
+
+	plugins.task = NULL;
+	return rc;
+}
+
+static int tasks_forked(struct shep_step *s, struct mu_err *err)
+{
+	static const char tickets[SHEP_TASKS_MAX] = {0};
+
+	(void)!chdir("/");
+	for (size_t i = 0; i < s->task_count; i++)
+		plugins.job.task[i].pid = s->task[i].pid;
+	for (size_t i = 0; i < s->task_count; i++)
+		if (call_for_task(PLUGIN_TASK_POST_FORK, i, err))
+			return shep_blame(s, MU_FAILURE_PLUGIN, err->code);
+	remote.released = files_write_fd(remote.gate[1], tickets, s->task_count) == 0;
+	return remote.released ? 0 : mu_fail(err, MU_EIO, "spank: cannot release the tasks");
+}
+
+/* A plugin may exec the task's program itself. Its call then never returns, but the launch is over. */
+static int64_t check_tasks(struct shep_step *s)
+{
+	int64_t due_usec = INT64_MAX;
+
+	worker_follow_supervisor();
+	for (size_t i = 0; i < s->task_count && s->phase == SHEP_RUNNING; i++) {
+		if (s->task[i].launch_fd < 0 || s->task[i].ended)
+			continue;
+		due_usec = clock_boot_usec() + CHECK_USEC;
+		if (s->frozen || !worker_call_overdue(&remote.task_call[i], remote.worker.timeout_sec))
+			continue;
+		const char *text = worker_call_describe(&remote.task_call[i], remote.worker.timeout_sec, 0);
+
+		on_log(PLUGIN_LOG_ERROR, text);
+		shep_blame(s, MU_FAILURE_PLUGIN, MU_ETIMEOUT);
+		shep_fail(s, END_LAUNCH_FAILED, text);
+		shep_end(s, END_LAUNCH_FAILED, 0, true);
+	}
+	return due_usec;
+}
+
+static void task_ended(struct shep_step *s, struct shep_task *t)
+{
+	size_t index = (size_t)(t - s->task);
+	struct mu_err err = {0};
+
+	if (s->failure == MU_FAILURE_PLUGIN)
+		t->status = W_EXITCODE(1, 0);
+	if (!remote.released)
+		return;
+	if (remote.task_call[index].since_usec && WIFSIGNALED(t->status) && WTERMSIG(t->status) != SIGKILL && s->phase == SHEP_RUNNING) {
+		const char *text = worker_call_describe(&remote.task_call[index], UINT32_MAX, t->status);
+
+		on_log(PLUGIN_LOG_ERROR, text);
+		shep_fail(s, END_NONE, text);
+	}
+	plugins.job.task[index].status = t->status;
+	if (call_for_task(PLUGIN_TASK_EXIT, index, &err))
+		on_log(PLUGIN_LOG_ERROR, err.text);
+}
+
+static void close_step(struct shep_step *s)
+{
+	struct mu_err err = {0};
+
+	(void)!chdir("/");
+	if (remote.initialized && plugins_call(PLUGIN_EXIT, &err))
+		on_log(PLUGIN_LOG_ERROR, err.text);
+	if (remote.worker_pid)
+		worker_report(&remote.worker, MU_FAILURE_NONE, "");
+}
+
+/* ---- a task's process ---- */
+
+static void call_in_task(enum plugin_hook hook, struct shep_plan *p)
+{
+	struct mu_err err = {0};
+
+	plugins.job.argv = p->argv;
+	plugins.job.env = p->env;
+	if (plugins_call(hook, &err)) {
+		on_log(PLUGIN_LOG_ERROR, err.text);
+		_exit(1);
+	}
+	p->argv = plugins.job.argv;
+	p->env = plugins.job.env;
+	p->env_count = env_list_count(p->env);
+}
+
+static void task_as_root(struct shep_step *s, size_t index, struct shep_plan *p)
+{
+	remote.in_task = true;
+	close(remote.gate[1]);
+	worker_redirect(&remote.task_call[index]);
+	plugins.task = &plugins.job.task[index];
+	plugins.task->pid = getpid();
+	call_in_task(PLUGIN_TASK_INIT_PRIVILEGED, p);
+}
+
+static void task_as_user(struct shep_step *s, struct shep_plan *p)
+{
+	char ticket;
+
+	if (TEMP_FAILURE_RETRY(read(remote.gate[0], &ticket, 1)) != 1)
+		_exit(1);
+	call_in_task(PLUGIN_TASK_INIT, p);
+}
+
+const struct shep_hooks step_plugin_hooks = {open_step, before_tasks, task_as_root, task_as_user,
+					     tasks_forked, check_tasks, task_ended, close_step};

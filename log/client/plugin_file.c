@@ -1,0 +1,168 @@
+/* log/client/plugin_file.c: see plugin_file.h, and elf(5). */
+#include "log/client/plugin_file.h"
+
+#include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <gnu/lib-names.h>
+#include <link.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "log/os/trusted_path.h"
+
+#define DEFAULT_PLUGIN_DIR "/usr/local/lib/slurm:/usr/lib64/slurm:/usr/lib/slurm:" MU_ARCH_LIBDIR "/slurm-wlm:" MU_ARCH_LIBDIR "/slurm"
+
+static const char *const provided[] = {
+    "slurm_debug", "slurm_debug2", "slurm_debug3", "slurm_error", "slurm_info", "slurm_spank_log", "slurm_strerror",
+    "slurm_verbose", "spank_context", "spank_get_item", "spank_getenv", "spank_job_control_getenv",
+    "spank_job_control_setenv", "spank_job_control_unsetenv", "spank_option_getopt", "spank_option_register",
+    "spank_prepend_task_argv", "spank_remote", "spank_setenv", "spank_strerror", "spank_symbol_supported", "spank_unsetenv"};
+
+/* A section and its string table. */
+struct table {
+	struct mu_view rows, strings;
+};
+
+/* Empty unless it lies within WHOLE. */
+static struct mu_view slice(struct mu_view whole, uint64_t offset, uint64_t len)
+{
+	if (offset >= whole.len || len > whole.len - offset)
+		return (struct mu_view){0};
+	return (struct mu_view){whole.data + offset, len};
+}
+
+static bool read_row(struct mu_view rows, size_t index, void *ret, size_t size)
+{
+	struct mu_view row = slice(rows, index * size, size);
+
+	if (row.data)
+		memcpy(ret, row.data, size);
+	return row.data != NULL;
+}
+
+static const char *string_at(const struct table *t, uint64_t offset)
+{
+	if (offset >= t->strings.len || !memchr(t->strings.data + offset, 0, t->strings.len - offset))
+		return "";
+	return (const char *)t->strings.data + offset;
+}
+
+static struct table find_table(struct mu_view file, uint32_t type)
+{
+	ElfW(Ehdr) head;
+	ElfW(Shdr) rows, strings;
+
+	if (!read_row(file, 0, &head, sizeof head) || memcmp(head.e_ident, ELFMAG, SELFMAG) != 0 || head.e_shentsize != sizeof rows)
+		return (struct table){0};
+	struct mu_view sections = slice(file, head.e_shoff, head.e_shnum * sizeof rows);
+
+	for (size_t i = 0; read_row(sections, i, &rows, sizeof rows); i++)
+		if (rows.sh_type == type && read_row(sections, rows.sh_link, &strings, sizeof strings))
+			return (struct table){slice(file, rows.sh_offset, rows.sh_size), slice(file, strings.sh_offset, strings.sh_size)};
+	return (struct table){0};
+}
+
+static bool starts_with(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+static bool has_own_libraries(struct mu_view file)
+{
+	struct table t = find_table(file, SHT_DYNAMIC);
+	ElfW(Dyn) row;
+
+	for (size_t i = 0; read_row(t.rows, i, &row, sizeof row); i++) {
+		const char *name = row.d_tag == DT_NEEDED ? string_at(&t, row.d_un.d_val) : LIBC_SO;
+
+		if (strcmp(name, LIBC_SO) != 0 && !starts_with(name, "libslurm"))
+			return true;
+	}
+	return false;
+}
+
+/* Slurm's programs also export names without a prefix. With MAY_BE_ELSEWHERE, only the loader can tell those. */
+static bool is_missing(const char *symbol, bool may_be_elsewhere)
+{
+	for (size_t i = 0; i < sizeof provided / sizeof *provided; i++)
+		if (strcmp(symbol, provided[i]) == 0)
+			return false;
+	if (starts_with(symbol, "slurm_") || starts_with(symbol, "slurmdb_"))
+		return true;
+	return !may_be_elsewhere && !dlsym(RTLD_DEFAULT, symbol);
+}
+
+static int check_symbols(const char *path, struct mu_view file, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf missing = {0};
+	struct table t = find_table(file, SHT_DYNSYM), versions = find_table(file, SHT_GNU_versym);
+	bool own_libraries = has_own_libraries(file), named = false;
+	ElfW(Sym) row;
+
+	if (!t.rows.len)
+		return mu_fail(err, MU_EINVAL, "%s is not a complete shared library; install it again", path);
+	for (size_t i = 1; read_row(t.rows, i, &row, sizeof row); i++) {
+		const char *name = string_at(&t, row.st_name);
+		ElfW(Versym) version = 0;
+
+		read_row(versions.rows, i, &version, sizeof version);
+		if (row.st_shndx != SHN_UNDEF)
+			named = named || strcmp(name, "plugin_name") == 0;
+		else if (ELF64_ST_BIND(row.st_info) == STB_GLOBAL && is_missing(name, own_libraries || version > VER_NDX_GLOBAL))
+			mu_buf_printf(&missing, " %s", name);
+	}
+	if (missing.len)
+		return mu_fail(err, MU_EINVAL, "%s needs more than slurm/spank.h, and Muster has no libslurm; build it without:%s", path, (char *)missing.data);
+	return named ? 0 : mu_fail(err, MU_EINVAL, "%s is not a SPANK plugin: its source lacks SPANK_PLUGIN()", path);
+}
+
+static int inspect(const char *path, struct mu_err *err)
+{
+	struct stat st = {0};
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+
+	if (fd < 0)
+		return mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
+	void *data = fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+
+	close(fd);
+	if (data == MAP_FAILED)
+		return check_symbols(path, (struct mu_view){0}, err);
+	int rc = check_symbols(path, (struct mu_view){data, (size_t)st.st_size}, err);
+
+	munmap(data, (size_t)st.st_size);
+	return rc;
+}
+
+static const char *search(const char *dirs, const char *name, struct mu_arena *arena)
+{
+	for (char *rest = mu_arena_strdup(arena, dirs); rest;) {
+		const char *path = mu_arena_printf(arena, "%s/%s", strsep(&rest, ":"), name);
+
+		if (path[0] == '/' && access(path, F_OK) == 0)
+			return path;
+	}
+	return NULL;
+}
+
+int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry, const char **ret_path,
+		     struct mu_err *err)
+{
+	const char *dirs = stack->plugin_dir && *stack->plugin_dir ? stack->plugin_dir : DEFAULT_PLUGIN_DIR;
+	const char *path = entry->file[0] == '/' ? entry->file : search(dirs, entry->file, stack->arena);
+
+	if (!path)
+		return mu_fail(err, MU_ENOENT, "%s is not in PluginDir=%s", entry->file, dirs);
+	if (access(path, F_OK) && errno == ENOENT)
+		return mu_fail(err, MU_ENOENT, "%s does not exist", path);
+	if (stack->admin && trusted_path_check(path, stack->admin, err))
+		return mu_wrap(err, "%s is not loaded", entry->file);
+	int rc = inspect(path, err);
+
+	if (!rc)
+		*ret_path = path;
+	return rc;
+}
