@@ -578,7 +578,6 @@ static struct agent_placing new_placing(const struct agent *a, const struct agen
 	    .arena = arena,
 	    .overlap = ask->overlap,
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
-	    .strict_gpus = mu_conf_is_current(a->live),
 	    .exact = ask->exact || ask->exclusive || ask->has_cpus_per_task,
 	    .node_tasks_max = (uint32_t)mu_conf_MaxTasksPerNode(a->live),
 	    .steps_max = (uint32_t)mu_conf_MaxStepCount(a->live)};

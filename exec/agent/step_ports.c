@@ -25,7 +25,8 @@ static uint32_t find_free_ports(const struct agent *a, const Mu__StepAsk *ask, s
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
 		for (const struct agent_step *s = t->step; s; s = s->next) {
 			const Mu__StepOrder *o = s->order;
-			bool own = ask->whole && is_same_job(t->order, ask->job) && o->step == ask->whole->step;
+			bool own =
+			    ask->whole && is_same_job(t->order, ask->job) && o->step == ask->whole->step;
 
 			for (uint32_t i = 0; !s->ended && !own && i < o->resv_ports; i++)
 				mu_bits_clear(ret, o->first_port + i);

@@ -22,7 +22,8 @@ static inline struct mu_cpu_bind mu_cpu_bind_parse(const char *text)
 						    {"ldom", "ldoms", 16}, {"none", "none", 32}};
 
 	for (size_t i = 0; text && i < sizeof values / sizeof *values; i++)
-		if (!strcasecmp(text, values[i].word) || (values[i].name && !strcasecmp(text, values[i].name)))
+		if (!strcasecmp(text, values[i].word) ||
+		    (values[i].name && !strcasecmp(text, values[i].name)))
 			return values[i];
 	return (struct mu_cpu_bind){0};
 }

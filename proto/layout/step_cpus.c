@@ -39,8 +39,8 @@ static uint32_t find_cores(uint32_t width, uint32_t from, uint32_t end, uint32_t
 }
 
 /* Moves up to LEFT cores from FREE to RET. Returns how many are still missing. */
-static uint32_t take_cores(const Mu__AllocNode *node, const struct mu_step_cpus_request *request, uint32_t left,
-			   struct mu_bits *free, struct mu_bits *ret)
+static uint32_t take_cores(const Mu__AllocNode *node, const struct mu_step_cpus_request *request,
+			   uint32_t left, struct mu_bits *free, struct mu_bits *ret)
 {
 	uint32_t width = core_width(node), threads = core_threads(node, request->threads);
 	uint32_t socket = request->fill_sockets ? 0 : node->cores_per_socket * width;
@@ -59,13 +59,15 @@ static uint32_t take_cores(const Mu__AllocNode *node, const struct mu_step_cpus_
 }
 
 /* Adds to RET those of FREE that are near the GPU of this INDEX. */
-static void add_near_cpus(const Mu__AllocNode *node, uint32_t index, const struct mu_bits *free, struct mu_bits *ret)
+static void add_near_cpus(const Mu__AllocNode *node, uint32_t index, const struct mu_bits *free,
+			  struct mu_bits *ret)
 {
 	struct mu_bits cores = {0};
 
 	if (index < node->n_gpu_cores && node->gpu_core_cpus)
 		mu_bits_parse(&cores, node->gpu_cores[index], UINT16_MAX);
-	for (uint32_t cpu = mu_bits_next(free, 0); cores.words && cpu != UINT32_MAX; cpu = mu_bits_next(free, cpu + 1))
+	for (uint32_t cpu = mu_bits_next(free, 0); cores.words && cpu != UINT32_MAX;
+	     cpu = mu_bits_next(free, cpu + 1))
 		if (mu_bits_test(&cores, cpu / node->gpu_core_cpus))
 			mu_bits_set(ret, cpu);
 	mu_bits_free(&cores);
@@ -74,7 +76,8 @@ static void add_near_cpus(const Mu__AllocNode *node, uint32_t index, const struc
 void mu_step_cpus_take(const Mu__AllocNode *node, const struct mu_step_cpus_request *request,
 		       struct mu_bits *free, struct mu_bits *ret)
 {
-	uint32_t threads = core_threads(node, request->threads), left = (request->cpus + threads - 1) / threads;
+	uint32_t threads = core_threads(node, request->threads),
+		 left = (request->cpus + threads - 1) / threads;
 	struct mu_bits near = {0};
 
 	for (uint32_t i = 0; i < request->gpu_count; i++)

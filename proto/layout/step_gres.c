@@ -107,7 +107,8 @@ uint32_t mu_step_gres_shares(Mu__GresGot *const *gres, size_t count, const char 
 /* The job's --gpus, unless a count for each node or task says where they are. */
 static const Mu__GresAsk *total_gpus(const Mu__JobSpec *spec)
 {
-	bool placed = mu_gpu_count(spec->gres, spec->n_gres) || mu_gpu_count(spec->gres_task, spec->n_gres_task);
+	bool placed =
+	    mu_gpu_count(spec->gres, spec->n_gres) || mu_gpu_count(spec->gres_task, spec->n_gres_task);
 
 	return spec->n_gres_job && !placed ? spec->gres_job[0] : NULL;
 }
@@ -128,26 +129,26 @@ uint64_t mu_step_gres_divide(uint64_t count, const uint32_t *most, size_t nodes,
 	return count;
 }
 
-uint64_t mu_step_gres_divide_inherited(const Mu__AttemptOrder *job, const uint32_t *tasks, struct mu_arena *arena,
-				       uint32_t *ret_share)
+void mu_step_gres_divide_inherited(const Mu__AttemptOrder *job, const uint32_t *tasks, struct mu_arena *arena,
+				   uint32_t *ret_share)
 {
 	const Mu__GresAsk *ask = total_gpus(job->spec);
-	uint32_t *most = mu_arena_alloc(arena, (job->n_alloc + 1) * sizeof *most), each = job->spec->ntasks_per_gpu;
-	uint64_t all = 0, all_tasks = 0;
+	uint32_t *most = mu_arena_alloc(arena, (job->n_alloc + 1) * sizeof *most),
+		 each = job->spec->ntasks_per_gpu;
+	uint64_t all_tasks = 0;
 
 	if (!ask)
-		return 0;
+		return;
 	for (size_t i = 0; i < job->n_alloc; i++)
 		all_tasks += tasks[i];
 	for (size_t i = 0; i < job->n_alloc; i++) {
 		uint64_t here = held(ask, job->alloc[i]->gres, job->alloc[i]->n_gres);
 
-		all += here;
 		most[i] = tasks[i] ? (uint32_t)here : 0;
-		ret_share[i] = each && all_tasks == ask->count * each && tasks[i] > each ? tasks[i] / each : 1;
+		ret_share[i] =
+		    each && all_tasks == ask->count * each && tasks[i] > each ? tasks[i] / each : 1;
 	}
-	/* A job that has lost nodes holds fewer than it requested. */
-	return mu_step_gres_divide(ask->count < all ? ask->count : all, most, job->n_alloc, ret_share);
+	mu_step_gres_divide(ask->count, most, job->n_alloc, ret_share);
 }
 
 /* Raises TAKEN, which has a count for each of the node's resources, by COUNT of those that ASK names. */

@@ -9,9 +9,10 @@
 /* Divides COUNT devices among NODES, each of which has at MOST so many. Each first gets what SHARE says on entry; then
  * the first nodes are filled. Returns how many are left over. */
 uint64_t mu_step_gres_divide(uint64_t count, const uint32_t *most, size_t nodes, uint32_t *share);
-/* The same for the job's --gpus, if it has that option, in a step with so many TASKS on each of the job's nodes. */
-uint64_t mu_step_gres_divide_inherited(const Mu__AttemptOrder *job, const uint32_t *tasks, struct mu_arena *arena,
-				       uint32_t *ret_share);
+/* The same for the job's --gpus, if it has that option, in a step with so many TASKS on each of the job's nodes.
+ * If the step's nodes have fewer GPUs, it gets those. */
+void mu_step_gres_divide_inherited(const Mu__AttemptOrder *job, const uint32_t *tasks, struct mu_arena *arena,
+				   uint32_t *ret_share);
 
 /* Gives PART those of the job's resources on its NODE-th node that the job requested. That leaves out what it holds
  * only because it has the whole node (srun(1), --gres). Of the job's --gpus it gets SHARE. The lists lie in ARENA or in JOB. */

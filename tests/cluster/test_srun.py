@@ -63,9 +63,9 @@ def test_srun_ends(t):
 def test_srun_shapes(t):
     """Steps that take less than their job has, of nodes, tasks and GPUs."""
     c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=2)
-    rows = (("", "n1:0,1 n1:0,1 n2:0,1 n2:0,1"), ("-N1", ""), ("-N1 --overlap", "n1:0,1 n1:0,1"), ("--ntasks-per-node=1", "n1:0,1 n2:0,1"),
+    rows = (("", "n1:0,1 n1:0,1 n2:0,1 n2:0,1"), ("-N1", "n1:0,1 n1:0,1"), ("--ntasks-per-node=1", "n1:0,1 n2:0,1"),
             ("-n1 --gpus=1", "n1:0"), ("-n2 -m block --gpus=3", "n1:0,1 n2:0"), ("-n3 --gpus-per-task=1", "n1:0 n1:1 n2:0"),
-            ("-n1 --gres=none", "n1:"), ("-n1 --gpus=3", ""), ("-n2 -G2 -x ./first", "n2:0,1 n2:0,1"), ("-m arbitrary -w n2,n1,n2", "n1:0,1 n2:0,1 n2:0,1"))
+            ("-n1 --gres=none", "n1:"), ("-n1 --gpus=3", ""), ("-n2 -x ./first", "n2:0,1 n2:0,1"), ("-m arbitrary -w n2,n1,n2", "n1:0,1 n2:0,1 n2:0,1"))
     c.script("n1\n", "first")
     task = c.script("#!/bin/sh\necho $SLURMD_NODENAME:$CUDA_VISIBLE_DEVICES\n", "task")
     job = c.sbatch("-N2", "--ntasks-per-node=2", "--gpus=4", "-m", "plane=2", "-o", "out", "-e", "err", "--wrap",

@@ -12,7 +12,6 @@
 #include "proto/layout/near.h"
 #include "proto/layout/step_cpus.h"
 #include "proto/layout/step_gres.h"
-#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
 
 enum { TASKS_MAX = 4096, ALL_TASKS_MAX = 65535 /* channels of a stream */ };
@@ -412,30 +411,8 @@ static int divide_gpus(const struct agent_placing *p, const struct room *room, u
 	}
 	if (mu_step_gres_divide(units_in_all(p), most, count, ret_share))
 		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
-	if (!inherits_gres(p) || asks_for(p, "gpu"))
-		return 0;
-	uint64_t missing = mu_step_gres_divide_inherited(p->t->order, tasks, p->arena, ret_share);
-	if (!missing || !p->strict_gpus || p->overlap)
-		return 0;
-	return mu_fail(err, MU_EGRES,
-		       "%s: the step inherits the job's --gpus, and its nodes lack %u of them; give srun its own "
-		       "--gpus, or --gres=none",
-		       mu_strerror(MU_EGRES), (unsigned)missing);
-}
-
-/* A step inherits the job's --gpus-per-node, and its GPU options must all name a type or all name none. */
-static int check_gpu_types(const struct agent_placing *p, struct mu_err *err)
-{
-	const char *per_node = mu_spec_hint(p->t->order->spec, "gpus-per-node");
-	for (size_t i = 0; per_node && p->strict_gpus && inherits_gres(p) && i < p->ask->n_gres; i++) {
-		const Mu__GresAsk *ask = p->ask->gres[i];
-		bool typed = ask->type && ask->type[0];
-		if (ask->name && strcmp(ask->name, "gpu") == 0 && typed != (strchr(per_node, ':') != NULL))
-			return mu_fail(err, MU_EGRES,
-				       "Invalid GRES specification (with and without type identification): the job has "
-				       "--gpus-per-node=%.64s, so give --gpus-per-task %s type",
-				       per_node, typed ? "no" : "the same");
-	}
+	if (inherits_gres(p))
+		mu_step_gres_divide_inherited(p->t->order, tasks, p->arena, ret_share);
 	return 0;
 }
 
@@ -742,8 +719,6 @@ int agent_place(struct agent_placing *p, struct mu_err *err)
 	if (p->tasks > ALL_TASKS_MAX)
 		return mu_fail(err, MU_ELIMIT, "%u tasks exceed the limit of %d per step", p->tasks,
 			       ALL_TASKS_MAX);
-	if (check_gpu_types(p, err))
-		return MU_EGRES;
 	inherit(p);
 	struct room *room = mu_arena_alloc(p->arena, (count + 1) * sizeof *room);
 	int code = check_names(p, err), lack = MU_ECPUCOUNT;

@@ -10,7 +10,6 @@ struct agent_placing {
 	struct mu_arena *arena;
 	bool exact, overlap, busy; /* busy: waiting may help */
 	bool pack;		   /* CR_Pack_Nodes */
-	bool strict_gpus;	   /* refuse a step that conflicts with the GPU options that it inherits; 0.2.0 ran it */
 	uint32_t tasks, node_tasks_max, steps_max;
 	uint32_t threads;			   /* of each core that its tasks use; 0: all */
 	uint32_t cpus_per_gpu;			   /* 0: its CPUs do not follow its GPUs */
