@@ -80,7 +80,8 @@ static Mu__AllocNode *cut_beside_plans(struct sch_pass *p, const struct sch_atte
 }
 
 /* CPUs that J does not need must not take it over a limit, or be missing for its other components. */
-static void drop_optional_cpus(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j, Mu__Start *s)
+static void drop_optional_cpus(struct sch_pass *p, const struct sch_attempt *a, const struct sch_job *j,
+			       Mu__Start *s)
 {
 	struct sch_demand d;
 	bool any = false;

@@ -39,13 +39,13 @@ struct sch_shape {
 	enum sch_mem_kind mem_kind;
 	uint32_t tasks_per_gpu;
 	bool exclusive, overcommit, contiguous, spread;
-	bool fewest;	     /* of a range of nodes the least, not the most */
-	bool grows;	     /* tasks follow from the number of nodes */
-	bool cpus_given;     /* the job names its CPUs per task */
+	bool fewest;		 /* of a range of nodes the least, not the most */
+	bool grows;		 /* tasks follow from the number of nodes */
+	bool cpus_given;	 /* the job names its CPUs per task */
 	bool gpus_without_tasks; /* --gpus, and no option that implies a number of tasks */
-	bool user_only;	     /* shares nodes with jobs of its user only */
-	bool shares;	     /* asks to share CPUs */
-	struct sch_ask *ask; /* of each node */
+	bool user_only;		 /* shares nodes with jobs of its user only */
+	bool shares;		 /* asks to share CPUs */
+	struct sch_ask *ask;	 /* of each node */
 	uint32_t ask_count;
 	struct sch_ask *task_ask; /* of each task */
 	uint32_t task_ask_count;

@@ -53,8 +53,8 @@ struct sch_need { /* a shape in one partition */
 struct sch_pick {
 	struct sch_node *node;
 	uint32_t tasks;
-	uint32_t gpus; /* of a job that asks for GPUs as a whole */
-	uint32_t idle; /* CPUs free before it comes */
+	uint32_t gpus;		/* of a job that asks for GPUs as a whole */
+	uint32_t idle;		/* CPUs free before it comes */
 	uint32_t optional_cpus; /* a start gives it at least so many; plans do not count on them */
 	uint32_t
 	    gpu_set; /* of a plan where GPUs are shared: a bit for each of its GPUs, by index modulo 32; 0: any */

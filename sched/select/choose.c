@@ -636,7 +636,7 @@ static uint32_t choose_among(const struct sch_need *need, const struct sch_overl
 	}
 	for (uint32_t i = 0; i < count && need->tasks_per_gpu && s->job_gpus; i++)
 		ret[i].tasks = ret[i].gpus * need->tasks_per_gpu;
-	sch__equalize_cpus(need, o, ret, count);
+	sch__add_optional_cpus(need, o, ret, count);
 	return count;
 }
 

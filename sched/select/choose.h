@@ -16,7 +16,8 @@ uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
 int sch__possible(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
 		  const struct mu_bits *required);
 /* As sch__choose, if no job were running. */
-uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
-			       const struct mu_bits *required, uint64_t *steps, struct sch_pick *ret);
+uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need,
+			       const struct mu_bits *nodes, const struct mu_bits *required, uint64_t *steps,
+			       struct sch_pick *ret);
 
 #endif

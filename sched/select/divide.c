@@ -29,7 +29,8 @@ static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pic
 {
 	uint64_t cpus = (uint64_t)(need->node_gpus ? need->node_gpus : p->gpus) * need->cpus_per_gpu;
 	cpus = cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
-	if (need->balanced && !need->tasks_per_core && !need->cpus_per_gpu && cpus < sch__core_cpus(need, p->node))
+	if (need->balanced && !need->tasks_per_core && !need->cpus_per_gpu &&
+	    cpus < sch__core_cpus(need, p->node))
 		cpus = sch__core_cpus(need, p->node);
 	if (!need->refined || need->shape->overcommit || cpus <= need->shape->cpus_per_task)
 		return 1;
@@ -51,8 +52,8 @@ static bool deal(struct sch_division *c)
 		uint32_t most = tasks > later ? tasks - later : 1;
 		paid -= own;
 		if (!c->goal.each)
-			c->pick[i].tasks =
-			    least(least(c->pick[i].tasks, most), tasks > paid + own ? (uint32_t)(tasks - paid) : own);
+			c->pick[i].tasks = least(least(c->pick[i].tasks, most),
+						 tasks > paid + own ? (uint32_t)(tasks - paid) : own);
 		tasks -= least(tasks, c->pick[i].tasks);
 	}
 	return !tasks && gpus_dealt;
@@ -122,7 +123,9 @@ static void keep_within_node_limit(struct sch_division *c)
 /* The tasks for each GPU of --gpus, if that is a whole number; else 0. */
 static uint32_t tasks_per_job_gpu(const struct sch_division *c)
 {
-	return c->goal.gpus && !c->goal.each && c->goal.tasks % c->goal.gpus == 0 ? c->goal.tasks / c->goal.gpus : 0;
+	return c->goal.gpus && !c->goal.each && c->goal.tasks % c->goal.gpus == 0
+		   ? c->goal.tasks / c->goal.gpus
+		   : 0;
 }
 
 static uint64_t all_tasks_of(const struct sch_division *c)
@@ -147,7 +150,8 @@ static struct sch_pick bound_tasks_by_gpus(const struct sch_division *c, struct 
 	uint32_t ratio = tasks_per_job_gpu(c);
 	/* If tasks share GPUs anyway, Slurm gives each node the bound of the one with most GPUs. */
 	uint32_t tasks = fitting(p.tasks, (uint64_t)ratio * (ratio == 1 ? p.gpus : c->most_gpus), 1);
-	uint32_t paid = c->need->cpus_per_gpu || c->need->shape->tasks_per_node ? 1 : tasks_paid_for(c->need, &p);
+	uint32_t paid =
+	    c->need->cpus_per_gpu || c->need->shape->tasks_per_node ? 1 : tasks_paid_for(c->need, &p);
 	p.tasks = tasks > paid ? tasks : paid;
 	return p;
 }
@@ -180,7 +184,8 @@ static struct sch_pick bound_gpus_evenly(const struct sch_division *c, struct sc
 }
 
 /* Applies BOUND to every pick, unless the nodes would no longer hold the job. */
-static void prefer_bound(struct sch_division *c, struct sch_pick (*bound)(const struct sch_division *, struct sch_pick))
+static void prefer_bound(struct sch_division *c,
+			 struct sch_pick (*bound)(const struct sch_division *, struct sch_pick))
 {
 	uint64_t tasks = 0, gpus = 0;
 	for (uint32_t i = 0; i < c->count; i++) {
@@ -246,7 +251,8 @@ bool sch__divide(struct sch_division *c)
 	bool divides_gpus = c->need->balanced && c->goal.gpus && c->count > 1;
 	if (divides_gpus && !c->need->shape->gpus_without_tasks)
 		prefer_bound(c, bound_gpus_by_cpus);
-	if (divides_gpus && c->count > 2 && !c->need->near && !c->need->tasks_per_gpu && !c->need->cpus_per_gpu)
+	if (divides_gpus && c->count > 2 && !c->need->near && !c->need->tasks_per_gpu &&
+	    !c->need->cpus_per_gpu)
 		prefer_bound(c, bound_gpus_evenly);
 	if (c->goal.each || !(c->need->shape->spread || prepare_division(c)))
 		return deal(c);
