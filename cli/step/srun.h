@@ -59,6 +59,7 @@ struct srun {
 	uint32_t last_task; /* of a component: its labels are as wide as this number */
 	bool one_job;	    /* the components share an ordinary job, and with it this step manager */
 	uint32_t port;	    /* srun_reserve_port */
+	bool site_failed;   /* see srun_site.h */
 	bool joins; /* sattach: the step is another srun's, and goes on without us */
 };
 
