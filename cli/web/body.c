@@ -163,16 +163,13 @@ static int add_member(struct web_request *r, const json_t *object, const struct 
 	if (!text || (word && !*word))
 		return 0;
 	/* Typed clients send the zero values of members that they do not use. */
-	bool no_effect = word && strcmp(word, WEB_NO_EFFECT) == 0;
-	if ((!word || no_effect) && (!*text || strcmp(text, "false") == 0 || strcmp(text, "0") == 0))
+	if (!word && (!*text || strcmp(text, "false") == 0 || strcmp(text, "0") == 0))
 		return 0;
 	if (!word)
 		return mu_fail(&r->err, MU_EINVAL, "The field %s %s; remove it from the request",
 			       member->name,
 			       update && member->word ? "cannot be changed" : "is not supported");
-	if (no_effect) {
-		web_warn(r, "The field %s has no effect", member->name);
-	} else if (member->type == WEB_BOOLEAN) {
+	if (member->type == WEB_BOOLEAN) {
 		const char *chosen = *text == 't' ? word : strchr(word, '|') + 1;
 		int len = (int)strcspn(chosen, "|");
 

@@ -16,8 +16,6 @@ enum web_type {
 	WEB_OBJECT
 };
 
-#define WEB_NO_EFFECT "-" /* as a word: the member is accepted with a warning */
-
 /* A member of a body. A list of them ends with a zeroed row. */
 struct web_member {
 	const char *name;

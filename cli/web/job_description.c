@@ -102,7 +102,7 @@ const struct web_member web_job_members[] = {
     {"shared", WEB_LIST, "", NULL},
     {"site_factor", WEB_INTEGER, "", "SiteFactor="},
     {"sockets_per_node", WEB_INTEGER, "--sockets-per-node=", "ReqSockets="},
-    {"spank_environment", WEB_LIST, WEB_NO_EFFECT, NULL},
+    {"spank_environment", WEB_LIST, "", NULL},
     {"standard_error", WEB_STRING, "--error=", "StdErr="},
     {"standard_input", WEB_STRING, "--input=", "StdIn="},
     {"standard_output", WEB_STRING, "--output=", "StdOut="},

@@ -10,6 +10,7 @@
 #include "cli/submit/het.h"
 #include "cli/submit/spec.h"
 #include "cli/web/job_description.h"
+#include "proto/value/spank_env.h"
 
 enum { ENVIRONMENT_MAX = 3 << 20, JOB_UMASK = 022 };
 
@@ -69,6 +70,27 @@ static int set_operator_fields(struct web_request *r, const json_t *job, Mu__Job
 	return 0;
 }
 
+/* Slurm's clients write these variables with or without the prefix that prologs see. */
+static int read_spank_environment(struct web_request *r, const json_t *job, struct cli_args *args)
+{
+	const json_t *list = json_object_get(job, "spank_environment");
+
+	if (list && !json_is_null(list) && !json_is_array(list))
+		return mu_fail(&r->err, MU_EINVAL, "Invalid spank_environment: expected an array of strings");
+	args->plugins.env = mu_arena_alloc(&r->arena, (json_array_size(list) + 1) * sizeof(char *));
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const char *entry = json_string_value(json_array_get(list, i));
+
+		if (entry && !mu_spank_entry_valid(entry))
+			entry = mu_arena_printf(&r->arena, MU_SPANK_PREFIX "%s", entry);
+		if (!entry || !mu_spank_entry_valid(entry))
+			return mu_fail(&r->err, MU_EINVAL,
+				       "Invalid spank_environment[%zu]: expected NAME=VALUE", i);
+		args->plugins.env[i] = (char *)entry;
+	}
+	return 0;
+}
+
 static int add_component(struct submission *s, json_t *job)
 {
 	struct web_request *r = s->request;
@@ -84,6 +106,8 @@ static int add_component(struct submission *s, json_t *job)
 	if (cli_args_words(args, MU_SBATCH, CLI_LINE, words.word, words.count, false, &r->cli.arena, &r->err))
 		return r->err.code = MU_EINVAL;
 	cli_args_order(args);
+	if (read_spank_environment(r, job, args))
+		return r->err.code;
 	return cli_check_clusters(&r->cli, args, &r->err);
 }
 

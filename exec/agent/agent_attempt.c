@@ -227,6 +227,12 @@ static void note_codes(struct agent_attempt *t)
 			t->codes.derived = s->end->exit_code;
 }
 
+/* SPANK plugins run with the Prolog and the Epilog, even if those name no PROGRAM. */
+static bool has_site_code(const struct agent *a, const char *program)
+{
+	return (program && program[0]) || mu_conf_MusterSpank(a->live);
+}
+
 /* True while the epilog runs, or is to be waited for. */
 static bool epilog_first(struct agent *a, struct agent_attempt *t)
 {
@@ -234,7 +240,7 @@ static bool epilog_first(struct agent *a, struct agent_attempt *t)
 	struct mu_err err = {0};
 	if (t->prog_running)
 		return true;
-	if (!program || !program[0] || t->record->epiloged || t->record->end_cause == END_NO_SUCH_ATTEMPT)
+	if (!has_site_code(a, program) || t->record->epiloged || t->record->end_cause == END_NO_SUCH_ATTEMPT)
 		return false;
 	t->phase = EXE_ENDING;
 	t->record->has_epiloged = 1;
@@ -512,7 +518,7 @@ static bool prolog_begin(struct agent *a, struct agent_attempt *t)
 {
 	const char *program = mu_conf_stored(a->live, MU_KEY_Prolog);
 	struct mu_err err = {0};
-	if (!program || !program[0] || t->record->prologed)
+	if (!has_site_code(a, program) || t->record->prologed)
 		return true;
 	if (agent_prog_start(a, AGENT_PROLOG, t, program, &t->prog_running, &err) == 0)
 		return true;

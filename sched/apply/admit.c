@@ -4,6 +4,7 @@
 #include "sched/policy/account_change.h"
 #include "proto/config/conf.h"
 #include "proto/schema/event_type.h"
+#include "proto/value/spank_env.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
 #include "sched/gres/gpu_shares.h"
@@ -84,6 +85,24 @@ static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu
 	return 0;
 }
 
+/* Agents check these variables again, because root's programs get them. */
+static int admit_spank_env(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	size_t bytes = 0;
+	if (spec->n_spank_env && mu_conf_MusterSpank(sch__conf(st)) && !sch__since(st, SCH_LEVEL_REQUESTS))
+		return mu_fail(err, MU_EINVAL, "Options of SPANK plugins need feature version %d; upgrade all controllers",
+			       SCH_LEVEL_REQUESTS);
+	for (size_t i = 0; i < spec->n_spank_env; i++) {
+		if (!mu_spank_entry_valid(spec->spank_env[i]))
+			return mu_fail(err, MU_EINVAL, "Invalid SPANK variable: expected SPANK_NAME=VALUE");
+		bytes += strlen(spec->spank_env[i]);
+	}
+	if (bytes > MU_SPANK_ENV_BYTES)
+		return mu_fail(err, MU_ELIMIT, "The options of SPANK plugins have %zu bytes, but the maximum is %d", bytes,
+			       MU_SPANK_ENV_BYTES);
+	return 0;
+}
+
 static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	struct sch_want *want;
@@ -109,6 +128,8 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	int denied = admit_reboot(st, e->author, e->submitted->spec, err);
 	for (size_t i = 0; i < e->submitted->n_component && !denied; i++)
 		denied = admit_reboot(st, e->author, e->submitted->component[i], err);
+	for (size_t i = 0; i <= e->submitted->n_component && !denied; i++)
+		denied = admit_spank_env(st, i ? e->submitted->component[i - 1] : e->submitted->spec, err);
 	if (denied)
 		return denied;
 	const char *qos = e->submitted->spec->qos;
