@@ -97,6 +97,8 @@ static void put_failed_task(const Mu__StepRow *step, const char *when, struct mu
 	mu_buf_printf(out, "; task %u of step %u failed %s, on %s with ", task->task, step->step, when,
 		      task->node ? task->node : "?");
 	put_exit(task->exit_code, task->exit_signal, out);
+	if (step->state == JOB_OUT_OF_MEMORY)
+		mu_buf_str(out, " (the step ran out of memory)");
 }
 
 /* A script may go on after a failed step, so the last one that failed can be the real cause. */
