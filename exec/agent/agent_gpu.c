@@ -449,6 +449,10 @@ bool agent_gpu_release(struct agent *a, struct agent_attempt *t)
 	struct agent_gpu_state *g = a->gpu.state;
 	if (!g)
 		return true;
+	/* The first scan may show why a run ended while no agent was running. */
+	for (size_t i = 0; !g->settled && i < a->inventory.unit_count; i++)
+		if (gpu_job_holds(t, &a->inventory.unit[i]))
+			return false;
 	bool check = needs_check(a, t);
 	if (check && !g->monitor.pid) {
 		t->waits_for_gpus = true;

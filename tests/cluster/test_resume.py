@@ -111,6 +111,34 @@ def test_abort_before_the_fault_is_seen(t):
 
 
 @test()
+def test_gpu_fault_while_agent_is_stopped(t):
+    """The script has already failed when the agent returns and finds the GPU missing."""
+    c = cluster(t, nvml=1, nodes=2, settings=ENABLED)
+    script = "echo $PPID >stepd; echo run 1 on $SLURMD_NODENAME; until [ -e fail ]; do sleep 0.1; done; [ $SLURMD_NODENAME = n2 ]"
+    job = c.sbatch("--requeue=expedite", "--gpus=1", "-o", "out", "--wrap", script, user=USER)
+    wait_for_run(c, 1, "n1")
+    c.stop("n1")
+    break_gpu(c, "n1")
+    pathlib.Path(c.home, "fail").touch()
+    wait_until("the step daemon to exit", 60, lambda: not pathlib.Path("/proc", c.read("stepd").strip(), "exe").exists())
+    c.start("n1")
+    wait_until("the end", 60, lambda: shown(c, "job", job)["JobState"] in ("COMPLETED", "FAILED"))
+    equal([(run["cause"], run["node"]) for run in runs(c, job)], [("gpu_fault", "n1"), ("completed", None)], "the runs")
+
+
+@test()
+def test_rank_out_of_memory(t):
+    """The job is only FAILED, so the line of its run has to say what killed the task."""
+    c = cluster(t, nvml=1, nodes=2, settings=ENABLED)
+    script = "srun -K sh -c '[ $SLURM_PROCID = 0 ] || exec dd if=/dev/zero of=/dev/null bs=900M count=1; sleep 60'"
+    job = c.sbatch("--requeue=expedite", "-N2", "--mem=200", "--wrap", script, user=USER)
+    c.wait_ended(job)
+    equal(c.run("sacct", "-nPj", "%d.0" % job, "-o", "State").ok().out, "OUT_OF_MEMORY\n", "the step")
+    why = c.run("muster", "why", job, user=USER).ok().out
+    check("on n2 with signal 9 (the step ran out of memory)" in why.splitlines()[0], "why: %s", why)
+
+
+@test()
 def test_hangs_are_bounded(t):
     """A job that hangs in every run is held, and its output says why it was restarted."""
     c = cluster(t, nvml=1, nodes=1, settings={**ENABLED, "MaxBatchRequeue": "1"})
