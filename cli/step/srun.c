@@ -20,6 +20,7 @@
 #include "cli/client/message.h"
 #include "cli/format/column.h"
 #include "cli/step/srun_binding.h"
+#include "cli/step/srun_site.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
@@ -408,7 +409,7 @@ static int place_step(struct srun *s, const Mu__StepAsk *ask, int *ret_fd, struc
 }
 
 /* 0: granted; 1: busy, ask again; negative: refused. */
-static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
+static int ask_once(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
 {
 	struct stream_reader reader = {0};
 	int fd = -1, rc = place_step(s, ask, &fd, &reader, err);
@@ -428,6 +429,8 @@ static int ask_once(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
 		rc = srun_await_part(s, s, ask, s->granted->part[i], s->granted->whole, err);
 	if (rc == MU_EBUSY && has_ports) /* The next try gets other ports. */
 		rc = 1;
+	if (!rc && (srun_site_prolog(s, err) || srun_site_plugins(s, s, ask, err)))
+		rc = err->code;
 	for (size_t i = 0; i < s->granted->n_part && rc == 0; i++)
 		rc = srun_start_part(s, s, ask, s->granted->part[i], s->granted->whole, (uint32_t)i, err);
 	if (rc)
@@ -452,7 +455,7 @@ bool srun_wait(struct srun *s, const Mu__StepAsk *ask, struct srun_patience *p)
 	return true;
 }
 
-static int ask_until_granted(struct srun *s, const Mu__StepAsk *ask, struct mu_err *err)
+static int ask_until_granted(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
 {
 	struct srun_patience patience = {0};
 
@@ -559,58 +562,6 @@ static int find_job(struct srun *s, struct mu_err *err)
 	return 0;
 }
 
-static void export_number(const char *name, const char *old_name, uint32_t value)
-{
-	char text[16];
-
-	snprintf(text, sizeof text, "%u", value);
-	setenv(name, text, 1);
-	setenv(old_name, text, 1);
-}
-
-static void export_step(struct srun *s)
-{
-	const Mu__JobSpec *own_job = s->parts ? s->part[0].own_job : s->own_job;
-
-	if (own_job && s->job.row) {
-		cli_allocation_export(s->cli, cli_job_spec(s->job.row), s->job.row);
-		export_number("SLURM_NTASKS", "SLURM_NPROCS", s->job.row->ntasks);
-	}
-	export_number("SLURM_JOB_ID", "SLURM_JOBID", s->job.job);
-	if (s->granted)
-		export_number("SLURM_STEP_ID", "SLURM_STEPID", s->granted->step);
-}
-
-/* SrunProlog and SrunEpilog, or what --prolog and --epilog name instead: they see the step's command line.
- * Returns the program's exit code. */
-static int run_here(struct srun *s, int option, const char *usual, const char *context)
-{
-	const char *program = cli_args_value(s->args, option);
-	char **argv = mu_arena_alloc(&s->cli->arena, (s->args->word_count + 2) * sizeof *argv);
-	int status = 0;
-
-	program = program ? program : usual;
-	if (!program || !*program || strcasecmp(program, "none") == 0)
-		return 0;
-	argv[0] = (char *)program;
-	for (size_t i = 0; i < s->args->word_count; i++)
-		argv[i + 1] = s->args->words[i];
-	pid_t pid = fork();
-
-	if (pid == 0) {
-		setenv("SLURM_SCRIPT_CONTEXT", context, 1);
-		export_step(s);
-		execvp(program, argv);
-		cli_error(s->cli, "%s: %s", program, strerror(errno));
-		_exit(127);
-	}
-	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	if (pid < 0)
-		cli_error(s->cli, "%s: %s", program, strerror(errno));
-	return pid < 0 ? 1 : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
-}
-
 /* --bcast: the program goes to every node by a step of its own, as sbcast does it, and runs from there. */
 static int broadcast(struct srun *s)
 {
@@ -701,12 +652,6 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 
 		rc = cli_x11_forward(s->cli, part->args, part->job.job, &err);
 	}
-	int failed = rc ? 0 : run_here(s, OPT_prolog, s->cli->conf.srun_prolog, "prolog_srun");
-	if (failed) {
-		cli_error(s->cli, "srun prolog failed rc = %d. Aborting step.", failed);
-		mu_buf_free(&s->environment);
-		return cli_error_exit_code();
-	}
 	struct rlimit files = srun_raise_file_limit();
 
 	if (!rc)
@@ -715,7 +660,7 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 	if (rc == MU_ECONNECT && s->job.first.node)
 		cli_error(s->cli, "Unable to create step for job %u: the agent on %s is not responding (%s)",
 			  s->job.job, s->failed_node ? s->failed_node : s->job.first.node, err.text);
-	else if (rc == MU_ENODECOUNT && s->one_job)
+	else if (s->site_failed || (rc == MU_ENODECOUNT && s->one_job))
 		cli_error(s->cli, "%s", err.text);
 	else if (rc)
 		cli_error(s->cli, "Unable to create step for job %u: %s", s->job.job, err.text);
@@ -729,9 +674,7 @@ int srun_run(struct srun *s, int (*start)(void *arg, struct mu_err *err), void *
 	rc = rc ? 1 : srun_stream(s);
 	srun_hang_up(s);
 	(void)setrlimit(RLIMIT_NOFILE, &files);
-	failed = run_here(s, OPT_epilog, s->cli->conf.srun_epilog, "epilog_srun");
-	if (failed)
-		cli_error(s->cli, "srun epilog failed status=%d", failed);
+	srun_site_epilog(s);
 	return rc;
 }
 
@@ -744,6 +687,8 @@ static int start_step(void *arg, struct mu_err *err)
 {
 	struct step *step = arg;
 
+	if (srun_site_precedes_launch(step->s))
+		step->ask.has_as_parts = step->ask.as_parts = step->ask.has_one_component = step->ask.one_component = 1;
 	return ask_until_granted(step->s, &step->ask, err);
 }
 
@@ -854,7 +799,7 @@ static const char *of_group(const char *name)
 int srun_read_group(struct cli *c, const struct cli_args *args, uint32_t group, struct cli_args *ret_all,
 		    struct cli_args *ret_args, Mu__JobSpec *spec, struct mu_err *err)
 {
-	*ret_args = (struct cli_args){.words = args->words, .word_count = args->word_count};
+	*ret_args = (struct cli_args){.words = args->words, .word_count = args->word_count, .plugins = args->plugins};
 	group_asked = group;
 	cli_args_environment(ret_args, MU_SRUN, of_group, &c->arena);
 	cli_args_append(ret_args, args, CLI_LINE, NULL, 0, &c->arena);
@@ -905,7 +850,7 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		rc = s.job.job ? cli_step_counts(c, &args, s.job.first.node != NULL, &c->arena, &spec, &err)
 			       : cli_spec_job(c, &args, &spec, &err);
 	if (!rc)
-		rc = cli_conf_read(&c->arena, &c->conf, &err);
+		rc = cli_conf_load(c, &err);
 	if (rc)
 		return cli_report_bad_options(c, &err);
 	return s.job.job ? run_in_job(&s, &spec, argc, argv) : run_alone(&s, &spec, argc, argv);

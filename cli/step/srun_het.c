@@ -11,6 +11,7 @@
 
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
+#include "cli/step/srun_site.h"
 #include "cli/submit/het.h"
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
@@ -291,6 +292,10 @@ static int start_all(struct het *h, struct mu_err *err)
 	}
 	if (rc == MU_EBUSY)
 		return 1;
+	if (!rc)
+		rc = srun_site_prolog(s, err);
+	for (size_t k = 0; k < h->count && !rc; k++)
+		rc = srun_site_plugins(s, &s->part[k], &h->v[k].ask, err);
 	for (size_t k = 0; k < h->count; k++) {
 		const Mu__StepGranted *g = s->part[k].granted;
 
@@ -570,7 +575,7 @@ static int run(struct het *h, struct cli_part *parts, size_t count, int argc, ch
 	struct cli *c = h->s->cli;
 	struct mu_err err = {0};
 	uint32_t first = h->s->job.job;
-	int rc = cli_conf_read(&c->arena, &c->conf, &err);
+	int rc = cli_conf_load(c, &err);
 
 	if (!rc && cli_args_has(h->s->args, OPT_bcast))
 		rc = mu_fail(&err, MU_EDISABLED,

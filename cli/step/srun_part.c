@@ -191,7 +191,7 @@ static int ask_node(struct srun *s, const Mu__StepAsk *ask, struct srun_conn *re
 int srun_await_part(struct srun *s, struct srun *into, const Mu__StepAsk *step, Mu__StepPart *part,
 		    Mu__StepWhole *whole, struct mu_err *err)
 {
-	if (!s->cli->conf.has_prolog && !step->resv_ports && !part->port_count)
+	if (!s->cli->conf.has_prolog && !s->cli->conf.spank.on && !step->resv_ports && !part->port_count)
 		return 0;
 	/* An agent answers a request for the next step number as soon as it would start a step. */
 	Mu__StepAsk ask = MU__STEP_ASK__INIT;

@@ -16,6 +16,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
+#include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/herd.h"
 #include "exec/agent/runtime/run_failure.h"
@@ -448,6 +449,7 @@ int agent_launch_step(struct agent *a, struct agent_attempt *t, Mu__StepOrder *o
 	int control, code = MU_EIO;
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	order_nice(a, order);
+	plugin_host_order(a, t, order, &arena);
 	if (mu_conf_PrologFlags_X11(a->live))
 		agent_x11_environment(t, order, &arena);
 	if (mu_conf_UsePAM(a->live))
