@@ -151,6 +151,7 @@ static const struct {
     {"Start", "partition", PART},
     {"Start", "reservation", RESV},
     {"ReasonSet", "detail", DETAIL},
+    {"ReasonSet", "qos", QOS},
     {"PlanSet", "nodes", NODE},
     {"NodeLost", "node", NODE},
     {"NodeLost", "reason", PATH},
@@ -384,6 +385,20 @@ static char *detail(struct sch_names *n, enum sch_names_how how, char *text, str
 	return mu_arena_printf(arena, "%.*s%s", (int)len, text, list ? list : "");
 }
 
+static char *qos_list(struct sch_names *n, enum sch_names_how how, const char *text, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	char *rest = mu_arena_strdup(&n->arena, text);
+	while (rest) {
+		char *name = rest;
+		rest = strchr(name, ',');
+		if (rest)
+			*rest++ = 0;
+		mu_buf_printf(&out, "%s%s", one(n, how, QOS, name), rest ? "," : "");
+	}
+	return mu_arena_strdup(arena, (const char *)out.data);
+}
+
 static char *text_of(struct sch_names *n, enum sch_names_how how, enum what kind, char *text,
 		     struct mu_arena *arena)
 {
@@ -395,6 +410,8 @@ static char *text_of(struct sch_names *n, enum sch_names_how how, enum what kind
 		return host_list(n, how, text, arena);
 	if (kind == WORD)
 		return expression(n, how, text, arena);
+	if (kind == QOS && strchr(text, ','))
+		return qos_list(n, how, text, arena);
 	if (kind == DETAIL)
 		return detail(n, how, text, arena);
 	if (kind == PATH)
