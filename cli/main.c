@@ -33,6 +33,7 @@
 #include "cli/submit/sbatch.h"
 #include "cli/step/sbcast.h"
 #include "cli/step/srun.h"
+#include "cli/submit/spank.h"
 #include "log/auth/auth_rotation.h"
 #include "log/client/filter_program.h"
 #include "proto/schema/version.h"
@@ -57,8 +58,9 @@ static int run(const char *name, int argc, char **argv, bool *ret_known)
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
 		if (strcmp(commands[i].name, name) == 0) {
 			struct cli c = {.name = commands[i].name, .command = mu_command_parse(name), .out = stdout, .host = &host};
-			int rc = commands[i].run(&c, argc, argv);
+			int rc = cli_spank_begin(&c, argc, argv) ? commands[i].run(&c, argc, argv) : 1;
 
+			cli_spank_end(&c);
 			cli_as_of(&c);
 			cli_done(&c);
 			return rc;

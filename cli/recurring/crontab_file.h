@@ -16,7 +16,7 @@ struct crontab_entry {
 
 struct crontab {
 	const struct mu_option *plugin_options; /* set by the caller; see struct cli_plugin_args */
-	char *text; /* as UTF-8, with a line feed after each line */
+	char *text;				/* as UTF-8, with a line feed after each line */
 	struct crontab_entry entry[MU_CRON_ENTRIES_MAX];
 	size_t count;
 	char *warning[CRONTAB_WARNINGS_MAX]; /* about the first lines that do not do what they seem to */

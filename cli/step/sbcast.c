@@ -16,6 +16,7 @@
 #include "cli/args/option.h"
 #include "cli/step/libraries.h"
 #include "cli/step/sbcast.h"
+#include "cli/submit/spank.h"
 #include "cli/submit/spec.h"
 #include "cli/step/srun.h"
 #include "proto/value/hostlist.h"
@@ -123,6 +124,7 @@ static int copy(struct cli *c, const struct cli_args *args, const struct cli_job
 	while (count < WORDS_MAX && words[count])
 		count++;
 	unsetenv("SLURM_CONTAINER"); /* the file is for the node itself */
+	cli_spank_disable();
 	rc = cli_srun(&srun, count, words);
 	cli_done(&srun);
 	return rc;

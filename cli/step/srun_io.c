@@ -320,7 +320,7 @@ static int exit_code(struct io *io)
 			  io->srun->job.job, io->srun->granted->step, io->srun->conn[i].node);
 		return highest ? highest : 1;
 	}
-	if (!highest && io->tasks_over < io->tasks) {
+	if (!highest && (io->tasks_over < io->tasks || io->cause == END_LAUNCH_FAILED)) {
 		io->srun->signal = io->step_signal;
 		highest = io->step_signal ? 128 + io->step_signal : io->step_code ? io->step_code : 1;
 	}

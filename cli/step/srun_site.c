@@ -130,11 +130,13 @@ static char **repeat_changes(char **env, char *const *before, struct mu_arena *a
 			env = env_list_put(env, *entry, arena);
 	for (; *before; before++)
 		if (!env_list_get(environ, *before))
-			env = env_list_put(env, mu_arena_printf(arena, "%.*s", (int)strcspn(*before, "="), *before), arena);
+			env = env_list_put(
+			    env, mu_arena_printf(arena, "%.*s", (int)strcspn(*before, "="), *before), arena);
 	return env;
 }
 
-static void update_request(Mu__StepAsk *ask, char *const *before, char *const *job_env, struct mu_arena *arena)
+static void update_request(Mu__StepAsk *ask, char *const *before, char *const *job_env,
+			   struct mu_arena *arena)
 {
 	static const char option[] = MU_SPANK_PREFIX MU_SPANK_OPTION;
 	char **env = (char **)mu_arena_alloc(arena, (ask->n_env + 1) * sizeof *env);
@@ -142,6 +144,13 @@ static void update_request(Mu__StepAsk *ask, char *const *before, char *const *j
 	for (size_t i = 0; i < ask->n_env; i++)
 		env[i] = (char *)ask->env[i].data;
 	env = repeat_changes(env, before, arena);
+	/* As in Slurm, an option of one component holds for all. But each keeps its own value. */
+	for (const struct plugin_option *o = plugins.options; o; o = o->next)
+		if (o->given)
+			env = env_list_put(env,
+					   mu_arena_printf(arena, "%s=%s", o->variable,
+							   o->value ? o->value : MU_SPANK_NO_VALUE),
+					   arena);
 	for (; job_env && *job_env; job_env++)
 		if (strncmp(*job_env, option, strlen(option)) == 0)
 			env = env_list_put(env, *job_env + strlen(MU_SPANK_PREFIX), arena);
@@ -153,17 +162,24 @@ static void update_request(Mu__StepAsk *ask, char *const *before, char *const *j
 
 int srun_site_plugins(struct srun *s, const struct srun *part, Mu__StepAsk *ask, struct mu_err *err)
 {
-	static char **before; /* the environment before the first call: one component's changes hold for later ones */
+	static char *
+	    *before; /* the environment before the first call: one component's changes hold for later ones */
 
 	if (!plugins.first)
 		return 0;
 	if (!before) {
 		export_step(s);
-		before = (char **)mu_arena_dup(&plugins.arena, (void *)environ, (env_list_count(environ) + 1) * sizeof *environ);
+		before = (char **)mu_arena_dup(&plugins.arena, (void *)environ,
+					       (env_list_count(environ) + 1) * sizeof *environ);
 	}
-	plugins.job = (struct plugin_job){.uid = getuid(), .gid = getgid(), .id = part->job.job, .step = s->granted->step,
-					  .nodes = (uint32_t)part->granted->n_node, .total_tasks = count_tasks(part->granted)};
-	plugins.job.argv = (char **)mu_arena_alloc(&plugins.arena, (part->args->word_count + 1) * sizeof(char *));
+	plugins.job = (struct plugin_job){.uid = getuid(),
+					  .gid = getgid(),
+					  .id = part->job.job,
+					  .step = s->granted->step,
+					  .nodes = (uint32_t)part->granted->n_node,
+					  .total_tasks = count_tasks(part->granted)};
+	plugins.job.argv =
+	    (char **)mu_arena_alloc(&plugins.arena, (part->args->word_count + 1) * sizeof(char *));
 	for (size_t i = 0; i < part->args->word_count; i++)
 		plugins.job.argv[i] = part->args->words[i];
 	plugins.control_env = part->args->plugins.env;

@@ -13,6 +13,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/submit/het.h"
+#include "cli/submit/spank.h"
 #include "cli/submit/x11.h"
 #include "proto/config/conf.h"
 #include "proto/layout/near.h"
@@ -234,7 +235,7 @@ int cli_prepare_job_options(struct cli *c, struct cli_args *args, struct mu_err 
 	    cli_take_identity(cli_args_value(args, OPT_uid), cli_args_value(args, OPT_gid), err))
 		return err->code;
 	export_options(c->command, args);
-	return 0;
+	return cli_spank_take_options(args, err);
 }
 
 int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
@@ -243,7 +244,7 @@ int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, s
 		if (cli_args_has(&parts[i].args, OPT_uid) || cli_args_has(&parts[i].args, OPT_gid))
 			return mu_fail(err, MU_EINVAL,
 				       "--uid and --gid apply to all components: give them for the first");
-		if (check_options(c, &parts[i].args, err))
+		if (check_options(c, &parts[i].args, err) || cli_spank_take_options(&parts[i].args, err))
 			return mu_wrap(err, "component %zu", i);
 	}
 	return 0;
@@ -251,8 +252,8 @@ int cli_check_later_parts(struct cli *c, struct cli_part *parts, size_t count, s
 
 int cli_prepare_parts(struct cli *c, struct cli_part *parts, size_t count, struct mu_err *err)
 {
-	return cli_check_later_parts(c, parts, count, err) ? err->code
-							   : cli_prepare_job_options(c, &parts[0].args, err);
+	return cli_prepare_job_options(c, &parts[0].args, err) ? err->code
+							       : cli_check_later_parts(c, parts, count, err);
 }
 
 bool cli_wants_node_debug(struct cli *c, const struct cli_args *args)

@@ -19,6 +19,7 @@
 #include "cli/submit/option_check.h"
 #include "cli/submit/refusal.h"
 #include "cli/submit/salloc.h"
+#include "cli/submit/spank.h"
 #include "cli/submit/spec.h"
 #include "cli/submit/step_request.h"
 #include "cli/submit/srun_image.h"
@@ -137,6 +138,7 @@ static void run_child(struct salloc *s)
 	put_components(s);
 	mu_mpi_launcher_variables(s->cli->conf.mpi_params, get_variable, cli_export_variable, s);
 	cli_image_export(s->cli, s->args);
+	cli_spank_export(s->args);
 	if (cli_args_has(s->args, OPT_chdir) && chdir((char *)s->spec->work_dir.data)) {
 		cli_error(s->cli, "%s: %s", (char *)s->spec->work_dir.data, strerror(errno));
 		_exit(1);

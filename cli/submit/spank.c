@@ -17,7 +17,7 @@ enum { FATAL_SIGNALS = sizeof fatal_signals / sizeof *fatal_signals };
 static struct {
 	const struct cli *cli;
 	unsigned timeout_sec;
-	bool owes_exit;
+	bool owes_exit, is_scrontab;
 	char crash_text[256], timeout_text[256];
 	struct sigaction saved[FATAL_SIGNALS];
 } host;
@@ -32,11 +32,15 @@ static void on_fatal_signal(int number)
 
 static void on_enter(const char *file, enum plugin_hook hook)
 {
-	(void)snprintf(host.crash_text, sizeof host.crash_text, "%s: error: spank: plugin %s crashed in %s\n", host.cli->name, file, plugins_hook_name(hook));
-	(void)snprintf(host.timeout_text, sizeof host.timeout_text, "%s: error: spank: plugin %s exceeded MusterSpankTimeout=%u in %s\n", host.cli->name, file, host.timeout_sec, plugins_hook_name(hook));
+	(void)snprintf(host.crash_text, sizeof host.crash_text, "%s: error: spank: plugin %s crashed in %s\n",
+		       host.cli->name, file, plugins_hook_name(hook));
+	(void)snprintf(host.timeout_text, sizeof host.timeout_text,
+		       "%s: error: spank: plugin %s exceeded MusterSpankTimeout=%u in %s\n", host.cli->name,
+		       file, host.timeout_sec, plugins_hook_name(hook));
 	(void)fflush(stdout);
 	for (size_t i = 0; i < FATAL_SIGNALS; i++)
-		sigaction(fatal_signals[i], &(struct sigaction){.sa_handler = on_fatal_signal}, &host.saved[i]);
+		sigaction(fatal_signals[i], &(struct sigaction){.sa_handler = on_fatal_signal},
+			  &host.saved[i]);
 	alarm(host.timeout_sec);
 }
 
@@ -72,14 +76,15 @@ static const struct mu_option *option_rows(void)
 	struct mu_option *rows = mu_arena_alloc(&plugins.arena, (count + 1) * sizeof *rows), *row = rows;
 
 	for (const struct plugin_option *o = plugins.options; o; o = o->next, row++) {
-		*row = (struct mu_option){.id = OPT_COUNT + (int)(row - rows),
-					  .commands = MU_SUBMITTERS,
-					  .name = o->declared.name,
-					  .kind = MU_KIND_OWN,
-					  .field = "",
-					  .env = mu_arena_printf(&plugins.arena, "SLURM_" MU_SPANK_PREFIX "%s", o->variable),
-					  .metavar = o->declared.arginfo,
-					  .help = o->declared.usage};
+		*row = (struct mu_option){
+		    .id = OPT_COUNT + (int)(row - rows),
+		    .commands = MU_SUBMITTERS,
+		    .name = o->declared.name,
+		    .kind = MU_KIND_OWN,
+		    .field = "",
+		    .env = mu_arena_printf(&plugins.arena, "SLURM_" MU_SPANK_PREFIX "%s", o->variable),
+		    .metavar = o->declared.arginfo,
+		    .help = o->declared.usage};
 		if (o->declared.has_arg)
 			row->arg = o->declared.has_arg == 1 ? MU_ARG_NEEDED : MU_ARG_MAYBE;
 	}
@@ -98,7 +103,8 @@ bool cli_spank_begin(struct cli *c, int argc, char **argv)
 	struct mu_err err = {0};
 
 	/* The command reports a bad configuration when it needs it. */
-	if (!(c->command & (MU_SUBMITTERS | MU_SCRONTAB)) || asks_for_version(argc, argv) || cli_conf_load(c, &err) || !conf->spank.on)
+	if (!(c->command & (MU_SUBMITTERS | MU_SCRONTAB)) || asks_for_version(argc, argv) ||
+	    cli_conf_load(c, &err) || !conf->spank.on)
 		return true;
 	struct plugstack stack = {.path = plugstack_path(conf->path, conf->spank.stack, &plugins.arena),
 				  .text = conf->spank.text,
@@ -106,6 +112,7 @@ bool cli_spank_begin(struct cli *c, int argc, char **argv)
 				  .admin = conf->slurm_user};
 
 	host.cli = c;
+	host.is_scrontab = c->command == MU_SCRONTAB;
 	host.timeout_sec = conf->spank.timeout_sec;
 	plugins.context = c->command == MU_SRUN ? S_CTX_LOCAL : S_CTX_ALLOCATOR;
 	plugins.log = on_log;
@@ -129,12 +136,18 @@ void cli_spank_end(struct cli *c)
 	host.cli = NULL;
 }
 
+void cli_spank_disable(void)
+{
+	plugins.first = NULL;
+}
+
 static void record_option(const struct plugin_option *o)
 {
 	const char *entry = mu_arena_printf(&plugins.arena, MU_SPANK_PREFIX "%s", o->variable);
 
 	if (o->given)
-		entry = mu_arena_printf(&plugins.arena, "%s=%s", entry, o->value ? o->value : MU_SPANK_NO_VALUE);
+		entry =
+		    mu_arena_printf(&plugins.arena, "%s=%s", entry, o->value ? o->value : MU_SPANK_NO_VALUE);
 	plugins.control_env = env_list_put(plugins.control_env, entry, &plugins.arena);
 }
 
@@ -144,22 +157,24 @@ static int take_option(const struct cli_given *g, struct mu_err *err)
 
 	for (int id = OPT_COUNT; id < g->option->id; id++)
 		o = o->next;
-	return plugins_set_option(o, g->level == CLI_ENVIRONMENT ? plugins_option_value(&o->declared, (char *)g->value) : g->value, err);
+	return plugins_set_option(
+	    o, g->level == CLI_ENVIRONMENT ? plugins_option_value(&o->declared, (char *)g->value) : g->value,
+	    err);
 }
 
-int cli_spank_take_options(struct cli *c, struct cli_args *args, struct mu_err *err)
+int cli_spank_take_options(struct cli_args *args, struct mu_err *err)
 {
 	if (!plugins.first)
 		return 0;
-	/* Later components of a job inherit options, but those of a step and the entries of a table do not. */
-	for (struct plugin_option *o = plugins.options; o && c->command & (MU_SRUN | MU_SCRONTAB); o = o->next)
+	/* Later components inherit options, but the entries of a table do not. */
+	for (struct plugin_option *o = plugins.options; o && host.is_scrontab; o = o->next)
 		o->given = false;
 	for (size_t i = 0; i < args->count; i++)
 		if (args->given[i].option->id >= OPT_COUNT && take_option(&args->given[i], err))
 			return err->code;
 	for (const struct plugin_option *o = plugins.options; o; o = o->next)
 		record_option(o);
-	if (c->command != MU_SCRONTAB && plugins_call(PLUGIN_INIT_POST_OPT, err))
+	if (!host.is_scrontab && plugins_call(PLUGIN_INIT_POST_OPT, err))
 		return err->code;
 	host.owes_exit = true;
 	args->plugins.env = plugins.control_env;

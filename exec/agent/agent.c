@@ -567,7 +567,6 @@ static void turn(struct agent *a, struct slots *p)
 	agent_listener_turn(a);
 	agent_enroll_turn(a);
 	agent_cluster_turn(a);
-	plugin_host_refresh(a, false);
 }
 
 static void take_stock(struct agent *a)
@@ -649,6 +648,7 @@ static void start(struct agent *a)
 		  MU_VERSION, a->node, a->cluster, a->inventory.cpus, a->emulate ? " (emulated)" : "",
 		  a->host.kind, a->spool);
 	agent_fence_node(a);
+	plugin_host_restart(a);
 	agent_recover(a);
 	agent_extern_publish(a);
 	if (agent_step_listen(a, &err))

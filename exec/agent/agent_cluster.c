@@ -29,6 +29,7 @@
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/launch/job_groups.h"
+#include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/launch/run_gpus.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/runtime/agent_clock.h"
@@ -286,6 +287,7 @@ static void take_config(struct agent *a, const Mu__Reply *reply)
 	job_groups_reset_cache(a);
 	agent_config_follow(a, c->config);
 	agent_config_changed(a, c);
+	plugin_host_restart(a);
 	diag_info("the cluster's configuration has changed: KillWait=%u, heartbeat every %u s",
 		  a->kill_wait_sec, a->heartbeat_sec);
 }

@@ -15,7 +15,8 @@
 #include "log/os/diag.h"
 
 /* A job's options can make a plugin crash, so that drains no node. */
-static void end_prolog(struct agent *a, struct agent_attempt *t, const struct agent_prog *p, bool good, const char *detail)
+static void end_prolog(struct agent *a, struct agent_attempt *t, const struct agent_prog *p, bool good,
+		       const char *detail)
 {
 	if (p->job_at_fault && t->phase == EXE_STARTING)
 		agent_attempt_fail(a, t, MU_FAILURE_PLUGIN, detail);

@@ -3,7 +3,8 @@
  *     muster-spank --prolog | --epilog | --daemon
  *
  * reads a StepOrder from standard input and writes one report to EXE_FD_REPORT. With --daemon it then waits on
- * EXE_FD_AGENT: a byte makes it call slurmd_exit, and the end of the stream makes it exit without that. */
+ * EXE_FD_AGENT: a byte makes it call slurmd_exit, and the end of the stream makes it exit without that.
+ * Its report is in a file, which it rewrites whenever the list of plugins changes. */
 #ifndef EXEC_COMMON_PLUGIN_REPORT_H
 #define EXEC_COMMON_PLUGIN_REPORT_H
 

@@ -13,7 +13,8 @@ static char **strings(const ProtobufCBinaryData *word, size_t count)
 	char **list = (char **)mu_arena_alloc(&plugins.arena, (count + 1) * sizeof *list);
 
 	for (size_t i = 0; i < count; i++)
-		list[i] = mu_arena_printf(&plugins.arena, "%.*s", (int)word[i].len, word[i].len ? (const char *)word[i].data : "");
+		list[i] = mu_arena_printf(&plugins.arena, "%.*s", (int)word[i].len,
+					  word[i].len ? (const char *)word[i].data : "");
 	return list;
 }
 
@@ -22,7 +23,8 @@ static char **strings(const ProtobufCBinaryData *word, size_t count)
 static void set_variables(const Mu__StepOrder *o)
 {
 	struct mu_arena *arena = &plugins.arena;
-	size_t of_job = o->step >= MU_STEP_BATCH ? o->spank->n_job_env : 0, size = (of_job + o->n_env + 1) * sizeof(char *);
+	size_t of_job = o->step >= MU_STEP_BATCH ? o->spank->n_job_env : 0,
+	       size = (of_job + o->n_env + 1) * sizeof(char *);
 	char **env = plugins.job.env = (char **)mu_arena_alloc(arena, size);
 	char **control = plugins.control_env = (char **)mu_arena_alloc(arena, size);
 
@@ -31,7 +33,8 @@ static void set_variables(const Mu__StepOrder *o)
 		*env++ = mu_arena_printf(arena, "SLURM_%s", o->spank->job_env[i]);
 	}
 	for (char **entry = strings(o->env, o->n_env); *entry; entry++) {
-		bool inherited = of_job && strncmp(*entry, "SLURM_" MU_SPANK_PREFIX, strlen("SLURM_" MU_SPANK_PREFIX)) == 0;
+		bool inherited = of_job && strncmp(*entry, "SLURM_" MU_SPANK_PREFIX,
+						   strlen("SLURM_" MU_SPANK_PREFIX)) == 0;
 
 		if (strncmp(*entry, MU_SPANK_OPTION, strlen(MU_SPANK_OPTION)) == 0)
 			*control++ = mu_arena_printf(arena, MU_SPANK_PREFIX "%s", *entry);
@@ -83,7 +86,9 @@ void job_items_set(const Mu__StepOrder *o)
 int job_items_apply_options(struct mu_err *err)
 {
 	for (struct plugin_option *option = plugins.options; option; option = option->next) {
-		char *text = env_list_get(plugins.control_env, mu_arena_printf(&plugins.arena, MU_SPANK_PREFIX "%s", option->variable));
+		char *text =
+		    env_list_get(plugins.control_env,
+				 mu_arena_printf(&plugins.arena, MU_SPANK_PREFIX "%s", option->variable));
 
 		if (!text)
 			continue;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "exec/cgroup/cgroup_scope.h"
@@ -91,7 +92,8 @@ static void run_extern(struct worker *w)
 	plugins.task->pid = getpid();
 	call_and_report(w, PLUGIN_TASK_POST_FORK, MU_FAILURE_PLUGIN);
 	plugins.task = NULL;
-	while (poll(&(struct pollfd){extern_fifo, POLLIN, 0}, 1, SPOOL_CHECK_MSEC) <= 0 && fstat(extern_fifo, &st) == 0 && st.st_nlink)
+	while (poll(&(struct pollfd){extern_fifo, POLLIN, 0}, 1, SPOOL_CHECK_MSEC) <= 0 &&
+	       fstat(extern_fifo, &st) == 0 && st.st_nlink)
 		;
 	call_and_report(w, PLUGIN_EXIT, MU_FAILURE_PLUGIN);
 }
@@ -118,7 +120,9 @@ static void start_extern(struct worker *prolog)
 	pid_t pid = extern_fifo < 0 ? -1 : fork();
 
 	if (pid < 0) {
-		worker_report(prolog, MU_FAILURE_SYSTEM, mu_arena_printf(&plugins.arena, "spank: cannot start the extern step: %s", strerror(errno)));
+		worker_report(prolog, MU_FAILURE_SYSTEM,
+			      mu_arena_printf(&plugins.arena, "spank: cannot start the extern step: %s",
+					      strerror(errno)));
 		send_report(prolog->report);
 	} else if (pid == 0) {
 		setsid();
@@ -145,8 +149,46 @@ static void run_daemon(struct worker *w)
 {
 	char byte;
 
-	if (call_and_report(w, PLUGIN_INIT, MU_FAILURE_PLUGIN_LOAD) && TEMP_FAILURE_RETRY(read(EXE_FD_AGENT, &byte, 1)) == 1)
+	if (call_and_report(w, PLUGIN_INIT, MU_FAILURE_PLUGIN_LOAD) &&
+	    TEMP_FAILURE_RETRY(read(EXE_FD_AGENT, &byte, 1)) == 1)
 		call_and_report(w, PLUGIN_SLURMD_EXIT, MU_FAILURE_PLUGIN);
+}
+
+static void list_plugins(struct mu_buf *out)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct plugstack stack = {.arena = &arena, .path = order->spank->stack};
+	struct mu_err err = {0};
+
+	mu_buf_reset(out);
+	mu_buf_printf(out, "%d", plugstack_read(&stack, &err));
+	for (const struct plugstack_entry *entry = stack.first; entry; entry = entry->next)
+		mu_buf_printf(out, " %s", entry->file);
+}
+
+/* Returns true if the context must start again. The agent does not learn that a plugin was added to plugstack.conf,
+ * but jobs need what its init prepares. */
+static bool supervise_daemon(void)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf loaded = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf listed = {0};
+
+	(void)!pwrite(EXE_FD_REPORT, &(struct exe_plugin_report){0}, sizeof(struct exe_plugin_report), 0);
+	list_plugins(&loaded);
+	struct worker w = start(S_CTX_SLURMD, run_daemon);
+
+	(void)!pwrite(EXE_FD_REPORT, w.report, sizeof *w.report, 0);
+	for (; !w.ended; worker_poll(&w, false)) {
+		list_plugins(&listed);
+		if (strcmp((char *)listed.data, (char *)loaded.data) != 0) {
+			kill(w.pid, SIGKILL);
+			waitpid(w.pid, NULL, 0);
+			return true;
+		}
+	}
+	if (w.report->failure)
+		diag_error("%s", w.report->text);
+	return false;
 }
 
 static struct worker run_job_script(void (*body)(struct worker *w))
@@ -164,18 +206,21 @@ static int serve_agent(const char *mode)
 	sigset_t blocked;
 
 	if (fcntl(EXE_FD_REPORT, F_GETFD) >= 0 && files_read_fd(STDIN_FILENO, ORDER_BYTES_MAX, &packed) == 0)
-		order = (Mu__StepOrder *)mu_pb_unpack(&mu__step_order__descriptor, packed.data, packed.len, &plugins.arena);
+		order = (Mu__StepOrder *)mu_pb_unpack(&mu__step_order__descriptor, packed.data, packed.len,
+						      &plugins.arena);
 	if (!order || !order->spank) {
 		dprintf(STDERR_FILENO, "muster-spank is started by muster-agent\n");
 		return 1;
 	}
 	sigemptyset(&blocked);
 	sigaddset(&blocked, SIGPIPE);
-	sigaddset(&blocked, SIGTERM); /* A service manager sends it before the agent has asked for slurmd_exit. */
+	sigaddset(&blocked,
+		  SIGTERM); /* A service manager sends it before the agent has asked for slurmd_exit. */
 	sigprocmask(SIG_BLOCK, &blocked, NULL);
 	if (strcmp(mode, "--daemon") == 0) {
 		fcntl(EXE_FD_AGENT, F_SETFD, FD_CLOEXEC);
-		report_and_wait(start(S_CTX_SLURMD, run_daemon));
+		while (supervise_daemon())
+			;
 	} else if (strcmp(mode, "--epilog") == 0) {
 		stop_extern();
 		send_report(run_job_script(run_epilog).report);

@@ -139,7 +139,8 @@ static bool must_interrupt(struct shep_step *s)
 static void take_over_link(struct shep_step *s)
 {
 	struct takeover *from = remote.takeover;
-	int fd = from->link_len && remote.worker.call->since_usec ? fcntl(s->srun.fd, F_DUPFD_CLOEXEC, 0) : -1;
+	int fd =
+	    from->link_len && remote.worker.call->since_usec ? fcntl(s->srun.fd, F_DUPFD_CLOEXEC, 0) : -1;
 
 	shep_peer_close(&s->srun);
 	if (fd < 0)
@@ -172,7 +173,8 @@ static int initialize(struct shep_step *s, struct mu_err *err)
 {
 	if (worker_load(s->order, err))
 		return shep_blame(s, MU_FAILURE_PLUGIN_LOAD, err->code);
-	if (plugins_call(PLUGIN_INIT, err) || job_items_apply_options(err) || plugins_call(PLUGIN_INIT_POST_OPT, err))
+	if (plugins_call(PLUGIN_INIT, err) || job_items_apply_options(err) ||
+	    plugins_call(PLUGIN_INIT_POST_OPT, err))
 		return shep_blame(s, MU_FAILURE_PLUGIN, err->code);
 	remote.initialized = true;
 	return 0;
@@ -204,7 +206,8 @@ static int open_step(struct shep_step *s, struct mu_err *err)
 static void enter_work_dir(const Mu__StepOrder *o)
 {
 	if (o->work_dir.len)
-		(void)!chdir(mu_arena_printf(&plugins.arena, "%.*s", (int)o->work_dir.len, (char *)o->work_dir.data));
+		(void)!chdir(
+		    mu_arena_printf(&plugins.arena, "%.*s", (int)o->work_dir.len, (char *)o->work_dir.data));
 }
 
 static int before_tasks(struct shep_step *s, struct mu_err *err)
@@ -219,7 +222,8 @@ static int before_tasks(struct shep_step *s, struct mu_err *err)
 		rc = shep_blame(s, MU_FAILURE_PLUGIN, plugins_call(PLUGIN_USER_INIT, err));
 	}
 	if (shep_become(o, false) || error)
-		return shep_blame(s, MU_FAILURE_TASK_SETUP, mu_fail(err, MU_EPERM, "spank: cannot switch to uid %u and back", o->uid));
+		return shep_blame(s, MU_FAILURE_TASK_SETUP,
+				  mu_fail(err, MU_EPERM, "spank: cannot switch to uid %u and back", o->uid));
 	if (!rc && pipe2(remote.gate, O_CLOEXEC))
 		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
 	o->n_env = env_list_count(plugins.job.env);
@@ -283,7 +287,8 @@ static void task_ended(struct shep_step *s, struct shep_task *t)
 		t->status = W_EXITCODE(1, 0);
 	if (!remote.released)
 		return;
-	if (remote.task_call[index].since_usec && WIFSIGNALED(t->status) && WTERMSIG(t->status) != SIGKILL && s->phase == SHEP_RUNNING) {
+	if (remote.task_call[index].since_usec && WIFSIGNALED(t->status) && WTERMSIG(t->status) != SIGKILL &&
+	    s->phase == SHEP_RUNNING) {
 		const char *text = worker_call_describe(&remote.task_call[index], UINT32_MAX, t->status);
 
 		on_log(PLUGIN_LOG_ERROR, text);
@@ -341,5 +346,5 @@ static void task_as_user(struct shep_step *s, struct shep_plan *p)
 	call_in_task(PLUGIN_TASK_INIT, p);
 }
 
-const struct shep_hooks step_plugin_hooks = {open_step, before_tasks, task_as_root, task_as_user,
-					     tasks_forked, check_tasks, task_ended, close_step};
+const struct shep_hooks step_plugin_hooks = {open_step,	   before_tasks, task_as_root, task_as_user,
+					     tasks_forked, check_tasks,	 task_ended,   close_step};

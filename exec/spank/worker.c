@@ -22,7 +22,8 @@ static pid_t supervisor; /* 0 in a task's process */
 
 void *worker_shared_memory(size_t size)
 {
-	void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	void *memory =
+	    mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 
 	if (memory == MAP_FAILED)
 		abort();
@@ -59,7 +60,8 @@ static void leave(void)
 
 void worker_log(enum plugin_log_level level, const char *text)
 {
-	enum diag_level shown = level == PLUGIN_LOG_USER ? DIAG_INFO : DIAG_ERROR + (level - PLUGIN_LOG_ERROR);
+	enum diag_level shown =
+	    level == PLUGIN_LOG_USER ? DIAG_INFO : DIAG_ERROR + (level - PLUGIN_LOG_ERROR);
 	char line[2048];
 
 	(void)snprintf(line, sizeof line, "%s", text);
@@ -119,7 +121,10 @@ int worker_load(const Mu__StepOrder *order, struct mu_err *err)
 {
 	const Mu__SpankOrder *spank = order->spank;
 
-	return plugins_load((struct plugstack){.path = spank->stack, .plugin_dir = spank->plugin_dir, .admin = spank->slurm_user}, err);
+	return plugins_load((struct plugstack){.path = spank->stack,
+					       .plugin_dir = spank->plugin_dir,
+					       .admin = spank->slurm_user},
+			    err);
 }
 
 void worker_report(struct worker *w, enum mu_failure failure, const char *text)
@@ -140,16 +145,19 @@ bool worker_call_overdue(const struct worker_call *call, uint32_t timeout_sec)
 
 static const char *describe(const struct worker_call *call, const char *what)
 {
-	return mu_arena_printf(&plugins.arena, "spank: plugin %.*s %s %s %s", (int)sizeof call->file, call->file, what,
-			       call->since_usec ? "in" : "after", plugins_hook_name(call->hook));
+	return mu_arena_printf(&plugins.arena, "spank: plugin %.*s %s %s %s", (int)sizeof call->file,
+			       call->file, what, call->since_usec ? "in" : "after",
+			       plugins_hook_name(call->hook));
 }
 
 const char *worker_call_describe(const struct worker_call *call, uint32_t timeout_sec, int status)
 {
 	if (worker_call_overdue(call, timeout_sec))
-		return describe(call, mu_arena_printf(&plugins.arena, "exceeded MusterSpankTimeout=%u", timeout_sec));
+		return describe(
+		    call, mu_arena_printf(&plugins.arena, "exceeded MusterSpankTimeout=%u", timeout_sec));
 	if (WIFSIGNALED(status))
-		return describe(call, mu_arena_printf(&plugins.arena, "crashed with signal %d", WTERMSIG(status)));
+		return describe(call,
+				mu_arena_printf(&plugins.arena, "crashed with signal %d", WTERMSIG(status)));
 	return describe(call, mu_arena_printf(&plugins.arena, "exited with code %d", WEXITSTATUS(status)));
 }
 
@@ -160,7 +168,8 @@ void worker_poll(struct worker *w, bool give_up)
 
 	if (!give_up)
 		sigtimedwait(&set, NULL, &(struct timespec){.tv_sec = 1});
-	w->ended = give_up || waitpid(w->pid, &status, WNOHANG) == w->pid || worker_call_overdue(w->call, w->timeout_sec);
+	w->ended = give_up || waitpid(w->pid, &status, WNOHANG) == w->pid ||
+		   worker_call_overdue(w->call, w->timeout_sec);
 	if (!w->ended || (w->report->complete && !w->call->since_usec))
 		return;
 	/* With what the plugin has started. It is not waited for, because it may hang in the kernel. */

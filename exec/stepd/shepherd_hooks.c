@@ -20,7 +20,8 @@ int shep_hooks_hand_over(struct shep_step *s, struct mu_err *err)
 	if (access(spank->program, X_OK))
 		return mu_fail(err, MU_EIO, "MusterSpank needs %s: %s", spank->program, strerror(errno));
 	/* After an earlier step, the descriptors are no longer where a new step daemon expects them. */
-	int fd[] = {[EXE_FD_CONTROL] = s->control[0].fd, [EXE_FD_LOCK] = s->lock, [EXE_FD_STREAM] = s->srun.fd};
+	int fd[] = {
+	    [EXE_FD_CONTROL] = s->control[0].fd, [EXE_FD_LOCK] = s->lock, [EXE_FD_STREAM] = s->srun.fd};
 
 	for (int i = EXE_FD_CONTROL; i <= EXE_FD_STREAM; i++)
 		fd[i] = fcntl(fd[i], F_DUPFD_CLOEXEC, EXE_FD_STREAM + 1);

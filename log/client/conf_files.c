@@ -169,20 +169,28 @@ static int read_agent_files(const char *path, const Mu__Config *config, struct f
 }
 
 /* Nodes trust their copy, so the original must be trustworthy. An absolute PlugStackConfig names each host's own file. */
-static int read_plugstack(const char *path, const Mu__Config *config, struct file_set *set, struct mu_err *err)
+static int read_plugstack(const char *path, const Mu__Config *config, struct file_set *set,
+			  struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf flat = {0};
 	const char *name = plugstack_path("", mu_conf_PlugStackConfig(config), set->arena);
-	struct plugstack stack = {.arena = set->arena, .path = path_beside(set->arena, path, name), .admin = mu_conf_SlurmUser(config), .flat = &flat};
+	struct plugstack stack = {.arena = set->arena,
+				  .path = path_beside(set->arena, path, name),
+				  .admin = mu_conf_SlurmUser(config),
+				  .flat = &flat};
 
 	if (!mu_conf_MusterSpank(config) || name[0] == '/')
 		return 0;
 	if (!is_plain_name(name))
-		return mu_fail(err, MU_EINVAL, "PlugStackConfig=%s: enable_configless needs a plain file name or an absolute path", name);
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "PlugStackConfig=%s: enable_configless needs a plain file name or an absolute path",
+		    name);
 	int rc = plugstack_read(&stack, err);
 
 	if (!rc && flat.len)
-		add_file(set, name, (struct mu_view){mu_arena_dup(set->arena, flat.data, flat.len), flat.len}, false);
+		add_file(set, name, (struct mu_view){mu_arena_dup(set->arena, flat.data, flat.len), flat.len},
+			 false);
 	return rc;
 }
 

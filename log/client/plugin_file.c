@@ -13,13 +13,32 @@
 
 #include "log/os/trusted_path.h"
 
-#define DEFAULT_PLUGIN_DIR "/usr/local/lib/slurm:/usr/lib64/slurm:/usr/lib/slurm:" MU_ARCH_LIBDIR "/slurm-wlm:" MU_ARCH_LIBDIR "/slurm"
+#define DEFAULT_PLUGIN_DIR                                                                                  \
+	"/usr/local/lib/slurm:/usr/lib64/slurm:/usr/lib/slurm:" MU_ARCH_LIBDIR "/slurm-wlm:" MU_ARCH_LIBDIR \
+	"/slurm"
 
-static const char *const provided[] = {
-    "slurm_debug", "slurm_debug2", "slurm_debug3", "slurm_error", "slurm_info", "slurm_spank_log", "slurm_strerror",
-    "slurm_verbose", "spank_context", "spank_get_item", "spank_getenv", "spank_job_control_getenv",
-    "spank_job_control_setenv", "spank_job_control_unsetenv", "spank_option_getopt", "spank_option_register",
-    "spank_prepend_task_argv", "spank_remote", "spank_setenv", "spank_strerror", "spank_symbol_supported", "spank_unsetenv"};
+static const char *const provided[] = {"slurm_debug",
+				       "slurm_debug2",
+				       "slurm_debug3",
+				       "slurm_error",
+				       "slurm_info",
+				       "slurm_spank_log",
+				       "slurm_strerror",
+				       "slurm_verbose",
+				       "spank_context",
+				       "spank_get_item",
+				       "spank_getenv",
+				       "spank_job_control_getenv",
+				       "spank_job_control_setenv",
+				       "spank_job_control_unsetenv",
+				       "spank_option_getopt",
+				       "spank_option_register",
+				       "spank_prepend_task_argv",
+				       "spank_remote",
+				       "spank_setenv",
+				       "spank_strerror",
+				       "spank_symbol_supported",
+				       "spank_unsetenv"};
 
 /* A section and its string table. */
 struct table {
@@ -55,13 +74,15 @@ static struct table find_table(struct mu_view file, uint32_t type)
 	ElfW(Ehdr) head;
 	ElfW(Shdr) rows, strings;
 
-	if (!read_row(file, 0, &head, sizeof head) || memcmp(head.e_ident, ELFMAG, SELFMAG) != 0 || head.e_shentsize != sizeof rows)
+	if (!read_row(file, 0, &head, sizeof head) || memcmp(head.e_ident, ELFMAG, SELFMAG) != 0 ||
+	    head.e_shentsize != sizeof rows)
 		return (struct table){0};
 	struct mu_view sections = slice(file, head.e_shoff, head.e_shnum * sizeof rows);
 
 	for (size_t i = 0; read_row(sections, i, &rows, sizeof rows); i++)
 		if (rows.sh_type == type && read_row(sections, rows.sh_link, &strings, sizeof strings))
-			return (struct table){slice(file, rows.sh_offset, rows.sh_size), slice(file, strings.sh_offset, strings.sh_size)};
+			return (struct table){slice(file, rows.sh_offset, rows.sh_size),
+					      slice(file, strings.sh_offset, strings.sh_size)};
 	return (struct table){0};
 }
 
@@ -111,12 +132,18 @@ static int check_symbols(const char *path, struct mu_view file, struct mu_err *e
 		read_row(versions.rows, i, &version, sizeof version);
 		if (row.st_shndx != SHN_UNDEF)
 			named = named || strcmp(name, "plugin_name") == 0;
-		else if (ELF64_ST_BIND(row.st_info) == STB_GLOBAL && is_missing(name, own_libraries || version > VER_NDX_GLOBAL))
+		else if (ELF64_ST_BIND(row.st_info) == STB_GLOBAL &&
+			 is_missing(name, own_libraries || version > VER_NDX_GLOBAL))
 			mu_buf_printf(&missing, " %s", name);
 	}
 	if (missing.len)
-		return mu_fail(err, MU_EINVAL, "%s needs more than slurm/spank.h, and Muster has no libslurm; build it without:%s", path, (char *)missing.data);
-	return named ? 0 : mu_fail(err, MU_EINVAL, "%s is not a SPANK plugin: its source lacks SPANK_PLUGIN()", path);
+		return mu_fail(
+		    err, MU_EINVAL,
+		    "%s needs more than slurm/spank.h, and Muster has no libslurm; build it without:%s", path,
+		    (char *)missing.data);
+	return named ? 0
+		     : mu_fail(err, MU_EINVAL, "%s is not a SPANK plugin: its source lacks SPANK_PLUGIN()",
+			       path);
 }
 
 static int inspect(const char *path, struct mu_err *err)
@@ -126,7 +153,8 @@ static int inspect(const char *path, struct mu_err *err)
 
 	if (fd < 0)
 		return mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
-	void *data = fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+	void *data =
+	    fstat(fd, &st) ? MAP_FAILED : mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
 
 	close(fd);
 	if (data == MAP_FAILED)
@@ -148,8 +176,8 @@ static const char *search(const char *dirs, const char *name, struct mu_arena *a
 	return NULL;
 }
 
-int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry, const char **ret_path,
-		     struct mu_err *err)
+int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry,
+		     const char **ret_path, struct mu_err *err)
 {
 	const char *dirs = stack->plugin_dir && *stack->plugin_dir ? stack->plugin_dir : DEFAULT_PLUGIN_DIR;
 	const char *path = entry->file[0] == '/' ? entry->file : search(dirs, entry->file, stack->arena);

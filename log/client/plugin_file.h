@@ -6,7 +6,7 @@
 
 /* The path of ENTRY's plugin, in the stack's arena. Fails with MU_ENOENT if it is not on this host, MU_EPERM if
  * others can replace it, and MU_EINVAL if it is no plugin or needs a symbol of Slurm that Muster lacks. */
-int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry, const char **ret_path,
-		     struct mu_err *err);
+int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry,
+		     const char **ret_path, struct mu_err *err);
 
 #endif

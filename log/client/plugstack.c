@@ -54,10 +54,12 @@ static void add_entry(struct plugstack *stack, struct plugstack_entry entry)
 	stack->last = copy;
 }
 
-static int read_line(struct plugstack *stack, const char *path, unsigned number, char *line, struct mu_err *err)
+static int read_line(struct plugstack *stack, const char *path, unsigned number, char *line,
+		     struct mu_err *err)
 {
 	line[strcspn(line, "#")] = 0;
-	char **word = (char **)mu_arena_alloc(stack->arena, (strlen(line) / 2 + 2) * sizeof *word), *rest = NULL;
+	char **word = (char **)mu_arena_alloc(stack->arena, (strlen(line) / 2 + 2) * sizeof *word),
+	     *rest = NULL;
 	int count = 0;
 
 	while ((word[count] = strtok_r(count ? NULL : line, " \t\f\v", &rest)))
@@ -73,15 +75,20 @@ static int read_line(struct plugstack *stack, const char *path, unsigned number,
 		for (int i = 0; i < count; i++)
 			mu_buf_printf(stack->flat, "%s%c", word[i], i + 1 < count ? ' ' : '\n');
 	} else if (count > 1 && (required || strcasecmp(word[0], "optional") == 0)) {
-		add_entry(stack, (struct plugstack_entry){NULL, where, word[1], required, count - 2, word + 2});
+		add_entry(stack,
+			  (struct plugstack_entry){NULL, where, word[1], required, count - 2, word + 2});
 	} else if (stack->on_bad_line) {
-		stack->on_bad_line(stack->arg, mu_arena_printf(stack->arena,
-			"%s: the line \"%.60s ...\" is ignored; write required, optional or include, and then a file", where, word[0]));
+		stack->on_bad_line(stack->arg,
+				   mu_arena_printf(stack->arena,
+						   "%s: the line \"%.60s ...\" is ignored; write required, "
+						   "optional or include, and then a file",
+						   where, word[0]));
 	}
 	return 0;
 }
 
-static int read_text(struct plugstack *stack, const char *path, const char *data, size_t len, struct mu_err *err)
+static int read_text(struct plugstack *stack, const char *path, const char *data, size_t len,
+		     struct mu_err *err)
 {
 	char *rest = NULL;
 	int rc = mu_text_clean(path, data, len, stack->arena, &rest, err);
@@ -96,7 +103,9 @@ static int read_file(struct plugstack *stack, const char *path, struct mu_err *e
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
 	if (++stack->files > FILES_MAX)
-		return mu_fail(err, MU_ELIMIT, "%s: more than %d files are included; look for one that includes itself", path, FILES_MAX);
+		return mu_fail(err, MU_ELIMIT,
+			       "%s: more than %d files are included; look for one that includes itself", path,
+			       FILES_MAX);
 	if (access(path, F_OK) && errno == ENOENT)
 		return 0;
 	if (stack->admin && trusted_path_check(path, stack->admin, err))

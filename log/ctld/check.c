@@ -186,7 +186,11 @@ static void check_plugins(struct check *k, const Mu__Config *config)
 
 	if (!mu_conf_MusterSpank(config)) {
 		if (*mu_conf_PlugStackConfig(config) || access(stack.path, F_OK) == 0)
-			on_finding(k, MU_CONF_DIFFERENCE, mu_arena_printf(&k->arena, "%s: SPANK plugins are not loaded; set MusterSpank=yes to load them", stack.path));
+			on_finding(k, MU_CONF_DIFFERENCE,
+				   mu_arena_printf(
+				       &k->arena,
+				       "%s: SPANK plugins are not loaded; set MusterSpank=yes to load them",
+				       stack.path));
 		return;
 	}
 	stack.admin = mu_conf_SlurmUser(config);
@@ -197,7 +201,9 @@ static void check_plugins(struct check *k, const Mu__Config *config)
 		int rc = plugin_file_find(&stack, entry, &path, &err);
 
 		if (rc == MU_ENOENT) /* A controller needs no plugins. */
-			on_finding(k, MU_CONF_WARNING, mu_arena_printf(&k->arena, "%s: not checked, because %s on this host", entry->where, err.text));
+			on_finding(k, MU_CONF_WARNING,
+				   mu_arena_printf(&k->arena, "%s: not checked, because %s on this host",
+						   entry->where, err.text));
 		else if (rc)
 			add_error(k, mu_wrap(&err, "%s", entry->where), &err);
 	}

@@ -521,7 +521,18 @@ static struct value assoc_qos(struct desc *d)
 	return value_text(list.len ? bytes_text(d, list) : NULL);
 }
 
-enum { USER_ID, USER_NAME, GROUP_ID, DEFAULT_ACCOUNT, DEFAULT_QOS, ASSOC_QOS, HET_OFFSET, ARGC, CRON_JOB };
+enum {
+	USER_ID,
+	USER_NAME,
+	GROUP_ID,
+	DEFAULT_ACCOUNT,
+	DEFAULT_QOS,
+	ASSOC_QOS,
+	HET_OFFSET,
+	ARGC,
+	SPANK_ENV_SIZE,
+	CRON_JOB
+};
 
 static struct value get_context(struct desc *d, const struct field *f)
 {
@@ -542,6 +553,8 @@ static struct value get_context(struct desc *d, const struct field *f)
 		return assoc_qos(d);
 	case HET_OFFSET:
 		return value_optional(d->update || (call->n_spec > 1 && !call->n_label), d->component);
+	case SPANK_ENV_SIZE:
+		return value_number((double)d->spec->n_spank_env);
 	case ARGC:
 		return value_number((double)d->spec->n_argv + (d->spec->command.len > 0));
 	default:
@@ -635,7 +648,7 @@ static const struct field fields[] = {
     MEMBER("site_factor", U32, "site_factor"),
     ZERO("sockets_per_board"),
     MEMBER("sockets_per_node", U16, "sockets_per_node"),
-    ZERO("spank_job_env_size"),
+    CONTEXT("spank_job_env_size", PLAIN, SPANK_ENV_SIZE),
     {"std_err", get_path, set_member, .member = "std_err"},
     {"std_in", get_path, set_member, .member = "std_in", .detail = true},
     {"std_out", get_path, set_member, .member = "std_out"},

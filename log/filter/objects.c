@@ -11,6 +11,7 @@
 #include "log/filter/constants.h"
 #include "log/filter/records.h"
 #include "proto/schema/pb.h"
+#include "proto/value/spank_env.h"
 #include "proto/value/units.h"
 
 enum { MESSAGE_BYTES_MAX = 8192 };
@@ -83,6 +84,19 @@ static int push_argv(lua_State *L, const Mu__JobSpec *spec)
 	for (size_t i = 0; i < spec->n_argv; i++) {
 		lua_pushlstring(L, spec->argv[i].len ? (char *)spec->argv[i].data : "", spec->argv[i].len);
 		lua_rawseti(L, -2, index++);
+	}
+	return 1;
+}
+
+/* NAME=VALUE from index 0, without the prefix that prologs see. Nil if there are none. */
+static int push_spank_env(lua_State *L, const Mu__JobSpec *spec)
+{
+	if (!spec->n_spank_env)
+		return 0;
+	lua_newtable(L);
+	for (size_t i = 0; i < spec->n_spank_env; i++) {
+		lua_pushstring(L, spec->spank_env[i] + strnlen(spec->spank_env[i], strlen(MU_SPANK_PREFIX)));
+		lua_rawseti(L, -2, (int)i);
 	}
 	return 1;
 }
@@ -187,6 +201,8 @@ static int get_desc_field(lua_State *L)
 
 	if (strcmp(name, "argv") == 0)
 		return push_argv(L, current_request(L)->spec);
+	if (strcmp(name, "spank_job_env") == 0)
+		return push_spank_env(L, current_request(L)->spec);
 	if (strcmp(name, "environment") != 0)
 		return push_value(L, desc_get(current_request(L), name));
 	push_proxy(L, get_variable, 0, set_variable);

@@ -13,7 +13,8 @@
 
 enum { LINKS_MAX = 40 };
 
-static int check_component(const char *path, bool is_last, const char *admin, struct stat *st, struct mu_err *err)
+static int check_component(const char *path, bool is_last, const char *admin, struct stat *st,
+			   struct mu_err *err)
 {
 	uint32_t admin_uid = 0;
 
@@ -24,7 +25,8 @@ static int check_component(const char *path, bool is_last, const char *admin, st
 	bool sticky = S_ISDIR(st->st_mode) && (st->st_mode & S_ISVTX) && !is_last;
 
 	/* A link to /dev/null is a common way to disable a file. */
-	if ((st->st_mode & (S_IWGRP | S_IWOTH)) && !S_ISLNK(st->st_mode) && !sticky && strcmp(path, "/dev/null") != 0)
+	if ((st->st_mode & (S_IWGRP | S_IWOTH)) && !S_ISLNK(st->st_mode) && !sticky &&
+	    strcmp(path, "/dev/null") != 0)
 		return mu_fail(err, MU_EPERM, "others can write to %s; run chmod go-w on it", path);
 	return 0;
 }
@@ -39,7 +41,8 @@ int trusted_path_check(const char *path, const char *admin, struct mu_err *err)
 	if (path[0] != '/' && !getcwd(text, sizeof text))
 		return mu_fail(err, MU_EIO, "%s: %s", path, strerror(errno));
 	for (char *rest = mu_arena_printf(&arena, "%s/%s", text, path); rest;) {
-		const char *name = strsep(&rest, "/"), *here = mu_arena_printf(&arena, "%s/%s", checked, name);
+		const char *name = strsep(&rest, "/"),
+			   *here = mu_arena_printf(&arena, "%s/%s", checked, name);
 		struct stat st;
 		int rc = check_component(here, !rest, admin, &st, err);
 

@@ -25,7 +25,8 @@ int spank_symbol_supported(const char *name)
 	if (!name)
 		return -1;
 	for (enum plugin_hook hook = PLUGIN_INIT; hook < PLUGIN_HOOKS; hook++)
-		if (strncmp(name, prefix, strlen(prefix)) == 0 && strcmp(name + strlen(prefix), plugins_hook_name(hook)) == 0)
+		if (strncmp(name, prefix, strlen(prefix)) == 0 &&
+		    strcmp(name + strlen(prefix), plugins_hook_name(hook)) == 0)
 			return 1;
 	return 0;
 }
@@ -43,13 +44,16 @@ spank_err_t spank_option_getopt(spank_t handle, struct spank_option *option, cha
 
 	if (!handle || !option || !option->name || (option->has_arg && !ret_value))
 		return ESPANK_BAD_ARG;
-	if (hook <= PLUGIN_INIT_POST_OPT || hook == PLUGIN_TASK_POST_FORK || hook == PLUGIN_EXIT || hook == PLUGIN_SLURMD_EXIT)
+	if (hook <= PLUGIN_INIT_POST_OPT || hook == PLUGIN_TASK_POST_FORK || hook == PLUGIN_EXIT ||
+	    hook == PLUGIN_SLURMD_EXIT)
 		return ESPANK_NOT_AVAIL;
 	const char *variable = plugins_option_variable(handle, option->name);
-	char *text = env_list_get(plugins.control_env, mu_arena_printf(&plugins.arena, MU_SPANK_PREFIX "%s", variable));
+	char *text = env_list_get(plugins.control_env,
+				  mu_arena_printf(&plugins.arena, MU_SPANK_PREFIX "%s", variable));
 
 	if (ret_value)
-		*ret_value = text ? plugins_option_value(option, mu_arena_strdup(&plugins.arena, text)) : NULL;
+		*ret_value =
+		    text ? plugins_option_value(option, mu_arena_strdup(&plugins.arena, text)) : NULL;
 	return text ? ESPANK_SUCCESS : ESPANK_ERROR;
 }
 
@@ -86,7 +90,8 @@ spank_err_t spank_setenv(spank_t handle, const char *name, const char *value, in
 		return rc;
 	if (!overwrite && env_list_get(plugins.job.env, name))
 		return ESPANK_ENV_EXISTS;
-	plugins.job.env = env_list_put(plugins.job.env, mu_arena_printf(&plugins.arena, "%s=%s", name, value), &plugins.arena);
+	plugins.job.env = env_list_put(plugins.job.env, mu_arena_printf(&plugins.arena, "%s=%s", name, value),
+				       &plugins.arena);
 	return ESPANK_SUCCESS;
 }
 
@@ -188,7 +193,8 @@ const char *spank_strerror(spank_err_t code)
 	return slurm_strerror((int)code);
 }
 
-__attribute__((format(printf, 2, 0))) static void log_message(enum plugin_log_level level, const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) static void log_message(enum plugin_log_level level, const char *format,
+							      va_list args)
 {
 	int saved = errno;
 	char *text = NULL;
@@ -200,13 +206,13 @@ __attribute__((format(printf, 2, 0))) static void log_message(enum plugin_log_le
 	errno = saved;
 }
 
-#define LOG_FUNCTION(name, level)                                                                            \
-	void name(const char *format, ...)                                                                   \
-	{                                                                                                    \
-		va_list args;                                                                                \
-		va_start(args, format);                                                                      \
-		log_message(level, format, args);                                                            \
-		va_end(args);                                                                                \
+#define LOG_FUNCTION(name, level)                 \
+	void name(const char *format, ...)        \
+	{                                         \
+		va_list args;                     \
+		va_start(args, format);           \
+		log_message(level, format, args); \
+		va_end(args);                     \
 	}
 LOG_FUNCTION(slurm_spank_log, PLUGIN_LOG_USER)
 LOG_FUNCTION(slurm_error, PLUGIN_LOG_ERROR)

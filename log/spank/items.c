@@ -45,9 +45,9 @@ static spank_err_t translate_task(spank_item_t item, uint32_t key, uint32_t *ret
 	return ESPANK_NOEXIST;
 }
 
-#define ITEM(name, type, value)                                                                              \
-	case name:                                                                                           \
-		*(type *)ret = (type)(value);                                                                \
+#define ITEM(name, type, value)               \
+	case name:                            \
+		*(type *)ret = (type)(value); \
 		return ESPANK_SUCCESS
 
 static spank_err_t get_value(spank_item_t item, void *ret)
@@ -57,7 +57,8 @@ static spank_err_t get_value(spank_item_t item, void *ret)
 
 	if (!ret)
 		return ESPANK_BAD_ARG;
-	if ((item >= S_TASK_ID && item <= S_TASK_PID && !task) || (item == S_TASK_EXIT_STATUS && plugins.hook != PLUGIN_TASK_EXIT))
+	if ((item >= S_TASK_ID && item <= S_TASK_PID && !task) ||
+	    (item == S_TASK_EXIT_STATUS && plugins.hook != PLUGIN_TASK_EXIT))
 		return ESPANK_NOT_TASK;
 	switch (item) {
 		ITEM(S_JOB_UID, uid_t, job->uid);

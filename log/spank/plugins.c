@@ -58,7 +58,8 @@ const char *plugins_option_variable(const struct spank_handle *plugin, const cha
 
 char *plugins_option_value(const struct spank_option *option, char *text)
 {
-	return !option->has_arg || (option->has_arg == 2 && strcmp(text, MU_SPANK_NO_VALUE) == 0) ? NULL : text;
+	return !option->has_arg || (option->has_arg == 2 && strcmp(text, MU_SPANK_NO_VALUE) == 0) ? NULL
+												  : text;
 }
 
 spank_err_t plugins_add_option(struct spank_handle *plugin, const struct spank_option *option)
@@ -71,10 +72,14 @@ spank_err_t plugins_add_option(struct spank_handle *plugin, const struct spank_o
 		if (strcmp((*at)->declared.name, option->name) != 0)
 			continue;
 		if ((*at)->plugin != plugin)
-			log_error(NULL, mu_arena_printf(&plugins.arena, "--%s of %s is ignored, because %s has that option too", option->name, plugin->file, (*at)->plugin->file));
+			log_error(NULL,
+				  mu_arena_printf(&plugins.arena,
+						  "--%s of %s is ignored, because %s has that option too",
+						  option->name, plugin->file, (*at)->plugin->file));
 		return ESPANK_SUCCESS;
 	}
-	struct plugin_option added = {.plugin = plugin, .declared = *option, .variable = plugins_option_variable(plugin, option->name)};
+	struct plugin_option added = {
+	    .plugin = plugin, .declared = *option, .variable = plugins_option_variable(plugin, option->name)};
 
 	added.declared.name = mu_arena_strdup(&plugins.arena, option->name);
 	added.declared.arginfo = mu_arena_strdup(&plugins.arena, option->arginfo ? option->arginfo : "");
@@ -91,13 +96,16 @@ int plugins_set_option(struct plugin_option *option, const char *value, struct m
 		return 0;
 	enter(option->plugin, PLUGIN_OPTION);
 	/* Another copy, because plugins keep the pointer, and some split the text in place. */
-	int rc = option->declared.cb(option->declared.val, mu_arena_strdup(&plugins.arena, value), plugins.context == S_CTX_REMOTE);
+	int rc = option->declared.cb(option->declared.val, mu_arena_strdup(&plugins.arena, value),
+				     plugins.context == S_CTX_REMOTE);
 
 	plugins.on_leave();
-	return rc ? mu_fail(err, MU_ESYNTAX, "Invalid --%s argument: %s", option->declared.name, value ? value : MU_SPANK_NO_VALUE) : 0;
+	return rc ? mu_fail(err, MU_ESYNTAX, "Invalid --%s argument: %s", option->declared.name,
+			    value ? value : MU_SPANK_NO_VALUE)
+		  : 0;
 }
 
-/* plugin_version is not compared: the interface is the same in every release that sites run. */
+/* plugin_version is not compared, so that plugins built for other Slurm releases load too. */
 static int load(const struct plugstack *stack, const struct plugstack_entry *entry, struct mu_err *err)
 {
 	struct spank_handle plugin = {.entry = entry}, **at = &plugins.first;
@@ -138,8 +146,10 @@ int plugins_load(struct plugstack stack, struct mu_err *err)
 		if (load(&stack, entry, &cause) == 0)
 			continue;
 		if (entry->required)
-			return mu_fail(err, cause.code, "spank: %s (required at %s)", cause.text, entry->where);
-		log_error(NULL, mu_arena_printf(&plugins.arena, "%s (optional at %s)", cause.text, entry->where));
+			return mu_fail(err, cause.code, "spank: %s (required at %s)", cause.text,
+				       entry->where);
+		log_error(NULL,
+			  mu_arena_printf(&plugins.arena, "%s (optional at %s)", cause.text, entry->where));
 	}
 	return 0;
 }
@@ -161,7 +171,9 @@ int plugins_call(enum plugin_hook hook, struct mu_err *err)
 		if (!rc)
 			continue;
 		bool required = plugin->entry->required;
-		const char *text = mu_arena_printf(&plugins.arena, "spank: %s plugin %s: %s() failed with rc=%d", required ? "required" : "optional", plugin->file, plugins_hook_name(hook), rc);
+		const char *text = mu_arena_printf(
+		    &plugins.arena, "spank: %s plugin %s: %s() failed with rc=%d",
+		    required ? "required" : "optional", plugin->file, plugins_hook_name(hook), rc);
 
 		/* Slurm 24.11 only reports a positive result, although spank(8) says "non-zero". */
 		if (required && rc < 0)

@@ -27,7 +27,13 @@ enum plugin_hook {
 	PLUGIN_HOOKS
 };
 
-enum plugin_log_level { PLUGIN_LOG_USER, PLUGIN_LOG_ERROR, PLUGIN_LOG_INFO, PLUGIN_LOG_VERBOSE, PLUGIN_LOG_DEBUG };
+enum plugin_log_level {
+	PLUGIN_LOG_USER,
+	PLUGIN_LOG_ERROR,
+	PLUGIN_LOG_INFO,
+	PLUGIN_LOG_VERBOSE,
+	PLUGIN_LOG_DEBUG
+};
 
 /* One plugin. */
 struct spank_handle {
@@ -54,7 +60,8 @@ struct plugin_task {
 
 /* The values of spank_get_item. */
 struct plugin_job {
-	uint32_t uid, gid, id, step, nodes, node_index, total_tasks, cpus, cpus_per_task, restarts, array_id, array_task;
+	uint32_t uid, gid, id, step, nodes, node_index, total_tasks, cpus, cpus_per_task, restarts, array_id,
+	    array_task;
 	uint64_t job_mem_mib, step_mem_mib;
 	char *job_cores, *step_cores;
 	gid_t *groups;

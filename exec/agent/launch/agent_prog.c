@@ -275,7 +275,8 @@ static struct agent_prog *prog_new(struct agent *a, enum agent_prog_kind kind, c
 	}
 	make_env(a, t, p);
 	if (t && (kind == AGENT_PROLOG || kind == AGENT_EPILOG) && mu_conf_MusterSpank(a->live)) {
-		plugin_host_refresh(a, kind == AGENT_PROLOG);
+		if (kind == AGENT_PROLOG)
+			plugin_host_retry(a);
 		p->spank = agent_order_new(a, t, MU_STEP_EXTERN, &p->arena);
 		plugin_host_order(a, t, p->spank, &p->arena);
 	}

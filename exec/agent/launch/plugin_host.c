@@ -23,14 +23,14 @@ enum { EXIT_WAIT_MSEC = 5000, READY_POLL_MSEC = 10, REPORT_DELAY_SEC = 2 };
 static struct {
 	int fd;
 	struct exe_plugin_report *report; /* shared with the agent's children; NULL: it was not started */
-	uint8_t config_hash[sizeof((struct agent *)NULL)->config_hash];
 } slurmd = {.fd = -1};
 
 static Mu__SpankOrder *node_order(const struct agent *a, struct mu_arena *arena)
 {
 	Mu__SpankOrder o = MU__SPANK_ORDER__INIT;
 
-	o.program = mu_arena_printf(arena, "%.*s/muster-spank", (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
+	o.program = mu_arena_printf(arena, "%.*s/muster-spank",
+				    (int)(strrchr(a->shepherd, '/') - a->shepherd), a->shepherd);
 	o.stack = plugstack_path(a->conf_path, mu_conf_PlugStackConfig(a->live), arena);
 	o.plugin_dir = mu_arena_strdup(arena, mu_conf_PluginDir(a->live));
 	o.slurm_user = mu_arena_strdup(arena, mu_conf_SlurmUser(a->live));
@@ -71,7 +71,8 @@ char **plugin_host_job_env(const Mu__JobSpec *spec, struct mu_arena *arena, size
 	return list;
 }
 
-void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena *arena)
+void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *order,
+		       struct mu_arena *arena)
 {
 	if (!mu_conf_MusterSpank(a->live))
 		return;
@@ -128,12 +129,19 @@ static void start_slurmd(const struct agent *a)
 	int pair[2];
 	pid_t pid;
 
-	if (input < 0 || output < 0 || ftruncate(output, sizeof *slurmd.report) || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
+	if (input < 0 || output < 0 || ftruncate(output, sizeof *slurmd.report) ||
+	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
 		return;
 	void *report = mmap(NULL, sizeof *slurmd.report, PROT_READ | PROT_WRITE, MAP_SHARED, output, 0);
 	char *argv[] = {order.spank->program, "--daemon", NULL};
-	int rc = spawn_start(&(struct spawn){.argv = argv, .dir = "/", .isolation = SPAWN_SESSION,
-					     .fd = {SPAWN_FD(input), SPAWN_NULL, [EXE_FD_REPORT] = SPAWN_FD(output), [EXE_FD_AGENT] = SPAWN_FD(pair[1])}}, &pid);
+	int rc = spawn_start(
+	    &(struct spawn){
+		.argv = argv,
+		.dir = "/",
+		.isolation = SPAWN_SESSION,
+		.fd = {SPAWN_FD(input),
+		       SPAWN_NULL, [EXE_FD_REPORT] = SPAWN_FD(output), [EXE_FD_AGENT] = SPAWN_FD(pair[1])}},
+	    &pid);
 
 	close(pair[1]);
 	slurmd.fd = pair[0];
@@ -142,13 +150,8 @@ static void start_slurmd(const struct agent *a)
 		fail(slurmd.report, argv[0], strerror(-rc));
 }
 
-void plugin_host_refresh(const struct agent *a, bool retry)
+void plugin_host_restart(const struct agent *a)
 {
-	bool failed = !slurmd.report || slurmd.report->failure;
-
-	if (memcmp(slurmd.config_hash, a->config_hash, sizeof slurmd.config_hash) == 0 && !(retry && failed))
-		return;
-	memcpy(slurmd.config_hash, a->config_hash, sizeof slurmd.config_hash);
 	/* As in Slurm, a reconfiguration does not call slurmd_exit: jobs may use what it would remove. */
 	close_fd(&slurmd.fd);
 	if (slurmd.report)
@@ -157,6 +160,12 @@ void plugin_host_refresh(const struct agent *a, bool retry)
 	slurmd.report = NULL;
 	if (mu_conf_MusterSpank(a->live))
 		start_slurmd(a);
+}
+
+void plugin_host_retry(const struct agent *a)
+{
+	if (!slurmd.report || slurmd.report->failure)
+		plugin_host_restart(a);
 }
 
 void plugin_host_stop(void)
@@ -177,7 +186,8 @@ static const char *await_slurmd(uint32_t timeout_sec)
 	return slurmd.report->failure ? slurmd.report->text : NULL;
 }
 
-void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env, struct exe_plugin_report *ret)
+void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env,
+			    struct exe_plugin_report *ret)
 {
 	if (access(order->spank->stack, F_OK) && errno == ENOENT)
 		return;
@@ -190,7 +200,8 @@ void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
 	MU_CLEANUP(close_fd) int input = open_order(order);
 	char *argv[] = {order->spank->program, epilog ? "--epilog" : "--prolog", NULL};
-	struct spawn helper = {.argv = argv, .env = env, .dir = "/", .fd = {SPAWN_FD(input), [EXE_FD_REPORT] = SPAWN_OUTPUT}};
+	struct spawn helper = {
+	    .argv = argv, .env = env, .dir = "/", .fd = {SPAWN_FD(input), [EXE_FD_REPORT] = SPAWN_OUTPUT}};
 	int rc = input < 0 ? -errno : spawn_run(&helper, &output, NULL);
 
 	if (!rc && output.len == sizeof *ret)

@@ -7,17 +7,20 @@
 #include "exec/common/plugin_report.h"
 
 /* With MusterSpank, sets ORDER->spank for a step of T. */
-void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *order, struct mu_arena *arena);
+void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu__StepOrder *order,
+		       struct mu_arena *arena);
 
 /* The job's variables that may be given to root's programs. The array is in ARENA. */
 char **plugin_host_job_env(const Mu__JobSpec *spec, struct mu_arena *arena, size_t *ret_count);
 
-/* Starts the slurmd context anew if the configuration has changed or, with RETRY, if it has failed. */
-void plugin_host_refresh(const struct agent *a, bool retry);
+/* Start the slurmd context anew: for a new configuration, or only if it has failed. */
+void plugin_host_restart(const struct agent *a);
+void plugin_host_retry(const struct agent *a);
 /* Calls slurmd_exit, and waits a few seconds for it. */
 void plugin_host_stop(void);
 
 /* Runs job_prolog or job_epilog with ENV. It blocks, so call it in a child of the agent. */
-void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env, struct exe_plugin_report *ret);
+void plugin_host_job_script(const Mu__StepOrder *order, bool epilog, char *const *env,
+			    struct exe_plugin_report *ret);
 
 #endif

@@ -7,10 +7,10 @@
 #include <slurm/slurm_version.h>
 
 /* Write this once in each plugin. NAME is a bare word. */
-#define SPANK_PLUGIN(name, version)                                                                          \
-	const char plugin_type[] = "spank";                                                                  \
-	const char plugin_name[] = #name;                                                                    \
-	const unsigned int spank_plugin_version = version;                                                   \
+#define SPANK_PLUGIN(name, version)                        \
+	const char plugin_type[] = "spank";                \
+	const char plugin_name[] = #name;                  \
+	const unsigned int spank_plugin_version = version; \
 	const unsigned int plugin_version = SLURM_VERSION_NUMBER;
 
 #ifdef __cplusplus
@@ -109,7 +109,10 @@ struct spank_option {
 
 /* A plugin may define this table for srun. sbatch and salloc know only registered options. */
 extern struct spank_option spank_options[];
-#define SPANK_OPTIONS_TABLE_END {0, 0, 0, 0, 0, 0}
+#define SPANK_OPTIONS_TABLE_END  \
+	{                        \
+		0, 0, 0, 0, 0, 0 \
+	}
 
 /* Only in slurm_spank_init. OPTION is copied. */
 spank_err_t spank_option_register(spank_t handle, struct spank_option *option);

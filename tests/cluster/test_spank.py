@@ -1,0 +1,229 @@
+"""SPANK plugins: faults, trust, confinement and distribution. tests/compat/cases/spank.py compares the callbacks with Slurm's."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+import release_build
+import rest
+from harness import TOP, USER, Skip, check, equal, local, test, wait_until
+from plain_hosts import Site
+from test_first_start import HEAD, N1
+from test_submit_filter import configure
+from test_web import SUBMIT, TOKENS, job_body
+
+HEADERS = TOP + "/log/spank"
+PLUGIN = "#include <slurm/spank.h>\n#include <sys/stat.h>\nSPANK_PLUGIN(small, 1)\n"
+
+
+def build(t, name, source=None):
+    path = pathlib.Path(t.dir, name + ".so")
+    source = source or pathlib.Path(TOP, "tests/spank", name + ".c").read_text()
+    subprocess.run(["cc", "-shared", "-fPIC", "-I", HEADERS, "-xc", "-", "-o", path], input=source, text=True, check=True, umask=0o22)
+    return path
+
+
+def plug(c, *lines):
+    local.write(c.dir + "/plugstack.conf", "".join(line + "\n" for line in lines), 0o644)
+
+
+def trace(c, arguments=""):
+    """Starts an empty trace."""
+    pathlib.Path(c.home, "trace").write_text("")
+    os.chmod(c.home + "/trace", 0o666)
+    plug(c, f"required trace.so log={c.home}/trace {arguments}")
+
+
+def traced_cluster(t, settings=(), **options):
+    build(t, "trace")
+    c = t.cluster(**{"controllers": 1, "nodes": 1, **options}, start=False,
+                  settings={"MusterSpank": "yes", "PluginDir": "/nonexistent:" + t.dir, **dict(settings)})
+    trace(c, "getopt")
+    local.up(c.c)
+    return c
+
+
+def wait_traced(c, pattern):
+    wait_until(pattern + " in the trace", 60, lambda: re.search(pattern, c.read("trace")))
+
+
+def check_config(c):
+    return c.run(local.find_program(c.c["build"], "musterd"), "-t", "-f", c.dir + "/muster.conf")
+
+
+def check_fault(c, fault, words):
+    trace(c, fault)
+    text = "plugin trace.so %s in %s" % (words, fault.partition(".")[2])
+    job = c.sbatch("-N2", "--wrap", "true", user=USER)
+    if "remote" in fault:
+        c.run("srun", "-N2", "true", user=USER).refused(text)
+    equal(c.wait_ended(job)[job][0], "FAILED", "the job with " + fault)
+    told = c.read("slurm-%d.out" % job) if "remote" in fault else c.run("muster", "why", job).ok().out
+    check(text in told, "after %s the user reads: %s", fault, told)
+    c.wait_idle()
+
+
+@test(prolog=False, seconds=240)
+def test_spank_faults(t):
+    """A plugin that crashes, exits or hangs fails the job by name, and the nodes stay in service."""
+    c = traced_cluster(t, nodes=2)
+    for place in "init user_init task_init_privileged task_post_fork task_init task_exit exit".split():
+        check_fault(c, "crash=remote." + place, "crashed with signal 4")
+    check_fault(c, "quit=remote.user_init", "exited with code 0")
+    check_fault(c, "crash=job_script.job_prolog", "crashed with signal 4")
+    trace(c, "crash=job_script.job_epilog")
+    c.run("srun", "-N2", "true").ok()
+    wait_traced(c, "job_epilog")
+    c.wait_idle()
+    trace(c, "crash=local.init_post_opt")
+    c.run("srun", "true").refused("plugin trace.so crashed in init_post_opt")
+
+    for place in ("remote.user_init", "job_script.job_prolog"):
+        trace(c, "hang=" + place)
+        job = c.sbatch("--wrap", "true", user=USER)
+        wait_traced(c, " %s " % place.partition(".")[2])
+        c.run("scancel", job).ok()
+        equal(c.wait_ended(job)[job][0], "CANCELLED", "a job that is cancelled in " + place)
+        c.wait_idle()
+
+    trace(c)
+    configure(c, "MusterSpankTimeout=3")
+    wait_traced(c, "(?s)slurmd init.*slurmd init")
+    for place in ("remote.user_init", "remote.task_init", "job_script.job_prolog"):
+        check_fault(c, "hang=" + place, "exceeded MusterSpankTimeout=3")
+
+
+@test(prolog=False)
+def test_spank_loading(t):
+    """Nothing is loaded until it is turned on, by the checker, or from a file that others can change."""
+    c = t.cluster(controllers=1, nodes=1)
+    mark = pathlib.Path(c.home, "loaded")
+    functions = sorted(set(re.findall(r"^\w[\w *]*\b((?:spank|slurm)_\w\w+)\(", pathlib.Path(HEADERS, "slurm/spank.h").read_text(), re.M)))
+    good = build(t, "good", PLUGIN + "void *all[] = {slurm_strerror, %s};\n" % ", ".join(functions)
+                 + '__attribute__((constructor)) static void note(void) { mkdir("%s", 0755); }' % mark)
+    plug(c, f"required {good}")
+    check("set MusterSpank=yes" in check_config(c).ok().err, "the checker does not say how to turn plugins on")
+    c.run("srun", "true").ok()
+    with open(c.dir + "/muster.conf", "a") as conf:
+        conf.write("MusterSpank=yes\n")
+    check_config(c).ok()
+    check(not mark.exists(), "the plugin's constructor has run")
+    configure(c)
+    wait_until("the slurmd context", 30, mark.exists)
+    c.run("srun", "true").ok()
+    c.wait_idle()
+    for daemon in ("c1", "n1"):
+        check("good.so" not in pathlib.Path("/proc/%d/maps" % local.child_of(c.c, daemon)).read_text(), "%s has loaded it", daemon)
+
+    pathlib.Path(t.dir, "cut.so").write_bytes(good.read_bytes()[:5000])
+    foreign = shutil.copy(good, t.dir + "/foreign.so")
+    shutil.chown(foreign, USER)
+    os.symlink(shutil.copy(good, c.home), t.dir + "/link.so")
+    refusals = {f"required {t.dir}/cut.so": "not a complete shared library", f"required {foreign}": "chown root",
+                f"required {t.dir}/link.so": "others can write to " + c.home, "include " + c.script("", "more.conf"): "others can write",
+                "include plugstack.conf": "includes itself", "required %s" % build(t, "other", "int x;"): "not a SPANK plugin"}
+    for symbol in ("slurm_load_job", "hostlist_create"):
+        refusals["required %s" % build(t, symbol[:4], PLUGIN + f"void {symbol}(void); void f(void) {{ {symbol}(); }}")] = symbol
+    for line, words in refusals.items():
+        plug(c, line)
+        check_config(c).refused(words)
+        c.run("srun", "true").refused(words)
+    plug(c, "", f"requried {good}")
+    check_config(c).refused("plugstack.conf:2")
+    plug(c, "optional missing.so")
+    check("missing.so" in c.run("srun", "true").ok().err, "no message about an optional plugin")
+    c.wait_idle()
+
+    plug(c, f"required {good}")
+    job = c.sbatch("-H", "--wrap", "touch ran", user=USER)
+    good.chmod(0o775)
+    mark.rmdir()
+    c.run("scontrol", "release", job).ok()
+    wait_until("the node to be drained", 60, lambda: c.run("sinfo", "-h", "-o", "%t").out == "drain\n")
+    check(not mark.exists() and not os.path.exists(c.home + "/ran"), "the node used the plugin, or ran the job without it")
+    c.run("scancel", job).ok()
+
+
+@test(prolog=False)
+def test_spank_mount_namespace(t):
+    """Tasks share a private mount, and can still open only their own GPU."""
+    c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"MusterSpank": "yes"})
+    line, folder = "required %s" % build(t, "private_mounts"), pathlib.Path(c.home, "private")
+    folder.mkdir()
+    (folder / "host").touch()
+    task = c.script('#!/bin/sh\ncd "$PRIVATE"; touch $SLURM_PROCID; until [ -e 0 -a -e 1 ]; do sleep 0.05; done\n'
+                    f'echo * $(for gpu in {c.dir}/dev/n1-gpu*; do (: <$gpu) 2>/dev/null && echo open || echo denied; done | sort)\n')
+    # The second step goes to the step daemon of the first, which ran without plugins.
+    both = f"srun true; echo {line} >{c.dir}/plugstack.conf; srun --container-image={folder} sh {task}"
+    equal(c.run("salloc", "-n2", "--gres=gpu:2", "sh", "-c", both).ok().out, "0 1 open open\n" * 2, "tasks with both GPUs")
+    ran = c.run("srun", "-n2", "--gres=gpu:1", f"--container-image={folder}", "sh", task, user=USER).ok()
+    equal(ran.out, "0 1 denied open\n" * 2, "tasks with one GPU")
+    equal(os.listdir(folder), ["host"], "the host's view")
+    equal(re.findall(r"^ +--container-image=(\w+)", c.run("sbatch", "--help").ok().out, re.M), ["DIR"], "the option in the help")
+
+
+@test(prolog=False)
+def test_spank_stored_options(t):
+    """Options survive a failover and a requeue, and the extern step's context survives its agent."""
+    c = traced_cluster(t, {"PrologFlags": "Contain", "ScronParameters": "enable", **TOKENS}, controllers=3)
+    job = c.sbatch("--export=NIL", "--trace-value=a $(b)", "--wrap", '[ "$SLURM_RESTART_COUNT" ] || /bin/sleep 300', user=USER)
+    wait_traced(c, " task_init ")
+    c.stop("n1")
+    wait_traced(c, "slurmd slurmd_exit")
+    c.start("n1")
+    leader = c.leader()
+    c.kill(leader)
+    c.run("scontrol", "requeue", job).ok()
+    c.start(leader)
+    wait_until("the requeue", 60, lambda: c.run("squeue", "-h", "-o", "%T").out == "PENDING\n")
+    c.run("scontrol", "update", f"job={job}", "starttime=now")
+    c.wait_ended(job)
+    c.wait_idle()
+    equal(re.findall(r" (job_\w+|task_init) .*value=a \$\(b\)", c.read("trace")), ["job_prolog", "task_init", "job_epilog"] * 2, "both runs")
+    equal(re.findall(r"remote/-4/0 (\w+)", c.read("trace")), ["init", "init_post_opt", "task_post_fork", "exit"] * 2, "the extern step")
+    c.run("sbatch", "--wrap", "true", env={"SLURM_SPANK__SLURM_SPANK_OPTION_trace_trace_value": "x" * 70000}).refused("maximum is 65536")
+
+    client = rest.Client(rest.serve(c), rest.token_of(c, USER))
+    client.post(SUBMIT, job_body(c, spank_environment=["no name"])).refused(400, "spank_environment[0]")
+    variables = ["_SLURM_SPANK_OPTION_trace_trace_value=rest", "SLURMD_NODENAME=other"]
+    client.post(SUBMIT, job_body(c, spank_environment=variables)).ok()
+    wait_traced(c, "(?s)job_script/n1 job_prolog [^\n]*value=rest.* task_init [^\n]*value=rest")
+    c.run("scrontab", "-", stdin="#SCRON --trace-value=cron\n@yearly true\n", user=USER).ok()
+    wait_traced(c, r"allocator exit .*options=\(2,cron,0\)")
+    c.run("scrontab", "-r", user=USER).ok()
+    c.wait_idle()
+
+
+@test()
+def test_spank_configless(t):
+    site = Site(t)
+    head, node, login = (site.host(name) for name in ("head", "n1", "login"))
+    head.write("/etc/slurm/plugstack.conf", "include *.plugin\n")
+    head.write("/etc/slurm/trace.plugin", "\ufeffrequired\t%s calls # comment\r\n" % build(t, "trace"))
+    head.configure(*HEAD, N1, "SlurmctldParameters=enable_configless", "MusterSpank=yes")
+    head.run("slurmctld").ok()
+    node.run("slurmd --conf-server localhost").ok()
+    for host in (node, login):
+        ran = host.run("SLURM_CONF_SERVER=localhost srun --trace-flag printenv TRACE_task_init", user=USER).ok()
+        equal(ran.out, "value\n", "the plugin's variable")
+    head.run("chmod o+w /etc/slurm/trace.plugin; scontrol reconfigure").refused("others can write")
+
+
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_spank_old_agent(t):
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    c = t.cluster(controllers=1, nodes=1, start=False)
+    c.c["nodes"]["n1"]["build"] = release_build.build(release_build.PREVIOUS)
+    local.up(c.c)
+    configure(c, "MusterSpank=yes")
+    wait_until("the node to leave service", 60, lambda: "upgrade this node" in c.run("sinfo", "-h", "-R", "-o", "%E").out)
+    check(c.run("scontrol", "update", "nodename=n1", "state=resume").code, "the old node was resumed")
+
+
+@test(sizes="full", build="plain", seconds=1800, prolog=False)
+def test_spank_live(t):
+    """One binary, compiled against Debian's header, on a running Slurm and on Muster."""
+    ran = subprocess.run([TOP + "/tests/compat/run", "--only", "spank", "--seed", "1"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    check(ran.returncode == 0, "%s", (ran.stdout + ran.stderr)[-20000:])
