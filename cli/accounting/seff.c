@@ -47,8 +47,8 @@ static double peak_mib(const Mu__HistRow *h)
 	return most;
 }
 
-static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, int64_t core_sec, double cpu_sec,
-			double held_mib, const struct suggestion *suggested)
+static void print_model(struct cli *c, const Mu__JobRow *current, const Mu__HistRow *h, uint32_t cpus,
+			int64_t core_sec, double cpu_sec, double held_mib, const struct suggestion *suggested)
 {
 	struct mu_json *j = cli_model_list(c, "jobs");
 	int64_t wall = cli_job_elapsed_sec(h->job, c->now_usec);
@@ -56,8 +56,8 @@ static void print_model(struct cli *c, const Mu__HistRow *h, uint32_t cpus, int6
 	json_object(j, NULL);
 	json_number(j, "job_id", h->job->id);
 	json_text(j, "user", h->job->user);
-	json_text(j, "state", mu_job_state_long(h->job->state));
-	json_number(j, "exit_code", h->job->exit_code);
+	json_text(j, "state", mu_job_state_long(current->state));
+	json_number(j, "exit_code", current->exit_code);
 	json_number(j, "nodes", h->job->node_count);
 	json_number(j, "cpus", cpus);
 	json_number(j, "wall_sec", wall);
@@ -105,8 +105,8 @@ static void print_gpus(struct cli *c, const Mu__JobRow *job)
 	}
 }
 
-static void print(struct cli *c, const Mu__HistRow *h, double held_cpu_sec, const struct suggestion *suggested,
-		  bool model)
+static void print(struct cli *c, const Mu__JobRow *current, const Mu__HistRow *h, double held_cpu_sec,
+		  const struct suggestion *suggested, bool model)
 {
 	const Mu__JobRow *j = h->job;
 	char span[32];
@@ -127,14 +127,17 @@ static void print(struct cli *c, const Mu__HistRow *h, double held_cpu_sec, cons
 	int64_t core_sec = j->resize_usec ? (int64_t)held_cpu_sec : wall * cpus;
 
 	if (model) {
-		print_model(c, h, cpus, core_sec, cpu_sec, held_mib, suggested);
+		print_model(c, current, h, cpus, core_sec, cpu_sec, held_mib, suggested);
 		return;
 	}
 	printf("Job ID: %u\n", j->id);
 	if (j->has_array_task)
 		printf("Array Job ID: %u_%u\n", j->array_job, j->array_task);
 	printf("Cluster: %s\nUser/Group: %s/%s\nState: %s (exit code %d)\n", c->conf.cluster,
-	       j->user ? j->user : "?", j->group ? j->group : "?", mu_job_state_long(j->state), j->exit_code);
+	       j->user ? j->user : "?", j->group ? j->group : "?", mu_job_state_long(current->state),
+	       current->exit_code);
+	if (j->start_usec && !current->start_usec)
+		printf("The job was requeued. These figures are of its last run.\n");
 	if (j->node_count > 1)
 		printf("Nodes: %u\nCores per node: %u\n", j->node_count, cpus / j->node_count);
 	else
@@ -154,6 +157,31 @@ static void print(struct cli *c, const Mu__HistRow *h, double held_cpu_sec, cons
 	printf("\n");
 	print_gpus(c, j);
 	suggestion_print(suggested);
+}
+
+/* A requeued job that has not started again gets the figures of its last run. */
+static int use_last_run(struct cli *c, Mu__Query query, Mu__HistRow *record, struct mu_err *err)
+{
+	const Mu__JobRow *job = record->job;
+	const Mu__HistRow *last = NULL;
+	void **rows;
+	size_t count;
+
+	if (!job->restarts || job->start_usec)
+		return 0;
+	query.has_duplicates = query.duplicates = true;
+	int rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, err);
+
+	for (size_t i = 0; !rc && i < count; i++) {
+		const Mu__JobRow *run = ((const Mu__HistRow *)rows[i])->job;
+
+		if (run->id == job->id && run->id_cycle == job->id_cycle && run->start_usec &&
+		    (!last || run->start_usec > last->job->start_usec))
+			last = rows[i];
+	}
+	if (last)
+		*record = *last;
+	return rc;
 }
 
 int cli_seff(struct cli *c, int argc, char **argv)
@@ -177,6 +205,8 @@ int cli_seff(struct cli *c, int argc, char **argv)
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &ask, id);
+	const Mu__Query fresh = ask;
+
 	if (cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &n, &err) || !n) {
 		cli_error(c, "%s", err.code && err.code != MU_EJOBID ? err.text : "Job not found.");
 		return 1;
@@ -190,12 +220,13 @@ int cli_seff(struct cli *c, int argc, char **argv)
 		cli_say(c, "cannot read similar runs: %s", err.text);
 	Mu__HistRow record = *(Mu__HistRow *)rows[n - 1];
 	struct whole_run whole;
+	const Mu__JobRow *current = record.job;
 
-	if (run_fetch_whole(c, record.job, &whole, &err)) {
+	if (use_last_run(c, fresh, &record, &err) || run_fetch_whole(c, record.job, &whole, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
 	record.job = &whole.job;
-	print(c, &record, whole.cpu_sec, &suggested, cli_model_wanted(&args));
+	print(c, current, &record, whole.cpu_sec, &suggested, cli_model_wanted(&args));
 	return cli_model_list_end(c, 0);
 }

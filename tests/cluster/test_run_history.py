@@ -153,3 +153,15 @@ def test_run_routes(t):
     c.run("scancel", het).ok()
     het = c.sbatch("-n1", ":", "-n1", c.script("#!/bin/sh\nsrun --het-group=1 sh -c 'exit 5'"), user=USER)
     wait_until("the failed task of the second component", 60, lambda: any("failed first" in run["text"] for run in runs(c, het)))
+
+
+@test()
+def test_seff_after_requeue(t):
+    c = cluster(t, nvml=1, nodes=1)
+    job = start(c, "out", "--mem=200")
+    c.run("scontrol", "requeuehold", job).ok()
+    wait_until("the end of the run", 60, lambda: c.run("squeue", "-ho", "%T").ok().out == "PENDING\n")
+    waiting = c.run("seff", job).ok().out
+    c.run("scancel", job).ok()
+    for state, text in ("PENDING", waiting), ("CANCELLED", c.run("seff", job).ok().out):
+        check(all(part in text for part in ("State: " + state, "its last run", "of 200.00 MB", "GPUs: 1")), "%s", text)
