@@ -1,6 +1,7 @@
 /* cli/submit/spank.c: see spank.h. */
 #include "cli/submit/spank.h"
 
+#include <assert.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -155,8 +156,9 @@ static int take_option(const struct cli_given *g, struct mu_err *err)
 {
 	struct plugin_option *o = plugins.options;
 
-	for (int id = OPT_COUNT; id < g->option->id; id++)
+	for (int id = OPT_COUNT; o && id < g->option->id; id++)
 		o = o->next;
+	assert(o);
 	return plugins_set_option(
 	    o, g->level == CLI_ENVIRONMENT ? plugins_option_value(&o->declared, (char *)g->value) : g->value,
 	    err);

@@ -15,6 +15,7 @@
 #include "exec/spank/worker.h"
 #include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_common.h"
+#include "exec/stepd/shepherd_control.h"
 #include "exec/stepd/shepherd_flow.h"
 #include "exec/stepd/shepherd_spawn.h"
 #include "exec/stepd/shepherd_user.h"
@@ -29,6 +30,7 @@ enum { LINK_BYTES_MAX = 4 << 20, HELD_BYTES_MAX = 16 * 1024, GRACE_USEC = 300000
 /* What the supervisor needs to go on in the worker's place. */
 struct takeover {
 	bool output_opened;
+	struct stream_credit out_credit, in_credit;
 	_Atomic size_t link_len; /* 0: unknown; valid only during a call */
 	size_t unread_len;
 	uint8_t bytes[LINK_BYTES_MAX]; /* srun's connection: stream_export, then its unread input */
@@ -57,6 +59,8 @@ static void save_link(void)
 	if (!shep_peer_flush(srun))
 		return;
 	stream_export(&srun->reader, &srun->out, srun->out_used, &link);
+	to->out_credit = remote.step->out_credit;
+	to->in_credit = remote.step->in_credit;
 	to->unread_len = srun->reader.in.len - srun->reader.used;
 	if (to->unread_len)
 		mu_buf_add(&link, srun->reader.in.data + srun->reader.used, to->unread_len);
@@ -104,21 +108,45 @@ static void open_output(struct shep_step *s)
 
 /* ---- the supervisor ---- */
 
-/* Looks at what the worker, which is busy in a plugin, has not read yet. */
-static bool end_is_requested(const struct shep_step *s)
+static bool ends_step(uint32_t number)
 {
-	static uint8_t bytes[256 * 1024];
-	struct stream_reader reader = {0};
+	return number == SIGINT || number == SIGTERM || number == SIGKILL;
+}
+
+/* Looks at the frames on FD that the worker, which is busy in a plugin, has not read yet. */
+static bool has_unread_end(int fd, struct stream_reader *reader)
+{
+	static uint8_t bytes[1 << 20];
 	struct stream_frame frame;
-	ssize_t len = recv(s->control[0].fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
-	bool requested = poll(&(struct pollfd){s->srun.fd, POLLRDHUP, 0}, 1, 0) > 0;
+	ssize_t len = recv(fd, bytes, sizeof bytes, MSG_PEEK | MSG_DONTWAIT);
+	uint32_t number = 0;
 
 	if (len > 0)
-		stream_feed(&reader, bytes, (size_t)len);
-	while (!requested && stream_next(&reader, &frame) > 0)
-		requested = frame.kind == EXE_SHEPHERD_END;
-	stream_reader_free(&reader);
-	return requested;
+		stream_feed(reader, bytes, (size_t)len);
+	while (stream_next(reader, &frame) > 0)
+		if (frame.kind == EXE_SHEPHERD_END ||
+		    (frame.kind == STREAM_SIGNAL && stream_get_u32(&frame, &number) == 0 &&
+		     ends_step(number)))
+			return true;
+	return false;
+}
+
+static bool end_is_requested(const struct shep_step *s)
+{
+	MU_CLEANUP(stream_reader_free) struct stream_reader agent = {0};
+	MU_CLEANUP(stream_reader_free) struct stream_reader srun = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf unsent = {0};
+	const struct takeover *from = remote.takeover;
+	size_t link_len = from->link_len, unread_len = from->unread_len;
+
+	if (has_unread_end(s->control[0].fd, &agent) ||
+	    poll(&(struct pollfd){s->srun.fd, POLLRDHUP, 0}, 1, 0) > 0)
+		return true;
+	if (link_len + unread_len > sizeof from->bytes ||
+	    stream_import(&srun, &unsent, (struct mu_view){from->bytes, link_len}))
+		return false;
+	stream_feed(&srun, from->bytes + link_len, unread_len);
+	return has_unread_end(s->srun.fd, &srun);
 }
 
 /* Cleanup is not interrupted. */
@@ -149,6 +177,8 @@ static void take_over_link(struct shep_step *s)
 	s->order->link = (ProtobufCBinaryData){from->link_len, from->bytes};
 	s->order->leftover = (ProtobufCBinaryData){from->unread_len, from->bytes + from->link_len};
 	shep_flow_open(s, fd);
+	s->out_credit = from->out_credit;
+	s->in_credit = from->in_credit;
 }
 
 /* Returns only if the worker has failed. */
@@ -266,6 +296,10 @@ static int64_t check_tasks(struct shep_step *s)
 		if (s->task[i].launch_fd < 0 || s->task[i].ended)
 			continue;
 		due_usec = clock_boot_usec() + CHECK_USEC;
+		/* Other signals wait for the task's program. */
+		if (remote.task_call[i].since_usec &&
+		    s->task[i].owed & (1U << (SIGINT - 1) | 1U << (SIGTERM - 1)))
+			shep_signal_owed(&s->task[i]);
 		if (s->frozen || !worker_call_overdue(&remote.task_call[i], remote.worker.timeout_sec))
 			continue;
 		const char *text = worker_call_describe(&remote.task_call[i], remote.worker.timeout_sec, 0);
@@ -287,7 +321,7 @@ static void task_ended(struct shep_step *s, struct shep_task *t)
 		t->status = W_EXITCODE(1, 0);
 	if (!remote.released)
 		return;
-	if (remote.task_call[index].since_usec && WIFSIGNALED(t->status) && WTERMSIG(t->status) != SIGKILL &&
+	if (remote.task_call[index].since_usec && WIFSIGNALED(t->status) && !ends_step(WTERMSIG(t->status)) &&
 	    s->phase == SHEP_RUNNING) {
 		const char *text = worker_call_describe(&remote.task_call[index], UINT32_MAX, t->status);
 

@@ -18,7 +18,8 @@ FILES = {
                          "lib/systemd/system/slurmctld.service etc/logrotate.d/muster-controller "
                          "usr/share/doc/muster-controller/libraft.notice.gz",
     "muster-node": "usr/sbin/slurmd usr/libexec/muster/muster-shepherd usr/libexec/muster/muster-pmix usr/share/man/man8/slurmd.8.gz "
-                   "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node usr/libexec/muster/muster-pam usr/libexec/muster/muster-spank "
+                   "lib/systemd/system/slurmd.service etc/logrotate.d/muster-node usr/libexec/muster/muster-pam "
+                   "usr/libexec/muster/muster-spank "
                    "usr/libexec/muster/muster-x11 lib/*/security/pam_slurm_adopt.so usr/share/man/man8/pam_slurm_adopt.8.gz",
     "muster-web": "usr/sbin/muster-web usr/share/man/man8/muster-web.8.gz lib/systemd/system/muster-web.service "
                   "usr/share/muster/web/index.html",

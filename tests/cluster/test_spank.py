@@ -57,7 +57,9 @@ def check_fault(c, fault, words):
     text = "plugin trace.so %s in %s" % (words, fault.partition(".")[2])
     job = c.sbatch("-N2", "--wrap", "true", user=USER)
     if "remote" in fault:
-        c.run("srun", "-N2", "true", user=USER).refused(text)
+        ran = c.run("srun", "-N2", "seq", "100000", user=USER)
+        ran.refused(text)
+        check("connection" not in ran.err, "srun has lost a node: %s", ran.err)
     equal(c.wait_ended(job)[job][0], "FAILED", "the job with " + fault)
     told = c.read("slurm-%d.out" % job) if "remote" in fault else c.run("muster", "why", job).ok().out
     check(text in told, "after %s the user reads: %s", fault, told)
@@ -85,6 +87,11 @@ def test_spank_faults(t):
         wait_traced(c, " %s " % place.partition(".")[2])
         c.run("scancel", job).ok()
         equal(c.wait_ended(job)[job][0], "CANCELLED", "a job that is cancelled in " + place)
+        c.wait_idle()
+
+    for callback in ("user_init", "task_init"):
+        trace(c, "hang=remote." + callback)
+        c.run("sh", "-c", f"srun true & until grep -q ' {callback} ' trace; do sleep 0.1; done; kill $!; ! wait $!", user=USER).ok()
         c.wait_idle()
 
     trace(c)
@@ -180,7 +187,7 @@ def test_spank_stored_options(t):
     c.run("scontrol", "update", f"job={job}", "starttime=now")
     c.wait_ended(job)
     c.wait_idle()
-    equal(re.findall(r" (job_\w+|task_init) .*value=a \$\(b\)", c.read("trace")), ["job_prolog", "task_init", "job_epilog"] * 2, "both runs")
+    equal(re.findall(r" (job_\w+|task_init) .*value=a \$\(b\)", c.read("trace")), ["job_prolog", "task_init", "job_epilog"] * 2, "the runs")
     equal(re.findall(r"remote/-4/0 (\w+)", c.read("trace")), ["init", "init_post_opt", "task_post_fork", "exit"] * 2, "the extern step")
     c.run("sbatch", "--wrap", "true", env={"SLURM_SPANK__SLURM_SPANK_OPTION_trace_trace_value": "x" * 70000}).refused("maximum is 65536")
 
@@ -225,5 +232,6 @@ def test_spank_old_agent(t):
 @test(sizes="full", build="plain", seconds=1800, prolog=False)
 def test_spank_live(t):
     """One binary, compiled against Debian's header, on a running Slurm and on Muster."""
-    ran = subprocess.run([TOP + "/tests/compat/run", "--only", "spank", "--seed", "1"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    ran = subprocess.run([TOP + "/tests/compat/run", "--only", "spank", "--seed", "1"], stdin=subprocess.DEVNULL,
+                         capture_output=True, text=True)
     check(ran.returncode == 0, "%s", (ran.stdout + ran.stderr)[-20000:])

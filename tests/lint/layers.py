@@ -207,7 +207,7 @@ def check_calls(top, build):
         new = [path for path in cycle if os.path.basename(path)[:-2] not in CYCLES.get(os.path.dirname(path), "").split()]
         if new:
             yield "new in a call cycle: %s (the cycle: %s)" % (" ".join(new), " ".join(cycle))
-    entries = defined["main"] | defined["pam_sm_acct_mgmt"]
+    entries = defined["main"] | defined["pam_sm_acct_mgmt"] | defined["spank_context"] | defined["spank_get_item"]
     for path in sorted(set(objects) - entries - reachable(graph, entries)):
         yield "%s is used by no program" % path
 

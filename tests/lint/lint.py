@@ -253,6 +253,7 @@ ARCHIVES = {
     "mu_jwt": (["mu_base", "mu_wire"], ["sodium_"]),
     "mu_req_client": (["mu_base", "mu_wire"], ["nng_"]),
     "mu_client": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], []),
+    "mu_spank": (["mu_base", "mu_client"], []),
     "mu_envelope": ([], ["protobuf_c_"]),
     "mu_entry": (["mu_base"], []),
     "mu_replica": (["mu_base", "mu_entry", "mu_wire", "mu_envelope"], ["raft_", "uv_", "crypto_", "sodium_", "randombytes_", "protobuf_c_"]),
@@ -262,7 +263,8 @@ ARCHIVES = {
     "mu_exec": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope", "mu_exec_pb"], ["hwloc_", "protobuf_c_"]),
     "mu_oci": (["mu_base", "mu_proto", "mu_exec_pb"], []),
     "mu_chorus": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
-    "mu_cli_local": (["mu_base", "mu_cli", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
+    "mu_cli_local": (["mu_base", "mu_cli", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_spank", "mu_wire", "mu_envelope"],
+                     ["protobuf_c_"]),
     "mu_cli": (["mu_base", "mu_client", "mu_entry", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], ["protobuf_c_"]),
 }
 # The object files of libmu_cli.a whose code muster-web never runs.

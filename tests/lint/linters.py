@@ -40,7 +40,7 @@ def compiler_flags(top, build):
 def clang_tidy(top, build, paths):
     flags = compiler_flags(top, build)
     headers = "/(%s)$" % "|".join(re.escape(path) for path in paths)
-    common = ["-D_GNU_SOURCE", "-I."]
+    common = ["-D_GNU_SOURCE", "-I.", "-I" + TOP + "/log/spank"]
     depth = "max-nodes=%s" % os.environ.get("MUSTER_SIZE_ANALYZER_NODES", "20000")
     contracts = ["-xc", "-w", "-I" + TOP, "-include", "tests/lint/analyzer.h", "-Xclang", "-analyzer-config", "-Xclang", depth]
     tidy = ["clang-tidy", "--quiet", "--config-file", os.path.join(top, ".clang-tidy"), "--header-filter", headers]

@@ -1,6 +1,6 @@
 /* A SPANK plugin that works as container plugins do. With --container-image=DIR, a step's tasks share a mount namespace
  * in which DIR is an empty tmpfs. The first task has a child create it, and all of them enter it. */
-#define _GNU_SOURCE
+#define _GNU_SOURCE 1
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>

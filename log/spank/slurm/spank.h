@@ -99,7 +99,7 @@ typedef int (*spank_opt_cb_f)(int val, const char *value, int remote);
 
 struct spank_option {
 	char *name;	   /* without the dashes */
-	char *arginfo;	   /* for --help: a placeholder for the value */
+	char *arginfo;	   /* for --help: a name for the value */
 	char *usage;	   /* for --help */
 	int has_arg;	   /* 0: no value; 1: required; 2: optional */
 	int val;	   /* passed to CB */
