@@ -30,7 +30,9 @@ spank_lib = static_library('mu_spank', files('spank/api.c', 'spank/env_list.c', 
   dependencies: client_dep, include_directories: spank_inc)
 spank_dep = declare_dependency(link_whole: spank_lib, dependencies: client_dep, include_directories: spank_inc,
   link_args: ['-Wl,--export-dynamic-symbol=spank_*', '-Wl,--export-dynamic-symbol=slurm_*'])
-install_headers('spank/slurm/slurm.h', 'spank/slurm/slurm_errno.h', 'spank/slurm/slurm_version.h', 'spank/slurm/spank.h', subdir: 'slurm')
+# Not in include/slurm, where they would conflict with Slurm's own.
+install_headers('spank/slurm/slurm.h', 'spank/slurm/slurm_errno.h', 'spank/slurm/slurm_version.h', 'spank/slurm/spank.h',
+  subdir: 'muster/slurm')
 wire_server_lib = static_library('mu_wire_server', files('net/wire_server.c'),
   dependencies: [wire_dep, threads_dep], include_directories: root_inc)
 wire_server_dep = declare_dependency(link_with: wire_server_lib, dependencies: [wire_dep, threads_dep])
