@@ -30,6 +30,7 @@ file program
 file task-prolog
   #!/bin/sh
   echo "export TRACE_SEEN_BY_TASK_PROLOG=$TRACE_task_init"
+shell AWAIT_N2='until grep -q n2.prolog_slurmd trace; do sleep 0.05; done'
 shell stack() { echo "$*" >plugstack.conf; chmod 644 plugstack.conf; mv plugstack.conf /tmp/cluster; }
 shell plug() { : >trace; chmod 666 trace; stack ${KIND:-required} /tmp/cluster/trace.so log=/tmp/work/trace "$@"; }
 shell settle() { wait_for prints '' squeue -h -t RUNNING,COMPLETING; }
@@ -51,7 +52,7 @@ traced >all; grep -v '^local local_user_init' all
 grep '^local local_user_init' all
 
 == sbatch-items
-plug items; batch -a 5 -N2 -n8 --wrap 'srun -n1 -N1 --mem=50 true'; traced | grep -v '^local'
+plug items; batch -a 5 -N2 -n8 --wrap "$AWAIT_N2; srun -n1 -N1 --mem=50 true"; traced | grep -v '^local'
 
 == salloc
 plug getopt; as alice salloc -Q -N2 --trace-value=a srun true; traced
@@ -74,7 +75,7 @@ srun --help | sed -n '/provided by plugins/,/^$/p' | tr -d [] | xargs
 
 == heterogeneous
 plug; srun -Q -w n1 --trace-value=a --trace-flag true : -w n2 --trace-value=b true; options | cut -d' ' -f2- | sort
-plug getopt; batch -w n1 --trace-value=a : -w n2 --trace-flag --wrap true; traced | grep 'job_prolog\|task_init '
+plug getopt; batch -w n1 --trace-value=a : -w n2 --trace-flag --wrap "$AWAIT_N2"; traced | grep 'job_prolog\|task_init '
 
 == messages
 plug say; srun -w n1 true 2>&1 | grep ' in ' | sort
