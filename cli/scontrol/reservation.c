@@ -327,29 +327,21 @@ static char **with_resources(struct scontrol *s, char **list, size_t *count, str
 	return all;
 }
 
-/* What others use of this cluster's share. */
-static int64_t deficit_of(const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
-{
-	int64_t deficit = r ? (int64_t)(r->last_consumed + total - r->count - used) : 0;
-
-	return deficit > 0 ? deficit : 0;
-}
-
-static void put_last_report(struct mu_json *j, const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
+static void put_last_report(struct mu_json *j, const Mu__ResourceRecord *r)
 {
 	json_number(j, "LastConsumed", r ? r->last_consumed : 0);
-	json_number(j, "LastDeficit", deficit_of(r, total, used));
+	json_number(j, "LastDeficit", r ? r->deficit : 0);
 	json_number(j, "LastUpdate", r ? r->changed_usec / 1000000 : 0);
 }
 
-static void print_last_report(const struct scontrol *s, const Mu__ResourceRecord *r, uint64_t total, uint64_t used)
+static void print_last_report(const struct scontrol *s, const Mu__ResourceRecord *r)
 {
 	char date[CLI_DATE_MAX] = "Unknown";
 
 	if (r->changed_usec)
 		cli_date_print(r->changed_usec, date);
-	fprintf(s->cli->out, "%sLastConsumed=%u LastDeficit=%" PRId64 " LastUpdate=%s", s->oneline ? " " : "\n    ",
-		r->last_consumed, deficit_of(r, total, used), date);
+	fprintf(s->cli->out, "%sLastConsumed=%u LastDeficit=%u LastUpdate=%s", s->oneline ? " " : "\n    ",
+		r->last_consumed, r->deficit, date);
 }
 
 int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
@@ -398,25 +390,28 @@ int scontrol_show_licenses(struct scontrol *s, char **words, size_t count)
 			used += count_in(a, cli_job_spec(job[k])->licenses, name);
 		for (size_t k = 0; k < resvs; k++)
 			kept += resv[k]->active ? count_in(a, resv[k]->licenses, name) : 0;
+		const Mu__ResourceRecord *record = mu_map_get_u64(&records, i);
+		uint64_t taken = used + (record ? record->deficit : 0), available = total > taken ? total - taken : 0;
+
 		shown++;
 		if (s->json) {
 			json_object(&m.json, NULL);
 			json_text(&m.json, "LicenseName", name);
 			json_number(&m.json, "Total", (int64_t)total);
 			json_number(&m.json, "Used", (int64_t)used);
-			json_number(&m.json, "Free", (int64_t)(total > used ? total - used : 0));
+			json_number(&m.json, "Free", (int64_t)available);
 			json_bool(&m.json, "Remote", i >= local);
 			json_number(&m.json, "Reserved", (int64_t)kept);
-			put_last_report(&m.json, mu_map_get_u64(&records, i), total, used);
+			put_last_report(&m.json, record);
 			json_object_end(&m.json);
 			continue;
 		}
 		fprintf(s->cli->out, "LicenseName=%s%sTotal=%" PRIu64 " Used=%" PRIu64 " Free=%" PRIu64 " Reserved=%" PRIu64
 		       " Remote=%s",
-		       name, s->oneline ? " " : "\n    ", total, used, total > used ? total - used : 0, kept,
+		       name, s->oneline ? " " : "\n    ", total, used, available, kept,
 		       i < local ? "no" : "yes");
 		if (i >= local)
-			print_last_report(s, mu_map_get_u64(&records, i), total, used);
+			print_last_report(s, record);
 		fputc('\n', s->cli->out);
 	}
 	if (s->json) {

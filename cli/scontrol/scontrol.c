@@ -455,6 +455,7 @@ static const struct verb {
 
 static const struct scontrol_absent absent[] = {
     {"abort", "stop the controller with its service manager"},
+    {"getaddrs", "scontrol show node NAME shows a node's address"},
     {"getent", "nodes take users and groups from their own name service"},
     {"gethost", "scontrol show node NAME shows a node's address"},
     {"checkpoint", "jobs are not checkpointed; requeue restarts a job from the beginning"},

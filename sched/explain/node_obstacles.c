@@ -640,7 +640,7 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 					      !lic || ask->count > lic->total);
 	row->name = name;
 	SCH_SET(row, allowed, lic ? lic->total : 0);
-	SCH_SET(row, used, lic ? lic->used : 0);
+	SCH_SET(row, used, lic ? (uint64_t)lic->used + lic->deficit : 0);
 	SCH_SET(row, requested, ask->count);
 	for (uint32_t k = 0; k < s->t.other_count; k++)
 		row->requested += sch__lic_of(s->t.others[k].job, ask);

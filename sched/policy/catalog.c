@@ -8,6 +8,7 @@
 #include "sched/record/intern.h"
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
+#include "sched/state/licence.h"
 
 enum { TEXT_BYTES_MAX = 65535, WCKEYS_MAX = 1000, SHARES_MAX = 64 };
 
@@ -326,6 +327,7 @@ static void put_resource(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__Res
 			last_id = c->row->resource->id;
 	SCH_SET(&resource, id, old ? old->row->resource->id : last_id + 1);
 	SCH_SET(&resource, changed_usec, sch__since(st, SCH_LEVEL_ACCOUNTING) ? ev->now : 0);
+	SCH_SET(&resource, deficit, sch__lic_deficit(st, blank->key + strlen("r/"), p));
 	blank->resource = &resource;
 	replace_row(st, blank);
 	blank->resource = NULL;

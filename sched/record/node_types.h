@@ -117,6 +117,7 @@ struct sch_part {
 /* How many licences of a name there are, and how many running jobs hold. Derived. */
 struct sch_lic {
 	uint32_t total, used;
+	uint32_t deficit; /* in use outside the cluster */
 };
 struct sch_lic_ask {
 	const char *name; /* LEN bytes of the text it was read from */

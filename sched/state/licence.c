@@ -60,15 +60,32 @@ void sch__lic_config(struct sch_state *st)
 	uint32_t count;
 	for (struct sch_lic *l = mu_map_seek(&st->lics, NULL, 0, 0, &key, &len); l;
 	     l = mu_map_seek(&st->lics, key, len, 1, &key, &len))
-		l->total = 0;
+		l->total = l->deficit = 0;
 	while (next_word(&text, &name, &len, &count))
 		if (len && len <= SCH_KEY_MAX)
 			make(st, name, len)->total = count;
 	for (const struct sch_catalog *c = sch__catalog_next(st, "r/", NULL); c; c = sch__catalog_next(st, "r/", c)) {
 		name = c->row->key + strlen("r/");
-		if (c->row->resource && mu_resource_total(c->row->resource, st->cluster->name, &count))
-			make(st, name, strlen(name))->total = count;
+		if (!c->row->resource || !mu_resource_total(c->row->resource, st->cluster->name, &count))
+			continue;
+		struct sch_lic *l = make(st, name, strlen(name));
+
+		l->total = count;
+		l->deficit = c->row->resource->deficit;
 	}
+}
+
+uint32_t sch__lic_deficit(const struct sch_state *st, const char *name, const Mu__ResourceRecord *r)
+{
+	const struct sch_lic *l = find(st, name, strlen(name));
+	uint32_t total;
+
+	if (!mu_conf_is_current(sch__conf(st)) || !mu_resource_total(r, st->cluster->name, &total))
+		return 0;
+	int64_t of_other_clusters = r->count > total ? r->count - total : 0;
+	int64_t deficit = (int64_t)r->last_consumed - of_other_clusters - (l ? l->used : 0);
+
+	return deficit > 0 ? (uint32_t)deficit : 0;
 }
 
 void sch__lic_free(struct sch_state *st)
@@ -178,7 +195,7 @@ bool sch__lic_fits(const struct sch_state *st, const char *text, const struct sc
 	for (uint32_t i = 0; i < n && ok; i++) {
 		const struct sch_lic *l = find(st, ask[i].name, ask[i].len);
 		uint64_t used = taken ? taken(arg, &ask[i]) : l ? l->used : 0;
-		ok = l && used + kept(st, &ask[i], in, from, until) + ask[i].count <= l->total;
+		ok = l && used + l->deficit + kept(st, &ask[i], in, from, until) + ask[i].count <= l->total;
 	}
 	mu_arena_free(&arena);
 	return ok;

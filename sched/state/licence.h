@@ -6,6 +6,8 @@
 #include "sched/record/state.h"
 
 void sch__lic_config(struct sch_state *st); /* totals, from the configuration and the catalog's resources */
+/* How much of this cluster's share of R, the license NAME, its server reports as used by others. */
+uint32_t sch__lic_deficit(const struct sch_state *st, const char *name, const Mu__ResourceRecord *r);
 void sch__lic_free(struct sch_state *st);
 int sch__lic_check(const struct sch_state *st, const char *text, struct mu_err *err);
 uint32_t sch__lic_parse(const char *text, struct mu_arena *arena,
