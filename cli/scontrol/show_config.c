@@ -98,7 +98,7 @@ static void add_accounting(struct listing *l)
 	show_unset_as(l, MU_KEY_JobAcctGatherType, "jobacct_gather/cgroup");
 }
 
-/* Keys that Slurm prints and a stored configuration may lack, because nothing here reads them. */
+/* Keys that Slurm prints and a stored configuration may lack, because the version that stored it did not read them. */
 static void add_unused_keys(struct listing *l)
 {
 	static const char *const unused[][2] = {
@@ -112,6 +112,8 @@ static void add_unused_keys(struct listing *l)
 	    {"JobCompType", NULL},
 	    {"JobCompUser", "root"},
 	    {"MaxDBDMsgs", "0"},
+	    {"PluginDir", NULL},
+	    {"PlugStackConfig", NULL},
 	};
 
 	for (size_t i = 0; i < ROWS(unused); i++)
