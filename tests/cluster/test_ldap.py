@@ -91,6 +91,8 @@ class Cluster:
 
 
 def many_groups(c):
+    for host in c.head, c.node:  # On a busy machine, SSSD's first look-up of 600 groups takes longer than a command waits.
+        host.run("id -G " + BUSY).ok()
     equal(c.groups(BUSY, "-p project"), [PEOPLE, LARGE, *PROJECTS], "the groups of a job")
     equal(c.partitions(BUSY), ["large", "open", "project"], "the partitions of the user with 600 groups")
     job = c.submit(BUSY, "echo $SLURM_JOB_GID", gid=PROJECTS[300])
