@@ -56,18 +56,6 @@ void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause)
 			tell_over(c, cause);
 }
 
-void agent_tell_job(struct agent_attempt *t, const char *text)
-{
-	bool batch = false;
-	for (const struct agent_step *s = t->step; s; s = s->next)
-		batch = batch || (s->order->step == MU_STEP_BATCH && !s->ended);
-	for (struct agent_step *s = t->step; s; s = s->next)
-		if (!s->ended && s->control >= 0 && (!batch || s->order->step == MU_STEP_BATCH)) {
-			stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
-			agent_step_flush(s);
-		}
-}
-
 void agent_tell_preempted(struct agent_attempt *t)
 {
 	char text[80];

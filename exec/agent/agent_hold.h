@@ -15,8 +15,6 @@ void agent_hold_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot
 int64_t agent_hold_due(const struct agent_attempt *t);
 void agent_hold_lost(struct agent *a, struct agent_client *c);			/* its connection ended */
 void agent_hold_over(struct agent *a, struct agent_attempt *t, uint32_t cause); /* tells T's holders */
-/* Writes a line to the output of the batch script, or else of every step. */
-void agent_tell_job(struct agent_attempt *t, const char *text);
 void agent_tell_preempted(struct agent_attempt *t);
 /* Answers C's STREAM_NOTIFY: the text goes to the job's batch script, or else to its holders and steps. */
 void agent_hold_notify(struct agent *a, struct agent_client *c);

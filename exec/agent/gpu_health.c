@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "exec/agent/agent_hold.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"

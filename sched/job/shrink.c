@@ -6,7 +6,8 @@
 
 #include "proto/value/hostlist.h"
 #include "sched/job/evolve_attempt.h"
-#include "sched/job/gpu_idle.h"
+#include "sched/job/evolve_job.h"
+#include "sched/job/hang.h"
 #include "sched/job/shrink.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
@@ -128,8 +129,13 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	sch__due_set(st, j);
 	sch__touch(st, &j->rec);
 	sch__wake(st);
-	if (!hung) /* The nodes that it gave back may have been the last busy ones. */
-		sch__gpu_idle_act(ev, j);
+	if (hung)
+		return;
+	/* The nodes that it gave back may have been the last busy ones. */
+	struct sch_hang_end end = sch__hang_respond(ev, j);
+
+	if (end.job)
+		sch__job_ending(ev, end.job, end.state);
 }
 
 bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)

@@ -263,3 +263,26 @@ bool sch__divide(struct sch_division *c)
 	mu_bits_free(&full);
 	return deal_gpus(c) && ok;
 }
+
+void sch__add_optional_cpus(const struct sch_need *need, const struct sch_overlay *o, struct sch_pick *pick,
+			    uint32_t count)
+{
+	const struct sch_shape *s = need->shape;
+	bool by_gpus = s->cpus_per_gpu && !need->node_gpus;
+	bool by_tasks = s->near && (need->node_gpus || need->task_gpus) && !need->cpus_per_gpu &&
+			!need->socket_gpus && !s->tasks_per_node && !s->grows && !s->overcommit &&
+			s->ntasks > count;
+	uint64_t most = by_tasks && need->node_gpus ? UINT64_MAX : 0; /* GPUs or tasks */
+	if (!need->balanced || count < 2 || !(by_gpus || by_tasks) || need->exclusive || need->share_full > 1)
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		uint64_t own = by_gpus ? sch__use_gpus(need, &pick[i]) : pick[i].tasks;
+		most = own > most ? own : most;
+		if (own == most)
+			continue;
+		struct sch_pick room = sch__fit_in(need, o, pick[i].node);
+		uint64_t possible = by_gpus ? sch__use_gpus(need, &room) : room.tasks;
+		uint32_t each = by_gpus ? need->cpus_per_gpu : s->cpus_per_task;
+		pick[i].optional_cpus = (uint32_t)(possible < most ? possible : most) * each;
+	}
+}

@@ -22,4 +22,9 @@ struct sch_division {
 /* Lowers each pick from what its node could give to what the job gets. False if they do not hold the job. */
 bool sch__divide(struct sch_division *c);
 
+/* Slurm does not trim CPUs that are tied to GPUs. With --cpus-per-gpu or enforce-binding, a node gets as many as the
+ * fullest before it; with enforce-binding and GPUs per node, all that are near them. Only free CPUs are added. */
+void sch__add_optional_cpus(const struct sch_need *need, const struct sch_overlay *o, struct sch_pick *pick,
+			    uint32_t count);
+
 #endif

@@ -887,26 +887,9 @@ struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const 
 	return p;
 }
 
-void sch__add_optional_cpus(const struct sch_need *need, const struct sch_overlay *o, struct sch_pick *pick,
-			    uint32_t count)
+uint64_t sch__use_gpus(const struct sch_need *need, const struct sch_pick *pick)
 {
-	const struct sch_shape *s = need->shape;
-	bool by_gpus = s->cpus_per_gpu && !need->node_gpus;
-	bool by_tasks = s->near && (need->node_gpus || need->task_gpus) && !need->cpus_per_gpu && !need->socket_gpus &&
-			!s->tasks_per_node && !s->grows && !s->overcommit && s->ntasks > count;
-	uint64_t most = by_tasks && need->node_gpus ? UINT64_MAX : 0; /* GPUs or tasks */
-	if (!need->balanced || count < 2 || !(by_gpus || by_tasks) || need->exclusive || need->share_full > 1)
-		return;
-	for (uint32_t i = 0; i < count; i++) {
-		uint64_t own = by_gpus ? gpus_on(need, &pick[i]) : pick[i].tasks;
-		most = own > most ? own : most;
-		if (own == most)
-			continue;
-		struct sch_pick room = sch__fit_in(need, o, pick[i].node);
-		uint64_t possible = by_gpus ? gpus_on(need, &room) : room.tasks;
-		uint32_t each = by_gpus ? need->cpus_per_gpu : s->cpus_per_task;
-		pick[i].optional_cpus = (uint32_t)(possible < most ? possible : most) * each;
-	}
+	return gpus_on(need, pick);
 }
 
 bool sch__node_serves(const struct sch_need *need, struct sch_node *n)

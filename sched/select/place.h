@@ -46,10 +46,7 @@ uint32_t sch__cpu_cap(const struct sch_need *need, const struct sch_node *n);
 /* CPUs that sch__cut would take, and the most that it might of N, however the tasks are dealt out. */
 uint32_t sch__use_cpus(const struct sch_need *need, const struct sch_pick *pick);
 uint32_t sch__use_most(const struct sch_need *need, struct sch_node *n);
-/* Slurm does not trim CPUs that are tied to GPUs. With --cpus-per-gpu or enforce-binding, a node gets as many as the
- * fullest before it; with enforce-binding and GPUs per node, all that are near them. Only free CPUs are added. */
-void sch__add_optional_cpus(const struct sch_need *need, const struct sch_overlay *o, struct sch_pick *pick,
-			    uint32_t count);
+uint64_t sch__use_gpus(const struct sch_need *need, const struct sch_pick *pick);
 uint64_t sch__use_mem(const struct sch_need *need, const struct sch_pick *pick, uint32_t cpus);
 /* What sch__cut would take of R. RET->gres lies in ARENA. */
 void sch__use(const struct sch_need *need, const struct sch_pick *pick, const struct sch_room *r,

@@ -666,3 +666,15 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 		ret->cancelled_by = e->by_uid;
 	}
 }
+
+void agent_tell_job(struct agent_attempt *t, const char *text)
+{
+	bool batch = false;
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		batch = batch || (s->order->step == MU_STEP_BATCH && !s->ended);
+	for (struct agent_step *s = t->step; s; s = s->next)
+		if (!s->ended && s->control >= 0 && (!batch || s->order->step == MU_STEP_BATCH)) {
+			stream_put(&s->out, EXE_SHEPHERD_SAY, 0, text, strlen(text));
+			agent_step_flush(s);
+		}
+}

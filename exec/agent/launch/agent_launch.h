@@ -17,6 +17,8 @@ struct agent_step *agent_step_add(struct agent_attempt *t, Mu__StepOrder *order,
 void agent_step_read_end(struct agent *a, struct agent_attempt *t,
 			 struct agent_step *s); /* the shepherd is gone: what did it leave? */
 void agent_step_flush(struct agent_step *s);
+/* Writes a line to the output of the batch script, or else of every step. */
+void agent_tell_job(struct agent_attempt *t, const char *text);
 /* What this node and its configuration put into environments; borrows from A. */
 void agent_env_words(const struct agent *a, struct exe_env_words *ret);
 /* RET borrows from S and A. */
