@@ -110,6 +110,12 @@ static char **with_context(struct mu_arena *arena, char **env, const char *conte
 	return copy;
 }
 
+/* A task ends with the exit code of its failed prolog, or with 1 if that was killed or could not be run. */
+static int prolog_exit_code(const char *program, int status)
+{
+	return status > 0 && WIFEXITED(status) && access(program, X_OK) == 0 ? WEXITSTATUS(status) : 1;
+}
+
 void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 {
 	size_t room = EXPORTS_MAX;
@@ -127,7 +133,7 @@ void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 		}
 		if (status != 0) {
 			dprintf(2, "slurmstepd: error: task_prolog %s failed status=%d\n", program, status);
-			_exit(1); /* This is the task's own process. */
+			_exit(prolog_exit_code(program, status)); /* This is the task's own process. */
 		}
 	}
 	plan->env = env;
