@@ -37,10 +37,11 @@ static enum mail_kind end_kind(const Mu__AttemptOrder *job, bool failed)
 static const char *address(const struct agent *a, const Mu__AttemptOrder *o, struct mu_arena *arena)
 {
 	const char *to = o->spec->mail_user, *domain = mu_conf_stored(a->live, MU_KEY_MailDomain);
-	if (!to || !*to)
+	if (!to || !*to) {
 		to = o->user;
-	if (to && !strchr(to, '@') && domain && *domain)
-		to = mu_arena_printf(arena, "%s@%s", to, domain);
+		if (to && !strchr(to, '@') && domain && *domain)
+			to = mu_arena_printf(arena, "%s@%s", to, domain);
+	}
 	if (to && !mu_mail_recipients_safe(to)) { /* accepted by an earlier version */
 		diag_error("job %u: no mail is sent to the invalid recipient \"%s\"", o->job, to);
 		return NULL;
