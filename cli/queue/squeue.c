@@ -30,6 +30,7 @@
 
 #define FORMAT_SHORT "%.18i %.9P %.8j %.8u %.2t %.10M %.6D %R"
 #define FORMAT_LONG "%.18i %.9P %.8j %.8u %.8T %.10M %.9l %.6D %R"
+#define FORMAT_STATE "%.18i %.2t"
 #define FORMAT_STEPS "%.15i %.8j %.9P %.8u %.9M %N"
 #define FORMAT_START "%.18i %.9P %.8j %.8u %.2t %.19S %.6D %20Y %R"
 #define FORMAT_SPREAD \
@@ -680,6 +681,8 @@ static int read_format(struct squeue *q, struct mu_err *err)
 		text = FORMAT_STEPS;
 	else if (q->start)
 		text = FORMAT_START;
+	else if (cli_args_has(q->args, OPT_only_job_state))
+		text = FORMAT_STATE;
 	else if (cli_args_has(q->args, OPT_long))
 		text = FORMAT_LONG;
 	return cli_format_letters(set, text, &q->cli->arena, &q->format, err);
