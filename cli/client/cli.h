@@ -103,6 +103,7 @@ struct cli {
 	int64_t now_usec; /* cluster time of the last answer, else the host's */
 	unsigned model;	  /* of --json and --yaml: 41 for v0.0.41; 0: not read yet */
 	bool yaml;
+	bool bare_values; /* the data model's flag +complex */
 	bool exact_text; /* texts in replies are not masked (cli/client/safe_text.h) */
 	struct cli_model *list; /* that cli_model_list has opened; NULL: none */
 	const char *tracked_tres, *tres_cluster; /* these four are kept by cli_model_tres_names */

@@ -20,9 +20,10 @@
 
 static void put_meta(struct mu_json *j, struct cli *c)
 {
-	char parser[32];
+	char parser[48];
 
-	snprintf(parser, sizeof parser, "data_parser/v0.0.%u", c->model ? c->model : MODEL);
+	snprintf(parser, sizeof parser, "data_parser/v0.0.%u%s", c->model ? c->model : MODEL,
+		 c->bare_values ? "+complex" : "");
 	json_object(j, "plugin");
 	json_text(j, "type", "");
 	json_text(j, "name", "");
@@ -62,6 +63,7 @@ void cli_model_begin(struct cli *c, struct cli_model *m)
 
 	j->out = &m->out;
 	j->yaml = c->yaml;
+	j->bare_values = c->bare_values;
 	j->compact = c->result != NULL;
 	m->cli = c;
 	json_object(j, NULL);

@@ -165,11 +165,7 @@ static void json_counts(struct mu_json *j, const Mu__RpcCount *row, bool old_mod
 		json_number(j, "average_time", (int64_t)average_usec(row));
 		return;
 	}
-	json_object(j, "average_time");
-	json_bool(j, "set", true);
-	json_bool(j, "infinite", false);
-	json_number(j, "number", (int64_t)average_usec(row));
-	json_object_end(j);
+	json_triple(j, "average_time", true, false, (int64_t)average_usec(row));
 }
 
 void sdiag_json_rpcs(const struct cli *c, struct mu_json *j, const Mu__DiagReply *diag)

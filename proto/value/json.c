@@ -140,6 +140,10 @@ void json_array_end(struct mu_json *j)
 
 void json_bytes(struct mu_json *j, const char *name, const void *data, size_t len)
 {
+	if (j->bare_values && !len) {
+		json_null(j, name);
+		return;
+	}
 	begin(j, name, true);
 	put_string(j->out, data, len);
 }
@@ -203,6 +207,13 @@ void json_null(struct mu_json *j, const char *name)
 
 void json_triple(struct mu_json *j, const char *name, bool set, bool infinite, int64_t value)
 {
+	if (j->bare_values) {
+		if (set && !infinite)
+			json_number(j, name, value);
+		else
+			json_text(j, name, infinite ? "Infinity" : NULL);
+		return;
+	}
 	json_object(j, name);
 	json_bool(j, "set", set);
 	json_bool(j, "infinite", infinite);
@@ -212,6 +223,13 @@ void json_triple(struct mu_json *j, const char *name, bool set, bool infinite, i
 
 void json_triple_real(struct mu_json *j, const char *name, bool set, bool infinite, double value)
 {
+	if (j->bare_values) {
+		if (set && !infinite)
+			json_real(j, name, value);
+		else
+			json_text(j, name, infinite ? "Infinity" : NULL);
+		return;
+	}
 	json_object(j, name);
 	json_bool(j, "set", set);
 	json_bool(j, "infinite", infinite);

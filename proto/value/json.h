@@ -14,6 +14,7 @@ struct mu_json {
 	bool some; /* the open object or array has a member already */
 	bool yaml;
 	bool compact; /* JSON without spaces or line breaks */
+	bool bare_values; /* a triple is a number, "Infinity" or null, and empty text is null */
 	bool dashed; /* YAML: the dash of the open list or map stands; its first member goes behind it */
 };
 
