@@ -62,6 +62,9 @@ static void add_record(void *arg, struct mu_view bytes)
 	if (!j || j->node_count != s->job->node_count || j->cpus_total != s->job->cpus_total ||
 	    gpus_of(j) != gpus_of(s->job))
 		return;
+	/* Imported users whom the host does not know share a UID. */
+	if (j->user && s->job->user && strcmp(j->user, s->job->user) != 0)
+		return;
 	int64_t elapsed_sec = cli_job_elapsed_sec(j, s->cli->now_usec);
 
 	if (j->state == JOB_COMPLETED) {

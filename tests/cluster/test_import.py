@@ -370,6 +370,20 @@ def test_import_whatif(t):
 
 
 @test()
+def test_import_users_without_uid(t):
+    """Users whom the host does not know stay apart in whatif and seff."""
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    users = [("former1", "10:00:00")] * 2 + [("former2", "00:20:00")] * 3
+    export = [record(1 + i, Submit=BEGIN + i, Start=BEGIN + 600 * i, End=BEGIN + 600 * (i + 1), Timelimit=limit, User=user, UID="",
+                     AllocTRES="cpu=4,mem=100M,node=1") for i, (user, limit) in enumerate(users)]
+    import_jobs(c, HEADER + "".join(export)).ok()
+    text = c.run("muster", "whatif", "--from", "2025-01-01", "--set", "MusterSchedulerPolicy=responsive", env=UTC).ok().out
+    check("the change alone: 3 jobs start sooner, 1 later" in text, "the report: %s", text)
+    text = c.run("seff", 5).ok().out
+    check("from 3 similar runs" in text, "seff: %s", text)
+
+
+@test()
 def test_import_policy_and_suggestions(t):
     """The responsive policy lets ben's three short jobs pass ann's long one, and seff learns from them."""
     c = t.cluster(controllers=1, nodes=1, cpus=4, settings={"PriorityType": "priority/basic"})

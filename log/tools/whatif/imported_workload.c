@@ -68,8 +68,16 @@ struct reader {
 	struct imported_workload *w;
 	int64_t from_usec;
 	struct mu_buf items;
-	struct mu_map authors;
+	struct mu_map authors, uids; /* the same authors, by name and by UID */
 };
+
+/* The scheduler tells users apart by UID, but imported users whom the host does not know all have the same one. */
+static uint32_t distinct_uid(const struct reader *r, uint32_t uid)
+{
+	for (uint32_t spare = INT32_MAX - (uint32_t)r->uids.count; mu_map_get_u64(&r->uids, uid); spare--)
+		uid = spare;
+	return uid;
+}
 
 static Mu__Author *author_of(struct reader *r, const Mu__JobRow *j)
 {
@@ -79,7 +87,8 @@ static Mu__Author *author_of(struct reader *r, const Mu__JobRow *j)
 	if (a)
 		return a;
 	a = NEW(&r->w->arena, Mu__Author, MU__AUTHOR__INIT);
-	SCH_SET(a, uid, j->uid);
+	SCH_SET(a, uid, distinct_uid(r, j->uid));
+	mu_map_put_u64(&r->uids, a->uid, a);
 	SCH_SET(a, gid, j->gid);
 	a->user = mu_arena_strdup(&r->w->arena, name);
 	a->group = mu_arena_strdup(&r->w->arena, j->group);
@@ -234,6 +243,7 @@ int imported_workload_read(struct view *v, int64_t from_usec, int64_t to_usec, s
 	}
 	mu_buf_free(&r.items);
 	mu_map_clear(&r.authors);
+	mu_map_clear(&r.uids);
 	return code;
 }
 
