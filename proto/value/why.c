@@ -606,12 +606,17 @@ static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const
 		}
 }
 
+static bool same_partition(const Mu__Obstacle *a, const Mu__Obstacle *b)
+{
+	return a->partition && b->partition && strcmp(a->partition, b->partition) == 0;
+}
+
 static bool is_alone_in_partition(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
 	for (size_t i = 0; i < w->n_obstacle; i++) {
 		const Mu__Obstacle *other = w->obstacle[i];
 
-		if (other != o && other->partition && o->partition && strcmp(other->partition, o->partition) == 0)
+		if (other != o && same_partition(other, o))
 			return false;
 	}
 	return true;
@@ -640,6 +645,27 @@ static void summarize_licenses(const Mu__WaitRow *w, const Mu__Obstacle *o, cons
 	print_until(w, o->until_usec, zone, out);
 }
 
+/* When running jobs release the resources or licenses of O. INT64_MAX: they have no known end; 0: does not apply. */
+static int64_t held_until(const Mu__Obstacle *o)
+{
+	if (o->never || (o->kind != KIND(RESOURCES) && o->kind != KIND(LICENSES)))
+		return 0;
+	if (o->until_usec || !o->n_job)
+		return o->until_usec;
+	const Mu__WaitJob *last = o->job[o->n_job - 1];
+
+	return last->state != JOB_PENDING && !last->until_usec ? INT64_MAX : 0;
+}
+
+/* Within a partition, a job waits for what is released last. */
+static const Mu__Obstacle *held_longest(const Mu__WaitRow *w, const Mu__Obstacle *best)
+{
+	for (size_t i = 0; i < w->n_obstacle && held_until(best); i++)
+		if (same_partition(w->obstacle[i], best) && held_until(w->obstacle[i]) > held_until(best))
+			best = w->obstacle[i];
+	return best;
+}
+
 /* Permanent obstacles come first, but may concern only one of its partitions. */
 static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 {
@@ -662,7 +688,7 @@ void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	const Mu__Obstacle *o = main_obstacle(w);
 
-	o = o ? o : &only;
+	o = o ? held_longest(w, o) : &only;
 	if (o->kind == KIND(RESOURCES)) {
 		summarize_holders(w, decisive_holders(w, o), zone, out);
 	} else if (o->kind == KIND(LICENSES) && o->name && o->job_count && !o->never) {

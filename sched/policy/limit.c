@@ -626,7 +626,13 @@ size_t sch__limit_blame(const struct sch_state *st, const struct sch_job *j, con
 
 bool sch__limit_counts(const struct sch_state *st, const struct sch_job *j, const struct sch_blame *b)
 {
+	uint32_t tres = b->tres ? sch__tres_known(st, b->tres) : SCH_TRES_MAX;
 	struct sch_spot v[SCH_SPOTS];
+	struct sch_demand held;
+
+	sch__demand_running(st, j, &held);
+	if (tres < SCH_TRES_MAX && !held.v[tres])
+		return false;
 	uint32_t n = sch__run_spots(st, j, v);
 	for (uint32_t i = 0; i < n; i++)
 		if (v[i].kind == b->kind && v[i].id == b->id &&

@@ -1,5 +1,6 @@
 """MusterSchedulerPolicy=responsive on a live cluster: turned on and off with jobs pending, and across a restart."""
 import pathlib
+import re
 
 from harness import equal, test
 
@@ -28,4 +29,6 @@ def test_responsive_policy(t):
     c.run("scancel", blocker).ok()
     c.wait_ended(*jobs)
     equal(c.read("order").split(), ["short", "middle", "long"], "the order in which they ran")
+    text = c.run("muster", "why", jobs[0], "--before", jobs[1]).ok().out
+    equal(re.findall(r"site (\d+) \+ responsive [1-9]", text), ["0", "0"], "the site factors beside the policy's points")
     c.check_history()
