@@ -27,7 +27,7 @@ static const char *gpu_bind_in_effect(const struct cli_args *args)
 {
 	const char *value = cli_args_value(args, OPT_gpu_bind);
 
-	if (value && (strcasestr(value, "map_gpu") || strcasestr(value, "mask_gpu")))
+	if (value && (strcasestr(value, "map") || strcasestr(value, "mask")))
 		return value_in_effect(args, OPT_gpu_bind);
 	return value;
 }

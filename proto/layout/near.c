@@ -103,7 +103,8 @@ int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
 	else if (take_number(p, "per_task:", &out.each))
 		out.kind = MU_NEAR_PER_TASK;
 	else if (*p || !out.verbose)
-		good = take_list(p, "map_gpu", "mask_gpu", arena, &out);
+		good = take_list(p, "map_gpu", "mask_gpu", arena, &out) ||
+		       take_list(p, "map", "mask", arena, &out);
 	return finish(good, &out, ret, text,
 		      "GPU binding; use [verbose,] followed by none, closest, single:TASKS, per_task:GPUS, "
 		      "map_gpu:GPU,... or mask_gpu:MASK,...",
