@@ -365,6 +365,22 @@ static int run_step(struct het *h)
 
 /* ---- which components ---- */
 
+/* Removes the variables that only repeat the options of the job's first component. */
+static void drop_first_options(struct mu_arena *arena)
+{
+	for (size_t i = 0; environ[i];) {
+		const char *name = mu_arena_printf(arena, "%.*s", (int)strcspn(environ[i], "="), environ[i]);
+		bool is_option = mu_het_option_variable(name) || strcmp(name, "SLURM_CPUS_PER_TASK") == 0;
+		const char *value = is_option ? getenv(name) : NULL;
+		const char *first = value ? getenv(mu_arena_printf(arena, "%s_HET_GROUP_0", name)) : NULL;
+
+		if (first && strcmp(first, value) == 0)
+			unsetenv(name);
+		else
+			i++;
+	}
+}
+
 /* Makes the srun of each share: FIRST is the job's first component. */
 static int open_parts(struct het *h, uint32_t first, int argc, char **argv, struct mu_err *err)
 {
@@ -372,6 +388,8 @@ static int open_parts(struct het *h, uint32_t first, int argc, char **argv, stru
 	uint32_t *groups = mu_arena_alloc(&s->cli->arena, h->count * sizeof *groups);
 	int rc = 0;
 
+	if (h->v[0].group)
+		drop_first_options(&s->cli->arena);
 	s->port = srun_reserve_port();
 	s->part = mu_arena_alloc(&s->cli->arena, h->count * sizeof *s->part);
 	for (size_t k = 0; k < h->count; k++)
