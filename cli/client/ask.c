@@ -30,6 +30,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
+#include "proto/value/moment.h"
 
 enum {
 	RETRY_MSEC = 100,
@@ -822,22 +823,6 @@ int cli_query_all(struct cli *c, Mu__Query *query, const ProtobufCMessageDescrip
 	return 0;
 }
 
-/* Unix seconds, or ISO 8601 with a zone. Shorter numbers are dates such as MMDDYY. */
-static bool parse_absolute_time(const char *text, int64_t *ret_usec)
-{
-	struct tm tm = {0};
-	const char *end = strptime(text, "%Y-%m-%dT%H:%M:%S%z", &tm);
-	int64_t sec = -tm.tm_gmtoff;
-	int day = tm.tm_mday;
-
-	if (end && !*end)
-		sec += timegm(&tm);
-	else if (mu_number_parse("time", text, 100000000, UINT32_MAX, &sec, NULL))
-		return false;
-	*ret_usec = sec * 1000000;
-	return sec > 0 && tm.tm_mday == day;
-}
-
 int cli_set_at(struct cli *c, const char *text, struct mu_err *err)
 {
 	int64_t usec;
@@ -859,7 +844,7 @@ int cli_set_at(struct cli *c, const char *text, struct mu_err *err)
 					       &c->pinned_now_usec, err);
 		return 0;
 	}
-	rc = parse_absolute_time(text, &usec) ? 0 : mu_date_parse(text, cli_now_usec(), 0, &cli_zone, &usec, NULL);
+	rc = mu_moment_parse(text, cli_now_usec(), &cli_zone, &usec, NULL);
 	if (rc)
 		return mu_fail(err, rc,
 			       "Invalid --at specification: \"%s\" (a time, or a log position as @POSITION)",

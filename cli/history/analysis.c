@@ -16,6 +16,7 @@
 #include "log/client/progress.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf.h"
+#include "proto/value/moment.h"
 
 enum { POLL_FIRST_MSEC = 20, POLL_MAX_MSEC = 500, CATCH_UP_MSEC = 300, CONF_BYTES_MAX = 64 << 20 };
 
@@ -138,13 +139,20 @@ static int read_beside(void *arg, const char *name, struct mu_arena *arena, cons
 	return cli_read_file(name, CONF_BYTES_MAX, arena, (char **)ret_text, &len, err);
 }
 
-static int read_config(struct cli *c, const char *path, Mu__Config **ret, struct mu_err *err)
+static void print_warning(void *arg, const char *sentence)
+{
+	(void)arg;
+	fprintf(stderr, "muster: warning: %s\n", sentence);
+}
+
+static int read_config(struct cli *c, const char *path, mu_conf_note note, Mu__Config **ret,
+		       struct mu_err *err)
 {
 	char *text;
 	size_t len;
 	int rc = cli_read_file(path, CONF_BYTES_MAX, &c->arena, &text, &len, err);
 
-	return rc ? rc : mu_conf_parse(path, text, read_beside, NULL, (void *)path, &c->arena, ret, err);
+	return rc ? rc : mu_conf_parse(path, text, read_beside, note, (void *)path, &c->arena, ret, err);
 }
 
 static bool can_read_database(struct cli *c)
@@ -154,7 +162,7 @@ static bool can_read_database(struct cli *c)
 	const char *path;
 	Mu__Config *conf;
 
-	if (cli_conf_find(&c->arena, &path, &err) || read_config(c, path, &conf, &err))
+	if (cli_conf_find(&c->arena, &path, &err) || read_config(c, path, NULL, &conf, &err))
 		return false;
 	(void)gethostname(host, sizeof host - 1);
 	host[strcspn(host, ".")] = 0;
@@ -213,7 +221,7 @@ static int add_option(struct command *m, const char *name, const char *value, st
 
 	/* The controller may be in another time zone. */
 	if (value && is_one_of("from to good bad", name) && !position && strcmp(value, "now") != 0) {
-		if (mu_date_parse(value, cli_now_usec(), 0, &cli_zone, &usec, NULL))
+		if (mu_moment_parse(value, cli_now_usec(), &cli_zone, &usec, NULL))
 			return mu_fail(err, MU_EINVAL, "Invalid time specification: \"%s\" for --%s", value,
 				       name);
 		value = mu_arena_printf(arena, "=%" PRId64, usec);
@@ -224,7 +232,7 @@ static int add_option(struct command *m, const char *name, const char *value, st
 	}
 	m->ask.option[m->ask.n_option++] =
 	    mu_arena_printf(arena, "%s%s%s", name, value ? "=" : "", value ? value : "");
-	return strcmp(name, "conf") == 0 ? read_config(m->cli, value, &m->ask.config, err) : 0;
+	return strcmp(name, "conf") == 0 ? read_config(m->cli, value, print_warning, &m->ask.config, err) : 0;
 }
 
 static int read_words(struct command *m, size_t count, char **words, struct mu_err *err)

@@ -30,6 +30,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/value/array.h"
+#include "proto/value/moment.h"
 #include "proto/value/states.h"
 
 enum { FOLLOW_MSEC = 20000, SHAPE = 1, DEPTH_MAX = 8, WAIT_TRIES_SEC = 60 };
@@ -237,7 +238,7 @@ int muster_place(struct cli *c, const char *option, const char *text, bool first
 		*ret = (uint64_t)n;
 		return rc;
 	}
-	if (mu_date_parse(text, cli_now_usec(), 0, &cli_zone, &n, NULL))
+	if (mu_moment_parse(text, cli_now_usec(), &cli_zone, &n, NULL))
 		return mu_fail(err, MU_EINVAL, "Invalid time specification: \"%s\" for %s", text, option);
 	int rc = pos_of(c, first ? n - 1 : n, ret, err);
 	*ret += first;

@@ -23,6 +23,7 @@
 #include "proto/value/states.h"
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/json.h"
+#include "proto/value/moment.h"
 
 enum {
 	SAMPLES_MAX = 512, /* of each name: the last ones */
@@ -476,7 +477,7 @@ int muster_forecast(struct cli *c, size_t count, char **words)
 	}
 	if (days)
 		rc = mu_number_parse("--days", days, 1, 3660, &back, &err);
-	if (!rc && from && mu_date_parse(from, cli_now_usec(), 0, &cli_zone, &since, NULL))
+	if (!rc && from && mu_moment_parse(from, cli_now_usec(), &cli_zone, &since, NULL))
 		rc = mu_fail(&err, MU_EINVAL, "Invalid time specification: \"%s\" for --from", from);
 	if (!since)
 		since = cli_now_usec() - back * DAY_USEC;

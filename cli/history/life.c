@@ -23,6 +23,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "cli/history/filter_changes.h"
+#include "proto/value/moment.h"
 
 void life_cause(const Mu__Moment *m, struct mu_buf *out)
 {
@@ -348,7 +349,7 @@ static void print_act(struct cli *c, const Mu__Moment *m, bool json)
 
 static int read_when(struct cli *c, const char *option, const char *text, int64_t *ret)
 {
-	if (!text || !mu_date_parse(text, cli_now_usec(), 0, &cli_zone, ret, NULL))
+	if (!text || !mu_moment_parse(text, cli_now_usec(), &cli_zone, ret, NULL))
 		return 0;
 	cli_error(c, "Invalid time specification: \"%s\" for --%s", text, option);
 	return 1;

@@ -3,12 +3,13 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "proto/value/moment.h"
 
 enum { DEFAULT_DAYS = 30 };
 
 static int read_time(const char *option, const char *text, int64_t *ret_usec, struct mu_err *err)
 {
-	if (text && mu_date_parse(text, cli_now_usec(), 0, &cli_zone, ret_usec, NULL))
+	if (text && mu_moment_parse(text, cli_now_usec(), &cli_zone, ret_usec, NULL))
 		return mu_fail(err, MU_EINVAL,
 			       "Invalid time specification: \"%s\" for %s (such as 2026-10-01 or now-7days)",
 			       text, option);

@@ -76,6 +76,12 @@ const char *ctl_conf_path(const char *option)
 
 int ctl_load_conf(const char *path, struct mu_arena *arena, Mu__Config **ret, struct mu_err *err)
 {
+	return ctl_load_conf_with_notes(path, note, arena, ret, err);
+}
+
+int ctl_load_conf_with_notes(const char *path, mu_conf_note on_note, struct mu_arena *arena, Mu__Config **ret,
+			     struct mu_err *err)
+{
 	const char *text;
 	int code = ctl_read_file(path, arena, &text, err);
 
@@ -83,7 +89,7 @@ int ctl_load_conf(const char *path, struct mu_arena *arena, Mu__Config **ret, st
 		return mu_fail(err, code, "There is no configuration file: create /etc/slurm/slurm.conf or %s, or "
 			       "name one with -f or SLURM_CONF.", path);
 	if (!code)
-		code = mu_conf_parse(path, text, read_companion, note, (void *)path, arena, ret, err);
+		code = mu_conf_parse(path, text, read_companion, on_note, (void *)path, arena, ret, err);
 	return code;
 }
 

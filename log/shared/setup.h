@@ -4,6 +4,7 @@
 
 #include "proto/base/arena.h"
 #include "proto/base/err.h"
+#include "proto/config/conf.h"
 #include "proto/schema/conf.pb-c.h"
 #include "query/store/view.h"
 
@@ -13,6 +14,9 @@ const char *ctl_conf_path(const char *option);
 int ctl_read_file(const char *path, struct mu_arena *arena, const char **ret_text, struct mu_err *err);
 /* Reads and checks the configuration with its companion files; remarks go to diag. */
 int ctl_load_conf(const char *path, struct mu_arena *arena, Mu__Config **ret, struct mu_err *err);
+/* The same, but remarks go to ON_NOTE instead of the log. */
+int ctl_load_conf_with_notes(const char *path, mu_conf_note on_note, struct mu_arena *arena, Mu__Config **ret,
+			     struct mu_err *err);
 /* Opens the view of an archive for reading: of DIR, a StateSaveLocation; NULL: the one that the configuration (CONF_OPTION as
  * for ctl_conf_path) says for controller NAME (NULL: this host). MU_ENOENT where there is none. */
 int ctl_archive_open(const char *dir, const char *conf_option, const char *name, struct mu_arena *arena, struct view **ret,

@@ -223,8 +223,12 @@ static void note_wait(struct whatif_tale *t, const struct sch_job *j, bool other
 		return;
 	struct mu_request request = j->shape ? sch__shape_request(j->shape) : (struct mu_request){0};
 
-	t->job.cpus = j->cpus_total;
-	t->job.nodes = j->nodes_min;
+	request.nodes = t->job.nodes = j->nodes_estimate ? j->nodes_estimate : j->nodes_min;
+	if (j->shape && j->shape->grows)
+		request.tasks = request.nodes * (j->shape->tasks_per_node ? j->shape->tasks_per_node : 1);
+	uint64_t cpus = mu_request_cpus(&request);
+
+	t->job.cpus = cpus > j->cpus_total && cpus <= UINT32_MAX ? (uint32_t)cpus : j->cpus_total;
 	t->job.gpus = j->shape ? (uint32_t)mu_request_gpus(&request) : 0;
 	t->job.limit_sec = j->time_limit_sec;
 }

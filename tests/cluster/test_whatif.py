@@ -290,3 +290,23 @@ def test_whatif_site_programs(t):
     report = told(c, "--set", "KillWait=7", "--jobs")
     equal([job["what_if"] for job in report["jobs"]], [job["real"] for job in report["jobs"]], "the jobs after a change without effect")
     equal((report["different"], report["all"]["what_if"]["started"]), (0, 4), "the first difference, and the starts")
+
+
+@test(build="plain")
+def test_whatif_arguments(t):
+    """Times are read as by --at, bad settings are named, and a pending job has the size that it needs."""
+    c = t.cluster(controllers=1, nodes=2, gpus=2)
+    second = int(time.time())
+    c.sbatch("-H", "-G4", "-t5", "--wrap", "true")
+    for moment in (second, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))):
+        text = c.run("muster", "whatif", "--from", moment, env={"TZ": "EST5"}).ok().out
+        check("2N 2C 4G 1h" in text, "the report from %s is %s", moment, text)
+        c.run("muster", "bisect", "--metric", "wait:mean", "--good", moment, "--bad", second - 1).refused("--bad must be later")
+    whatif = ("muster", "whatif", "--from", "@1")
+    c.run(*whatif, "--set", "KillWai=1").refused("--set: unknown key KillWai")
+    equal(c.run(*whatif, "--set", "SchedulerParameters=first_fit", "PriorityWeightAge=5").ok().err, "", "the warnings for valid settings")
+    typo = "SchedulerParameters=firstfit"
+    with open(c.dir + "/muster.conf") as old, open(c.dir + "/new.conf", "w") as new:
+        new.write(old.read() + typo + "\n")
+    for change in (("--set", typo), ("--conf", c.dir + "/new.conf")):
+        equal(c.run(*whatif, *change).ok().err.count(typo), 1, "the warnings with " + change[0])

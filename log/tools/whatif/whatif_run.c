@@ -15,6 +15,7 @@
 #include "proto/config/conf_fold.h"
 #include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/moment.h"
 #include "proto/value/units.h"
 #include "query/audit/history.h"
 
@@ -54,21 +55,41 @@ int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu
 	if (*text == '=') /* from a command on another host */
 		return mu_number_parse("the time", text + 1, 0, INT64_MAX, ret_usec, err);
 	if (*text != '@')
-		return mu_date_parse(text, now_usec, 0, &zone, ret_usec, err);
+		return mu_moment_parse(text, now_usec, &zone, ret_usec, err);
 	code = mu_number_parse("the position", text + 1, 1, INT64_MAX, &pos, err);
 	return code ? code : view_mark(v, (uint64_t)pos, &chain, &digest, &known, ret_usec, err);
 }
 
 /* ---- another configuration ---- */
 
+static const char *file_with(const char *line, struct mu_arena *arena)
+{
+	return mu_arena_printf(arena, "ClusterName=x\nSlurmctldHost=x\n%s\nNodeName=x\nPartitionName=x Nodes=x\n", line);
+}
+
+static void print_warning(void *arg, const char *sentence)
+{
+	(void)arg;
+	progress_pause();
+	fprintf(stderr, "muster: warning: %s\n", sentence);
+	progress_resume();
+}
+
+/* Other findings may depend on keys that the cluster has and file_with() lacks. */
+static void warn_if_ignored(void *arena, enum mu_conf_finding kind, const char *setting)
+{
+	if (kind == MU_CONF_IGNORED)
+		print_warning(NULL, mu_arena_printf(arena, "--set: accepted, but without effect: %s", setting));
+}
+
 /* One key as the configuration file's reader understands it: parsed beside a file without it, whatever
  * differs is what the key means. */
 static int parse_key(const char *line, struct mu_arena *arena, Mu__Config **ret, struct mu_err *err)
 {
-	const char *text = mu_arena_printf(
-	    arena, "ClusterName=x\nSlurmctldHost=x\n%s\nNodeName=x\nPartitionName=x Nodes=x\n", line);
+	struct mu_err why = {0};
+	int code = mu_conf_parse_argument("--set", file_with(line, arena), NULL, NULL, arena, ret, &why);
 
-	return mu_conf_parse("--set", text, NULL, NULL, NULL, arena, ret, err);
+	return code ? mu_fail(err, code, "--set: %s", why.text) : 0;
 }
 
 static bool same_field(const ProtobufCFieldDescriptor *f, const Mu__Config *a, const Mu__Config *b)
@@ -373,10 +394,12 @@ static int read_settings(struct whatif_run *r, struct mu_err *err)
 		const char *word = r->rules.set[i];
 
 		change->sets_policy = change->sets_policy || strncasecmp(word, policy, strlen(policy)) == 0;
-		if (limit_change_is(word))
+		if (limit_change_is(word)) {
 			code = limit_change_parse(word, &r->arena, &change->limit[change->limit_count++], err);
-		else
+		} else {
 			change->alter = alter;
+			(void)mu_conf_check("--set", file_with(word, &r->arena), NULL, warn_if_ignored, &r->arena, &r->arena);
+		}
 	}
 	return code;
 }
@@ -400,7 +423,7 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 	ret->w = sch_whatif_new(&ret->change, from_usec, to_usec);
 	int code = !rules->conf		 ? 0
 		   : analysis_is_child() ? analysis_child_config(&ret->arena, &conf, err)
-					 : ctl_load_conf(rules->conf, &ret->arena, &conf, err);
+					 : ctl_load_conf_with_notes(rules->conf, print_warning, &ret->arena, &conf, err);
 	ret->conf = conf;
 	if (!code && rules->with_imported)
 		code = whatif_imported(ret, err);
