@@ -1,5 +1,6 @@
 /* cli/format/column_tres.c: what a job asks for and holds in all, as the columns of every command count it. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/format/column.h"
@@ -72,6 +73,19 @@ static void put_gres(struct mu_tres *gres, const char *tracked, enum mu_tres_ord
 	mu_tres_print(gres, order, false, out);
 }
 
+/* Adds those licenses of a job's "NAME[:COUNT],..." that the site tracks. */
+static void add_licenses(const char *list, const char *tracked, struct mu_arena *arena, struct mu_tres *tres)
+{
+	for (char *rest = mu_arena_strdup(arena, list); rest;) {
+		const char *item = strsep(&rest, ",;");
+		int len = (int)strcspn(item, ":=");
+		const char *name = mu_arena_printf(arena, "license/%.*s", len, item);
+
+		if (mu_list_has(tracked, name))
+			mu_tres_add(tres, arena, name, item[len] ? strtoull(item + len + 1, NULL, 10) : 1);
+	}
+}
+
 static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, const struct cli_cell *acct,
 			 struct mu_buf *out)
 {
@@ -88,6 +102,8 @@ static void put_job_tres(const Mu__JobRow *job, bool held, const char *tracked, 
 	uint64_t mib = mu_job_mem_mib(&j, held), billing = j.billing || j.start_pos ? j.billing : j.cpus_total;
 
 	mu_job_gres(&j, held, &arena, &devices);
+	if (tracked && j.spec && j.spec->licenses)
+		add_licenses(j.spec->licenses, tracked, &arena, &devices);
 	put_gres(&devices, tracked, acct ? MU_TRES_BY_NAME : MU_TRES_BY_ID, &gres);
 	mu_buf_str(&mem, mib ? ",mem=" : "");
 	if (mib)
