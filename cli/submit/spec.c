@@ -14,6 +14,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/submit/spec_gpus.h"
+#include "proto/config/keys.h"
 #include "proto/layout/request.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
@@ -111,24 +112,29 @@ static int set_mail_type(const struct cli_given *g, struct mu_arena *arena, Mu__
 	    "NONE",	      "BEGIN",	     "END",	   "FAIL",	    "REQUEUE",
 	    "INVALID_DEPEND", "STAGE_OUT",   "TIME_LIMIT", "TIME_LIMIT_90", "TIME_LIMIT_80",
 	    "TIME_LIMIT_50",  "ARRAY_TASKS", "ALL"};
-	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
+	/* Repeated options add up. */
+	const char *list = spec->mail_type && strcmp(spec->mail_type, "NONE") != 0 ? spec->mail_type : "";
+	bool valid = false;
 	size_t count;
 	char **words = cli_split(arena, g->value, &count);
 
-	/* Words that are not known are passed over as long as one is: scripts in use say START,END. */
+	/* Unknown words are skipped as long as one is known: scripts in use say START,END. */
 	for (size_t i = 0; i < count; i++) {
 		for (size_t k = 0; k < sizeof known / sizeof *known; k++) {
-			if (strcasecmp(words[i], known[k]) == 0)
-				mu_buf_printf(&list, "%s%s", list.len ? "," : "", known[k]);
+			if (strcasecmp(words[i], known[k]) != 0)
+				continue;
+			valid = true;
+			if (!mu_list_has(list, known[k]))
+				list = mu_arena_printf(arena, "%s%s%s", list, *list ? "," : "", known[k]);
 		}
 	}
-	if (!list.len)
+	if (!valid)
 		return bad(g,
 			   "NONE, BEGIN, END, FAIL, REQUEUE, INVALID_DEPEND, TIME_LIMIT, TIME_LIMIT_90, "
 			   "TIME_LIMIT_80, TIME_LIMIT_50, "
 			   "ARRAY_TASKS or ALL",
 			   err);
-	spec->mail_type = mu_arena_strdup(arena, (char *)list.data);
+	spec->mail_type = mu_arena_strdup(arena, mu_list_has(list, "NONE") ? "NONE" : list);
 	return 0;
 }
 
@@ -167,12 +173,37 @@ static int set_extra_node_info(const struct cli_given *g, Mu__JobSpec *spec, str
 	return 0;
 }
 
+/* A copy of TEXT in which "gpu=2" is "gpu:2". */
+static char *with_colons(const char *text, struct mu_arena *arena)
+{
+	char *copy = mu_arena_strdup(arena, text);
+
+	for (char *sign = strchr(copy, '='); sign; sign = strchr(sign, '='))
+		*sign = ':';
+	return copy;
+}
+
+/* Turns "a100:2,v100:1" into "gpu:a100:2,gpu:v100:1". After an untyped count, other resources may follow. */
+static const char *gpus_as_gres(const char *value, struct mu_arena *arena)
+{
+	size_t count;
+	char **items = cli_split(arena, value, &count);
+	const char *list = mu_arena_printf(arena, "gpu:%s", count ? items[0] : "");
+
+	for (size_t i = 1; i < count; i++) {
+		bool is_type = strchr(items[0], ':') && strncmp(items[i], "gpu:", 4) != 0;
+
+		list = mu_arena_printf(arena, "%s,%s%s", list, is_type ? "gpu:" : "", items[i]);
+	}
+	return list;
+}
+
 static int set_gres(const char *what, const char *value, struct mu_arena *arena, Mu__JobSpec *spec,
 		    struct mu_err *err)
 {
 	size_t n_gres = 0;
 	Mu__GresAsk **gres = NULL;
-	int rc = mu_gres_parse(value, arena, &gres, &n_gres, err);
+	int rc = mu_gres_parse(with_colons(value, arena), arena, &gres, &n_gres, err);
 
 	if (rc)
 		return mu_fail_cause(
@@ -360,8 +391,7 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 	case OPT_gres_flags:
 		return set_gres_flags(g, arena, spec, err);
 	case OPT_gpus_per_node:
-		return set_gres("gpus-per-node", mu_arena_printf(arena, "gpu:%s", g->value), arena, spec,
-				err);
+		return set_gres("gpus-per-node", gpus_as_gres(g->value, arena), arena, spec, err);
 	case OPT_kill_on_invalid_dep:
 		return set_yes_no(g, &spec->has_kill_on_invalid_dep, &spec->kill_on_invalid_dep, err);
 	case OPT_mail_type:
@@ -423,39 +453,64 @@ static int one_memory(const struct cli_args *args, Mu__JobSpec *spec, struct mu_
 	return 0;
 }
 
-/* "cpu=4", "gres/gpu=2", "gres/gpu:a100=2", "gres/gpu:a100:2" */
+/* Adds EACH licenses for every task. The job holds a fixed number, so the options must fix that of its tasks. */
+static int add_task_licenses(const struct cli_given *g, const char *name, uint64_t each,
+			     struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+{
+	uint64_t tasks = spec->ntasks;
+
+	if (!spec->has_ntasks)
+		tasks = (uint64_t)(spec->nodes_min ? spec->nodes_min : 1) *
+			(spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	if (!spec->has_ntasks && (spec->nodes_min != spec->nodes_max || spec->ntasks_per_gpu ||
+				  mu_spec_hint(spec, "gpus") || spec->nodes_required))
+		return bad(g, "licenses per task need --ntasks in this request", err);
+	if (each)
+		spec->licenses = mu_arena_printf(arena, "%s%s%s=%" PRIu64, spec->licenses ? spec->licenses : "",
+						 spec->licenses ? "," : "", name, each * tasks);
+	return 0;
+}
+
+/* A list of "cpu=4", "gres/gpu", "gres/gpu:a100=2", "gres/gpu:a100:2" or "license/ansys=1". */
 static int per_task(const struct cli_args *args, struct mu_arena *arena, Mu__JobSpec *spec,
 		    struct mu_err *err)
 {
-	const struct cli_given *g = cli_args_last(args, OPT_tres_per_task);
+	static const char forms[] = "cpu=count, gres/name[:type]=count or license/name=count";
+	const struct cli_given *g = cli_args_last(args, OPT_tres_per_task),
+			       *cpus = cli_args_last(args, OPT_cpus_per_task);
 	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
-	size_t count;
-	char **words;
+	size_t count = 0, parsed;
+	char **words = g ? cli_split(arena, with_colons(g->value, arena), &count) : NULL;
 
-	if (!g)
-		return 0;
-	words = cli_split(arena, g->value, &count);
 	for (size_t i = 0; i < count; i++) {
-		char *sign = strrchr(words[i], '=');
-		int64_t n = 0;
+		char *word = words[i], *sign = strrchr(word, ':');
+		Mu__GresAsk **gres;
+		int64_t n = 1;
 
-		if (!sign)
-			sign = strrchr(words[i], ':');
+		if (strncasecmp(word, "gres/", 5) == 0 || strncasecmp(word, "gres:", 5) == 0) {
+			if (mu_gres_parse(word, arena, &gres, &parsed, NULL) || gres[0]->count > 65535)
+				return bad(g, forms, err);
+			if (gres[0]->count)
+				mu_buf_printf(&list, "%s%s", list.len ? "," : "", word);
+			continue;
+		}
 		if (!sign || mu_number_parse("--tres-per-task", sign + 1, 0, 65535, &n, NULL))
-			return bad(g, "cpu=count or gres/name[:type]=count", err);
+			return bad(g, forms, err);
 		*sign = 0;
-		if (strcasecmp(words[i], "cpu") == 0 && n) {
+		if (strncasecmp(word, "license/", 8) == 0 && word[8]) {
+			int rc = add_task_licenses(g, word + 8, (uint64_t)n, arena, spec, err);
+
+			if (rc)
+				return rc;
+		} else if (strcasecmp(word, "cpu") != 0 || !n) {
+			return bad(g, forms, err);
+		} else if (!cpus || cpus->level <= g->level) {
 			spec->has_cpus_per_task = 1;
 			spec->cpus_per_task = (uint32_t)n;
-		} else if (strncasecmp(words[i], "gres/", 5) == 0 && words[i][5]) {
-			if (n)
-				mu_buf_printf(&list, "%s%s:%" PRId64, list.len ? "," : "", words[i] + 5, n);
-		} else {
-			return bad(g, "cpu=count or gres/name[:type]=count", err);
 		}
 	}
 	if (list.len && mu_gres_parse((char *)list.data, arena, &spec->gres_task, &spec->n_gres_task, NULL))
-		return bad(g, "cpu=count or gres/name[:type]=count", err);
+		return bad(g, forms, err);
 	return 0;
 }
 

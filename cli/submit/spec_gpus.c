@@ -15,21 +15,22 @@ enum { COUNT_MAX = 65535 };
 
 /* ---- options ---- */
 
-/* "a100:2" or "2". */
-static int parse_gpus(const struct cli_given *g, struct mu_arena *arena, Mu__GresAsk **ret,
+/* ITEM of G's list: "a100:2", or "2" if it is the only one. */
+static int parse_gpus(const struct cli_given *g, const char *item, struct mu_arena *arena, Mu__GresAsk **ret,
 		      struct mu_err *err)
 {
-	const char *colon = strrchr(g->value, ':'), *digits = colon ? colon + 1 : g->value;
+	const char *colon = strrchr(item, ':'), *digits = colon ? colon + 1 : item;
 	char *end;
 	unsigned long count = strtoul(digits, &end, 10);
 	Mu__GresAsk *ask = mu_arena_alloc(arena, sizeof *ask);
 
-	if (!isdigit((unsigned char)*digits) || *end || count > COUNT_MAX || strchr(g->value, ','))
+	if (!isdigit((unsigned char)*digits) || *end || count > COUNT_MAX ||
+	    (!colon && strchr(g->value, ',')))
 		return mu_fail(err, MU_EINVAL, "Invalid --%s specification: \"%s\" ([type:]count)",
 			       g->option->name, g->value);
 	mu__gres_ask__init(ask);
 	ask->name = mu_arena_strdup(arena, "gpu");
-	ask->type = colon ? mu_arena_printf(arena, "%.*s", (int)(colon - g->value), g->value) : NULL;
+	ask->type = colon ? mu_arena_printf(arena, "%.*s", (int)(colon - item), item) : NULL;
 	ask->has_count = 1;
 	ask->count = count;
 	*ret = ask;
@@ -40,18 +41,33 @@ static int parse_gpus(const struct cli_given *g, struct mu_arena *arena, Mu__Gre
 static int add_gpus(const struct cli_given *g, uint64_t times, struct mu_arena *arena, Mu__GresAsk ***list,
 		    size_t *count, struct mu_err *err)
 {
-	Mu__GresAsk *ask = NULL;
-	int rc = g ? parse_gpus(g, arena, &ask, err) : 0;
+	bool has_gpus = mu_gpu_count(*list, *count) > 0;
 
-	if (!ask || !ask->count || mu_gpu_count(*list, *count))
-		return rc;
-	Mu__GresAsk **longer = mu_arena_alloc(arena, (*count + 1) * sizeof *longer);
+	if (g && g->option->id != OPT_gpus_per_task && strchr(g->value, ',') && strchr(g->value, ':'))
+		return mu_fail(err, MU_EINVAL, "--%s=%s: give one type, or several with --gpus-per-node",
+			       g->option->name, g->value);
+	for (char *rest = g ? mu_arena_strdup(arena, g->value) : NULL; rest;) {
+		Mu__GresAsk *ask = NULL;
+		int rc = parse_gpus(g, strsep(&rest, ","), arena, &ask, err);
 
-	for (size_t i = 0; i < *count; i++)
-		longer[i] = (*list)[i];
-	ask->count *= times;
-	longer[(*count)++] = ask;
-	*list = longer;
+		if (!ask)
+			return rc;
+		if (!ask->count || has_gpus)
+			continue;
+		Mu__GresAsk **longer = mu_arena_alloc(arena, (*count + 1) * sizeof *longer);
+
+		for (size_t i = 0; i < *count; i++) {
+			longer[i] = (*list)[i];
+			if (ask->type && longer[i]->type && longer[i]->count &&
+			    strcmp(longer[i]->name, ask->name) == 0 &&
+			    strcmp(longer[i]->type, ask->type) == 0)
+				return mu_fail(err, MU_EINVAL, "--%s names the type %s twice; give one count",
+					       g->option->name, ask->type);
+		}
+		ask->count *= times;
+		longer[(*count)++] = ask;
+		*list = longer;
+	}
 	return 0;
 }
 
