@@ -5,6 +5,8 @@
 
 #include "cli/format/model.h"
 
+enum { SLURM_JOBS_RUNNING_ON_ASSOC = 7001 };
+
 int web_error_number(int code)
 {
 	return mu_error_slurm_number(code);
@@ -47,7 +49,9 @@ static void write_notes(struct web_request *r)
 	if (r->err.code) {
 		json_object(&j, NULL);
 		json_text(&j, "description", r->err.text);
-		json_number(&j, "error_number", web_error_number(r->err.code));
+		json_number(&j, "error_number",
+			    r->err.cause == MU_CAUSE_ACTIVE_JOBS ? SLURM_JOBS_RUNNING_ON_ASSOC
+								 : web_error_number(r->err.code));
 		json_text(&j, "error", mu_strerror(r->err.code));
 		json_text(&j, "source", source);
 		json_object_end(&j);
