@@ -66,6 +66,25 @@ static bool has_whole_job(const struct cli_args *args)
 	       cli_args_has(args, OPT_whole);
 }
 
+/* No job sets SLURM_STEP_GRES or SLURM_GRES, so they are the user's default for the --gres of a step. */
+static int default_step_gres(struct cli_args *args, struct mu_arena *arena, struct mu_err *err)
+{
+	const char *gres = getenv("SLURM_STEP_GRES");
+
+	if (!gres || !*gres)
+		gres = cli_args_value(args, OPT_gres);
+	if (!gres || !*gres || srun_asks_for_devices(args) || cli_args_has(args, OPT_external_launcher) ||
+	    cli_args_has(args, OPT_interactive_step))
+		return 0;
+	char *word = mu_arena_printf(arena, "--gres=%s", gres);
+	struct cli_args option = {0};
+	int rc = cli_args_words(&option, MU_SRUN, CLI_LINE, &word, 1, false, arena, err);
+
+	if (!rc)
+		cli_args_append(args, &option, CLI_LINE, NULL, 0, arena);
+	return rc;
+}
+
 /* Copies of ARGS keep the variables. */
 static void drop_job_variables(struct cli_args *args, struct mu_arena *arena)
 {
@@ -833,6 +852,8 @@ int cli_srun(struct cli *c, int argc, char **argv)
 		rc = check_numbers(&s, &err);
 	if (!rc)
 		rc = find_job(&s, &err);
+	if (!rc && s.job.job)
+		rc = default_step_gres(&args, &c->arena, &err);
 	s.all_args = args;
 	if (!rc && srun_het(&s, &args, argc, argv, &rc))
 		return rc;

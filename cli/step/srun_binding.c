@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/config/keys.h"
 #include "proto/layout/near.h"
 #include "proto/value/spec_hints.h"
 
@@ -27,6 +28,8 @@ static const char *gpu_bind_in_effect(const struct cli_args *args)
 {
 	const char *value = cli_args_value(args, OPT_gpu_bind);
 
+	if (cli_args_on_line(args, OPT_tres_bind) && !cli_args_on_line(args, OPT_gpu_bind))
+		return NULL;
 	if (value && (strcasestr(value, "map") || strcasestr(value, "mask")))
 		return value_in_effect(args, OPT_gpu_bind);
 	return value;
@@ -76,7 +79,7 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 		return mu_fail(err, MU_EINVAL,
 			       "--tres-bind=%s: only gres/gpu, gres/shard and gres/mps are supported",
 			       o.tres_bind);
-	if (cli_args_on_line(args, OPT_tres_per_task) && mu_spec_hint(spec, "gpus-per-task"))
+	if (cli_args_has(s->args, OPT_tres_per_task) && mu_spec_hint(spec, "gpus-per-task"))
 		o.gpus_per_task = mu_spec_hint(spec, "gpus-per-task");
 	export_variable("SLURM_GPUS_PER_TASK", o.gpus_per_task);
 	export_variable("SLURM_NTASKS_PER_GPU", o.ntasks_per_gpu);
@@ -118,17 +121,54 @@ static const char *cpu_binding(const struct srun *s, const Mu__StepAsk *ask)
 	return given ? given : implied;
 }
 
+/* Describes --mem-bind=TEXT, parsed as NEAR, to the tasks. Without TEXT, removes the variables. */
+static void export_memory_binding(const char *text, const struct mu_near *near, struct mu_arena *arena)
+{
+	static const char *const types[] = {[MU_NEAR_NONE] = "",
+					    [MU_NEAR_LOCAL] = "local",
+					    [MU_NEAR_RANK] = "rank",
+					    [MU_NEAR_MAP] = "map_mem:",
+					    [MU_NEAR_MASK] = "mask_mem:"};
+	bool none = text && (mu_list_has(text, "none") || mu_list_has(text, "no"));
+	const char *type = none ? "none" : types[near->kind], *list = mu_bind_list_text(&near->list, arena);
+	const char *verbose = near->verbose ? "verbose" : "quiet";
+	const char *all = mu_arena_printf(arena, "%s%s%s%s%s", verbose, near->prefer ? ",prefer" : "",
+					  *type ? "," : "", type, list);
+
+	export_variable("SLURM_MEM_BIND", text ? all : NULL);
+	export_variable("SLURM_MEM_BIND_TYPE", text ? type : NULL);
+	export_variable("SLURM_MEM_BIND_LIST", text ? list : NULL);
+	export_variable("SLURM_MEM_BIND_VERBOSE", text ? verbose : NULL);
+	export_variable("SLURM_MEM_BIND_PREFER", near->prefer ? "prefer" : NULL);
+	export_variable("SLURM_MEM_BIND_SORT", near->sort ? "sort" : NULL);
+}
+
+static int fill_memory_binding(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
+{
+	struct mu_arena *arena = &s->cli->arena;
+	const char *text = cli_args_value(s->args, OPT_mem_bind),
+		   *inherited = inherited_value(s->args, OPT_mem_bind);
+	struct mu_near near = {0};
+
+	if (text && !*text)
+		text = NULL;
+	if (text && inherited && mu_list_has(inherited, "verbose"))
+		text = mu_arena_printf(arena, "verbose,%s", text);
+	int rc = text ? mu_mem_bind_parse(text, arena, &near, err) : 0;
+
+	ask->mem_bind = (char *)text;
+	if (!rc)
+		export_memory_binding(text, &near, arena);
+	mu_bind_free(&near.list);
+	return rc;
+}
+
 int srun_fill_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec, struct mu_err *err)
 {
-	struct mu_near near = {0};
 	int rc = fill_gpu_binding(s, ask, spec, err);
 
-	ask->mem_bind = (char *)cli_args_value(s->args, OPT_mem_bind);
 	ask->has_threads_per_core = spec->has_threads_per_core;
 	ask->threads_per_core = spec->threads_per_core;
 	ask->cpu_bind = (char *)cpu_binding(s, ask);
-	if (!rc && ask->mem_bind && *ask->mem_bind)
-		rc = mu_mem_bind_parse(ask->mem_bind, &s->cli->arena, &near, err);
-	mu_bind_free(&near.list);
-	return rc;
+	return rc ? rc : fill_memory_binding(s, ask, err);
 }

@@ -95,6 +95,24 @@ static int check_pairs(const char *list, const char *const *types, const char *c
 	return 0;
 }
 
+/* Turns "cores,verbose" into "verbose,cores": the nodes take a binding's flags only before its type. */
+static const char *flags_first(const char *value, struct mu_arena *arena)
+{
+	static const char *const flags[] = {"verbose", "v",    "quiet",	 "q", "prefer",
+					    "p",       "sort", "nosort", NULL};
+	MU_CLEANUP(mu_buf_free) struct mu_buf front = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf back = {0};
+
+	for (char *rest = mu_arena_strdup(arena, value); rest;) {
+		const char *word = strsep(&rest, ",");
+
+		mu_buf_printf(find_word(flags, word, strlen(word)) ? &front : &back, ",%s", word);
+	}
+	return front.len && back.len
+		   ? mu_arena_printf(arena, "%s%s", (char *)front.data + 1, (char *)back.data)
+		   : value;
+}
+
 static int check_binding(const struct cli_given *g, struct mu_arena *arena, struct mu_err *err)
 {
 	struct mu_near near = {0};
@@ -130,14 +148,20 @@ static int check_value(unsigned command, struct cli_given *g, struct mu_arena *a
 	case OPT_acctg_freq:
 		return check_pairs(g->value, sampled, none, "task, energy, network or filesystem=SECONDS",
 				   err);
+	case OPT_cpu_bind_old:
+		g->value = flags_first(g->value, arena);
+		return 0;
 	case OPT_cpu_bind:
+		g->value = flags_first(g->value, arena);
 		return g->level == CLI_LINE ? check_cpu_binding(g, arena, err) : 0;
 	case OPT_cpu_freq:
 		return check_cpu_freq(g, arena, err);
 	case OPT_delay_boot:
 		return mu_pause_parse(g->value, &sec, NULL) ? expected(g->value, "minutes", err) : 0;
 	case OPT_gpu_bind:
+		return check_binding(g, arena, err);
 	case OPT_mem_bind:
+		g->value = flags_first(g->value, arena);
 		return check_binding(g, arena, err);
 	case OPT_gpu_freq:
 		return check_pairs(g->value, clocks, levels,

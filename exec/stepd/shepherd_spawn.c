@@ -341,32 +341,47 @@ static int exec_along_path(struct shep_plan *p)
 	return worst == ENOENT && access(name, F_OK) == 0 ? errno : worst;
 }
 
+/* --cpu-bind=verbose */
+static void report_cpus(const struct shep_step *s, size_t index, const char *type, const cpu_set_t *set,
+			const char *result)
+{
+	char mask[CPU_SETSIZE / 4 + 1] = "", *end = mask;
+	for (int first = CPU_SETSIZE - 4; first >= 0; first -= 4) {
+		int digit = 0;
+		for (int bit = 0; bit < 4; bit++)
+			digit |= CPU_ISSET(first + bit, set) ? 1 << bit : 0;
+		if (digit || end > mask || !first)
+			*end++ = "0123456789abcdef"[digit];
+	}
+	dprintf(2, "cpu-bind=%s - %s, task %2u %2zu [%d]: mask 0x%s%s\n", type, s->order->node,
+		s->task[index].number, index, getpid(), mask, result);
+}
+
 /* "0-3,8" of host CPUs, as the agent wrote it. */
 static void child_bind(const struct shep_step *s, size_t index)
 {
 	const Mu__StepOrder *o = s->order;
 	cpu_set_t set;
-	unsigned long long low = 0;
-	if (index >= o->n_task_cpus || !o->task_cpus[index][0])
+	if (index >= o->n_task_cpus || !o->task_cpus[index][0]) {
+		if (o->bind_verbose && sched_getaffinity(0, sizeof set, &set) == 0)
+			report_cpus(s, index, "NONE", &set, "");
 		return;
+	}
 	CPU_ZERO(&set);
 	for (const char *p = o->task_cpus[index]; *p;) {
 		char *end;
 		unsigned long first = strtoul(p, &end, 10), last = first;
 		if (*end == '-')
 			last = strtoul(end + 1, &end, 10);
-		for (; first <= last && first < CPU_SETSIZE; first++) {
+		for (; first <= last && first < CPU_SETSIZE; first++)
 			CPU_SET(first, &set);
-			low |= first < 64 ? 1ULL << first : 0;
-		}
 		p = *end == ',' ? end + 1 : end;
 		if (*end && *end != ',')
 			break;
 	}
 	bool done = sched_setaffinity(0, sizeof set, &set) == 0;
 	if (o->bind_verbose || !done)
-		dprintf(2, "cpu-bind=MASK - %s, task %2u %2zu [%d]: mask 0x%llx %s\n", o->node,
-			s->task[index].number, index, getpid(), low, done ? "set" : "set FAILED");
+		report_cpus(s, index, "MASK", &set, done ? " set" : " set FAILED");
 }
 
 static void child_bind_memory(const struct shep_step *s, size_t index)
@@ -394,16 +409,25 @@ static void make_tmpdir(struct shep_plan *p)
 		}
 }
 
+/* The positions of a task's GPUs among the step's. A binding that names none of them gives the first. */
+static const char *bound_gpus(const Mu__StepOrder *o, size_t index)
+{
+	return o->task_gpus[index][0] ? o->task_gpus[index] : "0";
+}
+
 /* --gpu-bind=verbose. Masks and the global list have the node's indices, the local list positions in the step. */
 static void report_gpus(const Mu__StepOrder *o, size_t index)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf global = {0};
-	const char *list = o->task_gpus[index];
+	MU_CLEANUP(mu_buf_free) struct mu_buf local = {0};
+	const char *list = bound_gpus(o, index);
 	unsigned long long own = 0, all = 0, positions = 0, position = 1;
 	for (char *at = (char *)list; *at; at += *at == ',') {
 		unsigned long first = strtoul(at, &at, 10), last = *at == '-' ? strtoul(at + 1, &at, 10) : first;
-		for (; first <= last && first < 64; first++)
+		for (; first <= last && first < 64; first++) {
 			positions |= 1ULL << first;
+			mu_buf_printf(&local, "%s%lu", local.len ? "," : "", first);
+		}
 	}
 	for (size_t g = 0; g < o->n_gres; g++) {
 		const Mu__GresGot *gpus = o->gres[g];
@@ -416,7 +440,7 @@ static void report_gpus(const Mu__StepOrder *o, size_t index)
 		}
 	}
 	dprintf(2, "gpu-bind: usable_gres=0x%llX; bit_alloc=0x%llX; local_inx=0; global_list=%s; local_list=%s\n", own,
-		all, global.len ? (char *)global.data : "", list);
+		all, global.len ? (char *)global.data : "", local.len ? (char *)local.data : list);
 }
 
 static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, const struct task_files *f,
@@ -453,6 +477,9 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	exe_affinity_reset();
 	child_bind(s, index);
 	child_bind_memory(s, index);
+	if (index < o->n_task_gpus && !o->task_gpus[index][0])
+		dprintf(2, "slurmstepd: error: the GPU binding gives task %u none of the step's GPUs; using the first\n",
+			s->task[index].number);
 	if (o->gpu_verbose && index < o->n_task_gpus)
 		report_gpus(o, index);
 	if (shep_hooks)
@@ -537,7 +564,7 @@ static void task_gpus(struct shep_step *s, size_t local, char **env, size_t *use
 	for (size_t i = 0; i < sizeof name / sizeof *name; i++) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf own = {0};
 		const char *list = find_env(env, *used, name[i]);
-		if (list && some_words(list, o->task_gpus[local], &own))
+		if (list && some_words(list, bound_gpus(o, local), &own))
 			set_env(
 			    env, used,
 			    mu_arena_printf(&s->arena, "%s=%s", name[i], own.len ? (char *)own.data : ""));

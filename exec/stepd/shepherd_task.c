@@ -80,21 +80,24 @@ static void obey(struct mu_arena *arena, char **env, size_t *room, const char *l
 {
 	if (strncmp(line, "export ", 7) == 0 && strchr(line + 7, '=')) {
 		const char *entry = line + 7 + strspn(line + 7, " ");
-		size_t at = find(env, entry, strcspn(entry, "="));
+		size_t len = strcspn(entry, "=");
+		while (len && entry[len - 1] == ' ')
+			len--;
+		size_t at = find(env, entry, len);
 		if (!env[at] && (*room)-- == 0) {
 			*room = 0;
 			return;
 		}
 		if (!env[at])
 			env[at + 1] = NULL;
-		env[at] = mu_arena_strdup(arena, entry);
+		env[at] = mu_arena_printf(arena, "%.*s%s", (int)len, entry, strchr(entry, '='));
 	} else if (strncmp(line, "unset ", 6) == 0) {
 		const char *name = line + 6 + strspn(line + 6, " ");
 		size_t at = find(env, name, strcspn(name, " "));
 		for (; env[at]; at++)
 			env[at] = env[at + 1];
 	} else if (strncmp(line, "print ", 6) == 0) {
-		dprintf(1, "%s\n", line + 6);
+		dprintf(1, "%s\n", line + 6 + strspn(line + 6, " \t"));
 	}
 }
 

@@ -6,7 +6,7 @@
 
 #include "proto/value/units.h"
 
-enum { MAX_LIST = 4096, MAX_CPU = 65535 };
+enum { MAX_LIST = 4096, MAX_CPU = 65535, MAX_LIST_TEXT = 64 * 1024 };
 
 /* ---- masks as text ---- */
 
@@ -120,6 +120,21 @@ bool mu_bind_list_parse(const char *list, bool masks, struct mu_arena *arena, st
 {
 	ret->kind = masks ? MU_BIND_MASK : MU_BIND_MAP;
 	return take_list(list, arena, ret);
+}
+
+const char *mu_bind_list_text(const struct mu_bind *bind, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	for (size_t i = 0; i < bind->count && list.len < MAX_LIST_TEXT; i++) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf mask = {0};
+		if (bind->mask) {
+			mu_mask_print(&bind->mask[i], &mask);
+			mu_buf_printf(&list, ",%s", (char *)mask.data + 2);
+		} else {
+			mu_buf_printf(&list, ",%u", bind->map[i]);
+		}
+	}
+	return list.len && list.len < MAX_LIST_TEXT ? mu_arena_strdup(arena, (char *)list.data + 1) : "";
 }
 
 static bool take_kind(const char *p, struct mu_arena *arena, struct mu_bind *out)

@@ -39,6 +39,8 @@ void mu_bind_free(struct mu_bind *bind);
 /* The LIST of numbers, or with MASKS of masks, each "VALUE[*TIMES]"; kind is MU_BIND_MAP or MU_BIND_MASK then. False
  * when it is none: what RET holds is to be freed all the same. */
 bool mu_bind_list_parse(const char *list, bool masks, struct mu_arena *arena, struct mu_bind *ret);
+/* The list of BIND without repetition counts and "0x", in ARENA. Empty if there is none, or it is too long for a variable. */
+const char *mu_bind_list_text(const struct mu_bind *bind, struct mu_arena *arena);
 
 /* Fills RET[0..tasks-1] (zeroed by the caller, owned by it) with the CPUs of each task out of ALLOWED. SPREAD is the order over sockets
  * (default cyclic). Where there are too few CPUs for all tasks, they are given out again from the start. MU_EINVAL when ALLOWED is

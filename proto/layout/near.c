@@ -48,7 +48,9 @@ int mu_mem_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
 		bool loud = skip(&p, "verbose") || skip(&p, "v"),
 		     calm = !loud && (skip(&p, "quiet") || skip(&p, "q")),
 		     prefer = !loud && !calm && (skip(&p, "prefer") || skip(&p, "p"));
-		more = loud || calm || prefer || skip(&p, "sort") || skip(&p, "nosort");
+		bool sort = skip(&p, "sort"), nosort = skip(&p, "nosort");
+		more = loud || calm || prefer || sort || nosort;
+		out.sort = (out.sort || sort) && !nosort;
 		out.verbose = loud || (out.verbose && !calm);
 		out.prefer = out.prefer || prefer;
 	}
@@ -111,13 +113,22 @@ int mu_gpu_bind_parse(const char *text, struct mu_arena *arena, struct mu_near *
 		      err);
 }
 
+/* The sum of a list of "[TYPE:]COUNT", which may be NULL. */
+static unsigned long total_gpus(const char *list, struct mu_arena *arena)
+{
+	unsigned long total = 0;
+	for (char *rest = list ? mu_arena_strdup(arena, list) : NULL; rest;) {
+		const char *item = strsep(&rest, ","), *colon = strrchr(item, ':');
+		total += strtoul(colon ? colon + 1 : item, NULL, 10);
+	}
+	return total;
+}
+
 const char *mu_tres_bind_of(const struct mu_gpu_options *o, struct mu_arena *arena)
 {
 	const char *bind = o->gpu_bind && *o->gpu_bind ? o->gpu_bind : NULL, *verbose = bind ? "verbose," : "";
-	const char *each = o->gpus_per_task ? o->gpus_per_task : "0";
+	unsigned long each = total_gpus(o->gpus_per_task, arena);
 
-	if (strchr(each, ':'))
-		each = strrchr(each, ':') + 1;
 	if (bind && strcasecmp(bind, "verbose") != 0 && strcasecmp(bind, "v") != 0)
 		return strncasecmp(bind, "gres/", 5) == 0 ? bind : mu_arena_printf(arena, "gres/gpu:%s", bind);
 	if (o->tres_bind && *o->tres_bind)
@@ -126,8 +137,8 @@ const char *mu_tres_bind_of(const struct mu_gpu_options *o, struct mu_arena *are
 		return strpbrk(o->accel_bind, "vV") ? "gres/gpu:verbose,closest" : "gres/gpu:closest";
 	if (o->ntasks_per_gpu && *o->ntasks_per_gpu)
 		return mu_arena_printf(arena, "gres/gpu:%ssingle:%s", verbose, o->ntasks_per_gpu);
-	if (strtoul(each, NULL, 10))
-		return mu_arena_printf(arena, "gres/gpu:%sper_task:%s", verbose, each);
+	if (each)
+		return mu_arena_printf(arena, "gres/gpu:%sper_task:%lu", verbose, each);
 	return bind ? "gres/gpu:verbose" : NULL;
 }
 

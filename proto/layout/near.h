@@ -19,6 +19,7 @@ enum mu_near_kind {
 struct mu_near {
 	enum mu_near_kind kind;
 	bool verbose, prefer; /* prefer: memory elsewhere will do when it is full there */
+	bool sort;	      /* only reported to the tasks */
 	uint32_t each;
 	struct mu_bind list; /* of MAP and MASK: mu_bind_free */
 };

@@ -93,7 +93,7 @@ def test_default_binding(t):
     equal(masks("-N2"), unbound, "without CpuBind")
     c.run("scontrol", "update", "PartitionName=" + partition, "CpuBind=thread").ok()
     equal(masks("-N2"), bound, "the partition's")
-    equal(masks("-N2", "--cpu-bind=none"), unbound, "the step's own")
+    equal(masks("-N2", "--cpu-bind=none"), set(), "the step's own, which has no masks")
     equal(masks("-N2", "--cpu-bind=verbose"), bound, "verbose alone")
     launcher = c.run("salloc", "-N1", "-n2", "-c2", "srun", "-n1", "--external-launcher", "printenv", "SLURM_CPU_BIND_LIST", user=USER).ok()
     equal(set(launcher.out.split()), unbound, "a launcher has all CPUs")

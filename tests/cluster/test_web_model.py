@@ -129,6 +129,10 @@ def test_web_accounts(t):
     check_round_trips(s, Site(t, "copy"))
     check_refusals(s)
     check_deletions(s)
+    s.c.run("sacctmgr", "-i", "add", "account", "busy").ok()
+    s.c.run("sacctmgr", "-i", "add", "user", USER, "account=busy").ok()
+    s.c.run("sbatch", "-H", "-A", "busy", "--wrap=true", user=USER).ok()
+    equal(s.api.delete(SLURMDB + "user/" + USER).json["errors"][0]["error_number"], 7001, "deleting a user who has jobs")
 
 
 def check_finished_job(s):
@@ -143,7 +147,7 @@ def check_finished_job(s):
                            (400, {"cpu_binding": "0"}), (400, {"cpu_binding_flags": ["CPU_BIND_NONE", "CPU_BIND_TO_CORES"]})):
         s.api.post(SUBMIT, job_body(s.c, "true", **fields)).refused(status)
     s.c.wait_ended(job)
-    equal(s.c.read("slurm-%d.out" % job).splitlines().count("0x4"), 1, "the step's binding")
+    equal(s.c.read("slurm-%d.out" % job).splitlines().count("2"), 1, "the step's binding")
     equal(s.c.read("slurm-%d.out" % job).split().count("b"), 1, "tasks of a job with four CPUs")
     record, = s.read("jobs?exit_code=9&cpus_min=4&show_batch_script=true")["jobs"]
     equal((record["exit_code"]["return_code"], record["stdout"], record["script"], record["comment"]["administrator"]),

@@ -120,6 +120,18 @@ static void describe_binding(const struct agent *a, struct agent_placing *p, con
 	p->cpu_bind_list = masks.len && masks.len < LIST_MAX ? mu_arena_strdup(p->arena, (char *)masks.data) : NULL;
 }
 
+/* SLURM_CPU_BIND_TYPE of a binding that is reported as the user gave it; NULL: as the resulting masks. */
+static const char *explicit_type(enum mu_bind_kind kind)
+{
+	static const char *const type[] = {[MU_BIND_NONE] = "none",
+					   [MU_BIND_MAP] = "map_cpu:",
+					   [MU_BIND_MASK] = "mask_cpu:",
+					   [MU_BIND_RANK_LDOM] = "rank_ldom",
+					   [MU_BIND_MAP_LDOM] = "map_ldom:",
+					   [MU_BIND_MASK_LDOM] = "mask_ldom:"};
+	return type[kind];
+}
+
 /* Which of the step's CPUs each task here may use, in TASK: as --cpu-bind says, else as the cluster does.
  * Without either the group's limit is all there is. */
 static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placing *p,
@@ -139,6 +151,8 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		cpus_each = mu_bits_count(&allowed) / (uint32_t)o->n_task;
 	if (ask->cpu_bind && ask->cpu_bind[0])
 		code = mu_bind_parse(ask->cpu_bind, p->arena, &bind, err);
+	p->cpu_bind_type = explicit_type(bind.kind);
+	p->cpu_bind_list = p->cpu_bind_type ? mu_bind_list_text(&bind, p->arena) : NULL;
 	/* "verbose" alone reports the default binding. */
 	bool verbose = bind.verbose, named = bind.kind != MU_BIND_DEFAULT;
 	if (!named && (!verbose || has_affinity(a))) {
@@ -175,7 +189,9 @@ static int bind_cpus(const struct agent *a, Mu__StepOrder *o, struct agent_placi
 		mu_bits_copy(&task[i], &allowed);
 	if (code == 0 && (bound || p->threads || (verbose && !named)))
 		code = put_cpus(a, o, task, p->threads, p->arena, err);
-	if (code == 0 && (bound || has_affinity(a)))
+	/* "none" on a part of the node is reported as the mask of that part. */
+	bool as_masks = !p->cpu_bind_type || (!bound && mu_bits_count(&allowed) < a->inventory.cpus);
+	if (code == 0 && as_masks && (bound || has_affinity(a)))
 		describe_binding(a, p, task, bound ? o->n_task : 1);
 	mu_bits_free(&allowed);
 	mu_bind_free(&bind);
@@ -254,6 +270,33 @@ static void bind_shares(Mu__StepOrder *o, const struct agent_placing *p, uint64_
 	}
 }
 
+/* Sets in RET the positions among the step's GPUs of those whose INDEX on the node the list gives task T. */
+static void gpus_by_index(const struct mu_near *near, uint32_t t, const uint32_t *index, uint32_t count,
+			  struct mu_bits *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits named = {0};
+	mu_near_gpus(near, t, MU_NEAR_GPUS, NULL, NULL, &named);
+	for (uint32_t i = 0; i < count; i++)
+		if (mu_bits_test(&named, index[i]))
+			mu_bits_set(ret, i);
+}
+
+/* A map or mask counts within the step's GPUs, unless only the node's indices give every task a GPU. */
+static bool lists_node_indices(const struct mu_near *near, size_t tasks, const uint32_t *index, uint32_t count)
+{
+	bool needed = false;
+	for (uint32_t t = 0; t < tasks && t < near->list.count; t++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits by_position = {0};
+		MU_CLEANUP(mu_bits_free) struct mu_bits by_index = {0};
+		gpus_by_index(near, t, index, count, &by_index);
+		if (!mu_bits_count(&by_index))
+			return false;
+		mu_near_gpus(near, t, count, NULL, NULL, &by_position);
+		needed = needed || !mu_bits_count(&by_position);
+	}
+	return needed;
+}
+
 static int bind_gpus(const struct agent *a, Mu__StepOrder *o, const struct agent_placing *p,
 		     const struct mu_bits *task, struct mu_err *err)
 {
@@ -281,11 +324,15 @@ static int bind_gpus(const struct agent *a, Mu__StepOrder *o, const struct agent
 	o->has_gpu_verbose = 1;
 	o->gpu_verbose = near.verbose;
 	o->task_gpus = mu_arena_alloc(p->arena, o->n_task * sizeof *o->task_gpus);
-	for (size_t t = 0; code == 0 && near.kind != MU_NEAR_NONE && count && t < o->n_task; t++) {
+	bool by_index = lists_node_indices(&near, o->n_task, index, count);
+	for (size_t t = 0; code == 0 && (near.kind != MU_NEAR_NONE || near.verbose) && count && t < o->n_task; t++) {
 		struct mu_bits got = {0};
 		for (uint32_t i = 0; i < count; i++)
 			close[i] = is_near(cores[i], a->inventory.threads_per_core, &task[t]);
-		mu_near_gpus(&near, (uint32_t)t, count, close, given, &got);
+		if (by_index)
+			gpus_by_index(&near, (uint32_t)t, index, count, &got);
+		else
+			mu_near_gpus(&near, (uint32_t)t, count, close, given, &got);
 		mu_bits_print(&got, text, sizeof text);
 		o->task_gpus[o->n_task_gpus++] = mu_arena_strdup(p->arena, text);
 		mu_bits_free(&got);
