@@ -798,7 +798,8 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 {
 	static struct exe_held held[AGENT_ATTEMPTS_MAX];
 	static struct exe_todo todo[2 * AGENT_ATTEMPTS_MAX];
-	bool may_start = a->registered && a->first_check == FIRST_CHECK_OVER && set->pos >= a->register_pos;
+	bool may_start = a->registered && a->first_check == FIRST_CHECK_OVER && set->pos >= a->register_pos &&
+			 !a->config_wanted && !a->config_differs;
 	size_t n = 0;
 	for (struct agent_attempt *t = a->attempt; t && n < AGENT_ATTEMPTS_MAX; t = t->next)
 		held[n++] =

@@ -241,6 +241,8 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set, const Mu__LogP
 	if (len && len <= sizeof a->config_hash &&
 	    (len != a->config_hash_len || memcmp(a->config_hash, set->config_hash.data, len) != 0)) {
 		a->config_wanted |= a->config_hash_len > 0 || a->configless;
+		a->config_differs = len != a->config->source_hash.len ||
+				    memcmp(a->config->source_hash.data, set->config_hash.data, len) != 0;
 		a->config_hash_len = len;
 		memcpy(a->config_hash, set->config_hash.data, len);
 	}
@@ -270,14 +272,16 @@ static void take_registered(struct agent *a, const Mu__Reply *reply)
 
 static void take_config(struct agent *a, const Mu__Reply *reply)
 {
-	a->config_wanted = false;
+	bool wanted = a->config_wanted;
+	a->config_wanted = a->config_differs = false;
 	if (!reply->rows || reply->rows->n_row == 0)
 		return;
 	struct mu_arena arena = {0};
 	const ProtobufCBinaryData *row = &reply->rows->row[0];
 	Mu__ConfigRow *c =
 	    (Mu__ConfigRow *)mu_pb_unpack(&mu__config_row__descriptor, row->data, row->len, &arena);
-	if (!c || !c->config) {
+	/* The node's own file applies until the next reconfiguration, but must not make jobs skip plugins. */
+	if (!c || !c->config || (!wanted && !plugin_host_misses_stack(a, c->config))) {
 		mu_arena_free(&arena);
 		return;
 	}
@@ -723,7 +727,7 @@ void agent_cluster_turn(struct agent *a)
 	if (a->register_wanted && a->looked && !unordered_alive(a) && !old_ends_untold(a) &&
 	    !waits_for_health_check(a))
 		ask_register(a, a->poll_link);
-	else if (a->config_wanted)
+	else if (a->config_wanted || a->config_differs)
 		ask_config(a);
 	else
 		ask_poll(a);

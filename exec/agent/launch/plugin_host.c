@@ -150,6 +150,13 @@ static void start_slurmd(const struct agent *a)
 		fail(slurmd.report, argv[0], strerror(-rc));
 }
 
+bool plugin_host_misses_stack(const struct agent *a, const Mu__Config *active)
+{
+	return mu_conf_MusterSpank(active) &&
+	       (!mu_conf_MusterSpank(a->live) ||
+		strcmp(mu_conf_PlugStackConfig(active), mu_conf_PlugStackConfig(a->live)) != 0);
+}
+
 void plugin_host_restart(const struct agent *a)
 {
 	/* As in Slurm, a reconfiguration does not call slurmd_exit: jobs may use what it would remove. */

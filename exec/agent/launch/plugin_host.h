@@ -13,6 +13,9 @@ void plugin_host_order(const struct agent *a, const struct agent_attempt *t, Mu_
 /* The job's variables that may be given to root's programs. The array is in ARENA. */
 char **plugin_host_job_env(const Mu__JobSpec *spec, struct mu_arena *arena, size_t *ret_count);
 
+/* Whether ACTIVE turns on a list of plugins that the node does not use. */
+bool plugin_host_misses_stack(const struct agent *a, const Mu__Config *active);
+
 /* Start the slurmd context anew: for a new configuration, or only if it has failed. */
 void plugin_host_restart(const struct agent *a);
 void plugin_host_retry(const struct agent *a);

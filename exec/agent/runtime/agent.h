@@ -231,6 +231,7 @@ struct agent {
 	enum { AGENT_ASKED_NOTHING, AGENT_ASKED_POLL, AGENT_ASKED_REGISTER, AGENT_ASKED_CONFIG } asked;
 	bool register_ordered; /* by the controllers, which may have given this node up */
 	bool registered, register_wanted, config_wanted, looked;
+	bool config_differs; /* the active configuration is not the node's file, and is yet to be compared */
 	uint64_t seen_pos; /* position of the orders last received: a registration says what it rests on */
 	uint64_t base_pos, register_pos; /* position of the last set; starts wait for register */
 	bool has_recovered;
