@@ -29,7 +29,7 @@ spank_inc = include_directories('spank')
 spank_lib = static_library('mu_spank', files('spank/api.c', 'spank/env_list.c', 'spank/items.c', 'spank/plugins.c'),
   dependencies: client_dep, include_directories: spank_inc)
 spank_dep = declare_dependency(link_whole: spank_lib, dependencies: client_dep, include_directories: spank_inc,
-  link_args: ['-Wl,--export-dynamic-symbol=spank_*', '-Wl,--export-dynamic-symbol=slurm_*'])
+  link_args: ['-Wl,--export-dynamic-symbol=spank_*', '-Wl,--export-dynamic-symbol=slurm_*', '-Wl,--export-dynamic-symbol=error'])
 # Not in include/slurm, where they would conflict with Slurm's own.
 install_headers('spank/slurm/slurm.h', 'spank/slurm/slurm_errno.h', 'spank/slurm/slurm_version.h', 'spank/slurm/spank.h',
   subdir: 'muster/slurm')

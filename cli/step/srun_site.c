@@ -135,15 +135,18 @@ static char **repeat_changes(char **env, char *const *before, struct mu_arena *a
 	return env;
 }
 
-static void update_request(Mu__StepAsk *ask, char *const *before, char *const *job_env,
+static void update_request(Mu__StepAsk *ask, char *const *before, const struct cli_args *args,
 			   struct mu_arena *arena)
 {
 	static const char option[] = MU_SPANK_PREFIX MU_SPANK_OPTION;
+	const char *node_debug = cli_args_value(args, OPT_slurmd_debug);
 	char **env = (char **)mu_arena_alloc(arena, (ask->n_env + 1) * sizeof *env);
 
 	for (size_t i = 0; i < ask->n_env; i++)
 		env[i] = (char *)ask->env[i].data;
 	env = repeat_changes(env, before, arena);
+	if (node_debug)
+		env = env_list_put(env, mu_arena_printf(arena, "SLURMD_DEBUG=%s", node_debug), arena);
 	/* As in Slurm, an option of one component holds for all. But each keeps its own value. */
 	for (const struct plugin_option *o = plugins.options; o; o = o->next)
 		if (o->given)
@@ -151,7 +154,7 @@ static void update_request(Mu__StepAsk *ask, char *const *before, char *const *j
 					   mu_arena_printf(arena, "%s=%s", o->variable,
 							   o->value ? o->value : MU_SPANK_NO_VALUE),
 					   arena);
-	for (; job_env && *job_env; job_env++)
+	for (char *const *job_env = args->plugins.env; job_env && *job_env; job_env++)
 		if (strncmp(*job_env, option, strlen(option)) == 0)
 			env = env_list_put(env, *job_env + strlen(MU_SPANK_PREFIX), arena);
 	ask->n_env = env_list_count(env);
@@ -186,6 +189,6 @@ int srun_site_plugins(struct srun *s, const struct srun *part, Mu__StepAsk *ask,
 	int rc = plugins_call(PLUGIN_LOCAL_USER_INIT, err);
 
 	s->site_failed = rc != 0;
-	update_request(ask, before, part->args->plugins.env, &s->cli->arena);
+	update_request(ask, before, part->args, &s->cli->arena);
 	return rc;
 }

@@ -22,6 +22,7 @@
 #include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
+#include "log/os/nss.h"
 #include "log/spank/env_list.h"
 #include "proto/value/states.h"
 
@@ -44,8 +45,9 @@ static struct {
 	struct worker_call *task_call; /* one for each task */
 	int gate[2];		       /* each task reads a byte before task_init */
 	bool initialized, released, in_task;
+	enum plugin_log_level shown; /* the most detailed messages that the user sees */
 	struct mu_buf held; /* messages of init and init_post_opt, which the user sees only if those fail */
-} remote;
+} remote = {.shown = PLUGIN_LOG_ERROR};
 
 /* ---- messages ---- */
 
@@ -77,13 +79,28 @@ static void on_enter(const char *file, enum plugin_hook hook)
 	worker_enter(file, hook);
 }
 
+/* Follows srun --slurmd-debug. Only administrators get more than errors, because the node's log is not public. */
+static enum plugin_log_level shown_level(const Mu__StepOrder *o)
+{
+	const char *word = env_list_get(plugins.job.env, "SLURMD_DEBUG");
+	enum diag_level level = DIAG_ERROR;
+	uint32_t admin = 0;
+
+	if (!word || diag_level_parse(word, &level) || level <= DIAG_ERROR ||
+	    (o->uid != 0 && (!nss_user_id(o->spank->slurm_user, &admin) || o->uid != admin)))
+		return PLUGIN_LOG_ERROR;
+	return PLUGIN_LOG_ERROR + (level - DIAG_ERROR);
+}
+
 static void on_log(enum plugin_log_level level, const char *text)
 {
-	const char *prefix = level == PLUGIN_LOG_ERROR ? "slurmstepd: error: " : "";
+	const char *prefix = level == PLUGIN_LOG_ERROR	? "slurmstepd: error: "
+			     : level == PLUGIN_LOG_USER ? ""
+							: "slurmstepd: ";
 	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
 
 	worker_log(level, text);
-	if (level > PLUGIN_LOG_ERROR)
+	if (level > remote.shown)
 		return;
 	if (remote.in_task)
 		dprintf(STDERR_FILENO, "%s%s\n", prefix, text);
@@ -221,6 +238,7 @@ static int open_step(struct shep_step *s, struct mu_err *err)
 		return supervise(s, err);
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
 	remote.worker_pid = getpid();
+	remote.shown = shown_level(s->order);
 	plugins.on_enter = on_enter;
 	plugins.log = on_log;
 	int rc = initialize(s, err);

@@ -116,8 +116,20 @@ static bool is_missing(const char *symbol, bool may_be_elsewhere)
 	return !may_be_elsewhere && !dlsym(RTLD_DEFAULT, symbol);
 }
 
-static int check_symbols(const char *path, struct mu_view file, struct mu_err *err)
+/* Providing these would replace the variables that other plugins have under the same names. */
+static const char *find_obsolete(const char *symbol)
 {
+	static const char *const names[] = {"info", "verbose", "debug", "debug2", "debug3"};
+
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+		if (strcmp(symbol, names[i]) == 0)
+			return names[i];
+	return NULL;
+}
+
+static int check_symbols(struct plugin_file *plugin, struct mu_view file, struct mu_err *err)
+{
+	const char *path = plugin->path;
 	MU_CLEANUP(mu_buf_free) struct mu_buf missing = {0};
 	struct table t = find_table(file, SHT_DYNSYM), versions = find_table(file, SHT_GNU_versym);
 	bool own_libraries = has_own_libraries(file), named = false;
@@ -132,6 +144,8 @@ static int check_symbols(const char *path, struct mu_view file, struct mu_err *e
 		read_row(versions.rows, i, &version, sizeof version);
 		if (row.st_shndx != SHN_UNDEF)
 			named = named || strcmp(name, "plugin_name") == 0;
+		else if (find_obsolete(name))
+			plugin->obsolete = find_obsolete(name);
 		else if (ELF64_ST_BIND(row.st_info) == STB_GLOBAL &&
 			 is_missing(name, own_libraries || version > VER_NDX_GLOBAL))
 			mu_buf_printf(&missing, " %s", name);
@@ -146,8 +160,9 @@ static int check_symbols(const char *path, struct mu_view file, struct mu_err *e
 			       path);
 }
 
-static int inspect(const char *path, struct mu_err *err)
+static int inspect(struct plugin_file *plugin, struct mu_err *err)
 {
+	const char *path = plugin->path;
 	struct stat st = {0};
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
@@ -158,8 +173,8 @@ static int inspect(const char *path, struct mu_err *err)
 
 	close(fd);
 	if (data == MAP_FAILED)
-		return check_symbols(path, (struct mu_view){0}, err);
-	int rc = check_symbols(path, (struct mu_view){data, (size_t)st.st_size}, err);
+		return check_symbols(plugin, (struct mu_view){0}, err);
+	int rc = check_symbols(plugin, (struct mu_view){data, (size_t)st.st_size}, err);
 
 	munmap(data, (size_t)st.st_size);
 	return rc;
@@ -177,7 +192,7 @@ static const char *search(const char *dirs, const char *name, struct mu_arena *a
 }
 
 int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry,
-		     const char **ret_path, struct mu_err *err)
+		     struct plugin_file *ret, struct mu_err *err)
 {
 	const char *dirs = stack->plugin_dir && *stack->plugin_dir ? stack->plugin_dir : DEFAULT_PLUGIN_DIR;
 	const char *path = entry->file[0] == '/' ? entry->file : search(dirs, entry->file, stack->arena);
@@ -188,9 +203,6 @@ int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry
 		return mu_fail(err, MU_ENOENT, "%s does not exist", path);
 	if (stack->admin && trusted_path_check(path, stack->admin, err))
 		return mu_wrap(err, "%s is not loaded", entry->file);
-	int rc = inspect(path, err);
-
-	if (!rc)
-		*ret_path = path;
-	return rc;
+	*ret = (struct plugin_file){.path = path};
+	return inspect(ret, err);
 }

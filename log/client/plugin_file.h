@@ -4,9 +4,15 @@
 
 #include "log/client/plugstack.h"
 
-/* The path of ENTRY's plugin, in the stack's arena. Fails with MU_ENOENT if it is not on this host, MU_EPERM if
+struct plugin_file {
+	const char *path; /* in the stack's arena */
+	/* NULL, or a log function that it names but Slurm 24.11 lacks too. It works until it calls that. */
+	const char *obsolete;
+};
+
+/* Finds ENTRY's plugin. Fails with MU_ENOENT if it is not on this host, MU_EPERM if
  * others can replace it, and MU_EINVAL if it is no plugin or needs a symbol of Slurm that Muster lacks. */
 int plugin_file_find(const struct plugstack *stack, const struct plugstack_entry *entry,
-		     const char **ret_path, struct mu_err *err);
+		     struct plugin_file *ret, struct mu_err *err);
 
 #endif

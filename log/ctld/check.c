@@ -197,9 +197,14 @@ static void check_plugins(struct check *k, const Mu__Config *config)
 	stack.on_bad_line = on_bad_plugin_line;
 	add_error(k, plugstack_read(&stack, &err), &err);
 	for (const struct plugstack_entry *entry = stack.first; entry; entry = entry->next) {
-		const char *path = NULL;
-		int rc = plugin_file_find(&stack, entry, &path, &err);
+		struct plugin_file file = {0};
+		int rc = plugin_file_find(&stack, entry, &file, &err);
 
+		if (file.obsolete)
+			on_finding(k, MU_CONF_WARNING,
+				   mu_arena_printf(&k->arena,
+						   "%s: %s fails if it calls %s; use slurm_%s in its source",
+						   entry->where, entry->file, file.obsolete, file.obsolete));
 		if (rc == MU_ENOENT) /* A controller needs no plugins. */
 			on_finding(k, MU_CONF_WARNING,
 				   mu_arena_printf(&k->arena, "%s: not checked, because %s on this host",

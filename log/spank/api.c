@@ -221,3 +221,6 @@ LOG_FUNCTION(slurm_verbose, PLUGIN_LOG_VERBOSE)
 LOG_FUNCTION(slurm_debug, PLUGIN_LOG_DEBUG)
 LOG_FUNCTION(slurm_debug2, PLUGIN_LOG_DEBUG + 1)
 LOG_FUNCTION(slurm_debug3, PLUGIN_LOG_DEBUG + 2)
+
+/* Plugins also call it by this name. As in Slurm, it hides glibc's function, which takes other arguments. */
+void error(const char *format, ...) __attribute__((alias("slurm_error"), format(printf, 1, 2)));

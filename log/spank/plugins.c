@@ -109,14 +109,14 @@ int plugins_set_option(struct plugin_option *option, const char *value, struct m
 static int load(const struct plugstack *stack, const struct plugstack_entry *entry, struct mu_err *err)
 {
 	struct spank_handle plugin = {.entry = entry}, **at = &plugins.first;
-	const char *path = NULL;
-	int rc = plugin_file_find(stack, entry, &path, err);
+	struct plugin_file file = {0};
+	int rc = plugin_file_find(stack, entry, &file, err);
 
 	if (rc)
 		return rc;
-	plugin.file = strrchr(path, '/') + 1;
+	plugin.file = strrchr(file.path, '/') + 1;
 	enter(&plugin, PLUGIN_LOAD);
-	plugin.library = dlopen(path, RTLD_NOW);
+	plugin.library = dlopen(file.path, file.obsolete ? RTLD_LAZY : RTLD_NOW);
 	plugins.on_leave();
 	plugin.name = plugin.library ? dlsym(plugin.library, "plugin_name") : NULL;
 	if (!plugin.name)

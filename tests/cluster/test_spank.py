@@ -202,6 +202,41 @@ def test_spank_stored_options(t):
     c.wait_idle()
 
 
+@test(prolog=False)
+def test_spank_stale_node_file(t):
+    """A job that waits for an agent gets the cluster's plugins, whatever that agent's file says."""
+    c = traced_cluster(t)
+    trace(c, "calls")
+    conf = pathlib.Path(c.dir, "muster.conf")
+    current = conf.read_text()
+    for stale in ("", "MusterSpank=yes\nPlugStackConfig=old.conf"):
+        c.stop("n1")
+        job = c.sbatch("--wrap", "printenv TRACE_task_init", user=USER)
+        conf.write_text(current.replace("MusterSpank=yes", stale))
+        c.start("n1")
+        c.wait_ended(job)
+        check("value\n" in c.read("slurm-%d.out" % job), "the job ran without its plugin, with %r", stale)
+        conf.write_text(current)
+        c.wait_idle()
+
+
+@test(prolog=False)
+def test_spank_log_levels(t):
+    """--slurmd-debug shows messages to administrators. A plugin may call error, and name debug, without the prefix."""
+    levels = "error info verbose debug debug2 debug3".split()
+    calls = 'if (n) debug(""); error("<%s>", "error");' + "".join(f'slurm_{level}("<{level}>");' for level in levels[1:])
+    source = PLUGIN + "void error(const char *, ...), debug(const char *, ...);"
+    source += "int slurm_spank_task_init(spank_t s, int n, char **v) { %s return 0; }" % calls
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterSpank": "yes"})
+    plug(c, "required %s" % build(t, "logs", source))
+    check("use slurm_debug" in check_config(c).ok().err, "the checker does not name the missing function")
+    for user, level, count in (("root", "quiet", 1), ("root", "verbose", 3), ("root", "7", 6), (USER, "7", 1)):
+        ran = c.run("srun", "--slurmd-debug=" + level, "true", user=user).ok()
+        equal(re.findall(r"<(\w+)>", ran.err), levels[:count], f"what {user} sees at level {level}")
+    plug(c, f"required {t.dir}/logs.so call")
+    c.run("srun", "true").refused("logs.so: undefined symbol: debug")
+
+
 @test()
 def test_spank_configless(t):
     site = Site(t)
