@@ -103,3 +103,10 @@ def test_default_binding(t):
     c.run("scontrol", "update", "NodeName=n1", "CpuBind=off").ok()
     equal(masks("-w", "n1"), bound, "after its removal")
     c.run("scontrol", "update", "NodeName=n1", "CpuBind=board").refused("none, socket, ldom")
+
+
+@test()
+def test_mask_width(t):
+    """A mask has a digit for every four CPUs of the node."""
+    c = t.cluster(controllers=1, nodes=1, cpus=10)
+    equal(c.run("srun", "--cpu-bind=threads", "printenv", "SLURM_CPU_BIND_LIST", user=USER).ok().out, "0x001\n", "the mask")

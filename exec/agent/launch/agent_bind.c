@@ -103,8 +103,12 @@ static void print_mask(const struct agent *a, const struct mu_bits *cpus, uint32
 	mu_bits_print(cpus, text, sizeof text);
 	if (!a->inventory.emulated && !exe_inventory_threads(&a->inventory, text, threads, &list, NULL) && list.len)
 		mu_bits_parse(&host, (char *)list.data, EXE_CPUS_MAX);
-	mu_buf_str(out, out->len ? "," : "");
-	mu_mask_print(a->inventory.emulated ? cpus : &host, out);
+	MU_CLEANUP(mu_buf_free) struct mu_buf mask = {0};
+	mu_mask_print(a->inventory.emulated ? cpus : &host, &mask);
+	mu_buf_str(out, out->len ? ",0x" : "0x");
+	for (size_t digits = mask.len - 2; digits * 4 < a->inventory.cpus; digits++)
+		mu_buf_str(out, "0");
+	mu_buf_str(out, (char *)mask.data + 2);
 	mu_bits_free(&host);
 }
 
