@@ -15,6 +15,7 @@
 #include "cli/submit/het.h"
 #include "cli/submit/spank.h"
 #include "cli/submit/x11.h"
+#include "log/os/diag.h"
 #include "proto/config/conf.h"
 #include "proto/layout/near.h"
 
@@ -284,9 +285,9 @@ bool cli_wants_node_debug(struct cli *c, const struct cli_args *args)
 {
 	const char *level = cli_args_value(args, OPT_slurmd_debug);
 	uint32_t slurm_uid = 0;
+	enum diag_level parsed = DIAG_ERROR;
 
-	if (!level || strcmp(level, "0") == 0 || strcasecmp(level, "quiet") == 0 ||
-	    strcasecmp(level, "fatal") == 0 || strcasecmp(level, "error") == 0)
+	if (!level || (!diag_level_parse(level, &parsed) && parsed <= DIAG_ERROR))
 		return false;
 	if (c->conf.slurm_user)
 		(void)cli_user_id(c->conf.slurm_user, &slurm_uid, NULL);
