@@ -6,10 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/common/oom_score.h"
 #include "exec/common/shepherd.h"
 #include "exec/spank/job_items.h"
 #include "exec/spank/worker.h"
@@ -45,6 +47,8 @@ static struct {
 	struct worker_call *task_call; /* one for each task */
 	int gate[2];		       /* each task reads a byte before task_init */
 	bool initialized, released, in_task;
+	int inherited_nice;
+	bool nice_deferred;	     /* the job's priority applies only if no plugin sets one */
 	enum plugin_log_level shown; /* the most detailed messages that the user sees */
 	struct mu_buf held; /* messages of init and init_post_opt, which the user sees only if those fail */
 } remote = {.shown = PLUGIN_LOG_ERROR};
@@ -274,6 +278,7 @@ static int before_tasks(struct shep_step *s, struct mu_err *err)
 				  mu_fail(err, MU_EPERM, "spank: cannot switch to uid %u and back", o->uid));
 	if (!rc && pipe2(remote.gate, O_CLOEXEC))
 		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
+	remote.inherited_nice = getpriority(PRIO_PROCESS, 0);
 	o->n_env = env_list_count(plugins.job.env);
 	o->env = mu_arena_alloc(&s->arena, (o->n_env + 1) * sizeof *o->env);
 	for (size_t i = 0; i < o->n_env; i++)
@@ -386,6 +391,10 @@ static void task_as_root(struct shep_step *s, size_t index, struct shep_plan *p)
 	worker_redirect(&remote.task_call[index]);
 	plugins.task = &plugins.job.task[index];
 	plugins.task->pid = getpid();
+	exe_oom_score_reset();
+	p->oom_score_set = true;
+	remote.nice_deferred = s->order->has_nice;
+	s->order->has_nice = false;
 	call_in_task(PLUGIN_TASK_INIT_PRIVILEGED, p);
 }
 
@@ -395,6 +404,8 @@ static void task_as_user(struct shep_step *s, struct shep_plan *p)
 
 	if (TEMP_FAILURE_RETRY(read(remote.gate[0], &ticket, 1)) != 1)
 		_exit(1);
+	if (remote.nice_deferred && getpriority(PRIO_PROCESS, 0) == remote.inherited_nice)
+		setpriority(PRIO_PROCESS, 0, s->order->nice);
 	call_in_task(PLUGIN_TASK_INIT, p);
 }
 

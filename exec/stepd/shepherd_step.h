@@ -113,6 +113,7 @@ struct shep_plan {
 	size_t more_count;
 	char *work_dir;
 	bool root;
+	bool oom_score_set; /* it was reset before the plugins, which may have changed it */
 };
 
 enum { SHEP_LIMITS_TEXT = 512 };

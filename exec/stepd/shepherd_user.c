@@ -28,7 +28,8 @@ bool shep_write_as_user(const struct shep_step *s, int fd, const struct mu_buf *
 
 int shep_become_for_good(const Mu__StepOrder *o, const struct shep_plan *p)
 {
-	exe_oom_score_reset();
+	if (!p->oom_score_set)
+		exe_oom_score_reset();
 	if (p->root && setgroups(o->n_groups, o->groups))
 		return STAGE_GROUPS;
 	if (p->root && setresgid(o->gid, o->gid, o->gid))

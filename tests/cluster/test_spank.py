@@ -233,8 +233,24 @@ def test_spank_log_levels(t):
     for user, level, count in (("root", "quiet", 1), ("root", "verbose", 3), ("root", "7", 6), (USER, "7", 1)):
         ran = c.run("srun", "--slurmd-debug=" + level, "true", user=user).ok()
         equal(re.findall(r"<(\w+)>", ran.err), levels[:count], f"what {user} sees at level {level}")
+    equal(c.run("srun", "true", user=USER, env={"SLURMD_DEBUG": "1"}).ok().err, "slurmstepd: error: <error>\n", "the messages at level 1")
     plug(c, f"required {t.dir}/logs.so call")
     c.run("srun", "true").refused("logs.so: undefined symbol: debug")
+
+
+@test(prolog=False)
+def test_spank_process_settings(t):
+    """Tasks keep the OOM score and the priority that a plugin gives them."""
+    source = PLUGIN + """#include <stdio.h>
+        #include <unistd.h>
+        int slurm_spank_task_init_privileged(spank_t s, int n, char **v)
+        { FILE *f = fopen("/proc/self/oom_score_adj", "w"); fputs("500", f); nice(n ? -40 : 0); return fclose(f); }"""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterSpank": "yes", "PropagatePrioProcess": "1"})
+    plugin = build(t, "settings", source)
+    for argument, priority in (("", 19), ("renice", -20)):
+        plug(c, f"required {plugin} {argument}")
+        ran = c.run("nice", "-n40", "srun", "sh", "-c", "cat /proc/self/oom_score_adj; nice", user=USER).ok()
+        equal(ran.out, f"500\n{priority}\n", "the task's score and priority")
 
 
 @test()
