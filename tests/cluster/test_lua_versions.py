@@ -18,7 +18,7 @@ function slurm_job_submit(d, parts, uid) -- if not os.execute(x) in a comment
 end
 function slurm_job_modify() return slurm.SUCCESS end
 """
-PART = "for i = 1, 3 do if i < 3 then goto skip end\ndo return i // 2 | 4 end ::skip:: end\n"
+PART = "for i = 1, 3 do if i < 3 then goto skip end\ndo return i // 2 | 4 end ::skip:: end\nreturn 1 & slurm.MEM_PER_CPU\n"
 
 
 @test(prolog=False)
@@ -40,11 +40,11 @@ def test_lua_versions(t):
         sbatch(c, name).refused("permission denied")
     equal(shown(c, sbatch(c, "new", "-t7").ok().out, "%k"), f"5 {pwd.getpwnam(USER).pw_uid} 7", "whole numbers as text")
     sbatch(c, "old").refused("unpack")
-    equal(warned(), [("job_submit", "2"), ("job_submit", "5")], "warnings for 5.4")
+    equal(warned(), [("job_submit", "2"), ("job_submit", "5"), ("part", "3")], "warnings for 5.4")
 
     conf = pathlib.Path(c.dir, "muster.conf")
     conf.write_text(conf.read_text().replace("MusterLuaVersion=5.4\n", ""))
     configure(c)
     equal(shown(c, sbatch(c, "old").ok().out, "%k"), "Lua 5.1", "the default version")
     sbatch(c, "execute").ok()
-    equal(warned(), [("job_submit", line) for line in "234"] + [("part", line) for line in "12"], "warnings for 5.1")
+    equal(warned(), [("job_submit", line) for line in "234"] + [("part", line) for line in "123"], "warnings for 5.1")

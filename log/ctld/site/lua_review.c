@@ -42,6 +42,8 @@ static const struct rule {
      .in_5_4 = "this name does not exist"},
     {"(\\.\\.|\\<(tostring|format)\\>).*[^/]/[^/]|[^/]/[^/].*\\.\\.",
      .in_5_4 = "a quotient becomes text such as 2.0, and %d refuses a fraction; use //"},
+    {"[&|~][[:space:](]*slurm\\.MEM_PER_CPU|(MEM_PER_CPU|pn_min_memory)[[:space:]]*[&|]",
+     .in_5_4 = "MEM_PER_CPU is too large for bitwise operators; use min_mem_per_cpu and min_mem_per_node"},
 };
 
 /* The length of the long string that begins at TEXT, such as [==[ ... ]==]; 0 if none does. */
