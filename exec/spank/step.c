@@ -8,9 +8,11 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/cgroup/affinity.h"
 #include "exec/common/oom_score.h"
 #include "exec/common/shepherd.h"
 #include "exec/spank/job_items.h"
@@ -47,6 +49,8 @@ static struct {
 	struct worker_call *task_call; /* one for each task */
 	int gate[2];		       /* each task reads a byte before task_init */
 	bool initialized, released, in_task;
+	int own_stderr; /* a copy, because calls get the job's file there */
+	mode_t own_umask;
 	int inherited_nice;
 	bool nice_deferred;	     /* the job's priority applies only if no plugin sets one */
 	enum plugin_log_level shown; /* the most detailed messages that the user sees */
@@ -76,11 +80,25 @@ static void save_link(void)
 	to->link_len = link.len - to->unread_len;
 }
 
+/* What a plugin or its programs write to stderr belongs in the job's error file. */
+static void lend_stderr(bool lent)
+{
+	if (gettid() == remote.worker_pid && remote.step->say_fd >= 0 && remote.own_stderr >= 0)
+		dup2(lent ? remote.step->say_fd : remote.own_stderr, STDERR_FILENO);
+}
+
 static void on_enter(const char *file, enum plugin_hook hook)
 {
 	if (!remote.in_task)
 		save_link();
 	worker_enter(file, hook);
+	lend_stderr(true);
+}
+
+static void on_leave(void)
+{
+	lend_stderr(false);
+	worker_leave();
 }
 
 /* Follows srun --slurmd-debug. Only administrators get more than errors, because the node's log is not public. */
@@ -103,7 +121,9 @@ static void on_log(enum plugin_log_level level, const char *text)
 							: "slurmstepd: ";
 	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
 
+	lend_stderr(false);
 	worker_log(level, text);
+	lend_stderr(remote.worker.call->since_usec != 0);
 	if (level > remote.shown)
 		return;
 	if (remote.in_task)
@@ -243,7 +263,10 @@ static int open_step(struct shep_step *s, struct mu_err *err)
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
 	remote.worker_pid = getpid();
 	remote.shown = shown_level(s->order);
+	remote.own_stderr = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
+	exe_affinity_reset();
 	plugins.on_enter = on_enter;
+	plugins.on_leave = on_leave;
 	plugins.log = on_log;
 	int rc = initialize(s, err);
 
@@ -262,16 +285,30 @@ static void enter_work_dir(const Mu__StepOrder *o)
 		    mu_arena_printf(&plugins.arena, "%.*s", (int)o->work_dir.len, (char *)o->work_dir.data));
 }
 
+/* A mask that a plugin has set replaces the user's. */
+static void adopt_umask(Mu__StepOrder *o)
+{
+	mode_t mask = umask(remote.own_umask);
+
+	if (mask == remote.own_umask)
+		return;
+	o->has_umask = true;
+	o->umask = mask;
+}
+
 static int before_tasks(struct shep_step *s, struct mu_err *err)
 {
 	Mu__StepOrder *o = s->order;
 
 	open_output(s);
+	remote.own_umask = umask(077);
+	umask(remote.own_umask);
 	int error = shep_become(o, true), rc = 0;
 
 	if (!error) {
 		enter_work_dir(o);
 		rc = shep_blame(s, MU_FAILURE_PLUGIN, plugins_call(PLUGIN_USER_INIT, err));
+		adopt_umask(o);
 	}
 	if (shep_become(o, false) || error)
 		return shep_blame(s, MU_FAILURE_TASK_SETUP,
@@ -396,18 +433,24 @@ static void task_as_root(struct shep_step *s, size_t index, struct shep_plan *p)
 	remote.nice_deferred = s->order->has_nice;
 	s->order->has_nice = false;
 	call_in_task(PLUGIN_TASK_INIT_PRIVILEGED, p);
+	adopt_umask(s->order);
 }
 
-static void task_as_user(struct shep_step *s, struct shep_plan *p)
+static void task_wait(void)
 {
 	char ticket;
 
 	if (TEMP_FAILURE_RETRY(read(remote.gate[0], &ticket, 1)) != 1)
 		_exit(1);
+}
+
+static void task_as_user(struct shep_step *s, struct shep_plan *p)
+{
 	if (remote.nice_deferred && getpriority(PRIO_PROCESS, 0) == remote.inherited_nice)
 		setpriority(PRIO_PROCESS, 0, s->order->nice);
 	call_in_task(PLUGIN_TASK_INIT, p);
 }
 
-const struct shep_hooks step_plugin_hooks = {open_step,	   before_tasks, task_as_root, task_as_user,
-					     tasks_forked, check_tasks,	 task_ended,   close_step};
+const struct shep_hooks step_plugin_hooks = {open_step,	  before_tasks, task_as_root,
+					     task_wait,	  task_as_user, tasks_forked,
+					     check_tasks, task_ended,	close_step};

@@ -18,7 +18,9 @@
 #include "proto/base/printable.h"
 
 static struct worker_call *current;
-static pid_t supervisor; /* 0 in a task's process */
+static pid_t supervisor; /* 0 in a task's process and in a plugin's child */
+/* False during a call, and in a plugin's threads. A child cannot ask CURRENT, which its parent goes on changing. */
+static _Thread_local bool in_own_code;
 
 void *worker_shared_memory(size_t size)
 {
@@ -49,12 +51,14 @@ void worker_enter(const char *file, enum plugin_hook hook)
 {
 	worker_follow_supervisor();
 	(void)snprintf(current->file, sizeof current->file, "%s", file);
+	in_own_code = false;
 	current->hook = hook;
 	current->since_usec = clock_boot_usec();
 }
 
-static void leave(void)
+void worker_leave(void)
 {
+	in_own_code = true;
 	current->since_usec = 0;
 }
 
@@ -75,8 +79,10 @@ void worker_log(enum plugin_log_level level, const char *text)
 /* The programs that a plugin starts must not inherit the signals that a step daemon blocks or ignores. */
 static void reset_child(void)
 {
-	if (supervisor && current->since_usec)
-		shep_plain_signals();
+	if (!supervisor || in_own_code)
+		return;
+	shep_plain_signals();
+	supervisor = 0;
 }
 
 static sigset_t child_signal(void)
@@ -107,12 +113,13 @@ int worker_fork(const Mu__StepOrder *order, spank_context_t context, struct work
 	supervisor = parent;
 	current = ret->call;
 	worker_follow_supervisor();
+	in_own_code = true;
 	pthread_atfork(NULL, NULL, reset_child);
 	setenv("SLURMD_NODENAME", order->node, 1);
 	plugins.context = context;
 	plugins.log = worker_log;
 	plugins.on_enter = worker_enter;
-	plugins.on_leave = leave;
+	plugins.on_leave = worker_leave;
 	job_items_set(order);
 	return 0;
 }

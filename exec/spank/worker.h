@@ -40,6 +40,7 @@ void worker_follow_supervisor(void);
 void worker_redirect(struct worker_call *call);
 /* The defaults of plugins.on_enter and plugins.log. */
 void worker_enter(const char *file, enum plugin_hook hook);
+void worker_leave(void);
 void worker_log(enum plugin_log_level level, const char *text);
 
 bool worker_call_overdue(const struct worker_call *call, uint32_t timeout_sec);

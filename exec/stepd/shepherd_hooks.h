@@ -9,8 +9,9 @@
 struct shep_hooks {
 	int (*open)(struct shep_step *s, struct mu_err *err);
 	int (*before_tasks)(struct shep_step *s, struct mu_err *err);
-	/* These two run in the task's process, and end it on failure. */
+	/* These three run in the task's process, and end it on failure. */
 	void (*task_as_root)(struct shep_step *s, size_t index, struct shep_plan *p);
+	void (*task_wait)(void); /* until tasks_forked has returned */
 	void (*task_as_user)(struct shep_step *s, struct shep_plan *p);
 	int (*tasks_forked)(struct shep_step *s, struct mu_err *err);
 	int64_t (*check_tasks)(struct shep_step *s); /* returns when it is due again, on the boot clock */

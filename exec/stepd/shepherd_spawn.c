@@ -474,7 +474,10 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	}
 	if (o->has_nice)
 		setpriority(PRIO_PROCESS, 0, o->nice);
-	exe_affinity_reset();
+	if (shep_hooks) /* The affinity was reset before the plugins, which may change it. */
+		shep_hooks->task_wait();
+	else
+		exe_affinity_reset();
 	child_bind(s, index);
 	child_bind_memory(s, index);
 	if (index < o->n_task_gpus && !o->task_gpus[index][0])

@@ -253,6 +253,35 @@ def test_spank_process_settings(t):
         equal(ran.out, f"500\n{priority}\n", "the task's score and priority")
 
 
+@test(prolog=False)
+def test_spank_monitor(t):
+    """A plugin can stop the program that it started, report on stderr, and set the tasks' umask and affinity."""
+    source = "#define _GNU_SOURCE\n" + PLUGIN + """#include <sched.h>
+        #include <stdio.h>
+        #include <sys/wait.h>
+        #include <unistd.h>
+        static pid_t monitor, task;
+        int slurm_spank_user_init(spank_t s, int n, char **v)
+        { umask(027); if (!(monitor = fork())) _exit(execl("/bin/sleep", "sleep", "40", NULL)); return 0; }
+        int slurm_spank_task_post_fork(spank_t s, int n, char **v)
+        {
+            spank_get_item(s, S_TASK_PID, &task);
+            for (int i = 0; i < CPU_SETSIZE; i++) {
+                cpu_set_t set = {0};
+                CPU_SET(i, &set);
+                if (sched_setaffinity(task, sizeof set, &set) == 0) return 0;
+            }
+            return -1;
+        }
+        int slurm_spank_task_exit(spank_t s, int n, char **v)
+        { kill(monitor, SIGTERM); waitpid(monitor, &n, 0); slurm_info("private"); fprintf(stderr, "status %d", n); return 0; }"""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterSpank": "yes"})
+    plug(c, "required %s" % build(t, "monitor", source))
+    job = c.sbatch("--exclusive", "--wrap", "umask; env -i nproc", user=USER)
+    c.wait_ended(job)
+    equal(c.read("slurm-%d.out" % job), "0027\n1\nstatus 15", "the job's output")
+
+
 @test()
 def test_spank_configless(t):
     site = Site(t)
