@@ -440,6 +440,8 @@ static int requeued(struct view_batch *b, const struct view_entry *entry, const 
 							       : JOB_REQUEUED;
 		if (now->end_state == JOB_NODE_FAIL && now->attempt == was.attempt) /* A lost node revises the end. */
 			r.state = JOB_NODE_FAIL;
+		if (was.end_state == JOB_FAILED && now->end_state == JOB_REQUEUED) /* So does RequeueExit. */
+			r.state = JOB_REQUEUED;
 	}
 	return record_write(b, entry, &r, err);
 }

@@ -162,7 +162,12 @@ void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 	if (wait_for_next_run(ev, j))
 		return;
 	if (j->requeue_after && sch__first_part(st, j)) {
+		/* RequeueExit. Until now the run counted as failed, so that a lost node could be blamed. */
+		bool by_code = j->end_state == JOB_FAILED && j->run->exit_code && !j->run->requeue_cause &&
+			       !j->run->recovery.fault;
 		sch__job_wait_again(ev, j);
+		if (by_code && sch__since(st, SCH_LEVEL_BLAME))
+			j->end_state = JOB_REQUEUED;
 		return;
 	}
 	sch__cron_disable(ev, j);

@@ -1,6 +1,7 @@
 /* sched/job/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
 #include "proto/config/conf.h"
 #include "proto/value/failure.h"
+#include "sched/fault/requeue.h"
 #include "sched/job/gpu_idle.h"
 #include "sched/job/hardware_fault.h"
 #include "sched/record/handlers.h"
@@ -137,10 +138,21 @@ static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_n
 	return JOB_FAILED;
 }
 
+/* A batch job that may not be requeued is cancelled where a failed Prolog would hold it. */
+static bool prolog_cancels(const struct sch_state *st, const struct sch_job *j)
+{
+	const Mu__Config *c = sch__conf(st);
+	return j->run->requeue_cause == SCH_REQUEUE_PROLOG && sch__job_is_batch(st, j) &&
+	       !sch__job_requeues(st, j) && !mu_conf_SchedulerParameters_nohold_on_prolog_fail(c) &&
+	       !mu_list_has(mu_conf_text(c, MU_KEY_PrologFlags), "ForceRequeueOnFail");
+}
+
 static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 			      const Mu__AttemptEnded *e)
 {
 	uint32_t end = sch__launch_failed(ev, j, n, e);
+	if (prolog_cancels(ev->st, j))
+		return JOB_CANCELLED;
 	/* --no-requeue allows another try only if the script cannot have started. */
 	bool unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
 	j->requeue_after = j->run->requeue_cause &&

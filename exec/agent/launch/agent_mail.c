@@ -161,6 +161,7 @@ int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const 
 			    .array = order->array,
 			    .state = order->state,
 			    .codes = {order->exit_code, order->exit_signal, order->derived_code},
+			    .ended_waiting = order->errand == MU__ERRAND__ERRAND_MAIL_END && order->state == JOB_CANCELLED,
 			    .run_usec = order->run_usec};
 	*ret_running = false;
 	if (!mail.array && is_summarized(mail.job))

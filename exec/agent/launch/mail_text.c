@@ -65,6 +65,8 @@ static void add_result(const struct mail *mail, struct program_env *env, struct 
 {
 	struct agent_codes codes = program_exit_codes(mail->codes, mail->state);
 
+	if (mail->ended_waiting)
+		codes.exit_code = mail->codes.exit_code;
 	program_env_end(env, mail->job, codes);
 	if (mail->array) {
 		add_array_result(mail->array, env, subject);

@@ -23,6 +23,7 @@ struct mail {
 	const Mu__ArrayRow *array; /* NULL unless the mail is about a whole array */
 	uint32_t state;
 	struct agent_codes codes;
+	bool ended_waiting; /* CODES are those of its last run, if it had one */
 	int64_t run_usec;
 };
 
