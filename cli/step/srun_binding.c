@@ -87,7 +87,7 @@ static int fill_gpu_binding(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec 
 	export_variable("SLURM_GPU_BIND", o.gpu_bind);
 	export_variable("SLURM_TRES_BIND", mu_tres_bind_of(&o, arena));
 	/* The nodes add the job's values of these. */
-	export_variable("SLURM_GPUS_PER_NODE", cli_args_value(s->args, OPT_gpus_per_node));
+	export_variable("SLURM_GPUS_PER_NODE", value_in_effect(args, OPT_gpus_per_node));
 	unsetenv("SLURM_TRES_PER_TASK");
 	o.accel_bind = cli_args_value(args, OPT_accel_bind);
 	ask->gpu_bind = (char *)mu_tres_bind_of(&o, arena);
@@ -143,10 +143,31 @@ static void export_memory_binding(const char *text, const struct mu_near *near, 
 	export_variable("SLURM_MEM_BIND_SORT", near->sort ? "sort" : NULL);
 }
 
+/* Of several --mem-bind, the last one with a type holds, after those that have only words such as "verbose". */
+static const char *joined_memory_binding(const struct cli_args *args, struct mu_arena *arena)
+{
+	const char *words = "", *typed = NULL;
+
+	for (size_t i = 0; i < args->count; i++) {
+		const struct cli_given *g = &args->given[i];
+		struct mu_near near = {0};
+
+		if (g->level != CLI_LINE || g->option->id != OPT_mem_bind)
+			continue;
+		if (mu_mem_bind_parse(g->value, arena, &near, NULL) || near.kind != MU_NEAR_NONE ||
+		    mu_list_has(g->value, "none") || mu_list_has(g->value, "no"))
+			typed = g->value;
+		else
+			words = mu_arena_printf(arena, "%s%s,", words, g->value);
+		mu_bind_free(&near.list);
+	}
+	return typed ? mu_arena_printf(arena, "%s%s", words, typed) : cli_args_value(args, OPT_mem_bind);
+}
+
 static int fill_memory_binding(struct srun *s, Mu__StepAsk *ask, struct mu_err *err)
 {
 	struct mu_arena *arena = &s->cli->arena;
-	const char *text = cli_args_value(s->args, OPT_mem_bind),
+	const char *text = joined_memory_binding(s->args, arena),
 		   *inherited = inherited_value(s->args, OPT_mem_bind);
 	struct mu_near near = {0};
 

@@ -198,6 +198,24 @@ static const char *gpus_as_gres(const char *value, struct mu_arena *arena)
 	return list;
 }
 
+/* GRES, parsed from LIST, has the sum for a resource that is named twice. A job gets the last count instead. */
+static void use_last_counts(const char *list, struct mu_arena *arena, Mu__GresAsk **gres, size_t n_gres)
+{
+	size_t count, parsed;
+	char **items = cli_split(arena, list, &count);
+
+	for (size_t i = 0; count > n_gres && i < count; i++) {
+		Mu__GresAsk **item;
+
+		if (mu_gres_parse(items[i], arena, &item, &parsed, NULL) || !parsed)
+			continue;
+		for (size_t k = 0; k < n_gres; k++)
+			if (strcmp(gres[k]->name, item[0]->name) == 0 &&
+			    strcmp(gres[k]->type ? gres[k]->type : "", item[0]->type ? item[0]->type : "") == 0)
+				gres[k]->count = item[0]->count;
+	}
+}
+
 static int set_gres(const char *what, const char *value, struct mu_arena *arena, Mu__JobSpec *spec,
 		    struct mu_err *err)
 {
@@ -209,6 +227,7 @@ static int set_gres(const char *what, const char *value, struct mu_arena *arena,
 		return mu_fail_cause(
 		    err, rc, MU_CAUSE_OPTION_VALUE, "Invalid --%s specification: \"%s\" (name[:type][:count], separated by commas)",
 		    what, value);
+	use_last_counts(with_colons(value, arena), arena, gres, n_gres);
 	spec->gres = gres;
 	spec->n_gres = n_gres;
 	return 0;

@@ -15,10 +15,15 @@ enum { COUNT_MAX = 65535 };
 
 /* ---- options ---- */
 
-/* ITEM of G's list: "a100:2", or "2" if it is the only one. */
+/* ITEM of G's list: "a100:2", or "2" if it is the only one. --gpus also takes "a100=2" and "a100". */
 static int parse_gpus(const struct cli_given *g, const char *item, struct mu_arena *arena, Mu__GresAsk **ret,
 		      struct mu_err *err)
 {
+	if (g->option->id == OPT_gpus && isalpha((unsigned char)*item) && !strchr(item, ':')) {
+		int len = (int)strcspn(item, "=");
+
+		item = mu_arena_printf(arena, "%.*s:%s", len, item, item[len] ? item + len + 1 : "1");
+	}
 	const char *colon = strrchr(item, ':'), *digits = colon ? colon + 1 : item;
 	char *end;
 	unsigned long count = strtoul(digits, &end, 10);
@@ -43,7 +48,7 @@ static int add_gpus(const struct cli_given *g, uint64_t times, struct mu_arena *
 {
 	bool has_gpus = mu_gpu_count(*list, *count) > 0;
 
-	if (g && g->option->id != OPT_gpus_per_task && strchr(g->value, ',') && strchr(g->value, ':'))
+	if (g && g->option->id == OPT_gpus_per_socket && strchr(g->value, ',') && strchr(g->value, ':'))
 		return mu_fail(err, MU_EINVAL, "--%s=%s: give one type, or several with --gpus-per-node",
 			       g->option->name, g->value);
 	for (char *rest = g ? mu_arena_strdup(arena, g->value) : NULL; rest;) {
@@ -69,6 +74,21 @@ static int add_gpus(const struct cli_given *g, uint64_t times, struct mu_arena *
 		*list = longer;
 	}
 	return 0;
+}
+
+/* A total has one type, so --gpus with several becomes a request for one node that has them all. */
+static int put_types_on_one_node(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec,
+				 struct mu_err *err)
+{
+	if (spec->nodes_min > 1 || mu_gpu_count(spec->gres, spec->n_gres))
+		return mu_fail(err, MU_EINVAL,
+			       "--gpus=%s: several types need one node and no other GPU count for it; use "
+			       "--gpus-per-node instead",
+			       g->value);
+	spec->has_nodes_min = spec->has_nodes_max = 1;
+	spec->nodes_min = spec->nodes_max = 1;
+	spec->n_gres_job = 0;
+	return add_gpus(g, 1, arena, &spec->gres, &spec->n_gres, err);
 }
 
 /* Of --cpus-per-gpu and --cpus-per-task, the one from the stronger source stands. */
@@ -120,6 +140,8 @@ int cli_spec_gpus(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 		rc = add_gpus(cli_args_last(args, OPT_gpus_per_socket),
 			      spec->sockets_per_node ? spec->sockets_per_node : 1, arena, &spec->gres,
 			      &spec->n_gres, err);
+	if (!rc && spec->n_gres_job > 1)
+		rc = put_types_on_one_node(cli_args_last(args, OPT_gpus), arena, spec, err);
 	return rc ? rc : set_cpus_per_gpu(args, spec, err);
 }
 

@@ -120,13 +120,16 @@ static void add_devices(Mu__StepAsk *ask, Mu__GresAsk **list, size_t count, Mu__
 
 static bool asks_for_no_gpus(const struct cli_args *args)
 {
-	static const int options[] = {OPT_gpus, OPT_gpus_per_task, OPT_gpus_per_socket};
+	static const int options[] = {OPT_gpus, OPT_gpus_per_socket};
 
 	for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
 		const char *value =
 		    cli_args_on_line(args, options[i]) ? cli_args_value(args, options[i]) : NULL;
+		const char *count = value;
 
-		if (value && !strtoul(strchr(value, ':') ? strrchr(value, ':') + 1 : value, NULL, 10))
+		while (count && strpbrk(count, ":="))
+			count = strpbrk(count, ":=") + 1;
+		if (count && !count[strspn(count, "0")])
 			return true;
 	}
 	return false;

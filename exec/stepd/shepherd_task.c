@@ -93,10 +93,13 @@ static void obey(struct mu_arena *arena, char **env, size_t *room, const char *l
 		env[at] = mu_arena_printf(arena, "%.*s%s", (int)len, entry, strchr(entry, '='));
 	} else if (strncmp(line, "unset ", 6) == 0) {
 		const char *name = line + 6 + strspn(line + 6, " ");
-		size_t at = find(env, name, strcspn(name, " "));
+		size_t len = strlen(name);
+		while (len && name[len - 1] == ' ')
+			len--;
+		size_t at = find(env, name, len);
 		for (; env[at]; at++)
 			env[at] = env[at + 1];
-	} else if (strncmp(line, "print ", 6) == 0) {
+	} else if (strncmp(line, "print ", 6) == 0 && line[6 + strspn(line + 6, " \t")]) {
 		dprintf(1, "%s\n", line + 6 + strspn(line + 6, " \t"));
 	}
 }

@@ -84,7 +84,8 @@ def prepare_host(nodes):
     socket.sethostname(HOST)
     pathlib.Path("/etc/hosts").write_text("127.0.0.1 %s localhost %s\n" % (HOST, " ".join(nodes)))  # isolation's private copy
     users = {"root": 0, **USERS, "nobody": 65534}
-    replace_file("/etc/passwd", "".join("%s:x:%d:%d:%s:/tmp/home/%s:/bin/bash\n" % (name, uid, uid, name, name)
+    # With the password "x", su would refuse these users because /etc/shadow lacks them.
+    replace_file("/etc/passwd", "".join("%s:*:%d:%d:%s:/tmp/home/%s:/bin/bash\n" % (name, uid, uid, name, name)
                                         for name, uid in users.items()))
     replace_file("/etc/group", "".join("%s:x:%d:\n" % user for user in users.items()) + "tty:x:5:\nteam:x:3000:alice,bob\n")
     for name, uid in users.items():

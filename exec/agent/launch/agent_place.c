@@ -12,7 +12,9 @@
 #include "proto/layout/near.h"
 #include "proto/layout/step_cpus.h"
 #include "proto/layout/step_gres.h"
+#include "proto/value/spec_hints.h"
 #include "proto/value/states.h"
+#include "proto/value/units.h"
 
 enum { TASKS_MAX = 4096, ALL_TASKS_MAX = 65535 /* channels of a stream */ };
 
@@ -176,11 +178,52 @@ static bool inherits_gres(const struct agent_placing *p)
 	return inherits;
 }
 
+/* LIST, or a copy with fewer GPUs if srun's variable PREFIX ("NAME=") has a lower [TYPE:]COUNT. */
+static Mu__GresAsk **lower_gpus(const struct agent_placing *p, const char *prefix, Mu__GresAsk **list, size_t count)
+{
+	size_t len = strlen(prefix), parsed = 0;
+	Mu__GresAsk **want = NULL;
+	for (size_t i = 0; i < p->ask->n_env; i++) {
+		const ProtobufCBinaryData *e = &p->ask->env[i];
+		if (e->len <= len || memcmp(e->data, prefix, len) != 0)
+			continue;
+		char *text = mu_arena_printf(p->arena, "gpu:%.*s", (int)(e->len - len), (char *)e->data + len);
+		if (mu_gres_parse(text, p->arena, &want, &parsed, NULL))
+			return list;
+	}
+	for (size_t i = 0; parsed == 1 && want[0]->count && i < count; i++) {
+		if (mu_gpu_count(&list[i], 1) <= want[0]->count ||
+		    (want[0]->type && (!list[i]->type || strcmp(want[0]->type, list[i]->type) != 0)))
+			continue;
+		list = mu_arena_dup(p->arena, list, count * sizeof *list);
+		list[i] = mu_arena_dup(p->arena, list[i], sizeof **list);
+		list[i]->count = want[0]->count;
+	}
+	return list;
+}
+
+/* The job as the step inherits it, with SPEC for storage: a script may lower SLURM_GPUS or SLURM_GPUS_PER_NODE. */
+static Mu__AttemptOrder inherited_job(const struct agent_placing *p, Mu__JobSpec *spec)
+{
+	Mu__AttemptOrder job = *p->t->order;
+	*spec = *job.spec;
+	job.spec = spec;
+	if (job.n_het) /* The variables may be another component's. */
+		return job;
+	if (mu_spec_hint(spec, "gpus"))
+		spec->gres_job = lower_gpus(p, "SLURM_GPUS=", spec->gres_job, spec->n_gres_job);
+	if (mu_spec_hint(spec, "gpus-per-node"))
+		spec->gres = lower_gpus(p, "SLURM_GPUS_PER_NODE=", spec->gres, spec->n_gres);
+	return job;
+}
+
 /* Gives PART as many free devices as the job requested for NODE. False if other steps hold too many. */
 static bool inherit_free_gres(const struct agent_placing *p, uint32_t node, uint32_t share, Mu__StepPart *part)
 {
 	const Mu__AllocNode *n = p->t->order->alloc[node];
-	mu_step_gres_inherit(p->t->order, node, share, p->arena, part);
+	Mu__JobSpec spec;
+	Mu__AttemptOrder job = inherited_job(p, &spec);
+	mu_step_gres_inherit(&job, node, share, p->arena, part);
 	for (size_t g = 0, entry = 0; g < part->n_gres && !p->overlap; g++) {
 		Mu__GresGot *got = part->gres[g];
 		if (!got->n_index || asks_for(p, got->name))
@@ -411,8 +454,11 @@ static int divide_gpus(const struct agent_placing *p, const struct room *room, u
 	}
 	if (mu_step_gres_divide(units_in_all(p), most, count, ret_share))
 		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
-	if (inherits_gres(p))
-		mu_step_gres_divide_inherited(p->t->order, tasks, p->arena, ret_share);
+	if (inherits_gres(p)) {
+		Mu__JobSpec spec;
+		Mu__AttemptOrder job = inherited_job(p, &spec);
+		mu_step_gres_divide_inherited(&job, tasks, p->arena, ret_share);
+	}
 	return 0;
 }
 
