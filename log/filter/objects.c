@@ -209,6 +209,62 @@ static int get_desc_field(lua_State *L)
 	return 1;
 }
 
+#if LUA_VERSION_NUM >= 503
+/* MEM_PER_CPU, NO_VAL64 and memory per CPU exceed Lua's integers. They stay floats, so that comparisons hold, and
+ * these metamethods give them the bitwise operators. */
+static lua_Integer operand_bits(lua_State *L, int index)
+{
+	lua_Number number = luaL_checknumber(L, index);
+
+	if (number == NO_VAL64)
+		return -2;
+	return !lua_isinteger(L, index) && number >= MEM_PER_CPU && number < NO_VAL64
+		   ? (lua_Integer)(uint64_t)number
+		   : luaL_checkinteger(L, index);
+}
+
+static int apply_bitwise(lua_State *L)
+{
+	int operation = (int)lua_tointeger(L, lua_upvalueindex(1));
+	lua_Integer left = operand_bits(L, 1), right = operand_bits(L, 2);
+	bool clears_flag = (operation == LUA_OPBAND && right == LUA_MAXINTEGER) ||
+			   (operation == LUA_OPBXOR && right == LUA_MININTEGER);
+
+	/* The float has rounded the amount to 2 GiB. */
+	if (clears_flag && request && request->spec->has_mem_cpu_mib &&
+	    lua_tonumber(L, 1) == MEM_PER_CPU + (double)request->spec->mem_cpu_mib)
+		left = LUA_MININTEGER + (lua_Integer)request->spec->mem_cpu_mib;
+	lua_pushinteger(L, left);
+	lua_pushinteger(L, right);
+	lua_arith(L, operation);
+	if (lua_tointeger(L, -1) == LUA_MININTEGER)
+		lua_pushnumber(L, MEM_PER_CPU);
+	return 1;
+}
+
+static void add_bitwise_operators(lua_State *L)
+{
+	static const struct {
+		const char *name;
+		int operation;
+	} methods[] = {{"__band", LUA_OPBAND},
+		       {"__bor", LUA_OPBOR},
+		       {"__bxor", LUA_OPBXOR},
+		       {"__bnot", LUA_OPBNOT},
+		       {"__shr", LUA_OPSHR}};
+
+	lua_pushinteger(L, 0);
+	lua_newtable(L);
+	for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
+		lua_pushinteger(L, methods[i].operation);
+		lua_pushcclosure(L, apply_bitwise, 1);
+		lua_setfield(L, -2, methods[i].name);
+	}
+	lua_setmetatable(L, -2);
+	lua_pop(L, 1);
+}
+#endif
+
 static int set_desc_field(lua_State *L)
 {
 	const char *name = luaL_checkstring(L, 2);
@@ -223,6 +279,13 @@ static int set_desc_field(lua_State *L)
 	} else if (!lua_isnil(L, 3)) {
 		v = value_boolean(true); /* No field takes one, nor a table. */
 	}
+#if LUA_VERSION_NUM >= 503
+	/* AMOUNT | MEM_PER_CPU is a negative integer. */
+	if (strcmp(name, "pn_min_memory") == 0 && lua_tointeger(L, 3) < LUA_MININTEGER / 2) {
+		name = "min_mem_per_cpu";
+		v = value_number((double)(lua_tointeger(L, 3) - LUA_MININTEGER));
+	}
+#endif
 	int code = desc_set(current_request(L), name, v, &err);
 	if (code == MU_ENOENT)
 		channel_log(DIAG_ERROR,
@@ -393,6 +456,9 @@ void objects_open(lua_State *L, const char *cluster)
 	static const char *const log_names[] = {"log_error",  "log_info",   "log_verbose", "log_debug",
 						"log_debug2", "log_debug3", "log_debug4"};
 
+#if LUA_VERSION_NUM >= 503
+	add_bitwise_operators(L);
+#endif
 	push_proxy(L, get_slurm_field, 0, NULL);
 	for (const luaL_Reg *f = functions; f->name; f++) {
 		lua_pushcfunction(L, f->func);

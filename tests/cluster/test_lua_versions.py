@@ -14,6 +14,16 @@ function slurm_job_submit(d, parts, uid) -- if not os.execute(x) in a comment
     if d.name == "old" then d.comment = unpack{_VERSION} end
     os.execute([[true | true
         true & ]] .. "wait # // \\" goto x")
+    if os.execute("true") == 0 then d.comment = d.comment end
+    return slurm.SUCCESS
+end
+function slurm_job_modify() return slurm.SUCCESS end
+"""
+MEMORY = """\
+function slurm_job_submit(d)
+    local flag, amount = d.pn_min_memory & slurm.MEM_PER_CPU, d.pn_min_memory & ~slurm.MEM_PER_CPU
+    d.comment = string.format("%s %s %d", flag ~= 0, d.pn_min_memory >= slurm.MEM_PER_CPU, amount)
+    d.pn_min_memory = (amount + 1) | flag
     return slurm.SUCCESS
 end
 function slurm_job_modify() return slurm.SUCCESS end
@@ -40,11 +50,15 @@ def test_lua_versions(t):
         sbatch(c, name).refused("permission denied")
     equal(shown(c, sbatch(c, "new", "-t7").ok().out, "%k"), f"5 {pwd.getpwnam(USER).pw_uid} 7", "whole numbers as text")
     sbatch(c, "old").refused("unpack")
-    equal(warned(), [("job_submit", "2"), ("job_submit", "5"), ("part", "3")], "warnings for 5.4")
+    equal(warned(), [("job_submit", "5"), ("job_submit", "8")], "warnings for 5.4")
+    write_script(c, MEMORY)
+    for option, expected in (("--mem-per-cpu=100", "true true 100 101M"), ("--mem=70", "false false 70 71M")):
+        equal(shown(c, sbatch(c, "bits", option).ok().out, "%k %m"), expected, "bitwise operators with " + option)
+    write_script(c, SCRIPT)
 
     conf = pathlib.Path(c.dir, "muster.conf")
     conf.write_text(conf.read_text().replace("MusterLuaVersion=5.4\n", ""))
     configure(c)
     equal(shown(c, sbatch(c, "old").ok().out, "%k"), "Lua 5.1", "the default version")
     sbatch(c, "execute").ok()
-    equal(warned(), [("job_submit", line) for line in "234"] + [("part", line) for line in "123"], "warnings for 5.1")
+    equal(warned(), [("job_submit", line) for line in "2348"] + [("part", line) for line in "123"], "warnings for 5.1")

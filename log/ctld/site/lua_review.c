@@ -21,8 +21,11 @@ static const struct rule {
 	bool sees_strings;
 } rules[] = {
     {USED "os\\.execute\\>",
-     "os.execute returns a number, which is true also after a failure; compare it with 0",
-     "os.execute returns true or nil, never 0; test it as a condition", .needs = NULL},
+     "os.execute returns a number, which is true also after a failure; compare it with 0", .in_5_4 = NULL},
+    /* Compared with a number, or kept as its only result. */
+    {"os\\.execute\\>.*\\)[[:space:]]*([=~<>]=|[<>])[[:space:]]*[0-9]|"
+     "(^[^,]*=|\\<return)[[:space:]]*os\\.execute\\>",
+     .in_5_4 = "os.execute returns true or nil, never 0; test it as a condition"},
     {USED "(io\\.close|[[:alnum:]_.]+(\\(.*\\))?:close)\\>",
      "closing a pipe returns true even if its command failed", NULL, .needs = "io.popen"},
     {"\\<(table\\.(unpack|pack|move)|math\\.(tointeger|type|ult|m(ax|in)integer)|string\\.(un)?pack|"
@@ -42,8 +45,6 @@ static const struct rule {
      .in_5_4 = "this name does not exist"},
     {"(\\.\\.|\\<(tostring|format)\\>).*[^/]/[^/]|[^/]/[^/].*\\.\\.",
      .in_5_4 = "a quotient becomes text such as 2.0, and %d refuses a fraction; use //"},
-    {"[&|~][[:space:](]*slurm\\.MEM_PER_CPU|(MEM_PER_CPU|pn_min_memory)[[:space:]]*[&|]",
-     .in_5_4 = "MEM_PER_CPU is too large for bitwise operators; use min_mem_per_cpu and min_mem_per_node"},
 };
 
 /* The length of the long string that begins at TEXT, such as [==[ ... ]==]; 0 if none does. */
