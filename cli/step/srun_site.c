@@ -10,6 +10,7 @@
 #include "cli/client/people.h"
 #include "cli/format/column.h"
 #include "cli/format/job_request.h"
+#include "cli/submit/spec.h"
 #include "log/os/spawn.h"
 #include "log/spank/env_list.h"
 #include "log/spank/plugins.h"
@@ -122,11 +123,25 @@ void srun_site_epilog(struct srun *s)
 		cli_error(s->cli, "srun epilog failed status=%d", code);
 }
 
+static bool is_exported(const struct cli_args *args, char *entry)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf kept = {0};
+	struct mu_err err = {0};
+
+	(void)cli_environment_make(cli_args_value(args, OPT_export), (char *[]){entry, NULL}, &kept, &err);
+	for (size_t at = 0; at < kept.len; at += strlen((char *)kept.data + at) + 1)
+		if (strcmp((char *)kept.data + at, entry) == 0)
+			return true;
+	return strncmp(entry, "SLURM_", strlen("SLURM_")) == 0;
+}
+
 /* Makes in ENV the changes by which the process's environment differs from BEFORE. */
-static char **repeat_changes(char **env, char *const *before, struct mu_arena *arena)
+static char **repeat_changes(char **env, char *const *before, const struct cli_args *args,
+			     struct mu_arena *arena)
 {
 	for (char **entry = environ; entry && *entry; entry++)
-		if (env_list_get(before, *entry) != env_list_get(environ, *entry))
+		if (env_list_get(before, *entry) != env_list_get(environ, *entry) &&
+		    is_exported(args, *entry))
 			env = env_list_put(env, *entry, arena);
 	for (; *before; before++)
 		if (!env_list_get(environ, *before))
@@ -144,7 +159,7 @@ static void update_request(Mu__StepAsk *ask, char *const *before, const struct c
 
 	for (size_t i = 0; i < ask->n_env; i++)
 		env[i] = (char *)ask->env[i].data;
-	env = repeat_changes(env, before, arena);
+	env = repeat_changes(env, before, args, arena);
 	if (node_debug)
 		env = env_list_put(env, mu_arena_printf(arena, "SLURMD_DEBUG=%s", node_debug), arena);
 	/* As in Slurm, an option of one component holds for all. But each keeps its own value. */

@@ -41,8 +41,7 @@ static struct worker start(spank_context_t context, void (*body)(struct worker *
 			worker_report(&w, MU_FAILURE_PLUGIN_LOAD, err.text);
 		else
 			body(&w);
-		(void)fflush(NULL);
-		_exit(0);
+		worker_exit(0);
 	}
 	while (!w.report->complete)
 		worker_poll(&w, false);
@@ -238,9 +237,5 @@ static int serve_agent(const char *mode)
 int main(int argc, char **argv)
 {
 	shep_hooks = &step_plugin_hooks;
-	int code = argc == 2 ? serve_agent(argv[1]) : shep_main(argc, argv);
-
-	/* A plugin's destructors would run without a time limit. */
-	(void)fflush(NULL);
-	_exit(code);
+	worker_exit(argc == 2 ? serve_agent(argv[1]) : shep_main(argc, argv));
 }

@@ -30,6 +30,7 @@
 #include "log/spank/env_list.h"
 #include "proto/value/states.h"
 
+enum { ERROR_PIPE_BYTES = 1 << 20 };
 enum { LINK_BYTES_MAX = 4 << 20, HELD_BYTES_MAX = 16 * 1024, GRACE_USEC = 3000000, CHECK_USEC = 1000000 };
 
 /* What the supervisor needs to go on in the worker's place. */
@@ -48,14 +49,16 @@ static struct {
 	struct takeover *takeover;
 	struct worker_call *task_call; /* one for each task */
 	int gate[2];		       /* each task reads a byte before task_init */
-	bool initialized, released, in_task;
+	bool initialized, files_settled, released, in_task;
 	int own_stderr; /* a copy, because calls get the job's file there */
+	int errors[2];	/* in a step of srun, the pipe that is stderr from user_init to task_exit */
+	sigset_t blocked, ignored; /* by plugins; the tasks inherit them */
 	mode_t own_umask;
 	int inherited_nice;
 	bool nice_deferred;	     /* the job's priority applies only if no plugin sets one */
 	enum plugin_log_level shown; /* the most detailed messages that the user sees */
 	struct mu_buf held; /* messages of init and init_post_opt, which the user sees only if those fail */
-} remote = {.shown = PLUGIN_LOG_ERROR};
+} remote = {.errors = {-1, -1}, .shown = PLUGIN_LOG_ERROR};
 
 /* ---- messages ---- */
 
@@ -80,11 +83,56 @@ static void save_link(void)
 	to->link_len = link.len - to->unread_len;
 }
 
-/* What a plugin or its programs write to stderr belongs in the job's error file. */
+/* What a plugin or its programs write to stderr belongs in the standard error of the node's first task. */
 static void lend_stderr(bool lent)
 {
-	if (gettid() == remote.worker_pid && remote.step->say_fd >= 0 && remote.own_stderr >= 0)
-		dup2(lent ? remote.step->say_fd : remote.own_stderr, STDERR_FILENO);
+	int fd = remote.step->srun_there ? remote.errors[1] : remote.step->say_fd;
+
+	if (gettid() == remote.worker_pid && fd >= 0 && remote.own_stderr >= 0)
+		dup2(lent ? fd : remote.own_stderr, STDERR_FILENO);
+}
+
+/* Writes must not block, because the writer may be the only reader. */
+static int open_error_pipe(const Mu__StepOrder *o, struct mu_err *err)
+{
+	if (pipe2(remote.errors, O_CLOEXEC | O_NONBLOCK))
+		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
+	fcntl(remote.errors[0], F_SETPIPE_SZ, ERROR_PIPE_BYTES);
+	(void)!fchown(remote.errors[0], o->uid, o->gid); /* for /dev/stderr */
+	return 0;
+}
+
+static void forward_errors(void)
+{
+	static char text[ERROR_PIPE_BYTES + 1];
+	struct shep_step *s = remote.step;
+	bool to_file = !s->order->err_to_srun && (s->order->std_err.len || s->order->std_out.len);
+
+	/* The file is opened with the task. In Slurm, srun's connection is closed before exit. */
+	if (gettid() != remote.worker_pid || remote.errors[0] < 0 || (to_file && !remote.files_settled) ||
+	    plugins.hook == PLUGIN_EXIT || s->task->err.held.len > ERROR_PIPE_BYTES)
+		return;
+	ssize_t len = read(remote.errors[0], text, ERROR_PIPE_BYTES);
+
+	if (len <= 0)
+		return;
+	if (s->order->pty) {
+		text[len - (text[len - 1] == '\n')] = 0;
+		for (char *rest = text; rest;)
+			shep_say_line(s, strsep(&rest, "\n"));
+	} else if (s->say_fd >= 0 && !s->task->err.to_file) {
+		(void)files_write_fd(s->say_fd, text, (size_t)len);
+	} else {
+		shep_flow_add_error(s, s->task, (struct mu_view){(uint8_t *)text, (size_t)len});
+	}
+	save_link();
+}
+
+/* The error file is open now, or never will be. */
+static void stop_holding_errors(void)
+{
+	remote.files_settled = true;
+	forward_errors();
 }
 
 static void on_enter(const char *file, enum plugin_hook hook)
@@ -99,6 +147,7 @@ static void on_leave(void)
 {
 	lend_stderr(false);
 	worker_leave();
+	forward_errors();
 }
 
 /* Follows srun --slurmd-debug. Only administrators get more than errors, because the node's log is not public. */
@@ -128,8 +177,12 @@ static void on_log(enum plugin_log_level level, const char *text)
 		return;
 	if (remote.in_task)
 		dprintf(STDERR_FILENO, "%s%s\n", prefix, text);
-	/* A plugin's own threads and children cannot use the connection. In Slurm, it is closed before exit. */
-	if (gettid() != remote.worker_pid || (plugins.hook == PLUGIN_EXIT && remote.step->srun_there))
+	else if (remote.errors[1] >= 0)
+		dprintf(remote.errors[1], "%s%s\n", prefix, text);
+	forward_errors();
+	/* A plugin's own threads and children cannot use the connection. */
+	if (gettid() != remote.worker_pid || remote.errors[1] >= 0 ||
+	    (plugins.hook == PLUGIN_EXIT && remote.step->srun_there))
 		return;
 	if (remote.initialized) {
 		mu_buf_printf(&line, "%s%s", prefix, text);
@@ -262,6 +315,7 @@ static int open_step(struct shep_step *s, struct mu_err *err)
 		return supervise(s, err);
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
 	remote.worker_pid = getpid();
+	worker_record_sigterm(&s->sigterm_boot_usec);
 	remote.shown = shown_level(s->order);
 	remote.own_stderr = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
 	exe_affinity_reset();
@@ -296,11 +350,33 @@ static void adopt_umask(Mu__StepOrder *o)
 	o->umask = mask;
 }
 
+static void save_signals(void)
+{
+	struct sigaction action;
+
+	sigprocmask(SIG_BLOCK, NULL, &remote.blocked);
+	sigdelset(&remote.blocked, SIGCHLD);
+	sigemptyset(&remote.ignored);
+	for (int n = 1; n < NSIG; n++)
+		if (sigaction(n, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+			sigaddset(&remote.ignored, n);
+}
+
+static void restore_signals(void)
+{
+	for (int n = 1; n < NSIG; n++)
+		if (sigismember(&remote.ignored, n) == 1)
+			sigaction(n, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
+	sigprocmask(SIG_SETMASK, &remote.blocked, NULL);
+}
+
 static int before_tasks(struct shep_step *s, struct mu_err *err)
 {
 	Mu__StepOrder *o = s->order;
 
 	open_output(s);
+	if (s->srun_there && open_error_pipe(o, err))
+		return err->code;
 	remote.own_umask = umask(077);
 	umask(remote.own_umask);
 	int error = shep_become(o, true), rc = 0;
@@ -309,10 +385,13 @@ static int before_tasks(struct shep_step *s, struct mu_err *err)
 		enter_work_dir(o);
 		rc = shep_blame(s, MU_FAILURE_PLUGIN, plugins_call(PLUGIN_USER_INIT, err));
 		adopt_umask(o);
+		save_signals();
 	}
 	if (shep_become(o, false) || error)
 		return shep_blame(s, MU_FAILURE_TASK_SETUP,
 				  mu_fail(err, MU_EPERM, "spank: cannot switch to uid %u and back", o->uid));
+	if (rc)
+		stop_holding_errors();
 	if (!rc && pipe2(remote.gate, O_CLOEXEC))
 		return mu_fail(err, MU_EIO, "cannot create a pipe: %s", strerror(errno));
 	remote.inherited_nice = getpriority(PRIO_PROCESS, 0);
@@ -337,6 +416,7 @@ static int tasks_forked(struct shep_step *s, struct mu_err *err)
 	static const char tickets[SHEP_TASKS_MAX] = {0};
 
 	(void)!chdir("/");
+	stop_holding_errors();
 	for (size_t i = 0; i < s->task_count; i++)
 		plugins.job.task[i].pid = s->task[i].pid;
 	for (size_t i = 0; i < s->task_count; i++)
@@ -352,6 +432,7 @@ static int64_t check_tasks(struct shep_step *s)
 	int64_t due_usec = INT64_MAX;
 
 	worker_follow_supervisor();
+	stop_holding_errors();
 	for (size_t i = 0; i < s->task_count && s->phase == SHEP_RUNNING; i++) {
 		if (s->task[i].launch_fd < 0 || s->task[i].ended)
 			continue;
@@ -372,6 +453,12 @@ static int64_t check_tasks(struct shep_step *s)
 	return due_usec;
 }
 
+static void set_job_variable(const char *name, size_t value)
+{
+	plugins.job.env = env_list_put(
+	    plugins.job.env, mu_arena_printf(&plugins.arena, "%s=%zu", name, value), &plugins.arena);
+}
+
 static void task_ended(struct shep_step *s, struct shep_task *t)
 {
 	size_t index = (size_t)(t - s->task);
@@ -389,6 +476,8 @@ static void task_ended(struct shep_step *s, struct shep_task *t)
 		shep_fail(s, END_NONE, text);
 	}
 	plugins.job.task[index].status = t->status;
+	set_job_variable("SLURM_PROCID", t->number);
+	set_job_variable("SLURM_LOCALID", index);
 	if (call_for_task(PLUGIN_TASK_EXIT, index, &err))
 		on_log(PLUGIN_LOG_ERROR, err.text);
 }
@@ -400,6 +489,8 @@ static void close_step(struct shep_step *s)
 	(void)!chdir("/");
 	if (remote.initialized && plugins_call(PLUGIN_EXIT, &err))
 		on_log(PLUGIN_LOG_ERROR, err.text);
+	(void)fflush(NULL); /* The plugins' files are complete before the step is reported as ended. */
+	worker_record_sigterm(NULL);
 	if (remote.worker_pid)
 		worker_report(&remote.worker, MU_FAILURE_NONE, "");
 }
@@ -425,6 +516,7 @@ static void task_as_root(struct shep_step *s, size_t index, struct shep_plan *p)
 {
 	remote.in_task = true;
 	close(remote.gate[1]);
+	restore_signals();
 	worker_redirect(&remote.task_call[index]);
 	plugins.task = &plugins.job.task[index];
 	plugins.task->pid = getpid();

@@ -21,6 +21,9 @@ static struct worker_call *current;
 static pid_t supervisor; /* 0 in a task's process and in a plugin's child */
 /* False during a call, and in a plugin's threads. A child cannot ask CURRENT, which its parent goes on changing. */
 static _Thread_local bool in_own_code;
+static pid_t worker_pid;
+static uint32_t exit_timeout_sec;
+static int64_t *_Atomic sigterm_usec;
 
 void *worker_shared_memory(size_t size)
 {
@@ -47,18 +50,54 @@ void worker_redirect(struct worker_call *call)
 	supervisor = 0;
 }
 
+static sigset_t child_signal(void)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGCHLD);
+	return set;
+}
+
+static void pass_to_main_thread(int number)
+{
+	if (getpid() == worker_pid && gettid() != worker_pid)
+		tgkill(worker_pid, worker_pid, number);
+}
+
+/* The step daemon reads SIGCHLD from a descriptor, so it blocks it. Plugins must not inherit that: the wait command of
+ * a shell that they start would hang. */
+static void lend_child_signal(bool lent)
+{
+	static struct sigaction of_plugins;
+	sigset_t set = child_signal();
+
+	if (getpid() != worker_pid)
+		return;
+	sigprocmask(lent ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
+	if (lent) {
+		sigaction(SIGCHLD, &of_plugins, NULL);
+		return;
+	}
+	sigaction(SIGCHLD, &(struct sigaction){.sa_handler = pass_to_main_thread, .sa_flags = SA_RESTART},
+		  &of_plugins);
+	(void)raise(SIGCHLD); /* A task may have ended during the call. */
+}
+
 void worker_enter(const char *file, enum plugin_hook hook)
 {
 	worker_follow_supervisor();
 	(void)snprintf(current->file, sizeof current->file, "%s", file);
 	in_own_code = false;
 	current->hook = hook;
+	lend_child_signal(true);
 	current->since_usec = clock_boot_usec();
 }
 
 void worker_leave(void)
 {
 	in_own_code = true;
+	lend_child_signal(false);
 	current->since_usec = 0;
 }
 
@@ -76,22 +115,62 @@ void worker_log(enum plugin_log_level level, const char *text)
 		diag(shown, "%s", line);
 }
 
-/* The programs that a plugin starts must not inherit the signals that a step daemon blocks or ignores. */
 static void reset_child(void)
 {
-	if (!supervisor || in_own_code)
-		return;
-	shep_plain_signals();
-	supervisor = 0;
+	if (!in_own_code)
+		supervisor = 0;
 }
 
-static sigset_t child_signal(void)
+void worker_record_sigterm(int64_t *usec)
 {
-	sigset_t set;
+	sigterm_usec = usec;
+}
 
-	sigemptyset(&set);
-	sigaddset(&set, SIGCHLD);
-	return set;
+static void on_signal(int number)
+{
+	int64_t *usec = sigterm_usec;
+
+	if (getpid() != worker_pid && !in_own_code) { /* a plugin's child */
+		sigaction(number, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+		(void)raise(number);
+	} else if (number == SIGTERM && usec) {
+		*usec = clock_boot_usec();
+	}
+}
+
+/* The programs that a plugin starts would inherit blocked and ignored signals, but exec resets a handler. */
+static void catch_signals(void)
+{
+	struct sigaction caught = {.sa_handler = on_signal, .sa_flags = SA_RESTART}, old;
+	sigset_t blocked, kept = child_signal();
+
+	sigprocmask(SIG_BLOCK, NULL, &blocked);
+	for (int n = 1; n < NSIG; n++)
+		if (n != SIGCHLD && sigaction(n, NULL, &old) == 0 &&
+		    (old.sa_handler == SIG_IGN || sigismember(&blocked, n)))
+			sigaction(n, &caught, NULL);
+	sigprocmask(SIG_SETMASK, &kept, NULL);
+}
+
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+
+/* Plugins need not free their memory. */
+__attribute__((visibility("default"))) int __lsan_is_turned_off(void)
+{
+	return 1;
+}
+#endif
+
+void worker_exit(int code)
+{
+	if (getpid() != worker_pid)
+		_exit(code);
+	in_own_code = false;
+	plugins.log = worker_log;
+	shep_plain_signals();
+	alarm(exit_timeout_sec);
+	exit(code);
 }
 
 int worker_fork(const Mu__StepOrder *order, spank_context_t context, struct worker *ret, struct mu_err *err)
@@ -114,6 +193,9 @@ int worker_fork(const Mu__StepOrder *order, spank_context_t context, struct work
 	current = ret->call;
 	worker_follow_supervisor();
 	in_own_code = true;
+	worker_pid = getpid();
+	exit_timeout_sec = ret->timeout_sec;
+	catch_signals();
 	pthread_atfork(NULL, NULL, reset_child);
 	setenv("SLURMD_NODENAME", order->node, 1);
 	plugins.context = context;

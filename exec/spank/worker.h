@@ -36,6 +36,10 @@ int worker_load(const Mu__StepOrder *order, struct mu_err *err);
 void worker_report(struct worker *w, enum mu_failure failure, const char *text);
 /* Dies with the supervisor. Every change of the effective user ID undoes this. */
 void worker_follow_supervisor(void);
+/* Stores the time of each SIGTERM, on the boot clock, in *USEC. NULL ends that. */
+void worker_record_sigterm(int64_t *usec);
+/* Ends any process of muster-spank. A worker runs the plugins' destructors, within the time limit of a call. */
+_Noreturn void worker_exit(int code);
 /* In a task's process: its calls go to CALL from now on. */
 void worker_redirect(struct worker_call *call);
 /* The defaults of plugins.on_enter and plugins.log. */

@@ -133,6 +133,15 @@ void shep_flow_read(struct shep_step *s, struct shep_task *t, struct shep_flow *
 	emit(s, t, f);
 }
 
+void shep_flow_add_error(struct shep_step *s, struct shep_task *t, struct mu_view bytes)
+{
+	if (shep_flow_wants(s, &t->err))
+		shep_flow_read(s, t, &t->err);
+	mu_buf_add(&t->err.held, bytes.data, bytes.len);
+	find_due(s, &t->err, true);
+	emit(s, t, &t->err);
+}
+
 void shep_flow_timer(struct shep_step *s, int64_t now_boot_usec)
 {
 	for (size_t i = 0; i < s->task_count; i++) {

@@ -7,6 +7,8 @@
 void shep_flow_open(struct shep_step *s, int fd);
 bool shep_flow_wants(const struct shep_step *s, const struct shep_flow *f);
 void shep_flow_read(struct shep_step *s, struct shep_task *t, struct shep_flow *f);
+/* Adds BYTES to the standard error of T, after what the task has written. */
+void shep_flow_add_error(struct shep_step *s, struct shep_task *t, struct mu_view bytes);
 void shep_flow_timer(struct shep_step *s, int64_t now_boot_usec); /* lets old unfinished lines go */
 void shep_flow_stdin(struct shep_step *s, struct shep_task *t);	  /* writes what is held to the task */
 void shep_flow_srun(struct shep_step *s);			  /* reads srun's frames */

@@ -454,9 +454,10 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 	if (dup2(f->in, 0) < 0 || dup2(f->out, 1) < 0 || dup2(f->err, 2) < 0)
 		child_fail(launch_fd, STAGE_GROUP);
 	shep_pam_set_limits(s);
-	if (shep_hooks) /* before the user's limits, which could make root's code fail halfway */
+	if (shep_hooks)
 		shep_hooks->task_as_root(s, index, p);
-	set_limits(p);
+	else
+		set_limits(p);
 	struct mu_err err = {0};
 	if (o->container && (shep_bundle_open(&err) || shep_container_folder(s, &s->task[index], &err))) {
 		child_say("container", "", err.text);
@@ -485,8 +486,11 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 			s->task[index].number);
 	if (o->gpu_verbose && index < o->n_task_gpus)
 		report_gpus(o, index);
-	if (shep_hooks)
+	if (shep_hooks) {
 		shep_hooks->task_as_user(s, p);
+		take_limits(p);
+		set_limits(p); /* As in Slurm, the user's limits do not bind plugins. */
+	}
 	if (o->n_task_prolog)
 		shep_task_prologs(s, p);
 	if (o->container)
@@ -636,6 +640,7 @@ int shep_epilog_start(struct shep_step *s, struct shep_task *t)
 		umask(o->has_umask ? o->umask : 022);
 		if (chdir(p->work_dir[0] ? p->work_dir : "/") && chdir("/tmp"))
 			_exit(254);
+		take_limits(p);
 		task_env(s, t, (size_t)(t - s->task), p->env, p->env_count);
 		dup2(report[1], STDERR_FILENO);
 		shep_task_epilogs(s, p);
@@ -733,7 +738,8 @@ int shep_spawn(struct shep_step *s, struct mu_err *err)
 	}
 	p->env = word_list(&s->arena, o->env, o->n_env, 3 + SHEP_PMI_ENV);
 	p->env_count = o->n_env;
-	take_limits(p);
+	if (!shep_hooks) /* Plugins may change those variables until task_init. */
+		take_limits(p);
 	p->work_dir = mu_arena_alloc(&s->arena, o->work_dir.len + 1);
 	if (o->work_dir.len)
 		memcpy(p->work_dir, o->work_dir.data, o->work_dir.len);

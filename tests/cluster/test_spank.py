@@ -282,6 +282,40 @@ def test_spank_monitor(t):
     equal(c.read("slurm-%d.out" % job), "0027\n1\nstatus 15", "the job's output")
 
 
+@test(prolog=False)
+def test_spank_process_state(t):
+    """The signals, limits, environment, stderr and destructors of a plugin in a step of srun."""
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterSpank": "yes"})
+    source = PLUGIN + f'#define TRACE "{c.home}/trace"' + r"""
+        #include <signal.h>
+        #include <stdio.h>
+        #include <stdlib.h>
+        #include <sys/resource.h>
+        #define HOOK(name) int slurm_spank_##name(spank_t s, int n, char **v)
+        static FILE *file;
+        HOOK(local_user_init) { return setenv("LOCAL", "set", 1); }
+        HOOK(user_init) { signal(SIGUSR1, SIG_IGN); slurm_spank_log("hup %d", system("kill -HUP $$")); return 0; }
+        HOOK(task_init) {
+            struct rlimit r;
+            getrlimit(RLIMIT_NOFILE, &r);
+            return r.rlim_cur == 300 ? -1 : spank_setenv(s, "SLURM_RLIMIT_NOFILE", "200", 1);
+        }
+        HOOK(task_exit) { file = fopen(TRACE, "a"); fprintf(stderr, "term %d\n", system("sleep .1 & wait; kill $$")); return 0; }
+        __attribute__((destructor)) static void end(void) { if (file) fputs("destructor", file); }"""
+    trace(c)
+    plug(c, "required %s" % build(t, "state", source))
+
+    def srun(*options):
+        return c.run("prlimit", "--nofile=300:", "srun", "-Q", *options,
+                     "/bin/sh", "-c", "kill -USR1 $$; echo $LOCAL $(ulimit -n) >&2", user=USER).ok().err
+
+    equal(srun("-l"), "0: hup 1\n0: set 200\n0: term 15\n", "srun's standard error")
+    wait_traced(c, "destructor")
+    for pattern, name, label in (("one", "one", "0: "), ("a%t", "a0", "0: "), ("b%t", "b0", "")):
+        equal(srun("--export=NONE", "-o", pattern, *["-l"] * bool(label)), "", "the terminal with -o " + pattern)
+        equal(c.read(name), f"{label}hup 1\n{label}200\n{label}term 15\n", "the file " + name)
+
+
 @test()
 def test_spank_configless(t):
     site = Site(t)
