@@ -702,12 +702,21 @@ int cli_spec_hosts(const struct cli_args *args, bool alone, struct mu_arena *are
 	}
 	if (count > spec->ntasks)
 		count = spec->ntasks;
+	/* The repeats tell the scheduler how many tasks each node has. */
+	mu_hostlist_fold((const char *const *)names, count, &folded);
+	if (!cli_spec_by_file(args, false)) {
+		spec->distribution = (char *)"arbitrary";
+		mu_spec_hint_set(spec, "distribution", spec->distribution, arena);
+	}
 	qsort(names, count, sizeof *names, by_name);
 	for (size_t i = 0; i < count; i++) {
 		if (i == 0 || strcmp(names[nodes - 1], names[i]) != 0)
 			names[nodes++] = names[i];
 	}
-	mu_hostlist_fold((const char *const *)names, nodes, &folded);
+	if (folded.len > TEXT_MAX_BYTES) { /* Without the repeats, the tasks are divided as usual. */
+		folded.len = 0;
+		mu_hostlist_fold((const char *const *)names, nodes, &folded);
+	}
 	spec->nodes_required = mu_arena_strdup(arena, (char *)folded.data);
 	if (!spec->has_nodes_min) {
 		spec->has_nodes_min = spec->has_nodes_max = 1;

@@ -19,11 +19,11 @@ static uint32_t socket_gpus(const Mu__JobSpec *spec)
 	return 0;
 }
 
-static uint8_t socket_spread(const Mu__JobSpec *spec)
+static struct mu_distribution distribution_of(const Mu__JobSpec *spec)
 {
 	const char *text = spec->distribution;
 	struct mu_distribution how;
-	return text && mu_distribution_parse(text, &how, NULL) == 0 ? (uint8_t)how.sockets : MU_SPREAD_DEFAULT;
+	return text && mu_distribution_parse(text, &how, NULL) == 0 ? how : (struct mu_distribution){0};
 }
 
 /* All of a shape but its lists and texts. The bytes of RET, padding included, are part of the shape's key. */
@@ -68,7 +68,9 @@ static void set_numbers(const Mu__JobSpec *given, const struct sch_want *w, stru
 	ret->spec_cores = w->own_spec ? spec->core_spec : 0;
 	ret->spec_threads = w->own_spec ? spec->thread_spec : 0;
 	ret->socket_gpus = socket_gpus(spec);
-	ret->socket_spread = socket_spread(spec);
+	struct mu_distribution how = distribution_of(spec);
+	ret->socket_spread = (uint8_t)how.sockets;
+	ret->arbitrary = how.nodes == MU_SPREAD_ARBITRARY && spec->nodes_required && *spec->nodes_required;
 	ret->segment = spec->segment;
 	ret->own_blocks = spec->exclusive_topo;
 	ret->one_task_per_gpu = spec->one_task_per_sharing;

@@ -44,6 +44,7 @@ struct sch_shape {
 	bool cpus_given;	 /* the job names its CPUs per task */
 	bool gpus_without_tasks; /* --gpus, and no option that implies a number of tasks */
 	bool user_only;		 /* shares nodes with jobs of its user only */
+	bool arbitrary;		 /* REQUIRED may name a node once for each of its tasks */
 	bool shares;		 /* asks to share CPUs */
 	struct sch_ask *ask;	 /* of each node */
 	uint32_t ask_count;

@@ -734,13 +734,15 @@ uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need
 	return count;
 }
 
-/* Where sums over kinds of nodes do not tell: neighbours, islands, and kinds that are counted. */
+/* Where sums over kinds of nodes do not tell: neighbours, islands, a host for each task, and kinds that are counted. */
 int sch__possible(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,
 		  const struct mu_bits *required)
 {
 	const struct sch_shape *s = need->shape;
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
-	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !(s->features && s->feature_kind.groups))
+	bool listed = need->balanced && s->arbitrary;
+	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !listed &&
+	    !(s->features && s->feature_kind.groups))
 		return 0;
 	struct sch_pick *pick = calloc(st->node_count + 1, sizeof(pick[0]));
 	uint64_t steps = 0;

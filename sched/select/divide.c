@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/value/hostlist.h"
 #include "sched/record/state.h"
 #include "sched/select/company.h"
 #include "sched/select/sockets.h"
@@ -244,8 +245,50 @@ static bool prepare_division(struct sch_division *c)
 	return true;
 }
 
+static int compare_rank(const void *node, const void *pick)
+{
+	uint32_t a = ((const struct sch_node *)node)->rank, b = ((const struct sch_pick *)pick)->node->rank;
+	return a < b ? -1 : a > b;
+}
+
+/* How often an arbitrary distribution names each pick. NULL unless it has one name for each task, and names exactly
+ * the picks. */
+static const uint32_t *listed_tasks(const struct sch_division *c, struct mu_arena *arena)
+{
+	const struct sch_need *need = c->need;
+	char **names;
+	size_t count;
+	if (!need->balanced || !need->shape->arbitrary || c->goal.each || need->tasks_per_gpu ||
+	    mu_hostlist_expand(need->shape->required->text, c->goal.tasks, arena, &names, &count, NULL) ||
+	    count != c->goal.tasks)
+		return NULL;
+	uint32_t *tasks = mu_arena_alloc(arena, c->count * sizeof(tasks[0])), named = 0;
+	for (size_t i = 0; i < count; i++) {
+		const struct sch_node *n = sch__node(c->o->st, names[i]);
+		const struct sch_pick *p = n ? bsearch(n, c->pick, c->count, sizeof(*p), compare_rank) : NULL;
+		if (!p)
+			return NULL;
+		named += tasks[p - c->pick]++ == 0;
+	}
+	return named == c->count ? tasks : NULL;
+}
+
+static bool deal_as_listed(struct sch_division *c, const uint32_t *tasks)
+{
+	for (uint32_t i = 0; i < c->count; i++) {
+		if (c->pick[i].tasks < tasks[i])
+			return false;
+		c->pick[i].tasks = tasks[i];
+	}
+	return deal_gpus(c);
+}
+
 bool sch__divide(struct sch_division *c)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const uint32_t *listed = listed_tasks(c, &arena);
+	if (listed)
+		return deal_as_listed(c, listed);
 	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
 		keep_within_node_limit(c);
 	bool divides_gpus = c->need->balanced && c->goal.gpus && c->count > 1;
