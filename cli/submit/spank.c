@@ -131,7 +131,13 @@ bool cli_spank_begin(struct cli *c, int argc, char **argv)
 void cli_spank_end(struct cli *c)
 {
 	struct mu_err err = {0};
+	sigset_t child;
 
+	/* salloc has blocked it. A shell that a plugin starts would hang in its wait command. */
+	sigemptyset(&child);
+	sigaddset(&child, SIGCHLD);
+	if (host.owes_exit)
+		sigprocmask(SIG_UNBLOCK, &child, NULL);
 	if (host.owes_exit && plugins_call(PLUGIN_EXIT, &err))
 		cli_error(c, "%s", err.text);
 	host.cli = NULL;

@@ -301,6 +301,7 @@ def test_spank_process_state(t):
             return r.rlim_cur == 300 ? -1 : spank_setenv(s, "SLURM_RLIMIT_NOFILE", "200", 1);
         }
         HOOK(task_exit) { file = fopen(TRACE, "a"); fprintf(stderr, "term %d\n", system("sleep .1 & wait; kill $$")); return 0; }
+        HOOK(exit) { return spank_context() == S_CTX_ALLOCATOR ? system("sleep .1 & wait; echo waited") : 0; }
         __attribute__((destructor)) static void end(void) { if (file) fputs("destructor", file); }"""
     trace(c)
     plug(c, "required %s" % build(t, "state", source))
@@ -311,6 +312,7 @@ def test_spank_process_state(t):
 
     equal(srun("-l"), "0: hup 1\n0: set 200\n0: term 15\n", "srun's standard error")
     wait_traced(c, "destructor")
+    equal(c.run("salloc", "true", user=USER).ok().out, "waited\n", "a shell in salloc's exit callback")
     for pattern, name, label in (("one", "one", "0: "), ("a%t", "a0", "0: "), ("b%t", "b0", "")):
         equal(srun("--export=NONE", "-o", pattern, *["-l"] * bool(label)), "", "the terminal with -o " + pattern)
         equal(c.read(name), f"{label}hup 1\n{label}200\n{label}term 15\n", "the file " + name)
