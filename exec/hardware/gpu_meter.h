@@ -10,8 +10,8 @@
 #include "proto/base/arena.h"
 
 struct gpu_reading {
-	bool has_percent, has_memory;
 	uint32_t percent, mem_mib;
+	bool has_percent, has_memory;
 	bool failed; /* if it is not measured for that reason, --gpu-idle takes it as idle */
 };
 

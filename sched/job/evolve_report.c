@@ -144,7 +144,7 @@ static bool prolog_cancels(const struct sch_state *st, const struct sch_job *j)
 	const Mu__Config *c = sch__conf(st);
 	return j->run->requeue_cause == SCH_REQUEUE_PROLOG && sch__job_is_batch(st, j) &&
 	       !sch__job_requeues(st, j) && !mu_conf_SchedulerParameters_nohold_on_prolog_fail(c) &&
-	       !mu_list_has(mu_conf_text(c, MU_KEY_PrologFlags), "ForceRequeueOnFail");
+	       !mu_conf_PrologFlags_ForceRequeueOnFail(c);
 }
 
 static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,

@@ -25,7 +25,7 @@ static void run_jobs(size_t gpus, uint32_t start_sec, uint32_t job_sec, struct g
 		meter[i] = gpu_meter_new(index + i * gpus, gpus, 1, INT64_C(1800000000000000), &arena);
 	for (uint32_t sec = SAMPLE_SEC; sec <= job_sec; sec += SAMPLE_SEC) {
 		for (uint32_t i = 0; i < GPUS; i++)
-			reading[i] = (struct gpu_reading){true, true, (sec + i) % 101, 70000, false};
+			reading[i] = (struct gpu_reading){(sec + i) % 101, 70000, true, true, false};
 		for (size_t i = 0; i < jobs; i++) {
 			gpu_meter_add(meter[i], sec, reading);
 			if (!gpu_meter_is_due(meter[i], budget, start_sec + sec))
