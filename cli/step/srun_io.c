@@ -610,9 +610,18 @@ static void tell_abort(struct io *io, const struct stream_frame *f)
 
 static void put_line(struct io *io, struct srun_sink *to, struct mu_view text)
 {
-	put_all(io, to, text.data, text.len);
-	if (!text.len || text.data[text.len - 1] != '\n')
-		put_all(io, to, (const uint8_t *)"\n", 1);
+	/* A raw terminal does not return to the first column by itself. */
+	const char *ending = io->raw && to == &io->own[1] && isatty(STDERR_FILENO) ? "\r\n" : "\n";
+	MU_CLEANUP(mu_buf_free) struct mu_buf lines = {0};
+
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.data[i] != '\n')
+			mu_buf_add(&lines, &text.data[i], 1);
+		else if (i + 1 < text.len)
+			mu_buf_str(&lines, ending);
+	}
+	mu_buf_str(&lines, ending);
+	put_all(io, to, lines.data, lines.len);
 }
 
 static int take_frame(struct io *io, struct srun_conn *c, const struct stream_frame *f)
