@@ -318,6 +318,28 @@ def test_spank_process_state(t):
         equal(c.read(name), f"{label}hup 1\n{label}200\n{label}term 15\n", "the file " + name)
 
 
+@test(prolog=False)
+def test_spank_step_kinds(t):
+    """Items count within a component of a heterogeneous step, and messages return the cursor of srun --pty."""
+    source = PLUGIN + r"""#include <stdio.h>
+        static int item(spank_t s, spank_item_t which) { int value = -1; spank_get_item(s, which, &value); return value; }
+        int slurm_spank_user_init(spank_t s, int n, char **v) { slurm_spank_log("one\ntwo"); return 0; }
+        int slurm_spank_task_init(spank_t s, int n, char **v)
+        {
+            return dprintf(1, "%d/%d %d/%d ", item(s, S_JOB_NODEID), item(s, S_JOB_NNODES),
+                           item(s, S_TASK_GLOBAL_ID), item(s, S_JOB_TOTAL_TASK_COUNT));
+        }"""
+    c = t.cluster(controllers=1, nodes=3, settings={"MusterSpank": "yes"})
+    plug(c, "required %s" % build(t, "kinds", source))
+    task = ("sh", "-c", "echo $SLURM_PROCID $_MUSTER_SPANK_COMPONENT")
+    for allocation in ((), ("salloc", "-N3", "--exclusive")):
+        ran = c.run(*allocation, "srun", "-N1", "-n2", "-wn1", *task, ":", "-N2", "-n2", "-wn[2-3]", *task, user=USER).ok()
+        equal(sorted(ran.out.splitlines()), ["0/1 0/2 0", "0/1 1/2 1", "0/2 0/2 2", "1/2 1/2 3"], "the items and ranks")
+    c.run("script", "-qec", "srun --pty true", "screen").ok()
+    screen = pathlib.Path(c.home, "screen").read_bytes()
+    check(b"one\r\ntwo\r\n" in screen, "the terminal got %r", screen)
+
+
 @test()
 def test_spank_configless(t):
     site = Site(t)
