@@ -664,10 +664,17 @@ int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 	return together(args, arena, spec, err);
 }
 
+static bool is_arbitrary(const struct cli_args *args)
+{
+	const char *how = cli_args_value(args, OPT_distribution);
+
+	return how && strncasecmp(how, "arbitrary", 9) == 0;
+}
+
 const char *cli_spec_by_file(const struct cli_args *args, bool alone)
 {
-	const char *path = getenv("SLURM_HOSTFILE"), *how = cli_args_value(args, OPT_distribution);
-	bool asked = how && strncasecmp(how, "arbitrary", 9) == 0;
+	const char *path = getenv("SLURM_HOSTFILE");
+	bool asked = is_arbitrary(args);
 
 	if (!path || !*path || (!asked && (!alone || cli_args_has(args, OPT_nodelist))))
 		return NULL;
@@ -689,6 +696,13 @@ int cli_spec_hosts(const struct cli_args *args, bool alone, struct mu_arena *are
 	uint32_t nodes = 0;
 	int rc;
 
+	/* An arbitrary distribution has a task for each name in --nodelist. The controller reports a bad list. */
+	if (spec->nodes_required && is_arbitrary(args) && !spec->has_ntasks && !spec->ntasks_per_node &&
+	    !mu_hostlist_expand(spec->nodes_required, 65536, arena, &names, &count, NULL) &&
+	    count > spec->nodes_min) {
+		spec->has_ntasks = 1;
+		spec->ntasks = (uint32_t)count;
+	}
 	if (!path || spec->nodes_required)
 		return 0;
 	rc = cli_host_file(path, arena, &names, &count, err);
