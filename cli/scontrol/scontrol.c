@@ -132,7 +132,7 @@ static void warn_unusable_filter(struct cli *c, const Mu__Config *config)
 	if (user && (geteuid() == 0 || geteuid() == user->pw_uid) &&
 	    c->host->filter_script_check(config, path, user->pw_uid, &err) == MU_EFILTER)
 		cli_warning(c, "job_submit.lua cannot be loaded on this host: %s; a controller keeps the version "
-			   "that it has loaded, and refuses all jobs if it has none", err.text);
+			   "that it has loaded, and refuses all jobs if it has none that loads under MusterLuaVersion", err.text);
 }
 
 int scontrol_reconfigure(struct scontrol *s)
