@@ -150,23 +150,21 @@ static char **repeat_changes(char **env, char *const *before, const struct cli_a
 	return env;
 }
 
-/* PART's place in the step, as an entry for env_list_put. An ordinary step has no such variable. */
-static const char *component_entry(const struct srun *s, const struct srun *part)
+static Mu__ComponentRange *component_range(const struct srun *s, const struct srun *part)
 {
-	uint32_t first_node = 0, first_task = 0;
+	Mu__ComponentRange range = MU__COMPONENT_RANGE__INIT;
 
-	if (part == s)
-		return MU_SPANK_COMPONENT;
 	for (const struct srun *earlier = s->part; earlier < part; earlier++) {
-		first_node += earlier->granted->whole->nodes;
-		first_task += earlier->granted->whole->ntasks;
+		range.first_node += earlier->granted->whole->nodes;
+		range.first_task += earlier->granted->whole->ntasks;
 	}
-	return mu_arena_printf(&s->cli->arena, MU_SPANK_COMPONENT "=%u %u %u %u", first_node,
-			       part->granted->whole->nodes, first_task, part->granted->whole->ntasks);
+	range.nodes = part->granted->whole->nodes;
+	range.tasks = part->granted->whole->ntasks;
+	return mu_arena_dup(&s->cli->arena, &range, sizeof range);
 }
 
 static void update_request(Mu__StepAsk *ask, char *const *before, const struct cli_args *args,
-			   const char *component, struct mu_arena *arena)
+			   struct mu_arena *arena)
 {
 	static const char option[] = MU_SPANK_PREFIX MU_SPANK_OPTION;
 	const char *node_debug = cli_args_value(args, OPT_slurmd_debug);
@@ -175,7 +173,6 @@ static void update_request(Mu__StepAsk *ask, char *const *before, const struct c
 	for (size_t i = 0; i < ask->n_env; i++)
 		env[i] = (char *)ask->env[i].data;
 	env = repeat_changes(env, before, args, arena);
-	env = env_list_put(env, component, arena);
 	if (node_debug)
 		env = env_list_put(env, mu_arena_printf(arena, "SLURMD_DEBUG=%s", node_debug), arena);
 	/* As in Slurm, an option of one component holds for all. But each keeps its own value. */
@@ -220,6 +217,7 @@ int srun_site_plugins(struct srun *s, const struct srun *part, Mu__StepAsk *ask,
 	int rc = plugins_call(PLUGIN_LOCAL_USER_INIT, err);
 
 	s->site_failed = rc != 0;
-	update_request(ask, before, part->args, component_entry(s, part), &s->cli->arena);
+	ask->component_range = part == s ? NULL : component_range(s, part);
+	update_request(ask, before, part->args, &s->cli->arena);
 	return rc;
 }

@@ -298,6 +298,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	put_whole(o, p->whole);
 	o->has_srun_port = ask->has_srun_port;
 	o->srun_port = ask->srun_port;
+	o->component_range = ask->component_range;
 	o->het_group = ask->het_group;
 	o->n_het_group = ask->n_het_group;
 	agent_task_programs(a, o, ask->task_prolog, ask->task_epilog, p->arena);

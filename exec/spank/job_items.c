@@ -2,7 +2,6 @@
 #include "exec/spank/job_items.h"
 
 #include <slurm/slurm.h>
-#include <stdlib.h>
 
 #include "log/spank/env_list.h"
 #include "log/spank/plugins.h"
@@ -45,29 +44,20 @@ static void set_variables(const Mu__StepOrder *o)
 }
 
 /* As in Slurm, the items describe one component of a heterogeneous step, while the variables describe all of it.
- * The ranges come from the user, so they must lie within the step and contain this node and its tasks. */
-static void narrow_to_component(struct plugin_job *job)
+ * RANGE comes from the user, so it must lie within the step and contain this node and its tasks. */
+static void narrow_to_component(struct plugin_job *job, const Mu__ComponentRange *range)
 {
-	char *text = env_list_get(job->env, MU_SPANK_COMPONENT);
-
-	if (!text)
-		return;
-	job->env = env_list_put(job->env, MU_SPANK_COMPONENT, &plugins.arena);
-	unsigned long first_node = strtoul(text, &text, 10);
-	unsigned long nodes = strtoul(text, &text, 10);
-	unsigned long first_task = strtoul(text, &text, 10);
-	unsigned long tasks = strtoul(text, &text, 10);
-
-	if (nodes > job->nodes || tasks > job->total_tasks || job->node_index - first_node >= nodes)
+	if (!range || range->nodes > job->nodes || range->tasks > job->total_tasks ||
+	    job->node_index - range->first_node >= range->nodes)
 		return;
 	for (size_t i = 0; i < job->task_count; i++)
-		if (job->task[i].rank - first_task >= tasks)
+		if (job->task[i].rank - range->first_task >= range->tasks)
 			return;
-	job->nodes = (uint32_t)nodes;
-	job->node_index -= (uint32_t)first_node;
-	job->total_tasks = (uint32_t)tasks;
+	job->nodes = range->nodes;
+	job->node_index -= range->first_node;
+	job->total_tasks = range->tasks;
 	for (size_t i = 0; i < job->task_count; i++)
-		job->task[i].rank -= (uint32_t)first_task;
+		job->task[i].rank -= range->first_task;
 }
 
 void job_items_set(const Mu__StepOrder *o)
@@ -108,7 +98,7 @@ void job_items_set(const Mu__StepOrder *o)
 		job->node_index = job->task[0].rank = o->node_index;
 	}
 	set_variables(o);
-	narrow_to_component(job);
+	narrow_to_component(job, o->component_range);
 }
 
 int job_items_apply_options(struct mu_err *err)

@@ -12,8 +12,6 @@
 #define MU_SPANK_PREFIX "SPANK_"
 #define MU_SPANK_OPTION "_SLURM_SPANK_OPTION_"
 #define MU_SPANK_NO_VALUE "(null)"
-/* Muster's own, in the request for a component of a heterogeneous step: "FIRST_NODE NODES FIRST_TASK TASKS". */
-#define MU_SPANK_COMPONENT "_MUSTER_SPANK_COMPONENT"
 
 /* Small enough that a user cannot make the execve of a prolog fail. */
 enum { MU_SPANK_ENV_BYTES = 64 * 1024 };

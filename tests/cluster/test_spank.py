@@ -331,7 +331,7 @@ def test_spank_step_kinds(t):
         }"""
     c = t.cluster(controllers=1, nodes=3, settings={"MusterSpank": "yes"})
     plug(c, "required %s" % build(t, "kinds", source))
-    task = ("sh", "-c", "echo $SLURM_PROCID $_MUSTER_SPANK_COMPONENT")
+    task = ("sh", "-c", "echo $SLURM_PROCID")
     for allocation in ((), ("salloc", "-N3", "--exclusive")):
         ran = c.run(*allocation, "srun", "-N1", "-n2", "-wn1", *task, ":", "-N2", "-n2", "-wn[2-3]", *task, user=USER).ok()
         equal(sorted(ran.out.splitlines()), ["0/1 0/2 0", "0/1 1/2 1", "0/2 0/2 2", "1/2 1/2 3"], "the items and ranks")
