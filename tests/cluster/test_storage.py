@@ -363,7 +363,11 @@ def test_full_disk_heals(t):
         check(table_mib() >= 14, "the tables have only %d MiB", table_mib())
         with open(c.dir + "/muster.conf", "a") as conf:
             conf.write("MusterKeepScripts=00:00:01\nMusterKeepEnvironments=00:00:01\n")
-        wait_until("smaller tables", 40, lambda: c.run("scontrol", "reconfigure").ok() and table_mib() < 2, 1)
+        with contextlib.ExitStack() as later_fillers:
+            def shrunk():  # The controller compacts only while space is short, which that compression could end.
+                later_fillers.enter_context(inject.full(str(where), 36))
+                return c.run("scontrol", "reconfigure").ok() and table_mib() < 2
+            wait_until("smaller tables", 40, shrunk, 1)
         wait_until("submissions again", 30, lambda: c.run("sbatch", "-H", "--wrap", "true").code == 0, 0.3)
         c.stop("c1")
 
