@@ -71,9 +71,9 @@ def test_spank_faults(t):
     """A plugin that crashes, exits or hangs fails the job by name, and the nodes stay in service."""
     c = traced_cluster(t, nodes=2)
     for place in "init user_init task_init_privileged task_post_fork task_init task_exit exit".split():
-        check_fault(c, "crash=remote." + place, "crashed with signal 4")
+        check_fault(c, "crash=remote." + place, "crashed with signal 6")
     check_fault(c, "quit=remote.user_init", "exited with code 0")
-    check_fault(c, "crash=job_script.job_prolog", "crashed with signal 4")
+    check_fault(c, "crash=job_script.job_prolog", "crashed with signal 6")
     trace(c, "crash=job_script.job_epilog")
     c.run("srun", "-N2", "true").ok()
     wait_traced(c, "job_epilog")

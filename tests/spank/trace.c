@@ -216,7 +216,7 @@ static int trace(spank_t sp, const char *callback, int argc, char **argv)
 		slurm_debug("debug in %s", here);
 	}
 	if (names(argc, argv, "crash=", here))
-		raise(SIGILL);
+		raise(SIGABRT);
 	if (names(argc, argv, "quit=", here))
 		_exit(0);
 	while (names(argc, argv, "hang=", here))
