@@ -39,6 +39,7 @@ enum {
 	BACK_OFF_DOUBLINGS = 5,
 	AGE_TOLD_USEC = 1000000,
 	TTL_MIN_MSEC = 1000,	  /* the shortest lifetime of a MUNGE credential */
+	LAST_RETRY_MSEC = 400,
 	NO_QUORUM_RETRY_MSEC = 400,
 	LAST_ROUND_MSEC = 1500,	  /* without a quorum no round starts later: cut short, its outcome would be unknown */
 	PATIENCE_MSEC = 2500,	  /* for one controller before the next is asked the same */
@@ -476,7 +477,9 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 			open_to(c);
 			continue;
 		}
-		if (rc || !worth_another((*ret)->code) || cli_mono_msec() + RETRY_MSEC >= until)
+		/* Once all have refused, a last round with too little time would replace their reason with a time-out. */
+		int64_t needed_msec = tries > 2 * c->conf.controllers ? LAST_RETRY_MSEC : RETRY_MSEC;
+		if (rc || !worth_another((*ret)->code) || cli_mono_msec() + needed_msec >= until)
 			return rc;
 		/* After a few rounds the one that can help may be on another host. */
 		c->skip_local = c->local && !c->all_local && tries >= c->conf.controllers && !c->skip_local;
