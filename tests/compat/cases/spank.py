@@ -44,7 +44,8 @@ mask slurmstepd-n\d => slurmstepd
 """
 CASES = r"""
 == setup
-build_plugin; plug items calls; scontrol reconfigure 2>/dev/null; wait_for prints 2 grep -c ^slurmd trace; sort -u trace
+build_plugin; plug items calls; scontrol reconfigure 2>/dev/null; wait_for prints '[2-9]' grep -c ^slurmd trace;
+  srun -Q -N2 true; settle; grep ^slurmd trace | sort -u
 
 == srun-items
 plug items; as alice srun -Q -N2 -n2 -c2 sh -c 'exit 3' 2>/dev/null
