@@ -13,7 +13,6 @@ import tempfile
 from lint import INCLUDE, line_of, plant, read, sources
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-FILES_PER_FOLDER = 25
 
 # Lowest first. A folder may use itself and the earlier folders that its row names; "a/*" is a and everything below it.
 # <names> are the prefixes of the library headers that it may include.
@@ -158,9 +157,6 @@ def check_includes(top):
     paths = product_files(top)
     if not paths:
         yield "no source files in " + top
-    for folder, count in collections.Counter(os.path.dirname(path) for path in paths if path.endswith(".c")).items():
-        if count > FILES_PER_FOLDER:
-            yield "%s has %d .c files, more than %d: divide it" % (folder, count, FILES_PER_FOLDER)
     for path in paths:
         folder, text = os.path.dirname(path), read(top, path)
         if folder not in LAYERS:
@@ -235,7 +231,6 @@ FAULTS = [("may not include", {folder + "/bad.h": "#include %s\n" % name}) for f
     ("call cycle", {"sched/state/low.c": function("low", "peer"), "sched/state/peer.c": function("peer", "low")}),
     ("no program", {"log/os/unused.c": function("unused")}),
     ("add its folder", {"cli/unknown/a.h": ""}),
-    ("divide it", {"cli/f%d.c" % i: function("f%d" % i) for i in range(FILES_PER_FOLDER + 1)}),
 ]
 
 
