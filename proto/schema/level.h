@@ -143,9 +143,11 @@ enum sch_level {
 	SCH_LEVEL_SIGNAL_QUEUE = 4,
 	/* A job may name several QOS. */
 	SCH_LEVEL_QOS_CHOICE = 4,
+	/* An event keeps its fields from SCH_LEVEL_5_FIELD on, in whichever message they are. */
+	SCH_LEVEL_NEW_FIELDS = 5,
 };
 
-enum { SCH_SPEC_LEVEL_4_FIELD = 600 };
+enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };
 /* Release 0.1.0 reports no version, and is recognized by its level. */
 enum { SCH_LEVEL_OF_FIRST_RELEASE = 2 };
 

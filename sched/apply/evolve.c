@@ -110,7 +110,7 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	const struct event_kind *kind = e ? kind_of(e->kind_case) : NULL;
 	if (e && !kind && (e->kind_case != MU__EVENT__KIND__NOT_SET || e->base.n_unknown_fields))
 		return version_failure(e, err);
-	if (e && (unknown || !sch__since(st, SCH_LEVEL_REQUESTS)))
+	if (e && (unknown || !sch__since(st, SCH_LEVEL_NEW_FIELDS)))
 		sch__strip(st, &e->base);
 	int64_t before = st->cluster->now_usec;
 	mu_arena_reset(&st->scratch->read);
