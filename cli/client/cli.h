@@ -35,6 +35,7 @@ struct cli_conf {
 	const char *select;		       /* SelectTypeParameters; NULL without */
 	const char *mpi_params;		       /* MpiParams; NULL without */
 	const char *mpi_default;
+	const char *controller_params;	       /* SlurmctldParameters; NULL without */
 	const char *interactive_step;	       /* InteractiveStepOptions: srun's words for salloc's shell */
 	const char *port_range;		       /* SrunPortRange, as the cluster sends it; NULL: none */
 	struct {

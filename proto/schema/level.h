@@ -145,6 +145,8 @@ enum sch_level {
 	SCH_LEVEL_QOS_CHOICE = 4,
 	/* An event keeps its fields from SCH_LEVEL_5_FIELD on, in whichever message they are. */
 	SCH_LEVEL_NEW_FIELDS = 5,
+	/* SlurmctldParameters=compat_drain_reason acts. */
+	SCH_LEVEL_COMPAT_DRAIN_REASON = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };

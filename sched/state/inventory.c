@@ -400,6 +400,14 @@ static void tell_holders(struct sch_ev *ev, const struct sch_node *n, uint32_t e
 	}
 }
 
+/* sinfo -R shows 20 characters of a reason, which a UUID would fill. */
+static bool puts_fault_first(const struct sch_state *st)
+{
+	if (sch__since(st, SCH_LEVEL_COMPAT_DRAIN_REASON) && mu_conf_SlurmctldParameters_compat_drain_reason(sch__conf(st)))
+		return false;
+	return sch__since(st, SCH_LEVEL_RESUME);
+}
+
 const char *sch__inventory_faults(struct sch_ev *ev, struct sch_node *n, const Mu__NodeRow *said)
 {
 	const char *all = NULL;
@@ -417,7 +425,7 @@ const char *sch__inventory_faults(struct sch_ev *ev, struct sch_node *n, const M
 			    mu_arena_printf(ev->arena, "%s %u (%s): %s", have->name, have->first_index + u,
 					    unit->uuid ? unit->uuid : "no UUID", unit->fault);
 			tell_holders(ev, n, g, have->first_index + u, what);
-			if (sch__since(ev->st, SCH_LEVEL_RESUME)) /* sinfo -R shows 20 characters. */
+			if (puts_fault_first(ev->st))
 				what = mu_arena_printf(ev->arena, "%s %u: %s (%s)", have->name, have->first_index + u,
 						       unit->fault, unit->uuid ? unit->uuid : "no UUID");
 			all = all ? mu_arena_printf(ev->arena, "%s; %s", all, what) : what;
