@@ -6,7 +6,8 @@
 #include "query/store/view.h"
 
 /* Rewrites the tables, one column family at a time. KEEP_GOING is called every few milliseconds on the calling thread; false
- * cancels the family in hand. Returns whether none was cancelled. Blocks. One call at a time, beside the writer. */
+ * cancels the family in hand. Returns false if the call should be repeated: a family was cancelled, or a reader
+ * could still see purged data. Blocks. One call at a time, beside the writer. */
 bool view_compact(struct view *v, bool (*keep_going)(void *arg), void *arg);
 
 #endif

@@ -10,6 +10,7 @@
 #include "query/store/rollup.h"
 #include "query/store/store.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <dirent.h>
 #include <errno.h>
@@ -39,9 +40,22 @@ enum {
 	TABLE_FORMAT = 5, /* the newest that RocksDB 7.8 reads; later releases default to higher ones */
 };
 
+/* By default a compaction reserves as much disk space as its input has, even if all of that was purged. The C
+ * interface has no setter for this option. */
+static rocksdb_options_t *options_without_preallocation(void)
+{
+	rocksdb_options_t *defaults = rocksdb_options_create(), *o = rocksdb_options_create();
+	char *message = NULL;
+
+	rocksdb_get_options_from_string(defaults, "allow_fallocate=false", o, &message);
+	assert(!message);
+	rocksdb_options_destroy(defaults);
+	return o;
+}
+
 static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache)
 {
-	rocksdb_options_t *o = rocksdb_options_create();
+	rocksdb_options_t *o = options_without_preallocation();
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
 	bool cold = cf == VIEW_PART || cf == VIEW_BLOB || cf == VIEW_CKPT || cf == VIEW_HIST;
 

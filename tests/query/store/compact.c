@@ -1,15 +1,17 @@
-/* A compaction that is cancelled for lack of space must give back the space that it took. */
+/* A compaction returns the space of purged data, needs no room for that, and gives back what it took if it is
+ * cancelled. */
 #include <criterion/criterion.h>
 #include <glob.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "log/os/rmtree.h"
 #include "query/check/compact.h"
 #include "query/store/store.h"
 
-enum { VALUES = 4000, VALUE_BYTES = 4096, TABLES = 2, TRIES = 20 };
+enum { VALUES = 4000, VALUE_BYTES = 4096, TABLES = 2, TRIES = 20, SPARE_BYTES = 2 << 20 };
 
 static char dir[] = "/tmp/muster-compact-XXXXXX";
 
@@ -76,6 +78,82 @@ Test(compaction, cancelled)
 	}
 	cr_expect(cancelled);
 	cr_expect_eq(tables_on_disk(), tables_in_use(v));
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
+
+static uint64_t allocated_bytes(const char *suffix)
+{
+	char pattern[sizeof dir + 8];
+	glob_t found = {0};
+	uint64_t bytes = 0;
+	struct stat file;
+
+	(void)snprintf(pattern, sizeof pattern, "%s/*%s", dir, suffix);
+	size_t count = glob(pattern, 0, NULL, &found) ? 0 : found.gl_pathc;
+	for (size_t i = 0; i < count; i++)
+		if (stat(found.gl_pathv[i], &file) == 0)
+			bytes += (uint64_t)file.st_blocks * 512;
+	globfree(&found);
+	return bytes;
+}
+
+static bool always(void *arg)
+{
+	return true;
+}
+
+static struct view *open_with_table(void)
+{
+	struct view *v = NULL;
+
+	cr_assert_not_null(mkdtemp(dir));
+	cr_assert_eq(view_open(dir, false, &v, NULL), 0);
+	write_table(v);
+	cr_assert(view_compact(v, always, NULL));
+	cr_assert_geq(allocated_bytes(".sst"), (uint64_t)VALUES * VALUE_BYTES);
+	return v;
+}
+
+/* Retention overwrites a script with an empty value. */
+static void purge(struct view *v)
+{
+	char *error = NULL;
+
+	for (unsigned key = 0; key < VALUES; key++)
+		rocksdb_put_cf(v->db, v->write, v->cf[VIEW_BLOB], (char *)&key, sizeof key, "", 0, &error);
+	cr_assert_null(error, "%s", error);
+}
+
+static bool is_within(void *arg)
+{
+	const uint64_t *most_bytes = arg;
+
+	return allocated_bytes("") <= *most_bytes;
+}
+
+Test(compaction, needs_no_room_for_purged_data)
+{
+	struct view *v = open_with_table();
+	uint64_t most_bytes = allocated_bytes(".sst") + SPARE_BYTES;
+
+	purge(v);
+	cr_expect(view_compact(v, is_within, &most_bytes));
+	cr_expect_lt(allocated_bytes(""), SPARE_BYTES);
+	view_close(v);
+	cr_expect_eq(rmtree(dir), 0);
+}
+
+Test(compaction, is_repeated_after_a_reader)
+{
+	struct view *v = open_with_table();
+	const rocksdb_snapshot_t *reader = rocksdb_create_snapshot(v->db);
+
+	purge(v);
+	cr_expect_not(view_compact(v, always, NULL), "the reader still sees the purged values");
+	rocksdb_release_snapshot(v->db, reader);
+	cr_expect(view_compact(v, always, NULL));
+	cr_expect_lt(allocated_bytes(".sst"), SPARE_BYTES);
 	view_close(v);
 	cr_expect_eq(rmtree(dir), 0);
 }
