@@ -22,7 +22,7 @@ enum {
 	BATCH_ENTRIES = 64,
 	BATCH_BYTES = 1 << 20,
 	INSTALL_MSEC = 3000,
-	STALL_NSEC = 10 * 1000 * 1000,
+	STALL_USEC = 10 * 1000,
 	APPEND_BYTES = 1 << 20,
 	PEER_BYTES = 4 << 20,
 	TRAILING_MIN = 16
@@ -414,29 +414,25 @@ static uint64_t thread_cpu_nsec(void)
 	return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
 }
 
-static void run_woke(uv_check_t *check)
-{
-	struct log_replica *r = check->data;
-	r->woke_nsec = uv_hrtime();
-	r->woke_cpu_nsec = thread_cpu_nsec();
-}
-
-static void run_sleeps(uv_prepare_t *prepare)
+/* Runs once in each iteration of the loop, just before it waits for I/O. What lies between two calls, less that
+ * wait, is all that the thread did: I/O callbacks, timers and idle handlers. */
+static void measure_iteration(uv_prepare_t *prepare)
 {
 	struct log_replica *r = prepare->data;
-	if (!r->woke_nsec)
-		return;
-	uint64_t busy = uv_hrtime() - r->woke_nsec;
-	r->woke_nsec = 0;
-	if (busy > STALL_NSEC) {
-		/* What it computed, beside the time that the host gave to others or the disk took. */
-		uint64_t cpu = (thread_cpu_nsec() - r->woke_cpu_nsec) / 1000;
-		r->stats.loop_stalls++;
-		if (cpu > r->stats.loop_stall_cpu_usec_max)
-			r->stats.loop_stall_cpu_usec_max = cpu;
+	uint64_t busy_nsec = uv_hrtime() - uv_metrics_idle_time(prepare->loop), cpu_nsec = thread_cpu_nsec();
+
+	if (r->busy_nsec && busy_nsec > r->busy_nsec) {
+		uint64_t elapsed_usec = (busy_nsec - r->busy_nsec) / 1000, cpu_usec = (cpu_nsec - r->cpu_nsec) / 1000;
+
+		if (elapsed_usec > STALL_USEC)
+			r->stats.loop_stalls++;
+		if (elapsed_usec > r->stats.loop_stall_usec_max)
+			r->stats.loop_stall_usec_max = elapsed_usec;
+		if (cpu_usec > r->stats.loop_stall_cpu_usec_max)
+			r->stats.loop_stall_cpu_usec_max = cpu_usec;
 	}
-	if (busy / 1000 > r->stats.loop_stall_usec_max)
-		r->stats.loop_stall_usec_max = busy / 1000;
+	r->busy_nsec = busy_nsec;
+	r->cpu_nsec = cpu_nsec;
 }
 
 /* ---- starting ---- */
@@ -660,13 +656,12 @@ static void open_handles(struct log_replica *r)
 {
 	uv_timer_init(r->config.loop, &r->clock);
 	uv_idle_init(r->config.loop, &r->later);
-	uv_check_init(r->config.loop, &r->woke);
+	(void)uv_loop_configure(r->config.loop, UV_METRICS_IDLE_TIME);
 	uv_prepare_init(r->config.loop, &r->sleeps);
-	r->clock.data = r->later.data = r->woke.data = r->sleeps.data = r;
-	r->handles = 4;
+	r->clock.data = r->later.data = r->sleeps.data = r;
+	r->handles = 3;
 	uv_timer_start(&r->clock, run_clock, r->config.heartbeat_msec, r->config.heartbeat_msec);
-	uv_check_start(&r->woke, run_woke);
-	uv_prepare_start(&r->sleeps, run_sleeps);
+	uv_prepare_start(&r->sleeps, measure_iteration);
 }
 
 int log_replica_open(const struct log_config *config, struct log_replica **ret, struct mu_err *err)
@@ -754,7 +749,6 @@ static void transport_closed(void *arg)
 	r->transport = NULL;
 	uv_close((uv_handle_t *)&r->clock, handle_closed);
 	uv_close((uv_handle_t *)&r->later, handle_closed);
-	uv_close((uv_handle_t *)&r->woke, handle_closed);
 	uv_close((uv_handle_t *)&r->sleeps, handle_closed);
 }
 

@@ -95,10 +95,10 @@ struct log_replica {
 
 	uv_timer_t clock;    /* every heartbeat: pings, deadlines, founding, membership */
 	uv_idle_t later;     /* what must not happen inside libraft's callbacks */
-	uv_check_t woke;     /* watchdog: the loop has events ... */
-	uv_prepare_t sleeps; /* ... and is done with them */
-	unsigned handles;    /* of the four above, still open */
-	uint64_t woke_nsec, woke_cpu_nsec;
+	uv_prepare_t sleeps; /* measures each iteration of the loop */
+	unsigned handles;    /* of the three above, still open */
+	uint64_t busy_nsec;  /* at the last iteration: the time, less all waits for I/O */
+	uint64_t cpu_nsec;   /* and the thread's CPU time */
 
 	struct raft raft;
 	struct raft_io io;

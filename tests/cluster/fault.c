@@ -2,9 +2,10 @@
  * occur. Linked before the real sch_evolve (--wrap), so that the product knows nothing of it.
  * $MUSTER_FAULT_ERROR makes that an error instead. With $MUSTER_FAULT_PROJECT it dies while it writes such an entry, and
  * with $MUSTER_FAULT_DECIDE when it is about to start a job of that name.
- * With $MUSTER_FORGE, it alters every decision that starts a job. */
+ * With $MUSTER_FAULT_SLOW it computes for 0.3 s over such an event. With $MUSTER_FORGE, it alters every decision that starts a job. */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "query/store/view.h"
@@ -15,6 +16,14 @@ static bool is_poisoned(const char *variable, const void *data, size_t len)
 	const char *word = getenv(variable);
 
 	return word && *word && memmem(data, len, word, strlen(word));
+}
+
+static long long thread_cpu_msec(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+	return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
 int __real_view_apply(struct view *v, const struct view_entry *entries, size_t count, struct mu_err *err);
@@ -41,6 +50,9 @@ int __wrap_sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8
 		return mu_fail(err, MU_EVERSION, "injected error");
 	if (is_poisoned("MUSTER_FAULT", event, len))
 		_exit(99);
+	if (is_poisoned("MUSTER_FAULT_SLOW", event, len))
+		for (long long end = thread_cpu_msec() + 302; thread_cpu_msec() < end;)
+			continue;
 	return __real_sch_evolve(st, at, event, len, ret_verdict, changes, err);
 }
 

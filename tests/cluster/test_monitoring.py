@@ -142,6 +142,25 @@ def test_prometheus(t):
     c.run("scancel", "-p", "debug").ok()
 
 
+@test(build="plain", prolog=False)
+def test_stall_metric(t):
+    """An event is applied in an I/O callback, and its cost must show."""
+    port, = local.free_ports(1)
+    c = t.cluster(controllers=1, nodes=1, settings={"MusterMetrics": "127.0.0.1:%d" % port})
+    c.stop("c1")
+    c.c["controllers"]["c1"].update(build=os.path.join(os.environ["MUSTER_BUILD"], "tests", "cluster"),
+                                    env={"MUSTER_FAULT_SLOW": "a-slow-event"})
+    c.start("c1")
+    c.sbatch("-H", "--wrap", "true")
+
+    def longest(name):
+        return float(wait_until("the metrics", 60, lambda: series(port).get("muster_loop_%s_max_seconds" % name)))
+    check(longest("stall_cpu") < 0.3, "a stall before the slow event")
+    c.sbatch("-H", "-J", "a-slow-event", "--wrap", "true")
+    wait_until("the stall in the metrics", 30, lambda: longest("stall_cpu") >= 0.3)
+    check(longest("stall") >= 0.29, "the elapsed time of the stall is %s s", longest("stall"))
+
+
 @test()
 def test_metrics_addresses(t):
     """PrivateData applies on TCP alone, and an address that cannot be had does not stop the controller."""
