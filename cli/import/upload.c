@@ -11,6 +11,7 @@
 #include "proto/schema/level.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
+#include "proto/schema/require_level.h"
 
 enum {
 	BATCH_BYTES = 96 << 10,
@@ -208,11 +209,7 @@ static int read_cluster(struct cli *c, Mu__ClusterRow *ret, struct mu_err *err)
 	if (code || !count)
 		return code ? code : mu_fail(err, MU_ENOTREADY, "The cluster has no state yet");
 	*ret = *(Mu__ClusterRow *)rows[0];
-	if (ret->level < SCH_LEVEL_IMPORT)
-		return mu_fail(err, MU_EVERSION,
-			       "Importing needs feature version %d; upgrade all controllers",
-			       SCH_LEVEL_IMPORT);
-	return 0;
+	return mu_require_level(ret->level, SCH_LEVEL_IMPORT, "Importing", err);
 }
 
 int upload_spool(struct cli *c, struct spool *s, struct upload_result *ret, struct mu_err *err)

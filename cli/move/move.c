@@ -19,6 +19,7 @@
 #include "cli/move/reservations.h"
 #include "proto/config/sandbox.h"
 #include "proto/schema/level.h"
+#include "proto/schema/require_level.h"
 
 static const char LOCK_PATH[] = "/run/muster-import.lock";
 enum { SUGGESTED_IDS = 1000000 };
@@ -86,10 +87,9 @@ int move_check(struct move *m, struct mu_err *err)
 	    !m->plan)
 		return mu_fail(err, MU_EINVAL, "%s is a trial cluster, which runs no jobs; unset SLURM_CONF",
 			       m->cli->conf.path);
-	if (!count || ((Mu__ClusterRow *)rows[0])->level < SCH_LEVEL_MOVES)
-		return mu_fail(err, MU_EVERSION,
-			       "moving jobs needs feature version %d; upgrade all controllers",
-			       SCH_LEVEL_MOVES);
+	uint32_t level = count ? ((Mu__ClusterRow *)rows[0])->level : 0;
+	if (mu_require_level(level, SCH_LEVEL_MOVES, "Moving jobs", err))
+		return MU_EINVAL;
 	return check_ids(m, rows[0], err);
 }
 

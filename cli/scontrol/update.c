@@ -16,6 +16,7 @@
 #include "proto/config/conf.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/schema/level.h"
+#include "proto/schema/require_level.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -197,11 +198,13 @@ static int fit_feature_version(struct cli *c, Mu__NodeUpdate *u, struct mu_err *
 	query.what = MU__WHAT__WHAT_CLUSTER;
 	int rc = cli_query_all(c, &query, &mu__cluster_row__descriptor, &rows, &count, err);
 
-	if (rc || (count && ((Mu__ClusterRow *)rows[0])->level >= SCH_LEVEL_COMMANDS))
+	if (rc)
 		return rc;
+	uint32_t level = count ? ((Mu__ClusterRow *)rows[0])->level : 0;
+	if (level >= SCH_LEVEL_COMMANDS)
+		return 0;
 	if (u->set_gres || u->cpu_bind)
-		return mu_fail(err, MU_EVERSION, "%s= needs feature version %d; finish the upgrade first",
-			       u->set_gres ? "Gres" : "CpuBind", SCH_LEVEL_COMMANDS);
+		return mu_require_level(level, SCH_LEVEL_COMMANDS, u->set_gres ? "Gres=" : "CpuBind=", err);
 	u->feature = u->active_feature;
 	u->n_feature = u->n_active_feature;
 	u->has_set_feature = u->set_feature = 1;

@@ -12,7 +12,9 @@
 #include "sched/policy/enroll.h"
 #include "sched/policy/qos_choice.h"
 #include "sched/record/handlers.h"
+#include "sched/record/require_level.h"
 #include "sched/job/evolve_job.h"
+#include "sched/apply/evolve_node.h"
 #include "sched/apply/evolve_resv.h"
 #include "sched/apply/fence.h"
 #include "sched/job/het.h"
@@ -77,9 +79,8 @@ static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu
 	const struct sch_user *user = sch__user(st, author->user);
 	if (!author->operator_ || (author->uid && user && user->row->admin == 1))
 		return mu_fail(err, MU_EPERM, "rebooting of nodes is only allowed for admins");
-	if (!sch__since(st, SCH_LEVEL_POWER))
-		return mu_fail(err, MU_EINVAL, "--reboot needs feature version %d; upgrade all controllers",
-			       SCH_LEVEL_POWER);
+	if (sch__require_level(st, SCH_LEVEL_POWER, "--reboot", err))
+		return MU_EINVAL;
 	if (*mu_conf_RebootProgram(sch__conf(st)))
 		SCH_SET(spec, exclusive, true);
 	return 0;
@@ -89,9 +90,9 @@ static int admit_reboot(const struct sch_state *st, const Mu__Author *author, Mu
 static int admit_spank_env(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
 {
 	size_t bytes = 0;
-	if (spec->n_spank_env && mu_conf_MusterSpank(sch__conf(st)) && !sch__since(st, SCH_LEVEL_REQUESTS))
-		return mu_fail(err, MU_EINVAL, "Options of SPANK plugins need feature version %d; upgrade all controllers",
-			       SCH_LEVEL_REQUESTS);
+	if (spec->n_spank_env && mu_conf_MusterSpank(sch__conf(st)) &&
+	    sch__require_level(st, SCH_LEVEL_REQUESTS, "An option of a SPANK plugin", err))
+		return MU_EINVAL;
 	for (size_t i = 0; i < spec->n_spank_env; i++) {
 		if (!mu_spank_entry_valid(spec->spank_env[i]))
 			return mu_fail(err, MU_EINVAL, "Invalid SPANK variable: expected SPANK_NAME=VALUE");
@@ -113,13 +114,11 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	if (token && (!*token || strlen(token) > TOKEN_BYTES_MAX))
 		return mu_fail(err, MU_EINVAL, "--token has %zu bytes; give a key of 1 to %d", strlen(token),
 			       TOKEN_BYTES_MAX);
-	if (token && !sch__since(st, SCH_LEVEL_TOKENS))
-		return mu_fail(err, MU_EINVAL, "--token needs feature version %d; upgrade all controllers",
-			       SCH_LEVEL_TOKENS);
+	if (token && sch__require_level(st, SCH_LEVEL_TOKENS, "--token", err))
+		return MU_EINVAL;
 	for (size_t i = 0; i <= e->submitted->n_component && !sch__since(st, SCH_LEVEL_BLOCKS); i++)
 		if (mu_spec_hint(i ? e->submitted->component[i - 1] : e->submitted->spec, "segment"))
-			return mu_fail(err, MU_EINVAL, "--segment needs feature version %d; upgrade all controllers",
-				       SCH_LEVEL_BLOCKS);
+			return sch__require_level(st, SCH_LEVEL_BLOCKS, "--segment", err);
 	if (sch__token_find(st, e))
 		return 0; /* It creates no job, so no limit applies. */
 	fold_names(st, e->submitted->spec);
@@ -194,10 +193,12 @@ static int admit_node(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 	for (size_t i = 0; returns && i < u->n_node; i++)
 		if (check_faults(sch__node(st, u->node[i]), err))
 			return MU_EINVAL;
-	if ((sch__is_power_request(u) || u->n_addr || u->n_hostname) && !sch__since(st, SCH_LEVEL_POWER))
-		return mu_fail(err, MU_EINVAL,
-			       "Power saving, reboots and NodeAddr need feature version %d; upgrade all controllers",
-			       SCH_LEVEL_POWER);
+	if ((sch__is_power_request(u) || u->n_addr || u->n_hostname) &&
+	    sch__require_level(st, SCH_LEVEL_POWER, "Power saving, a reboot or NodeAddr", err))
+		return MU_EINVAL;
+	/* A controller of release 0.3.0 stops if it has to apply this refusal. */
+	if (sch__node_cpu_bind_check(st, u, err))
+		return MU_EINVAL;
 	if (u->reason && strlen(u->reason) > REASON_BYTES_MAX)
 		return mu_fail(err, MU_EPATH, "A reason takes at most %d bytes", REASON_BYTES_MAX);
 	return 0;
@@ -272,18 +273,16 @@ static int admit_reservation(const struct sch_state *st, Mu__Event *e, struct mu
 
 static int admit_power(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
-	if (sch__since(st, SCH_LEVEL_POWER))
-		return 0;
-	return mu_fail(err, MU_EINVAL, "Power saving needs feature version %d; upgrade all controllers", SCH_LEVEL_POWER);
+	return sch__require_level(st, SCH_LEVEL_POWER, "Power saving", err);
 }
 
 /* An event above the cluster's feature version must not reach the log: an older controller would stop at it. */
 static int admit_any(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	struct mu_event_type type = mu_event_type(e->kind_case);
-	if (type.sender != MU_SENDER_CLIENT || type.level <= st->cluster->level)
+	if (type.sender != MU_SENDER_CLIENT)
 		return 0;
-	return mu_fail(err, MU_EINVAL, "%s needs feature version %u; upgrade all controllers", type.name, type.level);
+	return sch__require_level(st, type.level, type.name, err);
 }
 
 static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *err)

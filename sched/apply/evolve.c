@@ -45,13 +45,22 @@ static void verdict_text(struct sch_verdict *v, const char *text)
 	v->text[len] = 0;
 }
 
-static int version_failure(const Mu__Event *event, struct mu_err *err)
+/* The only result that stops a replica. It is decided before any handler runs, and from the event alone. */
+static int check_version(const Mu__Event *event, const struct event_kind *kind, struct mu_err *err)
 {
-	if (event->kind_case != MU__EVENT__KIND__NOT_SET)
+	if (!kind && event->kind_case != MU__EVENT__KIND__NOT_SET)
 		return mu_fail(err, MU_EVERSION, "event type %u needs a newer version than %s",
 			       event->kind_case, MU_VERSION);
-	return mu_fail(err, MU_EVERSION, "an event of a type that %s (level %u) does not know", MU_VERSION,
-		       MU_LEVEL);
+	if (!kind && event->base.n_unknown_fields)
+		return mu_fail(err, MU_EVERSION, "an event of a type that %s (level %u) does not know", MU_VERSION,
+			       MU_LEVEL);
+	if (event->kind_case == MU__EVENT__KIND_FOUNDED && event->founded->level > MU_LEVEL)
+		return mu_fail(err, MU_EVERSION, "the cluster was founded at level %u, this program knows %u",
+			       event->founded->level, MU_LEVEL);
+	if (event->kind_case == MU__EVENT__KIND_LEVEL_RAISED && event->level_raised->level > MU_LEVEL)
+		return mu_fail(err, MU_EVERSION, "the State rises to level %u, this program knows %u",
+			       event->level_raised->level, MU_LEVEL);
+	return 0;
 }
 
 static void answer_again(const struct sch_answer *a, struct sch_verdict *ret)
@@ -108,8 +117,8 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	Mu__Event *e = (Mu__Event *)mu_pb_unpack_known(&mu__event__descriptor, event, len,
 						       &st->scratch->event, &unknown);
 	const struct event_kind *kind = e ? kind_of(e->kind_case) : NULL;
-	if (e && !kind && (e->kind_case != MU__EVENT__KIND__NOT_SET || e->base.n_unknown_fields))
-		return version_failure(e, err);
+	if (e && check_version(e, kind, err))
+		return MU_EVERSION;
 	if (e && (unknown || !sch__since(st, SCH_LEVEL_NEW_FIELDS)))
 		sch__strip(st, &e->base);
 	int64_t before = st->cluster->now_usec;
@@ -134,10 +143,6 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 		verdict_text(ret_verdict, mu_strerror(MU_EPROTO));
 	} else {
 		fold(&ev, kind, ret_verdict);
-	}
-	if (ret_verdict->code == MU_EVERSION) {
-		st->cluster->now_usec = before;
-		return mu_fail(err, MU_EVERSION, "%s", ret_verdict->text);
 	}
 	if (ret_verdict->code)
 		st->cluster->voided++;

@@ -362,10 +362,6 @@ int sch__evolve_founded(struct sch_ev *ev)
 {
 	const Mu__Founded *f = ev->event->founded;
 	Mu__ClusterRow *c = ev->st->cluster;
-	if (f->level > MU_LEVEL)
-		return mu_fail(&ev->err, MU_EVERSION,
-			       "the cluster was founded at level %u, this program knows %u", f->level,
-			       MU_LEVEL);
 	if (sch_founded(ev->st))
 		return mu_fail(&ev->err, MU_EEXIST, "The cluster has been founded already");
 	if (!f->config || !f->cluster_id.len || f->cluster_id.len > 64 || !f->level)
@@ -743,9 +739,6 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 {
 	const Mu__LevelRaised *l = ev->event->level_raised;
 	Mu__ClusterRow *c = ev->st->cluster;
-	if (l->level > MU_LEVEL)
-		return mu_fail(&ev->err, MU_EVERSION, "the State rises to level %u, this program knows %u",
-			       l->level, MU_LEVEL);
 	if (l->level <= c->level || !sch_founded(ev->st))
 		return mu_fail(&ev->err, MU_EVOID, "The State is at level %u already", c->level);
 	for (size_t i = 0; i < c->n_voter; i++)

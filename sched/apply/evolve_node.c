@@ -586,6 +586,17 @@ static bool sets_cpu_bind(const struct sch_ev *ev, const Mu__NodeUpdate *u)
 	return u->cpu_bind && sch__since(ev->st, SCH_LEVEL_COMMANDS);
 }
 
+int sch__node_cpu_bind_check(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err)
+{
+	if (!u->cpu_bind || !sch__since(st, SCH_LEVEL_COMMANDS))
+		return 0;
+	if (!mu_cpu_bind_parse(u->cpu_bind).word)
+		return mu_fail(err, MU_EINVAL, "CpuBind must be " MU_CPU_BIND_VALUES);
+	if (!mu_conf_is_current(sch__conf(st)))
+		return mu_fail(err, MU_EINVAL, "CpuBind has no effect yet; run scontrol reconfigure first");
+	return 0;
+}
+
 static int check_hardware(struct sch_ev *ev, const struct sch_node *n, const Mu__NodeUpdate *u)
 {
 	if (!n)
@@ -595,10 +606,8 @@ static int check_hardware(struct sch_ev *ev, const struct sch_node *n, const Mu_
 	for (size_t i = 0; sets_active(ev, u) && i < u->n_active_feature; i++)
 		if (!mu_features_have(available, count, u->active_feature[i], strlen(u->active_feature[i])))
 			return mu_fail(&ev->err, MU_EFEATURE, "Active features not subset of available features");
-	if (sets_cpu_bind(ev, u) && !mu_cpu_bind_parse(u->cpu_bind).word)
-		return mu_fail(&ev->err, MU_EINVAL, "CpuBind must be " MU_CPU_BIND_VALUES);
-	if (sets_cpu_bind(ev, u) && !mu_conf_is_current(sch__conf(ev->st)))
-		return mu_fail(&ev->err, MU_EVERSION, "CpuBind has no effect yet; run scontrol reconfigure first");
+	if (sch__node_cpu_bind_check(ev->st, u, &ev->err))
+		return MU_EINVAL;
 	return sets_gres(ev, u) ? sch__inventory_check_update(ev->st, n, u, &ev->err) : 0;
 }
 

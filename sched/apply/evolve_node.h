@@ -8,6 +8,8 @@ void sch__node_release_all(struct sch_ev *ev,
 			   struct sch_node *n); /* everything held on it is free: fenced or another boot */
 void sch__node_give_up(struct sch_ev *ev, struct sch_node *n, const char *reason);
 
+/* Checks the CpuBind of an update, if it has one: 0 or MU_EINVAL. */
+int sch__node_cpu_bind_check(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err);
 void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key);
 void sch__nodes_resume(struct sch_ev *ev); /* those whose moment has come */
 const struct sch_node_effects *sch__node_effects(void);

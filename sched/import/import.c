@@ -4,6 +4,7 @@
 #include "proto/schema/import_limits.h"
 #include "proto/value/tres.h"
 #include "sched/record/handlers.h"
+#include "sched/record/require_level.h"
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -26,9 +27,8 @@ int sch__import_check(const struct sch_state *st, const Mu__Event *event, struct
 
 	if (!event->author || sch__admin_level(st, event->author) < ADMINISTRATOR)
 		return mu_fail(err, MU_EPERM, "Only an administrator can import job history");
-	if (st->cluster->level < SCH_LEVEL_IMPORT)
-		return mu_fail(err, MU_EINVAL, "Importing needs feature version %d; upgrade all controllers",
-			       SCH_LEVEL_IMPORT);
+	if (sch__require_level(st, SCH_LEVEL_IMPORT, "Importing", err))
+		return MU_EINVAL;
 	if (import->serial != st->cluster->imports + 1)
 		return mu_fail(err, MU_EINVAL,
 			       "Another import is running; repeat this one when it has ended");

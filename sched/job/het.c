@@ -14,6 +14,7 @@
 #include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"
+#include "sched/record/require_level.h"
 #include "sched/state/array.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
@@ -26,9 +27,8 @@ static int check_moved(const struct sch_state *st, const Mu__Submitted *s, struc
 {
 	uint32_t first = s->moved->job;
 
-	if (!sch__since(st, SCH_LEVEL_MOVES))
-		return mu_fail(err, MU_EINVAL, "Moving jobs needs feature version %d; upgrade all controllers",
-			       SCH_LEVEL_MOVES);
+	if (sch__require_level(st, SCH_LEVEL_MOVES, "Moving jobs", err))
+		return MU_EINVAL;
 	if (!first || s->moved->submit_usec <= 0)
 		return mu_fail(err, MU_EINVAL, "A job from Slurm needs its ID and its submit time");
 	if ((uint64_t)first + s->n_component >= sch__conf(st)->first_job_id)

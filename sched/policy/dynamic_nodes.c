@@ -13,6 +13,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/needs/features.h"
+#include "sched/record/require_level.h"
 #include "sched/state/resv.h"
 
 enum { NAME_BYTES_MAX = 64, HOST_BYTES_MAX = 255, KEY_BYTES = 32, EVENT_BYTES_MAX = 128 * 1024 };
@@ -246,10 +247,8 @@ int sch__dynamic_check(const struct sch_state *st, const Mu__Event *event, struc
 	*ret = (struct sch_node_change){0};
 	if (!author || (author->node ? !change->has_public_key || !change->n_create : !author->operator_))
 		return sch__refuse(err, MU_EUSER);
-	if (!sch__since(st, SCH_LEVEL_DYNAMIC_NODES))
-		return mu_fail(err, MU_EINVAL,
-			       "Dynamic nodes need feature version %d; upgrade all controllers",
-			       SCH_LEVEL_DYNAMIC_NODES);
+	if (sch__require_level(st, SCH_LEVEL_DYNAMIC_NODES, "A dynamic node", err))
+		return MU_EINVAL;
 	if ((change->n_create > 0) + (change->remove != NULL) + (change->future != NULL) != 1)
 		return mu_fail(err, MU_EINVAL, "A request must create, delete or assign nodes");
 	if (change->n_create)

@@ -178,6 +178,33 @@ static void levels(void)
 	h_close(&h);
 }
 
+/* An upgraded cluster keeps the configuration of its earlier version until the next reconfiguration. */
+static void refusal_after_upgrade(void)
+{
+	struct harness h;
+	struct mu_err err = {0};
+	Mu__Author root = MU__AUTHOR__INIT;
+	Mu__NodeUpdate u = MU__NODE_UPDATE__INIT;
+	Mu__Event e = MU__EVENT__INIT;
+	h_open(&h, true);
+	found(&h, 1, 3);
+	check(raise_level(&h, 4) == 0, "the level rises from 3 to 4");
+	root.verifier = (char *)"socket";
+	SET(&root, operator_, 1);
+	u.n_node = 1;
+	u.node = (char *[]){(char *)"n0"};
+	u.cpu_bind = (char *)"core";
+	e.kind_case = MU__EVENT__KIND_NODE_UPDATE;
+	e.node_update = &u;
+	e.author = &root;
+	check(sch_admit(h.st, &e, &err) == MU_EINVAL, "CpuBind is not admitted before a reconfiguration");
+	uint64_t voided = sch_cluster(h.st)->voided;
+	check(h_apply(&h, &e) == MU_EINVAL && sch_cluster(h.st)->voided == voided + 1,
+	      "if it is logged, it is rejected and the replica goes on");
+	check(!h.failure[0], h.failure);
+	h_close(&h);
+}
+
 static void requests(void)
 {
 	struct harness h;
@@ -347,6 +374,7 @@ int main(void)
 {
 	versions();
 	levels();
+	refusal_after_upgrade();
 	requests();
 	authors();
 	test_only();
