@@ -145,6 +145,12 @@ enum sch_level {
 	SCH_LEVEL_QOS_CHOICE = 4,
 	/* An event keeps its fields from SCH_LEVEL_5_FIELD on, in whichever message they are. */
 	SCH_LEVEL_NEW_FIELDS = 5,
+	/* A node remembers its former boots, and is drained when two hosts use its name. */
+	SCH_LEVEL_CLONES = 5,
+	/* A node or partition that leaves the configuration gets its state back when it returns. */
+	SCH_LEVEL_REMOVED_NODES = 5,
+	/* A lowered time-out starts again, and elections in quick succession do not restart SlurmdTimeout. */
+	SCH_LEVEL_TIMEOUT_STARTS = 5,
 	/* SlurmctldParameters=compat_drain_reason acts. */
 	SCH_LEVEL_COMPAT_DRAIN_REASON = 5,
 };

@@ -65,6 +65,8 @@ enum ctl_peer_kind {
 	CTL_PEER_PASSED = 9,  /* call: u64 pos, 32 digest there -> 32 digest there (empty: not that far) */
 	CTL_PEER_MEMBER = 10, /* call: "" -> u8, 1: you are a member, 0: you are none (empty: I follow nobody); send: the same, unasked */
 	CTL_PEER_STATUS = 600, /* send: Mu__PeerStatus */
+	CTL_PEER_CHALLENGE = 1060, /* send: Mu__BootChallenge */
+	CTL_PEER_PROBE = 1061, /* call: padding -> "" */
 	CTL_PEER_STORAGE = 620, /* send: see storage/repair.h */
 	CTL_PEER_INFO = 140   /* send: u8 flags (1: tie-breaker), version */
 };
@@ -117,6 +119,7 @@ struct ctl_poll {
 	char *node;
 	uint8_t base_digest[MU_HASH_BYTES];
 	bool has_base, folded_orders;
+	uint64_t registered_pos; /* of the registration under which it was accepted */
 	int64_t deadline_msec;
 };
 
