@@ -33,7 +33,7 @@ sched_src = files(
     'state/errand_index.c', 'state/fairshare.c', 'state/het_lookup.c', 'state/job_ids.c',
     'state/inventory.c', 'state/licence.c', 'state/partition.c', 'state/plan.c', 'state/precedence.c', 'state/queue.c',
     'state/recovery.c', 'state/resv.c', 'state/room.c', 'state/rows.c', 'state/rows_job.c', 'state/share.c',
-    'state/tally.c', 'state/topology.c', 'state/user_load.c',
+    'state/tally.c', 'state/topology.c', 'state/user_load.c', 'state/work.c',
   )
 sched_lib = static_library('mu_sched', sched_src,
   c_args: cc.get_supported_arguments('-mgeneral-regs-only'),

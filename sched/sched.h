@@ -51,7 +51,8 @@ enum sch_row_kind {			   /* numbers on disk */
 		    SCH_ROW_CRONTAB = 16,  /* Mu__CronTableRow, key be32 uid */
 		    SCH_ROW_TRIGGER = 17,  /* Mu__TriggerRow, key be32 id */
 		    SCH_ROW_RECURRING = 18, /* Mu__RecurringRow, key be32 0 */
-		    SCH_ROW_KINDS = 19
+		    SCH_ROW_WORK = 19,	   /* Mu__WorkRow, key be32 id */
+		    SCH_ROW_KINDS = 20
 };
 enum { SCH_KEY_MAX = 255 };
 struct sch_key {
@@ -163,6 +164,7 @@ struct sch_verdict {
 	uint32_t job; /* id given or concerned */
 	bool
 	    repeated; /* the request id had been answered before: code, job and text are the first answer's */
+	bool unfinished; /* it goes on in slices; sch_request_answer has the final verdict after the last */
 	char text[256];
 };
 /* Folds one committed event. Never aborts on content: what does not fit is voided and counted before the
@@ -173,6 +175,19 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 	       struct sch_verdict *ret_verdict, struct sch_changes *changes, struct mu_err *err);
 /* Ends the entry at AT->pos: advances pos (also for an entry without events). */
 void sch_entry_done(struct sch_state *st, uint64_t pos, int64_t time_usec, struct sch_changes *changes);
+
+/* Of a request that goes on in slices (sched/state/work.h). */
+struct sch_progress {
+	int64_t since_usec;
+	uint32_t left;	  /* an estimate, at least 1 */
+	const char *unit; /* "jobs" or "nodes" */
+};
+/* False if no work is left of the request with this ID. */
+bool sch_request_unfinished(const struct sch_state *st, const Mu__RequestId *id, struct sch_progress *ret);
+/* False if the state has no final answer for it. */
+bool sch_request_answer(const struct sch_state *st, const Mu__RequestId *id, struct sch_verdict *ret);
+/* How many pieces of work wait for slices. While there is one, a Tick is due. */
+uint32_t sch_work_count(const struct sch_state *st);
 
 /* ---- decide ---- */
 /* True when the State at this position has something to decide: an event since the last pass could change the

@@ -145,6 +145,8 @@ enum sch_level {
 	SCH_LEVEL_QOS_CHOICE = 4,
 	/* An event keeps its fields from SCH_LEVEL_5_FIELD on, in whichever message they are. */
 	SCH_LEVEL_NEW_FIELDS = 5,
+	/* Work that exceeds the budget of a log entry goes on in slices. */
+	SCH_LEVEL_SLICES = 5,
 	/* A node remembers its former boots, and is drained when two hosts use its name. */
 	SCH_LEVEL_CLONES = 5,
 	/* A node or partition that leaves the configuration gets its state back when it returns. */

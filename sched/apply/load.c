@@ -29,6 +29,7 @@
 #include "sched/state/rows_job.h"
 #include "sched/needs/shape.h"
 #include "sched/state/user_load.h"
+#include "sched/state/work.h"
 
 static int bad_row(struct mu_err *err, uint8_t kind)
 {
@@ -174,6 +175,7 @@ int sch_load_row(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t 
 	case SCH_ROW_CRONTAB:
 	case SCH_ROW_TRIGGER:
 	case SCH_ROW_RECURRING:
+	case SCH_ROW_WORK:
 		return sch__numbered_load(st, kind, row, len, err);
 	case SCH_ROW_RESERVATION: {
 		Mu__ReservationRow *r = open_row(&mu__reservation_row__descriptor, row, len);
@@ -333,6 +335,7 @@ int sch_load_done(struct sch_state *st, struct mu_err *err)
 	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__node_moments_index(st, st->node[i]);
 	sch__triggers_load_done(st);
+	sch__work_load_done(st);
 	sch_rows(st, 0, count_row, st);
 	st->loading = false;
 	st->wake_pos = st->cluster->entries;

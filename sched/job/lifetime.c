@@ -112,6 +112,9 @@ struct sch_state *sch_state_free(struct sch_state *st)
 				  &st->exempts, &st->keepers, &st->stopped,	 &st->errands};
 	for (size_t i = 0; i < sizeof(index) / sizeof(index[0]); i++)
 		mu_map_clear(index[i]);
+	mu_map_clear(&st->living);
+	mu_map_clear(&st->resv_jobs);
+	mu_map_clear(&st->switch_jobs);
 	mu_map_clear(&st->tokens);
 	mu_map_clear(&st->strs);
 	mu_map_clear(&st->specs);

@@ -205,6 +205,7 @@ struct sch_job {
 	uint64_t submit_pos, end_pos;
 	uint64_t id_pos; /* this and the next three as in JobRow */
 	uint32_t id_cycle, id_offset, run_base;
+	uint32_t array_throttle; /* as in JobRow; it follows the array's in slices */
 	uint64_t queue_key; /* while queued */
 	int64_t due_key;    /* where it lies in the due map; 0: nowhere */
 	int64_t switch_key; /* likewise among the switch waits */
@@ -219,6 +220,7 @@ struct sch_job {
 struct sch_step {
 	struct sch_rec rec;
 	uint32_t job, attempt, step, len;
+	bool ended;
 	uint8_t bytes[]; /* packed Mu__StepRow */
 };
 /* Above every number that is computed or set: of a job that a node has failed, until it starts again. */

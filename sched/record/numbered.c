@@ -42,21 +42,33 @@ struct sch_rec *sch__numbered_take(struct sch_state *st, uint8_t kind, uint32_t 
 	return &n->rec;
 }
 
+static uint32_t number_of(uint8_t kind, const ProtobufCMessage *row)
+{
+	switch (kind) {
+	case SCH_ROW_CRONTAB:
+		return ((const Mu__CronTableRow *)row)->uid;
+	case SCH_ROW_TRIGGER:
+		return ((const Mu__TriggerRow *)row)->id;
+	case SCH_ROW_WORK:
+		return ((const Mu__WorkRow *)row)->id;
+	default:
+		return 0;
+	}
+}
+
 int sch__numbered_load(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t len, struct mu_err *err)
 {
+	static const ProtobufCMessageDescriptor *const types[SCH_ROW_KINDS] = {
+	    [SCH_ROW_CRONTAB] = &mu__cron_table_row__descriptor,
+	    [SCH_ROW_TRIGGER] = &mu__trigger_row__descriptor,
+	    [SCH_ROW_RECURRING] = &mu__recurring_row__descriptor,
+	    [SCH_ROW_WORK] = &mu__work_row__descriptor};
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	const ProtobufCMessageDescriptor *type = kind == SCH_ROW_CRONTAB   ? &mu__cron_table_row__descriptor
-						 : kind == SCH_ROW_TRIGGER ? &mu__trigger_row__descriptor
-									   : &mu__recurring_row__descriptor;
-	const ProtobufCMessage *m = mu_pb_unpack(type, row, len, &arena);
+	const ProtobufCMessage *m = mu_pb_unpack(types[kind], row, len, &arena);
 
 	if (!m)
 		return mu_fail(err, MU_EPROTO, "a row of kind %u does not decode", kind);
-	uint32_t number = kind == SCH_ROW_CRONTAB   ? ((const Mu__CronTableRow *)m)->uid
-			  : kind == SCH_ROW_TRIGGER ? ((const Mu__TriggerRow *)m)->id
-						    : 0;
-
-	(void)sch__numbered_store(st, kind, number, m);
+	(void)sch__numbered_store(st, kind, number_of(kind, m), m);
 	return 0;
 }
 
@@ -78,4 +90,7 @@ void sch__numbered_free_all(struct sch_state *st)
 	}
 	mu_map_clear(&st->job_triggers);
 	mu_map_clear(&st->node_conditions);
+	mu_map_clear(&st->work_lanes);
+	mu_map_clear(&st->work_requests);
+	mu_map_clear(&st->work_jobs);
 }

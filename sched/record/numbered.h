@@ -1,5 +1,6 @@
-/* sched/record/numbered.h: records that are just their row, found by a number: scrontab tables by uid, triggers by
- * ID, and the one RecurringRow by 0. The caller touches a record that it stores, and marks one that it takes as gone. */
+/* sched/record/numbered.h: records that are just their row, found by a number: scrontab tables by uid, triggers
+ * and unfinished work by ID, and the one RecurringRow by 0. The caller touches a record that it stores, and marks one
+ * that it takes as gone. */
 #ifndef SCHED_RECORD_NUMBERED_H
 #define SCHED_RECORD_NUMBERED_H
 
@@ -13,7 +14,7 @@ struct sch_numbered {
 
 static inline bool sch__is_numbered(uint8_t kind)
 {
-	return kind >= SCH_ROW_CRONTAB && kind <= SCH_ROW_RECURRING;
+	return kind >= SCH_ROW_CRONTAB && kind <= SCH_ROW_WORK;
 }
 
 const struct mu_map *sch__numbered_map(const struct sch_state *st, uint8_t kind);
@@ -28,7 +29,7 @@ struct sch_rec *sch__numbered_take(struct sch_state *st, uint8_t kind, uint32_t 
 int sch__numbered_load(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t len,
 		       struct mu_err *err);
 void sch__numbered_free(struct sch_state *st, struct sch_rec *rec);
-/* Frees all records, and the indexes of the triggers. */
+/* Frees all records, and the indexes of triggers and work. */
 void sch__numbered_free_all(struct sch_state *st);
 
 #endif

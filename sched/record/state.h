@@ -108,9 +108,20 @@ struct sch_state {
 	struct sch_accounts accounts;
 	struct mu_map resvs; /* reservations by name */
 	struct mu_map lics;  /* struct sch_lic by name */
-	struct mu_map numbered[3]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
+	struct mu_map numbered[4]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
 	struct mu_map job_triggers;    /* be32 job, be32 trigger */
 	struct mu_map node_conditions; /* see sched/recurring/trigger_watch.c */
+
+	struct mu_map living;	     /* by id: jobs that run or are suspended */
+	struct mu_map resv_jobs;     /* reservation's name, 0, be32 id: jobs that ask for it and have not ended */
+	struct mu_map switch_jobs;   /* by id: jobs in a queue that ask for --switches */
+	struct mu_map submit_groups; /* see sched/state/submit_groups.h */
+
+	/* See sched/state/work.h. */
+	struct mu_map work_lanes;	 /* be64 lane, be32 id -> id */
+	struct mu_map work_requests;	 /* be64 birth, nonce, be32 id -> id */
+	struct mu_map work_jobs;	 /* be32 kind, be32 job -> number of rows */
+	uint64_t work_spent, work_limit; /* within the entry that is being applied */
 
 	struct mu_map strs, specs, people, shapes;
 	struct mu_bits shape_ids;

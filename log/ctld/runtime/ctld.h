@@ -212,6 +212,7 @@ struct ctl {
 
 	struct ctl_req *sending, **sending_tail; /* submissions whose large blobs are proposed slice by slice */
 	struct ctl_req *waiting, **waiting_tail; /* no leader, or to be tried again */
+	struct ctl_req *unfinished;              /* applied, and going on in slices: see commit/unfinished.h */
 	struct mu_map flying;                    /* request id -> the request whose events are proposed and not settled */
 	_Atomic unsigned requests;               /* all ctl_req alive */
 	_Atomic unsigned requests_of[CTL_USER_SLOTS]; /* of them, those of ordinary users who came here themselves */
