@@ -408,6 +408,11 @@ int sch_rows(const struct sch_state *st, uint8_t kind, sch_row_sink sink, void *
 	return rc;
 }
 
+void sch_release_rows(const struct sch_state *st)
+{
+	mu_arena_reset(&st->scratch->read);
+}
+
 const Mu__JobRow *sch_job(const struct sch_state *st, uint32_t id)
 {
 	const struct sch_job *j = sch__job(st, id);
