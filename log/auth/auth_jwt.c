@@ -86,14 +86,17 @@ static int check_times(const json_t *claims, int64_t now_usec, struct mu_err *er
 	return 0;
 }
 
-static bool is_listed(const char *list, const json_t *value)
+bool auth_jwt_list_has(const char *list, const char *text, size_t len)
 {
-	size_t len = json_string_length(value);
-
 	for (const char *p = list; len && *p; p += strcspn(p, "|"), p += *p == '|')
-		if (strcspn(p, "|") == len && memcmp(p, json_string_value(value), len) == 0)
+		if (strcspn(p, "|") == len && memcmp(p, text, len) == 0)
 			return true;
 	return false;
+}
+
+static bool is_listed(const char *list, const json_t *value)
+{
+	return auth_jwt_list_has(list, json_string_value(value), json_string_length(value));
 }
 
 /* A provider signs for all its applications, and may do so for several issuers, with the same keys (RFC 8725,

@@ -20,13 +20,16 @@ struct auth_jwt {
 	/* Rules for an identity provider's tokens. */
 	const char *audiences, *issuers; /* the accepted values, separated by '|'; NULL: any */
 	bool default_claims;		 /* "sun" and "username" come before user_claim */
-	bool allow_root;		 /* they may name root or SlurmUser */
+	bool allow_root;		 /* they may name root, SlurmUser and system accounts */
 	struct {
 		const char *id; /* "kid"; may be NULL */
 		const char *pem;
 	} public_key[AUTH_JWT_PUBLIC_KEYS_MAX];
 	unsigned public_key_count;
 };
+
+/* Whether the LEN bytes at TEXT are one of the items of LIST, which are separated by '|'. */
+bool auth_jwt_list_has(const char *list, const char *text, size_t len);
 
 /* At first only the cluster's own key is trusted. */
 void auth_jwt_init(struct auth_jwt *jwt);

@@ -175,12 +175,8 @@ static void finish(void *arg)
 	struct mu_err err = {0};
 	int code = who->token_user ? find_uid(id->ctl, who->token_user, &who->uid, &err) : 0;
 
-	if (!code && who->unprivileged && (who->uid == 0 || who->uid == id->ctl->slurm_uid))
-		code =
-		    mu_fail(&err, MU_EAUTH,
-			    "the identity provider's tokens are not accepted for %s; the administrator can "
-			    "allow root and SlurmUser with AuthAltParameters=jwks_allow_root",
-			    who->token_user);
+	if (!code && who->unprivileged)
+		code = ctl_tokens_check_provider_user(id->ctl, who->token_user, who->uid, &err);
 	if (!code && who->as_user)
 		code = switch_user(id->ctl, who, &err);
 	if (code)

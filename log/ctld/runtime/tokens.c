@@ -1,6 +1,8 @@
 /* log/ctld/runtime/tokens.c: see tokens.h. */
 #include "log/ctld/runtime/tokens.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -13,6 +15,7 @@
 
 /* Polling also sees changes on NFS and behind symbolic links, which inotify does not. */
 enum { POLL_USEC = 200000 };
+enum { DEFAULT_UID_MIN = 1000 }; /* login.defs(5) */
 
 struct key_file {
 	const char *option, *path;
@@ -25,9 +28,55 @@ struct key_file {
 static struct auth_jwt keys;
 static struct key_file shared_file = {.option = "jwt_key"}, jwks_file = {.option = "jwks"};
 
+static struct {
+	uint32_t below_uid;
+	const char *allowed; /* names, separated by '|'; may be NULL */
+} system_accounts;
+
 const struct auth_jwt *ctl_tokens_keys(void)
 {
 	return &keys;
+}
+
+int ctl_tokens_check_provider_user(const struct ctl *c, const char *name, uint32_t uid, struct mu_err *err)
+{
+	if (uid == 0 || uid == c->slurm_uid)
+		return mu_fail(err, MU_EAUTH,
+			       "the identity provider's tokens are not accepted for %s; the administrator can "
+			       "allow root and SlurmUser with AuthAltParameters=jwks_allow_root",
+			       name);
+	if (uid >= system_accounts.below_uid)
+		return 0;
+	if (system_accounts.allowed && auth_jwt_list_has(system_accounts.allowed, name, strlen(name)))
+		return 0;
+	return mu_fail(err, MU_EAUTH,
+		       "the identity provider's tokens are not accepted for the system account %s (uid %u is below "
+		       "%u); the administrator can list it in AuthAltParameters=jwks_system_users",
+		       name, uid, system_accounts.below_uid);
+}
+
+/* The lowest ID that this host gives to people. */
+static uint32_t read_uid_min(void)
+{
+	static const char key[] = "UID_MIN";
+	FILE *file = fopen("/etc/login.defs", "re");
+	uint32_t uid_min = DEFAULT_UID_MIN;
+	char line[1024];
+
+	if (!file)
+		return uid_min;
+	while (fgets(line, sizeof line, file)) {
+		const char *word = line + strspn(line, " \t");
+		size_t len = strcspn(word, " \t");
+
+		if (len != strlen(key) || strncmp(word, key, len) != 0)
+			continue;
+		unsigned long value = strtoul(word + len, NULL, 0);
+		if (value > 0 && value <= INT32_MAX)
+			uid_min = (uint32_t)value;
+	}
+	(void)fclose(file);
+	return uid_min;
 }
 
 void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg)
@@ -149,5 +198,9 @@ void ctl_tokens_load(struct ctl *c)
 	keys.issuers = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_issuer, &keys.arena);
 	keys.allow_root = mu_conf_AuthAltParameters_jwks_allow_root(c->conf);
 	keys.default_claims = mu_conf_AuthAltParameters_jwks_default_claims(c->conf);
+	system_accounts.allowed = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_system_users, &keys.arena);
+	system_accounts.below_uid = mu_conf_word_given(c->conf, MU_WORD_AuthAltParameters_jwks_min_uid)
+					? (uint32_t)mu_conf_AuthAltParameters_jwks_min_uid(c->conf)
+					: read_uid_min();
 	c->keys.tokens = &keys.checker;
 }

@@ -17,6 +17,10 @@ void ctl_tokens_watch(const struct ctl *c);
 /* The keys, for issuing. */
 const struct auth_jwt *ctl_tokens_keys(void);
 
+/* Whether an identity provider may vouch for the user NAME with UID. Its users may be able to choose their names, and a job
+ * of a system account such as munge can act as root. 0 or MU_EAUTH. Any thread. */
+int ctl_tokens_check_provider_user(const struct ctl *c, const char *name, uint32_t uid, struct mu_err *err);
+
 /* Reports unknown options, and missing restrictions, as warnings. */
 void ctl_tokens_review(const Mu__Config *conf, mu_conf_report report, void *arg);
 
