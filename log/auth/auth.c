@@ -12,16 +12,19 @@
 #include "proto/base/varint.h"
 
 enum {
-	FIELDS_MAX = 16, /* an envelope has 10; protobuf-c would spend 20 bytes and more on each of millions of
+	FIELDS_MAX = 16, /* an envelope has 11; protobuf-c would spend 20 bytes and more on each of millions of
 			    unknown ones */
 	MUNGE_MAX = AUTH_TOKEN_MAX + 1024,
 	SEAL_PREFIX = MU_HASH_BYTES
 };
 
+/* What precedes a binding key in a sealed body: protobuf's tag of field 1040, and the length. */
+static const uint8_t binding_tag[] = {0x82, 0x41, crypto_auth_KEYBYTES};
+
 /* An envelope as it lies in its bytes: everything is borrowed, nothing is allocated for a stranger. */
 struct envelope {
 	uint64_t version;
-	struct mu_view field[11]; /* by number; data NULL: absent */
+	struct mu_view field[12]; /* by number; data NULL: absent */
 	int64_t node_time_usec;
 	bool has_node_time;
 };
@@ -36,9 +39,10 @@ enum {
 	F_SEALED,
 	F_REPLY_KEY,
 	F_ROTATIONS,
+	F_BINDING,
 	F_END
 };
-_Static_assert((int)F_END == 11, "envelope.field has a place for each number");
+_Static_assert((int)F_END == 12, "envelope.field has a place for each number");
 
 /* ---- parsing ---- */
 
@@ -190,7 +194,7 @@ static void answer_of(const struct mu_hash *request, const struct envelope *e, s
 	mu_hasher_done(&h, ret);
 }
 
-/* Names the sender inside the seal, so that a sealed request cannot be sent again under another name. */
+/* Names the sending node inside the seal. A user's request has a binding instead: see check_binding. */
 static void seal_prefix(const struct envelope *e, struct mu_hash *ret)
 {
 	struct mu_hasher h;
@@ -265,6 +269,8 @@ static void pack(const struct envelope *e, struct mu_buf *out)
 	m.reply_key = bytes_of(f[F_REPLY_KEY]);
 	m.has_rotations = f[F_ROTATIONS].data != NULL;
 	m.rotations = bytes_of(f[F_ROTATIONS]);
+	m.has_binding = f[F_BINDING].data != NULL;
+	m.binding = bytes_of(f[F_BINDING]);
 	mu__envelope__pack(&m, mu_buf_grow(out, mu__envelope__get_packed_size(&m)));
 }
 
@@ -312,9 +318,18 @@ static int seal_remote(const struct auth_keys *keys, const struct auth_bearer *t
 {
 	struct envelope e = {0};
 	struct auth_sent sent = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf room = {0}, credential = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf room = {0}, credential = {0}, keyed_body = {0};
 	struct mu_hash mark;
+	uint8_t binding_key[crypto_auth_KEYBYTES], binding[crypto_auth_BYTES];
+	bool is_sealed = keys && keys->has_public;
 	auth__sodium();
+	if (is_sealed) {
+		crypto_auth_keygen(binding_key);
+		mu_buf_add(&keyed_body, binding_tag, sizeof binding_tag);
+		mu_buf_add(&keyed_body, binding_key, sizeof binding_key);
+		mu_buf_add(&keyed_body, body.data, body.len);
+		body = (struct mu_view){keyed_body.data, keyed_body.len};
+	}
 	int code = fill_body(keys, body, &e, &room, &sent, err);
 	if (code)
 		return code;
@@ -324,6 +339,10 @@ static int seal_remote(const struct auth_keys *keys, const struct auth_bearer *t
 	if (code)
 		return code;
 	e.field[F_MUNGE] = (struct mu_view){credential.data, credential.len};
+	if (is_sealed) {
+		crypto_auth(binding, credential.data, credential.len, binding_key);
+		e.field[F_BINDING] = (struct mu_view){binding, sizeof binding};
+	}
 	finish_request(&e, out, &sent);
 	if (ret_sent)
 		*ret_sent = sent;
@@ -455,25 +474,38 @@ static int refuse_replay(const char *host, const char *first, struct mu_err *err
 	return mu_fail(err, MU_EAUTH, "replayed credential from %s: it was used before by %s", host, first);
 }
 
+/* Remembers the credential with the hash CREDENTIAL, by which WHO has proven MARK. */
+static int remember(const struct mu_hash *mark, const struct mu_hash *credential, int64_t now_usec,
+		    struct auth_who *who, struct mu_err *err)
+{
+	struct auth__seen seen = {
+	    .mark = *mark, .credential = *credential, .uid = who->uid, .gid = who->gid, .times = 1};
+
+	memcpy(seen.host, who->host, sizeof seen.host);
+	/* Twice the window: a clock may be one window ahead, and a credential lives for another. */
+	seen.until_usec = now_usec + 2 * AUTH_WINDOW_SEC * INT64_C(1000000);
+	if (auth__seen_add(&seen, now_usec))
+		return mu_fail(err, MU_ENOTREADY, "this controller has had %d credentials in %d s, its limit; try again",
+			       AUTH_SEEN_MAX, 2 * AUTH_WINDOW_SEC);
+	who->is_remembered = true;
+	who->mark = *mark;
+	return 0;
+}
+
 /* Whether a proven credential of MARK was used before: by its own host a few times is a resend, by another a
  * replay. */
 static int check_seen(const struct mu_hash *mark, struct mu_view credential, int64_t now_usec,
-		      const struct auth_who *who, struct mu_err *err)
+		      struct auth_who *who, struct mu_err *err)
 {
 	struct auth__seen seen;
+	struct mu_hash hash;
 	if (auth__seen_find(mark, now_usec, &seen)) {
 		if (strcmp(seen.host, who->host) != 0 || seen.times > AUTH_RESENDS_MAX)
 			return refuse_replay(who->host, seen.host, err);
 		return 0;
 	}
-	seen = (struct auth__seen){.mark = *mark, .uid = who->uid, .gid = who->gid, .times = 1};
-	mu_hash_bytes(credential.data, credential.len, &seen.credential);
-	memcpy(seen.host, who->host, sizeof seen.host);
-	/* Twice the window: a clock may be one window ahead, and a credential lives for another. */
-	seen.until_usec = now_usec + 2 * AUTH_WINDOW_SEC * INT64_C(1000000);
-	if (auth__seen_add(&seen, now_usec))
-		return mu_fail(err, MU_EBUSY, "too many requests in %d s; try again", AUTH_WINDOW_SEC);
-	return 0;
+	mu_hash_bytes(credential.data, credential.len, &hash);
+	return remember(mark, &hash, now_usec, who, err);
 }
 
 static int prove_munge(const struct envelope *e, const struct mu_hash *mark, int64_t now_usec,
@@ -502,13 +534,9 @@ static int prove_munge(const struct envelope *e, const struct mu_hash *mark, int
 		if (again)
 			return mu_fail(err, MU_ENOTREADY,
 				       "MUNGE reports the credential from %s as replayed; try again", who->host);
-		seen = (struct auth__seen){
-		    .mark = *mark, .credential = credential, .uid = who->uid, .gid = who->gid, .times = 1};
-		memcpy(seen.host, who->host, sizeof seen.host);
-		seen.until_usec = now_usec + 2 * AUTH_WINDOW_SEC * INT64_C(1000000);
-		if (auth__seen_add(&seen, now_usec))
-			return mu_fail(err, MU_EBUSY, "too many requests in %d s; try again",
-				       AUTH_WINDOW_SEC);
+		code = remember(mark, &credential, now_usec, who, err);
+		if (code)
+			return code;
 	}
 	snprintf(who->verifier, sizeof who->verifier, "munge");
 	return 0;
@@ -586,6 +614,26 @@ static int open_body(const struct auth_keys *keys, const struct envelope *e, str
 	return 0;
 }
 
+/* If the sealed BODY begins with a binding key, checks that the credential is the one that its maker sent with it, and
+ * takes the key off. */
+static int check_binding(const struct envelope *e, struct mu_view *body, struct auth_who *who, struct mu_err *err)
+{
+	const size_t head_len = sizeof binding_tag + crypto_auth_KEYBYTES;
+	struct mu_view credential = e->field[F_MUNGE], binding = e->field[F_BINDING];
+	bool has_key = e->field[F_SEALED].data && body->len >= head_len &&
+		       memcmp(body->data, binding_tag, sizeof binding_tag) == 0;
+
+	if (!has_key)
+		return 0;
+	const uint8_t *key = body->data + sizeof binding_tag;
+	if (!credential.data || binding.len != crypto_auth_BYTES ||
+	    crypto_auth_verify(binding.data, credential.data, credential.len, key) != 0)
+		return mu_fail(err, MU_EAUTH, "the request from %s was sealed for another credential", who->host);
+	*body = (struct mu_view){body->data + head_len, body->len - head_len};
+	who->is_bound = true;
+	return 0;
+}
+
 int auth_verify(const struct auth_keys *keys, struct mu_view envelope, const struct wire_peer *peer,
 		int64_t now_usec, auth_node_key lookup, void *arg, struct mu_arena *arena,
 		struct auth_who *ret_who, struct mu_view *ret_body, struct mu_err *err)
@@ -610,7 +658,11 @@ int auth_verify(const struct auth_keys *keys, struct mu_view envelope, const str
 	if (!code)
 		code = open_body(keys, &e, arena, ret_body, err);
 	if (!code)
+		code = check_binding(&e, ret_body, &who, err);
+	if (!code)
 		*ret_who = who;
+	else if (who.is_remembered)
+		auth_seen_forget(&who.mark);
 	struct mu_view unused;
 	ret_who->other_key = code == MU_EAUTH && keys && keys->rotations.len && open_body(keys, &e, arena, &unused, NULL);
 	if (ret_who->other_key)

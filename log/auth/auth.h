@@ -6,7 +6,7 @@
  *
  * Four kinds of proof: the kernel's word on a Unix socket; a MUNGE credential or a token (users over TCP); an
  * Ed25519 signature (nodes). All but the first cross networks: their bodies are sealed to the cluster's key
- * and the replies to a key drawn for the one request, and signed.
+ * and the replies to a key drawn for the one request, and signed. A sealed body is bound to its sender's credential.
  *
  * A client that lost its connection sends the same bytes again, perhaps to another controller. So a
  * credential seen before is accepted from the host that first used it (a few times) and refused from any
@@ -33,9 +33,7 @@ enum {
 	AUTH_WINDOW_SEC = 300, /* a node's clock may differ by this much; a MUNGE credential lives as long */
 	AUTH_NODE_MAX = 255,   /* bytes of a node's name */
 	AUTH_RESENDS_MAX = 16, /* times that one credential is taken from its own host */
-	AUTH_SEEN_MAX = 1 << 20, /* credentials remembered: 1 Mi x 80 B = 80 MiB at most, taken as they come;
-				    1,600 a second for the whole window and its slack: 10,000 nodes at one
-				    controller ask 1,000 times a second */
+	AUTH_SEEN_MAX = 1 << 20, /* credentials remembered, of about 200 bytes each */
 	AUTH_TOKEN_MAX = 8192,	 /* characters of a token */
 	AUTH_NAME_BYTES = 256
 };
@@ -136,12 +134,15 @@ struct auth_who {
 	/* Names that came with a token, in the arena, or NULL. If one is set, UID is not final: the controller must
 	 * look them up, and check that the token's user may act as AS_USER. */
 	const char *token_user, *as_user;
-	bool unprivileged; /* the token's issuer may not vouch for root or SlurmUser */
+	bool unprivileged; /* the token's issuer may not vouch for root, SlurmUser or a system account */
 	char verifier[16];	      /* "socket", "munge", "token", "node-key" */
 	char host[64];		      /* address without port; "localhost" on the Unix socket */
 	struct mu_hash request;	      /* of the request's envelope: the reply's signature names it */
 	uint8_t reply_key[32];
 	bool encrypted;	 /* the request was sealed, and the reply will be */
+	bool is_bound;	 /* a user's request: no other credential could have come with it */
+	bool is_remembered; /* the credential is new, and has been remembered under MARK */
+	struct mu_hash mark;
 	bool other_key;	 /* it was sealed to another key, and ours has been rotated */
 	bool seal_reply; /* reply_key was given */
 	bool sign_reply; /* the request came over a network */
@@ -154,7 +155,7 @@ typedef int (*auth_node_key)(void *arg, const char *node, uint8_t ret_public[32]
  * RET_BODY lies in ENVELOPE or ARENA. On failure RET_WHO names nobody (uid -1, verifier empty) but says where
  * and how a refusal must be sent (host, request, reply_key, flags): give it to auth_seal_reply, and the asker
  * can believe the refusal. 0; MU_EPROTO (malformed), MU_EVERSION, MU_EAUTH (not proven: the sentence says
- * why), MU_EBUSY (AUTH_SEEN_MAX reached). */
+ * why), MU_ENOTREADY (send it again with a new credential, or to another controller). */
 int auth_verify(const struct auth_keys *keys, struct mu_view envelope, const struct wire_peer *peer,
 		int64_t now_usec, auth_node_key lookup, void *arg, struct mu_arena *arena,
 		struct auth_who *ret_who, struct mu_view *ret_body, struct mu_err *err);
@@ -169,6 +170,11 @@ void auth_munge_socket(const char *path);
 void auth_munge_info(const char *info);
 /* Has munged encode a credential and decode it again. 0, or MU_EAUTH with the daemon's reason. */
 int auth_munge_check(struct mu_err *err);
+/* Frees the place of the credential of MARK (auth_who.mark). Only for a request of which nothing was done. */
+void auth_seen_forget(const struct mu_hash *mark);
+/* Has RELEASE(OWNER) called when the credential of MARK is forgotten. RELEASE must not call into this module. False if
+ * the credential is not remembered, or has an owner already. */
+bool auth_seen_set_owner(const struct mu_hash *mark, void (*release)(uint64_t owner), uint64_t owner);
 /* Forgets every credential seen (tests) and says how many are remembered. */
 void auth_seen_clear(void);
 unsigned auth_seen_count(void);

@@ -1,124 +1,142 @@
-/* The memory of accepted credentials: a table of fixed size, filled and emptied in the order of time, since
- * all live equally long. */
+/* The memory of accepted credentials: a hash table, and a queue in the order of time, since all live equally long. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <sys/random.h>
 
 #include "log/auth/auth.h"
 #include "log/auth/auth_parts.h"
 
-enum { BUCKETS_LOG2 = 18, NONE = -1 };
+enum { BUCKETS_LOG2 = 18 };
 
 struct entry {
 	struct auth__seen seen;
-	int32_t next;
-	bool live; /* false: replaced by a younger one */
+	struct entry *next; /* in its bucket */
+	TAILQ_ENTRY(entry) by_age;
+	void (*release)(uint64_t owner); /* NULL: it has no owner */
+	uint64_t owner;
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct entry *ring; /* AUTH_SEEN_MAX; untouched pages cost nothing */
-static int32_t buckets[1 << BUCKETS_LOG2];
-static uint64_t first, count; /* ring[first % MAX] is the oldest */
+static TAILQ_HEAD(, entry) queue = TAILQ_HEAD_INITIALIZER(queue); /* oldest first */
+static struct entry *buckets[1 << BUCKETS_LOG2];
+static unsigned count;
 static uint64_t factor;
 
 /* Multiplication by a secret odd number: whoever can choose marks cannot choose buckets. */
-static int32_t *bucket(const struct mu_hash *mark)
+static struct entry **bucket(const struct mu_hash *mark)
 {
 	uint64_t x;
+
+	if (!factor && getrandom(&factor, sizeof factor, 0) != sizeof factor)
+		abort();
+	factor |= 1;
 	memcpy(&x, mark->b, sizeof x);
 	return &buckets[(x * factor) >> (64 - BUCKETS_LOG2)];
 }
 
-static void prepare(void)
+/* The link that points to the entry of MARK, or the one at the end of its bucket. */
+static struct entry **link_to(const struct mu_hash *mark)
 {
-	if (ring)
+	struct entry **link = bucket(mark);
+
+	while (*link && memcmp((*link)->seen.mark.b, mark->b, sizeof mark->b) != 0)
+		link = &(*link)->next;
+	return link;
+}
+
+static void forget(const struct mu_hash *mark)
+{
+	struct entry **link = link_to(mark), *e = *link;
+
+	if (!e)
 		return;
-	ring = calloc(AUTH_SEEN_MAX, sizeof *ring);
-	if (!ring || getrandom(&factor, sizeof factor, 0) != sizeof factor)
-		abort();
-	factor |= 1;
-	for (int i = 0; i < 1 << BUCKETS_LOG2; i++)
-		buckets[i] = NONE;
-}
-
-static int32_t *link_to(const struct mu_hash *mark)
-{
-	int32_t *p = bucket(mark);
-	while (*p != NONE && memcmp(ring[*p].seen.mark.b, mark->b, sizeof mark->b) != 0)
-		p = &ring[*p].next;
-	return p;
-}
-
-static void forget(int32_t *link)
-{
-	struct entry *e = &ring[*link];
 	*link = e->next;
-	e->live = false;
+	TAILQ_REMOVE(&queue, e, by_age);
+	count--;
+	if (e->release)
+		e->release(e->owner);
+	free(e);
 }
 
 static void expire(int64_t now_usec)
 {
-	while (count > 0) {
-		struct entry *e = &ring[first % AUTH_SEEN_MAX];
+	for (const struct entry *e; (e = TAILQ_FIRST(&queue));) {
+		int64_t left_usec = e->seen.until_usec - now_usec;
+
 		/* An entry from a clock that was far ahead must not keep all later ones. */
-		if (e->live && e->seen.until_usec > now_usec && e->seen.until_usec - now_usec < 3 * INT64_C(1000000) * AUTH_WINDOW_SEC)
+		if (left_usec > 0 && left_usec < 3 * INT64_C(1000000) * AUTH_WINDOW_SEC)
 			return;
-		if (e->live)
-			forget(link_to(&e->seen.mark));
-		first++;
-		count--;
+		forget(&e->seen.mark);
 	}
 }
 
 bool auth__seen_find(const struct mu_hash *mark, int64_t now_usec, struct auth__seen *ret)
 {
 	pthread_mutex_lock(&lock);
-	prepare();
 	expire(now_usec);
-	int32_t at = *link_to(mark);
-	if (at != NONE) {
-		ring[at].seen.times++;
-		*ret = ring[at].seen;
+	struct entry *e = *link_to(mark);
+	if (e) {
+		e->seen.times++;
+		*ret = e->seen;
 	}
 	pthread_mutex_unlock(&lock);
-	return at != NONE;
+	return e != NULL;
 }
 
 int auth__seen_add(const struct auth__seen *new_one, int64_t now_usec)
 {
-	int code = 0;
 	pthread_mutex_lock(&lock);
-	prepare();
 	expire(now_usec);
-	if (count == AUTH_SEEN_MAX) {
-		code = MU_EBUSY;
-	} else {
-		int32_t *old = link_to(&new_one->mark), at = (int32_t)((first + count) % AUTH_SEEN_MAX);
-		if (*old != NONE)
-			forget(old);
-		int32_t *head = bucket(&new_one->mark);
-		ring[at] = (struct entry){.seen = *new_one, .next = *head, .live = true};
-		*head = at;
+	forget(&new_one->mark);
+	bool fits = count < AUTH_SEEN_MAX;
+	if (fits) {
+		struct entry **head = bucket(&new_one->mark), *e = malloc(sizeof *e);
+
+		if (!e)
+			abort();
+		*e = (struct entry){.seen = *new_one, .next = *head};
+		*head = e;
+		TAILQ_INSERT_TAIL(&queue, e, by_age);
 		count++;
 	}
 	pthread_mutex_unlock(&lock);
-	return code;
+	return fits ? 0 : MU_EBUSY;
+}
+
+void auth_seen_forget(const struct mu_hash *mark)
+{
+	pthread_mutex_lock(&lock);
+	forget(mark);
+	pthread_mutex_unlock(&lock);
+}
+
+bool auth_seen_set_owner(const struct mu_hash *mark, void (*release)(uint64_t owner), uint64_t owner)
+{
+	pthread_mutex_lock(&lock);
+	struct entry *e = *link_to(mark);
+	bool is_unowned = e && !e->release;
+	if (is_unowned) {
+		e->release = release;
+		e->owner = owner;
+	}
+	pthread_mutex_unlock(&lock);
+	return is_unowned;
 }
 
 void auth_seen_clear(void)
 {
 	pthread_mutex_lock(&lock);
-	free(ring);
-	ring = NULL;
-	first = count = 0;
+	while (!TAILQ_EMPTY(&queue))
+		forget(&TAILQ_FIRST(&queue)->seen.mark);
 	pthread_mutex_unlock(&lock);
 }
 
 unsigned auth_seen_count(void)
 {
 	pthread_mutex_lock(&lock);
-	unsigned n = (unsigned)count;
+	unsigned n = count;
 	pthread_mutex_unlock(&lock);
 	return n;
 }
