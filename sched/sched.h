@@ -52,7 +52,9 @@ enum sch_row_kind {			   /* numbers on disk */
 		    SCH_ROW_TRIGGER = 17,  /* Mu__TriggerRow, key be32 id */
 		    SCH_ROW_RECURRING = 18, /* Mu__RecurringRow, key be32 0 */
 		    SCH_ROW_WORK = 19,	   /* Mu__WorkRow, key be32 id */
-		    SCH_ROW_KINDS = 20
+		    SCH_ROW_DEPENDENCY = 20, /* Mu__DependencyRow, key be32 job */
+		    SCH_ROW_FAIR_SHARE = 21, /* Mu__FairShareRow, key be32 0 */
+		    SCH_ROW_KINDS = 22
 };
 enum { SCH_KEY_MAX = 255 };
 struct sch_key {

@@ -147,6 +147,13 @@ enum sch_level {
 	SCH_LEVEL_NEW_FIELDS = 5,
 	/* Work that exceeds the budget of a log entry goes on in slices. */
 	SCH_LEVEL_SLICES = 5,
+	/* A start or end answers only the dependencies that name the job, and a long list keeps its progress in a row
+	 * of its own. The search for a circular dependency is bounded. */
+	SCH_LEVEL_DEPENDENCY_ROWS = 5,
+	/* A large account tree has its fair-share factors in one row, which follows a change after a few seconds. */
+	SCH_LEVEL_FAIR_SHARE_ROW = 5,
+	/* Coordinators and operators change only the accounting records that Slurm lets them change. */
+	SCH_LEVEL_ACCOUNT_RIGHTS = 5,
 	/* A node remembers its former boots, and is drained when two hosts use its name. */
 	SCH_LEVEL_CLONES = 5,
 	/* A node or partition that leaves the configuration gets its state back when it returns. */

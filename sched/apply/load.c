@@ -176,6 +176,8 @@ int sch_load_row(struct sch_state *st, uint8_t kind, const uint8_t *row, size_t 
 	case SCH_ROW_TRIGGER:
 	case SCH_ROW_RECURRING:
 	case SCH_ROW_WORK:
+	case SCH_ROW_DEPENDENCY:
+	case SCH_ROW_FAIR_SHARE:
 		return sch__numbered_load(st, kind, row, len, err);
 	case SCH_ROW_RESERVATION: {
 		Mu__ReservationRow *r = open_row(&mu__reservation_row__descriptor, row, len);

@@ -83,7 +83,7 @@ struct sch_assoc {
 	struct sch_rec rec;
 	Mu__AssocRow *row; /* used and used_usec are filled in when it is packed */
 	struct sch_assoc *parent, **child;
-	uint32_t child_count, order; /* order: in the tree, parents first */
+	uint32_t child_count, order; /* order: its index in sch_accounts.tree */
 	uint32_t priority;	     /* its own, or the nearest above */
 	struct sch_caps caps;
 	struct sch_tally tally;
@@ -138,8 +138,11 @@ struct sch_accounts {
 	struct mu_map catalog;		  /* by the row's key */
 	struct mu_map assoc;		  /* by number */
 	struct mu_map place;		  /* account NUL user NUL partition: association */
-	struct sch_assoc **tree;	  /* parents before children */
+	struct sch_assoc **tree;	  /* all of them: the root first, the others in no particular order */
 	uint32_t tree_count;
+	struct mu_map mentions;	    /* see sched/state/mentions.h */
+	struct mu_map priorities;   /* UINT32_MAX - priority: how many associations have it as their own */
+	struct mu_map timed_assocs; /* by ID: those with a limit that depends on the time */
 	struct mu_map tres; /* name: its number and one */
 	char *tres_name[SCH_TRES_MAX];
 	uint32_t tres_count;

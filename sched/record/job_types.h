@@ -10,6 +10,7 @@
 struct sch_array;
 struct sch_node;
 struct sch_part;
+struct sch_waits;
 
 struct sch_ask {
 	struct sch_str *name, *type; /* type NULL: any */
@@ -188,6 +189,7 @@ struct sch_job {
 	struct sch_str *partition, *account, *qos, *reason_detail, *plan_nodes;
 	struct sch_str *errand_node; /* who does them, or did the last; NULL: nobody can */
 	char *depend;		     /* a letter per item of the dependency: depend.c */
+	struct sch_waits *waits;     /* while its items are indexed: sched/state/depend_index.h */
 	uint32_t depend_count, assoc;
 	int64_t depend_due_usec;
 	uint64_t name_key;	/* of its name: first bytes of the hash */

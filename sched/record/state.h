@@ -93,7 +93,7 @@ struct sch_state {
 	struct mu_map begins;	/* be64 eligible, be32 id: jobs that wait for their begin time */
 	struct mu_map due;	/* be64 moment, be32 id: limit backstops, deadlines */
 	struct mu_map running;	/* be64 end as plans count it, be32 id */
-	struct mu_map children; /* be32 parent, be32 child: open dependencies */
+	struct mu_map children; /* open dependencies: see sched/state/depend_index.h */
 	struct mu_map named;	/* be32 uid, 8 bytes of the name's hash, be32 id: jobs that have not ended */
 	struct mu_map errands;	/* node's name, 0, be32 id: jobs for which it is to do something */
 	struct mu_map plans;	/* by id: waiting jobs with a planned start */
@@ -108,7 +108,7 @@ struct sch_state {
 	struct sch_accounts accounts;
 	struct mu_map resvs; /* reservations by name */
 	struct mu_map lics;  /* struct sch_lic by name */
-	struct mu_map numbered[4]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
+	struct mu_map numbered[6]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
 	struct mu_map job_triggers;    /* be32 job, be32 trigger */
 	struct mu_map node_conditions; /* see sched/recurring/trigger_watch.c */
 
