@@ -110,7 +110,7 @@ static int load_config(struct join *j, struct mu_err *err)
 	j->conf_exists = exists(j->conf_path);
 	int rc = j->conf_exists ? cli_read_file(j->conf_path, CONF_BYTES_MAX, arena, &text, &len, err) : 0;
 	if (!rc)
-		rc = mu_conf_parse(j->conf_path, text, read_companion, NULL, j, arena, &j->config, err);
+		rc = mu_conf_parse_local(j->conf_path, text, read_companion, NULL, j, arena, &j->config, err);
 	if (rc)
 		return j->conf_exists
 			   ? mu_wrap(err, "correct %s, or remove it to get the controller's", j->conf_path)

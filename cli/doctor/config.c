@@ -131,6 +131,11 @@ void doctor_check_config(struct doctor *d)
 		return;
 	}
 	d->config = config;
+	if (config->topology_error) {
+		report_fault(&d->report, CHECK_CONFIG, "%s", config->topology_error);
+		report_fix(&d->report, "correct the file; scontrol reconfigure refuses it, and so does a new cluster");
+		return;
+	}
 	report_ok(&d->report, CHECK_CONFIG, "%s is valid: cluster %s%s", d->conf_path, config->cluster_name,
 		  notes ? "; musterd -t prints notes on some of its keys" : "");
 }

@@ -95,6 +95,8 @@ struct reading {
 	void *note_arg;
 	struct file_set set;
 	bool must_generate; /* a file cannot be distributed as it is */
+	bool is_local;	    /* see mu_conf_parse_local */
+	bool ignores_yaml;  /* as if there were no topology.yaml */
 };
 
 static int read_parsed_file(struct reading *r, const char *path, const char *name, const char **ret_text,
@@ -121,6 +123,8 @@ static int on_parser_read(void *arg, const char *name, struct mu_arena *arena, c
 {
 	struct reading *r = arg;
 
+	if (r->ignores_yaml && strcmp(name, "topology.yaml") == 0)
+		return MU_ENOENT;
 	r->must_generate |= strcmp(name, CONF_FILES_MAIN) == 0;
 	return read_parsed_file(r, path_beside(arena, r->path, name), name, ret_text, err);
 }
@@ -233,15 +237,37 @@ static int parse(struct reading *r, Mu__Config **ret_config, struct mu_err *err)
 	const char *text = NULL;
 	int rc = read_parsed_file(r, r->path, CONF_FILES_MAIN, &text, err);
 
-	return rc ? rc
-		  : mu_conf_parse(r->path, text, on_parser_read, on_parser_note, r, r->set.arena, ret_config,
-				  err);
+	if (rc)
+		return rc;
+	if (r->is_local)
+		return mu_conf_parse_local(r->path, text, on_parser_read, on_parser_note, r, r->set.arena,
+					   ret_config, err);
+	return mu_conf_parse(r->path, text, on_parser_read, on_parser_note, r, r->set.arena, ret_config, err);
+}
+
+/* The topology as version 0.2.0 read it, for a cluster in which topology.yaml does not act yet. NULL if it is invalid. */
+static Mu__Config *read_without_yaml(const char *path, struct mu_arena *arena)
+{
+	struct reading r = {.path = path, .set = new_set(arena), .ignores_yaml = true};
+	Mu__Config part = MU__CONFIG__INIT;
+	Mu__Config *whole = NULL;
+	struct mu_err err = {0};
+
+	if (parse(&r, &whole, &err))
+		return NULL;
+	part.key = whole->key;
+	part.n_key = whole->n_key;
+	part.topology = whole->topology;
+	part.n_topology = whole->n_topology;
+	part.block_size = whole->block_size;
+	part.n_block_size = whole->n_block_size;
+	return mu_arena_dup(arena, &part, sizeof part);
 }
 
 int conf_files_parse(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
 		     Mu__Config **ret_config, struct mu_err *err)
 {
-	struct reading r = {.path = path, .note = note, .note_arg = arg, .set = new_set(arena)};
+	struct reading r = {.path = path, .note = note, .note_arg = arg, .set = new_set(arena), .is_local = true};
 
 	return parse(&r, ret_config, err);
 }
@@ -258,6 +284,8 @@ int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_ar
 		return rc;
 	request.config = mu_conf_fold(config, arena);
 	request.source = mu_arena_strdup(arena, path);
+	if (config->topology_name || config->n_other_topology)
+		request.without_yaml = read_without_yaml(path, arena);
 	rc = conf_files_are_served(config) ? attach_files(&r, &request, err) : 0;
 	if (!rc)
 		*ret_request = request;

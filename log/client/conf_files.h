@@ -11,11 +11,12 @@
 /* The name of the main file in a set. */
 #define CONF_FILES_MAIN "slurm.conf"
 
-/* Reads and checks the configuration at PATH. NOTE, which may be NULL, receives the parser's remarks and ARG. */
+/* Reads the configuration at PATH for this host's own use, as mu_conf_parse_local does. NOTE, which may be NULL,
+ * receives the parser's remarks and ARG. */
 int conf_files_parse(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
 		     Mu__Config **ret_config, struct mu_err *err);
 
-/* The same, and makes the request that applies it. With enable_configless the request carries the files too. */
+/* Reads and checks all of it, and makes the request that applies it. With enable_configless the request carries the files too. */
 int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
 		    Mu__ReconfigureAsk *ret_request, struct mu_err *err);
 

@@ -74,22 +74,34 @@ const char *ctl_conf_path(const char *option)
 	return places[1];
 }
 
+static int read_main_file(const char *path, struct mu_arena *arena, const char **ret_text, struct mu_err *err)
+{
+	int code = ctl_read_file(path, arena, ret_text, err);
+
+	if (code == MU_ENOENT && !strcmp(path, "/etc/muster/muster.conf"))
+		return mu_fail(err, code, "There is no configuration file: create /etc/slurm/slurm.conf or %s, or "
+			       "name one with -f or SLURM_CONF.", path);
+	return code;
+}
+
 int ctl_load_conf(const char *path, struct mu_arena *arena, Mu__Config **ret, struct mu_err *err)
 {
-	return ctl_load_conf_with_notes(path, note, arena, ret, err);
+	const char *text = NULL;
+	int code = read_main_file(path, arena, &text, err);
+
+	if (!code)
+		code = mu_conf_parse_local(path, text, read_companion, note, (void *)path, arena, ret, err);
+	return code;
 }
 
 int ctl_load_conf_with_notes(const char *path, mu_conf_note on_note, struct mu_arena *arena, Mu__Config **ret,
 			     struct mu_err *err)
 {
-	const char *text;
-	int code = ctl_read_file(path, arena, &text, err);
+	const char *text = NULL;
+	int code = read_main_file(path, arena, &text, err);
 
-	if (code == MU_ENOENT && !strcmp(path, "/etc/muster/muster.conf"))
-		return mu_fail(err, code, "There is no configuration file: create /etc/slurm/slurm.conf or %s, or "
-			       "name one with -f or SLURM_CONF.", path);
 	if (!code)
-		code = mu_conf_parse(path, text, read_companion, on_note, (void *)path, arena, ret, err);
+		code = mu_conf_parse(path, text, read_companion, on_note ? on_note : note, (void *)path, arena, ret, err);
 	return code;
 }
 

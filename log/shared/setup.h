@@ -12,9 +12,9 @@
 const char *ctl_conf_path(const char *option);
 /* The whole text of PATH in ARENA, NUL-terminated. 0, MU_ENOENT, MU_EIO, MU_EINVAL, MU_ESYNTAX. */
 int ctl_read_file(const char *path, struct mu_arena *arena, const char **ret_text, struct mu_err *err);
-/* Reads and checks the configuration with its companion files; remarks go to diag. */
+/* Reads the configuration with its companion files for this host's own use, as mu_conf_parse_local does; remarks go to diag. */
 int ctl_load_conf(const char *path, struct mu_arena *arena, Mu__Config **ret, struct mu_err *err);
-/* The same, but remarks go to ON_NOTE instead of the log. */
+/* Reads and checks all of it, to schedule by it. Remarks go to ON_NOTE, or to diag if that is NULL. */
 int ctl_load_conf_with_notes(const char *path, mu_conf_note on_note, struct mu_arena *arena, Mu__Config **ret,
 			     struct mu_err *err);
 /* Opens the view of an archive for reading: of DIR, a StateSaveLocation; NULL: the one that the configuration (CONF_OPTION as

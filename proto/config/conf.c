@@ -11,6 +11,26 @@
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_power.h"
 
+static int finish_topology(struct conf *c)
+{
+	Mu__Config *config = c->config;
+	struct mu_err *err = c->err;
+	struct mu_err cause = {0};
+
+	if (!c->may_skip_topology)
+		return conf__finish_topology(c);
+	c->err = &cause;
+	if (conf__finish_topology(c)) {
+		config->topology_error = mu_arena_strdup(c->arena, cause.text);
+		config->topology_name = NULL;
+		config->n_topology = 0;
+		config->n_block_size = 0;
+		config->n_other_topology = 0;
+	}
+	c->err = err;
+	return 0;
+}
+
 static int parse(struct conf *c, const char *text)
 {
 	int rc = conf__read(c, c->main, text, conf__take_keys);
@@ -28,7 +48,7 @@ static int parse(struct conf *c, const char *text)
 	if (!rc)
 		rc = conf__finish_partitions(c);
 	if (!rc)
-		rc = conf__finish_topology(c);
+		rc = finish_topology(c);
 	if (rc)
 		return rc;
 	c->file = c->main;
@@ -77,6 +97,20 @@ int mu_conf_parse(const char *file, const char *text, mu_conf_reader reader, mu_
 {
 	struct conf c = {.reader = reader,
 			 .note = note,
+			 .arg = arg,
+			 .arena = arena,
+			 .err = err,
+			 .main = file,
+			 .file = file};
+	return run(&c, text, ret_config);
+}
+
+int mu_conf_parse_local(const char *file, const char *text, mu_conf_reader reader, mu_conf_note note, void *arg,
+			struct mu_arena *arena, Mu__Config **ret_config, struct mu_err *err)
+{
+	struct conf c = {.reader = reader,
+			 .note = note,
+			 .may_skip_topology = true,
 			 .arg = arg,
 			 .arena = arena,
 			 .err = err,

@@ -171,7 +171,7 @@ static void read_files(struct ctl *c, void *arg)
 	p->reply.file = mu_arena_alloc(&p->req->arena, FILES_MAX * sizeof(Mu__JoinFile *));
 	if (ctl_read_config_files(c, NULL, &err) == MU_EIO || /* They may hang. */
 	    record_file(p, slash ? slash + 1 : path, path, &text, &err) ||
-	    mu_conf_parse(path, text, record_companion, NULL, p, &p->req->arena, &config, &err))
+	    mu_conf_parse_local(path, text, record_companion, NULL, p, &p->req->arena, &config, &err))
 		(void)mu_fail(&p->err, MU_EIO, "%s", err.text);
 	else if (mu_submit_plugin_listed(mu_conf_JobSubmitPlugins(config), MU_SUBMIT_LUA) &&
 		 record_companion(p, MU_SUBMIT_SCRIPT, &p->req->arena, &text, &err))

@@ -214,7 +214,7 @@ static int machine(const struct args *a, struct sim_work *w, Mu__Config *own, st
 		return plain_machine(a, lines, a->procs ? a->procs : w->procs, arena, ret, err);
 	*ret = own;
 	if (a->conf)
-		code = ctl_load_conf(a->conf, arena, ret, err);
+		code = ctl_load_conf_with_notes(a->conf, NULL, arena, ret, err);
 	if (code)
 		return code;
 	set_policy(*ret, arena, lines);
