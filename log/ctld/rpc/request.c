@@ -34,6 +34,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
+#include "sched/ignored_settings.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
 {
@@ -701,6 +702,23 @@ static int same_cluster(const struct ctl *c, const Mu__Config *config, struct mu
 		       config->cluster_name, name);
 }
 
+static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, Mu__Config *config)
+{
+	const char *kept = sch_keep_ignored_settings(c->st, config, req->request->reconfigure->without_yaml, &req->arena);
+
+	if (!kept)
+		return;
+	char *warning = mu_arena_printf(
+	    &req->arena,
+	    "warning: version 0.2.0 ignored %s. Such settings%s stay without effect until you remove those, or add "
+	    "enable_ignored_settings to SlurmctldParameters",
+	    kept, mu_list_has(mu_conf_MusterSchedulerPolicy(config), "responsive") ? ", and MusterSchedulerPolicy," : "");
+
+	diag_info("Reconfiguration: %s.", warning);
+	req->user_message = mu_arena_dup(&req->arena, &warning, sizeof warning);
+	req->user_message_count = 1;
+}
+
 static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__ReconfigureAsk *ask = req->request->reconfigure;
@@ -717,6 +735,7 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		set.file = ask->file;
 		set.n_file = ask->n_file;
 	}
+	keep_ignored_settings(c, req, set.config);
 	ctl_join_keep_members(c, &set, &req->arena);
 	event->kind_case = MU__EVENT__KIND_CONFIG_SET;
 	event->config_set = &set;
