@@ -2,6 +2,7 @@
  * nothing else, and a file of 10,000 nodes must not cost it a parse: lines whose first letter cannot begin a
  * wanted key are skipped by memchr. proto/config/conf.c is the judge of the whole syntax; here what cannot be read
  * as a wanted key is somebody else's line. */
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -29,10 +30,16 @@
 
 enum { PIECE_BYTES = 64 * 1024, CONF_DEPTH_MAX = 8 };
 
+bool cli_conf_has_option(const struct cli_conf *conf, enum mu_conf_word word)
+{
+	assert(mu_conf_words[word].key == MU_KEY_SlurmctldParameters);
+	return mu_list_has(conf->controller_params, mu_conf_words[word].name);
+}
+
 int cli_read_file(const char *path, size_t max, struct mu_arena *arena, char **ret, size_t *ret_len,
 		  struct mu_err *err)
 {
-	if (cli_caller())
+	if (cli_caller() && !cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_rest_files))
 		return mu_fail(err, MU_EINVAL, "\"%.100s\" names a file, which the server does not read; give the values themselves", path);
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 	int rc = files_read(AT_FDCWD, path, 0, max, &text);
@@ -159,6 +166,8 @@ static int take(struct cli_conf *conf, int key, const char *value, struct mu_are
 		conf->follower = value;
 	else if (key == MU_KEY_MusterKeyDir)
 		conf->key_dir = value;
+	else if (key == MU_KEY_SlurmctldParameters)
+		conf->controller_params = value;
 	else if (key == MU_KEY_MpiDefault)
 		conf->mpi_default = value;
 	else if (key == MU_KEY_MusterSpank)

@@ -3,6 +3,7 @@
 #define CLI_CLIENT_CONF_H
 
 #include "cli/client/cli.h"
+#include "proto/config/keys.h"
 
 /* cli_conf.path of a configuration that came from a server and is in no file. */
 #define CLI_CONF_FETCHED "(fetched)"
@@ -17,6 +18,8 @@ int cli_conf_text(const char *path, const char *text, struct mu_arena *arena, st
 		  struct mu_err *err);
 /* Replaces values of the local file by the active ones that came with an allocation or a step. */
 void cli_conf_adopt(struct cli *c, Mu__KeyValue *const *settings, size_t count);
+/* Whether this host's file has WORD, a flag of SlurmctldParameters. */
+bool cli_conf_has_option(const struct cli_conf *conf, enum mu_conf_word word);
 /* Where the file is: borrowed from ARENA; MU_ENOENT. */
 int cli_conf_find(struct mu_arena *arena, const char **ret_path, struct mu_err *err);
 /* The whole of PATH in ARENA, at most 64 MiB. 0, MU_ENOENT, MU_EIO, MU_ELIMIT. */

@@ -5,6 +5,7 @@
 
 #include "cli/args/words.h"
 #include "cli/client/ask.h"
+#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/dump.h"
@@ -16,6 +17,11 @@
 #include "cli/format/array.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+
+static bool has_old_text(const struct cli *c)
+{
+	return cli_conf_has_option(&c->conf, MU_WORD_SlurmctldParameters_compat_why_text);
+}
 
 static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 {
@@ -33,11 +39,14 @@ static void print_span(const struct cli *c, const Mu__WaitSpan *s, int64_t now)
 	       s->detail ? ")" : "", by.data ? (char *)by.data : "");
 }
 
-static void print_wait(const struct cli *c, const char *head, const Mu__WaitRow *wait, bool verbose)
+static void print_wait(const struct cli *c, const char *head, Mu__WaitRow *wait, bool verbose)
 {
 	struct mu_buf text MU_CLEANUP(mu_buf_free) = {0};
 
-	mu_why_print(wait, &cli_zone, verbose, &text);
+	if (has_old_text(c))
+		mu_why_print_0_2(wait, &cli_zone, &text);
+	else
+		mu_why_print(wait, &cli_zone, verbose, &text);
 	fprintf(c->out, "%s%s", head, (char *)text.data);
 }
 
@@ -128,7 +137,8 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why)
 		life_cause(why->start, &by);
 		fprintf(c->out, "Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
 	}
-	if (j->fault || (j->attempt && !j->start_usec)) /* The line for the run says it better. */
+	bool run_tells_more = j->fault || (j->attempt && !j->start_usec);
+	if (run_tells_more && !has_old_text(c))
 		return;
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
@@ -373,11 +383,16 @@ int muster_why(struct cli *c, size_t count, char **words)
 		}
 		return cli_model_end(&m);
 	}
-	if (why->wait)
-		print_summary(c, why->job, why->wait);
-	print_runs(c, runs, run_count);
-	print_head(c, why);
-	print_expediting(c, why->job);
+	if (has_old_text(c)) {
+		verbose = "";
+		print_head(c, why);
+	} else {
+		if (why->wait)
+			print_summary(c, why->job, why->wait);
+		print_runs(c, runs, run_count);
+		print_head(c, why);
+		print_expediting(c, why->job);
+	}
 	if (why->wait)
 		print_wait(c, "", why->wait, verbose != NULL);
 	if (why->n_span)

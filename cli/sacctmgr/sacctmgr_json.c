@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/caller.h"
+#include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/format/model.h"
 #include "cli/format/model_parts.h"
@@ -498,23 +500,12 @@ static void put_rollups(struct mu_json *j, struct cli *c)
 	cli_model_path(&p, "");
 }
 
-int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
+static void put_metrics(struct mu_json *j, const char *name, const Mu__DiagReply *diag)
 {
-	struct cli_model model = {0};
-	struct mu_json *j = &model.json;
-	int64_t reset_usec = 0;
-
-	cli_model_begin(m->cli, &model);
-	json_object(j, "statistics");
-	put_rollups(j, m->cli);
-	put_calls(j, "RPCs", "rpc", diag->by_type, diag->n_by_type);
-	put_calls(j, "users", "user", diag->by_user, diag->n_by_user);
-	json_array(j, "metrics");
+	json_array(j, name);
 	for (size_t i = 0; i < diag->n_metric; i++) {
 		const Mu__Metric *metric = diag->metric[i];
 
-		if (strcmp(metric->name, "sdiag_baseline") == 0 && metric->labels && strcmp(metric->labels, "time_usec") == 0)
-			reset_usec = (int64_t)metric->value;
 		json_object(j, NULL);
 		json_text(j, "name", metric->name);
 		json_text(j, "labels", metric->labels);
@@ -522,7 +513,36 @@ int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
 		json_object_end(j);
 	}
 	json_array_end(j);
-	json_number(j, "time_start", reset_usec / 1000000);
+}
+
+static int64_t reset_usec(const Mu__DiagReply *diag)
+{
+	for (size_t i = 0; i < diag->n_metric; i++) {
+		const Mu__Metric *metric = diag->metric[i];
+
+		if (strcmp(metric->name, "sdiag_baseline") == 0 && metric->labels && strcmp(metric->labels, "time_usec") == 0)
+			return (int64_t)metric->value;
+	}
+	return 0;
+}
+
+int mgr_json_stats(struct mgr *m, const Mu__DiagReply *diag)
+{
+	struct cli_model model = {0};
+	struct mu_json *j = &model.json;
+
+	cli_model_begin(m->cli, &model);
+	/* The REST route is younger than 0.2.0, and always has Slurm's form. */
+	if (!cli_caller() && cli_conf_has_option(&m->cli->conf, MU_WORD_SlurmctldParameters_compat_stats_json)) {
+		put_metrics(j, "statistics", diag);
+		return cli_model_end(&model);
+	}
+	json_object(j, "statistics");
+	put_rollups(j, m->cli);
+	put_calls(j, "RPCs", "rpc", diag->by_type, diag->n_by_type);
+	put_calls(j, "users", "user", diag->by_user, diag->n_by_user);
+	put_metrics(j, "metrics", diag);
+	json_number(j, "time_start", reset_usec(diag) / 1000000);
 	json_object_end(j);
 	return cli_model_end(&model);
 }

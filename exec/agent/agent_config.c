@@ -20,6 +20,7 @@
 #include "log/os/clock.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
+#include "log/os/safe_open.h"
 #include "log/os/files.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/keys.h"
@@ -112,6 +113,7 @@ static int read_config(struct agent *a, const char *path, struct mu_err *err)
 
 	if (rc)
 		return rc;
+	safe_open_trust_all_links(mu_conf_SlurmctldParameters_compat_links(a->config));
 	auth_munge_info(mu_conf_stored(a->config, MU_KEY_AuthInfo));
 	a->conf = find_node(a, a->config, &a->conf_arena);
 	return a->conf ? 0 : no_such_node(a, a->conf_path, err);

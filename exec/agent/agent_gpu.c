@@ -236,7 +236,8 @@ static void send_uses(struct agent *a, struct agent_attempt *t, const Mu__GpuRep
 		sample.process[sample.n_process] = mu_arena_dup(&arena, p, sizeof *p);
 		sample.process[sample.n_process++]->card = u->index;
 	}
-	sample.has_no_utilization = sample.no_utilization = true;
+	sample.has_no_utilization = true;
+	sample.no_utilization = !mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
 	for (size_t i = 0; i < a->inventory.unit_count; i++)
 		if (a->gpu.state->use[i].has_percent && gpu_job_holds(t, &a->inventory.unit[i]))
 			sample.no_utilization = false;
@@ -270,6 +271,7 @@ void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat 
 	const struct agent_gpu_state *g = a->gpu.state;
 	if (!g || !g->sampled || g->monitor.pid <= 0)
 		return;
+	bool reports_zero = mu_conf_SlurmctldParameters_compat_gpu_zero(a->live);
 	beat->gpu = mu_arena_alloc(arena, a->inventory.unit_count * sizeof *beat->gpu);
 	for (size_t i = 0; i < a->inventory.unit_count; i++) {
 		if (!g->is_watched[i])
@@ -277,8 +279,8 @@ void agent_gpu_beat(const struct agent *a, struct mu_arena *arena, Mu__NodeBeat 
 		Mu__GpuUse *use = beat->gpu[beat->n_gpu++] = mu_arena_alloc(arena, sizeof *use);
 		mu__gpu_use__init(use);
 		use->has_index = 1;
-		use->has_percent = g->use[i].has_percent;
-		use->has_mem_mib = g->use[i].has_memory;
+		use->has_percent = g->use[i].has_percent || reports_zero;
+		use->has_mem_mib = g->use[i].has_memory || reports_zero;
 		use->index = a->inventory.unit[i].index;
 		use->percent = g->use[i].percent;
 		use->mem_mib = g->use[i].mem_mib;
@@ -301,8 +303,9 @@ static void read_monitor(struct agent *a)
 		gpu_health_observe(a, g->health, g->watched, report);
 		if (report->sampled)
 			keep_use(a, report);
+		bool has_sample = report->n_total || (report->sampled && mu_conf_SlurmctldParameters_compat_gpu_zero(a->live));
 		for (struct agent_attempt *t = a->attempt; t && uses_wanted(a); t = t->next)
-			if (report->n_total && holds_watched(a, t))
+			if (has_sample && holds_watched(a, t))
 				send_uses(a, t, report);
 	}
 }

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,6 +15,8 @@
 #include <unistd.h>
 
 enum { LINKS_MAX = 16 };
+
+static atomic_bool trusts_all_links;
 
 struct walk {
 	mode_t mode;
@@ -107,11 +110,16 @@ static int resolve(struct walk *w, int start, const char *path, int flags)
 	return fd;
 }
 
+void safe_open_trust_all_links(bool trust)
+{
+	atomic_store(&trusts_all_links, trust);
+}
+
 int safe_open(const char *path, int flags, mode_t mode)
 {
 	char pinned[32];
 
-	if (geteuid() != 0 || !*path)
+	if (geteuid() != 0 || !*path || atomic_load(&trusts_all_links))
 		return open(path, flags | O_CLOEXEC, mode);
 	int fd = resolve(&(struct walk){.mode = mode}, AT_FDCWD, path, flags);
 

@@ -512,25 +512,36 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	}
 }
 
-/* MOST bounds its lists; with 0 it takes one line. */
-static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
+static void print_obstacle_head(const Mu__WaitRow *w, const Mu__Obstacle *o, bool names_component, struct mu_buf *out)
 {
 	mu_buf_printf(out, "  - %s", mu_job_reason_word(o->reason));
-	bool of_all = o->kind == KIND(PRIORITY) || (o->kind == KIND(RESOURCES) && !o->resource);
-	if (o->has_component && !of_all)
+	if (names_component)
 		mu_buf_printf(out, " of component %u", o->component);
 	if (o->partition && w->partition_count > 1)
 		mu_buf_printf(out, " in partition %s", o->partition);
 	mu_buf_str(out, o->never ? " (never): " : ": ");
-	mu_why_obstacle(w, o, zone, out);
-	mu_buf_str(out, "\n");
-	if (!most)
-		return;
+}
+
+static void print_obstacle_details(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone,
+				   struct mu_buf *out)
+{
 	print_nodes(o, most, zone, out);
 	if (!o->item)
 		print_jobs(o, most, zone, out);
 	if (mu_why_remedy(w, o))
 		mu_buf_printf(out, "      What helps: %s\n", mu_why_remedy(w, o));
+}
+
+/* MOST bounds its lists; with 0 it takes one line. */
+static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
+{
+	bool of_all = o->kind == KIND(PRIORITY) || (o->kind == KIND(RESOURCES) && !o->resource);
+
+	print_obstacle_head(w, o, o->has_component && !of_all, out);
+	mu_why_obstacle(w, o, zone, out);
+	mu_buf_str(out, "\n");
+	if (most)
+		print_obstacle_details(w, o, most, zone, out);
 }
 
 Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)
@@ -729,10 +740,9 @@ void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
 		      (uint64_t)factors->responsive, (uint64_t)factors->responsive_weight, length, source);
 }
 
-void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
+/* Returns the number of obstacles. */
+static size_t print_introduction(const Mu__WaitRow *w, struct mu_buf *out)
 {
-	enum { BRIEF_DETAILED = 2, BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 8 };
-	Mu__Obstacle only = mu_why_only_obstacle(w);
 	size_t count = w->n_obstacle ? w->n_obstacle : 1;
 	print_demand(w, out);
 	if (w->last_failure)
@@ -740,6 +750,14 @@ void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose
 	mu_buf_printf(out, "%s%zu obstacle%s:\n",
 		      w->never ? "It can never start unless its request or the configuration changes. " : "", count,
 		      plural(count));
+	return count;
+}
+
+void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
+{
+	enum { BRIEF_DETAILED = 2, BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 8 };
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+	size_t count = print_introduction(w, out);
 	size_t items = count > BRIEF_DETAILED ? 0 : BRIEF_ITEMS;
 
 	for (size_t i = 0; i < count && (verbose || i < BRIEF_OBSTACLES); i++)
@@ -752,4 +770,73 @@ void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose
 	}
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
+}
+
+/* ---- the text of version 0.2.0 ---- */
+
+static void forget_job_details(Mu__WaitJob *const *jobs, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		jobs[i]->id = NULL;
+		jobs[i]->in_grace = false;
+	}
+}
+
+static void print_shortages(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const struct {
+		uint32_t nodes;
+		const char *what;
+	} shortages[] = {{o->short_cpus, "CPUs"}, {o->short_mem, "memory"}, {o->short_devices, w->device ? w->device : "devices"}};
+	bool any = false;
+
+	if (!o->has_node_count) {
+		mu_buf_str(out, "The resources it needs are allocated to other jobs.");
+		return;
+	}
+	mu_buf_printf(out, "Of %u node%s that it may use, %u %s free resources for one of its tasks", o->node_count,
+		      plural(o->node_count), o->nodes_free, o->nodes_free == 1 ? "has" : "have");
+	for (size_t i = 0; i < sizeof shortages / sizeof *shortages; i++) {
+		uint32_t nodes = shortages[i].nodes;
+
+		if (!nodes)
+			continue;
+		mu_buf_printf(out, "%s%u %s %s", any ? ", " : " (", nodes, nodes == 1 ? "lacks" : "lack", shortages[i].what);
+		any = true;
+	}
+	mu_buf_str(out, any ? ")." : ".");
+	if (o->name && o->nodes_free)
+		mu_buf_printf(out, " The rules of %s limit which of them it can get.", o->name);
+}
+
+static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	forget_job_details(o->job, o->n_job);
+	if (o->item) { /* The sentence then names the job by its number. */
+		o->n_job = 0;
+		o->job_count = 0;
+	}
+	print_obstacle_head(w, o, o->has_component, out);
+	if (o->kind == KIND(RESOURCES))
+		print_shortages(w, o, out);
+	else
+		mu_why_obstacle(w, o, zone, out);
+	mu_buf_str(out, "\n");
+	print_obstacle_details(w, o, SIZE_MAX, zone, out);
+}
+
+void mu_why_print_0_2(Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+
+	w->all_memory = false;
+	w->gpus = 0;
+	forget_job_details(w->victim, w->n_victim);
+	size_t count = print_introduction(w, out);
+
+	for (size_t i = 0; i < count; i++)
+		print_obstacle_0_2(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+	print_preemption(w, zone, out);
+	if (mu_why_has_start(w))
+		print_start(w, zone, out);
 }

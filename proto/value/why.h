@@ -29,5 +29,7 @@ void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out);
 /* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the expected start. Without
  * VERBOSE, lists are cut so that all fits a screen. */
 void mu_why_print(const Mu__WaitRow *wait, const struct mu_zone *zone, bool verbose, struct mu_buf *out);
+/* The same with the layout and sentences of version 0.2.0. Clears the fields of WAIT that this text does not show. */
+void mu_why_print_0_2(Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
 
 #endif

@@ -15,7 +15,7 @@ uint64_t view_job_gpus(const Mu__JobRow *job);
 void view_job_label(struct mu_json *j, const Mu__JobRow *job);
 void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec);
 
-/* 1, or the number of array tasks that share this record. */
+/* 1, or the number of array tasks that share this record. Always 1 with compat_pending_count. Needs a caller. */
 uint64_t view_job_count(const Mu__JobRow *job);
 
 #endif
