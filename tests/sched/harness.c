@@ -46,6 +46,7 @@ void h_close(struct harness *h)
 struct usage {
 	struct harness *h;
 	struct mu_map nodes; /* name -> struct on_node */
+	bool partial;	     /* NODES has only some nodes */
 	struct mu_map most;  /* partition -> how many of its jobs may share a CPU; absent: one */
 };
 enum { CPUS_SEEN = 64 };
@@ -116,7 +117,8 @@ static void use_alloc(struct usage *u, const Mu__AllocNode *a, uint32_t job)
 		return;
 	struct on_node *n = mu_map_get_str(&u->nodes, a->node);
 	if (!n) {
-		h_fail(u->h, "job %u holds something on %s, which is no node", job, a->node);
+		if (!u->partial)
+			h_fail(u->h, "job %u holds something on %s, which is no node", job, a->node);
 		return;
 	}
 	if (mu_bits_parse(&cpu, a->cpu_list ? a->cpu_list : "", 65535))
@@ -196,23 +198,64 @@ static int check_node(void *arg, const struct sch_key *key, const uint8_t *row, 
 	return 0;
 }
 
-static void check_usage(struct harness *h)
+static void free_usage(struct usage *u)
 {
-	struct usage u = {.h = h};
 	const uint8_t *key = NULL;
 	size_t len = 0;
-	sch_rows(h->st, SCH_ROW_NODE, add_node, &u);
-	sch_rows(h->st, SCH_ROW_PARTITION, add_part, &u);
-	sch_rows(h->st, SCH_ROW_JOB, add_job, &u);
-	sch_rows(h->st, SCH_ROW_NODE, check_node, &u);
-	for (struct on_node *n = mu_map_seek(&u.nodes, NULL, 0, 0, &key, &len); n;
-	     n = mu_map_seek(&u.nodes, key, len, 1, &key, &len)) {
+	for (struct on_node *n = mu_map_seek(&u->nodes, NULL, 0, 0, &key, &len); n;
+	     n = mu_map_seek(&u->nodes, key, len, 1, &key, &len)) {
 		mu_bits_free(&n->cpu);
 		mu_map_clear(&n->gres);
 		free(n);
 	}
-	mu_map_clear(&u.nodes);
-	mu_map_clear(&u.most);
+	mu_map_clear(&u->nodes);
+	mu_map_clear(&u->most);
+}
+
+static void check_usage(struct harness *h)
+{
+	struct usage u = {.h = h};
+	sch_rows(h->st, SCH_ROW_NODE, add_node, &u);
+	sch_rows(h->st, SCH_ROW_PARTITION, add_part, &u);
+	sch_rows(h->st, SCH_ROW_JOB, add_job, &u);
+	sch_rows(h->st, SCH_ROW_NODE, check_node, &u);
+	free_usage(&u);
+}
+
+static void visit_row(struct usage *u, const struct sch_key *key, sch_row_sink sink)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	if (sch_row_pack(u->h->st, key, &row) == 0)
+		sink(u, key, row.data, row.len);
+}
+
+/* The same for the nodes that the last entry changed, and the jobs that they list. */
+static void check_changed_usage(struct harness *h)
+{
+	struct usage u = {.h = h, .partial = true};
+	MU_CLEANUP(mu_map_clear) struct mu_map jobs = {0};
+	for (size_t i = 0; i < h->changes.count; i++) {
+		const struct sch_key *key = &h->changes.v[i].key;
+		char name[SCH_KEY_MAX + 1];
+		if (key->kind != SCH_ROW_NODE || h->changes.v[i].gone)
+			continue;
+		add_node(&u, key, NULL, 0);
+		snprintf(name, sizeof(name), "%.*s", key->len, key->bytes);
+		const Mu__NodeRow *node = sch_node(h->st, name);
+		for (size_t k = 0; k < node->n_job; k++)
+			mu_map_put_u64(&jobs, node->job[k], &jobs);
+	}
+	if (jobs.count)
+		sch_rows(h->st, SCH_ROW_PARTITION, add_part, &u);
+	for (uint64_t id = 0; mu_map_next_u64(&jobs, id, &id); id++) {
+		struct sch_key key = {.kind = SCH_ROW_JOB, .len = 4};
+		mu_put_be32(key.bytes, (uint32_t)id);
+		visit_row(&u, &key, add_job);
+	}
+	for (size_t i = 0; i < h->changes.count; i++)
+		if (h->changes.v[i].key.kind == SCH_ROW_NODE)
+			visit_row(&u, &h->changes.v[i].key, check_node);
+	free_usage(&u);
 }
 
 /* ---- State against its copy ---- */
@@ -470,11 +513,35 @@ static void check_void(struct harness *h)
 			       h->changes.v[i].key.kind);
 }
 
+bool h_check_changes(struct harness *h)
+{
+	if (h->verdict.code && !h->verdict.repeated)
+		check_void(h);
+	check_kept(h);
+	check_starts(h);
+	check_changed_usage(h);
+	return !h->failure[0];
+}
+
+int h_apply_logged(struct sch_state *st, const struct h_event *logged, struct sch_changes *changes,
+		   struct sch_verdict *ret_verdict)
+{
+	struct sch_at at = {.pos = sch_pos(st) + 1, .time_usec = logged->time_usec};
+	struct mu_err err = {0};
+	sch_changes_reset(changes);
+	int rc = sch_evolve(st, &at, logged->bytes, logged->len, ret_verdict, changes, &err);
+	if (!rc)
+		sch_entry_done(st, at.pos, at.time_usec, changes);
+	return rc;
+}
+
 int h_apply_bytes(struct harness *h, const uint8_t *bytes, size_t len)
 {
 	struct mu_err err = {0};
 	struct sch_at at = {.pos = sch_pos(h->st) + 1, .time_usec = h->now_usec};
 	sch_changes_reset(&h->changes);
+	if (h->before)
+		h->before(h, (struct mu_view){bytes, len});
 	int rc = sch_evolve(h->st, &at, bytes, len, &h->verdict, &h->changes, &err);
 	if (rc)
 		return rc;
@@ -487,6 +554,8 @@ int h_apply_bytes(struct harness *h, const uint8_t *bytes, size_t len)
 	*e = (struct h_event){.bytes = malloc(len ? len : 1), .len = len, .time_usec = h->now_usec};
 	memcpy(e->bytes, bytes, len);
 	sch_digest(h->st, &e->digest);
+	if (h->after)
+		h->after(h);
 	if (h->check) {
 		if (h->verdict.code && !h->verdict.repeated)
 			check_void(h);
@@ -531,16 +600,12 @@ bool h_replay(struct harness *h)
 	struct sch_state *st = sch_state_new();
 	struct sch_changes changes = {0};
 	for (size_t i = 0; i < h->count && !h->failure[0]; i++) {
-		struct sch_at at = {.pos = i + 1, .time_usec = h->event[i].time_usec};
 		struct sch_verdict v;
-		struct mu_err err = {0};
 		struct mu_hash digest;
-		sch_changes_reset(&changes);
-		if (sch_evolve(st, &at, h->event[i].bytes, h->event[i].len, &v, &changes, &err)) {
-			h_fail(h, "replay stops at %zu: %s", i + 1, err.text);
+		if (h_apply_logged(st, &h->event[i], &changes, &v)) {
+			h_fail(h, "replay stops at %zu: %s", i + 1, v.text);
 			break;
 		}
-		sch_entry_done(st, at.pos, at.time_usec, &changes);
 		sch_digest(st, &digest);
 		if (memcmp(&digest, &h->event[i].digest, sizeof(digest)) != 0)
 			h_fail(h, "replay has another digest at %zu", i + 1);

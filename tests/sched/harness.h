@@ -28,6 +28,9 @@ struct harness {
 	unsigned every;	    /* the expensive ones only after each EVERYth event; 0 and 1: each */
 	uint32_t budget;    /* steps of a slice */
 	char failure[1024]; /* first broken invariant */
+	/* If set, called before each entry, and after it unless it stopped the replica. */
+	void (*before)(struct harness *h, struct mu_view event);
+	void (*after)(struct harness *h);
 };
 
 void h_open(struct harness *h, bool check);
@@ -40,6 +43,11 @@ int h_decide(struct harness *h);
 /* Folds all events in a fresh State: same bytes, same digest after each. False and h->failure when not. */
 bool h_replay(struct harness *h);
 bool h_invariants(struct harness *h);
+/* Those invariants that read only what the last entry changed. */
+bool h_check_changes(struct harness *h);
+/* Applies an entry of a harness to another state, as its next. CHANGES is reset first. The result of sch_evolve. */
+int h_apply_logged(struct sch_state *st, const struct h_event *logged, struct sch_changes *changes,
+		   struct sch_verdict *ret_verdict);
 bool h_fail(struct harness *h, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Rows to a fresh State. NULL when it does not load. */
 struct sch_state *h_copy(const struct sch_state *st, struct mu_err *err);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/value/hostlist.h"
 #include "tests/sched/runner/story.h"
 
 static bool is_word(const char *names, const char *key, size_t len)
@@ -86,6 +87,29 @@ static bool send(struct story *s, char **word, Mu__AccountsChange **list, size_t
 	return story_ask(s, e);
 }
 
+/* Builds the changes for one name into LIST, and returns their number: at most two. */
+typedef size_t (*changes_builder)(struct story *s, char **word, char *name, Mu__AccountsChange **list);
+
+/* NAMES may be a range, as in user[1-500]. Like sacctmgr, this sends the changes in as few requests as fit. */
+static bool send_for_each(struct story *s, char **word, const char *names, changes_builder build)
+{
+	char *only = mu_arena_strdup(&s->arena, names), **name = &only;
+	size_t count = 1;
+	if (names && strchr(names, '[') && mu_hostlist_expand(names, 100000, &s->arena, &name, &count, NULL))
+		return wrong(s, "%s is not a list of names", names);
+	Mu__AccountsChange **list = mu_arena_alloc(&s->arena, 2 * count * sizeof(*list));
+	for (size_t i = 0, n = 0; i < count; i++) {
+		n += build(s, word, name[i], list + n);
+		if (i + 1 < count && n + 2 <= SCH_CHANGES_MAX)
+			continue;
+		if (!send(s, word, list, n))
+			return false;
+		list += n;
+		n = 0;
+	}
+	return true;
+}
+
 static char **list_of(struct story *s, const char *text, size_t *ret)
 {
 	char *copy = mu_arena_strdup(&s->arena, text), *save = NULL;
@@ -121,11 +145,10 @@ static Mu__AssocPut *place(struct story *s, char **word, const char *account, co
 }
 
 /* account NAME [parent=P] [fairshare=N] [qos=LIST] [limits] */
-bool act_account(struct story *s, char **word)
+static size_t account_changes(struct story *s, char **word, char *name, Mu__AccountsChange **list)
 {
-	Mu__AccountsChange *list[2] = {change(s, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT),
-				       change(s, MU__ACCOUNTS_CHANGE__KIND_ASSOC)};
-	char *name = mu_arena_strdup(&s->arena, word[0]);
+	list[0] = change(s, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT);
+	list[1] = change(s, MU__ACCOUNTS_CHANGE__KIND_ASSOC);
 	list[0]->account = mu_arena_alloc(&s->arena, sizeof(*list[0]->account));
 	mu__account_put__init(list[0]->account);
 	list[0]->account->name = name;
@@ -135,18 +158,23 @@ bool act_account(struct story *s, char **word)
 		    list_of(s, story_value(word, "coordinator"), &list[0]->account->n_coordinator_add);
 	list[1]->assoc = place(s, word + 1, name, NULL);
 	SET(list[1]->assoc, create, 1);
-	return send(s, word, list, 2);
+	return 2;
+}
+
+bool act_account(struct story *s, char **word)
+{
+	return send_for_each(s, word, word[0], account_changes);
 }
 
 /* user NAME account=A [admin=N] [limits] */
-bool act_user(struct story *s, char **word)
+static size_t user_changes(struct story *s, char **word, char *name, Mu__AccountsChange **list)
 {
-	Mu__AccountsChange *list[2] = {change(s, MU__ACCOUNTS_CHANGE__KIND_USER),
-				       change(s, MU__ACCOUNTS_CHANGE__KIND_ASSOC)};
+	list[0] = change(s, MU__ACCOUNTS_CHANGE__KIND_USER);
+	list[1] = change(s, MU__ACCOUNTS_CHANGE__KIND_ASSOC);
 	Mu__UserPut *u = list[0]->user = mu_arena_alloc(&s->arena, sizeof(*u));
 	char *account = (char *)story_value(word, "account");
 	mu__user_put__init(u);
-	u->name = mu_arena_strdup(&s->arena, word[0]);
+	u->name = name;
 	SET(u, create, 1);
 	if (!story_value(word, "nodefault"))
 		u->default_account = account;
@@ -154,7 +182,12 @@ bool act_user(struct story *s, char **word)
 		SET(u, admin, (uint32_t)strtoul(story_value(word, "admin"), NULL, 10));
 	list[1]->assoc = place(s, word + 1, account, u->name);
 	SET(list[1]->assoc, create, 1);
-	return send(s, word, list, account ? 2 : 1);
+	return account ? 2 : 1;
+}
+
+bool act_user(struct story *s, char **word)
+{
+	return send_for_each(s, word, word[0], user_changes);
 }
 
 /* qos NAME [priority=N] [flags=LIST] [usagefactor=MILLI] [preempt=LIST] [preemptmode=MODE] [grace=SEC]
@@ -192,11 +225,10 @@ bool act_qos(struct story *s, char **word)
 }
 
 /* remove account|user|qos NAME, or remove user NAME account=A */
-bool act_remove(struct story *s, char **word)
+static size_t removal(struct story *s, char **word, char *name, Mu__AccountsChange **list)
 {
-	Mu__AccountsChange *one = change(s, MU__ACCOUNTS_CHANGE__KIND_REMOVE);
+	Mu__AccountsChange *one = list[0] = change(s, MU__ACCOUNTS_CHANGE__KIND_REMOVE);
 	Mu__AccountsRemove *r = one->remove = mu_arena_alloc(&s->arena, sizeof(*r));
-	char *name = word[1] ? mu_arena_strdup(&s->arena, word[1]) : NULL;
 	mu__accounts_remove__init(r);
 	if (strcmp(word[0], "account") == 0)
 		r->account = name;
@@ -206,7 +238,12 @@ bool act_remove(struct story *s, char **word)
 		r->assoc = place(s, word + 1, story_value(word, "account"), name);
 	else
 		r->user = name;
-	return send(s, word, &one, 1);
+	return 1;
+}
+
+bool act_remove(struct story *s, char **word)
+{
+	return send_for_each(s, word, word[1], removal);
 }
 
 /* expect share ACCOUNT[/USER] usage=SEC fair=PERMILLE level=...; expect sprio JOB age=N ... */

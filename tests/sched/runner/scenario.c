@@ -35,6 +35,7 @@
  *
  * Usage: scenario FILE...            run; exit 1 on the first broken expectation or invariant
  *        scenario --record FILE OUT  run and write the event stream with its final digest
+ *        scenario --describe         print the feature version and the fields that `event` can set
  *        scenario --replay LOG...    fold recorded streams and compare their digests; captures are decided
  * again */
 #include <ctype.h>
@@ -43,11 +44,16 @@
 #include <string.h>
 
 #include "proto/config/conf.h"
+#include "proto/schema/event_type.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
+#include "tests/sched/runner/agents.h"
+#include "tests/sched/runner/event_words.h"
 #include "tests/sched/runner/failure_words.h"
+#include "tests/sched/runner/labels.h"
 #include "tests/sched/runner/recurring_words.h"
 #include "tests/sched/runner/story.h"
+#include "tests/site/checks/check.h"
 
 bool wrong(struct story *s, const char *format, ...)
 {
@@ -106,6 +112,8 @@ Mu__Author *story_author(struct story *s, char **word)
 	a->group =
 	    mu_arena_strdup(&s->arena, story_value(word, "group") ? story_value(word, "group") : "users");
 	SET(a, uid, 2000);
+	if (strncmp(a->user, "user", 4) == 0)
+		SET(a, uid, 10000 + (uint32_t)strtoul(a->user + 4, NULL, 10));
 	for (size_t i = 0; i < sizeof(people) / sizeof(people[0]); i++)
 		if (strcmp(people[i].name, a->user) == 0)
 			SET(a, uid, people[i].uid);
@@ -134,14 +142,23 @@ Mu__Event *story_event(struct story *s, Mu__Event__KindCase kind)
 bool story_ask(struct story *s, Mu__Event *e)
 {
 	struct mu_err err = {0};
+	int64_t start_nsec = check_cpu_nsec();
 	int rc = sch_admit(s->h.st, e, &err);
 	const char *text = err.text;
 	if (!rc) {
+		size_t entries = s->h.count;
 		s->last = e;
+		s->admission_nsec = check_cpu_nsec() - start_nsec;
 		rc = h_apply(&s->h, e);
+		s->admission_nsec = 0;
 		text = s->h.verdict.text;
+		if (s->h.count == entries && rc != s->refused)
+			return wrong(s, "%s stops the replica: %s", mu_event_type(e->kind_case).name, text);
 	}
-	if (rc != s->refused)
+	s->accepted = !rc;
+	if (rc && s->show)
+		printf("line %u: %s is refused: %s\n", s->line, mu_event_type(e->kind_case).name, text);
+	if (rc != s->refused && s->refused != STORY_ANY_VERDICT)
 		return wrong(s, "gave %s \"%s\" instead of %s", mu_errname(rc), text, mu_errname(s->refused));
 	if (rc && !*text)
 		return wrong(s, "was refused without a sentence");
@@ -400,7 +417,10 @@ static bool act_submit(struct story *s, char **word)
 	e->submitted->filtered = filter_record(s, story_value(word, "filter"));
 	if (story_value(word, "would"))
 		return test_only(s, e, (int64_t)number(word, "would", 0));
-	return story_ask(s, e);
+	bool ok = story_ask(s, e);
+	if (s->accepted)
+		labels_note_job(s, s->h.verdict.job, word);
+	return ok;
 }
 
 /* "3,5_[1-2],7_4": jobs, and tasks of arrays. */
@@ -413,9 +433,10 @@ struct named {
 
 static struct named ids(struct story *s, const char *text)
 {
-	struct named n = {.id = mu_arena_alloc(&s->arena, 64 * sizeof(uint32_t)),
-			  .some = mu_arena_alloc(&s->arena, 64 * sizeof(n.some[0]))};
-	while (text && *text && n.count + n.some_count < 64) {
+	size_t room = text ? strlen(text) + 1 : 1;
+	struct named n = {.id = mu_arena_alloc(&s->arena, room * sizeof(uint32_t)),
+			  .some = mu_arena_alloc(&s->arena, room * sizeof(n.some[0]))};
+	while (text && *text) {
 		char *end;
 		uint32_t id = (uint32_t)strtoul(text, &end, 10);
 		if (*end == '_') {
@@ -904,42 +925,70 @@ static const struct {
     {"dynamic", act_dynamic, false},
     {"delivered", act_delivered, false},
     {"power", act_power, false},
+    {"event", act_event, false},
+    {"elapse", act_elapse, false},
+    {"outage", act_outage, false},
+    {"check", act_check, true},
 };
 
-static bool run_line(struct story *s, char *line)
+static bool run_words(struct story *s, char *const *given, size_t n)
 {
-	char *word[WORDS + 1], *save = NULL;
-	size_t n = 0;
-	line[strcspn(line, "#\n")] = 0;
-	for (char *w = strtok_r(line, " \t", &save); w && n < WORDS; w = strtok_r(NULL, " \t", &save))
-		word[n++] = w;
-	word[n] = NULL;
-	if (!n)
-		return true;
-	char **first = word;
+	char *word[WORDS + 2] = {NULL}, **first = word;
+	memcpy(word, given, n * sizeof(word[0]));
 	s->refused = 0;
 	if (strcmp(word[0], "refused") == 0 && n > 2) {
 		s->refused = code_of(word[1]);
 		first += 2;
+	} else if (strcmp(word[0], "try") == 0 && n > 1) {
+		s->refused = STORY_ANY_VERDICT;
+		first++;
 	}
 	for (size_t i = 0; i < sizeof(acts) / sizeof(acts[0]); i++) {
 		if (strcmp(acts[i].word, first[0]) != 0)
 			continue;
 		if (!acts[i].before && !s->founded && !found(s, first))
 			return false;
-		if (!first[1])
-			first[1] = first[2] = NULL;
+		if (!labels_expand(s, first))
+			return s->refused == STORY_ANY_VERDICT || wrong(s, "a name after $ stands for no job");
 		return acts[i].act(s, first + 1) && !s->h.failure[0];
 	}
 	return wrong(s, "unknown word %s", first[0]);
 }
 
+static bool run_line(struct story *s, char *line)
+{
+	char *word[WORDS], *save = NULL;
+	size_t n = 0;
+	line[strcspn(line, "#\n")] = 0;
+	for (char *w = strtok_r(line, " \t", &save); w && n < WORDS; w = strtok_r(NULL, " \t", &save))
+		word[n++] = w;
+	if (n < 3 || strcmp(word[0], "repeat") != 0)
+		return !n || run_words(s, word, n);
+	for (unsigned long left = strtoul(word[1], NULL, 10); left > 0; left--)
+		if (!run_words(s, word + 2, n - 2))
+			return false;
+	return true;
+}
+
+static void before_entry(struct harness *h, struct mu_view event)
+{
+	checks_before((struct story *)h, event);
+}
+
+static void after_entry(struct harness *h)
+{
+	checks_after((struct story *)h);
+	agents_note_changes((struct story *)h);
+}
+
 static bool run_file(struct story *s, const char *path)
 {
-	char line[1024];
+	char line[4096];
 	FILE *f = fopen(path, "re");
 	memset(s, 0, sizeof(*s));
 	h_open(&s->h, true);
+	s->h.before = before_entry;
+	s->h.after = after_entry;
 	mu_buf_str(&s->conf, "");
 	s->start_usec = s->h.now_usec;
 	s->file = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
@@ -951,7 +1000,7 @@ static bool run_file(struct story *s, const char *path)
 	}
 	if (f)
 		fclose(f);
-	ok = ok && h_replay(&s->h);
+	ok = ok && checks_finish(s) && h_replay(&s->h);
 	if (!ok)
 		fprintf(stderr, "FAILED %s (line %u)\n", s->h.failure, s->line);
 	return ok;
@@ -959,6 +1008,9 @@ static bool run_file(struct story *s, const char *path)
 
 static void close_story(struct story *s)
 {
+	checks_close(s);
+	agents_close(s);
+	labels_close(s);
 	h_close(&s->h);
 	mu_arena_free(&s->arena);
 	mu_buf_free(&s->conf);
@@ -978,6 +1030,10 @@ int main(int argc, char **argv)
 	bool ok = true;
 	if (argc == 4 && strcmp(argv[1], "--record") == 0)
 		return record(argv[2], argv[3]) ? 0 : 1;
+	if (argc == 2 && strcmp(argv[1], "--describe") == 0) {
+		describe_events();
+		return 0;
+	}
 	if (argc > 1 && strcmp(argv[1], "--replay") == 0) {
 		for (int i = 2; i < argc; i++)
 			ok = story_replay(argv[i]) && ok;

@@ -7,8 +7,9 @@
 #include "tests/sched/make.h"
 
 enum { WORDS = 64 };
+enum { STORY_ANY_VERDICT = INT32_MAX }; /* as story.refused */
 struct story {
-	struct harness h;
+	struct harness h; /* first, so that its hooks find the story */
 	struct mu_arena arena;
 	struct mu_buf conf, gres; /* the configuration, and its gres.conf */
 	unsigned nodes, line;
@@ -17,6 +18,11 @@ struct story {
 	int refused; /* expected code of this line */
 	int64_t start_usec;
 	Mu__Event *last;
+	bool accepted;		/* the last request */
+	int64_t admission_nsec; /* CPU time, of the request that is being applied */
+	struct labels *labels;	/* these three are NULL until a line needs them */
+	struct agents *agents;
+	struct checks *checks;
 };
 
 /* Notes the first broken expectation; false. */
