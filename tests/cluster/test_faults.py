@@ -10,6 +10,7 @@ from faults.records import Excuses, Health, Job, Mark, Run
 from harness import TOP, check, equal, size, test
 
 JOB = Job("a", 1, True, 10)
+CHILD = Job("b", 2, True, 10, (JOB,))
 START, END = Mark("start", "a", 0, "n1", 11), Mark("end", "a", 0, "n1", 12)
 DONE = Run("a", 1, 0, "COMPLETED", frozenset({"n1"}), "", 1)
 LOST = DONE._replace(state="NODE_FAIL", failed_node="n1")
@@ -31,6 +32,13 @@ PLANTED = [
     (checks.records, ([JOB], [START, START._replace(restarts=1)], [DONE], NONE), "not recorded"),
     (checks.records, ([JOB], [START._replace(node="n2")], [DONE], NONE), "not recorded"),
     (checks.records, ([JOB], [START, START._replace(event="shared")], [DONE], N1_LOST), "GPU"),
+    (checks.records, ([JOB], [START, START._replace(event="unplugged")], [DONE], NONE), "SPANK"),
+    (checks.dependencies, ([JOB, CHILD], [START, END, Mark("start", "b", 0, "n1", 13)], [DONE], NONE), None),
+    (checks.dependencies, ([JOB, CHILD], [START, Mark("start", "b", 0, "n1", 11.5), END], [DONE], NONE), "before the end"),
+    (checks.dependencies, ([JOB, CHILD], [START, Mark("start", "b", 0, "n1", 13)], [LOST, AGAIN], NONE), "before the end"),
+    (checks.dependencies, ([JOB, CHILD], [START, Mark("start", "b", 0, "n1", 13)], [LOST], NONE), None),
+    (checks.outcomes, ([START], [DONE._replace(state="PREEMPTED"), AGAIN], NONE), "healthy and reachable"),
+    (checks.requeued, ([JOB], [DONE._replace(state="PREEMPTED")]), "not requeued"),
     (checks.outcomes, ([START, END], [DONE], NONE), None),
     (checks.outcomes, ([START], [DONE], N1_LOST), "without reaching the end"),
     (checks.outcomes, ([START], [LOST, AGAIN], N1_LOST), None),

@@ -29,7 +29,7 @@ def run_rounds(rounds, options, draw, deadline):
     bed = rounds.bed
     kinds = [kind for kind in options.kinds if kind.needs <= len(bed.controllers())]
     durations = dict.fromkeys(options.durations, 1) if options.durations else limits.DURATIONS
-    bed.up(with_site_settings=draw.random() < 0.3)
+    bed.up(with_site_settings=draw.random() < 0.3, with_plugin=draw.random() < 0.4)
     rounds.begin()
     for number in range(ROUNDS_PER_CLUSTER):
         leader = bed.leader(limits.PATIENCE)
@@ -64,7 +64,8 @@ def run_cluster(options, number, directory, deadline):
     draw = random.Random("%d/%d" % (options.seed, number))
     can_be_single = any(kind.needs == 1 for kind in options.kinds)
     test = types.SimpleNamespace(dir=directory, clusters=[], before_down=[], after=[], say=lambda *_: None)
-    bed = Testbed(test, options.controllers or (1 if number % 3 == 2 and can_be_single else 3))
+    bed = Testbed(test, options.controllers or (1 if number % 3 == 2 and can_be_single else 3),
+                  options.nodes or (limits.MOST_NODES if number % 4 == 3 else 3))
     rounds, failure = Rounds(bed, random.Random(draw.random())), ""
     for signal_number in (signal.SIGTERM, signal.SIGALRM):
         signal.signal(signal_number, cluster.interrupt)
@@ -81,7 +82,8 @@ def run_cluster(options, number, directory, deadline):
     if failure:
         keep_evidence(bed, outside)
     bed.down()
-    rounds.totals.update({"jobs": len(rounds.work.jobs), "failed submissions": rounds.work.refused, "clusters": 1})
+    rounds.totals.update({"jobs": len(rounds.work.jobs), "failed submissions": rounds.work.refused, "clusters": 1,
+                          "clusters of %d nodes" % len(bed.nodes): 1, "clusters with a SPANK plugin": int(bed.has_plugin)})
     with result_file:
         json.dump({"failure": failure, "controllers": len(bed.controllers()), "counts": rounds.counts, "totals": rounds.totals},
                   result_file)

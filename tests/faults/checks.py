@@ -5,6 +5,7 @@ import re
 from .records import Violation
 
 ACTIVE = {"PENDING", "RUNNING"}
+PREEMPTIBLE = "scavenger"  # the start of the names of the jobs that may be preempted
 IN_SERVICE = {"idle", "mixed", "allocated", "completing", "planned"}
 
 
@@ -23,6 +24,8 @@ def records(jobs, marks, runs, excuses):
     for mark in marks:
         if mark.event == "shared":
             yield Violation(1, "%s got a GPU of %s that another run holds" % (mark.name, mark.node))
+        if mark.event == "unplugged":
+            yield Violation(1, "a task of %s on %s ran without the required SPANK plugin" % (mark.name, mark.node))
         if mark.event != "start" or excuses.is_forgotten(mark.time):
             continue
         if (mark.name, mark.restarts) in started:
@@ -30,6 +33,18 @@ def records(jobs, marks, runs, excuses):
         elif (mark.name, mark.restarts, mark.node) not in recorded:
             yield Violation(1, "run %d of %s on %s is not recorded" % (mark.restarts, mark.name, mark.node))
         started.add((mark.name, mark.restarts))
+
+
+def dependencies(jobs, marks, runs, excuses):
+    """Check 1: no job starts before a job that it depends on has completed, unless that one ends in another way."""
+    completed = {(run.name, run.restarts) for run in runs if run.state == "COMPLETED"}
+    ends = {mark.name: mark.time for mark in marks if mark.event == "end" and (mark.name, mark.restarts) in completed}
+    ends |= {name: float("inf") for name, run in last_runs(runs).items() if run.state == "RUNNING"}
+    starts = {mark.name: mark.time for mark in reversed(marks) if mark.event == "start"}
+    for job in (job for job in jobs if job.name in starts and not excuses.is_forgotten(starts[job.name])):
+        for parent in job.parents:
+            if not excuses.is_forgotten(parent.time) and starts[job.name] < ends.get(parent.name, 0):
+                yield Violation(1, "%s started before the end of %s, which it depends on" % (job.name, parent.name))
 
 
 def last_runs(runs):
@@ -48,6 +63,8 @@ def outcomes(marks, runs, excuses):
         if run.state == "COMPLETED":
             if not end:
                 yield Violation(2, what + " without reaching the end of its script")
+        elif run.state == "PREEMPTED" and run.name.startswith(PREEMPTIBLE):
+            continue
         elif not start and (not is_last or run.state == "REQUEUED" or run.nodes & excuses.broken):
             continue  # A launch failed, and was repeated or had a reason to.
         elif not (lost or (run.name, run.restarts) in excuses.forgotten_ends):
@@ -61,11 +78,13 @@ def outcomes(marks, runs, excuses):
 
 
 def requeued(jobs, runs):
-    """Check 2: a job that lost a node gets another run. That has a record only when the other nodes have confirmed the end."""
+    """Check 2: a job that lost a node or was preempted gets another run.
+
+    That has a record only when the other nodes have confirmed the end."""
     last = last_runs(runs)
     for job in jobs:
-        if job.requeue and job.name in last and last[job.name].state == "NODE_FAIL":
-            yield Violation(2, "job %d (%s) ended as NODE_FAIL and was not requeued" % (job.id, job.name))
+        if job.requeue and job.name in last and last[job.name].state in ("NODE_FAIL", "PREEMPTED"):
+            yield Violation(2, "job %d (%s) ended as %s and was not requeued" % (job.id, job.name, last[job.name].state))
 
 
 def nodes(states):

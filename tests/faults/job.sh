@@ -9,6 +9,8 @@ mark() {
 	echo "$1 $SLURM_JOB_NAME ${SLURM_RESTART_COUNT:-0} $SLURMD_NODENAME $uptime" >>"$directory/jobs/marks"
 }
 
+[ ! -e "$directory/plugstack.conf" ] || [ -n "${MARKED_BY_PLUGIN-}" ] || mark unplugged
+unset MARKED_BY_PLUGIN
 if [ "${3-}" = task ]; then
 	[ "$SLURM_PROCID" = 0 ] || mark ready
 	exec flock -s "$gate" true

@@ -47,6 +47,7 @@ WRONG_CLOCK = Alarm("clock")
 NODE_AWAY = Alarm(r"nodes.*(TARGET|n\[)", fails=False, after_sec=limits.NODE_TIMEOUT)
 NODES_AWAY = Alarm("node", "node", anywhere=True, after_sec=limits.NODE_TIMEOUT)
 PROCEDURE = "@ @.link @.clock jobs data!"
+ALL_NODES = "".join(" n%d!" % number for number in range(1, limits.MOST_NODES + 1))
 
 KINDS = [
     Kind("cut_peers", network.cut, "majority", "@.link", needs=3, tolerated_by=3, weight=2),
@@ -90,7 +91,7 @@ KINDS = [
     Kind("transfer", procedures.transfer, "controllers", PROCEDURE, needs=3),
     Kind("rotate_key", procedures.rotate_key, "controllers", PROCEDURE, weight=0.5),
     Kind("crash_loop", procedures.crash_loop, "controllers", PROCEDURE, weight=0.5),
-    Kind("crash_scheduler", procedures.crash_scheduler, "controllers", PROCEDURE + " n1! n2! n3!", weight=0.5),
+    Kind("crash_scheduler", procedures.crash_scheduler, "controllers", PROCEDURE + ALL_NODES, weight=0.5),
     Kind("purge_on_low_disks", procedures.purge_on_low_disks, "controllers", PROCEDURE, weight=0.5),
 
     Kind("kill_agent", hosts.kill, "node", "@!", tolerated_by=1, alarm=NODE_AWAY, harms=silences),
@@ -112,5 +113,7 @@ KINDS = [
     Kind("bad_jobs", jobs.submit_bad_array, "site", "jobs", tolerated_by=1),
     Kind("hung_output", jobs.hang_output, "site", "jobs files", weight=0.5),
     Kind("no_cloud_capacity", jobs.lack_capacity, "site", "jobs", tolerated_by=1, weight=0.5),
+    Kind("runaway_user", jobs.repeat_commands, "site", "jobs", tolerated_by=1, weight=2),
+    Kind("mass_cancellation", jobs.cancel_workflow, "site", "jobs", tolerated_by=1),
     Kind("requeue_loop", jobs.requeue_for_ever, "site", "jobs", tolerated_by=1, weight=0.5),
 ]

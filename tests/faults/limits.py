@@ -1,4 +1,5 @@
-"""The time-outs of the clusters under test, and the durations that lie around them, in seconds."""
+"""The size and the time-outs of the clusters under test, and the durations that lie around them, in seconds."""
+MOST_NODES = 8
 HEARTBEAT = 2
 NODE_TIMEOUT = 16
 OUTAGE_HOLD = 24

@@ -2,7 +2,7 @@
 import http.client
 import re
 
-from harness import local
+from harness import USER, local
 
 from . import limits
 from .records import Health, Run
@@ -16,7 +16,7 @@ def node_set(text):
 
 
 def runs(bed):
-    text = bed.insist(*SACCT, "-X", "-o", "JobName,JobIDRaw,Restarts,State,NodeList,FailedNode,ElapsedRaw", via="login")
+    text = bed.insist(*SACCT, "-X", "-u", USER, "-o", "JobName,JobIDRaw,Restarts,State,NodeList,FailedNode,ElapsedRaw", via="login")
     return [Run(name, int(job), int(restarts), state.split()[0], node_set(nodes), failed, int(elapsed))
             for name, job, restarts, state, nodes, failed, elapsed in (line.split("|") for line in text.splitlines()) if name != "fault"]
 

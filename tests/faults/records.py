@@ -42,11 +42,12 @@ class Job(typing.NamedTuple):
     id: int
     requeue: bool
     time: float
+    parents: tuple = ()  # the Jobs that must end before it starts
 
 
 class Mark(typing.NamedTuple):
     """A line that a job wrote."""
-    event: str  # start, ready, shared or end
+    event: str  # start, ready, shared, unplugged or end
     name: str
     restarts: int
     node: str

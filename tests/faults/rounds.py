@@ -129,7 +129,12 @@ class Rounds:
         bed.eventually(work_goes_on, 1)
         bed.eventually(lambda: checks.agreement(observe.accounting(bed)), 1)
         require(checks.records(work.jobs, work.marks(), observe.runs(bed), bed.excuses))
-        self.judged |= {run.name for run in self.check_outcomes()} - set(work.long_jobs)
+        runs = self.check_outcomes()
+        require(checks.dependencies(work.jobs, work.marks(), observe.runs(bed), bed.excuses))
+        ended = {run.name for run in runs} - set(work.long_jobs)
+        self.totals["preemptions"] += sum(run.state == "PREEMPTED" for run in runs if run.name in ended)
+        self.totals["jobs with dependencies"] += sum(bool(job.parents) for job in work.jobs if job.name in ended)
+        self.judged |= ended
         bed.eventually(lambda: checks.clean(observe.health(bed), self.usual_warnings), 2)
         require(Violation(3, "a program crashed: " + line) for line in bed.errors())
         bed.excuses.lost.clear()
@@ -139,4 +144,4 @@ class Rounds:
     def begin(self):
         self.usual_warnings = observe.health(self.bed).findings
         self.check_healed()
-        equal(len(list(self.work.directory.glob("gpu.*"))), len(self.bed.nodes), "GPUs that the first jobs have locked")
+        equal(len(list(self.work.directory.glob("gpu.*"))), len(self.bed.nodes) + 1, "GPUs that the first jobs have locked")

@@ -1,10 +1,11 @@
 """One cluster of the campaign, with the fixtures that faults act on. This process is its login host."""
 import pathlib
+import subprocess
 import threading
 
 import inject
 from driver import isolation
-from harness import USER, Cluster, local
+from harness import TOP, USER, Cluster, local
 from hung_mount import HungMount
 
 from . import limits
@@ -13,7 +14,8 @@ from .records import Excuses, Violation, now
 METRICS_PORT = 9341
 SETTINGS = {"SlurmdTimeout": limits.NODE_TIMEOUT, "MusterHeartbeat": limits.HEARTBEAT, "ReturnToService": 0, "KillWait": 2,
             "MusterMetrics": ":%d" % METRICS_PORT, "PurgeJobAfter": "6months", "HealthCheckInterval": 10, "DefMemPerCPU": 64,
-            "UnkillableStepTimeout": 12, "GroupUpdateTime": 2}
+            "UnkillableStepTimeout": 12, "GroupUpdateTime": 2, "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE",
+            "SlurmctldParameters": "enable_expedited_requeue", "MaxArraySize": 1001}
 # Left out for a build that does not know them.
 NEWER_SETTINGS = {"MusterOutageHold": limits.OUTAGE_HOLD, "MusterGpuTimeout": limits.GPU_TIMEOUT}
 # Some of the clusters have these too.
@@ -34,6 +36,7 @@ ResumeTimeout=10
 NodeName=sky[1-20] NodeAddr=127.0.0.1 Port=1 State=CLOUD CPUs=2 RealMemory=900
 PartitionName=cloud Nodes=sky[1-20]
 """
+SCAVENGER = "PartitionName=scavenger Nodes=%s PriorityTier=0\n"
 RESUME = "#!/bin/sh\nSLURM_CONF={0}/muster.conf exec {0}/bin/scontrol update nodename=$1 state=down reason=no-capacity\n"
 
 
@@ -51,11 +54,11 @@ def join_network(c):
 
 
 class Testbed(Cluster):
-    def __init__(self, test, controllers):
-        super().__init__(test, "c", controllers=controllers, nodes=3, cpus=8, nvml=2, netns=True, start=False, settings=SETTINGS)
+    def __init__(self, test, controllers, nodes):
+        super().__init__(test, "c", controllers=controllers, nodes=nodes, cpus=8, nvml=2, netns=True, start=False, settings=SETTINGS)
         self.root, self.nodes = pathlib.Path(self.dir), list(self.c["nodes"])
         self.born, self.timeline = now(), []
-        self.excuses = Excuses()
+        self.excuses, self.has_plugin = Excuses(), False
         self.stopping = threading.Event()
         self.busy_until = 0  # Patience counts from here, since other faults may block what one waits for.
         self.disks, self.clocks = inject.state_disks(self), inject.clocks(self)
@@ -75,16 +78,24 @@ class Testbed(Cluster):
     def knows(self, word, program="musterd"):
         return word.encode() in pathlib.Path(local.find_program(self.c["build"], program)).read_bytes()
 
-    def up(self, with_site_settings):
+    def up(self, with_site_settings, with_plugin):
         settings = self.c["set"]
         settings.update({key: value for key, value in NEWER_SETTINGS.items() if self.knows(key)})
         settings.update(SITE_SETTINGS if with_site_settings else {}, HealthCheckProgram=self.dir + "/site/health")
         settings["AuthInfo"] = "cred_expire=%d" % limits.REQUEUE_DELAY
+        if with_plugin:
+            self.add_plugin()
         local.write(self.dir + "/resume", RESUME.format(self.dir), 0o755)
-        local.write(self.dir + "/planned", local.default_conf(self.c)[0] + CLOUD)
+        local.write(self.dir + "/planned", local.default_conf(self.c)[0] + CLOUD + SCAVENGER % ",".join(self.nodes))
         local.up(self.c, self.dir + "/planned", 2 * limits.PATIENCE)
         join_network(self)
         self.configure_login_host()
+
+    def add_plugin(self):
+        plugin = self.dir + "/mark.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-I", TOP + "/log/spank", TOP + "/tests/spank/mark.c", "-o", plugin], check=True, umask=0o22)
+        local.write(self.dir + "/plugstack.conf", "required %s\n" % plugin)
+        self.c["set"]["MusterSpank"], self.has_plugin = "yes", True
 
     def configure_login_host(self):
         lines = (self.root / "muster.conf").read_text().replace("MusterRunDir=" + self.c["run"], "MusterRunDir=/run/none").splitlines(True)

@@ -21,34 +21,41 @@ class Workload:
             (self.directory / name).touch()
             (self.directory / name).chmod(0o666)
         self.gate, self.long_jobs = None, []
+        # The preemptible job changes its node, because the one before it may still need the GPU.
+        self.scavenged_nodes, self.scavenged_node = itertools.cycle(bed.nodes), None
 
     def marks(self):
         rows = (line.split() for line in (self.directory / "marks").read_text().split("\n")[:-1])
         return [Mark(event, name, int(restarts), node, float(time)) for event, name, restarts, node, time in rows]
 
-    def submit(self, label, options, requeue=True, gate="open", insist=True):
+    def submit(self, label, options, requeue=True, gate="open", insist=True, parents=(), expedite=False):
         name = "%s-%d" % (label, next(self.numbers))
+        if parents:
+            options = [*options, "--dependency=afterany:" + ":".join(str(parent.id) for parent in parents)]
+        requeue_option = "--requeue=expedite" if expedite else "--requeue"
         words = ["sbatch", "--parsable", "-J", name, "-t", "50", "-o", self.output / "%x", "--open-mode=append", *options,
-                 "--requeue" if requeue else "--no-requeue", *["--token=" + name] * insist,
+                 requeue_option if requeue else "--no-requeue", *["--token=" + name] * insist,
                  self.script, self.bed.dir, self.directory / gate]
         printed = self.bed.insist(*words, user=USER) if insist else self.bed.remote(*words, user=USER).out
         if printed:
-            self.jobs.append(Job(name, int(printed), requeue, now()))
+            self.jobs.append(Job(name, int(printed), requeue, now(), tuple(parents)))
         else:
             self.refused += 1
             self.bed.note("the submission of %s failed" % name)
         return name
 
     def submit_short(self, draw):
-        options = draw.choice([[GPU], [GPU], [GPU, "-w", draw.choice(self.bed.nodes)], ["-N2"]])
-        self.submit("short", options, draw.random() < 0.7, insist=False)
+        options = draw.choice([[GPU], [GPU, "-w", self.scavenged_node], [GPU, "-w", draw.choice(self.bed.nodes)], ["-N2"]])
+        running = [job for job in self.jobs if job.name in self.long_jobs]
+        parents = draw.sample(running, 2) if draw.random() < 0.25 else ()
+        self.submit("short", options, draw.random() < 0.7, insist=False, parents=parents)
 
     def probe(self, nodes, when):
         names = [self.submit("probe-" + node, ["-w", node]) for node in nodes]
         self.bed.eventually(lambda: checks.progress(names, self.marks(), when))
 
     def replace_long_jobs(self, draw):
-        """Lets the long jobs end, and submits one for each node and one for two nodes."""
+        """Lets the long jobs end, and submits one for each node, one for two nodes, and one that the short jobs preempt."""
         if self.gate:
             fcntl.flock(self.gate, fcntl.LOCK_UN)
             self.gate.close()
@@ -56,5 +63,7 @@ class Workload:
         fcntl.flock(self.gate, fcntl.LOCK_EX)
         shapes = {node: [GPU, "-w", node] for node in self.bed.nodes} | {"pair": ["-N2", "-w", ",".join(draw.sample(self.bed.nodes, 2))]}
         # A controller that has just started may not know yet that a node has rebooted, and the job then loses that node.
-        self.long_jobs = [self.submit("long-" + label, options, draw.random() < 0.6 or bool(self.bed.excuses.lost), self.gate.name)
-                          for label, options in shapes.items()]
+        self.long_jobs = [self.submit("long-" + label, options, draw.random() < 0.6 or bool(self.bed.excuses.lost), self.gate.name,
+                                      expedite=draw.random() < 0.5) for label, options in shapes.items()]
+        self.scavenged_node = next(self.scavenged_nodes)
+        self.long_jobs.append(self.submit(checks.PREEMPTIBLE, [GPU, "-p", "scavenger", "-w", self.scavenged_node], gate=self.gate.name))

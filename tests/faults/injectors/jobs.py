@@ -1,7 +1,7 @@
-"""Jobs that fail through their own fault. They must harm no node and no other job."""
+"""Jobs that fail through their own fault, and users who ask too much. They must harm no node and no other job."""
 from harness import ENDED, USER
 
-from .. import limits, observe
+from .. import limits, observe, runaway
 from ..records import Violation, now
 from ..testbed import REFUSED_USER
 
@@ -38,6 +38,35 @@ def requeue_for_ever(bed, fault):
     count, seconds = len(states(bed, job)), now() - fault.began
     if count > 5 + 2 * seconds / limits.REQUEUE_DELAY:
         raise Violation(3, "job %s ran %d times in %d s" % (job, count, seconds))
+
+
+def cancel_all(bed):
+    """A request of a killed command may still arrive after the first cancellation."""
+    def is_empty():
+        bed.insist("scancel", "--me", user=runaway.USER)
+        return not bed.insist("squeue", "-h", "-u", runaway.USER)
+    bed.expect("an empty queue of " + runaway.USER, is_empty)
+
+
+def repeat_commands(bed, fault):
+    """An ordinary user repeats two commands as fast as possible."""
+    job = bed.submit_unchecked("--begin=now+400days", "--wrap", "true", user=runaway.USER)
+    # Its tens of thousands of jobs would slow down every later check.
+    names = fault.draw.sample([name for name in runaway.COMMANDS if name != "submit many"], 2)
+    bed.note("%s repeats: %s" % (runaway.USER, ", ".join(names)))
+    with runaway.repeating(bed, names, job) as rounds:
+        bed.expect("a round of the loops", rounds)
+        yield
+    cancel_all(bed)
+
+
+def cancel_workflow(bed, _fault):
+    """A user cancels 200 jobs, on all of which 20 others depend."""
+    script = """parents=$(for i in $(seq 200); do {0} -H --wrap true || exit; done) &&
+        for i in $(seq 20); do {0} --begin=now+400days -d afterany:$(echo $parents | tr ' ' :) --wrap true || exit; done"""
+    bed.insist("sh", "-c", script.format(runaway.SUBMIT + " --parsable"), user=runaway.USER)
+    yield
+    cancel_all(bed)
 
 
 def hang_output(bed, _fault):
