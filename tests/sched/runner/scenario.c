@@ -118,6 +118,7 @@ Mu__Author *story_author(struct story *s, char **word)
 		if (strcmp(people[i].name, a->user) == 0)
 			SET(a, uid, people[i].uid);
 	SET(a, gid, 100);
+	a->host = mu_arena_strdup(&s->arena, story_value(word, "from"));
 	SET(a, operator_, a->uid == 0 || flag(word, "op"));
 	a->verifier = mu_arena_strdup(&s->arena, story_value(word, "via") ? story_value(word, "via") : "socket");
 	return a;
@@ -1001,7 +1002,7 @@ static bool run_file(struct story *s, const char *path)
 	if (f)
 		fclose(f);
 	ok = ok && checks_finish(s) && h_replay(&s->h);
-	if (!ok)
+	if (s->h.failure[0])
 		fprintf(stderr, "FAILED %s (line %u)\n", s->h.failure, s->line);
 	return ok;
 }

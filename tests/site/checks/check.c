@@ -175,9 +175,7 @@ bool checks_finish(struct story *s)
 	if (!s->checks)
 		return true;
 	CALL_EACH(s, finish)
-	if (s->checks->violated)
-		return h_fail(&s->h, "a check has reported violations");
-	return !s->h.failure[0];
+	return !s->checks->violated && !s->h.failure[0];
 }
 
 void checks_close(struct story *s)

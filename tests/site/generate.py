@@ -1,0 +1,45 @@
+"""Turns a seed into the lines of a scenario."""
+import random
+
+import administrators
+import fields
+import layout
+import users
+from layout import DAY
+
+GPU_SECONDS_PER_DAY = 1_000_000  # what a day of activities asks for before run times are stretched
+
+
+def advance(site, until):
+    """Lets time pass, with the lines that were planned for it."""
+    site.planned.sort(key=lambda planned: planned[0])
+    while site.planned and site.planned[0][0] <= until:
+        time, line = site.planned.pop(0)
+        yield f"elapse {max(time - site.now, 0)}"
+        yield line
+        site.now = max(time, site.now)
+    yield f"elapse {until - site.now}"
+    site.now = until
+
+
+def generate(seed, program, days=None):
+    """The same seed gives the same lines, as long as PROGRAM has the same feature version and event fields."""
+    rng = random.Random(seed)
+    drawn_days = rng.randint(7, 21)
+    site = layout.Site(rng, program.level, days or drawn_days)
+    setup, reconfigures = layout.draw_site(site)
+    lines = ["check all", *setup]
+    gpus, load = site.gpu_nodes * site.gpus_per_node, rng.uniform(0.6, 1.0)
+    site.stretch = gpus * load * DAY / GPU_SECONDS_PER_DAY
+    activities = {**users.ACTIVITIES, **administrators.ACTIVITIES}
+    if not reconfigures:
+        del activities[administrators.reconfigure]
+    fields.plan_requests(site, seed, program.fields)
+    while site.now < site.days * DAY:
+        for activity in rng.choices(list(activities), list(activities.values()), k=site.between(1, 12)):
+            lines += activity(site)
+        # The next burst comes when the site would have done the work of this one.
+        pause = site.work / (gpus * load) * rng.uniform(0.2, 1.8)
+        site.work = 0
+        lines += advance(site, site.now + min(round(pause), DAY))
+    return [" ".join(line.split()) for line in lines]
