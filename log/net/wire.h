@@ -42,9 +42,8 @@ typedef void (*wire_handler)(void *arg, struct wire_call *call, const struct wir
 /* Listens on COUNT addresses ("ipc:///path", "tcp://ip:port"; port 0 is refused; a socket file of a dead
  * process is replaced and every user may connect to it). HANDLER runs on wire threads, on several at a time,
  * must not block for long, and borrows PEER and REQUEST for the call only. MAX_WAITING bounds requests not
- * yet answered (one user of this host, root aside, gets a quarter of it); beyond it new ones are answered
- * BUSY_REPLY (copied) at once. Raises RLIMIT_NOFILE to its hard limit and keeps connections below it. 0,
- * MU_EINVAL, MU_EIO. */
+ * yet answered; beyond it new ones are answered BUSY_REPLY (copied) at once. Raises RLIMIT_NOFILE to its hard
+ * limit and keeps connections below it, by closing those that do nothing. 0, MU_EINVAL, MU_EIO. */
 int wire_server_open(const char *const *addresses, size_t count, size_t max_waiting,
 		     struct mu_view busy_reply, wire_handler handler, void *arg, struct wire_server **ret,
 		     struct mu_err *err);
@@ -58,6 +57,9 @@ bool wire_call_abandoned(struct wire_call *call);
  * gives NULL. */
 struct wire_server *wire_server_close(struct wire_server *s);
 size_t wire_server_waiting(const struct wire_server *s); /* requests not yet answered */
+/* The connections that RLIMIT_NOFILE allowed a second ago or less. A connection whose request waits is never closed for
+ * another, so the handler must keep some of these free. Any thread. */
+size_t wire_server_capacity(const struct wire_server *s);
 
 /* Other spans than WIRE_HELLO_SEC, WIRE_STALL_SEC and WIRE_IDLE_SEC, for connections that come to such a wait
  * from now on. They are looked at once a second. */

@@ -56,9 +56,8 @@ enum {
 	    65536, /* 10,000 agents with two connections each, as many clients, and the log's own */
 	DESCRIPTORS_KEPT = 512, /* for the log, the view and the peers */
 	SWEEP_MSEC = 1000,
-	USERS = 1024,
-	USER_SHARE = 4, /* one user on this host may have a quarter of what may wait; root runs agents */
-	EVENTS = 1	/* one at a time: a handler that blocks must not keep other events waiting */
+	HELLO_GRACE_USEC = 1000 * 1000, /* for so long a new connection is kept in preference to an idle one */
+	EVENTS = 1 /* one at a time: a handler that blocks must not keep other events waiting */
 };
 /* All partly received bodies, and all partly sent replies, together. */
 static const uint64_t in_bytes_max = 512ull << 20, out_bytes_max = 1ull << 30;
@@ -99,7 +98,8 @@ struct slot {
 struct wire_server {
 	wire_handler handler;
 	void *arg;
-	size_t max_waiting, max_connections;
+	size_t max_waiting;
+	_Atomic size_t max_connections;
 	struct mu_buf busy;
 	int listeners[ADDRESSES_MAX];
 	bool local[ADDRESSES_MAX];
@@ -117,7 +117,6 @@ struct wire_server {
 	struct slot *slots;
 	uint32_t slot_count, free_slot; /* UINT32_MAX ends the list */
 	struct wire_call *heads[LISTS], *tails[LISTS];
-	size_t waiting_of[USERS]; /* of the users on this host, by uid modulo USERS */
 	size_t waiting;	 /* calls not yet answered; after closing the last of them frees the server */
 	size_t replying; /* threads inside wire_reply */
 	uint64_t in_bytes, out_bytes;
@@ -219,23 +218,6 @@ static void cut(struct wire_call *c)
 	unlist(c);
 	c->server->stats.refused++;
 	shutdown(c->fd, SHUT_RDWR);
-}
-
-static bool user_bound(const struct wire_call *c)
-{
-	return c->peer.local && c->peer.uid != 0;
-}
-
-static size_t *waiting_of(const struct wire_call *c)
-{
-	return &c->server->waiting_of[c->peer.uid % USERS];
-}
-
-static void count_waiting(struct wire_call *c, int by)
-{
-	c->server->waiting += (size_t)by;
-	if (user_bound(c))
-		*waiting_of(c) += (size_t)by;
 }
 
 /* ---- replies ---- */
@@ -358,7 +340,7 @@ void wire_reply(struct wire_call *call, struct mu_view reply)
 	struct wire_server *s = call->server;
 	pthread_mutex_lock(&s->lock);
 	assert(call->state == HANDLING || call->state == GONE);
-	count_waiting(call, -1);
+	s->waiting--;
 	bool gone = call->state == GONE, last = s->closed && s->waiting == 0;
 	if (!gone) {
 		call->state = REPLYING;
@@ -400,12 +382,11 @@ static void dispatch(struct wire_call *c, struct scratch *scratch)
 	c->in_counted = 0;
 	enlist(c, LIST_CALL);
 	s->stats.requests++;
-	bool busy =
-	    s->waiting >= s->max_waiting || (user_bound(c) && *waiting_of(c) * USER_SHARE >= s->max_waiting);
+	bool busy = s->waiting >= s->max_waiting;
 	if (busy)
 		s->stats.busy++;
 	else
-		count_waiting(c, 1);
+		s->waiting++;
 	c->state = busy ? REPLYING : HANDLING;
 	pthread_mutex_unlock(&s->lock);
 	if (busy) {
@@ -627,16 +608,25 @@ static bool know_peer(struct wire_call *c, const struct sockaddr_storage *sa)
 	return true;
 }
 
-/* Makes room by cutting whoever did nothing for longest: first those that never said hello. False when nobody
- * can be cut. */
-static bool evict(struct wire_server *s)
+/* The connection whose loss does the least harm, or NULL. A new one may be a node's that is about to speak. */
+static struct wire_call *least_needed(const struct wire_server *s)
+{
+	struct wire_call *fresh = s->heads[LIST_FRESH];
+
+	if (fresh && clock_mono_usec() - (fresh->deadline_usec - s->span_usec[LIST_FRESH]) >= HELLO_GRACE_USEC)
+		return fresh;
+	if (s->heads[LIST_IDLE])
+		return s->heads[LIST_IDLE];
+	return fresh ? fresh : s->heads[LIST_FRAME];
+}
+
+/* Makes room by cutting up to COUNT connections. */
+static void evict(struct wire_server *s, size_t count)
 {
 	pthread_mutex_lock(&s->lock);
-	struct wire_call *c = s->heads[LIST_FRESH] ? s->heads[LIST_FRESH] : s->heads[LIST_IDLE];
-	if (c)
+	for (struct wire_call *c; count > 0 && (c = least_needed(s)); count--)
 		cut(c);
 	pthread_mutex_unlock(&s->lock);
-	return c != NULL;
 }
 
 static void admit(struct wire_server *s, int fd, bool local, const struct sockaddr_storage *sa)
@@ -656,6 +646,9 @@ static void admit(struct wire_server *s, int fd, bool local, const struct sockad
 	}
 	pthread_mutex_lock(&s->lock);
 	size_t open_now = s->stats.connections;
+	struct wire_call *evicted = open_now >= s->max_connections ? least_needed(s) : NULL;
+	if (evicted)
+		cut(evicted);
 	if (open_now < s->max_connections + s->max_connections / 16) {
 		take_slot(s, c);
 		c->state = ARMED_READ;
@@ -671,8 +664,6 @@ static void admit(struct wire_server *s, int fd, bool local, const struct sockad
 	if (c && c->fd >= 0)
 		close(fd);
 	free(c);
-	if (open_now >= s->max_connections)
-		evict(s);
 }
 
 static void accept_some(struct wire_server *s, size_t i)
@@ -687,7 +678,7 @@ static void accept_some(struct wire_server *s, size_t i)
 		}
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
 			/* The connection stays in the listener's queue: make room and do not spin on it. */
-			evict(s);
+			evict(s, 1);
 			clock_sleep_msec(20);
 		}
 		if (errno != EINTR && errno != ECONNABORTED)
@@ -713,6 +704,26 @@ static void sweep(struct wire_server *s)
 	pthread_mutex_unlock(&s->lock);
 }
 
+/* Descriptors that connections may take. */
+static size_t usable_descriptors(void)
+{
+	struct rlimit r;
+	if (getrlimit(RLIMIT_NOFILE, &r) < 0)
+		return 64;
+	size_t limit = r.rlim_cur > DESCRIPTORS_WANTED * 16 ? DESCRIPTORS_WANTED * 16 : (size_t)r.rlim_cur;
+	return limit > 4 * DESCRIPTORS_KEPT ? limit - limit / 16 - DESCRIPTORS_KEPT : limit / 2;
+}
+
+/* The limit can be changed from outside, with prlimit(1). */
+static void follow_descriptor_limit(struct wire_server *s)
+{
+	struct wire_stats stats;
+	s->max_connections = usable_descriptors();
+	wire_server_stats(s, &stats);
+	if (stats.connections > s->max_connections)
+		evict(s, stats.connections - s->max_connections);
+}
+
 static void *accept_on(void *arg)
 {
 	struct wire_server *s = arg;
@@ -730,6 +741,7 @@ static void *accept_on(void *arg)
 				accept_some(s, i);
 		if (clock_left_msec(next_sweep) == 0) {
 			sweep(s);
+			follow_descriptor_limit(s);
 			next_sweep = clock_mono_usec() + SWEEP_MSEC * 1000;
 		}
 	}
@@ -737,12 +749,11 @@ static void *accept_on(void *arg)
 
 /* ---- opening and closing ---- */
 
-/* Descriptors that connections may take. */
-static size_t raise_descriptors(void)
+static void raise_descriptors(void)
 {
 	struct rlimit r;
 	if (getrlimit(RLIMIT_NOFILE, &r) < 0)
-		return 64;
+		return;
 	if (r.rlim_max < DESCRIPTORS_WANTED) {
 		struct rlimit more = {DESCRIPTORS_WANTED, DESCRIPTORS_WANTED};
 		if (setrlimit(RLIMIT_NOFILE, &more) == 0)
@@ -751,11 +762,8 @@ static size_t raise_descriptors(void)
 	rlim_t want = r.rlim_max < DESCRIPTORS_WANTED ? r.rlim_max : DESCRIPTORS_WANTED;
 	if (r.rlim_cur < want) {
 		struct rlimit soft = {want, r.rlim_max};
-		if (setrlimit(RLIMIT_NOFILE, &soft) == 0)
-			r = soft;
+		(void)setrlimit(RLIMIT_NOFILE, &soft);
 	}
-	size_t limit = r.rlim_cur > DESCRIPTORS_WANTED * 16 ? DESCRIPTORS_WANTED * 16 : (size_t)r.rlim_cur;
-	return limit > 4 * DESCRIPTORS_KEPT ? limit - limit / 16 - DESCRIPTORS_KEPT : limit / 2;
 }
 
 static int listen_all(struct wire_server *s, const char *const *addresses, size_t count, struct mu_err *err)
@@ -815,7 +823,8 @@ int wire_server_open(const char *const *addresses, size_t count, size_t max_wait
 	pthread_cond_init(&s->replied, NULL);
 	s->free_slot = UINT32_MAX;
 	wire_server_spans(s, WIRE_HELLO_SEC * 1000, WIRE_STALL_SEC * 1000, WIRE_IDLE_SEC * 1000);
-	s->max_connections = raise_descriptors();
+	raise_descriptors();
+	s->max_connections = usable_descriptors();
 	mu_buf_add(&s->busy, busy_reply.data, busy_reply.len);
 	int code = listen_all(s, addresses, count, &own);
 	if (!code)
@@ -890,6 +899,11 @@ size_t wire_server_waiting(const struct wire_server *s)
 	struct wire_stats stats;
 	wire_server_stats(s, &stats);
 	return (size_t)stats.waiting;
+}
+
+size_t wire_server_capacity(const struct wire_server *s)
+{
+	return s->max_connections;
 }
 
 void wire_server_stats(const struct wire_server *server, struct wire_stats *ret)
