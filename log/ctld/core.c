@@ -10,14 +10,16 @@
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/core.h"
 #include "log/ctld/policy/level_hold.h"
+#include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/voters.h"
+#include "log/ctld/rpc/wait.h"
 #include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/groups.h"
-#include "log/ctld/runtime/traffic.h"
+#include "log/ctld/runtime/pacing.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/disk.h"
 #include "log/ctld/runtime/drain_health.h"
@@ -86,7 +88,10 @@ static void fold(struct ctl *c, uint64_t pos, const struct log_entry *entry)
 			verdict->code = MU_EVOID;
 			continue;
 		}
+		int64_t began_usec = ctl_mono_usec();
 		code = sch_evolve(c->st, &at, part.bytes.data, part.bytes.len, verdict, &c->changes, &err);
+		if (v->count <= CTL_BATCH_EVENTS)
+			v->took_usec[v->count - 1] = ctl_mono_usec() - began_usec;
 		if (code) {
 			diag_fatal("Position %llu cannot be applied by this musterd (version %s, feature "
 				   "version %u): %s",
@@ -119,6 +124,7 @@ static void on_committed(void *arg, uint64_t pos, const struct log_entry *entry,
 	if (ctl_pass_isolates(c, pos) && !ctl_project_wait(c, pos, ISOLATED_WRITE_MSEC))
 		ctl_pass_end_isolation(c); /* the disk is slow */
 	ctl_poll_changes(c, &c->changes);
+	ctl_wait_changes(&c->changes);
 	ctl_triggers_committed(c, pos);
 	ctl_reservations_after_entry(c, entry->time_usec);
 	ctl_trace_entry(c, pos);
@@ -324,10 +330,13 @@ void ctl_core_round(struct ctl *c)
 		return;
 	if (ctl_silence_settle(c))
 		ctl_decide(c);
+	ctl_pacing_resume(c, ctl_project_bytes(c), ctl_req_dispatch);
 	ctl_req_send_slice(c);
 	ctl_propose_flush(c, false);
 	ctl_poll_wake(c);
+	ctl_wait_wake(c);
 	ctl_read_wake(c);
+	sch_release_rows(c->st);
 }
 
 /* Says once, after the State is known, when the local file differs from the configuration that the log holds: the log's is in force. */
@@ -390,9 +399,10 @@ void ctl_core_housekeeping(struct ctl *c)
 	if (c->waiting)
 		ctl_req_retry_waiting(c);
 	ctl_poll_housekeeping(c);
+	ctl_wait_housekeeping(c);
 	ctl_read_housekeeping(c);
 	if (sch_founded(c->st))
-		ctl_traffic_configure(sch_config(c->st));
+		ctl_edge_configure(c, sch_config(c->st));
 	ctl_repair_housekeeping(c);
 	ctl_reclaim_housekeeping(c);
 	ctl_backfill_housekeeping(c);

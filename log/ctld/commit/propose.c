@@ -15,6 +15,8 @@
 
 enum { SHARE = 64 }; /* events after which an entry does not wait for the one in flight */
 
+enum { STORED_BYTES_PER_EVENT = 256 }; /* besides the event: its answer, its index rows and its part of the entry */
+
 static struct ctl_batch *batch_of(struct ctl *c)
 {
 	if (!c->batch) {
@@ -57,10 +59,12 @@ void ctl_propose_event(struct ctl *c, const Mu__Event *event, struct ctl_req *re
 	mu_pb_pack(&event->base, &b->bytes);
 	if (event->kind_case == MU__EVENT__KIND_DECIDED)
 		b->has_decided = true;
+	if (req)
+		ctl_pacing_add_bytes(req, bytes + STORED_BYTES_PER_EVENT);
 	add_part(b, LOG_PART_EVENT, offset, req);
 }
 
-int ctl_propose_blob(struct ctl *c, struct mu_view blob)
+int ctl_propose_blob(struct ctl *c, struct mu_view blob, struct ctl_req *req)
 {
 	struct ctl_batch *b = batch_of(c);
 	size_t offset;
@@ -71,6 +75,7 @@ int ctl_propose_blob(struct ctl *c, struct mu_view blob)
 	}
 	offset = b->bytes.len;
 	mu_buf_add(&b->bytes, blob.data, blob.len);
+	ctl_pacing_add_bytes(req, blob.len);
 	add_part(b, LOG_PART_BLOB, offset, NULL);
 	return 0;
 }
@@ -140,6 +145,8 @@ static void settle(struct ctl *c, struct ctl_batch *b, int code, uint64_t pos)
 	for (size_t i = 0; i < b->count; i++) {
 		if (b->part[i].kind != LOG_PART_EVENT)
 			continue;
+		if (b->part[i].req && v && n < v->count)
+			ctl_pacing_add_time(b->part[i].req, v->took_usec[n]);
 		if (b->part[i].req && code == MU_ELIMIT)
 			part_settled(c, b->part[i].req, 0, &too_large, 0);
 		else if (b->part[i].req)

@@ -9,6 +9,7 @@
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/ctld.h"
+#include "log/ctld/runtime/denied.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
@@ -62,7 +63,7 @@ static void tell(struct ctl *c, void *arg)
 
 	if (!sch_founded(c->st) || sch_level(c->st) < mu_event_type(event->kind_case).level ||
 	    (event->asked->denied &&
-	     (c->disk_low || !ctl_denied_keep(&c->denied, event, MU_EPERM, ctl_mono_msec()))))
+	     (c->disk_low || !ctl_denied_keep(event, MU_EPERM, ctl_mono_msec()))))
 		ctl_req_free(c, req);
 	else
 		ctl_req_dispatch(c, req);

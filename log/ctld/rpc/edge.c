@@ -33,9 +33,12 @@
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/runtime/traffic.h"
 #include "log/shared/address.h"
+#include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/required.h"
 #include "proto/schema/version.h"
+
+static _Atomic bool requires_binding;
 
 static void reply_now(struct ctl *c, struct wire_call *call, const struct auth_who *who, int code, const char *text)
 {
@@ -137,15 +140,6 @@ static Mu__Author *author_of(struct ctl *c, struct ctl_req *req, struct mu_err *
 		return NULL;
 	}
 	return a;
-}
-
-/* The wire shares its places among the users of this host; who comes over the network is known only here. */
-static bool within_share(struct ctl *c, struct ctl_req *req)
-{
-	if (req->who.is_node || (is_user(req) && is_privileged(c, req->who.uid)))
-		return true;
-	req->counted = &c->requests_of[req->who.uid % CTL_USER_SLOTS];
-	return atomic_fetch_add(req->counted, 1) < CTL_REQUESTS_MAX / 4;
 }
 
 static void to_core(struct ctl *c, void *arg)
@@ -268,18 +262,25 @@ static void admit(void *arg)
 {
 	struct ctl *c = ((struct waiting *)arg)->ctl;
 	struct ctl_req *req = ((struct waiting *)arg)->req;
+	bool is_reserved = req->who.is_node || (is_user(req) && is_privileged(c, req->who.uid));
+	unsigned wait_msec = !is_reserved && is_rate_limited(req) ? ctl_traffic_take_token(req->who.uid, ctl_mono_msec()) : 0;
 
-	if (!within_share(c, req)) {
-		ctl_req_busy(c, req, 0, "The controller has too many requests from this user; try again");
-		return;
-	}
-	unsigned wait_msec = req->counted && is_rate_limited(req) ? ctl_traffic_take_token(req->who.uid, ctl_mono_msec()) : 0;
 	if (wait_msec) {
 		ctl_req_busy(c, req, wait_msec, "RPC rate limit exceeded (SlurmctldParameters=rl_enable); run commands less often");
 		return;
 	}
+	if (!ctl_req_quota_admit(c, req, is_reserved))
+		return;
 	if (!is_user(req) || !wait_for_user(req, authorize, arg))
 		authorize(arg);
+}
+
+/* Whether REQ may have been made by another user than the one whose credential it came with. */
+static bool is_unbound(const struct ctl_req *req, const struct wire_peer *peer)
+{
+	bool has_crossed_network = !peer->local || req->who.encrypted || req->who.sign_reply;
+
+	return is_user(req) && has_crossed_network && !req->who.is_bound;
 }
 
 static void on_request(void *arg, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
@@ -312,6 +313,10 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		code = mu_fail(&err, MU_EAUTH,
 			       "This cluster refuses unencrypted requests; upgrade Muster on this host, or have the "
 			       "administrator set MusterAllowClearText=yes");
+	if (!code && atomic_load(&requires_binding) && is_unbound(req, peer))
+		code = mu_fail(&err, MU_EAUTH,
+			       "This cluster refuses requests that are not bound to their credential "
+			       "(SlurmctldParameters=require_bound_requests); upgrade Muster on this host to 0.4.0 or later");
 	if (code) {
 		if (!atomic_load(&c->founded)) { /* it knows no node's key yet */
 			ctl_req_fail(c, req, MU_ENOTREADY, "This controller is not a member of a cluster yet.");
@@ -351,6 +356,16 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 		admit(w);
 }
 
+void ctl_edge_configure(struct ctl *c, const Mu__Config *config)
+{
+	atomic_store(&requires_binding, mu_conf_SlurmctldParameters_require_bound_requests(config));
+	ctl_quota_configure(config);
+	if (!c->follow)
+		ctl_traffic_configure(config);
+	if (c->server)
+		ctl_req_quota_set_rooms(wire_server_capacity(c->server));
+}
+
 int ctl_edge_open(struct ctl *c, struct mu_err *err)
 {
 	char local[256], remote[128], address[CTL_ADDRESS_BYTES];
@@ -374,12 +389,15 @@ int ctl_edge_listen(struct ctl *c, const char *const *addresses, size_t count, s
 	reply.code = MU_EBUSY;
 	mu_pb_pack(&reply.base, &body);
 	(void)auth_seal_reply(&c->keys, NULL, (struct mu_view){body.data, body.len}, &busy, err);
-	ctl_reset_user_cache(c->st && sch_founded(c->st) ? sch_config(c->st) : c->conf);
+	const Mu__Config *config = c->st && sch_founded(c->st) ? sch_config(c->st) : c->conf;
+	ctl_reset_user_cache(config);
+	ctl_edge_configure(c, config);
 	if (c->st)
 		ctl_groups_follow(c->st, NULL);
 	code = wire_server_open(addresses, count, CTL_REQUESTS_MAX, (struct mu_view){busy.data, busy.len}, on_request, c, &c->server, err);
 	if (code)
 		return mu_wrap(err, "Listening for clients on %s%s%s", addresses[0], count > 1 ? " and " : "", count > 1 ? addresses[1] : "");
+	ctl_req_quota_set_rooms(wire_server_capacity(c->server));
 	if (c->socket_path && chmod(c->socket_path, 0777))
 		return mu_fail(err, MU_EIO, "Cannot set the permissions of socket %s: %m.", c->socket_path);
 	return 0;

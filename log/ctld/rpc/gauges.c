@@ -8,6 +8,7 @@
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
+#include "log/ctld/runtime/quota.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/runtime/traffic.h"
 #include "log/ctld/view/project.h"
@@ -15,7 +16,7 @@
 #include "log/net/metrics.h"
 #include "proto/config/conf.h"
 
-enum { GAUGES_MAX = 80 };
+enum { GAUGES_MAX = 96 };
 
 /* One figure. VALUE counts units, or millionths of them where MICRO is set (seconds in microseconds). */
 struct gauge {
@@ -106,6 +107,9 @@ static size_t gather(struct ctl *c, struct gauge *g)
 	add(g, &n, "muster_refused_total", "kind", "admission", METRICS_COUNTER, NULL, c->n.refused_admit);
 	add(g, &n, "muster_refused_total", "kind", "disk", METRICS_COUNTER, NULL, c->n.refused_disk);
 	add(g, &n, "muster_refused_total", "kind", "malformed", METRICS_COUNTER, NULL, c->n.refused_bad);
+	for (enum ctl_quota quota = 0; quota < CTL_QUOTA_COUNT; quota++)
+		add(g, &n, "muster_quota_refused_total", "quota", ctl_quota_name(quota), METRICS_COUNTER,
+		    quota == 0 ? "Requests rejected because their user had reached a quota." : NULL, ctl_quota_refusals(quota));
 	add(g, &n, "muster_passes_total", NULL, NULL, METRICS_COUNTER,
 	    "Scheduling cycles run by this controller.", c->n.passes);
 	add(g, &n, "muster_pass_seconds", NULL, NULL, METRICS_GAUGE, "Duration of the last scheduling cycle.",

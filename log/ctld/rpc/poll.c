@@ -1,4 +1,4 @@
-/* log/ctld/rpc/poll.c: nodes' long polls (which are also their heartbeats) and clients that wait for a job.
+/* log/ctld/rpc/poll.c: nodes' long polls, which are also their heartbeats.
  * Owns: who waits, which nodes' orders may have changed, who was heard since the last summary. */
 #include "log/ctld/runtime/ctld.h"
 
@@ -18,20 +18,16 @@
 #include "log/ctld/watch/node_stalls.h"
 #include "log/ctld/watch/progress.h"
 #include "log/ctld/watch/silence.h"
-#include "log/ctld/view/read.h"
 #include "log/os/diag.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
 #include "proto/config/keys.h"
 #include "proto/schema/level.h"
-#include "proto/value/errand.h"
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
-#include "query/read/redact.h"
 
 enum {
-	WAIT_UNKNOWN_MSEC = 2000,
 	LATE_MSEC = 1000, /* Under a burst of writes the loop turns too rarely for one slice a turn: polls that are this */
 	LATE_SLICES = 8,  /* late are answered in up to so many. */
 	POLL_SLICE = 256, /* polls looked at in one go: a few milliseconds; the rest has its turn 20 ms later at the latest */
@@ -402,119 +398,6 @@ void ctl_poll_changes(struct ctl *c, const struct sch_changes *changes)
 	}
 }
 
-/* ---- waiting for a job ---- */
-/* The row that answers for a job; for an array one that has not ended, as long as there is one. */
-static const Mu__JobRow *waited_for(struct ctl *c, const Mu__WaitAsk *ask)
-{
-	if (ask->has_task)
-		return sch_task(c->st, ask->job, ask->task);
-	/* A key is for one job: the task that has the array's ID. */
-	const Mu__JobRow *job = ask->want_key ? NULL : sch_array_job(c->st, ask->job);
-
-	return job ? job : sch_job(c->st, ask->job);
-}
-
-static bool wait_over(struct ctl *c, const struct ctl_wait *w)
-{
-	const Mu__WaitAsk *ask = w->req->request->wait;
-	bool start = w->until == 2 || w->until == MU_WAIT_READY;
-	struct sch_array_counts array;
-
-	if (w->until == 3 && w->state == JOB_PENDING && (sch_job_id_is_past(c->st, w->job) || sch_job(c->st, w->job)))
-		return true; /* Every job has been. */
-	if (!ask->has_task &&
-	    sch_array_counts(c->st, w->job,
-			     &array)) /* Asked often: its rows are looked at only for the answer. */
-		return !(array.waiting + array.active) || (start && array.waiting < array.tasks) ||
-		       (w->until == 3 && w->state == JOB_RUNNING && array.active);
-	const Mu__JobRow *job = waited_for(c, ask);
-	if (!job)
-		return sch_job_id_is_past(c->st, w->job) || ctl_mono_msec() >= w->unknown_msec;
-	if (mu_job_state_ended(job->state))
-		return true;
-	if (w->until == 3)
-		return job->state == w->state;
-	return (w->until == 2 && job->state != JOB_PENDING) ||
-	       (w->until == MU_WAIT_READY && job->state != JOB_PENDING && !mu_job_configures(job->state, job->errands));
-}
-
-/* Whether JOB, which may be NULL, could be older than what the caller knows. A job's own srun would fail on hearing
- * that the job does not exist or has not started. */
-static bool may_be_outdated(const struct ctl *c, const struct ctl_req *req, const Mu__JobRow *job)
-{
-	if (req->pos)
-		return sch_pos(c->st) < req->pos;
-	return !job || (job->state == JOB_PENDING && !req->request->wait->wait_msec);
-}
-
-static void wait_answer(struct ctl *c, struct ctl_wait *w)
-{
-	const Mu__JobRow *job = waited_for(c, w->req->request->wait);
-	Mu__Reply reply = MU__REPLY__INIT;
-	Mu__JobRow copy;
-
-	if (atomic_load(&c->removed) || may_be_outdated(c, w->req, job)) {
-		ctl_req_fail(c, w->req, MU_ENOTREADY, NULL);
-		free(w);
-		return;
-	}
-	if (job && !w->req->author->operator_ && job->uid != w->req->author->uid) {
-		ctl_req_fail(c, w->req, MU_EPERM, NULL);
-		free(w);
-		return;
-	}
-	reply.has_code = 1;
-	reply.code = job ? 0 : MU_EJOBID;
-	if (job) {
-		copy = *job;
-		copy.has_job_key = copy.has_job_key && w->want_key && job->uid == w->req->author->uid;
-		if (!sch_is_operator(c->st, w->req->author) &&
-		    mu_conf_PrivateData_jobs(sch_config(c->st)))
-			query_redact_job(&copy);
-		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
-		reply.job_row = &copy;
-		reply.setting = mu_conf_step_settings(sch_config(c->st), &w->req->arena, &reply.n_setting);
-		tell_encryption(c, &reply);
-	}
-	reply.has_pos = 1;
-	reply.pos = sch_pos(c->st);
-	ctl_req_answer(c, w->req, &reply);
-	free(w);
-}
-
-static void park_wait(struct ctl *c, struct ctl_req *req)
-{
-	const Mu__WaitAsk *ask = req->request->wait;
-	const Mu__JobRow *job = waited_for(c, ask);
-	struct ctl_wait *w;
-
-	if (!sch_founded(c->st)) {
-		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
-		return;
-	}
-	if (job && !req->author->operator_ && job->uid != req->author->uid) {
-		ctl_req_fail(c, req, MU_EPERM, NULL);
-		return;
-	}
-	w = calloc(1, sizeof *w);
-	if (!w)
-		abort();
-	w->req = req;
-	w->job = ask->job;
-	w->until = ask->until;
-	w->state = ask->state;
-	w->want_key = ask->want_key;
-	w->unknown_msec = ctl_mono_msec() + WAIT_UNKNOWN_MSEC;
-	w->deadline_msec = ctl_mono_msec() + (ask->wait_msec > CTL_POLL_MSEC_MAX ? CTL_POLL_MSEC_MAX : ask->wait_msec);
-	w->next = c->waits;
-	c->waits = w;
-}
-
-void ctl_wait_add(struct ctl *c, struct ctl_req *req)
-{
-	ctl_read_position(c, req, park_wait);
-}
-
 /* ---- after a round, and every 20 ms ---- */
 /* Tries every poll of one node; those that are answered leave the list. MUST_NOW: those whose time is over are answered anyway. */
 static void wake_node(struct ctl *c, const char *name, bool must_now)
@@ -605,27 +488,6 @@ static void wake_due(struct ctl *c, unsigned budget)
 	}
 }
 
-static void sweep_waits(struct ctl *c)
-{
-	struct ctl_wait **at = &c->waits;
-	int64_t now = ctl_mono_msec();
-
-	while (*at) {
-		struct ctl_wait *w = *at, *next = w->next;
-		/* The command asks again, and then another controller. */
-		bool stale = now >= w->unknown_msec && ctl_sends_agents_away();
-		bool behind = sch_pos(c->st) < w->req->pos;
-		bool due = behind ? now >= w->unknown_msec : now >= w->deadline_msec || wait_over(c, w);
-
-		if (stale || due || atomic_load(&c->removed)) {
-			*at = next;
-			wait_answer(c, w);
-		} else {
-			at = &w->next;
-		}
-	}
-}
-
 void ctl_poll_wake(struct ctl *c)
 {
 	if (!c->all_nodes_dirty && !c->dirty_nodes.count)
@@ -633,8 +495,6 @@ void ctl_poll_wake(struct ctl *c)
 	wake_dirty(c, POLL_SLICE);
 	if (c->all_nodes_dirty)
 		wake_all(c, POLL_SLICE);
-	if (c->waits)
-		sweep_waits(c);
 }
 
 void ctl_poll_housekeeping(struct ctl *c)
@@ -645,8 +505,6 @@ void ctl_poll_housekeeping(struct ctl *c)
 		all_dirty(c);
 	wake_group_waits(c, now);
 	wake_due(c, POLL_SLICE);
-	if (c->waits)
-		sweep_waits(c);
 	if (!c->heard.count && (!ctl_silence_needs_summary(c) || c->in_flight))
 		return;
 	if (c->role == LOG_LEADER && c->leader_ready && now - c->heard_logged_msec >= ctl_heartbeat_msec(c)) {

@@ -10,6 +10,5 @@ void ctl_poll_changes(struct ctl *c, const struct sch_changes *changes);
 void ctl_poll_wake(struct ctl *c);
 void ctl_poll_housekeeping(struct ctl *c);
 void ctl_heard_from_peer(struct ctl *c, struct mu_view bytes);
-void ctl_wait_add(struct ctl *c, struct ctl_req *req); /* takes REQ */
 
 #endif

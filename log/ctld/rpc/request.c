@@ -13,17 +13,19 @@
 #include "log/ctld/rpc/enroll.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/join.h"
+#include "log/ctld/rpc/log_quota.h"
 #include "log/ctld/rpc/member.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/resolve.h"
+#include "log/ctld/rpc/wait.h"
+#include "log/ctld/runtime/denied.h"
 #include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
 #include "log/ctld/site/filter.h"
 #include "log/ctld/site/triggers.h"
-#include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
@@ -288,11 +290,11 @@ static bool send_pieces(struct ctl *c, struct ctl_req *req, size_t i, unsigned *
 			return false;
 		--*left;
 		req->sent = *at;
-		(void)ctl_propose_blob(c, piece_at(data, off));
+		(void)ctl_propose_blob(c, piece_at(data, off), req);
 	}
 	if ((*at)++ >= req->sent) {
 		req->sent = *at;
-		(void)ctl_propose_blob(c, h->list);
+		(void)ctl_propose_blob(c, h->list, req);
 	}
 	return true;
 }
@@ -315,7 +317,7 @@ static int take_blob(struct ctl *c, struct ctl_req *req, Mu__SubmitAsk *ask, pro
 			return mu_fail(err, MU_EPROTO, "The %s does not match its hash.", what);
 		if (req->hashed[i].piece) /* they are proposed; what names them all is their list */
 			hash->data = req->hashed[i].list_hash.b;
-		else if (!blob_known(c, hash->data) && ctl_propose_blob(c, (struct mu_view){d->data, d->len}))
+		else if (!blob_known(c, hash->data) && ctl_propose_blob(c, (struct mu_view){d->data, d->len}, req))
 			return mu_fail(err, MU_EBUSY, "Cannot append the %s to the log now; try again.",
 				       what);
 		return 0;
@@ -394,7 +396,7 @@ static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *even
 
 	if (code == MU_EPERM)
 		ctl_asked(c, req, true);
-	if (c->disk_low || !ctl_denied_keep(&c->denied, event, code, ctl_mono_msec())) {
+	if (c->disk_low || !ctl_denied_keep(event, code, ctl_mono_msec())) {
 		refuse(c, req, code, err);
 		return;
 	}
@@ -494,11 +496,6 @@ static void lead_submit(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		ctl_req_fail(
 		    c, req, MU_EDISABLED,
 		    "--test-only is not supported for heterogeneous jobs: test each component separately");
-		return;
-	}
-	if (c->disk_low && !ask->test_only) {
-		atomic_fetch_add(&c->n.refused_disk, 1);
-		ctl_req_fail(c, req, req->maybe_in_log ? MU_EUNKNOWN : MU_EDISKFULL, NULL);
 		return;
 	}
 	if (getrandom(key, sizeof key, 0) != sizeof key)
@@ -659,6 +656,7 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	for (size_t i = 0; i < ask->n_steps; i++) {
 		event->kind_case = MU__EVENT__KIND_STEPS_REPORTED;
 		event->steps_reported = ask->steps[i];
+		ctl_log_quota_count_steps(c, ask->steps[i]);
 		propose_or_wait(c, req, event);
 	}
 	for (size_t i = 0; i < ask->n_ended; i++) {
@@ -762,10 +760,8 @@ static void lead(struct ctl *c, struct ctl_req *req)
 	Mu__Event event = MU__EVENT__INIT;
 	Mu__Request *r = req->request;
 
-	if (ctl_project_bytes(c) > CTL_PROJECT_MAX && !req->maybe_in_log) {
-		ctl_req_busy(c, req, 100, "The controller is busy writing its query database; try again");
+	if (!ctl_log_quota_admit(c, req))
 		return;
-	}
 	enum ctl_filter_outcome outcome = ctl_filter(c, req, ctl_req_dispatch);
 	if (outcome == CTL_FILTER_TAKEN)
 		return;
@@ -897,7 +893,7 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 		break;
 	}
 	req->maybe_in_log = req->maybe_in_log || copy_is_flying(c, req);
-	if (refuse_without_quorum(c, req))
+	if (refuse_without_quorum(c, req) || !ctl_pacing_admit(c, req))
 		return;
 	if (c->role == LOG_LEADER) {
 		if (c->suspect)
@@ -905,11 +901,11 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 			    c, req, MU_ECORRUPT,
 			    "No majority of controllers agrees on the cluster state; requests are rejected.");
 		else if (c->leader_ready && c->in_flight < CTL_IN_FLIGHT && !copy_is_flying(c, req) && ctl_quorum_now(c, NULL))
-			lead(c, req);
+			ctl_pacing_run(c, req, lead);
 		else
 			wait_for_leader(c, req);
 	} else if (c->leader || req->peer) {
-		forward(c, req);
+		ctl_pacing_run(c, req, forward);
 	} else {
 		wait_for_leader(c, req);
 	}

@@ -100,6 +100,15 @@ static void issue(struct ctl *c, struct ctl_req *req, const char *arg, ctl_audit
 		ctl_req_fail(c, req, code, err.text);
 		return;
 	}
+	if (!req->author->operator_) {
+		uint64_t owner = ctl_quota_owner(req->author->uid, false);
+
+		if (ctl_quota_wait_msec(CTL_QUOTA_TOKENS, owner, ctl_mono_msec())) {
+			ctl_req_over_quota(c, req, CTL_QUOTA_TOKENS, owner);
+			return;
+		}
+		ctl_quota_spend(CTL_QUOTA_TOKENS, owner, 1, ctl_mono_msec());
+	}
 	claims.expires_sec = claims.issued_sec + sec;
 	auth_jwt_issue(ctl_tokens_keys(), c->keys.cluster_secret, &claims, &token);
 	diag_info("Issued a token for uid %u with a lifespan of %lld s, requested by %s.", claims.uid,

@@ -13,7 +13,6 @@
 #include <uv.h>
 
 #include "log/auth/auth.h"
-#include "log/ctld/runtime/denied.h"
 #include "log/ctld/runtime/stamp.h"
 #include "log/raft/replica.h"
 #include "log/net/wire.h"
@@ -30,7 +29,7 @@ struct log_replica;
 
 /* Bounds, each with the sum that justifies it. */
 enum {
-	CTL_REQUESTS_MAX = 32768,            /* requests in the core at once, polls of all nodes among them: 32,768 x 2 KiB is 64 MiB */
+	CTL_REQUESTS_MAX = 65536,            /* requests in the core at once, polls and waits among them: 65,536 x 6 KiB is 384 MiB */
 	CTL_BATCH_EVENTS = 256,              /* events in one entry: 256 x 700 B stays under an entry's 256 KiB */
 	CTL_BATCH_BYTES = 200 * 1024,        /* leaves room for one blob of 48 KiB in an entry of 256 KiB */
 	CTL_BLOB_INLINE = 48 * 1024,         /* a larger blob rides in entries of its own before its event */
@@ -40,7 +39,6 @@ enum {
 	CTL_BLOB_MAX = 16 * 1024 * 1024,     /* scripts and environments above are refused */
 	CTL_PROJECT_MAX = 64 * 1024 * 1024,  /* bytes waiting for the projector before requests are refused as busy */
 	CTL_IN_FLIGHT = 8,                   /* entries proposed and not yet committed */
-	CTL_USER_SLOTS = 1024,               /* users are counted by uid modulo this; each has a quarter of all requests */
 	CTL_REQUEST_SEC = 12,                /* a request that found no leader for so long is answered */
 	CTL_VERDICT_RING = 64,               /* entries whose verdicts are kept for their proposers; > CTL_IN_FLIGHT */
 	CTL_DIGEST_EVERY = 1024,
@@ -92,6 +90,7 @@ struct ctl_verdicts {
 	uint64_t pos;
 	struct sch_verdict *v; /* one per event part */
 	size_t count, cap;
+	int64_t took_usec[CTL_BATCH_EVENTS]; /* to apply each of them */
 };
 
 struct ctl_peer {
@@ -121,16 +120,6 @@ struct ctl_poll {
 	bool has_base, folded_orders;
 	uint64_t registered_pos; /* of the registration under which it was accepted */
 	int64_t deadline_msec;
-};
-
-/* A client that waits for a job. */
-struct ctl_wait {
-	struct ctl_wait *next;
-	struct ctl_req *req;
-	uint32_t job, until, state;
-	bool want_key;
-	int64_t deadline_msec;
-	int64_t unknown_msec; /* until then an id that was not given out here yet may still come from the leader */
 };
 
 struct ctl_options {
@@ -205,7 +194,6 @@ struct ctl {
 	bool decided_in_flight, tick_in_flight, level_in_flight, founded_in_flight;
 	uint64_t decide_void_pos; /* nothing to decide over this position */
 	struct ctl_verdicts ring[CTL_VERDICT_RING];
-	struct ctl_denied denied;
 	struct mu_hash blob_held[CTL_BLOBS_HELD]; /* blobs committed lately, by their first bytes; for a while (keep.c) */
 	struct sch_changes changes;
 	struct mu_arena scratch;
@@ -215,7 +203,6 @@ struct ctl {
 	struct ctl_req *unfinished;              /* applied, and going on in slices: see commit/unfinished.h */
 	struct mu_map flying;                    /* request id -> the request whose events are proposed and not settled */
 	_Atomic unsigned requests;               /* all ctl_req alive */
-	_Atomic unsigned requests_of[CTL_USER_SLOTS]; /* of them, those of ordinary users who came here themselves */
 
 	uint64_t poll_serial;
 	struct mu_map polls_due; /* deadline and serial -> struct ctl_poll * */
@@ -226,7 +213,6 @@ struct ctl {
 	uint64_t beat_turn;
 	struct mu_map heard;       /* node name -> struct ctl_heard * */
 	int64_t heard_sent_msec, heard_logged_msec;
-	struct ctl_wait *waits;
 
 	struct ctl_peer peer[LOG_MEMBERS_MAX];
 	unsigned peers;

@@ -1,4 +1,4 @@
-/* log/ctld/runtime/disk.c: room on the disk that holds log and view. Below the mark new submissions are refused by name; a reserve file gives
+/* log/ctld/runtime/disk.c: room on the disk that holds log and view. Below the mark submissions and users' changes are refused by name; a reserve file gives
  * ends and cancels their last room. */
 #include "log/ctld/runtime/ctld.h"
 
@@ -8,6 +8,7 @@
 
 #include "log/ctld/runtime/disk.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/quota.h"
 #include "log/os/diag.h"
 
 enum { DISK_EVERY_MSEC = 1000 };
@@ -57,6 +58,7 @@ void ctl_disk_housekeeping(struct ctl *c)
 	if (statvfs(c->state_dir, &fs))
 		return;
 	free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+	ctl_quota_set_room(CTL_QUOTA_LOG_BYTES, (int64_t)(free_bytes / 2));
 	mark = low_mark(&fs);
 	low = c->disk_low ? free_bytes < mark + mark / 4 : free_bytes < mark;
 	reserve_path(c, path, sizeof path);

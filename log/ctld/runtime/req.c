@@ -22,8 +22,8 @@ struct ctl_req *ctl_req_new(void)
 
 void ctl_req_free(struct ctl *c, struct ctl_req *req)
 {
-	if (req->counted)
-		atomic_fetch_sub(req->counted, 1);
+	ctl_pacing_done(req);
+	ctl_req_quota_release(req);
 	mu_arena_free(&req->arena);
 	free(req);
 	atomic_fetch_sub(&c->requests, 1);
@@ -85,6 +85,17 @@ void ctl_req_busy(struct ctl *c, struct ctl_req *req, unsigned retry_msec, const
 	reply.retry_msec = retry_msec;
 	reply.text = (char *)text;
 	ctl_req_answer(c, req, &reply);
+}
+
+void ctl_req_over_quota(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, uint64_t owner)
+{
+	struct mu_err err = {0};
+	int64_t now_msec = ctl_mono_msec();
+
+	if (ctl_quota_refuse(quota, owner, now_msec, &err) == MU_EBUSY)
+		ctl_req_busy(c, req, ctl_quota_wait_msec(quota, owner, now_msec), err.text);
+	else
+		ctl_req_fail(c, req, err.code, err.text);
 }
 
 void ctl_req_fail(struct ctl *c, struct ctl_req *req, int code, const char *text)

@@ -3,6 +3,8 @@
 #define LOG_CTLD_RUNTIME_REQ_H
 
 #include "log/ctld/runtime/ctld.h"
+#include "log/ctld/runtime/pacing.h"
+#include "log/ctld/runtime/req_quota.h"
 
 /* What a script or environment of a submission hashes to, made on another thread than the core's. */
 struct ctl_hashed {
@@ -22,7 +24,8 @@ struct ctl_req {
 	struct wire_call *call;	   /* answered here when not NULL */
 	struct log_reply_to *peer; /* else answered there */
 	struct auth_who who;
-	_Atomic unsigned *counted; /* its place in ctl.requests_of; NULL: none */
+	struct ctl_req_quota quota;
+	struct ctl_pacing pacing;
 	int64_t deadline_msec;	   /* monotonic */
 	unsigned parts_left;	   /* events of it not yet committed */
 	int code;		   /* worst verdict so far */
@@ -54,6 +57,8 @@ void ctl_req_free(struct ctl *c, struct ctl_req *req);
 void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply); /* answers and frees */
 /* Refuses REQ, of which nothing was done; the client may repeat it after RETRY_MSEC. */
 void ctl_req_busy(struct ctl *c, struct ctl_req *req, unsigned retry_msec, const char *text);
+/* Refuses REQ, of which nothing was done, because OWNER has used up QUOTA. */
+void ctl_req_over_quota(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, uint64_t owner);
 void ctl_req_fail(struct ctl *c, struct ctl_req *req, int code,
 		  const char *text); /* the same with a refusal */
 

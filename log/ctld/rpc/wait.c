@@ -1,0 +1,230 @@
+/* log/ctld/rpc/wait.c: see wait.h. */
+#include "log/ctld/rpc/wait.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/queue.h>
+
+#include "log/ctld/runtime/clear_text.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/req.h"
+#include "log/ctld/view/read.h"
+#include "log/ctld/watch/progress.h"
+#include "proto/config/conf.h"
+#include "proto/config/keys.h"
+#include "proto/value/errand.h"
+#include "proto/value/states.h"
+#include "query/read/redact.h"
+
+enum {
+	UNKNOWN_MSEC = 2000,
+	SLICE = 256,	    /* waits that one call checks */
+	WOKEN_PER_JOB = 16, /* further waits for one job have their usual turn, so that they delay no other job's */
+	JOB_BYTES = 4,
+};
+
+struct queue {
+	TAILQ_HEAD(, wait) head;
+	size_t count;
+};
+
+struct wait {
+	TAILQ_ENTRY(wait) link;
+	struct queue *queue;
+	uint8_t key[JOB_BYTES + 8]; /* job, serial */
+	struct ctl_req *req;
+	int64_t deadline_msec;
+	int64_t unknown_msec; /* until then an ID that was not given out here yet may still come from the leader */
+};
+
+static struct {
+	struct queue soon;  /* the job has changed, or this controller lacks entries that the command must see */
+	struct queue later; /* all others */
+	struct mu_map by_job;
+	uint64_t serial;
+} waits = {.soon.head = TAILQ_HEAD_INITIALIZER(waits.soon.head), .later.head = TAILQ_HEAD_INITIALIZER(waits.later.head)};
+
+/* The row that answers for a job; for an array one that has not ended, as long as there is one. */
+static const Mu__JobRow *waited_for(struct ctl *c, const Mu__WaitAsk *ask)
+{
+	if (ask->has_task)
+		return sch_task(c->st, ask->job, ask->task);
+	/* A key is for one job: the task that has the array's ID. */
+	const Mu__JobRow *job = ask->want_key ? NULL : sch_array_job(c->st, ask->job);
+
+	return job ? job : sch_job(c->st, ask->job);
+}
+
+static bool wait_over(struct ctl *c, const struct wait *w)
+{
+	const Mu__WaitAsk *ask = w->req->request->wait;
+	bool start = ask->until == 2 || ask->until == MU_WAIT_READY;
+	struct sch_array_counts array;
+
+	if (ask->until == 3 && ask->state == JOB_PENDING && (sch_job_id_is_past(c->st, ask->job) || sch_job(c->st, ask->job)))
+		return true; /* Every job has been. */
+	if (!ask->has_task &&
+	    sch_array_counts(c->st, ask->job,
+			     &array)) /* Asked often: its rows are looked at only for the answer. */
+		return !(array.waiting + array.active) || (start && array.waiting < array.tasks) ||
+		       (ask->until == 3 && ask->state == JOB_RUNNING && array.active);
+	const Mu__JobRow *job = waited_for(c, ask);
+	if (!job)
+		return sch_job_id_is_past(c->st, ask->job) || ctl_mono_msec() >= w->unknown_msec;
+	if (mu_job_state_ended(job->state))
+		return true;
+	if (ask->until == 3)
+		return job->state == ask->state;
+	return (ask->until == 2 && job->state != JOB_PENDING) ||
+	       (ask->until == MU_WAIT_READY && job->state != JOB_PENDING && !mu_job_configures(job->state, job->errands));
+}
+
+/* Whether JOB, which may be NULL, could be older than what the caller knows. A job's own srun would fail on hearing
+ * that the job does not exist or has not started. */
+static bool may_be_outdated(const struct ctl *c, const struct ctl_req *req, const Mu__JobRow *job)
+{
+	if (req->pos)
+		return sch_pos(c->st) < req->pos;
+	return !job || (job->state == JOB_PENDING && !req->request->wait->wait_msec);
+}
+
+static void answer(struct ctl *c, struct ctl_req *req)
+{
+	const Mu__WaitAsk *ask = req->request->wait;
+	const Mu__JobRow *job = waited_for(c, ask);
+	Mu__Reply reply = MU__REPLY__INIT;
+	Mu__JobRow copy;
+
+	if (atomic_load(&c->removed) || may_be_outdated(c, req, job)) {
+		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
+		return;
+	}
+	if (job && !req->author->operator_ && job->uid != req->author->uid) {
+		ctl_req_fail(c, req, MU_EPERM, NULL);
+		return;
+	}
+	reply.has_code = 1;
+	reply.code = job ? 0 : MU_EJOBID;
+	if (job) {
+		copy = *job;
+		copy.has_job_key = copy.has_job_key && ask->want_key && job->uid == req->author->uid;
+		if (!sch_is_operator(c->st, req->author) &&
+		    mu_conf_PrivateData_jobs(sch_config(c->st)))
+			query_redact_job(&copy);
+		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
+		reply.job_row = &copy;
+		reply.setting = mu_conf_step_settings(sch_config(c->st), &req->arena, &reply.n_setting);
+		reply.has_refuses_clear_text = reply.refuses_clear_text = !ctl_clear_text_allowed(c->st);
+	}
+	reply.has_pos = 1;
+	reply.pos = sch_pos(c->st);
+	ctl_req_answer(c, req, &reply);
+}
+
+static void enqueue(struct wait *w, struct queue *queue)
+{
+	TAILQ_INSERT_TAIL(&queue->head, w, link);
+	queue->count++;
+	w->queue = queue;
+}
+
+static void dequeue(struct wait *w)
+{
+	TAILQ_REMOVE(&w->queue->head, w, link);
+	w->queue->count--;
+}
+
+/* Answers and frees W, which is in no queue, or puts it at the end of one. */
+static void check(struct ctl *c, struct wait *w)
+{
+	int64_t now = ctl_mono_msec();
+	/* The command asks again, and then another controller. */
+	bool stale = now >= w->unknown_msec && ctl_sends_agents_away();
+	bool behind = sch_pos(c->st) < w->req->pos;
+	bool due = behind ? now >= w->unknown_msec : now >= w->deadline_msec || wait_over(c, w);
+
+	if (!stale && !due && !atomic_load(&c->removed)) {
+		enqueue(w, behind ? &waits.soon : &waits.later);
+		return;
+	}
+	(void)mu_map_del(&waits.by_job, w->key, sizeof w->key);
+	answer(c, w->req);
+	free(w);
+}
+
+static void check_slice(struct ctl *c, struct queue *queue)
+{
+	for (size_t left = MIN(queue->count, SLICE); left > 0; left--) {
+		struct wait *w = TAILQ_FIRST(&queue->head);
+
+		dequeue(w);
+		check(c, w);
+	}
+}
+
+static void park(struct ctl *c, struct ctl_req *req)
+{
+	const Mu__WaitAsk *ask = req->request->wait;
+	const Mu__JobRow *job = waited_for(c, ask);
+
+	if (!sch_founded(c->st)) {
+		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
+		return;
+	}
+	if (job && !req->author->operator_ && job->uid != req->author->uid) {
+		ctl_req_fail(c, req, MU_EPERM, NULL);
+		return;
+	}
+	struct wait *w = calloc(1, sizeof *w);
+	if (!w)
+		abort();
+	w->req = req;
+	w->unknown_msec = ctl_mono_msec() + UNKNOWN_MSEC;
+	w->deadline_msec = ctl_mono_msec() + MIN(ask->wait_msec, CTL_POLL_MSEC_MAX);
+	mu_put_be32(w->key, ask->job);
+	mu_put_be64(w->key + JOB_BYTES, waits.serial++);
+	mu_map_put(&waits.by_job, w->key, sizeof w->key, w);
+	check(c, w);
+}
+
+void ctl_wait_add(struct ctl *c, struct ctl_req *req)
+{
+	ctl_read_position(c, req, park);
+}
+
+static void wake_job(const uint8_t job[JOB_BYTES])
+{
+	const uint8_t *key = job;
+	size_t len = JOB_BYTES;
+
+	for (unsigned i = 0; i < WOKEN_PER_JOB; i++) {
+		struct wait *w = mu_map_seek(&waits.by_job, key, len, 1, &key, &len);
+
+		if (!w || mu_get_be32(key) != mu_get_be32(job))
+			return;
+		if (w->queue == &waits.later) {
+			dequeue(w);
+			enqueue(w, &waits.soon);
+		}
+	}
+}
+
+void ctl_wait_changes(const struct sch_changes *changes)
+{
+	for (size_t i = 0; waits.by_job.count && i < changes->count; i++) {
+		const struct sch_key *key = &changes->v[i].key;
+
+		if (key->kind == SCH_ROW_JOB && key->len == JOB_BYTES)
+			wake_job(key->bytes);
+	}
+}
+
+void ctl_wait_wake(struct ctl *c)
+{
+	check_slice(c, &waits.soon);
+}
+
+void ctl_wait_housekeeping(struct ctl *c)
+{
+	check_slice(c, &waits.later);
+}

@@ -1,0 +1,88 @@
+/* log/ctld/runtime/req_quota.c: see req_quota.h. */
+#include "log/ctld/runtime/req_quota.h"
+
+#include <signal.h>
+#include <sys/param.h>
+
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/req.h"
+
+enum { REQUEST_BYTES_ROOM = 1 << 30 };
+
+void ctl_req_quota_set_rooms(size_t connections)
+{
+	int64_t places = (int64_t)MIN(connections, CTL_REQUESTS_MAX);
+
+	ctl_quota_set_room(CTL_QUOTA_WAITS, places / 2);
+	ctl_quota_set_room(CTL_QUOTA_REQUESTS, places / 4);
+	ctl_quota_set_room(CTL_QUOTA_REQUEST_BYTES, REQUEST_BYTES_ROOM);
+	ctl_quota_set_room(CTL_QUOTA_CREDENTIALS, (int64_t)AUTH_SEEN_MAX / 8 * 5);
+}
+
+bool ctl_request_is_cancellation(const Mu__Request *request)
+{
+	if (request->ask_case != MU__REQUEST__ASK_KILL || !request->kill->signal)
+		return false;
+	return request->kill->signal->signal == 0 || request->kill->signal->signal == SIGKILL;
+}
+
+static bool is_waiting_command(const Mu__Request *request)
+{
+	if (request->ask_case == MU__REQUEST__ASK_WAIT)
+		return request->wait->wait_msec > 0;
+	return request->ask_case == MU__REQUEST__ASK_LOG && request->log->wait_only && request->log->wait_msec > 0;
+}
+
+static bool hold(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, int64_t amount)
+{
+	if (!ctl_quota_try_hold(quota, req->quota.owner, amount, ctl_mono_msec())) {
+		ctl_req_over_quota(c, req, quota, req->quota.owner);
+		return false;
+	}
+	req->quota.held[quota] = amount;
+	return true;
+}
+
+static void release_credential(uint64_t owner)
+{
+	ctl_quota_release(CTL_QUOTA_CREDENTIALS, owner, 1);
+}
+
+/* A credential is remembered for longer than its request lasts, so it takes over what the request holds for it. */
+static bool hold_credential(struct ctl *c, struct ctl_req *req)
+{
+	if (!hold(c, req, CTL_QUOTA_CREDENTIALS, 1))
+		return false;
+	if (auth_seen_set_owner(&req->who.mark, release_credential, req->quota.owner))
+		req->quota.held[CTL_QUOTA_CREDENTIALS] = 0;
+	return true;
+}
+
+bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved)
+{
+	bool waits = !req->who.is_node && is_waiting_command(req->request);
+
+	req->quota.owner = ctl_quota_owner(req->who.uid, ctl_request_is_cancellation(req->request));
+	/* Root's waiting commands count too: they must not take the connections of nodes either. */
+	if (waits && !hold(c, req, CTL_QUOTA_WAITS, 1))
+		return false;
+	if (!is_reserved) {
+		if (!waits && !hold(c, req, CTL_QUOTA_REQUESTS, 1))
+			return false;
+		if (!hold(c, req, CTL_QUOTA_REQUEST_BYTES, (int64_t)req->raw.len))
+			return false;
+		if (req->who.is_remembered && !hold_credential(c, req))
+			return false;
+	}
+	req->quota.is_admitted = true;
+	return true;
+}
+
+void ctl_req_quota_release(struct ctl_req *req)
+{
+	for (enum ctl_quota quota = 0; quota < CTL_QUOTA_COUNT; quota++)
+		if (req->quota.held[quota])
+			ctl_quota_release(quota, req->quota.owner, req->quota.held[quota]);
+	if (req->who.is_remembered && !req->quota.is_admitted)
+		auth_seen_forget(&req->who.mark);
+}

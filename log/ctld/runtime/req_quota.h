@@ -1,0 +1,26 @@
+/* log/ctld/runtime/req_quota.h: what a request holds of its sender's quotas (quota.h) at the controller that received it.
+ * Any thread. */
+#ifndef LOG_CTLD_RUNTIME_REQ_QUOTA_H
+#define LOG_CTLD_RUNTIME_REQ_QUOTA_H
+
+#include "log/ctld/runtime/ctld.h"
+#include "log/ctld/runtime/quota.h"
+
+/* Part of a request. Zero at first. */
+struct ctl_req_quota {
+	uint64_t owner;
+	int64_t held[CTL_QUOTA_COUNT];
+	bool is_admitted;
+};
+
+/* Divides the controller's memory and its CONNECTIONS between users, and the reserve of nodes and administrators. */
+void ctl_req_quota_set_rooms(size_t connections);
+/* Whether REQUEST ends jobs or steps, rather than signalling them. */
+bool ctl_request_is_cancellation(const Mu__Request *request);
+/* Counts REQ, whose sender is known. IS_RESERVED: that is a node, root or SlurmUser. If it returns false, it has refused
+ * and freed REQ. */
+bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved);
+/* Gives back what REQ holds. If it was never admitted, its credential is forgotten too. */
+void ctl_req_quota_release(struct ctl_req *req);
+
+#endif
