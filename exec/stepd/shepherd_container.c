@@ -485,7 +485,8 @@ bool shep_container_clearing(struct shep_step *s)
 	pid_t pid = exe_cgroup_fork(&s->door, &enter_errno);
 	exe_cgroup_close(&s->door);
 	if (pid == 0) {
-		shep_container_clear(s);
+		if (!enter_errno) /* The runtime may run the bundle's hooks, which must not escape the cgroup. */
+			shep_container_clear(s);
 		_exit(0);
 	}
 	s->clear_pid = pid > 0 ? pid : 0;

@@ -22,6 +22,7 @@
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_container.h"
 #include "exec/stepd/shepherd_control.h"
+#include "exec/stepd/shepherd_device.h"
 #include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_login.h"
@@ -92,6 +93,43 @@ static int open_as_user(struct shep_step *s, const char *what, const char *path,
 	return code;
 }
 
+/* What PATH names for the user, as an O_PATH descriptor, or -1. */
+static int find_as_user(const struct shep_step *s, const char *path)
+{
+	int fd = shep_become(s->order, true) ? -1 : open(path, O_PATH | O_CLOEXEC);
+
+	(void)shep_become(s->order, false); /* open_as_user reports a failure. */
+	return fd;
+}
+
+/* Opens PATH as a task could. The first check keeps a denied device's driver from being called at all. The second is
+ * the one that counts, since the user can replace the file in between. */
+static int open_as_task(struct shep_step *s, const char *what, const char *path, int flags,
+			bool make_parents, int *ret_fd, struct mu_err *err)
+{
+	int fd = find_as_user(s, path);
+	bool allowed = fd < 0 || shep_device_allowed(s, fd, flags);
+
+	if (fd >= 0)
+		close(fd);
+	if (allowed) {
+		fd = -1;
+		int code = open_as_user(s, what, path, flags, make_parents, &fd, err);
+
+		if (code == 0 && shep_device_allowed(s, fd, flags)) {
+			*ret_fd = fd;
+			return 0;
+		}
+		if (fd >= 0)
+			close(fd);
+		if (code)
+			return code;
+	}
+	return shep_blame(s, MU_FAILURE_FILE,
+			  mu_fail(err, MU_EPERM, "cannot open %s %s: %s: the device is not allocated to this step",
+				  what, path, strerror(EPERM)));
+}
+
 /* ---- files ---- */
 
 static int open_output(struct shep_step *s, const struct shep_task *t, const char *what,
@@ -107,7 +145,7 @@ static int open_output(struct shep_step *s, const struct shep_task *t, const cha
 	int flags = O_WRONLY | O_CREAT | O_APPEND | (fresh ? O_TRUNC : 0);
 	/* A mistyped --chdir alone creates nothing. */
 	bool names_directory = memchr(pattern->data, '/', pattern->len) != NULL;
-	return open_as_user(s, what, path, flags, names_directory, ret_fd, err);
+	return open_as_task(s, what, path, flags, names_directory, ret_fd, err);
 }
 
 /* A pipe whose task end is RET_TASK and whose end here is non-blocking. */
@@ -133,7 +171,7 @@ static int open_input(struct shep_step *s, struct shep_task *t, struct task_file
 	bool here = s->srun_there && !o->no_stdin && (!o->has_stdin_task || o->stdin_task == t->number);
 	if (o->std_in.len) {
 		exe_pattern_path(s->order, t->number, &o->std_in, path);
-		return open_as_user(s, "standard input", path, O_RDONLY, false, &f->in, err);
+		return open_as_task(s, "standard input", path, O_RDONLY, false, &f->in, err);
 	}
 	if (here)
 		return make_pipe(o, false, &f->in, &t->in_fd, err);
@@ -236,7 +274,8 @@ static void close_files(struct task_files *f)
 void shep_open_batch_output(struct shep_step *s)
 {
 	struct task_files f = {-1, -1, -1, ""};
-	struct shep_step scratch = {.order = s->order, .task = s->task}; /* takes the blame for a failure */
+	/* It takes the blame for a failure. */
+	struct shep_step scratch = {.order = s->order, .task = s->task, .host = s->host};
 	struct mu_err err = {0};
 	if (s->order->step == MU_STEP_BATCH && s->say_fd < 0 && open_files(&scratch, s->task, &f, &err) == 0) {
 		s->say_fd = fcntl(f.err, F_DUPFD_CLOEXEC, 6);
