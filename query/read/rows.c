@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/schema/pb.h"
 #include "proto/value/errand.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -307,6 +308,21 @@ static int add_any(void *arg, struct mu_view key, struct mu_view row, struct mu_
 	return answer_plain(arg, key, row);
 }
 
+/* Every host reads the configuration, and none needs the reasons of removed nodes. */
+static int add_config(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+	struct answer *a = arg;
+	Mu__ConfigRow *config =
+	    (Mu__ConfigRow *)mu_pb_unpack(&mu__config_row__descriptor, row.data, row.len, a->arena);
+
+	if (!config || !config->n_removed)
+		return answer_plain(a, key, row);
+	config->n_removed = 0;
+	mu_pb_pack(&config->base, &bytes);
+	return answer_plain(a, key, (struct mu_view){mu_arena_dup(a->arena, bytes.data, bytes.len), bytes.len});
+}
+
 static int answer_all(struct answer *a, uint8_t kind, source_sink sink)
 {
 	return source_each(&a->source, kind, (struct mu_view){0}, answer_page_key(a), sink, a, a->err);
@@ -326,7 +342,7 @@ static int answer_what(struct answer *a)
 			return 0;
 		return answer_all(a, SCH_ROW_PARTITION, add_partition);
 	case MU__WHAT__WHAT_CONFIG:
-		return answer_all(a, SCH_ROW_CONFIG, add_any);
+		return answer_all(a, SCH_ROW_CONFIG, add_config);
 	case MU__WHAT__WHAT_CLUSTER:
 		return answer_all(a, SCH_ROW_CLUSTER, add_any);
 	case MU__WHAT__WHAT_ACCT:

@@ -1,6 +1,7 @@
 /* sched/apply/due.c: when there is something to decide, and when time alone will make it so. */
 #include "sched/apply/due.h"
 #include "sched/apply/evolve_resv.h"
+#include "sched/node/timeouts.h"
 #include "sched/policy/factor.h"
 #include "sched/policy/limit.h"
 #include "sched/state/cluster.h"
@@ -21,8 +22,8 @@ int64_t sch__silence_due(const struct sch_state *st)
 		first = st->cluster->heard_usec;
 	if (first == INT64_MAX)
 		return 0;
-	if (first < st->cluster->leader_since_usec)
-		first = st->cluster->leader_since_usec;
+	if (first < sch__silence_start(st))
+		first = sch__silence_start(st);
 	return first + timeout;
 }
 

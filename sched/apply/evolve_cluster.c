@@ -4,11 +4,13 @@
 #include "proto/schema/fields.h"
 #include "sched/apply/fence.h"
 #include "sched/apply/keep_partitions.h"
+#include "sched/apply/removed.h"
 #include "sched/fault/resume.h"
 #include "sched/job/preempt.h"
 #include "sched/node/power.h"
 #include "sched/node/power_settings.h"
 #include "sched/node/reason.h"
+#include "sched/node/timeouts.h"
 #include "sched/policy/priority.h"
 #include "sched/record/state.h"
 
@@ -285,6 +287,8 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	Mu__ConfigRow *old = st->config.row;
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
 	struct mu_hash file_hash;
+	struct sch_timeouts timeouts = sch__timeouts_running(ev);
+	struct sch_returning returning = sch__removed_update(ev, c, &row);
 	SCH_SET(st->cluster, purge_from_usec, 0);
 	sch__power_keep_exclusions(st, kept_config);
 	row.config = kept_config;
@@ -298,6 +302,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__usage_settle_all(st); /* By the rules up to now. */
 	sch__config_derive(st);
 	set_nodes(st, c, own_nodes);
+	sch__removed_restore(ev, returning);
 	if (recount)
 		sch__count_all(st, -1);
 	for (size_t i = 0; i < c->n_partition; i++)
@@ -320,6 +325,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	if (sch__since(st, SCH_LEVEL_RESPONSIVE) &&
 	    (before.multifactor != policy->multifactor || before.responsive != policy->responsive))
 		sch__priorities_reset(st);
+	sch__timeouts_restart_lowered(ev, &timeouts);
 	sch__errands_config(ev);
 	sch__power_configure(ev);
 	sch__jobcomp_configure(ev);
@@ -382,6 +388,7 @@ int sch__evolve_founded(struct sch_ev *ev)
 	c->level = f->level;
 	if (f->always_encrypted && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		c->has_always_encrypted = c->always_encrypted = 1;
+	SCH_SET(c, founded_on_request, f->on_request && sch__since(ev->st, SCH_LEVEL_NEW_FIELDS));
 	c->next_job_id = f->config->first_job_id ? f->config->first_job_id : 1;
 	apply_config(ev, f->config, full, sch__dynamic_keep(ev, full));
 	sch__accounts_found(ev);
@@ -405,6 +412,8 @@ static void add_controllers(struct sch_ev *ev, const Mu__Config *from)
 	if (config.n_controller == old->config->n_controller)
 		return;
 	row.config = &config;
+	row.removed = old->removed;
+	row.n_removed = old->n_removed;
 	keep_files(ev, &row, &file_hash);
 	SCH_SET(&row, since_pos, ev->at->pos);
 	SCH_SET(&row, since_usec, ev->now);
@@ -705,6 +714,7 @@ int sch__evolve_completions_logged(struct sch_ev *ev)
 
 int sch__evolve_leader_elected(struct sch_ev *ev)
 {
+	sch__timeouts_elected(ev);
 	ev->st->cluster->leader = ev->event->leader_elected->replica;
 	ev->st->cluster->leader_since_usec = ev->now;
 	sch__wake(ev->st);

@@ -12,12 +12,14 @@
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
+#include "sched/apply/boots.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/fault/drain.h"
 #include "sched/node/power.h"
 #include "sched/node/power_programs.h"
 #include "sched/node/power_request.h"
 #include "sched/node/power_settings.h"
+#include "sched/node/timeouts.h"
 #include "sched/policy/dynamic_nodes.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -174,7 +176,7 @@ static void copy_words(struct sch_node *n, const Mu__NodeRow *said)
 static bool comes_back(const struct sch_ev *ev, const struct sch_node *n)
 {
 	uint32_t rule = sch__conf(ev->st)->return_to_service;
-	if (n->row->flags & NODE_FLAG_REBOOT_ISSUED)
+	if (n->row->flags & NODE_FLAG_REBOOT_ISSUED || n->row->stays_down)
 		return false;
 	return rule >= 2 || (rule == 1 && sch__reason_is_silence(n->row));
 }
@@ -220,6 +222,7 @@ static void registered_state(struct sch_ev *ev, struct sch_node *n, bool reboote
 	}
 	n->row->flags &= ~(uint32_t)NODE_FLAG_NO_RESPOND;
 	n->row->heard_usec = ev->now;
+	SCH_SET(n->row, stays_down, false);
 	sch__refusal_clear(ev->st, n);
 	sch__node_changed(ev->st, n);
 }
@@ -287,6 +290,10 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 		    &ev->err, MU_ESTALE,
 		    "Node %s registers by what it saw at position %llu, before its last registration",
 		    said->name, (unsigned long long)r->seen_pos);
+	int verdict;
+	if (sch__boots_reject(ev, n, &verdict))
+		return verdict;
+	sch__boots_replace(ev, n);
 	const ProtobufCBinaryData *boot = &n->row->boot_id;
 	bool rebooted = boot->len && (boot->len != said->boot_id.len ||
 				      memcmp(boot->data, said->boot_id.data, boot->len) != 0);
@@ -324,6 +331,7 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 		sch__gpu_faults_registered(ev, n);
 	}
 	release_unstarted(ev, n, r);
+	sch__boots_note_rival(ev, n);
 	continue_booting_jobs(ev, n);
 	sch__errands_move(ev, NULL);
 	sch__wake(ev->st);
@@ -346,9 +354,8 @@ static void missed(struct sch_ev *ev, struct sch_node *n, int64_t last_usec)
 		n->row->heard_usec = last_usec > 0 ? last_usec : ev->now;
 		sch__node_changed(ev->st, n);
 	}
-	int64_t from = n->row->heard_usec > ev->st->cluster->leader_since_usec
-			   ? n->row->heard_usec
-			   : ev->st->cluster->leader_since_usec;
+	int64_t start = sch__silence_start(ev->st);
+	int64_t from = n->row->heard_usec > start ? n->row->heard_usec : start;
 	if (span && !(n->row->flags & NODE_FLAG_NO_RESPOND) && ev->now - from >= span / 3) {
 		n->row->flags |= NODE_FLAG_NO_RESPOND;
 		sch__node_changed(ev->st, n);
@@ -462,6 +469,7 @@ static void resume(struct sch_ev *ev, struct sch_node *n, bool undrain)
 	if (n->row->base_state == NODE_DOWN || leaves_future(ev->st, n)) {
 		n->row->base_state = n->row->boot_id.len || n->row->flags & MU_NODE_OFF ? NODE_IDLE : NODE_UNKNOWN;
 		n->row->heard_usec = ev->now;
+		SCH_SET(n->row, stays_down, false);
 	}
 	if (!(n->row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL)))
 		sch__node_set_reason(ev, n, NULL);

@@ -5,6 +5,7 @@
 #include "proto/config/partition_nodes.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
+#include "sched/apply/removed.h"
 
 /* A copy of PART without the nodes that NODES lacks. Nodes=ALL and node sets take in new nodes. */
 static Mu__PartitionConf *carry_over(struct sch_ev *ev, const struct sch_part *part, const Mu__Config *config,
@@ -69,9 +70,14 @@ void sch__keep_partitions(struct sch_ev *ev, Mu__Config *config)
 		const struct sch_part *old = sch__part(ev->st, config->partition[i]->name);
 
 		list[i] = mu_arena_dup(ev->arena, config->partition[i], sizeof(Mu__PartitionConf));
+		const char *state = NULL;
+
 		if (old)
-			list[i]->state =
-			    mu_arena_strdup(ev->arena, old->row->conf->state ? old->row->conf->state : "UP");
+			state = old->row->conf->state ? old->row->conf->state : "UP";
+		else
+			state = sch__removed_partition_state(ev, list[i]->name);
+		if (state)
+			list[i]->state = mu_arena_strdup(ev->arena, state);
 	}
 	config->partition = list;
 	if (all)

@@ -32,6 +32,7 @@
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
+#include "sched/node/timeouts.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
@@ -53,8 +54,8 @@ static void lose_nodes(struct sch_pass *p)
 		int64_t heard = n->silent_key > 0 ? n->silent_key : st->cluster->heard_usec;
 		if (!n->silent_key)
 			continue;
-		if (heard < st->cluster->leader_since_usec)
-			heard = st->cluster->leader_since_usec;
+		if (heard < sch__silence_start(st))
+			heard = sch__silence_start(st);
 		p->steps++;
 		if (heard + timeout > now)
 			continue;

@@ -2,6 +2,7 @@
 #include "sched/node/outage.h"
 
 #include "proto/value/power.h"
+#include "sched/node/timeouts.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -17,26 +18,28 @@ void sch__outage_note_gap(struct sch_state *st, int64_t before_usec)
 		SCH_SET(st->cluster, purge_from_usec, now_usec + PURGE_HOLD_SEC * SCH_USEC);
 }
 
-/* Moves the start of a time-out later, but not into the future. An election restarts all of them. */
-static int64_t postpone(const struct sch_ev *ev, int64_t start_usec, bool held)
+/* Moves the start of a time-out later, but not into the future. It was last restarted at RESTART_USEC. */
+static int64_t postpone(const struct sch_ev *ev, int64_t start_usec, int64_t restart_usec, bool held)
 {
 	const Mu__TimeoutsExtended *e = ev->event->timeouts_extended;
 	int64_t by_usec = e->unheard_usec + (held ? e->held_usec : 0);
 
-	if (start_usec < ev->st->cluster->leader_since_usec)
-		start_usec = ev->st->cluster->leader_since_usec;
+	if (start_usec < restart_usec)
+		start_usec = restart_usec;
 	return by_usec < ev->now - start_usec ? start_usec + by_usec : ev->now;
 }
 
 static void extend_node(struct sch_ev *ev, struct sch_node *n)
 {
 	if (n->silent_key > 0) {
-		n->row->heard_usec = postpone(ev, n->row->heard_usec, n->row->flags & NODE_FLAG_NO_RESPOND);
+		n->row->heard_usec = postpone(ev, n->row->heard_usec, sch__silence_start(ev->st),
+					      n->row->flags & NODE_FLAG_NO_RESPOND);
 		sch__node_moments_index(ev->st, n);
 		sch__touch(ev->st, &n->rec);
 	}
 	if (n->row->flags & NODE_FLAG_POWERING_UP || n->row->power_marks & MU_POWER_REBOOTING) {
-		SCH_SET(n->row, power_usec, postpone(ev, n->row->power_usec, true));
+		SCH_SET(n->row, power_usec,
+			postpone(ev, n->row->power_usec, ev->st->cluster->leader_since_usec, true));
 		sch__touch(ev->st, &n->rec);
 	}
 }
@@ -98,7 +101,7 @@ int sch__evolve_timeouts_extended(struct sch_ev *ev)
 		return mu_fail(&ev->err, MU_EINVAL, "The extension of the time-outs is out of range");
 	for (uint32_t i = 0; i < ev->st->node_count; i++)
 		extend_node(ev, ev->st->node[i]);
-	cluster->heard_usec = postpone(ev, cluster->heard_usec, false);
+	cluster->heard_usec = postpone(ev, cluster->heard_usec, sch__silence_start(ev->st), false);
 	/* Jobs may have ended in time on nodes that could not report it yet. */
 	int64_t report_sec = sch__conf(ev->st)->slurmd_timeout_sec / 2 + SCH_BACKSTOP_SEC;
 

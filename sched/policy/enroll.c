@@ -72,7 +72,7 @@ int sch__enroll_check_config(const struct sch_state *st, const Mu__Event *event,
 		       "command there");
 }
 
-static bool is_in_service(const struct sch_state *st, const Mu__NodeRow *row, int64_t now_usec)
+bool sch__node_in_service(const struct sch_state *st, const Mu__NodeRow *row, int64_t now_usec)
 {
 	uint32_t heartbeat_sec =
 	    sch__conf(st)->heartbeat_sec ? sch__conf(st)->heartbeat_sec : DEFAULT_HEARTBEAT_SEC;
@@ -93,7 +93,7 @@ bool sch_refusal_applies(const struct sch_state *st, const Mu__NodeRefused *refu
 	    strlen(refusal->reason) > REFUSAL_BYTES_MAX || sch__same(n->row->refusal, refusal->reason))
 		return false;
 	return (refusal->last_start_usec && refusal->last_start_usec == n->row->agent_start_usec) ||
-	       !is_in_service(st, n->row, now_usec);
+	       !sch__node_in_service(st, n->row, now_usec);
 }
 
 void sch__refusal_clear(struct sch_state *st, struct sch_node *n)

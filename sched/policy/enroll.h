@@ -17,4 +17,7 @@ int sch__enroll_check_config(const struct sch_state *st, const Mu__Event *event,
 /* Forgets why node N, which may be NULL, was refused. */
 void sch__refusal_clear(struct sch_state *st, struct sch_node *n);
 
+/* Whether the registered agent of the node has been heard within the last few heartbeats. */
+bool sch__node_in_service(const struct sch_state *st, const Mu__NodeRow *row, int64_t now_usec);
+
 #endif

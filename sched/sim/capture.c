@@ -132,7 +132,7 @@ static void thin_config(Mu__ConfigRow *row)
 {
 	Mu__Config *c = row->config;
 	size_t kept = 0;
-	row->n_file = row->file_hash.len = 0;
+	row->n_file = row->file_hash.len = row->n_removed = 0;
 	row->has_file_hash = false;
 	if (!c)
 		return;
