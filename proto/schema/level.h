@@ -145,6 +145,9 @@ enum sch_level {
 	SCH_LEVEL_QOS_CHOICE = 4,
 	/* An event keeps its fields from SCH_LEVEL_5_FIELD on, in whichever message they are. */
 	SCH_LEVEL_NEW_FIELDS = 5,
+	/* An array has plans for several tasks, and a plan may be in any partition of its job. The cluster's row says
+	 * whether anything but new jobs has come since the last scheduling cycle. */
+	SCH_LEVEL_PLANS = 5,
 	/* Work that exceeds the budget of a log entry goes on in slices. */
 	SCH_LEVEL_SLICES = 5,
 	/* A start or end answers only the dependencies that name the job, and a long list keeps its progress in a row

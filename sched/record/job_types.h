@@ -196,6 +196,7 @@ struct sch_job {
 	uint32_t *plan_tasks;	/* by node of plan_nodes; one element: the same on each */
 	uint32_t *plan_gpus;	/* likewise, of a job that asks for GPUs as a whole */
 	uint32_t *plan_gpu_set; /* by node: sch_pick.gpu_set */
+	Mu__PlanDetail *plan_detail; /* as in JobRow; may be NULL */
 	uint32_t plan_task_count, plan_gpu_count, plan_gpu_set_count;
 	uint32_t priority, attempt, restarts, cancelled_by;
 	uint32_t nodes_min, nodes_max, ntasks, cpus_per_task;

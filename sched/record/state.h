@@ -59,6 +59,7 @@ struct sch_scratch {
 	struct mu_arena read;  /* rows given out by sch_job and sch_node, until the next evolve */
 	struct mu_buf row;
 	struct sch_timeline_cache *timeline;
+	struct sch_resv_index *resv_index;
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
 };
 

@@ -153,6 +153,8 @@ static const struct {
     {"ReasonSet", "detail", DETAIL},
     {"ReasonSet", "qos", QOS},
     {"PlanSet", "nodes", NODE},
+    {"PlanDetail", "partition", PART},
+    {"TaskPlan", "nodes", NODE},
     {"NodeLost", "node", NODE},
     {"NodeLost", "reason", PATH},
     {"Decided", "taken", NODE},
