@@ -21,25 +21,31 @@ rootdn cn=admin,{0}
 rootpw test
 index objectClass,uid,cn,uidNumber,gidNumber,memberUid eq
 """.format(BASE)
-# Without the memory cache and with short time-outs, changes and outages show within seconds.
+# "timeout" is that of the watchdog, which kills a process that stores a large record on a busy machine.
 SSSD_CONF = """[sssd]
 services = nss
 domains = example
 [nss]
+timeout = 600
 memcache_timeout = 0
 entry_negative_timeout = 1
 entry_cache_nowait_percentage = 0
 [domain/example]
+timeout = 600
 id_provider = ldap
 auth_provider = none
-ldap_uri = ldap://%s
-ldap_search_base = {0}
+ldap_uri = ldap://{address}
+ldap_search_base = {base}
 ldap_id_use_start_tls = false
-entry_cache_timeout = 2
-ldap_search_timeout = 3
-ldap_opt_timeout = 3
-ldap_network_timeout = 3
-""".format(BASE)
+entry_cache_timeout = {entry_sec}
+ldap_search_timeout = {wait_sec}
+ldap_opt_timeout = {wait_sec}
+ldap_network_timeout = {wait_sec}
+"""
+# SSSD takes seconds of CPU time to store a large record, so it should do that once.
+LASTING_ENTRIES = {"entry_sec": 3600, "wait_sec": 120}
+# Changes and outages show within seconds. An entry that is cached already keeps its time of expiry.
+BRIEF_ENTRIES = {"entry_sec": 2, "wait_sec": 3}
 
 
 def download():
@@ -86,8 +92,12 @@ def configure_client(host, files, server):
     unpack(host, files)
     host.run("mkdir -p /etc/sssd/conf.d /var/log/sssd /run/sssd /var/lib/sss/{db,mc,pubconf,pipes/private}"
              " && sed -i -E '/^initgroups:/d; s/^(passwd|group):.*/\\1: files sss/' /etc/nsswitch.conf").ok()
+    write_client_conf(host, server, LASTING_ENTRIES)
+
+
+def write_client_conf(host, server, times):
     conf = host.path("/etc/sssd/sssd.conf")
-    conf.write_text(SSSD_CONF % server.host.address)
+    conf.write_text(SSSD_CONF.format(address=server.host.address, base=BASE, **times))
     conf.chmod(0o600)
 
 

@@ -59,6 +59,8 @@ class Cluster:
             host.path("/etc/slurm/slurm.conf").write_text(CONF % site.cluster)
             ldap_site.configure_client(host, files, self.server)
             ldap_site.start_client(host, OUTSIDER)
+            # On a busy machine, SSSD's first look-up of a large record takes longer than a command waits.
+            host.run("id -G %s && id -G %s && getent group large" % (BUSY, MEMBER), timeout=300).ok()
         self.head.run("mkdir -m 1777 /home/work && echo data >/home/secret && chgrp secret /home/secret && chmod 640 /home/secret").ok()
         self.head.run("slurmctld").ok()
         self.node.run("slurmd").ok()
@@ -91,8 +93,6 @@ class Cluster:
 
 
 def many_groups(c):
-    for host in c.head, c.node:  # On a busy machine, SSSD's first look-up of 600 groups takes longer than a command waits.
-        host.run("id -G " + BUSY).ok()
     equal(c.groups(BUSY, "-p project"), [PEOPLE, LARGE, *PROJECTS], "the groups of a job")
     equal(c.partitions(BUSY), ["large", "open", "project"], "the partitions of the user with 600 groups")
     job = c.submit(BUSY, "echo $SLURM_JOB_GID", gid=PROJECTS[300])
@@ -114,6 +114,13 @@ def large_records(c):
 def name_with_space(c):
     c.head.run("sacctmgr -i add account lab && sacctmgr -i add user '%s' account=lab" % SPACED).ok()
     equal(c.run(SPACED, "srun printenv SLURM_JOB_USER SLURM_JOB_ACCOUNT").ok().out, SPACED + "\nlab\n", "the job's user and account")
+
+
+def shorten_entries(c):
+    for host in (c.head, c.node):
+        ldap_site.stop_client(host)
+        ldap_site.write_client_conf(host, c.server, ldap_site.BRIEF_ENTRIES)
+        ldap_site.start_client(host, OUTSIDER)
 
 
 def revoked_membership(c):
@@ -187,5 +194,5 @@ def test_ldap_site(t):
     site = hosts.Site(t, ["ldap", "head", "node"], with_packages=False)
     with site.logs_on_failure():
         cluster = Cluster(site, files)
-        for stage in (many_groups, large_records, name_with_space, revoked_membership, outage, groups_of_the_node):
+        for stage in (many_groups, large_records, name_with_space, shorten_entries, revoked_membership, outage, groups_of_the_node):
             stage(cluster)

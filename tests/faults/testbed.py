@@ -93,7 +93,7 @@ class Testbed(Cluster):
 
     def add_plugin(self):
         plugin = self.dir + "/mark.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-I", TOP + "/log/spank", TOP + "/tests/spank/mark.c", "-o", plugin], check=True, umask=0o22)
+        subprocess.run(["cc", "-shared", "-fPIC", "-Ilog/spank", "tests/spank/mark.c", "-o", plugin], cwd=TOP, check=True, umask=0o22)
         local.write(self.dir + "/plugstack.conf", "required %s\n" % plugin)
         self.c["set"]["MusterSpank"], self.has_plugin = "yes", True
 
