@@ -7,6 +7,7 @@
 
 #include "cli/client/quorum.h"
 #include "cli/doctor/config.h"
+#include "proto/config/conf_net.h"
 #include "proto/schema/version.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
@@ -90,6 +91,21 @@ static bool answered(const struct doctor *d, const char *name)
 	return false;
 }
 
+/* The address of MEMBER's peer port in the configuration file, if the controllers have stored another; else NULL. */
+static const char *changed_address(struct doctor *d, const Mu__ControllerState *member)
+{
+	const Mu__ControllerConf *listed =
+	    d->config && member->name ? mu_conf_controller(d->config, member->name) : NULL;
+
+	if (!listed || !member->address)
+		return NULL;
+	const char *host = listed->addr && *listed->addr ? listed->addr : listed->name;
+	const char *address =
+	    mu_arena_printf(d->arena, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, listed->peer_port);
+
+	return strcmp(address, member->address) != 0 ? address : NULL;
+}
+
 static void check_quorum(struct doctor *d)
 {
 	const char *leader = NULL;
@@ -122,7 +138,16 @@ static void check_quorum(struct doctor *d)
 			continue;
 		report_fault(&d->report, CHECK_QUORUM, "controller %s is down%s", m->name,
 			     m->voter && up == voters / 2 + 1 ? "; one more failure stops the cluster" : "");
-		if (answered(d, m->name))
+		const char *address = changed_address(d, m);
+
+		if (address && answered(d, m->name))
+			report_fix(&d->report,
+				   "it runs at %s, but the others dial the stored address %s; if it has moved, %s",
+				   address, m->address,
+				   up > voters / 2 ? "remove it and let it join again"
+						   : "run muster controller recover on one controller, and let "
+						     "the others join again");
+		else if (answered(d, m->name))
 			report_fix(&d->report,
 				   "it runs, but the others cannot talk to it: check the peer port; after a "
 				   "key rotation, copy the key to all controllers and restart them");

@@ -1,6 +1,7 @@
 /* cli/doctor/daemons.c: see daemons.h. */
 #include "cli/doctor/daemons.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
 #include <netinet/tcp.h>
@@ -8,6 +9,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/client/conf.h"
@@ -178,6 +180,19 @@ static bool spool_is_locked(struct doctor *d, const struct doctor_role *role)
 	return locked;
 }
 
+/* musterd refuses to start then; see log/ctld/runtime/key_use.h. */
+static bool has_lost_state(struct doctor *d, const struct doctor_role *role)
+{
+	const char *state = mu_conf_path(mu_conf_StateSaveLocation(d->config), role->name, d->arena);
+	const char *record = mu_arena_printf(d->arena, "%s/cluster.used", mu_conf_MusterKeyDir(d->config));
+	struct stat st;
+
+	if (role->node || d->members || stat(record, &st) || !st.st_size ||
+	    access(mu_arena_printf(d->arena, "%s/new-cluster", state), F_OK) == 0)
+		return false;
+	return access(mu_arena_printf(d->arena, "%s/view/CURRENT", state), F_OK) && errno == ENOENT;
+}
+
 void doctor_check_daemons(struct doctor *d)
 {
 	struct mu_buf running MU_CLEANUP(mu_buf_free) = {0};
@@ -193,6 +208,13 @@ void doctor_check_daemons(struct doctor *d)
 			report_fault(&d->report, CHECK_DAEMONS, "muster-agent is still starting for %s",
 				     role->name);
 			report_fix(&d->report, "correct the other faults; its log says what it waits for");
+		} else if (has_lost_state(d, role)) {
+			report_fault(&d->report, CHECK_DAEMONS,
+				     "musterd does not start for %s: its StateSaveLocation is empty, but the "
+				     "key has served a cluster",
+				     role->name);
+			report_fix(&d->report, "mount the state's disk or restore a backup; to give that cluster "
+					       "up, run musterd --new-cluster on each controller");
 		} else {
 			report_fault(&d->report, CHECK_DAEMONS, "%s is not running for %s", daemon_of(role),
 				     role->name);

@@ -256,7 +256,7 @@ static void take_orders(struct agent *a, const Mu__OrderSet *set, const Mu__LogP
 
 static void take_registered(struct agent *a, const Mu__Reply *reply)
 {
-	ledger_registered();
+	ledger_registered(a);
 	ledger_save(a);
 	a->registered = true;
 	if (a->first_check == FIRST_CHECK_SENT)
@@ -484,6 +484,9 @@ static void ask_report(struct agent *a)
 	if (report.n_ended == 0 && report.n_steps == 0 && report.n_errand == 0 &&
 	    !(report.fenced = agent_lost_report(a)))
 		return;
+	report.has_boot_id = report.has_agent_start_usec = true;
+	report.boot_id = (ProtobufCBinaryData){sizeof a->inventory.boot_id, a->inventory.boot_id};
+	report.agent_start_usec = a->start_usec;
 	r.ask_case = MU__REQUEST__ASK_REPORT;
 	r.report = &report;
 	a->report_asked_usec = now;
@@ -709,6 +712,17 @@ static void take_blob_answer(struct agent *a)
 
 /* ---- the turn ---- */
 
+/* Runs of another log or boot wait for the first orders. The spool may be the copy of a host on which they still run. */
+static bool may_report(const struct agent *a)
+{
+	if (a->looked)
+		return true;
+	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
+		if (t->of_old_boot)
+			return false;
+	return !ledger_is_resyncing();
+}
+
 void agent_cluster_turn(struct agent *a)
 {
 	int64_t now = exe_boot_usec();
@@ -720,7 +734,7 @@ void agent_cluster_turn(struct agent *a)
 		ask_blob(a);
 	if (agent_link_idle(a->blob_link) && now >= a->blob_again_usec)
 		register_gpus(a);
-	if (agent_link_idle(a->report_link) && now >= a->report_again_usec && (a->looked || !ledger_is_resyncing()))
+	if (agent_link_idle(a->report_link) && now >= a->report_again_usec && may_report(a))
 		ask_report(a);
 	if (!agent_link_idle(a->poll_link) || now < a->poll_again_usec)
 		return;

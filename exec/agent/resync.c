@@ -21,9 +21,29 @@ static bool same_bytes(ProtobufCBinaryData x, ProtobufCBinaryData y)
 static bool has_running_jobs(const struct agent *a)
 {
 	for (const struct agent_attempt *t = a->attempt; t; t = t->next)
-		if (t->phase == EXE_RUNNING)
+		if (t->phase != EXE_ENDED && !t->of_old_boot)
 			return true;
 	return false;
+}
+
+/* Controllers that have lost their disks may have started an empty cluster. The node then waits for the real one. */
+static int check_may_change_cluster(const struct agent *a, const Mu__LogPosition *to, struct mu_err *err)
+{
+	bool clean_start = a->clean && !a->answered_boot_usec;
+	bool was_restored = to->generation > 1;
+	bool intended = to->founded_on_request || was_restored || ledger_key_was_replaced(a) ||
+			ledger_is_former_cluster(to->cluster_id);
+
+	if (clean_start || (intended && !has_running_jobs(a)))
+		return 0;
+	if (has_running_jobs(a))
+		return mu_fail(err, MU_EBUSY,
+			       "the controller has started a new cluster, while jobs of the former one run here; "
+			       "mount or restore its StateSaveLocation, or restart the agent once with slurmd -c to "
+			       "kill them");
+	return mu_fail(err, MU_EBUSY,
+		       "the controller has started a new cluster with the key of the former one; mount or restore "
+		       "its StateSaveLocation, or restart the agent once with slurmd -c to join the new cluster");
 }
 
 static int begin(struct agent *a, const Mu__LogPosition *to, struct mu_err *err)
@@ -31,13 +51,12 @@ static int begin(struct agent *a, const Mu__LogPosition *to, struct mu_err *err)
 	const Mu__LogPosition *from = ledger_position();
 	bool other_cluster = from->generation && !same_bytes(from->cluster_id, to->cluster_id);
 	bool other_log = other_cluster || (from->generation && from->generation != to->generation);
+	int code = other_cluster ? check_may_change_cluster(a, to, err) : 0;
 
-	/* A controller that has lost its disk starts an empty cluster. The jobs wait for the restore. */
-	if (other_cluster && a->registered && has_running_jobs(a))
-		return mu_fail(
-		    err, MU_EBUSY,
-		    "the controller has started a new cluster, while jobs of the former one run here; "
-		    "restore its backup, or restart slurmd to kill them");
+	if (code)
+		return code;
+	if (other_cluster)
+		ledger_leave_cluster();
 	diag_info("the controllers' log continues at position %" PRIu64 " of generation %" PRIu64
 		  ", but this node has seen position %" PRIu64 " of generation %" PRIu64
 		  "; comparing its jobs",

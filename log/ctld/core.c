@@ -13,7 +13,10 @@
 #include "log/ctld/rpc/edge.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/member.h"
+#include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
+#include "log/ctld/runtime/key_use.h"
+#include "log/ctld/watch/links.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/voters.h"
 #include "log/ctld/rpc/wait.h"
@@ -197,6 +200,7 @@ static void found(struct ctl *c)
 		diag_fatal("Cannot bootstrap the cluster from %s: %s", c->opt.conf_path, err.text);
 	add_files(c, &founded);
 	founded.has_always_encrypted = founded.always_encrypted = 1;
+	founded.has_on_request = founded.on_request = ctl_key_use_on_request();
 	founded.has_level = 1;
 	founded.level = MU_LEVEL;
 	ctl_propose_event(c, &event, NULL);
@@ -283,6 +287,13 @@ static void on_message(void *arg, uint64_t from, uint16_t kind, struct mu_view b
 		return;
 	case CTL_PEER_STATUS:
 		ctl_peer_status_receive(c, from, bytes);
+		return;
+	case CTL_PEER_CHALLENGE:
+		ctl_identity_from_peer(c, bytes);
+		return;
+	case CTL_PEER_PROBE:
+		if (reply)
+			log_replica_answer(c->replica, reply, (struct mu_view){NULL, 0});
 		return;
 	case CTL_PEER_STORAGE:
 		ctl_repair_from_peer(c, from, bytes);
@@ -384,6 +395,8 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_drain_health_check(c->st);
 	ctl_heap_housekeeping();
 	keep_time(c);
+	ctl_links_housekeeping(c);
+	ctl_identity_housekeeping();
 	ctl_progress_housekeeping(c);
 	ctl_peer_status_housekeeping(c);
 	ctl_silence_housekeeping(c);

@@ -25,6 +25,7 @@
 #include "log/ctld/runtime/disk.h"
 #include "log/ctld/runtime/first_start.h"
 #include "log/ctld/runtime/health.h"
+#include "log/ctld/runtime/key_use.h"
 #include "log/ctld/runtime/nodekeys.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
@@ -63,8 +64,9 @@ static const char USAGE[] =
     "  --systemd      as -D; readiness is reported if NOTIFY_SOCKET is set\n"
     "  -t             validate the configuration and related files, then exit\n"
     "  -v             log more detail; may be repeated\n"
-    "  -c             accepted only on the first start; to erase a cluster, remove\n"
-    "                 StateSaveLocation on every controller\n"
+    "  --new-cluster  let the next start bootstrap a cluster in an empty\n"
+    "                 StateSaveLocation although the key has served one, and exit\n"
+    "  -c             the same, but start at once; refused if there is any state\n"
     "  --void POS --chain HASH\n"
     "                 after two crashes at log position POS, skip that entry from\n"
     "                 the next start; the cluster resumes once a majority does so\n"
@@ -78,16 +80,21 @@ static const char USAGE[] =
     "  -h, --help     print this help and exit\n"
     "  -V, --version  print the version and exit\n";
 
-/* -c: a first start is clean by itself. */
-static void insist_on_clean(struct ctl *c)
+static bool only_request_cluster;
+
+/* -c and --new-cluster. The second only records the request, so that a service manager can start the daemon. */
+static void request_new_cluster(const struct ctl *c)
 {
-	if (c->opt.follower || access(mu_arena_printf(&c->conf_arena, "%s/identity", c->raft_dir), F_OK) ||
-	    ctl_first_start_pending(c))
+	struct mu_err err = {0};
+
+	if (ctl_key_use_request_cluster(c, &err)) {
+		fprintf(stderr, "musterd: error: %s\n", err.text);
+		exit(1);
+	}
+	if (!only_request_cluster)
 		return;
-	fprintf(stderr, "musterd: error: -c is not supported because it would discard all jobs; start without "
-			"-c, or to bootstrap a new cluster, first remove StateSaveLocation (%s) on all controllers\n",
-		c->state_dir);
-	exit(1);
+	printf("controller %s may bootstrap a new cluster when it next starts\n", c->opt.name);
+	exit(0);
 }
 
 /* Options of slurmctld(8) that need no state of their own in options(). */
@@ -130,6 +137,7 @@ static void options(struct ctl *c, int argc, char **argv)
 					      {"void", required_argument, NULL, 3},
 					      {"chain", required_argument, NULL, 4},
 					      {"no-scheduling", no_argument, NULL, 'S'},
+					      {"new-cluster", no_argument, NULL, 5},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {NULL, 0, NULL, 0}};
 	char *end;
@@ -168,6 +176,9 @@ static void options(struct ctl *c, int argc, char **argv)
 		case 4:
 			c->opt.void_chain = optarg;
 			break;
+		case 5:
+			only_request_cluster = true;
+			break;
 		case 'S':
 			c->opt.no_scheduling = true;
 			break;
@@ -183,6 +194,10 @@ static void options(struct ctl *c, int argc, char **argv)
 	}
 	if (!c->opt.void_pos != !c->opt.void_chain) {
 		fprintf(stderr, "musterd: error: --void POS and --chain HASH must be used together\n");
+		exit(1);
+	}
+	if (only_request_cluster && c->opt.follower) {
+		fprintf(stderr, "musterd: error: --new-cluster does not apply to a history server\n");
 		exit(1);
 	}
 	if (optind < argc) {
@@ -307,6 +322,7 @@ static void on_tick(uv_timer_t *t)
 	static bool bootstrapped;
 	struct ctl *c = t->data;
 
+	ctl_key_use_housekeeping(c);
 	ctl_core_housekeeping(c);
 	if (!bootstrapped && sch_founded(c->st)) {
 		bootstrapped = true;
@@ -375,6 +391,7 @@ static int open_replica(struct ctl *c, struct mu_err *err)
 		.snapshot_entries = 8192,
 		.trailing_entries = 2048,
 		.found = true,
+		.join_only = !ctl_key_use_may_bootstrap(),
 		.paused = c->repair.snapshot.pos != 0,
 		.lost_log = c->repair.lost_log,
 		.floor_term = c->repair.floor_term,
@@ -530,8 +547,8 @@ int main(int argc, char **argv)
 		fprintf(stderr, "musterd: fatal: %s\n", err.text);
 		return 1;
 	}
-	if (c->opt.clean)
-		insist_on_clean(c);
+	if ((c->opt.clean || only_request_cluster) && !c->opt.follower)
+		request_new_cluster(c);
 	if (c->opt.void_pos)
 		return pass_over(c);
 	auth_rotation_enable_saving();
@@ -539,6 +556,8 @@ int main(int argc, char **argv)
 	open_diag(c);
 	diag_catch_crashes();
 	refuse_second_instance(c);
+	if (!c->opt.follower && ctl_key_use_check(c, &err))
+		diag_fatal("%s", err.text);
 	write_pid(c);
 	if (!c->opt.follower)
 		ctl_tokens_load(c);

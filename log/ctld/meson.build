@@ -18,6 +18,7 @@ musterd_exe = executable('musterd', files(
     'rpc/asked.c', 'rpc/edge.c', 'rpc/follow.c', 'rpc/follow_log.c', 'rpc/gauges.c', 'rpc/member.c', 'rpc/poll.c',
     'rpc/request.c', 'rpc/resolve.c',
     'rpc/join.c', 'rpc/voters.c', 'runtime/quorum.c', 'runtime/tie_breaker.c',
+    'runtime/key_use.c', 'rpc/node_identity.c', 'watch/links.c',
     'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/read_config.c',
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',

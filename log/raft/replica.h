@@ -86,6 +86,7 @@ struct log_config {
 	 * founds at once. Several ask each other until all are empty and reachable; where one answers with a
 	 * log that does not list this disk, this replica waits to be added. */
 	bool found;
+	bool join_only; /* with found: it only looks for an existing cluster, and keeps the others from founding one */
 	struct log_member founder[LOG_MEMBERS_MAX];
 	unsigned founders;
 	bool second_is_spare; /* of exactly two founders, founder[1] gets no vote */

@@ -8,8 +8,8 @@
  * beginning; else it starts without one and waits to be added, as a replaced disk has to.
  *
  *   ask     32 bytes: hash over the founders' names and addresses as configured here
- *   answer  u8 1 when there is a log, u8[7] 0, u64 id, 32 bytes hash, u64 count, count times {u64 id, address
- * 64, name 64} */
+ *   answer  u8 1 when there is a log, u8 1 when it will not found, u8[6] 0, u64 id, 32 bytes hash, u64 count,
+ *           count times {u64 id, address 64, name 64} */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,6 +43,7 @@ void replica_found_answer(struct log_replica *r, struct mu_view ask, struct mu_b
 	uint8_t *p = mu_buf_grow(out, HEAD_BYTES);
 	memset(p, 0, HEAD_BYTES);
 	p[0] = member && !log_identity_is_zero(r->self.cluster);
+	p[1] = r->config.join_only;
 	mu_put_le64(p + 8, r->self.id);
 	memcpy(p + 16, hash.b, 32);
 	mu_put_le64(p + 48, p[0] ? r->self.founders : 0);
@@ -130,6 +131,13 @@ static void answered(void *arg, int code, struct mu_view bytes)
 			    p->name);
 		return;
 	}
+	if (bytes.data[1]) {
+		replica_say(r,
+			    "controller %s has lost the state of a cluster with this key; restore it, or run "
+			    "musterd --new-cluster there too",
+			    p->name);
+		return;
+	}
 	p->answer_id = mu_get_le64(bytes.data + 8);
 	p->answered_msec = replica_now_msec(r);
 }
@@ -183,6 +191,11 @@ void replica_found_tick(struct log_replica *r)
 	if (!own) {
 		r->self.founders = 0;
 		wait_to_be_added(r, "(name not found in the configuration)");
+	} else if (r->config.join_only) {
+		r->self.founders = 0;
+		if (all)
+			replica_say(r, "this controller has lost the state of a cluster with this key, and the others "
+				       "have none; restore it, or run musterd --new-cluster here too");
 	} else if (all) {
 		found(r);
 	} else {

@@ -15,6 +15,8 @@ static const char SPOOL_COPY[] = "ledger", OLD_FLOOR[] = "floor";
 static struct {
 	Mu__LogPosition position;
 	uint8_t cluster_id[CLUSTER_ID_MAX];
+	struct mu_buf cluster_key;	 /* at the last registration; empty: unknown */
+	struct mu_buf former_cluster_id; /* empty: none */
 	struct mu_buf runs;	     /* of uint64_t */
 	int64_t last_start_usec;     /* no run that the node ever accepted has a later start */
 	int64_t unlisted_until_usec; /* runs with a start up to this may have started without being listed */
@@ -25,6 +27,23 @@ static struct {
 static uint64_t run_key(uint32_t job, uint32_t attempt)
 {
 	return (uint64_t)job << 32 | attempt;
+}
+
+static void set_bytes(struct mu_buf *buf, ProtobufCBinaryData bytes)
+{
+	mu_buf_reset(buf);
+	if (bytes.len)
+		mu_buf_add(buf, bytes.data, bytes.len);
+}
+
+static bool holds_bytes(const struct mu_buf *buf, ProtobufCBinaryData bytes)
+{
+	return buf->len && buf->len == bytes.len && memcmp(buf->data, bytes.data, bytes.len) == 0;
+}
+
+static ProtobufCBinaryData cluster_key_of(const struct agent *a)
+{
+	return (ProtobufCBinaryData){sizeof a->keys.cluster_public, (uint8_t *)a->keys.cluster_public};
 }
 
 static void set_log(ProtobufCBinaryData cluster_id, uint64_t generation)
@@ -78,6 +97,8 @@ void ledger_load(const struct agent *a)
 		ledger.last_start_usec = stored->last_start_usec;
 		ledger.unlisted_until_usec = stored->unlisted_until_usec;
 		ledger.resyncing = stored->resyncing;
+		set_bytes(&ledger.cluster_key, stored->cluster_key);
+		set_bytes(&ledger.former_cluster_id, stored->former_cluster_id);
 	} else {
 		ledger.unlisted_until_usec = INT64_MAX;
 	}
@@ -111,6 +132,10 @@ void ledger_save(const struct agent *a)
 	stored.last_start_usec = ledger.last_start_usec;
 	stored.unlisted_until_usec = ledger.unlisted_until_usec;
 	stored.has_resyncing = stored.resyncing = ledger.resyncing;
+	stored.has_cluster_key = ledger.cluster_key.len > 0;
+	stored.cluster_key = (ProtobufCBinaryData){ledger.cluster_key.len, ledger.cluster_key.data};
+	stored.has_former_cluster_id = ledger.former_cluster_id.len > 0;
+	stored.former_cluster_id = (ProtobufCBinaryData){ledger.former_cluster_id.len, ledger.former_cluster_id.data};
 	write_copy(AT_FDCWD, run_dir_copy(a, &arena), &stored);
 	write_copy(a->spool_dir, SPOOL_COPY, &stored);
 	(void)unlinkat(a->spool_dir, OLD_FLOOR, 0);
@@ -132,6 +157,21 @@ void ledger_advance(const Mu__LogPosition *origin, uint64_t pos)
 	ledger.position.process = origin ? origin->process : 0;
 }
 
+bool ledger_key_was_replaced(const struct agent *a)
+{
+	return ledger.cluster_key.len && !holds_bytes(&ledger.cluster_key, cluster_key_of(a));
+}
+
+void ledger_leave_cluster(void)
+{
+	set_bytes(&ledger.former_cluster_id, ledger.position.cluster_id);
+}
+
+bool ledger_is_former_cluster(ProtobufCBinaryData cluster_id)
+{
+	return holds_bytes(&ledger.former_cluster_id, cluster_id);
+}
+
 void ledger_begin_resync(const Mu__LogPosition *to)
 {
 	if (to) {
@@ -151,8 +191,10 @@ bool ledger_is_resyncing(void)
 	return ledger.resyncing;
 }
 
-void ledger_registered(void)
+void ledger_registered(const struct agent *a)
 {
+	ledger.changed |= !holds_bytes(&ledger.cluster_key, cluster_key_of(a));
+	set_bytes(&ledger.cluster_key, cluster_key_of(a));
 	ledger.changed |= ledger.resyncing || ledger.unlisted_until_usec;
 	ledger.resyncing = false;
 	ledger.unlisted_until_usec = 0;

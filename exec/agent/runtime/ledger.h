@@ -24,7 +24,13 @@ void ledger_advance(const Mu__LogPosition *origin, uint64_t pos);
 void ledger_begin_resync(const Mu__LogPosition *to);
 /* From then until the next registration, a held run may belong to the former log. */
 bool ledger_is_resyncing(void);
-void ledger_registered(void);
+void ledger_registered(const struct agent *a);
+
+/* Whether the node has been given another cluster.pub since its last registration. */
+bool ledger_key_was_replaced(const struct agent *a);
+/* Call this before a resync to another cluster. The second function then recognizes the one that was left. */
+void ledger_leave_cluster(void);
+bool ledger_is_former_cluster(ProtobufCBinaryData cluster_id);
 
 /* START_USEC is that of the run's order, or 0. */
 void ledger_add(uint32_t job, uint32_t attempt, int64_t start_usec);

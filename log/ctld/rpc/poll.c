@@ -8,6 +8,7 @@
 
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/metrics/samples.h"
+#include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/runtime/clear_text.h"
 #include "log/ctld/runtime/clock.h"
@@ -252,6 +253,14 @@ static void wake_group_waits(struct ctl *c, int64_t now_msec)
 	mu_map_clear(&group_waits.nodes);
 }
 
+/* After a registration the node may belong to another agent, so the poll must be judged again. */
+static bool must_ask_again(const struct ctl *c, const struct ctl_poll *p)
+{
+	const Mu__NodeRow *row = sch_node(c->st, p->node);
+
+	return row->registered_pos != p->registered_pos || ctl_identity_is_challenged(row);
+}
+
 /* Answers P when its orders differ from what it holds, or when MUST; true when answered. */
 static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 {
@@ -263,9 +272,9 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 		poll_answer(c, p, NULL, MU_ENOTREADY);
 	} else if ((p->folded_orders ? sch_orders_folded : sch_orders)(c->st, p->node, &arena, &set)) {
 		poll_answer(c, p, NULL, MU_ENODENAME);
-	} else if (prepare_set(c, p, set, &arena)) {
+	} else if (!must_ask_again(c, p) && prepare_set(c, p, set, &arena)) {
 		poll_answer(c, p, set, 0);
-	} else if (must) {
+	} else if (must || must_ask_again(c, p)) {
 		none.has_unchanged = none.unchanged = 1;
 		none.has_pos = 1;
 		none.pos = sch_pos(c->st);
@@ -283,7 +292,7 @@ static bool must_register(const Mu__NodeRow *row, const Mu__PollAsk *ask)
 {
 	if (row->boot_id.len != ask->boot_id.len || memcmp(row->boot_id.data, ask->boot_id.data, row->boot_id.len))
 		return true;
-	if (row->agent_start_usec != ask->agent_start_usec)
+	if (row->agent_start_usec != ask->agent_start_usec || ctl_identity_is_challenged(row))
 		return true;
 	return row->base_state == NODE_UNKNOWN || (row->flags & NODE_FLAG_NO_RESPOND);
 }
@@ -297,8 +306,9 @@ static bool would_skip_plugins(const struct ctl *c, const Mu__NodeRow *row, cons
 	       mu_conf_MusterSpank(sch_config(c->st));
 }
 
-/* With the orders as they are: a node that returns ends what is not in them before it registers, and says which it had seen. */
-static void answer_register(struct ctl *c, struct ctl_req *req, const char *node)
+/* With the orders as they are: a node that returns ends what is not in them before it registers, and says which it had seen.
+ * An agent that has been replaced gets orders without work. */
+static void answer_register(struct ctl *c, struct ctl_req *req, const char *node, enum ctl_identity identity)
 {
 	struct mu_arena arena = {0};
 	Mu__Reply reply = MU__REPLY__INIT;
@@ -307,6 +317,11 @@ static void answer_register(struct ctl *c, struct ctl_req *req, const char *node
 	if ((req->request->poll->folded_orders ? sch_orders_folded : sch_orders)(c->st, node, &arena, &set)) {
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
 	} else {
+		if (identity == CTL_IDENTITY_REPLACED) {
+			set->n_attempt = set->n_errand = set->n_fence = 0;
+			set->has_reboot_pos = false;
+			memset(set->digest.data, 0, set->digest.len);
+		}
 		(void)ctl_groups_update_jobs(c->st, ctl_now_usec(c), set, &arena);
 		set->has_register_ = set->register_ = 1;
 		reply.answer_case = MU__REPLY__ANSWER_ORDERS;
@@ -332,8 +347,12 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, sch_founded(c->st) ? MU_ENODENAME : MU_ENOTREADY, NULL);
 		return;
 	}
+	enum ctl_identity identity = ctl_identity_check_poll(c, req, row);
+
+	if (identity == CTL_IDENTITY_ANSWERED)
+		return;
 	if (must_register(row, ask) || would_skip_plugins(c, row, ask)) {
-		answer_register(c, req, ask->node);
+		answer_register(c, req, ask->node, identity);
 		return;
 	}
 	heard(c, ask->node, ask->beat);
@@ -345,6 +364,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 	p->who = req->who;
 	p->node = strdup(ask->node);
 	p->folded_orders = ask->folded_orders;
+	p->registered_pos = row->registered_pos;
 	p->has_base = ask->base_digest.len == MU_HASH_BYTES;
 	if (p->has_base)
 		memcpy(p->base_digest, ask->base_digest.data, MU_HASH_BYTES);

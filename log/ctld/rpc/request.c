@@ -15,6 +15,7 @@
 #include "log/ctld/rpc/join.h"
 #include "log/ctld/rpc/log_quota.h"
 #include "log/ctld/rpc/member.h"
+#include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/rpc/request.h"
 #include "log/ctld/rpc/resolve.h"
@@ -620,6 +621,7 @@ static void lead_register(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 		ask->node->fault = "MusterSpank needs muster-agent 0.3.0 or later; upgrade this node";
 		ask->node->has_slurm_job = ask->node->slurm_job = true; /* so that it also holds for a drained node */
 	}
+	ctl_identity_set_rival(c, ask->node, &req->arena);
 	event->kind_case = MU__EVENT__KIND_NODE_REGISTERED;
 	event->node_registered = ask->node;
 	lead_one(c, req, event);
@@ -629,6 +631,10 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__ReportAsk *ask = req->request->report;
 
+	if (ctl_identity_ignores_report(c, req)) {
+		ctl_req_fail(c, req, 0, NULL);
+		return;
+	}
 	if (ask->fenced) { /* It comes alone. */
 		event->kind_case = MU__EVENT__KIND_NODE_FENCED;
 		event->node_fenced = ask->fenced;
@@ -841,6 +847,8 @@ static bool divert_other_generation(struct ctl *c, struct ctl_req *req)
 	Mu__Reply refusal;
 	enum ctl_generation_verdict verdict = ctl_generation_check(c, req, &refusal);
 
+	if (verdict == CTL_GENERATION_REFUSE && refusal.resync)
+		ctl_identity_note_resync(c, req, refusal.resync);
 	if (verdict == CTL_GENERATION_ASK_LEADER)
 		forward(c, req);
 	else if (verdict == CTL_GENERATION_REFUSE)

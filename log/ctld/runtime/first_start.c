@@ -35,7 +35,7 @@ static bool exists(const char *dir, const char *name)
 	return lstat(join_path(path, dir, name), &st) == 0 || errno != ENOENT;
 }
 
-static const Mu__ControllerConf *find_running_peer(const struct ctl *c)
+const Mu__ControllerConf *ctl_first_start_running_peer(const struct ctl *c)
 {
 	for (size_t i = 0; i < c->conf->n_controller; i++) {
 		const Mu__ControllerConf *peer = c->conf->controller[i];
@@ -67,7 +67,7 @@ static int check_may_create_key(const struct ctl *c, const char *key_dir, struct
 			       "Controller %s has no cluster key (%s/cluster.secret), and only the first "
 			       "SlurmctldHost, %s, creates one. To join the cluster, %s.",
 			       c->opt.name, key_dir, c->conf->controller[0]->name, HOW_TO_JOIN);
-	const Mu__ControllerConf *peer = find_running_peer(c);
+	const Mu__ControllerConf *peer = ctl_first_start_running_peer(c);
 
 	if (peer)
 		return mu_fail(

@@ -12,6 +12,9 @@
  * Blocks for up to a second per listed controller. An error says how to restore the key or join the cluster. */
 int ctl_first_start_load_key(struct ctl *c, struct mu_err *err);
 
+/* Another listed controller whose port accepts connections, or NULL. Blocks for up to a second for each. */
+const Mu__ControllerConf *ctl_first_start_running_peer(const struct ctl *c);
+
 /* Whether this controller created the key and has not finished bootstrapping. */
 bool ctl_first_start_pending(const struct ctl *c);
 

@@ -170,6 +170,8 @@ enum ctl_generation_verdict ctl_generation_check(struct ctl *c, struct ctl_req *
 		ret_refusal->resync = ctl_generation_origin(&req->arena);
 		ret_refusal->resync->has_pos = true;
 		ret_refusal->resync->pos = sch_pos(c->st);
+		ret_refusal->resync->has_founded_on_request = true;
+		ret_refusal->resync->founded_on_request = sch_cluster(c->st)->founded_on_request;
 	}
 	return CTL_GENERATION_REFUSE;
 }

@@ -4,6 +4,7 @@
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/post.h"
+#include "log/ctld/watch/links.h"
 #include "log/ctld/watch/node_clocks.h"
 #include "proto/schema/pb.h"
 
@@ -39,6 +40,7 @@ void ctl_peer_status_housekeeping(struct ctl *c)
 	status.cluster_usec = ctl_now_usec(c);
 	ctl_node_clocks_median(&clocks);
 	status.node_clocks = &clocks;
+	ctl_links_describe(&status);
 	mu_pb_pack(&status.base, &bytes);
 	size_t count = log_replica_members(c->replica, members, LOG_MEMBERS_MAX);
 
@@ -57,6 +59,8 @@ void ctl_peer_status_receive(struct ctl *c, uint64_t from, struct mu_view bytes)
 	r->msec = ctl_mono_msec();
 	r->status =
 	    (Mu__PeerStatus *)mu_pb_unpack(&mu__peer_status__descriptor, bytes.data, bytes.len, &r->arena);
+	if (r->status)
+		ctl_links_learn(from, r->status);
 }
 
 const Mu__PeerStatus *ctl_peer_status(const struct ctl *c, uint64_t id)

@@ -6,6 +6,7 @@
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/req.h"
+#include "log/ctld/watch/links.h"
 #include "log/ctld/watch/peer_status.h"
 #include "log/os/daemon.h"
 #include "log/os/diag.h"
@@ -102,7 +103,7 @@ static bool peer_writes(const struct ctl *c, uint64_t id)
 
 bool ctl_peer_can_lead(struct ctl *c, uint64_t id)
 {
-	if (!peer_writes(c, id))
+	if (!peer_writes(c, id) || ctl_links_lossy_count(c, id) > ctl_links_lossy_count(c, c->replica_id))
 		return false;
 	const struct ctl_peer *peer = ctl_peer_of(c, id);
 
@@ -128,7 +129,9 @@ static bool is_better_leader(struct ctl *c, uint64_t id)
 		return peer_writes(c, id);
 	if (c->disk_low)
 		return peer_writes(c, id) && !ctl_peer_of(c, id)->disk_low;
-	return ctl_peer_can_lead(c, id);
+	if (c->clock_bad)
+		return ctl_peer_can_lead(c, id);
+	return ctl_peer_can_lead(c, id) && ctl_links_lossy_count(c, id) < ctl_links_lossy_count(c, c->replica_id);
 }
 
 static void hand_over_if_unfit(struct ctl *c, const struct log_member *members, size_t count)
@@ -146,6 +149,8 @@ static void hand_over_if_unfit(struct ctl *c, const struct log_member *members, 
 		why = "its disk is full";
 	if (!why && c->clock_bad)
 		why = "its clock is out of sync";
+	if (!why && ctl_links_lossy_count(c, c->replica_id))
+		why = "its network loses large packets";
 	if (!why || (stalled && !others_can_elect(c, members, count)))
 		return;
 	for (size_t turn = 0; turn < count; turn++) {
