@@ -250,6 +250,10 @@ int sch_orders_folded(const struct sch_state *st, const char *node, struct mu_ar
 /* Nodes whose orders the change list touches are found by the job rows in it: this appends the names of the
  * nodes job ID concerns (borrowed until the next evolve). */
 size_t sch_job_nodes(const struct sch_state *st, uint32_t id, const char **names, size_t cap);
+/* Whether job ID has so many nodes that their orders should not all be made again whenever its row changes. If so,
+ * RET gets a hash that changes with whatever the job's orders have in common. What concerns a single node of it also
+ * changes that node's row. */
+bool sch_wide_job_hash(const struct sch_state *st, uint32_t id, struct mu_hash *ret);
 /* The node that has, or last had, to do something for job ID beside running it; borrowed, NULL: none. */
 const char *sch_errand_node(const struct sch_state *st, uint32_t id);
 

@@ -93,6 +93,8 @@ void sch__numbered_free_all(struct sch_state *st)
 			sch__numbered_free(st, sch__numbered_take(st, kind, (uint32_t)number));
 	}
 	mu_map_clear(&st->job_triggers);
+	mu_map_clear(&st->cluster_triggers);
+	mu_map_clear(&st->trigger_counts);
 	mu_map_clear(&st->node_conditions);
 	mu_map_clear(&st->work_lanes);
 	mu_map_clear(&st->work_requests);

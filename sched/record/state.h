@@ -53,6 +53,22 @@ struct sch_config_rec {
 	uint32_t reg_mem_percent;   /* node_reg_mem_percent; 0: not given */
 };
 
+/* See sched/state/resv_summary.h. */
+struct sch_resv_summary {
+	int64_t valid_until_usec; /* 0: it must be computed again */
+	int64_t due_usec;
+	int64_t first_change_usec;
+	struct mu_bits chosen;	 /* by rank: nodes that are replaced if they become unusable */
+	struct mu_bits replaced; /* those of them that are also replaced if they get a job */
+};
+
+/* What the orders for the nodes of each wide job have in common at one position: see sched/apply/orders.c. */
+struct sch_wide_orders {
+	uint64_t pos;
+	struct mu_map by_job;
+	struct mu_arena arena;
+};
+
 /* Caches and scratch that no answer depends on. */
 struct sch_scratch {
 	struct mu_arena event; /* the event being folded */
@@ -60,6 +76,8 @@ struct sch_scratch {
 	struct mu_buf row;
 	struct sch_timeline_cache *timeline;
 	struct sch_resv_index *resv_index;
+	struct sch_resv_summary resvs;
+	struct sch_wide_orders wide_orders;
 	uint64_t quiet_pos; /* position at which decide last had nothing to say */
 };
 
@@ -112,6 +130,12 @@ struct sch_state {
 	struct mu_map numbered[6]; /* by kind, from SCH_ROW_CRONTAB on: see numbered.h */
 	struct mu_map job_triggers;    /* be32 job, be32 trigger */
 	struct mu_map node_conditions; /* see sched/recurring/trigger_watch.c */
+	struct mu_map cluster_triggers; /* by ID: those that wait for something other than a job's time or end */
+	struct mu_map trigger_counts;	/* by user, with and without a job */
+
+	struct mu_bits auto_drained;   /* by rank: nodes with auto_drain_usec */
+	struct mu_bits drain_withheld; /* by rank: nodes with drain_withheld_usec */
+	struct mu_buf imex_holds;      /* uint32_t by IMEX channel: how many nodes its jobs hold */
 
 	struct mu_map living;	     /* by id: jobs that run or are suspended */
 	struct mu_map resv_jobs;     /* reservation's name, 0, be32 id: jobs that ask for it and have not ended */

@@ -20,11 +20,10 @@ static size_t user_limit(bool privileged, bool of_job)
 
 static const Mu__TriggerRow *find_equal(const struct sch_state *st, const Mu__TriggerRow *t, uint32_t uid)
 {
-	for (const Mu__TriggerRow *o = sch_next_trigger(st, 0); o;
-	     o = sch_next_trigger(st, o->id + UINT64_C(1)))
-		if (o->uid == uid && o->types == t->types && o->job == t->job &&
-		    o->offset_sec == t->offset_sec && sch__same(o->nodes, t->nodes) &&
-		    sch__same(o->program, t->program))
+	for (const Mu__TriggerRow *o = sch__next_job_trigger(st, t->job, 0); o;
+	     o = sch__next_job_trigger(st, t->job, o->id + UINT64_C(1)))
+		if (o->uid == uid && o->types == t->types && o->offset_sec == t->offset_sec &&
+		    sch__same(o->nodes, t->nodes) && sch__same(o->program, t->program))
 			return o;
 	return NULL;
 }
@@ -33,11 +32,8 @@ static int check_count(const struct sch_state *st, const Mu__TriggerSet *set, ui
 		       struct mu_err *err)
 {
 	bool of_job = set->trigger->job != 0;
-	size_t own = 0, limit = user_limit(set->privileged, of_job);
+	size_t own = sch__trigger_count(st, uid, of_job), limit = user_limit(set->privileged, of_job);
 
-	for (const Mu__TriggerRow *o = sch_next_trigger(st, 0); o;
-	     o = sch_next_trigger(st, o->id + UINT64_C(1)))
-		own += o->uid == uid && (o->job != 0) == of_job;
 	if (own >= limit)
 		return mu_fail(err, MU_ELIMIT,
 			       "You have %zu triggers %s a job, which is the limit; clear some", own,
@@ -106,6 +102,16 @@ static bool is_named(const Mu__TriggerClear *clear, const Mu__TriggerRow *t)
 	       (!clear->has_uid || clear->uid == t->uid);
 }
 
+/* The first trigger from the ID FROM on that CLEAR may name. */
+static const Mu__TriggerRow *next_candidate(const struct sch_state *st, const Mu__TriggerClear *clear, uint64_t from)
+{
+	if (clear->has_id)
+		return from <= clear->id ? sch__numbered_row(st, SCH_ROW_TRIGGER, clear->id) : NULL;
+	if (clear->has_job)
+		return sch__next_job_trigger(st, clear->job, from);
+	return sch_next_trigger(st, from);
+}
+
 static int check_clear(const struct sch_state *st, const Mu__TriggerClear *clear, uint32_t uid,
 		       struct mu_err *err)
 {
@@ -113,8 +119,8 @@ static int check_clear(const struct sch_state *st, const Mu__TriggerClear *clear
 
 	if (!clear->has_id && !clear->has_job && !clear->has_uid)
 		return mu_fail(err, MU_EINVAL, "The request names no trigger");
-	for (const Mu__TriggerRow *t = sch_next_trigger(st, 0); t;
-	     t = sch_next_trigger(st, t->id + UINT64_C(1))) {
+	for (const Mu__TriggerRow *t = next_candidate(st, clear, 0); t;
+	     t = next_candidate(st, clear, t->id + UINT64_C(1))) {
 		if (t->spent || !is_named(clear, t))
 			continue;
 		if (clear->privileged || t->uid == uid)
@@ -176,8 +182,8 @@ int sch__evolve_trigger_clear(struct sch_ev *ev)
 	const Mu__TriggerClear *clear = ev->event->trigger_clear;
 	int rc = sch__trigger_check(ev->st, ev->event, &ev->err);
 
-	for (const Mu__TriggerRow *t = rc ? NULL : sch_next_trigger(ev->st, 0); t;
-	     t = sch_next_trigger(ev->st, t->id + UINT64_C(1)))
+	for (const Mu__TriggerRow *t = rc ? NULL : next_candidate(ev->st, clear, 0); t;
+	     t = next_candidate(ev->st, clear, t->id + UINT64_C(1)))
 		if (is_named(clear, t) && (clear->privileged || t->uid == ev->author->uid))
 			sch__trigger_remove(ev->st, t);
 	return rc;

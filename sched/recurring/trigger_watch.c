@@ -53,6 +53,44 @@ const Mu__TriggerRow *sch_next_trigger(const struct sch_state *st, uint64_t from
 	return n ? (const Mu__TriggerRow *)n->row : NULL;
 }
 
+const Mu__TriggerRow *sch__next_job_trigger(const struct sch_state *st, uint32_t job, uint64_t from)
+{
+	uint64_t key = 0;
+
+	if (!mu_map_next_u64(&st->job_triggers, job_key(job, 0) + from, &key) || key >> 32 != job)
+		return NULL;
+	return sch__numbered_row(st, SCH_ROW_TRIGGER, (uint32_t)key);
+}
+
+static uint64_t count_key(uint32_t uid, bool of_job)
+{
+	return (uint64_t)uid << 1 | (of_job ? 1 : 0);
+}
+
+size_t sch__trigger_count(const struct sch_state *st, uint32_t uid, bool of_job)
+{
+	return (uintptr_t)mu_map_get_u64(&st->trigger_counts, count_key(uid, of_job));
+}
+
+static void count_trigger(struct sch_state *st, const Mu__TriggerRow *t, int change)
+{
+	uintptr_t count = sch__trigger_count(st, t->uid, t->job != 0) + (uintptr_t)change;
+
+	if (count)
+		mu_map_put_u64(&st->trigger_counts, count_key(t->uid, t->job != 0), (void *)count);
+	else
+		mu_map_del_u64(&st->trigger_counts, count_key(t->uid, t->job != 0));
+}
+
+/* A trigger's owner, job and types never change. */
+static void index_trigger(struct sch_state *st, const Mu__TriggerRow *t)
+{
+	mu_map_put_u64(&st->job_triggers, job_key(t->job, t->id), st);
+	if (t->types & ~(uint32_t)MU_TRIGGERS_OF_JOBS)
+		mu_map_put_u64(&st->cluster_triggers, t->id, st);
+	count_trigger(st, t, 1);
+}
+
 void sch__trigger_store(struct sch_state *st, const Mu__TriggerRow *trigger)
 {
 	sch__touch(st, sch__numbered_store(st, SCH_ROW_TRIGGER, trigger->id, &trigger->base));
@@ -61,6 +99,8 @@ void sch__trigger_store(struct sch_state *st, const Mu__TriggerRow *trigger)
 void sch__trigger_remove(struct sch_state *st, const Mu__TriggerRow *trigger)
 {
 	mu_map_del_u64(&st->job_triggers, job_key(trigger->job, trigger->id));
+	mu_map_del_u64(&st->cluster_triggers, trigger->id);
+	count_trigger(st, trigger, -1);
 	sch__gone(st, sch__numbered_take(st, SCH_ROW_TRIGGER, trigger->id));
 }
 
@@ -68,8 +108,7 @@ void sch__triggers_load_done(struct sch_state *st)
 {
 	for (const Mu__TriggerRow *t = sch_next_trigger(st, 0); t;
 	     t = sch_next_trigger(st, t->id + UINT64_C(1)))
-		if (t->job)
-			mu_map_put_u64(&st->job_triggers, job_key(t->job, t->id), st);
+		index_trigger(st, t);
 	if (sch_next_trigger(st, 0))
 		index_nodes(st);
 }
@@ -113,10 +152,9 @@ void sch__trigger_add(struct sch_ev *ev, const Mu__TriggerRow *trigger)
 	if (!sch_next_trigger(ev->st, 0))
 		index_nodes(ev->st);
 	sch__trigger_store(ev->st, trigger);
-	if (!trigger->job)
-		return;
-	mu_map_put_u64(&ev->st->job_triggers, job_key(trigger->job, trigger->id), ev->st);
-	watch_job(ev, sch__job(ev->st, trigger->job));
+	index_trigger(ev->st, trigger);
+	if (trigger->job)
+		watch_job(ev, sch__job(ev->st, trigger->job));
 }
 
 /* ---- nodes ---- */
@@ -216,15 +254,14 @@ static void watch_request(const Mu__Event *event, struct changes *changes)
 static void fire_all(struct sch_ev *ev, const struct changes *changes)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	uint64_t next = 0;
 
-	for (const Mu__TriggerRow *t; changes->types && (t = sch_next_trigger(ev->st, next));) {
+	for (uint64_t id = 0; changes->types && mu_map_next_u64(&ev->st->cluster_triggers, id, &id); id++) {
+		const Mu__TriggerRow *t = sch__numbered_row(ev->st, SCH_ROW_TRIGGER, (uint32_t)id);
 		uint32_t types = t->types & changes->types;
 		const char *nodes = types & MU_TRIGGERS_OF_NODES
 					? sch__trigger_nodes(ev->st, t, &changes->nodes, t->due_nodes, &arena)
 					: NULL;
 
-		next = t->id + UINT64_C(1);
 		if (!nodes)
 			types &= ~(uint32_t)MU_TRIGGERS_OF_NODES;
 		if (types)

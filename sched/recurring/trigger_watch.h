@@ -13,6 +13,10 @@ void sch__trigger_store(struct sch_state *st, const Mu__TriggerRow *trigger);
 /* The row stays valid until the end of the event. */
 void sch__trigger_remove(struct sch_state *st, const Mu__TriggerRow *trigger);
 
+/* The first trigger of JOB with an ID of at least FROM, or NULL. Job 0 has the triggers without a job. */
+const Mu__TriggerRow *sch__next_job_trigger(const struct sch_state *st, uint32_t job, uint64_t from);
+size_t sch__trigger_count(const struct sch_state *st, uint32_t uid, bool of_job);
+
 /* NODES maps names to trigger types. Returns, folded, those that concern TRIGGER together with the list EARLIER,
  * which may be NULL; or NULL if none concerns it. */
 const char *sch__trigger_nodes(const struct sch_state *st, const Mu__TriggerRow *trigger,
