@@ -22,11 +22,12 @@
 enum { SIGNAL_KILL = 9, SIGNAL_TERM = 15 };
 enum { LATE_REPORT_SEC = 3 };
 
-static uint32_t steps_of(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t stop)
+/* The steps with a number of at least FROM, but no more than STOP. */
+static uint64_t count_steps(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t from, uint64_t stop)
 {
 	uint8_t key[12];
-	uint32_t n = 0;
-	sch__step_key(key, job, attempt, 0);
+	uint64_t n = 0;
+	sch__step_key(key, job, attempt, from);
 	const struct sch_step *s = mu_map_seek(&st->steps, key, sizeof(key), 0, NULL, NULL);
 	for (; s && s->job == job && s->attempt == attempt && n < stop; n++) {
 		sch__step_key(key, job, attempt, s->step);
@@ -35,14 +36,26 @@ static uint32_t steps_of(const struct sch_state *st, uint32_t job, uint32_t atte
 	return n;
 }
 
+/* Steps are numbered from 0, apart from the batch and extern steps. So those below a number need no counting: there
+ * are at most that many. */
+static bool has_more_steps(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t limit)
+{
+	enum { SPECIAL_STEPS = 2 };
+
+	if (limit >= SPECIAL_STEPS &&
+	    count_steps(st, job, attempt, limit - SPECIAL_STEPS, SPECIAL_STEPS + 1) <= SPECIAL_STEPS)
+		return false;
+	return count_steps(st, job, attempt, 0, limit + UINT64_C(1)) > limit;
+}
+
 static int check_steps(struct sch_ev *ev, const struct sch_job *j, uint32_t attempt, size_t count)
 {
 	const Mu__Config *c = sch__conf(ev->st);
 	uint32_t max = c->max_step_count ? c->max_step_count : 40000;
 	/* The agent enforces the limit. Here it bounds memory; rows may repeat, and two are not srun's. */
 	bool too_many = sch__since(ev->st, SCH_LEVEL_STEP_RECORDS)
-			    ? count && steps_of(ev->st, j->id, attempt, max + 3) > max + 2
-			    : count && steps_of(ev->st, j->id, attempt, max) + count > max;
+			    ? count && has_more_steps(ev->st, j->id, attempt, max + 2)
+			    : count && (count > max || has_more_steps(ev->st, j->id, attempt, max - (uint32_t)count));
 	if (too_many)
 		return mu_fail(&ev->err, MU_ELIMIT, "Job %u has more than %u steps", j->id, max);
 	return 0;
