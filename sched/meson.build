@@ -11,7 +11,7 @@ sched_src = files(
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',
     'gres/gpu_shares.c',
     'import/import.c',
-    'job/depend.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',
+    'job/depend.c', 'job/depend_cycle.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',
     'job/evolve_update.c', 'job/het.c', 'job/lifetime.c', 'job/preempt.c', 'job/resolve.c', 'job/shrink.c',
     'job/suspend.c', 'job/top.c', 'job/hardware_fault.c', 'job/gpu_idle.c', 'job/hang.c', 'job/imex.c', 'record/gpu_record.c',
     'record/signals.c', 'select/divide.c', 'policy/qos_choice.c', 'backfill/pass_qos.c',

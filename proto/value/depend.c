@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-enum { MAX_ITEMS = 1000, MAX_MINUTES = 525600 * 10, MAX_INDEX = 4000000 };
+enum { MAX_MINUTES = 525600 * 10, MAX_INDEX = 4000000 };
 
 static const char *const words[] = {
     [MU_DEPEND_AFTER] = "after",	 [MU_DEPEND_AFTERANY] = "afterany",
@@ -78,8 +78,8 @@ static int bad(const char *text, struct mu_err *err)
 static int add(struct mu_depends *out, struct mu_arena *arena, const struct mu_depend *item,
 	       struct mu_err *err)
 {
-	if (out->count == MAX_ITEMS)
-		return mu_fail(err, MU_EDEPENDENCY, "a job may depend on at most %d others", MAX_ITEMS);
+	if (out->count == MU_DEPENDS_MAX)
+		return mu_fail(err, MU_EDEPENDENCY, "a job may depend on at most %d others", MU_DEPENDS_MAX);
 	if ((out->count & (out->count - 1)) == 0) { /* Room doubles at powers of two. */
 		struct mu_depend *grown =
 		    mu_arena_alloc(arena, (out->count ? out->count * 2 : 1) * sizeof(*grown));

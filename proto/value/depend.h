@@ -30,6 +30,8 @@ struct mu_depend {
 	uint32_t minutes; /* only of after */
 };
 
+enum { MU_DEPENDS_MAX = 1000 }; /* items of one list */
+
 struct mu_depends {
 	struct mu_depend *item;
 	size_t count;
@@ -37,7 +39,7 @@ struct mu_depends {
 };
 
 /* "afterok:1:2_3,afterany:4", "after:10+5", "singleton", "afterok:1?afterok:2"; kinds case-blind. The empty text gives no items.
- * At most 1,000 items. 0 or MU_EDEPENDENCY with a sentence. Items lie in ARENA. */
+ * 0 or MU_EDEPENDENCY with a sentence. Items lie in ARENA. */
 int mu_depends_parse(const char *text, struct mu_arena *arena, struct mu_depends *ret, struct mu_err *err);
 
 /* Slurm's old forms in today's: "12,13" is "afterany:12:13", and "0" is "". Returns TEXT itself, or a text in ARENA. */

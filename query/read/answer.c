@@ -1,5 +1,6 @@
 /* query/read/answer.c: builds one page of a reply and applies the job filters. */
 #include "query/read/answer.h"
+#include "query/read/dependency.h"
 
 #include <string.h>
 #include <strings.h>
@@ -83,16 +84,20 @@ static Mu__JobRow *public_row(struct answer *a, struct mu_view row)
 int answer_find_job_at(struct answer *a, uint32_t id, uint64_t pos, Mu__JobRow **ret)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf complete = {0};
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	uint8_t key[4], to[4];
 
 	*ret = NULL;
 	mu_put_be32(key, id);
 	int code = source_get(&a->source, SCH_ROW_JOB, (struct mu_view){key, 4}, &row, a->err);
-	if (code == 0 && pick_number((struct mu_view){row.data, row.len}, PB_JobRow_id_pos) > pos)
+	struct mu_view found = {row.data, row.len};
+	if (code == 0 && pick_number(found, PB_JobRow_id_pos) > pos)
 		code = MU_ENOENT;
 	if (code == 0)
-		*ret = public_row(a, (struct mu_view){row.data, row.len});
+		code = dependency_complete(&a->source, (struct mu_view){key, 4}, &found, &complete, a->err);
+	if (code == 0)
+		*ret = public_row(a, found);
 	if (code != MU_ENOENT)
 		return code;
 	memcpy(to, key, 4);

@@ -8,6 +8,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "query/read/acct.h"
+#include "query/read/dependency.h"
 #include "query/read/job_walk.h"
 #include "query/read/members.h"
 #include "query/read/moment.h"
@@ -57,9 +58,9 @@ static uint32_t filter_reach(const struct answer *a)
 struct job_listing {
 	struct answer *a;
 	uint32_t reach; /* see filter_reach; 0: there is no filter */
-	bool some_fields;
+	bool some_fields, has_dependency_rows;
 	struct pick_fields fields;
-	struct mu_buf scratch;
+	struct mu_buf scratch, complete;
 };
 
 static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
@@ -73,6 +74,9 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 		if (!answer_wants_job(a, &job, true))
 			return 0;
 	}
+	int code = l->has_dependency_rows ? dependency_complete(&a->source, key, &row, &l->complete, err) : 0;
+	if (code)
+		return code;
 	if (l->some_fields) {
 		mu_buf_reset(&l->scratch);
 		uint8_t *copy = mu_buf_grow(&l->scratch, row.len);
@@ -140,8 +144,10 @@ static int answer_jobs(struct answer *a)
 
 	l.some_fields = q->n_job_field &&
 			pick_fields_init(&l.fields, q->job_field, q->n_job_field, q->spec_field, q->n_spec_field);
+	l.has_dependency_rows = dependency_rows_exist(&a->source);
 	int code = q->n_job ? jobs_by_id(&l) : answer_each_job(a, q->state, q->n_state, answer_page_key(a), add_job, &l);
 	mu_buf_free(&l.scratch);
+	mu_buf_free(&l.complete);
 	return code;
 }
 
@@ -446,6 +452,9 @@ static bool reads_history(const Mu__Query *q)
 	case MU__WHAT__WHAT_CLUSTER:
 	case MU__WHAT__WHAT_RESERVATIONS:
 		return false;
+	case MU__WHAT__WHAT_SHARES:
+	case MU__WHAT__WHAT_PRIORITY:
+		return q->at && *q->at; /* They need the past as a state, not as rows. */
 	default:
 		return true;
 	}

@@ -19,28 +19,44 @@
 #include "sched/record/intern.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/work.h"
 
 /* ---- checks ---- */
 
-static const Mu__ResolvedParent *answer_of(const struct mu_depend *item, Mu__ResolvedParent *const *resolved,
-					   size_t count)
+enum { ANSWER_KEY_BYTES = 9 };
+
+static void answer_key(uint8_t key[ANSWER_KEY_BYTES], uint32_t job, bool has_task, uint32_t task)
 {
-	for (size_t i = 0; i < count; i++)
-		if (resolved[i]->job == item->job && item->has_task == (resolved[i]->has_task_index != 0) &&
-		    (!item->has_task || resolved[i]->task_index == item->task))
-			return resolved[i];
-	return NULL;
+	mu_put_be32(key, job);
+	key[4] = has_task;
+	mu_put_be32(key + 5, has_task ? task : 0);
 }
 
-static bool known(const struct sch_state *st, const struct mu_depend *item,
-		  Mu__ResolvedParent *const *resolved, size_t count)
+/* Fills the map for answer_of. Of two answers about the same parent, the first holds. */
+static void index_answers(Mu__ResolvedParent *const *resolved, size_t count, struct mu_map *ret)
+{
+	uint8_t key[ANSWER_KEY_BYTES];
+	for (size_t i = count; i-- > 0;) {
+		answer_key(key, resolved[i]->job, resolved[i]->has_task_index, resolved[i]->task_index);
+		mu_map_put(ret, key, sizeof(key), resolved[i]);
+	}
+}
+
+static const Mu__ResolvedParent *answer_of(const struct mu_depend *item, const struct mu_map *answers)
+{
+	uint8_t key[ANSWER_KEY_BYTES];
+	answer_key(key, item->job, item->has_task, item->task);
+	return mu_map_get(answers, key, sizeof(key));
+}
+
+static bool known(const struct sch_state *st, const struct mu_depend *item, const struct mu_map *answers)
 {
 	const struct sch_array *a = sch__array(st, item->job);
 	if (a && item->has_task && mu_tasks_ordinal(&a->tasks, item->task) == UINT32_MAX)
 		return false;
 	if (item->has_task ? a && sch__array_task(st, a, item->task) : a || sch__job(st, item->job))
 		return true;
-	return answer_of(item, resolved, count) != NULL;
+	return answer_of(item, answers) != NULL;
 }
 
 /* Before SCH_LEVEL_AFTERCORR, aftercorr of an array waits for an array that has its tasks;
@@ -78,6 +94,7 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
 		       struct mu_err *err)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map answers = {0};
 	struct mu_depends d;
 	bool old = !sch__since(st, SCH_LEVEL_AFTERCORR);
 	if (!spec->dependency || !*spec->dependency)
@@ -85,6 +102,7 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint
 	int rc = mu_depends_parse(spec->dependency, arena, &d, err);
 	if (rc)
 		return rc;
+	index_answers(resolved, count, &answers);
 	for (size_t i = 0; i < d.count; i++) {
 		const struct mu_depend *item = &d.item[i];
 		if ((item->kind == MU_DEPEND_AFTERBURST && old) || item->kind == MU_DEPEND_EXPAND)
@@ -94,7 +112,7 @@ int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint
 		if (item->kind == MU_DEPEND_SINGLETON)
 			continue;
 		bool met = met_if_unknown(st, item) && item->job != st->cluster->next_job_id; /* not the job itself */
-		if (item->job >= below || !(known(st, item, resolved, count) || met))
+		if (item->job >= below || !(known(st, item, &answers) || met))
 			return sch__refuse(err, MU_EDEPENDENCY);
 		rc = item->kind == MU_DEPEND_AFTERCORR && old ? check_corr(st, spec, item, err) : 0;
 		if (rc)
@@ -210,33 +228,37 @@ static char look_at(const struct sch_state *st, const struct sch_job *j, const s
 	return p && mu_job_state_ended(p->state) ? by_end(item->kind, p->state) : OPEN;
 }
 
-static void look_again(struct sch_state *st, struct sch_job *j, struct mu_arena *arena)
+static bool waits_for_end(const struct sch_state *st, const struct mu_depend *item)
 {
-	struct mu_depends d;
-	int64_t due = 0;
-	sch__depend_items_of(j, arena, &d);
-	for (size_t i = 0; i < d.count; i++)
-		if (j->depend[i] == OPEN)
-			j->depend[i] =
-			    look_at(st, j, &d.item[i], st->cluster->now_usec, j->depend_due_usec, &due);
-	j->depend_due_usec = due;
-	j->depend_any = d.any;
+	bool by_end_alone = item->kind == MU_DEPEND_AFTERANY || item->kind == MU_DEPEND_AFTEROK ||
+			    item->kind == MU_DEPEND_AFTERNOTOK || item->kind == MU_DEPEND_AFTERBURST;
+	return by_end_alone && !sch__array(st, item->job) && sch__job(st, item->job);
 }
 
-enum sch_depend sch__depend(const struct sch_job *j)
+/* Looks at all open ITEMS of J, which is out of the queue. */
+static void look_again(struct sch_state *st, struct sch_job *j, const struct mu_depend *items)
 {
-	uint32_t open = 0, done = 0, never = 0;
+	int64_t due = 0;
+	bool only_ends = j->waits && !sch__since(st, SCH_LEVEL_DEPENDENCY_ROWS);
 	for (uint32_t i = 0; i < j->depend_count; i++) {
-		open += j->depend[i] == OPEN;
-		done += j->depend[i] == DONE;
-		never += j->depend[i] == NEVER;
+		if (j->depend[i] != OPEN)
+			continue;
+		char letter = look_at(st, j, &items[i], st->cluster->now_usec, j->depend_due_usec, &due);
+		if (letter != OPEN)
+			sch__depend_answer(st, j, i, letter);
+		else
+			only_ends = only_ends && waits_for_end(st, &items[i]);
 	}
-	if (!j->depend_count || (j->depend_any ? done > 0 : !open && !never))
-		return SCH_DEPEND_MET;
-	return (j->depend_any ? !open : never > 0) ? SCH_DEPEND_NEVER : SCH_DEPEND_OPEN;
+	sch__depend_due(st, j, due);
+	if (j->waits)
+		j->waits->only_ends = only_ends;
+	sch__work_spend(st, j->depend_count * SCH_COST_VISIT);
 }
 
 /* ---- foresight, for a job that is not submitted ---- */
+
+/* An estimate looks at no more jobs than this. */
+enum { ESTIMATE_JOBS_MAX = 20000 };
 
 static int64_t later(int64_t a, int64_t b)
 {
@@ -256,7 +278,7 @@ static int64_t job_moment(const struct sch_job *p, const struct mu_depend *item,
 }
 
 static int64_t name_moment(const struct sch_state *st, const char *name, uint32_t uid,
-			   const struct mu_depend *item)
+			   const struct mu_depend *item, uint32_t *jobs_left)
 {
 	int64_t now = st->cluster->now_usec, moment = now;
 	struct mu_hash hash;
@@ -267,24 +289,28 @@ static int64_t name_moment(const struct sch_state *st, const char *name, uint32_
 	mu_put_be32(key, uid);
 	memcpy(key + 4, hash.b, 8);
 	for (const struct sch_job *p = mu_map_seek(&st->named, key, sizeof(key), 0, &at, &len);
-	     p && memcmp(at, key, 12) == 0; p = mu_map_seek(&st->named, at, len, 1, &at, &len))
+	     p && memcmp(at, key, 12) == 0 && *jobs_left; p = mu_map_seek(&st->named, at, len, 1, &at, &len)) {
 		moment = later(moment, job_moment(p, item, now));
+		--*jobs_left;
+	}
 	return moment;
 }
 
 /* INT64_MAX: never. */
-static int64_t item_moment(const struct sch_state *st, const Mu__Submitted *s, const struct mu_depend *item)
+static int64_t item_moment(const struct sch_state *st, const Mu__Submitted *s, const struct mu_depend *item,
+			   const Mu__ResolvedParent *r, uint32_t *jobs_left)
 {
 	const struct sch_array *a = sch__array(st, item->job);
 	const struct sch_job *p =
 	    a && item->has_task ? sch__array_task(st, a, item->task) : sch__job(st, item->job);
-	const Mu__ResolvedParent *r = answer_of(item, s->resolved, s->n_resolved);
 	int64_t now = st->cluster->now_usec, moment = now, due = 0;
 	bool apart = item->kind == MU_DEPEND_AFTERCORR && !item->has_task && s->spec->array;
 	if (a && !item->has_task) {
 		struct sch_array_at at = {0};
-		for (p = sch__array_each(st, a, &at); p; p = sch__array_each(st, a, &at))
+		for (p = sch__array_each(st, a, &at); p && *jobs_left; p = sch__array_each(st, a, &at)) {
 			moment = later(moment, job_moment(p, item, now));
+			--*jobs_left;
+		}
 		return !apart && look_at_array(a, item, now, &due) == NEVER ? INT64_MAX : moment;
 	}
 	uint32_t state = p ? p->state : r && !apart ? r->state : JOB_PENDING;
@@ -296,21 +322,23 @@ static int64_t item_moment(const struct sch_state *st, const Mu__Submitted *s, c
 int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
 			    struct mu_arena *arena)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map answers = {0};
 	struct mu_depends d;
 	int64_t moment = st->cluster->now_usec;
+	uint32_t jobs_left = ESTIMATE_JOBS_MAX;
 	if (!s->spec->dependency || mu_depends_parse(s->spec->dependency, arena, &d, NULL))
 		return moment;
+	index_answers(s->resolved, s->n_resolved, &answers);
 	for (size_t i = 0; i < d.count; i++) {
-		int64_t at = d.item[i].kind == MU_DEPEND_SINGLETON
-				 ? name_moment(st, s->spec->name ? s->spec->name : "", uid, &d.item[i])
-				 : item_moment(st, s, &d.item[i]);
+		const struct mu_depend *item = &d.item[i];
+		int64_t at = item->kind == MU_DEPEND_SINGLETON
+				 ? name_moment(st, s->spec->name ? s->spec->name : "", uid, item, &jobs_left)
+				 : item_moment(st, s, item, answer_of(item, &answers), &jobs_left);
 		if (i == 0 || (d.any ? at < moment : at > moment))
 			moment = at;
 	}
 	return moment == INT64_MAX ? 0 : moment;
 }
-
-/* ---- indexes ---- */
 
 /* ---- changes ---- */
 
@@ -327,6 +355,7 @@ static bool in_list(const char *list, uint32_t task)
 void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,
 		     Mu__ResolvedParent *const *resolved, size_t count)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map answers = {0};
 	struct mu_depends d = {0};
 	struct mu_err err = {0};
 	sch__depend_clear(ev->st, j);
@@ -334,11 +363,12 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 		return;
 	j->depend = sch__alloc(ev->st, d.count + 1);
 	j->depend_count = (uint32_t)d.count;
+	j->depend_any = d.any;
 	memset(j->depend, OPEN, d.count);
+	index_answers(resolved, count, &answers);
 	for (size_t i = 0; i < d.count; i++) {
 		const struct mu_depend *item = &d.item[i];
-		const Mu__ResolvedParent *r =
-		    item->kind == MU_DEPEND_SINGLETON ? NULL : answer_of(item, resolved, count);
+		const Mu__ResolvedParent *r = item->kind == MU_DEPEND_SINGLETON ? NULL : answer_of(item, &answers);
 		const struct sch_array *a = sch__array(ev->st, item->job);
 		bool here = item->has_task ? a && sch__array_task(ev->st, a, item->task)
 					   : a || sch__job(ev->st, item->job);
@@ -356,7 +386,7 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 		else if (r && !here && !apart)
 			j->depend[i] = by_end(item->kind, r->state);
 	}
-	look_again(ev->st, j, ev->arena);
+	look_again(ev->st, j, d.item);
 	sch__depend_index(ev->st, j, true);
 }
 
@@ -381,30 +411,66 @@ void sch__depend_kill(struct sch_ev *ev, struct sch_job *j)
 	sch__reason(ev->st, j, REASON_DependencyNeverSatisfied, NULL);
 }
 
+/* Puts J back into the queue after a look at its items. Its row is large, so it is marked only if it changes. */
+static void follow_letters(struct sch_ev *ev, struct sch_job *j)
+{
+	struct sch_state *st = ev->st;
+	enum sch_depend verdict = sch__depend(j);
+	uint32_t reason = j->reason;
+	bool changes = verdict != SCH_DEPEND_OPEN || j->reason_of || j->reason_detail || j->plan_start_usec;
+	if (verdict != SCH_DEPEND_OPEN) {
+		sch__depend_index(st, j, true);
+		sch__work_spend(st, sch__job_cost(j));
+	}
+	if (verdict == SCH_DEPEND_MET && j->priority && j->eligible_usec < ev->now)
+		j->eligible_usec = ev->now;
+	sch__waiting_reason(ev, j);
+	sch__queue_in(st, j);
+	if (changes || j->reason != reason)
+		sch__touch(st, &j->rec);
+	sch__depend_kill(ev, j);
+}
+
 /* ITEM (UINT32_MAX: none) has got LETTER; the others are looked at. */
 static void again(struct sch_ev *ev, struct sch_job *j, uint32_t item, char letter)
 {
 	struct sch_state *st = ev->st;
-	struct mu_arena arena = {0};
 	sch__queue_out(st, j);
-	sch__depend_index(st, j, false);
+	if (!j->waits) /* It was requeued. */
+		sch__depend_index(st, j, true);
 	if (item < j->depend_count)
-		j->depend[item] = letter;
-	look_again(st, j, &arena);
-	mu_arena_free(&arena);
-	sch__depend_index(st, j, true);
-	if (sch__depend(j) == SCH_DEPEND_MET && j->priority && j->eligible_usec < ev->now)
-		j->eligible_usec = ev->now;
-	sch__waiting_reason(ev, j);
-	sch__queue_in(st, j);
-	sch__touch(st, &j->rec);
-	sch__depend_kill(ev, j);
+		sch__depend_answer(st, j, item, letter);
+	if (j->waits)
+		look_again(st, j, j->waits->item);
+	follow_letters(ev, j);
+}
+
+static bool is_undecided(const struct sch_job *j)
+{
+	return j->state == JOB_PENDING && sch__depend(j) == SCH_DEPEND_OPEN;
 }
 
 void sch__depend_again(struct sch_ev *ev, struct sch_job *j)
 {
-	if (j->state == JOB_PENDING && j->depend_count && sch__depend(j) == SCH_DEPEND_OPEN)
+	if (is_undecided(j))
 		again(ev, j, UINT32_MAX, 0);
+}
+
+/* Looks at open item I of J, and at the others only if that decides the list. */
+static void look_at_item(struct sch_ev *ev, struct sch_job *j, uint32_t i)
+{
+	struct sch_state *st = ev->st;
+	int64_t due = j->depend_due_usec;
+	char letter = look_at(st, j, &j->waits->item[i], ev->now, due, &due);
+	sch__queue_out(st, j);
+	sch__depend_due(st, j, due);
+	if (letter != OPEN) {
+		sch__depend_answer(st, j, i, letter);
+		sch__work_spend(st, j->waits->progress ? SCH_COST_INDEX : SCH_COST_CHANGE);
+	}
+	if (sch__depend(j) != SCH_DEPEND_OPEN)
+		look_again(st, j, j->waits->item);
+	follow_letters(ev, j);
 }
 
 /* ---- aftercorr: tasks that get an answer leave those that have none ---- */
@@ -440,6 +506,7 @@ static void answered(struct sch_ev *ev, struct sch_job *j, uint32_t item, struct
 	if (some && sch__ids_left(ev->st)) {
 		struct sch_job *part = sch__array_split(ev->st, j, &both);
 		again(ev, part, item, letter);
+		sch__work_spend(ev->st, 2 * sch__job_cost(j));
 		if (split)
 			add_job(ev, split, part);
 	} else if (any && !some) {
@@ -488,17 +555,13 @@ static bool waits_apart(const struct sch_job *j, const struct mu_depend *item, u
 /* P, of an array, has ended: what of J waited for its tasks? */
 static void tell_apart(struct sch_ev *ev, struct sch_job *j, const struct sch_job *p)
 {
-	struct mu_arena arena = {0};
-	struct mu_depends d;
-	sch__depend_items_of(j, &arena, &d);
-	for (uint32_t i = 0; i < d.count && i < j->depend_count && j->state == JOB_PENDING; i++) {
+	for (uint32_t i = 0; j->tasks && j->waits && i < j->depend_count; i++) {
 		struct mu_runs take = {0};
-		if (!waits_apart(j, &d.item[i], p->array->id) || j->depend[i] != OPEN)
+		if (!waits_apart(j, &j->waits->item[i], p->array->id) || j->depend[i] != OPEN)
 			continue;
 		corresponding(j, p, &take);
 		answered(ev, j, i, &take, by_end(MU_DEPEND_AFTERCORR, p->state), NULL);
 	}
-	mu_arena_free(&arena);
 }
 
 static void from_list(struct sch_ev *ev, struct sch_job *j, uint32_t item, const char *list, char letter,
@@ -554,15 +617,17 @@ void sch__depend_apart(struct sch_ev *ev, struct sch_job *j, Mu__ResolvedParent 
 		       size_t count)
 {
 	bool since = sch__since(ev->st, SCH_LEVEL_AFTERCORR);
+	MU_CLEANUP(mu_map_clear) struct mu_map answers = {0};
 	struct jobs records = {0};
 	struct mu_depends d;
 	if (!j->tasks)
 		return;
+	index_answers(resolved, count, &answers);
 	sch__depend_items_of(j, ev->arena, &d);
 	add_job(ev, &records, j);
 	for (uint32_t i = 0; i < d.count; i++) {
 		const struct mu_depend *item = &d.item[i];
-		const Mu__ResolvedParent *r = answer_of(item, resolved, count);
+		const Mu__ResolvedParent *r = answer_of(item, &answers);
 		if (item->kind != MU_DEPEND_AFTERCORR || item->has_task)
 			continue;
 		for (size_t k = 0, before = records.count; k < before; k++) {
@@ -579,15 +644,116 @@ void sch__depend_apart(struct sch_ev *ev, struct sch_job *j, Mu__ResolvedParent 
 
 /* ---- what follows from a start or an end ---- */
 
-static void add_children(struct sch_ev *ev, struct jobs *l, uint32_t id)
+/* The first slot from SLOT on with items that the start or end of P can answer, among those that name the job or
+ * array PARENT. SCH_SLOT_NONE if there is none. */
+static uint32_t next_slot(const struct sch_job *p, uint32_t parent, uint32_t slot)
 {
-	uint8_t key[8];
-	const uint8_t *at = NULL;
-	size_t len = 0;
-	sch__depend_child_key(key, id, 0);
-	for (struct sch_job *j = mu_map_seek(&ev->st->children, key, 8, 0, &at, &len);
-	     j && mu_get_be32(at) == id; j = mu_map_seek(&ev->st->children, at, len, 1, &at, &len))
-		add_job(ev, l, j);
+	const struct sch_array *a = p->array && p->array->id == parent ? p->array : NULL;
+	bool ended = mu_job_state_ended(p->state);
+	bool all_ended = ended && (!a || sch__array_ended(a) == a->tasks.total);
+	const bool answers[SCH_SLOT_TASK] = {[SCH_SLOT_START] = !a || !a->waiting,
+					     [SCH_SLOT_SUCCESS] = all_ended || (ended && a->failed),
+					     [SCH_SLOT_END] = all_ended,
+					     [SCH_SLOT_CORRESPONDING] = ended};
+	for (; slot < SCH_SLOT_TASK; slot++)
+		if (answers[slot])
+			return slot;
+	if (!a || p->tasks)
+		return slot;
+	return slot <= SCH_SLOT_TASK + p->task ? SCH_SLOT_TASK + p->task : SCH_SLOT_NONE;
+}
+
+/* Finds the first edge above KEY that the start or end of P can answer, and moves KEY to it. KEY starts as zeros. */
+static bool next_dependent(const struct sch_state *st, const struct sch_job *p, uint8_t key[SCH_EDGE_KEY_BYTES],
+			   struct sch_edge *ret)
+{
+	uint32_t family = sch__job_family(p);
+	const uint32_t parents[] = {p->id < family ? p->id : family, p->id < family ? family : p->id};
+	for (size_t i = 0; i < (p->id == family ? 1 : 2); i++) {
+		if (mu_get_be32(key) > parents[i])
+			continue;
+		if (mu_get_be32(key) < parents[i])
+			sch__edge_key_before(key, parents[i], 0);
+		while (sch__edge_next(st, key, ret) && ret->parent == parents[i]) {
+			uint32_t slot = next_slot(p, ret->parent, ret->slot);
+			if (slot == ret->slot)
+				return true;
+			sch__edge_key_before(key, ret->parent, slot);
+		}
+		sch__edge_key_before(key, parents[i], SCH_SLOT_NONE);
+	}
+	return false;
+}
+
+static void tell_dependent(struct sch_ev *ev, const struct sch_job *p, const struct sch_edge *edge)
+{
+	sch__work_spend(ev->st, SCH_COST_VISIT);
+	if (edge->slot != SCH_SLOT_CORRESPONDING) {
+		look_at_item(ev, edge->child, edge->item);
+		return;
+	}
+	if (p->array)
+		tell_apart(ev, edge->child, p);
+	sch__depend_again(ev, edge->child);
+}
+
+static void tell_dependents(struct sch_ev *ev, const struct sch_job *p)
+{
+	uint8_t key[SCH_EDGE_KEY_BYTES] = {0};
+	struct sch_edge edge;
+	while (next_dependent(ev->st, p, key, &edge))
+		tell_dependent(ev, p, &edge);
+}
+
+static int by_child(const void *x, const void *y)
+{
+	const struct sch_edge *a = x, *b = y;
+	if (a->child != b->child)
+		return a->child->id < b->child->id ? -1 : 1;
+	if (a->item != b->item)
+		return a->item < b->item ? -1 : 1;
+	return 0;
+}
+
+/* Appends all edges of PARENT to OUT, in the order of the children's IDs. */
+static void add_edges(const struct sch_state *st, uint32_t parent, struct mu_buf *out)
+{
+	uint8_t key[SCH_EDGE_KEY_BYTES];
+	struct sch_edge edge;
+	size_t from = out->len;
+	sch__edge_key_before(key, parent, 0);
+	while (sch__edge_next(st, key, &edge) && edge.parent == parent)
+		mu_buf_add(out, &edge, sizeof(edge));
+	if (out->len > from)
+		qsort(out->data + from, (out->len - from) / sizeof(edge), sizeof(edge), by_child);
+}
+
+/* Before SCH_LEVEL_DEPENDENCY_ROWS, every start and end has each child look at all its items. Looking at the one
+ * item comes to the same if the others wait only for ends, and no other parent has an end still to tell. P is number
+ * TURN of the event's parents. */
+static void tell_all_children(struct sch_ev *ev, const struct sch_job *p, uint32_t turn)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	bool task_ended = p->array && mu_job_state_ended(p->state);
+	add_edges(ev->st, p->id, &list);
+	if (sch__job_family(p) != p->id)
+		add_edges(ev->st, sch__job_family(p), &list);
+	const struct sch_edge *edge = (const struct sch_edge *)list.data;
+	for (size_t i = 0, count = list.len / sizeof(*edge); i < count; i++) {
+		struct sch_job *j = edge[i].child;
+		bool repeats = i && edge[i - 1].child == j && edge[i - 1].parent == edge[i].parent;
+		bool repeated = i + 1 < count && edge[i + 1].child == j && edge[i + 1].parent == edge[i].parent;
+		bool others_unchanged = j->waits && j->waits->only_ends && turn + 1 == ev->parent_count;
+		if (repeats)
+			continue;
+		if (others_unchanged && !repeated && is_undecided(j) && j->depend[edge[i].item] == OPEN) {
+			look_at_item(ev, j, edge[i].item);
+			continue;
+		}
+		if (task_ended)
+			tell_apart(ev, j, p);
+		sch__depend_again(ev, j);
+	}
 }
 
 /* The job of the name that stands first now; of an array, all its records. */
@@ -601,26 +767,24 @@ static void add_next(struct sch_ev *ev, struct jobs *l, const struct sch_job *p)
 	uint32_t family = j ? sch__job_kin(j) : 0;
 	if (family == sch__job_kin(p))
 		return; /* It is still their turn. */
+	bool was_behind = j && mu_get_be32(at + 12) < p->id_offset + sch__job_kin(p);
+	if (was_behind && sch__since(ev->st, SCH_LEVEL_DEPENDENCY_ROWS))
+		return;
 	for (; j && memcmp(at, key, 12) == 0 && sch__job_kin(j) == family;
 	     j = mu_map_seek(&ev->st->named, at, len, 1, &at, &len))
 		if (j->depend_count)
 			add_job(ev, l, j);
 }
 
-static void children_of(struct sch_ev *ev, const struct sch_job *p)
+static void children_of(struct sch_ev *ev, uint32_t turn)
 {
+	const struct sch_job *p = ev->parent[turn];
 	struct jobs l = {0};
-	bool ended = mu_job_state_ended(p->state);
-	add_children(ev, &l, p->id);
-	if (sch__job_family(p) != p->id)
-		add_children(ev, &l, sch__job_family(p));
-	for (size_t i = 0; i < l.count; i++) {
-		if (ended && p->array)
-			tell_apart(ev, l.v[i], p);
-		sch__depend_again(ev, l.v[i]);
-	}
-	l.count = 0;
-	if (ended)
+	if (sch__since(ev->st, SCH_LEVEL_DEPENDENCY_ROWS))
+		tell_dependents(ev, p);
+	else
+		tell_all_children(ev, p, turn);
+	if (mu_job_state_ended(p->state))
 		add_next(ev, &l, p);
 	for (size_t i = 0; i < l.count; i++)
 		sch__depend_again(ev, l.v[i]);
@@ -635,40 +799,6 @@ void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name
 	add_next(ev, &l, &was);
 	for (size_t i = 0; i < l.count; i++)
 		sch__depend_again(ev, l.v[i]);
-}
-
-/* Adds those that wait for the job ID, unless SEEN has it. */
-static void reach(struct sch_ev *ev, struct jobs *l, struct mu_map *seen, uint32_t id)
-{
-	if (mu_map_get_u64(seen, id))
-		return;
-	mu_map_put_u64(seen, id, ev);
-	add_children(ev, l, id);
-}
-
-/* J cannot start without its components, nor its array end without J. */
-static void reach_kin(struct sch_ev *ev, struct jobs *l, struct mu_map *seen, const struct sch_job *j)
-{
-	reach(ev, l, seen, j->id);
-	for (uint32_t k = 0; k < sch__het_size(j); k++)
-		reach(ev, l, seen, sch__job_kin(j) + k);
-}
-
-bool sch__depends_ring(struct sch_ev *ev, const struct sch_job *j, const char *text)
-{
-	struct mu_depends d;
-	struct mu_map seen = {0};
-	struct jobs l = {0};
-	bool ring = false;
-	if (mu_depends_parse(text, ev->arena, &d, NULL))
-		return false;
-	reach_kin(ev, &l, &seen, j);
-	for (size_t i = 0; i < l.count; i++)
-		reach_kin(ev, &l, &seen, l.v[i]);
-	for (size_t i = 0; i < d.count && !ring; i++)
-		ring = d.item[i].kind != MU_DEPEND_SINGLETON && mu_map_get_u64(&seen, d.item[i].job);
-	mu_map_clear(&seen);
-	return ring;
 }
 
 /* A cancelled child may have children: they take their turn, however long the chain. */
@@ -687,7 +817,7 @@ void sch__depend_parent(struct sch_ev *ev, struct sch_job *p)
 		return;
 	ev->parents_busy = true;
 	for (uint32_t i = 0; i < ev->parent_count; i++)
-		children_of(ev, ev->parent[i]);
+		children_of(ev, i);
 	ev->parent_count = 0;
 	ev->parents_busy = false;
 }

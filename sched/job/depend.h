@@ -3,20 +3,17 @@
 #define SCHED_APPLY_DEPEND_H
 
 #include "sched/record/state.h"
+#include "sched/state/depend_index.h"
 
-enum sch_depend { SCH_DEPEND_MET, SCH_DEPEND_OPEN, SCH_DEPEND_NEVER };
-enum sch_depend sch__depend(const struct sch_job *j);
-/* Every job named is in State or among RESOLVED, has an id below BELOW, and the kinds are known: 0 or
- * MU_EDEPENDENCY. */
 /* When the dependencies of a submission by UID would be met, if every job runs to its limit: now or later. 0:
  * never. */
 int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, uint32_t uid,
 			    struct mu_arena *arena);
+/* Every job named is in State or among RESOLVED, has an id below BELOW, and the kinds are known: 0 or
+ * MU_EDEPENDENCY. */
 int sch__depends_check(const struct sch_state *st, const Mu__JobSpec *spec, uint32_t below,
 		       Mu__ResolvedParent *const *resolved, size_t count, struct mu_arena *arena,
 		       struct mu_err *err);
-/* Would J wait for itself, by way of others or not, with the dependency TEXT? */
-bool sch__depends_ring(struct sch_ev *ev, const struct sch_job *j, const char *text);
 /* J, in all indexes, has another name in its spec: singletons of both names are looked at. */
 void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name_key);
 void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec,

@@ -2,6 +2,7 @@
  * rules are a table by field; a field without a row may change while the job waits, and is judged as a new
  * request would be. */
 #include "sched/job/depend.h"
+#include "sched/job/depend_cycle.h"
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "sched/fault/resume.h"

@@ -281,6 +281,8 @@ struct sch_job *sch__array_split(struct sch_state *st, struct sch_job *j, struct
 	index_record(st, j, false);
 	take_out(st, j, take);
 	index_record(st, j, true);
+	if (j->waits && !j->tasks) /* With aftercorr, the last task waits for its own counterpart. */
+		sch__depend_index(st, j, true);
 	struct sch_job *k = twin(st, j);
 	set_tasks(st, k, take);
 	a->refs++;

@@ -5,7 +5,6 @@
 #include "sched/record/state.h"
 
 enum { OPEN = 'u', DONE = 'f', NEVER = 'x' };
-void sch__depend_child_key(uint8_t key[8], uint32_t parent, uint32_t child);
 
 /* In the order of submission: tasks stand where their array does. */
 void sch__depend_name_key(uint8_t key[20], const struct sch_job *j, uint32_t family, uint32_t id);

@@ -223,6 +223,7 @@ void sch__job_pack(const struct sch_job *j, struct mu_buf *out)
 	struct mu_arena arena = {0};
 	Mu__JobRow row;
 	fill(j, &row, &arena);
+	sch__depend_row_as_stored(j, &row, &arena);
 	put_varint(out, 1u << 3); /* id, a varint */
 	put_varint(out, j->id);
 	put_varint(out, 2u << 3 | 2u); /* spec, bytes with a length */

@@ -189,6 +189,10 @@ static const ProtobufCMessageDescriptor *type_of(uint8_t kind)
 		return &mu__reservation_row__descriptor;
 	case SCH_ROW_ARRAY:
 		return &mu__array_row__descriptor;
+	case SCH_ROW_DEPENDENCY:
+		return &mu__dependency_row__descriptor;
+	case SCH_ROW_FAIR_SHARE:
+		return &mu__fair_share_row__descriptor;
 	default:
 		return NULL; /* answers to clients and keys of nodes are not the fork's */
 	}
