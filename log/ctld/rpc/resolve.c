@@ -20,31 +20,67 @@
 #include "proto/value/states.h"
 #include "query/read/rows.h"
 
-static Mu__ResolvedParent *add(Mu__Submitted *submitted, uint32_t id, uint32_t state, struct mu_arena *arena)
-{
-	Mu__ResolvedParent *r = mu_arena_alloc(arena, sizeof *r);
+/* One round of ctl_resolve. */
+struct resolver {
+	struct ctl *c;
+	struct ctl_req *req;
+	Mu__Submitted *submitted;
+	struct mu_map past; /* the request's struct ctl_past, by job ID */
+	struct mu_map seen; /* the parents that have been looked at, by parent_key */
+};
 
-	mu__resolved_parent__init(r);
-	r->has_job = r->has_state = 1;
-	r->job = id;
-	r->state = state;
-	submitted->resolved[submitted->n_resolved++] = r;
-	return r;
+static Mu__ResolvedParent *add(struct resolver *r, uint32_t id, uint32_t state)
+{
+	Mu__ResolvedParent *parent = mu_arena_alloc(&r->req->arena, sizeof *parent);
+
+	mu__resolved_parent__init(parent);
+	parent->has_job = parent->has_state = 1;
+	parent->job = id;
+	parent->state = state;
+	r->submitted->resolved[r->submitted->n_resolved++] = parent;
+	return parent;
 }
 
-static void add_job(Mu__Submitted *submitted, const Mu__JobRow *job, struct mu_arena *arena)
-{
-	Mu__ResolvedParent *r = add(submitted, job->id, job->state, arena);
+/* How a job ended. */
+struct ending {
+	uint32_t id, state;
+	int32_t exit_code;
+	uint64_t pos;
+};
 
-	r->has_exit_code = r->has_pos = 1;
-	r->exit_code = job->exit_code;
-	r->pos = job->end_pos;
+static struct ending ending_of(const Mu__JobRow *job)
+{
+	return (struct ending){job->id, job->state, job->exit_code, job->end_pos};
+}
+
+static void add_job(struct resolver *r, struct ending end)
+{
+	Mu__ResolvedParent *parent = add(r, end.id, end.state);
+
+	parent->has_exit_code = parent->has_pos = 1;
+	parent->exit_code = end.exit_code;
+	parent->pos = end.pos;
+}
+
+static void add_task(struct resolver *r, const struct mu_depend *item, uint32_t state)
+{
+	Mu__ResolvedParent *parent = add(r, item->job, state);
+
+	parent->has_task_index = 1;
+	parent->task_index = item->task;
 }
 
 enum {
 	PAST_WAIT_MSEC = 1000,	/* for the view to reach the State that asks */
 	PAST_FRESH_MSEC = 1000, /* jobs stay in State for longer after their end, so that none is missed between the two */
 	PAST_READS = 3		/* on a disk so slow that it is never fresh, the third answer must do */
+};
+
+/* Some tasks of an array. */
+struct task_set {
+	char *text;	   /* "1-4,7"; "" for none */
+	struct mu_run *run; /* the same as ascending runs of indexes */
+	size_t run_count;
 };
 
 /* What history says of job ID: noted by the core, filled in by a reader, in the request's arena. */
@@ -57,8 +93,8 @@ struct ctl_past {
 	int64_t asked_msec;
 	int code;
 	struct mu_err err;
-	const Mu__JobRow *last; /* NULL: nothing is known */
-	char *done, *failed;	/* of an array: the tasks that ended so; else NULL */
+	struct ending last;	      /* its ID is 0 if nothing is known */
+	struct task_set done, failed; /* of an array: the tasks that ended so; otherwise without text */
 };
 
 /* A request on its way to a reader. */
@@ -85,7 +121,7 @@ static int from_history(struct ctl *c, uint32_t id, struct past *ret, struct mu_
 	query.what = MU__WHAT__WHAT_ACCT;
 	query.job = &id;
 	query.n_job = 1;
-	ret->row = mu_arena_alloc(arena, CTL_RESOLVED_ROWS * sizeof ret->row[0]);
+	ret->row = mu_arena_reserve(arena, CTL_RESOLVED_ROWS * sizeof ret->row[0]);
 	for (;;) {
 		Mu__Rows rows = MU__ROWS__INIT;
 
@@ -113,11 +149,12 @@ static int from_history(struct ctl *c, uint32_t id, struct past *ret, struct mu_
 	}
 }
 
-/* Indexes of the tasks that ended so, "1-4,7"; "" for none. */
-static char *tasks_that(const struct past *past, uint32_t id, bool well, struct mu_arena *arena)
+/* The tasks that ended so. */
+static struct task_set tasks_that(const struct past *past, uint32_t id, bool well, struct mu_arena *arena)
 {
 	struct mu_bits bits = {0};
 	struct mu_buf list = {0};
+	struct mu_runs indexes = {0};
 
 	mu_buf_str(&list, "");
 	for (size_t i = 0; i < past->count; i++) {
@@ -139,32 +176,31 @@ static char *tasks_that(const struct past *past, uint32_t id, bool well, struct 
 	}
 	if (mu_bits_next(&bits, 0) != UINT32_MAX)
 		mu_array_print(&bits, 0, &list);
-	char *text = mu_arena_strdup(arena, (const char *)list.data);
+	for (uint32_t n = mu_bits_next(&bits, 0); n != UINT32_MAX; n = mu_bits_next(&bits, n + 1))
+		mu_runs_add(&indexes, n, n + 1);
+	struct task_set set = {mu_arena_strdup(arena, (const char *)list.data),
+			       mu_arena_dup(arena, indexes.v, indexes.count * sizeof indexes.v[0]), indexes.count};
+	mu_runs_free(&indexes);
 	mu_buf_free(&list);
 	mu_bits_free(&bits);
-	return text;
+	return set;
 }
 
-static bool lists(const char *list, uint32_t task)
+static bool lists(const struct task_set *set, uint32_t task)
 {
-	struct mu_tasks tasks;
-
-	if (!*list || mu_tasks_parse(list, UINT32_MAX, &tasks, NULL))
-		return false;
-	bool found = mu_tasks_ordinal(&tasks, task) != UINT32_MAX;
-	mu_tasks_free(&tasks);
-	return found;
+	return mu_runs_has(&(struct mu_runs){.v = set->run, .count = (uint32_t)set->run_count}, task);
 }
 
-static void read_past(struct ctl *c, struct ctl_past *p, struct mu_arena *arena)
+/* The rows are read into SCRATCH, and only their summary is kept in ARENA. */
+static void read_past(struct ctl *c, struct ctl_past *p, struct mu_arena *scratch, struct mu_arena *arena)
 {
 	struct past past = {0};
 	bool array = false;
 
-	p->code = from_history(c, p->id, &past, arena, &p->err);
+	p->code = from_history(c, p->id, &past, scratch, &p->err);
 	if (p->code || !past.count)
 		return;
-	p->last = past.row[past.count - 1];
+	p->last = ending_of(past.row[past.count - 1]);
 	for (size_t i = 0; i < past.count; i++)
 		array = array || past.row[i]->array_job == p->id;
 	if (array) {
@@ -185,140 +221,137 @@ static void looked(struct ctl *c, void *arg)
 /* On a reader thread; the core does not touch the request meanwhile. */
 static void look(struct ctl *c, void *arg)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena scratch = {0};
 	struct look *l = arg;
 
 	(void)ctl_project_wait(c, l->pos, PAST_WAIT_MSEC);
-	for (struct ctl_past *p = l->req->past; p; p = p->next)
+	for (struct ctl_past *p = l->req->past; p; p = p->next) {
 		if (p->asked)
-			read_past(c, p, &l->req->arena);
+			read_past(c, p, &scratch, &l->req->arena);
+		mu_arena_reset(&scratch);
+	}
 	ctl_post(c, looked, l);
 }
 
 /* What was read of job ID; asked, and empty, where it was not yet or too long ago. NULL: too many others were. */
-static struct ctl_past *past_of(struct ctl_req *req, uint32_t id, bool here)
+static struct ctl_past *past_of(struct resolver *r, uint32_t id, bool here)
 {
-	struct ctl_past *p = req->past;
+	struct ctl_past *p = mu_map_get_u64(&r->past, id);
 	int64_t now = ctl_mono_msec();
-	unsigned others = 0;
 
-	for (; p && p->id != id; p = p->next)
-		others++;
 	if (p && (p->asked || !p->here || p->reads == PAST_READS || now - p->asked_msec <= PAST_FRESH_MSEC))
 		return p;
-	if (!p && others == CTL_RESOLVED_MAX)
+	if (!p && r->past.count == MU_DEPENDS_MAX)
 		return NULL;
 	unsigned reads = p ? p->reads : 0;
-	struct ctl_past *next = p ? p->next : req->past;
+	struct ctl_past *next = p ? p->next : r->req->past;
 	if (!p)
-		req->past = p = mu_arena_alloc(&req->arena, sizeof *p);
+		r->req->past = p = mu_arena_alloc(&r->req->arena, sizeof *p);
 	*p = (struct ctl_past){
 		.next = next, .id = id, .asked = true, .here = here, .reads = reads + 1, .asked_msec = now};
+	mu_map_put_u64(&r->past, id, p);
 	return p;
 }
 
+/* One list cannot have more. */
 static int too_many(struct mu_err *err)
 {
-	return mu_fail(err, MU_EDEPENDENCY, "A job may depend on at most %u jobs that have ended", CTL_RESOLVED_MAX);
+	return mu_fail(err, MU_EDEPENDENCY,
+		       "The components of a heterogeneous job may together depend on at most %d jobs that have ended",
+		       MU_DEPENDS_MAX);
 }
 
 /* ITEM is about an array that State has in part or not at all, or about a job that it has not. */
-static int ask_history(struct ctl_req *req, Mu__Submitted *submitted, const struct mu_depend *item, bool here,
-		       struct mu_err *err)
+static int ask_history(struct resolver *r, const struct mu_depend *item, bool here, struct mu_err *err)
 {
-	struct ctl_past *p = past_of(req, item->job, here);
-	struct mu_arena *arena = &req->arena;
+	struct ctl_past *p = past_of(r, item->job, here);
 
 	if (!p)
 		return too_many(err);
 	if (p->code)
 		return mu_fail(err, p->code, "%s", p->err.text);
-	if (p->asked || !p->last)
+	if (p->asked || !p->last.id)
 		return 0;
-	if (!p->done) {
+	if (!p->done.text) {
 		if (!item->has_task)
-			add_job(submitted, p->last, arena);
+			add_job(r, p->last);
 		return 0;
 	}
 	if (!item->has_task) {
-		Mu__ResolvedParent *r = add(submitted, item->job, *p->failed ? JOB_FAILED : JOB_COMPLETED, arena);
-		if (here || *p->failed) { /* Each task by itself, where they differ. */
-			r->done = p->done;
-			r->failed = p->failed;
+		Mu__ResolvedParent *parent = add(r, item->job, p->failed.run_count ? JOB_FAILED : JOB_COMPLETED);
+		if (here || p->failed.run_count) { /* Each task by itself, where they differ. */
+			parent->done = p->done.text;
+			parent->failed = p->failed.text;
 		}
-	} else if (lists(p->done, item->task) || lists(p->failed, item->task)) {
-		Mu__ResolvedParent *r =
-		    add(submitted, item->job, lists(p->done, item->task) ? JOB_COMPLETED : JOB_FAILED, arena);
-		r->has_task_index = 1;
-		r->task_index = item->task;
+	} else if (lists(&p->done, item->task)) {
+		add_task(r, item, JOB_COMPLETED);
+	} else if (lists(&p->failed, item->task)) {
+		add_task(r, item, JOB_FAILED);
 	}
 	return 0;
 }
 
-static bool is_resolved(const Mu__Submitted *submitted, const struct mu_depend *item)
+static uint64_t parent_key(const struct mu_depend *item)
 {
-	for (size_t i = 0; i < submitted->n_resolved; i++) {
-		const Mu__ResolvedParent *r = submitted->resolved[i];
-
-		if (r->job == item->job && item->has_task == (r->has_task_index != 0) &&
-		    (!item->has_task || r->task_index == item->task))
-			return true;
-	}
-	return false;
+	return (uint64_t)item->job << 32 | (item->has_task ? item->task : UINT32_MAX);
 }
 
-static int resolve_one(struct ctl *c, struct ctl_req *req, Mu__Submitted *submitted, const char *text,
-		       struct mu_err *err)
+static int resolve_item(struct resolver *r, const struct mu_depend *item, struct mu_err *err)
 {
-	struct mu_arena *arena = &req->arena;
+	const struct sch_state *st = r->c->st;
+	struct sch_array_counts array;
+	bool here = item->job && sch_array_counts(st, item->job, &array);
+
+	if (!item->job || (here && !item->has_task && item->kind != MU_DEPEND_AFTERCORR))
+		return 0; /* State itself knows of the whole array. */
+	if (mu_map_put_u64(&r->seen, parent_key(item), r))
+		return 0;
+	const Mu__JobRow *job = item->has_task ? sch_task(st, item->job, item->task) : sch_job(st, item->job);
+	bool in_state = job && (item->has_task || !here);
+
+	if (in_state && !mu_job_state_ended(job->state))
+		return 0;
+	if (r->submitted->n_resolved == MU_DEPENDS_MAX)
+		return too_many(err);
+	if (!in_state)
+		return ask_history(r, item, here, err);
+	if (item->has_task)
+		add_task(r, item, job->state);
+	else
+		add_job(r, ending_of(job));
+	return 0;
+}
+
+static int resolve_list(struct resolver *r, const char *text, struct mu_err *err)
+{
+	struct mu_arena *arena = &r->req->arena;
 	struct mu_depends d = {0};
-	int code;
 
 	if (!text || !*text)
 		return 0;
-	code = mu_depends_parse(text, arena, &d, err);
-	if (code)
-		return code;
-	if (!submitted->n_resolved)
-		submitted->resolved = mu_arena_alloc(arena, (CTL_RESOLVED_MAX + 1) * sizeof submitted->resolved[0]);
-	for (size_t i = 0; i < d.count && !code; i++) {
-		const struct mu_depend *item = &d.item[i];
-		struct sch_array_counts array;
-		bool here = item->job && sch_array_counts(c->st, item->job, &array);
-		const Mu__JobRow *job = !item->job	  ? NULL
-					: item->has_task ? sch_task(c->st, item->job, item->task)
-							  : sch_job(c->st, item->job);
+	int code = mu_depends_parse(text, arena, &d, err);
 
-		if (!item->job || (here && !item->has_task && item->kind != MU_DEPEND_AFTERCORR))
-			continue; /* State itself knows of the whole array. */
-		if (is_resolved(submitted, item))
-			continue;
-		if (submitted->n_resolved == CTL_RESOLVED_MAX)
-			return too_many(err);
-		if (here ? item->has_task && job : job != NULL) {
-			if (mu_job_state_ended(job->state) && item->has_task) {
-				Mu__ResolvedParent *r = add(submitted, item->job, job->state, arena);
-				r->has_task_index = 1;
-				r->task_index = item->task;
-			} else if (mu_job_state_ended(job->state)) {
-				add_job(submitted, job, arena);
-			}
-			continue;
-		}
-		code = ask_history(req, submitted, item, here, err);
-	}
+	if (!r->submitted->n_resolved)
+		r->submitted->resolved = mu_arena_reserve(arena, MU_DEPENDS_MAX * sizeof r->submitted->resolved[0]);
+	for (size_t i = 0; i < d.count && !code; i++)
+		code = resolve_item(r, &d.item[i], err);
 	return code;
 }
 
 /* The components of a heterogeneous job may depend on the same jobs, and on others. */
 int ctl_resolve(struct ctl *c, struct ctl_req *req, Mu__Submitted *submitted, struct mu_err *err)
 {
+	struct resolver r = {.c = c, .req = req, .submitted = submitted};
 	int code = 0;
 	bool asked = false;
 
 	submitted->n_resolved = 0;
+	for (struct ctl_past *p = req->past; p; p = p->next)
+		mu_map_put_u64(&r.past, p->id, p);
 	for (size_t i = 0; i <= submitted->n_component && !code; i++)
-		code = resolve_one(c, req, submitted, (i ? submitted->component[i - 1] : submitted->spec)->dependency,
-				   err);
+		code = resolve_list(&r, (i ? submitted->component[i - 1] : submitted->spec)->dependency, err);
+	mu_map_clear(&r.past);
+	mu_map_clear(&r.seen);
 	for (const struct ctl_past *p = req->past; p && !asked; p = p->next)
 		asked = p->asked;
 	if (code || !asked)
