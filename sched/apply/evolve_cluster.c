@@ -829,6 +829,7 @@ int sch__evolve_tick(struct sch_ev *ev)
 	sch__resume_expire(ev);
 	sch__plans_tick(ev->st);
 	purge(ev);
+	sch__fair_tick(ev->st);
 	sch__priorities_reset_more(ev->st);
 	sch__priorities_tick(ev);
 	return 0;

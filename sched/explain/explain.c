@@ -1,6 +1,8 @@
 /* sched/explain/explain.c: what a State says of shares and priorities, for those who ask. Reads only. */
+#include "sched/partial.h"
 #include "sched/policy/factor.h"
 #include "sched/state/account.h"
+#include "sched/state/account_tree.h"
 #include "sched/state/fairshare.h"
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
@@ -55,12 +57,10 @@ static uint32_t shares_of(const struct sch_assoc *a)
 	return a->row->has_shares ? a->row->shares : 1;
 }
 
-int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_arena *arena, Mu__ShareRow **ret)
+static Mu__ShareRow *share_row(const struct sch_state *st, const struct sch_assoc *a, struct sch_sibling_sums *sums,
+			       struct mu_arena *arena)
 {
 	uint64_t amount[SCH_TRES_MAX];
-	if (index >= st->accounts.tree_count)
-		return MU_ENOENT;
-	const struct sch_assoc *a = st->accounts.tree[index];
 	Mu__ShareRow *row = mu_arena_alloc(arena, sizeof(*row));
 	mu__share_row__init(row);
 	sch__usage_at(st, &a->usage, &a->tally, true, st->cluster->now_usec, amount, st->accounts.tres_count);
@@ -76,7 +76,7 @@ int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_aren
 	SCH_SET(row, norm_usage, mu_fixed_ratio(own, raw(st, st->accounts.tree[0])));
 	SCH_SET(row, fair, a->row->fair);
 	row->limits = a->row->limits;
-	struct sch_standing standing = sch__standing(st, a);
+	struct sch_standing standing = sch__standing(st, a, sums);
 	SCH_SET(row, norm_shares, standing.shares);
 	SCH_SET(row, effective_usage, standing.usage);
 	SCH_SET(row, level_fs, standing.level);
@@ -87,8 +87,40 @@ int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_aren
 		sch__usage_period(st, &row->reset_usec, &row->next_reset_usec);
 		row->has_reset_usec = row->has_next_reset_usec = 1;
 	}
-	*ret = row;
+	return row;
+}
+
+static const struct sch_assoc *assoc_numbered(const struct sch_state *st, uint32_t number)
+{
+	const struct sch_assoc *root = st->accounts.tree_count ? st->accounts.tree[0] : NULL, *a = root;
+	for (uint32_t i = 0; a && i < number; i++)
+		a = sch__assoc_next(a, root);
+	return a;
+}
+
+int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_arena *arena, Mu__ShareRow **ret)
+{
+	MU_CLEANUP(sch__sibling_sums_done) struct sch_sibling_sums sums = {0};
+	const struct sch_assoc *a = assoc_numbered(st, index);
+	if (!a)
+		return MU_ENOENT;
+	*ret = share_row(st, a, &sums, arena);
 	return 0;
+}
+
+int sch_explain_shares(const struct sch_state *st, uint32_t first, const struct sch_share_visitor *visitor)
+{
+	MU_CLEANUP(sch__sibling_sums_done) struct sch_sibling_sums sums = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct sch_assoc *a = assoc_numbered(st, first);
+	int rc = 0;
+	for (uint32_t number = first; a && !rc; number++) {
+		if (visitor->wants(visitor->arg, a->row))
+			rc = visitor->take(visitor->arg, number, share_row(st, a, &sums, &arena));
+		mu_arena_reset(&arena);
+		a = sch__assoc_next(a, st->accounts.tree[0]);
+	}
+	return rc;
 }
 
 /* ---- priorities ---- */

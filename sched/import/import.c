@@ -208,7 +208,7 @@ int sch__evolve_jobs_imported(struct sch_ev *ev)
 	SCH_SET(cluster, imports, import->serial);
 	SCH_SET(cluster, import_pos, ev->at->pos);
 	SCH_SET(cluster, import_event, ev->at->n);
-	sch__fair(ev->st); /* Pending jobs follow within PriorityCalcPeriod. */
+	sch__fair_soon(ev->st); /* Pending jobs follow within PriorityCalcPeriod. */
 	sch__wake(ev->st);
 	return 0;
 }

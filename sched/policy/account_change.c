@@ -1,24 +1,17 @@
-/* sched/policy/account_change.c: AccountsChanged: who may change what, and the changes. All checks of all changes of
- * one event come first, over State and what the earlier changes of the event will have made of it. */
-#include "sched/record/state.h"
-
-#include <assert.h>
-#include <stdlib.h>
+/* sched/policy/account_change.c: AccountsChanged: who may change what. All changes of one event are checked before
+ * account_apply.c makes the first, over State and what the earlier changes of the event will have made of it. */
+#include "sched/policy/account_change.h"
 
 #include "proto/config/conf.h"
 #include "proto/schema/fields.h"
 #include "proto/value/inherit.h"
-#include "sched/policy/account_change.h"
-#include "sched/record/handlers.h"
+#include "sched/policy/account_apply.h"
 #include "sched/policy/account_rows.h"
 #include "sched/policy/catalog.h"
+#include "sched/record/handlers.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
-#include "sched/state/digest.h"
-#include "sched/state/fairshare.h"
-#include "sched/state/licence.h"
-#include "sched/state/precedence.h"
-#include "sched/state/tally.h"
+#include "sched/state/mentions.h"
 
 /* ---- what there will be ---- */
 
@@ -31,7 +24,9 @@ struct outlook {
 	struct mu_map parents;	/* by account: the name of its new parent */
 	struct mu_map preempts; /* by QOS: the change that has its new list */
 	uint32_t assocs; /* made */
-	bool moved;
+	const char *moved; /* the account that moves, or NULL */
+	bool strict;	   /* the rules of account_rights.h hold */
+	bool coordinates_any;
 	struct mu_arena arena;
 	struct mu_err *err;
 };
@@ -78,38 +73,9 @@ static bool has_assoc(struct outlook *o, const char *account, const char *user, 
 
 /* ---- rights ---- */
 
-bool sch__coordinates(const struct sch_state *st, const char *user, const char *account)
-{
-	const struct sch_assoc *a = user && account ? sch__assoc_at(st, account, NULL, NULL) : NULL;
-	for (; a; a = a->parent) {
-		const struct sch_account *acct = sch__account(st, a->row->account);
-		if (acct && acct->row->users_are_coords && sch__assoc_at(st, a->row->account, user, NULL))
-			return true;
-		for (size_t i = 0; acct && i < acct->row->n_coordinator; i++)
-			if (strcmp(acct->row->coordinator[i], user) == 0)
-				return true;
-	}
-	return false;
-}
-
 static bool coordinates(const struct outlook *o, const char *account)
 {
 	return sch__coordinates(o->st, o->author->user, account);
-}
-
-static bool coordinates_any(const struct outlook *o)
-{
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	for (const struct sch_account *a = mu_map_seek(&o->st->accounts.account, NULL, 0, 0, &key, &len); a;
-	     a = mu_map_seek(&o->st->accounts.account, key, len, 1, &key, &len)) {
-		if (a->row->users_are_coords && coordinates(o, a->row->name))
-			return true;
-		for (size_t i = 0; o->author->user && i < a->row->n_coordinator; i++)
-			if (strcmp(a->row->coordinator[i], o->author->user) == 0)
-				return true;
-	}
-	return false;
 }
 
 /* May the author do things to associations in ACCOUNT, which hangs (or will hang) below PARENT? */
@@ -237,7 +203,7 @@ static int check_account(struct outlook *o, const Mu__AccountPut *p)
 		return bad_name(o, "an account", p->name);
 	if (!there && !p->create)
 		return mu_fail(o->err, MU_EACCOUNT, "There is no account %s", p->name);
-	if (o->level == 0 && !(there ? coordinates(o, p->name) : coordinates_any(o)))
+	if (o->level == 0 && !(there ? coordinates(o, p->name) : o->coordinates_any))
 		return sch__refuse(o->err, MU_EPERM);
 	if (p->n_coordinator_add > SCH_CHANGES_MAX)
 		return mu_fail(o->err, MU_ELIMIT, "More than %u coordinators", (unsigned)SCH_CHANGES_MAX);
@@ -257,7 +223,7 @@ static int check_user(struct outlook *o, const Mu__UserPut *p)
 		return bad_name(o, "a user", p->name);
 	if (!there && !p->create)
 		return mu_fail(o->err, MU_EUSER, "There is no user %s", p->name);
-	if (o->level == 0 && !self && !(p->has_admin ? false : coordinates_any(o)))
+	if (o->level == 0 && !self && !(p->has_admin ? false : o->coordinates_any))
 		return sch__refuse(o->err, MU_EPERM);
 	if (p->has_admin && (o->level < 2 || p->admin > 2))
 		return sch__refuse(o->err, p->admin > 2 ? MU_EINVAL : MU_EPERM);
@@ -307,14 +273,6 @@ static int check_limits(struct outlook *o, const Mu__Limits *l)
 	return 0;
 }
 
-static bool below(const struct sch_assoc *a, const struct sch_assoc *top)
-{
-	for (; a; a = a->parent)
-		if (a == top)
-			return true;
-	return false;
-}
-
 static unsigned depth_of(const struct sch_assoc *a)
 {
 	unsigned n = 0;
@@ -334,12 +292,6 @@ static bool will_be_below(const struct outlook *o, const char *account, const ch
 	return account != NULL;
 }
 
-/* Whether A moves below TO, which is below it now. TO then takes A's place first. */
-static bool lifts_parent(const struct sch_state *st, const struct sch_assoc *a, const struct sch_assoc *to)
-{
-	return sch__since(st, SCH_LEVEL_ACCOUNTING) && a && a->parent && to != a && below(to, a);
-}
-
 static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 {
 	const struct sch_assoc *own = sch__assoc_at(o->st, p->account, NULL, NULL);
@@ -352,7 +304,7 @@ static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 		return mu_fail(o->err, MU_EACCOUNT, "There is no parent account %s", p->parent);
 	if (depth_of(above) >= SCH_TREE_DEPTH_MAX)
 		return mu_fail(o->err, MU_ELIMIT, "Accounts lie at most %d deep", SCH_TREE_DEPTH_MAX);
-	bool lifts = lifts_parent(o->st, own, above);
+	bool lifts = sch__assoc_lifts(o->st, own, above);
 	if (lifts)
 		mu_map_put_str(&o->parents, p->parent, own->parent->row->account);
 	if (sch__since(o->st, SCH_LEVEL_TREE) && will_be_below(o, p->parent, p->account))
@@ -360,24 +312,31 @@ static int check_parent(struct outlook *o, const Mu__AssocPut *p, bool there)
 	mu_map_put_str(&o->parents, p->account, p->parent);
 	if (!there)
 		return 0;
-	if (o->moved || (own && above && below(above, own) && !lifts) ||
+	if (o->moved || (own && above && sch__assoc_is_below(above, own) && !lifts) ||
 	    (own && own->child_count && depth_of(above) > 32))
 		return mu_fail(o->err, MU_EINVAL, "Account %s cannot move below %s%s", p->account, p->parent,
 			       o->moved ? " in the same request as another move" : "");
-	o->moved = true;
+	o->moved = p->account;
 	will(o, 'c', p->parent, true);
 	return 0;
+}
+
+/* Users come first among the children, and have no parent in their rows. */
+static bool will_be_too_deep(const struct outlook *o, const struct sch_assoc *a)
+{
+	for (uint32_t i = a->child_count; i-- > 0 && !a->child[i]->row->user;)
+		if (will_be_too_deep(o, a->child[i]))
+			return true;
+	return will_be_below(o, a->row->parent, "");
 }
 
 /* An account that moves takes those below it along, old and new. */
 static int check_depth(const struct outlook *o)
 {
-	const struct sch_accounts *c = &o->st->accounts;
+	const struct sch_assoc *moved = sch__assoc_at(o->st, o->moved, NULL, NULL);
 	const uint8_t *key = NULL;
 	size_t len = 0;
-	bool deep = false;
-	for (uint32_t i = 0; i < c->tree_count && !deep; i++)
-		deep = will_be_below(o, c->tree[i]->row->parent, "");
+	bool deep = moved && will_be_too_deep(o, moved);
 	for (const char *parent = mu_map_seek(&o->parents, NULL, 0, 0, &key, &len); parent && !deep;
 	     parent = mu_map_seek(&o->parents, key, len, 1, &key, &len))
 		deep = will_be_below(o, parent, "");
@@ -496,13 +455,11 @@ static int remove_user(struct outlook *o, const char *name)
 		return mu_fail(o->err, MU_EUSER, "There is no user %s", name);
 	if (o->level == 0 || strcmp(name, "root") == 0)
 		return sch__refuse(o->err, MU_EPERM);
-	for (uint32_t i = 0; i < o->st->accounts.tree_count; i++) {
-		const struct sch_assoc *a = o->st->accounts.tree[i];
-		if (a->row->user && strcmp(a->row->user, name) == 0) {
-			if (a->tally.submits)
-				return busy(o);
-			will(o, 's', place(o, a->row->account, name, a->row->partition), false);
-		}
+	const struct sch_assoc *a = NULL;
+	while ((a = sch__mention_next(o->st, SCH_MENTION_USER, name, SCH_ROW_ASSOC, a))) {
+		if (a->tally.submits)
+			return busy(o);
+		will(o, 's', place(o, a->row->account, name, a->row->partition), false);
 	}
 	will(o, 'u', name, false);
 	return 0;
@@ -569,7 +526,7 @@ static int check_catalog(struct outlook *o, const Mu__CatalogChange *c)
 {
 	const char *user = c->assoc ? c->assoc->user : c->member ? c->member->user : NULL;
 	const char *cluster = c->cluster ? c->cluster->name : c->cluster_name;
-	bool coordinator = c->assoc ? may_in(o, c->assoc->account, c->assoc->parent) : coordinates_any(o);
+	bool coordinator = c->assoc ? may_in(o, c->assoc->account, c->assoc->parent) : o->coordinates_any;
 	int rc = sch__catalog_check(o->st, o->author, coordinator, c, &o->arena, o->err);
 	if (rc || c->resource || c->job)
 		return rc;
@@ -585,7 +542,11 @@ static int check_catalog(struct outlook *o, const Mu__CatalogChange *c)
 		return 0;
 	if (!has_account(o, c->assoc->account))
 		return mu_fail(o->err, MU_EACCOUNT, "There is no account %s", c->assoc->account);
-	return check_qos_delta(o, c->assoc);
+	rc = check_qos_delta(o, c->assoc);
+	if (rc || !o->strict || c->remove)
+		return rc;
+	rc = check_grants(o, c->assoc); /* A coordinator's bounds are those of this cluster's tree. */
+	return rc ? rc : check_bounds(o, c->assoc);
 }
 
 static int check_rename(struct outlook *o, const Mu__UserRename *r, size_t changes)
@@ -600,12 +561,11 @@ static int check_rename(struct outlook *o, const Mu__UserRename *r, size_t chang
 		return mu_fail(o->err, MU_EINVAL, "User %s exists already", r->new_name);
 	if (changes > 1)
 		return mu_fail(o->err, MU_EINVAL, "Rename a user in a command of its own");
-	for (uint32_t i = 0; i < o->st->accounts.tree_count; i++) {
-		const struct sch_assoc *a = o->st->accounts.tree[i];
-		if (sch__same(a->row->user, r->name) && a->tally.submits)
+	const struct sch_assoc *a = NULL;
+	while ((a = sch__mention_next(o->st, SCH_MENTION_USER, r->name, SCH_ROW_ASSOC, a)))
+		if (a->tally.submits)
 			return mu_fail(o->err, MU_EBUSY, "User %s has unfinished jobs; rename the user after they end",
 				       r->name);
-	}
 	return 0;
 }
 
@@ -633,15 +593,24 @@ static int check_change(struct outlook *o, const Mu__AccountsChanged *all, const
 	}
 }
 
-int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const Mu__AccountsChanged *c,
-			struct mu_err *err)
+static int check_all(const struct sch_state *st, const Mu__Author *a, const Mu__AccountsChanged *c, bool strict,
+		     struct mu_err *err)
 {
-	struct outlook o = {.st = st, .author = a, .level = sch__admin_level(st, a), .err = err};
+	MU_CLEANUP(sch__account_rights_done) struct sch_account_rights rights = {.st = st, .author = a, .request = c, .err = err};
+	struct outlook o = {.st = st,
+			    .author = a,
+			    .level = sch__admin_level(st, a),
+			    .strict = strict && sch__account_rights_are_strict(st),
+			    .coordinates_any = sch__coordinates_any(st, a->user),
+			    .err = err};
 	int rc = c->n_change && c->n_change <= SCH_CHANGES_MAX
 		     ? 0
 		     : mu_fail(err, MU_ELIMIT, "One request makes 1 to %d changes", SCH_CHANGES_MAX);
-	for (size_t i = 0; i < c->n_change && !rc; i++)
+	for (size_t i = 0; i < c->n_change && !rc; i++) {
 		rc = check_change(&o, c, c->change[i]);
+		if (!rc && o.strict)
+			rc = sch__account_rights_check(&rights, c->change[i]);
+	}
 	if (!rc && o.moved && sch__since(st, SCH_LEVEL_TREE))
 		rc = check_depth(&o);
 	mu_map_clear(&o.known);
@@ -651,330 +620,17 @@ int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const M
 	return rc;
 }
 
-/* ---- changes ---- */
-
-static void put_account(struct sch_ev *ev, const Mu__AccountPut *p)
+int sch__accounts_check(const struct sch_state *st, const Mu__Author *a, const Mu__AccountsChanged *c,
+			struct mu_err *err)
 {
-	struct sch_account *a = sch__account(ev->st, p->name);
-	if (!a) {
-		Mu__AccountRow row = MU__ACCOUNT_ROW__INIT;
-		row.name = p->name;
-		row.description = p->description ? p->description : p->name;
-		row.organization = p->organization ? p->organization : p->name;
-		SCH_SET(&row, created_usec, ev->now);
-		a = sch__account_build(ev->st, sch__copy_message(&row.base));
-	} else {
-		if (p->description)
-			sch__replace(&a->row->description, p->description);
-		if (p->organization)
-			sch__replace(&a->row->organization, p->organization);
-	}
-	if (p->has_users_are_coords && sch__since(ev->st, SCH_LEVEL_CATALOG))
-		SCH_SET(a->row, users_are_coords, p->users_are_coords);
-	for (size_t i = 0; i < p->n_coordinator_add; i++)
-		sch__names_add(&a->row->coordinator, &a->row->n_coordinator, p->coordinator_add[i]);
-	for (size_t i = 0; i < p->n_coordinator_remove; i++)
-		sch__names_drop(a->row->coordinator, &a->row->n_coordinator, p->coordinator_remove[i]);
-	sch__touch(ev->st, &a->rec);
-}
-
-static void put_user(struct sch_ev *ev, const Mu__UserPut *p)
-{
-	struct sch_user *u = sch__user(ev->st, p->name);
-	if (!u) {
-		Mu__UserRow row = MU__USER_ROW__INIT;
-		row.name = p->name;
-		SCH_SET(&row, created_usec, ev->now);
-		u = sch__user_build(ev->st, sch__copy_message(&row.base));
-	}
-	if (p->default_account)
-		sch__replace(&u->row->default_account, p->default_account);
-	if (p->has_admin)
-		SCH_SET(u->row, admin, p->admin);
-	sch__touch(ev->st, &u->rec);
-}
-
-static void reset(struct sch_usage *u, int64_t now)
-{
-	for (uint32_t i = 0; i < u->count; i++)
-		u->amount[i] = 0;
-	u->usec = now;
-}
-
-/* What the subtree used moves with it. */
-static void move_usage(struct sch_state *st, struct sch_assoc *a, struct sch_assoc *from,
-		       struct sch_assoc *to)
-{
-	sch__usage_settle(st, &a->usage, &a->tally, true);
-	for (struct sch_assoc *p = from; p; p = p->parent) {
-		sch__usage_settle(st, &p->usage, &p->tally, true);
-		for (uint32_t i = 0; i < a->usage.count && i < p->usage.count; i++)
-			p->usage.amount[i] -=
-			    p->usage.amount[i] < a->usage.amount[i] ? p->usage.amount[i] : a->usage.amount[i];
-		sch__touch(st, &p->rec);
-	}
-	for (struct sch_assoc *p = to; p; p = p->parent) {
-		sch__usage_settle(st, &p->usage, &p->tally, true);
-		if (p->usage.count < a->usage.count) {
-			p->usage.amount = sch__grow(st, p->usage.amount, p->usage.count * sizeof(uint64_t),
-						    a->usage.count * sizeof(uint64_t));
-			p->usage.count = a->usage.count;
-		}
-		for (uint32_t i = 0; i < a->usage.count; i++)
-			p->usage.amount[i] = mu_fixed_add(p->usage.amount[i], a->usage.amount[i]);
-		sch__touch(st, &p->rec);
-	}
-	sch__touch(st, &a->rec);
-}
-
-static struct sch_assoc *assoc_of(struct sch_ev *ev, const Mu__AssocPut *p)
-{
-	struct sch_assoc *a = sch__assoc_at(ev->st, p->account, p->user, p->partition);
-	if (a)
-		return a;
-	Mu__AssocRow row = MU__ASSOC_ROW__INIT;
-	SCH_SET(&row, id, ++ev->st->cluster->next_assoc_id);
-	row.account = p->account;
-	row.user = p->user && *p->user ? p->user : NULL;
-	row.partition = p->partition && *p->partition ? p->partition : NULL;
-	SCH_SET(&row, created_usec, ev->now);
-	return sch__assoc_build(ev->st, sch__copy_message(&row.base));
-}
-
-static void put_assoc(struct sch_ev *ev, const Mu__AssocPut *p)
-{
-	struct sch_state *st = ev->st;
-	struct sch_assoc *a = assoc_of(ev, p);
-	if (p->parent && *p->parent) {
-		struct sch_assoc *to = sch__assoc_at(st, p->parent, NULL, NULL);
-		if (lifts_parent(st, a, to)) {
-			move_usage(st, to, to->parent, a->parent);
-			sch__replace(&to->row->parent, a->row->parent);
-			to->parent = a->parent;
-		}
-		if (a->parent && to != a->parent)
-			move_usage(st, a, a->parent, to);
-	}
-	if (p->reset_usage)
-		reset(&a->usage, ev->now);
-	sch__assoc_row_put(st, a->row, p);
-	sch__touch(st, &a->rec);
-}
-
-static void set_raw_usage(struct sch_state *st, struct sch_usage *u, uint64_t sec)
-{
-	if (u->count <= SCH_TRES_BILLING) {
-		u->amount = sch__grow(st, u->amount, u->count * sizeof(uint64_t), (SCH_TRES_BILLING + 1) * sizeof(uint64_t));
-		u->count = SCH_TRES_BILLING + 1;
-	}
-	u->amount[SCH_TRES_BILLING] = mu_fixed_muldiv(sec, 1000, 1);
-}
-
-static void put_qos(struct sch_ev *ev, const Mu__QosPut *p)
-{
-	struct sch_state *st = ev->st;
-	struct sch_qos *q = sch__qos(st, p->name);
-	if (!q) {
-		Mu__QosRow row = MU__QOS_ROW__INIT;
-		row.name = p->name;
-		row.description = p->description ? p->description : p->name;
-		SCH_SET(&row, id, ++st->cluster->next_qos_id);
-		SCH_SET(&row, created_usec, ev->now);
-		sch__count_all(st, -1); /* Partitions, and jobs that were requeued, may name it already. */
-		q = sch__qos_build(st, sch__copy_message(&row.base));
-		sch__count_all(st, 1);
-	}
-	Mu__QosRow *r = q->row;
-	if (p->description)
-		sch__replace(&r->description, p->description);
-	if (p->has_priority)
-		SCH_SET(r, priority, p->priority);
-	if (p->set_flags)
-		sch__names_set(&r->flag, &r->n_flag, p->flag, p->n_flag);
-	if (p->has_grace_sec)
-		SCH_SET(r, grace_sec, p->grace_sec);
-	if (p->set_preempt)
-		sch__names_set(&r->preempt, &r->n_preempt, p->preempt, p->n_preempt);
-	if (p->preempt_mode)
-		sch__replace(&r->preempt_mode,
-			     strcasecmp(p->preempt_mode, "cluster") ? p->preempt_mode : NULL);
-	if (p->has_exempt_sec) { /* 0 is a time as well: the cluster's does not count then. */
-		r->has_exempt_sec = p->exempt_sec >= 0;
-		r->exempt_sec = p->exempt_sec >= 0 ? p->exempt_sec : 0;
-	}
-	if (p->has_usage_factor_milli) {
-		r->has_usage_factor_milli = p->usage_factor_milli != 1000;
-		r->usage_factor_milli = p->usage_factor_milli;
-	}
-	if (p->has_usage_threshold_milli)
-		SCH_SET(r, usage_threshold_milli, p->usage_threshold_milli);
-	if (p->has_limit_factor_milli)
-		SCH_SET(r, limit_factor_milli, p->limit_factor_milli);
-	if (p->reset_usage)
-		reset(&q->usage, ev->now);
-	if (p->reset_usage && p->usage_sec && sch__since(st, SCH_LEVEL_CATALOG))
-		set_raw_usage(st, &q->usage, p->usage_sec);
-	sch__limits_merge(st, &r->limits, p->limits);
-	sch__caps_compile(st, &q->caps, r->limits);
-	sch__touch(st, &q->rec);
-}
-
-static bool is_member(const struct sch_state *st, const char *account, const char *user)
-{
-	char prefix[2 * (SCH_KEY_MAX + 1)];
-	size_t len = strlen(account) + 1;
-	memcpy(prefix, account, len);
-	memcpy(prefix + len, user, strlen(user) + 1);
-	const struct sch_assoc *a = mu_map_seek(&st->accounts.place, prefix, len + strlen(user) + 1, 0, NULL, NULL);
-	return a && sch__same(a->row->account, account) && sch__same(a->row->user, user) &&
-	       (!a->row->partition || sch__since(st, SCH_LEVEL_CATALOG));
-}
-
-static void drop_assoc(struct sch_state *st, struct sch_assoc *a)
-{
-	struct sch_key key;
-	sch__accounts_rec_key(&a->rec, &key);
-	sch__assoc_index(st, a, false);
-	mu_map_del(&st->accounts.assoc, key.bytes, key.len);
-	struct sch_user *u = sch__user(st, a->row->user);
-	if (u && u->row->default_account && strcmp(u->row->default_account, a->row->account) == 0 &&
-	    !is_member(st, a->row->account, a->row->user)) {
-		sch__replace(&u->row->default_account, NULL);
-		sch__touch(st, &u->rec);
-	}
-	sch__gone(st, &a->rec);
-}
-
-static void drop_user(struct sch_state *st, const char *name)
-{
-	struct sch_user *u = sch__user(st, name);
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	for (struct sch_assoc *a = mu_map_seek(&st->accounts.assoc, NULL, 0, 0, &key, &len); a;) {
-		uint8_t at[4];
-		memcpy(at, key, sizeof(at));
-		if (a->row->user && strcmp(a->row->user, name) == 0)
-			drop_assoc(st, a);
-		a = mu_map_seek(&st->accounts.assoc, at, sizeof(at), 1, &key, &len);
-	}
-	for (struct sch_account *a = mu_map_seek(&st->accounts.account, NULL, 0, 0, &key, &len); a;
-	     a = mu_map_seek(&st->accounts.account, key, len, 1, &key, &len))
-		if (sch__names_drop(a->row->coordinator, &a->row->n_coordinator, name))
-			sch__touch(st, &a->rec);
-	mu_map_del_str(&st->accounts.user, name);
-	sch__gone(st, &u->rec);
-}
-
-static void drop_qos(struct sch_state *st, const char *name)
-{
-	struct sch_qos *q = sch__qos(st, name);
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	for (struct sch_assoc *a = mu_map_seek(&st->accounts.assoc, NULL, 0, 0, &key, &len); a;
-	     a = mu_map_seek(&st->accounts.assoc, key, len, 1, &key, &len))
-		if (sch__assoc_row_drop_qos(a->row, name))
-			sch__touch(st, &a->rec);
-	for (struct sch_qos *other = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); other;
-	     other = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
-		if (sch__names_drop(other->row->preempt, &other->row->n_preempt, name))
-			sch__touch(st, &other->rec);
-	mu_map_del_str(&st->accounts.qos, name);
-	sch__gone(st, &q->rec);
-}
-
-static void drop_account(struct sch_state *st, const char *name)
-{
-	struct sch_account *a = sch__account(st, name);
-	struct sch_assoc *s = sch__assoc_at(st, name, NULL, NULL);
-	if (s)
-		drop_assoc(st, s);
-	mu_map_del_str(&st->accounts.account, name);
-	sch__gone(st, &a->rec);
-}
-
-/* The associations keep their IDs and usage. Job records keep the old name. */
-static void rename_user(struct sch_state *st, const Mu__UserRename *r)
-{
-	Mu__UserRow row = *sch__user(st, r->name)->row;
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	row.name = r->new_name;
-	sch__touch(st, &sch__user_build(st, sch__copy_message(&row.base))->rec);
-	for (uint32_t i = 0; i < st->accounts.tree_count; i++) {
-		struct sch_assoc *a = st->accounts.tree[i];
-		if (!sch__same(a->row->user, r->name))
-			continue;
-		sch__assoc_index(st, a, false);
-		sch__replace(&a->row->user, r->new_name);
-		sch__assoc_index(st, a, true);
-		sch__touch(st, &a->rec);
-	}
-	for (struct sch_account *a = mu_map_seek(&st->accounts.account, NULL, 0, 0, &key, &len); a;
-	     a = mu_map_seek(&st->accounts.account, key, len, 1, &key, &len))
-		if (sch__names_drop(a->row->coordinator, &a->row->n_coordinator, r->name)) {
-			sch__names_add(&a->row->coordinator, &a->row->n_coordinator, r->new_name);
-			sch__touch(st, &a->rec);
-		}
-	drop_user(st, r->name);
-}
-
-static void apply(struct sch_ev *ev, const Mu__AccountsChange *c)
-{
-	switch (c->kind_case) {
-	case MU__ACCOUNTS_CHANGE__KIND_ACCOUNT:
-		put_account(ev, c->account);
-		break;
-	case MU__ACCOUNTS_CHANGE__KIND_USER:
-		put_user(ev, c->user);
-		break;
-	case MU__ACCOUNTS_CHANGE__KIND_ASSOC:
-		put_assoc(ev, c->assoc);
-		break;
-	case MU__ACCOUNTS_CHANGE__KIND_QOS:
-		put_qos(ev, c->qos);
-		break;
-	case MU__ACCOUNTS_CHANGE__KIND_CATALOG:
-		sch__catalog_apply(ev, c->catalog);
-		break;
-	case MU__ACCOUNTS_CHANGE__KIND_RENAME:
-		sch__catalog_rename_user(ev, c->rename);
-		rename_user(ev->st, c->rename);
-		break;
-	default:
-		sch__catalog_forget(ev->st, c->remove);
-		if (c->remove->assoc)
-			drop_assoc(ev->st,
-				   sch__assoc_at(ev->st, c->remove->assoc->account, c->remove->assoc->user,
-						 c->remove->assoc->partition));
-		else if (c->remove->user)
-			drop_user(ev->st, c->remove->user);
-		else if (c->remove->qos)
-			drop_qos(ev->st, c->remove->qos);
-		else
-			drop_account(ev->st, c->remove->account);
-	}
+	return check_all(st, a, c, true, err);
 }
 
 int sch__evolve_accounts_changed(struct sch_ev *ev)
 {
 	const Mu__AccountsChanged *c = ev->event->accounts_changed;
-	int rc = sch__accounts_check(ev->st, ev->author, c, &ev->err);
-	if (rc)
-		return rc;
-	bool only_jobs = true;
-	for (size_t i = 0; i < c->n_change; i++) {
-		apply(ev, c->change[i]);
-		only_jobs = only_jobs && c->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG &&
-			    c->change[i]->catalog->job;
-	}
-	sch__catalog_drop_old_edits(ev);
-	if (only_jobs) /* Some sites edit the record of every job. */
-		return 0;
-	sch__lic_config(ev->st);
-	sch__accounts_tree(ev->st);
-	sch__qos_lists_follow(ev->st, ev->arena);
-	sch__fair(ev->st);
-	sch__order_again(ev->st);
-	sch__wake(ev->st);
-	return 0;
+	int rc = check_all(ev->st, ev->author, c, sch__since(ev->st, SCH_LEVEL_ACCOUNT_RIGHTS), &ev->err);
+	if (!rc)
+		sch__accounts_apply(ev, c);
+	return rc;
 }

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "proto/value/inherit.h"
+#include "sched/state/account.h"
+#include "sched/state/account_tree.h"
 #include "sched/state/digest.h"
 
 static void free_list(char **list, size_t n)
@@ -163,10 +165,9 @@ const struct sch_assoc *sch__qos_list_owner(const struct sch_state *st, const st
 	return a;
 }
 
-void sch__qos_lists_follow(struct sch_state *st, struct mu_arena *arena)
+void sch__qos_lists_follow(struct sch_state *st, struct sch_assoc *top, struct mu_arena *arena)
 {
-	for (uint32_t i = 0; i < st->accounts.tree_count; i++) {
-		struct sch_assoc *a = st->accounts.tree[i];
+	for (struct sch_assoc *a = top; a; a = sch__assoc_next(a, top)) {
 		Mu__AssocRow *r = a->row;
 		size_t count;
 
@@ -182,7 +183,9 @@ void sch__qos_lists_follow(struct sch_state *st, struct mu_arena *arena)
 		/* Where an empty list would mean the whole list above, the old one stays. */
 		if (same || (!count && !sch__since(st, SCH_LEVEL_ACCOUNTING)))
 			continue;
+		sch__assoc_index(st, a, false);
 		sch__names_set(&r->qos, &r->n_qos, list, count);
+		sch__assoc_index(st, a, true);
 		sch__touch(st, &a->rec);
 	}
 }

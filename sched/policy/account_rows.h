@@ -17,8 +17,9 @@ void sch__limits_merge(const struct sch_state *st, Mu__Limits **to, const Mu__Li
 void sch__assoc_row_put(const struct sch_state *st, Mu__AssocRow *r, const Mu__AssocPut *p);
 /* Removes each mention of the QOS NAME; returns whether there was one. */
 bool sch__assoc_row_drop_qos(Mu__AssocRow *r, const char *name);
-/* Recomputes the QOS lists that are relative to the list above, and marks those that change. Needs a current tree. */
-void sch__qos_lists_follow(struct sch_state *st, struct mu_arena *arena);
+/* Recomputes the QOS lists from TOP down that are relative to the list above, and marks those that change. Needs a
+ * current tree. */
+void sch__qos_lists_follow(struct sch_state *st, struct sch_assoc *top, struct mu_arena *arena);
 
 /* A, or the nearest association above it, that has a QOS list; a relative list may be empty. NULL if none has. */
 const struct sch_assoc *sch__qos_list_owner(const struct sch_state *st, const struct sch_assoc *a);

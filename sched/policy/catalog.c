@@ -9,6 +9,7 @@
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
 #include "sched/state/licence.h"
+#include "sched/state/mentions.h"
 
 enum { TEXT_BYTES_MAX = 65535, WCKEYS_MAX = 1000, SHARES_MAX = 64 };
 
@@ -70,6 +71,22 @@ static bool is_local(const struct sch_state *st, const char *cluster)
 bool sch__catalog_has_cluster(const struct sch_state *st, const char *name, struct mu_arena *arena)
 {
 	return is_local(st, name) || find(st, mu_arena_printf(arena, "c/%s", cluster_key(arena, name)));
+}
+
+const Mu__AssocRow *sch__catalog_assoc(const struct sch_state *st, const char *cluster, const Mu__AssocPut *p,
+				       struct mu_arena *arena)
+{
+	const struct sch_catalog *c = find(st, assoc_key(arena, cluster, p->account, p->user, p->partition));
+
+	return c ? c->row->assoc : NULL;
+}
+
+const Mu__MemberRecord *sch__catalog_member(const struct sch_state *st, const char *cluster, const char *user,
+					    struct mu_arena *arena)
+{
+	const struct sch_catalog *c = find(st, member_key(arena, cluster, user));
+
+	return c ? c->row->member : NULL;
 }
 
 /* ---- checks ---- */
@@ -186,14 +203,18 @@ static Mu__CatalogRow *row_for(struct sch_state *st, const Mu__CatalogRow *blank
 static void replace_row(struct sch_state *st, const Mu__CatalogRow *row)
 {
 	Mu__CatalogRow *copy = sch__copy_message(&row->base), *old = row_for(st, row);
+	struct sch_catalog *c = find(st, row->key);
 
-	find(st, row->key)->row = copy;
+	sch__mentions_index(st, &c->rec, false);
+	c->row = copy;
+	sch__mentions_index(st, &c->rec, true);
 	mu__catalog_row__free_unpacked(old, NULL);
 }
 
 static void drop(struct sch_state *st, struct sch_catalog *c)
 {
 	mu_map_del_str(&st->accounts.catalog, c->row->key);
+	sch__mentions_index(st, &c->rec, false);
 	sch__gone(st, &c->rec);
 }
 
@@ -253,11 +274,14 @@ static void put_assoc(struct sch_ev *ev, Mu__CatalogRow *blank, const Mu__AssocP
 	}
 	blank->assoc = &assoc;
 	Mu__AssocRow *row = row_for(ev->st, blank)->assoc;
+	struct sch_rec *rec = &find(ev->st, blank->key)->rec;
 
 	blank->assoc = NULL;
+	sch__mentions_index(ev->st, rec, false);
 	sch__assoc_row_put(ev->st, row, p);
 	if (row->n_qos_delta)
 		sch__names_set(&row->qos, &row->n_qos, NULL, 0);
+	sch__mentions_index(ev->st, rec, true);
 }
 
 static size_t wckey_index(const Mu__MemberRecord *r, const char *name)
@@ -421,18 +445,12 @@ void sch__catalog_apply(struct sch_ev *ev, const Mu__CatalogChange *c)
 	}
 }
 
-static const char *user_of(const Mu__CatalogRow *row)
-{
-	return row->assoc ? row->assoc->user : row->member ? row->member->user : NULL;
-}
-
 void sch__catalog_rename_user(struct sch_ev *ev, const Mu__UserRename *r)
 {
 	struct sch_state *st = ev->st;
+	struct sch_catalog *c = NULL;
 
-	for (struct sch_catalog *c = sch__catalog_next(st, "", NULL); c; c = sch__catalog_next(st, "", c)) {
-		if (!sch__same(user_of(c->row), r->name))
-			continue;
+	while ((c = sch__mention_next(st, SCH_MENTION_USER, r->name, SCH_ROW_CATALOG, c))) {
 		Mu__CatalogRow *row = sch__copy_message(&c->row->base);
 		const Mu__AssocRow *a = row->assoc;
 
@@ -450,16 +468,21 @@ void sch__catalog_forget(struct sch_state *st, const Mu__AccountsRemove *r)
 {
 	if (r->assoc)
 		return;
-	const char *qos = r->user ? NULL : r->qos, *account = r->user || qos ? NULL : r->account;
+	struct sch_catalog *c = NULL;
 
-	for (struct sch_catalog *c = sch__catalog_next(st, "", NULL); c; c = sch__catalog_next(st, "", c)) {
-		Mu__AssocRow *a = c->row->assoc;
-
-		if ((r->user && sch__same(user_of(c->row), r->user)) ||
-		    (a && account && sch__same(a->account, account)))
+	if (r->user) {
+		while ((c = sch__mention_next(st, SCH_MENTION_USER, r->user, SCH_ROW_CATALOG, c)))
 			drop(st, c);
-		else if (a && qos && sch__assoc_row_drop_qos(a, qos))
+	} else if (r->qos) {
+		while ((c = sch__mention_next(st, SCH_MENTION_QOS, r->qos, SCH_ROW_CATALOG, c))) {
+			sch__mentions_index(st, &c->rec, false);
+			sch__assoc_row_drop_qos(c->row->assoc, r->qos);
+			sch__mentions_index(st, &c->rec, true);
 			sch__touch(st, &c->rec);
+		}
+	} else {
+		while ((c = sch__mention_next(st, SCH_MENTION_ACCOUNT, r->account, SCH_ROW_CATALOG, c)))
+			drop(st, c);
 	}
 }
 
@@ -480,8 +503,7 @@ int sch__wckey_resolve(const struct sch_state *st, const char *user, const char 
 	*ret = asked;
 	if (!p->track_wckeys || !sch__since(st, SCH_LEVEL_CATALOG))
 		return 0;
-	const struct sch_catalog *c = find(st, member_key(arena, st->cluster->name, user));
-	const Mu__MemberRecord *member = c ? c->row->member : NULL;
+	const Mu__MemberRecord *member = sch__catalog_member(st, st->cluster->name, user, arena);
 	bool given = asked && *asked && *asked != '*';
 	const char *name = given ? asked : member ? member->default_wckey : NULL;
 

@@ -14,6 +14,11 @@ int sch__catalog_check(const struct sch_state *st, const Mu__Author *author, boo
 		       const Mu__CatalogChange *c, struct mu_arena *arena, struct mu_err *err);
 /* True for this cluster too. */
 bool sch__catalog_has_cluster(const struct sch_state *st, const char *name, struct mu_arena *arena);
+/* The association on CLUSTER that P names, and USER's settings there. NULL if there is no such record. */
+const Mu__AssocRow *sch__catalog_assoc(const struct sch_state *st, const char *cluster, const Mu__AssocPut *p,
+				       struct mu_arena *arena);
+const Mu__MemberRecord *sch__catalog_member(const struct sch_state *st, const char *cluster, const char *user,
+					    struct mu_arena *arena);
 
 /* C has passed sch__catalog_check. */
 void sch__catalog_apply(struct sch_ev *ev, const Mu__CatalogChange *c);

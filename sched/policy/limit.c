@@ -444,8 +444,9 @@ bool sch__limits_spent(const struct sch_state *st)
 	bool any = false;
 	if (!c->timed || c->policy.safe)
 		return false;
-	for (uint32_t i = 0; i < c->tree_count && !any; i++)
-		any = spends(st, sch__assoc_spot(c->tree[i]));
+	for (struct sch_assoc *a = mu_map_seek(&c->timed_assocs, NULL, 0, 0, &key, &len); a && !any;
+	     a = mu_map_seek(&c->timed_assocs, key, len, 1, &key, &len))
+		any = spends(st, sch__assoc_spot(a));
 	for (struct sch_qos *q = mu_map_seek(&c->qos, NULL, 0, 0, &key, &len); q && !any;
 	     q = mu_map_seek(&c->qos, key, len, 1, &key, &len))
 		any = spends(st, sch__qos_spot(q));

@@ -23,7 +23,9 @@ static int copy_row(void *arg, const struct sch_key *key, const uint8_t *row, si
 	const struct merger *m = arg;
 	uint8_t kind = key->kind;
 
-	if (m->accounts != (kind >= SCH_ROW_ACCOUNT && kind <= SCH_ROW_QOS))
+	bool of_accounts = (kind >= SCH_ROW_ACCOUNT && kind <= SCH_ROW_QOS) || kind == SCH_ROW_FAIR_SHARE;
+
+	if (m->accounts != of_accounts)
 		return 0;
 	void *message = edited[kind] ? mu_pb_unpack(edited[kind], row, len, &arena) : NULL;
 	if (!message)

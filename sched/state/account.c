@@ -1,7 +1,10 @@
-/* sched/state/account.c: records of accounts, users, associations and QOS: birth, rows, the tree. What may change
+/* sched/state/account.c: records of accounts, users, associations and QOS: birth and rows. What may change
  * and by whom is account_change.c; what they limit is limit.c. */
 #include "sched/state/account.h"
+#include "sched/record/numbered.h"
+#include "sched/state/account_tree.h"
 #include "sched/state/digest.h"
+#include "sched/state/mentions.h"
 #include "sched/state/fairshare.h"
 #include "sched/record/state.h"
 #include "sched/state/tally.h"
@@ -26,29 +29,20 @@ struct sch_qos *sch__qos(const struct sch_state *st, const char *name)
 	return name && *name ? mu_map_get_str(&st->accounts.qos, name) : NULL;
 }
 
-/* EXACT if it exists, else the only entry of MAP that differs from NAME in case alone. */
-static void *find_any_case(const struct mu_map *map, const char *name, void *exact)
+/* EXACT if it exists, else the only record of ROW_KIND whose name differs from NAME in case alone. */
+static void *find_any_case(const struct sch_state *st, uint8_t row_kind, const char *name, void *exact)
 {
-	const uint8_t *key = NULL;
-	size_t len = 0, name_len = strlen(name);
-	void *found = NULL;
 	if (exact)
 		return exact;
-	for (void *v = mu_map_seek(map, NULL, 0, 0, &key, &len); v; v = mu_map_seek(map, key, len, 1, &key, &len)) {
-		if (len != name_len || strncasecmp((const char *)key, name, len) != 0)
-			continue;
-		if (found)
-			return NULL;
-		found = v;
-	}
-	return found;
+	void *first = sch__mention_next(st, SCH_MENTION_OWN_NAME, name, row_kind, NULL);
+	return first && !sch__mention_next(st, SCH_MENTION_OWN_NAME, name, row_kind, first) ? first : NULL;
 }
 
 const char *sch__account_name(const struct sch_state *st, const char *name)
 {
 	if (!name || !sch__since(st, SCH_LEVEL_CATALOG))
 		return name;
-	const struct sch_account *a = find_any_case(&st->accounts.account, name, sch__account(st, name));
+	const struct sch_account *a = find_any_case(st, SCH_ROW_ACCOUNT, name, sch__account(st, name));
 	return a ? a->row->name : name;
 }
 
@@ -56,7 +50,7 @@ const char *sch__qos_name(const struct sch_state *st, const char *name)
 {
 	if (!name || !sch__since(st, SCH_LEVEL_CATALOG))
 		return name;
-	const struct sch_qos *q = find_any_case(&st->accounts.qos, name, sch__qos(st, name));
+	const struct sch_qos *q = find_any_case(st, SCH_ROW_QOS, name, sch__qos(st, name));
 	return q ? q->row->name : name;
 }
 
@@ -98,6 +92,23 @@ struct sch_assoc *sch__assoc_at(const struct sch_state *st, const char *account,
 	return len ? mu_map_get(&st->accounts.place, key, len) : NULL;
 }
 
+static void count_priority(struct sch_accounts *c, uint32_t priority, int sign)
+{
+	uint64_t key = UINT32_MAX - priority;
+	intptr_t count = (intptr_t)mu_map_get_u64(&c->priorities, key) + sign;
+	assert(count >= 0);
+	if (count)
+		mu_map_put_u64(&c->priorities, key, (void *)count);
+	else
+		mu_map_del_u64(&c->priorities, key);
+}
+
+uint32_t sch__assoc_priority_max(const struct sch_state *st)
+{
+	uint64_t key = 0;
+	return mu_map_next_u64(&st->accounts.priorities, 0, &key) ? UINT32_MAX - (uint32_t)key : 0;
+}
+
 void sch__assoc_index(struct sch_state *st, struct sch_assoc *a, bool present)
 {
 	char key[PLACE_MAX];
@@ -106,6 +117,8 @@ void sch__assoc_index(struct sch_state *st, struct sch_assoc *a, bool present)
 		mu_map_put(&st->accounts.place, key, len, a);
 	else
 		mu_map_del(&st->accounts.place, key, len);
+	sch__mentions_index(st, &a->rec, present);
+	count_priority(&st->accounts, a->row->priority, present ? 1 : -1);
 }
 
 struct sch_assoc *sch__assoc_for(const struct sch_state *st, const char *account, const char *user,
@@ -207,6 +220,7 @@ struct sch_account *sch__account_build(struct sch_state *st, Mu__AccountRow *row
 	a->rec = (struct sch_rec){.kind = SCH_ROW_ACCOUNT, .change = UINT32_MAX};
 	a->row = row;
 	mu_map_put_str(&st->accounts.account, row->name, a);
+	sch__mentions_index(st, &a->rec, true);
 	return a;
 }
 
@@ -225,6 +239,7 @@ struct sch_catalog *sch__catalog_build(struct sch_state *st, Mu__CatalogRow *row
 	c->rec = (struct sch_rec){.kind = SCH_ROW_CATALOG, .change = UINT32_MAX};
 	c->row = row;
 	mu_map_put_str(&st->accounts.catalog, row->key, c);
+	sch__mentions_index(st, &c->rec, true);
 	return c;
 }
 
@@ -285,6 +300,7 @@ struct sch_qos *sch__qos_build(struct sch_state *st, Mu__QosRow *row)
 	row->used = NULL;
 	row->n_used = 0;
 	mu_map_put_str(&st->accounts.qos, row->name, q);
+	sch__mentions_index(st, &q->rec, true);
 	return q;
 }
 
@@ -338,6 +354,8 @@ void sch__accounts_rec_pack(const struct sch_state *st, const struct sch_rec *re
 		Mu__AssocRow row = *a->row;
 		row.n_used = used_list(st, &a->usage, &arena, &row.used);
 		SCH_SET(&row, used_usec, a->usage.usec);
+		if (sch__numbered_row(st, SCH_ROW_FAIR_SHARE, 0))
+			SCH_SET(&row, fair, 0);
 		mu_pb_pack(&row.base, out);
 	} else {
 		const struct sch_qos *q = (const struct sch_qos *)rec;
@@ -427,6 +445,9 @@ void sch__accounts_free(struct sch_state *st)
 	drain(st, &c->qos);
 	drain(st, &c->catalog);
 	mu_map_clear(&c->place);
+	mu_map_clear(&c->mentions);
+	mu_map_clear(&c->priorities);
+	mu_map_clear(&c->timed_assocs);
 	mu_map_clear(&c->tres);
 	for (uint32_t i = 0; i < c->tres_count; i++)
 		free(c->tres_name[i]);
@@ -446,102 +467,6 @@ const struct mu_map *sch__accounts_map(const struct sch_state *st, uint8_t kind)
 	       : kind == SCH_ROW_QOS   ? &st->accounts.qos
 	       : kind == SCH_ROW_CATALOG ? &st->accounts.catalog
 				       : NULL;
-}
-
-/* ---- the tree ---- */
-
-/* Users before accounts, then by name; the partition decides last. */
-static int by_place(const void *x, const void *y)
-{
-	const Mu__AssocRow *a = (*(struct sch_assoc *const *)x)->row,
-			   *b = (*(struct sch_assoc *const *)y)->row;
-	bool ua = a->user && *a->user, ub = b->user && *b->user;
-	if (ua != ub)
-		return ua ? -1 : 1;
-	int d = ua ? strcmp(a->user, b->user) : strcmp(a->account, b->account);
-	if (!d)
-		d = strcmp(a->partition ? a->partition : "", b->partition ? b->partition : "");
-	return d ? d : a->id < b->id ? -1 : a->id > b->id;
-}
-
-static bool is_user(const struct sch_assoc *a)
-{
-	return a->row->user && *a->row->user;
-}
-
-static void find_parent(struct sch_state *st, struct sch_assoc *a)
-{
-	a->parent = NULL;
-	if (is_user(a))
-		a->parent = sch__assoc_at(st, a->row->account, NULL, NULL);
-	else if (strcmp(a->row->account, "root") != 0)
-		a->parent = sch__assoc_at(st, a->row->parent ? a->row->parent : "root", NULL, NULL);
-}
-
-static void walk_tree(struct sch_accounts *c, struct sch_assoc *a, uint32_t depth)
-{
-	assert(depth < SCH_TREE_DEPTH_MAX + 2);
-	a->order = c->tree_count;
-	a->priority = a->row->priority || a->row->zero_priority || !a->parent ? a->row->priority : a->parent->priority;
-	c->tree[c->tree_count++] = a;
-	for (uint32_t i = 0; i < a->child_count; i++)
-		walk_tree(c, a->child[i], depth + 1);
-}
-
-/* What accounts hold is what their children hold. */
-static void sum_tallies(struct sch_state *st)
-{
-	struct sch_accounts *c = &st->accounts;
-	for (uint32_t i = 0; i < c->tree_count; i++)
-		if (!is_user(c->tree[i]))
-			tally_free(st, &c->tree[i]->tally);
-	for (uint32_t i = c->tree_count; i-- > 0;)
-		if (c->tree[i]->parent)
-			sch__tally_sum(st, &c->tree[i]->parent->tally, &c->tree[i]->tally);
-}
-
-static void link_children(struct sch_state *st)
-{
-	const struct mu_map *map = &st->accounts.assoc;
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	struct sch_assoc *a;
-	for (a = mu_map_seek(map, NULL, 0, 0, &key, &len); a; a = mu_map_seek(map, key, len, 1, &key, &len)) {
-		sch__free(st, a->child, a->child_count * sizeof(a->child[0]));
-		a->child = NULL;
-		a->child_count = 0;
-		find_parent(st, a);
-	}
-	for (a = mu_map_seek(map, NULL, 0, 0, &key, &len); a; a = mu_map_seek(map, key, len, 1, &key, &len))
-		if (a->parent)
-			a->parent->child_count++;
-	for (a = mu_map_seek(map, NULL, 0, 0, &key, &len); a; a = mu_map_seek(map, key, len, 1, &key, &len)) {
-		a->child = sch__alloc(st, a->child_count * sizeof(a->child[0]));
-		a->order = 0;
-	}
-	for (a = mu_map_seek(map, NULL, 0, 0, &key, &len); a; a = mu_map_seek(map, key, len, 1, &key, &len))
-		if (a->parent)
-			a->parent->child[a->parent->order++] = a;
-	for (a = mu_map_seek(map, NULL, 0, 0, &key, &len); a; a = mu_map_seek(map, key, len, 1, &key, &len))
-		if (a->child_count > 1)
-			qsort(a->child, a->child_count, sizeof(a->child[0]), by_place);
-}
-
-void sch__accounts_tree(struct sch_state *st)
-{
-	struct sch_accounts *c = &st->accounts;
-	struct sch_assoc *root = sch__assoc_at(st, "root", NULL, NULL);
-	sch__free(st, c->tree, c->tree_count * sizeof(c->tree[0]));
-	c->tree = sch__alloc(st, c->assoc.count * sizeof(c->tree[0]));
-	c->tree_count = 0;
-	link_children(st);
-	if (root)
-		walk_tree(c, root, 0);
-	assert(c->tree_count == c->assoc.count);
-	for (uint32_t i = 0; i < c->tree_count; i++)
-		sch__caps_compile(st, &c->tree[i]->caps, c->tree[i]->row->limits);
-	sum_tallies(st);
-	sch__policy(st);
 }
 
 /* ---- the way back ---- */
@@ -589,6 +514,11 @@ int sch__accounts_load(struct sch_state *st, uint8_t kind, const void *row, stru
 	return ok ? 0 : mu_fail(err, MU_ECORRUPT, "an accounting row without a name, or twice");
 }
 
+static bool is_user(const struct sch_assoc *a)
+{
+	return a->row->user && *a->row->user;
+}
+
 /* Every account hangs below the root, at a bounded depth. */
 static bool hangs(const struct sch_state *st, const struct sch_assoc *a)
 {
@@ -615,6 +545,7 @@ int sch__accounts_load_done(struct sch_state *st, struct mu_err *err)
 	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
 		sch__caps_compile(st, &q->caps, q->row->limits);
 	sch__accounts_tree(st);
+	sch__fair_load(st);
 	return 0;
 }
 

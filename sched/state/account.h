@@ -20,8 +20,6 @@ void sch__accounts_rec_pack(const struct sch_state *st, const struct sch_rec *re
 void sch__accounts_rec_free(struct sch_state *st, struct sch_rec *rec);
 struct sch_rec *sch__accounts_rec_find(const struct sch_state *st, const struct sch_key *key);
 const struct mu_map *sch__accounts_map(const struct sch_state *st, uint8_t kind);
-void sch__accounts_tree(
-    struct sch_state *st); /* after associations came, went or moved: all that is derived */
 struct sch_account *sch__account(const struct sch_state *st, const char *name);
 struct sch_user *sch__user(const struct sch_state *st, const char *name);
 struct sch_qos *sch__qos(const struct sch_state *st, const char *name);
@@ -34,7 +32,9 @@ struct sch_catalog *sch__catalog_build(struct sch_state *st, Mu__CatalogRow *row
 struct sch_assoc *sch__assoc(const struct sch_state *st, uint32_t id);
 struct sch_assoc *sch__assoc_at(const struct sch_state *st, const char *account, const char *user,
 				const char *partition);
-/* Adds A to the index of sch__assoc_at, or removes it. */
+/* The highest priority that an association has as its own. */
+uint32_t sch__assoc_priority_max(const struct sch_state *st);
+/* Adds A to the indexes of its row, or removes it: around each change of its names, QOS or priority. */
 void sch__assoc_index(struct sch_state *st, struct sch_assoc *a, bool present);
 /* The association that a job of USER in ACCOUNT and PARTITION counts under, or NULL. */
 struct sch_assoc *sch__assoc_for(const struct sch_state *st, const char *account, const char *user,

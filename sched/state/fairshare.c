@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "proto/config/conf.h"
+#include "sched/record/numbered.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
@@ -85,14 +86,26 @@ uint64_t sch__weigh(uint64_t weight, uint64_t factor)
 	return (uint64_t)(((unsigned __int128)weight * factor + (MU_FIXED_ONE >> 1)) >> 32);
 }
 
-/* Largest values and totals, by which factors are normalised. */
-static void read_maxima(struct sch_state *st)
+static void read_account_maxima(struct sch_state *st)
 {
 	struct sch_policy *p = &st->accounts.policy;
 	const uint8_t *key = NULL;
 	size_t len = 0;
-	p->part_max = p->qos_max = p->assoc_max = 0;
+	p->qos_max = 0;
 	p->flags = false;
+	for (struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); q;
+	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len)) {
+		p->qos_max = q->row->priority > p->qos_max ? q->row->priority : p->qos_max;
+		p->flags = p->flags || q->row->n_flag;
+	}
+	p->assoc_max = sch__assoc_priority_max(st);
+}
+
+/* Largest values and totals, by which factors are normalised. */
+static void read_maxima(struct sch_state *st)
+{
+	struct sch_policy *p = &st->accounts.policy;
+	p->part_max = 0;
 	for (uint32_t i = 0; i < st->part_count; i++) {
 		const Mu__PartitionConf *c = st->part[i]->row->conf;
 		uint32_t f = c->has_priority_job_factor ? c->priority_job_factor : 1;
@@ -100,14 +113,7 @@ static void read_maxima(struct sch_state *st)
 		memset(st->part[i]->total, 0, sizeof(st->part[i]->total));
 		st->part[i]->total[SCH_TRES_NODE] = mu_bits_count(&st->part[i]->nodes);
 	}
-	for (struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); q;
-	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len)) {
-		p->qos_max = q->row->priority > p->qos_max ? q->row->priority : p->qos_max;
-		p->flags = p->flags || q->row->n_flag;
-	}
-	for (uint32_t i = 0; i < st->accounts.tree_count; i++)
-		if (st->accounts.tree[i]->row->priority > p->assoc_max)
-			p->assoc_max = st->accounts.tree[i]->row->priority;
+	read_account_maxima(st);
 	memset(p->total, 0, sizeof(p->total));
 	p->total[SCH_TRES_NODE] = st->node_count;
 	for (uint32_t i = 0; i < st->node_count; i++)
@@ -180,6 +186,14 @@ void sch__policy(struct sch_state *st)
 								: SCH_BILL_SUM;
 		read_licences(st, mu_conf_AccountingStorageTRES(c));
 	}
+	sch__limits_timed(st);
+}
+
+void sch__policy_follow_accounts(struct sch_state *st)
+{
+	read_account_maxima(st);
+	if (sch__since(st, SCH_LEVEL_SHARES))
+		read_licences(st, mu_conf_AccountingStorageTRES(sch__conf(st)));
 	sch__limits_timed(st);
 }
 
@@ -360,7 +374,7 @@ static int by_level(const void *x, const void *y)
 	const struct fair *a = x, *b = y;
 	if (a->level != b->level)
 		return a->level > b->level ? -1 : 1;
-	return a->a->order < b->a->order ? -1 : a->a->order > b->a->order;
+	return a->a->row->id < b->a->row->id ? -1 : a->a->row->id > b->a->row->id;
 }
 
 static bool is_user(const struct sch_assoc *a)
@@ -416,10 +430,32 @@ static size_t children(const struct sch_state *st, const struct sch_assoc *paren
 	return n;
 }
 
-struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a)
-{
-	struct mu_arena arena = {0};
+struct sums {
 	uint64_t shares, usage;
+};
+
+static const struct sums *sums_below(const struct sch_state *st, const struct sch_assoc *parent,
+				     struct sch_sibling_sums *cache)
+{
+	struct sums *sums = mu_map_get_u64(&cache->by_parent, parent->row->id);
+	if (sums)
+		return sums;
+	struct fair *v = mu_arena_alloc(&cache->arena, sharers(st, parent, NULL) * sizeof(*v));
+	sums = mu_arena_alloc(&cache->arena, sizeof(*sums));
+	sum_up(v, sharers(st, parent, v), &sums->shares, &sums->usage);
+	mu_map_put_u64(&cache->by_parent, parent->row->id, sums);
+	return sums;
+}
+
+void sch__sibling_sums_done(struct sch_sibling_sums *cache)
+{
+	mu_map_clear(&cache->by_parent);
+	mu_arena_free(&cache->arena);
+}
+
+struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a,
+				  struct sch_sibling_sums *cache)
+{
 	while (a->parent && shares_of(a) == SCH_SHARES_PARENT)
 		a = a->parent;
 	const struct sch_assoc *parent = a->parent;
@@ -427,12 +463,10 @@ struct sch_standing sch__standing(const struct sch_state *st, const struct sch_a
 		return (struct sch_standing){MU_FIXED_ONE, MU_FIXED_ONE, UINT64_MAX};
 	while (is_dissolved(st, parent))
 		parent = parent->parent;
-	struct fair *v = mu_arena_alloc(&arena, sharers(st, parent, NULL) * sizeof(*v));
-	sum_up(v, sharers(st, parent, v), &shares, &usage);
-	mu_arena_free(&arena);
+	const struct sums *all = sums_below(st, parent, cache);
 	uint64_t own = usage_of(st, a);
-	return (struct sch_standing){mu_fixed_ratio(shares_of(a), shares), mu_fixed_ratio(own, usage),
-				     level_of(shares_of(a), shares, own, usage)};
+	return (struct sch_standing){mu_fixed_ratio(shares_of(a), all->shares), mu_fixed_ratio(own, all->usage),
+				     level_of(shares_of(a), all->shares, own, all->usage)};
 }
 
 static void set_fair(struct sch_state *st, struct sch_assoc *a, uint64_t fair)
@@ -440,7 +474,8 @@ static void set_fair(struct sch_state *st, struct sch_assoc *a, uint64_t fair)
 	if (a->row->fair == fair)
 		return;
 	SCH_SET(a->row, fair, fair);
-	sch__touch(st, &a->rec);
+	if (!sch__numbered_row(st, SCH_ROW_FAIR_SHARE, 0))
+		sch__touch(st, &a->rec);
 }
 
 struct ranks {
@@ -475,6 +510,47 @@ static void rank_level(struct sch_state *st, struct fair *list, size_t n, struct
 	}
 }
 
+/* One user who moves, comes or goes changes the factors of most others. So a large tree keeps them in one row, and
+ * computes them once for all changes of a few seconds. */
+enum { SMALL_TREE_MAX = 500, FAIR_DELAY_SEC = 5 };
+
+static bool is_large_tree(const struct sch_state *st)
+{
+	return st->accounts.tree_count > SMALL_TREE_MAX && sch__since(st, SCH_LEVEL_FAIR_SHARE_ROW);
+}
+
+static void store_factors(struct sch_state *st)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct mu_map *assocs = &st->accounts.assoc;
+	bool is_first = !sch__numbered_row(st, SCH_ROW_FAIR_SHARE, 0);
+	Mu__FairShareRow row = MU__FAIR_SHARE_ROW__INIT;
+	const uint8_t *key = NULL;
+	size_t len = 0;
+	row.assoc = mu_arena_reserve(&arena, assocs->count * sizeof(row.assoc[0]));
+	row.fair = mu_arena_reserve(&arena, assocs->count * sizeof(row.fair[0]));
+	for (struct sch_assoc *a = mu_map_seek(assocs, NULL, 0, 0, &key, &len); a;
+	     a = mu_map_seek(assocs, key, len, 1, &key, &len)) {
+		if (!a->row->fair)
+			continue;
+		row.assoc[row.n_assoc++] = a->row->id;
+		row.fair[row.n_fair++] = a->row->fair;
+		if (is_first)
+			sch__touch(st, &a->rec); /* Its row loses the factor. */
+	}
+	sch__touch(st, sch__numbered_store(st, SCH_ROW_FAIR_SHARE, 0, &row.base));
+}
+
+void sch__fair_load(struct sch_state *st)
+{
+	const Mu__FairShareRow *row = sch__numbered_row(st, SCH_ROW_FAIR_SHARE, 0);
+	for (size_t i = 0; row && i < row->n_assoc && i < row->n_fair; i++) {
+		struct sch_assoc *a = sch__assoc(st, row->assoc[i]);
+		if (a)
+			SCH_SET(a->row, fair, row->fair[i]);
+	}
+}
+
 void sch__fair(struct sch_state *st)
 {
 	struct sch_accounts *c = &st->accounts;
@@ -485,9 +561,29 @@ void sch__fair(struct sch_state *st)
 		r.users += is_user(c->tree[i]);
 	struct fair root = {.a = c->tree[0], .level = UINT64_MAX};
 	rank_level(st, &root, 1, &r);
+	if (is_large_tree(st) || sch__numbered_row(st, SCH_ROW_FAIR_SHARE, 0))
+		store_factors(st);
+	SCH_SET(st->cluster, fair_due_usec, 0);
 }
 
-static bool is_timed(const struct sch_caps *c)
+void sch__fair_soon(struct sch_state *st)
+{
+	if (!is_large_tree(st))
+		sch__fair(st);
+	else if (!st->cluster->fair_due_usec)
+		SCH_SET(st->cluster, fair_due_usec, st->cluster->now_usec + FAIR_DELAY_SEC * SCH_USEC);
+}
+
+void sch__fair_tick(struct sch_state *st)
+{
+	if (!st->cluster->fair_due_usec || st->cluster->fair_due_usec > st->cluster->now_usec)
+		return;
+	sch__fair(st);
+	if (st->accounts.policy.flags)
+		sch__wake(st); /* A UsageThreshold may let go. */
+}
+
+bool sch__caps_are_timed(const struct sch_caps *c)
 {
 	bool yes = c->plain[SCH_LIMIT_GRP_WALL] >= 0;
 	for (uint32_t i = 0; i < c->count; i++)
@@ -502,11 +598,9 @@ void sch__limits_timed(struct sch_state *st)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
-	bool timed = false;
-	for (uint32_t i = 0; i < st->accounts.tree_count; i++)
-		timed = timed || is_timed(&st->accounts.tree[i]->caps);
+	bool timed = st->accounts.timed_assocs.count > 0;
 	for (const struct sch_qos *q = mu_map_seek(&st->accounts.qos, NULL, 0, 0, &key, &len); q;
 	     q = mu_map_seek(&st->accounts.qos, key, len, 1, &key, &len))
-		timed = timed || is_timed(&q->caps);
+		timed = timed || sch__caps_are_timed(&q->caps);
 	st->accounts.timed = timed && st->accounts.policy.limits;
 }

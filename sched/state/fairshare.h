@@ -8,8 +8,11 @@
  * ClusterRow.limits_usec, the last time at which a pass became due, so that nothing changes between passes.
  */
 void sch__limits_timed(struct sch_state *st);
+bool sch__caps_are_timed(const struct sch_caps *c);
 
 void sch__policy(struct sch_state *st); /* from the configuration */
+/* The part of it that depends on accounting records. It looks at no node and no association. */
+void sch__policy_follow_accounts(struct sch_state *st);
 /* N's share of the totals, before and after what it has changes. */
 /* The partition factor of a job in PART (may be NULL), in 2^-32. */
 uint64_t sch__partition_factor(const struct sch_state *st, const struct sch_part *part);
@@ -27,11 +30,22 @@ bool sch__job_flag(const struct sch_state *st, const struct sch_job *j,
 void sch__usage_period(const struct sch_state *st, int64_t *ret_from_usec, int64_t *ret_until_usec);
 void sch__usage_settle_all(struct sch_state *st);
 void sch__fair(struct sch_state *st); /* all fair-share factors anew */
+/* The same after a change of the tree: at once in a small one, otherwise at ClusterRow.fair_due_usec. */
+void sch__fair_soon(struct sch_state *st);
+void sch__fair_tick(struct sch_state *st);
+void sch__fair_load(struct sch_state *st); /* takes the factors from the FairShareRow, if there is one */
 /* Of an association among those with whom it shares, now: its part of the shares and of the usage in 2^-32,
  * and the one over the other in 2^-16 (UINT64_MAX without usage). With Fairshare=parent, the parent's. */
 struct sch_standing {
 	uint64_t shares, usage, level;
 };
-struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a);
+/* What sch__standing remembers between calls on a state that does not change. Zero-initialise it. */
+struct sch_sibling_sums {
+	struct mu_map by_parent;
+	struct mu_arena arena;
+};
+void sch__sibling_sums_done(struct sch_sibling_sums *cache);
+struct sch_standing sch__standing(const struct sch_state *st, const struct sch_assoc *a,
+				  struct sch_sibling_sums *cache);
 
 #endif
