@@ -2,7 +2,7 @@
 sched_src = files(
     'apply/admit.c', 'apply/answers.c', 'apply/due.c', 'apply/evolve.c', 'apply/evolve_cluster.c',
     'apply/evolve_decided.c', 'apply/evolve_node.c', 'apply/evolve_resv.c', 'apply/fence.c', 'apply/load.c',
-    'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/orders.c',
+    'apply/boots.c', 'apply/removed.c', 'node/timeouts.c', 'apply/keep_partitions.c', 'apply/orders.c', 'apply/partial.c',
     'backfill/capacity.c', 'backfill/decide.c', 'backfill/fold.c', 'backfill/pass.c', 'backfill/pass_preempt.c',
     'backfill/pass_start.c', 'backfill/promise.c', 'backfill/together.c', 'backfill/expedite.c',
     'explain/blockers.c', 'explain/candidates.c', 'explain/estimate.c',

@@ -131,6 +131,25 @@ static bool wanted(const struct cli *c, const struct cli_args *args, const Mu__S
 	return self;
 }
 
+/* Spares the controller the rows that wanted() leaves out. Earlier versions send them all the same. */
+static void narrow_query(struct cli *c, const struct cli_args *args, Mu__Query *ask)
+{
+	const char *accounts = cli_args_value(args, OPT_share_accounts),
+		   *users = cli_args_value(args, OPT_share_users);
+
+	if (accounts)
+		ask->account = cli_split(&c->arena, accounts, &ask->n_account);
+	if (users) {
+		ask->user = cli_split(&c->arena, users, &ask->n_user);
+	} else if (!cli_args_has(args, OPT_share_all)) {
+		const char *self = cli_user_name(&c->arena, cli_uid());
+
+		ask->user = mu_arena_dup(&c->arena, &self, sizeof self);
+		ask->n_user = 1;
+	}
+	ask->has_slim = ask->slim = cli_args_has(args, OPT_share_Users);
+}
+
 static void say_asked(const struct cli *c, const struct cli_args *args)
 {
 	const char *accounts = cli_args_value(args, OPT_share_accounts),
@@ -296,6 +315,8 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 					   : "EffectvUsage,FairShare");
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_SHARES;
+	if (!cli_args_has(&args, OPT_share_explain) && !cli_model_wanted(&args)) /* These use the other rows too. */
+		narrow_query(c, &args, &ask);
 	rc = cli_format_acct(&set, text, &c->arena, &format, &err);
 	if (!rc)
 		rc = cli_one_cluster(c, &args, &err);

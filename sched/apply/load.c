@@ -12,6 +12,7 @@
 #include "sched/row_hash.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
+#include "sched/apply/load.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/state/depend_index.h"
@@ -218,7 +219,7 @@ static int order_nodes(struct sch_state *st, struct mu_err *err)
 	return mu_fail(err, MU_ECORRUPT, "node rows are not numbered from 0 without holes");
 }
 
-static void shape_of(struct sch_state *st, struct sch_job *j)
+void sch__load_shape(struct sch_state *st, struct sch_job *j)
 {
 	Mu__JobSpec *spec = sch__spec_open(j->spec, &st->scratch->event);
 	struct sch_want w = {.nodes_min = j->nodes_min,
@@ -261,7 +262,7 @@ static int take_holds(struct sch_state *st, struct sch_job *j, struct sch_alloc 
 static int derive_job(struct sch_state *st, struct sch_job *j, struct mu_err *err)
 {
 	mu_arena_reset(&st->scratch->event);
-	shape_of(st, j);
+	sch__load_shape(st, j);
 	if (!mu_job_state_ended(j->state))
 		sch__job_part_refs(st, j, 1);
 	sch__job_count(st, j, 1);

@@ -9,6 +9,7 @@
 #include "proto/base/map.h"
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
+#include "sched/partial.h"
 
 struct sch_state {
 	struct mu_map rows; /* kind, key -> struct row */
@@ -257,6 +258,29 @@ void sch_entry_done(struct sch_state *st, uint64_t pos, int64_t time_usec, struc
 int sch_explain_share(const struct sch_state *st, uint32_t index, struct mu_arena *arena, Mu__ShareRow **ret)
 {
 	return MU_ENOENT;
+}
+
+int sch_explain_shares(const struct sch_state *st, uint32_t first, const struct sch_share_visitor *visitor)
+{
+	return 0;
+}
+
+void sch_partial_know_gres(struct sch_state *st, const char *name)
+{
+}
+
+void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__JobRow *row)
+{
+}
+
+int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, size_t len, struct mu_err *err)
+{
+	return 0;
+}
+
+bool sch_partial_needs_owner_jobs(const struct sch_state *st)
+{
+	return false;
 }
 
 int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index, struct mu_arena *arena, Mu__PriorityRow **ret)
