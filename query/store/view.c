@@ -66,6 +66,8 @@ static rocksdb_options_t *family_options(enum view_cf cf, rocksdb_cache_t *cache
 	rocksdb_options_set_db_write_buffer_size(o, WRITE_BUFFERS_ALL);
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);
 	rocksdb_options_set_max_background_jobs(o, 2);
+	/* With more, each opening starts threads, and RocksDB aborts if it cannot. */
+	rocksdb_options_set_max_file_opening_threads(o, 1);
 	rocksdb_options_set_max_total_wal_size(o, WAL_BYTES);
 	/* A power cut can lose unsynced pages in any order. What follows the first bad record is applied again
 	 * from the Raft log; the owner checks that the log reaches back far enough. */
