@@ -32,7 +32,11 @@ struct wait {
 	TAILQ_ENTRY(wait) link;
 	struct queue *queue;
 	uint8_t key[JOB_BYTES + 8]; /* job, serial */
-	struct ctl_req *req;
+	struct ctl_req *req; /* without its arena: it points to the next three */
+	Mu__Request request;
+	Mu__WaitAsk ask;
+	Mu__Author author;
+	bool has_admin_level;
 	int64_t deadline_msec;
 	int64_t unknown_msec; /* until then an ID that was not given out here yet may still come from the leader */
 };
@@ -88,8 +92,9 @@ static bool may_be_outdated(const struct ctl *c, const struct ctl_req *req, cons
 	return !job || (job->state == JOB_PENDING && !req->request->wait->wait_msec);
 }
 
-static void answer(struct ctl *c, struct ctl_req *req)
+static void answer(struct ctl *c, const struct wait *w)
 {
+	struct ctl_req *req = w->req;
 	const Mu__WaitAsk *ask = req->request->wait;
 	const Mu__JobRow *job = waited_for(c, ask);
 	Mu__Reply reply = MU__REPLY__INIT;
@@ -108,8 +113,7 @@ static void answer(struct ctl *c, struct ctl_req *req)
 	if (job) {
 		copy = *job;
 		copy.has_job_key = copy.has_job_key && ask->want_key && job->uid == req->author->uid;
-		if (!sch_is_operator(c->st, req->author) &&
-		    mu_conf_PrivateData_jobs(sch_config(c->st)))
+		if (!w->has_admin_level && mu_conf_PrivateData_jobs(sch_config(c->st)))
 			query_redact_job(&copy);
 		reply.answer_case = MU__REPLY__ANSWER_JOB_ROW;
 		reply.job_row = &copy;
@@ -148,7 +152,7 @@ static void check(struct ctl *c, struct wait *w)
 		return;
 	}
 	(void)mu_map_del(&waits.by_job, w->key, sizeof w->key);
-	answer(c, w->req);
+	answer(c, w);
 	free(w);
 }
 
@@ -162,10 +166,25 @@ static void check_slice(struct ctl *c, struct queue *queue)
 	}
 }
 
+/* Moves what a wait needs of REQ to W, and frees the rest. Memory from the core thread is also what heap.c can return to
+ * the system. */
+static void take_request(struct wait *w, struct ctl_req *req)
+{
+	w->ask = *req->request->wait;
+	mu__request__init(&w->request);
+	w->request.ask_case = MU__REQUEST__ASK_WAIT;
+	w->request.wait = &w->ask;
+	mu__author__init(&w->author);
+	w->author.uid = req->author->uid;
+	w->author.operator_ = req->author->operator_;
+	w->req = ctl_req_move(req);
+	w->req->request = &w->request;
+	w->req->author = &w->author;
+}
+
 static void park(struct ctl *c, struct ctl_req *req)
 {
-	const Mu__WaitAsk *ask = req->request->wait;
-	const Mu__JobRow *job = waited_for(c, ask);
+	const Mu__JobRow *job = waited_for(c, req->request->wait);
 
 	if (!sch_founded(c->st)) {
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
@@ -178,10 +197,11 @@ static void park(struct ctl *c, struct ctl_req *req)
 	struct wait *w = calloc(1, sizeof *w);
 	if (!w)
 		abort();
-	w->req = req;
+	w->has_admin_level = sch_is_operator(c->st, req->author);
+	take_request(w, req);
 	w->unknown_msec = ctl_mono_msec() + UNKNOWN_MSEC;
-	w->deadline_msec = ctl_mono_msec() + MIN(ask->wait_msec, CTL_POLL_MSEC_MAX);
-	mu_put_be32(w->key, ask->job);
+	w->deadline_msec = ctl_mono_msec() + MIN(w->ask.wait_msec, CTL_POLL_MSEC_MAX);
+	mu_put_be32(w->key, w->ask.job);
 	mu_put_be64(w->key + JOB_BYTES, waits.serial++);
 	mu_map_put(&waits.by_job, w->key, sizeof w->key, w);
 	check(c, w);

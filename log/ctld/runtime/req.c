@@ -1,6 +1,7 @@
 /* log/ctld/runtime/req.c: allocates, answers and frees a request. */
 #include "log/ctld/runtime/ctld.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "log/ctld/runtime/generation.h"
@@ -18,6 +19,24 @@ struct ctl_req *ctl_req_new(void)
 	if (!req)
 		abort();
 	return req;
+}
+
+struct ctl_req *ctl_req_move(struct ctl_req *req)
+{
+	struct ctl_req *moved = ctl_req_new();
+
+	assert(!req->pacing.writer && !req->flying);
+	moved->call = req->call;
+	moved->peer = req->peer;
+	moved->who = req->who;
+	moved->who.token_user = moved->who.as_user = NULL;
+	moved->quota = req->quota;
+	moved->deadline_msec = req->deadline_msec;
+	moved->received_usec = req->received_usec;
+	moved->pos = req->pos;
+	mu_arena_free(&req->arena);
+	free(req);
+	return moved;
 }
 
 void ctl_req_free(struct ctl *c, struct ctl_req *req)

@@ -53,6 +53,8 @@ struct ctl_req {
 };
 
 struct ctl_req *ctl_req_new(void);
+/* Frees REQ and all that lies in its arena, and returns a new request that takes over its client and its quotas. */
+struct ctl_req *ctl_req_move(struct ctl_req *req);
 void ctl_req_free(struct ctl *c, struct ctl_req *req);
 void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply); /* answers and frees */
 /* Refuses REQ, of which nothing was done; the client may repeat it after RETRY_MSEC. */
