@@ -117,6 +117,8 @@ def test_token_identity_provider(t):
     equal(user_of(c, signed(username="root", sun="games")), USER, "the user of a token with other names")
     submit_with(c, signed(preferred_username=None, username=USER)).refused("claim preferred_username")
     whoami("root", "games").refused(401, "jwks_allow_root")
+    for name in ("daemon", "games"):
+        submit_with(c, signed(preferred_username=name)).refused("system account " + name, "jwks_system_users")
     warnings = c.run("musterd", "-t").ok().err
     check("jwks_audience" in warnings and "jwks_issuer" in warnings, "musterd -t does not warn: %s", warnings)
     parameters = "jwks=%s,userclaimfield=preferred_username," % path
@@ -128,6 +130,10 @@ def test_token_identity_provider(t):
         submit_with(c, signed(aud=audience)).refused("another application")
     for issuer in ("https://id.example.org", None, ["https://id.example"]):
         submit_with(c, signed(iss=issuer)).refused("another issuer")
+    restart_with(c, parameters + "jwks_system_users=gam|root|bin,jwks_min_uid=%d" % pwd.getpwnam("games").pw_uid)
+    equal([user_of(c, signed(preferred_username=name)) for name in ("bin", "games")], ["bin", "games"], "users that the site allows")
+    submit_with(c, signed(preferred_username="daemon")).refused("system account daemon")
+    submit_with(c, signed(preferred_username="root")).refused("jwks_allow_root")
     restart_with(c, parameters + "jwks_allow_root,jwks_default_claims")
     equal(user_of(c, signed(sun="games")), "games", "the user with jwks_default_claims")
 

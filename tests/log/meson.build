@@ -5,6 +5,8 @@ test('node sessions', executable('test_auth_session', 'auth/session.c', dependen
   args: ['--tap'], protocol: 'tap', suite: 'log')
 test('line', executable('test_line', 'ctld/line.c', '../../log/ctld/runtime/line.c', dependencies: [proto_dep, criterion_dep]),
   args: ['--tap'], protocol: 'tap', suite: 'log')
+test('quota', executable('test_quota', 'ctld/quota.c', '../../log/ctld/runtime/quota.c', dependencies: [proto_dep, wire_dep, criterion_dep]),
+  args: ['--tap'], protocol: 'tap', suite: 'log')
 test('time rule', executable('test_time_rule', 'ctld/time_rule.c', '../../log/ctld/watch/time_rule.c',
   include_directories: root_inc, dependencies: criterion_dep), suite: 'log')
 test('stamp', executable('test_stamp', 'ctld/stamp.c', '../../log/ctld/runtime/stamp.c', include_directories: root_inc), suite: 'log')
