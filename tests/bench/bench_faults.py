@@ -139,7 +139,7 @@ def time_failover(c):
 
 
 def bench_fault_failover(bench):
-    """Takes turns with release 0.2.0. The time is that of the election timer, so the release needs no optimized build."""
+    """Takes turns with the previous release. The time is that of the election timer, so the release needs no optimized build."""
     clusters = [Cluster(bench, label, nodes=1, gpus=0, start=False) for label in ("current", "release")]
     clusters[1].c["build"] = release_build.build(release_build.PREVIOUS)
     for c in clusters:

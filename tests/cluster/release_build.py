@@ -8,8 +8,12 @@ import shlex
 import subprocess
 import tempfile
 
-COMMITS = {"0.1.0": "7b7e75eb43361ce195c268dbcc1b35c558fbf092", "0.2.0": "d6a3122173293210313934a30e8b311013e6f451"}
-FIRST, PREVIOUS = "0.1.0", "0.2.0"
+COMMITS = {
+    "0.1.0": "7b7e75eb43361ce195c268dbcc1b35c558fbf092",
+    "0.2.0": "d6a3122173293210313934a30e8b311013e6f451",
+    "0.3.0": "e56af74421fb5cfc10781c9805d1f08c0eaa1729",
+}
+FIRST, PREVIOUS = "0.1.0", "0.3.0"
 TOP = pathlib.Path(__file__).resolve().parents[2]
 GIT = ["git", "-c", "safe.directory=%s" % TOP, "-C", str(TOP)]
 # muster-pmix is left out: that of 0.1.0 lets MPI programs delete files in /tmp.
@@ -61,9 +65,9 @@ def build_in(version, name, options, targets):
     return str(source / name)
 
 
-def build(version=FIRST):
+def build(version=FIRST, more_targets=()):
     """The build directory of a release's programs, unoptimized, for the compatibility tests."""
-    return build_in(version, "build", OPTIONS, TARGETS)
+    return build_in(version, "build", OPTIONS, TARGETS + list(more_targets))
 
 
 def build_optimized(*targets, version=FIRST):

@@ -266,7 +266,7 @@ def test_restore_of_a_released_cluster(t):
     """Backup, spool and agent are those of a release. The agent needs an upgrade, and keeps its job through it."""
     if not release_build.available():
         raise Skip("the releases are not in this repository")
-    for version in release_build.COMMITS:
+    for version in ("0.1.0", "0.2.0"):  # Later agents follow a restore.
         c = t.cluster("v" + version, controllers=1, nodes=1, cpus=4, start=False)
         for name in ("c1", "n1"):
             local.describe(c.c, name)["build"] = release_build.build(version)

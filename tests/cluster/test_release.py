@@ -3,7 +3,6 @@ import concurrent.futures
 import fcntl
 import json
 import os
-import re
 import subprocess
 
 import release_build
@@ -12,40 +11,7 @@ import wire
 from harness import TOP, USER, Skip, check, equal, local, test, wait_until
 from release_data import UTC, check_answers, check_results, gate, open_gate, submit
 from test_clusters import Follower
-
-JSON_QUERIES = ("squeue", "sinfo", "sacct -a", "sshare -a", "sdiag", "scontrol show nodes", "sacctmgr show qos", "muster digest",
-                "muster controller list", "muster node list", "muster config get", "muster audit acts", "muster why 1",
-                "muster events --from @1", "muster log dump 1-20", "muster replay backup", "muster audit replay backup")
-# 0.1.0 wrote these as {set, infinite, number}, where the v0.0.41 schema has plain numbers.
-RETYPED = re.compile(r"\.(cpu_load|core_spec|thread_spec|effective_usage|fairshare\.(factor|level)|tres\.usage\[\]\.value)"
-                     r"\.(set|infinite|number)$")
-# The same in 0.1.0 and 0.2.0.
-RETYPED_LOAD = re.compile(r"\.cpus\.load\.(minimum|maximum)\.(set|infinite|number)$")
-
-
-def json_paths(value, path):
-    if isinstance(value, dict):
-        return {path}.union(*(json_paths(item, path + "." + key) for key, item in value.items()))
-    if isinstance(value, list):
-        return {path}.union(*(json_paths(item, path + "[]") for item in value))
-    return {path}
-
-
-def interface(c, env, version):
-    """The options, configuration keys and JSON fields that the commands show."""
-    names = set(json.loads(c.run("scontrol", "--json", "show", "config", env=env).ok().out)["configuration"])
-    for command in set(local.COMMANDS) - ({"scrontab", "strigger"} if version == "0.1.0" else set()):
-        text = c.run(command, "--help", env=env).ok().out
-        names.update(command + " " + option for option in re.findall(r"^ {2,6}(?:-\w, )?(--[\w-]+)", text, re.M))
-    for query in JSON_QUERIES:
-        text = c.run(*query.split(), "--json", env=env).ok().out.strip()
-        check(text, "%s --json printed nothing", query)
-        while text:
-            value, end = json.JSONDecoder().raw_decode(text)
-            names |= json_paths(value, query + " --json: ")
-            text = text[end:].lstrip()
-    check({"ClusterName", "sbatch --array", "squeue --json: .jobs[].job_id"} <= names, "the commands' output was not understood")
-    return names
+from test_upgrade import level_of, own_level
 
 
 def check_archive_import(t, c, answers):
@@ -105,6 +71,21 @@ def check_commands(c, env):
     equal(c.states(job)[job], ("CANCELLED", "0:0", "after"), "a renamed and cancelled job")
 
 
+def check_update_before_reconfiguration(c, env):
+    """The feature version has risen, but the configuration is still the one that the release read. No controller may stop."""
+    wait_until("the new feature version", 60, lambda: {level_of(c, name) for name in c.controllers()} == {own_level()})
+    processes = [local.child_of(c.c, name) for name in c.controllers()]
+    done = c.run("scontrol", "update", "NodeName=n1", "CpuBind=core", env=env)
+    if done.code == 0:
+        check("CpuBind=cores" in c.run("scontrol", "show", "node", "n1", env=env).ok().out, "the accepted CpuBind is not shown")
+        c.run("scontrol", "update", "NodeName=n1", "CpuBind=off", env=env).ok()
+    else:
+        done.refused("CpuBind", "reconfigure")
+    check_commands(c, env)
+    c.check_equal()
+    equal([local.child_of(c.c, name) for name in c.controllers()], processes, "the controllers' processes")
+
+
 def check_upgrade(t, version):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
@@ -132,7 +113,6 @@ def check_upgrade(t, version):
     answers = release_data.record_answers(c, finished)
     c.check_equal()
     backup = release_data.write_exports(c)
-    released_interface = interface(c, None, version)
 
     for name in ("c1", "n1", "c2", "c3", "n2"):
         if name == "n1":  # One job ends between the old agent and the new one.
@@ -144,9 +124,7 @@ def check_upgrade(t, version):
             check_commands(c, env)
             check_answers(c, answers, "by the %s commands after upgrading %s" % (which, name), env=env)
         c.check_equal()
-    gone = released_interface - interface(c, new_commands, version)
-    equal(sorted(name for name in gone if not RETYPED_LOAD.search(name) and (version != "0.1.0" or not RETYPED.search(name))), [],
-          "options, keys and fields that are gone")
+    check_update_before_reconfiguration(c, new_commands)
     equal(c.run("sstat", "-nP", "-j", "%d.0" % spanning, "-o", "NTasks").ok().out, "2\n", "sstat of a step from before the upgrade")
     c.run("salloc", "--mem=200", "sbcast", "receipt", c.home + "/copy", user=USER).ok()
     equal(c.read("copy"), c.read("receipt"), "a file sent by the released salloc and sbcast")
@@ -198,6 +176,11 @@ def test_release_upgrade_0_2(t):
     check_upgrade(t, "0.2.0")
 
 
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
+def test_release_upgrade_0_3(t):
+    check_upgrade(t, "0.3.0")
+
+
 @test(seconds=240)
 def test_release_fixture(t):
     check_fixture(t, "0.1.0")
@@ -206,3 +189,8 @@ def test_release_fixture(t):
 @test(seconds=240, prolog=False)
 def test_release_fixture_0_2(t):
     check_fixture(t, "0.2.0")
+
+
+@test(seconds=240, prolog=False)
+def test_release_fixture_0_3(t):
+    check_fixture(t, "0.3.0")

@@ -36,7 +36,7 @@ def test_request_mixed_releases(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(controllers=3, cpus=2, gpus=0, start=False)
-    builds = old, new = release_build.build(release_build.PREVIOUS), c.c["build"]
+    builds = old, new = release_build.build("0.2.0"), c.c["build"]
     c.c["build"] = old
     local.up(c.c)
     upgrade(c, "c1", new)

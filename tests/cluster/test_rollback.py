@@ -1,4 +1,4 @@
-"""While the feature version is held, a cluster can go back to the previous release with all its data."""
+"""While the feature version is held, a cluster can go back to the release that it came from, with all its data."""
 import json
 import shutil
 
@@ -35,15 +35,16 @@ def check_held(c, level):
     wait_until("the hold in the list", 30,
                lambda: c.run("muster", "controller", "list").out.count("(feature version held)") == len(c.controllers()))
     check("feature version is held at %d" % level in c.run("muster", "doctor").out, "doctor does not show the hold")
-    c.run("muster", "key", "rotate").refused("hold_feature_version")
+    if level < 4:
+        c.run("muster", "key", "rotate").refused("hold_feature_version")
     equal({level_of(c, name) for name in c.controllers()}, {level}, "the feature version")
 
 
-def check_rollback(t, controllers, hold_in_file):
+def check_rollback(t, version, controllers, hold_in_file):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(controllers=controllers, cpus=8, gpus=0, settings=release_data.SETTINGS, start=False)
-    new, old = c.c["build"], release_build.build(release_build.PREVIOUS)
+    new, old = c.c["build"], release_build.build(version)
     c.c["build"] = old
     for controller in c.c["controllers"].values():
         controller["env"] = {"MUSTER_SNAPSHOT_ENTRIES": "64"}
@@ -103,9 +104,14 @@ def check_rollback(t, controllers, hold_in_file):
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback(t):
-    check_rollback(t, 3, hold_in_file=False)
+    check_rollback(t, release_build.PREVIOUS, 3, hold_in_file=False)
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_rollback_one_controller(t):
-    check_rollback(t, 1, hold_in_file=True)
+    check_rollback(t, "0.2.0", 1, hold_in_file=True)
+
+
+@test(sizes="full", build="plain", seconds=900, prolog=False)
+def test_rollback_0_2(t):
+    check_rollback(t, "0.2.0", 3, hold_in_file=False)

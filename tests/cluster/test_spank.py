@@ -360,7 +360,7 @@ def test_spank_old_agent(t):
     if not release_build.available():
         raise Skip("the released commit is not in the git history")
     c = t.cluster(controllers=1, nodes=1, start=False)
-    c.c["nodes"]["n1"]["build"] = release_build.build(release_build.PREVIOUS)
+    c.c["nodes"]["n1"]["build"] = release_build.build("0.2.0")
     local.up(c.c)
     configure(c, "MusterSpank=yes")
     wait_until("the node to leave service", 60, lambda: "upgrade this node" in c.run("sinfo", "-h", "-R", "-o", "%E").out)
