@@ -1,0 +1,89 @@
+"""Everything that a release offered is still there, with its type. Needs only the records, not the releases' programs."""
+import re
+
+import interface
+import release_build
+from harness import TOP, Failed, check, equal, test, wait_until
+from interface_scene import Scene
+
+# The text, a pattern in it and its replacement, and the start of the report that must follow.
+PLANTED = [
+    ("main.c", r'\{"sprio", cli_sprio\},', "", "command sprio: is gone"),
+    ("muster.c", r'\{"suspects",', '{"culprits",', "command muster suspects: is gone"),
+    ("muster.c", r"promote NAME \| ", "", "command muster controller promote: is gone"),
+    ("options", r"MU_OPTION\(array,.*", "", "flag sbatch --array: is gone"),
+    ("options", r"(MU_OPTION\(account, )MU_SUBMITTERS", r"\1MU_SBATCH", "flag srun -A: is gone"),
+    ("options", r'("comment", )MU_ARG_NEEDED', r"\1MU_ARG_NONE", "flag sbatch --comment: is no value"),
+    ("option-parsers", r'\{"before", MUSTER_VALUE,', "", "parsed-flag --before=VALUE: is gone"),
+    ("help musterd", r" +--follower.*", "", "flag musterd --follower: is gone"),
+    ("help muster whatif", r"--svg FILE", "--svg", "flag muster whatif --svg: is no value"),
+    ("help local-cluster", r"--netns", "--namespaces", "flag local-cluster --netns: is gone"),
+    ("columns.def", r'MU_COLUMN_ACCT\("WorkDir".*', "", "field sacct workdir: is gone"),
+    ("job_fields.def", r"COLUMN\('j',", "COLUMN(0,", "field squeue %j: is gone"),
+    ("confkeys.def", r"MU_CONF_KEY\(FastSchedule,.*", "", "key FastSchedule: is gone"),
+    ("confkeys.def", r"(MU_CONF_KEY\(KillWait,.*)USED", r"\1KEPT", "key KillWait: is ignored"),
+    ("confkeys.def", r" sched/builtin", "", "key SchedulerType value sched/builtin: is gone"),
+    ("confkeys.def", r"MU_CONF_WORD\(SchedulerParameters, bf_window,.*", "", "key SchedulerParameters option bf_window: is gone"),
+    ("conf_node.c", r'\{"Procs",.*', "", "key NodeName option procs: is gone"),
+    ("metrics", r"muster_term\b", "muster_raft_term", "metric muster_term: is gone"),
+    ("metrics", r"TYPE muster_jobs gauge", "TYPE muster_jobs counter", "metric muster_jobs: is counter"),
+    ("metrics", r"muster_jobs\{state=", "muster_jobs{status=", "metric muster_jobs label state: is gone"),
+    ("openapi", r'"/muster/v1/usage"', '"/muster/v2/usage"', "route GET /muster/v1/usage: is gone"),
+    ("openapi", r'"delete"', '"put"', "route DELETE /slurm/v0.0.41/job/{job_id}: is gone"),
+    ("openapi", r'"superuser"', '"root"', "schema GET /muster/v1/whoami: $.superuser: is gone"),
+    ("json GET /muster/v1/queue", r'"pending": ?(\d+)', r'"pending": "\1"', "json GET /muster/v1/queue: $.pending: is string"),
+    ("json muster why {waiting} --json=2", r'"obstacles"', '"causes"', "json muster why {waiting} --json=2: $.obstacles: is gone"),
+    ("proto proto/schema/wire.proto", r"optional bool plan_only = 3;", "", "wire ReconfigureAsk 3: is gone"),
+    ("proto proto/schema/conf.proto", r"uint32 weight = 12", "string weight = 12", "wire NodeConf 12: is string weight"),
+]
+
+
+def check_planted_changes(promised, texts):
+    missed = []
+    for where, pattern, replacement, report in PLANTED:
+        changed = {name: re.sub(pattern, replacement, text) for name, text in texts.items() if where in (name[0], " ".join(name))}
+        item = report.rpartition(": is ")[0]
+        check(item in promised, "no record has %s", item)
+        broken = interface.broken_promises({item: promised[item]}, interface.extract({**texts, **changed}))
+        if not (broken and broken[0].startswith(report)):
+            missed.append("replacing %r in %s gives %s instead of %r" % (pattern, where, broken, report))
+    equal(missed, [], "planted changes that were not reported")
+    digest = ("json", "muster digest --json")
+    added = {("confkeys.def", "new"): 'MU_CONF_WORD(PrologFlags, New, FLAG, 0, "")', digest: texts[digest].replace("{", '{"new": 1,', 1)}
+    equal(interface.broken_promises(promised, interface.extract({**texts, **added})), [], "reports about additions")
+
+
+@test(build="plain", seconds=300, prolog=False)
+def test_interface(t):
+    records = interface.read_records()
+    equal(list(records), list(release_build.COMMITS), "the releases that have a record")
+    promised = interface.promises(records)
+    scene = Scene(t)
+    texts = {**interface.read_sources(TOP), **scene.read_help(TOP)}
+    broken = []
+
+    def is_complete():
+        """Some values appear only after a node's heartbeat."""
+        texts.update(scene.read_answers())
+        broken[:] = interface.broken_promises(promised, interface.extract(texts))
+        return not broken
+    try:
+        wait_until("the interface of the releases", 30, is_complete, 4)
+    except Failed:
+        check(not broken, "%d items of released interfaces have changed:\n%s", len(broken), "\n".join(broken))
+        raise
+    t.say("%d items of %d releases", len(promised), len(records))
+    check_planted_changes(promised, texts)
+    scene.end()
+
+
+@test(prolog=False)
+def test_interface_conflicts(t):
+    """Only a change of type is a conflict. What a later release merely dropped is still promised."""
+    def record(text):
+        return interface.extract({("json", "q"): text})
+    promised = interface.promises({"1": record('{"load": {"set": true}, "dropped": 1, "note": "x"}'), "2": record('{"load": 1, "note": null}')})
+    equal(interface.broken_promises(promised, record('{"load": 2, "dropped": 0, "note": ""}')), [], "the newer type")
+    equal(interface.broken_promises(promised, record('{"load": {"set": true}, "note": 1}')),
+          ["json q: $.dropped: is gone; 1 had it", "json q: $.load: is object; in 2 it was number", "json q: $.note: is number; in 1 it was string"],
+          "the older type")
