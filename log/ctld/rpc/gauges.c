@@ -196,7 +196,10 @@ void ctl_diag_reset(struct ctl *c)
 	    {"pass_seconds_total", (double)c->n.pass_usec / 1e6},
 	};
 
+	struct log_stats stats;
+
 	memcpy(baseline, now, sizeof baseline);
+	log_replica_stats(c->replica, &stats, true);
 	c->n.pass_usec_max = c->n.pass_steps_max = 0;
 	ctl_traffic_reset();
 }
