@@ -393,7 +393,7 @@ void ctl_core_housekeeping(struct ctl *c)
 	ctl_generation_housekeeping(c);
 	ctl_disk_housekeeping(c);
 	ctl_drain_health_check(c->st);
-	ctl_heap_housekeeping();
+	ctl_heap_housekeeping(c->st);
 	keep_time(c);
 	ctl_links_housekeeping(c);
 	ctl_identity_housekeeping();

@@ -13,14 +13,18 @@ enum {
 	MAX_PAUSE_USEC = 600 * 1000 * 1000,
 	/* A trim blocks the event loop, and takes longer on a large heap. This keeps it to 0.1 % of the time. */
 	PAUSE_PER_TRIM_TIME = 1000,
+	/* Beside more jobs, one trim would block it for too long, and what is free is a small part of the heap. */
+	JOBS_MAX = 100000,
 };
 
-void ctl_heap_housekeeping(void)
+void ctl_heap_housekeeping(const struct sch_state *st)
 {
 	static int64_t next_usec;
 	int64_t began_usec = clock_mono_usec();
+	struct sch_counts counts;
 
-	if (began_usec < next_usec)
+	sch_job_counts(st, &counts);
+	if (began_usec < next_usec || counts.jobs_total > JOBS_MAX)
 		return;
 	(void)malloc_trim(0);
 	int64_t took_usec = clock_mono_usec() - began_usec;
