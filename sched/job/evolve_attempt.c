@@ -609,6 +609,7 @@ static struct sch_step *step_new(struct sch_state *st, const Mu__StepRow *row)
 	s->attempt = row->attempt;
 	s->step = row->step;
 	s->len = (uint32_t)len;
+	s->ended = mu_job_state_ended(row->state);
 	mu__step_row__pack(row, s->bytes);
 	return s;
 }
@@ -683,9 +684,9 @@ void sch__steps_close(struct sch_ev *ev, struct sch_job *j)
 	const struct sch_step *s = mu_map_seek(&ev->st->steps, key, sizeof(key), 0, NULL, NULL);
 	for (; s && s->job == j->id && s->attempt == j->attempt;
 	     s = mu_map_seek(&ev->st->steps, key, sizeof(key), 1, NULL, NULL)) {
-		Mu__StepRow *row = step_row(ev, s);
+		Mu__StepRow *row = s->ended ? NULL : step_row(ev, s);
 		sch__step_key(key, j->id, j->attempt, s->step);
-		if (!row || mu_job_state_ended(row->state))
+		if (!row)
 			continue;
 		int64_t end_usec = j->end_usec ? j->end_usec : ev->now;
 		SCH_SET(row, state, host->lost ? JOB_NODE_FAIL : JOB_CANCELLED);

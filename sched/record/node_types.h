@@ -74,6 +74,7 @@ struct sch_topology {
 	uint32_t node_count;
 	const uint32_t *block_size; /* borrowed from the configuration */
 	uint32_t block_size_count;  /* 0 unless BLOCKS */
+	int64_t switch_wait_sec;    /* max_switch_wait when it was derived */
 	bool blocks;		    /* the switches are blocks */
 	bool islands;		    /* no switch of the tree has all nodes below it */
 };

@@ -371,7 +371,8 @@ static int by_order(const void *a, const void *b)
 /* Rebuilds the array of partitions from the map. */
 void sch__parts_order(struct sch_state *st)
 {
-	sch__free(st, st->part, st->part_count * sizeof(st->part[0]));
+	struct sch_part **old = st->part;
+	uint32_t old_count = st->part_count;
 	st->part_count = (uint32_t)st->part_by_name.count;
 	st->part = sch__alloc(st, st->part_count * sizeof(st->part[0]));
 	const uint8_t *key = NULL;
@@ -382,7 +383,9 @@ void sch__parts_order(struct sch_state *st)
 		st->part[i++] = v;
 	if (i > 1)
 		qsort(st->part, i, sizeof(st->part[0]), by_order);
-	sch__shapes_parts(st);
+	if (i != old_count || (i && memcmp(old, st->part, i * sizeof(st->part[0])) != 0))
+		sch__shapes_parts(st);
+	sch__free(st, old, old_count * sizeof(st->part[0]));
 }
 
 /* COMPLETING shows on a node as long as a job there is ending. */

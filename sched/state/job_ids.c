@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "proto/base/map_walk.h"
 #include "sched/state/precedence.h"
 
 enum {
@@ -35,11 +36,17 @@ static bool may_wrap(const struct sch_state *st)
 	       st->cluster->next_run_base < RUN_BASE_MAX;
 }
 
-/* Costs one look-up for each ID that is skipped. */
+/* Costs one step of a walk for each ID that is skipped. */
 static uint32_t find_from(const struct sch_state *st, uint32_t from, uint32_t count)
 {
+	struct mu_map_walk walk;
+	uint64_t taken = 0;
+
+	mu_map_walk_from_u64(&walk, &st->jobs, from);
 	for (uint32_t id = from; id <= last_id(st); id++) {
-		if (mu_map_get_u64(&st->jobs, id) || mu_map_get_u64(&st->arrays, id))
+		if (taken < id && !mu_map_walk_next_u64(&walk, &taken))
+			taken = UINT64_MAX;
+		if ((id && taken == id) || mu_map_get_u64(&st->arrays, id))
 			from = id + 1;
 		else if (id - from + 1 == count)
 			return from;

@@ -126,8 +126,10 @@ void sch__queue_in(struct sch_state *st, struct sch_job *j)
 	struct sch_job *first = sch__het_leader(st, j);
 	if (first && !first->queued && sch__het_ready(st, j))
 		into_queues(st, first);
-	if (j->shape->switches)
+	if (j->shape->switches) {
+		mu_map_put_u64(&st->switch_jobs, j->id, j);
 		sch__switch_wait_in(st, j);
+	}
 }
 
 void sch__queue_out(struct sch_state *st, struct sch_job *j)
@@ -138,6 +140,8 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		mu_map_del(&st->begins, key, sizeof(key));
 	}
 	sch__switch_wait_out(st, j);
+	if (j->shape->switches)
+		mu_map_del_u64(&st->switch_jobs, j->id);
 	j = sch__het_leader(st, j);
 	if (!j || !j->queued)
 		return;
@@ -397,6 +401,10 @@ void sch__job_count(struct sch_state *st, const struct sch_job *j, int sign)
 			    : j->state == JOB_COMPLETING ? &st->completing
 							 : NULL;
 	sch__array_count(j, sign);
+	if (sch__lives(j) && sign > 0)
+		mu_map_put_u64(&st->living, j->id, (struct sch_job *)j);
+	else if (sch__lives(j))
+		mu_map_del_u64(&st->living, j->id);
 	if (!counter)
 		return;
 	uint32_t size = sch__job_size(j);

@@ -493,6 +493,36 @@ void sch__resv_count(struct sch_state *st, const struct sch_job *j, int sign)
 	idle_since(st, r);
 }
 
+enum { JOB_KEY_MAX = SCH_KEY_MAX + 1 + 4 };
+
+static size_t job_key(uint8_t key[JOB_KEY_MAX], const char *name, uint32_t id)
+{
+	size_t len = strnlen(name, SCH_KEY_MAX);
+	memcpy(key, name, len);
+	key[len] = 0;
+	mu_put_be32(key + len + 1, id);
+	return len + 1 + 4;
+}
+
+struct sch_job *sch__resv_job_after(const struct sch_state *st, const char *name, uint32_t id)
+{
+	uint8_t key[JOB_KEY_MAX];
+	const uint8_t *found = NULL;
+	size_t len = job_key(key, name, id), found_len = 0;
+	struct sch_job *j = mu_map_seek(&st->resv_jobs, key, len, 1, &found, &found_len);
+	return j && found_len == len && memcmp(found, key, len - 4) == 0 ? j : NULL;
+}
+
+static void index_job(struct sch_state *st, const struct sch_job *j, const char *name, int sign)
+{
+	uint8_t key[JOB_KEY_MAX];
+	size_t len = job_key(key, name, j->id);
+	if (sign > 0)
+		mu_map_put(&st->resv_jobs, key, len, (struct sch_job *)j);
+	else
+		mu_map_del(&st->resv_jobs, key, len);
+}
+
 void sch__resv_ref(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	char name[SCH_KEY_MAX + 1];
@@ -501,6 +531,7 @@ void sch__resv_ref(struct sch_state *st, const struct sch_job *j, int sign)
 		if (len <= SCH_KEY_MAX) {
 			memcpy(name, p, len);
 			name[len] = 0;
+			index_job(st, j, name, sign);
 			struct sch_resv *r = sch__resv(st, name);
 			if (r) {
 				r->refs += (uint32_t)sign;

@@ -81,10 +81,10 @@ static bool gather(struct sch_topology *t, const Mu__TopologyConf *c, uint32_t a
 static void wait_again(struct sch_state *st)
 {
 	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
+	for (struct sch_job *j = mu_map_next_u64(&st->switch_jobs, 0, &id); j;
+	     j = mu_map_next_u64(&st->switch_jobs, id + 1, &id)) {
 		sch__switch_wait_out(st, j);
-		if (j->shape && j->shape->switches && sch__ready(j))
+		if (sch__ready(j))
 			sch__switch_wait_in(st, j);
 	}
 }
@@ -145,15 +145,16 @@ static void draw(struct sch_state *st, const Mu__TopologyConf *c, struct sch_top
 
 void sch__topology_derive(struct sch_state *st)
 {
-	bool was = st->has_switches;
+	int64_t wait_before = st->has_switches ? st->topology[0].switch_wait_sec : -1;
 	sch__topology_free(st);
 	st->topology_count = (uint32_t)mu_topology_count(sch__conf(st));
 	st->topology = sch__alloc(st, st->topology_count * sizeof(st->topology[0]));
 	for (uint32_t i = 0; i < st->topology_count; i++) {
 		Mu__TopologyConf c = mu_topology_at(sch__conf(st), i);
 		draw(st, &c, &st->topology[i]);
+		st->topology[i].switch_wait_sec = st->config.switch_wait_sec;
 	}
-	if (was || st->has_switches)
+	if (wait_before != (st->has_switches ? st->config.switch_wait_sec : -1))
 		wait_again(st);
 }
 
