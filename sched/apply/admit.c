@@ -25,6 +25,8 @@
 #include "sched/recurring/trigger.h"
 #include "sched/state/account.h"
 #include "sched/apply/answers.h"
+#include "sched/apply/work_slices.h"
+#include "sched/state/work.h"
 #include "sched/policy/dynamic_nodes.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -212,6 +214,9 @@ static int admit_jobs(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 	int first = count || some_count ? 0 : MU_EJOBID;
 	if (count + some_count > SCH_JOBS_PER_EVENT)
 		return mu_fail(err, MU_ELIMIT, "One request may name at most %u jobs", SCH_JOBS_PER_EVENT);
+	bool may_be_large = count > 1 || some_count || (count && sch__array(st, jobs.job[0]));
+	if ((may_be_large || e->kind_case == MU__EVENT__KIND_JOB_TOP) && sch__work_check_share(st, e->author->uid, err))
+		return MU_EBUSY;
 	for (size_t i = 0; i < count + some_count; i++) {
 		uint32_t named = i < count ? jobs.job[i] : jobs.some[i - count]->job;
 		const struct sch_array *a = sch__array(st, named);
@@ -292,7 +297,7 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 	int rc = check_author(st, event, err);
 	if (rc)
 		return rc;
-	if (event->request && sch__answer_find(st, event->request))
+	if (sch__answer_find(st, event->request) || sch__work_of_request(st, event->request))
 		return 0; /* Evolve gives the first answer again. */
 	if (sch__answer_stale(st, event->request))
 		return sch__refuse(err, MU_ESTALE);

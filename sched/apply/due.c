@@ -7,6 +7,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv.h"
+#include "sched/state/work.h"
 
 int64_t sch__silence_due(const struct sch_state *st)
 {
@@ -48,7 +49,7 @@ bool sch_wants_decide(const struct sch_state *st)
 	if (st->cluster->cursor || (due && due <= now) || sch_node_loss_is_due(st))
 		return true;
 	uint64_t seen = st->pass_basis > st->scratch->quiet_pos ? st->pass_basis : st->scratch->quiet_pos;
-	return st->wake_pos > seen && !sch__priorities_mixed(st);
+	return st->wake_pos > seen && !sch__priorities_mixed(st) && !sch__work_pauses_starts(st);
 }
 
 int64_t sch_due_usec(const struct sch_state *st)
@@ -68,6 +69,7 @@ int64_t sch_due_usec(const struct sch_state *st)
 		       st->cluster->fair_due_usec,
 		       sch__plans_due(st, last_tick),
 		       first_moment(&st->keepers),
+		       sch_work_count(st) ? st->cluster->now_usec : 0,
 		       first_moment(&st->exempts)};
 	if (v[3])
 		v[3] += sch__min_job_age(st);

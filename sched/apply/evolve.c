@@ -11,6 +11,8 @@
 #include "sched/node/outage.h"
 #include "sched/policy/limit.h"
 #include "sched/apply/answers.h"
+#include "sched/apply/work_slices.h"
+#include "sched/state/work.h"
 #include "sched/recurring/trigger_watch.h"
 #include "sched/state/digest.h"
 #include "sched/record/merge.h"
@@ -71,6 +73,16 @@ static void answer_again(const struct sch_answer *a, struct sch_verdict *ret)
 	verdict_text(ret, sch__text(a->text));
 }
 
+bool sch_request_answer(const struct sch_state *st, const Mu__RequestId *id, struct sch_verdict *ret)
+{
+	const struct sch_answer *answer = sch__answer_find(st, id);
+	if (!answer)
+		return false;
+	memset(ret, 0, sizeof(*ret));
+	answer_again(answer, ret);
+	return true;
+}
+
 /* Checks that hold for every event. */
 static int frame_check(const struct sch_ev *ev, const struct event_kind *kind, struct mu_err *err)
 {
@@ -86,7 +98,23 @@ static int frame_check(const struct sch_ev *ev, const struct event_kind *kind, s
 	return 0;
 }
 
-static void fold(struct sch_ev *ev, const struct event_kind *kind, struct sch_verdict *ret)
+/* The handler, and the slices of work that belong to its event. */
+static int handle(struct sch_ev *ev, const struct event_kind *kind, struct sch_changes *changes)
+{
+	uint32_t id_cycle = ev->st->cluster->id_cycle, last_work_id = ev->st->cluster->last_work_id;
+	sch__work_open_event(ev->st, ev->event);
+	int code = kind->fold(ev);
+	if (kind->tag == MU__EVENT__KIND_TICK)
+		sch__work_continue(ev, changes);
+	else if (!code)
+		code = sch__work_begin(ev, last_work_id);
+	if (ev->st->cluster->id_cycle != id_cycle) /* The request does not wait for this. */
+		sch__queues_rebuild(ev->st);
+	return code;
+}
+
+static void fold(struct sch_ev *ev, const struct event_kind *kind, struct sch_verdict *ret,
+		 struct sch_changes *changes)
 {
 	ret->code = frame_check(ev, kind, &ev->err);
 	const struct sch_answer *first = ret->code ? NULL : sch__token_find(ev->st, ev->event);
@@ -95,10 +123,8 @@ static void fold(struct sch_ev *ev, const struct event_kind *kind, struct sch_ve
 		ret->code = sch__token_match(first, ev->event, ev->arena, &ev->err);
 		ret->repeated = !ret->code;
 	} else if (!ret->code) {
-		uint32_t id_cycle = ev->st->cluster->id_cycle;
-		ret->code = kind->fold(ev);
-		if (ev->st->cluster->id_cycle != id_cycle)
-			sch__queues_rebuild(ev->st);
+		ret->code = handle(ev, kind, changes);
+		ret->unfinished = !ret->code && sch__work_of_request(ev->st, ev->event->request);
 	}
 	sch__triggers_watch(ev, !ret->code);
 	ret->job = ev->job;
@@ -138,15 +164,20 @@ int sch_evolve(struct sch_state *st, const struct sch_at *at, const uint8_t *eve
 		answer_again(known, ret_verdict);
 		return 0;
 	}
+	const Mu__WorkRow *unfinished = e ? sch__work_of_request(st, e->request) : NULL;
+	if (unfinished) {
+		*ret_verdict = (struct sch_verdict){.job = unfinished->job, .repeated = true, .unfinished = true};
+		return 0;
+	}
 	if (!kind) {
 		ret_verdict->code = MU_EPROTO;
 		verdict_text(ret_verdict, mu_strerror(MU_EPROTO));
 	} else {
-		fold(&ev, kind, ret_verdict);
+		fold(&ev, kind, ret_verdict, changes);
 	}
 	if (ret_verdict->code)
 		st->cluster->voided++;
-	if (e)
+	if (e && !ret_verdict->unfinished)
 		sch__answer_keep(st, e->request, ret_verdict, at->pos, changes);
 	if (e && !ret_verdict->code && !ret_verdict->repeated)
 		sch__token_keep(st, e, ret_verdict->job, at->pos, changes);
@@ -165,6 +196,7 @@ void sch_entry_done(struct sch_state *st, uint64_t pos, int64_t time_usec, struc
 	sch__plans_time(st, before);
 	sch__outage_note_gap(st, before);
 	st->cluster->entries = pos;
+	st->work_spent = 0;
 	sch__flush(st, true, changes);
 	mu_arena_reset(&st->scratch->read);
 	sch__note(changes, &st->cluster_change, &key, false, NULL);

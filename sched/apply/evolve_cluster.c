@@ -228,20 +228,40 @@ static void drop_part(struct sch_state *st, struct sch_part *p)
 	sch__gone(st, &p->rec);
 }
 
-/* Whether jobs count elsewhere once a partition is as CONF says. Counting all anew is dear. */
-static bool moves_jobs(const struct sch_state *st, const Mu__PartitionConf *conf)
+/* What a change of the configuration means for the jobs that are there. Each costs a walk, so most changes have none. */
+struct consequences {
+	bool partition_qos, tres, backstops;
+};
+
+static void compare_partition(const struct sch_state *st, const Mu__PartitionConf *conf, struct consequences *ret)
 {
 	const struct sch_part *p = sch__part(st, conf->name);
-	return !sch__same(p ? p->row->conf->qos : NULL, conf->qos);
+	const Mu__PartitionConf *old = p ? p->row->conf : NULL;
+	if (!sch__same(old ? old->qos : NULL, conf->qos))
+		ret->partition_qos = true;
+	if (old && (old->has_over_time_limit_sec != conf->has_over_time_limit_sec ||
+		    old->over_time_limit_sec != conf->over_time_limit_sec))
+		ret->backstops = true;
 }
 
-static bool counts_otherwise(const struct sch_state *st, const Mu__Config *c)
+static struct consequences compare_config(const struct sch_state *st, const Mu__Config *c)
 {
+	const Mu__Config *old = sch__conf(st);
 	enum mu_conf_key key = MU_KEY_AccountingStorageTRES;
-	bool yes = !sch__same(mu_conf_text(sch__conf(st), key), mu_conf_text(c, key));
-	for (size_t i = 0; i < c->n_partition && !yes; i++)
-		yes = moves_jobs(st, c->partition[i]);
-	return yes;
+	struct consequences changed = {.tres = !sch__same(mu_conf_text(old, key), mu_conf_text(c, key)),
+				       .backstops = old->kill_wait_sec != c->kill_wait_sec ||
+						    old->over_time_limit_sec != c->over_time_limit_sec};
+	for (size_t i = 0; i < c->n_partition; i++)
+		compare_partition(st, c->partition[i], &changed);
+	return changed;
+}
+
+static void recount(struct sch_state *st, struct consequences changed, int sign)
+{
+	if (changed.partition_qos)
+		sch__recount_partition_qos(st, sign);
+	if (changed.tres)
+		sch__recount_running(st, sign);
 }
 
 /* The stored slurm.conf lacks the new controller, so hosts generate one instead. */
@@ -283,7 +303,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	struct sch_state *st = ev->st;
 	struct mu_map kept = {0};
 	const struct sch_policy *policy = &st->accounts.policy, before = *policy;
-	bool recount = st->jobs.count && counts_otherwise(st, c);
+	struct consequences changed = st->jobs.count ? compare_config(st, c) : (struct consequences){0};
 	Mu__ConfigRow *old = st->config.row;
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
 	struct mu_hash file_hash;
@@ -303,8 +323,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__config_derive(st);
 	set_nodes(st, c, own_nodes);
 	sch__removed_restore(ev, returning);
-	if (recount)
-		sch__count_all(st, -1);
+	recount(st, changed, -1);
 	for (size_t i = 0; i < c->n_partition; i++)
 		mu_map_put_str(&kept, c->partition[i]->name, c);
 	for (uint32_t i = 0; i < st->part_count; i++)
@@ -316,9 +335,9 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__parts_order(st);
 	sch__rank_all(st);
 	sch__policy(st);
-	if (recount)
-		sch__count_all(st, 1);
-	sch__due_again(st);
+	recount(st, changed, 1);
+	if (changed.backstops)
+		sch__due_again(st);
 	if (st->cluster->next_job_id < c->first_job_id)
 		st->cluster->next_job_id = c->first_job_id;
 	sch__order_again(st);
@@ -601,9 +620,9 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 		return rc;
 	if (merged.is_default && u->conf->is_default)
 		one_default(st, p);
-	bool recount = moves_jobs(st, &merged);
-	if (recount)
-		sch__count_all(st, -1);
+	struct consequences changed = {0};
+	compare_partition(st, &merged, &changed);
+	recount(st, changed, -1);
 	if (u->remove)
 		drop_part(st, p);
 	else
@@ -614,13 +633,13 @@ int sch__evolve_partition_update(struct sch_ev *ev)
 	sch__parts_order(st);
 	for (uint32_t i = 0; i < st->part_count; i++)
 		sch__part_derive(st, st->part[i]);
-	sch__due_again(st);
+	if (changed.backstops)
+		sch__due_again(st);
 	sch__power_configure(ev);
 	sch__resvs_derive(st);
 	sch__policy(st);
 	sch__order_again(st);
-	if (recount)
-		sch__count_all(st, 1);
+	recount(st, changed, 1);
 	sch__pass_restart(st);
 	return 0;
 }
@@ -756,13 +775,17 @@ int sch__evolve_level_raised(struct sch_ev *ev)
 			return mu_fail(&ev->err, MU_EVOID, "A controller has not reported level %u yet",
 				       l->level);
 	sch__usage_settle_all(ev->st); /* By the rules up to now. */
-	sch__count_all(ev->st, -1);
+	/* Jobs are counted, and their deadlines are due, by the same rules from this level on. */
+	bool other_rules = !sch__since(ev->st, SCH_LEVEL_ACCOUNTING);
+	struct consequences changed = {.partition_qos = other_rules, .tres = other_rules};
+	recount(ev->st, changed, -1);
 	c->level = l->level;
 	sch__policy(ev->st);
-	sch__count_all(ev->st, 1);
+	recount(ev->st, changed, 1);
 	sch__order_again(ev->st);
 	sch__pass_restart(ev->st);
-	sch__due_again(ev->st); /* Deadlines count by the level. */
+	if (other_rules)
+		sch__due_follow_level(ev->st);
 	sch__power_configure(ev);
 	sch__jobcomp_configure(ev);
 	return 0;

@@ -33,6 +33,7 @@
 #include "sched/state/room.h"
 #include "sched/state/rows_job.h"
 #include "sched/state/tally.h"
+#include "sched/state/work.h"
 
 /* ---- starts ---- */
 
@@ -206,7 +207,7 @@ static bool begin_may(const struct begins *g, const struct begin *b)
 	const struct sch_state *st = g->ev->st;
 	const struct sch_job *j = b->j;
 	return j && may_split(st, j, b->s) && j->state == JOB_PENDING && sch__waits(st, j) &&
-	       b->s->attempt == sch__next_attempt(j) && b->p && in_list(j, b->p) &&
+	       !sch__work_withholds(st, j) && b->s->attempt == sch__next_attempt(j) && b->p && in_list(j, b->p) &&
 	       (b->p->state == SCH_PART_UP || b->p->state == SCH_PART_DRAIN) &&
 	       (b->in || !b->s->reservation || !*b->s->reservation);
 }

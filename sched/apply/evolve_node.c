@@ -26,6 +26,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/inventory.h"
 #include "sched/state/room.h"
+#include "sched/state/work.h"
 
 #include <stdlib.h>
 
@@ -552,8 +553,9 @@ void sch__nodes_resume(struct sch_ev *ev)
 	struct sch_state *st = ev->st;
 	for (uint32_t i = 0; i < st->node_count; i++) { /* Each at most once. */
 		struct sch_node *n = mu_map_seek(&st->resumes, NULL, 0, 0, NULL, NULL);
-		if (!n || n->resume_key > ev->now)
+		if (!n || n->resume_key > ev->now || !sch__work_left(st))
 			return;
+		sch__work_spend(st, SCH_COST_CHANGE);
 		if (n->row->resting) {
 			sch__rest_end(ev, n);
 			continue;
@@ -672,13 +674,88 @@ static void update_features(struct sch_ev *ev, struct sch_node *n, const Mu__Nod
 	replace_conf(ev, n, &conf);
 }
 
+static bool is_power_request(const struct sch_ev *ev, const Mu__NodeUpdate *u)
+{
+	return sch__since(ev->st, SCH_LEVEL_POWER) && sch__is_power_request(u);
+}
+
+/* A node that goes down takes its jobs with it. */
+static uint64_t update_cost(const struct sch_node *n, const Mu__NodeUpdate *u)
+{
+	uint64_t cost = SCH_COST_CHANGE;
+	if (node_word(u->state) != WORD_DOWN && !u->fenced)
+		return cost;
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		cost += SCH_COST_CHANGE + (sch__lives(n->hold[i].job) ? sch__job_cost(n->hold[i].job) : 0);
+	return cost;
+}
+
+static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index)
+{
+	struct sch_node *n = sch__node(ev->st, u->node[index]);
+	if (!n) /* A power request may name a node set. */
+		return;
+	sch__work_spend(ev->st, update_cost(n, u));
+	if (!is_power_request(ev, u))
+		update_state(ev, n, u, node_word(u->state));
+	if (sch__since(ev->st, SCH_LEVEL_POWER))
+		sch__node_address_update(n, u, index);
+	sch__touch(ev->st, &n->rec);
+	update_notes(n, u);
+	if (u->has_weight)
+		SCH_SET(n->row->conf, weight, u->weight);
+	if (u->set_feature || sets_active(ev, u))
+		update_features(ev, n, u);
+	if (sets_gres(ev, u))
+		update_gres(ev, n, u);
+	if (sets_cpu_bind(ev, u))
+		update_cpu_bind(ev, n, u->cpu_bind);
+}
+
+/* Plans also depend on nodes that are not usable now. Unlike sch__wake, this changes no row. */
+static void wake_for_plans(struct sch_state *st)
+{
+	st->wake_pos = st->cluster->entries + 1;
+}
+
+/* Each node is checked again, since it may have changed or gone. One that is refused does not stop the others. */
+bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	const Mu__NodeUpdate *u = ev->event->node_update;
+	wake_for_plans(ev->st);
+	while (row->after < u->n_node && sch__work_left(ev->st)) {
+		Mu__NodeUpdate one = *u;
+		one.node = &u->node[row->after];
+		one.n_node = 1;
+		if (check_update(ev, &one, node_word(u->state), &ev->err) ||
+		    check_hardware(ev, sch__node(ev->st, one.node[0]), &one)) {
+			mu_wrap(&ev->err, "Node %s was not updated", one.node[0]);
+			sch__work_note_refusal(ev, &ev->err, row);
+			sch__work_spend(ev->st, SCH_COST_VISIT);
+		} else {
+			update_node(ev, u, row->after);
+		}
+		SCH_SET(row, after, row->after + 1);
+	}
+	SCH_SET(row, left, (uint32_t)u->n_node - row->after);
+	return row->after >= u->n_node;
+}
+
+static void defer_update(struct sch_ev *ev, uint32_t done)
+{
+	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_NODE_UPDATE);
+	SCH_SET(&row, after, done);
+	SCH_SET(&row, left, (uint32_t)ev->event->node_update->n_node - done);
+	sch__work_keep_event(ev, ev->event, &row);
+	sch__work_add(ev->st, &row);
+}
+
 int sch__evolve_node_update(struct sch_ev *ev)
 {
 	const Mu__NodeUpdate *u = ev->event->node_update;
-	enum node_word word = node_word(u->state);
-	bool since_power = sch__since(ev->st, SCH_LEVEL_POWER), power = since_power && sch__is_power_request(u);
-	int rc = power ? 0 : check_update(ev, u, word, &ev->err);
-	if (!rc && since_power)
+	bool power = is_power_request(ev, u);
+	int rc = power ? 0 : check_update(ev, u, node_word(u->state), &ev->err);
+	if (!rc && sch__since(ev->st, SCH_LEVEL_POWER))
 		rc = sch__node_address_check(u, &ev->err);
 	for (size_t i = 0; !rc && i < u->n_node; i++)
 		rc = check_hardware(ev, sch__node(ev->st, u->node[i]), u);
@@ -686,31 +763,20 @@ int sch__evolve_node_update(struct sch_ev *ev)
 		rc = sch__power_request(ev, sch__node_effects());
 	if (rc)
 		return rc;
-	for (size_t i = 0; i < u->n_node; i++) {
-		struct sch_node *n = sch__node(ev->st, u->node[i]);
-		if (!n) /* A power request may name a node set. */
-			continue;
-		if (!power)
-			update_state(ev, n, u, word);
-		if (since_power)
-			sch__node_address_update(n, u, i);
-		sch__touch(ev->st, &n->rec);
-		update_notes(n, u);
-		if (u->has_weight)
-			SCH_SET(n->row->conf, weight, u->weight);
-		if (u->set_feature || sets_active(ev, u))
-			update_features(ev, n, u);
-		if (sets_gres(ev, u))
-			update_gres(ev, n, u);
-		if (sets_cpu_bind(ev, u))
-			update_cpu_bind(ev, n, u->cpu_bind);
+	/* New weights order all nodes anew, which every slice would have to repeat. */
+	bool in_slices = !power && !u->has_weight;
+	for (uint32_t i = 0; i < u->n_node; i++) {
+		if (in_slices && !sch__work_left(ev->st)) {
+			defer_update(ev, i);
+			break;
+		}
+		update_node(ev, u, i);
 	}
 	if (u->has_weight) {
 		sch__rank_all(ev->st);
 		sch__pass_restart(ev->st);
 	}
-	/* Plans also depend on nodes that are not usable now. Unlike sch__wake, this changes no row. */
-	ev->st->wake_pos = ev->st->cluster->entries + 1;
+	wake_for_plans(ev->st);
 	return 0;
 }
 

@@ -11,6 +11,8 @@ void sch__node_give_up(struct sch_ev *ev, struct sch_node *n, const char *reason
 /* Checks the CpuBind of an update, if it has one: 0 or MU_EINVAL. */
 int sch__node_cpu_bind_check(const struct sch_state *st, const Mu__NodeUpdate *u, struct mu_err *err);
 void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key);
+/* A slice of WORK_NODE_UPDATE; true after the last. */
+bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row);
 void sch__nodes_resume(struct sch_ev *ev); /* those whose moment has come */
 const struct sch_node_effects *sch__node_effects(void);
 

@@ -18,6 +18,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
 #include "sched/state/room.h"
+#include "sched/state/work.h"
 
 enum { PURGE_SEC = 300, OUTER_TIMES_MAX = 32, USERS_MAX = 10000 };
 #define YEAR_SEC (INT64_C(365) * 86400)
@@ -608,11 +609,13 @@ static void unname(struct plan *p, const Mu__ReservationChanged *c)
 static int check_access_kept(const struct plan *p)
 {
 	struct sch_resv_asker who;
-	uint64_t id = 0;
-	for (struct sch_job *j = p->old->refs ? mu_map_next_u64(&p->st->jobs, 0, &id) : NULL; j;
-	     j = mu_map_next_u64(&p->st->jobs, id + 1, &id)) {
-		if (mu_job_state_ended(j->state) || !sch__resv_wanted_by(p->old, j))
+	const struct sch_job *last = NULL;
+	const char *name = p->old->row->name;
+	for (const struct sch_job *j = p->old->refs ? sch__resv_job_after(p->st, name, 0) : NULL; j;
+	     j = sch__resv_job_after(p->st, name, j->id)) {
+		if (last && j->who == last->who && j->account == last->account && j->assoc == last->assoc)
 			continue;
+		last = j;
 		sch__resv_asker(j, &who);
 		if (sch__resv_open_to(p->st, p->old, &who) && !sch__resv_open_to(p->st, &p->want, &who))
 			return mu_fail(p->err, MU_EBUSY,
@@ -657,10 +660,9 @@ static int check(struct plan *p, const Mu__ReservationChanged *c)
 static void move_ends(struct sch_state *st, const struct sch_resv *r)
 {
 	uint64_t id = 0;
-	for (struct sch_job *j = r->jobs ? mu_map_next_u64(&st->jobs, 0, &id) : NULL; j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
-		if ((j->state != JOB_RUNNING && j->state != JOB_SUSPENDED) || !j->resv ||
-		    !sch__same(j->resv->text, r->row->name))
+	for (struct sch_job *j = r->jobs ? mu_map_next_u64(&st->living, 0, &id) : NULL; j;
+	     j = mu_map_next_u64(&st->living, id + 1, &id)) {
+		if (!j->resv || !sch__same(j->resv->text, r->row->name))
 			continue;
 		sch__due_clear(st, j);
 		j->run->resv_end_usec = sch__resv_job_end(st, r);
@@ -710,6 +712,9 @@ static int create(struct sch_ev *ev, struct plan *p, const Mu__ReservationChange
 	Mu__ReservationRow *w = p->want.row;
 	if (sch__resv(st, w->name))
 		return mu_fail(&ev->err, MU_EEXIST, "Duplicate reservation name");
+	if (sch__work_pending(st, MU__WORK_KIND__WORK_FORGET_RESERVATION) && sch__resv_job_after(st, w->name, 0))
+		return mu_fail(&ev->err, MU_EBUSY,
+			       "The jobs of the previous reservation %s are still being updated; try again", w->name);
 	if (!st->cluster->next_resv_id)
 		st->cluster->next_resv_id = 1;
 	SCH_SET(w, id, st->cluster->next_resv_id++);
@@ -806,16 +811,33 @@ int sch__evolve_reservation_changed(struct sch_ev *ev)
 
 /* ---- the end of a reservation ---- */
 
+enum { FORGET_ONLY, FORGET_AND_HOLD }; /* WorkRow.phase */
+
+/* Until its turn comes, a job asks for a reservation that does not exist, and so cannot start in it. */
+bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	uint32_t id = 0;
+	for (struct sch_job *j; (j = sch__resv_job_after(ev->st, row->name, id));) {
+		if (!sch__work_left(ev->st))
+			return false;
+		id = j->id;
+		sch__job_forget_resv(ev, j, row->name, row->phase == FORGET_AND_HOLD);
+		sch__work_spend(ev->st, sch__job_cost(j));
+		SCH_SET(row, left, row->left ? row->left - 1 : 0);
+	}
+	return true;
+}
+
 void sch__resv_remove(struct sch_ev *ev, struct sch_resv *r)
 {
 	struct sch_state *st = ev->st;
-	uint64_t id = 0;
-	bool hold = !sch__resv_flag(r, RESV_FLAG_NO_HOLD_JOBS_AFTER);
+	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_FORGET_RESERVATION);
 	assert(r->jobs == 0);
-	for (struct sch_job *j = r->refs ? mu_map_next_u64(&st->jobs, 0, &id) : NULL; j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id))
-		if (j->resv_want)
-			sch__job_forget_resv(ev, j, r->row->name, hold);
+	row.name = r->row->name;
+	SCH_SET(&row, left, r->refs);
+	SCH_SET(&row, phase, sch__resv_flag(r, RESV_FLAG_NO_HOLD_JOBS_AFTER) ? FORGET_ONLY : FORGET_AND_HOLD);
+	if (r->refs && !sch__resv_forget_slice(ev, &row))
+		sch__work_add(st, &row);
 	mu_map_del_str(&st->resvs, r->row->name);
 	sch__gone(st, &r->rec);
 	forget_plans(st);

@@ -39,8 +39,12 @@
 #include "sched/state/recovery.h"
 #include "sched/state/resv.h"
 #include "sched/state/tally.h"
+#include "sched/state/work.h"
 
 /* ---- silence and limits ---- */
+
+/* Applying the loss of a node or the end of a job takes far longer than deciding it. */
+enum { STEPS_PER_CHANGED_ROW = 50 };
 
 static void lose_nodes(struct sch_pass *p)
 {
@@ -65,6 +69,7 @@ static void lose_nodes(struct sch_pass *p)
 		l->reason = (char *)SCH_NOT_RESPONDING;
 		sch__pass_add(p, &p->lost, l, strlen(l->node) + 24);
 		mu_bits_clear(&p->avail, n->rank);
+		p->steps += (uint64_t)(1 + n->hold_count) * STEPS_PER_CHANGED_ROW;
 	}
 }
 
@@ -75,6 +80,7 @@ static void stop(struct sch_pass *p, const struct sch_job *j, uint32_t cause)
 	SCH_SET(s, job, j->id);
 	SCH_SET(s, cause, cause);
 	sch__pass_add(p, &p->stop, s, 10);
+	p->steps += STEPS_PER_CHANGED_ROW;
 }
 
 static void stop_jobs(struct sch_pass *p)
@@ -496,6 +502,10 @@ static bool visit(struct sch_pass *p, struct sch_lane *l, struct sch_job *j)
 {
 	if (sch__pass_all_taken(p, j))
 		return false;
+	if (sch__work_withholds(p->st, j)) {
+		p->steps++;
+		return false;
+	}
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *m = sch__het_part(p->st, j, k);
 		if (m->due_key && m->due_key <= p->st->cluster->now_usec)
@@ -718,6 +728,8 @@ static void start_claims(struct sch_pass *p)
 	for (struct sch_job *j = p->claims ? mu_map_next_u64(&p->st->plans, 0, &id) : NULL; j;
 	     j = mu_map_next_u64(&p->st->plans, id + 1, &id)) {
 		struct sch_lane *l = p->lane;
+		if (sch__work_withholds(p->st, j))
+			continue;
 		if (!j->plan_claim || !j->queued || sch__pass_taken(p, j) || p->st->resvs.count || j->licenses)
 			continue;
 		while (l < p->lane + p->lane_count && l->part != sch__first_part(p->st, j))
@@ -775,7 +787,7 @@ static void start_expedited(struct sch_pass *p)
 	uint32_t tries = 0;
 	for (struct sch_job *j = sch__keeper_next(p->st, NULL); j && tries < TRIES_MAX && p->bytes < SCH_SLICE_BYTES;
 	     j = sch__keeper_next(p->st, j)) {
-		if (!j->queued || (j->due_key && j->due_key <= p->st->cluster->now_usec))
+		if (!j->queued || (j->due_key && j->due_key <= p->st->cluster->now_usec) || sch__work_withholds(p->st, j))
 			continue;
 		tries++;
 		if (p->line_due)
@@ -905,10 +917,12 @@ int sch_decide(const struct sch_state *st, uint32_t budget_steps, struct mu_aren
 	lose_nodes(&p);
 	stop_jobs(&p);
 	stop_spent(&p);
-	sch__expedite_set_aside(&p);
-	open_plans(&p);
-	open_lanes(&p);
-	walk(&p);
+	if (!sch__work_pauses_starts(st)) {
+		sch__expedite_set_aside(&p);
+		open_plans(&p);
+		open_lanes(&p);
+		walk(&p);
+	}
 	Mu__Decided *d = p.d;
 	SCH_SET(d, steps, p.steps > UINT32_MAX ? UINT32_MAX : (uint32_t)p.steps);
 	d->start = (Mu__Start **)p.start.v;

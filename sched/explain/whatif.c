@@ -42,9 +42,9 @@ static int configure(struct sch_state *st, const Mu__Config *config, struct sch_
 
 static void decide_all(struct sch_state *st, struct sch_changes *changes)
 {
-	for (int i = 0; i < TICKS_MAX; i++) {
+	for (int i = 0; i < TICKS_MAX || sch_work_count(st); i++) {
 		int64_t due = sch__priorities_due(st);
-		if (!due || due > st->cluster->now_usec)
+		if (!sch_work_count(st) && (!due || due > st->cluster->now_usec))
 			break;
 		tick(st, changes);
 	}

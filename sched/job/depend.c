@@ -697,12 +697,41 @@ static void tell_dependent(struct sch_ev *ev, const struct sch_job *p, const str
 	sch__depend_again(ev, edge->child);
 }
 
+/* An answer that decides a list changes the child's own row. */
+static bool tell_some_dependents(struct sch_ev *ev, const struct sch_job *p, Mu__WorkRow *row)
+{
+	uint8_t key[SCH_EDGE_KEY_BYTES] = {0}, done[SCH_EDGE_KEY_BYTES];
+	struct sch_edge edge;
+	if (row->after_key.len == sizeof(key))
+		memcpy(key, row->after_key.data, sizeof(key));
+	for (;;) {
+		memcpy(done, key, sizeof(key));
+		if (!next_dependent(ev->st, p, key, &edge))
+			return true;
+		if (!sch__work_left(ev->st))
+			break;
+		tell_dependent(ev, p, &edge);
+		bool own_row = !edge.child->waits || !edge.child->waits->progress;
+		sch__work_spend(ev->st, own_row ? sch__job_cost(edge.child) : SCH_COST_INDEX);
+	}
+	row->has_after_key = true;
+	row->after_key = (ProtobufCBinaryData){sizeof(done), mu_arena_dup(ev->arena, done, sizeof(done))};
+	return false;
+}
+
+/* Until this is finished the parent is not purged, nor requeued by request once it has ended. */
+bool sch__dependents_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	const struct sch_job *p = sch__job(ev->st, row->job);
+	return !p || tell_some_dependents(ev, p, row);
+}
+
 static void tell_dependents(struct sch_ev *ev, const struct sch_job *p)
 {
-	uint8_t key[SCH_EDGE_KEY_BYTES] = {0};
-	struct sch_edge edge;
-	while (next_dependent(ev->st, p, key, &edge))
-		tell_dependent(ev, p, &edge);
+	Mu__WorkRow row = sch__work_of_user(MU__WORK_KIND__WORK_DEPENDENTS, p->who->uid);
+	SCH_SET(&row, job, p->id);
+	if (!tell_some_dependents(ev, p, &row))
+		sch__work_add(ev->st, &row);
 }
 
 static int by_child(const void *x, const void *y)

@@ -30,6 +30,8 @@
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
 #include "sched/needs/shape.h"
+#include "sched/job/targets.h"
+#include "sched/state/work.h"
 
 bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j)
 {
@@ -300,153 +302,6 @@ int sch__evolve_cron_table_set(struct sch_ev *ev)
 	return 0;
 }
 
-/* ---- many jobs at once ---- */
-
-static void add_target(struct sch_ev *ev, struct sch_targets *t, struct sch_job *j,
-		       const struct mu_runs *part)
-{
-	struct mu_runs none = {0};
-	if (t->count == t->cap) {
-		size_t cap = t->cap ? 2 * t->cap : 16;
-		struct sch_target *v = mu_arena_alloc(ev->arena, cap * sizeof(v[0]));
-		if (t->count)
-			memcpy(v, t->v, t->count * sizeof(v[0]));
-		t->v = v;
-		t->cap = cap;
-	}
-	t->v[t->count++] = (struct sch_target){j, none};
-	if (part)
-		mu_runs_or(&t->v[t->count - 1].part, part);
-}
-
-void sch__targets_free(struct sch_targets *t)
-{
-	for (size_t i = 0; i < t->count; i++)
-		mu_runs_free(&t->v[i].part);
-}
-
-static void add_components(struct sch_ev *ev, struct sch_targets *t, struct sch_job *j,
-			   enum sch_targets_of of)
-{
-	bool alone = of == SCH_TARGETS_ALONE ||
-		     (of == SCH_TARGETS_RUNNING && j->het_offset && j->state != JOB_PENDING);
-	if (!j->het_count || alone) {
-		add_target(ev, t, j, NULL);
-		return;
-	}
-	for (uint32_t k = 0; k < j->het_count; k++) {
-		struct sch_job *m = sch__het_part(ev->st, j, k);
-		if (m)
-			add_target(ev, t, m, NULL);
-	}
-}
-
-int sch__targets_job(struct sch_ev *ev, uint32_t id, enum sch_targets_of of, struct sch_targets *ret)
-{
-	const struct sch_array *a = sch__array(ev->st, id);
-	struct sch_job *j = a ? NULL : sch__job(ev->st, id);
-	struct sch_array_at at = {0};
-	size_t before = ret->count;
-	if (j)
-		add_components(ev, ret, j, of);
-	for (j = a ? sch__array_each(ev->st, a, &at) : NULL; j; j = sch__array_each(ev->st, a, &at))
-		add_target(ev, ret, j, NULL);
-	return ret->count > before ? 0 : MU_EJOBID;
-}
-
-int sch__targets_tasks(struct sch_ev *ev, uint32_t id, const char *text, struct sch_targets *ret)
-{
-	const struct sch_array *a = sch__array(ev->st, id);
-	struct sch_array_at at = {0};
-	struct mu_tasks asked;
-	struct mu_runs runs = {0};
-	size_t before = ret->count;
-	if (!a || !text || mu_tasks_parse(text, UINT32_MAX, &asked, NULL))
-		return MU_EJOBID;
-	mu_tasks_select(&a->tasks, &asked, &runs);
-	if (asked.total == 1 && runs.total == 1) { /* One is found, not searched for. */
-		struct sch_job *j = sch__array_task(ev->st, a, asked.v[0].first);
-		if (j)
-			add_target(ev, ret, j, j->tasks ? &runs : NULL);
-	}
-	for (struct sch_job *j = asked.total > 1 ? sch__array_each(ev->st, a, &at) : NULL; j;
-	     j = sch__array_each(ev->st, a, &at)) {
-		struct mu_runs both = {0}, rest = {0};
-		if (j->tasks)
-			mu_runs_cut(j->tasks, &runs, &both, &rest);
-		if (j->tasks ? both.total > 0 : mu_runs_has(&runs, mu_tasks_ordinal(&a->tasks, j->task)))
-			add_target(ev, ret, j, j->tasks && rest.total ? &both : NULL);
-		mu_runs_free(&both);
-		mu_runs_free(&rest);
-	}
-	mu_runs_free(&runs);
-	mu_tasks_free(&asked);
-	return ret->count > before ? 0 : MU_EJOBID;
-}
-
-struct sch_job *sch__target_narrow(struct sch_ev *ev, struct sch_target *t, struct mu_err *err)
-{
-	struct sch_job *j = t->job;
-	struct mu_runs both, rest;
-	if (!t->part.total || !j->tasks)
-		return j;
-	mu_runs_cut(j->tasks, &t->part, &both, &rest);
-	bool all = both.total && !rest.total;
-	bool room = sch__ids_left(ev->st) && (both.total == 1 || j->array->parts < SCH_ARRAY_PARTS_MAX);
-	if (both.total && rest.total && room)
-		j = sch__array_split(ev->st, j, &both);
-	else if (!all)
-		j = NULL;
-	mu_runs_free(&both);
-	mu_runs_free(&rest);
-	if (!j && !room)
-		mu_fail(err, MU_ELIMIT,
-			"Array %u is in too many pieces already, or all job ids are used: name its tasks one "
-			"by one",
-			t->job->array->id);
-	else if (!j)
-		sch__refuse(err, MU_EJOBID);
-	return j;
-}
-
-/* Applies ACT to each job named. One that fits makes the event good; otherwise the first refusal is its
- * verdict. A lone job's refusal is exact. CHECK writes nothing. */
-static int each_job(struct sch_ev *ev, const uint32_t *id, size_t count, Mu__ArrayTasks *const *some,
-		    size_t some_count, enum sch_targets_of of,
-		    int (*check)(struct sch_ev *, struct sch_job *, struct mu_err *),
-		    void (*act)(struct sch_ev *, struct sch_job *))
-{
-	struct mu_err first = {0};
-	struct sch_targets targets = {0};
-	bool any = false;
-	if (!(count + some_count) || count + some_count > SCH_JOBS_PER_EVENT)
-		return mu_fail(&ev->err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
-	ev->job = count ? id[0] : some[0]->job;
-	for (size_t i = 0; i < count + some_count; i++) {
-		int rc = i < count
-			     ? sch__targets_job(ev, id[i], of, &targets)
-			     : sch__targets_tasks(ev, some[i - count]->job, some[i - count]->tasks, &targets);
-		if (rc && !first.code)
-			sch__refuse(&first, rc);
-	}
-	for (size_t i = 0; i < targets.count; i++) {
-		struct mu_err why = {0};
-		struct sch_target *t = &targets.v[i];
-		struct sch_job *j = check(ev, t->job, &why) ? NULL : sch__target_narrow(ev, t, &why);
-		if (!j && !first.code)
-			first = why;
-		if (!j)
-			continue;
-		act(ev, j);
-		any = true;
-	}
-	sch__targets_free(&targets);
-	if (any)
-		return 0;
-	ev->err = first;
-	return first.code;
-}
-
 /* ---- cancel and signal ---- */
 
 enum { SIGNAL_CONT = 18, SIGNAL_STOP = 19 }; /* Linux's numbers, fixed so that a log replays anywhere */
@@ -508,15 +363,6 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 	}
 }
 
-int sch__evolve_job_signal(struct sch_ev *ev)
-{
-	const Mu__JobSignal *s = ev->event->job_signal;
-	if (s->signal > 64)
-		return mu_fail(&ev->err, MU_EINVAL, "There is no signal %u", s->signal);
-	return each_job(ev, s->job, s->n_job, s->some, s->n_some, SCH_TARGETS_RUNNING, check_signal,
-			act_signal);
-}
-
 /* ---- hold and release ---- */
 
 static int check_hold(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
@@ -575,12 +421,6 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 	sch__job_rank(ev, j, sch__priority(ev->st, j, &spec, false), false);
 }
 
-int sch__evolve_job_hold(struct sch_ev *ev)
-{
-	const Mu__JobHold *h = ev->event->job_hold;
-	return each_job(ev, h->job, h->n_job, h->some, h->n_some, SCH_TARGETS_WHOLE, check_hold, act_hold);
-}
-
 /* ---- requeue ---- */
 
 bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
@@ -627,6 +467,8 @@ static int check_requeue(struct sch_ev *ev, struct sch_job *j, struct mu_err *er
 		return sch__refuse(err, MU_EPERM);
 	if (!sch__job_requeues(ev->st, j))
 		return sch__refuse(err, MU_EDISABLED);
+	if (mu_job_state_ended(j->state) && sch__work_about(ev->st, MU__WORK_KIND__WORK_DEPENDENTS, j->id))
+		return mu_fail(err, MU_EBUSY, "The jobs that depend on job %u are still being updated; try again", j->id);
 	for (uint32_t k = 0; k < j->het_count; k++)
 		if (!sch__het_part(ev->st, j, k))
 			return sch__refuse(err, MU_EJOBID); /* Part of it is history. */
@@ -666,13 +508,6 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 	} else {
 		j->requeue_after = true;
 	}
-}
-
-int sch__evolve_job_requeue(struct sch_ev *ev)
-{
-	const Mu__JobRequeue *r = ev->event->job_requeue;
-	return each_job(ev, r->job, r->n_job, r->some, r->n_some, SCH_TARGETS_WHOLE, check_requeue,
-			act_requeue);
 }
 
 uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec)
@@ -719,11 +554,104 @@ static void act_suspend(struct sch_ev *ev, struct sch_job *j)
 		sch__job_suspend(ev, j);
 }
 
+/* ---- requests that name jobs ---- */
+
+/* CHECK writes nothing. */
+struct verb {
+	enum sch_targets_of of;
+	int (*check)(struct sch_ev *ev, struct sch_job *j, struct mu_err *err);
+	void (*act)(struct sch_ev *ev, struct sch_job *j);
+};
+
+static struct verb verb_of(const Mu__Event *event)
+{
+	switch (event->kind_case) {
+	case MU__EVENT__KIND_JOB_SIGNAL:
+		return (struct verb){SCH_TARGETS_RUNNING, check_signal, act_signal};
+	case MU__EVENT__KIND_JOB_HOLD:
+		return (struct verb){SCH_TARGETS_WHOLE, check_hold, act_hold};
+	case MU__EVENT__KIND_JOB_REQUEUE:
+		return (struct verb){SCH_TARGETS_WHOLE, check_requeue, act_requeue};
+	default:
+		assert(event->kind_case == MU__EVENT__KIND_JOB_SUSPEND);
+		return (struct verb){SCH_TARGETS_RUNNING, check_suspend, act_suspend};
+	}
+}
+
+static int apply_verb(struct sch_ev *ev, struct sch_target *target, struct mu_err *err)
+{
+	struct verb verb = verb_of(ev->event);
+	struct sch_job *j = verb.check(ev, target->job, err) ? NULL : sch__target_narrow(ev, target, err);
+	if (!j)
+		return err->code;
+	verb.act(ev, j);
+	return 0;
+}
+
+static bool may_withhold(const struct sch_ev *ev, const struct sch_job *j)
+{
+	return sch__may_stop(ev->st, ev->author, j);
+}
+
+static bool prevents_starts(const Mu__Event *event)
+{
+	if (event->kind_case == MU__EVENT__KIND_JOB_HOLD)
+		return !event->job_hold->release;
+	return event->kind_case == MU__EVENT__KIND_JOB_SIGNAL && !event->job_signal->signal &&
+	       !event->job_signal->has_step;
+}
+
+static struct sch_job_request request_of(const Mu__Event *event)
+{
+	return (struct sch_job_request){.names = mu_event_jobs(event),
+					.of = verb_of(event).of,
+					.apply = apply_verb,
+					.withholds = prevents_starts(event) ? may_withhold : NULL};
+}
+
+static int apply_request(struct sch_ev *ev)
+{
+	struct sch_job_request request = request_of(ev->event);
+	size_t count = request.names.n_job + request.names.n_some;
+	bool deferred;
+	if (!count || count > SCH_JOBS_PER_EVENT)
+		return sch__refuse(&ev->err, MU_EJOBID);
+	ev->job = request.names.n_job ? request.names.job[0] : request.names.some[0]->job;
+	return sch__request_apply(ev, &request, &deferred);
+}
+
+bool sch__job_request_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	if (ev->event->kind_case == MU__EVENT__KIND_JOB_UPDATE)
+		return sch__job_update_slice(ev, row);
+	struct sch_job_request request = request_of(ev->event);
+	return sch__request_slice(ev, &request, row);
+}
+
+int sch__evolve_job_signal(struct sch_ev *ev)
+{
+	const Mu__JobSignal *s = ev->event->job_signal;
+	if (s->signal > 64)
+		return mu_fail(&ev->err, MU_EINVAL, "There is no signal %u", s->signal);
+	return apply_request(ev);
+}
+
+int sch__evolve_job_hold(struct sch_ev *ev)
+{
+	return apply_request(ev);
+}
+
+int sch__evolve_job_requeue(struct sch_ev *ev)
+{
+	return apply_request(ev);
+}
+
 int sch__evolve_job_suspend(struct sch_ev *ev)
 {
-	const Mu__JobSuspend *s = ev->event->job_suspend;
-	return each_job(ev, s->job, s->n_job, s->some, s->n_some, SCH_TARGETS_RUNNING, check_suspend, act_suspend);
+	return apply_request(ev);
 }
+
+/* ---- reservations ---- */
 
 /* A waiting job's wish for a reservation that goes: it is held, or may run anywhere. */
 void sch__job_forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, bool hold)

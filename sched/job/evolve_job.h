@@ -21,25 +21,8 @@ int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set
 
 #define SCH_SPEC_BYTES_MAX (96u * 1024u)
 
-/* A job named by a request; of an array's record perhaps only some tasks. */
-struct sch_target {
-	struct sch_job *job;
-	struct mu_runs part; /* total 0: all of it */
-};
-struct sch_targets { /* in the event's arena; the parts are to be freed */
-	struct sch_target *v;
-	size_t count, cap;
-};
-/* What the id of a heterogeneous job's component stands for: all of them; all, unless it is not the first and
- * runs already; that one. */
-enum sch_targets_of { SCH_TARGETS_WHOLE, SCH_TARGETS_RUNNING, SCH_TARGETS_ALONE };
-/* Adds job ID, or all records of array ID: 0 or MU_EJOBID. */
-int sch__targets_job(struct sch_ev *ev, uint32_t id, enum sch_targets_of of, struct sch_targets *ret);
-/* Those tasks of array ID that TEXT lists and State still has. */
-int sch__targets_tasks(struct sch_ev *ev, uint32_t id, const char *text, struct sch_targets *ret);
-void sch__targets_free(struct sch_targets *t);
-/* The record that T stands for, split off where it is a part of one; NULL when that cannot be. */
-struct sch_job *sch__target_narrow(struct sch_ev *ev, struct sch_target *t, struct mu_err *err);
+/* A slice of WORK_JOB_REQUEST; true after the last. */
+bool sch__job_request_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 /* What the spec came to. The job is in no queue. */
 void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, const struct sch_want *w);

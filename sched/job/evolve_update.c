@@ -26,6 +26,8 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/tally.h"
+#include "sched/job/targets.h"
+#include "sched/state/work.h"
 
 enum {
 	RUNS = 1,     /* may change while the job runs, too */
@@ -35,6 +37,8 @@ enum {
 	RUNS_TOO = 16, /* as RUNS, from SCH_LEVEL_UPDATES on */
 	SHARED = 32    /* changes in all components of a heterogeneous job */
 };
+
+enum { UPDATE_BYTES_PER_UNIT = 64 };
 
 static const uint8_t rules[] = {
     [PB_JobSpec_name] = RUNS | PLAIN | SHARED,
@@ -522,8 +526,9 @@ static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 		sch__shrink(ev, j, c->keep);
 }
 
-static int update_one(struct sch_ev *ev, struct sch_target *t, const Mu__JobUpdate *u, struct mu_err *err)
+static int update_one(struct sch_ev *ev, struct sch_target *t, struct mu_err *err)
 {
+	const Mu__JobUpdate *u = ev->event->job_update;
 	struct change c = {
 	    .asked = u, .spec = *u->spec, .tasks = t->part.total ? t->part.total : sch__job_size(t->job)};
 	struct mu_arena own = {0}, *was = ev->arena;
@@ -542,14 +547,18 @@ static int update_one(struct sch_ev *ev, struct sch_target *t, const Mu__JobUpda
 	return j ? 0 : err->code;
 }
 
-static int set_throttle(struct sch_ev *ev, struct sch_array *a, uint32_t throttle)
+static int set_throttle(struct sch_ev *ev, const Mu__JobUpdate *u)
 {
+	const struct sch_job *j = sch__job(ev->st, u->job);
+	struct sch_array *a = sch__array(ev->st, u->job);
 	struct sch_array_at at = {0};
+	if (!a && j)
+		a = j->array;
 	if (!a)
 		return sch__refuse(&ev->err, MU_EARRAY);
 	if (!sch__may_act(ev, sch__array_each(ev->st, a, &at)))
 		return sch__refuse(&ev->err, MU_EPERM);
-	sch__array_throttle(ev->st, a, throttle);
+	sch__array_throttle(ev, a, u->array_throttle);
 	return 0;
 }
 
@@ -575,38 +584,49 @@ static enum sch_targets_of whose(struct sch_ev *ev, const Mu__JobUpdate *u)
 	return all && !u->has_cpus ? SCH_TARGETS_WHOLE : SCH_TARGETS_ALONE;
 }
 
+static struct sch_job_request request_of(struct sch_ev *ev)
+{
+	Mu__JobUpdate *u = ev->event->job_update;
+	/* Each job's options are merged, checked and resolved anew. */
+	struct sch_job_request request = {.of = whose(ev, u), .apply = update_one, .extra_cost = 2 * SCH_COST_CHANGE};
+	request.extra_cost += (uint32_t)(mu__job_spec__get_packed_size(u->spec) / UPDATE_BYTES_PER_UNIT);
+	if (!u->tasks) {
+		request.names = (struct mu_event_jobs){.job = &u->job, .n_job = 1};
+		return request;
+	}
+	Mu__ArrayTasks **some = mu_arena_alloc(ev->arena, sizeof(Mu__ArrayTasks *));
+	some[0] = mu_arena_alloc(ev->arena, sizeof(Mu__ArrayTasks));
+	mu__array_tasks__init(some[0]);
+	some[0]->job = u->job;
+	some[0]->tasks = u->tasks;
+	request.names = (struct mu_event_jobs){.some = some, .n_some = 1};
+	return request;
+}
+
+bool sch__job_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	struct sch_job_request request = request_of(ev);
+	if (!sch__request_slice(ev, &request, row))
+		return false;
+	if (row->accepted && ev->event->job_update->has_array_throttle)
+		(void)set_throttle(ev, ev->event->job_update);
+	return true;
+}
+
 /* As with other requests about several jobs: one that fits makes it good. */
 int sch__evolve_job_update(struct sch_ev *ev)
 {
 	static const Mu__JobSpec nothing = MU__JOB_SPEC__INIT;
 	Mu__JobUpdate *u = ev->event->job_update;
-	struct sch_targets targets = {0};
-	struct mu_err first = {0};
-	bool any = false;
+	bool deferred;
 	ev->job = u->job;
 	if (!u->spec)
 		u->spec = mu_arena_dup(ev->arena, &nothing, sizeof(nothing));
-	bool each = !asks_nothing(u) || !u->has_array_throttle;
-	int rc = u->tasks ? sch__targets_tasks(ev, u->job, u->tasks, &targets)
-			  : sch__targets_job(ev, u->job, whose(ev, u), &targets);
-	if (rc)
-		return sch__refuse(&ev->err, rc);
-	for (size_t i = 0; i < targets.count && each; i++) {
-		struct mu_err why = {0};
-		if (update_one(ev, &targets.v[i], u, &why) == 0)
-			any = true;
-		else if (!first.code)
-			first = why;
-	}
-	sch__targets_free(&targets);
-	if (each && !any) {
-		ev->err = first;
-		return first.code;
-	}
-	if (!u->has_array_throttle)
-		return 0;
-	const struct sch_job *j = sch__job(ev->st, u->job);
-	struct sch_array *a = sch__array(ev->st, u->job);
-	rc = set_throttle(ev, a || !j ? a : j->array, u->array_throttle);
-	return any ? 0 : rc;
+	struct sch_job_request request = request_of(ev);
+	if (u->has_array_throttle && asks_nothing(u))
+		return sch__request_names_a_job(ev, &request) ? set_throttle(ev, u) : sch__refuse(&ev->err, MU_EJOBID);
+	int rc = sch__request_apply(ev, &request, &deferred);
+	if (!rc && !deferred && u->has_array_throttle)
+		(void)set_throttle(ev, u);
+	return rc;
 }

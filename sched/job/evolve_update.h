@@ -6,5 +6,7 @@
 
 /* Another spec that asks for the same of nodes. */
 void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSpec *merged);
+/* A slice of WORK_JOB_REQUEST for a JobUpdate; true after the last. */
+bool sch__job_update_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 #endif

@@ -6,8 +6,8 @@
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/record/state.h"
-
-#include <stdlib.h>
+#include "sched/job/top.h"
+#include "sched/state/work.h"
 
 enum { NICE_MOST = INT32_MAX - 2 };
 
@@ -40,6 +40,7 @@ static void be_nicer(struct sch_ev *ev, struct sch_job *j, int64_t more)
 	spec->has_nice = 1;
 	spec->nice = (int32_t)clip(spec->nice + more);
 	sch__job_renice(ev, j, spec);
+	sch__work_spend(ev->st, SCH_COST_CHANGE + sch__job_cost(j));
 }
 
 static int check(struct sch_ev *ev, const struct sch_job *j, struct mu_err *err)
@@ -67,7 +68,6 @@ struct passing {
 	const uint32_t *done; /* jobs that stay ahead */
 	size_t done_count;
 	struct mu_buf list; /* of the jobs that are passed */
-	bool behind_too;
 };
 
 static void pass(const struct sch_state *st, struct passing *p, struct sch_job *k)
@@ -101,7 +101,7 @@ static void pass_all(const struct sch_state *st, struct passing *p)
 	mu_put_be32(uid, j->who->uid);
 	for (struct sch_job *k = mu_map_seek(&st->named, uid, sizeof(uid), 0, &at, &len);
 	     k && k->who->uid == j->who->uid; k = mu_map_seek(&st->named, at, len, 1, &at, &len))
-		if (p->behind_too || k->priority > j->priority || (k->priority == j->priority && k->id < j->id))
+		if (k->priority > j->priority || (k->priority == j->priority && k->id < j->id))
 			pass(st, p, k);
 }
 
@@ -147,41 +147,142 @@ static void set_priority(struct sch_ev *ev, struct sch_job *j, int64_t priority)
 		be_nicer(ev, j, j->priority - priority);
 }
 
-static int highest_first(const void *a, const void *b)
+/* The named jobs, which are alike, take the highest priorities of their kind, in their order. The others go below
+ * them, and share the loss of what those gained. So no priority exceeds one that the user already had, except where
+ * an operator needs room above the lowest priority.
+ *
+ * That takes two walks over the user's jobs: one finds those priorities, and one lowers the others. */
+enum { PHASE_FIND, PHASE_LOWER };
+
+static bool is_named(const Mu__JobTop *t, uint32_t id)
 {
-	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-	return (x < y) - (x > y);
+	for (size_t i = 0; i < t->n_job; i++)
+		if (t->job[i] == id)
+			return true;
+	return false;
 }
 
-/* The NAMED jobs, which are alike, take the highest priorities of their kind, in their order. The others go below
- * them, and share the loss of what those gained. So no priority exceeds one that the user already had, except where
- * an operator needs room above the lowest priority. */
-static void reorder(struct sch_ev *ev, const uint32_t *named, size_t count)
+/* Keeps the highest COUNT priorities in ROW, in descending order. ROW has room for one more. */
+static void note_priority(Mu__WorkRow *row, size_t count, uint32_t priority)
 {
-	struct passing p = {.job = sch__job(ev->st, named[0]), .done = named, .done_count = count, .behind_too = true};
+	size_t at = row->n_highest;
 
-	pass_all(ev->st, &p);
-	size_t others = p.list.len / sizeof(struct sch_job *);
-	struct sch_job **other = (void *)p.list.data;
-	uint32_t *priority = mu_arena_alloc(ev->arena, (count + others) * sizeof *priority);
+	for (; at > 0 && row->highest[at - 1] < priority; at--)
+		row->highest[at] = row->highest[at - 1];
+	row->highest[at] = priority;
+	if (row->n_highest < count)
+		row->n_highest++;
+}
+
+/* Walks on over the other jobs of MODEL's kind. False if the budget ran out. */
+static bool walk_others(struct sch_ev *ev, const Mu__JobTop *t, const struct sch_job *model, Mu__WorkRow *row)
+{
+	const struct sch_state *st = ev->st;
+	const uint8_t *key = row->after_key.data;
+	size_t len = row->after_key.len;
+	uint8_t uid[4];
+
+	mu_put_be32(uid, model->who->uid);
+	if (!len) {
+		key = uid;
+		len = sizeof(uid);
+	}
+	while (sch__work_left(st)) {
+		struct sch_job *k = mu_map_seek(&st->named, key, len, 1, &key, &len);
+
+		if (!k || k->who->uid != model->who->uid) {
+			row->has_after_key = false;
+			row->after_key.len = 0;
+			return true;
+		}
+		sch__work_spend(ev->st, SCH_COST_VISIT);
+		if (!alike(st, model, k) || fixed(st, k) || is_named(t, k->id))
+			continue;
+		if (row->phase == PHASE_FIND) {
+			note_priority(row, t->n_job, k->priority);
+			SCH_SET(row, others, row->others + 1);
+			SCH_SET(row, left, row->others);
+		} else {
+			set_priority(ev, k, least(k->priority - row->loss, row->ceiling));
+			SCH_SET(row, left, row->left ? row->left - 1 : 0);
+		}
+	}
+	row->has_after_key = true;
+	row->after_key = (ProtobufCBinaryData){len, mu_arena_dup(ev->arena, key, len)};
+	return false;
+}
+
+/* Since an earlier slice, some of the named jobs may have started or been held. False if all have. */
+static bool raise_named(struct sch_ev *ev, const Mu__JobTop *t, const struct sch_job *model, Mu__WorkRow *row)
+{
+	struct sch_job **named = mu_arena_alloc(ev->arena, t->n_job * sizeof(struct sch_job *));
 	int64_t ceiling = UINT32_MAX, gained = 0;
+	size_t count = 0;
 
-	for (size_t i = 0; i < count + others; i++)
-		priority[i] = (i < count ? sch__job(ev->st, named[i]) : other[i - count])->priority;
-	qsort(priority, count + others, sizeof *priority, highest_first);
+	for (size_t i = 0; i < t->n_job; i++) {
+		struct sch_job *j = sch__job(ev->st, t->job[i]);
+
+		if (!j || !alike(ev->st, model, j) || fixed(ev->st, j))
+			continue;
+		named[count++] = j;
+		note_priority(row, t->n_job, j->priority);
+	}
 	for (size_t i = 0; i < count; i++) {
-		struct sch_job *j = sch__job(ev->st, named[i]);
-		int64_t target = least(priority[i], ceiling), needed = (int64_t)(count - i) + (others > 0);
+		int64_t target = least(row->highest[i], ceiling);
+		int64_t needed = (int64_t)(count - i) + (row->others ? 1 : 0);
 
-		if (target < needed && (ev->author->operator_ || needed <= least(priority[0], ceiling)))
+		if (target < needed && (ev->author->operator_ || needed <= least(row->highest[0], ceiling)))
 			target = needed;
-		gained += target - j->priority;
-		set_priority(ev, j, target);
+		gained += target - named[i]->priority;
+		set_priority(ev, named[i], target);
 		ceiling = target - 1;
 	}
-	for (size_t i = 0; i < others; i++)
-		set_priority(ev, other[i], least(other[i]->priority - (gained > 0 ? gained / (int64_t)others : 0), ceiling));
-	mu_buf_free(&p.list);
+	SCH_SET(row, ceiling, ceiling);
+	SCH_SET(row, loss, gained > 0 && row->others ? gained / row->others : 0);
+	return count > 0;
+}
+
+static bool reorder_some(struct sch_ev *ev, const Mu__JobTop *t, Mu__WorkRow *row)
+{
+	uint32_t *highest = mu_arena_alloc(ev->arena, (row->n_highest + t->n_job + 1) * sizeof(highest[0]));
+	const struct sch_job *model = NULL;
+
+	for (size_t i = 0; i < t->n_job && !model; i++)
+		model = sch__job(ev->st, t->job[i]);
+	if (!model)
+		return true;
+	if (row->n_highest)
+		memcpy(highest, row->highest, row->n_highest * sizeof(highest[0]));
+	row->highest = highest;
+	if (row->phase == PHASE_FIND) {
+		if (!walk_others(ev, t, model, row))
+			return false;
+		if (!raise_named(ev, t, model, row))
+			return true;
+		SCH_SET(row, phase, PHASE_LOWER);
+	}
+	return walk_others(ev, t, model, row);
+}
+
+bool sch__top_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	return reorder_some(ev, ev->event->job_top, row);
+}
+
+static void reorder(struct sch_ev *ev, uint32_t *named, size_t count)
+{
+	Mu__WorkRow row = sch__work_of_user(MU__WORK_KIND__WORK_TOP, ev->author->uid);
+	Mu__Event event = *ev->event;
+	Mu__JobTop of_one_kind = MU__JOB_TOP__INIT;
+
+	of_one_kind.job = named;
+	of_one_kind.n_job = count;
+	if (reorder_some(ev, &of_one_kind, &row))
+		return;
+	event.job_top = &of_one_kind;
+	SCH_SET(&row, job, ev->job);
+	sch__work_keep_event(ev, &event, &row);
+	sch__work_add(ev->st, &row);
 }
 
 static void reorder_each_kind(struct sch_ev *ev, const Mu__JobTop *t)

@@ -75,10 +75,9 @@ static void move_running_jobs(struct sch_ev *ev)
 	int64_t step_usec = ev->event->timeouts_extended->step_usec;
 	uint64_t id = 0;
 
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
-		if (!sch__lives(j) || j->start_usec > ev->now - step_usec ||
-		    j->run->suspend_usec > ev->now - step_usec)
+	for (struct sch_job *j = mu_map_next_u64(&st->living, 0, &id); j;
+	     j = mu_map_next_u64(&st->living, id + 1, &id)) {
+		if (j->start_usec > ev->now - step_usec || j->run->suspend_usec > ev->now - step_usec)
 			continue;
 		sch__due_clear(st, j);
 		j->start_usec += step_usec;

@@ -168,9 +168,9 @@ static void put_qos(struct sch_ev *ev, const Mu__QosPut *p)
 		row.description = p->description ? p->description : p->name;
 		SCH_SET(&row, id, ++st->cluster->next_qos_id);
 		SCH_SET(&row, created_usec, ev->now);
-		sch__count_all(st, -1); /* Partitions, and jobs that were requeued, may name it already. */
+		sch__recount_qos(st, p->name, -1); /* Partitions, and jobs that were requeued, may name it already. */
 		q = sch__qos_build(st, sch__copy_message(&row.base));
-		sch__count_all(st, 1);
+		sch__recount_qos(st, p->name, 1);
 	}
 	Mu__QosRow *r = q->row;
 	if (p->description)

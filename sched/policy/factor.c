@@ -11,10 +11,14 @@
 #include "sched/record/intern.h"
 #include "sched/state/queue.h"
 #include "sched/record/state.h"
+#include "sched/state/work.h"
 
 #include <assert.h>
 
-enum { PRIORITIES_PER_TICK = 1000 };
+enum {
+	PRIORITIES_PER_TICK = 1000, /* below SCH_LEVEL_SLICES */
+	COST_FACTORS = 3
+};
 
 static uint64_t age_usec(const struct sch_state *st, const struct sch_job *j)
 {
@@ -122,6 +126,9 @@ int64_t sch__priorities_due(const struct sch_state *st)
 		return 0;
 	if (st->cluster->priority_cursor)
 		return st->cluster->now_usec;
+	if (sch__work_pending(st, MU__WORK_KIND__WORK_RENEW_PRIORITIES) ||
+	    sch__work_pending(st, MU__WORK_KIND__WORK_RESET_PRIORITIES))
+		return 0;
 	if (!st->pending && !usage_moves(st))
 		return 0;
 	return st->cluster->priority_usec + (p->calc_usec > SCH_USEC ? p->calc_usec : SCH_USEC);
@@ -141,6 +148,24 @@ static void renew(struct sch_state *st, struct sch_job *j)
 	sch__touch(st, &j->rec);
 }
 
+static void visit(struct sch_state *st, struct sch_job *j)
+{
+	int64_t accrue_usec = j->accrue_usec;
+	uint32_t priority = j->priority;
+	sch__limit_accrue(st, j);
+	if (j->state == JOB_PENDING && j->priority && !j->priority_fixed) {
+		renew(st, j);
+		sch__work_spend(st, COST_FACTORS);
+	}
+	if (j->priority != priority || j->accrue_usec != accrue_usec)
+		sch__work_spend(st, sch__job_cost(j));
+}
+
+bool sch__priorities_renew_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	return !ev->st->accounts.policy.multifactor || sch__work_each_job(ev->st, row, visit);
+}
+
 void sch__priorities_tick(struct sch_ev *ev)
 {
 	struct sch_state *st = ev->st;
@@ -154,12 +179,15 @@ void sch__priorities_tick(struct sch_ev *ev)
 		if (st->accounts.policy.flags && sch__since(st, SCH_LEVEL_LIMITS))
 			sch__wake(st); /* A UsageThreshold may let go. */
 	}
+	if (!c->priority_cursor && sch__since(st, SCH_LEVEL_SLICES)) {
+		Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_RENEW_PRIORITIES);
+		sch__work_add(st, &row);
+		return;
+	}
 	uint64_t id = 0;
 	struct sch_job *j = mu_map_next_u64(&st->jobs, (uint64_t)c->priority_cursor + 1, &id);
 	for (uint32_t i = 0; i < PRIORITIES_PER_TICK && j; i++) {
-		sch__limit_accrue(st, j);
-		if (j->state == JOB_PENDING && j->priority && !j->priority_fixed)
-			renew(st, j);
+		visit(st, j);
 		c->priority_cursor = j->id;
 		j = mu_map_next_u64(&st->jobs, id + 1, &id);
 	}

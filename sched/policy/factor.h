@@ -16,9 +16,10 @@ struct sch_factors {
 };
 void sch__factors(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 		  const Mu__JobSpec *spec, struct sch_factors *ret);
-void sch__priorities_tick(struct sch_ev *ev); /* a slice of computing them anew, when that is due */
+void sch__priorities_tick(struct sch_ev *ev); /* begins to compute them anew, when that is due */
+bool sch__priorities_renew_slice(struct sch_ev *ev, Mu__WorkRow *row);
 int64_t sch__priorities_due(const struct sch_state *st);
-/* True while a change of the method has reached only some of the pending jobs. */
+/* Below SCH_LEVEL_SLICES: true while a change of the method has reached only some of the pending jobs. */
 bool sch__priorities_mixed(const struct sch_state *st);
 
 #endif

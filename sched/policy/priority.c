@@ -8,7 +8,8 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 #include "sched/record/state.h"
-#include "sched/state/user_load.h"
+#include "sched/state/cluster.h"
+#include "sched/state/work.h"
 
 #define PRIORITY_TOP 4294901760u
 enum { RESETS_PER_EVENT = 5000 };
@@ -50,20 +51,39 @@ uint32_t sch__priority(const struct sch_state *st, struct sch_job *j, const Mu__
 	return bounded(p);
 }
 
+static bool follows_method(const struct sch_job *j)
+{
+	return j->state == JOB_PENDING && j->priority && !j->priority_fixed && j->priority != SCH_PRIORITY_FIRST;
+}
+
+static void reset(struct sch_state *st, struct sch_job *j)
+{
+	if (!follows_method(j))
+		return;
+	mu_arena_reset(&st->scratch->read);
+	sch__queue_out(st, j);
+	j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, &st->scratch->read));
+	sch__queue_in(st, j);
+	sch__touch(st, &j->rec);
+	sch__work_spend(st, sch__job_cost(j));
+}
+
 /* A simulation has no other work to keep up with, and does all jobs at once. */
+static bool resets_at_once(const struct sch_state *st)
+{
+	return st->imagined || st->tries_policy;
+}
+
+/* In a simulation, and below SCH_LEVEL_SLICES. */
 static void reset_after(struct sch_state *st, uint64_t id)
 {
-	uint32_t left = st->imagined || st->tries_policy ? UINT32_MAX : RESETS_PER_EVENT;
+	uint32_t left = resets_at_once(st) ? UINT32_MAX : RESETS_PER_EVENT;
 	if (sch__priorities_mixed(st))
 		st->cluster->priority_cursor = 0;
 	for (struct sch_job *j; (j = mu_map_next_u64(&st->jobs, id + 1, &id));) {
-		if (j->state != JOB_PENDING || !j->priority || j->priority_fixed || j->priority == SCH_PRIORITY_FIRST)
+		if (!follows_method(j))
 			continue;
-		mu_arena_reset(&st->scratch->read);
-		sch__queue_out(st, j);
-		j->priority = sch__priority_plain(st, j, sch__spec_open(j->spec, &st->scratch->read));
-		sch__queue_in(st, j);
-		sch__touch(st, &j->rec);
+		reset(st, j);
 		if (--left == 0) {
 			st->cluster->priority_cursor = j->id;
 			st->cluster->priority_usec = 0;
@@ -72,12 +92,20 @@ static void reset_after(struct sch_state *st, uint64_t id)
 	}
 }
 
+bool sch__priorities_reset_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	sch__pass_restart(ev->st);
+	return sch__work_each_job(ev->st, row, reset);
+}
+
 void sch__priorities_reset(struct sch_state *st)
 {
-	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j; j = mu_map_next_u64(&st->jobs, id + 1, &id))
-		sch__user_load_update(st, j);
-	reset_after(st, 0);
+	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_RESET_PRIORITIES);
+	SCH_SET(&row, left, (uint32_t)st->jobs.count);
+	if (!sch__since(st, SCH_LEVEL_SLICES) || resets_at_once(st))
+		reset_after(st, 0);
+	else if (st->jobs.count)
+		sch__work_add(st, &row);
 }
 
 void sch__priorities_reset_more(struct sch_state *st)

@@ -12,5 +12,7 @@ uint32_t sch__priority_plain(const struct sch_state *st, const struct sch_job *j
  * A long queue is left to sch__priorities_reset_more, a part at each tick. */
 void sch__priorities_reset(struct sch_state *st);
 void sch__priorities_reset_more(struct sch_state *st);
+/* A slice of WORK_RESET_PRIORITIES; true after the last. */
+bool sch__priorities_reset_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 #endif

@@ -9,6 +9,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/rows_job.h"
 #include "sched/record/state.h"
+#include "sched/state/work.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -99,6 +100,13 @@ struct sch_job *sch__array_each(const struct sch_state *st, const struct sch_arr
 	struct sch_job *j = record_at(st, a, at->key, at->on);
 	at->on = true;
 	return j;
+}
+
+struct sch_array_at sch__array_from(const struct sch_array *a, uint32_t index)
+{
+	struct sch_array_at at = {.on = true};
+	task_key(at.key, a->id, index, 0);
+	return at;
 }
 
 bool sch_array_counts(const struct sch_state *st, uint32_t id, struct sch_array_counts *ret)
@@ -205,6 +213,7 @@ void sch__array_new(struct sch_state *st, struct sch_job *j, const char *text)
 	j->array = array_of(st, j->id, text, &err);
 	assert(j->array); /* The submission was checked. */
 	j->array->last_id = j->id;
+	j->array_throttle = j->array->throttle;
 	mu_runs_add(&all, 0, j->array->tasks.total);
 	set_tasks(st, j, &all);
 	j->array->refs++;
@@ -283,6 +292,7 @@ struct sch_job *sch__array_split(struct sch_state *st, struct sch_job *j, struct
 	index_record(st, j, true);
 	if (j->waits && !j->tasks) /* With aftercorr, the last task waits for its own counterpart. */
 		sch__depend_index(st, j, true);
+	j->array_throttle = a->throttle;
 	struct sch_job *k = twin(st, j);
 	set_tasks(st, k, take);
 	a->refs++;
@@ -335,6 +345,7 @@ void sch__array_moved(struct sch_state *st, struct sch_job *j, uint32_t was)
 	bool out = mu_job_state_ended(j->state);
 	if (!a)
 		return;
+	j->array_throttle = a->throttle;
 	uint32_t *counter = (out ? j->state : was) == JOB_COMPLETED ? &a->done : &a->failed;
 	*counter = out ? *counter + sch__job_size(j) : *counter - sch__job_size(j);
 	sch__touch(st, &a->rec);
@@ -342,15 +353,42 @@ void sch__array_moved(struct sch_state *st, struct sch_job *j, uint32_t was)
 		sch__wake(st); /* Another may run now. */
 }
 
-void sch__array_throttle(struct sch_state *st, struct sch_array *a, uint32_t throttle)
+bool sch__array_throttle_slice(struct sch_ev *ev, Mu__WorkRow *row)
 {
-	struct sch_array_at at = {0};
+	struct sch_state *st = ev->st;
+	const struct sch_array *a = sch__array(st, row->job);
+	if (!a)
+		return true;
+	struct sch_array_at at = sch__array_from(a, 0);
+	if (row->after_key.len == sizeof(at.key))
+		memcpy(at.key, row->after_key.data, sizeof(at.key));
+	while (sch__work_left(st)) {
+		struct sch_job *j = sch__array_each(st, a, &at);
+		if (!j)
+			return true;
+		sch__work_spend(st, SCH_COST_VISIT);
+		SCH_SET(row, left, row->left ? row->left - 1 : 0);
+		if (mu_job_state_ended(j->state))
+			continue;
+		j->array_throttle = a->throttle;
+		sch__touch(st, &j->rec);
+		sch__work_spend(st, sch__job_cost(j));
+	}
+	row->has_after_key = true;
+	row->after_key = (ProtobufCBinaryData){sizeof(at.key), mu_arena_dup(ev->arena, at.key, sizeof(at.key))};
+	return false;
+}
+
+void sch__array_throttle(struct sch_ev *ev, struct sch_array *a, uint32_t throttle)
+{
+	Mu__WorkRow row = sch__work_of_user(MU__WORK_KIND__WORK_THROTTLE, ev->author->uid);
 	a->throttle = throttle;
-	sch__touch(st, &a->rec);
-	for (struct sch_job *j = sch__array_each(st, a, &at); j; j = sch__array_each(st, a, &at))
-		if (!mu_job_state_ended(j->state))
-			sch__touch(st, &j->rec);
-	sch__wake(st);
+	sch__touch(ev->st, &a->rec);
+	sch__wake(ev->st);
+	SCH_SET(&row, job, a->id);
+	SCH_SET(&row, left, a->refs);
+	if (!sch__array_throttle_slice(ev, &row))
+		sch__work_add(ev->st, &row);
 }
 
 void sch__array_purge(struct sch_state *st, struct sch_job *j)
@@ -413,7 +451,7 @@ void sch__job_array_row(const struct sch_job *j, Mu__JobRow *row, struct mu_aren
 	if (!j->array)
 		return;
 	SCH_SET(row, array_job, j->array->id);
-	SCH_SET(row, array_throttle, mu_job_state_ended(j->state) ? 0 : j->array->throttle);
+	SCH_SET(row, array_throttle, mu_job_state_ended(j->state) ? 0 : j->array_throttle);
 	row->has_array_task = !j->tasks;
 	row->array_task = j->task;
 	if (!j->tasks)
@@ -428,6 +466,7 @@ int sch__array_join(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	struct mu_runs runs = {0};
 	if (!row->array_job)
 		return 0;
+	j->array_throttle = row->array_throttle;
 	j->array = sch__array(st, row->array_job);
 	if (!j->array)
 		j->array = array_of(st, row->array_job, row->spec->array, err);

@@ -64,6 +64,8 @@ struct sch_array_at {
 };
 struct sch_job *sch__array_each(const struct sch_state *st, const struct sch_array *a,
 				struct sch_array_at *at);
+/* Begins that walk at task INDEX; with UINT32_MAX, at the records with several tasks. */
+struct sch_array_at sch__array_from(const struct sch_array *a, uint32_t index);
 
 /* Makes J, fresh and with its id, the record of all tasks of TEXT, which has been checked. */
 void sch__array_new(struct sch_state *st, struct sch_job *j, const char *text);
@@ -76,7 +78,9 @@ void sch__array_purge(struct sch_state *st, struct sch_job *j); /* J leaves Stat
 /* J passes from WAS to its present state, of which one is final: counts and wakes. */
 void sch__array_moved(struct sch_state *st, struct sch_job *j, uint32_t was);
 void sch__array_count(const struct sch_job *j, int sign); /* J's tasks among those that wait, or are active */
-void sch__array_throttle(struct sch_state *st, struct sch_array *a, uint32_t throttle);
+/* The limit holds at once. The job rows that show it follow in slices of WORK_THROTTLE, if there are many. */
+void sch__array_throttle(struct sch_ev *ev, struct sch_array *a, uint32_t throttle);
+bool sch__array_throttle_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 /* Rows. */
 Mu__ArrayRow sch__array_row(const struct sch_array *a); /* borrows A's text */

@@ -9,6 +9,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/work.h"
 
 enum { RANK_MAX = (1 << (32 - SCH_RANKED_ID_BITS)) - 1, ID_MASK = (1 << SCH_RANKED_ID_BITS) - 1 };
 
@@ -112,19 +113,54 @@ static bool give_points(struct sch_state *st)
 	return moved;
 }
 
-void sch__queues_rebuild(struct sch_state *st)
+static void rebuild_at_once(struct sch_state *st)
 {
 	struct mu_map out = {0}; /* All leave before any comes back: a new key may be another's old one. */
 	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id))
-		if (j->queued) {
+	for (uint32_t i = 0; i < st->part_count; i++)
+		for (uint64_t key = 0; key < UINT64_MAX; key++) {
+			struct sch_job *j = mu_map_next_u64(&st->part[i]->queue, key, &key);
+			if (!j)
+				break;
 			sch__queue_out(st, j);
-			mu_map_put_u64(&out, id, j);
+			mu_map_put_u64(&out, j->id, j);
 		}
 	for (struct sch_job *j = mu_map_next_u64(&out, 0, &id); j; j = mu_map_next_u64(&out, id + 1, &id))
 		sch__queue_in(st, j);
 	mu_map_clear(&out);
+}
+
+/* Old and new keys do not collide, because both end with the bits that tell the job IDs apart. */
+static void requeue(struct sch_state *st, struct sch_job *j)
+{
+	if (!j->queued)
+		return;
+	sch__queue_out(st, j);
+	sch__queue_in(st, j);
+	sch__work_spend(st, (uint64_t)j->shape->part_count * SCH_COST_INDEX);
+}
+
+/* A state that was loaded meanwhile has the new keys already. That makes no difference, since nothing depends on the
+ * order while starts are paused. */
+bool sch__queues_reorder_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	sch__pass_restart(ev->st);
+	return sch__work_each_job(ev->st, row, requeue);
+}
+
+void sch__queues_rebuild(struct sch_state *st)
+{
+	uint64_t cost = 0;
+	for (uint32_t i = 0; i < st->part_count; i++)
+		cost += st->part[i]->queue.count * SCH_COST_INDEX;
+	if (cost <= sch__work_left(st)) {
+		rebuild_at_once(st);
+		sch__work_spend(st, cost);
+	} else {
+		Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_REORDER);
+		SCH_SET(&row, left, (uint32_t)st->jobs.count);
+		sch__work_add(st, &row);
+	}
 	sch__pass_restart(st);
 }
 

@@ -14,7 +14,9 @@ uint32_t sch__priority_in(const struct sch_state *st, const struct sch_job *j, c
 /* The key under which J, whose queue_key is current, enters PART's queue. */
 uint64_t sch__queue_key_in(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part);
 uint64_t sch__cursor_key(const struct sch_state *st);
-void sch__queues_rebuild(struct sch_state *st); /* after the keys have changed */
-void sch__order_again(struct sch_state *st);	/* after QOS, the configuration or the level changed */
+/* After the keys have changed. Long queues follow in slices of WORK_REORDER. */
+void sch__queues_rebuild(struct sch_state *st);
+bool sch__queues_reorder_slice(struct sch_ev *ev, Mu__WorkRow *row);
+void sch__order_again(struct sch_state *st); /* after QOS, the configuration or the level changed */
 
 #endif

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/map_walk.h"
 #include "sched/state/array.h"
 #include "sched/record/timeline_cache.h"
 #include "sched/state/digest.h"
@@ -20,6 +21,7 @@
 #include "sched/state/resv.h"
 #include "sched/state/tally.h"
 #include "sched/state/topology.h"
+#include "sched/state/work.h"
 
 enum { PURGE_PER_SUBMISSION = 16 };
 
@@ -290,27 +292,39 @@ static void keep_array_record(struct sch_state *st, uint32_t id)
 	}
 }
 
-/* KillWait and OverTimeLimit are part of the moment: after a new configuration, or another partition's word.
- */
+static void move_due(struct sch_state *st, struct sch_job *j)
+{
+	uint8_t key[12];
+	int64_t moment = due_moment(st, j);
+	bool stands = j->due_key > 0;
+	if (moment == j->due_key || (!stands && j->state != JOB_RUNNING))
+		return;
+	sch__pair_key(key, j->due_key, j->id);
+	if (stands)
+		mu_map_del(&st->due, key, sizeof(key));
+	j->due_key = moment > 0 ? moment : 0;
+	sch__pair_key(key, moment, j->id);
+	if (moment > 0)
+		mu_map_put(&st->due, key, sizeof(key), j);
+}
+
 void sch__due_again(struct sch_state *st)
 {
+	struct mu_map_walk walk;
 	uint64_t id = 0;
-	uint8_t key[12];
+	mu_map_walk_from_u64(&walk, &st->living, 0);
+	for (struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &id));)
+		move_due(st, j);
+}
+
+void sch__due_follow_level(struct sch_state *st)
+{
+	uint64_t id = 0;
 	for (struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
 	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
-		int64_t moment = due_moment(st, j);
-		bool stands = j->due_key > 0;
 		if (holds_array_id(j))
 			keep_array_record(st, j->id);
-		if (moment == j->due_key || (!stands && j->state != JOB_RUNNING))
-			continue;
-		sch__pair_key(key, j->due_key, j->id);
-		if (stands)
-			mu_map_del(&st->due, key, sizeof(key));
-		j->due_key = moment > 0 ? moment : 0;
-		sch__pair_key(key, moment, j->id);
-		if (moment > 0)
-			mu_map_put(&st->due, key, sizeof(key), j);
+		move_due(st, j);
 	}
 }
 
@@ -361,7 +375,8 @@ void sch__tomb_out(struct sch_state *st, struct sch_job *j)
 bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec)
 {
 	struct sch_job *j = mu_map_seek(&st->tombs, NULL, 0, 0, NULL, NULL);
-	if (!j || j->end_usec > ended_until_usec)
+	if (!j || j->end_usec > ended_until_usec || !sch__work_left(st) ||
+	    sch__work_about(st, MU__WORK_KIND__WORK_DEPENDENTS, j->id))
 		return false;
 	sch__tomb_out(st, j);
 	sch__errand_index(st, j, false); /* A mail that no node could send so far is dropped. */
@@ -432,6 +447,7 @@ void sch__steps_drop(struct sch_state *st, uint32_t job, uint32_t attempt_below)
 		sch__step_key(own, s->job, s->attempt, s->step);
 		mu_map_del(&st->steps, own, sizeof(own));
 		sch__gone(st, &s->rec);
+		sch__work_spend(st, SCH_COST_VISIT);
 	}
 }
 

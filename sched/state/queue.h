@@ -16,11 +16,14 @@ int64_t sch__job_end_usec(const struct sch_job *j); /* expected end of a running
 /* How long running J may go on behind its time limit, as its partition says, else the cluster; UINT32_MAX:
  * for ever. */
 uint32_t sch__over_time_sec(const struct sch_state *st, const struct sch_job *j);
-void sch__due_again(struct sch_state *st); /* all, after a new configuration */
+/* Of the jobs that run, after a change of KillWait, OverTimeLimit or the time-outs. */
+void sch__due_again(struct sch_state *st);
+/* Of all jobs. Deadlines and the records of arrays have other rules below SCH_LEVEL_COMMANDS. */
+void sch__due_follow_level(struct sch_state *st);
 void sch__tomb_in(struct sch_state *st, struct sch_job *j);
 void sch__tomb_out(struct sch_state *st, struct sch_job *j);
 /* Forgets the job that ended longest ago, when that is not after ENDED_UNTIL_USEC and nothing refers to it.
- */
+ * Its steps are charged to the budget of the event, and without a budget nothing is forgotten. */
 bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec);
 /* MaxJobCount bounds the jobs in State; those that have ended make room for new ones before MinJobAge is
  * over. */

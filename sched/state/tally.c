@@ -1,4 +1,5 @@
 /* sched/state/tally.c: what jobs hold, counted where limits look. All of it is derived from the rows of jobs. */
+#include "proto/base/map_walk.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -6,6 +7,7 @@
 #include "sched/state/fairshare.h"
 #include "sched/record/intern.h"
 #include "sched/state/tally.h"
+#include "sched/state/submit_groups.h"
 
 #include <assert.h>
 
@@ -99,40 +101,47 @@ static void tally_drop(struct sch_state *st, struct sch_spot *s)
 	sch__free(st, t, sizeof(*t));
 }
 
-static void add_submits(struct sch_state *st, struct sch_spot *v, uint32_t n, const struct sch_job *j,
+static void add_submits(struct sch_state *st, struct sch_spot *v, uint32_t n, const struct sch_submit_group *jobs,
 			int sign)
 {
-	uint32_t size = sch__job_size(j);
 	for (uint32_t i = 0; i < n; i++) {
 		struct sch_tally *t = tally_of(st, &v[i]);
-		assert(sign > 0 || t->submits >= size);
-		t->submits = sign > 0 ? t->submits + size : t->submits - size;
-		t->accruing += j->accrue_usec > 0 ? (uint32_t)sign : 0;
+		assert(sign > 0 || t->submits >= jobs->submits);
+		t->submits += (uint32_t)sign * jobs->submits;
+		t->accruing += (uint32_t)sign * jobs->accruing;
 		tally_drop(st, &v[i]);
 	}
 }
 
-static struct sch_qos *qos_of_part(const struct sch_state *st, const struct sch_str *name)
+static struct sch_qos *qos_of_part(const struct sch_state *st, const char *name)
 {
-	const struct sch_part *p = sch__part(st, name->text);
+	const struct sch_part *p = sch__part(st, name);
 	return p ? partition_qos(st, p->row->conf->qos) : NULL;
 }
 
 /* Beside its own QOS a job counts in that of each partition which it names, once in each. */
+static void count_in_partition_qos(struct sch_state *st, const struct sch_submit_group *jobs, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_qos *qos[SCH_PARTS_PER_JOB];
+	for (uint32_t i = 0; i < jobs->part_count && sch__since(st, SCH_LEVEL_LIMITS); i++) {
+		qos[i] = qos_of_part(st, jobs->part[i]);
+		bool fresh = qos[i] && !sch__same(qos[i]->row->name, jobs->qos);
+		for (uint32_t k = 0; k < i && fresh; k++)
+			fresh = qos[i] != qos[k];
+		if (fresh)
+			add_submits(st, v, qos_spots(qos[i], jobs->user, jobs->account, v), jobs, sign);
+	}
+}
+
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign)
 {
 	struct sch_spot v[SCH_SPOTS];
-	const char *qos = sch__text(j->qos), *user = sch__text(j->who->user),
-		   *account = sch__text(j->account);
-	add_submits(st, v, sch__spots(st, j->assoc, qos, NULL, user, account, v), j, sign);
-	for (uint32_t i = 0; i < j->shape->part_count && sch__since(st, SCH_LEVEL_LIMITS); i++) {
-		struct sch_qos *q = qos_of_part(st, j->shape->part[i]);
-		bool fresh = q && !sch__same(q->row->name, qos);
-		for (uint32_t k = 0; k < i && fresh; k++)
-			fresh = q != qos_of_part(st, j->shape->part[k]);
-		if (fresh)
-			add_submits(st, v, qos_spots(q, user, account, v), j, sign);
-	}
+	struct sch_submit_group one;
+	sch__submit_group_of(j, &one);
+	sch__submit_groups_count(st, &one, sign);
+	add_submits(st, v, sch__spots(st, j->assoc, one.qos, NULL, one.user, one.account, v), &one, sign);
+	count_in_partition_qos(st, &one, sign);
 }
 
 static int64_t end_sec(int64_t now_usec, int64_t limit_sec)
@@ -206,29 +215,6 @@ static void tally_add(struct sch_state *st, struct sch_tally *t, const struct sc
 	tally_pace(st, t, d, factor, end, sign);
 	assert(sign > 0 || t->jobs > 0);
 	t->jobs += (uint32_t)sign;
-}
-
-void sch__tally_sum(struct sch_state *st, struct sch_tally *to, const struct sch_tally *from)
-{
-	const uint8_t *key = NULL;
-	size_t len = 0;
-	to->accruing += from->accruing;
-	to->jobs += from->jobs;
-	to->submits += from->submits;
-	if (from->count > to->count) {
-		to->item = sch__grow(st, to->item, to->count * sizeof(to->item[0]),
-				     from->count * sizeof(to->item[0]));
-		to->count = from->count;
-	}
-	for (uint32_t i = 0; i < from->count; i++) {
-		to->item[i].used += from->item[i].used;
-		to->item[i].rate += from->item[i].rate;
-		to->item[i].end += from->item[i].end;
-		to->item[i].weight += from->item[i].weight;
-	}
-	for (void *jobs = mu_map_seek(&from->nodes, NULL, 0, 0, &key, &len); jobs;
-	     jobs = mu_map_seek(&from->nodes, key, len, 1, &key, &len))
-		bump(&to->nodes, key, len, (int)(intptr_t)jobs);
 }
 
 static uint32_t usage_factor_milli(const struct sch_state *st, const struct sch_job *j)
@@ -315,20 +301,56 @@ void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign)
 	add_pause(st, j, sign);
 }
 
-void sch__count_all(struct sch_state *st, int sign)
+static void recount_running(struct sch_state *st, const struct sch_job *j, int sign)
+{
+	if (j->state == JOB_SUSPENDED && sign < 0)
+		add_pause(st, j, sign);
+	if (j->tallied)
+		add_running(st, j, sign);
+	if (j->state == JOB_SUSPENDED && sign > 0)
+		add_pause(st, j, sign);
+}
+
+void sch__recount_running(struct sch_state *st, int sign)
 {
 	uint64_t id = 0;
-	for (const struct sch_job *j = mu_map_next_u64(&st->jobs, 0, &id); j;
-	     j = mu_map_next_u64(&st->jobs, id + 1, &id)) {
-		if (!mu_job_state_ended(j->state))
-			sch__count_submit(st, j, sign);
-		if (j->state == JOB_SUSPENDED && sign < 0)
-			add_pause(st, j, sign);
-		if (j->tallied)
-			add_running(st, j, sign);
-		if (j->state == JOB_SUSPENDED && sign > 0)
-			add_pause(st, j, sign);
+	for (const struct sch_job *j; (j = mu_map_next_u64(&st->living, id + 1, &id));)
+		recount_running(st, j, sign);
+}
+
+void sch__recount_partition_qos(struct sch_state *st, int sign)
+{
+	struct sch_submit_group_walk walk = {0};
+	struct sch_submit_group jobs;
+	while (sch__submit_groups_next(st, &walk, &jobs))
+		count_in_partition_qos(st, &jobs, sign);
+}
+
+static bool may_mean(const char *name, const char *qos)
+{
+	return name && strcasecmp(name, qos) == 0;
+}
+
+void sch__recount_qos(struct sch_state *st, const char *qos, int sign)
+{
+	struct sch_spot v[SCH_SPOTS];
+	struct sch_submit_group_walk walk = {0};
+	struct sch_submit_group jobs;
+	struct mu_map_walk living;
+	uint64_t id = 0;
+	bool of_partition = false;
+	for (uint32_t i = 0; i < st->part_count; i++)
+		of_partition = of_partition || may_mean(st->part[i]->row->conf->qos, qos);
+	while (sch__submit_groups_next(st, &walk, &jobs)) {
+		if (may_mean(jobs.qos, qos))
+			add_submits(st, v, qos_spots(sch__qos(st, jobs.qos), jobs.user, jobs.account, v), &jobs, sign);
+		if (of_partition)
+			count_in_partition_qos(st, &jobs, sign);
 	}
+	mu_map_walk_from_u64(&living, &st->living, 0);
+	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&living, &id));)
+		if (may_mean(sch__text(j->qos), qos) || may_mean(sch__text(j->run->part_qos), qos))
+			recount_running(st, j, sign);
 }
 
 int64_t sch__tally_ahead(const struct sch_tally *t, uint32_t tres, int64_t now_usec)

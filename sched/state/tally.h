@@ -36,15 +36,15 @@ int64_t sch__nodes_with(const struct sch_extra *extra, const struct sch_spot *s,
 void sch__nodes_of(const struct sch_state *st, const struct sch_extra *extra, const struct sch_spot *s,
 		   struct mu_bits *ret);
 
-void sch__tally_sum(struct sch_state *st, struct sch_tally *to, const struct sch_tally *from);
 void sch__count_submit(struct sch_state *st, const struct sch_job *j, int sign);
 void sch__count_running(struct sch_state *st, struct sch_job *j, int sign);
 /* While J, which is counted, is suspended: what it holds counts for limits, and no usage grows of it. */
 void sch__count_pause(struct sch_state *st, struct sch_job *j, int sign);
-/* Takes all jobs out of the tallies, and puts them in again: around whatever changes where a job counts or
- * what is counted of it, such as a new QOS that a partition names already. No row changes; no job may
- * between. */
-void sch__count_all(struct sch_state *st, int sign);
+/* Each of these is called with -1 before and with 1 after a change of where jobs count, or of what is counted of them.
+ * No row changes, and no job may change in between. None visits a pending job. */
+void sch__recount_running(struct sch_state *st, int sign);		/* the list of TRES */
+void sch__recount_partition_qos(struct sch_state *st, int sign);	/* the QOS of partitions */
+void sch__recount_qos(struct sch_state *st, const char *qos, int sign); /* a new QOS, which may be named already */
 /* Counts it as started within the pass. */
 void sch__limit_note(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 		     const struct sch_demand *d, int64_t limit_sec, int sign, struct sch_extra *extra);

@@ -22,7 +22,7 @@ uint32_t sch__work_left(const struct sch_state *st)
 	return st->work_limit > st->work_spent ? (uint32_t)(st->work_limit - st->work_spent) : 0;
 }
 
-void sch__work_spend(struct sch_state *st, uint32_t cost)
+void sch__work_spend(struct sch_state *st, uint64_t cost)
 {
 	st->work_spent += cost;
 }
@@ -116,7 +116,8 @@ Mu__WorkRow sch__work_of_user(Mu__WorkKind kind, uint32_t uid)
 	Mu__WorkRow row = MU__WORK_ROW__INIT;
 
 	SCH_SET(&row, kind, kind);
-	SCH_SET(&row, lane, uid);
+	/* No command waits for dependents, so they must not delay the user's requests or count against them. */
+	SCH_SET(&row, lane, kind == MU__WORK_KIND__WORK_DEPENDENTS ? UINT64_C(2) << 32 | uid : uid);
 	return row;
 }
 
@@ -131,6 +132,18 @@ Mu__WorkRow sch__work_of_cluster(Mu__WorkKind kind)
 const Mu__WorkRow *sch__work(const struct sch_state *st, uint32_t id)
 {
 	return sch__numbered_row(st, SCH_ROW_WORK, id);
+}
+
+void sch__work_keep_event(const struct sch_ev *ev, const Mu__Event *event, Mu__WorkRow *row)
+{
+	Mu__Event kept = *event;
+
+	kept.author = (Mu__Author *)ev->author;
+	kept.request = NULL;
+	row->has_event = true;
+	row->event.len = mu__event__get_packed_size(&kept);
+	row->event.data = mu_arena_alloc(ev->arena, row->event.len);
+	mu__event__pack(&kept, row->event.data);
 }
 
 void sch__work_add(struct sch_state *st, const Mu__WorkRow *row)
@@ -209,10 +222,19 @@ bool sch__work_withholds(const struct sch_state *st, const struct sch_job *j)
 bool sch__work_pauses_starts(const struct sch_state *st)
 {
 	return sch__work_pending(st, MU__WORK_KIND__WORK_RESET_PRIORITIES) ||
-	       sch__work_pending(st, MU__WORK_KIND__WORK_REORDER);
+	       sch__work_pending(st, MU__WORK_KIND__WORK_REORDER) ||
+	       sch__work_pending(st, MU__WORK_KIND__WORK_NODE_UPDATE);
 }
 
 /* ---- for slices ---- */
+
+void sch__work_note_refusal(const struct sch_ev *ev, const struct mu_err *err, Mu__WorkRow *row)
+{
+	if (!err->code || row->code)
+		return;
+	SCH_SET(row, code, err->code);
+	row->text = mu_pb_is_text(err->text) ? mu_arena_strdup(ev->arena, err->text) : NULL;
+}
 
 bool sch__work_each_job(struct sch_state *st, Mu__WorkRow *row, void (*visit)(struct sch_state *, struct sch_job *))
 {

@@ -189,6 +189,8 @@ static const ProtobufCMessageDescriptor *type_of(uint8_t kind)
 		return &mu__reservation_row__descriptor;
 	case SCH_ROW_ARRAY:
 		return &mu__array_row__descriptor;
+	case SCH_ROW_WORK:
+		return &mu__work_row__descriptor;
 	case SCH_ROW_DEPENDENCY:
 		return &mu__dependency_row__descriptor;
 	case SCH_ROW_FAIR_SHARE:
