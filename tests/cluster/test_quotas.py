@@ -100,6 +100,16 @@ def test_quota_of_log_bytes(t):
 
 
 @test(prolog=False)
+def test_quota_of_changes(t):
+    c = cluster(t, "user_changes=3")
+    jobs = [c.sbatch("-H", "--wrap", "true", user=USER) for _ in range(3)]
+    c.run("scontrol", "release", jobs[0], user=USER).refused("user_changes=3")
+    c.run("sbatch", "--test-only", "--wrap", "true", user=USER).ok()
+    c.run("scancel", *jobs, user=USER).ok()
+    other_job_runs(c)
+
+
+@test(prolog=False)
 def test_repeated_environment_counts_once(t):
     c = cluster(t, "user_log_mib=1")
     env = {"LARGE": os.urandom(20 * KIB).hex()}

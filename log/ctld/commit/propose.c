@@ -15,8 +15,6 @@
 
 enum { SHARE = 64 }; /* events after which an entry does not wait for the one in flight */
 
-enum { STORED_BYTES_PER_EVENT = 256 }; /* besides the event: its answer, its index rows and its part of the entry */
-
 static struct ctl_batch *batch_of(struct ctl *c)
 {
 	if (!c->batch) {
@@ -60,7 +58,7 @@ void ctl_propose_event(struct ctl *c, const Mu__Event *event, struct ctl_req *re
 	if (event->kind_case == MU__EVENT__KIND_DECIDED)
 		b->has_decided = true;
 	if (req)
-		ctl_pacing_add_bytes(req, bytes + STORED_BYTES_PER_EVENT);
+		ctl_pacing_add_event(req, bytes);
 	add_part(b, LOG_PART_EVENT, offset, req);
 }
 

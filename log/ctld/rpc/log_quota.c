@@ -28,6 +28,17 @@ static bool frees_space(const Mu__Request *request)
 	return ctl_request_is_cancellation(request);
 }
 
+/* If not, it refuses and frees REQ. */
+static bool is_below_quota(struct ctl *c, struct ctl_req *req, enum ctl_quota quota)
+{
+	uint64_t owner = ctl_quota_owner(req->author->uid, ctl_request_is_cancellation(req->request));
+
+	if (!ctl_quota_wait_msec(quota, owner, ctl_mono_msec()))
+		return true;
+	ctl_req_over_quota(c, req, quota, owner);
+	return false;
+}
+
 bool ctl_log_quota_admit(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__Request *request = req->request;
@@ -52,12 +63,9 @@ bool ctl_log_quota_admit(struct ctl *c, struct ctl_req *req)
 			ctl_req_fail(c, req, MU_EDISKFULL, is_submission ? NULL : text);
 		return false;
 	}
-	uint64_t owner = ctl_quota_owner(req->author->uid, ctl_request_is_cancellation(request));
-	if (is_counted && !req->maybe_in_log && ctl_quota_wait_msec(CTL_QUOTA_LOG_BYTES, owner, ctl_mono_msec())) {
-		ctl_req_over_quota(c, req, CTL_QUOTA_LOG_BYTES, owner);
-		return false;
-	}
-	return true;
+	if (!is_counted || req->maybe_in_log)
+		return true;
+	return is_below_quota(c, req, CTL_QUOTA_LOG_BYTES) && is_below_quota(c, req, CTL_QUOTA_CHANGES);
 }
 
 /* TEXT may be NULL. The cut is marked, and falls between UTF-8 characters. */
@@ -73,18 +81,19 @@ static void shorten(char *text)
 	memcpy(text + len, mark, sizeof mark);
 }
 
-void ctl_log_quota_count_steps(struct ctl *c, Mu__StepsReported *steps)
+void ctl_log_quota_count_steps(struct ctl *c, uint32_t job_id, Mu__StepRow **steps, size_t count)
 {
-	const Mu__JobRow *job = steps->n_step ? sch_job(c->st, steps->job) : NULL;
+	const Mu__JobRow *job = count ? sch_job(c->st, job_id) : NULL;
 	int64_t now_msec = ctl_mono_msec();
 
 	if (!job || job->uid == 0 || job->uid == c->slurm_uid)
 		return;
 	uint64_t owner = ctl_quota_owner(job->uid, false);
-	if (c->disk_low || ctl_quota_wait_msec(CTL_QUOTA_LOG_BYTES, owner, now_msec))
-		for (size_t i = 0; i < steps->n_step; i++) {
-			shorten(steps->step[i]->name);
-			shorten(steps->step[i]->submit_line);
+	for (size_t i = 0; i < count; i++) {
+		if (c->disk_low || ctl_quota_wait_msec(CTL_QUOTA_LOG_BYTES, owner, now_msec)) {
+			shorten(steps[i]->name);
+			shorten(steps[i]->submit_line);
 		}
-	ctl_quota_spend(CTL_QUOTA_LOG_BYTES, owner, (int64_t)mu__steps_reported__get_packed_size(steps), now_msec);
+		ctl_quota_spend(CTL_QUOTA_LOG_BYTES, owner, (int64_t)mu__step_row__get_packed_size(steps[i]), now_msec);
+	}
 }

@@ -662,12 +662,13 @@ static void lead_report(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	for (size_t i = 0; i < ask->n_steps; i++) {
 		event->kind_case = MU__EVENT__KIND_STEPS_REPORTED;
 		event->steps_reported = ask->steps[i];
-		ctl_log_quota_count_steps(c, ask->steps[i]);
+		ctl_log_quota_count_steps(c, ask->steps[i]->job, ask->steps[i]->step, ask->steps[i]->n_step);
 		propose_or_wait(c, req, event);
 	}
 	for (size_t i = 0; i < ask->n_ended; i++) {
 		event->kind_case = MU__EVENT__KIND_ATTEMPT_ENDED;
 		event->attempt_ended = ask->ended[i];
+		ctl_log_quota_count_steps(c, ask->ended[i]->job, ask->ended[i]->step, ask->ended[i]->n_step);
 		propose_or_wait(c, req, event);
 	}
 	for (size_t i = 0; i < ask->n_errand; i++) {

@@ -225,11 +225,14 @@ static void look(struct ctl *c, void *arg)
 	struct look *l = arg;
 
 	(void)ctl_project_wait(c, l->pos, PAST_WAIT_MSEC);
+	int64_t began_usec = ctl_mono_usec();
 	for (struct ctl_past *p = l->req->past; p; p = p->next) {
 		if (p->asked)
 			read_past(c, p, &scratch, &l->req->arena);
 		mu_arena_reset(&scratch);
 	}
+	/* Nodes need these threads too. */
+	ctl_pacing_add_time(l->req, ctl_mono_usec() - began_usec);
 	ctl_post(c, looked, l);
 }
 

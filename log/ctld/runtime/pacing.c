@@ -20,6 +20,8 @@ enum {
 	BACKLOG_BYTES = 8 << 20,
 	BACKLOG_ROOM_USEC = 4000,
 	BACKLOG_ROOM_BYTES = 256 << 10,
+	/* What is stored besides an event: its answer, its index rows and its part of the entry. */
+	BYTES_PER_EVENT = 256,
 };
 
 /* The owner of writes that are in progress or queued. */
@@ -213,6 +215,13 @@ void ctl_pacing_add_bytes(struct ctl_req *req, size_t bytes)
 	int64_t now_msec = ctl_mono_msec();
 	ctl_quota_spend(CTL_QUOTA_WRITE_BYTES, w->owner, (int64_t)bytes, now_msec);
 	ctl_quota_spend(CTL_QUOTA_LOG_BYTES, w->owner, (int64_t)bytes, now_msec);
+}
+
+void ctl_pacing_add_event(struct ctl_req *req, size_t bytes)
+{
+	ctl_pacing_add_bytes(req, bytes + BYTES_PER_EVENT);
+	if (req->pacing.writer)
+		ctl_quota_spend(CTL_QUOTA_CHANGES, req->pacing.writer->owner, 1, ctl_mono_msec());
 }
 
 void ctl_pacing_done(struct ctl_req *req)

@@ -35,6 +35,8 @@ void ctl_pacing_run(struct ctl *c, struct ctl_req *req, void (*work)(struct ctl 
 void ctl_pacing_add_time(struct ctl_req *req, int64_t usec);
 /* Counts BYTES that were proposed for REQ, for the daily quota too. */
 void ctl_pacing_add_bytes(struct ctl_req *req, size_t bytes);
+/* The same for an event, which also counts as a change. */
+void ctl_pacing_add_event(struct ctl_req *req, size_t bytes);
 /* REQ is about to be freed. Any thread, unless it was paced. */
 void ctl_pacing_done(struct ctl_req *req);
 
