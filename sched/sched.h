@@ -109,6 +109,8 @@ const Mu__ClusterRow *
 sch_cluster(const struct sch_state *st); /* borrowed until the next evolve; so are the next four */
 const Mu__Config *sch_config(const struct sch_state *st);
 const Mu__JobRow *sch_job(const struct sch_state *st, uint32_t id); /* NULL when not in State */
+/* The same without alloc, left, gpu_usage and node_count, so that the cost does not grow with the job's nodes. */
+const Mu__JobRow *sch_job_summary(const struct sch_state *st, uint32_t id);
 /* sch_job, sch_node and the like build each row that they return. This frees those rows, as an evolve does. */
 void sch_release_rows(const struct sch_state *st);
 /* Whether ID has been issued, and is too recent to be issued again soon. */

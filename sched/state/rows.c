@@ -427,6 +427,20 @@ const Mu__JobRow *sch_job(const struct sch_state *st, uint32_t id)
 	return j ? sch__job_row(j, &st->scratch->read) : NULL;
 }
 
+const Mu__JobRow *sch_job_summary(const struct sch_state *st, uint32_t id)
+{
+	const struct sch_job *j = sch__job(st, id);
+	if (!j || !j->run)
+		return sch_job(st, id);
+	struct sch_job job = *j;
+	struct sch_run run = *j->run;
+	job.run = &run;
+	run.alloc_count = run.left_count = run.gpu_usage_count = 0;
+	Mu__JobRow *row = sch__job_row(&job, &st->scratch->read);
+	row->job_key.data = (uint8_t *)j->job_key; /* not that of the copy */
+	return row;
+}
+
 const Mu__NodeRow *sch_node(const struct sch_state *st, const char *name)
 {
 	const struct sch_node *n = sch__node(st, name);
