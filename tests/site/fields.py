@@ -8,7 +8,7 @@ DRAWN_FIELDS = 80  # by each site, equally many of each event
 
 # What a valid request needs, by a prefix of the event and field that is drawn.
 VALID = {
-    "submitted": ".spec.batch=1 .spec.time_limit_sec=3600 user={user} as=drawn runs=900",
+    "submitted": ".spec.batch=1 .spec.time_limit_sec=3600 user={user} {operator} as=drawn runs=900",
     "submitted.component": ".component.ntasks=1",
     "job_signal": ".job={job}",
     "job_hold": ".job={job}",
@@ -21,8 +21,8 @@ VALID = {
     "partition_update": ".conf.name={partition}",
     "accounts_changed.change.account": ".change.account.name={account}",
     "accounts_changed.change.user": ".change.user.name={user}",
-    "accounts_changed.change.assoc": ".change.assoc.account={account} .change.assoc.user={user}",
-    "accounts_changed.change.qos": ".change.qos.name=low",
+    "accounts_changed.change.assoc": ".change.assoc.account={account} .change.assoc.user={user} .change.assoc.create=1",
+    "accounts_changed.change.qos": ".change.qos.name={qos} .change.qos.create=1",
     "accounts_changed.change.remove.assoc": ".change.remove.assoc.account=class1 .change.remove.assoc.user=user1000",
     "accounts_changed.change.rename": ".change.rename.name=user1001 .change.rename.new_name=user999",
     "accounts_changed.change.catalog.cluster.": ".change.catalog.cluster.name=other",
@@ -33,8 +33,10 @@ VALID = {
     "accounts_changed.change.catalog.job": ".change.catalog.job.job=$last",
     "reservation_changed": ".row.name=drawn .create={bit} .row.start_usec=+600 .duration_sec=3600 .row.node_cnt=1 .set_users=1 "
                            ".row.user={user}",
-    "jobs_imported": ".serial={serial} .run.job.id=900000 .run.job.state=3 .run.job.user={user} .run.job.spec.name=old "
+    "jobs_imported": ".serial=$import .run.job.id={serial} .run.job.state=3 .run.job.user={user} .run.job.spec.name=old "
+                     ".run.job.imported.alloc_tres=cpu=4,gres/gpu=1 .run.job.account={account} "
                      ".run.job.submit_usec=1700000000000000 .run.job.start_usec=1700000001000000 .run.job.end_usec=1700000900000000",
+    "jobs_imported.run.step": ".run.step.step=0 .run.step.state=3",
     "power_exclusions": ".key=SuspendExcNodes .value={node}",
     "nodes_changed.create": ".create.name=extra{serial} .create.state=FUTURE .create.cpus=4",
     "cron_table_set": ".owner.uid=0 .owner.user=root .text=table .entry.first_line=1 .entry.last_line=1 .entry.job.spec.batch=1 "
@@ -83,11 +85,15 @@ def draw_request(site, field, all_fields):
     siblings = [other for other in all_fields if other[0] == event and other[1].rpartition(".")[0] == message]
     chosen = [field] + rng.sample(siblings, min(rng.choice([0, 0, 1, 2]), len(siblings)))
     words = [text for prefix, text in VALID.items() if (event + path).startswith(prefix)]
+    for part, name in [("tres", "cpu"), ("gres", "gpu")]:
+        if part in message.rpartition(".")[2]:
+            words += [f"{other}={name if kind == 'text' else 2}" for _, other, kind in siblings if other.endswith((".name", ".count"))]
     words += [f"{name}={draw_value(site, name, kind)}" for _, name, kind in chosen]
     user = site.user()
     return f"try event {event} " + " ".join(words).format(
         user=user, account=site.account_of[user], job=rng.choice(["$running", "$pending", "$last"]), node=site.node_range(),
-        partition=rng.choice(["debug"] * 8 + site.partitions), bit=rng.randint(0, 1), serial=rng.randint(1, 3))
+        partition=rng.choice(["debug"] * 8 + site.partitions), bit=rng.randint(0, 1), serial=rng.randint(1, 9),
+        qos=rng.choice(["spare", "spare", "low"]), operator=rng.choice(["", "op"]))
 
 
 def plan_requests(site, seed, all_fields):

@@ -22,13 +22,14 @@ def advance(site, until):
     site.now = until
 
 
-def generate(seed, program, days=None):
+def generate(seed, program, days=None, checks=("all",)):
     """The same seed gives the same lines, as long as PROGRAM has the same feature version and event fields."""
     rng = random.Random(seed)
-    drawn_days = rng.randint(7, 21)
-    site = layout.Site(rng, program.level, days or drawn_days)
+    idle_users = rng.choice([10, 10, 10, 10, 50, 200, 1000, 4000])
+    drawn_days = rng.randint(7, 21) if idle_users < 1000 else rng.randint(3, 7)  # Every check of a large state takes long.
+    site = layout.Site(rng, program.level, days or drawn_days, idle_users)
     setup, reconfigures = layout.draw_site(site)
-    lines = ["check all", *setup]
+    lines = ["check activity " + " ".join(checks), *setup]
     gpus, load = site.gpu_nodes * site.gpus_per_node, rng.uniform(0.6, 1.0)
     site.stretch = gpus * load * DAY / GPU_SECONDS_PER_DAY
     activities = {**users.ACTIVITIES, **administrators.ACTIVITIES}

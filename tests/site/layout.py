@@ -13,6 +13,7 @@ class Site:
     rng: random.Random
     level: int  # the feature version of the program
     days: int
+    idle_users: int  # most users of a large site submit nothing in a given month
     nodes: int = 0
     gpu_nodes: int = 0  # n1 to this one
     gpus_per_node: int = 0
@@ -111,7 +112,7 @@ def draw_policy(site, preemption):
     yield f"config SlurmdTimeout={4 * HOUR} ReturnToService={rng.choice([0, 1, 2, 2])} MinJobAge={rng.choice([300, HOUR])}"
     yield "config Licenses=solver:4 ScronParameters=enable MaxNodeCount=100"
     if site.chance(0.85):
-        yield (f"config PriorityType=priority/multifactor PriorityCalcPeriod={rng.choice([120, 360])} PriorityWeightAge=1000 "
+        yield (f"config PriorityType=priority/multifactor PriorityCalcPeriod={rng.choice([120, 360]) if site.idle_users < 1000 else 720} PriorityWeightAge=1000 "
                f"PriorityWeightFairshare={rng.choice([0, 10000, 100000])} PriorityWeightQOS=5000 PriorityWeightPartition=1000 "
                f"PriorityWeightJobSize={rng.choice([0, 1000])} PriorityDecayHalfLife={rng.choice(['1-0', '7-0'])}")
     if preemption:
@@ -146,10 +147,9 @@ def draw_accounts(site):
     for number in range(1, rng.randint(3, 16) + 1):
         site.account_of[f"user{number}"] = rng.choice(site.accounts)
         yield f"user user{number} account={site.account_of[f'user{number}']} {draw_limit(site) if site.chance(0.15) else ''}"
-    # Most users of a large site submit nothing in a given month.
-    idle_users, first = rng.choice([10, 10, 100, 1000, 6000]), 1000
+    first = 1000
     for number in range(1, 6):
-        last = first + idle_users // 5 - 1
+        last = first + site.idle_users // 5 - 1
         yield f"account class{number} parent={rng.choice(parents)}"
         yield f"user user[{first}-{last}] account=class{number}"
         site.classes.append((f"class{number}", first, last))

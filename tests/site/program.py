@@ -6,8 +6,6 @@ import signal
 import subprocess
 import tempfile
 
-CPU_SECONDS_MAX = 600  # of one run
-
 
 @dataclasses.dataclass
 class Failure:
@@ -41,8 +39,9 @@ class Outcome:
 
 
 class Program:
-    def __init__(self, path):
+    def __init__(self, path, cpu_seconds):
         self.path = path
+        self.cpu_limit = f"--cpu={cpu_seconds}:{cpu_seconds + 1}"
         described = subprocess.run([path, "--describe"], check=True, stdout=subprocess.PIPE, text=True).stdout
         rows = [line.split() for line in described.splitlines()]
         self.level = int(rows[0][1])
@@ -52,7 +51,7 @@ class Program:
         with tempfile.NamedTemporaryFile("w", encoding="utf-8", suffix=".scn") as file:
             file.write("\n".join(lines) + "\n")
             file.flush()
-            ran = subprocess.run(["prlimit", f"--cpu={CPU_SECONDS_MAX}", "--core=0", self.path, file.name], capture_output=True,
+            ran = subprocess.run(["prlimit", self.cpu_limit, "--core=0", self.path, file.name], capture_output=True,
                                  text=True, errors="replace")
         outcome = Outcome()
         for kind, name, value in re.findall(r"^(count|peak) (.*) (\d+)$", ran.stdout, re.M):

@@ -17,7 +17,7 @@
 enum {
 	DEFAULT_RUN_SEC = 3600,
 	ENTRIES_AT_ONCE_MAX = 100000,
-	TICKS_IN_A_ROW_MAX = 3600, /* one second apart, and with no other entry between them */
+	TICKS_IN_A_ROW_MAX = 300, /* one second apart, and with no other entry between them */
 };
 
 struct agent {
@@ -307,7 +307,7 @@ static bool log_tick(struct story *s)
 {
 	Mu__Event *event = story_event(s, MU__EVENT__KIND_TICK);
 	bool follows_tick = sch_now_usec(s->h.st) == sch_cluster(s->h.st)->last_tick_usec;
-	bool in_a_row = follows_tick && s->h.now_usec - sch_now_usec(s->h.st) <= SECOND;
+	bool in_a_row = follows_tick && s->h.now_usec - sch_now_usec(s->h.st) == SECOND;
 
 	s->agents->ticks_in_a_row = in_a_row ? s->agents->ticks_in_a_row + 1 : 0;
 	if (s->agents->ticks_in_a_row > TICKS_IN_A_ROW_MAX)
@@ -351,6 +351,8 @@ static bool come_to_rest(struct story *s)
 				return false;
 		while (!s->h.failure[0] && s->h.count - first <= ENTRIES_AT_ONCE_MAX && h_decide(&s->h))
 			continue;
+		if (sch_work_count(s->h.st) && !log_tick(s)) /* Ticks continue work that goes on in slices. */
+			return false;
 		if (s->h.count - first > ENTRIES_AT_ONCE_MAX)
 			return wrong(s, "the cluster does not come to rest");
 	} while (s->h.count != before && !s->h.failure[0]);

@@ -33,8 +33,8 @@ static uint32_t newest_job_in_state(const struct story *s, uint32_t state)
 	return 0;
 }
 
-/* The job that a predefined name stands for, or 0. */
-static uint32_t predefined_job(const struct story *s, const char *name)
+/* The number that a predefined name stands for, or 0. */
+static uint32_t predefined_number(const struct story *s, const char *name)
 {
 	if (strcmp(name, "running") == 0)
 		return newest_job_in_state(s, JOB_RUNNING);
@@ -42,6 +42,8 @@ static uint32_t predefined_job(const struct story *s, const char *name)
 		return newest_job_in_state(s, JOB_PENDING);
 	if (strcmp(name, "suspended") == 0)
 		return newest_job_in_state(s, JOB_SUSPENDED);
+	if (strcmp(name, "import") == 0)
+		return (uint32_t)sch_cluster(s->h.st)->imports + 1;
 	if (strcmp(name, "last") == 0 && s->labels)
 		return s->labels->last_job;
 	return 0;
@@ -54,7 +56,7 @@ static bool append_jobs(const struct story *s, const char *name, struct mu_buf *
 	const char *separator = in_dependency ? ":" : ",";
 
 	if (!label) {
-		uint32_t id = predefined_job(s, name);
+		uint32_t id = predefined_number(s, name);
 
 		mu_buf_printf(out, "%u", id);
 		return id != 0;

@@ -8,6 +8,7 @@
 struct jobs {
 	struct mu_map unfinished;  /* IDs of jobs that have not ended; the values mean nothing */
 	struct mu_map unexplained; /* likewise, of pending jobs without a reason or an expected start */
+	struct mu_map completing;  /* likewise, of jobs that only wait for reports */
 	struct mu_map cancelled;   /* likewise, of jobs and arrays that were cancelled since the last rest */
 };
 
@@ -52,7 +53,9 @@ static void note_job_row(struct story *s, struct jobs *jobs, uint32_t id)
 	}
 	bool ended = mu_job_state_ended(job->state);
 	bool explained = job->reason || job->plan_start_usec || job->het_offset;
+	bool lacks_node = job->errands && !job->errand_node; /* No node is up to run its EpilogSlurmctld. */
 
+	set_member(&jobs->completing, id, job->state == JOB_COMPLETING && !lacks_node);
 	set_member(&jobs->unfinished, id, !ended);
 	set_member(&jobs->unexplained, id, job->state == JOB_PENDING && !explained);
 	if (ended && was_unfinished) {
@@ -100,13 +103,10 @@ static void check_cancelled(struct story *s, uint32_t id)
 static void at_rest(struct story *s, void *self)
 {
 	struct jobs *jobs = self;
-	struct sch_counts counts;
 	uint64_t id;
 
-	sch_job_counts(s->h.st, &counts);
-	if (counts.jobs_completing && !agents_have_outage(s))
-		check_fail(s, "%u jobs stay COMPLETING although every node follows its orders",
-			   counts.jobs_completing);
+	if (mu_map_next_u64(&jobs->completing, 0, &id) && !agents_have_outage(s))
+		check_fail(s, "job %u stays COMPLETING although every node follows its orders", (uint32_t)id);
 	for (id = 0; mu_map_next_u64(&jobs->cancelled, id, &id); id++)
 		check_cancelled(s, (uint32_t)id);
 	mu_map_clear(&jobs->cancelled);
@@ -120,6 +120,7 @@ static void close_jobs(void *self)
 
 	mu_map_clear(&jobs->unfinished);
 	mu_map_clear(&jobs->unexplained);
+	mu_map_clear(&jobs->completing);
 	mu_map_clear(&jobs->cancelled);
 }
 
