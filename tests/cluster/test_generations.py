@@ -163,13 +163,16 @@ def test_old_copies_of_three_controllers(t):
 
 @test(prolog=False)
 def test_jobs_outlive_an_empty_controller(t):
-    """A controller that starts on an empty disk before the restore costs no job."""
+    """A new cluster that is started by mistake before the restore costs no job."""
     c = t.cluster(controllers=1, nodes=1)
     job = Job(c, "job")
     saved = backup(c, "backup")
     c.kill("c1")
     shutil.rmtree(state(c))
+    c.run("musterd", "-n", "c1", "--new-cluster").ok()
     c.start("c1")
+    c.leader(60)
+    local.enrol(c.c)
     wait_until("the agent's refusal", 60, lambda: logged(c, "n1", "has started a new cluster"))
     restore(c, saved)
     job.completes_once()

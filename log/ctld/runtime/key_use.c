@@ -138,7 +138,8 @@ static void exit_if_mounted_over(const struct ctl *c)
 {
 	struct stat now;
 
-	if (stat(c->state_dir, &now) || now.st_dev == use.state_dir.st_dev)
+	if (stat(c->state_dir, &now) ||
+	    (now.st_dev == use.state_dir.st_dev && now.st_ino == use.state_dir.st_ino))
 		return;
 	diag(DIAG_FATAL, "A file system was mounted on StateSaveLocation %s. Start controller %s again to use it.",
 	     c->state_dir, c->opt.name);
