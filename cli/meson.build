@@ -20,7 +20,7 @@ cli_lib = static_library('mu_cli', files(
     'history/filter_changes.c', 'history/forecast.c', 'history/life.c', 'history/node_events.c', 'history/settings.c',
     'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_json.c',
     'queue/scancel.c', 'queue/sdiag.c', 'queue/sdiag_rpc.c', 'queue/squeue.c', 'queue/squeue_steps.c',
-    'sacctmgr/add.c', 'sacctmgr/change.c', 'sacctmgr/cluster_events.c', 'client/reservation_assocs.c', 'sacctmgr/columns.c', 'sacctmgr/delete.c', 'sacctmgr/job_edit.c',
+    'sacctmgr/add.c', 'sacctmgr/change.c', 'sacctmgr/cluster_events.c', 'client/reservation_assocs.c', 'sacctmgr/columns.c', 'sacctmgr/delete.c', 'sacctmgr/remaining.c', 'sacctmgr/job_edit.c',
     'sacctmgr/limits.c', 'sacctmgr/modify.c', 'sacctmgr/resource.c', 'sacctmgr/sacctmgr.c',
     'sacctmgr/sacctmgr_archive.c', 'sacctmgr/sacctmgr_common.c', 'sacctmgr/sacctmgr_dump.c',
     'sacctmgr/sacctmgr_fields.c', 'sacctmgr/sacctmgr_info.c', 'sacctmgr/sacctmgr_json.c', 'sacctmgr/sacctmgr_list.c',

@@ -34,6 +34,11 @@ static int nothing_new(struct mgr *m)
 	return mgr_nothing(m, "Nothing new added.");
 }
 
+static int check_progress(struct mgr *m, struct mu_err *err)
+{
+	return m->check_progress ? m->check_progress(m, err) : 0;
+}
+
 /* ---- accounts ---- */
 
 static int add_account_records(struct mgr *m, const struct names *accounts, struct mu_err *err)
@@ -48,7 +53,8 @@ static int add_account_records(struct mgr *m, const struct names *accounts, stru
 		mgr_say(m, "%s  %s\n", m->changes ? "" : " Adding Account(s)\n", accounts->name[i]);
 		Mu__AccountPut *p = mgr_put_account(m, accounts->name[i]);
 
-		rc = mgr_account_settings(m, p, false, false, err);
+		rc = check_progress(m, err);
+		rc = rc ? rc : mgr_account_settings(m, p, false, false, err);
 		if (!p->organization && parent && strcmp(parent, "root") != 0)
 			p->organization = (char *)parent;
 	}
@@ -63,8 +69,9 @@ static int add_account_assoc(struct mgr *m, struct mgr_cluster *c, const char *n
 			     struct mu_err *err)
 {
 	Mu__AssocPut *p = mgr_new_assoc_put(m, name, NULL, NULL);
-	int rc = mgr_assoc_settings(m, p, NULL, false, err);
+	int rc = check_progress(m, err);
 
+	rc = rc ? rc : mgr_assoc_settings(m, p, NULL, false, err);
 	if (rc)
 		return rc;
 	if (mgr_assoc(m, c, name, NULL, NULL)) {
@@ -116,7 +123,7 @@ struct new_users {
 	struct names users, accounts, partitions, wckeys;
 	const char *default_account, *default_wckey, *admin;
 	size_t assocs, keys;
-	const char *skipped; /* a line for each account that one of the clusters lacks */
+	struct mu_buf skipped; /* a line for each account that one of the clusters lacks */
 };
 
 static void add_user_records(struct mgr *m, const struct new_users *u)
@@ -148,19 +155,20 @@ static int add_user_assocs(struct mgr *m, struct new_users *u, struct mgr_cluste
 			   const char *user, struct mu_err *err)
 {
 	if (!mgr_assoc(m, c, account, NULL, NULL)) {
-		u->skipped = mu_arena_printf(&m->cli->arena, "%sNo account %s on cluster %s, skipping.\n",
-					     u->skipped ? u->skipped : "", account, c->name);
+		mu_buf_printf(&u->skipped, "No account %.200s on cluster %s, skipping.\n", account, c->name);
 		return 0;
 	}
 	for (size_t i = 0; i < (u->partitions.count ? u->partitions.count : 1); i++) {
-		Mu__AssocPut *p =
-		    mgr_new_assoc_put(m, account, user, u->partitions.count ? u->partitions.name[i] : NULL);
-		int rc = mgr_assoc_settings(m, p, NULL, false, err);
+		const char *partition = u->partitions.count ? u->partitions.name[i] : NULL;
 
+		if (mgr_assoc(m, c, account, user, partition))
+			continue;
+		Mu__AssocPut *p = mgr_new_assoc_put(m, account, user, partition);
+		int rc = check_progress(m, err);
+
+		rc = rc ? rc : mgr_assoc_settings(m, p, NULL, false, err);
 		if (rc)
 			return rc;
-		if (mgr_assoc(m, c, account, user, p->partition))
-			continue;
 		mgr_say(m, "%s", u->assocs++ ? "" : " Associations =\n");
 		mgr_say_assoc(m, mgr_put_assoc(m, c, p), ACCOUNT_WIDTH);
 	}
@@ -199,7 +207,7 @@ static int add_memberships(struct mgr *m, struct new_users *u, struct mu_err *er
 				if (mgr_listed(m, F_CLUSTER, m->cluster[k]->name))
 					rc = add_user_assocs(m, u, m->cluster[k], u->accounts.name[a],
 							     u->users.name[i], err);
-	for (size_t i = 0; i < u->users.count; i++)
+	for (size_t i = 0; i < u->users.count && !rc; i++)
 		for (size_t k = 0; k < m->clusters; k++)
 			if (mgr_listed(m, F_CLUSTER, m->cluster[k]->name))
 				add_wckeys(m, u, m->cluster[k], u->users.name[i]);
@@ -240,7 +248,7 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 static int no_user_added(struct mgr *m, const struct new_users *u)
 {
 	mu_buf_reset(&m->report);
-	mu_buf_str(&m->report, u->skipped ? u->skipped : "Request didn't affect anything\n");
+	mu_buf_str(&m->report, u->skipped.len ? (const char *)u->skipped.data : "Request didn't affect anything\n");
 	mgr_say(
 	    m, "Nothing added.\nMake sure the accounts requested here have been added to the system/cluster. "
 	       "(sacctmgr add account...)\n");
@@ -248,8 +256,14 @@ static int no_user_added(struct mgr *m, const struct new_users *u)
 	return 1;
 }
 
+static void new_users_done(struct new_users *u)
+{
+	mu_buf_free(&u->skipped);
+}
+
 static int add_user(struct mgr *m)
 {
+	MU_CLEANUP(new_users_done)
 	struct new_users u = {.users = names_of(m, F_USER),
 			      .accounts = names_of(m, F_ACCOUNT),
 			      .partitions = names_of(m, F_PARTITION),
@@ -270,15 +284,15 @@ static int add_user(struct mgr *m)
 	if (mgr_check_clusters(m, &err) || add_memberships(m, &u, &err) ||
 	    mgr_assoc_settings(m, &shown, NULL, false, &err))
 		return mgr_fail(m, &err);
-	if (!m->changes || (u.skipped && !u.assocs))
+	if (!m->changes || (u.skipped.len && !u.assocs))
 		return no_user_added(m, &u);
 	if (mgr_check_qos(m, &err))
 		return mgr_fail(m, &err);
-	mu_buf_str(&m->report, u.skipped ? u.skipped : "");
+	mu_buf_add(&m->report, u.skipped.data, u.skipped.len);
 	if (mgr_sets_assoc(m, false))
 		mgr_say(m, " Non Default Settings\n");
 	mgr_say_assoc_settings(m, &shown);
-	return mgr_commit(m, "users") || u.skipped;
+	return mgr_commit(m, "users") || u.skipped.len;
 }
 
 /* ---- the others ---- */

@@ -10,10 +10,11 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/sacctmgr/remaining.h"
 #include "proto/schema/reply.h"
 #include "proto/value/states.h"
 
-enum { CHANGES_PER_REQUEST = 1000, REQUEST_BYTES_MAX = 48 * 1024, ANSWER_MSEC = 30000 };
+enum { REQUEST_BYTES_MAX = 48 * 1024, ANSWER_MSEC = 30000 };
 
 /* ---- collecting ---- */
 
@@ -346,17 +347,52 @@ static bool moves_account(const Mu__AccountsChange *c)
 	return c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && c->assoc->parent && !c->assoc->create;
 }
 
-/* How many changes from FIRST on fit into one request, with room for a dry run's. It can move only one account. */
+/* The user whose association C adds, changes or removes, or NULL. */
+static const char *user_of_assoc(const Mu__AccountsChange *c)
+{
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC)
+		return c->assoc->user;
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_REMOVE && c->remove->assoc)
+		return c->remove->assoc->user;
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG && c->catalog->assoc)
+		return c->catalog->assoc->user;
+	return NULL;
+}
+
+/* The user whom C changes or removes, or NULL. */
+static const char *changed_user(const Mu__AccountsChange *c)
+{
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER)
+		return c->user->name;
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_REMOVE)
+		return c->remove->user;
+	if (c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG && c->catalog->member)
+		return c->catalog->member->user;
+	return NULL;
+}
+
+/* A repeated command finds a user to delete only by an association, and a coordinator may set a default account only
+ * together with one. */
+static bool belong_together(const Mu__AccountsChange *first, const Mu__AccountsChange *second)
+{
+	return user_of_assoc(first) && changed_user(second) && strcmp(user_of_assoc(first), changed_user(second)) == 0;
+}
+
+/* How many changes from FIRST on fit into one request. It can move only one account. */
 static size_t request_size(const struct mgr *m, size_t first)
 {
 	size_t count = 0, bytes = 0, moves = 0;
 
-	for (; first + count < m->changes && count + 1 < CHANGES_PER_REQUEST; count++) {
+	for (; first + count < m->changes && count < MGR_CHANGES_PER_REQUEST; count++) {
 		bytes += mu__accounts_change__get_packed_size(m->change[first + count]);
 		moves += moves_account(m->change[first + count]);
 		if (count && (bytes > REQUEST_BYTES_MAX || moves > 1))
 			break;
 	}
+	size_t next = first + count;
+
+	if (count > 1 && next < m->changes && belong_together(m->change[next - 1], m->change[next]))
+		count--;
 	return count;
 }
 
@@ -421,10 +457,7 @@ static int send_all(struct mgr *m, struct mu_err *err)
 		int rc = send_changes(m, m->change + done, count, err);
 
 		if (rc && done)
-			cli_error(m->cli,
-				  "The first %zu of %zu changes were made; correct the following and repeat "
-				  "the command",
-				  done, m->changes);
+			mgr_print_remaining(m, done, count, rc);
 		if (rc) {
 			name_origin(m, done, count, err);
 			return rc;

@@ -62,8 +62,9 @@ static bool loses_default(struct mgr *m, const struct mu_map *remaining)
 	return any;
 }
 
-/* Sends the removal of each association that is marked, children first. */
-static void remove_marked(struct mgr *m)
+/* Sends the removal of each association that is marked, children first. LAST has, by user name, the association after
+ * which that user goes too. */
+static void remove_marked(struct mgr *m, const struct mu_map *last)
 {
 	for (size_t i = m->assocs; i-- > 0;) {
 		struct mgr_assoc *a = m->assoc[i];
@@ -75,6 +76,8 @@ static void remove_marked(struct mgr *m)
 			mgr_put_removal(m)->account = a->row->account;
 		else
 			mgr_remove_assoc(m, a);
+		if (a->row->user && mu_map_get_str(last, a->row->user) == a)
+			mgr_put_removal(m)->user = a->row->user;
 	}
 }
 
@@ -88,19 +91,18 @@ static bool may_remove_users(struct mgr *m)
 	       (m->cli->conf.slurm_user && strcmp(m->cli->conf.slurm_user, name) == 0);
 }
 
-static void remove_users_without_assocs(struct mgr *m, struct mu_map *remaining)
+/* Fills the map LAST of remove_marked. */
+static void find_users_without_assocs(struct mgr *m, const struct mu_map *remaining, struct mu_map *ret)
 {
-	size_t count = 0;
-
 	if (!may_remove_users(m))
 		return;
 	for (size_t i = 0; i < m->assocs; i++) {
 		char *user = m->assoc[i]->row->user;
 
-		if (!m->assoc[i]->removed || !user || mu_map_put_str(remaining, user, user))
+		if (!m->assoc[i]->removed || !user || mu_map_get_str(remaining, user) || mu_map_get_str(ret, user))
 			continue;
-		mgr_say(m, "%s  %s\n", count++ ? "" : " Deleting users (No Associations)...\n", user);
-		mgr_put_removal(m)->user = user;
+		mgr_say(m, "%s  %s\n", ret->count ? "" : " Deleting users (No Associations)...\n", user);
+		mu_map_put_str(ret, user, m->assoc[i]);
 	}
 }
 
@@ -133,7 +135,7 @@ static int delete_account(struct mgr *m)
 	index_remaining(m, &remaining);
 	if (loses_default(m, &remaining))
 		return 1;
-	remove_marked(m);
+	remove_marked(m, &(struct mu_map){0});
 	for (size_t i = 0; i < m->accounts && whole; i++)
 		if (mgr_account_matches(m, m->account[i]) &&
 		    (m->has_catalog || !mgr_assoc(m, m->local, m->account[i]->name, NULL, NULL)))
@@ -169,6 +171,7 @@ static int delete_wckeys(struct mgr *m)
 static int delete_user(struct mgr *m)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map remaining = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map last = {0};
 	bool whole = !mgr_narrows_assocs(m, MGR_USER);
 	size_t count = 0;
 
@@ -192,8 +195,8 @@ static int delete_user(struct mgr *m)
 	index_remaining(m, &remaining);
 	if (loses_default(m, &remaining))
 		return 1;
-	remove_marked(m);
-	remove_users_without_assocs(m, &remaining);
+	find_users_without_assocs(m, &remaining, &last);
+	remove_marked(m, &last);
 	return commit(m);
 }
 

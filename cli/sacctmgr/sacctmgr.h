@@ -132,6 +132,8 @@ struct mgr_word {
 	char sign;	      /* '=', '+', '-' */
 	const char *value;
 	bool set; /* behind "set"; else it says which */
+	char **sorted; /* the names of a long condition, after mgr_spell_names; otherwise NULL */
+	size_t sorted_count;
 };
 struct mgr_cluster {
 	const char *name; /* in lower case */
@@ -166,6 +168,9 @@ struct mgr {
 	const char *origin;	/* "FILE:LINE" of the changes that are being collected, or NULL */
 	struct mu_map origins; /* the same of each change, by its address */
 	bool collect_only;    /* mgr_commit leaves the changes and the report to the caller */
+	/* If set, an addition asks before each association whether it may go on: 0, or a code with ERR set. */
+	int (*check_progress)(struct mgr *m, struct mu_err *err);
+	void *progress_arg;
 	struct mu_buf report; /* what the changes do, for the user */
 	const char *line;
 	struct mu_json *model; /* while a listing is written as JSON or YAML; else NULL */

@@ -2,6 +2,7 @@
 #include "cli/sacctmgr/sacctmgr.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/client/message.h"
@@ -329,6 +330,38 @@ static enum mgr_entity named_by(const struct mgr_word *w, enum mgr_entity e)
 	}
 }
 
+/* Spelled names are compared exactly: released versions allowed two that differ only in case. */
+static bool is_spelled(const struct mgr_word *w)
+{
+	return named_by(w, MGR_JOB) != 0;
+}
+
+static int by_text(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static int by_text_in_any_case(const void *a, const void *b)
+{
+	return strcasecmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* A condition is tested on every record, so a long one must not be read from its start each time. */
+static void sort_condition(struct mgr *m, struct mgr_word *w)
+{
+	enum { SHORT_BYTES_MAX = 256 };
+
+	w->sorted = NULL;
+	w->sorted_count = 0;
+	if (w->set || strlen(w->value) <= SHORT_BYTES_MAX)
+		return;
+	char *rest = mu_arena_strdup(&m->cli->arena, w->value);
+
+	for (char *name; rest && *rest && (name = strsep(&rest, ","));)
+		MGR_PUSH(m, w->sorted, w->sorted_count, name);
+	qsort(w->sorted, w->sorted_count, sizeof *w->sorted, is_spelled(w) ? by_text : by_text_in_any_case);
+}
+
 void mgr_spell_names(struct mgr *m, enum mgr_entity e)
 {
 	for (struct mgr_word *w = m->word; w < m->word + m->words; w++) {
@@ -345,6 +378,7 @@ void mgr_spell_names(struct mgr *m, enum mgr_entity e)
 		}
 		if (text.len)
 			w->value = mu_arena_strdup(&m->cli->arena, (char *)text.data);
+		sort_condition(m, w);
 	}
 }
 
@@ -371,27 +405,34 @@ bool mgr_has(const struct mgr *m, enum mgr_field field)
 	return mgr_find(m, field, false) != NULL;
 }
 
+static bool word_lists(const struct mgr_word *w, const char *name)
+{
+	int (*compare)(const char *, const char *, size_t) = is_spelled(w) ? strncmp : strncasecmp;
+	size_t len = strlen(name);
+
+	if (w->sorted)
+		return bsearch(&name, w->sorted, w->sorted_count, sizeof *w->sorted,
+			       is_spelled(w) ? by_text : by_text_in_any_case) != NULL;
+	for (const char *p = w->value; *p;) {
+		size_t k = strcspn(p, ",");
+
+		if (k == len && compare(p, name, k) == 0)
+			return true;
+		p += k + (p[k] == ',');
+	}
+	return !len && !*w->value;
+}
+
 bool mgr_listed(const struct mgr *m, enum mgr_field field, const char *name)
 {
-	size_t len = name ? strlen(name) : 0;
 	bool any = false;
 
 	for (const struct mgr_word *w = m->word; w < m->word + m->words; w++) {
 		if (w->field != field || w->set)
 			continue;
 		any = true;
-		if (!len && !*w->value)
+		if (word_lists(w, name ? name : ""))
 			return true;
-		/* Spelled names are compared exactly: released versions allowed two that differ only in case. */
-		int (*compare)(const char *, const char *, size_t) =
-		    named_by(w, MGR_JOB) ? strncmp : strncasecmp;
-
-		for (const char *p = w->value; *p;) {
-			size_t k = strcspn(p, ",");
-			if (k == len && compare(p, name ? name : "", k) == 0)
-				return true;
-			p += k + (p[k] == ',');
-		}
 	}
 	return !any;
 }
@@ -406,6 +447,7 @@ bool mgr_contains(char *const *list, size_t count, const char *name)
 
 char **mgr_names(struct mgr *m, enum mgr_field field, size_t *ret_count)
 {
+	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
 	char **all = NULL;
 	size_t total = 0;
 
@@ -415,7 +457,7 @@ char **mgr_names(struct mgr *m, enum mgr_field field, size_t *ret_count)
 		    w->field == field && !w->set ? cli_split(&m->cli->arena, w->value, &count) : NULL;
 
 		for (size_t i = 0; i < count; i++)
-			if (!mgr_contains(all, total, name[i]))
+			if (!mu_map_put_str(&seen, name[i], name[i]))
 				MGR_PUSH(m, all, total, name[i]);
 	}
 	*ret_count = total;
