@@ -7,9 +7,18 @@
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/delete.h"
 #include "cli/sacctmgr/select.h"
+#include "cli/web/account_limits.h"
 #include "cli/web/account_records.h"
 #include "cli/web/openapi.h"
 #include "proto/base/text_file.h"
+
+static int check_progress(struct mgr *m, struct mu_err *err)
+{
+	struct web_request *r = m->progress_arg;
+	int code = web_account_check_progress(r, m);
+
+	return code ? mu_fail(err, code, "%s", r->err.text) : 0;
+}
 
 static int begin(struct web_request *r, struct mgr *m)
 {
@@ -20,6 +29,8 @@ static int begin(struct web_request *r, struct mgr *m)
 	m->cli = &r->cli;
 	m->args = args;
 	m->collect_only = true;
+	m->check_progress = check_progress;
+	m->progress_arg = r;
 	m->line = web_versioned(&r->arena, r->route->operation, r->cli.model);
 	int code = cli_args_words(args, MU_SACCTMGR, CLI_LINE, options.word, options.count, false, &r->arena,
 				  &r->err);
@@ -49,7 +60,7 @@ static int collect(struct web_request *r, struct mgr *m, enum mgr_entity e,
 {
 	web_command_take_warnings(r);
 	if (verb(m, e) && (r->result.messages.len || m->changes))
-		return web_command_fail(r, MU_EACCOUNT);
+		return web_command_fail(r, r->err.code ? r->err.code : MU_EACCOUNT);
 	return 0;
 }
 
@@ -58,15 +69,25 @@ static json_t *text_json(struct web_request *r, const char *text)
 	return json_string(text ? mu_text_to_utf8(text, strlen(text), &r->arena) : "");
 }
 
-int web_post_records(struct web_request *r)
+static int post_records(struct web_request *r, bool needs_role)
 {
 	MU_CLEANUP(web_json_release) json_t *body = NULL;
 	MU_CLEANUP(mgr_done) struct mgr m = {0};
 
-	if (web_body_parse(r, &body) || web_openapi_check_body(r, body) || begin(r, &m) ||
-	    web_account_records(r, &m, body))
+	if (begin(r, &m) || (needs_role && web_account_check_role(r, &m)) || web_body_parse(r, &body) ||
+	    web_openapi_check_body(r, body) || web_account_records(r, &m, body))
 		return r->err.code;
 	return mgr_commit(&m, NULL) ? web_command_fail(r, MU_EINVAL) : commit(r, &m);
+}
+
+int web_post_records(struct web_request *r)
+{
+	return post_records(r, true);
+}
+
+int web_post_own_records(struct web_request *r)
+{
+	return post_records(r, false);
 }
 
 /* ---- additions ---- */
@@ -92,9 +113,9 @@ static int add(struct web_request *r, enum mgr_entity e, const char *member)
 	MU_CLEANUP(mgr_done) struct mgr m = {0};
 	struct web_words words = {0};
 
-	if (web_body_parse(r, &body) || web_openapi_check_body(r, body) ||
-	    web_account_arguments(r, e, body, &words) || begin(r, &m) ||
-	    mgr_parse(&m, words.word, words.count, e, V_ADD, &r->err))
+	if (begin(r, &m) || web_account_check_role(r, &m) || web_body_parse(r, &body) ||
+	    web_openapi_check_body(r, body) || web_account_arguments(r, e, body, &words) ||
+	    mgr_parse(&m, words.word, words.count, e, V_ADD, &r->err) || web_account_check_addition(r, &m))
 		return r->err.code;
 	mgr_spell_names(&m, e);
 	if (collect(r, &m, e, mgr_add))

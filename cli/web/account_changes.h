@@ -7,6 +7,8 @@
 #include "cli/web/core/request.h"
 
 int web_post_records(struct web_request *r);
+/* The same for records in which any user may change something, such as their default account. */
+int web_post_own_records(struct web_request *r);
 int web_add_accounts(struct web_request *r);
 int web_add_users(struct web_request *r);
 

@@ -7,6 +7,10 @@
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/sacctmgr_json.h"
 #include "cli/sacctmgr/settings.h"
+#include "cli/web/account_limits.h"
+
+/* No request has room for more. */
+enum { NEW_WCKEY_BYTES_MAX = 65535 };
 
 /* What a request gives a user on a cluster. It is applied last, when the associations exist. */
 struct membership {
@@ -25,8 +29,16 @@ struct update {
 	struct mu_map membership_of; /* by the address of the Mu__MemberRecord */
 	struct membership **membership;
 	size_t memberships;
+	struct mu_map wckeys; /* a set of those that the body has named: CLUSTER/USER, a line break, and the key */
+	size_t new_wckey_bytes;
 	struct mgr_inventory inventory;
 };
+
+/* False once the request has failed, or has grown too large. */
+static bool goes_on(struct update *u)
+{
+	return !u->r->err.code && !web_account_check_progress(u->r, u->m);
+}
 
 /* ---- names ---- */
 
@@ -106,9 +118,13 @@ static void add_wckey(struct update *u, const struct mgr_cluster *c, const char 
 {
 	struct membership *own = membership(u, c, user);
 
-	if (!mgr_has_wckey(mgr_member(u->m, c, user), name) &&
-	    !mgr_contains(own->new_wckey, own->new_wckeys, name))
-		MGR_PUSH(u->m, own->new_wckey, own->new_wckeys, (char *)name);
+	if (mu_map_put_str(&u->wckeys, mu_arena_printf(&u->r->arena, "%s/%s\n%s", c->name, user, name), u) ||
+	    mgr_has_wckey(mgr_member(u->m, c, user), name))
+		return;
+	MGR_PUSH(u->m, own->new_wckey, own->new_wckeys, (char *)name);
+	u->new_wckey_bytes += strlen(name) + 2;
+	if (u->new_wckey_bytes > NEW_WCKEY_BYTES_MAX)
+		web_account_too_many(u->r, "WCKeys");
 }
 
 static void apply_membership(struct mgr *m, const struct membership *own)
@@ -220,7 +236,7 @@ static void put_listed_assocs(struct update *u, const json_t *record, const char
 {
 	const json_t *list = json_object_get(record, "associations");
 
-	for (size_t i = 0; i < json_array_size(list); i++) {
+	for (size_t i = 0; i < json_array_size(list) && goes_on(u); i++) {
 		struct mgr_cluster *c = cluster_of(u, json_array_get(list, i));
 		Mu__AssocPut *p = assoc_named(u, json_array_get(list, i), account, user);
 
@@ -258,7 +274,10 @@ static char **coordinator_names(struct update *u, const json_t *record, enum mgr
 	char **names = NULL;
 	size_t count = 0;
 
-	for (size_t i = 0; i < json_array_size(list); i++)
+	*ret_count = 0;
+	if (web_account_check_count(u->r, "coordinators", json_array_size(list), u->m->users + u->m->accounts))
+		return NULL;
+	for (size_t i = 0; i < json_array_size(list) && goes_on(u); i++)
 		if (!json_is_false(json_object_get(json_array_get(list, i), "direct")))
 			MGR_PUSH(u->m, names, count,
 				 (char *)required_name(u, json_array_get(list, i), "name", e));
@@ -286,7 +305,7 @@ static void link_account(struct update *u, const json_t *record)
 	char **users = coordinator_names(u, record, MGR_USER, &count);
 
 	put_listed_assocs(u, record, a->name, NULL);
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count && goes_on(u); i++)
 		add_coordinator(u, a->name, users[i]);
 	for (size_t i = 0; json_is_array(json_object_get(record, "coordinators")) && i < a->n_coordinator;
 	     i++) {
@@ -323,6 +342,8 @@ static void put_user(struct update *u, const json_t *record)
 
 static bool is_member(const struct mgr *m, const char *account, const char *user)
 {
+	if (mgr_assoc(m, m->local, account, user, NULL))
+		return true;
 	for (size_t i = 0; i < m->assocs; i++) {
 		const Mu__AssocRow *row = m->assoc[i]->row;
 
@@ -363,9 +384,9 @@ static void link_user(struct update *u, const json_t *record)
 	char **accounts = coordinator_names(u, record, MGR_ACCOUNT, &count);
 
 	put_listed_assocs(u, record, NULL, user);
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count && goes_on(u); i++)
 		add_coordinator(u, accounts[i], user);
-	for (size_t i = 0; i < json_array_size(wckeys); i++)
+	for (size_t i = 0; i < json_array_size(wckeys) && goes_on(u); i++)
 		add_wckey(u, cluster_of(u, json_array_get(wckeys, i)), user,
 			  required_name(u, json_array_get(wckeys, i), "name", MGR_WCKEY));
 	put_defaults(u, record, user);
@@ -464,7 +485,7 @@ static void for_each(struct update *u, const json_t *body, const char *list,
 {
 	const json_t *records = json_object_get(body, list);
 
-	for (size_t i = 0; i < json_array_size(records) && !u->r->err.code; i++) {
+	for (size_t i = 0; i < json_array_size(records) && goes_on(u); i++) {
 		const json_t *record = json_array_get(records, i);
 
 		if (!is_deleted(u, record))
@@ -474,10 +495,27 @@ static void for_each(struct update *u, const json_t *body, const char *list,
 	}
 }
 
+static void check_count(struct update *u, const json_t *body, const char *list, size_t existing)
+{
+	const json_t *records = json_object_get(body, list);
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(records) && goes_on(u); i++)
+		if (!is_deleted(u, json_array_get(records, i)))
+			count++;
+	if (goes_on(u))
+		(void)web_account_check_count(u->r, list, count, existing);
+}
+
 int web_account_records(struct web_request *r, struct mgr *m, const json_t *body)
 {
 	struct update u = {.r = r, .m = m};
 
+	check_count(&u, body, "clusters", m->clusters);
+	check_count(&u, body, "qos", m->qoses);
+	check_count(&u, body, "accounts", m->accounts);
+	check_count(&u, body, "users", m->users);
+	check_count(&u, body, "associations", m->assocs);
 	for_each(&u, body, "TRES", require_tres);
 	for_each(&u, body, "tres", check_tres);
 	for_each(&u, body, "clusters", put_cluster);
@@ -490,10 +528,11 @@ int web_account_records(struct web_request *r, struct mgr *m, const json_t *body
 	for_each(&u, body, "accounts", link_account);
 	for_each(&u, body, "users", link_user);
 	for_each(&u, body, "wckeys", put_wckey);
-	for (size_t i = 0; i < u.memberships && !r->err.code; i++)
+	for (size_t i = 0; i < u.memberships && goes_on(&u); i++)
 		apply_membership(m, u.membership[i]);
 	for_each(&u, body, "users", rename_user);
 	mu_map_clear(&u.current);
+	mu_map_clear(&u.wckeys);
 	mu_map_clear(&u.membership_of);
 	return r->err.code ? r->err.code : mgr_check_qos(m, &r->err);
 }

@@ -5,6 +5,7 @@
 
 #include "cli/args/filter.h"
 #include "cli/sacctmgr/sacctmgr_json.h"
+#include "cli/web/account_limits.h"
 
 /* The settings other than limits. */
 static const struct setting {
@@ -171,8 +172,10 @@ int web_account_settings(struct web_request *r, struct mgr *m, enum mgr_entity e
 			m->word[m->words++] = (struct mgr_word){
 			    .field = F_LIMIT, .limit = l->limit, .sign = '=', .value = text};
 	}
+	if (r->err.code || web_account_check_settings(r, m))
+		return r->err.code;
 	mgr_spell_names(m, e);
-	return r->err.code;
+	return 0;
 }
 
 /* The members of these objects have the names of sacctmgr's keywords. */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/web/memory.h"
+
 void web_json_release(json_t **json)
 {
 	json_decref(*json);
@@ -18,7 +20,11 @@ int web_body_parse(struct web_request *r, json_t **ret)
 	if (!r->body.len)
 		return mu_fail(&r->err, MU_ESYNTAX, "The request needs a JSON body; see %s in /openapi.json",
 			       r->route->body_schema);
-	json_t *json = json_loadb(text + bom, r->body.len - bom, JSON_REJECT_DUPLICATES, &error);
+	json_t *json = web_memory_parse(r, text + bom, r->body.len - bom, JSON_REJECT_DUPLICATES, &error);
+	if (web_memory_refusal(r)) {
+		json_decref(json);
+		return r->err.code;
+	}
 	if (!json)
 		return mu_fail(&r->err, MU_ESYNTAX, "The body is not JSON in UTF-8: line %d, column %d: %s",
 			       error.line, error.column, error.text);

@@ -116,7 +116,9 @@ int web_command_run(struct web_request *r, const struct web_words *words, int de
 	struct cli c = cli_child(&r->cli, command->name, mu_command_parse(command->name));
 
 	r->upstream_err = (struct mu_err){0};
+	r->memory.command = &c;
 	int exit_code = command->run(&c, (int)words->count - 1, words->word + 1);
+	r->memory.command = NULL;
 	cli_done(&c);
 	if (r->route->flags & WEB_REPORT && r->result.json.len)
 		exit_code = 0;

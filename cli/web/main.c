@@ -17,6 +17,7 @@
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
 #include "cli/web/deadline.h"
+#include "cli/web/memory.h"
 #include "cli/web/openapi.h"
 #include "cli/web/routes.h"
 #include "cli/web/server.h"
@@ -35,6 +36,7 @@ enum {
 	MAX_CONNECTIONS,
 	MAX_REQUESTS,
 	MAX_STREAMS,
+	MAX_MEMORY,
 	RATE,
 	OPENAPI,
 	SIGN_ON
@@ -53,6 +55,7 @@ static const char usage[] =
     "      --max-connections=N  open connections for each address listened on (default 512)\n"
     "      --max-requests=N     requests in progress; a user gets a quarter (default 64)\n"
     "      --max-streams=N      open event streams; a user gets an eighth (default 128)\n"
+    "      --max-memory=MIB     memory of the requests in progress; a user gets a quarter (default 8192)\n"
     "      --rate=N             requests a second for each user (default 50)\n"
     "      --openapi            print the OpenAPI document and exit\n"
     "  -v, --verbose            log every request\n"
@@ -69,6 +72,7 @@ static const struct option long_options[] = {
     {"max-connections", required_argument, NULL, MAX_CONNECTIONS},
     {"max-requests", required_argument, NULL, MAX_REQUESTS},
     {"max-streams", required_argument, NULL, MAX_STREAMS},
+    {"max-memory", required_argument, NULL, MAX_MEMORY},
     {"rate", required_argument, NULL, RATE},
     {"openapi", no_argument, NULL, OPENAPI},
     {"verbose", no_argument, NULL, 'v'},
@@ -83,6 +87,7 @@ struct settings {
 	bool has_static_dir;
 	struct web_server_options server;
 	struct web_limits limits;
+	unsigned memory_mib;
 	struct web_listeners listeners;
 };
 
@@ -139,6 +144,8 @@ static int take_option(struct settings *s, int option, const char *value, struct
 		return parse_limit("--max-requests", value, &s->limits.requests, err);
 	case MAX_STREAMS:
 		return parse_limit("--max-streams", value, &s->limits.streams, err);
+	case MAX_MEMORY:
+		return parse_limit("--max-memory", value, &s->memory_mib, err);
 	case RATE:
 		return parse_limit("--rate", value, &s->limits.rate, err);
 	default:
@@ -269,6 +276,7 @@ static int serve(const struct settings *s, struct mu_err *err)
 	daemon_start_foreground();
 	web_upstream_choose_addresses();
 	web_limits_init(&s->limits);
+	web_memory_init(s->memory_mib);
 	web_command_init();
 	int code = web_server_start(&s->listeners, &s->server, err);
 	if (!code) {
@@ -289,6 +297,7 @@ static int serve(const struct settings *s, struct mu_err *err)
 int main(int argc, char **argv)
 {
 	struct settings s = {.server.connections = 512,
+			     .memory_mib = 8192,
 			     .limits = {.requests = 64, .streams = 128, .rate = 50}};
 	struct mu_err err = {0};
 	int code = 0;

@@ -6,7 +6,7 @@ web_schemas = custom_target('web_schemas', input: 'schemas.json', output: 'schem
 web_schemas_dep = declare_dependency(link_with: static_library('web_schemas', web_schemas))
 # From a request's body to the reply; a fuzz target uses these too.
 web_body_sources = files('core/request.c', 'reply.c', 'command.c', 'body.c', 'job_description.c', 'submit.c', 'change_routes.c',
-  'openapi.c', 'account_words.c', 'account_records.c', 'account_changes.c', 'account_reads.c', 'account_routes.c')
+  'openapi.c', 'memory.c', 'account_limits.c', 'account_words.c', 'account_records.c', 'account_changes.c', 'account_reads.c', 'account_routes.c')
 web_exe = executable('muster-web', web_body_sources, files(
     'upstream.c', 'admission.c', 'read_routes.c', 'events.c', 'muster_routes.c',
     'views/common.c', 'views/job_json.c', 'views/chart.c', 'views/timeline.c', 'views/plan.c', 'views/queue.c', 'views/history.c',

@@ -13,6 +13,7 @@
 #include "cli/web/command.h"
 #include "cli/web/admission.h"
 #include "cli/web/deadline.h"
+#include "cli/web/memory.h"
 #include "cli/web/reply.h"
 #include "cli/web/routes.h"
 #include "cli/web/static_files.h"
@@ -174,6 +175,8 @@ static int admit(struct exchange *x, struct MHD_Connection *connection)
 		return 0;
 	if (!(r->route->flags & WEB_PUBLIC) && authenticate(x, connection))
 		return r->err.code;
+	if (length && web_memory_check(r, strtoull(length, NULL, 10)))
+		return web_memory_refusal(r);
 	r->last_event_id = mu_arena_strdup(&r->arena, header(connection, "Last-Event-ID"));
 	(void)MHD_get_connection_values(connection, MHD_GET_ARGUMENT_KIND, add_query_param, r);
 	return r->err.code ? r->err.code : web_request_check(r);
@@ -251,8 +254,10 @@ static enum MHD_Result respond(struct exchange *x, struct MHD_Connection *connec
 		r->err.code = code;
 		web_command_take_warnings(r);
 	}
+	(void)web_memory_refusal(r); /* A command may have reported it as something else. */
 	bool streams = !r->err.code && r->stream_next;
 	unsigned status = streams ? 200 : web_reply_finish(r);
+	web_memory_settle(r);
 	cli_caller_set(NULL);
 	if (streams)
 		return queue(
@@ -310,7 +315,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 	if (!*data_len)
 		return respond(x, connection);
 	/* In the middle of a chunked body no reply can be sent. */
-	if (r->body.len + *data_len > body_limit(r))
+	if (r->body.len + *data_len > body_limit(r) || web_memory_check(r, *data_len))
 		return MHD_NO;
 	mu_buf_add(&r->body, data, *data_len);
 	*data_len = 0;
@@ -331,6 +336,7 @@ static void on_completed(void *arg, struct MHD_Connection *connection, void **co
 	mu_buf_free(&x->pending);
 	web_upstream_release(x->request);
 	web_limits_leave(&x->ticket);
+	web_memory_release(x->request);
 	web_request_free(x->request);
 }
 

@@ -27,6 +27,15 @@ static inline bool web_is_about_job(int code)
 	return code == MU_EPERM || code <= MU_EJOBID;
 }
 
+/* See cli/web/memory.h. */
+struct web_memory {
+	size_t held_bytes;	   /* of its user's share */
+	size_t json_bytes;	   /* that the parsed body takes */
+	const struct cli *command; /* the one that is running, or NULL */
+	struct mu_err refusal;
+	unsigned status; /* of the refusal */
+};
+
 struct web_request {
 	struct mu_arena arena;
 	const struct web_route *route;
@@ -37,6 +46,7 @@ struct web_request {
 	unsigned query_count;
 	const char *last_event_id; /* that header, or NULL */
 	struct mu_buf body;
+	struct web_memory memory;
 
 	/* Who asks. USER is NULL until a controller has accepted the token. */
 	struct cli_caller caller;
