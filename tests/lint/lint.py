@@ -77,6 +77,11 @@ RESERVED = [
         "log/os/daemon.c", "exec/spank/", "cli/bench.c", "cli/doctor/child.c", "cli/submit/x11.c")),
     ("get(pwnam|pwuid|grnam|grgid)_r|getgrouplist", "log/os/nss.h", ("log/os/nss.c",)),
     ("auth_open_reply", "log/client/client.h", ("log/auth/", "log/client/client.c")),
+    # The settings that release 0.2.0 ignored. Every other rule has one gate, the feature version.
+    ("mu_conf_is_current", "sch__since", (
+        "exec/agent/step_ports.c", "log/ctld/policy/remote_admin.c", "log/ctld/site/reservations.c", "proto/config/imex.h",
+        "proto/config/keys.", "sched/apply/evolve_node.c", "sched/apply/orders.c", "sched/policy/ignored_settings.c",
+        "sched/state/fairshare.c", "sched/state/licence.c")),
 ]
 # In the pure rooms besides.
 IMPURE = ["time", "clock", "clock_gettime", "gettimeofday", "getenv", "open", "read", "write", "close", "socket", "fopen", "printf",
