@@ -17,7 +17,7 @@ static int finish_topology(struct conf *c)
 	struct mu_err *err = c->err;
 	struct mu_err cause = {0};
 
-	if (!c->may_skip_topology)
+	if (!c->is_local)
 		return conf__finish_topology(c);
 	c->err = &cause;
 	if (conf__finish_topology(c)) {
@@ -110,7 +110,7 @@ int mu_conf_parse_local(const char *file, const char *text, mu_conf_reader reade
 {
 	struct conf c = {.reader = reader,
 			 .note = note,
-			 .may_skip_topology = true,
+			 .is_local = true,
 			 .arg = arg,
 			 .arena = arena,
 			 .err = err,

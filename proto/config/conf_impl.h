@@ -61,7 +61,7 @@ struct conf {
 	mu_conf_note note;
 	mu_conf_report report; /* set when checking: errors do not end the parse */
 	bool is_argument; /* the main text comes from a command line */
-	bool may_skip_topology; /* see mu_conf_parse_local */
+	bool is_local; /* see mu_conf_parse_local */
 	int errors;
 	void *arg;
 	struct mu_arena *arena;

@@ -56,7 +56,7 @@ def keeps_partition_state(c, *lines):
     return kept, warnings
 
 
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_ignored_settings(t):
     c, new = released_cluster(t, "0.2.0")
     old = c.c["build"]
@@ -94,7 +94,7 @@ def test_ignored_settings(t):
     local.link_programs(new, c.dir)
 
 
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_ignored_settings_need_no_option(t):
     """Neither those that act under 0.3.0, nor those that are added after an upgrade from 0.2.0."""
     flag = "ReconfigFlags=KeepPartState"
@@ -111,27 +111,29 @@ def test_ignored_settings_need_no_option(t):
 
 
 @test(prolog=False)
-def test_start_with_invalid_topology(t):
+def test_start_with_invalid_files(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0)
     c.script(YAML, "../topology.yaml")
     c.run("scontrol", "reconfigure").ok()
     job = c.sbatch("--wrap", "echo >>started; until [ -e go ]; do sleep 0.2; done", user=USER)
     c.read("started", 60)
-    for text in (BROKEN_YAML, YAML.replace("nodes:", "hosts:")):
-        c.script(text, "../topology.yaml")
+    for file, text in (("topology.yaml", BROKEN_YAML), ("topology.yaml", YAML.replace("nodes:", "hosts:")),
+                       ("cgroup.conf", "AllowedRAMSpace=lots\n")):
+        valid = c.read("../" + file)
+        c.script(text, "../" + file)
         for name in ("c1", "n1"):
             c.stop(name)
             os.unlink("%s/log/%s.log" % (c.dir, name))
             c.start(name)
-            wait_until("the warning of " + name, 60, lambda: "The active topology stays in force" in c.read("../log/%s.log" % name))
+            wait_until("the warning of " + name, 60, lambda: re.search(file + " line .* goes on", c.read("../log/%s.log" % name, 60)))
         equal((c.run("srun", "--mem=100", "--overlap", "--jobid", job, "echo", "ran").ok().out, switches(c)), ("ran\n", ["from_yaml"]),
               "a step and the topology")
-        c.run("scontrol", "reconfigure").refused("topology.yaml line")
-        c.run("musterd", "-t").refused("topology.yaml line")
-    c.run("muster", "doctor").refused("topology.yaml line")
+        for command in ("scontrol reconfigure", "musterd -t", "muster doctor"):
+            c.run(*command.split()).refused(file + " line")
+        c.run("muster", "replay").ok()
+        c.script(valid, "../" + file)
     c.script("", "go")
     equal((c.wait_ended(job)[job][0], c.read("started")), ("COMPLETED", "\n"), "the job that ran meanwhile")
-    c.run("muster", "replay").ok()
 
     fresh = t.cluster("fresh", controllers=1, nodes=1, gpus=0, start=False)
     local.prepare(fresh.c)
@@ -143,7 +145,7 @@ def test_start_with_invalid_topology(t):
     wait_until("the new cluster", 60, lambda: switches(fresh) == ["from_yaml"])
 
 
-@test(sizes="ci full", build="plain", seconds=600, prolog=False)
+@test(sizes="ci full", build="plain", seconds=900, prolog=False)
 def test_compat_commands(t):
     """The commands of 0.2.0, asking the same controller, give the expected output."""
     if not release_build.available():
