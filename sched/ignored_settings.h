@@ -13,7 +13,7 @@
  * WITHOUT_YAML has the topology to use in place of that of topology.yaml; with NULL, the active one stays. Only CONFIG
  * itself is written to. It then borrows from ARENA, ST and WITHOUT_YAML.
  * Returns the names of the settings that held CONFIG back, as a list in ARENA, or NULL. */
-const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config, const Mu__Config *without_yaml,
-				      struct mu_arena *arena);
+const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
+				      const Mu__Config *without_yaml, struct mu_arena *arena);
 
 #endif

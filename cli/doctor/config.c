@@ -133,7 +133,8 @@ void doctor_check_config(struct doctor *d)
 	d->config = config;
 	if (config->topology_error) {
 		report_fault(&d->report, CHECK_CONFIG, "%s", config->topology_error);
-		report_fix(&d->report, "correct the file; scontrol reconfigure refuses it, and so does a new cluster");
+		report_fix(&d->report,
+			   "correct the file; scontrol reconfigure refuses it, and so does a new cluster");
 		return;
 	}
 	report_ok(&d->report, CHECK_CONFIG, "%s is valid: cluster %s%s", d->conf_path, config->cluster_name,

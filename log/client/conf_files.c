@@ -267,7 +267,8 @@ static Mu__Config *read_without_yaml(const char *path, struct mu_arena *arena)
 int conf_files_parse(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
 		     Mu__Config **ret_config, struct mu_err *err)
 {
-	struct reading r = {.path = path, .note = note, .note_arg = arg, .set = new_set(arena), .is_local = true};
+	struct reading r = {
+	    .path = path, .note = note, .note_arg = arg, .set = new_set(arena), .is_local = true};
 
 	return parse(&r, ret_config, err);
 }

@@ -28,7 +28,8 @@ static bool is_set(const Mu__Config *config, enum mu_conf_key key)
 
 static bool has_consumed_licenses(const struct sch_state *st)
 {
-	for (const struct sch_catalog *c = sch__catalog_next(st, "r/", NULL); c; c = sch__catalog_next(st, "r/", c))
+	for (const struct sch_catalog *c = sch__catalog_next(st, "r/", NULL); c;
+	     c = sch__catalog_next(st, "r/", c))
 		if (c->row->resource && c->row->resource->last_consumed)
 			return true;
 	return false;
@@ -53,7 +54,8 @@ static void list_kept_settings(const struct sch_state *st, const Mu__Config *nex
 		if (is_set(&before, keys[i]) && is_set(&after, keys[i]))
 			add_name(list, mu_conf_keys[keys[i]].name);
 	for (int word = 0; word < MU_CONF_WORDS; word++) {
-		bool was_ignored = mu_conf_words[word].kind == CONF_NEW_FLAG || word == MU_WORD_MpiParams_ports;
+		bool was_ignored =
+		    mu_conf_words[word].kind == CONF_NEW_FLAG || word == MU_WORD_MpiParams_ports;
 
 		if (was_ignored && mu_conf_word_given(&before, word) && mu_conf_word_given(&after, word))
 			add_name(list, mu_conf_words[word].name);
@@ -84,7 +86,8 @@ static bool has_same_switches(const Mu__Config *a, const Mu__Config *b)
 }
 
 /* Below feature version 4, version 0.3.0 took the switches from topology.yaml and stored them without their name. */
-static bool yaml_acts_already(const Mu__Config *active, const Mu__Config *next, const Mu__Config *without_yaml)
+static bool yaml_acts_already(const Mu__Config *active, const Mu__Config *next,
+			      const Mu__Config *without_yaml)
 {
 	if (has_named_topology(active))
 		return true;
@@ -111,8 +114,8 @@ static void take_topology(Mu__Config *config, const Mu__Config *from, struct mu_
 	}
 }
 
-const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config, const Mu__Config *without_yaml,
-				      struct mu_arena *arena)
+const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
+				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	const Mu__Config *active = sch_config(st);

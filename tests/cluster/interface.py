@@ -295,7 +295,8 @@ def promises(records):
     No version can give an item two types, so the newer release wins, and the members of the older type go with it."""
     promised = {}
     for version, items in records.items():
-        retyped = {item for item in items.keys() & promised.keys() if items[item] != {"null"} and not satisfies(items[item], promised[item][0])}
+        retyped = {item for item in items.keys() & promised.keys()
+                   if items[item] != {"null"} and not satisfies(items[item], promised[item][0])}
         promised = {item: promise for item, promise in promised.items() if not is_within(item, retyped)}
         promised.update({item: (kinds, version) for item, kinds in items.items() if kinds != {"null"} or item not in promised})
     return promised

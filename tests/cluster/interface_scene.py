@@ -12,13 +12,14 @@ from test_monitoring import get
 
 WINDOW = "start=now-1hour end=now+1hour"
 JSON_QUERIES = [
-    "squeue", "squeue -s", "sinfo", "sacct -a", "sshare -a", "sprio", "sdiag", "seff {done}", "sstat -j {running}",
-    "sstat --gpus -j {running}", "sreport cluster Utilization " + WINDOW, "sreport cluster AccountUtilizationByUser " + WINDOW,
-    *("scontrol show " + what for what in ("config", "job", "step", "nodes", "partition", "reservation", "licenses")), "scontrol ping",
+    "squeue", "squeue -s", "sinfo", "sacct -a", "sshare -a", "sprio", "sdiag", "scontrol ping",
+    "seff {done}", "sstat -j {running}", "sstat --gpus -j {running}",
+    "sreport cluster Utilization " + WINDOW, "sreport cluster AccountUtilizationByUser " + WINDOW,
+    *("scontrol show " + what for what in ("config", "job", "step", "nodes", "partition", "reservation", "licenses")),
     *("sacctmgr show " + what for what in ("account", "association", "cluster", "event", "qos", "stats", "transaction", "tres", "user")),
-    *("muster " + verb for verb in ("controller list", "digest", "doctor", "node list", "config diff", "forecast", "forecast --score", "suspects",
-                                    "interruptions", "wait {done}", "undo {drain} --plan", "replay backup", "audit replay backup",
-                                    "whatif backup --from @2")),
+    *("muster " + verb for verb in ("controller list", "digest", "doctor", "node list", "config diff", "forecast", "forecast --score",
+                                    "suspects", "interruptions", "wait {done}", "undo {drain} --plan", "replay backup",
+                                    "audit replay backup", "whatif backup --from @2")),
 ]
 # These print protobuf messages with --json, and a format of their own with --json=2.
 DUMP_QUERIES = ["muster why {waiting}", "muster why {limited}", "muster why {done}", "muster events --from @1", "muster audit acts",

@@ -82,8 +82,10 @@ def test_interface_conflicts(t):
     """Only a change of type is a conflict. What a later release merely dropped is still promised."""
     def record(text):
         return interface.extract({("json", "q"): text})
-    promised = interface.promises({"1": record('{"load": {"set": true}, "dropped": 1, "note": "x"}'), "2": record('{"load": 1, "note": null}')})
+    promised = interface.promises({"1": record('{"load": {"set": true}, "dropped": 1, "note": "x"}'),
+                                   "2": record('{"load": 1, "note": null}')})
     equal(interface.broken_promises(promised, record('{"load": 2, "dropped": 0, "note": ""}')), [], "the newer type")
     equal(interface.broken_promises(promised, record('{"load": {"set": true}, "note": 1}')),
-          ["json q: $.dropped: is gone; 1 had it", "json q: $.load: is object; in 2 it was number", "json q: $.note: is number; in 1 it was string"],
+          ["json q: $.dropped: is gone; 1 had it", "json q: $.load: is object; in 2 it was number",
+           "json q: $.note: is number; in 1 it was string"],
           "the older type")
