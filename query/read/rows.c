@@ -151,6 +151,8 @@ static int answer_jobs(struct answer *a)
 	return code;
 }
 
+enum { NEXT_JOB = ANSWER_FULL + 1 }; /* from add_step: the job's other steps are not wanted either */
+
 struct step_walk {
 	struct answer *a;
 	uint32_t job; /* the job last looked at, and whether its steps are wanted */
@@ -179,11 +181,26 @@ static int add_step(void *arg, struct mu_view key, struct mu_view row, struct mu
 		w->wanted = code == 0 && answer_wants_job(a, &job, false);
 		a->nodes = nodes;
 	}
-	if (!w->wanted ||
-	    !answer_any_number(a->query->state, a->query->n_state, (uint32_t)pick_number(row, PB_StepRow_state)) ||
+	if (!w->wanted)
+		return a->source.past ? 0 : NEXT_JOB; /* A past state cannot begin a walk in the middle. */
+	if (!answer_any_number(a->query->state, a->query->n_state, (uint32_t)pick_number(row, PB_StepRow_state)) ||
 	    !answer_on_nodes(a, pick_bytes(row, PB_StepRow_node_list)))
 		return 0;
 	return answer_plain(a, key, row);
+}
+
+/* The steps whose key begins with PREFIX and lies behind AFTER. */
+static int walk_steps(struct step_walk *w, struct mu_view prefix, struct mu_view after)
+{
+	uint8_t last_of_job[12];
+	int code;
+
+	memset(last_of_job, UINT8_MAX, sizeof last_of_job);
+	while ((code = source_each(&w->a->source, SCH_ROW_STEP, prefix, after, add_step, w, w->a->err)) == NEXT_JOB) {
+		mu_put_be32(last_of_job, w->job);
+		after = (struct mu_view){last_of_job, sizeof last_of_job};
+	}
+	return code;
 }
 
 static int answer_steps(struct answer *a)
@@ -192,8 +209,7 @@ static int answer_steps(struct answer *a)
 	int code = 0;
 
 	if (a->query->n_job == 0) {
-		code = source_each(&a->source, SCH_ROW_STEP, (struct mu_view){0}, answer_page_key(a),
-				   add_step, &w, a->err);
+		code = walk_steps(&w, (struct mu_view){0}, answer_page_key(a));
 	} else {
 		size_t count = 0;
 		struct mu_view after = answer_page_key(a);
@@ -203,14 +219,12 @@ static int answer_steps(struct answer *a)
 		if (code == 0 && after.len >= 4) {
 			uint8_t key[4];
 			memcpy(key, after.data, 4);
-			code = source_each(&a->source, SCH_ROW_STEP, (struct mu_view){key, 4}, after,
-					   add_step, &w, a->err);
+			code = walk_steps(&w, (struct mu_view){key, 4}, after);
 		}
 		for (size_t i = 0; i < count && code == 0; i++) {
 			uint8_t key[4];
 			mu_put_be32(key, ids[i]);
-			code = source_each(&a->source, SCH_ROW_STEP, (struct mu_view){key, 4},
-					   (struct mu_view){0}, add_step, &w, a->err);
+			code = walk_steps(&w, (struct mu_view){key, 4}, (struct mu_view){0});
 		}
 		if (code == 0)
 			cut_at(a, cut);
@@ -268,9 +282,25 @@ static int add_node(void *arg, struct mu_view key, struct mu_view row, struct mu
 
 	if (w->members && !mu_map_get(w->members, key.data, key.len))
 		return 0;
-	if (w->a->nodes.count && !mu_map_get(&w->a->nodes, key.data, key.len))
-		return 0;
 	return wants_address(w->a) ? add_address(w->a, key, row) : answer_plain(w->a, key, row);
+}
+
+static int nodes_by_name(struct node_walk *w)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	struct answer *a = w->a;
+	struct mu_view name = answer_page_key(a);
+	int code = 0;
+
+	while (code == 0 && mu_map_seek(&a->nodes, name.data, name.len, name.len > 0, &name.data, &name.len)) {
+		mu_buf_reset(&row);
+		code = source_get(&a->source, SCH_ROW_NODE, name, &row, a->err);
+		if (code == 0)
+			code = add_node(w, name, (struct mu_view){row.data, row.len}, a->err);
+		else if (code == MU_ENOENT)
+			code = 0;
+	}
+	return code;
 }
 
 static int answer_nodes(struct answer *a)
@@ -286,7 +316,9 @@ static int answer_nodes(struct answer *a)
 				   add_members, &partitions, a->err);
 		nodes.members = &partitions.members;
 	}
-	if (code == 0)
+	if (code == 0 && a->nodes.count)
+		code = nodes_by_name(&nodes);
+	else if (code == 0)
 		code = source_each(&a->source, SCH_ROW_NODE, (struct mu_view){0}, answer_page_key(a),
 				   add_node, &nodes, a->err);
 	mu_map_clear(&partitions.members);
