@@ -33,7 +33,8 @@ sched_src = files(
     'state/account.c', 'state/array.c', 'state/cluster.c', 'state/demand.c', 'state/depend_index.c', 'state/digest.c',
     'state/errand_index.c', 'state/fairshare.c', 'state/het_lookup.c', 'state/job_ids.c',
     'state/inventory.c', 'state/licence.c', 'state/partition.c', 'state/plan.c', 'state/precedence.c', 'state/queue.c',
-    'state/recovery.c', 'state/resv.c', 'state/room.c', 'state/rows.c', 'state/rows_job.c', 'state/share.c',
+    'state/recovery.c', 'state/resv.c', 'state/resv_overlap.c', 'state/resv_summary.c',
+    'state/room.c', 'state/rows.c', 'state/rows_job.c', 'state/share.c',
     'state/tally.c', 'state/topology.c', 'state/user_load.c', 'state/work.c',
     'apply/work_slices.c', 'job/targets.c', 'state/submit_groups.c',
   )

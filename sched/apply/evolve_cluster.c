@@ -53,10 +53,10 @@ static bool name_fits(const char *name)
 	return name && *name && strlen(name) <= SCH_KEY_MAX;
 }
 
-static int check_node(const struct sch_state *st, uint32_t level, const Mu__NodeConf *c, struct mu_map *seen,
-		      struct mu_err *err)
+static int check_node(const struct sch_state *st, uint32_t level, const Mu__NodeConf *c, size_t order,
+		      struct mu_map *seen, struct mu_err *err)
 {
-	const struct sch_node *old = sch__node(st, c->name);
+	const struct sch_node *old = sch__node_near(st, c->name, order);
 	if (!name_fits(c->name) || mu_map_put_str(seen, c->name, (void *)c))
 		return mu_fail(err, MU_EINVAL, "Node name \"%s\" is empty, too long, or given twice",
 			       c->name ? c->name : "");
@@ -101,7 +101,7 @@ static int check_config(const struct sch_state *st, uint32_t level, const Mu__Co
 	if (c->n_node > SCH_NODES_MAX || c->n_partition > SCH_NODES_MAX)
 		return mu_fail(err, MU_ELIMIT, "More than %u nodes or partitions", SCH_NODES_MAX);
 	for (size_t i = 0; i < c->n_node && !rc; i++)
-		rc = check_node(st, level, c->node[i], &seen, err);
+		rc = check_node(st, level, c->node[i], i, &seen, err);
 	for (uint32_t i = 0; i < st->node_count && !rc; i++)
 		if (st->node[i]->hold_count && !mu_map_get_str(&seen, st->node[i]->row->name))
 			rc = mu_fail(err, MU_EBUSY, "Node %s has jobs; it cannot be removed",
@@ -124,10 +124,41 @@ static void initial_state(const struct sch_state *st, Mu__NodeRow *row, const Mu
 		sch__reason_set(st, row, MU__REASON_KIND__OTHER, c->reason, "root");
 }
 
+static bool same_node_conf(const Mu__NodeConf *a, const Mu__NodeConf *b, struct mu_buf *scratch)
+{
+	mu_buf_reset(scratch);
+	mu_pb_pack(&a->base, scratch);
+	size_t len = scratch->len;
+	mu_pb_pack(&b->base, scratch);
+	return scratch->len == 2 * len && memcmp(scratch->data, scratch->data + len, len) == 0;
+}
+
+/* Whether applying C to N would change nothing, as it is for most nodes in most new configurations. A node that had
+ * jobs when C came has not got its new inventory yet. */
+static bool is_configured(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
+{
+	bool has_inventory = n->hold_count || n->inventory_level == st->cluster->level;
+	return has_inventory && n->row->conf && same_node_conf(n->row->conf, c, &st->scratch->row);
+}
+
+static void set_order(struct sch_state *st, struct sch_node *n, uint32_t order)
+{
+	if (n->order != order)
+		sch__touch(st, &n->rec);
+	n->order = order;
+	SCH_SET(n->row, order, order);
+}
+
 static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, uint32_t order)
 {
-	struct sch_node *n = sch__node(st, c->name);
+	struct sch_node *n = sch__node_near(st, c->name, order);
+	if (n && is_configured(st, n, c)) {
+		set_order(st, n, order);
+		return n;
+	}
 	Mu__NodeConf *conf = sch__copy_message(&c->base);
+	if (n)
+		sch__node_unclass(st, n);
 	if (!n) {
 		Mu__NodeRow *row = calloc(1, sizeof(*row));
 		if (!row)
@@ -143,8 +174,8 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 	if (n->row->conf)
 		mu__node_conf__free_unpacked(n->row->conf, NULL);
 	n->row->conf = conf;
-	n->order = order;
-	SCH_SET(n->row, order, order);
+	n->inventory_level = 0;
+	set_order(st, n, order);
 	sch__inventory_set(st, n, NULL);
 	sch__touch(st, &n->rec);
 	return n;
@@ -153,24 +184,24 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 /* The first OWN nodes of C are the configuration's, and the rest are dynamic. */
 static void set_nodes(struct sch_state *st, const Mu__Config *c, size_t own)
 {
-	struct mu_map kept = {0};
 	struct sch_node **list = sch__alloc(st, c->n_node * sizeof(list[0]));
-	for (uint32_t i = 0; i < st->node_count; i++) {
-		sch__node_unclass(st, st->node[i]);
+	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__node_moments_drop(st, st->node[i]);
-	}
 	for (size_t i = 0; i < c->n_node; i++) {
 		list[i] = set_node(st, c->node[i], (uint32_t)i);
-		if (i < own)
+		if (i < own && list[i]->row->flags & NODE_FLAG_DYNAMIC_NORM) {
 			list[i]->row->flags &= ~(uint32_t)NODE_FLAG_DYNAMIC_NORM;
-		mu_map_put_str(&kept, c->node[i]->name, list[i]);
-	}
-	for (uint32_t i = 0; i < st->node_count; i++)
-		if (!mu_map_get_str(&kept, st->node[i]->row->name)) {
-			mu_map_del_str(&st->node_by_name, st->node[i]->row->name);
-			sch__gone(st, &st->node[i]->rec);
+			sch__touch(st, &list[i]->rec);
 		}
-	mu_map_clear(&kept);
+	}
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		struct sch_node *n = st->node[i];
+		if (n->order < c->n_node && list[n->order] == n)
+			continue;
+		sch__node_unclass(st, n);
+		mu_map_del_str(&st->node_by_name, n->row->name);
+		sch__gone(st, &n->rec);
+	}
 	sch__free(st, st->node, st->node_count * sizeof(st->node[0]));
 	sch__free(st, st->by_rank, st->node_count * sizeof(st->node[0]));
 	st->node = list;
@@ -653,14 +684,12 @@ static void renumber_nodes(struct sch_state *st, Mu__NodeConf *const *added, siz
 	struct sch_node **list = sch__alloc(st, total * sizeof(list[0]));
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		struct sch_node *n = st->node[i];
-		sch__node_unclass(st, n);
 		sch__node_moments_drop(st, n);
-		if (n->rec.gone)
+		if (n->rec.gone) {
+			sch__node_unclass(st, n);
 			continue;
-		if (n->order != order)
-			sch__touch(st, &n->rec);
-		n->order = order;
-		SCH_SET(n->row, order, order);
+		}
+		set_order(st, n, order);
 		list[order++] = n;
 	}
 	for (size_t i = 0; i < count; i++, order++) {
@@ -697,7 +726,7 @@ int sch__evolve_nodes_changed(struct sch_ev *ev)
 	struct mu_map seen = {0};
 	int rc = sch__dynamic_check(st, ev->event, ev->arena, &change, &ev->err);
 	for (size_t i = 0; i < change.create_count && !rc; i++)
-		rc = check_node(st, sch_level(st), change.create[i], &seen, &ev->err);
+		rc = check_node(st, sch_level(st), change.create[i], st->node_count + i, &seen, &ev->err);
 	mu_map_clear(&seen);
 	if (rc)
 		return rc;

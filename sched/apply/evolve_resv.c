@@ -17,10 +17,12 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv.h"
+#include "sched/state/resv_overlap.h"
+#include "sched/state/resv_summary.h"
 #include "sched/state/room.h"
 #include "sched/state/work.h"
 
-enum { PURGE_SEC = 300, OUTER_TIMES_MAX = 32, USERS_MAX = 10000 };
+enum { PURGE_SEC = 300, USERS_MAX = 10000 };
 #define YEAR_SEC (INT64_C(365) * 86400)
 
 static const uint64_t repeats =
@@ -39,6 +41,7 @@ struct plan { /* a reservation that is being made or changed */
 	const struct sch_resv *old; /* NULL: a new one */
 	struct mu_arena *arena;
 	struct mu_err *err;
+	struct sch_resv_taken taken; /* by others, while its nodes are chosen */
 };
 
 static bool strict(const struct plan *p)
@@ -51,36 +54,14 @@ static bool as_slurm_24(const struct plan *p)
 	return sch__since(p->st, SCH_LEVEL_RESV_RULES);
 }
 
-/* Do times of the wanted one and of R meet? */
-static bool times_meet(const struct plan *p, const struct sch_resv *r)
-{
-	int64_t from, until, now = p->st->cluster->now_usec;
-	for (uint32_t k = 0; k < OUTER_TIMES_MAX && sch__resv_time(&p->want, now, k, &from, &until); k++)
-		if (sch__resv_meets(r, now, from, until))
-			return true;
-	return false;
-}
-
 /* CPUs of N that another reservation has at a common time; *ret_whole: all of it. */
 static void taken_by_others(const struct plan *p, const struct sch_node *n, bool *ret_whole,
 			    struct mu_bits *ret)
 {
-	*ret_whole = false;
-	if (sch__resv_flag(&p->want, RESV_FLAG_MAINT | RESV_FLAG_OVERLAP))
-		return;
-	for (const struct sch_resv *r = sch__resv_next(p->st, NULL); r && !*ret_whole;
-	     r = sch__resv_next(p->st, r)) {
-		/* One that was laid over it does not keep it from changing where it is already. */
-		if (strict(p) && p->old && mu_bits_test(&p->old->nodes, n->rank) &&
-		    sch__resv_flag(r, RESV_FLAG_MAINT | RESV_FLAG_OVERLAP))
-			continue;
-		if (r == p->old || !mu_bits_test(&r->nodes, n->rank) || !times_meet(p, r))
-			continue;
-		*ret_whole = r->part_count == 0;
-		for (uint32_t i = 0; i < r->part_count; i++)
-			if (r->part[i].node == n)
-				mu_bits_or(ret, &r->part[i].cpu);
-	}
+	const struct mu_bits *cpus = mu_map_get_u64(&p->taken.cpus, n->rank);
+	*ret_whole = mu_bits_test(&p->taken.whole, n->rank);
+	if (cpus)
+		mu_bits_or(ret, cpus);
 }
 
 /* CPUs of N that jobs hold when the reservation begins. Those of its own do not count. */
@@ -187,7 +168,7 @@ static bool suits(const struct plan *p, const struct sch_node *n)
 static char *fold(const struct plan *p, const struct mu_bits *nodes)
 {
 	struct mu_buf buf = {0};
-	const char **names = mu_arena_alloc(p->arena, (p->st->node_count + 1) * sizeof(names[0]));
+	const char **names = mu_arena_alloc(p->arena, (mu_bits_count(nodes) + 1) * sizeof(names[0]));
 	size_t count = 0;
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
 		names[count++] = p->st->by_rank[r]->row->name;
@@ -372,8 +353,11 @@ static int find_nodes(struct plan *p)
 {
 	Mu__ReservationRow *w = p->want.row;
 	struct mu_bits nodes = {0};
+	struct sch_resv_spans spans = {0};
 	bool named = given(w->nodes);
 	int rc = 0;
+	sch__resv_find_taken(p->st, &spans, &p->want, p->old, &p->taken);
+	sch__resv_spans_free(&spans);
 	if (named)
 		rc = named_nodes(p, &nodes);
 	if (!rc && named && given(w->features) && strict(p))
@@ -393,6 +377,7 @@ static int find_nodes(struct plan *p)
 	if (strict(p)) /* That its nodes were named may be its only flag. */
 		w->has_flags = w->flags != 0;
 	mu_bits_free(&nodes);
+	sch__resv_taken_free(&p->taken);
 	return rc;
 }
 
@@ -468,7 +453,8 @@ static int check_licences(const struct plan *p)
 		const struct sch_lic *lic = mu_map_get(&p->st->lics, ask[i].name, ask[i].len);
 		uint64_t sum = ask[i].count;
 		for (const struct sch_resv *r = sch__resv_next(p->st, NULL); r; r = sch__resv_next(p->st, r))
-			if (r != p->old && given(r->row->licenses) && times_meet(p, r))
+			if (r != p->old && given(r->row->licenses) &&
+			    sch__resv_times_meet(&p->want, r, p->st->cluster->now_usec))
 				sum += sch__lic_asked(r->row->licenses, &ask[i]);
 		if (!lic || sum > lic->total)
 			return mu_fail(p->err, MU_ELICENSE, "%s: other reservations keep %.*s at that time",
@@ -689,13 +675,13 @@ static void forget_plans(struct sch_state *st)
 	}
 }
 
+/* The caller then sets the flags of the nodes, once for all reservations that it has changed. */
 static void settle(struct sch_ev *ev, struct sch_resv *r)
 {
 	struct sch_state *st = ev->st;
 	sch__resv_derive(st, r);
 	set_active(st, r, r->row->start_usec <= ev->now && r->row->end_usec > ev->now);
 	move_ends(st, r);
-	sch__resv_node_flags(st);
 	sch__touch(st, &r->rec);
 	forget_plans(st);
 	sch__pass_restart(st);
@@ -770,7 +756,9 @@ bool sch__resv_user_deletes(const struct sch_state *st, const Mu__Author *a, con
 	return listed;
 }
 
-int sch__evolve_reservation_changed(struct sch_ev *ev)
+static void remove_reservation(struct sch_ev *ev, struct sch_resv *r);
+
+static int change_reservation(struct sch_ev *ev)
 {
 	Mu__ReservationChanged *c = ev->event->reservation_changed;
 	static const Mu__ReservationRow nothing = MU__RESERVATION_ROW__INIT;
@@ -790,7 +778,7 @@ int sch__evolve_reservation_changed(struct sch_ev *ev)
 	if (c->remove) {
 		if (r->jobs || (r->refs && as_slurm_24(&p)))
 			return mu_fail(&ev->err, MU_EBUSY, "Requested reservation is in use");
-		sch__resv_remove(ev, r);
+		remove_reservation(ev, r);
 		return 0;
 	}
 	if (c->skip) {
@@ -807,6 +795,14 @@ int sch__evolve_reservation_changed(struct sch_ev *ev)
 	replace_row(ev->st, r, p.want.row);
 	settle(ev, r);
 	return 0;
+}
+
+int sch__evolve_reservation_changed(struct sch_ev *ev)
+{
+	int rc = change_reservation(ev);
+	if (!rc)
+		sch__resv_node_flags(ev->st);
+	return rc;
 }
 
 /* ---- the end of a reservation ---- */
@@ -828,7 +824,7 @@ bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row)
 	return true;
 }
 
-void sch__resv_remove(struct sch_ev *ev, struct sch_resv *r)
+static void remove_reservation(struct sch_ev *ev, struct sch_resv *r)
 {
 	struct sch_state *st = ev->st;
 	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_FORGET_RESERVATION);
@@ -841,7 +837,6 @@ void sch__resv_remove(struct sch_ev *ev, struct sch_resv *r)
 	mu_map_del_str(&st->resvs, r->row->name);
 	sch__gone(st, &r->rec);
 	forget_plans(st);
-	sch__resv_node_flags(st);
 	sch__pass_restart(st);
 }
 
@@ -862,26 +857,44 @@ static bool same_groups(const struct plan *p, const struct sch_node *out, const 
 	return true;
 }
 
-/* A node that is to go, and one that may come: by rank; false when there are none. */
-static bool find_other(struct plan *p, const struct sch_resv *r, uint32_t *ret_out, uint32_t *ret_in)
+/* The first node of R from rank FROM on that is to go, or UINT32_MAX. */
+static uint32_t next_to_go(const struct sch_state *st, const struct sch_resv *r, uint32_t from)
+{
+	uint32_t out = mu_bits_next(&r->nodes, from);
+	while (out != UINT32_MAX && !wants_another(r, st->by_rank[out]))
+		out = mu_bits_next(&r->nodes, out + 1);
+	return out;
+}
+
+/* Nodes that may be able to come. On a full cluster there are none, which is found without a look at any node. */
+static void find_spares(struct plan *p, struct sch_resv_spans *spans, struct mu_bits *ret)
 {
 	const struct sch_part *part = part_of(p);
-	uint32_t out = mu_bits_next(&r->nodes, 0);
-	while (out != UINT32_MAX && !wants_another(r, p->st->by_rank[out]))
-		out = mu_bits_next(&r->nodes, out + 1);
-	if (out == UINT32_MAX || !part)
-		return false;
-	for (uint32_t in = mu_bits_next(&part->nodes, 0); in != UINT32_MAX;
-	     in = mu_bits_next(&part->nodes, in + 1)) {
+	if (!part)
+		return;
+	mu_bits_copy(ret, &part->nodes);
+	mu_bits_and(ret, &p->st->usable);
+	mu_bits_andnot(ret, &p->st->in_use);
+	mu_bits_andnot(ret, &p->old->nodes);
+	if (mu_bits_next(ret, 0) == UINT32_MAX)
+		return;
+	sch__resv_find_taken(p->st, spans, &p->want, p->old, &p->taken);
+	mu_bits_andnot(ret, &p->taken.whole);
+}
+
+/* Takes out of SPARES the first node that can replace OUT, and those before it that can replace none. */
+static uint32_t take_spare(const struct plan *p, uint32_t out, struct mu_bits *spares)
+{
+	for (uint32_t in = mu_bits_next(spares, 0); in != UINT32_MAX; in = mu_bits_next(spares, in + 1)) {
 		const struct sch_node *n = p->st->by_rank[in];
-		if (mu_bits_test(&r->nodes, in) || n->hold_count || !suits(p, n) || !free_whole(p, n) ||
-		    !same_groups(p, p->st->by_rank[out], n))
+		bool is_free = !n->hold_count && suits(p, n) && free_whole(p, n);
+		if (is_free && !same_groups(p, p->st->by_rank[out], n))
 			continue;
-		*ret_out = out;
-		*ret_in = in;
-		return true;
+		mu_bits_clear(spares, in);
+		if (is_free)
+			return in;
 	}
-	return false;
+	return UINT32_MAX;
 }
 
 /* Whole nodes that the cluster chose are replaced unasked, but for a maintenance, in which they are meant to
@@ -897,43 +910,64 @@ static bool replaces(const struct plan *p)
 	       !sch__resv_flag(r, RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES);
 }
 
+/* Whether R has a node to replace, and there is one to come. If so, RET gets its nodes after all that can be
+ * replaced, up to the first that cannot. */
+static bool find_replacements(const struct sch_state *st, const struct sch_resv *r, struct sch_resv_spans *spans,
+			      struct mu_bits *ret)
+{
+	struct plan p = {.st = st, .want = {.row = r->row}, .old = r};
+	struct mu_bits spares = {0};
+	uint32_t out = replaces(&p) ? next_to_go(st, r, 0) : UINT32_MAX;
+	bool any = false;
+	if (out == UINT32_MAX)
+		return false;
+	find_spares(&p, spans, &spares);
+	mu_bits_copy(ret, &r->nodes);
+	for (; out != UINT32_MAX; out = next_to_go(st, r, out + 1)) {
+		uint32_t in = take_spare(&p, out, &spares);
+		if (in == UINT32_MAX)
+			break;
+		mu_bits_clear(ret, out);
+		mu_bits_set(ret, in);
+		any = true;
+	}
+	mu_bits_free(&spares);
+	sch__resv_taken_free(&p.taken);
+	return any;
+}
+
 bool sch__resv_replace_due(const struct sch_state *st)
 {
-	uint32_t out, in;
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
-		struct plan p = {.st = st, .want = {.row = r->row}, .old = r};
-		if (replaces(&p) && find_other(&p, r, &out, &in))
+	MU_CLEANUP(sch__resv_spans_free) struct sch_resv_spans spans = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	if (!sch__resvs_may_need_nodes(st))
+		return false;
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
+		if (find_replacements(st, r, &spans, &nodes))
 			return true;
-	}
 	return false;
 }
 
-static void replace_nodes(struct sch_ev *ev, struct sch_resv *r)
+/* True if R has changed. */
+static bool replace_nodes(struct sch_ev *ev, struct sch_resv *r, struct sch_resv_spans *spans)
 {
-	struct plan p = {.st = ev->st, .want = {.row = r->row}, .old = r, .arena = ev->arena};
-	uint32_t out, in;
-	bool any = false;
-	for (uint32_t i = 0; i < ev->st->node_count && replaces(&p) && find_other(&p, r, &out, &in); i++) {
-		mu_bits_clear(&r->nodes, out);
-		mu_bits_set(&r->nodes, in);
-		any = true;
-	}
-	if (!any)
-		return;
-	sch__replace(&r->row->nodes, fold(&p, &r->nodes));
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	if (!find_replacements(ev->st, r, spans, &nodes))
+		return false;
+	sch__replace(&r->row->nodes, fold(&(struct plan){.st = ev->st, .arena = ev->arena}, &nodes));
 	settle(ev, r);
+	return true;
 }
 
 /* ---- time ---- */
 
-static void one_tick(struct sch_ev *ev, struct sch_resv *r)
+/* True if R has changed or is gone. */
+static bool one_tick(struct sch_ev *ev, struct sch_resv *r, struct sch_resv_spans *spans)
 {
 	struct sch_state *st = ev->st;
 	Mu__ReservationRow *w = r->row;
-	if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT)) {
-		replace_nodes(ev, r);
-		return;
-	}
+	if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
+		return replace_nodes(ev, r, spans);
 	bool purge = sch__resv_flag(r, RESV_FLAG_PURGE_COMP) && w->idle_usec &&
 		     w->idle_usec + w->purge_sec * SCH_USEC <= ev->now;
 	if (purge || w->end_usec <= ev->now) {
@@ -941,29 +975,35 @@ static void one_tick(struct sch_ev *ev, struct sch_resv *r)
 			next_time(r, ev->now);
 			set_active(st, r, w->start_usec <= ev->now);
 		} else if (!r->jobs) {
-			sch__resv_remove(ev, r);
-			return;
+			remove_reservation(ev, r);
 		} else if (w->active) {
 			set_active(st, r, false);
 		} else {
-			return;
+			return false;
 		}
 	} else if (!w->active && w->start_usec <= ev->now) {
 		set_active(st, r, true);
 	} else {
-		replace_nodes(ev, r);
-		return;
+		return replace_nodes(ev, r, spans);
 	}
-	sch__resv_node_flags(st);
+	sch__resv_spans_free(spans);
 	sch__wake(st);
+	return true;
 }
 
 void sch__resv_tick(struct sch_ev *ev)
 {
+	MU_CLEANUP(sch__resv_spans_free) struct sch_resv_spans spans = {0};
+	bool changed = false;
+	if (!sch__resvs_may_be_due(ev->st) && !sch__resvs_may_need_nodes(ev->st))
+		return;
 	struct sch_resv *r = sch__resv_next(ev->st, NULL);
 	while (r) {
 		struct sch_resv *next = sch__resv_next(ev->st, r); /* R may go. */
-		one_tick(ev, r);
+		if (one_tick(ev, r, &spans))
+			changed = true;
 		r = next;
 	}
+	if (changed)
+		sch__resv_node_flags(ev->st);
 }

@@ -7,7 +7,6 @@
 
 bool sch__resv_replace_due(const struct sch_state *st);
 void sch__resv_tick(struct sch_ev *ev);
-void sch__resv_remove(struct sch_ev *ev, struct sch_resv *r);
 /* A slice of WORK_FORGET_RESERVATION; true after the last. */
 bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row);
 

@@ -274,6 +274,45 @@ static const char *default_cpu_bind(const struct sch_state *st, const struct sch
 	return p ? mu_partition_cpu_bind(p->row->conf).name : own.name;
 }
 
+/* The parts of J's order that take a walk over its nodes, and are the same on all but the first. N is one of those.
+ * They are made once for each position, and borrowed until the next. */
+static const Mu__AttemptOrder *wide_part(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n)
+{
+	struct sch_wide_orders *cache = &st->scratch->wide_orders;
+
+	if (cache->pos != st->cluster->entries) {
+		cache->pos = st->cluster->entries;
+		mu_map_clear(&cache->by_job);
+		mu_arena_reset(&cache->arena);
+	}
+	Mu__AttemptOrder *o = mu_map_get_u64(&cache->by_job, j->id);
+
+	if (o)
+		return o;
+	o = mu_arena_alloc(&cache->arena, sizeof(*o));
+	mu__attempt_order__init(o);
+	if (j->het_count)
+		components(st, j, o, &cache->arena);
+	folded_allocation(st, j, o, &cache->arena);
+	if (sch__lives(j))
+		o->cpu_bind = (char *)default_cpu_bind(st, j, n);
+	mu_map_put_u64(&cache->by_job, j->id, o);
+	return o;
+}
+
+/* What N is told of all nodes of J. */
+static void allocation_part(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n,
+			    Mu__AttemptOrder *o, struct mu_arena *arena)
+{
+	if (j->het_count)
+		components(st, j, o, arena);
+	whole_allocation(st, j, o, arena);
+	for (size_t i = 0; o->batch_host && i < o->n_alloc; i++)
+		add_gpu_cores(sch__node(st, o->alloc[i]->node), o->alloc[i], arena);
+	if (sch__lives(j))
+		o->cpu_bind = (char *)default_cpu_bind(st, j, n);
+}
+
 static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node *n, const struct sch_hold *h,
 			       bool may_fold, struct mu_arena *arena)
 {
@@ -281,8 +320,13 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	bool current = h->attempt == j->attempt && (sch__lives(j) || j->state == JOB_COMPLETING);
 	const struct sch_alloc *a = sch__alloc_on(j, h->attempt, n);
 	current = current && !h->leaving && !(a && sch__is_left(j, a));
+	bool is_first = a == j->run->alloc;
+	bool folded = current && may_fold && !is_first && j->run->alloc_count > SCH_WIDE_JOB_NODES;
 	Mu__AttemptOrder *o = mu_arena_alloc(arena, sizeof(*o));
-	mu__attempt_order__init(o);
+	if (folded)
+		*o = *wide_part(st, j, n);
+	else
+		mu__attempt_order__init(o);
 	SCH_SET(o, job, j->id);
 	SCH_SET(o, attempt, h->attempt);
 	o->has_phase = true;
@@ -299,6 +343,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		SCH_SET(o, exit_signal, j->run->exit_signal);
 		SCH_SET(o, derived_code, j->run->derived_code);
 	}
+	SCH_SET(o, batch_host, is_first);
 	job_part(st, j, o, arena);
 	run_part(j, o);
 	sch__resume_order(st, j, o);
@@ -311,17 +356,8 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 		o->requeued = j->run->preempt_how == SCH_PREEMPT_REQUEUE;
 	}
 	SCH_SET(o, node_fail_mailed, o->spec->mail_type && sch__since(st, SCH_LEVEL_SITE_PROGRAMS));
-	if (j->het_count)
-		components(st, j, o, arena);
-	SCH_SET(o, batch_host, a == &j->run->alloc[0]);
-	if (may_fold && !o->batch_host && j->run->alloc_count > SCH_WIDE_JOB_NODES)
-		folded_allocation(st, j, o, arena);
-	else
-		whole_allocation(st, j, o, arena);
-	for (size_t i = 0; o->batch_host && i < o->n_alloc; i++)
-		add_gpu_cores(sch__node(st, o->alloc[i]->node), o->alloc[i], arena);
-	if (o->phase == MU__PHASE__PHASE_RUN)
-		o->cpu_bind = (char *)default_cpu_bind(st, j, n);
+	if (!folded)
+		allocation_part(st, j, n, o, arena);
 	SCH_SET(o, wait_nodes, o->batch_host && (j->errands & SCH_ERRAND(READY)));
 	SCH_SET(o, node_index, (uint32_t)(a - j->run->alloc));
 	o->here = o->n_alloc_repeat ? order_alloc(st, a, arena) : o->alloc[a - j->run->alloc];
@@ -465,4 +501,16 @@ int sch_orders(const struct sch_state *st, const char *node, struct mu_arena *ar
 int sch_orders_folded(const struct sch_state *st, const char *node, struct mu_arena *arena, Mu__OrderSet **ret)
 {
 	return order_set(st, node, true, arena, ret);
+}
+
+bool sch_wide_job_hash(const struct sch_state *st, uint32_t id, struct mu_hash *ret)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	const struct sch_job *j = sch__job(st, id);
+
+	if (!j || !j->run || j->run->alloc_count + j->run->left_count <= SCH_WIDE_JOB_NODES)
+		return false;
+	mu_pb_pack(&sch_job_summary(st, id)->base, &row);
+	mu_hash_bytes(row.data, row.len, ret);
+	return true;
 }

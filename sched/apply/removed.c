@@ -72,14 +72,23 @@ static Mu__Removed *add_removed(struct sch_ev *ev, Mu__ConfigRow *row, char *nam
 	return row->removed[row->n_removed++];
 }
 
-static void add_leaving(struct sch_ev *ev, const struct mu_map *nodes, const struct mu_map *partitions,
-			Mu__ConfigRow *row)
+/* Whether CONFIG has the same node at ORDER as the state. That is so for most, which then need no look-up. */
+static bool keeps_place(const struct sch_state *st, const Mu__Config *config, size_t order)
+{
+	return order < st->node_count && order < config->n_node &&
+	       sch__same(st->node[order]->row->name, config->node[order]->name);
+}
+
+/* NODES has those of CONFIG that do not keep their place. */
+static void add_leaving(struct sch_ev *ev, const Mu__Config *config, const struct mu_map *nodes,
+			const struct mu_map *partitions, Mu__ConfigRow *row)
 {
 	const struct sch_state *st = ev->st;
 
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		const Mu__NodeRow *node = st->node[i]->row;
-		Mu__NodeRow *kept = mu_map_get_str(nodes, node->name) ? NULL : kept_part(node, ev->arena);
+		bool stays = keeps_place(st, config, i) || mu_map_get_str(nodes, node->name);
+		Mu__NodeRow *kept = stays ? NULL : kept_part(node, ev->arena);
 
 		if (kept)
 			add_removed(ev, row, node->name)->node = kept;
@@ -118,7 +127,8 @@ struct sch_returning sch__removed_update(struct sch_ev *ev, const Mu__Config *co
 	if (!sch__since(st, SCH_LEVEL_REMOVED_NODES))
 		return returning;
 	for (size_t i = 0; i < config->n_node; i++)
-		mu_map_put_str(&nodes, config->node[i]->name, ev);
+		if (!keeps_place(st, config, i))
+			mu_map_put_str(&nodes, config->node[i]->name, ev);
 	for (size_t i = 0; i < config->n_partition; i++)
 		mu_map_put_str(&partitions, config->partition[i]->name, ev);
 	size_t most = old->n_removed + st->node_count + st->part_count;
@@ -140,7 +150,7 @@ struct sch_returning sch__removed_update(struct sch_ev *ev, const Mu__Config *co
 		else if (removed->node)
 			returning.node[returning.count++] = copy_returning(removed, ev->arena);
 	}
-	add_leaving(ev, &nodes, &partitions, row);
+	add_leaving(ev, config, &nodes, &partitions, row);
 	return returning;
 }
 

@@ -47,6 +47,7 @@ static void set_withheld(struct sch_state *st, struct sch_node *n, int64_t usec,
 {
 	SCH_SET(n->row, drain_withheld_usec, usec);
 	SCH_SET(n->row, drain_withheld_job, job);
+	sch__node_index_drain(st, n);
 	sch__touch(st, &n->rec);
 }
 
@@ -83,15 +84,16 @@ static enum sch_drain_result check_limits(const struct sch_ev *ev, const struct 
 	const struct sch_part *part = sch__part(st, sch__text(j->partition));
 	uint32_t nodes = part ? part->row->total_nodes : st->node_count, all = 0, own = 0;
 
-	for (uint32_t i = 0; i < st->node_count; i++) {
-		const Mu__NodeRow *row = st->node[i]->row;
+	for (uint32_t rank = mu_bits_next(&st->auto_drained, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->auto_drained, rank + 1)) {
+		const Mu__NodeRow *row = st->by_rank[rank]->row;
 
 		if (!is_auto_drained(row))
 			continue;
 		all++;
 		own += row->has_auto_drain_uid && row->auto_drain_uid == j->who->uid &&
 		       ev->now - row->auto_drain_usec < USER_WINDOW_SEC * SCH_USEC &&
-		       (!part || mu_bits_test(&part->nodes, st->node[i]->rank));
+		       (!part || mu_bits_test(&part->nodes, rank));
 	}
 	if (per_user && own >= share_of(mu_conf_MusterDrainUserPercent(sch__conf(st)), nodes,
 					nodes > SMALL_PARTITION_NODES ? 2 : 1))
@@ -137,9 +139,9 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
 	struct sch_state *st = ev->st;
 
 	/* There is room below the limits again, so the next failure of these nodes drains them. */
-	for (uint32_t i = 0; is_auto_drained(n->row) && i < st->node_count; i++)
-		if (st->node[i]->row->drain_withheld_usec)
-			set_withheld(st, st->node[i], 0, 0);
+	for (uint32_t rank = mu_bits_next(&st->drain_withheld, 0); is_auto_drained(n->row) && rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->drain_withheld, rank + 1))
+		set_withheld(st, st->by_rank[rank], 0, 0);
 	set_withheld(st, n, 0, 0);
 	clear_auto_drain(n->row);
 	SCH_SET(n->row, failure_usec, 0);

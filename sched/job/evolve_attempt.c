@@ -448,6 +448,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__fault_forget(&run->recovery);
 	sch__gpu_records_free(st, run);
 	sch__signals_free(st, run);
+	sch__imex_count(st, run->imex_channel, -(int32_t)run->left_count);
 	struct sch_run kept = {.left = run->left,
 			       .recovery = run->recovery,
 			       .left_count = run->left_count,
@@ -641,6 +642,8 @@ void sch__step_put(struct sch_state *st, struct sch_job *j, uint32_t attempt, co
 	sch__touch(st, &s->rec);
 	if (row->step == MU_STEP_BATCH || row->step == MU_STEP_EXTERN || !j->run || attempt != j->attempt)
 		return;
+	if (row->exit_code <= j->run->derived_code && row->exit_signal <= j->run->derived_signal)
+		return; /* A wide job's row is costly to write. */
 	if (row->exit_code > j->run->derived_code)
 		j->run->derived_code = row->exit_code;
 	if (row->exit_signal > j->run->derived_signal)

@@ -5,10 +5,11 @@
 #include "sched/record/gpu_record.h"
 #include "sched/record/intern.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/room.h"
 
 static uint32_t find_channel(const struct sch_state *st, const struct sch_job *j)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0};
+	const uint32_t *holds = (const void *)st->imex_holds.data;
 	uint32_t channel = 1;
 
 	for (uint32_t k = 0; k < j->het_count; k++) {
@@ -17,10 +18,7 @@ static uint32_t find_channel(const struct sch_state *st, const struct sch_job *j
 		if (part && sch__lives(part) && part->run->imex_channel)
 			return part->run->imex_channel;
 	}
-	for (uint32_t i = 0; i < st->node_count; i++)
-		for (uint32_t k = 0; k < st->node[i]->hold_count; k++)
-			mu_bits_set(&taken, st->node[i]->hold[k].job->run->imex_channel);
-	while (mu_bits_test(&taken, channel))
+	while (channel < st->imex_holds.len / sizeof *holds && holds[channel])
 		channel++;
 	return channel;
 }
@@ -36,8 +34,10 @@ void sch__imex_assign(struct sch_state *st, struct sch_job *j)
 		return;
 	uint32_t channel = find_channel(st, j);
 
-	if (channel < count)
-		j->run->imex_channel = channel;
-	else
+	if (channel >= count) {
 		sch__str_set(st, &j->run->note, "no IMEX channel was free; raise imex_channel_count");
+		return;
+	}
+	j->run->imex_channel = channel;
+	sch__imex_count(st, channel, (int32_t)j->run->left_count); /* what earlier runs still hold */
 }

@@ -5,7 +5,7 @@
 #include "sched/record/state.h"
 
 /* Gives J, which starts, the lowest channel that no other job has, if it has GPUs. Components share one, and
- * channel 0 is left to the administrator. Walks all allocations, but only where channels are managed. */
+ * channel 0 is left to the administrator. */
 void sch__imex_assign(struct sch_state *st, struct sch_job *j);
 
 #endif

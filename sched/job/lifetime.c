@@ -126,6 +126,9 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->usable);
 	mu_bits_free(&st->off);
 	mu_bits_free(&st->asleep);
+	mu_bits_free(&st->auto_drained);
+	mu_bits_free(&st->drain_withheld);
+	mu_buf_free(&st->imex_holds);
 	mu_pool_free(&st->job_pool);
 	mu_pool_free(&st->run_pool);
 	mu__cluster_row__free_unpacked(st->cluster, NULL);
@@ -134,6 +137,10 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_arena_free(&st->scratch->event);
 	mu_arena_free(&st->scratch->read);
 	mu_buf_free(&st->scratch->row);
+	mu_bits_free(&st->scratch->resvs.chosen);
+	mu_bits_free(&st->scratch->resvs.replaced);
+	mu_map_clear(&st->scratch->wide_orders.by_job);
+	mu_arena_free(&st->scratch->wide_orders.arena);
 	sch__timeline_cache_drop(st);
 	free(st->scratch);
 	free(st);

@@ -31,15 +31,18 @@ static int keep_named(struct sch_ev *ev, const struct sch_job *j, const char *no
 	size_t count;
 	if (mu_hostlist_expand(nodes, SCH_NODES_MAX, ev->arena, &names, &count, NULL))
 		return sch__refuse(err, MU_ENODENAME);
+	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
+	for (uint32_t i = 0; i < j->run->alloc_count; i++)
+		mu_map_put_str(&by_name, j->run->alloc[i].name->text, &j->run->alloc[i]);
 	for (size_t i = 0; i < count; i++) {
-		int at = place_of(j, names[i]);
-		if (at < 0)
+		const struct sch_alloc *a = mu_map_get_str(&by_name, names[i]);
+		if (!a)
 			return mu_fail(
 			    err, MU_ENODECONFIG,
 			    "Requested node configuration is not available: %s is no node of job %u, "
 			    "and a job that runs gets no more nodes",
 			    names[i], j->id);
-		keep[at] = true;
+		keep[a - j->run->alloc] = true;
 	}
 	return keep[0]
 		   ? 0
@@ -117,6 +120,7 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	sch__free(st, run->alloc, old * sizeof(run->alloc[0]));
 	run->alloc = alloc;
 	run->alloc_count = kept;
+	sch__holds_renumber(j);
 	j->ntasks = j->shape->grows ? tasks : j->ntasks;
 	/* A job that chooses to go on without a bad node has got over that fault. */
 	if (ev->event->kind_case == MU__EVENT__KIND_JOB_UPDATE && run->recovery.fault && run->recovery.fault->node &&

@@ -30,11 +30,12 @@ static int by_weight(const void *a, const void *b)
 	return x->order < y->order ? -1 : x->order > y->order;
 }
 
+/* A node whose class may have changed must have left it. */
 void sch__rank_all(struct sch_state *st)
 {
 	for (uint32_t i = 0; i < st->node_count; i++)
 		if (st->node[i]->class)
-			sch__node_unclass(st, st->node[i]);
+			mu_bits_free(&st->node[i]->class->nodes);
 	if (st->node_count)
 		memcpy(st->by_rank, st->node, st->node_count * sizeof(st->node[0]));
 	if (st->node_count > 1)
@@ -44,17 +45,37 @@ void sch__rank_all(struct sch_state *st)
 	mu_bits_free(&st->usable);
 	mu_bits_free(&st->off);
 	mu_bits_free(&st->asleep);
+	mu_bits_free(&st->auto_drained);
+	mu_bits_free(&st->drain_withheld);
 	for (uint32_t i = 0; i < st->node_count; i++)
 		st->by_rank[i]->rank = i;
 	for (uint32_t i = 0; i < st->node_count; i++) {
-		sch__node_class(st, st->node[i]);
-		sch__node_index(st, st->node[i]);
+		struct sch_node *n = st->node[i];
+		if (n->class) { /* Finding the class again would take most of the time. */
+			n->class->sample = n;
+			mu_bits_set(&n->class->nodes, n->rank);
+		} else {
+			sch__node_class(st, n);
+		}
+		sch__node_index(st, n);
 	}
 	for (uint32_t i = 0; i < st->part_count; i++)
 		sch__part_derive(st, st->part[i]);
 	sch__topology_derive(st);
 	sch__resvs_derive(st);
 	sch__wake(st);
+}
+
+void sch__node_index_drain(struct sch_state *st, const struct sch_node *n)
+{
+	if (n->row->auto_drain_usec)
+		mu_bits_set(&st->auto_drained, n->rank);
+	else
+		mu_bits_clear(&st->auto_drained, n->rank);
+	if (n->row->drain_withheld_usec)
+		mu_bits_set(&st->drain_withheld, n->rank);
+	else
+		mu_bits_clear(&st->drain_withheld, n->rank);
 }
 
 void sch__node_index(struct sch_state *st, struct sch_node *n)
@@ -66,6 +87,7 @@ void sch__node_index(struct sch_state *st, struct sch_node *n)
 	if (!n->hold_count) /* The moment for which these have waited. */
 		bad |= NODE_FLAG_REBOOT | NODE_FLAG_POWER_DOWN;
 	sch__power_index(st, n);
+	sch__node_index_drain(st, n);
 	n->usable = n->row->base_state == NODE_IDLE && !(n->row->flags & bad) && n->row->cpus > 0 &&
 		    !n->row->health_checking;
 	if (n->usable)
@@ -228,12 +250,21 @@ enum sch_part_state sch__part_state(const char *word)
 	return SCH_PART_UP;
 }
 
+struct sch_node *sch__node_near(const struct sch_state *st, const char *name, size_t order)
+{
+	if (order < st->node_count && sch__same(st->node[order]->row->name, name))
+		return st->node[order];
+	return sch__node(st, name);
+}
+
 void sch__part_derive(struct sch_state *st, struct sch_part *p)
 {
 	uint32_t cpus = 0, nodes = 0;
 	mu_bits_free(&p->nodes);
+	uint32_t next = 0; /* Partitions mostly list their nodes in the order of the configuration. */
 	for (size_t i = 0; i < p->row->conf->n_node; i++) {
-		const struct sch_node *n = sch__node(st, p->row->conf->node[i]);
+		const struct sch_node *n = sch__node_near(st, p->row->conf->node[i], next);
+		next = n ? n->order + 1 : 0;
 		if (!n || mu_bits_test(&p->nodes, n->rank))
 			continue;
 		mu_bits_set(&p->nodes, n->rank);

@@ -6,6 +6,10 @@
 
 /* Nodes and partitions as scheduling sees them */
 void sch__rank_all(struct sch_state *st); /* after weights or the set of nodes changed */
+/* As sch__node, but without a search if the node has that ORDER. */
+struct sch_node *sch__node_near(const struct sch_state *st, const char *name, size_t order);
+/* The part of sch__node_index that concerns automatic drains. */
+void sch__node_index_drain(struct sch_state *st, const struct sch_node *n);
 void sch__node_index(struct sch_state *st,
 		     struct sch_node *n); /* after state, room or inventory of one node changed */
 void sch__node_class(struct sch_state *st, struct sch_node *n);

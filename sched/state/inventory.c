@@ -480,6 +480,7 @@ void sch__inventory_set(const struct sch_state *st, struct sch_node *n, const Mu
 	n->sharing = sch__sharing_new(n->row);
 	sch__inventory_spec(n);
 	sch__room_init(&n->room, n);
+	n->inventory_level = st->cluster->level;
 }
 
 /* Why what the node said is less than its configuration promises, in ARENA; NULL when it is enough. */

@@ -118,6 +118,7 @@ void sch__resv_derive(struct sch_state *st, struct sch_resv *r)
 	struct mu_arena arena = {0};
 	char **names = NULL;
 	size_t count = 0;
+	st->scratch->resvs.valid = false;
 	drop_parts(st, r);
 	mu_bits_free(&r->nodes);
 	follow_part(st, r);
@@ -144,6 +145,7 @@ void sch__resvs_derive(struct sch_state *st)
 void sch__resv_node_flags(struct sch_state *st)
 {
 	struct mu_bits maint = {0}, other = {0};
+	st->scratch->resvs.valid = false;
 	for (struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
 		if (r->row->active && !r->part_count)
 			mu_bits_or(sch__resv_flag(r, RESV_FLAG_MAINT) ? &maint : &other, &r->nodes);

@@ -273,6 +273,17 @@ void sch__room_give_row(struct sch_room *r, const struct sch_node *n, const Mu__
 	close_row(&a);
 }
 
+void sch__imex_count(struct sch_state *st, uint32_t channel, int32_t holds)
+{
+	size_t bytes = (channel + (size_t)1) * sizeof(uint32_t), had = st->imex_holds.len;
+	if (!channel)
+		return;
+	if (had < bytes)
+		memset(mu_buf_grow(&st->imex_holds, bytes - had), 0, bytes - had);
+	uint32_t *count = (void *)st->imex_holds.data;
+	count[channel] += (uint32_t)holds;
+}
+
 void sch__hold_add(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 {
 	struct sch_node *n = a->node;
@@ -288,6 +299,9 @@ void sch__hold_add(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 		at--;
 	}
 	n->hold[at] = (struct sch_hold){.job = j, .attempt = a->attempt};
+	if (!sch__is_left(j, a))
+		n->hold[at].alloc_index = (uint32_t)(a - j->run->alloc);
+	sch__imex_count(st, j->run->imex_channel, 1);
 	sch__room_take(&n->room, n, a, j->exclusive);
 	sch__touch(st, &n->rec);
 	sch__node_index(st, n);
@@ -301,6 +315,7 @@ void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 		i++;
 	assert(i < n->hold_count);
 	st->leaving -= n->hold[i].leaving;
+	sch__imex_count(st, j->run->imex_channel, -1);
 	memmove(&n->hold[i], &n->hold[i + 1], (n->hold_count - i - 1) * sizeof(n->hold[0]));
 	n->hold_count--;
 	sch__room_give(&n->room, n, a, n->room.exclusive);
@@ -313,8 +328,30 @@ void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 	sch__wake(st);
 }
 
+static struct sch_hold *hold_on(const struct sch_node *n, const struct sch_job *j, uint32_t attempt)
+{
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		if (n->hold[i].job == j && n->hold[i].attempt == attempt)
+			return &n->hold[i];
+	return NULL;
+}
+
+void sch__holds_renumber(struct sch_job *j)
+{
+	for (uint32_t i = 0; i < j->run->alloc_count; i++) {
+		const struct sch_alloc *a = &j->run->alloc[i];
+		if (a->node)
+			hold_on(a->node, j, a->attempt)->alloc_index = i;
+	}
+}
+
+/* Each node of a wide job asks, so a search would cost the square of its nodes. */
 struct sch_alloc *sch__alloc_on(struct sch_job *j, uint32_t attempt, const struct sch_node *n)
 {
+	const struct sch_hold *hold = n && j->run && j->run->alloc_count > SCH_WIDE_JOB_NODES ? hold_on(n, j, attempt) : NULL;
+	struct sch_alloc *noted = hold && hold->alloc_index < j->run->alloc_count ? &j->run->alloc[hold->alloc_index] : NULL;
+	if (noted && noted->node == n && noted->attempt == attempt)
+		return noted;
 	for (uint32_t i = 0; j->run && i < j->run->alloc_count; i++)
 		if (j->run->alloc[i].node == n && j->run->alloc[i].attempt == attempt)
 			return &j->run->alloc[i];

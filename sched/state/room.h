@@ -22,6 +22,10 @@ void sch__room_take_row(struct sch_room *r, const struct sch_node *n, const Mu__
 void sch__room_give_row(struct sch_room *r, const struct sch_node *n, const Mu__AllocNode *row,
 			bool exclusive);
 void sch__room_give(struct sch_room *r, const struct sch_node *n, const struct sch_alloc *a, bool exclusive);
+/* Adds HOLDS to the nodes that jobs with that IMEX channel hold. Adding and ending a hold does it by itself. */
+void sch__imex_count(struct sch_state *st, uint32_t channel, int32_t holds);
+/* After the elements of J's allocation have moved. */
+void sch__holds_renumber(struct sch_job *j);
 void sch__hold_add(struct sch_state *st, struct sch_job *j, struct sch_alloc *a);
 void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a); /* resources free again */
 struct sch_alloc *sch__alloc_on(struct sch_job *j, uint32_t attempt, const struct sch_node *n);

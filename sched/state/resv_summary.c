@@ -1,0 +1,63 @@
+/* sched/state/resv_summary.c: see resv_summary.h. */
+#include "sched/state/resv_summary.h"
+
+#include "sched/state/resv.h"
+
+static int64_t first_change_usec(const struct sch_resv *r)
+{
+	if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
+		return INT64_MAX;
+	if (sch__resv_flag(r, RESV_FLAG_PURGE_COMP) && r->row->active)
+		return 0; /* That depends on its jobs. */
+	return r->row->active ? r->row->end_usec : r->row->start_usec;
+}
+
+static bool may_replace_nodes(const struct sch_resv *r)
+{
+	if (sch__resv_flag(r, RESV_FLAG_SPEC_NODES | RESV_FLAG_ALL_NODES))
+		return false;
+	return r->row->node_cnt || sch__resv_flag(r, RESV_FLAG_REPLACE | RESV_FLAG_REPLACE_DOWN);
+}
+
+static const struct sch_resv_summary *summary_of(const struct sch_state *st)
+{
+	struct sch_resv_summary *summary = &st->scratch->resvs;
+
+	if (summary->valid)
+		return summary;
+	mu_bits_free(&summary->chosen);
+	mu_bits_free(&summary->replaced);
+	summary->first_change_usec = INT64_MAX;
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
+		if (first_change_usec(r) < summary->first_change_usec)
+			summary->first_change_usec = first_change_usec(r);
+		if (may_replace_nodes(r))
+			mu_bits_or(&summary->chosen, &r->nodes);
+		if (sch__resv_flag(r, RESV_FLAG_REPLACE))
+			mu_bits_or(&summary->replaced, &r->nodes);
+	}
+	summary->valid = true;
+	return summary;
+}
+
+bool sch__resvs_may_be_due(const struct sch_state *st)
+{
+	return summary_of(st)->first_change_usec <= st->cluster->now_usec;
+}
+
+bool sch__resvs_may_need_nodes(const struct sch_state *st)
+{
+	const struct sch_resv_summary *summary = summary_of(st);
+
+	for (uint32_t i = 0; i < summary->chosen.words; i++) {
+		uint64_t usable = i < st->usable.words ? st->usable.word[i] : 0;
+
+		if (summary->chosen.word[i] & ~usable)
+			return true;
+	}
+	for (uint32_t rank = mu_bits_next(&summary->replaced, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&summary->replaced, rank + 1))
+		if (st->by_rank[rank]->hold_count)
+			return true;
+	return false;
+}
