@@ -83,7 +83,7 @@ static void shorten(char *text)
 
 void ctl_log_quota_count_steps(struct ctl *c, uint32_t job_id, Mu__StepRow **steps, size_t count)
 {
-	const Mu__JobRow *job = count ? sch_job(c->st, job_id) : NULL;
+	const Mu__JobRow *job = count ? sch_job_summary(c->st, job_id) : NULL;
 	int64_t now_msec = ctl_mono_msec();
 
 	if (!job || job->uid == 0 || job->uid == c->slurm_uid)

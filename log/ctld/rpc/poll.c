@@ -27,6 +27,7 @@
 #include "proto/config/conf.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
+#include "sched/bounds.h"
 
 enum {
 	LATE_MSEC = 1000, /* Under a burst of writes the loop turns too rarely for one slice a turn: polls that are this */
@@ -395,26 +396,57 @@ static void all_dirty(struct ctl *c)
 	c->dirty_from[0] = 0;
 }
 
+/* By job ID, the last struct mu_hash of sch_wide_job_hash. */
+static struct mu_map wide_jobs;
+
+/* Each node's report changes a wide job's row, but not the orders of its other nodes. */
+static bool orders_may_differ(struct ctl *c, uint32_t job)
+{
+	struct mu_hash now;
+	struct mu_hash *before = mu_map_get_u64(&wide_jobs, job);
+
+	if (!sch_wide_job_hash(c->st, job, &now)) {
+		free(mu_map_del_u64(&wide_jobs, job));
+		return true;
+	}
+	if (before && memcmp(before, &now, sizeof now) == 0)
+		return false;
+	if (!before) {
+		before = malloc(sizeof *before);
+		if (!before)
+			abort();
+		mu_map_put_u64(&wide_jobs, job, before);
+	}
+	*before = now;
+	return true;
+}
+
+static void mark_job(struct ctl *c, uint32_t job)
+{
+	static const char *names[2 * SCH_NODES_MAX]; /* A node can also hold what an earlier run has left. */
+
+	if (!orders_may_differ(c, job))
+		return;
+	size_t count = sch_job_nodes(c->st, job, names, sizeof names / sizeof names[0]);
+	const char *errand_node = sch_errand_node(c->st, job);
+
+	for (size_t i = 0; i < count; i++)
+		mark(c, names[i]);
+	if (errand_node)
+		mark(c, errand_node);
+}
+
 void ctl_poll_changes(struct ctl *c, const struct sch_changes *changes)
 {
 	for (size_t i = 0; i < changes->count; i++) {
 		const struct sch_key *k = &changes->v[i].key;
 
-		if (k->kind == SCH_ROW_NODE) {
+		if (k->kind == SCH_ROW_NODE)
 			mu_map_put(&c->dirty_nodes, k->bytes, k->len, c);
-		} else if (k->kind == SCH_ROW_CONFIG) {
+		else if (k->kind == SCH_ROW_CONFIG)
 			all_dirty(c);
-		} else if (k->kind == SCH_ROW_JOB && k->len == 4 && !changes->v[i].gone) {
-			const char *names[256];
-			size_t n = sch_job_nodes(c->st, mu_get_be32(k->bytes), names, 256);
-
-			if (n > 256)
-				all_dirty(c);
-			for (size_t j = 0; j < n && j < 256; j++)
-				mark(c, names[j]);
-			if ((names[0] = sch_errand_node(c->st, mu_get_be32(k->bytes))))
-				mark(c, names[0]);
-		}
+		else if (k->kind == SCH_ROW_JOB && k->len == 4)
+			mark_job(c, mu_get_be32(k->bytes));
 	}
 }
 

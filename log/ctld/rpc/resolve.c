@@ -309,7 +309,7 @@ static int resolve_item(struct resolver *r, const struct mu_depend *item, struct
 		return 0; /* State itself knows of the whole array. */
 	if (mu_map_put_u64(&r->seen, parent_key(item), r))
 		return 0;
-	const Mu__JobRow *job = item->has_task ? sch_task(st, item->job, item->task) : sch_job(st, item->job);
+	const Mu__JobRow *job = item->has_task ? sch_task(st, item->job, item->task) : sch_job_summary(st, item->job);
 	bool in_state = job && (item->has_task || !here);
 
 	if (in_state && !mu_job_state_ended(job->state))

@@ -59,20 +59,30 @@ static const Mu__JobRow *waited_for(struct ctl *c, const Mu__WaitAsk *ask)
 	return job ? job : sch_job(c->st, ask->job);
 }
 
+/* The same for a look at its state and owner, whose cost must not grow with the job's nodes. */
+static const Mu__JobRow *summary_of(struct ctl *c, const Mu__WaitAsk *ask)
+{
+	struct sch_array_counts array;
+
+	if (ask->has_task || sch_array_counts(c->st, ask->job, &array))
+		return waited_for(c, ask);
+	return sch_job_summary(c->st, ask->job);
+}
+
 static bool wait_over(struct ctl *c, const struct wait *w)
 {
 	const Mu__WaitAsk *ask = w->req->request->wait;
 	bool start = ask->until == 2 || ask->until == MU_WAIT_READY;
 	struct sch_array_counts array;
 
-	if (ask->until == 3 && ask->state == JOB_PENDING && (sch_job_id_is_past(c->st, ask->job) || sch_job(c->st, ask->job)))
+	if (ask->until == 3 && ask->state == JOB_PENDING && (sch_job_id_is_past(c->st, ask->job) || sch_job_summary(c->st, ask->job)))
 		return true; /* Every job has been. */
 	if (!ask->has_task &&
 	    sch_array_counts(c->st, ask->job,
 			     &array)) /* Asked often: its rows are looked at only for the answer. */
 		return !(array.waiting + array.active) || (start && array.waiting < array.tasks) ||
 		       (ask->until == 3 && ask->state == JOB_RUNNING && array.active);
-	const Mu__JobRow *job = waited_for(c, ask);
+	const Mu__JobRow *job = summary_of(c, ask);
 	if (!job)
 		return sch_job_id_is_past(c->st, ask->job) || ctl_mono_msec() >= w->unknown_msec;
 	if (mu_job_state_ended(job->state))
@@ -184,7 +194,7 @@ static void take_request(struct wait *w, struct ctl_req *req)
 
 static void park(struct ctl *c, struct ctl_req *req)
 {
-	const Mu__JobRow *job = waited_for(c, req->request->wait);
+	const Mu__JobRow *job = summary_of(c, req->request->wait);
 
 	if (!sch_founded(c->st)) {
 		ctl_req_fail(c, req, MU_ENOTREADY, NULL);
