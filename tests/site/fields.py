@@ -1,10 +1,13 @@
 """Requests with drawn fields. The events and their fields come from `scenario --describe`, so a new one is tried without a change here.
 
 The tables below only make it likelier that a request gets past the first checks."""
+import collections
+
 from layout import DAY, HOUR
 
 SWEPT_FIELDS = 100  # by each site, so that consecutive seeds set every field
-DRAWN_FIELDS = 80  # by each site, equally many of each event
+DRAWN_FIELDS = 160  # by each site
+EVENT_WEIGHT_MAX = 40  # an event is drawn in proportion to its number of fields, up to this
 
 # What a valid request needs, by a prefix of the event and field that is drawn.
 VALID = {
@@ -98,10 +101,12 @@ def draw_request(site, field, all_fields):
 
 def plan_requests(site, seed, all_fields):
     """Spreads the requests over the run. Every few days an administrator repairs what they have closed."""
-    events = sorted({field[0] for field in all_fields})
+    events = collections.defaultdict(list)
+    for field in all_fields:
+        events[field[0]].append(field)
+    weights = [min(len(own), EVENT_WEIGHT_MAX) for own in events.values()]
     fields = [all_fields[(seed * SWEPT_FIELDS + i) % len(all_fields)] for i in range(SWEPT_FIELDS)]
-    for event in site.rng.choices(events, k=DRAWN_FIELDS):
-        fields.append(site.rng.choice([field for field in all_fields if field[0] == event]))
+    fields += [site.rng.choice(own) for own in site.rng.choices(list(events.values()), weights, k=DRAWN_FIELDS)]
     for field in fields:
         site.later(site.rng.randrange(site.days * DAY), draw_request(site, field, all_fields))
     for day in range(2, site.days, 3):

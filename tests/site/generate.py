@@ -1,4 +1,5 @@
 """Turns a seed into the lines of a scenario."""
+import dataclasses
 import random
 
 import administrators
@@ -25,17 +26,20 @@ def advance(site, until):
 def generate(seed, program, days=None, checks=("all",)):
     """The same seed gives the same lines, as long as PROGRAM has the same feature version and event fields."""
     rng = random.Random(seed)
-    idle_users = rng.choice([10, 10, 10, 10, 50, 200, 1000, 4000])
+    idle_users = [1000, 10, 10, 10, 4000, 200, 10][seed % 7]
     drawn_days = rng.randint(7, 21) if idle_users < 1000 else rng.randint(3, 7)  # Every check of a large state takes long.
     site = layout.Site(rng, program.level, days or drawn_days, idle_users)
-    setup, reconfigures = layout.draw_site(site)
+    setup, reconfigures = layout.draw_site(site, seed)
     lines = ["check activity " + " ".join(checks), *setup]
     gpus, load = site.gpu_nodes * site.gpus_per_node, rng.uniform(0.6, 1.0)
     site.stretch = gpus * load * DAY / GPU_SECONDS_PER_DAY
     activities = {**users.ACTIVITIES, **administrators.ACTIVITIES}
+    if idle_users >= 1000:
+        activities[administrators.change_class] *= 4
     if not reconfigures:
         del activities[administrators.reconfigure]
-    fields.plan_requests(site, seed, program.fields)
+    # With a generator of its own, a new field of an event leaves the other lines as they are.
+    fields.plan_requests(dataclasses.replace(site, rng=random.Random(f"fields {seed}")), seed, program.fields)
     while site.now < site.days * DAY:
         for activity in rng.choices(list(activities), list(activities.values()), k=site.between(1, 12)):
             lines += activity(site)

@@ -168,10 +168,12 @@ def plan_upgrades(site, first_level):
     return reconfigures
 
 
-def draw_site(site):
+def draw_site(site, seed):
     """The lines that set the site up, and whether its administrators ever reconfigure it."""
-    preemption = site.rng.choice([None, "qos", "qos", "partition_prio", "partition_prio"])
-    first_level = site.level if site.chance(0.4) else site.rng.randrange(FIRST_RELEASED_LEVEL, site.level)
+    # These two take turns, like the size of the tree, so that a few consecutive seeds have every choice.
+    preemption = ["qos", "partition_prio", "qos", "partition_prio", None][seed % 5]
+    first_levels = [*range(FIRST_RELEASED_LEVEL, site.level), *[site.level] * 3]
+    first_level = first_levels[seed % len(first_levels)]
     lines = [*draw_nodes(site), *draw_topology(site), *draw_partitions(site, preemption), *draw_policy(site, preemption),
              f"found level={first_level}", *draw_accounts(site)]
     if site.chance(0.3):

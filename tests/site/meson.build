@@ -1,0 +1,5 @@
+# Weeks of generated sites in virtual time. The checks are part of the scenario runner.
+python_site = find_program('python3')
+test('site simulation', python_site, args: ['-B', files('run'), '--program', scenario, '--seed', '1', '--jobs', '1'],
+  suite: ['sim', 'seeds'], timeout: 3600)
+test('site shrinking', python_site, args: ['-B', files('test_shrink.py'), scenario], suite: ['sim', 'plain'], timeout: 300)
