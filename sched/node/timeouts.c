@@ -55,7 +55,8 @@ void sch__timeouts_elected(struct sch_ev *ev)
 		if (n->silent_key <= 0)
 			continue;
 		int64_t from_usec = n->row->heard_usec > start_usec ? n->row->heard_usec : start_usec;
-		int64_t witnessed_usec = cluster->heard_usec > from_usec ? cluster->heard_usec - from_usec : 0;
+		int64_t witnessed_usec =
+		    cluster->heard_usec > from_usec ? cluster->heard_usec - from_usec : 0;
 
 		n->row->heard_usec = ev->now - witnessed_usec;
 		sch__node_moments_index(st, n);
@@ -77,7 +78,8 @@ struct sch_timeouts sch__timeouts_running(struct sch_ev *ev)
 	sch__power_settings_init(&settings, st, ev->arena);
 	for (uint32_t i = 0; i < st->node_count; i++) {
 		const struct sch_node *n = st->node[i];
-		bool boots = n->row->flags & NODE_FLAG_POWERING_UP || n->row->power_marks & MU_POWER_REBOOTING;
+		bool boots =
+		    n->row->flags & NODE_FLAG_POWERING_UP || n->row->power_marks & MU_POWER_REBOOTING;
 
 		if (!boots && !(n->row->flags & NODE_FLAG_POWERING_DOWN))
 			continue;

@@ -64,6 +64,12 @@ def start_refused(c, text):
 def late_mount(t, controllers):
     c = t.cluster(controllers=controllers, nodes=1)
     job = Job(c, "job")
+    if controllers == 1:  # As after an upgrade from a release that kept no record.
+        c.stop("c1")
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(os.path.join(c.dir, "keys", "cluster.used"))
+        c.start("c1")
+        c.leader(60)
     unmount_state(c)
     start_refused(c, "has served a cluster")
     check("--new-cluster" in doctor(c, "--name", "c1"), "doctor does not name the remedy")
@@ -102,11 +108,15 @@ def test_empty_state_is_mounted_under_a_running_controller(t):
 
 @test(prolog=False)
 def test_empty_state_and_new_cluster(t):
-    """The request is good for one cluster. Idle nodes follow to it, and back to the real one."""
+    """The request is good for one cluster and one day. Idle nodes follow to it, and back to the real one."""
     c = t.cluster(controllers=1, nodes=1)
     held = c.sbatch("-H", "-J", "real", "--wrap", "true")
     c.run("musterd", "-n", "c1", "--new-cluster").refused("would discard all jobs")
     unmount_state(c)
+    c.run("musterd", "-n", "c1", "--new-cluster").ok()
+    os.utime(os.path.join(state(c, "c1"), "new-cluster"), (0, 0))
+    start_refused(c, "has served a cluster")
+    c.kill("c1")
     c.run("musterd", "-n", "c1", "--new-cluster").ok()
     c.start("c1")
     c.leader(60)
@@ -329,6 +339,6 @@ def test_standard_files_obey_the_device_filter_of_v2(t):
     elif not os.path.exists("/sys/fs/cgroup/cgroup.controllers"):
         raise Skip("this host has no cgroup v2")
     local.CGROUP_CONF = "ConstrainDevices=yes\nConstrainCores=no\nConstrainRAMSpace=no\nConstrainSwapSpace=no\n"
-    c = t.cluster(controllers=1, nodes=1, gpus=2)
+    c = t.cluster(controllers=1, nodes=1, gpus=2, settings={"MusterPidsMax": "0"})
     check(logged(c, "n1", "cgroup v2"), "the agent does not use cgroup v2")
     check_device_filter(c)

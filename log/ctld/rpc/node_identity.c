@@ -14,7 +14,13 @@
 #include "proto/value/power.h"
 #include "sched/boot_status.h"
 
-enum { CHALLENGE_MSEC = 3000, FORGET_MSEC = 30000, SWEEP_MSEC = 5000, REPORT_MSEC = 10000, ID_BYTES_MAX = 64 };
+enum {
+	CHALLENGE_MSEC = 3000,
+	FORGET_MSEC = 30000,
+	SWEEP_MSEC = 5000,
+	REPORT_MSEC = 10000,
+	ID_BYTES_MAX = 64
+};
 
 struct challenge {
 	uint64_t registered_pos; /* it is over once the node has registered again */
@@ -180,7 +186,8 @@ bool ctl_identity_ignores_report(struct ctl *c, const struct ctl_req *req)
 
 void ctl_identity_note_resync(struct ctl *c, const struct ctl_req *req, const Mu__LogPosition *resync)
 {
-	static const char REASON[] = "Other cluster: the node has followed a former cluster; see its agent's log file";
+	static const char REASON[] =
+	    "Other cluster: the node has followed a former cluster; see its agent's log file";
 	const Mu__LogPosition *seen = req->request->seen;
 	const Mu__NodeRow *row = req->author->node ? sch_node(c->st, req->author->node) : NULL;
 	Mu__NodeRefused refusal = MU__NODE_REFUSED__INIT;
@@ -193,13 +200,14 @@ void ctl_identity_note_resync(struct ctl *c, const struct ctl_req *req, const Mu
 	/* A node that changes over does so at the first reply, and its registration clears the refusal. */
 	if (row->refusal) {
 		other_cluster_seen_msec = ctl_mono_msec();
-		ctl_health_raise(MU_HEALTH_OTHER_CLUSTER, "node %s refuses this cluster, because it has followed another",
-				 row->name);
+		ctl_health_raise(MU_HEALTH_OTHER_CLUSTER,
+				 "node %s refuses this cluster, because it has followed another", row->name);
 	}
 	refusal.node = row->name;
 	refusal.reason = (char *)REASON;
 	refusal.has_last_start_usec = true;
-	refusal.last_start_usec = row->agent_start_usec; /* The node itself says that it does not work for us. */
+	refusal.last_start_usec =
+	    row->agent_start_usec; /* The node itself says that it does not work for us. */
 	if (c->disk_low || !sch_refusal_applies(c->st, &refusal, ctl_now_usec(c)))
 		return;
 	author.verifier = "controller";

@@ -9,13 +9,14 @@
 #include <unistd.h>
 
 #include "log/ctld/runtime/first_start.h"
+#include "log/os/clock.h"
 #include "log/os/diag.h"
 #include "log/os/files.h"
 #include "log/raft/identity.h"
 #include "log/shared/state_dir.h"
 #include "proto/config/conf.h"
 
-enum { KEY_BYTES = 32, RECORD_BYTES = 2 * KEY_BYTES + 1 };
+enum { KEY_BYTES = 32, RECORD_BYTES = 2 * KEY_BYTES + 1, REQUEST_VALID_SEC = 86400 };
 
 static const char RECORD[] = "cluster.used", REQUEST[] = "new-cluster";
 
@@ -42,10 +43,11 @@ int ctl_key_use_request_cluster(const struct ctl *c, struct mu_err *err)
 	if (ctl_first_start_pending(c))
 		return 0;
 	if (has_state(c))
-		return mu_fail(err, MU_EEXIST,
-			       "%s is not supported here because it would discard all jobs; start without %s, or "
-			       "to bootstrap a new cluster, first remove StateSaveLocation (%s) on all controllers",
-			       c->opt.clean ? "-c" : "--new-cluster", c->opt.clean ? "-c" : "it", c->state_dir);
+		return mu_fail(
+		    err, MU_EEXIST,
+		    "%s is not supported here because it would discard all jobs; start without %s, or "
+		    "to bootstrap a new cluster, first remove StateSaveLocation (%s) on all controllers",
+		    c->opt.clean ? "-c" : "--new-cluster", c->opt.clean ? "-c" : "it", c->state_dir);
 	int rc = files_replace(STATE_PATH(c->state_dir, REQUEST), 0600, (struct mu_view){0});
 
 	if (rc)
@@ -76,6 +78,15 @@ static bool was_rotated(const struct ctl *c)
 	return c->keys.rotations.len > 0;
 }
 
+/* A request that was hidden by a mount instead of being used must not act at some later power cut. */
+static bool is_requested(const struct ctl *c)
+{
+	struct stat st;
+
+	return stat(STATE_PATH(c->state_dir, REQUEST), &st) == 0 &&
+	       clock_wall_usec() / 1000000 - st.st_mtime < REQUEST_VALID_SEC;
+}
+
 int ctl_key_use_check(const struct ctl *c, struct mu_err *err)
 {
 	const char *key_dir = mu_conf_MusterKeyDir(c->conf);
@@ -92,16 +103,17 @@ int ctl_key_use_check(const struct ctl *c, struct mu_err *err)
 	bool used = recorded || was_rotated(c);
 
 	(void)stat(c->state_dir, &use.state_dir);
-	use.on_request = ctl_first_start_pending(c) || access(STATE_PATH(c->state_dir, REQUEST), F_OK) == 0;
+	use.on_request = ctl_first_start_pending(c) || is_requested(c);
 	use.may_bootstrap = use.on_request || (!used && !write_errno);
 	if (use.may_bootstrap || has_state(c) || ctl_first_start_running_peer(c))
 		return 0;
 	if (used)
-		return mu_fail(err, MU_EEXIST,
-			       "StateSaveLocation %s is empty, but the key in %s has served a cluster. Mount the "
-			       "state's disk, restore a backup, or start another controller to join. To give "
-			       "that cluster up, run musterd --new-cluster on each controller.",
-			       c->state_dir, key_dir);
+		return mu_fail(
+		    err, MU_EEXIST,
+		    "StateSaveLocation %s is empty, but the key in %s has served a cluster. Mount the "
+		    "state's disk, restore a backup, or start another controller to join. To give "
+		    "that cluster up, run musterd --new-cluster on each controller.",
+		    c->state_dir, key_dir);
 	return mu_fail(err, MU_EEXIST,
 		       "StateSaveLocation %s is empty, and the key may have served a cluster: %s cannot be "
 		       "written (%s). Mount the state's disk or restore a backup. For a new cluster, run "
@@ -141,7 +153,8 @@ static void exit_if_mounted_over(const struct ctl *c)
 	if (stat(c->state_dir, &now) ||
 	    (now.st_dev == use.state_dir.st_dev && now.st_ino == use.state_dir.st_ino))
 		return;
-	diag(DIAG_FATAL, "A file system was mounted on StateSaveLocation %s. Start controller %s again to use it.",
+	diag(DIAG_FATAL,
+	     "A file system was mounted on StateSaveLocation %s. Start controller %s again to use it.",
 	     c->state_dir, c->opt.name);
 	diag_flush();
 	_exit(1);

@@ -13,15 +13,16 @@ enum {
 	PAUSE_MSEC = 5000,
 	RETRY_MSEC = 500,
 	LOSSES = 3,
-	VALID_MSEC = 30000 /* A lost probe blocks its connection for seconds, and with it the peer's reports. */
+	VALID_MSEC =
+	    30000 /* A lost probe blocks its connection for seconds, and with it the peer's reports. */
 };
 
 struct link {
 	struct ctl *ctl;
 	uint64_t id; /* of the peer; 0: the slot is free */
 	char name[64];
-	bool probing;
 	int64_t next_msec, lost_msec;
+	bool probing;
 	unsigned losses; /* in a row */
 	/* The peer's own lossy links. */
 	uint64_t reported[LOG_MEMBERS_MAX];
@@ -84,8 +85,9 @@ static void on_small_answer(void *arg, int code, struct mu_view bytes)
 static void start_probe(struct link *link)
 {
 	link->probing = true;
-	if (log_replica_call(link->ctl->replica, link->id, CTL_PEER_PROBE, (struct mu_view){(const uint8_t *)"", 0},
-			     SMALL_TIMEOUT_MSEC, on_small_answer, link))
+	if (log_replica_call(link->ctl->replica, link->id, CTL_PEER_PROBE,
+			     (struct mu_view){(const uint8_t *)"", 0}, SMALL_TIMEOUT_MSEC, on_small_answer,
+			     link))
 		end_probe(link, RETRY_MSEC);
 }
 
@@ -126,7 +128,8 @@ void ctl_links_housekeeping(struct ctl *c)
 			mu_buf_printf(&names, "%s%s", names.len ? ", " : "", link->name);
 	}
 	if (names.len)
-		ctl_health_raise(MU_HEALTH_LOSSY_LINK, "its large packets to %s are lost, while small ones arrive",
+		ctl_health_raise(MU_HEALTH_LOSSY_LINK,
+				 "its large packets to %s are lost, while small ones arrive",
 				 (const char *)names.data);
 	else
 		ctl_health_clear(MU_HEALTH_LOSSY_LINK);
