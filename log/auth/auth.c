@@ -654,17 +654,20 @@ int auth_verify(const struct auth_keys *keys, struct mu_view envelope, const str
 	if (ret_who->seal_reply)
 		memcpy(ret_who->reply_key, e.field[F_REPLY_KEY].data, sizeof ret_who->reply_key);
 	who = *ret_who;
+	struct mu_view body;
 	code = prove(keys, &e, peer, now_usec, lookup, arg, arena, &who, err);
 	if (!code)
-		code = open_body(keys, &e, arena, ret_body, err);
+		code = open_body(keys, &e, arena, &body, err);
 	if (!code)
-		code = check_binding(&e, ret_body, &who, err);
-	if (!code)
+		code = check_binding(&e, &body, &who, err);
+	if (!code) {
 		*ret_who = who;
-	else if (who.is_remembered)
+		*ret_body = body;
+		return 0;
+	}
+	if (who.is_remembered)
 		auth_seen_forget(&who.mark);
-	struct mu_view unused;
-	ret_who->other_key = code == MU_EAUTH && keys && keys->rotations.len && open_body(keys, &e, arena, &unused, NULL);
+	ret_who->other_key = code == MU_EAUTH && keys && keys->rotations.len && open_body(keys, &e, arena, &body, NULL);
 	if (ret_who->other_key)
 		return mu_fail(err, MU_ENOTREADY, "the cluster key has been rotated; try again");
 	return code;
