@@ -6,7 +6,7 @@
 #include "sched/policy/limit.h"
 #include "sched/state/cluster.h"
 #include "sched/state/plan.h"
-#include "sched/state/resv.h"
+#include "sched/state/resv_summary.h"
 #include "sched/state/work.h"
 
 int64_t sch__silence_due(const struct sch_state *st)

@@ -283,7 +283,9 @@ static int64_t shift_of(const struct sch_resv *r, uint32_t k)
 		return k * HOUR_SEC * SCH_USEC;
 	if (sch__resv_flag(r, RESV_FLAG_WEEKDAY | RESV_FLAG_WEEKEND)) {
 		bool end = sch__resv_flag(r, RESV_FLAG_WEEKEND);
-		for (uint32_t seen = 0; seen < k;
+		uint32_t per_week = end ? 2 : 5, weeks = k ? (k - 1) / per_week : 0;
+		days = INT64_C(7) * weeks;
+		for (uint32_t seen = weeks * per_week; seen < k;
 		     seen += is_weekend(row->start_usec + days * DAY_SEC * SCH_USEC) == end)
 			days++;
 		return days * DAY_SEC * SCH_USEC;
@@ -542,22 +544,4 @@ void sch__resv_ref(struct sch_state *st, const struct sch_job *j, int sign)
 		}
 		p += len + (p[len] == ',');
 	}
-}
-
-int64_t sch__resv_due(const struct sch_state *st)
-{
-	int64_t first = 0;
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
-		const Mu__ReservationRow *w = r->row;
-		bool over = w->end_usec <= st->cluster->now_usec && !w->active;
-		int64_t at = over && r->jobs ? 0 : w->active || over ? w->end_usec : w->start_usec;
-		if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
-			at = 0;
-		if (sch__resv_flag(r, RESV_FLAG_PURGE_COMP) && w->idle_usec && at &&
-		    w->idle_usec + w->purge_sec * SCH_USEC < at)
-			at = w->idle_usec + w->purge_sec * SCH_USEC;
-		if (at && (!first || at < first))
-			first = at;
-	}
-	return first;
 }

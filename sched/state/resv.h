@@ -95,6 +95,5 @@ void sch__resv_count(struct sch_state *st, const struct sch_job *j, int sign);
 void sch__resv_ref(struct sch_state *st, const struct sch_job *j, int sign);
 /* The first job above ID that has not ended and asks for reservation NAME, which need not exist; or NULL. */
 struct sch_job *sch__resv_job_after(const struct sch_state *st, const char *name, uint32_t id);
-int64_t sch__resv_due(const struct sch_state *st);
 
 #endif

@@ -61,3 +61,25 @@ bool sch__resvs_may_need_nodes(const struct sch_state *st)
 			return true;
 	return false;
 }
+
+int64_t sch__resv_due(const struct sch_state *st)
+{
+	int64_t first = summary_of(st)->first_change_usec;
+
+	if (!sch__resvs_may_be_due(st))
+		return first == INT64_MAX ? 0 : first;
+	first = 0;
+	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
+		const Mu__ReservationRow *w = r->row;
+		bool over = w->end_usec <= st->cluster->now_usec && !w->active;
+		int64_t at = over && r->jobs ? 0 : w->active || over ? w->end_usec : w->start_usec;
+		if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
+			at = 0;
+		if (sch__resv_flag(r, RESV_FLAG_PURGE_COMP) && w->idle_usec && at &&
+		    w->idle_usec + w->purge_sec * SCH_USEC < at)
+			at = w->idle_usec + w->purge_sec * SCH_USEC;
+		if (at && (!first || at < first))
+			first = at;
+	}
+	return first;
+}

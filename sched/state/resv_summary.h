@@ -1,6 +1,6 @@
 /* sched/state/resv_summary.h: what a Tick needs to know of all reservations together, so that it looks at them one by
  * one only when one may change. It is a cache, and is computed again after a change of any reservation's times or
- * nodes. Both answers may be true needlessly. */
+ * nodes. */
 #ifndef SCHED_STATE_RESV_SUMMARY_H
 #define SCHED_STATE_RESV_SUMMARY_H
 
@@ -10,5 +10,7 @@
 bool sch__resvs_may_be_due(const struct sch_state *st);
 /* Whether a reservation may have a node that is to be replaced. */
 bool sch__resvs_may_need_nodes(const struct sch_state *st);
+/* When a reservation next begins or ends; 0: never. */
+int64_t sch__resv_due(const struct sch_state *st);
 
 #endif
