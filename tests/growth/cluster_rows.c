@@ -35,7 +35,7 @@ static void change_priorities(struct site *s)
 }
 
 const struct growth_row growth_config_set[] = {
-    {"a time-out", change_little, SCH_ROW_CONFIG, NODES | ASSOCIATIONS | RESERVATIONS | QUEUE, FLAT},
+    {"a time-out", change_little, SCH_ROW_CONFIG, NODES | ASSOCIATIONS | RESERVATIONS, FLAT},
     {"priorities and tracked resources", change_priorities, SCH_ROW_CONFIG,
      NODES | ASSOCIATIONS | RESERVATIONS | QUEUE, FLAT},
     {0},
@@ -69,7 +69,7 @@ static void create_partition(struct site *s)
 }
 
 const struct growth_row growth_partition_update[] = {
-    {"State=DOWN", close_partition, SCH_ROW_PARTITION, NODES | RESERVATIONS | QUEUE, FLAT},
+    {"State=DOWN", close_partition, SCH_ROW_PARTITION, NODES | RESERVATIONS, FLAT},
     {"create one with a QOS", create_partition, SCH_ROW_PARTITION, NODES | RESERVATIONS | QUEUE, FLAT},
     {0},
 };
@@ -150,14 +150,13 @@ static void add_many_qos(struct site *s)
 	site_measure(s, event);
 }
 
-/* Any change of the tree can change every share, and with it the priorities of the queue. */
 const struct growth_row growth_accounts_changed[] = {
-    {"add a user", add_one_user, SCH_ROW_ASSOC, ASSOCIATIONS | QUEUE, FLAT},
-    {"add a tenth more users", add_many_users, SCH_ROW_ASSOC, ASSOCIATIONS | QUEUE, FLAT},
-    {"delete a tenth of the users", delete_many_users, SCH_ROW_ASSOC, ASSOCIATIONS | QUEUE, FLAT},
-    {"limit a tenth of the users", limit_many_users, SCH_ROW_ASSOC, ASSOCIATIONS | QUEUE, FLAT},
-    {"move an account with jobs", move_account, SCH_ROW_ASSOC, ASSOCIATIONS | QUEUE, FLAT},
-    {"add a QOS for each hundred users", add_many_qos, SCH_ROW_QOS, ASSOCIATIONS | QUEUE | NODES, FLAT},
+    {"add a user", add_one_user, SCH_ROW_ASSOC, FLAT, FLAT},
+    {"add a tenth more users", add_many_users, SCH_ROW_ASSOC, ASSOCIATIONS, FLAT},
+    {"delete a tenth of the users", delete_many_users, SCH_ROW_ASSOC, ASSOCIATIONS, FLAT},
+    {"limit a tenth of the users", limit_many_users, SCH_ROW_ASSOC, ASSOCIATIONS, FLAT},
+    {"move an account with jobs", move_account, SCH_ROW_ASSOC, ASSOCIATIONS, FLAT},
+    {"add a QOS for each hundred users", add_many_qos, SCH_ROW_QOS, ASSOCIATIONS, FLAT},
     {0},
 };
 
@@ -200,7 +199,7 @@ static void raise_level(struct site *s)
 }
 
 const struct growth_row growth_level_raised[] = {
-    {"an upgrade", raise_level, SCH_ROW_CLUSTER, NODES | ASSOCIATIONS | QUEUE, FLAT},
+    {"an upgrade", raise_level, SCH_ROW_CLUSTER, NODES | ASSOCIATIONS, FLAT},
     {0},
 };
 
@@ -245,7 +244,7 @@ static void tick_for_reservation_end(struct site *s)
 
 const struct growth_row growth_tick[] = {
     {"a job's begin time", tick_for_begin_time, SCH_ROW_JOB, FLAT, FLAT},
-    {"new priorities", tick_for_priorities, SCH_ROW_JOB, QUEUE | ASSOCIATIONS, FLAT},
+    {"new priorities", tick_for_priorities, SCH_ROW_JOB, QUEUE | ASSOCIATIONS, QUEUE},
     {"purge the job with the steps", tick_for_purge, SCH_ROW_STEP, STEPS, FLAT},
     {"a reservation ends that a job waits for", tick_for_reservation_end, SCH_ROW_JOB, RESERVATIONS | NODES,
      FLAT},
@@ -318,8 +317,8 @@ static void step_clock(struct site *s)
 
 /* Both move the time limits of running jobs. */
 const struct growth_row growth_timeouts_extended[] = {
-    {"after an outage", extend_timeouts, SCH_ROW_CLUSTER, NODES | QUEUE, FLAT},
-    {"after a clock step", step_clock, SCH_ROW_JOB, NODES | QUEUE | ASSOCIATIONS, FLAT},
+    {"after an outage", extend_timeouts, SCH_ROW_CLUSTER, NODES | JOBS, FLAT},
+    {"after a clock step", step_clock, SCH_ROW_JOB, NODES | JOBS | ASSOCIATIONS, FLAT},
     {0},
 };
 

@@ -154,7 +154,7 @@ const struct growth_row growth_job_signal[] = {
     {"cancel a waiting job", cancel_waiting, SCH_ROW_JOB, FLAT, FLAT},
     {"cancel a running job", cancel_running, SCH_ROW_JOB, FLAT, FLAT},
     {"cancel the wide job", cancel_wide, SCH_ROW_JOB, NODES, FLAT},
-    {"cancel the queue", cancel_queue, SCH_ROW_JOB, JOBS | TRIGGERS, FLAT},
+    {"cancel the queue", cancel_queue, SCH_ROW_JOB, JOBS | TRIGGERS, JOBS},
     {"cancel all parents", cancel_parents, SCH_ROW_JOB, DEPENDENCIES, FLAT},
     {"cancel an array that jobs wait for", cancel_array, SCH_ROW_JOB, DEPENDENCIES, FLAT},
     {"signal a step", signal_step, SCH_ROW_JOB, FLAT, FLAT},
@@ -188,7 +188,7 @@ static void release_parent(struct site *s)
 
 const struct growth_row growth_job_hold[] = {
     {"hold a job", hold_one, SCH_ROW_JOB, FLAT, FLAT},
-    {"hold the queue", hold_queue, SCH_ROW_JOB, JOBS, FLAT},
+    {"hold the queue", hold_queue, SCH_ROW_JOB, JOBS, JOBS},
     {"release a parent", release_parent, SCH_ROW_JOB, FLAT, FLAT},
     {0},
 };
@@ -353,6 +353,25 @@ static void decide_wide(struct site *s)
 	site_measure(s, request_start(s, site_apply(s, event), half + 1, half, 1));
 }
 
+static void decide_with_imex(struct site *s)
+{
+	Mu__Event *reconfiguration = request_new(s, MU__EVENT__KIND_CONFIG_SET, by_root(s));
+	Mu__GresGot *gpu = NEW(s, Mu__GresGot, mu__gres_got__init);
+
+	reconfiguration->config_set->config = request_config(s, "SwitchType=switch/nvidia_imex\n");
+	site_apply(s, reconfiguration);
+	uint32_t job = site_apply(s, request_submit(s, USER_CALLER, "main"));
+	Mu__Event *event = request_start(s, job, NODE_FREE, 1, 0);
+
+	gpu->name = "gpu";
+	SET(gpu, count, 1);
+	APPEND(s, gpu, index, 0);
+	APPEND(s, event->decided->start[0]->alloc[0], gres, gpu);
+	site_measure(s, event);
+	if (!sch_job(s->log.st, job)->imex_channel)
+		site_fail("the job has no IMEX channel");
+}
+
 static void decide_parent(struct site *s)
 {
 	site_measure(s, start_parent(s));
@@ -379,7 +398,8 @@ static void decide_loss(struct site *s)
 const struct growth_row growth_decided[] = {
     {"start a job", decide_small, SCH_ROW_JOB, FLAT, FLAT},
     {"start a wide job", decide_wide, SCH_ROW_JOB, NODES, FLAT},
-    {"start a parent", decide_parent, SCH_ROW_JOB, DEPENDENCIES, FLAT},
+    {"start a job with an IMEX channel", decide_with_imex, SCH_ROW_JOB, FLAT, FLAT},
+    {"start a parent", decide_parent, SCH_ROW_JOB, FLAT, FLAT},
     {"start a task that jobs wait for", decide_task, SCH_ROW_JOB, FLAT, FLAT},
     {"give up the wide job's nodes", decide_loss, SCH_ROW_NODE, NODES, FLAT},
     {0},
@@ -407,7 +427,7 @@ static void end_task(struct site *s)
 	site_measure(s, request_end(s, sch_task(s->log.st, s->array, 0)->id, NODE_FREE));
 }
 
-static void end_wide(struct site *s)
+static void end_wide_with(struct site *s, const char *drain)
 {
 	uint32_t half = s->size[SIZE_NODES] / 2;
 	Mu__Event **events = (Mu__Event **)mu_arena_alloc(&s->arena, half * sizeof(Mu__Event *));
@@ -415,17 +435,28 @@ static void end_wide(struct site *s)
 	for (uint32_t i = 0; i < half; i++) {
 		events[i] = request_end(s, s->wide_job, half + 1 + i);
 		events[i]->attempt_ended->batch = i == 0;
+		events[i]->attempt_ended->drain = (char *)drain;
 	}
 	site_measure_entry(s, events, half);
+}
+
+static void end_wide(struct site *s)
+{
+	end_wide_with(s, NULL);
+}
+
+static void fail_epilogs(struct site *s)
+{
+	end_wide_with(s, "Epilog error");
 }
 
 const struct growth_row growth_attempt_ended[] = {
     {"a job", end_small, SCH_ROW_JOB, FLAT, FLAT},
     {"the job with the steps", end_with_steps, SCH_ROW_JOB, STEPS, FLAT},
-    /* The children's rows are rewritten, and each holds the list of all parents. */
-    {"a parent", end_parent, SCH_ROW_JOB, DEPENDENCIES, FLAT},
+    {"a parent", end_parent, SCH_ROW_JOB, FLAT, FLAT},
     {"a task that jobs wait for", end_task, SCH_ROW_JOB, FLAT, FLAT},
     {"all nodes of the wide job", end_wide, SCH_ROW_JOB, NODES, FLAT},
+    {"the same, and each epilog fails", fail_epilogs, SCH_ROW_JOB, NODES, FLAT},
     {0},
 };
 

@@ -126,6 +126,10 @@ void site_measure_entry(struct site *s, Mu__Event *const *events, size_t count)
 	s->measured_kind = events[0]->kind_case;
 	measure_one_entry(s, events, count);
 	measure_continuations(s);
+	struct sch_verdict final = {0};
+
+	if (events[0]->request && (!sch_request_answer(s->log.st, events[0]->request, &final) || final.code))
+		site_fail("the request was not carried out to its end: %s", final.text);
 }
 
 void site_measure(struct site *s, Mu__Event *event)

@@ -184,10 +184,10 @@ static void delete_node(struct site *s)
 	site_measure(s, event);
 }
 
-/* The rows of partitions list their nodes, and priorities depend on the size of the cluster. */
+/* The rows of partitions list their nodes. */
 const struct growth_row growth_nodes_changed[] = {
-    {"create a node", add_node, SCH_ROW_NODE, NODES | RESERVATIONS | QUEUE, FLAT},
-    {"delete a node", delete_node, SCH_ROW_NODE, NODES | RESERVATIONS | QUEUE, FLAT},
+    {"create a node", add_node, SCH_ROW_NODE, NODES | RESERVATIONS, FLAT},
+    {"delete a node", delete_node, SCH_ROW_NODE, NODES | RESERVATIONS, FLAT},
     {0},
 };
 

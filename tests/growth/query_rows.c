@@ -221,9 +221,9 @@ const struct growth_row *growth_query_rows(Mu__What what)
 	case MU__WHAT__WHAT_SHARES: /* A user's share depends on the whole tree. */
 		RETURN_ROWS(ROW("sshare -a", list_SHARES, ASSOCIATIONS),
 			    ROW("sshare -U", own_shares, ASSOCIATIONS));
-	case MU__WHAT__WHAT_PRIORITY:
-		RETURN_ROWS(ROW("sprio", list_PRIORITY, QUEUE | ASSOCIATIONS),
-			    ROW("sprio -j", one_priority, ASSOCIATIONS));
+	case MU__WHAT__WHAT_PRIORITY: /* A job's size counts as a part of all nodes. */
+		RETURN_ROWS(ROW("sprio", list_PRIORITY, QUEUE | ASSOCIATIONS | NODES),
+			    ROW("sprio -j", one_priority, ASSOCIATIONS | NODES));
 	case MU__WHAT__WHAT_MOMENTS:
 		RETURN_ROWS(ROW("of a job", history_of_job, FLAT), ROW("of a node", history_of_node, FLAT));
 	case MU__WHAT__WHAT_ACTS:
