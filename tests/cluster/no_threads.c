@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-int refuse_thread(pthread_t *thread, const pthread_attr_t *attr, void *(*run)(void *), void *arg) __asm__("pthread_create");
+int refuse_thread(pthread_t *thread, const pthread_attr_t *attr, void *(*run)(void *),
+		  void *arg) __asm__("pthread_create");
 
 int refuse_thread(pthread_t *thread, const pthread_attr_t *attr, void *(*run)(void *), void *arg)
 {

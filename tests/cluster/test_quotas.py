@@ -26,7 +26,8 @@ def cluster(t, parameters="", controllers=1, settings=None, **options):
 
 def metric(c, name, labels="", controller="c1"):
     rows = wire.fields(wire.one(wire.request(c.socket(controller), wire.field(ASK_DIAG, b""), 60), 25, b""))[1]
-    bits, = [wire.one(row, 3) for row in map(wire.fields, rows) if (wire.one(row, 1), wire.one(row, 2, b"")) == (name.encode(), labels.encode())]
+    wanted = (name.encode(), labels.encode())
+    bits, = [wire.one(row, 3) for row in map(wire.fields, rows) if (wire.one(row, 1), wire.one(row, 2, b"")) == wanted]
     return int(memoryview(bits.to_bytes(8, "little")).cast("d")[0])
 
 

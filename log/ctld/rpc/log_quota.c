@@ -45,7 +45,8 @@ bool ctl_log_quota_admit(struct ctl *c, struct ctl_req *req)
 	bool is_submission = request->ask_case == MU__REQUEST__ASK_SUBMIT;
 
 	if (!req->maybe_in_log && is_backlog_full(c, req)) {
-		ctl_req_busy(c, req, BACKLOG_RETRY_MSEC, "The controller is busy writing its query database; try again");
+		ctl_req_busy(c, req, BACKLOG_RETRY_MSEC,
+			     "The controller is busy writing its query database; try again");
 		return false;
 	}
 	if (is_submission && request->submit->test_only)
@@ -53,8 +54,9 @@ bool ctl_log_quota_admit(struct ctl *c, struct ctl_req *req)
 	bool is_counted = ctl_is_users_write(c, req);
 	/* Administrators can do everything but submit. */
 	if (c->disk_low && (is_submission || (is_counted && !frees_space(request)))) {
-		const char *text = "No space left on the controller's disk; until the administrator frees some, users can "
-				   "only cancel jobs";
+		const char *text =
+		    "No space left on the controller's disk; until the administrator frees some, users can "
+		    "only cancel jobs";
 
 		atomic_fetch_add(&c->n.refused_disk, 1);
 		if (req->maybe_in_log)
@@ -94,6 +96,7 @@ void ctl_log_quota_count_steps(struct ctl *c, uint32_t job_id, Mu__StepRow **ste
 			shorten(steps[i]->name);
 			shorten(steps[i]->submit_line);
 		}
-		ctl_quota_spend(CTL_QUOTA_LOG_BYTES, owner, (int64_t)mu__step_row__get_packed_size(steps[i]), now_msec);
+		ctl_quota_spend(CTL_QUOTA_LOG_BYTES, owner, (int64_t)mu__step_row__get_packed_size(steps[i]),
+				now_msec);
 	}
 }

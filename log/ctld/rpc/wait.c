@@ -18,8 +18,9 @@
 
 enum {
 	UNKNOWN_MSEC = 2000,
-	SLICE = 256,	    /* waits that one call checks */
-	WOKEN_PER_JOB = 16, /* further waits for one job have their usual turn, so that they delay no other job's */
+	SLICE = 256, /* waits that one call checks */
+	WOKEN_PER_JOB =
+	    16, /* further waits for one job have their usual turn, so that they delay no other job's */
 	JOB_BYTES = 4,
 };
 
@@ -32,21 +33,24 @@ struct wait {
 	TAILQ_ENTRY(wait) link;
 	struct queue *queue;
 	uint8_t key[JOB_BYTES + 8]; /* job, serial */
-	struct ctl_req *req; /* without its arena: it points to the next three */
+	struct ctl_req *req;	    /* without its arena: it points to the next three */
 	Mu__Request request;
 	Mu__WaitAsk ask;
 	Mu__Author author;
 	bool has_admin_level;
 	int64_t deadline_msec;
-	int64_t unknown_msec; /* until then an ID that was not given out here yet may still come from the leader */
+	int64_t
+	    unknown_msec; /* until then an ID that was not given out here yet may still come from the leader */
 };
 
 static struct {
-	struct queue soon;  /* the job has changed, or this controller lacks entries that the command must see */
+	struct queue
+	    soon; /* the job has changed, or this controller lacks entries that the command must see */
 	struct queue later; /* all others */
 	struct mu_map by_job;
 	uint64_t serial;
-} waits = {.soon.head = TAILQ_HEAD_INITIALIZER(waits.soon.head), .later.head = TAILQ_HEAD_INITIALIZER(waits.later.head)};
+} waits = {.soon.head = TAILQ_HEAD_INITIALIZER(waits.soon.head),
+	   .later.head = TAILQ_HEAD_INITIALIZER(waits.later.head)};
 
 /* The row that answers for a job; for an array one that has not ended, as long as there is one. */
 static const Mu__JobRow *waited_for(struct ctl *c, const Mu__WaitAsk *ask)
@@ -75,7 +79,8 @@ static bool wait_over(struct ctl *c, const struct wait *w)
 	bool start = ask->until == 2 || ask->until == MU_WAIT_READY;
 	struct sch_array_counts array;
 
-	if (ask->until == 3 && ask->state == JOB_PENDING && (sch_job_id_is_past(c->st, ask->job) || sch_job_summary(c->st, ask->job)))
+	if (ask->until == 3 && ask->state == JOB_PENDING &&
+	    (sch_job_id_is_past(c->st, ask->job) || sch_job_summary(c->st, ask->job)))
 		return true; /* Every job has been. */
 	if (!ask->has_task &&
 	    sch_array_counts(c->st, ask->job,
@@ -90,7 +95,8 @@ static bool wait_over(struct ctl *c, const struct wait *w)
 	if (ask->until == 3)
 		return job->state == ask->state;
 	return (ask->until == 2 && job->state != JOB_PENDING) ||
-	       (ask->until == MU_WAIT_READY && job->state != JOB_PENDING && !mu_job_configures(job->state, job->errands));
+	       (ask->until == MU_WAIT_READY && job->state != JOB_PENDING &&
+		!mu_job_configures(job->state, job->errands));
 }
 
 /* Whether JOB, which may be NULL, could be older than what the caller knows. A job's own srun would fail on hearing

@@ -134,7 +134,8 @@ bool ctl_pacing_admit(struct ctl *c, struct ctl_req *req)
 {
 	if (req->pacing.writer || !ctl_is_users_write(c, req))
 		return true;
-	struct ctl_writer *w = writer_of(ctl_quota_owner(req->author->uid, ctl_request_is_cancellation(req->request)));
+	struct ctl_writer *w =
+	    writer_of(ctl_quota_owner(req->author->uid, ctl_request_is_cancellation(req->request)));
 	bool has_turn = !w->first && exhausted_quota(w) == CTL_QUOTA_COUNT;
 
 	/* What may be in the log already cannot be refused as not done. */
@@ -146,7 +147,8 @@ bool ctl_pacing_admit(struct ctl *c, struct ctl_req *req)
 }
 
 /* False if the first request of W must go on waiting. May free W. */
-static bool serve_first(struct ctl *c, struct ctl_writer *w, void (*resume)(struct ctl *c, struct ctl_req *req))
+static bool serve_first(struct ctl *c, struct ctl_writer *w,
+			void (*resume)(struct ctl *c, struct ctl_req *req))
 {
 	enum ctl_quota quota = exhausted_quota(w);
 
@@ -173,7 +175,8 @@ static void follow_backlog(bool has_backlog)
 	ctl_quota_set_room(CTL_QUOTA_WRITE_BYTES, has_backlog ? BACKLOG_ROOM_BYTES : CTL_QUOTA_AMPLE);
 }
 
-void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes, void (*resume)(struct ctl *c, struct ctl_req *req))
+void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes,
+		       void (*resume)(struct ctl *c, struct ctl_req *req))
 {
 	uint64_t owner = 0;
 

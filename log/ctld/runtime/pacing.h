@@ -27,7 +27,8 @@ bool ctl_is_users_write(const struct ctl *c, const struct ctl_req *req);
 bool ctl_pacing_admit(struct ctl *c, struct ctl_req *req);
 /* Passes the queued requests whose turn it is to RESUME, and refuses those that have waited too long. BACKLOG_BYTES are
  * waiting for the query database. */
-void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes, void (*resume)(struct ctl *c, struct ctl_req *req));
+void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes,
+		       void (*resume)(struct ctl *c, struct ctl_req *req));
 
 /* Runs WORK, which may free REQ, and counts its time for REQ. */
 void ctl_pacing_run(struct ctl *c, struct ctl_req *req, void (*work)(struct ctl *c, struct ctl_req *req));

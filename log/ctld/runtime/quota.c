@@ -24,7 +24,7 @@ static const struct rule {
 	const char *excess, *remedy, *lowered_when;
 } rules[CTL_QUOTA_COUNT] = {
 #define MU_QUOTA(NAME, word, unit, period_msec, code, excess, remedy, lowered_when) \
-	{MU_WORD_SlurmctldParameters_##word, MU_##code, unit, period_msec, excess, remedy, lowered_when},
+	{word, MU_##code, unit, period_msec, excess, remedy, lowered_when},
 #include "log/ctld/runtime/quota.def"
 #undef MU_QUOTA
 };
@@ -214,8 +214,9 @@ int ctl_quota_refuse(enum ctl_quota quota, uint64_t owner, int64_t now_msec, str
 		c->next_log_msec = now_msec + LOG_EVERY_MSEC;
 	c->refusals++;
 	pthread_mutex_unlock(&lock);
-	mu_fail(&refusal, rule->code, "%s (SlurmctldParameters=%s=%lld%s%s); %s", rule->excess, ctl_quota_name(quota),
-		setting, is_lowered ? ", lowered because " : "", is_lowered ? rule->lowered_when : "", rule->remedy);
+	mu_fail(&refusal, rule->code, "%s (SlurmctldParameters=%s=%lld%s%s); %s", rule->excess,
+		ctl_quota_name(quota), setting, is_lowered ? ", lowered because " : "",
+		is_lowered ? rule->lowered_when : "", rule->remedy);
 	if (is_logged)
 		diag_info("The user with uid %u has reached a quota: %s.", (uint32_t)owner, refusal.text);
 	return mu_fail(err, rule->code, "You have reached a quota: %s", refusal.text);

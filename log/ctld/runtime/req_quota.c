@@ -30,7 +30,8 @@ static bool is_waiting_command(const Mu__Request *request)
 {
 	if (request->ask_case == MU__REQUEST__ASK_WAIT)
 		return request->wait->wait_msec > 0;
-	return request->ask_case == MU__REQUEST__ASK_LOG && request->log->wait_only && request->log->wait_msec > 0;
+	return request->ask_case == MU__REQUEST__ASK_LOG && request->log->wait_only &&
+	       request->log->wait_msec > 0;
 }
 
 static bool hold(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, int64_t amount)

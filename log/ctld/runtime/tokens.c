@@ -41,18 +41,20 @@ const struct auth_jwt *ctl_tokens_keys(void)
 int ctl_tokens_check_provider_user(const struct ctl *c, const char *name, uint32_t uid, struct mu_err *err)
 {
 	if (uid == 0 || uid == c->slurm_uid)
-		return mu_fail(err, MU_EAUTH,
-			       "the identity provider's tokens are not accepted for %s; the administrator can "
-			       "allow root and SlurmUser with AuthAltParameters=jwks_allow_root",
-			       name);
+		return mu_fail(
+		    err, MU_EAUTH,
+		    "the identity provider's tokens are not accepted for %s; the administrator can "
+		    "allow root and SlurmUser with AuthAltParameters=jwks_allow_root",
+		    name);
 	if (uid >= system_accounts.below_uid)
 		return 0;
 	if (system_accounts.allowed && auth_jwt_list_has(system_accounts.allowed, name, strlen(name)))
 		return 0;
-	return mu_fail(err, MU_EAUTH,
-		       "the identity provider's tokens are not accepted for the system account %s (uid %u is below "
-		       "%u); the administrator can list it in AuthAltParameters=jwks_system_users",
-		       name, uid, system_accounts.below_uid);
+	return mu_fail(
+	    err, MU_EAUTH,
+	    "the identity provider's tokens are not accepted for the system account %s (uid %u is below "
+	    "%u); the administrator can list it in AuthAltParameters=jwks_system_users",
+	    name, uid, system_accounts.below_uid);
 }
 
 /* The lowest ID that this host gives to people. */
@@ -198,7 +200,8 @@ void ctl_tokens_load(struct ctl *c)
 	keys.issuers = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_issuer, &keys.arena);
 	keys.allow_root = mu_conf_AuthAltParameters_jwks_allow_root(c->conf);
 	keys.default_claims = mu_conf_AuthAltParameters_jwks_default_claims(c->conf);
-	system_accounts.allowed = mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_system_users, &keys.arena);
+	system_accounts.allowed =
+	    mu_conf_word_text(c->conf, MU_WORD_AuthAltParameters_jwks_system_users, &keys.arena);
 	system_accounts.below_uid = mu_conf_word_given(c->conf, MU_WORD_AuthAltParameters_jwks_min_uid)
 					? (uint32_t)mu_conf_AuthAltParameters_jwks_min_uid(c->conf)
 					: read_uid_min();

@@ -74,7 +74,8 @@ ParameterizedTest(struct held_case *c, quota, held)
 	cr_assert_eq(hold_all(c->quota, ANN, c->amount), c->ann, "%s", c->parameters);
 	cr_assert_eq(hold_all(c->quota, BOB, c->amount), c->bob, "%s", c->parameters);
 	cr_assert_eq(hold_all(c->quota, CAT, c->amount), c->cat, "%s", c->parameters);
-	cr_assert_eq(hold_all(c->quota, ctl_quota_owner(ANN, true), c->amount), c->cancellations, "%s", c->parameters);
+	cr_assert_eq(hold_all(c->quota, ctl_quota_owner(ANN, true), c->amount), c->cancellations, "%s",
+		     c->parameters);
 	ctl_quota_release(c->quota, ANN, c->ann * c->amount);
 	ctl_quota_release(c->quota, BOB, c->bob * c->amount);
 	ctl_quota_release(c->quota, CAT, c->cat * c->amount);
@@ -117,7 +118,8 @@ ParameterizedTest(struct spent_case *c, quota, spent)
 	ctl_quota_set_room(c->quota, c->room);
 	cr_assert_eq(spend_all(c->quota, ANN, c->amount, START_MSEC), c->at_once);
 	cr_assert_eq(spend_all(c->quota, BOB, c->amount, START_MSEC), c->at_once, "another user");
-	cr_assert_eq(spend_all(c->quota, ctl_quota_owner(ANN, true), c->amount, START_MSEC), c->at_once, "cancellations");
+	cr_assert_eq(spend_all(c->quota, ctl_quota_owner(ANN, true), c->amount, START_MSEC), c->at_once,
+		     "cancellations");
 	cr_assert_eq(spend_all(c->quota, ANN, c->amount, START_MSEC + c->pause_msec), c->after_pause);
 }
 
@@ -150,7 +152,8 @@ Test(quota, a_refusal_names_the_setting_and_is_counted)
 
 	configure("user_waits=5");
 	cr_assert_eq(ctl_quota_refuse(CTL_QUOTA_WAITS, ANN, START_MSEC, &err), MU_ENOTREADY);
-	cr_assert(strstr(err.text, "waiting commands (SlurmctldParameters=user_waits=5); wait for fewer"), "%s", err.text);
+	cr_assert(strstr(err.text, "waiting commands (SlurmctldParameters=user_waits=5); wait for fewer"),
+		  "%s", err.text);
 	ctl_quota_set_room(CTL_QUOTA_WAITS, 4);
 	ctl_quota_refuse(CTL_QUOTA_WAITS, ANN, START_MSEC, &err);
 	cr_assert(strstr(err.text, "user_waits=5, lowered because"), "%s", err.text);
