@@ -4,6 +4,7 @@
 
 #include <malloc.h>
 #include <stdint.h>
+#include <time.h>
 
 #include "log/os/clock.h"
 #include "log/os/diag.h"
@@ -17,6 +18,15 @@ enum {
 	JOBS_MAX = 100000,
 };
 
+/* Wall time would count a wait for the CPU, and put the next trim off for minutes on a busy host. */
+static int64_t thread_cpu_usec(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+	return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
 void ctl_heap_housekeeping(const struct sch_state *st)
 {
 	static int64_t next_usec;
@@ -26,8 +36,9 @@ void ctl_heap_housekeeping(const struct sch_state *st)
 	sch_job_counts(st, &counts);
 	if (began_usec < next_usec || counts.jobs_total > JOBS_MAX)
 		return;
+	int64_t began_cpu_usec = thread_cpu_usec();
 	(void)malloc_trim(0);
-	int64_t took_usec = clock_mono_usec() - began_usec;
+	int64_t took_usec = thread_cpu_usec() - began_cpu_usec;
 	int64_t pause_usec = took_usec * PAUSE_PER_TRIM_TIME;
 
 	if (pause_usec > MAX_PAUSE_USEC)
