@@ -7,7 +7,10 @@
  *
  * Nodes and controllers are those of the configuration FILE. --enroll first enrols the nodes' keys (as root,
  * over the first controller's Unix socket). The process ends after --seconds; with --seconds 0 when all nodes
- * have registered. */
+ * have registered.
+ *
+ * A job with the comment "stay" runs until it is ordered to end. With "steps=N" it does so too, and its first node
+ * reports N steps on all of its nodes, one after another. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -25,7 +28,7 @@
 #include "proto/value/states.h"
 
 enum { DONE = 64, ENROLLERS = 16, REPORT_MAX = 64, SWEEPS = 20 };
-enum kind { REGISTERING, POLLING, REPORTING, KINDS };
+enum kind { REGISTERING, POLLING, REPORTING, STEPPING, KINDS };
 
 struct agent {
 	struct chorus_voice voice;
@@ -39,6 +42,10 @@ struct agent {
 	unsigned dones;
 	Mu__AttemptEnded report[REPORT_MAX];
 	unsigned reports;
+	/* The job whose steps this node reports. */
+	uint32_t step_job, step_attempt, step_nodes;
+	uint32_t next_step, step_count;
+	char *step_node_list;
 };
 
 static struct bench {
@@ -265,6 +272,35 @@ static void ask_report(struct agent *a)
 	ask(a, &r, REPORTING);
 }
 
+static void ask_step(struct agent *a)
+{
+	Mu__Request r = MU__REQUEST__INIT;
+	Mu__RequestId id = MU__REQUEST_ID__INIT;
+	Mu__ReportAsk report = MU__REPORT_ASK__INIT;
+	Mu__StepsReported steps = MU__STEPS_REPORTED__INIT, *step_lists[] = {&steps};
+	Mu__StepRow row = MU__STEP_ROW__INIT, *rows[] = {&row};
+	uint8_t nonce[16];
+
+	chorus_id(&r, &id, nonce);
+	row.has_step = row.has_state = row.has_start_usec = row.has_end_usec = row.has_node_count = row.has_tasks = 1;
+	row.name = (char *)"true";
+	row.step = a->next_step;
+	row.state = JOB_COMPLETED;
+	row.start_usec = row.end_usec = clock_wall_usec();
+	row.node_list = a->step_node_list;
+	row.node_count = row.tasks = a->step_nodes;
+	steps.has_job = steps.has_attempt = 1;
+	steps.job = a->step_job;
+	steps.attempt = a->step_attempt;
+	steps.step = rows;
+	steps.n_step = 1;
+	report.steps = step_lists;
+	report.n_steps = 1;
+	r.ask_case = MU__REQUEST__ASK_REPORT;
+	r.report = &report;
+	ask(a, &r, STEPPING);
+}
+
 static void go_on(void *arg, struct chorus_voice *voice)
 {
 	struct agent *a = (struct agent *)voice; /* its first member */
@@ -273,6 +309,8 @@ static void go_on(void *arg, struct chorus_voice *voice)
 		ask_report(a);
 	else if (a->register_wanted)
 		ask_register(a);
+	else if (a->next_step < a->step_count)
+		ask_step(a);
 	else
 		ask_poll(a);
 }
@@ -286,13 +324,34 @@ static bool is_done(const struct agent *a, uint64_t which)
 	return false;
 }
 
+/* Whether the job of O runs on. Takes up the steps that it asks for. */
+static bool keep_running(struct agent *a, const Mu__AttemptOrder *o)
+{
+	static const char steps[] = "steps=";
+	const char *comment = o->spec ? o->spec->comment : NULL;
+
+	if (o->phase != MU__PHASE__PHASE_RUN || !comment)
+		return false;
+	if (strncmp(comment, steps, strlen(steps)) != 0)
+		return strcmp(comment, "stay") == 0;
+	if (o->batch_host && a->step_job != o->job) {
+		a->step_job = o->job;
+		a->step_attempt = o->attempt;
+		a->step_nodes = (uint32_t)o->n_alloc;
+		a->step_node_list = mu_arena_strdup(&b.arena, o->node_list);
+		a->next_step = 0;
+		a->step_count = (uint32_t)strtoul(comment + strlen(steps), NULL, 10);
+	}
+	return true;
+}
+
 static void obey(struct agent *a, const Mu__OrderSet *set)
 {
 	for (size_t i = 0; i < set->n_attempt && a->reports < REPORT_MAX; i++) {
 		const Mu__AttemptOrder *o = set->attempt[i];
 		Mu__AttemptEnded *e = &a->report[a->reports];
 
-		if (is_done(a, (uint64_t)o->job << 32 | o->attempt))
+		if (is_done(a, (uint64_t)o->job << 32 | o->attempt) || keep_running(a, o))
 			continue;
 		mu__attempt_ended__init(e);
 		e->has_job = e->has_attempt = e->has_batch = e->has_exit_code = e->has_cause =
@@ -343,6 +402,8 @@ static bool take(void *arg, struct chorus_voice *voice, const Mu__Reply *reply, 
 		a->registered = true;
 		a->register_wanted = false;
 		a->register_pos = reply->pos;
+	} else if (a->doing == STEPPING) {
+		a->next_step++;
 	} else if (a->doing == REPORTING) {
 		for (unsigned i = 0; i < a->reports; i++)
 			a->done[a->dones++ % DONE] = (uint64_t)a->report[i].job << 32 | a->report[i].attempt;
