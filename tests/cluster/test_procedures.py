@@ -99,6 +99,34 @@ def restore(site, backup, section):
     equal(set(later) & set(site.job_names()), set(), "jobs from after the backup")
 
 
+@procedure("Move all controllers")
+def move_all(site, section):
+    """The peer port stands for the address."""
+    site.service("stop", *HEADS)
+    moved = re.sub(r"SlurmctldHost=(\w+)", r"SlurmctldHost=\1(\1:6817:6829)", site.conf)
+    for name in HEADS + NODES:
+        site[name].path("/etc/slurm/slurm.conf").write_text(moved)
+    site.type("head1", *section.blocks[0])
+    for name in HEADS[1:]:
+        site[name].run("mv /var/lib/muster/%s /var/lib/muster/old" % name).ok()
+    site.add(*HEADS[1:])
+    site.wait_output("head1", "muster controller list", r"(?s)(:6829 .* yes .*){3}")
+    site["head1"].power_off()
+
+
+@procedure("Empty state directory")
+def new_cluster(site, section):
+    site.lose(*HEADS)
+    for name in HEADS:
+        site[name].run("systemctl start musterd").refused("has served a cluster")
+    for name in HEADS:
+        site.type(name, *section.blocks[0])
+    site.service("start", *HEADS)
+    site.wait_output("head1", "sinfo -h -o %D:%T", "2:idle\n")
+    equal(site.job_names(), [], "the jobs of the new cluster")
+    site.first_job = None
+
+
 @procedure("Lost quorum")
 def lost_quorum(site, section):
     site.lose("head2", "head3")
