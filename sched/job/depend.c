@@ -456,7 +456,7 @@ void sch__depend_again(struct sch_ev *ev, struct sch_job *j)
 		again(ev, j, UINT32_MAX, 0);
 }
 
-/* Looks at open item I of J, and at the others only if that decides the list. */
+/* Looks at open item I of J, and at the others only if that decides the list or their time has come. */
 static void look_at_item(struct sch_ev *ev, struct sch_job *j, uint32_t i)
 {
 	struct sch_state *st = ev->st;
@@ -468,7 +468,8 @@ static void look_at_item(struct sch_ev *ev, struct sch_job *j, uint32_t i)
 		sch__depend_answer(st, j, i, letter);
 		sch__work_spend(st, j->waits->progress ? SCH_COST_INDEX : SCH_COST_CHANGE);
 	}
-	if (sch__depend(j) != SCH_DEPEND_OPEN)
+	bool overdue = due && due <= ev->now; /* No Tick looks at a job that is held. */
+	if (overdue || sch__depend(j) != SCH_DEPEND_OPEN)
 		look_again(st, j, j->waits->item);
 	follow_letters(ev, j);
 }
