@@ -14,8 +14,7 @@ void sch_partial_know_gres(struct sch_state *st, const char *name);
 /* Counts what the running job ROW uses at association ASSOC and above. The state needs none of its nodes. */
 void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__JobRow *row);
 
-/* Adds a packed job row, after the row of its array has gone to sch_load_row. Does nothing if the state has the job.
- * 0, MU_EPROTO or MU_ECORRUPT. */
+/* Adds the packed row of job ID, unless the state has it. 0, MU_EPROTO or MU_ECORRUPT. */
 int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, size_t len, struct mu_err *err);
 
 /* Whether a job's priority depends on the other pending and running jobs of its owner, which must then be added too. */

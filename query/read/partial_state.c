@@ -13,9 +13,8 @@ struct builder {
 	struct sch_state *st;
 	const struct assoc_subset *subset;
 	uint8_t kind;		 /* of the rows that are being loaded */
-	struct mu_map assocs;	 /* these are sets: the IDs of the jobs' associations, */
-	struct mu_map owners;	 /* their UIDs, */
-	struct mu_map arrays;	 /* and the arrays that are loaded */
+	struct mu_map assocs;	 /* the set of the IDs of the jobs' associations */
+	struct mu_map owners;	 /* the set of their UIDs */
 	struct pick_fields used; /* what a job's usage follows from */
 	struct mu_arena scratch;
 };
@@ -24,7 +23,6 @@ static void builder_done(struct builder *b)
 {
 	mu_map_clear(&b->assocs);
 	mu_map_clear(&b->owners);
-	mu_map_clear(&b->arrays);
 	mu_arena_free(&b->scratch);
 }
 
@@ -119,26 +117,19 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 
 /* ---- priorities ---- */
 
-static bool get_row(const struct builder *b, uint8_t kind, uint32_t id, struct mu_view *ret)
+static bool get_job(const struct builder *b, uint32_t id, struct mu_view *ret)
 {
 	uint8_t key[4];
 
 	mu_put_be32(key, id);
-	return live_get(&b->source->live, kind, (struct mu_view){key, sizeof key}, ret);
+	return live_get(&b->source->live, SCH_ROW_JOB, (struct mu_view){key, sizeof key}, ret);
 }
 
 static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	struct builder *b = arg;
-	struct mu_view array;
-	struct pick_job job;
-	int code = 0;
 
-	pick_job(row, &job);
-	if (job.array_job && !mu_map_put_u64(&b->arrays, job.array_job, b) &&
-	    get_row(b, SCH_ROW_ARRAY, job.array_job, &array))
-		code = sch_load_row(b->st, SCH_ROW_ARRAY, array.data, array.len, err);
-	return code ? code : sch_partial_add_job(b->st, job.id, row.data, row.len, err);
+	return sch_partial_add_job(b->st, (uint32_t)pick_number(row, PB_JobRow_id), row.data, row.len, err);
 }
 
 static int add_jobs_of_owners(struct builder *b, struct mu_err *err)
@@ -172,7 +163,7 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 	struct mu_view row;
 
 	for (size_t i = 0; i < count; i++) {
-		if (!get_row(&b, SCH_ROW_JOB, ids[i], &row))
+		if (!get_job(&b, ids[i], &row))
 			continue;
 		mu_map_put_u64(&b.assocs, pick_number(row, PB_JobRow_assoc), &b);
 		mu_map_put_u64(&b.owners, pick_number(row, PB_JobRow_uid), &b);
@@ -188,7 +179,7 @@ int partial_state_for_priorities(struct source *source, const uint32_t *ids, siz
 	if (!code)
 		code = sch_load_done(st, err);
 	for (size_t i = 0; i < count && !code; i++)
-		if (get_row(&b, SCH_ROW_JOB, ids[i], &row))
+		if (get_job(&b, ids[i], &row))
 			code = add_job(&b, (struct mu_view){0}, row, err);
 	return !code && sch_partial_needs_owner_jobs(st) ? add_jobs_of_owners(&b, err) : code;
 }
