@@ -162,7 +162,8 @@ static void restore_node(struct sch_ev *ev, Mu__NodeRow *row, const Mu__NodeRow 
 		sch__replace(&row->reason, kept->reason);
 		sch__replace(&row->reason_user, kept->reason_user);
 		copy_reason(row, kept);
-		sch__reason_drop_notes(ev->st, row); /* They are about a reboot, which is not awaited any more. */
+		sch__reason_drop_notes(ev->st,
+				       row); /* They are about a reboot, which is not awaited any more. */
 	}
 	row->flags |= kept->flags;
 	if (down)
