@@ -93,10 +93,14 @@ def draw_request(site, field, all_fields):
             words += [f"{other}={name if kind == 'text' else 2}" for _, other, kind in siblings if other.endswith((".name", ".count"))]
     words += [f"{name}={draw_value(site, name, kind)}" for _, name, kind in chosen]
     user = site.user()
+    account = site.account_of[user]
+    if event == "accounts_changed" and site.chance(0.9):  # A drawn limit would soon stop all work of the active users.
+        account, number, _ = site.classes[0]
+        user = f"user{number}"
     return f"try event {event} " + " ".join(words).format(
-        user=user, account=site.account_of[user], job=rng.choice(["$running", "$pending", "$last"]), node=site.node_range(),
+        user=user, account=account, job=rng.choice(["$running", "$pending", "$last"]), node=site.node_range(),
         partition=rng.choice(["debug"] * 8 + site.partitions), bit=rng.randint(0, 1), serial=rng.randint(1, 9),
-        qos=rng.choice(["spare", "spare", "low"]), operator=rng.choice(["", "op"]))
+        qos=rng.choice(["spare"] * 19 + ["low"]), operator=rng.choice(["", "op"]))
 
 
 def plan_requests(site, seed, all_fields):
