@@ -112,7 +112,8 @@ def draw_policy(site, preemption):
     yield f"config SlurmdTimeout={4 * HOUR} ReturnToService={rng.choice([0, 1, 2, 2])} MinJobAge={rng.choice([300, HOUR])}"
     yield "config Licenses=solver:4 ScronParameters=enable MaxNodeCount=100"
     if site.chance(0.85):
-        yield (f"config PriorityType=priority/multifactor PriorityCalcPeriod={rng.choice([120, 360]) if site.idle_users < 1000 else 720} PriorityWeightAge=1000 "
+        period = rng.choice([120, 360]) if site.idle_users < 1000 else 720
+        yield (f"config PriorityType=priority/multifactor PriorityCalcPeriod={period} PriorityWeightAge=1000 "
                f"PriorityWeightFairshare={rng.choice([0, 10000, 100000])} PriorityWeightQOS=5000 PriorityWeightPartition=1000 "
                f"PriorityWeightJobSize={rng.choice([0, 1000])} PriorityDecayHalfLife={rng.choice(['1-0', '7-0'])}")
     if preemption:

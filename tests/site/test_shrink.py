@@ -20,5 +20,5 @@ assert failure.line == first_pause + 41 and "planted" in failure.text, failure
 shrunk, shrunk_failure = Shrinker(program, lines, failure, seconds=200).shrink()
 print("\n".join(shrunk))
 actions = [line for line in shrunk if not line.startswith(("check", "nodes", "found"))]
-assert [line.replace(" user=user1", "") for line in actions] == ["try submit as=planted --job-name=planted", "expect job $planted name=other"]
+assert actions == ["try submit as=planted --job-name=planted", "expect job $planted name=other"]
 assert program.run(shrunk).failures == [shrunk_failure]

@@ -185,7 +185,7 @@ static int64_t end_of_run(const struct story *s, const Mu__AttemptOrder *order)
 	return order->start_usec + order->suspended_usec + run_sec * SECOND;
 }
 
-/* The report that ORDER calls for now, or NULL if the run goes on. */
+/* The report on ORDER that is due at this time, or NULL if the run goes on. */
 static Mu__Event *end_report(struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
 {
 	bool ordered = order->phase == MU__PHASE__PHASE_END;

@@ -11,9 +11,9 @@
 #include "tests/site/checks/check.h"
 
 enum {
-	UNITS_PER_EVENT = 4000,
+	UNITS_PER_EVENT = 15000, /* some 10 ms */
 	UNITS_PER_ROW = 40,
-	BYTES_PER_UNIT = 16,
+	BYTES_PER_UNIT = 4,
 	CALIBRATION_UNITS = 200,
 	CALIBRATION_RUNS = 5,
 	SUSPECT_PERCENT = 50, /* of the allowance; a cheaper event is not measured again */

@@ -29,7 +29,7 @@ static void before(struct story *s, void *self, const struct check_entry *entry)
 	mu_pb_pack(&entry->event->decided->base, &expected);
 	if (event)
 		mu_pb_pack(mu_event_body(event), &actual);
-	if (actual.len != expected.len || memcmp(actual.data, expected.data, actual.len) != 0)
+	if (!actual.len || actual.len != expected.len || memcmp(actual.data, expected.data, actual.len) != 0)
 		check_fail(s, "the reloaded state makes another decision");
 	check_count(s, "decisions-after-reload", 1);
 }
