@@ -806,6 +806,19 @@ static void add_next(struct sch_ev *ev, struct jobs *l, const struct sch_job *p)
 			add_job(ev, l, j);
 }
 
+/* It is J's turn among the jobs of its name. Its other items are left to their parents, which may go on in slices:
+ * one that cancelled J here would pass the turn on through the whole queue. */
+static void tell_singleton(struct sch_ev *ev, struct sch_job *j)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_SLICES)) {
+		sch__depend_again(ev, j);
+		return;
+	}
+	for (uint32_t i = 0; j->waits && i < j->depend_count; i++)
+		if (j->waits->item[i].kind == MU_DEPEND_SINGLETON && j->depend[i] == OPEN && is_undecided(j))
+			look_at_item(ev, j, i);
+}
+
 static void children_of(struct sch_ev *ev, uint32_t turn)
 {
 	const struct sch_job *p = ev->parent[turn];
@@ -817,7 +830,7 @@ static void children_of(struct sch_ev *ev, uint32_t turn)
 	if (mu_job_state_ended(p->state))
 		add_next(ev, &l, p);
 	for (size_t i = 0; i < l.count; i++)
-		sch__depend_again(ev, l.v[i]);
+		tell_singleton(ev, l.v[i]);
 }
 
 void sch__depend_renamed(struct sch_ev *ev, struct sch_job *j, uint64_t old_name_key)

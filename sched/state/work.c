@@ -6,6 +6,7 @@
 #include "sched/record/numbered.h"
 #include "sched/state/digest.h"
 #include "sched/state/het_lookup.h"
+#include "sched/state/resv.h"
 
 enum {
 	NONCE_BYTES = 16,
@@ -211,12 +212,23 @@ bool sch__work_about(const struct sch_state *st, Mu__WorkKind kind, uint32_t job
 	return mu_map_get_u64(&st->work_jobs, job_key(kind, job)) != NULL;
 }
 
+static bool asks_for_ended_reservation(const struct sch_state *st, const struct sch_job *j)
+{
+	uint64_t lane = cluster_lane(MU__WORK_KIND__WORK_FORGET_RESERVATION);
+
+	for (const Mu__WorkRow *row = j->resv_want ? sch__work_next(st, lane, 0) : NULL; row && row->lane == lane;
+	     row = sch__work_next(st, lane, row->id + 1))
+		if (sch__resv_job_after(st, row->name, j->id - 1) == j)
+			return true;
+	return false;
+}
+
 bool sch__work_withholds(const struct sch_state *st, const struct sch_job *j)
 {
-	if (!st->work_jobs.count)
+	if (!st->work_lanes.count)
 		return false;
 	return mu_map_get_u64(&st->work_jobs, job_key(WITHHELD, j->id)) ||
-	       mu_map_get_u64(&st->work_jobs, job_key(WITHHELD, sch__job_kin(j)));
+	       mu_map_get_u64(&st->work_jobs, job_key(WITHHELD, sch__job_kin(j))) || asks_for_ended_reservation(st, j);
 }
 
 bool sch__work_pauses_starts(const struct sch_state *st)

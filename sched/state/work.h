@@ -59,7 +59,7 @@ void sch__work_load_done(struct sch_state *st);
 
 bool sch__work_pending(const struct sch_state *st, Mu__WorkKind kind); /* in the cluster's lane for KIND */
 bool sch__work_about(const struct sch_state *st, Mu__WorkKind kind, uint32_t job); /* by WorkRow.job */
-/* J is still to be cancelled or held, so it must not start. */
+/* J is still to be cancelled or held, or to lose a reservation that has ended, so it must not start. */
 bool sch__work_withholds(const struct sch_state *st, const struct sch_job *j);
 /* The queues are partly in their old order, or nodes are still to be taken out of service: no job may start. */
 bool sch__work_pauses_starts(const struct sch_state *st);
