@@ -415,6 +415,7 @@ static bool changes(const Mu__Request *request)
 /* What the attempts at one request have shown. */
 struct attempts {
 	Mu__Reply *no_quorum; /* the last refusal for that reason */
+	Mu__Reply *unfinished; /* the last report that the request is accepted, and goes on in slices */
 	bool maybe_accepted;
 	bool explain_wait; /* print the reason, once, if the controllers keep saying that they are not ready */
 };
@@ -461,6 +462,14 @@ static int ask_until(struct cli *c, struct mu_view body, int64_t until, struct a
 		int rc = ask_round(c, body, msec_until(until), ret, err);
 
 		seen->maybe_accepted |= unanswered != count_unanswered(c);
+		if (!rc && (*ret)->has_work_left) { /* The time-out is for a controller that does not answer. */
+			until = quorum_until = cli_mono_msec() + c->conf.message_timeout_sec * INT64_C(1000);
+			seen->unfinished = *ret;
+			seen->maybe_accepted = true;
+			if (c->verbose && !c->quiet)
+				cli_say(c, "waiting: %s", (*ret)->text);
+			continue;
+		}
 		if (!rc && (*ret)->code == MU_ENOTREADY && (*ret)->no_quorum) {
 			seen->no_quorum = *ret;
 			seen->maybe_accepted |= (*ret)->maybe_accepted != 0;
@@ -617,6 +626,15 @@ static int ask_within(struct cli *c, Mu__Request *request, int64_t birth_usec, u
 		say_exchange(c, request, body.len, cli_mono_msec() - (until - timeout_msec), rc ? NULL : *ret, rc);
 	if (!rc && request->ask_case == MU__REQUEST__ASK_WAIT && worth_another((*ret)->code)) /* As if none were up. */
 		return mu_fail(err, MU_ETIMEOUT, "%s", (*ret)->text ? (*ret)->text : mu_strerror((*ret)->code));
+	if (seen.unfinished && (rc || refused_unseen(*ret) || (*ret)->code == MU_EUNKNOWN)) {
+		*ret = seen.unfinished;
+		(*ret)->code = MU_EUNFINISHED;
+		(*ret)->text = mu_arena_printf(&c->arena,
+					       "The request was accepted, but contact was lost with about %u jobs or nodes "
+					       "left; the controllers finish it by themselves",
+					       (*ret)->work_left);
+		return 0;
+	}
 	if (seen.no_quorum && changes(request) && (rc || worth_another((*ret)->code))) {
 		*ret = quorum_verdict(c, &seen);
 		return 0;

@@ -8,6 +8,7 @@
 #include "log/ctld/commit/decide.h"
 #include "log/ctld/commit/pass.h"
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/unfinished.h"
 #include "log/ctld/core.h"
 #include "log/ctld/policy/level_hold.h"
 #include "log/ctld/rpc/edge.h"
@@ -344,6 +345,7 @@ void ctl_core_round(struct ctl *c)
 	ctl_pacing_resume(c, ctl_project_bytes(c), ctl_req_dispatch);
 	ctl_req_send_slice(c);
 	ctl_propose_flush(c, false);
+	ctl_unfinished_wake(c);
 	ctl_poll_wake(c);
 	ctl_wait_wake(c);
 	ctl_read_wake(c);

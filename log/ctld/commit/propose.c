@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/unfinished.h"
 #include "log/ctld/runtime/clock.h"
 #include "log/ctld/runtime/req.h"
 #include "log/os/diag.h"
@@ -43,16 +44,36 @@ static bool room_for(const struct ctl_batch *b, size_t bytes)
 	return b->count + 1 < CTL_BATCH_EVENTS && b->bytes.len + header + bytes <= CTL_BATCH_BYTES;
 }
 
+/* These events may visit every node, reservation or association, and cannot be sliced. An entry takes one of them,
+ * because the core thread applies an entry without a pause. */
+static bool walks_cluster(const Mu__Event *event)
+{
+	switch (event->kind_case) {
+	case MU__EVENT__KIND_CONFIG_SET:
+	case MU__EVENT__KIND_PARTITION_UPDATE:
+	case MU__EVENT__KIND_NODES_CHANGED:
+	case MU__EVENT__KIND_RESERVATION_CHANGED:
+	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
+		return true;
+	case MU__EVENT__KIND_NODE_UPDATE:
+		return event->node_update->has_weight;
+	default:
+		return false;
+	}
+}
+
 void ctl_propose_event(struct ctl *c, const Mu__Event *event, struct ctl_req *req)
 {
 	size_t bytes = mu__event__get_packed_size(event);
 	struct ctl_batch *b = batch_of(c);
 	size_t offset;
 
-	if (b->count && !room_for(b, bytes)) {
+	if (b->count && (!room_for(b, bytes) || (b->walks_cluster && walks_cluster(event)))) {
 		ctl_propose_flush(c, true);
 		b = batch_of(c);
 	}
+	if (walks_cluster(event))
+		b->walks_cluster = true;
 	offset = b->bytes.len;
 	mu_pb_pack(&event->base, &b->bytes);
 	if (event->kind_case == MU__EVENT__KIND_DECIDED)
@@ -117,6 +138,10 @@ static void part_settled(struct ctl *c, struct ctl_req *req, int code, const str
 	if (--req->parts_left)
 		return;
 	c->on.req_landed(c, req);
+	if (!req->code && req->verdict.unfinished) {
+		ctl_unfinished_hold(c, req);
+		return;
+	}
 	if (!req->code) {
 		answer_committed(c, req);
 		return;

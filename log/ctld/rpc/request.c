@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "log/ctld/commit/propose.h"
+#include "log/ctld/commit/unfinished.h"
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/crontab.h"
 #include "log/ctld/rpc/job_owner.h"
@@ -902,7 +903,9 @@ void ctl_req_dispatch(struct ctl *c, struct ctl_req *req)
 		break;
 	}
 	req->maybe_in_log = req->maybe_in_log || copy_is_flying(c, req);
-	if (refuse_without_quorum(c, req) || !ctl_pacing_admit(c, req))
+	if (refuse_without_quorum(c, req))
+		return;
+	if ((c->leader_ready && !c->suspect && ctl_unfinished_take(c, req)) || !ctl_pacing_admit(c, req))
 		return;
 	if (c->role == LOG_LEADER) {
 		if (c->suspect)

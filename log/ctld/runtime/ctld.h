@@ -83,6 +83,7 @@ struct ctl_batch {
 	struct ctl_part part[CTL_BATCH_EVENTS * 2];
 	size_t count;
 	bool has_decided;
+	bool walks_cluster; /* one of its events does */
 	uint64_t term;
 };
 

@@ -1,0 +1,91 @@
+/* log/ctld/commit/unfinished.c: see unfinished.h. */
+#include "log/ctld/commit/unfinished.h"
+
+#include <sys/param.h>
+
+#include "log/ctld/runtime/clock.h"
+#include "log/ctld/runtime/post.h"
+#include "log/ctld/runtime/req.h"
+#include "proto/config/keys.h"
+#include "proto/schema/reply.h"
+
+enum {
+	HOLD_MSEC = 1000,	 /* well below a command's patience with one controller */
+	LAST_REPLY_MSEC = 3000, /* before MessageTimeout: one more hold, and the time that the request took to arrive */
+};
+
+void ctl_unfinished_hold(struct ctl *c, struct ctl_req *req)
+{
+	req->deadline_msec = ctl_mono_msec() + HOLD_MSEC;
+	req->next = c->unfinished;
+	c->unfinished = req;
+}
+
+bool ctl_unfinished_take(struct ctl *c, struct ctl_req *req)
+{
+	struct sch_progress progress;
+
+	if (!sch_request_unfinished(c->st, req->request->id, &progress))
+		return false;
+	ctl_unfinished_hold(c, req);
+	return true;
+}
+
+static bool old_command_gives_up_soon(struct ctl *c, const struct sch_progress *progress)
+{
+	int64_t timeout_msec = mu_conf_MessageTimeout(sch_config(c->st)) * 1000;
+	int64_t now_usec = c->leader_ready ? ctl_stamp(c) : sch_now_usec(c->st);
+	int64_t waited_msec = (now_usec - progress->since_usec) / 1000;
+
+	return waited_msec >= MAX(timeout_msec - LAST_REPLY_MSEC, 0);
+}
+
+static void answer_progress(struct ctl *c, struct ctl_req *req, const struct sch_progress *progress)
+{
+	Mu__Reply reply = MU__REPLY__INIT;
+
+	reply.has_code = reply.has_work_left = true;
+	reply.code = old_command_gives_up_soon(c, progress) ? MU_EUNFINISHED : MU_ENOTREADY;
+	reply.work_left = progress->left;
+	reply.text = mu_arena_printf(&req->arena,
+				     "The request was accepted, and the controller is still working on it: about %u %s are "
+				     "left. It need not be repeated",
+				     progress->left, progress->unit);
+	ctl_req_answer(c, req, &reply);
+}
+
+static void answer_finished(struct ctl *c, struct ctl_req *req)
+{
+	Mu__Reply reply = MU__REPLY__INIT;
+	struct sch_verdict verdict;
+
+	if (!sch_request_answer(c->st, req->request->id, &verdict)) {
+		ctl_req_fail(c, req, MU_EUNKNOWN, NULL); /* It has been forgotten already. */
+		return;
+	}
+	mu_reply_set_error(&reply, verdict.code, verdict.cause, verdict.text);
+	reply.has_job = verdict.job != 0;
+	reply.job = verdict.job;
+	reply.has_pos = true;
+	reply.pos = sch_pos(c->st);
+	ctl_req_answer(c, req, &reply);
+}
+
+void ctl_unfinished_wake(struct ctl *c)
+{
+	for (struct ctl_req **link = &c->unfinished; *link;) {
+		struct ctl_req *req = *link;
+		struct sch_progress progress;
+		bool unfinished = sch_request_unfinished(c->st, req->request->id, &progress);
+
+		if (unfinished && ctl_mono_msec() < req->deadline_msec) {
+			link = &req->next;
+			continue;
+		}
+		*link = req->next;
+		if (unfinished)
+			answer_progress(c, req, &progress);
+		else
+			answer_finished(c, req);
+	}
+}
