@@ -2,7 +2,8 @@
  * occur. Linked before the real sch_evolve (--wrap), so that the product knows nothing of it.
  * $MUSTER_FAULT_ERROR makes that an error instead. With $MUSTER_FAULT_PROJECT it dies while it writes such an entry, and
  * with $MUSTER_FAULT_DECIDE when it is about to start a job of that name.
- * With $MUSTER_FAULT_SLOW it computes for 0.3 s over such an event. With $MUSTER_FORGE, it alters every decision that starts a job. */
+ * With $MUSTER_FAULT_SLOW it computes for 0.3 s over such an event. With $MUSTER_FORGE, it alters every decision that starts a job.
+ * While the file $MUSTER_FAULT_NO_SLICES exists, unfinished work gets no Ticks. */
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -72,4 +73,14 @@ int __wrap_sch_decide(const struct sch_state *st, uint32_t budget, struct mu_are
 	if (!code && *ret && (*ret)->decided->n_start && getenv("MUSTER_FORGE"))
 		(*ret)->decided->steps++;
 	return code;
+}
+
+int64_t __real_sch_due_usec(const struct sch_state *st);
+int64_t __wrap_sch_due_usec(const struct sch_state *st);
+
+int64_t __wrap_sch_due_usec(const struct sch_state *st)
+{
+	const char *path = getenv("MUSTER_FAULT_NO_SLICES");
+
+	return path && sch_work_count(st) && access(path, F_OK) == 0 ? 0 : __real_sch_due_usec(st);
 }

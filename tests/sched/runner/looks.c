@@ -318,6 +318,7 @@ static bool expect_count(struct story *s, char **word)
 	} v[] = {{"pending", c.jobs_pending}, {"running", c.jobs_running}, {"completing", c.jobs_completing},
 		 {"jobs", c.jobs_total},      {"voided", r->voided},	   {"starts_void", r->starts_void},
 		 {"idle", c.nodes_idle},      {"gpus", c.gpus_allocated},  {"cpus", c.cpus_allocated},
+		 {"work", sch_work_count(s->h.st)},
 		 {"encrypted", (uint64_t)r->always_encrypted}};
 	for (; *word; word++) {
 		bool known = false;

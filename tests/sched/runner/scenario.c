@@ -153,6 +153,8 @@ bool story_ask(struct story *s, Mu__Event *e)
 		rc = h_apply(&s->h, e);
 		s->admission_nsec = 0;
 		text = s->h.verdict.text;
+		if (s->h.verdict.unfinished)
+			s->sliced = e;
 		if (s->h.count == entries && rc != s->refused)
 			return wrong(s, "%s stops the replica: %s", mu_event_type(e->kind_case).name, text);
 	}
@@ -889,6 +891,7 @@ static const struct {
     {"found", act_found, false},
     {"submit", act_submit, false},
     {"tick", act_tick, false},
+    {"slices", act_slices, false},
     {"decide", act_decide, false},
     {"leader", act_leader, false},
     {"extend", act_extend, true},

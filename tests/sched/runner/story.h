@@ -18,6 +18,7 @@ struct story {
 	int refused; /* expected code of this line */
 	int64_t start_usec;
 	Mu__Event *last;
+	const Mu__Event *sliced; /* the last request that was not finished in its own event */
 	bool accepted;		/* the last request */
 	int64_t admission_nsec; /* CPU time, of the request that is being applied */
 	struct labels *labels;	/* these three are NULL until a line needs them */
@@ -39,6 +40,8 @@ Mu__Author *story_author(struct story *s, char **word);
 Mu__Event *story_event(struct story *s, Mu__Event__KindCase kind);
 bool story_ask(struct story *s, Mu__Event *e);
 uint32_t story_job(struct story *s, const char *name); /* 12, or of 12_3 the id of its own; 0: none */
+/* work_words.c */
+bool act_slices(struct story *s, char **word);
 /* account_words.c */
 bool act_account(struct story *s, char **word);
 bool act_user(struct story *s, char **word);

@@ -1,0 +1,75 @@
+"""Requests that are too large for one event: others are served between their slices, and the command waits for the last."""
+import collections
+import concurrent.futures
+import os
+import pathlib
+
+import release_build
+from harness import USER, Skip, check, equal, local, test, wait_until
+
+TASKS = 2500
+
+
+def cluster_with_split_array(t, controllers):
+    """Gives the cluster, an array of USER whose tasks each have a row, and a file that stops the slices while it exists."""
+    c = t.cluster(controllers=controllers, nodes=1, settings={"MaxArraySize": str(TASKS), "MessageTimeout": "6"})
+    stop = pathlib.Path(c.home, "no-slices")
+    for name in c.controllers():
+        c.stop(name)
+        c.c["controllers"][name].update(build=os.path.join(os.environ["MUSTER_BUILD"], "tests", "cluster"),
+                                        env={"MUSTER_FAULT_NO_SLICES": str(stop)})
+    for name in c.controllers():
+        c.start(name)
+    c.leader(60)
+    array = c.sbatch("-H", "-a", "0-%d" % (TASKS - 1), "--wrap", "true", user=USER)
+    c.run("scontrol", "hold", *["%d_%d" % (array, task) for task in range(TASKS)], user=USER, timeout=120).ok()
+    return c, array, stop
+
+
+def states(c, array):
+    return collections.Counter(c.run("squeue", "-h", "-r", "-tall", "-j", array, "-o%T").ok().out.split())
+
+
+def wait_half_done(c, array):
+    wait_until("the first slice", 60, lambda: states(c, array)["CANCELLED"])
+    check(states(c, array)["PENDING"], "the whole array was cancelled in one event")
+
+
+@test(build="plain", prolog=False, seconds=240)
+def test_mass_cancellation(t):
+    c, array, stop = cluster_with_split_array(t, 3)
+    stop.touch()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        scancel = pool.submit(c.run, "scancel", array, user=USER, timeout=200)
+        try:
+            wait_half_done(c, array)
+            equal(c.run("srun", "echo", "served").ok().out, "served\n", "another user's job")
+            leader = c.leader()
+            c.kill(leader)
+            c.leader(60)
+            equal(c.run("srun", "echo", "served").ok().out, "served\n", "a job under the new leader")
+            c.start(leader)
+            check(not scancel.done(), "scancel ended while work was left: %r", scancel.done() and scancel.result().err)
+        finally:
+            stop.unlink()
+        equal(scancel.result().ok().err, "", "what scancel printed")
+    equal(states(c, array), {"CANCELLED": TASKS}, "the tasks when scancel has ended")
+    c.check_history()
+
+
+@test(sizes="ci full", build="plain", prolog=False, seconds=900)
+def test_released_command_reports_what_is_left(t):
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    released = release_build.build("0.3.0")
+    c, array, stop = cluster_with_split_array(t, 1)
+    local.link_programs(released, c.dir)
+    c.run("scontrol", "update", "jobid=%d" % array, "comment=reached", user=USER, timeout=120).ok()
+    equal(c.run("squeue", "-h", "-r", "-j", array, "-o%k").ok().out.split(), ["reached"] * TASKS, "the comments")
+    stop.touch()
+    scancel = c.run("scancel", array, user=USER).refused("still working on it")
+    left = states(c, array)["PENDING"]
+    check(left and "about %d jobs are left" % left in scancel.err, "%d are left, but scancel printed %r", left, scancel.err)
+    local.link_programs(c.c["build"], c.dir)
+    stop.unlink()
+    wait_until("the rest", 120, lambda: states(c, array) == {"CANCELLED": TASKS})
