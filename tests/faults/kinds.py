@@ -82,6 +82,7 @@ KINDS = [
     Kind("damaged_table", data.flip_table_bit, "controller", "@ data!", needs=3),
     Kind("missing_files", data.remove_files, "controller", "@ data!", needs=3),
     Kind("power_cut", data.tear_database_log, "controllers", "@ data!"),
+    Kind("late_mount", data.start_without_state, "controllers", PROCEDURE, weight=0.5),
     Kind("old_copy", data.revert, "controllers", PROCEDURE, needs=3),
 
     Kind("backup", procedures.backup_to_slow_disk, "site", "data!", tolerated_by=1, weight=0.5),

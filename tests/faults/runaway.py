@@ -17,6 +17,7 @@ COMMANDS = {
     "hold": 'seq 50 | sed "s/.*/release $job\\\\nuhold $job/" | scontrol',
     "denied": 'yes "update nodename=n1 state=drain reason=x" | head -n 100 | scontrol',
     "submit": SUBMIT + ' --begin=now+1hour --wrap "true $i $text"',
+    "submit large": '{ echo "#!/bin/sh"; head -c 2000000 /dev/urandom | base64; } | %s -H' % SUBMIT,
     "submit many": "muster bench submit -c 16 -n 2000",
     "submit and cancel": SUBMIT + " -H --array=0-999 --wrap true; scancel --me --name=fault",
     "dependency": 'job=$(%s --parsable -d afterany:$job --wrap true || echo $job)' % SUBMIT,

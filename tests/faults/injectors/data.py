@@ -32,7 +32,9 @@ def forget_since(bed, moment, ended_before):
     """With all controllers down. A node may act on their last orders until it has heard from their successor."""
     bed.sleep(1)
     bed.excuses.forgotten.append((moment, now()))
-    bed.excuses.forgotten_ends |= {(mark.name, mark.restarts) for mark in bed.work.marks() if mark.event == "end"} - ended_before
+    # A preempted run leaves no mark of its end.
+    ended = {(mark.name, mark.restarts) for mark in bed.work.marks() if mark.event == "end" or mark.name.startswith(checks.PREEMPTIBLE)}
+    bed.excuses.forgotten_ends |= ended - ended_before
 
 
 def used_bytes(path):
@@ -140,3 +142,18 @@ def revert(bed, fault):
         empty(state)
         subprocess.run(["cp", "-aT", copy, state], check=True)
     remove(copy)
+
+
+def start_without_state(bed, fault):
+    """All controllers start before their state disks are mounted. They must not found a new cluster."""
+    def refusals(name):
+        return (bed.root / "log" / (name + ".err")).read_text().count("has served a cluster")
+    with down(bed, fault.targets):
+        before = {name: refusals(name) for name in fault.targets}
+        for name in fault.targets:
+            subprocess.run(["mount", "-n", "-t", "tmpfs", "-o", "mode=700", "none", bed.state(name)], check=True)
+    bed.expect("the refusal to start", lambda: all(refusals(name) > before[name] for name in fault.targets))
+    yield
+    with down(bed, fault.targets):
+        for name in fault.targets:
+            subprocess.run(["umount", "-n", bed.state(name)], check=True)

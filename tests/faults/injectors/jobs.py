@@ -51,8 +51,8 @@ def cancel_all(bed):
 def repeat_commands(bed, fault):
     """An ordinary user repeats two commands as fast as possible."""
     job = bed.submit_unchecked("--begin=now+400days", "--wrap", "true", user=runaway.USER)
-    # Its tens of thousands of jobs would slow down every later check.
-    names = fault.draw.sample([name for name in runaway.COMMANDS if name != "submit many"], 2)
+    # These two leave so much data that they would slow down every later check.
+    names = fault.draw.sample([name for name in runaway.COMMANDS if name not in ("submit many", "submit large")], 2)
     bed.note("%s repeats: %s" % (runaway.USER, ", ".join(names)))
     with runaway.repeating(bed, names, job) as rounds:
         bed.expect("a round of the loops", rounds)
