@@ -28,6 +28,8 @@ struct story {
 
 /* Notes the first broken expectation; false. */
 bool wrong(struct story *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Runs one command of N words, at most WORDS. */
+bool story_run_words(struct story *s, char *const *given, size_t n);
 /* sbatch's option words among WORD; NULL when one is unknown. */
 Mu__JobSpec *spec(struct story *s, char **word);
 /* expect ... and show ... (looks.c). */
