@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { MAX_INDEX = 4000000 };
+enum { MAX_INDEX = MU_ARRAY_TASKS_MAX - 1 };
 
 static bool take_number(const char **p, uint64_t max, uint64_t *ret)
 {
@@ -33,9 +33,9 @@ static int bad(const char *whole, struct mu_err *err)
 		       whole);
 }
 
-/* LOW[-HIGH[:STEP]] into TASKS, where given. */
+/* LOW[-HIGH[:STEP]] into TASKS, where given. Its size is added to *LISTED. */
 static int take_range(const char **p, const char *whole, uint32_t max_size, struct mu_bits *tasks,
-		      struct mu_err *err)
+		      uint64_t *listed, struct mu_err *err)
 {
 	uint64_t low, high, step = 1;
 	if (!take_number(p, UINT32_MAX, &low))
@@ -61,6 +61,7 @@ static int take_range(const char **p, const char *whole, uint32_t max_size, stru
 			       "indexes in several arrays, or ask an administrator to raise MaxArraySize",
 			       whole,
 			       max_size ? max_size - 1 : 0, max_size);
+	*listed += (high - low) / step + 1;
 	if (!tasks)
 		return 0;
 	for (uint64_t i = low; i <= high; i += step)
@@ -69,7 +70,7 @@ static int take_range(const char **p, const char *whole, uint32_t max_size, stru
 }
 
 static int read_list(const char *text, uint32_t max_size, struct mu_bits *tasks, uint32_t *ret_throttle,
-		     struct mu_err *err)
+		     uint64_t *listed, struct mu_err *err)
 {
 	const char *p = text;
 	bool bracket = *p == '[';
@@ -77,7 +78,7 @@ static int read_list(const char *text, uint32_t max_size, struct mu_bits *tasks,
 	int rc = 0;
 	p += bracket;
 	do {
-		rc = take_range(&p, text, max_size, tasks, err);
+		rc = take_range(&p, text, max_size, tasks, listed, err);
 	} while (!rc && *p == ',' && p++);
 	if (!rc && *p == '%') {
 		p++;
@@ -109,13 +110,22 @@ const char *mu_array_tidy(const char *text, struct mu_arena *arena)
 
 int mu_array_check(const char *text, uint32_t max_size, uint32_t *ret_throttle, struct mu_err *err)
 {
-	return read_list(text, max_size, NULL, ret_throttle, err);
+	uint64_t listed = 0;
+	return read_list(text, max_size, NULL, ret_throttle, &listed, err);
+}
+
+uint64_t mu_array_listed(const char *text)
+{
+	uint64_t listed = 0;
+	uint32_t throttle;
+	return read_list(text, UINT32_MAX, NULL, &throttle, &listed, NULL) ? 0 : listed;
 }
 
 int mu_array_parse(const char *text, uint32_t max_size, struct mu_array *ret, struct mu_err *err)
 {
 	struct mu_array out = {0};
-	int rc = read_list(text, max_size, &out.tasks, &out.throttle, err);
+	uint64_t listed = 0;
+	int rc = read_list(text, max_size, &out.tasks, &out.throttle, &listed, err);
 	if (rc)
 		mu_array_free(&out);
 	else

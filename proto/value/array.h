@@ -10,6 +10,8 @@
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
 
+enum { MU_ARRAY_TASKS_MAX = 4000001 };
+
 struct mu_array {
 	struct mu_bits tasks;
 	uint32_t throttle; /* tasks that may run at once; 0: no limit */
@@ -21,6 +23,8 @@ int mu_array_parse(const char *text, uint32_t max_size, struct mu_array *ret, st
 void mu_array_free(struct mu_array *array);
 /* The same checks, without making the set. */
 int mu_array_check(const char *text, uint32_t max_size, uint32_t *ret_throttle, struct mu_err *err);
+/* How many indexes TEXT lists, counting each repetition; making the set costs as much. 0 if TEXT is invalid. */
+uint64_t mu_array_listed(const char *text);
 
 /* "1-5,7%2"; tasks that are evenly spaced by more than one, three or more, print as "0-8:2". */
 void mu_array_print(const struct mu_bits *tasks, uint32_t throttle, struct mu_buf *out);

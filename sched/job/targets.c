@@ -114,7 +114,7 @@ static void select_tasks(struct targets *t, const struct sch_array *a, struct na
 		return;
 	mu_tasks_select(&a->tasks, &asked, ret);
 	if (strpbrk(name.tasks, ",:")) /* Such a list may be spelt out task by task. */
-		t->search_cost += asked.total / TASKS_PER_UNIT;
+		t->search_cost += mu_array_listed(name.tasks) / TASKS_PER_UNIT;
 	mu_tasks_free(&asked);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/schema/fields.h"
+#include "proto/value/array.h"
 #include "proto/value/mail.h"
 
 /* A field's name ends with its unit. Each bound leaves room to convert to the finest unit and add a few. */
@@ -46,6 +47,29 @@ static bool is_wide(ProtobufCType type)
 	       type == PROTOBUF_C_TYPE_UINT64;
 }
 
+static const char *task_list_of(const ProtobufCMessage *message)
+{
+	if (message->descriptor == &mu__job_spec__descriptor)
+		return ((const Mu__JobSpec *)message)->array;
+	if (message->descriptor == &mu__array_tasks__descriptor)
+		return ((const Mu__ArrayTasks *)message)->tasks;
+	if (message->descriptor == &mu__job_update__descriptor)
+		return ((const Mu__JobUpdate *)message)->tasks;
+	return NULL;
+}
+
+/* Ranges that overlap are spelt out one by one, on every controller. */
+static int check_task_list(const char *list, struct mu_err *err)
+{
+	uint64_t listed = list ? mu_array_listed(list) : 0;
+
+	if (listed <= MU_ARRAY_TASKS_MAX)
+		return 0;
+	return mu_fail(err, MU_EINVAL,
+		       "The ranges of \"%.40s\" add up to %" PRIu64 " tasks, but the maximum is %d; name each task once",
+		       list, listed, MU_ARRAY_TASKS_MAX);
+}
+
 static int check_message(const ProtobufCMessage *message, struct mu_err *err)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
@@ -53,6 +77,8 @@ static int check_message(const ProtobufCMessage *message, struct mu_err *err)
 		       ? check_mail_user(((const Mu__JobSpec *)message)->mail_user, err)
 		       : 0;
 
+	if (!code)
+		code = check_task_list(task_list_of(message), err);
 	MU_FIELD_EACH (f, message)
 		for (size_t i = 0; i < mu_field_count(message, f) && !code; i++) {
 			if (is_wide(f->type))
