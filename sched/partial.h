@@ -15,7 +15,8 @@ void sch_partial_know_gres(struct sch_state *st, const char *name);
 void sch_partial_count_usage(struct sch_state *st, uint32_t assoc, const Mu__JobRow *row);
 
 /* Adds the packed row of job ID, unless the state has it. 0, MU_EPROTO or MU_ECORRUPT. */
-int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, size_t len, struct mu_err *err);
+int sch_partial_add_job(struct sch_state *st, uint32_t id, const uint8_t *row, size_t len,
+			struct mu_err *err);
 
 /* Whether a job's priority depends on the other pending and running jobs of its owner, which must then be added too. */
 bool sch_partial_needs_owner_jobs(const struct sch_state *st);

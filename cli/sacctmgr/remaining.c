@@ -90,11 +90,13 @@ static void print_changes(struct mgr *m, const char *heading, size_t from, size_
 
 void mgr_print_remaining(struct mgr *m, size_t done, size_t count, int code)
 {
-	bool unanswered = code == MU_ETIMEOUT || code == MU_ECONNECT || code == MU_EUNKNOWN || code == MU_ESTALE;
+	bool unanswered =
+	    code == MU_ETIMEOUT || code == MU_ECONNECT || code == MU_EUNKNOWN || code == MU_ESTALE;
 	size_t unknown = unanswered ? count : 0;
 
-	cli_error(m->cli, "The first %zu of %zu changes were made; correct the following and repeat the command", done,
-		  m->changes);
+	cli_error(m->cli,
+		  "The first %zu of %zu changes were made; correct the following and repeat the command",
+		  done, m->changes);
 	print_changes(m, "Outcome unknown; either all of these were made, or none", done, done + unknown);
 	print_changes(m, "Not made", done + unknown, m->changes);
 }

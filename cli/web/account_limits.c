@@ -50,9 +50,10 @@ int web_account_check_settings(struct web_request *r, const struct mgr *m)
 		for (const char *p = w->value; is_list_setting(w->field) && (p = strchr(p, ',')); p++)
 			items++;
 		if (items > SETTING_ITEMS_MAX)
-			return mu_fail(&r->err, MU_ELIMIT,
-				       "Nothing was changed: the list \"%.32s...\" has %zu items, but the maximum is %d",
-				       w->value, items, SETTING_ITEMS_MAX);
+			return mu_fail(
+			    &r->err, MU_ELIMIT,
+			    "Nothing was changed: the list \"%.32s...\" has %zu items, but the maximum is %d",
+			    w->value, items, SETTING_ITEMS_MAX);
 	}
 	return 0;
 }

@@ -62,17 +62,19 @@ static size_t buffer_bytes(const struct web_request *r)
 static int too_large(struct web_request *r, const char *what, size_t limit_bytes, const char *remedy)
 {
 	r->memory.status = 413;
-	return mu_fail(&r->memory.refusal, MU_ELIMIT, "%s more than %zu MiB of the server's memory (--max-memory); %s",
-		       what, limit_bytes / MIB, remedy);
+	return mu_fail(&r->memory.refusal, MU_ELIMIT,
+		       "%s more than %zu MiB of the server's memory (--max-memory); %s", what,
+		       limit_bytes / MIB, remedy);
 }
 
 static int busy(struct web_request *r, unsigned status, const char *whose, size_t limit_bytes)
 {
 	r->memory.status = status;
-	return mu_fail(&r->memory.refusal, MU_EBUSY,
-		       "%s requests in progress need more than %zu MiB of the server's memory (--max-memory); "
-		       "try again later",
-		       whose, limit_bytes / MIB);
+	return mu_fail(
+	    &r->memory.refusal, MU_EBUSY,
+	    "%s requests in progress need more than %zu MiB of the server's memory (--max-memory); "
+	    "try again later",
+	    whose, limit_bytes / MIB);
 }
 
 static int grow(struct web_request *r, size_t bytes)
@@ -100,7 +102,8 @@ int web_memory_check(struct web_request *r, size_t extra_bytes)
 	bool has_body = r->route->body_schema || r->memory.json_bytes;
 
 	if (has_body && body_work_bytes(r) > pool.limit_bytes / BODY_FRACTION)
-		return too_large(r, "Processing the body needs", pool.limit_bytes / BODY_FRACTION, "send it in parts");
+		return too_large(r, "Processing the body needs", pool.limit_bytes / BODY_FRACTION,
+				 "send it in parts");
 	size_t rows_bytes = r->memory.command ? r->memory.command->arena.used_bytes : 0;
 	size_t bytes = charged(body_work_bytes(r) + buffer_bytes(r) + ROWS_FACTOR * rows_bytes + extra_bytes);
 
@@ -167,7 +170,8 @@ static size_t feed(void *out, size_t capacity, void *arg)
 	return len;
 }
 
-json_t *web_memory_parse(struct web_request *r, const char *text, size_t len, size_t flags, json_error_t *error)
+json_t *web_memory_parse(struct web_request *r, const char *text, size_t len, size_t flags,
+			 json_error_t *error)
 {
 	struct mu_view rest = {(const uint8_t *)text, len};
 

@@ -22,7 +22,8 @@ int web_memory_check(struct web_request *r, size_t extra_bytes);
 int web_memory_refusal(struct web_request *r);
 
 /* As json_loadb. The result counts against R until R ends; NULL also if R is refused. */
-json_t *web_memory_parse(struct web_request *r, const char *text, size_t len, size_t flags, json_error_t *error);
+json_t *web_memory_parse(struct web_request *r, const char *text, size_t len, size_t flags,
+			 json_error_t *error);
 
 /* R's reply is complete. From now on R holds only what it takes while that is sent. */
 void web_memory_settle(struct web_request *r);

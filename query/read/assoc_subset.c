@@ -85,7 +85,8 @@ static int note_row(void *arg, struct mu_view key, struct mu_view row, struct mu
 
 int assoc_subset_choose(struct assoc_subset *s, struct source *source, struct mu_err *err)
 {
-	int code = source_each(source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0}, note_row, s, err);
+	int code =
+	    source_each(source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0}, note_row, s, err);
 	struct mu_view key = {0};
 	struct account *a;
 
@@ -143,7 +144,8 @@ int assoc_subset_load(struct assoc_subset *s, struct source *source, struct sch_
 {
 	struct loader l = {s, st};
 
-	return source_each(source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0}, load_row, &l, err);
+	return source_each(source, SCH_ROW_ASSOC, (struct mu_view){0}, (struct mu_view){0}, load_row, &l,
+			   err);
 }
 
 void assoc_subset_done(struct assoc_subset *s)

@@ -20,7 +20,7 @@ struct assoc_subset {
 
 	struct mu_map accounts; /* by name */
 	struct mu_map loaded;	/* a set of IDs */
-	uint32_t top_id;	/* of the one with the highest priority, by which all priorities are normalized */
+	uint32_t top_id; /* of the one with the highest priority, by which all priorities are normalized */
 	uint64_t top_priority;
 	struct mu_arena arena;
 };
@@ -28,7 +28,8 @@ struct assoc_subset {
 /* Finds the accounts that lie above a wanted association. 0 or a database error. */
 int assoc_subset_choose(struct assoc_subset *s, struct source *source, struct mu_err *err);
 /* Then loads the wanted associations and those accounts into ST. */
-int assoc_subset_load(struct assoc_subset *s, struct source *source, struct sch_state *st, struct mu_err *err);
+int assoc_subset_load(struct assoc_subset *s, struct source *source, struct sch_state *st,
+		      struct mu_err *err);
 void assoc_subset_done(struct assoc_subset *s);
 
 /* Whether the association of ACCOUNT is wanted, or lies above one that is. */

@@ -10,7 +10,8 @@ static int stop(void *arg, struct mu_view key, struct mu_view row, struct mu_err
 
 bool dependency_rows_exist(struct source *s)
 {
-	return source_each(s, SCH_ROW_DEPENDENCY, (struct mu_view){0}, (struct mu_view){0}, stop, NULL, NULL) != 0;
+	return source_each(s, SCH_ROW_DEPENDENCY, (struct mu_view){0}, (struct mu_view){0}, stop, NULL,
+			   NULL) != 0;
 }
 
 int dependency_complete(struct source *s, struct mu_view key, struct mu_view *row, struct mu_buf *copy,

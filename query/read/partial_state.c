@@ -77,7 +77,8 @@ static int count_usage(void *arg, struct mu_view key, struct mu_view row, struct
 	mu_arena_reset(&b->scratch);
 	uint8_t *bytes = mu_arena_reserve(&b->scratch, row.len);
 	size_t len = pick_job_fields(row, &b->used, bytes);
-	const Mu__JobRow *job = (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, bytes, len, &b->scratch);
+	const Mu__JobRow *job =
+	    (const Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, bytes, len, &b->scratch);
 
 	if (!job)
 		return mu_fail(err, MU_ECORRUPT, "a row of the query database cannot be decoded");
@@ -91,11 +92,13 @@ static int count_usage(void *arg, struct mu_view key, struct mu_view row, struct
 int partial_state_for_shares(struct source *source, struct assoc_subset *subset, struct sch_state *st,
 			     struct mu_err *err)
 {
-	static const uint8_t before[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG}, after[] = {SCH_ROW_QOS, SCH_ROW_FAIR_SHARE};
-	static const uint32_t of_job[] = {PB_JobRow_spec,	    PB_JobRow_state,   PB_JobRow_account,
-					  PB_JobRow_assoc,	    PB_JobRow_alloc,   PB_JobRow_start_usec,
-					  PB_JobRow_time_limit_sec, PB_JobRow_billing, PB_JobRow_suspended_usec,
-					  PB_JobRow_usage_factor_milli};
+	static const uint8_t before[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG},
+			     after[] = {SCH_ROW_QOS, SCH_ROW_FAIR_SHARE};
+	static const uint32_t of_job[] = {PB_JobRow_spec,	    PB_JobRow_state,
+					  PB_JobRow_account,	    PB_JobRow_assoc,
+					  PB_JobRow_alloc,	    PB_JobRow_start_usec,
+					  PB_JobRow_time_limit_sec, PB_JobRow_billing,
+					  PB_JobRow_suspended_usec, PB_JobRow_usage_factor_milli};
 	static const uint32_t of_spec[] = {PB_JobSpec_licenses};
 	MU_CLEANUP(builder_done) struct builder b = {.source = source, .st = st, .subset = subset};
 	const struct live_term running = live_number(LIVE_STATE, JOB_RUNNING);
@@ -111,7 +114,8 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 	if (!code)
 		code = sch_load_done(st, err);
 	if (!code)
-		code = live_each_job(&source->live, &(struct live_filter){&running, 1}, 1, 0, count_usage, &b, err);
+		code = live_each_job(&source->live, &(struct live_filter){&running, 1}, 1, 0, count_usage, &b,
+				     err);
 	return code;
 }
 
@@ -134,7 +138,8 @@ static int add_job(void *arg, struct mu_view key, struct mu_view row, struct mu_
 
 static int add_jobs_of_owners(struct builder *b, struct mu_err *err)
 {
-	const struct live_term states[] = {live_number(LIVE_STATE, JOB_PENDING), live_number(LIVE_STATE, JOB_RUNNING)};
+	const struct live_term states[] = {live_number(LIVE_STATE, JOB_PENDING),
+					   live_number(LIVE_STATE, JOB_RUNNING)};
 	int code = 0;
 
 	for (uint64_t uid = 0; !code && mu_map_next_u64(&b->owners, uid, &uid); uid++) {
@@ -153,8 +158,8 @@ static bool has_job(void *arg, const struct assoc_names *assoc)
 	return mu_map_get_u64(&b->assocs, assoc->id) != NULL;
 }
 
-int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count, struct sch_state *st,
-				 struct mu_err *err)
+int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count,
+				 struct sch_state *st, struct mu_err *err)
 {
 	static const uint8_t kinds[] = {SCH_ROW_CLUSTER, SCH_ROW_CONFIG, SCH_ROW_PARTITION,
 					SCH_ROW_NODE,	 SCH_ROW_QOS,	 SCH_ROW_FAIR_SHARE};

@@ -10,7 +10,7 @@ int partial_state_for_shares(struct source *source, struct assoc_subset *subset,
 			     struct mu_err *err);
 
 /* Fills it for the priorities of the pending jobs with these IDs. The cost is these jobs and the nodes. */
-int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count, struct sch_state *st,
-				 struct mu_err *err);
+int partial_state_for_priorities(struct source *source, const uint32_t *ids, size_t count,
+				 struct sch_state *st, struct mu_err *err);
 
 #endif

@@ -35,8 +35,9 @@ static struct sch_alloc amounts_of(const Mu__AllocNode *row, struct mu_arena *ar
 	for (; a.got_count < row->n_gres; a.got_count++) {
 		const Mu__GresGot *got = row->gres[a.got_count];
 
-		a.got[a.got_count] = (struct sch_got){
-		    .name = text_in(arena, got->name), .type = text_in(arena, got->type), .count = got->count};
+		a.got[a.got_count] = (struct sch_got){.name = text_in(arena, got->name),
+						      .type = text_in(arena, got->type),
+						      .count = got->count};
 	}
 	return a;
 }

@@ -30,7 +30,8 @@ bool sch__assoc_is_below(const struct sch_assoc *a, const struct sch_assoc *top)
 
 bool sch__assoc_lifts(const struct sch_state *st, const struct sch_assoc *a, const struct sch_assoc *to)
 {
-	return sch__since(st, SCH_LEVEL_ACCOUNTING) && a && a->parent && to != a && sch__assoc_is_below(to, a);
+	return sch__since(st, SCH_LEVEL_ACCOUNTING) && a && a->parent && to != a &&
+	       sch__assoc_is_below(to, a);
 }
 
 static void put_account(struct sch_ev *ev, const Mu__AccountPut *p)
@@ -152,7 +153,8 @@ static void put_assoc(struct sch_ev *ev, const Mu__AssocPut *p, struct changed *
 static void set_raw_usage(struct sch_state *st, struct sch_usage *u, uint64_t sec)
 {
 	if (u->count <= SCH_TRES_BILLING) {
-		u->amount = sch__grow(st, u->amount, u->count * sizeof(uint64_t), (SCH_TRES_BILLING + 1) * sizeof(uint64_t));
+		u->amount = sch__grow(st, u->amount, u->count * sizeof(uint64_t),
+				      (SCH_TRES_BILLING + 1) * sizeof(uint64_t));
 		u->count = SCH_TRES_BILLING + 1;
 	}
 	u->amount[SCH_TRES_BILLING] = mu_fixed_muldiv(sec, 1000, 1);
@@ -168,7 +170,8 @@ static void put_qos(struct sch_ev *ev, const Mu__QosPut *p)
 		row.description = p->description ? p->description : p->name;
 		SCH_SET(&row, id, ++st->cluster->next_qos_id);
 		SCH_SET(&row, created_usec, ev->now);
-		sch__recount_qos(st, p->name, -1); /* Partitions, and jobs that were requeued, may name it already. */
+		sch__recount_qos(st, p->name,
+				 -1); /* Partitions, and jobs that were requeued, may name it already. */
 		q = sch__qos_build(st, sch__copy_message(&row.base));
 		sch__recount_qos(st, p->name, 1);
 	}
@@ -216,7 +219,8 @@ static bool is_member(const struct sch_state *st, const char *account, const cha
 	size_t len = strlen(account) + 1;
 	memcpy(prefix, account, len);
 	memcpy(prefix + len, user, strlen(user) + 1);
-	const struct sch_assoc *a = mu_map_seek(&st->accounts.place, prefix, len + strlen(user) + 1, 0, NULL, NULL);
+	const struct sch_assoc *a =
+	    mu_map_seek(&st->accounts.place, prefix, len + strlen(user) + 1, 0, NULL, NULL);
 	return a && sch__same(a->row->account, account) && sch__same(a->row->user, user) &&
 	       (!a->row->partition || sch__since(st, SCH_LEVEL_CATALOG));
 }

@@ -93,7 +93,8 @@ static const char *created_key(struct sch_account_rights *r, const char *cluster
 static void note_created(struct sch_account_rights *r, const Mu__AccountsChange *c)
 {
 	bool local = c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC;
-	bool remote = c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG && c->catalog->assoc && !c->catalog->remove;
+	bool remote =
+	    c->kind_case == MU__ACCOUNTS_CHANGE__KIND_CATALOG && c->catalog->assoc && !c->catalog->remove;
 
 	if (!local && !remote)
 		return;
@@ -121,8 +122,8 @@ static bool changes(const char *text, const char *old)
 }
 
 /* A large addition takes several requests, so a user's first default account may follow the association later. */
-static int check_default(struct sch_account_rights *r, const char *cluster, const char *user, const char *account,
-			 const char *old)
+static int check_default(struct sch_account_rights *r, const char *cluster, const char *user,
+			 const char *account, const char *old)
 {
 	if (!changes(account, old) || sch__same(user, r->author->user))
 		return 0;
@@ -147,7 +148,8 @@ static int check_member(struct sch_account_rights *r, const Mu__CatalogChange *c
 
 	if (c->remove || p->n_wckey_add || p->n_wckey_remove || other_default)
 		return deny(r, an_operator, "change the WCKeys of user", p->user);
-	return check_default(r, c->cluster_name, p->user, p->default_account, old ? old->default_account : NULL);
+	return check_default(r, c->cluster_name, p->user, p->default_account,
+			     old ? old->default_account : NULL);
 }
 
 static int check_account(struct sch_account_rights *r, const Mu__AccountPut *p)
@@ -158,14 +160,16 @@ static int check_account(struct sch_account_rights *r, const Mu__AccountPut *p)
 		bool grants = p->n_coordinator_add || p->users_are_coords;
 
 		if (grants && !creates(r, NULL, p->name, NULL))
-			return deny(r, an_operator, "name coordinators outside the tree, for account", p->name);
+			return deny(r, an_operator, "name coordinators outside the tree, for account",
+				    p->name);
 		return 0;
 	}
 	bool other_flags = p->has_users_are_coords && !p->users_are_coords != !a->row->users_are_coords;
 
 	if (other_flags || changes(p->description, a->row->description) ||
 	    changes(p->organization, a->row->organization))
-		return deny(r, an_operator, "change the description, organization or flags of account", p->name);
+		return deny(r, an_operator, "change the description, organization or flags of account",
+			    p->name);
 	return 0;
 }
 
@@ -202,7 +206,8 @@ static int check_removal(const struct sch_account_rights *r, const Mu__AccountsR
 	/* Without the catalog, an account's association can go only with the account. */
 	if (p->assoc || !sch__since(r->st, SCH_LEVEL_CATALOG))
 		return 0;
-	return mu_fail(r->err, MU_EPERM, "%s: only %s can delete account %s; add Cluster= to delete its association",
+	return mu_fail(r->err, MU_EPERM,
+		       "%s: only %s can delete account %s; add Cluster= to delete its association",
 		       mu_strerror(MU_EPERM), an_operator, p->account);
 }
 

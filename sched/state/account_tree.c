@@ -163,7 +163,8 @@ static void add_tally(struct sch_state *st, struct sch_tally *to, const struct s
 	to->jobs += sign * from->jobs;
 	to->submits += sign * from->submits;
 	if (from->count > to->count) {
-		to->item = sch__grow(st, to->item, to->count * sizeof(to->item[0]), from->count * sizeof(to->item[0]));
+		to->item = sch__grow(st, to->item, to->count * sizeof(to->item[0]),
+				     from->count * sizeof(to->item[0]));
 		to->count = from->count;
 	}
 	for (uint32_t i = 0; i < from->count; i++) {

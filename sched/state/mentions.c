@@ -8,7 +8,8 @@
 enum { KEY_BYTES_MAX = 2 * SCH_KEY_MAX + 3 };
 
 /* Returns the length, or 0 for a name that no record can have. */
-static size_t put_prefix(uint8_t key[KEY_BYTES_MAX], enum sch_mention mention, const char *name, uint8_t row_kind)
+static size_t put_prefix(uint8_t key[KEY_BYTES_MAX], enum sch_mention mention, const char *name,
+			 uint8_t row_kind)
 {
 	size_t len = name ? strlen(name) : 0;
 
@@ -99,8 +100,8 @@ void sch__mentions_index(struct sch_state *st, struct sch_rec *rec, bool present
 	}
 }
 
-void *sch__mention_next(const struct sch_state *st, enum sch_mention mention, const char *name, uint8_t row_kind,
-			const void *after)
+void *sch__mention_next(const struct sch_state *st, enum sch_mention mention, const char *name,
+			uint8_t row_kind, const void *after)
 {
 	uint8_t key[KEY_BYTES_MAX];
 	const uint8_t *found = NULL;

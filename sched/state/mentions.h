@@ -19,7 +19,7 @@ void sch__mentions_index(struct sch_state *st, struct sch_rec *rec, bool present
 
 /* The next record of ROW_KIND that mentions NAME (may be NULL), in the order of their keys; NULL at the end. AFTER is
  * NULL or the previous one, which may have left the index since. */
-void *sch__mention_next(const struct sch_state *st, enum sch_mention mention, const char *name, uint8_t row_kind,
-			const void *after);
+void *sch__mention_next(const struct sch_state *st, enum sch_mention mention, const char *name,
+			uint8_t row_kind, const void *after);
 
 #endif
