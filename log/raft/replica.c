@@ -435,6 +435,11 @@ static void measure_iteration(uv_prepare_t *prepare)
 	r->cpu_nsec = cpu_nsec;
 }
 
+uint64_t log_replica_busy_usec(const struct log_replica *r)
+{
+	return r->cpu_nsec ? (thread_cpu_nsec() - r->cpu_nsec) / 1000 : 0;
+}
+
 /* ---- starting ---- */
 
 /* libraft's own network layer is not used (see replica_peers.c), but its disk layer insists on one. */

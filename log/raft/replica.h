@@ -195,5 +195,6 @@ struct log_stats {
 	uint64_t last_commit_latency_usec;
 };
 void log_replica_stats(struct log_replica *r, struct log_stats *ret, bool reset_max);
+uint64_t log_replica_busy_usec(const struct log_replica *r); /* CPU time of this iteration of the loop so far */
 
 #endif

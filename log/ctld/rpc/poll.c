@@ -496,7 +496,9 @@ static void wake_dirty(struct ctl *c, unsigned budget)
 {
 	char name[SCH_KEY_MAX + 1] = "";
 
-	while (budget-- && next_name(&c->dirty_nodes, "", name)) {
+	for (unsigned done = 0; done < budget && !ctl_should_yield(c, done); done++) {
+		if (!next_name(&c->dirty_nodes, "", name))
+			return;
 		(void)mu_map_del_str(&c->dirty_nodes, name);
 		wake_node(c, name, false);
 	}
@@ -504,7 +506,7 @@ static void wake_dirty(struct ctl *c, unsigned budget)
 
 static void wake_all(struct ctl *c, unsigned budget)
 {
-	while (budget--) {
+	for (unsigned done = 0; done < budget && !ctl_should_yield(c, done); done++) {
 		if (!next_name(&c->polls, c->dirty_from, c->dirty_from)) {
 			c->all_nodes_dirty = false;
 			c->dirty_from[0] = 0;

@@ -5,25 +5,56 @@
 #include <stdlib.h>
 #include <time.h>
 
+enum {
+	ITERATION_USEC = 10 * 1000,
+	ITEMS_PER_CHECK = 32, /* also the least that a caller gets done in one iteration */
+};
+
 struct ctl_note {
 	struct ctl_note *next;
 	ctl_fn fn;
 	void *arg;
 };
 
+bool ctl_should_yield(struct ctl *c, unsigned done)
+{
+	if (!done || done % ITEMS_PER_CHECK || c->closing || !c->replica)
+		return false;
+	if (log_replica_busy_usec(c->replica) < ITERATION_USEC)
+		return false;
+	uv_async_send(&c->wake);
+	return true;
+}
+
+/* Puts LIST, whose last link is TAIL, before the notes that have arrived meanwhile. */
+static void put_back(struct ctl *c, struct ctl_note *list, struct ctl_note **tail)
+{
+	pthread_mutex_lock(&c->post_lock);
+	*tail = c->post_first;
+	if (!c->post_first)
+		c->post_tail = tail;
+	c->post_first = list;
+	pthread_mutex_unlock(&c->post_lock);
+}
+
 static void on_wake(uv_async_t *handle)
 {
 	struct ctl *c = handle->data;
-	struct ctl_note *list;
+	struct ctl_note *list, **tail;
 
 	pthread_mutex_lock(&c->post_lock);
 	list = c->post_first;
+	tail = c->post_tail;
 	c->post_first = NULL;
 	c->post_tail = &c->post_first;
 	pthread_mutex_unlock(&c->post_lock);
-	while (list) {
+	for (unsigned done = 0; list; done++) {
 		struct ctl_note *note = list;
 
+		if (ctl_should_yield(c, done)) {
+			put_back(c, list, tail);
+			return;
+		}
 		list = note->next;
 		note->fn(c, note->arg);
 		free(note);

@@ -6,6 +6,9 @@
 
 void ctl_post(struct ctl *c, ctl_fn fn, void *arg); /* any thread; runs FN on the core thread, in order */
 void ctl_post_init(struct ctl *c);
+/* For loops over many small items, of which DONE are done. True when this iteration of the event loop has run
+ * long enough: the caller stops, and another iteration follows without a wait. */
+bool ctl_should_yield(struct ctl *c, unsigned done);
 int64_t ctl_mono_msec(void);
 int64_t ctl_mono_usec(void);
 int64_t ctl_wall_usec(const struct ctl *c);
