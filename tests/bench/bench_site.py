@@ -156,7 +156,7 @@ def fill(site):
     site.measure("start as many jobs as there are nodes", start_jobs)
     site.measure("create the reservations", lambda: create_reservations(site))
     job = site.sbatch("-p", "full")
-    site.command("submit a tenth of the queue, eligible", "muster bench submit -c 64 -p full --run -n %d" % (site.jobs // 10))
+    site.command("submit a tenth of the queue, eligible", "muster bench submit -c 256 -p full --run -n %d" % (site.jobs // 10))
     measure_queries(site, "short", job)
     site.command("submit the rest, held", "muster bench submit -c 64 -n %d" % (site.jobs - site.jobs // 10))
     measure_queries(site, "long", job)
