@@ -807,33 +807,11 @@ int sch__evolve_reservation_changed(struct sch_ev *ev)
 
 /* ---- the end of a reservation ---- */
 
-enum { FORGET_ONLY, FORGET_AND_HOLD }; /* WorkRow.phase */
-
-/* Until its turn comes, a job asks for a reservation that does not exist, and so cannot start in it. */
-bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row)
-{
-	uint32_t id = 0;
-	for (struct sch_job *j; (j = sch__resv_job_after(ev->st, row->name, id));) {
-		if (!sch__work_left(ev->st))
-			return false;
-		id = j->id;
-		sch__job_forget_resv(ev, j, row->name, row->phase == FORGET_AND_HOLD);
-		sch__work_spend(ev->st, sch__job_cost(j));
-		SCH_SET(row, left, row->left ? row->left - 1 : 0);
-	}
-	return true;
-}
-
 static void remove_reservation(struct sch_ev *ev, struct sch_resv *r)
 {
 	struct sch_state *st = ev->st;
-	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_FORGET_RESERVATION);
 	assert(r->jobs == 0);
-	row.name = r->row->name;
-	SCH_SET(&row, left, r->refs);
-	SCH_SET(&row, phase, sch__resv_flag(r, RESV_FLAG_NO_HOLD_JOBS_AFTER) ? FORGET_ONLY : FORGET_AND_HOLD);
-	if (r->refs && !sch__resv_forget_slice(ev, &row))
-		sch__work_add(st, &row);
+	sch__jobs_forget_resv(ev, r);
 	mu_map_del_str(&st->resvs, r->row->name);
 	sch__gone(st, &r->rec);
 	forget_plans(st);

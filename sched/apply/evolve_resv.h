@@ -7,8 +7,6 @@
 
 bool sch__resv_replace_due(const struct sch_state *st);
 void sch__resv_tick(struct sch_ev *ev);
-/* A slice of WORK_FORGET_RESERVATION; true after the last. */
-bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 /* Is C a deletion that the flag USER_DELETE allows to A? */
 bool sch__resv_user_deletes(const struct sch_state *st, const Mu__Author *a, const Mu__ReservationChanged *c);

@@ -3,7 +3,6 @@
 
 #include "sched/apply/answers.h"
 #include "sched/apply/evolve_node.h"
-#include "sched/apply/evolve_resv.h"
 #include "sched/job/depend.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/top.h"
@@ -65,16 +64,21 @@ void sch__work_open_event(struct sch_state *st, const Mu__Event *event)
 
 static bool call_slice(const struct sch_ev *ev, Mu__WorkRow *row)
 {
-	struct sch_ev own = {
-	    .st = ev->st, .at = ev->at, .now = ev->now, .event = ev->event, .author = ev->author, .arena = ev->arena};
+	struct sch_ev own = {.st = ev->st,
+			     .at = ev->at,
+			     .now = ev->now,
+			     .event = ev->event,
+			     .author = ev->author,
+			     .arena = ev->arena};
 
 	if (row->has_event) {
-		own.event = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, row->event.data, row->event.len, ev->arena);
+		own.event = (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, row->event.data, row->event.len,
+						      ev->arena);
 		own.author = own.event ? own.event->author : NULL;
 	}
-	if (!kind_of(row).slice || !own.author)
-		return true;
-	return kind_of(row).slice(&own, row);
+	struct work_kind kind = kind_of(row);
+
+	return !kind.slice || !own.author || kind.slice(&own, row);
 }
 
 /* ROW is a copy of a stored row. If it is finished, it stays valid until the end of the event. */
@@ -164,17 +168,18 @@ int sch__work_check_share(const struct sch_state *st, uint32_t uid, struct mu_er
 {
 	size_t rows = 0, bytes = 0;
 
-	for (const Mu__WorkRow *row = sch__work_next(st, uid, 0); row && row->lane == uid && rows < USER_ROWS_MAX;
-	     row = sch__work_next(st, uid, row->id + 1)) {
+	for (const Mu__WorkRow *row = sch__work_next(st, uid, 0);
+	     row && row->lane == uid && rows < USER_ROWS_MAX; row = sch__work_next(st, uid, row->id + 1)) {
 		rows++;
 		bytes += row->event.len;
 	}
 	if (rows < USER_ROWS_MAX && bytes < USER_BYTES_MAX)
 		return 0;
-	return mu_fail(err, MU_EBUSY,
-		       "The controller is still working on %zu of your requests for many jobs; repeat this one when "
-		       "they are finished",
-		       rows);
+	return mu_fail(
+	    err, MU_EBUSY,
+	    "The controller is still working on %zu of your requests for many jobs; repeat this one when "
+	    "they are finished",
+	    rows);
 }
 
 /* ---- for the controller ---- */

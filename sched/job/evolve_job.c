@@ -654,7 +654,7 @@ int sch__evolve_job_suspend(struct sch_ev *ev)
 /* ---- reservations ---- */
 
 /* A waiting job's wish for a reservation that goes: it is held, or may run anywhere. */
-void sch__job_forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, bool hold)
+static void forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, bool hold)
 {
 	struct sch_state *st = ev->st;
 	Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
@@ -692,4 +692,31 @@ void sch__job_forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name
 		sch__reason(st, j, REASON_ReservationDeleted, NULL);
 	}
 	sch__queue_in(st, j);
+}
+
+enum { FORGET_ONLY, FORGET_AND_HOLD }; /* WorkRow.phase */
+
+/* Until its turn comes, sch__work_withholds keeps a job from starting. */
+bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row)
+{
+	uint32_t id = 0;
+	for (struct sch_job *j; (j = sch__resv_job_after(ev->st, row->name, id));) {
+		if (!sch__work_left(ev->st))
+			return false;
+		id = j->id;
+		forget_resv(ev, j, row->name, row->phase == FORGET_AND_HOLD);
+		sch__work_spend(ev->st, sch__job_cost(j));
+		SCH_SET(row, left, row->left ? row->left - 1 : 0);
+	}
+	return true;
+}
+
+void sch__jobs_forget_resv(struct sch_ev *ev, const struct sch_resv *r)
+{
+	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_FORGET_RESERVATION);
+	row.name = r->row->name;
+	SCH_SET(&row, left, r->refs);
+	SCH_SET(&row, phase, sch__resv_flag(r, RESV_FLAG_NO_HOLD_JOBS_AFTER) ? FORGET_ONLY : FORGET_AND_HOLD);
+	if (r->refs && !sch__resv_forget_slice(ev, &row))
+		sch__work_add(ev->st, &row);
 }

@@ -13,7 +13,10 @@ bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j); /* its owne
 bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j);
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec);
 bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j);
-void sch__job_forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, bool hold);
+struct sch_resv;
+/* R is about to be removed. Many jobs that ask for it follow in slices of WORK_FORGET_RESERVATION. */
+void sch__jobs_forget_resv(struct sch_ev *ev, const struct sch_resv *r);
+bool sch__resv_forget_slice(struct sch_ev *ev, Mu__WorkRow *row);
 
 /* Checks the jobs of a table that sch__crontab_check has accepted. *RET has an element for each, in ARENA. */
 int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set, struct mu_arena *arena,

@@ -167,7 +167,8 @@ static bool add_parts(struct targets *t, const struct sch_array *a, struct mu_ru
 		if (t->count > before && is_full(t))
 			return false;
 		mu_runs_cut(j->tasks, tasks, &both, &rest);
-		t->search_cost += SCH_COST_VISIT + (mu_runs_count(j->tasks) + mu_runs_count(tasks)) / TASKS_PER_UNIT;
+		t->search_cost +=
+		    SCH_COST_VISIT + (mu_runs_count(j->tasks) + mu_runs_count(tasks)) / TASKS_PER_UNIT;
 		if (!both.total)
 			continue;
 		add_target(t, j, rest.total ? &both : NULL);
@@ -328,7 +329,8 @@ static void defer(struct sch_ev *ev, const struct sch_job_request *request)
 
 int sch__request_apply(struct sch_ev *ev, const struct sch_job_request *request, bool *ret_deferred)
 {
-	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = sch__work_left(ev->st)};
+	MU_CLEANUP(targets_done)
+	struct targets t = {.ev = ev, .request = request, .budget = sch__work_left(ev->st)};
 
 	*ret_deferred = !add_all(&t);
 	if (*ret_deferred) {
@@ -344,7 +346,8 @@ int sch__request_apply(struct sch_ev *ev, const struct sch_job_request *request,
 
 bool sch__request_slice(struct sch_ev *ev, const struct sch_job_request *request, Mu__WorkRow *row)
 {
-	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = sch__work_left(ev->st)};
+	MU_CLEANUP(targets_done)
+	struct targets t = {.ev = ev, .request = request, .budget = sch__work_left(ev->st)};
 
 	add_next(&t, row);
 	bool finished = row->after >= name_count(request);
@@ -364,7 +367,8 @@ bool sch__request_slice(struct sch_ev *ev, const struct sch_job_request *request
 
 bool sch__request_names_a_job(struct sch_ev *ev, const struct sch_job_request *request)
 {
-	MU_CLEANUP(targets_done) struct targets t = {.ev = ev, .request = request, .budget = sch__work_left(ev->st)};
+	MU_CLEANUP(targets_done)
+	struct targets t = {.ev = ev, .request = request, .budget = sch__work_left(ev->st)};
 
 	return !add_all(&t) || t.count > 0;
 }

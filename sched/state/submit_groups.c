@@ -57,7 +57,8 @@ static const char *take_name(const char **rest)
 bool sch__submit_groups_next(const struct sch_state *st, struct sch_submit_group_walk *walk,
 			     struct sch_submit_group *ret)
 {
-	uintptr_t sum = (uintptr_t)mu_map_seek(&st->submit_groups, walk->key, walk->len, 1, &walk->key, &walk->len);
+	uintptr_t sum =
+	    (uintptr_t)mu_map_seek(&st->submit_groups, walk->key, walk->len, 1, &walk->key, &walk->len);
 
 	if (!sum)
 		return false;

@@ -181,7 +181,8 @@ const Mu__WorkRow *sch__work_next(const struct sch_state *st, uint64_t lane, uin
 	uint8_t key[12];
 
 	lane_key(key, lane, id);
-	return sch__work(st, (uint32_t)(uintptr_t)mu_map_seek(&st->work_lanes, key, sizeof key, 0, NULL, NULL));
+	return sch__work(st,
+			 (uint32_t)(uintptr_t)mu_map_seek(&st->work_lanes, key, sizeof key, 0, NULL, NULL));
 }
 
 const Mu__WorkRow *sch__work_of_request(const struct sch_state *st, const Mu__RequestId *id)
@@ -216,8 +217,8 @@ static bool asks_for_ended_reservation(const struct sch_state *st, const struct 
 {
 	uint64_t lane = cluster_lane(MU__WORK_KIND__WORK_FORGET_RESERVATION);
 
-	for (const Mu__WorkRow *row = j->resv_want ? sch__work_next(st, lane, 0) : NULL; row && row->lane == lane;
-	     row = sch__work_next(st, lane, row->id + 1))
+	for (const Mu__WorkRow *row = j->resv_want ? sch__work_next(st, lane, 0) : NULL;
+	     row && row->lane == lane; row = sch__work_next(st, lane, row->id + 1))
 		if (sch__resv_job_after(st, row->name, j->id - 1) == j)
 			return true;
 	return false;
@@ -228,7 +229,8 @@ bool sch__work_withholds(const struct sch_state *st, const struct sch_job *j)
 	if (!st->work_lanes.count)
 		return false;
 	return mu_map_get_u64(&st->work_jobs, job_key(WITHHELD, j->id)) ||
-	       mu_map_get_u64(&st->work_jobs, job_key(WITHHELD, sch__job_kin(j))) || asks_for_ended_reservation(st, j);
+	       mu_map_get_u64(&st->work_jobs, job_key(WITHHELD, sch__job_kin(j))) ||
+	       asks_for_ended_reservation(st, j);
 }
 
 bool sch__work_pauses_starts(const struct sch_state *st)
@@ -248,7 +250,8 @@ void sch__work_note_refusal(const struct sch_ev *ev, const struct mu_err *err, M
 	row->text = mu_pb_is_text(err->text) ? mu_arena_strdup(ev->arena, err->text) : NULL;
 }
 
-bool sch__work_each_job(struct sch_state *st, Mu__WorkRow *row, void (*visit)(struct sch_state *, struct sch_job *))
+bool sch__work_each_job(struct sch_state *st, Mu__WorkRow *row,
+			void (*visit)(struct sch_state *, struct sch_job *))
 {
 	struct sch_job *j;
 

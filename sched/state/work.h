@@ -21,10 +21,10 @@
 /* A unit is about a microsecond of the core thread. */
 enum {
 	SCH_WORK_PER_ENTRY = 10000, /* shared by the requests of an entry; a Tick has as much for itself */
-	SCH_WORK_PER_EVENT = 50,    /* left for each event, whatever the earlier ones of its entry have spent */
-	SCH_COST_VISIT = 1,	    /* looking at a record */
-	SCH_COST_INDEX = 2,	    /* moving a job within the indexes */
-	SCH_COST_CHANGE = 10	    /* changing a small row */
+	SCH_WORK_PER_EVENT = 50, /* left for each event, whatever the earlier ones of its entry have spent */
+	SCH_COST_VISIT = 1,	 /* looking at a record */
+	SCH_COST_INDEX = 2,	 /* moving a job within the indexes */
+	SCH_COST_CHANGE = 10	 /* changing a small row */
 };
 
 /* ---- the budget ---- */
@@ -70,6 +70,7 @@ bool sch__work_pauses_starts(const struct sch_state *st);
 void sch__work_note_refusal(const struct sch_ev *ev, const struct mu_err *err, Mu__WorkRow *row);
 /* Calls VISIT for the jobs with an ID above ROW->after, while the budget lasts. VISIT charges for more than the visit
  * itself. True when the last job has been visited. */
-bool sch__work_each_job(struct sch_state *st, Mu__WorkRow *row, void (*visit)(struct sch_state *, struct sch_job *));
+bool sch__work_each_job(struct sch_state *st, Mu__WorkRow *row,
+			void (*visit)(struct sch_state *, struct sch_job *));
 
 #endif

@@ -10,8 +10,9 @@
 #include "proto/schema/reply.h"
 
 enum {
-	HOLD_MSEC = 1000,	 /* well below a command's patience with one controller */
-	LAST_REPLY_MSEC = 3000, /* before MessageTimeout: one more hold, and the time that the request took to arrive */
+	HOLD_MSEC = 1000, /* well below a command's patience with one controller */
+	LAST_REPLY_MSEC =
+	    3000, /* before MessageTimeout: one more hold, and the time that the request took to arrive */
 };
 
 void ctl_unfinished_hold(struct ctl *c, struct ctl_req *req)
@@ -47,10 +48,11 @@ static void answer_progress(struct ctl *c, struct ctl_req *req, const struct sch
 	reply.has_code = reply.has_work_left = true;
 	reply.code = old_command_gives_up_soon(c, progress) ? MU_EUNFINISHED : MU_ENOTREADY;
 	reply.work_left = progress->left;
-	reply.text = mu_arena_printf(&req->arena,
-				     "The request was accepted, and the controller is still working on it: about %u %s are "
-				     "left. It need not be repeated",
-				     progress->left, progress->unit);
+	reply.text = mu_arena_printf(
+	    &req->arena,
+	    "The request was accepted, and the controller is still working on it: about %u %s are "
+	    "left. It need not be repeated",
+	    progress->left, progress->unit);
 	ctl_req_answer(c, req, &reply);
 }
 

@@ -47,8 +47,8 @@ static bool check_answer(struct story *s)
 		return wrong(s, "no work is left, but the request has no answer");
 	s->sliced = NULL;
 	if (verdict.code != s->refused && s->refused != STORY_ANY_VERDICT)
-		return wrong(s, "the request ended with %s \"%s\" instead of %s", mu_errname(verdict.code), verdict.text,
-			     mu_errname(s->refused));
+		return wrong(s, "the request ended with %s \"%s\" instead of %s", mu_errname(verdict.code),
+			     verdict.text, mu_errname(s->refused));
 	return true;
 }
 
