@@ -39,10 +39,4 @@ static void at_rest(struct story *s, void *self)
 	check_peak(s, "associations", sch_cluster(s->h.st)->next_assoc_id);
 }
 
-static void finish(struct story *s, void *self)
-{
-	check_count(s, "virtual-hours", (uint64_t)(s->h.now_usec - s->start_usec) / 1000000 / 3600);
-	check_count(s, "cpu-msec", (uint64_t)check_cpu_nsec() / 1000000);
-}
-
-const struct check activity_check = {.after = after, .at_rest = at_rest, .finish = finish};
+const struct check activity_check = {.after = after, .at_rest = at_rest};

@@ -186,6 +186,8 @@ void checks_close(struct story *s)
 
 	if (!c)
 		return;
+	check_count(s, "virtual-hours", (uint64_t)(s->h.now_usec - s->start_usec) / 1000000 / 3600);
+	check_count(s, "cpu-msec", (uint64_t)check_cpu_nsec() / 1000000);
 	for (const uint64_t *value = mu_map_seek(&c->figures, NULL, 0, 0, &key, &len); value;
 	     value = mu_map_seek(&c->figures, key, len, 1, &key, &len))
 		printf("%.*s %" PRIu64 "\n", (int)len, key, *value);
