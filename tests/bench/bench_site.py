@@ -228,7 +228,8 @@ def measure_nodes(site):
     site.command("drain and resume a node", update + "v3 State=DRAIN Reason=test", update + "v3 State=RESUME", repeats=REPEATS)
     chosen = site.run("scontrol", "-o", "show", "reservation", "r1").split(" Nodes=")[1].split()[0]
     site.command("drain the nodes that half of the reservations have", update + chosen + " State=DRAIN Reason=test")
-    site.command("drain and resume all nodes", update + site.all_nodes + " State=DRAIN Reason=test", update + site.all_nodes + " State=RESUME")
+    site.command("drain and resume all nodes", update + site.all_nodes + " State=DRAIN Reason=test",
+                 update + site.all_nodes + " State=RESUME")
     site.command("features of all nodes", update + site.all_nodes + " AvailableFeatures=fast")
     site.command("weight of a node", update + "v3 Weight=5", repeats=REPEATS)
     site.command("create and delete a node", "scontrol create NodeName=extra CPUs=4 State=CLOUD", "scontrol delete NodeName=extra",
@@ -301,5 +302,6 @@ def bench_large_site(bench):
         bench.row(command + ": the readers' CPU time", long_ms, "ms", with_a_tenth_of_the_queue=short_ms, ratio=long_ms / short_ms)
         if long_ms > FLAT_RATIO_TARGET * short_ms + NOISE_MS:
             problems.append(command + " grows with the queue")
-    bench.row("failed requests", small.failed + large.failed, "", target=0)
-    harness.check(not problems and not small.failed + large.failed, "%d failed requests; %s", small.failed + large.failed, "; ".join(problems))
+    failures = small.failed + large.failed
+    bench.row("failed requests", failures, "", target=0)
+    harness.check(not problems and not failures, "%d failed requests; %s", failures, "; ".join(problems))
