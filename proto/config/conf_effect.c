@@ -49,9 +49,8 @@ static const struct {
     {"RestrictedCoresPerGPU", NULL, "jobs without GPUs can use all cores"},
     {"SlurmctldPrimaryOffProg,SlurmctldPrimaryOnProg", NULL, "the program is not run"},
     {"SallocDefaultCommand", NULL, "salloc starts a local shell; see LaunchParameters=use_interactive_step"},
-    {"SchedulerParameters", "assoc_limit_stop", "jobs that wait for a limit do not hold up others"},
     {"SchedulerParameters", "allow_zero_lic", "jobs that ask for more licenses than exist are refused"},
-    {"SchedulerParameters", "bf_min_age_reserve,bf_min_prio_reserve,bf_job_part_count_reserve",
+    {"SchedulerParameters", "bf_min_prio_reserve,bf_job_part_count_reserve",
      "every pending job can reserve resources"},
     {"SchedulerParameters", "disable_job_shrink", "users can shrink running jobs"},
     {"SchedulerParameters", "extra_constraints", "--extra does not select nodes"},
@@ -145,10 +144,6 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 			   ? mu_arena_printf(c->arena, "%s needs a number; the default is used", row->name)
 			   : mu_arena_printf(c->arena, "\"%.80s\" has no effect; write %s%s", text, row->name,
 					     row->kind == CONF_NUMBER ? "=N" : "");
-	if (word == MU_WORD_SchedulerParameters_bf_max_job_array_resv &&
-	    mu_conf_word_number(c->config, word) > 1)
-		return "bf_max_job_array_resv above 1 acts as 1: backfill reserves resources only for the "
-		       "next task of an array";
 	if (row->kind == CONF_NUMBER && mu_number_parse("", value, 0, INT32_MAX, &n, NULL))
 		return mu_arena_printf(c->arena, "%.80s is read as %lld; write a whole number", text,
 				       (long long)mu_conf_word_number(c->config, word));

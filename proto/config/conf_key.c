@@ -616,6 +616,8 @@ static void fill_fields(struct conf *c)
 	SET(unkillable_timeout_sec, (uint32_t)mu_conf_UnkillableStepTimeout(config));
 	SET(mail_waiting, mu_conf_program(config, MU_KEY_MailProg, 0) != NULL);
 	SET(is_current, true);
+	if (mu_conf_SchedulerParameters_assoc_limit_stop(config) || mu_conf_SchedulerParameters_bf_min_age_reserve(config))
+		SET(plan_options, true);
 	if (*mu_conf_PrologSlurmctld(config))
 		SET(prolog_slurmctld, true);
 	if (*mu_conf_EpilogSlurmctld(config))

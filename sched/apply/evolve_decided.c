@@ -263,9 +263,9 @@ static void begin_now(struct sch_ev *ev, struct begin *b, int64_t moment)
 {
 	struct sch_state *st = ev->st;
 	struct sch_job *j = b->j;
-	int64_t from = sch__counted_from(j, moment);
+	int64_t from = sch__counted_from(j->plan_start_usec, moment);
 	if (j->tasks) {
-		sch__plan_clear(st, j); /* It was this task's. */
+		sch__plan_advance(st, j); /* The first plan was this task's. */
 		j = sch__array_split_one(st, j, mu_tasks_ordinal(&j->array->tasks, b->s->task_index));
 	}
 	sch__job_start(ev, j, b->p, b->in, b->a, b->count, b->need.exclusive, b->shorter_sec, from);
@@ -333,6 +333,7 @@ static bool plan(struct sch_ev *ev, const Mu__PlanSet *p)
 	bool stood = j->plan_start_usec > 0;
 	sch__plan_set(ev->st, j, p->start_usec, p->nodes, p->tasks, p->n_tasks, p->gpus, p->n_gpus);
 	sch__plan_set_gpus(ev->st, j, p->gpu_set, p->n_gpu_set);
+	sch__plan_set_detail(j, p->detail);
 	j->plan_claim = p->claim && p->start_usec;
 	sch__touch(ev->st, &j->rec);
 	return stood;
@@ -383,6 +384,10 @@ static void hand_over(struct sch_ev *ev, const Mu__Decided *d)
 	Mu__ClusterRow *c = ev->st->cluster;
 	if (c->cursor == 0 && d->pass)
 		ev->st->pass_basis = d->basis;
+	if (c->cursor == 0 && sch__since(ev->st, SCH_LEVEL_PLANS)) {
+		SCH_SET(c, examined_pos, d->basis);
+		SCH_SET(c, examined_usec, d->now_usec);
+	}
 	sch__pass_clear(ev->st);
 	c->pass = d->pass;
 	c->cursor = d->cursor_out;
@@ -406,7 +411,7 @@ static void hand_over(struct sch_ev *ev, const Mu__Decided *d)
 		c->seen[c->n_seen] = d->seen[c->n_seen];
 }
 
-/* See sched/backfill/pass_qos.h. Earlier moves of the same decision may have filled the QOS. */
+/* See sched/backfill/qos_move.h. Earlier moves of the same decision may have filled the QOS. */
 static void move_to_qos(struct sch_ev *ev, const Mu__ReasonSet *r)
 {
 	struct sch_state *st = ev->st;
@@ -440,7 +445,7 @@ int sch__evolve_decided(struct sch_ev *ev)
 			       "The decision belongs to pass %llu, not to the one that is due",
 			       (unsigned long long)d->pass);
 	}
-	uint64_t wake = ev->st->wake_pos, starts_void = c->starts_void;
+	uint64_t wake = ev->st->wake_pos, starts_void = c->starts_void, change = c->change_pos;
 	int64_t limits = c->limits_usec;
 	for (size_t i = 0; i < d->n_lost; i++)
 		lost(ev, d->lost[i]);
@@ -475,6 +480,7 @@ int sch__evolve_decided(struct sch_ev *ev)
 		   !d->n_lost) { /* Reasons and first plans change nothing for the next pass. */
 		ev->st->wake_pos = wake;
 		ev->st->cluster->limits_usec = limits;
+		SCH_SET(ev->st->cluster, change_pos, change);
 	}
 	return 0;
 }

@@ -1,85 +1,70 @@
 /* sched/backfill/expedite.c: see expedite.h. */
 #include "sched/backfill/expedite.h"
 
-#include "sched/backfill/pass_start.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 #include "sched/state/tally.h"
 
-static void count_request(struct sch_pass *p, const struct sch_job *j, int sign)
+static void count_request(struct sch_cycle *c, const struct sch_job *j, int sign)
 {
-	const struct sch_part *part = sch__first_part(p->st, j);
+	const struct sch_part *part = sch__first_part(c->st, j);
 	struct sch_demand demand;
 
-	if (!part || !p->st->accounts.policy.limits || !j->run || !j->run->recovery.keep_until_usec)
+	if (!part || !c->st->accounts.policy.limits || !j->run || !j->run->recovery.keep_until_usec)
 		return;
-	sch__demand_waiting(p->st, j, part, &demand);
-	sch__limit_note(p->st, j, part, &demand, j->time_limit_sec, sign, &p->extra);
+	sch__demand_waiting(c->st, j, part, &demand);
+	sch__limit_note(c->st, j, part, &demand, j->time_limit_sec, sign, &c->extra);
 }
 
-void sch__expedite_set_aside(struct sch_pass *p)
+void sch__expedite_set_aside(struct sch_cycle *c)
 {
-	for (const struct sch_job *j = sch__keeper_next(p->st, NULL); j; j = sch__keeper_next(p->st, j)) {
-		sch__kept_nodes(p->st, j, &p->set_aside);
-		count_request(p, j, 1);
-		p->steps += j->run->alloc_count;
+	for (const struct sch_job *j = sch__keeper_next(c->st, NULL); j; j = sch__keeper_next(c->st, j)) {
+		sch__kept_nodes(c->st, j, &c->set_aside);
+		count_request(c, j, 1);
+		c->steps += j->run->alloc_count;
 	}
-	mu_bits_and(&p->set_aside, &p->avail);
-	mu_bits_andnot(&p->avail, &p->set_aside);
+	mu_bits_and(&c->set_aside, &c->available);
+	mu_bits_andnot(&c->available, &c->set_aside);
 }
 
-/* What the slice has learned about a shape holds only for the nodes that were available then. */
-static void forget_shapes(struct sch_pass *p, const struct sch_job *j)
+static void find_kept_nodes(const struct sch_cycle *c, const struct sch_job *j, struct mu_bits *ret)
 {
-	for (uint32_t k = 0; k < sch__het_size(j); k++)
-		p->attempt[sch__het_part(p->st, j, k)->shape->id] = NULL;
+	sch__kept_nodes(c->st, j, ret);
+	mu_bits_and(ret, &c->set_aside);
 }
 
-/* Components of one shape share their list of required nodes. */
-static bool has_twin(const struct sch_state *st, const struct sch_job *j)
+void sch__expedite_enter(struct sch_cycle *c, const struct sch_job *j, struct mu_bits *ret_nodes)
 {
-	for (uint32_t k = 0; k < j->het_count; k++)
-		if (k != j->het_offset && sch__het_part(st, j, k)->shape == j->shape)
-			return true;
-	return false;
-}
-
-static void require(struct sch_pass *p, const struct sch_job *j, const struct sch_part *part,
-		    const struct mu_bits *nodes)
-{
-	if (!part || has_twin(p->st, j))
-		return;
-	struct sch_attempt *a = sch__pass_attempt(p, j, part);
-
-	for (uint32_t rank = mu_bits_next(nodes, 0); rank != UINT32_MAX; rank = mu_bits_next(nodes, rank + 1))
-		if (mu_bits_test(&a->nodes, rank))
-			mu_bits_set(&a->required, rank);
-}
-
-void sch__expedite_enter(struct sch_pass *p, const struct sch_job *j, const struct sch_part *part,
-			 bool same_nodes)
-{
-	forget_shapes(p, j);
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
-		const struct sch_job *component = sch__het_part(p->st, j, k);
-		struct mu_bits own = {0};
+		const struct sch_job *component = sch__het_part(c->st, j, k);
 
-		sch__kept_nodes(p->st, component, &own);
-		mu_bits_and(&own, &p->set_aside);
-		mu_bits_or(&p->avail, &own);
-		if (same_nodes)
-			require(p, component, k ? sch__first_part(p->st, component) : part, &own);
-		mu_bits_free(&own);
-		count_request(p, component, -1);
+		find_kept_nodes(c, component, ret_nodes);
+		if (!sch__tasks_started(c, j))
+			count_request(c, component, -1);
 	}
+	mu_bits_or(ret_nodes, &c->available);
 }
 
-void sch__expedite_leave(struct sch_pass *p, const struct sch_job *j)
+void sch__expedite_leave(struct sch_cycle *c, const struct sch_job *j)
 {
-	forget_shapes(p, j);
-	mu_bits_andnot(&p->avail, &p->set_aside);
-	for (uint32_t k = 0; k < sch__het_size(j) && !sch__pass_taken(p, j); k++)
-		count_request(p, sch__het_part(p->st, j, k), 1);
+	for (uint32_t k = 0; k < sch__het_size(j) && !sch__tasks_started(c, j); k++)
+		count_request(c, sch__het_part(c->st, j, k), 1);
+}
+
+const struct sch_request *sch__expedite_request(struct sch_cycle *c, const struct sch_scope *scope,
+						const struct sch_job *j, const struct sch_part *part)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+	const struct sch_request *request = sch__cycle_request(c, j, part);
+
+	if (!scope->same_nodes)
+		return request;
+	struct sch_request *own = sch__cycle_copy_request(c, request);
+
+	find_kept_nodes(c, j, &kept);
+	mu_bits_and(&kept, &own->nodes);
+	mu_bits_or(&own->required, &kept);
+	return own;
 }

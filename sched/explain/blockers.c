@@ -1,6 +1,7 @@
 /* sched/explain/blockers.c: see blockers.h. */
 #include "sched/explain/blockers.h"
 
+#include "sched/backfill/responsive_plans.h"
 #include "sched/job/preempt.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
@@ -15,20 +16,31 @@
 /* The work of one search. Past it, the jobs that have not been ruled out count as blockers. */
 enum { STEPS_MAX = 4000000, STEPS_PER_SPAN = 32, STEPS_PER_ALLOCATION = 128 };
 
-static uint32_t choose_among(struct sch_trial *t, const struct sch_candidates *c, int64_t until_usec,
-			     const struct mu_bits *barred)
+struct sch_view sch__trial_view(const struct sch_trial *t, enum sch_plans_seen plans, const char *licenses)
+{
+	const struct sch_job *job = t->job->priority ? t->job : &t->released;
+	struct sch_view view = sch__view(t->st, job, t->c.request.need.part, t->c.resv);
+
+	view.plans = plans;
+	view.licenses = licenses;
+	return view;
+}
+
+static uint32_t choose_among(struct sch_trial *t, const struct sch_view *job_view, const struct sch_candidates *c,
+			     int64_t until_usec, const struct mu_bits *barred)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_view view = *job_view;
+	struct sch_search search = {&c->request.need, &c->request.least, &nodes, &c->request.required, &view};
 
-	mu_bits_copy(&nodes, &c->nodes);
+	mu_bits_copy(&nodes, &c->request.nodes);
 	mu_bits_andnot(&nodes, barred);
-	t->line.me = t->job->priority ? t->job : &t->released;
-	t->line.in = c->resv;
+	view.resv = c->resv;
 	/* The timeline knows how many CPUs are free, but not which. */
-	if (c->need.near && !c->need.careful &&
-	    !sch__choose(&c->need, &t->rooms, &nodes, &c->required, NULL, &t->steps, t->pick))
+	if (c->request.need.near && !c->request.need.careful &&
+	    !sch__choose(&c->request.need, &t->rooms, &nodes, &c->request.required, NULL, &t->steps, t->pick))
 		return 0;
-	return sch__line_choose(&t->line, &c->need, &nodes, &c->required, t->from_usec, until_usec, t->pick);
+	return sch__line_choose(&t->line, &search, t->from_usec, until_usec, t->pick);
 }
 
 /* What one component takes of one node during a trial. */
@@ -40,12 +52,12 @@ struct taken {
 	struct sch_line_end *ends; /* as they were */
 };
 
-static bool start_component(struct sch_trial *t, struct sch_component *m, const struct mu_bits *barred,
+static bool start_component(struct sch_trial *t, const struct sch_view *view, struct sch_component *m, const struct mu_bits *barred,
 			    struct taken **last)
 {
-	const struct sch_need *need = &m->c.need;
+	const struct sch_need *need = &m->c.request.need;
 
-	m->count = choose_among(t, &m->c, m->until_usec, barred);
+	m->count = choose_among(t, view, &m->c, m->until_usec, barred);
 	m->pick = mu_arena_dup(t->arena, t->pick, (m->count + 1) * sizeof(*m->pick));
 	for (const struct sch_pick *p = m->pick; p < m->pick + m->count; p++) {
 		struct sch_room *room = sch__overlay_own(&t->rooms, p->node, t->arena);
@@ -67,12 +79,12 @@ static bool start_component(struct sch_trial *t, struct sch_component *m, const 
 void sch__required_after(const struct sch_trial *t, uint32_t k, struct mu_bits *ret)
 {
 	while (++k < t->other_count)
-		mu_bits_or(ret, &t->others[k].c.required);
-	mu_bits_or(ret, &t->c.required);
+		mu_bits_or(ret, &t->others[k].c.request.required);
+	mu_bits_or(ret, &t->c.request.required);
 }
 
 /* Places the other components, and then the job. */
-static uint32_t choose_nodes(struct sch_trial *t)
+static uint32_t choose_nodes(struct sch_trial *t, const struct sch_view *view)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits barred = {0};
 	struct taken *last = NULL;
@@ -85,11 +97,11 @@ static uint32_t choose_nodes(struct sch_trial *t)
 		mu_bits_copy(&avoided, &barred);
 		if (t->apart)
 			sch__required_after(t, k, &avoided);
-		fits = start_component(t, &t->others[k], &avoided, &last);
+		fits = start_component(t, view, &t->others[k], &avoided, &last);
 		for (uint32_t i = 0; t->apart && i < t->others[k].count; i++)
 			mu_bits_set(&barred, t->others[k].pick[i].node->rank);
 	}
-	uint32_t count = fits ? choose_among(t, &t->c, t->until_usec, &barred) : 0;
+	uint32_t count = fits ? choose_among(t, view, &t->c, t->until_usec, &barred) : 0;
 
 	for (; last; last = last->before) {
 		sch__room_give_row(sch__overlay_own(&t->rooms, last->node, t->arena), last->node, last->row,
@@ -101,11 +113,9 @@ static uint32_t choose_nodes(struct sch_trial *t)
 
 uint32_t sch__trial_fit(struct sch_trial *t)
 {
-	t->line.no_spans = true;
-	t->line.licenses = NULL;
-	uint32_t count = choose_nodes(t);
-	t->line.no_spans = false;
-	return count;
+	struct sch_view view = sch__trial_view(t, SCH_SEE_NOTHING, NULL);
+
+	return choose_nodes(t, &view);
 }
 
 /* ---- running jobs ---- */
@@ -210,7 +220,7 @@ static void remove_preemptable(struct sch_trial *t)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map holders = {0};
 	const struct sch_shape *shape = t->job->shape;
-	bool only_cpus = !t->c.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
+	bool only_cpus = !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
 	size_t count = 0;
 	uint32_t rank;
 
@@ -221,7 +231,7 @@ static void remove_preemptable(struct sch_trial *t)
 
 	for (size_t i = 0; i < holders.count; i++) {
 		enum sch_preempt_how how =
-		    sch__preempt_way(t->st, jobs[i], &t->released, t->c.need.part, &rank);
+		    sch__preempt_way(t->st, jobs[i], &t->released, t->c.request.need.part, &rank);
 
 		if (how != SCH_PREEMPT_OFF && (how != SCH_PREEMPT_SUSPEND || only_cpus) &&
 		    !sch__preempt_exempt(t->st, jobs[i]))
@@ -252,7 +262,7 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
 	}
 	/* A job elsewhere in a block can have all of that block to itself. */
 	return find_on(t, &planned, ret) || find_on(t, &t->all_nodes, ret) ||
-	       (t->c.need.blocks_guarded && find_on(t, &t->st->usable, ret));
+	       (t->c.request.need.blocks_guarded && find_on(t, &t->st->usable, ret));
 }
 
 /* ---- pending jobs ---- */
@@ -261,8 +271,7 @@ bool sch__running_blockers(struct sch_trial *t, struct mu_map *ret)
 struct rival {
 	const struct sch_job *job;
 	struct sch_candidates c;
-	struct sch_pick *plan;
-	uint32_t plan_count;
+	const struct sch_cached_plan *plans; /* NULL: none */
 	int64_t length_usec;
 	bool ahead, feasible;
 };
@@ -288,11 +297,10 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 	sch__candidates_init(t->st, j, part, t->arena, &r->c);
 	mu_bits_copy(&up, &t->st->usable);
 	mu_bits_or(&up, &t->all_nodes);
-	mu_bits_and(&r->c.nodes, &up);
-	r->feasible = !r->c.code && !sch__feasible(t->st, &r->c.need, part, &r->c.nodes, &r->c.required);
+	mu_bits_and(&r->c.request.nodes, &up);
+	r->feasible = !r->c.request.code && !sch__feasible(t->st, &r->c.request.need, part, &r->c.request.nodes, &r->c.request.required);
 	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && !t->replanned)
-		r->plan_count = sch__plan_picks(t->st, j, t->arena, t->pick);
-	r->plan = mu_arena_dup(t->arena, t->pick, (r->plan_count + 1) * sizeof(*r->plan));
+		r->plans = sch__cached_plans(t->st, j, t->arena);
 	t->steps += t->st->node_count + STEPS_PER_SPAN;
 	return r;
 }
@@ -301,7 +309,7 @@ static void set_present(struct contest *c, const struct sch_job *leader, size_t 
 {
 	for (uint32_t k = 0; k < sch__het_size(leader); k++) {
 		const struct sch_job *j = sch__het_part(c->t->st, leader, k);
-		const struct sch_part *part = j ? sch__first_part(c->t->st, j) : NULL;
+		const struct sch_part *part = j ? sch__plan_part(c->t->st, j) : NULL;
 		uint64_t key = (uint64_t)index << 32 | k;
 		struct rival *r = mu_map_get_u64(&c->known, key);
 
@@ -317,38 +325,32 @@ static void set_present(struct contest *c, const struct sch_job *leader, size_t 
 	}
 }
 
-/* Plans are at the head of each node's list, before reservations. */
 static void clear_plans(struct sch_trial *t)
 {
-	for (uint32_t r = 0; r < t->st->node_count; r++, t->steps++)
-		while (t->line.spans[r] && t->line.spans[r]->job)
-			t->line.spans[r] = t->line.spans[r]->next;
-	for (struct sch_line_lic **at = &t->line.lic; *at; t->steps++)
-		if ((*at)->plan)
-			*at = (*at)->next;
-		else
-			at = &(*at)->next;
+	sch__line_clear_plans(&t->line);
 	mu_bits_free(&t->started);
 }
 
-static void add_plan(struct sch_trial *t, const struct rival *r, int64_t usec, struct sch_pick *pick,
-		     uint32_t count)
+static struct sch_plan *add_plan(struct sch_trial *t, const struct rival *r, int64_t usec, const struct sch_pick *pick,
+				 uint32_t count, bool claim)
 {
-	if (usec == t->from_usec || t->st->config.backfill || r->job->plan_claim)
-		sch__line_plan(&t->line, r->job, &r->c.need, usec, usec + r->length_usec, pick, count);
-	else /* Without backfill, a plan keeps only licenses from others. */
-		sch__line_lic(&t->line, r->job, usec, usec + r->length_usec, true);
-	for (uint32_t i = 0; usec == t->from_usec && i < count; i++)
+	bool starts = usec == t->from_usec;
+	/* Without backfill, a plan keeps only licenses from others. */
+	bool keeps_nodes = starts || t->st->config.backfill || claim;
+	struct sch_plan_draft draft = {r->job, &r->c.request.need, usec, r->length_usec, pick, keeps_nodes ? count : 0, claim, starts};
+
+	for (uint32_t i = 0; starts && i < count; i++)
 		mu_bits_set(&t->started, pick[i].node->rank);
 	t->steps += (uint64_t)count * STEPS_PER_SPAN;
+	return sch__line_plan(&t->line, &draft);
 }
 
-static void look_as(struct sch_trial *t, const struct rival *r)
+static struct sch_view view_of(const struct sch_trial *t, const struct rival *r)
 {
-	t->line.me = r->job;
-	t->line.siblings = true; /* Its earlier tasks and components count. */
-	t->line.in = r->c.resv;
-	t->line.licenses = sch__text(r->job->licenses);
+	struct sch_view view = sch__view(t->st, r->job, r->c.request.need.part, r->c.resv);
+
+	view.own = SCH_OWN_ALL; /* Its earlier tasks and components count. */
+	return view;
 }
 
 /* Packing prefers nodes that are in use, which it reads from the rooms and not from the timeline. */
@@ -359,29 +361,46 @@ static void count_started(struct sch_trial *t, int sign)
 		sch__overlay_own(&t->rooms, t->st->by_rank[n], t->arena)->jobs += (uint32_t)sign;
 }
 
-static bool place_at(struct sch_trial *t, struct rival *r, int64_t usec)
+static bool start_now(struct sch_trial *t, const struct rival *r)
 {
-	look_as(t, r);
-	r->c.need.packing =
-	    usec == t->from_usec && !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
-	if (r->c.need.packing)
-		count_started(t, 1);
-	uint32_t count = sch__line_choose(&t->line, &r->c.need, &r->c.nodes, &r->c.required, usec,
-					  usec + r->length_usec, t->pick);
+	struct sch_view view = view_of(t, r);
+	struct sch_need need = r->c.request.need;
+	struct sch_search search = {&need, &r->c.request.least, &r->c.request.nodes, &r->c.request.required, &view};
 
-	if (r->c.need.packing)
-		count_started(t, -1);
+	need.packing = !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
+	count_started(t, 1);
+	uint32_t count = sch__line_choose(&t->line, &search, t->from_usec, t->from_usec + r->length_usec, t->pick);
+
+	count_started(t, -1);
 	if (count)
-		add_plan(t, r, usec, t->pick, count);
+		add_plan(t, r, t->from_usec, t->pick, count, false);
 	return count > 0;
 }
 
-static void place_as_planned(struct sch_trial *t, const struct rival *r)
+/* Nodes that are out of service count too, if the job of the trial waits for them. */
+static bool plan_before(struct sch_trial *t, const struct rival *r, int64_t before_usec)
 {
-	int64_t usec = r->job->plan_start_usec;
+	const struct sch_request *request = &r->c.request;
+	struct sch_view view = view_of(t, r);
+	struct sch_search search = {&request->need, &request->least, &request->nodes, &request->required, &view};
+	struct sch_start_range range = {t->from_usec + 1, before_usec, r->length_usec};
+	uint32_t count;
 
-	if (r->plan_count)
-		add_plan(t, r, usec > t->from_usec ? usec : t->from_usec + 1, r->plan, r->plan_count);
+	sch__line_forget(&t->line);
+	int64_t at = sch__line_earliest(&t->line, &search, &range, t->pick, &count);
+
+	if (at)
+		add_plan(t, r, at, t->pick, count, r->job->plan_claim);
+	return at != 0;
+}
+
+static void place_as_planned(struct sch_trial *t, const struct rival *r, const struct sch_cached_plan *plan)
+{
+	int64_t usec = plan->start_usec > t->from_usec ? plan->start_usec : t->from_usec + 1;
+	struct sch_plan *placed = add_plan(t, r, usec, plan->pick, plan->count, plan->claim);
+
+	if (plan == r->plans)
+		sch__mark_if_firm(t->st, placed);
 }
 
 /* Without backfill, a job that waits for nodes stops the queue, unless it waits for licenses or reserved nodes. */
@@ -390,15 +409,16 @@ static bool stops_queue(struct sch_trial *t, const struct rival *r)
 	MU_CLEANUP(mu_bits_free) struct mu_bits open = {0};
 	int64_t until = t->from_usec + r->length_usec;
 
-	look_as(t, r);
-	mu_bits_copy(&open, &r->c.nodes);
+	struct sch_view view = view_of(t, r);
+
+	mu_bits_copy(&open, &r->c.request.nodes);
 	for (uint32_t n = 0; n < t->st->node_count; n++)
 		for (const struct sch_line_span *s = t->line.spans[n]; s; s = s->next)
 			if (s->resv && !s->resv->part_count && s->from_usec < until &&
-			    sch__line_sees(&t->line, s, t->st->by_rank[n]))
+			    sch__line_sees(&view, s, t->st->by_rank[n]))
 				mu_bits_clear(&open, n);
-	return sch__line_licences(&t->line, t->from_usec, until) &&
-	       !sch__feasible(t->st, &r->c.need, r->c.need.part, &open, &r->c.required);
+	return sch__line_licences(&t->line, &view, t->from_usec, until) &&
+	       !sch__feasible(t->st, &r->c.request.need, r->c.request.need.part, &open, &r->c.request.required);
 }
 
 /* Whether backfill would plan for R, which cannot start. */
@@ -409,9 +429,9 @@ static bool gets_plan(const struct contest *c, const struct rival *r)
 
 	if (!st->accounts.policy.responsive || r->job->resv_want)
 		return r->job->plan_start_usec || r->job->reason != REASON_Priority;
-	while (st->part[part] != r->c.need.part)
+	while (st->part[part] != r->c.request.need.part)
 		part++;
-	return c->waiting[part]++ < (st->config.bf_max_part ? st->config.bf_max_part : 1);
+	return c->waiting[part]++ < sch__responsive_depth(st) || sch__clearly_outranks_some(st, r->job, st->part[part]);
 }
 
 /* Starts or plans R as the next cycle would. False if it stops the queue. */
@@ -420,13 +440,13 @@ static bool place_earliest(const struct contest *c, struct rival *r)
 	struct sch_trial *t = c->t;
 	const struct sch_job *j = r->job;
 	uint32_t tasks = sch__job_size(j);
-	int64_t before = r->plan_count ? j->plan_start_usec : t->until_usec;
+	const struct sch_cached_plan *plan = r->plans;
 
-	sch__line_unplan(&t->line, j, r->plan, r->plan_count);
+	sch__line_unplan_job(&t->line, j);
 	if (j->array && j->array->throttle > j->array->active &&
 	    j->array->throttle - j->array->active < tasks)
 		tasks = j->array->throttle - j->array->active;
-	while (tasks && t->steps < c->until_steps && place_at(t, r, t->from_usec))
+	while (tasks && t->steps < c->until_steps && start_now(t, r))
 		tasks--;
 	if (!tasks)
 		return true;
@@ -434,11 +454,17 @@ static bool place_earliest(const struct contest *c, struct rival *r)
 		return false;
 	if (t->st->config.backfill && !gets_plan(c, r))
 		return true;
-	for (int64_t at = sch__line_after(&t->line, t->from_usec);
-	     at && at < before && t->steps < c->until_steps; at = sch__line_after(&t->line, at))
-		if (place_at(t, r, at))
-			return true;
-	place_as_planned(t, r);
+	bool plans_tasks = t->st->config.backfill && sch__since(t->st, SCH_LEVEL_PLANS);
+	uint32_t most = plans_tasks && t->st->config.bf_max_array ? t->st->config.bf_max_array : 1;
+
+	for (uint32_t i = 0; i < tasks && i < most && (i == 0 || gets_plan(c, r)); i++) {
+		if (!plan_before(t, r, plan ? plan->start_usec : t->until_usec)) {
+			if (!plan)
+				break;
+			place_as_planned(t, r, plan);
+		}
+		plan = plan ? plan->next : NULL;
+	}
 	return true;
 }
 
@@ -452,19 +478,18 @@ static bool job_starts(const struct contest *c)
 	memset(c->waiting, 0, t->st->part_count * sizeof(*c->waiting));
 	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r;
 	     r = mu_map_next_u64(&c->present, key + 1, &key), t->steps++)
-		place_as_planned(t, r);
+		for (const struct sch_cached_plan *plan = r->plans; plan; plan = plan->next)
+			place_as_planned(t, r, plan);
 	for (struct rival *r = mu_map_next_u64(&c->present, 0, &key); r;
 	     r = mu_map_next_u64(&c->present, key + 1, &key))
-		if (r->ahead && r->feasible && !(r->job->het_count && r->plan_count) && !place_earliest(c, r))
+		if (r->ahead && r->feasible && !(r->job->het_count && r->plans) && !place_earliest(c, r))
 			return false;
-	t->line.siblings = false;
 	/* A job that enters the queue passes the plans of the jobs behind it. */
-	t->line.above_only = !sch__waits(t->st, t->job) || t->job->reason == REASON_None;
-	t->line.licenses = t->with_licenses ? sch__text(t->job->licenses) : NULL;
-	bool starts = choose_nodes(t) > 0;
+	bool is_new = !sch__waits(t->st, t->job) || t->job->reason == REASON_None;
+	struct sch_view view = sch__trial_view(t, is_new ? SCH_SEE_AHEAD : SCH_SEE_UNLESS_OUTRANKED,
+					       t->with_licenses ? sch__text(t->job->licenses) : NULL);
 
-	t->line.above_only = false;
-	return starts;
+	return choose_nodes(t, &view) > 0;
 }
 
 /* Lets in each absent job beside which the job still starts, those behind it first. True if there was one. */

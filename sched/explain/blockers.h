@@ -40,6 +40,8 @@ struct sch_trial {
 	uint64_t steps;
 };
 
+/* The view of the job of the trial, as if it were not held. */
+struct sch_view sch__trial_view(const struct sch_trial *t, enum sch_plans_seen plans, const char *licenses);
 /* Adds to RET the nodes that are required by the components after the Kth of t->others, the job included. */
 void sch__required_after(const struct sch_trial *t, uint32_t k, struct mu_bits *ret);
 /* How many nodes of t->pick the job gets beside the running jobs; 0: it does not fit. */

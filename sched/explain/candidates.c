@@ -3,14 +3,11 @@
 
 #include <stdlib.h>
 
-#include "sched/policy/limit.h"
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
-#include "sched/state/fairshare.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
-#include "sched/state/topology.h"
 
 int64_t sch__least_length(const struct sch_job *j, const struct sch_part *part)
 {
@@ -34,41 +31,31 @@ static const struct sch_resv *requested_reservation(const struct sch_state *st, 
 void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
 			  struct mu_arena *arena, struct sch_candidates *ret)
 {
-	const Mu__PartitionConf *conf = part->row->conf;
-	struct sch_need *need = &ret->need;
+	struct sch_request_terms terms = sch__request_terms(st, j, part);
+	struct sch_request *r = &ret->request;
 
-	*ret = (struct sch_candidates){.resv = requested_reservation(st, j, part, arena)};
-	sch__need(st, j->shape, part, j->who->uid, need);
-	need->node_limit = sch__limit_per_node(st, j, part);
-	need->switches = sch__switch_moment(st, j) > st->cluster->now_usec ? j->shape->switches : 0;
-	need->max_nodes =
-	    conf->has_max_nodes && !sch__job_flag(st, j, QOS_PartitionMaxNodes) ? conf->max_nodes : 0;
-	bool has_least = j->who->uid && conf->min_nodes > 1 && !sch__job_flag(st, j, QOS_PartitionMinNodes);
-	need->min_nodes = has_least ? conf->min_nodes : 0;
 	/* A node count outside the partition's bounds is an obstacle of its own. */
-	if (j->who->uid && need->max_nodes < j->nodes_min)
-		need->max_nodes = 0;
-	if (j->nodes_max && j->nodes_max < need->min_nodes)
-		need->min_nodes = 0;
-	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
-	if (!ret->code)
-		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
-	if (!ret->code && sch__resv_confines(st, ret->resv)) {
-		mu_bits_and(&ret->nodes, &ret->resv->nodes);
+	if (j->who->uid && terms.max_nodes < j->nodes_min)
+		terms.max_nodes = 0;
+	if (j->nodes_max && j->nodes_max < terms.min_nodes)
+		terms.min_nodes = 0;
+	*ret = (struct sch_candidates){.resv = requested_reservation(st, j, part, arena)};
+	sch__request_init(st, j->shape, part, &terms, arena, r);
+	if (!r->code && sch__resv_confines(st, ret->resv)) {
+		mu_bits_and(&r->nodes, &ret->resv->nodes);
 		ret->confined = true;
-		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
+		r->code = sch__feasible(st, &r->need, part, &r->nodes, &r->required);
 	}
-	uint32_t named = mu_bits_count(&ret->required);
+	uint32_t named = mu_bits_count(&r->required);
 	bool others_useless =
 	    named && (j->shape->ntasks <= named || (j->shape->nodes_max && j->shape->nodes_max <= named));
-	if (!ret->code && others_useless && !sch__feasible(st, need, part, &ret->required, &ret->required))
-		mu_bits_and(&ret->nodes, &ret->required);
+	if (!r->code && others_useless && !sch__feasible(st, &r->need, part, &r->required, &r->required))
+		mu_bits_and(&r->nodes, &r->required);
 }
 
 void sch__candidates_done(struct sch_candidates *c)
 {
-	mu_bits_free(&c->nodes);
-	mu_bits_free(&c->required);
+	sch__request_done(&c->request);
 }
 
 /* ---- the jobs ahead ---- */

@@ -2,18 +2,17 @@
 #ifndef SCHED_EXPLAIN_CANDIDATES_H
 #define SCHED_EXPLAIN_CANDIDATES_H
 
+#include "sched/backfill/request.h"
 #include "sched/explain/describe.h"
 
 /* How long J needs its nodes, at the least. */
 int64_t sch__least_length(const struct sch_job *j, const struct sch_part *part);
 
-/* The nodes that a job may use in one partition, whatever their state. */
+/* The scheduler's request of a job in one partition, narrowed to the reservation that it would run in. */
 struct sch_candidates {
-	struct sch_need need;
-	const struct sch_resv *resv;	/* the reservation that it would run in; may be NULL */
-	struct mu_bits nodes, required; /* by rank */
-	int code;			/* of sch__feasible: not 0 if they could not run it even when idle */
-	bool confined;			/* the reservation has made them fewer */
+	struct sch_request request;
+	const struct sch_resv *resv; /* may be NULL */
+	bool confined;		     /* the reservation has made the nodes fewer */
 };
 void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
 			  struct mu_arena *arena, struct sch_candidates *ret);

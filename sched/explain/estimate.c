@@ -9,6 +9,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
+#include "sched/state/topology.h"
 
 enum { STEPS_MAX = 2000000, STEPS_PER_JOB = 256 };
 
@@ -25,22 +26,19 @@ static int64_t place(struct estimate *e, const struct sch_job *job, const struct
 {
 	struct sch_line *line = &e->line;
 	struct sch_candidates c;
-	int64_t at = line->now_usec, length = sch__length(sch__job_limit_in(job, part));
+	struct sch_start_range range = {line->now_usec, INT64_MAX, sch__length(sch__job_limit_in(job, part))};
+	int64_t at = 0;
 
 	sch__candidates_init(line->st, job, part, line->arena, &c);
-	mu_bits_and(&c.nodes, &line->st->usable);
+	struct sch_view view = sch__view(line->st, job, part, c.resv);
+
+	view.own = beside_own_plan ? SCH_OWN_ALL : SCH_OWN_NONE;
 	e->steps += STEPS_PER_JOB;
-	line->me = job;
-	line->siblings = beside_own_plan;
-	line->in = c.resv;
-	line->licenses = sch__text(job->licenses);
-	e->count =
-	    c.code ? 0 : sch__line_choose(line, &c.need, &c.nodes, &c.required, at, at + length, e->pick);
-	if (!c.code && !e->count)
-		at = sch__line_earliest(line, &c.need, &c.nodes, &c.required, length, INT64_MAX, e->pick,
-					&e->count);
-	if (at && e->count)
-		sch__line_plan(line, job, &c.need, at, at + length, e->pick, e->count);
+	e->count = 0;
+	if (!c.request.code)
+		at = sch__request_earliest(line, &c.request, &view, &range, sch__switch_moment(line->st, job), e->pick, &e->count);
+	if (at)
+		sch__line_plan(line, &(struct sch_plan_draft){job, &c.request.need, at, range.length_usec, e->pick, e->count, .starts_now = true});
 	sch__candidates_done(&c);
 	return e->count ? at : 0;
 }
@@ -50,11 +48,11 @@ static void place_unplanned(struct estimate *e, const struct sch_job *leader)
 {
 	for (uint32_t k = 0; k < sch__het_size(leader); k++) {
 		const struct sch_job *job = sch__het_part(e->line.st, leader, k);
-		const struct sch_part *part = job ? sch__first_part(e->line.st, job) : NULL;
+		const struct sch_part *part = job ? sch__plan_part(e->line.st, job) : NULL;
 
 		if (!part)
 			continue;
-		uint32_t tasks = sch__job_size(job), placed = job->plan_start_usec != 0;
+		uint32_t tasks = sch__job_size(job), placed = sch__plan_count(job);
 
 		if (job->array && job->array->throttle && job->array->throttle < tasks)
 			tasks = job->array->throttle;

@@ -5,7 +5,9 @@
  * next test as if that obstacle had been removed. So removing everything that is named lets the job start. */
 #include "sched/explain/node_obstacles.h"
 
+#include "sched/backfill/limit_guard.h"
 #include "sched/explain/blockers.h"
+#include "proto/config/keys.h"
 #include "sched/policy/priority.h"
 #include "sched/record/intern.h"
 #include "sched/select/choose.h"
@@ -56,12 +58,12 @@ struct search {
 static uint32_t choose_idle(const struct search *s, const struct sch_candidates *c,
 			    const struct mu_bits *nodes, const struct sch_overlay *idle)
 {
-	struct sch_need need = c->need;
+	struct sch_need need = c->request.need;
 	uint64_t steps = 0;
 
 	need.careful = false;
 	need.switches = 0;
-	return sch__choose(&need, idle, nodes, &c->required, NULL, &steps, s->t.pick);
+	return sch__choose(&need, idle, nodes, &c->request.required, NULL, &steps, s->t.pick);
 }
 
 /* Whether each component could have nodes of its own on an idle cluster, this one among NODES. */
@@ -70,7 +72,7 @@ static bool fits_apart(const struct search *s, const struct mu_bits *nodes)
 	MU_CLEANUP(mu_bits_free) struct mu_bits taken = {0};
 	uint64_t steps = 0;
 
-	if (!s->t.other_count || s->t.c.code || !sch__since(s->t.st, SCH_LEVEL_TASK_LAYOUT))
+	if (!s->t.other_count || s->t.c.request.code || !sch__since(s->t.st, SCH_LEVEL_TASK_LAYOUT))
 		return false;
 	for (uint32_t k = 0; k <= s->t.other_count; k++) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits left = {0}, required MU_CLEANUP(mu_bits_free) = {0};
@@ -79,11 +81,11 @@ static bool fits_apart(const struct search *s, const struct mu_bits *nodes)
 
 		if (!own)
 			sch__required_after(&s->t, k, &required);
-		mu_bits_copy(&left, own ? nodes : &c->nodes);
+		mu_bits_copy(&left, own ? nodes : &c->request.nodes);
 		mu_bits_andnot(&left, &required);
 		mu_bits_andnot(&left, &taken);
 		uint32_t count =
-		    sch__choose_when_idle(s->t.st, &c->need, &left, &c->required, &steps, s->t.pick);
+		    sch__choose_when_idle(s->t.st, &c->request.need, &left, &c->request.required, &steps, s->t.pick);
 
 		if (!count)
 			return false;
@@ -113,13 +115,13 @@ static bool fits_beside_components(const struct search *s, const struct mu_bits 
 	}
 	for (uint32_t k = 0; k < s->t.other_count; k++) {
 		const struct sch_candidates *c = &s->t.others[k].c;
-		uint32_t count = choose_idle(s, c, &c->nodes, &idle);
+		uint32_t count = choose_idle(s, c, &c->request.nodes, &idle);
 
 		for (const struct sch_pick *p = s->t.pick; p < s->t.pick + count; p++) {
 			struct sch_room *room = sch__overlay_own(&idle, p->node, s->o->arena);
 
-			sch__room_take_row(room, p->node, sch__cut(&c->need, p, room, s->o->arena),
-					   c->need.exclusive);
+			sch__room_take_row(room, p->node, sch__cut(&c->request.need, p, room, s->o->arena),
+					   c->request.need.exclusive);
 		}
 	}
 	bool fits = choose_idle(s, &s->t.c, nodes, &idle) > 0;
@@ -139,12 +141,12 @@ static void join_components(struct search *s)
 			break;
 		for (size_t i = 0; i < m->license_holder_count; i++)
 			sch__trial_remove(&s->t, m->license_holders[i]);
-		sch__line_lic(&s->t.line, m->job, s->t.from_usec, m->until_usec, false);
-		mu_bits_or(&s->t.all_nodes, &m->c.nodes);
+		sch__line_lic(&s->t.line, m->job, s->t.from_usec, m->until_usec, NULL);
+		mu_bits_or(&s->t.all_nodes, &m->c.request.nodes);
 	}
 	MU_CLEANUP(mu_bits_free) struct mu_bits available = {0};
 
-	mu_bits_copy(&available, &s->t.c.nodes);
+	mu_bits_copy(&available, &s->t.c.request.nodes);
 	mu_bits_and(&available, &s->t.st->usable);
 	(void)sch__resv_mask(s->t.st, s->t.c.resv, s->t.from_usec, s->t.from_usec + 1, &available);
 	s->t.apart = fits_apart(s, &available);
@@ -168,7 +170,7 @@ static void record_component(struct search *s)
 
 static bool suffice(const struct search *s, const struct mu_bits *nodes)
 {
-	return !sch__feasible(s->t.st, &s->t.c.need, s->o->part, nodes, &s->t.c.required) &&
+	return !sch__feasible(s->t.st, &s->t.c.request.need, s->o->part, nodes, &s->t.c.request.required) &&
 	       (!s->t.other_count || fits_beside_components(s, nodes));
 }
 
@@ -179,10 +181,10 @@ static void apply_test(struct search *s, const struct mu_bits *passed, struct mu
 	MU_CLEANUP(mu_bits_free) struct mu_bits with_required = {0};
 
 	mu_bits_copy(&with_required, passed);
-	mu_bits_or(&with_required, &s->t.c.required);
+	mu_bits_or(&with_required, &s->t.c.request.required);
 	if (suffice(s, &with_required))
-		mu_bits_and(&s->t.c.nodes, &with_required);
-	mu_bits_copy(ret_missing, &s->t.c.nodes);
+		mu_bits_and(&s->t.c.request.nodes, &with_required);
+	mu_bits_copy(ret_missing, &s->t.c.request.nodes);
 	mu_bits_andnot(ret_missing, passed);
 }
 
@@ -190,7 +192,7 @@ static void test_in_service(struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits up = {0}, missing MU_CLEANUP(mu_bits_free) = {0};
 
-	mu_bits_copy(&up, &s->t.c.nodes);
+	mu_bits_copy(&up, &s->t.c.request.nodes);
 	mu_bits_and(&up, &s->t.st->usable);
 	apply_test(s, &up, &missing);
 	if (!mu_bits_count(&missing))
@@ -198,7 +200,7 @@ static void test_in_service(struct search *s)
 	Mu__Obstacle *row =
 	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN, REASON_ReqNodeNotAvail, false);
 	SCH_SET(row, node_count, mu_bits_count(&missing));
-	SCH_SET(row, allowed, mu_bits_count(&s->t.c.nodes));
+	SCH_SET(row, allowed, mu_bits_count(&s->t.c.request.nodes));
 	row->node_list = sch__describe_nodes(s->t.st, &missing, s->o->arena);
 	row->node = mu_arena_alloc(s->o->arena, SCH_DESCRIBE_NODES_MAX * sizeof(void *));
 	for (uint32_t r = mu_bits_next(&missing, 0); r != UINT32_MAX && row->n_node < SCH_DESCRIBE_NODES_MAX;
@@ -254,7 +256,7 @@ static void add_reservations_on(struct search *s, const struct mu_bits *nodes, b
 		    !sch__resv_bars(r, s->t.c.resv, s->t.st->cluster->now_usec, s->t.from_usec,
 				    s->t.until_usec))
 			continue;
-		mu_bits_copy(&some, &s->t.c.nodes);
+		mu_bits_copy(&some, &s->t.c.request.nodes);
 		mu_bits_andnot(&some, &r->nodes);
 		bool never = !cores && !suffice(s, &some) && leaves_no_gap(s, r);
 		Mu__Obstacle *row = add_reservation(s, r, MU__OBSTACLE_KIND__OBSTACLE_RESERVATION, never);
@@ -282,8 +284,8 @@ static void test_not_reserved(struct search *s)
 	MU_CLEANUP(mu_bits_free) struct mu_bits open = {0}, missing MU_CLEANUP(mu_bits_free) = {0};
 	MU_CLEANUP(mu_bits_free) struct mu_bits freed = {0};
 
-	mu_bits_copy(&freed, &s->t.c.nodes);
-	mu_bits_copy(&open, &s->t.c.nodes);
+	mu_bits_copy(&freed, &s->t.c.request.nodes);
+	mu_bits_copy(&open, &s->t.c.request.nodes);
 	(void)sch__resv_mask(s->t.st, s->t.c.resv, s->t.from_usec, s->t.until_usec, &open);
 	apply_test(s, &open, &missing);
 	add_reservations_on(s, &missing, false);
@@ -294,7 +296,7 @@ static void test_not_reserved(struct search *s)
 				   s->t.until_usec))
 			mu_bits_andnot(&freed, &r->nodes);
 	if (mu_bits_count(&missing))
-		mu_bits_or(&s->t.c.nodes, &freed);
+		mu_bits_or(&s->t.c.request.nodes, &freed);
 }
 
 /* Moves the job's run to the start of its reservation, if that is still to come. */
@@ -352,7 +354,24 @@ static bool competes(const struct search *s, const struct sch_job *j)
 					       j->reason == REASON_Licenses || shares_obstacle(s, j->reason));
 }
 
-static void test_pending_jobs(struct search *s)
+/* Whether the job has to leave a limit to AHEAD; see sched/backfill/limit_guard.h. DEMAND may be NULL. */
+static bool defers_to(struct search *s, const struct sch_job *ahead, const struct sch_demand *demand)
+{
+	const struct sch_state *st = s->t.st;
+	struct sch_limit_taker taker = {s->t.job, s->o->part, demand, s->t.until_usec, NULL, &s->t.steps};
+	struct sch_passed_job passed = {.job = ahead, .part = sch__plan_part(st, ahead)};
+	bool halts = sch__conf(st)->plan_options && mu_conf_SchedulerParameters_assoc_limit_stop(sch__conf(st));
+
+	if (!st->accounts.policy.limits || sch__het_same(ahead, s->t.job))
+		return false;
+	if (halts && passed.part == s->o->part && sch__waits_for_assoc_limit(st, ahead, passed.part, ahead->reason, NULL))
+		return true;
+	bool is_protected = ahead->plan_start_usec || (!sch__waits_for_nodes(ahead) && sch__has_waited_for_limit(st, ahead));
+
+	return demand && is_protected && st->config.backfill && sch__delays_by_limit(st, &taker, &passed, ahead->plan_start_usec);
+}
+
+static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map planned_ahead = {0};
 	uint64_t id = 0;
@@ -376,6 +395,9 @@ static void test_pending_jobs(struct search *s)
 			jobs[count++] = j;
 	struct sch_job_list list = sch__pending_blockers(&s->t, jobs, count, ahead);
 
+	for (size_t i = 0; i < queued && i < SCH_FULL_VISITS && !list.count; i++)
+		if (defers_to(s, queue[i], demand))
+			sch__job_list_append(&list, queue[i], s->o->arena);
 	if (list.count)
 		sch__obstacle_set_jobs(
 		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false),
@@ -411,10 +433,10 @@ static void test_kept_nodes(struct search *s)
 /* --switches is an obstacle if the nodes that are free, or will be first, are below too many switches. */
 static void test_switches(struct search *s, uint32_t switches)
 {
-	s->t.c.need.switches = switches;
+	s->t.c.request.need.switches = switches;
 	if (!switches || sch__trial_fit(&s->t))
 		return;
-	s->t.c.need.switches = 0;
+	s->t.c.request.need.switches = 0;
 	Mu__Obstacle *row =
 	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_SWITCHES, REASON_Resources, false);
 
@@ -425,7 +447,7 @@ static void test_switches(struct search *s, uint32_t switches)
 /* How many nodes of s->t.pick the job would get beside the running jobs; 0: it does not fit. */
 static uint32_t choose_now(struct search *s)
 {
-	return sch__choose(&s->t.c.need, &s->t.rooms, &s->t.c.nodes, &s->t.c.required, NULL, &s->t.steps,
+	return sch__choose(&s->t.c.request.need, &s->t.rooms, &s->t.c.request.nodes, &s->t.c.request.required, NULL, &s->t.steps,
 			   s->t.pick);
 }
 
@@ -441,7 +463,7 @@ static void nodes_of_jobs(const struct sch_state *st, const struct mu_map *jobs,
 static void describe_held(struct search *s, const struct mu_bits *held, Mu__Obstacle *row)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	const struct sch_need *need = &s->t.c.need;
+	const struct sch_need *need = &s->t.c.request.need;
 	struct sch_component own = {
 	    .job = s->t.job, .c = s->t.c, .pick = s->t.pick, .count = sch__trial_fit(&s->t)};
 	uint32_t lacking = 0;
@@ -455,7 +477,7 @@ static void describe_held(struct search *s, const struct mu_bits *held, Mu__Obst
 				mu_bits_set(&nodes, m->pick[i].node->rank);
 				m->pick[count++] = m->pick[i];
 			}
-		if (count && sch__describe_shortage(s->t.st, &m->c.need, m->pick, count, s->o->arena, row)) {
+		if (count && sch__describe_shortage(s->t.st, &m->c.request.need, m->pick, count, s->o->arena, row)) {
 			row->component = m->job->het_offset;
 			lacking++;
 		}
@@ -494,15 +516,15 @@ static bool test_running_jobs(struct search *s)
 	Mu__Obstacle *row =
 	    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_RESOURCES, REASON_Resources, false);
 	sch__obstacle_set_jobs(row, holders);
-	SCH_SET(row, node_count, mu_bits_count(&s->t.c.nodes));
-	row->node_list = sch__describe_nodes(s->t.st, &s->t.c.nodes, s->o->arena);
+	SCH_SET(row, node_count, mu_bits_count(&s->t.c.request.nodes));
+	row->node_list = sch__describe_nodes(s->t.st, &s->t.c.request.nodes, s->o->arena);
 	row->has_nodes_free = 1;
-	if ((s->t.c.need.by_blocks && s->t.job->nodes_max != 1 && s->t.job->ntasks > 1) ||
-	    s->t.c.need.blocks_guarded)
+	if ((s->t.c.request.need.by_blocks && s->t.job->nodes_max != 1 && s->t.job->ntasks > 1) ||
+	    s->t.c.request.need.blocks_guarded)
 		row->name = mu_arena_strdup(s->o->arena, "topology/block");
-	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX;
-	     r = mu_bits_next(&s->t.c.nodes, r + 1))
-		sch__count_shortage(&s->t.c.need, s->t.st->by_rank[r], row);
+	for (uint32_t r = mu_bits_next(&s->t.c.request.nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&s->t.c.request.nodes, r + 1))
+		sch__count_shortage(&s->t.c.request.need, s->t.st->by_rank[r], row);
 	SCH_SET(row, until_usec, holders.until_usec);
 	describe_held(s, &held, row);
 	return explained;
@@ -526,8 +548,8 @@ static bool size_is_fixed(const struct search *s, uint32_t count)
 {
 	const struct sch_node *first = s->t.pick[0].node;
 
-	for (uint32_t r = mu_bits_next(&s->t.c.nodes, 0); r != UINT32_MAX;
-	     r = mu_bits_next(&s->t.c.nodes, r + 1)) {
+	for (uint32_t r = mu_bits_next(&s->t.c.request.nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&s->t.c.request.nodes, r + 1)) {
 		const Mu__NodeRow *n = s->t.st->by_rank[r]->row;
 
 		if (n->cpus != first->row->cpus || n->real_memory_mib != first->row->real_memory_mib ||
@@ -546,7 +568,7 @@ static Mu__AllocNode **rows_of_picks(struct search *s, uint32_t count)
 	Mu__AllocNode **rows = mu_arena_alloc(s->o->arena, count * sizeof(void *));
 
 	for (uint32_t i = 0; i < count; i++)
-		rows[i] = sch__cut(&s->t.c.need, &s->t.pick[i],
+		rows[i] = sch__cut(&s->t.c.request.need, &s->t.pick[i],
 				   sch__overlay_see(&s->t.rooms, s->t.pick[i].node), s->o->arena);
 	return rows;
 }
@@ -568,43 +590,43 @@ static bool test_not_busy(struct search *s, struct sch_demand *ret_demand)
 	bool fits = choose_now(s) > 0;
 	sch__veil_off(&veil);
 	if (!fits)
-		add_reservations_on(s, &s->t.c.nodes, true);
+		add_reservations_on(s, &s->t.c.request.nodes, true);
 	if (!s->o->is_last) {
 		record_component(s);
 		return count > 0;
 	}
-	mu_bits_or(&s->t.all_nodes, &s->t.c.nodes);
-	s->t.apart = fits_apart(s, &s->t.c.nodes);
+	mu_bits_or(&s->t.all_nodes, &s->t.c.request.nodes);
+	s->t.apart = fits_apart(s, &s->t.c.request.nodes);
 	drop_named_reservations(s);
 	for (const struct sch_resv *r = sch__resv_next(s->t.st, NULL); r; r = sch__resv_next(s->t.st, r))
 		s->t.replanned = s->t.replanned || is_named(s, r);
-	uint32_t switches = s->t.c.need.switches;
+	uint32_t switches = s->t.c.request.need.switches;
 
-	s->t.c.need.switches = 0;
+	s->t.c.request.need.switches = 0;
 	if (test_running_jobs(s)) {
 		if (!count && (count = choose_now(s)))
 			demand_of_picks(s, count, ret_demand);
 		test_switches(s, switches);
 		test_kept_nodes(s);
-		test_pending_jobs(s);
+		test_pending_jobs(s, count ? ret_demand : NULL);
 	}
 	return count > 0;
 }
 
 /* ---- licenses ---- */
 
-static bool license_free_of_holders(struct search *s)
+/* Whether LICENSES are free beside what PLANS stands for. */
+static bool licenses_are_free(struct search *s, enum sch_plans_seen plans, const char *licenses)
 {
-	s->t.line.no_spans = true;
-	bool available = sch__line_licences(&s->t.line, s->t.from_usec, s->t.until_usec);
+	struct sch_view view = sch__trial_view(&s->t, plans, licenses);
 
-	s->t.line.no_spans = false;
-	return available;
+	return sch__line_licences(&s->t.line, &view, s->t.from_usec, s->t.until_usec);
 }
 
 /* The jobs that end first and give back enough of the license. If enough is free, those that are planned to get it. */
-static struct sch_job_list license_users(struct search *s, const struct sch_lic_ask *ask)
+static struct sch_job_list license_users(struct search *s, const struct sch_lic_ask *ask, const char *text)
 {
+	struct sch_view view = sch__trial_view(&s->t, SCH_SEE_UNLESS_OUTRANKED, text);
 	MU_CLEANUP(mu_map_clear) struct mu_map holders = {0};
 	struct mu_map needed = {0};
 	uint64_t id = 0;
@@ -615,15 +637,14 @@ static struct sch_job_list license_users(struct search *s, const struct sch_lic_
 			mu_map_put_u64(&holders, j->id, j);
 	struct sch_job **sorted = sch__by_release_time(&holders, s->o->arena);
 
-	for (size_t i = 0; i < holders.count && !license_free_of_holders(s); i++) {
+	for (size_t i = 0; i < holders.count && !licenses_are_free(s, SCH_SEE_NOTHING, text); i++) {
 		sch__trial_remove(&s->t, sorted[i]);
 		mu_map_put_u64(&needed, sorted[i]->id, sorted[i]);
 	}
-	s->t.with_licenses = s->t.with_licenses && license_free_of_holders(s);
+	s->t.with_licenses = s->t.with_licenses && licenses_are_free(s, SCH_SEE_NOTHING, text);
 	struct sch_job_list list = sch__describe_holders(s->t.st, &needed, NULL, s->o->arena);
 	for (const struct sch_line_lic *l = list.count ? NULL : s->t.line.lic; l; l = l->next)
-		if (l->plan && l->from_usec < s->t.until_usec && !sch__het_same(l->job, s->t.job) &&
-		    !sch__outranks(s->t.st, s->t.job, l->job) && sch__lic_of(l->job, ask))
+		if (l->plan && l->from_usec < s->t.until_usec && sch__respects(&view, l->plan) && sch__lic_of(l->job, ask))
 			sch__job_list_append(&list, l->job, s->o->arena);
 	return list;
 }
@@ -633,8 +654,9 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 	const struct sch_lic *lic = mu_map_get(&s->t.st->lics, ask->name, ask->len);
 	char *name = mu_arena_printf(s->o->arena, "%.*s", (int)ask->len, ask->name);
 
-	s->t.line.licenses = mu_arena_printf(s->o->arena, "%s:%u", name, ask->count);
-	if (sch__line_licences(&s->t.line, s->t.from_usec, s->t.until_usec))
+	const char *text = mu_arena_printf(s->o->arena, "%s:%u", name, ask->count);
+
+	if (licenses_are_free(s, SCH_SEE_UNLESS_OUTRANKED, text))
 		return;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_LICENSES, REASON_Licenses,
 					      !lic || ask->count > lic->total);
@@ -644,7 +666,7 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 	SCH_SET(row, requested, ask->count);
 	for (uint32_t k = 0; k < s->t.other_count; k++)
 		row->requested += sch__lic_of(s->t.others[k].job, ask);
-	struct sch_job_list users = license_users(s, ask);
+	struct sch_job_list users = license_users(s, ask, text);
 
 	sch__obstacle_set_jobs(row, users);
 	SCH_SET(row, until_usec, users.until_usec);
@@ -660,13 +682,13 @@ static void add_constraints(struct search *s)
 {
 	bool too_many = s->t.job->shape->nodes_min > mu_bits_count(&s->o->part->nodes);
 	uint32_t reason = s->t.c.confined		 ? REASON_Reservation
-			  : s->t.c.code != MU_ENODECOUNT ? REASON_BadConstraints
+			  : s->t.c.request.code != MU_ENODECOUNT ? REASON_BadConstraints
 			  : too_many			 ? REASON_PartitionConfig
 							 : REASON_PartitionNodeLimit;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, reason, true);
 
 	row->has_node_count = 1;
-	row->node_count = mu_bits_count(&s->t.c.nodes);
+	row->node_count = mu_bits_count(&s->t.c.request.nodes);
 	row->name = s->t.c.confined ? sch__describe_text(s->t.c.resv->row->name, s->o->arena) : NULL;
 }
 
@@ -689,19 +711,18 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 	sch__candidates_init(st, o->job, o->part, o->arena, &s.t.c);
 	sch__overlay_init(&s.t.rooms, st, o->arena);
 	sch__line_init(&s.t.line, &s.t.rooms, o->arena, &s.t.steps);
+	sch__line_load_resvs(&s.t.line, INT64_MAX);
 	s.t.released = *o->job;
 	if (!o->job->priority)
 		s.t.released.priority =
 		    sch__priority_plain(st, o->job, sch__spec_open(o->job->spec, o->arena));
-	s.t.line.me = o->job->priority ? o->job : &s.t.released;
-	s.t.line.in = s.t.c.resv;
 	join_components(&s);
 	test_own_reservation(&s);
 	for (uint32_t i = 0; i < license_count; i++)
 		test_license(&s, &licenses[i]);
-	if (s.t.c.code) {
+	if (s.t.c.request.code) {
 		add_constraints(&s);
-	} else if (s.t.other_count && !o->job->plan_start_usec && !fits_beside_components(&s, &s.t.c.nodes)) {
+	} else if (s.t.other_count && !o->job->plan_start_usec && !fits_beside_components(&s, &s.t.c.request.nodes)) {
 		sch__obstacle_add(o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, REASON_Resources, false);
 	} else {
 		test_in_service(&s);

@@ -299,7 +299,7 @@ static void order_components(const struct sch_state *st, const struct sch_job *j
 			continue;
 		if (j->het_count && sch__first_part(st, component))
 			sch__candidates_init(st, component, sch__first_part(st, component), arena, &c);
-		mu_map_put_u64(ret, (uint64_t)mu_bits_count(&c.nodes) << 32 | k, component);
+		mu_map_put_u64(ret, (uint64_t)mu_bits_count(&c.request.nodes) << 32 | k, component);
 		sch__candidates_done(&c);
 	}
 }

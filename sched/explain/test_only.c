@@ -3,15 +3,19 @@
 #include "sched/select/timeline.h"
 
 #include "proto/value/hostlist.h"
+#include "sched/backfill/request.h"
+#include "sched/backfill/responsive_plans.h"
 #include "sched/job/depend.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
+#include "sched/policy/priority.h"
 #include "sched/select/filter.h"
 #include "sched/select/line_search.h"
 #include "sched/select/place.h"
 #include "sched/state/job_ids.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv.h"
+#include "sched/state/topology.h"
 #include "sched/needs/shape.h"
 
 struct answer {
@@ -36,46 +40,76 @@ static int64_t opens(const struct sch_state *st, const struct sch_resv *in, int6
 	return 0;
 }
 
-static void ask_part(struct sch_line *line, const struct sch_shape *shape, const struct sch_part *p,
-		     const struct sch_want *want, uint32_t uid, int64_t from, int64_t length,
-		     struct mu_arena *arena, struct sch_pick *pick, struct answer *ret)
+/* The job as it would be in the state, as far as its priority and its request depend on that. */
+struct imagined {
+	struct sch_job job;
+	struct sch_person who;
+	struct sch_shape shape;
+};
+
+static struct sch_str *text_in(struct mu_arena *arena, const char *text)
+{
+	if (!text || !*text)
+		return NULL;
+	size_t len = strlen(text);
+	struct sch_str *s = mu_arena_alloc(arena, sizeof(*s) + len + 1);
+	s->len = (uint32_t)len;
+	memcpy(s->text, text, len);
+	return s;
+}
+
+static void imagine(const struct sch_state *st, const Mu__Event *event, const struct sch_want *want,
+		    struct mu_arena *arena, struct imagined *ret)
+{
+	const Mu__JobSpec *spec = event->submitted->spec;
+	int64_t now = st->cluster->now_usec;
+	*ret = (struct imagined){.who = {.uid = event->author->uid, .user = text_in(arena, event->author->user)}};
+	sch__shape_in(arena, spec, want, &ret->shape);
+	ret->shape.first = want->part[0];
+	ret->shape.part_count = want->part_count;
+	ret->job = (struct sch_job){.id = sch__job_ids_find(st, 1),
+				    .id_cycle = st->cluster->id_cycle,
+				    .who = &ret->who,
+				    .shape = &ret->shape,
+				    .assoc = want->assoc,
+				    .account = text_in(arena, want->account),
+				    .qos = text_in(arena, want->qos),
+				    .licenses = text_in(arena, spec->licenses),
+				    .nodes_min = want->nodes_min,
+				    .nodes_max = want->nodes_max,
+				    .nodes_estimate = want->nodes_estimate,
+				    .ntasks = want->ntasks,
+				    .cpus_per_task = want->cpus_per_task,
+				    .mem_node_mib = want->mem_node_mib,
+				    .mem_cpu_mib = want->mem_cpu_mib,
+				    .time_limit_sec = want->time_limit_sec,
+				    .submit_usec = now,
+				    .eligible_usec = spec->begin_usec > now ? spec->begin_usec : now};
+	ret->job.priority = sch__priority(st, &ret->job, spec, event->author->operator_);
+}
+
+static void ask_part(struct sch_line *line, const struct sch_job *job, const struct sch_part *p,
+		     const struct sch_resv *in, const struct sch_start_range *range, struct sch_pick *pick,
+		     struct answer *ret)
 {
 	const struct sch_state *st = line->st;
-	struct sch_need need;
-	struct mu_bits nodes = {0}, required = {0};
-	int64_t now = line->now_usec;
-	sch__need(st, shape, p, uid, &need);
-	if (uid && !sch__want_flag(st, want, QOS_PartitionMinNodes))
-		need.min_nodes = p->row->conf->min_nodes;
-	if (sch__want_flag(st, want, QOS_PartitionMaxNodes))
-		need.max_nodes = 0;
+	struct mu_arena *arena = line->arena;
+	struct sch_request_terms terms = sch__request_terms(st, job, p);
+	struct sch_view view = sch__view(st, job, p, in);
+	struct sch_request request;
+	/* A job that waits for a later time or another job enters the queue among jobs that nobody knows yet. */
+	if (range->from_usec == line->now_usec && job->priority)
+		view.plans = SCH_SEE_AHEAD;
+	sch__request_init(st, job->shape, p, &terms, arena, &request);
 	ret->part = p;
-	if (p->state == SCH_PART_UP && sch__filter(st, &need, p, arena, &nodes, &required, NULL) == 0) {
-		const struct sch_resv *in = line->in;
-		for (uint32_t i = 0; sch__resv_confines(st, in) && i < nodes.words; i++)
-			nodes.word[i] &= i < in->nodes.words ? in->nodes.word[i] : 0;
-		for (uint32_t i = 0; i < nodes.words; i++)
-			nodes.word[i] &= i < st->usable.words ? st->usable.word[i] : 0;
-		/* The last try is behind all that is known, so that there is an answer. */
-		for (uint32_t i = 0; from && !ret->count; i++) {
-			while (i >= SCH_PLAN_TRIES && sch__line_after(line, from))
-				from = sch__line_after(line, from);
-			ret->start_usec = from;
-			ret->count =
-			    sch__line_choose(line, &need, &nodes, &required, from, from + length, pick);
-			from = from > now ? sch__line_after(line, from) : 0;
-		}
-		if (!ret->count && ret->start_usec == now)
-			ret->start_usec = sch__line_earliest(line, &need, &nodes, &required, length,
-							     INT64_MAX, pick, &ret->count);
-	}
+	if (p->state == SCH_PART_UP && !request.code)
+		ret->start_usec = sch__request_earliest(line, &request, &view, range, sch__switch_moment(st, job), pick, &ret->count);
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	for (uint32_t i = 0; i < ret->count; i++) {
 		struct sch_room empty = {.gres = none};
-		ret->cpus += sch__cut(&need, &pick[i], &empty, arena)->cpus;
+		ret->cpus += sch__cut(&request.need, &pick[i], &empty, arena)->cpus;
 	}
-	mu_bits_free(&nodes);
-	mu_bits_free(&required);
+	sch__request_done(&request);
 }
 
 /* The answer for a start in IN (NULL: in no reservation), not before READY. */
@@ -84,12 +118,12 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 {
 	const Mu__JobSpec *spec = event->submitted->spec;
 	struct sch_want want;
-	struct sch_shape shape;
+	struct imagined imagined;
 	struct answer best = {0};
 	int rc = sch__resolve(st, spec, event->author, arena, &want, err);
 	if (rc)
 		return rc;
-	sch__shape_in(arena, spec, &want, &shape);
+	imagine(st, event, &want, arena, &imagined);
 	struct sch_pick *pick = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*pick));
 	const char **names = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*names));
 	struct sch_overlay rooms;
@@ -97,10 +131,9 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 	uint64_t steps = 0;
 	sch__overlay_init(&rooms, st, arena);
 	sch__line_init(&line, &rooms, arena, &steps);
-	line.in = in;
-	line.licenses = spec->licenses && *spec->licenses ? spec->licenses : NULL;
+	sch__mark_firm_plans(&line);
 	int64_t least_sec = spec->time_min_sec > 0 ? spec->time_min_sec : spec->time_limit_sec;
-	int64_t from = opens(st, line.in, spec->begin_usec > ready ? spec->begin_usec : ready,
+	int64_t from = opens(st, in, spec->begin_usec > ready ? spec->begin_usec : ready,
 			     spec->has_time_limit_sec && !sch__resv_cuts_short(st, spec->reservation, spec->time_min_sec)
 				 ? sch__length(least_sec) : 0);
 	if (!from)
@@ -111,14 +144,14 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 		struct answer a = {0};
 		rc = sch__part_limits(st, want.part[i], spec, &want, event->author);
 		if (!rc)
-			rc = sch__part_size(st, want.part[i], &shape, &want, arena, NULL);
+			rc = sch__part_size(st, want.part[i], &imagined.shape, &want, arena, NULL);
 		if (rc) {
 			why = why ? why : rc;
 			continue;
 		}
 		int64_t length = sch__length(sch__part_limit(want.part[i], spec));
-		ask_part(&line, &shape, want.part[i], &want, event->author->uid, from,
-			 sch__resv_length(st, line.in, from, length), arena, pick, &a);
+		struct sch_start_range range = {from, INT64_MAX, sch__resv_length(st, in, from, length)};
+		ask_part(&line, &imagined.job, want.part[i], in, &range, pick, &a);
 		if (!a.count || (best.count && a.start_usec >= best.start_usec))
 			continue;
 		best = a;

@@ -61,13 +61,13 @@ static void say_nodes(struct wait *w)
 {
 	Mu__Obstacle counts = MU__OBSTACLE__INIT;
 	Mu__WaitRow *row = w->row;
-	for (uint32_t r = mu_bits_next(&w->c.nodes, 0); r != UINT32_MAX;
-	     r = mu_bits_next(&w->c.nodes, r + 1)) {
+	for (uint32_t r = mu_bits_next(&w->c.request.nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&w->c.request.nodes, r + 1)) {
 		struct sch_node *n = w->st->by_rank[r];
 		row->nodes_able++;
 		row->nodes_up += n->usable;
 		if (n->usable)
-			sch__count_shortage(&w->c.need, n, &counts);
+			sch__count_shortage(&w->c.request.need, n, &counts);
 		else
 			say_away(w, n);
 	}
@@ -102,7 +102,7 @@ static bool is_barred_from(const struct wait *w, const struct sch_part *part)
 	return false;
 }
 
-/* Its planned start, else an estimate. A plan is for its first partition, and another may be free sooner. */
+/* Its planned start, else an estimate. From level 5 on, the scheduler has compared all its partitions. */
 static void say_start(struct wait *w)
 {
 	const struct sch_state *st = w->st;
@@ -111,6 +111,8 @@ static void say_start(struct wait *w)
 	if (w->j->plan_start_usec && count) {
 		SCH_SET(w->row, planned, 1);
 		start_at(w, w->j->plan_start_usec, pick, count);
+		if (st->config.backfill && sch__since(st, SCH_LEVEL_PLANS))
+			return;
 	}
 	for (uint32_t i = 0; i < w->j->shape->part_count && !w->j->het_count; i++) {
 		const struct sch_part *part = sch__part(st, w->j->shape->part[i]->text);
@@ -128,7 +130,7 @@ static void say_holders(struct wait *w)
 {
 	struct sch_job_list list = sch__holders_on(w->st, w->j, &w->start, w->row->start_usec, w->arena);
 	if (!list.count)
-		list = sch__holders_on(w->st, w->j, &w->c.nodes, 0, w->arena);
+		list = sch__holders_on(w->st, w->j, &w->c.request.nodes, 0, w->arena);
 	w->row->holder = list.job;
 	w->row->n_holder = list.named;
 	SCH_SET(w->row, holder_count, list.count);
@@ -141,7 +143,7 @@ static void say_ahead(struct wait *w)
 	Mu__WaitRow *row = w->row;
 	size_t count;
 	const struct sch_job **ahead =
-	    sch__jobs_ahead(st, w->part, sch__het_leader(st, w->j)->queue_key, &w->c.nodes, w->arena, &count);
+	    sch__jobs_ahead(st, w->part, sch__het_leader(st, w->j)->queue_key, &w->c.request.nodes, w->arena, &count);
 	row->ahead = mu_arena_alloc(w->arena, AHEAD_MAX * sizeof(row->ahead[0]));
 	for (size_t i = 0; i < count; i++) {
 		if (!sch__waits_for_nodes(ahead[i]))
@@ -184,14 +186,14 @@ static void end_at_exemptions(const struct wait *w, Mu__Obstacle *o)
 
 static bool has_victims(const struct wait *w)
 {
-	for (uint32_t r = mu_bits_next(&w->c.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&w->c.nodes, r + 1))
+	for (uint32_t r = mu_bits_next(&w->c.request.nodes, 0); r != UINT32_MAX; r = mu_bits_next(&w->c.request.nodes, r + 1))
 		for (uint32_t i = 0; i < w->st->by_rank[r]->hold_count; i++)
 			if (may_preempt(w, w->st->by_rank[r]->hold[i].job))
 				return true;
 	return false;
 }
 
-/* A plan keeps to --switches and counts on no later preemption, so the job may start when its only obstacle ends. */
+/* A plan counts on no later preemption, and that of a heterogeneous job keeps to --switches, so the job may start when its only obstacle ends. */
 static void start_before_plan(struct wait *w)
 {
 	const Mu__Obstacle *o = w->row->obstacle[0];
@@ -238,7 +240,7 @@ static void add_responsive_term(struct wait *w)
 
 static void look_at_nodes(struct wait *w)
 {
-	const struct sch_need *need = &w->c.need;
+	const struct sch_need *need = &w->c.request.need;
 	sch__candidates_init(w->st, w->j, w->part, w->arena, &w->c);
 	/* The partition's DefCpuPerGPU is in no row. */
 	struct mu_request request = sch__shape_request(need->shape);
@@ -247,7 +249,7 @@ static void look_at_nodes(struct wait *w)
 		SCH_SET(w->row, cpus, (uint32_t)mu_request_cpus(&request));
 	SCH_SET(w->row, all_memory, need->memory && need->mem_kind == SCH_MEM_NODE && !need->mem_mib);
 	say_nodes(w);
-	if (!sch__waits(w->st, w->j) || w->c.code)
+	if (!sch__waits(w->st, w->j) || w->c.request.code)
 		return;
 	say_start(w);
 	for (size_t i = 0; i < w->row->n_obstacle; i++)

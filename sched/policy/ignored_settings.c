@@ -114,6 +114,41 @@ static void take_topology(Mu__Config *config, const Mu__Config *from, struct mu_
 	}
 }
 
+static void keep_settings_of_0_2(const struct sch_state *st, Mu__Config *config, const Mu__Config *without_yaml,
+				 struct mu_arena *arena, struct mu_buf *list)
+{
+	const Mu__Config *active = sch_config(st);
+
+	list_kept_settings(st, config, list);
+	if (has_named_topology(config) && !yaml_acts_already(active, config, without_yaml)) {
+		add_name(list, "topology.yaml");
+		take_topology(config, without_yaml ? without_yaml : active, arena);
+	}
+	if (list->len)
+		SCH_SET(config, is_current, false);
+}
+
+/* Version 0.3.0 ignored these two as well. They act only in a configuration that has plan_options. */
+static void keep_plan_options(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+{
+	static const enum mu_conf_word words[] = {MU_WORD_SchedulerParameters_assoc_limit_stop,
+						  MU_WORD_SchedulerParameters_bf_min_age_reserve};
+	size_t listed = list->len;
+
+	if (active->plan_options || mu_conf_SlurmctldParameters_enable_ignored_settings(config)) {
+		/* Commands of earlier versions do not know the field. */
+		for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+			if (mu_conf_word_given(config, words[i]))
+				SCH_SET(config, plan_options, true);
+		return;
+	}
+	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+		if (mu_conf_word_given(active, words[i]) && mu_conf_word_given(config, words[i]))
+			add_name(list, mu_conf_words[words[i]].name);
+	if (list->len > listed)
+		SCH_SET(config, plan_options, false);
+}
+
 const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
@@ -126,16 +161,9 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *co
 		/* Commands of 0.2.0 do not know the field, and must not turn the settings off. */
 		if (!config->has_is_current)
 			SCH_SET(config, is_current, true);
-		return NULL;
+	} else {
+		keep_settings_of_0_2(st, config, without_yaml, arena, &list);
 	}
-	list_kept_settings(st, config, &list);
-	if (has_named_topology(config) && !yaml_acts_already(active, config, without_yaml)) {
-		add_name(&list, "topology.yaml");
-		take_topology(config, without_yaml ? without_yaml : active, arena);
-	}
-	if (!list.len)
-		return NULL;
-	config->has_is_current = false;
-	config->is_current = false;
-	return mu_arena_strdup(arena, (const char *)list.data);
+	keep_plan_options(active, config, &list);
+	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }

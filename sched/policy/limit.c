@@ -299,6 +299,69 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
 	return look(&q, v, n);
 }
 
+struct headrooms {
+	struct sch_headroom *v;
+	size_t count, max;
+};
+
+static void add_headroom(const struct asked *q, const struct sch_spot *s, struct sch_cap cap, struct headrooms *list)
+{
+	const struct sch_tally *more = sch__extra_of(q->extra, s);
+	if (list->count == list->max || !s->tally || cap.count < 0)
+		return;
+	int64_t used = cap.tres == SCH_TRES_MAX ? running(s, more) : held_with(q, s, more, cap.tres);
+	const char *user = s->kind == 'A' ? sch__assoc(q->st, s->id)->row->user : NULL;
+	list->v[list->count++] = (struct sch_headroom){.tally = s->tally,
+						       .tres = cap.tres,
+						       .reason = reason_of(q->st, s, cap.limit, cap.tres),
+						       .cap = cap.count,
+						       .left = cap.count - used,
+						       .of_assoc = s->kind == 'A',
+						       .of_user = s->kind == 'U' || (user && *user)};
+}
+
+static void add_group_headrooms(const struct asked *q, const struct sch_spot *s, struct headrooms *list)
+{
+	uint8_t jobs = SCH_LIMIT_GRP_JOBS, resources = SCH_LIMIT_GRP_TRES;
+	if (s->kind == 'U') {
+		jobs = SCH_LIMIT_MAX_JOBS_USER;
+		resources = SCH_LIMIT_MAX_TRES_USER;
+	} else if (s->kind == 'C') {
+		jobs = SCH_LIMIT_MAX_JOBS_ACCOUNT;
+		resources = SCH_LIMIT_MAX_TRES_ACCOUNT;
+	}
+	if (s->caps->plain[jobs] >= 0 && !overruled(q, s, jobs, SCH_TRES_MAX))
+		add_headroom(q, s, (struct sch_cap){jobs, SCH_TRES_MAX, s->caps->plain[jobs]}, list);
+	for (uint32_t i = 0; i < s->caps->count; i++)
+		if (s->caps->v[i].limit == resources && !overruled(q, s, resources, s->caps->v[i].tres))
+			add_headroom(q, s, cap_at(q, s, i), list);
+}
+
+size_t sch__limit_headroom(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			   const struct sch_extra *extra, struct sch_headroom *ret, size_t max)
+{
+	static const struct sch_demand nothing;
+	struct sch_spot v[SCH_SPOTS];
+	struct asked q = {.st = st, .d = &nothing, .extra = extra};
+	struct headrooms list = {ret, 0, max};
+	const struct sch_spot *leaf = NULL;
+	int64_t own_jobs = -1; /* MaxJobs: of the nearest association upwards that has it */
+	uint32_t n = sch__spots(st, j->assoc, sch__text(j->qos), p->row->conf->qos, sch__text(j->who->user),
+				sch__text(j->account), v);
+	ask_at(&q, sch__text(j->qos), v);
+	for (const struct sch_spot *s = v; s < v + n; s++) {
+		if (s->kind == 'A' && !leaf)
+			leaf = s;
+		if (s->kind == 'A' && own_jobs < 0)
+			own_jobs = s->caps->plain[SCH_LIMIT_MAX_JOBS];
+		if (s->caps->any)
+			add_group_headrooms(&q, s, &list);
+	}
+	if (own_jobs >= 0 && !overruled(&q, leaf, SCH_LIMIT_MAX_JOBS_USER, SCH_TRES_MAX))
+		add_headroom(&q, leaf, (struct sch_cap){SCH_LIMIT_MAX_JOBS, SCH_TRES_MAX, own_jobs}, &list);
+	return list.count;
+}
+
 struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const struct sch_job *j,
 					  const struct sch_part *p)
 {

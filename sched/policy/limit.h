@@ -12,6 +12,18 @@ uint32_t sch__limit_start(const struct sch_state *st, const struct sch_job *j, c
  * the group has already, which cost nothing, and gives how many more it may have. Else -1. */
 int64_t sch__limit_nodes(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
 			 const struct sch_extra *extra, struct mu_bits *ret);
+/* A limit on running jobs or on what they hold, which comes back when they end. */
+struct sch_headroom {
+	const struct sch_tally *tally; /* of the group; never NULL */
+	uint32_t tres;		       /* SCH_TRES_MAX: jobs */
+	uint32_t reason;	       /* of a job that waits for it */
+	int64_t cap, left;
+	bool of_assoc; /* else of a QOS */
+	bool of_user;  /* only one user's jobs count */
+};
+/* All such limits, up to MAX, that apply to the pending J in P. EXTRA may be NULL. Returns their number. */
+size_t sch__limit_headroom(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			   const struct sch_extra *extra, struct sch_headroom *ret, size_t max);
 /* The MaxTRESPerNode that applies to J in P. */
 struct sch_node_limit sch__limit_per_node(const struct sch_state *st, const struct sch_job *j,
 					  const struct sch_part *p);

@@ -35,6 +35,11 @@ static uint32_t weight_of(const struct sch_policy *p)
 	return weight < INT32_MAX ? (uint32_t)weight : INT32_MAX;
 }
 
+uint32_t sch__responsive_weight(const struct sch_state *st)
+{
+	return weight_of(&st->accounts.policy);
+}
+
 static void lengthen(struct sch_responsive *r, uint64_t sec, Mu__LengthSource source)
 {
 	sec = sec < LONGEST_SEC ? sec : LONGEST_SEC;

@@ -14,6 +14,8 @@ struct sch_responsive {
 	Mu__LengthSource source;
 };
 
+/* The points of every job stay below this. */
+uint32_t sch__responsive_weight(const struct sch_state *st);
 struct sch_responsive sch__responsive(const struct sch_state *st, const struct sch_job *job,
 				      uint64_t wait_sec);
 

@@ -127,11 +127,18 @@ struct sch_part *sch__part(const struct sch_state *st, const char *name)
 	return name && *name ? mu_map_get_str(&st->part_by_name, name) : NULL;
 }
 
-void sch__wake(struct sch_state *st)
+void sch__wake_for_new_job(struct sch_state *st)
 {
 	st->wake_pos = st->cluster->entries + 1;
 	if (!st->loading)
 		st->cluster->limits_usec = st->cluster->now_usec;
+}
+
+void sch__wake(struct sch_state *st)
+{
+	sch__wake_for_new_job(st);
+	if (!st->loading && sch__since(st, SCH_LEVEL_PLANS))
+		SCH_SET(st->cluster, change_pos, st->wake_pos);
 }
 
 void sch__pair_key(uint8_t key[12], int64_t moment, uint32_t id)

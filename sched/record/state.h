@@ -241,6 +241,8 @@ struct sch_job *sch__job(const struct sch_state *st, uint32_t id);
 struct sch_node *sch__node(const struct sch_state *st, const char *name);
 struct sch_part *sch__part(const struct sch_state *st, const char *name);
 void sch__wake(struct sch_state *st);
+/* The same where a job has entered the queue and nothing else has changed, so the cycle may skip the other jobs. */
+void sch__wake_for_new_job(struct sch_state *st);
 void sch__pair_key(uint8_t key[12], int64_t moment, uint32_t id);
 const Mu__Config *sch__conf(const struct sch_state *st); /* never NULL */
 

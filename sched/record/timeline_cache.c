@@ -3,16 +3,31 @@
 
 #include <stdlib.h>
 
+static void drop_resv_index(const struct sch_state *st)
+{
+	free(st->scratch->resv_index);
+	st->scratch->resv_index = NULL;
+}
+
+static void drop_plans(struct sch_timeline_cache *cache, uint64_t id)
+{
+	for (struct sch_cached_plan *plan = mu_map_del_u64(&cache->plans, id), *next; plan; plan = next) {
+		next = plan->next;
+		free(plan);
+	}
+}
+
 void sch__timeline_cache_drop(const struct sch_state *st)
 {
 	struct sch_timeline_cache *cache = st->scratch->timeline;
 
+	drop_resv_index(st);
 	if (!cache)
 		return;
 	for (uint32_t r = 0; r < cache->node_count; r++)
 		free(cache->storage[r].end);
 	for (uint64_t id = 0; mu_map_next_u64(&cache->plans, 0, &id);)
-		free(mu_map_del_u64(&cache->plans, id));
+		drop_plans(cache, id);
 	free(cache->storage);
 	free(cache->first);
 	free(cache->gpus);
@@ -37,7 +52,6 @@ static void mark_node(const struct sch_state *st, const struct sch_node *n)
 
 static void mark_job(const struct sch_state *st, const struct sch_job *j)
 {
-	free(mu_map_del_u64(&st->scratch->timeline->plans, j->id));
 	for (uint32_t i = 0; j->run && i < j->run->alloc_count; i++)
 		mark_node(st, j->run->alloc[i].node);
 	for (uint32_t i = 0; j->run && i < j->run->left_count; i++)
@@ -46,6 +60,8 @@ static void mark_job(const struct sch_state *st, const struct sch_job *j)
 
 void sch__timeline_cache_mark(const struct sch_state *st, const struct sch_rec *rec)
 {
+	if (rec->kind == SCH_ROW_RESERVATION)
+		drop_resv_index(st);
 	if (!st->scratch->timeline)
 		return;
 	if (rec->kind == SCH_ROW_JOB)
@@ -54,6 +70,12 @@ void sch__timeline_cache_mark(const struct sch_state *st, const struct sch_rec *
 		mark_node(st, (const struct sch_node *)rec);
 	else if (rec->kind == SCH_ROW_PARTITION || rec->kind == SCH_ROW_CONFIG)
 		sch__timeline_cache_drop(st);
+}
+
+void sch__timeline_cache_drop_plans(const struct sch_state *st, const struct sch_job *j)
+{
+	if (st->scratch->timeline)
+		drop_plans(st->scratch->timeline, j->id);
 }
 
 void sch__timeline_cache_defer(const struct sch_state *st)

@@ -31,6 +31,15 @@ struct sch_end_storage {
 	uint32_t count;
 };
 
+/* A plan of a job with its node names resolved. Each is one allocation. */
+struct sch_cached_plan {
+	struct sch_cached_plan *next; /* of its further tasks */
+	int64_t start_usec;
+	bool claim;
+	uint32_t count;
+	struct sch_pick pick[];
+};
+
 struct sch_timeline_cache {
 	struct sch_line_end **first;		/* by rank */
 	struct sch_free_gpus *gpus;		/* by rank */
@@ -42,8 +51,10 @@ struct sch_timeline_cache {
 	bool deferred;
 };
 
-/* Marks the nodes that a change to REC may affect. */
+/* Marks the nodes that a change to REC may affect. This and the last function also drop the reservation index. */
 void sch__timeline_cache_mark(const struct sch_state *st, const struct sch_rec *rec);
+/* Call this when the plans of J change. */
+void sch__timeline_cache_drop_plans(const struct sch_state *st, const struct sch_job *j);
 /* Leaves the marking for the records in st->touched to the next reader. */
 void sch__timeline_cache_defer(const struct sch_state *st);
 void sch__timeline_cache_drop(const struct sch_state *st);

@@ -5,7 +5,6 @@
 #include "sched/select/company.h"
 #include "sched/select/need.h"
 #include "sched/select/place.h"
-#include "sched/select/share_timeline.h"
 #include "sched/select/timeline.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
@@ -27,41 +26,43 @@ static void meet(const struct sch_need *need, const struct sch_job *j, const str
 }
 
 /* Reservations keep nobody company: only planned jobs do. */
-static bool sees(const struct sch_line *line, const struct sch_line_span *s, const struct sch_node *n)
+static bool sees(const struct sch_overlay *window, const struct sch_line_span *s)
 {
-	return s->job && sch__line_sees(line, s, n);
+	return s->plan && sch__respects(window->view, s->plan);
 }
 
 /* What the partition's jobs hold at one moment. */
-static uint32_t part_cpus_at(const struct sch_need *need, const struct sch_line *line,
+static uint32_t part_cpus_at(const struct sch_need *need, const struct sch_overlay *window,
 			     const struct sch_node *n, int64_t at)
 {
+	const struct sch_line *line = window->line;
 	uint32_t sum = 0;
 	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next)
 		sum += sch__end_time(line, e) > at && !e->out && e->part == need->part ? e->use.cpus : 0;
 	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next)
-		if (s->from_usec <= at && at < s->until_usec && sees(line, s, n) &&
-		    sch__first_part(line->st, s->job) == need->part)
+		if (s->from_usec <= at && at < s->until_usec && sees(window, s) && s->plan->part == need->part)
 			sum += s->use.cpus;
 	return sum;
 }
 
-static void meet_line(const struct sch_need *need, struct sch_line *line, const struct sch_node *n,
-		      int64_t from, int64_t until, struct sch_company *ret)
+static void meet_line(const struct sch_need *need, const struct sch_overlay *window, const struct sch_node *n,
+		      struct sch_company *ret)
 {
+	const struct sch_line *line = window->line;
+	int64_t from = window->from_usec, until = window->until_usec;
 	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps)
 		if (sch__end_time(line, e) > from && !e->out)
 			meet(need, e->job, e->part, e->use.cpus, ret);
 	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next, ++*line->steps)
-		if (s->from_usec < until && s->until_usec > from && sees(line, s, n))
-			meet(need, s->job, sch__first_part(line->st, s->job), 0, ret);
+		if (s->from_usec < until && s->until_usec > from && sees(window, s))
+			meet(need, s->plan->job, s->plan->part, 0, ret);
 	if (need->cpu_cap == UINT32_MAX && need->socket_cap == UINT32_MAX)
 		return;
-	ret->part_cpus = part_cpus_at(need, line, n, from);
+	ret->part_cpus = part_cpus_at(need, window, n, from);
 	/* Within the span more can only be held where a plan begins. */
 	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next, ++*line->steps) {
-		bool within = s->from_usec > from && s->from_usec < until && sees(line, s, n);
-		uint32_t then = within ? part_cpus_at(need, line, n, s->from_usec) : 0;
+		bool within = s->from_usec > from && s->from_usec < until && sees(window, s);
+		uint32_t then = within ? part_cpus_at(need, window, n, s->from_usec) : 0;
 		ret->part_cpus = then > ret->part_cpus ? then : ret->part_cpus;
 	}
 }
@@ -71,7 +72,7 @@ static void meet_on(const struct sch_need *need, const struct sch_overlay *o, co
 {
 	*ret = (struct sch_company){0};
 	if (o->line)
-		meet_line(need, o->line, n, o->from_usec, o->until_usec, ret);
+		meet_line(need, o, n, ret);
 	for (uint32_t i = 0; i < n->hold_count; i++) {
 		struct sch_job *j = n->hold[i].job;
 		const struct sch_alloc *a = sch__alloc_on(j, n->hold[i].attempt, n);
@@ -231,8 +232,13 @@ static void keep_to_sockets(const struct sch_need *need, const struct sch_overla
 struct sch_pick sch__fit_in(const struct sch_need *need, const struct sch_overlay *o, struct sch_node *n)
 {
 	struct sch_company c;
-	if (o->line)
-		sch__share_look(o->line, need, o->cpus ? o->cpus : sch__use_most(need, n));
+	struct sch_overlay sharing;
+	if (o->line && need->share_full > 1) {
+		sharing = *o;
+		sharing.share = (struct sch_share_look){need->part->row->conf->name, need->share, need->share_full,
+							o->cpus ? o->cpus : sch__use_most(need, n)};
+		o = &sharing;
+	}
 	if (!need->careful)
 		return sch__fit(need, n, sch__overlay_see(o, n));
 	sch__company(need, o, n, &c);

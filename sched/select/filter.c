@@ -12,7 +12,7 @@
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
 #include "sched/needs/features.h"
-#include "sched/state/resv.h"
+#include "sched/state/resv_index.h"
 
 /* ---- node lists ---- */
 
@@ -242,9 +242,10 @@ const char *sch__resv_kept(const struct sch_state *st, const struct sch_need *ne
 		left.word[i] &= i < st->usable.words ? st->usable.word[i] : 0;
 	bool kept =
 	    sch__resv_mask(st, in, now, until, &left) && sch__feasible(st, need, part, &left, required) != 0;
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
-		if (sch__resv_flag(r, RESV_FLAG_MAINT) && mu_bits_intersects(nodes, &r->nodes) &&
-		    sch__resv_bars(r, in, now, now, until))
+	const struct sch_resv_entry *entry = sch__resv_index(st)->entry;
+	for (uint32_t i = 0, count = kept ? sch__resvs_before(st, until) : 0; i < count; i++)
+		if (sch__resv_flag(entry[i].resv, RESV_FLAG_MAINT) && mu_bits_intersects(nodes, &entry[i].resv->nodes) &&
+		    sch__resv_bars(entry[i].resv, in, now, now, until))
 			text = "Reserved for maintenance";
 	mu_bits_free(&left);
 	return kept ? text : NULL;

@@ -2,85 +2,404 @@
 #include "sched/select/line_search.h"
 
 #include "sched/select/choose.h"
+#include "sched/select/company.h"
 #include "sched/select/place.h"
 
-uint32_t sch__line_choose(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			  const struct mu_bits *required, int64_t from_usec, int64_t until_usec,
-			  struct sch_pick *pick)
+enum {
+	NODES_PER_STEP = 64,
+	FAILURES_BEFORE_SKIP =
+	    8,		     /* then the search skips the times at which running jobs alone are in the way */
+	EARLY_TRY_NODES = 64 /* of very many nodes that become free at once, the first ones are tried first */
+};
+
+uint32_t sch__line_choose(struct sch_line *line, const struct sch_search *search, int64_t from_usec,
+			  int64_t until_usec, struct sch_pick *pick)
 {
-	struct sch_overlay view = {
-	    .st = line->st, .line = line, .from_usec = from_usec, .until_usec = until_usec};
-	if (!sch__line_licences(line, from_usec, until_usec))
+	struct sch_overlay window = sch__line_window(line, search->view, from_usec, until_usec);
+
+	if (!sch__line_licences(line, search->view, from_usec, until_usec))
 		return 0;
-	return sch__choose(need, &view, nodes, required, NULL, line->steps, pick);
+	return sch__choose(search->need, &window, search->nodes, search->required, NULL, line->steps, pick);
 }
 
-/* ---- the earliest start ---- */
-
-static bool fits_without_plans(struct sch_line *line, const struct sch_need *need,
-			       const struct mu_bits *nodes, const struct mu_bits *required, int64_t at_usec,
-			       struct sch_pick *pick)
+bool sch__line_holds(struct sch_line *line, const struct sch_search *search, const struct sch_plan *plan,
+		     int64_t from_usec, int64_t until_usec)
 {
-	line->no_spans = true;
-	uint32_t count = sch__line_choose(line, need, nodes, required, at_usec, at_usec + 1, pick);
-	line->no_spans = false;
-	return count > 0;
-}
+	struct sch_overlay window = sch__line_window(line, search->view, from_usec, until_usec);
 
-/* The first moment from LOW on at which running jobs leave enough, whoever is planned: from there on they always do.
- * time_count when never. */
-static uint32_t first_time(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			   const struct mu_bits *required, uint32_t low, struct sch_pick *pick)
-{
-	uint32_t high = line->time_count - 1;
-	int64_t first = line->times[low], last = line->times[high];
-	if (low && fits_without_plans(line, need, nodes, required, first, pick))
-		high = low;
-	else if (!fits_without_plans(line, need, nodes, required, last, pick))
-		low = high = line->time_count;
-	while (low < high) { /* HIGH is late enough; before LOW it is too early. */
-		uint32_t middle = low + (high - low) / 2;
-		int64_t at = line->times[middle];
-		if (fits_without_plans(line, need, nodes, required, at, pick))
-			high = middle;
-		else
-			low = middle + 1;
+	if (!plan->count || !sch__line_licences(line, search->view, from_usec, until_usec))
+		return false;
+	for (const struct sch_pick *pick = plan->pick; pick < plan->pick + plan->count; pick++) {
+		if (!pick->node->usable || !mu_bits_test(search->nodes, pick->node->rank))
+			return false;
+		if (search->need->share_full > 1)
+			window.cpus = sch__use_cpus(search->need, pick);
+		struct sch_pick fit = sch__fit_in(search->need, &window, pick->node);
+
+		++*line->steps;
+		if (fit.tasks < pick->tasks || fit.gpus < pick->gpus)
+			return false;
 	}
-	return low;
+	return true;
 }
 
-int64_t sch__line_earliest(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			   const struct mu_bits *required, int64_t length_usec, int64_t before_usec,
-			   struct sch_pick *pick, uint32_t *ret_count)
+/* ---- the nodes, in order of their next change ---- */
+
+enum cursor_state { UNREAD, BEFORE_OFFER, IN_OFFER };
+
+struct cursor {
+	int64_t at_usec; /* while UNREAD, a lower bound */
+	uint32_t rank;
+	enum cursor_state state;
+	uint32_t offer, offers_end; /* indexes in sch_sweep_memory.offer */
+};
+
+struct sch_sweep_memory {
+	struct cursor *heap;
+	struct sch_offer *offer;
+	uint32_t offer_cap;
+	struct mu_bits offering; /* in the arena */
+	uint32_t *by_leaf, leaf_cap;
+};
+
+struct sweep {
+	struct sch_line *line;
+	const struct sch_search *search;
+	const struct sch_start_range *range;
+	struct sch_sweep_memory *memory;
+	struct sch_gaps *gaps;
+	uint32_t size_class, heap_count, offer_count;
+	struct sch_pick *pick;
+	uint32_t pick_count;
+	/* The offers that cover the present time of the sweep: */
+	uint32_t nodes, required_missing;
+	struct sch_amounts free;
+	uint32_t unit, nodes_in_units; /* nodes count only in groups of UNIT on one leaf; 0: all count */
+	/* Failed selections: */
+	uint32_t failures;
+	uint64_t until_steps;
+	int64_t spacing_usec, spacing_end_usec, skip_until_usec;
+};
+
+static bool is_earlier(const struct cursor *a, const struct cursor *b)
 {
-	*ret_count = 0;
-	/* The total of free CPUs rarely rules out a single task, but one search can show that its plan is the best. */
-	if (before_usec != INT64_MAX && sch__least_cpus(need->shape) == need->shape->cpus_per_task &&
-	    !line->licenses && !fits_without_plans(line, need, nodes, required, before_usec - 1, pick))
+	return a->at_usec != b->at_usec ? a->at_usec < b->at_usec : a->rank < b->rank;
+}
+
+static void sift_down(struct sweep *w, uint32_t i)
+{
+	struct cursor *heap = w->memory->heap, moving = heap[i];
+
+	for (uint32_t child; (child = 2 * i + 1) < w->heap_count; i = child) {
+		if (child + 1 < w->heap_count && is_earlier(&heap[child + 1], &heap[child]))
+			child++;
+		if (!is_earlier(&heap[child], &moving))
+			break;
+		heap[i] = heap[child];
+	}
+	heap[i] = moving;
+}
+
+static int64_t next_change(const struct sweep *w)
+{
+	return w->heap_count ? w->memory->heap[0].at_usec : INT64_MAX;
+}
+
+static int64_t lower_bound(struct sweep *w, uint32_t rank)
+{
+	int64_t from = w->range->from_usec;
+
+	if (!w->gaps)
+		return from;
+	if (!w->gaps[rank].first_usec)
+		sch__gaps_update(w->line, w->size_class, w->line->st->by_rank[rank], &w->gaps[rank]);
+	int64_t first = sch__first_gap(&w->gaps[rank], w->range->length_usec);
+
+	return first > from ? first : from;
+}
+
+static void collect_nodes(struct sweep *w)
+{
+	const struct sch_search *search = w->search;
+	const struct mu_bits *nodes = search->nodes, *required = search->required;
+	bool only_required = w->required_missing >= search->least->nodes_max;
+
+	for (uint32_t i = 0; i < nodes->words; i++) {
+		uint64_t rest = nodes->word[i];
+
+		if (only_required)
+			rest &= i < required->words ? required->word[i] : 0;
+		for (; rest; rest &= rest - 1) {
+			uint32_t rank = i * 64 + (uint32_t)__builtin_ctzll(rest);
+			int64_t at = lower_bound(w, rank);
+
+			if (at < w->range->before_usec)
+				w->memory->heap[w->heap_count++] =
+				    (struct cursor){.at_usec = at, .rank = rank};
+		}
+	}
+	*w->line->steps += 1 + (w->line->st->node_count + 4 * w->heap_count) / NODES_PER_STEP;
+}
+
+static void read_offers(struct sweep *w, struct cursor *c)
+{
+	struct sch_sweep_memory *memory = w->memory;
+	const struct sch_node *n = w->line->st->by_rank[c->rank];
+	uint32_t count;
+	const struct sch_offer *offer =
+	    sch__node_offers(w->line, w->search->view, w->search->least, n, w->range, &count);
+
+	if (w->offer_count + count > memory->offer_cap) {
+		const struct sch_offer *old = memory->offer;
+
+		memory->offer_cap = 2 * (w->offer_count + count);
+		memory->offer = mu_arena_reserve(w->line->arena, memory->offer_cap * sizeof(*old));
+		if (w->offer_count)
+			memcpy(memory->offer, old, w->offer_count * sizeof(*old));
+	}
+	if (count)
+		memcpy(memory->offer + w->offer_count, offer, count * sizeof(*offer));
+	c->offer = w->offer_count;
+	w->offer_count += count;
+	c->offers_end = w->offer_count;
+	if (w->gaps && (!count || offer->from_usec > c->at_usec))
+		sch__gaps_update(w->line, w->size_class, n, &w->gaps[c->rank]);
+}
+
+static void count_offer(struct sweep *w, const struct cursor *c, int sign)
+{
+	w->nodes += (uint32_t)sign;
+	sch__amounts_add(&w->free, &w->memory->offer[c->offer].free, sign);
+	w->memory->offering.word[c->rank / 64] ^= UINT64_C(1) << c->rank % 64;
+	if (mu_bits_test(w->search->required, c->rank))
+		w->required_missing -= (uint32_t)sign;
+	if (!w->unit)
+		return;
+	uint32_t *on_leaf = &w->memory->by_leaf[w->search->need->topology->leaf[c->rank]];
+
+	w->nodes_in_units -= *on_leaf / w->unit * w->unit;
+	*on_leaf += (uint32_t)sign;
+	w->nodes_in_units += *on_leaf / w->unit * w->unit;
+}
+
+/* Handles the next change. True if an offer began. */
+static bool step(struct sweep *w)
+{
+	struct cursor *c = &w->memory->heap[0];
+	bool begins = c->state == BEFORE_OFFER;
+
+	if (c->state == UNREAD) {
+		read_offers(w, c);
+	} else {
+		count_offer(w, c, begins ? 1 : -1);
+		if (!begins)
+			c->offer++;
+	}
+	c->state = begins ? IN_OFFER : BEFORE_OFFER;
+	if (c->offer == c->offers_end)
+		c->at_usec = INT64_MAX;
+	else
+		c->at_usec =
+		    begins ? w->memory->offer[c->offer].until_usec : w->memory->offer[c->offer].from_usec;
+	if (c->at_usec >= w->range->before_usec)
+		*c = w->memory->heap[--w->heap_count];
+	sift_down(w, 0);
+	return begins;
+}
+
+static bool offers_suffice(const struct sweep *w)
+{
+	const struct sch_minimum *least = w->search->least;
+
+	return (w->unit ? w->nodes_in_units : w->nodes) >= least->nodes && !w->required_missing &&
+	       sch__amounts_cover(&w->free, &least->total);
+}
+
+/* How many nodes of the job must be on one leaf switch or base block; 0 if no such rule applies. */
+static uint32_t leaf_unit(const struct sch_need *need, const struct sch_minimum *least)
+{
+	const struct sch_topology *t = need->topology;
+	uint32_t base_size = t->block_size_count ? t->block_size[0] : 0;
+
+	if (!t->switch_count || need->shape->contiguous)
 		return 0;
-	/* Nodes are looked at only for moments at which the total of free CPUs is enough. */
-	struct sch_cpu_profile profile = sch__line_profile(line, nodes);
-	uint64_t cpus = need->share_full > 1 ? 0 : sch__least_cpus(need->shape);
-	uint32_t fits = sch__profile_fit(&profile, 0, cpus, length_usec);
-	if (fits == profile.count || profile.at_usec[fits] >= before_usec)
-		return 0;
-	uint32_t from = line->st->node_count > SCH_MANY_NODES ? fits : 0;
-	uint32_t i = first_time(line, need, nodes, required, from, pick), count = line->time_count;
-	uint64_t until_steps = *line->steps + SCH_PLAN_STEPS;
-	for (uint32_t tries = 0; i < count && (tries < SCH_PLAN_TRIES || *line->steps < until_steps);
-	     tries++) {
-		int64_t at = line->times[i], near = at + line->st->config.bf_resolution_usec;
-		if (at >= before_usec)
-			return 0;
-		fits = fits < i ? sch__profile_fit(&profile, i, cpus, length_usec) : fits;
-		if (fits == i)
-			*ret_count =
-			    sch__line_choose(line, need, nodes, required, at, at + length_usec, pick);
-		if (*ret_count)
+	if (need->segment)
+		return !base_size || need->segment <= base_size ? need->segment : 0;
+	if (need->switches == 1 || (need->by_blocks && least->nodes_max <= base_size))
+		return least->nodes;
+	return 0;
+}
+
+/* ---- node selection at the times that remain ---- */
+
+static bool select_at(struct sweep *w, int64_t at_usec)
+{
+	struct sch_search among_offers = *w->search;
+
+	among_offers.nodes = &w->memory->offering;
+	w->pick_count =
+	    sch__line_choose(w->line, &among_offers, at_usec, at_usec + w->range->length_usec, w->pick);
+	return w->pick_count > 0;
+}
+
+/* The first moment after AFTER_USEC at which running jobs leave enough, whatever is planned. From then on they always
+ * do. Returns the end of the range if that comes first. */
+static int64_t first_without_plans(struct sweep *w, int64_t after_usec)
+{
+	struct sch_view view = *w->search->view;
+	struct sch_search search = *w->search;
+	uint32_t low = 0, high;
+	const int64_t *moment = sch__line_moments(w->line, &high);
+	int64_t found = w->range->before_usec;
+
+	view.plans = SCH_SEE_NOTHING;
+	search.view = &view;
+	if (found != INT64_MAX && !sch__line_choose(w->line, &search, found - 1, found, w->pick))
+		return found;
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+		int64_t at = moment[middle];
+
+		if (at >= found ||
+		    (at > after_usec && sch__line_choose(w->line, &search, at, at + 1, w->pick))) {
+			high = middle;
+			found = at < found ? at : found;
+		} else {
+			low = middle + 1;
+		}
+	}
+	return found;
+}
+
+static void note_failure(struct sweep *w, int64_t at_usec)
+{
+	w->failures++;
+	if (w->failures == FAILURES_BEFORE_SKIP)
+		w->skip_until_usec = first_without_plans(w, at_usec);
+	bool overdue = w->failures >= SCH_PLAN_TRIES && *w->line->steps >= w->until_steps;
+
+	if (overdue && w->spacing_usec < SCH_NO_LIMIT_SEC * SCH_USEC)
+		w->spacing_usec = 2 * w->spacing_usec + SCH_USEC;
+	w->spacing_end_usec = at_usec + w->spacing_usec;
+}
+
+/* Licenses and exclusive blocks also become free when nothing changes on the nodes that offer. */
+static bool depends_on_other_nodes(const struct sweep *w)
+{
+	return w->search->view->licenses || w->search->need->blocks_guarded;
+}
+
+static int64_t next_time(struct sweep *w, int64_t after_usec)
+{
+	int64_t next = next_change(w);
+	int64_t moment =
+	    depends_on_other_nodes(w) && offers_suffice(w) ? sch__line_after(w->line, after_usec) : 0;
+
+	return moment && moment < next ? moment : next;
+}
+
+/* Whether more nodes than enough could not give the job a better allocation than the first ones. */
+static bool takes_first_nodes(const struct sch_shape *s)
+{
+	return !s->prefer && !s->spread && s->nodes_max <= s->nodes_min;
+}
+
+/* Handles the changes at AT_USEC, and returns how many offers began. It stops early if the job has found its nodes. */
+static uint32_t advance(struct sweep *w, int64_t at_usec)
+{
+	bool may_try = takes_first_nodes(w->search->need->shape) && !w->failures;
+	uint32_t begun = 0;
+
+	while (next_change(w) <= at_usec) {
+		if (!step(w))
+			continue;
+		++*w->line->steps;
+		if (++begun < EARLY_TRY_NODES || !may_try || !offers_suffice(w))
+			continue;
+		if (select_at(w, at_usec))
+			break;
+		may_try = false;
+	}
+	return begun;
+}
+
+static int64_t sweep_offers(struct sweep *w)
+{
+	int64_t before = w->range->before_usec;
+	int64_t untried = 0; /* the latest time so far that is worth a selection */
+
+	for (int64_t at = next_change(w), next; at < before && w->skip_until_usec < before; at = next) {
+		if (advance(w, at) || depends_on_other_nodes(w))
+			untried = at;
+		if (w->pick_count)
 			return at;
-		for (i++; i + 1 < count && line->times[i + 1] <= near && line->times[i + 1] < before_usec;
-		     i++)
-			;
+		next = next_time(w, at);
+		if (!offers_suffice(w) || at < w->skip_until_usec)
+			untried = 0;
+		if (!untried || (next <= w->spacing_end_usec && next < before))
+			continue;
+		if (select_at(w, untried))
+			return untried;
+		note_failure(w, untried);
+		untried = 0;
 	}
 	return 0;
+}
+
+static struct sch_sweep_memory *memory_of(struct sch_line *line)
+{
+	uint32_t nodes = line->st->node_count, words = nodes / 64 + 1;
+
+	if (!line->sweep) {
+		line->sweep = mu_arena_alloc(line->arena, sizeof(*line->sweep));
+		line->sweep->heap = mu_arena_reserve(line->arena, (nodes + 1) * sizeof(struct cursor));
+		line->sweep->offering =
+		    (struct mu_bits){mu_arena_alloc(line->arena, words * sizeof(uint64_t)), words};
+	}
+	return line->sweep;
+}
+
+static void reset_counts(struct sweep *w)
+{
+	struct sch_sweep_memory *memory = w->memory;
+	uint32_t leaves = w->search->need->topology->switch_count + 2;
+
+	memset(memory->offering.word, 0, memory->offering.words * sizeof(uint64_t));
+	if (!w->unit)
+		return;
+	if (leaves > memory->leaf_cap) {
+		memory->by_leaf = mu_arena_reserve(w->line->arena, leaves * sizeof(uint32_t));
+		memory->leaf_cap = leaves;
+	}
+	memset(memory->by_leaf, 0, leaves * sizeof(uint32_t));
+}
+
+int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *search,
+			   const struct sch_start_range *range, struct sch_pick *pick, uint32_t *ret_count)
+{
+	struct sweep w = {.line = line,
+			  .search = search,
+			  .range = range,
+			  .memory = memory_of(line),
+			  .size_class = sch__size_class(search->least),
+			  .pick = pick,
+			  .required_missing = mu_bits_count(search->required),
+			  .unit = leaf_unit(search->need, search->least),
+			  .spacing_usec = line->st->config.bf_resolution_usec};
+
+	*ret_count = 0;
+	if (range->from_usec >= range->before_usec)
+		return 0;
+	w.gaps = sch__class_gaps(line, search->view, w.size_class);
+	collect_nodes(&w);
+	if (w.heap_count < search->least->nodes)
+		return 0;
+	for (uint32_t i = w.heap_count / 2; i-- > 0;)
+		sift_down(&w, i);
+	reset_counts(&w);
+	w.until_steps = *line->steps + SCH_PLAN_STEPS;
+	int64_t start = sweep_offers(&w);
+
+	*ret_count = w.pick_count;
+	return start;
 }

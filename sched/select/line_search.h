@@ -2,15 +2,30 @@
 #ifndef SCHED_SELECT_LINE_SEARCH_H
 #define SCHED_SELECT_LINE_SEARCH_H
 
-#include "sched/select/timeline.h"
+#include "sched/select/availability.h"
 
-uint32_t sch__line_choose(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			  const struct mu_bits *required, int64_t from_usec, int64_t until_usec,
-			  struct sch_pick *pick);
-/* The earliest moment after now and before BEFORE (INT64_MAX: any) at which NEED has its places for LENGTH;
- * 0 when there is none or the tries are used up. */
-int64_t sch__line_earliest(struct sch_line *line, const struct sch_need *need, const struct mu_bits *nodes,
-			   const struct mu_bits *required, int64_t length_usec, int64_t before_usec,
-			   struct sch_pick *pick, uint32_t *ret_count);
+/* What a job may use. */
+struct sch_search {
+	const struct sch_need *need;
+	const struct sch_minimum *least; /* only sch__line_earliest reads it */
+	const struct mu_bits *nodes, *required;
+	const struct sch_view *view;
+};
+
+/* Chooses nodes for a span of time. PICK has node_count places. Returns how many are used; 0: it does not fit. */
+uint32_t sch__line_choose(struct sch_line *line, const struct sch_search *search, int64_t from_usec,
+			  int64_t until_usec, struct sch_pick *pick);
+
+/* Whether the nodes of PLAN are in service and have room for it throughout a span of time. */
+bool sch__line_holds(struct sch_line *line, const struct sch_search *search, const struct sch_plan *plan,
+		     int64_t from_usec, int64_t until_usec);
+
+/* The earliest start within RANGE, with its nodes in PICK; 0 if there is none.
+ *
+ * It goes through the nodes' offers in order of time, and runs node selection only when enough of them overlap. After
+ * a selection has failed, starts less than bf_resolution apart count as one, and after many failures that distance
+ * doubles each time. So the result may be later than possible, but an unbounded search does not give up. */
+int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *search,
+			   const struct sch_start_range *range, struct sch_pick *pick, uint32_t *ret_count);
 
 #endif

@@ -929,7 +929,7 @@ void sch__overlay_free(struct sch_overlay *o)
 const struct sch_room *sch__overlay_see(const struct sch_overlay *o, const struct sch_node *n)
 {
 	if (o->line)
-		return sch__line_room(o->line, n, o->from_usec, o->until_usec);
+		return sch__line_room(o, n);
 	return o->room[n->rank] ? o->room[n->rank] : &n->room;
 }
 

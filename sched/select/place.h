@@ -9,6 +9,12 @@
 bool sch__node_serves(const struct sch_need *need, struct sch_node *n); /* could ever, when empty */
 /* What N could give of R at most; no tasks: it cannot serve. */
 struct sch_pick sch__fit(const struct sch_need *need, struct sch_node *n, const struct sch_room *r);
+/* With whom a job would share CPUs. */
+struct sch_share_look {
+	const char *part;    /* the partition with whose jobs it shares; NULL: none */
+	uint32_t most, full; /* share and share_full of struct sch_need */
+	uint32_t cpus;	     /* of a node it has no more */
+};
 /* Rooms seen by a placement: State's, with copies laid over where a pass has taken or given. */
 struct sch_overlay {
 	const struct sch_state *st;
@@ -16,10 +22,19 @@ struct sch_overlay {
 	uint32_t *used;
 	uint32_t used_count;
 	struct sch_line *line; /* not NULL: rooms are what the line leaves from FROM until UNTIL */
+	const struct sch_view *view;
+	struct sch_share_look share;
 	int64_t from_usec, until_usec;
 	uint32_t cpus;		  /* that who looks would have of the node, where that is known; else 0 */
 	struct sch_guest **guest; /* by rank: starts laid over; may be NULL */
 };
+/* The rooms that LINE leaves to VIEW throughout a span of time. */
+static inline struct sch_overlay sch__line_window(struct sch_line *line, const struct sch_view *view,
+						  int64_t from_usec, int64_t until_usec)
+{
+	return (struct sch_overlay){
+	    .st = line->st, .line = line, .view = view, .from_usec = from_usec, .until_usec = until_usec};
+}
 struct sch_guest {
 	struct sch_guest *next;
 	const struct sch_job *job;

@@ -3,19 +3,10 @@
 #include "sched/state/share.h"
 #include "sched/select/timeline.h"
 
-void sch__share_look(struct sch_line *line, const struct sch_need *need, uint32_t cpus)
+struct sch_share_look sch__share_look_held(const struct sch_state *st, const struct sch_alloc *a)
 {
-	line->share = need->share_full > 1 ? need->part->row->conf->name : NULL;
-	line->share_most = need->share;
-	line->share_full = need->share_full;
-	line->share_cpus = cpus;
-}
-
-void sch__share_look_held(struct sch_line *line, const struct sch_alloc *a)
-{
-	line->share = a->share;
-	line->share_most = line->share_full = a->share ? sch__share_most_in(line->st, a->share) : 1;
-	line->share_cpus = a->cpus;
+	uint32_t most = a->share ? sch__share_most_in(st, a->share) : 1;
+	return (struct sch_share_look){a->share, most, most, a->cpus};
 }
 
 void sch__share_apart(const struct sch_node *n, const struct sch_room *base, struct sch_room *ret)
@@ -58,21 +49,21 @@ static uint32_t full_at_worst(const struct moment *m, uint32_t most, uint32_t co
 	return full;
 }
 
-static void count_stacks(struct sch_line *line, const struct sch_node *n, const struct sch_room *base,
+static void count_stacks(const struct sch_overlay *window, const struct sch_node *n, const struct sch_room *base,
 			 int64_t at, uint16_t *own, uint16_t *others)
 {
 	for (const struct sch_stack *s = base->stack; s; s = s->next) {
-		uint16_t *v = line->share && strcmp(s->part, line->share) == 0 ? own : others;
+		uint16_t *v = window->share.part && strcmp(s->part, window->share.part) == 0 ? own : others;
 		for (uint32_t k = 0; k < s->levels; k++)
 			for (uint32_t b = mu_bits_next(&s->level[k], 0); b != UINT32_MAX;
 			     b = mu_bits_next(&s->level[k], b + 1))
 				v[b]++;
 	}
-	for (const struct sch_line_end *e = line->ends[n->rank]; e; e = e->next, ++*line->steps) {
+	for (const struct sch_line_end *e = window->line->ends[n->rank]; e; e = e->next, ++*window->line->steps) {
 		const struct mu_bits *cpu = e->use.share_cpu;
-		if (!e->use.share || !cpu || sch__end_time(line, e) > at || e->out)
+		if (!e->use.share || !cpu || sch__end_time(window->line, e) > at || e->out)
 			continue;
-		uint16_t *v = line->share && strcmp(e->use.share, line->share) == 0 ? own : others;
+		uint16_t *v = window->share.part && strcmp(e->use.share, window->share.part) == 0 ? own : others;
 		for (uint32_t b = mu_bits_next(cpu, 0); b != UINT32_MAX; b = mu_bits_next(cpu, b + 1)) {
 			assert(v[b] > 0);
 			v[b]--;
@@ -82,18 +73,18 @@ static void count_stacks(struct sch_line *line, const struct sch_node *n, const 
 		own[b] = own[b] ? UINT16_MAX : 0;
 }
 
-static bool stands(struct sch_line *line, const struct sch_line_span *s, const struct sch_node *n, int64_t at)
+static bool stands(const struct sch_overlay *window, const struct sch_line_span *s, const struct sch_node *n, int64_t at)
 {
-	++*line->steps;
-	return s->from_usec <= at && at < s->until_usec && sch__line_sees(line, s, n);
+	++*window->line->steps;
+	return s->from_usec <= at && at < s->until_usec && sch__line_sees(window->view, s, n);
 }
 
-static void count_plans(struct sch_line *line, const struct sch_node *n, int64_t at, struct moment *m)
+static void count_plans(const struct sch_overlay *window, const struct sch_node *n, int64_t at, struct moment *m)
 {
-	for (const struct sch_line_span *s = line->spans[n->rank]; s; s = s->next) {
-		if (!stands(line, s, n, at))
+	for (const struct sch_line_span *s = window->line->spans[n->rank]; s; s = s->next) {
+		if (!stands(window, s, n, at))
 			continue;
-		if (!s->use.share || !line->share || strcmp(s->use.share, line->share) != 0) {
+		if (!s->use.share || !window->share.part || strcmp(s->use.share, window->share.part) != 0) {
 			m->strangers = m->strangers || s->use.cpus;
 			m->others += s->use.share ? s->use.cpus : 0;
 			continue;
@@ -104,45 +95,45 @@ static void count_plans(struct sch_line *line, const struct sch_node *n, int64_t
 }
 
 /* Whoever looks may come to lie on any CPUs: have those planned of its kind enough all the same? */
-static bool planned_keep(struct sch_line *line, const struct sch_node *n, int64_t at, const struct moment *m,
+static bool planned_keep(const struct sch_overlay *window, const struct sch_node *n, int64_t at, const struct moment *m,
 			 uint32_t taken)
 {
-	uint32_t more = line->share_cpus < m->cpus ? line->share_cpus : m->cpus;
-	for (const struct sch_line_span *s = line->spans[n->rank]; s && m->planned; s = s->next) {
-		if (!stands(line, s, n, at) || !s->use.share || strcmp(s->use.share, line->share) != 0)
+	uint32_t more = window->share.cpus < m->cpus ? window->share.cpus : m->cpus;
+	for (const struct sch_line_span *s = window->line->spans[n->rank]; s && m->planned; s = s->next) {
+		if (!stands(window, s, n, at) || !s->use.share || strcmp(s->use.share, window->share.part) != 0)
 			continue;
 		uint64_t full =
-		    full_at_worst(m, line->share_full, m->planned, m->planned_cpus - s->use.cpus + more);
+		    full_at_worst(m, window->share.full, m->planned, m->planned_cpus - s->use.cpus + more);
 		if (taken + full + s->use.cpus > n->cpu_end)
 			return false;
 	}
 	return true;
 }
 
-void sch__share_at(struct sch_line *line, const struct sch_node *n, const struct sch_room *base,
+void sch__share_at(const struct sch_overlay *window, const struct sch_node *n, const struct sch_room *base,
 		   int64_t at_usec, struct sch_room *ret)
 {
 	uint32_t cpus = n->row->cpus, taken;
-	if (line->times_cap < cpus) {
-		line->share_times = mu_arena_alloc(line->arena, 2 * cpus * sizeof(uint16_t));
-		line->times_cap = cpus;
+	if (window->line->times_cap < cpus) {
+		window->line->share_times = mu_arena_alloc(window->line->arena, 2 * cpus * sizeof(uint16_t));
+		window->line->times_cap = cpus;
 	}
-	uint16_t *own = line->share_times, *others = own + cpus;
+	uint16_t *own = window->line->share_times, *others = own + cpus;
 	memset(own, 0, 2 * cpus * sizeof(uint16_t));
 	struct moment m = {.own = own, .cpus = cpus};
-	*line->steps += cpus / SCH_CPUS_PER_STEP;
-	count_stacks(line, n, base, at_usec, own, others);
-	count_plans(line, n, at_usec, &m);
+	*window->line->steps += cpus / SCH_CPUS_PER_STEP;
+	count_stacks(window, n, base, at_usec, own, others);
+	count_plans(window, n, at_usec, &m);
 	for (uint32_t b = 0; b < cpus; b++) {
 		m.others += others[b] > 0;
 		m.own_any += own[b] > 0;
 	}
 	taken = m.others;
-	if (!line->share || m.strangers) /* It might have them, and they might not be theirs then. */
+	if (!window->share.part || m.strangers) /* It might have them, and they might not be theirs then. */
 		taken += m.own_any + (uint32_t)m.planned_cpus;
 	else
-		taken += full_at_worst(&m, line->share_most, m.planned, m.planned_cpus);
-	if (line->share && !planned_keep(line, n, at_usec, &m, ret->cpus + m.others))
+		taken += full_at_worst(&m, window->share.most, m.planned, m.planned_cpus);
+	if (window->share.part && !planned_keep(window, n, at_usec, &m, ret->cpus + m.others))
 		taken = cpus;
 	ret->cpus += taken;
 	ret->cores += (taken + n->tpc - 1) / n->tpc;

@@ -2,16 +2,14 @@
 #ifndef SCHED_SELECT_SHARE_TIMELINE_H
 #define SCHED_SELECT_SHARE_TIMELINE_H
 
-#include "sched/select/timeline.h"
+#include "sched/select/place.h"
 #include "sched/record/state.h"
 
-/* From now on the line is seen by NEED, which would have CPUS of the node it looks at. */
-void sch__share_look(struct sch_line *line, const struct sch_need *need, uint32_t cpus);
-/* Or by a job that held A and comes back to its CPUs. */
-void sch__share_look_held(struct sch_line *line, const struct sch_alloc *a);
+/* For a job that held A and comes back to its CPUs. */
+struct sch_share_look sch__share_look_held(const struct sch_state *st, const struct sch_alloc *a);
 /* Adds to RET the CPUs that sharing jobs have of N at a moment, running and planned, in the eyes of who
  * looks: at worst, for nobody knows which CPUs planned jobs will have. */
-void sch__share_at(struct sch_line *line, const struct sch_node *n, const struct sch_room *base,
+void sch__share_at(const struct sch_overlay *window, const struct sch_node *n, const struct sch_room *base,
 		   int64_t at_usec, struct sch_room *ret);
 /* Takes out of RET's numbers what the stacks of BASE are counted with. */
 void sch__share_apart(const struct sch_node *n, const struct sch_room *base, struct sch_room *ret);

@@ -16,6 +16,7 @@
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 #include "sched/state/resv.h"
+#include "sched/state/resv_index.h"
 #include "sched/state/room.h"
 
 #include <assert.h>
@@ -128,11 +129,11 @@ static void running_licenses(struct sch_line *line)
 		return;
 	mu_map_walk_from_u64(&walk, &line->st->running, 0);
 	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &end));)
-		sch__line_lic(line, j, 0, (int64_t)end > line->now_usec ? (int64_t)end : line->now_usec + 1, false);
+		sch__line_lic(line, j, 0, (int64_t)end > line->now_usec ? (int64_t)end : line->now_usec + 1, NULL);
 }
 
 void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
-		   bool plan)
+		   const struct sch_plan *plan)
 {
 	if (!j->licenses)
 		return;
@@ -144,13 +145,14 @@ void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_
 
 struct lic_span {
 	struct sch_line *line;
+	const struct sch_view *view;
 	int64_t from, until;
 };
 
 /* Whether J resumes and keeps its licenses from the job that looks (sched/fault/resume.h). */
 static bool keeps_licenses(const struct lic_span *s, const struct sch_job *j)
 {
-	return j->run && j->run->recovery.keep_until_usec > s->from && !sch__het_same(j, s->line->me);
+	return j->run && j->run->recovery.keep_until_usec > s->from && sch__plan_group(j) != s->view->group;
 }
 
 /* What suspended jobs have is never given back; of plans all that touch the span count. */
@@ -165,148 +167,467 @@ static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 	for (const struct sch_line_lic *l = line->lic; l; l = l->next, ++*line->steps) {
 		if (l->dead || keeps_licenses(s, l->job))
 			continue;
-		bool theirs = line->no_spans || (sch__het_same(l->job, line->me) && !line->siblings) ||
-			      sch__outranks(line->st, line->me, l->job) ||
-			      (line->above_only && line->me && sch__behind(line->st, l->job, line->me));
 		uint32_t has = sch__lic_of(l->job, ask);
 		if (!l->plan && l->from_usec) /* Started within the pass. */
 			used += l->until_usec > s->from ? has : 0;
 		else if (!l->plan)
 			used -= l->until_usec > s->from || used < has ? 0 : has;
-		else if (!theirs && l->from_usec < s->until && l->until_usec > s->from)
+		else if (sch__respects(s->view, l->plan) && l->from_usec < s->until && l->until_usec > s->from)
 			used += has;
 	}
 	return used;
 }
 
-bool sch__line_licences(struct sch_line *line, int64_t from_usec, int64_t until_usec)
+bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int64_t from_usec,
+			int64_t until_usec)
 {
-	struct lic_span s = {line, from_usec, until_usec};
-	return !line->licenses ||
-	       sch__lic_fits(line->st, line->licenses, line->in, from_usec, until_usec, lic_taken, &s);
+	if (!view->licenses)
+		return true;
+	struct sch_view own = *view;
+	struct lic_span s = {line, &own, from_usec, until_usec};
+
+	/* A late claim moves the plans on its nodes, but preemption has freed no licenses for it. */
+	if (own.plans == SCH_SEE_CLAIMS)
+		own.plans = SCH_SEE_UNLESS_OUTRANKED;
+	return sch__lic_fits(line->st, view->licenses, view->resv, from_usec, until_usec, lic_taken, &s);
 }
 
-/* Whether a job that takes no devices uses the same of both nodes. */
-static bool same_use(const struct sch_pick *a, const struct sch_pick *b)
+/* ---- the deltas of one node ---- */
+
+static struct sch_line_delta delta_of(const struct sch_node *n, const struct sch_use *use, int64_t at_usec,
+				      bool take)
 {
-	return a->tasks == b->tasks && a->node->class == b->node->class && !a->node->sharing;
+	int sign = take ? -1 : 1;
+	uint64_t gpus = 0;
+
+	for (uint64_t entries = use->gres ? n->gpu_entries : 0; entries; entries &= entries - 1)
+		gpus += use->gres[__builtin_ctzll(entries)];
+	return (struct sch_line_delta){.at_usec = at_usec,
+				       .use = use,
+				       .take = take,
+				       .mem_mib = sign * (int64_t)use->mem_mib,
+				       .cpus = use->share ? 0 : sign * (int32_t)use->cpus,
+				       .gpus = sign * (int32_t)gpus,
+				       .jobs = (int8_t)(use->parked ? 0 : -sign),
+				       .exclusive = (int8_t)(use->exclusive ? -sign : 0)};
 }
 
-void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct sch_need *need,
-		    int64_t from_usec, int64_t until_usec, struct sch_pick *pick, uint32_t count)
+static bool comes_after(const struct sch_line_delta *a, const struct sch_line_delta *b)
 {
-	line->me = NULL;
-	line->above_only = line->claims_only = line->no_spans = line->siblings = false;
-	/* What else is on the node only decides which devices the job gets. */
-	bool devices = need->shape->ask_count || need->shape->task_ask_count || need->shape->job_gpus;
-	struct sch_line_span *s = mu_arena_alloc(line->arena, count * sizeof(*s));
-	for (uint32_t i = 0; i < count; i++, s++) {
-		const struct sch_node *n = pick[i].node;
-		bool look = devices || (need->exclusive && n->sharing);
-		if (i && !devices && !need->exclusive && same_use(&pick[i - 1], &pick[i]))
-			s->use = s[-1].use;
-		else
-			sch__use(need, &pick[i], look ? sch__line_room(line, n, from_usec, until_usec) : &n->room,
-				 line->arena, &s->use);
-		pick[i].gpu_set = s->use.load ? sch__gpu_set(n, s->use.load) : 0;
-		s->job = j;
-		s->from_usec = from_usec;
-		s->until_usec = until_usec;
-		s->next = line->spans[n->rank];
-		line->spans[n->rank] = s;
-		line->sharing = line->sharing || s->use.share;
-		++*line->steps;
+	return a->at_usec != b->at_usec ? a->at_usec > b->at_usec : a->take && !b->take;
+}
+
+static int by_moment(const void *a, const void *b)
+{
+	return (int)comes_after(a, b) - (int)comes_after(b, a);
+}
+
+/* Moves the last delta of O to its place. */
+static void sort_in_last(struct sch_line_order *o)
+{
+	struct sch_line_delta last = o->v[o->count - 1];
+	uint32_t i = o->count - 1;
+
+	for (; i > 0 && comes_after(&o->v[i - 1], &last); i--)
+		o->v[i] = o->v[i - 1];
+	o->v[i] = last;
+}
+
+static void append_span(struct sch_line_order *o, const struct sch_node *n, const struct sch_line_span *s,
+			bool sorted)
+{
+	for (int take = 1; take >= 0; take--) {
+		struct sch_line_delta *d = &o->v[o->count++];
+
+		*d = delta_of(n, &s->use, take ? s->from_usec : s->until_usec, take);
+		d->span = s;
+		d->plan = s->plan;
+		if (s->resv) {
+			d->cpus = 0;
+			d->jobs = 0;
+		}
+		if (sorted)
+			sort_in_last(o);
 	}
-	line->span_count += count;
-	sch__line_lic(line, j, from_usec, until_usec, true);
-	add_time(line, until_usec);
 }
 
-void sch__line_unplan(struct sch_line *line, const struct sch_job *j, const struct sch_pick *pick,
-		      uint32_t count)
+static bool order_is_current(const struct sch_line *line, const struct sch_node *n)
 {
-	for (uint32_t i = 0; i < count; i++)
-		for (struct sch_line_span *s = line->spans[pick[i].node->rank]; s; s = s->next)
-			s->dead = s->dead || s->job == j;
-	for (struct sch_line_lic *l = line->lic; l; l = l->next)
-		l->dead = l->dead || (l->plan && l->job == j);
+	const struct sch_line_order *o = &line->order[n->rank];
+
+	return o->ends == line->ends[n->rank] && o->spans == line->spans[n->rank];
 }
 
-/* A plan whose moment has come but whose nodes have not: it stays where it was promised. */
-static void standing_plan(struct sch_line *line, const struct sch_job *j, struct sch_pick *pick)
+const struct sch_line_order *sch__line_order(struct sch_line *line, const struct sch_node *n)
 {
-	const struct sch_part *p = sch__first_part(line->st, j);
-	uint32_t count = p && sch__waits(line->st, j) ? sch__cached_plan(line->st, j, line->arena, pick) : 0;
-	if (!count)
-		return;
-	struct sch_need need;
-	int64_t from = j->plan_start_usec, until = from + sch__length(sch__job_limit_in(j, p));
-	sch__need(line->st, j->shape, p, j->who->uid, &need);
-	if (from <= line->now_usec)
-		from = line->now_usec + 1;
-	sch__line_plan(line, j, &need, from, until > from ? until : from + 1, pick, count);
+	enum { SPARE = 4, INSERTION_SORT_MAX = 256, DELTAS_PER_STEP = 4 };
+	struct sch_line_order *o = &line->order[n->rank];
+	uint32_t count = 0;
+
+	if (order_is_current(line, n))
+		return o;
+	bool first = !o->v;
+
+	o->ends = line->ends[n->rank];
+	o->spans = line->spans[n->rank];
+	for (const struct sch_line_end *e = o->ends; e; e = e->next)
+		count++;
+	for (const struct sch_line_span *s = o->spans; s; s = s->next)
+		count += 2;
+	if (count > o->cap) {
+		o->cap = first ? count + SPARE : 2 * count;
+		o->v = mu_arena_reserve(line->arena, o->cap * sizeof(o->v[0]));
+	}
+	bool by_insertion = count <= INSERTION_SORT_MAX;
+
+	o->count = 0;
+	for (const struct sch_line_end *e = o->ends; e; e = e->next) {
+		o->v[o->count] = delta_of(n, &e->use, sch__end_time(line, e), false);
+		o->v[o->count++].end = e;
+		if (by_insertion)
+			sort_in_last(o);
+	}
+	/* The list has the latest plans first, so insertion is quick only in the other direction. */
+	uint32_t span_count = (count - o->count) / 2, i = 0;
+	const struct sch_line_span **spans = span_count ? mu_arena_reserve(line->arena, span_count * sizeof(void *)) : NULL;
+
+	for (const struct sch_line_span *s = o->spans; s && i < span_count; s = s->next)
+		spans[i++] = s;
+	while (i > 0)
+		append_span(o, n, spans[--i], by_insertion);
+	if (!by_insertion)
+		qsort(o->v, o->count, sizeof(o->v[0]), by_moment);
+	*line->steps += 1 + count / DELTAS_PER_STEP;
+	if (first && line->setup_steps)
+		*line->setup_steps += 1 + count / DELTAS_PER_STEP;
+	return o;
 }
 
-/* What a reservation keeps on one node at one of its times. */
-static void resv_span(struct sch_line *line, const struct sch_resv *r, const struct sch_node *n,
-		      uint32_t cpus, bool whole, int64_t from, int64_t until)
+static void add_span(struct sch_line *line, const struct sch_node *n, struct sch_line_span *s)
 {
-	struct sch_line_span *s = mu_arena_alloc(line->arena, sizeof(*s));
-	s->resv = r;
-	s->from_usec = from;
-	s->until_usec = until;
-	s->use.cpus = cpus;
-	s->use.cores = (cpus + sch__tpc(n) - 1) / sch__tpc(n);
-	s->use.exclusive = whole;
-	s->use.gres = mu_arena_alloc(line->arena, (n->row->n_gres + 1) * sizeof(s->use.gres[0]));
+	struct sch_line_order *o = &line->order[n->rank];
+
+	if (o->count + 2 <= o->cap && order_is_current(line, n)) {
+		append_span(o, n, s, true);
+		o->spans = s;
+	}
 	s->next = line->spans[n->rank];
 	line->spans[n->rank] = s;
-	line->span_count++;
 	++*line->steps;
 }
 
-static void reservations(struct sch_line *line)
+/* ---- plans ---- */
+
+struct sch_job_plans {
+	uint32_t id; /* 0: a free slot */
+	struct sch_plan *first;
+};
+
+static struct sch_job_plans *slot_of(const struct sch_line *line, uint32_t id)
+{
+	uint32_t mask = line->job_cap - 1, i = (id * UINT32_C(2654435761)) >> 8 & mask;
+
+	while (line->by_job[i].id && line->by_job[i].id != id)
+		i = (i + 1) & mask;
+	return &line->by_job[i];
+}
+
+static void make_room_for_jobs(struct sch_line *line, size_t count)
+{
+	const struct sch_job_plans *old = line->by_job;
+	uint32_t old_cap = line->job_cap;
+
+	if (2 * count < old_cap)
+		return;
+	for (line->job_cap = 16; line->job_cap <= 2 * count;)
+		line->job_cap *= 2;
+	line->by_job = mu_arena_alloc(line->arena, line->job_cap * sizeof(*old));
+	for (uint32_t i = 0; i < old_cap; i++)
+		if (old[i].id)
+			*slot_of(line, old[i].id) = old[i];
+}
+
+struct sch_plan *sch__line_plans(const struct sch_line *line, uint32_t job_id)
+{
+	return slot_of(line, job_id)->first;
+}
+
+static bool comes_before(const struct sch_plan *a, const struct sch_plan *b)
+{
+	return a->claim != b->claim ? a->claim : a->start_usec < b->start_usec;
+}
+
+static void link_plan(struct sch_line *line, struct sch_plan *plan)
+{
+	make_room_for_jobs(line, line->job_count + 1);
+	struct sch_job_plans *slot = slot_of(line, plan->job->id);
+	struct sch_plan **link = &slot->first;
+
+	if (!slot->id)
+		line->job_count++;
+	slot->id = plan->job->id;
+	while (*link && !comes_before(plan, *link))
+		link = &(*link)->next;
+	plan->next = *link;
+	*link = plan;
+	line->plan_count++;
+}
+
+/* Whether it depends on the other jobs which of N's devices a job gets. */
+static bool has_choice_of_devices(const struct sch_need *need, const struct sch_node *n)
+{
+	const struct sch_shape *s = need->shape;
+
+	if (s->ask_count || s->task_ask_count || s->job_gpus)
+		return n->sharing || n->row->n_gres > 1;
+	return n->sharing && need->exclusive;
+}
+
+static bool same_use(const struct sch_pick *a, const struct sch_pick *b)
+{
+	return a->tasks == b->tasks && a->gpus == b->gpus && a->node->class == b->node->class && !a->node->sharing;
+}
+
+static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const struct sch_need *need)
+{
+	static const struct sch_view everything;
+	static const struct sch_gres_room no_gres[SCH_GRES_PER_NODE];
+	const struct sch_room empty = {.gres = (struct sch_gres_room *)no_gres};
+	const struct sch_overlay window = sch__line_window(line, &everything, plan->from_usec, plan->until_usec);
+	struct sch_line_span *s = mu_arena_alloc(line->arena, plan->count * sizeof(*s));
+
+	for (uint32_t i = 0; i < plan->count; i++, s++) {
+		struct sch_pick *pick = &plan->pick[i];
+		const struct sch_node *n = pick->node;
+
+		if (has_choice_of_devices(need, n))
+			sch__use(need, pick, sch__line_room(&window, n), line->arena, &s->use);
+		else if (i && same_use(pick - 1, pick))
+			s->use = s[-1].use;
+		else
+			sch__use(need, pick, n->sharing ? &n->room : &empty, line->arena, &s->use);
+		pick->gpu_set = s->use.load ? sch__gpu_set(n, s->use.load) : 0;
+		s->plan = plan;
+		s->from_usec = plan->from_usec;
+		s->until_usec = plan->until_usec;
+		add_span(line, n, s);
+		line->sharing = line->sharing || s->use.share;
+	}
+}
+
+struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_draft *draft)
+{
+	struct sch_plan *plan = mu_arena_reserve(line->arena, sizeof(*plan));
+	int64_t from = draft->start_usec, until = from + draft->length_usec;
+
+	/* A plan whose moment has come but whose nodes have not keeps the end that it was promised. */
+	if (from <= line->now_usec && !draft->starts_now)
+		from = line->now_usec + 1;
+	*plan = (struct sch_plan){.rank = sch__rank(line->st, draft->job, draft->need->part),
+				  .group = sch__plan_group(draft->job),
+				  .claim = draft->claim,
+				  .is_new = true,
+				  .job = draft->job,
+				  .part = draft->need->part,
+				  .start_usec = draft->start_usec,
+				  .from_usec = from,
+				  .until_usec = until > from ? until : from + 1,
+				  .pick = mu_arena_dup(line->arena, draft->pick, draft->count * sizeof(*draft->pick)),
+				  .count = draft->count};
+	link_plan(line, plan);
+	add_plan_spans(line, plan, draft->need);
+	sch__line_lic(line, plan->job, plan->from_usec, plan->until_usec, plan);
+	add_time(line, plan->until_usec);
+	return plan;
+}
+
+void sch__line_unplan(struct sch_line *line, struct sch_plan *plan)
+{
+	struct sch_plan **link = &slot_of(line, plan->job->id)->first;
+
+	assert(!plan->dropped);
+	while (*link != plan)
+		link = &(*link)->next;
+	*link = plan->next;
+	plan->dropped = true;
+}
+
+void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job)
+{
+	for (struct sch_plan *plan; (plan = sch__line_plans(line, job->id));)
+		sch__line_unplan(line, plan);
+}
+
+void sch__line_clear_plans(struct sch_line *line)
+{
+	for (uint32_t r = 0; r < line->st->node_count; r++, ++*line->steps)
+		for (struct sch_line_span **link = &line->spans[r]; *link;) {
+			if (!(*link)->plan) {
+				link = &(*link)->next;
+				continue;
+			}
+			*link = (*link)->next;
+			line->order[r].ends = NULL;
+			line->order[r].spans = NULL;
+			line->order[r].count = 0;
+		}
+	for (struct sch_line_lic **link = &line->lic; *link; ++*line->steps)
+		if ((*link)->plan)
+			*link = (*link)->next;
+		else
+			link = &(*link)->next;
+	memset(line->by_job, 0, line->job_cap * sizeof(line->by_job[0]));
+	line->job_count = 0;
+	sch__line_forget(line);
+}
+
+struct planned_job {
+	struct sch_rank rank;
+	const struct sch_job *job;
+	const struct sch_part *part;
+};
+
+static int by_queue_order(const void *a, const void *b)
+{
+	const struct planned_job *x = a, *y = b;
+
+	if (x->rank.tier != y->rank.tier || x->rank.key != y->rank.key)
+		return sch__is_ahead(&x->rank, &y->rank) ? -1 : 1;
+	return x->job->id < y->job->id ? -1 : 1;
+}
+
+static void load_plans_of(struct sch_line *line, const struct sch_job *j, const struct sch_need *need)
+{
+	const struct sch_cached_plan *cached = sch__cached_plans(line->st, j, line->arena);
+	struct sch_plan_draft draft = {
+	    .job = j, .need = need, .length_usec = sch__length(sch__job_limit_in(j, need->part))};
+
+	for (; cached; cached = cached->next) {
+		draft.start_usec = cached->start_usec;
+		draft.claim = cached->claim;
+		draft.pick = cached->pick;
+		draft.count = cached->count;
+		sch__line_plan(line, &draft)->is_new = false;
+	}
+}
+
+/* In the order of the queue, in which the plans chose their devices. */
+static void load_plans(struct sch_line *line)
 {
 	const struct sch_state *st = line->st;
+	struct planned_job *v = mu_arena_reserve(line->arena, st->plans.count * sizeof(*v));
+	struct sch_need need = {0};
+	struct mu_map_walk walk;
+	uint32_t count = 0;
+	uint64_t id = 0;
+
+	make_room_for_jobs(line, st->plans.count);
+	mu_map_walk_from_u64(&walk, &st->plans, 0);
+	for (const struct sch_job *j; (j = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_part *part = sch__plan_part(st, j);
+
+		if (part && sch__waits(st, j))
+			v[count++] = (struct planned_job){sch__rank(st, j, part), j, part};
+	}
+	qsort(v, count, sizeof(*v), by_queue_order);
+	for (uint32_t i = 0; i < count; i++) {
+		if (need.shape != v[i].job->shape || need.part != v[i].part)
+			sch__need(st, v[i].job->shape, v[i].part, v[i].job->who->uid, &need);
+		load_plans_of(line, v[i].job, &need);
+	}
+}
+
+/* ---- reservations ---- */
+
+/* A node has so many spans for whole-node reservations. One more covers all the later ones and their gaps. */
+enum { RESV_SPANS_MAX = 32 };
+
+static void add_resv_span(struct sch_line *line, const struct sch_node *n, const struct sch_line_span *model)
+{
+	add_span(line, n, mu_arena_dup(line->arena, model, sizeof(*model)));
+}
+
+static int64_t last_resv_end(struct sch_line *line)
+{
+	const struct sch_resv_index *index = sch__resv_index(line->st);
 	int64_t from, until;
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
-		for (uint32_t k = 0;
-		     k < SCH_RESV_LINE_TIMES && sch__resv_time(r, line->now_usec, k, &from, &until); k++) {
-			if (until <= line->now_usec)
-				continue;
-			add_time(line, until);
-			for (uint32_t i = 0; i < r->part_count; i++)
-				resv_span(line, r, r->part[i].node, r->part[i].cpus, false, from, until);
-			for (uint32_t n = r->part_count ? UINT32_MAX : mu_bits_next(&r->nodes, 0);
-			     n != UINT32_MAX; n = mu_bits_next(&r->nodes, n + 1))
-				resv_span(line, r, st->by_rank[n], 0, true, from, until);
+
+	if (line->resvs_last_end_usec)
+		return line->resvs_last_end_usec;
+	for (uint32_t i = 0; i < index->count; i++)
+		for (uint32_t k = 0; k < SCH_RESV_LINE_TIMES &&
+				     sch__resv_time(index->entry[i].resv, line->now_usec, k, &from, &until);
+		     k++)
+			if (until > line->resvs_last_end_usec)
+				line->resvs_last_end_usec = until;
+	add_time(line, line->resvs_last_end_usec);
+	return line->resvs_last_end_usec;
+}
+
+static void reserve_whole_nodes(struct sch_line *line, const struct sch_resv *r, int64_t first_from,
+				int64_t from, int64_t until)
+{
+	struct mu_bits *merged = &line->resvs_merged;
+
+	for (uint32_t w = 0; w < r->nodes.words && w < merged->words; w++)
+		for (uint64_t rest = r->nodes.word[w] & ~merged->word[w]; rest; rest &= rest - 1) {
+			uint32_t rank = w * 64 + (uint32_t)__builtin_ctzll(rest);
+			struct sch_line_span span = {
+			    .resv = r, .from_usec = from, .until_usec = until, .use.exclusive = true};
+
+			if (line->resv_spans[rank]++ == RESV_SPANS_MAX) {
+				span.merged = true;
+				span.from_usec = first_from;
+				span.until_usec = last_resv_end(line);
+				mu_bits_set(merged, rank);
+			}
+			add_resv_span(line, line->st->by_rank[rank], &span);
 		}
 }
 
-static void sort_plans(const struct sch_state *st, struct sch_job **v, uint32_t count)
+static void load_resv(struct sch_line *line, const struct sch_resv *r)
 {
-	for (uint32_t gap = count / 2; gap > 0; gap /= 2)
-		for (uint32_t i = gap; i < count; i++)
-			for (uint32_t k = i; k >= gap && sch__behind(st, v[k - gap], v[k]); k -= gap) {
-				struct sch_job *swap = v[k];
-				v[k] = v[k - gap];
-				v[k - gap] = swap;
-			}
+	int64_t first_from = 0, from, until;
+
+	for (uint32_t k = 0; k < SCH_RESV_LINE_TIMES && sch__resv_time(r, line->now_usec, k, &from, &until); k++) {
+		if (k == 0)
+			first_from = from;
+		if (until <= line->now_usec)
+			continue;
+		add_time(line, until);
+		++*line->steps;
+		for (const struct sch_resv_part *p = r->part; p < r->part + r->part_count; p++)
+			add_resv_span(line, p->node,
+				      &(struct sch_line_span){.resv = r,
+							      .from_usec = from,
+							      .until_usec = until,
+							      .use = {.cpus = p->cpus, .cores = p->cores}});
+		if (!r->part_count)
+			reserve_whole_nodes(line, r, first_from, from, until);
+	}
 }
 
-static void standing_plans(struct sch_line *line)
+void sch__line_load_resvs(struct sch_line *line, int64_t until_usec)
 {
-	const struct sch_state *st = line->st;
-	struct sch_job **v = mu_arena_alloc(line->arena, (st->plans.count + 1) * sizeof(v[0]));
-	struct sch_pick *pick = mu_arena_alloc(line->arena, (st->node_count + 1) * sizeof(pick[0]));
-	uint32_t count = 0;
-	uint64_t id = 0;
-	for (struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id); j;
-	     j = mu_map_next_u64(&st->plans, id + 1, &id))
-		v[count++] = j;
-	sort_plans(st, v, count);
-	for (uint32_t i = 0; i < count; i++)
-		standing_plan(line, v[i], pick);
+	if (until_usec <= line->resvs_until_usec)
+		return;
+	const struct sch_resv_index *index = sch__resv_index(line->st);
+	uint64_t steps_before = *line->steps;
+
+	while (line->resvs_loaded < index->count && index->entry[line->resvs_loaded].start_usec < until_usec) {
+		if (!line->resv_spans) {
+			uint32_t words = line->st->node_count / 64 + 1;
+
+			line->resv_spans = mu_arena_alloc(line->arena, line->st->node_count + 1);
+			line->resvs_merged = (struct mu_bits){mu_arena_alloc(line->arena, words * sizeof(uint64_t)), words};
+		}
+		load_resv(line, index->entry[line->resvs_loaded++].resv);
+	}
+	bool more = line->resvs_loaded < index->count;
+
+	line->resvs_until_usec = more ? index->entry[line->resvs_loaded].start_usec : INT64_MAX;
+	if (line->setup_steps)
+		*line->setup_steps += *line->steps - steps_before;
 }
 
 void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, struct mu_arena *arena,
@@ -321,30 +642,25 @@ void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, stru
 	line->order = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(line->order[0]));
 	add_time(line, line->now_usec + 1);
 	running_licenses(line);
-	reservations(line);
-	standing_plans(line);
+	load_plans(line);
 }
 
 /* ---- one node ---- */
 
-bool sch__line_sees(const struct sch_line *line, const struct sch_line_span *s, const struct sch_node *n)
+bool sch__line_sees(const struct sch_view *view, const struct sch_line_span *s, const struct sch_node *n)
 {
-	if (s->resv) { /* Whole nodes are asked of the mask where the moment is now; so are CPUs. */
-		const struct sch_resv *in = line->in;
-		if (line->no_spans || s->resv == in || (line->veiled && s->resv->part_count))
-			return false;
-		return !(in && sch__resv_flag(in, RESV_FLAG_MAINT | RESV_FLAG_OVERLAP) &&
-			 mu_bits_test(&in->nodes, n->rank));
-	}
-	if (line->no_spans || s->dead)
+	const struct sch_resv *own = view->resv;
+
+	if (s->plan)
+		return sch__respects(view, s->plan);
+	if (view->plans == SCH_SEE_NOTHING || (view->cores_masked && s->resv->part_count))
 		return false;
-	if (line->me && sch__het_same(s->job, line->me))
-		return line->siblings;
-	if (s->job->plan_claim)
+	if (!own)
 		return true;
-	if (!line->me_in && sch__outranks(line->st, line->me, s->job))
-		return false;
-	return !line->claims_only && (!line->above_only || !sch__behind_in(line->st, s->job, line->me, line->me_in));
+	bool prevails = sch__resv_flag(own, RESV_FLAG_MAINT | RESV_FLAG_OVERLAP) && mu_bits_test(&own->nodes, n->rank);
+	bool may_cover_own = s->merged && mu_bits_test(&own->nodes, n->rank);
+
+	return s->resv != own && !prevails && !may_cover_own;
 }
 
 static void take(struct sch_room *r, const struct sch_node *n, const struct sch_use *u)
@@ -378,71 +694,6 @@ static void give(struct sch_room *r, const struct sch_node *n, const struct sch_
 		r->gres[g].count -= u->gres[g];
 	if (u->load)
 		sch__load_add(n, r->load, u->load, -1);
-}
-
-/* Everything that changes on one node, in order of time, what is given back first. */
-struct sch_line_delta {
-	int64_t at_usec;
-	const struct sch_use *use;
-	const struct sch_line_span *span; /* NULL: of a running job */
-	const struct sch_line_end *end;
-	bool take;
-};
-
-static int by_moment(const void *a, const void *b)
-{
-	const struct sch_line_delta *x = a, *y = b;
-	if (x->at_usec != y->at_usec)
-		return x->at_usec < y->at_usec ? -1 : 1;
-	return (int)x->take - (int)y->take;
-}
-
-/* Most nodes have only a few, for which insertion is several times faster than qsort. */
-static void sort_deltas(struct sch_line_delta *v, uint32_t count)
-{
-	enum { FEW = 24 };
-	if (count > FEW) {
-		qsort(v, count, sizeof(v[0]), by_moment);
-		return;
-	}
-	for (uint32_t i = 1; i < count; i++) {
-		struct sch_line_delta next = v[i];
-		uint32_t k = i;
-		for (; k > 0 && by_moment(&v[k - 1], &next) > 0; k--)
-			v[k] = v[k - 1];
-		v[k] = next;
-	}
-}
-
-static const struct sch_line_order *order_of(struct sch_line *line, const struct sch_node *n)
-{
-	struct sch_line_order *o = &line->order[n->rank];
-	uint32_t count = 0;
-	if (o->ends == line->ends[n->rank] && o->spans == line->spans[n->rank])
-		return o;
-	bool first = !o->v;
-	o->ends = line->ends[n->rank];
-	o->spans = line->spans[n->rank];
-	for (const struct sch_line_end *e = o->ends; e; e = e->next)
-		count++;
-	for (const struct sch_line_span *s = o->spans; s; s = s->next)
-		count += 2;
-	if (count > o->cap) {
-		o->cap = first ? count : 2 * count;
-		o->v = mu_arena_alloc(line->arena, o->cap * sizeof(o->v[0]));
-	}
-	o->count = 0;
-	for (const struct sch_line_end *e = o->ends; e; e = e->next)
-		o->v[o->count++] = (struct sch_line_delta){sch__end_time(line, e), &e->use, NULL, e, false};
-	for (const struct sch_line_span *s = o->spans; s; s = s->next) {
-		o->v[o->count++] = (struct sch_line_delta){s->from_usec, &s->use, s, NULL, true};
-		o->v[o->count++] = (struct sch_line_delta){s->until_usec, &s->use, s, NULL, false};
-	}
-	sort_deltas(o->v, o->count);
-	*line->steps += o->count;
-	if (first && line->setup_steps)
-		*line->setup_steps += o->count;
-	return o;
 }
 
 static void copy_room(struct sch_room *dst, const struct sch_room *src, const struct sch_node *n)
@@ -487,14 +738,12 @@ static void apply(struct sch_room *r, const struct sch_node *n, const struct sch
 	r->exclusive = *exclusive > 0;
 }
 
-static bool counts(const struct sch_line *line, const struct sch_line_delta *d, const struct sch_node *n)
+const struct sch_room *sch__line_room(const struct sch_overlay *window, const struct sch_node *n)
 {
-	return d->span ? sch__line_sees(line, d->span, n) : !d->end->out;
-}
-
-const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_node *n, int64_t from_usec,
-				      int64_t until_usec)
-{
+	enum { DELTAS_PER_STEP = 8 };
+	struct sch_line *line = window->line;
+	const struct sch_view *view = window->view;
+	int64_t from_usec = window->from_usec, until_usec = window->until_usec;
 	struct sch_gres_room gres[SCH_GRES_PER_NODE];
 	struct sch_gpu_load load[SCH_SHARED_GPUS_MAX];
 	struct sch_room at = {.gres = gres, .load = load};
@@ -505,8 +754,9 @@ const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_no
 		line->load = mu_arena_alloc(line->arena, sizeof(load));
 	line->peak.gres = line->gres;
 	line->peak.load = line->load;
-	if (!line->spans[n->rank] ||
-	    line->no_spans) { /* Most nodes: nothing is taken later, all only comes free. */
+	sch__line_load_resvs(line, until_usec);
+	/* Most nodes: nothing is taken later, all only comes free. */
+	if (!line->spans[n->rank] || view->plans == SCH_SEE_NOTHING) {
 		copy_room(&line->peak, base, n);
 		sch__share_apart(n, base, &line->peak);
 		const struct sch_line_end *e = from_usec > line->now_usec ? line->ends[n->rank] : NULL;
@@ -514,24 +764,24 @@ const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_no
 			if (e->at_usec <= from_usec && !e->out)
 				give(&line->peak, n, &e->use);
 		if (base->stack)
-			sch__share_at(line, n, base, from_usec, &line->peak);
+			sch__share_at(window, n, base, from_usec, &line->peak);
 		return &line->peak;
 	}
-	const struct sch_line_order *o = order_of(line, n);
+	const struct sch_line_order *o = sch__line_order(line, n);
 	copy_room(&at, base, n);
 	sch__share_apart(n, base, &at);
 	for (; i < o->count && o->v[i].at_usec <= from_usec; i++)
-		if (counts(line, &o->v[i], n))
+		if (sch__delta_counts(view, &o->v[i], n))
 			apply(&at, n, &o->v[i], &exclusive);
 	copy_room(&line->peak, &at, n);
 	if (sharing)
-		sch__share_at(line, n, base, from_usec, &line->peak);
+		sch__share_at(window, n, base, from_usec, &line->peak);
 	/* Within the span more can only be taken where a plan begins. */
 	while (i < o->count && o->v[i].at_usec < until_usec) {
 		int64_t moment = o->v[i].at_usec;
 		bool more = false;
 		for (; i < o->count && o->v[i].at_usec == moment; i++) {
-			if (!counts(line, &o->v[i], n))
+			if (!sch__delta_counts(view, &o->v[i], n))
 				continue;
 			apply(&at, n, &o->v[i], &exclusive);
 			more = more || o->v[i].take;
@@ -540,10 +790,10 @@ const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_no
 			continue;
 		struct sch_room then = at;
 		if (sharing)
-			sch__share_at(line, n, base, moment, &then);
+			sch__share_at(window, n, base, moment, &then);
 		raise_to(&line->peak, n, &then);
 	}
-	*line->steps += i;
+	*line->steps += i / DELTAS_PER_STEP;
 	return &line->peak;
 }
 
@@ -566,9 +816,10 @@ static void running_times(struct sch_line *line)
 	line->times = v;
 }
 
-/* Merges into a new array, because profiles refer to the old one. */
+/* Merges into a new array, because a search may refer to the old one. */
 static void sort_times(struct sch_line *line)
 {
+	sch__line_load_resvs(line, INT64_MAX);
 	if (!line->new_count)
 		return;
 	if (!line->times)
@@ -608,103 +859,9 @@ int64_t sch__line_after(struct sch_line *line, int64_t at_usec)
 	return i < line->time_count ? line->times[i] : 0;
 }
 
-/* ---- free CPUs over time ---- */
-
-/* Neighbouring nodes mostly change at the same moments: the index of each is remembered by its position in the
- * node's list. */
-enum { REMEMBERED_MOMENTS = 32 };
-struct profile_sum {
-	int64_t *change; /* by index of the moment */
-	int64_t at_usec[REMEMBERED_MOMENTS];
-	uint32_t index[REMEMBERED_MOMENTS];
-	const struct sch_job *planned[REMEMBERED_MOMENTS];
-	bool seen[REMEMBERED_MOMENTS];
-};
-
-static bool in_profile(const struct sch_line *line, const struct sch_line_delta *d, const struct sch_node *n,
-		       struct profile_sum *sum, uint32_t slot)
-{
-	if (d->use->share || !d->span)
-		return !d->use->share && !d->end->out;
-	if (d->span->resv || d->span->dead)
-		return false;
-	if (sum->planned[slot] != d->span->job) {
-		sum->planned[slot] = d->span->job;
-		sum->seen[slot] = sch__line_sees(line, d->span, n);
-	}
-	return sum->seen[slot];
-}
-
-/* Shared and reserved CPUs count as free. */
-static void add_free_changes(struct sch_line *line, const struct sch_node *n, struct profile_sum *sum)
-{
-	const struct sch_room *base = line->rooms->room[n->rank] ? line->rooms->room[n->rank] : &n->room;
-	int64_t left = (int64_t)n->cpu_end + n->spec_cpus - (base->stack ? 0 : base->cpus), counted = left > 0 ? left : 0;
-	sum->change[0] += counted;
-	if (base->stack)
-		return;
-	const struct sch_line_order *o = order_of(line, n);
-	*line->steps += 1 + o->count / SCH_PASSED_PER_STEP;
-	for (uint32_t i = 0; i < o->count; i++) {
-		const struct sch_line_delta *d = &o->v[i];
-		uint32_t slot = i % REMEMBERED_MOMENTS;
-		if (!in_profile(line, d, n, sum, slot))
-			continue;
-		if (sum->at_usec[slot] != d->at_usec) {
-			sum->at_usec[slot] = d->at_usec;
-			sum->index[slot] = index_after(line, d->at_usec - 1);
-		}
-		left += d->take ? -(int64_t)d->use->cpus : d->use->cpus;
-		int64_t now_free = left > 0 ? left : 0; /* Plans may overlap until the next cycle moves them. */
-		sum->change[sum->index[slot]] += now_free - counted;
-		counted = now_free;
-	}
-}
-
-enum { PREFETCH_NODES = 8 };
-
-/* Without the attribute, GCC may drop calls to a function that only prefetches. */
-__attribute__((always_inline)) static inline void prefetch_node(const struct sch_line *line, uint32_t rank)
-{
-	const struct sch_node *n = line->st->by_rank[rank];
-	__builtin_prefetch(&n->rank);
-	__builtin_prefetch(&n->room.cpus);
-	__builtin_prefetch(&n->room.stack);
-	if (line->ends[rank]) {
-		__builtin_prefetch(line->ends[rank]);
-		__builtin_prefetch(&line->ends[rank]->use.share);
-	}
-}
-
-struct sch_cpu_profile sch__line_profile(struct sch_line *line, const struct mu_bits *nodes)
+const int64_t *sch__line_moments(struct sch_line *line, uint32_t *ret_count)
 {
 	sort_times(line);
-	uint32_t count = line->time_count;
-	struct profile_sum sum = {.change = mu_arena_alloc(line->arena, (count + 1) * sizeof(int64_t))};
-	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
-		if (r + PREFETCH_NODES < line->st->node_count)
-			prefetch_node(line, r + PREFETCH_NODES);
-		if (mu_bits_test(&line->st->usable, r))
-			add_free_changes(line, line->st->by_rank[r], &sum);
-	}
-	for (uint32_t i = 1; i < count; i++)
-		sum.change[i] += sum.change[i - 1];
-	return (struct sch_cpu_profile){line->times, sum.change, count};
-}
-
-uint32_t sch__profile_fit(const struct sch_cpu_profile *profile, uint32_t from, uint64_t cpus, int64_t length_usec)
-{
-	for (uint32_t i = from; i < profile->count; i++) {
-		if (i > from && profile->at_usec[i] - profile->at_usec[from] >= length_usec)
-			break;
-		if ((uint64_t)profile->free_cpus[i] < cpus)
-			from = i + 1;
-	}
-	return from;
-}
-
-uint64_t sch__least_cpus(const struct sch_shape *shape)
-{
-	uint64_t tasks = shape->ntasks > shape->nodes_min ? shape->ntasks : shape->nodes_min;
-	return shape->overcommit ? shape->nodes_min : tasks * shape->cpus_per_task;
+	*ret_count = line->time_count;
+	return line->times;
 }

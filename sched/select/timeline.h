@@ -1,36 +1,56 @@
-/* sched/select/timeline.h: what will be free when, and the planned starts of waiting jobs that lie on it. Internal
- * to the room. */
+/* sched/select/timeline.h: what will be free when. Running jobs end at their limits; plans and reservations hold
+ * resources for spans of time. Internal to the scheduler. */
 #ifndef SCHED_TIMELINE_H
 #define SCHED_TIMELINE_H
 
-#include "sched/state/resv.h"
 #include "sched/record/state.h"
 #include "sched/select/timeline_update.h"
+#include "sched/select/view.h"
+#include "sched/state/resv.h"
 
 struct sch_overlay;
 
-/* What will be free when: running jobs end at their limits, planned jobs take their places. */
-struct sch_line_span { /* a planned job on one node */
+/* What a plan or a reservation holds of one node. */
+struct sch_line_span {
 	struct sch_line_span *next;
-	const struct sch_job *job;
-	const struct sch_resv *resv; /* or what a reservation keeps */
+	const struct sch_plan *plan; /* NULL for a reservation */
+	const struct sch_resv *resv;
+	bool merged; /* it stands for all further reservations of a node that has very many */
 	int64_t from_usec, until_usec;
-	bool dead;
 	struct sch_use use;
 };
-struct sch_line_delta;
-struct sch_line_order { /* of one node: made again when the heads of its lists have changed */
-	const struct sch_line_end *ends;
+
+/* Something on one node is taken or given back. */
+struct sch_line_delta {
+	int64_t at_usec;
+	const struct sch_plan *plan;
+	const struct sch_line_span *span; /* NULL for a running job */
+	const struct sch_line_end *end;
+	const struct sch_use *use;
+	/* By how much the free amounts change. Shared CPUs and reserved cores count as free. */
+	int64_t mem_mib;
+	int32_t cpus, gpus;
+	int8_t jobs, exclusive; /* and the numbers of such holders */
+	bool take;
+};
+
+/* The deltas of one node in order of time, what is given back first. */
+struct sch_line_order {
+	const struct sch_line_end *ends; /* the heads of the node's lists when it was made */
 	const struct sch_line_span *spans;
 	struct sch_line_delta *v;
 	uint32_t count, cap;
 };
-struct sch_line_lic { /* a running or planned job that has licences */
+
+/* A running or planned job that has licenses. */
+struct sch_line_lic {
 	struct sch_line_lic *next;
 	const struct sch_job *job;
+	const struct sch_plan *plan;
 	int64_t from_usec, until_usec;
-	bool plan, dead;
+	bool dead;
 };
+
 struct sch_line {
 	const struct sch_state *st;
 	struct mu_arena *arena;
@@ -39,83 +59,119 @@ struct sch_line {
 	struct sch_line_end **ends;   /* by rank */
 	struct sch_line_span **spans; /* by rank */
 	struct sch_line_order *order; /* by rank */
-	uint32_t span_count;
+	struct sch_line_lic *lic;
 	const struct sch_timeline_cache *cache; /* of State, without ROOMS */
-	const int64_t *times; /* moments at which something becomes free, ascending; NULL until needed */
-	int64_t *new_times;   /* not yet merged into TIMES */
-	uint32_t time_count, new_count, new_cap;
 	uint64_t *steps;
-	uint64_t *setup_steps; /* if not NULL, also counts the first sorting of each node, which every line repeats */
-	/* Whose eyes look: */
-	const struct sch_job *me;	 /* its own plan, and its components', do not count; may be NULL */
-	bool siblings;			 /* but those do: they are being planned with it */
-	bool above_only;		 /* nor do those of jobs behind it */
-	const struct sch_part *me_in;	 /* the partition that says who is behind; NULL: its first */
-	bool no_spans, claims_only;	 /* nor does any; nor any but a claim */
-	bool veiled;			 /* the rooms show already which CPUs are kept by reservations */
-	const struct sch_resv *in;	 /* the reservation it would run in */
-	const char *licenses;		 /* what it needs of them; NULL: none */
-	struct sch_line_lic *lic;	 /* who has licences when */
-	const char *share;		 /* the partition with whose jobs it would share CPUs; NULL: none */
-	uint32_t share_most, share_full; /* as of struct sch_need */
-	uint32_t share_cpus;		 /* of a node it has no more */
-	bool sharing;			 /* plans share CPUs */
-	uint16_t *share_times;		 /* share.c's memory */
+	uint64_t *setup_steps; /* if not NULL, also counts the work that every new timeline repeats */
+	uint32_t plan_count;   /* dropped ones too */
+	uint32_t epoch;	       /* see sch__line_forget */
+	bool sharing;	       /* plans share CPUs */
+
+	struct sch_job_plans *by_job; /* a hash table that is never iterated */
+	uint32_t job_count, job_cap;
+	uint32_t resvs_loaded;	     /* entries of the reservation index */
+	int64_t resvs_until_usec;    /* the start of the next entry */
+	int64_t resvs_last_end_usec; /* 0 until needed */
+	uint8_t *resv_spans;	     /* by rank: how many a node has */
+	struct mu_bits resvs_merged; /* nodes that have a merged span; in the arena */
+	const int64_t *times;	     /* moments at which something becomes free, ascending; NULL until needed */
+	int64_t *new_times;	     /* not yet merged into TIMES */
+	uint32_t time_count, new_count, new_cap;
+
+	/* Memory for answers: */
+	struct sch_availability *availability;
+	struct sch_sweep_memory *sweep;
+	uint16_t *share_times;
 	uint32_t times_cap;
-	struct sch_room peak; /* the answer's memory */
+	struct sch_room peak;
 	struct sch_gres_room gres[SCH_GRES_PER_NODE];
 	struct sch_gpu_load *load; /* SCH_SHARED_GPUS_MAX of them, once a node with sharing was looked at */
 };
-/* Builds the line over ROOMS from the running jobs and the plans in State. It is valid until State changes or
+
+/* Builds the timeline over ROOMS from the running jobs and the plans in State. It is valid until State changes or
  * ARENA is reset. */
 void sch__line_init(struct sch_line *line, const struct sch_overlay *rooms, struct mu_arena *arena,
 		    uint64_t *steps);
-bool sch__line_sees(const struct sch_line *line, const struct sch_line_span *s, const struct sch_node *n);
+/* Searches remember upper bounds of what is free. Call this when a running job will end sooner than the timeline
+ * knew, or a plan is dropped that is ahead of the last job that searched. */
+static inline void sch__line_forget(struct sch_line *line)
+{
+	line->epoch++;
+}
+
+/* ---- running jobs ---- */
+
 const struct mu_bits *sch__row_cpus(const Mu__AllocNode *row, struct mu_arena *arena);
+/* Adds the end of a job that has started meanwhile. */
 void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struct sch_job *j,
-		    const struct sch_part *p, const Mu__AllocNode *row, bool exclusive,
-		    int64_t at_usec); /* a start made meanwhile */
+		    const struct sch_part *p, const Mu__AllocNode *row, bool exclusive, int64_t at_usec);
 /* Replaces N's cached ends by copies that may be changed, and returns the list. */
 struct sch_line_end *sch__line_own_ends(struct sch_line *line, const struct sch_node *n);
+/* J was taken OUT of the rooms, or put back: its end on N gives nothing, or does again. */
+void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out);
+
 /* A job that is completing or overdue ends right after now. */
 static inline int64_t sch__end_time(const struct sch_line *line, const struct sch_line_end *e)
 {
 	return e->at_usec > line->now_usec ? e->at_usec : line->now_usec + 1;
 }
+
 /* False if nothing in the list from E on ends by AT. */
 static inline bool sch__any_end_by(const struct sch_line_end *e, int64_t at_usec)
 {
 	return e && (!e->cached || e->at_usec <= at_usec);
 }
-/* J was taken OUT of the rooms, or put back: its end on N gives nothing, or does again. */
-void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out);
-/* Sets gpu_set in PICK. */
-void sch__line_plan(struct sch_line *line, const struct sch_job *j, const struct sch_need *need,
-		    int64_t from_usec, int64_t until_usec, struct sch_pick *pick, uint32_t count);
-/* J has its licences for the span. */
-void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
-		   bool plan);
-bool sch__line_licences(struct sch_line *line, int64_t from_usec,
-			int64_t until_usec); /* of whose eyes look */
-void sch__line_unplan(struct sch_line *line, const struct sch_job *j, const struct sch_pick *pick,
-		      uint32_t count); /* its places on the nodes of PICK */
-/* The most that is taken of N at any moment from FROM to before UNTIL; valid until the next call. */
-const struct sch_room *sch__line_room(struct sch_line *line, const struct sch_node *n, int64_t from_usec,
-				      int64_t until_usec);
-/* An upper bound of the CPUs that are free on a set of nodes, at each moment at which something becomes free.
- * It stays one when starts and plans are added to the line. */
-struct sch_cpu_profile {
-	const int64_t *at_usec; /* ascending */
-	const int64_t *free_cpus;
+
+/* ---- plans ---- */
+
+/* What a new plan consists of. PICK is copied. */
+struct sch_plan_draft {
+	const struct sch_job *job;
+	const struct sch_need *need;
+	int64_t start_usec, length_usec;
+	const struct sch_pick *pick;
 	uint32_t count;
+	bool claim;
+	bool starts_now; /* for trials: it holds its resources from now on, like a running job */
 };
-/* The profile of the usable NODES, with the plans that the line is set to see. Its memory is the line's. */
-struct sch_cpu_profile sch__line_profile(struct sch_line *line, const struct mu_bits *nodes);
-/* The first index from FROM on at which CPUS stay free for LENGTH; profile->count if there is none. */
-uint32_t sch__profile_fit(const struct sch_cpu_profile *profile, uint32_t from, uint64_t cpus, int64_t length_usec);
-/* The fewest CPUs on which a job of SHAPE can run. */
-uint64_t sch__least_cpus(const struct sch_shape *shape);
-/* The next moment after AT at which something becomes free; 0: none. */
+
+struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_draft *draft);
+/* The plan stays readable. */
+void sch__line_unplan(struct sch_line *line, struct sch_plan *plan);
+void sch__line_unplan_job(struct sch_line *line, const struct sch_job *job);
+/* The first of the job's plans; NULL if it has none. */
+struct sch_plan *sch__line_plans(const struct sch_line *line, uint32_t job_id);
+void sch__line_clear_plans(struct sch_line *line);
+
+/* ---- reservations and licenses ---- */
+
+/* Adds the reservations that begin before UNTIL_USEC. The questions below do so themselves. */
+void sch__line_load_resvs(struct sch_line *line, int64_t until_usec);
+/* J has its licenses for the span: by PLAN, or without one because it has started. */
+void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_usec, int64_t until_usec,
+		   const struct sch_plan *plan);
+bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int64_t from_usec,
+			int64_t until_usec);
+
+/* ---- questions ---- */
+
+bool sch__line_sees(const struct sch_view *view, const struct sch_line_span *s, const struct sch_node *n);
+
+static inline bool sch__delta_counts(const struct sch_view *view, const struct sch_line_delta *d,
+				     const struct sch_node *n)
+{
+	if (d->plan)
+		return sch__respects(view, d->plan);
+	return d->span ? sch__line_sees(view, d->span, n) : !d->end->out;
+}
+
+/* Valid until something is added to N. */
+const struct sch_line_order *sch__line_order(struct sch_line *line, const struct sch_node *n);
+/* The most that is taken of N at any moment of WINDOW (sch__line_window); valid until the next call. */
+const struct sch_room *sch__line_room(const struct sch_overlay *window, const struct sch_node *n);
+/* All moments after now at which something becomes free, ascending. */
+const int64_t *sch__line_moments(struct sch_line *line, uint32_t *ret_count);
+/* The next of them after AT; 0: none. */
 int64_t sch__line_after(struct sch_line *line, int64_t at_usec);
 
 #endif

@@ -179,27 +179,25 @@ const struct sch_timeline_cache *sch__timeline_update(const struct sch_state *st
 	return cache;
 }
 
-struct sch_cached_plan {
-	uint32_t count;
-	struct sch_pick pick[];
-};
-
-uint32_t sch__cached_plan(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-			  struct sch_pick *pick)
+const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, const struct sch_job *j,
+						struct mu_arena *arena)
 {
 	struct mu_map *plans = &st->scratch->timeline->plans;
-	struct sch_cached_plan *plan = mu_map_get_u64(plans, j->id);
+	struct sch_cached_plan *first = mu_map_get_u64(plans, j->id);
 
-	if (plan) {
-		memcpy(pick, plan->pick, plan->count * sizeof(*pick));
-		return plan->count;
+	if (first)
+		return first;
+	for (uint32_t i = sch__plan_count(j); i-- > 0;) {
+		Mu__TaskPlan row = sch__task_plan(j, i);
+		struct sch_pick *pick = NULL;
+		uint32_t count = sch__task_plan_picks(st, &row, arena, &pick);
+		struct sch_cached_plan *plan = zeroed(1, sizeof(*plan) + count * sizeof(*pick));
+
+		*plan = (struct sch_cached_plan){first, row.start_usec, row.claim, count};
+		if (count)
+			memcpy(plan->pick, pick, count * sizeof(*pick));
+		first = plan;
 	}
-	uint32_t count = sch__plan_picks(st, j, arena, pick);
-	if (!count)
-		return 0;
-	plan = zeroed(1, sizeof(*plan) + count * sizeof(*pick));
-	plan->count = count;
-	memcpy(plan->pick, pick, count * sizeof(*pick));
-	mu_map_put_u64(plans, j->id, plan);
-	return count;
+	mu_map_put_u64(plans, j->id, first);
+	return first;
 }

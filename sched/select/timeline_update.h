@@ -6,8 +6,8 @@
 
 /* Brings the cache up to date. The result is valid until the state changes. */
 const struct sch_timeline_cache *sch__timeline_update(const struct sch_state *st);
-/* As sch__plan_picks, but resolves the node names only once. The cache must be up to date. */
-uint32_t sch__cached_plan(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-			  struct sch_pick *pick);
+/* The plans of J, which has one. Their node names are resolved only once. The cache must be up to date. */
+const struct sch_cached_plan *sch__cached_plans(const struct sch_state *st, const struct sch_job *j,
+						struct mu_arena *arena);
 
 #endif

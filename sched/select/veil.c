@@ -2,43 +2,51 @@
  * as it is looked at. */
 #include "sched/select/place.h"
 #include "sched/select/veil.h"
-#include "sched/state/resv.h"
+#include "sched/state/resv_index.h"
 #include "sched/state/room.h"
 #include "sched/record/state.h"
 
-static void hide(struct sch_veil *v, struct sch_node *n, const struct sch_resv *in, int64_t from,
-		 int64_t until)
+/* The item of N, which is added if it is new. */
+static struct sch_veil_item *item_of(struct sch_veil *v, struct mu_map *by_rank, struct sch_node *n)
 {
-	struct mu_bits kept = {0};
-	for (uint32_t i = 0; i < v->count; i++)
-		if (v->item[i].node == n)
-			return;
-	sch__resv_cpus(v->overlay->st, in, n, from, until, &kept);
-	if (!mu_bits_count(&kept)) {
-		mu_bits_free(&kept);
-		return;
-	}
-	struct sch_room *room = sch__overlay_own(v->overlay, n, v->arena);
-	mu_bits_copy(&room->veil, &kept);
-	mu_bits_andnot(&kept, &room->cpu);
-	mu_bits_or(&room->cpu, &kept);
-	sch__room_recount(room, n);
-	v->item[v->count++] = (struct sch_veil_item){.node = n, .hidden = kept};
+	struct sch_veil_item *item = mu_map_get_u64(by_rank, n->rank);
+	if (item)
+		return item;
+	item = &v->item[v->count++];
+	*item = (struct sch_veil_item){.node = n};
+	mu_map_put_u64(by_rank, n->rank, item);
+	return item;
 }
 
 void sch__veil_on(struct sch_veil *v, struct sch_overlay *o, struct mu_arena *arena,
 		  const struct sch_resv *in, int64_t from, int64_t until)
 {
-	uint32_t most = 0;
+	MU_CLEANUP(mu_map_clear) struct mu_map by_rank = {0};
+	const struct sch_state *st = o->st;
 	*v = (struct sch_veil){.overlay = o, .arena = arena};
-	for (const struct sch_resv *r = sch__resv_next(o->st, NULL); r; r = sch__resv_next(o->st, r))
-		most += r->part_count;
-	if (!most)
+	if (!sch__resv_parts(st))
 		return;
-	v->item = mu_arena_alloc(arena, most * sizeof(v->item[0]));
-	for (const struct sch_resv *r = sch__resv_next(o->st, NULL); r; r = sch__resv_next(o->st, r))
-		for (uint32_t i = 0; i < r->part_count; i++)
-			hide(v, r->part[i].node, in, from, until);
+	const struct sch_resv_entry *entry = sch__resv_index(st)->entry;
+	uint32_t count = sch__resvs_before(st, until), most = in ? in->part_count : 0;
+	for (uint32_t i = 0; i < count; i++)
+		most += entry[i].resv->part_count;
+	v->item = mu_arena_reserve(arena, most * sizeof(v->item[0]));
+	for (uint32_t i = 0; i < count; i++) {
+		const struct sch_resv *r = entry[i].resv;
+		if (!r->part_count || !sch__resv_bars(r, in, st->cluster->now_usec, from, until))
+			continue;
+		for (uint32_t k = 0; k < r->part_count; k++)
+			mu_bits_or(&item_of(v, &by_rank, r->part[k].node)->hidden, &r->part[k].cpu);
+	}
+	for (uint32_t k = 0; in && k < in->part_count; k++)
+		sch__resv_own_cpus(st, in, &in->part[k], &item_of(v, &by_rank, in->part[k].node)->hidden);
+	for (struct sch_veil_item *item = v->item; item < v->item + v->count; item++) {
+		struct sch_room *room = sch__overlay_own(o, item->node, arena);
+		mu_bits_copy(&room->veil, &item->hidden);
+		mu_bits_andnot(&item->hidden, &room->cpu);
+		mu_bits_or(&room->cpu, &item->hidden);
+		sch__room_recount(room, item->node);
+	}
 }
 
 void sch__veil_off(struct sch_veil *v)

@@ -252,6 +252,7 @@ static struct sch_job *twin(struct sch_state *st, const struct sch_job *j)
 	sch__str_ref(k->resv);
 	sch__str_ref(k->licenses);
 	k->plan_nodes = NULL;
+	k->plan_detail = NULL;
 	k->plan_tasks = k->plan_gpus = k->plan_gpu_set = NULL;
 	k->plan_task_count = k->plan_gpu_count = k->plan_gpu_set_count = 0;
 	k->plan_start_usec = 0;

@@ -5,14 +5,14 @@
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
+#include "sched/record/timeline_cache.h"
 #include "sched/state/plan.h"
-#include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 
-int64_t sch__counted_from(const struct sch_job *j, int64_t now_usec)
+int64_t sch__counted_from(int64_t planned_usec, int64_t now_usec)
 {
-	bool due = j->plan_start_usec > 0 && j->plan_start_usec <= now_usec;
-	return due && now_usec - j->plan_start_usec <= SCH_PLAN_GRACE_USEC ? j->plan_start_usec : now_usec;
+	bool due = planned_usec > 0 && planned_usec <= now_usec;
+	return due && now_usec - planned_usec <= SCH_PLAN_GRACE_USEC ? planned_usec : now_usec;
 }
 
 int64_t sch__span(int64_t limit_sec)
@@ -29,40 +29,6 @@ int64_t sch__length(int64_t limit_sec)
 uint32_t sch__tier(const struct sch_part *p)
 {
 	return p->row->conf->has_priority_tier ? p->row->conf->priority_tier : 1;
-}
-
-bool sch__behind(const struct sch_state *st, const struct sch_job *a, const struct sch_job *b)
-{
-	const struct sch_job *lead_a = sch__het_leader(st, a), *lead_b = sch__het_leader(st, b);
-	a = lead_a ? lead_a : a;
-	b = lead_b ? lead_b : b;
-	const struct sch_part *x = sch__first_part(st, a), *y = sch__first_part(st, b);
-	uint32_t tier_a = x ? sch__tier(x) : 0, tier_b = y ? sch__tier(y) : 0;
-	/* Of those in no queue as well, such as jobs that stand still. */
-	if (tier_a != tier_b)
-		return tier_a < tier_b;
-	return (a->queued ? a->queue_key : sch__queue_key(st, a)) > (b->queued ? b->queue_key : sch__queue_key(st, b));
-}
-
-bool sch__behind_in(const struct sch_state *st, const struct sch_job *a, const struct sch_job *b,
-		    const struct sch_part *part)
-{
-	if (!part)
-		return sch__behind(st, a, b);
-	const struct sch_job *leader = sch__het_leader(st, a);
-	a = leader ? leader : a;
-	const struct sch_part *first = sch__first_part(st, a);
-	uint32_t tier = first ? sch__tier(first) : 0;
-	if (tier != sch__tier(part))
-		return tier < sch__tier(part);
-	return (a->queued ? a->queue_key : sch__queue_key(st, a)) > sch__queue_key_in(st, b, part);
-}
-
-bool sch__outranks(const struct sch_state *st, const struct sch_job *j, const struct sch_job *other)
-{
-	return j && other && j->priority > other->priority &&
-	       (st->accounts.policy.multifactor || j->priority_fixed || sch__job_kin(j) > sch__job_kin(other)) &&
-	       sch__behind(st, other, j);
 }
 
 int64_t sch__job_limit_in(const struct sch_job *j, const struct sch_part *p)
@@ -97,6 +63,15 @@ void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t 
 	numbers_set(st, &j->plan_gpu_set, &j->plan_gpu_set_count, gpu_set, j->plan_start_usec ? count : 0);
 }
 
+void sch__plan_set_detail(struct sch_job *j, const Mu__PlanDetail *detail)
+{
+	if (j->plan_detail)
+		mu__plan_detail__free_unpacked(j->plan_detail, NULL);
+	j->plan_detail = NULL;
+	if (detail && j->plan_start_usec > 0 && (detail->partition || detail->n_later))
+		j->plan_detail = sch__copy_message(&detail->base);
+}
+
 void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, const char *nodes,
 		   const uint32_t *tasks, size_t count, const uint32_t *gpus, size_t gpu_count)
 {
@@ -108,6 +83,8 @@ void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, 
 	numbers_set(st, &j->plan_tasks, &j->plan_task_count, tasks, count);
 	numbers_set(st, &j->plan_gpus, &j->plan_gpu_count, gpus, gpu_count);
 	sch__plan_set_gpus(st, j, NULL, 0);
+	sch__plan_set_detail(j, NULL);
+	sch__timeline_cache_drop_plans(st, j);
 	j->plan_start_usec = start_usec;
 	j->plan_claim = false;
 	sch__str_set(st, &j->plan_nodes, nodes);
@@ -124,6 +101,59 @@ void sch__plan_clear(struct sch_state *st, struct sch_job *j)
 {
 	if (j->plan_start_usec || j->plan_nodes || j->plan_task_count)
 		sch__plan_set(st, j, 0, NULL, NULL, 0, NULL, 0);
+}
+
+void sch__plan_advance(struct sch_state *st, struct sch_job *j)
+{
+	Mu__PlanDetail *old = j->plan_detail;
+
+	if (!old || !old->n_later || old->later[0]->start_usec <= 0) {
+		sch__plan_clear(st, j);
+		return;
+	}
+	const Mu__TaskPlan *next = old->later[0];
+	Mu__PlanDetail rest = *old;
+
+	rest.later++;
+	rest.n_later--;
+	j->plan_detail = NULL;
+	sch__plan_set(st, j, next->start_usec, next->nodes, next->tasks, next->n_tasks, next->gpus, next->n_gpus);
+	sch__plan_set_gpus(st, j, next->gpu_set, next->n_gpu_set);
+	sch__plan_set_detail(j, &rest);
+	j->plan_claim = next->claim;
+	mu__plan_detail__free_unpacked(old, NULL);
+}
+
+uint32_t sch__plan_count(const struct sch_job *j)
+{
+	if (j->plan_start_usec <= 0)
+		return 0;
+	return 1 + (j->plan_detail ? (uint32_t)j->plan_detail->n_later : 0);
+}
+
+Mu__TaskPlan sch__task_plan(const struct sch_job *j, uint32_t index)
+{
+	if (index)
+		return *j->plan_detail->later[index - 1];
+	return (Mu__TaskPlan){.start_usec = j->plan_start_usec,
+			      .claim = j->plan_claim,
+			      .nodes = (char *)sch__text(j->plan_nodes),
+			      .tasks = j->plan_tasks,
+			      .n_tasks = j->plan_task_count,
+			      .gpus = j->plan_gpus,
+			      .n_gpus = j->plan_gpu_count,
+			      .gpu_set = j->plan_gpu_set,
+			      .n_gpu_set = j->plan_gpu_set_count};
+}
+
+const struct sch_part *sch__plan_part(const struct sch_state *st, const struct sch_job *j)
+{
+	const char *name = j->plan_detail ? j->plan_detail->partition : NULL;
+
+	for (uint32_t i = 0; name && i < j->shape->part_count; i++)
+		if (sch__same(name, j->shape->part[i]->text) && sch__part(st, name))
+			return sch__part(st, name);
+	return sch__first_part(st, j);
 }
 
 /* ---- plans whose moment has come ---- */
@@ -149,7 +179,7 @@ static int64_t next_turn(const struct sch_state *st, int64_t since, int64_t now)
 	first = end < first ? end : first;
 	for (const struct sch_job *j = mu_map_seek(&st->plan_starts, NULL, 0, 0, &key, &len);
 	     j && j->plan_start_usec <= now; j = mu_map_seek(&st->plan_starts, key, len, 1, &key, &len)) {
-		const struct sch_part *p = sch__first_part(st, j);
+		const struct sch_part *p = sch__plan_part(st, j);
 		int64_t limit = p ? sch__job_limit_in(j, p) : 0,
 			until = j->plan_start_usec + sch__length(limit);
 		if (p && until > since + 1 && until < first)
@@ -191,29 +221,42 @@ int64_t sch__plans_due(const struct sch_state *st, int64_t since_usec)
 	return first == INT64_MAX ? 0 : first;
 }
 
-uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
-			 struct sch_pick *pick)
+uint32_t sch__task_plan_picks(const struct sch_state *st, const Mu__TaskPlan *plan, struct mu_arena *arena,
+			      struct sch_pick **ret)
 {
 	char **names;
 	size_t count;
-	if (!j->plan_nodes || !j->plan_task_count ||
-	    mu_hostlist_expand(j->plan_nodes->text, SCH_NODES_MAX, arena, &names, &count, NULL) ||
-	    count > st->node_count || (j->plan_task_count != 1 && j->plan_task_count != count) ||
-	    (j->plan_gpu_count > 1 && j->plan_gpu_count != count))
+	if (!plan->nodes || !*plan->nodes || !plan->n_tasks ||
+	    mu_hostlist_expand(plan->nodes, SCH_NODES_MAX, arena, &names, &count, NULL) ||
+	    count > st->node_count || (plan->n_tasks != 1 && plan->n_tasks != count) ||
+	    (plan->n_gpus > 1 && plan->n_gpus != count))
 		return 0;
+	struct sch_pick *pick = mu_arena_alloc(arena, count * sizeof(*pick));
 	for (size_t i = 0; i < count; i++) {
 		/* Plans are mostly runs of neighbours, which saves the search by name. */
 		uint32_t next = i ? pick[i - 1].node->rank + 1 : st->node_count;
 		bool follows = next < st->node_count && strcmp(st->by_rank[next]->row->name, names[i]) == 0;
 		pick[i].node = follows ? st->by_rank[next] : sch__node(st, names[i]);
-		pick[i].tasks = j->plan_tasks[j->plan_task_count == 1 ? 0 : i];
-		pick[i].gpus = !j->plan_gpu_count ? 0 : j->plan_gpus[j->plan_gpu_count == 1 ? 0 : i];
-		pick[i].idle = pick[i].optional_cpus = 0;
-		pick[i].gpu_set = j->plan_gpu_set_count == count ? j->plan_gpu_set[i] : 0;
+		pick[i].tasks = plan->tasks[plan->n_tasks == 1 ? 0 : i];
+		if (plan->n_gpus)
+			pick[i].gpus = plan->gpus[plan->n_gpus == 1 ? 0 : i];
+		pick[i].gpu_set = plan->n_gpu_set == count ? plan->gpu_set[i] : 0;
 		if (!pick[i].node)
 			return 0;
 	}
+	*ret = pick;
 	return (uint32_t)count;
+}
+
+uint32_t sch__plan_picks(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
+			 struct sch_pick *pick)
+{
+	Mu__TaskPlan plan = sch__task_plan(j, 0);
+	struct sch_pick *found = NULL;
+	uint32_t count = sch__task_plan_picks(st, &plan, arena, &found);
+	if (count)
+		memcpy(pick, found, count * sizeof(*pick));
+	return count;
 }
 
 static bool same_but_node(const Mu__AllocNode *a, const Mu__AllocNode *b)

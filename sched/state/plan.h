@@ -4,25 +4,31 @@
 
 #include "sched/record/state.h"
 
-int64_t sch__counted_from(const struct sch_job *j, int64_t now_usec); /* if J started now */
+/* From when plans count the run of a job that starts now. PLANNED_USEC is its planned start, or 0. */
+int64_t sch__counted_from(int64_t planned_usec, int64_t now_usec);
 int64_t sch__span(int64_t limit_sec);	/* how long a running job is expected to run, microseconds */
 int64_t sch__length(int64_t limit_sec); /* how long a waiting job needs its places */
 uint32_t sch__tier(const struct sch_part *p);
-bool sch__behind(const struct sch_state *st, const struct sch_job *a,
-		 const struct sch_job *b); /* A is visited after B */
-/* The same, but with the waiting job B at its place in the queue of PART, if that is not NULL. */
-bool sch__behind_in(const struct sch_state *st, const struct sch_job *a, const struct sch_job *b,
-		    const struct sch_part *part);
-/* True if J need not respect the planned start of OTHER, which may be NULL: J's priority is higher, and not
- * merely because it was submitted first. */
-bool sch__outranks(const struct sch_state *st, const struct sch_job *j, const struct sch_job *other);
 
 /* Planned starts of waiting jobs, as they stand in State */
 void sch__plan_set(struct sch_state *st, struct sch_job *j, int64_t start_usec, const char *nodes,
 		   const uint32_t *tasks, size_t count, const uint32_t *gpus, size_t gpu_count);
 /* Adds to the plan that was just set which GPUs it counts on; see sch_pick.gpu_set. */
 void sch__plan_set_gpus(struct sch_state *st, struct sch_job *j, const uint32_t *gpu_set, size_t count);
+/* Likewise its partition and the plans of further tasks. DETAIL is copied, and may be NULL. */
+void sch__plan_set_detail(struct sch_job *j, const Mu__PlanDetail *detail);
 void sch__plan_clear(struct sch_state *st, struct sch_job *j);
+/* A task of the array J starts: the next plan, if there is one, becomes its first. */
+void sch__plan_advance(struct sch_state *st, struct sch_job *j);
+/* Only an array has more than one plan. */
+uint32_t sch__plan_count(const struct sch_job *j);
+/* Borrows from J, and is not fit to be packed. */
+Mu__TaskPlan sch__task_plan(const struct sch_job *j, uint32_t index);
+/* The partition of J's plans; the first of J if it has none. NULL if J has no partition left. */
+const struct sch_part *sch__plan_part(const struct sch_state *st, const struct sch_job *j);
+/* The nodes of PLAN, in ARENA. Returns how many; 0 if one has gone. */
+uint32_t sch__task_plan_picks(const struct sch_state *st, const Mu__TaskPlan *plan, struct mu_arena *arena,
+			      struct sch_pick **ret);
 /* A plan whose moment has come needs its places for ever less, and keeps others away for ever less: when time
  * has gone on since BEFORE, wakes the pass if that alone may let a job start. Due: the next such moment after
  * SINCE; 0: none. */

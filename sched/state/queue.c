@@ -97,7 +97,10 @@ static void into_queues(struct sch_state *st, struct sch_job *j)
 		first->first_count++;
 		first_in(first, j);
 	}
-	sch__wake(st);
+	if (j->reason == REASON_None && !j->plan_start_usec)
+		sch__wake_for_new_job(st);
+	else
+		sch__wake(st);
 }
 
 /* When time alone may make J ready; 0: never. */

@@ -12,6 +12,7 @@
 #include "sched/state/account.h"
 #include "sched/state/digest.h"
 #include "sched/state/resv.h"
+#include "sched/state/resv_index.h"
 #include "sched/state/room.h"
 
 #define HOUR_SEC INT64_C(3600)
@@ -167,10 +168,7 @@ void sch__resv_node_flags(struct sch_state *st)
 
 bool sch__resv_parts(const struct sch_state *st)
 {
-	for (struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r))
-		if (r->part_count)
-			return true;
-	return false;
+	return sch__resv_index(st)->has_cores;
 }
 
 /* ---- who ---- */
@@ -350,16 +348,15 @@ bool sch__resv_mask(const struct sch_state *st, const struct sch_resv *in, int64
 	if (sch__resv_confines(st, in))
 		for (uint32_t i = 0; i < nodes->words; i++)
 			nodes->word[i] &= i < in->nodes.words ? in->nodes.word[i] : 0;
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
-		if (r->part_count || !sch__resv_bars(r, in, now, from, until))
-			continue;
-		struct mu_bits kept = {0};
-		mu_bits_copy(&kept, &r->nodes);
-		if (prevails(in))
-			mu_bits_andnot(&kept, &in->nodes);
-		mu_bits_andnot(nodes, &kept);
-		mu_bits_free(&kept);
-	}
+	const struct sch_resv_entry *entry = sch__resv_index(st)->entry;
+	struct mu_bits kept = {0};
+	for (uint32_t i = 0, count = sch__resvs_before(st, until); i < count; i++)
+		if (!entry[i].resv->part_count && sch__resv_bars(entry[i].resv, in, now, from, until))
+			mu_bits_or(&kept, &entry[i].resv->nodes);
+	if (prevails(in))
+		mu_bits_andnot(&kept, &in->nodes);
+	mu_bits_andnot(nodes, &kept);
+	mu_bits_free(&kept);
 	return mu_bits_count(nodes) != before;
 }
 
@@ -371,22 +368,28 @@ static const struct sch_resv_part *part_on(const struct sch_resv *r, const struc
 	return NULL;
 }
 
+void sch__resv_own_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
+			struct mu_bits *kept)
+{
+	if (prevails(in))
+		mu_bits_andnot(kept, &own->cpu);
+	for (uint32_t c = 0; c < own->node->row->cpus && sch__resv_confines(st, in); c++)
+		if (!mu_bits_test(&own->cpu, c))
+			mu_bits_set(kept, c);
+}
+
 void sch__resv_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
 		    int64_t from, int64_t until, struct mu_bits *ret)
 {
 	const struct sch_resv_part *own = in ? part_on(in, n) : NULL;
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
-		const struct sch_resv_part *p = part_on(r, n);
-		if (p && sch__resv_bars(r, in, st->cluster->now_usec, from, until))
+	const struct sch_resv_entry *entry = sch__resv_index(st)->entry;
+	for (uint32_t i = 0, count = sch__resvs_before(st, until); i < count; i++) {
+		const struct sch_resv_part *p = part_on(entry[i].resv, n);
+		if (p && sch__resv_bars(entry[i].resv, in, st->cluster->now_usec, from, until))
 			mu_bits_or(ret, &p->cpu);
 	}
-	if (!own)
-		return;
-	if (prevails(in))
-		mu_bits_andnot(ret, &own->cpu);
-	for (uint32_t c = 0; c < n->row->cpus && sch__resv_confines(st, in); c++)
-		if (!mu_bits_test(&own->cpu, c))
-			mu_bits_set(ret, c);
+	if (own)
+		sch__resv_own_cpus(st, in, own, ret);
 }
 
 static int64_t over_run_usec(const struct sch_state *st)
@@ -457,17 +460,27 @@ bool sch__resv_permits(const struct sch_state *st, const struct sch_job *j, cons
 
 /* ---- for a pass ---- */
 
+static int by_name(const void *a, const void *b)
+{
+	const struct sch_resv *const *x = a, *const *y = b;
+	return strcmp((*x)->row->name, (*y)->row->name);
+}
+
 /* Reservations that J may run in, in the order in which they are tried; the last may be NULL: in none. */
 uint32_t sch__resv_choices(const struct sch_state *st, const struct sch_job *j, const struct sch_resv **ret)
 {
 	struct sch_resv_asker who;
-	uint32_t n = 0;
+	const struct sch_resv_index *index = sch__resv_index(st);
+	uint32_t n = 0, count = j->resv_want || index->has_active_magnetic ? index->count : 0;
 	sch__resv_asker(j, &who);
-	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
+	for (uint32_t i = 0; i < count; i++) {
+		const struct sch_resv *r = index->entry[i].resv;
 		bool pulls = !j->resv_want && r->row->active && sch__resv_flag(r, RESV_FLAG_MAGNETIC);
 		if (pulls ? sch__resv_lists(st, r, &who) : sch__resv_wanted_by(r, j) && sch__resv_open_to(st, r, &who))
 			ret[n++] = r;
 	}
+	if (n > 1)
+		qsort(ret, n, sizeof(ret[0]), by_name);
 	if (!j->resv_want)
 		ret[n++] = NULL;
 	return n;

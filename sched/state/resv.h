@@ -74,6 +74,9 @@ bool sch__resv_parts(const struct sch_state *st);
 /* CPUs of N that are kept from a job in IN for the span, into RET. */
 void sch__resv_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_node *n,
 		    int64_t from, int64_t until, struct mu_bits *ret);
+/* Adjusts KEPT, the CPUs that other reservations keep of a node, for a job in IN, which has OWN there. */
+void sch__resv_own_cpus(const struct sch_state *st, const struct sch_resv *in, const struct sch_resv_part *own,
+			struct mu_bits *kept);
 /* Does a job with --reservation=NAMES start although its time limit outlasts the reservation, and end with it?
  * Not if it has a choice of reservations or a minimum time. */
 bool sch__resv_cuts_short(const struct sch_state *st, const char *names, int64_t time_min_sec);

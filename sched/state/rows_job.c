@@ -174,6 +174,7 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	row->depend_state = j->depend;
 	SCH_SET(row, depend_due_usec, j->depend_due_usec);
 	row->plan_nodes = (char *)sch__text(j->plan_nodes);
+	row->plan_detail = j->plan_detail;
 	row->plan_tasks = j->plan_tasks;
 	row->n_plan_tasks = j->plan_task_count;
 	row->plan_gpus = j->plan_gpus;
@@ -418,6 +419,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	sch__plan_set(st, j, row->plan_start_usec, row->plan_nodes, row->plan_tasks, row->n_plan_tasks,
 		      row->plan_gpus, row->n_plan_gpus);
 	sch__plan_set_gpus(st, j, row->plan_gpu_set, row->n_plan_gpu_set);
+	sch__plan_set_detail(j, row->plan_detail);
 	j->plan_claim = row->plan_claim;
 	j->special_exit = row->special_exit;
 	j->errands = row->errands;

@@ -122,7 +122,6 @@ CYCLES = {
                    "precedence queue resv room rows rows_job share tally topology",
     "sched/select": "place share_timeline timeline",
     "sched/job": "depend errand evolve_attempt evolve_job evolve_update het preempt shrink suspend",
-    "sched/backfill": "pass_preempt together",
     "sched/sim": "whatif_common whatif_learn whatif_moved",
     "log/raft": "replica replica_found replica_member replica_peers",
     "log/ctld/view": "base snapshot",

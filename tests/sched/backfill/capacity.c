@@ -11,18 +11,29 @@ static unsigned long ruled_out;
 
 #define SCH_FULL_VISITS full_visits
 #define sch__capacity_rules_out uncounted_rules_out
+#define sch__may_fit_now real_may_fit_now
 #include "sched/backfill/capacity.c" // NOLINT(bugprone-suspicious-include): compiled with a variable threshold
 #undef sch__capacity_rules_out
+#undef sch__may_fit_now
 
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
 __typeof__(sch_decide) __real_sch_decide, __wrap_sch_decide;
 __typeof__(uncounted_rules_out) sch__capacity_rules_out;
+__typeof__(real_may_fit_now) sch__may_fit_now;
 
-bool sch__capacity_rules_out(struct sch_pass *p, struct sch_lane *lane, const struct sch_job *job)
+bool sch__capacity_rules_out(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
-	bool yes = uncounted_rules_out(p, lane, job);
+	bool yes = uncounted_rules_out(c, q, job);
 	ruled_out += yes;
 	return yes;
+}
+
+bool sch__may_fit_now(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		      const struct sch_minimum *least, int64_t length_usec)
+{
+	bool may_fit = full_visits == UINT32_MAX || real_may_fit_now(c, q, job, least, length_usec);
+	ruled_out += !may_fit;
+	return may_fit;
 }
 
 static void pack_decision(const struct sch_state *st, uint32_t visits, struct mu_buf *out)
@@ -32,7 +43,7 @@ static void pack_decision(const struct sch_state *st, uint32_t visits, struct mu
 	Mu__Event *event = NULL;
 	full_visits = visits;
 	__real_sch_decide(st, UINT32_MAX, &arena, &event);
-	full_visits = UINT32_MAX;
+	full_visits = UINT32_MAX - 1;
 	if (event) {
 		const Mu__Decided *d = event->decided;
 		effects.start = d->start;

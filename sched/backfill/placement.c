@@ -1,0 +1,510 @@
+/* sched/backfill/placement.c: see placement.h. */
+#include "sched/backfill/placement.h"
+
+#include "sched/backfill/capacity.h"
+#include "sched/backfill/limit_guard.h"
+#include "sched/backfill/planning.h"
+#include "sched/policy/limit.h"
+#include "sched/select/choose.h"
+#include "sched/select/company.h"
+#include "sched/select/veil.h"
+#include "sched/state/demand.h"
+#include "sched/state/job_ids.h"
+#include "sched/state/plan.h"
+#include "sched/state/resv_index.h"
+#include "sched/state/room.h"
+#include "sched/state/tally.h"
+
+enum { MINUTE_SEC = 60, STEPS_PER_ALLOCATION = 16 };
+
+/* One search, for one time limit. */
+struct search {
+	struct sch_cycle *c;
+	const struct sch_scope *scope;
+	struct sch_placement *p;
+	struct sch_need need;
+	struct sch_view view;
+	int64_t end_usec;   /* of the job, if it starts now */
+	int64_t until_usec; /* how far it must look for plans */
+	bool is_due;	    /* its planned start has come */
+};
+
+/* The planned start by which the decision will be applied. Each task that starts uses up one plan of the row. */
+static int64_t planned_start(const struct sch_cycle *c, const struct sch_job *job)
+{
+	uint32_t started = job->plan_start_usec ? sch__tasks_started(c, job) : 0;
+
+	return started < sch__plan_count(job) ? sch__task_plan(job, started).start_usec : 0;
+}
+
+static int64_t limit_of(const struct sch_placement *p)
+{
+	return p->limit_sec ? p->limit_sec : sch__job_limit_in(p->job, p->request->need.part);
+}
+
+static int64_t expected_end(const struct sch_cycle *c, const struct sch_placement *p)
+{
+	int64_t from = sch__counted_from(planned_start(c, p->job), c->now_usec);
+
+	return from + sch__resv_length(c->st, p->resv, from, sch__span(limit_of(p)));
+}
+
+/* ---- reservations ---- */
+
+bool sch__mask_reserved(struct sch_cycle *c, const struct sch_resv *resv, int64_t until_usec,
+			struct mu_bits *nodes)
+{
+	uint32_t count = sch__resvs_before(c->st, until_usec), words = c->st->node_count / 64 + 1;
+
+	if (resv) {
+		c->steps += count;
+		return sch__resv_mask(c->st, resv, c->now_usec, until_usec, nodes);
+	}
+	if (!count)
+		return false;
+	struct mu_bits *open = mu_map_get_u64(&c->resv_masks, (uint64_t)until_usec);
+
+	if (!open) {
+		open = mu_arena_reserve(c->arena, sizeof(*open));
+		*open = (struct mu_bits){mu_arena_reserve(c->arena, words * sizeof(uint64_t)), words};
+		memset(open->word, UINT8_MAX, words * sizeof(uint64_t));
+		(void)sch__resv_mask(c->st, NULL, c->now_usec, until_usec, open);
+		mu_map_put_u64(&c->resv_masks, (uint64_t)until_usec, open);
+		c->steps += count;
+	}
+	mu_bits_and(nodes, open);
+	return true;
+}
+
+/* ---- from nodes to CPUs and devices ---- */
+
+/* Where GPUs are shared it matters which one a job gets: it takes one that no planned job counts on, if it can. */
+static Mu__AllocNode *allocate_on(const struct search *s, const struct sch_pick *pick)
+{
+	struct sch_cycle *c = s->c;
+	struct sch_node *n = pick->node;
+
+	c->steps += STEPS_PER_ALLOCATION;
+	if (!n->sharing || !s->need.gpu_shares.enforced || s->need.exclusive || !c->line ||
+	    !c->line->spans[n->rank])
+		return sch__cut_in(&s->need, &c->overlay, pick, c->arena);
+	struct sch_overlay window = sch__line_window(c->line, &s->view, c->now_usec, expected_end(c, s->p));
+	struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena);
+	struct sch_gpu_load *load_now = room->load, *load_planned = sch__line_room(&window, n)->load;
+
+	room->load = load_planned;
+	struct sch_pick fit = sch__fit(&s->need, n, room);
+
+	if (fit.tasks < pick->tasks || fit.gpus < pick->gpus)
+		room->load = load_now;
+	Mu__AllocNode *row = sch__cut_in(&s->need, &c->overlay, pick, c->arena);
+
+	room->load = load_now;
+	return row;
+}
+
+static uint32_t exceeded_limit(const struct sch_cycle *c, struct sch_placement *p)
+{
+	const struct sch_part *part = p->request->need.part;
+
+	if (!c->st->accounts.policy.limits)
+		return REASON_None;
+	sch__demand_rows(c->st, p->job, part, p->start->alloc, p->count, &p->demand);
+	return sch__limit_start(c->st, p->job, part, &p->demand, p->job->time_limit_sec, &c->extra);
+}
+
+/* Fills in the placement from the first COUNT nodes of c->pick. */
+static void allocate(const struct search *s, uint32_t count)
+{
+	struct sch_cycle *c = s->c;
+	struct sch_placement *p = s->p;
+	struct sch_pick *pick = mu_arena_dup(c->arena, c->pick, count * sizeof(*pick));
+	Mu__Start *start = mu_arena_reserve(c->arena, sizeof(*start));
+	bool has_optional_cpus = false;
+
+	mu__start__init(start);
+	SCH_SET(start, job, p->job->id);
+	SCH_SET(start, attempt, sch__next_attempt(p->job));
+	SCH_SET(start, limit_sec, p->limit_sec);
+	start->partition = s->need.part->row->conf->name;
+	start->reservation = p->resv ? p->resv->row->name : NULL;
+	start->alloc = mu_arena_alloc(c->arena, (count + 1) * sizeof(void *));
+	start->n_alloc = count;
+	for (uint32_t i = 0; i < count; i++) {
+		start->alloc[i] = allocate_on(s, &pick[i]);
+		has_optional_cpus = has_optional_cpus || pick[i].optional_cpus;
+		if (!s->scope->urgent && mu_bits_test(&c->awaited, pick[i].node->rank))
+			SCH_SET(start, backfilled, true);
+	}
+	p->pick = pick;
+	p->count = count;
+	p->start = start;
+	p->reason = exceeded_limit(c, p);
+	/* CPUs that the job does not need must not take it over a limit, or be missing for its other components. */
+	if (!has_optional_cpus || !(p->reason || p->job->het_count))
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		pick[i].optional_cpus = 0;
+		start->alloc[i] = allocate_on(s, &pick[i]);
+	}
+	p->reason = exceeded_limit(c, p);
+}
+
+/* ---- nodes ---- */
+
+bool sch__cpus_are_near(struct sch_cycle *c, const struct sch_need *need, uint32_t count)
+{
+	for (const struct sch_pick *pick = c->pick; pick < c->pick + count; pick++, c->steps++) {
+		struct sch_pick fit = sch__fit_in(need, &c->overlay, pick->node);
+
+		if (fit.tasks < pick->tasks || fit.gpus < pick->gpus)
+			return false;
+	}
+	return true;
+}
+
+static uint32_t planned_nodes(const struct search *s, const struct sch_search *among)
+{
+	const struct sch_plan *plan = sch__line_plans(s->c->line, s->p->job->id);
+
+	if (!plan || plan->part != s->need.part ||
+	    !sch__line_holds(s->c->line, among, plan, s->c->now_usec, s->until_usec))
+		return 0;
+	memcpy(s->c->pick, plan->pick, plan->count * sizeof(*plan->pick));
+	return plan->count;
+}
+
+/* Below level 4, a plan outlives changes to its job. True if a search among the nodes of c->pick takes them all, for
+ * the same totals. */
+static bool picks_match_request(const struct search *s, uint32_t count)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_cycle *c = s->c;
+	struct sch_pick *found = mu_arena_reserve(c->arena, (count + 1) * sizeof(*found));
+	int64_t tasks = 0, gpus = 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		mu_bits_set(&nodes, c->pick[i].node->rank);
+	if (sch__choose(&s->need, &c->overlay, &nodes, &s->p->request->required, NULL, &c->steps, found) !=
+	    count)
+		return false;
+	for (uint32_t i = 0; i < count; i++) {
+		tasks += (int64_t)found[i].tasks - c->pick[i].tasks;
+		gpus += (int64_t)found[i].gpus - c->pick[i].gpus;
+	}
+	return !tasks && !gpus;
+}
+
+static uint32_t select_beside_plans(const struct search *s, const struct mu_bits *nodes)
+{
+	struct sch_search among = {
+	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &s->view};
+	struct sch_line *line = sch__cycle_line(s->c);
+	uint32_t count = s->scope->planned_nodes
+			     ? planned_nodes(s, &among)
+			     : sch__line_choose(line, &among, s->c->now_usec, s->until_usec, s->c->pick);
+
+	/* Where CPUs are shared, a search assumes that the job takes the most it could of each node, and so may fail
+	 * although the planned tasks fit. */
+	if (!count && s->is_due && s->need.share_full > 1 && !s->p->job->het_count) {
+		count = planned_nodes(s, &among);
+		if (count && !picks_match_request(s, count))
+			return 0;
+	}
+	return s->need.near && !sch__cpus_are_near(s->c, &s->need, count) ? 0 : count;
+}
+
+static bool plans_bind(const struct sch_cycle *c)
+{
+	bool any = c->line ? c->line->plan_count > 0 : c->st->plans.count > 0;
+
+	return any && (c->st->config.backfill || c->claims);
+}
+
+/* Whether the job looks where every job does, so that what is known of the available nodes holds for it. */
+static bool has_plain_scope(const struct search *s)
+{
+	return s->scope->nodes == &s->c->available && !s->scope->wait_usec && !s->p->job->het_count;
+}
+
+static uint32_t select_nodes(const struct search *s)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_cycle *c = s->c;
+	const struct sch_request *request = s->p->request;
+
+	mu_bits_copy(&nodes, &request->nodes);
+	mu_bits_and(&nodes, s->scope->nodes);
+	c->steps += c->st->node_count / 1024;
+	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
+
+	if (plans_bind(c) || s->scope->planned_nodes)
+		return select_beside_plans(s, &nodes);
+	bool is_shared = has_plain_scope(s) && !masked && s->need.max_nodes == request->need.max_nodes;
+	uint32_t count = sch__choose(&s->need, &c->overlay, &nodes, &request->required,
+				     is_shared ? &request->notes->first_node : NULL, &c->steps, c->pick);
+
+	if (is_shared && !count)
+		request->notes->no_room = true;
+	return count;
+}
+
+static struct search search_for(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+{
+	const struct sch_state *st = c->st;
+	const struct sch_job *job = p->job;
+	int64_t now = c->now_usec, planned = planned_start(c, job);
+	int64_t length = sch__resv_length(st, p->resv, now, sch__length(limit_of(p)));
+	struct search s = {.c = c,
+			   .scope = scope,
+			   .p = p,
+			   .need = p->request->need,
+			   .view = sch__cycle_view(c, scope, job, p->request->need.part, p->resv)};
+
+	s.need.packing = !st->config.first_fit && !job->het_count && sch__since(st, SCH_LEVEL_TASK_LAYOUT);
+	s.view.cores_masked = sch__resv_parts(st);
+	s.end_usec = now + length + scope->wait_usec;
+	s.until_usec = s.end_usec;
+	s.is_due = planned && planned <= now;
+	if (s.is_due) /* It may have its promised place, whatever is planned behind that. */
+		s.until_usec = (planned + length > now ? planned + length : now + 1) + scope->wait_usec;
+	/* If its whole promised span is over it would meet no plan, but it may not take what was freed for a claim. */
+	if (s.until_usec <= now + 1 && !job->plan_claim && c->claims) {
+		s.view.plans = SCH_SEE_CLAIMS;
+		s.until_usec = now + 2;
+	}
+	return s;
+}
+
+static bool passes_quick_test(struct sch_cycle *c, const struct sch_scope *scope,
+			      const struct sch_placement *p)
+{
+	const struct sch_request *request = p->request;
+	int64_t planned = planned_start(c, p->job);
+
+	if (scope->nodes != &c->available || p->job->het_count)
+		return true;
+	if (request->notes->no_room)
+		return false;
+	/* The totals count the plans ahead and all reservations against the job, for its whole length. */
+	if (!c->st->config.backfill || scope->urgent || p->resv || (planned && planned <= c->now_usec))
+		return true;
+	return sch__may_fit_now(c, sch__queue_of(c, request->need.part), p->job, &request->least,
+				sch__length(limit_of(p)));
+}
+
+/* Whether the job fits with LIMIT_SEC (0: its own) on at most MAX_NODES (0: any number). */
+static bool fits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p,
+		 int64_t limit_sec, uint32_t max_nodes)
+{
+	struct sch_veil veil;
+
+	p->limit_sec = limit_sec;
+	if (!passes_quick_test(c, scope, p))
+		return false;
+	struct search s = search_for(c, scope, p);
+
+	if (max_nodes)
+		s.need.max_nodes = max_nodes;
+	sch__veil_on(&veil, &c->overlay, c->arena, p->resv, c->now_usec, s.end_usec);
+	c->steps += 2 * (uint64_t)veil.count;
+	uint32_t count = select_nodes(&s);
+
+	if (count)
+		allocate(&s, count);
+	sch__veil_off(&veil);
+	return count > 0;
+}
+
+/* ---- the time limit and the number of nodes ---- */
+
+/* The whole minutes that are left of the job's reservation, in seconds, where only --time-min lets it in; else 0. */
+static int64_t rest_of_resv_sec(const struct sch_cycle *c, const struct sch_placement *p)
+{
+	const struct sch_job *job = p->job;
+
+	if (!p->resv || !job->resv_want || !job->limit_given || job->het_count)
+		return 0;
+	int64_t left = (sch__resv_job_end(c->st, p->resv) - c->now_usec) / SCH_USEC / MINUTE_SEC * MINUTE_SEC;
+
+	return sch__job_limit_may(job, p->request->need.part, left) ? left : 0;
+}
+
+/* With its own limit or, where --time-min allows it, with the longest of the shorter ones, to the minute. */
+static bool fits_longest(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p,
+			 uint32_t max_nodes)
+{
+	const struct sch_part *part = p->request->need.part;
+	int64_t rest = rest_of_resv_sec(c, p), least = p->job->time_min_sec;
+
+	if (fits(c, scope, p, rest, max_nodes))
+		return true;
+	if (!c->st->config.backfill || p->job->het_count || !sch__job_limit_may(p->job, part, least) ||
+	    !fits(c, scope, p, least, max_nodes))
+		return false;
+	int64_t over = rest ? rest : sch__job_limit_in(p->job, part);
+
+	if (over < 0)
+		over = least + c->st->config.bf_window_usec / SCH_USEC;
+	while (over - least > MINUTE_SEC) {
+		int64_t half = (over - least) / 2 / MINUTE_SEC * MINUTE_SEC;
+		int64_t middle = least + (half ? half : MINUTE_SEC);
+
+		if (fits(c, scope, p, middle, max_nodes))
+			least = middle;
+		else
+			over = middle;
+	}
+	return fits(c, scope, p, least, max_nodes);
+}
+
+/* The same, on fewer nodes where the job names a range and a limit asks for it. */
+static bool fits_within_limits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+{
+	const struct sch_shape *shape = p->job->shape;
+	uint32_t best = 0;
+
+	if (!fits_longest(c, scope, p, 0))
+		return false;
+	if (!p->reason || p->count <= shape->nodes_min || !shape->nodes_max || p->job->het_count)
+		return true;
+	for (uint32_t low = shape->nodes_min, over = p->count; low < over;) {
+		uint32_t middle = low + (over - low) / 2;
+		bool has_room = fits_longest(c, scope, p, middle);
+
+		if (has_room && p->reason) {
+			over = middle;
+			continue;
+		}
+		best = has_room ? middle : best;
+		low = middle + 1;
+	}
+	return fits_longest(c, scope, p, best);
+}
+
+/* For a job that has its nodes. */
+static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope *scope,
+				     struct sch_placement *p)
+{
+	struct sch_limit_taker taker = {
+	    p->job, p->request->need.part, &p->demand, expected_end(c, p), &c->extra, &c->steps};
+
+	if (p->reason)
+		return SCH_OVER_LIMIT;
+	if (scope->urgent || p->job->plan_claim || !sch__limit_guard_refuses(c, &taker))
+		return SCH_FITS;
+	p->reason = REASON_Priority;
+	return SCH_DEFERS;
+}
+
+enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
+{
+	const struct sch_part *part = p->request->need.part;
+	int64_t now = c->now_usec, rest = rest_of_resv_sec(c, p),
+		length = sch__length(sch__job_limit_in(p->job, part));
+
+	p->reason = sch__resv_reason(c->st, p->job, p->resv, now, rest ? rest * SCH_USEC : length);
+	if (!p->reason && p->job->licenses) {
+		struct sch_view view = sch__cycle_view(c, scope, p->job, part, p->resv);
+
+		if (!sch__line_licences(sch__cycle_line(c), &view, now,
+					now + sch__resv_length(c->st, p->resv, now, length)))
+			p->reason = REASON_Licenses;
+	}
+	if (p->reason)
+		return SCH_NOT_NOW;
+	if (fits_within_limits(c, scope, p))
+		return judge_limits(c, scope, p);
+	/* Plans and preemption know only the job's whole limit. */
+	p->reason = rest ? REASON_Reservation : REASON_None;
+	return rest ? SCH_NOT_NOW : SCH_NO_ROOM;
+}
+
+enum sch_outcome sch__place_in_any_resv(struct sch_cycle *c, const struct sch_scope *scope,
+					struct sch_placement *p)
+{
+	uint32_t count = sch__resv_choices(c->st, p->job, c->choices);
+	uint32_t first_reason = count ? REASON_None : REASON_Reservation;
+
+	if (p->job->resv_want || count > 1)
+		c->steps += c->st->resvs.count / 4;
+	p->resv = NULL;
+	for (uint32_t i = 0; i < count; i++) {
+		p->resv = c->choices[i];
+		if (!p->resv) /* It does not wait for a magnetic reservation, which it never asked for. */
+			first_reason = REASON_None;
+		enum sch_outcome outcome = sch__place(c, scope, p);
+
+		if (outcome != SCH_NO_ROOM && outcome != SCH_NOT_NOW)
+			return outcome;
+		if (!first_reason)
+			first_reason = p->reason;
+	}
+	p->reason = first_reason;
+	return first_reason ? SCH_NOT_NOW : SCH_NO_ROOM;
+}
+
+enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope *scope,
+				     struct sch_placement *p, uint32_t count)
+{
+	p->limit_sec = 0;
+	struct search s = search_for(c, scope, p);
+
+	allocate(&s, count);
+	return judge_limits(c, scope, p);
+}
+
+/* ---- starting ---- */
+
+void sch__take(struct sch_cycle *c, const struct sch_placement *p)
+{
+	const struct sch_job *job = p->job;
+	const struct sch_need *need = &p->request->need;
+	uint32_t tasks = job->shape->grows ? UINT32_MAX : job->shape->ntasks;
+	int64_t end = expected_end(c, p);
+
+	if (c->st->accounts.policy.limits)
+		sch__limit_note(c->st, job, need->part, &p->demand, job->time_limit_sec, 1, &c->extra);
+	for (uint32_t i = 0; i < p->count; i++) {
+		const struct sch_node *n = p->pick[i].node;
+		struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena);
+		Mu__AllocNode *row = p->start->alloc[i];
+		struct sch_begun begun = {n, row, end, need->exclusive, job, need->part};
+
+		sch__room_take_row(room, n, row, need->exclusive);
+		if (sch__room_full(room, n))
+			mu_bits_clear(&c->available, n->rank);
+		/* With more nodes than tasks, the last nodes have none. */
+		SCH_SET(row, tasks, row->tasks < tasks ? row->tasks : tasks);
+		tasks -= row->tasks;
+		sch__list_add(c, &c->begun, mu_arena_dup(c->arena, &begun, sizeof begun));
+		if (c->line)
+			sch__line_ends(c->line, n, job, need->part, row, need->exclusive, end);
+		if (need->careful)
+			sch__guest_add(&c->overlay, n, job, need->part, sch__row_cpus(row, c->arena),
+				       c->arena);
+	}
+	if (c->line)
+		sch__line_lic(c->line, job, c->now_usec, c->now_usec + sch__span(limit_of(p)), NULL);
+}
+
+void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t count)
+{
+	Mu__Start *first = p[0]->start;
+	uint32_t rows = 0;
+
+	if (count > 1)
+		first->with = mu_arena_reserve(c->arena, count * sizeof(void *));
+	for (uint32_t k = 0; k < count; k++) {
+		sch__fold_allocs(p[k]->start, c->arena);
+		if (k)
+			first->with[first->n_with++] = p[k]->start;
+		sch__take_task(c, p[k]->job, p[k]->start);
+		sch__plans_after_start(c, p[k]->job, p[k]->resv);
+		rows += 1 + p[k]->count;
+	}
+	sch__list_add(c, &c->starts, first);
+	sch__cycle_charge(c, mu__start__get_packed_size(first) + 4, rows);
+	c->load_version++;
+	c->settled = false;
+}

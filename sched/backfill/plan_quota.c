@@ -1,0 +1,264 @@
+/* sched/backfill/plan_quota.c: see plan_quota.h. */
+#include "sched/backfill/plan_quota.h"
+
+#include <assert.h>
+
+#include "sched/backfill/responsive_plans.h"
+#include "sched/policy/limit.h"
+#include "sched/state/fairshare.h"
+#include "sched/state/plan.h"
+#include "sched/state/queue.h"
+
+/* ---- pools ---- */
+
+/* Starts a pool with Q, and merges into it the pools of earlier queues that share a node with Q. */
+static void add_pool(struct sch_cycle *c, struct sch_queue *q)
+{
+	q->pool = mu_arena_alloc(c->arena, sizeof(*q->pool));
+	if (!q->part->queue.count)
+		return;
+	mu_bits_copy(&q->pool->nodes, &q->part->nodes);
+	for (const struct sch_queue *earlier = c->queue; earlier < q; earlier++) {
+		struct sch_pool *other = earlier->pool;
+
+		if (!mu_bits_intersects(&other->nodes, &q->part->nodes))
+			continue;
+		mu_bits_or(&q->pool->nodes, &other->nodes);
+		mu_bits_free(&other->nodes);
+		other->merged_into = q->pool;
+	}
+}
+
+static void open_pools(struct sch_cycle *c)
+{
+	for (uint32_t i = 0; i < c->queue_count; i++)
+		add_pool(c, &c->queue[i]);
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
+		while (q->pool->merged_into)
+			q->pool = q->pool->merged_into;
+		mu_bits_free(&q->pool->nodes);
+	}
+}
+
+/* ---- counting ---- */
+
+static uint32_t beyond_first(uint32_t plans)
+{
+	return plans ? plans - 1 : 0;
+}
+
+static uint32_t plans_of_user(const struct sch_cycle *c, uint32_t uid)
+{
+	const uint32_t *count = mu_map_get_u64(&c->user_plans, uid);
+
+	return count ? *count : 0;
+}
+
+void sch__quota_count(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, int plans)
+{
+	assert(plans >= 0 || q->plans >= (uint32_t)-plans);
+	q->pool->extra -= beyond_first(q->plans);
+	q->plans += (uint32_t)plans;
+	q->pool->extra += beyond_first(q->plans);
+	q->pool->plans += (uint32_t)plans;
+	if (!c->st->config.bf_max_user)
+		return;
+	uint32_t *count = mu_map_get_u64(&c->user_plans, job->who->uid);
+
+	if (!count) {
+		count = mu_arena_alloc(c->arena, sizeof(*count));
+		mu_map_put_u64(&c->user_plans, job->who->uid, count);
+	}
+	*count += (uint32_t)plans;
+}
+
+void sch__quota_count_ahead(struct sch_queue *q, const struct sch_job *job, int plans)
+{
+	assert(plans >= 0 || q->plans_ahead >= (uint32_t)-plans);
+	q->pool->extra_ahead -= beyond_first(q->plans_ahead);
+	q->plans_ahead += (uint32_t)plans;
+	q->pool->extra_ahead += beyond_first(q->plans_ahead);
+	q->pool->plans_ahead += (uint32_t)plans;
+	if (!job->resv_want)
+		q->unreserved_plans_ahead += (uint32_t)plans;
+}
+
+void sch__quota_open(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	open_pools(c);
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_part *part = job->queued ? sch__plan_part(c->st, job) : NULL;
+
+		if (!part)
+			continue;
+		struct sch_queue *q = sch__queue_of(c, part);
+		struct sch_rank rank = sch__rank(c->st, job, part);
+
+		if (!q->pool->plans || sch__is_ahead(&q->pool->last, &rank))
+			q->pool->last = rank;
+		sch__quota_count(c, q, job, (int)sch__plan_count(job));
+		c->claims = c->claims || job->plan_claim;
+	}
+}
+
+void sch__quota_catch_up(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id)); c->steps++) {
+		struct sch_plan_summary plans = sch__cycle_plans(c, job);
+		struct sch_queue *q = job->queued && plans.part ? sch__queue_of(c, plans.part) : NULL;
+
+		if (!q || !sch__cycle_has_passed(c, q, job))
+			continue;
+		sch__quota_count_ahead(q, job, (int)plans.count);
+		sch__quota_passed(c, q, job, plans.count);
+	}
+}
+
+static uint32_t most_plans_of_array(const struct sch_state *st)
+{
+	return sch__since(st, SCH_LEVEL_PLANS) && st->config.backfill ? st->config.bf_max_array : 1;
+}
+
+void sch__quota_passed(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+		       uint32_t plans)
+{
+	struct sch_passed_job passed = {.job = job, .part = q->part};
+
+	sch__list_add(c, &c->passed_jobs, mu_arena_dup(c->arena, &passed, sizeof passed));
+	c->load_version++;
+	/* Nobody is newly promised what the further tasks of the array will want first. */
+	if (job->tasks && plans >= most_plans_of_array(c->st) && sch__tasks_ready(c, job) > plans)
+		mu_bits_or(&c->array_nodes, &sch__cycle_request(c, job, q->part)->nodes);
+}
+
+/* ---- the rules ---- */
+
+uint32_t sch__plans_wanted(const struct sch_cycle *c, const struct sch_job *job)
+{
+	if (!job->tasks)
+		return 1;
+	uint32_t ready = sch__tasks_ready(c, job), most = most_plans_of_array(c->st);
+
+	if (!most) /* It may still have a claim. */
+		most = 1;
+	return ready < most ? ready : most;
+}
+
+bool sch__plans_in(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	if (sch__first_part(c->st, job) == q->part)
+		return true;
+	return c->st->config.backfill && !job->het_count && sch__since(c->st, SCH_LEVEL_PLANS);
+}
+
+uint32_t sch__plan_depth(const struct sch_state *st)
+{
+	uint64_t depth = 2 * (uint64_t)st->config.bf_max_job;
+
+	return depth > SCH_PLAN_DEPTH ? (uint32_t)(depth < INT32_MAX ? depth : INT32_MAX) : SCH_PLAN_DEPTH;
+}
+
+/* Whether a partition with PLANS may have another, in a pool with EXTRA. */
+static bool is_below_limit(const struct sch_cycle *c, uint32_t plans, uint32_t extra)
+{
+	const struct sch_config_rec *config = &c->st->config;
+
+	if (!config->backfill)
+		return true;
+	return plans ? extra + 1 < config->bf_max_job : config->bf_max_job > 0;
+}
+
+static bool is_within_responsive_depth(const struct sch_cycle *c, const struct sch_queue *q,
+				       const struct sch_job *job)
+{
+	return job->resv_want || q->unreserved_plans_ahead < sch__responsive_depth(c->st);
+}
+
+bool sch__may_keep_plan(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			bool firm)
+{
+	const struct sch_state *st = c->st;
+
+	if (!is_below_limit(c, q->plans_ahead, q->pool->extra_ahead) ||
+	    (job->tasks && !st->config.bf_max_array))
+		return false;
+	if (st->accounts.policy.responsive && !firm && !is_within_responsive_depth(c, q, job) &&
+	    !sch__clearly_outranks_some(st, job, q->part))
+		return false;
+	return !st->config.backfill ||
+	       !(sch__job_flag(st, job, QOS_NoReserve) || sch__below_reserve_priority(st, job, q->part));
+}
+
+/* Only a new job, or one of higher priority, may push a plan behind it over the limit. */
+static bool may_push_out(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	struct sch_rank rank = sch__rank(c->st, job, q->part);
+
+	return job->reason == REASON_None || sch__outranks(&rank, &q->pool->last);
+}
+
+bool sch__may_add_plan(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+		       const struct mu_bits *nodes)
+{
+	const struct sch_config_rec *config = &c->st->config;
+	/* With bf_max_job_user the site wants plans to reach past one user's many jobs. */
+	bool too_deep = q->plans_ahead && q->waiting >= sch__plan_depth(c->st) && !config->bf_max_user;
+
+	if (too_deep || !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead))
+		return false;
+	if (!is_below_limit(c, q->plans, q->pool->extra) && !may_push_out(c, q, job))
+		return false;
+	if (config->bf_max_part && q->plans >= config->bf_max_part && !c->st->accounts.policy.responsive)
+		return false;
+	if (config->bf_max_user && plans_of_user(c, job->who->uid) >= config->bf_max_user)
+		return false;
+	if (c->min_age_usec && c->now_usec - job->eligible_usec < c->min_age_usec)
+		return false;
+	if (nodes && mu_bits_intersects(nodes, &c->array_nodes))
+		return false;
+	return sch__may_keep_plan(c, q, job, false);
+}
+
+bool sch__quota_is_spent(const struct sch_cycle *c, const struct sch_queue *q)
+{
+	return q->plans == q->plans_ahead && !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead);
+}
+
+bool sch__quota_is_exceeded(const struct sch_cycle *c, const struct sch_queue *q)
+{
+	return c->st->accounts.policy.responsive || q->pool->extra >= c->st->config.bf_max_job;
+}
+
+static const struct mu_bits *nodes_wanted(const struct sch_request *request)
+{
+	bool by_name = mu_bits_count(&request->required) >= request->least.nodes;
+
+	return by_name ? &request->required : &request->nodes;
+}
+
+bool sch__plans_beyond_window(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			      const struct sch_request *request)
+{
+	const struct mu_bits *nodes = nodes_wanted(request);
+
+	if (!q->plans_ahead || (c->st->accounts.policy.responsive && is_within_responsive_depth(c, q, job)))
+		return true;
+	while (!mu_bits_intersects(nodes, &c->planned_for)) {
+		if (c->planned_for_count == c->passed_jobs.count)
+			return true;
+		const struct sch_passed_job *ahead = c->passed_jobs.v[c->planned_for_count++];
+
+		if (!ahead->waits_for_limit && !ahead->job->resv_want)
+			mu_bits_or(&c->planned_for,
+				   nodes_wanted(sch__cycle_request(c, ahead->job, ahead->part)));
+	}
+	return false;
+}

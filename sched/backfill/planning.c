@@ -1,0 +1,376 @@
+/* sched/backfill/planning.c: see planning.h. */
+#include "sched/backfill/planning.h"
+
+#include "sched/backfill/fold.h"
+#include "sched/backfill/plan_quota.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/plan.h"
+#include "sched/state/queue.h"
+#include "sched/state/topology.h"
+
+/* An array gets no further plan once its plans have so many nodes, because they share one row. */
+enum { ARRAY_PLAN_NODES_MAX = 4096 };
+enum { BYTES_PER_PLAN = 24, BYTES_PER_PLANNED_NODE = 10 };
+
+/* The visit of one job in one partition. */
+struct planning {
+	struct sch_cycle *c;
+	struct sch_queue *q;
+	const struct sch_job *job;
+	const struct sch_request *request;
+	struct sch_view view;
+	int64_t length_usec;
+	int64_t from_usec;	   /* the earliest start that it may be given */
+	uint32_t kept, kept_nodes; /* the plans that are counted as ahead so far */
+	bool changed;
+};
+
+/* ---- bookkeeping ---- */
+
+void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job)
+{
+	size_t bytes = BYTES_PER_PLAN;
+
+	if (job->plan_start_usec)
+		c->settled = false;
+	for (const struct sch_plan *plan = sch__line_plans(c->line, job->id); plan; plan = plan->next)
+		bytes += BYTES_PER_PLAN + (size_t)plan->count * BYTES_PER_PLANNED_NODE;
+	if (mu_map_put_u64(&c->is_replanned, job->id, c))
+		return;
+	sch__list_add(c, &c->replanned, (void *)job);
+	sch__cycle_charge(c, bytes, 1);
+}
+
+void sch__write_plans(struct sch_cycle *c, Mu__Decided *decision)
+{
+	decision->plan = mu_arena_reserve(c->arena, c->replanned.count * sizeof(void *));
+	for (size_t i = 0; i < c->replanned.count; i++) {
+		const struct sch_job *job = c->replanned.v[i];
+		const struct sch_plan *first = sch__line_plans(c->line, job->id);
+
+		if (!sch__all_started(c, job) && (first || job->plan_start_usec))
+			decision->plan[decision->n_plan++] = sch__fold_plans(c->st, job, first, c->arena);
+	}
+}
+
+/* Adds (SIGN 1) or removes the current plans of JOB in the totals, and among those ahead if the cycle is past them. */
+static void count_plans(struct sch_cycle *c, const struct sch_job *job, int sign)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+
+	if (!plans.count || job->het_offset)
+		return;
+	struct sch_queue *q = sch__queue_of(c, plans.part);
+
+	sch__quota_count(c, q, job, sign * (int)plans.count);
+	if (!sch__cycle_has_passed(c, q, job))
+		return;
+	sch__quota_count_ahead(q, job, sign * (int)plans.count);
+	sch__line_forget(c->line);
+}
+
+void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job)
+{
+	sch__cycle_line(c);
+	count_plans(c, job, -1);
+}
+
+static void drop_all(struct sch_cycle *c, const struct sch_job *job)
+{
+	if (!sch__cycle_plans(c, job).count)
+		return;
+	sch__uncount_plans(c, job);
+	sch__line_unplan_job(c->line, job);
+	sch__plans_changed(c, job);
+}
+
+void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	if (sch__cycle_plans(c, job).part != q->part)
+		return;
+	for (uint32_t k = 0; k < sch__het_size(job); k++)
+		drop_all(c, sch__het_part(c->st, job, k));
+}
+
+void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+
+	if (plans.part != q->part)
+		return;
+	sch__quota_count_ahead(q, job, (int)plans.count);
+	sch__quota_passed(c, q, job, plans.count);
+}
+
+/* ---- one plan ---- */
+
+static bool stands(struct sch_cycle *c, const struct sch_request *request, const struct sch_view *job_view,
+		   const struct sch_plan *plan)
+{
+	struct sch_view view = *job_view;
+	struct sch_search search = {.need = &request->need, .nodes = &request->nodes, .view = &view};
+
+	view.except = plan;
+	view.own = SCH_OWN_ALL;
+	/* Where the preempted jobs are slow, a claim comes late: then the other plans move, not this one. */
+	if (plan->claim) {
+		view.plans = SCH_SEE_CLAIMS;
+		view.own = SCH_OWN_CLAIMS;
+	}
+	return sch__line_holds(c->line, &search, plan, plan->from_usec, plan->until_usec);
+}
+
+/* Returns the start, with the nodes in c->pick; 0 if there is none. */
+static int64_t find_start(struct planning *p, const struct sch_view *view, int64_t from_usec,
+			  int64_t before_usec, uint32_t *ret_count)
+{
+	struct sch_start_range range = {from_usec > p->from_usec ? from_usec : p->from_usec, before_usec,
+					p->length_usec};
+
+	return sch__request_earliest(p->c->line, p->request, view, &range,
+				     sch__switch_moment(p->c->st, p->job), p->c->pick, ret_count);
+}
+
+/* Whether every later job with this request will respect at least the plans that this one does. */
+static bool sees_final_load(const struct planning *p)
+{
+	return p->q->pool->plans == p->q->pool->plans_ahead && !p->view.resv && !p->view.licenses &&
+	       !p->from_usec && !p->request->need.switches;
+}
+
+static int64_t find_start_in_window(struct planning *p, const struct sch_view *view, uint32_t *ret_count)
+{
+	struct sch_cycle *c = p->c;
+	struct sch_request_notes *notes = p->request->notes;
+	bool is_final = sees_final_load(p) && view->own == SCH_OWN_ALL;
+	bool is_known = notes->unplannable_usec && notes->unplannable_epoch == c->line->epoch;
+
+	if (is_final && is_known && p->length_usec >= notes->unplannable_usec)
+		return 0;
+	int64_t start = find_start(p, view, c->now_usec + 1, c->window_end_usec + 1, ret_count);
+
+	if (is_final && !start) {
+		notes->unplannable_usec = p->length_usec;
+		notes->unplannable_epoch = c->line->epoch;
+	}
+	return start;
+}
+
+/* The start for a task that has no place yet. The first job is planned however far away, so nobody waits for ever. */
+static int64_t find_new_start(struct planning *p, const struct sch_view *view, int64_t before_usec,
+			      uint32_t *ret_count)
+{
+	struct sch_cycle *c = p->c;
+
+	if (before_usec <= c->window_end_usec)
+		return find_start(p, view, c->now_usec + 1, before_usec, ret_count);
+	int64_t start = find_start_in_window(p, view, ret_count);
+
+	if (start || p->kept || !sch__plans_beyond_window(c, p->q, p->job, p->request))
+		return start;
+	return find_start(p, view, c->window_end_usec + 1, before_usec, ret_count);
+}
+
+static void keep(struct planning *p, const struct sch_plan *plan)
+{
+	sch__quota_count(p->c, p->q, p->job, 1);
+	sch__quota_count_ahead(p->q, p->job, 1);
+	p->kept++;
+	p->kept_nodes += plan->count;
+}
+
+static void drop(struct planning *p, struct sch_plan *plan)
+{
+	sch__line_unplan(p->c->line, plan);
+	p->changed = true;
+}
+
+/* Whether PLAN, which is new, has taken something from the jobs behind it. */
+static bool disturbs(struct planning *p, const struct sch_plan *plan)
+{
+	struct sch_view everything = {
+	    .group = p->view.group, .resv = p->view.resv, .licenses = p->view.licenses};
+
+	if (p->q->pool->plans == p->q->pool->plans_ahead)
+		return false;
+	return sch__quota_is_exceeded(p->c, p->q) || !stands(p->c, p->request, &everything, plan);
+}
+
+/* Plans a task on the first COUNT nodes of c->pick. */
+static void add(struct planning *p, int64_t start_usec, uint32_t count)
+{
+	struct sch_plan_draft draft = {p->job,	       &p->request->need, start_usec,
+				       p->length_usec, p->c->pick,	  .count = count};
+	const struct sch_plan *plan = sch__line_plan(p->c->line, &draft);
+
+	keep(p, plan);
+	p->changed = true;
+	if (p->c->settled && disturbs(p, plan))
+		p->c->settled = false;
+}
+
+static void improve(struct planning *p, struct sch_plan *plan)
+{
+	struct sch_view view = p->view;
+	uint32_t count = 0;
+
+	view.except = plan;
+	int64_t start = plan->claim ? 0 : find_start(p, &view, p->c->now_usec + 1, plan->start_usec, &count);
+
+	if (!start) {
+		keep(p, plan);
+		return;
+	}
+	drop(p, plan);
+	add(p, start, count);
+}
+
+/* A job that has lost its place stays ahead of the jobs behind it, whose plans then move in turn. */
+static void replace(struct planning *p, struct sch_plan *plan)
+{
+	struct sch_view view = p->view;
+	uint32_t count = 0;
+
+	drop(p, plan);
+	view.plans = SCH_SEE_AHEAD;
+	int64_t start = find_new_start(p, &view, INT64_MAX, &count);
+
+	if (start)
+		add(p, start, count);
+}
+
+/* ---- all plans of a job ---- */
+
+/* A copy of the job's list, which may then change. Ends with NULL. */
+static struct sch_plan **list_plans(struct sch_cycle *c, const struct sch_job *job, uint32_t count)
+{
+	struct sch_plan **list = mu_arena_reserve(c->arena, (count + 1) * sizeof(void *)), **next = list;
+
+	for (struct sch_plan *plan = sch__line_plans(c->line, job->id); plan; plan = plan->next)
+		*next++ = plan;
+	*next = NULL;
+	return list;
+}
+
+static void revise(struct planning *p, uint32_t count, uint32_t wanted)
+{
+	struct sch_cycle *c = p->c;
+
+	sch__quota_count(c, p->q, p->job, -(int)count);
+	for (struct sch_plan **next = list_plans(c, p->job, count); *next; next++) {
+		struct sch_plan *plan = *next;
+
+		if (p->kept >= wanted ||
+		    !(plan->claim || sch__may_keep_plan(c, p->q, p->job, plan->firm_key != 0)))
+			drop(p, plan);
+		else if ((plan->claim && plan->is_new) || stands(c, p->request, &p->view, plan))
+			improve(p, plan);
+		else
+			replace(p, plan);
+	}
+}
+
+/* The job has plans in another partition. They move here if it can start sooner. */
+static void take_over(struct planning *p, int64_t planned_usec)
+{
+	struct sch_view view = p->view;
+	uint32_t count = 0;
+
+	view.own = SCH_OWN_NONE;
+	int64_t start = find_new_start(p, &view, planned_usec, &count);
+
+	if (!start)
+		return;
+	drop_all(p->c, p->job);
+	add(p, start, count);
+}
+
+static void extend(struct planning *p, uint32_t wanted)
+{
+	while (p->kept < wanted && p->kept_nodes < ARRAY_PLAN_NODES_MAX &&
+	       sch__may_add_plan(p->c, p->q, p->job, &p->request->nodes)) {
+		uint32_t count = 0;
+		int64_t start = find_new_start(p, &p->view, INT64_MAX, &count);
+
+		if (!start)
+			return;
+		add(p, start, count);
+	}
+}
+
+void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec)
+{
+	static const struct sch_scope in_order;
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+	bool is_here = plans.part == q->part;
+
+	/* The timeline knows how many cores a reservation holds, but not which. */
+	if (!sch__plans_in(c, q, job) || (resv && resv->part_count)) {
+		sch__drop_plans(c, q, job);
+		return;
+	}
+	if (!is_here && (plans.claims || !sch__may_add_plan(c, q, job, &request->nodes)))
+		return;
+	struct planning p = {.c = c,
+			     .q = q,
+			     .job = job,
+			     .request = request,
+			     .view = sch__cycle_view(c, &in_order, job, q->part, resv),
+			     .length_usec = sch__length(sch__job_limit_in(job, q->part))};
+	uint32_t wanted = from_usec ? 1 : sch__plans_wanted(c, job);
+
+	p.from_usec = from_usec;
+	p.view.own = SCH_OWN_ALL;
+	sch__cycle_line(c);
+	if (is_here)
+		revise(&p, plans.count, wanted);
+	else if (plans.count)
+		take_over(&p, plans.start_usec);
+	if (p.kept || !plans.count)
+		extend(&p, wanted);
+	if (p.changed)
+		sch__plans_changed(c, job);
+	if (p.kept)
+		sch__quota_passed(c, q, job, p.kept);
+}
+
+void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_resv *resv)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+	uint32_t kept = 0, wanted = sch__all_started(c, job) ? 0 : sch__plans_wanted(c, job);
+
+	if (!plans.count || !wanted) {
+		drop_all(c, job);
+		return;
+	}
+	const struct sch_request *request = sch__cycle_request(c, job, plans.part);
+	struct sch_view view = sch__view(c->st, job, plans.part, resv);
+
+	sch__uncount_plans(c, job);
+	/* Mostly the task has taken the place of one plan, which then no longer stands. */
+	for (struct sch_plan **next = list_plans(c, job, plans.count); *next; next++) {
+		bool is_used_up = (*next)->start_usec <= c->now_usec && plans.count == 1;
+
+		if (kept < wanted && !is_used_up && stands(c, request, &view, *next))
+			kept++;
+		else
+			sch__line_unplan(c->line, *next);
+	}
+	count_plans(c, job, 1);
+	sch__plans_changed(c, job);
+}
+
+void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft)
+{
+	const struct sch_job *job = draft->job;
+
+	sch__uncount_plans(c, job);
+	for (struct sch_plan **next = list_plans(c, job, sch__cycle_plans(c, job).count); *next; next++)
+		if (!(*next)->claim)
+			sch__line_unplan(c->line, *next);
+	sch__line_plan(c->line, draft);
+	count_plans(c, job, 1);
+	sch__plans_changed(c, job);
+	c->claims = true;
+}

@@ -1,0 +1,30 @@
+/* sched/backfill/planning.h: the plans of jobs that cannot start now.
+ *
+ * A plan stands for as long as its nodes have room for it in its job's view. It moves only to an earlier time, unless a
+ * job that need not respect it has taken its place. The timeline has the current plans; those of the jobs that changed
+ * are written into the decision at the end of the slice. */
+#ifndef SCHED_BACKFILL_PLANNING_H
+#define SCHED_BACKFILL_PLANNING_H
+
+#include "sched/backfill/cycle.h"
+
+/* Keeps, improves or makes the plans of JOB, the head of Q, and counts them as ahead. If FROM_USEC is not 0, a
+ * limit lets one task start from then on, and none before. */
+void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec);
+/* Counts the plans of the head of Q as ahead without looking at them. */
+void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
+/* Drops the plans of all components of JOB if they are in Q. */
+void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job);
+/* JOB, or one of its tasks, has started: drops the plans that are no longer needed or possible. */
+void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_resv *resv);
+/* Adds DRAFT, a claim, and drops the job's plans that are no claims. */
+void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft);
+
+/* Takes the plans of JOB out of the quota before the caller changes them on the timeline. */
+void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job);
+/* Notes that the plans of JOB on the timeline differ from its row. */
+void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job);
+void sch__write_plans(struct sch_cycle *c, Mu__Decided *decision);
+
+#endif

@@ -1,0 +1,77 @@
+/* sched/backfill/request.c: see request.h. */
+#include "sched/backfill/request.h"
+
+#include "sched/policy/limit.h"
+#include "sched/select/filter.h"
+#include "sched/select/need.h"
+#include "sched/state/fairshare.h"
+#include "sched/state/topology.h"
+
+struct sch_request_terms sch__request_terms(const struct sch_state *st, const struct sch_job *job,
+					    const struct sch_part *part)
+{
+	const Mu__PartitionConf *conf = part->row->conf;
+	struct sch_request_terms terms = {.node_limit = sch__limit_per_node(st, job, part),
+					  .uid = job->who->uid};
+
+	if (sch__switch_moment(st, job) > st->cluster->now_usec)
+		terms.switches = job->shape->switches;
+	if (conf->has_max_nodes && !sch__job_flag(st, job, QOS_PartitionMaxNodes))
+		terms.max_nodes = conf->max_nodes;
+	if (job->who->uid && conf->min_nodes > 1 && !sch__job_flag(st, job, QOS_PartitionMinNodes))
+		terms.min_nodes = conf->min_nodes;
+	return terms;
+}
+
+void sch__request_init(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,
+		       const struct sch_request_terms *terms, struct mu_arena *arena, struct sch_request *ret)
+{
+	struct sch_need *need = &ret->need;
+
+	*ret = (struct sch_request){0};
+	sch__need(st, shape, part, terms->uid, need);
+	need->node_limit = terms->node_limit;
+	need->min_nodes = terms->min_nodes;
+	need->max_nodes = terms->max_nodes;
+	need->switches = terms->switches;
+	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
+	if (!ret->code)
+		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
+	struct sch_amounts largest = sch__largest_node(st, &ret->nodes);
+
+	ret->least = sch__minimum(need, &largest);
+}
+
+void sch__request_done(struct sch_request *request)
+{
+	mu_bits_free(&request->nodes);
+	mu_bits_free(&request->required);
+}
+
+int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *request,
+			      const struct sch_view *view, const struct sch_start_range *range,
+			      int64_t switches_until_usec, struct sch_pick *pick, uint32_t *ret_count)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, view};
+
+	mu_bits_copy(&nodes, &request->nodes);
+	mu_bits_and(&nodes, &line->st->usable);
+	if (sch__resv_confines(line->st, view->resv))
+		mu_bits_and(&nodes, &view->resv->nodes);
+	if (!request->need.switches || switches_until_usec >= range->before_usec)
+		return sch__line_earliest(line, &search, range, pick, ret_count);
+	struct sch_start_range while_bound = *range, afterwards = *range;
+	struct sch_need anywhere = request->need;
+
+	while_bound.before_usec = switches_until_usec;
+	int64_t start = sch__line_earliest(line, &search, &while_bound, pick, ret_count);
+
+	if (start)
+		return start;
+	if (afterwards.from_usec < switches_until_usec)
+		afterwards.from_usec = switches_until_usec;
+	anywhere.switches = 0;
+	search.need = &anywhere;
+	return sch__line_earliest(line, &search, &afterwards, pick, ret_count);
+}

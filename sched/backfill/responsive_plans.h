@@ -1,0 +1,25 @@
+/* sched/backfill/responsive_plans.h: which jobs have plans under MusterSchedulerPolicy=responsive.
+ *
+ * Plans keep short jobs out, so the policy plans only for the first jobs of a partition. Two rules keep that from
+ * overturning priorities: a job is planned if some pending job is clearly below it, and one user cannot delay a plan
+ * again and again with short jobs. */
+#ifndef SCHED_BACKFILL_RESPONSIVE_PLANS_H
+#define SCHED_BACKFILL_RESPONSIVE_PLANS_H
+
+#include "sched/select/timeline.h"
+
+/* How many jobs at the head of each partition are planned in any case. */
+uint32_t sch__responsive_depth(const struct sch_state *st);
+
+/* Whether a pending job that could take nodes of PART is behind JOB by more than the policy's points can explain: by a
+ * lower tier, by a QOS that JOB preempts, or by at least the weight of the points. */
+bool sch__clearly_outranks_some(const struct sch_state *st, const struct sch_job *job,
+				const struct sch_part *part);
+
+/* Makes PLAN firm against jobs of similar priority: against those of a user who alone still runs on its nodes, with a
+ * job that has passed the planned one, or against everyone's once the nodes are idle. */
+void sch__mark_if_firm(const struct sch_state *st, struct sch_plan *plan);
+/* The same for all plans in the state. Both do nothing under another policy. */
+void sch__mark_firm_plans(struct sch_line *line);
+
+#endif

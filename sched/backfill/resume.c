@@ -1,0 +1,181 @@
+/* sched/backfill/resume.c: see resume.h. */
+#include "sched/backfill/resume.h"
+
+#include <stdlib.h>
+
+#include "sched/select/company.h"
+#include "sched/select/share_timeline.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/plan.h"
+#include "sched/state/room.h"
+#include "sched/state/rows_job.h"
+
+enum { HAD_WHOLE_NODE = 2 }; /* a value of sch_alloc.parked */
+
+struct suspended {
+	struct sch_job *job;
+	struct sch_rank rank;
+};
+
+static int by_rank(const void *a, const void *b)
+{
+	const struct suspended *x = *(struct suspended *const *)a, *y = *(struct suspended *const *)b;
+
+	if (x->rank.tier != y->rank.tier || x->rank.key != y->rank.key)
+		return sch__is_ahead(&x->rank, &y->rank) ? -1 : 1;
+	return x->job->id < y->job->id ? -1 : 1;
+}
+
+static const struct sch_part *partition_of(const struct sch_cycle *c, const struct sch_job *job)
+{
+	return sch__part(c->st, sch__text(job->partition));
+}
+
+void sch__resume_open(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &c->st->stopped, 0);
+	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id)); c->steps++) {
+		struct suspended one = {job, sch__rank(c->st, job, partition_of(c, job))};
+
+		sch__list_add(c, &c->suspended, mu_arena_dup(c->arena, &one, sizeof one));
+	}
+	if (c->suspended.count)
+		qsort(c->suspended.v, c->suspended.count, sizeof(void *), by_rank);
+}
+
+static bool is_held(const struct sch_alloc *a)
+{
+	return !a->released && !a->lost;
+}
+
+static int64_t time_run(const struct sch_job *job)
+{
+	return job->run->suspend_usec - sch__run_since(job);
+}
+
+static bool is_free_of_plans(struct sch_cycle *c, const struct sch_job *job, const struct sch_alloc *a)
+{
+	struct sch_view view = sch__view(c->st, job, partition_of(c, job), NULL);
+	int64_t left = sch__length(job->time_limit_sec) - time_run(job);
+	struct sch_overlay window =
+	    sch__line_window(sch__cycle_line(c), &view, c->now_usec, c->now_usec + (left > 0 ? left : 1));
+
+	view.plans = SCH_SEE_AHEAD; /* Plans behind it did not count on its CPUs. */
+	window.share = sch__share_look_held(c->st, a);
+	const struct sch_room *room = sch__line_room(&window, a->node);
+
+	return !room->exclusive && room->cpus + mu_bits_count(&a->cpu) <= a->node->row->cpus &&
+	       !(a->parked == HAD_WHOLE_NODE && room->jobs);
+}
+
+static bool has_room(struct sch_cycle *c, const struct sch_job *job)
+{
+	bool plans_bind = (c->st->config.backfill || c->claims) && (c->line || c->st->plans.count);
+
+	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count;
+	     a++, c->steps++) {
+		if (!is_held(a))
+			continue;
+		if (!sch__room_parks(c->st, sch__overlay_see(&c->overlay, a->node), a))
+			return false;
+		if (plans_bind && sch__cycle_line(c)->plan_count && !is_free_of_plans(c, job, a))
+			return false;
+	}
+	return true;
+}
+
+/* Takes the job's CPUs in the rooms, or gives them back. */
+static void set_running(struct sch_cycle *c, const struct sch_job *job, bool running)
+{
+	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count; a++) {
+		if (!is_held(a))
+			continue;
+		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
+		struct sch_alloc unparked = *a;
+
+		unparked.parked = 0;
+		if (running)
+			sch__room_unpark(room, a->node, a, a->parked == HAD_WHOLE_NODE);
+		else
+			sch__room_park(room, a->node, &unparked, a->parked == HAD_WHOLE_NODE);
+	}
+}
+
+/* Component K of JOB, if it is suspended. */
+static struct sch_job *suspended_part(const struct sch_cycle *c, const struct sch_job *job, uint32_t k)
+{
+	struct sch_job *component = sch__het_part(c->st, job, k);
+
+	return component && mu_map_get_u64(&c->st->stopped, component->id) ? component : NULL;
+}
+
+/* Components go on together, and may have CPUs that both would share. Takes the CPUs of all of them, or of none. */
+static bool take_cpus(struct sch_cycle *c, const struct sch_job *job)
+{
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *component = suspended_part(c, job, k);
+
+		if (!component)
+			continue;
+		if (has_room(c, component)) {
+			set_running(c, component, true);
+			continue;
+		}
+		while (k-- > 0)
+			if (suspended_part(c, job, k))
+				set_running(c, suspended_part(c, job, k), false);
+		return false;
+	}
+	return true;
+}
+
+static void note_running(struct sch_cycle *c, struct sch_job *job)
+{
+	const struct sch_part *part = partition_of(c, job);
+	int64_t end = c->now_usec - time_run(job) + sch__span(job->time_limit_sec);
+
+	for (const struct sch_alloc *a = job->run->alloc; a < job->run->alloc + job->run->alloc_count; a++) {
+		if (!is_held(a))
+			continue;
+		struct sch_begun begun = {
+		    a->node, sch__alloc_row(a, c->arena), end, a->parked == HAD_WHOLE_NODE, job, part};
+
+		if (sch__room_full(sch__overlay_see(&c->overlay, a->node), a->node))
+			mu_bits_clear(&c->available, a->node->rank);
+		sch__guest_add(&c->overlay, a->node, job, part, &a->cpu, c->arena);
+		sch__list_add(c, &c->begun, mu_arena_dup(c->arena, &begun, sizeof begun));
+		if (c->line)
+			sch__line_ends(c->line, a->node, job, part, begun.row, begun.exclusive, end);
+	}
+	mu_map_put_u64(&c->preempted, job->id, job); /* It is not suspended again in this slice. */
+}
+
+static void try_to_resume(struct sch_cycle *c, struct sch_job *job)
+{
+	if (mu_map_get_u64(&c->preempted, job->id) || !take_cpus(c, job))
+		return;
+	for (uint32_t k = 0; k < sch__het_size(job); k++)
+		if (suspended_part(c, job, k))
+			note_running(c, suspended_part(c, job, k));
+	sch__list_add(c, &c->resumed, job);
+	sch__cycle_charge(c, 5, 1 + job->run->alloc_count);
+	c->load_version++;
+	c->settled = false;
+}
+
+void sch__resume_ahead_of(struct sch_cycle *c, const struct sch_rank *rank)
+{
+	uint64_t budgeted = c->steps - c->setup;
+
+	for (; c->suspended_next < c->suspended.count; c->suspended_next++) {
+		const struct suspended *next = c->suspended.v[c->suspended_next];
+
+		if (!sch__is_ahead(&next->rank, rank))
+			break;
+		try_to_resume(c, next->job);
+	}
+	c->setup = c->steps - budgeted; /* Every slice tries them again. */
+}

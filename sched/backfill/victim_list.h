@@ -1,0 +1,74 @@
+/* sched/backfill/victim_list.h: the running jobs that the jobs of one partition and QOS may preempt, and what each
+ * would lose. A list is made once for each slice. See sched/job/preempt.h for who may preempt whom. */
+#ifndef SCHED_BACKFILL_VICTIM_LIST_H
+#define SCHED_BACKFILL_VICTIM_LIST_H
+
+#include "sched/backfill/cycle.h"
+
+struct sch_held {
+	struct sch_job *job;
+	struct sch_alloc *alloc;
+};
+
+/* A running job; of a heterogeneous one, all components. */
+struct sch_victim {
+	struct sch_job *job; /* the first */
+	struct sch_held *held;
+	uint32_t held_count;
+	uint32_t rank; /* its tier or QOS priority */
+	enum sch_preempt_how how;
+	int64_t grace_usec;
+	int64_t gone_usec;  /* when it would have left, after its grace time or at its own limit */
+	uint64_t size;	    /* in parts of a GPU */
+	uint64_t work;	    /* SIZE times the seconds that it has run */
+	uint64_t node_work; /* of all candidates on one of its nodes; the least such sum */
+	bool lifted;	    /* it is out of the rooms */
+	uint32_t wanted_in; /* the last trial that had it, by sch_victim_list.trials */
+	uint32_t useful_in; /* the same for searches */
+};
+
+enum sch_victim_order {
+	SCH_BY_WORK,
+	SCH_BY_AGE, /* which is the work for each resource that becomes free */
+	SCH_BY_NODE_WORK,
+	SCH_BY_PRIORITY, /* strict_order */
+	SCH_BY_START,	 /* youngest_first; the only order that does not begin with the rank */
+	SCH_VICTIM_ORDERS
+};
+
+/* What the candidates hold of one node. */
+struct sch_preemptable {
+	struct sch_amounts amounts;
+	uint64_t work;
+	uint32_t jobs;
+};
+
+struct sch_victim_list {
+	struct sch_victim_list *next;
+	const struct sch_part *part;
+	const struct sch_str *qos;
+	bool within;	   /* jobs of the same QOS may be preempted, */
+	uint32_t priority; /* below this priority */
+	struct sch_victim *v;
+	uint32_t count;
+	struct sch_preemptable *by_node; /* by rank; NULL without candidates */
+	struct mu_bits nodes;		 /* that have candidates; in the arena */
+	struct sch_victim **sorted[SCH_VICTIM_ORDERS];
+	uint32_t trials;
+	/* For each size class: what the partition would have free without them, on the nodes that would have enough. */
+	struct sch_room_after {
+		bool known;
+		uint32_t nodes;
+		struct sch_amounts total;
+	} after[SCH_SIZE_CLASSES];
+};
+
+/* NULL if JOB may preempt nobody in PART. */
+struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,
+					 const struct sch_part *part);
+/* All candidates of LIST, the first to be preempted first. */
+struct sch_victim **sch__victims_sorted(struct sch_cycle *c, struct sch_victim_list *list,
+					enum sch_victim_order order);
+void sch__sort_victims(struct sch_victim **v, uint32_t count, enum sch_victim_order order);
+
+#endif

@@ -1,0 +1,417 @@
+/* sched/backfill/visit.c: see visit.h. */
+#include "sched/backfill/visit.h"
+
+#include "sched/backfill/expedite.h"
+#include "sched/backfill/het_schedule.h"
+#include "sched/backfill/limit_guard.h"
+#include "sched/backfill/placement.h"
+#include "sched/backfill/plan_quota.h"
+#include "sched/backfill/planning.h"
+#include "sched/backfill/qos_move.h"
+#include "sched/backfill/victims.h"
+#include "sched/backfill/waiting.h"
+#include "sched/policy/limit.h"
+#include "sched/select/filter.h"
+#include "sched/state/array.h"
+#include "sched/state/demand.h"
+#include "sched/state/plan.h"
+#include "sched/state/precedence.h"
+#include "sched/state/queue.h"
+#include "sched/state/recovery.h"
+#include "sched/state/resv_index.h"
+#include "sched/state/tally.h"
+
+/* Where more jobs resume at once, the rest have their turn at the head of the queue. */
+enum { EXPEDITED_PER_SLICE = 32, STEPS_PER_VISIT = 4 };
+
+struct visit {
+	struct sch_cycle *c;
+	struct sch_queue *q;
+	const struct sch_scope *scope;
+	struct sch_placement p;
+	uint32_t picks; /* of the last trial for preemption */
+};
+
+static void start(struct visit *v)
+{
+	struct sch_placement *p = &v->p;
+
+	sch__take(v->c, p);
+	sch__start(v->c, &p, 1);
+}
+
+/* The job neither gets nor keeps nodes in this cycle. */
+static void hold(struct visit *v, uint32_t reason, const char *detail)
+{
+	sch__cycle_reason(v->c, v->q, v->p.job, reason, detail);
+	sch__drop_plans(v->c, v->q, v->p.job);
+}
+
+static int64_t length_of(const struct visit *v)
+{
+	return sch__length(sch__job_limit_in(v->p.job, v->q->part));
+}
+
+/* ---- preemption ---- */
+
+static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t wait_usec,
+				 struct mu_bits *ret_used)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct visit *v = arg;
+	struct sch_cycle *c = v->c;
+	const struct sch_request *request = v->p.request;
+	struct sch_view view = sch__cycle_view(c, v->scope, v->p.job, v->q->part, NULL);
+	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, &view};
+	int64_t until = c->now_usec + wait_usec + length_of(v);
+
+	view.own = SCH_OWN_CLAIMS;
+	mu_bits_copy(&nodes, among);
+	sch__mask_reserved(c, NULL, until, &nodes);
+	v->picks = sch__line_choose(c->line, &search, c->now_usec, until, c->pick);
+	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
+		v->picks = 0;
+	for (uint32_t i = 0; i < v->picks; i++)
+		mu_bits_set(ret_used, c->pick[i].node->rank);
+	return v->picks > 0;
+}
+
+/* Whether preemption has already failed for a job that is no harder to place. */
+static bool preemption_has_failed(const struct visit *v)
+{
+	const struct sch_request_notes *notes = v->p.request->notes;
+	const struct sch_job *job = v->p.job;
+
+	return notes->no_victims_usec && length_of(v) >= notes->no_victims_usec &&
+	       notes->no_victims_qos == job->qos && notes->no_victims_priority >= job->priority &&
+	       job->reason != REASON_None;
+}
+
+static void note_failed_preemption(const struct visit *v)
+{
+	struct sch_request_notes *notes = v->p.request->notes;
+
+	notes->no_victims_usec = length_of(v);
+	notes->no_victims_qos = v->p.job->qos;
+	notes->no_victims_priority = v->p.job->priority;
+}
+
+/* The tasks that have claims will count under the limits, too. */
+static void count_claims(struct visit *v, uint32_t claims, int sign)
+{
+	struct sch_demand demand;
+
+	if (!claims || !v->c->st->accounts.policy.limits)
+		return;
+	sch__demand_waiting(v->c->st, v->p.job, v->q->part, &demand);
+	for (uint32_t i = 0; i < claims; i++)
+		sch__limit_note(v->c->st, v->p.job, v->q->part, &demand, v->p.job->time_limit_sec, sign,
+				&v->c->extra);
+}
+
+enum preemption { NO_PREEMPTION, STARTED, CLAIMED };
+
+/* Preempts for one task, beside the CLAIMS that its array has already. */
+static enum preemption preempt_once(struct visit *v, uint32_t claims)
+{
+	struct sch_cycle *c = v->c;
+	struct sch_preemptor who = {v->p.job, v->p.request};
+	struct sch_victim_search search = {&who, 1, v->scope->nodes, length_of(v), fits_without_victims, v};
+	struct sch_victims victims;
+
+	if (!sch__victims_find(c, &search, &victims)) {
+		if (!claims)
+			note_failed_preemption(v);
+		return NO_PREEMPTION;
+	}
+	count_claims(v, claims, 1);
+	bool allowed = sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_FITS;
+
+	count_claims(v, claims, -1);
+	/* Only the first partition claims for a job. */
+	if (!allowed || (victims.gone_usec && sch__first_part(c->st, who.job) != v->q->part)) {
+		sch__victims_spare(c, &victims);
+		return NO_PREEMPTION;
+	}
+	if (victims.gone_usec)
+		sch__plan_claim(c,
+				&(struct sch_plan_draft){who.job, &who.request->need, victims.gone_usec,
+							 length_of(v), v->p.pick, v->p.count, .claim = true});
+	else
+		start(v);
+	sch__victims_preempt(c, &victims, who.job);
+	return victims.gone_usec ? CLAIMED : STARTED;
+}
+
+/* True if the job has started, because its victims are suspended. Otherwise it may have new claims. */
+static bool preempt(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+
+	if (v->p.resv || preemption_has_failed(v) ||
+	    !sch__may_preempt(c, job, v->q->part, &v->p.request->least))
+		return false;
+	if (!c->st->config.backfill &&
+	    (v->q->blocked || mu_bits_intersects(&v->p.request->nodes, &c->awaited)))
+		return false;
+	enum preemption last = CLAIMED;
+
+	for (uint32_t claims = sch__cycle_plans(c, job).claims;
+	     last == CLAIMED && claims < sch__plans_wanted(c, job); claims++)
+		last = preempt_once(v, claims);
+	return last == STARTED;
+}
+
+/* ---- a job that does not fit ---- */
+
+static void wait_for_nodes(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+	bool behind = sch__waits_behind(c, v->p.request);
+
+	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
+	if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
+		sch__plan_job(c, v->q, job, v->p.request, v->p.resv, 0);
+	else
+		sch__drop_plans(c, v->q, job);
+	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
+	v->q->waiting++;
+}
+
+/* How to say that reservations keep the nodes that the job needs; NULL if they do not. */
+static const char *reserved_text(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_request *request = v->p.request;
+	struct sch_request_notes *notes = request->notes;
+	int64_t length = length_of(v);
+	uint32_t resvs = sch__resvs_before(c->st, c->now_usec + length);
+
+	if (!v->p.resv && (!resvs || notes->reserved_usec == length))
+		return resvs ? notes->reserved_text : NULL;
+	const char *text = sch__resv_kept(c->st, &request->need, v->q->part, &request->nodes,
+					  &request->required, v->p.resv, length);
+
+	c->steps += resvs;
+	if (!v->p.resv) {
+		notes->reserved_usec = length;
+		notes->reserved_text = text;
+	}
+	return text;
+}
+
+/* True if the job starts after all. */
+static bool find_room(struct visit *v)
+{
+	const char *reserved = reserved_text(v);
+
+	if (reserved && v->p.resv) {
+		hold(v, REASON_Reservation, NULL);
+	} else if (reserved) {
+		sch__cycle_reason(v->c, v->q, v->p.job, REASON_ReqNodeNotAvail, reserved);
+		sch__plan_job(v->c, v->q, v->p.job, v->p.request, NULL, 0);
+	} else if (preempt(v)) {
+		return true;
+	} else {
+		wait_for_nodes(v);
+	}
+	return false;
+}
+
+/* ---- limits on nodes ---- */
+
+static bool limits_nodes(uint32_t reason)
+{
+	return reason == REASON_AssocGrpNodeLimit || reason == REASON_QOSGrpNodeLimit ||
+	       reason == REASON_QOSMaxNodePerUserLimit || reason == REASON_QOSMaxNodePerAccount;
+}
+
+/* The job may not have as many new nodes as it needs, but it may join its group where that runs already. It gets no
+ * plan, and nobody is preempted for it. */
+static enum sch_outcome place_with_group(struct visit *v)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_cycle *c = v->c;
+	struct sch_scope with_group = *v->scope;
+
+	v->p.request = sch__cycle_request(c, v->p.job, v->q->part);
+	int64_t more = v->p.request->notes->reason
+			   ? -1
+			   : sch__limit_nodes(c->st, v->p.job, v->q->part, &c->extra, &nodes);
+
+	if (more < 0)
+		return SCH_NO_ROOM;
+	c->steps += mu_bits_count(&nodes);
+	mu_bits_and(&nodes, v->scope->nodes);
+	with_group.nodes = &nodes;
+	enum sch_outcome outcome = sch__place_in_any_resv(c, &with_group, &v->p);
+
+	return more && outcome == SCH_NO_ROOM ? sch__place_in_any_resv(c, v->scope, &v->p) : outcome;
+}
+
+/* ---- one task ---- */
+
+static bool has_job_id(const struct sch_cycle *c, const struct sch_job *job)
+{
+	return !job->tasks || c->ids < sch__ids_left(c->st);
+}
+
+/* True if it starts in spite of OBSTACLE. */
+static bool meet_obstacle(struct visit *v, uint32_t obstacle)
+{
+	bool may_join = limits_nodes(obstacle) && has_job_id(v->c, v->p.job);
+	enum sch_outcome outcome = may_join ? place_with_group(v) : SCH_NO_ROOM;
+
+	if (outcome == SCH_FITS) {
+		start(v);
+		return true;
+	}
+	int64_t open_usec =
+	    v->p.job->resv_want ? 0 : sch__limits_open_for_plan(v->c, v->q, v->p.job, obstacle);
+	const struct sch_request *request = open_usec ? sch__cycle_request(v->c, v->p.job, v->q->part) : NULL;
+
+	sch__cycle_reason(v->c, v->q, v->p.job, outcome == SCH_OVER_LIMIT ? v->p.reason : obstacle, NULL);
+	if (request && !request->notes->reason)
+		sch__plan_job(v->c, v->q, v->p.job, request, NULL, open_usec);
+	else
+		sch__drop_plans(v->c, v->q, v->p.job);
+	sch__wait_for_limit(v->c, v->q, v->p.job, obstacle);
+	return false;
+}
+
+/* True if the job, or a task of it, starts. */
+static bool try_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+		     const struct sch_job *job)
+{
+	struct visit visit = {.c = c, .q = q, .scope = scope, .p.job = job}, *v = &visit;
+
+	c->steps += STEPS_PER_VISIT;
+	if (job->het_count)
+		return sch__het_visit(c, q, scope, job);
+	if (sch__move_to_best_qos(c, q, job)) {
+		sch__pass_plans(c, q, job);
+		return false;
+	}
+	uint32_t obstacle = sch__cycle_obstacle(c, job, q->part);
+
+	if (obstacle)
+		return meet_obstacle(v, obstacle);
+	if (!has_job_id(c, job)) {
+		hold(v, REASON_JobArrayTaskLimit, "all job ids are used");
+		return false;
+	}
+	v->p.request = sch__expedite_request(c, scope, job, q->part);
+	if (v->p.request->notes->reason) {
+		hold(v, v->p.request->notes->reason, v->p.request->notes->detail);
+		return false;
+	}
+	enum sch_outcome outcome = sch__place_in_any_resv(c, scope, &v->p);
+
+	if (outcome == SCH_FITS) {
+		start(v);
+		return true;
+	}
+	if (outcome == SCH_NO_ROOM)
+		return find_room(v);
+	if (v->p.reason == REASON_Licenses) {
+		sch__cycle_reason(c, q, job, REASON_Licenses, NULL);
+		sch__plan_job(c, q, job, v->p.request, v->p.resv, 0);
+		return false;
+	}
+	hold(v, v->p.reason, NULL);
+	if (outcome == SCH_DEFERS) {
+		sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
+		q->waiting++;
+	}
+	return false;
+}
+
+bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	struct sch_scope scope = {.nodes = &c->available};
+
+	if (sch__all_started(c, job))
+		return true;
+	if (sch__cycle_withholds(c, job)) {
+		c->steps++;
+		sch__pass_plans(c, q, job);
+		return true;
+	}
+	if (sch__resume_is_expediting(job)) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+		sch__expedite_enter(c, job, &nodes);
+		scope.nodes = &nodes;
+		try_task(c, q, &scope, job);
+		sch__expedite_leave(c, job);
+		return true;
+	}
+	while (try_task(c, q, &scope, job) && !sch__all_started(c, job))
+		if (sch__cycle_exhausted(c))
+			return false;
+	return true;
+}
+
+/* ---- before the queue ---- */
+
+/* Starts JOB in Q if it fits now, without planning or preempting. */
+static bool start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+			  const struct sch_job *job)
+{
+	struct visit v = {.c = c, .q = q, .scope = scope, .p.job = job};
+
+	if (!sch__queue_is_open(q) || sch__all_started(c, job) || sch__cycle_withholds(c, job))
+		return false;
+	if (job->het_count)
+		return sch__het_start_if_fits(c, q, scope, job);
+	if (sch__cycle_obstacle(c, job, q->part) || !has_job_id(c, job))
+		return false;
+	v.p.request = sch__expedite_request(c, scope, job, q->part);
+	if (v.p.request->notes->reason || sch__place_in_any_resv(c, scope, &v.p) != SCH_FITS)
+		return false;
+	start(&v);
+	return true;
+}
+
+static bool start_expedited(struct sch_cycle *c, const struct sch_job *job, bool same_nodes)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_scope scope = {.nodes = &nodes, .urgent = true, .same_nodes = same_nodes};
+	bool started = false;
+
+	sch__expedite_enter(c, job, &nodes);
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count && !started; q++)
+		if (mu_map_get_u64(&q->part->queue, sch__queue_key_in(c->st, job, q->part)) == job)
+			started = start_if_fits(c, q, &scope, job);
+	sch__expedite_leave(c, job);
+	return started;
+}
+
+void sch__start_urgent_jobs(struct sch_cycle *c)
+{
+	const struct sch_state *st = c->st;
+	struct sch_scope scope = {.nodes = &c->available, .urgent = true};
+	struct mu_map_walk walk;
+	uint32_t tries = 0;
+	uint64_t id = 0;
+
+	for (const struct sch_job *job = sch__keeper_next(st, NULL);
+	     job && tries < EXPEDITED_PER_SLICE && !sch__cycle_is_full(c); job = sch__keeper_next(st, job)) {
+		if (!job->queued)
+			continue;
+		tries++;
+		if (!start_expedited(c, job, true))
+			start_expedited(c, job, false);
+	}
+	mu_map_walk_from_u64(&walk, &st->plans, 0);
+	for (const struct sch_job *job; c->claims && (job = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_part *part =
+		    job->plan_claim && job->queued ? sch__first_part(st, job) : NULL;
+
+		for (uint32_t claims = part ? sch__cycle_plans(c, job).claims : 0; claims > 0; claims--)
+			if (sch__cycle_is_full(c) || !start_if_fits(c, sch__queue_of(c, part), &scope, job))
+				break;
+	}
+}

@@ -1,0 +1,15 @@
+/* sched/backfill/visit.h: what a cycle does with one job: it starts the job, preempts for it, or gives it a reason and a
+ * plan. */
+#ifndef SCHED_BACKFILL_VISIT_H
+#define SCHED_BACKFILL_VISIT_H
+
+#include "sched/backfill/cycle.h"
+
+/* Visits the head of Q. False if the slice has ended while tasks of an array could still start. */
+bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
+
+/* Starts the jobs that go before the queue, where they fit: those that resume after a fault, and those for which
+ * others were preempted. */
+void sch__start_urgent_jobs(struct sch_cycle *c);
+
+#endif

@@ -1,0 +1,194 @@
+/* sched/backfill/waiting.c: see waiting.h. */
+#include "sched/backfill/waiting.h"
+
+#include "sched/backfill/limit_guard.h"
+#include "sched/backfill/plan_quota.h"
+#include "sched/backfill/planning.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/precedence.h"
+#include "sched/state/queue.h"
+
+/* Jobs that wait for something other than nodes are looked through for so many times the depth of plans. */
+enum { DEPTH_FACTOR = 4, JOBS_PER_STEP = 4 };
+
+static bool names_nodes(const struct sch_request *request)
+{
+	return request->need.shape->required && mu_bits_next(&request->required, 0) != UINT32_MAX;
+}
+
+bool sch__waits_behind(const struct sch_cycle *c, const struct sch_request *request)
+{
+	return sch__queue_of(c, request->need.part)->blocked ||
+	       mu_bits_intersects(names_nodes(request) ? &request->required : &request->nodes, &c->awaited);
+}
+
+static void await(struct sch_cycle *c, const struct mu_bits *nodes)
+{
+	mu_bits_or(&c->awaited, nodes);
+	if (!c->st->config.backfill)
+		mu_bits_andnot(&c->available, nodes);
+}
+
+static void block(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	if (q->blocked)
+		return;
+	await(c, &q->part->nodes);
+	q->blocked = true;
+	q->blocker = job;
+	q->blocker_key = c->at.key;
+}
+
+void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
+			 const struct sch_resv *resv)
+{
+	struct sch_queue *q = sch__queue_of(c, request->need.part);
+	bool by_name =
+	    names_nodes(request) && mu_bits_count(&request->required) >= request->need.shape->nodes_min;
+
+	if (!c->st->config.backfill && c->min_age_usec && c->now_usec - job->eligible_usec < c->min_age_usec)
+		return;
+	/* The jobs behind a new job may now wait for Priority. */
+	if (job->reason == REASON_None && (!q->blocked || by_name || resv))
+		c->settled = false;
+	if (!by_name && !sch__resv_confines(c->st, resv)) {
+		block(c, q, job);
+		return;
+	}
+	const struct mu_bits *nodes = names_nodes(request) ? &request->required : &resv->nodes;
+
+	await(c, nodes);
+	mu_bits_or(&c->named, nodes);
+}
+
+/* No job behind JOB starts in Q, so none keeps its plan there. Jobs are already being preempted for a claim. */
+static void halt(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	block(c, q, job);
+	q->halted = true;
+	q->head = NULL;
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *planned; (planned = mu_map_walk_next_u64(&walk, &id)); c->steps++)
+		if (planned->queued && !planned->plan_claim && !sch__cycle_has_passed(c, q, planned))
+			sch__drop_plans(c, q, planned);
+}
+
+void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, uint32_t reason)
+{
+	if (!c->st->accounts.policy.limits || q->passed >= SCH_FULL_VISITS || job->het_count)
+		return;
+	sch__limit_guard_note(c, q, job, reason);
+	if (c->limits_halt && sch__waits_for_assoc_limit(c->st, job, q->part, reason, &c->extra) &&
+	    !sch__cycle_request(c, job, q->part)->notes->reason)
+		halt(c, q, job);
+}
+
+/* ---- from the rows ---- */
+
+static bool is_about_nodes(uint32_t reason)
+{
+	return reason == REASON_Resources || reason == REASON_Priority;
+}
+
+/* The row has the reason of the first partition. In another one, it is worked out while that matters. */
+static uint32_t recalled_reason(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	if (sch__first_part(c->st, job) == q->part || (q->blocked && !c->limits_halt))
+		return job->reason;
+	uint32_t reason = sch__cycle_obstacle(c, job, q->part);
+
+	if (!reason)
+		reason = sch__cycle_request(c, job, q->part)->notes->reason;
+	return reason ? reason : REASON_Resources;
+}
+
+static void recall_nodes(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	if (q->blocked && !job->shape->required && !job->resv_want && !job->het_count)
+		return;
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *component = sch__het_part(c->st, job, k);
+		const struct sch_part *part = k ? sch__first_part(c->st, component) : q->part;
+		uint32_t resvs = component->resv_want ? sch__resv_choices(c->st, component, c->choices) : 0;
+
+		if (part)
+			sch__wait_for_nodes(c, job, sch__cycle_request(c, component, part),
+					    resvs ? c->choices[resvs - 1] : NULL);
+	}
+}
+
+void sch__recall_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	uint32_t reason = recalled_reason(c, q, job);
+
+	if (job->plan_start_usec)
+		sch__pass_plans(c, q, job);
+	if (is_about_nodes(reason)) {
+		recall_nodes(c, q, job);
+		q->waiting++;
+	} else {
+		sch__wait_for_limit(c, q, job, reason);
+	}
+}
+
+bool sch__queue_is_deep(const struct sch_cycle *c, const struct sch_queue *q)
+{
+	uint32_t depth = sch__plan_depth(c->st);
+
+	return q->passed >= SCH_FULL_VISITS && (q->waiting >= depth || q->passed / DEPTH_FACTOR >= depth);
+}
+
+static void recall_blocked(struct sch_cycle *c)
+{
+	const Mu__ClusterRow *cluster = c->st->cluster;
+
+	for (size_t i = 0; i + 1 < cluster->n_blocked; i += 2) {
+		const struct sch_job *job = sch__job(c->st, cluster->blocked[i + 1]);
+		struct sch_queue *q =
+		    cluster->blocked[i] < c->queue_count ? &c->queue[cluster->blocked[i]] : NULL;
+
+		if (!q)
+			continue;
+		block(c, q, job && job->queued ? job : NULL);
+		q->blocker_key = q->blocker ? sch__queue_key_in(c->st, job, q->part) : 0;
+	}
+	for (size_t i = 0; i < cluster->n_taken; i++) {
+		const struct sch_node *n = sch__node(c->st, cluster->taken[i]);
+
+		if (n)
+			mu_bits_set(&c->named, n->rank);
+	}
+	await(c, &c->named);
+}
+
+/* Counts the jobs of Q that earlier slices have passed, and finds those among them that wait for a limit. */
+static void recall_passed(struct sch_cycle *c, struct sch_queue *q)
+{
+	struct mu_map_walk walk;
+	uint64_t key = 0;
+
+	mu_map_walk_from_u64(&walk, &q->part->queue, 0);
+	for (const struct sch_job *job; !q->halted && !sch__queue_is_deep(c, q) &&
+					(job = mu_map_walk_next_u64(&walk, &key)) && key <= q->seen_key;
+	     q->passed++) {
+		uint32_t reason = recalled_reason(c, q, job);
+
+		if (is_about_nodes(reason))
+			q->waiting++;
+		else
+			sch__wait_for_limit(c, q, job, reason);
+	}
+	c->steps += q->passed / JOBS_PER_STEP;
+}
+
+void sch__recall_slices(struct sch_cycle *c)
+{
+	recall_blocked(c);
+	sch__quota_catch_up(c);
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		if (sch__queue_is_open(q) && c->st->config.backfill)
+			recall_passed(c, q);
+}
