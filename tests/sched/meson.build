@@ -38,6 +38,8 @@ foreach feature : ['shares', 'blocks']
 endforeach
 # Placements in blocks agree with a search of all sets of nodes.
 test('sched block oracle', find_program('python3'), args: ['-B', files('backfill/block_oracle.py'), scenario], suite: ['sched', 'slow'], timeout: 300)
+# On small GPU sites, starts delay no job of a higher QOS, and victims lose nearly the least work.
+test('sched gpu oracle', find_program('python3'), args: ['-B', files('backfill/gpu_oracle.py'), scenario], suite: 'sched', timeout: 300)
 # Jobs give way to others only when something comes of it, and nothing is given twice.
 sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched preempt', sched_preempt, suite: ['sched', 'slow'], timeout: 1800)
@@ -60,6 +62,7 @@ test('sched capacity defaults', executable('sched_capacity_scenario', 'backfill/
   link_args: '-Wl,--wrap=sch_decide', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc),
   args: files('scenarios/backfill_gpu_memory.scn'), suite: 'sched')
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
+executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched contract', sched_contract, suite: 'sched')
 # The same promises of a build that knows the next level.

@@ -1,0 +1,400 @@
+/* tests/bench/cycle.c: the CPU time of whole scheduling cycles on a busy GPU cluster, with no I/O.
+ *
+ *     bench_cycle submit NODES PENDING [alike]   one more submission beside full nodes
+ *     bench_cycle end NODES PENDING              a job ends before its limit
+ *     bench_cycle month NODES JOBS               a simulation at 95 % load
+ *
+ * A sample lasts from the event until the scheduler has nothing left to say, and includes applying every decision.
+ * Requests range from one GPU to eight nodes, with fair share, account limits and QOS preemption. With "alike", all jobs
+ * are one user's, and ask for one GPU. Prints lines of a name and a number. */
+#include <malloc.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "proto/base/seed.h"
+#include "proto/config/conf.h"
+#include "sched/sim/sim.h"
+#include "tests/sched/harness.h"
+
+enum {
+	BUDGET = 30000,
+	GPUS = 8,
+	ACCOUNTS = 8,
+	USERS = 40,
+	SAMPLES = 101,
+	HOUR_SEC = 3600,
+	LOAD_PERCENT = 95
+};
+static const int64_t BEGIN_USEC = INT64_C(1790000000) * SCH_USEC;
+
+struct bench {
+	struct mu_arena arena, slice;
+	struct mu_seed seed;
+	uint32_t nodes;
+	bool alike;
+	struct sch_sim *sim;
+	struct sch_state *st;
+	struct sch_changes changes;
+	int64_t now_usec;
+	uint64_t entries, longest_slice_nsec;
+};
+
+#define NEW(b, type, init) ((type *)mu_arena_dup(&(b)->arena, &(type)init, sizeof(type)))
+
+static uint64_t cpu_nsec(void)
+{
+	struct timespec t;
+
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+	return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
+}
+
+static void require(bool ok, const char *what)
+{
+	if (ok)
+		return;
+	fprintf(stderr, "bench_cycle: %s\n", what);
+	exit(1);
+}
+
+static void *list_of(struct bench *b, void *item)
+{
+	return mu_arena_dup(&b->arena, &item, sizeof item);
+}
+
+static Mu__Author *author(struct bench *b, uint32_t user)
+{
+	Mu__Author *a = NEW(b, Mu__Author, MU__AUTHOR__INIT);
+
+	a->user = mu_arena_printf(&b->arena, "user%u", user);
+	a->verifier = (char *)"controller";
+	SCH_SET(a, uid, 2000 + user);
+	return a;
+}
+
+static Mu__Event *new_event(struct bench *b, Mu__Event__KindCase kind)
+{
+	Mu__Event *e = NEW(b, Mu__Event, MU__EVENT__INIT);
+
+	e->kind_case = kind;
+	e->author = author(b, 0);
+	SCH_SET(e->author, operator_, true);
+	return e;
+}
+
+/* ---- the site ---- */
+
+static void put(struct bench *b, Mu__AccountsChange__KindCase kind, void *what)
+{
+	Mu__Event *e = new_event(b, MU__EVENT__KIND_ACCOUNTS_CHANGED);
+	Mu__AccountsChange *change = NEW(b, Mu__AccountsChange, MU__ACCOUNTS_CHANGE__INIT);
+	struct mu_err err = {0};
+
+	change->kind_case = kind;
+	change->account = what; /* Any member of the union. */
+	e->accounts_changed = NEW(b, Mu__AccountsChanged, MU__ACCOUNTS_CHANGED__INIT);
+	e->accounts_changed->change = list_of(b, change);
+	e->accounts_changed->n_change = 1;
+	require(sch_sim_event(b->sim, e, &err) == 0, err.text);
+}
+
+static void add_accounts(struct bench *b)
+{
+	char *names[] = {(char *)"low", (char *)"high", (char *)"normal"};
+	Mu__TresCount gpus = MU__TRES_COUNT__INIT;
+	Mu__Limits limits = MU__LIMITS__INIT;
+
+	for (uint32_t i = 0; i < 2; i++) {
+		Mu__QosPut qos = MU__QOS_PUT__INIT;
+
+		qos.name = names[i];
+		qos.preempt = names;
+		qos.n_preempt = i;
+		SCH_SET(&qos, create, true);
+		SCH_SET(&qos, set_preempt, true);
+		SCH_SET(&qos, priority, 100 * i);
+		put(b, MU__ACCOUNTS_CHANGE__KIND_QOS, &qos);
+	}
+	gpus.name = (char *)"gres/gpu";
+	SCH_SET(&gpus, count, (int64_t)b->nodes * GPUS / 2);
+	limits.grp_tres = list_of(b, &gpus);
+	limits.n_grp_tres = b->alike ? 0 : 1;
+	for (uint32_t i = 0; i < ACCOUNTS + USERS; i++) {
+		Mu__AccountPut account = MU__ACCOUNT_PUT__INIT;
+		Mu__UserPut user = MU__USER_PUT__INIT;
+		Mu__AssocPut assoc = MU__ASSOC_PUT__INIT;
+
+		assoc.account = mu_arena_printf(&b->arena, "team%u", i % ACCOUNTS);
+		assoc.qos = names;
+		assoc.n_qos = 3;
+		SCH_SET(&assoc, create, true);
+		SCH_SET(&assoc, set_qos, true);
+		if (i < ACCOUNTS) {
+			account.name = assoc.account;
+			assoc.limits = &limits;
+			SCH_SET(&account, create, true);
+			put(b, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT, &account);
+		} else {
+			assoc.user = mu_arena_printf(&b->arena, "user%u", i - ACCOUNTS);
+			user.name = assoc.user;
+			user.default_account = assoc.account;
+			SCH_SET(&user, create, true);
+			put(b, MU__ACCOUNTS_CHANGE__KIND_USER, &user);
+		}
+		put(b, MU__ACCOUNTS_CHANGE__KIND_ASSOC, &assoc);
+	}
+}
+
+static void found(struct bench *b)
+{
+	const char *text = mu_arena_printf(
+	    &b->arena,
+	    "ClusterName=bench\nSlurmctldHost=c\nSlurmdTimeout=0\nGresTypes=gpu\nMaxJobCount=2000000\n"
+	    "SelectTypeParameters=CR_Core_Memory\nPriorityType=priority/"
+	    "multifactor\nPriorityWeightFairshare=10000\n"
+	    "PriorityWeightAge=1000\nPriorityWeightQOS=5000\nAccountingStorageEnforce=limits,qos\n"
+	    "AccountingStorageTRES=gres/gpu\nPreemptType=preempt/qos\nPreemptMode=REQUEUE\n"
+	    "NodeName=n[1-%u] CPUs=96 RealMemory=768000 Gres=gpu:%d\nPartitionName=gpu Nodes=ALL "
+	    "Default=YES\n",
+	    b->nodes, GPUS);
+	struct mu_err err = {0};
+	Mu__Config *config = NULL;
+
+	require(mu_conf_parse("bench", text, NULL, NULL, NULL, &b->arena, &config, &err) == 0, err.text);
+	require(sch_sim_new(config, BEGIN_USEC, &b->sim, &err) == 0, err.text);
+	add_accounts(b);
+}
+
+static struct sch_sim_job draw_job(struct bench *b)
+{
+	static const struct {
+		uint32_t percent, nodes, gpus;
+	} sizes[] = {{50, 1, 1}, {15, 1, 2}, {12, 1, 4}, {13, 1, 8}, {5, 2, 8}, {3, 4, 8}, {2, 8, 8}};
+	static const int hours[] = {1, 2, 4, 6, 12, 24};
+	Mu__JobSpec *spec = NEW(b, Mu__JobSpec, MU__JOB_SPEC__INIT);
+	Mu__GresAsk *gpus = NEW(b, Mu__GresAsk, MU__GRES_ASK__INIT);
+	uint64_t draw = b->alike ? 0 : mu_seed_below(&b->seed, 100),
+		 qos = b->alike ? 50 : mu_seed_below(&b->seed, 100);
+	size_t size = 0;
+
+	for (; draw >= sizes[size].percent; size++)
+		draw -= sizes[size].percent;
+	gpus->name = (char *)"gpu";
+	SCH_SET(gpus, count, sizes[size].gpus);
+	spec->gres = list_of(b, gpus);
+	spec->n_gres = 1;
+	spec->qos = (char *)(qos < 20 ? "low" : "normal");
+	if (qos >= 97)
+		spec->qos = (char *)"high";
+	SCH_SET(spec, batch, true);
+	SCH_SET(spec, nodes_min, sizes[size].nodes);
+	SCH_SET(spec, nodes_max, sizes[size].nodes);
+	SCH_SET(spec, cpus_per_task,
+		sizes[size].gpus * (b->alike ? 4 : 4 + 4 * (uint32_t)mu_seed_below(&b->seed, 3)));
+	SCH_SET(spec, mem_node_mib, (uint64_t)sizes[size].gpus * 64000);
+	SCH_SET(spec, time_limit_sec, (int64_t)HOUR_SEC * (b->alike ? 1 : hours[mu_seed_below(&b->seed, 6)]));
+	int64_t percent_used = 10 + (int64_t)mu_seed_below(&b->seed, 91);
+
+	return (struct sch_sim_job){.spec = spec,
+				    .author =
+					author(b, b->alike ? 0 : (uint32_t)mu_seed_below(&b->seed, USERS)),
+				    .run_usec = spec->time_limit_sec * SCH_USEC / 100 * percent_used};
+}
+
+/* ---- single events ---- */
+
+static void apply(struct bench *b, const Mu__Event *e)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+	struct sch_at at = {.pos = sch_pos(b->st) + 1, .time_usec = b->now_usec};
+	struct sch_verdict verdict;
+	struct mu_err err = {0};
+
+	mu_pb_pack(&e->base, &bytes);
+	sch_changes_reset(&b->changes);
+	require(sch_evolve(b->st, &at, bytes.data, bytes.len, &verdict, &b->changes, &err) == 0, err.text);
+	require(verdict.code == 0, verdict.text);
+	sch_entry_done(b->st, at.pos, at.time_usec, &b->changes);
+	b->entries++;
+}
+
+static void submit(struct bench *b)
+{
+	struct sch_sim_job job = draw_job(b);
+	Mu__Event *e = new_event(b, MU__EVENT__KIND_SUBMITTED);
+
+	e->author = job.author;
+	e->submitted = NEW(b, Mu__Submitted, MU__SUBMITTED__INIT);
+	e->submitted->spec = job.spec;
+	apply(b, e);
+}
+
+static void end(struct bench *b, const struct sch_job *job)
+{
+	uint32_t id = job->id, attempt = job->attempt, count = job->run->alloc_count;
+
+	for (uint32_t i = 0; i < count; i++) {
+		Mu__Event *e = new_event(b, MU__EVENT__KIND_ATTEMPT_ENDED);
+
+		e->attempt_ended = NEW(b, Mu__AttemptEnded, MU__ATTEMPT_ENDED__INIT);
+		e->author->node = mu_arena_strdup(&b->arena, job->run->alloc[i].name->text);
+		e->attempt_ended->node = e->author->node;
+		SCH_SET(e->attempt_ended, job, id);
+		SCH_SET(e->attempt_ended, attempt, attempt);
+		SCH_SET(e->attempt_ended, batch, i == 0);
+		SCH_SET(e->attempt_ended, released, true);
+		apply(b, e);
+	}
+}
+
+/* Decides until nothing is left. Preempted jobs leave at once. */
+static void settle(struct bench *b)
+{
+	while (sch_wants_decide(b->st)) {
+		uint64_t from = cpu_nsec();
+		Mu__Event *e = NULL;
+
+		mu_arena_reset(&b->slice);
+		sch_decide(b->st, BUDGET, &b->slice, &e);
+		if (cpu_nsec() - from > b->longest_slice_nsec)
+			b->longest_slice_nsec = cpu_nsec() - from;
+		if (!e)
+			return;
+		e->author = new_event(b, MU__EVENT__KIND_DECIDED)->author;
+		apply(b, e);
+		for (size_t i = 0; i < e->decided->n_preempt; i++)
+			end(b, mu_map_get_u64(&b->st->jobs, e->decided->preempt[i]->job));
+	}
+}
+
+/* Fills the nodes at different times, and then the queue. */
+static void fill(struct bench *b, uint32_t pending)
+{
+	struct mu_err err = {0};
+
+	b->st = h_copy(sch_sim_state(b->sim), &err);
+	require(b->st, err.text);
+	b->now_usec = sch_now_usec(b->st);
+	while (b->st->pending < pending) {
+		uint32_t batch = b->st->pending < 20 ? 1 + b->nodes / 64 : 1 + (pending - b->st->pending) / 2;
+
+		b->now_usec += 7 * SCH_USEC;
+		for (uint32_t i = 0; i < batch; i++)
+			submit(b);
+		settle(b);
+	}
+	b->longest_slice_nsec = 0;
+}
+
+static const struct sch_job *any_running_job(struct bench *b)
+{
+	for (;;) {
+		const struct sch_job *job =
+		    mu_map_get_u64(&b->st->jobs, mu_seed_below(&b->seed, b->st->cluster->next_job_id));
+
+		if (job && job->state == JOB_RUNNING)
+			return job;
+	}
+}
+
+static int by_value(const void *a, const void *b)
+{
+	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+	return (int)(x > y) - (int)(x < y);
+}
+
+static void print_samples(const char *name, uint64_t *v, size_t count, double unit)
+{
+	uint64_t sum = 0;
+
+	qsort(v, count, sizeof(*v), by_value);
+	for (size_t i = 0; i < count; i++)
+		sum += v[i];
+	printf("%s_median %.3f\n%s_mean %.3f\n%s_max %.3f\n", name, (double)v[count / 2] / unit, name,
+	       (double)sum / (double)count / unit, name, (double)v[count - 1] / unit);
+}
+
+static void measure(struct bench *b, bool ends)
+{
+	uint64_t nsec[SAMPLES], entries[SAMPLES];
+	size_t count = ends ? SAMPLES : SAMPLES / 5 + 1; /* Submissions lengthen the queue. */
+
+	for (size_t i = 0; i < count; i++) {
+		const struct sch_job *job = ends ? any_running_job(b) : NULL;
+		uint64_t from = cpu_nsec();
+
+		b->now_usec += SCH_USEC;
+		b->entries = 0;
+		if (job)
+			end(b, job);
+		else
+			submit(b);
+		settle(b);
+		nsec[i] = cpu_nsec() - from;
+		entries[i] = b->entries;
+	}
+	require(b->st->cluster->starts_void == 0, "a start was rejected");
+	print_samples("ms", nsec, count, 1e6);
+	print_samples("entries", entries, count, 1);
+	printf("longest_slice_ms %.3f\npending %u\nplanned %zu\n", (double)b->longest_slice_nsec / 1e6,
+	       b->st->pending, b->st->plans.count);
+}
+
+/* ---- a simulation ---- */
+
+static void simulate(struct bench *b, uint32_t count)
+{
+	struct sch_sim_job *jobs = mu_arena_alloc(&b->arena, count * sizeof(*jobs));
+	struct sch_sim_figures figures;
+	struct mu_err err = {0};
+	int64_t gpu_usec = 0, at = BEGIN_USEC;
+
+	for (uint32_t i = 0; i < count; i++) {
+		jobs[i] = draw_job(b);
+		gpu_usec +=
+		    jobs[i].run_usec * jobs[i].spec->nodes_min * (int64_t)jobs[i].spec->gres[0]->count;
+	}
+	int64_t gap_usec = gpu_usec / count * 100 / LOAD_PERCENT / GPUS / b->nodes;
+
+	for (uint32_t i = 0; i < count; i++) {
+		at += (int64_t)mu_seed_below(&b->seed, 2 * (uint64_t)gap_usec);
+		jobs[i].submit_usec = at;
+	}
+	uint64_t from = cpu_nsec();
+
+	sch_sim_digest_on_demand(b->sim);
+	require(sch_sim_run(b->sim, jobs, count, 0, NULL, &figures, &err) == 0, err.text);
+	require(figures.started == count, "not all jobs have started");
+	printf("seconds %.2f\ndays %.1f\npending_max %u\n", (double)(cpu_nsec() - from) / 1e9,
+	       (double)(at - BEGIN_USEC) / 86400e6, figures.waiting_max);
+}
+
+int main(int argc, char **argv)
+{
+	struct bench b = {.alike = argc > 4 && strcmp(argv[4], "alike") == 0};
+
+	require(argc > 3, "usage: bench_cycle submit|end|month NODES JOBS [alike]");
+	/* As in musterd: freed memory is kept, so that a slice does not begin with page faults. */
+	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
+	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
+	uint32_t jobs = (uint32_t)strtoul(argv[3], NULL, 10);
+
+	b.nodes = (uint32_t)strtoul(argv[2], NULL, 10);
+	b.changes.keep_rows = true;
+	mu_seed_init(&b.seed, 1);
+	found(&b);
+	if (strcmp(argv[1], "month") == 0) {
+		simulate(&b, jobs);
+	} else {
+		fill(&b, jobs);
+		measure(&b, strcmp(argv[1], "end") == 0);
+	}
+	sch_state_free(b.st);
+	sch_sim_free(b.sim);
+	sch_changes_free(&b.changes);
+	mu_arena_free(&b.slice);
+	mu_arena_free(&b.arena);
+	return 0;
+}
