@@ -39,6 +39,8 @@ static char *act_of(const Mu__Request *r, struct mu_arena *arena)
 		return mu_arena_printf(arena, "%.20s %.200s", word(r->control->verb), word(r->control->arg));
 	if (e && e->kind_case == MU__EVENT__KIND_NODE_ENROLLED)
 		return mu_arena_printf(arena, "key of node %.200s", word(e->node_enrolled->node));
+	if (e && e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED)
+		return mu_arena_strdup(arena, "change accounting records");
 	if (e && e->kind_case == MU__EVENT__KIND_TRIGGER_SET && e->trigger_set->trigger)
 		return mu_arena_printf(arena, "set trigger %.200s", word(e->trigger_set->trigger->program));
 	if (e && e->kind_case == MU__EVENT__KIND_JOB_SUSPEND)

@@ -387,6 +387,15 @@ static void refuse(struct ctl *c, struct ctl_req *req, int code, const struct mu
 	ctl_req_answer(c, req, &reply);
 }
 
+/* Whether EVENT, which admission has refused with CODE, can be logged to be refused there. Earlier feature versions
+ * apply accounting changes with wider rights than admission grants, and would carry the change out. */
+static bool is_denied_in_log(const struct ctl *c, const Mu__Event *event, int code)
+{
+	if (event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && sch_level(c->st) < SCH_LEVEL_ACCOUNT_RIGHTS)
+		return false;
+	return code == (int)mu_event_type(event->kind_case).denial;
+}
+
 /* An act without the right to it is refused by way of the log. Its id there is ours: under one that the asker
  * has used before it would pass for done. */
 static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *event, int code,
@@ -394,11 +403,12 @@ static void refuse_act(struct ctl *c, struct ctl_req *req, const Mu__Event *even
 {
 	Mu__RequestId id = MU__REQUEST_ID__INIT;
 	Mu__Event kept = *event;
+	bool in_log = is_denied_in_log(c, event, code);
 	uint8_t nonce[16];
 
-	if (code == MU_EPERM)
+	if (code == MU_EPERM && !in_log)
 		ctl_asked(c, req, true);
-	if (c->disk_low || !ctl_denied_keep(event, code, ctl_mono_msec())) {
+	if (!in_log || c->disk_low || !ctl_denied_keep(event, code, ctl_mono_msec())) {
 		refuse(c, req, code, err);
 		return;
 	}
