@@ -215,7 +215,9 @@ static int admit_jobs(const struct sch_state *st, Mu__Event *e, struct mu_err *e
 	if (count + some_count > SCH_JOBS_PER_EVENT)
 		return mu_fail(err, MU_ELIMIT, "One request may name at most %u jobs", SCH_JOBS_PER_EVENT);
 	bool may_be_large = count > 1 || some_count || (count && sch__array(st, jobs.job[0]));
-	if ((may_be_large || e->kind_case == MU__EVENT__KIND_JOB_TOP) && sch__work_check_share(st, e->author->uid, err))
+	bool cancels = e->kind_case == MU__EVENT__KIND_JOB_SIGNAL && !e->job_signal->signal;
+	if ((may_be_large || e->kind_case == MU__EVENT__KIND_JOB_TOP) &&
+	    sch__work_check_share(st, e->author->uid, cancels, err))
 		return MU_EBUSY;
 	for (size_t i = 0; i < count + some_count; i++) {
 		uint32_t named = i < count ? jobs.job[i] : jobs.some[i - count]->job;

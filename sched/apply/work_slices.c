@@ -17,7 +17,8 @@ enum {
 	ROW_BYTES_PER_UNIT = 64, /* a slice decodes, copies and hashes its row */
 	/* A command waits for its request, so only a user who runs or interrupts many at once comes near these. */
 	USER_ROWS_MAX = 256,
-	USER_BYTES_MAX = 1024 * 1024
+	USER_BYTES_MAX = 1024 * 1024,
+	CANCELLATION_FACTOR = 2
 };
 
 /* A slice does what the budget allows, and at least one item if any budget is left. It notes its progress in ROW,
@@ -164,16 +165,18 @@ void sch__work_continue(struct sch_ev *ev, struct sch_changes *changes)
 		SCH_SET(st->cluster, work_turn, 0);
 }
 
-int sch__work_check_share(const struct sch_state *st, uint32_t uid, struct mu_err *err)
+int sch__work_check_share(const struct sch_state *st, uint32_t uid, bool is_cancellation, struct mu_err *err)
 {
+	size_t factor = is_cancellation ? CANCELLATION_FACTOR : 1;
+	size_t rows_max = factor * USER_ROWS_MAX, bytes_max = factor * USER_BYTES_MAX;
 	size_t rows = 0, bytes = 0;
 
-	for (const Mu__WorkRow *row = sch__work_next(st, uid, 0);
-	     row && row->lane == uid && rows < USER_ROWS_MAX; row = sch__work_next(st, uid, row->id + 1)) {
+	for (const Mu__WorkRow *row = sch__work_next(st, uid, 0); row && row->lane == uid && rows < rows_max;
+	     row = sch__work_next(st, uid, row->id + 1)) {
 		rows++;
 		bytes += row->event.len;
 	}
-	if (rows < USER_ROWS_MAX && bytes < USER_BYTES_MAX)
+	if (rows < rows_max && bytes < bytes_max)
 		return 0;
 	return mu_fail(
 	    err, MU_EBUSY,

@@ -11,7 +11,7 @@ void sch__work_open_event(struct sch_state *st, const Mu__Event *event);
 int sch__work_begin(struct sch_ev *ev, uint32_t last_id);
 /* In a Tick: gives slices to the lanes in turn, and keeps the answers of the requests that are finished. */
 void sch__work_continue(struct sch_ev *ev, struct sch_changes *changes);
-/* MU_EBUSY if the user has as much unfinished work as one user may have. */
-int sch__work_check_share(const struct sch_state *st, uint32_t uid, struct mu_err *err);
+/* MU_EBUSY if the user has as much unfinished work as one user may have. Cancellations have a reserve. */
+int sch__work_check_share(const struct sch_state *st, uint32_t uid, bool is_cancellation, struct mu_err *err);
 
 #endif
