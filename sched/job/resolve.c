@@ -374,7 +374,7 @@ static int part_size(const struct sch_state *st, const struct sch_part *p, const
 	int rc = sch__filter(st, &need, p, arena, &nodes, &required, err);
 	if (!rc)
 		rc = sch__feasible(st, &need, p, &nodes, &required);
-	if (!rc && ret_nodes && need.refined)
+	if (!rc && ret_nodes && sch__need_since(&need, SCH_LEVEL_ALLOCATIONS))
 		*ret_nodes = sch__nodes_estimate(st, &need, &nodes);
 	mu_bits_free(&nodes);
 	mu_bits_free(&required);

@@ -27,9 +27,7 @@ struct sch_need { /* a shape in one partition */
 	uint32_t switches;		    /* leaf switches at most; 0: any */
 	bool near;			    /* only CPUs near its devices */
 	bool careful;			    /* company matters: see sch__fit_in */
-	bool exact;			    /* SCH_LEVEL_PLACES holds */
-	bool refined;			    /* SCH_LEVEL_ALLOCATIONS holds */
-	bool balanced;			    /* SCH_LEVEL_TASK_LAYOUT holds */
+	uint32_t level;			    /* the feature version whose rules apply */
 	bool cyclic;			    /* its tasks get CPUs of one socket after another */
 	uint32_t socket_gpus;		    /* for each socket that it uses; 0: NODE_GPUS is all */
 	uint32_t tasks_per_gpu;		    /* on each node; 0: any */
@@ -50,6 +48,12 @@ struct sch_need { /* a shape in one partition */
 	uint32_t share_full; /* so many like it may have a CPU; 1: it does not share */
 	uint32_t share;	     /* and so many are put up with by this look */
 };
+
+static inline bool sch__need_since(const struct sch_need *need, uint32_t level)
+{
+	return need->level >= level;
+}
+
 struct sch_pick {
 	struct sch_node *node;
 	uint32_t tasks;

@@ -47,13 +47,14 @@ static struct sch_goal goal_of(const struct sch_need *need)
 		g.max = need->max_nodes > g.min ? need->max_nodes : g.min;
 	if (g.gpus)
 		g.max = least(g.max, g.gpus);
-	if (need->refined && !s->grows)
+	if (sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && !s->grows)
 		g.max = least(g.max, g.tasks);
 	g.want = g.min;
 	if (s->grows)
 		g.each = s->tasks_per_node ? s->tasks_per_node : 1;
 	/* A job with a total of GPUs gets them on as few nodes of its range as it can. */
-	bool fewest = s->fewest || (need->refined && (s->job_gpus || (need->task_gpus && !need->node_gpus)));
+	bool fewest = s->fewest || (sch__need_since(need, SCH_LEVEL_ALLOCATIONS) &&
+				    (s->job_gpus || (need->task_gpus && !need->node_gpus)));
 	if (s->spread || (s->nodes_max > s->nodes_min && !fewest))
 		g.want = s->grows ? g.max : least(g.max, g.tasks);
 	return g;
@@ -740,7 +741,7 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 {
 	const struct sch_shape *s = need->shape;
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
-	bool listed = need->balanced && s->arbitrary;
+	bool listed = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->arbitrary;
 	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !listed &&
 	    !(s->features && s->feature_kind.groups))
 		return 0;

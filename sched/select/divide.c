@@ -30,10 +30,11 @@ static uint32_t tasks_paid_for(const struct sch_need *need, const struct sch_pic
 {
 	uint64_t cpus = (uint64_t)(need->node_gpus ? need->node_gpus : p->gpus) * need->cpus_per_gpu;
 	cpus = cpus > need->shape->mincpus ? cpus : need->shape->mincpus;
-	if (need->balanced && !need->tasks_per_core && !need->cpus_per_gpu &&
+	if (sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && !need->tasks_per_core && !need->cpus_per_gpu &&
 	    cpus < sch__core_cpus(need, p->node))
 		cpus = sch__core_cpus(need, p->node);
-	if (!need->refined || need->shape->overcommit || cpus <= need->shape->cpus_per_task)
+	if (!sch__need_since(need, SCH_LEVEL_ALLOCATIONS) || need->shape->overcommit ||
+	    cpus <= need->shape->cpus_per_task)
 		return 1;
 	cpus /= need->shape->cpus_per_task;
 	return cpus < p->tasks ? (uint32_t)cpus : p->tasks;
@@ -200,17 +201,28 @@ static void prefer_bound(struct sch_division *c,
 		c->pick[i] = bound(c, c->pick[i]);
 }
 
+static void match_gpus_to_cpus(struct sch_division *c)
+{
+	prefer_bound(c, bound_gpus_by_cpus);
+}
+
+static void equalize_gpus(struct sch_division *c)
+{
+	prefer_bound(c, bound_gpus_evenly);
+}
+
 static void keep_tasks_with_gpus(struct sch_division *c)
 {
-	const struct sch_shape *s = c->need->shape;
-	if (tasks_per_job_gpu(c)) {
-		deal_gpus(c);
-		for (uint32_t i = 0; i < c->count; i++)
-			c->most_gpus = c->pick[i].gpus > c->most_gpus ? c->pick[i].gpus : c->most_gpus;
-		prefer_bound(c, bound_tasks_by_gpus);
-	} else if (c->need->node_gpus && !s->tasks_per_node && !s->anywhere && c->goal.tasks > c->count) {
-		prefer_bound(c, bound_tasks_by_affinity);
-	}
+	deal_gpus(c);
+	for (uint32_t i = 0; i < c->count; i++)
+		if (c->pick[i].gpus > c->most_gpus)
+			c->most_gpus = c->pick[i].gpus;
+	prefer_bound(c, bound_tasks_by_gpus);
+}
+
+static void keep_tasks_near_gpus(struct sch_division *c)
+{
+	prefer_bound(c, bound_tasks_by_affinity);
 }
 
 /* Bounds each node by the job's remaining CPUs, less one core for each later node. Tasks of several cores can leave
@@ -229,21 +241,124 @@ static void leave_cores_for_later(struct sch_division *c)
 	}
 }
 
-/* Narrows the picks to Slurm's division of a number of tasks. Returns whether to divide evenly within them. */
-static bool prepare_division(struct sch_division *c)
+/* ---- the rules ---- */
+
+static bool has_node_limit(const struct sch_division *c)
 {
-	const struct sch_need *need = c->need;
-	const struct sch_shape *s = need->shape;
-	if (!need->balanced || c->count == 1)
-		return false;
-	keep_tasks_with_gpus(c);
-	if (s->tasks_per_node || (need->near && need->node_gpus))
-		return !need->task_gpus;
-	if (s->cpus_per_task == 1 || s->job_gpus || need->task_gpus || s->mincpus || s->overcommit)
-		return false;
-	leave_cores_for_later(c);
-	return true;
+	const struct sch_node_limit *limit = &c->need->node_limit;
+
+	return limit->cpus || limit->mem_mib || limit->gpus;
 }
+
+static bool has_job_gpus_and_tasks(const struct sch_division *c)
+{
+	return c->goal.gpus && c->count > 1 && !c->need->shape->gpus_without_tasks;
+}
+
+static bool has_unbound_gpus_on_three_nodes(const struct sch_division *c)
+{
+	bool bound = c->need->near || c->need->tasks_per_gpu || c->need->cpus_per_gpu;
+
+	return c->goal.gpus && c->count > 2 && !bound;
+}
+
+static bool has_equal_tasks(const struct sch_division *c)
+{
+	return c->goal.each != 0;
+}
+
+static bool is_spread(const struct sch_division *c)
+{
+	return c->need->shape->spread;
+}
+
+static bool has_one_node(const struct sch_division *c)
+{
+	return c->count == 1;
+}
+
+static bool has_whole_tasks_per_gpu(const struct sch_division *c)
+{
+	return tasks_per_job_gpu(c) != 0;
+}
+
+static bool has_free_tasks_beside_node_gpus(const struct sch_division *c)
+{
+	const struct sch_shape *s = c->need->shape;
+	bool free_tasks = !tasks_per_job_gpu(c) && !s->tasks_per_node && c->goal.tasks > c->count;
+
+	return free_tasks && c->need->node_gpus && !s->anywhere;
+}
+
+static bool has_task_gpus(const struct sch_division *c)
+{
+	return c->need->task_gpus != 0;
+}
+
+static bool has_tasks_per_node(const struct sch_division *c)
+{
+	return c->need->shape->tasks_per_node != 0;
+}
+
+static bool is_bound_to_node_gpus(const struct sch_division *c)
+{
+	return c->need->near && c->need->node_gpus;
+}
+
+static bool has_plain_wide_tasks(const struct sch_division *c)
+{
+	const struct sch_shape *s = c->need->shape;
+
+	return s->cpus_per_task != 1 && !s->job_gpus && !s->mincpus && !s->overcommit;
+}
+
+enum method { NEXT_RULE, FILL_FIRST_NODES, DIVIDE_EVENLY };
+
+/* In order, each rule that applies may narrow the picks, and the first that names a method ends the list.
+ * A rule never changes, because "can it ever run" is replayed: add one with a new level instead. The comments give
+ * requests whose division by Slurm 24.11 is kept in tests/compat/allocation/rules.txt or in task_layout.scn. */
+static const struct rule {
+	uint32_t since_level;
+	bool (*applies)(const struct sch_division *c);
+	void (*narrow)(struct sch_division *c);
+	enum method method;
+} rules[] = {
+    {0, has_node_limit, keep_within_node_limit, NEXT_RULE},
+    /* -N2 --gpus=4 --ntasks=2 -c12 */
+    {SCH_LEVEL_TASK_LAYOUT, has_job_gpus_and_tasks, match_gpus_to_cpus, NEXT_RULE},
+    /* -N3 --gpus=6 --ntasks=6 -c2 */
+    {SCH_LEVEL_TASK_LAYOUT, has_unbound_gpus_on_three_nodes, equalize_gpus, NEXT_RULE},
+    {0, has_equal_tasks, NULL, FILL_FIRST_NODES},
+    {0, is_spread, NULL, DIVIDE_EVENLY},
+    {0, has_one_node, NULL, FILL_FIRST_NODES},
+    /* -N2 -n8 --gpus=8 */
+    {SCH_LEVEL_TASK_LAYOUT, has_whole_tasks_per_gpu, keep_tasks_with_gpus, NEXT_RULE},
+    /* -N2 --ntasks=4 -c2 --gres=gpu:2 --gres-flags=enforce-binding */
+    {SCH_LEVEL_TASK_LAYOUT, has_free_tasks_beside_node_gpus, keep_tasks_near_gpus, NEXT_RULE},
+    /* -N2 --ntasks=6 -c2 --gpus-per-task=1 --gres-flags=enforce-binding */
+    {SCH_LEVEL_TASK_LAYOUT, has_task_gpus, NULL, FILL_FIRST_NODES},
+    /* -N3 -n7 --ntasks-per-node=4 */
+    {SCH_LEVEL_TASK_LAYOUT, has_tasks_per_node, NULL, DIVIDE_EVENLY},
+    /* -N2 --ntasks=4 -c2 --gres=gpu:2 --gres-flags=enforce-binding */
+    {SCH_LEVEL_TASK_LAYOUT, is_bound_to_node_gpus, NULL, DIVIDE_EVENLY},
+    /* -N4 -n16 -c2 --gres=gpu:4 */
+    {SCH_LEVEL_TASK_LAYOUT, has_plain_wide_tasks, leave_cores_for_later, DIVIDE_EVENLY},
+};
+
+static enum method apply_rules(struct sch_division *c)
+{
+	for (const struct rule *rule = rules; rule < rules + sizeof rules / sizeof *rules; rule++) {
+		if (!sch__need_since(c->need, rule->since_level) || !rule->applies(c))
+			continue;
+		if (rule->narrow)
+			rule->narrow(c);
+		if (rule->method != NEXT_RULE)
+			return rule->method;
+	}
+	return FILL_FIRST_NODES;
+}
+
+/* ---- a division that the job lists itself ---- */
 
 static int compare_rank(const void *node, const void *pick)
 {
@@ -258,7 +373,8 @@ static const uint32_t *listed_tasks(const struct sch_division *c, struct mu_aren
 	const struct sch_need *need = c->need;
 	char **names;
 	size_t count;
-	if (!need->balanced || !need->shape->arbitrary || c->goal.each || need->tasks_per_gpu ||
+	if (!sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) || !need->shape->arbitrary || c->goal.each ||
+	    need->tasks_per_gpu ||
 	    mu_hostlist_expand(need->shape->required->text, c->goal.tasks, arena, &names, &count, NULL) ||
 	    count != c->goal.tasks)
 		return NULL;
@@ -283,21 +399,15 @@ static bool deal_as_listed(struct sch_division *c, const uint32_t *tasks)
 	return deal_gpus(c);
 }
 
+/* ---- the interface ---- */
+
 bool sch__divide(struct sch_division *c)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const uint32_t *listed = listed_tasks(c, &arena);
 	if (listed)
 		return deal_as_listed(c, listed);
-	if (c->need->node_limit.cpus || c->need->node_limit.mem_mib || c->need->node_limit.gpus)
-		keep_within_node_limit(c);
-	bool divides_gpus = c->need->balanced && c->goal.gpus && c->count > 1;
-	if (divides_gpus && !c->need->shape->gpus_without_tasks)
-		prefer_bound(c, bound_gpus_by_cpus);
-	if (divides_gpus && c->count > 2 && !c->need->near && !c->need->tasks_per_gpu &&
-	    !c->need->cpus_per_gpu)
-		prefer_bound(c, bound_gpus_evenly);
-	if (c->goal.each || !(c->need->shape->spread || prepare_division(c)))
+	if (apply_rules(c) == FILL_FIRST_NODES)
 		return deal(c);
 	struct mu_bits full = {0};
 	uint32_t tasks = c->goal.tasks;
@@ -316,7 +426,8 @@ void sch__add_optional_cpus(const struct sch_need *need, const struct sch_overla
 			!need->socket_gpus && !s->tasks_per_node && !s->grows && !s->overcommit &&
 			s->ntasks > count;
 	uint64_t most = by_tasks && need->node_gpus ? UINT64_MAX : 0; /* GPUs or tasks */
-	if (!need->balanced || count < 2 || !(by_gpus || by_tasks) || need->exclusive || need->share_full > 1)
+	if (!sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) || count < 2 || !(by_gpus || by_tasks) ||
+	    need->exclusive || need->share_full > 1)
 		return;
 	for (uint32_t i = 0; i < count; i++) {
 		uint64_t own = by_gpus ? sch__use_gpus(need, &pick[i]) : pick[i].tasks;

@@ -65,7 +65,7 @@ int sch__filter(const struct sch_state *st, const struct sch_need *need, const s
 		rc = exclude(st, need->shape->excluded->text, arena, ret_nodes, err);
 	if (need->shape->required && !rc)
 		rc = sch__name_bits(st, need->shape->required->text, arena, ret_required, err);
-	if (need->refined && need->shape->required && need->shape->nodes_max &&
+	if (sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && need->shape->required && need->shape->nodes_max &&
 	    mu_bits_count(ret_required) > need->shape->nodes_max) { /* A list to choose from. */
 		mu_bits_and(ret_nodes, ret_required);
 		mu_bits_free(ret_required);
@@ -159,7 +159,8 @@ static int room_for(const struct sch_state *st, const struct sch_need *need, con
 		abort();
 	if (s->job_gpus && max > s->job_gpus)
 		max = s->job_gpus;
-	if (need->refined && !s->grows && max > want) /* Each node has a task. */
+	if (sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && !s->grows &&
+	    max > want) /* Each node has a task. */
 		max = want;
 	bool bound = need->max_nodes && max > part;
 	uint64_t tasks = 0, count = 0, gpus = 0, within = 0;

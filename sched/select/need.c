@@ -45,9 +45,11 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 	ret->task_gpus = (uint32_t)s->task_gpus;
 	if (!ret->node_gpus && !ret->task_gpus && !s->job_gpus)
 		return;
-	if (ret->exact && (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks))
+	if (sch__need_since(ret, SCH_LEVEL_PLACES) &&
+	    (ret->node_gpus || (uint64_t)s->job_gpus * s->tasks_per_gpu == s->ntasks))
 		ret->tasks_per_gpu = s->tasks_per_gpu;
-	ret->socket_gpus = ret->refined && !ret->exclusive ? s->socket_gpus : 0;
+	ret->socket_gpus =
+	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive ? s->socket_gpus : 0;
 	ret->cpus_per_gpu = s->cpus_per_gpu;
 	if (!ret->cpus_per_gpu && !s->cpus_given)
 		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, "DefCpuPerGPU");
@@ -67,7 +69,7 @@ static void need_mem_bounds(const struct sch_state *st, const Mu__PartitionConf 
 	bool own = c->max_mem_cpu_mib || c->max_mem_node_mib;
 	ret->max_mem_cpu = own ? c->max_mem_cpu_mib : sch__conf(st)->max_mem_cpu_mib;
 	ret->max_mem_node = own ? c->max_mem_node_mib : sch__conf(st)->max_mem_node_mib;
-	if (ret->balanced && ret->mem_kind == SCH_MEM_GPU)
+	if (sch__need_since(ret, SCH_LEVEL_TASK_LAYOUT) && ret->mem_kind == SCH_MEM_GPU)
 		ret->max_mem_node = 0;
 	if (ret->mem_kind != SCH_MEM_GPU || !ret->max_mem_cpu)
 		return;
@@ -83,7 +85,8 @@ static bool alternates_sockets(const struct sch_state *st, const struct sch_need
 		return true;
 	if (s->socket_spread)
 		return s->socket_spread != MU_SPREAD_BLOCK;
-	if (need->balanced && s->tasks_per_node && !s->node_gpus && !s->task_gpus && !s->job_gpus)
+	if (sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->tasks_per_node && !s->node_gpus &&
+	    !s->task_gpus && !s->job_gpus)
 		return false;
 	return !st->config.fill_sockets;
 }
@@ -111,15 +114,14 @@ void sch__need(const struct sch_state *st, const struct sch_shape *shape, const 
 			 (c->oversubscribe && strcasecmp(c->oversubscribe, "EXCLUSIVE") == 0);
 	ret->tasks_per_core = shape->tasks_per_core ? shape->tasks_per_core : st->config.one_task_per_core;
 	sch__part_mem(st, p, shape->mem_kind, shape->mem_mib, &ret->mem_kind, &ret->mem_mib);
-	ret->exact = sch__since(st, SCH_LEVEL_PLACES);
-	ret->refined = sch__since(st, SCH_LEVEL_ALLOCATIONS);
-	ret->balanced = sch__since(st, SCH_LEVEL_TASK_LAYOUT);
-	ret->cyclic = ret->refined && !ret->exclusive && alternates_sockets(st, ret);
+	ret->level = st->cluster->level;
+	ret->cyclic =
+	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive && alternates_sockets(st, ret);
 	need_gpus(st, p, ret);
 	sch__shares_need(st, ret);
 	ret->topology = sch__topology(st, p);
 	if (ret->topology->blocks && sch__since(st, SCH_LEVEL_BLOCKS))
 		need_blocks(st, ret);
-	if (ret->exact && shape->mem_kind != SCH_MEM_NONE)
+	if (sch__need_since(ret, SCH_LEVEL_PLACES) && shape->mem_kind != SCH_MEM_NONE)
 		need_mem_bounds(st, c, ret);
 }

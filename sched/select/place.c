@@ -179,7 +179,7 @@ static bool gres_fits(const struct sch_need *need, const struct sch_node *n, con
 /* Of CPUS that are allocated, those that its tasks may use, and which count for its memory. */
 static uint64_t usable_cpus(const struct sch_need *need, const struct sch_node *n, uint64_t cpus)
 {
-	return need->refined ? cpus * cpus_per_core(need, n) / n->tpc : cpus;
+	return sch__need_since(need, SCH_LEVEL_ALLOCATIONS) ? cpus * cpus_per_core(need, n) / n->tpc : cpus;
 }
 
 /* The request for GPUs by socket; NULL if there is none or it does not apply to N. */
@@ -276,7 +276,8 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		tasks = 0;
 	} else if (need->mem_kind == SCH_MEM_NODE) {
 		tasks = (mib ? mib <= left : used == 0) ? tasks : 0;
-	} else if (need->mem_kind == SCH_MEM_GPU && need->refined && need->exclusive) {
+	} else if (need->mem_kind == SCH_MEM_GPU && sch__need_since(need, SCH_LEVEL_ALLOCATIONS) &&
+		   need->exclusive) {
 		tasks = exclusive_gpu_mem(need, n) <= left ? tasks : 0;
 	} else if (need->mem_kind == SCH_MEM_GPU && mib) {
 		gpus = left / mib;
@@ -286,7 +287,7 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 			tasks = gpus / need->task_gpus;
 	} else if (need->mem_kind == SCH_MEM_CPU && mib) {
 		uint64_t cpus = left / mib;
-		if (need->refined)
+		if (sch__need_since(need, SCH_LEVEL_ALLOCATIONS))
 			cpus = cpus / cpus_per_core(need, n) * n->tpc + (need->by_core ? 0 : cpus % n->tpc);
 		if (need->by_core || need->by_socket)
 			cpus = cpus / sch__step_of(need, n) * (sch__step_of(need, n) / n->tpc) *
@@ -294,7 +295,7 @@ static void mem_fits(const struct sch_need *need, const struct sch_node *n, cons
 		tasks = need->exclusive ? (cpus >= cpus_given(need, n) ? tasks : 0) : cpus / task_cpus(need);
 		if (need->shape->overcommit && tasks)
 			tasks = UINT64_MAX;
-		if (need->exact)
+		if (sch__need_since(need, SCH_LEVEL_PLACES))
 			tasks = mem_tasks(need, n, cpus, tasks);
 		if (need->cpus_per_gpu && !need->exclusive)
 			gpus = cpus / need->cpus_per_gpu;
@@ -414,15 +415,18 @@ static uint64_t cut_loaded(const struct sch_need *need, const struct sch_pick *p
 	const struct sch_node *n = pick->node;
 	struct cpu_search c = {
 	    .need = need, .node = n, .room = r, .step = sch__step_of(need, n), .load = load, .taken = ret};
-	c.fill_sockets = need->balanced && need->shape->cpus_per_task > 1 && !gpus_on(need, pick) &&
-			 !need->shape->socket_spread && !need->shape->tasks_per_socket;
+	c.fill_sockets = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && need->shape->cpus_per_task > 1 &&
+			 !gpus_on(need, pick) && !need->shape->socket_spread &&
+			 !need->shape->tasks_per_socket;
 	bool first = mu_bits_next(near, 0) != UINT32_MAX && !need->shape->anywhere &&
 		     (need->near || !spreads_tasks(need, n));
 	for (int pass = first ? 0 : 1; pass < (first && need->near && !need->exclusive ? 1 : 2); pass++) {
 		c.among = pass ? NULL : near;
 		/* A job gets equally many cores at each socket that has some of its GPUs. */
-		c.by_single_steps = need->shape->socket_spread == MU_SPREAD_FCYCLIC ||
-				    (need->balanced && (c.among || (spreads_tasks(need, n) && pick->tasks % n->row->sockets == 0)));
+		c.by_single_steps =
+		    need->shape->socket_spread == MU_SPREAD_FCYCLIC ||
+		    (sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) &&
+		     (c.among || (spreads_tasks(need, n) && pick->tasks % n->row->sockets == 0)));
 		if (units > 1 && need->cyclic && sch__has_sockets(n))
 			units = take_in_turn(&c, units);
 		units -= find_steps(&c, 0, n->row->cpus, units, true);
@@ -642,8 +646,9 @@ uint64_t sch__use_mem(const struct sch_need *need, const struct sch_pick *pick, 
 	if (need->mem_kind == SCH_MEM_NODE)
 		return need->mem_mib ? need->mem_mib : mem_end(pick->node);
 	if (need->mem_kind == SCH_MEM_GPU)
-		return need->refined && need->exclusive ? exclusive_gpu_mem(need, pick->node)
-							: need->mem_mib * gpus_on(need, pick);
+		return sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && need->exclusive
+			   ? exclusive_gpu_mem(need, pick->node)
+			   : need->mem_mib * gpus_on(need, pick);
 	return need->mem_kind == SCH_MEM_CPU ? need->mem_mib * usable_cpus(need, pick->node, cpus) : 0;
 }
 
@@ -864,7 +869,8 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	}
 	if (p.tasks)
 		mem_fits(need, n, r, &p);
-	if (need->near && need->exact && p.gpus > s->job_gpus) /* CPUs near the others are of no use. */
+	if (need->near && sch__need_since(need, SCH_LEVEL_PLACES) &&
+	    p.gpus > s->job_gpus) /* CPUs near the others are of no use. */
 		p.gpus = s->job_gpus;
 	if (need->near && p.tasks)
 		keep_near(need, r, &p);
@@ -906,7 +912,9 @@ bool sch__node_serves(const struct sch_need *need, struct sch_node *n)
 		return false;
 	if (s->features && !sch__features_match(s->features->text, n, SCH_ANY_CHOICE))
 		return false;
-	uint32_t least = need->refined && s->grows && s->tasks_per_node ? s->tasks_per_node : 1;
+	uint32_t least = sch__need_since(need, SCH_LEVEL_ALLOCATIONS) && s->grows && s->tasks_per_node
+			     ? s->tasks_per_node
+			     : 1;
 	return sch__fit(need, n, &empty).tasks >= least;
 }
 
