@@ -1,4 +1,4 @@
-/* sched/ignored_settings.h: keeps the settings that version 0.2.0 ignored from beginning to act unasked. Pure.
+/* sched/ignored_settings.h: keeps the settings that a release ignored from beginning to act unasked. Pure.
  *
  * Such settings act only in a configuration for which mu_conf_is_current holds. This module decides that before a
  * reconfiguration is logged, so applying the event needs no rule of its own. */

@@ -95,3 +95,4 @@ test('sched permute', executable('sched_permute', 'apply/permute.c', 'harness.c'
 # Whole workloads in virtual time: nobody is delayed, nobody starves, twins go by their ids.
 test('sched virtual', executable('sched_virtual', 'sim/virtual.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc), suite: ['sched', 'seeds'], timeout: 600)
 test('sched answer table', executable('test_answer_table', 'record/answer_table.c', dependencies: [sched_dep, criterion_dep]), suite: 'sched')
+test('sched ignored settings', executable('test_ignored_settings', 'policy/ignored_settings.c', dependencies: [sched_dep, sim_dep, criterion_dep]), suite: 'sched')

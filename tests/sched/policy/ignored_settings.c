@@ -1,0 +1,52 @@
+/* Backfill options that version 0.3.0 ignored do not begin to act with a later reconfiguration. */
+#include <criterion/criterion.h>
+
+#include "proto/config/conf.h"
+#include "sched/ignored_settings.h"
+#include "sched/sim/sim.h"
+
+#define STOP "SchedulerParameters=assoc_limit_stop\n"
+
+static Mu__Config *parse(const char *lines, struct mu_arena *arena)
+{
+	const char *text = mu_arena_printf(
+	    arena, "ClusterName=c\nSlurmctldHost=c\nNodeName=n1\nPartitionName=p Nodes=ALL\n%s", lines);
+	struct mu_err err = {0};
+	Mu__Config *config = NULL;
+
+	cr_assert_eq(mu_conf_parse("test", text, NULL, NULL, NULL, arena, &config, &err), 0, "%s", err.text);
+	return config;
+}
+
+/* Whether the options act once NEXT replaces ACTIVE, which version 0.3.0 has written. */
+static bool acts_after_upgrade(const char *active, const char *next)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	Mu__Config *before = parse(active, &arena), *after = parse(next, &arena);
+	struct sch_sim *sim = NULL;
+	struct mu_err err = {0};
+
+	before->has_plan_options = false;
+	before->plan_options = false;
+	cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
+	bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+
+	cr_assert_neq(warns, (bool)after->plan_options);
+	sch_sim_free(sim);
+	return after->plan_options;
+}
+
+Test(ignored_settings, an_option_that_was_there_stays_ignored)
+{
+	cr_assert_not(acts_after_upgrade(STOP, STOP));
+}
+
+Test(ignored_settings, an_option_that_is_added_acts)
+{
+	cr_assert(acts_after_upgrade("", STOP));
+}
+
+Test(ignored_settings, the_administrator_can_enable_it)
+{
+	cr_assert(acts_after_upgrade(STOP, STOP "SlurmctldParameters=enable_ignored_settings\n"));
+}
