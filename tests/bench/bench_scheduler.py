@@ -27,6 +27,7 @@ PartitionName=debug Nodes=n[1-2] MaxTime=1:00:00 PriorityTier=2
 """
 HISTORY = "log/ctld/muster-history"
 EVOLVE = "tests/sched/bench_evolve"
+CYCLE = "tests/sched/bench_cycle"
 OPENB_FILES = {"--openb": "openb_node_list_gpu_node.csv", "--tasks": "openb_pod_list_default.csv"}
 BUILD = os.environ.get("MUSTER_BUILD") or str(release_build.TOP / "build")
 
@@ -55,6 +56,26 @@ def bench_diverse_queue(bench):
         alike, diverse, longest = map(statistics.median, zip(*samples))
         bench.row("free node to start, %d requests%s" % (requests, ", with policies" if policies else ""), diverse, "ms",
                   with_200_requests=alike, ratio=diverse / max(alike, 0.1), target_at_most=10, longest_slice_ms=longest)
+
+
+def whole_cycles(*words):
+    """The figures that bench_cycle prints, by name."""
+    _, out = run(os.path.join(BUILD, CYCLE), *words)
+    return {name: float(value) for name, value in map(str.split, out.splitlines())}
+
+
+def bench_whole_cycle(bench):
+    """From an event on a busy GPU cluster until all plans are current."""
+    short, full = (whole_cycles("submit", 16, pending) for pending in (50, 500))
+    bench.row("a submission, 16 nodes, 500 pending", full["ms_median"], "ms", target_at_most=2,
+              entries=full["entries_median"], ratio_to_50_pending=full["ms_median"] / short["ms_median"])
+    nodes, pending = bench.sized((128, 1000), (1024, 10000), (1024, 10000))
+    ended = whole_cycles("end", nodes, pending)
+    bench.row("a job ends, %d nodes, %d pending" % (nodes, pending), ended["ms_median"], "ms", target_at_most=20,
+              longest_slice_ms=ended["longest_slice_ms"], planned=ended["planned"])
+    jobs = bench.sized(1000, 30000, 30000)
+    month = whole_cycles("month", 128, jobs)
+    bench.row("a simulation of %d jobs on 128 nodes" % jobs, month["seconds"], "s", target_at_most=30, days=month["days"])
 
 
 def previous_release(bench, target):

@@ -1,12 +1,13 @@
 /* tests/bench/cycle.c: the CPU time of whole scheduling cycles on a busy GPU cluster, with no I/O.
  *
- *     bench_cycle submit NODES PENDING [alike]   one more submission beside full nodes
- *     bench_cycle end NODES PENDING              a job ends before its limit
- *     bench_cycle month NODES JOBS               a simulation at 95 % load
+ *     bench_cycle submit NODES PENDING [alike|reserved]   one more submission beside full nodes
+ *     bench_cycle end NODES PENDING [alike|reserved]      a job ends before its limit
+ *     bench_cycle month NODES JOBS                        a simulation at 95 % load
  *
  * A sample lasts from the event until the scheduler has nothing left to say, and includes applying every decision.
  * Requests range from one GPU to eight nodes, with fair share, account limits and QOS preemption. With "alike", all jobs
- * are one user's, and ask for one GPU. Prints lines of a name and a number. */
+ * are one user's, and ask for one GPU. With "reserved", there is a future reservation for every ten nodes.
+ * Prints lines of a name and a number. */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +33,7 @@ struct bench {
 	struct mu_arena arena, slice;
 	struct mu_seed seed;
 	uint32_t nodes;
-	bool alike;
+	bool alike, reserved;
 	struct sch_sim *sim;
 	struct sch_state *st;
 	struct sch_changes changes;
@@ -146,6 +147,29 @@ static void add_accounts(struct bench *b)
 	}
 }
 
+/* Four nodes for an hour, every two hours. */
+static void add_reservations(struct bench *b)
+{
+	for (uint32_t i = 0; i < b->nodes / 10; i++) {
+		Mu__Event *e = new_event(b, MU__EVENT__KIND_RESERVATION_CHANGED);
+		Mu__ReservationChanged change = MU__RESERVATION_CHANGED__INIT;
+		Mu__ReservationRow row = MU__RESERVATION_ROW__INIT;
+		struct mu_err err = {0};
+
+		row.name = mu_arena_printf(&b->arena, "r%u", i);
+		row.nodes = mu_arena_printf(&b->arena, "n[%u-%u]", 10 * i + 1, 10 * i + 4);
+		row.user = list_of(b, e->author->user);
+		row.n_user = 1;
+		SCH_SET(&row, start_usec, BEGIN_USEC + (int64_t)(i + 1) * 2 * HOUR_SEC * SCH_USEC);
+		change.row = &row;
+		SCH_SET(&change, duration_sec, HOUR_SEC);
+		SCH_SET(&change, set_users, true);
+		SCH_SET(&change, create, true);
+		e->reservation_changed = &change;
+		require(sch_sim_event(b->sim, e, &err) == 0, err.text);
+	}
+}
+
 static void found(struct bench *b)
 {
 	const char *text = mu_arena_printf(
@@ -164,6 +188,8 @@ static void found(struct bench *b)
 	require(mu_conf_parse("bench", text, NULL, NULL, NULL, &b->arena, &config, &err) == 0, err.text);
 	require(sch_sim_new(config, BEGIN_USEC, &b->sim, &err) == 0, err.text);
 	add_accounts(b);
+	if (b->reserved)
+		add_reservations(b);
 }
 
 static struct sch_sim_job draw_job(struct bench *b)
@@ -373,9 +399,11 @@ static void simulate(struct bench *b, uint32_t count)
 
 int main(int argc, char **argv)
 {
-	struct bench b = {.alike = argc > 4 && strcmp(argv[4], "alike") == 0};
+	const char *variant = argc > 4 ? argv[4] : "";
+	struct bench b = {.alike = strcmp(variant, "alike") == 0,
+			  .reserved = strcmp(variant, "reserved") == 0};
 
-	require(argc > 3, "usage: bench_cycle submit|end|month NODES JOBS [alike]");
+	require(argc > 3, "usage: bench_cycle submit|end|month NODES JOBS [alike|reserved]");
 	/* As in musterd: freed memory is kept, so that a slice does not begin with page faults. */
 	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
 	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
