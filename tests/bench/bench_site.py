@@ -231,6 +231,7 @@ def measure_nodes(site):
     site.command("drain and resume all nodes", update + site.all_nodes + " State=DRAIN Reason=test",
                  update + site.all_nodes + " State=RESUME")
     site.command("features of all nodes", update + site.all_nodes + " AvailableFeatures=fast")
+    site.command("weight of all nodes", update + site.all_nodes + " Weight=2")
     site.command("weight of a node", update + "v3 Weight=5", repeats=REPEATS)
     site.command("create and delete a node", "scontrol create NodeName=extra CPUs=4 State=CLOUD", "scontrol delete NodeName=extra",
                  repeats=REPEATS)
@@ -246,7 +247,9 @@ def measure_administration(site):
     site.command("sacctmgr modify of a tenth of the users", "sacctmgr -i modify user where %s set MaxJobs=100" % accounts)
     site.command("sacctmgr delete of a tenth of the users", "sacctmgr -i delete user where " + accounts)
     site.command("scontrol update partition", "scontrol update PartitionName=debug MaxTime=10-0", repeats=REPEATS)
+    site.command("scontrol update of OverTimeLimit", "scontrol update PartitionName=debug OverTimeLimit=5")
     site.run("scontrol", "delete", "PartitionName=parents")
+    site.command("scontrol reconfigure that changes all nodes back", "scontrol reconfigure")
     site.command("scontrol reconfigure", "scontrol reconfigure")
     site.measure("scontrol reconfigure with another PriorityType",
                  lambda: site.reconfigure("PriorityType=priority/multifactor", "PriorityType=priority/basic"))
@@ -287,7 +290,7 @@ def measure_site(bench, percent):
 def bench_large_site(bench):
     """The full size has 10,000 nodes, 10,000 associations, 1,000 reservations and a million jobs."""
     percent = bench.sized(3, 10, 100)
-    small, large = measure_site(bench, percent / 10), measure_site(bench, percent)
+    large, small = measure_site(bench, percent), measure_site(bench, percent / 10)
     problems = []
     for name, (stall_ms, total_ms, failed) in large.results.items():
         small_stall_ms, small_total_ms, small_failed = small.results[name]
