@@ -35,11 +35,12 @@ int mu_pb_is_text(const char *text)
 const char *mu_pb_invalid_text(const ProtobufCMessage *message)
 {
 	const char *found = NULL;
-	MU_FIELD_EACH(f, message)
+	MU_FIELD_EACH (f, message)
 		for (size_t i = 0; i < mu_field_count(message, f) && !found; i++) {
 			if (f->type == PROTOBUF_C_TYPE_MESSAGE)
 				found = mu_pb_invalid_text(mu_field_pointer(message, f, i));
-			else if (f->type == PROTOBUF_C_TYPE_STRING && !mu_pb_is_text(mu_field_pointer(message, f, i)))
+			else if (f->type == PROTOBUF_C_TYPE_STRING &&
+				 !mu_pb_is_text(mu_field_pointer(message, f, i)))
 				found = f->name;
 		}
 	return found;
@@ -131,7 +132,8 @@ bool mu_pb_next(struct mu_view *rest, struct mu_pb_field *ret)
 	struct value v = {.type = key & 7};
 	if (!(p = take_value(p, end, &v)))
 		return false;
-	*ret = (struct mu_pb_field){(uint32_t)(key >> 3), {rest->data, (size_t)(p - rest->data)}, {v.p, (size_t)(v.end - v.p)}};
+	*ret = (struct mu_pb_field){
+	    (uint32_t)(key >> 3), {rest->data, (size_t)(p - rest->data)}, {v.p, (size_t)(v.end - v.p)}};
 	*rest = (struct mu_view){p, (size_t)(end - p)};
 	return true;
 }
@@ -461,7 +463,7 @@ static void pack_value(struct mu_buf *out, const ProtobufCFieldDescriptor *f, co
 }
 
 static void pack_field(struct mu_buf *out, const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f,
-		      size_t count)
+		       size_t count)
 {
 	if (f->flags & PROTOBUF_C_FIELD_FLAG_PACKED) {
 		pack_key(out, f->id, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
@@ -482,7 +484,7 @@ static void pack_field(struct mu_buf *out, const ProtobufCMessage *m, const Prot
 
 static void pack_fields(const ProtobufCMessage *m, struct mu_buf *out)
 {
-	MU_FIELD_EACH(f, m) {
+	MU_FIELD_EACH (f, m) {
 		size_t count = f->label == PROTOBUF_C_LABEL_REQUIRED ? 1 : mu_field_count(m, f);
 		if (count)
 			pack_field(out, m, f, count);

@@ -107,7 +107,8 @@ Test(pb, round_trip)
 }
 
 /* The texts are those of release 0.2.0, which sends no cause. */
-static ProtobufCMessage *random_message(const ProtobufCMessageDescriptor *type, int depth, struct mu_arena *arena);
+static ProtobufCMessage *random_message(const ProtobufCMessageDescriptor *type, int depth,
+					struct mu_arena *arena);
 
 static uint64_t random_number(void)
 {
@@ -131,11 +132,12 @@ static void random_value(const ProtobufCFieldDescriptor *f, int depth, struct mu
 		memcpy(ret, &n, mu_pb_value_size(f));
 }
 
-static ProtobufCMessage *random_message(const ProtobufCMessageDescriptor *type, int depth, struct mu_arena *arena)
+static ProtobufCMessage *random_message(const ProtobufCMessageDescriptor *type, int depth,
+					struct mu_arena *arena)
 {
 	ProtobufCMessage *m = mu_arena_alloc(arena, type->sizeof_message);
 	protobuf_c_message_init(type, m);
-	MU_FIELD_EACH(f, m) {
+	MU_FIELD_EACH (f, m) {
 		size_t count = f->label == PROTOBUF_C_LABEL_REPEATED ? (size_t)random() % 4 : 1;
 		if (random() % (2 + depth * depth) || depth > 6)
 			continue;
@@ -154,7 +156,8 @@ Test(pb, same_bytes_as_the_library)
 {
 	const ProtobufCMessageDescriptor *types[] = {&mu__event__descriptor, &mu__job_row__descriptor,
 						     &mu__node_row__descriptor, &mu__config__descriptor};
-	ProtobufCMessageUnknownField unknown = {9999, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, 3, (uint8_t *)"\x02hi"};
+	ProtobufCMessageUnknownField unknown = {9999, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, 3,
+						(uint8_t *)"\x02hi"};
 	for (size_t i = 0; i < 2000; i++) {
 		struct mu_arena arena = {0};
 		struct mu_buf packed = {0};
@@ -184,7 +187,8 @@ Test(pb, reply_causes)
 	    {MU_EINVAL, 0, MU_CAUSE_UNKNOWN_CHANGE, "A change of a kind that this version does not know"},
 	    {MU_EAUTH, 0, MU_CAUSE_MUNGE_TIME, "MUNGE rejected the credential: Rewound credential"},
 	    {MU_EAUTH, 0, MU_CAUSE_MUNGE_KEY, "MUNGE rejected the credential: Invalid credential"},
-	    {MU_EAUTH, 0, MU_CAUSE_CLUSTER_KEY, "cannot decrypt the request: wrong cluster key or sender key"},
+	    {MU_EAUTH, 0, MU_CAUSE_CLUSTER_KEY,
+	     "cannot decrypt the request: wrong cluster key or sender key"},
 	    {MU_EAUTH, 0, 0, "user mickey is not known on controller c1"},
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
