@@ -25,12 +25,18 @@ struct group {
 	struct group *next; /* of the same array */
 };
 
+/* A job that an earlier run of muster undo has submitted. The groups of an array have one each. */
+struct restoration {
+	const Mu__JobRow *job;
+	const struct restoration *next;
+};
+
 struct plan {
 	struct undo *u;
 	struct mu_map whole;	/* job or array ID -> non-NULL */
 	struct mu_map parts;	/* array ID -> struct mu_bits of task indexes */
 	struct mu_map groups;	/* job or array ID -> struct group */
-	struct mu_map restored; /* "UID ORIGINAL_ID" -> JobRow of its restoration */
+	struct mu_map restored; /* "UID ORIGINAL_ID" -> struct restoration */
 	uint64_t further_pos;	/* of the last cancellation that is not included */
 	int64_t last_usec;
 	Mu__JobSignal last_counts; /* of the last one included; its arrays are not valid */
@@ -128,9 +134,14 @@ static int find_restored(struct plan *p, struct mu_err *err)
 		Mu__JobRow *j = ((Mu__HistRow *)rows[i])->job;
 		const char *origin = j && j->submit_pos > p->u->pos ? mu_restored_from(j->spec) : NULL;
 
-		if (origin)
-			mu_map_put_str(&p->restored,
-				       mu_arena_printf(&p->u->c->arena, "%u %s", j->uid, origin), j);
+		if (!origin)
+			continue;
+		const char *key = mu_arena_printf(&p->u->c->arena, "%u %s", j->uid, origin);
+		struct restoration found = {j, mu_map_get_str(&p->restored, key)};
+
+		if (!found.next || cli_job_family(found.next->job) != cli_job_family(j))
+			mu_map_put_str(&p->restored, key,
+				       mu_arena_dup(&p->u->c->arena, &found, sizeof found));
 	}
 	return rc;
 }
@@ -191,6 +202,21 @@ static bool was_cancelled(struct plan *p, const Mu__JobRow *j, struct mu_bits *t
 	return !j->array_job || mu_bits_count(tasks);
 }
 
+/* The job as which J, or any of its TASKS, was submitted again; NULL if there is none. */
+static const Mu__JobRow *find_restoration(struct plan *p, const Mu__JobRow *j, const struct mu_bits *tasks)
+{
+	const char *key = mu_arena_printf(&p->u->c->arena, "%u %u", j->uid, family_of(j));
+
+	for (const struct restoration *r = mu_map_get_str(&p->restored, key); r; r = r->next) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits done = {0};
+
+		add_tasks(&done, r->job->spec->array);
+		if (!j->array_job || mu_bits_intersects(tasks, &done))
+			return r->job;
+	}
+	return NULL;
+}
+
 static void add_job(struct plan *p, const Mu__JobRow *j)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits tasks = {0};
@@ -209,13 +235,10 @@ static void add_job(struct plan *p, const Mu__JobRow *j)
 			    job_label(u, j, &tasks), mu_job_state_long(j->state));
 		return;
 	}
-	const Mu__JobRow *again =
-	    mu_map_get_str(&p->restored, mu_arena_printf(&u->c->arena, "%u %u", j->uid, family_of(j)));
+	const Mu__JobRow *again = find_restoration(p, j, &tasks);
 	struct group *first = mu_map_get_u64(&p->groups, family_of(j)), *g = first;
-	MU_CLEANUP(mu_bits_free) struct mu_bits done = {0};
 
-	add_tasks(&done, again && again->spec ? again->spec->array : NULL);
-	if (again && (!j->array_job || mu_bits_intersects(&tasks, &done))) {
+	if (again) {
 		UNDO_CANNOT(u, "job %s was already resubmitted as job %u", job_label(u, j, &tasks),
 			    family_of(again));
 		undo_note_restored(u, family_of(j), family_of(again));

@@ -311,3 +311,16 @@ def test_progress(t):
     check(re.search(r"\r +\r$", os.read(terminal, 4096).decode()), "the line was not erased")
     os.close(terminal)
     equal(quiet.communicate(), (output, ""), "the output without a terminal")
+
+
+@test(prolog=False)
+def test_undo_of_a_split_array_is_repeated(t):
+    """Tasks with different options are resubmitted as several arrays, and a repetition must know all of them."""
+    c = t.cluster(controllers=1, nodes=1)
+    job = c.sbatch("-a", "0-3", "--begin=now+1day", "--wrap", "true")
+    c.run("scontrol", "hold", "%d_2" % job).ok()
+    c.run("scancel", job).ok()
+    place = c.run("muster", "events", "--kind", "job_signal").ok().out.split()[0]
+    for _ in range(3):
+        c.run("muster", "undo", place, "--apply")
+        equal(sorted(c.run("squeue", "-hr", "-o", "%K").ok().out.split()), list("0123"), "the queued tasks")
