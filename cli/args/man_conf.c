@@ -48,7 +48,7 @@ static void put_option(const struct mu_conf_word_row *word, FILE *out)
 	int value_len = *word->meaning == '=' ? (int)strcspn(word->meaning, " ") : 0;
 	const char *meaning = word->meaning + (value_len > 0);
 
-	fprintf(out, ".RS\n.TP\n.B %s%s%.*s\n", word->name, word->kind == CONF_NUMBER ? "=N" : "", value_len, word->meaning);
+	fprintf(out, ".RS\n.TP\n.B %s%s%.*s\n", word->name, mu_conf_word_takes_number(word) ? "=N" : "", value_len, word->meaning);
 	cli_man_text(out, meaning, strlen(meaning));
 	if (word->fallback)
 		fprintf(out, ". Default: %lld", (long long)word->fallback);

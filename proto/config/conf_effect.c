@@ -139,6 +139,10 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 		    c->arena, "with %.60s, users cannot create tokens; write a number of seconds", text);
 	if (mu_rate_limit_has_number(word)) /* mu_rate_limit_parse reports it. */
 		return NULL;
+	if (!mu_conf_word_given(c->config, word) && row->kind == CONF_STRICT_NUMBER)
+		return mu_arena_printf(c->arena,
+				       "\"%.80s\" has no effect; write %s=N with a whole number and no unit",
+				       text, row->name);
 	if (!mu_conf_word_given(c->config, word))
 		return row->kind == CONF_NUMBER && (*value < '0' || *value > '9')
 			   ? mu_arena_printf(c->arena, "%s needs a number; the default is used", row->name)

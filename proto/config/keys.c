@@ -135,10 +135,13 @@ static const char *find_given(const Mu__Config *config, enum mu_conf_word word)
 		if (strncasecmp(p, row->name, len) != 0)
 			continue;
 		bool alone = strchr(separators, p[len]), valued = p[len] == '=';
+		const char *value = p + len + valued;
+		size_t digits = valued ? strspn(value, "0123456789") : 0;
 
-		if (row->kind == CONF_NUMBER ? valued && isdigit((unsigned char)p[len + 1])
-					     : alone || (valued && row->kind == CONF_TEXT))
-			return p + len + valued;
+		if (row->kind == CONF_STRICT_NUMBER && !strchr(separators, value[digits]))
+			continue;
+		if (mu_conf_word_takes_number(row) ? digits > 0 : alone || (valued && row->kind == CONF_TEXT))
+			return value;
 	}
 	return NULL;
 }

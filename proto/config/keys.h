@@ -44,7 +44,8 @@ enum mu_conf_kind {
 	CONF_TEXT,
 	CONF_SUBSTRING,
 	CONF_EXACT,
-	CONF_NEW_FLAG
+	CONF_NEW_FLAG,
+	CONF_STRICT_NUMBER
 };
 enum mu_conf_use { CONF_USED, CONF_ALIAS, CONF_KEPT, CONF_GONE, CONF_HOST, CONF_CGROUP };
 enum mu_conf_trait {
@@ -69,6 +70,11 @@ extern const struct mu_conf_word_row {
 	enum mu_conf_key key;
 	enum mu_conf_kind kind;
 } mu_conf_words[MU_CONF_WORDS];
+
+static inline bool mu_conf_word_takes_number(const struct mu_conf_word_row *row)
+{
+	return row->kind == CONF_NUMBER || row->kind == CONF_STRICT_NUMBER;
+}
 
 /* The key called NAME in any letter case, or -1. */
 int mu_conf_find_key(const char *name);
@@ -131,6 +137,7 @@ bool mu_list_has(const char *list, const char *item);
 #define CONF__WORD_SUBSTRING CONF__WORD_FLAG
 #define CONF__WORD_EXACT CONF__WORD_FLAG
 #define CONF__WORD_NEW_FLAG CONF__WORD_FLAG
+#define CONF__WORD_STRICT_NUMBER CONF__WORD_NUMBER
 
 #define MU_CONF_KEY(name, kind, low, high, words, unit, fallback, use, ...) CONF__IF_##use(CONF__##kind(name))
 #define MU_CONF_WORD(key, word, kind, ...) CONF__WORD_##kind(key##_##word)
