@@ -43,11 +43,13 @@ int ctl_key_use_request_cluster(const struct ctl *c, struct mu_err *err)
 	if (ctl_first_start_pending(c))
 		return 0;
 	if (has_state(c))
-		return mu_fail(
-		    err, MU_EEXIST,
-		    "%s is not supported here because it would discard all jobs; start without %s, or "
-		    "to bootstrap a new cluster, first remove StateSaveLocation (%s) on all controllers",
-		    c->opt.clean ? "-c" : "--new-cluster", c->opt.clean ? "-c" : "it", c->state_dir);
+		return mu_fail(err, MU_EEXIST,
+			       "StateSaveLocation (%s) holds a cluster, and %s would discard all jobs and "
+			       "their history. To go on "
+			       "with that cluster, start without the option. For a new one, name an empty "
+			       "directory on all "
+			       "controllers",
+			       c->state_dir, c->opt.clean ? "-c" : "--new-cluster");
 	int rc = files_replace(STATE_PATH(c->state_dir, REQUEST), 0600, (struct mu_view){0});
 
 	if (rc)
