@@ -402,7 +402,7 @@ static int wait_once(struct cli *c, const struct waiting *w, unsigned msec, cons
 	ask.until = 3;
 	request.ask_case = MU__REQUEST__ASK_WAIT;
 	request.wait = &ask;
-	int rc = cli_ask_within(c, &request, FOLLOW_MSEC + 10000, &reply, err);
+	int rc = cli_ask_within(c, &request, msec + 10000, &reply, err);
 	if (rc)
 		return rc;
 	if (reply->code == MU_EJOBID)

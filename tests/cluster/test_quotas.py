@@ -192,6 +192,24 @@ def test_quota_of_waiting_commands(t):
     c.run("sbatch", "--wait", "--mem=16", "--wrap", "true", user=USER).ok()
 
 
+@test(prolog=False)
+def test_jobs_run_beyond_the_quota_of_waiting_commands(t):
+    c = cluster(t, "user_waits=1")
+    job = c.sbatch("-H", "--wrap", "true", user=USER)
+    start_waiting(t, c, job, 2)
+    wait_until("a refusal", 30, lambda: refusals(c, "user_waits"))
+    equal(c.run("srun", "--begin=now+1", "--mem=16", "echo", "hi", user=USER, timeout=25).ok().out, "hi\n", "the output of srun")
+    equal(c.run("sbatch", "--wait", "--mem=16", "--wrap", "exit 3", user=USER).code, 3, "the exit code of sbatch --wait")
+
+
+@test(prolog=False)
+def test_quota_with_a_unit_is_not_misread(t):
+    c = cluster(t, "user_changes=1k")
+    check("no unit" in c.run("scontrol", "reconfigure").ok().err, "no warning")
+    for _ in range(3):
+        c.sbatch("-H", "--wrap", "true", user=USER)
+
+
 def anonymous_kib(c):
     with open("/proc/%d/status" % local.child_of(c.c, "c1")) as status:
         return int(re.search(r"RssAnon:\s+(\d+)", status.read())[1])

@@ -162,13 +162,17 @@ static void check(struct ctl *c, struct wait *w)
 	bool stale = now >= w->unknown_msec && ctl_sends_agents_away();
 	bool behind = sch_pos(c->st) < w->req->pos;
 	bool due = behind ? now >= w->unknown_msec : now >= w->deadline_msec || wait_over(c, w);
+	bool goes_on = !stale && !due && !atomic_load(&c->removed);
 
-	if (!stale && !due && !atomic_load(&c->removed)) {
+	if (goes_on && !w->req->quota.may_not_wait) {
 		enqueue(w, behind ? &waits.soon : &waits.later);
 		return;
 	}
 	(void)mu_map_del(&waits.by_job, w->key, sizeof w->key);
-	answer(c, w);
+	if (goes_on)
+		ctl_req_over_quota(c, w->req, CTL_QUOTA_WAITS, w->req->quota.owner);
+	else
+		answer(c, w);
 	free(w);
 }
 

@@ -34,14 +34,20 @@ static bool is_waiting_command(const Mu__Request *request)
 	       request->log->wait_msec > 0;
 }
 
-static bool hold(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, int64_t amount)
+static bool try_hold(struct ctl_req *req, enum ctl_quota quota, int64_t amount)
 {
-	if (!ctl_quota_try_hold(quota, req->quota.owner, amount, ctl_mono_msec())) {
-		ctl_req_over_quota(c, req, quota, req->quota.owner);
+	if (!ctl_quota_try_hold(quota, req->quota.owner, amount, ctl_mono_msec()))
 		return false;
-	}
 	req->quota.held[quota] = amount;
 	return true;
+}
+
+static bool hold(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, int64_t amount)
+{
+	if (try_hold(req, quota, amount))
+		return true;
+	ctl_req_over_quota(c, req, quota, req->quota.owner);
+	return false;
 }
 
 static void release_credential(uint64_t owner)
@@ -65,8 +71,15 @@ bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved)
 
 	req->quota.owner = ctl_quota_owner(req->who.uid, ctl_request_is_cancellation(req->request));
 	/* Root's waiting commands count too: they must not take the connections of nodes either. */
-	if (waits && !hold(c, req, CTL_QUOTA_WAITS, 1))
-		return false;
+	if (waits && !try_hold(req, CTL_QUOTA_WAITS, 1)) {
+		if (req->request->ask_case != MU__REQUEST__ASK_WAIT) {
+			ctl_req_over_quota(c, req, CTL_QUOTA_WAITS, req->quota.owner);
+			return false;
+		}
+		/* An srun must learn that its job has started, or the allocation stays idle. */
+		req->quota.may_not_wait = true;
+		waits = false;
+	}
 	if (!is_reserved) {
 		if (!waits && !hold(c, req, CTL_QUOTA_REQUESTS, 1))
 			return false;
