@@ -727,7 +727,7 @@ static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, Mu__
 	char *warning = mu_arena_printf(
 	    &req->arena,
 	    "warning: an earlier version ignored %s. Such settings%s stay without effect until you remove those, or add "
-	    "or add enable_ignored_settings to SlurmctldParameters",
+	    "enable_ignored_settings to SlurmctldParameters",
 	    kept, mu_list_has(mu_conf_MusterSchedulerPolicy(config), "responsive") ? ", and MusterSchedulerPolicy," : "");
 
 	diag_info("Reconfiguration: %s.", warning);
