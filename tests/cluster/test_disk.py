@@ -52,7 +52,12 @@ def test_disk_full(t):
     for name in c.controllers():
         if name not in filler:
             filler[name] = fill(mounted[name].where, 100)
-    wait_until("a refusal", 30, lambda: c.run("sbatch", "-H", "--wrap", "true", timeout=20).code != 0, 0.5)
+
+    def has_noticed(name):
+        with open(os.path.join(c.dir, "log", name + ".log")) as log:
+            return "MiB free, less than" in log.read()
+    # Until the last one has, the leadership may pass to a controller that still accepts jobs.
+    wait_until("every controller to notice", 30, lambda: all(map(has_noticed, c.controllers())))
     refused = c.run("sbatch", "-H", "--wrap", "true", timeout=20).refused("Batch job submission failed", "No space left on the controller's disk")
     t.say("refused with: %s", refused.err.strip())
     before = wire.digest(c.socket(c.leader()))[0]
