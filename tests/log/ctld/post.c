@@ -33,6 +33,8 @@ Test(post, keeps_order)
 	pthread_t threads[SENDERS];
 	cr_assert_eq(uv_loop_init(&controller.loop), 0);
 	ctl_post_init(&controller);
+	controller.replica =
+	    (struct log_replica *)&controller; /* see busy_replica.c: each batch is interrupted */
 	loop_thread = pthread_self();
 	send_all(items); /* before the loop runs */
 	for (size_t i = 1; i < SENDERS; i++)
