@@ -14,6 +14,30 @@
  * the bytes, so a message of 8 MiB cannot take more than some 256 MiB. */
 enum { MAX_DEPTH = 16, STRUCT_OVERHEAD = 16, ROOM_FACTOR = 32, ROOM_BYTES = 1 << 20 };
 
+struct appender {
+	ProtobufCBuffer base;
+	struct mu_buf *out;
+};
+
+static void append(ProtobufCBuffer *buffer, size_t len, const uint8_t *data)
+{
+	mu_buf_add(((struct appender *)buffer)->out, data, len);
+}
+
+size_t mu_pb_pack(const ProtobufCMessage *message, struct mu_buf *out)
+{
+	/* Measuring first visits every possible field twice, which costs most for rows of many fields. */
+	enum { MANY_FIELDS = 40 };
+	if (message->descriptor->n_fields >= MANY_FIELDS) {
+		struct appender to = {{append}, out};
+		mu_buf_add(out, NULL, 0);
+		return protobuf_c_message_pack_to_buffer(message, &to.base);
+	}
+	size_t len = protobuf_c_message_get_packed_size(message);
+	protobuf_c_message_pack(message, mu_buf_grow(out, len));
+	return len;
+}
+
 static int is_text(const uint8_t *p, const uint8_t *end)
 {
 	while (p < end && *p - 1u < 0x7f)
@@ -35,12 +59,11 @@ int mu_pb_is_text(const char *text)
 const char *mu_pb_invalid_text(const ProtobufCMessage *message)
 {
 	const char *found = NULL;
-	MU_FIELD_EACH (f, message)
+	MU_FIELD_EACH(f, message)
 		for (size_t i = 0; i < mu_field_count(message, f) && !found; i++) {
 			if (f->type == PROTOBUF_C_TYPE_MESSAGE)
 				found = mu_pb_invalid_text(mu_field_pointer(message, f, i));
-			else if (f->type == PROTOBUF_C_TYPE_STRING &&
-				 !mu_pb_is_text(mu_field_pointer(message, f, i)))
+			else if (f->type == PROTOBUF_C_TYPE_STRING && !mu_pb_is_text(mu_field_pointer(message, f, i)))
 				found = f->name;
 		}
 	return found;
@@ -132,8 +155,7 @@ bool mu_pb_next(struct mu_view *rest, struct mu_pb_field *ret)
 	struct value v = {.type = key & 7};
 	if (!(p = take_value(p, end, &v)))
 		return false;
-	*ret = (struct mu_pb_field){
-	    (uint32_t)(key >> 3), {rest->data, (size_t)(p - rest->data)}, {v.p, (size_t)(v.end - v.p)}};
+	*ret = (struct mu_pb_field){(uint32_t)(key >> 3), {rest->data, (size_t)(p - rest->data)}, {v.p, (size_t)(v.end - v.p)}};
 	*rest = (struct mu_view){p, (size_t)(end - p)};
 	return true;
 }
@@ -359,146 +381,4 @@ ProtobufCMessage *mu_pb_unpack(const ProtobufCMessageDescriptor *type, const voi
 {
 	bool unknown;
 	return mu_pb_unpack_known(type, data, len, arena, &unknown);
-}
-
-/* ---- encoding: the same bytes as the library's, in one walk over the fields ---- */
-
-static void pack_fields(const ProtobufCMessage *m, struct mu_buf *out);
-
-static void pack_varint(struct mu_buf *out, uint64_t value)
-{
-	uint8_t *at = mu_buf_grow(out, MU_VARINT_MAX_BYTES);
-	out->len -= MU_VARINT_MAX_BYTES - mu_varint_write(at, value);
-}
-
-static void pack_key(struct mu_buf *out, uint32_t tag, unsigned type)
-{
-	pack_varint(out, (uint64_t)tag << 3 | type);
-}
-
-static void pack_fixed(struct mu_buf *out, const void *value, size_t size)
-{
-	uint32_t small = 0;
-	uint64_t large = 0;
-	memcpy(size == sizeof(small) ? (void *)&small : (void *)&large, value, size);
-	uint8_t *at = mu_buf_grow(out, size);
-	for (size_t i = 0; i < size; i++)
-		at[i] = (uint8_t)((small | large) >> 8 * i);
-}
-
-static void pack_bytes(struct mu_buf *out, const void *data, size_t len)
-{
-	pack_varint(out, len);
-	mu_buf_add(out, data, len);
-}
-
-/* Leaves one byte for the length of what follows, and returns where that starts. */
-static size_t open_length(struct mu_buf *out)
-{
-	mu_buf_grow(out, 1);
-	return out->len;
-}
-
-static void close_length(struct mu_buf *out, size_t start)
-{
-	uint8_t prefix[MU_VARINT_MAX_BYTES];
-	size_t len = out->len - start, prefix_len = mu_varint_write(prefix, len);
-	if (prefix_len > 1) {
-		mu_buf_grow(out, prefix_len - 1);
-		memmove(out->data + start + prefix_len - 1, out->data + start, len);
-	}
-	memcpy(out->data + start - 1, prefix, prefix_len);
-}
-
-static void pack_message(struct mu_buf *out, const ProtobufCMessage *m)
-{
-	size_t start = open_length(out);
-	if (m)
-		pack_fields(m, out);
-	close_length(out, start);
-}
-
-static uint64_t zigzag(int64_t value)
-{
-	return value < 0 ? ~((uint64_t)value << 1) : (uint64_t)value << 1;
-}
-
-static void pack_value(struct mu_buf *out, const ProtobufCFieldDescriptor *f, const void *value)
-{
-	const ProtobufCBinaryData *bytes = value;
-	const char *const *text = value;
-	switch (f->type) {
-	case PROTOBUF_C_TYPE_ENUM:
-	case PROTOBUF_C_TYPE_INT32:
-		pack_varint(out, (uint64_t)(int64_t)(*(const int32_t *)value));
-		break;
-	case PROTOBUF_C_TYPE_SINT32:
-		pack_varint(out, zigzag(*(const int32_t *)value));
-		break;
-	case PROTOBUF_C_TYPE_SINT64:
-		pack_varint(out, zigzag(*(const int64_t *)value));
-		break;
-	case PROTOBUF_C_TYPE_UINT32:
-		pack_varint(out, *(const uint32_t *)value);
-		break;
-	case PROTOBUF_C_TYPE_INT64:
-	case PROTOBUF_C_TYPE_UINT64:
-		pack_varint(out, *(const uint64_t *)value);
-		break;
-	case PROTOBUF_C_TYPE_BOOL:
-		pack_varint(out, *(const protobuf_c_boolean *)value != 0);
-		break;
-	case PROTOBUF_C_TYPE_STRING:
-		pack_bytes(out, *text, *text ? strlen(*text) : 0);
-		break;
-	case PROTOBUF_C_TYPE_BYTES:
-		pack_bytes(out, bytes->data, bytes->len);
-		break;
-	case PROTOBUF_C_TYPE_MESSAGE:
-		pack_message(out, *(const ProtobufCMessage *const *)value);
-		break;
-	default:
-		pack_fixed(out, value, mu_pb_value_size(f));
-	}
-}
-
-static void pack_field(struct mu_buf *out, const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f,
-		       size_t count)
-{
-	if (f->flags & PROTOBUF_C_FIELD_FLAG_PACKED) {
-		pack_key(out, f->id, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED);
-		size_t start = open_length(out);
-		for (size_t i = 0; i < count; i++)
-			pack_value(out, f, mu_field_at(m, f, i));
-		close_length(out, start);
-		return;
-	}
-	bool is_optional_text = f->type == PROTOBUF_C_TYPE_STRING && f->label == PROTOBUF_C_LABEL_OPTIONAL;
-	if (is_optional_text && mu_field_pointer(m, f, 0) == f->default_value)
-		return;
-	for (size_t i = 0; i < count; i++) {
-		pack_key(out, f->id, wire_type(f->type));
-		pack_value(out, f, mu_field_at(m, f, i));
-	}
-}
-
-static void pack_fields(const ProtobufCMessage *m, struct mu_buf *out)
-{
-	MU_FIELD_EACH (f, m) {
-		size_t count = f->label == PROTOBUF_C_LABEL_REQUIRED ? 1 : mu_field_count(m, f);
-		if (count)
-			pack_field(out, m, f, count);
-	}
-	for (unsigned i = 0; i < m->n_unknown_fields; i++) {
-		pack_key(out, m->unknown_fields[i].tag, m->unknown_fields[i].wire_type);
-		mu_buf_add(out, m->unknown_fields[i].data, m->unknown_fields[i].len);
-	}
-}
-
-size_t mu_pb_pack(const ProtobufCMessage *message, struct mu_buf *out)
-{
-	size_t start = out->len;
-	pack_fields(message, out);
-	mu_buf_grow(out, 0); /* for the closing NUL */
-	return out->len - start;
 }

@@ -1,6 +1,5 @@
 /* sched/record/state.c: birth and death of a State, its memory, and the questions that others may ask of it. */
 #include "sched/record/state.h"
-#include "proto/schema/pb.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -59,10 +58,13 @@ void sch__replace(char **field, const char *text)
 
 void *sch__copy_message(const ProtobufCMessage *m)
 {
-	struct mu_buf bytes = {0};
-	mu_pb_pack(m, &bytes);
-	ProtobufCMessage *copy = protobuf_c_message_unpack(m->descriptor, NULL, bytes.len, bytes.data);
-	mu_buf_free(&bytes);
+	size_t len = protobuf_c_message_get_packed_size(m);
+	uint8_t *bytes = malloc(len ? len : 1);
+	if (!bytes)
+		abort();
+	protobuf_c_message_pack(m, bytes);
+	ProtobufCMessage *copy = protobuf_c_message_unpack(m->descriptor, NULL, len, bytes);
+	free(bytes);
 	if (!copy)
 		abort();
 	return copy;

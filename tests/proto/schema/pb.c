@@ -1,9 +1,7 @@
 /* tests/proto: what unpacking refuses, and that it takes what packing made. */
 #include <criterion/criterion.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/wire.pb-c.h"
@@ -107,72 +105,6 @@ Test(pb, round_trip)
 }
 
 /* The texts are those of release 0.2.0, which sends no cause. */
-static ProtobufCMessage *random_message(const ProtobufCMessageDescriptor *type, int depth,
-					struct mu_arena *arena);
-
-static uint64_t random_number(void)
-{
-	uint64_t n = ((uint64_t)random() << 33 ^ (uint64_t)random() << 2) >> random() % 64;
-	return random() % 4 ? n : -n;
-}
-
-static void random_value(const ProtobufCFieldDescriptor *f, int depth, struct mu_arena *arena, void *ret)
-{
-	size_t len = (size_t)(random() % 200 ? random() % 150 : random() % 20000);
-	char *text = memset(mu_arena_alloc(arena, len + 1), 'x', len);
-	uint64_t n = random_number();
-	text[len] = 0;
-	if (f->type == PROTOBUF_C_TYPE_MESSAGE)
-		*(ProtobufCMessage **)ret = random_message(f->descriptor, depth + 1, arena);
-	else if (f->type == PROTOBUF_C_TYPE_STRING)
-		*(char **)ret = text;
-	else if (f->type == PROTOBUF_C_TYPE_BYTES)
-		*(ProtobufCBinaryData *)ret = (ProtobufCBinaryData){len, (uint8_t *)text};
-	else
-		memcpy(ret, &n, mu_pb_value_size(f));
-}
-
-static ProtobufCMessage *random_message(const ProtobufCMessageDescriptor *type, int depth,
-					struct mu_arena *arena)
-{
-	ProtobufCMessage *m = mu_arena_alloc(arena, type->sizeof_message);
-	protobuf_c_message_init(type, m);
-	MU_FIELD_EACH (f, m) {
-		size_t count = f->label == PROTOBUF_C_LABEL_REPEATED ? (size_t)random() % 4 : 1;
-		if (random() % (2 + depth * depth) || depth > 6)
-			continue;
-		char *values = mu_arena_alloc(arena, (count + 1) * mu_pb_value_size(f));
-		for (size_t i = 0; i < count; i++)
-			random_value(f, depth, arena, values + i * mu_pb_value_size(f));
-		mu_field_set(m, f, values, count);
-		if (f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF)
-			*(uint32_t *)((char *)m + f->quantifier_offset) = f->id;
-	}
-	return m;
-}
-
-/* Digests are taken over these bytes. */
-Test(pb, same_bytes_as_the_library)
-{
-	const ProtobufCMessageDescriptor *types[] = {&mu__event__descriptor, &mu__job_row__descriptor,
-						     &mu__node_row__descriptor, &mu__config__descriptor};
-	ProtobufCMessageUnknownField unknown = {9999, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, 3,
-						(uint8_t *)"\x02hi"};
-	for (size_t i = 0; i < 2000; i++) {
-		struct mu_arena arena = {0};
-		struct mu_buf packed = {0};
-		ProtobufCMessage *m = random_message(types[i % ROWS(types)], 0, &arena);
-		m->unknown_fields = &unknown;
-		m->n_unknown_fields = i % 3 == 0;
-		uint8_t *expected = mu_arena_alloc(&arena, protobuf_c_message_get_packed_size(m) + 1);
-		size_t len = protobuf_c_message_pack(m, expected);
-		cr_assert_eq(mu_pb_pack(m, &packed), len, "message %zu", i);
-		cr_assert(memcmp(packed.data, expected, len) == 0 && !packed.data[len], "message %zu", i);
-		mu_buf_free(&packed);
-		mu_arena_free(&arena);
-	}
-}
-
 Test(pb, reply_causes)
 {
 	static const struct {
@@ -187,8 +119,7 @@ Test(pb, reply_causes)
 	    {MU_EINVAL, 0, MU_CAUSE_UNKNOWN_CHANGE, "A change of a kind that this version does not know"},
 	    {MU_EAUTH, 0, MU_CAUSE_MUNGE_TIME, "MUNGE rejected the credential: Rewound credential"},
 	    {MU_EAUTH, 0, MU_CAUSE_MUNGE_KEY, "MUNGE rejected the credential: Invalid credential"},
-	    {MU_EAUTH, 0, MU_CAUSE_CLUSTER_KEY,
-	     "cannot decrypt the request: wrong cluster key or sender key"},
+	    {MU_EAUTH, 0, MU_CAUSE_CLUSTER_KEY, "cannot decrypt the request: wrong cluster key or sender key"},
 	    {MU_EAUTH, 0, 0, "user mickey is not known on controller c1"},
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
