@@ -53,6 +53,16 @@ void sch__write_plans(struct sch_cycle *c, Mu__Decided *decision)
 	}
 }
 
+/* The cycle goes on in other queues when Q has stopped, but never counts the jobs that are left in Q. */
+static bool counts_as_ahead(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	bool has_stopped = q->halted || (q->blocked && !c->st->config.backfill);
+
+	if (has_stopped && sch__rank(c->st, job, q->part).key > q->seen_key)
+		return false;
+	return sch__cycle_has_passed(c, q, job);
+}
+
 /* Adds (SIGN 1) or removes the current plans of JOB in the totals, and among those ahead if the cycle is past them. */
 static void count_plans(struct sch_cycle *c, const struct sch_job *job, int sign)
 {
@@ -63,10 +73,10 @@ static void count_plans(struct sch_cycle *c, const struct sch_job *job, int sign
 	struct sch_queue *q = sch__queue_of(c, plans.part);
 
 	sch__quota_count(c, q, job, sign * (int)plans.count);
-	if (!sch__cycle_has_passed(c, q, job))
-		return;
-	sch__quota_count_ahead(q, job, sign * (int)plans.count);
-	sch__line_forget(c->line);
+	if (counts_as_ahead(c, q, job))
+		sch__quota_count_ahead(q, job, sign * (int)plans.count);
+	if (sch__cycle_has_passed(c, q, job))
+		sch__line_forget(c->line);
 }
 
 void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job)
