@@ -109,7 +109,7 @@ static struct class_capacity *class_of(struct sch_cycle *c, struct sch_queue *q,
 			const struct sch_node *n = c->st->by_rank[w * 64 + (uint32_t)__builtin_ctzll(rest)];
 			struct sch_amounts free;
 
-			if (!sch__free_in_room(&least, n, sch__overlay_see(&c->overlay, n), &free))
+			if (!sch__free_in_room(c->st, &least, n, sch__overlay_see(&c->overlay, n), &free))
 				continue;
 			k->rank[k->count++] = n->rank;
 			add_node(&k->now, &free);

@@ -48,7 +48,7 @@ static bool free_after(const struct sch_cycle *c, const struct sch_victim_list *
 {
 	const struct sch_preemptable *held = &list->by_node[n->rank];
 	const struct sch_room *room = sch__overlay_see(&c->overlay, n);
-	bool has_enough = sch__free_in_room(least, n, room, ret);
+	bool has_enough = sch__free_in_room(c->st, least, n, room, ret);
 
 	if (!held->jobs)
 		return has_enough;
@@ -356,7 +356,7 @@ static void add_nodes_of(struct search *s, const struct sch_request *request)
 		if (request->need.blocks_guarded || free_after(c, s->list, &request->least, n, &free))
 			mu_bits_set(&s->allowed, r);
 		if (is_available &&
-		    sch__free_in_room(&request->least, n, sch__overlay_see(&c->overlay, n), &free))
+		    sch__free_in_room(c->st, &request->least, n, sch__overlay_see(&c->overlay, n), &free))
 			mu_bits_set(&s->free, r);
 	}
 	s->c->steps += c->st->node_count / ITEMS_PER_STEP;

@@ -191,17 +191,17 @@ static uint64_t entries_named(const struct sch_node *n, const char *name)
 	return entries;
 }
 
-bool sch__free_in_room(const struct sch_minimum *least, const struct sch_node *n, const struct sch_room *room,
-		       struct sch_amounts *ret)
+bool sch__free_in_room(const struct sch_state *st, const struct sch_minimum *least, const struct sch_node *n,
+		       const struct sch_room *room, struct sch_amounts *ret)
 {
 	const Mu__NodeRow *row = n->row;
+	/* Jobs may hold more memory than a node has if it declares none, or if memory is not consumable. */
+	int64_t mem_mib = st->config.memory && row->real_memory_mib ? product(row->real_memory_mib, 1) : PLENTY;
 
-	/* A node that declares no memory takes any request. */
 	*ret = (struct sch_amounts){
 	    .cpus = (int64_t)(least->system_cpus ? row->cpus : n->cpu_end) - (room->stack ? 0 : room->cpus),
 	    .gpus = (int64_t)n->gpus - (int64_t)sch__room_whole_gpus(room, n),
-	    .mem_mib =
-		(row->real_memory_mib ? product(row->real_memory_mib, 1) : PLENTY) - (int64_t)room->mem_mib};
+	    .mem_mib = mem_mib - (int64_t)room->mem_mib};
 	for (uint64_t entries = entries_named(n, least->device); entries; entries &= entries - 1) {
 		int g = __builtin_ctzll(entries);
 
@@ -247,7 +247,7 @@ static uint32_t make_segments(struct sch_line *line, const struct sch_view *view
 	struct segment *s = memory->segment;
 
 	s->from_usec = line->now_usec;
-	s->enough = sch__free_in_room(least, n, room, &s->free);
+	s->enough = sch__free_in_room(line->st, least, n, room, &s->free);
 	struct sch_amounts free = s->free;
 
 	for (; i < order->count && order->v[i].at_usec < until_usec; i++) {

@@ -48,8 +48,8 @@ static inline void sch__amounts_add(struct sch_amounts *sum, const struct sch_am
 }
 
 /* Stores what ROOM leaves free of N, and returns whether that is enough for one node of the job. */
-bool sch__free_in_room(const struct sch_minimum *least, const struct sch_node *n, const struct sch_room *room,
-		       struct sch_amounts *ret);
+bool sch__free_in_room(const struct sch_state *st, const struct sch_minimum *least, const struct sch_node *n,
+		       const struct sch_room *room, struct sch_amounts *ret);
 
 /* A job may start on a node at any time from FROM_USEC to before UNTIL_USEC, and then has at most FREE of it. */
 struct sch_offer {
