@@ -241,10 +241,17 @@ static void replace(struct planning *p, struct sch_plan *plan)
 	struct sch_view view = p->view;
 	uint32_t count = 0;
 
-	drop(p, plan);
 	view.plans = SCH_SEE_AHEAD;
+	view.except = plan;
 	int64_t start = find_new_start(p, &view, INT64_MAX, &count);
+	bool is_sooner = start && start < plan->from_usec;
 
+	/* The plans behind it may all stand, as with licenses. Writing the same plan again would never end. */
+	if (!is_sooner && stands(p->c, p->request, &view, plan)) {
+		keep(p, plan);
+		return;
+	}
+	drop(p, plan);
 	if (start)
 		add(p, start, count);
 }
