@@ -418,7 +418,7 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_draft *draft)
 {
 	struct sch_plan *plan = mu_arena_reserve(line->arena, sizeof(*plan));
-	int64_t from = draft->start_usec, until = from + draft->length_usec;
+	int64_t from = draft->start_usec;
 
 	/* A plan whose moment has come but whose nodes have not keeps the end that it was promised. */
 	if (from <= line->now_usec && !draft->starts_now)
@@ -431,7 +431,7 @@ struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_dra
 				  .part = draft->need->part,
 				  .start_usec = draft->start_usec,
 				  .from_usec = from,
-				  .until_usec = until > from ? until : from + 1,
+				  .until_usec = sch__plan_end(draft->start_usec, draft->length_usec, from),
 				  .pick = mu_arena_dup(line->arena, draft->pick, draft->count * sizeof(*draft->pick)),
 				  .count = draft->count};
 	link_plan(line, plan);

@@ -158,6 +158,15 @@ const struct sch_part *sch__plan_part(const struct sch_state *st, const struct s
 
 /* ---- plans whose moment has come ---- */
 
+int64_t sch__plan_end(int64_t start_usec, int64_t length_usec, int64_t after_usec)
+{
+	if (start_usec + length_usec > after_usec)
+		return start_usec + length_usec;
+	if (length_usec <= 0)
+		return after_usec + 1;
+	return after_usec + length_usec - (after_usec - start_usec) % length_usec;
+}
+
 /* The first moment of MAP after SINCE; INT64_MAX: none. */
 static int64_t first_after(const struct mu_map *map, int64_t since)
 {
@@ -181,8 +190,8 @@ static int64_t next_turn(const struct sch_state *st, int64_t since, int64_t now)
 	     j && j->plan_start_usec <= now; j = mu_map_seek(&st->plan_starts, key, len, 1, &key, &len)) {
 		const struct sch_part *p = sch__plan_part(st, j);
 		int64_t limit = p ? sch__job_limit_in(j, p) : 0,
-			until = j->plan_start_usec + sch__length(limit);
-		if (p && until > since + 1 && until < first)
+			until = sch__plan_end(j->plan_start_usec, sch__length(limit), since + 1);
+		if (p && until < first)
 			first = until;
 		until = j->plan_start_usec + sch__length(j->time_min_sec);
 		if (p && sch__job_limit_may(j, p, j->time_min_sec) && until > since + 1 && until < first)
