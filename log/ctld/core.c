@@ -342,7 +342,8 @@ void ctl_core_round(struct ctl *c)
 		return;
 	if (ctl_silence_settle(c))
 		ctl_decide(c);
-	ctl_pacing_resume(c, ctl_project_bytes(c), ctl_req_dispatch);
+	ctl_pacing_resume(c, ctl_project_bytes(c),
+			  &(struct ctl_pacing_outcomes){.resume = ctl_req_dispatch, .refuse = ctl_req_over_quota});
 	ctl_req_send_slice(c);
 	ctl_propose_flush(c, false);
 	ctl_unfinished_wake(c);

@@ -147,8 +147,7 @@ bool ctl_pacing_admit(struct ctl *c, struct ctl_req *req)
 }
 
 /* False if the first request of W must go on waiting. May free W. */
-static bool serve_first(struct ctl *c, struct ctl_writer *w,
-			void (*resume)(struct ctl *c, struct ctl_req *req))
+static bool serve_first(struct ctl *c, struct ctl_writer *w, const struct ctl_pacing_outcomes *outcomes)
 {
 	enum ctl_quota quota = exhausted_quota(w);
 
@@ -156,12 +155,12 @@ static bool serve_first(struct ctl *c, struct ctl_writer *w,
 		struct ctl_req *req = dequeue(w);
 
 		begin_write(w, req);
-		resume(c, req);
+		outcomes->resume(c, req);
 		return true;
 	}
 	if (ctl_mono_msec() < w->first->pacing.refuse_msec)
 		return false;
-	ctl_req_over_quota(c, dequeue(w), quota, w->owner);
+	outcomes->refuse(c, dequeue(w), quota, w->owner);
 	drop_if_idle(w);
 	return true;
 }
@@ -175,14 +174,13 @@ static void follow_backlog(bool has_backlog)
 	ctl_quota_set_room(CTL_QUOTA_WRITE_BYTES, has_backlog ? BACKLOG_ROOM_BYTES : CTL_QUOTA_AMPLE);
 }
 
-void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes,
-		       void (*resume)(struct ctl *c, struct ctl_req *req))
+void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes, const struct ctl_pacing_outcomes *outcomes)
 {
 	uint64_t owner = 0;
 
 	follow_backlog(backlog_bytes >= BACKLOG_BYTES);
 	for (struct ctl_writer *w; (w = mu_map_next_u64(&pacing.queues, owner, &owner));)
-		if (!serve_first(c, w, resume))
+		if (!serve_first(c, w, outcomes))
 			owner++;
 }
 

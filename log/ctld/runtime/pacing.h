@@ -11,6 +11,7 @@
 #define LOG_CTLD_RUNTIME_PACING_H
 
 #include "log/ctld/runtime/ctld.h"
+#include "log/ctld/runtime/quota.h"
 
 /* Part of a request. Zero at first. */
 struct ctl_pacing {
@@ -25,10 +26,13 @@ bool ctl_is_users_write(const struct ctl *c, const struct ctl_req *req);
 
 /* True if REQ may go on. Otherwise it is queued. A request that has been let through before always may. */
 bool ctl_pacing_admit(struct ctl *c, struct ctl_req *req);
-/* Passes the queued requests whose turn it is to RESUME, and refuses those that have waited too long. BACKLOG_BYTES are
+struct ctl_pacing_outcomes {
+	void (*resume)(struct ctl *c, struct ctl_req *req);
+	void (*refuse)(struct ctl *c, struct ctl_req *req, enum ctl_quota quota, uint64_t owner);
+};
+/* Resumes the queued requests whose turn it is, and refuses those that have waited too long. BACKLOG_BYTES are
  * waiting for the query database. */
-void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes,
-		       void (*resume)(struct ctl *c, struct ctl_req *req));
+void ctl_pacing_resume(struct ctl *c, size_t backlog_bytes, const struct ctl_pacing_outcomes *outcomes);
 
 /* Runs WORK, which may free REQ, and counts its time for REQ. */
 void ctl_pacing_run(struct ctl *c, struct ctl_req *req, void (*work)(struct ctl *c, struct ctl_req *req));

@@ -91,12 +91,3 @@ bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved)
 	req->quota.is_admitted = true;
 	return true;
 }
-
-void ctl_req_quota_release(struct ctl_req *req)
-{
-	for (enum ctl_quota quota = 0; quota < CTL_QUOTA_COUNT; quota++)
-		if (req->quota.held[quota])
-			ctl_quota_release(quota, req->quota.owner, req->quota.held[quota]);
-	if (req->who.is_remembered && !req->quota.is_admitted)
-		auth_seen_forget(&req->who.mark);
-}

@@ -22,7 +22,5 @@ bool ctl_request_is_cancellation(const Mu__Request *request);
 /* Counts REQ, whose sender is known. IS_RESERVED: that is a node, root or SlurmUser. If it returns false, it has refused
  * and freed REQ. */
 bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved);
-/* Gives back what REQ holds. If it was never admitted, its credential is forgotten too. */
-void ctl_req_quota_release(struct ctl_req *req);
 
 #endif
