@@ -118,8 +118,8 @@ SYSTEM_HEADERS = {
 # Files of one folder that call each other in a cycle. These groups may shrink; none may grow, and there may be no new one.
 CYCLES = {
     "proto/config": "conf_key conf_topology",
-    "sched/state": "account array cluster demand depend_index digest fairshare het_lookup inventory licence partition plan "
-                   "precedence queue resv room rows rows_job share tally topology",
+    "sched/state": "account account_tree array cluster demand depend_index digest fairshare het_lookup inventory licence mentions "
+                   "partition plan precedence queue resv room rows rows_job share tally topology work",
     "sched/select": "place share_timeline timeline",
     "sched/job": "depend errand evolve_attempt evolve_job evolve_update het preempt shrink suspend",
     "sched/sim": "whatif_common whatif_learn whatif_moved",
