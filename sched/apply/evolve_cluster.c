@@ -402,6 +402,8 @@ static void drop_later_fields(Mu__Config *c, uint32_t level)
 {
 	if (level < SCH_LEVEL_BLOCKS)
 		c->n_block_size = 0;
+	if (level < SCH_LEVEL_PLANS)
+		c->has_plan_options = c->plan_options = false;
 	if (level < SCH_LEVEL_CURRENT_CONFIG) {
 		c->has_is_current = c->is_current = false;
 		c->topology_name = NULL;
