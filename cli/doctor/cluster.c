@@ -141,12 +141,13 @@ static void check_quorum(struct doctor *d)
 		const char *address = changed_address(d, m);
 
 		if (address && answered(d, m->name))
-			report_fix(&d->report,
-				   "it runs at %s, but the others dial the stored address %s; if it has moved, %s",
-				   address, m->address,
-				   up > voters / 2 ? "remove it and let it join again"
-						   : "run muster controller recover on one controller, and let "
-						     "the others join again");
+			report_fix(
+			    &d->report,
+			    "it runs at %s, but the others dial the stored address %s; if it has moved, %s",
+			    address, m->address,
+			    up > voters / 2 ? "remove it and let it join again"
+					    : "run muster controller recover on one controller, and let "
+					      "the others join again");
 		else if (answered(d, m->name))
 			report_fix(&d->report,
 				   "it runs, but the others cannot talk to it: check the peer port; after a "

@@ -213,8 +213,9 @@ void doctor_check_daemons(struct doctor *d)
 				     "musterd does not start for %s: its StateSaveLocation is empty, but the "
 				     "key has served a cluster",
 				     role->name);
-			report_fix(&d->report, "mount the state's disk or restore a backup; to give that cluster "
-					       "up, run musterd --new-cluster on each controller");
+			report_fix(&d->report,
+				   "mount the state's disk or restore a backup; to give that cluster "
+				   "up, run musterd --new-cluster on each controller");
 		} else {
 			report_fault(&d->report, CHECK_DAEMONS, "%s is not running for %s", daemon_of(role),
 				     role->name);

@@ -248,7 +248,8 @@ static int check_new_users(struct mgr *m, const struct new_users *u)
 static int no_user_added(struct mgr *m, const struct new_users *u)
 {
 	mu_buf_reset(&m->report);
-	mu_buf_str(&m->report, u->skipped.len ? (const char *)u->skipped.data : "Request didn't affect anything\n");
+	mu_buf_str(&m->report,
+		   u->skipped.len ? (const char *)u->skipped.data : "Request didn't affect anything\n");
 	mgr_say(
 	    m, "Nothing added.\nMake sure the accounts requested here have been added to the system/cluster. "
 	       "(sacctmgr add account...)\n");

@@ -375,7 +375,8 @@ static const char *changed_user(const Mu__AccountsChange *c)
  * together with one. */
 static bool belong_together(const Mu__AccountsChange *first, const Mu__AccountsChange *second)
 {
-	return user_of_assoc(first) && changed_user(second) && strcmp(user_of_assoc(first), changed_user(second)) == 0;
+	return user_of_assoc(first) && changed_user(second) &&
+	       strcmp(user_of_assoc(first), changed_user(second)) == 0;
 }
 
 /* How many changes from FIRST on fit into one request. It can move only one account. */

@@ -99,7 +99,8 @@ static void find_users_without_assocs(struct mgr *m, const struct mu_map *remain
 	for (size_t i = 0; i < m->assocs; i++) {
 		char *user = m->assoc[i]->row->user;
 
-		if (!m->assoc[i]->removed || !user || mu_map_get_str(remaining, user) || mu_map_get_str(ret, user))
+		if (!m->assoc[i]->removed || !user || mu_map_get_str(remaining, user) ||
+		    mu_map_get_str(ret, user))
 			continue;
 		mgr_say(m, "%s  %s\n", ret->count ? "" : " Deleting users (No Associations)...\n", user);
 		mu_map_put_str(ret, user, m->assoc[i]);

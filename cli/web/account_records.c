@@ -29,7 +29,8 @@ struct update {
 	struct mu_map membership_of; /* by the address of the Mu__MemberRecord */
 	struct membership **membership;
 	size_t memberships;
-	struct mu_map wckeys; /* a set of those that the body has named: CLUSTER/USER, a line break, and the key */
+	struct mu_map
+	    wckeys; /* a set of those that the body has named: CLUSTER/USER, a line break, and the key */
 	size_t new_wckey_bytes;
 	struct mgr_inventory inventory;
 };
@@ -275,7 +276,8 @@ static char **coordinator_names(struct update *u, const json_t *record, enum mgr
 	size_t count = 0;
 
 	*ret_count = 0;
-	if (web_account_check_count(u->r, "coordinators", json_array_size(list), u->m->users + u->m->accounts))
+	if (web_account_check_count(u->r, "coordinators", json_array_size(list),
+				    u->m->users + u->m->accounts))
 		return NULL;
 	for (size_t i = 0; i < json_array_size(list) && goes_on(u); i++)
 		if (!json_is_false(json_object_get(json_array_get(list, i), "direct")))

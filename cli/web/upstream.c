@@ -111,7 +111,8 @@ static int send_request(void *arg, struct mu_view request, unsigned timeout_msec
 {
 	struct web_request *r = arg;
 
-	if (web_memory_check(r, 0)) /* The server replaces this error, which no command repeats, by the refusal. */
+	if (web_memory_check(
+		r, 0)) /* The server replaces this error, which no command repeats, by the refusal. */
 		return mu_fail(err, MU_ELIMIT, "%s", r->memory.refusal.text);
 	if (!r->upstream)
 		r->upstream = take_client();

@@ -37,13 +37,15 @@ static int check_may_change_cluster(const struct agent *a, const Mu__LogPosition
 	if (clean_start || (intended && !has_running_jobs(a)))
 		return 0;
 	if (has_running_jobs(a))
-		return mu_fail(err, MU_EBUSY,
-			       "the controller has started a new cluster, while jobs of the former one run here; "
-			       "mount or restore its StateSaveLocation, or restart the agent once with slurmd -c to "
-			       "kill them");
-	return mu_fail(err, MU_EBUSY,
-		       "the controller has started a new cluster with the key of the former one; mount or restore "
-		       "its StateSaveLocation, or restart the agent once with slurmd -c to join the new cluster");
+		return mu_fail(
+		    err, MU_EBUSY,
+		    "the controller has started a new cluster, while jobs of the former one run here; "
+		    "mount or restore its StateSaveLocation, or restart the agent once with slurmd -c to "
+		    "kill them");
+	return mu_fail(
+	    err, MU_EBUSY,
+	    "the controller has started a new cluster with the key of the former one; mount or restore "
+	    "its StateSaveLocation, or restart the agent once with slurmd -c to join the new cluster");
 }
 
 static int begin(struct agent *a, const Mu__LogPosition *to, struct mu_err *err)

@@ -26,8 +26,8 @@ struct sch_view sch__trial_view(const struct sch_trial *t, enum sch_plans_seen p
 	return view;
 }
 
-static uint32_t choose_among(struct sch_trial *t, const struct sch_view *job_view, const struct sch_candidates *c,
-			     int64_t until_usec, const struct mu_bits *barred)
+static uint32_t choose_among(struct sch_trial *t, const struct sch_view *job_view,
+			     const struct sch_candidates *c, int64_t until_usec, const struct mu_bits *barred)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_view view = *job_view;
@@ -52,8 +52,8 @@ struct taken {
 	struct sch_line_end *ends; /* as they were */
 };
 
-static bool start_component(struct sch_trial *t, const struct sch_view *view, struct sch_component *m, const struct mu_bits *barred,
-			    struct taken **last)
+static bool start_component(struct sch_trial *t, const struct sch_view *view, struct sch_component *m,
+			    const struct mu_bits *barred, struct taken **last)
 {
 	const struct sch_need *need = &m->c.request.need;
 
@@ -220,7 +220,8 @@ static void remove_preemptable(struct sch_trial *t)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map holders = {0};
 	const struct sch_shape *shape = t->job->shape;
-	bool only_cpus = !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
+	bool only_cpus =
+	    !t->c.request.need.memory && !shape->ask_count && !shape->task_ask_count && !shape->job_gpus;
 	size_t count = 0;
 	uint32_t rank;
 
@@ -298,7 +299,8 @@ static struct rival *rival_new(struct sch_trial *t, const struct sch_job *j, con
 	mu_bits_copy(&up, &t->st->usable);
 	mu_bits_or(&up, &t->all_nodes);
 	mu_bits_and(&r->c.request.nodes, &up);
-	r->feasible = !r->c.request.code && !sch__feasible(t->st, &r->c.request.need, part, &r->c.request.nodes, &r->c.request.required);
+	r->feasible = !r->c.request.code && !sch__feasible(t->st, &r->c.request.need, part,
+							   &r->c.request.nodes, &r->c.request.required);
 	if (j->plan_start_usec && r->feasible && sch__waits(t->st, j) && !t->replanned)
 		r->plans = sch__cached_plans(t->st, j, t->arena);
 	t->steps += t->st->node_count + STEPS_PER_SPAN;
@@ -331,13 +333,14 @@ static void clear_plans(struct sch_trial *t)
 	mu_bits_free(&t->started);
 }
 
-static struct sch_plan *add_plan(struct sch_trial *t, const struct rival *r, int64_t usec, const struct sch_pick *pick,
-				 uint32_t count, bool claim)
+static struct sch_plan *add_plan(struct sch_trial *t, const struct rival *r, int64_t usec,
+				 const struct sch_pick *pick, uint32_t count, bool claim)
 {
 	bool starts = usec == t->from_usec;
 	/* Without backfill, a plan keeps only licenses from others. */
 	bool keeps_nodes = starts || t->st->config.backfill || claim;
-	struct sch_plan_draft draft = {r->job, &r->c.request.need, usec, r->length_usec, pick, keeps_nodes ? count : 0, claim, starts};
+	struct sch_plan_draft draft = {r->job, &r->c.request.need,	usec,  r->length_usec,
+				       pick,   keeps_nodes ? count : 0, claim, starts};
 
 	for (uint32_t i = 0; starts && i < count; i++)
 		mu_bits_set(&t->started, pick[i].node->rank);
@@ -365,11 +368,13 @@ static bool start_now(struct sch_trial *t, const struct rival *r)
 {
 	struct sch_view view = view_of(t, r);
 	struct sch_need need = r->c.request.need;
-	struct sch_search search = {&need, &r->c.request.least, &r->c.request.nodes, &r->c.request.required, &view};
+	struct sch_search search = {&need, &r->c.request.least, &r->c.request.nodes, &r->c.request.required,
+				    &view};
 
 	need.packing = !t->st->config.first_fit && sch__since(t->st, SCH_LEVEL_TASK_LAYOUT);
 	count_started(t, 1);
-	uint32_t count = sch__line_choose(&t->line, &search, t->from_usec, t->from_usec + r->length_usec, t->pick);
+	uint32_t count =
+	    sch__line_choose(&t->line, &search, t->from_usec, t->from_usec + r->length_usec, t->pick);
 
 	count_started(t, -1);
 	if (count)
@@ -382,7 +387,8 @@ static bool plan_before(struct sch_trial *t, const struct rival *r, int64_t befo
 {
 	const struct sch_request *request = &r->c.request;
 	struct sch_view view = view_of(t, r);
-	struct sch_search search = {&request->need, &request->least, &request->nodes, &request->required, &view};
+	struct sch_search search = {&request->need, &request->least, &request->nodes, &request->required,
+				    &view};
 	struct sch_start_range range = {t->from_usec + 1, before_usec, r->length_usec};
 	uint32_t count;
 
@@ -418,7 +424,8 @@ static bool stops_queue(struct sch_trial *t, const struct rival *r)
 			    sch__line_sees(&view, s, t->st->by_rank[n]))
 				mu_bits_clear(&open, n);
 	return sch__line_licences(&t->line, &view, t->from_usec, until) &&
-	       !sch__feasible(t->st, &r->c.request.need, r->c.request.need.part, &open, &r->c.request.required);
+	       !sch__feasible(t->st, &r->c.request.need, r->c.request.need.part, &open,
+			      &r->c.request.required);
 }
 
 /* Whether backfill would plan for R, which cannot start. */
@@ -431,7 +438,8 @@ static bool gets_plan(const struct contest *c, const struct rival *r)
 		return r->job->plan_start_usec || r->job->reason != REASON_Priority;
 	while (st->part[part] != r->c.request.need.part)
 		part++;
-	return c->waiting[part]++ < sch__responsive_depth(st) || sch__clearly_outranks_some(st, r->job, st->part[part]);
+	return c->waiting[part]++ < sch__responsive_depth(st) ||
+	       sch__clearly_outranks_some(st, r->job, st->part[part]);
 }
 
 /* Starts or plans R as the next cycle would. False if it stops the queue. */

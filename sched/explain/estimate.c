@@ -36,9 +36,11 @@ static int64_t place(struct estimate *e, const struct sch_job *job, const struct
 	e->steps += STEPS_PER_JOB;
 	e->count = 0;
 	if (!c.request.code)
-		at = sch__request_earliest(line, &c.request, &view, &range, sch__switch_moment(line->st, job), e->pick, &e->count);
+		at = sch__request_earliest(line, &c.request, &view, &range, sch__switch_moment(line->st, job),
+					   e->pick, &e->count);
 	if (at)
-		sch__line_plan(line, &(struct sch_plan_draft){job, &c.request.need, at, range.length_usec, e->pick, e->count, .starts_now = true});
+		sch__line_plan(line, &(struct sch_plan_draft){job, &c.request.need, at, range.length_usec,
+							      e->pick, e->count, .starts_now = true});
 	sch__candidates_done(&c);
 	return e->count ? at : 0;
 }

@@ -84,8 +84,8 @@ static bool fits_apart(const struct search *s, const struct mu_bits *nodes)
 		mu_bits_copy(&left, own ? nodes : &c->request.nodes);
 		mu_bits_andnot(&left, &required);
 		mu_bits_andnot(&left, &taken);
-		uint32_t count =
-		    sch__choose_when_idle(s->t.st, &c->request.need, &left, &c->request.required, &steps, s->t.pick);
+		uint32_t count = sch__choose_when_idle(s->t.st, &c->request.need, &left, &c->request.required,
+						       &steps, s->t.pick);
 
 		if (!count)
 			return false;
@@ -360,15 +360,19 @@ static bool defers_to(struct search *s, const struct sch_job *ahead, const struc
 	const struct sch_state *st = s->t.st;
 	struct sch_limit_taker taker = {s->t.job, s->o->part, demand, s->t.until_usec, NULL, &s->t.steps};
 	struct sch_passed_job passed = {.job = ahead, .part = sch__plan_part(st, ahead)};
-	bool halts = sch__conf(st)->plan_options && mu_conf_SchedulerParameters_assoc_limit_stop(sch__conf(st));
+	bool halts =
+	    sch__conf(st)->plan_options && mu_conf_SchedulerParameters_assoc_limit_stop(sch__conf(st));
 
 	if (!st->accounts.policy.limits || sch__het_same(ahead, s->t.job))
 		return false;
-	if (halts && passed.part == s->o->part && sch__waits_for_assoc_limit(st, ahead, passed.part, ahead->reason, NULL))
+	if (halts && passed.part == s->o->part &&
+	    sch__waits_for_assoc_limit(st, ahead, passed.part, ahead->reason, NULL))
 		return true;
-	bool is_protected = ahead->plan_start_usec || (!sch__waits_for_nodes(ahead) && sch__has_waited_for_limit(st, ahead));
+	bool is_protected =
+	    ahead->plan_start_usec || (!sch__waits_for_nodes(ahead) && sch__has_waited_for_limit(st, ahead));
 
-	return demand && is_protected && st->config.backfill && sch__delays_by_limit(st, &taker, &passed, ahead->plan_start_usec);
+	return demand && is_protected && st->config.backfill &&
+	       sch__delays_by_limit(st, &taker, &passed, ahead->plan_start_usec);
 }
 
 static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
@@ -447,8 +451,8 @@ static void test_switches(struct search *s, uint32_t switches)
 /* How many nodes of s->t.pick the job would get beside the running jobs; 0: it does not fit. */
 static uint32_t choose_now(struct search *s)
 {
-	return sch__choose(&s->t.c.request.need, &s->t.rooms, &s->t.c.request.nodes, &s->t.c.request.required, NULL, &s->t.steps,
-			   s->t.pick);
+	return sch__choose(&s->t.c.request.need, &s->t.rooms, &s->t.c.request.nodes, &s->t.c.request.required,
+			   NULL, &s->t.steps, s->t.pick);
 }
 
 static void nodes_of_jobs(const struct sch_state *st, const struct mu_map *jobs, struct mu_bits *ret)
@@ -477,7 +481,8 @@ static void describe_held(struct search *s, const struct mu_bits *held, Mu__Obst
 				mu_bits_set(&nodes, m->pick[i].node->rank);
 				m->pick[count++] = m->pick[i];
 			}
-		if (count && sch__describe_shortage(s->t.st, &m->c.request.need, m->pick, count, s->o->arena, row)) {
+		if (count &&
+		    sch__describe_shortage(s->t.st, &m->c.request.need, m->pick, count, s->o->arena, row)) {
 			row->component = m->job->het_offset;
 			lacking++;
 		}
@@ -644,7 +649,8 @@ static struct sch_job_list license_users(struct search *s, const struct sch_lic_
 	s->t.with_licenses = s->t.with_licenses && licenses_are_free(s, SCH_SEE_NOTHING, text);
 	struct sch_job_list list = sch__describe_holders(s->t.st, &needed, NULL, s->o->arena);
 	for (const struct sch_line_lic *l = list.count ? NULL : s->t.line.lic; l; l = l->next)
-		if (l->plan && l->from_usec < s->t.until_usec && sch__respects(&view, l->plan) && sch__lic_of(l->job, ask))
+		if (l->plan && l->from_usec < s->t.until_usec && sch__respects(&view, l->plan) &&
+		    sch__lic_of(l->job, ask))
 			sch__job_list_append(&list, l->job, s->o->arena);
 	return list;
 }
@@ -681,10 +687,10 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 static void add_constraints(struct search *s)
 {
 	bool too_many = s->t.job->shape->nodes_min > mu_bits_count(&s->o->part->nodes);
-	uint32_t reason = s->t.c.confined		 ? REASON_Reservation
+	uint32_t reason = s->t.c.confined			 ? REASON_Reservation
 			  : s->t.c.request.code != MU_ENODECOUNT ? REASON_BadConstraints
-			  : too_many			 ? REASON_PartitionConfig
-							 : REASON_PartitionNodeLimit;
+			  : too_many				 ? REASON_PartitionConfig
+								 : REASON_PartitionNodeLimit;
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, reason, true);
 
 	row->has_node_count = 1;
@@ -722,7 +728,8 @@ bool sch__node_obstacles(struct sch_obstacles *o, struct sch_demand *ret_demand)
 		test_license(&s, &licenses[i]);
 	if (s.t.c.request.code) {
 		add_constraints(&s);
-	} else if (s.t.other_count && !o->job->plan_start_usec && !fits_beside_components(&s, &s.t.c.request.nodes)) {
+	} else if (s.t.other_count && !o->job->plan_start_usec &&
+		   !fits_beside_components(&s, &s.t.c.request.nodes)) {
 		sch__obstacle_add(o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, REASON_Resources, false);
 	} else {
 		test_in_service(&s);

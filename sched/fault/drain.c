@@ -139,7 +139,8 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
 	struct sch_state *st = ev->st;
 
 	/* There is room below the limits again, so the next failure of these nodes drains them. */
-	for (uint32_t rank = mu_bits_next(&st->drain_withheld, 0); is_auto_drained(n->row) && rank != UINT32_MAX;
+	for (uint32_t rank = mu_bits_next(&st->drain_withheld, 0);
+	     is_auto_drained(n->row) && rank != UINT32_MAX;
 	     rank = mu_bits_next(&st->drain_withheld, rank + 1))
 		set_withheld(st, st->by_rank[rank], 0, 0);
 	set_withheld(st, n, 0, 0);

@@ -21,7 +21,7 @@ void sch__depend_new(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *sp
 /* Of an array: tasks whose counterparts (aftercorr) have ended leave the others. J is in all indexes. */
 void sch__depend_apart(struct sch_ev *ev, struct sch_job *j, Mu__ResolvedParent *const *resolved,
 		       size_t count);
-void sch__depend_again(struct sch_ev *ev, struct sch_job *j);  /* looks at its open items */
+void sch__depend_again(struct sch_ev *ev, struct sch_job *j); /* looks at its open items */
 /* A slice of WORK_DEPENDENTS; true after the last. */
 bool sch__dependents_slice(struct sch_ev *ev, Mu__WorkRow *row);
 void sch__depend_parent(struct sch_ev *ev, struct sch_job *p); /* P started or ended */

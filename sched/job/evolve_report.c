@@ -23,7 +23,8 @@ enum { SIGNAL_KILL = 9, SIGNAL_TERM = 15 };
 enum { LATE_REPORT_SEC = 3 };
 
 /* The steps with a number of at least FROM, but no more than STOP. */
-static uint64_t count_steps(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t from, uint64_t stop)
+static uint64_t count_steps(const struct sch_state *st, uint32_t job, uint32_t attempt, uint32_t from,
+			    uint64_t stop)
 {
 	uint8_t key[12];
 	uint64_t n = 0;
@@ -53,9 +54,10 @@ static int check_steps(struct sch_ev *ev, const struct sch_job *j, uint32_t atte
 	const Mu__Config *c = sch__conf(ev->st);
 	uint32_t max = c->max_step_count ? c->max_step_count : 40000;
 	/* The agent enforces the limit. Here it bounds memory; rows may repeat, and two are not srun's. */
-	bool too_many = sch__since(ev->st, SCH_LEVEL_STEP_RECORDS)
-			    ? count && has_more_steps(ev->st, j->id, attempt, max + 2)
-			    : count && (count > max || has_more_steps(ev->st, j->id, attempt, max - (uint32_t)count));
+	bool too_many =
+	    sch__since(ev->st, SCH_LEVEL_STEP_RECORDS)
+		? count && has_more_steps(ev->st, j->id, attempt, max + 2)
+		: count && (count > max || has_more_steps(ev->st, j->id, attempt, max - (uint32_t)count));
 	if (too_many)
 		return mu_fail(&ev->err, MU_ELIMIT, "Job %u has more than %u steps", j->id, max);
 	return 0;

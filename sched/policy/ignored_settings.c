@@ -114,8 +114,8 @@ static void take_topology(Mu__Config *config, const Mu__Config *from, struct mu_
 	}
 }
 
-static void keep_settings_of_0_2(const struct sch_state *st, Mu__Config *config, const Mu__Config *without_yaml,
-				 struct mu_arena *arena, struct mu_buf *list)
+static void keep_settings_of_0_2(const struct sch_state *st, Mu__Config *config,
+				 const Mu__Config *without_yaml, struct mu_arena *arena, struct mu_buf *list)
 {
 	const Mu__Config *active = sch_config(st);
 

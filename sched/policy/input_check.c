@@ -66,7 +66,8 @@ static int check_task_list(const char *list, struct mu_err *err)
 	if (listed <= MU_ARRAY_TASKS_MAX)
 		return 0;
 	return mu_fail(err, MU_EINVAL,
-		       "The ranges of \"%.40s\" add up to %" PRIu64 " tasks, but the maximum is %d; name each task once",
+		       "The ranges of \"%.40s\" add up to %" PRIu64
+		       " tasks, but the maximum is %d; name each task once",
 		       list, listed, MU_ARRAY_TASKS_MAX);
 }
 

@@ -143,7 +143,7 @@ struct sch_accounts {
 	struct mu_map mentions;	    /* see sched/state/mentions.h */
 	struct mu_map priorities;   /* UINT32_MAX - priority: how many associations have it as their own */
 	struct mu_map timed_assocs; /* by ID: those with a limit that depends on the time */
-	struct mu_map tres; /* name: its number and one */
+	struct mu_map tres;	    /* name: its number and one */
 	char *tres_name[SCH_TRES_MAX];
 	uint32_t tres_count;
 	struct sch_policy policy;

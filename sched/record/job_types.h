@@ -192,10 +192,10 @@ struct sch_job {
 	struct sch_waits *waits;     /* while its items are indexed: sched/state/depend_index.h */
 	uint32_t depend_count, assoc;
 	int64_t depend_due_usec;
-	uint64_t name_key;	/* of its name: first bytes of the hash */
-	uint32_t *plan_tasks;	/* by node of plan_nodes; one element: the same on each */
-	uint32_t *plan_gpus;	/* likewise, of a job that asks for GPUs as a whole */
-	uint32_t *plan_gpu_set; /* by node: sch_pick.gpu_set */
+	uint64_t name_key;	     /* of its name: first bytes of the hash */
+	uint32_t *plan_tasks;	     /* by node of plan_nodes; one element: the same on each */
+	uint32_t *plan_gpus;	     /* likewise, of a job that asks for GPUs as a whole */
+	uint32_t *plan_gpu_set;	     /* by node: sch_pick.gpu_set */
 	Mu__PlanDetail *plan_detail; /* as in JobRow; may be NULL */
 	uint32_t plan_task_count, plan_gpu_count, plan_gpu_set_count;
 	uint32_t priority, attempt, restarts, cancelled_by;
@@ -209,9 +209,9 @@ struct sch_job {
 	uint64_t id_pos; /* this and the next three as in JobRow */
 	uint32_t id_cycle, id_offset, run_base;
 	uint32_t array_throttle; /* as in JobRow; it follows the array's in slices */
-	uint64_t queue_key; /* while queued */
-	int64_t due_key;    /* where it lies in the due map; 0: nowhere */
-	int64_t switch_key; /* likewise among the switch waits */
+	uint64_t queue_key;	 /* while queued */
+	int64_t due_key;	 /* where it lies in the due map; 0: nowhere */
+	int64_t switch_key;	 /* likewise among the switch waits */
 	struct sch_job_load load;
 	uint8_t job_key[32];
 	struct sch_str *resv_want; /* --reservation: names, the first that can will have it */

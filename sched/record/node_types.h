@@ -50,7 +50,7 @@ struct sch_hold {
 	struct sch_job *job;
 	uint32_t attempt;
 	uint32_t alloc_index; /* where the job's allocation had this node when that was last noted */
-	bool leaving; /* the job goes on without it, and the node is ending what it had here */
+	bool leaving;	      /* the job goes on without it, and the node is ending what it had here */
 };
 /* Nodes that are alike in everything that a shape can ask. */
 struct sch_class {
@@ -93,9 +93,10 @@ struct sch_node {
 	struct sch_hold *hold; /* by job, attempt */
 	uint32_t hold_count, hold_cap;
 	struct sch_class *class;
-	uint32_t inventory_level; /* at which its inventory was last made from its configuration; 0: unknown */
-	int64_t silent_key; /* where it lies in the silence map; 0: nowhere */
-	int64_t resume_key; /* likewise among the nodes that will resume */
+	uint32_t
+	    inventory_level; /* at which its inventory was last made from its configuration; 0: unknown */
+	int64_t silent_key;  /* where it lies in the silence map; 0: nowhere */
+	int64_t resume_key;  /* likewise among the nodes that will resume */
 	bool usable;
 };
 

@@ -103,7 +103,8 @@ static bool is_named(const Mu__TriggerClear *clear, const Mu__TriggerRow *t)
 }
 
 /* The first trigger from the ID FROM on that CLEAR may name. */
-static const Mu__TriggerRow *next_candidate(const struct sch_state *st, const Mu__TriggerClear *clear, uint64_t from)
+static const Mu__TriggerRow *next_candidate(const struct sch_state *st, const Mu__TriggerClear *clear,
+					    uint64_t from)
 {
 	if (clear->has_id)
 		return from <= clear->id ? sch__numbered_row(st, SCH_ROW_TRIGGER, clear->id) : NULL;

@@ -196,12 +196,13 @@ bool sch__free_in_room(const struct sch_state *st, const struct sch_minimum *lea
 {
 	const Mu__NodeRow *row = n->row;
 	/* Jobs may hold more memory than a node has if it declares none, or if memory is not consumable. */
-	int64_t mem_mib = st->config.memory && row->real_memory_mib ? product(row->real_memory_mib, 1) : PLENTY;
+	int64_t mem_mib =
+	    st->config.memory && row->real_memory_mib ? product(row->real_memory_mib, 1) : PLENTY;
 
-	*ret = (struct sch_amounts){
-	    .cpus = (int64_t)(least->system_cpus ? row->cpus : n->cpu_end) - (room->stack ? 0 : room->cpus),
-	    .gpus = (int64_t)n->gpus - (int64_t)sch__room_whole_gpus(room, n),
-	    .mem_mib = mem_mib - (int64_t)room->mem_mib};
+	*ret = (struct sch_amounts){.cpus = (int64_t)(least->system_cpus ? row->cpus : n->cpu_end) -
+					    (room->stack ? 0 : room->cpus),
+				    .gpus = (int64_t)n->gpus - (int64_t)sch__room_whole_gpus(room, n),
+				    .mem_mib = mem_mib - (int64_t)room->mem_mib};
 	for (uint64_t entries = entries_named(n, least->device); entries; entries &= entries - 1) {
 		int g = __builtin_ctzll(entries);
 

@@ -49,8 +49,8 @@ static uint32_t full_at_worst(const struct moment *m, uint32_t most, uint32_t co
 	return full;
 }
 
-static void count_stacks(const struct sch_overlay *window, const struct sch_node *n, const struct sch_room *base,
-			 int64_t at, uint16_t *own, uint16_t *others)
+static void count_stacks(const struct sch_overlay *window, const struct sch_node *n,
+			 const struct sch_room *base, int64_t at, uint16_t *own, uint16_t *others)
 {
 	for (const struct sch_stack *s = base->stack; s; s = s->next) {
 		uint16_t *v = window->share.part && strcmp(s->part, window->share.part) == 0 ? own : others;
@@ -59,11 +59,13 @@ static void count_stacks(const struct sch_overlay *window, const struct sch_node
 			     b = mu_bits_next(&s->level[k], b + 1))
 				v[b]++;
 	}
-	for (const struct sch_line_end *e = window->line->ends[n->rank]; e; e = e->next, ++*window->line->steps) {
+	for (const struct sch_line_end *e = window->line->ends[n->rank]; e;
+	     e = e->next, ++*window->line->steps) {
 		const struct mu_bits *cpu = e->use.share_cpu;
 		if (!e->use.share || !cpu || sch__end_time(window->line, e) > at || e->out)
 			continue;
-		uint16_t *v = window->share.part && strcmp(e->use.share, window->share.part) == 0 ? own : others;
+		uint16_t *v =
+		    window->share.part && strcmp(e->use.share, window->share.part) == 0 ? own : others;
 		for (uint32_t b = mu_bits_next(cpu, 0); b != UINT32_MAX; b = mu_bits_next(cpu, b + 1)) {
 			assert(v[b] > 0);
 			v[b]--;
@@ -73,13 +75,15 @@ static void count_stacks(const struct sch_overlay *window, const struct sch_node
 		own[b] = own[b] ? UINT16_MAX : 0;
 }
 
-static bool stands(const struct sch_overlay *window, const struct sch_line_span *s, const struct sch_node *n, int64_t at)
+static bool stands(const struct sch_overlay *window, const struct sch_line_span *s, const struct sch_node *n,
+		   int64_t at)
 {
 	++*window->line->steps;
 	return s->from_usec <= at && at < s->until_usec && sch__line_sees(window->view, s, n);
 }
 
-static void count_plans(const struct sch_overlay *window, const struct sch_node *n, int64_t at, struct moment *m)
+static void count_plans(const struct sch_overlay *window, const struct sch_node *n, int64_t at,
+			struct moment *m)
 {
 	for (const struct sch_line_span *s = window->line->spans[n->rank]; s; s = s->next) {
 		if (!stands(window, s, n, at))
@@ -95,12 +99,13 @@ static void count_plans(const struct sch_overlay *window, const struct sch_node 
 }
 
 /* Whoever looks may come to lie on any CPUs: have those planned of its kind enough all the same? */
-static bool planned_keep(const struct sch_overlay *window, const struct sch_node *n, int64_t at, const struct moment *m,
-			 uint32_t taken)
+static bool planned_keep(const struct sch_overlay *window, const struct sch_node *n, int64_t at,
+			 const struct moment *m, uint32_t taken)
 {
 	uint32_t more = window->share.cpus < m->cpus ? window->share.cpus : m->cpus;
 	for (const struct sch_line_span *s = window->line->spans[n->rank]; s && m->planned; s = s->next) {
-		if (!stands(window, s, n, at) || !s->use.share || strcmp(s->use.share, window->share.part) != 0)
+		if (!stands(window, s, n, at) || !s->use.share ||
+		    strcmp(s->use.share, window->share.part) != 0)
 			continue;
 		uint64_t full =
 		    full_at_worst(m, window->share.full, m->planned, m->planned_cpus - s->use.cpus + more);

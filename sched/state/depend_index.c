@@ -78,7 +78,8 @@ bool sch__edge_next(const struct sch_state *st, uint8_t key[SCH_EDGE_KEY_BYTES],
 	if (!child)
 		return false;
 	memcpy(key, found, SCH_EDGE_KEY_BYTES);
-	*ret = (struct sch_edge){mu_get_be32(key), mu_get_be32(key + 4), child, (uint32_t)key[12] << 8 | key[13]};
+	*ret = (struct sch_edge){mu_get_be32(key), mu_get_be32(key + 4), child,
+				 (uint32_t)key[12] << 8 | key[13]};
 	return true;
 }
 

@@ -22,16 +22,16 @@ enum sch_slot {
 	SCH_SLOT_SUCCESS,	/* the parent's end; of an array, also the first task that fails */
 	SCH_SLOT_END,		/* of an array, the end of its last task */
 	SCH_SLOT_CORRESPONDING, /* aftercorr of a record with several tasks: the end of any task */
-	SCH_SLOT_DECIDED,	/* the child no longer waits for it; only earlier feature versions look at these */
-	SCH_SLOT_TASK		/* plus the index of a task: its start or end */
+	SCH_SLOT_DECIDED, /* the child no longer waits for it; only earlier feature versions look at these */
+	SCH_SLOT_TASK	  /* plus the index of a task: its start or end */
 };
 #define SCH_SLOT_NONE UINT32_MAX
 
 /* What a pending job with an open item has in sch_job.waits. */
 struct sch_waits {
 	struct sch_numbered *progress; /* its DependencyRow, or NULL */
-	bool only_ends;		       /* a hint: each open item waits for the end of a job that is no array */
-	uint32_t *slot;		       /* of each item; SCH_SLOT_NONE: it has no edge */
+	bool only_ends; /* a hint: each open item waits for the end of a job that is no array */
+	uint32_t *slot; /* of each item; SCH_SLOT_NONE: it has no edge */
 	struct mu_depend item[];
 };
 

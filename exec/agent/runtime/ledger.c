@@ -17,8 +17,8 @@ static struct {
 	uint8_t cluster_id[CLUSTER_ID_MAX];
 	struct mu_buf cluster_key;	 /* at the last registration; empty: unknown */
 	struct mu_buf former_cluster_id; /* empty: none */
-	struct mu_buf runs;	     /* of uint64_t */
-	int64_t last_start_usec;     /* no run that the node ever accepted has a later start */
+	struct mu_buf runs;		 /* of uint64_t */
+	int64_t last_start_usec;	 /* no run that the node ever accepted has a later start */
 	int64_t unlisted_until_usec; /* runs with a start up to this may have started without being listed */
 	uint64_t serial;
 	bool resyncing, changed;
@@ -135,7 +135,8 @@ void ledger_save(const struct agent *a)
 	stored.has_cluster_key = ledger.cluster_key.len > 0;
 	stored.cluster_key = (ProtobufCBinaryData){ledger.cluster_key.len, ledger.cluster_key.data};
 	stored.has_former_cluster_id = ledger.former_cluster_id.len > 0;
-	stored.former_cluster_id = (ProtobufCBinaryData){ledger.former_cluster_id.len, ledger.former_cluster_id.data};
+	stored.former_cluster_id =
+	    (ProtobufCBinaryData){ledger.former_cluster_id.len, ledger.former_cluster_id.data};
 	write_copy(AT_FDCWD, run_dir_copy(a, &arena), &stored);
 	write_copy(a->spool_dir, SPOOL_COPY, &stored);
 	(void)unlinkat(a->spool_dir, OLD_FLOOR, 0);

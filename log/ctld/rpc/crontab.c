@@ -154,7 +154,8 @@ int ctl_crontab_prepare(struct ctl *c, struct ctl_req *req, Mu__Event *event, ct
 		const struct ctl_filter_job *entry = &jobs[i];
 
 		(void)ctl_propose_blob(c, (struct mu_view){entry->script.data, entry->script.len}, req);
-		(void)ctl_propose_blob(c, (struct mu_view){entry->environment.data, entry->environment.len}, req);
+		(void)ctl_propose_blob(c, (struct mu_view){entry->environment.data, entry->environment.len},
+				       req);
 	}
 	return 0;
 }

@@ -26,9 +26,9 @@ struct ctl_req {
 	struct auth_who who;
 	struct ctl_req_quota quota;
 	struct ctl_pacing pacing;
-	int64_t deadline_msec;	   /* monotonic */
-	unsigned parts_left;	   /* events of it not yet committed */
-	int code;		   /* worst verdict so far */
+	int64_t deadline_msec; /* monotonic */
+	unsigned parts_left;   /* events of it not yet committed */
+	int code;	       /* worst verdict so far */
 	struct sch_verdict verdict;
 	uint64_t pos;
 	void (*on_position)(struct ctl *c, struct ctl_req *req); /* see ctl_read_position */

@@ -131,7 +131,8 @@ static bool is_better_leader(struct ctl *c, uint64_t id)
 		return peer_writes(c, id) && !ctl_peer_of(c, id)->disk_low;
 	if (c->clock_bad)
 		return ctl_peer_can_lead(c, id);
-	return ctl_peer_can_lead(c, id) && ctl_links_lossy_count(c, id) < ctl_links_lossy_count(c, c->replica_id);
+	return ctl_peer_can_lead(c, id) &&
+	       ctl_links_lossy_count(c, id) < ctl_links_lossy_count(c, c->replica_id);
 }
 
 static void hand_over_if_unfit(struct ctl *c, const struct log_member *members, size_t count)

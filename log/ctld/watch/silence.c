@@ -193,7 +193,8 @@ bool ctl_silence_needs_summary(const struct ctl *c)
 	/* Summaries also witness the silence of a single node for the next leader. */
 	bool counts_silence = watch.nodes.watched && !watch.holding;
 
-	return c->leader_ready && timeout_msec(c) && (watch.nodes.silent < watch.nodes.watched || counts_silence);
+	return c->leader_ready && timeout_msec(c) &&
+	       (watch.nodes.silent < watch.nodes.watched || counts_silence);
 }
 
 void ctl_silence_confirm(struct ctl *c, struct ctl_req *req)

@@ -125,7 +125,8 @@ class Preemption:
 
     def lines(self):
         lines = ["nodes %d cpus=16 gpu=%d" % (self.count, GPUS), "partition low Nodes=ALL default",
-                 "partition urgent Nodes=ALL PriorityTier=2", "config SlurmdTimeout=0 PreemptType=preempt/partition_prio PreemptMode=CANCEL"]
+                 "partition urgent Nodes=ALL PriorityTier=2",
+                 "config SlurmdTimeout=0 PreemptType=preempt/partition_prio PreemptMode=CANCEL"]
         for job, later in zip(self.running, [job.minutes for job in self.running[1:]] + [0]):
             names = ",".join("n%d" % node for node in job.nodes)
             lines += ["submit user=alice -N%d --gres=gpu:%d -t9-0 -w %s" % (len(job.nodes), job.gpus, names), "decide",
