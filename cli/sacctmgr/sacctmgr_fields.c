@@ -359,7 +359,9 @@ static void sort_condition(struct mgr *m, struct mgr_word *w)
 
 	for (char *name; rest && *rest && (name = strsep(&rest, ","));)
 		MGR_PUSH(m, w->sorted, w->sorted_count, name);
-	qsort(w->sorted, w->sorted_count, sizeof *w->sorted, is_spelled(w) ? by_text : by_text_in_any_case);
+	if (w->sorted)
+		qsort(w->sorted, w->sorted_count, sizeof *w->sorted,
+		      is_spelled(w) ? by_text : by_text_in_any_case);
 }
 
 void mgr_spell_names(struct mgr *m, enum mgr_entity e)

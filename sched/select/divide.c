@@ -318,31 +318,31 @@ enum method { NEXT_RULE, FILL_FIRST_NODES, DIVIDE_EVENLY };
  * A rule never changes, because "can it ever run" is replayed: add one with a new level instead. The comments give
  * requests whose division by Slurm 24.11 is kept in tests/compat/allocation/rules.txt or in task_layout.scn. */
 static const struct rule {
-	uint32_t since_level;
 	bool (*applies)(const struct sch_division *c);
 	void (*narrow)(struct sch_division *c);
 	enum method method;
+	uint32_t since_level;
 } rules[] = {
-    {0, has_node_limit, keep_within_node_limit, NEXT_RULE},
+    {has_node_limit, keep_within_node_limit, NEXT_RULE, 0},
     /* -N2 --gpus=4 --ntasks=2 -c12 */
-    {SCH_LEVEL_TASK_LAYOUT, has_job_gpus_and_tasks, match_gpus_to_cpus, NEXT_RULE},
+    {has_job_gpus_and_tasks, match_gpus_to_cpus, NEXT_RULE, SCH_LEVEL_TASK_LAYOUT},
     /* -N3 --gpus=6 --ntasks=6 -c2 */
-    {SCH_LEVEL_TASK_LAYOUT, has_unbound_gpus_on_three_nodes, equalize_gpus, NEXT_RULE},
-    {0, has_equal_tasks, NULL, FILL_FIRST_NODES},
-    {0, is_spread, NULL, DIVIDE_EVENLY},
-    {0, has_one_node, NULL, FILL_FIRST_NODES},
+    {has_unbound_gpus_on_three_nodes, equalize_gpus, NEXT_RULE, SCH_LEVEL_TASK_LAYOUT},
+    {has_equal_tasks, NULL, FILL_FIRST_NODES, 0},
+    {is_spread, NULL, DIVIDE_EVENLY, 0},
+    {has_one_node, NULL, FILL_FIRST_NODES, 0},
     /* -N2 -n8 --gpus=8 */
-    {SCH_LEVEL_TASK_LAYOUT, has_whole_tasks_per_gpu, keep_tasks_with_gpus, NEXT_RULE},
+    {has_whole_tasks_per_gpu, keep_tasks_with_gpus, NEXT_RULE, SCH_LEVEL_TASK_LAYOUT},
     /* -N2 --ntasks=4 -c2 --gres=gpu:2 --gres-flags=enforce-binding */
-    {SCH_LEVEL_TASK_LAYOUT, has_free_tasks_beside_node_gpus, keep_tasks_near_gpus, NEXT_RULE},
+    {has_free_tasks_beside_node_gpus, keep_tasks_near_gpus, NEXT_RULE, SCH_LEVEL_TASK_LAYOUT},
     /* -N2 --ntasks=6 -c2 --gpus-per-task=1 --gres-flags=enforce-binding */
-    {SCH_LEVEL_TASK_LAYOUT, has_task_gpus, NULL, FILL_FIRST_NODES},
+    {has_task_gpus, NULL, FILL_FIRST_NODES, SCH_LEVEL_TASK_LAYOUT},
     /* -N3 -n7 --ntasks-per-node=4 */
-    {SCH_LEVEL_TASK_LAYOUT, has_tasks_per_node, NULL, DIVIDE_EVENLY},
+    {has_tasks_per_node, NULL, DIVIDE_EVENLY, SCH_LEVEL_TASK_LAYOUT},
     /* -N2 --ntasks=4 -c2 --gres=gpu:2 --gres-flags=enforce-binding */
-    {SCH_LEVEL_TASK_LAYOUT, is_bound_to_node_gpus, NULL, DIVIDE_EVENLY},
+    {is_bound_to_node_gpus, NULL, DIVIDE_EVENLY, SCH_LEVEL_TASK_LAYOUT},
     /* -N4 -n16 -c2 --gres=gpu:4 */
-    {SCH_LEVEL_TASK_LAYOUT, has_plain_wide_tasks, leave_cores_for_later, DIVIDE_EVENLY},
+    {has_plain_wide_tasks, leave_cores_for_later, DIVIDE_EVENLY, SCH_LEVEL_TASK_LAYOUT},
 };
 
 static enum method apply_rules(struct sch_division *c)

@@ -11,6 +11,7 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "proto/base/seed.h"
@@ -41,6 +42,7 @@ struct bench {
 	uint64_t entries, longest_slice_nsec;
 };
 
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): an initializer cannot stand in parentheses. */
 #define NEW(b, type, init) ((type *)mu_arena_dup(&(b)->arena, &(type)init, sizeof(type)))
 
 static uint64_t cpu_nsec(void)
@@ -338,7 +340,9 @@ static void print_samples(const char *name, uint64_t *v, size_t count, double un
 	qsort(v, count, sizeof(*v), by_value);
 	for (size_t i = 0; i < count; i++)
 		sum += v[i];
-	printf("%s_median %.3f\n%s_mean %.3f\n%s_max %.3f\n", name, (double)v[count / 2] / unit, name,
+	uint64_t median = v[count / 2];
+
+	printf("%s_median %.3f\n%s_mean %.3f\n%s_max %.3f\n", name, (double)median / unit, name,
 	       (double)sum / (double)count / unit, name, (double)v[count - 1] / unit);
 }
 
@@ -382,7 +386,7 @@ static void simulate(struct bench *b, uint32_t count)
 		gpu_usec +=
 		    jobs[i].run_usec * jobs[i].spec->nodes_min * (int64_t)jobs[i].spec->gres[0]->count;
 	}
-	int64_t gap_usec = gpu_usec / count * 100 / LOAD_PERCENT / GPUS / b->nodes;
+	int64_t gap_usec = gpu_usec / MAX(count, 1) * 100 / LOAD_PERCENT / GPUS / b->nodes;
 
 	for (uint32_t i = 0; i < count; i++) {
 		at += (int64_t)mu_seed_below(&b->seed, 2 * (uint64_t)gap_usec);
