@@ -434,6 +434,19 @@ static void move_to_qos(struct sch_ev *ev, const Mu__ReasonSet *r)
 	sch__reason(st, j, r->reason, NULL);
 }
 
+/* Changed plans and reasons lead to another cycle. If they keep changing each other, the cycles pause until the next
+ * event instead of filling the log. No row depends on this. WAKE_BEFORE is wake_pos from before the decision. */
+static void limit_self_wakes(struct sch_state *st, const Mu__Decided *d, uint64_t wake_before)
+{
+	enum { CYCLES_MAX = 16 };
+
+	if (wake_before != st->self_wake_pos)
+		st->self_wake_pass = d->pass;
+	if (d->pass - st->self_wake_pass >= CYCLES_MAX)
+		st->wake_pos = wake_before;
+	st->self_wake_pos = st->wake_pos;
+}
+
 int sch__evolve_decided(struct sch_ev *ev)
 {
 	const Mu__Decided *d = ev->event->decided;
@@ -473,11 +486,12 @@ int sch__evolve_decided(struct sch_ev *ev)
 		}
 	}
 	hand_over(ev, d);
+	bool changes_runs = d->n_start || d->n_stop || d->n_preempt || d->n_resume || d->n_lost;
 	if (moved) {
 		sch__wake(ev->st);
-	} else if (c->starts_void == starts_void && !d->n_start && !d->n_stop && !d->n_preempt &&
-		   !d->n_resume &&
-		   !d->n_lost) { /* Reasons and first plans change nothing for the next pass. */
+		if (!changes_runs)
+			limit_self_wakes(ev->st, d, wake);
+	} else if (c->starts_void == starts_void && !changes_runs) { /* Reasons and first plans change nothing for the next pass. */
 		ev->st->wake_pos = wake;
 		ev->st->cluster->limits_usec = limits;
 		SCH_SET(ev->st->cluster, change_pos, change);

@@ -164,6 +164,8 @@ struct sch_state {
 	struct mu_pool job_pool, run_pool;
 
 	uint64_t wake_pos;   /* position of the last event that could change a pass */
+	/* Cycles that only the previous cycle has woken: the last such wake_pos, and the pass that began them. */
+	uint64_t self_wake_pos, self_wake_pass;
 	uint64_t pass_basis; /* basis of the pass that last began */
 	size_t bytes;	     /* allocated outside the pools */
 	bool loading;
