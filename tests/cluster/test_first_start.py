@@ -61,7 +61,7 @@ def test_first_start_on_one_host(t):
     wait_until("a new log file", 10, lambda: host.exists("/var/log/slurm/slurmd.log"))
     host.run("scontrol ping").ok()
     host.stop("slurmd|slurmctld")
-    host.run("slurmctld -c").refused("start without -c")
+    host.run("slurmctld -c").refused("start without the option")
     host.run("mv %s/cluster.secret /etc/saved; slurmctld" % KEYS).refused("Restore that file")
     check(not host.exists(KEYS + "/cluster.secret"), "a new key was made for existing state")
     host.run("mv /etc/saved %s/cluster.secret; rm %s/cluster.pub" % (KEYS, KEYS)).ok()
