@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "proto/value/states.h"
+#include "sched/record/state.h"
 
 struct labelled_job {
 	uint32_t id;
@@ -24,13 +25,14 @@ struct labels {
 
 static uint32_t newest_job_in_state(const struct story *s, uint32_t state)
 {
-	for (uint32_t id = sch_cluster(s->h.st)->next_job_id; id > 0; id--) {
-		const Mu__JobRow *job = sch_job(s->h.st, id);
+	const struct sch_state *st = s->h.st;
+	uint32_t newest = 0;
+	uint64_t id = 0;
 
-		if (job && job->state == state)
-			return id;
-	}
-	return 0;
+	for (const struct sch_job *job; (job = mu_map_next_u64(&st->jobs, id + 1, &id));)
+		if (job->state == state && job->id <= sch_cluster(st)->next_job_id)
+			newest = job->id;
+	return newest;
 }
 
 /* The number that a predefined name stands for, or 0. */
