@@ -241,8 +241,8 @@ Test(conf, syntax_and_companions)
 		  !n4->gres[0]->has_env);
 	cr_assert(strstr(w.notes, "SchedulerParameters=a=1") && strstr(w.notes, "SchedulerParameters=b=2"),
 		  "%s", w.notes);
-	cr_assert(strstr(w.notes, "bf_window needs a number") && strstr(w.notes, "above 1 acts as 1"), "%s",
-		  w.notes);
+	cr_assert(strstr(w.notes, "bf_window needs a number"), "%s", w.notes);
+	cr_assert(!strstr(w.notes, "bf_max_job_array_resv"), "%s", w.notes);
 	cr_assert(strstr(w.notes, "without effect: ") && strstr(w.notes, "SchedulerTimeSlice"), "%s",
 		  w.notes);
 	/* Lines of included files come where they are included. */
