@@ -242,6 +242,9 @@ static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 		sch__preempt_end(ev, j);
 		return;
 	}
+	/* Only a restore or recovery leaves a job running that its node has ended for another. */
+	if (end == JOB_PREEMPTED && sch__since(ev->st, SCH_LEVEL_DISCARDED_PREEMPTION))
+		j->requeue_after = sch__job_requeues(ev->st, j) && sch__first_part(ev->st, j);
 	if (end == JOB_FAILED && !broke)
 		requeue_by_code(ev->st, j, e);
 	sch__job_ending(ev, j, end);
