@@ -246,7 +246,7 @@ Test(conf_check, agrees_with_the_getters)
 		else if (c)
 			cr_expect(ignored || strstr(found(&r, MU_CONF_WARNING), row->name),
 				  "%s is silently ignored", line);
-		if (row->kind != CONF_TEXT && !strcmp(ending, row->kind == CONF_NUMBER ? "=1" : ""))
+		if (row->kind != CONF_TEXT && !strcmp(ending, mu_conf_word_takes_number(row) ? "=1" : ""))
 			cr_expect(c && mu_conf_word_given(c, word), "%s does not act", line);
 		run_done(&r);
 	}
