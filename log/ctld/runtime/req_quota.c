@@ -1,7 +1,6 @@
 /* log/ctld/runtime/req_quota.c: see req_quota.h. */
 #include "log/ctld/runtime/req_quota.h"
 
-#include <signal.h>
 #include <sys/param.h>
 
 #include "log/ctld/runtime/post.h"
@@ -17,13 +16,6 @@ void ctl_req_quota_set_rooms(size_t connections)
 	ctl_quota_set_room(CTL_QUOTA_REQUESTS, places / 4);
 	ctl_quota_set_room(CTL_QUOTA_REQUEST_BYTES, REQUEST_BYTES_ROOM);
 	ctl_quota_set_room(CTL_QUOTA_CREDENTIALS, (int64_t)AUTH_SEEN_MAX / 8 * 5);
-}
-
-bool ctl_request_is_cancellation(const Mu__Request *request)
-{
-	if (request->ask_case != MU__REQUEST__ASK_KILL || !request->kill->signal)
-		return false;
-	return request->kill->signal->signal == 0 || request->kill->signal->signal == SIGKILL;
 }
 
 static bool is_waiting_command(const Mu__Request *request)

@@ -3,6 +3,8 @@
 #ifndef LOG_CTLD_RUNTIME_REQ_QUOTA_H
 #define LOG_CTLD_RUNTIME_REQ_QUOTA_H
 
+#include <signal.h>
+
 #include "log/ctld/runtime/ctld.h"
 #include "log/ctld/runtime/quota.h"
 
@@ -18,7 +20,13 @@ struct ctl_req_quota {
 /* Divides the controller's memory and its CONNECTIONS between users, and the reserve of nodes and administrators. */
 void ctl_req_quota_set_rooms(size_t connections);
 /* Whether REQUEST ends jobs or steps, rather than signalling them. */
-bool ctl_request_is_cancellation(const Mu__Request *request);
+static inline bool ctl_request_is_cancellation(const Mu__Request *request)
+{
+	if (request->ask_case != MU__REQUEST__ASK_KILL || !request->kill->signal)
+		return false;
+	return request->kill->signal->signal == 0 || request->kill->signal->signal == SIGKILL;
+}
+
 /* Counts REQ, whose sender is known. IS_RESERVED: that is a node, root or SlurmUser. If it returns false, it has refused
  * and freed REQ. */
 bool ctl_req_quota_admit(struct ctl *c, struct ctl_req *req, bool is_reserved);
