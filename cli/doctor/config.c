@@ -131,8 +131,8 @@ void doctor_check_config(struct doctor *d)
 		return;
 	}
 	d->config = config;
-	if (config->topology_error) {
-		report_fault(&d->report, CHECK_CONFIG, "%s", config->topology_error);
+	if (config->local_error) {
+		report_fault(&d->report, CHECK_CONFIG, "%s", config->local_error);
 		report_fix(&d->report,
 			   "correct the file; scontrol reconfigure refuses it, and so does a new cluster");
 		return;

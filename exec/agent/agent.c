@@ -269,8 +269,8 @@ static void open_diag(struct agent *a)
 			   geteuid() ? "; run the agent as root" : "");
 	diag_start_queues();
 	diag_catch_crashes();
-	if (a->config->topology_error)
-		diag_error(MU_CONF_TOPOLOGY_WARNING, a->config->topology_error);
+	if (a->config->local_error)
+		diag_error(MU_CONF_LOCAL_WARNING, a->config->local_error);
 }
 
 /* ---- places ---- */

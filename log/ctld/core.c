@@ -194,8 +194,8 @@ static void found(struct ctl *c)
 	founded.public_key.data = c->keys.cluster_public;
 	founded.public_key.len = 32;
 	mu_arena_reset(&c->scratch);
-	if (c->conf->topology_error)
-		diag_fatal("Cannot bootstrap the cluster from %s: %s", c->opt.conf_path, c->conf->topology_error);
+	if (c->conf->local_error)
+		diag_fatal("Cannot bootstrap the cluster from %s: %s", c->opt.conf_path, c->conf->local_error);
 	founded.config = mu_conf_fold(c->conf, &c->scratch);
 	if (ctl_conf_fits(founded.config, &err))
 		diag_fatal("Cannot bootstrap the cluster from %s: %s", c->opt.conf_path, err.text);
@@ -363,8 +363,8 @@ static void conf_compare(struct ctl *c)
 	if (said || !sch_founded(c->st) || !held || !c->leader || !row)
 		return;
 	said = true;
-	if (c->conf->topology_error)
-		diag_error(MU_CONF_TOPOLOGY_WARNING, c->conf->topology_error);
+	if (c->conf->local_error)
+		diag_error(MU_CONF_LOCAL_WARNING, c->conf->local_error);
 	else if (held->source_hash.len != c->conf->source_hash.len ||
 	    memcmp(held->source_hash.data, c->conf->source_hash.data, held->source_hash.len))
 		diag_info("The file %s differs from the active configuration; run `muster config diff` to "

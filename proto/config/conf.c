@@ -21,7 +21,7 @@ static int finish_topology(struct conf *c)
 		return conf__finish_topology(c);
 	c->err = &cause;
 	if (conf__finish_topology(c)) {
-		config->topology_error = mu_arena_strdup(c->arena, cause.text);
+		config->local_error = mu_arena_strdup(c->arena, cause.text);
 		config->topology_name = NULL;
 		config->n_topology = 0;
 		config->n_block_size = 0;

@@ -38,11 +38,11 @@ int mu_conf_parse(const char *file, const char *text, mu_conf_reader reader, mu_
 		  Mu__Config **ret_config, struct mu_err *err);
 
 /* The same for a host's own use, which what earlier releases ignored must not stop. An invalid topology is left out, and an invalid
- * memory value of cgroup.conf gets its default. Then topology_error has the message, and the result must not be activated. */
+ * memory value of cgroup.conf gets its default. Then local_error has the message, and the result must not be activated. */
 int mu_conf_parse_local(const char *file, const char *text, mu_conf_reader reader, mu_conf_note note, void *arg,
 			struct mu_arena *arena, Mu__Config **ret_config, struct mu_err *err);
-/* For a message about topology_error, which is its argument. */
-#define MU_CONF_TOPOLOGY_WARNING "%s. The daemon goes on without this; correct it before the next scontrol reconfigure."
+/* For a message about local_error, which is its argument. */
+#define MU_CONF_LOCAL_WARNING "%s. The daemon goes on without this; correct it before the next scontrol reconfigure."
 
 /* As mu_conf_parse, for TEXT that is made from a command line: errors name no line, and a resource that is not in GresTypes is one. */
 int mu_conf_parse_argument(const char *name, const char *text, mu_conf_reader reader, void *arg, struct mu_arena *arena,

@@ -456,7 +456,7 @@ static int take_key(struct conf *c, const struct conf__pair *pair, enum mu_conf_
 	if (key->use == CONF_CGROUP && value && mu_cgroup_conf_check(row, value, &inner)) {
 		if (!c->is_local)
 			return conf__fail(c, MU_EINVAL, "%s", inner.text);
-		c->config->topology_error = mu_arena_printf(c->arena, "%s line %d: %s", c->file, c->line, inner.text);
+		c->config->local_error = mu_arena_printf(c->arena, "%s line %d: %s", c->file, c->line, inner.text);
 		return 0;
 	}
 	if (value && strcmp(value, key->fallback) != 0 && (key->use == CONF_GONE || key->use == CONF_KEPT))
