@@ -578,6 +578,11 @@ static struct verb verb_of(const Mu__Event *event)
 	}
 }
 
+int sch__job_request_check(struct sch_ev *ev, struct sch_job *j, struct mu_err *err)
+{
+	return verb_of(ev->event).check(ev, j, err);
+}
+
 static int apply_verb(struct sch_ev *ev, struct sch_target *target, struct mu_err *err)
 {
 	struct verb verb = verb_of(ev->event);

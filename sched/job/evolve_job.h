@@ -24,6 +24,8 @@ int sch__cron_jobs_check(const struct sch_state *st, const Mu__CronTableSet *set
 
 #define SCH_SPEC_BYTES_MAX (96u * 1024u)
 
+/* Whether J accepts the signal, hold, requeue or suspension in EV: 0, or the refusal. Writes nothing. */
+int sch__job_request_check(struct sch_ev *ev, struct sch_job *j, struct mu_err *err);
 /* A slice of WORK_JOB_REQUEST; true after the last. */
 bool sch__job_request_slice(struct sch_ev *ev, Mu__WorkRow *row);
 

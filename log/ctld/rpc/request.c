@@ -38,6 +38,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
+#include "sched/job_refusals.h"
 #include "sched/ignored_settings.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
@@ -558,10 +559,12 @@ static void lead_one(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 	struct mu_err err = {0};
 	int code = sch_admit(c->st, event, &err);
 
-	if (code)
+	if (code) {
 		refuse_act(c, req, event, code, &err);
-	else
-		propose_or_wait(c, req, event);
+		return;
+	}
+	req->refusal_count = sch_job_refusals(c->st, event, &req->arena, &req->refusals);
+	propose_or_wait(c, req, event);
 }
 
 /* A new dependency is answered as that of a submission is, never by the client. */

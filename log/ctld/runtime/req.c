@@ -99,6 +99,10 @@ void ctl_req_answer(struct ctl *c, struct ctl_req *req, const Mu__Reply *reply)
 		noted.origin = ctl_generation_origin(&req->arena);
 	if (req->user_message_count)
 		add_user_messages(req, &noted);
+	if (req->refusal_count && !reply->code) {
+		noted.verdict = req->refusals;
+		noted.n_verdict = req->refusal_count;
+	}
 	mu_pb_pack(&noted.base, &body);
 	ctl_req_answer_bytes(c, req, (struct mu_view){body.data, body.len});
 	ctl_req_free(c, req);

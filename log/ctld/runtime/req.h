@@ -50,6 +50,9 @@ struct ctl_req {
 	Mu__Filtered *filtered;		 /* for the event; NULL: nothing was changed */
 	char **user_message;		 /* for the reply */
 	size_t user_message_count;
+	/* For the reply: the named jobs that refuse a request which others accept. In arena. */
+	Mu__JobVerdict **refusals;
+	size_t refusal_count;
 };
 
 struct ctl_req *ctl_req_new(void);
