@@ -18,7 +18,9 @@ static int by_place(const void *x, const void *y)
 	int d = ua ? strcmp(a->user, b->user) : strcmp(a->account, b->account);
 	if (!d)
 		d = strcmp(a->partition ? a->partition : "", b->partition ? b->partition : "");
-	return d ? d : a->id < b->id ? -1 : a->id > b->id;
+	if (d || a->id == b->id)
+		return d;
+	return a->id < b->id ? -1 : 1;
 }
 
 static struct sch_assoc *named_parent(const struct sch_state *st, const struct sch_assoc *a)

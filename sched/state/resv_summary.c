@@ -72,8 +72,8 @@ int64_t sch__resv_due(const struct sch_state *st)
 	for (const struct sch_resv *r = sch__resv_next(st, NULL); r; r = sch__resv_next(st, r)) {
 		const Mu__ReservationRow *w = r->row;
 		bool over = w->end_usec <= st->cluster->now_usec && !w->active;
-		int64_t at = over && r->jobs ? 0 : w->active || over ? w->end_usec : w->start_usec;
-		if (sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
+		int64_t at = w->active || over ? w->end_usec : w->start_usec;
+		if ((over && r->jobs) || sch__resv_flag(r, RESV_FLAG_TIME_FLOAT))
 			at = 0;
 		if (sch__resv_flag(r, RESV_FLAG_PURGE_COMP) && w->idle_usec && at &&
 		    w->idle_usec + w->purge_sec * SCH_USEC < at)

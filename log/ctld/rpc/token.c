@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "log/auth/user_cache.h"
 #include "log/ctld/runtime/clock.h"
@@ -65,7 +66,7 @@ static int choose_lifespan(struct ctl *c, struct ctl_req *req, int64_t asked_sec
 			       "A lifespan of %lld s exceeds this cluster's max_token_lifespan; use "
 			       "lifespan=%lld or less",
 			       (long long)asked_sec, (long long)max_sec);
-	*ret_sec = asked_sec ? asked_sec : DEFAULT_SEC < max_sec ? DEFAULT_SEC : max_sec;
+	*ret_sec = asked_sec ? asked_sec : MIN(DEFAULT_SEC, max_sec);
 	return 0;
 }
 
