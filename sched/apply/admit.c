@@ -3,6 +3,7 @@
  * rest are the rules of resolve.c. */
 #include "sched/policy/account_change.h"
 #include "proto/config/conf.h"
+#include "proto/config/keys.h"
 #include "proto/schema/event_type.h"
 #include "proto/value/spank_env.h"
 #include "proto/value/spec_hints.h"
@@ -303,7 +304,8 @@ static int admit(const struct sch_state *st, Mu__Event *event, struct mu_err *er
 		return 0; /* Evolve gives the first answer again. */
 	if (sch__answer_stale(st, event->request))
 		return sch__refuse(err, MU_ESTALE);
-	if (sch__input_check(event, err))
+	int64_t tasks_max = mu_conf_word_number(sch_config(st), MU_WORD_SlurmctldParameters_max_listed_tasks);
+	if (sch__input_check(event, tasks_max, err))
 		return MU_EINVAL;
 	rc = sch__cron_check_request(st, event, err);
 	if (rc)

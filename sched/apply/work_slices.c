@@ -1,6 +1,7 @@
 /* sched/apply/work_slices.c: see work_slices.h. */
 #include "sched/apply/work_slices.h"
 
+#include "proto/config/keys.h"
 #include "sched/apply/answers.h"
 #include "sched/apply/evolve_node.h"
 #include "sched/job/depend.h"
@@ -15,9 +16,7 @@
 
 enum {
 	ROW_BYTES_PER_UNIT = 64, /* a slice decodes, copies and hashes its row */
-	/* A command waits for its request, so only a user who runs or interrupts many at once comes near these. */
-	USER_ROWS_MAX = 256,
-	USER_BYTES_MAX = 1024 * 1024,
+	USER_BYTES_PER_ROW = 4096,
 	CANCELLATION_FACTOR = 2
 };
 
@@ -167,10 +166,14 @@ void sch__work_continue(struct sch_ev *ev, struct sch_changes *changes)
 
 int sch__work_check_share(const struct sch_state *st, uint32_t uid, bool is_cancellation, struct mu_err *err)
 {
-	size_t factor = is_cancellation ? CANCELLATION_FACTOR : 1;
-	size_t rows_max = factor * USER_ROWS_MAX, bytes_max = factor * USER_BYTES_MAX;
+	size_t setting =
+	    (size_t)mu_conf_word_number(sch_config(st), MU_WORD_SlurmctldParameters_user_unfinished);
+	size_t rows_max = is_cancellation ? CANCELLATION_FACTOR * setting : setting;
+	size_t bytes_max = rows_max * USER_BYTES_PER_ROW;
 	size_t rows = 0, bytes = 0;
 
+	if (!setting)
+		return 0;
 	for (const Mu__WorkRow *row = sch__work_next(st, uid, 0); row && row->lane == uid && rows < rows_max;
 	     row = sch__work_next(st, uid, row->id + 1)) {
 		rows++;
@@ -178,11 +181,10 @@ int sch__work_check_share(const struct sch_state *st, uint32_t uid, bool is_canc
 	}
 	if (rows < rows_max && bytes < bytes_max)
 		return 0;
-	return mu_fail(
-	    err, MU_EBUSY,
-	    "The controller is still working on %zu of your requests for many jobs; repeat this one when "
-	    "they are finished",
-	    rows);
+	return mu_fail(err, MU_EBUSY,
+		       "The controller is still working on %zu of your requests for many jobs "
+		       "(SlurmctldParameters=user_unfinished=%zu); repeat this one when they are finished",
+		       rows, setting);
 }
 
 /* ---- for the controller ---- */

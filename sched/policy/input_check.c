@@ -59,19 +59,20 @@ static const char *task_list_of(const ProtobufCMessage *message)
 }
 
 /* Ranges that overlap are spelt out one by one, on every controller. */
-static int check_task_list(const char *list, struct mu_err *err)
+static int check_task_list(const char *list, int64_t tasks_max, struct mu_err *err)
 {
 	uint64_t listed = list ? mu_array_listed(list) : 0;
 
-	if (listed <= MU_ARRAY_TASKS_MAX)
+	if (!tasks_max || listed <= (uint64_t)tasks_max)
 		return 0;
 	return mu_fail(err, MU_EINVAL,
 		       "The ranges of \"%.40s\" add up to %" PRIu64
-		       " tasks, but the maximum is %d; name each task once",
-		       list, listed, MU_ARRAY_TASKS_MAX);
+		       " tasks, more than SlurmctldParameters=max_listed_tasks=%" PRId64
+		       "; name each task once",
+		       list, listed, tasks_max);
 }
 
-static int check_message(const ProtobufCMessage *message, struct mu_err *err)
+static int check_message(const ProtobufCMessage *message, int64_t tasks_max, struct mu_err *err)
 {
 	const ProtobufCMessageDescriptor *type = message->descriptor;
 	int code = type == &mu__job_spec__descriptor
@@ -79,13 +80,13 @@ static int check_message(const ProtobufCMessage *message, struct mu_err *err)
 		       : 0;
 
 	if (!code)
-		code = check_task_list(task_list_of(message), err);
+		code = check_task_list(task_list_of(message), tasks_max, err);
 	MU_FIELD_EACH (f, message)
 		for (size_t i = 0; i < mu_field_count(message, f) && !code; i++) {
 			if (is_wide(f->type))
 				code = check_number(f->name, *(int64_t *)mu_field_at(message, f, i), err);
 			else if (f->type == PROTOBUF_C_TYPE_MESSAGE)
-				code = check_message(mu_field_pointer(message, f, i), err);
+				code = check_message(mu_field_pointer(message, f, i), tasks_max, err);
 		}
 	return code;
 }
@@ -101,8 +102,8 @@ bool sch__filter_changed(const Mu__Submitted *s, uint32_t component, const char 
 	return false;
 }
 
-int sch__input_check(const Mu__Event *event, struct mu_err *err)
+int sch__input_check(const Mu__Event *event, int64_t tasks_max, struct mu_err *err)
 {
 	/* A node repeats a report until it is taken, so refusing one would keep its jobs running forever. */
-	return event->author->node ? 0 : check_message(&event->base, err);
+	return event->author->node ? 0 : check_message(&event->base, tasks_max, err);
 }

@@ -8,8 +8,9 @@
 #include "proto/base/err.h"
 #include "proto/schema/event.pb-c.h"
 
-/* Refuses numbers that would overflow the scheduler's arithmetic, and unsafe mail recipients. 0 or MU_EINVAL. */
-int sch__input_check(const Mu__Event *event, struct mu_err *err);
+/* Refuses numbers that would overflow the scheduler's arithmetic, unsafe mail recipients, and lists of more than
+ * TASKS_MAX array tasks (0: no limit). 0 or MU_EINVAL. */
+int sch__input_check(const Mu__Event *event, int64_t tasks_max, struct mu_err *err);
 
 /* Whether the submit filter has changed FIELD, by its name in job_submit.lua, of that component. */
 bool sch__filter_changed(const Mu__Submitted *s, uint32_t component, const char *field);

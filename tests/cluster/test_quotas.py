@@ -204,8 +204,11 @@ def test_jobs_run_beyond_the_quota_of_waiting_commands(t):
 
 @test(prolog=False)
 def test_quota_with_a_unit_is_not_misread(t):
-    c = cluster(t, "user_changes=1k")
-    check("no unit" in c.run("scontrol", "reconfigure").ok().err, "no warning")
+    c = cluster(t, "user_changes=1k,user_tokens=99999999999,user_write_percent=500,max_listed_tasks=10")
+    warnings = c.run("scontrol", "reconfigure").ok().err
+    for text in ("no unit", "user_tokens=99999999999 is read as the maximum", "user_write_percent=500 sets no limit"):
+        check(text in warnings, "no warning with %r in %r", text, warnings)
+    c.run("sbatch", "-H", "-a", "1-6,1-6", "--wrap", "true", user=USER).refused("max_listed_tasks=10")
     for _ in range(3):
         c.sbatch("-H", "--wrap", "true", user=USER)
 
