@@ -2,6 +2,7 @@
  *
  *     bench_cycle submit NODES PENDING [alike|reserved]   one more submission beside full nodes
  *     bench_cycle end NODES PENDING [alike|reserved]      a job ends before its limit
+ *     bench_cycle queue NODES PENDING                     prints the jobs that "end" begins with, for Slurm
  *     bench_cycle month NODES JOBS                        a simulation at 95 % load
  *
  * A sample lasts from the event until the scheduler has nothing left to say, and includes applying every decision.
@@ -372,6 +373,24 @@ static void measure(struct bench *b, bool ends)
 	       b->st->pending, b->st->plans.count);
 }
 
+/* A line for each job: user, account, QOS, nodes, GPUs, CPUs, MiB, minutes left, and its nodes or "-". */
+static void print_queue(struct bench *b)
+{
+	for (uint32_t id = 1; id < b->st->cluster->next_job_id; id++) {
+		const Mu__JobRow *job = sch_job(b->st, id);
+
+		if (!job || (job->state != JOB_RUNNING && job->state != JOB_PENDING))
+			continue;
+		bool runs = job->state == JOB_RUNNING;
+		int64_t used_sec = runs ? (b->now_usec - job->start_usec) / SCH_USEC : 0;
+
+		printf("%s %s %s %u %llu %u %llu %lld %s\n", job->user, job->account, job->qos,
+		       job->nodes_min, (unsigned long long)job->spec->gres[0]->count, job->cpus_per_task,
+		       (unsigned long long)job->mem_node_mib,
+		       (long long)((job->time_limit_sec - used_sec) / 60), runs ? job->node_list : "-");
+	}
+}
+
 /* ---- a simulation ---- */
 
 static void simulate(struct bench *b, uint32_t count)
@@ -407,7 +426,7 @@ int main(int argc, char **argv)
 	struct bench b = {.alike = strcmp(variant, "alike") == 0,
 			  .reserved = strcmp(variant, "reserved") == 0};
 
-	require(argc > 3, "usage: bench_cycle submit|end|month NODES JOBS [alike|reserved]");
+	require(argc > 3, "usage: bench_cycle submit|end|queue|month NODES JOBS [alike|reserved]");
 	/* As in musterd: freed memory is kept, so that a slice does not begin with page faults. */
 	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
 	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
@@ -419,6 +438,9 @@ int main(int argc, char **argv)
 	found(&b);
 	if (strcmp(argv[1], "month") == 0) {
 		simulate(&b, jobs);
+	} else if (strcmp(argv[1], "queue") == 0) {
+		fill(&b, jobs);
+		print_queue(&b);
 	} else {
 		fill(&b, jobs);
 		measure(&b, strcmp(argv[1], "end") == 0);
