@@ -167,6 +167,8 @@ enum sch_level {
 	SCH_LEVEL_COMPAT_DRAIN_REASON = 5,
 	/* A job is requeued if its node reports a preemption that a restore has discarded. */
 	SCH_LEVEL_DISCARDED_PREEMPTION = 5,
+	/* The end of a run stores its cause; --retries and --time-left act. */
+	SCH_LEVEL_END_CAUSE = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };

@@ -108,7 +108,7 @@ struct sch_recovery {
 	Mu__RunFault *fault;
 	Mu__ResumePhase phase;
 	int64_t keep_until_usec;
-	uint32_t expedited_requeues, hang_requeues;
+	uint32_t expedited_requeues, hang_requeues, retries_used;
 	struct sch_str *restart_cause;
 };
 
@@ -127,6 +127,7 @@ struct sch_run {
 	struct sch_interrupted interrupted;
 	bool finished_late;
 	uint32_t quick_requeues, requeue_cause; /* as in JobRow */
+	uint32_t end_cause;			/* as in JobRow */
 	int64_t lost_run_usec;			/* as in JobRow */
 	struct sch_str *failed_node;
 	struct sch_alloc *alloc;    /* first: the batch host */

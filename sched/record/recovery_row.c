@@ -32,6 +32,7 @@ void sch__recovery_row(const struct sch_recovery *recovery, Mu__JobRow *row)
 	SCH_SET(row, keep_until_usec, recovery->keep_until_usec);
 	SCH_SET(row, expedited_requeues, recovery->expedited_requeues);
 	SCH_SET(row, hang_requeues, recovery->hang_requeues);
+	SCH_SET(row, retries_used, recovery->retries_used);
 	row->restart_cause = (char *)sch__text(recovery->restart_cause);
 }
 
@@ -42,6 +43,7 @@ void sch__recovery_load(struct sch_state *st, struct sch_job *j, const Mu__JobRo
 	    .phase = row->resume_phase,
 	    .expedited_requeues = row->expedited_requeues,
 	    .hang_requeues = row->hang_requeues,
+	    .retries_used = row->retries_used,
 	    .restart_cause = sch__str(st, row->restart_cause),
 	};
 	sch__recovery_keep_until(st, j, mu_job_state_ended(row->state) ? 0 : row->keep_until_usec);

@@ -107,6 +107,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, quick_requeues, run->quick_requeues);
 	SCH_SET(row, lost_run_usec, run->lost_run_usec);
 	SCH_SET(row, requeue_cause, run->requeue_cause);
+	SCH_SET(row, end_cause, run->end_cause);
 	row->failed_node = (char *)sch__text(run->failed_node);
 	sch__recovery_row(&run->recovery, row);
 	row->gpu_usage = run->gpu_usage;
@@ -365,6 +366,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->quick_requeues = row->quick_requeues;
 	run->lost_run_usec = row->lost_run_usec;
 	run->requeue_cause = row->requeue_cause;
+	run->end_cause = row->end_cause;
 	run->failed_node = sch__str(st, row->failed_node);
 	sch__recovery_load(st, j, row);
 	for (size_t i = 0; i < row->n_gpu_usage; i++)
