@@ -35,11 +35,13 @@ static int check_name(struct sch_ev *ev, uint32_t id, bool names_tasks, struct m
 size_t sch_job_refusals(const struct sch_state *st, const Mu__Event *event, struct mu_arena *arena,
 			Mu__JobVerdict ***ret_verdicts)
 {
+	*ret_verdicts = NULL;
+	if (!has_job_check(event))
+		return 0;
 	struct mu_event_jobs names = mu_event_jobs(event);
 	size_t name_count = names.n_job + names.n_some, count = 0;
 
-	*ret_verdicts = NULL;
-	if (!has_job_check(event) || name_count < 2)
+	if (name_count < 2)
 		return 0;
 	/* The checks share their argument with the handlers, but only read the state. */
 	struct sch_ev ev = {.st = (struct sch_state *)st,
