@@ -119,7 +119,7 @@ struct sch_cycle {
 	struct mu_map started;	  /* struct sch_started by job ID */
 	struct mu_map arrays;	  /* the same by array ID, for all its tasks together */
 	uint32_t ids;		  /* new job IDs that the starts will take */
-	struct mu_map preempted;  /* jobs that this slice preempts or resumes */
+	struct mu_map preempted;  /* jobs that this slice ends, preempts or resumes */
 	struct sch_victim_list *victims;
 	struct sch_list suspended; /* by preemption, in order; see resume.h */
 	size_t suspended_next;

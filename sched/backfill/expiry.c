@@ -9,6 +9,12 @@ enum { DEFAULT_SLURMD_TIMEOUT_SEC = 300 };
 /* Applying the loss of a node or the end of a job takes far longer than deciding it. */
 enum { STEPS_PER_CHANGED_ROW = 50 };
 
+/* Ends are applied before preemptions. An ending job cannot be suspended any more, and would keep its CPUs. */
+static void exclude_from_preemption(struct sch_cycle *c, const struct sch_job *job)
+{
+	mu_map_put_u64(&c->preempted, job->het_count ? job->het_first : job->id, (void *)job);
+}
+
 static void lose_node(struct sch_cycle *c, const struct sch_node *n)
 {
 	Mu__NodeLost *lost = mu_arena_reserve(c->arena, sizeof(*lost));
@@ -19,6 +25,8 @@ static void lose_node(struct sch_cycle *c, const struct sch_node *n)
 	sch__list_add(c, &c->lost, lost);
 	sch__cycle_charge(c, strlen(lost->node) + 24, 1);
 	mu_bits_clear(&c->available, n->rank);
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		exclude_from_preemption(c, n->hold[i].job);
 	c->steps += (uint64_t)(1 + n->hold_count) * STEPS_PER_CHANGED_ROW;
 }
 
@@ -53,6 +61,7 @@ static void stop(struct sch_cycle *c, const struct sch_job *job, uint32_t cause)
 	SCH_SET(row, job, job->id);
 	SCH_SET(row, cause, cause);
 	sch__list_add(c, &c->stops, row);
+	exclude_from_preemption(c, job);
 	sch__cycle_charge(c, 10, 1);
 	c->steps += STEPS_PER_CHANGED_ROW;
 }

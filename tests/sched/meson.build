@@ -45,8 +45,8 @@ sched_preempt = executable('sched_preempt', 'backfill/preempt.c', 'harness.c', d
 test('sched preempt', sched_preempt, suite: ['sched', 'slow'], timeout: 1800)
 test('sched preempt with shards', sched_preempt, args: ['1', '4', 'shards'], suite: 'sched', timeout: 600)
 # Small slices whose budget went into looking after those that others give way to.
-# This seed fails: the cycle decides a start that is rejected when it is applied. Move it back to CI with the fix.
-test('sched preempt 281', sched_preempt, args: ['281'], suite: ['sched', 'full'])
+# In the first, a job reaches its time limit in the slice that would suspend it.
+test('sched preempt 281', sched_preempt, args: ['281'], suite: 'sched')
 test('sched preempt 624', sched_preempt, args: ['624'], suite: 'sched')
 test('sched preempt 42', sched_preempt, args: ['42'], suite: 'sched')
 # A start beside a job that goes on, under MaxCPUsPerSocket; a late claim that pushed the plans behind it, and one that an overdue job
