@@ -167,6 +167,9 @@ enum sch_level {
 	SCH_LEVEL_COMPAT_DRAIN_REASON = 5,
 	/* A job is requeued if its node reports a preemption that a restore has discarded. */
 	SCH_LEVEL_DISCARDED_PREEMPTION = 5,
+	/* Any failed launch is the node's if it works elsewhere. Such a node is chosen last, and not by the jobs that
+	 * failed there. The drain for a stuck step daemon ends with that daemon. */
+	SCH_LEVEL_EVIDENCE = 5,
 	/* The end of a run stores its cause; --retries and --time-left act. */
 	SCH_LEVEL_END_CAUSE = 5,
 };
