@@ -395,9 +395,13 @@ int muster_diff(struct cli *c, size_t count, char **words)
 		rc = cli_set_at(c, to, &err);
 	b = c->at;
 	progress_begin("Comparing");
-	for (size_t i = 0; i < sizeof whats / sizeof *whats && !rc; i++) {
+	/* Text has what administrators change first, and then the many nodes and jobs. JSON keeps the table's order. */
+	const size_t kinds = sizeof whats / sizeof *whats;
+
+	for (size_t step = 0; step < kinds && !rc; step++) {
+		size_t i = json ? step : kinds - 1 - step;
 		struct side was = {.with_lines = version == 1}, is = was;
-		progress_set(i, sizeof whats / sizeof *whats);
+		progress_set(step, kinds);
 		rc = load(c, &whats[i], a, &was, &err);
 		if (!rc)
 			rc = load(c, &whats[i], b, &is, &err);
