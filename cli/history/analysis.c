@@ -257,7 +257,8 @@ static int read_words(struct command *m, size_t count, char **words, struct mu_e
 		else if (is_one_of("json jobs", last) && !equals)
 			rc = add_option(m, last, NULL, err);
 		else if (!is_one_of(
-			     "from to good bad set conf add-nodes drop-reservation svg metric account window",
+			     "from to good bad set conf add-nodes drop-reservation svg metric account window "
+			     "replays",
 			     last))
 			rc = mu_fail(err, MU_EINVAL, "unrecognized option '%s'", words[i]);
 		else if (!equals && i + 1 == count)

@@ -47,6 +47,7 @@ history_exe = executable('muster-history', files(
     '../tools/whatif/event_summary.c', '../tools/whatif/limit_changes.c',
     '../tools/whatif/bisect_main.c', '../tools/whatif/whatif_main.c', '../tools/whatif/whatif_report.c',
     '../tools/whatif/whatif_run.c', '../tools/whatif/entry_cache.c',
+    '../tools/whatif/chance.c', '../tools/whatif/demand.c', '../tools/whatif/readable.c', '../tools/whatif/replays.c',
     '../tools/archive/archive_main.c', '../tools/archive/capture_main.c', '../tools/archive/fork_main.c',
     '../tools/archive/audit_main.c', '../tools/archive/auditor.c',
     '../tools/archive/fork_state.c', '../tools/archive/restore_main.c',

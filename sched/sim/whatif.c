@@ -18,7 +18,8 @@ struct sch_whatif *sch_whatif_new(const struct sch_whatif_change *change, int64_
 	int64_t patience =
 	    to_usec - from_usec > WHATIF_PATIENCE_USEC ? to_usec - from_usec : WHATIF_PATIENCE_USEC;
 	w->last_usec = to_usec < INT64_MAX - patience ? to_usec + patience : INT64_MAX;
-	w->altered = change->alter || change->drop_count || change->skip_pos || change->alive || change->limit_count;
+	w->altered = change->alter || change->drop_count || change->skip_pos || change->alive || change->limit_count ||
+		     change->seed;
 	return w;
 }
 
@@ -343,7 +344,7 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
 	uint64_t id = 0;
 	w->a = real;
 	w->b = other;
-	other->imagined = w->change->alive != NULL;
+	other->imagined = w->change->alive != NULL || w->change->seed != 0;
 	w->lockstep = w->altered && !other->imagined;
 	other->tries_policy = w->change->sets_policy;
 	w->now_usec = w->cpus_from_usec = now_usec;
@@ -364,6 +365,19 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
 	if (!rc)
 		rc = set_limits(w, err);
 	return rc ? rc : decide_at(w, sch_pos(real));
+}
+
+int sch_whatif_idle(struct sch_whatif *w, int64_t until_usec, struct mu_err *err)
+{
+	if (until_usec > w->last_usec)
+		until_usec = w->last_usec;
+	if (!w->waiting || until_usec <= w->now_usec)
+		return 0;
+	whatif__count_up(w);
+	int rc = whatif__fire_until(w, until_usec, err);
+
+	w->now_usec = until_usec;
+	return rc;
 }
 
 int sch_whatif_finish(struct sch_whatif *w, struct mu_err *err)

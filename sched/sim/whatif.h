@@ -72,7 +72,13 @@ struct sch_whatif_change {
 	struct sch_whatif_limit *limit;
 	size_t limit_count;
 	bool sets_policy; /* MusterSchedulerPolicy acts, also in a history from before it existed */
+	uint64_t seed;	  /* if not 0, the run time of every job that starts is perturbed: see sch_whatif_perturb */
 };
+
+enum { SCH_WHATIF_PERTURB_PERCENT = 5 };
+/* USEC, made longer or shorter by up to SCH_WHATIF_PERTURB_PERCENT. The factor depends only on SEED and JOB, so that
+ * replays with one seed have the same workload. It is 1 for seed 0. */
+int64_t sch_whatif_perturb(uint64_t seed, const struct sch_whatif_job *job, int64_t usec);
 
 struct sch_whatif;
 /* Jobs submitted in FROM_USEC..TO_USEC are reported, figures are of that period. CHANGE is borrowed until the
@@ -101,6 +107,9 @@ int sch_whatif_begin(struct sch_whatif *w, struct sch_state *real, struct sch_st
  * MU_EVERSION. */
 int sch_whatif_entry(struct sch_whatif *w, uint64_t pos, int64_t time_usec, const struct mu_view *event,
 		     size_t count, struct mu_err *err);
+/* Where it is known that nothing was recorded from the last entry up to UNTIL_USEC: the other history goes on to that
+ * time, or to the limit of sch_whatif_over, and waits count up to there. Errors are as above. */
+int sch_whatif_idle(struct sch_whatif *w, int64_t until_usec, struct mu_err *err);
 /* Then, to compare the two: ends both at the last entry, and lists the array tasks that still wait. */
 void sch_whatif_stop(struct sch_whatif *w);
 /* Or else what is still to come of attempts that were moved, until nothing of the period waits or nothing more

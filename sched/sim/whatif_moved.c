@@ -1,6 +1,7 @@
 /* sched/sim/whatif_moved.c: attempts that the other history begins at another moment or elsewhere, and what
  * becomes of jobs: see whatif.h. */
 #include "sched/sim/whatif_int.h"
+#include "proto/base/seed.h"
 #include "sched/needs/shape.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
@@ -70,6 +71,22 @@ static int64_t run_of(const struct whatif_tale *t)
 	return run;
 }
 
+int64_t sch_whatif_perturb(uint64_t seed, const struct sch_whatif_job *job, int64_t usec)
+{
+	enum { PARTS = 100000, SPREAD = PARTS / 100 * SCH_WHATIF_PERTURB_PERCENT };
+	struct mu_seed random;
+
+	if (!seed)
+		return usec;
+	uint64_t family = job->array ? job->array : job->id;
+
+	mu_seed_init(&random, seed);
+	mu_seed_init(&random, mu_seed_next(&random) ^ (family << 32 | job->task));
+	int64_t change = (int64_t)mu_seed_below(&random, 2 * SPREAD + 1) - SPREAD;
+
+	return usec + usec / PARTS * change + usec % PARTS * change / PARTS;
+}
+
 /* What is still to come of it; anew each time that it goes on after it stood still. */
 static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_attempt *of,
 		 const struct sch_job *j, bool anew)
@@ -82,7 +99,7 @@ static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_atte
 	if (of && of->run_usec) {
 		for (const struct whatif_said *s = of->said; s; s = s->next) {
 			due.said = s;
-			due.usec = since_usec + s->offset_usec;
+			due.usec = since_usec + sch_whatif_perturb(w->change->seed, &t->job, s->offset_usec);
 			if (!anew || due.usec >= w->now_usec)
 				push(w, due);
 		}
@@ -98,7 +115,7 @@ static void plan(struct sch_whatif *w, struct whatif_tale *t, struct whatif_atte
 		w->f.endless += !anew;
 		return;
 	}
-	due.usec = since_usec + run;
+	due.usec = since_usec + (due.cause == END_TIME_LIMIT ? run : sch_whatif_perturb(w->change->seed, &t->job, run));
 	push(w, due);
 }
 
@@ -117,7 +134,7 @@ static void began(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	if (!as_it_was(whatif__attempt(t, real_attempt(t, j, j->attempt)), j) || w->change->alive)
 		whatif__hear_out(w, t); /* It may begin at this very moment. */
 	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
-	if (as_it_was(of, j) && !goes_on(w, of)) {
+	if (as_it_was(of, j) && !goes_on(w, of) && !w->change->seed) {
 		of->told = WHATIF_SAME;
 		return;
 	}

@@ -159,11 +159,11 @@ def bench_whatif(bench):
     question = ["whatif", archive, "--from", "2025-01-01T00:00:00", "--to", "2025-01-%02dT00:00:00" % (1 + days), "--json",
                 "--set", "PriorityWeightFairshare=0"]
     before, expected = run(released, *question)
-    now, answer = run(os.path.join(BUILD, HISTORY), *question)
+    now, answer = run(os.path.join(BUILD, HISTORY), *question, "--replays", "0")
     expected, answer = json.loads(expected), json.loads(answer)
     harness.equal((answer["real"], answer["all"]["real"]["started"]), (expected["real"], expected["all"]["real"]["started"]),
                   "the recorded history")
     # The two planners differ, so the simulated histories are only close.
     used, released_used = answer["what_if"]["cpu_seconds"], expected["what_if"]["cpu_seconds"]
     harness.check(abs(used / released_used - 1) < 0.02, "the what-if uses %d CPU seconds, the release's %d", used, released_used)
-    bench.row("muster whatif of %d days, %d jobs" % (days, jobs), now, "s", released=before, ratio=before / now, target_at_least=5)
+    bench.row("muster whatif --replays 0 of %d days, %d jobs" % (days, jobs), now, "s", released=before, ratio=before / now, target_at_least=5)

@@ -366,7 +366,7 @@ def test_import_whatif(t):
     check("rejected" not in text, "the report: %s", text)
     import_jobs(c, HEADER + record(9, Submit=BEGIN + 2, AllocTRES="cpu=1,gres/fpga=1,node=1")).ok()
     text = c.run("muster", "whatif", "--from", "2025-01-01", env=UTC).ok().out
-    check("warning: 1 jobs are rejected" in text.splitlines()[2], "the figures hide a rejected job: %s", text)
+    check("warning: 1 jobs are rejected" in text.splitlines()[1], "the figures hide a rejected job: %s", text)
 
 
 @test()

@@ -5,7 +5,9 @@
 
 #include "log/client/progress.h"
 #include "log/shared/setup.h"
+#include "log/tools/whatif/readable.h"
 #include "log/tools/whatif/event_summary.h"
+#include "log/tools/whatif/replays.h"
 #include "log/tools/whatif/whatif.h"
 #include "log/tools/common/words.h"
 #include "proto/base/printable.h"
@@ -19,22 +21,30 @@ static const char USAGE[] =
     "Usage: muster bisect [DIR] --metric METRIC --good TIME --bad TIME [OPTIONS...]\n"
     "Find the event that made a metric worse. The interval is replayed without each\n"
     "node failure and each change to the configuration, partitions, accounts, limits,\n"
-    "reservations or nodes. TIME is a date or @POSITION.\n"
+    "reservations or nodes. An event is named as the cause only if its effect also\n"
+    "shows in replays with slightly perturbed run times. TIME is a date or @POSITION.\n"
     "DIR is a controller's StateSaveLocation or a copy (default: this host's).\n"
     "  --metric METRIC   wait:p50, wait:p90, wait:p99, wait:mean or slowdown\n"
     "  --account NAME    measure only this account's jobs\n"
     "  --good TIME       start of a submission window in which the metric was good\n"
     "  --bad TIME        end of a later window in which it was bad\n"
     "  --window SECONDS  length of each window (default: half of the interval)\n"
+    "  --replays COUNT   perturbed replays for each likely event (default: 5)\n"
     "  --json            print JSON\n"
     "  -f FILE           configuration file used to locate DIR\n"
-    "  --name NAME       controller name (default: the host name)\n";
+    "  --name NAME       controller name (default: the host name)\n"
+    "Example: muster bisect --metric wait:p90 --good -14days --bad now\n";
 
 /* Each is a telling of its own; more say nothing to a person either. */
 enum { CANDIDATES_MAX = 200, TEXT_MAX = 160 };
 
+/* Shares of the regression that leaving an event out must recover: in the exact replay, for the event to be worth the
+ * perturbed ones, and in those, for it to be the cause. */
+static const double likely_share = 0.25, cause_share = 0.5;
+
 struct args {
-	const char *metric, *account, *good, *bad, *window, *file, *name, *dir;
+	const char *metric, *account, *good, *bad, *window, *file, *name, *dir, *replays;
+	unsigned replay_count;
 	bool json;
 };
 struct candidate {
@@ -45,12 +55,21 @@ struct candidate {
 	double value, back; /* without it; which part of the change that takes back */
 	uint32_t dropped;   /* measured jobs that do not start without it */
 	bool needed;	    /* so many that the value says nothing */
+	struct chance_comparison range; /* of the metric; the change is that the event is left out */
+	double confirmed;		/* BACK by the perturbed replays; 0 if they show no improvement beyond chance */
 };
 struct search {
 	struct mu_arena arena, event;
 	struct candidate *list;
 	size_t count, left_out;
-	int64_t from_usec, to_usec;
+	int64_t from_usec, to_usec, present_usec;
+	const struct args *args;
+	struct view *view;
+	struct whatif_metric good_window, bad_window;
+	struct whatif_measured good, bad;
+	struct chance_comparison regression; /* from the good window to the bad one, in perturbed replays */
+	struct demand demand;
+	unsigned step, steps; /* for the progress line */
 };
 
 static int die(const struct mu_err *err)
@@ -64,7 +83,7 @@ static void options(struct args *a, int argc, char **argv)
 {
 	const struct ctl_word words[] = {{"metric", .text = &a->metric}, {"account", .text = &a->account}, {"good", .text = &a->good},
 					 {"bad", .text = &a->bad},	 {"window", .text = &a->window},   {"json", .flag = &a->json},
-					 {"name", .text = &a->name}};
+					 {"name", .text = &a->name},	 {"replays", .text = &a->replays}};
 
 	ctl_words("bisect", USAGE, words, sizeof words / sizeof *words, &a->file, &a->dir, argc, argv);
 }
@@ -113,29 +132,81 @@ static int look(void *arg, const struct sch_state *st, const struct sch_at *at, 
 	return 0;
 }
 
-static int without(struct view *v, struct candidate *c, int64_t from, int64_t to, const struct whatif_metric *m, double good, double bad, struct mu_err *err)
-{
-	struct whatif_rules rules = {0};
-	struct whatif_run run;
+/* ---- replays ---- */
 
-	if (c->alive) {
+/* Replays the interval without C, which may be NULL. The caller ends RET with whatif_done. */
+static int replay(struct search *s, const struct candidate *c, unsigned seed, struct whatif_run *ret, struct mu_err *err)
+{
+	struct whatif_rules rules = {.seed = seed, .present_usec = s->present_usec, .step = s->step++, .steps = s->steps};
+
+	if (c && c->alive) {
 		rules.alive = c->alive;
-	} else {
+	} else if (c) {
 		rules.skip_pos = c->pos;
 		rules.skip_n = c->n;
 	}
-	progress_begin("bisect"); /* Nested, so that the replay does not report its own progress. */
-	int code = whatif_tell(v, &rules, from, to, &run, err);
-	progress_end();
+	return whatif_tell(s->view, &rules, s->from_usec, s->to_usec, ret, err);
+}
+
+static int try_without(struct search *s, struct candidate *c, struct mu_err *err)
+{
+	struct whatif_run run;
+	int code = replay(s, c, 0, &run, err);
+
 	if (!code) {
-		struct whatif_measured got = whatif_measure(&run, m);
+		struct whatif_measured got = whatif_measure(&run, &s->bad_window);
 
 		c->value = got.other;
 		c->dropped = got.dropped;
 		c->needed = got.dropped > got.jobs / 10;
-		c->back = c->needed ? 0 : (got.real - got.other) / (bad - good);
+		c->back = c->needed ? 0 : (got.real - got.other) / (s->bad.real - s->good.real);
 	}
 	whatif_done(&run);
+	return code;
+}
+
+/* Adds the metric of each perturbed replay without C to BAD, and that of the good window to GOOD unless it is NULL. */
+static int sample(struct search *s, const struct candidate *c, struct chance_sample *good, struct chance_sample *bad,
+		  struct mu_err *err)
+{
+	int code = 0;
+
+	for (unsigned seed = 1; seed <= s->args->replay_count && !code; seed++) {
+		struct whatif_run run;
+
+		code = replay(s, c, seed, &run, err);
+		if (!code)
+			chance_add(bad, whatif_measure(&run, &s->bad_window).other);
+		if (!code && good)
+			chance_add(good, whatif_measure(&run, &s->good_window).other);
+		whatif_done(&run);
+	}
+	return code;
+}
+
+static int confirm(struct search *s, struct mu_err *err)
+{
+	unsigned likely = 0;
+
+	for (size_t i = 0; i < s->count; i++)
+		if (s->list[i].back >= likely_share)
+			likely++;
+	s->step = (1 + likely) * s->args->replay_count; /* This is the second half of the progress line. */
+	s->steps = 2 * s->step;
+	int code = sample(s, NULL, &s->regression.without, &s->regression.with, err);
+
+	chance_judge(&s->regression, 1, 0);
+	for (struct candidate *c = s->list; c < s->list + s->count && !code; c++) {
+		if (c->back < likely_share)
+			continue;
+		c->range.without = s->regression.with;
+		code = sample(s, c, NULL, &c->range.with, err);
+		chance_judge(&c->range, likely, 0);
+		if (!c->range.is_judged)
+			c->confirmed = c->back;
+		else if (c->range.is_effect && c->range.difference < 0)
+			c->confirmed = -c->range.difference / (s->bad.real - s->good.real);
+	}
 	return code;
 }
 
@@ -143,6 +214,8 @@ static int by_back(const void *a, const void *b)
 {
 	const struct candidate *x = a, *y = b;
 
+	if (x->confirmed > y->confirmed || x->confirmed < y->confirmed)
+		return x->confirmed > y->confirmed ? -1 : 1;
 	if (x->back > y->back || x->back < y->back)
 		return x->back > y->back ? -1 : 1;
 	return x->pos < y->pos ? -1 : x->pos > y->pos;
@@ -150,50 +223,117 @@ static int by_back(const void *a, const void *b)
 
 /* ---- what was found ---- */
 
-struct found {
-	const struct args *a;
-	double good, bad;
-	uint32_t good_jobs, bad_jobs;
-};
-
-static void print(const struct search *s, const struct found *f)
+static struct readable readable_value(const struct args *a, double value)
 {
-	printf("%s%s%s: %.1f for %u jobs submitted after --good, %.1f for %u submitted before --bad\n\n",
-	       f->a->metric, f->a->account ? " of account " : "", f->a->account ? f->a->account : "", f->good,
-	       f->good_jobs, f->bad, f->bad_jobs);
-	for (const struct candidate *c = s->list; c < s->list + s->count; c++) {
-		printf("without @%llu.%u %-20s by %-10s ", (unsigned long long)c->pos, c->n, c->kind, c->author);
-		if (!c->needed)
-			printf("%10.1f  recovers %4.0f %%  ", c->value, 100 * c->back);
-		if (c->dropped)
-			printf("%u of the %u jobs would not start%s  ", c->dropped, f->bad_jobs, c->needed ? ": not comparable" : "");
-		printf("%s\n", c->text);
+	struct readable number;
+
+	if (strcmp(a->metric, "slowdown") != 0)
+		return readable_duration(value);
+	(void)snprintf(number.text, sizeof number.text, "%.2f", value);
+	return number;
+}
+
+static bool has_cause(const struct search *s)
+{
+	return s->count && s->list[0].confirmed >= cause_share;
+}
+
+static void print_window(const struct search *s, const char *label, const struct whatif_metric *window,
+			 const struct whatif_measured *measured, const struct chance_sample *replays)
+{
+	printf("  %-5s %s for %u jobs submitted from %s", label, readable_value(s->args, measured->real).text,
+	       measured->jobs, readable_date(window->from_usec).text);
+	if (replays->count)
+		printf(" (%s to %s in %u replays)", readable_value(s->args, replays->min).text,
+		       readable_value(s->args, replays->max).text, replays->count);
+	printf("\n");
+}
+
+static void print_candidate(const struct search *s, const struct candidate *c)
+{
+	const struct chance_comparison *range = &c->range;
+
+	printf("@%llu.%u %s %s by %s: %s\n    without it: ", (unsigned long long)c->pos, c->n,
+	       readable_date(c->time_usec).text, c->kind, c->author, c->text);
+	if (c->needed) {
+		printf("%u of the %u jobs would not start: not comparable\n", c->dropped, s->bad.jobs);
+		return;
 	}
+	if (range->is_judged)
+		printf("%s (%s to %s; chance explains a difference of up to %s)", readable_value(s->args, range->with.mean).text,
+		       readable_value(s->args, range->with.min).text, readable_value(s->args, range->with.max).text,
+		       readable_value(s->args, range->margin).text);
+	else
+		printf("%s in one replay", readable_value(s->args, c->value).text);
+	if (c->confirmed >= 1)
+		printf(", which removes the whole regression");
+	else if (c->confirmed > 0)
+		printf(", which removes %.0f %% of the regression", 100 * c->confirmed);
+	else
+		printf(range->is_judged ? ", no improvement beyond chance" : ", little or no improvement");
+	if (c->dropped)
+		printf("; %u of the %u jobs would not start", c->dropped, s->bad.jobs);
+	printf("\n");
+}
+
+static void print_conclusion(const struct search *s)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf demand = {0};
+
+	demand_describe(&s->demand, &demand);
+	printf("\n");
+	if (!s->args->replay_count)
+		printf("Warning: one replay cannot tell an effect from chance; leave out --replays 0.\n");
+	if (s->regression.is_judged && !s->regression.is_effect)
+		printf("The difference between the two windows is within chance, which explains up to %s.\n",
+		       readable_value(s->args, s->regression.margin).text);
+	if (has_cause(s)) {
+		if (s->demand.grew)
+			printf("Demand also grew, %s.\n", (char *)demand.data);
+		printf("Cause: @%llu.%u: %s by %s.\n", (unsigned long long)s->list[0].pos, s->list[0].n, s->list[0].kind,
+		       s->list[0].author);
+		return;
+	}
+	printf("No single event of the %zu between --good and --bad explains half of the regression.\n", s->count);
+	if (s->demand.grew)
+		printf("Demand simply grew: the work that users submitted went %s.\n", (char *)demand.data);
+	else
+		printf("The work that users submitted went %s.\n", (char *)demand.data);
+}
+
+static void print(const struct search *s)
+{
+	const struct args *a = s->args;
+
+	printf("%s%s%s\n", a->metric, a->account ? " of account " : "", a->account ? a->account : "");
+	print_window(s, "good:", &s->good_window, &s->good, &s->regression.without);
+	print_window(s, "bad:", &s->bad_window, &s->bad, &s->regression.with);
+	if (s->count)
+		printf("\n");
+	for (size_t i = 0; i < s->count; i++)
+		print_candidate(s, &s->list[i]);
 	if (s->count)
 		printf("(muster events --from @POS --to @POS shows an event in full)\n");
 	if (s->left_out)
 		printf("(%zu later events were not tested: narrow the range between --good and --bad)\n",
 		       s->left_out);
-	if (s->count && s->list[0].back >= .5)
-		printf("\nCause: @%llu.%u: %s by %s.\n", (unsigned long long)s->list[0].pos, s->list[0].n,
-		       s->list[0].kind, s->list[0].author);
-	else
-		printf("\nNo single event of the %zu between --good and --bad explains half of the "
-		       "regression.\n",
-		       s->count);
+	print_conclusion(s);
 }
 
-static void print_json(const struct search *s, const struct found *f)
+static void print_json(const struct search *s)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
 	struct mu_json j = json_line(&line);
 
-	json_text(&j, "metric", f->a->metric);
-	json_fixed(&j, "good", f->good, 6);
-	json_fixed(&j, "bad", f->bad, 6);
-	json_unsigned(&j, "good_jobs", f->good_jobs);
-	json_unsigned(&j, "bad_jobs", f->bad_jobs);
+	json_text(&j, "metric", s->args->metric);
+	json_fixed(&j, "good", s->good.real, 6);
+	json_fixed(&j, "bad", s->bad.real, 6);
+	json_unsigned(&j, "good_jobs", s->good.jobs);
+	json_unsigned(&j, "bad_jobs", s->bad.jobs);
 	json_unsigned(&j, "left_out", s->left_out);
+	json_unsigned(&j, "replays", s->args->replay_count);
+	chance_json(&j, "range", &s->regression);
+	demand_json(&j, &s->demand);
 	json_array(&j, "events");
 	for (size_t i = 0; i < s->count; i++) {
 		json_object(&j, NULL);
@@ -205,51 +345,68 @@ static void print_json(const struct search *s, const struct found *f)
 		json_fixed(&j, "value", s->list[i].value, 6);
 		json_fixed(&j, "takes_back", s->list[i].back, 6);
 		json_unsigned(&j, "dropped_jobs", s->list[i].dropped);
+		chance_json(&j, "range", &s->list[i].range);
+		json_bool(&j, "cause", i == 0 && has_cause(s));
 		json_object_end(&j);
 	}
 	json_array_end(&j);
 	fputs(json_line_end(&j), stdout);
 }
 
-static int search(const struct args *a, struct view *v, int64_t good, int64_t bad, int64_t window, struct mu_err *err)
+/* Measures both windows as they were recorded, and lists the candidates. */
+static int survey(struct search *s, struct mu_err *err)
 {
-	const struct whatif_metric before = {a->metric, a->account, good, good + window}, after = {a->metric, a->account, bad - window, bad + 1};
-	const struct whatif_rules nothing = {0};
-	struct search s = {.from_usec = good, .to_usec = bad};
-	struct found f = {.a = a};
 	struct hist_replay walk;
 	struct whatif_run run;
 	uint64_t wrong = 0;
-	int code = whatif_tell(v, &nothing, good, bad, &run, err);
+	int code = replay(s, NULL, 0, &run, err);
 
 	if (!code) {
-		struct whatif_measured first = whatif_measure(&run, &before), last = whatif_measure(&run, &after);
-
-		f = (struct found){a, first.real, last.real, first.jobs, last.jobs};
-		if (!f.good_jobs || !f.bad_jobs)
+		s->good = whatif_measure(&run, &s->good_window);
+		s->bad = whatif_measure(&run, &s->bad_window);
+		s->demand = (struct demand){.earlier = {s->good_window.from_usec, s->good_window.to_usec},
+					    .later = {s->bad_window.from_usec, s->bad_window.to_usec}};
+		demand_compare(run.w, &s->demand);
+		if (!s->good.jobs || !s->bad.jobs)
 			code = mu_fail(err, MU_ENOENT, "no matching job %s",
-				       f.good_jobs ? "was submitted in the window before --bad"
-						   : "was submitted in the window after --good");
-		else if (f.bad <= f.good)
-			code =
-			    mu_fail(err, MU_EINVAL, "%s is %.1f at --good and %.1f at --bad: no regression",
-				    a->metric, f.good, f.bad);
+				       s->good.jobs ? "was submitted in the window before --bad"
+						    : "was submitted in the window after --good");
+		else if (s->bad.real <= s->good.real)
+			code = mu_fail(err, MU_EINVAL, "%s is %s at --good and %s at --bad: no regression", s->args->metric,
+				       readable_value(s->args, s->good.real).text, readable_value(s->args, s->bad.real).text);
 	}
-	s.list = mu_arena_alloc(&s.arena, CANDIDATES_MAX * sizeof s.list[0]);
+	s->list = mu_arena_alloc(&s->arena, CANDIDATES_MAX * sizeof s->list[0]);
+	progress_begin("bisect"); /* Nested, so that the walk does not report its own progress. */
 	if (!code)
-		code = hist_walk(v, run.from, run.to, look, &s, &walk, &wrong, err);
+		code = hist_walk(s->view, run.from, run.to, look, s, &walk, &wrong, err);
+	progress_end();
 	whatif_done(&run);
-	for (size_t i = 0; i < s.count && !code; i++) {
-		progress_set(i, s.count);
-		code = without(v, &s.list[i], good, bad, &after, f.good, f.bad, err);
-	}
+	return code;
+}
+
+static int search(const struct args *a, struct view *v, int64_t good, int64_t bad, int64_t window, struct mu_err *err)
+{
+	struct search s = {.from_usec = good,
+			   .to_usec = bad,
+			   .present_usec = whatif_present(a->dir),
+			   .args = a,
+			   .view = v,
+			   .good_window = {a->metric, a->account, good, good + window},
+			   .bad_window = {a->metric, a->account, bad - window, bad + 1}};
+	int code = survey(&s, err);
+
+	s.steps = 2 * (1 + (unsigned)s.count);
+	for (size_t i = 0; i < s.count && !code; i++)
+		code = try_without(&s, &s.list[i], err);
+	if (!code)
+		code = confirm(&s, err);
 	if (!code && s.count)
 		qsort(s.list, s.count, sizeof s.list[0], by_back);
 	progress_pause();
 	if (!code && a->json)
-		print_json(&s, &f);
+		print_json(&s);
 	else if (!code)
-		print(&s, &f);
+		print(&s);
 	mu_arena_free(&s.arena);
 	mu_arena_free(&s.event);
 	return code;
@@ -272,6 +429,8 @@ int bisect_main(int argc, char **argv)
 		    &err, MU_EINVAL,
 		    "unknown metric \"%s\"; expected wait:p50, wait:p90, wait:p99, wait:mean or slowdown",
 		    a.metric);
+	if (!code)
+		code = replays_parse(a.replays, &a.replay_count, &err);
 	if (!code)
 		code = ctl_archive_open(a.dir, a.file, a.name, &arena, &v, &err);
 	if (!code)

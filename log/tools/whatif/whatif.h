@@ -9,6 +9,8 @@
 
 #include <stdio.h>
 
+#include "log/tools/whatif/chance.h"
+#include "log/tools/whatif/demand.h"
 #include "log/tools/whatif/entry_cache.h"
 #include "proto/base/arena.h"
 #include "proto/config/conf.h"
@@ -28,6 +30,10 @@ struct whatif_rules {
 	uint32_t skip_n;
 	const char *alive; /* a node that never falls silent */
 	bool with_imported; /* a period with imported jobs is simulated: see whatif_imported.h */
+	uint64_t seed;	    /* of a perturbed replay, which prints no warnings; 0: the replay is exact */
+	const Mu__Config *parsed_conf; /* CONF, if an earlier replay has read it */
+	int64_t present_usec;	       /* see whatif_present */
+	unsigned step, steps;	       /* for the progress line: this is replay STEP, from 0, of STEPS */
 };
 struct whatif_run {
 	struct whatif_rules rules;
@@ -42,7 +48,9 @@ struct whatif_run {
 	const Mu__Config *conf; /* of rules.conf */
 	bool conf_given;
 	uint64_t from, to; /* first position; last of the period */
+	uint64_t last_of_period; /* what TO will be */
 	int64_t from_usec, to_usec;
+	int64_t asked_from_usec, asked_to_usec; /* before they were narrowed to the imported jobs */
 	struct mu_err why;
 	struct {
 		bool is_set;
@@ -63,6 +71,11 @@ int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu
 int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_usec, int64_t to_usec,
 		struct whatif_run *ret, struct mu_err *err);
 void whatif_done(struct whatif_run *r);
+/* The time up to which pending jobs count: now for a controller's own database. It is 0, which means the last entry, if
+ * the user has named a DIR, because that may be an old copy. */
+int64_t whatif_present(const char *dir);
+/* Shows that DONE of TOTAL of this replay is done. */
+void whatif_progress(const struct whatif_run *r, uint64_t done, uint64_t total);
 
 /* ---- figures ---- */
 /* Every figure is of the jobs that both histories accept, started or not. */
@@ -80,12 +93,20 @@ struct whatif_group {
 	struct whatif_tally real, other;
 	uint32_t sooner, later;
 	bool unnamed; /* NAME is only a label */
+	struct chance_comparison wait_range; /* of the mean wait: see replays.h */
 };
 struct whatif_groups {
 	struct whatif_group all, *account, *user, *shape;
 	size_t accounts, users, shapes;
 	uint32_t same, sooner, later; /* jobs by their first start, beside the real one */
+	unsigned replays;	      /* perturbed ones with the change; 0: no range is judged */
+	struct demand demand;
 };
+enum { WHATIF_SHAPE_BYTES = 64 };
+/* The name of J's job size. */
+void whatif_shape(const struct sch_whatif_job *j, char *out, size_t cap);
+/* Whether the change moves the start of any job. */
+bool whatif_moves_starts(const struct whatif_run *r, const struct whatif_groups *g);
 void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_groups *ret);
 void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FILE *out);
 /* WITH_JOBS adds each job's recorded and simulated run. */

@@ -1,7 +1,6 @@
 /* See whatif_imported.h. */
 #include "log/tools/whatif/whatif_imported.h"
 
-#include "log/client/progress.h"
 #include "log/tools/whatif/imported_cluster.h"
 #include "proto/schema/pb.h"
 #include "query/read/rows.h"
@@ -23,6 +22,7 @@ static int has_imports(struct view *v, bool *ret, struct mu_err *err)
 }
 
 struct counter {
+	const struct whatif_run *run;
 	uint64_t ended, jobs;
 };
 
@@ -32,7 +32,7 @@ static int show_progress(void *arg, enum sch_sim_what what, uint32_t job, const 
 	struct counter *c = arg;
 
 	if (what == SCH_SIM_ENDED)
-		progress_set(++c->ended, c->jobs);
+		whatif_progress(c->run, ++c->ended, c->jobs);
 	return 0;
 }
 
@@ -97,11 +97,14 @@ static void report(struct whatif_run *r, struct imported_workload *w, uint64_t r
 static int simulate(struct whatif_run *r, const struct sch_state *present, struct imported_workload *w,
 		    struct mu_err *err)
 {
-	struct counter counter = {.jobs = w->count};
+	struct counter counter = {.run = r, .jobs = w->count};
 	struct sch_sim_watch watch = {.arg = &counter, .tell = show_progress};
 	struct sch_sim_figures figures = {0};
 	struct sch_sim *sim = NULL;
 	struct sch_counts counts;
+
+	for (uint32_t i = 0; i < w->count; i++)
+		w->job[i].run_usec = sch_whatif_perturb(r->rules.seed, &w->recorded[i], w->job[i].run_usec);
 	int code = imported_cluster_new(r->view, present, &r->change, w->job[0].submit_usec, w, &sim,
 					&r->imported.adapted, err);
 
@@ -167,7 +170,7 @@ int whatif_imported(struct whatif_run *r, struct mu_err *err)
 	r->imported.never_started = w.never_started;
 	code = view_load_state(r->view, &present, err);
 	code = code ? code : simulate(r, present, &w, err);
-	if (!code && (r->change.alter || r->change.limit_count))
+	if (!code && !r->rules.seed && (r->change.alter || r->change.limit_count))
 		code = compare_with_baseline(r, present, from_usec, to_usec, err);
 	sch_state_free(present);
 	return code;

@@ -7,13 +7,15 @@
 #include "log/client/progress.h"
 #include "log/shared/setup.h"
 #include "log/tools/common/words.h"
+#include "log/tools/whatif/replays.h"
 
 static const char USAGE[] =
     "Usage: muster whatif [DIR] --from TIME [--to TIME] [OPTIONS...]\n"
     "Replay a recorded period with a changed configuration, and compare wait times\n"
     "and utilization with the actual ones. With no changes, the recorded history is\n"
     "reproduced exactly. A period with imported jobs is simulated from the job records\n"
-    "and compared with what Slurm did.\n"
+    "and compared with what Slurm did. Further replays with slightly perturbed run\n"
+    "times give the range of chance; only a difference outside it is an effect.\n"
     "DIR is a controller's StateSaveLocation or a copy (default: this host's).\n"
     "  --from TIME              start: \"yesterday 15:00\", -3days, 2026-10-01, @POS\n"
     "  --to TIME                end of the reported submissions (default: now)\n"
@@ -24,18 +26,22 @@ static const char USAGE[] =
     "                           its partitions; may be repeated\n"
     "  --drop-reservation NAME  remove a reservation, so that its jobs run without\n"
     "                           one; may be repeated\n"
+    "  --replays COUNT          perturbed replays with and without the change (default:\n"
+    "                           5 each); more narrow the range, 0 gives none\n"
     "  --json                   print all accounts, users, job sizes and digests\n"
     "  --jobs                   as --json, with each job's real and simulated start\n"
     "  --svg FILE               plot CPU usage and wait times for both runs\n"
     "  -f FILE                  configuration file used to locate DIR\n"
-    "  --name NAME              controller name (default: the host name)\n";
+    "  --name NAME              controller name (default: the host name)\n"
+    "Example: muster whatif --from -7days --set PriorityWeightFairshare=0\n";
 
 enum { LIST_MAX = 256 };
 
 struct args {
 	struct whatif_rules rules;
 	const char *set[LIST_MAX], *add[LIST_MAX], *drop[LIST_MAX];
-	const char *from, *to, *svg, *file, *name, *dir;
+	const char *from, *to, *svg, *file, *name, *dir, *replays;
+	unsigned replay_count;
 	bool json, jobs;
 };
 
@@ -56,6 +62,7 @@ static void options(struct args *a, int argc, char **argv)
 	    {"conf", .text = &r->conf},
 	    {"add-nodes", .list = a->add, .count = &r->add_count, .max = LIST_MAX},
 	    {"drop-reservation", .list = a->drop, .count = &r->drop_count, .max = LIST_MAX},
+	    {"replays", .text = &a->replays},
 	    {"json", .flag = &a->json},
 	    {"jobs", .flag = &a->jobs},
 	    {"svg", .text = &a->svg},
@@ -80,6 +87,9 @@ static int tell(const struct args *a, struct view *v, int64_t from, int64_t to)
 			       "--drop-reservation: there was no reservation %s in that period", a->drop[0]);
 	if (!code) {
 		whatif_sum(&run, &arena, &g);
+		code = replays_compare(&run, a->replay_count, &g, &err);
+	}
+	if (!code) {
 		progress_pause();
 		if (a->json || a->jobs)
 			whatif_json(&run, &g, a->jobs, stdout);
@@ -105,6 +115,10 @@ int whatif_main(int argc, char **argv)
 	options(&a, argc, argv);
 	if (!a.from)
 		code = mu_fail(&err, MU_EINVAL, "--from TIME or --from @POSITION is required");
+	if (!code)
+		code = replays_parse(a.replays, &a.replay_count, &err);
+	a.rules.steps = 1 + 2 * a.replay_count;
+	a.rules.present_usec = whatif_present(a.dir);
 	if (!code)
 		code = ctl_archive_open(a.dir, a.file, a.name, &arena, &v, &err);
 	if (!code)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "log/tools/sim/sim.h"
+#include "log/tools/whatif/readable.h"
 #include "proto/base/map.h"
 #include "proto/value/states.h"
 #include "proto/value/json.h"
@@ -164,7 +165,7 @@ static uint32_t rounded(uint32_t n)
 	return up;
 }
 
-static void shape_of(const struct sch_whatif_job *j, char *out, size_t cap)
+void whatif_shape(const struct sch_whatif_job *j, char *out, size_t cap)
 {
 	const char *time = j->limit_sec < 0	   ? "unlimited"
 			   : j->limit_sec <= 3600  ? "1h"
@@ -183,12 +184,12 @@ void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_grou
 {
 	struct sums accounts = {0}, users = {0}, shapes = {0};
 	struct group all = {.g.name = "all"};
-	char shape[64];
+	char shape[WHATIF_SHAPE_BYTES];
 
 	*ret = (struct whatif_groups){0};
 	size_t at = 0;
 	for (const struct sch_whatif_job *j = sch_whatif_job(r->w, at++); j; j = sch_whatif_job(r->w, at++)) {
-		shape_of(j, shape, sizeof shape);
+		whatif_shape(j, shape, sizeof shape);
 		add(r, &all, j);
 		struct group *account = group_of(&accounts, *j->account ? j->account : "(no account)", arena);
 
@@ -207,6 +208,16 @@ void whatif_sum(struct whatif_run *r, struct mu_arena *arena, struct whatif_grou
 	list_of(&accounts, arena, &ret->account, &ret->accounts);
 	list_of(&users, arena, &ret->user, &ret->users);
 	list_of(&shapes, arena, &ret->shape, &ret->shapes);
+	ret->demand = demand_of_halves(r->w);
+}
+
+bool whatif_moves_starts(const struct whatif_run *r, const struct whatif_groups *g)
+{
+	const struct sch_whatif_figures *f = sch_whatif_figures(r->w);
+
+	if (r->imported.has_baseline)
+		return r->imported.sooner || r->imported.later;
+	return g->sooner || g->later || f->refused;
 }
 
 static const char *const METRICS[] = {"wait:p50", "wait:p90", "wait:p99", "wait:mean", "slowdown"};
@@ -257,8 +268,9 @@ static double utilisation(const struct sch_whatif_side *s)
 
 static void row(FILE *out, const char *name, const char *which, const struct whatif_tally *t)
 {
-	fprintf(out, "%-20s %-8s %7u %7u %7u %10.1f %10.1f %10.1f %10.1f ", name, which, t->jobs,
-		t->started, t->waiting, t->p50, t->p90, t->p99, t->mean);
+	fprintf(out, "%-20s %-8s %7u %7u %7u %11s %11s %11s %11s ", name, which, t->jobs, t->started, t->waiting,
+		readable_duration(t->p50).text, readable_duration(t->p90).text, readable_duration(t->p99).text,
+		readable_duration(t->mean).text);
 	if (t->slowdown > 0)
 		fprintf(out, "%9.2f\n", t->slowdown);
 	else
@@ -276,41 +288,102 @@ static void rows(FILE *out, const char *what, const struct whatif_group *g, size
 		fprintf(out, "(%zu more with --json)\n", count - GROUPS_TEXT);
 }
 
-static int by_loss(const void *a, const void *b)
+static int by_difference(const void *a, const void *b)
 {
 	const struct whatif_group *x = a, *y = b;
-	double s = x->other.mean - x->real.mean, t = y->other.mean - y->real.mean;
-	int order = by_size(&t, &s);
+	int order = by_size(&y->wait_range.difference, &x->wait_range.difference);
 
 	return order ? order : strcmp(x->name, y->name);
 }
 
-/* Prints the groups whose mean wait grows most, by a second at least. Returns how many grow. */
-static size_t print_losers(FILE *out, const char *what, const struct whatif_group *groups, size_t count)
+/* Prints the groups whose mean wait changes most beyond chance, upwards if LONGER. Returns how many there are. */
+static size_t print_affected(FILE *out, const char *what, const struct whatif_group *groups, size_t count, bool longer)
 {
-	enum { LOSERS_TEXT = 3 };
+	enum { AFFECTED_TEXT = 3 };
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	struct whatif_group *g = mu_arena_dup(&arena, groups, (count + 1) * sizeof *g);
-	size_t n = 0;
+	struct whatif_group *sorted = mu_arena_dup(&arena, groups, (count + 1) * sizeof *sorted);
+	size_t found = 0;
 
-	qsort(g, count, sizeof *g, by_loss);
-	for (; n < count && g[n].other.mean >= g[n].real.mean + 1; n++)
-		if (n < LOSERS_TEXT)
-			fprintf(out, "  %-8s %-22s %8.0f -> %8.0f  %u of %u jobs start later\n", what, g[n].name, g[n].real.mean,
-				g[n].other.mean, g[n].later, g[n].real.jobs);
-	if (n > LOSERS_TEXT)
-		fprintf(out, "  %-8s (%zu more with --json)\n", what, n - LOSERS_TEXT);
-	return n;
+	qsort(sorted, count, sizeof *sorted, by_difference);
+	for (size_t i = 0; i < count; i++) {
+		const struct whatif_group *g = &sorted[longer ? i : count - 1 - i];
+		const struct chance_comparison *range = &g->wait_range;
+
+		if (!range->is_effect || (range->difference > 0) != longer || found++ >= AFFECTED_TEXT)
+			continue;
+		fprintf(out, "  %-8s %-22s %11s -> %-11s (chance: up to %s; %u jobs)\n", what, g->name,
+			readable_duration(range->without.mean).text, readable_duration(range->with.mean).text,
+			readable_duration(range->margin).text, g->real.jobs);
+	}
+	if (found > AFFECTED_TEXT)
+		fprintf(out, "  %-8s (%zu more with --json)\n", what, found - AFFECTED_TEXT);
+	return found;
 }
 
-static void print_outcome(FILE *out, const struct whatif_groups *g)
+static void print_all_affected(FILE *out, const struct whatif_groups *g, bool longer)
 {
-	fprintf(out, "mean wait: real %.0f s, what-if %.0f s\n\nwho waits longer (mean in seconds)\n", g->all.real.mean, g->all.other.mean);
-	size_t losers = print_losers(out, "user", g->user, g->users);
+	fprintf(out, "\nwho waits %s, beyond chance (mean wait)\n", longer ? "longer" : "less");
+	size_t found = print_affected(out, "user", g->user, g->users, longer);
 
-	losers += print_losers(out, "account", g->account, g->accounts);
-	losers += print_losers(out, "job size", g->shape, g->shapes);
-	fputs(losers ? "\n" : "  no user, account or job size\n\n", out);
+	found += print_affected(out, "account", g->account, g->accounts, longer);
+	found += print_affected(out, "job size", g->shape, g->shapes, longer);
+	if (!found)
+		fputs("  no user, account or job size\n", out);
+}
+
+static void print_sample(FILE *out, const char *label, const struct chance_sample *s)
+{
+	fprintf(out, "  %-20s %s", label, readable_duration(s->mean).text);
+	if (s->count > 1)
+		fprintf(out, " (%s to %s in %u replays)", readable_duration(s->min).text,
+			readable_duration(s->max).text, s->count);
+	fputc('\n', out);
+}
+
+/* Appends " (12 %)", unless BASE_SEC is too small for that to mean anything. */
+static void print_share(FILE *out, double sec, double base_sec)
+{
+	if (base_sec >= 1)
+		fprintf(out, " (%.0f %%)", 100 * (sec < 0 ? -sec : sec) / base_sec);
+}
+
+static void print_range(FILE *out, const struct whatif_run *r, const struct chance_comparison *range)
+{
+	bool against_slurm = r->imported.is_set && !r->imported.has_baseline;
+
+	fprintf(out, "%s: the mean wait %s by %s", range->is_effect ? "effect" : "within chance",
+		range->difference > 0 ? "grows" : "falls", readable_duration(range->difference).text);
+	print_share(out, range->difference, range->without.mean);
+	fprintf(out, "; chance explains up to %s", readable_duration(range->margin).text);
+	print_share(out, range->margin, range->without.mean);
+	fputs(" either way\n", out);
+	print_sample(out, against_slurm ? "under Slurm:" : "without the change:", &range->without);
+	print_sample(out, against_slurm ? "under Muster:" : "with the change:", &range->with);
+}
+
+/* The answer, and what the reader must know to judge it. */
+static void print_verdict(FILE *out, const struct whatif_run *r, const struct whatif_groups *g)
+{
+	const struct sch_whatif_figures *f = sch_whatif_figures(r->w);
+	MU_CLEANUP(mu_buf_free) struct mu_buf growth = {0};
+
+	if (f->refused)
+		fprintf(out, "warning: %u jobs are rejected (see below); they count as later, and add no wait or utilisation\n",
+			f->refused);
+	if (g->all.wait_range.is_judged)
+		print_range(out, r, &g->all.wait_range);
+	else if (!g->replays && whatif_moves_starts(r, g))
+		fputs("warning: one replay cannot tell an effect from chance; leave out --replays 0\n", out);
+	if (g->demand.grew) {
+		demand_describe(&g->demand, &growth);
+		fprintf(out, "note: demand grew %s between the halves of the period, which lengthens waits by itself\n",
+			(char *)growth.data);
+	}
+	if (g->replays) {
+		print_all_affected(out, g, true);
+		print_all_affected(out, g, false);
+		fputs("\nThe rest is one replay with the recorded run times. Its differences include chance.\n", out);
+	}
 }
 
 void whatif_changes(const struct whatif_run *r, struct mu_buf *out)
@@ -335,14 +408,14 @@ static void assumptions(const struct whatif_run *r, const struct sch_whatif_figu
 {
 	fprintf(out,
 		"\nkept: the times of submissions, admin actions and node events; the times and work limits "
-		"of %llu recorded slices;\n"
+		"of %llu scheduling decisions;\n"
 		"      each job run's launch delay, run time and outcome, relative to its start\n",
 		(unsigned long long)f->slices);
 	fprintf(
 	    out,
 	    "assumed: %llu job runs moved; %llu of them have no usable recorded end and last as long as the "
 	    "job's other run,\n"
-	    "      or until the time limit (%llu have no limit and keep running); %llu slices added where "
+	    "      or until the time limit (%llu have no limit and keep running); %llu decisions added where "
 	    "scheduling was due\n"
 	    "      and none was recorded within a second; node status reported with a moved run is ignored\n",
 	    (unsigned long long)f->moved, (unsigned long long)f->assumed, (unsigned long long)f->endless,
@@ -354,7 +427,7 @@ static void assumptions(const struct whatif_run *r, const struct sch_whatif_figu
 			f->refused);
 	if (f->foreign)
 		fprintf(out,
-			"      %llu slices were not replayed: they used another planner version or cluster "
+			"      %llu decisions were not replayed: they used another planner version or cluster "
 			"state from before the period\n",
 			(unsigned long long)f->foreign);
 	(void)r;
@@ -380,6 +453,7 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	MU_CLEANUP(mu_buf_free) struct mu_buf changes = {0};
 	whatif_changes(r, &changes);
 	fprintf(out, "changed:%s\n", (char *)changes.data);
+	print_verdict(out, r, g);
 	sch_digest(sch_whatif_real(r->w), &real);
 	sch_digest(sch_whatif_other(r->w), &other);
 	if (r->imported.is_set)
@@ -389,40 +463,36 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 			g->same, g->sooner, g->later);
 	else if (memcmp(&real, &other, sizeof real) == 0)
 		fprintf(out,
-			"the same history: %llu slices replayed, %llu equal, %llu starts; the cluster state "
-			"at position %llu has the recorded digest\n",
+			"the same history: %llu scheduling decisions replayed, %llu equal, %llu starts; the cluster state "
+			"has the recorded digest\n",
 			(unsigned long long)f->slices, (unsigned long long)f->equal,
-			(unsigned long long)f->other.starts,
-			(unsigned long long)sch_pos(sch_whatif_other(r->w)));
+			(unsigned long long)f->other.starts);
 	else if (!g->sooner && !g->later && f->real.busy_cpu_usec != f->other.busy_cpu_usec)
 		fprintf(out, "all %u jobs of the period start at the same time, but other runs differ\n", g->same);
 	else if (!g->sooner && !g->later)
 		fprintf(out, "no effect: all %u jobs start at the same time\n", g->same);
 	else
-		fprintf(out,
-			"history diverges at position %llu: %u jobs start at the same time, %u sooner, %u "
-			"later\n",
-			(unsigned long long)(f->different ? f->different : r->from), g->same, g->sooner,
+		fprintf(out, "history diverges: %u jobs start at the same time, %u sooner, %u later\n", g->same, g->sooner,
 			g->later);
-	if (f->refused)
-		fprintf(out, "warning: %u jobs are rejected (see below); they count as later, and add no wait or utilisation\n",
-			f->refused);
 	if (r->imported.has_baseline && !r->imported.sooner && !r->imported.later && !f->refused)
 		fprintf(out, "the change alone has no effect: Muster's scheduler gives the same figures without it\n");
 	else if (r->imported.has_baseline)
-		fprintf(out, "the change alone: %u jobs start sooner, %u later; mean wait %.0f s without it, %.0f s with it\n",
-			r->imported.sooner, r->imported.later, r->imported.baseline_wait_sec, g->all.other.mean);
+		fprintf(out, "the change alone: %u jobs start sooner, %u later; mean wait %s without it, %s with it\n",
+			r->imported.sooner, r->imported.later, readable_duration(r->imported.baseline_wait_sec).text,
+			readable_duration(g->all.other.mean).text);
 	fprintf(out, "utilisation: real %.2f %%, what-if %.2f %%\n", 100 * utilisation(&f->real),
 		100 * utilisation(&f->other));
-	print_outcome(out, g);
-	fprintf(out, "%-20s %-8s %7s %7s %7s %10s %10s %10s %10s %9s\n", "wait in seconds", "", "jobs",
+	fprintf(out, "mean wait: real %s, what-if %s\n\n", readable_duration(g->all.real.mean).text,
+		readable_duration(g->all.other.mean).text);
+	fprintf(out, "%-20s %-8s %7s %7s %7s %11s %11s %11s %11s %9s\n", "wait", "", "jobs",
 		"started", "waiting", "median", "90%", "99%", "mean", "slowdown");
 	row(out, "all", "real", &g->all.real);
 	row(out, "", "what-if", &g->all.other);
 	rows(out, "account", g->account, g->accounts);
 	rows(out, "job size (max nodes, CPUs, GPUs; time limit)", g->shape, g->shapes);
 	if (g->all.real.waiting || g->all.other.waiting)
-		fprintf(out, "\nJobs that still wait count with their wait so far, on both sides.\n");
+		fprintf(out, "\nJobs that still wait count with their wait up to %s, on both sides.\n",
+			readable_date(f->horizon_usec).text);
 	(r->imported.is_set ? imported_assumptions : assumptions)(r, f, out);
 }
 
@@ -451,6 +521,7 @@ static void group(struct mu_json *j, const char *name, const struct whatif_group
 	json_unsigned(j, "later", g->later);
 	tally(j, "real", &g->real);
 	tally(j, "what_if", &g->other);
+	chance_json(j, "wait_mean_range", &g->wait_range);
 	json_object_end(j);
 }
 
@@ -545,6 +616,8 @@ void whatif_json(const struct whatif_run *r, const struct whatif_groups *g, bool
 		json_fixed(&j, "wait_mean_without", r->imported.baseline_wait_sec, 6);
 		json_object_end(&j);
 	}
+	json_unsigned(&j, "replays", g->replays);
+	demand_json(&j, &g->demand);
 	json_unsigned(&j, "slices", f->slices);
 	json_unsigned(&j, "equal", f->equal);
 	json_unsigned(&j, "own_slices", f->own);

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "log/client/progress.h"
+#include "log/os/clock.h"
 #include "log/shared/analysis_child.h"
 #include "log/shared/setup.h"
 #include "log/tools/whatif/limit_changes.h"
@@ -58,6 +59,11 @@ int whatif_moment(struct view *v, const char *text, int64_t *ret_usec, struct mu
 		return mu_moment_parse(text, now_usec, &zone, ret_usec, err);
 	code = mu_number_parse("the position", text + 1, 1, INT64_MAX, &pos, err);
 	return code ? code : view_mark(v, (uint64_t)pos, &chain, &digest, &known, ret_usec, err);
+}
+
+int64_t whatif_present(const char *dir)
+{
+	return !dir || analysis_is_child() ? clock_wall_usec() : 0;
 }
 
 /* ---- another configuration ---- */
@@ -307,6 +313,15 @@ static int show_next(void *arg, uint64_t *ret_pos, int64_t *ret_usec, struct mu_
 	return code;
 }
 
+void whatif_progress(const struct whatif_run *r, uint64_t done, uint64_t total)
+{
+	const uint64_t parts = 1000;
+
+	if (total && done <= total)
+		progress_set(r->rules.step * parts + (uint64_t)((double)done / (double)total * (double)parts),
+			     r->rules.steps * parts);
+}
+
 enum { ENOUGH = 1 };
 
 static int tell(void *arg, uint64_t pos, int64_t time_usec, const struct mu_view *event, size_t count)
@@ -316,7 +331,7 @@ static int tell(void *arg, uint64_t pos, int64_t time_usec, const struct mu_view
 
 	if (time_usec <= r->to_usec) {
 		r->to = pos;
-		progress_set((uint64_t)(time_usec - r->from_usec), (uint64_t)(r->to_usec - r->from_usec));
+		whatif_progress(r, pos - r->from, r->last_of_period - r->from);
 	}
 	return code ? code : sch_whatif_over(r->w) ? ENOUGH : 0;
 }
@@ -334,6 +349,8 @@ static int bounds(struct view *v, struct whatif_run *r, struct mu_err *err)
 	uint64_t first = view_archive_first(v), before = 0;
 	int code = view_pos_at(v, r->from_usec - 1, &before, err);
 
+	if (!code)
+		code = view_pos_at(v, r->to_usec, &r->last_of_period, err);
 	if (code)
 		return code;
 	r->from = before + 1 > first ? before + 1 : first;
@@ -398,18 +415,32 @@ static int read_settings(struct whatif_run *r, struct mu_err *err)
 			code = limit_change_parse(word, &r->arena, &change->limit[change->limit_count++], err);
 		} else {
 			change->alter = alter;
-			(void)mu_conf_check("--set", file_with(word, &r->arena), NULL, warn_if_ignored, &r->arena, &r->arena);
+			if (!r->rules.seed)
+				(void)mu_conf_check("--set", file_with(word, &r->arena), NULL, warn_if_ignored, &r->arena, &r->arena);
 		}
 	}
+	return code;
+}
+
+static int read_conf(struct whatif_run *r, struct mu_err *err)
+{
+	Mu__Config *conf = NULL;
+
+	r->conf = r->rules.parsed_conf;
+	if (r->conf || !r->rules.conf)
+		return 0;
+	int code = analysis_is_child() ? analysis_child_config(&r->arena, &conf, err)
+				       : ctl_load_conf_with_notes(r->rules.conf, print_warning, &r->arena, &conf, err);
+
+	r->conf = conf;
 	return code;
 }
 
 int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_usec, int64_t to_usec,
 		struct whatif_run *ret, struct mu_err *err)
 {
-	Mu__Config *conf = NULL;
-
-	*ret = (struct whatif_run){.rules = *rules, .view = v, .from_usec = from_usec, .to_usec = to_usec};
+	*ret = (struct whatif_run){.rules = *rules, .view = v, .from_usec = from_usec, .to_usec = to_usec,
+				   .asked_from_usec = from_usec, .asked_to_usec = to_usec};
 	ret->change = (struct sch_whatif_change){
 	    .alter = rules->add_count || rules->conf ? alter : NULL,
 	    .arg = ret,
@@ -417,14 +448,12 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 	    .drop_count = rules->drop_count,
 	    .skip_pos = rules->skip_pos,
 	    .skip_n = rules->skip_n,
-	    .alive = rules->alive};
+	    .alive = rules->alive,
+	    .seed = rules->seed};
 	if (read_settings(ret, err))
 		return err->code;
 	ret->w = sch_whatif_new(&ret->change, from_usec, to_usec);
-	int code = !rules->conf		 ? 0
-		   : analysis_is_child() ? analysis_child_config(&ret->arena, &conf, err)
-					 : ctl_load_conf_with_notes(rules->conf, print_warning, &ret->arena, &conf, err);
-	ret->conf = conf;
+	int code = read_conf(ret, err);
 	if (!code && rules->with_imported)
 		code = whatif_imported(ret, err);
 	if (ret->imported.is_set)
@@ -443,6 +472,8 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 		int bad = check(ret, err);
 		code = bad ? bad : code;
 	}
+	if (!code)
+		code = sch_whatif_idle(ret->w, rules->present_usec, err);
 	if (code && code != ENOUGH)
 		return code;
 	sch_whatif_stop(ret->w);

@@ -1,0 +1,130 @@
+"""muster whatif and muster bisect tell an effect from chance, and from growing demand."""
+import collections
+import json
+import math
+import os
+import re
+import time
+
+from harness import check, equal, test
+from test_year import good, run
+
+HISTORY = "log/ctld/muster-history"
+BEGIN = 1735689600
+CONF = """ClusterName=small
+SlurmctldHost=c1
+SlurmdTimeout=0
+SelectTypeParameters=CR_CPU
+PriorityWeightAge=10000
+PriorityWeightJobSize=10000
+PriorityMaxAge=1-0
+PriorityCalcPeriod=600
+NodeName=n[1-8] CPUs=8 RealMemory=64000
+PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE
+"""
+# One weight changes by 1 % at most.
+NEGLIGIBLE = [("--set", "PriorityWeight%s=%d" % pair) for pair in
+              [("Age", weight) for weight in (9900, 9930, 9950, 10050, 10070, 10100)] +
+              [("JobSize", weight) for weight in (9900, 9950, 10050, 10100)]]
+# A change, and the sign of what it does to the mean wait of a busy cluster.
+REAL = [(("--add-nodes", "n[9-12]"), -1), (("--set", "SchedulerType=sched/builtin"), 1)]
+
+
+def simulate(t, name, *workload):
+    """Gives the directory of the history."""
+    conf, archive = os.path.join(t.dir, "own.conf"), os.path.join(t.dir, name)
+    with open(conf, "w") as f:
+        f.write(CONF)
+    good(run(t, HISTORY, "sim", *workload, "--conf", conf, "--into", archive))
+    return archive
+
+
+def generate(t, seed):
+    return simulate(t, "history%d" % seed, "--generate", 200, "--users", 6, "--load", 100, "--seed", seed, "--begin", BEGIN)
+
+
+def whatif(t, archive, *words):
+    return good(run(t, HISTORY, "whatif", archive, "--from", "@1", *words))
+
+
+def effects(report):
+    """The groups, of any kind, whose difference the report calls an effect."""
+    groups = [report["all"], *report["accounts"], *report["users"], *report["shapes"]]
+    return [group["name"] for group in groups if group.get("wait_mean_range", {}).get("effect")]
+
+
+def count_verdicts(t, seed):
+    counts = collections.Counter()
+    archive = generate(t, seed)
+    for change in NEGLIGIBLE:
+        report = json.loads(whatif(t, archive, "--json", *change))
+        ratio = report["all"]["what_if"]["wait_mean"] / report["all"]["real"]["wait_mean"]
+        counts["negligible, moved a start"] += report["sooner"] + report["later"] > 0
+        counts["negligible, over 1 % in one replay"] += abs(ratio - 1) > 0.01
+        counts["negligible, called an effect"] += bool(effects(report))
+    for change, sign in REAL:
+        wait = json.loads(whatif(t, archive, "--json", *change))["all"]["wait_mean_range"]
+        counts["real, found"] += wait["effect"] and sign * wait["difference"] > 0
+    return counts
+
+
+@test(sizes="full", build="plain", seconds=1800, prolog=False)
+def test_whatif_error_rates(t):
+    """Ten changes too small to matter and two real ones, on each of ten histories."""
+    counts = sum((count_verdicts(t, seed) for seed in range(1, 11)), collections.Counter())
+    print(dict(counts))
+    check(counts["negligible, moved a start"] >= 10, "too few changes put the rule to the test: %s", counts)
+    check(counts["negligible, called an effect"] <= 5 and counts["real, found"] >= 18, "of 100 negligible and 20 real changes: %s", counts)
+
+
+@test(build="plain", prolog=False)
+def test_whatif_ranges(t):
+    """The margin is that of Student's t-test, and the text leads with the verdict."""
+    archive = generate(t, 1)
+    more_nodes = REAL[0][0]
+    wait = json.loads(whatif(t, archive, "--json", "--replays", 2, *more_nodes))["all"]["wait_mean_range"]
+    spreads = [wait[side]["max"] - wait[side]["min"] for side in ("without", "with")]
+    check(min(spreads) > 0, "the replays are not perturbed: %s", wait)
+    # Two values that are D apart have the variance D * D / 2. The two-sided 1 % point of t with 2 degrees of freedom is 9.925.
+    margin = 9.925 * math.hypot(*spreads) / 2
+    check(abs(wait["margin"] / margin - 1) < 0.001, "the margin should be %f: %s", margin, wait)
+    text = whatif(t, archive, *more_nodes)
+    check(re.match(r"effect: the mean wait falls by \d+ (h|min).*; chance explains up to \d+ ", text.splitlines()[1]), "the report: %s", text)
+    check("in 5 replays" in text and "slices" not in text, "the report: %s", text)
+    check("cannot tell an effect from chance" in whatif(t, archive, "--replays", 0, *more_nodes), "no warning without replays")
+    for count in (1, 101, "many"):
+        done = run(t, HISTORY, "whatif", archive, "--from", "@1", "--replays", count)
+        check(done.returncode == 1 and "from 2 to 100" in done.stderr, "--replays %s: %s", count, done.stderr)
+
+
+@test(build="plain", prolog=False)
+def test_whatif_demand(t):
+    """Jobs take the whole cluster for 1,000 s. Twelve come 1,200 s apart, and then twenty-four 600 s apart."""
+    trace = os.path.join(t.dir, "trace.swf")
+    submits = [1200 * i for i in range(12)] + [14400 + 600 * i for i in range(24)]
+    with open(trace, "w") as f:
+        f.write("; UnixStartTime: %d\n" % BEGIN)
+        f.writelines("%d %d 0 1000 64 -1 -1 64 2000 -1 1 1 1 -1 1 -1 -1 -1\n" % (1 + i, at) for i, at in enumerate(submits))
+    archive = simulate(t, "history", "--swf", trace)
+    report = json.loads(whatif(t, archive, "--jobs"))
+    check(report["demand"]["grew"] and "note: demand grew" in whatif(t, archive), "whatif sees no growth: %s", report["demand"])
+    first = report["jobs"][0]["submit_usec"] // 10**6
+    bisect = (HISTORY, "bisect", archive, "--metric", "wait:mean", "--good", first, "--bad", first + 28799, "--window", 14399)
+    text = good(run(t, *bisect))
+    equal(text.splitlines()[-1], "Demand simply grew: the work that users submitted went from 213 to 427 CPU-hours (+100 %).", text)
+    check("1 h 16 min for 24 jobs" in text, "the mean of 0, 400, ... 9,200 s is not readable: %s", text)
+
+
+@test(build="plain", prolog=False)
+def test_whatif_present(t):
+    """A pending job waits until now, also if nothing is logged. In a directory that is named, it waits until the last entry."""
+    c = t.cluster(controllers=1, nodes=1)
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
+    c.sbatch("--wrap", "true")
+
+    def horizon(*words):
+        return json.loads(c.run("muster", "whatif", *words, "--from", "@1", "--json").ok().out)["horizon_usec"] / 1e6
+    horizon()
+    c.stop("c1")
+    stopped = time.time()
+    check(horizon(c.dir + "/state/c1") < stopped <= horizon(), "the waits do not end at the last entry and now, respectively")
