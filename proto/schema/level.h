@@ -157,6 +157,8 @@ enum sch_level {
 	SCH_LEVEL_FAIR_SHARE_ROW = 5,
 	/* Coordinators and operators change only the accounting records that Slurm lets them change. */
 	SCH_LEVEL_ACCOUNT_RIGHTS = 5,
+	/* A job keeps the total length of its earlier runs, and a run the name with which it started. */
+	SCH_LEVEL_RUN_TOTALS = 5,
 	/* A node remembers its former boots, and is drained when two hosts use its name. */
 	SCH_LEVEL_CLONES = 5,
 	/* A node or partition that leaves the configuration gets its state back when it returns. */

@@ -110,6 +110,8 @@ struct sch_recovery {
 	int64_t keep_until_usec;
 	uint32_t expedited_requeues, hang_requeues, retries_used;
 	struct sch_str *restart_cause;
+	struct sch_str *name_at_start; /* these two as in JobRow */
+	int64_t earlier_run_usec;
 };
 
 /* What a job adds to the load of its user; see sched/state/user_load.h. */

@@ -103,6 +103,7 @@ static const struct {
     {"InterruptedRun", "reservation", RESV},
     {"JobRow", "depend_state", KEPT},
     {"JobRow", "reservation", RESV},
+    {"JobRow", "name_at_start", JOB},
     {"JobSpec", "name", JOB},
     {"JobSpec", "account", ACCOUNT},
     {"JobSpec", "qos", QOS},
