@@ -13,6 +13,7 @@ sched_src = files(
     'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
     'explain/obstacles.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',
+    'fault/end_record.c', 'fault/released_policy.c', 'fault/run_end.c',
     'gres/gpu_shares.c',
     'import/import.c',
     'job/depend.c', 'job/depend_cycle.c', 'job/errand.c', 'job/mail.c', 'job/evolve_attempt.c', 'job/evolve_job.c', 'job/evolve_report.c',

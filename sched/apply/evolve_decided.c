@@ -345,7 +345,7 @@ static void stop(struct sch_ev *ev, const Mu__Stop *s)
 	if (j && j->state == JOB_RUNNING && s->cause == END_PREEMPT && j->run->preempt_end_usec) {
 		sch__preempt_end(ev, j);
 	} else if (j && sch__lives(j)) {
-		sch__job_ending(ev, j, s->cause == END_DEADLINE ? JOB_DEADLINE : JOB_TIMEOUT);
+		sch__job_ending(ev, j, s->cause == END_DEADLINE ? SCH_END_DEADLINE : SCH_END_TIME_LIMIT);
 		sch__job_settle(ev, j);
 	} else if (j && j->state == JOB_PENDING && s->cause == END_DEADLINE) {
 		sch__job_end_waiting(ev, j, JOB_DEADLINE);

@@ -4,6 +4,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/failure.h"
 #include "proto/value/hostlist.h"
+#include "sched/fault/end_record.h"
 #include "sched/fault/resume.h"
 #include "sched/record/intern.h"
 #include "sched/state/digest.h"
@@ -35,8 +36,10 @@ void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_nod
 static bool is_provisional(const struct sch_state *st, const struct sch_job *j)
 {
 	bool step_failed = false;
+	/* A retry is not spent on a node's fault. */
+	bool requeued = j->requeue_after && sch__end_cause(j) != SCH_END_FAILED;
 
-	if (!sch__since(st, SCH_LEVEL_BLAME) || j->state != JOB_COMPLETING || j->requeue_after)
+	if (!sch__since(st, SCH_LEVEL_BLAME) || j->state != JOB_COMPLETING || requeued)
 		return false;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(st, j, k);
@@ -92,7 +95,7 @@ static bool is_cleared(const struct sch_job *j, const struct sch_alloc *a)
 	return a->confirmed && !sch__resume_is_checking(j);
 }
 
-void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a, bool requeue)
+void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)
 {
 	struct sch_state *st = ev->st;
 
@@ -101,21 +104,22 @@ void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch
 	if (j->end_state == JOB_COMPLETED &&
 	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a->name->text)))
 		return;
+	struct sch_run_end end = sch__end_decide(st, j, SCH_END_NODE_LOST);
+
 	/* A component that was cancelled alone has ended for good, and the others cannot start without it. */
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(st, j, k);
 
-		requeue = requeue && part && part->state == JOB_COMPLETING && !part->has_canceller;
+		end.requeue = end.requeue && part && part->state == JOB_COMPLETING && !part->has_canceller;
 	}
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(st, j, k);
 
 		if (!part || part->state != JOB_COMPLETING || part->has_canceller)
 			continue;
-		part->end_state = JOB_NODE_FAIL;
-		part->requeue_after = requeue;
+		end.hold = sch__end_stored(part).hold;
+		sch__end_store(st, part, end);
 		sch__loss_record(ev, part, a->node);
-		sch__touch(st, &part->rec);
 	}
 }
 

@@ -15,7 +15,7 @@ bool sch__reports_loss(const struct sch_state *st, const Mu__AttemptEnded *repor
 void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_node *n);
 
 /* The node of A has failed. If that explains the provisional end of J, all its components end as NODE_FAIL. */
-void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a, bool requeue);
+void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);
 
 /* Whether a node of any component of J can still change how it ends. */
 bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j);

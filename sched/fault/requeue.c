@@ -3,8 +3,11 @@
 
 #include "proto/config/conf.h"
 #include "proto/value/run_cause.h"
+#include "sched/fault/end_record.h"
+#include "sched/fault/released_policy.h"
 #include "sched/fault/resume.h"
 #include "sched/record/intern.h"
+#include "sched/record/require_level.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 
@@ -12,7 +15,36 @@ enum {
 	LONG_RUN_SEC = 300, /* after a run of this length, earlier failures no longer count */
 	BACKOFF_STEPS = 4,
 	DEFAULT_MAX_REQUEUES = 5,
+	RETRIES_MAX = 100,
+	SHORTEST_RESTART_SEC = 60,
 };
+
+int sch__requeue_options_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	const char *option = spec->retries ? "--retries" : "--time-left";
+
+	if (!spec->retries && !spec->time_left)
+		return 0;
+	if (sch__require_level(st, SCH_LEVEL_END_CAUSE, option, err))
+		return MU_EINVAL;
+	if (!spec->batch || (spec->has_requeue && !spec->requeue))
+		return mu_fail(err, MU_EINVAL, "%s needs a batch job without --no-requeue", option);
+	if (spec->retries > RETRIES_MAX)
+		return mu_fail(err, MU_EINVAL, "--retries=%u is too many; ask for at most %d", spec->retries,
+			       RETRIES_MAX);
+	if (spec->time_left && spec->time_limit_sec <= 0)
+		return mu_fail(err, MU_EINVAL, "--time-left needs a time limit; set one with --time");
+	return 0;
+}
+
+bool sch__requeued_by_code(const struct sch_state *st, const struct sch_job *j)
+{
+	enum sch_end_cause cause = sch__end_cause(j);
+
+	if (cause == SCH_END_UNKNOWN)
+		return sch__since(st, SCH_LEVEL_BLAME) && sch__v4_requeued_by_code(j);
+	return (cause == SCH_END_EXIT_CODE || cause == SCH_END_EXIT_CODE_HOLD) && !j->run->recovery.fault;
+}
 
 /* None at first, then 1/8, 1/4, 1/2 and all of the longest delay. */
 static int64_t back_off(struct sch_run *run, int64_t longest_usec)
@@ -48,71 +80,93 @@ static void count_against(struct sch_ev *ev, const struct sch_job *j, uint32_t *
 				       (long long)limit, sch__text(j->run->recovery.restart_cause));
 }
 
-struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
+/* With --time-left, the limit of the run after an interrupted one that lasted RAN_SEC. Otherwise 0. */
+static int64_t restart_limit_sec(struct sch_ev *ev, const struct sch_job *j, int64_t ran_sec)
+{
+	if (!j->limit_given || j->time_limit_sec <= 0 || !sch__spec_open(j->spec, ev->arena)->time_left)
+		return 0;
+	int64_t left_sec = j->time_limit_sec - ran_sec;
+
+	if (left_sec < j->time_min_sec)
+		left_sec = j->time_min_sec;
+	if (left_sec < SHORTEST_RESTART_SEC)
+		left_sec = SHORTEST_RESTART_SEC;
+	return left_sec < j->time_limit_sec ? left_sec : j->time_limit_sec;
+}
+
+static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const struct sch_run_end *end,
+				    struct sch_requeue_plan *plan)
 {
 	const Mu__Config *c = sch__conf(ev->st);
 	struct sch_run *run = j->run;
-	int64_t delay_sec = mu_conf_AuthInfo_cred_expire(c), longest_sec = mu_conf_AuthInfo_cred_expire(NULL);
+	uint32_t limit = c->has_max_batch_requeue ? c->max_batch_requeue : DEFAULT_MAX_REQUEUES;
+	bool launched = end->delay != SCH_DELAY_LAUNCH;
+	int64_t held_sec = launched ? (j->end_usec - j->start_usec) / SCH_USEC : 0;
+
+	if (held_sec >= LONG_RUN_SEC)
+		run->quick_requeues = 0;
+	/* A node that the job crashes at once is only given up after SlurmdTimeout. */
+	if (held_sec >= LONG_RUN_SEC + (int64_t)c->slurmd_timeout_sec && run->system_requeues > 1)
+		run->system_requeues = 1;
+	plan->delay_usec = back_off(run, plan->delay_usec);
+	plan->limit_sec = restart_limit_sec(ev, j, launched ? held_sec - run->suspended_usec / SCH_USEC : 0);
+	plan->goes_first = end->goes_first;
+	plan->expedited = end->expedited;
+	if (end->expedited && launched)
+		plan->delay_usec = 0;
+	if (j->end_state != JOB_PREEMPTED)
+		plan->detail = mu_arena_strdup(ev->arena, sch__text(run->end_detail));
+	if (end->cause == SCH_END_FAILED)
+		run->recovery.retries_used++;
+	else if (end->expedited)
+		count_against(ev, j, &run->recovery.expedited_requeues,
+			      mu_conf_SlurmctldParameters_max_expedited_requeues(c), plan);
+	else if (end->hold == SCH_HOLD_AFTER_HANGS)
+		count_against(ev, j, &run->recovery.hang_requeues, limit, plan);
+	if (end->hold == SCH_HOLD_PROLOG) {
+		plan->hold_reason = REASON_launch_failed_requeued_held;
+	} else if (run->system_requeues > limit) {
+		plan->hold_reason = REASON_JobHeldAdmin;
+		plan->detail =
+		    mu_arena_printf(ev->arena, "requeued by the system more than %u times, the last time: %s",
+				    limit, plan->detail ? plan->detail : "unknown cause");
+	}
+}
+
+struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
+		return sch__v3_requeue_plan(ev, j);
+	int64_t delay_sec = mu_conf_AuthInfo_cred_expire(sch__conf(ev->st));
+	int64_t longest_sec = mu_conf_AuthInfo_cred_expire(NULL);
 	struct sch_requeue_plan plan = {.delay_usec =
 					    (delay_sec < longest_sec ? delay_sec : longest_sec) * SCH_USEC};
 
-	if (!run)
+	if (!j->run)
 		return plan;
-	uint32_t cause = run->requeue_cause;
-	uint32_t limit = c->has_max_batch_requeue ? c->max_batch_requeue : DEFAULT_MAX_REQUEUES;
-	bool launch = cause == SCH_REQUEUE_LAUNCH || cause == SCH_REQUEUE_PROLOG;
+	enum sch_end_cause cause = sch__end_cause(j);
+	struct sch_run_end end =
+	    cause == SCH_END_UNKNOWN ? sch__v4_take_end(ev->st, j) : sch__end_decide(ev->st, j, cause);
 	bool resumes = sch__resume_wanted(ev->st, j);
-	/* If --gpu-idle requeues a run that has had a GPU fault, that stays its fault. */
-	bool hung = j->end_state == JOB_REQUEUED && (sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG) ||
-						     (run->recovery.fault && cause == SCH_REQUEUE_BY_STATE));
-	bool fault = launch || hung || j->end_state == JOB_NODE_FAIL || j->end_state == JOB_PREEMPTED;
+	/* A script that is signalled about a hang may ask for the requeue itself. */
+	bool hung = end.hold == SCH_HOLD_AFTER_HANGS ||
+		    (j->end_state == JOB_REQUEUED && sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG));
 
-	set_restart_cause(ev, j, resumes || hung);
-	run->requeue_cause = SCH_REQUEUE_BY_STATE;
-	if (!j->requeue_after || !fault || cause == SCH_REQUEUE_REQUEST) {
-		run->quick_requeues = 0;
-		if (resumes && j->start_usec && j->end_usec - j->start_usec >= LONG_RUN_SEC * SCH_USEC)
-			plan.delay_usec = 0; /* The delay is against loops. */
+	set_restart_cause(ev, j, resumes || hung || cause == SCH_END_FAILED);
+	if (j->requeue_after && end.delay != SCH_DELAY_FULL) {
+		plan_after_interruption(ev, j, &end, &plan);
 		return plan;
 	}
-	int64_t ran_sec = launch ? 0 : (j->end_usec - j->start_usec) / SCH_USEC;
-
-	if (ran_sec >= LONG_RUN_SEC)
-		run->quick_requeues = 0;
-	/* A node that the job crashes at once is only given up after SlurmdTimeout. */
-	if (ran_sec >= LONG_RUN_SEC + (int64_t)c->slurmd_timeout_sec && run->system_requeues > 1)
-		run->system_requeues = 1;
-	plan.delay_usec = back_off(run, plan.delay_usec);
-	plan.goes_first = j->end_state == JOB_NODE_FAIL && !launch;
-	plan.expedited = resumes && j->end_state == JOB_NODE_FAIL && !run->preempt_end_usec;
-	if (plan.expedited && !launch)
-		plan.delay_usec = 0;
-	if (j->end_state != JOB_PREEMPTED)
-		plan.detail = mu_arena_strdup(ev->arena, sch__text(run->end_detail));
-	if (plan.expedited)
-		count_against(ev, j, &run->recovery.expedited_requeues,
-			      mu_conf_SlurmctldParameters_max_expedited_requeues(c), &plan);
-	else if (hung)
-		count_against(ev, j, &run->recovery.hang_requeues, limit, &plan);
-	if (cause == SCH_REQUEUE_PROLOG && !plan.expedited &&
-	    !mu_conf_SchedulerParameters_nohold_on_prolog_fail(c)) {
-		plan.hold_reason = REASON_launch_failed_requeued_held;
-	} else if (run->system_requeues > limit) {
-		plan.hold_reason = REASON_JobHeldAdmin;
-		plan.detail =
-		    mu_arena_printf(ev->arena, "requeued by the system more than %u times, the last time: %s",
-				    limit, plan.detail ? plan.detail : "unknown cause");
-	}
+	j->run->quick_requeues = 0;
+	if (resumes && j->start_usec && j->end_usec - j->start_usec >= LONG_RUN_SEC * SCH_USEC)
+		plan.delay_usec = 0; /* The delay is against loops. */
 	return plan;
 }
 
 void sch__requeue_apply(struct sch_ev *ev, struct sch_job *j, const struct sch_requeue_plan *plan)
 {
 	if (plan->hold_reason != REASON_None) {
-		j->priority = 0;
-		j->held_by_admin = true;
-		j->eligible_usec = 0;
-		sch__reason(ev->st, j, plan->hold_reason, plan->detail);
+		sch__job_hold(ev->st, j, true, plan->hold_reason, plan->detail);
 		sch__resume_give_up(ev->st, j);
 		return;
 	}

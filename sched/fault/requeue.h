@@ -2,23 +2,14 @@
 #ifndef SCHED_FAULT_REQUEUE_H
 #define SCHED_FAULT_REQUEUE_H
 
+#include "sched/fault/requeue_plan.h"
 #include "sched/record/state.h"
 
-/* The numbers are stored in JobRow.requeue_cause. */
-enum sch_requeue_cause {
-	SCH_REQUEUE_BY_STATE = 0, /* a fault after NODE_FAIL and PREEMPTED, else a request */
-	SCH_REQUEUE_REQUEST = 1,
-	SCH_REQUEUE_LAUNCH = 2,
-	SCH_REQUEUE_PROLOG = 3,
-};
+/* Refuses a submission whose --retries or --time-left cannot act. */
+int sch__requeue_options_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err);
 
-struct sch_requeue_plan {
-	int64_t delay_usec;
-	uint32_t hold_reason; /* REASON_None: it is not held */
-	const char *detail;   /* of its pending reason, in the event's arena; may be NULL */
-	bool goes_first;
-	bool expedited; /* resume.h */
-};
+/* Whether J is requeued by RequeueExit or RequeueExitHold, without a hardware fault. */
+bool sch__requeued_by_code(const struct sch_state *st, const struct sch_job *j);
 
 /* Call once for each requeue, while J still has the times and state of its run. Updates the job's counters. */
 struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j);

@@ -5,7 +5,7 @@
 #include "sched/record/handlers.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
-#include "sched/fault/requeue.h"
+#include "sched/fault/released_policy.h"
 #include "sched/node/power.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
@@ -168,12 +168,11 @@ static void prolog_failed(struct sch_ev *ev, struct sch_job *j, const Mu__Errand
 	sch__str_set(st, &j->run->end_detail, e->detail && *e->detail ? e->detail : "PrologSlurmctld failed");
 	sch__reason(st, j, REASON_JobLaunchFailure, NULL);
 	j->launch_failures += j->launch_failures < UINT8_MAX;
-	j->requeue_after = sch__job_requeues(st, j);
-	if (j->requeue_after && sch__since(st, SCH_LEVEL_BLAME)) {
-		j->run->requeue_cause = SCH_REQUEUE_LAUNCH;
+	if (sch__job_requeues(st, j) && sch__since(st, SCH_LEVEL_BLAME)) {
+		sch__v4_note_cause(st, j, SCH_END_CONTROLLER_PROLOG);
 		j->run->system_requeues++;
 	}
-	sch__job_ending(ev, j, j->requeue_after ? JOB_REQUEUED : JOB_CANCELLED);
+	sch__job_ending(ev, j, SCH_END_CONTROLLER_PROLOG);
 	sch__job_settle(ev, j);
 }
 

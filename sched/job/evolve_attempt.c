@@ -14,6 +14,7 @@
 #include "sched/job/depend.h"
 #include "sched/record/gpu_record.h"
 #include "sched/record/handlers.h"
+#include "sched/record/job_transitions.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/het.h"
@@ -47,6 +48,7 @@ void sch__job_set_state(struct sch_state *st, struct sch_job *j, uint32_t state)
 {
 	uint32_t old = j->state;
 	bool was = mu_job_state_ended(old), is = mu_job_state_ended(state);
+	assert(sch__job_transition_allowed(old, state));
 	sch__job_count(st, j, -1);
 	j->state = (uint8_t)state;
 	sch__job_count(st, j, 1);
@@ -97,19 +99,24 @@ static uint32_t end_reason(const struct sch_job *j)
 	}
 }
 
-void sch__job_ending(struct sch_ev *ev, struct sch_job *j, uint32_t end_state)
+void sch__job_ending(struct sch_ev *ev, struct sch_job *j, enum sch_end_cause cause)
 {
-	sch__job_ending_alone(ev, j, end_state);
+	sch__job_ending_as(ev, j, sch__end_decide(ev->st, j, cause));
+}
+
+void sch__job_ending_as(struct sch_ev *ev, struct sch_job *j, struct sch_run_end end)
+{
+	sch__job_ending_alone(ev, j, end);
 	sch__het_ending(ev, j);
 }
 
-void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, uint32_t end_state)
+void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_end end)
 {
 	assert(sch__lives(j));
 	sch__due_clear(ev->st, j);
 	if (j->state == JOB_SUSPENDED) /* What it has left is held until its nodes have ended it. */
 		j->run->suspended_usec += ev->now - j->run->suspend_usec;
-	j->end_state = (uint8_t)end_state;
+	sch__end_store(ev->st, j, end);
 	j->end_usec = ev->now;
 	j->end_pos = ev->at->pos;
 	sch__job_set_state(ev->st, j, JOB_COMPLETING);
@@ -146,7 +153,7 @@ static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
 		return false;
 	if (!j->requeue_after)
 		count_end(ev->st, j->end_state);
-	j->requeue_after = false;
+	sch__end_clear_requeue(ev->st, j);
 	j->launch_failures = 0;
 	j->run->system_requeues = j->run->quick_requeues = 0;
 	j->submit_usec = ev->now;
@@ -158,15 +165,16 @@ static bool wait_for_next_run(struct sch_ev *ev, struct sch_job *j)
 void sch__job_over(struct sch_ev *ev, struct sch_job *j)
 {
 	struct sch_state *st = ev->st;
+	if (j->state != JOB_COMPLETING) /* A damaged row can have an epilog pending in any state. */
+		return;
 	sch__errands_add(ev, j, sch__mail_node_failure(ev, j));
 	if (wait_for_next_run(ev, j))
 		return;
 	if (j->requeue_after && sch__first_part(st, j)) {
 		/* RequeueExit. Until now the run counted as failed, so that a lost node could be blamed. */
-		bool by_code = j->end_state == JOB_FAILED && j->run->exit_code && !j->run->requeue_cause &&
-			       !j->run->recovery.fault;
+		bool by_code = sch__requeued_by_code(st, j);
 		sch__job_wait_again(ev, j);
-		if (by_code && sch__since(st, SCH_LEVEL_BLAME))
+		if (by_code)
 			j->end_state = JOB_REQUEUED;
 		return;
 	}
@@ -207,57 +215,6 @@ void sch__job_end_waiting_alone(struct sch_ev *ev, struct sch_job *j, uint32_t s
 	sch__name_index(st, j, false);
 	sch__depend_index(st, j, false);
 	sch__depend_parent(ev, j);
-}
-
-/* Launch failures come further and further apart, and in the end the job is held: a broken node or script
- * must not spin. */
-static void after_launch_failure(struct sch_ev *ev, struct sch_job *j, bool prolog)
-{
-	bool hold = prolog && sch__since(ev->st, SCH_LEVEL_PROLOG_HOLD) &&
-		    !mu_conf_SchedulerParameters_nohold_on_prolog_fail(sch__conf(ev->st));
-	if (hold || j->launch_failures >= SCH_LAUNCH_FAILURES_MAX) {
-		j->priority = 0;
-		j->held_by_admin = true;
-		j->eligible_usec = 0;
-		sch__reason(ev->st, j, REASON_launch_failed_requeued_held, sch__text(j->run->end_detail));
-		return;
-	}
-	/* The first prolog that fails drains its node alone: elsewhere the job may well start at once. */
-	if (prolog && j->launch_failures == 1)
-		return;
-	j->eligible_usec = ev->now + ((int64_t)SCH_LAUNCH_SPACE_SEC << (j->launch_failures - 1)) * SCH_USEC;
-	sch__reason(ev->st, j, REASON_BeginTime, sch__text(j->run->end_detail));
-}
-
-bool sch__job_is_batch(const struct sch_state *st, const struct sch_job *j)
-{
-	struct mu_arena arena = {0};
-	const struct sch_job *first = sch__het_leader(st, j);
-	bool batch = sch__spec_open((first ? first : j)->spec, &arena)->batch;
-	mu_arena_free(&arena);
-	return batch;
-}
-
-/* A batch job that nodes have failed once too often is held: it may be what brings them down. */
-static bool failed_too_often(struct sch_ev *ev, struct sch_job *j, bool launch)
-{
-	const Mu__Config *c = sch__conf(ev->st);
-	if (!c->has_max_batch_requeue || !j->run || (j->end_state != JOB_NODE_FAIL && !launch) ||
-	    !sch__job_is_batch(ev->st, j))
-		return false;
-	return ++j->run->system_requeues > c->max_batch_requeue;
-}
-
-static void hold_failed(struct sch_ev *ev, struct sch_job *j)
-{
-	const char *last = sch__text(j->run->end_detail);
-	j->priority = 0;
-	j->held_by_admin = true;
-	j->eligible_usec = 0;
-	sch__reason(ev->st, j, REASON_JobHeldAdmin,
-		    mu_arena_printf(ev->arena, "requeued by the system more than %u times%s%s",
-				    sch__conf(ev->st)->max_batch_requeue, last ? ", the last time: " : "",
-				    last ? last : ""));
 }
 
 static void forget_interrupted(struct sch_state *st, struct sch_run *run)
@@ -332,19 +289,19 @@ bool sch__job_interrupted(const struct sch_job *j)
 				       : j->state == JOB_COMPLETING || j->state == JOB_NODE_FAIL;
 }
 
-void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, uint32_t state, int64_t end_usec)
+void sch__job_finish_late(struct sch_ev *ev, struct sch_job *j, struct sch_run_end end, int64_t end_usec)
 {
 	struct sch_state *st = ev->st;
-	assert(sch__job_interrupted(j));
+	uint32_t state = end.state;
+	assert(sch__job_interrupted(j) && !end.requeue);
 	if (j->state == JOB_PENDING)
 		finish_requeued(ev, j, state);
 	else if (j->state == JOB_NODE_FAIL)
 		finish_failed(st, j, state);
-	j->end_state = (uint8_t)state;
+	sch__end_store(st, j, end);
 	int64_t earliest = j->run->resize_usec > sch__run_since(j) ? j->run->resize_usec : sch__run_since(j);
 	j->end_usec = end_usec > earliest ? end_usec : earliest;
 	j->end_pos = ev->at->pos;
-	j->requeue_after = j->hold_after = false;
 	j->run->finished_late = true;
 	sch__str_drop(st, &j->run->failed_node);
 	sch__str_set(st, &j->run->note, "finished while its batch host was not responding");
@@ -368,18 +325,13 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 		if (!j->run)
 			j->end_usec = 0;
 	}
-	bool prolog = j->reason == REASON_Prolog;
-	/* An operator who released it has forgiven the failures that its reason may still name. */
-	bool launch = j->launch_failures && (prolog || j->reason == REASON_JobLaunchFailure);
-	bool wronged = j->requeue_after && j->end_state == JOB_NODE_FAIL;
 	/* The next run of a scrontab job has a time of its own. */
-	bool planned = sch__since(st, SCH_LEVEL_BLAME) && (j->requeue_after || !sch__cron_recurs(st, j));
-	struct sch_requeue_plan plan = planned ? sch__requeue_plan(ev, j) : (struct sch_requeue_plan){0};
-	bool too_often = !planned && j->requeue_after && failed_too_often(ev, j, launch);
+	bool next_cron_run = sch__since(st, SCH_LEVEL_BLAME) && !j->requeue_after && sch__cron_recurs(st, j);
+	struct sch_requeue_plan plan = next_cron_run ? (struct sch_requeue_plan){0} : sch__requeue_plan(ev, j);
 	sch__job_set_state(st, j, JOB_PENDING);
 	nodes_completing(st, j);
 	j->restarts++; /* Also without a run in between: each time it ends is a record of its own. */
-	j->requeue_after = false;
+	sch__end_clear_requeue(st, j);
 	j->has_canceller = false;
 	j->cancelled_by = 0;
 	j->eligible_usec = ev->now;
@@ -389,11 +341,12 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	sch__str_set(st, &j->resv, NULL);
 	sch__plan_clear(st, j);
 	sch__str_set(st, &j->partition, j->shape->part[0]->text);
-	if (j->time_min_sec) { /* The last run may have had less than it asked for. */
-		const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
-		const struct sch_part *part = sch__first_part(st, j);
-		j->time_limit_sec = part ? sch__part_limit(part, spec) : j->time_limit_sec;
-	}
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+	const struct sch_part *part = sch__first_part(st, j);
+	if (plan.limit_sec)
+		j->time_limit_sec = plan.limit_sec;
+	else if (part && (j->time_min_sec || spec->time_left)) /* The last run may have had less than it asked for. */
+		j->time_limit_sec = sch__part_limit(part, spec);
 	if (j->run) {
 		j->run->pending_signal = j->run->signal_flags = 0;
 		j->run->start_pos = 0;
@@ -401,19 +354,10 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	}
 	sch__reason(st, j, REASON_None, NULL);
 	if (j->priority == 0 || j->hold_after) {
-		j->priority = 0;
-		j->held_by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
-		j->eligible_usec = 0;
-		sch__reason(st, j, j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
-	} else if (planned) {
+		bool by_admin = j->held_by_admin && sch__since(st, SCH_LEVEL_HOLDS);
+		sch__job_hold(st, j, by_admin, by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser, NULL);
+	} else {
 		sch__requeue_apply(ev, j, &plan);
-	} else if (too_often) {
-		hold_failed(ev, j);
-	} else if (launch) {
-		after_launch_failure(ev, j, prolog);
-	} else if (wronged && !j->priority_fixed && sch__since(st, SCH_LEVEL_FAULTS)) {
-		j->priority = SCH_PRIORITY_FIRST;
-		j->priority_fixed = true;
 	}
 	j->hold_after = false;
 	sch__queue_in(st, j);
@@ -477,6 +421,8 @@ void sch__run_name_nodes(struct sch_ev *ev, struct sch_run *run)
 static int64_t limit_at_start(const struct sch_ev *ev, const struct sch_job *j, const struct sch_part *p)
 {
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+	if (spec->time_left && j->limit_given) /* A requeue may have shortened it. */
+		return j->time_limit_sec;
 	int64_t limit = sch__part_limit(p, spec);
 	int64_t wall =
 	    spec->has_time_limit_sec ? -1 : sch__limit_wall(ev->st, j->assoc, sch__text(j->qos), p);
@@ -567,13 +513,12 @@ void sch__job_node_failed(struct sch_ev *ev, struct sch_job *j, const struct sch
 	j->run->open--;
 	sch__touch(ev->st, &j->rec);
 	if (sch__lives(j)) {
-		j->requeue_after = sch__job_requeues(ev->st, j);
 		sch__str_set(ev->st, &j->run->end_detail,
 			     mu_arena_printf(ev->arena, "node %s failed", n->row->name));
 		sch__loss_record(ev, j, n);
-		sch__job_ending(ev, j, JOB_NODE_FAIL);
+		sch__job_ending(ev, j, SCH_END_NODE_LOST);
 	} else {
-		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
+		sch__loss_revise_end(ev, j, a);
 	}
 	if (a == j->run->alloc)
 		sch__steps_close(ev, j);

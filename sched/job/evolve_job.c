@@ -13,7 +13,7 @@
 #include "sched/job/het.h"
 #include "sched/job/suspend.h"
 #include "sched/fault/node_loss.h"
-#include "sched/fault/requeue.h"
+#include "sched/fault/released_policy.h"
 #include "sched/policy/input_check.h"
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
@@ -348,14 +348,13 @@ static void act_signal(struct sch_ev *ev, struct sch_job *j)
 	} else if (sch__lives(j)) {
 		cancelled_by(ev, j);
 		if (j->het_offset)
-			sch__job_ending_alone(ev, j, JOB_CANCELLED);
+			sch__job_ending_alone(ev, j, sch__end_decide(ev->st, j, SCH_END_CANCELLED));
 		else
-			sch__job_ending(ev, j, JOB_CANCELLED);
+			sch__job_ending(ev, j, SCH_END_CANCELLED);
 		sch__job_settle(ev, j);
 	} else if (j->requeue_after) { /* It was to wait again: now it will not. */
 		cancelled_by(ev, j);
-		j->requeue_after = j->hold_after = false;
-		j->end_state = JOB_CANCELLED;
+		sch__end_store(ev->st, j, sch__end_decide(ev->st, j, SCH_END_CANCELLED));
 		sch__resume_give_up(ev->st, j);
 	} else if (sch__loss_possible(ev->st, j)) { /* A lost node must not requeue it any more. */
 		sch__loss_rule_out(ev->st, j);
@@ -423,18 +422,6 @@ static void act_hold(struct sch_ev *ev, struct sch_job *j)
 
 /* ---- requeue ---- */
 
-bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
-{
-	struct mu_arena arena = {0};
-	const struct sch_job *first = sch__het_leader(st, j);
-	const Mu__JobSpec *spec = sch__spec_open((first ? first : j)->spec, &arena);
-	const Mu__Config *c = sch__conf(st);
-	bool by_default = c->has_job_requeue ? c->job_requeue : true;
-	bool yes = spec->batch && (spec->has_requeue ? spec->requeue : by_default || sch__resume_wanted(st, j));
-	mu_arena_free(&arena);
-	return yes;
-}
-
 /* Partitions and reservations count the jobs that name them, but not those that are over: one that went and
  * came again under a waiting job would not know of it. */
 static int check_named(const struct sch_state *st, const struct sch_job *j, struct mu_err *err)
@@ -492,22 +479,23 @@ static void act_requeue(struct sch_ev *ev, struct sch_job *j)
 		sch__cron_skip(ev, j);
 		return;
 	}
-	j->hold_after = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
+	bool hold = ev->event->job_requeue->hold || special || j->state == JOB_SUSPENDED;
+	struct sch_run_end end = sch__end_decide(ev->st, j, hold ? SCH_END_REQUEST_HOLD : SCH_END_REQUEST);
 	j->special_exit = special;
-	if (j->run && sch__since(ev->st, SCH_LEVEL_BLAME))
-		j->run->requeue_cause = SCH_REQUEUE_REQUEST;
+	sch__v4_note_cause(ev->st, j, end.cause);
 	if (j->run)
 		j->run->system_requeues = 0;
-	sch__touch(ev->st, &j->rec);
 	if (sch__lives(j)) {
-		j->requeue_after = true;
-		sch__job_ending(ev, j, JOB_REQUEUED);
+		sch__job_ending_as(ev, j, end);
 		sch__job_settle(ev, j);
-	} else if (ended) {
-		sch__job_wait_again(ev, j);
-	} else {
-		j->requeue_after = true;
+		return;
 	}
+	end.state = j->end_state; /* The run is over, and keeps its result. */
+	if (ended)		  /* There is nothing to wait for. */
+		end.requeue = j->requeue_after;
+	sch__end_store(ev->st, j, end);
+	if (ended)
+		sch__job_wait_again(ev, j);
 }
 
 uint32_t sch__job_priority_again(const struct sch_state *st, struct sch_job *j, const Mu__JobSpec *spec)
@@ -690,12 +678,8 @@ static void forget_resv(struct sch_ev *ev, struct sch_job *j, const char *name, 
 	sch__touch(st, &j->rec);
 	if (!waits)
 		return;
-	if (!out && hold) {
-		j->priority = 0;
-		j->held_by_admin = true;
-		j->eligible_usec = 0;
-		sch__reason(st, j, REASON_ReservationDeleted, NULL);
-	}
+	if (!out && hold)
+		sch__job_hold(st, j, true, REASON_ReservationDeleted, NULL);
 	sch__queue_in(st, j);
 }
 

@@ -12,7 +12,6 @@ bool sch__may_act(const struct sch_ev *ev, const struct sch_job *j); /* its owne
  * opened with its owner's rights. */
 bool sch__may_stop(const struct sch_state *st, const Mu__Author *a, const struct sch_job *j);
 void sch__job_renice(struct sch_ev *ev, struct sch_job *j, const Mu__JobSpec *spec);
-bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j);
 struct sch_resv;
 /* R is about to be removed. Many jobs that ask for it follow in slices of WORK_FORGET_RESERVATION. */
 void sch__jobs_forget_resv(struct sch_ev *ev, const struct sch_resv *r);

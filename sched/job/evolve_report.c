@@ -1,7 +1,7 @@
 /* sched/job/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
 #include "proto/config/conf.h"
 #include "proto/value/failure.h"
-#include "sched/fault/requeue.h"
+#include "sched/fault/released_policy.h"
 #include "sched/job/gpu_idle.h"
 #include "sched/job/hardware_fault.h"
 #include "sched/record/handlers.h"
@@ -93,33 +93,34 @@ int sch__evolve_steps_reported(struct sch_ev *ev)
 	return 0;
 }
 
-static uint32_t natural_end(const Mu__AttemptEnded *e)
+static enum sch_end_cause reported_cause(const struct sch_state *st, const Mu__AttemptEnded *e)
 {
 	switch (e->cause) {
 	case END_CANCEL:
-		return JOB_CANCELLED;
+		return SCH_END_CANCELLED;
 	case END_TIME_LIMIT:
-		return JOB_TIMEOUT;
+		return SCH_END_TIME_LIMIT;
 	case END_OOM:
-		return JOB_OUT_OF_MEMORY;
+		return SCH_END_OUT_OF_MEMORY;
 	case END_NODE_FAIL:
 	case END_NO_SUCH_ATTEMPT:
-		return JOB_NODE_FAIL;
+		return SCH_END_NODE_LOST;
 	case END_PREEMPT:
-		return JOB_PREEMPTED;
+		return SCH_END_PREEMPT_REQUEUE;
 	case END_DEADLINE:
-		return JOB_DEADLINE;
+		return SCH_END_DEADLINE;
 	case END_REQUEUE:
-		return JOB_REQUEUED;
+		return SCH_END_REQUEST_DISCARDED;
 	case END_LAUNCH_FAILED:
+		return SCH_END_LAUNCH_JOB;
 	case END_SHEPHERD_LOST:
-		return JOB_FAILED;
+		return sch__since(st, SCH_LEVEL_BLAME) ? SCH_END_NODE_LOST : SCH_END_FAILED;
 	default:
 		break;
 	}
 	if (e->oom_kills)
-		return JOB_OUT_OF_MEMORY;
-	return e->exit_code || e->exit_signal ? JOB_FAILED : JOB_COMPLETED;
+		return SCH_END_OUT_OF_MEMORY;
+	return e->exit_code || e->exit_signal ? SCH_END_FAILED : SCH_END_COMPLETED;
 }
 
 static void record_exit(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *e, uint32_t end)
@@ -133,46 +134,32 @@ static void record_exit(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptE
 		sch__str_set(ev->st, &j->run->end_detail, e->detail);
 }
 
-/* Below SCH_LEVEL_BLAME. An exit code or signal says that the job itself was to blame; otherwise the
- * node is drained with the cause and the job tries again elsewhere. */
-static uint32_t launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-			      const Mu__AttemptEnded *e)
+/* Charges the failed launch to the job, the node or neither. */
+static enum sch_end_cause launch_cause(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+				       const Mu__AttemptEnded *e, const struct sch_end_facts *facts)
 {
-	bool prolog = e->drain && *e->drain;
-	sch__reason(ev->st, j, prolog ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
-	if (e->exit_code || e->exit_signal)
-		return JOB_FAILED;
-	sch__node_drain(ev, n,
-			prolog ? e->drain
-			       : mu_arena_printf(ev->arena, "launch of job %u failed: %s", j->id,
-						 e->detail ? e->detail : "?"));
-	if (j->launch_failures < UINT8_MAX)
-		j->launch_failures++;
-	/* An allocation is its holder's, who is told of its end. */
-	j->requeue_after = !prolog || sch__job_is_batch(ev->st, j);
-	return JOB_FAILED;
+	uint32_t state = sch__launch_failed(ev, j, n, e);
+	bool cancels = facts->batch && !facts->allowed && facts->prolog_holds &&
+		       !mu_conf_PrologFlags_ForceRequeueOnFail(sch__conf(ev->st));
+
+	if (j->run->requeue_cause == SCH_REQUEUE_BY_STATE)
+		return SCH_END_LAUNCH_JOB;
+	if (j->run->requeue_cause == SCH_REQUEUE_PROLOG)
+		return cancels ? SCH_END_PROLOG_NO_REQUEUE : SCH_END_PROLOG;
+	if (state == JOB_FAILED)
+		return SCH_END_PROLOG_UNDRAINED;
+	return state == JOB_NODE_FAIL ? SCH_END_LAUNCH_NODE : SCH_END_LAUNCH_NOBODY;
 }
 
-/* A batch job that may not be requeued is cancelled where a failed Prolog would hold it. */
-static bool prolog_cancels(const struct sch_state *st, const struct sch_job *j)
+static struct sch_run_end launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+					const Mu__AttemptEnded *e)
 {
-	const Mu__Config *c = sch__conf(st);
-	return j->run->requeue_cause == SCH_REQUEUE_PROLOG && sch__job_is_batch(st, j) &&
-	       !sch__job_requeues(st, j) && !mu_conf_SchedulerParameters_nohold_on_prolog_fail(c) &&
-	       !mu_conf_PrologFlags_ForceRequeueOnFail(c);
-}
+	if (!sch__since(ev->st, SCH_LEVEL_BLAME))
+		return sch__v3_launch_failed(ev, j, n, e);
+	struct sch_end_facts facts = sch__end_facts(ev->st, j);
 
-static uint32_t charge_launch(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
-			      const Mu__AttemptEnded *e)
-{
-	uint32_t end = sch__launch_failed(ev, j, n, e);
-	if (prolog_cancels(ev->st, j))
-		return JOB_CANCELLED;
-	/* --no-requeue allows another try only if the script cannot have started. */
-	bool unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
-	j->requeue_after = j->run->requeue_cause &&
-			   (unstarted ? sch__job_is_batch(ev->st, j) : sch__job_requeues(ev->st, j));
-	return end == JOB_REQUEUED && !j->requeue_after ? JOB_NODE_FAIL : end;
+	facts.unstarted = !j->het_offset && (e->batch || j->errands & SCH_ERRAND(READY));
+	return sch__run_end(launch_cause(ev, j, n, e, &facts), &facts);
 }
 
 /* A report that had to wait for a controller does not lengthen the run. The node's wall clock is not used. */
@@ -204,52 +191,65 @@ static bool names_code(const struct sch_state *st, enum mu_conf_key key, int32_t
 	return yes;
 }
 
-/* RequeueExit and RequeueExitHold: codes by which a script asks to run again. */
-static void requeue_by_code(const struct sch_state *st, struct sch_job *j, const Mu__AttemptEnded *e)
+/* RequeueExit and RequeueExitHold name codes by which a failing script asks to run again. */
+static enum sch_end_cause failure_cause(const struct sch_state *st, const struct sch_job *j,
+					const Mu__AttemptEnded *e)
 {
-	if (!sch__since(st, SCH_LEVEL_FAULTS) || e->exit_signal)
+	if (!sch__since(st, SCH_LEVEL_FAULTS) || e->exit_signal || !sch__job_requeues(st, j))
+		return SCH_END_FAILED;
+	if (names_code(st, MU_KEY_RequeueExitHold, e->exit_code))
+		return SCH_END_EXIT_CODE_HOLD;
+	return names_code(st, MU_KEY_RequeueExit, e->exit_code) ? SCH_END_EXIT_CODE : SCH_END_FAILED;
+}
+
+/* The node of the report could not do its part. */
+static void ended_by_node(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
+{
+	enum sch_end_cause cause = reported_cause(ev->st, e);
+	bool lost = cause == SCH_END_NODE_LOST;
+	if (lost && sch__since(ev->st, SCH_LEVEL_BLAME) && sch__shrink_failed(ev, j, sch__alloc_on(j, j->attempt, n)))
 		return;
-	bool hold = names_code(st, MU_KEY_RequeueExitHold, e->exit_code);
-	if ((!hold && !names_code(st, MU_KEY_RequeueExit, e->exit_code)) || !sch__job_requeues(st, j))
+	record_exit(ev, j, e, JOB_FAILED);
+	if (lost)
+		sch__loss_record(ev, j, n);
+	if (e->cause == END_LAUNCH_FAILED)
+		sch__job_ending_as(ev, j, launch_failed(ev, j, n, e));
+	else
+		sch__job_ending(ev, j, cause);
+}
+
+static void script_ended(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
+{
+	enum sch_end_cause cause = reported_cause(ev->st, e);
+	if (cause == SCH_END_FAILED)
+		cause = failure_cause(ev->st, j, e);
+	struct sch_run_end end = sch__end_decide(ev->st, j, cause);
+	/* Only a restore or recovery leaves a job running that its node has requeued or ended for another. */
+	bool discarded = cause == SCH_END_PREEMPT_REQUEUE || cause == SCH_END_REQUEST_DISCARDED;
+	if (discarded && !sch__since(ev->st, SCH_LEVEL_DISCARDED_PREEMPTION))
+		end = sch__v4_discarded_end(cause);
+	record_exit(ev, j, e, end.state);
+	sch__launch_succeeded(ev, j, n);
+	if (cause == SCH_END_COMPLETED) {
+		j->launch_failures = 0;
+	} else if (j->run->preempt_end_usec) { /* Warned, it went by itself. */
+		sch__preempt_end(ev, j);
 		return;
-	j->requeue_after = true;
-	j->hold_after = j->special_exit = hold;
+	}
+	if (cause == SCH_END_EXIT_CODE || cause == SCH_END_EXIT_CODE_HOLD)
+		j->special_exit = cause == SCH_END_EXIT_CODE_HOLD;
+	sch__job_ending_as(ev, j, end);
+	use_measured_end(ev, j, e);
 }
 
 /* The batch host's word ends the job; another node's does only when it could not do its part. */
 static void ended_running(struct sch_ev *ev, struct sch_job *j, struct sch_node *n, const Mu__AttemptEnded *e)
 {
-	bool broke = e->cause == END_LAUNCH_FAILED || e->cause == END_SHEPHERD_LOST ||
-		     e->cause == END_NODE_FAIL || e->cause == END_NO_SUCH_ATTEMPT;
-	if (!e->batch && !broke)
-		return;
-	bool blames = sch__since(ev->st, SCH_LEVEL_BLAME);
-	uint32_t end = blames && e->cause == END_SHEPHERD_LOST ? JOB_NODE_FAIL : natural_end(e);
-	if (blames && end == JOB_NODE_FAIL && sch__shrink_failed(ev, j, sch__alloc_on(j, j->attempt, n)))
-		return;
-	record_exit(ev, j, e, end);
-	if (e->cause == END_LAUNCH_FAILED) {
-		end = blames ? charge_launch(ev, j, n, e) : launch_failed(ev, j, n, e);
-	} else if (end == JOB_NODE_FAIL) {
-		j->requeue_after = sch__job_requeues(ev->st, j);
-		sch__loss_record(ev, j, n);
-	} else if (!broke) {
-		sch__launch_succeeded(ev, j, n);
-	}
-	if (end == JOB_COMPLETED)
-		j->launch_failures = 0;
-	else if (j->run->preempt_end_usec && !broke) { /* Warned, it went by itself. */
-		sch__preempt_end(ev, j);
-		return;
-	}
-	/* Only a restore or recovery leaves a job running that its node has ended for another. */
-	if (end == JOB_PREEMPTED && sch__since(ev->st, SCH_LEVEL_DISCARDED_PREEMPTION))
-		j->requeue_after = sch__job_requeues(ev->st, j) && sch__first_part(ev->st, j);
-	if (end == JOB_FAILED && !broke)
-		requeue_by_code(ev->st, j, e);
-	sch__job_ending(ev, j, end);
-	if (!broke)
-		use_measured_end(ev, j, e);
+	if (e->cause == END_LAUNCH_FAILED || e->cause == END_SHEPHERD_LOST || e->cause == END_NODE_FAIL ||
+	    e->cause == END_NO_SUCH_ATTEMPT)
+		ended_by_node(ev, j, n, e);
+	else if (e->batch)
+		script_ended(ev, j, n, e);
 }
 
 /* When the script ended, by the later of the node's two clocks. */
@@ -285,8 +285,10 @@ static void ended_completing(struct sch_ev *ev, struct sch_job *j, const Mu__Att
 		struct sch_job *part = sch__het_part(ev->st, j, k);
 		if (!part || part->state != JOB_COMPLETING || part->end_state != JOB_TIMEOUT)
 			continue;
-		part->end_state = (uint8_t)natural_end(e);
-		sch__touch(ev->st, &part->rec);
+		struct sch_run_end end = sch__end_decide(ev->st, part, reported_cause(ev->st, e));
+		struct sch_run_end requested = sch__end_stored(part);
+		requested.state = end.state;
+		sch__end_store(ev->st, part, requested.requeue ? requested : end);
 	}
 	record_exit(ev, j, e, j->end_state);
 	if (timed_out)
@@ -301,7 +303,7 @@ static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *
 	/* The script can fail because of a node's failed launch before that node's report arrives. */
 	if (sch__reports_loss(ev->st, e) ||
 	    (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))
-		sch__loss_revise_end(ev, j, a, sch__job_requeues(ev->st, j));
+		sch__loss_revise_end(ev, j, a);
 	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
 		sch__drain_for_job(ev, a->node, j, SCH_DRAIN_PLAIN, mu_failure_text(e->failure));
 	a->confirmed = true;
@@ -318,7 +320,9 @@ static void ended_late(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEn
 	/* Its tasks on other nodes were killed when it was given up: a later end may be a result of that. */
 	if ((j->run->alloc_count > 1 || j->het_count) && end_usec > j->end_usec)
 		return;
-	uint32_t state = natural_end(e);
+	struct sch_run_end end = sch__end_decide(st, j, reported_cause(st, e));
+	if (end.requeue) /* It failed and has a retry left, so its requeue stands. */
+		return;
 	if (j->run->failed_node &&
 	    j->run->alloc[0].confirmed) /* This end was known, and another node is to blame. */
 		return;
@@ -327,8 +331,8 @@ static void ended_late(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEn
 		if (!part || !sch__job_interrupted(part))
 			continue;
 		sch__str_drop(st, &part->run->end_detail);
-		record_exit(ev, part, e, state);
-		sch__job_finish_late(ev, part, state, end_usec);
+		record_exit(ev, part, e, end.state);
+		sch__job_finish_late(ev, part, end, end_usec);
 	}
 }
 

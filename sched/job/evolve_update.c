@@ -76,6 +76,8 @@ static const uint8_t rules[] = {
     [PB_JobSpec_submit_line] = PLAIN,
     [PB_JobSpec_admin_comment] = RUNS | PLAIN | OPERATOR | SHARED,
     [PB_JobSpec_site_factor] = RUNS | PLAIN | OPERATOR,
+    [PB_JobSpec_retries] = NEVER,
+    [PB_JobSpec_time_left] = NEVER,
 };
 
 static unsigned rule_of(uint32_t field)

@@ -51,8 +51,8 @@ void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct 
 	sch__touch(ev->st, &j->rec);
 	if (!(became_idle && j->state == JOB_RUNNING) && !ends_alone(ev->st, j))
 		return;
-	struct sch_hang_end end = sch__hang_respond(ev, j);
+	struct sch_job *hanging = sch__hang_respond(ev, j);
 
-	if (end.job)
-		sch__job_ending(ev, end.job, end.state);
+	if (hanging)
+		sch__job_ending(ev, hanging, SCH_END_HANG);
 }

@@ -58,20 +58,18 @@ static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__Jo
 	}
 }
 
-struct sch_hang_end sch__hang_respond(struct sch_ev *ev, const struct sch_job *part)
+struct sch_job *sch__hang_respond(struct sch_ev *ev, const struct sch_job *part)
 {
 	struct sch_job *j = sch__gpus_hang(ev->st, part) ? sch__het_part(ev->st, part, 0) : NULL;
 	const Mu__JobSpec *spec = j && sch__lives(j) ? sch__spec_open(j->spec, ev->arena) : NULL;
 
 	if (!spec || !spec->gpu_idle_sec)
-		return (struct sch_hang_end){0};
+		return NULL;
 	sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HANG, NULL,
 			mu_arena_printf(ev->arena, "GPUs idle for %u s", spec->gpu_idle_sec));
 	if (spec->gpu_idle_signal) {
 		send_signal(ev, j, spec);
-		return (struct sch_hang_end){0};
+		return NULL;
 	}
-	/* The option asks for a requeue even under JobRequeue=0, but scontrol may have forbidden it since. */
-	j->requeue_after = !spec->has_requeue || spec->requeue;
-	return (struct sch_hang_end){j, j->requeue_after ? JOB_REQUEUED : JOB_FAILED};
+	return j;
 }

@@ -7,14 +7,10 @@
 
 #include "sched/job/evolve_attempt.h"
 
-struct sch_hang_end {
-	struct sch_job *job; /* that the caller must end, or NULL */
-	uint32_t state;
-};
-
 bool sch__gpus_hang(const struct sch_state *st, const struct sch_job *j);
 
-/* If the job of PART hangs, notes that and sends its signal. Call after a change before which it did not hang. */
-struct sch_hang_end sch__hang_respond(struct sch_ev *ev, const struct sch_job *part);
+/* If the job of PART hangs, notes that and sends its signal. Call after a change before which it did not hang.
+ * Returns the job that the caller must end with SCH_END_HANG, or NULL. */
+struct sch_job *sch__hang_respond(struct sch_ev *ev, const struct sch_job *part);
 
 #endif

@@ -27,11 +27,10 @@ static void blame_node(struct sch_ev *ev, struct sch_job *j, const struct sch_no
 	if (!a || sch__is_left(j, a) || !has_fault_on(j, n) || !sch__resume_wanted(ev->st, j))
 		return;
 	if (sch__resume_is_checking(j)) {
-		sch__loss_revise_end(ev, j, a, true);
+		sch__loss_revise_end(ev, j, a);
 	} else if (sch__lives(j) && !sch__spec_open(j->spec, ev->arena)->no_kill) {
-		j->requeue_after = true;
 		sch__loss_record(ev, j, n);
-		sch__job_ending(ev, j, JOB_NODE_FAIL);
+		sch__job_ending(ev, j, SCH_END_NODE_LOST);
 	}
 }
 

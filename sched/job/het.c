@@ -6,6 +6,7 @@
  * same way, and none is forgotten or waits again without the others. The one exception is a person who ends a
  * component other than the first while it runs. */
 #include "sched/job/depend.h"
+#include "sched/fault/requeue.h"
 #include "sched/fault/resume.h"
 #include "sched/job/evolve_attempt.h"
 #include "sched/policy/gpu_idle_check.h"
@@ -67,6 +68,8 @@ int sch__submission_resolve(const struct sch_state *st, const Mu__Submitted *s, 
 			rc = sch__resume_check(st, spec, err);
 		if (!rc && i == 0) /* All components share the option. */
 			rc = sch__gpu_idle_check(st, spec, err);
+		if (!rc && i == 0)
+			rc = sch__requeue_options_check(st, spec, err);
 		if (!rc)
 			rc = sch__depends_check(st, spec, UINT32_MAX, s->resolved, s->n_resolved, arena, err);
 		if (!rc)
@@ -107,18 +110,20 @@ void sch__het_ending(struct sch_ev *ev, struct sch_job *j)
 		struct sch_job *m = sch__het_part(ev->st, j, k);
 		if (!m || m == j || m->state == JOB_PENDING)
 			continue;
+		struct sch_run_end end = sch__end_stored(j);
 		if (sch__lives(m)) {
 			m->run->exit_code = j->run->exit_code;
 			m->run->exit_signal = j->run->exit_signal;
 			sch__str_set(ev->st, &m->run->failed_node, sch__text(j->run->failed_node));
 			m->has_canceller = j->has_canceller;
 			m->cancelled_by = j->cancelled_by;
-			sch__job_ending_alone(ev, m, j->end_state);
-		} else if (!j->requeue_after) {
+			sch__job_ending_alone(ev, m, end);
+		} else if (end.requeue) {
+			end.state = m->end_state;
+			sch__end_store(ev->st, m, end);
+		} else {
 			continue;
 		}
-		m->requeue_after = j->requeue_after;
-		m->hold_after = j->hold_after;
 		if (m->run)
 			m->run->requeue_cause = j->run->requeue_cause;
 		sch__touch(ev->st, &m->rec);
@@ -144,7 +149,7 @@ void sch__het_end_waiting(struct sch_ev *ev, struct sch_job *j, uint32_t state)
 			sch__job_end_waiting_alone(ev, m, state);
 			continue;
 		}
-		m->requeue_after = m->hold_after = false;
-		m->end_state = (uint8_t)state;
+		enum sch_end_cause cause = state == JOB_DEADLINE ? SCH_END_DEADLINE : SCH_END_CANCELLED;
+		sch__end_store(ev->st, m, sch__end_decide(ev->st, m, cause));
 	}
 }

@@ -98,9 +98,8 @@ static void warn(struct sch_ev *ev, struct sch_job *j)
 
 void sch__preempt_end(struct sch_ev *ev, struct sch_job *j)
 {
-	j->requeue_after = j->run->preempt_how == SCH_PREEMPT_REQUEUE && sch__job_requeues(ev->st, j) &&
-			   sch__first_part(ev->st, j);
-	sch__job_ending(ev, j, JOB_PREEMPTED);
+	bool requeue = j->run->preempt_how == SCH_PREEMPT_REQUEUE;
+	sch__job_ending(ev, j, requeue ? SCH_END_PREEMPT_REQUEUE : SCH_END_PREEMPT_CANCEL);
 	sch__job_settle(ev, j);
 }
 

@@ -136,10 +136,10 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	if (hung)
 		return;
 	/* The nodes that it gave back may have been the last busy ones. */
-	struct sch_hang_end end = sch__hang_respond(ev, j);
+	struct sch_job *hanging = sch__hang_respond(ev, j);
 
-	if (end.job)
-		sch__job_ending(ev, end.job, end.state);
+	if (hanging)
+		sch__job_ending(ev, hanging, SCH_END_HANG);
 }
 
 bool sch__shrink_failed(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)

@@ -454,6 +454,8 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	if (!row->id || !row->spec || row->state > JOB_STAGE_OUT || row->reason >= SCH_REASONS ||
 	    mu_map_get_u64(&st->jobs, row->id))
 		return mu_fail(err, MU_ECORRUPT, "job row %u: no spec, an unknown state, or twice", row->id);
+	if (row->state == JOB_COMPLETING && !mu_job_state_ended(row->end_state))
+		return mu_fail(err, MU_ECORRUPT, "job row %u: completing, but without a final state", row->id);
 	bool het = row->het_job || row->het_offset || row->het_count;
 	if (het && (row->het_count < 2 || row->het_count > SCH_HET_MAX || row->het_offset >= row->het_count ||
 		    row->id < row->het_offset || row->id - row->het_offset != row->het_job || !row->het_job))

@@ -83,6 +83,9 @@ RESERVED = [
         "proto/config/keys.", "sched/apply/evolve_node.c", "sched/apply/orders.c", "sched/policy/ignored_settings.c",
         "sched/state/fairshare.c", "sched/state/licence.c")),
 ]
+# One function writes a job's requeue_after. Loading a row only copies it.
+REQUEUE_WRITE = re.compile(r"(?:->|\.)requeue_after\s*[|&^]?=(?!=)")
+REQUEUE_WRITERS = ("sched/fault/end_record.c", "sched/state/rows_job.c")
 # In the pure rooms besides.
 IMPURE = ["time", "clock", "clock_gettime", "gettimeofday", "getenv", "open", "read", "write", "close", "socket", "fopen", "printf",
           "fprintf", "puts", "fputs", "perror", "sleep", "pthread_create", "fork", "getpid", "getrandom"]
@@ -106,6 +109,9 @@ def rule_banned(top, build):
             elif room == "sched" and name in IMPURE:
                 broken.append("%s: %s() is not for the pure room %s" % (where, name, room))
         if room == "sched":
+            allowed = 1 if path in REQUEUE_WRITERS else 0
+            broken += ["%s:%d: use sch__end_store instead of writing requeue_after" % (path, line_of(text, match.start()))
+                       for match in list(REQUEUE_WRITE.finditer(text))[allowed:]]
             for match in FLOATING.finditer(text):
                 broken.append("%s:%d: %s in the scheduler" % (path, line_of(text, match.start()), match.group(1)))
     return broken
@@ -410,6 +416,7 @@ BAD = [
     ("banned", "exec/b.c", "void f(void)\n{\n\tsignal(1, 0);\n}\n"),
     ("banned", "sched/b.c", "int f(void)\n{\n\treturn time(0);\n}\n"),
     ("banned", "sched/b.c", "static double f;\n"),
+    ("banned", "sched/b.c", "void f(struct sch_job *j)\n{\n\tj->requeue_after = true;\n}\n"),
     ("messages", "cli/b.c", 'int a = strstr(err->text, "key");\n'),
     ("messages", "cli/b.c", 'int a = strstr(line, "mutually exclusive");\n'),
     ("messages", "cli/b.c", "int a = err.text[0] == ' ';\n"),

@@ -347,6 +347,10 @@ static Mu__JobSpec *random_spec(struct world *w)
 		SET(s, requeue, chance(w, 50));
 	if (w->resumes)
 		SET(s, expedite, chance(w, 80));
+	if (w->resumes && s->batch && (s->requeue || !s->has_requeue)) {
+		SET(s, retries, below(w, 3));
+		SET(s, time_left, s->time_limit_sec > 0 && chance(w, 50));
+	}
 	if (w->accounts) {
 		SET(s, no_kill, chance(w, 50));
 		s->qos = chance(w, 30) ? draw_qos(&w->seed) : NULL;

@@ -634,7 +634,7 @@ static uint32_t cause_of(const char *word)
 		const char *word;
 		uint32_t cause;
 	} v[] = {
-	    {"preempt", END_PREEMPT},
+	    {"preempt", END_PREEMPT},	   {"requeue", END_REQUEUE},
 	    {"cancel", END_CANCEL},	   {"timeout", END_TIME_LIMIT},	    {"oom", END_OOM},
 	    {"launch", END_LAUNCH_FAILED}, {"shepherd", END_SHEPHERD_LOST}, {"nosuch", END_NO_SUCH_ATTEMPT},
 	    {"over", END_JOB_OVER}};

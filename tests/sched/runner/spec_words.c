@@ -66,6 +66,8 @@ static bool set_requeue(struct story *s, Mu__JobSpec *j, const char *v)
 	return true;
 }
 SWITCH(set_no_requeue, requeue, 0)
+NUMBER(set_retries, retries)
+SWITCH(set_time_left, time_left, 1)
 SWITCH(set_no_kill, no_kill, 1)
 SWITCH(set_exclusive, exclusive, 1)
 SWITCH(set_contiguous, contiguous, 1)
@@ -255,6 +257,8 @@ static const struct word_of words[] = {
     {"--priority", NULL, set_priority, true},
     {"--nice", NULL, set_nice, true},
     {"--requeue", NULL, set_requeue, false},
+    {"--retries", NULL, set_retries, true},
+    {"--time-left", NULL, set_time_left, false},
     {"--no-requeue", NULL, set_no_requeue, false},
     {"--no-kill", NULL, set_no_kill, false},
     {"--ntasks-per-node", NULL, set_per_node, true},

@@ -1,0 +1,108 @@
+/* sched/fault/end_record.c: see end_record.h. */
+#include "sched/fault/end_record.h"
+
+#include "proto/config/conf.h"
+#include "sched/fault/resume.h"
+#include "sched/record/intern.h"
+#include "sched/state/digest.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/partition.h"
+#include "sched/state/queue.h"
+
+/* A component that was cancelled alone has ended for good, and the others cannot be retried without it. */
+static bool has_retries(const struct sch_state *st, const struct sch_job *first, uint32_t retries)
+{
+	if (!first->run || first->run->recovery.retries_used >= retries)
+		return false;
+	for (uint32_t k = 0; k < first->het_count; k++) {
+		const struct sch_job *part = sch__het_part(st, first, k);
+
+		if (!part || part->has_canceller)
+			return false;
+	}
+	return true;
+}
+
+struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch_job *j)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	const struct sch_job *leader = sch__het_leader(st, j);
+	const struct sch_job *first = leader ? leader : j;
+	const Mu__JobSpec *spec = sch__spec_open(first->spec, &arena);
+	const Mu__Config *c = sch__conf(st);
+	bool resumes = sch__resume_wanted(st, j);
+	bool by_default = !c->has_job_requeue || c->job_requeue || resumes || spec->retries;
+	bool preempted = j->run && j->run->preempt_end_usec;
+
+	return (struct sch_end_facts){
+	    .batch = spec->batch,
+	    .allowed = spec->batch && (spec->has_requeue ? spec->requeue : by_default),
+	    .forbidden = spec->has_requeue && !spec->requeue,
+	    .has_partition = sch__first_part(st, j) != NULL,
+	    .has_retries = has_retries(st, first, spec->retries),
+	    .resumes = resumes && !preempted,
+	    .prolog_holds = !mu_conf_SchedulerParameters_nohold_on_prolog_fail(c),
+	};
+}
+
+bool sch__job_is_batch(const struct sch_state *st, const struct sch_job *j)
+{
+	return sch__end_facts(st, j).batch;
+}
+
+bool sch__job_requeues(const struct sch_state *st, const struct sch_job *j)
+{
+	return sch__end_facts(st, j).allowed;
+}
+
+struct sch_run_end sch__end_decide(const struct sch_state *st, const struct sch_job *j,
+				   enum sch_end_cause cause)
+{
+	struct sch_end_facts facts = sch__end_facts(st, j);
+
+	return sch__run_end(cause, &facts);
+}
+
+enum sch_end_cause sch__end_cause(const struct sch_job *j)
+{
+	return j->run && sch__end_cause_known(j->run->end_cause) ? j->run->end_cause : SCH_END_UNKNOWN;
+}
+
+static void set_requeue(struct sch_state *st, struct sch_job *j, bool requeue)
+{
+	j->requeue_after = requeue;
+	sch__touch(st, &j->rec);
+}
+
+void sch__end_store(struct sch_state *st, struct sch_job *j, struct sch_run_end end)
+{
+	j->end_state = (uint8_t)end.state;
+	j->hold_after = end.hold == SCH_HOLD_USER;
+	set_requeue(st, j, end.requeue);
+	if (j->run && end.cause != SCH_END_UNKNOWN && sch__since(st, SCH_LEVEL_END_CAUSE)) {
+		j->run->end_cause = end.cause;
+		j->run->requeue_cause = 0;
+	}
+}
+
+struct sch_run_end sch__end_stored(const struct sch_job *j)
+{
+	return (struct sch_run_end){.cause = sch__end_cause(j),
+				    .state = j->end_state,
+				    .requeue = j->requeue_after,
+				    .hold = j->hold_after ? SCH_HOLD_USER : SCH_HOLD_NONE};
+}
+
+void sch__end_clear_requeue(struct sch_state *st, struct sch_job *j)
+{
+	set_requeue(st, j, false);
+}
+
+void sch__job_hold(struct sch_state *st, struct sch_job *j, bool by_admin, uint32_t reason,
+		   const char *detail)
+{
+	j->priority = 0;
+	j->held_by_admin = by_admin;
+	j->eligible_usec = 0;
+	sch__reason(st, j, reason, detail);
+}
