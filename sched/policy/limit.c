@@ -589,7 +589,10 @@ static void blame_numbers(const struct asked *q, const struct sch_spot *s, const
 		sch__usage_at(q->st, s->usage, s->tally ? s->tally : &none,
 			      s->kind == 'A' || !sch__qos_flag(s->qos, QOS_NoDecay),
 			      q->st->cluster->limits_usec, amount, tres + 1);
-		ret->used = (int64_t)((tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000) / 60);
+		ret->used = (int64_t)(tres == SCH_TRES_MEM ? amount[tres] : amount[tres] / 1000);
+		if (q->st->accounts.policy.safe) /* A part of a minute may be what keeps the job from fitting. */
+			ret->used += 59;
+		ret->used /= 60;
 		ret->wanted = mu_fixed_muldiv((uint64_t)q->d->v[tres], (uint64_t)seconds(q), 60);
 		ret->limit = c->limit == SCH_LIMIT_GRP_WALL ? c->count / 60 : c->count;
 		break;
@@ -645,6 +648,13 @@ static void describe_limit(struct asked q, uint32_t reason, struct sch_blame *re
 	/* Without "safe", a job may start on the last minute of a budget. */
 	int64_t needed = budget && !q.st->accounts.policy.safe ? 1 : ret->wanted;
 	ret->never = ret->of_job || needed > ret->limit || (budget && usage_stays(&q) && ret->used + needed > ret->limit);
+	if (!budget || !q.st->accounts.policy.safe)
+		return;
+	/* "safe" also counts what the running jobs may still use, and every second of this job. */
+	uint32_t tres = q.cap.tres == SCH_TRES_MAX ? SCH_TRES_WALL : q.cap.tres;
+	ret->used += (sch__tally_ahead(q.spot->tally, tres, q.st->cluster->limits_usec) + 59) / 60;
+	if (q.d->v[tres] % 60 * (seconds(&q) % 60) % 60)
+		ret->wanted++;
 }
 
 /* Gives S a copy of its limits in which CAP holds nobody back, but still overrides the limits behind it. */
