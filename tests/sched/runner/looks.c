@@ -437,8 +437,41 @@ static int show_job(void *arg, const struct sch_key *key, const uint8_t *row, si
 	return 0;
 }
 
+static void print_plan(struct story *s, int64_t start_usec, const char *nodes, bool claim)
+{
+	if (start_usec)
+		printf(" %s/%s/%s", relative(s, start_usec), nodes, claim ? "claim" : "plan");
+}
+
+/* A line for tests/site/properties: ID NAME TASK STATE PRIORITY ELIGIBLE NODES [START/NODES/KIND...] */
+static int show_live_job(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
+{
+	struct story *s = arg;
+	const Mu__JobRow *j = (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row, len, &s->arena);
+
+	if (j->state != JOB_PENDING && j->state != JOB_RUNNING)
+		return 0;
+	printf("%u %s %d %s %u %s %s", j->id, j->spec->name, j->has_array_task ? (int)j->array_task : -1,
+	       mu_job_state_compact(j->state), j->priority, relative(s, j->eligible_usec),
+	       j->state == JOB_RUNNING ? j->node_list : "none");
+	print_plan(s, j->plan_start_usec, j->plan_nodes, j->plan_claim);
+	for (size_t i = 0; j->plan_detail && i < j->plan_detail->n_later; i++) {
+		const Mu__TaskPlan *plan = j->plan_detail->later[i];
+
+		print_plan(s, plan->start_usec, plan->nodes, plan->claim);
+	}
+	putchar('\n');
+	return 0;
+}
+
 bool act_show(struct story *s, char **word)
 {
+	if (s->show && word[0] && strcmp(word[0], "live") == 0) {
+		sch_rows(s->h.st, SCH_ROW_JOB, show_live_job, s);
+		puts(".");
+		fflush(stdout);
+		return true;
+	}
 	if (s->show && word[0] && word[1] && strcmp(word[0], "why") == 0) {
 		const char *text = explanation(s, (uint32_t)strtoul(word[1], NULL, 10));
 		fputs(text ? text : "", stdout);
