@@ -163,7 +163,9 @@ uint32_t sch__plan_depth(const struct sch_state *st)
 {
 	uint64_t depth = 2 * (uint64_t)st->config.bf_max_job;
 
-	return depth > SCH_PLAN_DEPTH ? (uint32_t)(depth < INT32_MAX ? depth : INT32_MAX) : SCH_PLAN_DEPTH;
+	if (depth < SCH_PLAN_DEPTH)
+		return SCH_PLAN_DEPTH;
+	return depth < INT32_MAX ? (uint32_t)depth : INT32_MAX;
 }
 
 /* Whether a partition with PLANS may have another, in a pool with EXTRA. */
