@@ -249,6 +249,17 @@ static uint32_t select_nodes(const struct search *s)
 	return count;
 }
 
+/* How far a job of that length must look for plans. Once it is due it may have its promised place, whatever is planned
+ * behind that. */
+static int64_t plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec)
+{
+	int64_t now = c->now_usec, planned = planned_start(c, job);
+
+	if (!planned || planned > now)
+		return now + length_usec;
+	return planned + length_usec > now ? planned + length_usec : now + 1;
+}
+
 static struct search search_for(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
 	const struct sch_state *st = c->st;
@@ -264,10 +275,8 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 	s.need.packing = !st->config.first_fit && !job->het_count && sch__since(st, SCH_LEVEL_TASK_LAYOUT);
 	s.view.cores_masked = sch__resv_parts(st);
 	s.end_usec = now + length + scope->wait_usec;
-	s.until_usec = s.end_usec;
+	s.until_usec = plan_horizon(c, job, length) + scope->wait_usec;
 	s.is_due = planned && planned <= now;
-	if (s.is_due) /* It may have its promised place, whatever is planned behind that. */
-		s.until_usec = (planned + length > now ? planned + length : now + 1) + scope->wait_usec;
 	/* If its whole promised span is over it would meet no plan, but it may not take what was freed for a claim. */
 	if (s.until_usec <= now + 1 && !job->plan_claim && c->claims) {
 		s.view.plans = SCH_SEE_CLAIMS;
@@ -397,6 +406,19 @@ static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope
 	return SCH_DEFERS;
 }
 
+/* Reservations count for the job's whole length, also where plans do not. */
+static bool has_licenses(struct sch_cycle *c, const struct sch_scope *scope, const struct sch_placement *p,
+			 int64_t length_usec)
+{
+	struct sch_view view = sch__cycle_view(c, scope, p->job, p->request->need.part, p->resv);
+	struct sch_view without_plans = view;
+	struct sch_line *line = sch__cycle_line(c);
+
+	without_plans.plans = SCH_SEE_NOTHING;
+	return sch__line_licences(line, &without_plans, c->now_usec, c->now_usec + length_usec) &&
+	       sch__line_licences(line, &view, c->now_usec, plan_horizon(c, p->job, length_usec));
+}
+
 enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
 	const struct sch_part *part = p->request->need.part;
@@ -404,13 +426,9 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 		length = sch__length(sch__job_limit_in(p->job, part));
 
 	p->reason = sch__resv_reason(c->st, p->job, p->resv, now, rest ? rest * SCH_USEC : length);
-	if (!p->reason && p->job->licenses) {
-		struct sch_view view = sch__cycle_view(c, scope, p->job, part, p->resv);
-
-		if (!sch__line_licences(sch__cycle_line(c), &view, now,
-					now + sch__resv_length(c->st, p->resv, now, length)))
-			p->reason = REASON_Licenses;
-	}
+	if (!p->reason && p->job->licenses &&
+	    !has_licenses(c, scope, p, sch__resv_length(c->st, p->resv, now, length)))
+		p->reason = REASON_Licenses;
 	if (p->reason)
 		return SCH_NOT_NOW;
 	if (fits_within_limits(c, scope, p))

@@ -120,6 +120,11 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 
 /* ---- licences ---- */
 
+struct sch_lic_change {
+	int64_t at_usec;
+	int64_t count; /* negative if they are given back */
+};
+
 /* A job that is past its limit has its licenses until it is gone. */
 static void running_licenses(struct sch_line *line)
 {
@@ -141,6 +146,10 @@ void sch__line_lic(struct sch_line *line, const struct sch_job *j, int64_t from_
 	*l = (struct sch_line_lic){
 	    .next = line->lic, .job = j, .from_usec = from_usec, .until_usec = until_usec, .plan = plan};
 	line->lic = l;
+	if (2 * ++line->lic_count > line->lic_changes_cap) {
+		line->lic_changes_cap = 4 * line->lic_count;
+		line->lic_changes = mu_arena_reserve(line->arena, line->lic_changes_cap * sizeof(line->lic_changes[0]));
+	}
 }
 
 struct lic_span {
@@ -155,27 +164,67 @@ static bool keeps_licenses(const struct lic_span *s, const struct sch_job *j)
 	return j->run && j->run->recovery.keep_until_usec > s->from && sch__plan_group(j) != s->view->group;
 }
 
-/* What suspended jobs have is never given back; of plans all that touch the span count. */
+/* What is given back comes first. */
+static int by_time_of_change(const void *a, const void *b)
+{
+	const struct sch_lic_change *x = a, *y = b;
+
+	if (x->at_usec != y->at_usec)
+		return x->at_usec < y->at_usec ? -1 : 1;
+	if (x->count != y->count)
+		return x->count < y->count ? -1 : 1;
+	return 0;
+}
+
+/* The most that is in use, beginning with USED, over the first COUNT of line->lic_changes. */
+static int64_t peak_use(struct sch_line *line, uint32_t count, int64_t used)
+{
+	int64_t peak = used;
+
+	qsort(line->lic_changes, count, sizeof(line->lic_changes[0]), by_time_of_change);
+	for (uint32_t i = 0; i < count; i++) {
+		used += line->lic_changes[i].count;
+		if (used > peak)
+			peak = used;
+	}
+	return peak;
+}
+
+/* The most that is taken at any moment of the span. What suspended jobs have is never given back. */
 static uint64_t lic_taken(void *arg, const struct sch_lic_ask *ask)
 {
 	struct lic_span *s = arg;
-	const struct sch_line *line = s->line;
+	struct sch_line *line = s->line;
 	const struct sch_lic *lic = mu_map_get(&line->st->lics, ask->name, ask->len);
-	uint64_t used = lic ? lic->used : 0;
+	int64_t used = lic ? (int64_t)lic->used : 0;
+	uint32_t changes = 0;
+	bool rises = false;
+
 	for (const struct sch_job *j = sch__keeper_next(line->st, NULL); j; j = sch__keeper_next(line->st, j))
 		used += keeps_licenses(s, j) ? sch__lic_of(j, ask) : 0;
 	for (const struct sch_line_lic *l = line->lic; l; l = l->next, ++*line->steps) {
 		if (l->dead || keeps_licenses(s, l->job))
 			continue;
-		uint32_t has = sch__lic_of(l->job, ask);
-		if (!l->plan && l->from_usec) /* Started within the pass. */
-			used += l->until_usec > s->from ? has : 0;
-		else if (!l->plan)
-			used -= l->until_usec > s->from || used < has ? 0 : has;
-		else if (sch__respects(s->view, l->plan) && l->from_usec < s->until && l->until_usec > s->from)
+		if (l->plan && (l->from_usec >= s->until || !sch__respects(s->view, l->plan)))
+			continue;
+		int64_t has = sch__lic_of(l->job, ask);
+
+		if (!l->from_usec) /* It is running, and so it is part of lic->used. */
+			used -= has;
+		if (!has || l->until_usec <= s->from)
+			continue;
+		if (l->plan && l->from_usec > s->from) {
+			line->lic_changes[changes++] = (struct sch_lic_change){l->from_usec, has};
+			rises = true;
+		} else {
 			used += has;
+		}
+		if (l->until_usec < s->until)
+			line->lic_changes[changes++] = (struct sch_lic_change){l->until_usec, -has};
 	}
-	return used;
+	if (rises)
+		used = peak_use(line, changes, used);
+	return used > 0 ? (uint64_t)used : 0;
 }
 
 bool sch__line_licences(struct sch_line *line, const struct sch_view *view, int64_t from_usec,

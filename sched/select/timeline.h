@@ -81,6 +81,8 @@ struct sch_line {
 	/* Memory for answers: */
 	struct sch_availability *availability;
 	struct sch_sweep_memory *sweep;
+	struct sch_lic_change *lic_changes; /* two for each of the LIC_COUNT entries that LIC has had */
+	uint32_t lic_count, lic_changes_cap;
 	uint16_t *share_times;
 	uint32_t times_cap;
 	struct sch_room peak;
