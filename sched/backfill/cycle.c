@@ -54,10 +54,8 @@ void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t b
 				.budget = budget ? budget : 1,
 				.at.tier = UINT32_MAX,
 				.extra.arena = arena};
-	if (config->plan_options) {
+	if (config->plan_options)
 		c->min_age_usec = mu_conf_SchedulerParameters_bf_min_age_reserve(config) * SCH_USEC;
-		c->limits_halt = mu_conf_SchedulerParameters_assoc_limit_stop(config);
-	}
 	sch__overlay_init(&c->overlay, st, arena);
 	mu_bits_copy(&c->available, &st->open);
 	c->by_shape = mu_arena_alloc(arena, (st->shape_id_cap + 1) * sizeof(void *));

@@ -54,7 +54,6 @@ struct sch_queue {
 	uint32_t passed;   /* jobs, as far as they matter */
 	uint32_t waiting;  /* of those, how many wait for nodes */
 	bool blocked;	   /* one of those waits for the partition's nodes */
-	bool halted;	   /* by assoc_limit_stop */
 	uint64_t blocker_key;
 	const struct sch_job *blocker;
 	struct sch_pool *pool;
@@ -91,7 +90,6 @@ struct sch_cycle {
 	int64_t now_usec;
 	int64_t window_end_usec; /* the latest start of a new plan, except for the first ones */
 	int64_t min_age_usec;	 /* bf_min_age_reserve */
-	bool limits_halt;	 /* assoc_limit_stop */
 	bool personal;		 /* it matters whose job is where, so requests differ by user */
 
 	uint64_t steps, budget;

@@ -130,7 +130,7 @@ static void open_queues(struct sch_cycle *c)
 	for (uint32_t i = 0; i < c->queue_count; i++) {
 		struct sch_queue *q = &c->queue[i];
 
-		if (!sch__queue_is_open(q) || q->tier > c->at.tier || q->halted || is_hopeless(c, q))
+		if (!sch__queue_is_open(q) || q->tier > c->at.tier || is_hopeless(c, q))
 			continue;
 		if (q->tier < c->at.tier)
 			sch__queue_seek(q, 0);

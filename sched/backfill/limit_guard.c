@@ -1,6 +1,7 @@
 /* sched/backfill/limit_guard.c: see limit_guard.h. */
 #include "sched/backfill/limit_guard.h"
 
+#include "proto/config/keys.h"
 #include "sched/policy/limit.h"
 #include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
@@ -117,17 +118,15 @@ bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_tak
 	return false;
 }
 
-bool sch__has_waited_for_limit(const struct sch_state *st, const struct sch_job *job)
+bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,
+			    const struct sch_part *part, uint32_t reason, const struct sch_extra *extra)
 {
-	return st->cluster->now_usec - job->eligible_usec >= st->config.bf_window_usec;
-}
-
-bool sch__waits_for_assoc_limit(const struct sch_state *st, const struct sch_job *job,
-				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra)
-{
+	const Mu__Config *config = sch__conf(st);
 	struct limits limits;
 	bool is_reason = false;
 
+	if (!config->plan_options || !mu_conf_SchedulerParameters_assoc_limit_stop(config))
+		return false;
 	read_limits(st, job, part, extra, &limits);
 	for (const struct sch_headroom *limit = limits.v; limit < limits.v + limits.count; limit++) {
 		int64_t wanted = amount_of(limit, &limits.demand);
@@ -137,6 +136,13 @@ bool sch__waits_for_assoc_limit(const struct sch_state *st, const struct sch_job
 		is_reason = is_reason || (limit->of_assoc && limit->reason == reason && wanted > limit->left);
 	}
 	return is_reason;
+}
+
+bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
+				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra)
+{
+	return st->cluster->now_usec - job->eligible_usec >= st->config.bf_window_usec ||
+	       sch__assoc_limit_stops(st, job, part, reason, extra);
 }
 
 /* ---- within a cycle ---- */
@@ -175,32 +181,52 @@ bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker 
 	return false;
 }
 
+/* Of the jobs of one association that wait for the same kind of limit, the first is protected. */
+static uint64_t waiter_key(const struct sch_job *job, uint32_t reason)
+{
+	return (uint64_t)job->assoc << 32 | reason;
+}
+
+/* The time by which the limits have to let the head of Q start, if it is to have a plan; 0: it has none in any case. */
+static int64_t latest_opening(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			      uint32_t reason)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+	bool is_first =
+	    q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->limit_waiters, waiter_key(job, reason));
+
+	if (is_first && sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra))
+		return INT64_MAX - 1;
+	return plans.part == q->part ? plans.start_usec : 0;
+}
+
 int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 				  uint32_t reason)
 {
-	struct sch_plan_summary plans = sch__cycle_plans(c, job);
-	uint64_t kind = (uint64_t)job->assoc << 32 | UINT32_C(1) << 31 | reason;
+	const uint64_t planned_bit = UINT64_C(1) << 31;
 	struct limits limits;
 
-	if (plans.part != q->part || !c->st->config.backfill || !c->st->accounts.policy.limits)
+	if (!c->st->config.backfill || !c->st->accounts.policy.limits)
 		return 0;
+	int64_t latest = latest_opening(c, q, job, reason);
+
 	/* The association's further jobs would find the limit used by this one. */
-	if (mu_map_put_u64(&c->limit_waiters, kind, c))
+	if (!latest || mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason) | planned_bit, c))
 		return 0;
 	read_limits(c->st, job, q->part, &c->extra, &limits);
-	int64_t open = limits_open(c->st, &limits, reason, plans.start_usec, &c->steps);
+	int64_t open = limits_open(c->st, &limits, reason, latest, &c->steps);
 
-	return open <= plans.start_usec ? open : 0;
+	return open <= latest ? open : 0;
 }
 
 void sch__limit_guard_note(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			   uint32_t reason)
 {
 	struct sch_passed_job passed = {job, q->part, .waits_for_limit = true};
-	uint64_t kind = (uint64_t)job->assoc << 32 | reason;
+	uint64_t kind = waiter_key(job, reason);
 
-	/* Of the jobs of one association that wait for the same kind of limit, the first is protected. */
-	if (!sch__has_waited_for_limit(c->st, job) || mu_map_get_u64(&c->limit_waiters, kind) ||
+	if (mu_map_get_u64(&c->limit_waiters, kind) ||
+	    !sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra) ||
 	    sch__cycle_request(c, job, q->part)->notes->reason)
 		return;
 	struct limits limits;

@@ -4,7 +4,9 @@
  * part of a limit that a job ahead of it needs: at that job's planned start, or, if that job has waited for the limit
  * for longer than the backfill window, at the time when running jobs will have released enough. Each job ahead is
  * considered by itself. Only limits on running jobs and on the resources that they hold take part, because only those
- * come back when a job ends. */
+ * come back when a job ends.
+ *
+ * With assoc_limit_stop, a job that waits for a limit of an association is protected at once, and also gets a plan. */
 #ifndef SCHED_BACKFILL_LIMIT_GUARD_H
 #define SCHED_BACKFILL_LIMIT_GUARD_H
 
@@ -23,16 +25,18 @@ struct sch_limit_taker {
 /* Whether TAKER would delay AHEAD. PLANNED_USEC is the planned start of AHEAD; 0: it waits for a limit. */
 bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_taker *taker,
 			  const struct sch_passed_job *ahead, int64_t planned_usec);
-/* Whether JOB, which waits for a limit, has waited for long enough to be protected. */
-bool sch__has_waited_for_limit(const struct sch_state *st, const struct sch_job *job);
-/* Whether JOB, which is pending for REASON, waits for a limit of an association that it can meet once other jobs end. */
-bool sch__waits_for_assoc_limit(const struct sch_state *st, const struct sch_job *job,
+/* Whether assoc_limit_stop is set, and JOB, which is pending for REASON, waits for a limit of an association that it can
+ * meet once other jobs end. */
+bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,
+			    const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
+/* Whether JOB, which waits for the limit REASON, is protected even without a plan. */
+bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
 				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
 
 /* Whether TAKER would delay any job that the cycle has passed. */
 bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker *taker);
-/* The head of Q has a plan, and is now pending for REASON, perhaps because a short job has been backfilled. Returns the
- * time by which its limits allow it again, if that lets it keep the plan; else 0. */
+/* The head of Q is pending for REASON. Returns the time from which its limits allow it, if it is to have a plan; else 0.
+ * That is so under assoc_limit_stop, and if they allow it by the start of a plan that it has already. */
 int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 				  uint32_t reason);
 /* The head of Q is pending for REASON, which is not about nodes. Protects it if the rules above say so. */

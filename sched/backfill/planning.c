@@ -56,7 +56,7 @@ void sch__write_plans(struct sch_cycle *c, Mu__Decided *decision)
 /* The cycle goes on in other queues when Q has stopped, but never counts the jobs that are left in Q. */
 static bool counts_as_ahead(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
-	bool has_stopped = q->halted || (q->blocked && !c->st->config.backfill);
+	bool has_stopped = q->blocked && !c->st->config.backfill;
 
 	if (has_stopped && sch__rank(c->st, job, q->part).key > q->seen_key)
 		return false;
@@ -128,6 +128,11 @@ static bool stands(struct sch_cycle *c, const struct sch_request *request, const
 		view.own = SCH_OWN_CLAIMS;
 	}
 	return sch__line_holds(c->line, &search, plan, plan->from_usec, plan->until_usec);
+}
+
+static bool may_stay(const struct planning *p, const struct sch_view *view, const struct sch_plan *plan)
+{
+	return plan->from_usec >= p->from_usec && stands(p->c, p->request, view, plan);
 }
 
 /* Returns the start, with the nodes in c->pick; 0 if there is none. */
@@ -247,7 +252,7 @@ static void replace(struct planning *p, struct sch_plan *plan)
 	bool is_sooner = start && start < plan->from_usec;
 
 	/* The plans behind it may all stand, as with licenses. Writing the same plan again would never end. */
-	if (!is_sooner && stands(p->c, p->request, &view, plan)) {
+	if (!is_sooner && may_stay(p, &view, plan)) {
 		keep(p, plan);
 		return;
 	}
@@ -280,7 +285,7 @@ static void revise(struct planning *p, uint32_t count, uint32_t wanted)
 		if (p->kept >= wanted ||
 		    !(plan->claim || sch__may_keep_plan(c, p->q, p->job, plan->firm_key != 0)))
 			drop(p, plan);
-		else if ((plan->claim && plan->is_new) || stands(c, p->request, &p->view, plan))
+		else if ((plan->claim && plan->is_new) || may_stay(p, &p->view, plan))
 			improve(p, plan);
 		else
 			replace(p, plan);

@@ -105,7 +105,7 @@ void sch__drop_closed_plans(struct sch_cycle *c)
 bool sch__explain_unvisited(struct sch_cycle *c)
 {
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
-		bool is_stopped = q->halted || (q->blocked && !c->settled);
+		bool is_stopped = q->blocked && !c->settled;
 
 		if (!sch__queue_is_open(q) ? !explain_closed(c, q) : is_stopped && !explain_behind(c, q))
 			return false;
@@ -113,7 +113,7 @@ bool sch__explain_unvisited(struct sch_cycle *c)
 	if (!sch__since(c->st, SCH_LEVEL_REQUESTS))
 		return true;
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
-		if (q->halted || (q->blocked && !c->st->config.backfill))
+		if (q->blocked && !c->st->config.backfill)
 			renew_reasons_behind(c, q);
 	return true;
 }

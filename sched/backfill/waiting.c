@@ -61,29 +61,15 @@ void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const s
 	mu_bits_or(&c->named, nodes);
 }
 
-/* No job behind JOB starts in Q, so none keeps its plan there. Jobs are already being preempted for a claim. */
-static void halt(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
-{
-	struct mu_map_walk walk;
-	uint64_t id = 0;
-
-	block(c, q, job);
-	q->halted = true;
-	q->head = NULL;
-	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
-	for (const struct sch_job *planned; (planned = mu_map_walk_next_u64(&walk, &id)); c->steps++)
-		if (planned->queued && !planned->plan_claim && !sch__cycle_has_passed(c, q, planned))
-			sch__drop_plans(c, q, planned);
-}
-
 void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, uint32_t reason)
 {
 	if (!c->st->accounts.policy.limits || q->passed >= SCH_FULL_VISITS || job->het_count)
 		return;
-	sch__limit_guard_note(c, q, job, reason);
-	if (c->limits_halt && sch__waits_for_assoc_limit(c->st, job, q->part, reason, &c->extra) &&
-	    !sch__cycle_request(c, job, q->part)->notes->reason)
-		halt(c, q, job);
+	if (c->st->config.backfill)
+		sch__limit_guard_note(c, q, job, reason);
+	else if (sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra) &&
+		 !sch__cycle_request(c, job, q->part)->notes->reason)
+		block(c, q, job);
 }
 
 /* ---- from the rows ---- */
@@ -96,7 +82,7 @@ static bool is_about_nodes(uint32_t reason)
 /* The row has the reason of the first partition. In another one, it is worked out while that matters. */
 static uint32_t recalled_reason(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
-	if (sch__first_part(c->st, job) == q->part || (q->blocked && !c->limits_halt))
+	if (sch__first_part(c->st, job) == q->part || q->blocked)
 		return job->reason;
 	uint32_t reason = sch__cycle_obstacle(c, job, q->part);
 
@@ -171,8 +157,8 @@ static void recall_passed(struct sch_cycle *c, struct sch_queue *q)
 	uint64_t key = 0;
 
 	mu_map_walk_from_u64(&walk, &q->part->queue, 0);
-	for (const struct sch_job *job; !q->halted && !sch__queue_is_deep(c, q) &&
-					(job = mu_map_walk_next_u64(&walk, &key)) && key <= q->seen_key;
+	for (const struct sch_job *job;
+	     !sch__queue_is_deep(c, q) && (job = mu_map_walk_next_u64(&walk, &key)) && key <= q->seen_key;
 	     q->passed++) {
 		uint32_t reason = recalled_reason(c, q, job);
 

@@ -360,19 +360,17 @@ static bool defers_to(struct search *s, const struct sch_job *ahead, const struc
 	const struct sch_state *st = s->t.st;
 	struct sch_limit_taker taker = {s->t.job, s->o->part, demand, s->t.until_usec, NULL, &s->t.steps};
 	struct sch_passed_job passed = {.job = ahead, .part = sch__plan_part(st, ahead)};
-	bool halts =
-	    sch__conf(st)->plan_options && mu_conf_SchedulerParameters_assoc_limit_stop(sch__conf(st));
 
-	if (!st->accounts.policy.limits || sch__het_same(ahead, s->t.job))
+	if (!st->accounts.policy.limits || sch__het_same(ahead, s->t.job) || !passed.part)
 		return false;
-	if (halts && passed.part == s->o->part &&
-	    sch__waits_for_assoc_limit(st, ahead, passed.part, ahead->reason, NULL))
-		return true;
-	bool is_protected =
-	    ahead->plan_start_usec || (!sch__waits_for_nodes(ahead) && sch__has_waited_for_limit(st, ahead));
+	if (!st->config.backfill)
+		return passed.part == s->o->part &&
+		       sch__assoc_limit_stops(st, ahead, passed.part, ahead->reason, NULL);
+	bool is_protected = ahead->plan_start_usec ||
+			    (!sch__waits_for_nodes(ahead) &&
+			     sch__is_protected_at_limit(st, ahead, passed.part, ahead->reason, NULL));
 
-	return demand && is_protected && st->config.backfill &&
-	       sch__delays_by_limit(st, &taker, &passed, ahead->plan_start_usec);
+	return demand && is_protected && sch__delays_by_limit(st, &taker, &passed, ahead->plan_start_usec);
 }
 
 static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
