@@ -292,14 +292,50 @@ static void revise(struct planning *p, uint32_t count, uint32_t wanted)
 	}
 }
 
-/* The job has plans in another partition. They move here if it can start sooner. */
-static void take_over(struct planning *p, int64_t planned_usec)
+/* Whether Q has a job other than JOB that is behind HIGH and ahead of LOW. */
+static bool has_job_between(const struct sch_queue *q, const struct sch_job *job, const struct sch_rank *high,
+			    const struct sch_rank *low)
 {
-	struct sch_view view = p->view;
+	struct sch_rank rank = {.tier = q->tier, .key = q->tier == high->tier ? high->key + 1 : 0};
+	const struct sch_job *next = mu_map_next_u64(&q->part->queue, rank.key, &rank.key);
+
+	if (next == job)
+		next = mu_map_next_u64(&q->part->queue, rank.key + 1, &rank.key);
+	return next && sch__is_ahead(high, &rank) && sch__is_ahead(&rank, low);
+}
+
+/* The request for moving a job's plans here from PLANNED_IN. If it ranks higher there, its plans may have pushed back
+ * the jobs that rank in between. Those would return once it has moved, and take its new place, again and again. So it
+ * leaves their nodes out. */
+static const struct sch_request *request_for_move(const struct planning *p, const struct sch_part *planned_in)
+{
+	struct sch_cycle *c = p->c;
+	const struct sch_pool *pool = sch__queue_of(c, planned_in)->pool;
+	struct sch_rank there = sch__rank(c->st, p->job, planned_in);
+	struct sch_request *narrowed = NULL;
+
+	if (pool != p->q->pool || !sch__is_ahead(&there, &p->view.rank))
+		return p->request;
+	for (const struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++) {
+		if (q->pool != pool || !sch__queue_is_open(q) ||
+		    !has_job_between(q, p->job, &there, &p->view.rank))
+			continue;
+		if (!narrowed)
+			narrowed = sch__cycle_copy_request(c, p->request);
+		mu_bits_andnot(&narrowed->nodes, &q->part->nodes);
+	}
+	return narrowed ? narrowed : p->request;
+}
+
+/* The job has PLANS in another partition. They move here if it can start sooner. */
+static void take_over(struct planning *p, const struct sch_plan_summary *plans)
+{
+	struct planning move = *p;
 	uint32_t count = 0;
 
-	view.own = SCH_OWN_NONE;
-	int64_t start = find_new_start(p, &view, planned_usec, &count);
+	move.request = request_for_move(p, plans->part);
+	move.view.own = SCH_OWN_NONE;
+	int64_t start = find_new_start(&move, &move.view, plans->start_usec, &count);
 
 	if (!start)
 		return;
@@ -348,7 +384,7 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	if (is_here)
 		revise(&p, plans.count, wanted);
 	else if (plans.count)
-		take_over(&p, plans.start_usec);
+		take_over(&p, &plans);
 	if (p.kept || !plans.count)
 		extend(&p, wanted);
 	if (p.changed)
