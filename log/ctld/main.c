@@ -536,6 +536,8 @@ int main(int argc, char **argv)
 	/* Answers of megabytes come and go: their memory stays ours instead of being asked for anew each time. */
 	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
 	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
+	/* Without fast bins, free() merges small blocks as it goes, instead of one malloc() merging them all. */
+	(void)mallopt(M_MXFAST, 0);
 	(void)setrlimit(RLIMIT_NOFILE, &files);
 	umask(022);
 	(void)diag_open("musterd", NULL, DIAG_INFO, 1);

@@ -73,6 +73,9 @@ void ctl_decide(struct ctl *c)
 		return;
 	if (c->opt.no_scheduling || c->decide_void_pos == sch_pos(c->st) || !sch_wants_decide(c->st))
 		return;
+	static bool was_put_off;
+	if (ctl_should_put_off(c, &was_put_off))
+		return;
 	mu_arena_reset(&c->scratch);
 	t0 = ctl_mono_usec();
 	ctl_pass_deciding(c, sch_pos(c->st));

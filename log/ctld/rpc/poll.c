@@ -160,6 +160,7 @@ static void log_heard(struct ctl *c)
 		const Mu__NodeRow *row;
 
 		memcpy(name, key, len);
+		sch_release_rows(c->st);
 		row = sch_node(c->st, name);
 		if (!row)
 			continue;
@@ -536,6 +537,8 @@ static void wake_due(struct ctl *c, unsigned budget)
 
 		if (!p || p->deadline_msec > (done < budget ? now : now - LATE_MSEC))
 			return;
+		if (done >= budget && ctl_should_yield(c, done))
+			return;
 		heard_while_late(c, p, now);
 		(void)snprintf(name, sizeof name, "%s", p->node);
 		wake_node(c, name, true);
@@ -558,6 +561,10 @@ void ctl_poll_housekeeping(struct ctl *c)
 	if (c->polls.count && !c->all_nodes_dirty && ctl_sends_agents_away())
 		all_dirty(c);
 	wake_group_waits(c, now);
+	static bool was_put_off;
+
+	if (ctl_should_put_off(c, &was_put_off))
+		return;
 	wake_due(c, POLL_SLICE);
 	if (!c->heard.count && (!ctl_silence_needs_summary(c) || c->in_flight))
 		return;

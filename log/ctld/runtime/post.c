@@ -26,6 +26,16 @@ bool ctl_should_yield(struct ctl *c, unsigned done)
 	return true;
 }
 
+bool ctl_should_put_off(struct ctl *c, bool *was_put_off)
+{
+	bool is_long = !c->closing && c->replica && log_replica_busy_usec(c->replica) >= ITERATION_USEC;
+
+	*was_put_off = is_long && !*was_put_off;
+	if (*was_put_off)
+		uv_async_send(&c->wake);
+	return *was_put_off;
+}
+
 /* Puts LIST, whose last link is TAIL, before the notes that have arrived meanwhile. */
 static void put_back(struct ctl *c, struct ctl_note *list, struct ctl_note **tail)
 {
