@@ -53,11 +53,12 @@ static bool name_fits(const char *name)
 	return name && *name && strlen(name) <= SCH_KEY_MAX;
 }
 
+/* SEEN is NULL if the names are known to differ. */
 static int check_node(const struct sch_state *st, uint32_t level, const Mu__NodeConf *c, size_t order,
 		      struct mu_map *seen, struct mu_err *err)
 {
 	const struct sch_node *old = sch__node_near(st, c->name, order);
-	if (!name_fits(c->name) || mu_map_put_str(seen, c->name, (void *)c))
+	if (!name_fits(c->name) || (seen && mu_map_put_str(seen, c->name, (void *)c)))
 		return mu_fail(err, MU_EINVAL, "Node name \"%s\" is empty, too long, or given twice",
 			       c->name ? c->name : "");
 	if (c->cpus > SCH_CPUS_PER_NODE || c->sockets > SCH_CPUS_PER_NODE || c->threads_per_core > 64 ||
@@ -94,15 +95,26 @@ static int check_parts(const struct sch_state *st, const Mu__Config *c, struct m
 	return rc;
 }
 
+static bool has_same_node_names(const struct sch_state *st, const Mu__Config *c)
+{
+	if (c->n_node != st->node_count)
+		return false;
+	for (size_t i = 0; i < c->n_node; i++)
+		if (!sch__same(st->node[i]->row->name, c->node[i]->name))
+			return false;
+	return true;
+}
+
 static int check_config(const struct sch_state *st, uint32_t level, const Mu__Config *c, struct mu_err *err)
 {
 	struct mu_map seen = {0};
 	int rc = 0;
 	if (c->n_node > SCH_NODES_MAX || c->n_partition > SCH_NODES_MAX)
 		return mu_fail(err, MU_ELIMIT, "More than %u nodes or partitions", SCH_NODES_MAX);
+	bool same_names = has_same_node_names(st, c);
 	for (size_t i = 0; i < c->n_node && !rc; i++)
-		rc = check_node(st, level, c->node[i], i, &seen, err);
-	for (uint32_t i = 0; i < st->node_count && !rc; i++)
+		rc = check_node(st, level, c->node[i], i, same_names ? NULL : &seen, err);
+	for (uint32_t i = 0; i < st->node_count && !rc && !same_names; i++)
 		if (st->node[i]->hold_count && !mu_map_get_str(&seen, st->node[i]->row->name))
 			rc = mu_fail(err, MU_EBUSY, "Node %s has jobs; it cannot be removed",
 				     st->node[i]->row->name);
@@ -287,6 +299,19 @@ static struct consequences compare_config(const struct sch_state *st, const Mu__
 	return changed;
 }
 
+/* Usage must be settled by the old rules before others apply. That rewrites every association. */
+static bool must_settle_usage(const struct sch_state *st, const Mu__Config *c)
+{
+	static const enum mu_conf_key keys[] = {MU_KEY_PriorityDecayHalfLife, MU_KEY_PriorityUsageResetPeriod,
+						MU_KEY_AccountingStorageTRES};
+	if (!sch__since(st, SCH_LEVEL_SLICES))
+		return true;
+	for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+		if (!sch__same(mu_conf_text(sch__conf(st), keys[i]), mu_conf_text(c, keys[i])))
+			return true;
+	return false;
+}
+
 static void recount(struct sch_state *st, struct consequences changed, int sign)
 {
 	if (changed.partition_qos)
@@ -335,6 +360,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	struct mu_map kept = {0};
 	const struct sch_policy *policy = &st->accounts.policy, before = *policy;
 	struct consequences changed = st->jobs.count ? compare_config(st, c) : (struct consequences){0};
+	bool settles_usage = must_settle_usage(st, c);
 	Mu__ConfigRow *old = st->config.row;
 	Mu__ConfigRow row = MU__CONFIG_ROW__INIT;
 	struct mu_hash file_hash;
@@ -350,7 +376,8 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	st->config.row = sch__copy_message(&row.base);
 	mu__config_row__free_unpacked(old, NULL);
 	sch__touch(st, &st->config.rec);
-	sch__usage_settle_all(st); /* By the rules up to now. */
+	if (settles_usage)
+		sch__usage_settle_all(st);
 	sch__config_derive(st);
 	set_nodes(st, c, own_nodes);
 	sch__removed_restore(ev, returning);

@@ -269,6 +269,14 @@ int sch__dynamic_admit(const struct sch_state *st, const Mu__Event *event, struc
 	return rc;
 }
 
+static bool has_dynamic_nodes(const struct sch_state *st)
+{
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (st->node[i]->row->flags & NODE_FLAG_DYNAMIC_NORM)
+			return true;
+	return false;
+}
+
 size_t sch__dynamic_keep(struct sch_ev *ev, Mu__Config *config)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map defined = {0};
@@ -277,6 +285,8 @@ size_t sch__dynamic_keep(struct sch_ev *ev, Mu__Config *config)
 	Mu__NodeConf **kept = mu_arena_alloc(ev->arena, (st->node_count + 1) * sizeof(Mu__NodeConf *));
 	size_t own = config->n_node, count = 0;
 
+	if (!has_dynamic_nodes(st))
+		return own;
 	for (size_t i = 0; i < own; i++)
 		if (config->node[i]->name)
 			mu_map_put_str(&defined, config->node[i]->name, config);
