@@ -24,6 +24,9 @@ LIFETIME_SEC = 4 * 3600
 STEP = "{{ eval {command}; }} >{path}.out 2>{path}.err; echo $? >{path}.code\n"
 # srun and salloc return before their job's resources are free, which would change what the next job is given.
 SETTLE = "wait_for prints '' squeue -h -a -t COMPLETING -o %i\n"
+# For a moment, their job may even show as running. That cannot be told from an allocation that a case leaves on purpose.
+SETTLE_ALLOCATIONS = "wait_for allocations_are_released\n"
+LEAVES_ALLOCATION = re.compile(r"--no-shell|\bp?kill\b|\btimeout\b")
 
 
 def decode(path):
@@ -49,8 +52,9 @@ class Runner:
         harness.wait_until("the end of the case's jobs", 120, ended, 0.03)
 
     def run_shell(self, case):
+        settle = SETTLE if LEAVES_ALLOCATION.search("\n".join(case.commands)) else SETTLE_ALLOCATIONS + SETTLE
         script = self.prelude + "".join(STEP.format(command=shlex.quote(command), path=OUTPUT / str(number))
-                                        + (SETTLE if re.search(r"\b(srun|salloc) ", command) else "")
+                                        + (settle if re.search(r"\b(srun|salloc) ", command) else "")
                                         for number, command in enumerate(case.commands, 1))
         (OUTPUT / "case").write_text(script.replace(clusters.NAME, self.cluster.name), errors="surrogateescape")
         user = pwd.getpwnam(case.user)

@@ -43,6 +43,11 @@ wait_file() { wait_for test -s "$1"; }
 # wait_end JOB: until the job has left the queue.
 wait_end() { wait_for prints '' squeue -h -a -j "$1" -o %i; }
 
+# allocations_are_released: unless some srun or salloc still runs, all running jobs are batch jobs.
+allocations_are_released() {
+	grep -qsxE 'srun|salloc' /proc/[0-9]*/comm || ! squeue -h -a -t RUNNING -O BatchFlag | grep -q '^0'
+}
+
 # wait_acct JOB: until the job has left the queue, and sacct shows it and its steps as ended.
 wait_acct() {
 	wait_end "$1" && wait_for prints $'([0-9][^\n]*\n?)+' sacct -n -P -j "$1" -o End
