@@ -87,8 +87,10 @@ class Site:
         harness.wait_until("job %d to be %s" % (job, state), TIMEOUT_SEC,
                            lambda: self.run("squeue", "-h", "-t", "all", "-j", job, "-o", "%T").strip() == state, 0.3)
 
-    def measure(self, name, action, repeats=1):
-        """Records the longest stall of all repeats, and the least total: the others may include nodes' heartbeats."""
+    def measure(self, name, action, repeats=1, requests=1):
+        """Records the longest stall of all repeats, and the least total: the others may include nodes' heartbeats.
+
+        The total is divided by REQUESTS, for an action that makes more requests at a larger site."""
         stalls, totals, failed = [], [], self.failed
         for _ in range(repeats):
             self.run("sdiag", "--reset")
@@ -97,7 +99,7 @@ class Site:
             self.wait_quiet()
             totals.append(self.cpu_ms() - before)
             stalls.append(self.metrics()["muster_loop_stall_cpu_max_seconds"] * 1e3)
-        self.results[name] = max(stalls), min(totals), self.failed - failed
+        self.results[name] = max(stalls), min(totals) / requests, self.failed - failed
         self.bench.say("%d nodes: %-60s stall %7.1f ms, total %9.1f ms, %d failed", self.nodes, name, *self.results[name])
         return value
 
@@ -154,7 +156,7 @@ def fill(site):
         site.sbatch("-a", "1-%d" % site.nodes, "-c", 16, "-J", "running", "--comment=stay", user=None)
         harness.wait_until("running jobs", TIMEOUT_SEC, lambda: site.metrics()['muster_jobsstate="running"'] > site.nodes, 0.3)
     site.measure("start as many jobs as there are nodes", start_jobs)
-    site.measure("create the reservations", lambda: create_reservations(site))
+    site.measure("create a reservation, mean of all", lambda: create_reservations(site), requests=max(site.reservations - 1, 1))
     job = site.sbatch("-p", "full")
     site.command("submit a tenth of the queue, eligible", "muster bench submit -c 256 -p full --run -n %d" % (site.jobs // 10))
     measure_queries(site, "short", job)
@@ -167,7 +169,8 @@ def fill(site):
 def measure_reads(site, job):
     site.measure("nothing but heartbeats, for 11 s", lambda: time.sleep(11))
     site.command("squeue, sinfo, sacct, sshare, sprio, sdiag, scontrol show", "squeue -u " + USER, "sinfo", "sacct -j %d" % job,
-                 "sshare -U", "sprio -j %d" % job, "sdiag", "scontrol ping", "scontrol show node v1", "scontrol show reservation")
+                 "sshare -U", "sprio -j %d" % job, "sdiag", "scontrol ping", "scontrol show node v1", "scontrol show reservation",
+                 repeats=REPEATS)
 
 
 def measure_small_jobs(site, job):
