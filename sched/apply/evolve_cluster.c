@@ -4,6 +4,7 @@
 #include "proto/schema/fields.h"
 #include "sched/apply/fence.h"
 #include "sched/apply/keep_partitions.h"
+#include "sched/apply/node_labels.h"
 #include "sched/apply/removed.h"
 #include "sched/fault/resume.h"
 #include "sched/job/preempt.h"
@@ -45,6 +46,7 @@
 #include "sched/state/resv.h"
 #include "sched/state/tally.h"
 #include "sched/state/topology.h"
+#include "sched/state/work.h"
 
 /* ---- configuration ---- */
 
@@ -136,21 +138,12 @@ static void initial_state(const struct sch_state *st, Mu__NodeRow *row, const Mu
 		sch__reason_set(st, row, MU__REASON_KIND__OTHER, c->reason, "root");
 }
 
-static bool same_node_conf(const Mu__NodeConf *a, const Mu__NodeConf *b, struct mu_buf *scratch)
-{
-	mu_buf_reset(scratch);
-	mu_pb_pack(&a->base, scratch);
-	size_t len = scratch->len;
-	mu_pb_pack(&b->base, scratch);
-	return scratch->len == 2 * len && memcmp(scratch->data, scratch->data + len, len) == 0;
-}
-
-/* Whether applying C to N would change nothing, as it is for most nodes in most new configurations. A node that had
- * jobs when C came has not got its new inventory yet. */
-static bool is_configured(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
+/* Whether applying C to N would change nothing but its labels. A node that had jobs when C came has not got its new
+ * inventory yet. */
+static bool has_hardware_of(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
 {
 	bool has_inventory = n->hold_count || n->inventory_level == st->cluster->level;
-	return has_inventory && n->row->conf && same_node_conf(n->row->conf, c, &st->scratch->row);
+	return has_inventory && n->row->conf && sch__same_but_labels(n->row->conf, c, &st->scratch->row);
 }
 
 static void set_order(struct sch_state *st, struct sch_node *n, uint32_t order)
@@ -161,13 +154,22 @@ static void set_order(struct sch_state *st, struct sch_node *n, uint32_t order)
 	SCH_SET(n->row, order, order);
 }
 
-static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, uint32_t order)
+/* Sets *DEFERRED if the node's labels are left to a later slice. */
+static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, uint32_t order, bool *deferred)
 {
 	struct sch_node *n = sch__node_near(st, c->name, order);
-	if (n && is_configured(st, n, c)) {
-		set_order(st, n, order);
-		return n;
+	if (n && has_hardware_of(st, n, c)) {
+		bool changes = !sch__same_labels(n->row->conf, c);
+		if (changes && !sch__work_left(st)) {
+			*deferred = true;
+			changes = false;
+		}
+		if (!changes) {
+			set_order(st, n, order);
+			return n;
+		}
 	}
+	sch__work_spend(st, SCH_COST_CHANGE);
 	Mu__NodeConf *conf = sch__copy_message(&c->base);
 	if (n)
 		sch__node_unclass(st, n);
@@ -193,14 +195,15 @@ static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, ui
 	return n;
 }
 
-/* The first OWN nodes of C are the configuration's, and the rest are dynamic. */
-static void set_nodes(struct sch_state *st, const Mu__Config *c, size_t own)
+/* The first OWN nodes of C are the configuration's, and the rest are dynamic. True if labels are left to do. */
+static bool set_nodes(struct sch_state *st, const Mu__Config *c, size_t own)
 {
+	bool deferred = false;
 	struct sch_node **list = sch__alloc(st, c->n_node * sizeof(list[0]));
 	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__node_moments_drop(st, st->node[i]);
 	for (size_t i = 0; i < c->n_node; i++) {
-		list[i] = set_node(st, c->node[i], (uint32_t)i);
+		list[i] = set_node(st, c->node[i], (uint32_t)i, &deferred);
 		if (i < own && list[i]->row->flags & NODE_FLAG_DYNAMIC_NORM) {
 			list[i]->row->flags &= ~(uint32_t)NODE_FLAG_DYNAMIC_NORM;
 			sch__touch(st, &list[i]->rec);
@@ -221,6 +224,7 @@ static void set_nodes(struct sch_state *st, const Mu__Config *c, size_t own)
 	st->by_rank = sch__alloc(st, c->n_node * sizeof(list[0]));
 	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__node_moments_index(st, st->node[i]);
+	return deferred;
 }
 
 /* A partition's nodes as names: given expanded, or as text ("ALL", a host list). */
@@ -379,7 +383,8 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	if (settles_usage)
 		sch__usage_settle_all(st);
 	sch__config_derive(st);
-	set_nodes(st, c, own_nodes);
+	if (set_nodes(st, c, own_nodes))
+		sch__labels_defer(ev);
 	sch__removed_restore(ev, returning);
 	recount(st, changed, -1);
 	for (size_t i = 0; i < c->n_partition; i++)
@@ -722,7 +727,7 @@ static void renumber_nodes(struct sch_state *st, Mu__NodeConf *const *added, siz
 		list[order++] = n;
 	}
 	for (size_t i = 0; i < count; i++, order++) {
-		list[order] = set_node(st, added[i], order);
+		list[order] = set_node(st, added[i], order, &(bool){false});
 		list[order]->row->flags |= NODE_FLAG_DYNAMIC_NORM;
 	}
 	sch__free(st, st->node, st->node_count * sizeof(st->node[0]));

@@ -1,6 +1,7 @@
 /* sched/apply/evolve_node.c: what nodes say of themselves, what operators say of nodes, silence and fencing.
  * A node that fails ends its jobs in the accounts, but what they hold of it stays held until the node's word
  * or its fencing. */
+#include "sched/apply/node_labels.h"
 #include "sched/policy/enroll.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/keys.h"
@@ -719,9 +720,20 @@ static void wake_for_plans(struct sch_state *st)
 }
 
 /* Each node is checked again, since it may have changed or gone. One that is refused does not stop the others. */
+static void follow_weights(struct sch_state *st, const Mu__NodeUpdate *u)
+{
+	if (!u->has_weight)
+		return;
+	sch__rank_all(st);
+	sch__pass_restart(st);
+}
+
 bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
 {
+	if (ev->event->kind_case != MU__EVENT__KIND_NODE_UPDATE)
+		return sch__labels_slice(ev, row);
 	const Mu__NodeUpdate *u = ev->event->node_update;
+	uint32_t first = row->after;
 	wake_for_plans(ev->st);
 	while (row->after < u->n_node && sch__work_left(ev->st)) {
 		Mu__NodeUpdate one = *u;
@@ -737,6 +749,8 @@ bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
 		}
 		SCH_SET(row, after, row->after + 1);
 	}
+	if (row->after != first)
+		follow_weights(ev->st, u);
 	SCH_SET(row, left, (uint32_t)u->n_node - row->after);
 	return row->after >= u->n_node;
 }
@@ -763,19 +777,14 @@ int sch__evolve_node_update(struct sch_ev *ev)
 		rc = sch__power_request(ev, sch__node_effects());
 	if (rc)
 		return rc;
-	/* New weights order all nodes anew, which every slice would have to repeat. */
-	bool in_slices = !power && !u->has_weight;
 	for (uint32_t i = 0; i < u->n_node; i++) {
-		if (in_slices && !sch__work_left(ev->st)) {
+		if (!power && !sch__work_left(ev->st)) {
 			defer_update(ev, i);
 			break;
 		}
 		update_node(ev, u, i);
 	}
-	if (u->has_weight) {
-		sch__rank_all(ev->st);
-		sch__pass_restart(ev->st);
-	}
+	follow_weights(ev->st, u);
 	wake_for_plans(ev->st);
 	return 0;
 }

@@ -757,7 +757,7 @@ static bool act_node(struct story *s, char **word)
 	Mu__NodeUpdate *u = e->node_update = mu_arena_alloc(&s->arena, sizeof(*u));
 	struct mu_err err = {0};
 	mu__node_update__init(u);
-	if (mu_hostlist_expand(word[0], 1000, &s->arena, &u->node, &u->n_node, &err))
+	if (mu_hostlist_expand(word[0], SCH_NODES_MAX, &s->arena, &u->node, &u->n_node, &err))
 		return wrong(s, "%s", err.text);
 	if (!strchr(verb, '='))
 		u->state = mu_arena_strdup(&s->arena, verb);
