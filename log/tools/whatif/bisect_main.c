@@ -22,7 +22,7 @@ static const char USAGE[] =
     "Find the event that made a metric worse. The interval is replayed without each\n"
     "node failure and each change to the configuration, partitions, accounts, limits,\n"
     "reservations or nodes. An event is named as the cause only if its effect also\n"
-    "shows in replays with slightly perturbed run times. TIME is a date or @POSITION.\n"
+    "shows in slightly perturbed replays. TIME is a date or @POSITION.\n"
     "DIR is a controller's StateSaveLocation or a copy (default: this host's).\n"
     "  --metric METRIC   wait:p50, wait:p90, wait:p99, wait:mean or slowdown\n"
     "  --account NAME    measure only this account's jobs\n"

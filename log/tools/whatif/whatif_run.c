@@ -13,6 +13,7 @@
 #include "log/shared/setup.h"
 #include "log/tools/whatif/limit_changes.h"
 #include "log/tools/whatif/whatif_imported.h"
+#include "proto/base/seed.h"
 #include "proto/config/conf_fold.h"
 #include "proto/schema/fields.h"
 #include "proto/value/hostlist.h"
@@ -247,6 +248,31 @@ static int add_nodes(Mu__Config *c, struct mu_arena *arena, const char *word, st
 	return 0;
 }
 
+/* Run times do not break a near tie in priority, which the smallest change can decide the other way in every replay. */
+static void perturb_weights(Mu__Config *c, struct mu_arena *arena, uint64_t seed)
+{
+	static const char *const weights[] = {"PriorityWeightAge",     "PriorityWeightAssoc",	  "PriorityWeightFairshare",
+					      "PriorityWeightJobSize", "PriorityWeightPartition", "PriorityWeightQOS"};
+	enum { PARTS = 100000, SPREAD = PARTS / 100 * SCH_WHATIF_PERTURB_PERCENT };
+	const uint64_t weight_max = UINT32_MAX - 2;
+	struct mu_seed random;
+
+	mu_seed_init(&random, seed);
+	for (size_t i = 0; i < sizeof weights / sizeof *weights; i++) {
+		uint64_t parts = PARTS - SPREAD + mu_seed_below(&random, 2 * SPREAD + 1);
+		const char *stored = mu_conf_stored_by_name(c, weights[i]);
+		Mu__KeyValue key = MU__KEY_VALUE__INIT;
+
+		if (!stored)
+			continue;
+		uint64_t weight = (strtoull(stored, NULL, 10) * parts + PARTS / 2) / PARTS;
+
+		key.key = (char *)weights[i];
+		key.value = mu_arena_printf(arena, "%llu", (unsigned long long)(weight < weight_max ? weight : weight_max));
+		set_key(c, arena, &key);
+	}
+}
+
 static int alter(void *arg, const Mu__Config *was, struct mu_arena *arena, Mu__Config **ret,
 		 struct mu_err *err)
 {
@@ -267,6 +293,8 @@ static int alter(void *arg, const Mu__Config *was, struct mu_arena *arena, Mu__C
 			code = set_one(c, arena, r->rules.set[i], err);
 	for (size_t i = 0; i < r->rules.add_count && !code; i++)
 		code = add_nodes(c, arena, r->rules.add[i], err);
+	if (!code && r->rules.seed)
+		perturb_weights(c, arena, r->rules.seed);
 	if (!code)
 		*ret = mu_conf_fold(c, arena);
 	return code;
@@ -442,7 +470,7 @@ int whatif_tell(struct view *v, const struct whatif_rules *rules, int64_t from_u
 	*ret = (struct whatif_run){.rules = *rules, .view = v, .from_usec = from_usec, .to_usec = to_usec,
 				   .asked_from_usec = from_usec, .asked_to_usec = to_usec};
 	ret->change = (struct sch_whatif_change){
-	    .alter = rules->add_count || rules->conf ? alter : NULL,
+	    .alter = rules->add_count || rules->conf || rules->seed ? alter : NULL,
 	    .arg = ret,
 	    .drop = rules->drop,
 	    .drop_count = rules->drop_count,
