@@ -28,6 +28,7 @@
 #include "query/read/usage.h"
 
 enum { GROUPS_MAX = 1000000, NODE_LIFE_PAGE = 1000, RESV_LIFE_MAX = 100000, JOB_LIFE_MAX = 20000 };
+enum { SERIES_BORDERS_MAX = 128, SERIES_VALUES_PER_GROUP = 16 /* take about the memory of a group */ };
 
 #define SEC INT64_C(1000000)
 
@@ -165,6 +166,18 @@ static uint32_t size_of(const Mu__Query *q, uint32_t cpus)
 	return size;
 }
 
+static void begin_series(struct usage *u, Mu__UsageRow *r)
+{
+	const Mu__Query *q = u->a->query;
+
+	if (!q->slim || q->n_series_border_sec < 2)
+		return;
+	r->n_cpu_series = r->n_gpu_series = q->n_series_border_sec - 1;
+	r->cpu_series = mu_arena_alloc(u->a->arena, r->n_cpu_series * sizeof *r->cpu_series);
+	r->gpu_series = mu_arena_alloc(u->a->arena, r->n_gpu_series * sizeof *r->gpu_series);
+	u->groups += r->n_cpu_series / SERIES_VALUES_PER_GROUP;
+}
+
 /* The group that the job belongs to: of equal account, user, partition, QOS, wckey, reservation and number of
  * CPUs. A slim query does not tell partitions, QOS and sizes apart. */
 static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpus)
@@ -194,6 +207,7 @@ static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpu
 	r->has_cpus = r->has_jobs = r->has_uid = 1;
 	r->cpus = size;
 	r->uid = j->uid;
+	begin_series(u, r);
 	mu_map_put(&u->group, key.b, sizeof key.b, r);
 	u->groups++;
 	return r;
@@ -241,6 +255,31 @@ static int64_t held_sec(const struct usage *u, const Mu__JobRow *j, int64_t from
 	for (size_t i = 0; i < u->stills && last > first; i++)
 		sec -= overlap(u->still[i].from, u->still[i].to, first, last);
 	return sec;
+}
+
+static int64_t gpus_of(const Mu__AllocNode *alloc)
+{
+	int64_t count = 0;
+
+	for (size_t i = 0; i < alloc->n_gres; i++)
+		if (alloc->gres[i]->name && strcmp(alloc->gres[i]->name, "gpu") == 0)
+			count += (int64_t)alloc->gres[i]->count;
+	return count;
+}
+
+/* Divides the time in which J held CPUS and GPUS among the intervals of R's series, if it has any. */
+static void add_to_series(const struct usage *u, Mu__UsageRow *r, const Mu__JobRow *j, int64_t cpus, int64_t gpus)
+{
+	const int64_t *border = u->a->query->series_border_sec;
+
+	for (size_t i = 0; i < r->n_cpu_series; i++) {
+		int64_t from = border[i] > u->from ? border[i] : u->from;
+		int64_t to = border[i + 1] < u->to ? border[i + 1] : u->to;
+		int64_t sec = to > from ? held_sec(u, j, from, to) : 0;
+
+		r->cpu_series[i] += sec * cpus;
+		r->gpu_series[i] += sec * gpus;
+	}
 }
 
 /* ---- nodes ---- */
@@ -564,8 +603,11 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 	    j && j->start_usec && floor_sec(j->start_usec) >= u->from && floor_sec(j->start_usec) < u->to;
 	if (sec || began) {
 		uint32_t cpus = 0;
-		for (size_t i = 0; i < j->n_alloc; i++)
+		int64_t gpus = 0;
+		for (size_t i = 0; i < j->n_alloc; i++) {
 			cpus += j->alloc[i]->cpus;
+			gpus += gpus_of(j->alloc[i]);
+		}
 		Mu__UsageRow *r = row_of(u, j, cpus ? cpus : j->cpus_total);
 		r->jobs += began;
 		for (size_t i = 0; i < j->n_alloc && sec; i++) {
@@ -575,6 +617,7 @@ static int take_job(struct answer *a, struct mu_view hist_row)
 		}
 		if (sec) {
 			add(u, r, "billing", sec * (int64_t)(j->billing ? j->billing : cpus));
+			add_to_series(u, r, j, cpus, gpus);
 			unused_devices(u, r, row, sec);
 		}
 	}
@@ -645,7 +688,8 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 	const Mu__UsageRow *idle = message_of(run->unused, &mu__usage_row__descriptor, arena);
 	Mu__AllocNode alloc = MU__ALLOC_NODE__INIT;
 	struct rollup_node node;
-	Mu__JobRow job; /* node_held reads only its times */
+	Mu__JobRow job; /* node_held and add_to_series read only its times */
+	int64_t cpus = 0, gpus = 0;
 
 	job.start_usec = run->start_sec * SEC;
 	job.end_usec = run->end_sec * SEC;
@@ -661,7 +705,10 @@ static void run_held(struct usage *u, Mu__UsageRow *r, struct rollup_reader *rea
 			node.name->resolved = mu_map_get(&u->node, node.name->bytes.data, node.name->bytes.len);
 		add_alloc(u, r, &alloc, sec);
 		node_held(u, node.name->resolved, &job, &alloc, sec);
+		cpus += alloc.cpus;
+		gpus += r->n_gpu_series ? gpus_of(&alloc) : 0;
 	}
+	add_to_series(u, r, &job, cpus, gpus);
 	add(u, r, "billing", sec * run->billing);
 	for (size_t i = 0; idle && i < idle->n_unused; i++)
 		add_to(u, &r->unused, &r->n_unused, idle->unused[i]->name, idle->unused[i]->count);
@@ -932,6 +979,8 @@ static int note_first_record(struct usage *u)
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	uint8_t from[1] = {'E'}, to[9] = {'E'};
 
+	u->total->has_capacity_from_usec = 1;
+	u->total->capacity_from_usec = u->total->start_usec;
 	mu_put_be64(to + 1, (uint64_t)u->total->start_usec);
 	view__scan(u->a->source.v, u->a->source.snapshot, VIEW_INDEX, (struct mu_view){from, sizeof from},
 		   (struct mu_view){to, sizeof to}, &scan);
@@ -949,6 +998,9 @@ int answer_usage(struct answer *a)
 	if (!a->query->from_usec || !a->query->to_usec || a->query->to_usec <= a->query->from_usec)
 		return mu_fail(a->err, MU_EINVAL,
 			       "a time range is required, and its end must be after its start");
+	if (a->query->n_series_border_sec > SERIES_BORDERS_MAX)
+		return mu_fail(a->err, MU_EINVAL, "a series has %zu borders, but may have at most %d",
+			       a->query->n_series_border_sec, SERIES_BORDERS_MAX);
 	if (a->query->after_key.len)
 		return 0; /* one page */
 	u.from = floor_sec(a->query->from_usec);
