@@ -216,26 +216,31 @@ static void put_table(struct mu_json *json, const char *table, const char *colum
 	json_array_end(json);
 }
 
+static void put_report(struct mu_json *json, const struct report *r)
+{
+	json_number(json, "from_usec", r->from_usec);
+	json_number(json, "to_usec", r->to_usec);
+	put_figures(json, &r->total);
+	put_table(json, "accounts", "account", &r->accounts);
+	put_table(json, "nodes", "node", &r->nodes);
+}
+
 static void print_json(const struct report *r)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
 	struct mu_json json = json_line(&line);
 
-	json_number(&json, "from_usec", r->from_usec);
-	json_number(&json, "to_usec", r->to_usec);
-	put_figures(&json, &r->total);
-	put_table(&json, "accounts", "account", &r->accounts);
-	put_table(&json, "nodes", "node", &r->nodes);
-	(void)fputs(json_line_end(&json), stdout);
+	put_report(&json, r);
+	(void)fputs(json_line_end(&json), r->cli->out);
 }
 
-static void print_table(const char *column, const struct mu_map *sums)
+static void print_table(FILE *out, const char *column, const struct mu_map *sums)
 {
 	const uint8_t *key = NULL;
 	size_t len = 0;
 
-	printf("\n%-16s %-12s %6s %11s %7s %11s %11s %14s\n", column, "CAUSE", "RUNS", "GPU_HOURS", "RESUMED",
-	       "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS");
+	fprintf(out, "\n%-16s %-12s %6s %11s %7s %11s %11s %14s\n", column, "CAUSE", "RUNS", "GPU_HOURS",
+		"RESUMED", "MEAN_WAIT", "MAX_WAIT", "WAIT_GPU_HOURS");
 	for (const struct sum *sum = mu_map_seek(sums, NULL, 0, 0, &key, &len); sum;
 	     sum = mu_map_seek(sums, key, len, 1, &key, &len)) {
 		char mean[32] = "-", longest[32] = "-";
@@ -244,9 +249,10 @@ static void print_table(const char *column, const struct mu_map *sums)
 			mu_span_print(sum->resume_usec / (int64_t)sum->resumed / 1000000, 0, mean);
 			mu_span_print(sum->longest_resume_usec / 1000000, 0, longest);
 		}
-		printf("%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f\n", *sum->name ? sum->name : "-",
-		       mu_run_cause_name(sum->cause), (unsigned long long)sum->runs, sum->gpu_hours,
-		       (unsigned long long)sum->resumed, mean, longest, sum->waiting_gpu_hours);
+		fprintf(out, "%-16s %-12s %6llu %11.2f %7llu %11s %11s %14.2f\n",
+			*sum->name ? sum->name : "-", mu_run_cause_name(sum->cause),
+			(unsigned long long)sum->runs, sum->gpu_hours, (unsigned long long)sum->resumed, mean,
+			longest, sum->waiting_gpu_hours);
 	}
 }
 
@@ -256,12 +262,34 @@ static void print_text(const struct report *r)
 
 	mu_date_print(r->from_usec, &cli_zone, from);
 	mu_date_print(r->to_usec, &cli_zone, to);
-	printf("Runs interrupted from %s to %s: %llu, with %.2f GPU-hours. Resumed: %llu.\n", from, to,
-	       (unsigned long long)r->total.runs, r->total.gpu_hours, (unsigned long long)r->total.resumed);
+	fprintf(r->cli->out, "Runs interrupted from %s to %s: %llu, with %.2f GPU-hours. Resumed: %llu.\n",
+		from, to, (unsigned long long)r->total.runs, r->total.gpu_hours,
+		(unsigned long long)r->total.resumed);
 	if (!r->found.len)
 		return;
-	print_table("ACCOUNT", &r->accounts);
-	print_table("NODE", &r->nodes);
+	print_table(r->cli->out, "ACCOUNT", &r->accounts);
+	print_table(r->cli->out, "NODE", &r->nodes);
+}
+
+static void report_done(struct report *r)
+{
+	mu_arena_free(&r->scratch);
+	mu_buf_free(&r->found);
+	mu_buf_free(&r->shrunk);
+	mu_map_clear(&r->restarts);
+	mu_map_clear(&r->accounts);
+	mu_map_clear(&r->nodes);
+}
+
+int interruptions_report(struct cli *c, int64_t from_usec, int64_t to_usec, struct mu_json *json,
+			 struct mu_err *err)
+{
+	MU_CLEANUP(report_done) struct report r = {.cli = c, .from_usec = from_usec, .to_usec = to_usec};
+	int rc = collect(&r, err);
+
+	if (!rc)
+		put_report(json, &r);
+	return rc;
 }
 
 int muster_interruptions(struct cli *c, size_t count, char **words)
@@ -283,11 +311,6 @@ int muster_interruptions(struct cli *c, size_t count, char **words)
 		cli_error(c, "%s", err.text);
 	else
 		(json ? print_json : print_text)(&r);
-	mu_arena_free(&r.scratch);
-	mu_buf_free(&r.found);
-	mu_buf_free(&r.shrunk);
-	mu_map_clear(&r.restarts);
-	mu_map_clear(&r.accounts);
-	mu_map_clear(&r.nodes);
+	report_done(&r);
 	return failed;
 }

@@ -21,6 +21,7 @@
 #include "proto/value/states.h"
 
 enum { NODES_MAX = 65536, GPUS_MAX = 1024, DEFAULT_BURST_SEC = 6 * 3600 };
+static const double default_alpha = 0.01;
 
 struct search {
 	struct cli *cli;
@@ -129,41 +130,46 @@ static const char *drain_command(struct cli *c, const struct suspect *x)
 	    node, x->gpu_count ? " GPU " : "", gpu_list(c, x), x->failures, x->runs);
 }
 
+static void put_report(struct mu_json *j, const struct search *s, const struct suspect_report *r)
+{
+	json_number(j, "from_usec", s->from_usec);
+	json_number(j, "to_usec", s->to_usec);
+	json_real(j, "alpha", s->alpha);
+	json_unsigned(j, "runs", r->runs);
+	json_unsigned(j, "failures", r->failures);
+	json_unsigned(j, "runs_left_out", r->left_out);
+	json_unsigned(j, "nodes_tested", r->nodes);
+	json_unsigned(j, "gpus_tested", r->gpus);
+	json_array(j, "suspects");
+	for (const struct suspect *x = r->suspect; r->count && x < r->suspect + r->count; x++) {
+		json_object(j, NULL);
+		json_text(j, "node", x->node);
+		json_array(j, "gpus");
+		for (size_t i = 0; i < x->gpu_count; i++)
+			json_number(j, NULL, x->gpu[i]);
+		json_array_end(j);
+		json_unsigned(j, "runs", x->runs);
+		json_unsigned(j, "failures", x->failures);
+		json_fixed(j, "expected_failures", x->expected, 1);
+		json_unsigned(j, "users", x->users);
+		json_real(j, "p_value", x->p_value);
+		json_array(j, "example_jobs");
+		for (size_t i = 0; i < x->example_count; i++)
+			json_unsigned(j, NULL, x->example[i]);
+		json_array_end(j);
+		json_text(j, "drain_command", drain_command(s->cli, x));
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
 static void print_json(const struct search *s, const struct suspect_report *r)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf line = {0};
 	struct mu_json j = json_line(&line);
 
-	json_number(&j, "from_usec", s->from_usec);
-	json_number(&j, "to_usec", s->to_usec);
-	json_real(&j, "alpha", s->alpha);
-	json_unsigned(&j, "runs", r->runs);
-	json_unsigned(&j, "failures", r->failures);
-	json_unsigned(&j, "runs_left_out", r->left_out);
-	json_unsigned(&j, "nodes_tested", r->nodes);
-	json_unsigned(&j, "gpus_tested", r->gpus);
-	json_array(&j, "suspects");
-	for (const struct suspect *x = r->suspect; r->count && x < r->suspect + r->count; x++) {
-		json_object(&j, NULL);
-		json_text(&j, "node", x->node);
-		json_array(&j, "gpus");
-		for (size_t i = 0; i < x->gpu_count; i++)
-			json_number(&j, NULL, x->gpu[i]);
-		json_array_end(&j);
-		json_unsigned(&j, "runs", x->runs);
-		json_unsigned(&j, "failures", x->failures);
-		json_fixed(&j, "expected_failures", x->expected, 1);
-		json_unsigned(&j, "users", x->users);
-		json_real(&j, "p_value", x->p_value);
-		json_array(&j, "example_jobs");
-		for (size_t i = 0; i < x->example_count; i++)
-			json_unsigned(&j, NULL, x->example[i]);
-		json_array_end(&j);
-		json_text(&j, "drain_command", drain_command(s->cli, x));
-		json_object_end(&j);
-	}
-	json_array_end(&j);
-	(void)fputs(json_line_end(&j), stdout);
+	put_report(&j, s, r);
+	(void)fputs(json_line_end(&j), s->cli->out);
 }
 
 static void print_text(const struct search *s, const struct suspect_report *r)
@@ -172,30 +178,58 @@ static void print_text(const struct search *s, const struct suspect_report *r)
 
 	mu_date_print(s->from_usec, &cli_zone, from);
 	mu_date_print(s->to_usec, &cli_zone, to);
-	printf("%zu runs ended from %s to %s, and %zu failed. Tested: %zu nodes, %zu GPUs.\n", r->runs, from,
-	       to, r->failures, r->nodes, r->gpus);
+	fprintf(s->cli->out, "%zu runs ended from %s to %s, and %zu failed. Tested: %zu nodes, %zu GPUs.\n",
+		r->runs, from, to, r->failures, r->nodes, r->gpus);
 	if (r->left_out)
-		printf("%zu runs were left out because they follow another of the same user on the same "
-		       "node; --burst 0 counts them.\n",
-		       r->left_out);
+		fprintf(s->cli->out,
+			"%zu runs were left out because they follow another of the same user on the same "
+			"node; --burst 0 counts them.\n",
+			r->left_out);
 	if (!r->count) {
-		printf("No node or GPU fails more often than chance (corrected p-value at most %g).\n",
-		       s->alpha);
+		fprintf(s->cli->out,
+			"No node or GPU fails more often than chance (corrected p-value at most %g).\n",
+			s->alpha);
 		return;
 	}
-	printf("\n%-16s %-5s %6s %6s %8s %5s %8s  %s\n", "NODE", "GPU", "RUNS", "FAILED", "EXPECTED", "USERS",
-	       "P-VALUE", "EXAMPLE JOBS");
+	fprintf(s->cli->out, "\n%-16s %-5s %6s %6s %8s %5s %8s  %s\n", "NODE", "GPU", "RUNS", "FAILED",
+		"EXPECTED", "USERS", "P-VALUE", "EXAMPLE JOBS");
 	for (const struct suspect *x = r->suspect; x < r->suspect + r->count; x++) {
-		printf("%-16s %-5s %6u %6u %8.1f %5u %8.1e  ", x->node,
-		       x->gpu_count ? gpu_list(s->cli, x) : "-", x->runs, x->failures, x->expected, x->users,
-		       x->p_value);
+		fprintf(s->cli->out, "%-16s %-5s %6u %6u %8.1f %5u %8.1e  ", x->node,
+			x->gpu_count ? gpu_list(s->cli, x) : "-", x->runs, x->failures, x->expected, x->users,
+			x->p_value);
 		for (size_t i = 0; i < x->example_count; i++)
-			printf("%s%u", i ? "," : "", x->example[i]);
-		printf("\n");
+			fprintf(s->cli->out, "%s%u", i ? "," : "", x->example[i]);
+		fprintf(s->cli->out, "\n");
 	}
-	printf("\nTo drain:\n");
+	fprintf(s->cli->out, "\nTo drain:\n");
 	for (size_t i = 0; i < r->count; i++)
-		printf("  %s\n", drain_command(s->cli, &r->suspect[i]));
+		fprintf(s->cli->out, "  %s\n", drain_command(s->cli, &r->suspect[i]));
+}
+
+static void search_done(struct search *s)
+{
+	suspect_data_free(s->data);
+	mu_arena_free(&s->scratch);
+	mu_buf_free(&s->uses);
+}
+
+int suspects_report(struct cli *c, int64_t from_usec, int64_t to_usec, struct mu_json *json,
+		    struct mu_err *err)
+{
+	MU_CLEANUP(search_done)
+	struct search s = {.cli = c,
+			   .from_usec = from_usec,
+			   .to_usec = to_usec,
+			   .alpha = default_alpha,
+			   .data = suspect_data_new()};
+	int rc = read_records(&s, err);
+
+	if (rc)
+		return rc;
+	struct suspect_report report = suspect_find(s.data, s.alpha, DEFAULT_BURST_SEC * INT64_C(1000000));
+
+	put_report(json, &s, &report);
+	return 0;
 }
 
 /* ---- the command ---- */
@@ -210,7 +244,7 @@ static int read_options(struct search *s, const struct options *o, struct mu_err
 
 	if (period_parse(o->from, o->to, &s->from_usec, &s->to_usec, err))
 		return MU_EINVAL;
-	s->alpha = o->alpha ? strtod(o->alpha, &end) : 0.01;
+	s->alpha = o->alpha ? strtod(o->alpha, &end) : default_alpha;
 	if ((end && *end) || !(s->alpha > 0 && s->alpha < 1))
 		return mu_fail(err, MU_EINVAL,
 			       "--alpha is \"%s\", but must be a number between 0 and 1, such as 0.05",
@@ -263,8 +297,6 @@ int muster_suspects(struct cli *c, size_t count, char **words)
 		(o.json ? print_json : print_text)(&s, &report);
 		note_private_data(c, &report);
 	}
-	suspect_data_free(s.data);
-	mu_arena_free(&s.scratch);
-	mu_buf_free(&s.uses);
+	search_done(&s);
 	return rc != 0;
 }
