@@ -9,6 +9,7 @@ from openapi_check import import_debian_module
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
          "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-dev-shm-usage",
          "--disable-crash-reporter", "--window-size=1440,1000"]
+PHONE_WIDTH = 390
 
 
 class Browser:
@@ -74,13 +75,17 @@ class Browser:
         return [entry["message"] for entry in self.driver.get_log("browser") if entry["source"] != "network"]
 
     def fits_width(self, width, name):
-        """Whether the page needs no horizontal scrolling in a window of WIDTH. Takes a screenshot of its whole height."""
+        """Whether the page needs no horizontal scrolling in a window of WIDTH, nor on a phone any of its tables.
+
+        Takes a screenshot of its whole height."""
         def resize(height):
             self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride",
                                         {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False})
         resize(600)
         resize(self.script("return document.documentElement.scrollHeight"))
         fits = self.script("return document.documentElement.scrollWidth") <= width
+        if width <= PHONE_WIDTH:
+            fits = fits and not self.script("return [...document.querySelectorAll('.scroll')].some(e => e.scrollWidth > e.clientWidth)")
         self.screenshot("%s-%d" % (name, width))
         self.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
         return fits

@@ -110,7 +110,7 @@ def visit_other_views(b, c):
         check_layout(b, re.sub(r"\W+", "-", address[1:]))
     b.go("/whatif")
     b.type("[name=add_nodes]", "n[3-4]=n1", b.keys.ENTER)
-    b.wait_for("#result", "Jobs that start sooner\n1")
+    b.wait_for("#result", "Jobs that start sooner\n1", "Chance explains up to")
     check_layout(b, "whatif")
     c.run("scontrol", "update", "nodename=n2", "state=resume").ok()
 

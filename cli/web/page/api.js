@@ -1,6 +1,7 @@
 // Requests to muster-web, and the token that they carry. The token lasts as long as the browser tab.
 
 const TOKEN_KEY = "muster-token";
+const THROTTLE_MSEC = 60000;
 
 export class ApiError extends Error {
   /** @param {number} status 0 if no reply came @param {string} message @param {boolean} isProxyToken whether the proxy's token was refused */
@@ -69,3 +70,18 @@ export const get = (path, params = {}) => request("GET", path, params);
  * @param {string} path @param {Params} params
  */
 export const getIfAllowed = (path, params) => get(path, params).catch((error) => (error.status === 403 ? null : Promise.reject(error)));
+
+/**
+ * For a view that is costly to load and changes slowly: at one address it is loaded once a minute at most.
+ * @param {View["load"]} load @returns {View["load"]}
+ */
+export function throttled(load) {
+  let loaded = { address: "", msec: 0 };
+  return async (moment, params) => {
+    const address = `?${params}`;
+    if (address === loaded.address && performance.now() - loaded.msec < THROTTLE_MSEC) return;
+    loaded = { address: "", msec: 0 };
+    await load(moment, params);
+    loaded = { address, msec: performance.now() };
+  };
+}

@@ -6,7 +6,10 @@ import { mayOpen } from "./rights.js";
 import { button, h, update } from "./ui/dom.js";
 import { toggleTheme } from "./ui/theme.js";
 
-const TABS = { jobs: "My jobs", timeline: "Timeline", queue: "Queue", nodes: "Nodes", usage: "Usage", whatif: "What-if", audit: "Audit", health: "Health" };
+const TABS = {
+  jobs: "My jobs", timeline: "Timeline", queue: "Queue", nodes: "Nodes", usage: "Usage", shares: "Fair share", faults: "Faults",
+  whatif: "What-if", audit: "Audit", health: "Health",
+};
 
 function createSearch() {
   const input = h("input", { id: "search", type: "search", placeholder: "Job ID or node  ( / )", "aria-label": "Go to a job or node" });

@@ -36,22 +36,33 @@ interface Totals {
 }
 interface PlanReply extends ChartReply { totals: Totals }
 
-interface StateChange { pos: number; time_usec: number; event: string; user: string; state: string; detail: string }
+interface StateChange {
+  pos: number; time_usec: number; event: string; user: string; state: string; detail: string; count: number; last_time_usec: number;
+}
 interface Changes { change_count: number; changes: StateChange[] }
 interface JobReply extends Reply, Changes { job: Job; qos: string; exit_code: number; signal: number; memory_mib: number; imported: boolean }
 interface NodeReply extends Reply, Changes {
   node: {
     name: string; state: string; reason: string; cpus: number; cpus_allocated: number; memory_mib: number;
-    memory_allocated_mib: number; gres: string; gres_used: string;
+    memory_allocated_mib: number; gres: string; gres_used: string; gpus: number; gpus_free: number;
   };
 }
 
-interface NodesReply extends Reply { total: number; offset: number; nodes: NodeReply["node"][] }
+interface PartitionGpus { name: string; gpus: number; gpus_free: number; most_gpus_free: number }
+interface NodesReply extends Reply { total: number; offset: number; nodes: NodeReply["node"][]; partitions: PartitionGpus[] }
 interface OptionalNumber { set: boolean; infinite: boolean; number: number }
 interface Partition {
   name: string; default: boolean; partition: { state: string[] }; nodes: { configured: string }; cpus: { total: number };
   defaults: { time: OptionalNumber }; maximums: { time: OptionalNumber; nodes: OptionalNumber }; qos: { assigned: string };
   accounts: { allowed: string; deny: string };
+}
+interface Reservation {
+  name: string; state: string; start_time: OptionalNumber; end_time: OptionalNumber; node_list: string; users: string; groups: string;
+  accounts: string; flags: string[];
+}
+interface Share {
+  name: string; parent: string; partition: string; type: string[]; shares: OptionalNumber; shares_normalized: OptionalNumber;
+  effective_usage: number; usage: number; fairshare: { factor: number };
 }
 interface UsersReply { users: { administrator_level: string[]; coordinators: { name: string }[] }[] }
 
@@ -79,7 +90,7 @@ interface Cause { reason: string; meaning: string | null; usec: number; blocking
 interface WaitPeriod { from_usec: number; to_usec: number | null; reason: string; event: EventId | null; obstacles: Obstacle[] }
 interface WhyReply extends Reply {
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
-  summary: string | null; policy: string | null;
+  summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;
   periods: WaitPeriod[]; started_by: EventId | null; runs: Run[];
 }
@@ -96,19 +107,33 @@ interface EntryReply extends Reply { position: number | null; time_usec: number 
 interface AuditReply extends Reply { total: number; offset: number; acts: LogEvent[] }
 
 interface Usage { account: string; user: string; jobs: number; cpu_sec: number; gpu_sec: number; idle_gpu_sec: number }
+interface UsageBranch extends Usage { is_user: boolean; parent: string; depth: number }
 interface UsageReply extends Reply {
+  has_capacity: boolean; ancestors: string[]; tree: UsageBranch[]; offset: number; total: number; cpu_series: number[]; gpu_series: number[];
   allocated: Usage; capacity: Usage; down: Usage; account_count: number; accounts: Usage[]; users: Usage[];
 }
 
+interface Interruptions { runs: number; gpu_hours: number; resumed: number; mean_resume_usec: number | null }
+interface InterruptionRow extends Interruptions { cause: string; account?: string; node?: string }
+interface InterruptionsReply extends Reply, Interruptions { accounts: InterruptionRow[]; nodes: InterruptionRow[] }
+interface Suspect {
+  node: string; gpus: number[]; runs: number; failures: number; expected_failures: number; users: number; p_value: number; example_jobs: number[];
+}
+interface SuspectsReply extends Reply { runs: number; failures: number; runs_left_out: number; suspects: Suspect[] }
+
+interface Sample { mean: number; min: number; max: number }
+interface WaitRange { without: Sample; with: Sample; difference: number; margin: number; effect: boolean }
+interface Demand { cpu_hours: number; gpu_hours: number }
 interface Waits { started: number; wait_sec: number }
-interface WaitComparison { name: string; jobs: number; sooner: number; later: number; real: Waits; what_if: Waits }
+interface WaitComparison { name: string; jobs: number; sooner: number; later: number; real: Waits; what_if: Waits; wait_mean_range?: WaitRange }
 type Measure = "pending" | "cpus" | "gpus";
 interface MovedJob {
   job_id: number; id: string; user: string; account: string; cpus: number; gpus: number; submit_usec: number;
   real: { start_usec: number }; what_if: { start_usec: number };
 }
 interface WhatIfReply extends Reply {
-  from_usec: number; to_usec: number; all: WaitComparison;
+  from_usec: number; to_usec: number; all: WaitComparison; replays: number; refused: number; horizon_usec?: number; imported?: boolean;
+  change_alone?: { sooner: number; later: number }; demand?: { earlier: Demand; later: Demand; grew: boolean };
   accounts: WaitComparison[];
   users: WaitComparison[]; shapes: WaitComparison[]; same_start: number; real: Record<Measure, number[]>; what_if: Record<Measure, number[]>; moved: MovedJob[];
 }

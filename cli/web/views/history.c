@@ -27,16 +27,11 @@ static int read_changes(struct web_request *r, Mu__Query *query, struct changes 
 			     &r->err);
 }
 
-static void write_change(struct mu_json *j, const Mu__Moment *m)
+/* The members that the page shows of a change, without its time. */
+static void write_description(struct mu_json *j, const Mu__Moment *m)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf cause = {0};
 	char state[STATE_BYTES];
 
-	life_cause(m, &cause);
-	json_object(j, NULL);
-	json_unsigned(j, "pos", m->pos);
-	json_number(j, "time_usec", m->time_usec);
-	json_text(j, "cause", (const char *)cause.data);
 	json_text(j, "event", m->event ? mu_event_type(m->event).name : NULL);
 	json_text(j, "user", m->verifier && strcmp(m->verifier, "controller") != 0 ? m->user : NULL);
 	if (m->node) {
@@ -49,19 +44,54 @@ static void write_change(struct mu_json *j, const Mu__Moment *m)
 			  m->job->state == JOB_PENDING ? mu_job_reason_word(m->job->reason)
 						       : m->job->node_list);
 	}
+}
+
+static bool look_alike(const Mu__Moment *a, const Mu__Moment *b)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf first = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf second = {0};
+
+	if (!b->node && !b->job)
+		return false;
+	write_description(&(struct mu_json){.out = &first, .compact = true}, a);
+	write_description(&(struct mu_json){.out = &second, .compact = true}, b);
+	return first.len == second.len && memcmp(first.data, second.data, first.len) == 0;
+}
+
+/* One row for the COUNT changes from FIRST on. */
+static void write_change(struct mu_json *j, Mu__Moment *const *first, size_t count)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf cause = {0};
+	const Mu__Moment *m = *first;
+
+	life_cause(m, &cause);
+	json_object(j, NULL);
+	json_unsigned(j, "pos", m->pos);
+	json_number(j, "time_usec", m->time_usec);
+	json_text(j, "cause", (const char *)cause.data);
+	write_description(j, m);
+	json_unsigned(j, "count", count);
+	json_number(j, "last_time_usec", first[count - 1]->time_usec);
 	json_object_end(j);
 }
 
-/* The latest comes first. */
-static void write_changes(struct mu_json *j, struct changes changes)
+/* The latest comes first. With FOLD, consecutive changes that look alike are one row. */
+static void write_changes(struct mu_json *j, struct changes changes, bool fold)
 {
+	size_t end = changes.count;
+
 	json_unsigned(j, "change_count", changes.count);
 	json_array(j, "changes");
-	for (size_t i = 0; i < changes.count && i < CHANGES_MAX; i++) {
-		const Mu__Moment *m = changes.item[changes.count - 1 - i];
+	for (size_t rows = 0; end && rows < CHANGES_MAX; rows++) {
+		size_t start = end - 1;
+		const Mu__Moment *last = changes.item[start];
 
-		if (m->node || m->job)
-			write_change(j, m);
+		if (last->node || last->job) {
+			while (fold && start && look_alike(last, changes.item[start - 1]))
+				start--;
+			write_change(j, &changes.item[start], end - start);
+		}
+		end = start;
 	}
 	json_array_end(j);
 }
@@ -92,7 +122,7 @@ int view_job(struct web_request *r)
 	json_number(&j, "signal", cli_job_exit_signal(job));
 	json_number(&j, "exit_code", job->exit_code);
 	json_unsigned(&j, "memory_mib", cli_job_memory(job, job->state != JOB_PENDING));
-	write_changes(&j, changes);
+	write_changes(&j, changes, web_query_flag(r, "fold"));
 	return 0;
 }
 
@@ -115,6 +145,6 @@ int view_node(struct web_request *r)
 		return r->err.code;
 	struct mu_json j = view_reply(r);
 	view_node_json(&j, "node", nodes[0]);
-	write_changes(&j, changes);
+	write_changes(&j, changes, web_query_flag(r, "fold"));
 	return 0;
 }

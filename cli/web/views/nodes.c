@@ -5,9 +5,45 @@
 
 #include "cli/client/ask.h"
 #include "cli/format/column.h"
+#include "cli/web/views/chart.h"
 #include "cli/web/views/common.h"
+#include "proto/value/states.h"
 
 enum { PAGE_NODES = 100, STATE_BYTES = 128 };
+
+static bool is_in_use(const Mu__GresHave *gres, size_t unit)
+{
+	for (size_t i = 0; i < gres->n_used_index; i++)
+		if (gres->used_index[i] == unit)
+			return true;
+	return false;
+}
+
+/* The GPUs that no job holds and that have no fault, on a node that is in service and not reserved. */
+static uint64_t free_gpus(const Mu__NodeRow *node)
+{
+	const uint32_t unavailable =
+	    NODE_FLAG_NO_RESPOND | NODE_FLAG_INVALID_REG | NODE_FLAG_MAINT | NODE_FLAG_RES;
+	uint64_t count = 0;
+	uint64_t shared = 0; /* GPUs of which a job holds shards or a part by MPS */
+
+	if (chart_outage_kind(node) != CHART_KINDS || node->base_state == NODE_FUTURE ||
+	    node->flags & unavailable || node->exclusive)
+		return 0;
+	for (size_t i = 0; i < node->n_gres; i++) {
+		const Mu__GresHave *gres = node->gres[i];
+		uint64_t taken = gres->used;
+
+		shared += gres->n_share;
+		if (!gres->name || strcmp(gres->name, "gpu") != 0)
+			continue;
+		for (size_t k = 0; k < gres->n_unit; k++)
+			if (gres->unit[k]->fault && !is_in_use(gres, k))
+				taken++;
+		count += gres->count > taken ? gres->count - taken : 0;
+	}
+	return count > shared ? count - shared : 0;
+}
 
 void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node)
 {
@@ -28,6 +64,8 @@ void view_node_json(struct mu_json *j, const char *name, const Mu__NodeRow *node
 	json_unsigned(j, "memory_allocated_mib", node->alloc_mem_mib);
 	json_text(j, "gres", (const char *)gres.data);
 	json_text(j, "gres_used", (const char *)gres_used.data);
+	json_unsigned(j, "gpus", chart_node_gpus(node));
+	json_unsigned(j, "gpus_free", free_gpus(node));
 	json_object_end(j);
 }
 
@@ -43,26 +81,82 @@ static bool has_any_state(const Mu__NodeRow *node, char *const *wanted, size_t c
 	return false;
 }
 
+/* BY_NAME has the nodes that the caller may see. */
+static void write_partition(struct mu_json *j, const Mu__PartitionConf *partition,
+			    const struct mu_map *by_name)
+{
+	uint64_t gpus = 0;
+	uint64_t gpus_free = 0;
+	uint64_t most_free = 0;
+
+	for (size_t i = 0; i < partition->n_node; i++) {
+		const Mu__NodeRow *node = mu_map_get_str(by_name, partition->node[i]);
+
+		if (!node || node->base_state == NODE_FUTURE)
+			continue;
+		uint64_t count = free_gpus(node);
+
+		gpus += chart_node_gpus(node);
+		gpus_free += count;
+		most_free = count > most_free ? count : most_free;
+	}
+	json_object(j, NULL);
+	json_text(j, "name", partition->name);
+	json_unsigned(j, "gpus", gpus);
+	json_unsigned(j, "gpus_free", gpus_free);
+	json_unsigned(j, "most_gpus_free", most_free);
+	json_object_end(j);
+}
+
+/* Appends an element for each partition that the caller may see to OUT. */
+static int sum_partitions(struct web_request *r, Mu__NodeRow **nodes, size_t node_count, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map by_name = {0};
+	Mu__Query query = view_query(MU__WHAT__WHAT_PARTITIONS);
+	struct mu_json j = {.out = out, .depth = 1, .compact = true};
+	Mu__PartitionRow **partitions = NULL;
+	struct mu_err err = {0};
+	size_t count = 0;
+	int code = cli_query_all(&r->cli, &query, &mu__partition_row__descriptor, (void ***)&partitions,
+				 &count, &err);
+
+	if (code)
+		return code == MU_EPERM ? 0 : mu_fail(&r->err, code, "%s", err.text);
+	for (size_t i = 0; i < node_count; i++)
+		mu_map_put_str(&by_name, nodes[i]->name, nodes[i]);
+	for (size_t i = 0; i < count; i++)
+		if (partitions[i]->conf)
+			write_partition(&j, partitions[i]->conf, &by_name);
+	return 0;
+}
+
 int view_nodes(struct web_request *r)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf partitions = {0};
 	Mu__Query query = view_query(MU__WHAT__WHAT_NODES);
 	Mu__NodeRow **nodes = NULL;
 	size_t count = 0, total = 0, state_count = 0;
 	char **states = view_list(r, "state", &state_count);
 	const char *search = web_query(r, "search");
 	int64_t offset = 0;
+	int64_t least_free = 0;
 
 	if (view_number(r, "offset", 0, INT32_MAX, &offset) ||
+	    view_number(r, "gpus_free", 0, INT32_MAX, &least_free) ||
 	    cli_query_all(&r->cli, &query, &mu__node_row__descriptor, (void ***)&nodes, &count, &r->err))
+		return r->err.code;
+	if (web_query_flag(r, "partitions") && sum_partitions(r, nodes, count, &partitions))
 		return r->err.code;
 	for (size_t i = 0; i < count; i++)
 		if ((!search || strcasestr(nodes[i]->name, search)) &&
+		    free_gpus(nodes[i]) >= (uint64_t)least_free &&
 		    (!state_count || has_any_state(nodes[i], states, state_count)))
 			nodes[total++] = nodes[i];
 	size_t first = (size_t)offset < total ? (size_t)offset : 0;
 	struct mu_json j = view_reply(r);
 	json_unsigned(&j, "total", total);
 	json_unsigned(&j, "offset", first);
+	view_json_elements(&j, "partitions", &partitions);
 	json_array(&j, "nodes");
 	for (size_t i = first; i < total && i < first + PAGE_NODES; i++)
 		view_node_json(&j, NULL, nodes[i]);

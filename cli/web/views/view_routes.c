@@ -4,6 +4,7 @@
 #include "cli/web/views/audit.h"
 #include "cli/web/views/cluster.h"
 #include "cli/web/views/entry.h"
+#include "cli/web/views/faults.h"
 #include "cli/web/views/history.h"
 #include "cli/web/views/nodes.h"
 #include "cli/web/views/plan.h"
@@ -50,6 +51,8 @@ static const struct web_param run_params[] = {
 static const struct web_param nodes_params[] = {
     {"search", WEB_TEXT, NULL, "Part of a node name"},
     {"state", WEB_TEXT, NULL, "States or flags, as scontrol shows them"},
+    {"gpus_free", WEB_TEXT, NULL, "Only nodes with at least this many free GPUs"},
+    {"partitions", WEB_FLAG, NULL, "Also count the free GPUs of each partition"},
     {"offset", WEB_TEXT, NULL, "How many nodes to skip"},
     {0},
 };
@@ -65,6 +68,21 @@ static const struct web_param chart_params[] = {
 static const struct web_param period_params[] = {
     {"from", WEB_TIME, NULL, from_help},
     {"to", WEB_TIME, NULL, to_help},
+    {0},
+};
+
+static const struct web_param usage_params[] = {
+    {"from", WEB_TIME, NULL, from_help},
+    {"to", WEB_TIME, NULL, to_help},
+    {"account", WEB_TEXT, NULL, "Only this account and those below it"},
+    {"series", WEB_TEXT, NULL, "Up to 128 ascending Unix times; also gives the usage from each to the next"},
+    {"offset", WEB_TEXT, NULL, "How many rows of the tree to skip"},
+    {"limit", WEB_TEXT, NULL, "How many rows of the tree to list: 200 by default"},
+    {0},
+};
+
+static const struct web_param changes_params[] = {
+    {"fold", WEB_FLAG, NULL, "List consecutive changes that look alike as one"},
     {0},
 };
 
@@ -105,7 +123,8 @@ const struct web_route web_view_routes[] = {
     {"GET", "/muster/v1/plan", "muster_v1_get_plan", "Expected ends and planned starts by node and time",
      .reply_schema = "view_chart_reply", .params = chart_params, .flags = WEB_AT, .handle = view_plan},
     {"GET", "/muster/v1/job/{job_id}", "muster_v1_get_job", "A job and its changes of state",
-     .reply_schema = "view_job_reply", .flags = WEB_AT, .missing = MU_EJOBID, .handle = view_job},
+     .reply_schema = "view_job_reply", .params = changes_params, .flags = WEB_AT, .missing = MU_EJOBID,
+     .handle = view_job},
     {"GET", "/muster/v1/ended", "muster_v1_get_ended", "One page of the caller's ended jobs",
      .reply_schema = "view_queue_reply", .params = ended_params, .flags = WEB_AT, .handle = view_ended_jobs},
     {"GET", "/muster/v1/run/{job_id}", "muster_v1_get_run", "The output paths, steps and GPU use of a run",
@@ -116,11 +135,18 @@ const struct web_route web_view_routes[] = {
     {"GET", "/muster/v1/nodes", "muster_v1_get_nodes", "One page of the nodes",
      .reply_schema = "view_nodes_reply", .params = nodes_params, .flags = WEB_AT, .handle = view_nodes},
     {"GET", "/muster/v1/node/{node_name}", "muster_v1_get_node", "A node and its changes of state",
-     .reply_schema = "view_node_reply", .flags = WEB_AT, .missing = MU_ENODENAME, .handle = view_node},
+     .reply_schema = "view_node_reply", .params = changes_params, .flags = WEB_AT, .missing = MU_ENODENAME,
+     .handle = view_node},
     {"GET", "/muster/v1/entry", "muster_v1_get_entry", "The events at, before or after a moment",
      .reply_schema = "view_entry_reply", .params = entry_params, .flags = WEB_AT, .handle = view_entry},
     {"GET", "/muster/v1/usage", "muster_v1_get_usage", "GPU and CPU time by account and user",
-     .reply_schema = "view_usage_reply", .params = period_params, .flags = WEB_AT, .handle = view_usage},
+     .reply_schema = "view_usage_reply", .params = usage_params, .flags = WEB_AT, .handle = view_usage},
+    {"GET", "/muster/v1/interruptions", "muster_v1_get_interruptions",
+     "Runs that faults, preemption and hangs ended", .reply_schema = "view_interruptions_reply",
+     .params = period_params, .flags = WEB_AT, .handle = view_interruptions},
+    {"GET", "/muster/v1/suspects", "muster_v1_get_suspects",
+     "Nodes and GPUs on which jobs fail more often than chance", .reply_schema = "view_suspects_reply",
+     .params = period_params, .flags = WEB_AT, .handle = view_suspects},
     {"GET", "/muster/v1/audit", "muster_v1_get_audit", "Administrative actions, the latest first",
      .reply_schema = "view_audit_reply", .params = audit_params, .flags = WEB_AT, .handle = view_audit},
     {"GET", "/muster/v1/whatif", "muster_v1_get_whatif",

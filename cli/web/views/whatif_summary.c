@@ -50,6 +50,15 @@ static json_t *make_side(const json_t *group, const char *side)
 			 (json_int_t)wait_sec);
 }
 
+/* Older controllers lack some members. */
+static void copy_member(json_t *to, const json_t *from, const char *name)
+{
+	json_t *value = json_object_get(from, name);
+
+	if (value)
+		json_object_set(to, name, value);
+}
+
 static json_t *make_group(const json_t *group, const char *name)
 {
 	json_t *made = json_pack("{ss? so so}", "name", name, "real", make_side(group, "real"), "what_if",
@@ -58,6 +67,7 @@ static json_t *make_group(const json_t *group, const char *name)
 	increase(made, "jobs", number(json_object_get(group, "real"), "jobs"));
 	increase(made, "sooner", number(group, "sooner"));
 	increase(made, "later", number(group, "later"));
+	copy_member(made, group, "wait_mean_range");
 	return made;
 }
 
@@ -168,6 +178,12 @@ bool view_whatif_summarize(struct mu_view report, struct mu_buf *out)
 	json_object_set(all, "later", json_object_get(whole, "later"));
 	json_object_set_new(summary, "all", all);
 	increase(summary, "same_start", number(whole, "same_start"));
+	increase(summary, "replays", number(whole, "replays"));
+	increase(summary, "refused", number(whole, "refused"));
+	copy_member(summary, whole, "horizon_usec");
+	copy_member(summary, whole, "imported");
+	copy_member(summary, whole, "change_alone");
+	copy_member(summary, whole, "demand");
 	add_groups(summary, whole, "accounts");
 	add_groups(summary, whole, "users");
 	add_groups(summary, whole, "shapes");

@@ -21,16 +21,20 @@ export const changeSettings = (change) => change.settings.map(({ name, value, ol
 /** @param {StateChange} change */
 const describeCause = ({ event, user }) => eventTitle(event) + (user ? ` by ${user}` : "");
 
+/** @param {StateChange} change */
+const repeats = (change) => change.count > 1 && h("span", { class: "muted" }, ` ${count(change.count)} times, until ${dateTime(change.last_time_usec)}`);
+
 /** @param {Changes} history @param {number | null} job */
 export function stateChangesCard({ changes, change_count: total }, job) {
   if (!changes.length) return card("Changes of state", emptyState("None that you may see"));
+  const shown = changes.reduce((sum, change) => sum + change.count, 0);
   return card("Changes of state",
     table([
       { label: "Time", cell: (change) => momentLink(change.pos, change.time_usec) },
       { label: "State", cell: (change) => badge(change.state) },
       { label: "Detail", cell: (change) => change.detail, kind: "text" },
-      { label: "Cause", cell: (change) => entryLink(change.pos, change.time_usec, describeCause(change), job), kind: "wide" },
+      { label: "Cause", cell: (change) => [entryLink(change.pos, change.time_usec, describeCause(change), job), repeats(change)], kind: "wide" },
     ], changes),
-    total > changes.length && h("p", { class: "muted" },
-      `The latest ${count(changes.length)} of ${count(total)}. For earlier ones, go to a moment before ${dateTime(changes[changes.length - 1].time_usec)}.`));
+    total > shown && h("p", { class: "muted" },
+      `The latest ${count(shown)} of ${count(total)}. For earlier ones, go to a moment before ${dateTime(changes[changes.length - 1].time_usec)}.`));
 }

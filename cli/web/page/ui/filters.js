@@ -6,12 +6,13 @@ import { h } from "./dom.js";
 
 const TYPING_MSEC = 250;
 const PERIODS = { hour: HOUR, day: DAY, week: 7 * DAY, month: 30 * DAY, year: 365 * DAY };
+const PERIOD_LABELS = { hour: "Last hour", day: "Last 24 hours", week: "Last 7 days", month: "Last 30 days", year: "Last 365 days" };
 
-/** @typedef {{name: string, label: string, placeholder?: string, options?: Record<string, string>, initial?: string}} Field */
+/** @typedef {{name: string, label: string, type?: string, placeholder?: string, options?: Record<string, string>, initial?: string}} Field */
 
 /** @param {Field} field */
-function createControl({ name, placeholder, options }) {
-  if (!options) return h("input", { name, placeholder, autocomplete: "off", spellcheck: "false" });
+function createControl({ name, type, placeholder, options }) {
+  if (!options) return h("input", { name, type, placeholder, autocomplete: "off", spellcheck: "false" });
   return h("select", { name }, Object.entries(options).map(([value, label]) => h("option", { value }, label)));
 }
 
@@ -55,9 +56,7 @@ export function createFilters(fields, action = "") {
 }
 
 /** @param {keyof PERIODS} initial @returns {Field} */
-export const periodField = (initial) => ({
-  name: "period", label: "Period", initial, options: Object.fromEntries(Object.keys(PERIODS).map((name) => [name, `Last ${name}`])),
-});
+export const periodField = (initial) => ({ name: "period", label: "Period", initial, options: PERIOD_LABELS });
 
 /**
  * The period that FIELD selects, in Unix seconds. It ends with the moment.

@@ -3,6 +3,7 @@
 import { current, linkWith } from "../address.js";
 import { ApiError } from "../api.js";
 import { count } from "../format.js";
+import { me } from "../rights.js";
 import { h, styled } from "./dom.js";
 
 /** @type {[RegExp, string][]} */
@@ -59,14 +60,25 @@ export const legend = (items) => h("ul", { class: "legend", "aria-label": "Legen
 export const stackedBar = (parts) => h("div", { class: "bar" }, parts.filter((part) => part.share > 0).map(({ share, color, title }) => (
   styled(h("span", { title }), { width: `${(100 * share).toFixed(2)}%`, background: `var(--${color})` }))));
 
+/** @param {number} depth in a tree @param {Child[]} content */
+export const indented = (depth, ...content) => styled(h("span", { class: "indented" }, content), { "--depth": String(depth) });
+
+export const visibilityNote = () => !me.isOperator && h("p", { class: "muted" }, "If the cluster keeps jobs or usage private, these figures cover only what you may see.");
+
+/** A narrow screen has no column headings, and shows this above each value. @param {Child} label */
+const labelText = (label) => h("span", {}, label instanceof Node ? label.textContent : label).textContent;
+
 /**
  * @template T
  * @param {Column<T>[]} columns
  * @param {T[]} rows
  */
-export const table = (columns, rows) => h("div", { class: "scroll" }, h("table", {},
-  h("thead", {}, h("tr", {}, columns.map(({ label, kind }) => h("th", { scope: "col", class: kind }, label)))),
-  h("tbody", {}, rows.map((row) => h("tr", {}, columns.map(({ cell, kind }) => h("td", { class: kind }, cell(row))))))));
+export function table(columns, rows) {
+  const labels = columns.map(({ label }) => labelText(label));
+  return h("div", { class: "scroll" }, h("table", {},
+    h("thead", {}, h("tr", {}, columns.map(({ label, kind }) => h("th", { scope: "col", class: kind }, label)))),
+    h("tbody", {}, rows.map((row) => h("tr", {}, columns.map(({ cell, kind }, i) => h("td", { class: kind, "data-label": labels[i] }, cell(row))))))));
+}
 
 /** @param {{offset: number, total: number}} list @param {number} size of a page @param {string} name of the offset in the address */
 export function pager({ offset, total }, size, name = "offset") {

@@ -6,12 +6,14 @@ import { h } from "../ui/dom.js";
 import { emptyState, errorState } from "../ui/parts.js";
 import { auditView } from "./audit.js";
 import { eventView } from "./event.js";
+import { faultsView } from "./faults.js";
 import { healthView } from "./health.js";
 import { jobView } from "./job.js";
 import { myJobsView } from "./my_jobs.js";
 import { nodeView } from "./node.js";
 import { nodesView } from "./nodes.js";
 import { queueView } from "./queue.js";
+import { sharesView } from "./shares.js";
 import { timelineView } from "./timeline.js";
 import { usageView } from "./usage.js";
 import { whatIfView } from "./whatif.js";
@@ -20,6 +22,7 @@ import { whatIfView } from "./whatif.js";
 const VIEWS = new Map(Object.entries({
   timeline: timelineView, queue: queueView, job: jobView, node: nodeView, event: eventView,
   usage: usageView, whatif: whatIfView, audit: auditView, health: healthView, jobs: myJobsView, nodes: nodesView,
+  shares: sharesView, faults: faultsView,
 }));
 
 /** @param {string} name @param {string} argument @returns {View} */

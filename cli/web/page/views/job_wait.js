@@ -23,8 +23,12 @@ function describeObstacle({ reason, never, text, remedy, jobs, job_count: total,
 }
 
 /** @param {WhyReply} why */
-export const obstaclesCard = ({ obstacles, never, summary, policy }) => obstacles.length > 0 && card("Why it does not start",
+export const stoppedNotice = ({ stopped }) => stopped && h("p", { class: "notice" }, h("strong", {}, stopped));
+
+/** @param {WhyReply} why */
+export const obstaclesCard = ({ obstacles, never, summary, idle_text: idle, policy }) => obstacles.length > 0 && card("Why it does not start",
   h("p", {}, h("strong", {}, summary)),
+  idle && h("p", {}, idle),
   never && h("p", { class: "notice bad" }, "It can never start unless its request or the configuration changes."),
   h("ul", { id: "obstacles", class: "obstacles" }, obstacles.map(describeObstacle)),
   policy && h("p", { class: "muted" }, policy));

@@ -38,7 +38,7 @@ export function nodeView(name) {
     element: h("div", { class: "view" }, summary, chart.element, lists),
     async load(moment, params) {
       /** @type {NodeReply} */
-      const reply = await get(`node/${encodeURIComponent(name)}`, { at: moment.at });
+      const reply = await get(`node/${encodeURIComponent(name)}`, { at: moment.at, fold: "true" });
       const { past } = await chart.load(moment, params, { nodes: name });
       const { node } = reply;
       update(summary, heading([`Node ${node.name} `, badge(node.state)]), card("Summary", facts([

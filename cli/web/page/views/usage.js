@@ -1,51 +1,67 @@
-// GPU-hours by account in the period before the moment, and who held GPUs without using them.
+// GPU-hours of a period along the account tree and by day, and who held GPUs without using them.
 
-import { get } from "../api.js";
-import { SECOND, count, dateTime, hours, percent } from "../format.js";
-import { h, update } from "../ui/dom.js";
-import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
-import { card, emptyState, heading, legend, stackedBar, swatch, table, tiles } from "../ui/parts.js";
+import { linkWith } from "../address.js";
+import { get, throttled } from "../api.js";
+import { SECOND, count, dateTime, hours, percent, toSeconds } from "../format.js";
+import { NAMED_PERIODS, divide, isoDate, periodOfDates } from "../ui/calendar.js";
+import { columnChart } from "../ui/column_chart.js";
+import { downloadCsv } from "../ui/csv.js";
+import { button, h, update } from "../ui/dom.js";
+import { createFilters } from "../ui/filters.js";
+import { card, emptyState, errorState, heading, indented, legend, pager, stackedBar, swatch, table, tiles, visibilityNote } from "../ui/parts.js";
 
+const PAGE_SIZE = 200;
+const ALL_ROWS = 2 ** 31 - 1;
 const IDLE_USERS_MAX = 15;
 
 /** @param {Usage} usage */
 const accountName = (usage) => usage.account || "(no account)";
 
+/** @param {string} account */
+const accountLink = (account) => h("a", { href: linkWith({ account: account === "root" ? null : account, offset: null }) }, account);
+
 /** @param {UsageReply} reply */
-function totalTiles({ allocated, capacity, down }) {
+function totalTiles({ allocated, capacity, down, has_capacity: hasCapacity, ancestors }) {
+  const share = (/** @type {number} */ part, /** @type {number} */ whole) => hasCapacity && whole > 0 && `${percent(part, whole)} of capacity`;
   /** @type {[string, Child, Child?][]} */
-  const gpus = [
-    ["GPU-hours allocated", hours(allocated.gpu_sec), `${percent(allocated.gpu_sec, capacity.gpu_sec)} of capacity`],
-    ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, allocated.gpu_sec)} of allocated`],
-    ["GPU-hours down or drained", hours(down.gpu_sec), `${percent(down.gpu_sec, capacity.gpu_sec)} of capacity`],
-  ];
-  return tiles([
-    ...(capacity.gpu_sec ? gpus : []),
-    ["CPU-hours allocated", hours(allocated.cpu_sec), `${percent(allocated.cpu_sec, capacity.cpu_sec)} of capacity`],
-    ["Jobs started", count(allocated.jobs)],
-  ]);
+  const items = [];
+  if (capacity.gpu_sec || allocated.gpu_sec) {
+    items.push(["GPU-hours allocated", hours(allocated.gpu_sec), share(allocated.gpu_sec, capacity.gpu_sec)],
+      ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, allocated.gpu_sec)} of allocated`]);
+  }
+  if (capacity.gpu_sec && !ancestors.length) items.push(["GPU-hours down or drained", hours(down.gpu_sec), share(down.gpu_sec, capacity.gpu_sec)]);
+  return tiles([...items, ["CPU-hours allocated", hours(allocated.cpu_sec), share(allocated.cpu_sec, capacity.cpu_sec)], ["Jobs started", count(allocated.jobs)]]);
+}
+
+/** @param {UsageReply} reply @param {ReturnType<divide>} division */
+function chartCard(reply, { borders, unit, isDaily }) {
+  const [name, series] = reply.allocated.gpu_sec > 0 ? ["GPU-hours", reply.gpu_series] : ["CPU-hours", reply.cpu_series];
+  const label = (/** @type {number} */ usec) => (isDaily ? isoDate(usec) : isoDate(usec).slice(0, 7));
+  return series.some(Boolean) && card(`${name} by ${unit}`,
+    columnChart(series.map((value, i) => ({ label: label(borders[i]), value, text: `${hours(value)} ${name}` }))));
 }
 
 /** @param {UsageReply} reply */
-function accountsCard({ accounts, account_count: total, allocated }) {
-  if (!accounts.length) return card("GPU-hours by account", emptyState("No usage in this period", "No job that you may see ran in it."));
+function treeCard(reply) {
+  const { allocated } = reply;
+  if (!reply.account_count) return card("GPU-hours by account", emptyState("No usage in this period", "No job that you may see ran in it."));
   const hasGpus = allocated.gpu_sec > 0;
-  const most = (hasGpus ? accounts[0].gpu_sec : accounts[0].cpu_sec) || 1;
+  const whole = (hasGpus ? allocated.gpu_sec : allocated.cpu_sec) || 1;
   const bar = (/** @type {Usage} */ usage) => stackedBar([
-    { share: (hasGpus ? usage.gpu_sec - usage.idle_gpu_sec : usage.cpu_sec) / most, color: "series-1" },
-    { share: usage.idle_gpu_sec / most, color: "series-2" },
+    { share: (hasGpus ? usage.gpu_sec - usage.idle_gpu_sec : usage.cpu_sec) / whole, color: "series-1" },
+    { share: usage.idle_gpu_sec / whole, color: "series-2" },
   ]);
-  return card(`${hasGpus ? "GPU" : "CPU"}-hours by account`,
+  return h("div", { id: "tree" }, card(`${hasGpus ? "GPU" : "CPU"}-hours by account and user`,
     hasGpus && legend([[swatch("series-1"), "In use"], [swatch("series-2"), "Held but idle"]]),
     table([
-      { label: "Account", cell: accountName },
+      { label: "Account or user", cell: (row) => indented(row.depth, row.is_user ? row.user : h("strong", {}, accountLink(row.account))) },
+      { label: "GPU-hours", cell: (row) => hours(row.gpu_sec), kind: "number" },
+      { label: "Of them idle", cell: (row) => hours(row.idle_gpu_sec), kind: "number" },
+      { label: "CPU-hours", cell: (row) => hours(row.cpu_sec), kind: "number" },
+      { label: "Jobs", cell: (row) => count(row.jobs), kind: "number" },
       { label: "", cell: bar, kind: "wide" },
-      { label: "GPU-hours", cell: (usage) => hours(usage.gpu_sec), kind: "number" },
-      { label: "Of them idle", cell: (usage) => hours(usage.idle_gpu_sec), kind: "number" },
-      { label: "CPU-hours", cell: (usage) => hours(usage.cpu_sec), kind: "number" },
-      { label: "Jobs", cell: (usage) => count(usage.jobs), kind: "number" },
-    ], accounts),
-    total > accounts.length && h("p", { class: "muted" }, `The largest ${accounts.length} of ${count(total)} accounts. sreport lists all.`));
+    ], reply.tree),
+    pager(reply, PAGE_SIZE)));
 }
 
 /** @param {UsageReply} reply */
@@ -62,22 +78,80 @@ function idleCard({ users }) {
     ], idle));
 }
 
+/** @param {{from: number, to: number, account: string | null}} query */
+async function download(query) {
+  /** @type {UsageReply} */
+  const { tree } = await get("usage", { ...query, limit: ALL_ROWS });
+  const inHours = (/** @type {number} */ seconds) => Number((seconds / 3600).toFixed(4));
+  downloadCsv(`usage-${isoDate(query.from * SECOND)}-to-${isoDate(query.to * SECOND - 1)}.csv`, [
+    ["Account", "Parent account", "User", "GPU-hours", "Idle GPU-hours", "CPU-hours", "Jobs"],
+    ...tree.map((row) => [row.account, row.is_user ? "" : row.parent, row.user, ...[row.gpu_sec, row.idle_gpu_sec, row.cpu_sec].map(inHours), row.jobs]),
+  ]);
+}
+
+/**
+ * The period that the address selects, in whole seconds and up to the moment at most. It is null if that leaves nothing.
+ * Dates override a named period, and then the name is null.
+ * @param {Moment} moment @param {URLSearchParams} params
+ */
+function chosenPeriod(moment, params) {
+  const now = (toSeconds(moment.usec - 1) + 1) * SECOND;
+  const name = params.has("from") ? null : params.get("period") || "week";
+  const named = name && NAMED_PERIODS.get(name);
+  const period = named ? named.around(now) : periodOfDates(params.get("from") || "", params.get("to") || isoDate(now));
+  const hasTime = period && period.from < Math.min(period.to, now);
+  return { name, period: hasTime ? { from: period.from, to: Math.min(period.to, now) } : null };
+}
+
+/** @param {string | null} chosen */
+const periodChips = (chosen) => [...NAMED_PERIODS].map(([name, { label }]) => h("a",
+  { class: "chip", "aria-current": name === chosen && "true", href: linkWith({ period: name, from: null, to: null, offset: null }) }, label));
+
+/** @param {UsageReply} reply @param {string | null} account @param {Period} period */
+function periodHeading({ ancestors }, account, { from, to }) {
+  const path = [...ancestors].reverse().map((name) => [accountLink(name), " › "]);
+  return heading(["Usage", ancestors.length > 0 && [": ", path, account]],
+    `${dateTime(from)} to ${dateTime(to)}, ${Intl.DateTimeFormat().resolvedOptions().timeZone}`);
+}
+
 /** @returns {View} */
 export function usageView() {
-  const field = periodField("week");
-  const filters = createFilters([field]);
+  const [first, last] = [{ name: "from", label: "First day" }, { name: "to", label: "Last day" }].map((field) => ({ ...field, type: "date", initial: "" }));
+  const filters = createFilters([first, last]);
   const title = h("div", {}, heading("Usage"));
+  const chips = h("nav", { id: "periods", class: "chips", "aria-label": "Periods" });
+  const problem = h("div", { hidden: true });
   const content = h("div", { class: "view" });
+  /** @type {Parameters<download>[0] | null} */
+  let query = null;
+  const save = button("Download CSV", () => query && download(query).catch((error) => {
+    problem.hidden = false;
+    update(problem, errorState(error, false));
+  }), { id: "download" });
+  filters.element.append(save);
   return {
     title: "Usage",
-    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), content),
-    async load(moment) {
+    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, chips, filters.element), problem, content),
+    load: throttled(async (moment, params) => {
+      const { name, period } = chosenPeriod(moment, params);
+      first.initial = period ? isoDate(period.from) : "";
+      last.initial = period ? isoDate(period.to - 1) : "";
       filters.show();
-      const period = selectedPeriod(field, moment);
+      update(chips, periodChips(name));
+      problem.hidden = true;
+      save.disabled = !period;
+      if (!period) {
+        update(title, heading("Usage"));
+        update(content, h("div", { class: "card" }, emptyState("No such period", "Choose a period, or a first day that is neither after the last day nor in the future.")));
+        return;
+      }
+      const division = divide(period);
+      query = { from: toSeconds(period.from), to: toSeconds(period.to), account: params.get("account") };
       /** @type {UsageReply} */
-      const reply = await get("usage", period);
-      update(title, heading("Usage", `${dateTime(period.from * SECOND)} to ${dateTime(moment.usec)}`));
-      update(content, totalTiles(reply), accountsCard(reply), reply.capacity.gpu_sec > 0 && idleCard(reply));
-    },
+      const reply = await get("usage", { ...query, offset: params.get("offset"), series: division.borders.map(toSeconds).join(",") });
+      update(title, periodHeading(reply, query.account, period));
+      update(content, reply.warnings.map(({ description }) => h("p", { class: "notice warn" }, description)),
+        totalTiles(reply), chartCard(reply, division), treeCard(reply), reply.allocated.gpu_sec > 0 && idleCard(reply), visibilityNote());
+    }),
   };
 }

@@ -8,7 +8,7 @@ import { comparison } from "./whatif_result.js";
 
 const CHANGES = ["set", "add_nodes", "drop_reservation"];
 
-/** @param {string} title @param {string} hint */
+/** @param {string} title @param {Child} hint */
 const message = (title, hint) => h("div", { class: "card", role: "status" }, emptyState(title, hint));
 
 /** @returns {View} */
@@ -29,7 +29,7 @@ export function whatIfView() {
     const mine = shown;
     const { from, to } = selectedPeriod(field, moment);
     const changes = Object.fromEntries(CHANGES.map((name) => [name, params.get(name)]));
-    update(result, message("Replaying…", "A controller runs the scheduler over the period twice. That can take minutes."));
+    update(result, message("Replaying…", ["A controller replays the period up to eleven times, to tell an effect from chance. That can take minutes. ", h("progress")]));
     const outcome = await get("whatif", { from, to: moment.at && to, ...changes }).then(comparison, (error) => errorState(error, false));
     if (mine === shown) update(result, outcome);
   }

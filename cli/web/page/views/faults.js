@@ -1,0 +1,73 @@
+// Runs that faults, preemption and hangs ended, and the nodes and GPUs on which jobs fail unusually often.
+
+import { get, throttled } from "../api.js";
+import { NONE, count, duration, hours, plural } from "../format.js";
+import { h, update } from "../ui/dom.js";
+import { createFilters, periodField, selectedPeriod } from "../ui/filters.js";
+import { jobLink, nodesLink } from "../ui/links.js";
+import { card, emptyState, heading, table, tiles, visibilityNote } from "../ui/parts.js";
+
+const ROWS_MAX = 50;
+
+/** @param {number} value */
+const gpuHours = (value) => hours(value * 3600);
+
+/** @param {number | null} usec */
+const wait = (usec) => (usec === null ? NONE : duration(usec));
+
+/** @param {string} label @param {(row: InterruptionRow) => Child} name @param {InterruptionRow[]} rows */
+const interruptionsCard = (label, name, rows) => rows.length > 0 && card(`Interruptions by ${label.toLowerCase()}`,
+  table([
+    { label, cell: name },
+    { label: "Cause", cell: (row) => row.cause.replace(/_/g, " ") },
+    { label: "Runs", cell: (row) => count(row.runs), kind: "number" },
+    { label: "GPU-hours", cell: (row) => gpuHours(row.gpu_hours), kind: "number" },
+    { label: "Resumed", cell: (row) => count(row.resumed), kind: "number" },
+    { label: "Mean time to resume", cell: (row) => wait(row.mean_resume_usec), kind: "number" },
+  ], [...rows].sort((a, b) => b.gpu_hours - a.gpu_hours || b.runs - a.runs).slice(0, ROWS_MAX)),
+  rows.length > ROWS_MAX && h("p", { class: "muted" }, `The largest ${ROWS_MAX} of ${count(rows.length)}. muster interruptions lists all.`));
+
+/** @param {SuspectsReply} reply */
+const suspectsCard = ({ suspects, runs, failures, runs_left_out: leftOut }) => card("Suspects",
+  !suspects.length ? emptyState("No node or GPU fails more often than chance") : table([
+    { label: "Node", cell: (row) => nodesLink(row.node) },
+    { label: "GPUs", cell: (row) => row.gpus.join(", ") || NONE },
+    { label: "Failed runs", cell: (row) => `${count(row.failures)} of ${count(row.runs)}`, kind: "number" },
+    { label: "Expected", cell: (row) => count(row.expected_failures), kind: "number" },
+    { label: "Users", cell: (row) => count(row.users), kind: "number" },
+    { label: "p-value", cell: (row) => row.p_value.toExponential(1), kind: "number" },
+    { label: "Example jobs", cell: (row) => row.example_jobs.map((id) => [jobLink(id), " "]), kind: "text" },
+  ], suspects),
+  h("p", { class: "muted" }, `Of ${plural(runs, "run")}, ${count(failures)} failed.`,
+    leftOut > 0 && ` Left out: ${plural(leftOut, "run")} that closely followed another of the same user on the same node.`));
+
+/** @returns {View} */
+export function faultsView() {
+  const field = periodField("week");
+  const filters = createFilters([field]);
+  const content = h("div", { id: "faults", class: "view" });
+  const title = heading("Faults", "Runs that faults, preemption and hangs ended, and suspect hardware");
+  return {
+    title: "Faults",
+    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), content),
+    load: throttled(async (moment) => {
+      filters.show();
+      const period = selectedPeriod(field, moment);
+      /** @type {InterruptionsReply} */
+      const total = await get("interruptions", period);
+      /** @type {SuspectsReply} */
+      const suspects = await get("suspects", period);
+      update(content,
+        tiles([
+          ["Interrupted runs", count(total.runs), `${count(total.resumed)} resumed`],
+          ["GPU-hours of those runs", gpuHours(total.gpu_hours)],
+          ["Mean time to resume", wait(total.mean_resume_usec)],
+          ["Suspects", count(suspects.suspects.length)],
+        ]),
+        suspectsCard(suspects),
+        interruptionsCard("Node", (row) => (row.node ? nodesLink(row.node) : NONE), total.nodes),
+        interruptionsCard("Account", (row) => row.account || NONE, total.accounts),
+        visibilityNote());
+    }),
+  };
+}

@@ -1,0 +1,71 @@
+// Fair share: what accounts and users are entitled to, and what they have used.
+
+import { get, getIfAllowed, throttled } from "../api.js";
+import { NONE, count, hours } from "../format.js";
+import { me } from "../rights.js";
+import { h, update } from "../ui/dom.js";
+import { createFilters } from "../ui/filters.js";
+import { emptyState, heading, indented, pager, table } from "../ui/parts.js";
+
+const PAGE_SIZE = 100;
+
+/** @param {number} value from 0 to 1 */
+const share = (value) => `${(100 * value).toFixed(1)}%`;
+
+/** @param {Share} row */
+const isUser = (row) => row.type.includes("USER");
+
+/** @param {Share} row */
+function sharesText({ shares }) {
+  if (shares.infinite) return "parent";
+  return shares.set ? count(shares.number) : NONE;
+}
+
+/** @param {Share[]} all parents come before their children @param {number} offset */
+function shareTable(all, offset) {
+  /** @type {Map<string, number>} */
+  const depths = new Map();
+  const depthOf = (/** @type {Share} */ row) => (depths.get(row.parent) ?? -1) + 1;
+  for (const row of all) if (!isUser(row)) depths.set(row.name, depthOf(row));
+  return table([
+    { label: "Account or user", cell: (row) => indented(depthOf(row), isUser(row) ? row.name : h("strong", {}, row.name), row.partition && ` in ${row.partition}`) },
+    { label: "Fair-share factor", cell: (row) => (isUser(row) ? row.fairshare.factor.toFixed(3) : NONE), kind: "number" },
+    { label: "Shares", cell: sharesText, kind: "number" },
+    { label: "Entitled to", cell: (row) => (row.shares_normalized.set ? share(row.shares_normalized.number) : NONE), kind: "number" },
+    { label: "Has used", cell: (row) => share(row.effective_usage), kind: "number" },
+    { label: "Decayed billing hours", cell: (row) => hours(row.usage), kind: "number" },
+  ], all.slice(offset, offset + PAGE_SIZE));
+}
+
+/**
+ * The accounts that the user works in or coordinates. Operators get all by default.
+ * @param {string | null} at
+ */
+async function ownAccounts(at) {
+  /** @type {{associations: {account: string}[]} | null} */
+  const own = me.isOperator ? null : await getIfAllowed("/slurmdb/v0.0.41/associations", { at, user: me.user });
+  return own ? [...new Set([...own.associations.map(({ account }) => account), ...me.accounts])].join(",") : "";
+}
+
+/** @returns {View} */
+export function sharesView() {
+  const filters = createFilters([
+    { name: "account", label: "Account", placeholder: me.isOperator ? "all" : "yours" },
+    { name: "user", label: "User", placeholder: "all" },
+  ]);
+  const list = h("section", { id: "shares", class: "card" });
+  const title = heading("Fair share", "Who has used less than they are entitled to gets a higher factor, and so a higher priority.");
+  return {
+    title: "Fair share",
+    element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), list),
+    load: throttled(async ({ at }, params) => {
+      filters.show();
+      /** @type {{shares: {shares: Share[]}}} */
+      const { shares: { shares } } = await get("/slurm/v0.0.41/shares", { at, accounts: params.get("account") || await ownAccounts(at), users: params.get("user") });
+      const asked = Number(params.get("offset"));
+      const offset = asked > 0 && asked < shares.length ? asked : 0;
+      update(list, shares.length ? shareTable(shares, offset) : emptyState("No matching account that you may see"),
+        pager({ offset, total: shares.length }, PAGE_SIZE));
+    }),
+  };
+}
