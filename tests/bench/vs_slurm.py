@@ -3,9 +3,11 @@ import pathlib
 import statistics
 import time
 
+import bench_scheduler
 import benchlib
 import harness
 import slurm
+import slurm_cycle
 
 NODES, CPUS, CLIENTS = 4, 64, 16
 HELD = ("sbatch", "-H", "-o", "/dev/null", "--wrap", "true")
@@ -77,3 +79,14 @@ def bench_slurm(bench):
     # Both measurements use all CPUs, so their times add up.
     limit = 1 / (1 / ours["start"] + 1 / ours["open"])
     bench.row("the limit for sbatch: a start and a batched submission", limit, "jobs/s", ratio=limit / theirs["sbatch"])
+
+
+def bench_cycle(bench):
+    """Slurm's cycle counts with the smaller of its time by sdiag and its CPU time, so a busy machine does not slow it."""
+    nodes, pending = bench.sized((32, 200), (128, 1000), (1024, 10000))
+    ours = bench_scheduler.whole_cycles("end", nodes, pending)
+    _, queue = bench_scheduler.run(pathlib.Path(bench_scheduler.BUILD, bench_scheduler.CYCLE), "queue", nodes, pending)
+    theirs = slurm_cycle.measure(nodes, queue.splitlines())
+    bench.row("a cycle, %d nodes, %d pending" % (nodes, pending), ours["ms_mean"], "ms", planned=round(ours["planned"]),
+              ratio=min(theirs["sdiag_ms"], theirs["cpu_ms"]) / ours["ms_mean"], target=20,
+              **{"slurm_" + name: round(value) for name, value in theirs.items()})
