@@ -174,6 +174,8 @@ enum sch_level {
 	SCH_LEVEL_EVIDENCE = 5,
 	/* The end of a run stores its cause; --retries and --time-left act. */
 	SCH_LEVEL_END_CAUSE = 5,
+	/* A run that shrinks records how long it had been suspended until then. */
+	SCH_LEVEL_RESIZE_SUSPENDED = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };

@@ -128,6 +128,8 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 		sch__fault_forget(&run->recovery);
 	run->resizes++;
 	run->resize_usec = ev->now;
+	if (sch__since(st, SCH_LEVEL_RESIZE_SUSPENDED))
+		run->resize_suspended_usec = run->suspended_usec;
 	sch__run_name_nodes(ev, run);
 	sch__job_count(st, j, 1);
 	sch__due_set(st, j);

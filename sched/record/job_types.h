@@ -150,6 +150,7 @@ struct sch_run {
 	int64_t preempt_eligible_usec;	      /* exempt from preemption until then; 0: never was */
 	int64_t preempt_end_usec;	      /* it gives way, and ends then */
 	int64_t resize_usec;		      /* when it last gave nodes back; 0: never */
+	int64_t resize_suspended_usec;	      /* suspended_usec at that time */
 	uint32_t resizes;		      /* how often, in all its runs */
 	uint32_t system_requeues;	      /* JobRow.system_requeues */
 	uint32_t usage_factor_milli;	      /* with part_qos and billing: as it was at the start */

@@ -114,6 +114,7 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	row->n_gpu_usage = run->gpu_usage_count;
 	SCH_SET(row, imex_channel, run->imex_channel);
 	SCH_SET(row, resize_usec, run->resize_usec);
+	SCH_SET(row, resize_suspended_usec, run->resize_suspended_usec);
 	SCH_SET(row, start_late_usec, run->start_late_usec);
 	SCH_SET(row, start_moved_usec, run->start_moved_usec);
 	SCH_SET(row, start_pos, run->start_pos);
@@ -373,6 +374,7 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 		sch__gpu_record_put(st, run, row->gpu_usage[i]);
 	run->imex_channel = row->imex_channel;
 	run->resize_usec = row->resize_usec;
+	run->resize_suspended_usec = row->resize_suspended_usec;
 	run->start_late_usec = row->start_late_usec;
 	run->start_moved_usec = row->start_moved_usec;
 	run->start_pos = row->start_pos;
