@@ -71,7 +71,7 @@ struct sch_queue {
 struct sch_passed_job {
 	const struct sch_job *job;
 	const struct sch_part *part;
-	bool waits_for_limit; /* else it has a plan */
+	uint32_t reason; /* the limit that it waits for; REASON_None: it has a plan */
 };
 
 /* One node of a start of this slice. */
@@ -127,7 +127,8 @@ struct sch_cycle {
 	uint64_t load_version; /* grows with each start and each plan that is passed */
 	struct sch_list passed_jobs;
 	struct mu_map limit_waiters; /* see limit_guard.h */
-	struct mu_bits planned_for;  /* the nodes that the first PLANNED_FOR_COUNT passed jobs could use */
+	struct sch_list limit_takers;
+	struct mu_bits planned_for; /* the nodes that the first PLANNED_FOR_COUNT passed jobs could use */
 	size_t planned_for_count;
 	struct mu_bits array_nodes; /* for which more tasks of an array wait than may have a plan */
 	struct mu_map user_plans;   /* uint32_t by UID; only with bf_max_job_user */

@@ -2,6 +2,7 @@
 #include "sched/backfill/het_schedule.h"
 
 #include "sched/backfill/expedite.h"
+#include "sched/backfill/limit_guard.h"
 #include "sched/backfill/placement.h"
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/planning.h"
@@ -203,9 +204,11 @@ static void give_back_all(struct het *h)
 	for (struct component *m = h->v; m < h->v + h->count; m++) {
 		if (m->is_taken && m->licenses)
 			m->licenses->dead = true;
-		if (m->is_taken && c->st->accounts.policy.limits)
+		if (m->is_taken && c->st->accounts.policy.limits) {
 			sch__limit_note(c->st, m->job, m->placed.request->need.part, &m->placed.demand,
 					m->job->time_limit_sec, -1, &c->extra);
+			sch__limit_guard_give_back(c, m->job);
+		}
 		m->is_taken = false;
 	}
 }

@@ -46,33 +46,69 @@ static uint32_t spots_of(const struct sch_state *st, const struct sch_limit_take
 			  sch__text(job->who->user), sch__text(job->account), ret);
 }
 
-/* When running jobs will have released AMOUNT of LIMIT; INT64_MAX if not by UNTIL_USEC. */
-static int64_t release_time(const struct sch_state *st, const struct sch_headroom *limit, int64_t amount,
-			    int64_t until_usec, uint64_t *steps)
+/* The jobs that hold parts of limits: those in the state, and those that the slice has started. */
+struct holders {
+	const struct sch_state *st;
+	const struct sch_list *started; /* may be NULL */
+	uint64_t *steps;
+};
+
+static int64_t held_by_running(const struct sch_state *st, const struct sch_headroom *limit,
+			       const struct sch_job *job)
 {
 	struct sch_spot spots[SCH_SPOTS];
 	struct sch_demand held;
-	struct mu_map_walk walk;
-	uint64_t end = 0;
 
-	mu_map_walk_from_u64(&walk, &st->running, 0);
-	for (const struct sch_job *job;
-	     (job = mu_map_walk_next_u64(&walk, &end)) && (int64_t)end <= until_usec;) {
-		++*steps;
-		if (!counts_under(limit, spots, sch__run_spots(st, job, spots)))
-			continue;
-		sch__demand_running(st, job, &held);
-		amount -= amount_of(limit, &held);
+	if (!counts_under(limit, spots, sch__run_spots(st, job, spots)))
+		return 0;
+	sch__demand_running(st, job, &held);
+	return amount_of(limit, &held);
+}
+
+static int64_t held_by_taker(const struct sch_state *st, const struct sch_headroom *limit,
+			     const struct sch_limit_taker *taker)
+{
+	struct sch_spot spots[SCH_SPOTS];
+
+	return counts_under(limit, spots, spots_of(st, taker, spots)) ? amount_of(limit, taker->demand) : 0;
+}
+
+/* When the holders will have released AMOUNT of LIMIT; INT64_MAX if not by UNTIL_USEC. */
+static int64_t release_time(const struct holders *h, const struct sch_headroom *limit, int64_t amount,
+			    int64_t until_usec)
+{
+	size_t next = 0, started = h->started ? h->started->count : 0;
+	int64_t now = h->st->cluster->now_usec;
+	struct mu_map_walk walk;
+	uint64_t running_end = 0;
+
+	mu_map_walk_from_u64(&walk, &h->st->running, 0);
+	const struct sch_job *running = mu_map_walk_next_u64(&walk, &running_end);
+
+	while (running || next < started) {
+		const struct sch_limit_taker *taker = next < started ? h->started->v[next] : NULL;
+		bool is_taker = taker && (!running || taker->end_usec < (int64_t)running_end);
+		int64_t end = is_taker ? taker->end_usec : (int64_t)running_end;
+
+		if (end > until_usec)
+			break;
+		++*h->steps;
+		if (is_taker) {
+			amount -= held_by_taker(h->st, limit, taker);
+			next++;
+		} else {
+			amount -= held_by_running(h->st, limit, running);
+			running = mu_map_walk_next_u64(&walk, &running_end);
+		}
 		if (amount <= 0)
-			return (int64_t)end > st->cluster->now_usec ? (int64_t)end
-								    : st->cluster->now_usec + 1;
+			return end > now ? end : now + 1;
 	}
 	return INT64_MAX;
 }
 
 /* When all LIMITS let their job start; INT64_MAX if not by UNTIL_USEC, or if something else is its REASON. */
-static int64_t limits_open(const struct sch_state *st, const struct limits *limits, uint32_t reason,
-			   int64_t until_usec, uint64_t *steps)
+static int64_t limits_open(const struct holders *h, const struct limits *limits, uint32_t reason,
+			   int64_t until_usec)
 {
 	int64_t last = 0;
 	bool is_reason = false;
@@ -82,7 +118,7 @@ static int64_t limits_open(const struct sch_state *st, const struct limits *limi
 
 		if (!wanted || wanted <= limit->left)
 			continue;
-		int64_t at = release_time(st, limit, wanted - limit->left, until_usec, steps);
+		int64_t at = release_time(h, limit, wanted - limit->left, until_usec);
 
 		last = at > last ? at : last;
 		is_reason = is_reason || limit->reason == reason;
@@ -95,6 +131,7 @@ bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_tak
 {
 	struct sch_spot spots[SCH_SPOTS];
 	struct limits limits;
+	struct holders holders = {st, taker->started, taker->steps};
 	int64_t start = planned_usec;
 
 	if (taker->end_usec <= planned_usec)
@@ -109,10 +146,10 @@ bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_tak
 		if (!theirs || !own || theirs + own <= limit->left || !counts_under(limit, spots, spot_count))
 			continue;
 		if (!start)
-			start = limits_open(st, &limits, ahead->job->reason, INT64_MAX, taker->steps);
+			start = limits_open(&holders, &limits, ahead->reason, INT64_MAX);
 		if (taker->end_usec <= start)
 			return false;
-		if (release_time(st, limit, theirs + own - limit->left, start, taker->steps) == INT64_MAX)
+		if (release_time(&holders, limit, theirs + own - limit->left, start) == INT64_MAX)
 			return true;
 	}
 	return false;
@@ -160,6 +197,30 @@ static enum sharing shares_limits(const struct sch_state *st, const struct sch_l
 	return count ? WITH_OWN_JOBS : WITH_NOBODY;
 }
 
+void sch__limit_guard_take(struct sch_cycle *c, const struct sch_limit_taker *taker)
+{
+	struct sch_limit_taker *copy = mu_arena_dup(c->arena, taker, sizeof(*taker));
+	struct sch_list *list = &c->limit_takers;
+	size_t i = list->count;
+
+	copy->demand = mu_arena_dup(c->arena, taker->demand, sizeof(*taker->demand));
+	sch__list_add(c, list, copy);
+	for (; i > 0 && ((const struct sch_limit_taker *)list->v[i - 1])->end_usec > copy->end_usec; i--)
+		list->v[i] = list->v[i - 1];
+	list->v[i] = copy;
+}
+
+void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job)
+{
+	struct sch_list *list = &c->limit_takers;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < list->count; i++)
+		if (((const struct sch_limit_taker *)list->v[i])->job != job)
+			list->v[kept++] = list->v[i];
+	list->count = kept;
+}
+
 bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker *taker)
 {
 	if (!c->st->accounts.policy.limits || !c->st->config.backfill || !c->passed_jobs.count)
@@ -172,7 +233,7 @@ bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker 
 		if (sharing == WITH_OWN_JOBS && ahead->job->who->uid != taker->job->who->uid)
 			continue;
 		int64_t planned = sch__cycle_plans(c, ahead->job).start_usec;
-		bool still_waits = planned || (ahead->waits_for_limit && !sch__tasks_started(c, ahead->job));
+		bool still_waits = planned || (ahead->reason && !sch__all_started(c, ahead->job));
 
 		if (still_waits && !sch__het_same(ahead->job, taker->job) &&
 		    sch__delays_by_limit(c->st, taker, ahead, planned))
@@ -181,7 +242,7 @@ bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker 
 	return false;
 }
 
-/* Of the jobs of one association that wait for the same kind of limit, the first is protected. */
+/* Of the jobs of one association that wait for the same kind of limit, only the first can have a plan. */
 static uint64_t waiter_key(const struct sch_job *job, uint32_t reason)
 {
 	return (uint64_t)job->assoc << 32 | reason;
@@ -214,28 +275,39 @@ int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q
 	if (!latest || mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason) | planned_bit, c))
 		return 0;
 	read_limits(c->st, job, q->part, &c->extra, &limits);
-	int64_t open = limits_open(c->st, &limits, reason, latest, &c->steps);
+	struct holders holders = {c->st, &c->limit_takers, &c->steps};
+	int64_t open = limits_open(&holders, &limits, reason, latest);
 
 	return open <= latest ? open : 0;
+}
+
+/* Jobs that need the same amounts of the same limits are delayed by the same starts, so the first stands for all. */
+static bool is_first_of_its_size(struct sch_cycle *c, const struct limits *limits, uint64_t kind)
+{
+	uint64_t key[1 + 2 * LIMITS_MAX] = {kind};
+	size_t count = 1;
+
+	for (const struct sch_headroom *limit = limits->v; limit < limits->v + limits->count; limit++) {
+		key[count++] = (uintptr_t)limit->tally; /* The map is never iterated. */
+		key[count++] = (uint64_t)amount_of(limit, &limits->demand);
+	}
+	return !mu_map_put(&c->limit_waiters, key, count * sizeof(key[0]), c);
 }
 
 void sch__limit_guard_note(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			   uint32_t reason)
 {
-	struct sch_passed_job passed = {job, q->part, .waits_for_limit = true};
-	uint64_t kind = waiter_key(job, reason);
-
-	if (mu_map_get_u64(&c->limit_waiters, kind) ||
-	    !sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra) ||
-	    sch__cycle_request(c, job, q->part)->notes->reason)
-		return;
+	struct sch_passed_job passed = {job, q->part, reason};
 	struct limits limits;
 
+	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra) ||
+	    sch__cycle_request(c, job, q->part)->notes->reason)
+		return;
 	read_limits(c->st, job, q->part, &c->extra, &limits);
 	for (size_t i = 0; i < limits.count; i++)
 		if (amount_of(&limits.v[i], &limits.demand) > limits.v[i].cap)
 			return;
-	mu_map_put_u64(&c->limit_waiters, kind, c);
-	if (limits.count)
+	mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason), c);
+	if (limits.count && is_first_of_its_size(c, &limits, waiter_key(job, reason)))
 		sch__list_add(c, &c->passed_jobs, mu_arena_dup(c->arena, &passed, sizeof passed));
 }

@@ -12,7 +12,7 @@
 
 #include "sched/backfill/cycle.h"
 
-/* A job that is about to start. */
+/* A job that is about to start, or that this slice has started. */
 struct sch_limit_taker {
 	const struct sch_job *job;
 	const struct sch_part *part;
@@ -20,6 +20,8 @@ struct sch_limit_taker {
 	int64_t end_usec;
 	const struct sch_extra *extra; /* may be NULL */
 	uint64_t *steps;
+	const struct sch_list
+	    *started; /* the takers that EXTRA counts, in order of their ends; may be NULL */
 };
 
 /* Whether TAKER would delay AHEAD. PLANNED_USEC is the planned start of AHEAD; 0: it waits for a limit. */
@@ -33,6 +35,10 @@ bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *jo
 bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
 				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
 
+/* TAKER starts. It is copied, with its demand. */
+void sch__limit_guard_take(struct sch_cycle *c, const struct sch_limit_taker *taker);
+/* Undoes that for JOB, which was only placed for a trial. */
+void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job);
 /* Whether TAKER would delay any job that the cycle has passed. */
 bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker *taker);
 /* The head of Q is pending for REASON. Returns the time from which its limits allow it, if it is to have a plan; else 0.

@@ -391,12 +391,22 @@ static bool fits_within_limits(struct sch_cycle *c, const struct sch_scope *scop
 	return fits_longest(c, scope, p, best);
 }
 
+static struct sch_limit_taker limit_taker(struct sch_cycle *c, const struct sch_placement *p)
+{
+	return (struct sch_limit_taker){.job = p->job,
+					.part = p->request->need.part,
+					.demand = &p->demand,
+					.end_usec = expected_end(c, p),
+					.extra = &c->extra,
+					.steps = &c->steps,
+					.started = &c->limit_takers};
+}
+
 /* For a job that has its nodes. */
 static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p)
 {
-	struct sch_limit_taker taker = {
-	    p->job, p->request->need.part, &p->demand, expected_end(c, p), &c->extra, &c->steps};
+	struct sch_limit_taker taker = limit_taker(c, p);
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
@@ -481,8 +491,12 @@ void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 	uint32_t tasks = job->shape->grows ? UINT32_MAX : job->shape->ntasks;
 	int64_t end = expected_end(c, p);
 
-	if (c->st->accounts.policy.limits)
+	if (c->st->accounts.policy.limits) {
+		struct sch_limit_taker taker = limit_taker(c, p);
+
 		sch__limit_note(c->st, job, need->part, &p->demand, job->time_limit_sec, 1, &c->extra);
+		sch__limit_guard_take(c, &taker);
+	}
 	for (uint32_t i = 0; i < p->count; i++) {
 		const struct sch_node *n = p->pick[i].node;
 		struct sch_room *room = sch__overlay_own(&c->overlay, n, c->arena);

@@ -258,7 +258,7 @@ bool sch__plans_beyond_window(struct sch_cycle *c, const struct sch_queue *q, co
 			return true;
 		const struct sch_passed_job *ahead = c->passed_jobs.v[c->planned_for_count++];
 
-		if (!ahead->waits_for_limit && !ahead->job->resv_want)
+		if (!ahead->reason && !ahead->job->resv_want)
 			mu_bits_or(&c->planned_for,
 				   nodes_wanted(sch__cycle_request(c, ahead->job, ahead->part)));
 	}

@@ -358,8 +358,10 @@ static bool competes(const struct search *s, const struct sch_job *j)
 static bool defers_to(struct search *s, const struct sch_job *ahead, const struct sch_demand *demand)
 {
 	const struct sch_state *st = s->t.st;
-	struct sch_limit_taker taker = {s->t.job, s->o->part, demand, s->t.until_usec, NULL, &s->t.steps};
-	struct sch_passed_job passed = {.job = ahead, .part = sch__plan_part(st, ahead)};
+	struct sch_limit_taker taker = {s->t.job, s->o->part,  demand, s->t.until_usec,
+					NULL,	  &s->t.steps, NULL};
+	struct sch_passed_job passed = {
+	    .job = ahead, .part = sch__plan_part(st, ahead), .reason = ahead->reason};
 
 	if (!st->accounts.policy.limits || sch__het_same(ahead, s->t.job) || !passed.part)
 		return false;
