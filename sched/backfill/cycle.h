@@ -20,6 +20,7 @@ struct sch_request_notes {
 	uint32_t reason; /* why it cannot run as things are, whatever is free; else REASON_None */
 	const char *detail;
 	uint32_t first_node; /* no node of a lower rank takes it alone */
+	uint32_t misses;     /* searches beside the plans that have failed */
 	bool no_room;	     /* it does not fit beside the running jobs */
 	/* No job of this length or more gets a start within the backfill window; 0: unknown. */
 	int64_t unplannable_usec;

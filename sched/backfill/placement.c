@@ -15,7 +15,7 @@
 #include "sched/state/room.h"
 #include "sched/state/tally.h"
 
-enum { MINUTE_SEC = 60, STEPS_PER_ALLOCATION = 16 };
+enum { MINUTE_SEC = 60, STEPS_PER_ALLOCATION = 16, MISSES_BEFORE_CHECK = 2 };
 
 /* One search, for one time limit. */
 struct search {
@@ -227,6 +227,19 @@ static bool has_plain_scope(const struct search *s)
 	return s->scope->nodes == &s->c->available && !s->scope->wait_usec && !s->p->job->het_count;
 }
 
+/* IS_SHARED: the result holds for every job with this request. */
+static uint32_t select_beside_running(const struct search *s, const struct mu_bits *nodes, bool is_shared)
+{
+	struct sch_cycle *c = s->c;
+	const struct sch_request *request = s->p->request;
+	uint32_t count = sch__choose(&s->need, &c->overlay, nodes, &request->required,
+				     is_shared ? &request->notes->first_node : NULL, &c->steps, c->pick);
+
+	if (is_shared && !count)
+		request->notes->no_room = true;
+	return count;
+}
+
 static uint32_t select_nodes(const struct search *s)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -238,14 +251,15 @@ static uint32_t select_nodes(const struct search *s)
 	c->steps += c->st->node_count / 1024;
 	bool masked = sch__mask_reserved(c, s->p->resv, s->end_usec, &nodes) || s->view.cores_masked;
 
-	if (plans_bind(c) || s->scope->planned_nodes)
-		return select_beside_plans(s, &nodes);
 	bool is_shared = has_plain_scope(s) && !masked && s->need.max_nodes == request->need.max_nodes;
-	uint32_t count = sch__choose(&s->need, &c->overlay, &nodes, &request->required,
-				     is_shared ? &request->notes->first_node : NULL, &c->steps, c->pick);
 
-	if (is_shared && !count)
-		request->notes->no_room = true;
+	if (!plans_bind(c) && !s->scope->planned_nodes)
+		return select_beside_running(s, &nodes, is_shared);
+	uint32_t count = select_beside_plans(s, &nodes);
+
+	/* If running jobs alone are in the way, further jobs with this request need no search. */
+	if (!count && is_shared && ++request->notes->misses == MISSES_BEFORE_CHECK)
+		(void)select_beside_running(s, &nodes, true);
 	return count;
 }
 
