@@ -49,6 +49,20 @@ const char *scontrol_job_refusal(struct scontrol *s, uint32_t job, int code, con
 	return code == MU_EJOBID || !text || !*text ? mu_strerror(code) : text;
 }
 
+void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text, const char *refusal)
+{
+	const char *standard = mu_strerror(code);
+	size_t len = strlen(standard);
+	bool extends_standard = strncmp(refusal, standard, len) == 0;
+
+	if (refusal != text || (extends_standard && !refusal[len]))
+		cli_message(s->cli, "%s for job %u\n", refusal, job);
+	else if (extends_standard && strchr(":;", refusal[len]))
+		cli_message(s->cli, "%s for job %u%s\n", standard, job, refusal + len);
+	else
+		cli_message(s->cli, "Job %u: %s\n", job, refusal);
+}
+
 static int compare_jobs(const void *a, const void *b)
 {
 	return cli_job_order(*(Mu__JobRow *const *)a, *(Mu__JobRow *const *)b);

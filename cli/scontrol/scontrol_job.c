@@ -86,7 +86,7 @@ static void job_failed(struct scontrol *s, const char *verb, uint32_t job, int c
 	bool hold = strcmp(verb, "hold") == 0 || strcmp(verb, "uhold") == 0 || strcmp(verb, "release") == 0;
 	const char *said = code == MU_EPERM && !hold ? mu_strerror(code) : scontrol_job_refusal(s, job, code, text);
 
-	cli_message(s->cli, "%s for job %u\n", said, job);
+	scontrol_print_job_refusal(s, job, code, text, said);
 	if (hold)
 		cli_message(s->cli, "slurm_suspend error: %s\n", said);
 }

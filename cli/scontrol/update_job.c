@@ -269,7 +269,7 @@ static int update_one(struct scontrol *s, Mu__JobUpdate *u, const struct cli_job
 	if (id->has_task && err.code == MU_EJOBID)
 		cli_message(s->cli, "%u_%s: %s\n", id->job, id->tasks, mu_strerror(err.code));
 	else
-		cli_message(s->cli, "%s for job %u\n", scontrol_job_refusal(s, id->job, err.code, err.text), id->job);
+		scontrol_print_job_refusal(s, id->job, err.code, err.text, scontrol_job_refusal(s, id->job, err.code, err.text));
 	return 1;
 }
 
