@@ -13,6 +13,7 @@
 #include "cli/format/model.h"
 #include "cli/history/runs.h"
 #include "cli/history/why.h"
+#include "cli/history/why_array.h"
 #include "cli/history/why_json.h"
 #include "cli/format/array.h"
 #include "proto/value/states.h"
@@ -58,28 +59,30 @@ static void print_summary(const struct cli *c, const Mu__JobRow *job, const Mu__
 	fprintf(c->out, "%s\n", (char *)text.data);
 }
 
-/* The last periods, and for a job that no longer waits the cause of the longest. */
-static void print_periods_briefly(const struct cli *c, const Mu__WhyRow *why)
+/* Prints PREFIX and the main cause of a wait in the past. */
+static void print_cause(const struct cli *c, const char *prefix, const Mu__WaitRow *wait)
 {
-	size_t most = why->wait ? 2 : 8, first = why->n_span > most ? why->n_span - most : 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	mu_why_cause(wait, &cli_zone, &text);
+	fprintf(c->out, "%s%s\n", prefix, (char *)text.data);
+}
+
+static void print_longest_period(struct cli *c, const Mu__WhyRow *why)
+{
 	const Mu__WaitSpan *longest = NULL;
 	char from[32];
 
 	for (size_t i = 0; i < why->n_span; i++) {
 		const Mu__WaitSpan *s = why->span[i];
 
-		if (i >= first)
-			print_span(c, s, c->now_usec);
 		if (s->wait && (!longest || s->to_usec - s->from_usec > longest->to_usec - longest->from_usec))
 			longest = s;
 	}
-	if (longest && !why->wait) {
-		mu_date_print(longest->from_usec, &cli_zone, from);
-		fprintf(c->out, "At %s: ", from);
-		print_summary(c, why->job, longest->wait);
-	}
-	if (first || longest || why->wait)
-		fprintf(c->out, "--verbose shows all periods and obstacles.\n");
+	if (!longest)
+		return;
+	mu_date_print(longest->from_usec, &cli_zone, from);
+	print_cause(c, mu_arena_printf(&c->arena, "The longest period began at %s: ", from), longest->wait);
 }
 
 static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
@@ -92,14 +95,20 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	for (size_t i = 0; i < count; i++)
 		sum += causes[i].usec;
 	mu_span_print(sum / 1000000, 0, text);
-	fprintf(c->out, "\nIt %s %s in total", why->wait ? "has waited" : "waited", text);
+	fprintf(c->out, "%sIt %s %s in total", verbose ? "\n" : "", why->wait ? "has waited" : "waited", text);
 	for (size_t i = 0; i < count && causes[1 % count].usec >= 1000000 && causes[i].usec >= 1000000; i++) {
 		mu_span_print(causes[i].usec / 1000000, 0, text);
-		fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
+		if (causes[i].reason == REASON_None && !verbose)
+			fprintf(c->out, ", %s for the next scheduling cycle", text);
+		else
+			fprintf(c->out, ", %s for %s", text, mu_job_reason_word(causes[i].reason));
 	}
-	fprintf(c->out, ":\n");
+	fprintf(c->out, verbose ? ":\n" : ".\n");
 	if (!verbose) {
-		print_periods_briefly(c, why);
+		if (why->wait)
+			fprintf(c->out, "--what-would-help tries changes on the scheduler; --verbose shows all periods and obstacles.\n");
+		else
+			print_longest_period(c, why);
 		return;
 	}
 	for (size_t i = 0; i < why->n_span; i++)
@@ -112,8 +121,9 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	}
 }
 
-static void print_head(const struct cli *c, const Mu__WhyRow *why)
+static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__JobRow *j = why->job;
 	const char *detail = j->reason_detail;
@@ -132,13 +142,18 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why)
 	if (j->start_usec)
 		fprintf(c->out, ", started %s%s%s", when, j->node_list ? " on " : "",
 		       j->node_list ? j->node_list : "");
-	fprintf(c->out, ".\n");
-	if (why->start && j->start_usec) {
+	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
+	if (!has_old_text(c))
+		why_stop(why, &stop);
+	if (stop.len)
+		fprintf(c->out, "%s\n", (char *)stop.data);
+	if (why->start && j->start_usec && verbose) {
 		life_cause(why->start, &by);
 		fprintf(c->out, "Its start was %s%s.\n", (char *)by.data, j->backfilled ? ", by backfill" : "");
 	}
 	bool run_tells_more = j->fault || (j->attempt && !j->start_usec);
-	if (run_tells_more && !has_old_text(c))
+	bool stop_tells_all = stop.len && j->has_canceller;
+	if ((run_tells_more || stop_tells_all) && !has_old_text(c))
 		return;
 	bool launch = j->reason == REASON_JobLaunchFailure || j->reason == REASON_Prolog;
 	if (j->end_detail || launch)
@@ -202,17 +217,63 @@ static void print_factors(const struct cli *c, const char *name, const Mu__Prior
 	fprintf(c->out, "\n");
 }
 
+static void print_backfill(const struct cli *c, uint32_t id, const Mu__Before *b)
+{
+	char ends[32];
+
+	fprintf(c->out, "It was behind job %u in the queue but was backfilled: ", id);
+	if (!b->ends_usec) {
+		fprintf(c->out, "it uses no resources reserved for that job.\n");
+		return;
+	}
+	mu_date_print(b->ends_usec, &cli_zone, ends);
+	fprintf(c->out, "its time limit expires at %s%s.\n", ends,
+		b->wait && b->wait->planned ? ", so it does not delay the planned start" : "");
+}
+
+/* True if the job would not have started even at the head of the queue. */
+static bool did_not_fit(const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; wait && i < wait->n_obstacle; i++)
+		if (wait->obstacle[i]->kind != MU__OBSTACLE_KIND__OBSTACLE_PRIORITY &&
+		    wait->obstacle[i]->kind != MU__OBSTACLE_KIND__OBSTACLE_OTHER)
+			return true;
+	return false;
+}
+
+/* True if the other job ends before this one's planned start, so that it would be backfilled from any position. */
+static bool fills_gap(const Mu__Before *b)
+{
+	return did_not_fit(b->wait) && b->wait->planned && b->ends_usec && b->ends_usec <= b->wait->start_usec;
+}
+
+static void print_order(const struct cli *c, uint32_t id, const Mu__Before *b)
+{
+	bool equal = b->mine && b->theirs && b->mine->priority == b->theirs->priority;
+
+	if (!has_old_text(c) && fills_gap(b))
+		fprintf(c->out, "It fitted into the gap before the planned start of job %u, so backfill would have started "
+			"it first with any priority. ", id);
+	else if (!has_old_text(c) && did_not_fit(b->wait))
+		fprintf(c->out, "Job %u could not have started then with any priority. ", id);
+	fprintf(c->out, "It was ahead of job %u in the queue: %s.\n", id,
+		equal ? "at equal priority, the lower job id goes first" : "its priority was higher");
+}
+
 static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool verbose)
 {
 	struct mu_buf by MU_CLEANUP(mu_buf_free) = {0};
+	const char *nodes = b->start->job->node_list;
 	uint32_t other = b->other->id;
-	char when[32], ends[32];
+	char when[32];
 
-	life_cause(b->start, &by);
 	mu_date_print(b->start->time_usec, &cli_zone, when);
-	mu_date_print(b->ends_usec, &cli_zone, ends);
-	fprintf(c->out, "Job %u started at %s%s%s, %s. ", other, when, b->start->job->node_list ? " on " : "",
-	       b->start->job->node_list ? b->start->job->node_list : "", by.data ? (char *)by.data : "");
+	fprintf(c->out, "Job %u started at %s%s%s", other, when, nodes ? " on " : "", nodes ? nodes : "");
+	if (verbose) {
+		life_cause(b->start, &by);
+		fprintf(c->out, ", %s", (char *)by.data);
+	}
+	fprintf(c->out, ". ");
 	switch (b->rule) {
 	case MU__BEFORE_RULE__BEFORE_ABSENT:
 		fprintf(c->out, "Job %u was not pending at that time.\n", id);
@@ -221,13 +282,7 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool v
 		fprintf(c->out, "Job %u was not eligible to start at that time.\n", id);
 		break;
 	case MU__BEFORE_RULE__BEFORE_GAP:
-		fprintf(c->out, "It was behind job %u in the queue but was backfilled: %s%s%s.\n", id,
-		       b->ends_usec ? "its time limit expires at "
-				    : "it uses no resources reserved for that job",
-		       b->ends_usec ? ends : "",
-		       b->wait && b->wait->planned && b->ends_usec
-			   ? ", so it does not delay the planned start"
-			   : "");
+		print_backfill(c, id, b);
 		break;
 	case MU__BEFORE_RULE__BEFORE_PRECEDENCE:
 		fprintf(c->out, "It was ahead of job %u regardless of priority, because of its partition's "
@@ -235,15 +290,17 @@ static void print_before(struct cli *c, uint32_t id, const Mu__Before *b, bool v
 		       id);
 		break;
 	default:
-		fprintf(c->out, "It was ahead of job %u in the queue: %s.\n", id,
-		       b->mine && b->theirs && b->mine->priority == b->theirs->priority
-			   ? "at equal priority, the lower job id goes first"
-			   : "its priority was higher");
+		print_order(c, id, b);
 	}
-	print_factors(c, mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
-	print_factors(c, mu_arena_printf(&c->arena, "Job %u", id), b->mine);
-	if (b->wait)
-		print_wait(c, mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait, verbose);
+	/* Under priority/basic, the numbers only encode the order of submission. */
+	if (verbose || (b->theirs && !b->theirs->basic)) {
+		print_factors(c, mu_arena_printf(&c->arena, "Job %u", other), b->theirs);
+		print_factors(c, mu_arena_printf(&c->arena, "Job %u", id), b->mine);
+	}
+	if (b->wait && verbose)
+		print_wait(c, mu_arena_printf(&c->arena, "Job %u at that time:\n", id), b->wait, true);
+	else if (b->wait)
+		print_cause(c, mu_arena_printf(&c->arena, "Job %u at that time: ", id), b->wait);
 }
 
 /* ---- help ---- */
@@ -258,7 +315,7 @@ static const char *amount(struct cli *c, const char *what, const char *value)
 		mu_span_print(strtoll(value, NULL, 10) * 60, 0, text);
 		return mu_arena_strdup(&c->arena, text);
 	}
-	if (strncmp(what, "MinMemory", 9) == 0) {
+	if (strncmp(what, "MinMemory", 9) == 0 || strcmp(what, "--mem-per-gpu") == 0) {
 		mu_mem_print(strtoull(value, NULL, 10), 0, text);
 		return mu_arena_strdup(&c->arena, text);
 	}
@@ -268,9 +325,9 @@ static const char *amount(struct cli *c, const char *what, const char *value)
 /* Why it waits, or waited last. */
 static uint32_t last_reason(const Mu__WhyRow *why)
 {
-	return why->job->state == JOB_PENDING ? why->job->reason
-	       : why->n_span			  ? why->span[why->n_span - 1]->reason
-						  : 0;
+	if (why->job->state == JOB_PENDING)
+		return why->job->reason;
+	return why->n_span ? why->span[why->n_span - 1]->reason : REASON_None;
 }
 
 static bool is_over_unstarted(const Mu__WhyRow *why)
@@ -278,7 +335,29 @@ static bool is_over_unstarted(const Mu__WhyRow *why)
 	return mu_job_state_ended(why->job->state) && !why->job->start_usec;
 }
 
-static void print_help(struct cli *c, const Mu__WhyRow *why)
+static void print_change(struct cli *c, const Mu__Help *h)
+{
+	char start[32];
+
+	if (h->to && !*h->to)
+		fprintf(c->out, "  without %s=%s", h->what, amount(c, h->what, h->from));
+	else
+		fprintf(c->out, "  %s=%s instead of %s", h->what, amount(c, h->what, h->to), amount(c, h->what, h->from));
+	mu_date_print(h->start_usec, &cli_zone, start);
+	fprintf(c->out, ": starts at %s%s%s%s\n", start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
+		h->decided ? "" : " (estimated)");
+}
+
+static void print_tried(const struct cli *c, const Mu__WhyRow *why)
+{
+	if (!why->n_help_tried_what)
+		return;
+	for (size_t i = 0; i < why->n_help_tried_what; i++)
+		fprintf(c->out, "%s%s", i ? ", " : "Tried: ", why->help_tried_what[i]);
+	fprintf(c->out, ". Options with -- were tried as a new submission, the others as scontrol update.\n");
+}
+
+static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 {
 	char by[32], start[32];
 	uint32_t reason = last_reason(why);
@@ -294,18 +373,46 @@ static void print_help(struct cli *c, const Mu__WhyRow *why)
 	if (reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin)
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
-	fprintf(c->out, "To start by %s, simulated from @%" PRIu64 " (%u trials):%s\n", by, why->help_pos,
-	       why->help_tried, why->n_help ? "" : " no single change is enough.");
-	for (size_t i = 0; i < why->n_help; i++) {
-		const Mu__Help *h = why->help[i];
-		mu_date_print(h->start_usec, &cli_zone, start);
-		fprintf(c->out, "  %s=%s instead of %s: starts at %s%s%s%s\n", h->what, amount(c, h->what, h->to),
-		       amount(c, h->what, h->from), start, h->nodes ? " on " : "", h->nodes ? h->nodes : "",
-		       h->decided ? "" : " (estimated)");
-	}
+	fprintf(c->out, "To start by %s", by);
+	if (verbose)
+		fprintf(c->out, ", simulated from @%" PRIu64 " (%u trials)", why->help_pos, why->help_tried);
+	fprintf(c->out, ":%s\n", why->n_help ? "" : " no single change is enough.");
+	for (size_t i = 0; i < why->n_help; i++)
+		print_change(c, why->help[i]);
+	if (!has_old_text(c))
+		print_tried(c, why);
 }
 
 /* ---- the command ---- */
+
+static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_run *runs, size_t run_count, bool verbose)
+{
+	if (has_old_text(c)) {
+		verbose = true;
+		print_head(c, why, true);
+		if (why->wait)
+			print_wait(c, "", why->wait, true);
+	} else if (why->wait && !verbose) {
+		print_summary(c, why->job, why->wait);
+		print_wait(c, "", why->wait, false);
+		print_expediting(c, why->job);
+		print_runs(c, runs, run_count);
+	} else {
+		if (why->wait)
+			print_summary(c, why->job, why->wait);
+		print_runs(c, runs, run_count);
+		print_head(c, why, verbose);
+		print_expediting(c, why->job);
+		if (why->wait)
+			print_wait(c, "", why->wait, true);
+	}
+	if (why->n_span)
+		print_life(c, why, verbose);
+	if (why->before)
+		print_before(c, why->job->id, why->before, verbose);
+	if (why->has_help_tried)
+		print_help(c, why, verbose);
+}
 
 static int read_by(struct cli *c, const char *text, Mu__Query *ask)
 {
@@ -360,7 +467,7 @@ int muster_why(struct cli *c, size_t count, char **words)
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	c->as_of = as_of && !json;
+	c->as_of = c->pin = as_of && !json;
 	if (before) {
 		ask.has_before = 1;
 		ask.before = other;
@@ -383,23 +490,12 @@ int muster_why(struct cli *c, size_t count, char **words)
 		}
 		return cli_model_end(&m);
 	}
-	if (has_old_text(c)) {
-		verbose = "";
-		print_head(c, why);
-	} else {
-		if (why->wait)
-			print_summary(c, why->job, why->wait);
-		print_runs(c, runs, run_count);
-		print_head(c, why);
-		print_expediting(c, why->job);
+	bool whole_array = why->job->array_job == id && !strchr(words[0], '_') && !has_old_text(c);
+	if (whole_array && !why->wait && why_print_array(c, why->job, &err)) {
+		cli_error(c, "%s", err.text);
+		return 1;
 	}
-	if (why->wait)
-		print_wait(c, "", why->wait, verbose != NULL);
-	if (why->n_span)
-		print_life(c, why, verbose != NULL);
-	if (why->before)
-		print_before(c, id, why->before, verbose != NULL);
-	if (why->has_help_tried)
-		print_help(c, why);
+	print_text(c, why, runs, run_count, verbose != NULL);
+	cli_as_of(c);
 	return 0;
 }

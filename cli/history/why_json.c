@@ -14,6 +14,7 @@
 #include "proto/schema/event_type.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "proto/value/why_idle.h"
 
 int why_fetch(struct cli *c, uint32_t job, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err)
 {
@@ -38,7 +39,9 @@ static int longest_first(const void *a, const void *b)
 {
 	const struct why_cause *x = a, *y = b;
 
-	return x->usec != y->usec ? (x->usec > y->usec ? -1 : 1) : (int)x->reason - (int)y->reason;
+	if (x->usec != y->usec)
+		return x->usec > y->usec ? -1 : 1;
+	return (int)x->reason - (int)y->reason;
 }
 
 size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret)
@@ -62,10 +65,49 @@ size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret
 
 void why_summary(const Mu__JobRow *job, const Mu__WaitRow *wait, struct mu_buf *out)
 {
-	mu_buf_str(out, "Job ");
+	mu_buf_str(out, job->n_array_run ? "The next task of job " : "Job ");
 	cli_job_name(job, out);
 	mu_buf_str(out, " ");
 	mu_why_summary(wait, &cli_zone, out);
+}
+
+static void print_suspension(const Mu__WhyRow *why, bool by_person, struct mu_buf *out)
+{
+	char until[32];
+
+	if (by_person) {
+		mu_buf_str(out, ", and goes on after scontrol resume");
+		return;
+	}
+	if (!why->job->preempted_by) {
+		mu_buf_str(out, " by the scheduler, and goes on when its CPUs are free again");
+		return;
+	}
+	mu_buf_printf(out, " by preemption for job %u, and goes on when its CPUs are free again", why->job->preempted_by);
+	mu_date_print(why->resume_usec, &cli_zone, until);
+	if (why->resume_usec)
+		mu_buf_printf(out, "; that job may run until %s", until);
+}
+
+void why_stop(const Mu__WhyRow *why, struct mu_buf *out)
+{
+	const Mu__Moment *by = why->stopped_by;
+	bool suspended = why->job->state == JOB_SUSPENDED;
+	char when[32];
+
+	if (!by || !by->event)
+		return;
+	bool by_person = mu_why_is_request(by) && by->event == (suspended ? MU__EVENT__KIND_JOB_SUSPEND : MU__EVENT__KIND_JOB_SIGNAL);
+
+	mu_date_print(by->time_usec, &cli_zone, when);
+	mu_buf_printf(out, "It was %s at %s", suspended ? "suspended" : "cancelled", when);
+	if (by_person)
+		mu_buf_printf(out, " by %s", by->user ? by->user : "another user");
+	if (suspended)
+		print_suspension(why, by_person, out);
+	else if (!by_person && why->job->reason)
+		mu_buf_printf(out, " with the reason %s", mu_job_reason_word(why->job->reason));
+	mu_buf_str(out, ".");
 }
 
 /* Every member is always there; what is unknown or does not apply is null. */
@@ -162,6 +204,7 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 	json_array_end(j);
 	json_number(j, "job_count", o->job_count);
 	number_or_null(j, "depends_on", o->item && o->item->job, o->item ? o->item->job : 0);
+	number_or_null(j, "root_job", o->root, o->root ? o->root->job : 0);
 	json_object_end(j);
 }
 
@@ -303,10 +346,33 @@ static void put_before(struct mu_json *j, const Mu__Before *b)
 	json_object_end(j);
 }
 
+static void put_idle(struct mu_json *j, const Mu__WaitRow *wait)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	if (wait)
+		mu_why_idle(wait, &text);
+	text_or_null(j, "idle_text", (char *)text.data);
+	json_array(j, "idle_nodes");
+	for (size_t i = 0; wait && i < wait->n_idle; i++) {
+		const Mu__IdleNodes *group = wait->idle[i];
+
+		json_object(j, NULL);
+		text_or_null(j, "partition", group->partition);
+		put_enum(j, "cause", &mu__idle_cause__descriptor, (int)group->cause);
+		json_number(j, "count", group->count);
+		text_or_null(j, "nodes", group->node_list);
+		json_object_end(j);
+	}
+	json_array_end(j);
+}
+
 void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 {
 	const Mu__WaitRow *wait = why->wait;
-	bool has_start = wait && mu_why_has_start(wait);
+	const char *nodes = NULL;
+	int64_t start_usec = wait ? mu_why_start(wait, &nodes) : 0;
+	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf summary = {0}, policy MU_CLEANUP(mu_buf_free) = {0};
 
 	if (wait) {
@@ -320,8 +386,11 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	json_bool(j, "never", wait && wait->never);
 	put_obstacles(j, wait);
 	text_or_null(j, "last_failure", wait ? wait->last_failure : NULL);
-	put_time(j, "expected_start_usec", has_start ? wait->start_usec : 0);
-	text_or_null(j, "expected_nodes", has_start ? wait->start_nodes : NULL);
+	put_time(j, "expected_start_usec", start_usec);
+	text_or_null(j, "expected_nodes", nodes);
+	put_idle(j, wait);
+	why_stop(why, &stop);
+	text_or_null(j, "stopped", (char *)stop.data);
 	put_wait(j, why, now_usec);
 	put_event(j, "started_by", why->start);
 	if (why->before)

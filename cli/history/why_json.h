@@ -19,7 +19,9 @@ struct why_cause {
 };
 /* The wait divided by reason, longest first. RET has why->n_span places; returns how many are used. */
 size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret);
-/* Appends the sentence with the main cause of JOB's wait. */
+/* Appends the sentence on who suspended or cancelled the job, or nothing. */
+void why_stop(const Mu__WhyRow *why, struct mu_buf *out);
+/* Appends the first line: JOB's expected start, and the main cause of its wait. */
 void why_summary(const Mu__JobRow *job, const Mu__WaitRow *wait, struct mu_buf *out);
 
 #endif

@@ -1,11 +1,13 @@
 /* proto/value/why.c: see why.h. */
 #include "proto/value/why.h"
 
-#include <ctype.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "proto/schema/event_type.h"
 #include "proto/value/states.h"
+#include "proto/value/why_idle.h"
 
 static const struct {
 	uint32_t reason;
@@ -52,6 +54,18 @@ static void when(int64_t usec, const struct mu_zone *zone, struct mu_buf *out)
 	mu_buf_str(out, text);
 }
 
+/* "06:33", with the date unless that is today. */
+static void print_clock(const Mu__WaitRow *w, int64_t usec, const struct mu_zone *zone, struct mu_buf *out)
+{
+	enum { DATE_LEN = sizeof "2000-01-01T" - 1, TIME_LEN = sizeof "00:00" - 1 };
+	char then[32], now[32];
+
+	mu_date_print(usec, zone, then);
+	mu_date_print(w->now_usec, zone, now);
+	then[DATE_LEN + TIME_LEN] = 0;
+	mu_buf_str(out, strncmp(then, now, DATE_LEN) == 0 ? then + DATE_LEN : then);
+}
+
 /* ---- jobs ---- */
 
 static void print_id(const Mu__WaitJob *j, struct mu_buf *out)
@@ -89,40 +103,60 @@ static void print_holding(const Mu__WaitJob *j, struct mu_buf *out)
 		mu_mem_print(j->mem_mib, 0, mem);
 		mu_buf_printf(out, ", %s", mem);
 	}
-	if (j->devices)
-		mu_buf_printf(out, ", %" PRIu64 " device%s", j->devices, plural(j->devices));
+	if (j->gpus)
+		mu_buf_printf(out, ", %" PRIu64 " GPU%s", j->gpus, plural(j->gpus));
+	if (j->devices > j->gpus)
+		mu_buf_printf(out, ", %" PRIu64 " device%s", j->devices - j->gpus, plural(j->devices - j->gpus));
 	if (j->node_list)
 		mu_buf_printf(out, " on %s", j->node_list);
 }
 
-static void print_job(const Mu__WaitJob *j, const struct mu_zone *zone, struct mu_buf *out)
+static void print_release(const Mu__WaitJob *j, const struct mu_zone *zone, struct mu_buf *out)
+{
+	if (j->in_grace)
+		mu_buf_str(out, ", preempted and in its grace time");
+	if (j->state == JOB_COMPLETING) {
+		mu_buf_str(out, ", completing");
+	} else if (j->state == JOB_SUSPENDED) {
+		mu_buf_str(out, ", suspended");
+	} else if (j->until_usec) {
+		mu_buf_str(out, ", until ");
+		when(j->until_usec, zone, out);
+	} else {
+		mu_buf_str(out, ", without a time limit");
+	}
+}
+
+static void print_job(const Mu__WaitJob *j, bool with_priority, const struct mu_zone *zone, struct mu_buf *out)
 {
 	mu_buf_str(out, "      job ");
 	print_id(j, out);
 	mu_buf_printf(out, " (%s, ", j->user ? j->user : "?");
 	if (j->state == JOB_PENDING) {
-		mu_buf_printf(out, "priority %u%s", j->priority, j->plan_usec ? ", expected at " : "");
-		if (j->plan_usec)
+		if (with_priority)
+			mu_buf_printf(out, "priority %u", j->priority);
+		else
+			mu_buf_str(out, "pending");
+		if (j->higher_tier && j->partition)
+			mu_buf_printf(out, ", in partition %s", j->partition);
+		if (j->plan_usec) {
+			mu_buf_str(out, ", expected at ");
 			when(j->plan_usec, zone, out);
+		}
 	} else {
 		print_holding(j, out);
-		mu_buf_str(out, j->in_grace ? ", preempted and in its grace time" : "");
-		mu_buf_str(out, j->state == JOB_COMPLETING  ? ", completing"
-				: j->state == JOB_SUSPENDED ? ", suspended"
-				: j->until_usec		    ? ", until "
-							    : ", without a time limit");
-		if (j->state == JOB_RUNNING && j->until_usec)
-			when(j->until_usec, zone, out);
+		print_release(j, zone, out);
 	}
 	mu_buf_str(out, ")\n");
 }
 
+/* MOST is SIZE_MAX for the verbose text. */
 static void print_jobs(const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
 {
 	size_t named = o->n_job < most ? o->n_job : most;
 
 	for (size_t i = 0; i < named; i++)
-		print_job(o->job[i], zone, out);
+		print_job(o->job[i], most == SIZE_MAX, zone, out);
 	if (o->job_count <= named)
 		return;
 	if (named)
@@ -158,6 +192,8 @@ static void print_demand(const Mu__WaitRow *w, struct mu_buf *out)
 		mu_buf_printf(out, " in one of %u partitions", w->partition_count);
 	else if (w->partition)
 		mu_buf_printf(out, " in partition %s", w->partition);
+	if (w->options)
+		mu_buf_printf(out, ", with %s", w->options);
 	mu_buf_str(out, ".\n");
 }
 
@@ -251,18 +287,12 @@ static void print_switches(const Mu__Obstacle *o, struct mu_buf *out)
 	mu_buf_printf(out, "nodes below at most %" PRId64 " switch%s (--switches)", o->requested, o->requested == 1 ? "" : "es");
 }
 
-/* " until 06:33", with the date unless that is today. */
 static void print_until(const Mu__WaitRow *w, int64_t usec, const struct mu_zone *zone, struct mu_buf *out)
 {
-	enum { DATE_LEN = sizeof "2000-01-01T" - 1, TIME_LEN = sizeof "00:00" - 1 };
-	char then[32], now[32];
-
 	if (usec <= w->now_usec)
 		return;
-	mu_date_print(usec, zone, then);
-	mu_date_print(w->now_usec, zone, now);
-	then[DATE_LEN + TIME_LEN] = 0;
-	mu_buf_printf(out, " until %s", strncmp(then, now, DATE_LEN) == 0 ? then + DATE_LEN : then);
+	mu_buf_str(out, " until ");
+	print_clock(w, usec, zone, out);
 }
 
 static void print_constraints(const Mu__Obstacle *o, struct mu_buf *out)
@@ -292,16 +322,21 @@ static void print_period(const Mu__Obstacle *o, const struct mu_zone *zone, stru
 static void print_reservation(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone,
 			      struct mu_buf *out)
 {
-	const char *what = o->reason == REASON_Licenses ? "licenses" : o->node_list ? o->node_list : "nodes";
+	const char *what = o->node_list ? o->node_list : "nodes";
+
+	if (o->reason == REASON_Licenses)
+		what = "licenses";
 	if (!o->name) { /* PrivateData hides it. */
 		mu_buf_printf(out, "A reservation that you cannot view has %s that it needs.", what);
 		return;
 	}
 	mu_buf_printf(out, "%s %s has %s", o->maintenance ? "Maintenance reservation" : "Reservation", o->name, what);
 	print_period(o, zone, out);
-	mu_buf_str(out, o->never		     ? ", and always returns before the job could finish."
-			: o->from_usec > w->now_usec ? ", and the job would not finish before that."
-						     : ".");
+	if (o->never)
+		mu_buf_str(out, ", and always returns before the job could finish");
+	else if (o->from_usec > w->now_usec)
+		mu_buf_str(out, ", and the job would not finish before that");
+	mu_buf_str(out, ".");
 }
 
 static void print_own_reservation(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
@@ -344,15 +379,71 @@ static void print_limit(const Mu__Obstacle *o, struct mu_buf *out)
 		mu_buf_printf(out, " for %s", l->whose);
 	mu_buf_str(out, " is ");
 	print_amount(l, l->limit, out);
+	if (l->unit)
+		mu_buf_printf(out, " %s%s", l->unit, plural((uint64_t)l->limit));
 	bool alone = l->of_job || (o->never && l->wanted > l->limit && !(l->used >= l->limit && strstr(l->name, "Mins")));
-	mu_buf_str(out, alone ? "; this job alone requests " : l->has_used ? "; " : "; this job would add ");
+	mu_buf_str(out, "; ");
 	if (!alone && l->has_used) {
 		print_amount(l, l->used, out);
-		mu_buf_str(out, " is used and this job would add ");
+		mu_buf_str(out, " is used and ");
 	}
+	mu_buf_str(out, alone ? "this job alone requests " : "this job would add ");
 	print_amount(l, l->wanted, out);
 	if (o->has_component && !alone)
 		mu_buf_str(out, " beside its other components");
+	mu_buf_str(out, ".");
+}
+
+static bool is_hold(uint32_t reason)
+{
+	return reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin ||
+	       reason == REASON_launch_failed_requeued_held || reason == REASON_ReservationDeleted;
+}
+
+static void print_root(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const Mu__WaitJob *root = o->root;
+	bool is_parent = root->job == (o->n_job ? o->job[0]->job : o->item->job);
+
+	mu_buf_str(out, is_parent ? " Job " : " That job waits for job ");
+	print_id(root, out);
+	mu_buf_str(out, is_parent ? "" : ", which");
+	if (root->reason == REASON_DependencyNeverSatisfied && o->failed) {
+		mu_buf_str(out, " can never start, because job ");
+		print_id(o->failed, out);
+		mu_buf_printf(out, " is %s.", mu_job_state_long(o->failed->state));
+	} else if (root->reason == REASON_DependencyNeverSatisfied) {
+		mu_buf_str(out, " can never start, because its own dependency has failed.");
+	} else if (root->state != JOB_PENDING) {
+		mu_buf_printf(out, " is %s.", mu_job_state_long(root->state));
+	} else if (!root->priority) {
+		mu_buf_str(out, " is held.");
+	} else {
+		mu_buf_printf(out, " is pending with the reason %s.", mu_job_reason_word(root->reason));
+	}
+}
+
+static void print_hold(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	const Mu__Moment *by = w->held_by;
+	bool by_person = by && mu_why_is_request(by);
+
+	if (!by || (o->reason != REASON_JobHeldUser && o->reason != REASON_JobHeldAdmin)) {
+		mu_buf_str(out, mu_why_meaning(o->reason));
+		return;
+	}
+	if (!by_person)
+		mu_buf_str(out, "It was held automatically");
+	else if (by->event == MU__EVENT__KIND_SUBMITTED)
+		mu_buf_str(out, "It was held at its submission");
+	else
+		mu_buf_str(out, "It was held");
+	if (by_person)
+		mu_buf_printf(out, " by %s", by->user ? by->user : "another user");
+	mu_buf_str(out, " at ");
+	print_clock(w, by->time_usec, zone, out);
+	if (w->detail)
+		mu_buf_printf(out, " (%s)", w->detail);
 	mu_buf_str(out, ".");
 }
 
@@ -369,6 +460,8 @@ static void print_dependency(const Mu__Obstacle *o, struct mu_buf *out)
 		mu_buf_printf(out, "%s job %u is %s", o->item->never ? ":" : ", and", o->item->job,
 			      mu_job_state_long(o->item->state));
 	mu_buf_str(out, ".");
+	if (o->root)
+		print_root(o, out);
 }
 
 static void print_partition_bound(const Mu__Obstacle *o, struct mu_buf *out)
@@ -386,6 +479,25 @@ static void print_partition_bound(const Mu__Obstacle *o, struct mu_buf *out)
 /* ---- obstacles ---- */
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
+
+bool mu_why_is_request(const Mu__Moment *m)
+{
+	return mu_event_type(m->event).author != MU_AUTHOR_NODE && m->verifier && strcmp(m->verifier, "controller") != 0;
+}
+
+static bool is_behind_higher_tier(const Mu__Obstacle *o)
+{
+	for (size_t i = 0; i < o->n_job; i++)
+		if (o->job[i]->higher_tier)
+			return true;
+	return false;
+}
+
+static void print_tier(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	if (is_behind_higher_tier(o))
+		mu_buf_str(out, " A partition with a higher PriorityTier goes first, whatever the priorities.");
+}
 
 /* False where PrivateData or an older controller has left out what the sentence needs. */
 static bool has_details(const Mu__Obstacle *o)
@@ -414,10 +526,13 @@ static bool has_details(const Mu__Obstacle *o)
 void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	switch (has_details(o) ? o->kind : KIND(OTHER)) {
+	case KIND(HOLD):
+		print_hold(w, o, zone, out);
+		break;
 	case KIND(BEGIN_TIME):
 		mu_buf_str(out, "It may start from ");
 		when(o->until_usec, zone, out);
-		mu_buf_str(out, " on.");
+		mu_buf_str(out, o->restart_delay ? " on, after the delay that follows a requeue." : " on.");
 		break;
 	case KIND(DEPENDENCY):
 		print_dependency(o, out);
@@ -473,6 +588,7 @@ void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct m
 		break;
 	case KIND(PRIORITY):
 		mu_buf_printf(out, "%u pending job%s first on the same nodes.", o->job_count, o->job_count == 1 ? " goes" : "s go");
+		print_tier(o, out);
 		break;
 	default:
 		mu_buf_str(out, mu_why_meaning(o->reason) ? mu_why_meaning(o->reason) : "The job is pending.");
@@ -486,6 +602,16 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(LIMIT):
 		return o->never ? "A request within the limit, another QOS or account, or a change of the limit."
 				: mu_why_help(o->reason);
+	case KIND(PRIORITY):
+		if (is_behind_higher_tier(o))
+			return "A partition with that PriorityTier, or a request small enough to backfill.";
+		return mu_why_help(o->reason);
+	case KIND(DEPENDENCY):
+		if (o->never)
+			return mu_why_help(REASON_DependencyNeverSatisfied);
+		if (o->root && o->root->state == JOB_PENDING && is_hold(o->root->reason))
+			return "scontrol release of the held job, or scontrol update Dependency= to remove the dependency.";
+		return mu_why_help(o->reason);
 	case KIND(SWITCHES):
 		return "The end of that wait, or scontrol update Switches= with more switches.";
 	case KIND(KEPT_NODES):
@@ -499,9 +625,10 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(CONSTRAINTS):
 		return mu_why_help(o->name || o->reason == REASON_Resources ? REASON_BadConstraints : o->reason);
 	case KIND(RESERVATION):
-		return o->never	      ? "A shorter time limit, or other nodes."
-		       : ends_in_time ? "A time limit that expires before the reservation starts, or its end."
-				      : "The end of the reservation, or a request for other resources.";
+		if (o->never)
+			return "A shorter time limit, or other nodes.";
+		return ends_in_time ? "A time limit that expires before the reservation starts, or its end."
+				    : "The end of the reservation, or a request for other resources.";
 	case KIND(OWN_RESERVATION):
 		return o->never ? "A shorter time limit, or scontrol update ReservationName= to change or clear it."
 				: "The start of the reservation, or scontrol update ReservationName= to clear it.";
@@ -532,16 +659,19 @@ static void print_obstacle_details(const Mu__WaitRow *w, const Mu__Obstacle *o, 
 		mu_buf_printf(out, "      What helps: %s\n", mu_why_remedy(w, o));
 }
 
-/* MOST bounds its lists; with 0 it takes one line. */
-static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, size_t most, const struct mu_zone *zone, struct mu_buf *out)
+static bool names_component(const Mu__Obstacle *o)
 {
 	bool of_all = o->kind == KIND(PRIORITY) || (o->kind == KIND(RESOURCES) && !o->resource);
 
-	print_obstacle_head(w, o, o->has_component && !of_all, out);
+	return o->has_component && !of_all;
+}
+
+static void print_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	print_obstacle_head(w, o, names_component(o), out);
 	mu_why_obstacle(w, o, zone, out);
 	mu_buf_str(out, "\n");
-	if (most)
-		print_obstacle_details(w, o, most, zone, out);
+	print_obstacle_details(w, o, SIZE_MAX, zone, out);
 }
 
 Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)
@@ -562,18 +692,41 @@ Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)
 
 /* ---- the whole explanation ---- */
 
-bool mu_why_has_start(const Mu__WaitRow *w)
+/* True if WAIT's start_usec allows for all of its obstacles. */
+static bool has_start(const Mu__WaitRow *w)
 {
 	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->reason == REASON_Resources || w->reason == REASON_Priority);
 }
 
+int64_t mu_why_start(const Mu__WaitRow *w, const char **ret_nodes)
+{
+	/* A plan counts from the decision, and a run from its launch, so the two differ a little. */
+	enum { SAME_START_USEC = 5000000 };
+	bool agree = w->simulated_usec && llabs(w->simulated_usec - w->start_usec) <= SAME_START_USEC;
+
+	*ret_nodes = NULL;
+	if (w->simulated)
+		*ret_nodes = w->simulated_nodes;
+	else if (has_start(w))
+		*ret_nodes = w->start_nodes;
+	if (has_start(w) && (agree || !w->simulated))
+		return w->start_usec;
+	return w->simulated_usec;
+}
+
+static bool waits_for_kept_nodes(const Mu__WaitRow *w)
+{
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->kind == KIND(KEPT_NODES))
+			return true;
+	return false;
+}
+
 static void print_start(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
 {
-	if (w->start_unknown && !w->never)
+	if (w->start_unknown && !w->never && !w->simulated_usec && !waits_for_kept_nodes(w))
 		mu_buf_str(out, "Its start time is unknown: a job in its way has no known end.\n");
-	else if (!w->start_usec && !w->never && w->reason == REASON_Priority)
-		mu_buf_str(out, "It has no planned start yet; muster forecast gives an estimate.\n");
-	if (!mu_why_has_start(w))
+	if (!has_start(w))
 		return;
 	mu_buf_str(out, w->planned ? "It is planned to start at " : "Its estimated start time is ");
 	when(w->start_usec, zone, out);
@@ -599,22 +752,36 @@ static void print_preemption(const Mu__WaitRow *w, const struct mu_zone *zone, s
 	}
 }
 
+/* The pending jobs that get the resources of O first; NULL if there are none. */
+static const Mu__Obstacle *queue_after(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	for (size_t i = 0; o->kind == KIND(RESOURCES) && i + 1 < w->n_obstacle; i++)
+		if (w->obstacle[i] == o && w->obstacle[i + 1]->kind == KIND(PRIORITY))
+			return w->obstacle[i + 1];
+	return NULL;
+}
+
 static void summarize_holders(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
+	const Mu__Obstacle *queue = queue_after(w, o);
+
 	mu_buf_str(out, "waits for ");
 	print_lacking(w, o, out);
 	mu_buf_str(out, ", held by ");
 	print_ids(o, out);
+	if (queue) { /* The end of the holders would be mistaken for its start. */
+		mu_buf_str(out, ", and is behind ");
+		print_ids(queue, out);
+		mu_buf_str(out, ".");
+		print_tier(queue, out);
+		return;
+	}
 	print_until(w, o->until_usec, zone, out);
 	if (o->n_job && o->n_job == o->job_count && o->job[o->n_job - 1]->in_grace)
 		mu_buf_str(out, ", when the grace time of the preemption ends");
 	if (w->exempt_usec && w->exempt_usec == o->until_usec)
 		mu_buf_str(out, ", when the exemption from preemption ends");
-	for (size_t i = 0; i + 1 < w->n_obstacle; i++)
-		if (w->obstacle[i] == o && w->obstacle[i + 1]->kind == KIND(PRIORITY)) {
-			mu_buf_str(out, ", and is behind ");
-			print_ids(w->obstacle[i + 1], out);
-		}
+	mu_buf_str(out, ".");
 }
 
 static bool same_partition(const Mu__Obstacle *a, const Mu__Obstacle *b)
@@ -694,33 +861,62 @@ static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 	return first;
 }
 
-void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+/* The obstacle that the summary is about. ONLY is the result of mu_why_only_obstacle. */
+static const Mu__Obstacle *cause_of(const Mu__WaitRow *w, const Mu__Obstacle *only)
 {
-	Mu__Obstacle only = mu_why_only_obstacle(w);
 	const Mu__Obstacle *o = main_obstacle(w);
 
-	o = o ? held_longest(w, o) : &only;
+	o = o ? held_longest(w, o) : only;
+	return o->kind == KIND(RESOURCES) ? decisive_holders(w, o) : o;
+}
+
+/* Appends "waits for ...", or returns false if O needs a sentence of its own. */
+static bool summarize(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
 	if (o->kind == KIND(RESOURCES)) {
-		summarize_holders(w, decisive_holders(w, o), zone, out);
+		summarize_holders(w, o, zone, out);
 	} else if (o->kind == KIND(LICENSES) && o->name && o->job_count && !o->never) {
 		summarize_licenses(w, o, zone, out);
+		mu_buf_str(out, ".");
 	} else if (o->kind == KIND(PRIORITY)) {
 		mu_buf_str(out, "waits behind ");
 		print_ids(o, out);
-		mu_buf_printf(out, ", which need%s the same resources first", o->job_count == 1 ? "s" : "");
-	} else if (o->kind == KIND(SWITCHES) || o->kind == KIND(KEPT_NODES)) {
-		mu_buf_str(out, "waits for ");
-		(o->kind == KIND(SWITCHES) ? print_switches : print_kept)(o, out);
-		print_until(w, o->until_usec, zone, out);
+		mu_buf_printf(out, ", which need%s the same resources first.", o->job_count == 1 ? "s" : "");
+		print_tier(o, out);
 	} else {
-		mu_buf_str(out, w->never ? "cannot start: " : "waits: ");
-		size_t start = out->len;
-
-		mu_why_obstacle(w, o, zone, out);
-		out->data[start] = (uint8_t)tolower(out->data[start]);
-		return;
+		return false;
 	}
-	mu_buf_str(out, ".");
+	return true;
+}
+
+void mu_why_cause(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf clause = {0};
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+	const Mu__Obstacle *o = cause_of(w, &only);
+
+	if (summarize(w, o, zone, &clause))
+		mu_buf_printf(out, "It %s", (const char *)clause.data);
+	else
+		mu_why_obstacle(w, o, zone, out);
+}
+
+void mu_why_summary(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	const char *nodes;
+	int64_t start_usec = mu_why_start(w, &nodes);
+
+	if (start_usec) {
+		mu_buf_printf(out, "is expected to start %s", start_usec > w->now_usec ? "at " : "now");
+		if (start_usec > w->now_usec)
+			print_clock(w, start_usec, zone, out);
+		if (nodes)
+			mu_buf_printf(out, " on %s", nodes);
+		mu_buf_str(out, ". ");
+	} else {
+		mu_buf_str(out, w->never ? "can never start as things are. " : "has no expected start. ");
+	}
+	mu_why_cause(w, zone, out);
 }
 
 void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out)
@@ -753,23 +949,115 @@ static size_t print_introduction(const Mu__WaitRow *w, struct mu_buf *out)
 	return count;
 }
 
-void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
+static void print_idle(const Mu__WaitRow *w, struct mu_buf *out)
 {
-	enum { BRIEF_DETAILED = 2, BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 8 };
+	mu_why_idle(w, out);
+	if (w->n_idle)
+		mu_buf_str(out, "\n");
+}
+
+static void print_policy(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	if (!w->factors || !w->factors->responsive_weight)
+		return;
+	mu_why_responsive(w->factors, out);
+	mu_buf_str(out, "\n");
+}
+
+static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
 	Mu__Obstacle only = mu_why_only_obstacle(w);
 	size_t count = print_introduction(w, out);
-	size_t items = count > BRIEF_DETAILED ? 0 : BRIEF_ITEMS;
 
-	for (size_t i = 0; i < count && (verbose || i < BRIEF_OBSTACLES); i++)
-		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, verbose ? SIZE_MAX : items, zone, out);
-	if (!verbose && count > BRIEF_OBSTACLES)
-		mu_buf_printf(out, "  and %zu more\n", count - BRIEF_OBSTACLES);
-	if (w->factors && w->factors->responsive_weight) {
-		mu_why_responsive(w->factors, out);
-		mu_buf_str(out, "\n");
-	}
+	for (size_t i = 0; i < count; i++)
+		print_obstacle(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
+	print_idle(w, out);
+	print_policy(w, out);
 	print_preemption(w, zone, out);
 	print_start(w, zone, out);
+}
+
+/* ---- the brief text ---- */
+
+enum { BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 6 };
+
+/* True if the remedy removes O for certain. Whether a smaller request gets past other jobs takes a trial. */
+static bool has_certain_remedy(const Mu__Obstacle *o)
+{
+	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS) ||
+	       o->kind == KIND(BEGIN_TIME) || (o->kind == KIND(DEPENDENCY) && (o->never || (o->root && !o->root->priority)));
+}
+
+static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	print_nodes(o, BRIEF_ITEMS, zone, out);
+	if (!o->item)
+		print_jobs(o, BRIEF_ITEMS, zone, out);
+	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free)
+		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
+	if (has_certain_remedy(o) && mu_why_remedy(w, o))
+		mu_buf_printf(out, "What helps: %s\n", mu_why_remedy(w, o));
+}
+
+static void print_further_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf clause = {0};
+
+	mu_buf_str(out, "Also");
+	if (names_component(o))
+		mu_buf_printf(out, " for component %u", o->component);
+	if (o->partition && w->partition_count > 1)
+		mu_buf_printf(out, " in partition %s", o->partition);
+	mu_buf_str(out, o->never ? ", permanently: " : ": ");
+	if (summarize(w, o, zone, &clause))
+		mu_buf_printf(out, "It %s", (const char *)clause.data);
+	else
+		mu_why_obstacle(w, o, zone, out);
+	mu_buf_str(out, "\n");
+}
+
+static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf *out)
+{
+	Mu__Obstacle only = mu_why_only_obstacle(w);
+	const Mu__Obstacle *cause = cause_of(w, &only), *queue = queue_after(w, cause);
+	size_t others = 0;
+	const char *nodes;
+
+	print_cause_details(w, cause, zone, out);
+	if (queue)
+		print_jobs(queue, BRIEF_ITEMS, zone, out);
+	for (size_t i = 0; i < w->n_obstacle; i++) {
+		const Mu__Obstacle *o = w->obstacle[i];
+		bool told = o == cause || (i && queue_after(w, w->obstacle[i - 1]) == o);
+
+		if (!told && others++ < BRIEF_OBSTACLES)
+			print_further_obstacle(w, o, zone, out);
+	}
+	if (others > BRIEF_OBSTACLES)
+		mu_buf_printf(out, "It has %zu more obstacle%s.\n", others - BRIEF_OBSTACLES, plural(others - BRIEF_OBSTACLES));
+	print_demand(w, out);
+	print_idle(w, out);
+	if (w->last_failure)
+		mu_buf_printf(out, "Its last launch failed: %s\n", w->last_failure);
+	print_policy(w, out);
+	print_preemption(w, zone, out);
+	int64_t start_usec = mu_why_start(w, &nodes);
+
+	if (start_usec && w->planned && has_start(w) && start_usec != w->start_usec) {
+		mu_buf_str(out, "squeue --start shows the present plan, ");
+		print_clock(w, w->start_usec, zone, out);
+		mu_buf_str(out, ", which will change as other jobs end.\n");
+	} else if (!start_usec && !w->simulated && !w->never && !w->start_unknown) {
+		mu_buf_str(out, "The scheduler has not planned it yet, and its start is too far ahead to simulate.\n");
+	}
+}
+
+void mu_why_print(const Mu__WaitRow *w, const struct mu_zone *zone, bool verbose, struct mu_buf *out)
+{
+	if (verbose)
+		print_fully(w, zone, out);
+	else
+		print_briefly(w, zone, out);
 }
 
 /* ---- the text of version 0.2.0 ---- */
@@ -778,7 +1066,8 @@ static void forget_job_details(Mu__WaitJob *const *jobs, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		jobs[i]->id = NULL;
-		jobs[i]->in_grace = false;
+		jobs[i]->in_grace = jobs[i]->higher_tier = false;
+		jobs[i]->gpus = 0;
 	}
 }
 
@@ -812,6 +1101,10 @@ static void print_shortages(const Mu__WaitRow *w, const Mu__Obstacle *o, struct 
 static void print_obstacle_0_2(const Mu__WaitRow *w, Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
 {
 	forget_job_details(o->job, o->n_job);
+	o->root = NULL;
+	o->restart_delay = false;
+	if (o->limit)
+		o->limit->unit = NULL;
 	if (o->item) { /* The sentence then names the job by its number. */
 		o->n_job = 0;
 		o->job_count = 0;
@@ -831,12 +1124,14 @@ void mu_why_print_0_2(Mu__WaitRow *w, const struct mu_zone *zone, struct mu_buf 
 
 	w->all_memory = false;
 	w->gpus = 0;
+	w->options = NULL;
+	w->held_by = NULL;
 	forget_job_details(w->victim, w->n_victim);
 	size_t count = print_introduction(w, out);
 
 	for (size_t i = 0; i < count; i++)
 		print_obstacle_0_2(w, w->n_obstacle ? w->obstacle[i] : &only, zone, out);
 	print_preemption(w, zone, out);
-	if (mu_why_has_start(w))
+	if (has_start(w))
 		print_start(w, zone, out);
 }

@@ -13,6 +13,7 @@
 #include "query/read/private.h"
 #include "query/read/why.h"
 #include "query/store/past.h"
+#include "sched/expected_start.h"
 
 enum { LIFE_MAX = 20000, SPANS_EXPLAINED = 6 };
 
@@ -52,6 +53,15 @@ static int explain(struct why *w, const struct sch_state *st, void *arg)
 	return code == MU_ENOENT ? 0 : code;
 }
 
+static int explain_present(struct why *w, const struct sch_state *st, void *arg)
+{
+	int code = explain(w, st, &w->row.wait);
+
+	if (code == 0 && w->row.wait && !w->a->query->slim)
+		sch_explain_start(st, w->a->arena, w->row.wait);
+	return code;
+}
+
 /* ---- the job ---- */
 
 static int need_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
@@ -67,20 +77,48 @@ static int need_job(struct answer *a, uint32_t id, Mu__JobRow **ret)
 	return 0;
 }
 
-/* A job may depend on one that its owner cannot see. */
-static int hide_dependencies(struct answer *a, Mu__WaitRow *wait)
+static int may_see_job(struct answer *a, uint32_t id, bool *ret)
 {
-	for (size_t i = 0; wait && answer_hides(a, VIEW_PRIVATE_JOBS) && i < wait->n_obstacle; i++) {
-		Mu__WaitItem *item = wait->obstacle[i]->item; /* wait->item has the same objects */
-		Mu__JobRow *other = NULL;
-		int code = item ? answer_find_job(a, item->job, &other) : 0;
+	Mu__JobRow *job = NULL;
+	int code = answer_find_job(a, id, &job);
 
-		if (code)
-			return code;
-		if (item && (!other || !answer_may_see(a, other->uid, other->account)))
-			item->has_state = 0;
-	}
-	return 0;
+	*ret = job && answer_may_see(a, job->uid, job->account);
+	return code;
+}
+
+/* A job may depend on one that its owner cannot see. */
+static int hide_dependency(struct answer *a, Mu__Obstacle *o)
+{
+	bool parent = false, root = false, failed = false;
+	int code = may_see_job(a, o->item->job, &parent);
+
+	if (code == 0 && o->root)
+		code = may_see_job(a, o->root->job, &root);
+	if (code == 0 && o->failed)
+		code = may_see_job(a, o->failed->job, &failed);
+	if (!parent)
+		o->item->has_state = 0; /* wait->item has the same objects */
+	if (!parent || !root)
+		o->root = NULL;
+	if (!o->root || !failed)
+		o->failed = NULL;
+	return code;
+}
+
+static int hide_private(struct answer *a, Mu__WaitRow *wait)
+{
+	int code = 0;
+
+	if (!wait)
+		return 0;
+	if (answer_hides(a, VIEW_PRIVATE_NODES | VIEW_PRIVATE_PARTITIONS))
+		wait->n_idle = 0;
+	for (size_t i = 0; i < wait->n_idle && answer_hides(a, VIEW_PRIVATE_RESERVATIONS | VIEW_PRIVATE_JOBS); i++)
+		wait->idle[i]->node_list = NULL;
+	for (size_t i = 0; i < wait->n_obstacle && code == 0 && answer_hides(a, VIEW_PRIVATE_JOBS); i++)
+		if (wait->obstacle[i]->item)
+			code = hide_dependency(a, wait->obstacle[i]);
+	return code;
 }
 
 /* ---- spans ---- */
@@ -181,6 +219,68 @@ static int explain_spans(struct why *w)
 		}
 	}
 	return code;
+}
+
+/* ---- who held, suspended or cancelled it ---- */
+
+static bool is_hold(uint32_t reason)
+{
+	return reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin;
+}
+
+/* MOMENT without the job's row, whose texts may name jobs that are private. */
+static Mu__Moment *without_job(struct why *w, const Mu__Moment *moment)
+{
+	Mu__Moment *copy = mu_arena_dup(w->a->arena, moment, sizeof *moment);
+
+	copy->job = NULL;
+	return copy;
+}
+
+static void name_holders(struct why *w)
+{
+	for (size_t i = 0; i < w->row.n_span; i++) {
+		const Mu__WaitSpan *s = w->row.span[i];
+		Mu__WaitRow *wait = s->has_to_usec ? s->wait : w->row.wait;
+
+		if (wait && is_hold(s->reason) && s->by->event)
+			wait->held_by = without_job(w, s->by);
+	}
+}
+
+static bool is_stopped(const Mu__JobRow *job)
+{
+	return job && (job->state == JOB_SUSPENDED || job->state == JOB_CANCELLED ||
+		       (job->state == JOB_COMPLETING && job->end_state == JOB_CANCELLED));
+}
+
+static int find_resume_time(struct why *w)
+{
+	Mu__JobRow *other = NULL;
+	int code = answer_find_job(w->a, w->row.job->preempted_by, &other);
+
+	if (code == 0 && other && other->state == JOB_RUNNING && other->time_limit_sec > 0 &&
+	    answer_may_see(w->a, other->uid, other->account)) {
+		w->row.has_resume_usec = 1;
+		w->row.resume_usec = other->start_usec + other->suspended_usec + other->time_limit_sec * 1000000;
+	}
+	return code;
+}
+
+static int find_stop(struct why *w)
+{
+	bool suspended = w->row.job->state == JOB_SUSPENDED;
+	size_t first = w->count;
+
+	while (first && is_stopped(w->life[first - 1]->job) &&
+	       suspended == (w->life[first - 1]->job->state == JOB_SUSPENDED))
+		first--;
+	if (first == w->count || !is_stopped(w->row.job))
+		return 0;
+	int code = answer_cause(w->a, w->life[first], w->id, NULL, false);
+
+	w->row.stopped_by = without_job(w, w->life[first]);
+	return code == 0 && suspended && w->row.job->preempted_by ? find_resume_time(w) : code;
 }
 
 /* ---- before ---- */
@@ -351,19 +451,23 @@ int answer_why(struct answer *a)
 	if (code == 0 && !a->query->slim)
 		code = causes(&w);
 	if (code == 0 && w.waits)
-		code = at_state(&w, a->source.pos, explain, &w.row.wait);
+		code = at_state(&w, a->source.pos, explain_present, NULL);
 	if (code == 0 && !a->query->slim)
 		code = explain_spans(&w);
+	if (code == 0 && !a->query->slim) {
+		name_holders(&w);
+		code = find_stop(&w);
+	}
 	if (code == 0 && a->query->before)
 		code = say_before(&w, a->query->before);
 	if (code == 0 && a->query->has_help_by_usec)
 		code = say_help(&w);
 	if (code == 0)
-		code = hide_dependencies(a, w.row.wait);
+		code = hide_private(a, w.row.wait);
 	for (size_t i = 0; code == 0 && i < w.row.n_span; i++)
-		code = hide_dependencies(a, w.row.span[i]->wait);
+		code = hide_private(a, w.row.span[i]->wait);
 	if (code == 0 && w.row.before)
-		code = hide_dependencies(a, w.row.before->wait);
+		code = hide_private(a, w.row.before->wait);
 	if (code)
 		return code;
 	size_t len = protobuf_c_message_get_packed_size(&w.row.base);

@@ -114,8 +114,11 @@ Mu__WaitJob *sch__describe_holder(const struct sch_state *st, const struct sch_j
 		mu_bits_set(&nodes, a->node->rank);
 		row->cpus += a->cpus;
 		row->mem_mib += a->mem_mib;
-		for (uint32_t g = 0; g < a->got_count; g++)
+		for (uint32_t g = 0; g < a->got_count; g++) {
 			row->devices += a->got[g].count;
+			if (sch__same(sch__text(a->got[g].name), "gpu"))
+				SCH_SET(row, gpus, row->gpus + a->got[g].count);
+		}
 	}
 	row->nodes = mu_bits_count(&nodes);
 	row->has_mem_mib = row->mem_mib != 0;

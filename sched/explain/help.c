@@ -1,11 +1,19 @@
 /* sched/explain/help.c: what would have let a waiting job start sooner: the smallest change of one thing that it asks
  * for. Each candidate is tried the way it would happen: State is copied, the change is folded into the copy
- * as an update by the job's owner, and passes are decided and folded until nothing is left to decide. */
+ * as an update by the job's owner, and passes are decided and folded until nothing is left to decide. What
+ * scontrol cannot update is tried as a new submission, and is named by its sbatch option. */
 
+#include <sys/param.h>
+
+#include "proto/schema/field_numbers.h"
+#include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/why.pb-c.h"
 #include "sched/explain/help.h"
+#include "sched/explain/simulate.h"
 #include "sched/record/intern.h"
+#include "sched/record/merge.h"
+#include "sched/state/depend_index.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
@@ -54,6 +62,9 @@ struct search {
 	struct mu_arena *arena;
 	int64_t by_usec;
 	uint64_t rows;
+	int64_t steps_left; /* for simulations */
+	size_t entry;	    /* which of the job's GRES is being changed */
+	bool resubmit;	    /* the change needs a new submission */
 	Mu__WhyRow *ret;
 	/* The last that helped: */
 	int64_t start_usec;
@@ -61,16 +72,23 @@ struct search {
 	bool decided;
 };
 
+int sch__copy_apply(struct sch_state *st, Mu__Event *event, int64_t time_usec, struct sch_changes *changes,
+		    struct sch_verdict *verdict, struct mu_err *err)
+{
+	struct sch_at at = {.pos = st->cluster->entries + 1, .time_usec = time_usec};
+	struct mu_buf bytes MU_CLEANUP(mu_buf_free) = {0};
+	mu_pb_pack(&event->base, &bytes);
+	int rc = sch_evolve(st, &at, bytes.data, bytes.len, verdict, changes, err);
+	sch_entry_done(st, at.pos, at.time_usec, changes);
+	return rc;
+}
+
 int sch__copy_fold(struct sch_state *st, Mu__Event *event, struct sch_changes *changes,
 		   struct mu_err *ret_err)
 {
-	struct sch_at at = {.pos = st->cluster->entries + 1, .time_usec = st->cluster->now_usec};
 	struct sch_verdict verdict = {0};
 	struct mu_err err = {0};
-	struct mu_buf bytes MU_CLEANUP(mu_buf_free) = {0};
-	mu_pb_pack(&event->base, &bytes);
-	int rc = sch_evolve(st, &at, bytes.data, bytes.len, &verdict, changes, &err);
-	sch_entry_done(st, at.pos, at.time_usec, changes);
+	int rc = sch__copy_apply(st, event, st->cluster->now_usec, changes, &verdict, &err);
 	sch_changes_reset(changes);
 	if (ret_err && (rc || verdict.code))
 		mu_fail(ret_err, rc ? rc : verdict.code, "%s", rc ? err.text : verdict.text);
@@ -94,26 +112,35 @@ void sch__copy_settle(struct sch_state *st, struct sch_changes *changes)
 	mu_arena_free(&arena);
 }
 
-/* When the job starts in ST, all decided; 0: nobody can say. */
-static int64_t start_in(struct search *s, const struct sch_state *st)
+/* When the plans in ST let job ID start; 0: they do not say. */
+static int64_t estimated_start(struct search *s, const struct sch_state *st, uint32_t id)
 {
-	const struct sch_job *j = sch__job(st, s->j->id);
 	Mu__WaitRow *wait = NULL;
-	if (!j)
-		return 0;
-	s->decided = j->state == JOB_RUNNING;
-	if (s->decided) {
-		s->nodes = mu_arena_strdup(s->arena, sch__text(j->run->node_list));
-		return j->start_usec;
-	}
-	if (s->by_usec <= st->cluster->now_usec || sch_explain_wait(st, j->id, s->arena, &wait))
-		return 0;
 	/* A limit, a dependency or a hold gives no moment. */
-	if (!wait->start_usec || wait->limit ||
-	    (j->reason != REASON_Resources && j->reason != REASON_Priority))
+	if (sch_explain_wait(st, id, s->arena, &wait) || wait->limit || wait->start_unknown ||
+	    (wait->reason != REASON_Resources && wait->reason != REASON_Priority))
 		return 0;
 	s->nodes = wait->start_nodes;
 	return wait->start_usec;
+}
+
+/* When job ID starts in ST, which this changes; 0: not in time. */
+static int64_t start_in(struct search *s, struct sch_state *st, uint32_t id)
+{
+	int64_t now_usec = st->cluster->now_usec, slice = SCH_SIMULATION_STEPS;
+	int64_t start = sch__simulate_start(st, id, now_usec, &slice);
+	s->decided = start != 0;
+	s->nodes = NULL;
+	if (!start && s->by_usec > now_usec) {
+		int64_t estimate = estimated_start(s, st, id);
+		start = sch__simulate_start(st, id, s->by_usec, &s->steps_left);
+		if (!start && s->steps_left <= 0)
+			return estimate;
+	}
+	const struct sch_job *j = sch__job(st, id);
+	bool runs = j && j->state == JOB_RUNNING;
+	s->nodes = runs ? mu_arena_strdup(s->arena, sch__text(j->run->node_list)) : NULL;
+	return start;
 }
 
 static const Mu__Author *owner_of(const struct search *s)
@@ -132,36 +159,82 @@ static const Mu__Author *owner_of(const struct search *s)
 	return a;
 }
 
-/* True when the job, changed by CHANGE (NULL: not at all), starts by the moment asked for. */
-static bool helps(struct search *s, Mu__JobSpec *change)
+/* Cancels the job and submits it again with CHANGE, without the field CLEAR. Returns the new ID; 0: refused. */
+static uint32_t resubmit(struct search *s, struct sch_state *st, Mu__JobSpec *change, uint32_t clear,
+			 struct sch_changes *changes)
+{
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__JobSignal cancel = MU__JOB_SIGNAL__INIT;
+	Mu__Submitted submitted = MU__SUBMITTED__INIT;
+	Mu__JobSpec spec = *s->spec;
+	struct sch_verdict verdict = {0};
+	uint32_t id = s->j->id;
+	cancel.job = &id;
+	cancel.n_job = 1;
+	event.author = (Mu__Author *)owner_of(s);
+	event.kind_case = MU__EVENT__KIND_JOB_SIGNAL;
+	event.job_signal = &cancel;
+	if (s->j->het_count || sch__copy_fold(st, &event, changes, NULL))
+		return 0;
+	sch__merge(&spec.base, &change->base);
+	if (clear)
+		mu_field_clear(&spec.base, protobuf_c_message_descriptor_get_field(spec.base.descriptor, clear));
+	if (sch__depend(s->j) == SCH_DEPEND_MET)
+		spec.dependency = NULL;
+	spec.has_hold = spec.hold = !s->j->priority;
+	submitted.spec = &spec;
+	submitted.has_job_key = true;
+	submitted.job_key = (ProtobufCBinaryData){sizeof(s->j->job_key), (uint8_t *)s->j->job_key};
+	event.kind_case = MU__EVENT__KIND_SUBMITTED;
+	event.submitted = &submitted;
+	int rc = sch__copy_apply(st, &event, st->cluster->now_usec, changes, &verdict, &(struct mu_err){0});
+	return rc || verdict.code ? 0 : verdict.job;
+}
+
+/* The same as an update, which keeps the ID. */
+static uint32_t update(struct search *s, struct sch_state *st, Mu__JobSpec *change, uint32_t clear,
+		       struct sch_changes *changes)
+{
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__JobUpdate asked = MU__JOB_UPDATE__INIT;
+	SCH_SET(&asked, job, s->j->id);
+	asked.spec = change;
+	asked.clear = &clear;
+	asked.n_clear = clear ? 1 : 0;
+	event.author = (Mu__Author *)owner_of(s);
+	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
+	event.job_update = &asked;
+	return sch__copy_fold(st, &event, changes, NULL) ? 0 : s->j->id;
+}
+
+/* True when the job, changed by CHANGE (NULL: not at all) and without the field CLEAR, starts in time. */
+static bool helps(struct search *s, Mu__JobSpec *change, uint32_t clear)
 {
 	struct sch_changes changes = {0};
-	if (s->rows > HELP_ROWS_MAX)
+	struct sch_state *st = s->rows > HELP_ROWS_MAX ? NULL : sch__copy(s->st, &s->rows);
+	uint32_t id = s->j->id;
+	if (!st)
 		return false;
-	struct sch_state *st = sch__copy(s->st, &s->rows);
-	int rc = st ? 0 : MU_ECORRUPT;
 	s->ret->help_tried++;
-	if (!rc && change) {
-		Mu__Event event = MU__EVENT__INIT;
-		Mu__JobUpdate update = MU__JOB_UPDATE__INIT;
-		SCH_SET(&update, job, s->j->id);
-		update.spec = change;
-		event.author = (Mu__Author *)owner_of(s);
-		event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
-		event.job_update = &update;
-		rc = sch__copy_fold(st, &event, &changes, NULL);
-	}
-	int64_t start = 0;
-	if (!rc) {
-		sch__copy_settle(st, &changes);
-		start = start_in(s, st);
-	}
+	if (change)
+		id = (s->resubmit ? resubmit : update)(s, st, change, clear, &changes);
+	int64_t start = id ? start_in(s, st, id) : 0;
 	sch_changes_free(&changes);
 	sch_state_free(st);
 	bool yes = start && (s->decided || start <= s->by_usec);
 	if (yes)
 		s->start_usec = start;
 	return yes;
+}
+
+/* Lists WHAT among the things that were tried, unless the work allowed is used up. */
+static void note_tried(struct search *s, const char *what)
+{
+	Mu__WhyRow *ret = s->ret;
+	size_t count = ret->n_help_tried_what;
+	bool repeated = count && strcmp(ret->help_tried_what[count - 1], what) == 0;
+	if (!repeated && count < HELP_LIST_MAX && s->rows <= HELP_ROWS_MAX)
+		ret->help_tried_what[ret->n_help_tried_what++] = mu_arena_strdup(s->arena, what);
 }
 
 static void found(struct search *s, const char *what, char *from, char *to)
@@ -221,21 +294,55 @@ static void set_memory(const struct search *s, Mu__JobSpec *change, uint64_t val
 	}
 }
 
-static void set_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
+static void set_node_tasks(const struct search *s, Mu__JobSpec *change, uint64_t value)
 {
-	change->gres = mu_arena_alloc(s->arena, sizeof(change->gres[0]) * s->spec->n_gres);
+	SCH_SET(change, ntasks_per_node, (uint32_t)value);
+	if (s->spec->has_ntasks)
+		SCH_SET(change, ntasks, (uint32_t)value * s->j->nodes_min);
+}
+
+static void set_gpu_cpus(const struct search *s, Mu__JobSpec *change, uint64_t value)
+{
+	SCH_SET(change, cpus_per_gpu, (uint32_t)value);
+}
+
+static void set_gpu_memory(const struct search *s, Mu__JobSpec *change, uint64_t value)
+{
+	SCH_SET(change, mem_gpu_mib, value);
+}
+
+/* A copy of LIST in which the entry that is being changed has that count. */
+static Mu__GresAsk **with_count(const struct search *s, Mu__GresAsk **list, size_t count, uint64_t value)
+{
+	Mu__GresAsk **copy = mu_arena_dup(s->arena, list, count * sizeof(void *));
+	copy[s->entry] = mu_arena_dup(s->arena, list[s->entry], sizeof(Mu__GresAsk));
+	SCH_SET(copy[s->entry], count, value);
+	return copy;
+}
+
+static void set_node_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
+{
 	change->n_gres = s->spec->n_gres;
-	for (size_t i = 0; i < change->n_gres; i++)
-		change->gres[i] = mu_arena_dup(s->arena, s->spec->gres[i], sizeof(Mu__GresAsk));
-	change->gres[0]->has_count = 1;
-	change->gres[0]->count = value;
+	change->gres = with_count(s, s->spec->gres, change->n_gres, value);
+}
+
+static void set_job_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
+{
+	change->n_gres_job = s->spec->n_gres_job;
+	change->gres_job = with_count(s, s->spec->gres_job, change->n_gres_job, value);
+}
+
+static void set_task_devices(const struct search *s, Mu__JobSpec *change, uint64_t value)
+{
+	change->n_gres_task = s->spec->n_gres_task;
+	change->gres_task = with_count(s, s->spec->gres_task, change->n_gres_task, value);
 }
 
 static bool number_helps(struct search *s, number_fn set, uint64_t value)
 {
 	Mu__JobSpec change = MU__JOB_SPEC__INIT;
 	set(s, &change, value);
-	return helps(s, &change);
+	return helps(s, &change, 0);
 }
 
 /* Fewer is never worse, so halves find it: LEAST is tried first. */
@@ -268,6 +375,8 @@ static bool largest(struct search *s, number_fn set, uint64_t least, uint64_t pr
 static void try_number(struct search *s, const char *what, number_fn set, uint64_t least, uint64_t present)
 {
 	uint64_t value;
+	if (present > least)
+		note_tried(s, what);
 	if (!largest(s, set, least, present, &value))
 		return;
 	found(s, what, mu_arena_printf(s->arena, "%llu", (unsigned long long)present),
@@ -288,8 +397,54 @@ static void try_numbers(struct search *s)
 		try_number(s, "CPUs/Task", set_task_cpus, 1, s->spec->cpus_per_task);
 	try_number(s, j->mem_cpu_mib ? "MinMemoryCPU" : "MinMemoryNode", set_memory, 1,
 		   j->mem_cpu_mib ? j->mem_cpu_mib : j->mem_node_mib);
-	if (s->spec->n_gres)
-		try_number(s, s->spec->gres[0]->name, set_devices, 1, s->spec->gres[0]->count);
+	try_number(s, "TasksPerNode", set_node_tasks, 1, s->spec->ntasks_per_node);
+	for (s->entry = 0; s->entry < s->spec->n_gres; s->entry++)
+		try_number(s, s->spec->gres[s->entry]->name, set_node_devices, 1, s->spec->gres[s->entry]->count);
+}
+
+/* ---- without an option ---- */
+
+/* VALUE is what the job has now, or NULL. */
+static void try_without(struct search *s, const char *what, uint32_t field, const char *value)
+{
+	Mu__JobSpec change = MU__JOB_SPEC__INIT;
+	if (!value || !*value)
+		return;
+	note_tried(s, what);
+	if (helps(s, &change, field))
+		found(s, what, mu_arena_strdup(s->arena, value), mu_arena_strdup(s->arena, ""));
+}
+
+static void try_fewer_options(struct search *s)
+{
+	const Mu__JobSpec *spec = s->spec;
+	try_without(s, "Features", PB_JobSpec_features, spec->features);
+	try_without(s, "ReservationName", PB_JobSpec_reservation, spec->reservation);
+	try_without(s, "ReqNodeList", PB_JobSpec_nodes_required, spec->nodes_required);
+	try_without(s, "ExcNodeList", PB_JobSpec_nodes_excluded, spec->nodes_excluded);
+	try_without(s, "Licenses", PB_JobSpec_licenses, spec->licenses);
+	try_without(s, "Contiguous", PB_JobSpec_contiguous, spec->contiguous ? "yes" : NULL);
+	if (spec->switches)
+		try_without(s, "Switches", PB_JobSpec_switches, mu_arena_printf(s->arena, "%u", spec->switches));
+}
+
+static void try_resubmissions(struct search *s)
+{
+	const Mu__JobSpec *spec = s->spec;
+	s->resubmit = true;
+	for (s->entry = 0; s->entry < spec->n_gres_job; s->entry++)
+		try_number(s, "--gpus", set_job_devices, MAX(spec->nodes_min, 1), spec->gres_job[s->entry]->count);
+	for (s->entry = 0; s->entry < spec->n_gres_task; s->entry++) {
+		const Mu__GresAsk *ask = spec->gres_task[s->entry];
+		try_number(s, sch__same(ask->name, "gpu") ? "--gpus-per-task" : "--tres-per-task", set_task_devices, 1,
+			   ask->count);
+	}
+	try_number(s, "--cpus-per-gpu", set_gpu_cpus, 1, spec->cpus_per_gpu);
+	try_number(s, "--mem-per-gpu", set_gpu_memory, 1, spec->mem_gpu_mib);
+	try_without(s, "--exclusive", PB_JobSpec_exclusive, spec->exclusive ? "yes" : NULL);
+	try_without(s, "--exclusive", PB_JobSpec_exclusive_user, spec->exclusive_user ? "user" : NULL);
+	try_without(s, "--exclusive", PB_JobSpec_exclusive_topo, spec->exclusive_topo ? "topo" : NULL);
+	s->resubmit = false;
 }
 
 /* ---- another partition, another QOS ---- */
@@ -303,9 +458,10 @@ static void try_partitions(struct search *s)
 		char *name = p->row->conf->name;
 		if (p == own || p->state != SCH_PART_UP)
 			continue;
+		note_tried(s, "Partition");
 		change.partition = &name;
 		change.n_partition = 1;
-		if (helps(s, &change))
+		if (helps(s, &change, 0))
 			found(s, "Partition", mu_arena_strdup(s->arena, own->row->conf->name),
 			      mu_arena_strdup(s->arena, name));
 	}
@@ -323,8 +479,9 @@ static void try_qos(struct search *s)
 		Mu__JobSpec change = MU__JOB_SPEC__INIT;
 		if (sch__same(q->row->name, sch__text(s->j->qos)))
 			continue;
+		note_tried(s, "QOS");
 		change.qos = q->row->name;
-		if (helps(s, &change))
+		if (helps(s, &change, 0))
 			found(s, "QOS", mu_arena_strdup(s->arena, sch__text(s->j->qos)),
 			      mu_arena_strdup(s->arena, q->row->name));
 	}
@@ -340,15 +497,19 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, s
 	s.spec = sch__spec_open(j->spec, arena);
 	ret->help = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(ret->help[0]));
 	ret->n_help = 0;
+	ret->help_tried_what = mu_arena_alloc(arena, HELP_LIST_MAX * sizeof(ret->help_tried_what[0]));
+	s.steps_left = 4 * (int64_t)SCH_SIMULATION_STEPS;
 	ret->has_help_tried = ret->has_help_pos = ret->has_help_by_usec = 1;
 	ret->help_tried = 0;
 	ret->help_pos = st->cluster->entries;
 	ret->help_by_usec = by_usec;
-	if (helps(&s, NULL)) {
+	if (helps(&s, NULL, 0)) {
 		found(&s, "nothing", NULL, NULL);
 		return 0;
 	}
 	try_numbers(&s);
+	try_fewer_options(&s);
+	try_resubmissions(&s);
 	try_partitions(&s);
 	try_qos(&s);
 	return 0;

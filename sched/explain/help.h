@@ -9,6 +9,9 @@
  * NULL); settling decides until nothing is left. */
 struct sch_state *sch__copy(const struct sch_state *st, uint64_t *rows);
 int sch__copy_fold(struct sch_state *st, Mu__Event *event, struct sch_changes *changes, struct mu_err *err);
+/* Applies EVENT as an entry of that time. CHANGES keeps what it changed, for the caller to reset. */
+int sch__copy_apply(struct sch_state *st, Mu__Event *event, int64_t time_usec, struct sch_changes *changes,
+		    struct sch_verdict *verdict, struct mu_err *err);
 void sch__copy_settle(struct sch_state *st, struct sch_changes *changes);
 
 #endif

@@ -2,6 +2,7 @@
 #include "sched/explain/obstacles.h"
 
 #include "sched/job/depend.h"
+#include "sched/explain/dependency.h"
 #include "sched/explain/node_obstacles.h"
 #include "sched/policy/limit.h"
 #include "sched/record/intern.h"
@@ -13,7 +14,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
-enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32 };
+enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_VISITS_MAX = 20000 };
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
@@ -24,41 +25,12 @@ static void add_hold(struct sch_obstacles *o)
 	const struct sch_job *j = o->job;
 	bool special =
 	    j->reason == REASON_launch_failed_requeued_held || j->reason == REASON_ReservationDeleted;
-	uint32_t reason = special && !j->reason_of ? j->reason
-			  : j->held_by_admin	   ? REASON_JobHeldAdmin
-						   : REASON_JobHeldUser;
+	uint32_t reason = j->held_by_admin ? REASON_JobHeldAdmin : REASON_JobHeldUser;
 
+	if (special && !j->reason_of)
+		reason = j->reason;
 	if (!j->priority)
 		sch__obstacle_add(o, KIND(HOLD), reason, false);
-}
-
-/* The job or task that ITEM of J waits for; NULL if it is no longer known. */
-static const struct sch_job *parent_of(const struct sch_state *st, const struct sch_job *j,
-				       const struct mu_depend *item)
-{
-	const struct sch_array *array = sch__array(st, item->job);
-	const struct sch_job *unfinished = NULL;
-	struct sch_array_at at = {0};
-	uint8_t key[20];
-
-	if (item->kind == MU_DEPEND_SINGLETON) {
-		sch__depend_name_key(key, j, 0, 0);
-		return mu_map_seek(&st->named, key, sizeof(key), 0, NULL, NULL);
-	}
-	if (!array)
-		return sch__job(st, item->job);
-	if (item->has_task)
-		return sch__array_task(st, array, item->task);
-	if (item->kind == MU_DEPEND_AFTERCORR && j->array && !j->tasks)
-		return sch__array_task(st, array, j->task);
-	for (const struct sch_job *task = sch__array_each(st, array, &at); task;
-	     task = sch__array_each(st, array, &at)) {
-		if (!mu_job_state_ended(task->state))
-			unfinished = unfinished ? unfinished : task;
-		else if (task->state != JOB_COMPLETED && item->kind == MU_DEPEND_AFTEROK)
-			return task;
-	}
-	return unfinished ? unfinished : sch__job(st, item->job);
 }
 
 static Mu__WaitItem *describe_dependency(struct sch_obstacles *o, const struct mu_depend *item,
@@ -83,6 +55,7 @@ static void add_dependencies(struct sch_obstacles *o)
 	enum sch_depend verdict = sch__depend(j);
 	struct mu_depends d;
 	unsigned named = 0;
+	uint32_t visits_left = ROOT_VISITS_MAX;
 
 	if (verdict == SCH_DEPEND_MET)
 		return;
@@ -94,7 +67,7 @@ static void add_dependencies(struct sch_obstacles *o)
 			continue;
 		Mu__Obstacle *row = sch__obstacle_add(
 		    o, KIND(DEPENDENCY), never ? REASON_DependencyNeverSatisfied : REASON_Dependency, never);
-		const struct sch_job *parent = parent_of(o->st, j, &d.item[i]);
+		const struct sch_job *parent = sch__awaited_job(o->st, j, &d.item[i]);
 
 		row->item = describe_dependency(o, &d.item[i], parent, failed);
 		if (parent && (parent->array || parent->id != d.item[i].job)) {
@@ -104,6 +77,11 @@ static void add_dependencies(struct sch_obstacles *o)
 			sch__obstacle_set_jobs(row, list);
 		}
 		SCH_SET(row, alternative, j->depend_any && d.count > 1);
+		if (parent && parent->state == JOB_PENDING && !failed) {
+			bool stuck = sch__describe_root(o->st, parent, &visits_left, o->arena, row);
+
+			SCH_SET(row, never, stuck && !row->alternative);
+		}
 		named++;
 	}
 }
@@ -118,7 +96,10 @@ static void add_begin_time(struct sch_obstacles *o)
 	if (begin <= o->st->cluster->now_usec)
 		return;
 	Mu__Obstacle *row = sch__obstacle_add(o, KIND(BEGIN_TIME), REASON_BeginTime, false);
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, o->arena);
+
 	SCH_SET(row, until_usec, begin);
+	SCH_SET(row, restart_delay, (j->restarts || j->launch_failures) && !spec->cron && spec->begin_usec < begin);
 }
 
 static void add_cleanup(struct sch_obstacles *o)
@@ -192,6 +173,20 @@ static void add_partition_rules(struct sch_obstacles *o)
 		add_bound(o, KIND(PARTITION_NODES), REASON_PartitionNodeLimit, c->min_nodes, j->nodes_max);
 }
 
+/* What the values of B count; NULL for time, memory and billing, which are printed in other ways. */
+static char *unit_of(const struct sch_blame *b, struct mu_arena *arena)
+{
+	static const char *const units[][2] = {{"cpu", "CPU"}, {"node", "node"}, {"gres/gpu", "GPU"}};
+	const char *suffix = strstr(b->name, "Mins") ? "-minute" : "";
+
+	if (!b->tres || !*b->tres)
+		return strstr(b->name, "Jobs") ? mu_arena_strdup(arena, "job") : NULL;
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+		if (strcmp(b->tres, units[i][0]) == 0)
+			return mu_arena_printf(arena, "%s%s", units[i][1], suffix);
+	return *suffix ? mu_arena_printf(arena, "%s%s", b->tres, suffix) : NULL;
+}
+
 static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 {
 	Mu__Obstacle *row = sch__obstacle_add(o, KIND(LIMIT), b->reason, b->never);
@@ -206,6 +201,7 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 	l->owner = sch__describe_text(b->owner, o->arena);
 	l->whose = sch__describe_text(b->whose, o->arena);
 	l->tres = sch__describe_text(b->tres, o->arena);
+	l->unit = unit_of(b, o->arena);
 	l->has_limit = l->has_used = l->has_wanted = 1;
 	l->limit = b->limit;
 	l->used = b->used;

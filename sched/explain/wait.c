@@ -2,6 +2,7 @@
  * nodes that it may use, and its expected start. Reads only. */
 #include "sched/job/preempt.h"
 #include "sched/explain/estimate.h"
+#include "sched/explain/idle.h"
 #include "sched/explain/node_obstacles.h"
 #include "sched/explain/obstacles.h"
 #include "sched/record/intern.h"
@@ -282,6 +283,19 @@ static void copy_from_obstacles(struct wait *w)
 	}
 }
 
+static void mark_higher_tiers(const struct sch_state *st, Mu__Obstacle *o)
+{
+	if (o->kind != MU__OBSTACLE_KIND__OBSTACLE_PRIORITY)
+		return;
+	const struct sch_part *own = sch__part(st, o->partition);
+
+	for (size_t i = 0; i < o->n_job; i++) {
+		const struct sch_part *theirs = sch__plan_part(st, sch__job(st, o->job[i]->job));
+
+		SCH_SET(o->job[i], higher_tier, theirs && sch__tier(theirs) > sch__tier(own));
+	}
+}
+
 static void look_at_partition(struct wait *w)
 {
 	static const char *const words[] = {"UP", "DOWN", "DRAIN", "INACTIVE"};
@@ -362,8 +376,11 @@ int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *a
 	sch__obstacles(st, j, arena, row);
 	if (w.part)
 		look_at_partition(&w);
+	for (size_t i = 0; i < row->n_obstacle; i++)
+		mark_higher_tiers(st, row->obstacle[i]);
 	copy_from_obstacles(&w);
 	if (w.part) {
+		sch__describe_idle(st, j, arena, row);
 		look_at_preemption(&w);
 		if (!row->limit && j->reason == REASON_Cleaning)
 			look_at_own(&w);

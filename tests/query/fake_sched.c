@@ -10,6 +10,7 @@
 #include "proto/schema/rows.pb-c.h"
 #include "query/store/pick.h"
 #include "sched/partial.h"
+#include "sched/expected_start.h"
 
 struct sch_state {
 	struct mu_map rows; /* kind, key -> struct row */
@@ -291,6 +292,10 @@ int sch_explain_priority(const struct sch_state *st, uint32_t id, uint32_t index
 int sch_explain_wait(const struct sch_state *st, uint32_t id, struct mu_arena *arena, Mu__WaitRow **ret)
 {
 	return MU_ENOENT;
+}
+
+void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
+{
 }
 
 int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, struct mu_arena *arena,

@@ -1,0 +1,62 @@
+/* cli/history/why_array.c: see why_array.h. */
+#include "cli/history/why_array.h"
+
+#include "cli/args/filter.h"
+#include "cli/client/ask.h"
+#include "cli/format/array.h"
+#include "proto/value/array.h"
+#include "proto/value/states.h"
+
+enum { LIST_CHARS_MAX = 60 };
+
+static void add_task(void *tasks, const Mu__JobRow *task)
+{
+	mu_bits_set(tasks, task->array_task);
+}
+
+/* Prints the tasks of ARRAY among ROWS that have STATE, or with RESTARTED those that have run more than once. */
+static void print_tasks(struct cli *c, uint32_t array, void *const *rows, size_t count, uint32_t state, bool restarted)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits tasks = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+
+	for (size_t i = 0; i < count; i++) {
+		const Mu__JobRow *j = ((const Mu__HistRow *)rows[i])->job;
+
+		if (j && j->array_job == array && (restarted ? j->restarts > 0 : j->state == state))
+			cli_job_each(j, add_task, &tasks);
+	}
+	if (!mu_bits_count(&tasks))
+		return;
+	mu_array_print(&tasks, 0, &list);
+	fprintf(c->out, "  %u %s: %u_[%.*s%s]\n", mu_bits_count(&tasks), restarted ? "restarted" : mu_job_state_long(state),
+		array, LIST_CHARS_MAX, (const char *)list.data, list.len > LIST_CHARS_MAX ? "..." : "");
+}
+
+int why_print_array(struct cli *c, const Mu__JobRow *job, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits states = {0};
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows;
+	size_t count;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_ACCT;
+	cli_filter_job(c, &query, job->array_job);
+	int rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, err);
+
+	if (rc)
+		return rc;
+	for (size_t i = 0; i < count; i++)
+		if (((const Mu__HistRow *)rows[i])->job)
+			mu_bits_set(&states, ((const Mu__HistRow *)rows[i])->job->state & UINT8_MAX);
+	fprintf(c->out, "The tasks of array %u:\n", job->array_job);
+	for (uint32_t state = mu_bits_next(&states, 0); state != UINT32_MAX; state = mu_bits_next(&states, state + 1))
+		print_tasks(c, job->array_job, rows, count, state, false);
+	print_tasks(c, job->array_job, rows, count, 0, true);
+	cli_job_name(job, &name);
+	fprintf(c->out, "The rest is about %s alone; muster why %u_INDEX explains another task.\n\n", (const char *)name.data,
+		job->array_job);
+	return 0;
+}

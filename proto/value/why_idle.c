@@ -1,0 +1,51 @@
+/* proto/value/why_idle.c: see why_idle.h. */
+#include "proto/value/why_idle.h"
+
+#include <string.h>
+
+/* For one node and for several. The group's name follows, if it has one. */
+static const char *const phrases[][2] = {
+    [MU__IDLE_CAUSE__IDLE_SUITABLE] = {"suits it, but is not enough", "suit it, but are not enough"},
+    [MU__IDLE_CAUSE__IDLE_OUT_OF_SERVICE] = {"is out of service", "are out of service"},
+    [MU__IDLE_CAUSE__IDLE_NOT_REQUESTED] = {"is ruled out by its node list", "are ruled out by its node list"},
+    [MU__IDLE_CAUSE__IDLE_FEATURE] = {"lacks the feature", "lack the feature"},
+    [MU__IDLE_CAUSE__IDLE_TOO_SMALL] = {"has too few CPUs or GPUs or too little memory",
+					"have too few CPUs or GPUs or too little memory"},
+    [MU__IDLE_CAUSE__IDLE_OUTSIDE_RESERVATION] = {"is outside its reservation", "are outside its reservation"},
+    [MU__IDLE_CAUSE__IDLE_RESERVED] = {"is reserved", "are reserved"},
+    [MU__IDLE_CAUSE__IDLE_KEPT] = {"is planned for another job before this one would end",
+				   "are planned for other jobs before this one would end"},
+};
+
+static void print_group(const Mu__IdleNodes *group, struct mu_buf *out)
+{
+	const char *phrase = "cannot be used"; /* A later controller may know more causes. */
+
+	if ((size_t)group->cause < sizeof phrases / sizeof *phrases)
+		phrase = phrases[group->cause][group->count == 1 ? 0 : 1];
+	mu_buf_printf(out, "%u %s", group->count, phrase);
+	if (group->name)
+		mu_buf_printf(out, " %s", group->name);
+}
+
+static const char *partition_of(const Mu__IdleNodes *group)
+{
+	return group->partition ? group->partition : "?";
+}
+
+void mu_why_idle(const Mu__WaitRow *w, struct mu_buf *out)
+{
+	for (size_t first = 0, end = 0; first < w->n_idle; first = end) {
+		const char *partition = partition_of(w->idle[first]);
+		uint32_t total = 0;
+
+		for (; end < w->n_idle && strcmp(partition_of(w->idle[end]), partition) == 0; end++)
+			total += w->idle[end]->count;
+		mu_buf_printf(out, "%sPartition %s has %u idle node%s: ", first ? " " : "", partition, total,
+			      total == 1 ? "" : "s");
+		for (size_t i = first; i < end; i++) {
+			print_group(w->idle[i], out);
+			mu_buf_str(out, i + 1 < end ? "; " : ".");
+		}
+	}
+}

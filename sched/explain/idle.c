@@ -1,0 +1,173 @@
+/* sched/explain/idle.c: see idle.h. */
+#include "sched/explain/idle.h"
+
+#include "sched/explain/candidates.h"
+#include "sched/needs/features.h"
+#include "sched/record/intern.h"
+#include "sched/select/filter.h"
+#include "sched/select/place.h"
+#include "sched/state/het_lookup.h"
+#include "sched/state/plan.h"
+#include "sched/state/recovery.h"
+
+#define CAUSE(name) MU__IDLE_CAUSE__IDLE_##name
+enum { CAUSES = CAUSE(KEPT) + 1 };
+
+struct survey {
+	const struct sch_state *st;
+	const struct sch_job *job;
+	struct sch_candidates c;
+	struct mu_bits unreserved, kept; /* by rank */
+};
+
+/* The nodes that other pending jobs are planned to get before UNTIL_USEC, or keep for a restart. */
+static void find_kept(struct survey *s, int64_t until_usec, struct mu_arena *arena)
+{
+	struct sch_pick *pick = mu_arena_alloc(arena, (s->st->node_count + 1) * sizeof(*pick));
+	uint64_t id = 0;
+
+	for (const struct sch_job *j = mu_map_next_u64(&s->st->plans, 0, &id); j;
+	     j = mu_map_next_u64(&s->st->plans, id + 1, &id)) {
+		if (sch__het_same(j, s->job) || j->plan_start_usec >= until_usec)
+			continue;
+		uint32_t count = sch__plan_picks(s->st, j, arena, pick);
+
+		for (uint32_t i = 0; i < count; i++)
+			mu_bits_set(&s->kept, pick[i].node->rank);
+	}
+	for (struct sch_job *j = sch__keeper_next(s->st, NULL); j; j = sch__keeper_next(s->st, j)) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+
+		if (!sch__het_same(j, s->job))
+			sch__kept_nodes(s->st, j, &nodes);
+		mu_bits_or(&s->kept, &nodes);
+	}
+}
+
+/* A node that does not suit the job counts as that, whatever its state. */
+static Mu__IdleCause cause_of(const struct survey *s, struct sch_node *n)
+{
+	const struct sch_str *features = s->job->shape->features;
+
+	if (features && !sch__features_match(features->text, n, SCH_ANY_CHOICE))
+		return CAUSE(FEATURE);
+	if (!sch__node_serves(&s->c.request.need, n))
+		return CAUSE(TOO_SMALL);
+	if (s->c.confined && !mu_bits_test(&s->c.resv->nodes, n->rank))
+		return CAUSE(OUTSIDE_RESERVATION);
+	if (!mu_bits_test(&s->c.request.nodes, n->rank))
+		return CAUSE(NOT_REQUESTED);
+	if (s->job->shape->nodes_max == 1) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits alone = {0};
+
+		mu_bits_set(&alone, n->rank);
+		if (sch__feasible(s->st, &s->c.request.need, s->c.request.need.part, &alone, &s->c.request.required))
+			return CAUSE(TOO_SMALL);
+	}
+	if (!n->usable)
+		return CAUSE(OUT_OF_SERVICE);
+	if (!mu_bits_test(&s->unreserved, n->rank))
+		return CAUSE(RESERVED);
+	return mu_bits_test(&s->kept, n->rank) ? CAUSE(KEPT) : CAUSE(SUITABLE);
+}
+
+static Mu__IdleNodes *describe_group(const struct survey *s, Mu__IdleCause cause, const struct mu_bits *nodes,
+				     struct mu_arena *arena)
+{
+	Mu__IdleNodes *row = mu_arena_alloc(arena, sizeof(*row));
+
+	mu__idle_nodes__init(row);
+	row->partition = sch__describe_text(s->c.request.need.part->row->conf->name, arena);
+	SCH_SET(row, cause, cause);
+	SCH_SET(row, count, mu_bits_count(nodes));
+	row->node_list = sch__describe_nodes(s->st, nodes, arena);
+	if (cause == CAUSE(FEATURE))
+		row->name = sch__describe_text(s->job->shape->features->text, arena);
+	if (cause == CAUSE(OUTSIDE_RESERVATION))
+		row->name = sch__describe_text(s->c.resv->row->name, arena);
+	return row;
+}
+
+static void survey_partition(const struct sch_state *st, const struct sch_job *j, const struct sch_part *part,
+			     struct mu_arena *arena, Mu__WaitRow *ret)
+{
+	int64_t now_usec = st->cluster->now_usec, until_usec = now_usec + sch__least_length(j, part);
+	struct survey s = {.st = st, .job = j};
+	struct mu_bits groups[CAUSES] = {0};
+
+	sch__candidates_init(st, j, part, arena, &s.c);
+	mu_bits_copy(&s.unreserved, &part->nodes);
+	(void)sch__resv_mask(st, s.c.resv, now_usec, until_usec, &s.unreserved);
+	find_kept(&s, until_usec, arena);
+	for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&part->nodes, r + 1))
+		if (!st->by_rank[r]->hold_count && st->by_rank[r]->row->base_state != NODE_FUTURE)
+			mu_bits_set(&groups[cause_of(&s, st->by_rank[r])], r);
+	for (int i = 1; i <= CAUSES; i++) {
+		Mu__IdleCause cause = (Mu__IdleCause)(i % CAUSES); /* The suitable ones come last. */
+
+		if (mu_bits_count(&groups[cause]))
+			ret->idle[ret->n_idle++] = describe_group(&s, cause, &groups[cause], arena);
+		mu_bits_free(&groups[cause]);
+	}
+	mu_bits_free(&s.unreserved);
+	mu_bits_free(&s.kept);
+	sch__candidates_done(&s.c);
+}
+
+static bool waits_for_nodes_of(const Mu__WaitRow *wait, const struct sch_part *part)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++) {
+		const Mu__Obstacle *o = wait->obstacle[i];
+
+		switch (o->kind) {
+		case MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN:
+		case MU__OBSTACLE_KIND__OBSTACLE_RESERVATION:
+		case MU__OBSTACLE_KIND__OBSTACLE_RESOURCES:
+		case MU__OBSTACLE_KIND__OBSTACLE_PRIORITY:
+		case MU__OBSTACLE_KIND__OBSTACLE_SWITCHES:
+		case MU__OBSTACLE_KIND__OBSTACLE_KEPT_NODES:
+			if (sch__same(o->partition, part->row->conf->name))
+				return true;
+			break;
+		default:
+			break;
+		}
+	}
+	return false;
+}
+
+static char *describe_options(const struct sch_job *j, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+	const struct {
+		const char *name;
+		const struct sch_str *value;
+	} options[] = {{"constraint", j->shape->features},
+		       {"reservation", j->resv_want},
+		       {"nodelist", j->shape->required},
+		       {"exclude", j->shape->excluded},
+		       {"licenses", j->licenses}};
+
+	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+		if (options[i].value && *options[i].value->text)
+			mu_buf_printf(&text, " --%s=%.200s", options[i].name, options[i].value->text);
+	if (j->shape->exclusive)
+		mu_buf_str(&text, " --exclusive");
+	if (j->shape->contiguous)
+		mu_buf_str(&text, " --contiguous");
+	return text.len ? mu_arena_strdup(arena, (const char *)text.data + 1) : NULL;
+}
+
+void sch__describe_idle(const struct sch_state *st, const struct sch_job *j, struct mu_arena *arena,
+			Mu__WaitRow *ret)
+{
+	ret->options = describe_options(j, arena);
+	ret->idle = mu_arena_alloc(arena, (size_t)j->shape->part_count * CAUSES * sizeof(void *));
+	/* Whether a node suits a heterogeneous job depends on the component. */
+	for (uint32_t i = 0; i < j->shape->part_count && !j->het_count; i++) {
+		const struct sch_part *part = sch__part(st, j->shape->part[i]->text);
+
+		if (part && waits_for_nodes_of(ret, part))
+			survey_partition(st, j, part, arena, ret);
+	}
+}

@@ -1,0 +1,241 @@
+/* sched/explain/simulate.c: see simulate.h and sched/expected_start.h.
+ *
+ * This file plays the leader and the agents. It applies the events that they would log, so limits, dependencies,
+ * priorities and preemption act exactly as they do in the cluster. */
+#include "sched/explain/simulate.h"
+
+#include <sys/param.h>
+
+#include "sched/expected_start.h"
+#include "sched/explain/describe.h"
+#include "sched/explain/help.h"
+#include "sched/record/intern.h"
+
+/* Applying events is not counted by the scheduler, so it is charged at these rates. */
+enum { STEPS_PER_EVENT = 500, STEPS_PER_CHANGE = 100, STEPS_PER_ROW = 500, STEPS_PER_SLICE = 1000000 };
+
+struct simulation {
+	struct sch_state *st;
+	uint32_t id;
+	int64_t now_usec, steps_left;
+	int64_t next_end_usec; /* of a running job; INT64_MAX: none has a limit */
+	bool started;
+	struct sch_changes changes;
+	struct mu_arena arena; /* for the events of one round */
+};
+
+/* NODE is the author, or NULL for the leader. False if the event was rejected. */
+static bool apply(struct simulation *s, Mu__Event *event, char *node)
+{
+	Mu__Author author = MU__AUTHOR__INIT;
+	struct sch_verdict verdict = {0};
+
+	author.verifier = (char *)(node ? "node-key" : "controller");
+	author.node = node;
+	event->author = &author;
+	int rc = sch__copy_apply(s->st, event, s->now_usec, &s->changes, &verdict, &(struct mu_err){0});
+
+	event->author = NULL;
+	s->steps_left -= STEPS_PER_EVENT + (int64_t)s->changes.count * STEPS_PER_CHANGE;
+	sch_changes_reset(&s->changes);
+	return !rc && !verdict.code;
+}
+
+static void tick(struct simulation *s)
+{
+	Mu__Event event = MU__EVENT__INIT;
+
+	event.kind_case = MU__EVENT__KIND_TICK;
+	event.tick = &(Mu__Tick)MU__TICK__INIT;
+	s->steps_left -= (int64_t)s->st->jobs.count;
+	(void)apply(s, &event, NULL);
+}
+
+/* ---- the agents ---- */
+
+/* Appends the report that N owes about HOLD to REPORTS, or else notes when that run will end. */
+static void watch_run(struct simulation *s, const struct sch_node *n, const struct sch_hold *hold,
+		      struct mu_buf *reports)
+{
+	const struct sch_job *j = hold->job;
+	bool current = hold->attempt == j->attempt;
+	bool first_node = current && j->run->alloc_count && j->run->alloc[0].node == n;
+
+	if (current && sch__lives(j)) {
+		if (!first_node || j->state != JOB_RUNNING || j->time_limit_sec < 0)
+			return;
+		int64_t end_usec = sch__run_since(j) + j->time_limit_sec * SCH_USEC;
+
+		if (end_usec > s->now_usec) {
+			s->next_end_usec = MIN(s->next_end_usec, end_usec);
+			return;
+		}
+	}
+	Mu__AttemptEnded report = MU__ATTEMPT_ENDED__INIT;
+
+	report.node = mu_arena_strdup(&s->arena, n->row->name);
+	SCH_SET(&report, job, j->id);
+	SCH_SET(&report, attempt, hold->attempt);
+	SCH_SET(&report, batch, first_node);
+	SCH_SET(&report, released, true);
+	mu_buf_add(reports, &report, sizeof(report));
+}
+
+static bool end_runs(struct simulation *s)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf reports = {0};
+	bool any = false;
+
+	s->next_end_usec = INT64_MAX;
+	for (uint32_t r = 0; r < s->st->node_count; r++) {
+		const struct sch_node *n = s->st->by_rank[r];
+
+		s->steps_left -= 1 + n->hold_count;
+		for (uint32_t i = 0; i < n->hold_count && !(n->row->flags & NODE_FLAG_NO_RESPOND); i++)
+			watch_run(s, n, &n->hold[i], &reports);
+	}
+	for (size_t i = 0; i < reports.len / sizeof(Mu__AttemptEnded); i++) {
+		Mu__Event event = MU__EVENT__INIT;
+
+		event.kind_case = MU__EVENT__KIND_ATTEMPT_ENDED;
+		event.attempt_ended = (Mu__AttemptEnded *)(void *)reports.data + i;
+		if (apply(s, &event, event.attempt_ended->node))
+			any = true;
+	}
+	return any;
+}
+
+/* Completes the auxiliary actions of one job, such as EpilogSlurmctld, which keeps its nodes busy. */
+static bool finish_errands(struct simulation *s)
+{
+	const struct sch_job *j = mu_map_seek(&s->st->errands, NULL, 0, 0, NULL, NULL);
+	Mu__ErrandDone done = MU__ERRAND_DONE__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	bool any = false;
+
+	if (!j)
+		return false;
+	uint32_t errands = j->errands;
+
+	done.node = mu_arena_strdup(&s->arena, sch__text(j->errand_node));
+	SCH_SET(&done, job, j->id);
+	SCH_SET(&done, attempt, j->attempt);
+	SCH_SET(&done, restarts, j->restarts);
+	event.kind_case = MU__EVENT__KIND_ERRAND_DONE;
+	event.errand_done = &done;
+	for (uint32_t errand = 0; errands; errand++, errands >>= 1) {
+		SCH_SET(&done, errand, errand);
+		if (errands & 1 && apply(s, &event, done.node))
+			any = true;
+	}
+	return any;
+}
+
+/* ---- the leader ---- */
+
+static bool decide(struct simulation *s)
+{
+	Mu__Event *event = NULL;
+
+	if (!sch_wants_decide(s->st))
+		return false;
+	s->steps_left -= (int64_t)s->st->jobs.count + s->st->node_count;
+	if (sch_decide(s->st, STEPS_PER_SLICE, &s->arena, &event) || !event)
+		return false;
+	s->steps_left -= event->decided->steps;
+	for (size_t i = 0; i < event->decided->n_start; i++)
+		if (event->decided->start[i]->job == s->id)
+			s->started = true;
+	return apply(s, event, NULL);
+}
+
+/* Does the next thing that is due at this time. False if there is none. */
+static bool act(struct simulation *s)
+{
+	mu_arena_reset(&s->arena);
+	if (end_runs(s) || finish_errands(s) || decide(s))
+		return true;
+	if (!sch_work_count(s->st))
+		return false;
+	tick(s);
+	return true;
+}
+
+/* Priorities are recalculated for ever, so they alone are no reason to go on. */
+static bool has_future(const struct simulation *s)
+{
+	const struct sch_state *st = s->st;
+	const struct sch_job *j = sch__job(st, s->id);
+	bool timers = st->begins.count || st->due.count || st->resvs.count || st->switch_waits.count ||
+		      st->resumes.count || st->keepers.count || st->exempts.count;
+
+	return j && j->state == JOB_PENDING && (s->next_end_usec < INT64_MAX || timers);
+}
+
+/* Moves on to the next end of a job or timer. False if there is none up to UNTIL_USEC. */
+static bool advance(struct simulation *s, int64_t until_usec)
+{
+	int64_t due_usec = sch_due_usec(s->st);
+	int64_t next_usec = due_usec ? MIN(due_usec, s->next_end_usec) : s->next_end_usec;
+
+	if (!has_future(s) || next_usec == INT64_MAX || next_usec > until_usec)
+		return false;
+	s->now_usec = next_usec > s->now_usec ? next_usec : s->now_usec + SCH_USEC;
+	if (due_usec && due_usec <= s->now_usec)
+		tick(s);
+	return true;
+}
+
+int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, int64_t until_usec, int64_t *steps_left)
+{
+	struct simulation s = {
+	    .st = copy, .id = id, .now_usec = copy->cluster->now_usec, .steps_left = *steps_left};
+	Mu__Config *config = (Mu__Config *)sch__conf(copy);
+
+	/* Without a timeout, nodes need no heartbeats. */
+	config->has_slurmd_timeout_sec = true;
+	config->slurmd_timeout_sec = 0;
+	while (s.steps_left > 0 && !s.started && (act(&s) || advance(&s, until_usec)))
+		if (copy->cluster->power_due_usec) /* Nobody knows how long nodes take to power up or down. */
+			s.steps_left = 0;
+	sch_changes_free(&s.changes);
+	mu_arena_free(&s.arena);
+	*steps_left = s.steps_left;
+	return s.started ? s.now_usec : 0;
+}
+
+/* True if only a person can remove one of the obstacles that apply to all of the job's partitions. */
+static bool needs_action(const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; i < wait->n_obstacle; i++) {
+		const Mu__Obstacle *o = wait->obstacle[i];
+
+		if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_HOLD ||
+		    (o->kind == MU__OBSTACLE_KIND__OBSTACLE_PARTITION_STATE && wait->partition_count == 1))
+			return true;
+	}
+	return wait->never;
+}
+
+void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
+{
+	int64_t steps_left = SCH_SIMULATION_STEPS - (int64_t)(st->jobs.count + st->node_count) * STEPS_PER_ROW;
+	uint64_t rows = 0;
+
+	if (needs_action(wait)) {
+		SCH_SET(wait, simulated, true);
+		return;
+	}
+	struct sch_state *copy = steps_left > SCH_SIMULATION_STEPS / 2 ? sch__copy(st, &rows) : NULL;
+
+	if (!copy)
+		return;
+	int64_t start_usec = sch__simulate_start(copy, wait->job, INT64_MAX, &steps_left);
+	const struct sch_job *j = sch__job(copy, wait->job);
+
+	SCH_SET(wait, simulated, start_usec || steps_left > 0);
+	SCH_SET(wait, simulated_usec, start_usec);
+	if (start_usec && j && j->state == JOB_RUNNING)
+		wait->simulated_nodes = sch__describe_text(sch__text(j->run->node_list), arena);
+	sch_state_free(copy);
+}

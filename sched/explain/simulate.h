@@ -1,0 +1,15 @@
+/* sched/explain/simulate.h: lets time pass in a private copy of the state. Jobs complete successfully at their time
+ * limits, nodes clean up at once and stay as they are, and nothing is submitted. */
+#ifndef SCHED_EXPLAIN_SIMULATE_H
+#define SCHED_EXPLAIN_SIMULATE_H
+
+#include "sched/record/state.h"
+
+/* The work allowed for one answer, in the scheduler's counted steps. */
+enum { SCH_SIMULATION_STEPS = 20000000 };
+
+/* Changes COPY until job ID, or the next task of that record, starts. Returns that time, or 0 if it does not start by
+ * UNTIL_USEC. Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown". */
+int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, int64_t until_usec, int64_t *steps_left);
+
+#endif
