@@ -49,6 +49,7 @@ cli_local_lib = static_library('mu_cli_local', files(
     'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/query.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
     'history/diff.c', 'history/logview.c', 'history/slice.c',
     'history/undo.c', 'history/undo_accounts.c', 'history/undo_cancel.c', 'history/undo_common.c',
+    'history/undo_command.c',
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c',
     'import/upload.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',

@@ -576,6 +576,8 @@ void event_json_line(const Mu__EventRow *row, const struct event_changes *change
 	json_text(&j, "by_node", author ? author->node : NULL);
 	if (row->event->kind_case == MU__EVENT__KIND_DECIDED)
 		json_unsigned(&j, "cycle", row->event->decided->pass);
+	if (row->event->undoes)
+		json_unsigned(&j, "undoes", row->event->undoes);
 	if (row->code) {
 		json_object(&j, "refused");
 		json_number(&j, "code", row->code);

@@ -227,6 +227,14 @@ static int pos_of(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err
 	return 0;
 }
 
+int muster_place_at(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err)
+{
+	int rc = pos_of(c, usec - 1, ret, err);
+
+	*ret += 1;
+	return rc;
+}
+
 int muster_place(struct cli *c, const char *option, const char *text, bool first, uint64_t *ret,
 		 struct mu_err *err)
 {

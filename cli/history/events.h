@@ -10,5 +10,7 @@ int muster_events(struct cli *c, size_t count, char **words);
 int muster_place(struct cli *c, const char *option, const char *text, bool first, uint64_t *ret,
 		 struct mu_err *err);
 int muster_wait(struct cli *c, size_t count, char **words);
+/* The first log position at or after a time. */
+int muster_place_at(struct cli *c, int64_t usec, uint64_t *ret, struct mu_err *err);
 
 #endif

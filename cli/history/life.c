@@ -299,6 +299,8 @@ static void describe_act(struct act *a, const Mu__EventRow *row)
 	mu_buf_printf(&a->line, asked ? "%s" : "%s: ", asked ? changes.item[0].name : mu_event_type(m->event).name);
 	if (!asked)
 		event_changes_print(&changes, &a->line);
+	if (row->event->undoes)
+		mu_buf_printf(&a->line, " (undo of @%" PRIu64 ")", row->event->undoes);
 	mu_buf_printf(&a->line, "%s%s\n", m->text ? ": " : "", m->text ? m->text : "");
 }
 

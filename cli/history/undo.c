@@ -16,6 +16,7 @@
 #include "cli/history/events.h"
 #include "cli/history/undo.h"
 #include "cli/history/undo_cancel.h"
+#include "cli/history/undo_command.h"
 #include "log/client/progress.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/node_features.h"
@@ -236,7 +237,7 @@ static void part_fields(struct undo *u, const Mu__PartitionUpdate *did, const Mu
 		else
 			back->clear[back->n_clear++] = f->id;
 		if (strcmp(f->name, "node") != 0)
-			undo_list(text, settings_name(&mu__partition_conf__descriptor, f, &u->c->arena));
+			undo_list_change(u, text, &did->conf->base, &back->conf->base, f);
 	}
 }
 
@@ -378,16 +379,16 @@ static void spec_back(struct undo *u, const Mu__JobRow *const row[], Mu__JobUpda
 		if (same_field(row[UNDO_BEFORE]->spec, row[UNDO_AFTER]->spec, f))
 			continue;
 		if (!same_field(row[UNDO_AFTER]->spec, row[UNDO_NOW]->spec, f)) {
-			UNDO_CANNOT(u, "%s of job %u has changed since this event", f->name, back->job);
+			UNDO_CANNOT(u, "%s of job %u has changed since this event", settings_name(d, f, &u->c->arena), back->job);
 		} else if (mu_field_count(&was.base, f)) {
 			undo_take(&was.base, f, &back->spec->base, f);
-			undo_list(text, f->name);
+			undo_list_change(u, text, &row[UNDO_NOW]->spec->base, &back->spec->base, f);
 		} else if (strcmp(f->name, "priority") == 0) {
 			UNDO_CANNOT(u, "hold and release job %u to restore its calculated priority",
 				    back->job);
 		} else {
 			back->clear[back->n_clear++] = f->id;
-			undo_list(text, f->name);
+			undo_list_change(u, text, &row[UNDO_NOW]->spec->base, &back->spec->base, f);
 		}
 	}
 }
@@ -423,7 +424,7 @@ static int updated(struct undo *u, struct mu_err *err)
 		undo_step_event(u, MU__EVENT__KIND_JOB_UPDATE,
 				mu_arena_printf(&u->c->arena, "job %u: %s", back->job, undo_taken(u, &text)))
 		    ->job_update = back;
-	return 0;
+	return undo_name_other_updates(u, err);
 }
 
 /* Is J as the act left it: held, or not? */
@@ -634,6 +635,13 @@ static void tell(struct undo *u, const char *outcome, const char *text)
 	json_object_end(u->json);
 }
 
+static const char *planned_outcome(const struct undo_step *step)
+{
+	if (step->request)
+		return "would";
+	return step->warning ? "warning" : "cannot";
+}
+
 static int apply_step(struct undo *u, struct undo_step *step)
 {
 	struct mu_err err = {0};
@@ -674,7 +682,7 @@ static int apply(struct undo *u)
 
 static int make_plan(struct undo *u, const char *position, const char *to, const char **ret_summary, struct mu_err *err)
 {
-	int rc = parse_index(u, position, err);
+	int rc = position ? parse_index(u, position, err) : undo_find_last(u, err);
 
 	if (!rc && to)
 		rc = muster_place(u->c, "--to", *to == '@' ? mu_arena_printf(&u->c->arena, "%.*s", (int)strcspn(to, "."), to) : to,
@@ -682,6 +690,10 @@ static int make_plan(struct undo *u, const char *position, const char *to, const
 	if (!rc && to && u->to_pos < u->pos)
 		rc = mu_fail(err, MU_EINVAL, "--to is earlier than @%" PRIu64, u->pos);
 	if (!rc)
+		rc = fetch(u, ret_summary, err);
+	if (!rc && undo_is_cancellation(u->event))
+		rc = undo_find_first_request(u, err);
+	if (!rc && undo_is_cancellation(u->event))
 		rc = fetch(u, ret_summary, err);
 	if (!rc && (to || u->running) && u->event->kind_case != MU__EVENT__KIND_JOB_SIGNAL)
 		rc = mu_fail(err, MU_EINVAL, "--to and --running apply only to a cancellation");
@@ -696,9 +708,11 @@ static int make_plan(struct undo *u, const char *position, const char *to, const
 int muster_undo(struct cli *c, size_t count, char **words)
 {
 	const char *planned = NULL, *applied = NULL, *json = NULL, *force = NULL, *running = NULL, *to = NULL, *summary = "";
+	const char *last = NULL;
 	const struct muster_word options[] = {{"plan", MUSTER_FLAG, &planned}, {"apply", MUSTER_FLAG, &applied},
 					      {"json", MUSTER_FLAG, &json},    {"force", MUSTER_FLAG, &force},
-					      {"to", MUSTER_VALUE, &to},       {"running", MUSTER_FLAG, &running}};
+					      {"to", MUSTER_VALUE, &to},       {"running", MUSTER_FLAG, &running},
+					      {"last", MUSTER_FLAG, &last}};
 	struct undo *u = mu_arena_alloc(&c->arena, sizeof *u);
 	struct mu_err err = {0};
 	char when[32];
@@ -706,22 +720,22 @@ int muster_undo(struct cli *c, size_t count, char **words)
 
 	if (left < 0)
 		return 1;
-	if (left != 1 || !planned == !applied) {
-		cli_error(c, "usage: muster undo @POSITION[.NUMBER] --plan|--apply [--force] [--to @POSITION] [--running] [--json]");
+	if (left != (last ? 0 : 1) || !planned == !applied) {
+		cli_error(c, "usage: muster undo @POSITION[.NUMBER]|--last --plan|--apply [--force] [--to @POSITION] [--running] [--json]");
 		return 1;
 	}
 	u->c = c;
 	u->running = running != NULL;
-	if (make_plan(u, words[0], to, &summary, &err))
+	if (make_plan(u, last ? NULL : words[0], to, &summary, &err))
 		return say(c, &err);
 	mu_date_print(u->time_usec, &cli_zone, when);
 	u->json = json ? cli_model_list(c, "steps") : NULL;
-	if (planned && !json)
+	if ((planned || last) && !json)
 		printf("@%" PRIu64 ".%u by %s at %s: %s\n", u->pos, u->n,
 		       u->event->author && u->event->author->user ? u->event->author->user : "slurm", when, summary);
 	for (size_t i = 0; i < u->steps; i++)
 		if (planned || !u->step[i].request)
-			tell(u, u->step[i].request ? "would" : u->step[i].warning ? "warning" : "cannot", u->step[i].text);
+			tell(u, planned_outcome(&u->step[i]), u->step[i].text);
 	if (!u->steps && !json)
 		printf("undo: no change made by @%" PRIu64 ".%u is still in effect\n", u->pos, u->n);
 	if (u->steps && u->steps == u->cannot)

@@ -64,13 +64,16 @@ void undo_take(const ProtobufCMessage *from, const ProtobufCFieldDescriptor *g, 
 	       const ProtobufCFieldDescriptor *f);
 /* Appends WORD to a list between commas. */
 void undo_list(struct mu_buf *text, const char *word);
+/* Appends field F as "Name: value in FROM -> value in TO" to such a list. Both messages have F's type. */
+void undo_list_change(struct undo *u, struct mu_buf *text, const ProtobufCMessage *from, const ProtobufCMessage *to,
+		      const ProtobufCFieldDescriptor *f);
 /* Moves TEXT into the arena. */
 char *undo_taken(struct undo *u, struct mu_buf *text);
 
 /* Plans for an event of sacctmgr. 0, or why rows could not be had. */
 int undo_accounts(struct undo *u, struct mu_err *err);
 
-/* undo @POS[.N] --plan|--apply: events that make up for one that was a mistake. */
+/* undo @POS[.N]|--last --plan|--apply: events that make up for one that was a mistake. */
 int muster_undo(struct cli *c, size_t count, char **words);
 
 #endif

@@ -32,10 +32,10 @@ static Mu__Limits *limits_back(struct undo *u, const Mu__Limits *did, const Mu__
 	MU_FIELD_EACH(f, &did->base) {
 		if (!mu_field_count(&did->base, f))
 			continue;
-		undo_list(text, settings_name(&mu__limits__descriptor, f, &u->c->arena));
 		if (f->label != PROTOBUF_C_LABEL_REPEATED) {
 			int64_t value = was && mu_field_count(&was->base, f) ? *(int64_t *)mu_field_at(&was->base, f, 0) : -1;
 			mu_field_set(&back->base, f, &value, 1);
+			undo_list_change(u, text, &did->base, &back->base, f);
 			continue;
 		}
 		size_t n = mu_field_count(&did->base, f);
@@ -49,6 +49,7 @@ static Mu__Limits *limits_back(struct undo *u, const Mu__Limits *did, const Mu__
 			v[k]->count = tres_was(was, f, set[k]->name);
 		}
 		mu_field_set(&back->base, f, v, n);
+		undo_list_change(u, text, &did->base, &back->base, f);
 	}
 	return back;
 }
@@ -79,7 +80,10 @@ static void fields_back(struct undo *u, const ProtobufCMessage *did, const Proto
 				const ProtobufCFieldDescriptor *h = mu_field_named(was, list), *to = mu_field_named(back, list);
 				if (h && to)
 					undo_take(was, h, back, to);
-				undo_list(text, f->name + 4);
+				if (to)
+					undo_list_change(u, text, did, back, to);
+				else
+					undo_list(text, list);
 			}
 		} else if (!strcmp(f->name, "reset_usage")) {
 			UNDO_CANNOT(u, "usage that was reset cannot be restored");
@@ -90,17 +94,17 @@ static void fields_back(struct undo *u, const ProtobufCMessage *did, const Proto
 			continue; /* With its set_ word. */
 		} else if (g && mu_field_count(was, g)) {
 			undo_take(was, g, back, f);
-			undo_list(text, f->name);
+			undo_list_change(u, text, did, back, f);
 		} else if (f->type == PROTOBUF_C_TYPE_STRING) {
 			const char *empty = !strcmp(f->name, "parent")	       ? "root"
 					    : !strcmp(f->name, "preempt_mode") ? "cluster"
 									       : "";
 			mu_field_set(back, f, &empty, 1);
-			undo_list(text, f->name);
+			undo_list_change(u, text, did, back, f);
 		} else {
 			int64_t value = default_of(f->name);
 			mu_field_set(back, f, &value, 1);
-			undo_list(text, f->name);
+			undo_list_change(u, text, did, back, f);
 		}
 	}
 }

@@ -8,15 +8,12 @@
 #include "cli/client/ask.h"
 #include "cli/format/array.h"
 #include "cli/history/event_stream.h"
+#include "cli/history/undo_command.h"
 #include "proto/schema/pb.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "log/client/restore.h"
-#include "proto/value/signals.h"
 #include "proto/value/states.h"
-
-/* The requests of one scancel follow each other within this time. After a part, it waits for the controller. */
-enum { SAME_COMMAND_USEC = 2000000, NEXT_PART_USEC = 15000000 };
 
 /* Cancelled jobs that are submitted again as one: a job, or tasks of an array that have the same options. */
 struct group {
@@ -88,30 +85,19 @@ static void add_targets(struct plan *p, const Mu__JobSignal *signal)
 	p->last_counts = *signal;
 }
 
-/* One scancel sends whole jobs first and then array tasks, each in as many requests as it takes. */
-static bool continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next)
-{
-	size_t count = last->n_job + last->n_some;
-
-	return count == MU_SIGNAL_IDS_MAX || count == MU_SIGNAL_IDS_PER_PART ||
-	       (!last->n_some && !next->n_job);
-}
-
 static int take_later_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 {
 	struct plan *p = arg;
 	const struct undo *u = p->u;
 	const Mu__Event *e = row->event;
-	bool after_part = p->last_counts.n_job + p->last_counts.n_some == MU_SIGNAL_IDS_PER_PART;
 
-	if (!u->to_pos && row->time_usec > p->last_usec + (after_part ? NEXT_PART_USEC : SAME_COMMAND_USEC))
+	if (!u->to_pos && row->time_usec > p->last_usec + undo_command_gap_usec(&p->last_counts))
 		return EVENT_STREAM_STOP;
-	if (e->kind_case != MU__EVENT__KIND_JOB_SIGNAL || e->job_signal->signal || e->job_signal->has_step ||
-	    row->code || !e->author || e->author->uid != u->event->author->uid ||
+	if (!undo_is_cancellation(e) || row->code || e->author->uid != u->event->author->uid ||
 	    (row->pos == u->pos && row->part <= u->n))
 		return 0;
 	p->last_usec = row->time_usec;
-	if (!u->to_pos && (p->further_pos || !continues_command(&p->last_counts, e->job_signal))) {
+	if (!u->to_pos && (p->further_pos || !undo_continues_command(&p->last_counts, e->job_signal))) {
 		p->further_pos = row->pos;
 		return 0;
 	}
@@ -399,7 +385,7 @@ int undo_cancel(struct undo *u, struct mu_err *err)
 	size_t count = 0, present_count = 0;
 	uint64_t id = 0;
 
-	if (u->event->job_signal->signal || u->event->job_signal->has_step || !u->event->author) {
+	if (!undo_is_cancellation(u->event)) {
 		UNDO_CANNOT(u, "a signal cannot be undone");
 		return 0;
 	}

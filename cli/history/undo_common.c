@@ -76,6 +76,8 @@ Mu__Event *undo_step_event(struct undo *u, Mu__Event__KindCase kind, const char 
 	r->event->event = mu_arena_alloc(&u->c->arena, sizeof *r->event->event);
 	mu__event__init(r->event->event);
 	r->event->event->kind_case = kind;
+	r->event->event->has_undoes = true;
+	r->event->event->undoes = u->pos;
 	undo_put(u, r, text);
 	return r->event->event;
 }
@@ -116,6 +118,30 @@ void undo_take(const ProtobufCMessage *from, const ProtobufCFieldDescriptor *g, 
 void undo_list(struct mu_buf *text, const char *word)
 {
 	mu_buf_printf(text, "%s%s", text->len ? ", " : "", word);
+}
+
+static struct settings setting_of_field(struct undo *u, const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
+{
+	ProtobufCMessage *only = mu_arena_alloc(&u->c->arena, m->descriptor->sizeof_message);
+
+	protobuf_c_message_init(m->descriptor, only);
+	if (mu_field_count(m, f))
+		undo_take(m, f, only, f);
+	return settings_of(u, only, "");
+}
+
+void undo_list_change(struct undo *u, struct mu_buf *text, const ProtobufCMessage *from, const ProtobufCMessage *to,
+		      const ProtobufCFieldDescriptor *f)
+{
+	struct settings old = setting_of_field(u, from, f), restored = setting_of_field(u, to, f);
+	struct settings changes = settings_changes(&old, &restored);
+
+	if (!changes.count)
+		undo_list(text, settings_name(from->descriptor, f, &u->c->arena));
+	for (size_t i = 0; i < changes.count; i++) {
+		undo_list(text, "");
+		setting_print(&changes, &changes.item[i], text);
+	}
 }
 
 char *undo_taken(struct undo *u, struct mu_buf *text)

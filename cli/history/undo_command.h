@@ -1,0 +1,22 @@
+/* cli/history/undo_command.h: finds the events that belong to one command of a user. The functions that take a
+ * struct undo block, and return 0 or the controller's error. */
+#ifndef CLI_HISTORY_UNDO_COMMAND_H
+#define CLI_HISTORY_UNDO_COMMAND_H
+
+#include "cli/history/undo.h"
+
+/* True if EVENT cancels jobs, rather than signalling them or a step. */
+bool undo_is_cancellation(const Mu__Event *event);
+/* How long after the request LAST the same scancel may send another. Only the counts of these requests are read. */
+int64_t undo_command_gap_usec(const Mu__JobSignal *last);
+/* Whether one scancel may have sent NEXT after LAST. */
+bool undo_continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next);
+
+/* Moves u->pos and u->n from a cancellation to the first request of its scancel. */
+int undo_find_first_request(struct undo *u, struct mu_err *err);
+/* Sets u->pos and u->n to the caller's latest action that can be undone and is no undo itself. Else MU_ENOENT. */
+int undo_find_last(struct undo *u, struct mu_err *err);
+/* Adds a step that names each job which got the same update from the same user at about the same time. */
+int undo_name_other_updates(struct undo *u, struct mu_err *err);
+
+#endif
