@@ -37,19 +37,23 @@ cli_lib = static_library('mu_cli', files(
   ),
   dependencies: cli_deps, c_args: cli_args)
 cli_shared_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)
+# muster COMMAND --help prints the command's entries in the manual page.
+muster_manual = custom_target('muster_manual', input: 'man/muster.man', output: 'muster_manual.c', capture: true,
+  command: [find_program('python3'), '-c',
+    'import json, sys; print("const char cli_muster_manual[] =", json.dumps(open(sys.argv[1], encoding="ascii").read()), ";")', '@INPUT@'])
 # The other commands, and the actions of client/host.h.
-cli_local_lib = static_library('mu_cli_local', files(
+cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'bench.c', 'controller.c', 'controller_host.c', 'key.c', 'main.c', 'muster.c', 'sackd.c',
     'accounting/report_columns.c', 'accounting/report_command.c', 'accounting/report_jobs.c',
     'accounting/seff.c', 'accounting/sreport.c', 'accounting/suggest.c',
-    'args/identity.c', 'args/man_conf.c', 'args/prompt.c',
+    'args/identity.c', 'args/man_conf.c', 'args/prompt.c', 'args/verb_help.c',
     'client/history_exec.c', 'client/x11_display.c',
     'doctor/child.c', 'doctor/cluster.c', 'doctor/config.c', 'doctor/credentials.c', 'doctor/daemons.c',
     'doctor/doctor.c', 'doctor/files.c', 'doctor/hardware.c', 'doctor/health.c', 'doctor/logins.c', 'doctor/network.c',
     'doctor/gpu_probe.c', 'doctor/gpu_test.c', 'doctor/query.c', 'doctor/report.c', 'doctor/slurmdbd.c', 'doctor/submit_filter.c',
     'history/diff.c', 'history/logview.c', 'history/slice.c',
     'history/undo.c', 'history/undo_accounts.c', 'history/undo_cancel.c', 'history/undo_common.c',
-    'history/undo_command.c',
+    'history/undo_command.c', 'history/verify.c',
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c',
     'import/upload.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',

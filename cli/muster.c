@@ -8,10 +8,12 @@
 
 #include "cli/args/help.h"
 #include "cli/args/man_conf.h"
+#include "cli/args/verb_help.h"
 #include "cli/bench.h"
 #include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
+#include "cli/client/history_exec.h"
 #include "cli/client/host.h"
 #include "cli/client/message.h"
 #include "cli/doctor/doctor.h"
@@ -30,6 +32,7 @@
 #include "cli/history/slice.h"
 #include "cli/history/suspects.h"
 #include "cli/history/undo.h"
+#include "cli/history/verify.h"
 #include "cli/history/why.h"
 #include "cli/import/import.h"
 #include "cli/key.h"
@@ -43,7 +46,7 @@
 #include "proto/config/conf_print.h"
 #include "proto/schema/reply.h"
 
-enum { MEMBER_MSEC = 120000, SHOWN_HASH = 64, DIGEST_MSEC = 3000, DIGEST_ROUNDS = 20 };
+enum { MEMBER_MSEC = 120000 };
 
 static int say(struct cli *c, const struct mu_err *err)
 {
@@ -91,104 +94,6 @@ static int key_make(struct cli *c, size_t count, char **words)
 		       "%s: public key, for all compute and login nodes\n",
 		       secret, public);
 	return 0;
-}
-
-/* ---- digest ---- */
-
-struct told {
-	struct cli one;
-	const Mu__DigestReply *digest; /* NULL: it did not answer */
-	struct mu_err err;
-};
-
-static void ask_digest(struct told *t)
-{
-	Mu__Request request = MU__REQUEST__INIT;
-	Mu__DigestAsk ask = MU__DIGEST_ASK__INIT;
-	Mu__Reply *reply;
-
-	request.ask_case = MU__REQUEST__ASK_DIGEST;
-	request.digest = &ask;
-	t->digest = NULL;
-	if (cli_ask_within(&t->one, &request, DIGEST_MSEC, &reply, &t->err))
-		return;
-	if (reply->code)
-		mu_reply_error(reply, &t->err);
-	else if (reply->answer_case != MU__REPLY__ANSWER_DIGEST)
-		mu_fail(&t->err, MU_EPROTO, "no digest in its reply");
-	else
-		t->digest = reply->digest;
-}
-
-static bool level_with_each_other(const struct told *t, unsigned count)
-{
-	const Mu__DigestReply *first = NULL;
-
-	for (unsigned i = 0; i < count; i++) {
-		if (t[i].digest && first && t[i].digest->pos != first->pos)
-			return false;
-		first = first ? first : t[i].digest;
-	}
-	return true;
-}
-
-static void print_digest(const char *name, const Mu__DigestReply *d)
-{
-	struct mu_buf line MU_CLEANUP(mu_buf_free) = {0};
-
-	mu_buf_printf(&line, "%s @%" PRIu64 " digest ", name, d->pos);
-	for (size_t k = 0; k < d->digest.len && k < SHOWN_HASH; k++)
-		mu_buf_printf(&line, "%02x", d->digest.data[k]);
-	mu_buf_str(&line, " chain ");
-	for (size_t k = 0; k < d->chain.len && k < SHOWN_HASH; k++)
-		mu_buf_printf(&line, "%02x", d->chain.data[k]);
-	printf("%s level %u\n", (char *)line.data, d->level);
-}
-
-static void put_digest(struct mu_json *j, const char *name, const Mu__DigestReply *d)
-{
-	json_object(j, NULL);
-	json_text(j, "controller", name);
-	cli_dump_members(j, &d->base);
-	json_object_end(j);
-}
-
-static int digest(struct cli *c, size_t count, char **words)
-{
-	struct told told[CLI_CONTROLLERS_MAX] = {0};
-	struct mu_err err = {0};
-	int rc = 0;
-	bool json = take_json(&count, words);
-
-	if (count)
-		return usage(c, "digest [--json]");
-	if (cli_open(c, &err))
-		return say(c, &err);
-	for (unsigned i = 0; i < c->conf.controllers; i++) {
-		if (cli_open_one(c, i, &told[i].one, &err))
-			return say(c, &err);
-		ask_digest(&told[i]);
-	}
-	/* Entries commit while we ask: a few rounds usually find all at one position. */
-	for (int round = 0; round < DIGEST_ROUNDS && !level_with_each_other(told, c->conf.controllers);
-	     round++) {
-		for (unsigned i = 0; i < c->conf.controllers; i++) {
-			if (told[i].digest)
-				ask_digest(&told[i]);
-		}
-	}
-	for (unsigned i = 0; i < c->conf.controllers; i++) {
-		if (told[i].digest && json) {
-			put_digest(cli_model_list(c, "digests"), c->conf.controller[i].name, told[i].digest);
-		} else if (told[i].digest) {
-			print_digest(c->conf.controller[i].name, told[i].digest);
-		} else {
-			cli_error(c, "%s: %s", c->conf.controller[i].name, told[i].err.text);
-			rc = 1;
-		}
-		cli_done(&told[i].one);
-	}
-	return cli_model_list_end(c, rc);
 }
 
 /* ---- backup ---- */
@@ -509,79 +414,136 @@ int muster_config(struct cli *c, size_t count, char **words)
 	return 0;
 }
 
-/* ---- muster-history ---- */
+/* ---- the commands ---- */
 
-static const struct {
+enum task { JOBS, HISTORY, HEALTH, SIMULATION, ADMINISTRATION, VERIFICATION };
+static const char *const group_titles[] = {
+    [JOBS] = "Follow a job",
+    [HISTORY] = "See and revert changes",
+    [HEALTH] = "Find faults",
+    [SIMULATION] = "Try a change",
+    [ADMINISTRATION] = "Administer the cluster",
+    [VERIFICATION] = "Verify the history",
+};
+
+/* In the order of muster --help. Options and examples are in cli/man/muster.man. */
+static const struct command {
 	const char *name, *words, *what;
-	int (*run)(struct cli *c, size_t count, char **words);
+	enum task group;
+	int (*run)(struct cli *c, size_t count, char **words); /* NULL: muster-history does it */
+	bool own_help;					       /* it lists its options itself */
+	bool anywhere;					       /* a controller can run it for an operator */
 } commands[] = {
-    {"doctor", "[--name NAME] [--json] [--install] [--gpu-test NODE]", "check this host and its cluster, and print the fix for each fault",
-     muster_doctor},
-    {"receipt", "verify FILE [--key FILE]", "verify a receipt from sbatch --receipt offline",
-     muster_receipt},
-    {"log", "dump|verify [FROM[-TO]|DIR|FILE] [--json] | tail [-n N] [-f] | export FILE [--from @POS|TIME]",
-     "print, verify or export the replicated log", muster_log},
     {"why", "JOB [--verbose] [--before OTHER] [--what-would-help[=TIME]] [--at TIME] [--as-of] [--json[=2]]",
-     "explain why a job is or was pending", muster_why},
-    {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",
-     "print cluster events, one per line", muster_events},
-    {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]", "wait for a job state", muster_wait},
+     "explain when a job starts, and why it waits", JOBS, .run = muster_why},
+    {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]",
+     "wait for a job state", JOBS, .run = muster_wait},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
-     "estimate start times from past run times, or score earlier estimates", muster_forecast},
-    {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
-     "list nodes and GPUs on which jobs fail more often than chance", muster_suspects},
-    {"interruptions", "[--from TIME] [--to TIME] [--json]",
-     "report the GPU-hours of runs ended by faults, preemption and hangs", muster_interruptions},
-    {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]", "show changes between two times", muster_diff},
+     "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast},
+    {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",
+     "print cluster events, one per line", HISTORY, .run = muster_events},
+    {"diff", "--from TIME|@POS [--to TIME|@POS] [--json[=2]]",
+     "show changes between two times", HISTORY, .run = muster_diff},
     {"audit", "acts [--who USERS] [--since TIME] [--until TIME] [--json[=2]] | replay [DIR]",
-     "list administrative actions, or verify recorded scheduling decisions", muster_audit},
-    {"digest", "[--json]", "show each controller's log position, state digest and chain hash", digest},
-    {"controller",
-     "list [--json] | token [--ttl TIME] | join [--tie-breaker] [--name NAME] [--address ADDRESS] TOKEN | "
+     "list administrative actions, or verify recorded scheduling decisions", HISTORY, .run = muster_audit},
+    {"undo", "@POS[.N]|--last --plan | --apply [--force] [--to @POS] [--running] [--json]",
+     "revert an administrative action or a cancellation", HISTORY, .run = muster_undo},
+    {"doctor", "[--name NAME] [--json] [--install] [--gpu-test NODE]",
+     "check this host and its cluster, and print the fix for each fault", HEALTH, .run = muster_doctor},
+    {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
+     "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects},
+    {"interruptions", "[--from TIME] [--to TIME] [--json]",
+     "report the GPU-hours of runs ended by faults, preemption and hangs", HEALTH, .run = muster_interruptions},
+    {"whatif", "--from TIME ...",
+     "replay history with a different configuration", SIMULATION, .run = NULL, .own_help = true, .anywhere = true},
+    {"bisect", "--metric M --good TIME --bad TIME ...",
+     "find the event that changed wait times", SIMULATION, .run = NULL, .own_help = true, .anywhere = true},
+    {"sim", "...",
+     "simulate the scheduler on a workload", SIMULATION, .run = NULL, .own_help = true},
+    {"fork", "DIR [--at TIME] [--from ARCHIVE] | start|stop DIR",
+     "run a sandbox copy of the cluster with simulated nodes", SIMULATION, .run = NULL},
+    {"config", "get [KEY|--json] | diff [--json]",
+     "show the active configuration, or compare it with the file", ADMINISTRATION, .run = muster_config},
+    {"controller", "list [--json] | token [--ttl TIME] | join [--tie-breaker] [--name NAME] [--address ADDRESS] TOKEN | "
      "add NAME [ADDRESS:PORT] | promote NAME | remove NAME | transfer NAME | confirm outage|clock | "
      "recover DIR --i-have-lost-the-others",
-     "manage controller membership and leadership", controller},
-    {"undo", "@POS[.N] --plan | --apply [--force] [--to @POS] [--running] [--json]",
-     "revert an administrative action or a cancellation", muster_undo},
+     "manage controller membership and leadership", ADMINISTRATION, .run = controller},
+    {"node", "list [--json] | enroll NODE KEY | remove NODE",
+     "manage node keys", ADMINISTRATION, .run = node},
+    {"key", "make DIR [NODE] | rotate",
+     "generate a key pair, or replace the cluster's", ADMINISTRATION, .run = key_make},
+    {"backup", "DIR",
+     "back up the local controller to DIR", ADMINISTRATION, .run = backup},
+    {"restore", "BACKUP DIR --name NAME",
+     "restore a controller's state from a backup", ADMINISTRATION, .run = NULL},
+    {"archive", "export|import FILE ...",
+     "export history to a signed file, or import one", ADMINISTRATION, .run = NULL},
     {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",
-     "import Slurm's accounts, job history and queue, or try them in a trial cluster", muster_import},
-    {"backup", "DIR", "back up the local controller to DIR", backup},
-    {"node", "list [--json] | enroll NODE KEY | remove NODE", "manage node keys", node},
-    {"config", "get [KEY|--json] | diff [--json]", "show the active configuration, or compare it with the file",
-     muster_config},
-    {"bench", "submit [-c CLIENTS] [-n JOBS]", "measure job submissions per second", muster_bench},
-    {"key", "make DIR [NODE] | rotate", "generate a key pair, or replace the cluster's", key_make},
-};
-/* Done by muster-history, which has help of its own for each. */
-static const struct {
-	const char *name, *words, *what;
-} history[] = {
-    {"fork", "DIR [--at TIME] [--from ARCHIVE] | start|stop DIR",
-     "run a sandbox copy of the cluster with simulated nodes"},
+     "import Slurm's accounts, job history and queue, or try them in a trial cluster", ADMINISTRATION, .run = muster_import, .own_help = true},
+    {"bench", "submit [-c CLIENTS] [-n JOBS]",
+     "measure job submissions per second", ADMINISTRATION, .run = muster_bench},
+    {"verify", "[DIR|FILE] [--key FILE]",
+     "verify the log, the state and all decisions", VERIFICATION, .run = muster_verify},
+    {"log", "dump|verify [FROM[-TO]|DIR|FILE] [--json] | tail [-n N] [-f] | export FILE [--from @POS|TIME]",
+     "print, verify or export the replicated log", VERIFICATION, .run = muster_log},
+    {"replay", "[DIR]",
+     "rebuild the state from an archive and verify its digests", VERIFICATION, .run = NULL, .anywhere = true},
+    {"digest", "[--json]",
+     "show each controller's log position, state digest and chain hash", VERIFICATION, .run = muster_digest},
     {"capture", "JOB|@POS FILE [--from DIR] | check FILE",
-     "save an anonymized scheduling decision, or reproduce one"},
-    {"whatif", "--from TIME ...", "replay history with a different configuration"},
-    {"bisect", "--metric M --good TIME --bad TIME ...", "find the event that changed wait times"},
-    {"sim", "...", "simulate the scheduler on a workload"},
-    {"replay", "[DIR]", "rebuild the state from an archive and verify its digests"},
-    {"restore", "BACKUP DIR --name NAME", "restore a controller's state from a backup"},
-    {"archive", "export|import FILE ...", "export history to a signed file, or import one"},
+     "save an anonymized scheduling decision, or reproduce one", VERIFICATION, .run = NULL},
+    {"receipt", "verify FILE [--key FILE]",
+     "verify a receipt from sbatch --receipt offline", VERIFICATION, .run = muster_receipt},
 };
-enum { COMMANDS = sizeof commands / sizeof *commands, HISTORY = sizeof history / sizeof *history };
+enum { COMMANDS = sizeof commands / sizeof *commands };
 
 const char *muster_verb(size_t i)
 {
-	return i < COMMANDS ? commands[i].name : i < COMMANDS + HISTORY ? history[i - COMMANDS].name : NULL;
+	return i < COMMANDS ? commands[i].name : NULL;
+}
+
+static const struct command *find_command(const char *name)
+{
+	for (size_t i = 0; i < COMMANDS; i++)
+		if (strcmp(commands[i].name, name) == 0)
+			return &commands[i];
+	return NULL;
 }
 
 static void list_commands(FILE *out)
 {
 	fprintf(out, "\nCommands:\n");
-	for (size_t i = 0; i < COMMANDS; i++)
-		cli_help_entry(out, commands[i].name, commands[i].words, commands[i].what);
-	for (size_t i = 0; i < HISTORY; i++)
-		cli_help_entry(out, history[i].name, history[i].words, history[i].what);
-	fprintf(out, "\nSlurm-compatible commands can also be run this way, as in: muster squeue\n");
+	for (size_t i = 0; i < COMMANDS; i++) {
+		if (!i || commands[i].group != commands[i - 1].group)
+			fprintf(out, "\n%s:\n", group_titles[commands[i].group]);
+		cli_help_entry(out, commands[i].name, "", commands[i].what);
+	}
+	fprintf(out, "\nmuster COMMAND --help explains a command's options, with an example.\n"
+		     "Slurm-compatible commands can also be run this way, as in: muster squeue\n");
+}
+
+/* WORDS begin with the name of a command that exists. */
+static int run_command(struct cli *c, size_t count, char **words)
+{
+	const struct command *command = find_command(words[0]);
+
+	if (command->run)
+		return command->run(c, count - 1, words + 1);
+	return (command->anywhere ? muster_analysis : muster_history)(c, words[0], count - 1, words + 1);
+}
+
+static int print_command_help(struct cli *c, const struct command *command)
+{
+	int code = 0;
+
+	if (command->own_help) {
+		code = muster_in_child(c, run_command, 2, (char *[]){(char *)command->name, "--help"});
+	} else {
+		printf("muster %s: %s\n\nUsage:", command->name, command->what);
+		cli_verb_help(command->name, stdout);
+	}
+	cli_verb_examples(command->name, stdout);
+	return code;
 }
 
 static bool asks_help(size_t count, char **words)
@@ -612,23 +574,12 @@ int cli_muster(struct cli *c, int argc, char **argv)
 		list_commands(stdout);
 		return 0;
 	}
-	for (size_t i = 0; args.word_count && i < COMMANDS; i++) {
-		if (strcmp(commands[i].name, args.words[0]) != 0)
-			continue;
-		if (commands[i].run != muster_import && asks_help(args.word_count - 1, args.words + 1)) {
-			printf("Usage: muster %s %s\n  %s\n", commands[i].name, commands[i].words,
-			       commands[i].what);
-			return 0;
-		}
-		return commands[i].run(c, args.word_count - 1, args.words + 1);
-	}
-	for (size_t i = 0; args.word_count && i < HISTORY; i++) {
-		const char *verb = args.words[0];
-		bool anywhere = !strcmp(verb, "whatif") || !strcmp(verb, "bisect") || !strcmp(verb, "replay");
+	const struct command *command = args.word_count ? find_command(args.words[0]) : NULL;
 
-		if (strcmp(history[i].name, verb) == 0)
-			return (anywhere ? muster_analysis : muster_history)(c, verb, args.word_count - 1, args.words + 1);
-	}
+	if (command && asks_help(args.word_count - 1, args.words + 1))
+		return print_command_help(c, command);
+	if (command)
+		return run_command(c, args.word_count, args.words);
 	/* What the build makes manual pages and completions from. */
 	if (args.word_count == 3 && strcmp(args.words[0], "man") == 0 &&
 	    (strcmp(args.words[1], "muster.conf") == 0 || mu_command_parse(args.words[1]))) {

@@ -141,6 +141,7 @@ ROWS = [
     Row("muster log dump {state}", "job", ROOT),
     Row("muster undo {drain} --plan"),
     Row("muster digest"),
+    Row("muster verify {dir}/none"),
     Row("muster doctor"),
     Row("muster config get"),
     Row("muster controller list"),
