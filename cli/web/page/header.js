@@ -12,7 +12,7 @@ const TABS = {
 };
 
 function createSearch() {
-  const input = h("input", { id: "search", type: "search", placeholder: "Job ID or node  ( / )", "aria-label": "Go to a job or node" });
+  const input = h("input", { id: "search", type: "search", placeholder: "Job or node ( / )", "aria-label": "Go to a job or node" });
   const form = h("form", { role: "search" }, input);
   form.addEventListener("submit", (event) => {
     const text = input.value.trim();

@@ -59,7 +59,7 @@ export function faultsView() {
       const suspects = await get("suspects", period);
       update(content,
         tiles([
-          ["Interrupted runs", count(total.runs), `${count(total.resumed)} resumed`],
+          ["Interrupted runs", count(total.runs), `(${count(total.resumed)} resumed)`],
           ["GPU-hours of those runs", gpuHours(total.gpu_hours)],
           ["Mean time to resume", wait(total.mean_resume_usec)],
           ["Suspects", count(suspects.suspects.length)],

@@ -58,7 +58,7 @@ function treeCard(reply) {
       { label: "GPU-hours", cell: (row) => hours(row.gpu_sec), kind: "number" },
       { label: "Of them idle", cell: (row) => hours(row.idle_gpu_sec), kind: "number" },
       { label: "CPU-hours", cell: (row) => hours(row.cpu_sec), kind: "number" },
-      { label: "Jobs", cell: (row) => count(row.jobs), kind: "number" },
+      { label: "Jobs started", cell: (row) => count(row.jobs), kind: "number" },
       { label: "", cell: bar, kind: "wide" },
     ], reply.tree),
     pager(reply, PAGE_SIZE)));
