@@ -6,7 +6,7 @@ import os
 import re
 import time
 
-from harness import check, equal, test
+from harness import check, equal, local, test
 from test_year import good, run
 
 HISTORY = "log/ctld/muster-history"
@@ -22,12 +22,11 @@ PriorityCalcPeriod=600
 NodeName=n[1-8] CPUs=8 RealMemory=64000
 PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE
 """
-# One weight changes by 1 % at most.
-NEGLIGIBLE = [("--set", "PriorityWeight%s=%d" % pair) for pair in
-              [("Age", weight) for weight in (9900, 9930, 9950, 10050, 10070, 10100)] +
-              [("JobSize", weight) for weight in (9900, 9950, 10050, 10100)]]
-# A change, and the sign of what it does to the mean wait of a busy cluster.
-REAL = [(("--add-nodes", "n[9-12]"), -1), (("--set", "SchedulerType=sched/builtin"), 1)]
+# One weight of the demo changes by 1 % at most.
+NEGLIGIBLE = [("--set", "PriorityWeight%s=%d" % (name, weight)) for name, weights in
+              (("Age", (9900, 9920, 9950, 10050, 10080, 10100)), ("Fairshare", (9900, 9950, 10050, 10100))) for weight in weights]
+# 96 or 40 GPUs instead of 64, and the sign of what that does to the mean wait of a busy cluster.
+REAL = [(("--add-nodes", "gpu[09-12]"), -1), (("--set", "AccountingStorageEnforce=limits", "qos:normal:GrpTRES=gres/gpu=40"), 1)]
 
 
 def simulate(t, name, *workload):
@@ -39,12 +38,17 @@ def simulate(t, name, *workload):
     return archive
 
 
-def generate(t, seed):
-    return simulate(t, "history%d" % seed, "--generate", 200, "--users", 6, "--load", 100, "--seed", seed, "--begin", BEGIN)
+def generate_demo(t, seed):
+    """The demo's week on 8 nodes. Its fair-share priorities are close enough for small changes to move starts."""
+    conf, archive = os.path.join(t.dir, "own.conf"), os.path.join(t.dir, "demo%d" % seed)
+    local.write(conf, local.DEMO_CONF.format(dir=t.dir, run=t.dir, addr="127.0.0.1", port=1, peer=2).replace("01-12", "01-08"))
+    local.write(os.path.join(t.dir, "gres.conf"), "NodeName=gpu[01-08] Name=gpu Type=h100 File=/dev/nvidia[0-7]\n")
+    good(run(t, HISTORY, "sim", "--demo", "--seed", seed, "--conf", conf, "--into", archive))
+    return archive
 
 
-def whatif(t, archive, *words):
-    return good(run(t, HISTORY, "whatif", archive, "--from", "@1", *words))
+def whatif(t, archive, *words, start="@1"):
+    return good(run(t, HISTORY, "whatif", archive, "--from", start, *words))
 
 
 def effects(report):
@@ -55,22 +59,22 @@ def effects(report):
 
 def count_verdicts(t, seed):
     counts = collections.Counter()
-    archive = generate(t, seed)
+    archive = generate_demo(t, seed)
     for change in NEGLIGIBLE:
-        report = json.loads(whatif(t, archive, "--json", *change))
+        report = json.loads(whatif(t, archive, "--json", *change, start="-2days"))
         ratio = report["all"]["what_if"]["wait_mean"] / report["all"]["real"]["wait_mean"]
         counts["negligible, moved a start"] += report["sooner"] + report["later"] > 0
         counts["negligible, over 1 % in one replay"] += abs(ratio - 1) > 0.01
         counts["negligible, called an effect"] += bool(effects(report))
     for change, sign in REAL:
-        wait = json.loads(whatif(t, archive, "--json", *change))["all"]["wait_mean_range"]
+        wait = json.loads(whatif(t, archive, "--json", *change, start="-2days"))["all"]["wait_mean_range"]
         counts["real, found"] += wait["effect"] and sign * wait["difference"] > 0
     return counts
 
 
 @test(sizes="full", build="plain", seconds=1800, prolog=False)
 def test_whatif_error_rates(t):
-    """Ten changes too small to matter and two real ones, on each of ten histories."""
+    """Ten changes too small to matter and two real ones, on the last two days of each of ten histories."""
     counts = sum((count_verdicts(t, seed) for seed in range(1, 11)), collections.Counter())
     print(dict(counts))
     check(counts["negligible, moved a start"] >= 10, "too few changes put the rule to the test: %s", counts)
@@ -80,8 +84,8 @@ def test_whatif_error_rates(t):
 @test(build="plain", prolog=False)
 def test_whatif_ranges(t):
     """The margin is that of Student's t-test, and the text leads with the verdict."""
-    archive = generate(t, 1)
-    more_nodes = REAL[0][0]
+    archive = simulate(t, "history", "--generate", 200, "--users", 6, "--load", 100, "--begin", BEGIN)
+    more_nodes = ("--add-nodes", "n[9-12]")
     wait = json.loads(whatif(t, archive, "--json", "--replays", 2, *more_nodes))["all"]["wait_mean_range"]
     spreads = [wait[side]["max"] - wait[side]["min"] for side in ("without", "with")]
     check(min(spreads) > 0, "the replays are not perturbed: %s", wait)
