@@ -215,8 +215,12 @@ static int reach(struct cli *c, const struct cli_door *door, bool *ret_remote, i
 	int rc = MU_ECONNECT;
 
 	for (int tries = 0; tries < TRIES; tries++) {
+		int64_t since_msec = cli_mono_msec();
+
 		rc = connect_once(c, door, ret_remote, ret_fd, err);
-		if (rc != MU_ECONNECT || told_to_stop(c, AGAIN_MSEC))
+		/* A port that drops packets has used up the whole wait in one try. */
+		if (rc != MU_ECONNECT || cli_mono_msec() - since_msec > CONNECT_MSEC / 2 ||
+		    told_to_stop(c, AGAIN_MSEC))
 			break;
 	}
 	return rc;

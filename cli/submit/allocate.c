@@ -305,7 +305,7 @@ static bool is_over(struct cli *c, struct cli_allocation *a)
 static int wait_ready(struct cli *c, struct cli_allocation *a, bool hold, struct mu_err *err)
 {
 	unsigned msec = READY_FIRST_MSEC;
-	bool told = false;
+	bool told = false, was_silent = false;
 	int rc;
 
 	for (int tries = 0;; tries++) {
@@ -315,6 +315,11 @@ static int wait_ready(struct cli *c, struct cli_allocation *a, bool hold, struct
 		if (rc == MU_EJOBID && told && is_over(c, a))
 			return mu_fail(err, MU_EALREADYDONE, "%s", mu_strerror(MU_EALREADYDONE));
 		tries -= rc > 0 && tries > 5;
+		if (rc == MU_ECONNECT && is_over(c, a))
+			return mu_fail(err, MU_ECONNECT, "the job ended while its agent did not respond");
+		if (rc == MU_ECONNECT && !was_silent && !c->quiet)
+			cli_say(c, "The agent on %s is not responding; waiting for it", a->job.first.node);
+		was_silent = was_silent || rc == MU_ECONNECT;
 		if ((rc < 0 && rc != MU_EJOBID && rc != MU_ECONNECT) || tries == READY_TRIES ||
 		    interrupted(a))
 			return rc < 0 ? rc : mu_fail(err, MU_ENODEBUSY, "%s", mu_strerror(MU_ENODEBUSY));
