@@ -1,4 +1,4 @@
-/* sched/drain_status.h: whether the limits on automatic drains keep failing nodes in service. */
+/* sched/drain_status.h: which nodes fail jobs, and whether they are drained or still in service. */
 #ifndef SCHED_DRAIN_STATUS_H
 #define SCHED_DRAIN_STATUS_H
 
@@ -9,6 +9,10 @@ struct sch_drain_status {
 	uint32_t withheld; /* nodes that would have been in the last ten minutes, but for a limit */
 	const char *node;  /* one of those, valid until the next event; NULL: none */
 	uint32_t job;	   /* that failed there */
+
+	uint32_t temporary, suspect; /* nodes whose drain ends by itself; nodes in service that are chosen last */
+	const char *temporary_node, *suspect_node; /* one of each, as NODE */
+	uint32_t suspect_job;
 };
 
 /* Visits every node once. */

@@ -2,6 +2,7 @@
  * of its line in the configuration; those of a job are update_job.c's. */
 #include <ctype.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -254,6 +255,8 @@ static int update_nodes(struct scontrol *s, const struct scontrol_pair *pairs, s
 		cli_message(s->cli, "slurm_update error: %s\n", err.text);
 		return 1;
 	}
+	/* Every site program has this variable. */
+	u.has_by_hand = u.by_hand = u.reason && !getenv("SLURM_SCRIPT_CONTEXT");
 	e.kind_case = MU__EVENT__KIND_NODE_UPDATE;
 	e.node_update = &u;
 	return send(s, &e, "slurm_update error");

@@ -83,6 +83,26 @@ static bool controllers_hear(struct srun *s, const char *node)
 	return ((const Mu__NodeRow *)rows[0])->heard_usec == 0;
 }
 
+/* Tells the job's first node, so that a failure of the job is charged to NODE. */
+static void report_unreachable(struct srun *s, const char *node)
+{
+	Mu__StepAsk ask = MU__STEP_ASK__INIT;
+	Mu__StepGranted *granted = NULL;
+	struct stream_reader reader = {0};
+	struct mu_err err = {0};
+	int fd = -1;
+
+	if (strcmp(node, s->job.first.node) == 0)
+		return;
+	ask.has_job = ask.has_number_only = ask.number_only = 1;
+	ask.job = s->job.job;
+	ask.unreachable_node = (char *)node;
+	if (srun_send_ask(s, &ask, &s->job.first, &fd, &reader, &granted, &err))
+		return;
+	close(fd);
+	stream_reader_free(&reader);
+}
+
 /* Whether to try NODE again after a connection failed. That is so until the job ends or loses the node, unless the
  * controllers hear the node and only this host cannot reach it. */
 static bool wait_for_agent(struct srun *s, const char *node, struct silence *silence)
@@ -99,7 +119,11 @@ static bool wait_for_agent(struct srun *s, const char *node, struct silence *sil
 	}
 	if (!controllers_hear(s, node))
 		silence->missed_msec = now;
-	return now - silence->missed_msec < HEARD_MSEC && now - silence->since_msec < LONGEST_MSEC;
+	if (now - silence->missed_msec >= HEARD_MSEC) {
+		report_unreachable(s, node);
+		return false;
+	}
+	return now - silence->since_msec < LONGEST_MSEC;
 }
 
 bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask)

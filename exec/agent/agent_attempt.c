@@ -233,6 +233,12 @@ static bool has_site_code(const struct agent *a, const char *program)
 	return (program && program[0]) || mu_conf_MusterSpank(a->live);
 }
 
+static void drain_for_epilog(struct agent_attempt *t)
+{
+	t->record->drain = "Epilog error";
+	t->record->has_drain_passes = t->record->drain_passes = false;
+}
+
 /* True while the epilog runs, or is to be waited for. */
 static bool epilog_first(struct agent *a, struct agent_attempt *t)
 {
@@ -246,7 +252,7 @@ static bool epilog_first(struct agent *a, struct agent_attempt *t)
 	t->record->has_epiloged = 1;
 	if (agent_prog_start(a, AGENT_EPILOG, t, program, &t->prog_running, &err)) {
 		t->record->epiloged = true;
-		t->record->drain = "Epilog error";
+		drain_for_epilog(t);
 		diag_error("job %u: %s", t->order->job, err.text);
 	}
 	if (t->prog_running)
@@ -262,7 +268,7 @@ void agent_attempt_epilog_ended(struct agent *a, struct agent_attempt *t, bool g
 	t->record->has_epiloged = 1;
 	t->record->epiloged = true;
 	if (!good)
-		t->record->drain = "Epilog error";
+		drain_for_epilog(t);
 	agent_attempt_save(t, false);
 	agent_attempt_settle(a, t);
 }
@@ -350,7 +356,7 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 		t->record->has_ending = t->record->has_end_cause = 1;
 		t->record->ending = true;
 		t->record->end_cause = cause;
-		if (cause == END_LAUNCH_FAILED)
+		if (cause == END_LAUNCH_FAILED || t->record->failure == MU_FAILURE_TASK_START)
 			run_failure_pace(t);
 		agent_suspend_over(a, t);
 		t->wants_script = t->wants_env = false;
@@ -867,10 +873,14 @@ static void look_for_unkillable(struct agent *a, struct agent_attempt *t)
 	int64_t now = exe_boot_usec();
 	if (!t->unkillable_boot_usec)
 		t->unkillable_boot_usec = now + (int64_t)a->config->unkillable_timeout_sec * 1000000;
-	if (now < t->unkillable_boot_usec || t->record->drain ||
-	    exe_cgroup_each(&a->host, t->cgroup, name_process, &n) + step_kill_survivors(t, name_process, &n) == 0)
+	if (now < t->unkillable_boot_usec || t->record->drain)
 		return;
-	t->record->drain = mu_arena_printf(&t->arena, "Kill task failed:%s", n.text);
+	bool has_tasks = exe_cgroup_each(&a->host, t->cgroup, name_process, &n) != 0;
+	if (step_kill_survivors(t, name_process, &n) == 0 && !has_tasks)
+		return;
+	t->record->has_drain_passes = t->record->drain_passes = !has_tasks;
+	t->record->drain =
+	    mu_arena_printf(&t->arena, "Kill task failed:%s%s", n.text, has_tasks ? "" : step_kill_output_mount(t));
 	diag_error("job %u: processes still running after SIGKILL:%s", t->order->job, n.text);
 	agent_attempt_save(t, false);
 	tell_early(a, t);

@@ -619,6 +619,16 @@ static struct agent_attempt *admit_ask(struct agent *a, struct agent_client *c, 
 	return agent_step_admit(a, c, ask->job, true);
 }
 
+/* The first of the job's nodes that an srun gave up on is reported with the end of the run. */
+static void note_unreachable(struct agent_attempt *t, const char *node)
+{
+	for (size_t i = 0; node && !t->record->unreachable_node && i < t->order->n_alloc; i++)
+		if (strcmp(t->order->alloc[i]->node, node) == 0) {
+			t->record->unreachable_node = t->order->alloc[i]->node;
+			agent_attempt_save(t, false);
+		}
+}
+
 static bool take_ask(struct agent *a, struct agent_client *c)
 {
 	struct mu_arena arena = {0};
@@ -632,6 +642,7 @@ static bool take_ask(struct agent *a, struct agent_client *c)
 	if (t && step_ports_check(a, ask, &err)) {
 		agent_refuse(c, err.code, false, err.text);
 	} else if (t && ask->number_only) {
+		note_unreachable(t, ask->unreachable_node);
 		answer_number(c, t);
 	} else if (t && user_known(a, t, c, ask)) {
 		struct agent_placing p = new_placing(a, t, ask, &arena);

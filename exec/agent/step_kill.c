@@ -1,7 +1,9 @@
 /* exec/agent/step_kill.c: see step_kill.h. */
 #include "exec/agent/step_kill.h"
 
+#include <mntent.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/socket.h>
 
 #include "log/os/diag.h"
@@ -48,4 +50,34 @@ unsigned step_kill_survivors(const struct agent_attempt *t, exe_cgroup_visit vis
 			count++;
 		}
 	return count;
+}
+
+static bool is_below(ProtobufCBinaryData path, const char *directory)
+{
+	size_t len = strlen(directory);
+
+	return path.len >= len && memcmp(path.data, directory, len) == 0 &&
+	       (path.len == len || path.data[len] == '/');
+}
+
+const char *step_kill_output_mount(struct agent_attempt *t)
+{
+	const Mu__JobSpec *spec = t->order->spec;
+	ProtobufCBinaryData path = spec->std_out.len && spec->std_out.data[0] == '/' ? spec->std_out : spec->work_dir;
+	FILE *table = path.len ? setmntent("/proc/self/mounts", "re") : NULL;
+	const char *text = "";
+	size_t longest = 0;
+	struct mntent entry;
+	char line[4096];
+
+	if (!table)
+		return text;
+	while (getmntent_r(table, &entry, line, sizeof line)) {
+		if (strlen(entry.mnt_dir) < longest || !is_below(path, entry.mnt_dir))
+			continue;
+		longest = strlen(entry.mnt_dir);
+		text = mu_arena_printf(&t->arena, " (output on %.100s)", entry.mnt_fsname);
+	}
+	endmntent(table);
+	return text;
 }

@@ -8,5 +8,8 @@
 bool step_kill_daemons(struct agent_attempt *t);
 /* Calls VISIT for each daemon that was killed and is still there. Returns their number. */
 unsigned step_kill_survivors(const struct agent_attempt *t, exe_cgroup_visit visit, void *arg);
+/* " (output on SOURCE)", which names the file system of the job's output, or "". Does not touch that file system. The
+ * text is in the arena of T. */
+const char *step_kill_output_mount(struct agent_attempt *t);
 
 #endif

@@ -19,6 +19,7 @@ struct exe_plugin_report {
 	enum mu_failure failure;
 	char text[MU_ERR_TEXT];
 	_Atomic bool complete;
+	_Atomic bool tasks_released; /* the step's tasks may have run */
 };
 
 #endif

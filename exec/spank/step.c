@@ -18,6 +18,7 @@
 #include "exec/spank/job_items.h"
 #include "exec/spank/worker.h"
 #include "exec/stepd/shepherd_blame.h"
+#include "exec/stepd/shepherd_task.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_control.h"
 #include "exec/stepd/shepherd_flow.h"
@@ -286,6 +287,7 @@ static int supervise(struct shep_step *s, struct mu_err *err)
 	if (!report->failure || report->failure == MU_FAILURE_STEP_DAEMON_KILLED)
 		_exit(0);
 	diag_error("job %u step %s: %s", s->order->job, s->word, report->text);
+	s->tasks_released = report->tasks_released;
 	take_over_link(s);
 	open_output(s);
 	return shep_blame(s, report->failure, mu_fail(err, MU_EIO, "%s", report->text));
@@ -422,6 +424,9 @@ static int tasks_forked(struct shep_step *s, struct mu_err *err)
 	for (size_t i = 0; i < s->task_count; i++)
 		if (call_for_task(PLUGIN_TASK_POST_FORK, i, err))
 			return shep_blame(s, MU_FAILURE_PLUGIN, err->code);
+	s->tasks_released = true;
+	if (remote.worker_pid)
+		remote.worker.report->tasks_released = true;
 	remote.released = files_write_fd(remote.gate[1], tickets, s->task_count) == 0;
 	return remote.released ? 0 : mu_fail(err, MU_EIO, "spank: cannot release the tasks");
 }
@@ -447,6 +452,7 @@ static int64_t check_tasks(struct shep_step *s)
 
 		on_log(PLUGIN_LOG_ERROR, text);
 		shep_blame(s, MU_FAILURE_PLUGIN, MU_ETIMEOUT);
+		s->tasks_released = s->task_count > 1;
 		shep_fail(s, END_LAUNCH_FAILED, text);
 		shep_end(s, END_LAUNCH_FAILED, 0, true);
 	}
@@ -473,6 +479,7 @@ static void task_ended(struct shep_step *s, struct shep_task *t)
 		const char *text = worker_call_describe(&remote.task_call[index], UINT32_MAX, t->status);
 
 		on_log(PLUGIN_LOG_ERROR, text);
+		shep_task_start_failed(s);
 		shep_fail(s, END_NONE, text);
 	}
 	plugins.job.task[index].status = t->status;
@@ -505,7 +512,7 @@ static void call_in_task(enum plugin_hook hook, struct shep_plan *p)
 	plugins.job.env = p->env;
 	if (plugins_call(hook, &err)) {
 		on_log(PLUGIN_LOG_ERROR, err.text);
-		_exit(1);
+		shep_task_give_up(p, 1);
 	}
 	p->argv = plugins.job.argv;
 	p->env = plugins.job.env;

@@ -37,10 +37,6 @@
 #include "proto/value/states.h"
 #include "exec/stepd/shepherd_bundle.h"
 
-/* What a child says before exec when it cannot become what it should. */
-struct launch_word {
-	int stage, error;
-};
 static const char *const stage_text[] = {"joining the cgroup", "setting the supplementary groups",
 					 "setting the group ID", "setting the user ID"};
 
@@ -486,6 +482,7 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 		      int launch_fd)
 {
 	const Mu__StepOrder *o = s->order;
+	p->launch_fd = launch_fd;
 	shep_plain_signals();
 	setsid();
 	if (o->pty && isatty(f->in))
@@ -797,6 +794,8 @@ void shep_launch_read(struct shep_step *s, struct shep_task *t)
 	ssize_t n = read(t->launch_fd, &w, sizeof w);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
+	if (n == (ssize_t)sizeof w && w.stage == STAGE_SITE_CODE)
+		shep_task_start_failed(s);
 	if (n == (ssize_t)sizeof w && w.stage >= STAGE_GROUP && w.stage <= STAGE_UID) {
 		snprintf(text, sizeof text, "task %u: %s: %s", t->number, stage_text[w.stage],
 			 strerror(w.error));

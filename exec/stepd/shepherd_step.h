@@ -104,6 +104,7 @@ enum shep_phase {
 enum { SHEP_LIMITS = 24 };
 /* What every task is started with. */
 struct shep_plan {
+	int launch_fd; /* in a task's process: its end of shep_task.launch_fd */
 	char **argv, **env;
 	size_t env_count;
 	bool limited[SHEP_LIMITS];
@@ -162,6 +163,7 @@ struct shep_step {
 	bool files_failed; /* the step ends with the status 0:53 */
 	uint32_t failure;  /* enum mu_failure; see shepherd_blame.h */
 	const char *failure_path;
+	bool tasks_released; /* SPANK plugins have let the tasks run */
 	int64_t sigterm_boot_usec; /* when this process was last sent SIGTERM; 0: never */
 	uint32_t cause, by_uid;
 	char detail[MU_ERR_TEXT];

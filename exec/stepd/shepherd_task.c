@@ -8,8 +8,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/stepd/shepherd_task.h"
+#include "proto/value/states.h"
 
 enum { OUTPUT_MAX = 256 * 1024, EXPORTS_MAX = 1024, USER_EPILOG_SEC = 5 };
 
@@ -122,6 +124,20 @@ static int prolog_exit_code(const char *program, int status)
 	return status > 0 && WIFEXITED(status) && access(program, X_OK) == 0 ? WEXITSTATUS(status) : 1;
 }
 
+void shep_task_give_up(const struct shep_plan *plan, int code)
+{
+	struct launch_word word = {.stage = STAGE_SITE_CODE};
+
+	(void)!write(plan->launch_fd, &word, sizeof word);
+	_exit(code);
+}
+
+void shep_task_start_failed(struct shep_step *s)
+{
+	if (s->order->step == MU_STEP_BATCH)
+		shep_blame(s, MU_FAILURE_TASK_START, MU_EIO);
+}
+
 void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 {
 	size_t room = EXPORTS_MAX;
@@ -139,7 +155,7 @@ void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 		}
 		if (status != 0) {
 			dprintf(2, "slurmstepd: error: task_prolog %s failed status=%d\n", program, status);
-			_exit(prolog_exit_code(program, status)); /* This is the task's own process. */
+			shep_task_give_up(plan, prolog_exit_code(program, status));
 		}
 	}
 	plan->env = env;

@@ -384,6 +384,7 @@ int sch__evolve_nodes_heard(struct sch_ev *ev)
 			sch__node_heard(st, n, 0);
 	}
 	st->cluster->heard_usec = ev->now;
+	sch__drains_review(ev);
 	for (size_t i = 0; i < h->n_beat; i++) {
 		struct sch_node *n = sch__node(st, h->beat[i]->node);
 		if (!n)
@@ -508,6 +509,7 @@ static void update_state(struct sch_ev *ev, struct sch_node *n, const Mu__NodeUp
 	if (reason) {
 		sch__reason_set(ev->st, n->row, MU__REASON_KIND__OTHER, reason, u->has_reason_uid ? u->reason_user : ev->author->user);
 		SCH_SET(n->row, reason_uid, uid);
+		SCH_SET(n->row, manual_reason_usec, u->by_hand ? ev->now : 0);
 	}
 	sch__power_state_set(ev, n, u->state);
 	switch (word) {

@@ -5,6 +5,7 @@
 #include "sched/select/filter.h"
 #include "sched/select/need.h"
 #include "sched/state/fairshare.h"
+#include "sched/state/suspects.h"
 #include "sched/state/topology.h"
 
 struct sch_request_terms sch__request_terms(const struct sch_state *st, const struct sch_job *job,
@@ -12,7 +13,8 @@ struct sch_request_terms sch__request_terms(const struct sch_state *st, const st
 {
 	const Mu__PartitionConf *conf = part->row->conf;
 	struct sch_request_terms terms = {.node_limit = sch__limit_per_node(st, job, part),
-					  .uid = job->who->uid};
+					  .uid = job->who->uid,
+					  .avoiding_id = sch__avoiding_id(st, job)};
 
 	if (sch__switch_moment(st, job) > st->cluster->now_usec)
 		terms.switches = job->shape->switches;
@@ -21,6 +23,19 @@ struct sch_request_terms sch__request_terms(const struct sch_state *st, const st
 	if (job->who->uid && conf->min_nodes > 1 && !sch__job_flag(st, job, QOS_PartitionMinNodes))
 		terms.min_nodes = conf->min_nodes;
 	return terms;
+}
+
+/* Leaves out the nodes on which the job has failed, unless it could never run without them. */
+static void avoid_nodes(const struct sch_state *st, uint32_t id, struct sch_request *request)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits avoided = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+
+	sch__avoided_nodes(st, id, &avoided);
+	mu_bits_copy(&others, &request->nodes);
+	mu_bits_andnot(&others, &avoided);
+	if (!sch__feasible(st, &request->need, request->need.part, &others, &request->required))
+		mu_bits_andnot(&request->nodes, &avoided);
 }
 
 void sch__request_init(const struct sch_state *st, const struct sch_shape *shape, const struct sch_part *part,
@@ -37,6 +52,8 @@ void sch__request_init(const struct sch_state *st, const struct sch_shape *shape
 	ret->code = sch__filter(st, need, part, arena, &ret->nodes, &ret->required, NULL);
 	if (!ret->code)
 		ret->code = sch__feasible(st, need, part, &ret->nodes, &ret->required);
+	if (!ret->code && terms->avoiding_id)
+		avoid_nodes(st, (uint32_t)terms->avoiding_id, ret);
 	struct sch_amounts largest = sch__largest_node(st, &ret->nodes);
 
 	ret->least = sch__minimum(need, &largest);

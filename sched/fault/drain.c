@@ -7,12 +7,15 @@
 #include "sched/node/reason.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
+#include "sched/state/suspects.h"
 
 enum {
 	USER_WINDOW_SEC = 24 * 3600,
 	ALERT_SEC = 600,
 	REST_SEC = 60,
 	REST_DOUBLINGS = 5,
+	SUSPECT_SEC = 600,
+	WITHHELD_SUSPECT_SEC = 3600,
 	SMALL_PARTITION_NODES = 3,
 };
 
@@ -106,23 +109,31 @@ enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, 
 {
 	Mu__NodeRow *row = n->row;
 	bool is_out = row->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL) || row->base_state == NODE_DOWN;
+	bool is_temporary = kind == SCH_DRAIN_REST || kind == SCH_DRAIN_STUCK;
 
 	if (!sch__since(ev->st, SCH_LEVEL_BLAME)) {
 		sch__node_drain(ev, n, reason);
 		return SCH_DRAINED;
 	}
-	if (kind == SCH_DRAIN_REST ? is_out : stays_drained(row))
+	if (is_temporary ? is_out : stays_drained(row))
 		return SCH_DRAINED;
 	enum sch_drain_result result =
 	    row->resting ? SCH_DRAINED : check_limits(ev, j, kind != SCH_DRAIN_PROVEN);
 
 	if (result != SCH_DRAINED) {
 		set_withheld(ev->st, n, ev->now, j->id);
+		if (sch__since(ev->st, SCH_LEVEL_EVIDENCE))
+			sch__suspect_add(ev->st, n, j, ev->now + WITHHELD_SUSPECT_SEC * SCH_USEC);
 		return result;
 	}
 	sch__node_drain(ev, n, reason);
 	row->has_auto_drain_uid = true;
 	row->auto_drain_uid = j->who->uid;
+	if (kind == SCH_DRAIN_STUCK) {
+		SCH_SET(row, resting, true);
+		SCH_SET(row, resume_usec, 0);
+		node_changed(ev->st, n);
+	}
 	if (kind == SCH_DRAIN_REST) {
 		uint32_t doublings = row->rests < REST_DOUBLINGS ? row->rests : REST_DOUBLINGS;
 
@@ -132,6 +143,53 @@ enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, 
 		node_changed(ev->st, n);
 	}
 	return SCH_DRAINED;
+}
+
+void sch__drain_for_report(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+			   const Mu__AttemptEnded *report)
+{
+	bool passes = report->drain_passes && sch__since(ev->st, SCH_LEVEL_EVIDENCE);
+
+	if (report->drain && *report->drain)
+		sch__drain_for_job(ev, n, j, passes ? SCH_DRAIN_STUCK : SCH_DRAIN_PLAIN, report->drain);
+}
+
+void sch__suspect_node(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j)
+{
+	int64_t from_usec = n->row->resting && n->row->resume_usec > ev->now ? n->row->resume_usec : ev->now;
+
+	sch__suspect_add(ev->st, n, j, from_usec + SUSPECT_SEC * SCH_USEC);
+}
+
+static bool holds_ended_run(const struct sch_node *n)
+{
+	for (uint32_t i = 0; i < n->hold_count; i++) {
+		const struct sch_job *j = n->hold[i].job;
+		bool runs = j->state == JOB_RUNNING || j->state == JOB_SUSPENDED;
+
+		if (!runs || n->hold[i].attempt != j->attempt || n->hold[i].leaving)
+			return true;
+	}
+	return false;
+}
+
+void sch__drains_review(struct sch_ev *ev)
+{
+	struct sch_state *st = ev->st;
+
+	if (!sch__since(st, SCH_LEVEL_EVIDENCE))
+		return;
+	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->suspect, rank + 1))
+		if (st->by_rank[rank]->row->suspect_until_usec <= ev->now)
+			sch__suspect_clear(st, st->by_rank[rank]);
+	for (uint32_t rank = mu_bits_next(&st->auto_drained, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->auto_drained, rank + 1)) {
+		struct sch_node *n = st->by_rank[rank];
+
+		if (n->row->resting && !n->row->resume_usec && !holds_ended_run(n))
+			sch__rest_end(ev, n);
+	}
 }
 
 void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
@@ -144,6 +202,7 @@ void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n)
 	     rank = mu_bits_next(&st->drain_withheld, rank + 1))
 		set_withheld(st, st->by_rank[rank], 0, 0);
 	set_withheld(st, n, 0, 0);
+	sch__suspect_clear(st, n);
 	clear_auto_drain(n->row);
 	SCH_SET(n->row, failure_usec, 0);
 }
@@ -170,6 +229,15 @@ struct sch_drain_status sch_drain_status(const struct sch_state *st)
 		const Mu__NodeRow *row = st->node[i]->row;
 
 		status.drained += is_auto_drained(row);
+		if (is_auto_drained(row) && row->resting) {
+			status.temporary++;
+			status.temporary_node = row->name;
+		}
+		if (row->n_failed_job && st->node[i]->usable) {
+			status.suspect++;
+			status.suspect_node = row->name;
+			status.suspect_job = row->failed_job[row->n_failed_job - 1];
+		}
 		if (row->drain_withheld_usec &&
 		    st->cluster->now_usec - row->drain_withheld_usec < ALERT_SEC * SCH_USEC) {
 			status.withheld++;

@@ -17,6 +17,7 @@ enum sch_drain_kind {
 	SCH_DRAIN_PLAIN,
 	SCH_DRAIN_PROVEN, /* the same job works elsewhere, so the user's limit does not apply */
 	SCH_DRAIN_REST,	  /* ends by itself; each rest in a series is twice as long */
+	SCH_DRAIN_STUCK,  /* ends when no ended job has anything left on the node */
 };
 
 /* Drains N whatever the limits say, for hardware that must not be used. */
@@ -25,6 +26,16 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason);
 /* Drains N because of what happened to J there, if the limits allow it. */
 enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
 					 enum sch_drain_kind kind, const char *reason);
+
+/* Drains N if REPORT, about a run of J, asks for that. */
+void sch__drain_for_report(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+			   const Mu__AttemptEnded *report);
+
+/* Makes N suspect (sched/state/suspects.h) because J failed there. That lasts beyond a temporary drain. */
+void sch__suspect_node(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j);
+
+/* Ends the suspicions and the drains whose cause has passed. Visits the nodes that have one. */
+void sch__drains_review(struct sch_ev *ev);
 
 /* An operator sets the state or reason of N. The caller updates the node's indexes. */
 void sch__drain_take_over(struct sch_ev *ev, struct sch_node *n);

@@ -10,6 +10,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/queue.h"
+#include "sched/state/suspects.h"
 
 enum {
 	SERIES_GAP_SEC = 300,
@@ -76,8 +77,10 @@ static bool is_similar(const struct search *s, const struct sch_job *other)
 	case MU_FAILURE_CONTAINER:
 		return spec->container && *spec->container;
 	case MU_FAILURE_PAM:
+	case MU_FAILURE_FETCH:
+	case MU_FAILURE_USER_LOOKUP:
 		return true;
-	default: /* Anything in a job can upset a Prolog. */
+	default: /* Anything in a job can upset a Prolog or a plugin. */
 		return other->spec == s->job->spec;
 	}
 }
@@ -161,6 +164,77 @@ static const char *drain_reason(struct sch_ev *ev, const struct sch_job *j, cons
 			       report->detail ? report->detail : mu_failure_text(report->failure));
 }
 
+/* Counts the failure of J against N, and drains N temporarily if failures repeat. CONFIRMED: the same works elsewhere.
+ * Without that, the tasks of an array count once. */
+static void count_failure(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n, bool confirmed,
+			  const char *what)
+{
+	extend_series(ev, n, j->who->uid);
+	if (confirmed)
+		SCH_SET(n->row, failures, n->row->failures + 1);
+	sch__suspect_node(ev, n, j);
+	if (n->row->failures < FAILURES_TO_REST && n->row->n_failed_job < FAILURES_TO_REST)
+		return;
+	sch__drain_for_job(ev, n, j, SCH_DRAIN_REST,
+			   mu_arena_printf(ev->arena, "launches fail: %s (job %u)", what, j->id));
+	sch__suspect_node(ev, n, j);
+}
+
+/* A job returns to a node on which it failed only if it has no other, and then MaxBatchRequeue must end the loop. */
+static uint32_t requeue_for_node(struct sch_job *j, const struct sch_node *n)
+{
+	if (j->launch_failures && sch__failed_on(n, j))
+		j->run->system_requeues++;
+	j->run->requeue_cause = SCH_REQUEUE_LAUNCH;
+	return JOB_NODE_FAIL;
+}
+
+static bool is_site_code(uint32_t failure)
+{
+	return failure == MU_FAILURE_PLUGIN || failure == MU_FAILURE_TASK_START;
+}
+
+/* Whether to find out by a second launch, on another node, whose fault the failure was. */
+static bool deserves_trial(struct sch_ev *ev, const struct sch_job *j, const Mu__AttemptEnded *report)
+{
+	const struct sch_part *part = sch__part(ev->st, sch__text(j->partition));
+	bool has_other_nodes = part && part->row->total_nodes > j->run->alloc_count && !j->shape->required;
+
+	return is_site_code(report->failure) && report->batch && !j->launch_failures && !j->het_count &&
+	       has_other_nodes && sch__spec_open(j->spec, ev->arena)->batch;
+}
+
+/* J has failed its trial, so its first failure says nothing about that node. */
+static void withdraw_failures(struct sch_state *st, const struct sch_job *j)
+{
+	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
+	     rank = mu_bits_next(&st->suspect, rank + 1)) {
+		struct sch_node *n = st->by_rank[rank];
+
+		if (!n->row->failures && !n->row->drain_withheld_usec)
+			sch__suspect_withdraw(st, n, j);
+	}
+}
+
+static uint32_t judge_by_evidence(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+				  const Mu__AttemptEnded *report)
+{
+	bool confirmed = succeeds_elsewhere(ev, j, n, report);
+
+	if (!confirmed && !deserves_trial(ev, j, report)) {
+		extend_series(ev, n, j->who->uid);
+		if (is_site_code(report->failure))
+			withdraw_failures(ev->st, j);
+		return JOB_FAILED;
+	}
+	/* With --nodelist it would come back to this node. */
+	uint32_t state = j->shape->required ? JOB_FAILED : requeue_for_node(j, n);
+
+	count_failure(ev, j, n, confirmed, mu_failure_text(report->failure));
+	return state;
+}
+
+/* Below SCH_LEVEL_EVIDENCE. */
 static uint32_t charge_job_or_node(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 				   const Mu__AttemptEnded *report)
 {
@@ -187,6 +261,13 @@ static uint32_t charge_node(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 	enum sch_drain_kind kind = succeeds_elsewhere(ev, j, n, report) ? SCH_DRAIN_PROVEN : SCH_DRAIN_PLAIN;
 	const char *reason = prolog && report->drain ? report->drain : drain_reason(ev, j, report);
 
+	if (kind == SCH_DRAIN_PROVEN && sch__since(ev->st, SCH_LEVEL_EVIDENCE)) {
+		uint32_t state = requeue_for_node(j, n);
+
+		extend_series(ev, n, j->who->uid);
+		sch__drain_for_job(ev, n, j, kind, reason);
+		return state;
+	}
 	extend_series(ev, n, j->who->uid);
 	j->run->requeue_cause = SCH_REQUEUE_LAUNCH;
 	enum sch_drain_result result = sch__drain_for_job(ev, n, j, kind, reason);
@@ -214,13 +295,17 @@ uint32_t sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 			    const Mu__AttemptEnded *report)
 {
 	uint32_t failure = failure_of(report), state = JOB_FAILED;
+	bool by_evidence = sch__since(ev->st, SCH_LEVEL_EVIDENCE);
 
 	sch__reason(ev->st, j, failure == MU_FAILURE_PROLOG ? REASON_Prolog : REASON_JobLaunchFailure, NULL);
 	switch (mu_failure_blame(failure)) {
 	case MU_BLAME_JOB:
+		/* A plugin can also fail after the script, which must not run twice. */
+		if (by_evidence && failure == MU_FAILURE_PLUGIN && report->unstarted)
+			state = judge_by_evidence(ev, j, n, report);
 		break;
 	case MU_BLAME_JOB_OR_NODE:
-		state = charge_job_or_node(ev, j, n, report);
+		state = by_evidence ? judge_by_evidence(ev, j, n, report) : charge_job_or_node(ev, j, n, report);
 		break;
 	case MU_BLAME_NODE:
 		state = charge_node(ev, j, n, report, failure == MU_FAILURE_PROLOG);
@@ -228,6 +313,8 @@ uint32_t sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 	case MU_BLAME_NOBODY:
 		j->run->requeue_cause = SCH_REQUEUE_LAUNCH;
 		state = JOB_REQUEUED;
+		if (by_evidence && succeeds_elsewhere(ev, j, n, report))
+			count_failure(ev, j, n, true, mu_failure_text(failure));
 		break;
 	}
 	if (state == JOB_NODE_FAIL)
@@ -235,6 +322,31 @@ uint32_t sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 	if (j->run->requeue_cause && j->launch_failures < UINT8_MAX)
 		j->launch_failures++;
 	return state;
+}
+
+const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
+					   const Mu__AttemptEnded *report)
+{
+	bool is_current = j->state == JOB_RUNNING && report->attempt == j->attempt;
+
+	if (!sch__since(ev->st, SCH_LEVEL_EVIDENCE) || !is_current || !report->batch ||
+	    report->failure != MU_FAILURE_TASK_START || report->cause != END_NONE)
+		return report;
+	if (!succeeds_elsewhere(ev, j, n, report) && !deserves_trial(ev, j, report)) {
+		withdraw_failures(ev->st, j);
+		return report;
+	}
+	Mu__AttemptEnded *copy = mu_arena_dup(ev->arena, report, sizeof *report);
+
+	SCH_SET(copy, cause, END_LAUNCH_FAILED);
+	if (!copy->detail)
+		copy->detail = mu_arena_strdup(ev->arena, mu_failure_text(report->failure));
+	return copy;
+}
+
+void sch__launch_unreachable(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n)
+{
+	count_failure(ev, j, n, true, "srun cannot reach the agent's port");
 }
 
 void sch__launch_succeeded(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n)

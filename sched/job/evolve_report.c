@@ -350,6 +350,18 @@ static bool ended_after_release(struct sch_ev *ev, struct sch_job *j, const Mu__
 	return true;
 }
 
+/* If the script has failed, the node that its srun could not reach is the cause. */
+static void blame_unreachable(struct sch_ev *ev, struct sch_job *j, const char *name)
+{
+	struct sch_node *n = sch__node(ev->st, name);
+	const struct sch_alloc *a = n ? sch__alloc_on(j, j->attempt, n) : NULL;
+	if (!a || sch__is_left(j, a) || j->end_state == JOB_NODE_FAIL)
+		return;
+	sch__loss_revise_end(ev, j, a);
+	if (j->end_state == JOB_NODE_FAIL)
+		sch__launch_unreachable(ev, j, n);
+}
+
 int sch__evolve_attempt_ended(struct sch_ev *ev)
 {
 	const Mu__AttemptEnded *e = ev->event->attempt_ended;
@@ -379,19 +391,22 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	sch__touch(ev->st, &j->rec);
 	for (size_t i = 0; i < e->n_step && !rc; i++) /* also those of a run that was given up */
 		sch__step_put(ev->st, j, e->attempt, e->step[i]);
+	if (current)
+		e = sch__launch_report(ev, j, n, e);
 	if (current && sch__lives(j))
 		ended_running(ev, j, n, e);
 	else if (batch && j->state == JOB_COMPLETING && !a->lost)
 		ended_completing(ev, j, e);
 	else if (batch && a->lost)
 		ended_late(ev, j, e);
+	if (batch && e->unreachable_node && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
+		blame_unreachable(ev, j, e->unreachable_node);
 	if (current)
 		sch__gpu_usage_reported(ev, j, n, e->gpu_usage);
 	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */
 	if (current && !sch__is_left(j, a))
 		confirm_end(ev, j, a, e);
-	if (e->drain && *e->drain)
-		sch__drain_for_job(ev, n, j, SCH_DRAIN_PLAIN, e->drain);
+	sch__drain_for_report(ev, n, j, e);
 	if (current && !sch__is_left(j, a) && !a->lost)
 		sch__hardware_judge_report(ev, j, n, e);
 	if (e->released)

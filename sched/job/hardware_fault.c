@@ -53,9 +53,11 @@ void sch__gpu_faults_registered(struct sch_ev *ev, struct sch_node *n)
 	}
 }
 
-/* Checks run as the daemons' user. A drain by any other operator is manual. */
+/* Checks run as the daemons' user. A drain by any other operator is manual, and so is one that says so. */
 static bool check_may_have_drained(const Mu__Config *config, const struct sch_node *n)
 {
+	if (n->row->manual_reason_usec && n->row->manual_reason_usec == n->row->reason_usec)
+		return false;
 	return !n->row->reason_uid || sch__same(n->row->reason_user, mu_conf_SlurmUser(config));
 }
 

@@ -128,6 +128,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	mu_bits_free(&st->asleep);
 	mu_bits_free(&st->auto_drained);
 	mu_bits_free(&st->drain_withheld);
+	mu_bits_free(&st->suspect);
 	mu_buf_free(&st->imex_holds);
 	mu_pool_free(&st->job_pool);
 	mu_pool_free(&st->run_pool);

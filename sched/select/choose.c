@@ -708,13 +708,40 @@ static uint32_t choose_again(const struct sch_awake_search *s, const struct mu_b
 	return choose_least_shared(s->need, s->overlay, candidates, s->required, NULL, s->steps, s->pick);
 }
 
-uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
-		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
-		     uint64_t *steps, struct sch_pick *ret)
+static uint32_t choose_powered(const struct sch_need *need, const struct sch_overlay *o,
+			       const struct mu_bits *candidates, const struct mu_bits *required,
+			       uint32_t *hint, uint64_t *steps, struct sch_pick *ret)
 {
 	struct sch_awake_search awake = {need, o, candidates, required, steps, ret, sch__overlay_see, choose_again};
 
 	return sch__choose_awake(&awake, choose_least_shared(need, o, candidates, required, hint, steps, ret));
+}
+
+static bool any_is_suspect(const struct sch_pick *pick, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (pick[i].node->row->suspect_until_usec)
+			return true;
+	return false;
+}
+
+/* Suspect nodes are taken only if the other candidates do not suffice. */
+uint32_t sch__choose(const struct sch_need *need, const struct sch_overlay *o,
+		     const struct mu_bits *candidates, const struct mu_bits *required, uint32_t *hint,
+		     uint64_t *steps, struct sch_pick *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits suspect = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+	uint32_t count = choose_powered(need, o, candidates, required, hint, steps, ret);
+
+	if (!any_is_suspect(ret, count))
+		return count;
+	mu_bits_copy(&suspect, &o->st->suspect);
+	mu_bits_andnot(&suspect, required);
+	mu_bits_copy(&others, candidates);
+	mu_bits_andnot(&others, &suspect);
+	count = choose_powered(need, o, &others, required, NULL, steps, ret);
+	return count ? count : choose_powered(need, o, candidates, required, NULL, steps, ret);
 }
 
 uint32_t sch__choose_when_idle(const struct sch_state *st, const struct sch_need *need, const struct mu_bits *nodes,

@@ -47,6 +47,7 @@ void sch__rank_all(struct sch_state *st)
 	mu_bits_free(&st->asleep);
 	mu_bits_free(&st->auto_drained);
 	mu_bits_free(&st->drain_withheld);
+	mu_bits_free(&st->suspect);
 	for (uint32_t i = 0; i < st->node_count; i++)
 		st->by_rank[i]->rank = i;
 	for (uint32_t i = 0; i < st->node_count; i++) {
@@ -76,6 +77,10 @@ void sch__node_index_drain(struct sch_state *st, const struct sch_node *n)
 		mu_bits_set(&st->drain_withheld, n->rank);
 	else
 		mu_bits_clear(&st->drain_withheld, n->rank);
+	if (n->row->suspect_until_usec)
+		mu_bits_set(&st->suspect, n->rank);
+	else
+		mu_bits_clear(&st->suspect, n->rank);
 }
 
 void sch__node_index(struct sch_state *st, struct sch_node *n)

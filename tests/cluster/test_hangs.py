@@ -179,12 +179,14 @@ def test_hung_step_daemon(t):
 
 @test(prolog=False)
 def test_unkillable_step_daemon(t):
-    """One that survives SIGKILL drains the node by name."""
+    """One that survives SIGKILL drains the node by name, until it has gone."""
     c, share, job = cancel_with_hung_output(t, False)
     wait_until("the drain", 30, lambda: "Kill task failed: muster-shepherd[" in reasons(c))
+    check("(output on " in reasons(c), "the reason does not name the file system: %s", reasons(c))
     share.resume()
     wait_until("the job to leave the queue", 30, lambda: not c.run("squeue", "-h").ok().out)
     equal(c.states(job)[job][0], "CANCELLED", "the job")
+    wait_until("the end of the drain", 60, lambda: not reasons(c))
 
 
 @test(prolog=False)

@@ -36,8 +36,10 @@ void run_failure_pace(struct agent_attempt *t)
 	} series;
 	int64_t now = exe_boot_usec();
 	enum mu_blame blame = mu_failure_blame(t->record->failure);
+	bool may_be_either = blame == MU_BLAME_JOB_OR_NODE || t->record->failure == MU_FAILURE_PLUGIN;
+	bool is_array_prolog = t->record->failure == MU_FAILURE_PROLOG && t->order->has_array_task;
 
-	if (blame == MU_BLAME_JOB)
+	if (blame == MU_BLAME_JOB && !may_be_either)
 		return;
 	if (now - series.last_usec > SERIES_GAP_USEC)
 		series.count = 0;
@@ -46,7 +48,7 @@ void run_failure_pace(struct agent_attempt *t)
 	series.uid = t->order->uid;
 	series.last_usec = now;
 	series.count++;
-	if (blame == MU_BLAME_JOB_OR_NODE && (series.count > 1 || t->order->has_array_task))
+	if (is_array_prolog || (may_be_either && (series.count > 1 || t->order->has_array_task)))
 		t->report_boot_usec = series.user_since_usec + COMPARE_USEC;
 	else if (series.count > QUICK_FAILURES)
 		t->report_boot_usec = now + PAUSE_USEC;
@@ -58,6 +60,10 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 
 	report->has_failure = t->record->has_failure;
 	report->failure = t->record->failure;
+	report->has_unstarted = report->unstarted =
+	    t->record->failure == MU_FAILURE_PLUGIN && (batch ? batch->unstarted : !t->step);
+	report->has_drain_passes = report->drain_passes = t->record->drain_passes;
+	report->unreachable_node = t->record->unreachable_node;
 	if (batch) {
 		report->has_failure_path = batch->has_failure_path;
 		report->failure_path = batch->failure_path;

@@ -22,4 +22,15 @@ void ctl_drain_health_check(const struct sch_state *state)
 				 status.drained, status.withheld, status.node, status.job);
 	else
 		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
+	if (status.suspect)
+		ctl_health_raise(MU_HEALTH_NODE_SUSPECT,
+				 "nodes are chosen last because jobs failed there (%u, such as %s with job %u)",
+				 status.suspect, status.suspect_node, status.suspect_job);
+	else
+		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
+	if (status.temporary)
+		ctl_health_raise(MU_HEALTH_TEMPORARY_DRAIN, "nodes are drained temporarily (%u, such as %s)",
+				 status.temporary, status.temporary_node);
+	else
+		ctl_health_clear(MU_HEALTH_TEMPORARY_DRAIN);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/value/failure.h"
 #include "proto/value/states.h"
 
 static uint32_t failure_code(const char *name)
@@ -30,6 +31,10 @@ void story_failure(char **word, Mu__AttemptEnded *report)
 	report->has_failure_path = path != NULL;
 	report->failure_path = (ProtobufCBinaryData){path ? strlen(path) : 0, (uint8_t *)path};
 	report->has_launch_usec = launch != NULL;
+	report->has_unstarted = report->unstarted =
+	    report->failure == MU_FAILURE_PLUGIN && !story_value(word, "started");
+	report->has_drain_passes = report->drain_passes = story_value(word, "passes") != NULL;
+	report->unreachable_node = (char *)story_value(word, "unreachable");
 	report->launch_usec = launch ? strtoll(launch, NULL, 10) * 1000000 : 0;
 }
 
