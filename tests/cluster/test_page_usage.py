@@ -107,7 +107,8 @@ def check_same_as_sreport(c, user, start, end):
                  "end=uts%d" % end, "format=Account,Login,TresName,Used", user=user).ok().out
     rows = [line.split("|") for line in text.splitlines()]
     equal(shown, {tuple(row[:3]): int(row[3]) for row in rows if row[3] != "0"}, "the tree beside sreport, for %s" % user)
-    equal((sum(reply["gpu_series"]), sum(reply["cpu_series"])), (shown["root", "", "gres/gpu"], shown["root", "", "cpu"]), "the series' sums")
+    equal((sum(reply["gpu_series"]), sum(reply["cpu_series"])), (shown["root", "", "gres/gpu"], shown["root", "", "cpu"]),
+          "the series' sums")
     return shown
 
 
@@ -116,7 +117,8 @@ def check_fault_routes(c):
         client = rest.Client(local.web_url(c.c), rest.token_of(c, user))
         start, end = int(time.time()) - 100 * HOUR, int(time.time())
         for verb in ("interruptions", "suspects"):
-            reply = Document(client).check_reply("GET", MUSTER + verb, client.get("%s%s?from=%d&to=%d" % (MUSTER, verb, start, end))).ok()
+            target = "%s%s?from=%d&to=%d" % (MUSTER, verb, start, end)
+            reply = Document(client).check_reply("GET", MUSTER + verb, client.get(target)).ok()
             expected = json.loads(c.run("muster", verb, "--from", start, "--to", end, "--json", user=user).ok().out)
             times = ("from_usec", "to_usec")
             equal({name: reply[name] for name in expected if name not in times},
@@ -135,7 +137,8 @@ def test_page_usage(t):
     equal(shown_hours(b), [("research", "686"), ("vision", "476"), ("ben", "284"), ("ann", "192"), ("speech", "200"), ("cem", "200"),
                            ("007", "10.0"), (FORMULA, "10.0")], "the GPU-hours of March")
     days = b.script("return [...document.querySelectorAll('.column-chart div')].map(e => e.title)")
-    equal((len(days), days[28:]), (31, ["2025-03-29: 96.0 GPU-hours", "2025-03-30: 92.0 GPU-hours", "2025-03-31: 96.0 GPU-hours"]), "the days")
+    equal((len(days), days[28:]), (31, ["2025-03-29: 96.0 GPU-hours", "2025-03-30: 92.0 GPU-hours", "2025-03-31: 96.0 GPU-hours"]),
+          "the days")
     check("of capacity" not in b.texts("main")[0], "imported usage is compared with a capacity that is not known")
     check_download(b, t.dir + "/downloads")
     check_on_phone(b, ".tiles strong")

@@ -93,7 +93,8 @@ def test_whatif_ranges(t):
     margin = 9.925 * math.hypot(*spreads) / 2
     check(abs(wait["margin"] / margin - 1) < 0.001, "the margin should be %f: %s", margin, wait)
     text = whatif(t, archive, *more_nodes)
-    check(re.match(r"effect: the mean wait falls by \d+ (h|min).*; chance explains up to \d+ ", text.splitlines()[1]), "the report: %s", text)
+    check(re.match(r"effect: the mean wait falls by \d+ (h|min).*; chance explains up to \d+ ", text.splitlines()[1]),
+          "the report: %s", text)
     check("in 5 replays" in text and "slices" not in text, "the report: %s", text)
     check("cannot tell an effect from chance" in whatif(t, archive, "--replays", 0, *more_nodes), "no warning without replays")
     for count in (1, 101, "many"):

@@ -8,7 +8,10 @@ const INTERVALS_MAX = 120;
 /** @param {number} usec */
 const dateOf = (usec) => new Date(usec / 1000);
 
-/** The midnight that begins a day. Months and days may be out of range. @param {number} year @param {number} month @param {number} day */
+/**
+ * The midnight that begins a day. Months and days may be out of range.
+ * @param {number} year @param {number} month @param {number} day
+ */
 const midnight = (year, month, day = 1) => new Date(year, month, day).getTime() * 1000;
 
 /** @param {number} usec @param {number} count */
@@ -29,7 +32,10 @@ export const NAMED_PERIODS = new Map([
   ["last-year", { label: "Last year", around: (usec) => ({ from: yearStart(usec, -1), to: yearStart(usec, 0) }) }],
 ]);
 
-/** YYYY-MM-DD @param {number} usec */
+/**
+ * YYYY-MM-DD
+ * @param {number} usec
+ */
 export const isoDate = (usec) => dateTime(usec).slice(0, 10);
 
 /**

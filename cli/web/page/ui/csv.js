@@ -12,7 +12,7 @@ function field(value) {
   if (typeof value === "number") return String(value);
   // Where the separator is a semicolon or a tab, a new cell begins after it in spite of the quotes.
   const text = value.replace(/([;\t\r\n])(?=[\s"]*[-=+@])/g, "$1'");
-  return `"${NOT_TAKEN_AS_TEXT.test(text) ? "'" : ""}${text.replace(/"/g, '""')}"`;
+  return `"${NOT_TAKEN_AS_TEXT.test(text) ? "'" : ""}${text.replace(/"/g, "\"\"")}"`;
 }
 
 /**

@@ -63,9 +63,13 @@ export const stackedBar = (parts) => h("div", { class: "bar" }, parts.filter((pa
 /** @param {number} depth in a tree @param {Child[]} content */
 export const indented = (depth, ...content) => styled(h("span", { class: "indented" }, content), { "--depth": String(depth) });
 
-export const visibilityNote = () => !me.isOperator && h("p", { class: "muted" }, "If the cluster keeps jobs or usage private, these figures cover only what you may see.");
+export const visibilityNote = () => !me.isOperator && h("p", { class: "muted" },
+  "If the cluster keeps jobs or usage private, these figures cover only what you may see.");
 
-/** A narrow screen has no column headings, and shows this above each value. @param {Child} label */
+/**
+ * A narrow screen has no column headings, and shows this above each value.
+ * @param {Child} label
+ */
 const labelText = (label) => h("span", {}, label instanceof Node ? label.textContent : label).textContent;
 
 /**

@@ -25,10 +25,13 @@ function sharesText({ shares }) {
 function shareTable(all, offset) {
   /** @type {Map<string, number>} */
   const depths = new Map();
-  const depthOf = (/** @type {Share} */ row) => (depths.get(row.parent) ?? -1) + 1;
+  const depthOf = (/** @type {Share} */ row) => (depths.has(row.parent) ? Number(depths.get(row.parent)) + 1 : 0);
   for (const row of all) if (!isUser(row)) depths.set(row.name, depthOf(row));
   return table([
-    { label: "Account or user", cell: (row) => indented(depthOf(row), isUser(row) ? row.name : h("strong", {}, row.name), row.partition && ` in ${row.partition}`) },
+    {
+      label: "Account or user",
+      cell: (row) => indented(depthOf(row), isUser(row) ? row.name : h("strong", {}, row.name), row.partition && ` in ${row.partition}`),
+    },
     { label: "Fair-share factor", cell: (row) => (isUser(row) ? row.fairshare.factor.toFixed(3) : NONE), kind: "number" },
     { label: "Shares", cell: sharesText, kind: "number" },
     { label: "Entitled to", cell: (row) => (row.shares_normalized.set ? share(row.shares_normalized.number) : NONE), kind: "number" },
@@ -60,8 +63,9 @@ export function sharesView() {
     element: h("div", { class: "view" }, h("div", { class: "title-row" }, title, filters.element), list),
     load: throttled(async ({ at }, params) => {
       filters.show();
+      const accounts = params.get("account") || await ownAccounts(at);
       /** @type {{shares: {shares: Share[]}}} */
-      const { shares: { shares } } = await get("/slurm/v0.0.41/shares", { at, accounts: params.get("account") || await ownAccounts(at), users: params.get("user") });
+      const { shares: { shares } } = await get("/slurm/v0.0.41/shares", { at, accounts, users: params.get("user") });
       const asked = Number(params.get("offset"));
       const offset = asked > 0 && asked < shares.length ? asked : 0;
       update(list, shares.length ? shareTable(shares, offset) : emptyState("No matching account that you may see"),

@@ -30,7 +30,8 @@ function totalTiles({ allocated, capacity, down, has_capacity: hasCapacity, ance
       ["GPU-hours held but idle", hours(allocated.idle_gpu_sec), `${percent(allocated.idle_gpu_sec, allocated.gpu_sec)} of allocated`]);
   }
   if (capacity.gpu_sec && !ancestors.length) items.push(["GPU-hours down or drained", hours(down.gpu_sec), share(down.gpu_sec, capacity.gpu_sec)]);
-  return tiles([...items, ["CPU-hours allocated", hours(allocated.cpu_sec), share(allocated.cpu_sec, capacity.cpu_sec)], ["Jobs started", count(allocated.jobs)]]);
+  return tiles([...items, ["CPU-hours allocated", hours(allocated.cpu_sec), share(allocated.cpu_sec, capacity.cpu_sec)],
+    ["Jobs started", count(allocated.jobs)]]);
 }
 
 /** @param {UsageReply} reply @param {ReturnType<divide>} division */
@@ -142,7 +143,8 @@ export function usageView() {
       save.disabled = !period;
       if (!period) {
         update(title, heading("Usage"));
-        update(content, h("div", { class: "card" }, emptyState("No such period", "Choose a period, or a first day that is neither after the last day nor in the future.")));
+        update(content, h("div", { class: "card" },
+          emptyState("No such period", "Choose a period, or a first day that is neither after the last day nor in the future.")));
         return;
       }
       const division = divide(period);

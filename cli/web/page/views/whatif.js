@@ -29,7 +29,8 @@ export function whatIfView() {
     const mine = shown;
     const { from, to } = selectedPeriod(field, moment);
     const changes = Object.fromEntries(CHANGES.map((name) => [name, params.get(name)]));
-    update(result, message("Replaying…", ["A controller replays the period up to eleven times, to tell an effect from chance. That can take minutes. ", h("progress")]));
+    update(result, message("Replaying…",
+      ["A controller replays the period up to eleven times, to tell an effect from chance. That can take minutes. ", h("progress")]));
     const outcome = await get("whatif", { from, to: moment.at && to, ...changes }).then(comparison, (error) => errorState(error, false));
     if (mine === shown) update(result, outcome);
   }

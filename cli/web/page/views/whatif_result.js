@@ -21,7 +21,10 @@ const seconds = (value) => duration(value * SECOND);
 /** @param {Sample} sample */
 const spread = ({ min, max }) => min < max && `${seconds(min)} to ${seconds(max)}`;
 
-/** Only an effect has a color. @param {WaitComparison} group */
+/**
+ * Only an effect has a color.
+ * @param {WaitComparison} group
+ */
 function change({ wait_mean_range: range }) {
   if (!range) return NONE;
   if (!range.effect) return h("span", { class: "muted" }, "within chance");
