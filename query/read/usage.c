@@ -22,6 +22,7 @@
 #include "proto/value/states.h"
 #include "proto/value/usage.h"
 #include "query/read/acct.h"
+#include "query/read/device_use.h"
 #include "query/read/moment.h"
 #include "query/read/private.h"
 #include "query/read/rollup_walk.h"
@@ -432,67 +433,6 @@ static void node_held(struct usage *u, struct node *n, const Mu__JobRow *j, cons
 
 /* ---- devices that nobody uses ---- */
 
-/* The batch step and its like have all of the job's, whatever they do. */
-static bool has_devices(const Mu__StepRow *s)
-{
-	return s->n_gres > 0 && s->step != MU_STEP_EXTERN && s->step != MU_STEP_BATCH;
-}
-
-static bool same_text(const char *a, const char *b)
-{
-	return strcmp(a ? a : "", b ? b : "") == 0;
-}
-
-static bool among(uint32_t index, const uint32_t *v, size_t n)
-{
-	while (n && v[n - 1] != index)
-		n--;
-	return n > 0;
-}
-
-/* One of a job's devices, or all of a kind on a node where they have no numbers. */
-struct device {
-	const char *node;
-	const Mu__GresGot *kind;
-	uint32_t index;
-};
-
-static bool left_gpus_idle(const Mu__StepRow *s, const struct device *d)
-{
-	const Mu__UsageMeasure *busy = s->usage ? mu_usage_measure(s->usage, MU_MEASURE_GPU_UTIL) : NULL;
-	const Mu__UsageMeasure *memory = s->usage ? mu_usage_measure(s->usage, MU_MEASURE_GPU_MEM) : NULL;
-
-	return busy && !busy->max && !(memory && memory->max) && same_text(d->kind->name, "gpu");
-}
-
-/* True if the batch script was sampled on D's node, and did not touch its GPUs. */
-static bool script_left_idle(const Mu__HistRow *row, const struct device *d)
-{
-	for (size_t i = 0; i < row->n_step; i++)
-		if (row->step[i]->step == MU_STEP_BATCH)
-			return same_text(row->step[i]->node_list, d->node) && left_gpus_idle(row->step[i], d);
-	return false;
-}
-
-/* A step that does not say which it had, had all. */
-static bool step_had(const Mu__StepRow *s, const struct device *d)
-{
-	bool had = false;
-
-	for (size_t g = 0; g < s->n_gres && has_devices(s) && !had; g++) {
-		const Mu__GresGot *got = s->gres[g];
-		if (!same_text(got->name, d->kind->name))
-			continue;
-		for (size_t i = 0; i < got->n_on && !had; i++)
-			had = same_text(got->on[i]->node, d->node) &&
-			      among(d->index, got->on[i]->index, got->on[i]->n_index);
-		if (!got->n_on)
-			had = !got->n_index || s->node_count > 1 ||
-			      (same_text(s->node_list, d->node) && among(d->index, got->index, got->n_index));
-	}
-	return had;
-}
-
 static int by_start(const void *a, const void *b)
 {
 	const Mu__StepRow *x = *(Mu__StepRow *const *)a, *y = *(Mu__StepRow *const *)b;
@@ -509,7 +449,7 @@ static int64_t used_sec(const struct usage *u, const Mu__HistRow *row, const str
 		const Mu__StepRow *s = row->step[i];
 		int64_t from = floor_sec(s->start_usec),
 			to = s->end_usec && floor_sec(s->end_usec) < u->to ? floor_sec(s->end_usec) : u->to;
-		if (to <= at || !step_had(s, d) || left_gpus_idle(s, d))
+		if (to <= at || !device_held_by_step(s, d) || device_idle_in_step(s, d))
 			continue;
 		sum += held_sec(u, row->job, from > at ? from : at, to);
 		at = to;
@@ -539,7 +479,7 @@ static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *
 	bool asked = false, batch = j->spec && j->spec->batch;
 
 	for (size_t i = 0; i < row->n_step; i++) {
-		asked = asked || has_devices(row->step[i]);
+		asked = asked || device_step_has_any(row->step[i]);
 		batch = batch || row->step[i]->step == MU_STEP_BATCH;
 	}
 	if (asked)
@@ -550,11 +490,11 @@ static void unused_devices(struct usage *u, Mu__UsageRow *r, const Mu__HistRow *
 			int64_t each = got->n_index ? 1 : (int64_t)got->count;
 			for (size_t k = 0; k == 0 || k < got->n_index; k++) {
 				struct device d = {j->alloc[i]->node, got, got->n_index ? got->index[k] : 0};
-				int64_t unused = same_text(got->name, "gpu") ? mu_gpu_idle_between(j, d.node, d.index, u->from, u->to) : -1;
+				int64_t unused = got->name && strcmp(got->name, "gpu") == 0 ? mu_gpu_idle_between(j, d.node, d.index, u->from, u->to) : -1;
 				if (unused > sec)
 					unused = sec;
 				if (unused < 0)
-					unused = batch && !asked && !script_left_idle(row, &d) ? 0 : each * (sec - used_sec(u, row, &d));
+					unused = batch && !asked && !device_idle_in_script(row, &d) ? 0 : each * (sec - used_sec(u, row, &d));
 				if (unused)
 					add_gres(u, &r->unused, &r->n_unused, got->name, got->type, unused);
 				if (u->by_device && !j->imported) /* Slurm does not say which devices. */
