@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/client/progress.h"
 #include "log/tools/sim/sim.h"
 #include "log/tools/whatif/readable.h"
 #include "proto/base/map.h"
@@ -265,6 +266,15 @@ static double utilisation(const struct sch_whatif_side *s)
 }
 
 /* ---- for people ---- */
+
+void whatif_progress(const struct whatif_run *r, uint64_t done, uint64_t total)
+{
+	const uint64_t parts = 1000;
+
+	if (total && done <= total)
+		progress_set(r->rules.step * parts + (uint64_t)((double)done / (double)total * (double)parts),
+			     r->rules.steps * parts);
+}
 
 static void row(FILE *out, const char *name, const char *which, const struct whatif_tally *t)
 {

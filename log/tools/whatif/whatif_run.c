@@ -341,15 +341,6 @@ static int show_next(void *arg, uint64_t *ret_pos, int64_t *ret_usec, struct mu_
 	return code;
 }
 
-void whatif_progress(const struct whatif_run *r, uint64_t done, uint64_t total)
-{
-	const uint64_t parts = 1000;
-
-	if (total && done <= total)
-		progress_set(r->rules.step * parts + (uint64_t)((double)done / (double)total * (double)parts),
-			     r->rules.steps * parts);
-}
-
 enum { ENOUGH = 1 };
 
 static int tell(void *arg, uint64_t pos, int64_t time_usec, const struct mu_view *event, size_t count)
