@@ -166,4 +166,5 @@ def bench_whatif(bench):
     # The two planners differ, so the simulated histories are only close.
     used, released_used = answer["what_if"]["cpu_seconds"], expected["what_if"]["cpu_seconds"]
     harness.check(abs(used / released_used - 1) < 0.02, "the what-if uses %d CPU seconds, the release's %d", used, released_used)
-    bench.row("muster whatif --replays 0 of %d days, %d jobs" % (days, jobs), now, "s", released=before, ratio=before / now, target_at_least=5)
+    bench.row("muster whatif --replays 0 of %d days, %d jobs" % (days, jobs), now, "s",
+              released=before, ratio=before / now, target_at_least=5)

@@ -394,8 +394,9 @@ def test_import_policy_and_suggestions(t):
                       User="ben", UID=5002, **whole) for i in range(3)]
     import_jobs(c, HEADER + "".join(export)).ok()
     text = c.run("muster", "whatif", "--from", "2025-01-01", "--set", "MusterSchedulerPolicy=responsive", env=UTC).ok().out
-    losers = [line.split()[1] for line in text.splitlines() if line.startswith("  user ")]
-    check("3 sooner, 1 later" in text and losers == ["ann"], "the report: %s", text)
+    losers, winners = ([line.split()[1] for line in part.splitlines() if line.startswith("  user ")]
+                       for part in text.split("who waits less"))
+    check("3 sooner, 1 later" in text and (losers, winners) == (["ann"], ["ben"]), "the report: %s", text)
     check("the change alone: 3 jobs start sooner, 1 later" in text, "the report: %s", text)
     text = c.run("muster", "whatif", "--from", "2025-01-01", "--set", "KillWait=7", env=UTC).ok().out
     check("the change alone has no effect" in text, "the report: %s", text)

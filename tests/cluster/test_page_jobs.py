@@ -150,7 +150,8 @@ def test_page_jobs(t):
     t.after.append(b.close)
     b.driver.get(proxy.url + "/#/jobs")
     b.wait_for("main", "1 running, 100 pending, 1 ended")
-    equal(b.texts("header nav a, #log-out"), ["My jobs", "Timeline", "Queue", "Nodes", "Usage", "Fair share", "Faults", "Health"], "what the header offers")
+    equal(b.texts("header nav a, #log-out"), ["My jobs", "Timeline", "Queue", "Nodes", "Usage", "Fair share", "Faults", "Health"],
+          "what the header offers")
     equal(b.texts("[data-job='%d']" % held), ["Cancel"], "actions on a job that an administrator holds")
     check_layout(b, "my-jobs")
     find_failure(b, c)
