@@ -64,7 +64,8 @@ int scontrol_notify(struct scontrol *s, char **words, size_t count);
 const char *scontrol_refusal(const struct mu_err *err);
 /* The same for a request about JOB, where that is said to users who do not own it. */
 const char *scontrol_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text);
-/* Prints REFUSAL, a result of scontrol_job_refusal for TEXT. Slurm's messages keep their suffix " for job N". */
+/* Prints REFUSAL, a result of scontrol_job_refusal for TEXT. Slurm's messages, which include those of a submit filter,
+ * keep their suffix " for job N". */
 void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text, const char *refusal);
 int scontrol_reconfigure(struct scontrol *s);
 

@@ -55,7 +55,7 @@ void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, cons
 	size_t len = strlen(standard);
 	bool extends_standard = strncmp(refusal, standard, len) == 0;
 
-	if (refusal != text || (extends_standard && !refusal[len]))
+	if (code == MU_EFILTER || refusal != text || (extends_standard && !refusal[len]))
 		cli_message(s->cli, "%s for job %u\n", refusal, job);
 	else if (extends_standard && strchr(":;", refusal[len]))
 		cli_message(s->cli, "%s for job %u%s\n", standard, job, refusal + len);
