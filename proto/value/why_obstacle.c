@@ -1,0 +1,461 @@
+/* proto/value/why_obstacle.c: see why_obstacle.h. */
+#include "proto/value/why_obstacle.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "proto/schema/event_type.h"
+#include "proto/value/states.h"
+#include "proto/value/why_phrases.h"
+
+#define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
+
+static const struct {
+	uint32_t reason;
+	const char *meaning, *help;
+} rows[] = {
+#define MU_WHY(reason, meaning, help) {REASON_##reason, meaning, help},
+#include "proto/value/why.def"
+};
+
+/* A reason that is a limit of accounts or QOS. */
+static bool is_limit(uint32_t reason)
+{
+	const char *word = mu_job_reason_word(reason);
+	return word &&
+	       (strncmp(word, "Assoc", 5) == 0 || strncmp(word, "QOS", 3) == 0 || strstr(word, "PerAccount"));
+}
+
+const char *mu_why_meaning(uint32_t reason)
+{
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (rows[i].reason == reason)
+			return rows[i].meaning;
+	return is_limit(reason) ? "An association or QOS limit has been reached." : NULL;
+}
+
+const char *mu_why_help(uint32_t reason)
+{
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		if (rows[i].reason == reason)
+			return rows[i].help;
+	return is_limit(reason) ? "Completion of jobs that count toward the limit, a smaller request, "
+				  "another QOS or account, or a higher limit."
+				: NULL;
+}
+
+/* ---- nodes ---- */
+
+static void print_other_nodes(uint32_t count, const char *state, struct mu_buf *out)
+{
+	if (count)
+		mu_buf_printf(out, " %u other suitable node%s %s.", count, count == 1 ? " is" : "s are",
+			      state);
+}
+
+static void print_busy(const Mu__WaitRow *w, const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_str(out, "It needs ");
+	why_print_lacking(w, o, out);
+	mu_buf_str(out, ", held by ");
+	why_print_ids(o, out);
+	mu_buf_str(out, ".");
+	if (o->name && o->nodes_free)
+		mu_buf_printf(out, " The rules of %s limit which free resources it can get.", o->name);
+	if (o->has_component || w->partition_count > 1 || !o->has_node_count)
+		return;
+	/* These may look idle. */
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_NODES_DOWN)
+			return;
+	print_other_nodes(w->away_count, "out of service", out);
+	if (w->nodes_up > o->node_count)
+		print_other_nodes(w->nodes_up - o->node_count, "reserved before it would finish", out);
+}
+
+static void print_down(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	if (!o->node_list)
+		mu_buf_str(out, "Nodes that it needs are out of service.");
+	else if (o->allowed == 1)
+		mu_buf_printf(out, "The only node that it may use is out of service: %s.", o->node_list);
+	else
+		mu_buf_printf(out, "Of %" PRId64 " nodes that it may use, %u %s out of service: %s.",
+			      o->allowed, o->node_count, o->node_count == 1 ? "is" : "are", o->node_list);
+}
+
+static void print_kept(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_printf(out, "%s, kept for the restart of ", o->node_list ? o->node_list : "nodes");
+	why_print_ids(o, out);
+}
+
+static void print_switches(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_printf(out, "nodes below at most %" PRId64 " switch%s (--switches)", o->requested,
+		      o->requested == 1 ? "" : "es");
+}
+
+static void print_constraints(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const char *place = o->name ? "reservation" : "partition", *name = o->name ? o->name : o->partition;
+	if (o->reason == REASON_Resources)
+		mu_buf_str(out,
+			   "The available nodes cannot hold all of its components at once, even when idle.");
+	else if (!o->has_node_count)
+		mu_buf_printf(out, "The nodes of %s %s cannot run it, even when idle.", place, name);
+	else if (!o->node_count)
+		mu_buf_printf(out, "No node in %s %s can run it, even when idle.", place, name);
+	else
+		mu_buf_printf(out, "The %u suitable node%s of %s %s cannot hold it, even when idle.",
+			      o->node_count, why_plural(o->node_count), place, name);
+}
+
+/* ---- reservations ---- */
+
+static void print_period(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	mu_buf_str(out, " from ");
+	why_print_date(o->from_usec, zone, out);
+	mu_buf_str(out, " to ");
+	why_print_date(o->until_usec, zone, out);
+}
+
+static void print_reservation(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone,
+			      struct mu_buf *out)
+{
+	const char *what = o->node_list ? o->node_list : "nodes";
+
+	if (o->reason == REASON_Licenses)
+		what = "licenses";
+	if (!o->name) { /* PrivateData hides it. */
+		mu_buf_printf(out, "A reservation that you cannot view has %s that it needs.", what);
+		return;
+	}
+	mu_buf_printf(out, "%s %s has %s", o->maintenance ? "Maintenance reservation" : "Reservation",
+		      o->name, what);
+	print_period(o, zone, out);
+	if (o->never)
+		mu_buf_str(out, ", and always returns before the job could finish");
+	else if (o->from_usec > w->now_usec)
+		mu_buf_str(out, ", and the job would not finish before that");
+	mu_buf_str(out, ".");
+}
+
+static void print_own_reservation(const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
+{
+	char span[32];
+	if (!o->from_usec) {
+		mu_buf_printf(out,
+			      o->never ? "It cannot use its reservation %s."
+				       : "Its reservation %s is not open yet.",
+			      o->name ? o->name : "?");
+		return;
+	}
+	mu_buf_printf(out, "Its reservation %s lasts", o->name);
+	print_period(o, zone, out);
+	mu_span_print(o->requested, 0, span);
+	mu_buf_printf(out, o->never ? ", which leaves less than its time limit of %s." : ".", span);
+}
+
+/* ---- limits, dependencies, partition ---- */
+
+static void print_amount(const Mu__WaitLimit *l, int64_t value, struct mu_buf *out)
+{
+	char text[32];
+	if (l->seconds)
+		mu_span_print(value, 0, text);
+	else if (l->tres && strcmp(l->tres, "mem") == 0 && !strstr(l->name, "Mins") && value > 0)
+		mu_mem_print((uint64_t)value, 0, text);
+	else
+		text[0] = 0;
+	if (text[0])
+		mu_buf_str(out, text);
+	else
+		mu_buf_printf(out, "%" PRId64, value);
+}
+
+static void print_limit(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const Mu__WaitLimit *l = o->limit;
+	mu_buf_printf(out, "The limit %s%s%s of %s %s", l->name, l->tres ? " of " : "",
+		      l->tres ? l->tres : "", l->owner_kind, l->owner ? l->owner : "?");
+	if (l->whose)
+		mu_buf_printf(out, " for %s", l->whose);
+	mu_buf_str(out, " is ");
+	print_amount(l, l->limit, out);
+	if (l->unit)
+		mu_buf_printf(out, " %s%s", l->unit, why_plural((uint64_t)l->limit));
+	bool alone = l->of_job ||
+		     (o->never && l->wanted > l->limit && !(l->used >= l->limit && strstr(l->name, "Mins")));
+	mu_buf_str(out, "; ");
+	if (!alone && l->has_used) {
+		print_amount(l, l->used, out);
+		mu_buf_str(out, " is used and ");
+	}
+	mu_buf_str(out, alone ? "this job alone requests " : "this job would add ");
+	print_amount(l, l->wanted, out);
+	if (o->has_component && !alone)
+		mu_buf_str(out, " beside its other components");
+	mu_buf_str(out, ".");
+}
+
+static bool is_hold(uint32_t reason)
+{
+	return reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin ||
+	       reason == REASON_launch_failed_requeued_held || reason == REASON_ReservationDeleted;
+}
+
+static void print_root(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	const Mu__WaitJob *root = o->root;
+	bool is_parent = root->job == (o->n_job ? o->job[0]->job : o->item->job);
+
+	mu_buf_str(out, is_parent ? " Job " : " That job waits for job ");
+	why_print_id(root, out);
+	mu_buf_str(out, is_parent ? "" : ", which");
+	if (root->reason == REASON_DependencyNeverSatisfied && o->failed) {
+		mu_buf_str(out, " can never start, because job ");
+		why_print_id(o->failed, out);
+		mu_buf_printf(out, " is %s.", mu_job_state_long(o->failed->state));
+	} else if (root->reason == REASON_DependencyNeverSatisfied) {
+		mu_buf_str(out, " can never start, because its own dependency has failed.");
+	} else if (root->state != JOB_PENDING) {
+		mu_buf_printf(out, " is %s.", mu_job_state_long(root->state));
+	} else if (!root->priority) {
+		mu_buf_str(out, " is held.");
+	} else {
+		mu_buf_printf(out, " is pending with the reason %s.", mu_job_reason_word(root->reason));
+	}
+}
+
+static void print_hold(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone,
+		       struct mu_buf *out)
+{
+	const Mu__Moment *by = w->held_by;
+	bool by_person = by && mu_why_is_request(by);
+
+	if (!by || (o->reason != REASON_JobHeldUser && o->reason != REASON_JobHeldAdmin)) {
+		mu_buf_str(out, mu_why_meaning(o->reason));
+		return;
+	}
+	if (!by_person)
+		mu_buf_str(out, "It was held automatically");
+	else if (by->event == MU__EVENT__KIND_SUBMITTED)
+		mu_buf_str(out, "It was held at its submission");
+	else
+		mu_buf_str(out, "It was held");
+	if (by_person)
+		mu_buf_printf(out, " by %s", by->user ? by->user : "another user");
+	mu_buf_str(out, " at ");
+	why_print_clock(w, by->time_usec, zone, out);
+	if (w->detail)
+		mu_buf_printf(out, " (%s)", w->detail);
+	mu_buf_str(out, ".");
+}
+
+static void print_dependency(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	mu_buf_printf(out, "It depends on %s%s", o->item->item, o->alternative ? " (or an alternative)" : "");
+	if (o->item->never)
+		mu_buf_str(out, ", which can never be satisfied");
+	if (o->n_job) {
+		mu_buf_str(out, o->item->never ? ": " : ", and ");
+		why_print_ids(o, out);
+		mu_buf_printf(out, " is %s", mu_job_state_long(o->job[0]->state));
+	} else if (o->item->has_state)
+		mu_buf_printf(out, "%s job %u is %s", o->item->never ? ":" : ", and", o->item->job,
+			      mu_job_state_long(o->item->state));
+	mu_buf_str(out, ".");
+	if (o->root)
+		print_root(o, out);
+}
+
+static void print_partition_bound(const Mu__Obstacle *o, struct mu_buf *out)
+{
+	char allowed[32], requested[32];
+	mu_span_print(o->allowed, 0, allowed);
+	mu_span_print(o->requested, 0, requested);
+	if (o->kind == MU__OBSTACLE_KIND__OBSTACLE_PARTITION_TIME)
+		mu_buf_printf(out, "Partition %s has MaxTime=%s; the job requests %s.", o->partition, allowed,
+			      requested);
+	else
+		mu_buf_printf(out, "Partition %s has %s=%" PRId64 "; the job requests %" PRId64 ".",
+			      o->partition, o->requested > o->allowed ? "MaxNodes" : "MinNodes", o->allowed,
+			      o->requested);
+}
+
+/* ---- obstacles ---- */
+
+bool mu_why_is_request(const Mu__Moment *m)
+{
+	return mu_event_type(m->event).author != MU_AUTHOR_NODE && m->verifier &&
+	       strcmp(m->verifier, "controller") != 0;
+}
+
+/* False where PrivateData or an older controller has left out what the sentence needs. */
+static bool has_details(const Mu__Obstacle *o)
+{
+	switch (o->kind) {
+	case KIND(PARTITION_TIME):
+	case KIND(PARTITION_NODES):
+		return o->has_allowed && o->partition;
+	case KIND(PARTITION_STATE):
+	case KIND(CONSTRAINTS):
+		return o->partition;
+	case KIND(LIMIT):
+		return o->limit;
+	case KIND(DEPENDENCY):
+		return o->item;
+	case KIND(CLEANUP):
+		return o->node_list;
+	case KIND(ACCESS):
+	case KIND(LICENSES):
+		return o->name && o->partition;
+	default:
+		return true;
+	}
+}
+
+void mu_why_obstacle(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone,
+		     struct mu_buf *out)
+{
+	switch (has_details(o) ? o->kind : KIND(OTHER)) {
+	case KIND(HOLD):
+		print_hold(w, o, zone, out);
+		break;
+	case KIND(BEGIN_TIME):
+		mu_buf_str(out, "It may start from ");
+		why_print_date(o->until_usec, zone, out);
+		mu_buf_str(out, o->restart_delay ? " on, after the delay that follows a requeue." : " on.");
+		break;
+	case KIND(DEPENDENCY):
+		print_dependency(o, out);
+		break;
+	case KIND(CLEANUP):
+		mu_buf_printf(out, "Its previous run has not been cleaned up on %s.", o->node_list);
+		break;
+	case KIND(ARRAY_THROTTLE):
+		mu_buf_printf(out, "Its array may run %" PRId64 " task%s at a time.", o->allowed,
+			      why_plural((uint64_t)o->allowed));
+		break;
+	case KIND(PARTITION_STATE):
+		mu_buf_printf(out, "Partition %s is %s.", o->partition,
+			      o->reason == REASON_PartitionDown ? "DOWN" : "INACTIVE");
+		break;
+	case KIND(PARTITION_TIME):
+	case KIND(PARTITION_NODES):
+		print_partition_bound(o, out);
+		break;
+	case KIND(ACCESS):
+		if (o->reason == REASON_InvalidQOS)
+			mu_buf_printf(out, "Its association no longer allows QOS %s.", o->name);
+		else
+			mu_buf_printf(out, "Partition %s does not allow %s %s.", o->partition,
+				      o->reason == REASON_AccountNotAllowed ? "account" : "QOS", o->name);
+		break;
+	case KIND(LIMIT):
+		print_limit(o, out);
+		break;
+	case KIND(CONSTRAINTS):
+		print_constraints(o, out);
+		break;
+	case KIND(NODES_DOWN):
+		print_down(o, out);
+		break;
+	case KIND(RESERVATION):
+		print_reservation(w, o, zone, out);
+		break;
+	case KIND(OWN_RESERVATION):
+		print_own_reservation(o, zone, out);
+		break;
+	case KIND(LICENSES):
+		mu_buf_printf(out,
+			      "It requests %" PRId64 " of license %s; %" PRId64 " of %" PRId64 " are in use.",
+			      o->requested, o->name, o->used, o->allowed);
+		break;
+	case KIND(RESOURCES):
+		print_busy(w, o, out);
+		break;
+	case KIND(SWITCHES):
+	case KIND(KEPT_NODES):
+		mu_buf_str(out, "It waits for ");
+		(o->kind == KIND(SWITCHES) ? print_switches : print_kept)(o, out);
+		why_print_until(w, o->until_usec, zone, out);
+		mu_buf_str(out, ".");
+		break;
+	case KIND(PRIORITY):
+		mu_buf_printf(out, "%u pending job%s first on the same nodes.", o->job_count,
+			      o->job_count == 1 ? " goes" : "s go");
+		why_print_tier(o, out);
+		break;
+	default:
+		mu_buf_str(out,
+			   mu_why_meaning(o->reason) ? mu_why_meaning(o->reason) : "The job is pending.");
+	}
+}
+
+const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	bool ends_in_time = o->from_usec > w->now_usec;
+	switch (o->kind) {
+	case KIND(LIMIT):
+		return o->never
+			   ? "A request within the limit, another QOS or account, or a change of the limit."
+			   : mu_why_help(o->reason);
+	case KIND(PRIORITY):
+		if (why_is_behind_higher_tier(o))
+			return "A partition with that PriorityTier, or a request small enough to backfill.";
+		return mu_why_help(o->reason);
+	case KIND(DEPENDENCY):
+		if (o->never)
+			return mu_why_help(REASON_DependencyNeverSatisfied);
+		if (o->root && o->root->state == JOB_PENDING && is_hold(o->root->reason))
+			return "scontrol release of the held job, or scontrol update Dependency= to remove "
+			       "the dependency.";
+		return mu_why_help(o->reason);
+	case KIND(SWITCHES):
+		return "The end of that wait, or scontrol update Switches= with more switches.";
+	case KIND(KEPT_NODES):
+		return "The restart of that job, or the end of the time for which it keeps its nodes.";
+	case KIND(RESOURCES):
+		if (w->all_memory && o->resource && strcmp(o->resource, "mem") == 0)
+			return "A --mem request for what it needs, or DefMemPerCPU in the configuration.";
+		return mu_why_help(o->reason);
+	case KIND(NODES_DOWN):
+		return "The return of those nodes, or a request for other nodes.";
+	case KIND(CONSTRAINTS):
+		return mu_why_help(o->name || o->reason == REASON_Resources ? REASON_BadConstraints
+									    : o->reason);
+	case KIND(RESERVATION):
+		if (o->never)
+			return "A shorter time limit, or other nodes.";
+		return ends_in_time ? "A time limit that expires before the reservation starts, or its end."
+				    : "The end of the reservation, or a request for other resources.";
+	case KIND(OWN_RESERVATION):
+		return o->never
+			   ? "A shorter time limit, or scontrol update ReservationName= to change or clear "
+			     "it."
+			   : "The start of the reservation, or scontrol update ReservationName= to clear it.";
+	case KIND(LICENSES):
+		return o->never ? "A request for fewer licenses." : mu_why_help(o->reason);
+	default:
+		return mu_why_help(o->reason);
+	}
+}
+
+Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *w)
+{
+	Mu__Obstacle o = MU__OBSTACLE__INIT;
+	bool behind = w->reason == REASON_Priority;
+	o.reason = w->reason;
+	o.limit = w->limit;
+	o.kind = w->limit ? KIND(LIMIT) : KIND(OTHER);
+	o.never = w->limit && w->limit->of_job;
+	if (w->limit || behind || w->reason == REASON_Resources) {
+		o.job = behind ? w->ahead : w->holder;
+		o.n_job = behind ? w->n_ahead : w->n_holder;
+		o.job_count = behind ? w->ahead_count : w->holder_count;
+	}
+	return o;
+}

@@ -1,0 +1,26 @@
+/* proto/value/why_obstacle.h: the sentence about each kind of obstacle to a job's start, and its remedy. Pure. */
+#ifndef PROTO_VALUE_WHY_OBSTACLE_H
+#define PROTO_VALUE_WHY_OBSTACLE_H
+
+#include <stdbool.h>
+
+#include "proto/base/buf.h"
+#include "proto/schema/why.pb-c.h"
+#include "proto/value/units.h"
+
+/* What a reason of states.def means, and what would let the job start sooner; NULL for one that has no row in
+ * why.def and is no limit. */
+const char *mu_why_meaning(uint32_t reason);
+const char *mu_why_help(uint32_t reason);
+
+/* Appends the sentence about one obstacle of WAIT, without a line end. */
+void mu_why_obstacle(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle, const struct mu_zone *zone,
+		     struct mu_buf *out);
+/* What would remove it; static, and NULL if nothing is known. */
+const char *mu_why_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *obstacle);
+/* The obstacle behind WAIT's reason, for controllers of release 0.1.0, which list none. It borrows from WAIT. */
+Mu__Obstacle mu_why_only_obstacle(const Mu__WaitRow *wait);
+/* True if a person asked for the change of MOMENT, and not a node or the scheduler. */
+bool mu_why_is_request(const Mu__Moment *moment);
+
+#endif
