@@ -10,7 +10,7 @@ sched_src = files(
     'backfill/victims.c', 'backfill/visit.c', 'backfill/waiting.c', 'select/availability.c', 'select/view.c',
     'state/resv_index.c',
     'explain/blockers.c', 'explain/candidates.c', 'explain/dependency.c', 'explain/estimate.c', 'explain/idle.c', 'explain/simulate.c',
-    'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
+    'explain/copy.c', 'explain/describe.c', 'explain/explain.c', 'explain/filter_context.c', 'explain/help.c', 'explain/node_obstacles.c',
     'explain/obstacles.c', 'explain/test_only.c', 'explain/wait.c', 'explain/whatif.c',
     'fault/drain.c', 'fault/launch.c', 'fault/node_loss.c', 'fault/requeue.c', 'fault/resume.c',
     'fault/end_record.c', 'fault/released_policy.c', 'fault/run_end.c',

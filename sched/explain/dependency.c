@@ -56,7 +56,8 @@ static enum root_kind kind_of(const struct link *link)
 	return sch__depend(j) == SCH_DEPEND_MET ? ROOT_PENDING : ROOT_NONE;
 }
 
-static void add_parents(const struct sch_state *st, struct link link, struct mu_map *seen, struct mu_buf *queue)
+static void add_parents(const struct sch_state *st, struct link link, struct mu_map *seen,
+			struct mu_buf *queue)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const struct sch_job *j = link.job;
@@ -85,7 +86,8 @@ static Mu__WaitJob *describe_failed_parent(const struct sch_state *st, const str
 
 	sch__depend_items_of(j, arena, &d);
 	for (size_t i = 0; i < d.count && i < j->depend_count; i++) {
-		const struct sch_job *parent = j->depend[i] == NEVER ? sch__awaited_job(st, j, &d.item[i]) : NULL;
+		const struct sch_job *parent =
+		    j->depend[i] == NEVER ? sch__awaited_job(st, j, &d.item[i]) : NULL;
 
 		if (parent)
 			return sch__describe_job(parent, arena);

@@ -3,13 +3,11 @@
  * as an update by the job's owner, and passes are decided and folded until nothing is left to decide. What
  * scontrol cannot update is tried as a new submission, and is named by its sbatch option. */
 
-#include <sys/param.h>
-
 #include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/why.pb-c.h"
-#include "sched/explain/help.h"
+#include "sched/explain/copy.h"
 #include "sched/explain/simulate.h"
 #include "sched/record/intern.h"
 #include "sched/record/merge.h"
@@ -18,40 +16,7 @@
 #include "sched/state/queue.h"
 
 /* Rows copied for one answer: some seconds of a reader's time. A candidate costs as many as State has. */
-enum { HELP_ROWS_MAX = 2000000, HELP_SLICES_MAX = 256, HELP_BUDGET = 1000000, HELP_LIST_MAX = 32 };
-
-/* ---- a copy ---- */
-
-struct copying {
-	struct sch_state *to;
-	struct mu_err *err;
-	uint64_t rows;
-};
-
-static int copy_row(void *arg, const struct sch_key *key, const uint8_t *row, size_t len)
-{
-	struct copying *c = arg;
-	c->rows++;
-	/* Decisions look at neither. */
-	if (key->kind == SCH_ROW_ANSWER || key->kind == SCH_ROW_STEP)
-		return 0;
-	return sch_load_row(c->to, key->kind, row, len, c->err);
-}
-
-/* What decides of ST, given to the caller: not its answers and steps. NULL when it does not load. */
-struct sch_state *sch__copy(const struct sch_state *st, uint64_t *rows)
-{
-	struct mu_err err = {0};
-	struct copying c = {.to = sch_state_new(), .err = &err};
-	int rc = 0;
-	for (uint8_t kind = SCH_ROW_CLUSTER; kind < SCH_ROW_KINDS && !rc; kind++)
-		if (kind != SCH_ROW_ANSWER && kind != SCH_ROW_STEP)
-			rc = sch_rows(st, kind, copy_row, &c);
-	if (!rc)
-		rc = sch_load_done(c.to, &err);
-	*rows += c.rows;
-	return rc ? sch_state_free(c.to) : c.to;
-}
+enum { HELP_ROWS_MAX = 2000000, HELP_LIST_MAX = 32 };
 
 /* ---- one candidate ---- */
 
@@ -71,46 +36,6 @@ struct search {
 	char *nodes;
 	bool decided;
 };
-
-int sch__copy_apply(struct sch_state *st, Mu__Event *event, int64_t time_usec, struct sch_changes *changes,
-		    struct sch_verdict *verdict, struct mu_err *err)
-{
-	struct sch_at at = {.pos = st->cluster->entries + 1, .time_usec = time_usec};
-	struct mu_buf bytes MU_CLEANUP(mu_buf_free) = {0};
-	mu_pb_pack(&event->base, &bytes);
-	int rc = sch_evolve(st, &at, bytes.data, bytes.len, verdict, changes, err);
-	sch_entry_done(st, at.pos, at.time_usec, changes);
-	return rc;
-}
-
-int sch__copy_fold(struct sch_state *st, Mu__Event *event, struct sch_changes *changes,
-		   struct mu_err *ret_err)
-{
-	struct sch_verdict verdict = {0};
-	struct mu_err err = {0};
-	int rc = sch__copy_apply(st, event, st->cluster->now_usec, changes, &verdict, &err);
-	sch_changes_reset(changes);
-	if (ret_err && (rc || verdict.code))
-		mu_fail(ret_err, rc ? rc : verdict.code, "%s", rc ? err.text : verdict.text);
-	return rc ? rc : verdict.code;
-}
-
-void sch__copy_settle(struct sch_state *st, struct sch_changes *changes)
-{
-	struct mu_arena arena = {0};
-	Mu__Event *event = NULL;
-	Mu__Author leader = MU__AUTHOR__INIT;
-	leader.verifier = (char *)"controller";
-	for (int i = 0; i < HELP_SLICES_MAX && sch_wants_decide(st); i++) {
-		if (sch_decide(st, HELP_BUDGET, &arena, &event) || !event)
-			break;
-		event->author = &leader;
-		if (sch__copy_fold(st, event, changes, NULL))
-			break;
-		mu_arena_reset(&arena);
-	}
-	mu_arena_free(&arena);
-}
 
 /* When the plans in ST let job ID start; 0: they do not say. */
 static int64_t estimated_start(struct search *s, const struct sch_state *st, uint32_t id)
@@ -433,7 +358,7 @@ static void try_resubmissions(struct search *s)
 	const Mu__JobSpec *spec = s->spec;
 	s->resubmit = true;
 	for (s->entry = 0; s->entry < spec->n_gres_job; s->entry++)
-		try_number(s, "--gpus", set_job_devices, MAX(spec->nodes_min, 1), spec->gres_job[s->entry]->count);
+		try_number(s, "--gpus", set_job_devices, spec->nodes_min ? spec->nodes_min : 1, spec->gres_job[s->entry]->count);
 	for (s->entry = 0; s->entry < spec->n_gres_task; s->entry++) {
 		const Mu__GresAsk *ask = spec->gres_task[s->entry];
 		try_number(s, sch__same(ask->name, "gpu") ? "--gpus-per-task" : "--tres-per-task", set_task_devices, 1,

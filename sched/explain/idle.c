@@ -61,7 +61,8 @@ static Mu__IdleCause cause_of(const struct survey *s, struct sch_node *n)
 		MU_CLEANUP(mu_bits_free) struct mu_bits alone = {0};
 
 		mu_bits_set(&alone, n->rank);
-		if (sch__feasible(s->st, &s->c.request.need, s->c.request.need.part, &alone, &s->c.request.required))
+		if (sch__feasible(s->st, &s->c.request.need, s->c.request.need.part, &alone,
+				  &s->c.request.required))
 			return CAUSE(TOO_SMALL);
 	}
 	if (!n->usable)
@@ -99,7 +100,8 @@ static void survey_partition(const struct sch_state *st, const struct sch_job *j
 	mu_bits_copy(&s.unreserved, &part->nodes);
 	(void)sch__resv_mask(st, s.c.resv, now_usec, until_usec, &s.unreserved);
 	find_kept(&s, until_usec, arena);
-	for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&part->nodes, r + 1))
+	for (uint32_t r = mu_bits_next(&part->nodes, 0); r != UINT32_MAX;
+	     r = mu_bits_next(&part->nodes, r + 1))
 		if (!st->by_rank[r]->hold_count && st->by_rank[r]->row->base_state != NODE_FUTURE)
 			mu_bits_set(&groups[cause_of(&s, st->by_rank[r])], r);
 	for (int i = 1; i <= CAUSES; i++) {

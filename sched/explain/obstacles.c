@@ -99,7 +99,8 @@ static void add_begin_time(struct sch_obstacles *o)
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, o->arena);
 
 	SCH_SET(row, until_usec, begin);
-	SCH_SET(row, restart_delay, (j->restarts || j->launch_failures) && !spec->cron && spec->begin_usec < begin);
+	SCH_SET(row, restart_delay,
+		(j->restarts || j->launch_failures) && !spec->cron && spec->begin_usec < begin);
 }
 
 static void add_cleanup(struct sch_obstacles *o)

@@ -4,11 +4,9 @@
  * priorities and preemption act exactly as they do in the cluster. */
 #include "sched/explain/simulate.h"
 
-#include <sys/param.h>
-
 #include "sched/expected_start.h"
+#include "sched/explain/copy.h"
 #include "sched/explain/describe.h"
-#include "sched/explain/help.h"
 #include "sched/record/intern.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
@@ -67,7 +65,8 @@ static void watch_run(struct simulation *s, const struct sch_node *n, const stru
 		int64_t end_usec = sch__run_since(j) + j->time_limit_sec * SCH_USEC;
 
 		if (end_usec > s->now_usec) {
-			s->next_end_usec = MIN(s->next_end_usec, end_usec);
+			if (end_usec < s->next_end_usec)
+				s->next_end_usec = end_usec;
 			return;
 		}
 	}
@@ -176,7 +175,7 @@ static bool has_future(const struct simulation *s)
 static bool advance(struct simulation *s, int64_t until_usec)
 {
 	int64_t due_usec = sch_due_usec(s->st);
-	int64_t next_usec = due_usec ? MIN(due_usec, s->next_end_usec) : s->next_end_usec;
+	int64_t next_usec = due_usec && due_usec < s->next_end_usec ? due_usec : s->next_end_usec;
 
 	if (!has_future(s) || next_usec == INT64_MAX || next_usec > until_usec)
 		return false;
@@ -219,7 +218,8 @@ static bool needs_action(const Mu__WaitRow *wait)
 
 void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__WaitRow *wait)
 {
-	int64_t steps_left = SCH_SIMULATION_STEPS - (int64_t)(st->jobs.count + st->node_count) * STEPS_PER_ROW;
+	int64_t steps_left =
+	    SCH_SIMULATION_STEPS - (int64_t)(st->jobs.count + st->node_count) * STEPS_PER_ROW;
 	uint64_t rows = 0;
 
 	if (needs_action(wait)) {
