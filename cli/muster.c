@@ -461,7 +461,7 @@ static const struct command {
     {"sim", "...",
      "simulate the scheduler on a workload", SIMULATION, .run = NULL, .own_help = true},
     {"fork", "DIR [--at TIME] [--from ARCHIVE] | start|stop DIR",
-     "run a sandbox copy of the cluster with simulated nodes", SIMULATION, .run = NULL},
+     "run a sandbox copy of the cluster with simulated nodes", SIMULATION, .run = NULL, .own_help = true},
     {"config", "get [KEY|--json] | diff [--json]",
      "show the active configuration, or compare it with the file", ADMINISTRATION, .run = muster_config},
     {"controller", "list [--json] | token [--ttl TIME] | join [--tie-breaker] [--name NAME] [--address ADDRESS] TOKEN | "
@@ -475,9 +475,9 @@ static const struct command {
     {"backup", "DIR",
      "back up the local controller to DIR", ADMINISTRATION, .run = backup},
     {"restore", "BACKUP DIR --name NAME",
-     "restore a controller's state from a backup", ADMINISTRATION, .run = NULL},
+     "restore a controller's state from a backup", ADMINISTRATION, .run = NULL, .own_help = true},
     {"archive", "export|import FILE ...",
-     "export history to a signed file, or import one", ADMINISTRATION, .run = NULL},
+     "export history to a signed file, or import one", ADMINISTRATION, .run = NULL, .own_help = true},
     {"import", "slurm [--into DIR --conf FILE] [--accounts FILE] [--qos FILE] [--jobs FILE]... | slurm --queue|--return [--plan] | slurm --export-command",
      "import Slurm's accounts, job history and queue, or try them in a trial cluster", ADMINISTRATION, .run = muster_import, .own_help = true},
     {"bench", "submit [-c CLIENTS] [-n JOBS]",
@@ -491,7 +491,7 @@ static const struct command {
     {"digest", "[--json]",
      "show each controller's log position, state digest and chain hash", VERIFICATION, .run = muster_digest},
     {"capture", "JOB|@POS FILE [--from DIR] | check FILE",
-     "save an anonymized scheduling decision, or reproduce one", VERIFICATION, .run = NULL},
+     "save an anonymized scheduling decision, or reproduce one", VERIFICATION, .run = NULL, .own_help = true},
     {"receipt", "verify FILE [--key FILE]",
      "verify a receipt from sbatch --receipt offline", VERIFICATION, .run = muster_receipt},
 };
@@ -536,8 +536,10 @@ static int print_command_help(struct cli *c, const struct command *command)
 {
 	int code = 0;
 
-	if (command->own_help) {
-		code = muster_in_child(c, run_command, 2, (char *[]){(char *)command->name, "--help"});
+	if (command->own_help && command->run) {
+		code = command->run(c, 1, (char *[]){"--help"});
+	} else if (command->own_help) {
+		code = cli_print_history_help(c, command->name);
 	} else {
 		printf("muster %s: %s\n\nUsage:", command->name, command->what);
 		cli_verb_help(command->name, stdout);

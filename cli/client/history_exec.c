@@ -26,21 +26,28 @@ int cli_exec_history(struct cli *c, const char *verb, size_t count, char **words
 	return 1;
 }
 
-int muster_in_child(struct cli *c, int (*run)(struct cli *c, size_t count, char **words), size_t count, char **words)
+/* Returns the exit code. */
+static int run_to_end(struct cli *c, const char *program, char *const *argv)
 {
-	int status;
+	int status = 0;
 
 	fflush(stdout);
-	pid_t child = fork();
+	int rc = spawn_run(&(struct spawn){.program = program, .argv = argv}, NULL, &status);
 
-	if (child == 0) {
-		status = run(c, count, words);
-		fflush(stdout);
-		_exit(status);
-	}
-	if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0) {
-		cli_error(c, "cannot run a child process: %s", strerror(errno));
+	if (rc) {
+		cli_error(c, "cannot run %s: %s", argv[0], strerror(-rc));
 		return 1;
 	}
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+int cli_print_history_help(struct cli *c, const char *verb)
+{
+	return run_to_end(c, spawn_find("muster-history", SPAWN_LIBEXEC, &c->arena),
+			  (char *[]){"muster-history", (char *)verb, "--help", NULL});
+}
+
+int cli_run_muster(struct cli *c, char *const *argv)
+{
+	return run_to_end(c, "/proc/self/exe", argv);
 }

@@ -6,7 +6,8 @@
 
 /* Becomes the program muster-history VERB WORDS. Returns only when that cannot be started. */
 int cli_exec_history(struct cli *c, const char *verb, size_t count, char **words);
-/* Calls RUN, which may execute muster-history, in a child process, and returns its exit code. C must not be connected. */
-int muster_in_child(struct cli *c, int (*run)(struct cli *c, size_t count, char **words), size_t count, char **words);
+/* These two run a child process to its end, and return its exit code. ARGV begins with "muster" and ends with NULL. */
+int cli_print_history_help(struct cli *c, const char *verb);
+int cli_run_muster(struct cli *c, char *const *argv);
 
 #endif

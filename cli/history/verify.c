@@ -15,7 +15,6 @@
 #include "cli/client/pages.h"
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
-#include "cli/history/analysis.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
 #include "proto/schema/reply.h"
@@ -99,7 +98,8 @@ static bool digests_agree(struct cli *c, const struct told *t)
 		for (unsigned k = 0; k < i; k++) {
 			const Mu__DigestReply *a = t[k].digest, *b = t[i].digest;
 
-			if (!a || !b || a->pos != b->pos || (same_bytes(a->digest, b->digest) && same_bytes(a->chain, b->chain)))
+			if (!a || !b || a->pos != b->pos ||
+			    (same_bytes(a->digest, b->digest) && same_bytes(a->chain, b->chain)))
 				continue;
 			cli_error(c, "controllers %s and %s differ at @%" PRIu64, c->conf.controller[k].name,
 				  c->conf.controller[i].name, a->pos);
@@ -159,42 +159,45 @@ int muster_digest(struct cli *c, size_t count, char **words)
 	return show_digests(c, json, false);
 }
 
-/* ---- verify: each check gets no word, or a directory ---- */
+/* ---- verify: each check gets a directory, or NULL for the running cluster ---- */
 
-static int check_chain(struct cli *c, size_t count, char **words)
+static int stop_reading(void *arg, const Mu__LogReply *log, uint64_t from, struct mu_err *err)
 {
-	struct mu_err err = {0};
-	uint64_t end;
+	return MUSTER_PAGES_ENOUGH;
+}
 
-	if (count)
-		return muster_history(c, "log", 2, (char *[]){"verify", words[0]});
-	if (muster_log_end(c, &end, &err) == MU_EPERM) {
+static int check_chain(struct cli *c, char *dir)
+{
+	struct muster_pages first_entry = {.cli = c, .from = 1, .to = 1, .page = stop_reading};
+	struct mu_err err = {0};
+
+	if (!dir && muster_pages_read(&first_entry, &err) == MU_EPERM) {
 		printf("only root and SlurmUser can read the log itself\n");
 		return CHECK_SKIPPED;
 	}
-	return muster_log(c, 1, (char *[]){"verify"});
+	return cli_run_muster(c, (char *[]){"muster", "log", "verify", dir, NULL});
 }
 
-static int check_state(struct cli *c, size_t count, char **words)
+static int check_state(struct cli *c, char *dir)
 {
-	return muster_analysis(c, "replay", count, words);
+	return cli_run_muster(c, (char *[]){"muster", "replay", dir, NULL});
 }
 
-static int check_decisions(struct cli *c, size_t count, char **words)
+static int check_decisions(struct cli *c, char *dir)
 {
-	return muster_analysis(c, "audit", count + 1, (char *[]){"replay", count ? words[0] : NULL});
+	return cli_run_muster(c, (char *[]){"muster", "audit", "replay", dir, NULL});
 }
 
-static int check_replicas(struct cli *c, size_t count, char **words)
+static int check_replicas(struct cli *c, char *dir)
 {
 	return show_digests(c, false, true);
 }
 
-static int run_checks(struct cli *c, size_t count, char **words)
+static int run_checks(struct cli *c, char *dir)
 {
 	static const struct {
 		const char *name;
-		int (*run)(struct cli *c, size_t count, char **words);
+		int (*run)(struct cli *c, char *dir);
 		bool needs_cluster;
 	} checks[] = {{"Hash chain", check_chain, false},
 		      {"State digests", check_state, false},
@@ -203,10 +206,10 @@ static int run_checks(struct cli *c, size_t count, char **words)
 	unsigned passed = 0, failed = 0, skipped = 0;
 
 	for (size_t i = 0; i < sizeof checks / sizeof *checks; i++) {
-		if (count && checks[i].needs_cluster)
+		if (dir && checks[i].needs_cluster)
 			continue;
 		printf("%s:\n", checks[i].name);
-		int code = muster_in_child(c, checks[i].run, count, words);
+		int code = checks[i].run(c, dir);
 
 		if (code == CHECK_SKIPPED)
 			skipped++;
@@ -243,5 +246,5 @@ int muster_verify(struct cli *c, size_t count, char **words)
 	}
 	if (is_file)
 		return muster_history(c, "capture", 2, (char *[]){"check", words[0]});
-	return run_checks(c, (size_t)left, words);
+	return run_checks(c, left ? words[0] : NULL);
 }
