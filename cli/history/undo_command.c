@@ -16,8 +16,8 @@ enum { SAME_COMMAND_USEC = 2000000, NEXT_PART_USEC = 15000000 };
 
 bool undo_is_cancellation(const Mu__Event *e)
 {
-	return e->kind_case == MU__EVENT__KIND_JOB_SIGNAL && !e->job_signal->signal && !e->job_signal->has_step &&
-	       e->author;
+	return e->kind_case == MU__EVENT__KIND_JOB_SIGNAL && !e->job_signal->signal &&
+	       !e->job_signal->has_step && e->author;
 }
 
 int64_t undo_command_gap_usec(const Mu__JobSignal *last)
@@ -30,7 +30,8 @@ bool undo_continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next
 {
 	size_t count = last->n_job + last->n_some;
 
-	return count == MU_SIGNAL_IDS_MAX || count == MU_SIGNAL_IDS_PER_PART || (!last->n_some && !next->n_job);
+	return count == MU_SIGNAL_IDS_MAX || count == MU_SIGNAL_IDS_PER_PART ||
+	       (!last->n_some && !next->n_job);
 }
 
 /* Reads the events of STREAM from the time FROM_USEC on. */
@@ -62,7 +63,8 @@ static int take_cancellation(void *arg, const Mu__EventRow *row, struct mu_err *
 	if (!undo_is_cancellation(row->event) || row->code || row->event->author->uid != l->uid)
 		return 0;
 	struct request next = {row->pos, row->part, row->time_usec, *row->event->job_signal};
-	bool in_time = l->previous.pos && next.time_usec <= l->previous.time_usec + undo_command_gap_usec(&l->previous.counts);
+	bool in_time = l->previous.pos &&
+		       next.time_usec <= l->previous.time_usec + undo_command_gap_usec(&l->previous.counts);
 
 	if (!in_time || !undo_continues_command(&l->previous.counts, &next.counts))
 		l->first = next;
@@ -76,7 +78,8 @@ int undo_find_first_request(struct undo *u, struct mu_err *err)
 
 	for (;;) {
 		struct look_back l = {.uid = u->event->author->uid, .target = first, .first = first};
-		struct event_stream stream = {.cli = u->c, .to = first.pos, .event = take_cancellation, .arg = &l};
+		struct event_stream stream = {
+		    .cli = u->c, .to = first.pos, .event = take_cancellation, .arg = &l};
 		int rc = read_since(&stream, first.time_usec - NEXT_PART_USEC, err);
 
 		if (rc)
@@ -112,7 +115,8 @@ static int take_own_action(void *arg, const Mu__EventRow *row, struct mu_err *er
 {
 	struct undo *u = arg;
 	const Mu__Author *author = row->event->author;
-	bool own = author && author->uid == cli_uid() && !author->node && !undo_same(author->verifier, "controller");
+	bool own =
+	    author && author->uid == cli_uid() && !author->node && !undo_same(author->verifier, "controller");
 
 	if (own && !row->code && !row->event->undoes && can_be_undone(row->event)) {
 		u->pos = row->pos;
@@ -133,8 +137,9 @@ int undo_find_last(struct undo *u, struct mu_err *err)
 		if (rc || u->pos)
 			return rc;
 	}
-	return mu_fail(err, MU_ENOENT,
-		       "you did nothing in the last 24 hours that can be undone; muster events shows earlier positions");
+	return mu_fail(
+	    err, MU_ENOENT,
+	    "you did nothing in the last 24 hours that can be undone; muster events shows earlier positions");
 }
 
 /* ---- updates of several jobs ---- */
@@ -155,15 +160,15 @@ static int take_update(void *arg, const Mu__EventRow *row, struct mu_err *err)
 
 	if (row->time_usec > s->u->time_usec + SAME_COMMAND_USEC)
 		return EVENT_STREAM_STOP;
-	if (e->kind_case != MU__EVENT__KIND_JOB_UPDATE || row->code || e->undoes || !e->job_update->spec || !e->author ||
-	    e->author->uid != own->author->uid || e->job_update->job == own->job_update->job)
+	if (e->kind_case != MU__EVENT__KIND_JOB_UPDATE || row->code || e->undoes || !e->job_update->spec ||
+	    !e->author || e->author->uid != own->author->uid || e->job_update->job == own->job_update->job)
 		return 0;
 	mu_pb_pack(&e->job_update->spec->base, &change);
 	if (change.len != s->change.len || memcmp(change.data, s->change.data, change.len) != 0)
 		return 0;
 	if (s->count++ < NAMED_MAX)
-		mu_buf_printf(&s->text, "%sjob %u (@%" PRIu64 ".%u)", s->text.len ? ", " : "", e->job_update->job, row->pos,
-			      row->part);
+		mu_buf_printf(&s->text, "%sjob %u (@%" PRIu64 ".%u)", s->text.len ? ", " : "",
+			      e->job_update->job, row->pos, row->part);
 	else if (s->count == NAMED_MAX + 1)
 		mu_buf_str(&s->text, " and more");
 	return 0;

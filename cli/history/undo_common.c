@@ -120,7 +120,8 @@ void undo_list(struct mu_buf *text, const char *word)
 	mu_buf_printf(text, "%s%s", text->len ? ", " : "", word);
 }
 
-static struct settings setting_of_field(struct undo *u, const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f)
+static struct settings setting_of_field(struct undo *u, const ProtobufCMessage *m,
+					const ProtobufCFieldDescriptor *f)
 {
 	ProtobufCMessage *only = mu_arena_alloc(&u->c->arena, m->descriptor->sizeof_message);
 
@@ -130,8 +131,8 @@ static struct settings setting_of_field(struct undo *u, const ProtobufCMessage *
 	return settings_of(u, only, "");
 }
 
-void undo_list_change(struct undo *u, struct mu_buf *text, const ProtobufCMessage *from, const ProtobufCMessage *to,
-		      const ProtobufCFieldDescriptor *f)
+void undo_list_change(struct undo *u, struct mu_buf *text, const ProtobufCMessage *from,
+		      const ProtobufCMessage *to, const ProtobufCFieldDescriptor *f)
 {
 	struct settings old = setting_of_field(u, from, f), restored = setting_of_field(u, to, f);
 	struct settings changes = settings_changes(&old, &restored);

@@ -15,7 +15,8 @@ static void add_task(void *tasks, const Mu__JobRow *task)
 }
 
 /* Prints the tasks of ARRAY among ROWS that have STATE, or with RESTARTED those that have run more than once. */
-static void print_tasks(struct cli *c, uint32_t array, void *const *rows, size_t count, uint32_t state, bool restarted)
+static void print_tasks(struct cli *c, uint32_t array, void *const *rows, size_t count, uint32_t state,
+			bool restarted)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits tasks = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
@@ -29,8 +30,9 @@ static void print_tasks(struct cli *c, uint32_t array, void *const *rows, size_t
 	if (!mu_bits_count(&tasks))
 		return;
 	mu_array_print(&tasks, 0, &list);
-	fprintf(c->out, "  %u %s: %u_[%.*s%s]\n", mu_bits_count(&tasks), restarted ? "restarted" : mu_job_state_long(state),
-		array, LIST_CHARS_MAX, (const char *)list.data, list.len > LIST_CHARS_MAX ? "..." : "");
+	fprintf(c->out, "  %u %s: %u_[%.*s%s]\n", mu_bits_count(&tasks),
+		restarted ? "restarted" : mu_job_state_long(state), array, LIST_CHARS_MAX,
+		(const char *)list.data, list.len > LIST_CHARS_MAX ? "..." : "");
 }
 
 int why_print_array(struct cli *c, const Mu__JobRow *job, struct mu_err *err)
@@ -52,11 +54,12 @@ int why_print_array(struct cli *c, const Mu__JobRow *job, struct mu_err *err)
 		if (((const Mu__HistRow *)rows[i])->job)
 			mu_bits_set(&states, ((const Mu__HistRow *)rows[i])->job->state & UINT8_MAX);
 	fprintf(c->out, "The tasks of array %u:\n", job->array_job);
-	for (uint32_t state = mu_bits_next(&states, 0); state != UINT32_MAX; state = mu_bits_next(&states, state + 1))
+	for (uint32_t state = mu_bits_next(&states, 0); state != UINT32_MAX;
+	     state = mu_bits_next(&states, state + 1))
 		print_tasks(c, job->array_job, rows, count, state, false);
 	print_tasks(c, job->array_job, rows, count, 0, true);
 	cli_job_name(job, &name);
-	fprintf(c->out, "The rest is about %s alone; muster why %u_INDEX explains another task.\n\n", (const char *)name.data,
-		job->array_job);
+	fprintf(c->out, "The rest is about %s alone; muster why %u_INDEX explains another task.\n\n",
+		(const char *)name.data, job->array_job);
 	return 0;
 }

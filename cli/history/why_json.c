@@ -83,7 +83,8 @@ static void print_suspension(const Mu__WhyRow *why, bool by_person, struct mu_bu
 		mu_buf_str(out, " by the scheduler, and goes on when its CPUs are free again");
 		return;
 	}
-	mu_buf_printf(out, " by preemption for job %u, and goes on when its CPUs are free again", why->job->preempted_by);
+	mu_buf_printf(out, " by preemption for job %u, and goes on when its CPUs are free again",
+		      why->job->preempted_by);
 	mu_date_print(why->resume_usec, &cli_zone, until);
 	if (why->resume_usec)
 		mu_buf_printf(out, "; that job may run until %s", until);
@@ -97,7 +98,8 @@ void why_stop(const Mu__WhyRow *why, struct mu_buf *out)
 
 	if (!by || !by->event)
 		return;
-	bool by_person = mu_why_is_request(by) && by->event == (suspended ? MU__EVENT__KIND_JOB_SUSPEND : MU__EVENT__KIND_JOB_SIGNAL);
+	bool by_person = mu_why_is_request(by) &&
+			 by->event == (suspended ? MU__EVENT__KIND_JOB_SUSPEND : MU__EVENT__KIND_JOB_SIGNAL);
 
 	mu_date_print(by->time_usec, &cli_zone, when);
 	mu_buf_printf(out, "It was %s at %s", suspended ? "suspended" : "cancelled", when);

@@ -169,7 +169,8 @@ def test_compat_commands(t):
     # Controllers of 0.2.0 sent no job with a dependency, so its commands printed no such line.
     expected = [re.sub(r"(It depends on .*\n) +job .*\n", r"\1", text) for text in texts(released)]
     check("free resources for one of its tasks (1 lacks CPUs)" in expected[0], "the scene has no busy node: %s", expected[0])
-    check(texts()[0].startswith("Job %d waits for" % jobs[0]) and "metrics" in statistics(), "the default is not that of 0.3.0")
+    check(texts()[0].startswith("Job %d is expected to start" % jobs[0]) and "metrics" in statistics(),
+          "the old formats are the default")
     reconfigure(c, "SlurmctldParameters=compat_why_text,compat_stats_json").ok()
     equal(texts(), expected, "muster why")
     equal({tuple(metric) for metric in statistics()}, {("name", "labels", "value")}, "the members of the statistics")

@@ -52,13 +52,14 @@ def test_obstacles(t):
         return json.loads(c.run("muster", "why", job, "--json=2", user=USER).ok().out)
     c.run("scontrol", "update", "nodename=n3", "state=drain", "reason=fan").ok()
     named = c.sbatch("-w", "n3", "-t5", "--wrap", "true", user=USER)
-    has(c.run("muster", "why", named).ok().out, "1 obstacle:\n", "The only node that it may use is out of service: n3.", '"fan" by root')
+    has(c.run("muster", "why", named).ok().out, "has no expected start.", "The only node that it may use is out of service: n3.", '"fan" by root')
     c.run("scontrol", "create", "reservation", "reservationname=patch", "starttime=now+1hour", "duration=60", "nodes=n[1-2]", "users=root",
           "flags=maint").ok()
     long = c.sbatch("-x", "n3", "-t120", "--wrap", "true", user=USER)
     said = c.run("muster", "why", long, user=USER).ok().out
-    has(said, "1 obstacle:\n", "Maintenance reservation patch has n[1-2] from 20", "would not finish before that")
-    check("n3" not in said and "never" not in said, "it names what is not in the way: %s", said)
+    has(said, "is expected to start at ", "Maintenance reservation patch has n[1-2] from 20", "would not finish before that")
+    has(said, "with --exclude=n3.", "3 idle nodes: 1 is ruled out by its node list; 2 are reserved.")
+    check("out of service" not in said and "never" not in said, "it names what is not in the way: %s", said)
     four = c.sbatch("-n2", "-t30", "--begin=now+10minutes", "-d", "afterok:%d" % named, "--wrap", "true", user=USER)
     c.run("scontrol", "update", "partitionname=debug", "maxtime=20").ok()
     c.run("sacctmgr", "-i", "modify", "account", "lab", "set", "grptres=cpu=1").ok()
@@ -67,7 +68,7 @@ def test_obstacles(t):
           [("PartitionTimeLimit", True), ("AssocGrpCpuLimit", True), ("Dependency", False), ("BeginTime", False)], "the obstacles")
     equal((answer["never"], answer["obstacles"][2]["depends_on"], answer["obstacles"][1]["limit"]["owner"]),
           (True, named, "lab"), "their details")
-    has(c.run("muster", "why", four).ok().out, "It can never start", "is 1; this job alone requests 2.")
+    has(c.run("muster", "why", four).ok().out, "can never start", "is 1 CPU; this job alone requests 2.")
     reconfigure(c, "PrivateData=reservations")
     said = c.run("muster", "why", long, user=USER).ok().out
     check("A reservation that you cannot view" in said and "patch" not in said, "a private reservation is shown as %r", said)

@@ -43,7 +43,7 @@ def test_job_ids_wrap(t):
     equal(sacct(c, "-X", "-Snow-1hour", "--name=first,second", "-ojobid,jobname"), ["10|first", "10|second"], "a listing by time")
     events = c.run("muster", "events", "10", user=USER).ok().out
     check("second" in events and "first" not in events and "old-step" not in events, "the job's events:\n%s", events)
-    life = c.run("muster", "why", "10").ok().out
+    life = c.run("muster", "why", "10", "--verbose").ok().out
     check("submitted by " + USER in life and "root" not in life, "the job's history:\n%s", life)
 
     # The dependency is on the second job 10, and the tasks get IDs below their array's.

@@ -77,7 +77,7 @@ def follow_wait(b, c, blocker, waiter):
     equal(b.texts("#job-name"), [MARKUP], "a name with markup")
     b.screenshot("job")
     b.click("#decision a")
-    position = re.search(r"decided in scheduling cycle \d+, (@\d+)", c.run("muster", "why", waiter).ok().out)[1]
+    position = re.search(r"decided in scheduling cycle \d+, (@\d+)", c.run("muster", "why", waiter, "--verbose").ok().out)[1]
     b.wait_for("main", "Event " + position, "job %d" % waiter, MARKUP)
     check_layout(b, "event")
     b.driver.back()

@@ -189,7 +189,7 @@ def test_undo(t):
     was = qos()
     c.run("sacctmgr", "-i", "modify", "qos", "normal", "set", "MaxJobsPerUser=3", "Priority=5", "MaxTRESPerJob=cpu=2").ok()
     check(qos() != was, "the QOS is as it was")
-    undo(c, last(c, "accounts_changed"), "QOS normal", "MaxJobsPerUser", "MaxTRES", "priority")
+    undo(c, last(c, "accounts_changed"), "QOS normal", "MaxJobsPerUser: 3 -> none", "MaxTRES: cpu=2 -> ", "Priority: 5 -> 0")
     equal(qos(), was, "the QOS after the undo")
     path = os.path.join(c.dir, "muster.conf")
     text = open(path).read()
@@ -250,7 +250,7 @@ def test_undo_accounts(t):
         equal(shown(), was, "after %s and %s" % (line, steps))
     job = c.sbatch("-H", "-t10", "--wrap", "true")
     c.run("scontrol", "update", "jobid=%d" % job, "timelimit+=40", "comment=oops", "numcpus=2").ok()
-    undo(c, last(c, "job_update"), "time_limit_sec", "comment")
+    undo(c, last(c, "job_update"), "TimeLimit: 00:50:00 -> 00:10:00", "Comment: oops -> (not set)")
     equal(c.run("squeue", "-ho", "%l %k %C").ok().out, "10:00 (null) 1\n", "the job")
 
 
@@ -272,7 +272,8 @@ def test_whatif_pending(t):
                           ("account:lab:GrpJobs=many", "many")):
         c.run("muster", "whatif", "--from", "@1", "--set", word).refused(message)
     text = c.run("muster", "why", "%d_[2-3]" % array).ok().out
-    check(text.startswith("Job %d_[2-3] waits: the limit GrpJobs" % array) and "job %d_1 (" % array in text, "why says %s", text)
+    check(text.startswith("The next task of job %d_[2-3] " % array) and "The limit GrpJobs" in text and "job %d_1 (" % array in text,
+          "why says %s", text)
     second = int(time.time()) + 1
     wait_until("the next second", 10, lambda: time.time() > second)
     for moment in (second, time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))):

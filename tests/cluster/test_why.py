@@ -22,7 +22,7 @@ def test_why(t):
     long = c.sbatch("-n1", "-t40", "--wrap", "sleep 300")
     gap = c.sbatch("-n1", "-t10", "--wrap", "sleep 1")
     wait_until("the reasons are decided", 20, lambda: reason(c, whole) == "Resources" and reason(c, long) == "Priority")
-    said = c.run("muster", "why", whole).ok().out
+    said = c.run("muster", "why", whole, "--verbose").ok().out
     for piece in ("is pending: Resources.", "It requests 2 nodes", "  - Resources: ", "job %d (root, 4 CPUs" % first, "planned to start at", "decided in scheduling cycle "):
         check(piece in said, "muster why says %r, without %r", said, piece)
     for words in (("why", "-v"), ("-v", "why")):
@@ -34,10 +34,10 @@ def test_why(t):
     check(spans[1]["by"]["event"] == 70 and spans[1]["by"]["pos"] > spans[0]["by"]["pos"], "its second span rests on %s", spans[1]["by"])
     # One minute more than the gap is what the long one asked too much.
     equal([(h["what"], h["to"]) for h in why(c, long, "--what-would-help")["help"]][0][0], "TimeLimit", "what would help the long one")
-    said = c.run("muster", "why", long, "--what-would-help").ok().out
+    said = c.run("muster", "why", long, "--what-would-help", "--verbose").ok().out
     check("TimeLimit=00:" in said and "simulated from @" in said, "it says %r", said)
     c.wait_ended(gap)
-    said = c.run("muster", "why", long, "--before", str(gap)).ok().out
+    said = c.run("muster", "why", long, "--before", str(gap), "--verbose").ok().out
     check("was backfilled" in said and "Job %s      " % gap in said, "the gap is told as %r", said)
     equal(c.run("muster", "why", 99).code, 1, "why of an unknown job")
     # The spans add up to the wait; the same is said of that moment later.
@@ -86,7 +86,7 @@ def test_plan(t):
     array = c.sbatch("--array=0-1%1", "--wrap", "sleep 1")
     c.run("muster", "why", "%d_1" % array).ok()
     wait_until("the second task has a row of its own", 30, lambda: c.run("muster", "wait", "%d_1" % array).code == 0)
-    said = c.run("muster", "why", "%d_1" % array).ok().out
+    said = c.run("muster", "why", "%d_1" % array, "--verbose").ok().out
     check("JobArrayTaskLimit" in said and "submitted by root" in said, "the wait of a task is told as %r", said)
     check("Invalid job id" in c.run("muster", "why", "%d_7" % array).err, "a task that is not there is accepted")
     wait_until("all is over", 20, lambda: not c.run("squeue", "-h").ok().out)

@@ -1,0 +1,70 @@
+"""Who stopped a job, the tasks of an array, the undo of a whole command, and the help of muster's commands."""
+import re
+
+from harness import USER, check, equal, test, wait_until
+from test_explain import OPERATOR, has, wait_running, with_roles
+
+
+@test()
+def test_why_names_authors(t):
+    c = with_roles(t, controllers=1, nodes=1, cpus=4, settings={"KillWait": "1"})
+
+    def why(*words):
+        text = c.run("muster", "why", *words, user=USER).ok().out
+        check("--as-of" in words or not re.search(r"@\d|None|uid|4294967", text), "internal names in %r", text)
+        return text
+    running = c.sbatch("--exclusive", "-t60", "--wrap", "sleep 300", user=USER)
+    wait_running(c, running)
+    wide, job = [c.sbatch("--exclusive", "-t300", "--wrap", "true", user=USER) for _ in range(2)]
+    wait_until("the reason", 30, lambda: "is behind job %d" % wide in why(job))
+    has(why(job).splitlines()[0], "Job %d is expected to start at " % job, "held by job %d, and" % running)
+    has(why(job, "--as-of"), "As of @")
+    c.run("scontrol", "hold", job, user=OPERATOR).ok()
+    has(why(job), "has no expected start. It was held by %s at " % OPERATOR)
+    c.run("scancel", job, wide).ok()
+    check(re.search(r"It was cancelled at \S+ by root\.", why(job)), "the canceller is missing: %s", why(job))
+    c.run("scontrol", "suspend", running).ok()
+    has(why(running), "It was suspended at ", " by root, and goes on after scontrol resume.")
+    c.run("scancel", running).ok()
+    array = c.sbatch("-a0-2", "--wrap", "test $SLURM_ARRAY_TASK_ID != 1", user=USER)
+    wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
+    has(why(array), "1 FAILED: %d_[1]" % array, "2 COMPLETED: %d_[0,2]" % array, "The rest is about %d_2 alone" % array)
+
+
+@test(prolog=False)
+def test_undo_whole_command(t):
+    c = with_roles(t, controllers=1, nodes=1)
+    c.run("muster", "undo", "--last", "--plan", user=USER).refused("nothing in the last 24 hours")
+    for options in (["-a0-3"], [], []):
+        c.sbatch("-H", *options, "--wrap", "true", user=USER)
+    c.run("scancel", "-u", USER, user=USER).ok()
+    places = [line.split()[0] for line in c.run("muster", "events", "--kind", "job_signal").ok().out.splitlines()]
+    equal(len(places), 2, "the events of one scancel")
+    equal(c.run("muster", "undo", places[1], "--plan").ok().out.count("would:"), 3, "the jobs restored from its last event")
+    c.run("muster", "undo", "--last", "--apply", user=USER).ok()
+    equal(len(c.run("squeue", "-hr").ok().out.splitlines()), 6, "the restored tasks and jobs")
+    job = c.sbatch("-H", "-t30", "--wrap", "true")
+    c.run("scontrol", "update", "jobid=%d" % job, "timelimit=10").ok()
+    has(c.run("muster", "undo", "--last", "--plan").ok().out, "would: job %d: TimeLimit: 00:10:00 -> 00:30:00" % job)
+    for gpus in (8, 4):
+        c.run("sacctmgr", "-i", "modify", "account", "lab", "set", "grptres=cpu=%d" % gpus).ok()
+    said = c.run("muster", "undo", "--last", "--apply").ok().out
+    has(said, "GrpTRES: cpu=4 -> cpu=8")
+    has(c.run("muster", "audit", "acts").ok().out.splitlines()[-1], "(undo of %s)" % said.split(".")[0])
+    has(c.run("scontrol", "top", job).err, " for job %d: " % job)
+    c.run("scancel", job).ok()
+    c.run("scancel", "-u", USER).ok()
+
+
+@test(prolog=False)
+def test_help_and_verify(t):
+    c = with_roles(t, controllers=1, nodes=1)
+    verbs = re.findall(r"^  (\w+) ", c.run("muster", "--help").ok().out.partition("Commands:")[2], re.M)
+    equal(verbs[0], "why", "the first command")
+    for verb in verbs:
+        has(c.run("muster", verb, "--help").ok().out, "Examples:\n  muster " + verb)
+    has(c.run("muster", "why", "--help").out, "--before OTHER\n            Explain why job OTHER started first")
+    c.wait_ended(c.sbatch("--wrap", "true"))
+    has(c.run("muster", "verify").ok().out, "all equal", "4 checks passed, 0 failed, 0 skipped.")
+    has(c.run("muster", "verify", user=OPERATOR).ok().out, "3 checks passed, 0 failed, 1 skipped.")
+    equal(c.run("muster", "verify", c.home).code, 1, "the exit code for a directory without a history")
