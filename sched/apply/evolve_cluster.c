@@ -138,12 +138,15 @@ static void initial_state(const struct sch_state *st, Mu__NodeRow *row, const Mu
 		sch__reason_set(st, row, MU__REASON_KIND__OTHER, c->reason, "root");
 }
 
-/* Whether applying C to N would change nothing but its labels. A node that had jobs when C came has not got its new
- * inventory yet. */
-static bool has_hardware_of(const struct sch_state *st, const struct sch_node *n, const Mu__NodeConf *c)
+/* A node that had jobs when its configuration came has not got its new inventory yet. For any other this changes no
+ * row, and inventory_level only saves the time. That field is in no row, so no charge or deferral may depend on it. */
+static void refresh_inventory(struct sch_state *st, struct sch_node *n)
 {
-	bool has_inventory = n->hold_count || n->inventory_level == st->cluster->level;
-	return has_inventory && n->row->conf && sch__same_but_labels(n->row->conf, c, &st->scratch->row);
+	if (n->hold_count || n->inventory_level == st->cluster->level)
+		return;
+	sch__node_unclass(st, n);
+	sch__inventory_set(st, n, NULL);
+	sch__touch(st, &n->rec);
 }
 
 static void set_order(struct sch_state *st, struct sch_node *n, uint32_t order)
@@ -158,16 +161,14 @@ static void set_order(struct sch_state *st, struct sch_node *n, uint32_t order)
 static struct sch_node *set_node(struct sch_state *st, const Mu__NodeConf *c, uint32_t order, bool *deferred)
 {
 	struct sch_node *n = sch__node_near(st, c->name, order);
-	if (n && has_hardware_of(st, n, c)) {
-		bool changes = !sch__same_labels(n->row->conf, c);
-		if (changes && !sch__work_left(st)) {
+	bool same_hardware = n && n->row->conf && sch__same_but_labels(n->row->conf, c, &st->scratch->row);
+	bool same_labels = same_hardware && sch__same_labels(n->row->conf, c);
+	if (same_labels || (same_hardware && !sch__work_left(st))) {
+		if (!same_labels)
 			*deferred = true;
-			changes = false;
-		}
-		if (!changes) {
-			set_order(st, n, order);
-			return n;
-		}
+		set_order(st, n, order);
+		refresh_inventory(st, n);
+		return n;
 	}
 	sch__work_spend(st, SCH_COST_CHANGE);
 	Mu__NodeConf *conf = sch__copy_message(&c->base);

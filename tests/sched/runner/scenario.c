@@ -356,7 +356,7 @@ static bool act_reconfigure(struct story *s, char **word)
 		set->config->controller[0]->name = (char *)"c2";
 		SET(set, add_controllers, 1);
 	}
-	return set->config && story_ask(s, e);
+	return set->config && story_ask_with_reload(s, e);
 }
 
 /* ---- jobs ---- */

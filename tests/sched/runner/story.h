@@ -44,6 +44,8 @@ bool story_ask(struct story *s, Mu__Event *e);
 uint32_t story_job(struct story *s, const char *name); /* 12, or of 12_3 the id of its own; 0: none */
 /* work_words.c */
 bool act_slices(struct story *s, char **word);
+/* As story_ask. The event must have the same effect on a controller that has just restarted. */
+bool story_ask_with_reload(struct story *s, Mu__Event *e);
 /* account_words.c */
 bool act_account(struct story *s, char **word);
 bool act_user(struct story *s, char **word);
