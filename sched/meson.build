@@ -41,7 +41,7 @@ sched_src = files(
     'state/recovery.c', 'state/resv.c', 'state/resv_overlap.c', 'state/resv_summary.c',
     'state/room.c', 'state/rows.c', 'state/rows_job.c', 'state/share.c',
     'state/suspects.c', 'state/tally.c', 'state/topology.c', 'state/user_load.c', 'state/work.c',
-    'apply/work_slices.c', 'job/targets.c', 'job/job_refusals.c', 'apply/node_labels.c', 'state/submit_groups.c',
+    'apply/work_slices.c', 'job/targets.c', 'apply/job_refusals.c', 'apply/node_labels.c', 'state/submit_groups.c',
   )
 sched_lib = static_library('mu_sched', sched_src,
   c_args: cc.get_supported_arguments('-mgeneral-regs-only'),

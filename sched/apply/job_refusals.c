@@ -1,4 +1,4 @@
-/* sched/job/job_refusals.c: see sched/job_refusals.h. */
+/* sched/apply/job_refusals.c: see sched/job_refusals.h. */
 #include "sched/job_refusals.h"
 
 #include "proto/schema/event_type.h"
