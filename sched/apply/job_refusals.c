@@ -2,10 +2,13 @@
 #include "sched/job_refusals.h"
 
 #include "proto/schema/event_type.h"
+#include "sched/apply/admit.h"
+#include "sched/apply/answers.h"
 #include "sched/job/evolve_job.h"
 #include "sched/record/handlers.h"
 #include "sched/state/account.h"
 #include "sched/state/array.h"
+#include "sched/state/work.h"
 
 static bool has_job_check(const Mu__Event *event)
 {
@@ -43,11 +46,17 @@ size_t sch_job_refusals(const struct sch_state *st, const Mu__Event *event, stru
 
 	if (name_count < 2)
 		return 0;
+	/* A request that is sent again would be refused because of its own effect. */
+	if (sch__answer_find(st, event->request) || sch__work_of_request(st, event->request))
+		return 0;
+	Mu__Author author = *event->author;
+
+	author.operator_ = sch__operates(st, event);
 	/* The checks share their argument with the handlers, but only read the state. */
 	struct sch_ev ev = {.st = (struct sch_state *)st,
 			    .now = sch_now_usec(st),
 			    .event = event,
-			    .author = event->author,
+			    .author = &author,
 			    .arena = arena};
 	Mu__JobVerdict **verdicts = mu_arena_alloc(arena, name_count * sizeof(Mu__JobVerdict *));
 

@@ -13,6 +13,7 @@ from wire import field, fields, one
 
 SUBMIT, KILL, QUERY, WAIT, REPORT = 10, 11, 20, 23, 42
 JOBS, CONFIG = 1, 5
+VERDICT = 9
 SCRIPT, ENVIRONMENT = 61, 62
 ELIMIT, EPERM = -7, -17
 
@@ -89,6 +90,21 @@ def test_operator_by_row(t):
         equal(c.run("squeue", "-ho", "%i", user=user).out.split(), jobs, "jobs for " + user)
         equal(c.run("sinfo", "-ho", "%R", user=user).out.split(), partitions, "partitions for " + user)
     c.sbatch("-H", "--wrap", "true", user="nobody")
+
+
+@test(build="plain")
+def test_no_false_refusals(t):
+    """A request for several jobs reports no refusal to an operator by AdminLevel, nor when it is sent again."""
+    c = t.cluster(controllers=1, nodes=1)
+    c.run("sacctmgr", "-i", "add", "user", "daemon", "account=root", "adminlevel=operator").ok()
+    jobs = [c.sbatch("-H", "--wrap", "true") for _ in range(4)]
+    equal(c.run("scancel", *jobs[:2], user="daemon").ok().err, "", "messages of the operator's scancel")
+    request_id = field(1, field(1, time.time_ns() // 1000) + field(2, os.urandom(16)))
+    kill = field(KILL, field(1, b"".join(field(1, int(job)) for job in jobs[2:])))
+    for attempt in ("first", "second"):
+        reply = wire.request(c.socket("c1"), request_id + kill)
+        equal((one(reply, 1), one(reply, VERDICT, b"")), (0, b""), "code and refusals of the %s reply" % attempt)
+    equal(c.run("squeue", "-ho", "%i").out, "", "jobs that are left")
 
 
 @test()
