@@ -58,7 +58,14 @@ def test_disk_full(t):
             return "MiB free, less than" in log.read()
     # Until the last one has, the leadership may pass to a controller that still accepts jobs.
     wait_until("every controller to notice", 30, lambda: all(map(has_noticed, c.controllers())))
-    refused = c.run("sbatch", "-H", "--wrap", "true", timeout=20).refused("Batch job submission failed", "No space left on the controller's disk")
+
+    def definite_refusal():
+        # The leader learns of the other disks a moment later, and may hand over once more. A request that crosses
+        # the handover is told that its outcome is unknown.
+        result = c.run("sbatch", "-H", "-J", "refused", "--wrap", "true", timeout=20).refused("Batch job submission failed")
+        return None if "Outcome unknown" in result.err else result
+    refused = wait_until("a refusal from a settled leader", 30, definite_refusal).refused("No space left on the controller's disk")
+    equal(c.run("squeue", "-h", "-n", "refused").ok().out, "", "jobs accepted while all disks are full")
     t.say("refused with: %s", refused.err.strip())
     before = wire.digest(c.socket(c.leader()))[0]
     c.run("scancel", waiting, user=USER).ok()
