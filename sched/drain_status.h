@@ -10,7 +10,8 @@ struct sch_drain_status {
 	const char *node;  /* one of those, valid until the next event; NULL: none */
 	uint32_t job;	   /* that failed there */
 
-	uint32_t temporary, suspect; /* nodes whose drain ends by itself; nodes in service that are chosen last */
+	uint32_t temporary,
+	    suspect; /* nodes whose drain ends by itself; nodes in service that are chosen last */
 	const char *temporary_node, *suspect_node; /* one of each, as NODE */
 	uint32_t suspect_job;
 };

@@ -49,7 +49,8 @@ const char *scontrol_job_refusal(struct scontrol *s, uint32_t job, int code, con
 	return code == MU_EJOBID || !text || !*text ? mu_strerror(code) : text;
 }
 
-void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text, const char *refusal)
+void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text,
+				const char *refusal)
 {
 	const char *standard = mu_strerror(code);
 	size_t len = strlen(standard);

@@ -63,7 +63,8 @@ static bool is_below(ProtobufCBinaryData path, const char *directory)
 const char *step_kill_output_mount(struct agent_attempt *t)
 {
 	const Mu__JobSpec *spec = t->order->spec;
-	ProtobufCBinaryData path = spec->std_out.len && spec->std_out.data[0] == '/' ? spec->std_out : spec->work_dir;
+	ProtobufCBinaryData path =
+	    spec->std_out.len && spec->std_out.data[0] == '/' ? spec->std_out : spec->work_dir;
 	FILE *table = path.len ? setmntent("/proc/self/mounts", "re") : NULL;
 	const char *text = "";
 	size_t longest = 0;

@@ -149,8 +149,8 @@ static const char *word_problem(struct conf *c, enum mu_conf_word word, const ch
 			   : mu_arena_printf(c->arena, "\"%.80s\" has no effect; write %s%s", text, row->name,
 					     row->kind == CONF_NUMBER ? "=N" : "");
 	if (row->kind == CONF_STRICT_NUMBER && mu_number_parse("", value, 0, INT32_MAX, &n, NULL))
-		return mu_arena_printf(c->arena, "%.80s is read as the maximum, %d; write 0 for no limit", text,
-				       INT32_MAX);
+		return mu_arena_printf(c->arena, "%.80s is read as the maximum, %d; write 0 for no limit",
+				       text, INT32_MAX);
 	if (word == MU_WORD_SlurmctldParameters_user_write_percent &&
 	    mu_number_parse("", value, 0, 100, &n, NULL))
 		return mu_arena_printf(c->arena, "%.80s sets no limit; write a percentage up to 100", text);

@@ -305,7 +305,8 @@ uint32_t sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 			state = judge_by_evidence(ev, j, n, report);
 		break;
 	case MU_BLAME_JOB_OR_NODE:
-		state = by_evidence ? judge_by_evidence(ev, j, n, report) : charge_job_or_node(ev, j, n, report);
+		state =
+		    by_evidence ? judge_by_evidence(ev, j, n, report) : charge_job_or_node(ev, j, n, report);
 		break;
 	case MU_BLAME_NODE:
 		state = charge_node(ev, j, n, report, failure == MU_FAILURE_PROLOG);
@@ -324,8 +325,8 @@ uint32_t sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 	return state;
 }
 
-const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
-					   const Mu__AttemptEnded *report)
+const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, const struct sch_job *j,
+					   const struct sch_node *n, const Mu__AttemptEnded *report)
 {
 	bool is_current = j->state == JOB_RUNNING && report->attempt == j->attempt;
 

@@ -16,8 +16,8 @@ uint32_t sch__launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_nod
 
 /* REPORT, or a copy with the cause END_LAUNCH_FAILED if the script's process failed before its exec and N may be to
  * blame. Otherwise such a job keeps the exit code of that process. */
-const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
-					   const Mu__AttemptEnded *report);
+const Mu__AttemptEnded *sch__launch_report(struct sch_ev *ev, const struct sch_job *j,
+					   const struct sch_node *n, const Mu__AttemptEnded *report);
 
 /* The run of J has ended as NODE_FAIL, because srun could not reach N. */
 void sch__launch_unreachable(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n);

@@ -207,7 +207,8 @@ static void ended_by_node(struct sch_ev *ev, struct sch_job *j, struct sch_node 
 {
 	enum sch_end_cause cause = reported_cause(ev->st, e);
 	bool lost = cause == SCH_END_NODE_LOST;
-	if (lost && sch__since(ev->st, SCH_LEVEL_BLAME) && sch__shrink_failed(ev, j, sch__alloc_on(j, j->attempt, n)))
+	if (lost && sch__since(ev->st, SCH_LEVEL_BLAME) &&
+	    sch__shrink_failed(ev, j, sch__alloc_on(j, j->attempt, n)))
 		return;
 	record_exit(ev, j, e, JOB_FAILED);
 	if (lost)

@@ -110,7 +110,8 @@ def test_bad_node_network(t):
 def test_srun_ends_with_its_job(t):
     c = t.cluster(controllers=1, nodes=1, gpus=0, settings=SETTINGS)
     c.kill("n1")
-    script = "srun true 2>err & until grep -qs waiting.for.it err; do sleep 0.2; done; scontrol update nodename=n1 state=down reason=off; wait $!"
+    script = ("srun true 2>err & until grep -qs waiting.for.it err; do sleep 0.2; done; "
+              "scontrol update nodename=n1 state=down reason=off; wait $!")
     equal(c.run("sh", "-c", script, cwd=c.home).code, 1, "the exit code of srun")
     check("first node n1 cannot be used: the job ended" in c.read("err"), "srun says: %s", c.read("err"))
     c.start("n1")

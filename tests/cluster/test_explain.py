@@ -52,7 +52,8 @@ def test_obstacles(t):
         return json.loads(c.run("muster", "why", job, "--json=2", user=USER).ok().out)
     c.run("scontrol", "update", "nodename=n3", "state=drain", "reason=fan").ok()
     named = c.sbatch("-w", "n3", "-t5", "--wrap", "true", user=USER)
-    has(c.run("muster", "why", named).ok().out, "has no expected start.", "The only node that it may use is out of service: n3.", '"fan" by root')
+    has(c.run("muster", "why", named).ok().out, "has no expected start.",
+        "The only node that it may use is out of service: n3.", '"fan" by root')
     c.run("scontrol", "create", "reservation", "reservationname=patch", "starttime=now+1hour", "duration=60", "nodes=n[1-2]", "users=root",
           "flags=maint").ok()
     long = c.sbatch("-x", "n3", "-t120", "--wrap", "true", user=USER)

@@ -23,9 +23,10 @@ void ctl_drain_health_check(const struct sch_state *state)
 	else
 		ctl_health_clear(MU_HEALTH_DRAIN_LIMIT);
 	if (status.suspect)
-		ctl_health_raise(MU_HEALTH_NODE_SUSPECT,
-				 "nodes are chosen last because jobs failed there (%u, such as %s with job %u)",
-				 status.suspect, status.suspect_node, status.suspect_job);
+		ctl_health_raise(
+		    MU_HEALTH_NODE_SUSPECT,
+		    "nodes are chosen last because jobs failed there (%u, such as %s with job %u)",
+		    status.suspect, status.suspect_node, status.suspect_job);
 	else
 		ctl_health_clear(MU_HEALTH_NODE_SUSPECT);
 	if (status.temporary)
