@@ -42,6 +42,7 @@ struct agents {
 	const char **names; /* room for the nodes of one job */
 	int64_t heartbeat_usec;
 	uint32_t ticks_in_a_row;
+	bool to_limits;
 };
 
 static struct agents *agents_of(struct story *s)
@@ -96,6 +97,15 @@ void agents_note_changes(struct story *s)
 			mark_stale(all, sch_errand_node(s->h.st, job));
 		}
 	}
+}
+
+void agents_run_to_limits(struct story *s)
+{
+	struct agents *all = agents_of(s);
+
+	all->to_limits = true;
+	for (uint32_t i = 0; i < all->count; i++)
+		all->agent[i].stale = true;
 }
 
 bool agents_have_outage(const struct story *s)
@@ -167,6 +177,9 @@ static struct job_script script_of(const struct story *s, const Mu__AttemptOrder
 {
 	const struct job_script *script = labels_script(s, order->array_job ? order->array_job : order->job);
 
+	if (s->agents->to_limits)
+		return (struct job_script){.run_sec =
+					       order->time_limit_sec < 0 ? INT32_MAX : order->time_limit_sec};
 	return script ? *script : (struct job_script){.run_sec = DEFAULT_RUN_SEC};
 }
 

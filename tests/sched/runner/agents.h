@@ -9,6 +9,8 @@ bool act_elapse(struct story *s, char **word);
 bool act_outage(struct story *s, char **word);
 /* To be called after each entry: finds the agents whose orders it may have changed. */
 void agents_note_changes(struct story *s);
+/* From now on, every script succeeds just as it reaches its time limit. */
+void agents_run_to_limits(struct story *s);
 bool agents_have_outage(const struct story *s);
 void agents_close(struct story *s);
 

@@ -6,6 +6,8 @@
 #include "proto/value/power.h"
 #include "proto/value/states.h"
 #include "proto/value/why.h"
+#include "sched/expected_start.h"
+#include "tests/sched/runner/answers.h"
 #include "tests/sched/runner/story.h"
 
 static const char *task_list(struct story *s, const Mu__JobRow *j);
@@ -189,15 +191,17 @@ static void broken_down(void *arg, int64_t sec, struct tm *ret_tm)
 	gmtime_r(&(time_t){sec}, ret_tm);
 }
 
+static const struct mu_zone zone = {utc, broken_down, NULL};
+
 /* What muster why says of a pending job; NULL for any other. */
 static char *explanation(struct story *s, uint32_t id)
 {
-	static const struct mu_zone zone = {utc, broken_down, NULL};
 	Mu__WaitRow *wait = NULL;
 	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
 	const Mu__JobRow *j = sch_job(s->h.st, id);
 	if (!j || sch_explain_wait(s->h.st, id, &s->arena, &wait))
 		return NULL;
+	sch_explain_start(s->h.st, &s->arena, wait);
 	mu_why_summary(wait, &zone, &out);
 	mu_buf_str(&out, "\n");
 	mu_why_print(wait, &zone, true, &out);
@@ -464,6 +468,30 @@ static int show_live_job(void *arg, const struct sch_key *key, const uint8_t *ro
 	return 0;
 }
 
+const char *answer_text(struct story *s, const Mu__WaitRow *wait)
+{
+	struct mu_buf out MU_CLEANUP(mu_buf_free) = {0};
+
+	mu_why_summary(wait, &zone, &out);
+	mu_buf_str(&out, "\n");
+	mu_why_print(wait, &zone, false, &out);
+	return mu_arena_strdup(&s->arena, (const char *)out.data);
+}
+
+/* The default text of muster why, then its advice in lines for scripts. */
+static bool show_answer(struct story *s, uint32_t id)
+{
+	Mu__WhyRow why = MU__WHY_ROW__INIT;
+
+	if (sch_explain_wait(s->h.st, id, &s->arena, &why.wait) || sch_explain_help(s->h.st, id, 0, &s->arena, &why))
+		return wrong(s, "job %u does not wait", id);
+	sch_explain_start(s->h.st, &s->arena, why.wait);
+	fputs(answer_text(s, why.wait), stdout);
+	for (size_t i = 0; i < why.n_help; i++)
+		printf("advice %s %s\n", why.help[i]->what, why.help[i]->to ? why.help[i]->to : "");
+	return true;
+}
+
 bool act_show(struct story *s, char **word)
 {
 	if (s->show && word[0] && strcmp(word[0], "live") == 0) {
@@ -472,6 +500,8 @@ bool act_show(struct story *s, char **word)
 		fflush(stdout);
 		return true;
 	}
+	if (s->show && word[0] && word[1] && strcmp(word[0], "answer") == 0)
+		return show_answer(s, (uint32_t)strtoul(word[1], NULL, 10));
 	if (s->show && word[0] && word[1] && strcmp(word[0], "why") == 0) {
 		const char *text = explanation(s, (uint32_t)strtoul(word[1], NULL, 10));
 		fputs(text ? text : "", stdout);

@@ -43,6 +43,7 @@
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
 #include "tests/sched/runner/agents.h"
+#include "tests/sched/runner/answers.h"
 #include "tests/sched/runner/event_words.h"
 #include "tests/sched/runner/failure_words.h"
 #include "tests/sched/runner/labels.h"
@@ -927,6 +928,7 @@ static const struct {
     {"power", act_power, false},
     {"event", act_event, false},
     {"elapse", act_elapse, false},
+    {"answers", act_answers, false},
     {"outage", act_outage, false},
     {"check", act_check, true},
 };

@@ -1,0 +1,17 @@
+/* The scenario command `answers`, which puts what muster why says about pending jobs to the test. */
+#ifndef TESTS_SCHED_RUNNER_ANSWERS_H
+#define TESTS_SCHED_RUNNER_ANSWERS_H
+
+#include "proto/schema/why.pb-c.h"
+#include "tests/sched/runner/story.h"
+
+/* Works in child processes, so the scenario goes on as if the line were absent. Prints "count NAME N" lines. */
+bool act_answers(struct story *s, char **word);
+
+/* Compares the statements of WAIT with the rows of the state. Returns the first false one, or NULL. */
+const char *answer_false_statement(struct story *s, const Mu__WaitRow *wait);
+
+/* The default text of muster why, in the story's arena (looks.c). */
+const char *answer_text(struct story *s, const Mu__WaitRow *wait);
+
+#endif
