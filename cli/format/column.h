@@ -141,6 +141,8 @@ void cli_put_bytes(struct mu_buf *out, ProtobufCBinaryData bytes, const char *no
 /* A pattern such as "slurm-%j.out" with what is known of the job filled in, made absolute by the work
  * directory. */
 void cli_job_path(const Mu__JobRow *job, ProtobufCBinaryData pattern, const char *none, struct mu_buf *out);
+/* The same for an output file, but the letters that differ between an array's pending tasks stay. */
+void cli_job_path_known(const Mu__JobRow *job, ProtobufCBinaryData pattern, struct mu_buf *out);
 
 void cli_put_in_unit(struct mu_buf *out, uint64_t amount, uint64_t unit, char letter);
 

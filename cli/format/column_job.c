@@ -4,6 +4,7 @@
 
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "proto/value/pattern.h"
 #include "proto/value/states.h"
 
 void cli_put_bytes(struct mu_buf *out, ProtobufCBinaryData bytes, const char *none)
@@ -78,74 +79,34 @@ const char *cli_job_reservation(const Mu__JobRow *j)
 	return asked && *asked ? asked : j->reservation;
 }
 
-/* A pattern's letter for the batch step of JOB; NULL when only the node knows. */
-static bool put_pattern(const Mu__JobRow *j, char letter, struct mu_buf *out)
+static void put_path(const Mu__JobRow *j, ProtobufCBinaryData pattern, const char *none, bool several_tasks,
+		     struct mu_buf *out)
 {
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0};
 	const Mu__JobSpec *s = cli_job_spec(j);
+	const char *name = j->name_at_start && j->start_usec ? j->name_at_start : s->name;
+	struct mu_pattern_words words = {.job = j->id,
+					 .step = MU_STEP_BATCH,
+					 .user = j->user ? j->user : "",
+					 .job_name = name ? name : "",
+					 .node = j->batch_host,
+					 .has_array = true,
+					 .array_job = cli_job_family(j),
+					 .array_task = j->has_array_task ? j->array_task : UINT32_MAX - 1,
+					 .several_tasks = several_tasks};
 
-	switch (letter) {
-	case 'j':
-	case 'J':
-		cli_put_number(out, j->id);
-		return true;
-	case 'A':
-		cli_put_number(out, cli_job_family(j));
-		return true;
-	case 'a':
-		cli_put_number(out, j->has_array_task ? j->array_task : 4294967294u);
-		return true;
-	case 'b':
-		cli_put_number(out, (j->has_array_task ? j->array_task : 4294967294u) % 10);
-		return true;
-	case 'x':
-		mu_buf_str(out, s->name ? s->name : "");
-		return true;
-	case 'u':
-		mu_buf_str(out, j->user ? j->user : "");
-		return true;
-	case 'N':
-		if (!j->batch_host)
-			return false;
-		mu_buf_str(out, j->batch_host);
-		return true;
-	case 'n':
-	case 't':
-		mu_buf_str(out, "0");
-		return true;
-	case '%':
-		mu_buf_str(out, "%");
-		return true;
-	default:
-		return false;
-	}
+	cli_put_bytes(&text, pattern, none);
+	cli_put_bytes(&dir, s->work_dir, "");
+	if (text.len)
+		mu_pattern_expand((char *)text.data, dir.len ? (char *)dir.data : NULL, &words, out);
 }
 
 void cli_job_path(const Mu__JobRow *j, ProtobufCBinaryData pattern, const char *none, struct mu_buf *out)
 {
-	const Mu__JobSpec *s = cli_job_spec(j);
-	const char *p = pattern.len ? (const char *)pattern.data : none;
-	size_t len = pattern.len ? pattern.len : strlen(none);
-	bool literal = memchr(p, '\\', len) != NULL;
+	put_path(j, pattern, none, false, out);
+}
 
-	if (len && p[0] != '/' && s->work_dir.len) {
-		cli_put_bytes(out, s->work_dir, "");
-		mu_buf_str(out, "/");
-	}
-	for (size_t i = 0; i < len; i++) {
-		size_t k = i + 1, width = 0;
-		struct mu_buf value MU_CLEANUP(mu_buf_free) = {0};
-
-		if (literal && p[i] == '\\')
-			continue;
-		while (p[i] == '%' && k < len && p[k] >= '0' && p[k] <= '9' && width < 10)
-			width = width * 10 + (size_t)(p[k++] - '0');
-		if (literal || p[i] != '%' || k >= len || !put_pattern(j, p[k], &value)) {
-			mu_buf_add(out, p + i, 1);
-			continue;
-		}
-		for (size_t n = value.len; n < width && n < 10; n++)
-			mu_buf_str(out, "0");
-		mu_buf_add(out, value.data, value.len);
-		i = k;
-	}
+void cli_job_path_known(const Mu__JobRow *j, ProtobufCBinaryData pattern, struct mu_buf *out)
+{
+	put_path(j, pattern, cli_job_output(j), j->array_job && !j->has_array_task, out);
 }

@@ -140,7 +140,7 @@ static bool is_sruns(const Mu__StepAsk *ask, const ProtobufCBinaryData *name)
 	snprintf(text, sizeof text, "%.*s", (int)name->len, (const char *)name->data);
 	if (name == &ask->std_in && ((ask->as_parts && !ask->one_component) || !text[strspn(text, "0123456789")]))
 		return false;
-	return exe_pattern_shared(text);
+	return mu_pattern_shared(text);
 }
 
 static bool path_for_srun(const struct agent_placing *p, const Mu__StepOrder *o,

@@ -390,6 +390,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->part_qos);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
+	sch__str_drop(st, &run->recovery.name_at_start);
 	sch__gpu_records_free(st, run);
 	sch__signals_free(st, run);
 	sch__imex_count(st, run->imex_channel, -(int32_t)run->left_count);

@@ -507,6 +507,15 @@ static void leave_head_of_queue(struct sch_ev *ev, const struct sch_job *j)
 	}
 }
 
+/* The output files of a run have the name that the job had at its start. */
+static void keep_name_at_start(struct sch_ev *ev, struct sch_job *j, const struct change *c)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_RUN_TOTALS) || !changes_field(c, PB_JobSpec_name) || !j->run ||
+	    j->run->recovery.name_at_start)
+		return;
+	sch__str_set(ev->st, &j->run->recovery.name_at_start, sch__spec_open(j->spec, ev->arena)->name);
+}
+
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	sch__touch(ev->st, &j->rec);
@@ -516,6 +525,7 @@ static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 		update_waiting(ev, j, c);
 		return;
 	}
+	keep_name_at_start(ev, j, c);
 	sch__job_swap_spec(ev->st, j, c->merged);
 	rename_job(ev->st, j, c);
 	if (c->spec.has_time_limit_sec)

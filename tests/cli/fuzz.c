@@ -14,7 +14,7 @@
 #include "cli/format/table.h"
 #include "proto/base/seed.h"
 #include "tests/size.h"
-#include "exec/common/pattern.h"
+#include "proto/value/pattern.h"
 
 static const char *const pieces[] = {"#!/bin/sh\n",
 				     "#SBATCH",
@@ -117,15 +117,15 @@ static void scripts(const char *text, size_t len, struct mu_arena *arena)
 
 static void signals_and_patterns(const char *text)
 {
-	static const struct exe_pattern_words words = {.job = 1, .user = "u", .job_name = "j", .node = "n"};
+	static const struct mu_pattern_words words = {.job = 1, .user = "u", .job_name = "j", .node = "n"};
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	struct mu_buf path = {0};
 
 	if (cli_spec_signal(text, &spec, NULL) == 0)
 		assert(spec.signal_number >= 1 && spec.signal_number <= 64);
-	exe_pattern_expand(text, "/w", &words, &path);
+	mu_pattern_expand(text, "/w", &words, &path);
 	assert(path.data[0] == '/');
-	exe_pattern_shared(text);
+	mu_pattern_shared(text);
 	mu_buf_free(&path);
 }
 

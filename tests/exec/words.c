@@ -23,13 +23,13 @@ static void bundles(void)
 
 static void patterns(void)
 {
-	const struct exe_pattern_words job = {.job = 42,
+	const struct mu_pattern_words job = {.job = 42,
 					      .step = MU_STEP_BATCH,
 					      .user = "anna",
 					      .job_name = "my job",
 					      .node = "n7",
 					      .node_index = 3};
-	struct exe_pattern_words task = job, array = job;
+	struct mu_pattern_words task = job, array = job;
 	task.step = 5;
 	task.task = 12;
 	array.has_array = true;
@@ -37,7 +37,7 @@ static void patterns(void)
 	array.array_task = 7;
 	const struct {
 		const char *pattern, *want;
-		const struct exe_pattern_words *words;
+		const struct mu_pattern_words *words;
 	} row[] = {{"slurm-%j.out", "/w/slurm-42.out", &job},
 		   {"/abs/%x.%u.%N.%n", "/abs/my job.anna.n7.3", &job},
 		   {"%8j", "/w/00000042", &job},
@@ -54,7 +54,7 @@ static void patterns(void)
 		   {"", "/w/", &job}};
 	for (size_t i = 0; i < sizeof row / sizeof *row; i++) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
-		exe_pattern_expand(row[i].pattern, "/w", row[i].words, &out);
+		mu_pattern_expand(row[i].pattern, "/w", row[i].words, &out);
 		CHECK(strcmp((char *)out.data, row[i].want) == 0, "%s gives %s", row[i].pattern,
 		      (char *)out.data);
 	}

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "exec/common/pattern.h"
+#include "proto/value/pattern.h"
 #include "log/net/stream.h"
 #include "proto/layout/near.h"
 #include "proto/schema/pb.h"
@@ -54,7 +54,7 @@ static void bind_devices(const Mu__StepAsk *ask, struct mu_arena *arena)
 
 static void parse_step(struct mu_view payload, struct mu_arena *arena)
 {
-	static const struct exe_pattern_words words = {.job = 1, .user = "u", .job_name = "j", .node = "n"};
+	static const struct mu_pattern_words words = {.job = 1, .user = "u", .job_name = "j", .node = "n"};
 	static const uint32_t cpus[] = {4, 2, 8};
 	const Mu__StepAsk *ask =
 	    (Mu__StepAsk *)mu_pb_unpack(&mu__step_ask__descriptor, payload.data, payload.len, arena);
@@ -80,8 +80,8 @@ static void parse_step(struct mu_view payload, struct mu_arena *arena)
 	if (ask->cpu_bind)
 		bind_cpus(ask->cpu_bind, distribution.sockets, 1 + ask->cpus_per_task % 8, arena);
 	bind_devices(ask, arena);
-	exe_pattern_expand(text_of(ask->std_out, arena), "/w", &words, &path);
-	(void)exe_pattern_shared(text_of(ask->std_out, arena));
+	mu_pattern_expand(text_of(ask->std_out, arena), "/w", &words, &path);
+	(void)mu_pattern_shared(text_of(ask->std_out, arena));
 	if (ask->n_argv &&
 	    mu_multiprog_parse(text_of(ask->argv[0], arena), strlen(text_of(ask->argv[0], arena)), arena,
 			       &programs, NULL) == 0)

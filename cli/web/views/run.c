@@ -1,9 +1,7 @@
 /* cli/web/views/run.c: see run.h. */
 #include "cli/web/views/run.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "cli/client/ask.h"
 #include "cli/format/array.h"
@@ -16,87 +14,13 @@
 
 enum { STEPS_MAX = 100, SCRIPT_MAX = 256 << 10 };
 
-/* cli_job_path prints what scontrol does. The real file also has %s replaced and no padded names, and the fields
- * of an array's pending tasks are not known yet. */
-static void adapt_pattern(const Mu__JobRow *job, const char *pattern, struct mu_buf *out)
-{
-	bool literal = strchr(pattern, '\\') != NULL;
-
-	for (const char *field; !literal && (field = strchr(pattern, '%'));) {
-		const char *letter = field + 1 + strspn(field + 1, "0123456789");
-		bool unknown = job->array_job && !job->has_array_task && strchr("abjJ", *letter);
-
-		if (!*letter)
-			break;
-		mu_buf_add(out, pattern, (size_t)(field - pattern));
-		pattern = letter + 1;
-		if (*letter == 's')
-			mu_buf_str(out, "batch");
-		else if (strchr("Nux", *letter))
-			mu_buf_printf(out, "%%%c", *letter);
-		else
-			mu_buf_printf(out, "%s%.*s", unknown ? "%" : "", (int)(pattern - field), field);
-	}
-	mu_buf_str(out, pattern);
-}
-
 static void write_path(struct mu_json *j, const char *name, const Mu__JobRow *job, ProtobufCBinaryData given)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, pattern = {0}, path = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf path = {0};
 
-	cli_put_bytes(&text, given, cli_job_output(job));
-	adapt_pattern(job, (const char *)text.data, &pattern);
 	if (cli_job_spec(job)->batch && cli_job_spec(job)->work_dir.len)
-		cli_job_path(job, (ProtobufCBinaryData){pattern.len, pattern.data}, "", &path);
+		cli_job_path_known(job, given, &path);
 	json_text(j, name, (const char *)path.data);
-}
-
-static bool has_job_name(ProtobufCBinaryData pattern)
-{
-	bool in_field = false;
-
-	for (size_t i = 0; i < pattern.len; i++) {
-		uint8_t letter = pattern.data[i];
-
-		if (in_field && letter == 'x')
-			return true;
-		in_field = in_field ? letter >= '0' && letter <= '9' : letter == '%';
-	}
-	return false;
-}
-
-/* The output files keep the name that JOB had at its start. Returns JOB itself if that history is purged. */
-static const Mu__JobRow *job_at_start(struct cli *c, const Mu__JobRow *job)
-{
-	Mu__Query query = view_query(MU__WHAT__WHAT_JOBS);
-	const struct cli before = *c;
-	Mu__JobRow **rows = NULL;
-	struct mu_err err = {0};
-	uint32_t id = job->id;
-	size_t count = 0;
-
-	query.job = &id;
-	query.n_job = 1;
-	c->at = mu_arena_printf(&c->arena, "@%" PRIu64, job->start_pos);
-	int rc = cli_query_all(c, &query, &mu__job_row__descriptor, (void ***)&rows, &count, &err);
-
-	c->at = before.at;
-	c->pos = before.pos;
-	c->now_usec = before.now_usec;
-	for (size_t i = 0; !rc && i < count; i++)
-		if (rows[i]->id == id)
-			return rows[i];
-	return job;
-}
-
-static void write_paths(struct mu_json *j, struct cli *c, const Mu__JobRow *job)
-{
-	const Mu__JobSpec *spec = cli_job_spec(job);
-
-	if (job->start_pos && (has_job_name(spec->std_out) || has_job_name(spec->std_err)))
-		job = job_at_start(c, job);
-	write_path(j, "stdout", job, spec->std_out);
-	write_path(j, "stderr", job, spec->std_err.len ? spec->std_err : spec->std_out);
 }
 
 static int latest_first(const void *left, const void *right)
@@ -167,7 +91,8 @@ int view_run(struct web_request *r)
 		job = run->record->job;
 	const Mu__JobSpec *spec = cli_job_spec(job);
 	struct mu_json j = view_reply(r);
-	write_paths(&j, &r->cli, job);
+	write_path(&j, "stdout", job, spec->std_out);
+	write_path(&j, "stderr", job, spec->std_err.len ? spec->std_err : spec->std_out);
 	json_bool(&j, "has_script", spec->has_script_hash);
 	if (!run) {
 		json_null(&j, "run");

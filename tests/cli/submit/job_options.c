@@ -3,30 +3,30 @@
 
 #include "cli/client/people.h"
 #include "cli/submit/spec.h"
-#include "exec/common/pattern.h"
+#include "proto/value/pattern.h"
 #include "proto/value/states.h"
 
 #define ROWS(table) (sizeof(table) / sizeof((table)[0]))
 
 Test(job_options, patterns)
 {
-	static const struct exe_pattern_words job = {.job = 42,
-						     .step = MU_STEP_BATCH,
+	static const struct mu_pattern_words job = {.job = 42,
+						    .step = MU_STEP_BATCH,
+						    .task = 3,
+						    .node_index = 1,
+						    .user = "ann",
+						    .job_name = "a/b",
+						    .node = "n7"};
+	static const struct mu_pattern_words step = {.job = 42,
+						     .step = 5,
 						     .task = 3,
 						     .node_index = 1,
 						     .user = "ann",
-						     .job_name = "a/b",
-						     .node = "n7"};
-	static const struct exe_pattern_words step = {.job = 42,
-						      .step = 5,
-						      .task = 3,
-						      .node_index = 1,
-						      .user = "ann",
-						      .job_name = "x",
-						      .node = "n7",
-						      .has_array = true,
-						      .array_job = 40,
-						      .array_task = 9};
+						     .job_name = "x",
+						     .node = "n7",
+						     .has_array = true,
+						     .array_job = 40,
+						     .array_task = 9};
 	static const struct {
 		const char *text, *batch, *task;
 	} row[] = {
@@ -48,16 +48,16 @@ Test(job_options, patterns)
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
 		struct mu_buf out = {0};
-		exe_pattern_expand(row[i].text, "/w", &job, &out);
+		mu_pattern_expand(row[i].text, "/w", &job, &out);
 		cr_expect_str_eq((char *)out.data, row[i].batch);
 		mu_buf_reset(&out);
-		exe_pattern_expand(row[i].text, "/w", &step, &out);
+		mu_pattern_expand(row[i].text, "/w", &step, &out);
 		cr_expect_str_eq((char *)out.data, row[i].task);
 		mu_buf_free(&out);
 	}
-	cr_expect(!exe_pattern_shared("a%03t") && exe_pattern_shared("a%%t") && exe_pattern_shared("\\%t") &&
-		  exe_pattern_shared("%"));
-	cr_expect(!exe_pattern_shared("%N") && !exe_pattern_shared("%2n") && exe_pattern_shared("%j"));
+	cr_expect(!mu_pattern_shared("a%03t") && mu_pattern_shared("a%%t") && mu_pattern_shared("\\%t") &&
+		  mu_pattern_shared("%"));
+	cr_expect(!mu_pattern_shared("%N") && !mu_pattern_shared("%2n") && mu_pattern_shared("%j"));
 }
 
 Test(job_options, exports)
