@@ -265,7 +265,8 @@ static int set_requeue(const struct cli_given *g, Mu__JobSpec *spec, struct mu_e
 	return 0;
 }
 
-static int set_gpu_idle(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+/* *RET is NULL for a limit of 0. */
+static int read_hang_limit(const struct cli_given *g, struct mu_arena *arena, Mu__HangLimit **ret, struct mu_err *err)
 {
 	enum { MINUTES_MAX = 525600 };
 	static const char allowed[] = "MINUTES[:SECONDS][,requeue|,[B:]SIGNAL]";
@@ -280,9 +281,26 @@ static int set_gpu_idle(const struct cli_given *g, struct mu_arena *arena, Mu__J
 	if (action && strcasecmp(action, "requeue") != 0 &&
 	    (strchr(action, '@') || cli_spec_signal(action, &parsed, err) || !parsed.signal_number))
 		return bad(g, allowed, err);
-	spec->gpu_idle_sec = (uint32_t)(minutes * 60 + seconds);
-	spec->gpu_idle_signal = parsed.signal_number;
-	spec->gpu_idle_batch = parsed.signal_batch;
+	Mu__HangLimit limit = MU__HANG_LIMIT__INIT;
+
+	limit.has_sec = limit.has_signal = limit.has_batch = true;
+	limit.sec = (uint32_t)(minutes * 60 + seconds);
+	limit.signal = parsed.signal_number;
+	limit.batch = parsed.signal_batch;
+	*ret = limit.sec ? mu_arena_dup(arena, &limit, sizeof limit) : NULL;
+	return 0;
+}
+
+static int set_gpu_idle(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec, struct mu_err *err)
+{
+	Mu__HangLimit *limit = NULL;
+	int rc = read_hang_limit(g, arena, &limit, err);
+
+	if (rc)
+		return rc;
+	spec->gpu_idle_sec = limit ? limit->sec : 0;
+	spec->gpu_idle_signal = limit ? limit->signal : 0;
+	spec->gpu_idle_batch = limit && limit->batch;
 	spec->has_gpu_idle_sec = spec->has_gpu_idle_signal = spec->has_gpu_idle_batch = spec->gpu_idle_sec != 0;
 	return 0;
 }
@@ -427,6 +445,12 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return set_open_mode(g, spec, err);
 	case OPT_priority:
 		return set_priority(g, spec, err);
+	case OPT_any_gpu_idle:
+		return read_hang_limit(g, arena, &spec->any_gpu_idle, err);
+	case OPT_output_idle:
+		return read_hang_limit(g, arena, &spec->output_idle, err);
+	case OPT_start_timeout:
+		return read_hang_limit(g, arena, &spec->start_timeout, err);
 	case OPT_gpu_idle:
 		return set_gpu_idle(g, arena, spec, err);
 	case OPT_requeue:

@@ -34,6 +34,7 @@
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_link.h"
 #include "exec/agent/agent_look.h"
+#include "exec/agent/launch/hang_watch.h"
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/agent_recover.h"
@@ -425,7 +426,7 @@ static void take_signals(struct agent *a)
 }
 
 /* Frames of a shepherd; true when it says that its step is over. */
-static bool hear(struct agent_step *s)
+static bool hear(struct agent_attempt *t, struct agent_step *s)
 {
 	uint8_t chunk[4096];
 	struct stream_frame f;
@@ -447,6 +448,8 @@ static bool hear(struct agent_step *s)
 		s->waits = s->waits || f.kind == EXE_SHEPHERD_STAY;
 		if (f.kind == EXE_SHEPHERD_STATE)
 			agent_look_hear(s, &f);
+		if (f.kind == EXE_SHEPHERD_OUTPUT)
+			hang_watch_hear(t, f.payload);
 	}
 	return over;
 }
@@ -455,7 +458,7 @@ static bool hear(struct agent_step *s)
  * lives. */
 static void serve_control(struct agent *a, struct agent_attempt *t, struct agent_step *s)
 {
-	bool over = s->control >= 0 && hear(s);
+	bool over = s->control >= 0 && hear(t, s);
 	if (!over && s->control < 0 && s->pid < 0)
 		over = !exe_herd_find(t->dir, s->order->step, &s->control);
 	if (over && !s->ended)
@@ -481,6 +484,8 @@ static int timeout_msec(struct agent *a)
 	other = agent_prog_due(a);
 	due = other < due ? other : due;
 	other = agent_listener_due(a);
+	due = other < due ? other : due;
+	other = hang_watch_due(a);
 	due = other < due ? other : due;
 	other = agent_gpu_due(a);
 	due = other < due ? other : due;
@@ -566,6 +571,7 @@ static void turn(struct agent *a, struct slots *p)
 	agent_prog_timer(a);
 	agent_shm_timer(a);
 	agent_gpu_timer(a);
+	hang_watch_timer(a);
 	agent_listener_turn(a);
 	agent_enroll_turn(a);
 	agent_cluster_turn(a);

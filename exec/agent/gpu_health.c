@@ -13,6 +13,7 @@
 #include "exec/hardware/xid.h"
 #include "log/os/diag.h"
 #include "proto/config/conf.h"
+#include "proto/value/hang_limit.h"
 #include "proto/value/states.h"
 
 enum {
@@ -53,11 +54,27 @@ static bool is_measured(const Mu__GpuMeter *m)
 	return m != NULL;
 }
 
+/* The first of the job's options that goes by the use of its GPUs, or NULL. */
+static const char *option_needing_gpus(const Mu__AttemptOrder *order)
+{
+	if (mu_hang_limit(order->spec, MU_HANG_ALL_GPUS).sec)
+		return mu_hang_option(MU_HANG_ALL_GPUS);
+	if (mu_hang_limit(order->spec, MU_HANG_ANY_GPU).sec)
+		return mu_hang_option(MU_HANG_ANY_GPU);
+	if (!mu_hang_limit(order->spec, MU_HANG_START).sec)
+		return NULL;
+	for (size_t i = 0; order->here && i < order->here->n_gres; i++)
+		if (strcmp(order->here->gres[i]->name, "gpu") == 0)
+			return mu_hang_option(MU_HANG_START);
+	return NULL;
+}
+
 void gpu_health_warn_unmeasured(struct agent *a)
 {
 	for (struct agent_attempt *t = a->attempt; t; t = t->next) {
-		if (!t->order->spec->gpu_idle_sec || t->phase != EXE_RUNNING || !t->steps_live ||
-		    t->order->suspended)
+		const char *option = option_needing_gpus(t->order);
+
+		if (!option || t->phase != EXE_RUNNING || !t->steps_live || t->order->suspended)
 			continue;
 		if (t->order->n_het && !t->order->here->n_gres) /* Another component may have GPUs. */
 			continue;
@@ -67,9 +84,10 @@ void gpu_health_warn_unmeasured(struct agent *a)
 			continue;
 		t->gpu_check_boot_usec = INT64_MAX;
 		if (!is_measured(t->record->gpu_meter))
-			agent_tell_job(
-			    t, "--gpu-idle has no effect: it needs whole GPUs, found by AutoDetect=nvml "
-			       "or rsmi");
+			agent_tell_job(t, mu_arena_printf(&t->arena,
+							  "%s has no effect: it needs whole GPUs, found by "
+							  "AutoDetect=nvml or rsmi",
+							  option));
 	}
 }
 

@@ -38,11 +38,16 @@ enum exe_shepherd_kind {
 	/* shepherd -> agent, instead of ENDED: the Mu__StepEnd that the spool does not take. An older agent skips
 	 * only kinds that it knows. */
 	EXE_SHEPHERD_UNSAVED_END = EXE_SHEPHERD_END,
+	/* To a batch step's: empty. The answer: u64, which rises from EXE_OUTPUT_UNCHANGED whenever the script's output
+	 * files have changed in size. An older shepherd skips this number, which only muster-pmix sends to it. */
+	EXE_SHEPHERD_OUTPUT = 76,
 	EXE_PMIX_ENV = 76,	  /* muster-pmix and the shepherd: see exec/stepd/pmix.c */
 	EXE_PMIX_FENCE = 77,
 	EXE_PMIX_ABORT = 78,
 	EXE_PMIX_FAIL = 79
 };
+
+enum { EXE_OUTPUT_UNKNOWN /* no regular file is open */, EXE_OUTPUT_UNCHANGED };
 
 /* "batch", "extern" or the number. OUT has 16 bytes. */
 void exe_step_word(uint32_t step, char out[16]);

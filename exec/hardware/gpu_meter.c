@@ -30,6 +30,8 @@ Mu__GpuMeter *gpu_meter_new(const uint32_t *index, size_t count, size_t nodes, i
 	m->n_percent_sec = m->n_measured_sec = points * count;
 	m->percent_sec = mu_arena_alloc(arena, points * count * sizeof *m->percent_sec);
 	m->measured_sec = mu_arena_alloc(arena, points * count * sizeof *m->measured_sec);
+	m->n_gpu_idle_for_sec = count;
+	m->gpu_idle_for_sec = mu_arena_alloc(arena, count * sizeof *m->gpu_idle_for_sec);
 	m->usage = u;
 	mu__node_gpu_usage__init(u);
 	u->has_start_usec = u->has_elapsed_sec = u->has_interval_sec = true;
@@ -103,12 +105,33 @@ void gpu_meter_add(Mu__GpuMeter *m, uint32_t sec, const struct gpu_reading *read
 	if (sec - from > GAP_MAX_SEC)
 		from = sec - 1;
 	make_room(m, sec);
+	if (m->has_since_first_busy_sec)
+		m->since_first_busy_sec += sec - from;
 	for (size_t i = 0; i < m->usage->n_gpu; i++) {
+		bool gpu_idle = reading[i].has_percent ? reading[i].percent == 0 : reading[i].failed;
+
 		add_reading(m, i, from, sec, reading[i]);
-		idle = idle && (reading[i].has_percent ? reading[i].percent == 0 : reading[i].failed);
+		idle = idle && gpu_idle;
+		if (reading[i].has_percent && !gpu_idle)
+			m->has_since_first_busy_sec = true;
+		if (i < m->n_gpu_idle_for_sec) /* A meter of release 0.3.0 has none. */
+			m->gpu_idle_for_sec[i] = gpu_idle ? m->gpu_idle_for_sec[i] + (sec - from) : 0;
 	}
 	m->idle_for_sec = idle ? m->idle_for_sec + (sec - from) : 0;
 	m->usage->elapsed_sec = sec;
+}
+
+uint32_t gpu_meter_longest_idle_sec(const Mu__GpuMeter *m, uint32_t *ret_index)
+{
+	uint32_t longest_sec = 0;
+
+	for (size_t i = 0; i < m->n_gpu_idle_for_sec; i++) {
+		if (m->gpu_idle_for_sec[i] <= longest_sec)
+			continue;
+		longest_sec = m->gpu_idle_for_sec[i];
+		*ret_index = m->usage->gpu[i]->index;
+	}
+	return longest_sec;
 }
 
 Mu__NodeGpuUsage *gpu_meter_read(const Mu__GpuMeter *m, uint32_t sec, struct mu_arena *arena)

@@ -20,6 +20,8 @@ Mu__GpuMeter *gpu_meter_new(const uint32_t *index, size_t count, size_t nodes, i
 			    struct mu_arena *arena);
 /* Takes one reading for each GPU, SEC after the run's start. A long time since the last one stays unmeasured. */
 void gpu_meter_add(Mu__GpuMeter *m, uint32_t sec, const struct gpu_reading *reading);
+/* The longest time for which one of the GPUs has now been idle. Unless that is 0, *RET_INDEX is the GPU's index. */
+uint32_t gpu_meter_longest_idle_sec(const Mu__GpuMeter *m, uint32_t *ret_index);
 /* A copy of the figures as of SEC, with the series, from ARENA. */
 Mu__NodeGpuUsage *gpu_meter_read(const Mu__GpuMeter *m, uint32_t sec, struct mu_arena *arena);
 

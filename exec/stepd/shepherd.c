@@ -32,6 +32,7 @@
 #include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_oom.h"
+#include "exec/stepd/shepherd_output.h"
 #include "exec/stepd/shepherd_pam.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_pmix.h"
@@ -159,6 +160,7 @@ static void finish(struct shep_step *s)
 	Mu__Usage usage = MU__USAGE__INIT;
 	if (shep_hooks)
 		shep_hooks->close(s);
+	shep_output_close(s);
 	shep_usage(s, &usage);
 	end.has_exit_code = end.has_exit_signal = end.has_cause = end.has_start_usec = end.has_end_usec = 1;
 	end.has_span_usec = end.has_by_uid = 1;

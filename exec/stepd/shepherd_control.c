@@ -12,6 +12,7 @@
 #include "exec/common/shepherd.h"
 #include "exec/stepd/shepherd_common.h"
 #include "exec/stepd/shepherd_control.h"
+#include "exec/stepd/shepherd_output.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/common/spool.h"
 #include "exec/stepd/shepherd_usage.h"
@@ -136,6 +137,9 @@ static void take_frame(struct shep_step *s, struct shep_peer *p, const struct st
 		break;
 	case EXE_SHEPHERD_ASK:
 		answer_state(s, p);
+		break;
+	case EXE_SHEPHERD_OUTPUT:
+		shep_output_answer(s, &p->out);
 		break;
 	case EXE_SHEPHERD_FREEZE:
 		s->frozen = true;

@@ -26,6 +26,7 @@
 #include "exec/stepd/shepherd_hooks.h"
 #include "exec/stepd/shepherd_image.h"
 #include "exec/stepd/shepherd_login.h"
+#include "exec/stepd/shepherd_output.h"
 #include "exec/stepd/shepherd_pam.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_spawn.h"
@@ -727,6 +728,7 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 	}
 	if (s->order->notice && index == 0)
 		dprintf(f.err, "slurmstepd: %s\n", s->order->notice);
+	shep_output_keep(s, f.out, f.err);
 	pid_t pid = fork_into_step(s, &enter_errno);
 	if (pid == 0) {
 		errno = enter_errno;

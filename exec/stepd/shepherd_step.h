@@ -126,6 +126,14 @@ struct shep_kept {
 	uint32_t oom_kills; /* before this step; its time is counted anew */
 };
 
+/* The regular output files of a batch script; see shepherd_output.h. */
+struct shep_output {
+	int fd[2];
+	int64_t size[2];
+	size_t count;
+	uint64_t changes; /* the answer to EXE_SHEPHERD_OUTPUT */
+};
+
 struct shep_step {
 	struct mu_arena arena;
 	Mu__StepOrder *order;
@@ -144,6 +152,7 @@ struct shep_step {
 	struct shep_task *task;
 	size_t task_count, tasks_live;
 	int say_fd; /* the job's stderr file, for our own lines; -1: srun's connection */
+	struct shep_output output;
 	struct shep_peer control[SHEP_CONTROLS];
 	struct shep_peer srun;
 	struct shep_peer pmix;		      /* muster-pmix */

@@ -1,6 +1,7 @@
 /* sched/job/gpu_idle.c: see gpu_idle.h. */
 #include "sched/job/gpu_idle.h"
 
+#include "proto/value/hang_limit.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/hang.h"
 #include "sched/record/gpu_record.h"
@@ -41,17 +42,25 @@ void sch__gpu_usage_reported(struct sch_ev *ev, struct sch_job *j, const struct 
 	if ((old && old->elapsed_sec > usage->elapsed_sec) ||
 	    mu__node_gpu_usage__get_packed_size(usage) > REPORT_MAX_BYTES)
 		return;
-	bool became_idle = usage->idle_too_long && !(old && old->idle_too_long);
+	const unsigned all_gpus = 1u << MU_HANG_ALL_GPUS;
+	bool was_idle = old && old->idle_too_long;
+	bool became_idle = usage->idle_too_long && !was_idle, woke = was_idle && !usage->idle_too_long;
+	uint32_t old_signs = old ? old->signs : 0;
+	bool has_new_sign = (usage->signs & ~old_signs) != 0, lost_sign = (old_signs & ~usage->signs) != 0;
+	/* A report that only has new figures does not cost a look at all the job's nodes. */
+	bool may_hang = j->state == JOB_RUNNING && (became_idle || has_new_sign);
+	unsigned known = may_hang ? sch__hang_kinds(ev->st, j) : 0;
 	Mu__NodeGpuUsage named = *usage;
 
-	if (old && old->idle_too_long && !usage->idle_too_long)
-		forget_hang(ev->st, j);
 	named.node = n->row->name;
 	sch__gpu_record_put(ev->st, j->run, &named);
 	sch__touch(ev->st, &j->rec);
-	if (!(became_idle && j->state == JOB_RUNNING) && !ends_alone(ev->st, j))
+	/* A node that woke has ended a hang of all GPUs. The other kinds may go on. */
+	if ((woke || lost_sign) && !(sch__hang_kinds(ev->st, j) & (woke ? ~all_gpus : ~0u)))
+		forget_hang(ev->st, j);
+	if (!may_hang && !ends_alone(ev->st, j))
 		return;
-	struct sch_job *hanging = sch__hang_respond(ev, j);
+	struct sch_job *hanging = sch__hang_respond(ev, j, became_idle ? known & ~all_gpus : known);
 
 	if (hanging)
 		sch__job_ending(ev, hanging, SCH_END_HANG);

@@ -1,4 +1,4 @@
-/* sched/job/gpu_idle.h: takes the nodes' reports of GPU use, and carries out --gpu-idle. */
+/* sched/job/gpu_idle.h: takes the nodes' reports of GPU use and of the signs of a hang, and acts on them. */
 #ifndef SCHED_JOB_GPU_IDLE_H
 #define SCHED_JOB_GPU_IDLE_H
 

@@ -1,6 +1,7 @@
 /* sched/job/hang.c: see hang.h. */
 #include "sched/job/hang.h"
 
+#include "proto/value/hang_limit.h"
 #include "proto/value/signals.h"
 #include "sched/record/gpu_record.h"
 #include "sched/record/intern.h"
@@ -19,9 +20,36 @@ static bool has_been_busy(const struct sch_run *run)
 	return false;
 }
 
-bool sch__gpus_hang(const struct sch_state *st, const struct sch_job *j)
+/* What the nodes of a job have reported. */
+struct evidence {
+	bool was_busy;
+	uint32_t gpu_nodes, idle_nodes, unstarted_nodes;
+	uint32_t signs;		       /* of any node */
+	const Mu__NodeGpuUsage *idler; /* the first with MU_SIGN_GPU_IDLE */
+};
+
+static void add_node(const struct sch_run *run, const struct sch_alloc *a, struct evidence *e)
 {
-	bool was_busy = false, has_gpus = false;
+	const Mu__NodeGpuUsage *usage = sch__gpu_record(run, a->name->text);
+	bool has_gpus = sch__alloc_has_gpus(a);
+
+	if (has_gpus)
+		e->gpu_nodes++;
+	if (!usage)
+		return;
+	e->signs |= usage->signs;
+	if (has_gpus && usage->idle_too_long)
+		e->idle_nodes++;
+	if (has_gpus && usage->signs & MU_SIGN_NO_GPU_WORK)
+		e->unstarted_nodes++;
+	if (!e->idler && usage->signs & MU_SIGN_GPU_IDLE)
+		e->idler = usage;
+}
+
+/* There is none against a job that is suspended, stopped or in its grace time. */
+static struct evidence gather(const struct sch_state *st, const struct sch_job *j)
+{
+	struct evidence e = {0};
 
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		const struct sch_job *part = sch__het_part(st, j, k);
@@ -29,47 +57,87 @@ bool sch__gpus_hang(const struct sch_state *st, const struct sch_job *j)
 		if (!part || !sch__lives(part))
 			continue;
 		if (part->state != JOB_RUNNING || part->run->stopped || part->run->preempt_end_usec)
-			return false;
-		for (uint32_t i = 0; i < part->run->alloc_count; i++) {
-			const struct sch_alloc *a = &part->run->alloc[i];
-			const Mu__NodeGpuUsage *usage = sch__gpu_record(part->run, a->name->text);
-
-			if (!sch__alloc_has_gpus(a))
-				continue;
-			if (!usage || !usage->idle_too_long)
-				return false;
-			has_gpus = true;
-		}
-		was_busy = was_busy || has_been_busy(part->run);
+			return (struct evidence){0};
+		for (uint32_t i = 0; i < part->run->alloc_count; i++)
+			add_node(part->run, &part->run->alloc[i], &e);
+		e.was_busy = e.was_busy || has_been_busy(part->run);
 	}
-	return has_gpus && was_busy;
+	return e;
 }
 
-static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__JobSpec *spec)
+static bool shows(const struct evidence *e, enum mu_hang_kind kind)
+{
+	switch (kind) {
+	case MU_HANG_ALL_GPUS:
+		return e->gpu_nodes && e->idle_nodes == e->gpu_nodes && e->was_busy;
+	case MU_HANG_ANY_GPU:
+		return e->idler && e->signs & MU_SIGN_WORK_BEGAN;
+	case MU_HANG_OUTPUT:
+		return (e->signs & MU_SIGN_OUTPUT_IDLE) != 0;
+	default:
+		if (e->gpu_nodes)
+			return e->unstarted_nodes == e->gpu_nodes && !e->was_busy;
+		return (e->signs & MU_SIGN_NO_OUTPUT) != 0;
+	}
+}
+
+unsigned sch__hang_kinds(const struct sch_state *st, const struct sch_job *j)
+{
+	struct evidence e = gather(st, j);
+	unsigned kinds = 0;
+
+	for (enum mu_hang_kind kind = 0; kind < MU_HANG_KINDS; kind++)
+		if (shows(&e, kind))
+			kinds |= 1u << kind;
+	return kinds;
+}
+
+static const char *describe(const struct evidence *e, enum mu_hang_kind kind, uint32_t sec,
+			    struct mu_arena *arena)
+{
+	switch (kind) {
+	case MU_HANG_ALL_GPUS:
+		return mu_arena_printf(arena, "GPUs idle for %u s", sec);
+	case MU_HANG_ANY_GPU:
+		return mu_arena_printf(arena, "GPU %u of node %s idle for %u s", e->idler->idle_gpu,
+				       e->idler->node, sec);
+	case MU_HANG_OUTPUT:
+		return mu_arena_printf(arena, "no output for %u s", sec);
+	default:
+		return mu_arena_printf(arena, "no %s in the first %u s", e->gpu_nodes ? "GPU work" : "output",
+				       sec);
+	}
+}
+
+static void send_signal(struct sch_ev *ev, const struct sch_job *j, const Mu__HangLimit *limit)
 {
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *part = sch__het_part(ev->st, j, k);
 
 		if (!part || !sch__lives(part))
 			continue;
-		sch__signal_send(ev, part->run, spec->gpu_idle_signal,
-				 spec->gpu_idle_batch ? MU_SIGNAL_BATCH_ONLY : 0, NULL);
+		sch__signal_send(ev, part->run, limit->signal, limit->batch ? MU_SIGNAL_BATCH_ONLY : 0, NULL);
 		sch__touch(ev->st, &part->rec);
 	}
 }
 
-struct sch_job *sch__hang_respond(struct sch_ev *ev, const struct sch_job *part)
+struct sch_job *sch__hang_respond(struct sch_ev *ev, const struct sch_job *part, unsigned known)
 {
-	struct sch_job *j = sch__gpus_hang(ev->st, part) ? sch__het_part(ev->st, part, 0) : NULL;
-	const Mu__JobSpec *spec = j && sch__lives(j) ? sch__spec_open(j->spec, ev->arena) : NULL;
+	struct evidence e = gather(ev->st, part);
+	struct sch_job *j = sch__het_part(ev->st, part, 0);
 
-	if (!spec || !spec->gpu_idle_sec)
-		return NULL;
-	sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HANG, NULL,
-			mu_arena_printf(ev->arena, "GPUs idle for %u s", spec->gpu_idle_sec));
-	if (spec->gpu_idle_signal) {
-		send_signal(ev, j, spec);
-		return NULL;
+	for (enum mu_hang_kind kind = 0; j && sch__lives(j) && kind < MU_HANG_KINDS; kind++) {
+		if (known & 1u << kind || !shows(&e, kind))
+			continue;
+		Mu__HangLimit limit = mu_hang_limit(sch__spec_open(j->spec, ev->arena), kind);
+
+		if (!limit.sec)
+			continue;
+		sch__fault_note(ev->st, j, MU__FAULT_KIND__FAULT_HANG, NULL,
+				describe(&e, kind, limit.sec, ev->arena));
+		if (!limit.signal)
+			return j;
+		send_signal(ev, j, &limit);
 	}
-	return j;
+	return NULL;
 }

@@ -102,7 +102,7 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 		kept += keep[i];
 	if (kept == old)
 		return;
-	bool hung = sch__gpus_hang(st, j);
+	unsigned known_hangs = sch__hang_kinds(st, j);
 	sch__due_clear(st, j); /* It was counted with all that it had. */
 	sch__job_count(st, j, -1);
 	struct sch_alloc *alloc = sch__alloc(st, kept * sizeof(alloc[0]));
@@ -135,10 +135,8 @@ void sch__shrink(struct sch_ev *ev, struct sch_job *j, const bool *keep)
 	sch__due_set(st, j);
 	sch__touch(st, &j->rec);
 	sch__wake(st);
-	if (hung)
-		return;
 	/* The nodes that it gave back may have been the last busy ones. */
-	struct sch_job *hanging = sch__hang_respond(ev, j);
+	struct sch_job *hanging = sch__hang_respond(ev, j, known_hangs);
 
 	if (hanging)
 		sch__job_ending(ev, hanging, SCH_END_HANG);

@@ -78,11 +78,28 @@ void run_gpus_sample(struct agent *a, const struct gpu_reading *by_unit)
 	}
 }
 
+/* USAGE may be NULL: a node without GPUs also reports the signs of a hang. */
+static Mu__NodeGpuUsage *with_signs(const struct agent_attempt *t, Mu__NodeGpuUsage *usage,
+				    struct mu_arena *arena)
+{
+	static const Mu__NodeGpuUsage blank = MU__NODE_GPU_USAGE__INIT;
+	const Mu__HangWatch *watch = t->record->hang_watch;
+
+	if (!watch)
+		return usage;
+	if (!usage)
+		usage = mu_arena_dup(arena, &blank, sizeof blank);
+	usage->has_signs = usage->has_idle_gpu = true;
+	usage->signs = watch->signs;
+	usage->idle_gpu = watch->idle_gpu;
+	return usage;
+}
+
 Mu__NodeGpuUsage *run_gpus_usage(const struct agent_attempt *t, struct mu_arena *arena)
 {
 	const Mu__GpuMeter *m = t->record->gpu_meter;
 
-	return m && m->usage->elapsed_sec ? gpu_meter_read(m, age_sec(t), arena) : NULL;
+	return with_signs(t, m && m->usage->elapsed_sec ? gpu_meter_read(m, age_sec(t), arena) : NULL, arena);
 }
 
 static bool has_room(const Mu__ReportAsk *report)
@@ -111,13 +128,14 @@ void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *ar
 
 	for (struct agent_attempt *t = a->attempt; t && has_room(report); t = t->next) {
 		const Mu__GpuMeter *m = t->record->gpu_meter;
+		const Mu__HangWatch *watch = t->record->hang_watch;
 
-		if (!m || !t->order->report_gpu_usage || t->phase != EXE_RUNNING || t->discarded)
+		if (!t->order->report_gpu_usage || t->phase != EXE_RUNNING || t->discarded)
 			continue;
-		if (m->unconfirmed) {
+		if ((m && m->unconfirmed) || (watch && watch->unconfirmed)) {
 			add_report(t, run_gpus_usage(t, arena), report, arena);
 			t->gpu_usage_sent = true;
-		} else if (gpu_meter_is_due(m, &budget, now_sec) &&
+		} else if (m && gpu_meter_is_due(m, &budget, now_sec) &&
 			   m->usage->elapsed_sec - m->reported_sec > stalest_sec) {
 			stalest = t;
 			stalest_sec = m->usage->elapsed_sec - m->reported_sec;
@@ -125,14 +143,19 @@ void run_gpus_report(struct agent *a, Mu__ReportAsk *report, struct mu_arena *ar
 	}
 	if (!stalest || !has_room(report))
 		return;
-	add_report(stalest, gpu_meter_report(stalest->record->gpu_meter, &budget, now_sec, arena), report,
-		   arena);
+	Mu__NodeGpuUsage *usage = gpu_meter_report(stalest->record->gpu_meter, &budget, now_sec, arena);
+
+	add_report(stalest, with_signs(stalest, usage, arena), report, arena);
 	agent_attempt_save(stalest, false); /* A restarted agent must not report less than this. */
 }
 
 void run_gpus_reported(struct agent_attempt *t, bool done)
 {
-	if (t->gpu_usage_sent && done)
+	bool confirmed = t->gpu_usage_sent && done;
+
+	if (confirmed && t->record->gpu_meter)
 		t->record->gpu_meter->unconfirmed = false;
+	if (confirmed && t->record->hang_watch)
+		t->record->hang_watch->unconfirmed = false;
 	t->gpu_usage_sent = false;
 }

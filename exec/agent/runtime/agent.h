@@ -126,6 +126,8 @@ struct agent_attempt {
 	int64_t unheld_boot_usec;     /* its holder was lost: it ends at this moment; 0: not so */
 	int64_t blob_since_usec;
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
+	int64_t hang_tick_boot_usec; /* when hang_watch.c next looks at it */
+	const char *failed_task;     /* names the first one, for the mail; in ARENA, or NULL */
 	int64_t report_boot_usec; /* a failed launch is not reported before then; see run_failure.h */
 	uint32_t blob_failures;
 	uint32_t end_by_uid; /* who ended it */
@@ -138,7 +140,7 @@ struct agent_attempt {
 	bool forced; /* the agent itself has sent SIGKILL to its processes */
 	bool waits_for_gpus;	     /* its epilog starts when the agent has let go of them */
 	bool gpus_checked;	     /* a monitor has had its GPUs at its end, or none can */
-	bool gpu_usage_sent;	     /* a report with the present idle_too_long is on its way */
+	bool gpu_usage_sent;	     /* a report with the present signs of a hang is on its way */
 	bool prog_running;	     /* its prolog or epilog */
 	unsigned clearing;	     /* programs that take away what containers left */
 	Mu__AttemptEnded *early;     /* its end, while something of it is still there; in ARENA */
