@@ -57,6 +57,7 @@ struct io {
 	struct srun_pmi *pmi;
 	struct ended *task;
 	Mu__TaskFailure *first_failure;
+	bool knows_oom_victim; /* FIRST_FAILURE is it, whichever task exited first */
 	uint32_t tasks, tasks_over;
 	int64_t interrupt_msec, first_end_msec;
 	int64_t give_up_msec; /* when nodes that have not ended their part are lost; 0: never */
@@ -233,6 +234,10 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	io->step_signal = m->exit_signal > io->step_signal ? m->exit_signal : io->step_signal;
 	if (io->cause == END_NONE)
 		io->cause = m->cause;
+	if (m->first_failure && !io->knows_oom_victim) {
+		io->first_failure = m->first_failure;
+		io->knows_oom_victim = true;
+	}
 	if (m->kill_step && io->open && !io->srun->joins)
 		send_signal(io, SIGKILL);
 	if (m->cause == END_GIVEN_BACK || m->cause == END_NODE_FAIL)

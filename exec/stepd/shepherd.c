@@ -203,6 +203,7 @@ static void finish(struct shep_step *s)
 		m.usage = &usage;
 		m.has_cause = 1;
 		m.cause = end.cause;
+		m.first_failure = end.cause == END_OOM ? end.first_failure : NULL;
 		m.has_kill_step = m.kill_step = s->order->oom_kill_step && usage.oom_kills;
 		MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
 		mu_pb_pack(&m.base, &b);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "exec/stepd/shepherd_common.h"
@@ -14,6 +15,7 @@
 #include "exec/stepd/shepherd_oom.h"
 #include "exec/stepd/shepherd_step.h"
 #include "proto/value/states.h"
+#include "proto/value/task_failure.h"
 
 enum { MESSAGES_MAX = 1 << 20 /* more than the largest buffer of messages, 32 MiB, holds */ };
 
@@ -99,6 +101,17 @@ void shep_oom_timer(struct shep_step *s, int64_t now_boot_usec)
 		shep_end(s, END_NONE, 0, true);
 }
 
+/* A launcher outlives the process that was killed, and the launchers of other tasks may exit before it. */
+static void note_as_first_failure(struct shep_step *s, const struct shep_task *t)
+{
+	if (!t || !t->status || s->order->step >= MU_STEP_BATCH)
+		return;
+	s->first_failure = NULL;
+	mu_task_failure_note(&s->first_failure, t->number, s->order->node,
+			     WIFEXITED(t->status) ? WEXITSTATUS(t->status) : 0,
+			     WIFSIGNALED(t->status) ? WTERMSIG(t->status) : 0, &s->arena);
+}
+
 void shep_oom_name(struct shep_step *s, uint32_t kills)
 {
 	struct victim v = {.name = "?"};
@@ -107,10 +120,13 @@ void shep_oom_name(struct shep_step *s, uint32_t kills)
 	for (size_t i = 0; !v.pid && i < s->task_count; i++)
 		if (s->task[i].oom)
 			v.pid = s->task[i].pid;
+	if (s->task_count == 1)
+		note_as_first_failure(s, s->task);
 	if (!v.pid)
 		return;
 	const struct shep_task *t = known_task(s, v.pid);
 	t = t ? t : task_by_size(s, &v);
+	note_as_first_failure(s, t);
 	if (t)
 		snprintf(task, sizeof task, " of task %u", t->number);
 	snprintf(text, sizeof text, "%s[%d]%s on %s was %skilled by the OOM killer", v.name, v.pid, task,

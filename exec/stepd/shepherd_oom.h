@@ -5,7 +5,7 @@
 #include "exec/stepd/shepherd_step.h"
 
 /* Names the last of the KILLS processes that the kernel killed for memory, and its task, in the step's detail, as
- * far as they can be known. Usage has been counted. */
+ * far as they can be known. That task becomes the step's first failure. Usage has been counted. */
 void shep_oom_name(struct shep_step *s, uint32_t kills);
 
 /* With OOMKillStep, kills the step once the kernel has killed one of its processes. */
