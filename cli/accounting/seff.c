@@ -47,141 +47,170 @@ static double peak_mib(const Mu__HistRow *h)
 	return most;
 }
 
-static void print_model(struct cli *c, const Mu__JobRow *current, const Mu__HistRow *h, uint32_t cpus,
-			int64_t core_sec, double cpu_sec, double held_mib, const struct suggestion *suggested)
+static double used_cpu_sec(const Mu__HistRow *h)
+{
+	double sec = 0;
+
+	for (size_t i = 0; i < h->n_step; i++)
+		if (h->step[i]->usage)
+			sec += (double)(h->step[i]->usage->user_cpu_usec + h->step[i]->usage->sys_cpu_usec) / 1e6;
+	return sec;
+}
+
+/* The sums over all runs of a job. The peaks, and the memory held with that peak, are those of one run. */
+struct totals {
+	const struct job_run *runs;
+	size_t run_count;
+	int64_t wall_sec, core_sec, gpu_measured_sec, gpu_idle_sec;
+	double cpu_sec, gpu_held_sec, gpu_busy_sec;
+	double used_mib, held_mib, gpu_peak_mib;
+	bool has_gpu_peak;
+};
+
+static uint32_t cpus_of(const Mu__JobRow *job)
+{
+	uint32_t cpus = 0;
+
+	for (size_t i = 0; i < job->n_alloc; i++)
+		cpus += job->alloc[i]->cpus;
+	return cpus ? cpus : job->cpus_total;
+}
+
+static void add_gpus(struct cli *c, const Mu__JobRow *job, struct totals *sum)
+{
+	struct cli_gpu *gpu;
+	size_t count = cli_gpus_of(job, NULL, &c->arena, &gpu);
+
+	for (size_t i = 0; i < count; i++) {
+		const Mu__GpuUsage *u = gpu[i].usage;
+
+		sum->gpu_measured_sec += u->measured_sec;
+		sum->gpu_idle_sec += u->idle_sec;
+		sum->gpu_busy_sec += (double)u->percent_sec / 100;
+		sum->has_gpu_peak = sum->has_gpu_peak || u->has_mem_peak_mib;
+		if (u->mem_peak_mib > sum->gpu_peak_mib)
+			sum->gpu_peak_mib = u->mem_peak_mib;
+	}
+}
+
+static void add_run(struct cli *c, const struct job_run *run, struct totals *sum)
+{
+	const Mu__JobRow *job = run->record->job;
+	int64_t wall_sec = run->elapsed_sec;
+
+	sum->wall_sec += wall_sec;
+	sum->core_sec += job->resize_usec ? (int64_t)run->cpu_sec : wall_sec * cpus_of(job);
+	sum->cpu_sec += used_cpu_sec(run->record);
+	sum->gpu_held_sec += job->resize_usec ? run->gpu_sec : (double)wall_sec * (double)run_gpu_count(job);
+	add_gpus(c, job, sum);
+	if (peak_mib(run->record) < sum->used_mib)
+		return;
+	sum->used_mib = peak_mib(run->record);
+	sum->held_mib = 0;
+	for (size_t i = 0; i < job->n_alloc; i++)
+		sum->held_mib += (double)job->alloc[i]->mem_mib;
+}
+
+/* JOB is the last run, or CURRENT if there was none. */
+static void print_model(struct cli *c, const Mu__JobRow *current, const Mu__JobRow *job, const struct totals *sum,
+			const struct suggestion *suggested)
 {
 	struct mu_json *j = cli_model_list(c, "jobs");
-	int64_t wall = cli_job_elapsed_sec(h->job, c->now_usec);
 
 	json_object(j, NULL);
-	json_number(j, "job_id", h->job->id);
-	json_text(j, "user", h->job->user);
+	json_number(j, "job_id", job->id);
+	json_text(j, "user", job->user);
 	json_text(j, "state", mu_job_state_long(current->state));
 	json_number(j, "exit_code", current->exit_code);
-	json_number(j, "nodes", h->job->node_count);
-	json_number(j, "cpus", cpus);
-	json_number(j, "wall_sec", wall);
-	json_real(j, "cpu_sec", cpu_sec);
-	json_real(j, "cpu_percent", percent(cpu_sec, (double)core_sec));
-	json_real(j, "memory_held_mib", held_mib);
-	json_real(j, "memory_used_mib", peak_mib(h));
-	json_real(j, "memory_percent", percent(peak_mib(h), held_mib));
-	cli_gpu_usage_json(j, h->job, &c->arena);
+	json_number(j, "nodes", job->node_count);
+	json_number(j, "cpus", cpus_of(job));
+	json_number(j, "wall_sec", sum->wall_sec);
+	json_real(j, "cpu_sec", sum->cpu_sec);
+	json_real(j, "cpu_percent", percent(sum->cpu_sec, (double)sum->core_sec));
+	json_real(j, "memory_held_mib", sum->held_mib);
+	json_real(j, "memory_used_mib", sum->used_mib);
+	json_real(j, "memory_percent", percent(sum->used_mib, sum->held_mib));
+	json_real(j, "gpu_sec", sum->gpu_held_sec);
+	cli_gpu_usage_json(j, job, &c->arena);
+	json_array(j, "runs");
+	for (size_t i = 0; i < sum->run_count; i++) {
+		json_object(j, NULL);
+		run_json(j, &sum->runs[i]);
+		json_object_end(j);
+	}
+	json_array_end(j);
 	suggestion_json(j, suggested);
 	json_object_end(j);
 }
 
-static void print_gpus(struct cli *c, const Mu__JobRow *job)
+static void print_gpus(const Mu__JobRow *job, const struct totals *sum)
 {
-	struct cli_gpu *gpu;
-	size_t count = cli_gpus_of(job, NULL, &c->arena, &gpu);
-	int64_t measured_sec = 0, idle_sec = 0;
-	double busy_sec = 0, peak = -1;
 	char span[32];
 
-	if (!count)
+	if (!job->start_usec || !run_gpu_count(job))
 		return;
-	for (size_t i = 0; i < count; i++) {
-		const Mu__GpuUsage *u = gpu[i].usage;
-
-		measured_sec += u->measured_sec;
-		idle_sec += u->idle_sec;
-		busy_sec += (double)u->percent_sec / 100;
-		if (u->has_mem_peak_mib && u->mem_peak_mib > peak)
-			peak = u->mem_peak_mib;
-	}
-	printf("GPUs: %zu\n", count);
-	if (measured_sec) {
-		mu_span_print(measured_sec, 0, span);
-		printf("GPU Efficiency: %.2f%% of %s measured GPU-walltime\n", percent(busy_sec, (double)measured_sec), span);
-		mu_span_print(idle_sec, 0, span);
+	printf("GPUs: %" PRIu64 "\n", run_gpu_count(job));
+	if (sum->gpu_measured_sec) {
+		mu_span_print(sum->gpu_measured_sec, 0, span);
+		printf("GPU Efficiency: %.2f%% of %s measured GPU-walltime\n",
+		       percent(sum->gpu_busy_sec, (double)sum->gpu_measured_sec), span);
+		mu_span_print(sum->gpu_idle_sec, 0, span);
 		printf("GPU Idle: %s\n", span);
 	} else {
 		printf("GPU Efficiency: not measured\n");
 	}
-	if (peak >= 0) {
-		print_memory("GPU Peak: ", peak);
+	if (sum->has_gpu_peak) {
+		print_memory("GPU Peak: ", sum->gpu_peak_mib);
 		printf(" on one GPU\n");
 	}
+	printf("GPU Hours: %.3f\n", sum->gpu_held_sec / 3600);
 }
 
-static void print(struct cli *c, const Mu__JobRow *current, const Mu__HistRow *h, double held_cpu_sec,
-		  const struct suggestion *suggested, bool model)
+static void print_runs(const struct totals *sum)
 {
-	const Mu__JobRow *j = h->job;
-	char span[32];
-	double cpu_sec = 0, held_mib = 0;
-	uint32_t cpus = 0;
-	int64_t wall = cli_job_elapsed_sec(j, c->now_usec);
-
-	for (size_t i = 0; i < h->n_step; i++)
-		if (h->step[i]->usage)
-			cpu_sec +=
-			    (double)(h->step[i]->usage->user_cpu_usec + h->step[i]->usage->sys_cpu_usec) /
-			    1e6;
-	for (size_t i = 0; i < j->n_alloc; i++) {
-		cpus += j->alloc[i]->cpus;
-		held_mib += (double)j->alloc[i]->mem_mib;
-	}
-	cpus = cpus ? cpus : j->cpus_total;
-	int64_t core_sec = j->resize_usec ? (int64_t)held_cpu_sec : wall * cpus;
-
-	if (model) {
-		print_model(c, current, h, cpus, core_sec, cpu_sec, held_mib, suggested);
+	if (sum->run_count == 0)
 		return;
-	}
+	if (sum->run_count > 1)
+		printf("Runs: %zu, all of which are counted above\n", sum->run_count);
+	else if (!sum->runs->failed_step && !sum->runs->gpu_lag)
+		return;
+	for (size_t i = 0; i < sum->run_count; i++)
+		run_print(&sum->runs[i], stdout);
+}
+
+static void print(struct cli *c, const Mu__JobRow *current, const Mu__JobRow *j, const struct totals *sum,
+		  const struct suggestion *suggested)
+{
+	char span[32];
+
 	printf("Job ID: %u\n", j->id);
 	if (j->has_array_task)
 		printf("Array Job ID: %u_%u\n", j->array_job, j->array_task);
 	printf("Cluster: %s\nUser/Group: %s/%s\nState: %s (exit code %d)\n", c->conf.cluster,
 	       j->user ? j->user : "?", j->group ? j->group : "?", mu_job_state_long(current->state),
 	       current->exit_code);
-	if (j->start_usec && !current->start_usec)
+	if (sum->run_count == 1 && !current->start_usec)
 		printf("The job was requeued. These figures are of its last run.\n");
 	if (j->node_count > 1)
-		printf("Nodes: %u\nCores per node: %u\n", j->node_count, cpus / j->node_count);
+		printf("Nodes: %u\nCores per node: %u\n", j->node_count, cpus_of(j) / j->node_count);
 	else
-		printf("Cores: %u\n", cpus);
+		printf("Cores: %u\n", cpus_of(j));
 	if (!mu_job_state_ended(j->state))
 		printf("WARNING: Efficiency statistics may be misleading for %s jobs.\n",
 		       mu_job_state_long(j->state));
-	mu_span_print((int64_t)cpu_sec, 0, span);
+	mu_span_print((int64_t)sum->cpu_sec, 0, span);
 	printf("CPU Utilized: %s\n", span);
-	mu_span_print(core_sec, 0, span);
-	printf("CPU Efficiency: %.2f%% of %s core-walltime\n", percent(cpu_sec, (double)core_sec), span);
-	mu_span_print(wall, 0, span);
+	mu_span_print(sum->core_sec, 0, span);
+	printf("CPU Efficiency: %.2f%% of %s core-walltime\n", percent(sum->cpu_sec, (double)sum->core_sec), span);
+	mu_span_print(sum->wall_sec, 0, span);
 	printf("Job Wall-clock time: %s\n", span);
-	print_memory("Memory Utilized: ", peak_mib(h));
-	printf("\nMemory Efficiency: %.2f%% of ", percent(peak_mib(h), held_mib));
-	print_memory("", held_mib);
+	print_memory("Memory Utilized: ", sum->used_mib);
+	printf("\nMemory Efficiency: %.2f%% of ", percent(sum->used_mib, sum->held_mib));
+	print_memory("", sum->held_mib);
 	printf("\n");
-	print_gpus(c, j);
+	print_gpus(j, sum);
+	print_runs(sum);
 	suggestion_print(suggested);
-}
-
-/* A requeued job that has not started again gets the figures of its last run. */
-static int use_last_run(struct cli *c, Mu__Query query, Mu__HistRow *record, struct mu_err *err)
-{
-	const Mu__JobRow *job = record->job;
-	const Mu__HistRow *last = NULL;
-	void **rows;
-	size_t count;
-
-	if (!job->restarts || job->start_usec)
-		return 0;
-	query.has_duplicates = query.duplicates = true;
-	int rc = cli_query_all(c, &query, &mu__hist_row__descriptor, &rows, &count, err);
-
-	for (size_t i = 0; !rc && i < count; i++) {
-		const Mu__JobRow *run = ((const Mu__HistRow *)rows[i])->job;
-
-		if (run->id == job->id && run->id_cycle == job->id_cycle && run->start_usec &&
-		    (!last || run->start_usec > last->job->start_usec))
-			last = rows[i];
-	}
-	if (last)
-		*record = *last;
-	return rc;
 }
 
 int cli_seff(struct cli *c, int argc, char **argv)
@@ -205,8 +234,6 @@ int cli_seff(struct cli *c, int argc, char **argv)
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_ACCT;
 	cli_filter_job(c, &ask, id);
-	const Mu__Query fresh = ask;
-
 	if (cli_query_all(c, &ask, &mu__hist_row__descriptor, &rows, &n, &err) || !n) {
 		cli_error(c, "%s", err.code && err.code != MU_EJOBID ? err.text : "Job not found.");
 		return 1;
@@ -218,15 +245,22 @@ int cli_seff(struct cli *c, int argc, char **argv)
 
 	if (suggestion_find(c, ((Mu__HistRow *)rows[n - 1])->job, &suggested, &err))
 		cli_say(c, "cannot read similar runs: %s", err.text);
-	Mu__HistRow record = *(Mu__HistRow *)rows[n - 1];
-	struct whole_run whole;
-	const Mu__JobRow *current = record.job;
+	const Mu__JobRow *current = ((Mu__HistRow *)rows[n - 1])->job;
+	struct job_run *runs = NULL;
+	size_t count = 0;
 
-	if (use_last_run(c, fresh, &record, &err) || run_fetch_whole(c, record.job, &whole, &err)) {
+	if (runs_fetch(c, current->id, &runs, &count, &err)) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
-	record.job = &whole.job;
-	print(c, current, &record, whole.cpu_sec, &suggested, cli_model_wanted(&args));
+	struct totals sum = {.runs = runs, .run_count = count};
+	const Mu__JobRow *last = count ? runs[count - 1].record->job : current;
+
+	for (size_t i = 0; i < count; i++)
+		add_run(c, &runs[i], &sum);
+	if (cli_model_wanted(&args))
+		print_model(c, current, last, &sum, &suggested);
+	else
+		print(c, current, last, &sum, &suggested);
 	return cli_model_list_end(c, 0);
 }

@@ -8,6 +8,7 @@
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/format/gpu_lag.h"
 #include "cli/format/job_value.h"
 #include "proto/value/states.h"
 
@@ -90,20 +91,25 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 		mu_buf_printf(out, "; during the run: %s", mu_run_fault_text(job->fault, arena));
 }
 
-static void put_failed_task(const Mu__StepRow *step, const char *when, struct mu_buf *out)
+/* A task on a healthy node often exits before the one that a fault on BAD_NODE has struck. */
+static void put_failed_task(const Mu__StepRow *step, const char *when, const char *bad_node,
+			    struct mu_buf *out)
 {
 	const Mu__TaskFailure *task = step->first_failure;
+	bool is_bystander = bad_node && task->node && strcmp(bad_node, task->node) != 0;
 
-	mu_buf_printf(out, "; task %u of step %u failed %s, on %s with ", task->task, step->step, when,
-		      task->node ? task->node : "?");
+	mu_buf_printf(out, "; task %u of step %u %s %s, on %s with ", task->task, step->step,
+		      is_bystander ? "exited" : "failed", when, task->node ? task->node : "?");
 	put_exit(task->exit_code, task->exit_signal, out);
 	if (step->state == JOB_OUT_OF_MEMORY)
 		mu_buf_str(out, " (the step ran out of memory)");
 }
 
 /* A script may go on after a failed step, so the last one that failed can be the real cause. */
-static void put_failed_tasks(const Mu__HistRow *record, const Mu__StepRow *first, struct mu_buf *out)
+static void put_failed_tasks(const struct job_run *run, struct mu_buf *out)
 {
+	const Mu__HistRow *record = run->record;
+	const Mu__StepRow *first = run->failed_step;
 	int64_t latest_usec = 0;
 
 	for (size_t i = 0; i < record->n_step; i++)
@@ -112,9 +118,9 @@ static void put_failed_tasks(const Mu__HistRow *record, const Mu__StepRow *first
 	const Mu__StepRow *last =
 	    latest_usec > first->start_usec ? first_failed_step(record, latest_usec) : NULL;
 
-	put_failed_task(first, "first", out);
+	put_failed_task(first, "first", run->node, out);
 	if (last)
-		put_failed_task(last, "later", out);
+		put_failed_task(last, "later", run->node, out);
 }
 
 struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
@@ -135,7 +141,10 @@ struct job_run run_describe(const Mu__HistRow *record, struct mu_arena *arena)
 		run.node = mu_arena_strdup(arena, (char *)node.data);
 	put_cause(&run, arena, &text);
 	if (run.failed_step)
-		put_failed_tasks(record, run.failed_step, &text);
+		put_failed_tasks(&run, &text);
+	run.gpu_lag = cli_gpu_lag(job, arena);
+	if (run.gpu_lag)
+		mu_buf_printf(&text, "; %s", run.gpu_lag);
 	if (job->resize_usec && job->node_list)
 		mu_buf_printf(&text, "; shrank to %s", job->node_list);
 	run.text = mu_arena_strdup(arena, (char *)text.data);
@@ -272,8 +281,13 @@ int runs_fetch(struct cli *c, uint32_t job_id, struct job_run **ret, size_t *ret
 		id_cycle = job->id_cycle;
 		if (!job->start_usec || job->state == JOB_RESIZING)
 			continue;
-		runs[count++] = describe_with_components(rows[i], rows, row_count, &c->arena);
-		*job = join_sizes(job, rows, row_count, c->now_usec).job;
+		struct whole_run whole = join_sizes(job, rows, row_count, c->now_usec);
+
+		runs[count] = describe_with_components(rows[i], rows, row_count, &c->arena);
+		runs[count].elapsed_sec = cli_job_elapsed_sec(&whole.job, c->now_usec);
+		runs[count].cpu_sec = whole.cpu_sec;
+		runs[count++].gpu_sec = whole.gpu_sec;
+		*job = whole.job;
 	}
 	qsort(runs, count, sizeof *runs, oldest_first);
 	*ret = runs;
@@ -319,6 +333,7 @@ void run_json(struct mu_json *json, const struct job_run *run)
 		json_number(json, "end_usec", job->end_usec);
 	else
 		json_null(json, "end_usec");
+	json_number(json, "elapsed_sec", run->elapsed_sec);
 	json_text(json, "nodes", job->node_list);
 	json_text(json, "cause", mu_run_cause_name(run->cause));
 	if (run->node)

@@ -15,6 +15,9 @@ struct job_run {
 	    root_cause;	  /* also a fault or preemption after which the run ended in another way */
 	const char *node; /* that is to blame, or NULL */
 	const Mu__StepRow *failed_step; /* has the first task that failed; or NULL */
+	const char *gpu_lag;		/* see cli_gpu_lag; or NULL */
+	int64_t elapsed_sec;		/* without suspensions; only runs_fetch sets this and the next two */
+	double cpu_sec, gpu_sec;	/* as in whole_run */
 	const char *text;		/* all this in one line */
 };
 

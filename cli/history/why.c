@@ -166,7 +166,9 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose)
 /* The first run of a job needs no line until something happens to it. */
 static void print_runs(const struct cli *c, const struct job_run *runs, size_t count)
 {
-	if (!count || (runs[0].number == 1 && runs[0].cause == MU_RUN_ACTIVE && !runs[0].record->job->fault))
+	if (!count)
+		return;
+	if (runs->number == 1 && runs->cause == MU_RUN_ACTIVE && !runs->record->job->fault && !runs->gpu_lag)
 		return;
 	for (size_t i = 0; i < count; i++)
 		run_print(&runs[i], c->out);

@@ -63,6 +63,7 @@ def find_failure(b, c):
     b.wait_for("#ended", "train", "FAILED", "1 restart")
     b.click("#ended td a")
     b.wait_for("#runs", "GPU 0 of node n1 failed (Xid 79", "on n2 with exit code 7")
+    b.wait_for("main", "in 2 runs")
     b.wait_for("#steps", "run 2", "exit code 7", "MiB")
     b.wait_for("#files", c.home + "/out", MARKUP)
     b.click("#runs a")

@@ -66,7 +66,7 @@ interface Share {
 }
 interface UsersReply { users: { administrator_level: string[]; coordinators: { name: string }[] }[] }
 
-interface Run { run: number; state: string; start_usec: number; end_usec: number | null; nodes: string; text: string }
+interface Run { run: number; state: string; start_usec: number; end_usec: number | null; elapsed_sec: number; nodes: string; text: string }
 interface Step {
   id: string; name: string; state: string; nodes: string; tasks: number; start_usec: number; end_usec: number | null;
   exit_code: number; signal: number; max_rss_kib: number | null;

@@ -17,10 +17,17 @@ function decision({ started_by: event, job }) {
   return event && label && h("span", { id: "decision" }, entryLink(event.pos, event.time_usec, label, job.job_id));
 }
 
+/** @param {WhyReply} why */
+function allRuns({ runs }) {
+  const seconds = runs.reduce((sum, run) => sum + run.elapsed_sec, 0);
+  return `${duration(seconds * SECOND)} in ${plural(runs.length, "run")}`;
+}
+
 /** @param {JobReply} reply @param {WhyReply | null} why */
 function summaryCard(reply, why) {
   const { job, qos, memory_mib: mib } = reply;
   const size = [plural(job.node_count, "node"), plural(job.cpus, "CPU"), job.gpus && plural(job.gpus, "GPU"), mib && memory(mib)];
+  const wasRequeued = why && why.runs.length > (job.start_usec ? 1 : 0);
   return card("Summary", facts([
     ["User", job.user],
     ["Account", job.account],
@@ -34,7 +41,7 @@ function summaryCard(reply, why) {
     ["Started", job.start_usec && dateTime(job.start_usec)],
     ["Started by", why ? decision(why) : "Slurm; the record is imported"],
     ["Nodes", job.nodes && nodesLink(job.nodes)],
-    ["Ran", job.start_usec && duration(job.elapsed_sec * SECOND)],
+    ["Ran", wasRequeued ? allRuns(why) : job.start_usec && duration(job.elapsed_sec * SECOND)],
     ["Ended", job.end_usec && dateTime(job.end_usec)],
     ["Ended with", job.start_usec && job.end_usec && exitStatus(reply)],
     ["Last failure", why && why.last_failure],
