@@ -13,6 +13,7 @@
 #include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_extern.h"
 #include "exec/agent/agent_hold.h"
+#include "exec/agent/launch/agent_mail.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/agent_recover.h"
 #include "exec/agent/agent_suspend.h"
@@ -53,6 +54,7 @@ void agent_steps_prune(struct agent_attempt *t)
 	/* The rows in the report of the attempt's end are the steps' own memory. */
 	if (t->phase == EXE_ENDED || (t->early && !t->early_told))
 		return;
+	agent_mail_note_steps(t);
 	for (struct agent_step **at = &t->step; *at;) {
 		struct agent_step *s = *at;
 		if (!s->ended || !s->told_end || s->order->step == MU_STEP_BATCH || s->pid > 0) {

@@ -67,6 +67,17 @@ static void nodes_completing(struct sch_state *st, struct sch_job *j)
 			sch__node_completing(st, j->run->alloc[i].node);
 }
 
+/* Adds the run that has just ended to the total of J, which is about to wait again. */
+static void count_run_time(const struct sch_state *st, struct sch_job *j)
+{
+	if (!sch__since(st, SCH_LEVEL_RUN_TOTALS) || !j->run || !j->start_usec)
+		return;
+	int64_t usec = j->end_usec - j->start_usec - j->run->suspended_usec;
+
+	if (usec > 0)
+		j->run->recovery.earlier_run_usec += usec;
+}
+
 static void count_end(struct sch_state *st, uint32_t state)
 {
 	if (state == JOB_COMPLETED)
@@ -328,6 +339,7 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	/* The next run of a scrontab job has a time of its own. */
 	bool next_cron_run = sch__since(st, SCH_LEVEL_BLAME) && !j->requeue_after && sch__cron_recurs(st, j);
 	struct sch_requeue_plan plan = next_cron_run ? (struct sch_requeue_plan){0} : sch__requeue_plan(ev, j);
+	count_run_time(st, j);
 	sch__job_set_state(st, j, JOB_PENDING);
 	nodes_completing(st, j);
 	j->restarts++; /* Also without a run in between: each time it ends is a record of its own. */

@@ -7,6 +7,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
+#include "sched/state/recovery.h"
 
 enum { SIGNAL_KILL = 9 };
 enum { BEGIN = 1, END = 2, FAIL = 4, REQUEUE = 8, INVALID_DEPEND = 16, ARRAY_TASKS = 32 };
@@ -71,9 +72,13 @@ uint32_t sch__mail_node_failure(struct sch_ev *ev, struct sch_job *j)
 		return 0;
 	unsigned types = own_types(ev->st, j);
 	uint32_t errands = 0;
+	/* Slurm reports a lost node as a failure even if the job is requeued. It has no mail for the other faults. */
+	bool survives_fault =
+	    sch__since(ev->st, SCH_LEVEL_END_CAUSE) && j->requeue_after &&
+	    (sch__fault_is(j, MU__FAULT_KIND__FAULT_GPU) || sch__fault_is(j, MU__FAULT_KIND__FAULT_HEALTH));
 
 	if (types & (END | FAIL))
-		errands |= SCH_ERRAND(MAIL_NODE_FAIL);
+		errands |= survives_fault ? SCH_ERRAND(MAIL_NODE_REQUEUE) : SCH_ERRAND(MAIL_NODE_FAIL);
 	if (types & REQUEUE && j->requeue_after)
 		errands |= SCH_ERRAND(MAIL_NODE_REQUEUE);
 	if (errands)

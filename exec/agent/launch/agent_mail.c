@@ -12,6 +12,7 @@
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
+#include "proto/base/printable.h"
 #include "proto/config/conf.h"
 #include "proto/value/mail.h"
 #include "proto/value/states.h"
@@ -70,6 +71,30 @@ void agent_mail_begin(struct agent *a, struct agent_attempt *t)
 	send_if_due(a, t, MAIL_BEGIN, (struct mail){.state = JOB_RUNNING});
 }
 
+void agent_mail_note_steps(struct agent_attempt *t)
+{
+	const struct agent_step *first = NULL;
+
+	if (t->failed_task || !t->order->spec->mail_type)
+		return;
+	for (const struct agent_step *s = t->step; s; s = s->next) {
+		if (!s->ended || s->order->is_part || !s->end || !s->end->first_failure)
+			continue;
+		bool by_itself = s->end->cause == END_NONE || s->end->cause == END_OOM;
+
+		if (by_itself && (!first || s->end->end_usec < first->end->end_usec))
+			first = s;
+	}
+	if (!first)
+		return;
+	const Mu__TaskFailure *task = first->end->first_failure;
+
+	/* The node's name comes from the user's srun, and some mailers run commands that a line of the body names. */
+	t->failed_task = mu_mask_string(mu_arena_printf(&t->arena, "Task %u of step %u failed first, on %.64s%s.",
+							task->task, first->order->step, task->node ? task->node : "?",
+							first->end->cause == END_OOM ? " (out of memory)" : ""));
+}
+
 void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptEnded *e)
 {
 	const Mu__AttemptOrder *job = t->order;
@@ -82,6 +107,9 @@ void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptE
 	/* Controllers up to 0.2.0 do not say whether a preempted job is requeued. */
 	bool requeued = mail.state == JOB_REQUEUED || (mail.state == JOB_PREEMPTED && (job->requeued || !job->has_requeued));
 	bool failed = !requeued && mail.state != JOB_COMPLETED && mail.state != JOB_CANCELLED;
+	agent_mail_note_steps(t);
+	mail.failed_task = t->failed_task;
+	mail.requeued = requeued || job->requeued;
 	if (mail.state == JOB_TIMEOUT) /* The controllers' clock may be ahead of the timer. */
 		for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100; kind++)
 			send_if_due(a, t, kind, (struct mail){.state = JOB_RUNNING, .run_usec = e->span_usec});
@@ -162,6 +190,7 @@ int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const 
 			    .state = order->state,
 			    .codes = {order->exit_code, order->exit_signal, order->derived_code},
 			    .ended_waiting = order->errand == MU__ERRAND__ERRAND_MAIL_END && order->state == JOB_CANCELLED,
+			    .requeued = shown->order->requeued || !mu_job_state_ended(order->state),
 			    .run_usec = order->run_usec};
 	*ret_running = false;
 	if (!mail.array && is_summarized(mail.job))

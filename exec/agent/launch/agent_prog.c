@@ -165,6 +165,14 @@ static bool become_user(const struct agent_prog *p)
 
 /* ---- running ---- */
 
+static void set_input(const char *text)
+{
+	int fd[2];
+
+	if (pipe2(fd, O_CLOEXEC) == 0 && write(fd[1], text, strlen(text)) >= 0)
+		dup2(fd[0], STDIN_FILENO);
+}
+
 static void child(struct agent_prog *p)
 {
 	sigset_t none;
@@ -179,6 +187,8 @@ static void child(struct agent_prog *p)
 	int null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
 	for (int fd = 0; fd < 3 && null_fd >= 0; fd++)
 		dup2(null_fd, fd);
+	if (p->input)
+		set_input(p->input);
 	fds_close_range(3, ~0U, 0); /* A child that hangs must not hold the agent's lock and sockets. */
 	if (p->at == 0 && p->spank) {
 		p->files->in_plugins = true;
@@ -331,6 +341,7 @@ int agent_prog_mail(struct agent *a, const struct agent_attempt *t, const struct
 	p->argv[1] = "-s";
 	p->argv[2] = mu_mask_string(mail_compose(mail, &p->env));
 	p->argv[3] = mu_arena_strdup(&p->arena, to);
+	p->input = mail_body(mail, &p->arena);
 	for (size_t i = 0; i < p->env.count; i++)
 		mu_mask_string(p->env.entry[i]);
 	return prog_run(a, p, ret_running, err);

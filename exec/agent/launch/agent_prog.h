@@ -57,6 +57,7 @@ struct agent_prog {
 	size_t at;
 	struct program_env env;
 	char *argv[5];
+	const char *input;	    /* its standard input, which fits into a pipe; NULL: none */
 	int64_t deadline_boot_usec; /* 0: none */
 	int64_t start_boot_usec;
 	bool late;

@@ -101,3 +101,37 @@ char *mail_compose(const struct mail *mail, struct program_env *env)
 		add_result(mail, env, &subject);
 	return mu_arena_strdup(env->arena, (char *)subject.data);
 }
+
+static void add_runs(const struct mail *mail, struct mu_buf *body)
+{
+	const Mu__AttemptOrder *job = mail->job;
+	char total[32];
+
+	if (job->earlier_run_usec <= 0)
+		return;
+	mu_span_print((job->earlier_run_usec + mail->run_usec) / 1000000, 0, total);
+	mu_buf_printf(body, "The job has run %u times, for %s in all.\n",
+		      mail->ended_waiting ? job->restarts : job->restarts + 1, total);
+}
+
+char *mail_body(const struct mail *mail, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
+	bool is_about_end = mail->kind == MAIL_END || mail->kind == MAIL_FAIL || mail->kind == MAIL_REQUEUE;
+
+	if (mail->array || !is_about_end)
+		return NULL;
+	if (mail->requeued && mail->kind != MAIL_REQUEUE)
+		mu_buf_str(&body, "Only this run has ended. The job was requeued, and will run again.\n");
+	if (!mail->requeued && mail->state == JOB_FAILED && mail->job->spec->retries)
+		mu_buf_printf(&body, "The job is requeued unless it has used up --retries=%u.\n",
+			      mail->job->spec->retries);
+	if (!mail->requeued)
+		add_runs(mail, &body);
+	if (mail->failed_task && mail->state != JOB_COMPLETED)
+		mu_buf_printf(&body, "%s\n", mail->failed_task);
+	if (!body.len)
+		return NULL;
+	return mu_arena_printf(arena, "%sFor each run and its cause, see: muster why %u\n", (char *)body.data,
+			       mail->job->job);
+}

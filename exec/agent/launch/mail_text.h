@@ -25,6 +25,8 @@ struct mail {
 	struct agent_codes codes;
 	bool ended_waiting; /* CODES are those of its last run, if it had one */
 	int64_t run_usec;
+	bool requeued;		 /* the job will run again */
+	const char *failed_task; /* a sentence about the first one, or NULL */
 };
 
 /* Whether JOB's --mail-type includes KIND. */
@@ -32,5 +34,9 @@ bool mail_is_requested(const Mu__AttemptOrder *job, enum mail_kind kind);
 
 /* Adds the mail's variables to ENV, and returns the subject in ENV's arena. */
 char *mail_compose(const struct mail *mail, struct program_env *env);
+
+/* What the subject, which is Slurm's, does not say: a requeue, the earlier runs, the first failed task. From ARENA;
+ * NULL if there is nothing of the kind. */
+char *mail_body(const struct mail *mail, struct mu_arena *arena);
 
 #endif
