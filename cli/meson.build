@@ -18,7 +18,7 @@ cli_lib = static_library('mu_cli', files(
     'format/model_step.c', 'format/node_refusal.c', 'format/table.c', 'format/visible.c',
     'history/analysis.c', 'history/event_stream.c', 'history/event_text.c', 'history/events.c',
     'history/filter_changes.c', 'history/forecast.c', 'history/life.c', 'history/node_events.c', 'history/settings.c',
-    'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_array.c', 'history/why_json.c',
+    'history/logs.c', 'history/runs.c', 'history/trail.c', 'history/why.c', 'history/why_array.c', 'history/why_json.c',
     'accounting/report_sums.c', 'history/exact_tail.c', 'history/interruptions.c', 'history/period.c',
     'history/suspect_stats.c', 'history/suspects.c',
     'queue/scancel.c', 'queue/sdiag.c', 'queue/sdiag_rpc.c', 'queue/squeue.c', 'queue/squeue_steps.c',

@@ -27,6 +27,7 @@
 #include "cli/history/events.h"
 #include "cli/history/forecast.h"
 #include "cli/history/interruptions.h"
+#include "cli/history/logs.h"
 #include "cli/history/life.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
@@ -438,6 +439,8 @@ static const struct command {
      "explain when a job starts, and why it waits", JOBS, .run = muster_why},
     {"wait", "JOB [--state STATE] [--timeout SECONDS] [--json]",
      "wait for a job state", JOBS, .run = muster_wait},
+    {"logs", "[-f] JOB",
+     "print a job's output, across its restarts", JOBS, .run = muster_logs},
     {"forecast", "[JOBS] [--days N] [--json] | --score [--from TIME] [--json]",
      "estimate start times from past run times, or score earlier estimates", JOBS, .run = muster_forecast},
     {"events", "[--from @POS|TIME] [--kind K] [--user U] [--job N] [--node X] [--follow] [--json[=2]]",

@@ -118,6 +118,8 @@ ROWS = [
     Row("muster why {preempted} --json", "id", STAFF),
     Row("muster wait {done} --json"),
     Row("muster wait {preempted} --json"),
+    Row("muster logs {done}"),
+    Row("muster logs {job}"),
     Row("muster forecast", "id", LEADS),
     Row("muster forecast --json", "id", LEADS),
     Row("muster forecast --score"),

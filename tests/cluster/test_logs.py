@@ -1,0 +1,123 @@
+"""muster logs, and the reports on a job that ran several times."""
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+
+from harness import USER, check, equal, local, test, wait_until
+from test_cgroups import EAT
+from test_control_characters import on_terminal
+from test_gpus import cluster, shown
+from test_resume import ENABLED, break_gpu, runs
+
+QUICK = {"AuthInfo": "cred_expire=1"}
+RUNS = """#!/bin/sh
+run=$((${SLURM_RESTART_COUNT:-0} + 1))
+echo "task $SLURM_ARRAY_TASK_ID run $run"
+until [ -e end.$run ]; do sleep 0.2; done
+"""
+
+
+def mailbox(t):
+    """Gives the file that gets each mail's subject and body, and the setting for that."""
+    box = pathlib.Path(t.dir, "box")
+    box.touch()
+    box.chmod(0o666)
+    local.write(t.dir + "/mail", '#!/bin/sh\nprintf "%%s\\n%%s\\n" "$2" "$(cat)" >>%s\n' % box, 0o755)
+    return box, {"MailProg": t.dir + "/mail"}
+
+
+@test(prolog=False)
+def test_logs_follow(t):
+    """It waits for a pending task, and follows it through a restart that truncates the file."""
+    c = t.cluster(controllers=1, nodes=1, settings=QUICK)
+    job = c.sbatch("-H", "-a", "3-4", "-o", "out.%a", c.script(RUNS), user=USER)
+    task = "%d_3" % job
+    c.run("muster", "logs", task, user=USER).refused("has not started")
+    c.run("muster", "logs", job, user=USER).refused("is an array", task)
+    c.run("muster", "logs", "999").refused("unknown")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        follower = pool.submit(c.run, "sh", "-c", "muster logs -f %s >seen" % task, user=USER, timeout=100)
+        c.run("scontrol", "release", job).ok()
+        wait_until("the first run", 60, lambda: "run 1" in c.read("seen", 60))
+        c.run("scontrol", "requeue", task).ok()
+        wait_until("the second run", 60, lambda: "run 2" in c.read("seen"))
+        c.script("", "end.2")
+        follower.result().ok()
+    equal(re.findall(r"task.*", c.read("seen")), ["task 3 run 1", "task 3 run 2"], "what was followed")
+    equal(c.run("muster", "logs", task, user=USER).ok().out, "task 3 run 2\n", "what is left")
+    c.run("scancel", job).ok()
+
+
+@test(prolog=False)
+def test_logs_paths(t):
+    """Each run has the file of the name that it started with, and the files are read with the caller's rights."""
+    c = t.cluster(controllers=1, nodes=1, settings=QUICK)
+    job = c.sbatch("-J", "first", "-o", "%s-%8x.out", "-e", "%x.err", c.script(RUNS + "echo trouble >&2\n"), user=USER)
+    wait_until("the first run", 60, lambda: c.read("batch-first.out", 60))
+    c.run("scontrol", "update", "jobid=%d" % job, "name=second").ok()
+    path = os.path.join(c.home, "batch-first.out")
+    equal((shown(c, "job", job)["StdOut"], c.run("squeue", "-h", "-O", "StdOut:300").ok().out.strip()), (path, path), "StdOut")
+    c.script("", "end.2")
+    c.run("scontrol", "requeue", job).ok()
+    wait_until("the second run", 60, lambda: "trouble" in c.read("second.err", 60))
+    said = c.run("muster", "logs", "-f", job, user=USER).ok()
+    equal(said.out, "task  run 1\ntask  run 2\n", "the output")
+    check(said.err.endswith("trouble\n"), "the error output: %s", said.err)
+    with open(path, "a") as output:
+        output.write("\x1b[2J\n")
+    check("\x1b[2J" in c.run("muster", "logs", job).ok().out, "a pipe does not get the exact bytes")
+    check("?[2J" in on_terminal(c, "muster", "logs", str(job)), "another user's escape sequence reaches a terminal")
+    os.chmod(path, 0o600)
+    c.run("muster", "logs", job, user="daemon", cwd="/").refused("batch-first.out", "Permission denied")
+    os.unlink(path)
+    os.symlink("/dev/null", path)
+    c.run("muster", "logs", job).refused("batch-first.out", "not a regular file")
+    c.check_history()
+
+
+@test(prolog=False)
+def test_reports_count_all_runs(t):
+    """In the second run, a process of task 1 is killed for memory, but task 0 exits first."""
+    box, mail = mailbox(t)
+    c = t.cluster(controllers=1, nodes=2, settings={**QUICK, **mail})
+    rank = c.script("""#!/bin/sh
+if [ $SLURM_PROCID = 1 ]; then %s; touch killed; until [ -e gone ]; do sleep 0.2; done; sleep 1; exit 2; fi
+until [ -e killed ]; do sleep 0.2; done; touch gone; exit 1
+""" % EAT, "rank.sh")
+    script = '#!/bin/sh\n[ "$SLURM_RESTART_COUNT" ] || { sleep 3; echo slept; sleep 900; }\nsrun sh %s\n' % rank
+    job = c.sbatch("-N2", "--mem=100", "--gres=gpu:1", "--mail-type=FAIL", "-o", "out", c.script(script), user=USER)
+    wait_until("the first run", 60, lambda: "slept" in c.read("out", 60))
+    c.run("scontrol", "requeue", job).ok()
+    wait_until("the mail", 90, lambda: "muster why" in box.read_text())
+    c.wait_ended(job)
+    elapsed = [int(word) for word in c.run("sacct", "-DXnP", "-j", job, "-o", "ElapsedRaw").ok().out.split()]
+    report = json.loads(c.run("seff", "--json", job).ok().out)["jobs"][0]
+    equal((len(elapsed), report["wall_sec"], report["gpu_sec"]), (2, sum(elapsed), 2 * sum(elapsed)), "seff's sums")
+    text = c.run("seff", job).ok().out
+    check("Runs: 2" in text and "task 1 of step 0 failed first, on n2" in text, "seff: %s", text)
+    text = box.read_text()
+    total = re.search(r"has run 2 times, for 00:(\d\d):(\d\d) in all.\nTask 1 of step 0 failed first, on n2 \(out of memory\)", text)
+    check(total and abs(60 * int(total[1]) + int(total[2]) - sum(elapsed)) <= 2, "the mail, after runs of %s s: %s", elapsed, text)
+    c.check_history()
+
+
+@test(prolog=False)
+def test_mail_of_restarts(t):
+    """A training job survives a GPU fault with the time that it had left, and its own failure with a retry."""
+    box, mail = mailbox(t)
+    c = cluster(t, nvml=1, nodes=2, settings={**QUICK, **ENABLED, **mail})
+    script = "#!/bin/sh\necho run ${SLURM_RESTART_COUNT:=0}\ncase $SLURM_RESTART_COUNT in 0) sleep 900;; 1) exit 3;; esac\n"
+    job = c.sbatch("--requeue=expedite", "--retries=1", "--time-left", "-t10", "--gres=gpu:1", "--mail-type=END,FAIL", "-o", "out",
+                   c.script(script), user=USER)
+    wait_until("the first run", 60, lambda: "run 0" in c.read("out", 60) and shown(c, "job", job)["RunTime"] >= "00:00:02")
+    break_gpu(c, shown(c, "job", job)["BatchHost"])
+    wait_until("three mails", 120, lambda: box.read_text().count("Slurm Job_id") == 3)
+    equal(c.wait_ended(job)[job][0], "COMPLETED", "the job")
+    text = box.read_text()
+    equal(sorted(re.findall(r"Name=\S+ (\w+)", text)), ["Ended", "Failed", "Requeued"], "the subjects of " + text)
+    check("NODE_FAIL" not in text and "used up --retries=1" in text and "has run 3 times" in text, "the mails: %s", text)
+    equal([run["cause"] for run in runs(c, job)], ["gpu_fault", "failed", "completed"], "the runs")
+    check(shown(c, "job", job)["TimeLimit"] < "00:10:00", "the restart asked for the whole time limit")
+    c.check_history()
