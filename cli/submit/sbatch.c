@@ -25,6 +25,7 @@
 #include "cli/submit/srun_image.h"
 #include "log/os/files.h"
 #include "proto/base/text_file.h"
+#include "proto/value/signals.h"
 #include "proto/value/states.h"
 
 enum { ENVIRONMENT_MAX = 3 << 20, WAIT_MSEC = 30000, WAIT_TRIES_SEC = 300 };
@@ -355,6 +356,10 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	if (spec->signal_number && spec->time_limit_sec > 0 && spec->signal_before_sec >= spec->time_limit_sec)
+		cli_warning(c, "--signal asks for %u s before the end, but the time limit is only %lld s; the signal "
+			       "will come %d s after the start",
+			    spec->signal_before_sec, (long long)spec->time_limit_sec, MU_SIGNAL_EARLIEST_SEC);
 	spec->has_script_hash = spec->has_env_hash = 1;
 	blobs[0] = cli_blob_make(&c->arena, s->text, s->len, &spec->script_hash);
 	blobs[1] = cli_blob_make(&c->arena, env.data ? (void *)env.data : "", env.len, &spec->env_hash);

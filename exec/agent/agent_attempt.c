@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -56,14 +57,27 @@ enum {
 	SETTLE_AGAIN_USEC = 300000
 };
 
+static const struct agent_step *batch_of(const struct agent_attempt *t)
+{
+	for (const struct agent_step *s = t->step; s; s = s->next)
+		if (s->order->step == MU_STEP_BATCH)
+			return s;
+	return NULL;
+}
+
 /* --signal comes so long before the time limit that it is part of the order. */
 static void plan_warning(struct agent_attempt *t)
 {
 	const Mu__JobSpec *spec = t->order->spec;
 	int64_t left = agent_limit_left_sec(t);
 	bool wanted = spec->signal_number && left && !t->record->warned;
-	t->warn_boot_usec =
-	    wanted ? exe_boot_usec() + (left - (int64_t)spec->signal_before_sec) * 1000000 : 0;
+	const struct agent_step *batch = batch_of(t);
+	int64_t now = exe_boot_usec();
+	int64_t began = batch ? now - agent_step_age_usec(batch->order) : t->record->begin_mono_usec;
+	int64_t earliest = began + MU_SIGNAL_EARLIEST_SEC * INT64_C(1000000);
+	int64_t asked = now + (left - (int64_t)spec->signal_before_sec) * 1000000;
+
+	t->warn_boot_usec = wanted ? MAX(asked, earliest) : 0;
 }
 
 struct agent_attempt *agent_attempt_add(struct agent *a, Mu__AttemptRecord *record, struct mu_arena arena)
@@ -135,14 +149,6 @@ void agent_attempt_forget(struct agent *a, struct agent_attempt *t)
 }
 
 /* ---- the end ---- */
-
-static const struct agent_step *batch_of(const struct agent_attempt *t)
-{
-	for (const struct agent_step *s = t->step; s; s = s->next)
-		if (s->order->step == MU_STEP_BATCH)
-			return s;
-	return NULL;
-}
 
 static void put_steps(struct agent *a, struct agent_attempt *t, Mu__AttemptEnded *e)
 {
@@ -488,6 +494,7 @@ void agent_attempt_blobs(struct agent *a, struct agent_attempt *t)
 	} else {
 		t->record->has_launched = t->record->launched = true;
 		agent_attempt_save(t, false);
+		plan_warning(t);
 		t->phase = EXE_RUNNING;
 		agent_suspend_apply(a, t);
 		agent_mail_begin(a, t);

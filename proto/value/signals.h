@@ -6,5 +6,7 @@
 enum { MU_SIGNAL_BATCH_ONLY = 1, MU_SIGNAL_FULL = 2, MU_SIGNAL_CONTINUE = 4 /* SIGCONT goes before it */ };
 /* scancel sends up to the first number of IDs in one request, and more in parts of the second. */
 enum { MU_SIGNAL_IDS_MAX = 10000, MU_SIGNAL_IDS_PER_PART = 1000 };
+/* --signal waits this long after the start, so that the script can set its trap first. */
+enum { MU_SIGNAL_EARLIEST_SEC = 15 };
 
 #endif
