@@ -83,14 +83,18 @@ static void count_against(struct sch_ev *ev, const struct sch_job *j, uint32_t *
 /* With --time-left, the limit of the run after an interrupted one that lasted RAN_SEC. Otherwise 0. */
 static int64_t restart_limit_sec(struct sch_ev *ev, const struct sch_job *j, int64_t ran_sec)
 {
-	if (!j->limit_given || j->time_limit_sec <= 0 || !sch__spec_open(j->spec, ev->arena)->time_left)
+	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
+
+	if (!j->limit_given || j->time_limit_sec <= 0 || !spec->time_left)
 		return 0;
 	int64_t left_sec = j->time_limit_sec - ran_sec;
+	/* The job must have time to start before its --signal comes, and then the time that it asked for to stop. */
+	int64_t shortest_sec = SHORTEST_RESTART_SEC + (int64_t)spec->signal_before_sec;
 
 	if (left_sec < j->time_min_sec)
 		left_sec = j->time_min_sec;
-	if (left_sec < SHORTEST_RESTART_SEC)
-		left_sec = SHORTEST_RESTART_SEC;
+	if (left_sec < shortest_sec)
+		left_sec = shortest_sec;
 	return left_sec < j->time_limit_sec ? left_sec : j->time_limit_sec;
 }
 

@@ -65,6 +65,17 @@ static bool set_requeue(struct story *s, Mu__JobSpec *j, const char *v)
 	j->has_expedite = j->expedite = v && strcmp(v, "expedite") == 0;
 	return true;
 }
+/* NUMBER@SECONDS */
+static bool set_signal(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	char *end = NULL;
+
+	SET(j, signal_number, strtoul(v, &end, 10));
+	if (*end != '@')
+		return false;
+	SET(j, signal_before_sec, strtoul(end + 1, NULL, 10));
+	return true;
+}
 SWITCH(set_no_requeue, requeue, 0)
 NUMBER(set_retries, retries)
 SWITCH(set_time_left, time_left, 1)
@@ -258,6 +269,7 @@ static const struct word_of words[] = {
     {"--nice", NULL, set_nice, true},
     {"--requeue", NULL, set_requeue, false},
     {"--retries", NULL, set_retries, true},
+    {"--signal", NULL, set_signal, true},
     {"--time-left", NULL, set_time_left, false},
     {"--no-requeue", NULL, set_no_requeue, false},
     {"--no-kill", NULL, set_no_kill, false},
