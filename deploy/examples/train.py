@@ -1,5 +1,6 @@
 """A data-parallel training loop that can be killed at any time. Usage: sbatch train.sbatch train.py CHECKPOINT STEPS"""
 import os
+import pathlib
 import sys
 
 import torch
@@ -50,12 +51,15 @@ def train(path: str, steps: int) -> None:
         optimizer.zero_grad()
         torch.nn.functional.mse_loss(parallel(inputs), targets).backward()
         optimizer.step()
+        done = step
         stop = must_stop() or step == steps
         if dist.get_rank() == 0 and (stop or step % SAVE_EVERY == 0):
             save(path, {"model": model.state_dict(), "optimizer": optimizer.state_dict(), "step": step})
         if stop:
             break
     dist.barrier()
+    if dist.get_rank() == 0 and done >= steps:
+        pathlib.Path(os.environ["STOP_FILE"]).unlink(missing_ok=True)  # Nothing is left for another run.
 
 
 if __name__ == "__main__":

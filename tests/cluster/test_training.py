@@ -1,5 +1,6 @@
 """The script of the training page runs Debian's PyTorch through every kind of interruption, without its owner's help."""
 import contextlib
+import datetime
 import os
 import pathlib
 import shutil
@@ -23,18 +24,22 @@ train.batch = batch
 train.train(sys.argv[1], int(sys.argv[2]))
 """
 WEIGHTS = "import sys, torch; s = torch.load(sys.argv[1]); print(s['step'], [w.tolist() for w in s['model'].values()])"
-# Debian 12's torchrun fails with the defaults of --redirects and --tee.
-ENVIRONMENT = {"GLOO_SOCKET_IFNAME": "lo", "OMP_NUM_THREADS": "1", "PET_REDIRECTS": "1", "PET_TEE": "1"}
+# In the first run the second node never comes to the rendezvous.
+ABSENT = """#!/bin/sh
+[ "$SLURM_RESTART_COUNT" ] || [ "$SLURM_NODEID" = 0 ] || exec sleep 900
+exec %s "$@"
+"""
+ENVIRONMENT = {"GLOO_SOCKET_IFNAME": "lo", "OMP_NUM_THREADS": "1"}
 SETTINGS = {**ENABLED, "SlurmdTimeout": "15", "MusterHeartbeat": "2", "ReturnToService": "2", "KillWait": "3", "AuthInfo": "cred_expire=2",
             "PreemptType": "preempt/partition_prio", "PreemptMode": "REQUEUE", "PreemptParameters": "send_user_signal",
             "PartitionName": "high Nodes=ALL PriorityTier=9"}
 
 
 class Training:
-    def __init__(self, c):
+    def __init__(self, c, *options):
         self.c, self.home, self.gate, self.run = c, pathlib.Path(c.home), 0, 0
         local.write(str(self.home / "gate"), str(STRIDE))
-        self.job = submit(c, "paced.py", "disturbed")
+        self.job = submit(c, "paced.py", "disturbed", *options)
 
     def advance(self):
         """Lets it train a little further. Returns (node, pid) of each rank."""
@@ -49,9 +54,8 @@ class Training:
         wait_until("restart %d" % self.run, 240, lambda: self.c.read("disturbed.out").count("RESTARTED") == self.run)
 
 
-def submit(c, program, name):
-    return c.sbatch("--mem=1500", "--gpu-idle=0:05", "-o", name + ".out", "train.sbatch", program, name + ".pt", STEPS,
-                    user=USER, env=ENVIRONMENT)
+def submit(c, program, name, *options):
+    return c.sbatch("-o", name + ".out", *options, "train.sbatch", program, name + ".pt", STEPS, user=USER, env=ENVIRONMENT)
 
 
 def weights(c, job, name):
@@ -85,9 +89,6 @@ def hang_rank(c, job, ranks):
 def start_cluster(t):
     if not shutil.which("torchrun"):
         raise Skip("python3-torch is not installed")
-    local.write(t.dir + "/hosts", "127.0.0.1 localhost n1 n2 n3 %s\n" % os.uname().nodename)
-    subprocess.run(["mount", "--bind", t.dir + "/hosts", "/etc/hosts"], check=True)
-    t.after.append(lambda: subprocess.run(["umount", "/etc/hosts"], check=True))
     c = t.cluster(nodes=3, gpus=0, nvml=1, settings=SETTINGS)
     c.run("scontrol", "update", "partitionname=debug", "gracetime=60").ok()
     for name in ("train.sbatch", "train.py"):
@@ -102,7 +103,7 @@ def test_training(t):
     check(script in pathlib.Path(TOP, "deploy/docs/training.md").read_text(), "the page shows another script")
     c = start_cluster(t)
     expected = weights(c, submit(c, "train.py", "undisturbed"), "undisturbed")
-    training = Training(c)
+    training = Training(c, "--gpu-idle=0:05")
 
     node, _ = training.advance()[1]
     kill_node(c, node)
@@ -137,3 +138,71 @@ def test_training(t):
     starts = [int(line.split()[-1]) for line in c.read("disturbed.out").splitlines() if "rank 0 starts" in line]
     equal(starts, [0, 10, 34, 51, 60, 80], "the checkpoints: every tenth step, and the step of each warning")
     c.check_history()
+
+
+@test(sizes="full", build="plain", seconds=900)
+def test_training_hangs(t):
+    """A failed rendezvous, one stuck rank beside a spinning one, and a GPU fault just before a maintenance."""
+    c = start_cluster(t)
+    expected = weights(c, submit(c, "train.py", "undisturbed"), "undisturbed")
+    os.mkdir(os.path.join(c.home, "bin"))
+    c.script(ABSENT % shutil.which("torchrun"), "bin/torchrun")
+    path = "%s/bin:%s" % (c.home, c.run("printenv", "PATH").out.strip())
+    training = Training(c, "--idle-start=0:20", "--any-gpu-idle=0:05", "--export=ALL,PATH=" + path)
+    training.restarts()
+    for node in "n1", "n2", "n3":
+        use(c, node, 100)
+
+    stuck, pid = training.advance()[1]
+    os.kill(pid, signal.SIGSTOP)
+    use(c, stuck, 0)
+    wait_until("the hang", 60, lambda: runs(c, training.job)[1]["cause"] == "hang")
+    use(c, stuck, 100)
+    training.restarts()
+
+    node, _ = training.advance()[0]
+    end = datetime.datetime.fromisoformat(shown(c, "job", training.job)["EndTime"]) + datetime.timedelta(seconds=1)
+    c.run("scontrol", "create", "reservationname=repair", "starttime=" + end.isoformat(), "duration=600", "nodes=ALL", "users=root",
+          "flags=maint").ok()
+    break_gpu(c, node)
+    training.restarts()
+
+    local.write(str(training.home / "gate"), str(STEPS + 1))
+    equal(weights(c, training.job, "disturbed"), expected, "the weights")
+    told = runs(c, training.job)
+    t.say("%s", "\n".join(run["text"] for run in told))
+    equal([run["cause"] for run in told], ["hang", "hang", "gpu_fault", "completed"], "the runs")
+    check("no GPU work" in told[0]["text"] and "GPU 0 of node %s idle" % stuck in told[1]["text"], "the hangs: %s", told)
+    c.check_history()
+
+
+@test(sizes="full", build="plain", seconds=900)
+def test_training_on_trial_cluster(t):
+    """The example as it stands, on a cluster with the defaults of local-cluster. With -t 2 it is warned, saves and resumes."""
+    if not shutil.which("torchrun"):
+        raise Skip("python3-torch is not installed")
+    tool, trial, home = os.path.join(TOP, "deploy/local-cluster"), t.dir + "/trial", t.dir + "/home"
+    shutil.copytree(os.path.join(TOP, "deploy/examples"), home)
+    subprocess.run([tool, "up", trial], check=True, stdout=subprocess.DEVNULL)
+    t.after.append(lambda: subprocess.run([tool, "down", trial], check=True, stdout=subprocess.DEVNULL))
+
+    def shell(line):
+        done = subprocess.run(["bash", "-ec", ". %s/env.sh; %s" % (trial, line)], cwd=home, text=True, capture_output=True, timeout=400)
+        check(done.returncode == 0, "%s: %s%s", line, done.stdout, done.stderr)
+        return done.stdout
+
+    def saved_step():
+        return int(shell("/usr/bin/python3 -c '%s' model.pt" % WEIGHTS.replace("'", '"')).split()[0])
+
+    output = shell("sbatch train.sbatch; muster logs -f 1; muster wait 1")
+    check("rank 1 starts after step 0" in output, "the first job: %s", output)
+    equal(saved_step(), 1000, "the last step")
+
+    shell("sbatch -t 2 train.sbatch train.py model.pt 100000000")
+    wait_until("the requeue", 240, lambda: "Restarts=1" in shell("scontrol show job 2"), 1)
+    first = shell("sacct -DXnP -j 2 -o State").split()[0]
+    saved = saved_step()
+    check(first == "REQUEUED" and saved > 1000, "the first run is %s at step %d", first, saved)
+    shell("scontrol update jobid=2 starttime=now")
+    wait_until("the second run", 240, lambda: "rank 0 starts after step %d" % saved in shell("muster logs 2"), 1)
+    shell("scancel 2")
