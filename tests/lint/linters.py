@@ -59,7 +59,8 @@ def werror(top, build, paths):
 
 def mypy(top, build, paths):
     paths = [path for path in paths if path != "deploy/examples/train.py"]  # PyTorch is installed only for --full
-    yield top, ["/usr/bin/mypy", "--strict", "--scripts-are-modules", "--cache-dir", os.path.join(build, "mypy-cache"), *paths]
+    if paths:
+        yield top, ["/usr/bin/mypy", "--strict", "--scripts-are-modules", "--cache-dir", os.path.join(build, "mypy-cache"), *paths]
 
 
 def tsc(top, build, paths):
