@@ -78,6 +78,18 @@ def bench_whole_cycle(bench):
     bench.row("a simulation of %d jobs on 128 nodes" % jobs, month["seconds"], "s", target_at_most=30, days=month["days"])
 
 
+def bench_other_sites(bench):
+    """The same events on sites that differ from that of whole_cycle in one trait of cycle.c."""
+    nodes, pending = bench.sized((128, 1000), (1024, 10000), (1024, 10000))
+    usual = whole_cycles("end", nodes, pending)["ms_median"]
+    for trait in "diverse arrays partitions reserved blocks typed limits preempting licenses responsive".split():
+        ended = whole_cycles("end", nodes, pending, trait)
+        bench.row("a job ends, %s" % trait, ended["ms_median"], "ms", ratio_to_usual=ended["ms_median"] / usual,
+                  longest_slice_ms=ended["longest_slice_ms"], submission_ms=whole_cycles("submit", 16, 500, trait)["ms_median"])
+    period = whole_cycles("period", nodes, pending)
+    bench.row("new priorities, %d pending" % pending, period["ms_median"], "ms", longest_slice_ms=period["longest_slice_ms"])
+
+
 def previous_release(bench, target):
     """The directory in which TARGET of the previous release is built, or None."""
     if release_build.available():

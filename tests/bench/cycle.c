@@ -1,14 +1,14 @@
 /* tests/bench/cycle.c: the CPU time of whole scheduling cycles on a busy GPU cluster, with no I/O.
  *
- *     bench_cycle submit NODES PENDING [alike|reserved]   one more submission beside full nodes
- *     bench_cycle end NODES PENDING [alike|reserved]      a job ends before its limit
- *     bench_cycle queue NODES PENDING                     prints the jobs that "end" begins with, for Slurm
- *     bench_cycle month NODES JOBS                        a simulation at 95 % load
+ *     bench_cycle submit NODES PENDING [TRAIT...]   one more submission beside full nodes
+ *     bench_cycle end NODES PENDING [TRAIT...]      a job ends before its limit
+ *     bench_cycle period NODES PENDING [TRAIT...]   five minutes pass, and all priorities are computed again
+ *     bench_cycle queue NODES PENDING               prints the jobs that "end" begins with, for Slurm
+ *     bench_cycle month NODES JOBS [TRAIT...]       a simulation at 95 % load
  *
  * A sample lasts from the event until the scheduler has nothing left to say, and includes applying every decision.
- * Requests range from one GPU to eight nodes, with fair share, account limits and QOS preemption. With "alike", all jobs
- * are one user's, and ask for one GPU. With "reserved", there is a future reservation for every ten nodes.
- * Prints lines of a name and a number. */
+ * Requests range from one GPU to eight nodes, with fair share, account limits and QOS preemption. The traits of
+ * enum trait vary the site and its jobs. Prints lines of a name and a number. */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,22 +25,50 @@ enum {
 	GPUS = 8,
 	ACCOUNTS = 8,
 	USERS = 40,
-	SAMPLES = 101,
+	SAMPLES_MAX = 101,
+	BLOCK_NODES = 16,
+	ARRAY_TASKS = 50,
+	PERIOD_SEC = 300,
 	HOUR_SEC = 3600,
 	LOAD_PERCENT = 95
 };
+static const char USAGE[] = "usage: bench_cycle submit|end|period|queue|month NODES JOBS [TRAIT...]";
 static const int64_t BEGIN_USEC = INT64_C(1790000000) * SCH_USEC;
+
+enum trait {
+	ALIKE,	    /* all jobs are one user's, and ask for one GPU */
+	DIVERSE,    /* hardly two jobs have the same memory or time limit */
+	ARRAYS,	    /* a tenth of the submissions are arrays */
+	PARTITIONS, /* each account also has a partition of a higher tier, on its own part of the nodes */
+	RESERVED,   /* there is a future reservation for every ten nodes */
+	BLOCKS,	    /* topology/block */
+	TYPED,	    /* each node has one of two GPU types, and most jobs name one */
+	LIMITS,	    /* tight limits on the GPUs of accounts and users, and on users' running jobs */
+	PREEMPTING, /* half of the jobs can be preempted, and a fifth can preempt */
+	LICENSES,   /* a tenth of the jobs need a scarce license */
+	RESPONSIVE, /* MusterSchedulerPolicy=responsive */
+	TRAITS
+};
+static const char *const trait_name[TRAITS] = {
+    [ALIKE] = "alike",		 [DIVERSE] = "diverse",	      [ARRAYS] = "arrays",
+    [PARTITIONS] = "partitions", [RESERVED] = "reserved",     [BLOCKS] = "blocks",
+    [TYPED] = "typed",		 [LIMITS] = "limits",	      [PREEMPTING] = "preempting",
+    [LICENSES] = "licenses",	 [RESPONSIVE] = "responsive",
+};
+static const char *const gpu_type[] = {"a100", "h100"};
+
+enum event { SUBMISSION, END, PERIOD };
 
 struct bench {
 	struct mu_arena arena, slice;
 	struct mu_seed seed;
 	uint32_t nodes;
-	bool alike, reserved;
+	bool has[TRAITS];
 	struct sch_sim *sim;
 	struct sch_state *st;
 	struct sch_changes changes;
 	int64_t now_usec;
-	uint64_t entries, longest_slice_nsec;
+	uint64_t entries, plans_written, longest_slice_nsec;
 };
 
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): an initializer cannot stand in parentheses. */
@@ -103,11 +131,23 @@ static void put(struct bench *b, Mu__AccountsChange__KindCase kind, void *what)
 	require(sch_sim_event(b->sim, e, &err) == 0, err.text);
 }
 
+/* PERCENT of all GPUs. */
+static Mu__Limits *gpu_limit(struct bench *b, int64_t percent)
+{
+	Mu__TresCount *gpus = NEW(b, Mu__TresCount, MU__TRES_COUNT__INIT);
+	Mu__Limits *limits = NEW(b, Mu__Limits, MU__LIMITS__INIT);
+
+	gpus->name = (char *)"gres/gpu";
+	SCH_SET(gpus, count, (int64_t)b->nodes * GPUS * percent / 100);
+	limits->grp_tres = list_of(b, gpus);
+	limits->n_grp_tres = 1;
+	return limits;
+}
+
 static void add_accounts(struct bench *b)
 {
 	char *names[] = {(char *)"low", (char *)"high", (char *)"normal"};
-	Mu__TresCount gpus = MU__TRES_COUNT__INIT;
-	Mu__Limits limits = MU__LIMITS__INIT;
+	Mu__Limits *of_account = gpu_limit(b, b->has[LIMITS] ? 15 : 50), *of_user = gpu_limit(b, 7);
 
 	for (uint32_t i = 0; i < 2; i++) {
 		Mu__QosPut qos = MU__QOS_PUT__INIT;
@@ -120,10 +160,7 @@ static void add_accounts(struct bench *b)
 		SCH_SET(&qos, priority, 100 * i);
 		put(b, MU__ACCOUNTS_CHANGE__KIND_QOS, &qos);
 	}
-	gpus.name = (char *)"gres/gpu";
-	SCH_SET(&gpus, count, (int64_t)b->nodes * GPUS / 2);
-	limits.grp_tres = list_of(b, &gpus);
-	limits.n_grp_tres = b->alike ? 0 : 1;
+	SCH_SET(of_user, max_jobs, b->nodes / 8 + 1);
 	for (uint32_t i = 0; i < ACCOUNTS + USERS; i++) {
 		Mu__AccountPut account = MU__ACCOUNT_PUT__INIT;
 		Mu__UserPut user = MU__USER_PUT__INIT;
@@ -136,11 +173,12 @@ static void add_accounts(struct bench *b)
 		SCH_SET(&assoc, set_qos, true);
 		if (i < ACCOUNTS) {
 			account.name = assoc.account;
-			assoc.limits = &limits;
+			assoc.limits = b->has[ALIKE] ? NULL : of_account;
 			SCH_SET(&account, create, true);
 			put(b, MU__ACCOUNTS_CHANGE__KIND_ACCOUNT, &account);
 		} else {
 			assoc.user = mu_arena_printf(&b->arena, "user%u", i - ACCOUNTS);
+			assoc.limits = b->has[LIMITS] ? of_user : NULL;
 			user.name = assoc.user;
 			user.default_account = assoc.account;
 			SCH_SET(&user, create, true);
@@ -173,26 +211,79 @@ static void add_reservations(struct bench *b)
 	}
 }
 
+static void write_nodes(const struct bench *b, struct mu_buf *conf)
+{
+	uint32_t half = b->nodes / 2, each = b->nodes / ACCOUNTS;
+
+	if (b->has[TYPED])
+		for (uint32_t i = 0; i < 2; i++)
+			mu_buf_printf(conf, "NodeName=n[%u-%u] CPUs=96 RealMemory=768000 Gres=gpu:%s:%d\n",
+				      i * half + 1, (i + 1) * half, gpu_type[i], GPUS);
+	else
+		mu_buf_printf(conf, "NodeName=n[1-%u] CPUs=96 RealMemory=768000 Gres=gpu:%d\n", b->nodes,
+			      GPUS);
+	mu_buf_str(conf, "PartitionName=gpu Nodes=ALL Default=YES\n");
+	for (uint32_t i = 0; b->has[PARTITIONS] && i < ACCOUNTS; i++)
+		mu_buf_printf(conf, "PartitionName=team%u Nodes=n[%u-%u] PriorityTier=2\n", i, i * each + 1,
+			      (i + 1) * each);
+	if (!b->has[BLOCKS])
+		return;
+	mu_buf_str(conf, "TopologyPlugin=topology/block\n");
+	for (uint32_t i = 0; i < b->nodes / BLOCK_NODES; i++)
+		mu_buf_printf(conf, "BlockName=b%u Nodes=n[%u-%u]\n", i, i * BLOCK_NODES + 1,
+			      (i + 1) * BLOCK_NODES);
+}
+
 static void found(struct bench *b)
 {
-	const char *text = mu_arena_printf(
-	    &b->arena,
-	    "ClusterName=bench\nSlurmctldHost=c\nSlurmdTimeout=0\nGresTypes=gpu\nMaxJobCount=2000000\n"
-	    "SelectTypeParameters=CR_Core_Memory\nPriorityType=priority/"
-	    "multifactor\nPriorityWeightFairshare=10000\n"
-	    "PriorityWeightAge=1000\nPriorityWeightQOS=5000\nAccountingStorageEnforce=limits,qos\n"
-	    "AccountingStorageTRES=gres/gpu\nPreemptType=preempt/qos\nPreemptMode=REQUEUE\n"
-	    "NodeName=n[1-%u] CPUs=96 RealMemory=768000 Gres=gpu:%d\nPartitionName=gpu Nodes=ALL "
-	    "Default=YES\n",
-	    b->nodes, GPUS);
+	MU_CLEANUP(mu_buf_free) struct mu_buf conf = {0};
+
+	mu_buf_str(&conf,
+		   "ClusterName=bench\nSlurmctldHost=c\nSlurmdTimeout=0\nGresTypes=gpu\nMaxJobCount=2000000\n"
+		   "SelectTypeParameters=CR_Core_Memory\nPriorityType=priority/multifactor\n"
+		   "PriorityWeightFairshare=10000\nPriorityWeightAge=1000\nPriorityWeightQOS=5000\n"
+		   "AccountingStorageEnforce=limits,qos\nAccountingStorageTRES=gres/gpu\n"
+		   "PreemptType=preempt/qos\nPreemptMode=REQUEUE\n");
+	if (b->has[LICENSES])
+		mu_buf_printf(&conf, "Licenses=solver:%u\n", b->nodes / 8 + 1);
+	if (b->has[RESPONSIVE])
+		mu_buf_str(&conf, "MusterSchedulerPolicy=responsive\n");
+	write_nodes(b, &conf);
+	const char *text = mu_arena_strdup(&b->arena, (const char *)conf.data);
 	struct mu_err err = {0};
 	Mu__Config *config = NULL;
 
 	require(mu_conf_parse("bench", text, NULL, NULL, NULL, &b->arena, &config, &err) == 0, err.text);
 	require(sch_sim_new(config, BEGIN_USEC, &b->sim, &err) == 0, err.text);
 	add_accounts(b);
-	if (b->reserved)
+	if (b->has[RESERVED])
 		add_reservations(b);
+}
+
+static bool chance(struct bench *b, uint32_t percent)
+{
+	return mu_seed_below(&b->seed, 100) < percent;
+}
+
+/* Without traits it draws no random number. */
+static void add_traits(struct bench *b, Mu__JobSpec *spec, uint32_t user)
+{
+	if (b->has[DIVERSE]) {
+		spec->mem_node_mib -= mu_seed_below(&b->seed, 32000);
+		spec->time_limit_sec -= 60 * (int64_t)mu_seed_below(&b->seed, 50);
+	}
+	if (b->has[ARRAYS] && spec->nodes_min == 1 && chance(b, 10))
+		spec->array = mu_arena_printf(&b->arena, "1-%d", ARRAY_TASKS);
+	if (b->has[PARTITIONS] && spec->nodes_min <= b->nodes / ACCOUNTS && chance(b, 70)) {
+		char *names[] = {mu_arena_printf(&b->arena, "team%u", user % ACCOUNTS), (char *)"gpu"};
+
+		spec->partition = mu_arena_dup(&b->arena, names, sizeof names);
+		spec->n_partition = chance(b, 50) ? 2 : 1;
+	}
+	if (b->has[TYPED] && chance(b, 70))
+		spec->gres[0]->type = (char *)gpu_type[mu_seed_below(&b->seed, 2)];
+	if (b->has[LICENSES] && chance(b, 10))
+		spec->licenses = (char *)"solver:1";
 }
 
 static struct sch_sim_job draw_job(struct bench *b)
@@ -203,8 +294,8 @@ static struct sch_sim_job draw_job(struct bench *b)
 	static const int hours[] = {1, 2, 4, 6, 12, 24};
 	Mu__JobSpec *spec = NEW(b, Mu__JobSpec, MU__JOB_SPEC__INIT);
 	Mu__GresAsk *gpus = NEW(b, Mu__GresAsk, MU__GRES_ASK__INIT);
-	uint64_t draw = b->alike ? 0 : mu_seed_below(&b->seed, 100),
-		 qos = b->alike ? 50 : mu_seed_below(&b->seed, 100);
+	uint64_t draw = b->has[ALIKE] ? 0 : mu_seed_below(&b->seed, 100),
+		 qos = b->has[ALIKE] ? 50 : mu_seed_below(&b->seed, 100);
 	size_t size = 0;
 
 	for (; draw >= sizes[size].percent; size++)
@@ -213,21 +304,23 @@ static struct sch_sim_job draw_job(struct bench *b)
 	SCH_SET(gpus, count, sizes[size].gpus);
 	spec->gres = list_of(b, gpus);
 	spec->n_gres = 1;
-	spec->qos = (char *)(qos < 20 ? "low" : "normal");
-	if (qos >= 97)
+	spec->qos = (char *)(qos < (b->has[PREEMPTING] ? 50 : 20) ? "low" : "normal");
+	if (qos >= (b->has[PREEMPTING] ? 80 : 97))
 		spec->qos = (char *)"high";
 	SCH_SET(spec, batch, true);
 	SCH_SET(spec, nodes_min, sizes[size].nodes);
 	SCH_SET(spec, nodes_max, sizes[size].nodes);
 	SCH_SET(spec, cpus_per_task,
-		sizes[size].gpus * (b->alike ? 4 : 4 + 4 * (uint32_t)mu_seed_below(&b->seed, 3)));
+		sizes[size].gpus * (b->has[ALIKE] ? 4 : 4 + 4 * (uint32_t)mu_seed_below(&b->seed, 3)));
 	SCH_SET(spec, mem_node_mib, (uint64_t)sizes[size].gpus * 64000);
-	SCH_SET(spec, time_limit_sec, (int64_t)HOUR_SEC * (b->alike ? 1 : hours[mu_seed_below(&b->seed, 6)]));
+	SCH_SET(spec, time_limit_sec,
+		(int64_t)HOUR_SEC * (b->has[ALIKE] ? 1 : hours[mu_seed_below(&b->seed, 6)]));
 	int64_t percent_used = 10 + (int64_t)mu_seed_below(&b->seed, 91);
+	uint32_t user = b->has[ALIKE] ? 0 : (uint32_t)mu_seed_below(&b->seed, USERS);
 
+	add_traits(b, spec, user);
 	return (struct sch_sim_job){.spec = spec,
-				    .author =
-					author(b, b->alike ? 0 : (uint32_t)mu_seed_below(&b->seed, USERS)),
+				    .author = author(b, user),
 				    .run_usec = spec->time_limit_sec * SCH_USEC / 100 * percent_used};
 }
 
@@ -277,6 +370,16 @@ static void end(struct bench *b, const struct sch_job *job)
 	}
 }
 
+static void tick(struct bench *b)
+{
+	do {
+		Mu__Event *e = new_event(b, MU__EVENT__KIND_TICK);
+
+		e->tick = NEW(b, Mu__Tick, MU__TICK__INIT);
+		apply(b, e);
+	} while (sch_work_count(b->st));
+}
+
 /* Decides until nothing is left. Preempted jobs leave at once. */
 static void settle(struct bench *b)
 {
@@ -292,6 +395,7 @@ static void settle(struct bench *b)
 			return;
 		e->author = new_event(b, MU__EVENT__KIND_DECIDED)->author;
 		apply(b, e);
+		b->plans_written += e->decided->n_plan;
 		for (size_t i = 0; i < e->decided->n_preempt; i++)
 			end(b, mu_map_get_u64(&b->st->jobs, e->decided->preempt[i]->job));
 	}
@@ -347,28 +451,35 @@ static void print_samples(const char *name, uint64_t *v, size_t count, double un
 	       (double)sum / (double)count / unit, name, (double)v[count - 1] / unit);
 }
 
-static void measure(struct bench *b, bool ends)
+static void measure(struct bench *b, enum event event)
 {
-	uint64_t nsec[SAMPLES], entries[SAMPLES];
-	size_t count = ends ? SAMPLES : SAMPLES / 5 + 1; /* Submissions lengthen the queue. */
+	/* Submissions lengthen the queue, and in more periods jobs would reach their limits. */
+	static const size_t samples[] = {[SUBMISSION] = 21, [END] = SAMPLES_MAX, [PERIOD] = 5};
+	uint64_t nsec[SAMPLES_MAX], entries[SAMPLES_MAX], plans[SAMPLES_MAX];
+	size_t count = samples[event];
 
 	for (size_t i = 0; i < count; i++) {
-		const struct sch_job *job = ends ? any_running_job(b) : NULL;
+		const struct sch_job *job = event == END ? any_running_job(b) : NULL;
 		uint64_t from = cpu_nsec();
 
-		b->now_usec += SCH_USEC;
+		b->now_usec += (event == PERIOD ? PERIOD_SEC : 1) * SCH_USEC;
 		b->entries = 0;
-		if (job)
+		b->plans_written = 0;
+		if (event == END)
 			end(b, job);
+		else if (event == PERIOD)
+			tick(b);
 		else
 			submit(b);
 		settle(b);
 		nsec[i] = cpu_nsec() - from;
 		entries[i] = b->entries;
+		plans[i] = b->plans_written;
 	}
 	require(b->st->cluster->starts_void == 0, "a start was rejected");
 	print_samples("ms", nsec, count, 1e6);
 	print_samples("entries", entries, count, 1);
+	print_samples("plans", plans, count, 1);
 	printf("longest_slice_ms %.3f\npending %u\nplanned %zu\n", (double)b->longest_slice_nsec / 1e6,
 	       b->st->pending, b->st->plans.count);
 }
@@ -399,7 +510,9 @@ static void simulate(struct bench *b, uint32_t count)
 	struct sch_sim_figures figures;
 	struct mu_err err = {0};
 	int64_t gpu_usec = 0, at = BEGIN_USEC;
+	double wait_sec = 0;
 
+	require(!b->has[ARRAYS], "a simulation cannot have arrays");
 	for (uint32_t i = 0; i < count; i++) {
 		jobs[i] = draw_job(b);
 		gpu_usec +=
@@ -416,17 +529,41 @@ static void simulate(struct bench *b, uint32_t count)
 	sch_sim_digest_on_demand(b->sim);
 	require(sch_sim_run(b->sim, jobs, count, 0, NULL, &figures, &err) == 0, err.text);
 	require(figures.started == count, "not all jobs have started");
-	printf("seconds %.2f\ndays %.1f\npending_max %u\n", (double)(cpu_nsec() - from) / 1e9,
-	       (double)(at - BEGIN_USEC) / 86400e6, figures.waiting_max);
+	for (uint32_t i = 0; i < count; i++)
+		wait_sec += (double)(jobs[i].start_usec - jobs[i].submit_usec) / 1e6;
+	printf("seconds %.2f\ndays %.1f\npending_max %u\nmean_wait_sec %.3f\n",
+	       (double)(cpu_nsec() - from) / 1e9, (double)(at - BEGIN_USEC) / 86400e6, figures.waiting_max,
+	       wait_sec / count);
+}
+
+static void set_trait(struct bench *b, const char *name)
+{
+	enum trait trait = 0;
+
+	while (trait < TRAITS && strcmp(trait_name[trait], name) != 0)
+		trait++;
+	require(trait < TRAITS,
+		mu_arena_printf(&b->arena, "%s is not a trait: see tests/bench/cycle.c", name));
+	b->has[trait] = true;
+}
+
+static enum event event_named(const char *name)
+{
+	if (strcmp(name, "end") == 0)
+		return END;
+	if (strcmp(name, "period") == 0)
+		return PERIOD;
+	require(strcmp(name, "submit") == 0, USAGE);
+	return SUBMISSION;
 }
 
 int main(int argc, char **argv)
 {
-	const char *variant = argc > 4 ? argv[4] : "";
-	struct bench b = {.alike = strcmp(variant, "alike") == 0,
-			  .reserved = strcmp(variant, "reserved") == 0};
+	struct bench b = {0};
 
-	require(argc > 3, "usage: bench_cycle submit|end|queue|month NODES JOBS [alike|reserved]");
+	require(argc > 3, USAGE);
+	for (int i = 4; i < argc; i++)
+		set_trait(&b, argv[i]);
 	/* As in musterd: freed memory is kept, so that a slice does not begin with page faults. */
 	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
 	(void)mallopt(M_TRIM_THRESHOLD, 64 << 20);
@@ -442,8 +579,10 @@ int main(int argc, char **argv)
 		fill(&b, jobs);
 		print_queue(&b);
 	} else {
+		enum event event = event_named(argv[1]);
+
 		fill(&b, jobs);
-		measure(&b, strcmp(argv[1], "end") == 0);
+		measure(&b, event);
 	}
 	sch_state_free(b.st);
 	sch_sim_free(b.sim);
