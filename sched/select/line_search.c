@@ -3,6 +3,7 @@
 
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/license_gaps.h"
 #include "sched/select/place.h"
 
 enum {
@@ -271,11 +272,20 @@ static int64_t first_without_plans(struct sweep *w, int64_t after_usec)
 	return found;
 }
 
+static void skip_until(struct sweep *w, int64_t usec)
+{
+	if (usec > w->skip_until_usec)
+		w->skip_until_usec = usec;
+}
+
 static void note_failure(struct sweep *w, int64_t at_usec)
 {
+	struct sch_start_range rest = {at_usec, w->range->before_usec, w->range->length_usec};
+
+	skip_until(w, sch__license_gap(w->line, w->search->view, &rest));
 	w->failures++;
 	if (w->failures == FAILURES_BEFORE_SKIP)
-		w->skip_until_usec = first_without_plans(w, at_usec);
+		skip_until(w, first_without_plans(w, at_usec));
 	bool overdue = w->failures >= SCH_PLAN_TRIES && *w->line->steps >= w->until_steps;
 
 	if (overdue && w->spacing_usec < SCH_NO_LIMIT_SEC * SCH_USEC)
@@ -377,9 +387,11 @@ static void reset_counts(struct sweep *w)
 int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *search,
 			   const struct sch_start_range *range, struct sch_pick *pick, uint32_t *ret_count)
 {
+	struct sch_start_range with_licenses = {sch__license_gap(line, search->view, range),
+						range->before_usec, range->length_usec};
 	struct sweep w = {.line = line,
 			  .search = search,
-			  .range = range,
+			  .range = &with_licenses,
 			  .memory = memory_of(line),
 			  .size_class = sch__size_class(search->least),
 			  .pick = pick,
@@ -388,7 +400,7 @@ int64_t sch__line_earliest(struct sch_line *line, const struct sch_search *searc
 			  .spacing_usec = line->st->config.bf_resolution_usec};
 
 	*ret_count = 0;
-	if (range->from_usec >= range->before_usec)
+	if (with_licenses.from_usec >= range->before_usec)
 		return 0;
 	w.gaps = sch__class_gaps(line, search->view, w.size_class);
 	collect_nodes(&w);
