@@ -77,11 +77,15 @@ static bool deliver(const struct mu_buf *request, const struct auth_sent *sent, 
 
 static void send_as_node(struct mu_view body, struct mu_arena *arena)
 {
+	static const uint8_t binding_tag[] = {0x82, 0x41, crypto_auth_KEYBYTES};
 	MU_CLEANUP(mu_buf_free) struct mu_buf request = {0};
 	struct auth_sent sent;
+	/* A body that begins with a binding key belongs to a user's credential, so a node may not send it. */
+	bool is_bound = body.len >= sizeof binding_tag + crypto_auth_KEYBYTES &&
+			memcmp(body.data, binding_tag, sizeof binding_tag) == 0;
 
 	assert(auth_seal_node(&keys, "n1", NOW_USEC, body, &request, &sent, NULL) == 0);
-	assert(deliver(&request, &sent, body, arena));
+	assert(deliver(&request, &sent, body, arena) == !is_bound);
 }
 
 static char *base64(const void *data, size_t len, struct mu_arena *arena)
