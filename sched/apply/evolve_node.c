@@ -721,7 +721,6 @@ static void wake_for_plans(struct sch_state *st)
 	st->wake_pos = st->cluster->entries + 1;
 }
 
-/* Each node is checked again, since it may have changed or gone. One that is refused does not stop the others. */
 static void follow_weights(struct sch_state *st, const Mu__NodeUpdate *u)
 {
 	if (!u->has_weight)
@@ -730,6 +729,7 @@ static void follow_weights(struct sch_state *st, const Mu__NodeUpdate *u)
 	sch__pass_restart(st);
 }
 
+/* Each node is checked again, since it may have changed or gone. One that is refused does not stop the others. */
 bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
 {
 	if (ev->event->kind_case != MU__EVENT__KIND_NODE_UPDATE)
