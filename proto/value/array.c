@@ -33,9 +33,17 @@ static int bad(const char *whole, struct mu_err *err)
 		       whole);
 }
 
-/* LOW[-HIGH[:STEP]] into TASKS, where given. Its size is added to *LISTED. */
-static int take_range(const char **p, const char *whole, uint32_t max_size, struct mu_bits *tasks,
-		      uint64_t *listed, struct mu_err *err)
+/* What is gathered from the ranges of a list. */
+struct gathered {
+	struct mu_bits *tasks; /* may be NULL */
+	uint32_t below;	       /* indexes from this one on are left out of TASKS */
+	uint32_t lowest;       /* valid if LISTED is not 0 */
+	uint64_t listed;
+};
+
+/* LOW[-HIGH[:STEP]] */
+static int take_range(const char **p, const char *whole, uint32_t max_size, struct gathered *into,
+		      struct mu_err *err)
 {
 	uint64_t low, high, step = 1;
 	if (!take_number(p, UINT32_MAX, &low))
@@ -61,16 +69,18 @@ static int take_range(const char **p, const char *whole, uint32_t max_size, stru
 			       "indexes in several arrays, or ask an administrator to raise MaxArraySize",
 			       whole,
 			       max_size ? max_size - 1 : 0, max_size);
-	*listed += (high - low) / step + 1;
-	if (!tasks)
+	if (!into->listed || low < into->lowest)
+		into->lowest = (uint32_t)low;
+	into->listed += (high - low) / step + 1;
+	if (!into->tasks)
 		return 0;
-	for (uint64_t i = low; i <= high; i += step)
-		mu_bits_set(tasks, (uint32_t)i);
+	for (uint64_t i = low; i <= high && i < into->below; i += step)
+		mu_bits_set(into->tasks, (uint32_t)i);
 	return 0;
 }
 
-static int read_list(const char *text, uint32_t max_size, struct mu_bits *tasks, uint32_t *ret_throttle,
-		     uint64_t *listed, struct mu_err *err)
+static int read_list(const char *text, uint32_t max_size, struct gathered *into, uint32_t *ret_throttle,
+		     struct mu_err *err)
 {
 	const char *p = text;
 	bool bracket = *p == '[';
@@ -78,7 +88,7 @@ static int read_list(const char *text, uint32_t max_size, struct mu_bits *tasks,
 	int rc = 0;
 	p += bracket;
 	do {
-		rc = take_range(&p, text, max_size, tasks, listed, err);
+		rc = take_range(&p, text, max_size, into, err);
 	} while (!rc && *p == ',' && p++);
 	if (!rc && *p == '%') {
 		p++;
@@ -110,27 +120,39 @@ const char *mu_array_tidy(const char *text, struct mu_arena *arena)
 
 int mu_array_check(const char *text, uint32_t max_size, uint32_t *ret_throttle, struct mu_err *err)
 {
-	uint64_t listed = 0;
-	return read_list(text, max_size, NULL, ret_throttle, &listed, err);
+	return read_list(text, max_size, &(struct gathered){0}, ret_throttle, err);
 }
 
 uint64_t mu_array_listed(const char *text)
 {
-	uint64_t listed = 0;
+	struct gathered all = {0};
 	uint32_t throttle;
-	return read_list(text, UINT32_MAX, NULL, &throttle, &listed, NULL) ? 0 : listed;
+	return read_list(text, UINT32_MAX, &all, &throttle, NULL) ? 0 : all.listed;
 }
 
-int mu_array_parse(const char *text, uint32_t max_size, struct mu_array *ret, struct mu_err *err)
+uint32_t mu_array_lowest(const char *text)
+{
+	struct gathered all = {0};
+	uint32_t throttle;
+	return read_list(text, UINT32_MAX, &all, &throttle, NULL) ? UINT32_MAX : all.lowest;
+}
+
+int mu_array_parse_below(const char *text, uint32_t max_size, uint32_t below, struct mu_array *ret,
+			 struct mu_err *err)
 {
 	struct mu_array out = {0};
-	uint64_t listed = 0;
-	int rc = read_list(text, max_size, &out.tasks, &out.throttle, &listed, err);
+	struct gathered into = {.tasks = &out.tasks, .below = below};
+	int rc = read_list(text, max_size, &into, &out.throttle, err);
 	if (rc)
 		mu_array_free(&out);
 	else
 		*ret = out;
 	return rc;
+}
+
+int mu_array_parse(const char *text, uint32_t max_size, struct mu_array *ret, struct mu_err *err)
+{
+	return mu_array_parse_below(text, max_size, UINT32_MAX, ret, err);
 }
 
 /* The even distance between all tasks, 0 when there is none above one. */

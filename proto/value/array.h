@@ -20,11 +20,16 @@ struct mu_array {
 /* "0-9:2%3", "[1-3]", "1,1,2", "007-009", "1-3%0". An index must be below MAX_SIZE (MaxArraySize). 0 or MU_EARRAY. On success
  * RET owns memory: mu_array_free. */
 int mu_array_parse(const char *text, uint32_t max_size, struct mu_array *ret, struct mu_err *err);
+/* The same, but indexes from BELOW on are left out of the set, and cost nothing. */
+int mu_array_parse_below(const char *text, uint32_t max_size, uint32_t below, struct mu_array *ret,
+			 struct mu_err *err);
 void mu_array_free(struct mu_array *array);
 /* The same checks, without making the set. */
 int mu_array_check(const char *text, uint32_t max_size, uint32_t *ret_throttle, struct mu_err *err);
 /* How many indexes TEXT lists, counting each repetition; making the set costs as much. 0 if TEXT is invalid. */
 uint64_t mu_array_listed(const char *text);
+/* The lowest index that TEXT lists, without making the set. UINT32_MAX if TEXT is invalid. */
+uint32_t mu_array_lowest(const char *text);
 
 /* "1-5,7%2"; tasks that are evenly spaced by more than one, three or more, print as "0-8:2". */
 void mu_array_print(const struct mu_bits *tasks, uint32_t throttle, struct mu_buf *out);
@@ -71,6 +76,8 @@ void mu_runs_pack(const struct mu_runs *r, uint32_t *ret);
 bool mu_runs_unpack(const uint32_t *v, size_t count, uint32_t total, struct mu_runs *ret);
 /* The ordinals in TASKS of all tasks that SOME names; SOME may name others too. Adds to RET. */
 void mu_tasks_select(const struct mu_tasks *tasks, const struct mu_tasks *some, struct mu_runs *ret);
+/* The same for the list TEXT. Indexes above the last of TASKS cost nothing. 0, or MU_EARRAY for an invalid list. */
+int mu_tasks_select_list(const struct mu_tasks *tasks, const char *text, struct mu_runs *ret);
 /* "1-5,7" as mu_array_print without the step form's loss: the indexes of the tasks in R. */
 void mu_runs_print(const struct mu_runs *r, const struct mu_tasks *tasks, uint32_t throttle, struct mu_buf *out);
 

@@ -86,7 +86,9 @@ static uint32_t even_step(const struct mu_tasks *t)
 	return t->count == 1 && t->total > 1 ? t->v[0].step : 1;
 }
 
-int mu_tasks_parse(const char *text, uint32_t max_size, struct mu_tasks *ret, struct mu_err *err)
+/* Indexes from BELOW on may be left out. */
+static int parse(const char *text, uint32_t max_size, uint32_t below, struct mu_tasks *ret,
+		 struct mu_err *err)
 {
 	struct mu_tasks t = {0};
 	struct mu_array array;
@@ -96,7 +98,7 @@ int mu_tasks_parse(const char *text, uint32_t max_size, struct mu_tasks *ret, st
 		return rc;
 	if (!ascending(text, &t, &cap)) {
 		t.count = t.total = 0;
-		rc = mu_array_parse(text, max_size, &array, err);
+		rc = mu_array_parse_below(text, max_size, below, &array, err);
 		assert(rc == 0); /* It has been looked at. */
 		from_bits(&array.tasks, &t, &cap);
 		mu_array_free(&array);
@@ -104,6 +106,17 @@ int mu_tasks_parse(const char *text, uint32_t max_size, struct mu_tasks *ret, st
 	t.step = even_step(&t);
 	*ret = t;
 	return 0;
+}
+
+int mu_tasks_parse(const char *text, uint32_t max_size, struct mu_tasks *ret, struct mu_err *err)
+{
+	return parse(text, max_size, UINT32_MAX, ret, err);
+}
+
+/* One above the last index. */
+static uint32_t end_of(const struct mu_tasks *tasks)
+{
+	return tasks->count ? last_of(&tasks->v[tasks->count - 1]) + 1 : 0;
 }
 
 uint32_t mu_tasks_index(const struct mu_tasks *tasks, uint32_t ordinal)
@@ -144,6 +157,7 @@ uint32_t mu_tasks_ordinal(const struct mu_tasks *tasks, uint32_t index)
 
 void mu_tasks_select(const struct mu_tasks *tasks, const struct mu_tasks *some, struct mu_runs *ret)
 {
+	uint32_t end = end_of(tasks);
 	for (uint32_t i = 0; i < some->count; i++) {
 		const struct mu_task_piece *p = &some->v[i];
 		if (p->step == 1) {
@@ -153,12 +167,23 @@ void mu_tasks_select(const struct mu_tasks *tasks, const struct mu_tasks *some, 
 				mu_runs_add(ret, from, until);
 			continue;
 		}
-		for (uint32_t k = 0; k < p->count; k++) {
+		for (uint32_t k = 0; k < p->count && p->first + k * p->step < end; k++) {
 			uint32_t n = mu_tasks_ordinal(tasks, p->first + k * p->step);
 			if (n != UINT32_MAX)
 				mu_runs_add(ret, n, n + 1);
 		}
 	}
+}
+
+int mu_tasks_select_list(const struct mu_tasks *tasks, const char *text, struct mu_runs *ret)
+{
+	struct mu_tasks some;
+	int rc = parse(text, UINT32_MAX, end_of(tasks), &some, NULL);
+	if (rc)
+		return rc;
+	mu_tasks_select(tasks, &some, ret);
+	mu_tasks_free(&some);
+	return 0;
 }
 
 /* ---- runs ---- */

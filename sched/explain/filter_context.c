@@ -105,15 +105,13 @@ int sch_filter_check_rights(const struct sch_state *st, const Mu__Author *author
 uint32_t sch_filter_job_record(const struct sch_state *st, uint32_t job, const char *tasks)
 {
 	const struct sch_array *array = sch__array(st, job);
-	const Mu__JobRow *row = NULL;
-	struct mu_tasks named;
 
 	if (!array)
 		return sch__job(st, job) ? job : 0;
-	if (tasks && mu_tasks_parse(tasks, UINT32_MAX, &named, NULL) == 0) {
-		row = named.total ? sch_task(st, job, mu_tasks_index(&named, 0)) : NULL;
-		mu_tasks_free(&named);
-	}
+	/* The list is not spelt out, because admission has not bounded its size yet. */
+	uint32_t first = tasks ? mu_array_lowest(tasks) : UINT32_MAX;
+	const Mu__JobRow *row = first != UINT32_MAX ? sch_task(st, job, first) : NULL;
+
 	row = row ? row : sch_array_job(st, job);
 	return row ? row->id : 0;
 }

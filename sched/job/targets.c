@@ -104,18 +104,14 @@ static void add_job(struct targets *t, struct name name)
 
 static void select_tasks(struct targets *t, const struct sch_array *a, struct name name, struct mu_runs *ret)
 {
-	struct mu_tasks asked;
-
 	if (!name.some) {
 		mu_runs_add(ret, 0, a->tasks.total);
 		return;
 	}
-	if (!name.tasks || mu_tasks_parse(name.tasks, UINT32_MAX, &asked, NULL))
+	if (!name.tasks || mu_tasks_select_list(&a->tasks, name.tasks, ret))
 		return;
-	mu_tasks_select(&a->tasks, &asked, ret);
 	if (strpbrk(name.tasks, ",:")) /* Such a list may be spelt out task by task. */
 		t->search_cost += mu_array_listed(name.tasks) / TASKS_PER_UNIT;
-	mu_tasks_free(&asked);
 }
 
 /* Adds the records of one task each that are among TASKS. Returns the ordinal at which the budget ran out, or
