@@ -329,10 +329,11 @@ int64_t sch__depends_moment(const struct sch_state *st, const Mu__Submitted *s, 
 	if (!s->spec->dependency || mu_depends_parse(s->spec->dependency, arena, &d, NULL))
 		return moment;
 	index_answers(s->resolved, s->n_resolved, &answers);
+	const char *name = s->spec->name ? s->spec->name : "";
 	for (size_t i = 0; i < d.count; i++) {
 		const struct mu_depend *item = &d.item[i];
 		int64_t at = item->kind == MU_DEPEND_SINGLETON
-				 ? name_moment(st, s->spec->name ? s->spec->name : "", uid, item, &jobs_left)
+				 ? name_moment(st, name, uid, item, &jobs_left)
 				 : item_moment(st, s, item, answer_of(item, &answers), &jobs_left);
 		if (i == 0 || (d.any ? at < moment : at > moment))
 			moment = at;
