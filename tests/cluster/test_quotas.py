@@ -13,7 +13,7 @@ from test_disk import disks
 from test_munge import Munge, far
 
 OTHER = "games"
-ASK_WAIT, ASK_DIAG = 23, 26
+ASK_WAIT, ASK_DIAG, ASK_RESTORE = 23, 26, 400
 KIB = 1024
 
 
@@ -211,6 +211,25 @@ def test_quota_with_a_unit_is_not_misread(t):
     c.run("sbatch", "-H", "-a", "1-6,1-6", "--wrap", "true", user=USER).refused("max_listed_tasks=10")
     for _ in range(3):
         c.sbatch("-H", "--wrap", "true", user=USER)
+
+
+@test(prolog=False)
+def test_restore_does_not_spell_out_a_huge_list(t):
+    """Each of these ranges would keep a reader thread busy for many seconds."""
+    c = cluster(t)
+    job = c.sbatch("-H", "-a", "1-3", "--wrap", "true")
+    c.run("scancel", job).ok()
+    c.run("sacct", "-j", job).ok()
+
+    def restore(tasks):
+        request_id = wire.field(1, wire.field(1, time.time_ns() // 1000) + wire.field(2, os.urandom(16)))
+        ask = wire.field(ASK_RESTORE, wire.field(1, job) + wire.field(2, tasks) + wire.field(4, 1))
+        return wire.one(wire.request(c.socket("c1"), request_id + ask, 20), 2, b"").decode()
+
+    for tasks in (b",".join([b"1-4000000000"] * 100), b"1,4000000000"):
+        check("did not have these tasks" in restore(tasks), "the tasks %s were not refused", tasks[:30])
+    restore(b"1,3")
+    equal(c.run("squeue", "-hro", "%K").ok().out.split(), ["1", "3"], "the restored tasks")
 
 
 def anonymous_kib(c):

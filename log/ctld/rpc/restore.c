@@ -45,11 +45,14 @@ static int find_job(struct ctl *c, struct ctl_req *req, uint32_t id, const Mu__J
 	return *ret ? 0 : mu_fail(err, MU_EJOBID, "%s", mu_strerror(MU_EJOBID));
 }
 
+/* SOME comes from the client and has not passed admission, so it is bounded before it is spelt out. */
 static bool is_subset(const char *some, const char *all)
 {
+	if (!some || !all || mu_array_listed(some) > MU_ARRAY_TASKS_MAX)
+		return false;
 	struct mu_array a = {0}, b = {0};
-	bool parsed = some && all && !mu_array_parse(some, UINT32_MAX, &a, NULL) &&
-		      !mu_array_parse(all, UINT32_MAX, &b, NULL);
+	bool parsed =
+	    !mu_array_parse(some, MU_ARRAY_TASKS_MAX, &a, NULL) && !mu_array_parse(all, UINT32_MAX, &b, NULL);
 
 	mu_bits_andnot(&a.tasks, &b.tasks);
 	bool yes = parsed && !mu_bits_count(&a.tasks);
