@@ -682,15 +682,9 @@ static bool is_power_request(const struct sch_ev *ev, const Mu__NodeUpdate *u)
 	return sch__since(ev->st, SCH_LEVEL_POWER) && sch__is_power_request(u);
 }
 
-/* A node that goes down takes its jobs with it. */
 static uint64_t update_cost(const struct sch_node *n, const Mu__NodeUpdate *u)
 {
-	uint64_t cost = SCH_COST_CHANGE;
-	if (node_word(u->state) != WORD_DOWN && !u->fenced)
-		return cost;
-	for (uint32_t i = 0; i < n->hold_count; i++)
-		cost += SCH_COST_CHANGE + (sch__lives(n->hold[i].job) ? sch__job_cost(n->hold[i].job) : 0);
-	return cost;
+	return node_word(u->state) == WORD_DOWN || u->fenced ? sch__node_down_cost(n) : SCH_COST_CHANGE;
 }
 
 static void update_node(struct sch_ev *ev, const Mu__NodeUpdate *u, size_t index)
@@ -729,6 +723,9 @@ static void follow_weights(struct sch_state *st, const Mu__NodeUpdate *u)
 	sch__pass_restart(st);
 }
 
+/* WorkRow.phase. A power request first reaches its nodes, and then goes through its names like any other update. */
+enum { PHASE_NAMES, PHASE_POWER };
+
 /* Each node is checked again, since it may have changed or gone. One that is refused does not stop the others. */
 bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
 {
@@ -737,11 +734,14 @@ bool sch__node_update_slice(struct sch_ev *ev, Mu__WorkRow *row)
 	const Mu__NodeUpdate *u = ev->event->node_update;
 	uint32_t first = row->after;
 	wake_for_plans(ev->st);
+	if (row->phase == PHASE_POWER && !sch__power_request_slice(ev, sch__node_effects(), row))
+		return false;
+	SCH_SET(row, phase, PHASE_NAMES);
 	while (row->after < u->n_node && sch__work_left(ev->st)) {
 		Mu__NodeUpdate one = *u;
 		one.node = &u->node[row->after];
 		one.n_node = 1;
-		if (check_update(ev, &one, node_word(u->state), &ev->err) ||
+		if ((!is_power_request(ev, u) && check_update(ev, &one, node_word(u->state), &ev->err)) ||
 		    check_hardware(ev, sch__node(ev->st, one.node[0]), &one)) {
 			mu_wrap(&ev->err, "Node %s was not updated", one.node[0]);
 			sch__work_note_refusal(ev, &ev->err, row);
@@ -766,19 +766,35 @@ static void defer_update(struct sch_ev *ev, uint32_t done)
 	sch__work_add(ev->st, &row);
 }
 
+/* The row keeps the verdict's text for the final answer. */
+static void defer_power_request(struct sch_ev *ev)
+{
+	Mu__WorkRow row = sch__work_of_cluster(MU__WORK_KIND__WORK_NODE_UPDATE);
+	SCH_SET(&row, phase, PHASE_POWER);
+	SCH_SET(&row, left, ev->st->node_count);
+	if (*ev->err.text && mu_pb_is_text(ev->err.text))
+		row.text = ev->err.text;
+	sch__work_keep_event(ev, ev->event, &row);
+	sch__work_add(ev->st, &row);
+}
+
 int sch__evolve_node_update(struct sch_ev *ev)
 {
 	const Mu__NodeUpdate *u = ev->event->node_update;
-	bool power = is_power_request(ev, u);
+	bool power = is_power_request(ev, u), deferred = false;
 	int rc = power ? 0 : check_update(ev, u, node_word(u->state), &ev->err);
 	if (!rc && sch__since(ev->st, SCH_LEVEL_POWER))
 		rc = sch__node_address_check(u, &ev->err);
 	for (size_t i = 0; !rc && i < u->n_node; i++)
 		rc = check_hardware(ev, sch__node(ev->st, u->node[i]), u);
 	if (!rc && power)
-		rc = sch__power_request(ev, sch__node_effects());
+		rc = sch__power_request(ev, sch__node_effects(), &deferred);
 	if (rc)
 		return rc;
+	if (deferred) {
+		defer_power_request(ev);
+		return 0;
+	}
 	for (uint32_t i = 0; i < u->n_node; i++) {
 		if (!power && !sch__work_left(ev->st)) {
 			defer_update(ev, i);

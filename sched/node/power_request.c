@@ -9,6 +9,7 @@
 #include "sched/node/power.h"
 #include "sched/node/reboot.h"
 #include "sched/state/cluster.h"
+#include "sched/state/work.h"
 
 enum request { UP, DOWN, DOWN_ASAP, DOWN_FORCE, REBOOT, CANCEL_REBOOT, REQUESTS };
 enum { ADDRESS_BYTES_MAX = 255 };
@@ -122,30 +123,107 @@ static void apply_request(struct sch_ev *ev, struct sch_node *n, const Mu__NodeU
 	sch__node_changed(ev->st, n);
 }
 
-int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects)
+static bool is_skipped(const struct sch_node *n, enum request request)
+{
+	return request == REBOOT && !sch__reboot_applies(n);
+}
+
+uint64_t sch__node_down_cost(const struct sch_node *n)
+{
+	uint64_t cost = SCH_COST_CHANGE;
+
+	for (uint32_t i = 0; i < n->hold_count; i++)
+		cost += SCH_COST_CHANGE + (sch__lives(n->hold[i].job) ? sch__job_cost(n->hold[i].job) : 0);
+	return cost;
+}
+
+static uint64_t request_cost(const struct sch_node *n, enum request request)
+{
+	return request == DOWN_FORCE ? sch__node_down_cost(n) : SCH_COST_CHANGE;
+}
+
+static void visit_node(struct sch_ev *ev, struct sch_node *n, const struct sch_node_effects *effects)
+{
+	const Mu__NodeUpdate *u = ev->event->node_update;
+	enum request request = request_of(u);
+
+	sch__work_spend(ev->st, request_cost(n, request));
+	if (!is_skipped(n, request) && n->row->base_state != NODE_FUTURE)
+		apply_request(ev, n, u, effects);
+}
+
+static bool needs_slices(const struct sch_state *st, const struct mu_bits *nodes, enum request request)
+{
+	/* Between two slices, another request could take the room that check_power_up has found. */
+	bool must_be_atomic = request == UP && st->config.max_powered_nodes;
+	uint64_t cost = 0;
+
+	if (!sch__since(st, SCH_LEVEL_SLICES) || must_be_atomic)
+		return false;
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		cost += request_cost(st->by_rank[r], request);
+	return cost > sch__work_left(st);
+}
+
+/* Names them in the verdict's text. */
+static void report_skipped(struct sch_ev *ev, const struct mu_bits *nodes, enum request request)
+{
+	const struct sch_state *st = ev->st;
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	const char **skipped = mu_arena_alloc(ev->arena, (st->node_count + 1) * sizeof *skipped);
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (mu_bits_test(nodes, st->node[i]->rank) && is_skipped(st->node[i], request))
+			skipped[count++] = st->node[i]->row->name;
+	if (!count)
+		return;
+	mu_hostlist_fold(skipped, count, &list);
+	(void)mu_fail(&ev->err, 0, "%.200s", (const char *)list.data);
+}
+
+int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects, bool *ret_deferred)
 {
 	const Mu__NodeUpdate *u = ev->event->node_update;
 	const struct sch_state *st = ev->st;
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
-	const char **skipped = mu_arena_alloc(ev->arena, (st->node_count + 1) * sizeof *skipped);
-	size_t skipped_count = 0;
 	int rc = check_request(ev, u, &nodes);
 
-	for (uint32_t i = 0; !rc && !st->imagined && i < st->node_count; i++) {
-		struct sch_node *n = st->node[i];
-
-		if (!mu_bits_test(&nodes, n->rank))
-			continue;
-		if (request_of(u) == REBOOT && !sch__reboot_applies(n))
-			skipped[skipped_count++] = n->row->name;
-		else if (n->row->base_state != NODE_FUTURE)
-			apply_request(ev, n, u, effects);
-	}
-	if (!skipped_count)
+	if (rc || st->imagined)
 		return rc;
-	mu_hostlist_fold(skipped, skipped_count, &list);
-	return mu_fail(&ev->err, 0, "%.200s", (const char *)list.data);
+	report_skipped(ev, &nodes, request_of(u));
+	*ret_deferred = needs_slices(st, &nodes, request_of(u));
+	if (*ret_deferred)
+		return 0;
+	for (uint32_t i = 0; i < st->node_count; i++)
+		if (mu_bits_test(&nodes, st->node[i]->rank))
+			visit_node(ev, st->node[i], effects);
+	return 0;
+}
+
+/* It goes by name, because nodes may come, go or change their order between two slices. */
+bool sch__power_request_slice(struct sch_ev *ev, const struct sch_node_effects *effects, Mu__WorkRow *row)
+{
+	const Mu__NodeUpdate *u = ev->event->node_update;
+	struct sch_state *st = ev->st;
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const uint8_t *key = row->after_key.data;
+	size_t len = row->after_key.len;
+
+	for (size_t i = 0; i < u->n_node; i++)
+		(void)sch__node_set_add(st, u->node[i], ev->arena, &nodes);
+	while (sch__work_left(st)) {
+		struct sch_node *n = mu_map_seek(&st->node_by_name, key, len, 1, &key, &len);
+
+		if (!n)
+			return true;
+		SCH_SET(row, left, row->left ? row->left - 1 : 0);
+		if (mu_bits_test(&nodes, n->rank))
+			visit_node(ev, n, effects);
+	}
+	row->has_after_key = len > 0;
+	row->after_key = (ProtobufCBinaryData){len, len ? mu_arena_dup(ev->arena, key, len) : NULL};
+	return false;
 }
 
 /* DRAIN and FAIL replace each other, and IDLE and UNDRAIN end both. */

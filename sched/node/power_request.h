@@ -8,8 +8,13 @@
 bool sch__is_power_request(const Mu__NodeUpdate *u);
 
 /* Checks the event's request and applies it. On success the verdict's text names the nodes that a REBOOT
- * left out. */
-int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects);
+ * left out. If the request exceeds the entry's budget, this changes nothing and sets *RET_DEFERRED. */
+int sch__power_request(struct sch_ev *ev, const struct sch_node_effects *effects, bool *ret_deferred);
+/* A slice of a request that was deferred; true after the last. It counts ROW->left down for each node of the cluster. */
+bool sch__power_request_slice(struct sch_ev *ev, const struct sch_node_effects *effects, Mu__WorkRow *row);
+
+/* The work of taking N out of service, which ends its jobs. */
+uint64_t sch__node_down_cost(const struct sch_node *n);
 
 /* Called before N is given the STATE of any other NodeUpdate. */
 void sch__power_state_set(struct sch_ev *ev, struct sch_node *n, const char *state);
