@@ -47,8 +47,9 @@ static const ProtobufCMessageDescriptor *type_of(uint8_t kind)
 	    [SCH_ROW_QOS] = &mu__qos_row__descriptor,
 	    [SCH_ROW_FAIR_SHARE] = &mu__fair_share_row__descriptor,
 	    [SCH_ROW_RESERVATION] = &mu__reservation_row__descriptor,
+	    [SCH_ROW_WORK] = &mu__work_row__descriptor,
 	    [SCH_ROW_ARRAY] = &mu__array_row__descriptor};
-	return kind < SCH_ROW_KINDS ? types[kind] : NULL; /* steps, answers and keys decide nothing */
+	return kind < SCH_ROW_KINDS ? types[kind] : NULL; /* the other rows decide nothing */
 }
 
 /* ---- units ---- */

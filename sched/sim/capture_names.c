@@ -11,6 +11,7 @@
 #include "proto/schema/released_text.h"
 #include "proto/value/hostlist.h"
 #include "sched/sim/capture.h"
+#include "sched/state/work.h"
 
 enum what {
 	GONE,
@@ -149,6 +150,7 @@ static const struct {
     {"ResvCores", "node", NODE},
     {"ResvCores", "cpu_list", KEPT},
     {"ArrayRow", "tasks", KEPT},
+    {"WorkRow", "name", RESV},
     {"Start", "partition", PART},
     {"Start", "reservation", RESV},
     {"ReasonSet", "detail", DETAIL},
@@ -497,6 +499,13 @@ static void field(struct sch_names *n, enum sch_names_how how, ProtobufCMessage 
 	}
 }
 
+/* All lanes but the cluster's hold a UID, on which no decision depends. */
+static void drop_lane_user(Mu__WorkRow *row)
+{
+	if (row->lane != sch__work_of_cluster(row->kind).lane)
+		row->lane = sch__work_of_user(row->kind, 0).lane;
+}
+
 void sch_names_visit(struct sch_names *n, enum sch_names_how how, ProtobufCMessage *m, struct mu_arena *arena)
 {
 	if (how == SCH_NAMES_RENAME && !n->given)
@@ -505,6 +514,8 @@ void sch_names_visit(struct sch_names *n, enum sch_names_how how, ProtobufCMessa
 		pair(n, how, (Mu__KeyValue *)m, arena);
 		return;
 	}
+	if (m->descriptor == &mu__work_row__descriptor && how == SCH_NAMES_RENAME)
+		drop_lane_user((Mu__WorkRow *)m);
 	if (m->descriptor == &mu__hint__descriptor && decides((Mu__Hint *)m))
 		return;
 	for (unsigned i = 0; i < m->descriptor->n_fields; i++)

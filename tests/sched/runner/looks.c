@@ -425,6 +425,8 @@ bool act_expect(struct story *s, char **word)
 		return expect_orders(s, word + 1);
 	if (strcmp(word[0], "count") == 0)
 		return expect_count(s, word + 1);
+	if (strcmp(word[0], "capture") == 0)
+		return expect_capture(s, word + 1);
 	return wrong(s, "expect what?");
 }
 

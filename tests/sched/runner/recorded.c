@@ -25,6 +25,36 @@ bool story_record(const struct harness *h, const char *path)
 	return fclose(f) == 0;
 }
 
+static bool capture_reproduces(struct story *s, const struct mu_buf *file)
+{
+	struct mu_err err = {0};
+	Mu__Event *recorded = NULL, *again = NULL;
+	bool equal = false;
+
+	if (sch_capture_check(file->data, file->len, &s->arena, &equal, &recorded, &again, &err))
+		return wrong(s, "the capture cannot be checked: %s", err.text);
+	return equal || wrong(s, "the capture is decided otherwise");
+}
+
+bool expect_capture(struct story *s, char **word)
+{
+	enum { TRIES = 200 };
+	MU_CLEANUP(mu_buf_free) struct mu_buf file = {0};
+	struct sch_capture_figures figures;
+	struct mu_err err = {0};
+	Mu__Event *decision = NULL;
+
+	sch_decide(s->h.st, s->h.budget, &s->arena, &decision);
+	if (!decision)
+		return wrong(s, "there is nothing to decide");
+	if (sch_capture_make(s->h.st, decision, 0, TRIES, &file, &figures, &err))
+		return wrong(s, "no capture: %s", err.text);
+	for (size_t i = 0; word[i]; i++)
+		if (memmem(file.data, file.len, word[i], strlen(word[i])))
+			return wrong(s, "the capture contains %s", word[i]);
+	return capture_reproduces(s, &file);
+}
+
 /* A capture: 1 equal, 0 different, -1 the file is none. */
 static int replay_capture(const char *path)
 {

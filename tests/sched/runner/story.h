@@ -65,6 +65,8 @@ Mu__GresHave **story_devices(struct story *s, const Mu__NodeRow *row, char **wor
 bool act_power(struct story *s, char **word);
 void story_power_update(struct story *s, Mu__NodeUpdate *u, char **word);
 /* recorded.c */
+/* The next decision can be captured, and the capture has none of the texts in WORD. */
+bool expect_capture(struct story *s, char **word);
 bool story_record(const struct harness *h, const char *path);
 bool story_replay(const char *path); /* a stream to its digest, or a capture; says how it went */
 /* resv_words.c */
