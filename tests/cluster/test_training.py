@@ -155,17 +155,22 @@ def test_training_hangs(t):
 
     stuck, pid = training.advance()[1]
     os.kill(pid, signal.SIGSTOP)
+    local.write(str(training.home / "gate"), str(training.gate + 1))  # The other rank now waits in the all-reduce.
     use(c, stuck, 0)
     wait_until("the hang", 60, lambda: runs(c, training.job)[1]["cause"] == "hang")
     use(c, stuck, 100)
     training.restarts()
 
     node, _ = training.advance()[0]
-    end = datetime.datetime.fromisoformat(shown(c, "job", training.job)["EndTime"]) + datetime.timedelta(seconds=1)
+    # The maintenance begins 30 s after the run's limit. Once the run is older than that, the whole limit no longer fits.
+    wait_until("a run of 32 s", 60, lambda: shown(c, "job", training.job)["RunTime"] >= "00:00:32", 1)
+    end = datetime.datetime.fromisoformat(shown(c, "job", training.job)["EndTime"]) + datetime.timedelta(seconds=30)
     c.run("scontrol", "create", "reservationname=repair", "starttime=" + end.isoformat(), "duration=600", "nodes=ALL", "users=root",
           "flags=maint").ok()
     break_gpu(c, node)
     training.restarts()
+    restart = shown(c, "job", training.job)
+    check(restart["TimeLimit"] < "03:59:30" and restart["EndTime"] <= end.isoformat(), "the restart before %s: %s", end, restart)
 
     local.write(str(training.home / "gate"), str(STEPS + 1))
     equal(weights(c, training.job, "disturbed"), expected, "the weights")
@@ -173,6 +178,8 @@ def test_training_hangs(t):
     t.say("%s", "\n".join(run["text"] for run in told))
     equal([run["cause"] for run in told], ["hang", "hang", "gpu_fault", "completed"], "the runs")
     check("no GPU work" in told[0]["text"] and "GPU 0 of node %s idle" % stuck in told[1]["text"], "the hangs: %s", told)
+    starts = [int(line.split()[-1]) for line in c.read("disturbed.out").splitlines() if "rank 0 starts" in line]
+    equal(starts, [0, 10, 30], "the checkpoints from which the runs after the failed rendezvous began")
     c.check_history()
 
 
