@@ -2,11 +2,13 @@
 #include "sched/fault/drain.h"
 
 #include "proto/config/conf.h"
+#include "proto/value/failure.h"
 #include "sched/drain_status.h"
 #include "sched/node/power.h"
 #include "sched/node/reason.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
+#include "sched/state/queue.h"
 #include "sched/state/suspects.h"
 
 enum {
@@ -16,6 +18,8 @@ enum {
 	REST_DOUBLINGS = 5,
 	SUSPECT_SEC = 600,
 	WITHHELD_SUSPECT_SEC = 3600,
+	WITHHELD_AVOID_SEC = 24 * 3600,
+	FAILED_JOBS_TO_WARN = 3,
 	SMALL_PARTITION_NODES = 3,
 };
 
@@ -145,6 +149,17 @@ enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, 
 	return SCH_DRAINED;
 }
 
+enum sch_drain_result sch__drain_for_launch(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+					    bool confirmed, uint32_t failure, const Mu__AttemptEnded *report)
+{
+	const char *detail = report->detail ? report->detail : mu_failure_text(report->failure);
+	const char *reason = failure == MU_FAILURE_PROLOG && report->drain
+				 ? report->drain
+				 : mu_arena_printf(ev->arena, "launch of job %u failed: %s", j->id, detail);
+
+	return sch__drain_for_job(ev, n, j, confirmed ? SCH_DRAIN_PROVEN : SCH_DRAIN_PLAIN, reason);
+}
+
 void sch__drain_for_report(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
 			   const Mu__AttemptEnded *report)
 {
@@ -173,6 +188,25 @@ static bool holds_ended_run(const struct sch_node *n)
 	return false;
 }
 
+/* A node that only a limit keeps in service stays suspect while a job that failed there waits to start again. */
+static void review_suspect(struct sch_ev *ev, struct sch_node *n)
+{
+	const Mu__NodeRow *row = n->row;
+	bool is_withheld =
+	    row->drain_withheld_usec && ev->now - row->drain_withheld_usec < WITHHELD_AVOID_SEC * SCH_USEC;
+
+	for (size_t i = 0; is_withheld && i < row->n_failed_job; i++) {
+		const struct sch_job *j = sch__job(ev->st, row->failed_job[i]);
+
+		if (j && j->state == JOB_PENDING) {
+			sch__suspect_node(ev, n, j);
+			return;
+		}
+	}
+	sch__suspect_clear(ev->st, n);
+	set_withheld(ev->st, n, 0, 0);
+}
+
 void sch__drains_review(struct sch_ev *ev)
 {
 	struct sch_state *st = ev->st;
@@ -182,7 +216,7 @@ void sch__drains_review(struct sch_ev *ev)
 	for (uint32_t rank = mu_bits_next(&st->suspect, 0); rank != UINT32_MAX;
 	     rank = mu_bits_next(&st->suspect, rank + 1))
 		if (st->by_rank[rank]->row->suspect_until_usec <= ev->now)
-			sch__suspect_clear(st, st->by_rank[rank]);
+			review_suspect(ev, st->by_rank[rank]);
 	for (uint32_t rank = mu_bits_next(&st->auto_drained, 0); rank != UINT32_MAX;
 	     rank = mu_bits_next(&st->auto_drained, rank + 1)) {
 		struct sch_node *n = st->by_rank[rank];
@@ -233,7 +267,10 @@ struct sch_drain_status sch_drain_status(const struct sch_state *st)
 			status.temporary++;
 			status.temporary_node = row->name;
 		}
-		if (row->n_failed_job && st->node[i]->usable) {
+		/* A job or two that fail without evidence against the node are no cause for a warning. */
+		bool is_notable = row->failures || row->drain_withheld_usec || row->n_failed_job >= FAILED_JOBS_TO_WARN;
+
+		if (row->n_failed_job && is_notable && st->node[i]->usable) {
 			status.suspect++;
 			status.suspect_node = row->name;
 			status.suspect_job = row->failed_job[row->n_failed_job - 1];

@@ -27,6 +27,10 @@ void sch__node_drain(struct sch_ev *ev, struct sch_node *n, const char *reason);
 enum sch_drain_result sch__drain_for_job(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
 					 enum sch_drain_kind kind, const char *reason);
 
+/* The same for a launch that failed with the code FAILURE. CONFIRMED: a similar job launches elsewhere. */
+enum sch_drain_result sch__drain_for_launch(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
+					    bool confirmed, uint32_t failure, const Mu__AttemptEnded *report);
+
 /* Drains N if REPORT, about a run of J, asks for that. */
 void sch__drain_for_report(struct sch_ev *ev, struct sch_node *n, const struct sch_job *j,
 			   const Mu__AttemptEnded *report);

@@ -14,6 +14,10 @@ struct sch_run_end sch__v3_launch_failed(struct sch_ev *ev, struct sch_job *j, s
 /* Versions 2 and 3: as sch__requeue_plan. */
 struct sch_requeue_plan sch__v3_requeue_plan(struct sch_ev *ev, struct sch_job *j);
 
+/* Version 4: as sch__launch_failed, for the code FAILURE. Sets requeue_cause. */
+enum sch_end_cause sch__v4_launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
+					 const Mu__AttemptEnded *report, uint32_t failure);
+
 /* Version 4 stores only some causes, in JobRow.requeue_cause. At other versions this does nothing. */
 void sch__v4_note_cause(const struct sch_state *st, struct sch_job *j, enum sch_end_cause cause);
 

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How launch.h reports its verdict. Feature version 4 stores these numbers in JobRow.requeue_cause. */
+/* Feature version 4 stores these numbers in JobRow.requeue_cause. */
 enum sch_requeue_cause {
 	SCH_REQUEUE_BY_STATE = 0, /* a fault after NODE_FAIL and PREEMPTED, else a request */
 	SCH_REQUEUE_REQUEST = 1,

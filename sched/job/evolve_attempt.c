@@ -600,6 +600,8 @@ void sch__step_put(struct sch_state *st, struct sch_job *j, uint32_t attempt, co
 	sch__touch(st, &s->rec);
 	if (row->step == MU_STEP_BATCH || row->step == MU_STEP_EXTERN || !j->run || attempt != j->attempt)
 		return;
+	if (row->srun_lost && !row->result_of_parts) /* Its status is a guess. */
+		return;
 	if (row->exit_code <= j->run->derived_code && row->exit_signal <= j->run->derived_signal)
 		return; /* A wide job's row is costly to write. */
 	if (row->exit_code > j->run->derived_code)

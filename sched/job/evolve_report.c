@@ -9,6 +9,7 @@
 #include "sched/job/evolve_job.h"
 #include "sched/job/preempt.h"
 #include "sched/job/shrink.h"
+#include "sched/job/step_parts.h"
 #include "sched/fault/drain.h"
 #include "sched/fault/launch.h"
 #include "sched/fault/node_loss.h"
@@ -138,17 +139,11 @@ static void record_exit(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptE
 static enum sch_end_cause launch_cause(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 				       const Mu__AttemptEnded *e, const struct sch_end_facts *facts)
 {
-	uint32_t state = sch__launch_failed(ev, j, n, e);
+	enum sch_end_cause cause = sch__launch_failed(ev, j, n, e);
 	bool cancels = facts->batch && !facts->allowed && facts->prolog_holds &&
 		       !mu_conf_PrologFlags_ForceRequeueOnFail(sch__conf(ev->st));
 
-	if (j->run->requeue_cause == SCH_REQUEUE_BY_STATE)
-		return SCH_END_LAUNCH_JOB;
-	if (j->run->requeue_cause == SCH_REQUEUE_PROLOG)
-		return cancels ? SCH_END_PROLOG_NO_REQUEUE : SCH_END_PROLOG;
-	if (state == JOB_FAILED)
-		return SCH_END_PROLOG_UNDRAINED;
-	return state == JOB_NODE_FAIL ? SCH_END_LAUNCH_NODE : SCH_END_LAUNCH_NOBODY;
+	return cause == SCH_END_PROLOG && cancels ? SCH_END_PROLOG_NO_REQUEUE : cause;
 }
 
 static struct sch_run_end launch_failed(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
@@ -305,6 +300,8 @@ static void confirm_end(struct sch_ev *ev, struct sch_job *j, struct sch_alloc *
 	if (sch__reports_loss(ev->st, e) ||
 	    (e->cause == END_LAUNCH_FAILED && e->failure && !e->exit_code && !e->exit_signal))
 		sch__loss_revise_end(ev, j, a);
+	if (e->failure == MU_FAILURE_STEP_START && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
+		sch__step_start_failed(ev, j, a, e);
 	if (e->failure == MU_FAILURE_SPOOL && e->cause != END_LAUNCH_FAILED)
 		sch__drain_for_job(ev, a->node, j, SCH_DRAIN_PLAIN, mu_failure_text(e->failure));
 	a->confirmed = true;
@@ -351,18 +348,6 @@ static bool ended_after_release(struct sch_ev *ev, struct sch_job *j, const Mu__
 	return true;
 }
 
-/* If the script has failed, the node that its srun could not reach is the cause. */
-static void blame_unreachable(struct sch_ev *ev, struct sch_job *j, const char *name)
-{
-	struct sch_node *n = sch__node(ev->st, name);
-	const struct sch_alloc *a = n ? sch__alloc_on(j, j->attempt, n) : NULL;
-	if (!a || sch__is_left(j, a) || j->end_state == JOB_NODE_FAIL)
-		return;
-	sch__loss_revise_end(ev, j, a);
-	if (j->end_state == JOB_NODE_FAIL)
-		sch__launch_unreachable(ev, j, n);
-}
-
 int sch__evolve_attempt_ended(struct sch_ev *ev)
 {
 	const Mu__AttemptEnded *e = ev->event->attempt_ended;
@@ -390,8 +375,8 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	bool batch = e->batch && current && !j->het_offset && j->run->batch_host &&
 		     strcmp(j->run->batch_host->text, e->node) == 0;
 	sch__touch(ev->st, &j->rec);
-	for (size_t i = 0; i < e->n_step && !rc; i++) /* also those of a run that was given up */
-		sch__step_put(ev->st, j, e->attempt, e->step[i]);
+	if (!rc) /* also those of a run that was given up */
+		sch__steps_store(ev, j, e);
 	if (current)
 		e = sch__launch_report(ev, j, n, e);
 	if (current && sch__lives(j))
@@ -401,7 +386,7 @@ int sch__evolve_attempt_ended(struct sch_ev *ev)
 	else if (batch && a->lost)
 		ended_late(ev, j, e);
 	if (batch && e->unreachable_node && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
-		blame_unreachable(ev, j, e->unreachable_node);
+		sch__step_blamed_node(ev, j, e->unreachable_node);
 	if (current)
 		sch__gpu_usage_reported(ev, j, n, e->gpu_usage);
 	a = sch__alloc_on(j, e->attempt, n); /* It moves if the job goes on without the node. */

@@ -1,0 +1,27 @@
+/* sched/fault/evidence.h: finds out whether what failed on one node works on another.
+ *
+ * Each search visits a bounded number of jobs. Feature version 4 uses the series and sch__launches_elsewhere, so
+ * released logs replay through them. */
+#ifndef SCHED_FAULT_EVIDENCE_H
+#define SCHED_FAULT_EVIDENCE_H
+
+#include "sched/record/state.h"
+
+/* Failures on one node that are less than five minutes apart form a series. */
+bool sch__in_failure_series(const struct sch_ev *ev, const struct sch_node *n);
+/* Notes a failure of the user UID on N, whoever is to blame. A new series resets the counts of N. */
+void sch__extend_failure_series(struct sch_ev *ev, struct sch_node *n, uint32_t uid);
+
+/* Whether a job of the same user, which needs what REPORT says is missing, is running or has just completed on another
+ * node than N. It must have started at SINCE_USEC or later. */
+bool sch__launches_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
+			     const Mu__AttemptEnded *report, int64_t since_usec);
+
+/* Whether an identical job has got past the step of J whose tasks could not start on N. */
+bool sch__step_starts_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
+				const Mu__AttemptEnded *report);
+
+/* Whether a job that was requeued after a failure on N has started on another node. IGNORED_UID may be NULL. */
+bool sch__failed_job_runs_elsewhere(struct sch_ev *ev, const struct sch_node *n, const uint32_t *ignored_uid);
+
+#endif

@@ -1,0 +1,52 @@
+/* sched/job/step_parts.c: see step_parts.h. */
+#include "sched/job/step_parts.h"
+
+#include <sys/param.h>
+
+#include "proto/schema/pb.h"
+#include "proto/value/states.h"
+#include "sched/job/evolve_attempt.h"
+#include "sched/state/digest.h"
+#include "sched/state/queue.h"
+
+static Mu__StepRow *stored_row(struct sch_ev *ev, const struct sch_job *j, uint32_t attempt, uint32_t step)
+{
+	uint8_t key[12];
+
+	sch__step_key(key, j->id, attempt, step);
+	const struct sch_step *s = mu_map_get(&ev->st->steps, key, sizeof key);
+
+	return s ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, s->bytes, s->len, ev->arena) : NULL;
+}
+
+static void merge_part(struct sch_ev *ev, struct sch_job *j, uint32_t attempt, const Mu__StepRow *part)
+{
+	Mu__StepRow *row = stored_row(ev, j, attempt, part->step);
+
+	if (!row || !row->srun_lost)
+		return;
+	if (!row->result_of_parts) {
+		SCH_SET(row, result_of_parts, true);
+		SCH_SET(row, exit_code, 0);
+		SCH_SET(row, exit_signal, 0);
+	}
+	SCH_SET(row, exit_code, MAX(row->exit_code, part->exit_code));
+	SCH_SET(row, exit_signal, MAX(row->exit_signal, part->exit_signal));
+	if (row->state == JOB_CANCELLED || row->state == JOB_COMPLETED)
+		SCH_SET(row, state, row->exit_code || row->exit_signal ? JOB_CANCELLED : JOB_COMPLETED);
+	sch__step_put(ev->st, j, attempt, row);
+}
+
+void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report)
+{
+	for (size_t i = 0; i < report->n_step; i++) {
+		const Mu__StepRow *row = report->step[i];
+		/* A node repeats the rows of an early report. */
+		const Mu__StepRow *old = row->srun_lost ? stored_row(ev, j, report->attempt, row->step) : NULL;
+
+		if (!old || !old->result_of_parts)
+			sch__step_put(ev->st, j, report->attempt, row);
+	}
+	for (size_t i = 0; i < report->n_part; i++)
+		merge_part(ev, j, report->attempt, report->part[i]);
+}

@@ -1,0 +1,13 @@
+/* sched/job/step_parts.h: stores the steps of a node's final report.
+ *
+ * The result of a step on other nodes reaches the job's first node through srun. If srun is killed, as at the end of the
+ * script, that node can only guess, and marks the row with srun_lost. Each node also reports how its parts ended, and
+ * those results replace the guess. Below feature version 5 events have none of these fields. */
+#ifndef SCHED_JOB_STEP_PARTS_H
+#define SCHED_JOB_STEP_PARTS_H
+
+#include "sched/record/state.h"
+
+void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnded *report);
+
+#endif
