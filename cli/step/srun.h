@@ -20,6 +20,7 @@ struct srun_conn {
 	size_t sent;
 	struct stream_credit in, out; /* in: what we may send; out: what may come */
 	bool over, lost;
+	bool start_failed, tasks_started; /* as in StepEnded */
 };
 
 /* Where the tasks' standard output, or error, goes. Zeroed: that of all tasks to srun's own. */
@@ -104,6 +105,8 @@ int srun_start_part(struct srun *s, struct srun *into, const Mu__StepAsk *ask, M
 /* If the job has --no-kill and spare nodes, excludes from ASK the granted nodes that do not answer. Returns true if
  * there were any. */
 bool srun_exclude_silent(struct srun *s, Mu__StepAsk *ask);
+/* After the step: if its tasks could not start on some nodes but did on as many others, blames one of the former. */
+void srun_report_failed_start(struct srun *s);
 /* Waits a little longer each time that a step is refused as busy, and tells so once; false: it must not wait.
  */
 struct srun_patience {

@@ -230,6 +230,8 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	close_conn(io, c, false);
 	if (!m)
 		return;
+	c->start_failed = m->start_failed;
+	c->tasks_started = m->tasks_started;
 	io->step_code = m->exit_code > io->step_code ? m->exit_code : io->step_code;
 	io->step_signal = m->exit_signal > io->step_signal ? m->exit_signal : io->step_signal;
 	if (io->cause == END_NONE)
@@ -943,6 +945,7 @@ int srun_stream(struct srun *s)
 	loop(&io);
 	srun_pmi_free(io.pmi);
 	give_terminal_back(&io);
+	srun_report_failed_start(s);
 	rc = io.left ? 1 : exit_code(&io);
 	tell_manager(&io, s, rc > 255 ? 255 : rc);
 	for (size_t k = 0; k < s->parts; k++)

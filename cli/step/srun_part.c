@@ -84,7 +84,7 @@ static bool controllers_hear(struct srun *s, const char *node)
 }
 
 /* Tells the job's first node, so that a failure of the job is charged to NODE. */
-static void report_unreachable(struct srun *s, const char *node)
+static void blame_node(struct srun *s, const char *node)
 {
 	Mu__StepAsk ask = MU__STEP_ASK__INIT;
 	Mu__StepGranted *granted = NULL;
@@ -92,8 +92,6 @@ static void report_unreachable(struct srun *s, const char *node)
 	struct mu_err err = {0};
 	int fd = -1;
 
-	if (strcmp(node, s->job.first.node) == 0)
-		return;
 	ask.has_job = ask.has_number_only = ask.number_only = 1;
 	ask.job = s->job.job;
 	ask.unreachable_node = (char *)node;
@@ -101,6 +99,21 @@ static void report_unreachable(struct srun *s, const char *node)
 		return;
 	close(fd);
 	stream_reader_free(&reader);
+}
+
+void srun_report_failed_start(struct srun *s)
+{
+	const struct srun_conn *first = NULL;
+	size_t failed = 0, started = 0;
+
+	for (size_t i = 0; i < s->conns; i++) {
+		if (s->conn[i].tasks_started)
+			started++;
+		if (s->conn[i].start_failed && failed++ == 0)
+			first = &s->conn[i];
+	}
+	if (first && started >= failed && !s->joins)
+		blame_node(first->of, first->node);
 }
 
 /* Whether to try NODE again after a connection failed. That is so until the job ends or loses the node, unless the
@@ -120,7 +133,8 @@ static bool wait_for_agent(struct srun *s, const char *node, struct silence *sil
 	if (!controllers_hear(s, node))
 		silence->missed_msec = now;
 	if (now - silence->missed_msec >= HEARD_MSEC) {
-		report_unreachable(s, node);
+		if (strcmp(node, s->job.first.node) != 0)
+			blame_node(s, node);
 		return false;
 	}
 	return now - silence->since_msec < LONGEST_MSEC;

@@ -566,6 +566,7 @@ static void turn(struct agent *a, struct slots *p)
 		agent_gpu_serve(a);
 	retry_controls(a);
 	agent_timeouts_extend(a);
+	agent_timeouts_check_opening(a);
 	agent_look_turn(a);
 	agent_attempts_timer(a);
 	agent_prog_timer(a);

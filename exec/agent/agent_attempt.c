@@ -362,7 +362,8 @@ void agent_attempt_end(struct agent *a, struct agent_attempt *t, uint32_t cause,
 		t->record->has_ending = t->record->has_end_cause = 1;
 		t->record->ending = true;
 		t->record->end_cause = cause;
-		if (cause == END_LAUNCH_FAILED || t->record->failure == MU_FAILURE_TASK_START)
+		bool step_failed_here = t->record->failure == MU_FAILURE_STEP_START && batch_of(t);
+		if (cause == END_LAUNCH_FAILED || t->record->failure == MU_FAILURE_TASK_START || step_failed_here)
 			run_failure_pace(t);
 		agent_suspend_over(a, t);
 		t->wants_script = t->wants_env = false;

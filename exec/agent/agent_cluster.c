@@ -43,6 +43,7 @@
 #include "exec/agent/runtime/blob_cache.h"
 #include "exec/agent/runtime/ledger.h"
 #include "exec/common/shepherd.h"
+#include "exec/common/open_mark.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
@@ -415,13 +416,16 @@ static void put_ended(struct agent *a, Mu__ReportAsk *report, size_t *used_bytes
 		}
 }
 
-static bool step_is_news(const struct agent_step *s)
+static bool step_is_news(const struct agent *a, const struct agent_attempt *t, const struct agent_step *s)
 {
+	struct exe_open_mark mark;
 	bool batch = s->order->step == MU_STEP_BATCH;
 	/* A batch script that is over within the second is told with the attempt's end alone. */
 	bool old = agent_step_age_usec(s->order) >= AGENT_STEP_REPORT_USEC;
 	/* The controllers take a running script for a successful launch, so a slow failure is corrected at once. */
 	bool misleads = s->told_start && s->ended && s->end->cause == END_LAUNCH_FAILED;
+	if (batch && old && !s->told_start && (s->killed || exe_open_mark_read(a->spool_dir, t->name, &mark)))
+		return false;
 	return (!s->told_start && (!batch || (old && !s->ended))) || (s->ended && !s->told_end && (!batch || misleads));
 }
 
@@ -431,7 +435,7 @@ static Mu__StepsReported *steps_of(struct agent *a, struct agent_attempt *t, siz
 	Mu__StepsReported *r = NULL;
 	size_t cap = 0;
 	for (struct agent_step *s = t->step; s; s = s->next)
-		cap += step_is_news(s);
+		cap += step_is_news(a, t, s);
 	Mu__StepRow *outer = mu_arena_alloc(arena, sizeof *outer);
 	if (t->extern_told || t->phase != EXE_RUNNING || !agent_extern_row(a, t, false, outer))
 		outer = NULL;
@@ -447,7 +451,7 @@ static Mu__StepsReported *steps_of(struct agent *a, struct agent_attempt *t, siz
 		r->step[r->n_step++] = outer;
 	t->extern_told = true;
 	for (struct agent_step *s = t->step; s; s = s->next) {
-		if (!step_is_news(s))
+		if (!step_is_news(a, t, s))
 			continue;
 		Mu__StepRow *row = mu_arena_alloc(arena, sizeof *row);
 		agent_step_row(a, s, row);

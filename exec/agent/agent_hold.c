@@ -180,14 +180,21 @@ void agent_lead_end(struct agent_attempt *t, struct agent_step *s, int exit_code
 	unlink(path);
 }
 
+/* srun will not report how S ended, so SIGNAL is a guess until the step's nodes report their parts. */
+static void end_without_srun(struct agent_attempt *t, struct agent_step *s, int signal, uint32_t cause,
+			     uint32_t by_uid)
+{
+	agent_lead_end(t, s, 0, signal, cause, by_uid, NULL);
+	s->end->has_srun_lost = s->end->srun_lost = true;
+}
+
 void agent_leads_end(struct agent *a, struct agent_attempt *t, uint32_t cause, bool at_once)
 {
 	for (struct agent_step *s = t->step; s; s = s->next) {
 		if (!s->lead || s->ended)
 			continue;
 		if (at_once || s->unled_boot_usec || !exe_cause_is_everywhere(cause))
-			agent_lead_end(t, s, 0, 15, cause == END_NONE ? END_JOB_OVER : cause, t->end_by_uid,
-				       NULL);
+			end_without_srun(t, s, 15, cause == END_NONE ? END_JOB_OVER : cause, t->end_by_uid);
 		else
 			s->unled_boot_usec =
 			    exe_boot_usec() + (int64_t)a->kill_wait_sec * 1000000 + EXE_LAST_WORDS_USEC;
@@ -234,7 +241,7 @@ void agent_hold_timer(struct agent *a, struct agent_attempt *t, int64_t now_boot
 	bool some = false;
 	for (struct agent_step *s = t->step; s; s = s->next)
 		if (s->lead && !s->ended && s->unled_boot_usec && now_boot_usec >= s->unled_boot_usec) {
-			agent_lead_end(t, s, 0, 9, END_CANCEL, t->order->uid, NULL);
+			end_without_srun(t, s, 9, END_CANCEL, t->order->uid);
 			some = true;
 		}
 	if (some)
@@ -305,7 +312,7 @@ void agent_hold_lost(struct agent *a, struct agent_client *c)
 	struct agent_attempt *t = agent_attempt_find(a, c->job, c->attempt);
 	struct agent_step *s = t && c->kind == AGENT_LEADS ? lead_of(t, c->step) : NULL;
 	if (s) {
-		agent_lead_end(t, s, 0, 9, END_CANCEL, t->order->uid, NULL);
+		end_without_srun(t, s, 9, END_CANCEL, t->order->uid);
 		agent_attempt_settle(a, t);
 	}
 	if (!t || c->kind != AGENT_HOLDS || t->phase != EXE_RUNNING)

@@ -1,12 +1,18 @@
 /* exec/agent/timeouts.c: see timeouts.h. */
 #include "exec/agent/timeouts.h"
 
+#include <signal.h>
+
+#include "exec/agent/agent_attempt.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_prog.h"
+#include "exec/agent/step_kill.h"
+#include "exec/common/open_mark.h"
 #include "exec/common/spool.h"
 #include "log/os/diag.h"
+#include "proto/value/states.h"
 
-enum { PAUSE_MIN_USEC = 2 * AGENT_TURN_MSEC * 1000 };
+enum { PAUSE_MIN_USEC = 2 * AGENT_TURN_MSEC * 1000, OPEN_LIMIT_SEC = 60, OPEN_CHECK_USEC = 2000000 };
 
 static void postpone(int64_t *moment_usec, int64_t pause_usec)
 {
@@ -55,4 +61,33 @@ void agent_timeouts_extend(struct agent *a)
 		if (t->blob_since_usec && cut_off)
 			t->blob_since_usec = now;
 	}
+}
+
+static void check_opening(struct agent *a, struct agent_attempt *t, struct agent_step *batch, int64_t now)
+{
+	struct exe_open_mark mark;
+
+	if (!exe_open_mark_read(a->spool_dir, t->name, &mark) ||
+	    now - mark.since_boot_usec < OPEN_LIMIT_SEC * INT64_C(1000000) ||
+	    !exe_open_mark_remove(a->spool_dir, t->name))
+		return;
+	kill(mark.pid, SIGKILL);
+	batch->killed = true;
+	agent_attempt_fail(a, t, MU_FAILURE_SITE_TIMEOUT,
+			   mu_arena_printf(&t->arena, "cannot open its input or output within %d s%s",
+					   OPEN_LIMIT_SEC, step_kill_output_mount(t)));
+}
+
+void agent_timeouts_check_opening(struct agent *a)
+{
+	static int64_t due_usec;
+	int64_t now = exe_boot_usec();
+
+	if (now < due_usec)
+		return;
+	due_usec = now + OPEN_CHECK_USEC;
+	for (struct agent_attempt *t = a->attempt; t; t = t->next)
+		for (struct agent_step *s = t->step; s && t->phase == EXE_RUNNING; s = s->next)
+			if (s->order->step == MU_STEP_BATCH && !s->ended)
+				check_opening(a, t, s, now);
 }

@@ -12,4 +12,7 @@ enum { AGENT_TURN_MSEC = 1000 };
  * answers. Call it before acting on any of them. */
 void agent_timeouts_extend(struct agent *a);
 
+/* Fails the launch of each batch script whose input or output has not opened for a minute (exec/common/open_mark.h). */
+void agent_timeouts_check_opening(struct agent *a);
+
 #endif

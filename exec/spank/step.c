@@ -479,7 +479,7 @@ static void task_ended(struct shep_step *s, struct shep_task *t)
 		const char *text = worker_call_describe(&remote.task_call[index], UINT32_MAX, t->status);
 
 		on_log(PLUGIN_LOG_ERROR, text);
-		shep_task_start_failed(s);
+		shep_blame(s, MU_FAILURE_TASK_START, MU_EIO);
 		shep_fail(s, END_NONE, text);
 	}
 	plugins.job.task[index].status = t->status;

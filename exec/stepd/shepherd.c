@@ -204,6 +204,8 @@ static void finish(struct shep_step *s)
 		m.has_cause = 1;
 		m.cause = end.cause;
 		m.first_failure = end.cause == END_OOM ? end.first_failure : NULL;
+		m.has_start_failed = m.start_failed = end.failure == MU_FAILURE_STEP_START;
+		m.has_tasks_started = m.tasks_started = s->task_started && !s->failure;
 		m.has_kill_step = m.kill_step = s->order->oom_kill_step && usage.oom_kills;
 		MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
 		mu_pb_pack(&m.base, &b);

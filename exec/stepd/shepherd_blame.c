@@ -47,12 +47,24 @@ void shep_blame_path(struct shep_step *s, const char *path, bool for_output)
 	}
 }
 
+/* Whether this is a step of srun whose tasks could not start, and the node may be the cause. The controllers have
+ * other rules for a node that loses its spool or a step daemon. */
+static bool step_start_failed(const struct shep_step *s)
+{
+	if (s->order->step == MU_STEP_BATCH || !s->failure)
+		return false;
+	if (s->failure == MU_FAILURE_PLUGIN)
+		return !s->tasks_released;
+	return s->failure != MU_FAILURE_SPOOL && mu_failure_blame(s->failure) != MU_BLAME_JOB;
+}
+
 void shep_blame_describe(const struct shep_step *s, Mu__StepEnd *end)
 {
 	/* Only root can signal a step daemon, and the agent never sends it SIGTERM. */
 	bool shut_down = s->sigterm_boot_usec && exe_boot_usec() - s->sigterm_boot_usec < SHUTDOWN_USEC;
 
-	end->failure = s->failure;
+	end->failure = step_start_failed(s) ? MU_FAILURE_STEP_START : s->failure;
+	end->has_srun_lost = end->srun_lost = s->srun_there && s->srun.fd < 0 && s->cause == END_CANCEL;
 	if (shut_down && end->cause == END_NONE && (end->exit_code || end->exit_signal))
 		end->failure = MU_FAILURE_SHUTDOWN;
 	end->has_failure = end->failure != MU_FAILURE_NONE;

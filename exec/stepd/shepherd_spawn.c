@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "exec/common/oom_score.h"
+#include "exec/common/open_mark.h"
 #include "exec/cgroup/affinity.h"
 #include "exec/common/pattern.h"
 #include "exec/common/shepherd.h"
@@ -99,20 +100,34 @@ static int find_as_user(const struct shep_step *s, const char *path)
 	return fd;
 }
 
+/* Ends the wait that open_mark.h describes. If the agent has given the script up, its SIGKILL is on its way. */
+static void remove_open_mark(const struct shep_step *s, bool *marked)
+{
+	if (*marked && !exe_open_mark_remove(s->dir, "."))
+		(void)raise(SIGKILL);
+	*marked = false;
+}
+
 /* Opens PATH as a task could. The first check keeps a denied device's driver from being called at all. The second is
  * the one that counts, since the user can replace the file in between. */
 static int open_as_task(struct shep_step *s, const char *what, const char *path, int flags,
 			bool make_parents, int *ret_fd, struct mu_err *err)
 {
+	bool marked = s->order->step == MU_STEP_BATCH && exe_open_mark_set(s->dir);
 	int fd = find_as_user(s, path);
 	bool allowed = fd < 0 || shep_device_allowed(s, fd, flags);
+	struct stat st;
 
+	/* A named pipe may wait for its other end for any time. */
+	if (!allowed || (fd >= 0 && fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode)))
+		remove_open_mark(s, &marked);
 	if (fd >= 0)
 		close(fd);
 	if (allowed) {
 		fd = -1;
 		int code = open_as_user(s, what, path, flags, make_parents, &fd, err);
 
+		remove_open_mark(s, &marked);
 		if (code == 0 && shep_device_allowed(s, fd, flags)) {
 			*ret_fd = fd;
 			return 0;
@@ -272,7 +287,7 @@ void shep_open_batch_output(struct shep_step *s)
 {
 	struct task_files f = {-1, -1, -1, ""};
 	/* It takes the blame for a failure. */
-	struct shep_step scratch = {.order = s->order, .task = s->task, .host = s->host};
+	struct shep_step scratch = {.order = s->order, .task = s->task, .host = s->host, .dir = s->dir};
 	struct mu_err err = {0};
 	if (s->order->step == MU_STEP_BATCH && s->say_fd < 0 && open_files(&scratch, s->task, &f, &err) == 0) {
 		s->say_fd = fcntl(f.err, F_DUPFD_CLOEXEC, 6);
@@ -796,8 +811,10 @@ void shep_launch_read(struct shep_step *s, struct shep_task *t)
 	ssize_t n = read(t->launch_fd, &w, sizeof w);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return;
+	if (n == 0 && s->phase == SHEP_RUNNING && !s->signalled)
+		s->task_started = true;
 	if (n == (ssize_t)sizeof w && w.stage == STAGE_SITE_CODE)
-		shep_task_start_failed(s);
+		shep_blame(s, MU_FAILURE_TASK_START, MU_EIO);
 	if (n == (ssize_t)sizeof w && w.stage >= STAGE_GROUP && w.stage <= STAGE_UID) {
 		snprintf(text, sizeof text, "task %u: %s: %s", t->number, stage_text[w.stage],
 			 strerror(w.error));

@@ -8,10 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "exec/stepd/shepherd_blame.h"
 #include "exec/stepd/shepherd_step.h"
 #include "exec/stepd/shepherd_task.h"
-#include "proto/value/states.h"
 
 enum { OUTPUT_MAX = 256 * 1024, EXPORTS_MAX = 1024, USER_EPILOG_SEC = 5 };
 
@@ -132,12 +130,6 @@ void shep_task_give_up(const struct shep_plan *plan, int code)
 	_exit(code);
 }
 
-void shep_task_start_failed(struct shep_step *s)
-{
-	if (s->order->step == MU_STEP_BATCH)
-		shep_blame(s, MU_FAILURE_TASK_START, MU_EIO);
-}
-
 void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 {
 	size_t room = EXPORTS_MAX;
@@ -155,6 +147,8 @@ void shep_task_prologs(struct shep_step *s, struct shep_plan *plan)
 		}
 		if (status != 0) {
 			dprintf(2, "slurmstepd: error: task_prolog %s failed status=%d\n", program, status);
+			if (s->order->user_prolog && i + 1 == s->order->n_task_prolog)
+				_exit(prolog_exit_code(program, status)); /* No node is to blame for it. */
 			shep_task_give_up(plan, prolog_exit_code(program, status));
 		}
 	}

@@ -12,8 +12,6 @@ enum { STAGE_SITE_CODE = -1 };
 
 /* In a task's process: says that TaskProlog or a plugin has failed, and exits with CODE. */
 _Noreturn void shep_task_give_up(const struct shep_plan *plan, int code);
-/* In the step daemon: notes such a failure. Only that of a batch script is reported to the controllers. */
-void shep_task_start_failed(struct shep_step *s);
 
 /* Both in a child that is the user already */
 /* Runs the prologs and lets their output change PLAN's environment. */

@@ -6,6 +6,8 @@ import test_spank
 from harness import USER, check, equal, local, size, test, wait_until
 from test_agent_network import inside, netns_cluster
 from test_blame import lines, runs
+from test_hangs import file_server
+from test_steps import settle
 
 BAD = "n2"
 SHAPE = {"nodes": 8, "cpus": 4}
@@ -26,14 +28,14 @@ def cluster(t, start=True, **settings):
     return t.cluster(controllers=1, gpus=0, start=start, settings={**SETTINGS, **settings}, **SHAPE)
 
 
-def check_array(c, *options, script="true"):
+def check_array(c, *options, script="true", failed_run="NODE_FAIL|" + BAD):
     tasks = size("bad_node_tasks")
     job = c.sbatch("--array=1-%d" % tasks, "--mem=20", "-o", "out.%a", *options, "--wrap", script, user=USER)
     wait_until("the end of the array", 900, lambda: set(lines(c, "squeue", "-h", "-j", job, "-o", "%Q")) <= {"0"}, 1)
     records = runs(c, job)
     repeated = [record for record in records if record != "COMPLETED|"]
     print("%d tasks: %d completed, %d other runs" % (tasks, records.count("COMPLETED|"), len(repeated)))
-    equal((records.count("COMPLETED|"), set(repeated)), (tasks, {"NODE_FAIL|" + BAD}), "completed tasks and the other runs")
+    equal((records.count("COMPLETED|"), set(repeated)), (tasks, {failed_run}), "completed tasks and the other runs")
     check(len(repeated) <= 5, "%d launches were repeated", len(repeated))
     equal(set(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N")) - {BAD}, set(), "healthy nodes that are out")
 
@@ -50,9 +52,9 @@ def cluster_with_plugin(t, hook):
     return c
 
 
-def cluster_with_program(t, key):
+def cluster_with_program(t, key, condition='[ "$SLURMD_NODENAME" != %s ]' % BAD):
     path = os.path.join(t.dir, "program")
-    local.write(path, '#!/bin/sh\n[ "$SLURMD_NODENAME" != %s ]\n' % BAD, 0o755)
+    local.write(path, "#!/bin/sh\n%s\n" % condition, 0o755)
     return cluster(t, **{key: path})
 
 
@@ -78,15 +80,70 @@ def test_bad_node_task_prolog(t):
     check_array(cluster_with_program(t, "TaskProlog"))
 
 
-@test(sizes="full", build="plain", prolog=False)
-def test_bad_node_file_system(t):
+STEPS_FAIL_ON_BAD = '[ -z "$SLURM_STEP_ID" ] || [ "$SLURMD_NODENAME" != %s ]' % BAD
+
+
+@test(sizes="full", prolog=False)
+def test_bad_node_task_prolog_in_step(t):
+    check_array(cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD), script="srun true")
+
+
+@test(sizes="ci full", prolog=False)
+def test_bad_node_in_one_step(t):
+    """The step's other nodes are the only evidence. The user's own --task-prolog is none."""
+    c = cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD)
+    local.write(t.dir + "/own", '#!/bin/sh\n[ "$SLURMD_NODENAME" != n3 ]\n', 0o755)
+    job = c.sbatch("-N3", "-w", "n1,n3,n4", "--mem=20", "--wrap", "srun --task-prolog=%s/own true" % t.dir, user=USER)
+    equal((settle(c, job)[0], runs(c, job)), ("FAILED", ["FAILED|"]), "a job whose own prolog fails on one node")
+    job = c.sbatch("-N7", "--mem=20", "--wrap", "srun true", user=USER)
+    wait_until("the second run", 60, lambda: len(runs(c, job)) == 2 and runs(c, job)[1] == "COMPLETED|")
+    equal(runs(c, job), ["NODE_FAIL|" + BAD, "COMPLETED|"], "the runs of a job on seven nodes")
+    check_warning(c)
+    equal(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N"), [], "nodes that one user's srun has drained")
+
+
+@test(sizes="full", prolog=False)
+def test_bad_node_interactive(t):
+    c = cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD)
+    c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
+    equal(c.run("srun", "--mem=20", "true", user=USER).code, 1, "the exit code of srun on " + BAD)
+    c.wait_idle()
+    equal(c.run("srun", "--mem=20", "printenv", "SLURMD_NODENAME", user=USER).ok().out, "n3\n", "the next srun's node")
+
+
+@test(sizes="full", prolog=False)
+def test_bad_steps_everywhere(t):
+    """Steps that fail on every node are not repeated, and drain nothing."""
+    c = cluster_with_program(t, "TaskProlog", '[ -z "$SLURM_STEP_ID" ]')
+    job = c.sbatch("--array=1-40", "--mem=20", "--wrap", "srun true", user=USER)
+    wait_until("the end of the array", 120, lambda: not lines(c, "squeue", "-h"), 1)
+    equal(runs(c, job), ["FAILED|"] * 40, "the runs")
+    equal(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N"), [], "drained nodes")
+
+
+def cluster_with_mount(t, arguments):
+    """On the bad node alone, mount(8) puts something else over the home directory."""
     c = cluster(t, start=False)
-    hide = ["unshare", "-m", "sh", "-c", 'mount -t tmpfs -o mode=755 none "$0" && exec "$@"', c.home]
+    hide = ["unshare", "-m", "sh", "-c", 'mount %s "$0" && exec "$@"' % arguments, c.home]
     plain = local.command_of
     with mock.patch.object(local, "command_of", lambda conf, name: (hide if name == BAD else []) + plain(conf, name)):
         local.up(c.c)
+    return c
+
+
+@test(sizes="full", build="plain", prolog=False)
+def test_bad_node_file_system(t):
+    c = cluster_with_mount(t, "-t tmpfs -o mode=755 none")
     check_array(c)
     check_warning(c)
+
+
+@test(sizes="full", build="plain", seconds=300, prolog=False)
+def test_bad_node_hung_file_server(t):
+    share = file_server(t)
+    c = cluster_with_mount(t, "--bind " + share.path)
+    share.hang(True)
+    check_array(c, "--no-requeue", failed_run="REQUEUED|")
 
 
 @test(sizes="full", seconds=240, prolog=False)
@@ -115,3 +172,21 @@ def test_srun_ends_with_its_job(t):
     equal(c.run("sh", "-c", script, cwd=c.home).code, 1, "the exit code of srun")
     check("first node n1 cannot be used: the job ended" in c.read("err"), "srun says: %s", c.read("err"))
     c.start("n1")
+
+
+@test(sizes="ci full", prolog=False)
+def test_steps_that_outlive_the_script(t):
+    """Their records are those of their tasks on any node, as in Slurm 24.11."""
+    c = t.cluster(controllers=1, nodes=2, cpus=4, gpus=0, settings={**SETTINGS, "KillWait": "30"})
+    script = """for trap in - "exit 0"; do for nodes in "-N1 -n1 -w n1" "-N1 -n1 -w n2" "-N2 -n2"; do
+        rm -f up
+        srun --overlap $nodes sh -c "trap '$trap' TERM; echo >>up; sleep 99 & wait" &
+        case $nodes in -N2*) tasks=2;; *) tasks=1;; esac
+        until [ "$(cat up 2>/dev/null | wc -l)" = $tasks ]; do sleep 0.1; done
+    done; done"""
+    job = c.sbatch("-N2", "--mem=200", "--wrap", script, user=USER)
+    equal(settle(c, job), ("COMPLETED", "0:0"), "the job")
+    c.wait_idle()
+    steps = lines(c, "sacct", "-nP", "-j", job, "-o", "state,exitcode")[-6:]
+    equal([step.split("|")[0].split()[0] + " " + step.split("|")[1] for step in steps],
+          ["CANCELLED 0:15"] * 3 + ["COMPLETED 0:0"] * 3, "the steps")

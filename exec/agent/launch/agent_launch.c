@@ -331,6 +331,7 @@ void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinar
 	add_program(&o->task_prolog, &o->n_task_prolog,
 		    text_bytes(arena, mu_conf_TaskProlog(a->live)), arena);
 	add_program(&o->task_prolog, &o->n_task_prolog, prolog, arena);
+	o->has_user_prolog = o->user_prolog = prolog.len > 0;
 	add_program(&o->task_epilog, &o->n_task_epilog, epilog, arena);
 	o->has_user_epilog = o->user_epilog = epilog.len > 0;
 	add_program(&o->task_epilog, &o->n_task_epilog,
@@ -547,6 +548,8 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 		agent_container_clear(a, t, s);
 	}
 	run_failure_step_ended(t, s->end);
+	if (s->order->is_part)
+		run_failure_part_ended(t, s->order->step, s->end);
 	if (code == 0 && s->pid >= 0 && s->order->step != MU_STEP_BATCH)
 		agent_end_with_job(t, s->end);
 	if (code == 0)
@@ -561,6 +564,9 @@ void agent_step_read_end(struct agent *a, struct agent_attempt *t, struct agent_
 
 static uint32_t step_state(const Mu__StepEnd *e)
 {
+	/* As in Slurm, a step that outlives its script has completed if its tasks exit with 0. */
+	if ((e->srun_lost || e->cause == END_JOB_OVER) && !e->exit_code && !e->exit_signal)
+		return JOB_COMPLETED;
 	switch (e->cause) {
 	case END_CANCEL:
 	case END_REQUEUE:
@@ -660,6 +666,7 @@ void agent_step_row(const struct agent *a, const struct agent_step *s, Mu__StepR
 	ret->usage = e->usage;
 	ret->detail = e->detail;
 	ret->first_failure = e->first_failure;
+	ret->has_srun_lost = ret->srun_lost = s->lead && e->srun_lost;
 	if (e->cause == END_CANCEL) {
 		ret->has_has_canceller = ret->has_cancelled_by = 1;
 		ret->has_canceller = true;

@@ -1,6 +1,8 @@
 /* exec/agent/runtime/run_failure.c: see run_failure.h. */
 #include "exec/agent/runtime/run_failure.h"
 
+#include <string.h>
+
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/common/spool.h"
 #include "proto/value/states.h"
@@ -11,6 +13,7 @@ enum {
 	COMPARE_USEC = 3 * AGENT_STEP_REPORT_USEC,
 	QUICK_FAILURES = 16,
 	PAUSE_USEC = 5000000,
+	PARTS_MAX = 64,
 };
 
 void run_failure_set(struct agent_attempt *t, enum mu_failure failure)
@@ -26,6 +29,33 @@ void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
 		return;
 	run_failure_set(t, end->failure);
 	agent_attempt_save(t, false);
+}
+
+void run_failure_part_ended(struct agent_attempt *t, uint32_t step, const Mu__StepEnd *end)
+{
+	Mu__AttemptRecord *record = t->record;
+
+	if (end->cause == END_NONE && !end->exit_code && !end->exit_signal)
+		return;
+	Mu__StepRow *row;
+
+	if (record->n_part >= PARTS_MAX) { /* The oldest makes room. */
+		row = record->part[0];
+		memmove(record->part, record->part + 1, --record->n_part * sizeof(Mu__StepRow *));
+	} else {
+		Mu__StepRow **list = mu_arena_alloc(&t->arena, (record->n_part + 1) * sizeof(Mu__StepRow *));
+
+		for (size_t i = 0; i < record->n_part; i++)
+			list[i] = record->part[i];
+		record->part = list;
+		row = mu_arena_alloc(&t->arena, sizeof *row);
+	}
+	mu__step_row__init(row);
+	row->has_step = row->has_exit_code = row->has_exit_signal = true;
+	row->step = step;
+	row->exit_code = end->exit_code;
+	row->exit_signal = end->exit_signal;
+	record->part[record->n_part++] = row;
 }
 
 void run_failure_pace(struct agent_attempt *t)
@@ -64,6 +94,13 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 	    t->record->failure == MU_FAILURE_PLUGIN && (batch ? batch->unstarted : !t->step);
 	report->has_drain_passes = report->drain_passes = t->record->drain_passes;
 	report->unreachable_node = t->record->unreachable_node;
+	report->part = t->record->part;
+	report->n_part = t->record->n_part;
+	if (t->record->failure == MU_FAILURE_SITE_TIMEOUT && report->cause == END_LAUNCH_FAILED && t->record->ended) {
+		/* The script has no status, even if the agent had to kill its step daemon. */
+		report->exit_signal = 0;
+		report->detail = t->record->ended->detail;
+	}
 	if (batch) {
 		report->has_failure_path = batch->has_failure_path;
 		report->failure_path = batch->failure_path;
