@@ -268,7 +268,8 @@ struct sch_drain_status sch_drain_status(const struct sch_state *st)
 			status.temporary_node = row->name;
 		}
 		/* A job or two that fail without evidence against the node are no cause for a warning. */
-		bool is_notable = row->failures || row->drain_withheld_usec || row->n_failed_job >= FAILED_JOBS_TO_WARN;
+		bool is_notable =
+		    row->failures || row->drain_withheld_usec || row->n_failed_job >= FAILED_JOBS_TO_WARN;
 
 		if (row->n_failed_job && is_notable && st->node[i]->usable) {
 			status.suspect++;

@@ -1,8 +1,6 @@
 /* sched/fault/evidence.c: see evidence.h. */
 #include "sched/fault/evidence.h"
 
-#include <sys/param.h>
-
 #include "proto/schema/pb.h"
 #include "proto/value/failure.h"
 #include "sched/record/intern.h"
@@ -105,8 +103,9 @@ static bool is_similar(const struct search *s, const struct sch_job *other)
 
 static const Mu__StepRow *step_row(struct sch_ev *ev, const struct sch_step *step)
 {
-	return step ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, ev->arena)
-		    : NULL;
+	return step
+		   ? (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, ev->arena)
+		   : NULL;
 }
 
 static const Mu__StepRow *find_step(struct sch_ev *ev, const struct sch_job *j, uint32_t number)
@@ -132,18 +131,22 @@ static bool step_started(const struct search *s, const struct sch_job *other)
 	const Mu__StepRow *failed = s->failed_step;
 
 	if (other->state != JOB_RUNNING)
-		return other->state == JOB_COMPLETED && !other->run->derived_code && !other->run->derived_signal;
+		return other->state == JOB_COMPLETED && !other->run->derived_code &&
+		       !other->run->derived_signal;
 	const Mu__StepRow *row = find_step(s->ev, other, failed->step);
 
 	if (!row || row->state != JOB_RUNNING)
 		return row && row->state == JOB_COMPLETED;
-	return elapsed_usec(MAX(row->start_usec, other->start_usec), s->ev->now) / 2 >
-	       MAX(elapsed_usec(failed->start_usec, failed->end_usec), SCH_USEC);
+	int64_t start_usec = row->start_usec > other->start_usec ? row->start_usec : other->start_usec;
+	int64_t half_usec = elapsed_usec(start_usec, s->ev->now) / 2;
+
+	return half_usec > SCH_USEC && half_usec > elapsed_usec(failed->start_usec, failed->end_usec);
 }
 
 static bool launched_elsewhere(struct search *s, const struct sch_job *other)
 {
-	if (other == s->job || other->who->uid != s->job->who->uid || !other->run || other->start_usec < s->since_usec)
+	if (other == s->job || other->who->uid != s->job->who->uid || !other->run ||
+	    other->start_usec < s->since_usec)
 		return false;
 	const struct sch_node *host = sch__node(s->ev->st, sch__text(other->run->batch_host));
 
@@ -185,7 +188,8 @@ static bool search_all(struct search *s)
 
 	if (kept && kept->outlives_tasks && kept->end_usec >= recent_usec && launched_elsewhere(s, kept))
 		return true;
-	return search_jobs(s, &st->running, 0) || search_jobs(s, &st->tombs, MAX(recent_usec, 0));
+	return search_jobs(s, &st->running, 0) ||
+	       search_jobs(s, &st->tombs, recent_usec > 0 ? recent_usec : 0);
 }
 
 bool sch__launches_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
@@ -214,7 +218,8 @@ static const Mu__StepRow *failed_step_of(struct sch_ev *ev, const struct sch_job
 bool sch__step_starts_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
 				const Mu__AttemptEnded *report)
 {
-	struct search s = {.ev = ev, .job = j, .node = n, .report = report, .failed_step = failed_step_of(ev, j)};
+	struct search s = {
+	    .ev = ev, .job = j, .node = n, .report = report, .failed_step = failed_step_of(ev, j)};
 
 	return s.failed_step && search_all(&s);
 }
@@ -226,7 +231,8 @@ bool sch__failed_job_runs_elsewhere(struct sch_ev *ev, const struct sch_node *n,
 	for (size_t i = count > JOBS_COMPARED ? count - JOBS_COMPARED : 0; i < count; i++) {
 		const struct sch_job *other = sch__job(ev->st, n->row->failed_job[i]);
 
-		if (!other || !other->run || !other->restarts || (ignored_uid && other->who->uid == *ignored_uid))
+		if (!other || !other->run || !other->restarts ||
+		    (ignored_uid && other->who->uid == *ignored_uid))
 			continue;
 		if (!sch__same(sch__text(other->run->batch_host), n->row->name) && script_started(ev, other))
 			return true;

@@ -46,7 +46,8 @@ static bool has_evidence_against(const struct sch_node *n)
 }
 
 /* The nodes other than N on which J has failed, and against which there is no evidence. */
-static uint32_t count_doubtful_nodes(const struct sch_state *st, const struct sch_job *j, const struct sch_node *n)
+static uint32_t count_doubtful_nodes(const struct sch_state *st, const struct sch_job *j,
+				     const struct sch_node *n)
 {
 	uint32_t count = 0;
 
@@ -283,9 +284,11 @@ void sch__step_start_failed(struct sch_ev *ev, struct sch_job *j, const struct s
 {
 	bool is_blamed = j->end_state == JOB_NODE_FAIL;
 
-	if (j->state != JOB_COMPLETING || (is_blamed && !sch__same(sch__text(j->run->failed_node), a->name->text)))
+	if (j->state != JOB_COMPLETING ||
+	    (is_blamed && !sch__same(sch__text(j->run->failed_node), a->name->text)))
 		return;
-	if (j->run->system_requeues < DOUBTFUL_RUNS_MAX && sch__step_starts_elsewhere(ev, j, a->node, report)) {
+	if (j->run->system_requeues < DOUBTFUL_RUNS_MAX &&
+	    sch__step_starts_elsewhere(ev, j, a->node, report)) {
 		sch__loss_revise_end(ev, j, a);
 		if (j->end_state == JOB_NODE_FAIL)
 			count_failure(ev, j, a->node, mu_failure_text(report->failure));

@@ -1,8 +1,6 @@
 /* sched/job/step_parts.c: see step_parts.h. */
 #include "sched/job/step_parts.h"
 
-#include <sys/param.h>
-
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 #include "sched/job/evolve_attempt.h"
@@ -30,8 +28,10 @@ static void merge_part(struct sch_ev *ev, struct sch_job *j, uint32_t attempt, c
 		SCH_SET(row, exit_code, 0);
 		SCH_SET(row, exit_signal, 0);
 	}
-	SCH_SET(row, exit_code, MAX(row->exit_code, part->exit_code));
-	SCH_SET(row, exit_signal, MAX(row->exit_signal, part->exit_signal));
+	if (part->exit_code > row->exit_code)
+		SCH_SET(row, exit_code, part->exit_code);
+	if (part->exit_signal > row->exit_signal)
+		SCH_SET(row, exit_signal, part->exit_signal);
 	if (row->state == JOB_CANCELLED || row->state == JOB_COMPLETED)
 		SCH_SET(row, state, row->exit_code || row->exit_signal ? JOB_CANCELLED : JOB_COMPLETED);
 	sch__step_put(ev->st, j, attempt, row);
@@ -42,7 +42,8 @@ void sch__steps_store(struct sch_ev *ev, struct sch_job *j, const Mu__AttemptEnd
 	for (size_t i = 0; i < report->n_step; i++) {
 		const Mu__StepRow *row = report->step[i];
 		/* A node repeats the rows of an early report. */
-		const Mu__StepRow *old = row->srun_lost ? stored_row(ev, j, report->attempt, row->step) : NULL;
+		const Mu__StepRow *old =
+		    row->srun_lost ? stored_row(ev, j, report->attempt, row->step) : NULL;
 
 		if (!old || !old->result_of_parts)
 			sch__step_put(ev->st, j, report->attempt, row);

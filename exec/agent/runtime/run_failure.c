@@ -96,7 +96,8 @@ void run_failure_describe(const struct agent_attempt *t, const Mu__StepEnd *batc
 	report->unreachable_node = t->record->unreachable_node;
 	report->part = t->record->part;
 	report->n_part = t->record->n_part;
-	if (t->record->failure == MU_FAILURE_SITE_TIMEOUT && report->cause == END_LAUNCH_FAILED && t->record->ended) {
+	if (t->record->failure == MU_FAILURE_SITE_TIMEOUT && report->cause == END_LAUNCH_FAILED &&
+	    t->record->ended) {
 		/* The script has no status, even if the agent had to kill its step daemon. */
 		report->exit_signal = 0;
 		report->detail = t->record->ended->detail;
