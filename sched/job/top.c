@@ -43,6 +43,18 @@ static void be_nicer(struct sch_ev *ev, struct sch_job *j, int64_t more)
 	sch__work_spend(ev->st, SCH_COST_CHANGE + sch__job_cost(j));
 }
 
+/* Why J, which is pending, has no place among its owner's jobs. Replies are stored, so earlier levels keep their text. */
+static const char *why_not_alike(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!sch__since(st, SCH_LEVEL_SLICES))
+		return "the job is held, or waits in several partitions, or not yet in any";
+	if (!j->priority)
+		return "the job is held; run scontrol release first";
+	if (j->shape->part_count != 1)
+		return "the job is pending in several partitions; choose one with scontrol update Partition=";
+	return "a heterogeneous job can be moved only through its first component, once it is eligible";
+}
+
 static int check(struct sch_ev *ev, const struct sch_job *j, struct mu_err *err)
 {
 	if (!j)
@@ -57,9 +69,7 @@ static int check(struct sch_ev *ev, const struct sch_job *j, struct mu_err *err)
 		return mu_fail(err, MU_EDISABLED, "%s: the job's priority was set by hand",
 			       mu_strerror(MU_EDISABLED));
 	if (!alike(ev->st, j, j))
-		return mu_fail(err, MU_EDISABLED,
-			       "%s: the job is held, or waits in several partitions, or not yet in any",
-			       mu_strerror(MU_EDISABLED));
+		return mu_fail(err, MU_EDISABLED, "%s: %s", mu_strerror(MU_EDISABLED), why_not_alike(ev->st, j));
 	return 0;
 }
 
