@@ -78,7 +78,7 @@ static void put_cause(const struct job_run *run, struct mu_arena *arena, struct 
 		if (job->cancelled_by == job->uid)
 			mu_buf_str(out, " by its owner");
 		else
-			mu_buf_printf(out, " by uid %u", job->cancelled_by);
+			mu_buf_printf(out, " by %s", cli_user_name(arena, job->cancelled_by));
 	} else if (run->root_cause == MU_RUN_PREEMPTION) {
 		mu_buf_str(out, " in its grace time");
 	} else if (run->cause == MU_RUN_FAILED) {

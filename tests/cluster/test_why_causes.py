@@ -28,6 +28,7 @@ def test_why_names_authors(t):
     c.run("scancel", running).ok()
     array = c.sbatch("-a0-2", "--wrap", "test $SLURM_ARRAY_TASK_ID != 1", user=USER)
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
+    has(why(running), "cancelled by root")
     has(why(array), "1 FAILED: %d_[1]" % array, "2 COMPLETED: %d_[0,2]" % array, "The rest is about %d_2 alone" % array)
 
 
@@ -51,7 +52,7 @@ def test_undo_whole_command(t):
     said = c.run("muster", "undo", "--last", "--apply").ok().out
     has(said, "GrpTRES: cpu=4 -> cpu=8")
     has(c.run("muster", "audit", "acts").ok().out.splitlines()[-1], "(undo of %s)" % said.split(".")[0])
-    has(c.run("scontrol", "top", job).err, " for job %d: " % job)
+    has(c.run("scontrol", "top", job).err, " for job %d: " % job, "the job is held; run scontrol release first")
     c.run("scancel", job).ok()
     c.run("scancel", "-u", USER).ok()
 
