@@ -149,7 +149,8 @@ class Painter {
     this.fill(this.color("text"), 1, x - 1, -4, 2, height + 4);
     this.fill(this.color("text"), 1, left, -AXIS_HEIGHT + 2, width, 18);
     this.text(label, "surface", left + 6, -AXIS_HEIGHT + 11.5);
-    this.text("expected →", "muted", left + width + 8, -AXIS_HEIGHT + 11.5);
+    const hint = ["expected →", "→"].find((text) => left + width + 8 + this.context.measureText(text).width <= this.width);
+    if (hint) this.text(hint, "muted", left + width + 8, -AXIS_HEIGHT + 11.5);
     this.context.textAlign = "right";
     this.text("← happened", "muted", left - 8, -AXIS_HEIGHT + 11.5);
   }
