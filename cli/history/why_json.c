@@ -193,6 +193,7 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 	json_bool(j, "never", o->never);
 	json_text(j, "text", (char *)text.data);
 	text_or_null(j, "remedy", mu_why_remedy(wait, o));
+	json_bool(j, "remedy_is_certain", mu_why_has_certain_remedy(o));
 	text_or_null(j, "partition", o->partition);
 	number_or_null(j, "component", o->has_component, o->component);
 	text_or_null(j, "name", o->item ? o->item->item : o->name);
@@ -369,6 +370,15 @@ static void put_idle(struct mu_json *j, const Mu__WaitRow *wait)
 	json_array_end(j);
 }
 
+/* Of the zone in which the sentences give their times. */
+static long utc_offset_sec(int64_t usec)
+{
+	struct tm local;
+
+	localtime_r(&(time_t){usec / 1000000}, &local);
+	return local.tm_gmtoff;
+}
+
 void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 {
 	const Mu__WaitRow *wait = why->wait;
@@ -383,6 +393,7 @@ void why_json(struct mu_json *j, const Mu__WhyRow *why, int64_t now_usec)
 	}
 	json_number(j, "v", 2);
 	text_or_null(j, "summary", (char *)summary.data);
+	json_number(j, "utc_offset_sec", utc_offset_sec(now_usec));
 	text_or_null(j, "policy", (char *)policy.data);
 	put_job(j, why->job);
 	json_bool(j, "never", wait && wait->never);

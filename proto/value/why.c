@@ -365,8 +365,7 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 
 enum { BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 6 };
 
-/* True if the remedy removes O for certain. Whether a smaller request gets past other jobs takes a trial. */
-static bool has_certain_remedy(const Mu__Obstacle *o)
+bool mu_why_has_certain_remedy(const Mu__Obstacle *o)
 {
 	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS) ||
 	       o->kind == KIND(BEGIN_TIME) || (o->kind == KIND(DEPENDENCY) && (o->never || (o->root && !o->root->priority)));
@@ -379,7 +378,7 @@ static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, con
 		why_print_jobs(o, BRIEF_ITEMS, zone, out);
 	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free)
 		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
-	if (has_certain_remedy(o) && mu_why_remedy(w, o))
+	if (mu_why_has_certain_remedy(o) && mu_why_remedy(w, o))
 		mu_buf_printf(out, "What helps: %s\n", mu_why_remedy(w, o));
 }
 

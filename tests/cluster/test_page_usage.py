@@ -126,6 +126,18 @@ def check_fault_routes(c):
         equal([suspect["node"] for suspect in reply["suspects"]], nodes, "the suspects that %s sees" % user)
 
 
+def check_job_page(b, c):
+    """The browser is in a zone that no server has."""
+    b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": "Pacific/Marquesas"})
+    job = c.sbatch("-A", "speech", "--begin=uts%d" % second(2036, 1, 1, 10, 30), "--wrap", "true", user=USER)
+    b.go("/job/%d" % job)
+    b.wait_for("#zone", "In your time zone, it starts at 2036-01-01 00:00:00.")
+    b.wait_for("#obstacles", "What helps: An earlier begin time")
+    c.run("scancel", job).ok()
+    b.wait_for(".notice", "It was cancelled at ", " by root.")
+    b.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": ZONE})
+
+
 @test(sizes="ci full", seconds=400, prolog=False)
 def test_page_usage(t):
     """A coordinator finds last month's GPU-hours of a project and its users."""
@@ -159,6 +171,7 @@ def test_page_usage(t):
         check(shown["speech", USER, "gres/gpu"] > 0, "the job that Muster ran is missing: %s", shown)
 
     check_fault_routes(c)
+    check_job_page(b, c)
     b.go("/shares")
     b.wait_for("#shares", "speech", USER)
     b.click("#log-out")
@@ -211,6 +224,8 @@ def test_page_every_view(t):
         b.wait_for(answer, text)
         check_layout(b, "demo-" + address.replace("/", "?").partition("?")[0])
         check_on_phone(b, answer)
+    b.go("/job/" + job)
+    b.wait_for("main", " times, until ")
     b.go("/nodes")
     b.wait_for("#reservations", "driver-update")
     equal(b.console_errors(), [], "errors in the browser's console")

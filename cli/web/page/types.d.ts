@@ -83,14 +83,14 @@ interface ScriptReply extends Reply { script: string; truncated: boolean }
 
 interface EventId { pos: number; time_usec: number; cycle: number | null }
 interface Obstacle {
-  reason: string; never: boolean; text: string; remedy: string | null; job_count: number; depends_on: number | null;
-  jobs: { job_id: number; id: string; user: string | null }[];
+  reason: string; never: boolean; text: string; remedy: string | null; remedy_is_certain: boolean; job_count: number;
+  depends_on: number | null; jobs: { job_id: number; id: string; user: string | null }[];
 }
 interface Cause { reason: string; meaning: string | null; usec: number; blocking_jobs: number[] }
 interface WaitPeriod { from_usec: number; to_usec: number | null; reason: string; event: EventId | null; obstacles: Obstacle[] }
 interface WhyReply extends Reply {
   job: { job_id: number; backfilled: boolean }; never: boolean; obstacles: Obstacle[]; last_failure: string | null;
-  summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null;
+  summary: string | null; idle_text?: string | null; stopped?: string | null; policy: string | null; utc_offset_sec: number;
   expected_start_usec: number | null; expected_nodes: string | null; causes: Cause[]; waited_usec: number;
   periods: WaitPeriod[]; started_by: EventId | null; runs: Run[];
 }

@@ -9,7 +9,7 @@ import { h, update } from "../ui/dom.js";
 import { entryLink, nodesLink } from "../ui/links.js";
 import { badge, card, facts, heading } from "../ui/parts.js";
 import { gpuCard, runsCard, stepsCard } from "./job_runs.js";
-import { obstaclesCard, waitCard } from "./job_wait.js";
+import { obstaclesCard, stoppedNotice, waitCard } from "./job_wait.js";
 
 /** @param {WhyReply} why */
 function decision({ started_by: event, job }) {
@@ -63,7 +63,7 @@ const filesCard = ({ stdout, stderr }, source) => (stdout || source) && h("div",
 async function loadJob(id, at) {
   /** @type {WhyReply | Error} */
   const why = await get(`why/${encodeURIComponent(id)}`, { at }).catch((error) => error);
-  if (!(why instanceof Error)) return { reply: await get(`job/${why.job.job_id}`, { at }), why };
+  if (!(why instanceof Error)) return { reply: await get(`job/${why.job.job_id}`, { at, fold: "true" }), why };
   /** @type {JobReply | null} */
   const reply = await get(`job/${encodeURIComponent(id)}`).catch(() => null);
   if (reply && reply.imported) return { reply, why: null };
@@ -91,7 +91,7 @@ export function jobView(id) {
       update(element,
         h("div", { class: "title-row" },
           heading([`Job ${job.id} `, h("span", { id: "job-name", class: "light" }, job.name), " ", badge(job.state)]), actionButtons(job)),
-        why && [runsCard(why, details.run), obstaclesCard(why)],
+        why && [stoppedNotice(why), runsCard(why, details.run), obstaclesCard(why)],
         summaryCard(reply, why),
         details.run && [gpuCard(details.run, params), stepsCard(details.run, usec)],
         filesCard(details, scripts.get(key) || null),

@@ -12,26 +12,40 @@ const blockerLinks = (ids, total, params = {}, labels = []) => h("span", { class
   ids.map((id, i) => [jobLink(id, labels[i] || String(id), params), " "]), total > ids.length && `and ${count(total - ids.length)} more`);
 
 /** @param {Obstacle} obstacle */
-function describeObstacle({ reason, never, text, remedy, jobs, job_count: total, depends_on: parent }) {
+function describeObstacle({ reason, never, text, remedy, remedy_is_certain: isCertain, jobs, job_count: total, depends_on: parent }) {
   const ids = [...new Set([...jobs.map((job) => job.job_id), ...(parent ? [parent] : [])])];
   return h("li", {},
     h("div", {}, h("strong", {}, reason), " ", never && badge("never")),
     h("div", {}, text),
     ids.length > 0 && h("div", {}, h("span", { class: "muted" }, "Blocking jobs: "),
       blockerLinks(ids, total, {}, jobs.map((job) => job.id))),
-    remedy && h("div", { class: "muted" }, `What helps: ${remedy}`));
+    remedy && (isCertain || never) && h("div", { class: "muted" }, `What helps: ${remedy}`));
+}
+
+/**
+ * The server writes the sentences in its own time zone, and the rest of the page is in the browser's.
+ * @param {WhyReply} why
+ */
+function zoneNote({ utc_offset_sec: offset, expected_start_usec: start }) {
+  if (offset === -60 * new Date().getTimezoneOffset()) return null;
+  const zone = `UTC${offset < 0 ? "−" : "+"}${Math.abs(offset) / 3600}`;
+  return h("p", { id: "zone" }, `These times are the cluster's (${zone}).`, start ? ` In your time zone, it starts at ${dateTime(start)}.` : "");
 }
 
 /** @param {WhyReply} why */
-export const stoppedNotice = ({ stopped }) => stopped && h("p", { class: "notice" }, h("strong", {}, stopped));
+export const stoppedNotice = (why) => why.stopped && h("div", { class: "notice" }, h("strong", {}, why.stopped), zoneNote(why));
 
 /** @param {WhyReply} why */
-export const obstaclesCard = ({ obstacles, never, summary, idle_text: idle, policy }) => obstacles.length > 0 && card("Why it does not start",
-  h("p", {}, h("strong", {}, summary)),
-  idle && h("p", {}, idle),
-  never && h("p", { class: "notice bad" }, "It can never start unless its request or the configuration changes."),
-  h("ul", { id: "obstacles", class: "obstacles" }, obstacles.map(describeObstacle)),
-  policy && h("p", { class: "muted" }, policy));
+export function obstaclesCard(why) {
+  const { job, obstacles, summary, idle_text: idle, policy } = why;
+  return obstacles.length > 0 && card("Why it does not start",
+    h("p", {}, h("strong", {}, summary)),
+    zoneNote(why),
+    idle && h("p", {}, idle),
+    h("ul", { id: "obstacles", class: "obstacles" }, obstacles.map(describeObstacle)),
+    policy && h("p", { class: "muted" }, policy),
+    h("p", { class: "muted" }, `To try changes on the scheduler, run: muster why ${job.job_id} --what-would-help`));
+}
 
 /** @param {WhyReply} why */
 export function waitCard({ causes, periods, waited_usec: total, meta }) {
