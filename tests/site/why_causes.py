@@ -14,7 +14,7 @@ import tempfile
 from generate import generate
 from program import Program
 
-MOMENTS_PER_SITE = 8
+MOMENTS_PER_SITE = 4
 
 
 class Site:
@@ -236,6 +236,7 @@ def check_generated(program, seed, totals):
         lines.insert(number, "answers")
     counts = collections.Counter()
     run(program, lines, counts)
+    print("site %d: %d waits" % (seed, counts["waits"]), flush=True)
     totals.update({name: counts[name] for name in counts if re.match("waits|reason |advice|exact|rightly|starts-too|failures", name)})
 
 

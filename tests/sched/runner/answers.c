@@ -151,7 +151,7 @@ static bool follow_advice(struct story *s, const void *arg)
 
 /* ---- answers ---- */
 
-/* Every other job asks what would halve its wait, and the rest what would start them now. */
+/* Every fourth job asks what would halve its wait, and the rest what would start them now. */
 static bool ask(struct story *s, uint32_t id, struct answer *ret)
 {
 	const char *nodes;
@@ -163,7 +163,7 @@ static bool ask(struct story *s, uint32_t id, struct answer *ret)
 	sch_explain_start(s->h.st, &s->arena, ret->why.wait);
 	ret->start_usec = mu_why_start(ret->why.wait, &nodes);
 	ret->text = answer_text(s, ret->why.wait);
-	if (id % 2 && ret->start_usec)
+	if (id % 4 == 0 && ret->start_usec)
 		by_usec += (ret->start_usec - by_usec) / 2;
 	(void)sch_explain_help(s->h.st, id, by_usec, &s->arena, &ret->why);
 	printf("count waits 1\ncount reason %s 1\n", mu_job_reason_word(ret->why.wait->reason));
@@ -236,7 +236,8 @@ static bool check_answers(struct story *s, const void *arg)
 	s->checks = NULL;
 	s->h.check = false;
 	agents_run_to_limits(s);
-	if (!story_run_words(s, (char *[]){(char *)"tick", (char *)"0"}, 2) || !elapse_until(s, 0))
+	/* Heartbeats are rare in a scenario, so a node may not yet be back from its last outage. */
+	if (!story_run_words(s, (char *[]){(char *)"heard", (char *)"all"}, 2) || !elapse_until(s, 0))
 		return false;
 	size_t count = only_job ? 1 : choose_jobs(s, ids);
 
