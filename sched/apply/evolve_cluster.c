@@ -201,6 +201,8 @@ static bool set_nodes(struct sch_state *st, const Mu__Config *c, size_t own)
 {
 	bool deferred = false;
 	struct sch_node **list = sch__alloc(st, c->n_node * sizeof(list[0]));
+	/* Comparing and ranking all nodes cannot wait, so on a large cluster it leaves no budget for labels. */
+	sch__work_spend(st, c->n_node * SCH_COST_VISIT);
 	for (uint32_t i = 0; i < st->node_count; i++)
 		sch__node_moments_drop(st, st->node[i]);
 	for (size_t i = 0; i < c->n_node; i++) {
