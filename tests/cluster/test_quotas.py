@@ -215,7 +215,7 @@ def test_quota_with_a_unit_is_not_misread(t):
 
 @test(prolog=False)
 def test_restore_does_not_spell_out_a_huge_list(t):
-    """Each of these ranges would keep a reader thread busy for many seconds."""
+    """Spelling out the first list would keep a reader thread busy for minutes."""
     c = cluster(t)
     job = c.sbatch("-H", "-a", "1-3", "--wrap", "true")
     c.run("scancel", job).ok()
@@ -226,7 +226,7 @@ def test_restore_does_not_spell_out_a_huge_list(t):
         ask = wire.field(ASK_RESTORE, wire.field(1, job) + wire.field(2, tasks) + wire.field(4, 1))
         return wire.one(wire.request(c.socket("c1"), request_id + ask, 20), 2, b"").decode()
 
-    for tasks in (b",".join([b"1-4000000000"] * 100), b"1,4000000000"):
+    for tasks in (b",".join([b"1-4000000"] * 50000), b"1,4"):
         check("did not have these tasks" in restore(tasks), "the tasks %s were not refused", tasks[:30])
     restore(b"1,3")
     equal(c.run("squeue", "-hro", "%K").ok().out.split(), ["1", "3"], "the restored tasks")
