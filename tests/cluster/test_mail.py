@@ -15,7 +15,8 @@ def test_mail(t):
     c = t.cluster(controllers=1, nodes=1, settings={"MailProg": t.dir + "/mail", "MailDomain": "example.org", "KillWait": "1"})
 
     def mails(job):
-        return [line.split("|") for line in open(box).read().splitlines() if "Job_id=%d " % job in line]
+        """Sorted, because the mailers of a short job's start and end run side by side."""
+        return sorted(line.split("|") for line in open(box).read().splitlines() if "Job_id=%d " % job in line)
 
     well = c.sbatch("-J", "fine", "--mail-type=BEGIN,END", "-o", "none", "--wrap", "true", user=USER)
     bad = c.sbatch("-J", "bad", "--mail-type=ALL", "--mail-user=me@there", "-o", "none", "--wrap", "exit 3", user=USER)
