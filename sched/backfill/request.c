@@ -25,7 +25,7 @@ struct sch_request_terms sch__request_terms(const struct sch_state *st, const st
 	return terms;
 }
 
-/* Leaves out the nodes on which the job has failed, unless it could never run without them. */
+/* Leaves out the nodes on which the job has failed, unless the other nodes in service could not run it. */
 static void avoid_nodes(const struct sch_state *st, uint32_t id, struct sch_request *request)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits avoided = {0};
@@ -33,6 +33,7 @@ static void avoid_nodes(const struct sch_state *st, uint32_t id, struct sch_requ
 
 	sch__avoided_nodes(st, id, &avoided);
 	mu_bits_copy(&others, &request->nodes);
+	mu_bits_and(&others, &st->usable);
 	mu_bits_andnot(&others, &avoided);
 	if (!sch__feasible(st, &request->need, request->need.part, &others, &request->required))
 		mu_bits_andnot(&request->nodes, &avoided);
