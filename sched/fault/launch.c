@@ -93,12 +93,15 @@ static void doubt_node(struct sch_ev *ev, const struct sch_job *j, struct sch_no
 		sch__suspect_node(ev, n, j);
 }
 
-/* J is requeued after FAILURE on N. A job that started earlier is no evidence against N: since then, a service of the
- * whole site may have failed, or the user may have removed a directory. */
+/* J is requeued after FAILURE on N. */
 static void weigh_failure(struct sch_ev *ev, const struct sch_job *j, struct sch_node *n,
 			  const Mu__AttemptEnded *report, uint32_t failure)
 {
-	if (sch__launches_elsewhere(ev, j, n, report, j->start_usec - SAME_TIME_SEC * SCH_USEC) ||
+	/* A service or plugin of the whole site may have failed since an older job started. */
+	int64_t since_usec =
+	    rule_of(failure) == RULE_LIKELY_JOB ? 0 : j->start_usec - SAME_TIME_SEC * SCH_USEC;
+
+	if (sch__launches_elsewhere(ev, j, n, report, since_usec) ||
 	    sch__failed_job_runs_elsewhere(ev, n, NULL))
 		count_failure(ev, j, n, mu_failure_text(failure));
 	else
@@ -118,7 +121,7 @@ static bool deserves_trial(struct sch_ev *ev, const struct sch_job *j, const str
 			   const Mu__AttemptEnded *report)
 {
 	const struct sch_part *part = sch__part(ev->st, sch__text(j->partition));
-	bool can_move = report->batch && !j->het_count && !j->shape->required &&
+	bool can_move = report->batch && !j->het_offset && !j->shape->required &&
 			sch__spec_open(j->spec, ev->arena)->batch;
 	bool fails_others = sch__in_failure_series(ev, n) && n->row->failure_uid != j->who->uid;
 

@@ -107,7 +107,7 @@ def test_bad_node_interactive(t):
     c = cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD)
     c.run("scontrol", "update", "nodename=n1", "state=drain", "reason=test").ok()
     equal(c.run("srun", "--mem=20", "true", user=USER).code, 1, "the exit code of srun on " + BAD)
-    c.wait_idle()
+    wait_until("the end of its job", 60, lambda: not lines(c, "squeue", "-h"))
     equal(c.run("srun", "--mem=20", "printenv", "SLURMD_NODENAME", user=USER).ok().out, "n3\n", "the next srun's node")
 
 

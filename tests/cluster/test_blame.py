@@ -164,7 +164,7 @@ def lose_node(t, number, returns):
     check("n2" in output, "the output does not name the node: %r", output)
     equal(c.read("sbatch.code", 60), "0\n", "the exit code of sbatch --wait")
     check(c.read("srun.code", 60) != "0\n", "srun succeeded")
-    equal(lines(c, "sacct", "-XnP", "--name=alone", "-o", "State,FailedNode"), ["NODE_FAIL|n2"], "the job of srun")
+    equal(lines(c, "sacct", "-XnP", "--name=alone", "-S", "now-1hour", "-o", "State,FailedNode"), ["NODE_FAIL|n2"], "the job of srun")
     equal(lines(c, "squeue", "-h", "-j", rescue, "-o", "%r"), ["DependencyNeverSatisfied"], "the afternotok job")
     own = c.sbatch("-N2", "--wrap", "srun sh -c 'kill -%d $$'" % number, user=USER)
     wait_gone(c, own)

@@ -24,6 +24,14 @@ void run_failure_set(struct agent_attempt *t, enum mu_failure failure)
 
 void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
 {
+	/* The end of the script can be heard before that of the step that made it fail. */
+	bool explains_end = end->failure == MU_FAILURE_STEP_START && t->record->ending &&
+			    t->record->end_cause == END_NONE && !t->record->failure;
+
+	if (explains_end) {
+		run_failure_set(t, end->failure);
+		run_failure_pace(t);
+	}
 	/* The agent itself kills step daemons that outlast the job's end. */
 	if (!end->failure || (t->record->ending && end->failure != MU_FAILURE_SHUTDOWN))
 		return;
