@@ -16,7 +16,7 @@ struct sch_rank sch__rank(const struct sch_state *st, const struct sch_job *job,
 	}
 	struct sch_rank rank = {.tier = part ? sch__tier(part) : 0,
 				.priority = job->priority,
-				.kin = sch__job_kin(job),
+				.arrival = job->id_offset + sch__job_kin(job),
 				.weighted = st->accounts.policy.multifactor || job->priority_fixed};
 
 	rank.key = job->queued ? job->queue_key : sch__queue_key(st, job);

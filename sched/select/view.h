@@ -9,8 +9,9 @@
 /* The place of a job in the order of a scheduling cycle. */
 struct sch_rank {
 	uint64_t key; /* in the queue of its partition */
-	uint32_t tier, priority, kin;
-	bool weighted; /* its priority expresses more than the order of submission */
+	uint32_t tier, priority;
+	uint32_t arrival; /* what priority/basic has taken from its priority for the order of submission */
+	bool weighted;	  /* its priority expresses more than the order of submission */
 };
 
 /* The planned start of a job, of a component, or of one task of an array. */
@@ -76,7 +77,9 @@ static inline bool sch__outranks(const struct sch_rank *a, const struct sch_rank
 {
 	if (a->tier != b->tier)
 		return a->tier > b->tier;
-	return a->key < b->key && a->priority > b->priority && (a->weighted || a->kin > b->kin);
+	if (a->key >= b->key || a->priority <= b->priority)
+		return false;
+	return a->weighted || (uint64_t)a->priority + a->arrival > (uint64_t)b->priority + b->arrival;
 }
 
 static inline bool sch__is_firm_against(const struct sch_plan *plan, const struct sch_view *view)
