@@ -195,14 +195,36 @@ static bool picks_match_request(const struct search *s, uint32_t count)
 	return !tasks && !gpus;
 }
 
+/* Like a separate job, a task gives up one plan and respects those of the other tasks. */
+static uint32_t select_for_task(const struct search *s, const struct sch_search *among)
+{
+	struct sch_cycle *c = s->c;
+	const struct sch_plan *first = sch__line_plans(c->line, s->p->job->id);
+	uint32_t count = sch__line_choose(c->line, among, c->now_usec, s->until_usec, c->pick);
+	struct sch_view view = s->view;
+	struct sch_search beside_tasks = *among;
+
+	if (!count || !first || !first->next)
+		return count;
+	view.own = s->scope->urgent ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
+	beside_tasks.view = &view;
+	for (view.except = first; view.except; view.except = view.except->next) {
+		count = sch__line_choose(c->line, &beside_tasks, c->now_usec, s->until_usec, c->pick);
+		if (count) {
+			s->p->plan = view.except;
+			break;
+		}
+	}
+	return count;
+}
+
 static uint32_t select_beside_plans(const struct search *s, const struct mu_bits *nodes)
 {
 	struct sch_search among = {
 	    .need = &s->need, .nodes = nodes, .required = &s->p->request->required, .view = &s->view};
-	struct sch_line *line = sch__cycle_line(s->c);
-	uint32_t count = s->scope->planned_nodes
-			     ? planned_nodes(s, &among)
-			     : sch__line_choose(line, &among, s->c->now_usec, s->until_usec, s->c->pick);
+
+	sch__cycle_line(s->c);
+	uint32_t count = s->scope->planned_nodes ? planned_nodes(s, &among) : select_for_task(s, &among);
 
 	/* Where CPUs are shared, a search assumes that the job takes the most it could of each node, and so may fail
 	 * although the planned tasks fit. */
@@ -323,6 +345,7 @@ static bool fits(struct sch_cycle *c, const struct sch_scope *scope, struct sch_
 	struct sch_veil veil;
 
 	p->limit_sec = limit_sec;
+	p->plan = NULL;
 	if (!passes_quick_test(c, scope, p))
 		return false;
 	struct search s = search_for(c, scope, p);
@@ -490,6 +513,7 @@ enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope
 				     struct sch_placement *p, uint32_t count)
 {
 	p->limit_sec = 0;
+	p->plan = NULL;
 	struct search s = search_for(c, scope, p);
 
 	allocate(&s, count);
@@ -546,7 +570,7 @@ void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t co
 		if (k)
 			first->with[first->n_with++] = p[k]->start;
 		sch__take_task(c, p[k]->job, p[k]->start);
-		sch__plans_after_start(c, p[k]->job, p[k]->resv);
+		sch__plans_after_start(c, p[k]->job, p[k]->plan);
 		rows += 1 + p[k]->count;
 	}
 	sch__list_add(c, &c->starts, first);

@@ -16,6 +16,7 @@ struct sch_placement {
 	int64_t limit_sec; /* shorter than the job's own; else 0 */
 	const struct sch_pick *pick;
 	uint32_t count;
+	const struct sch_plan *plan; /* of an array: the one that the task gives up; NULL: the first */
 	Mu__Start *start;
 	struct sch_demand demand; /* only where limits are enforced */
 	uint32_t reason;	  /* for the last three outcomes */

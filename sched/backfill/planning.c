@@ -157,7 +157,7 @@ static int64_t find_start_in_window(struct planning *p, const struct sch_view *v
 {
 	struct sch_cycle *c = p->c;
 	struct sch_request_notes *notes = p->request->notes;
-	bool is_final = sees_final_load(p) && view->own == SCH_OWN_ALL;
+	bool is_final = sees_final_load(p) && view->own >= SCH_OWN_AHEAD;
 	bool is_known = notes->unplannable_usec && notes->unplannable_epoch == c->line->epoch;
 
 	if (is_final && is_known && p->length_usec >= notes->unplannable_usec)
@@ -186,8 +186,9 @@ static int64_t find_new_start(struct planning *p, const struct sch_view *view, i
 	return find_start(p, view, c->window_end_usec + 1, before_usec, ret_count);
 }
 
-static void keep(struct planning *p, const struct sch_plan *plan)
+static void keep(struct planning *p, struct sch_plan *plan)
 {
+	plan->is_kept = true;
 	sch__quota_count(p->c, p->q, p->job, 1);
 	sch__quota_count_ahead(p->q, p->job, 1);
 	p->kept++;
@@ -216,7 +217,7 @@ static void add(struct planning *p, int64_t start_usec, uint32_t count)
 {
 	struct sch_plan_draft draft = {p->job,	       &p->request->need, start_usec,
 				       p->length_usec, p->c->pick,	  .count = count};
-	const struct sch_plan *plan = sch__line_plan(p->c->line, &draft);
+	struct sch_plan *plan = sch__line_plan(p->c->line, &draft);
 
 	keep(p, plan);
 	p->changed = true;
@@ -240,13 +241,14 @@ static void improve(struct planning *p, struct sch_plan *plan)
 	add(p, start, count);
 }
 
-/* A job that has lost its place stays ahead of the jobs behind it, whose plans then move in turn. */
+/* A job or task that has lost its place stays ahead of those behind it, whose plans then move in turn. */
 static void replace(struct planning *p, struct sch_plan *plan)
 {
 	struct sch_view view = p->view;
 	uint32_t count = 0;
 
 	view.plans = SCH_SEE_AHEAD;
+	view.own = SCH_OWN_AHEAD;
 	view.except = plan;
 	int64_t start = find_new_start(p, &view, INT64_MAX, &count);
 	bool is_sooner = start && start < plan->from_usec;
@@ -393,7 +395,7 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 		sch__quota_passed(c, q, job, p.kept);
 }
 
-void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_resv *resv)
+void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used)
 {
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	uint32_t kept = 0, wanted = sch__all_started(c, job) ? 0 : sch__plans_wanted(c, job);
@@ -402,15 +404,11 @@ void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, cons
 		drop_all(c, job);
 		return;
 	}
-	const struct sch_request *request = sch__cycle_request(c, job, plans.part);
-	struct sch_view view = sch__view(c->st, job, plans.part, resv);
-
 	sch__uncount_plans(c, job);
-	/* Mostly the task has taken the place of one plan, which then no longer stands. */
+	if (!used)
+		used = sch__line_plans(c->line, job->id);
 	for (struct sch_plan **next = list_plans(c, job, plans.count); *next; next++) {
-		bool is_used_up = (*next)->start_usec <= c->now_usec && plans.count == 1;
-
-		if (kept < wanted && !is_used_up && stands(c, request, &view, *next))
+		if (kept < wanted && *next != used)
 			kept++;
 		else
 			sch__line_unplan(c->line, *next);

@@ -16,8 +16,9 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 /* Drops the plans of all components of JOB if they are in Q. */
 void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job);
-/* JOB, or one of its tasks, has started: drops the plans that are no longer needed or possible. */
-void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_resv *resv);
+/* JOB, or one of its tasks, has started in place of the plan USED, or with NULL of its first one. Drops that plan and
+ * those that are no longer needed. */
+void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used);
 /* Adds DRAFT, a claim, and drops the job's plans that are no claims. */
 void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft);
 

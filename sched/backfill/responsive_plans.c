@@ -75,10 +75,7 @@ void sch__mark_firm_plans(struct sch_line *line)
 	if (!line->st->accounts.policy.responsive)
 		return;
 	mu_map_walk_from_u64(&walk, &line->st->plans, 0);
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
-		struct sch_plan *first = sch__line_plans(line, job->id);
-
-		if (first)
-			sch__mark_if_firm(line->st, first);
-	}
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
+		for (struct sch_plan *plan = sch__line_plans(line, job->id); plan; plan = plan->next)
+			sch__mark_if_firm(line->st, plan);
 }

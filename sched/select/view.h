@@ -20,7 +20,8 @@ struct sch_plan {
 	uint32_t group; /* the ID of the job, or of its first component */
 	bool claim;	/* jobs are preempted for it, so everyone respects it */
 	bool dropped;
-	bool is_new; /* it was not loaded from the state */
+	bool is_new;  /* it was not loaded from the state */
+	bool is_kept; /* the cycle has passed its task */
 	/* Jobs of its tier with a key above FIRM_KEY respect it even if they outrank it: those of FIRM_UID, or
 	 * everyone's. 0: none do. */
 	bool firm_for_all;
@@ -43,7 +44,12 @@ enum sch_plans_seen {
 	SCH_SEE_NOTHING /* no plans and no reservations: only running jobs */
 };
 
-enum sch_own_plans_seen { SCH_OWN_NONE, SCH_OWN_CLAIMS, SCH_OWN_ALL };
+enum sch_own_plans_seen {
+	SCH_OWN_NONE,
+	SCH_OWN_CLAIMS,
+	SCH_OWN_AHEAD, /* claims, and the plans that the cycle has kept */
+	SCH_OWN_ALL
+};
 
 struct sch_view {
 	struct sch_rank rank;
@@ -88,6 +94,13 @@ static inline bool sch__is_firm_against(const struct sch_plan *plan, const struc
 	       (plan->firm_for_all || plan->firm_uid == view->uid);
 }
 
+static inline bool sch__respects_own(const struct sch_view *view, const struct sch_plan *plan)
+{
+	if (plan == view->except || view->own == SCH_OWN_NONE)
+		return false;
+	return view->own == SCH_OWN_ALL || plan->claim || (view->own == SCH_OWN_AHEAD && plan->is_kept);
+}
+
 static inline bool sch__respects(const struct sch_view *view, const struct sch_plan *plan)
 {
 	if (plan->dropped || view->plans == SCH_SEE_NOTHING)
@@ -95,8 +108,7 @@ static inline bool sch__respects(const struct sch_view *view, const struct sch_p
 	if (view->plans == SCH_SEE_ONLY_AHEAD)
 		return sch__is_ahead(&plan->rank, &view->rank);
 	if (plan->group == view->group)
-		return plan != view->except &&
-		       (view->own == SCH_OWN_ALL || (view->own == SCH_OWN_CLAIMS && plan->claim));
+		return sch__respects_own(view, plan);
 	if (plan->claim || view->plans == SCH_SEE_CLAIMS)
 		return plan->claim;
 	if (sch__is_ahead(&plan->rank, &view->rank) || sch__is_firm_against(plan, view))
