@@ -120,6 +120,7 @@ struct sch_cycle {
 	uint32_t ids;		  /* new job IDs that the starts will take */
 	struct mu_map preempted;  /* jobs that this slice ends, preempts or resumes */
 	struct sch_victim_list *victims;
+	struct sch_leaving *leaving;
 	struct sch_list suspended; /* by preemption, in order; see resume.h */
 	size_t suspended_next;
 

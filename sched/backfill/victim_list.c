@@ -8,6 +8,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
+#include "sched/state/room.h"
 
 /* A job without GPUs counts with its share of the node's GPUs, or on a node without any, with an eighth for each CPU. */
 enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
@@ -89,6 +90,37 @@ static void find_holdings(struct sch_cycle *c, struct sch_victim *x, uint32_t no
 	/* Among jobs that have just started, the size still decides. */
 	x->work = x->size * (uint64_t)(ran_usec > SCH_USEC ? ran_usec / SCH_USEC : 1);
 	c->steps += x->held_count;
+}
+
+void sch__victim_lift(struct sch_cycle *c, struct sch_victim *v, bool lifted)
+{
+	if (v->lifted == lifted)
+		return;
+	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++, c->steps++) {
+		const struct sch_alloc *a = held->alloc;
+		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
+
+		if (v->how == SCH_PREEMPT_SUSPEND)
+			(lifted ? sch__room_park : sch__room_unpark)(room, a->node, a, held->job->exclusive);
+		else
+			(lifted ? sch__room_give : sch__room_take)(room, a->node, a, held->job->exclusive);
+		sch__line_lift(c->line, a->node, held->job, lifted);
+	}
+	v->lifted = lifted;
+}
+
+bool sch__victim_holds_any(const struct sch_victim *v, const struct mu_bits *nodes)
+{
+	for (uint32_t i = 0; i < v->held_count; i++)
+		if (mu_bits_test(nodes, v->held[i].alloc->node->rank))
+			return true;
+	return false;
+}
+
+void sch__victim_nodes(const struct sch_victim *v, struct mu_bits *nodes)
+{
+	for (uint32_t i = 0; i < v->held_count; i++)
+		mu_bits_set(nodes, v->held[i].alloc->node->rank);
 }
 
 /* ---- the list ---- */
@@ -204,6 +236,11 @@ static int by_start(const void *a, const void *b)
 	const struct sch_job *x = victim_at(a)->job, *y = victim_at(b)->job;
 	int order = compare((uint64_t)y->start_usec, (uint64_t)x->start_usec);
 
+	/* The ID of a task says nothing about when it was submitted. */
+	if (!order)
+		order = compare(sch__job_kin(y), sch__job_kin(x));
+	if (!order && x->array && y->array)
+		order = compare(y->task, x->task);
 	return order ? order : compare(y->id, x->id);
 }
 

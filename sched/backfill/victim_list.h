@@ -25,6 +25,7 @@ struct sch_victim {
 	bool lifted;	    /* it is out of the rooms */
 	uint32_t wanted_in; /* the last trial that had it, by sch_victim_list.trials */
 	uint32_t useful_in; /* the same for searches */
+	Mu__Preempt *order; /* once this slice has ended it */
 };
 
 enum sch_victim_order {
@@ -62,6 +63,12 @@ struct sch_victim_list {
 		struct sch_amounts total;
 	} after[SCH_SIZE_CLASSES];
 };
+
+/* Takes V out of the rooms and the timeline, or puts it back. */
+void sch__victim_lift(struct sch_cycle *c, struct sch_victim *v, bool lifted);
+bool sch__victim_holds_any(const struct sch_victim *v, const struct mu_bits *nodes);
+/* Adds the nodes of V to NODES. */
+void sch__victim_nodes(const struct sch_victim *v, struct mu_bits *nodes);
 
 /* NULL if JOB may preempt nobody in PART. */
 struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,

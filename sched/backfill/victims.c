@@ -1,11 +1,9 @@
 /* sched/backfill/victims.c: see victims.h. */
 #include "sched/backfill/victims.h"
 
-#include "sched/backfill/victim_list.h"
+#include "sched/backfill/leaving.h"
 #include "sched/job/preempt.h"
 #include "sched/state/resv_index.h"
-#include "sched/state/room.h"
-#include "sched/state/rows_job.h"
 
 enum {
 	IMPROVEMENT_STEPS = 16384, /* for the tries that follow the first result of each order */
@@ -31,8 +29,9 @@ struct search {
 	struct sch_victim_list *list;
 	uint32_t id;		    /* see sch_victim.useful_in */
 	struct mu_bits allowed;	    /* the nodes on which the job may start at all */
-	struct mu_bits free;	    /* of those, the ones that have room without preemption */
+	struct mu_bits free;	    /* of those, the ones that have room without further victims */
 	struct mu_bits nodes, used; /* of the last trial: where it looked, and what the job would get */
+	int64_t gone_usec;	    /* and when; 0: at once */
 	struct victim_set lifted;   /* out of the rooms */
 	struct victim_set best;	    /* empty until there is a result */
 	struct cost best_cost;
@@ -88,23 +87,6 @@ bool sch__may_preempt(struct sch_cycle *c, const struct sch_job *job, const stru
 
 /* ---- as if they were gone ---- */
 
-static void set_lifted(struct sch_cycle *c, struct sch_victim *v, bool lifted)
-{
-	if (v->lifted == lifted)
-		return;
-	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++, c->steps++) {
-		const struct sch_alloc *a = held->alloc;
-		struct sch_room *room = sch__overlay_own(&c->overlay, a->node, c->arena);
-
-		if (v->how == SCH_PREEMPT_SUSPEND)
-			(lifted ? sch__room_park : sch__room_unpark)(room, a->node, a, held->job->exclusive);
-		else
-			(lifted ? sch__room_give : sch__room_take)(room, a->node, a, held->job->exclusive);
-		sch__line_lift(c->line, a->node, held->job, lifted);
-	}
-	v->lifted = lifted;
-}
-
 static void lift_exactly(struct search *s, struct victim_set set)
 {
 	uint32_t trial = ++s->list->trials;
@@ -113,9 +95,9 @@ static void lift_exactly(struct search *s, struct victim_set set)
 		set.v[i]->wanted_in = trial;
 	for (uint32_t i = 0; i < s->lifted.count; i++)
 		if (s->lifted.v[i]->wanted_in != trial)
-			set_lifted(s->c, s->lifted.v[i], false);
+			sch__victim_lift(s->c, s->lifted.v[i], false);
 	for (uint32_t i = 0; i < set.count; i++) {
-		set_lifted(s->c, set.v[i], true);
+		sch__victim_lift(s->c, set.v[i], true);
 		s->lifted.v[i] = set.v[i];
 	}
 	s->lifted.count = set.count;
@@ -128,7 +110,8 @@ static int64_t gone_time(const struct sch_cycle *c, struct victim_set set)
 	int64_t last = 0;
 
 	for (uint32_t i = 0; i < set.count; i++) {
-		int64_t gone = set.v[i]->gone_usec > c->now_usec ? set.v[i]->gone_usec : c->now_usec;
+		/* A job that is ending frees its nodes right after now. */
+		int64_t gone = set.v[i]->gone_usec > c->now_usec ? set.v[i]->gone_usec : c->now_usec + 1;
 
 		if (set.v[i]->how != SCH_PREEMPT_SUSPEND && gone > last)
 			last = gone;
@@ -136,7 +119,7 @@ static int64_t gone_time(const struct sch_cycle *c, struct victim_set set)
 	return last;
 }
 
-/* Whether the job fits on the nodes of AMONG with exactly SET gone. */
+/* Whether the job fits on the nodes of AMONG with exactly SET gone, beside the jobs that are leaving anyway. */
 static bool suffices(struct search *s, struct victim_set set, const struct mu_bits *among)
 {
 	int64_t gone = gone_time(s->c, set);
@@ -144,11 +127,18 @@ static bool suffices(struct search *s, struct victim_set set, const struct mu_bi
 	lift_exactly(s, set);
 	mu_bits_copy(&s->nodes, &s->free);
 	for (uint32_t i = 0; i < set.count; i++)
-		for (uint32_t k = 0; k < set.v[i]->held_count; k++)
-			mu_bits_set(&s->nodes, set.v[i]->held[k].alloc->node->rank);
+		sch__victim_nodes(set.v[i], &s->nodes);
 	mu_bits_and(&s->nodes, among);
-	mu_bits_andnot(&s->used, &s->used);
-	return s->question->fits(s->question->arg, &s->nodes, gone ? gone - s->c->now_usec : 0, &s->used);
+	do {
+		int64_t wait = gone > s->c->now_usec + 1 ? gone - s->c->now_usec : 0;
+
+		s->gone_usec = gone;
+		mu_bits_andnot(&s->used, &s->used);
+		if (!s->question->fits(s->question->arg, &s->nodes, wait, &s->used))
+			return false;
+		gone = sch__leaving_gone(s->c, &s->used, gone);
+	} while (gone > s->gone_usec);
+	return true;
 }
 
 /* ---- results ---- */
@@ -200,14 +190,6 @@ static void drop_needless(struct search *s, struct victim_set *set, const struct
 	}
 }
 
-static bool holds_any_of(const struct sch_victim *v, const struct mu_bits *nodes)
-{
-	for (uint32_t i = 0; i < v->held_count; i++)
-		if (mu_bits_test(nodes, v->held[i].alloc->node->rank))
-			return true;
-	return false;
-}
-
 /* Keeps of SET, with which the last trial succeeded, those that are needed on the nodes of that trial. */
 static void narrow(struct search *s, struct victim_set *set, enum sch_victim_order order)
 {
@@ -216,7 +198,7 @@ static void narrow(struct search *s, struct victim_set *set, enum sch_victim_ord
 
 	mu_bits_copy(&picked, &s->used);
 	for (uint32_t i = 0; i < set->count; i++)
-		if (holds_any_of(set->v[i], &picked))
+		if (sch__victim_holds_any(set->v[i], &picked))
 			on_picked.v[on_picked.count++] = set->v[i];
 	/* A job elsewhere in a block can have all of that block to itself. */
 	if (on_picked.count && (on_picked.count == set->count || suffices(s, on_picked, &picked))) {
@@ -341,14 +323,14 @@ static void find_best(struct search *s)
 
 /* ---- where the job may go, and who is in the way there ---- */
 
-static void add_nodes_of(struct search *s, const struct sch_request *request)
+static void add_nodes_of(struct search *s, const struct sch_request *request, const struct mu_bits *available)
 {
 	const struct sch_cycle *c = s->c;
 	const struct mu_bits *nodes = &request->nodes;
 
 	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
 		const struct sch_node *n = c->st->by_rank[r];
-		bool is_available = mu_bits_test(s->question->available, r);
+		bool is_available = mu_bits_test(available, r);
 		struct sch_amounts free;
 
 		if (!n->usable || !(is_available || s->list->by_node[r].jobs))
@@ -367,7 +349,7 @@ static void avoid_reserved_cores(struct search *s)
 {
 	const struct sch_state *st = s->c->st;
 	const struct sch_resv_index *index = sch__resv_index(st);
-	int64_t now = s->c->now_usec, last = now;
+	int64_t now = s->c->now_usec, last = sch__leaving_gone(s->c, &s->allowed, now);
 
 	if (!index->has_cores)
 		return;
@@ -383,10 +365,13 @@ static void avoid_reserved_cores(struct search *s)
 
 static void find_nodes(struct search *s)
 {
-	const struct sch_cycle *c = s->c;
+	MU_CLEANUP(mu_bits_free) struct mu_bits available = {0};
+	struct sch_cycle *c = s->c;
 
+	mu_bits_copy(&available, s->question->available);
+	sch__leaving_nodes(c, &available);
 	for (uint32_t k = 0; k < s->question->who_count; k++)
-		add_nodes_of(s, s->question->who[k].request);
+		add_nodes_of(s, s->question->who[k].request, &available);
 	if (!c->st->config.backfill)
 		mu_bits_andnot(&s->allowed, &c->awaited);
 	for (size_t i = 0; i < c->lost.count; i++)
@@ -415,7 +400,7 @@ static uint32_t mark_useful(struct search *s)
 
 	s->id = ++s->list->trials;
 	for (struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++) {
-		if (!holds_any_of(v, &s->allowed) || mu_map_get_u64(&s->c->preempted, v->job->id) ||
+		if (!sch__victim_holds_any(v, &s->allowed) || mu_map_get_u64(&s->c->preempted, v->job->id) ||
 		    !yields_to_all(s, v))
 			continue;
 		v->useful_in = s->id;
@@ -423,6 +408,14 @@ static uint32_t mark_useful(struct search *s)
 	}
 	s->c->steps += s->list->count / ITEMS_PER_STEP;
 	return count;
+}
+
+/* Whether the job needs no victims of its own. */
+static bool leaving_jobs_suffice(struct search *s)
+{
+	bool any = sch__leaving_gone(s->c, &s->free, 0) != 0;
+
+	return any && suffices(s, (struct victim_set){0}, &s->allowed) && s->gone_usec;
 }
 
 static bool search_among(struct search *s, uint32_t useful)
@@ -433,10 +426,13 @@ static bool search_among(struct search *s, uint32_t useful)
 		*scratch[i] = mu_arena_reserve(s->c->arena, useful * sizeof(void *));
 	sch__cycle_line(s->c); /* It is made from the rooms, so before anything is lifted out of them. */
 	find_best(s);
-	if (s->best.count && suffices(s, s->best, &s->allowed))
+	if (!s->best.count || !suffices(s, s->best, &s->allowed))
+		return false;
+	if (s->gone_usec)
 		return true;
-	lift_exactly(s, (struct victim_set){0});
-	return false;
+	/* A job that starts at once meets the jobs that are leaving. */
+	sch__leaving_lift(s->c, false);
+	return suffices(s, s->best, &s->allowed);
 }
 
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
@@ -447,17 +443,18 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 
 	if (!s.list)
 		return false;
+	sch__leaving_lift(c, true);
 	find_nodes(&s);
 	uint32_t useful = mark_useful(&s);
-	bool found = useful && search_among(&s, useful);
+	bool found = leaving_jobs_suffice(&s) || (useful && search_among(&s, useful));
 
-	if (found)
-		*ret = (struct sch_victims){s.best.v, s.best.count, s.nodes, gone_time(c, s.best)};
-	else
+	if (found) {
+		*ret = (struct sch_victims){s.best.v, s.best.count, s.nodes, s.gone_usec};
+	} else {
+		lift_exactly(&s, (struct victim_set){0});
+		sch__leaving_lift(c, false);
 		mu_bits_free(&s.nodes);
-	if (found &&
-	    ret->gone_usec == c->now_usec) /* A job that is ending frees its nodes right after now. */
-		ret->gone_usec++;
+	}
 	mu_bits_free(&s.allowed);
 	mu_bits_free(&s.free);
 	mu_bits_free(&s.used);
@@ -466,19 +463,13 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 
 /* ---- what comes of it ---- */
 
-static void end_at(struct sch_cycle *c, const struct sch_victim *v, int64_t at_usec)
-{
-	for (const struct sch_held *held = v->held; held < v->held + v->held_count; held++) {
-		const struct sch_job *job = held->job;
-
-		sch__line_lift(c->line, held->alloc->node, job, true);
-		sch__line_ends(c->line, held->alloc->node, job, sch__part(c->st, sch__text(job->partition)),
-			       sch__alloc_row(held->alloc, c->arena), job->exclusive, at_usec);
-	}
-}
-
 void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, const struct sch_job *by)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits freed = {0};
+
+	sch__leaving_lift(c, false);
+	size_t earlier = c->leaving->victims.count;
+
 	for (uint32_t i = 0; i < victims->count; i++) {
 		struct sch_victim *v = victims->v[i];
 		Mu__Preempt *preempt = mu_arena_reserve(c->arena, sizeof(*preempt));
@@ -490,13 +481,16 @@ void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, cons
 		SCH_SET(preempt, how, v->how);
 		if (v->how != SCH_PREEMPT_SUSPEND) { /* A suspended job is out of the rooms from now on. */
 			SCH_SET(preempt, grace_sec, v->grace_usec / SCH_USEC);
-			set_lifted(c, v, false);
-			end_at(c, v, victims->gone_usec);
+			sch__victim_lift(c, v, false);
+			sch__leaving_add(c, v, preempt);
+			sch__victim_nodes(v, &freed);
 		}
 		sch__list_add(c, &c->preemptions, preempt);
 		sch__cycle_charge(c, 24, 1 + v->held_count);
 		mu_map_put_u64(&c->preempted, v->job->id, v->job);
 	}
+	if (c->leaving->victims.count > earlier)
+		sch__leaving_spare_needless(c, earlier, &freed);
 	sch__line_forget(c->line);
 	c->settled = false;
 	mu_bits_free(&victims->nodes);
@@ -505,6 +499,7 @@ void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, cons
 void sch__victims_spare(struct sch_cycle *c, struct sch_victims *victims)
 {
 	for (uint32_t i = 0; i < victims->count; i++)
-		set_lifted(c, victims->v[i], false);
+		sch__victim_lift(c, victims->v[i], false);
+	sch__leaving_lift(c, false);
 	mu_bits_free(&victims->nodes);
 }

@@ -68,6 +68,16 @@ void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struc
 			e->out = out;
 }
 
+void sch__line_drop_end(struct sch_line *line, const struct sch_node *n, const struct sch_job *j)
+{
+	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ++*line->steps) {
+		if (e->job != j)
+			continue;
+		e->out = true;
+		e->job = NULL;
+	}
+}
+
 static uint64_t *new_gres(struct sch_line *line, const struct sch_node *n)
 {
 	return mu_arena_alloc(line->arena, (n->row->n_gres + 1) * sizeof(uint64_t));

@@ -111,6 +111,8 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 struct sch_line_end *sch__line_own_ends(struct sch_line *line, const struct sch_node *n);
 /* J was taken OUT of the rooms, or put back: its end on N gives nothing, or does again. */
 void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out);
+/* Removes J's end on N for good, so that another can take its place. */
+void sch__line_drop_end(struct sch_line *line, const struct sch_node *n, const struct sch_job *j);
 
 /* A job that is completing or overdue ends right after now. */
 static inline int64_t sch__end_time(const struct sch_line *line, const struct sch_line_end *e)
