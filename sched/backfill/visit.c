@@ -14,6 +14,7 @@
 #include "sched/select/filter.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
+#include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
@@ -389,10 +390,30 @@ static bool start_expedited(struct sch_cycle *c, const struct sch_job *job, bool
 	return started;
 }
 
+/* A claim was checked against the plans of other jobs on its own nodes only. Elsewhere the job has its turn in the queue. */
+static void start_on_claims(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_scope scope = {.nodes = &nodes, .urgent = true};
+
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_plan *plan =
+		    sch__line_plans(sch__cycle_line(c), sch__het_part(c->st, job, k)->id);
+
+		for (; plan && plan->claim; plan = plan->next)
+			for (uint32_t i = 0; i < plan->count; i++)
+				mu_bits_set(&nodes, plan->pick[i].node->rank);
+	}
+	for (uint32_t claims = sch__cycle_plans(c, job).claims; claims > 0; claims--) {
+		mu_bits_and(&nodes, &c->available);
+		if (sch__cycle_is_full(c) || !start_if_fits(c, sch__queue_of(c, part), &scope, job))
+			break;
+	}
+}
+
 void sch__start_urgent_jobs(struct sch_cycle *c)
 {
 	const struct sch_state *st = c->st;
-	struct sch_scope scope = {.nodes = &c->available, .urgent = true};
 	struct mu_map_walk walk;
 	uint32_t tries = 0;
 	uint64_t id = 0;
@@ -410,8 +431,7 @@ void sch__start_urgent_jobs(struct sch_cycle *c)
 		const struct sch_part *part =
 		    job->plan_claim && job->queued ? sch__first_part(st, job) : NULL;
 
-		for (uint32_t claims = part ? sch__cycle_plans(c, job).claims : 0; claims > 0; claims--)
-			if (sch__cycle_is_full(c) || !start_if_fits(c, sch__queue_of(c, part), &scope, job))
-				break;
+		if (part)
+			start_on_claims(c, job, part);
 	}
 }
