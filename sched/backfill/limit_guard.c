@@ -248,17 +248,15 @@ static uint64_t waiter_key(const struct sch_job *job, uint32_t reason)
 	return (uint64_t)job->assoc << 32 | reason;
 }
 
-/* The time by which the limits have to let the head of Q start, if it is to have a plan; 0: it has none in any case. */
-static int64_t latest_opening(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-			      uint32_t reason)
+/* Whether the head of Q is planned although it waits for a limit. A job that has a plan stays ahead of those behind it. */
+static bool is_planned_at_limit(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+				uint32_t reason)
 {
-	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_first =
 	    q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->limit_waiters, waiter_key(job, reason));
 
-	if (is_first && sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra))
-		return INT64_MAX - 1;
-	return plans.part == q->part ? plans.start_usec : 0;
+	return sch__cycle_plans(c, job).part == q->part ||
+	       (is_first && sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra));
 }
 
 int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
@@ -267,18 +265,17 @@ int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q
 	const uint64_t planned_bit = UINT64_C(1) << 31;
 	struct limits limits;
 
-	if (!c->st->config.backfill || !c->st->accounts.policy.limits)
+	if (!c->st->config.backfill || !c->st->accounts.policy.limits ||
+	    !is_planned_at_limit(c, q, job, reason))
 		return 0;
-	int64_t latest = latest_opening(c, q, job, reason);
-
 	/* The association's further jobs would find the limit used by this one. */
-	if (!latest || mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason) | planned_bit, c))
+	if (mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason) | planned_bit, c))
 		return 0;
 	read_limits(c->st, job, q->part, &c->extra, &limits);
 	struct holders holders = {c->st, &c->limit_takers, &c->steps};
-	int64_t open = limits_open(&holders, &limits, reason, latest);
+	int64_t open = limits_open(&holders, &limits, reason, INT64_MAX);
 
-	return open <= latest ? open : 0;
+	return open < INT64_MAX ? open : 0;
 }
 
 /* Jobs that need the same amounts of the same limits are delayed by the same starts, so the first stands for all. */

@@ -42,7 +42,7 @@ void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job);
 /* Whether TAKER would delay any job that the cycle has passed. */
 bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker *taker);
 /* The head of Q is pending for REASON. Returns the time from which its limits allow it, if it is to have a plan; else 0.
- * That is so under assoc_limit_stop, and if they allow it by the start of a plan that it has already. */
+ * That is so under assoc_limit_stop, and if it has a plan already. */
 int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 				  uint32_t reason);
 /* The head of Q is pending for REASON, which is not about nodes. Protects it if the rules above say so. */
