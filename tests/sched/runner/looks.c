@@ -455,7 +455,7 @@ static int show_live_job(void *arg, const struct sch_key *key, const uint8_t *ro
 	struct story *s = arg;
 	const Mu__JobRow *j = (Mu__JobRow *)mu_pb_unpack(&mu__job_row__descriptor, row, len, &s->arena);
 
-	if (j->state != JOB_PENDING && j->state != JOB_RUNNING)
+	if (j->state != JOB_PENDING && j->state != JOB_RUNNING && j->state != JOB_COMPLETING)
 		return 0;
 	printf("%u %s %d %s %u %s %s", j->id, j->spec->name, j->has_array_task ? (int)j->array_task : -1,
 	       mu_job_state_compact(j->state), j->priority, relative(s, j->eligible_usec),

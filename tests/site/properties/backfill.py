@@ -1,0 +1,263 @@
+"""Properties 1, 3 and 4, which one run shows. Each rule here is a sentence of deploy/docs/scheduling.md."""
+from timeline import Timeline, limits_open, run_hold, within_limits
+
+
+def label(waiting):
+    name, task = waiting.key
+    return f"job {waiting.id} ({name}" + (f", task {task})" if waiting.job.tasks > 1 else ")")
+
+
+def share_nodes(a, b):
+    return not set(a.nodes).isdisjoint(b.nodes)
+
+
+def share_limit(site, a, b):
+    return any(limit.share(a) and limit.share(b) for limit in site.limits)
+
+
+def outranks(site, a, b):
+    """Whether A may take the planned place of B."""
+    if a.job.partition.tier != b.job.partition.tier:
+        return a.job.partition.tier > b.job.partition.tier
+    return a.priority > b.priority and (site.multifactor or a.job.qos > b.job.qos)
+
+
+def clearly_outranks(site, a, b):
+    """Whether the points of `responsive` cannot explain that B is behind A."""
+    if a.job.partition.tier != b.job.partition.tier:
+        return a.job.partition.tier > b.job.partition.tier
+    return a.priority - b.priority > site.similar_priority
+
+
+def is_firm(site, planned, other, runs):
+    """Whether OTHER may not delay PLANNED although it outranks it: PLANNED waits for no job at all, or only for jobs of the user
+    of OTHER, one of which has passed it."""
+    if not site.responsive or not planned.plan or clearly_outranks(site, other, planned):
+        return False
+    holders = [run.job for run in runs if share_nodes(run, planned.plan)]
+    was_passed = any(site.jobs.index(job) > site.jobs.index(planned.job) for job in holders)
+    return not holders or (was_passed and all(job.user == other.job.user for job in holders))
+
+
+def respected(site, waiting, queue):
+    """The other jobs whose plans WAITING has to leave alone."""
+    return [other for other in queue.waiting.values() if other.plan and other.key != waiting.key and
+            (other.plan.is_claim or not outranks(site, waiting, other) or is_firm(site, other, waiting, queue.running.values()))]
+
+
+def jobs_ahead(waiting, queue, now):
+    keys = list(queue.waiting)
+    return [queue.waiting[key] for key in keys[:keys.index(waiting.key)] if queue.waiting[key].eligible <= now]
+
+
+def has_waited_for_limit(site, waiting, now):
+    return site.limit_stop or now - waiting.eligible >= site.window
+
+
+def is_owed_plan(site, step, waiting, start, passers):
+    """Whether WAITING must be planned for START, which it could have without the PASSERS."""
+    ahead = jobs_ahead(waiting, step.after, step.now)
+    planned_ahead = [other for other in ahead if other.plan]
+    rivals = [other for other in ahead if share_nodes(other.job.partition, waiting.job.partition)]
+    rows = [other.id for other in [*rivals, waiting]]
+    if step.now - waiting.eligible < site.min_age or any(rows.count(row) > site.array_plans for row in rows):
+        return False
+    is_first = not any(other.job.partition == waiting.job.partition for other in planned_ahead)
+    if is_first:
+        return True
+    if site.responsive and not any(clearly_outranks(site, waiting, passer) for passer in passers):
+        return False
+    return start <= step.now + site.window
+
+
+def is_behind(step, a, b):
+    order = list(step.before.waiting)
+    return order.index(a.key) > order.index(b.key)
+
+
+def passers_of(site, step, waiting):
+    """The jobs that started in STEP, and were not allowed to delay WAITING."""
+    earlier = step.before.waiting[waiting.key]
+    runs = step.before.running.values()
+    for started in step.started:
+        if started.plan and (started.plan.is_claim or is_firm(site, started, waiting, runs)):
+            continue
+        if outranks(site, earlier, started) or (is_behind(step, started, waiting) and not started.plan):
+            yield started
+
+
+def count_passers(site, step):
+    waiting = [each for each in step.after.waiting.values() if each.key in step.before.waiting]
+    return len({passer.key for each in waiting for passer in passers_of(site, step, each) if competes(site, each.job, passer.job)})
+
+
+def takes_needed_limit(site, step, waiting, runs, start):
+    """Whether WAITING, started at START beside RUNS, would hold a part of a limit that a job ahead needs."""
+    for other in jobs_ahead(waiting, step.after, step.now):
+        is_protected = other.plan or has_waited_for_limit(site, other, step.now)
+        if not is_protected or not share_limit(site, other.job, waiting.job):
+            continue
+        needed_at = other.plan.start if other.plan else limits_open(site, other.job, runs, step.now)
+        if not other.plan and needed_at == step.now:
+            continue
+        lasting = [run.job for run in runs if run_hold(run).end > needed_at]
+        is_exceeded = any(sum(map(limit.share, [other.job, waiting.job, *lasting])) > limit.amount
+                          for limit in site.limits if limit.share(other.job) and limit.share(waiting.job))
+        if is_exceeded and start <= needed_at < start + waiting.job.time_limit:
+            return True
+    return False
+
+
+def yields_limit(site, step, waiting, runs, start):
+    """Whether WAITING has to leave a limit to a job ahead: at START, or now if it has nodes now. Such a job has no plan."""
+    planned = [other for other in respected(site, waiting, step.after) if other.id != waiting.id]
+    times = [start, step.now] if Timeline(site, runs, planned).fits(waiting.job, step.now) else [start]
+    return any(takes_needed_limit(site, step, waiting, runs, time) for time in times)
+
+
+def was_pushed_back(step, old):
+    new = step.after.waiting.get(old.key)
+    return old.plan and new and (not new.plan or new.plan.start > old.plan.start)
+
+
+def planned_at_limit(site, step, waiting):
+    """If WAITING waits for a limit: the planned jobs of its user ahead of it that do, too. Only the first of them all keeps a plan."""
+    def is_at_limit(job):
+        return not within_limits(site, job, step.after.running.values(), step.now)
+
+    ahead = [other.job for other in jobs_ahead(waiting, step.after, step.now) if other.plan and other.job.user == waiting.job.user]
+    return list(filter(is_at_limit, ahead)) if is_at_limit(waiting.job) else []
+
+
+def start_beside_old_plans(site, step, waiting, passers):
+    """The earliest start of WAITING without the PASSERS, and without the places that may have become free only after they had started:
+    those of a job behind WAITING, and those of a job that was pushed back."""
+    planned = {other.key: other for other in respected(site, waiting, step.after)}
+    runs = {key: run for key, run in step.after.running.items() if key not in {passer.key for passer in passers}}
+    for old in respected(site, waiting, step.before):
+        if was_pushed_back(step, old) or is_behind(step, old, waiting):
+            planned[old.key] = old
+            runs.pop(old.key, None)
+    return Timeline(site, runs.values(), planned.values()).earliest(waiting.job, step.now)
+
+
+def delay(site, step, waiting, passers):
+    """If the PASSERS delay WAITING although it is protected, returns its start without and with them."""
+    runs = step.after.running
+    others = [run for key, run in runs.items() if key not in {passer.key for passer in passers}]
+    has_plan = waiting.plan is not None
+    had_plan = step.before.waiting[waiting.key].plan is not None
+    if not has_plan and not had_plan and not within_limits(site, waiting.job, others, step.now):
+        without, with_them = (limits_open(site, waiting.job, each, step.now) for each in (others, runs.values()))
+        # The plan of a job ahead also stands for those that need as much.
+        is_stood_for = any(job.width * job.gpus == waiting.job.width * waiting.job.gpus for job in planned_at_limit(site, step, waiting))
+        is_protected = has_waited_for_limit(site, waiting, step.now) and not is_stood_for
+    else:
+        planned = respected(site, waiting, step.after)
+        without, with_them = (Timeline(site, each, planned).earliest(waiting.job, step.now) for each in (others, runs.values()))
+        if with_them > without:
+            without = max(without, start_beside_old_plans(site, step, waiting, passers))
+        is_protected = has_plan or (is_owed_plan(site, step, waiting, without, passers) and not planned_at_limit(site, step, waiting))
+    if not is_protected or with_them <= without or yields_limit(site, step, waiting, others, without):
+        return None
+    return without, with_them
+
+
+def delays(site, step):
+    """Property 1: no start delays a job that outranks it."""
+    runs = step.before.running.values()
+    if any(was_pushed_back(step, old) and is_firm(site, old, started, runs) and outranks(site, started, old)
+           for old in step.before.waiting.values() for started in step.started):
+        return  # One start has ended a plan's firmness, so the starts did not come in order of priority.
+    for waiting in step.after.waiting.values():
+        passers = list(passers_of(site, step, waiting)) if waiting.eligible <= step.now else []
+        times = passers and delay(site, step, waiting, passers)
+        if times:
+            kind = "delayed array task" if waiting.job.tasks > 1 else "delayed job"
+            yield kind, f"{', '.join(map(label, passers))} started, which moves {label(waiting)} from {times[0]} to {times[1]}"
+
+
+def reorderings(site, step):
+    """Property 1: `responsive` reorders only jobs of similar priority. On these sites, those have the same QOS."""
+    for waiting in step.before.waiting.values():
+        for started in step.started:
+            if waiting.job.qos > started.job.qos and waiting.priority <= started.priority:
+                yield "reordered", f"{label(started)} has a lower QOS than {label(waiting)}, but no lower priority"
+
+
+def passes_firm_plan(site, step, waiting, started):
+    """Whether STARTED has got a node of a plan that is firm against it, both before and after the other starts of STEP."""
+    others = [run for key, run in step.after.running.items() if key != started.key]
+    is_always_firm = all(is_firm(site, waiting, started, runs) for runs in (step.before.running.values(), others))
+    return is_always_firm and started.id != waiting.id and share_nodes(step.after.running[started.key], waiting.plan)
+
+
+def repeated_passes(site, step):
+    """Property 4 under `responsive`: a user whose job has passed a planned job does not take its nodes again."""
+    for waiting in step.before.waiting.values():
+        passers = [started for started in step.started if passes_firm_plan(site, step, waiting, started)]
+        if not passers or waiting.key not in step.after.waiting:
+            continue
+        runs = step.after.running
+        others = [run for key, run in runs.items() if key not in {passer.key for passer in passers}]
+        above = [other for other in step.after.waiting.values() if other.plan and clearly_outranks(site, other, waiting)]
+        start = max(waiting.plan.start, step.now)
+        could_start = Timeline(site, others, above).fits(waiting.job, start) and not takes_needed_limit(site, step, waiting, others, start)
+        if could_start and not Timeline(site, runs.values()).has_nodes(waiting.job, start):
+            yield "passed again", f"{', '.join(map(label, passers))} started, so {label(waiting)} cannot start at {start}"
+
+
+def idle_resources(site, step):
+    """Property 3: no eligible job waits that could start without delaying another."""
+    runs = step.after.running.values()
+    unplanned = Timeline(site, runs)
+    for waiting in step.after.waiting.values():
+        if waiting.eligible > step.now or not unplanned.fits(waiting.job, step.now):
+            continue
+        fits = Timeline(site, runs, respected(site, waiting, step.after)).fits(waiting.job, step.now)
+        if fits and not takes_needed_limit(site, step, waiting, runs, step.now):
+            yield "idle", f"{label(waiting)} could start"
+
+
+def bound(site, job):
+    """How long JOB may wait while it is the first (scheduling.md, How long a job waits)."""
+    rivals = [other for other in site.jobs if (other is not job or job.tasks > 1) and competes(site, job, other)]
+    longest = max((other.time_limit for other in rivals), default=0)
+    seconds = site.min_age + site.window + 2 * longest
+    if share_limit(site, job, job):
+        seconds += longest + (0 if site.limit_stop else site.window)
+    return seconds
+
+
+def competes(site, a, b):
+    return share_nodes(a.partition, b.partition) or share_limit(site, a, b)
+
+
+def long_waits(site, steps):
+    """Property 4: a job that no job ahead competes with starts within its bound, and in the end every job has started."""
+    bounds = {job.name: bound(site, job) for job in site.jobs}
+    first_since = {}
+    for step in steps:
+        earlier, first_since = first_since, {}
+        for waiting in step.before.waiting.values():
+            job = waiting.job
+            since = earlier.get(waiting.key, step.now)
+            reserved_until = [held.end for held in site.reservations if share_nodes(held, job.partition)]
+            if step.now > max(since, waiting.eligible, *reserved_until) + bounds[job.name]:
+                kind = "starved under a limit" if share_limit(site, job, job) else "starved"
+                yield step, kind, f"{label(waiting)} has been the first since {since}, and its bound is {bounds[job.name]} s"
+            if not any(competes(site, job, other.job) for other in jobs_ahead(waiting, step.before, step.now)):
+                first_since[waiting.key] = since
+    for waiting in steps[-1].after.waiting.values():
+        yield steps[-1], "never started", f"{label(waiting)} waits on an empty cluster"
+
+
+def violations(site, steps):
+    """Yields the step, the kind and a description of each violation."""
+    for step in steps:
+        # While victims leave, nobody can see when their nodes will be free. The next step is judged again.
+        rules = [reorderings] if step.after.leaving else [reorderings, delays, repeated_passes, idle_resources]
+        for rule in rules:
+            for kind, text in rule(site, step):
+                yield step, kind, text
+    yield from long_waits(site, steps)
