@@ -18,7 +18,7 @@ enum {
 	REST_DOUBLINGS = 5,
 	SUSPECT_SEC = 600,
 	WITHHELD_SUSPECT_SEC = 3600,
-	WITHHELD_AVOID_SEC = 24 * 3600,
+	LONGEST_AVOID_SEC = 24 * 3600,
 	FAILED_JOBS_TO_WARN = 3,
 	SMALL_PARTITION_NODES = 3,
 };
@@ -188,17 +188,23 @@ static bool holds_ended_run(const struct sch_node *n)
 	return false;
 }
 
-/* A node that only a limit keeps in service stays suspect while a job that failed there waits to start again. */
+static bool is_within_a_day(const struct sch_ev *ev, int64_t usec)
+{
+	return usec && ev->now - usec < LONGEST_AVOID_SEC * SCH_USEC;
+}
+
+/* On a full cluster a bad node is the only free one, so it stays suspect while a job that failed there waits. A whole
+ * array avoids it that long only if a limit has withheld its drain. */
 static void review_suspect(struct sch_ev *ev, struct sch_node *n)
 {
 	const Mu__NodeRow *row = n->row;
-	bool is_withheld =
-	    row->drain_withheld_usec && ev->now - row->drain_withheld_usec < WITHHELD_AVOID_SEC * SCH_USEC;
+	bool is_withheld = is_within_a_day(ev, row->drain_withheld_usec);
+	bool may_still_fail = is_withheld || is_within_a_day(ev, row->failure_usec);
 
-	for (size_t i = 0; is_withheld && i < row->n_failed_job; i++) {
+	for (size_t i = 0; may_still_fail && i < row->n_failed_job; i++) {
 		const struct sch_job *j = sch__job(ev->st, row->failed_job[i]);
 
-		if (j && j->state == JOB_PENDING) {
+		if (j && j->state == JOB_PENDING && (is_withheld || !j->array)) {
 			sch__suspect_node(ev, n, j);
 			return;
 		}

@@ -125,15 +125,16 @@ static bool deserves_trial(struct sch_ev *ev, const struct sch_job *j, const str
 			sch__spec_open(j->spec, ev->arena)->batch;
 	bool fails_others = sch__in_failure_series(ev, n) && n->row->failure_uid != j->who->uid;
 
-	if (!part || !can_move || has_returned(j, n))
+	/* The tasks of an array share their list of nodes. They add to it, and clear it, for each other. */
+	if (!part || !can_move || (!j->array && has_returned(j, n)))
 		return false;
 	if (rule_of(report->failure) == RULE_LIKELY_JOB && !fails_others && !n->row->suspect_until_usec)
 		return false;
 	uint32_t tried = count_doubtful_nodes(ev->st, j, n);
 	bool is_known_bad = n->row->suspect_until_usec && has_evidence_against(n);
 
-	/* The tasks of an array share their list of nodes, and clear it for each other. */
-	bool has_trial_left = tried + 1 < TRIAL_NODES && (!j->array || j->launch_failures + 1 < TRIAL_NODES);
+	bool task_has_toured = j->array && tried && j->launch_failures + 1 >= TRIAL_NODES;
+	bool has_trial_left = tried + 1 < TRIAL_NODES && !task_has_toured;
 
 	return part->row->total_nodes > j->run->alloc_count + tried && (is_known_bad || has_trial_left);
 }
