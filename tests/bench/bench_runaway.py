@@ -34,7 +34,7 @@ def bench_runaway_user(bench):
     """The commands take turns for five minutes in all; at size full, each has five minutes."""
     cluster = bench.cluster(settings={"DefMemPerCPU": "16"})
     seconds = bench.sized(36, 300, 300 * len(runaway.COMMANDS)) / len(runaway.COMMANDS)
-    first_term = term(cluster)
+    first_term, problems = term(cluster), []
     for name in runaway.COMMANDS:
         job = cluster.sbatch("-J", "anchor", "--begin=now+1day", "--wrap", "true", user=runaway.USER)
         with runaway.repeating(cluster, [name] * LOOPS, job) as rounds:
@@ -44,10 +44,17 @@ def bench_runaway_user(bench):
                 time.sleep(0.5)
                 waits.append(start_seconds(cluster))
             bench.row("longest start of another user's job, beside: " + name, max(waits), "s", median=statistics.median(waits),
-                      jobs=len(waits), rounds=rounds(), log_entries=position(cluster) - first_entry, target=TARGET_SEC)
+                      jobs=len(waits), rounds=len(rounds()), refused=rounds().count("-"), log_entries=position(cluster) - first_entry,
+                      target=TARGET_SEC)
+            if max(waits) > TARGET_SEC:
+                problems.append("%s: a start after %.1f s" % (name, max(waits)))
+            # Quotas refuse some rounds, but a command that never works is no load.
+            if name != "denied" and "+" not in rounds():
+                problems.append("%s: every round failed" % name)
         began = time.monotonic()
         cluster.run("scancel", "--me", user=runaway.USER, timeout=300).ok()
         bench.row("  the user cancels all jobs", time.monotonic() - began, "s")
     elections = term(cluster) - first_term
     bench.row("elections", elections, "", target=0)
     equal(elections, 0, "elections")
+    check(not problems, "%s", "; ".join(problems))

@@ -30,21 +30,20 @@ COMMANDS = {
 LOOP = """text=$(head -c 7000 /dev/urandom | od -An -tx1 -v | tr -d ' \\n')
 i=0
 while :; do
-    { %s; } >/dev/null 2>&1
+    if { %s; } >/dev/null 2>&1; then printf +; else printf -; fi
     i=$((i + 1))
-    echo
 done"""
 
 
 @contextlib.contextmanager
 def repeating(cluster, names, job):
-    """Runs one loop for each of NAMES. Gives a function that counts the rounds which they have finished."""
+    """Runs one loop for each of NAMES. Gives a function that returns a + for each round that has succeeded, and a - for each other."""
     become = ["setpriv", "--reuid", USER, "--regid", str(pwd.getpwnam(USER).pw_gid), "--clear-groups"]
-    with tempfile.TemporaryFile("ab") as rounds:
+    with tempfile.TemporaryFile("a+b") as rounds:
         loops = [subprocess.Popen([*become, "sh", "-c", LOOP % COMMANDS[name]], env=dict(local.environment(cluster.c), job=str(job)),
                                   cwd=cluster.home, stdin=subprocess.DEVNULL, stdout=rounds, start_new_session=True) for name in names]
         try:
-            yield lambda: os.fstat(rounds.fileno()).st_size
+            yield lambda: os.pread(rounds.fileno(), os.fstat(rounds.fileno()).st_size, 0).decode()
         finally:
             for loop in loops:
                 os.killpg(loop.pid, signal.SIGKILL)
