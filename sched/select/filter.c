@@ -49,6 +49,18 @@ static int exclude(const struct sch_state *st, const char *list, struct mu_arena
 	return 0;
 }
 
+/* A member that stands for class C. A FUTURE node serves no job, which says nothing about the others. */
+static struct sch_node *present_member(const struct sch_state *st, const struct sch_need *need,
+				       const struct sch_class *c)
+{
+	if (c->sample->row->base_state != NODE_FUTURE || !sch__need_since(need, SCH_LEVEL_REMOVED_NODES))
+		return c->sample;
+	for (uint32_t r = mu_bits_next(&c->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&c->nodes, r + 1))
+		if (st->by_rank[r]->row->base_state != NODE_FUTURE)
+			return st->by_rank[r];
+	return c->sample;
+}
+
 int sch__filter(const struct sch_state *st, const struct sch_need *need, const struct sch_part *p,
 		struct mu_arena *arena, struct mu_bits *ret_nodes, struct mu_bits *ret_required,
 		struct mu_err *err)
@@ -58,7 +70,7 @@ int sch__filter(const struct sch_state *st, const struct sch_need *need, const s
 	int rc = 0;
 	mu_map_walk_from_u64(&walk, &st->classes, 0);
 	for (const struct sch_class *c; (c = mu_map_walk_next_u64(&walk, &key));)
-		if (sch__node_serves(need, c->sample))
+		if (sch__node_serves(need, present_member(st, need, c)))
 			mu_bits_or(ret_nodes, &c->nodes);
 	mu_bits_and(ret_nodes, &p->nodes);
 	if (need->shape->excluded)
