@@ -199,6 +199,12 @@ static void print_expediting(const struct cli *c, const Mu__JobRow *j)
 		fprintf(c->out, "It is ahead of the queue, but no longer keeps its nodes.\n");
 }
 
+static void print_crontab_note(const struct cli *c, const Mu__JobRow *j)
+{
+	if (j->spec && j->spec->cron)
+		fprintf(c->out, "It is a scrontab job: change it with scrontab -e, not with scontrol update.\n");
+}
+
 /* ---- before ---- */
 
 static void print_factors(const struct cli *c, const char *name, const Mu__PriorityRow *p)
@@ -397,6 +403,7 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 	} else if (why->wait && !verbose) {
 		print_summary(c, why->job, why->wait);
 		print_wait(c, "", why->wait, false);
+		print_crontab_note(c, why->job);
 		print_expediting(c, why->job);
 		print_runs(c, runs, run_count);
 	} else {

@@ -59,8 +59,8 @@ static int64_t start_in(struct search *s, struct sch_state *st, uint32_t id)
 	if (!start && s->by_usec > now_usec) {
 		int64_t estimate = estimated_start(s, st, id);
 		start = sch__simulate_start(st, id, s->by_usec, &s->steps_left);
-		if (!start && s->steps_left <= 0)
-			return estimate;
+		if (!start && s->steps_left <= 0) /* The simulation may have passed the estimate already. */
+			return estimate > st->cluster->now_usec ? estimate : 0;
 	}
 	const struct sch_job *j = sch__job(st, id);
 	bool runs = j && j->state == JOB_RUNNING;
@@ -129,7 +129,9 @@ static uint32_t update(struct search *s, struct sch_state *st, Mu__JobSpec *chan
 	event.author = (Mu__Author *)owner_of(s);
 	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
 	event.job_update = &asked;
-	return sch__copy_fold(st, &event, changes, NULL) ? 0 : s->j->id;
+	if (sch_admit(st, &event, &(struct mu_err){0}) || sch__copy_fold(st, &event, changes, NULL))
+		return 0;
+	return s->j->id;
 }
 
 /* True when the job, changed by CHANGE (NULL: not at all) and without the field CLEAR, starts in time. */
