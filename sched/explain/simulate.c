@@ -18,6 +18,7 @@ struct simulation {
 	int64_t now_usec, steps_left;
 	int64_t next_end_usec; /* of a running job; INT64_MAX: none has a limit */
 	bool started;
+	bool deciding; /* the last event was a decision */
 	struct sch_changes changes;
 	struct mu_arena arena; /* for the events of one round */
 };
@@ -152,7 +153,13 @@ static bool decide(struct simulation *s)
 static bool act(struct simulation *s)
 {
 	mu_arena_reset(&s->arena);
-	if (end_runs(s) || finish_errands(s) || decide(s))
+	/* The scheduler comes to rest sooner than nodes clean up after the jobs that it has preempted. */
+	if (!s->deciding && (end_runs(s) || finish_errands(s)))
+		return true;
+	bool was_deciding = s->deciding;
+
+	s->deciding = decide(s);
+	if (s->deciding || was_deciding)
 		return true;
 	if (!sch_work_count(s->st))
 		return false;
