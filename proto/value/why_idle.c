@@ -1,6 +1,7 @@
 /* proto/value/why_idle.c: see why_idle.h. */
 #include "proto/value/why_idle.h"
 
+#include <stdbool.h>
 #include <string.h>
 
 /* For one node and for several. The group's name follows, if it has one. */
@@ -19,11 +20,24 @@ static const char *const phrases[][2] = {
 				   "are planned for other jobs before this one would end"},
 };
 
-static void print_group(const Mu__IdleNodes *group, struct mu_buf *out)
+/* True if GROUP would be enough for the job, but pending jobs without a plan are ahead of it. */
+static bool goes_to_others(const Mu__WaitRow *w, const Mu__IdleNodes *group)
+{
+	if (group->cause != MU__IDLE_CAUSE__IDLE_SUITABLE || group->count < w->nodes)
+		return false;
+	for (size_t i = 0; i < w->n_obstacle; i++)
+		if (w->obstacle[i]->kind == MU__OBSTACLE_KIND__OBSTACLE_PRIORITY)
+			return true;
+	return false;
+}
+
+static void print_group(const Mu__WaitRow *w, const Mu__IdleNodes *group, struct mu_buf *out)
 {
 	const char *phrase = "cannot be used"; /* A later controller may know more causes. */
 
-	if ((size_t)group->cause < sizeof phrases / sizeof *phrases)
+	if (goes_to_others(w, group))
+		phrase = "would suit it, but other jobs go first";
+	else if ((size_t)group->cause < sizeof phrases / sizeof *phrases)
 		phrase = phrases[group->cause][group->count == 1 ? 0 : 1];
 	mu_buf_printf(out, "%u %s", group->count, phrase);
 	if (group->name)
@@ -46,7 +60,7 @@ void mu_why_idle(const Mu__WaitRow *w, struct mu_buf *out)
 		mu_buf_printf(out, "%sPartition %s has %u idle node%s: ", first ? " " : "", partition, total,
 			      total == 1 ? "" : "s");
 		for (size_t i = first; i < end; i++) {
-			print_group(w->idle[i], out);
+			print_group(w, w->idle[i], out);
 			mu_buf_str(out, i + 1 < end ? "; " : ".");
 		}
 	}

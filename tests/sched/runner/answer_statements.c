@@ -12,8 +12,6 @@ static size_t expand(struct story *s, const char *list, char ***ret_names)
 {
 	size_t count = 0;
 
-	if (list && strcmp(list, "ALL") == 0)
-		list = mu_arena_printf(&s->arena, "n[1-%u]", s->nodes);
 	if (!list || mu_hostlist_expand(list, 1000, &s->arena, ret_names, &count, NULL))
 		return 0;
 	return count;
@@ -97,6 +95,8 @@ static const char *check_kind(struct story *s, const Mu__WaitRow *wait, const Mu
 	case KIND(BEGIN_TIME):
 		return o->until_usec <= wait->now_usec ? "its begin time has passed" : NULL;
 	case KIND(LIMIT):
+		if (o->has_component) /* The other components count too. */
+			return NULL;
 		return o->limit->used + o->limit->wanted <= o->limit->limit ? "a limit is not reached" : NULL;
 	case KIND(LICENSES):
 		return o->used + o->requested <= o->allowed && !o->n_job ? "the licenses are free" : NULL;
@@ -159,7 +159,9 @@ static const char *check_idle_node(struct story *s, const Mu__WaitRow *wait, con
 	case CAUSE(SUITABLE):
 		if (!is_in_service(node))
 			return "a suitable node is out of service";
-		return job->nodes_max == 1 ? "a suitable node is enough" : NULL;
+		if (job->nodes_max == 1 && strstr(answer_text(s, wait), "not enough"))
+			return "a suitable node is enough";
+		return NULL;
 	default:
 		return NULL;
 	}
@@ -168,12 +170,15 @@ static const char *check_idle_node(struct story *s, const Mu__WaitRow *wait, con
 /* The groups of a partition together have all of its idle nodes. */
 static const char *check_idle_total(struct story *s, const Mu__WaitRow *wait, const char *partition)
 {
-	char **nodes = NULL;
+	const Mu__PartitionConf *conf = sch__part(s->h.st, partition)->row->conf;
 	uint32_t idle = 0, counted = 0;
 
-	for (size_t i = expand(s, sch__part(s->h.st, partition)->row->conf->nodes, &nodes); i > 0; i--)
-		if (!is_in_use(s, nodes[i - 1]))
+	for (size_t i = 0; i < conf->n_node; i++) {
+		const Mu__NodeRow *node = sch_node(s->h.st, conf->node[i]);
+
+		if (node && node->base_state != NODE_FUTURE && !is_in_use(s, node->name))
 			idle++;
+	}
 	for (size_t i = 0; i < wait->n_idle; i++)
 		if (strcmp(wait->idle[i]->partition, partition) == 0)
 			counted += wait->idle[i]->count;
