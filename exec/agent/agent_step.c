@@ -228,6 +228,8 @@ static void put_program(struct agent *a, Mu__StepOrder *o, const struct agent_pl
 	o->has_multi_prog = ask->has_multi_prog;
 	o->multi_prog = ask->multi_prog;
 	o->open_append = ask->open_append;
+	o->has_keeps_nvidia_variable = true;
+	o->keeps_nvidia_variable = !words.nvidia_variable;
 	o->submit_line = ask->submit_line;
 	if (ask->request && mu__step_request__get_packed_size(ask->request) <= 4096) /* It is stored for good. */
 		o->request = ask->request;

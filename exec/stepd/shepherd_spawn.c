@@ -622,6 +622,8 @@ static void task_gpus(struct shep_step *s, size_t local, char **env, size_t *use
 		return;
 	for (size_t i = 0; i < sizeof name / sizeof *name; i++) {
 		MU_CLEANUP(mu_buf_free) struct mu_buf own = {0};
+		if (o->keeps_nvidia_variable && strcmp(name[i], "NVIDIA_VISIBLE_DEVICES") == 0)
+			continue;
 		const char *list = find_env(env, *used, name[i]);
 		if (list && some_words(list, bound_gpus(o, local), &own))
 			set_env(

@@ -12,6 +12,8 @@ from test_release import upgrade
 from test_steps import settle
 
 SHOW = "echo cuda=$CUDA_VISIBLE_DEVICES nvidia=$NVIDIA_VISIBLE_DEVICES rocr=${ROCR_VISIBLE_DEVICES-none} job=$SLURM_JOB_GPUS on=$SLURM_GPUS_ON_NODE"
+# The tests that have this setting read from NVIDIA_VISIBLE_DEVICES which cards a process has.
+WITH_UUIDS = {"SlurmctldParameters": "compat_nvidia_variable"}
 
 
 def cluster(t, nvml=8, settings=None, **options):
@@ -59,7 +61,7 @@ def resume(c, idle=True):
 @test()
 def test_gpus(t):
     """Inventory by scontrol, JSON and the agent's -G; links choose the cards; the variables; the fence; parts of a card; too few cards."""
-    c = cluster(t, nodes=1, cpus=8)
+    c = cluster(t, nodes=1, cpus=8, settings=WITH_UUIDS)
     out = c.run("scontrol", "show", "node", "n1", "-d").ok().out
     check("Gres=gpu:h100:8(S:0-7)" in out and "GresDrain=N/A" in out, "the node's gres: %s", out)
     check("GresIdx=gpu:5 UUID=GPU-00000005 PCI=00000000:15:00.0 File=/dev/nvidia5 Memory=81559M Cores=4-7 Links=0,0,0,0,6,-1,6,6" in out,
@@ -175,7 +177,7 @@ def uuids(c):
 @test()
 def test_gpu_identity(t):
     """Indices follow UUIDs through a lost card, a restart, a late driver and new minor numbers; other devices open; no confinement."""
-    c = cluster(t, nvml=4, nodes=1, cpus=4)
+    c = cluster(t, nvml=4, nodes=1, cpus=4, settings=WITH_UUIDS)
     dev = local.gpu_root(c.c, "n1") + "/dev"
     tries = "echo $NVIDIA_VISIBLE_DEVICES $CUDA_VISIBLE_DEVICES; for d in %s/nvidia*; do (: <> $d) 2>/dev/null && basename $d; done; true" % dev
     first, second = start_holder(c, "first"), start_holder(c, "second", "srun sh -c '%s'" % tries)

@@ -4,7 +4,7 @@ import os
 
 import release_build
 from harness import USER, Skip, check, equal, local, test, wait_until
-from test_gpus import cards, cluster, drained, shown
+from test_gpus import WITH_UUIDS, cards, cluster, drained, shown
 from test_release import upgrade
 from test_steps import settle
 
@@ -21,7 +21,7 @@ def append(c, name, text):
 def with_shares(t, shares, gres_conf="", settings=None):
     """One node with two GPUs, and a script `show` that prints a process's variables and the GPUs that it can open."""
     c = cluster(t, nvml=2, nodes=1, cpus=8, start=False,
-                settings={"GresTypes": "gpu,shard,mps", "AccountingStorageTRES": "gres/gpu,gres/shard", **(settings or {})})
+                settings={"GresTypes": "gpu,shard,mps", "AccountingStorageTRES": "gres/gpu,gres/shard", **WITH_UUIDS, **(settings or {})})
     conf = local.default_conf(c.c)[0].replace("Gres=gpu:h100:2", "Gres=gpu:h100:2," + shares)
     local.write(os.path.join(t.dir, "shares.conf"), conf)
     local.up(c.c, os.path.join(t.dir, "shares.conf"), 120)
@@ -172,7 +172,7 @@ def test_shards_upgrade(t):
     wait_until("feature version 3", 60, lambda: c.run("srun", "--segment=1", "--mem=50", "true", env=new_commands).code == 0)
     c.run("scontrol", "reconfigure", env=new_commands).ok()
     equal(c.run("srun", "--gres=shard:2", "--mem=50", "sh", "-c", SHOW, user=USER, env=new_commands).ok().out,
-          "cuda=0 uuid=0 shards=2 mps=none\n", "a new job beside the old one")
+          "cuda=0 uuid=none shards=2 mps=none\n", "a new job beside the old one")
     equal(finish(c, "old", old), ["began", "cuda=none uuid=none shards=none mps=none"], "the job of the release")
     c.wait_idle()
     c.run("scontrol", "reconfigure", env=new_commands).ok()

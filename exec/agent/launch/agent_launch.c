@@ -193,6 +193,7 @@ void agent_env_words(const struct agent *a, struct exe_env_words *ret)
 	    .node = a->node,
 	    .conf_path = a->conf_path,
 	    .oom_kill_step = mu_conf_TaskPluginParam_OOMKillStep(a->live),
+	    .nvidia_variable = mu_conf_SlurmctldParameters_compat_nvidia_variable(a->live),
 	    .pack = mu_layout_packs(mu_conf_SelectTypeParameters(a->live)),
 	    .mpi_params = mu_conf_stored(a->live, MU_KEY_MpiParams),
 	    .propagate = mu_conf_stored(a->live, MU_KEY_PropagateResourceLimits),

@@ -222,13 +222,15 @@ static void drop_shares(struct env_list *l)
 }
 
 /* What srun saw of GPUs says nothing of a step that has none. */
-static void drop_gpus(struct env_list *l)
+static void drop_gpus(struct env_list *l, const struct exe_env_words *w)
 {
 	static const char *const name[] = {
-	    "CUDA_VISIBLE_DEVICES", "NVIDIA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL",
-	    "ZE_AFFINITY_MASK",	    "SLURM_STEP_GPUS",	      "SLURM_JOB_GPUS",	      "SLURM_GPUS_ON_NODE"};
+	    "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK",
+	    "SLURM_STEP_GPUS",	    "SLURM_JOB_GPUS",	    "SLURM_GPUS_ON_NODE"};
 	for (size_t k = 0; k < sizeof name / sizeof *name; k++)
 		drop(l, name[k]);
+	if (w->nvidia_variable)
+		drop(l, "NVIDIA_VISIBLE_DEVICES");
 	drop_shares(l);
 }
 
@@ -349,7 +351,7 @@ void exe_env_build(const Mu__AttemptOrder *o, const struct exe_env_words *words,
 		w.submit_dir = mu_arena_strdup(arena, from);
 	bool inherited = !w.gpus && (lookup(&l, "SLURM_JOB_GPUS") || lookup(&l, "SLURM_STEP_GPUS"));
 	if (inherited || (step && !w.step_gpus && (w.gpus || (w.ask && w.ask->n_gres))))
-		drop_gpus(&l);
+		drop_gpus(&l, &w);
 	if (!step && lookup(&l, "SLURM_JOB_GPUS")) /* It was submitted from another job. */
 		drop_shares(&l);
 	/* What a surrounding job asked for must not size this job's steps. */

@@ -373,7 +373,7 @@ static void told(struct exe_inventory *inv, uint32_t *index, size_t n, bool open
 	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
 	Mu__AllocNode here = MU__ALLOC_NODE__INIT, *all = &here;
 	Mu__GresGot got = MU__GRES_GOT__INIT, *gots = &got;
-	struct exe_env_words words = {.inventory = inv, .open_devices = open};
+	struct exe_env_words words = {.inventory = inv, .open_devices = open, .nvidia_variable = true};
 	ProtobufCBinaryData *env;
 	size_t count;
 	got.name = "gpu";
