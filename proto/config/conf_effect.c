@@ -25,7 +25,6 @@ static const struct {
     {"BurstBufferType", NULL, "burst buffer directives are not carried out"},
     {"CliFilterPlugins", NULL, "the site's filters do not run, so their defaults and checks are lost"},
     {"CpuFreqDef,GpuFreqDef", NULL, "clock frequencies are left as they are"},
-    {"DisableRootJobs", NULL, "root can run jobs; set it on the PartitionName lines instead"},
     {"FairShareDampeningFactor", NULL, "fair share always uses the Fair Tree algorithm"},
     {"FederationParameters", NULL, "there are no federations"},
     {"HealthCheckTimeout", NULL, "a health check may run for 60 seconds"},

@@ -256,6 +256,8 @@ static void set_part(struct sch_state *st, const Mu__PartitionConf *conf, uint32
 {
 	struct sch_part *p = sch__part(st, conf->name);
 	Mu__PartitionConf *copy = sch__copy_message(&conf->base);
+	if (!copy->has_disable_root_jobs && sch__conf(st)->disable_root_jobs)
+		SCH_SET(copy, disable_root_jobs, true);
 	if (!p) {
 		Mu__PartitionRow *row = calloc(1, sizeof(*row));
 		if (!row)
@@ -439,6 +441,8 @@ static void drop_later_fields(Mu__Config *c, uint32_t level)
 		c->n_block_size = 0;
 	if (level < SCH_LEVEL_PLANS)
 		c->has_plan_options = c->plan_options = false;
+	if (level < SCH_LEVEL_NEW_FIELDS)
+		c->has_disable_root_jobs = c->disable_root_jobs = false;
 	if (level < SCH_LEVEL_CURRENT_CONFIG) {
 		c->has_is_current = c->is_current = false;
 		c->topology_name = NULL;

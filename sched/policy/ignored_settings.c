@@ -149,6 +149,19 @@ static void keep_plan_options(const Mu__Config *active, Mu__Config *config, stru
 		SCH_SET(config, plan_options, false);
 }
 
+/* Version 0.3.0 ignored DisableRootJobs outside PartitionName lines. */
+static void keep_root_jobs(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+{
+	if (!mu_conf_DisableRootJobs(config))
+		return;
+	bool was_ignored = mu_conf_DisableRootJobs(active) && !active->disable_root_jobs;
+	bool acts = !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+
+	if (!acts)
+		add_name(list, "DisableRootJobs");
+	SCH_SET(config, disable_root_jobs, acts);
+}
+
 const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
@@ -165,5 +178,6 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *co
 		keep_settings_of_0_2(st, config, without_yaml, arena, &list);
 	}
 	keep_plan_options(active, config, &list);
+	keep_root_jobs(active, config, &list);
 	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }
