@@ -6,6 +6,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/people.h"
+#include "cli/format/array.h"
 #include "cli/sacctmgr/change.h"
 
 /* A wait status as a number, or CODE:SIGNAL as sacct prints it. */
@@ -25,36 +26,52 @@ static int read_status(struct mgr *m, const char *text, uint32_t *ret, struct mu
 	return rc;
 }
 
-static int find_jobs(struct mgr *m, void ***ret, size_t *ret_count, struct mu_err *err)
+/* The jobs, array tasks and components that JobID= names. */
+struct job_ids {
+	struct cli_job_id *id;
+	size_t count;
+};
+
+static int read_job_ids(struct mgr *m, struct job_ids *ret, struct mu_err *err)
+{
+	char **text = mgr_names(m, F_ID, &ret->count);
+
+	ret->id = mu_arena_alloc(&m->cli->arena, (ret->count + 1) * sizeof *ret->id);
+	for (size_t i = 0; i < ret->count; i++)
+		if (cli_job_id_parse(&m->cli->arena, text[i], &ret->id[i], NULL) || ret->id[i].has_step)
+			return mu_fail(err, MU_EINVAL,
+				       "JobID is \"%.80s\", but must be JOB, JOB_TASK or JOB+COMPONENT",
+				       text[i]);
+	return 0;
+}
+
+static int find_jobs(struct mgr *m, const struct job_ids *ids, void ***ret, size_t *ret_count,
+		     struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
-	char **id = mgr_names(m, F_ID, &ask.n_job);
 	int rc = mgr_time(m, F_START, &ask.from_usec, err);
 
 	rc = rc ? rc : mgr_time(m, F_END, &ask.to_usec, err);
 	ask.has_what = ask.has_slim = ask.slim = ask.has_from_usec = ask.has_to_usec = 1;
 	ask.what = MU__WHAT__WHAT_ACCT;
 	ask.user = mgr_names(m, F_USER, &ask.n_user);
-	ask.job = mu_arena_alloc(&m->cli->arena, (ask.n_job + 1) * sizeof *ask.job);
-	for (size_t i = 0; i < ask.n_job && !rc; i++) {
-		int64_t n = 0;
-
-		rc = mu_number_parse("JobID", id[i], 1, UINT32_MAX, &n, err);
-		ask.job[i] = (uint32_t)n;
-	}
+	ask.job = mu_arena_alloc(&m->cli->arena, (ids->count + 1) * sizeof *ask.job);
+	for (size_t i = 0; i < ids->count; i++)
+		ask.job[ask.n_job++] = ids->id[i].job;
 	if (!rc && !ask.n_job && !ask.n_user && !mgr_has(m, F_WCKEY))
 		rc = mu_fail_cause(err, MU_EINVAL, MU_CAUSE_SACCTMGR_USAGE,
 				   " Name the jobs to modify with JobID=, User= or WCKey=");
 	return rc ? rc : cli_query_all(m->cli, &ask, &mu__hist_row__descriptor, ret, ret_count, err);
 }
 
-static bool job_wanted(struct mgr *m, const Mu__JobRow *j)
+static bool job_wanted(struct mgr *m, const struct job_ids *ids, Mu__JobRow *j)
 {
 	const char *wckey = j->spec && j->spec->wckey ? j->spec->wckey : "";
 
-	/* The query also returns the other tasks of an array. */
-	return mgr_listed(m, F_ID, mu_arena_printf(&m->cli->arena, "%u", j->id)) &&
-	       mgr_listed(m, F_WCKEY, wckey) && mgr_listed(m, F_CLUSTER, m->local->name);
+	/* The query also returns the other tasks of an array. One record can stand for many tasks that never started,
+	 * and is changed only if all of them are named. */
+	return cli_job_named(&m->cli->arena, j, ids->id, ids->count) == j && mgr_listed(m, F_WCKEY, wckey) &&
+	       mgr_listed(m, F_CLUSTER, m->local->name);
 }
 
 int mgr_modify_jobs(struct mgr *m)
@@ -62,6 +79,7 @@ int mgr_modify_jobs(struct mgr *m)
 	Mu__JobEdit edit = MU__JOB_EDIT__INIT;
 	const char *status = mgr_value(m, F_EXIT_CODE, true);
 	struct mu_err err = {0};
+	struct job_ids ids = {0};
 	void **rows = NULL;
 	size_t count = 0;
 
@@ -71,14 +89,14 @@ int mgr_modify_jobs(struct mgr *m)
 	edit.wckey = (char *)mgr_value(m, F_WCKEY, true);
 	edit.has_derived_status = status != NULL;
 	edit.has_job = edit.has_uid = edit.has_attempt = edit.has_restarts = 1;
-	if ((status && read_status(m, status, &edit.derived_status, &err)) ||
-	    find_jobs(m, &rows, &count, &err))
+	if ((status && read_status(m, status, &edit.derived_status, &err)) || read_job_ids(m, &ids, &err) ||
+	    find_jobs(m, &ids, &rows, &count, &err))
 		return mgr_fail(m, &err);
 	for (size_t i = 0; i < count; i++) {
-		const Mu__JobRow *j = ((const Mu__HistRow *)rows[i])->job;
+		Mu__JobRow *j = ((const Mu__HistRow *)rows[i])->job;
 		char date[CLI_DATE_MAX];
 
-		if (!j || !job_wanted(m, j))
+		if (!j || !job_wanted(m, &ids, j))
 			continue;
 		cli_date_print(j->submit_usec, date);
 		mgr_say(m, "%s  %u submitted at %s\n", m->changes ? "" : " Modified jobs...\n", j->id, date);
