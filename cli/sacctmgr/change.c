@@ -237,9 +237,10 @@ void mgr_say_assoc(struct mgr *m, const struct mgr_assoc *a, int width)
 		mgr_say(m, "%s of %s\n", row->account, row->parent ? row->parent : "root");
 }
 
+/* As in Slurm, --quiet does not hide the report. ColdFront passes it, and reads why nothing changed. */
 void mgr_print_report(struct mgr *m)
 {
-	if (m->report.len && !m->cli->quiet)
+	if (m->report.len)
 		fputs((char *)m->report.data, m->cli->out);
 	mu_buf_reset(&m->report);
 	fflush(m->cli->out);
