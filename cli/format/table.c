@@ -464,7 +464,7 @@ void cli_acct_heading(const struct cli_format *f, const struct cli_acct_style *s
 }
 
 /* A field between delimiters: a delimiter or line end inside it would shift the fields behind it, so each
- * becomes its escape. */
+ * becomes its escape. DELIMITER is "" for the last field, which has none behind it. */
 static void put_delimited(struct mu_buf *out, const char *text, size_t len, const char *delimiter)
 {
 	for (size_t i = 0; i < len; i++) {
@@ -491,8 +491,10 @@ void cli_acct_row(const struct cli_format *f, const struct cli_acct_style *style
 		own.column = it->column;
 		it->column->get(&own, &text);
 		if (style->delimiter) {
-			put_delimited(out, (char *)text.data, text.len, style->delimiter);
-			if (style->trail || i + 1 < f->count)
+			bool is_last = i + 1 == f->count;
+
+			put_delimited(out, (char *)text.data, text.len, is_last ? "" : style->delimiter);
+			if (style->trail || !is_last)
 				mu_buf_str(out, style->delimiter);
 		} else {
 			cli_put_width(out, (char *)text.data, text.len, it->width, it->right, '+');
