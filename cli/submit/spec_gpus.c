@@ -154,7 +154,9 @@ struct gpu_counts {
 
 static const char *socket_problem(const struct gpu_counts *n, const Mu__JobSpec *spec)
 {
-	if (n->node_given && ((n->job && n->job < n->node) || n->node < n->socket))
+	bool node_out_of_order = n->node_given && ((n->job && n->job < n->node) || n->node < n->socket);
+
+	if (node_out_of_order || (n->job && n->job < n->socket))
 		return "Failed to ensure --gpus >= --gres=gpu/--gpus-per-node >= --gpus-per-socket";
 	if (!n->socket)
 		return NULL;
@@ -175,16 +177,21 @@ static const char *node_problem(const struct gpu_counts *n, const Mu__JobSpec *s
 	if (n->job && n->node) {
 		uint64_t nodes = n->job / n->node;
 
+		if (n->job % n->node && !n->node_given)
+			return "Failed to validate job spec, --gpus is not multiple of --gpus-per-socket "
+			       "times "
+			       "--sockets-per-node";
 		if (n->job % n->node)
 			return "Failed to validate job spec, --gpus is not multiple of "
 			       "--gres=gpu/--gpus-per-node";
 		if (!spec->has_nodes_min || (nodes >= spec->nodes_min && nodes <= spec->nodes_max))
 			return NULL;
 		snprintf(text, size,
-			 "Failed to validate job spec. Based on --gpu and --gres=gpu/--gpus-per-node "
+			 "Failed to validate job spec. Based on --gpu and %s "
 			 "required nodes "
 			 "(%" PRIu64 ") doesn't fall between min_nodes (%u) and max_nodes (%u) boundaries.",
-			 nodes, spec->nodes_min, spec->nodes_max);
+			 n->node_given ? "--gres=gpu/--gpus-per-node" : "--gpus-per-socket", nodes,
+			 spec->nodes_min, spec->nodes_max);
 		return text;
 	}
 	return n->job && n->job < spec->nodes_min && !n->task ? "Failed to validate job spec, --gpus < -N"
