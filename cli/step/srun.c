@@ -20,6 +20,7 @@
 #include "cli/client/message.h"
 #include "cli/format/column.h"
 #include "cli/step/srun_binding.h"
+#include "cli/step/srun_exclude.h"
 #include "cli/step/srun_site.h"
 #include "cli/submit/environment.h"
 #include "cli/submit/option_check.h"
@@ -244,6 +245,8 @@ static int fill_nodes(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 
 	if (!rc)
 		rc = expand(s, spec->nodes_excluded, &ask->nodes_excluded, &ask->n_nodes_excluded, err);
+	if (!rc)
+		rc = srun_check_excluded(s, ask, err);
 	if (!rc && relative && mu_number_parse("--relative", relative, 0, HOSTS_MAX, &first, NULL))
 		rc = mu_fail(err, MU_EINVAL, "Invalid numeric value \"%s\" for --relative.", relative);
 	if (!rc && ask->distribution && strncasecmp(ask->distribution, "arbitrary", 9) == 0)
