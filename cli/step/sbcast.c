@@ -123,6 +123,8 @@ static int copy(struct cli *c, const struct cli_args *args, const struct cli_job
 
 	while (count < WORDS_MAX && words[count])
 		count++;
+	unsetenv("SLURM_LABELIO"); /* These two describe a surrounding step. */
+	unsetenv("SLURM_MPI_TYPE");
 	unsetenv("SLURM_CONTAINER"); /* the file is for the node itself */
 	cli_spank_disable();
 	rc = cli_srun(&srun, count, words);

@@ -164,6 +164,8 @@ static int fill_words(struct srun *s, Mu__StepAsk *ask, const Mu__JobSpec *spec,
 	struct mu_arena *a = &s->cli->arena;
 	struct mu_buf *env = &s->environment;
 	char *cwd = getcwd(NULL, 0);
+
+	srun_site_export_levels(s->cli);
 	int rc = cli_environment_make(spec->export, environ, env, err);
 
 	cli_environment_limits(cli_propagate(s->args), env);

@@ -54,6 +54,12 @@ static uint32_t count_tasks(const Mu__StepGranted *granted)
 	return count;
 }
 
+void srun_site_export_levels(const struct cli *c)
+{
+	export_number("SLURMD_DEBUG", LOG_LEVEL_ERROR);
+	export_number("SRUN_DEBUG", LOG_LEVEL_INFO + c->verbose - c->quiet);
+}
+
 /* The tasks' environment has been taken by now, so these do not reach them. */
 static void export_step(struct srun *s)
 {
@@ -71,8 +77,6 @@ static void export_step(struct srun *s)
 	export_number("SLURM_STEP_ID", s->granted->step);
 	export_number("SLURM_STEPID", s->granted->step);
 	export_number("SLURM_PRIO_PROCESS", getpriority(PRIO_PROCESS, 0));
-	export_number("SLURMD_DEBUG", LOG_LEVEL_ERROR);
-	export_number("SRUN_DEBUG", LOG_LEVEL_INFO + c->verbose - c->quiet);
 	setenv("SLURM_UMASK", mu_arena_printf(&c->arena, "%04o", mask), 1);
 	setenv("SLURM_JOB_GROUP", cli_group_name(&c->arena, s->job.row ? s->job.row->gid : getgid()), 1);
 	setenv("SLURM_MPI_TYPE", mpi ? mpi : c->conf.mpi_default, 1);
