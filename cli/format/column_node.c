@@ -628,7 +628,7 @@ GET(reason)
 {
 	const Mu__NodeRow *n = first(c);
 
-	mu_buf_str(out, n && n->reason && *n->reason ? n->reason : n && n->emulated ? "emulated" : "none");
+	mu_buf_str(out, n && n->reason && *n->reason ? n->reason : "none");
 }
 
 static bool has_reason(const Mu__NodeRow *n)

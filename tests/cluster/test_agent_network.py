@@ -55,7 +55,7 @@ def test_agent_port_in_use(t):
         equal(c.states(job)[job][0], "PENDING", "a job while the port is closed")
     equal(c.wait_ended(job)[job][0], "COMPLETED", "the job once the port is free")
     c.wait_idle()
-    equal(state(c), "idle|emulated", "the node once the port is free")
+    equal(state(c), "idle|none", "the node once the port is free")
 
 
 @test()
@@ -83,7 +83,7 @@ def test_agent_addresses(t):
     restart("n2")
     wait_until("the reason", 30, lambda: "cannot listen on tcp://[fd98::102]:6818" in state(c, "n2"))
     add_address("n2", "fd98::102")
-    wait_until("an idle node", 30, lambda: state(c, "n2") == "idle|emulated")
+    wait_until("an idle node", 30, lambda: state(c, "n2") == "idle|none")
     equal(listening(c, "n2"), ["[fd98::102]:6818"], "the address with NoInAddrAny")
     equal(run_remote(c, "srun", "-N2", "-l", "--mem=16", *variable).ok().out.count("1: fd98::11\n"), 1, "a node reached by IPv6")
 

@@ -10,7 +10,6 @@ conf PartitionName=short Nodes=n[1-2,4] MaxTime=60 DefaultTime=10 PriorityTier=2
 conf PartitionName=hidden Nodes=n4 Hidden=YES RootOnly=YES OverSubscribe=EXCLUSIVE
 conf PartitionName=closed Nodes=n[5-6] AllowGroups=bob State=DOWN AllocNodes=n1
 conf PartitionName=empty State=INACTIVE
-# The test cluster's nodes are emulated, which Muster shows as their reason.
 mask (emulated|none) * => none
 
 == setup
