@@ -30,6 +30,18 @@ static const char *next_cell(char **rest)
 	return cell + strspn(cell, " ");
 }
 
+static bool is_description(const char *column)
+{
+	return strncasecmp(column, "Descr", strlen("Descr")) == 0;
+}
+
+static bool fits_header(const char *row, const char *header)
+{
+	if (is_description(strrchr(header, '|') + 1))
+		return count_bars(row) >= count_bars(header);
+	return count_bars(row) == count_bars(header);
+}
+
 /* Appends the dump's line for one row of the table. */
 static void convert_row(struct cli *c, const char *header, char *row, struct mu_buf *out)
 {
@@ -38,14 +50,18 @@ static void convert_row(struct cli *c, const char *header, char *row, struct mu_
 	(void)strsep(&names, "|");
 	mu_buf_printf(out, "QOS - '%s'", next_cell(&row));
 	while (row) {
-		const char *name = next_cell(&names), *value = next_cell(&row);
+		const char *name = next_cell(&names);
+		/* A description in the last column may contain the delimiter. */
+		const char *value = !names && is_description(name) ? strsep(&row, "") : next_cell(&row);
+		char quote = strchr(value, '\'') ? '"' : '\'';
 
 		if (*value && strcasecmp(name, "ID") != 0)
-			mu_buf_printf(out, ":%s='%s'", name, value);
+			mu_buf_printf(out, ":%s=%c%s%c", name, quote, value, quote);
 	}
 }
 
-/* The table as QOS lines of a dump, with the same line numbers. */
+/* The table as QOS lines of a dump, with the same line numbers. A second table may follow with the descriptions,
+ * which Slurm does not print by default. */
 static int convert_table(struct cli *c, const char *path, struct mu_buf *out, struct mu_err *err)
 {
 	const char *header = NULL;
@@ -61,9 +77,9 @@ static int convert_table(struct cli *c, const char *path, struct mu_buf *out, st
 		if (*line && !header && strncasecmp(line, "Name|", strlen("Name|")) != 0)
 			rc = mu_fail(err, MU_ESYNTAX,
 				     "%s:%u: expected the header line of sacctmgr -P show qos", path, number);
-		else if (*line && !header)
+		else if (*line && (!header || strncmp(line, "Name|Descr", strlen("Name|Descr")) == 0))
 			header = line;
-		else if (*line && count_bars(line) != count_bars(header))
+		else if (*line && !fits_header(line, header))
 			rc = mu_fail(err, MU_ESYNTAX, "%s:%u: found %zu fields instead of %zu", path, number,
 				     count_bars(line) + 1, count_bars(header) + 1);
 		else if (*line)

@@ -412,10 +412,13 @@ def test_import_archived(t):
     c = t.cluster(controllers=1, nodes=1)
     dump = "QOS - 'high':PreemptExemptTime=1800:GraceTime=90:MaxWallDurationPerJob=60\nCluster - 'old'\nParent - 'root'\n" \
            "Account - 'lab':GrpTRES=mem=1.50T\n"
-    table = "Name|PreemptExemptTime|GraceTime|MaxTRESPU\nlow|00:10:00|00:01:30|mem=62.50G\n"
+    table = "Name|PreemptExemptTime|GraceTime|MaxTRESPU\nlow|00:10:00|00:01:30|mem=62.50G\n" \
+            "Name|Descr\nlow|bob's runs: a|b #2\nhigh|urgent work\n"
     c.run("muster", "import", "slurm", "--accounts", write(c, "dump", dump), "--qos", write(c, "qos", table)).ok()
     equal(sorted(lines(c, "sacctmgr", "-nP", "show", "qos", "high,low", "format=Name,PreemptExemptTime,GraceTime,MaxWall,MaxTRESPU")),
           ["high|00:30:00|00:01:30|01:00:00|", "low|00:10:00|00:01:30||mem=62.50G"], "QOS")
+    equal(sorted(lines(c, "sacctmgr", "-nP", "show", "qos", "high,low", "format=Name,Description")),
+          ["high|urgent work", "low|bob's runs: a|b #2"], "the descriptions")
     equal(lines(c, "sacctmgr", "-nP", "show", "assoc", "account=lab", "format=GrpTRES"), ["mem=1.50T"], "the account's limit")
 
     columns = ("--columns", "JobID,User,Account,Partition,State,Submit,Start,End,NodeList,AllocTRES")
