@@ -206,6 +206,8 @@ int web_upstream_authenticate(struct web_request *r, const char *token, const ch
 	r->caller.rotate = rotate;
 	r->caller.observe = observe;
 	r->caller.arg = r;
+	if (auth_token_check_size(token, &r->err))
+		return MU_EAUTH;
 	if (!auth_token_is_well_formed(token))
 		return mu_fail(&r->err, MU_EAUTH,
 			       "The token is not a signed JSON Web Token; create one with "

@@ -106,6 +106,8 @@ struct auth_bearer {
 };
 /* Whether TOKEN has the form of a signed JSON Web Token. */
 bool auth_token_is_well_formed(const char *token);
+/* 0, or MU_EAUTH with the size and a remedy if TOKEN is longer than AUTH_TOKEN_MAX. */
+int auth_token_check_size(const char *token, struct mu_err *err);
 /* As auth_seal_user, with a token that no listener on the network can learn. MU_EAUTH if it is malformed. */
 int auth_seal_token(const struct auth_keys *keys, const struct auth_bearer *bearer, int64_t now_usec,
 		    struct mu_view body, struct mu_buf *out, struct auth_sent *ret_sent, struct mu_err *err);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <gnutls/abstract.h>
 #include <jansson.h>
 #include <jwt.h>
 #include <sodium.h>
@@ -39,33 +40,108 @@ static void json_release(json_t **json)
 	json_decref(*json);
 }
 
-/* libjwt takes the algorithm from the token, so a public key could be passed off as a secret one. */
-static bool is_signed_by(const char *token, jwt_alg_t algorithm, const void *key, size_t key_len)
-{
-	MU_CLEANUP(jwt_release) jwt_t *verified = NULL;
+/* A token whose signature has not been checked. libjwt 1.10 cannot decode it for us: that version refuses every type
+ * but JWT, and so the access tokens of RFC 9068. */
+struct token {
+	json_t *header, *claims;
+	struct mu_view signed_part; /* HEADER.CLAIMS as it was sent */
+	struct mu_view signature;
+};
 
-	return key_len && jwt_decode(&verified, token, key, (int)key_len) == 0 &&
-	       jwt_get_alg(verified) == algorithm;
+static void token_done(struct token *token)
+{
+	json_decref(token->header);
+	json_decref(token->claims);
 }
 
-static bool is_signed_by_cluster(const uint8_t secret[64], const char *token)
+static bool decode_part(const char *start, const char *end, struct mu_arena *arena, struct mu_view *ret)
+{
+	size_t len = (size_t)(end - start);
+	uint8_t *bytes = mu_arena_alloc(arena, len + 1);
+
+	ret->data = bytes;
+	return sodium_base642bin(bytes, len, start, len, NULL, &ret->len, NULL,
+				 sodium_base64_VARIANT_URLSAFE_NO_PADDING) == 0;
+}
+
+static json_t *decode_json(const char *start, const char *end, struct mu_arena *arena)
+{
+	struct mu_view text = {0};
+
+	if (!decode_part(start, end, arena, &text))
+		return NULL;
+	return json_loadb((const char *)text.data, text.len, 0, NULL);
+}
+
+/* The compact form of RFC 7515, section 7.1. Call token_done also after a failure. */
+static bool decode_token(const char *text, struct mu_arena *arena, struct token *token)
+{
+	const char *first = strchr(text, '.');
+	const char *last = strrchr(text, '.');
+
+	if (!first || first == last)
+		return false;
+	token->header = decode_json(text, first, arena);
+	token->claims = decode_json(first + 1, last, arena);
+	token->signed_part = (struct mu_view){(const uint8_t *)text, (size_t)(last - text)};
+	return json_is_object(token->header) && json_is_object(token->claims) &&
+	       decode_part(last + 1, last + strlen(last), arena, &token->signature);
+}
+
+static bool has_hs256_signature(const struct token *token, struct mu_view key)
+{
+	crypto_auth_hmacsha256_state state;
+	uint8_t expected[crypto_auth_hmacsha256_BYTES];
+
+	if (!key.len || token->signature.len != sizeof expected)
+		return false;
+	crypto_auth_hmacsha256_init(&state, key.data, key.len);
+	crypto_auth_hmacsha256_update(&state, token->signed_part.data, token->signed_part.len);
+	crypto_auth_hmacsha256_final(&state, expected);
+	bool valid = sodium_memcmp(expected, token->signature.data, sizeof expected) == 0;
+	sodium_memzero(expected, sizeof expected);
+	return valid;
+}
+
+static gnutls_datum_t datum(const void *data, size_t len)
+{
+	return (gnutls_datum_t){(unsigned char *)data, (unsigned)len};
+}
+
+static bool has_rs256_signature(const struct token *token, const char *pem)
+{
+	gnutls_datum_t text = datum(pem, strlen(pem));
+	gnutls_datum_t data = datum(token->signed_part.data, token->signed_part.len);
+	gnutls_datum_t signature = datum(token->signature.data, token->signature.len);
+	gnutls_pubkey_t key = NULL;
+
+	if (gnutls_pubkey_init(&key) < 0)
+		return false;
+	bool valid = gnutls_pubkey_import(key, &text, GNUTLS_X509_FMT_PEM) == 0 &&
+		     gnutls_pubkey_verify_data2(key, GNUTLS_SIGN_RSA_SHA256, 0, &data, &signature) >= 0;
+	gnutls_pubkey_deinit(key);
+	return valid;
+}
+
+static bool is_signed_by_cluster(const uint8_t secret[64], const struct token *token)
 {
 	struct mu_hash key;
 
 	auth__token_key(secret, &key);
-	bool valid = is_signed_by(token, JWT_ALG_HS256, key.b, sizeof key.b);
+	bool valid = has_hs256_signature(token, (struct mu_view){key.b, sizeof key.b});
 	sodium_memzero(&key, sizeof key);
 	return valid;
 }
 
-static bool is_signed_by_provider(const struct auth_jwt *jwt, const char *token, const char *key_id)
+static bool is_signed_by_provider(const struct auth_jwt *jwt, const struct token *token)
 {
+	const char *key_id = json_string_value(json_object_get(token->header, "kid"));
+
 	for (unsigned i = 0; i < jwt->public_key_count; i++) {
 		const char *id = jwt->public_key[i].id;
-		const char *pem = jwt->public_key[i].pem;
 
 		if ((!id || !key_id || strcmp(id, key_id) == 0) &&
-		    is_signed_by(token, JWT_ALG_RS256, pem, strlen(pem)))
+		    has_rs256_signature(token, jwt->public_key[i].pem))
 			return true;
 	}
 	return false;
@@ -144,28 +220,26 @@ static int read_user(const struct auth_jwt *jwt, const json_t *claims, bool from
 		       "AuthAltParameters=userclaimfield names");
 }
 
-static int check(const struct auth_keys *keys, const char *token, int64_t now_usec, struct mu_arena *arena,
+static int check(const struct auth_keys *keys, const char *text, int64_t now_usec, struct mu_arena *arena,
 		 struct auth_who *who, struct mu_err *err)
 {
 	const struct auth_jwt *jwt = (const struct auth_jwt *)keys->tokens;
-	const struct mu_view *shared = &jwt->checker.shared_key;
-	MU_CLEANUP(jwt_release) jwt_t *unverified = NULL;
+	MU_CLEANUP(token_done) struct token token = {0};
 
-	if (jwt_decode(&unverified, token, NULL, 0))
+	if (!decode_token(text, arena, &token))
 		return mu_fail(err, MU_EAUTH, "the token is malformed");
-	jwt_alg_t algorithm = jwt_str_alg(jwt_get_header(unverified, "alg"));
-	if (algorithm != JWT_ALG_HS256 && algorithm != JWT_ALG_RS256)
+	/* Each algorithm has its own keys, so a public key cannot be passed off as a secret one. */
+	const json_t *algorithm = json_object_get(token.header, "alg");
+	bool from_provider = is_listed("RS256", algorithm);
+	if (!from_provider && !is_listed("HS256", algorithm))
 		return mu_fail(err, MU_EAUTH, "the token must be signed with HS256 or RS256");
-	bool is_own = algorithm == JWT_ALG_HS256 && is_signed_by_cluster(keys->cluster_secret, token);
-	if (!is_own && !(algorithm == JWT_ALG_HS256
-			     ? is_signed_by(token, algorithm, shared->data, shared->len)
-			     : is_signed_by_provider(jwt, token, jwt_get_header(unverified, "kid"))))
+	bool is_own = !from_provider && is_signed_by_cluster(keys->cluster_secret, &token);
+	bool is_signed = from_provider ? is_signed_by_provider(jwt, &token)
+				       : is_own || has_hs256_signature(&token, jwt->checker.shared_key);
+	if (!is_signed)
 		return mu_fail(err, MU_EAUTH, "%s", AUTH__TOKEN_FOREIGN);
 
-	char *text = jwt_get_grants_json(unverified, NULL);
-	MU_CLEANUP(json_release) json_t *claims = text ? json_loads(text, 0, NULL) : NULL;
-	free(text);
-	bool from_provider = algorithm == JWT_ALG_RS256;
+	const json_t *claims = token.claims;
 	if (check_times(claims, now_usec, err) || (from_provider && check_scope(jwt, claims, err)))
 		return MU_EAUTH;
 	who->unprivileged = from_provider && !jwt->allow_root;

@@ -48,6 +48,16 @@ bool auth_token_is_well_formed(const char *token)
 	return strlen(token) <= AUTH_TOKEN_MAX;
 }
 
+int auth_token_check_size(const char *token, struct mu_err *err)
+{
+	if (strlen(token) <= AUTH_TOKEN_MAX)
+		return 0;
+	return mu_fail(err, MU_EAUTH,
+		       "The token has %zu bytes, but the maximum is %d; have its issuer leave out large claims, "
+		       "such as groups",
+		       strlen(token), AUTH_TOKEN_MAX);
+}
+
 void auth__token_key(const uint8_t secret[64], struct mu_hash *ret)
 {
 	static const char context[] = "muster-token-1";
@@ -97,6 +107,8 @@ int auth__token_encode(const struct auth_keys *keys, const struct auth_bearer *b
 	uint8_t cluster[crypto_box_PUBLICKEYBYTES];
 	char time[32];
 
+	if (auth_token_check_size(bearer->token, err))
+		return MU_EAUTH;
 	if (!auth_token_is_well_formed(bearer->token))
 		return mu_fail(err, MU_EAUTH,
 			       "SLURM_JWT does not contain a valid token; create one with scontrol token");

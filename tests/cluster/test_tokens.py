@@ -104,6 +104,9 @@ def test_token_identity_provider(t):
         equal(user_of(c, jwt.encode(claims(preferred_username=USER), key, "RS256", header)), USER, "the user of an RS256 token")
     for key, header in ((stranger, {"kid": "a"}), (stranger, None), (first, {"kid": "b"})):
         submit_with(c, jwt.encode(claims(sun=USER), key, "RS256", header)).refused("not issued by this cluster")
+    for kind in ("at+jwt", "application/at+jwt"):  # RFC 9068, section 4
+        equal(user_of(c, jwt.encode(claims(preferred_username=USER), first, "RS256", {"typ": kind})), USER, "the user of an access token")
+    submit_with(c, jwt.encode(claims(preferred_username=USER), stranger, "RS256", {"typ": "at+jwt"})).refused("not issued by this cluster")
     c.run("scontrol", "token").refused("jwks but no jwt_key")
     equal(user_of(c, released_token(c, USER)), USER, "the user of a token of 0.1.0")
 
@@ -113,6 +116,14 @@ def test_token_identity_provider(t):
 
     def signed(**more):
         return jwt.encode(claims(**{"preferred_username": USER, "iss": "https://id.example", "aud": "hpc", **more}), first, "RS256")
+
+    large = signed(groups=["%036d" % number for number in range(200)])
+    submit_with(c, large).refused("has %d bytes" % len(large), "8192")
+    rest.Client(rest.local.web_url(c.c), large).get(rest.MUSTER + "whoami").refused(401, "has %d bytes" % len(large))
+    client = rest.Client(rest.local.web_url(c.c), signed())
+    connection, response = client.open("GET", rest.MUSTER + "whoami", headers={"Cookie": "s=" + "x" * 24000})
+    equal(response.status, 200, "the status with a proxy's cookies")
+    connection.close()
 
     equal(user_of(c, signed(username="root", sun="games")), USER, "the user of a token with other names")
     submit_with(c, signed(preferred_username=None, username=USER)).refused("claim preferred_username")
