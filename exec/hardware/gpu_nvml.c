@@ -50,7 +50,8 @@ static const char *error_text(int code)
 	}
 }
 
-static int load(struct mu_err *err)
+/* Without ALL_CARDS, a card is opened only by asking for its handle, so that the others can be reset. */
+static int load(bool all_cards, struct mu_err *err)
 {
 	static const struct {
 		const char *name;
@@ -74,7 +75,8 @@ static int load(struct mu_err *err)
 	/* The structure begins with these pointers, in this order. */
 	memset(&nvml, 0, sizeof nvml);
 	memcpy(&nvml, found, sizeof found);
-	int code = nvml.nvmlInit_v2(); /* opens no card: asking for its handle does */
+	bool attaches = all_cards || !nvml.nvmlInitWithFlags;
+	int code = attaches ? nvml.nvmlInit_v2() : nvml.nvmlInitWithFlags(NVML_INIT_NO_ATTACH);
 	return code ? mu_fail(err, MU_EIO, "cannot initialize NVML: %s (error %d)", error_text(code), code) : 0;
 }
 
@@ -296,7 +298,7 @@ static int open_nvml(const char *root, struct mu_arena *arena, Mu__GpuReport *re
 {
 	static char minors[1 << 18];
 	unsigned count = 0;
-	int code = load(err);
+	int code = load(true, err);
 	if (code)
 		return code;
 	code = nvml.nvmlDeviceGetCount_v2(&count);
@@ -353,7 +355,7 @@ static int find_card(const Mu__GpuCard *c, struct card *s)
 static int attach_nvml(const char *root, const Mu__GpuReport *cards, struct mu_err *err)
 {
 	(void)root;
-	int code = load(err);
+	int code = load(false, err);
 	if (code)
 		return code;
 	for (size_t i = 0; i < cards->n_card; i++) {

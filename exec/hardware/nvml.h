@@ -17,6 +17,7 @@ enum {
 	NVML_RESET_REQUIRED = 16,
 	NVML_VERSION_MISMATCH = 18,
 	NVML_ARGUMENT_VERSION_MISMATCH = 25,
+	NVML_INIT_NO_ATTACH = 2,
 	NVML_FABRIC_V2 = 0x02000024, /* version and size of struct nvml_fabric */
 	NVML_FABRIC_NONE = 0,
 	NVML_FABRIC_COMPLETED = 3,
@@ -75,6 +76,7 @@ struct nvml_event {
 /* NVML_CALL(required, name, arguments): a function, in struct nvml under the same name. */
 #define NVML_CALLS(CALL)                                                                                     \
 	CALL(1, nvmlInit_v2, (void))                                                                         \
+	CALL(0, nvmlInitWithFlags, (unsigned flags))                                                         \
 	CALL(1, nvmlDeviceGetCount_v2, (unsigned *count))                                                    \
 	CALL(1, nvmlDeviceGetHandleByIndex_v2, (unsigned index, nvml_device_t *ret))                         \
 	CALL(1, nvmlDeviceGetUUID, (nvml_device_t d, char *uuid, unsigned length))                           \

@@ -16,7 +16,8 @@
  *   hang driver=1           calls block until this line is removed
  * links: card:number of links; a card that is not there is a switch. An empty file: no driver is loaded.
  *
- * A process that got the handle of card N holds a shared flock on FILE.N until it exits. An exclusive flock
+ * A process that got the handle of card N, or that attached all cards at its start, holds a shared flock on FILE.N
+ * until it exits. An exclusive flock
  * thus stands in for nvidia-smi --gpu-reset, which fails while the card is open. */
 #include <fcntl.h>
 #include <stdbool.h>
@@ -121,10 +122,28 @@ static int look(nvml_device_t d)
 	return said("lost", d, "x", 0) ? NVML_GPU_IS_LOST : said("reset", d, "x", 0) ? NVML_RESET_REQUIRED : SUCCESS;
 }
 
+static void open_card(unsigned index)
+{
+	char path[4096];
+	if (opened[index])
+		return;
+	opened[index] = true;
+	snprintf(path, sizeof path, "%s.%u", getenv("FAKE_NVML"), index);
+	flock(open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644), LOCK_SH);
+}
+
+int nvmlInitWithFlags(unsigned flags)
+{
+	const unsigned no_attach = 1 << 1; /* NVML_INIT_FLAG_NO_ATTACH in NVIDIA's API reference */
+	read_all();
+	for (unsigned i = 0; !(flags & no_attach) && nth("card", (int)i); i++)
+		open_card(i);
+	return lines ? SUCCESS : NVML_DRIVER_NOT_LOADED;
+}
+
 int nvmlInit_v2(void)
 {
-	read_all();
-	return lines ? SUCCESS : NVML_DRIVER_NOT_LOADED;
+	return nvmlInitWithFlags(0);
 }
 
 int nvmlDeviceGetCount_v2(unsigned *count)
@@ -137,14 +156,10 @@ int nvmlDeviceGetCount_v2(unsigned *count)
 
 int nvmlDeviceGetHandleByIndex_v2(unsigned index, nvml_device_t *ret)
 {
-	char path[4096];
 	*ret = handle((long)index);
 	int code = look(*ret);
-	if (code == SUCCESS && !opened[index]) {
-		opened[index] = true;
-		snprintf(path, sizeof path, "%s.%u", getenv("FAKE_NVML"), index);
-		flock(open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644), LOCK_SH);
-	}
+	if (code == SUCCESS)
+		open_card(index);
 	return code;
 }
 
