@@ -7,13 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "log/os/clock.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 
-enum { WORK_USEC = 4000000, CALLS = 9, BUS_BYTES = 32 };
+enum { WORK_USEC = 4000000, CALLS = 9, BUS_BYTES = 32, FILES = 4 };
 
 /* CUDA's driver API and HIP have these with the same arguments. */
 struct runtime {
@@ -29,18 +30,21 @@ struct runtime {
 };
 
 static const struct library {
-	const char *file, *call[CALLS];
-} cuda = {"libcuda.so.1",
+	const char *file[FILES]; /* Only development packages have a name without a version. */
+	const char *call[CALLS];
+} cuda = {{"libcuda.so.1"},
 	  {"cuInit", "cuDeviceGetCount", "cuDeviceGet", "cuDeviceGetPCIBusId", "cuDevicePrimaryCtxRetain",
 	   "cuCtxSetCurrent", "cuMemAlloc_v2", "cuMemsetD8_v2", "cuCtxSynchronize"}},
-  hip = {"libamdhip64.so",
+  hip = {{"libamdhip64.so", "libamdhip64.so.7", "libamdhip64.so.6", "libamdhip64.so.5"},
 	 {"hipInit", "hipGetDeviceCount", "hipDeviceGet", "hipDeviceGetPCIBusId", "hipDevicePrimaryCtxRetain",
 	  "hipCtxSetCurrent", "hipMalloc", "hipMemsetD8", "hipDeviceSynchronize"}};
 
 static bool load(const struct library *library, struct runtime *ret)
 {
-	void *handle = dlopen(library->file, RTLD_NOW), *found[CALLS];
+	void *handle = NULL, *found[CALLS];
 
+	for (size_t i = 0; i < FILES && library->file[i] && !handle; i++)
+		handle = dlopen(library->file[i], RTLD_NOW);
 	for (size_t i = 0; i < CALLS; i++) {
 		found[i] = handle ? dlsym(handle, library->call[i]) : NULL;
 		if (!found[i])
@@ -71,6 +75,24 @@ static int work(const struct runtime *r, int *ret_count, char bus[BUS_BYTES])
 	return code;
 }
 
+static bool is_amd(const char *file)
+{
+	return strstr(file, "/dri/") != NULL;
+}
+
+bool gpu_probe_same_card(const char *file, const char *known, const char *reported)
+{
+	/* The PCI domain is written with four or eight digits. */
+	known += strspn(known, "0");
+	reported += strspn(reported, "0");
+	if (!is_amd(file))
+		return strcasecmp(known, reported) == 0;
+	/* For a partition of a card, HIP has the partition's number in place of the PCI function. */
+	size_t len = strcspn(known, ".");
+
+	return strcspn(reported, ".") == len && strncasecmp(known, reported, len) == 0;
+}
+
 int gpu_probe_run(size_t count, char **files)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -88,7 +110,7 @@ int gpu_probe_run(size_t count, char **files)
 		if (fd >= 0)
 			close(fd);
 	}
-	if (own && count && load(strstr(files[0], "/dri/") ? &hip : &cuda, &runtime))
+	if (own && count && load(is_amd(files[0]) ? &hip : &cuda, &runtime))
 		code = work(&runtime, &visible, bus);
 	printf(GPU_PROBE_WORD " %s %s %s %d %s %d\n", job ? job : "0", own ? own : "-1", opened, visible, bus,
 	       code);

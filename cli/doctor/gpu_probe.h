@@ -8,6 +8,7 @@
 #ifndef CLI_DOCTOR_GPU_PROBE_H
 #define CLI_DOCTOR_GPU_PROBE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #define GPU_PROBE_WORD "gpu-probe"
@@ -15,5 +16,8 @@ enum { GPU_PROBE_MIB = 256 };
 
 /* Tries to open FILES, and works for a few seconds on GPU_PROBE_MIB of its GPU. Returns the exit code. */
 int gpu_probe_run(size_t count, char **files);
+
+/* Whether the PCI address that a probe REPORTED is the KNOWN one of the GPU with the device file FILE. */
+bool gpu_probe_same_card(const char *file, const char *known, const char *reported);
 
 #endif

@@ -171,12 +171,6 @@ static void check_isolation(struct gpu_test *t, const struct probe *p)
 	report_ok(t->report, CHECK_GPU_ISOLATION, "jobs cannot open GPUs that they were not given");
 }
 
-/* The PCI domain is written with four or eight digits. */
-static bool same_bus(const char *a, const char *b)
-{
-	return strcasecmp(a + strspn(a, "0"), b + strspn(b, "0")) == 0;
-}
-
 /* True if the task has worked on a GPU. */
 static bool check_numbering(struct gpu_test *t, const struct probe *p)
 {
@@ -195,7 +189,7 @@ static bool check_numbering(struct gpu_test *t, const struct probe *p)
 			     p->index, p->error);
 		report_fix(t->report,
 			   "check the node's kernel log, its driver modules and the fabric manager");
-	} else if (p->visible != 1 || (pci && !same_bus(pci, p->bus))) {
+	} else if (p->visible != 1 || (pci && !gpu_probe_same_card(t->file[p->index], pci, p->bus))) {
 		report_fault(t->report, CHECK_GPU_NUMBERING,
 			     "the task with GPU %ld (%s) sees %ld GPUs, the first at %s", p->index,
 			     pci ? pci : t->file[p->index], p->visible, p->bus);

@@ -11,5 +11,6 @@ test('cli script hints', executable('test_cli_script_hints', 'submit/script_hint
 test('cli job fields', executable('test_cli_job_fields', 'format/job_fields.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli suspects', executable('test_cli_suspects', 'history/suspects.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli', timeout: 120)
 test('cli crontab file', executable('test_cli_crontab_file', 'recurring/crontab_file.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
+test('cli gpu probe', executable('test_cli_gpu_probe', 'gpu_probe.c', dependencies: [cli_dep, criterion_dep]), suite: 'cli')
 test('cli prompt', python3, args: ['-B', files('args/prompt.py'), muster_exe], suite: 'cli')
 test('cli options of the manuals', python3, args: ['-B', files('../compat/manuals.py'), muster_exe], suite: ['cli', 'slow'], timeout: 120)

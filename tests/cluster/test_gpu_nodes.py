@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import resource
+import subprocess
 
 from harness import USER, check, equal, local, test, wait_until
 from test_containers import bundle, oci, runtime
@@ -68,6 +69,20 @@ def test_gpu_doctor(t):
     rescan(c)
     drained(c, "n1", "no longer present")
     expect("detection", "no longer present")
+
+
+@test(prolog=False)
+def test_gpu_probe_finds_hip(t):
+    """Debian's run-time package of HIP has the library only under a name with a version."""
+    calls = "hipInit hipDeviceGet hipDeviceGetPCIBusId hipDevicePrimaryCtxRetain hipCtxSetCurrent " \
+            "hipMalloc hipMemsetD8 hipDeviceSynchronize"
+    source = "int hipGetDeviceCount(int *count) { *count = 3; return 7; }"
+    source += "".join("int %s() { return 0; }" % name for name in calls.split())
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", t.dir + "/libamdhip64.so.5"], input=source, text=True, check=True)
+    c = t.cluster(controllers=1, nodes=1)
+    env = {"LD_LIBRARY_PATH": t.dir, "SLURM_STEP_GPUS": "0", "MUSTER_GPU_ROOT": t.dir}
+    words = c.run("muster", "doctor", "--gpu-probe", "/dev/dri/renderD128", env=env).ok().out.split()
+    equal(words[-3:], ["3", "-", "7"], "the library's count of GPUs and its error")
 
 
 @test()
