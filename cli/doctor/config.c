@@ -236,11 +236,15 @@ void doctor_check_host(struct doctor *d)
 		check_near_name(d, "NodeName", n->name, true);
 	}
 	add_dynamic_node(d, &list);
-	if (list.len)
+	if (list.len) {
 		report_ok(&d->report, CHECK_HOST, "%s is %s", d->host, (char *)list.data);
-	else
-		report_ok(&d->report, CHECK_HOST,
-			  "%s is a login host: no SlurmctldHost or NodeName line names it", d->host);
+		return;
+	}
+	const char *nearest = mu_conf_nearest_nodes(d->config, d->host, d->arena);
+
+	report_ok(&d->report, CHECK_HOST,
+		  "%s is a login host: no SlurmctldHost or NodeName line names it%s%s", d->host,
+		  *nearest ? "; the nearest is NodeName=" : "", nearest);
 }
 
 /* ---- the active configuration ---- */

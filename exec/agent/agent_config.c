@@ -89,14 +89,18 @@ static const Mu__NodeConf *find_node(const struct agent *a, const Mu__Config *co
 
 static int no_such_node(const struct agent *a, const char *where, struct mu_err *err)
 {
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	char host[256];
 
 	agent_config_host_name(host);
+	const char *name = a->node[0] ? a->node : host;
+	const char *nearest = mu_conf_nearest_nodes(a->config, name, &arena);
+
 	return mu_fail(
 	    err, MU_ENODENAME,
-	    "%s has no NodeName=%s; add the line that slurmd -C prints and run scontrol reconfigure, "
+	    "%s has no NodeName=%s%s%s; add the line that slurmd -C prints and run scontrol reconfigure, "
 	    "specify the node's name with -N, or start a dynamic node with -Z",
-	    where, a->node[0] ? a->node : host);
+	    where, name, *nearest ? ", but it has NodeName=" : "", nearest);
 }
 
 static void log_note(void *arg, const char *sentence)

@@ -76,6 +76,10 @@ int mu_conf_partition_word(const char *key, const char *value, mu_conf_note note
  * only (time is not sliced), WITHIN with any. 0 or MU_EINVAL with a sentence. Pure. */
 int mu_preempt_mode_check(const char *words, struct mu_err *err);
 
+/* The node of CONFIG whose name is most like that of HOST, which has no NodeName line; failing that, all nodes as a
+ * list, which may be cut. CONFIG may be folded. The result is in ARENA, and "" if there are no nodes. */
+const char *mu_conf_nearest_nodes(const Mu__Config *config, const char *host, struct mu_arena *arena);
+
 /* Replaces %n in TEMPLATE by NAME (a controller's or node's), %% by a percent sign; other letters stay. In ARENA. */
 char *mu_conf_path(const char *template_text, const char *name, struct mu_arena *arena);
 

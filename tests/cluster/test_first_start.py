@@ -10,6 +10,7 @@ import time
 import wire
 from harness import USER, check, equal, test, wait_until
 from plain_hosts import Site
+from test_munge import Munge
 
 KEYS = "/etc/muster/keys"
 PARTITION = "PartitionName=debug Nodes=ALL Default=YES"
@@ -107,7 +108,7 @@ def test_enrollment_of_a_new_node(t):
     for host in (head, n1, n2):
         host.configure(*HEAD, N1, "SlurmUser=slurm", "MusterHeartbeat=1")
     check("keeps running" in n1.run("slurmd").ok().err, "an agent that has no controller does not say so")
-    n2.run("slurmd").refused("has no NodeName=n2", "keeps running")
+    n2.run("slurmd").refused("has no NodeName=n2, but it has NodeName=n1;", "keeps running")
     head.run("slurmctld").ok()
     head.configure(*HEAD, N1, N2, "SlurmUser=slurm", "MusterHeartbeat=1")
     head.run("scontrol reconfigure").ok()
@@ -207,7 +208,7 @@ def test_refusal_needs_authentication(t):
     """An agent that sends a request of an unknown version is marked only if it has the node's key."""
     site, head, node = start_pair(t, "SlurmctldDebug=verbose")
     head.run("muster key make /etc/k n1 && muster key make /etc/k other && muster node enroll n1 /etc/k/node.n1.pub").ok()
-    unknown = wire.field(999, b"")
+    unknown = wire.field(2, b"muster-agent 9.1.0") + wire.field(999, b"")
     peer = wire.Peer(head.path("/run/muster/musterd.head.sock")).greet()
     for _ in range(20):
         peer.ask(node_request(bytes.fromhex(head.read("/etc/k/node.other.secret")), b"n1", unknown))
@@ -215,7 +216,42 @@ def test_refusal_needs_authentication(t):
     equal(head.read("/var/log/slurm/slurmctld.log").count("was refused"), 1, "lines about them in the controller's log")
     peer.ask(node_request(bytes.fromhex(head.read("/etc/k/node.n1.secret")), b"n1", unknown))
     head.wait_output("sinfo -R", "Wrong version")
+    version = head.run("slurmctld -V").ok().out.split()[-1].rstrip(")")
+    check("the node has muster 9.1.0 and the controllers have " + version in head.run("sinfo -h -R -o %E").ok().out, "a version is missing")
     peer.close()
+
+
+@test()
+def test_wrong_munge_key(t):
+    """The reason appears whether or not the host has cluster.pub, but never on a node that works."""
+    site, head, node = start_pair(t, N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003")
+    node.run("slurmd").ok()
+    other = Munge(t, os.path.join(t.dir, "other"))
+    for name, claimed in (("copy", "n1"), ("n2", "n2"), ("n3", "n3")):
+        host = site.host(name)
+        host.configure(*HEAD, N1, N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003", "AuthInfo=socket=" + other.socket)
+        if name == "n3":
+            host.run("mkdir -p " + KEYS).ok()
+            host.write(KEYS + "/cluster.pub", head.read(KEYS + "/cluster.pub"))
+        host.run("slurmd -N " + claimed).refused("MUNGE")
+    for name in ("n2", "n3"):
+        head.wait_output("sinfo -R -n " + name, "Wrong MUNGE key")
+    equal(head.run("sinfo -h -n n1 -o %t:%E").ok().out, "idle:none\n", "the working node whose name was claimed")
+
+    host.stop("slurmd")
+    host.configure(*HEAD, N1, N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003")
+    host.run("slurmd").ok()
+    head.wait_output("sinfo -h -n n3 -o %t:%E", "idle:none")
+
+
+@test()
+def test_host_name_differs(t):
+    site = Site(t)
+    for name, nearest in (("gpu12", "gpu012"), ("db", "db.example.org"), ("washer", "gpu[001-016],db.example.org")):
+        host = site.host(name)
+        host.configure(*HEAD, "NodeName=gpu[001-016]", "NodeName=db.example.org")
+        host.run("slurmd").refused("has no NodeName=%s, but it has NodeName=%s;" % (name, nearest))
+    check("the nearest is NodeName=gpu[001-016]" in host.run("muster doctor").out, "muster doctor does not name the nodes")
 
 
 @test()

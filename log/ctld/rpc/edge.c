@@ -148,12 +148,38 @@ static void to_core(struct ctl *c, void *arg)
 }
 
 /* Lets sinfo -R show that the node behind REQ, if it has proven its key, is refused for its version. */
-static void report_node_version(struct ctl *c, const struct ctl_req *req)
+static void report_node_version(struct ctl *c, struct ctl_req *req, struct mu_view body)
 {
-	struct ctl_req *report = req->who.is_node ? ctl_enroll_version_report(c, req->who.node) : NULL;
+	if (!req->who.is_node)
+		return;
+	const Mu__Request *request = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &req->arena);
+	struct ctl_req *report = ctl_enroll_version_report(c, req->who.node, request ? request->client : NULL);
 
 	if (report)
 		ctl_post(c, to_core, report);
+}
+
+/* A report that would change nothing is not passed on to the leader. */
+static void munge_report_to_core(struct ctl *c, void *arg)
+{
+	if (ctl_enroll_munge_report_applies(c, arg))
+		ctl_req_dispatch(c, arg);
+	else
+		ctl_req_fail(c, arg, MU_EPERM, NULL);
+}
+
+static bool take_munge_note(struct ctl *c, struct wire_call *call, const struct wire_peer *peer, struct mu_view bytes)
+{
+	char node[AUTH_NODE_MAX + 1];
+
+	if (!auth_discover_read_note(bytes, node))
+		return false;
+	struct ctl_req *report = ctl_enroll_munge_report(c, node, peer->address);
+
+	if (report)
+		ctl_post(c, munge_report_to_core, report);
+	reply_now(c, call, NULL, MU_EAUTH, NULL);
+	return true;
 }
 
 static void on_remote_admin_checked(struct ctl *c, struct ctl_req *req, const char *refusal)
@@ -292,7 +318,7 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	int code;
 
 	atomic_fetch_add(&c->n.requests, 1);
-	if (answer_key_request(c, call, bytes))
+	if (answer_key_request(c, call, bytes) || take_munge_note(c, call, peer, bytes))
 		return;
 	if (atomic_fetch_add(&c->requests, 1) >= CTL_REQUESTS_MAX) {
 		atomic_fetch_sub(&c->requests, 1);
@@ -309,10 +335,12 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	code = auth_join_is_request(bytes)
 		   ? auth_join_verify(&c->keys, bytes, peer, now_usec, &req->arena, &req->who, &body, &err)
 		   : auth_session_verify(&c->keys, bytes, peer, now_usec, ctl_node_key_get, c, &req->arena, &req->who, &body, &err);
-	if (!code && !peer->local && !req->who.encrypted && !atomic_load(&c->clear_text))
+	if (!code && !peer->local && !req->who.encrypted && !atomic_load(&c->clear_text)) {
+		report_node_version(c, req, body);
 		code = mu_fail(&err, MU_EAUTH,
 			       "This cluster refuses unencrypted requests; upgrade Muster on this host, or have the "
 			       "administrator set MusterAllowClearText=yes");
+	}
 	if (!code && atomic_load(&requires_binding) && is_unbound(req, peer))
 		code = mu_fail(&err, MU_EAUTH,
 			       "This cluster refuses requests that are not bound to their credential "
@@ -337,10 +365,10 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 	req->request = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &req->arena);
 	if (!req->request || req->request->ask_case == MU__REQUEST__ASK__NOT_SET) {
 		atomic_fetch_add(&c->n.refused_bad, 1);
-		report_node_version(c, req);
+		report_node_version(c, req, body);
 		ctl_req_fail(c, req, MU_EPROTO,
 			     "The controller cannot decode the request; check that the client and controller "
-			     "versions are compatible");
+			     "versions are compatible (the controller has muster " MU_VERSION ")");
 		return;
 	}
 	if (mu_required_check(&req->request->base, &err)) {

@@ -2,6 +2,7 @@
 #include "log/ctld/rpc/enroll.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/runtime/clock.h"
@@ -11,15 +12,16 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
+#include "proto/value/states.h"
 
-enum { LIMIT_SLOTS = 4096, LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000 };
+enum { LIMIT_SLOTS = 4096, LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000, VERSION_BYTES_MAX = 32 };
 
 /* Keys share slots, so memory and the total rate are bounded whatever arrives. */
 struct rate_limit {
 	_Atomic int64_t next_msec[LIMIT_SLOTS];
 };
 
-static struct rate_limit unauthenticated_lines, refusal_lines, refusal_events, version_reports;
+static struct rate_limit unauthenticated_lines, refusal_lines, refusal_events, version_reports, munge_reports;
 
 static bool rate_limit_allows(struct rate_limit *limit, const char *key, int64_t every_msec)
 {
@@ -45,6 +47,23 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 	reply.has_now_usec = true;
 	reply.now_usec = ctl_now_usec(c);
 	ctl_req_answer(c, req, &reply);
+}
+
+/* CLIENT is "muster-agent VERSION", or NULL if the agent's request could not be read. */
+static char *describe_version(const char *client, struct mu_arena *arena)
+{
+	const char *version = client ? strrchr(client, ' ') : NULL;
+
+	if (!version)
+		return "Wrong version: install the controllers' version, muster " MU_VERSION ", on the node";
+	version++;
+	int len =
+	    (int)MIN(strspn(version, "0123456789abcdefghijklmnopqrstuvwxyz.+-~"), (size_t)VERSION_BYTES_MAX);
+
+	return mu_arena_printf(arena,
+			       "Wrong version: the node has muster %.*s and the controllers have " MU_VERSION
+			       "; install their version on the node",
+			       len, version);
 }
 
 /* Each text starts with the cause, which fits a narrow column, and is the same on every retry. */
@@ -76,8 +95,14 @@ static char *describe(const struct ctl *c, struct ctl_req *req, Mu__NodeProblem 
 		return mu_arena_printf(&req->arena,
 				       "Wrong clock: it is more than %d s off; synchronize the node's clock",
 				       AUTH_WINDOW_SEC);
+	case MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY:
+		return mu_arena_printf(
+		    &req->arena,
+		    "Wrong MUNGE key, as reported from %s: copy /etc/munge/munge.key from a "
+		    "controller to the node and restart munge there",
+		    req->author->host ? req->author->host : "an unknown address");
 	default:
-		return "Wrong version: install the controllers' version, muster " MU_VERSION ", on the node";
+		return describe_version(req->request->client, &req->arena);
 	}
 }
 
@@ -120,6 +145,17 @@ static Mu__NodeEnrolled *new_enrollment(struct ctl_req *req)
 	return enrollment;
 }
 
+bool ctl_enroll_munge_report_applies(const struct ctl *c, const struct ctl_req *req)
+{
+	const char *name = req->request->enroll->node;
+	const Mu__NodeRow *node = sch_node(c->st, name);
+
+	/* A leader of an earlier version would read the report as one of a wrong version. */
+	if (!node || node->refusal || sch_level(c->st) < SCH_LEVEL_NEW_FIELDS)
+		return false;
+	return node->base_state == NODE_DOWN || !sch_node_key(c->st, name);
+}
+
 static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 {
 	const Mu__EnrollAsk *ask = req->request->enroll;
@@ -132,6 +168,9 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		ctl_req_fail(c, req, MU_EPERM, "A node can speak only for itself.");
 	else if (!sch_node(c->st, ask->node))
 		ctl_req_fail(c, req, MU_ENODENAME, NULL);
+	else if (ask->problem == MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY &&
+		 !ctl_enroll_munge_report_applies(c, req))
+		ctl_req_fail(c, req, MU_EPERM, NULL);
 	else if (ask->has_problem)
 		refuse_node(c, req, ask->problem);
 	else if (enrolled && memcmp(enrolled->public_key.data, ask->public_key.data, 32) == 0)
@@ -180,17 +219,17 @@ bool ctl_enroll_lead(struct ctl *c, struct ctl_req *req, Mu__Event *ret_event)
 	return ret_event->node_enrolled != NULL;
 }
 
-struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node)
+static struct ctl_req *new_report(struct ctl *c, const char *node, Mu__NodeProblem problem,
+				  const char *client)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__EnrollAsk ask = MU__ENROLL_ASK__INIT;
 
-	if (c->follow || !rate_limit_allows(&version_reports, node, RECORD_EVERY_MSEC))
-		return NULL;
 	ask.node = (char *)node;
 	ask.has_problem = true;
-	ask.problem = MU__NODE_PROBLEM__PROBLEM_VERSION;
+	ask.problem = problem;
+	request.client = (char *)client;
 	request.ask_case = MU__REQUEST__ASK_ENROLL;
 	request.enroll = &ask;
 	mu_pb_pack(&request.base, &bytes);
@@ -204,7 +243,28 @@ struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node)
 	    (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, req->raw.data, req->raw.len, &req->arena);
 	req->author = mu_arena_alloc(&req->arena, sizeof *req->author);
 	mu__author__init(req->author);
-	req->author->verifier = "node-key";
 	req->author->node = mu_arena_strdup(&req->arena, node);
+	return req;
+}
+
+struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client)
+{
+	if (c->follow || !rate_limit_allows(&version_reports, node, RECORD_EVERY_MSEC))
+		return NULL;
+	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_VERSION, client);
+
+	req->author->verifier = "node-key";
+	return req;
+}
+
+struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, const char *address)
+{
+	if (c->follow || !atomic_load(&c->founded) ||
+	    !rate_limit_allows(&munge_reports, node, RECORD_EVERY_MSEC))
+		return NULL;
+	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_MUNGE_KEY, NULL);
+
+	req->author->verifier = "none";
+	req->author->host = mu_arena_strdup(&req->arena, address);
 	return req;
 }

@@ -1,7 +1,8 @@
 /* log/ctld/rpc/enroll.h: agents that enroll themselves, and telling the administrator why one is refused.
  *
- * A refusal reaches the replicated log, and so sinfo -R, only from an authenticated request: root's, or one
- * signed with the node's enrolled key. It never marks a node whose agent is working. */
+ * A refusal reaches the replicated log, and so sinfo -R, from an authenticated request: root's, or one signed with
+ * the node's enrolled key. The exception is a wrong MUNGE key, with which a node can prove nothing. That report is
+ * taken only for a node that has no refusal yet and is down or not enrolled. No refusal marks a working node. */
 #ifndef LOG_CTLD_RPC_ENROLL_H
 #define LOG_CTLD_RPC_ENROLL_H
 
@@ -15,8 +16,15 @@ bool ctl_enroll_lead(struct ctl *c, struct ctl_req *req, Mu__Event *ret_event);
  * agent can recognize a clock error. Equal failures are logged once a minute. Any thread. */
 void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *err);
 
-/* Reports that NODE, which has proven its key, is refused for its version. Any thread.
- * Returns a request to dispatch, or NULL if that was reported within the last seconds. */
-struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node);
+/* Reports that NODE, which has proven its key, is refused for its version. CLIENT is Request.client as it sent it, or
+ * NULL. Any thread. Returns a request to dispatch, or NULL if that was reported within the last seconds. */
+struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client);
+
+/* Reports that a sender at ADDRESS claims to be NODE, with another MUNGE key. Any thread. Returns a request to
+ * dispatch, or NULL if that was reported within the last seconds. */
+struct ctl_req *ctl_enroll_munge_report(struct ctl *c, const char *node, const char *address);
+
+/* Whether the report REQ of ctl_enroll_munge_report may still be recorded. Core thread. */
+bool ctl_enroll_munge_report_applies(const struct ctl *c, const struct ctl_req *req);
 
 #endif
