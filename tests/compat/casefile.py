@@ -10,7 +10,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 USERS = {"alice": 2001, "bob": 2002, "carol": 2003, "dave": 2004}
 DIRECTIVES = ("nodes", "conf", "slurm-conf", "muster-conf", "file", "accounts", "mask", "shell", "ci", "timeout")
 RESULT_LINE = re.compile(r"(\d+)([>!?]) ?(.*)")
-REASON = re.compile(r"(harmful|better|harmless|24\.05) \w+: \S")
+REASON = re.compile(r"(harmful|visible|better|harmless|24\.05) \w+: \S")
 # The exit code of a command that did not finish.
 UNFINISHED = -1
 
@@ -173,7 +173,7 @@ def read_differences(name):
         if line.startswith("reason "):
             reason, results = " ".join(line.split()[1:]), None
             if not REASON.match(reason):
-                raise BadFile("%s: expected `reason harmful|better|harmless|24.05 COMMAND: SENTENCE`" % place)
+                raise BadFile("%s: expected `reason harmful|visible|better|harmless|24.05 COMMAND: SENTENCE`" % place)
             differences.append(Difference(place, reason))
         elif not differences:
             raise BadFile("%s: expected a line `reason ...` first" % place)
