@@ -7,10 +7,12 @@
 #include "sched/expected_start.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/describe.h"
+#include "sched/policy/factor.h"
 #include "sched/record/intern.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
 enum { STEPS_PER_EVENT = 500, STEPS_PER_CHANGE = 100, STEPS_PER_ROW = 500, STEPS_PER_SLICE = 1000000 };
+enum { STEPS_PER_ASSOCIATION = 20 }; /* when fair share is recalculated */
 
 struct simulation {
 	struct sch_state *st;
@@ -43,7 +45,10 @@ static bool apply(struct simulation *s, Mu__Event *event, char *node)
 static void tick(struct simulation *s)
 {
 	Mu__Event event = MU__EVENT__INIT;
+	int64_t priorities_usec = sch__priorities_due(s->st);
 
+	if (priorities_usec && priorities_usec <= s->now_usec)
+		s->steps_left -= (int64_t)s->st->accounts.tree_count * STEPS_PER_ASSOCIATION;
 	event.kind_case = MU__EVENT__KIND_TICK;
 	event.tick = &(Mu__Tick)MU__TICK__INIT;
 	s->steps_left -= (int64_t)s->st->jobs.count;
