@@ -30,15 +30,24 @@ int64_t cli_between_sec(int64_t from_usec, int64_t to_usec)
 	return to_usec > from_usec ? to_usec / 1000000 - from_usec / 1000000 : 0;
 }
 
+/* The accounting record of a job that has shrunk starts at that time, but counts the suspensions of the whole run. */
+static int64_t suspended_since_start_usec(const Mu__JobRow *j)
+{
+	bool starts_at_resize = j->resize_usec && j->start_usec >= j->resize_usec;
+
+	return starts_at_resize ? j->suspended_usec - j->resize_suspended_usec : j->suspended_usec;
+}
+
 int64_t cli_job_elapsed_sec(const Mu__JobRow *j, int64_t now_usec)
 {
+	int64_t suspended_usec = suspended_since_start_usec(j);
 	int64_t end = j->end_usec ? j->end_usec : j->state == JOB_SUSPENDED ? j->suspend_usec : now_usec;
 
-	if (!j->start_usec || j->state == JOB_PENDING || end < j->start_usec + j->suspended_usec)
+	if (!j->start_usec || j->state == JOB_PENDING || end < j->start_usec + suspended_usec)
 		return 0;
 	/* The time that it stood still is taken off the end: taken off the start, a part of a second more
 	 * there would let the whole go back by one. */
-	return cli_between_sec(j->start_usec, end - j->suspended_usec);
+	return cli_between_sec(j->start_usec, end - suspended_usec);
 }
 
 int64_t cli_job_suspended_sec(const Mu__JobRow *j, int64_t now_usec)
@@ -46,7 +55,7 @@ int64_t cli_job_suspended_sec(const Mu__JobRow *j, int64_t now_usec)
 	int64_t still =
 	    j->state == JOB_SUSPENDED && now_usec > j->suspend_usec ? now_usec - j->suspend_usec : 0;
 
-	return (j->suspended_usec + still) / 1000000;
+	return (suspended_since_start_usec(j) + still) / 1000000;
 }
 
 int64_t cli_job_end_planned(const Mu__JobRow *j, int64_t now_usec)

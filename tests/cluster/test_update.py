@@ -1,5 +1,6 @@
 """scontrol update: fields of jobs, nodes and partitions, and what is refused."""
 import re
+from datetime import datetime
 
 from harness import USER, check, equal, test, wait_until
 
@@ -188,6 +189,30 @@ def test_shrink(t):
         check(piece in text, "%r is not in %s", piece, text)
     rows = c.run("sacct", "-D", "-X", "-n", "-P", "-j", job, "-o", "State,NNodes,NodeList").ok().out.split()
     equal(sorted(rows), ["COMPLETED|2|n[1,3]", "RESIZING|3|n[1-3]"], "the records of the job")
+
+
+@test(build="plain")
+def test_shrink_after_suspension(t):
+    """Only the record in whose time a job was suspended counts that time."""
+    c = t.cluster(controllers=1, nodes=2, settings={"KillWait": "2"})
+    job = c.sbatch("-N2", "-t", "10", "-o", "/dev/null", "--wrap", "sleep 300")
+
+    def records(*fields):
+        lines = c.run("sacct", "-D", "-X", "-n", "-P", "-j", job, "-o", ",".join(("State",) + fields)).ok().out.splitlines()
+        return {line.split("|")[0].split()[0]: line.split("|")[1:] for line in lines}
+
+    wait_until("the suspension", 60, lambda: c.run("scontrol", "suspend", job).code == 0)
+    wait_until("two seconds of suspension", 60, lambda: records("Suspended")["SUSPENDED"][0] >= "00:00:02")
+    c.run("scontrol", "resume", job).ok()
+    c.run("scontrol", "update", "JobId=%s" % job, "NumNodes=1").ok()
+    wait_until("a second of running", 60, lambda: int(records("ElapsedRaw")["RUNNING"][0]) >= 1)
+    c.run("scancel", job).ok()
+    c.wait_ended(job)
+    rows = records("Suspended", "Start", "End", "ElapsedRaw")
+    suspended, start, end, elapsed = rows["CANCELLED"]
+    check(rows["RESIZING"][0] >= "00:00:02", "the first record has the suspension: %s", rows)
+    equal(suspended, "00:00:00", "the suspension of the second record")
+    equal(int(elapsed), (datetime.fromisoformat(end) - datetime.fromisoformat(start)).seconds, "its elapsed time")
 
 
 @test(prolog=False)
