@@ -78,6 +78,9 @@ static const uint8_t rules[] = {
     [PB_JobSpec_site_factor] = RUNS | PLAIN | OPERATOR,
     [PB_JobSpec_retries] = NEVER,
     [PB_JobSpec_time_left] = NEVER,
+    [PB_JobSpec_any_gpu_idle] = NEVER,
+    [PB_JobSpec_output_idle] = NEVER,
+    [PB_JobSpec_start_timeout] = NEVER,
 };
 
 static unsigned rule_of(uint32_t field)
@@ -123,6 +126,14 @@ static unsigned hint_rule(const Mu__JobSpec *spec)
 	return rules[PB_JobSpec_hint] | RUNS;
 }
 
+/* An update can clear a field by its number, also one that the release of the cluster's feature version lacks. */
+static bool is_known_field(const struct sch_state *st, uint32_t field)
+{
+	if (field >= SCH_LEVEL_5_FIELD)
+		return sch__since(st, SCH_LEVEL_NEW_FIELDS);
+	return field < SCH_SPEC_LEVEL_4_FIELD || sch__since(st, SCH_LEVEL_REQUESTS);
+}
+
 static int check_fields(const struct sch_ev *ev, const struct sch_job *j, struct change *c, bool *ret_plain,
 			struct mu_err *err)
 {
@@ -130,7 +141,7 @@ static int check_fields(const struct sch_ev *ev, const struct sch_job *j, struct
 	*ret_plain = true;
 	for (unsigned i = 0; i < d->n_fields; i++) {
 		const ProtobufCFieldDescriptor *f = &d->fields[i];
-		if (!changes(c, f) || (f->id >= SCH_SPEC_LEVEL_4_FIELD && !sch__since(ev->st, SCH_LEVEL_REQUESTS)))
+		if (!changes(c, f) || !is_known_field(ev->st, f->id))
 			continue;
 		unsigned rule = f->id == PB_JobSpec_hint ? hint_rule(&c->spec) : rule_of(f->id);
 		if (rule & NEVER)
