@@ -164,10 +164,14 @@ static enum sch_end_cause charge_job_or_node(struct sch_ev *ev, struct sch_job *
 static enum sch_end_cause charge_node(struct sch_ev *ev, struct sch_job *j, struct sch_node *n,
 				      const Mu__AttemptEnded *report, uint32_t failure)
 {
-	bool confirmed = sch__launches_elsewhere(ev, j, n, report, 0), returned = has_returned(j, n);
+	bool confirmed =
+	    j->launch_failures < DOUBTFUL_LAUNCHES_MAX && sch__launches_elsewhere(ev, j, n, report, 0);
+	bool returned = has_returned(j, n);
+	/* A task that is at fault itself would otherwise drain one node after another, beyond the user's limit. */
+	bool is_proven = confirmed && !j->launch_failures;
 
 	sch__extend_failure_series(ev, n, j->who->uid);
-	enum sch_drain_result result = sch__drain_for_launch(ev, n, j, confirmed, failure, report);
+	enum sch_drain_result result = sch__drain_for_launch(ev, n, j, is_proven, failure, report);
 
 	/* At the cluster's limit so many nodes fail that the site is at fault. */
 	if (confirmed ? returned : result != SCH_DRAIN_LIMIT)
