@@ -273,7 +273,7 @@ void sch__step_blamed_node(struct sch_ev *ev, struct sch_job *j, const char *nam
 
 	if (!a || sch__is_left(j, a) || j->end_state == JOB_NODE_FAIL)
 		return;
-	sch__loss_revise_end(ev, j, a);
+	sch__loss_revise_end_as(ev, j, a, SCH_END_STEP_START);
 	if (j->end_state != JOB_NODE_FAIL)
 		return;
 	if (sch__failed_job_runs_elsewhere(ev, n, &j->who->uid)) {
@@ -297,7 +297,7 @@ void sch__step_start_failed(struct sch_ev *ev, struct sch_job *j, const struct s
 		return;
 	if (j->run->system_requeues < DOUBTFUL_RUNS_MAX &&
 	    sch__step_starts_elsewhere(ev, j, a->node, report)) {
-		sch__loss_revise_end(ev, j, a);
+		sch__loss_revise_end_as(ev, j, a, SCH_END_STEP_START);
 		if (j->end_state == JOB_NODE_FAIL)
 			count_failure(ev, j, a->node, mu_failure_text(report->failure));
 	} else if (j->end_state == JOB_FAILED) {

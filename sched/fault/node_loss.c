@@ -97,6 +97,12 @@ static bool is_cleared(const struct sch_job *j, const struct sch_alloc *a)
 
 void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a)
 {
+	sch__loss_revise_end_as(ev, j, a, SCH_END_NODE_LOST);
+}
+
+void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
+			     enum sch_end_cause cause)
+{
 	struct sch_state *st = ev->st;
 
 	if (is_cleared(j, a) || !is_provisional(st, j))
@@ -104,7 +110,7 @@ void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch
 	if (j->end_state == JOB_COMPLETED &&
 	    (sch__spec_open(j->spec, ev->arena)->no_kill || !last_step_failed(st, j, a->name->text)))
 		return;
-	struct sch_run_end end = sch__end_decide(st, j, SCH_END_NODE_LOST);
+	struct sch_run_end end = sch__end_decide(st, j, cause);
 
 	/* A component that was cancelled alone has ended for good, and the others cannot start without it. */
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {

@@ -6,6 +6,7 @@
 #ifndef SCHED_FAULT_NODE_LOSS_H
 #define SCHED_FAULT_NODE_LOSS_H
 
+#include "sched/fault/run_end.h"
 #include "sched/record/state.h"
 
 /* Whether REPORT says that the node, and not the job, ended tasks or could not start them. */
@@ -16,6 +17,9 @@ void sch__loss_record(struct sch_ev *ev, struct sch_job *j, const struct sch_nod
 
 /* The node of A has failed. If that explains the provisional end of J, all its components end as NODE_FAIL. */
 void sch__loss_revise_end(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a);
+/* The same for another CAUSE whose state is NODE_FAIL. */
+void sch__loss_revise_end_as(struct sch_ev *ev, struct sch_job *j, const struct sch_alloc *a,
+			     enum sch_end_cause cause);
 
 /* Whether a node of any component of J can still change how it ends. */
 bool sch__loss_possible(const struct sch_state *st, const struct sch_job *j);

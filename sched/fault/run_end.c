@@ -53,6 +53,7 @@ struct sch_run_end sch__run_end(enum sch_end_cause cause, const struct sch_end_f
 	const struct row *row = &rows[cause];
 	bool requeue = requeues(row->rule, facts);
 	bool hold_waived = row->hold == SCH_HOLD_PROLOG && !facts->prolog_holds;
+	bool blames_node = row->blame == MU_BLAME_NODE; /* Only then may the job pass the queue. */
 
 	return (struct sch_run_end){
 	    .cause = cause,
@@ -61,7 +62,7 @@ struct sch_run_end sch__run_end(enum sch_end_cause cause, const struct sch_end_f
 	    .blame = row->blame,
 	    .delay = row->delay,
 	    .hold = hold_waived ? SCH_HOLD_NONE : row->hold,
-	    .goes_first = row->blame == MU_BLAME_NODE && row->delay == SCH_DELAY_BACKOFF,
-	    .expedited = row->requeued_state == JOB_NODE_FAIL && facts->resumes,
+	    .goes_first = blames_node && row->delay == SCH_DELAY_BACKOFF,
+	    .expedited = blames_node && row->requeued_state == JOB_NODE_FAIL && facts->resumes,
 	};
 }
