@@ -113,7 +113,9 @@ static void remove_open_mark(const struct shep_step *s, bool *marked)
 static int open_as_task(struct shep_step *s, const char *what, const char *path, int flags,
 			bool make_parents, int *ret_fd, struct mu_err *err)
 {
-	bool marked = s->order->step == MU_STEP_BATCH && exe_open_mark_set(s->dir);
+	/* After a plugin's failure the output is opened again, when the script may have run already. */
+	bool is_unstarted_script = s->order->step == MU_STEP_BATCH && !s->tasks_released;
+	bool marked = is_unstarted_script && exe_open_mark_set(s->dir);
 	int fd = find_as_user(s, path);
 	bool allowed = fd < 0 || shep_device_allowed(s, fd, flags);
 	struct stat st;
@@ -287,7 +289,8 @@ void shep_open_batch_output(struct shep_step *s)
 {
 	struct task_files f = {-1, -1, -1, ""};
 	/* It takes the blame for a failure. */
-	struct shep_step scratch = {.order = s->order, .task = s->task, .host = s->host, .dir = s->dir};
+	struct shep_step scratch = {
+	    .order = s->order, .task = s->task, .host = s->host, .dir = s->dir, .tasks_released = s->tasks_released};
 	struct mu_err err = {0};
 	if (s->order->step == MU_STEP_BATCH && s->say_fd < 0 && open_files(&scratch, s->task, &f, &err) == 0) {
 		s->say_fd = fcntl(f.err, F_DUPFD_CLOEXEC, 6);
