@@ -174,11 +174,35 @@ static bool same_job(const struct cli_job_id *id, const Mu__JobRow *j)
 	       (j->het_job && id->job == j->het_job);
 }
 
+static size_t later_plans(const Mu__JobRow *j)
+{
+	return j->plan_detail ? j->plan_detail->n_later : 0;
+}
+
+/* Gives COPY the plan of the task that has AHEAD other tasks of J before it. Only the first tasks have one. */
+static void take_plan(Mu__JobRow *copy, const Mu__JobRow *j, size_t ahead)
+{
+	static const Mu__TaskPlan none = MU__TASK_PLAN__INIT;
+
+	if (!ahead)
+		return;
+	const Mu__TaskPlan *plan = ahead <= later_plans(j) ? j->plan_detail->later[ahead - 1] : &none;
+
+	copy->plan_start_usec = plan->start_usec;
+	copy->plan_nodes = plan->nodes;
+	copy->plan_detail = NULL;
+}
+
 static Mu__JobRow *narrowed(struct mu_arena *arena, Mu__JobRow *j, const struct mu_tasks *tasks,
-			    const struct mu_runs *picked)
+			    const struct mu_runs *runs, const struct mu_runs *picked)
 {
 	Mu__JobRow *copy = mu_arena_dup(arena, j, sizeof *j);
+	uint32_t first = mu_runs_next(picked, 0);
+	size_t ahead = 0;
 
+	for (uint32_t n = mu_runs_next(runs, 0); n < first && ahead <= later_plans(j); n = mu_runs_next(runs, n + 1))
+		ahead++;
+	take_plan(copy, j, ahead);
 	if (picked->total == 1) {
 		copy->has_array_task = 1;
 		copy->array_task = mu_tasks_index(tasks, mu_runs_next(picked, 0));
@@ -207,7 +231,7 @@ Mu__JobRow *cli_job_named(struct mu_arena *arena, Mu__JobRow *j, const struct cl
 			found = j;
 	}
 	if (many && picked.total)
-		found = picked.total == runs.total ? j : narrowed(arena, j, &tasks, &picked);
+		found = picked.total == runs.total ? j : narrowed(arena, j, &tasks, &runs, &picked);
 	mu_runs_free(&picked);
 	mu_runs_free(&runs);
 	mu_tasks_free(&tasks);
@@ -235,8 +259,9 @@ void cli_job_each(const Mu__JobRow *j, void (*give)(void *arg, const Mu__JobRow 
 	}
 	copy.has_array_task = 1;
 	copy.n_array_run = 0;
-	for (uint32_t n = mu_runs_next(&runs, 0); n != UINT32_MAX; n = mu_runs_next(&runs, n + 1)) {
+	for (uint32_t n = mu_runs_next(&runs, 0), ahead = 0; n != UINT32_MAX; n = mu_runs_next(&runs, n + 1)) {
 		copy.array_task = mu_tasks_index(&tasks, n);
+		take_plan(&copy, j, ahead++);
 		give(arg, &copy);
 	}
 	mu_runs_free(&runs);

@@ -22,7 +22,7 @@
 #define JOB_READS_REASON "reason reason_detail exit_signal"
 #define JOB_READS_SHARING \
 	"alloc spec.exclusive spec.exclusive_user spec.exclusive_topo spec.oversubscribe spec.hint"
-#define JOB_READS_START "start_usec plan_start_usec eligible_usec"
+#define JOB_READS_START "start_usec plan_start_usec plan_detail eligible_usec"
 #define JOB_READS_STATE "errands resume_phase special_exit stopped"
 
 static inline int64_t job_nonzero(int64_t number)
