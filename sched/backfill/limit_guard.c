@@ -278,6 +278,23 @@ int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q
 	return open < INT64_MAX ? open : 0;
 }
 
+int64_t sch__limits_open(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)
+{
+	uint64_t steps = 0;
+	struct holders holders = {st, NULL, &steps};
+	struct limits limits;
+
+	if (!st->accounts.policy.limits)
+		return 0;
+	read_limits(st, job, part, NULL, &limits);
+	if (!limits.count)
+		return 0;
+	uint32_t reason = sch__limit_start(st, job, part, &limits.demand, job->time_limit_sec, NULL);
+	int64_t open = reason ? limits_open(&holders, &limits, reason, INT64_MAX) : 0;
+
+	return open < INT64_MAX ? open : 0;
+}
+
 /* Jobs that need the same amounts of the same limits are delayed by the same starts, so the first stands for all. */
 static bool is_first_of_its_size(struct sch_cycle *c, const struct limits *limits, uint64_t kind)
 {

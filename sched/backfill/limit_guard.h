@@ -34,6 +34,9 @@ bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *jo
 /* Whether JOB, which waits for the limit REASON, is protected even without a plan. */
 bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
 				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
+/* When running jobs will have released enough of the limits that now keep JOB from starting. 0 if there is no such
+ * limit, or if the end of running jobs does not help. JOB need not be queued. */
+int64_t sch__limits_open(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part);
 
 /* TAKER starts. It is copied, with its demand. */
 void sch__limit_guard_take(struct sch_cycle *c, const struct sch_limit_taker *taker);

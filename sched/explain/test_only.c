@@ -3,6 +3,7 @@
 #include "sched/select/timeline.h"
 
 #include "proto/value/hostlist.h"
+#include "sched/backfill/limit_guard.h"
 #include "sched/backfill/request.h"
 #include "sched/backfill/responsive_plans.h"
 #include "sched/job/depend.h"
@@ -133,9 +134,9 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 	sch__line_init(&line, &rooms, arena, &steps);
 	sch__mark_firm_plans(&line);
 	int64_t least_sec = spec->time_min_sec > 0 ? spec->time_min_sec : spec->time_limit_sec;
-	int64_t from = opens(st, in, spec->begin_usec > ready ? spec->begin_usec : ready,
-			     spec->has_time_limit_sec && !sch__resv_cuts_short(st, spec->reservation, spec->time_min_sec)
-				 ? sch__length(least_sec) : 0);
+	bool must_fit = spec->has_time_limit_sec && !sch__resv_cuts_short(st, spec->reservation, spec->time_min_sec);
+	int64_t least_usec = must_fit ? sch__length(least_sec) : 0;
+	int64_t from = opens(st, in, spec->begin_usec > ready ? spec->begin_usec : ready, least_usec);
 	if (!from)
 		return mu_fail(err, MU_ERESERVATION, "%s: the reservation ends before the job would finish",
 			       mu_strerror(MU_ERESERVATION));
@@ -150,7 +151,11 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 			continue;
 		}
 		int64_t length = sch__length(sch__part_limit(want.part[i], spec));
-		struct sch_start_range range = {from, INT64_MAX, sch__resv_length(st, in, from, length)};
+		int64_t limits_open = sch__limits_open(st, &imagined.job, want.part[i]);
+		int64_t first = limits_open > from ? opens(st, in, limits_open, least_usec) : from;
+		if (!first)
+			continue;
+		struct sch_start_range range = {first, INT64_MAX, sch__resv_length(st, in, first, length)};
 		ask_part(&line, &imagined.job, want.part[i], in, &range, pick, &a);
 		if (!a.count || (best.count && a.start_usec >= best.start_usec))
 			continue;
