@@ -256,6 +256,9 @@ int sch__evolve_errand_done(struct sch_ev *ev)
 		prolog_ended(ev, j, e);
 	else if (e->errand == MU__ERRAND__ERRAND_EPILOG)
 		sch__job_over(ev, j);
+	/* A task that is requeued with a delay lets the next one start, and nothing else says so. */
+	if (e->errand == MU__ERRAND__ERRAND_EPILOG && j->array && sch__since(ev->st, SCH_LEVEL_END_CAUSE))
+		sch__wake(ev->st);
 	return 0;
 }
 
