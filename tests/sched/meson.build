@@ -4,11 +4,12 @@ site_checks = files(
   '../site/checks/check.c',
   '../site/checks/activity.c',
   '../site/checks/cost.c',
+  '../site/checks/faults.c',
   '../site/checks/invariants.c',
   '../site/checks/jobs.c',
   '../site/checks/reload.c',
 )
-scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
+scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
 test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched', timeout: 90)
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)

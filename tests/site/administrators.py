@@ -60,10 +60,19 @@ def reconfigure(site):
     yield "try reconfigure"
 
 
+LAUNCH_FAILURES = ["PROLOG", "SPOOL", "CONFINEMENT", "SYSTEM", "PLUGIN_LOAD", "PLUGIN", "PAM", "TASK_START", "FETCH",
+                   "USER_LOOKUP", "SITE_TIMEOUT", "PORT"]
+
+
 def node_fault(site):
     """A crash, a lost link, or a node on which launches fail. An administrator resumes what has not returned."""
     nodes, seconds = site.node_range(site.rng.choice([1, 1, 4])), site.between(600, DAY)
-    yield f"outage {nodes} {seconds} " + site.rng.choice(["reboot", "reboot", "", "failure=PROLOG", "failure=SPOOL"])
+    kind = site.rng.choice(["reboot", "reboot", "", "failure=", "failure="])
+    if kind == "failure=":
+        kind += LAUNCH_FAILURES[seconds % len(LAUNCH_FAILURES)]
+    if seconds % 7 == 0:  # One user's jobs fail on all nodes meanwhile.
+        yield f"outage jobs {seconds} of={list(site.account_of)[seconds % 3 % len(site.account_of)]}"
+    yield f"outage {nodes} {seconds} {kind}"
     site.later(seconds + HOUR, f"try node {nodes} resume")
 
 

@@ -36,6 +36,8 @@ def generate(seed, program, days=None, checks=("all",)):
     activities = {**users.ACTIVITIES, **administrators.ACTIVITIES}
     if idle_users >= 1000:
         activities[administrators.change_class] *= 4
+    if "faults" in checks:
+        activities[administrators.node_fault] *= 10
     if not reconfigures:
         del activities[administrators.reconfigure]
     # With a generator of its own, a new field of an event leaves the other lines as they are.

@@ -7,7 +7,7 @@
 
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
-#include "tests/sched/runner/failure_words.h"
+#include "tests/sched/runner/faults.h"
 #include "tests/sched/runner/labels.h"
 #include "tests/site/checks/check.h"
 
@@ -29,7 +29,7 @@ struct agent {
 	/* Its present outage: it is silent, or with a failure it fails every launch. */
 	int64_t outage_end_usec;
 	bool reboots;
-	char *failure; /* "failure=NAME" */
+	bool fails;
 };
 
 struct held_run {
@@ -42,6 +42,7 @@ struct agents {
 	const char **names; /* room for the nodes of one job */
 	int64_t heartbeat_usec;
 	uint32_t ticks_in_a_row;
+	struct faults faults;
 	bool to_limits;
 };
 
@@ -116,8 +117,15 @@ bool agents_have_outage(const struct story *s)
 	return false;
 }
 
+struct faults *agents_faults(struct story *s)
+{
+	return &agents_of(s)->faults;
+}
+
 void agents_close(struct story *s)
 {
+	if (s->agents)
+		faults_close(&s->agents->faults);
 	for (uint32_t i = 0; s->agents && i < s->agents->count; i++)
 		mu_buf_free(&s->agents->agent[i].held);
 }
@@ -126,7 +134,7 @@ void agents_close(struct story *s)
 
 static bool is_silent(const struct agent *agent)
 {
-	return agent->outage_end_usec && !agent->failure;
+	return agent->outage_end_usec && !agent->fails;
 }
 
 static bool holds(const struct agent *agent, const Mu__AttemptOrder *order)
@@ -202,32 +210,49 @@ static int64_t end_of_run(const struct story *s, const Mu__AttemptOrder *order)
 static Mu__Event *end_report(struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
 {
 	bool ordered = order->phase == MU__PHASE__PHASE_END;
-	bool fails = !ordered && agent->failure && !holds(agent, order);
+	Mu__AttemptEnded failed = MU__ATTEMPT_ENDED__INIT;
+	bool fails = !ordered && !holds(agent, order) && faults_launch(s, agent->name, order, &failed);
 
 	if (!ordered && !fails && end_of_run(s, order) > s->h.now_usec)
 		return NULL;
 	Mu__Event *event = agent_event(s, agent, MU__EVENT__KIND_ATTEMPT_ENDED);
-	Mu__AttemptEnded *report = event->attempt_ended = NEW(s, Mu__AttemptEnded, mu__attempt_ended__init);
+	Mu__AttemptEnded *report = event->attempt_ended = mu_arena_dup(&s->arena, &failed, sizeof failed);
 
 	report->node = (char *)agent->name;
 	SET(report, job, order->job);
 	SET(report, attempt, order->attempt);
 	SET(report, batch, order->batch_host);
 	SET(report, released, true);
-	if (order->batch_host && !fails)
+	if (fails)
+		return event;
+	if (order->batch_host)
 		SET(report, span_usec, s->h.now_usec - order->start_usec);
 	if (ordered) {
 		SET(report, cause, order->end_cause);
 		SET(report, exit_signal, order->batch_host ? 15 : 0);
-	} else if (fails) {
-		SET(report, cause, END_LAUNCH_FAILED);
-		story_failure((char *[]){agent->failure, NULL}, report);
 	} else if (exceeds_limit(s, order)) {
 		SET(report, cause, END_TIME_LIMIT);
 		SET(report, exit_signal, 15);
 	} else {
 		SET(report, exit_code, script_of(s, order).exit_code);
 	}
+	return event;
+}
+
+static Mu__Event *start_report(struct story *s, const struct agent *agent, const Mu__AttemptOrder *order)
+{
+	Mu__Event *event = agent_event(s, agent, MU__EVENT__KIND_STEPS_REPORTED);
+	Mu__StepsReported *report = event->steps_reported =
+	    NEW(s, Mu__StepsReported, mu__steps_reported__init);
+	Mu__StepRow *step = NEW(s, Mu__StepRow, mu__step_row__init);
+
+	SET(step, step, MU_STEP_BATCH);
+	SET(step, state, JOB_RUNNING);
+	SET(step, start_usec, order->start_usec);
+	SET(report, job, order->job);
+	SET(report, attempt, order->attempt);
+	report->step = mu_arena_dup(&s->arena, &step, sizeof(Mu__StepRow *));
+	report->n_step = 1;
 	return event;
 }
 
@@ -270,6 +295,8 @@ static bool follow_orders(struct story *s, struct agent *agent)
 		} else {
 			agent->next_end_usec = MIN(agent->next_end_usec, end_of_run(s, order));
 			mu_buf_add(&held, &run, sizeof run);
+			if (faults_want_start_report(s, order))
+				reports[count++] = start_report(s, agent, order);
 		}
 	}
 	for (size_t i = 0; i < orders->n_errand; i++)
@@ -288,7 +315,7 @@ static bool end_outage(struct story *s, struct agent *agent)
 
 	agent->outage_end_usec = 0;
 	agent->reboots = false;
-	agent->failure = NULL;
+	agent->fails = false;
 	agent->stale = true;
 	if (!reboots)
 		return true;
@@ -417,6 +444,11 @@ bool act_outage(struct story *s, char **word)
 	char **names;
 	size_t count;
 
+	if (word[0] && word[1] && story_value(word, "of")) {
+		faults_break_user(s, story_value(word, "of"),
+				  s->h.now_usec + strtoll(word[1], NULL, 10) * SECOND);
+		return true;
+	}
 	if (!word[0] || !word[1] || mu_hostlist_expand(word[0], s->nodes, &s->arena, &names, &count, NULL))
 		return wrong(s, "outage needs nodes and a number of seconds");
 	for (size_t i = 0; i < count; i++) {
@@ -426,8 +458,8 @@ bool act_outage(struct story *s, char **word)
 			return wrong(s, "no node %s", names[i]);
 		agent->outage_end_usec = s->h.now_usec + strtoll(word[1], NULL, 10) * SECOND;
 		agent->reboots = agent->reboots || (word[2] && strcmp(word[2], "reboot") == 0);
-		agent->failure =
-		    failure && !agent->reboots ? mu_arena_printf(&s->arena, "failure=%s", failure) : NULL;
+		agent->fails = failure && !agent->reboots;
+		faults_break_node(s, agent->name, agent->fails ? failure : NULL, agent->outage_end_usec);
 	}
 	return true;
 }

@@ -12,6 +12,7 @@ void agents_note_changes(struct story *s);
 /* From now on, every script succeeds just as it reaches its time limit. */
 void agents_run_to_limits(struct story *s);
 bool agents_have_outage(const struct story *s);
+struct faults *agents_faults(struct story *s); /* see faults.h */
 void agents_close(struct story *s);
 
 #endif
