@@ -120,7 +120,7 @@ static bool has_any_node(const struct sch_plan *plan, const struct mu_bits *node
 	return false;
 }
 
-/* Whether CLAIM has room at its time where it is, or else with some of the FREED nodes, to which it then moves. */
+/* Whether CLAIM has room at its time where it is, or else on available and FREED nodes, to which it then moves. */
 static bool keeps_room(struct sch_cycle *c, struct sch_plan *claim, const struct sch_request *request,
 		       const struct mu_bits *freed)
 {
@@ -131,6 +131,7 @@ static bool keeps_room(struct sch_cycle *c, struct sch_plan *claim, const struct
 	view.own = SCH_OWN_CLAIMS;
 	view.except = claim;
 	mu_bits_copy(&nodes, freed);
+	mu_bits_or(&nodes, &c->available);
 	for (uint32_t i = 0; i < claim->count; i++)
 		mu_bits_set(&nodes, claim->pick[i].node->rank);
 	mu_bits_and(&nodes, &request->nodes);
@@ -169,19 +170,30 @@ static bool claims_keep_room(struct sch_cycle *c, const struct sch_job *job, con
 	return true;
 }
 
+/* How many jobs have a claim on NODES that finds no room. */
+static uint32_t count_displaced(struct sch_cycle *c, const struct mu_bits *nodes, const struct mu_bits *freed)
+{
+	uint32_t displaced = 0;
+
+	for (size_t i = 0; i < c->replanned.count; i++)
+		if (!claims_keep_room(c, c->replanned.v[i], nodes, freed))
+			displaced++;
+	c->steps += c->replanned.count / ITEMS_PER_STEP;
+	return displaced;
+}
+
 static bool may_stay(struct sch_cycle *c, const struct sch_victim *v, const struct mu_bits *freed)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	bool stays = true;
 
 	sch__victim_nodes(v, &nodes);
 	set_end(c, v, true);
-	for (size_t i = 0; stays && i < c->replanned.count; i++)
-		stays = claims_keep_room(c, c->replanned.v[i], &nodes, freed);
-	c->steps += c->replanned.count / ITEMS_PER_STEP;
-	if (!stays)
-		set_end(c, v, false);
-	return stays;
+	/* A claim that cannot move may have room once the others have moved. */
+	for (int round = 0; round < 2; round++)
+		if (!count_displaced(c, &nodes, freed))
+			return true;
+	set_end(c, v, false);
+	return false;
 }
 
 static void remove_item(struct sch_list *list, const void *item)

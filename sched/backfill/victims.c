@@ -446,7 +446,7 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 	sch__leaving_lift(c, true);
 	find_nodes(&s);
 	uint32_t useful = mark_useful(&s);
-	bool found = leaving_jobs_suffice(&s) || (useful && search_among(&s, useful));
+	bool found = useful && (leaving_jobs_suffice(&s) || search_among(&s, useful));
 
 	if (found) {
 		*ret = (struct sch_victims){s.best.v, s.best.count, s.nodes, s.gone_usec};
