@@ -121,7 +121,6 @@ static bool stands(struct sch_cycle *c, const struct sch_request *request, const
 	struct sch_search search = {.need = &request->need, .nodes = &request->nodes, .view = &view};
 
 	view.except = plan;
-	view.own = SCH_OWN_ALL;
 	/* Where the preempted jobs are slow, a claim comes late: then the other plans move, not this one. */
 	if (plan->claim) {
 		view.plans = SCH_SEE_CLAIMS;
@@ -205,7 +204,7 @@ static void drop(struct planning *p, struct sch_plan *plan)
 static bool disturbs(struct planning *p, const struct sch_plan *plan)
 {
 	struct sch_view everything = {
-	    .group = p->view.group, .resv = p->view.resv, .licenses = p->view.licenses};
+	    .group = p->view.group, .own = SCH_OWN_ALL, .resv = p->view.resv, .licenses = p->view.licenses};
 
 	if (p->q->pool->plans == p->q->pool->plans_ahead)
 		return false;
@@ -215,8 +214,8 @@ static bool disturbs(struct planning *p, const struct sch_plan *plan)
 /* Plans a task on the first COUNT nodes of c->pick. */
 static void add(struct planning *p, int64_t start_usec, uint32_t count)
 {
-	struct sch_plan_draft draft = {p->job,	       &p->request->need, start_usec,
-				       p->length_usec, p->c->pick,	  .count = count};
+	struct sch_plan_draft draft = {p->job,	   &p->request->need, start_usec,     p->length_usec,
+				       p->c->pick, .count = count,    .is_kept = true};
 	struct sch_plan *plan = sch__line_plan(p->c->line, &draft);
 
 	keep(p, plan);
@@ -358,10 +357,33 @@ static void extend(struct planning *p, uint32_t wanted)
 	}
 }
 
+static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+				   const struct sch_request *request, const struct sch_resv *resv)
+{
+	static const struct sch_scope in_order;
+	struct planning p = {.c = c,
+			     .q = q,
+			     .job = job,
+			     .request = request,
+			     .view = sch__cycle_view(c, &in_order, job, q->part, resv),
+			     .length_usec = sch__length(sch__job_limit_in(job, q->part))};
+
+	p.view.own = SCH_OWN_ALL;
+	sch__cycle_line(c);
+	return p;
+}
+
+static void finish(const struct planning *p)
+{
+	if (p->changed)
+		sch__plans_changed(p->c, p->job);
+	if (p->kept)
+		sch__quota_passed(p->c, p->q, p->job, p->kept);
+}
+
 void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec)
 {
-	static const struct sch_scope in_order;
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_here = plans.part == q->part;
 
@@ -372,27 +394,41 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	}
 	if (!is_here && (plans.claims || !sch__may_add_plan(c, q, job, &request->nodes)))
 		return;
-	struct planning p = {.c = c,
-			     .q = q,
-			     .job = job,
-			     .request = request,
-			     .view = sch__cycle_view(c, &in_order, job, q->part, resv),
-			     .length_usec = sch__length(sch__job_limit_in(job, q->part))};
+	struct planning p = planning_of(c, q, job, request, resv);
 	uint32_t wanted = from_usec ? 1 : sch__plans_wanted(c, job);
 
 	p.from_usec = from_usec;
-	p.view.own = SCH_OWN_ALL;
-	sch__cycle_line(c);
 	if (is_here)
 		revise(&p, plans.count, wanted);
 	else if (plans.count)
 		take_over(&p, &plans);
 	if (p.kept || !plans.count)
 		extend(&p, wanted);
-	if (p.changed)
-		sch__plans_changed(c, job);
-	if (p.kept)
-		sch__quota_passed(c, q, job, p.kept);
+	finish(&p);
+}
+
+void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			    const struct sch_request *request, const struct sch_resv *resv)
+{
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
+
+	if (plans.part != q->part)
+		return;
+	struct planning p = planning_of(c, q, job, request, resv);
+	uint32_t wanted = sch__plans_wanted(c, job);
+
+	sch__quota_count(c, q, job, -(int)plans.count);
+	for (struct sch_plan **next = list_plans(c, job, plans.count); *next; next++) {
+		struct sch_plan *plan = *next;
+		bool is_future = plan->start_usec > c->now_usec + 1;
+
+		if (is_future && p.kept < wanted && sch__may_keep_plan(c, q, job, plan->firm_key != 0) &&
+		    may_stay(&p, &p.view, plan))
+			keep(&p, plan);
+		else
+			drop(&p, plan);
+	}
+	finish(&p);
 }
 
 void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used)

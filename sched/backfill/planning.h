@@ -12,6 +12,9 @@
  * limit lets one task start from then on, and none before. */
 void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec);
+/* For a head of Q that has nodes now, but may not take them: keeps those of its plans that stand and are not due. */
+void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			    const struct sch_request *request, const struct sch_resv *resv);
 /* Counts the plans of the head of Q as ahead without looking at them. */
 void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 /* Drops the plans of all components of JOB if they are in Q. */

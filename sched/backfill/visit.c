@@ -97,17 +97,48 @@ static void note_failed_preemption(const struct visit *v)
 	notes->no_victims_priority = v->p.job->priority;
 }
 
-/* The tasks that have claims will count under the limits, too. */
-static void count_claims(struct visit *v, uint32_t claims, int sign)
+static void count_claims_of(struct sch_cycle *c, const struct sch_job *job, int sign)
 {
+	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	struct sch_demand demand;
 
-	if (!claims || !v->c->st->accounts.policy.limits)
+	if (!plans.claims || !c->st->accounts.policy.limits)
 		return;
-	sch__demand_waiting(v->c->st, v->p.job, v->q->part, &demand);
-	for (uint32_t i = 0; i < claims; i++)
-		sch__limit_note(v->c->st, v->p.job, v->q->part, &demand, v->p.job->time_limit_sec, sign,
-				&v->c->extra);
+	sch__demand_waiting(c->st, job, plans.part, &demand);
+	for (uint32_t i = 0; i < plans.claims; i++, c->steps++)
+		sch__limit_note(c->st, job, plans.part, &demand, job->time_limit_sec, sign, &c->extra);
+}
+
+static void count_claims(struct sch_cycle *c, int sign)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
+		if (job->plan_claim && !mu_map_get_u64(&c->is_replanned, job->id))
+			count_claims_of(c, job, sign);
+	for (size_t i = 0; i < c->replanned.count; i++)
+		count_claims_of(c, c->replanned.v[i], sign);
+}
+
+/* The jobs and tasks that have claims will count under the limits, too. */
+static bool is_allowed_beside_claims(struct visit *v)
+{
+	struct sch_cycle *c = v->c;
+	const struct sch_job *job = v->p.job;
+
+	/* The limit guard adds the needs of the jobs ahead itself. */
+	count_claims_of(c, job, 1);
+	bool allowed = sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_FITS;
+
+	count_claims_of(c, job, -1);
+	if (!allowed || !c->claims || !c->st->accounts.policy.limits)
+		return allowed;
+	count_claims(c, 1);
+	allowed = !sch__limit_start(c->st, job, v->q->part, &v->p.demand, job->time_limit_sec, &c->extra);
+	count_claims(c, -1);
+	return allowed;
 }
 
 enum preemption { NO_PREEMPTION, STARTED, CLAIMED };
@@ -125,10 +156,8 @@ static enum preemption preempt_once(struct visit *v, uint32_t claims)
 			note_failed_preemption(v);
 		return NO_PREEMPTION;
 	}
-	count_claims(v, claims, 1);
-	bool allowed = sch__place_on_picks(c, v->scope, &v->p, v->picks) == SCH_FITS;
+	bool allowed = is_allowed_beside_claims(v);
 
-	count_claims(v, claims, -1);
 	/* Only the first partition claims for a job. */
 	if (!allowed || (victims.gone_usec && sch__first_part(c->st, who.job) != v->q->part)) {
 		sch__victims_spare(c, &victims);
@@ -321,11 +350,14 @@ static bool try_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 		sch__plan_job(c, q, job, v->p.request, v->p.resv, 0);
 		return false;
 	}
-	hold(v, v->p.reason, NULL);
-	if (outcome == SCH_DEFERS) {
-		sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
-		q->waiting++;
+	if (outcome != SCH_DEFERS) {
+		hold(v, v->p.reason, NULL);
+		return false;
 	}
+	sch__cycle_reason(c, q, job, v->p.reason, NULL);
+	sch__keep_future_plans(c, q, job, v->p.request, v->p.resv);
+	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
+	q->waiting++;
 	return false;
 }
 

@@ -340,7 +340,7 @@ static struct sch_plan *add_plan(struct sch_trial *t, const struct rival *r, int
 	/* Without backfill, a plan keeps only licenses from others. */
 	bool keeps_nodes = starts || t->st->config.backfill || claim;
 	struct sch_plan_draft draft = {r->job, &r->c.request.need,	usec,  r->length_usec,
-				       pick,   keeps_nodes ? count : 0, claim, starts};
+				       pick,   keeps_nodes ? count : 0, claim, .starts_now = starts};
 
 	for (uint32_t i = 0; starts && i < count; i++)
 		mu_bits_set(&t->started, pick[i].node->rank);

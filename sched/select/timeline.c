@@ -413,7 +413,10 @@ struct sch_plan *sch__line_plans(const struct sch_line *line, uint32_t job_id)
 
 static bool comes_before(const struct sch_plan *a, const struct sch_plan *b)
 {
-	return a->claim != b->claim ? a->claim : a->start_usec < b->start_usec;
+	if (a->claim != b->claim)
+		return a->claim;
+	/* Tasks with the same start stay in their order. */
+	return a->start_usec == b->start_usec ? a->is_kept && !b->is_kept : a->start_usec < b->start_usec;
 }
 
 static void link_plan(struct sch_line *line, struct sch_plan *plan)
@@ -486,6 +489,7 @@ struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_dra
 				  .group = sch__plan_group(draft->job),
 				  .claim = draft->claim,
 				  .is_new = true,
+				  .is_kept = draft->is_kept,
 				  .job = draft->job,
 				  .part = draft->need->part,
 				  .start_usec = draft->start_usec,

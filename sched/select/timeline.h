@@ -137,6 +137,7 @@ struct sch_plan_draft {
 	uint32_t count;
 	bool claim;
 	bool starts_now; /* for trials: it holds its resources from now on, like a running job */
+	bool is_kept;	 /* see sch_plan */
 };
 
 struct sch_plan *sch__line_plan(struct sch_line *line, const struct sch_plan_draft *draft);
