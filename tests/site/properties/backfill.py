@@ -65,8 +65,11 @@ def is_owed_plan(site, step, waiting, start, passers):
     is_first = not any(other.job.partition == waiting.job.partition for other in planned_ahead)
     if is_first:
         return True
-    if site.responsive and not any(clearly_outranks(site, waiting, passer) for passer in passers):
-        return False
+    # Under `responsive`, further jobs are planned only while a job far below them waits. Those of the rivals may be gone again.
+    if site.responsive:
+        sees_all_plans = all(other.plan for other in rivals)
+        if not sees_all_plans or not any(clearly_outranks(site, waiting, passer) for passer in passers):
+            return False
     return start <= step.now + site.window
 
 
@@ -109,7 +112,7 @@ def takes_needed_limit(site, step, waiting, runs, start):
 
 
 def yields_limit(site, step, waiting, runs, start):
-    """Whether WAITING has to leave a limit to a job ahead: at START, or now if it has nodes now. Such a job has no plan."""
+    """Whether WAITING has to leave a limit to a job ahead: at START, or now if it has nodes now. Such a job gets no new plan."""
     planned = [other for other in respected(site, waiting, step.after) if other.id != waiting.id]
     times = [start, step.now] if Timeline(site, runs, planned).fits(waiting.job, step.now) else [start]
     return any(takes_needed_limit(site, step, waiting, runs, time) for time in times)
@@ -149,8 +152,9 @@ def delay(site, step, waiting, passers):
     had_plan = step.before.waiting[waiting.key].plan is not None
     if not has_plan and not had_plan and not within_limits(site, waiting.job, others, step.now):
         without, with_them = (limits_open(site, waiting.job, each, step.now) for each in (others, runs.values()))
-        # The plan of a job ahead also stands for those that need as much.
-        is_stood_for = any(job.width * job.gpus == waiting.job.width * waiting.job.gpus for job in planned_at_limit(site, step, waiting))
+        # The plan of a job ahead also stands for those that need as much. With assoc_limit_stop, it may have replaced their own.
+        is_stood_for = any(site.limit_stop or job.width * job.gpus == waiting.job.width * waiting.job.gpus
+                           for job in planned_at_limit(site, step, waiting))
         is_protected = has_waited_for_limit(site, waiting, step.now) and not is_stood_for
     else:
         planned = respected(site, waiting, step.after)
@@ -189,7 +193,10 @@ def passes_firm_plan(site, step, waiting, started):
     """Whether STARTED has got a node of a plan that is firm against it, both before and after the other starts of STEP."""
     others = [run for key, run in step.after.running.items() if key != started.key]
     is_always_firm = all(is_firm(site, waiting, started, runs) for runs in (step.before.running.values(), others))
-    return is_always_firm and started.id != waiting.id and share_nodes(step.after.running[started.key], waiting.plan)
+    goes_first_at_limit = share_limit(site, started.job, waiting.job) and outranks(site, started, waiting)
+    if not is_always_firm or started.id == waiting.id or goes_first_at_limit:
+        return False
+    return share_nodes(step.after.running[started.key], waiting.plan)
 
 
 def repeated_passes(site, step):
@@ -200,7 +207,8 @@ def repeated_passes(site, step):
             continue
         runs = step.after.running
         others = [run for key, run in runs.items() if key not in {passer.key for passer in passers}]
-        above = [other for other in step.after.waiting.values() if other.plan and clearly_outranks(site, other, waiting)]
+        above = [other for other in step.after.waiting.values() if other.plan and outranks(site, other, waiting) and
+                 not is_firm(site, waiting, other, step.before.running.values())]
         start = max(waiting.plan.start, step.now)
         could_start = Timeline(site, others, above).fits(waiting.job, start) and not takes_needed_limit(site, step, waiting, others, start)
         if could_start and not Timeline(site, runs.values()).has_nodes(waiting.job, start):

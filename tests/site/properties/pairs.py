@@ -44,11 +44,12 @@ def has_overtaking(queue):
 
 
 def takes_later_place(site, step):
-    """Whether a task has started in the planned place of a later task of its array."""
-    for task in step.started:
+    """Whether a task has started, or preempts, in the planned place of a later task of its array."""
+    places = [(task, step.after.running[task.key].nodes) for task in step.started]
+    places += [(task, task.plan.nodes) for task in step.after.waiting.values() if task.plan and task.plan.is_claim]
+    for task, nodes in places:
         later = [other for other in step.before.waiting.values() if other.id == task.id and other.key > task.key and other.plan]
         runs = [run for key, run in step.after.running.items() if key != task.key and key not in {other.key for other in later}]
-        nodes = step.after.running[task.key].nodes
         if later and not set(nodes) <= set(Timeline(site, runs, later).free_nodes(task.job, step.now)):
             return True
     return False
@@ -61,6 +62,24 @@ def end_of_likeness(cluster, twin):
     requeued = [step.now for step in cluster.steps
                 if cluster.site.requeue and any(cluster.jobs[name].tasks > 1 for name, _ in step.victims)]
     return min([*overtaken, *requeued], default=math.inf)
+
+
+def orders(cluster):
+    """By time, the orders in which the jobs outside the foreign partition waited."""
+    found = {}
+    for step in cluster.steps:
+        order = [key for key, waiting in step.before.waiting.items() if waiting.job.partition != cluster.site.foreign]
+        found.setdefault(step.now, []).append(order)
+    return found
+
+
+def end_of_same_order(cluster, twin):
+    """Fair-share factors are ranks among all users, so the usage of a foreign user can change the order of the other jobs."""
+    if not cluster.site.fairshare_weight:
+        return math.inf
+    ours, theirs = orders(cluster), orders(twin)
+    times = [time for time in ours.keys() & theirs.keys() for a, b in zip(ours[time], theirs[time]) if a != b and set(a) == set(b)]
+    return min(times, default=math.inf)
 
 
 def first_difference(cluster, twin):
@@ -86,7 +105,7 @@ def violations(program, first_run):
         time = first_difference(cluster, twin)
         if twin.failure:
             yield twin.lines, "runner", f"without the {kind}: {twin.failure}"
-        elif time < (end_of_likeness(cluster, twin) if kind == "array" else math.inf):
+        elif time < (end_of_likeness if kind == "array" else end_of_same_order)(cluster, twin):
             step = [step for step in cluster.steps if step.now <= time][-1]
             ours, theirs = starts(cluster).get(time, []), starts(twin).get(time, [])
             yield cluster.lines[:step.line], kind, f"at {time}, {ours} started, but {theirs} without the {kind}"

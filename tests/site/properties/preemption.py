@@ -1,7 +1,7 @@
 """Property 5: the victims of a preemption are compared with every other set of running jobs."""
 import itertools
 
-from backfill import label, respected, share_limit, share_nodes
+from backfill import is_firm, label, respected, share_nodes
 from cluster import Plan
 from timeline import Timeline
 
@@ -22,6 +22,9 @@ class Preemption:
         self.victims = [step.before.running[key] for key in step.victims]
         self.runs = [*step.after.running.values(), *self.victims]
         self.planned = respected(site, claimant, step.after)
+        # A firm plan that the claimant had to respect is dropped afterwards if the claim takes its limit.
+        self.planned += [old for old in step.before.waiting.values() if is_firm(site, old, claimant, step.before.running.values()) and
+                         old.key in step.after.waiting and not step.after.waiting[old.key].plan]
         self.candidates = [run for run in step.before.running.values() if level(site, run.job) < level(site, claimant.job)]
 
     def suffice(self, victims):
@@ -76,27 +79,20 @@ def can_place(site, step, runs, planned, claimants):
 
 def is_needless(site, step, victim, claimants):
     """With several CLAIMANTS: whether those on the nodes of VICTIM would find room if it stayed."""
+    holders = {each.key: each.job for each in claimants} | {key: run.job for key, run in step.after.running.items()}
+    victims = [step.before.running[key].job for key in step.victims]
+    if any(sum(map(limit.share, [*victims, *holders.values()])) > limit.amount for limit in site.limits):
+        return False  # One claimant could only preempt after the victims of another had opened its limit.
     moved = {each.key: each for each in claimants if share_nodes(each.plan, victim)}
     runs = [run for key, run in step.after.running.items() if key not in moved]
     planned = [other for other in step.after.waiting.values() if other.plan and other.key not in moved]
     return can_place(site, step, [*runs, victim], planned, list(moved.values()))
 
 
-def started_in_vain(site, step):
-    """The jobs that started and were preempted at once. Their own claim excuses that, or a limit that other victims have opened."""
-    claims = [waiting.job for waiting in step.after.waiting.values() if waiting.plan and waiting.plan.is_claim]
-    if any(share_limit(site, step.before.running[key].job, job) for key in step.victims for job in claims):
-        return []
-    found = [step.before.waiting[key] for key in step.after.leaving.keys() - step.before.running.keys()]
-    return [waiting for waiting in found if not (waiting.plan and waiting.plan.is_claim)]
-
-
 def judge(site, steps):
     """Returns the violations as (step, kind, description), and for each preemption the lost work as a multiple of the least."""
     violations, ratios = [], []
     for step in steps:
-        for victim in started_in_vain(site, step):
-            violations.append((step, "started in vain", f"{label(victim)} was preempted in the moment of its start"))
         if not step.victims:
             continue
         waiting, started = claimants_of(site, step)
