@@ -264,7 +264,7 @@ static int report_trouble(const struct logs *l)
 
 	if (!l->files) {
 		cli_error(l->cli,
-			  l->ended ? "Job %s is unknown, or never ran"
+			  l->ended ? "Job %s ended before it ran, or is unknown"
 				   : "Job %s has not started; muster logs -f waits for it",
 			  l->word);
 		return 1;
