@@ -8,6 +8,7 @@
 #include "sched/fault/resume.h"
 #include "sched/record/intern.h"
 #include "sched/record/require_level.h"
+#include "sched/state/het_lookup.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
 
@@ -66,6 +67,14 @@ static void set_restart_cause(struct sch_ev *ev, struct sch_job *j, bool wanted)
 	    mu_run_cause_text(state, run->recovery.fault, sch__text(run->failed_node), ev->arena);
 
 	sch__str_set(ev->st, &run->recovery.restart_cause, wanted ? cause : NULL);
+}
+
+static bool expects_restarts(struct sch_ev *ev, const struct sch_job *j)
+{
+	const struct sch_job *leader = sch__het_leader(ev->st, j);
+	const Mu__JobSpec *spec = sch__spec_open((leader ? leader : j)->spec, ev->arena);
+
+	return spec->retries || spec->time_left;
 }
 
 /* Unlike system_requeues, *COUNT is not forgiven after a long run. */
@@ -156,7 +165,7 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 	bool hung = end.hold == SCH_HOLD_AFTER_HANGS ||
 		    (j->end_state == JOB_REQUEUED && sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG));
 
-	set_restart_cause(ev, j, resumes || hung || cause == SCH_END_FAILED);
+	set_restart_cause(ev, j, resumes || hung || expects_restarts(ev, j));
 	if (j->requeue_after && end.delay != SCH_DELAY_FULL) {
 		plan_after_interruption(ev, j, &end, &plan);
 		return plan;

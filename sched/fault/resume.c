@@ -111,4 +111,8 @@ void sch__resume_order(const struct sch_state *st, const struct sch_job *j, Mu__
 	order->restart_cause = (char *)sch__text(j->run->recovery.restart_cause);
 	if (order->restart_cause && !order->spec->has_open_append)
 		SCH_SET(order->spec, open_append, true);
+	/* The node needs the retries that are left, for its mail. */
+	uint32_t used = j->run->recovery.retries_used;
+
+	order->spec->retries = order->spec->retries > used ? order->spec->retries - used : 0;
 }

@@ -117,7 +117,21 @@ def test_mail_of_restarts(t):
     equal(c.wait_ended(job)[job][0], "COMPLETED", "the job")
     text = box.read_text()
     equal(sorted(re.findall(r"Name=\S+ (\w+)", text)), ["Ended", "Failed", "Requeued"], "the subjects of " + text)
-    check("NODE_FAIL" not in text and "used up --retries=1" in text and "has run 3 times" in text, "the mails: %s", text)
+    check("NODE_FAIL" not in text and "will be retried. Retries left after that: 0" in text and "has run 3 times" in text, "the mails: %s", text)
     equal([run["cause"] for run in runs(c, job)], ["gpu_fault", "failed", "completed"], "the runs")
     check(shown(c, "job", job)["TimeLimit"] < "00:10:00", "the restart asked for the whole time limit")
     c.check_history()
+
+
+@test(build="plain")
+def test_retried_job_keeps_its_output(t):
+    """Also when its node is lost. Only the last mail says that the job is over."""
+    box, mail = mailbox(t)
+    c = t.cluster(controllers=1, nodes=2, settings={**QUICK, **mail})
+    script = "#!/bin/sh\necho run ${SLURM_RESTART_COUNT:=0}\n[ $SLURM_RESTART_COUNT != 0 ] || sleep 900\nexit 3\n"
+    job = c.sbatch("--retries=1", "--mail-type=FAIL", "-o", "out", c.script(script), user=USER)
+    wait_until("the first run", 60, lambda: "run 0" in c.read("out", 60))
+    c.run("scontrol", "update", "nodename=" + shown(c, "job", job)["BatchHost"], "state=down", "reason=test").ok()
+    wait_until("the last mail", 120, lambda: "no retries left" in box.read_text())
+    equal(re.findall(r"^run \d", c.run("muster", "logs", job, user=USER).ok().out, re.M), ["run 0", "run 1", "run 2"], "the output")
+    wait_until("the mail about the retry", 60, lambda: box.read_text().count("will be retried") == 1)

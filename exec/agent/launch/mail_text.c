@@ -114,6 +114,16 @@ static void add_runs(const struct mail *mail, struct mu_buf *body)
 		      mail->ended_waiting ? job->restarts : job->restarts + 1, total);
 }
 
+/* SPEC is that of an order, which has the retries that were left when the run began. */
+static void add_retries(const Mu__JobSpec *spec, struct mu_buf *body)
+{
+	if (spec->retries)
+		mu_buf_printf(body, "The job will be retried. Retries left after that: %u.\n",
+			      spec->retries - 1);
+	else if (spec->has_retries)
+		mu_buf_str(body, "The job has no retries left.\n");
+}
+
 char *mail_body(const struct mail *mail, struct mu_arena *arena)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf body = {0};
@@ -123,9 +133,8 @@ char *mail_body(const struct mail *mail, struct mu_arena *arena)
 		return NULL;
 	if (mail->requeued && mail->kind != MAIL_REQUEUE)
 		mu_buf_str(&body, "Only this run has ended. The job was requeued, and will run again.\n");
-	if (!mail->requeued && mail->state == JOB_FAILED && mail->job->spec->retries)
-		mu_buf_printf(&body, "The job is requeued unless it has used up --retries=%u.\n",
-			      mail->job->spec->retries);
+	if (!mail->requeued && mail->state == JOB_FAILED)
+		add_retries(mail->job->spec, &body);
 	if (!mail->requeued)
 		add_runs(mail, &body);
 	if (mail->failed_task && mail->state != JOB_COMPLETED)
