@@ -48,10 +48,10 @@ static bool is_directive(const char *line)
 
 static int refuse_unusable(const struct cli_args *options, struct mu_err *err)
 {
-	static const int unusable[] = {OPT_array,	OPT_begin,     OPT_clusters, OPT_deadline,
-				       OPT_export_file, OPT_gid,       OPT_help_h,   OPT_parsable,
-				       OPT_receipt,	OPT_test_only, OPT_token,    OPT_uid,
-				       OPT_usage,	OPT_version,   OPT_wait,     OPT_wrap};
+	static const int unusable[] = {OPT_array,     OPT_begin,  OPT_clusters, OPT_deadline, OPT_export_file,
+				       OPT_gid,	      OPT_help_h, OPT_parsable, OPT_receipt,  OPT_retries,
+				       OPT_test_only, OPT_token,  OPT_uid,	OPT_usage,    OPT_version,
+				       OPT_wait,      OPT_wrap};
 
 	for (size_t i = 0; i < sizeof unusable / sizeof *unusable; i++)
 		if (cli_args_has(options, unusable[i]))
