@@ -381,7 +381,7 @@ static bool der_add_integer(struct mu_buf *out, const json_t *key, const char *n
 	return true;
 }
 
-/* libjwt 1.10 takes only PEM: a SubjectPublicKeyInfo, as in RFC 3279, section 2.3.1. NULL for a bad key. */
+/* The key in PEM: a SubjectPublicKeyInfo, as in RFC 3279, section 2.3.1. NULL for a bad key. */
 static const char *rsa_key_as_pem(const json_t *key, struct mu_arena *arena)
 {
 	static const uint8_t rsa_encryption[] = {0x30, 0x0d, 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86,
