@@ -193,7 +193,7 @@ static void put_obstacle(struct mu_json *j, const Mu__WaitRow *wait, const Mu__O
 	json_bool(j, "never", o->never);
 	json_text(j, "text", (char *)text.data);
 	text_or_null(j, "remedy", mu_why_remedy(wait, o));
-	json_bool(j, "remedy_is_certain", mu_why_has_certain_remedy(o));
+	json_bool(j, "remedy_is_certain", mu_why_has_certain_remedy(wait, o));
 	text_or_null(j, "partition", o->partition);
 	number_or_null(j, "component", o->has_component, o->component);
 	text_or_null(j, "name", o->item ? o->item->item : o->name);

@@ -82,10 +82,11 @@ static bool has_start(const Mu__WaitRow *w)
 	return w->start_usec && !w->never && !w->start_unknown && (w->planned || w->reason == REASON_Resources || w->reason == REASON_Priority);
 }
 
+/* A plan counts from the decision, and a run from its launch, so the two differ a little. */
+enum { SAME_START_USEC = 5000000 };
+
 int64_t mu_why_start(const Mu__WaitRow *w, const char **ret_nodes)
 {
-	/* A plan counts from the decision, and a run from its launch, so the two differ a little. */
-	enum { SAME_START_USEC = 5000000 };
 	bool agree = w->simulated_usec && llabs(w->simulated_usec - w->start_usec) <= SAME_START_USEC;
 
 	*ret_nodes = NULL;
@@ -228,6 +229,22 @@ static const Mu__Obstacle *held_longest(const Mu__WaitRow *w, const Mu__Obstacle
 	return best;
 }
 
+/* True if O is a begin time, and another obstacle keeps the job waiting beyond it. */
+static bool is_outlasted(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	const char *nodes;
+	int64_t start_usec = mu_why_start(w, &nodes);
+
+	if (o->kind != KIND(BEGIN_TIME))
+		return false;
+	bool starts_later = start_usec ? start_usec > o->until_usec + SAME_START_USEC : w->simulated;
+
+	for (size_t i = 0; i < w->n_obstacle && starts_later; i++)
+		if (w->obstacle[i]->kind != KIND(BEGIN_TIME))
+			return true;
+	return false;
+}
+
 /* Permanent obstacles come first, but may concern only one of its partitions. */
 static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 {
@@ -236,7 +253,7 @@ static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 	for (size_t i = 0; i < w->n_obstacle; i++) {
 		const Mu__Obstacle *o = w->obstacle[i];
 
-		if (o->never != w->never)
+		if (o->never != w->never || is_outlasted(w, o))
 			continue;
 		if (o->reason == w->reason || (w->reason == REASON_Priority && o->reason == REASON_Resources))
 			return o;
@@ -365,10 +382,17 @@ static void print_fully(const Mu__WaitRow *w, const struct mu_zone *zone, struct
 
 enum { BRIEF_ITEMS = 2, BRIEF_OBSTACLES = 6 };
 
-bool mu_why_has_certain_remedy(const Mu__Obstacle *o)
+bool mu_why_has_certain_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 {
-	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS) ||
-	       o->kind == KIND(BEGIN_TIME) || (o->kind == KIND(DEPENDENCY) && (o->never || (o->root && !o->root->priority)));
+	const char *nodes;
+
+	if (o->kind == KIND(BEGIN_TIME))
+		return !is_outlasted(w, o);
+	if (mu_why_start(w, &nodes)) /* It gets past O, for example in another partition. */
+		return false;
+	if (o->kind == KIND(DEPENDENCY))
+		return o->never || (o->root && !o->root->priority);
+	return o->kind == KIND(HOLD) || o->kind == KIND(PARTITION_STATE) || o->kind == KIND(ACCESS);
 }
 
 static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, const struct mu_zone *zone, struct mu_buf *out)
@@ -378,7 +402,7 @@ static void print_cause_details(const Mu__WaitRow *w, const Mu__Obstacle *o, con
 		why_print_jobs(o, BRIEF_ITEMS, zone, out);
 	if (o->kind == KIND(RESOURCES) && o->name && o->nodes_free)
 		mu_buf_printf(out, "The rules of %s limit which free resources it can get.\n", o->name);
-	if (mu_why_has_certain_remedy(o) && mu_why_remedy(w, o))
+	if (mu_why_has_certain_remedy(w, o) && mu_why_remedy(w, o))
 		mu_buf_printf(out, "What helps: %s\n", mu_why_remedy(w, o));
 }
 

@@ -16,8 +16,9 @@ int64_t mu_why_start(const Mu__WaitRow *wait, const char **ret_nodes);
 void mu_why_cause(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
 /* Appends what follows "Job 12 ": the expected start, then the main cause. */
 void mu_why_summary(const Mu__WaitRow *wait, const struct mu_zone *zone, struct mu_buf *out);
-/* True if mu_why_remedy removes O for certain. Whether a smaller request gets past other jobs takes a trial. */
-bool mu_why_has_certain_remedy(const Mu__Obstacle *o);
+/* True if mu_why_remedy removes O for certain, and O decides the start. Whether a smaller request gets past other jobs
+ * takes a trial. */
+bool mu_why_has_certain_remedy(const Mu__WaitRow *wait, const Mu__Obstacle *o);
 /* Appends the sentence about the responsive policy's term; nothing if FACTORS is NULL or has none. */
 void mu_why_responsive(const Mu__PriorityRow *factors, struct mu_buf *out);
 /* Appends whole lines: the request, each obstacle with its jobs, nodes and remedy, and the planned start. Without

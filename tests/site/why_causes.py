@@ -48,6 +48,7 @@ class Site:
 
 
 # Each cause submits the explained job last. It returns the pieces of the text, and the advice that must be among the given.
+# A piece that begins with ! must be absent.
 
 def queue(site):
     site.submit("-N5 --exclusive")
@@ -152,7 +153,11 @@ def throttle(site):
 
 def begin_time(site):
     site.own("--begin=%d" % site.rng.randint(600, 90000))
-    return ["It may start from "], None
+    if site.rng.random() < .5:
+        return ["It may start from ", "What helps: An earlier begin time"], None
+    holder = site.submit("-wn1 --exclusive")  # It runs for at least 20 minutes.
+    site.own("-wn1 --begin=600")
+    return [". It waits for 1 CPU on n1, held by job %d" % holder, "Also: It may start from ", "!What helps"], None
 
 
 def maintenance(site):
@@ -217,7 +222,7 @@ def check_planted(program, seed, totals):
     pieces, wanted = cause(site)
     text = run(program, site.lines + ["show answer %d" % site.jobs, "answers job=%d" % site.jobs], totals)
     advice = dict(re.findall(r"^advice (\S+) (\S*)$", text, re.M))
-    missing = [piece for piece in pieces if piece not in text]
+    missing = [piece for piece in pieces if (piece.lstrip("!") in text) == piece.startswith("!")]
     if wanted and wanted not in advice:
         missing.append(wanted)
     if missing:
