@@ -138,6 +138,15 @@ static bool finish_errands(struct simulation *s)
 
 /* ---- the leader ---- */
 
+/* The start of a heterogeneous job includes those of its further components. */
+static bool starts_job(const Mu__Start *start, uint32_t id)
+{
+	for (size_t i = 0; i < start->n_with; i++)
+		if (start->with[i]->job == id)
+			return true;
+	return start->job == id;
+}
+
 static bool decide(struct simulation *s)
 {
 	Mu__Event *event = NULL;
@@ -149,7 +158,7 @@ static bool decide(struct simulation *s)
 		return false;
 	s->steps_left -= event->decided->steps;
 	for (size_t i = 0; i < event->decided->n_start; i++)
-		if (event->decided->start[i]->job == s->id)
+		if (starts_job(event->decided->start[i], s->id))
 			s->started = true;
 	return apply(s, event, NULL);
 }

@@ -63,9 +63,13 @@ static int64_t real_start(const struct story *s, size_t first, uint32_t job)
 
 		if (event->kind_case != MU__EVENT__KIND_DECIDED)
 			continue;
-		for (size_t k = 0; k < event->decided->n_start; k++)
-			if (event->decided->start[k]->job == job)
+		for (size_t k = 0; k < event->decided->n_start; k++) {
+			const Mu__Start *start = event->decided->start[k];
+
+			/* The components of a heterogeneous job have consecutive IDs. */
+			if (job >= start->job && job <= start->job + start->n_with)
 				return entry->time_usec;
+		}
 	}
 	return 0;
 }
