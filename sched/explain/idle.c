@@ -17,7 +17,8 @@ struct survey {
 	const struct sch_state *st;
 	const struct sch_job *job;
 	struct sch_candidates c;
-	struct mu_bits unreserved, kept; /* by rank */
+	struct mu_bits unreserved, kept;  /* by rank */
+	struct mu_bits tested, too_small; /* by rank; see is_too_small_alone */
 };
 
 /* The nodes that other pending jobs are planned to get before UNTIL_USEC, or keep for a restart. */
@@ -44,8 +45,28 @@ static void find_kept(struct survey *s, int64_t until_usec, struct mu_arena *are
 	}
 }
 
+/* The test costs as much as the cluster has nodes, so its result stands for all nodes of N's class. */
+static bool is_too_small_alone(struct survey *s, const struct sch_node *n)
+{
+	const struct sch_request *request = &s->c.request;
+	MU_CLEANUP(mu_bits_free) struct mu_bits alone = {0};
+
+	if (mu_bits_test(&s->tested, n->rank))
+		return mu_bits_test(&s->too_small, n->rank);
+	mu_bits_set(&alone, n->rank);
+	bool too_small =
+	    sch__feasible(s->st, &request->need, request->need.part, &alone, &request->required) != 0;
+
+	if (!n->class || mu_bits_count(&request->required))
+		return too_small;
+	mu_bits_or(&s->tested, &n->class->nodes);
+	if (too_small)
+		mu_bits_or(&s->too_small, &n->class->nodes);
+	return too_small;
+}
+
 /* A node that does not suit the job counts as that, whatever its state. */
-static Mu__IdleCause cause_of(const struct survey *s, struct sch_node *n)
+static Mu__IdleCause cause_of(struct survey *s, struct sch_node *n)
 {
 	const struct sch_str *features = s->job->shape->features;
 
@@ -57,14 +78,8 @@ static Mu__IdleCause cause_of(const struct survey *s, struct sch_node *n)
 		return CAUSE(OUTSIDE_RESERVATION);
 	if (!mu_bits_test(&s->c.request.nodes, n->rank))
 		return CAUSE(NOT_REQUESTED);
-	if (s->job->shape->nodes_max == 1) {
-		MU_CLEANUP(mu_bits_free) struct mu_bits alone = {0};
-
-		mu_bits_set(&alone, n->rank);
-		if (sch__feasible(s->st, &s->c.request.need, s->c.request.need.part, &alone,
-				  &s->c.request.required))
-			return CAUSE(TOO_SMALL);
-	}
+	if (s->job->shape->nodes_max == 1 && is_too_small_alone(s, n))
+		return CAUSE(TOO_SMALL);
 	if (!n->usable)
 		return CAUSE(OUT_OF_SERVICE);
 	if (!mu_bits_test(&s->unreserved, n->rank))
@@ -113,6 +128,8 @@ static void survey_partition(const struct sch_state *st, const struct sch_job *j
 	}
 	mu_bits_free(&s.unreserved);
 	mu_bits_free(&s.kept);
+	mu_bits_free(&s.tested);
+	mu_bits_free(&s.too_small);
 	sch__candidates_done(&s.c);
 }
 
