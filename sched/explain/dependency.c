@@ -6,6 +6,8 @@
 #include "sched/state/depend_index.h"
 #include "sched/state/depend_int.h"
 
+enum { STEPS_PER_VISIT = 50 };
+
 const struct sch_job *sch__awaited_job(const struct sch_state *st, const struct sch_job *j,
 				       const struct mu_depend *item)
 {
@@ -34,6 +36,16 @@ const struct sch_job *sch__awaited_job(const struct sch_state *st, const struct 
 	return unfinished ? unfinished : sch__job(st, item->job);
 }
 
+/* The records that sch__awaited_job may have to look at. */
+static uint32_t search_steps(const struct sch_state *st, const struct sch_job *j,
+			     const struct mu_depend *item)
+{
+	const struct sch_array *array = sch__array(st, item->job);
+	bool corresponds = item->kind == MU_DEPEND_AFTERCORR && j->array && !j->tasks;
+
+	return array && !item->has_task && !corresponds ? array->refs : 1;
+}
+
 /* A job that the first one waits for, directly or not. */
 struct link {
 	const struct sch_job *job;
@@ -57,7 +69,7 @@ static enum root_kind kind_of(const struct link *link)
 }
 
 static void add_parents(const struct sch_state *st, struct link link, struct mu_map *seen,
-			struct mu_buf *queue)
+			struct mu_buf *queue, int64_t *steps_left)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const struct sch_job *j = link.job;
@@ -66,9 +78,11 @@ static void add_parents(const struct sch_state *st, struct link link, struct mu_
 	if (j->state != JOB_PENDING || sch__depend(j) != SCH_DEPEND_OPEN)
 		return;
 	sch__depend_items_of(j, &arena, &d);
-	for (size_t i = 0; i < d.count && i < j->depend_count; i++) {
+	*steps_left -= (int64_t)d.count;
+	for (size_t i = 0; i < d.count && i<j->depend_count && * steps_left> 0; i++) {
 		if (j->depend[i] == DONE || j->depend[i] == NEVER)
 			continue;
+		*steps_left -= search_steps(st, j, &d.item[i]);
 		struct link next = {sch__awaited_job(st, j, &d.item[i]), false};
 
 		if (!next.job || mu_map_get_u64(seen, next.job->id))
@@ -95,7 +109,7 @@ static Mu__WaitJob *describe_failed_parent(const struct sch_state *st, const str
 	return NULL;
 }
 
-bool sch__describe_root(const struct sch_state *st, const struct sch_job *parent, uint32_t *visits_left,
+bool sch__describe_root(const struct sch_state *st, const struct sch_job *parent, int64_t *steps_left,
 			struct mu_arena *arena, Mu__Obstacle *ret)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map seen = {0};
@@ -104,15 +118,16 @@ bool sch__describe_root(const struct sch_state *st, const struct sch_job *parent
 	const struct sch_job *root = NULL;
 
 	mu_buf_add(&queue, &(struct link){parent, !parent->deadline_usec}, sizeof(struct link));
-	for (size_t i = 0; i < queue.len / sizeof(struct link) && *visits_left && worst != ROOT_STUCK; i++) {
+	for (size_t i = 0; i < queue.len / sizeof(struct link) && *steps_left > 0 && worst != ROOT_STUCK;
+	     i++) {
 		struct link link = ((const struct link *)(void *)queue.data)[i];
 
 		if (kind_of(&link) > worst) {
 			worst = kind_of(&link);
 			root = link.job;
 		}
-		add_parents(st, link, &seen, &queue);
-		(*visits_left)--;
+		add_parents(st, link, &seen, &queue, steps_left);
+		*steps_left -= STEPS_PER_VISIT;
 	}
 	if (!root)
 		return false;

@@ -14,7 +14,7 @@
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
-enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_VISITS_MAX = 20000 };
+enum { DEPENDENCIES_MAX = 32, LIMITS_MAX = 32, ROOT_STEPS_MAX = 1000000 };
 
 #define KIND(name) MU__OBSTACLE_KIND__OBSTACLE_##name
 
@@ -55,7 +55,7 @@ static void add_dependencies(struct sch_obstacles *o)
 	enum sch_depend verdict = sch__depend(j);
 	struct mu_depends d;
 	unsigned named = 0;
-	uint32_t visits_left = ROOT_VISITS_MAX;
+	int64_t steps_left = ROOT_STEPS_MAX;
 
 	if (verdict == SCH_DEPEND_MET)
 		return;
@@ -78,7 +78,7 @@ static void add_dependencies(struct sch_obstacles *o)
 		}
 		SCH_SET(row, alternative, j->depend_any && d.count > 1);
 		if (parent && parent->state == JOB_PENDING && !failed) {
-			bool stuck = sch__describe_root(o->st, parent, &visits_left, o->arena, row);
+			bool stuck = sch__describe_root(o->st, parent, &steps_left, o->arena, row);
 
 			SCH_SET(row, never, stuck && !row->alternative);
 		}
