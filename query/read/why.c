@@ -267,6 +267,15 @@ static int find_resume_time(struct why *w)
 	return code;
 }
 
+/* The request that ended JOB may have been about another job, such as the one that it depended on. */
+static void forget_bystander(const Mu__JobRow *job, Mu__Moment *by)
+{
+	if (job->has_canceller && job->cancelled_by == by->uid)
+		return;
+	by->user = by->host = by->verifier = NULL;
+	by->has_uid = 0;
+}
+
 static int find_stop(struct why *w)
 {
 	bool suspended = w->row.job->state == JOB_SUSPENDED;
@@ -280,6 +289,8 @@ static int find_stop(struct why *w)
 	int code = answer_cause(w->a, w->life[first], w->id, NULL, false);
 
 	w->row.stopped_by = without_job(w, w->life[first]);
+	if (!suspended)
+		forget_bystander(w->row.job, w->row.stopped_by);
 	return code == 0 && suspended && w->row.job->preempted_by ? find_resume_time(w) : code;
 }
 

@@ -150,3 +150,16 @@ def test_policy_reaches_a_long_queue(t):
     equal((len(rows), len({int(job) + int(priority) for job, priority in rows})), (5101, 1), "jobs, and sums of ID and priority")
     c.run("scancel", "--name=bench").ok()
     c.run("scancel", first).ok()
+
+
+@test(prolog=False)
+def test_why_cancelled_with_parent(t):
+    """Whoever cancels a job has not cancelled the jobs that end because they depended on it."""
+    c = t.cluster(controllers=1, nodes=1)
+    parent = c.sbatch("-H", "--wrap", "true")
+    child = c.sbatch("-d", "afterok:%d" % parent, "--kill-on-invalid-dep=yes", "--wrap", "true", user=USER)
+    c.run("scancel", parent).ok()
+    c.wait_ended(child)
+    for job, ending in ((parent, " by root."), (child, " with the reason DependencyNeverSatisfied.")):
+        sentence = json.loads(c.run("muster", "why", job, "--json=2").ok().out)["stopped"]
+        check(sentence.endswith(ending), "job %d: %r does not end with %r", job, sentence, ending)
