@@ -684,13 +684,20 @@ static void test_license(struct search *s, const struct sch_lic_ask *ask)
 			    REASON_Licenses;
 }
 
+static uint32_t constraints_reason(const struct search *s)
+{
+	if (s->t.c.confined)
+		return REASON_Reservation;
+	if (s->t.c.request.code != MU_ENODECOUNT)
+		return REASON_BadConstraints;
+	if (s->t.job->shape->nodes_min > mu_bits_count(&s->o->part->nodes))
+		return REASON_PartitionConfig;
+	return REASON_PartitionNodeLimit;
+}
+
 static void add_constraints(struct search *s)
 {
-	bool too_many = s->t.job->shape->nodes_min > mu_bits_count(&s->o->part->nodes);
-	uint32_t reason = s->t.c.confined			 ? REASON_Reservation
-			  : s->t.c.request.code != MU_ENODECOUNT ? REASON_BadConstraints
-			  : too_many				 ? REASON_PartitionConfig
-								 : REASON_PartitionNodeLimit;
+	uint32_t reason = constraints_reason(s);
 	Mu__Obstacle *row = sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_CONSTRAINTS, reason, true);
 
 	row->has_node_count = 1;
