@@ -325,7 +325,7 @@ static void nodes_for_plan(const struct het *h, uint32_t i, struct mu_bits *ret)
 }
 
 /* Puts all components on the timeline for AT_USEC; with 0, where and when their old plans had them. */
-static bool plan_all(struct het *h, int64_t at_usec, bool claim)
+static bool plan_all(struct het *h, int64_t at_usec)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_cycle *c = h->c;
@@ -336,8 +336,7 @@ static bool plan_all(struct het *h, int64_t at_usec, bool claim)
 		struct sch_view view = view_of(h, m);
 		struct sch_search search = {&m->request->need, &m->request->least, &nodes,
 					    &m->request->required, &view};
-		struct sch_plan_draft draft = {m->job,	       search.need, at_usec,
-					       m->length_usec, c->pick,	    .claim = claim};
+		struct sch_plan_draft draft = {m->job, search.need, at_usec, m->length_usec, .pick = c->pick};
 
 		nodes_for_plan(h, i, &nodes);
 		if (old && old->claim) /* Where a claim comes late, the other plans move. */
@@ -372,7 +371,7 @@ static bool plan_earliest(struct het *h, int64_t before_usec)
 		at = sch__request_earliest(c->line, m->request, &view, &range, INT64_MAX, c->pick, &count);
 	}
 	for (uint32_t tries = 0; at && at < before_usec && tries < SCH_PLAN_TRIES; tries++) {
-		if (plan_all(h, at, false))
+		if (plan_all(h, at))
 			return true;
 		at = sch__line_after(c->line, at);
 	}
@@ -416,12 +415,12 @@ static void plan(struct het *h)
 		return;
 	}
 	lift_plans(h);
-	bool stands = old.count && plan_all(h, 0, false), moved = false;
+	bool stands = old.count && plan_all(h, 0), moved = false;
 
 	if (stands && !old.claims && old.start_usec > c->now_usec + 1) {
 		undo_plans(h);
 		moved = plan_earliest(h, old.start_usec);
-		stands = !moved && plan_all(h, 0, false);
+		stands = !moved && plan_all(h, 0);
 	} else if (!stands) {
 		bool unbounded = sch__plans_beyond_window(c, h->q, h->leader, h->v[0].request);
 
@@ -448,23 +447,28 @@ static bool fits_without_victims(void *arg, const struct mu_bits *nodes, int64_t
 	return true;
 }
 
+/* Claims the places of the last trial. Another search might miss them, or take nodes that no victim frees. */
 static bool claim(struct het *h, int64_t at_usec)
 {
 	for (const struct component *m = h->v; m < h->v + h->count; m++)
-		if (m->request->need.part != sch__first_part(h->c->st, m->job))
+		if (m->placed.request->need.part != sch__first_part(h->c->st, m->job))
 			return false;
-	bool had_plan = sch__cycle_plans(h->c, h->leader).count > 0;
-
 	lift_plans(h);
-	bool claimed = plan_all(h, at_usec, true);
+	for (struct component *m = h->v; m < h->v + h->count; m++) {
+		struct sch_plan_draft draft = {.job = m->job,
+					       .need = &m->placed.request->need,
+					       .start_usec = at_usec,
+					       .length_usec = m->length_usec,
+					       .pick = m->placed.pick,
+					       .count = m->placed.count,
+					       .claim = true};
 
-	if (claimed || had_plan)
-		note_changed_plans(h);
-	if (claimed) {
-		count_plan(h);
-		h->c->claims = true;
+		m->plan = sch__line_plan(h->c->line, &draft);
 	}
-	return claimed;
+	note_changed_plans(h);
+	count_plan(h);
+	h->c->claims = true;
+	return true;
 }
 
 static bool waits_behind(const struct het *h)
