@@ -391,6 +391,17 @@ static void count_plan(struct het *h)
 	sch__pass_plans(h->c, h->q, h->leader);
 }
 
+static bool has_firm_plan(const struct het *h)
+{
+	for (const struct component *m = h->v; m < h->v + h->count; m++) {
+		const struct sch_plan *plan = sch__line_plans(h->c->line, m->job->id);
+
+		if (plan && plan->firm_key)
+			return true;
+	}
+	return false;
+}
+
 /* A plan is for the first partition of each component. */
 static bool may_plan(const struct het *h, bool has_plan)
 {
@@ -401,7 +412,7 @@ static bool may_plan(const struct het *h, bool has_plan)
 		if (!has_plan && !sch__may_add_plan(h->c, h->q, h->leader, &m->request->nodes))
 			return false;
 	}
-	return !has_plan || sch__may_keep_plan(h->c, h->q, h->leader, false);
+	return !has_plan || sch__may_keep_plan(h->c, h->q, h->leader, has_firm_plan(h));
 }
 
 /* Keeps, improves or makes the plan, as sch__plan_job does for other jobs. */
