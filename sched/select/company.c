@@ -218,10 +218,28 @@ Mu__AllocNode *sch__cut_in(const struct sch_need *need, const struct sch_overlay
 
 /* ---- both ---- */
 
+static bool is_above_socket_cap(const struct sch_need *need, const struct sch_overlay *o, const struct sch_node *n)
+{
+	uint32_t each = sch__socket_cpus(n);
+	struct mu_bits has = {0};
+	bool is_above = false;
+	part_has(need, o, n, &has);
+	mu_bits_and(&has, &sch__overlay_see(o, n)->cpu); /* Those of jobs that give way are free. */
+	for (uint32_t b = 0; b < n->row->cpus && !is_above; b += each)
+		is_above = count_from(&has, b, each) > need->socket_cap;
+	mu_bits_free(&has);
+	return is_above;
+}
+
 /* Lowers what P could have to what the sockets leave now. */
 static void keep_to_sockets(const struct sch_need *need, const struct sch_overlay *o, struct sch_pick *p)
 {
 	struct sch_room open;
+	/* After the cap was lowered, no job of the partition may start on a node with a socket above it. */
+	if (is_above_socket_cap(need, o, p->node)) {
+		*p = (struct sch_pick){.node = p->node};
+		return;
+	}
 	open_sockets(need, o, p->node, &open);
 	struct sch_pick now = sch__fit(need, p->node, &open);
 	close_sockets(&open);
