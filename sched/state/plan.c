@@ -1,6 +1,7 @@
 /* sched/state/plan.c: planned starts of waiting jobs as State keeps them: a moment, nodes, tasks on each. They are
  * what one pass promises to the next. */
 
+#include "proto/config/keys.h"
 #include "proto/value/hostlist.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
@@ -205,11 +206,31 @@ static bool any_overdue(const struct sch_state *st, int64_t now)
 	return first_after(&st->plan_starts, 0) <= now;
 }
 
+/* While some job may be reaching bf_min_age_reserve, a cycle is due several times in that span. Returns the next such
+ * moment after SINCE; INT64_MAX: none. A job becomes eligible no later than LIMITS_USEC, the last time that a cycle was
+ * asked for. */
+static int64_t next_age_check(const struct sch_state *st, int64_t since)
+{
+	enum { CHECKS_PER_AGE = 8 };
+	const Mu__Config *config = sch__conf(st);
+	int64_t age_sec = config->plan_options ? mu_conf_SchedulerParameters_bf_min_age_reserve(config) : 0;
+	int64_t period = (age_sec / CHECKS_PER_AGE + 1) * SCH_USEC;
+
+	if (!age_sec || since >= st->cluster->limits_usec + age_sec * SCH_USEC)
+		return INT64_MAX;
+	for (uint32_t i = 0; i < st->part_count; i++)
+		if (st->part[i]->queue.count)
+			return (since / period + 1) * period;
+	return INT64_MAX;
+}
+
 void sch__plans_time(struct sch_state *st, int64_t before_usec)
 {
 	int64_t now = st->cluster->now_usec;
 	if (now > before_usec && any_overdue(st, now) && next_turn(st, before_usec, now) <= now)
 		sch__wake(st);
+	if (next_age_check(st, before_usec) <= now) /* sch__wake would prolong the checks. */
+		st->wake_pos = st->cluster->entries + 1;
 }
 
 void sch__plans_tick(struct sch_state *st)
@@ -227,6 +248,10 @@ int64_t sch__plans_due(const struct sch_state *st, int64_t since_usec)
 	int64_t now = st->cluster->now_usec, first = first_after(&st->plan_starts, since_usec);
 	if (any_overdue(st, now))
 		first = next_turn(st, since_usec, now);
+	int64_t age_check = next_age_check(st, now);
+
+	if (age_check < first)
+		first = age_check;
 	return first == INT64_MAX ? 0 : first;
 }
 
