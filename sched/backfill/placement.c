@@ -285,9 +285,7 @@ static uint32_t select_nodes(const struct search *s)
 	return count;
 }
 
-/* How far a job of that length must look for plans. Once it is due it may have its promised place, whatever is planned
- * behind that. */
-static int64_t plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec)
+int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec)
 {
 	int64_t now = c->now_usec, planned = planned_start(c, job);
 
@@ -311,7 +309,7 @@ static struct search search_for(struct sch_cycle *c, const struct sch_scope *sco
 	s.need.packing = !st->config.first_fit && !job->het_count && sch__since(st, SCH_LEVEL_TASK_LAYOUT);
 	s.view.cores_masked = sch__resv_parts(st);
 	s.end_usec = now + length + scope->wait_usec;
-	s.until_usec = plan_horizon(c, job, length) + scope->wait_usec;
+	s.until_usec = sch__plan_horizon(c, job, length) + scope->wait_usec;
 	s.is_due = planned && planned <= now;
 	/* If its whole promised span is over it would meet no plan, but it may not take what was freed for a claim. */
 	if (s.until_usec <= now + 1 && !job->plan_claim && c->claims) {
@@ -463,7 +461,7 @@ static bool has_licenses(struct sch_cycle *c, const struct sch_scope *scope, con
 
 	without_plans.plans = SCH_SEE_NOTHING;
 	return sch__line_licences(line, &without_plans, c->now_usec, c->now_usec + length_usec) &&
-	       sch__line_licences(line, &view, c->now_usec, plan_horizon(c, p->job, length_usec));
+	       sch__line_licences(line, &view, c->now_usec, sch__plan_horizon(c, p->job, length_usec));
 }
 
 enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)

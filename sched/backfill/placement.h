@@ -44,6 +44,9 @@ void sch__take(struct sch_cycle *c, const struct sch_placement *p);
 /* Adds the start to the decision. P has the COUNT components of one job in their order, all taken. */
 void sch__start(struct sch_cycle *c, struct sch_placement *const *p, uint32_t count);
 
+/* How far a job of that length must look for plans. Once it is due it may have its promised place, whatever is planned
+ * behind that. */
+int64_t sch__plan_horizon(const struct sch_cycle *c, const struct sch_job *job, int64_t length_usec);
 /* The timeline knows only numbers. True if the first COUNT of c->pick have CPUs near their devices as the nodes are now. */
 bool sch__cpus_are_near(struct sch_cycle *c, const struct sch_need *need, uint32_t count);
 /* Takes from NODES those that reservations keep from a job in RESV from now until UNTIL_USEC. True if it may have. */

@@ -3,6 +3,7 @@
 
 #include "sched/backfill/fold.h"
 #include "sched/backfill/plan_quota.h"
+#include "sched/backfill/victim_list.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
@@ -10,6 +11,8 @@
 
 /* An array gets no further plan once its plans have so many nodes, because they share one row. */
 enum { ARRAY_PLAN_NODES_MAX = 4096 };
+/* The plans ahead in a partition, times the possible victims, up to which a plan counts on preemption. */
+enum { PREEMPTING_PLANS_WORK = 512 };
 enum { BYTES_PER_PLAN = 24, BYTES_PER_PLANNED_NODE = 10 };
 
 /* The visit of one job in one partition. */
@@ -373,6 +376,20 @@ static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, con
 	return p;
 }
 
+/* Whether the job will preempt when its planned start has come, and is near enough to the head of the queue to count on it. */
+static bool counts_on_preemption(const struct planning *p)
+{
+	const struct sch_state *st = p->c->st;
+
+	if (st->config.preempt_by == SCH_BY_NOTHING || !st->config.backfill || p->view.resv ||
+	    sch__first_part(st, p->job) != p->q->part)
+		return false;
+	const struct sch_victim_list *list = sch__victim_list(p->c, p->job, p->q->part);
+	uint64_t victims = st->exempts.count + (list ? list->count : 0);
+
+	return victims && victims * p->q->plans_ahead < PREEMPTING_PLANS_WORK;
+}
+
 static void finish(const struct planning *p)
 {
 	if (p->changed)
@@ -396,6 +413,8 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 		return;
 	struct planning p = planning_of(c, q, job, request, resv);
 	uint32_t wanted = from_usec ? 1 : sch__plans_wanted(c, job);
+	struct sch_moved_end *moved =
+	    counts_on_preemption(&p) ? sch__assume_preemption(c->line, job, request) : NULL;
 
 	p.from_usec = from_usec;
 	if (is_here)
@@ -404,6 +423,7 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 		take_over(&p, &plans);
 	if (p.kept || !plans.count)
 		extend(&p, wanted);
+	sch__restore_ends(c->line, moved);
 	finish(&p);
 }
 

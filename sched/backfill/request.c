@@ -1,6 +1,7 @@
 /* sched/backfill/request.c: see request.h. */
 #include "sched/backfill/request.h"
 
+#include "sched/job/preempt.h"
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
 #include "sched/select/need.h"
@@ -92,4 +93,61 @@ int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *r
 	anywhere.switches = 0;
 	search.need = &anywhere;
 	return sch__line_earliest(line, &search, &afterwards, pick, ret_count);
+}
+
+/* ---- jobs that will be preempted ---- */
+
+struct sch_moved_end {
+	struct sch_moved_end *next;
+	const struct sch_node *node;
+	struct sch_line_end *end;
+	int64_t at_usec; /* before the move */
+};
+
+/* A suspended job would keep its memory and GPUs, and a heterogeneous one gives way only as a whole. */
+static bool ends_sooner_for(const struct sch_state *st, const struct sch_line_end *e,
+			    const struct sch_job *job, const struct sch_part *part)
+{
+	uint32_t rank;
+
+	if (e->out || e->job->het_count)
+		return false;
+	enum sch_preempt_how how = sch__preempt_way(st, e->job, job, part, &rank);
+
+	return how != SCH_PREEMPT_OFF && how != SCH_PREEMPT_SUSPEND &&
+	       e->job->run->preempt_eligible_usec < e->at_usec;
+}
+
+struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct sch_job *job,
+					     const struct sch_request *request)
+{
+	enum { ENDS_PER_STEP = 4 };
+	const struct mu_bits *nodes = &request->nodes;
+	struct sch_moved_end *first = NULL;
+	uint64_t ends = 0;
+
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
+		const struct sch_node *n = line->st->by_rank[r];
+
+		for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ends++) {
+			struct sch_moved_end moved = {first, n, e, e->at_usec};
+
+			if (!ends_sooner_for(line->st, e, job, request->need.part))
+				continue;
+			first = mu_arena_dup(line->arena, &moved, sizeof moved);
+			sch__line_move_end(line, n, e, e->job->run->preempt_eligible_usec);
+		}
+	}
+	*line->steps += ends / ENDS_PER_STEP;
+	if (first)
+		sch__line_forget(line);
+	return first;
+}
+
+void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved)
+{
+	if (moved)
+		sch__line_forget(line);
+	for (; moved; moved = moved->next)
+		sch__line_move_end(line, moved->node, moved->end, moved->at_usec);
 }

@@ -35,4 +35,10 @@ int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *r
 			      const struct sch_view *view, const struct sch_start_range *range,
 			      int64_t switches_until_usec, struct sch_pick *pick, uint32_t *ret_count);
 
+/* Lets the running jobs that JOB may cancel or requeue on the nodes of REQUEST end as soon as their PreemptExemptTime
+ * allows, until sch__restore_ends gets the result. Costs a look at each job on those nodes. */
+struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct sch_job *job,
+					     const struct sch_request *request);
+void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved);
+
 #endif

@@ -410,14 +410,6 @@ static uint32_t mark_useful(struct search *s)
 	return count;
 }
 
-/* Whether the job needs no victims of its own. */
-static bool leaving_jobs_suffice(struct search *s)
-{
-	bool any = sch__leaving_gone(s->c, &s->free, 0) != 0;
-
-	return any && suffices(s, (struct victim_set){0}, &s->allowed) && s->gone_usec;
-}
-
 static bool search_among(struct search *s, uint32_t useful)
 {
 	struct sch_victim ***scratch[] = {&s->lifted.v, &s->best.v, &s->order, &s->trial};
@@ -425,9 +417,11 @@ static bool search_among(struct search *s, uint32_t useful)
 	for (size_t i = 0; i < sizeof scratch / sizeof(void *); i++)
 		*scratch[i] = mu_arena_reserve(s->c->arena, useful * sizeof(void *));
 	sch__cycle_line(s->c); /* It is made from the rooms, so before anything is lifted out of them. */
-	find_best(s);
-	if (!s->best.count || !suffices(s, s->best, &s->allowed))
-		return false;
+	if (!suffices(s, (struct victim_set){0}, &s->allowed)) {
+		find_best(s);
+		if (!s->best.count || !suffices(s, s->best, &s->allowed))
+			return false;
+	}
 	if (s->gone_usec)
 		return true;
 	/* A job that starts at once meets the jobs that are leaving. */
@@ -446,7 +440,7 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 	sch__leaving_lift(c, true);
 	find_nodes(&s);
 	uint32_t useful = mark_useful(&s);
-	bool found = useful && (leaving_jobs_suffice(&s) || search_among(&s, useful));
+	bool found = useful && search_among(&s, useful);
 
 	if (found) {
 		*ret = (struct sch_victims){s.best.v, s.best.count, s.nodes, s.gone_usec};

@@ -29,7 +29,7 @@ struct sch_victim_search {
 
 struct sch_victims {
 	struct sch_victim **v;
-	uint32_t count;	      /* 0 if the jobs that are preempted already make room; see leaving.h */
+	uint32_t count;	      /* may be 0, as when other jobs' victims make room; see leaving.h */
 	struct mu_bits nodes; /* on which the job fits without them */
 	int64_t gone_usec;    /* when the last has left; 0: all are suspended at once */
 };

@@ -55,6 +55,11 @@ static int64_t length_of(const struct visit *v)
 
 /* ---- preemption ---- */
 
+static bool is_due(const struct sch_cycle *c, const struct sch_job *job)
+{
+	return job->plan_start_usec && job->plan_start_usec <= c->now_usec && !job->plan_claim;
+}
+
 static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t wait_usec,
 				 struct mu_bits *ret_used)
 {
@@ -69,6 +74,12 @@ static bool fits_without_victims(void *arg, const struct mu_bits *among, int64_t
 	view.own = SCH_OWN_CLAIMS;
 	mu_bits_copy(&nodes, among);
 	sch__mask_reserved(c, NULL, until, &nodes);
+	/* A plan that is due may count on this preemption, and the plans behind it on theirs. */
+	if (is_due(c, v->p.job)) {
+		until = sch__plan_horizon(c, v->p.job, length_of(v));
+		if (!v->scope->urgent)
+			view.plans = SCH_SEE_AHEAD;
+	}
 	v->picks = sch__line_choose(c->line, &search, c->now_usec, until, c->pick);
 	if (v->picks && request->need.near && !sch__cpus_are_near(c, &request->need, v->picks))
 		v->picks = 0;
@@ -85,7 +96,7 @@ static bool preemption_has_failed(const struct visit *v)
 
 	return notes->no_victims_usec && length_of(v) >= notes->no_victims_usec &&
 	       notes->no_victims_qos == job->qos && notes->no_victims_priority >= job->priority &&
-	       job->reason != REASON_None;
+	       job->reason != REASON_None && !is_due(v->c, job);
 }
 
 static void note_failed_preemption(const struct visit *v)

@@ -68,6 +68,14 @@ void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struc
 			e->out = out;
 }
 
+void sch__line_move_end(struct sch_line *line, const struct sch_node *n, struct sch_line_end *e, int64_t at_usec)
+{
+	if (at_usec < e->at_usec)
+		add_time(line, at_usec);
+	e->at_usec = at_usec;
+	line->order[n->rank].ends = NULL;
+}
+
 void sch__line_drop_end(struct sch_line *line, const struct sch_node *n, const struct sch_job *j)
 {
 	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ++*line->steps) {

@@ -111,6 +111,8 @@ void sch__line_ends(struct sch_line *line, const struct sch_node *n, const struc
 struct sch_line_end *sch__line_own_ends(struct sch_line *line, const struct sch_node *n);
 /* J was taken OUT of the rooms, or put back: its end on N gives nothing, or does again. */
 void sch__line_lift(struct sch_line *line, const struct sch_node *n, const struct sch_job *j, bool out);
+/* Moves E, one of sch__line_own_ends of N, to another time. The caller then calls sch__line_forget. */
+void sch__line_move_end(struct sch_line *line, const struct sch_node *n, struct sch_line_end *e, int64_t at_usec);
 /* Removes J's end on N for good, so that another can take its place. */
 void sch__line_drop_end(struct sch_line *line, const struct sch_node *n, const struct sch_job *j);
 

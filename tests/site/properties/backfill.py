@@ -181,6 +181,17 @@ def delays(site, step):
             yield kind, f"{', '.join(map(label, passers))} started, which moves {label(waiting)} from {times[0]} to {times[1]}"
 
 
+def late_plans(site, step):
+    """Property 1 is worth little if a plan is too late: the first job's is as early as its nodes, its victims and its limits allow."""
+    for waiting in step.after.waiting.values():
+        is_first = not any(competes(site, waiting.job, other.job) for other in jobs_ahead(waiting, step.after, step.now))
+        if not waiting.plan or not is_first:
+            continue
+        start = Timeline(site, step.after.running.values(), respected(site, waiting, step.after)).earliest(waiting.job, step.now)
+        if waiting.plan.start > start:
+            yield "late plan", f"{label(waiting)} is planned for {waiting.plan.start}, but could start at {start}"
+
+
 def reorderings(site, step):
     """Property 1: `responsive` reorders only jobs of similar priority. On these sites, those have the same QOS."""
     for waiting in step.before.waiting.values():
@@ -264,7 +275,7 @@ def violations(site, steps):
     """Yields the step, the kind and a description of each violation."""
     for step in steps:
         # While victims leave, nobody can see when their nodes will be free. The next step is judged again.
-        rules = [reorderings] if step.after.leaving else [reorderings, delays, repeated_passes, idle_resources]
+        rules = [reorderings] if step.after.leaving else [reorderings, delays, late_plans, repeated_passes, idle_resources]
         for rule in rules:
             for kind, text in rule(site, step):
                 yield step, kind, text

@@ -1,13 +1,9 @@
 """Property 5: the victims of a preemption are compared with every other set of running jobs."""
 import itertools
 
-from backfill import is_firm, label, respected, share_nodes
+from backfill import is_firm, jobs_ahead, label, respected, share_nodes
 from cluster import Plan
-from timeline import Timeline
-
-
-def level(site, job):
-    return job.qos if site.preemption == "qos" else job.partition.tier
+from timeline import Timeline, level
 
 
 def lost_work(runs, now):
@@ -25,6 +21,10 @@ class Preemption:
         # A firm plan that the claimant had to respect is dropped afterwards if the claim takes its limit.
         self.planned += [old for old in step.before.waiting.values() if is_firm(site, old, claimant, step.before.running.values()) and
                          old.key in step.after.waiting and not step.after.waiting[old.key].plan]
+        # A job whose plan is due preempts only for itself. The jobs behind it do so in their turn.
+        if not self.suffice(self.victims):
+            ahead = jobs_ahead(claimant, step.after, step.now)
+            self.planned = [other for other in self.planned if other.plan.is_claim or other in ahead]
         self.candidates = [run for run in step.before.running.values() if level(site, run.job) < level(site, claimant.job)]
 
     def suffice(self, victims):

@@ -18,6 +18,13 @@ def plan_hold(waiting):
     return Hold(plan.nodes, plan.start, plan.start + job.time_limit, job.gpus, job.cpus)
 
 
+def level(site, job):
+    """A job may preempt those of a lower level."""
+    if not site.preemption:
+        return 0
+    return job.qos if site.preemption == "qos" else job.partition.tier
+
+
 def has_room(job, holds, start):
     """Whether JOB fits beside the HOLDS of one node."""
     for time in {max(hold.start, start) for hold in holds}:
@@ -42,7 +49,7 @@ class Timeline:
     """The nodes of SITE with its reservations, these RUNS, and the plans of the Waiting jobs in PLANNED."""
 
     def __init__(self, site, runs, planned=()):
-        self.site, self.runs = site, list(runs)
+        self.site, self.runs, self.planned = site, list(runs), planned
         self.holds = [*map(run_hold, self.runs), *map(plan_hold, planned),
                       *(Hold(held.nodes, held.start, held.end, GPUS, CPUS) for held in site.reservations)]
 
@@ -64,4 +71,7 @@ class Timeline:
         return within_limits(self.site, job, self.runs, start) and self.has_nodes(job, start)
 
     def earliest(self, job, now):
-        return next(time for time in sorted({now, *(hold.end for hold in self.holds if hold.end > now)}) if self.fits(job, time))
+        """When JOB can start, if it then preempts whom it may. Its victims hold their part of a limit until then."""
+        staying = Timeline(self.site, [run for run in self.runs if level(self.site, run.job) >= level(self.site, job)], self.planned)
+        times = sorted({now, *(hold.end for hold in self.holds if hold.end > now)})
+        return next(time for time in times if within_limits(self.site, job, self.runs, time) and staying.has_nodes(job, time))
