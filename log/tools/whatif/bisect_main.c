@@ -32,8 +32,7 @@ static const char USAGE[] =
     "  --replays COUNT   perturbed replays for each likely event (default: 5)\n"
     "  --json            print JSON\n"
     "  -f FILE           configuration file used to locate DIR\n"
-    "  --name NAME       controller name (default: the host name)\n"
-    "Example: muster bisect --metric wait:p90 --good -14days --bad now\n";
+    "  --name NAME       controller name (default: the host name)\n";
 
 /* Each is a telling of its own; more say nothing to a person either. */
 enum { CANDIDATES_MAX = 200, TEXT_MAX = 160 };

@@ -33,8 +33,7 @@ static const char USAGE[] =
     "  --jobs                   as --json, with each job's real and simulated start\n"
     "  --svg FILE               plot CPU usage and wait times for both runs\n"
     "  -f FILE                  configuration file used to locate DIR\n"
-    "  --name NAME              controller name (default: the host name)\n"
-    "Example: muster whatif --from -7days --set PriorityWeightFairshare=0\n";
+    "  --name NAME              controller name (default: the host name)\n";
 
 enum { LIST_MAX = 256 };
 
@@ -126,6 +125,8 @@ int whatif_main(int argc, char **argv)
 		code = whatif_moment(v, a.from, &from, &err);
 	if (!code)
 		code = whatif_moment(v, a.to, &to, &err);
+	if (!code && to < from && strcmp(a.to, "now") == 0)
+		code = mu_fail(&err, MU_EINVAL, "--from is in the future: only past history can be replayed, as with --from -7days");
 	if (!code && to < from)
 		code = mu_fail(&err, MU_EINVAL, "--to is before --from");
 	code = code ? die(&err) : tell(&a, v, from, to);
