@@ -17,6 +17,8 @@
 #include "cli/history/undo.h"
 #include "cli/history/undo_cancel.h"
 #include "cli/history/undo_command.h"
+#include "cli/history/undo_jobs.h"
+#include "cli/history/undo_reservation.h"
 #include "log/client/progress.h"
 #include "proto/config/cpu_bind.h"
 #include "proto/config/node_features.h"
@@ -57,50 +59,121 @@ static const char *flag_word(uint32_t flags)
 	return flags & NODE_FLAG_DRAIN ? "DRAIN" : "FAIL";
 }
 
+static bool is_out(const Mu__NodeRow *n)
+{
+	return n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL);
+}
+
+/* The state that takes FLAG away again, or NULL. DRAIN and FAIL replace each other, and UNDRAIN ends both. */
+static const char *state_without_flag(struct undo *u, uint32_t flag, const Mu__NodeRow *was, const Mu__NodeRow *is)
+{
+	if (was->flags & flag)
+		return NULL;
+	if (is->flags & flag)
+		return is_out(was) ? flag_word(was->flags) : "UNDRAIN";
+	if (!is_out(is))
+		UNDO_CANNOT(u, "node %s is in service again", is->name);
+	return NULL;
+}
+
+static const char *state_before_down(struct undo *u, const Mu__NodeRow *was, const Mu__NodeRow *is)
+{
+	if (was->base_state == NODE_DOWN)
+		return NULL;
+	if (was->n_job)
+		UNDO_CANNOT(u, "the %zu jobs that were running on node %s were terminated", was->n_job, is->name);
+	if (is->base_state != NODE_DOWN)
+		UNDO_CANNOT(u, "node %s is in service again", is->name);
+	else if (is_out(is))
+		UNDO_CANNOT(u, "node %s stays DOWN: resuming it would also end its %s and let jobs start on it",
+			    is->name, flag_word(is->flags));
+	else
+		return "RESUME";
+	return NULL;
+}
+
+static void take_reason(const Mu__NodeRow *was, Mu__NodeUpdate *back)
+{
+	back->reason = was->reason ? was->reason : (char *)"undone";
+	back->has_reason_uid = was->reason && was->reason_user;
+	back->reason_uid = was->reason_uid;
+	back->reason_user = was->reason_user;
+}
+
+static void add_node_step(struct undo *u, const Mu__NodeRow *is, Mu__NodeUpdate *back, const char *text)
+{
+	back->node = mu_arena_dup(&u->c->arena, &is->name, sizeof is->name);
+	back->n_node = 1;
+	undo_step_event(u, MU__EVENT__KIND_NODE_UPDATE, mu_arena_printf(&u->c->arena, "node %s: %s", is->name, text))
+	    ->node_update = back;
+}
+
+/* Takes a resumed node out of service again. One that was both down and drained needs two steps. */
+static void take_out_again(struct undo *u, const Mu__NodeRow *was, const Mu__NodeRow *is)
+{
+	const char *states[2];
+	size_t count = 0;
+
+	if (was->base_state == NODE_DOWN && is->base_state != NODE_DOWN) {
+		if (is->n_job)
+			UNDO_CANNOT(u, "node %s was DOWN, but setting it DOWN again would terminate running jobs",
+				    is->name);
+		else
+			states[count++] = "DOWN";
+	} else if (is_out(was) && is_out(is)) {
+		UNDO_CANNOT(u, "node %s is %s again", is->name, flag_word(is->flags));
+	}
+	/* This comes last, because DOWN makes the caller the author of the reason. */
+	if (is_out(was) && !is_out(is))
+		states[count++] = flag_word(was->flags);
+	for (size_t i = 0; i < count; i++) {
+		Mu__NodeUpdate *back = UNDO_NEW(u, Mu__NodeUpdate, MU__NODE_UPDATE__INIT);
+
+		back->state = (char *)states[i];
+		take_reason(was, back);
+		add_node_step(u, is, back, mu_arena_printf(&u->c->arena, "%s, Reason=%s", states[i], back->reason));
+	}
+}
+
 static void node_state(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRow *was, const Mu__NodeRow *is, Mu__NodeUpdate *back, struct mu_buf *text)
 {
-	const uint32_t out = NODE_FLAG_DRAIN | NODE_FLAG_FAIL;
-
 	if (!did->state || !*did->state)
 		return;
-	if (strstr(did->state, "POWER") || strstr(did->state, "REBOOT")) {
+	if (strstr(did->state, "POWER") || strstr(did->state, "REBOOT"))
 		UNDO_CANNOT(u, "the power state of node %s is changed with scontrol power, reboot and cancel_reboot", is->name);
-	} else if (did->fenced) {
+	else if (did->fenced)
 		UNDO_CANNOT(u, "node %s was declared fenced: its resources were released", is->name);
-	} else if (!strcasecmp(did->state, "DRAIN") || !strcasecmp(did->state, "FAIL")) {
-		if (was->flags & out)
-			UNDO_CANNOT(u, "node %s was already %s", is->name, flag_word(was->flags));
-		else if (!(is->flags & out))
-			UNDO_CANNOT(u, "node %s is in service again", is->name);
-		else
-			back->state = (char *)"UNDRAIN";
-	} else if (!strcasecmp(did->state, "DOWN")) {
-		if (was->base_state == NODE_DOWN)
-			UNDO_CANNOT(u, "node %s was already DOWN", is->name);
-		else if (is->base_state != NODE_DOWN)
-			UNDO_CANNOT(u, "node %s is in service again", is->name);
-		else
-			back->state = (char *)"RESUME";
-		if (was->n_job)
-			UNDO_CANNOT(u, "the %zu jobs that were running on node %s were terminated",
-				    was->n_job, is->name);
-	} else if (was->flags & out) {
-		if (is->flags & out)
-			UNDO_CANNOT(u, "node %s is %s again", is->name, flag_word(is->flags));
-		else
-			back->state = (char *)flag_word(was->flags);
-	} else if (was->base_state == NODE_DOWN && is->base_state != NODE_DOWN) {
-		if (is->n_job)
-			UNDO_CANNOT(
-			    u, "node %s was DOWN, but setting it DOWN again would terminate running jobs",
-			    is->name);
-		else
-			back->state = (char *)"DOWN";
-	}
-	if (back->state) {
+	else if (!strcasecmp(did->state, "DRAIN"))
+		back->state = (char *)state_without_flag(u, NODE_FLAG_DRAIN, was, is);
+	else if (!strcasecmp(did->state, "FAIL"))
+		back->state = (char *)state_without_flag(u, NODE_FLAG_FAIL, was, is);
+	else if (!strcasecmp(did->state, "DOWN"))
+		back->state = (char *)state_before_down(u, was, is);
+	else if (!strcasecmp(did->state, "FUTURE") || !strcasecmp(did->state, "NO_RESP"))
+		UNDO_CANNOT(u, "node %s was set to %s: change its state with scontrol update", is->name, did->state);
+	else
+		take_out_again(u, was, is);
+	if (back->state)
 		undo_list(text, back->state);
-		if (strcasecmp(back->state, "UNDRAIN") && strcasecmp(back->state, "RESUME"))
-			back->reason = was->reason ? was->reason : (char *)"undone";
+}
+
+static void node_reason(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRow *was, const Mu__NodeRow *is,
+			Mu__NodeUpdate *back, struct mu_buf *text)
+{
+	if (!did->reason || !is->reason || undo_same(was->reason, is->reason))
+		return;
+	bool changed_since = !undo_same(did->reason, is->reason);
+
+	if (changed_since && !back->state)
+		return;
+	if (changed_since)
+		undo_warn(u, mu_arena_printf(&u->c->arena, "this overwrites a later change of node %s (Reason: \"%s\" -> \"%s\")",
+					     is->name, did->reason, is->reason));
+	if (was->reason) {
+		take_reason(was, back);
+		undo_list(text, mu_arena_printf(&u->c->arena, "Reason: %s -> %s", is->reason, was->reason));
+	} else if (!back->state) {
+		UNDO_CANNOT(u, "the reason of node %s is cleared only by scontrol update State=RESUME", is->name);
 	}
 }
 
@@ -129,9 +202,10 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 
 	mu__node_update__init(back);
 	node_state(u, did, was, is, back, &text);
-	if (back->state && did->reason && is->reason && !undo_same(did->reason, is->reason))
-		undo_warn(u, mu_arena_printf(&u->c->arena, "this overwrites a later change of node %s (Reason: \"%s\" -> \"%s\")",
-					     is->name, did->reason, is->reason));
+	node_reason(u, did, was, is, back, &text);
+	if (did->n_addr || did->n_hostname || did->set_gres)
+		UNDO_CANNOT(u, "NodeAddr, NodeHostname and Gres of node %s are not restored: scontrol --at @%" PRIu64
+			       " show node %s has the old values", is->name, u->pos - 1, is->name);
 	if (did->has_weight && is->conf && was->conf && is->conf->weight == did->weight && was->conf->weight != did->weight) {
 		back->has_weight = 1;
 		back->weight = was->conf->weight;
@@ -164,10 +238,6 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 		undo_list(&text, mu_arena_printf(&u->c->arena, "ActiveFeatures=%s",
 						 words_of(u, back->active_feature, back->n_active_feature)));
 	}
-	if ((!did->state || !*did->state) && did->reason && undo_same(did->reason, is->reason)) {
-		back->reason = was->reason ? was->reason : (char *)"";
-		undo_list(&text, mu_arena_printf(&u->c->arena, "Reason=%s", back->reason));
-	}
 	const struct {
 		const char *word, *did, *was, *is;
 		char **back;
@@ -182,15 +252,8 @@ static void one_node(struct undo *u, const Mu__NodeUpdate *did, const Mu__NodeRo
 			undo_list(&text,
 				  mu_arena_printf(&u->c->arena, "%s=%s", texts[i].word, *texts[i].back));
 		}
-	if (!text.len)
-		return;
-	char **name = mu_arena_alloc(&u->c->arena, sizeof *name);
-	*name = is->name;
-	back->node = name;
-	back->n_node = 1;
-	undo_step_event(u, MU__EVENT__KIND_NODE_UPDATE,
-			mu_arena_printf(&u->c->arena, "node %s: %s", is->name, undo_taken(u, &text)))
-	    ->node_update = back;
+	if (text.len)
+		add_node_step(u, is, back, undo_taken(u, &text));
 }
 
 static int nodes(struct undo *u, struct mu_err *err)
@@ -329,213 +392,6 @@ static int configuration(struct undo *u, struct mu_err *err)
 	return 0;
 }
 
-/* ---- jobs ---- */
-
-static int job_at(struct undo *u, enum undo_when when, uint32_t id, const Mu__JobRow **ret,
-		  struct mu_err *err)
-{
-	void **rows;
-	size_t count;
-	int rc = undo_rows_at(u, when, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, &rows, &count, err);
-
-	*ret = NULL;
-	for (size_t i = 0; !rc && i < count; i++)
-		if (((Mu__JobRow *)rows[i])->id == id && ((Mu__JobRow *)rows[i])->spec)
-			*ret = rows[i];
-	return rc;
-}
-
-static bool same_field(const Mu__JobSpec *a, const Mu__JobSpec *b, const ProtobufCFieldDescriptor *f)
-{
-	struct mu_buf x MU_CLEANUP(mu_buf_free) = {0}, y MU_CLEANUP(mu_buf_free) = {0};
-	Mu__JobSpec of_a = MU__JOB_SPEC__INIT, of_b = MU__JOB_SPEC__INIT;
-
-	if (mu_field_count(&a->base, f))
-		undo_take(&a->base, f, &of_a.base, f);
-	if (mu_field_count(&b->base, f))
-		undo_take(&b->base, f, &of_b.base, f);
-	mu_pb_pack(&of_a.base, &x);
-	mu_pb_pack(&of_b.base, &y);
-	return x.len == y.len && (!x.len || memcmp(x.data, y.data, x.len) == 0);
-}
-
-/* J's spec with what taking a field away would not bring back. */
-static Mu__JobSpec spelt_out(const Mu__JobRow *j)
-{
-	Mu__JobSpec s = *j->spec;
-
-	s.has_time_limit_sec = s.has_nice = s.has_site_factor = s.has_begin_usec = 1;
-	s.time_limit_sec = j->time_limit_sec;
-	return s;
-}
-
-static void spec_back(struct undo *u, const Mu__JobRow *const row[], Mu__JobUpdate *back, struct mu_buf *text)
-{
-	const ProtobufCMessageDescriptor *d = &mu__job_spec__descriptor;
-	const Mu__JobSpec was = spelt_out(row[UNDO_BEFORE]);
-
-	back->clear = mu_arena_alloc(&u->c->arena, d->n_fields * sizeof *back->clear);
-	for (const ProtobufCFieldDescriptor *f = d->fields; f < d->fields + d->n_fields; f++) {
-		if (same_field(row[UNDO_BEFORE]->spec, row[UNDO_AFTER]->spec, f))
-			continue;
-		if (!same_field(row[UNDO_AFTER]->spec, row[UNDO_NOW]->spec, f)) {
-			UNDO_CANNOT(u, "%s of job %u has changed since this event", settings_name(d, f, &u->c->arena), back->job);
-		} else if (mu_field_count(&was.base, f)) {
-			undo_take(&was.base, f, &back->spec->base, f);
-			undo_list_change(u, text, &row[UNDO_NOW]->spec->base, &back->spec->base, f);
-		} else if (strcmp(f->name, "priority") == 0) {
-			UNDO_CANNOT(u, "hold and release job %u to restore its calculated priority",
-				    back->job);
-		} else {
-			back->clear[back->n_clear++] = f->id;
-			undo_list_change(u, text, &row[UNDO_NOW]->spec->base, &back->spec->base, f);
-		}
-	}
-}
-
-static int updated(struct undo *u, struct mu_err *err)
-{
-	Mu__JobUpdate *back = UNDO_NEW(u, Mu__JobUpdate, MU__JOB_UPDATE__INIT);
-	const Mu__JobRow *row[UNDO_NOW + 1];
-	struct mu_buf text = {0};
-	int rc = 0;
-
-	back->has_job = 1;
-	back->job = u->event->job_update->job;
-	back->spec = UNDO_NEW(u, Mu__JobSpec, MU__JOB_SPEC__INIT);
-	for (enum undo_when when = UNDO_BEFORE; when <= UNDO_NOW && !rc; when++)
-		rc = job_at(u, when, back->job, &row[when], err);
-	if (rc)
-		return rc;
-	if (!row[UNDO_BEFORE] || !row[UNDO_AFTER] || !row[UNDO_NOW] ||
-	    mu_job_state_ended(row[UNDO_NOW]->state))
-		UNDO_CANNOT(u, "job %u has finished", back->job);
-	else if (row[UNDO_NOW]->array_job || row[UNDO_NOW]->het_job)
-		UNDO_CANNOT(u,
-			    "job %u was updated with others whose values may have differed: restore them "
-			    "with scontrol update",
-			    back->job);
-	else if (row[UNDO_BEFORE]->state != JOB_PENDING &&
-		 row[UNDO_AFTER]->node_count < row[UNDO_BEFORE]->node_count)
-		UNDO_CANNOT(u, "nodes released by job %u cannot be added back", back->job);
-	else
-		spec_back(u, row, back, &text);
-	if (text.len)
-		undo_step_event(u, MU__EVENT__KIND_JOB_UPDATE,
-				mu_arena_printf(&u->c->arena, "job %u: %s", back->job, undo_taken(u, &text)))
-		    ->job_update = back;
-	return undo_name_other_updates(u, err);
-}
-
-/* Is J as the act left it: held, or not? */
-static bool is_left_so(const struct undo *u, const Mu__JobRow *j)
-{
-	return j->state == JOB_PENDING && (j->priority == 0) == !u->event->job_hold->release;
-}
-
-static int held(struct undo *u, struct mu_err *err)
-{
-	const Mu__JobHold *did = u->event->job_hold;
-	Mu__JobHold *back = mu_arena_dup(&u->c->arena, did, sizeof *did);
-	void **rows;
-	size_t count, kept = 0;
-	int rc = undo_rows_at(u, UNDO_NOW, MU__WHAT__WHAT_JOBS, &mu__job_row__descriptor, &rows, &count, err);
-
-	if (rc)
-		return rc;
-	back->has_release = 1;
-	back->release = !did->release;
-	back->job = mu_arena_alloc(&u->c->arena, (did->n_job + 1) * sizeof *back->job);
-	for (size_t i = 0; i < did->n_job; i++) {
-		bool left = false;
-
-		for (size_t k = 0; k < count && !left; k++)
-			left = ((Mu__JobRow *)rows[k])->id == did->job[i] && is_left_so(u, rows[k]);
-		if (left)
-			back->job[kept++] = did->job[i];
-	}
-	back->n_job = kept;
-	if (kept || did->n_some)
-		undo_step_event(u, MU__EVENT__KIND_JOB_HOLD,
-				mu_arena_printf(&u->c->arena, "%zu jobs %s", kept + did->n_some,
-						back->release ? "released" : "held"))
-		    ->job_hold = back;
-	return 0;
-}
-
-/* ---- reservations ---- */
-
-/* Makes BACK ask for WAS as an operator would have. */
-static void reserve_again(Mu__ReservationChanged *back, Mu__ReservationRow *was)
-{
-	was->has_id = was->has_active = was->has_idle_usec = 0;
-	back->row = was;
-	back->has_create = back->create = back->has_set_users = back->set_users = 1;
-	back->has_set_accounts = back->set_accounts = back->has_set_groups = back->set_groups = 1;
-	if (was->flags & (RESV_FLAG_PART_NODES | RESV_FLAG_ALL_NODES))
-		was->nodes = (char *)"ALL";
-	else if (was->node_cnt && !(was->flags & RESV_FLAG_SPEC_NODES))
-		was->nodes = NULL;
-	if (was->flags & RESV_FLAG_TIME_FLOAT) {
-		back->has_duration_sec = 1;
-		back->duration_sec = (was->end_usec - was->start_usec) / 1000000;
-		was->start_usec = cli_now_usec() + was->float_usec;
-		was->has_end_usec = 0;
-	}
-}
-
-static int reservation(struct undo *u, struct mu_err *err)
-{
-	static const char *const key[] = {"name", NULL};
-	const Mu__ReservationChanged *did = u->event->reservation_changed;
-	const char *name = did->row && did->row->name ? did->row->name : "";
-	void **rows, **after, **now;
-	size_t count, after_count, now_count;
-	int rc = undo_rows_at(u, UNDO_BEFORE, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor,
-			      &rows, &count, err);
-
-	if (!rc)
-		rc = undo_rows_at(u, UNDO_AFTER, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor,
-				  &after, &after_count, err);
-	if (!rc)
-		rc = undo_rows_at(u, UNDO_NOW, MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor,
-				  &now, &now_count, err);
-	bool there = !rc && did->row && row_like(now, now_count, &mu__reservation_row__descriptor, &did->row->base, key);
-	Mu__ReservationRow *was = rc || !did->row ? NULL : row_like(rows, count, &mu__reservation_row__descriptor, &did->row->base, key);
-	Mu__ReservationChanged *back = mu_arena_alloc(&u->c->arena, sizeof *back);
-
-	mu__reservation_changed__init(back);
-	if (rc)
-		return rc;
-	if ((did->create && *name && !there) || (did->remove && there))
-		return 0; /* It is as it was before. */
-	if (did->create && *name) {
-		const Mu__ReservationRow *left = row_like(after, after_count, &mu__reservation_row__descriptor, &did->row->base, key);
-		bool repeats = left && left->flags & (RESV_FLAG_HOURLY | RESV_FLAG_DAILY | RESV_FLAG_WEEKLY | RESV_FLAG_WEEKDAY | RESV_FLAG_WEEKEND);
-		undo_warn_of_changes(u, mu_arena_printf(&u->c->arena, "reservation %s", name), NULL, left,
-				     row_like(now, now_count, &mu__reservation_row__descriptor, &did->row->base, key),
-				     repeats ? "active idle_usec start_usec end_usec" : "active idle_usec");
-		back->row = mu_arena_alloc(&u->c->arena, sizeof *back->row);
-		mu__reservation_row__init(back->row);
-		back->row->name = (char *)name;
-		back->has_remove = back->remove = 1;
-		undo_step_event(u, MU__EVENT__KIND_RESERVATION_CHANGED,
-				mu_arena_printf(&u->c->arena, "reservation %s removed", name))
-		    ->reservation_changed = back;
-	} else if (did->remove && was && was->end_usec > cli_now_usec()) {
-		reserve_again(back, was);
-		undo_step_event(u, MU__EVENT__KIND_RESERVATION_CHANGED,
-				mu_arena_printf(&u->c->arena, "reservation %s recreated", name))
-		    ->reservation_changed = back;
-	} else {
-		UNDO_CANNOT(u, "reservation %s: %s", name,
-			    did->remove
-				? "its end time has passed"
-				: "restore it with scontrol update; muster diff shows the old values");
-	}
-	return 0;
-}
-
 /* ---- the event ---- */
 
 static int plan(struct undo *u, struct mu_err *err)
@@ -550,19 +406,60 @@ static int plan(struct undo *u, struct mu_err *err)
 	case MU__EVENT__KIND_ACCOUNTS_CHANGED:
 		return undo_accounts(u, err);
 	case MU__EVENT__KIND_JOB_UPDATE:
-		return updated(u, err);
+		return undo_job_updates(u, err);
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
-		return reservation(u, err);
+		return undo_reservation(u, err);
 	case MU__EVENT__KIND_JOB_SIGNAL:
 		return undo_cancel(u, err);
 	case MU__EVENT__KIND_JOB_HOLD:
-		return held(u, err);
+		return undo_job_hold(u, err);
+	case MU__EVENT__KIND_JOB_TOP:
+		UNDO_CANNOT(u, "the order of jobs before scontrol top is not restored: set Nice with scontrol update");
+		return 0;
+	case MU__EVENT__KIND_JOB_REQUEUE:
+		UNDO_CANNOT(u, "a run that was ended by a requeue cannot be continued");
+		return 0;
+	case MU__EVENT__KIND_JOB_SUSPEND:
+		UNDO_CANNOT(u, "use scontrol %s for these jobs", u->event->job_suspend->resume ? "suspend" : "resume");
+		return 0;
 	default:
 		return mu_fail(err, MU_EINVAL,
 			       "@%" PRIu64
 			       ".%u cannot be undone: undo supports administrative changes to nodes, "
 			       "partitions, configuration, accounts, reservations and jobs",
 			       u->pos, u->n);
+	}
+}
+
+/* The rank that the controller demands for STEP, whatever jobs it names. */
+static enum caller_level level_needed(const struct undo_step *step)
+{
+	if (step->request->ask_case == MU__REQUEST__ASK_RECONFIGURE)
+		return CALLER_ROOT;
+	if (step->request->ask_case != MU__REQUEST__ASK_EVENT)
+		return CALLER_USER;
+	const Mu__Event *e = step->request->event->event;
+
+	if (e->kind_case == MU__EVENT__KIND_NODE_UPDATE || e->kind_case == MU__EVENT__KIND_PARTITION_UPDATE)
+		return CALLER_ADMINISTRATOR;
+	for (size_t i = 0; e->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED && i < e->accounts_changed->n_change; i++) {
+		const Mu__AccountsChange *change = e->accounts_changed->change[i];
+
+		if (change->kind_case == MU__ACCOUNTS_CHANGE__KIND_USER && change->user->has_admin)
+			return CALLER_ADMINISTRATOR;
+	}
+	return CALLER_USER;
+}
+
+static void withdraw_forbidden_steps(struct undo *u)
+{
+	for (struct undo_step *step = u->step; step && step < u->step + u->steps; step++) {
+		if (!step->request || u->level >= level_needed(step))
+			continue;
+		step->text = mu_arena_printf(&u->c->arena, "%s: only %s can do this", step->text,
+					     level_needed(step) == CALLER_ROOT ? "root or SlurmUser" : "an administrator");
+		step->request = NULL;
+		u->cannot++;
 	}
 }
 
@@ -592,7 +489,8 @@ static int take_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
 	struct fetching *f = arg;
 	struct undo *u = f->u;
 
-	u->accounts_events += row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED;
+	if (row->part != u->n && row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED)
+		u->mixed_accounts = true;
 	if (row->part != u->n)
 		return 0;
 	if (row->code)
@@ -662,10 +560,10 @@ static int apply_step(struct undo *u, struct undo_step *step)
 	return rc;
 }
 
-/* One job that cannot be restored does not stop the others. */
+/* One job or node that cannot be restored does not stop the others. */
 static int apply(struct undo *u)
 {
-	bool failed = false;
+	bool failed = false, steps_build_on_each_other = u->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED;
 
 	progress_begin("Undoing");
 	for (size_t i = 0; i < u->steps; i++) {
@@ -673,7 +571,7 @@ static int apply(struct undo *u)
 
 		progress_set(i + 1, u->steps);
 		failed = failed || rc;
-		if (rc == MU_ECONNECT || rc == MU_ETIMEOUT || (rc && !u->step[i].dependency))
+		if (rc == MU_ECONNECT || rc == MU_ETIMEOUT || (rc && steps_build_on_each_other))
 			break;
 	}
 	progress_end();
@@ -691,16 +589,19 @@ static int make_plan(struct undo *u, const char *position, const char *to, const
 		rc = mu_fail(err, MU_EINVAL, "--to is earlier than @%" PRIu64, u->pos);
 	if (!rc)
 		rc = fetch(u, ret_summary, err);
-	if (!rc && undo_is_cancellation(u->event))
-		rc = undo_find_first_request(u, err);
-	if (!rc && undo_is_cancellation(u->event))
+	if (!rc)
+		rc = undo_find_command(u, err);
+	if (!rc) /* the command's first event */
 		rc = fetch(u, ret_summary, err);
+	if (!rc)
+		rc = caller_level_find(u->c, &u->level, err);
 	if (!rc && (to || u->running) && u->event->kind_case != MU__EVENT__KIND_JOB_SIGNAL)
 		rc = mu_fail(err, MU_EINVAL, "--to and --running apply only to a cancellation");
 	if (rc)
 		return rc;
 	progress_begin("Planning");
 	rc = plan(u, err);
+	withdraw_forbidden_steps(u);
 	progress_end();
 	return rc;
 }

@@ -4,7 +4,9 @@
 #define CLI_UNDO_H
 
 #include "cli/client/cli.h"
+#include "cli/history/caller_level.h"
 #include "cli/history/settings.h"
+#include "proto/base/bits.h"
 #include "proto/base/map.h"
 
 struct undo_step {
@@ -21,11 +23,15 @@ struct undo_restored {
 };
 struct undo {
 	struct cli *c;
-	uint64_t pos;
+	enum caller_level level;
+	uint64_t pos; /* of the command's first event */
 	uint32_t n;
 	Mu__Event *event;
+	Mu__Event **events; /* all of the command, in order; of a cancellation only EVENT */
+	size_t event_count;
+	uint64_t last_pos; /* of the last of EVENTS */
 	int64_t time_usec;
-	size_t accounts_events; /* in its entry */
+	bool mixed_accounts;	/* other commands changed accounts in the same entries, or between them */
 	struct mu_json *json;	/* NULL: text */
 	struct undo_step *step;
 	size_t steps, step_cap, cannot, warnings;
@@ -53,7 +59,7 @@ void undo_warn_of_changes(struct undo *u, const char *title, const void *before,
 void undo_note_restored(struct undo *u, uint32_t cancelled, uint32_t job);
 /* Adds a step that is an event of KIND; the caller gives it its body. */
 Mu__Event *undo_step_event(struct undo *u, Mu__Event__KindCase kind, const char *text);
-/* All rows of a kind before the entry, behind it, or now; in the arena. */
+/* All rows of a kind before the command, after it, or now; in the arena. */
 int undo_rows_at(struct undo *u, enum undo_when when, Mu__What what, const ProtobufCMessageDescriptor *type,
 		 void ***ret, size_t *ret_count, struct mu_err *err);
 /* NULL is the empty text. */
@@ -62,6 +68,17 @@ bool undo_same(const char *a, const char *b);
 const char *undo_text_of(const void *row, const ProtobufCFieldDescriptor *f);
 void undo_take(const ProtobufCMessage *from, const ProtobufCFieldDescriptor *g, ProtobufCMessage *to,
 	       const ProtobufCFieldDescriptor *f);
+/* Whether two messages of one type are equal in field F. */
+bool undo_same_field(const ProtobufCMessage *a, const ProtobufCMessage *b, const ProtobufCFieldDescriptor *f);
+/* The ID of J's array or heterogeneous job, or else its own. */
+uint32_t undo_job_family(const Mu__JobRow *j);
+/* Add to SET the task indexes of LIST (such as "1-4,7"; may be NULL), or those of the row J. */
+void undo_add_tasks(struct mu_bits *set, const char *list);
+void undo_add_row_tasks(struct mu_bits *set, const Mu__JobRow *j);
+/* In the arena. THROTTLE 0: none. */
+const char *undo_tasks_text(struct undo *u, const struct mu_bits *tasks, uint32_t throttle);
+/* "12", or with TASKS of an array "12_[1-4]". */
+const char *undo_job_label(struct undo *u, const Mu__JobRow *j, const struct mu_bits *tasks);
 /* Appends WORD to a list between commas. */
 void undo_list(struct mu_buf *text, const char *word);
 /* Appends field F as "Name: value in FROM -> value in TO" to such a list. Both messages have F's type. */

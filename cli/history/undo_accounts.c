@@ -1,8 +1,9 @@
-/* cli/history/undo_accounts.c: making up for one sacctmgr command by one event: what it removed is made again,
+/* cli/history/undo_accounts.c: making up for one sacctmgr command in as few events as fit: what it removed is made again,
  * without its usage; what it set is set back; what it added goes. */
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/client/account_request.h"
 #include "cli/history/undo.h"
 #include "proto/schema/account.pb-c.h"
 #include "proto/base/map.h"
@@ -152,6 +153,8 @@ struct back {
 	size_t count[KINDS];
 	struct mu_buf changes; /* pointers */
 	struct mu_buf text;
+	size_t bytes; /* of CHANGES, packed */
+	bool moves; /* CHANGES move an account, which a request can do only once */
 };
 
 static void back_free(struct back *b)
@@ -196,6 +199,23 @@ static int load(struct back *b, enum undo_when when, enum kind k, struct mu_err 
 
 /* ---- changes ---- */
 
+/* Makes a step of the changes so far. */
+static void flush(struct back *b)
+{
+	struct undo *u = b->u;
+
+	if (!b->changes.len)
+		return;
+	Mu__AccountsChanged *all = UNDO_NEW(u, Mu__AccountsChanged, MU__ACCOUNTS_CHANGED__INIT);
+	all->change = mu_arena_dup(&u->c->arena, b->changes.data, b->changes.len);
+	all->n_change = b->changes.len / sizeof(void *);
+	all->line = mu_arena_printf(&u->c->arena, "muster undo @%" PRIu64, u->pos);
+	undo_step_event(u, MU__EVENT__KIND_ACCOUNTS_CHANGED, undo_taken(u, &b->text))->accounts_changed = all;
+	mu_buf_reset(&b->changes);
+	b->moves = false;
+	b->bytes = 0;
+}
+
 static void add(struct back *b, Mu__AccountsChange__KindCase kind, void *message, const char *whose,
 		const char *what)
 {
@@ -204,6 +224,13 @@ static void add(struct back *b, Mu__AccountsChange__KindCase kind, void *message
 	c->kind_case = kind;
 	memcpy((char *)c + protobuf_c_message_descriptor_get_field(c->base.descriptor, kind)->offset,
 	       &message, sizeof message);
+	size_t bytes = mu__accounts_change__get_packed_size(c);
+	bool full = b->changes.len / sizeof(void *) == MGR_CHANGES_PER_REQUEST || b->bytes + bytes > MGR_REQUEST_BYTES_MAX;
+
+	if (full || (b->moves && mgr_moves_account(c)))
+		flush(b);
+	b->moves = b->moves || mgr_moves_account(c);
+	b->bytes += bytes;
 	mu_buf_add(&b->changes, &c, sizeof c);
 	mu_buf_printf(&b->text, "%s%s: %s", b->text.len ? "; " : "", whose, what);
 }
@@ -373,7 +400,7 @@ static void one_change(struct back *b, const Mu__AccountsChange *c)
 
 static void bring_back(struct back *b)
 {
-	if (b->u->accounts_events > 1) { /* Rows are known only behind a whole entry. */
+	if (b->u->mixed_accounts) { /* Rows are known only behind a whole entry. */
 		UNDO_CANNOT(b->u, "its deletions cannot be separated from other changes made at the same "
 				  "time: see muster diff");
 		return;
@@ -390,7 +417,6 @@ static void bring_back(struct back *b)
 int undo_accounts(struct undo *u, struct mu_err *err)
 {
 	MU_CLEANUP(back_free) struct back b = {.u = u};
-	const Mu__AccountsChanged *did = u->event->accounts_changed;
 	bool removed = false;
 	int rc = 0;
 
@@ -399,18 +425,20 @@ int undo_accounts(struct undo *u, struct mu_err *err)
 			rc = load(&b, when, k, err);
 	if (rc)
 		return rc;
-	for (size_t i = 0; i < did->n_change; i++)
-		removed = removed || did->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_REMOVE;
+	for (size_t e = 0; e < u->event_count; e++) {
+		const Mu__AccountsChanged *did = u->events[e]->accounts_changed;
+
+		for (size_t i = 0; i < did->n_change; i++)
+			removed = removed || did->change[i]->kind_case == MU__ACCOUNTS_CHANGE__KIND_REMOVE;
+	}
 	if (removed)
 		bring_back(&b);
-	for (size_t i = did->n_change; i-- > 0;)
-		one_change(&b, did->change[i]);
-	if (!b.changes.len)
-		return 0;
-	Mu__AccountsChanged *all = UNDO_NEW(u, Mu__AccountsChanged, MU__ACCOUNTS_CHANGED__INIT);
-	all->change = mu_arena_dup(&u->c->arena, b.changes.data, b.changes.len);
-	all->n_change = b.changes.len / sizeof *all->change;
-	all->line = mu_arena_printf(&u->c->arena, "muster undo @%" PRIu64, u->pos);
-	undo_step_event(u, MU__EVENT__KIND_ACCOUNTS_CHANGED, undo_taken(u, &b.text))->accounts_changed = all;
+	for (size_t e = u->event_count; e-- > 0;) {
+		const Mu__AccountsChanged *did = u->events[e]->accounts_changed;
+
+		for (size_t i = did->n_change; i-- > 0;)
+			one_change(&b, did->change[i]);
+	}
+	flush(&b);
 	return 0;
 }

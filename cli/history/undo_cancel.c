@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/client/caller.h"
 #include "cli/format/array.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/undo_command.h"
@@ -58,16 +59,6 @@ static void plan_done(struct plan *p)
 	mu_map_clear(&p->restored);
 }
 
-static void add_tasks(struct mu_bits *set, const char *list)
-{
-	struct mu_array array;
-
-	if (!list || mu_array_parse(list, UINT32_MAX, &array, NULL))
-		return;
-	mu_bits_or(set, &array.tasks);
-	mu_array_free(&array);
-}
-
 /* ---- what was cancelled ---- */
 
 static void add_targets(struct plan *p, const Mu__JobSignal *signal)
@@ -80,7 +71,7 @@ static void add_targets(struct plan *p, const Mu__JobSignal *signal)
 		if (!tasks && !(tasks = calloc(1, sizeof *tasks)))
 			abort();
 		mu_map_put_u64(&p->parts, signal->some[i]->job, tasks);
-		add_tasks(tasks, signal->some[i]->tasks);
+		undo_add_tasks(tasks, signal->some[i]->tasks);
 	}
 	p->last_counts = *signal;
 }
@@ -141,48 +132,18 @@ static bool same_options(const Mu__JobRow *a, const Mu__JobRow *b)
 	return !a->priority == !b->priority && x.len == y.len && memcmp(x.data, y.data, x.len) == 0;
 }
 
-static uint32_t family_of(const Mu__JobRow *j)
-{
-	return j->het_job ? j->het_job : cli_job_family(j);
-}
-
-static const char *tasks_text(struct undo *u, const struct mu_bits *tasks, uint32_t throttle)
-{
-	struct mu_buf text = {0};
-
-	mu_array_print(tasks, throttle, &text);
-	return undo_taken(u, &text);
-}
-
-static const char *job_label(struct undo *u, const Mu__JobRow *j, const struct mu_bits *tasks)
-{
-	return j->array_job ? mu_arena_printf(&u->c->arena, "%u_[%s]", j->array_job, tasks_text(u, tasks, 0))
-			    : mu_arena_printf(&u->c->arena, "%u", j->id);
-}
-
 /* Fills TASKS with those of J's tasks that were cancelled. False if nothing of J was. */
 static bool was_cancelled(struct plan *p, const Mu__JobRow *j, struct mu_bits *tasks)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
 	const struct mu_bits *part = j->array_job ? mu_map_get_u64(&p->parts, j->array_job) : NULL;
-	bool whole = mu_map_get_u64(&p->whole, j->id) || mu_map_get_u64(&p->whole, family_of(j));
-	struct mu_tasks all;
-	struct mu_runs runs;
+	bool whole = mu_map_get_u64(&p->whole, j->id) || mu_map_get_u64(&p->whole, undo_job_family(j));
 
 	/* Cancelling one component of a pending job cancels all of them. */
 	for (uint32_t k = 0; j->state == JOB_PENDING && k < j->het_count; k++)
 		whole = whole || mu_map_get_u64(&p->whole, j->het_job + k);
 	if (!j->spec || (!whole && !part) || mu_job_state_ended(j->state) || j->state == JOB_COMPLETING)
 		return false;
-	if (j->has_array_task) {
-		mu_bits_set(tasks, j->array_task);
-	} else if (j->array_job && !mu_tasks_parse(j->spec->array, UINT32_MAX, &all, NULL)) {
-		if (mu_runs_unpack(j->array_run, j->n_array_run, all.total, &runs))
-			mu_runs_print(&runs, &all, 0, &list);
-		add_tasks(tasks, (char *)list.data);
-		mu_runs_free(&runs);
-		mu_tasks_free(&all);
-	}
+	undo_add_row_tasks(tasks, j);
 	if (!whole)
 		mu_bits_and(tasks, part);
 	return !j->array_job || mu_bits_count(tasks);
@@ -191,12 +152,12 @@ static bool was_cancelled(struct plan *p, const Mu__JobRow *j, struct mu_bits *t
 /* The job as which J, or any of its TASKS, was submitted again; NULL if there is none. */
 static const Mu__JobRow *find_restoration(struct plan *p, const Mu__JobRow *j, const struct mu_bits *tasks)
 {
-	const char *key = mu_arena_printf(&p->u->c->arena, "%u %u", j->uid, family_of(j));
+	const char *key = mu_arena_printf(&p->u->c->arena, "%u %u", j->uid, undo_job_family(j));
 
 	for (const struct restoration *r = mu_map_get_str(&p->restored, key); r; r = r->next) {
 		MU_CLEANUP(mu_bits_free) struct mu_bits done = {0};
 
-		add_tasks(&done, r->job->spec->array);
+		undo_add_tasks(&done, r->job->spec->array);
 		if (!j->array_job || mu_bits_intersects(tasks, &done))
 			return r->job;
 	}
@@ -214,20 +175,25 @@ static void add_job(struct plan *p, const Mu__JobRow *j)
 		UNDO_CANNOT(u, "job %u was interactive: run its srun or salloc again", j->id);
 		return;
 	}
+	const Mu__JobRow *again = find_restoration(p, j, &tasks);
+	struct group *first = mu_map_get_u64(&p->groups, undo_job_family(j)), *g = first;
+
+	if (again) {
+		UNDO_CANNOT(u, "job %s was already resubmitted as job %u", undo_job_label(u, j, &tasks),
+			    undo_job_family(again));
+		undo_note_restored(u, undo_job_family(j), undo_job_family(again));
+		return;
+	}
+	if (j->uid != cli_uid() && u->level < (j->uid ? CALLER_ADMINISTRATOR : CALLER_ROOT)) {
+		UNDO_CANNOT(u, "job %s belongs to %s: only %s can restore it", undo_job_label(u, j, &tasks),
+			    j->user ? j->user : "?", j->uid ? "its owner or an administrator" : "root");
+		return;
+	}
 	if (j->state != JOB_PENDING && !u->running) {
 		UNDO_CANNOT(u,
 			    "job %s was %s: its progress is lost; --running submits it again, but keeps its "
 			    "dependents and array limit only in the first --apply",
-			    job_label(u, j, &tasks), mu_job_state_long(j->state));
-		return;
-	}
-	const Mu__JobRow *again = find_restoration(p, j, &tasks);
-	struct group *first = mu_map_get_u64(&p->groups, family_of(j)), *g = first;
-
-	if (again) {
-		UNDO_CANNOT(u, "job %s was already resubmitted as job %u", job_label(u, j, &tasks),
-			    family_of(again));
-		undo_note_restored(u, family_of(j), family_of(again));
+			    undo_job_label(u, j, &tasks), mu_job_state_long(j->state));
 		return;
 	}
 	while (g && !same_options(g->job, j))
@@ -235,7 +201,7 @@ static void add_job(struct plan *p, const Mu__JobRow *j)
 	if (!g) {
 		g = mu_arena_alloc(&u->c->arena, sizeof *g);
 		*g = (struct group){.job = j, .next = first};
-		mu_map_put_u64(&p->groups, family_of(j), g);
+		mu_map_put_u64(&p->groups, undo_job_family(j), g);
 	}
 	mu_bits_or(&g->tasks, &tasks);
 }
@@ -264,15 +230,41 @@ static char *open_dependency(struct undo *u, const Mu__JobRow *j)
 	return *ret ? ret : NULL;
 }
 
-static bool depends_on_group(struct plan *p, const char *dependency)
+/* Whether this or an earlier run of muster undo submits the job or array ID again. */
+static bool is_restored(const struct plan *p, uint32_t id)
+{
+	return mu_map_get_u64(&p->groups, id) || mu_map_get_u64(&p->u->restored, id);
+}
+
+/* DEPENDENCY may be NULL. */
+static struct mu_depends items_of(struct undo *u, const char *dependency)
 {
 	struct mu_depends d = {0};
 
-	if (dependency && mu_depends_parse(dependency, &p->u->c->arena, &d, NULL))
-		return false;
-	for (size_t i = 0; i < d.count; i++)
-		if (mu_map_get_u64(&p->groups, d.item[i].job))
+	if (dependency && mu_depends_parse(dependency, &u->c->arena, &d, NULL))
+		d.count = 0;
+	return d;
+}
+
+static bool names_job(const struct mu_depends *d, uint32_t id)
+{
+	for (size_t i = 0; i < d->count; i++)
+		if (d->item[i].job == id)
 			return true;
+	return false;
+}
+
+/* Whether the dependency OLD names a restored job that CURRENT does not follow yet. Both may be NULL. */
+static bool needs_redirection(struct plan *p, const char *old, const char *current)
+{
+	struct mu_depends was = items_of(p->u, old), is = items_of(p->u, current);
+
+	for (size_t i = 0; i < was.count; i++) {
+		const struct undo_restored *r = mu_map_get_u64(&p->u->restored, was.item[i].job);
+
+		if (mu_map_get_u64(&p->groups, was.item[i].job) || (r && !names_job(&is, r->job)))
+			return true;
+	}
 	return false;
 }
 
@@ -314,9 +306,10 @@ static void redirect_dependents(struct plan *p, void *const *before, size_t coun
 	for (size_t i = 0; i < count; i++) {
 		const Mu__JobRow *was = before[i], *is = mu_map_get_u64(now, was->id);
 		char *dependency =
-		    was->spec && !mu_map_get_u64(&p->groups, family_of(was)) ? open_dependency(u, was) : NULL;
+		    was->spec && !is_restored(p, undo_job_family(was)) ? open_dependency(u, was) : NULL;
 
-		if (!depends_on_group(p, dependency))
+		if (!dependency ||
+		    !needs_redirection(p, dependency, is && is->spec ? is->spec->dependency : NULL))
 			continue;
 		if (!is || is->state != JOB_PENDING || !is->spec ||
 		    !undo_same(is->spec->dependency, was->spec->dependency)) {
@@ -324,6 +317,13 @@ static void redirect_dependents(struct plan *p, void *const *before, size_t coun
 				    "job %u depended on a cancelled job, and has started, ended or been "
 				    "changed since",
 				    was->id);
+			continue;
+		}
+		if (is->uid != cli_uid() && u->level < CALLER_OPERATOR) {
+			UNDO_CANNOT(u,
+				    "job %u of %s keeps its dependency on the cancelled job: an operator can "
+				    "finish this with muster undo @%" PRIu64 ".%u --apply",
+				    was->id, is->user ? is->user : "?", u->pos, u->n);
 			continue;
 		}
 		Mu__JobUpdate *update = UNDO_NEW(u, Mu__JobUpdate, MU__JOB_UPDATE__INIT);
@@ -352,7 +352,7 @@ static void add_step(struct plan *p, const struct group *g)
 	ask->has_job = ask->has_hold = 1;
 	ask->job = j->id;
 	ask->hold = j->state == JOB_PENDING && !j->priority;
-	ask->tasks = j->array_job ? (char *)tasks_text(u, &g->tasks, j->array_throttle) : NULL;
+	ask->tasks = j->array_job ? (char *)undo_tasks_text(u, &g->tasks, j->array_throttle) : NULL;
 	ask->dependency = open_dependency(u, j);
 	r->ask_case = MU__REQUEST__ASK_RESTORE;
 	r->restore = ask;
@@ -370,9 +370,9 @@ static void add_step(struct plan *p, const struct group *g)
 	undo_put(u, r,
 		 mu_arena_printf(&u->c->arena,
 				 "job %s of %s resubmitted with a new queue position and a new job id",
-				 job_label(u, j, &g->tasks), j->user ? j->user : "?"));
+				 undo_job_label(u, j, &g->tasks), j->user ? j->user : "?"));
 	u->step[u->steps - 1].dependency = dependency;
-	u->step[u->steps - 1].restores = family_of(j);
+	u->step[u->steps - 1].restores = undo_job_family(j);
 }
 
 int undo_cancel(struct undo *u, struct mu_err *err)

@@ -2,12 +2,15 @@
 #include "cli/history/undo_command.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "cli/client/account_request.h"
 #include "cli/client/caller.h"
 #include "cli/client/people.h"
 #include "cli/history/event_stream.h"
 #include "cli/history/events.h"
+#include "log/client/restore.h"
 #include "proto/schema/pb.h"
 #include "proto/value/signals.h"
 
@@ -72,7 +75,7 @@ static int take_cancellation(void *arg, const Mu__EventRow *row, struct mu_err *
 	return next.pos == l->target.pos && next.part == l->target.part ? EVENT_STREAM_STOP : 0;
 }
 
-int undo_find_first_request(struct undo *u, struct mu_err *err)
+static int find_first_cancellation(struct undo *u, struct mu_err *err)
 {
 	struct request first = {.pos = u->pos, .part = u->n, .time_usec = u->time_usec};
 
@@ -90,12 +93,193 @@ int undo_find_first_request(struct undo *u, struct mu_err *err)
 	}
 	u->pos = first.pos;
 	u->n = first.part;
+	u->time_usec = first.time_usec;
+	return 0;
+}
+
+/* ---- scontrol update of several jobs, and sacctmgr ----
+ *
+ * Events do not name their command. A series of them counts as one if a user sends the same change from one host
+ * without a pause, and no job in it was submitted or updated earlier in the series. */
+
+struct series {
+	const struct undo *u;
+	struct mu_arena arena;
+	struct mu_buf events; /* pointers into ARENA */
+	struct mu_buf change; /* what they have in common */
+	struct mu_map jobs;   /* "ID TASKS" of the jobs submitted or updated since FIRST */
+	struct request first, last;
+	const Mu__Event *latest;      /* the event at LAST */
+	size_t others, others_within; /* events of this kind from elsewhere since FIRST; those before LAST */
+	bool has_target;
+};
+
+static void series_clear(struct series *s)
+{
+	mu_buf_free(&s->events);
+	mu_buf_free(&s->change);
+	mu_map_clear(&s->jobs);
+	mu_arena_free(&s->arena);
+	*s = (struct series){.u = s->u};
+}
+
+static bool is_by_person(const Mu__Event *e)
+{
+	return e->author && !e->author->node && !undo_same(e->author->verifier, "controller");
+}
+
+/* NULL if it exceeds the decoder's bound on memory. */
+static Mu__Event *copy_event(const Mu__Event *e, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+
+	mu_pb_pack(&e->base, &bytes);
+	return (Mu__Event *)mu_pb_unpack(&mu__event__descriptor, bytes.data, bytes.len, arena);
+}
+
+/* Appends what all events of E's command have in common; nothing if that is unknown. */
+static void describe_change(const Mu__Event *e, struct mu_buf *out)
+{
+	if (e->undoes) {
+		mu_buf_printf(out, "undo %" PRIu64, e->undoes);
+	} else if (e->kind_case == MU__EVENT__KIND_JOB_UPDATE) {
+		Mu__JobUpdate update = *e->job_update;
+
+		update.has_job = update.has_component = 0;
+		update.tasks = NULL;
+		update.filtered = NULL;
+		update.n_resolved = 0;
+		mu_pb_pack(&update.base, out);
+	} else if (e->accounts_changed->line) {
+		mu_buf_str(out, e->accounts_changed->line);
+	}
+}
+
+static const char *job_key(struct series *s, uint32_t job, const char *tasks)
+{
+	return mu_arena_printf(&s->arena, "%u %s", job, tasks ? tasks : "");
+}
+
+/* Whether sacctmgr may have had to leave further changes of the command to another request. */
+static bool is_full_request(const Mu__AccountsChanged *changed)
+{
+	for (size_t i = 0; i < changed->n_change; i++)
+		if (mgr_moves_account(changed->change[i]))
+			return true;
+	return changed->n_change >= MGR_CHANGES_PER_REQUEST - 1 ||
+	       mu__accounts_changed__get_packed_size(changed) > MGR_REQUEST_BYTES_MAX / 2;
+}
+
+static bool continues_series(struct series *s, const Mu__EventRow *row, const struct mu_buf *change)
+{
+	const Mu__JobUpdate *update = row->event->job_update;
+
+	if (!change->len || change->len != s->change.len ||
+	    memcmp(change->data, s->change.data, change->len) != 0)
+		return false;
+	if (row->event->kind_case == MU__EVENT__KIND_ACCOUNTS_CHANGED)
+		return is_full_request(s->latest->accounts_changed);
+	return !mu_map_get_str(&s->jobs, job_key(s, update->job, update->tasks));
+}
+
+static int extend_series(struct series *s, const Mu__EventRow *row, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf change = {0};
+
+	describe_change(row->event, &change);
+	if (!continues_series(s, row, &change)) {
+		if (s->has_target)
+			return EVENT_STREAM_STOP;
+		series_clear(s);
+		describe_change(row->event, &s->change);
+	}
+	Mu__Event *copy = copy_event(row->event, &s->arena);
+
+	if (!copy)
+		return mu_fail(err, MU_EPROTO, "the event at @%" PRIu64 " is too large", row->pos);
+	s->last = (struct request){.pos = row->pos, .part = row->part, .time_usec = row->time_usec};
+	if (!s->events.len)
+		s->first = s->last;
+	s->latest = copy;
+	mu_buf_add(&s->events, &copy, sizeof(void *));
+	s->others_within = s->others;
+	s->has_target = s->has_target || (row->pos == s->u->pos && row->part == s->u->n);
+	return 0;
+}
+
+static int take_series_event(void *arg, const Mu__EventRow *row, struct mu_err *err)
+{
+	struct series *s = arg;
+	const Mu__Event *e = row->event, *own = s->u->event;
+	int rc = 0;
+
+	if (row->time_usec > s->last.time_usec + SAME_COMMAND_USEC) {
+		if (s->has_target)
+			return EVENT_STREAM_STOP;
+		series_clear(s);
+	}
+	if (row->submitted)
+		mu_map_put_str(&s->jobs, job_key(s, row->submitted, NULL), s);
+	if (row->code || e->kind_case != own->kind_case)
+		return 0;
+	if (e->author && e->author->uid == own->author->uid && undo_same(e->author->host, own->author->host))
+		rc = extend_series(s, row, err);
+	else
+		s->others++;
+	if (e->kind_case == MU__EVENT__KIND_JOB_UPDATE)
+		mu_map_put_str(&s->jobs, job_key(s, e->job_update->job, e->job_update->tasks), s);
+	return rc;
+}
+
+static int find_series(struct undo *u, struct mu_err *err)
+{
+	MU_CLEANUP(series_clear) struct series s = {.u = u};
+
+	/* Read from further back until the pause before the series is in view. */
+	for (int64_t span_usec = 2 * (int64_t)SAME_COMMAND_USEC;; span_usec *= 4) {
+		struct event_stream stream = {.cli = u->c, .event = take_series_event, .arg = &s};
+		int64_t from_usec = u->time_usec - span_usec;
+
+		series_clear(&s);
+		int rc = read_since(&stream, from_usec, err);
+
+		if (rc || !s.has_target)
+			return rc;
+		if (s.first.time_usec - from_usec > SAME_COMMAND_USEC)
+			break;
+	}
+	u->events = mu_arena_dup(&u->c->arena, s.events.data, s.events.len);
+	u->event_count = s.events.len / sizeof(void *);
+	for (size_t i = 0; i < u->event_count; i++)
+		u->events[i] = copy_event(u->events[i], &u->c->arena);
+	u->event = u->events[0];
+	u->pos = s.first.pos;
+	u->n = s.first.part;
+	u->time_usec = s.first.time_usec;
+	u->last_pos = s.last.pos;
+	u->mixed_accounts = u->mixed_accounts || s.others_within;
+	return 0;
+}
+
+int undo_find_command(struct undo *u, struct mu_err *err)
+{
+	Mu__Event__KindCase kind = u->event->kind_case;
+
+	u->events = &u->event;
+	u->event_count = 1;
+	u->last_pos = u->pos;
+	if (undo_is_cancellation(u->event))
+		return find_first_cancellation(u, err);
+	if (u->event->author &&
+	    (kind == MU__EVENT__KIND_JOB_UPDATE || kind == MU__EVENT__KIND_ACCOUNTS_CHANGED))
+		return find_series(u, err);
 	return 0;
 }
 
 /* ---- the last action ---- */
 
-static bool can_be_undone(const Mu__Event *e)
+/* --last must not pass over an action that undo refuses: it would revert an older one instead. */
+static bool is_action(const Mu__Event *e)
 {
 	switch (e->kind_case) {
 	case MU__EVENT__KIND_NODE_UPDATE:
@@ -105,24 +289,102 @@ static bool can_be_undone(const Mu__Event *e)
 	case MU__EVENT__KIND_JOB_UPDATE:
 	case MU__EVENT__KIND_RESERVATION_CHANGED:
 	case MU__EVENT__KIND_JOB_HOLD:
+	case MU__EVENT__KIND_JOB_TOP:
+	case MU__EVENT__KIND_JOB_REQUEUE:
+	case MU__EVENT__KIND_JOB_SUSPEND:
 		return true;
 	default:
 		return undo_is_cancellation(e);
 	}
 }
 
+struct action {
+	uint64_t pos;
+	uint32_t part;
+	int64_t time_usec;
+	Mu__Event *event;
+	bool undone;
+	struct action *earlier;
+};
+
+struct actions {
+	struct mu_arena arena;
+	struct action *latest;
+	struct mu_map by_pos;	 /* position -> struct action */
+	struct mu_map cancelled; /* job or array ID -> the latest struct action that cancelled it */
+};
+
+static void actions_done(struct actions *a)
+{
+	mu_map_clear(&a->by_pos);
+	mu_map_clear(&a->cancelled);
+	mu_arena_free(&a->arena);
+}
+
+/* The action that E reverts, or NULL. */
+static struct action *reverted_by(const struct actions *all, const Mu__Event *e)
+{
+	if (e->kind_case == MU__EVENT__KIND_SUBMITTED) {
+		const char *origin = mu_restored_from(e->submitted->spec);
+
+		return origin ? mu_map_get_u64(&all->cancelled, strtoull(origin, NULL, 10)) : NULL;
+	}
+	struct action *a = e->undoes ? mu_map_get_u64(&all->by_pos, e->undoes) : NULL;
+
+	return a && a->event->kind_case == e->kind_case ? a : NULL;
+}
+
 static int take_own_action(void *arg, const Mu__EventRow *row, struct mu_err *err)
 {
-	struct undo *u = arg;
-	const Mu__Author *author = row->event->author;
-	bool own =
-	    author && author->uid == cli_uid() && !author->node && !undo_same(author->verifier, "controller");
+	struct actions *all = arg;
+	const Mu__Event *e = row->event;
 
-	if (own && !row->code && !row->event->undoes && can_be_undone(row->event)) {
-		u->pos = row->pos;
-		u->n = row->part;
-	}
+	if (row->code)
+		return 0;
+	struct action *reverted = reverted_by(all, e);
+
+	if (reverted)
+		reverted->undone = true;
+	if (!is_by_person(e) || e->author->uid != cli_uid() || e->undoes || !is_action(e))
+		return 0;
+	struct action a = {row->pos, row->part,	 row->time_usec, copy_event(e, &all->arena),
+			   false,    all->latest};
+
+	if (!a.event)
+		return mu_fail(err, MU_EPROTO, "the event at @%" PRIu64 " is too large", row->pos);
+	all->latest = mu_arena_dup(&all->arena, &a, sizeof a);
+	mu_map_put_u64(&all->by_pos, row->pos, all->latest);
+	for (size_t i = 0; undo_is_cancellation(e) && i < row->n_job; i++)
+		mu_map_put_u64(&all->cancelled, undo_job_family(row->job[i]), all->latest);
 	return 0;
+}
+
+/* Selects the latest command that began at FROM_USEC or later and was not undone. Leaves u->pos if there is none. */
+static int find_last_since(struct undo *u, int64_t from_usec, struct mu_err *err)
+{
+	MU_CLEANUP(actions_done) struct actions all = {0};
+	struct event_stream stream = {.cli = u->c, .event = take_own_action, .arg = &all};
+	int rc = read_since(&stream, from_usec, err);
+
+	for (const struct action *a = all.latest; a && !rc;) {
+		struct undo command = {
+		    .c = u->c, .pos = a->pos, .n = a->part, .time_usec = a->time_usec, .event = a->event};
+		Mu__Event__KindCase kind = a->event->kind_case;
+		bool undone = false;
+
+		rc = undo_find_command(&command, err);
+		if (rc || command.time_usec < from_usec)
+			break;
+		for (; a && (a->pos > command.pos || (a->pos == command.pos && a->part >= command.n));
+		     a = a->earlier)
+			undone = undone || (a->undone && a->event->kind_case == kind);
+		if (!undone || (u->running && kind == MU__EVENT__KIND_JOB_SIGNAL)) {
+			u->pos = command.pos;
+			u->n = command.n;
+			break;
+		}
+	}
+	return rc;
 }
 
 int undo_find_last(struct undo *u, struct mu_err *err)
@@ -131,62 +393,12 @@ int undo_find_last(struct undo *u, struct mu_err *err)
 	int64_t now_usec = cli_now_usec();
 
 	for (size_t i = 0; i < sizeof spans_sec / sizeof *spans_sec; i++) {
-		struct event_stream stream = {.cli = u->c, .event = take_own_action, .arg = u};
-		int rc = read_since(&stream, now_usec - spans_sec[i] * 1000000, err);
+		int rc = find_last_since(u, now_usec - spans_sec[i] * 1000000, err);
 
 		if (rc || u->pos)
 			return rc;
 	}
-	return mu_fail(
-	    err, MU_ENOENT,
-	    "you did nothing in the last 24 hours that can be undone; muster events shows earlier positions");
-}
-
-/* ---- updates of several jobs ---- */
-
-struct siblings {
-	struct undo *u;
-	struct mu_buf change; /* the packed spec of u->event */
-	struct mu_buf text;
-	size_t count;
-};
-
-static int take_update(void *arg, const Mu__EventRow *row, struct mu_err *err)
-{
-	enum { NAMED_MAX = 20 };
-	MU_CLEANUP(mu_buf_free) struct mu_buf change = {0};
-	struct siblings *s = arg;
-	const Mu__Event *e = row->event, *own = s->u->event;
-
-	if (row->time_usec > s->u->time_usec + SAME_COMMAND_USEC)
-		return EVENT_STREAM_STOP;
-	if (e->kind_case != MU__EVENT__KIND_JOB_UPDATE || row->code || e->undoes || !e->job_update->spec ||
-	    !e->author || e->author->uid != own->author->uid || e->job_update->job == own->job_update->job)
-		return 0;
-	mu_pb_pack(&e->job_update->spec->base, &change);
-	if (change.len != s->change.len || memcmp(change.data, s->change.data, change.len) != 0)
-		return 0;
-	if (s->count++ < NAMED_MAX)
-		mu_buf_printf(&s->text, "%sjob %u (@%" PRIu64 ".%u)", s->text.len ? ", " : "",
-			      e->job_update->job, row->pos, row->part);
-	else if (s->count == NAMED_MAX + 1)
-		mu_buf_str(&s->text, " and more");
-	return 0;
-}
-
-int undo_name_other_updates(struct undo *u, struct mu_err *err)
-{
-	struct siblings s = {.u = u};
-	struct event_stream stream = {.cli = u->c, .event = take_update, .arg = &s};
-	int rc = 0;
-
-	if (u->event->author && u->event->job_update->spec)
-		mu_pb_pack(&u->event->job_update->spec->base, &s.change);
-	if (s.change.len && u->steps)
-		rc = read_since(&stream, u->time_usec - SAME_COMMAND_USEC, err);
-	if (!rc && s.count)
-		UNDO_CANNOT(u, "the same update of %s must be undone separately", (const char *)s.text.data);
-	mu_buf_free(&s.change);
-	mu_buf_free(&s.text);
-	return rc;
+	return mu_fail(err, MU_ENOENT,
+		       "you did nothing in the last 24 hours that can still be undone; muster events shows "
+		       "earlier positions");
 }

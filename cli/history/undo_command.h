@@ -12,11 +12,11 @@ int64_t undo_command_gap_usec(const Mu__JobSignal *last);
 /* Whether one scancel may have sent NEXT after LAST. */
 bool undo_continues_command(const Mu__JobSignal *last, const Mu__JobSignal *next);
 
-/* Moves u->pos and u->n from a cancellation to the first request of its scancel. */
-int undo_find_first_request(struct undo *u, struct mu_err *err);
-/* Sets u->pos and u->n to the caller's latest action that can be undone and is no undo itself. Else MU_ENOENT. */
+/* Takes the event in u->pos, u->n, u->time_usec and u->event, moves these to the first event of its command, and fills
+ * u->events and u->last_pos. For a cancellation, the caller must then read u->event again. */
+int undo_find_command(struct undo *u, struct mu_err *err);
+/* Sets u->pos and u->n to the caller's latest action that has not been undone and is no undo itself. With
+ * u->running, a cancellation counts even if some of its jobs were restored. Else MU_ENOENT. */
 int undo_find_last(struct undo *u, struct mu_err *err);
-/* Adds a step that names each job which got the same update from the same user at about the same time. */
-int undo_name_other_updates(struct undo *u, struct mu_err *err);
 
 #endif

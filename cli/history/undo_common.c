@@ -3,10 +3,12 @@
 #include <string.h>
 
 #include "cli/client/ask.h"
+#include "cli/format/array.h"
 #include "cli/history/undo.h"
 #include "proto/base/printable.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
+#include "proto/value/array.h"
 
 void undo_put(struct undo *u, Mu__Request *request, const char *text)
 {
@@ -90,9 +92,10 @@ int undo_rows_at(struct undo *u, enum undo_when when, Mu__What what, const Proto
 	ask.has_what = 1;
 	ask.what = what;
 	u->c->exact_text = true; /* These values are restored. undo_put masks what is printed. */
-	u->c->at = when == UNDO_NOW || u->pos < 2
-		       ? NULL
-		       : mu_arena_printf(&u->c->arena, "@%" PRIu64, u->pos - (when == UNDO_BEFORE));
+	u->c->at =
+	    when == UNDO_NOW || u->pos < 2
+		? NULL
+		: mu_arena_printf(&u->c->arena, "@%" PRIu64, when == UNDO_BEFORE ? u->pos - 1 : u->last_pos);
 	int rc = cli_query_all(u->c, &ask, type, ret, ret_count, err);
 	u->c->at = NULL;
 	return rc;
@@ -152,4 +155,73 @@ char *undo_taken(struct undo *u, struct mu_buf *text)
 
 	mu_buf_free(text);
 	return own;
+}
+
+static void pack_field(const ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, struct mu_buf *out)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	ProtobufCMessage *only = mu_arena_alloc(&arena, m->descriptor->sizeof_message);
+
+	protobuf_c_message_init(m->descriptor, only);
+	undo_take(m, f, only, f);
+	mu_pb_pack(only, out);
+}
+
+bool undo_same_field(const ProtobufCMessage *a, const ProtobufCMessage *b, const ProtobufCFieldDescriptor *f)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf x = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf y = {0};
+
+	if (mu_field_count(a, f))
+		pack_field(a, f, &x);
+	if (mu_field_count(b, f))
+		pack_field(b, f, &y);
+	return x.len == y.len && (!x.len || memcmp(x.data, y.data, x.len) == 0);
+}
+
+void undo_add_tasks(struct mu_bits *set, const char *list)
+{
+	struct mu_array array;
+
+	if (!list || mu_array_parse(list, UINT32_MAX, &array, NULL))
+		return;
+	mu_bits_or(set, &array.tasks);
+	mu_array_free(&array);
+}
+
+uint32_t undo_job_family(const Mu__JobRow *j)
+{
+	return j->het_job ? j->het_job : cli_job_family(j);
+}
+
+const char *undo_tasks_text(struct undo *u, const struct mu_bits *tasks, uint32_t throttle)
+{
+	struct mu_buf text = {0};
+
+	mu_array_print(tasks, throttle, &text);
+	return undo_taken(u, &text);
+}
+
+const char *undo_job_label(struct undo *u, const Mu__JobRow *j, const struct mu_bits *tasks)
+{
+	return j->array_job
+		   ? mu_arena_printf(&u->c->arena, "%u_[%s]", j->array_job, undo_tasks_text(u, tasks, 0))
+		   : mu_arena_printf(&u->c->arena, "%u", j->id);
+}
+
+void undo_add_row_tasks(struct mu_bits *set, const Mu__JobRow *j)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	struct mu_tasks all;
+	struct mu_runs runs;
+
+	if (j->has_array_task) {
+		mu_bits_set(set, j->array_task);
+	} else if (j->array_job && !mu_tasks_parse(j->spec->array, UINT32_MAX, &all, NULL)) {
+		if (mu_runs_unpack(j->array_run, j->n_array_run, all.total, &runs))
+			mu_runs_print(&runs, &all, 0, &list);
+		undo_add_tasks(set, (char *)list.data);
+		mu_runs_free(&runs);
+		mu_tasks_free(&all);
+	}
 }

@@ -15,6 +15,7 @@
 #include "cli/client/pages.h"
 #include "cli/format/dump.h"
 #include "cli/format/model.h"
+#include "cli/history/caller_level.h"
 #include "cli/history/logview.h"
 #include "cli/history/slice.h"
 #include "proto/schema/reply.h"
@@ -178,14 +179,27 @@ static int check_chain(struct cli *c, char *dir)
 	return cli_run_muster(c, (char *[]){"muster", "log", "verify", dir, NULL});
 }
 
+/* If the controllers do not answer, the check is tried on this host's files. */
+static int run_analysis(struct cli *c, const char *dir, char *const *argv)
+{
+	enum caller_level level;
+	struct mu_err ignored = {0};
+
+	if (!dir && !caller_level_find(c, &level, &ignored) && level < CALLER_OPERATOR) {
+		printf("only operators and administrators can replay the history\n");
+		return CHECK_SKIPPED;
+	}
+	return cli_run_muster(c, argv);
+}
+
 static int check_state(struct cli *c, char *dir)
 {
-	return cli_run_muster(c, (char *[]){"muster", "replay", dir, NULL});
+	return run_analysis(c, dir, (char *[]){"muster", "replay", dir, NULL});
 }
 
 static int check_decisions(struct cli *c, char *dir)
 {
-	return cli_run_muster(c, (char *[]){"muster", "audit", "replay", dir, NULL});
+	return run_analysis(c, dir, (char *[]){"muster", "audit", "replay", dir, NULL});
 }
 
 static int check_replicas(struct cli *c, char *dir)

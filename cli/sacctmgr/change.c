@@ -14,7 +14,7 @@
 #include "proto/schema/reply.h"
 #include "proto/value/states.h"
 
-enum { REQUEST_BYTES_MAX = 48 * 1024, ANSWER_MSEC = 30000 };
+enum { ANSWER_MSEC = 30000 };
 
 /* ---- collecting ---- */
 
@@ -343,11 +343,6 @@ static int send_changes(struct mgr *m, Mu__AccountsChange **change, size_t count
 	return rc ? rc : mu_reply_error(reply, err);
 }
 
-static bool moves_account(const Mu__AccountsChange *c)
-{
-	return c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && c->assoc->parent && !c->assoc->create;
-}
-
 /* The user whose association C adds, changes or removes, or NULL. */
 static const char *user_of_assoc(const Mu__AccountsChange *c)
 {
@@ -387,8 +382,8 @@ static size_t request_size(const struct mgr *m, size_t first)
 
 	for (; first + count < m->changes && count < MGR_CHANGES_PER_REQUEST; count++) {
 		bytes += mu__accounts_change__get_packed_size(m->change[first + count]);
-		moves += moves_account(m->change[first + count]);
-		if (count && (bytes > REQUEST_BYTES_MAX || moves > 1))
+		moves += mgr_moves_account(m->change[first + count]);
+		if (count && (bytes > MGR_REQUEST_BYTES_MAX || moves > 1))
 			break;
 	}
 	size_t next = first + count;

@@ -2,10 +2,8 @@
 #ifndef CLI_SACCTMGR_CHANGE_H
 #define CLI_SACCTMGR_CHANGE_H
 
+#include "cli/client/account_request.h"
 #include "cli/sacctmgr/sacctmgr.h"
-
-/* The controllers take one more, which a dry run needs. */
-enum { MGR_CHANGES_PER_REQUEST = 999 };
 
 /* Each appends a change for the caller to fill in. A record that is missing is created. */
 Mu__AccountPut *mgr_put_account(struct mgr *m, const char *name);

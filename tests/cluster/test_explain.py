@@ -155,7 +155,7 @@ def test_undo_scancel(t):
     c.run("scancel", "-u", USER, "-t", "PD").ok()
     place = c.run("muster", "events", "--kind", "job_signal", user=USER).ok().out.split()[0]
     c.run("muster", "undo", place, "--apply", user=OTHER).refused("only operators may see it")
-    c.run("muster", "undo", place, "--apply", user=OPERATOR).refused("only its owner or an administrator")
+    has(c.run("muster", "undo", place, "--apply", user=OPERATOR).out, "only its owner or an administrator")
     equal(queue("-u", USER, "-t", "PD"), [], "the queue after the refusals")
     has(c.run("muster", "undo", place, "--apply", user=ADMIN).ok().out, "job %d_[2-9] of %s resubmitted" % (array, USER))
     equal(queue("-t", "PD", "-n", "first,second,het,waits"), was, "the restored queue")

@@ -63,9 +63,13 @@ def test_help_and_verify(t):
     verbs = re.findall(r"^  (\w+) ", c.run("muster", "--help").ok().out.partition("Commands:")[2], re.M)
     equal(verbs[0], "why", "the first command")
     for verb in verbs:
-        has(c.run("muster", verb, "--help").ok().out, "Examples:\n  muster " + verb)
+        text = c.run("muster", verb, "--help").ok().out
+        has(text, "Examples:\n  muster " + verb)
+        check("Example:" not in text, "the help of %s has two lists of examples", verb)
     has(c.run("muster", "why", "--help").out, "--before OTHER\n            Explain why job OTHER started first")
     c.wait_ended(c.sbatch("--wrap", "true"))
     has(c.run("muster", "verify").ok().out, "all equal", "4 checks passed, 0 failed, 0 skipped.")
     has(c.run("muster", "verify", user=OPERATOR).ok().out, "3 checks passed, 0 failed, 1 skipped.")
+    has(c.run("muster", "verify", user=USER).ok().out, "only operators", "1 checks passed, 0 failed, 3 skipped.")
+    c.run("muster", "whatif", "--from", "now+1day").refused("--from is in the future")
     equal(c.run("muster", "verify", c.home).code, 1, "the exit code for a directory without a history")

@@ -1,0 +1,18 @@
+/* cli/client/account_request.h: how many changes of accounts fit into one request. */
+#ifndef CLI_CLIENT_ACCOUNT_REQUEST_H
+#define CLI_CLIENT_ACCOUNT_REQUEST_H
+
+#include <stdbool.h>
+
+#include "proto/schema/account.pb-c.h"
+
+/* The controllers take one more, which a dry run needs. */
+enum { MGR_CHANGES_PER_REQUEST = 999, MGR_REQUEST_BYTES_MAX = 48 * 1024 };
+
+/* Whether C gives an account another parent. A request can do that only once. */
+static inline bool mgr_moves_account(const Mu__AccountsChange *c)
+{
+	return c->kind_case == MU__ACCOUNTS_CHANGE__KIND_ASSOC && c->assoc->parent && !c->assoc->create;
+}
+
+#endif
