@@ -51,6 +51,9 @@ struct holders {
 	const struct sch_state *st;
 	const struct sch_list *started; /* may be NULL */
 	uint64_t *steps;
+	/* The results of release_time so far, in ARENA. NULL: it remembers none. */
+	struct mu_map *known;
+	struct mu_arena *arena;
 };
 
 static int64_t held_by_running(const struct sch_state *st, const struct sch_headroom *limit,
@@ -73,12 +76,11 @@ static int64_t held_by_taker(const struct sch_state *st, const struct sch_headro
 	return counts_under(limit, spots, spots_of(st, taker, spots)) ? amount_of(limit, taker->demand) : 0;
 }
 
-/* When the holders will have released AMOUNT of LIMIT; INT64_MAX if not by UNTIL_USEC. */
-static int64_t release_time(const struct holders *h, const struct sch_headroom *limit, int64_t amount,
+/* The end of the holder with which AMOUNT of LIMIT is released; INT64_MAX if not by UNTIL_USEC. */
+static int64_t find_release(const struct holders *h, const struct sch_headroom *limit, int64_t amount,
 			    int64_t until_usec)
 {
 	size_t next = 0, started = h->started ? h->started->count : 0;
-	int64_t now = h->st->cluster->now_usec;
 	struct mu_map_walk walk;
 	uint64_t running_end = 0;
 
@@ -101,9 +103,27 @@ static int64_t release_time(const struct holders *h, const struct sch_headroom *
 			running = mu_map_walk_next_u64(&walk, &running_end);
 		}
 		if (amount <= 0)
-			return end > now ? end : now + 1;
+			return end;
 	}
 	return INT64_MAX;
+}
+
+/* When the holders will have released AMOUNT of LIMIT; INT64_MAX if not by UNTIL_USEC. Many jobs ahead ask for the same
+ * amount, and each search walks the running jobs. */
+static int64_t release_time(const struct holders *h, const struct sch_headroom *limit, int64_t amount,
+			    int64_t until_usec)
+{
+	/* The map is never iterated. */
+	const uint64_t key[] = {(uintptr_t)limit->tally, limit->tres, (uint64_t)amount};
+	const int64_t *known = h->known ? mu_map_get(h->known, key, sizeof key) : NULL;
+	int64_t now = h->st->cluster->now_usec;
+	int64_t end = known ? *known : find_release(h, limit, amount, until_usec);
+
+	if (end == INT64_MAX || end > until_usec)
+		return INT64_MAX;
+	if (h->known && !known)
+		mu_map_put(h->known, key, sizeof key, mu_arena_dup(h->arena, &end, sizeof end));
+	return end > now ? end : now + 1;
 }
 
 /* When all LIMITS let their job start; INT64_MAX if not by UNTIL_USEC, or if something else is its REASON. */
@@ -126,12 +146,12 @@ static int64_t limits_open(const struct holders *h, const struct limits *limits,
 	return is_reason ? last : INT64_MAX;
 }
 
-bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_taker *taker,
-			  const struct sch_passed_job *ahead, int64_t planned_usec)
+static bool delays(const struct holders *holders, const struct sch_limit_taker *taker,
+		   const struct sch_passed_job *ahead, int64_t planned_usec)
 {
+	const struct sch_state *st = holders->st;
 	struct sch_spot spots[SCH_SPOTS];
 	struct limits limits;
-	struct holders holders = {st, taker->started, taker->steps};
 	int64_t start = planned_usec;
 
 	if (taker->end_usec <= planned_usec)
@@ -146,13 +166,21 @@ bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_tak
 		if (!theirs || !own || theirs + own <= limit->left || !counts_under(limit, spots, spot_count))
 			continue;
 		if (!start)
-			start = limits_open(&holders, &limits, ahead->reason, INT64_MAX);
+			start = limits_open(holders, &limits, ahead->reason, INT64_MAX);
 		if (taker->end_usec <= start)
 			return false;
-		if (release_time(&holders, limit, theirs + own - limit->left, start) == INT64_MAX)
+		if (release_time(holders, limit, theirs + own - limit->left, start) == INT64_MAX)
 			return true;
 	}
 	return false;
+}
+
+bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_taker *taker,
+			  const struct sch_passed_job *ahead, int64_t planned_usec)
+{
+	struct holders holders = {.st = st, .started = taker->started, .steps = taker->steps};
+
+	return delays(&holders, taker, ahead, planned_usec);
 }
 
 bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,
@@ -225,6 +253,8 @@ bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker 
 {
 	if (!c->st->accounts.policy.limits || !c->st->config.backfill || !c->passed_jobs.count)
 		return false;
+	MU_CLEANUP(mu_map_clear) struct mu_map known = {0};
+	struct holders holders = {c->st, taker->started, taker->steps, &known, c->arena};
 	enum sharing sharing = shares_limits(c->st, taker);
 
 	for (size_t i = 0; sharing != WITH_NOBODY && i < c->passed_jobs.count; i++) {
@@ -236,7 +266,7 @@ bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker 
 		bool still_waits = planned || (ahead->reason && !sch__all_started(c, ahead->job));
 
 		if (still_waits && !sch__het_same(ahead->job, taker->job) &&
-		    sch__delays_by_limit(c->st, taker, ahead, planned))
+		    delays(&holders, taker, ahead, planned))
 			return true;
 	}
 	return false;
@@ -272,7 +302,7 @@ int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q
 	if (mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason) | planned_bit, c))
 		return 0;
 	read_limits(c->st, job, q->part, &c->extra, &limits);
-	struct holders holders = {c->st, &c->limit_takers, &c->steps};
+	struct holders holders = {.st = c->st, .started = &c->limit_takers, .steps = &c->steps};
 	int64_t open = limits_open(&holders, &limits, reason, INT64_MAX);
 
 	return open < INT64_MAX ? open : 0;
@@ -281,7 +311,7 @@ int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q
 int64_t sch__limits_open(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)
 {
 	uint64_t steps = 0;
-	struct holders holders = {st, NULL, &steps};
+	struct holders holders = {.st = st, .steps = &steps};
 	struct limits limits;
 
 	if (!st->accounts.policy.limits)
