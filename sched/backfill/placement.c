@@ -195,6 +195,12 @@ static bool picks_match_request(const struct search *s, uint32_t count)
 	return !tasks && !gpus;
 }
 
+/* Plans in a partition where the array ranks no higher would move here anyway if a task could start sooner. */
+static bool binds_other_tasks(const struct search *s, const struct sch_plan *plan)
+{
+	return plan->claim || plan->part == s->need.part || sch__is_ahead(&plan->rank, &s->view.rank);
+}
+
 /* Like a separate job, a task gives up one plan and respects those of the other tasks. */
 static uint32_t select_for_task(const struct search *s, const struct sch_search *among)
 {
@@ -204,7 +210,7 @@ static uint32_t select_for_task(const struct search *s, const struct sch_search 
 	struct sch_view view = s->view;
 	struct sch_search beside_tasks = *among;
 
-	if (!count || !first || !first->next)
+	if (!count || !first || !first->next || !binds_other_tasks(s, first))
 		return count;
 	view.own = s->scope->urgent ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
 	beside_tasks.view = &view;
