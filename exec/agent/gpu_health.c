@@ -78,8 +78,10 @@ void gpu_health_warn_unmeasured(struct agent *a)
 			continue;
 		if (t->order->n_het && !t->order->here->n_gres) /* Another component may have GPUs. */
 			continue;
+		bool has_devices = t->order->here && t->order->here->n_gres;
+
 		if (!t->gpu_check_boot_usec)
-			t->gpu_check_boot_usec = exe_boot_usec() + FIRST_SAMPLE_USEC;
+			t->gpu_check_boot_usec = exe_boot_usec() + (has_devices ? FIRST_SAMPLE_USEC : 0);
 		if (exe_boot_usec() < t->gpu_check_boot_usec)
 			continue;
 		t->gpu_check_boot_usec = INT64_MAX;
