@@ -135,3 +135,14 @@ def test_retried_job_keeps_its_output(t):
     wait_until("the last mail", 120, lambda: "no retries left" in box.read_text())
     equal(re.findall(r"^run \d", c.run("muster", "logs", job, user=USER).ok().out, re.M), ["run 0", "run 1", "run 2"], "the output")
     wait_until("the mail about the retry", 60, lambda: box.read_text().count("will be retried") == 1)
+
+
+@test(build="plain")
+def test_mail_names_the_last_failed_step_too(t):
+    """The script tolerates its first failure. Its option for GPUs is answered although it has none."""
+    box, mail = mailbox(t)
+    c = t.cluster(controllers=1, nodes=1, settings=mail)
+    script = "until grep -q 'no effect' out; do sleep 0.2; done; srun -n1 false; srun -n2 sh -c 'exit $SLURM_PROCID'"
+    c.sbatch("-n2", "--mail-type=FAIL", "--any-gpu-idle=5", "-o", "out", "--wrap", script, user=USER)
+    text = wait_until("the mail", 60, box.read_text)
+    check("Task 0 of step 0 failed first, on n1.\nTask 1 of step 1 failed later, on n1." in text, "the mail: %s", text)

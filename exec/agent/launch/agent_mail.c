@@ -71,48 +71,62 @@ void agent_mail_begin(struct agent *a, struct agent_attempt *t)
 	send_if_due(a, t, MAIL_BEGIN, (struct mail){.state = JOB_RUNNING});
 }
 
+static char *describe_failure(struct agent_attempt *t, const struct agent_step *s, const char *when)
+{
+	const Mu__TaskFailure *task = s->end->first_failure;
+
+	/* The node's name comes from the user's srun, and some mailers run commands that a line of the body names. */
+	return mu_mask_string(mu_arena_printf(&t->arena, "Task %u of step %u failed %s, on %.64s%s.",
+					      task->task, s->order->step, when, task->node ? task->node : "?",
+					      s->end->cause == END_OOM ? " (out of memory)" : ""));
+}
+
 void agent_mail_note_steps(struct agent_attempt *t)
 {
-	const struct agent_step *first = NULL;
+	const struct agent_step *first = NULL, *last = NULL;
 
 	if (t->failed_task || !t->order->spec->mail_type)
 		return;
 	for (const struct agent_step *s = t->step; s; s = s->next) {
 		if (!s->ended || s->order->is_part || !s->end || !s->end->first_failure)
 			continue;
-		bool by_itself = s->end->cause == END_NONE || s->end->cause == END_OOM;
-
-		if (by_itself && (!first || s->end->end_usec < first->end->end_usec))
+		if (s->end->cause != END_NONE && s->end->cause != END_OOM)
+			continue;
+		if (!first || s->end->end_usec < first->end->end_usec)
 			first = s;
+		if (!last || s->end->end_usec > last->end->end_usec)
+			last = s;
 	}
 	if (!first)
 		return;
-	const Mu__TaskFailure *task = first->end->first_failure;
-
-	/* The node's name comes from the user's srun, and some mailers run commands that a line of the body names. */
-	t->failed_task = mu_mask_string(mu_arena_printf(&t->arena, "Task %u of step %u failed first, on %.64s%s.",
-							task->task, first->order->step, task->node ? task->node : "?",
-							first->end->cause == END_OOM ? " (out of memory)" : ""));
+	t->failed_task = describe_failure(t, first, "first");
+	/* The script may have tolerated the first failure. */
+	if (last != first)
+		t->failed_task =
+		    mu_arena_printf(&t->arena, "%s\n%s", t->failed_task, describe_failure(t, last, "later"));
 }
 
 void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptEnded *e)
 {
 	const Mu__AttemptOrder *job = t->order;
-	struct mail mail = {.codes = {e->exit_code, e->exit_signal, t->codes.derived}, .run_usec = e->span_usec};
+	struct mail mail = {.codes = {e->exit_code, e->exit_signal, t->codes.derived},
+			    .run_usec = e->span_usec};
 	bool node_failed = e->cause == END_NODE_FAIL || e->cause == END_SHEPHERD_LOST;
 	if (e->cause == END_NO_SUCH_ATTEMPT || (node_failed && job->node_fail_mailed) ||
 	    t->record->mailed & (1u << MAIL_END | 1u << MAIL_FAIL))
 		return;
 	mail.state = program_end_state(job, e->cause, mail.codes);
 	/* Controllers up to 0.2.0 do not say whether a preempted job is requeued. */
-	bool requeued = mail.state == JOB_REQUEUED || (mail.state == JOB_PREEMPTED && (job->requeued || !job->has_requeued));
+	bool requeued = mail.state == JOB_REQUEUED ||
+			(mail.state == JOB_PREEMPTED && (job->requeued || !job->has_requeued));
 	bool failed = !requeued && mail.state != JOB_COMPLETED && mail.state != JOB_CANCELLED;
 	agent_mail_note_steps(t);
 	mail.failed_task = t->failed_task;
 	mail.requeued = requeued || job->requeued;
 	if (mail.state == JOB_TIMEOUT) /* The controllers' clock may be ahead of the timer. */
 		for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100; kind++)
-			send_if_due(a, t, kind, (struct mail){.state = JOB_RUNNING, .run_usec = e->span_usec});
+			send_if_due(a, t, kind,
+				    (struct mail){.state = JOB_RUNNING, .run_usec = e->span_usec});
 	if (requeued)
 		send_if_due(a, t, MAIL_REQUEUE, mail);
 	if (mail.state != JOB_REQUEUED)
@@ -122,12 +136,14 @@ void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptE
 /* When the next share of the time limit is gone; INT64_MAX where nobody wants to know. */
 static int64_t next_percent(const struct agent_attempt *t, enum mail_kind *ret_kind)
 {
-	static const int64_t percent[] = {[MAIL_PERCENT_50] = 50, [MAIL_PERCENT_80] = 80, [MAIL_PERCENT_90] = 90, [MAIL_PERCENT_100] = 100};
+	static const int64_t percent[] = {
+	    [MAIL_PERCENT_50] = 50, [MAIL_PERCENT_80] = 80, [MAIL_PERCENT_90] = 90, [MAIL_PERCENT_100] = 100};
 	int64_t limit = t->order->has_time_limit_sec && !t->order->suspended ? t->order->time_limit_sec : 0;
 	for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100 && limit > 0; kind++)
 		if (is_due(t, kind)) {
 			*ret_kind = kind;
-			return t->record->begin_mono_usec + t->order->suspended_usec + limit * 10000 * percent[kind];
+			return t->record->begin_mono_usec + t->order->suspended_usec +
+			       limit * 10000 * percent[kind];
 		}
 	return INT64_MAX;
 }
@@ -189,7 +205,8 @@ int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const 
 			    .array = order->array,
 			    .state = order->state,
 			    .codes = {order->exit_code, order->exit_signal, order->derived_code},
-			    .ended_waiting = order->errand == MU__ERRAND__ERRAND_MAIL_END && order->state == JOB_CANCELLED,
+			    .ended_waiting =
+				order->errand == MU__ERRAND__ERRAND_MAIL_END && order->state == JOB_CANCELLED,
 			    .requeued = shown->order->requeued || !mu_job_state_ended(order->state),
 			    .run_usec = order->run_usec};
 	*ret_running = false;
@@ -197,5 +214,7 @@ int agent_mail_errand(struct agent *a, const struct agent_attempt *shown, const 
 		mail.array = &never_started;
 	if (order->errand == MU__ERRAND__ERRAND_MAIL_ARRAY_BEGIN && order->mail_job)
 		order->mail_job->has_array_task = false; /* Its last task may have started in the meantime. */
-	return to && choose_mail(order->errand, &mail) ? agent_prog_mail(a, shown, &mail, to, ret_running, err) : 0;
+	return to && choose_mail(order->errand, &mail)
+		   ? agent_prog_mail(a, shown, &mail, to, ret_running, err)
+		   : 0;
 }
