@@ -117,7 +117,8 @@ def test_mail_of_restarts(t):
     equal(c.wait_ended(job)[job][0], "COMPLETED", "the job")
     text = box.read_text()
     equal(sorted(re.findall(r"Name=\S+ (\w+)", text)), ["Ended", "Failed", "Requeued"], "the subjects of " + text)
-    check("NODE_FAIL" not in text and "will be retried. Retries left after that: 0" in text and "has run 3 times" in text, "the mails: %s", text)
+    check("NODE_FAIL" not in text and "will be retried. Retries left after that: 0" in text and "has run 3 times" in text,
+          "the mails: %s", text)
     equal([run["cause"] for run in runs(c, job)], ["gpu_fault", "failed", "completed"], "the runs")
     check(shown(c, "job", job)["TimeLimit"] < "00:10:00", "the restart asked for the whole time limit")
     c.check_history()
