@@ -343,11 +343,13 @@ static bool is_over_unstarted(const Mu__WhyRow *why)
 	return mu_job_state_ended(why->job->state) && !why->job->start_usec;
 }
 
-static void print_change(struct cli *c, const Mu__Help *h)
+static void print_change(struct cli *c, uint32_t id, const Mu__Help *h)
 {
 	char start[32];
 
-	if (h->to && !*h->to)
+	if (h->update && !has_old_text(c))
+		fprintf(c->out, "  scontrol update JobId=%u %s (instead of %s)", id, h->update, amount(c, h->what, h->from));
+	else if (h->to && !*h->to)
 		fprintf(c->out, "  without %s=%s", h->what, amount(c, h->what, h->from));
 	else
 		fprintf(c->out, "  %s=%s instead of %s", h->what, amount(c, h->what, h->to), amount(c, h->what, h->from));
@@ -386,7 +388,7 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 		fprintf(c->out, ", simulated from @%" PRIu64 " (%u trials)", why->help_pos, why->help_tried);
 	fprintf(c->out, ":%s\n", why->n_help ? "" : " no single change is enough.");
 	for (size_t i = 0; i < why->n_help; i++)
-		print_change(c, why->help[i]);
+		print_change(c, why->job->id, why->help[i]);
 	if (!has_old_text(c))
 		print_tried(c, why);
 }
@@ -437,6 +439,40 @@ static int read_by(struct cli *c, const char *text, Mu__Query *ask)
 	return 0;
 }
 
+/* Asks for the start of the task that WORD names, unless it is the next of its row anyway. */
+static int fetch(struct cli *c, const char *word, uint32_t id, Mu__Query *ask, const Mu__WhyRow **ret, struct mu_err *err)
+{
+	const char *underscore = strchr(word, '_');
+	char *end = NULL;
+	uint32_t task = underscore ? (uint32_t)strtoul(underscore + 1, &end, 10) : 0;
+	Mu__Query first = *ask;
+	int rc = why_fetch(c, id, &first, ret, err);
+
+	if (rc == MU_EJOBID)
+		return mu_fail(err, rc, "%s: %s", mu_strerror(rc), word);
+	if (rc || !end || *end || !(*ret)->wait || !(*ret)->job->n_array_run || task == cli_job_first_task((*ret)->job))
+		return rc;
+	ask->has_task = true;
+	ask->task = task;
+	return why_fetch(c, id, ask, ret, err);
+}
+
+/* Names who held the first job that is held at the root of a dependency. An error only leaves the name out. */
+static void name_root_holder(struct cli *c, const Mu__WaitRow *wait)
+{
+	for (size_t i = 0; wait && i < wait->n_obstacle; i++) {
+		Mu__WaitJob *root = wait->obstacle[i]->root;
+		const Mu__WhyRow *why;
+
+		if (!root || root->state != JOB_PENDING || root->priority)
+			continue;
+		if (!why_fetch(c, root->job, NULL, &why, &(struct mu_err){0}) && why->wait && why->wait->held_by &&
+		    mu_why_is_request(why->wait->held_by))
+			root->held_by = why->wait->held_by->user;
+		return;
+	}
+}
+
 int muster_why(struct cli *c, size_t count, char **words)
 {
 	const char *before = NULL, *help = NULL, *at = NULL, *json = NULL, *as_of = NULL, *verbose = NULL;
@@ -483,11 +519,12 @@ int muster_why(struct cli *c, size_t count, char **words)
 	}
 	struct job_run *runs = NULL;
 	size_t run_count = 0;
-	if (why_fetch(c, id, &ask, &why, &err) ||
+	if (fetch(c, words[0], id, &ask, &why, &err) ||
 	    (why->job->attempt && runs_fetch(c, why->job->id, &runs, &run_count, &err))) {
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	name_root_holder(c, why->wait);
 	if (json) {
 		struct cli_model m = {0};
 		cli_model_begin(c, &m);

@@ -65,8 +65,12 @@ size_t why_causes(const Mu__WhyRow *why, int64_t now_usec, struct why_cause *ret
 
 void why_summary(const Mu__JobRow *job, const Mu__WaitRow *wait, struct mu_buf *out)
 {
-	mu_buf_str(out, job->n_array_run ? "The next task of job " : "Job ");
-	cli_job_name(job, out);
+	if (wait->has_task) {
+		mu_buf_printf(out, "Job %u_%u", job->array_job, wait->task);
+	} else {
+		mu_buf_str(out, job->n_array_run ? "The next task of job " : "Job ");
+		cli_job_name(job, out);
+	}
 	mu_buf_str(out, " ");
 	mu_why_summary(wait, &cli_zone, out);
 }

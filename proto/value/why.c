@@ -245,6 +245,19 @@ static bool is_outlasted(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	return false;
 }
 
+/* True if O is one of several alternative dependencies, and the job will start through another. */
+static bool is_bypassed(const Mu__WaitRow *w, const Mu__Obstacle *o)
+{
+	const char *nodes;
+
+	if (!o->alternative || !o->item || !mu_why_start(w, &nodes))
+		return false;
+	bool root_is_stuck = o->root && o->root->state == JOB_PENDING &&
+			     (!o->root->priority || o->root->reason == REASON_DependencyNeverSatisfied);
+
+	return o->item->never || root_is_stuck;
+}
+
 /* Permanent obstacles come first, but may concern only one of its partitions. */
 static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 {
@@ -253,7 +266,7 @@ static const Mu__Obstacle *main_obstacle(const Mu__WaitRow *w)
 	for (size_t i = 0; i < w->n_obstacle; i++) {
 		const Mu__Obstacle *o = w->obstacle[i];
 
-		if (o->never != w->never || is_outlasted(w, o))
+		if (o->never != w->never || is_outlasted(w, o) || is_bypassed(w, o))
 			continue;
 		if (o->reason == w->reason || (w->reason == REASON_Priority && o->reason == REASON_Resources))
 			return o;

@@ -223,7 +223,8 @@ static void print_root(const Mu__Obstacle *o, struct mu_buf *out)
 	} else if (root->state != JOB_PENDING) {
 		mu_buf_printf(out, " is %s.", mu_job_state_long(root->state));
 	} else if (!root->priority) {
-		mu_buf_str(out, " is held.");
+		mu_buf_printf(out, " is held%s%s.", root->held_by ? " by " : "",
+			      root->held_by ? root->held_by : "");
 	} else {
 		mu_buf_printf(out, " is pending with the reason %s.", mu_job_reason_word(root->reason));
 	}
@@ -410,9 +411,14 @@ const char *mu_why_remedy(const Mu__WaitRow *w, const Mu__Obstacle *o)
 	case KIND(DEPENDENCY):
 		if (o->never)
 			return mu_why_help(REASON_DependencyNeverSatisfied);
+		if (o->root && o->root->state == JOB_PENDING && o->root->reason == REASON_JobHeldAdmin)
+			return "scontrol release of the held job by an operator or administrator, or "
+			       "scontrol "
+			       "update Dependency= to remove the dependency.";
 		if (o->root && o->root->state == JOB_PENDING && is_hold(o->root->reason))
-			return "scontrol release of the held job, or scontrol update Dependency= to remove "
-			       "the dependency.";
+			return "scontrol release of the held job by its owner, or scontrol update "
+			       "Dependency= "
+			       "to remove the dependency.";
 		return mu_why_help(o->reason);
 	case KIND(SWITCHES):
 		return "The end of that wait, or scontrol update Switches= with more switches.";

@@ -57,9 +57,14 @@ static int explain_present(struct why *w, const struct sch_state *st, void *arg)
 {
 	int code = explain(w, st, &w->row.wait);
 
-	if (code == 0 && w->row.wait && !w->a->query->slim)
-		sch_explain_start(st, w->a->arena, w->row.wait);
-	return code;
+	if (code || !w->row.wait || w->a->query->slim)
+		return code;
+	if (w->a->query->has_task && w->row.job->n_array_run) {
+		w->row.wait->has_task = true;
+		w->row.wait->task = w->a->query->task;
+	}
+	sch_explain_start(st, w->a->arena, w->row.wait);
+	return 0;
 }
 
 /* ---- the job ---- */

@@ -7,6 +7,7 @@
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/why.pb-c.h"
+#include "proto/value/units.h"
 #include "sched/explain/copy.h"
 #include "sched/explain/simulate.h"
 #include "sched/record/intern.h"
@@ -53,12 +54,12 @@ static int64_t estimated_start(struct search *s, const struct sch_state *st, uin
 static int64_t start_in(struct search *s, struct sch_state *st, uint32_t id)
 {
 	int64_t now_usec = st->cluster->now_usec, slice = SCH_SIMULATION_STEPS;
-	int64_t start = sch__simulate_start(st, id, now_usec, &slice);
+	int64_t start = sch__simulate_start(st, id, NULL, now_usec, &slice);
 	s->decided = start != 0;
 	s->nodes = NULL;
 	if (!start && s->by_usec > now_usec) {
 		int64_t estimate = estimated_start(s, st, id);
-		start = sch__simulate_start(st, id, s->by_usec, &s->steps_left);
+		start = sch__simulate_start(st, id, NULL, s->by_usec, &s->steps_left);
 		if (!start && s->steps_left <= 0) /* The simulation may have passed the estimate already. */
 			return estimate > st->cluster->now_usec ? estimate : 0;
 	}
@@ -164,13 +165,58 @@ static void note_tried(struct search *s, const char *what)
 		ret->help_tried_what[ret->n_help_tried_what++] = mu_arena_strdup(s->arena, what);
 }
 
-static void found(struct search *s, const char *what, char *from, char *to)
+static void print_gres(const Mu__JobSpec *change, struct mu_buf *out)
+{
+	for (size_t i = 0; i < change->n_gres; i++) {
+		const Mu__GresAsk *ask = change->gres[i];
+
+		mu_buf_printf(out, "%s%s%s%s:%llu", i ? "," : " Gres=", ask->name, ask->type ? ":" : "",
+			      ask->type ? ask->type : "", (unsigned long long)(ask->has_count ? ask->count : 1));
+	}
+}
+
+/* CHANGE as scontrol update takes it; NULL if it is tried as a new submission. */
+static char *update_words(const struct search *s, const Mu__JobSpec *change)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf words = {0};
+	const struct {
+		const char *key;
+		uint64_t value;
+	} numbers[] = {{"NumNodes", change->nodes_min},		 {"NumTasks", change->ntasks},
+		       {"TasksPerNode", change->ntasks_per_node}, {"CPUsPerTask", change->cpus_per_task},
+		       {"MinMemoryNode", change->mem_node_mib},	 {"MinMemoryCPU", change->mem_cpu_mib}};
+	char limit[32];
+
+	mu_span_print(change->time_limit_sec, 0, limit);
+	if (change->has_time_limit_sec)
+		mu_buf_printf(&words, " TimeLimit=%s", limit);
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+		if (numbers[i].value)
+			mu_buf_printf(&words, " %s=%llu", numbers[i].key, (unsigned long long)numbers[i].value);
+	print_gres(change, &words);
+	if (change->n_partition)
+		mu_buf_printf(&words, " Partition=%s", change->partition[0]);
+	if (change->qos)
+		mu_buf_printf(&words, " QOS=%s", change->qos);
+	return words.len && !s->resubmit ? mu_arena_strdup(s->arena, (const char *)words.data + 1) : NULL;
+}
+
+/* The word for scontrol update that removes the option WHAT, which is FIELD; NULL as above. */
+static char *removal_word(const struct search *s, const char *what, uint32_t field)
+{
+	if (s->resubmit)
+		return NULL;
+	return mu_arena_printf(s->arena, "%s=%s", what, field == PB_JobSpec_contiguous ? "no" : "");
+}
+
+static void found(struct search *s, const char *what, char *from, char *to, char *words)
 {
 	Mu__Help *h = mu_arena_alloc(s->arena, sizeof(*h));
 	mu__help__init(h);
 	h->what = mu_arena_strdup(s->arena, what);
 	h->from = from;
 	h->to = to;
+	h->update = words;
 	SCH_SET(h, start_usec, s->start_usec);
 	SCH_SET(h, decided, s->decided);
 	h->nodes = s->nodes;
@@ -301,13 +347,29 @@ static bool largest(struct search *s, number_fn set, uint64_t least, uint64_t pr
 
 static void try_number(struct search *s, const char *what, number_fn set, uint64_t least, uint64_t present)
 {
+	Mu__JobSpec change = MU__JOB_SPEC__INIT;
 	uint64_t value;
 	if (present > least)
 		note_tried(s, what);
 	if (!largest(s, set, least, present, &value))
 		return;
+	set(s, &change, value);
 	found(s, what, mu_arena_printf(s->arena, "%llu", (unsigned long long)present),
-	      mu_arena_printf(s->arena, "%llu", (unsigned long long)value));
+	      mu_arena_printf(s->arena, "%llu", (unsigned long long)value), update_words(s, &change));
+}
+
+/* What the job takes of a node's memory. Without an amount, that is all of it. */
+static uint64_t node_memory(const struct search *s)
+{
+	const struct mu_bits *nodes = &sch__first_part(s->st, s->j)->nodes;
+	uint64_t most_mib = 0;
+
+	if (s->j->mem_node_mib || s->spec->mem_gpu_mib || !s->st->config.memory)
+		return s->j->mem_node_mib;
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		if (s->st->by_rank[r]->row->real_memory_mib > most_mib)
+			most_mib = s->st->by_rank[r]->row->real_memory_mib;
+	return most_mib;
 }
 
 static void try_numbers(struct search *s)
@@ -323,7 +385,7 @@ static void try_numbers(struct search *s)
 	if (s->spec->cpus_per_task > 1)
 		try_number(s, "CPUs/Task", set_task_cpus, 1, s->spec->cpus_per_task);
 	try_number(s, j->mem_cpu_mib ? "MinMemoryCPU" : "MinMemoryNode", set_memory, 1,
-		   j->mem_cpu_mib ? j->mem_cpu_mib : j->mem_node_mib);
+		   j->mem_cpu_mib ? j->mem_cpu_mib : node_memory(s));
 	try_number(s, "TasksPerNode", set_node_tasks, 1, s->spec->ntasks_per_node);
 	for (s->entry = 0; s->entry < s->spec->n_gres; s->entry++)
 		try_number(s, s->spec->gres[s->entry]->name, set_node_devices, 1, s->spec->gres[s->entry]->count);
@@ -339,7 +401,8 @@ static void try_without(struct search *s, const char *what, uint32_t field, cons
 		return;
 	note_tried(s, what);
 	if (helps(s, &change, field))
-		found(s, what, mu_arena_strdup(s->arena, value), mu_arena_strdup(s->arena, ""));
+		found(s, what, mu_arena_strdup(s->arena, value), mu_arena_strdup(s->arena, ""),
+		      removal_word(s, what, field));
 }
 
 static void try_fewer_options(struct search *s)
@@ -351,8 +414,6 @@ static void try_fewer_options(struct search *s)
 	try_without(s, "ExcNodeList", PB_JobSpec_nodes_excluded, spec->nodes_excluded);
 	try_without(s, "Licenses", PB_JobSpec_licenses, spec->licenses);
 	try_without(s, "Contiguous", PB_JobSpec_contiguous, spec->contiguous ? "yes" : NULL);
-	if (spec->switches)
-		try_without(s, "Switches", PB_JobSpec_switches, mu_arena_printf(s->arena, "%u", spec->switches));
 }
 
 static void try_resubmissions(struct search *s)
@@ -371,6 +432,8 @@ static void try_resubmissions(struct search *s)
 	try_without(s, "--exclusive", PB_JobSpec_exclusive, spec->exclusive ? "yes" : NULL);
 	try_without(s, "--exclusive", PB_JobSpec_exclusive_user, spec->exclusive_user ? "user" : NULL);
 	try_without(s, "--exclusive", PB_JobSpec_exclusive_topo, spec->exclusive_topo ? "topo" : NULL);
+	if (spec->switches)
+		try_without(s, "--switches", PB_JobSpec_switches, mu_arena_printf(s->arena, "%u", spec->switches));
 	s->resubmit = false;
 }
 
@@ -390,7 +453,7 @@ static void try_partitions(struct search *s)
 		change.n_partition = 1;
 		if (helps(s, &change, 0))
 			found(s, "Partition", mu_arena_strdup(s->arena, own->row->conf->name),
-			      mu_arena_strdup(s->arena, name));
+			      mu_arena_strdup(s->arena, name), update_words(s, &change));
 	}
 }
 
@@ -410,7 +473,7 @@ static void try_qos(struct search *s)
 		change.qos = q->row->name;
 		if (helps(s, &change, 0))
 			found(s, "QOS", mu_arena_strdup(s->arena, sch__text(s->j->qos)),
-			      mu_arena_strdup(s->arena, q->row->name));
+			      mu_arena_strdup(s->arena, q->row->name), update_words(s, &change));
 	}
 }
 
@@ -431,7 +494,7 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, s
 	ret->help_pos = st->cluster->entries;
 	ret->help_by_usec = by_usec;
 	if (helps(&s, NULL, 0)) {
-		found(&s, "nothing", NULL, NULL);
+		found(&s, "nothing", NULL, NULL, NULL);
 		return 0;
 	}
 	try_numbers(&s);

@@ -9,6 +9,7 @@
 #include "sched/explain/describe.h"
 #include "sched/policy/factor.h"
 #include "sched/record/intern.h"
+#include "sched/state/array.h"
 
 /* Applying events is not counted by the scheduler, so it is charged at these rates. */
 enum { STEPS_PER_EVENT = 500, STEPS_PER_CHANGE = 100, STEPS_PER_ROW = 500, STEPS_PER_SLICE = 1000000 };
@@ -17,6 +18,7 @@ enum { STEPS_PER_ASSOCIATION = 20 }; /* when fair share is recalculated */
 struct simulation {
 	struct sch_state *st;
 	uint32_t id;
+	const uint32_t *task; /* may be NULL */
 	int64_t now_usec, steps_left;
 	int64_t next_end_usec; /* of a running job; INT64_MAX: none has a limit */
 	bool started;
@@ -139,12 +141,14 @@ static bool finish_errands(struct simulation *s)
 /* ---- the leader ---- */
 
 /* The start of a heterogeneous job includes those of its further components. */
-static bool starts_job(const Mu__Start *start, uint32_t id)
+static bool starts_job(const struct simulation *s, const Mu__Start *start)
 {
 	for (size_t i = 0; i < start->n_with; i++)
-		if (start->with[i]->job == id)
+		if (start->with[i]->job == s->id)
 			return true;
-	return start->job == id;
+	bool is_other_task = s->task && start->has_task_index && start->task_index != *s->task;
+
+	return start->job == s->id && !is_other_task;
 }
 
 static bool decide(struct simulation *s)
@@ -158,7 +162,7 @@ static bool decide(struct simulation *s)
 		return false;
 	s->steps_left -= event->decided->steps;
 	for (size_t i = 0; i < event->decided->n_start; i++)
-		if (starts_job(event->decided->start[i], s->id))
+		if (starts_job(s, event->decided->start[i]))
 			s->started = true;
 	return apply(s, event, NULL);
 }
@@ -206,10 +210,14 @@ static bool advance(struct simulation *s, int64_t until_usec)
 	return true;
 }
 
-int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, int64_t until_usec, int64_t *steps_left)
+int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
+			    int64_t *steps_left)
 {
-	struct simulation s = {
-	    .st = copy, .id = id, .now_usec = copy->cluster->now_usec, .steps_left = *steps_left};
+	struct simulation s = {.st = copy,
+			       .id = id,
+			       .task = task,
+			       .now_usec = copy->cluster->now_usec,
+			       .steps_left = *steps_left};
 	Mu__Config *config = (Mu__Config *)sch__conf(copy);
 
 	/* Without a timeout, nodes need no heartbeats. */
@@ -243,6 +251,12 @@ void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__W
 	    SCH_SIMULATION_STEPS - (int64_t)(st->jobs.count + st->node_count) * STEPS_PER_ROW;
 	uint64_t rows = 0;
 
+	const uint32_t *task = wait->has_task ? &wait->task : NULL;
+	const struct sch_array *array = sch__job(st, wait->job)->array;
+	uint32_t array_id = array ? array->id : 0;
+
+	if (task) /* The plan is that of the next task. */
+		wait->start_usec = 0;
 	if (needs_action(wait)) {
 		SCH_SET(wait, simulated, true);
 		return;
@@ -251,9 +265,11 @@ void sch_explain_start(const struct sch_state *st, struct mu_arena *arena, Mu__W
 
 	if (!copy)
 		return;
-	int64_t start_usec = sch__simulate_start(copy, wait->job, INT64_MAX, &steps_left);
+	int64_t start_usec = sch__simulate_start(copy, wait->job, task, INT64_MAX, &steps_left);
 	const struct sch_job *j = sch__job(copy, wait->job);
 
+	if (start_usec && task && sch__array(copy, array_id))
+		j = sch__array_task(copy, sch__array(copy, array_id), *task);
 	SCH_SET(wait, simulated, start_usec || steps_left > 0);
 	SCH_SET(wait, simulated_usec, start_usec);
 	if (start_usec && j && j->state == JOB_RUNNING)

@@ -8,8 +8,10 @@
 /* The work allowed for one answer, in the scheduler's counted steps. */
 enum { SCH_SIMULATION_STEPS = 20000000 };
 
-/* Changes COPY until job ID, or the next task of that record, starts. Returns that time, or 0 if it does not start by
- * UNTIL_USEC. Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown". */
-int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, int64_t until_usec, int64_t *steps_left);
+/* Changes COPY until job ID starts; of a record with several tasks, that with the index *TASK, or for NULL the next.
+ * Returns that time, or 0 if it does not start by UNTIL_USEC.
+ * Subtracts its work from *STEPS_LEFT; if that is then not positive, a result of 0 means "unknown". */
+int64_t sch__simulate_start(struct sch_state *copy, uint32_t id, const uint32_t *task, int64_t until_usec,
+			    int64_t *steps_left);
 
 #endif

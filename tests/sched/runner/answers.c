@@ -119,7 +119,6 @@ static char *update_word(struct story *s, const Mu__JobRow *job, const Mu__Help 
 	    {"ExcNodeList", "clear=nodes_excluded"},
 	    {"Licenses", "clear=licenses"},
 	    {"Contiguous", "clear=contiguous"},
-	    {"Switches", "clear=switches"},
 	};
 
 	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)

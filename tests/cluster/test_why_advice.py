@@ -1,0 +1,51 @@
+"""The advice of muster why works as it is printed, and its answer is about the task or the dependency that matters."""
+import datetime
+import json
+import re
+
+from harness import USER, check, equal, test, wait_until
+from test_explain import OPERATOR, has, wait_running, with_roles
+
+
+@test(prolog=False)
+def test_advice_as_printed(t):
+    c = t.cluster(controllers=1, nodes=2, cpus=4, settings={"SelectTypeParameters": "CR_CPU_Memory", "KillWait": "1"})
+    holder = c.sbatch("-wn1", "--gres=gpu:1", "--mem=10", "-t30", "--wrap", "sleep 300")
+    wait_running(c, holder)
+    gpus = re.search(r"Gres=gpu\S*:(\d+)", c.run("scontrol", "show", "node", "n1").ok().out)[1]
+    cases = [("-n8 --mem=10", "NumTasks=7"), ("-wn1 --mem=10 --gres=gpu:" + gpus, "Gres=gpu:"), ("-wn1 --mem=0", "MinMemoryNode="),
+             ("-wn1 -c4 --mem=10", "CPUsPerTask=3"), ("-wn1 -c4 --mem=10", "ReqNodeList="), ("-xn2 -c4 --mem=10", "ExcNodeList="),
+             ("-N2 -c4 --mem=10", "NumNodes=1"), ("-N2 --ntasks-per-node=4 --mem=10", "TasksPerNode=3")]
+    for options, key in cases:
+        job = c.sbatch(*options.split(), "-t10", "--wrap", "true", user=USER)
+        said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
+        commands = [line.split() for line in re.findall(r"^  (scontrol update .*) \(instead of ", said, re.M) if " " + key in line]
+        check(commands, "no advice with %s for %s: %s", key, options, said)
+        c.run(*commands[0], user=USER).ok()
+        c.wait_ended(job)
+        c.let_complete(job)
+    c.run("scancel", holder).ok()
+
+
+@test(prolog=False)
+def test_why_task_and_root(t):
+    c = with_roles(t, controllers=1, nodes=1, cpus=4, settings={"KillWait": "1"})
+
+    def why(job, *words):
+        return c.run("muster", "why", job, *words, user=USER).ok().out
+
+    def minutes_until(task):
+        start = json.loads(why("%d_%d" % (array, task), "--json=2"))["expected_start_usec"] / 1e6
+        return round((start - datetime.datetime.now().timestamp()) / 1200) * 20
+    c.run("muster", "why", 9999).refused("Invalid job id specified: 9999")
+    array = c.sbatch("-t20", "-a1-9%2", "--mem=10", "--wrap", "sleep 300", user=USER)
+    wait_until("two running tasks", 60, lambda: len(c.run("squeue", "-h", "-tR").ok().out.splitlines()) == 2)
+    equal([minutes_until(task) for task in (3, 6, 9)], [20, 40, 80], "the starts of tasks 3, 6 and 9")
+    has(why("%d_9" % array), "Job %d_9 is expected to start" % array)
+    held = c.sbatch("--begin=now+1hour", "--wrap", "true", user=USER)
+    c.run("scontrol", "hold", held, user=OPERATOR).ok()
+    job = c.sbatch("-dafterok:%d" % held, "--wrap", "true", user=USER)
+    has(why(job), "is held by %s." % OPERATOR, "release of the held job by an operator")
+    job = c.sbatch("-dafterok:%d?afterok:%d_1" % (held, array), "-t5", "--mem=10", "--wrap", "true", user=USER)
+    has(why(job).splitlines()[0], "is expected to start", "It depends on afterok:%d_1" % array)
+    c.run("scancel", "-u", USER).ok()
