@@ -242,15 +242,48 @@ static Mu__Moment *without_job(struct why *w, const Mu__Moment *moment)
 	return copy;
 }
 
-static void name_holders(struct why *w)
+static void forget_author(Mu__Moment *moment)
 {
-	for (size_t i = 0; i < w->row.n_span; i++) {
+	moment->user = moment->host = moment->verifier = NULL;
+	moment->has_uid = 0;
+}
+
+/* After scontrol requeuehold, SPAN begins with a node's report. Sets *RET to the request, if there was one. */
+static int find_requeue(struct why *w, const Mu__WaitSpan *span, const Mu__Moment **ret)
+{
+	size_t first = 0;
+
+	while (w->life[first] != span->by)
+		first++;
+	size_t end = first;
+
+	while (first && w->life[first - 1]->job && w->life[first - 1]->job->state == JOB_COMPLETING)
+		first--;
+	int code = first < end ? answer_cause(w->a, w->life[first], w->id, NULL, false) : 0;
+
+	if (first < end && w->life[first]->event == MU__EVENT__KIND_JOB_REQUEUE)
+		*ret = w->life[first];
+	return code;
+}
+
+static int name_holders(struct why *w)
+{
+	int code = 0;
+
+	for (size_t i = 0; i < w->row.n_span && code == 0; i++) {
 		const Mu__WaitSpan *s = w->row.span[i];
 		Mu__WaitRow *wait = s->has_to_usec ? s->wait : w->row.wait;
+		const Mu__Moment *by = s->by;
 
-		if (wait && is_hold(s->reason) && s->by->event)
-			wait->held_by = without_job(w, s->by);
+		if (!wait || !is_hold(s->reason) || !by->event)
+			continue;
+		if (!s->detail) /* An automatic hold has one. */
+			code = find_requeue(w, s, &by);
+		wait->held_by = without_job(w, by);
+		if (by->event == MU__EVENT__KIND_NODE_UPDATE) /* The job had failed too often. */
+			forget_author(wait->held_by);
 	}
+	return code;
 }
 
 static bool is_stopped(const Mu__JobRow *job)
@@ -275,10 +308,8 @@ static int find_resume_time(struct why *w)
 /* The request that ended JOB may have been about another job, such as the one that it depended on. */
 static void forget_bystander(const Mu__JobRow *job, Mu__Moment *by)
 {
-	if (job->has_canceller && job->cancelled_by == by->uid)
-		return;
-	by->user = by->host = by->verifier = NULL;
-	by->has_uid = 0;
+	if (!job->has_canceller || job->cancelled_by != by->uid)
+		forget_author(by);
 }
 
 static int find_stop(struct why *w)
@@ -470,10 +501,10 @@ int answer_why(struct answer *a)
 		code = at_state(&w, a->source.pos, explain_present, NULL);
 	if (code == 0 && !a->query->slim)
 		code = explain_spans(&w);
-	if (code == 0 && !a->query->slim) {
-		name_holders(&w);
+	if (code == 0 && !a->query->slim)
+		code = name_holders(&w);
+	if (code == 0 && !a->query->slim)
 		code = find_stop(&w);
-	}
 	if (code == 0 && a->query->before)
 		code = say_before(&w, a->query->before);
 	if (code == 0 && a->query->has_help_by_usec)

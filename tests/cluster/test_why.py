@@ -163,3 +163,16 @@ def test_why_cancelled_with_parent(t):
     for job, ending in ((parent, " by root."), (child, " with the reason DependencyNeverSatisfied.")):
         sentence = json.loads(c.run("muster", "why", job, "--json=2").ok().out)["stopped"]
         check(sentence.endswith(ending), "job %d: %r does not end with %r", job, sentence, ending)
+
+
+@test()
+def test_why_requeuehold(t):
+    """The hold begins when the node has cleaned up, but it is the doing of whoever requeued the job."""
+    c = t.cluster(controllers=1, nodes=1, settings={"KillWait": "1"})
+    job = c.sbatch("--requeue", "--wrap", "sleep 300", user=USER)
+    wait_until("the job runs", 30, lambda: c.states(job)[job][0] == "RUNNING")
+    c.run("scontrol", "requeuehold", job).ok()
+    wait_until("the job is pending", 30, lambda: c.states(job)[job][0] == "PENDING")
+    text = c.run("muster", "why", job).ok().out
+    check("It was held by root at " in text, "the holder is missing: %s", text)
+    c.run("scancel", job).ok()
