@@ -468,7 +468,7 @@ static void print_briefly(const Mu__WaitRow *w, const struct mu_zone *zone, stru
 		why_print_clock(w, w->start_usec, zone, out);
 		mu_buf_str(out, ", which will change as other jobs end.\n");
 	} else if (!start_usec && !w->simulated && !w->never && !w->start_unknown) {
-		mu_buf_str(out, "The scheduler has not planned it yet, and its start is too far ahead to simulate.\n");
+		mu_buf_str(out, "The scheduler has not planned it yet, and its start could not be simulated.\n");
 	}
 }
 
