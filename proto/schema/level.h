@@ -176,6 +176,12 @@ enum sch_level {
 	SCH_LEVEL_END_CAUSE = 5,
 	/* A run that shrinks records how long it had been suspended until then. */
 	SCH_LEVEL_RESIZE_SUSPENDED = 5,
+	/* A FUTURE node does not keep jobs from the nodes that are like it. */
+	SCH_LEVEL_FUTURE_ALIKE = 5,
+	/* The end of EpilogSlurmctld for a task of an array starts a scheduling cycle. */
+	SCH_LEVEL_ARRAY_EPILOG = 5,
+	/* The refusals of scontrol top and of a malformed array are reworded. */
+	SCH_LEVEL_PLAIN_REFUSALS = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };

@@ -257,7 +257,7 @@ int sch__evolve_errand_done(struct sch_ev *ev)
 	else if (e->errand == MU__ERRAND__ERRAND_EPILOG)
 		sch__job_over(ev, j);
 	/* A task that is requeued with a delay lets the next one start, and nothing else says so. */
-	if (e->errand == MU__ERRAND__ERRAND_EPILOG && j->array && sch__since(ev->st, SCH_LEVEL_END_CAUSE))
+	if (e->errand == MU__ERRAND__ERRAND_EPILOG && j->array && sch__since(ev->st, SCH_LEVEL_ARRAY_EPILOG))
 		sch__wake(ev->st);
 	return 0;
 }

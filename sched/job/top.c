@@ -46,7 +46,7 @@ static void be_nicer(struct sch_ev *ev, struct sch_job *j, int64_t more)
 /* Why J, which is pending, has no place among its owner's jobs. Replies are stored, so earlier levels keep their text. */
 static const char *why_not_alike(const struct sch_state *st, const struct sch_job *j)
 {
-	if (!sch__since(st, SCH_LEVEL_SLICES))
+	if (!sch__since(st, SCH_LEVEL_PLAIN_REFUSALS))
 		return "the job is held, or waits in several partitions, or not yet in any";
 	if (!j->priority)
 		return "the job is held; run scontrol release first";

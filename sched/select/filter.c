@@ -53,7 +53,7 @@ static int exclude(const struct sch_state *st, const char *list, struct mu_arena
 static struct sch_node *present_member(const struct sch_state *st, const struct sch_need *need,
 				       const struct sch_class *c)
 {
-	if (c->sample->row->base_state != NODE_FUTURE || !sch__need_since(need, SCH_LEVEL_REMOVED_NODES))
+	if (c->sample->row->base_state != NODE_FUTURE || !sch__need_since(need, SCH_LEVEL_FUTURE_ALIKE))
 		return c->sample;
 	for (uint32_t r = mu_bits_next(&c->nodes, 0); r != UINT32_MAX; r = mu_bits_next(&c->nodes, r + 1))
 		if (st->by_rank[r]->row->base_state != NODE_FUTURE)
