@@ -27,10 +27,10 @@ void mu_array_free(struct mu_array *array)
 
 static int bad(const char *whole, struct mu_err *err)
 {
-	return mu_fail(err, MU_EARRAY,
-		       "\"%.80s\" is not a valid job array; use indexes and ranges such as 0-9, 1,3,5 or "
-		       "0-15:4, and append %%N to run at most N tasks at a time",
-		       whole);
+	return mu_fail_cause(err, MU_EARRAY, MU_CAUSE_ARRAY_SYNTAX,
+			     "\"%.80s\" is not a valid job array; use indexes and ranges such as 0-9, 1,3,5 or "
+			     "0-15:4, and append %%N to run at most N tasks at a time",
+			     whole);
 }
 
 /* What is gathered from the ranges of a list. */
