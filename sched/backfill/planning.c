@@ -398,8 +398,9 @@ static void finish(const struct planning *p)
 		sch__quota_passed(p->c, p->q, p->job, p->kept);
 }
 
-void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec)
+static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		     const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
+		     bool may_preempt)
 {
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_here = plans.part == q->part;
@@ -414,7 +415,7 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 	struct planning p = planning_of(c, q, job, request, resv);
 	uint32_t wanted = from_usec ? 1 : sch__plans_wanted(c, job);
 	struct sch_moved_end *moved =
-	    counts_on_preemption(&p) ? sch__assume_preemption(c->line, job, request) : NULL;
+	    may_preempt && counts_on_preemption(&p) ? sch__assume_preemption(c->line, job, request) : NULL;
 
 	p.from_usec = from_usec;
 	if (is_here)
@@ -425,6 +426,18 @@ void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_jo
 		extend(&p, wanted);
 	sch__restore_ends(c->line, moved);
 	finish(&p);
+}
+
+void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec)
+{
+	plan_job(c, q, job, request, resv, from_usec, true);
+}
+
+void sch__plan_without_preemption(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+				  const struct sch_request *request)
+{
+	plan_job(c, q, job, request, NULL, 0, false);
 }
 
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,

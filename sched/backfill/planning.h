@@ -12,6 +12,9 @@
  * limit lets one task start from then on, and none before. */
 void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec);
+/* The same for a job that has victims now, but that a limit keeps from preempting them. */
+void sch__plan_without_preemption(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+				  const struct sch_request *request);
 /* For a head of Q that has nodes now, but may not take them: keeps those of its plans that stand and are not due. */
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			    const struct sch_request *request, const struct sch_resv *resv);

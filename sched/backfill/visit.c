@@ -30,7 +30,8 @@ struct visit {
 	struct sch_queue *q;
 	const struct sch_scope *scope;
 	struct sch_placement p;
-	uint32_t picks; /* of the last trial for preemption */
+	uint32_t picks;	 /* of the last trial for preemption */
+	bool is_refused; /* a limit has kept it from preempting */
 };
 
 static void start(struct visit *v)
@@ -169,6 +170,7 @@ static enum preemption preempt_once(struct visit *v, uint32_t claims)
 	}
 	bool allowed = is_allowed_beside_claims(v);
 
+	v->is_refused = !allowed;
 	/* Only the first partition claims for a job. */
 	if (!allowed || (victims.gone_usec && sch__first_part(c->st, who.job) != v->q->part)) {
 		sch__victims_spare(c, &victims);
@@ -213,7 +215,9 @@ static void wait_for_nodes(struct visit *v)
 	bool behind = sch__waits_behind(c, v->p.request);
 
 	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
-	if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
+	if (v->is_refused && c->st->config.backfill)
+		sch__plan_without_preemption(c, v->q, job, v->p.request);
+	else if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
 		sch__plan_job(c, v->q, job, v->p.request, v->p.resv, 0);
 	else
 		sch__drop_plans(c, v->q, job);
