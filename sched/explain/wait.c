@@ -194,7 +194,7 @@ static bool has_victims(const struct wait *w)
 	return false;
 }
 
-/* A plan counts on no later preemption, and that of a heterogeneous job keeps to --switches, so the job may start when its only obstacle ends. */
+/* A plan far back in the queue counts on no later preemption, and that of a heterogeneous job keeps to --switches, so the job may start when its only obstacle ends. */
 static void start_before_plan(struct wait *w)
 {
 	const Mu__Obstacle *o = w->row->obstacle[0];
