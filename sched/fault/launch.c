@@ -125,14 +125,19 @@ static bool deserves_trial(struct sch_ev *ev, const struct sch_job *j, const str
 			sch__spec_open(j->spec, ev->arena)->batch;
 	bool fails_others = sch__in_failure_series(ev, n) && n->row->failure_uid != j->who->uid;
 
-	/* The tasks of an array share their list of nodes. They add to it, and clear it, for each other. */
-	if (!part || !can_move || (!j->array && has_returned(j, n)))
+	if (!part || !can_move)
 		return false;
 	if (rule_of(report->failure) == RULE_LIKELY_JOB && !fails_others && !n->row->suspect_until_usec)
 		return false;
 	uint32_t tried = count_doubtful_nodes(ev->st, j, n);
 	bool is_known_bad = n->row->suspect_until_usec && has_evidence_against(n);
+	/* The tasks of an array share their list of nodes. They add to it, and clear it, for each other. */
+	bool is_repeat = !j->array && has_returned(j, n);
+	/* Another failure on the same node proves nothing about the job, unless something else points to it. */
+	bool points_to_job = tried || rule_of(report->failure) == RULE_LIKELY_JOB;
 
+	if (is_repeat && points_to_job && !is_known_bad)
+		return false;
 	bool task_has_toured = j->array && tried && j->launch_failures + 1 >= TRIAL_NODES;
 	bool has_trial_left = tried + 1 < TRIAL_NODES && !task_has_toured;
 
