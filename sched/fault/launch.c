@@ -130,6 +130,9 @@ static bool deserves_trial(struct sch_ev *ev, const struct sch_job *j, const str
 	if (rule_of(report->failure) == RULE_LIKELY_JOB && !fails_others && !n->row->suspect_until_usec)
 		return false;
 	uint32_t tried = count_doubtful_nodes(ev->st, j, n);
+
+	if (!j->array && tried > j->launch_failures) /* It met only outages on the other nodes. */
+		tried = j->launch_failures;
 	bool is_known_bad = n->row->suspect_until_usec && has_evidence_against(n);
 	/* The tasks of an array share their list of nodes. They add to it, and clear it, for each other. */
 	bool is_repeat = !j->array && has_returned(j, n);
@@ -231,7 +234,11 @@ enum sch_end_cause sch__launch_failed(struct sch_ev *ev, struct sch_job *j, stru
 
 	if (cause == SCH_END_LAUNCH_NODE)
 		sch__str_set(ev->st, &j->run->failed_node, n->row->name);
-	if (cause != SCH_END_LAUNCH_JOB && j->launch_failures < UINT8_MAX)
+	/* Outages say nothing about the job, so they only record that a launch has failed. */
+	bool is_further_outage =
+	    cause == SCH_END_LAUNCH_NOBODY && j->launch_failures && sch__since(ev->st, SCH_LEVEL_EVIDENCE);
+
+	if (cause != SCH_END_LAUNCH_JOB && !is_further_outage && j->launch_failures < UINT8_MAX)
 		j->launch_failures++;
 	return cause;
 }

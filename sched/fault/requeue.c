@@ -164,14 +164,17 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j)
 	/* A script that is signalled about a hang may ask for the requeue itself. */
 	bool hung = end.hold == SCH_HOLD_AFTER_HANGS ||
 		    (j->end_state == JOB_REQUEUED && sch__fault_is(j, MU__FAULT_KIND__FAULT_HANG));
+	bool ran_long = j->start_usec && j->end_usec - j->start_usec >= LONG_RUN_SEC * SCH_USEC;
 
+	if (ran_long && end.delay != SCH_DELAY_LAUNCH && sch__since(ev->st, SCH_LEVEL_EVIDENCE))
+		j->launch_failures = 0;
 	set_restart_cause(ev, j, resumes || hung || expects_restarts(ev, j));
 	if (j->requeue_after && end.delay != SCH_DELAY_FULL) {
 		plan_after_interruption(ev, j, &end, &plan);
 		return plan;
 	}
 	j->run->quick_requeues = 0;
-	if (resumes && j->start_usec && j->end_usec - j->start_usec >= LONG_RUN_SEC * SCH_USEC)
+	if (resumes && ran_long)
 		plan.delay_usec = 0; /* The delay is against loops. */
 	return plan;
 }
