@@ -28,6 +28,7 @@
 #include "exec/agent/launch/agent_place.h"
 #include "exec/agent/launch/agent_x11.h"
 #include "exec/agent/agent_step.h"
+#include "exec/agent/runtime/run_failure.h"
 #include "exec/agent/agent_waiting.h"
 #include "exec/agent/launch/site_files.h"
 #include "exec/agent/step_ports.h"
@@ -451,6 +452,7 @@ static void start_here(struct agent *a, struct agent_attempt *t, struct agent_cl
 	o->is_part = is_part;
 	answer_granted(a, c, p, o, false);
 	put_link(o, c, &arena);
+	run_failure_step_begins(t, a->node);
 	struct agent_step *s, *lead = step_of(t, step, true);
 	if (agent_launch_step(a, t, o, arena, c->fd, &s, &err)) {
 		Mu__StepEnded e = MU__STEP_ENDED__INIT;
@@ -539,6 +541,7 @@ static bool grant_parts(struct agent *a, struct agent_attempt *t, struct agent_c
 	for (size_t i = 0; i < p->n_part; i++) {
 		o->cpus_count += p->part[i]->cpus;
 		o->mem_mib += p->part[i]->mem_mib;
+		run_failure_step_begins(t, p->part[i]->node);
 	}
 	sum_gres(o, p);
 	if (p->ask->container && p->ask->container[0]) {

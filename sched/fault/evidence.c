@@ -12,6 +12,7 @@
 enum {
 	SERIES_GAP_SEC = 300,
 	RECENT_END_SEC = 10,
+	OUTLIVED_SEC = 600,
 	/* Bounds of the searches. */
 	JOBS_VISITED = 16384,
 	JOBS_COMPARED = 64,
@@ -222,6 +223,33 @@ bool sch__step_starts_elsewhere(struct sch_ev *ev, const struct sch_job *j, cons
 	    .ev = ev, .job = j, .node = n, .report = report, .failed_step = failed_step_of(ev, j)};
 
 	return s.failed_step && search_all(&s);
+}
+
+bool sch__outlived_failed_steps(const struct sch_state *st, const struct sch_job *j)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	uint8_t key[12];
+	bool has_failed_step = false;
+
+	sch__step_key(key, j->id, j->attempt, 0);
+	const struct sch_step *step = mu_map_seek(&st->steps, key, sizeof key, 0, NULL, NULL);
+
+	for (uint32_t visited = 0; visited < STEPS_VISITED; visited++) {
+		if (!step || step->job != j->id || step->attempt != j->attempt || step->step >= MU_STEP_BATCH)
+			return has_failed_step;
+		const Mu__StepRow *row =
+		    (Mu__StepRow *)mu_pb_unpack(&mu__step_row__descriptor, step->bytes, step->len, &arena);
+
+		if (row && row->state != JOB_COMPLETED) {
+			if (!row->end_usec ||
+			    elapsed_usec(row->end_usec, j->end_usec) < OUTLIVED_SEC * SCH_USEC)
+				return false;
+			has_failed_step = true;
+		}
+		sch__step_key(key, j->id, j->attempt, step->step);
+		step = mu_map_seek(&st->steps, key, sizeof key, 1, NULL, NULL);
+	}
+	return false;
 }
 
 bool sch__failed_job_runs_elsewhere(struct sch_ev *ev, const struct sch_node *n, const uint32_t *ignored_uid)

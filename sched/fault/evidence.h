@@ -21,6 +21,10 @@ bool sch__launches_elsewhere(struct sch_ev *ev, const struct sch_job *j, const s
 bool sch__step_starts_elsewhere(struct sch_ev *ev, const struct sch_job *j, const struct sch_node *n,
 				const Mu__AttemptEnded *report);
 
+/* Whether the ended run of J went on for ten minutes after its last failed step, which then does not explain its end.
+ * False if it has no failed step, or too many steps to tell. */
+bool sch__outlived_failed_steps(const struct sch_state *st, const struct sch_job *j);
+
 /* Whether a job that was requeued after a failure on N has started on another node. IGNORED_UID may be NULL. */
 bool sch__failed_job_runs_elsewhere(struct sch_ev *ev, const struct sch_node *n, const uint32_t *ignored_uid);
 

@@ -283,7 +283,8 @@ void sch__step_blamed_node(struct sch_ev *ev, struct sch_job *j, const char *nam
 	struct sch_node *n = sch__node(ev->st, name);
 	const struct sch_alloc *a = n ? sch__alloc_on(j, j->attempt, n) : NULL;
 
-	if (!a || sch__is_left(j, a) || j->end_state == JOB_NODE_FAIL)
+	if (!a || sch__is_left(j, a) || j->end_state == JOB_NODE_FAIL ||
+	    sch__outlived_failed_steps(ev->st, j))
 		return;
 	sch__loss_revise_end_as(ev, j, a, SCH_END_STEP_START);
 	if (j->end_state != JOB_NODE_FAIL)
@@ -304,7 +305,7 @@ void sch__step_start_failed(struct sch_ev *ev, struct sch_job *j, const struct s
 {
 	bool is_blamed = j->end_state == JOB_NODE_FAIL;
 
-	if (j->state != JOB_COMPLETING ||
+	if (j->state != JOB_COMPLETING || sch__outlived_failed_steps(ev->st, j) ||
 	    (is_blamed && !sch__same(sch__text(j->run->failed_node), a->name->text)))
 		return;
 	if (j->run->system_requeues < DOUBTFUL_RUNS_MAX &&

@@ -102,6 +102,16 @@ def test_bad_node_in_one_step(t):
     equal(lines(c, "sinfo", "-hN", "-t", "drain,down", "-o", "%N"), [], "nodes that one user's srun has drained")
 
 
+@test(sizes="ci full", prolog=False)
+def test_bad_node_recovers_between_steps(t):
+    """Only the first step cannot start on the node, so the failure of the second is the job's."""
+    c = cluster_with_program(t, "TaskProlog", '[ "$SLURM_STEP_ID" != 0 ] || [ "$SLURMD_NODENAME" != %s ]' % BAD)
+    job = c.sbatch("-N3", "-w", "n[1-3]", "--mem=20", "--wrap", "srun true; echo $? >first; srun false", user=USER)
+    wait_until("the end of the first run", 60, lambda: runs(c, job)[:1] in (["FAILED|"], ["NODE_FAIL|" + BAD]))
+    equal(c.read("first"), "1\n", "the exit code of the first step")
+    equal((settle(c, job)[0], runs(c, job)), ("FAILED", ["FAILED|"]), "the job and its runs")
+
+
 @test(sizes="full", prolog=False)
 def test_bad_node_interactive(t):
     c = cluster_with_program(t, "TaskProlog", STEPS_FAIL_ON_BAD)

@@ -22,6 +22,21 @@ void run_failure_set(struct agent_attempt *t, enum mu_failure failure)
 	t->record->failure = failure;
 }
 
+void run_failure_step_begins(struct agent_attempt *t, const char *node)
+{
+	Mu__AttemptRecord *record = t->record;
+	bool was_blamed = record->unreachable_node && strcmp(record->unreachable_node, node) == 0;
+	bool failed_here =
+	    record->failure == MU_FAILURE_STEP_START && strcmp(t->order->here->node, node) == 0;
+
+	if (was_blamed)
+		record->unreachable_node = NULL;
+	if (failed_here)
+		run_failure_set(t, MU_FAILURE_NONE);
+	if (was_blamed || failed_here)
+		agent_attempt_save(t, false);
+}
+
 void run_failure_step_ended(struct agent_attempt *t, const Mu__StepEnd *end)
 {
 	/* The end of the script can be heard before that of the step that made it fail. */

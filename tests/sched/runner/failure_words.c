@@ -65,6 +65,10 @@ bool act_step(struct story *s, char **word)
 	step->step = strcmp(word[1], "batch") == 0 ? MU_STEP_BATCH : (uint32_t)strtoul(word[1], NULL, 10);
 	step->state = code ? JOB_FAILED : JOB_RUNNING;
 	step->exit_code = code ? (int32_t)strtol(code, NULL, 10) : 0;
+	if (code) {
+		SET(step, start_usec, s->h.now_usec);
+		SET(step, end_usec, s->h.now_usec);
+	}
 	step->node_list = mu_arena_strdup(&s->arena, job->node_list);
 	mu__steps_reported__init(report);
 	report->has_job = report->has_attempt = 1;
