@@ -302,7 +302,7 @@ void run_print(const struct job_run *run, FILE *out)
 
 	mu_date_print(job->start_usec, &cli_zone, start);
 	if (job->end_usec >= job->start_usec)
-		mu_span_print((job->end_usec - job->start_usec) / 1000000, 0, length);
+		mu_span_print(cli_job_elapsed_sec(job, job->end_usec), 0, length);
 	(void)fprintf(out, "Run %u, %s%s%s on %s: %s.\n", run->number, start, *length ? " for " : "", length,
 		      job->node_list ? job->node_list : "?", run->text);
 }
