@@ -85,25 +85,28 @@ void agent_mail_note_steps(struct agent_attempt *t)
 {
 	const struct agent_step *first = NULL, *last = NULL;
 
-	if (t->failed_task || !t->order->spec->mail_type)
+	if (!t->order->spec->mail_type)
 		return;
 	for (const struct agent_step *s = t->step; s; s = s->next) {
 		if (!s->ended || s->order->is_part || !s->end || !s->end->first_failure)
 			continue;
-		if (s->end->cause != END_NONE && s->end->cause != END_OOM)
+		bool by_itself = s->end->cause == END_NONE || s->end->cause == END_OOM;
+
+		if (!by_itself || s->end->end_usec <= t->failure_noted_usec)
 			continue;
 		if (!first || s->end->end_usec < first->end->end_usec)
 			first = s;
 		if (!last || s->end->end_usec > last->end->end_usec)
 			last = s;
 	}
-	if (!first)
+	if (!last)
 		return;
-	t->failed_task = describe_failure(t, first, "first");
-	/* The script may have tolerated the first failure. */
-	if (last != first)
-		t->failed_task =
-		    mu_arena_printf(&t->arena, "%s\n%s", t->failed_task, describe_failure(t, last, "later"));
+	/* The script may have tolerated the first failure, so the last one is named too. */
+	if (t->failed_task || last != first)
+		t->failed_later = describe_failure(t, last, "later");
+	if (!t->failed_task)
+		t->failed_task = describe_failure(t, first, "first");
+	t->failure_noted_usec = last->end->end_usec;
 }
 
 void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptEnded *e)
@@ -122,6 +125,7 @@ void agent_mail_end(struct agent *a, struct agent_attempt *t, const Mu__AttemptE
 	bool failed = !requeued && mail.state != JOB_COMPLETED && mail.state != JOB_CANCELLED;
 	agent_mail_note_steps(t);
 	mail.failed_task = t->failed_task;
+	mail.failed_later = t->failed_later;
 	mail.requeued = requeued || job->requeued;
 	if (mail.state == JOB_TIMEOUT) /* The controllers' clock may be ahead of the timer. */
 		for (enum mail_kind kind = MAIL_PERCENT_50; kind <= MAIL_PERCENT_100; kind++)

@@ -139,6 +139,8 @@ char *mail_body(const struct mail *mail, struct mu_arena *arena)
 		add_runs(mail, &body);
 	if (mail->failed_task && mail->state != JOB_COMPLETED)
 		mu_buf_printf(&body, "%s\n", mail->failed_task);
+	if (mail->failed_later && mail->state != JOB_COMPLETED)
+		mu_buf_printf(&body, "%s\n", mail->failed_later);
 	if (!body.len)
 		return NULL;
 	return mu_arena_printf(arena, "%sFor each run and its cause, see: muster why %u\n", (char *)body.data,

@@ -25,8 +25,9 @@ struct mail {
 	struct agent_codes codes;
 	bool ended_waiting; /* CODES are those of its last run, if it had one */
 	int64_t run_usec;
-	bool requeued;		 /* the job will run again */
-	const char *failed_task; /* a sentence about the first one, or NULL */
+	bool requeued;		  /* the job will run again */
+	const char *failed_task;  /* a sentence about the first one, or NULL */
+	const char *failed_later; /* likewise, of the last step that failed */
 };
 
 /* Whether JOB's --mail-type includes KIND. */

@@ -128,6 +128,8 @@ struct agent_attempt {
 	int64_t gpu_check_boot_usec; /* when to check that --gpu-idle can work; 0: not set yet */
 	int64_t hang_tick_boot_usec; /* when hang_watch.c next looks at it */
 	const char *failed_task;     /* names the first one, for the mail; in ARENA, or NULL */
+	const char *failed_later;    /* likewise, the first one of the last step that failed */
+	int64_t failure_noted_usec;  /* the end of that step */
 	int64_t report_boot_usec; /* a failed launch is not reported before then; see run_failure.h */
 	uint32_t blob_failures;
 	uint32_t end_by_uid; /* who ended it */
