@@ -103,8 +103,12 @@ static void ask_part(struct sch_line *line, const struct sch_job *job, const str
 		view.plans = SCH_SEE_AHEAD;
 	sch__request_init(st, job->shape, p, &terms, arena, &request);
 	ret->part = p;
-	if (p->state == SCH_PART_UP && !request.code)
+	if (p->state == SCH_PART_UP && !request.code) {
+		bool preempts = st->config.preempt_by != SCH_BY_NOTHING && !in;
+		const struct sch_moved_end *moved = preempts ? sch__assume_preemption(line, job, &request) : NULL;
 		ret->start_usec = sch__request_earliest(line, &request, &view, range, sch__switch_moment(st, job), pick, &ret->count);
+		sch__restore_ends(line, moved);
+	}
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	for (uint32_t i = 0; i < ret->count; i++) {
 		struct sch_room empty = {.gres = none};
