@@ -188,6 +188,25 @@ static char *unit_of(const struct sch_blame *b, struct mu_arena *arena)
 	return *suffix ? mu_arena_printf(arena, "%s%s", b->tres, suffix) : NULL;
 }
 
+/* Adds the suspended jobs that count under B to RET, by ID. They are found through the nodes that they keep. */
+static void add_suspended(const struct sch_state *st, const struct sch_blame *b, struct mu_map *ret)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map suspended = {0};
+	uint64_t id = 0;
+
+	for (uint32_t r = 0; r < st->node_count; r++)
+		for (uint32_t i = 0; i < st->by_rank[r]->hold_count; i++) {
+			struct sch_job *j = st->by_rank[r]->hold[i].job;
+
+			if (j->state == JOB_SUSPENDED)
+				mu_map_put_u64(&suspended, j->id, j);
+		}
+	for (struct sch_job *j = mu_map_next_u64(&suspended, 0, &id); j;
+	     j = mu_map_next_u64(&suspended, id + 1, &id))
+		if (j->tallied && sch__limit_counts(st, j, b))
+			mu_map_put_u64(ret, j->id, j);
+}
+
 static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 {
 	Mu__Obstacle *row = sch__obstacle_add(o, KIND(LIMIT), b->reason, b->never);
@@ -213,6 +232,8 @@ static void add_limit(struct sch_obstacles *o, const struct sch_blame *b)
 	     j = mu_map_seek(&o->st->running, key, len, 1, &key, &len))
 		if (j->tallied && sch__limit_counts(o->st, j, b))
 			mu_map_put_u64(&counted, j->id, j);
+	if (!b->never)
+		add_suspended(o->st, b, &counted);
 	sch__obstacle_set_jobs(row, sch__describe_holders(o->st, &counted, NULL, o->arena));
 }
 
