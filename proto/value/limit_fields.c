@@ -18,27 +18,37 @@ const struct mu_limit_field mu_limit_fields[] = {
 #include "proto/value/limits.def"
 };
 
-static bool has_word(const char *words, const char *word)
+static bool has_word(const char *words, const char *word, bool abbreviated)
 {
 	for (size_t len; *words; words += len + (words[len] == ' ')) {
 		len = strcspn(words, " ");
-		if (len == strlen(word) && strncasecmp(words, word, len) == 0)
+		if ((abbreviated ? len > strlen(word) : len == strlen(word)) &&
+		    strncasecmp(words, word, strlen(word)) == 0)
 			return true;
 	}
 	return false;
 }
 
-const struct mu_limit_field *mu_limit_field_find(const char *name, unsigned owners)
+static const struct mu_limit_field *find_first(const char *name, unsigned owners, bool abbreviated)
 {
 	for (size_t i = 0; i < sizeof mu_limit_fields / sizeof *mu_limit_fields; i++)
-		if (mu_limit_fields[i].owners & owners && has_word(mu_limit_fields[i].names, name))
+		if (mu_limit_fields[i].owners & owners &&
+		    has_word(mu_limit_fields[i].names, name, abbreviated))
 			return &mu_limit_fields[i];
 	return NULL;
 }
 
+const struct mu_limit_field *mu_limit_field_find(const char *name, unsigned owners)
+{
+	enum { ABBREVIATION_MIN = 4 };
+	const struct mu_limit_field *exact = find_first(name, owners, false);
+
+	return exact || strlen(name) < ABBREVIATION_MIN ? exact : find_first(name, owners, true);
+}
+
 static bool is_tres_type(const char *name)
 {
-	return has_word("cpu mem energy node billing fs/disk vmem pages", name) ||
+	return has_word("cpu mem energy node billing fs/disk vmem pages", name, false) ||
 	       strncmp(name, "gres/", 5) == 0 || strncmp(name, "license/", 8) == 0 ||
 	       strncmp(name, "bb/", 3) == 0;
 }

@@ -18,7 +18,8 @@ extern const struct mu_limit_field mu_limit_fields[]; /* in the order of limits.
 
 #define MU_LIMIT_AT(Type, limits, offset) (*(Type *)((char *)(limits) + (offset)))
 
-/* The limit of one of OWNERS with that full name, in any case; NULL if there is none. */
+/* The limit of one of OWNERS with that name, in any case, or else the first that NAME abbreviates, as in sacctmgr.
+ * NULL if there is none. */
 const struct mu_limit_field *mu_limit_field_find(const char *name, unsigned owners);
 /* Sets FIELD of LIMITS to TEXT; resources are added to those that it has. "-1" means no limit. */
 int mu_limit_field_parse(const struct mu_limit_field *field, const char *text, struct mu_arena *arena,

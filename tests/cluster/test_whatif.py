@@ -266,7 +266,8 @@ def test_whatif_pending(t):
     same = told(c, "--set", "KillWait=3")["all"]
     equal((same["what_if"], same["sooner"], same["later"]), (same["real"], 0, 0), "a change without effect")
     equal((same["real"]["jobs"], same["real"]["waiting"]), (4, 3), "the jobs that count")
-    for word, started in (("account:lab:GrpJobs=2", 2), ("account:lab:grpjobs=-1", 3), ("qos:normal:GrpTRES=cpu=0", 0)):
+    for word, started in (("account:lab:GrpJobs=2", 2), ("account:lab:grpjobs=-1", 3), ("qos:normal:GrpTRES=cpu=0", 0),
+                          ("qos:normal:MaxJobs=0", 0)):
         equal(told(c, "--set", word)["users"][0]["what_if"]["started"], started, "the starts with " + word)
     for word, message in (("GrpTRES=cpu=1", "account:NAME:LIMIT"), ("account:nosuch:GrpJobs=1", "nosuch"), ("qos:normal:Foo=1", "no limit Foo"),
                           ("account:lab:GrpJobs=many", "many")):
