@@ -364,6 +364,10 @@ def test_import_whatif(t):
     text = c.run("muster", "whatif", "--from", "2025-01-01", "--svg", "plot.svg", env=UTC).ok().out
     check("real is what Slurm did" in text and "5 jobs had a partition" in text, "the report: %s", text)
     check("rejected" not in text, "the report: %s", text)
+    bisect = ["muster", "bisect", "--metric", "wait:mean", "--good", BEGIN, "--bad", BEGIN + 400]
+    c.run(*bisect).refused("were imported")
+    c.run(*bisect, "--account", "nope").refused('unknown account "nope"')
+    c.run(*bisect, "--account", "root").refused("no job of account root was submitted")
     import_jobs(c, HEADER + record(9, Submit=BEGIN + 2, AllocTRES="cpu=1,gres/fpga=1,node=1")).ok()
     text = c.run("muster", "whatif", "--from", "2025-01-01", env=UTC).ok().out
     check("warning: 1 jobs are rejected" in text.splitlines()[1], "the figures hide a rejected job: %s", text)

@@ -7,6 +7,7 @@
 #include "log/shared/setup.h"
 #include "log/tools/whatif/readable.h"
 #include "log/tools/whatif/event_summary.h"
+#include "log/tools/whatif/imported_workload.h"
 #include "log/tools/whatif/replays.h"
 #include "log/tools/whatif/whatif.h"
 #include "log/tools/common/words.h"
@@ -15,6 +16,7 @@
 #include "proto/schema/pb.h"
 #include "proto/value/units.h"
 #include "query/audit/history.h"
+#include "query/read/rows.h"
 #include "proto/value/json.h"
 
 static const char USAGE[] =
@@ -352,6 +354,62 @@ static void print_json(const struct search *s)
 	fputs(json_line_end(&j), stdout);
 }
 
+/* ---- a window without jobs ---- */
+
+static int refuse_imported(void *arg, const Mu__JobRow *job, struct mu_err *err)
+{
+	const struct whatif_metric *window = arg;
+	bool in_window = job->submit_usec >= window->from_usec && job->submit_usec < window->to_usec;
+	bool of_account = !window->account || (job->account && strcmp(job->account, window->account) == 0);
+
+	if (!job->imported || !in_window || !of_account)
+		return 0;
+	return mu_fail(err, MU_EINVAL,
+		       "the jobs submitted from %s to %s were imported, and imported history has no events "
+		       "to leave out; "
+		       "choose a later period, or try a change on this one with muster whatif",
+		       readable_date(window->from_usec).text, readable_date(window->to_usec).text);
+}
+
+/* False also if the accounts cannot be read. */
+static bool is_unknown_account(struct search *s, const char *name)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	Mu__Rows rows = MU__ROWS__INIT;
+
+	SCH_SET(&query, what, MU__WHAT__WHAT_ACCOUNTS);
+	if (query_rows(s->view, &query, &(struct query_caller){.operator= true}, &s->arena, &rows, &(struct mu_err){0}) ||
+	    rows.has_next_key)
+		return false;
+	for (size_t i = 0; i < rows.n_row; i++) {
+		const Mu__AccountRow *row = (Mu__AccountRow *)mu_pb_unpack(
+		    &mu__account_row__descriptor, rows.row[i].data, rows.row[i].len, &s->arena);
+
+		if (!row || strcmp(row->name, name) == 0)
+			return false;
+	}
+	return true;
+}
+
+static int explain_empty_window(struct search *s, struct mu_err *err)
+{
+	struct whatif_metric *window = s->good.jobs ? &s->bad_window : &s->good_window;
+	const char *account = s->args->account;
+	int code =
+	    imported_each_record(s->view, window->from_usec, window->to_usec, refuse_imported, window, err);
+
+	if (code)
+		return code;
+	if (account && !s->good.jobs && !s->bad.jobs && is_unknown_account(s, account))
+		return mu_fail(err, MU_ENOENT,
+			       "unknown account \"%s\"; sacctmgr show account lists the accounts", account);
+	return mu_fail(err, MU_ENOENT, "no job%s%s was submitted in the window %s",
+		       account ? " of account " : "", account ? account : "",
+		       s->good.jobs ? "before --bad" : "after --good");
+}
+
+/* ---- the search ---- */
+
 /* Measures both windows as they were recorded, and lists the candidates. */
 static int survey(struct search *s, struct mu_err *err)
 {
@@ -367,9 +425,7 @@ static int survey(struct search *s, struct mu_err *err)
 					    .later = {s->bad_window.from_usec, s->bad_window.to_usec}};
 		demand_compare(run.w, &s->demand);
 		if (!s->good.jobs || !s->bad.jobs)
-			code = mu_fail(err, MU_ENOENT, "no matching job %s",
-				       s->good.jobs ? "was submitted in the window before --bad"
-						    : "was submitted in the window after --good");
+			code = explain_empty_window(s, err);
 		else if (s->bad.real <= s->good.real)
 			code = mu_fail(err, MU_EINVAL, "%s is %s at --good and %s at --bad: no regression", s->args->metric,
 				       readable_value(s->args, s->good.real).text, readable_value(s->args, s->bad.real).text);
