@@ -121,7 +121,16 @@ static void print_life(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	}
 }
 
-static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose)
+/* True if the line of the last run says who cancelled the job. */
+static bool run_names_canceller(const Mu__JobRow *j, const struct job_run *runs, size_t count)
+{
+	const struct job_run *last = count ? &runs[count - 1] : NULL;
+
+	return last && last->number == j->restarts + 1 && last->cause == MU_RUN_CANCELLED &&
+	       last->record->job->has_canceller;
+}
+
+static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose, bool stop_is_told)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf stop = {0};
 	struct mu_buf id MU_CLEANUP(mu_buf_free) = {0}, by MU_CLEANUP(mu_buf_free) = {0};
@@ -145,7 +154,7 @@ static void print_head(const struct cli *c, const Mu__WhyRow *why, bool verbose)
 	fprintf(c->out, "%s.\n", j->start_usec && j->backfilled && !verbose ? ", by backfill" : "");
 	if (!has_old_text(c))
 		why_stop(why, &stop);
-	if (stop.len)
+	if (stop.len && !stop_is_told)
 		fprintf(c->out, "%s\n", (char *)stop.data);
 	if (why->start && j->start_usec && verbose) {
 		life_cause(why->start, &by);
@@ -323,6 +332,10 @@ static const char *amount(struct cli *c, const char *what, const char *value)
 		mu_span_print(strtoll(value, NULL, 10) * 60, 0, text);
 		return mu_arena_strdup(&c->arena, text);
 	}
+	if (strcmp(what, "StartTime") == 0 && strcmp(value, "now") != 0) {
+		mu_date_print(strtoll(value, NULL, 10) * 1000000, &cli_zone, text);
+		return mu_arena_strdup(&c->arena, text);
+	}
 	if (strncmp(what, "MinMemory", 9) == 0 || strcmp(what, "--mem-per-gpu") == 0) {
 		mu_mem_print(strtoull(value, NULL, 10), 0, text);
 		return mu_arena_strdup(&c->arena, text);
@@ -343,11 +356,20 @@ static bool is_over_unstarted(const Mu__WhyRow *why)
 	return mu_job_state_ended(why->job->state) && !why->job->start_usec;
 }
 
-static void print_change(struct cli *c, uint32_t id, const Mu__Help *h)
+static bool is_release(const Mu__Help *h)
 {
+	return strcmp(h->what, "Hold") == 0;
+}
+
+static void print_change(struct cli *c, const Mu__WhyRow *why, const Mu__Help *h)
+{
+	uint32_t id = why->job->id;
 	char start[32];
 
-	if (h->update && !has_old_text(c))
+	if (is_release(h))
+		fprintf(c->out, "  scontrol release %u%s", id,
+			last_reason(why) == REASON_JobHeldAdmin ? " (by an operator or administrator)" : "");
+	else if (h->update && !has_old_text(c))
 		fprintf(c->out, "  scontrol update JobId=%u %s (instead of %s)", id, h->update, amount(c, h->what, h->from));
 	else if (h->to && !*h->to)
 		fprintf(c->out, "  without %s=%s", h->what, amount(c, h->what, h->from));
@@ -364,7 +386,7 @@ static void print_tried(const struct cli *c, const Mu__WhyRow *why)
 		return;
 	for (size_t i = 0; i < why->n_help_tried_what; i++)
 		fprintf(c->out, "%s%s", i ? ", " : "Tried: ", why->help_tried_what[i]);
-	fprintf(c->out, ". Options with -- were tried as a new submission, the others as scontrol update.\n");
+	fprintf(c->out, ". Options with -- were tried as a new submission, the others with scontrol.\n");
 }
 
 static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
@@ -380,15 +402,22 @@ static void print_help(struct cli *c, const Mu__WhyRow *why, bool verbose)
 	}
 	if (is_over_unstarted(why))
 		fprintf(c->out, "The job has finished; the following applies to the time when it was pending.\n");
-	if (reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin)
+	bool is_held = reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin;
+	bool advises_release = why->wait && why->n_help && is_release(why->help[0]);
+
+	if (is_held && (!advises_release || has_old_text(c)))
 		fprintf(c->out, "The job cannot start while it is held: run scontrol release %u first.\n",
 		       why->job->id);
 	fprintf(c->out, "To start by %s", by);
 	if (verbose)
 		fprintf(c->out, ", simulated from @%" PRIu64 " (%u trials)", why->help_pos, why->help_tried);
-	fprintf(c->out, ":%s\n", why->n_help ? "" : " no single change is enough.");
+	if (why->n_help)
+		fprintf(c->out, ":\n");
+	else
+		fprintf(c->out, ": no single change%s is enough.\n",
+			has_old_text(c) ? "" : " that was tried");
 	for (size_t i = 0; i < why->n_help; i++)
-		print_change(c, why->job->id, why->help[i]);
+		print_change(c, why, why->help[i]);
 	if (!has_old_text(c))
 		print_tried(c, why);
 }
@@ -399,7 +428,7 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 {
 	if (has_old_text(c)) {
 		verbose = true;
-		print_head(c, why, true);
+		print_head(c, why, true, false);
 		if (why->wait)
 			print_wait(c, "", why->wait, true);
 	} else if (why->wait && !verbose) {
@@ -412,7 +441,7 @@ static void print_text(struct cli *c, const Mu__WhyRow *why, const struct job_ru
 		if (why->wait)
 			print_summary(c, why->job, why->wait);
 		print_runs(c, runs, run_count);
-		print_head(c, why, verbose);
+		print_head(c, why, verbose, !verbose && run_names_canceller(why->job, runs, run_count));
 		print_expediting(c, why->job);
 		if (why->wait)
 			print_wait(c, "", why->wait, true);

@@ -206,12 +206,17 @@ static bool is_hold(uint32_t reason)
 	       reason == REASON_launch_failed_requeued_held || reason == REASON_ReservationDeleted;
 }
 
+static bool root_is_parent(const Mu__Obstacle *o)
+{
+	return o->root && o->root->job == (o->n_job ? o->job[0]->job : o->item->job);
+}
+
 static void print_root(const Mu__Obstacle *o, struct mu_buf *out)
 {
 	const Mu__WaitJob *root = o->root;
-	bool is_parent = root->job == (o->n_job ? o->job[0]->job : o->item->job);
+	bool is_parent = root_is_parent(o);
 
-	mu_buf_str(out, is_parent ? " Job " : " That job waits for job ");
+	mu_buf_str(out, is_parent ? ", and job " : " That job waits for job ");
 	why_print_id(root, out);
 	mu_buf_str(out, is_parent ? "" : ", which");
 	if (root->reason == REASON_DependencyNeverSatisfied && o->failed) {
@@ -260,6 +265,10 @@ static void print_dependency(const Mu__Obstacle *o, struct mu_buf *out)
 	mu_buf_printf(out, "It depends on %s%s", o->item->item, o->alternative ? " (or an alternative)" : "");
 	if (o->item->never)
 		mu_buf_str(out, ", which can never be satisfied");
+	if (root_is_parent(o)) {
+		print_root(o, out);
+		return;
+	}
 	if (o->n_job) {
 		mu_buf_str(out, o->item->never ? ": " : ", and ");
 		why_print_ids(o, out);

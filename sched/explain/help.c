@@ -21,6 +21,9 @@ enum { HELP_ROWS_MAX = 2000000, HELP_LIST_MAX = 32 };
 
 /* ---- one candidate ---- */
 
+/* How a change is made. */
+enum method { BY_UPDATE, BY_START_NOW, BY_RELEASE, BY_RESUBMISSION };
+
 struct search {
 	const struct sch_state *st;
 	const struct sch_job *j;
@@ -30,7 +33,7 @@ struct search {
 	uint64_t rows;
 	int64_t steps_left; /* for simulations */
 	size_t entry;	    /* which of the job's GRES is being changed */
-	bool resubmit;	    /* the change needs a new submission */
+	enum method method;
 	Mu__WhyRow *ret;
 	/* The last that helped: */
 	int64_t start_usec;
@@ -127,12 +130,34 @@ static uint32_t update(struct search *s, struct sch_state *st, Mu__JobSpec *chan
 	asked.spec = change;
 	asked.clear = &clear;
 	asked.n_clear = clear ? 1 : 0;
+	asked.has_begin_now = asked.begin_now = s->method == BY_START_NOW;
 	event.author = (Mu__Author *)owner_of(s);
 	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
 	event.job_update = &asked;
 	if (sch_admit(st, &event, &(struct mu_err){0}) || sch__copy_fold(st, &event, changes, NULL))
 		return 0;
 	return s->j->id;
+}
+
+/* Releases the job as its owner, or as root if the owner may not. */
+static uint32_t release(struct search *s, struct sch_state *st, struct sch_changes *changes)
+{
+	Mu__Event event = MU__EVENT__INIT;
+	Mu__JobHold asked = MU__JOB_HOLD__INIT;
+	Mu__Author author = *owner_of(s);
+	uint32_t id = s->j->id;
+
+	if (s->j->held_by_admin) {
+		author.uid = 0;
+		author.user = (char *)"root";
+	}
+	asked.job = &id;
+	asked.n_job = 1;
+	SCH_SET(&asked, release, true);
+	event.author = &author;
+	event.kind_case = MU__EVENT__KIND_JOB_HOLD;
+	event.job_hold = &asked;
+	return sch__copy_fold(st, &event, changes, NULL) ? 0 : id;
 }
 
 /* True when the job, changed by CHANGE (NULL: not at all) and without the field CLEAR, starts in time. */
@@ -144,8 +169,10 @@ static bool helps(struct search *s, Mu__JobSpec *change, uint32_t clear)
 	if (!st)
 		return false;
 	s->ret->help_tried++;
-	if (change)
-		id = (s->resubmit ? resubmit : update)(s, st, change, clear, &changes);
+	if (s->method == BY_RELEASE)
+		id = release(s, st, &changes);
+	else if (change)
+		id = (s->method == BY_RESUBMISSION ? resubmit : update)(s, st, change, clear, &changes);
 	int64_t start = id ? start_in(s, st, id) : 0;
 	sch_changes_free(&changes);
 	sch_state_free(st);
@@ -175,7 +202,7 @@ static void print_gres(const Mu__JobSpec *change, struct mu_buf *out)
 	}
 }
 
-/* CHANGE as scontrol update takes it; NULL if it is tried as a new submission. */
+/* CHANGE as scontrol update takes it; NULL if it is made in another way. */
 static char *update_words(const struct search *s, const Mu__JobSpec *change)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf words = {0};
@@ -198,13 +225,14 @@ static char *update_words(const struct search *s, const Mu__JobSpec *change)
 		mu_buf_printf(&words, " Partition=%s", change->partition[0]);
 	if (change->qos)
 		mu_buf_printf(&words, " QOS=%s", change->qos);
-	return words.len && !s->resubmit ? mu_arena_strdup(s->arena, (const char *)words.data + 1) : NULL;
+	return words.len && s->method == BY_UPDATE ? mu_arena_strdup(s->arena, (const char *)words.data + 1)
+						   : NULL;
 }
 
 /* The word for scontrol update that removes the option WHAT, which is FIELD; NULL as above. */
 static char *removal_word(const struct search *s, const char *what, uint32_t field)
 {
-	if (s->resubmit)
+	if (s->method != BY_UPDATE)
 		return NULL;
 	return mu_arena_printf(s->arena, "%s=%s", what, field == PB_JobSpec_contiguous ? "no" : "");
 }
@@ -419,7 +447,7 @@ static void try_fewer_options(struct search *s)
 static void try_resubmissions(struct search *s)
 {
 	const Mu__JobSpec *spec = s->spec;
-	s->resubmit = true;
+	s->method = BY_RESUBMISSION;
 	for (s->entry = 0; s->entry < spec->n_gres_job; s->entry++)
 		try_number(s, "--gpus", set_job_devices, spec->nodes_min ? spec->nodes_min : 1, spec->gres_job[s->entry]->count);
 	for (s->entry = 0; s->entry < spec->n_gres_task; s->entry++) {
@@ -434,7 +462,35 @@ static void try_resubmissions(struct search *s)
 	try_without(s, "--exclusive", PB_JobSpec_exclusive_topo, spec->exclusive_topo ? "topo" : NULL);
 	if (spec->switches)
 		try_without(s, "--switches", PB_JobSpec_switches, mu_arena_printf(s->arena, "%u", spec->switches));
-	s->resubmit = false;
+	s->method = BY_UPDATE;
+}
+
+/* ---- what keeps it from being eligible ---- */
+
+static void try_begin_time(struct search *s)
+{
+	Mu__JobSpec change = MU__JOB_SPEC__INIT;
+	/* While a dependency is open, the eligible time does not show the begin time. */
+	int64_t begin_usec = sch__depend(s->j) == SCH_DEPEND_MET ? s->j->eligible_usec : s->spec->begin_usec;
+
+	if (begin_usec <= s->st->cluster->now_usec)
+		return;
+	note_tried(s, "StartTime");
+	s->method = BY_START_NOW;
+	if (helps(s, &change, 0))
+		found(s, "StartTime", mu_arena_printf(s->arena, "%lld", (long long)(begin_usec / SCH_USEC)),
+		      mu_arena_strdup(s->arena, "now"), mu_arena_strdup(s->arena, "StartTime=now"));
+	s->method = BY_UPDATE;
+}
+
+static void try_eligibility(struct search *s)
+{
+	s->method = BY_RELEASE;
+	try_without(s, "Hold", PB_JobSpec_hold, s->j->priority ? NULL : "yes");
+	s->method = BY_UPDATE;
+	try_begin_time(s);
+	if (sch__depend(s->j) != SCH_DEPEND_MET)
+		try_without(s, "Dependency", PB_JobSpec_dependency, s->spec->dependency);
 }
 
 /* ---- another partition, another QOS ---- */
@@ -497,6 +553,7 @@ int sch_explain_help(const struct sch_state *st, uint32_t id, int64_t by_usec, s
 		found(&s, "nothing", NULL, NULL, NULL);
 		return 0;
 	}
+	try_eligibility(&s);
 	try_numbers(&s);
 	try_fewer_options(&s);
 	try_resubmissions(&s);

@@ -28,6 +28,24 @@ def test_advice_as_printed(t):
 
 
 @test(prolog=False)
+def test_advice_for_ineligible_jobs(t):
+    c = t.cluster(controllers=1, nodes=1, cpus=4)
+    parent = c.sbatch("-H", "--wrap", "true")
+    cases = [("--begin=now+1day", USER, r"(scontrol update JobId=\d+ StartTime=now) \(instead of \d{4}-"),
+             ("-dafterok:%d" % parent, USER, r"(scontrol update JobId=\d+ Dependency=) \(instead of afterok:"),
+             ("-H", USER, r"(scontrol release \d+): starts"), ("-H", "root", r"(scontrol release \d+) \(by an operator")]
+    for option, user, pattern in cases:
+        job = c.sbatch(option, "-t10", "--wrap", "true", user=USER)
+        if user != USER:
+            c.run("scontrol", "hold", job).ok()
+        said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
+        advice = re.search(pattern, said)
+        check(advice and "no single change" not in said and "is PENDING" not in said, "the answer for %s: %s", option, said)
+        c.run(*advice[1].split(), user=user).ok()
+        c.wait_ended(job)
+
+
+@test(prolog=False)
 def test_why_task_and_root(t):
     c = with_roles(t, controllers=1, nodes=1, cpus=4, settings={"KillWait": "1"})
 
@@ -45,7 +63,7 @@ def test_why_task_and_root(t):
     held = c.sbatch("--begin=now+1hour", "--wrap", "true", user=USER)
     c.run("scontrol", "hold", held, user=OPERATOR).ok()
     job = c.sbatch("-dafterok:%d" % held, "--wrap", "true", user=USER)
-    has(why(job), "is held by %s." % OPERATOR, "release of the held job by an operator")
+    has(why(job), "afterok:%d, and job %d is held by %s." % (held, held, OPERATOR), "release of the held job by an operator")
     job = c.sbatch("-dafterok:%d?afterok:%d_1" % (held, array), "-t5", "--mem=10", "--wrap", "true", user=USER)
     has(why(job).splitlines()[0], "is expected to start", "It depends on afterok:%d_1" % array)
     c.run("scancel", "-u", USER).ok()

@@ -113,6 +113,8 @@ static char *update_word(struct story *s, const Mu__JobRow *job, const Mu__Help 
 	    {"TasksPerNode", "--ntasks-per-node="},
 	    {"Partition", "-p"},
 	    {"QOS", "-q"},
+	    {"StartTime", ""},
+	    {"Dependency", "clear=dependency"},
 	    {"Features", "clear=features"},
 	    {"ReservationName", "clear=reservation"},
 	    {"ReqNodeList", "clear=nodes_required"},
@@ -137,16 +139,18 @@ static bool follow_advice(struct story *s, const void *arg)
 	const struct trial *trial = arg;
 	uint32_t id = trial->answer->why.wait->job;
 	const Mu__JobRow *job = sch_job(s->h.st, id);
-	char *word[] = {(char *)"update", mu_arena_printf(&s->arena, "%u", id),
-			update_word(s, job, trial->help), mu_arena_printf(&s->arena, "user=%s", job->user)};
+	bool is_release = strcmp(trial->help->what, "Hold") == 0;
+	char *word[] = {(char *)(is_release ? "release" : "update"), mu_arena_printf(&s->arena, "%u", id),
+			is_release ? (char *)"user=root" : update_word(s, job, trial->help),
+			mu_arena_printf(&s->arena, "user=%s", job->user)};
+	size_t count = is_release ? 3 : 4;
 	size_t first = s->h.count;
 
 	if (!word[2])
 		return true;
-	const char *what = mu_arena_printf(&s->arena, "advice %s", word[2]);
+	const char *what = mu_arena_printf(&s->arena, "advice %s %s", word[0], word[2]);
 
-	if (!story_run_words(s, word, sizeof word / sizeof *word) ||
-	    !elapse_until(s, trial->help->start_usec))
+	if (!story_run_words(s, word, count) || !elapse_until(s, trial->help->start_usec))
 		return report(s, trial->answer, what);
 	puts("count advice-followed 1");
 	return check_start(s, trial->answer, what, trial->help->start_usec, real_start(s, first, id));
