@@ -176,6 +176,8 @@ static int check_chain(struct cli *c, char *dir)
 		printf("only root and SlurmUser can read the log itself\n");
 		return CHECK_SKIPPED;
 	}
+	if (dir && !strchr(dir, '/')) /* A bare word would be read as a range of positions. */
+		dir = mu_arena_printf(&c->arena, "./%s", dir);
 	return cli_run_muster(c, (char *[]){"muster", "log", "verify", dir, NULL});
 }
 
@@ -252,6 +254,10 @@ int muster_verify(struct cli *c, size_t count, char **words)
 	}
 	bool is_file = left == 1 && !S_ISDIR(file.st_mode);
 
+	if (is_file && S_ISREG(file.st_mode) && !file.st_size) {
+		cli_error(c, "cannot verify %s: the file is empty", words[0]);
+		return 1;
+	}
 	if (is_file && slice_is(words[0]))
 		return slice_verify(c, words[0], key);
 	if (left > 1 || key) {

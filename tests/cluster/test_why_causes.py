@@ -1,4 +1,5 @@
 """Who stopped a job, the tasks of an array, the undo of a whole command, and the help of muster's commands."""
+import os
 import re
 
 from harness import USER, check, equal, test, wait_until
@@ -29,6 +30,7 @@ def test_why_names_authors(t):
     array = c.sbatch("-a0-2", "--wrap", "test $SLURM_ARRAY_TASK_ID != 1", user=USER)
     wait_until("an empty queue", 60, lambda: not c.run("squeue", "-h").ok().out)
     has(why(running), "cancelled by root")
+    equal(why(running).count("cancelled"), 1, "how often the cancellation is stated")
     has(why(array), "1 FAILED: %d_[1]" % array, "2 COMPLETED: %d_[0,2]" % array, "The rest is about %d_2 alone" % array)
 
 
@@ -73,3 +75,10 @@ def test_help_and_verify(t):
     has(c.run("muster", "verify", user=USER).ok().out, "only operators", "1 checks passed, 0 failed, 3 skipped.")
     c.run("muster", "whatif", "--from", "now+1day").refused("--from is in the future")
     equal(c.run("muster", "verify", c.home).code, 1, "the exit code for a directory without a history")
+    os.mkdir(os.path.join(c.home, "vacant"))
+    done = c.run("muster", "verify", "vacant")
+    check(done.code == 1 and "vacant" in done.err and "log range" not in done.err, "an empty directory: %s", done.err)
+    for text, message in (("", "cannot verify notes: the file is empty"), ("text", "notes is not a capture file")):
+        with open(os.path.join(c.home, "notes"), "w") as file:
+            file.write(text)
+        c.run("muster", "verify", "notes").refused(message)

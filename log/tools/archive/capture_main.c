@@ -252,6 +252,8 @@ int capture_check(const char *path)
 	bool equal = false;
 	int code = read_file(path, &bytes, &err);
 
+	if (!code && !sch_capture_is(bytes.data, bytes.len))
+		code = mu_fail(&err, MU_EPROTO, "%s is not a capture file", path);
 	if (!code)
 		code = sch_capture_check(bytes.data, bytes.len, &arena, &equal, &recorded, &again, &err);
 	if (code) {
