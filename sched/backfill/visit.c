@@ -437,24 +437,35 @@ static bool start_expedited(struct sch_cycle *c, const struct sch_job *job, bool
 	return started;
 }
 
-/* A claim was checked against the plans of other jobs on its own nodes only. Elsewhere the job has its turn in the queue. */
-static void start_on_claims(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+/* Adds the nodes of the job's claim at INDEX, for all components. */
+static void add_claimed_nodes(struct sch_cycle *c, const struct sch_job *job, uint32_t index,
+			      struct mu_bits *nodes)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
-	struct sch_scope scope = {.nodes = &nodes, .urgent = true};
-
 	for (uint32_t k = 0; k < sch__het_size(job); k++) {
 		const struct sch_plan *plan =
 		    sch__line_plans(sch__cycle_line(c), sch__het_part(c->st, job, k)->id);
 
-		for (; plan && plan->claim; plan = plan->next)
-			for (uint32_t i = 0; i < plan->count; i++)
-				mu_bits_set(&nodes, plan->pick[i].node->rank);
+		for (uint32_t i = 0; plan && i < index; i++)
+			plan = plan->next;
+		for (uint32_t i = 0; plan && plan->claim && i < plan->count; i++)
+			mu_bits_set(nodes, plan->pick[i].node->rank);
 	}
-	for (uint32_t claims = sch__cycle_plans(c, job).claims; claims > 0; claims--) {
+}
+
+/* A claim was checked against the plans of other jobs on its own nodes only. Elsewhere the job has its turn in the queue.
+ * That also holds for each task of an array. */
+static void start_on_claims(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	uint32_t waiting = 0; /* The claims that were tried in vain stay at the head of the list. */
+
+	for (uint32_t left = sch__cycle_plans(c, job).claims; left > 0 && !sch__cycle_is_full(c); left--) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+		struct sch_scope scope = {.nodes = &nodes, .urgent = true};
+
+		add_claimed_nodes(c, job, waiting, &nodes);
 		mu_bits_and(&nodes, &c->available);
-		if (sch__cycle_is_full(c) || !start_if_fits(c, sch__queue_of(c, part), &scope, job))
-			break;
+		if (!start_if_fits(c, sch__queue_of(c, part), &scope, job))
+			waiting++;
 	}
 }
 
