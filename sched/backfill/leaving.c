@@ -206,9 +206,11 @@ static void remove_item(struct sch_list *list, const void *item)
 	list->count = kept;
 }
 
-void sch__leaving_spare_needless(struct sch_cycle *c, size_t count, const struct mu_bits *freed)
+/* Tries the last few of the first COUNT victims. True if one of them stays. */
+static bool spare_among(struct sch_cycle *c, size_t count, const struct mu_bits *freed)
 {
 	struct sch_list *victims = victims_of(c);
+	size_t before = victims->count;
 
 	for (size_t i = count; i-- > 0 && count - i <= SPARE_TRIES;) {
 		const struct sch_victim *v = victims->v[i];
@@ -219,4 +221,12 @@ void sch__leaving_spare_needless(struct sch_cycle *c, size_t count, const struct
 		remove_item(&c->preemptions, v->order);
 		remove_item(victims, v);
 	}
+	return victims->count < before;
+}
+
+void sch__leaving_spare_needless(struct sch_cycle *c, size_t count, const struct mu_bits *freed)
+{
+	/* A claim that has moved leaves room behind, which can make one of the newest victims needless, too. */
+	if (spare_among(c, count, freed))
+		spare_among(c, victims_of(c)->count, freed);
 }
