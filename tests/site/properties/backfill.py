@@ -68,7 +68,8 @@ def is_owed_plan(site, step, waiting, start, passers):
     # Under `responsive`, further jobs are planned only while a job far below them waits. Those of the rivals may be gone again.
     if site.responsive:
         sees_all_plans = all(other.plan for other in rivals)
-        if not sees_all_plans or not any(clearly_outranks(site, waiting, passer) for passer in passers):
+        competitors = [passer for passer in passers if competes(site, waiting.job, passer.job)]
+        if not sees_all_plans or not any(clearly_outranks(site, waiting, passer) for passer in competitors):
             return False
     return start <= step.now + site.window
 

@@ -3,7 +3,7 @@ import itertools
 
 from backfill import is_firm, jobs_ahead, label, respected, share_nodes
 from cluster import Plan
-from timeline import Timeline, level
+from timeline import Timeline, level, within_limits
 
 
 def lost_work(runs, now):
@@ -22,8 +22,10 @@ class Preemption:
         self.planned += [old for old in step.before.waiting.values() if is_firm(site, old, claimant, step.before.running.values()) and
                          old.key in step.after.waiting and not step.after.waiting[old.key].plan]
         # A job whose plan is due preempts only for itself. The jobs behind it do so in their turn.
+        # So does a job ahead whose limit opens only because these victims leave: its plan is younger than the claim.
         if not self.suffice(self.victims):
-            ahead = jobs_ahead(claimant, step.after, step.now)
+            ahead = [other for other in jobs_ahead(claimant, step.after, step.now)
+                     if other.plan and within_limits(site, other.job, self.runs, other.plan.start)]
             self.planned = [other for other in self.planned if other.plan.is_claim or other in ahead]
         self.candidates = [run for run in step.before.running.values() if level(site, run.job) < level(site, claimant.job)]
 
