@@ -261,7 +261,7 @@ ARCHIVES = {
     "mu_sim": (["mu_base", "mu_pb", "mu_proto", "mu_sched"], ["protobuf_c_"]),
     "mu_wire": (["mu_base", "mu_envelope"], ["crypto_", "sodium_", "randombytes_", "munge_", "protobuf_c_"]),
     "mu_wire_server": (["mu_base", "mu_wire"], []),
-    "mu_jwt": (["mu_base", "mu_wire"], ["sodium_"]),
+    "mu_jwt": (["mu_base", "mu_wire"], ["crypto_", "sodium_"]),
     "mu_req_client": (["mu_base", "mu_wire"], ["nng_"]),
     "mu_client": (["mu_base", "mu_pb", "mu_proto", "mu_wire", "mu_envelope"], []),
     "mu_spank": (["mu_base", "mu_client"], []),
