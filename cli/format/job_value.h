@@ -15,7 +15,7 @@
 #define EXIT_SIGNAL_OF(number) ((int32_t)(255 & (number)))
 
 /* What groups of rows read. */
-#define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec"
+#define JOB_READS_ELAPSED "start_usec end_usec suspend_usec suspended_usec resize_usec resize_suspended_usec"
 #define JOB_READS_GRES "spec.gres spec.hint"
 #define JOB_READS_NODES "node_count nodes_min nodes_estimate"
 #define JOB_READS_PATH "batch_host name_at_start start_usec user spec.name spec.work_dir"
