@@ -182,6 +182,8 @@ enum sch_level {
 	SCH_LEVEL_ARRAY_EPILOG = 5,
 	/* The refusals of scontrol top and of a malformed array are reworded. */
 	SCH_LEVEL_PLAIN_REFUSALS = 5,
+	/* Accounts can have quotas, and borrowing jobs are reclaimed. */
+	SCH_LEVEL_ACCOUNT_QUOTAS = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };

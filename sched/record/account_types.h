@@ -149,6 +149,8 @@ struct sch_accounts {
 	struct sch_policy policy;
 	bool ranked; /* some QOS has a rank */
 	bool timed;  /* some limit depends on the time */
+
+	struct sch_quota_tree *quotas; /* NULL: no account has a quota */
 };
 /* What a pass has given on top of State. Zeroed; memory is the arena's, the map is cleared by its owner. */
 struct sch_extra {

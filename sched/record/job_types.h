@@ -122,8 +122,19 @@ struct sch_job_load {
 	bool counted, running;
 };
 
+/* As in JobRow; see sched/job/preempt.h. */
+struct sch_reclaim {
+	struct sch_str *account;
+	int64_t due_usec; /* 0: none is waiting */
+	uint32_t by, grace_sec;
+	bool for_amount;
+};
+/* What a job's spec says about borrowing; see sched/state/account_quota.h. */
+enum sch_borrow_choice { SCH_BORROW_IF_REQUEUED, SCH_BORROW_YES, SCH_BORROW_NO };
+
 struct sch_run {
 	struct sch_recovery recovery;
+	struct sch_reclaim reclaim;
 	Mu__NodeGpuUsage **gpu_usage; /* these three: as in JobRow */
 	uint32_t gpu_usage_count, imex_channel;
 	struct sch_interrupted interrupted;
@@ -183,6 +194,7 @@ struct sch_job {
 	bool depend_any : 1;  /* one dependency is enough */
 	bool plan_claim : 1;  /* jobs give way to its plan: nobody may push it */
 	bool special_exit : 1;
+	unsigned borrow_choice : 2; /* enum sch_borrow_choice */
 	bool
 	    outlives_tasks : 1; /* counted in tomb_tasks, but not among the tombs until its array's other records go */
 	bool priority_fixed : 1, tallied : 1; /* tallied: what it holds is counted */

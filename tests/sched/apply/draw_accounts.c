@@ -37,7 +37,7 @@ void draw_policy(struct mu_seed *seed, struct mu_arena *arena, Mu__Config *c)
 	c->has_is_current = c->is_current = true;
 }
 
-enum { ACCRUE_LIMITS = 4 };
+enum { ACCRUE_LIMITS = 4, QUOTA_FIELDS = 3, OTHER_FIELDS = ACCRUE_LIMITS + QUOTA_FIELDS };
 
 /* One of all that hold jobs back, and with some of them one of those at the table's end that hold their age
  * back. */
@@ -46,11 +46,11 @@ static Mu__Limits *draw_limit(struct mu_seed *seed, struct mu_arena *arena)
 	static const char *const kinds[] = {"cpu", "node", "gres/gpu", "license/cad"};
 	Mu__Limits *l = MADE(arena, Mu__Limits, MU__LIMITS__INIT);
 	Mu__TresCount *t = MADE(arena, Mu__TresCount, MU__TRES_COUNT__INIT);
-	uint32_t which = mu_seed_below(seed, mu__limits__descriptor.n_fields - ACCRUE_LIMITS), at = 0;
+	uint32_t which = mu_seed_below(seed, mu__limits__descriptor.n_fields - OTHER_FIELDS), at = 0;
 	t->name = ONE_OF(seed, kinds);
 	SET(t, count, (int64_t)mu_seed_below(seed, 12) - 1);
 #define MU_LIMIT_PLAIN(id, field, ...)                                         \
-	if (at++ % (mu__limits__descriptor.n_fields - ACCRUE_LIMITS) == which) \
+	if (at++ % (mu__limits__descriptor.n_fields - OTHER_FIELDS) == which)   \
 		SET(l, field, t->count);
 #define MU_LIMIT_TRES(id, field, ...) \
 	l->n_##field = at++ == which; \
