@@ -737,11 +737,11 @@ static void note_cgroup_keys(struct conf *c)
 {
 	struct mu_buf names = {0};
 	for (int i = 0; i < MU_CONF_KEYS; i++) {
-		if (mu_conf_keys[i].use != CONF_CGROUP || !c->value[i] ||
-		    (i == MU_KEY_CgroupPlugin && !strcmp(c->value[i], "autodetect")))
+		if (mu_conf_keys[i].use != CONF_CGROUP || !c->value[i])
 			continue;
+		bool names_version = i == MU_KEY_CgroupPlugin && !mu_list_has("autodetect,disabled", c->value[i]);
 		const char *disabled_by = mu_cgroup_conf_disabled_by(c->config, i);
-		if (!*mu_conf_keys[i].note && !disabled_by && i != MU_KEY_MemorySwappiness)
+		if (!*mu_conf_keys[i].note && !disabled_by && i != MU_KEY_MemorySwappiness && !names_version)
 			continue;
 		mu_buf_printf(&names, "%s%s", names.len ? ", " : "", mu_conf_keys[i].name);
 		if (disabled_by)

@@ -184,6 +184,12 @@ enum sch_level {
 	SCH_LEVEL_PLAIN_REFUSALS = 5,
 	/* Accounts can have quotas, and borrowing jobs are reclaimed. */
 	SCH_LEVEL_ACCOUNT_QUOTAS = 5,
+	/* MusterNodeEnrollment=stateless acts. */
+	SCH_LEVEL_STATELESS_NODES = 5,
+	/* A node that registers can name its switches and blocks. */
+	SCH_LEVEL_NODE_TOPOLOGY = 5,
+	/* The configuration records the file that it came from, and its predecessors. */
+	SCH_LEVEL_CONFIG_ORIGIN = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };
