@@ -113,8 +113,6 @@ void cli_node_device(const Mu__GresHave *g, size_t k, struct mu_buf *out);
 /* "cpu=4,mem=2048M,billing=4,gres/gpu=2": what the node has, and what of it is given out (empty: nothing). */
 void cli_node_tres(const Mu__NodeRow *n, struct mu_buf *out);
 void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out);
-/* A word of the partition's line that has no field of its own; NULL: not written. */
-const char *cli_partition_word(const Mu__PartitionConf *p, const char *key);
 /* "DefCpuPerGPU=4,DefMemPerGPU=100", however they were written. */
 void cli_partition_job_defaults(const Mu__PartitionConf *p, struct mu_buf *out);
 /* What those of NODES that are in the partition have together, in ARENA. */

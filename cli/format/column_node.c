@@ -7,6 +7,7 @@
 #include "cli/format/column.h"
 #include "proto/base/bits.h"
 #include "proto/base/map.h"
+#include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
@@ -116,12 +117,8 @@ uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
 	struct mu_bits bits MU_CLEANUP(mu_bits_free) = {0};
 	uint32_t cpus = cli_node_cpus(n);
 	uint32_t count = n->conf ? n->conf->core_spec_count * (n->threads_per_core ? n->threads_per_core : 1) : 0;
-	const char *text = NULL;
+	const char *text = mu_node_CPUSpecList(n->conf);
 
-	for (size_t i = 0; n->conf && i < n->conf->n_extra; i++) {
-		if (n->conf->extra[i]->key && strcmp(n->conf->extra[i]->key, "CPUSpecList") == 0)
-			text = n->conf->extra[i]->value;
-	}
 	if (!text || mu_bits_parse(&bits, text, UINT16_MAX)) {
 		for (uint32_t b = cpus > count ? cpus - count : 0; b < cpus; b++)
 			mu_bits_set(&bits, b);
@@ -199,27 +196,19 @@ void cli_node_tres_used(const Mu__NodeRow *n, struct mu_buf *out)
 	add_gres_tres(n, true, out);
 }
 
-const char *cli_partition_word(const Mu__PartitionConf *p, const char *key)
-{
-	for (size_t i = 0; i < p->n_extra; i++) {
-		if (p->extra[i]->key && strcasecmp(p->extra[i]->key, key) == 0)
-			return p->extra[i]->value;
-	}
-	return NULL;
-}
-
 void cli_partition_job_defaults(const Mu__PartitionConf *p, struct mu_buf *out)
 {
-	static const char *const keys[] = {"DefCpuPerGPU", "DefMemPerGPU"};
-	const char *all = cli_partition_word(p, "JobDefaults");
+	static const enum mu_partition_extra keys[] = {MU_PARTITION_EXTRA_DefCpuPerGPU,
+						       MU_PARTITION_EXTRA_DefMemPerGPU};
+	const char *all = mu_partition_JobDefaults(p);
 	size_t from = out->len;
 
 	mu_buf_str(out, all ? all : "");
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-		const char *value = cli_partition_word(p, keys[i]);
+		const char *value = mu_partition_extra(p, keys[i]);
 
 		if (value)
-			mu_buf_printf(out, "%s%s=%s", out->len > from ? "," : "", keys[i], value);
+			mu_buf_printf(out, "%s%s=%s", out->len > from ? "," : "", mu_partition_extra_name(keys[i]), value);
 	}
 }
 

@@ -193,8 +193,8 @@ void cli_job_derive_gpu_defaults(Mu__JobRow *job, const struct cli_gpu_defaults 
 			continue;
 		if (!spec->has_cpus_per_task)
 			job->default_cpus_per_gpu =
-			    (uint32_t)mu_job_default(config, partition, "DefCpuPerGPU");
-		job->default_mem_gpu_mib = mu_job_default(config, partition, "DefMemPerGPU");
+			    (uint32_t)mu_job_default(config, partition, MU_PARTITION_EXTRA_DefCpuPerGPU);
+		job->default_mem_gpu_mib = mu_job_default(config, partition, MU_PARTITION_EXTRA_DefMemPerGPU);
 	}
 }
 

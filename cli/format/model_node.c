@@ -9,6 +9,7 @@
 #include "cli/format/model_parts.h"
 #include "proto/base/map.h"
 #include "proto/config/cpu_bind.h"
+#include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -172,9 +173,9 @@ static void joined(struct mu_json *j, const char *name, char *const *list, size_
 	with(j, name, &text);
 }
 
-static const char *word_of(const Mu__PartitionConf *p, const char *key)
+static const char *word_of(const Mu__PartitionConf *p, enum mu_partition_extra key)
 {
-	const char *value = cli_partition_word(p, key);
+	const char *value = mu_partition_extra(p, key);
 
 	return value ? value : "";
 }
@@ -273,17 +274,17 @@ static void put_partition(struct mu_json *j, const char *name, const struct cli 
 	json_number(j, "total", row->total_nodes);
 	json_object_end(j);
 	json_text(j, "node_sets", p->nodes && strcasecmp(p->nodes, "ALL") == 0 ? "ALL" : "");
-	partition_seconds(j, "suspend_time", word_of(p, "SuspendTime"));
+	partition_seconds(j, "suspend_time", word_of(p, MU_PARTITION_EXTRA_SuspendTime));
 	json_object(j, "timeouts");
-	partition_seconds(j, "resume", word_of(p, "ResumeTimeout"));
-	partition_seconds(j, "suspend", word_of(p, "SuspendTimeout"));
+	partition_seconds(j, "resume", word_of(p, MU_PARTITION_EXTRA_ResumeTimeout));
+	partition_seconds(j, "suspend", word_of(p, MU_PARTITION_EXTRA_SuspendTimeout));
 	json_object_end(j);
 	json_object(j, "cpus");
 	json_number(j, "task_binding", mu_partition_cpu_bind(p).number);
 	json_number(j, "total", row->total_cpus);
 	json_object_end(j);
 	json_object(j, "tres");
-	json_text(j, "billing_weights", word_of(p, "TRESBillingWeights"));
+	json_text(j, "billing_weights", word_of(p, MU_PARTITION_EXTRA_TRESBillingWeights));
 	json_text(j, "configured", tres);
 	json_object_end(j);
 	partition_access(j, p);
@@ -298,7 +299,7 @@ static void put_partition(struct mu_json *j, const char *name, const struct cli 
 	json_text(j, NULL, p->state ? p->state : "UP");
 	json_array_end(j);
 	json_object_end(j);
-	cli_model_select_type(j, word_of(p, "SelectTypeParameters"));
+	cli_model_select_type(j, word_of(p, MU_PARTITION_EXTRA_SelectTypeParameters));
 	json_bool(j, "default", p->is_default);
 	json_object_end(j);
 }

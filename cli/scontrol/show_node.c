@@ -20,6 +20,7 @@
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
 #include "proto/config/cpu_bind.h"
+#include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -387,9 +388,9 @@ static const char *over_time_of(struct mu_arena *a, const Mu__PartitionConf *p)
 						    : mu_arena_printf(a, "%u", p->over_time_limit_sec / 60);
 }
 
-static const char *word_or(const Mu__PartitionConf *p, const char *key, const char *none)
+static const char *word_or(const Mu__PartitionConf *p, enum mu_partition_extra key, const char *none)
 {
-	const char *value = cli_partition_word(p, key);
+	const char *value = mu_partition_extra(p, key);
 
 	return value && *value ? value : none;
 }
@@ -414,16 +415,18 @@ static void put_job_defaults(const Mu__PartitionConf *p, struct mu_buf *o)
 
 static void put_power_settings(struct record *r, const Mu__PartitionConf *p)
 {
-	static const char *const keys[] = {"ResumeTimeout", "SuspendTimeout", "SuspendTime", "PowerDownOnIdle"};
+	static const enum mu_partition_extra keys[] = {MU_PARTITION_EXTRA_ResumeTimeout, MU_PARTITION_EXTRA_SuspendTimeout,
+						       MU_PARTITION_EXTRA_SuspendTime, MU_PARTITION_EXTRA_PowerDownOnIdle};
 	bool any = false;
 
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-		any = any || cli_partition_word(p, keys[i]);
+		any = any || mu_partition_extra(p, keys[i]);
 	if (!any)
 		return;
 	line(r);
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-		mu_buf_printf(&r->out, "%s%s=%s", i ? " " : "", keys[i], word_or(p, keys[i], i < 3 ? "GLOBAL" : "NO"));
+		mu_buf_printf(&r->out, "%s%s=%s", i ? " " : "", mu_partition_extra_name(keys[i]),
+			      word_or(p, keys[i], i < 3 ? "GLOBAL" : "NO"));
 }
 
 /* The words of Nodes= that are not nodes themselves. */
@@ -471,9 +474,9 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 	mu_buf_printf(o, "DefaultTime=%s DisableRootJobs=%s ExclusiveUser=%s",
 		      span_of(a, p->has_default_time_sec, p->default_time_sec, "NONE"),
 		      yes_no(p->disable_root_jobs), yes_no(p->exclusive_user));
-	mu_buf_printf(o, " ExclusiveTopo=%s", upper(a, word_or(p, "ExclusiveTopo", "NO")));
-	if (cli_partition_word(p, "ExpeditedRequeue"))
-		mu_buf_printf(o, " ExpeditedRequeue=%s", cli_partition_word(p, "ExpeditedRequeue"));
+	mu_buf_printf(o, " ExclusiveTopo=%s", upper(a, word_or(p, MU_PARTITION_EXTRA_ExclusiveTopo, "NO")));
+	if (mu_partition_extra(p, MU_PARTITION_EXTRA_ExpeditedRequeue))
+		mu_buf_printf(o, " ExpeditedRequeue=%s", mu_partition_extra(p, MU_PARTITION_EXTRA_ExpeditedRequeue));
 	mu_buf_printf(o, " GraceTime=%u Hidden=%s", p->grace_time_sec, yes_no(p->hidden));
 	line(&r);
 	mu_buf_printf(o, "MaxNodes=%s MaxTime=%s MinNodes=%u LLN=%s MaxCPUsPerNode=%s MaxCPUsPerSocket=%s",
@@ -495,7 +498,7 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 	line(&r);
 	mu_buf_printf(o, "State=%s TotalCPUs=%u TotalNodes=%u SelectTypeParameters=%s",
 		      p->state && *p->state ? p->state : "UP", cpus, row->total_nodes,
-		      word_or(p, "SelectTypeParameters", "NONE"));
+		      word_or(p, MU_PARTITION_EXTRA_SelectTypeParameters, "NONE"));
 	line(&r);
 	put_job_defaults(p, o);
 	line(&r);
@@ -505,13 +508,13 @@ static void show_one_partition(struct scontrol *sc, const Mu__PartitionRow *row,
 		      limit_of(a, p->max_mem_cpu_mib ? p->max_mem_cpu_mib : p->max_mem_node_mib));
 	line(&r);
 	mu_buf_printf(o, "TRES=%s", or_null(tres));
-	if (cli_partition_word(p, "Topology")) {
+	if (mu_partition_Topology(p)) {
 		line(&r);
-		mu_buf_printf(o, "Topology=%s", cli_partition_word(p, "Topology"));
+		mu_buf_printf(o, "Topology=%s", mu_partition_Topology(p));
 	}
-	if (cli_partition_word(p, "TRESBillingWeights")) {
+	if (mu_partition_TRESBillingWeights(p)) {
 		line(&r);
-		mu_buf_printf(o, "TRESBillingWeights=%s", cli_partition_word(p, "TRESBillingWeights"));
+		mu_buf_printf(o, "TRESBillingWeights=%s", mu_partition_TRESBillingWeights(p));
 	}
 	put_power_settings(&r, p);
 	end_record(&r);

@@ -48,7 +48,7 @@
 #include "log/os/diag.h"
 #include "proto/base/hash.h"
 #include "proto/config/conf.h"
-#include "proto/config/heartbeat.h"
+#include "proto/config/conf_fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
@@ -772,8 +772,8 @@ int64_t agent_cluster_due(struct agent *a)
 
 void agent_config_follow(struct agent *a, const Mu__Config *config)
 {
-	a->kill_wait_sec = config->has_kill_wait_sec ? config->kill_wait_sec : 30;
-	a->heartbeat_sec = config->heartbeat_sec ? config->heartbeat_sec : 10;
+	a->kill_wait_sec = mu_config_kill_wait_sec(config);
+	a->heartbeat_sec = mu_config_heartbeat_sec(config);
 	poll_wait_msec = mu_conf_heartbeat_msec(config);
 	answer_msec = AGENT_POLL_SLACK_MSEC / 2;
 	/* Where the controllers can afford it, a hung one is left within seconds. */
@@ -783,7 +783,6 @@ void agent_config_follow(struct agent *a, const Mu__Config *config)
 	}
 	if (config->slurmd_timeout_sec && config->slurmd_timeout_sec * 250 < answer_msec)
 		answer_msec = config->slurmd_timeout_sec * 250;
-	a->config->unkillable_timeout_sec =
-	    config->unkillable_timeout_sec ? config->unkillable_timeout_sec : 60;
+	a->config->unkillable_timeout_sec = mu_config_unkillable_timeout_sec(config);
 	a->config->job_file_append = config->job_file_append;
 }

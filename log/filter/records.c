@@ -7,6 +7,7 @@
 #include "log/filter/channel.h"
 #include "log/filter/constants.h"
 #include "log/filter/desc.h"
+#include "proto/config/line_keys.h"
 #include "proto/layout/request.h"
 #include "proto/value/array.h"
 #include "proto/value/hostlist.h"
@@ -68,14 +69,6 @@ static double partition_sharing(const char *word)
 	return (double)strtoul(colon + 1, NULL, 10) + (strncasecmp(word, "FORCE", 5) == 0 ? SHARED_FORCE : 0);
 }
 
-static struct value partition_word(const Mu__PartitionConf *c, const char *key)
-{
-	for (size_t i = 0; i < c->n_extra; i++)
-		if (c->extra[i]->key && strcasecmp(c->extra[i]->key, key) == 0)
-			return value_text(c->extra[i]->value);
-	return (struct value){0};
-}
-
 /* The configuration may say ALL or name a NodeSet, and the list is too long to send with every request. */
 static struct value partition_nodes(const Mu__PartitionConf *c, struct mu_arena *arena)
 {
@@ -96,7 +89,7 @@ struct value record_partition_field(const Mu__PartitionRow *row, const char *nam
 	FIELD("allow_groups", list_value(c->allow_groups, c->n_allow_groups, "", arena));
 	FIELD("allow_qos", list_value(c->allow_qos, c->n_allow_qos, "", arena));
 	FIELD("alternate", value_text(c->alternate));
-	FIELD("billing_weights_str", partition_word(c, "TRESBillingWeights"));
+	FIELD("billing_weights_str", value_text(mu_partition_TRESBillingWeights(c)));
 	FIELD("default_time",
 	      c->has_default_time_sec ? value_minutes(c->default_time_sec) : value_number(NO_VAL));
 	FIELD("def_mem_per_cpu", value_optional(c->def_mem_cpu_mib, (double)c->def_mem_cpu_mib));

@@ -8,6 +8,7 @@
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_power.h"
 #include "proto/config/cpu_bind.h"
+#include "proto/config/line_keys.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
 
@@ -31,92 +32,47 @@ struct word {
 #define NODE(member) offsetof(Mu__NodeConf, member)
 #define PART(member) offsetof(Mu__PartitionConf, member)
 
+#define AT_NUMBER(message, member) offsetof(message, member), offsetof(message, has_##member)
+#define AT_LIMIT AT_NUMBER
+#define AT_MEMORY AT_NUMBER
+#define AT_SPAN AT_NUMBER
+#define AT_YESNO AT_NUMBER
+#define AT_TEXT(message, member) offsetof(message, member), 0
+#define AT_WORD AT_TEXT
+#define AT_MODE AT_TEXT
+#define AT_LIST(message, member) offsetof(message, member), offsetof(message, n_##member)
+#define AT_OWN(message, member) 0, 0
+#define EXTRA_TEXT KEEP
+#define EXTRA_YESNO KEEP
+#define EXTRA_IGNORED IDLE
+
 static const struct word node_words[] = {
-    {"NodeAddr", OWN, 0, 0, 0, 0, NULL},
-    {"NodeHostName", OWN, 0, 0, 0, 0, NULL},
-    {"Parameters", IDLE, 0, 0, 0, 0, NULL},
-    {"Port", OWN, 0, 0, 0, 0, NULL},
-    {"BcastAddr", IDLE, 0, 0, 0, 0, NULL},
-    {"Boards", NUMBER, NODE(boards), NODE(has_boards), 1, 65535, NULL},
-    {"CPUs", NUMBER, NODE(cpus), NODE(has_cpus), 1, 65535, NULL},
-    {"Procs", NUMBER, NODE(cpus), NODE(has_cpus), 1, 65535, NULL},
-    {"CPUSpecList", KEEP, 0, 0, 0, 0, NULL},
-    {"CoreSpecCount", NUMBER, NODE(core_spec_count), NODE(has_core_spec_count), 0, 65535, NULL},
-    {"CoresPerSocket", NUMBER, NODE(cores_per_socket), NODE(has_cores_per_socket), 1, 65535, NULL},
-    {"CpuBind", KEEP, 0, 0, 0, 0, NULL},
-    {"Feature", LIST, NODE(feature), NODE(n_feature), 0, 0, NULL},
-    {"Features", LIST, NODE(feature), NODE(n_feature), 0, 0, NULL},
-    {"Gres", OWN, 0, 0, 0, 0, NULL},
-    {"MemSpecLimit", MEMORY, NODE(mem_spec_limit_mib), NODE(has_mem_spec_limit_mib), 0, 0, NULL},
-    {"RealMemory", MEMORY, NODE(real_memory_mib), NODE(has_real_memory_mib), 1, 0, NULL},
-    {"Reason", TEXT, NODE(reason), 0, 0, 0, NULL},
-    {"RestrictedCoresPerGPU", IDLE, 0, 0, 0, 0, NULL},
-    {"Sockets", NUMBER, NODE(sockets), NODE(has_sockets), 1, 65535, NULL},
-    {"SocketsPerBoard", NUMBER, NODE(sockets), NODE(has_sockets), 1, 65535, NULL},
-    {"State", WORD, NODE(state), 0, 0, 0, NODE_STATES},
-    {"SuspendTime", IDLE, 0, 0, 0, 0, NULL},
-    {"ThreadsPerCore", NUMBER, NODE(threads_per_core), NODE(has_threads_per_core), 1, 1024, NULL},
-    {"TmpDisk", MEMORY, NODE(tmp_disk_mib), NODE(has_tmp_disk_mib), 0, 0, NULL},
-    {"Topology", IDLE, 0, 0, 0, 0, NULL},
-    {"Weight", NUMBER, NODE(weight), NODE(has_weight), 0, 4294967280, NULL},
+#define MU_NODE_KEY(name, kind, member, ...) {#name, kind, AT_##kind(Mu__NodeConf, member), __VA_ARGS__},
+#define MU_NODE_EXTRA(name, type, ...) {#name, EXTRA_##type, 0, 0, 0, 0, NULL},
+#include "proto/config/line_keys.def"
 };
 
 static const struct word part_words[] = {
-    {"AllocNodes", TEXT, PART(alloc_nodes), 0, 0, 0, NULL},
-    {"AllowAccounts", LIST, PART(allow_accounts), PART(n_allow_accounts), 0, 0, NULL},
-    {"AllowGroups", LIST, PART(allow_groups), PART(n_allow_groups), 0, 0, NULL},
-    {"AllowQos", LIST, PART(allow_qos), PART(n_allow_qos), 0, 0, NULL},
-    {"Alternate", TEXT, PART(alternate), 0, 0, 0, NULL},
-    {"CpuBind", KEEP, 0, 0, 0, 0, NULL},
-    {"Default", YESNO, PART(is_default), PART(has_is_default), 0, 0, NULL},
-    {"DefaultTime", SPAN, PART(default_time_sec), PART(has_default_time_sec), 0, 0, NULL},
-    {"DefCpuPerGPU", KEEP, 0, 0, 0, 0, NULL},
-    {"DefMemPerCPU", MEMORY, PART(def_mem_cpu_mib), PART(has_def_mem_cpu_mib), 0, 0, NULL},
-    {"DefMemPerGPU", KEEP, 0, 0, 0, 0, NULL},
-    {"DefMemPerNode", MEMORY, PART(def_mem_node_mib), PART(has_def_mem_node_mib), 0, 0, NULL},
-    {"DenyAccounts", LIST, PART(deny_accounts), PART(n_deny_accounts), 0, 0, NULL},
-    {"DenyQos", LIST, PART(deny_qos), PART(n_deny_qos), 0, 0, NULL},
-    {"DisableRootJobs", YESNO, PART(disable_root_jobs), PART(has_disable_root_jobs), 0, 0, NULL},
-    {"Exclusive", OWN, 0, 0, 0, 0, NULL},
-    {"ExclusiveTopo", KEEP, 0, 0, 0, 0, NULL},
-    {"ExclusiveUser", YESNO, PART(exclusive_user), PART(has_exclusive_user), 0, 0, NULL},
-    {"ExpeditedRequeue", KEEP, 0, 0, 0, 0, NULL},
-    {"GraceTime", NUMBER, PART(grace_time_sec), PART(has_grace_time_sec), 0, 4294967293, NULL},
-    {"Hidden", YESNO, PART(hidden), PART(has_hidden), 0, 0, NULL},
-    {"JobDefaults", KEEP, 0, 0, 0, 0, NULL},
-    {"LLN", YESNO, PART(lln), PART(has_lln), 0, 0, NULL},
-    {"MaxCPUsPerNode", LIMIT, PART(max_cpus_node), PART(has_max_cpus_node), 1, 4294967293, NULL},
-    {"MaxCPUsPerSocket", LIMIT, PART(max_cpus_socket), PART(has_max_cpus_socket), 1, 4294967293, NULL},
-    {"MaxMemPerCPU", MEMORY, PART(max_mem_cpu_mib), PART(has_max_mem_cpu_mib), 0, 0, NULL},
-    {"MaxMemPerNode", MEMORY, PART(max_mem_node_mib), PART(has_max_mem_node_mib), 0, 0, NULL},
-    {"MaxNodes", LIMIT, PART(max_nodes), PART(has_max_nodes), 0, 65536, NULL},
-    {"MaxTime", SPAN, PART(max_time_sec), PART(has_max_time_sec), 0, 0, NULL},
-    {"MinNodes", NUMBER, PART(min_nodes), PART(has_min_nodes), 0, 65536, NULL},
-    {"Nodes", TEXT, PART(nodes), 0, 0, 0, NULL},
-    {"OverSubscribe", OWN, 0, 0, 0, 0, NULL},
-    {"OverTimeLimit", OWN, 0, 0, 0, 0, NULL},
-    {"PowerDownOnIdle", KEEP, 0, 0, 0, 0, NULL},
-    {"PreemptMode", MODE, PART(preempt_mode), 0, 0, 0, NULL},
-    {"Priority", OWN, 0, 0, 0, 65533, NULL},
-    {"PriorityJobFactor", NUMBER, PART(priority_job_factor), PART(has_priority_job_factor), 0, 65533, NULL},
-    {"PriorityTier", NUMBER, PART(priority_tier), PART(has_priority_tier), 0, 65533, NULL},
-    {"QOS", TEXT, PART(qos), 0, 0, 0, NULL},
-    {"ReqResv", YESNO, PART(req_resv), PART(has_req_resv), 0, 0, NULL},
-    {"ResumeTimeout", KEEP, 0, 0, 0, 0, NULL},
-    {"RootOnly", YESNO, PART(root_only), PART(has_root_only), 0, 0, NULL},
-    {"SelectTypeParameters", IDLE, 0, 0, 0, 0, NULL},
-    {"Shared", OWN, 0, 0, 0, 0, NULL},
-    {"State", WORD, PART(state), 0, 0, 0, "UP DOWN DRAIN INACTIVE DRAINED>DRAIN DRAINING>DRAIN"},
-    {"SuspendTime", KEEP, 0, 0, 0, 0, NULL},
-    {"SuspendTimeout", KEEP, 0, 0, 0, 0, NULL},
-    {"Topology", KEEP, 0, 0, 0, 0, NULL},
-    {"TRESBillingWeights", KEEP, 0, 0, 0, 0, NULL},
+#define MU_PARTITION_KEY(name, kind, member, ...) {#name, kind, AT_##kind(Mu__PartitionConf, member), __VA_ARGS__},
+#define MU_PARTITION_EXTRA(name, type, ...) {#name, EXTRA_##type, 0, 0, 0, 0, NULL},
+#include "proto/config/line_keys.def"
 };
 
+/* The indexes of both tables. */
 enum {
-	NODE_WORDS = sizeof(node_words) / sizeof(node_words[0]),
-	PART_WORDS = sizeof(part_words) / sizeof(part_words[0])
+#define MU_NODE_KEY(name, ...) NODE_KEY_##name,
+#define MU_NODE_EXTRA MU_NODE_KEY
+#include "proto/config/line_keys.def"
+	NODE_WORDS
 };
+enum {
+#define MU_PARTITION_KEY(name, ...) PART_KEY_##name,
+#define MU_PARTITION_EXTRA MU_PARTITION_KEY
+#include "proto/config/line_keys.def"
+	PART_WORDS
+};
+#define IS_NODE_KEY(w, name) ((w) == &node_words[NODE_KEY_##name])
+#define IS_PART_KEY(w, name) ((w) == &part_words[PART_KEY_##name])
 
 static void stand_at(struct conf *c, const struct conf__line *line)
 {
@@ -171,21 +127,10 @@ static void without_effect(struct conf *c, const char *name, const char *value)
 
 static int keep(struct conf *c, const struct word *w, const char *value, size_t *n, Mu__KeyValue ***list)
 {
-	Mu__KeyValue **grown = mu_arena_alloc(c->arena, (*n + 1) * sizeof(*grown)),
-		     *pair = mu_arena_alloc(c->arena, sizeof(*pair));
-	mu__key_value__init(pair);
-	pair->key = (char *)w->name;
-	pair->value = (char *)value;
-	size_t count = 0;
-	for (size_t i = 0; i < *n; i++)
-		if (strcmp((*list)[i]->key, w->name) != 0)
-			grown[count++] = (*list)[i];
-	grown[count] = pair;
-	*n = count + 1;
-	*list = grown;
+	mu_extra_replace(list, n, w->name, value, c->arena);
 	if (w->kind == IDLE)
 		without_effect(c, w->name, value);
-	if (strcmp(w->name, "CpuBind") != 0 || mu_cpu_bind_parse(value).word)
+	if (!(IS_NODE_KEY(w, CpuBind) || IS_PART_KEY(w, CpuBind)) || mu_cpu_bind_parse(value).word)
 		return 0;
 	if (!c->file)
 		return conf__fail(c, MU_EINVAL, "CpuBind=%s: use " MU_CPU_BIND_VALUES, value);
@@ -427,17 +372,17 @@ static int node_word(struct conf *c, const struct conf__pair *pair, Mu__NodeConf
 		return keep(c, w, pair->value, &node->n_extra, &node->extra);
 	if (w->kind != OWN)
 		return set_value(c, w, pair->value, (uint8_t *)node);
-	if (!strcmp(w->name, "Gres"))
+	if (IS_NODE_KEY(w, Gres))
 		return conf__node_gres(c, pair->value, node);
-	if (!n->names && !strcmp(w->name, "Port")) {
+	if (!n->names && IS_NODE_KEY(w, Port)) {
 		static const struct word port = {"Port", NUMBER, NODE(port), NODE(has_port), 1, 65535, NULL};
 		return set_number(c, &port, pair->value, (uint8_t *)node);
 	}
 	if (!n->names)
 		return conf__fail(c, MU_EINVAL, "NodeName=DEFAULT cannot set %s", w->name);
-	if (!strcmp(w->name, "NodeAddr"))
+	if (IS_NODE_KEY(w, NodeAddr))
 		return take_list(c, w->name, pair->value, n->names, &n->addr, &n->addrs);
-	if (!strcmp(w->name, "NodeHostName"))
+	if (IS_NODE_KEY(w, NodeHostName))
 		return take_list(c, w->name, pair->value, n->names, &n->host, &n->hosts);
 	return take_list(c, w->name, pair->value, n->names, &n->port, &n->ports);
 }
@@ -684,7 +629,7 @@ static int keep_yes_no(struct conf *c, const struct word *w, const char *value, 
 /* Slurm 26.05 has this key in place of OverSubscribe=EXCLUSIVE, ExclusiveUser and ExclusiveTopo. */
 static int exclusive(struct conf *c, const char *value, Mu__PartitionConf *part)
 {
-	static const struct word topo = {"ExclusiveTopo", KEEP, 0, 0, 0, 0, NULL};
+	const struct word *topo = &part_words[PART_KEY_ExclusiveTopo];
 	if (!mu_list_has("NO,NODE,USER,TOPO", value))
 		return conf__fail(c, MU_EINVAL, "Exclusive is \"%.80s\", but must be NO, NODE, USER or TOPO", value);
 	if (mu_list_has("NODE,TOPO", value))
@@ -693,7 +638,7 @@ static int exclusive(struct conf *c, const char *value, Mu__PartitionConf *part)
 		part->oversubscribe = (char *)"NO";
 	part->has_exclusive_user = 1;
 	part->exclusive_user = !strcasecmp(value, "USER");
-	return keep(c, &topo, strcasecmp(value, "TOPO") ? "NO" : "YES", &part->n_extra, &part->extra);
+	return keep(c, topo, strcasecmp(value, "TOPO") ? "NO" : "YES", &part->n_extra, &part->extra);
 }
 
 static int part_word(struct conf *c, const struct conf__pair *pair, Mu__PartitionConf *part)
@@ -703,17 +648,17 @@ static int part_word(struct conf *c, const struct conf__pair *pair, Mu__Partitio
 	int64_t n;
 	if (!w)
 		return MU_EINVAL;
-	if (!strcmp(w->name, "Exclusive"))
+	if (IS_PART_KEY(w, Exclusive))
 		return exclusive(c, value, part);
-	if (mu_list_has("ExclusiveTopo,ExpeditedRequeue", w->name))
+	if (IS_PART_KEY(w, ExclusiveTopo) || IS_PART_KEY(w, ExpeditedRequeue))
 		return keep_yes_no(c, w, pair->value, part);
 	if (w->kind == KEEP || w->kind == IDLE)
 		return conf__power_word(c, w->name, &value) ? MU_EINVAL : keep(c, w, value, &part->n_extra, &part->extra);
 	if (w->kind != OWN)
 		return set_value(c, w, pair->value, (uint8_t *)part);
-	if (!strcmp(w->name, "OverTimeLimit"))
+	if (IS_PART_KEY(w, OverTimeLimit))
 		return over_time(c, pair->value, part);
-	if (strcmp(w->name, "Priority"))
+	if (!IS_PART_KEY(w, Priority))
 		return oversubscribe(c, pair->value, part);
 	if (conf__number(c, w->name, pair->value, w->high, &n))
 		return MU_EINVAL;
@@ -926,14 +871,14 @@ static bool says_nothing(const struct word *w, const Mu__PartitionConf *part)
 }
 
 /* Of two words that exclude each other the one that is given last stands. */
-static const char *rival(const char *name)
+static const struct word *rival(const struct word *w)
 {
-	static const char *const pairs[][2] = {{"DefMemPerCPU", "DefMemPerNode"},
-					       {"MaxMemPerCPU", "MaxMemPerNode"}};
+	static const int pairs[][2] = {{PART_KEY_DefMemPerCPU, PART_KEY_DefMemPerNode},
+				       {PART_KEY_MaxMemPerCPU, PART_KEY_MaxMemPerNode}};
 	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
 		for (int k = 0; k < 2; k++)
-			if (!strcmp(pairs[i][k], name))
-				return pairs[i][!k];
+			if (w == &part_words[pairs[i][k]])
+				return &part_words[pairs[i][!k]];
 	return NULL;
 }
 
@@ -956,10 +901,8 @@ static int partition_word(struct conf *c, const char *key, const char *value, Mu
 		return rc;
 	if (says_nothing(w, part))
 		note_clear(u, field_at(part, w->at)->id, c->arena);
-	const char *other = rival(w->name);
-	for (size_t i = 0; other && i < PART_WORDS; i++)
-		if (!strcmp(part_words[i].name, other))
-			note_clear(u, field_at(part, part_words[i].at)->id, c->arena);
+	if (rival(w))
+		note_clear(u, field_at(part, rival(w)->at)->id, c->arena);
 	return 0;
 }
 

@@ -4,31 +4,39 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proto/config/line_keys.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "proto/value/units.h"
 
 #define NEEDS_PROGRAMS "power saving is off until SuspendProgram and ResumeProgram are both set"
 
+static bool is_key(const char *name, enum mu_partition_extra key)
+{
+	return strcmp(name, mu_partition_extra_name(key)) == 0;
+}
+
 int conf__power_word(struct conf *c, const char *key, const char **value)
 {
 	struct mu_err inner = {0};
-	bool is_suspend_time = strcmp(key, "SuspendTime") == 0, yes;
+	bool is_suspend_time = is_key(key, MU_PARTITION_EXTRA_SuspendTime), yes;
+	bool is_resume_timeout = is_key(key, MU_PARTITION_EXTRA_ResumeTimeout);
+	bool is_seconds = is_suspend_time || is_resume_timeout || is_key(key, MU_PARTITION_EXTRA_SuspendTimeout);
 	int64_t sec;
 
 	if (!**value)
 		return 0;
-	if (strcmp(key, "PowerDownOnIdle") == 0) {
+	if (is_key(key, MU_PARTITION_EXTRA_PowerDownOnIdle)) {
 		if (!conf__yes(*value, &yes))
 			return conf__fail(c, MU_EINVAL, "%s is \"%.80s\", but must be YES or NO", key,
 					  *value);
 		*value = yes ? "YES" : "NO";
 	} else if (is_suspend_time && (**value == '-' || conf__list_has("INFINITE,UNLIMITED,NONE", *value))) {
 		*value = "INFINITE";
-	} else if (strcmp(key, "ResumeTimeout") == 0 && conf__list_has("INFINITE,UNLIMITED", *value)) {
+	} else if (is_resume_timeout && conf__list_has("INFINITE,UNLIMITED", *value)) {
 		conf__note(c, key, "INFINITE is read as 65535 seconds");
 		*value = "65535";
-	} else if (conf__list_has("SuspendTime,SuspendTimeout,ResumeTimeout", key) &&
+	} else if (is_seconds &&
 		   mu_number_parse(key, *value, 0, is_suspend_time ? UINT32_MAX - 2 : UINT16_MAX, &sec,
 				   &inner)) {
 		return conf__fail(c, MU_EINVAL, "%s (seconds%s)", inner.text,
@@ -81,16 +89,13 @@ static void check_exclusion(struct conf *c, enum mu_conf_key key,
 
 static bool sets_suspend_time(const Mu__Config *config)
 {
-	bool set = mu_conf_SuspendTime(config) >= 0;
+	for (size_t i = 0; i < config->n_partition; i++) {
+		const char *sec = mu_partition_SuspendTime(config->partition[i]);
 
-	for (size_t i = 0; i < config->n_partition; i++)
-		for (size_t k = 0; k < config->partition[i]->n_extra; k++) {
-			const Mu__KeyValue *pair = config->partition[i]->extra[k];
-
-			set |= conf__list_has("SuspendTime,PowerDownOnIdle", pair->key) &&
-			       !conf__list_has("INFINITE,NO", pair->value);
-		}
-	return set;
+		if ((sec && *sec && strcmp(sec, "INFINITE") != 0) || mu_partition_PowerDownOnIdle(config->partition[i]))
+			return true;
+	}
+	return mu_conf_SuspendTime(config) >= 0;
 }
 
 void conf__report_power(struct conf *c)

@@ -5,6 +5,7 @@
 
 #include "proto/config/conf_impl.h"
 #include "proto/config/conf_yaml.h"
+#include "proto/config/line_keys.h"
 #include "proto/config/topology.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/units.h"
@@ -254,7 +255,7 @@ static int read_files(struct conf *c, bool has_plugin)
 
 static int check_partition(struct conf *c, const Mu__PartitionConf *part)
 {
-	const char *name = mu_partition_topology(part);
+	const char *name = mu_partition_Topology(part);
 	/* A node or login host need not have the file, and below feature version 4 generated files lack the names. */
 	if (name && !begins_topology(c->switches.first))
 		conf__differs(c, mu_arena_printf(c->arena, "Topology=%.60s", name), "has no effect without " CONF__TOPOLOGY_YAML);

@@ -4,13 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-static const char *value_of(Mu__KeyValue *const *list, size_t count, const char *key)
-{
-	for (size_t i = 0; i < count; i++)
-		if (list[i]->key && strcasecmp(list[i]->key, key) == 0)
-			return list[i]->value;
-	return NULL;
-}
+#include "proto/config/keys.h"
 
 static uint64_t digits(const char *p)
 {
@@ -30,12 +24,12 @@ static uint64_t in_list(const char *list, const char *name)
 	return 0;
 }
 
-uint64_t mu_job_default(const Mu__Config *g, const Mu__PartitionConf *c, const char *name)
+uint64_t mu_job_default(const Mu__Config *g, const Mu__PartitionConf *c, enum mu_partition_extra key)
 {
-	const char *own = value_of(c->extra, c->n_extra, name);
-	uint64_t n = own ? digits(own) : in_list(value_of(c->extra, c->n_extra, "JobDefaults"), name);
+	const char *name = mu_partition_extra_name(key), *own = mu_partition_extra(c, key);
+	uint64_t n = own ? digits(own) : in_list(mu_partition_JobDefaults(c), name);
 	if (n)
 		return n;
-	own = value_of(g->key, g->n_key, name);
-	return own && digits(own) ? digits(own) : in_list(value_of(g->key, g->n_key, "JobDefaults"), name);
+	own = mu_conf_stored_by_name(g, name);
+	return own && digits(own) ? digits(own) : in_list(mu_conf_stored(g, MU_KEY_JobDefaults), name);
 }

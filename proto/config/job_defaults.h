@@ -2,9 +2,9 @@
 #ifndef PROTO_CONFIG_JOB_DEFAULTS_H
 #define PROTO_CONFIG_JOB_DEFAULTS_H
 
-#include "proto/schema/conf.pb-c.h"
+#include "proto/config/line_keys.h"
 
-/* The value of NAME in partition C, else in the whole configuration G; 0 if it is not set. */
-uint64_t mu_job_default(const Mu__Config *g, const Mu__PartitionConf *c, const char *name);
+/* The value of KEY in partition C, else in the whole configuration G; 0 if it is not set. */
+uint64_t mu_job_default(const Mu__Config *g, const Mu__PartitionConf *c, enum mu_partition_extra key);
 
 #endif

@@ -34,11 +34,3 @@ int mu_topology_find(const Mu__Config *config, const char *name)
 	}
 	return -1;
 }
-
-const char *mu_partition_topology(const Mu__PartitionConf *part)
-{
-	for (size_t i = 0; i < part->n_extra; i++)
-		if (part->extra[i]->key && strcmp(part->extra[i]->key, "Topology") == 0)
-			return part->extra[i]->value;
-	return NULL;
-}

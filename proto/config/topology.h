@@ -9,7 +9,5 @@ size_t mu_topology_count(const Mu__Config *config);
 Mu__TopologyConf mu_topology_at(const Mu__Config *config, size_t index);
 /* The index of NAME; 0 for NULL or ""; -1 if there is none. */
 int mu_topology_find(const Mu__Config *config, const char *name);
-/* The partition's Topology, or NULL. */
-const char *mu_partition_topology(const Mu__PartitionConf *part);
 
 #endif

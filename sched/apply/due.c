@@ -1,5 +1,6 @@
 /* sched/apply/due.c: when there is something to decide, and when time alone will make it so. */
 #include "sched/apply/due.h"
+#include "proto/config/conf_fields.h"
 #include "sched/apply/evolve_resv.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/factor.h"
@@ -12,7 +13,7 @@
 int64_t sch__silence_due(const struct sch_state *st)
 {
 	const Mu__Config *c = sch__conf(st);
-	int64_t timeout = (c->has_slurmd_timeout_sec ? c->slurmd_timeout_sec : 300) * SCH_USEC,
+	int64_t timeout = mu_config_slurmd_timeout_sec(c) * SCH_USEC,
 		first = INT64_MAX;
 	const struct sch_node *n = mu_map_seek(&st->silent, NULL, 0, 0, NULL, NULL);
 	if (!timeout)

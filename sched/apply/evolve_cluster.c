@@ -1,4 +1,5 @@
 /* sched/apply/evolve_cluster.c: founding, configuration, partitions, leaders, levels, time. */
+#include "proto/config/line_keys.h"
 #include "sched/job/errand.h"
 #include "proto/config/topology.h"
 #include "proto/schema/fields.h"
@@ -648,7 +649,7 @@ static int merge_part(struct sch_ev *ev, const Mu__PartitionUpdate *u, Mu__Parti
 		rc = sch__refuse(&ev->err, MU_EQOS);
 	if (!rc && u->conf->alternate && *u->conf->alternate && !sch__part(st, u->conf->alternate))
 		rc = sch__refuse(&ev->err, MU_EPARTITION);
-	const char *topology = mu_partition_topology(u->conf);
+	const char *topology = mu_partition_Topology(u->conf);
 	if (!rc && sch__since(st, SCH_LEVEL_CURRENT_CONFIG) && mu_topology_find(sch__conf(st), topology) < 0)
 		rc = mu_fail(&ev->err, MU_EINVAL, "Topology %.60s is not defined; add it to topology.yaml and run "
 			     "scontrol reconfigure", topology);

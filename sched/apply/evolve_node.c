@@ -1,6 +1,8 @@
 /* sched/apply/evolve_node.c: what nodes say of themselves, what operators say of nodes, silence and fencing.
  * A node that fails ends its jobs in the accounts, but what they hold of it stays held until the node's word
  * or its fencing. */
+#include "proto/config/conf_fields.h"
+#include "proto/config/line_keys.h"
 #include "sched/apply/node_labels.h"
 #include "sched/policy/enroll.h"
 #include "proto/config/cpu_bind.h"
@@ -351,7 +353,7 @@ static bool heard_bit(const ProtobufCBinaryData *b, uint32_t bit)
 static void missed(struct sch_ev *ev, struct sch_node *n, int64_t last_usec)
 {
 	const Mu__Config *c = sch__conf(ev->st);
-	int64_t span = (c->has_slurmd_timeout_sec ? c->slurmd_timeout_sec : 300) * SCH_USEC;
+	int64_t span = mu_config_slurmd_timeout_sec(c) * SCH_USEC;
 	if (n->row->heard_usec == 0) {
 		n->row->heard_usec = last_usec > 0 ? last_usec : ev->now;
 		sch__node_changed(ev->st, n);
@@ -647,18 +649,9 @@ static void replace_conf(struct sch_ev *ev, struct sch_node *n, const Mu__NodeCo
 
 static void update_cpu_bind(struct sch_ev *ev, struct sch_node *n, char *value)
 {
-	const Mu__NodeConf *old = n->row->conf;
-	Mu__NodeConf conf = *old;
-	Mu__KeyValue word = MU__KEY_VALUE__INIT;
-	word.key = (char *)"CpuBind";
-	word.value = value;
-	conf.extra = mu_arena_alloc(ev->arena, (old->n_extra + 1) * sizeof(Mu__KeyValue *));
-	conf.n_extra = 0;
-	for (size_t i = 0; i < old->n_extra; i++)
-		if (!sch__same(old->extra[i]->key, word.key))
-			conf.extra[conf.n_extra++] = old->extra[i];
-	if (mu_cpu_bind_parse(value).name)
-		conf.extra[conf.n_extra++] = &word;
+	Mu__NodeConf conf = *n->row->conf;
+	mu_extra_replace(&conf.extra, &conf.n_extra, mu_node_extra_name(MU_NODE_EXTRA_CpuBind),
+			 mu_cpu_bind_parse(value).name ? value : NULL, ev->arena);
 	replace_conf(ev, n, &conf);
 }
 

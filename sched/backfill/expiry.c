@@ -1,11 +1,11 @@
 /* sched/backfill/expiry.c: see expiry.h. */
 #include "sched/backfill/expiry.h"
 
+#include "proto/config/conf_fields.h"
 #include "sched/apply/due.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/limit.h"
 
-enum { DEFAULT_SLURMD_TIMEOUT_SEC = 300 };
 /* Applying the loss of a node or the end of a job takes far longer than deciding it. */
 enum { STEPS_PER_CHANGED_ROW = 50 };
 
@@ -33,9 +33,7 @@ static void lose_node(struct sch_cycle *c, const struct sch_node *n)
 static void lose_silent_nodes(struct sch_cycle *c)
 {
 	const struct sch_state *st = c->st;
-	const Mu__Config *config = sch__conf(st);
-	int64_t timeout_sec =
-	    config->has_slurmd_timeout_sec ? config->slurmd_timeout_sec : DEFAULT_SLURMD_TIMEOUT_SEC;
+	int64_t timeout_sec = mu_config_slurmd_timeout_sec(sch__conf(st));
 
 	if (!sch_node_loss_is_due(st))
 		return;

@@ -2,6 +2,7 @@
 #include "sched/fault/requeue.h"
 
 #include "proto/config/conf.h"
+#include "proto/config/conf_fields.h"
 #include "proto/value/run_cause.h"
 #include "sched/fault/end_record.h"
 #include "sched/fault/released_policy.h"
@@ -15,7 +16,6 @@
 enum {
 	LONG_RUN_SEC = 300, /* after a run of this length, earlier failures no longer count */
 	BACKOFF_STEPS = 4,
-	DEFAULT_MAX_REQUEUES = 5,
 	RETRIES_MAX = 100,
 	SHORTEST_RESTART_SEC = 60,
 };
@@ -112,7 +112,7 @@ static void plan_after_interruption(struct sch_ev *ev, struct sch_job *j, const 
 {
 	const Mu__Config *c = sch__conf(ev->st);
 	struct sch_run *run = j->run;
-	uint32_t limit = c->has_max_batch_requeue ? c->max_batch_requeue : DEFAULT_MAX_REQUEUES;
+	uint32_t limit = mu_config_max_batch_requeue(c);
 	bool launched = end->delay != SCH_DELAY_LAUNCH;
 	int64_t held_sec = launched ? (j->end_usec - j->start_usec) / SCH_USEC : 0;
 

@@ -2,6 +2,7 @@
 #include "sched/fault/resume.h"
 
 #include "proto/config/conf.h"
+#include "proto/config/line_keys.h"
 #include "sched/record/intern.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/recovery.h"
@@ -25,11 +26,7 @@ int sch__resume_check(const struct sch_state *st, const Mu__JobSpec *spec, struc
 
 static bool is_partition_default(const struct sch_part *part)
 {
-	for (size_t i = part ? part->row->conf->n_extra : 0;
-	     i-- > 0;) /* The last overrides PartitionName=DEFAULT. */
-		if (sch__same(part->row->conf->extra[i]->key, "ExpeditedRequeue"))
-			return sch__same(part->row->conf->extra[i]->value, "YES");
-	return false;
+	return part && mu_partition_ExpeditedRequeue(part->row->conf);
 }
 
 bool sch__resume_wanted(const struct sch_state *st, const struct sch_job *j)

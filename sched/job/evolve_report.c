@@ -1,5 +1,6 @@
 /* sched/job/evolve_report.c: applies the nodes' reports of steps and of the end of a job's run. */
 #include "proto/config/conf.h"
+#include "proto/config/conf_fields.h"
 #include "proto/value/failure.h"
 #include "sched/fault/released_policy.h"
 #include "sched/job/gpu_idle.h"
@@ -52,8 +53,7 @@ static bool has_more_steps(const struct sch_state *st, uint32_t job, uint32_t at
 
 static int check_steps(struct sch_ev *ev, const struct sch_job *j, uint32_t attempt, size_t count)
 {
-	const Mu__Config *c = sch__conf(ev->st);
-	uint32_t max = c->max_step_count ? c->max_step_count : 40000;
+	uint32_t max = mu_config_max_step_count(sch__conf(ev->st));
 	/* The agent enforces the limit. Here it bounds memory; rows may repeat, and two are not srun's. */
 	bool too_many =
 	    sch__since(ev->st, SCH_LEVEL_STEP_RECORDS)

@@ -14,9 +14,9 @@ bool sch__grows(const Mu__JobSpec *spec, const struct sch_want *w)
 
 /* ---- defaults ---- */
 
-uint64_t sch__job_default(const struct sch_state *st, const struct sch_part *p, const char *name)
+uint64_t sch__job_default(const struct sch_state *st, const struct sch_part *p, enum mu_partition_extra key)
 {
-	return mu_job_default(sch__conf(st), p->row->conf, name);
+	return mu_job_default(sch__conf(st), p->row->conf, key);
 }
 
 /* ---- which devices ---- */

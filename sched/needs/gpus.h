@@ -3,6 +3,7 @@
 #define SCHED_NEEDS_GPUS_H
 
 #include "sched/record/state.h"
+#include "proto/config/line_keys.h"
 
 bool sch__grows(const Mu__JobSpec *spec, const struct sch_want *want);
 /* Cores near unit UNIT of HAVE, as text; NULL where nobody said. */
@@ -16,6 +17,6 @@ void sch__near_cpus(const struct sch_node *n, const char *cores, struct mu_bits 
 bool sch__units_choose(const struct sch_node *n, const struct sch_room *r, uint32_t entry, uint64_t count,
 		       uint64_t cpus, uint32_t *ret);
 /* NAME=N among the partition's words, else in its or the configuration's JobDefaults; 0: nowhere. */
-uint64_t sch__job_default(const struct sch_state *st, const struct sch_part *p, const char *name);
+uint64_t sch__job_default(const struct sch_state *st, const struct sch_part *p, enum mu_partition_extra key);
 
 #endif

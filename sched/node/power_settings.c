@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "proto/config/conf.h"
+#include "proto/config/line_keys.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/power.h"
 #include "sched/node/node_set.h"
@@ -20,22 +21,13 @@ struct sch_power_partition {
 };
 
 static const enum mu_conf_key times[] = {MU_KEY_SuspendTime, MU_KEY_SuspendTimeout, MU_KEY_ResumeTimeout};
+static const enum mu_partition_extra partition_times[] = {MU_PARTITION_EXTRA_SuspendTime, MU_PARTITION_EXTRA_SuspendTimeout, MU_PARTITION_EXTRA_ResumeTimeout};
 
 enum exclusion { EXC_NODES, EXC_PARTS, EXC_STATES, EXCLUSIONS };
 static const enum mu_conf_key exclusion_keys[] = {MU_KEY_SuspendExcNodes, MU_KEY_SuspendExcParts,
 						  MU_KEY_SuspendExcStates};
 
 /* ---- times ---- */
-
-static const char *partition_value(const struct sch_part *p, const char *key)
-{
-	const Mu__PartitionConf *conf = p->row->conf;
-
-	for (size_t i = conf->n_extra; i-- > 0;) /* The last one overrides PartitionName=DEFAULT. */
-		if (sch__same(conf->extra[i]->key, key))
-			return conf->extra[i]->value;
-	return NULL;
-}
 
 static int64_t parse_seconds(const char *text)
 {
@@ -58,9 +50,7 @@ int64_t sch__power_time_sec(const struct sch_power_settings *s, const struct sch
 
 bool sch__power_down_on_idle(const struct sch_part *p)
 {
-	const char *value = partition_value(p, "PowerDownOnIdle");
-
-	return value && strcasecmp(value, "YES") == 0;
+	return mu_partition_PowerDownOnIdle(p->row->conf);
 }
 
 /* ---- exclusions: each function returns the first word that it does not know, or NULL ---- */
@@ -183,7 +173,7 @@ void sch__power_settings_init(struct sch_power_settings *s, const struct sch_sta
 
 		p->part = st->part[i];
 		for (int t = 0; t < SCH_POWER_TIMES; t++) {
-			p->sec[t] = parse_seconds(partition_value(p->part, mu_conf_keys[times[t]].name));
+			p->sec[t] = parse_seconds(mu_partition_extra(p->part->row->conf, partition_times[t]));
 			any |= p->sec[t] != UNSET;
 		}
 		s->part_count += any;

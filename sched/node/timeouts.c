@@ -1,12 +1,13 @@
 /* sched/node/timeouts.c: see timeouts.h. */
 #include "sched/node/timeouts.h"
 
+#include "proto/config/conf_fields.h"
 #include "proto/value/power.h"
 #include "sched/node/power_settings.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 
-enum { DEFAULT_TIMEOUT_SEC = 300, OUTAGE_NODES_MIN = 2 };
+enum { OUTAGE_NODES_MIN = 2 };
 
 struct sch_power_timeout {
 	const char *node;
@@ -21,7 +22,7 @@ static int64_t silence_timeout_usec(const struct sch_state *st)
 
 	if (!config)
 		return 0;
-	return (config->has_slurmd_timeout_sec ? config->slurmd_timeout_sec : DEFAULT_TIMEOUT_SEC) * SCH_USEC;
+	return mu_config_slurmd_timeout_sec(config) * SCH_USEC;
 }
 
 /* Then the controllers or the network are the likelier cause. */

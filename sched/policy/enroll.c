@@ -4,11 +4,12 @@
 #include <string.h>
 
 #include "proto/config/conf.h"
+#include "proto/config/conf_fields.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 
 /* A working node can miss one summary of heartbeats, and reaches the next through a follower. */
-enum { SILENT_HEARTBEATS = 3, DEFAULT_HEARTBEAT_SEC = 10, REFUSAL_BYTES_MAX = 512 };
+enum { SILENT_HEARTBEATS = 3, REFUSAL_BYTES_MAX = 512 };
 
 static bool is_manual(const Mu__Config *config)
 {
@@ -74,8 +75,7 @@ int sch__enroll_check_config(const struct sch_state *st, const Mu__Event *event,
 
 bool sch__node_in_service(const struct sch_state *st, const Mu__NodeRow *row, int64_t now_usec)
 {
-	uint32_t heartbeat_sec =
-	    sch__conf(st)->heartbeat_sec ? sch__conf(st)->heartbeat_sec : DEFAULT_HEARTBEAT_SEC;
+	uint32_t heartbeat_sec = mu_config_heartbeat_sec(sch__conf(st));
 	int64_t heard_usec = row->heard_usec ? row->heard_usec : st->cluster->heard_usec;
 
 	if (!row->boot_id.len || row->flags & NODE_FLAG_NO_RESPOND)

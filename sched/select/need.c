@@ -1,6 +1,7 @@
 /* sched/select/need.c: see need.h. */
 #include "sched/select/need.h"
 
+#include "proto/config/line_keys.h"
 #include "proto/layout/layout.h"
 #include "sched/needs/gpus.h"
 #include "sched/select/gpu_select.h"
@@ -18,12 +19,7 @@ bool sch__personal(const struct sch_state *st)
 
 bool sch__has_own_blocks(const struct sch_part *p)
 {
-	for (size_t i = 0; p && i < p->row->conf->n_extra; i++) {
-		const Mu__KeyValue *word = p->row->conf->extra[i];
-		if (sch__same(word->key, "ExclusiveTopo"))
-			return word->value && strcasecmp(word->value, "YES") == 0;
-	}
-	return false;
+	return p && mu_partition_ExclusiveTopo(p->row->conf);
 }
 
 static void need_blocks(const struct sch_state *st, struct sch_need *need)
@@ -52,10 +48,10 @@ static void need_gpus(const struct sch_state *st, const struct sch_part *p, stru
 	    sch__need_since(ret, SCH_LEVEL_ALLOCATIONS) && !ret->exclusive ? s->socket_gpus : 0;
 	ret->cpus_per_gpu = s->cpus_per_gpu;
 	if (!ret->cpus_per_gpu && !s->cpus_given)
-		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, "DefCpuPerGPU");
+		ret->cpus_per_gpu = (uint32_t)sch__job_default(st, p, MU_PARTITION_EXTRA_DefCpuPerGPU);
 	bool unset =
 	    s->mem_kind == SCH_MEM_NONE || (s->mem_kind == SCH_MEM_GPU && ret->mem_kind != SCH_MEM_GPU);
-	uint64_t mem = unset ? sch__job_default(st, p, "DefMemPerGPU") : 0;
+	uint64_t mem = unset ? sch__job_default(st, p, MU_PARTITION_EXTRA_DefMemPerGPU) : 0;
 	if (mem) {
 		ret->mem_kind = SCH_MEM_GPU;
 		ret->mem_mib = mem;

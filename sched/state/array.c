@@ -1,5 +1,6 @@
 /* sched/state/array.c: records of job arrays and how tasks leave them. See array.h. */
 #include "sched/state/array.h"
+#include "proto/config/conf_fields.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
 #include "sched/record/intern.h"
@@ -18,8 +19,7 @@
 
 uint32_t sch__max_array_size(const struct sch_state *st)
 {
-	const Mu__Config *c = sch__conf(st);
-	return c->has_max_array_size ? c->max_array_size : 1001;
+	return mu_config_max_array_size(sch__conf(st));
 }
 
 struct sch_array *sch__array(const struct sch_state *st, uint32_t id)

@@ -1,6 +1,7 @@
 /* sched/state/cluster.c: nodes and partitions as scheduling sees them: order of preference, bit sets, classes of
  * like nodes, silence. Ranks number the nodes by weight, then configuration order; every bit set over nodes
  * is by rank. */
+#include "proto/config/conf_fields.h"
 #include "sched/record/state.h"
 
 #include "proto/config/conf.h"
@@ -355,8 +356,7 @@ void sch__config_derive(struct sch_state *st)
 
 int64_t sch__min_job_age(const struct sch_state *st)
 {
-	const Mu__Config *c = sch__conf(st);
-	return (c->has_min_job_age_sec ? c->min_job_age_sec : 300) * SCH_USEC;
+	return mu_config_min_job_age_sec(sch__conf(st)) * SCH_USEC;
 }
 
 /* Takes ROW, which was made by malloc. The caller ranks and puts the node into its arrays. */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/config/line_keys.h"
 #include "sched/state/account.h"
 #include "sched/state/demand.h"
 #include "sched/state/licence.h"
@@ -55,14 +56,6 @@ static void want_licences(const struct sch_state *st, struct sch_demand *d, cons
 	}
 }
 
-static const char *extra_value(const Mu__PartitionConf *c, const char *key)
-{
-	for (size_t i = 0; i < c->n_extra; i++)
-		if (c->extra[i]->key && strcasecmp(c->extra[i]->key, key) == 0)
-			return c->extra[i]->value;
-	return NULL;
-}
-
 /* "0.25" in parts of which ONE, a power of ten, make a whole. */
 static uint64_t decimal(const char *text, uint64_t one, const char **ret_end)
 {
@@ -87,7 +80,7 @@ static bool adds_up(const struct sch_state *st, const char *name)
  */
 static uint64_t billing(const struct sch_state *st, const struct sch_part *p, const struct sch_demand *d)
 {
-	const char *text = p ? extra_value(p->row->conf, "TRESBillingWeights") : NULL;
+	const char *text = p ? mu_partition_TRESBillingWeights(p->row->conf) : NULL;
 	uint64_t sum = 0, most = 0, discount = 0, one = sch__since(st, SCH_LEVEL_SHARES) ? 1000000000 : 1000;
 	if (!text || !*text)
 		return (uint64_t)d->v[SCH_TRES_CPU];

@@ -1,5 +1,6 @@
 /* sched/state/inventory.c: what a node has: the configuration where it says, else what the node said of itself; and
  * whether what it said is enough. */
+#include "proto/config/line_keys.h"
 #include "sched/gres/gpu_shares.h"
 #include "proto/config/keys.h"
 #include "sched/state/digest.h"
@@ -441,11 +442,8 @@ void sch__inventory_spec(struct sch_node *n)
 	const Mu__NodeConf *c = n->row->conf;
 	uint32_t tpc = sch__tpc(n), cpus = n->row->cpus, count = c ? c->core_spec_count * tpc : 0;
 	struct mu_bits named = {0};
-	const char *list = NULL;
+	const char *list = mu_node_CPUSpecList(c);
 	mu_bits_free(&n->spec);
-	for (size_t i = 0; c && i < c->n_extra; i++)
-		if (sch__same(c->extra[i]->key, "CPUSpecList"))
-			list = c->extra[i]->value;
 	if (list && mu_bits_parse(&named, list, SCH_CPUS_PER_NODE - 1))
 		mu_bits_free(&named);
 	for (uint32_t b = cpus > count ? cpus - count : 0; b < cpus && !list; b++)

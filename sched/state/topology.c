@@ -1,4 +1,5 @@
 /* sched/state/topology.c: switches and blocks as the configuration draws them, by rank of nodes. Derived. */
+#include "proto/config/line_keys.h"
 #include "sched/record/state.h"
 
 #include "proto/config/topology.h"
@@ -29,7 +30,7 @@ void sch__topology_free(struct sch_state *st)
 const struct sch_topology *sch__topology(const struct sch_state *st, const struct sch_part *p)
 {
 	static const struct sch_topology flat;
-	int at = st->topology_count > 1 ? mu_topology_find(sch__conf(st), mu_partition_topology(p->row->conf)) : 0;
+	int at = st->topology_count > 1 ? mu_topology_find(sch__conf(st), mu_partition_Topology(p->row->conf)) : 0;
 	return st->has_switches ? &st->topology[at > 0 && (uint32_t)at < st->topology_count ? at : 0] : &flat;
 }
 

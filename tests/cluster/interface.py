@@ -149,7 +149,13 @@ def parse_keys(_, text):
         yield "key SchedulerParameters option " + word.lower(), ""
 
 
+def parse_line_key_rows(_, text):
+    for macro, (word, *_) in rows(text, r"MU_(?:NODE|PARTITION)_\w+"):
+        yield "key %s option %s" % ("NodeName" if macro.startswith("MU_NODE") else "PartitionName", word.lower()), ""
+
+
 def parse_line_keys(_, text):
+    """Up to 0.3.0, these keys were tables in C."""
     for table, line in (("node_words", "NodeName"), ("part_words", "PartitionName")):
         for body in re.findall(r"%s\[\] = \{(.*?)\n\};" % table, text, re.S):
             yield from (("key %s option %s" % (line, word.lower()), "") for word in re.findall(r'\{"(\w+)",', body))
@@ -232,7 +238,7 @@ PARSERS = {
     "options": parse_options, "main.c": parse_commands, "muster.c": parse_verbs, "option-parsers": parse_option_parsers,
     "columns.def": parse_columns, "job_fields.def": parse_job_fields, "limits.def": parse_limits, "confkeys.def": parse_keys,
     "schedparams.def": parse_keys, "conf_node.c": parse_line_keys, "workload.c": parse_metric_families, "proto": parse_proto,
-    "help": parse_help, "metrics": parse_metrics, "openapi": parse_openapi, "json": parse_json,
+    "line_keys.def": parse_line_key_rows, "help": parse_help, "metrics": parse_metrics, "openapi": parse_openapi, "json": parse_json,
     # Below its top, a dump of protobuf messages has the fields that happen to be set. The wire items have their names and types.
     "dump": functools.partial(parse_json, depth=1),
 }

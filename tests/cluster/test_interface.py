@@ -24,7 +24,7 @@ PLANTED = [
     ("confkeys.def", r"(MU_CONF_KEY\(KillWait,.*)USED", r"\1KEPT", "key KillWait: is ignored"),
     ("confkeys.def", r" sched/builtin", "", "key SchedulerType value sched/builtin: is gone"),
     ("confkeys.def", r"MU_CONF_WORD\(SchedulerParameters, bf_window,.*", "", "key SchedulerParameters option bf_window: is gone"),
-    ("conf_node.c", r'\{"Procs",.*', "", "key NodeName option procs: is gone"),
+    ("line_keys.def", r"MU_NODE_KEY\(Procs,.*", "", "key NodeName option procs: is gone"),
     ("metrics", r"muster_term\b", "muster_raft_term", "metric muster_term: is gone"),
     ("metrics", r"TYPE muster_jobs gauge", "TYPE muster_jobs counter", "metric muster_jobs: is counter"),
     ("metrics", r"muster_jobs\{state=", "muster_jobs{status=", "metric muster_jobs label state: is gone"),

@@ -1,0 +1,25 @@
+/* proto/config/conf_fields.h: the keys that Config also has as fields. Pure.
+ *
+ * A configuration from an old log or a test can lack a field. These functions then give the default of confkeys.def. */
+#ifndef PROTO_CONFIG_CONF_FIELDS_H
+#define PROTO_CONFIG_CONF_FIELDS_H
+
+#include <stdint.h>
+
+#include "proto/schema/conf.pb-c.h"
+
+uint32_t mu_config_slurmd_timeout_sec(const Mu__Config *config); /* 0: silence is never a failure */
+uint32_t mu_config_min_job_age_sec(const Mu__Config *config);
+uint32_t mu_config_kill_wait_sec(const Mu__Config *config);
+uint32_t mu_config_max_array_size(const Mu__Config *config);
+uint32_t mu_config_max_batch_requeue(const Mu__Config *config);
+/* These three are never 0. */
+uint32_t mu_config_max_step_count(const Mu__Config *config);
+uint32_t mu_config_unkillable_timeout_sec(const Mu__Config *config);
+uint32_t mu_config_heartbeat_sec(const Mu__Config *config);
+
+/* The interval of node heartbeats, on which agents and controllers agree: MusterHeartbeat, or less if a node could
+ * not change its controller within SlurmdTimeout. */
+unsigned mu_conf_heartbeat_msec(const Mu__Config *config);
+
+#endif
