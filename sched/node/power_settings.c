@@ -21,7 +21,8 @@ struct sch_power_partition {
 };
 
 static const enum mu_conf_key times[] = {MU_KEY_SuspendTime, MU_KEY_SuspendTimeout, MU_KEY_ResumeTimeout};
-static const enum mu_partition_extra partition_times[] = {MU_PARTITION_EXTRA_SuspendTime, MU_PARTITION_EXTRA_SuspendTimeout, MU_PARTITION_EXTRA_ResumeTimeout};
+static const enum mu_partition_extra partition_times[] = {
+    MU_PARTITION_EXTRA_SuspendTime, MU_PARTITION_EXTRA_SuspendTimeout, MU_PARTITION_EXTRA_ResumeTimeout};
 
 enum exclusion { EXC_NODES, EXC_PARTS, EXC_STATES, EXCLUSIONS };
 static const enum mu_conf_key exclusion_keys[] = {MU_KEY_SuspendExcNodes, MU_KEY_SuspendExcParts,
