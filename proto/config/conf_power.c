@@ -21,7 +21,8 @@ int conf__power_word(struct conf *c, const char *key, const char **value)
 	struct mu_err inner = {0};
 	bool is_suspend_time = is_key(key, MU_PARTITION_EXTRA_SuspendTime), yes;
 	bool is_resume_timeout = is_key(key, MU_PARTITION_EXTRA_ResumeTimeout);
-	bool is_seconds = is_suspend_time || is_resume_timeout || is_key(key, MU_PARTITION_EXTRA_SuspendTimeout);
+	bool is_seconds =
+	    is_suspend_time || is_resume_timeout || is_key(key, MU_PARTITION_EXTRA_SuspendTimeout);
 	int64_t sec;
 
 	if (!**value)
@@ -92,7 +93,8 @@ static bool sets_suspend_time(const Mu__Config *config)
 	for (size_t i = 0; i < config->n_partition; i++) {
 		const char *sec = mu_partition_SuspendTime(config->partition[i]);
 
-		if ((sec && *sec && strcmp(sec, "INFINITE") != 0) || mu_partition_PowerDownOnIdle(config->partition[i]))
+		if ((sec && *sec && strcmp(sec, "INFINITE") != 0) ||
+		    mu_partition_PowerDownOnIdle(config->partition[i]))
 			return true;
 	}
 	return mu_conf_SuspendTime(config) >= 0;

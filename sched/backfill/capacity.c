@@ -52,7 +52,8 @@ static struct sch_capacity *capacity_of(struct sch_cycle *c, struct sch_queue *q
 		q->capacity = mu_arena_alloc(c->arena, sizeof(*q->capacity));
 		q->capacity->largest = sch__largest_node(c->st, &q->part->nodes);
 		q->capacity->oversubscribed = sch__share_most_in(c->st, q->part->row->conf->name) > 1;
-		q->capacity->gpu_memory = sch__job_default(c->st, q->part, MU_PARTITION_EXTRA_DefMemPerGPU) != 0;
+		q->capacity->gpu_memory =
+		    sch__job_default(c->st, q->part, MU_PARTITION_EXTRA_DefMemPerGPU) != 0;
 	}
 	if (q->capacity->epoch != epoch)
 		forget_sums(q->capacity);
