@@ -297,7 +297,7 @@ static Mu__StepOrder *order_for(struct agent *a, struct agent_attempt *t, struct
 	o->has_pmi_routing = o->pmi_routing = ask->pmi_routing;
 	o->has_pmix_job = 1;
 	o->pmix_job = t->order->n_het ? t->order->het[0]->job : t->order->job;
-	o->pmi_mapping = o->pmi || o->pmix ? p->whole->mapping : NULL;
+	o->pmi_mapping = p->whole->mapping;
 	put_whole(o, p->whole);
 	o->has_srun_port = ask->has_srun_port;
 	o->srun_port = ask->srun_port;

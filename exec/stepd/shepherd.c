@@ -97,6 +97,7 @@ static void task_over(struct shep_step *s, struct shep_task *t)
 		shep_hooks->task_ended(s, t);
 	s->tasks_live--;
 	shep_flow_task_ended(s, t);
+	shep_pmi_task_ended(s);
 	if (s->tasks_live == 0) {
 		if (s->phase < SHEP_CLEARING)
 			s->phase = SHEP_CLEARING;
@@ -343,6 +344,7 @@ static void turn(struct shep_step *s, struct poll_set *p, struct slots *slot)
 	size_t child = add(p, s->child_signal, POLLIN), listener = add(p, s->listener, POLLIN);
 	size_t srun = add(p, s->srun.fd, POLLIN | (s->srun.out.len ? POLLOUT : 0));
 	size_t pmix = add(p, s->pmix.fd, POLLIN | (s->pmix.out.len ? POLLOUT : 0));
+	size_t libpmi = add(p, shep_pmi_listener(s), POLLIN);
 	for (size_t i = 0; i < SHEP_CONTROLS; i++)
 		control[i] = add(p, s->control[i].fd, POLLIN | (s->control[i].out.len ? POLLOUT : 0));
 	for (size_t i = 0; i < SHEP_WATCHERS; i++)
@@ -363,6 +365,8 @@ static void turn(struct shep_step *s, struct poll_set *p, struct slots *slot)
 	if (ready(p, pmix) && (p->fd[pmix].revents & ~POLLOUT))
 		shep_pmix_read(s);
 	serve_tasks(s, p, slot);
+	if (ready(p, libpmi)) /* after the tasks, whose earlier connections may just have ended */
+		shep_pmi_accept(s);
 	if (ready(p, child) || s->phase == SHEP_CLEARING)
 		reap(s);
 	act_on_time(s);

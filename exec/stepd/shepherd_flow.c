@@ -310,7 +310,7 @@ static bool take_frame(struct shep_step *s, const struct stream_frame *f)
 		stream_put(&s->srun.out, STREAM_PING, 0, NULL, 0);
 		return true;
 	case STREAM_PMI:
-		if (s->order->pmix)
+		if (s->order->pmix && !shep_pmi_is_used(s))
 			shep_pmix_frame(s, f);
 		else
 			shep_pmi_frame(s, f);

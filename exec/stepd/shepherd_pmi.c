@@ -1,5 +1,6 @@
 /* exec/stepd/shepherd_pmi.c: the process manager's side of PMI-1 and PMI-2: how the tasks of an MPI program find
- * each other. Each task has a socket of its own (PMI_FD). What tasks put is told to srun when all tasks here
+ * each other. Each task has a socket of its own: PMI_FD, or one that libpmi.so connects.
+ * What tasks put is told to srun when all tasks here
  * wait at a fence; srun gathers all nodes' words and hands them back, and the fence opens. Owns: keys and
  * values, the two wire formats. Leaves to srun: who is still missing.
  *
@@ -14,7 +15,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "exec/common/pmi_socket.h"
 #include "exec/stepd/shepherd_common.h"
+#include "exec/stepd/shepherd_libpmi.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_step.h"
 #include "log/net/stream.h"
@@ -49,6 +52,8 @@ struct shep_pmi_step {
 	size_t waiting;
 	uint32_t size;
 	char job_id[32], mapping[1024];
+	int listener;	       /* for libpmi.so; -1 if the tasks have PMI_FD */
+	char *socket_variable; /* names the listener */
 };
 
 struct field {
@@ -181,12 +186,18 @@ static void fail_step(struct shep_step *s, const char *text)
 	shep_end(s, END_NONE, 0, true);
 }
 
-/* A task that has closed its socket will never enter the fence that others wait in. */
+static bool has_left(const struct shep_step *s, const struct shep_task *t)
+{
+	bool may_connect = s->pmi->listener >= 0 && !t->ended;
+	return t->pmi->fd < 0 && !may_connect;
+}
+
+/* A task that has left will never enter the fence that others wait in. */
 static void check_fence(struct shep_step *s)
 {
 	char text[96];
 	for (size_t i = 0; s->pmi->waiting && i < s->task_count; i++)
-		if (s->task[i].pmi->fd < 0 && !s->task[i].pmi->waits) {
+		if (has_left(s, &s->task[i]) && !s->task[i].pmi->waits) {
 			snprintf(text, sizeof text, "tasks wait in a PMI fence, but task %u has already ended",
 				 s->task[i].number);
 			fail_step(s, text);
@@ -525,6 +536,7 @@ static void obey_v2(struct shep_step *s, struct shep_task *t, const struct words
 		wait_at_fence(s, p);
 	} else if (strcmp(cmd, "finalize") == 0) {
 		say_v2(p, cmd, 0, "", NULL, NULL);
+		p->v2 = false; /* The task's next program greets anew. */
 	} else if (strcmp(cmd, "abort") == 0) {
 		abort_step(s, t, get(w, "exitcode"));
 	} else if (!ask_name(s, t, w)) {
@@ -589,7 +601,8 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 		char *text = strndup((char *)p->in.data + head, (size_t)len);
 		if (!text)
 			abort();
-		text[strcspn(text, "\n")] = 0;
+		if (!v2)
+			text[strcspn(text, "\n")] = 0;
 		size_t used = head + (size_t)len;
 		memmove(p->in.data, p->in.data + used, p->in.len - used);
 		p->in.len -= used;
@@ -602,6 +615,41 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 		}
 		free(text);
 	}
+}
+
+int shep_pmi_listener(const struct shep_step *s)
+{
+	return s->pmi ? s->pmi->listener : -1;
+}
+
+void shep_pmi_accept(struct shep_step *s)
+{
+	int fd;
+	struct shep_task *t = shep_libpmi_accept(s, s->pmi->listener, &fd);
+	if (!t)
+		return;
+	struct shep_pmi *p = t->pmi;
+	if (p->fd >= 0 || p->waits) {
+		close(fd);
+		return;
+	}
+	mu_buf_free(&p->in);
+	mu_buf_free(&p->out);
+	*p = (struct shep_pmi){.fd = fd, .task_fd = -1};
+}
+
+bool shep_pmi_is_used(const struct shep_step *s)
+{
+	for (size_t i = 0; s->pmi && i < s->task_count; i++)
+		if (s->task[i].pmi->fd >= 0 || s->task[i].pmi->waits)
+			return true;
+	return false;
+}
+
+void shep_pmi_task_ended(struct shep_step *s)
+{
+	if (s->pmi)
+		check_fence(s);
 }
 
 int shep_pmi_fd(const struct shep_task *t)
@@ -624,38 +672,60 @@ static void send_hello(struct shep_step *s)
 	send_message(s, &m);
 }
 
+static void store_local_ranks(struct shep_step *s)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf ranks = {0};
+	for (size_t i = 0; i < s->task_count; i++)
+		mu_buf_printf(&ranks, "%s%u", i ? "," : "", s->task[i].number);
+	store(&s->pmi->node_value, "localRanks", ranks.len ? (char *)ranks.data : "");
+	store(&s->pmi->node_value, "localRanksCount", mu_arena_printf(&s->arena, "%zu", s->task_count));
+}
+
+static int open_sockets(struct shep_step *s, struct mu_err *err)
+{
+	bool failed = false;
+	if (!s->order->pmi) {
+		s->pmi->listener = shep_libpmi_listen(s, &s->pmi->socket_variable);
+		failed = s->pmi->listener < 0;
+	}
+	for (size_t i = 0; s->order->pmi && !failed && i < s->task_count; i++) {
+		int pair[2] = {-1, -1};
+		failed = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0;
+		s->task[i].pmi->fd = pair[0];
+		s->task[i].pmi->task_fd = pair[1];
+	}
+	return failed ? mu_fail(err, MU_EIO, "cannot create the PMI socket: %s", strerror(errno)) : 0;
+}
+
 int shep_pmi_open(struct shep_step *s, struct mu_err *err)
 {
 	const Mu__StepOrder *o = s->order;
+	uint32_t size = o->step_ntasks ? o->step_ntasks : (uint32_t)o->n_task;
+	bool serves_libpmi = o->streamed && size > 1;
 	if ((o->pmi || o->pmix) && o->pmi_routing && s->srun.fd >= 0)
 		send_hello(s);
-	if (!o->pmi)
+	if (!o->pmi && !serves_libpmi)
 		return 0;
 	s->pmi = mu_arena_alloc(&s->arena, sizeof *s->pmi);
-	s->pmi->size = o->step_ntasks ? o->step_ntasks : (uint32_t)o->n_task;
+	s->pmi->size = size;
+	s->pmi->listener = -1;
 	snprintf(s->pmi->job_id, sizeof s->pmi->job_id, "%u.%u", o->job, o->step);
 	if (o->pmi_mapping && strlen(o->pmi_mapping) < sizeof s->pmi->mapping)
 		snprintf(s->pmi->mapping, sizeof s->pmi->mapping, "%s", o->pmi_mapping);
 	for (size_t i = 0; i < s->task_count; i++) {
 		struct shep_pmi *p = s->task[i].pmi = mu_arena_alloc(&s->arena, sizeof *p);
-		int pair[2];
 		p->fd = p->task_fd = -1;
-		if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-			return mu_fail(err, MU_EIO, "cannot create the PMI socket: %s", strerror(errno));
-		p->fd = pair[0];
-		p->task_fd = pair[1];
 	}
-	return 0;
+	store_local_ranks(s);
+	return open_sockets(s, err);
 }
 
 size_t shep_pmi_env(struct shep_step *s, const struct shep_task *t, char **env)
 {
 	for (size_t i = 0; i < t->pmix_env_count; i++)
 		env[i] = t->pmix_env[i];
-	if (t->pmix_env_count)
+	if (!s->order->pmi)
 		return t->pmix_env_count;
-	if (!t->pmi)
-		return 0;
 	if (!s->order->container)
 		fcntl(t->pmi->task_fd, F_SETFD, 0);
 	env[0] = mu_arena_printf(&s->arena, "PMI_FD=%d",
@@ -665,6 +735,13 @@ size_t shep_pmi_env(struct shep_step *s, const struct shep_task *t, char **env)
 	env[3] = mu_arena_printf(&s->arena, "PMI_JOBID=%s", s->pmi->job_id);
 	env[4] = "PMI_SPAWNED=0";
 	return 5;
+}
+
+char *shep_pmi_socket_variable(const struct shep_step *s, bool inherited)
+{
+	if (s->pmi && s->pmi->socket_variable)
+		return s->pmi->socket_variable;
+	return inherited ? EXE_PMI_SOCKET_VARIABLE "=" : NULL;
 }
 
 int shep_pmi_task_fd(const struct shep_task *t)
@@ -703,6 +780,8 @@ void shep_pmi_close(struct shep_step *s)
 	}
 	if (!s->pmi)
 		return;
+	if (s->pmi->listener >= 0)
+		close(s->pmi->listener);
 	free_values(&s->pmi->value);
 	free_values(&s->pmi->node_value);
 	mu_buf_free(&s->pmi->fresh);

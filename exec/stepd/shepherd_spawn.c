@@ -29,6 +29,8 @@
 #include "exec/stepd/shepherd_login.h"
 #include "exec/stepd/shepherd_output.h"
 #include "exec/stepd/shepherd_pam.h"
+#include "exec/common/pmi_socket.h"
+#include "exec/stepd/shepherd_libpmi.h"
 #include "exec/stepd/shepherd_pmi.h"
 #include "exec/stepd/shepherd_spawn.h"
 #include "exec/stepd/shepherd_step.h"
@@ -552,12 +554,15 @@ static void child_run(struct shep_step *s, size_t index, struct shep_plan *p, co
 		shep_container_enter(s, index, p, launch_fd);
 	else
 		make_tmpdir(p);
+	shep_libpmi_replace_missing(s, p->env);
 	int error = exec_along_path(p);
 	child_say("execve(): ", p->argv[0], strerror(error));
 	_exit(error == ENOENT || error == EACCES ? error : 126);
 }
 
 /* ---- starting ---- */
+
+enum { TASK_VARIABLES = 4 + SHEP_PMI_ENV }; /* that task_env may add */
 
 static char **word_list(struct mu_arena *arena, const ProtobufCBinaryData *word, size_t count, size_t extra)
 {
@@ -650,6 +655,9 @@ static void task_env(struct shep_step *s, struct shep_task *t, size_t local, cha
 	size_t count = shep_pmi_env(s, t, pmi);
 	for (size_t i = 0; i < count; i++)
 		set_env(env, &used, pmi[i]);
+	char *socket = shep_pmi_socket_variable(s, find_env(env, used, EXE_PMI_SOCKET_VARIABLE) != NULL);
+	if (socket)
+		set_env(env, &used, socket);
 }
 
 static int read_programs(struct shep_step *s, struct shep_plan *p, struct mu_err *err)
@@ -757,7 +765,7 @@ static int start_task(struct shep_step *s, size_t index, struct shep_plan *p, st
 		if (s->order->login_sec) {
 			exe_oom_score_reset();
 			shep_plain_signals();
-			shep_login(s, p, 3 + SHEP_PMI_ENV, f.err);
+			shep_login(s, p, TASK_VARIABLES, f.err);
 		}
 		task_env(s, t, index, p->env, p->env_count);
 		child_run(s, index, p, &f, launch[1]);
@@ -794,7 +802,7 @@ int shep_spawn(struct shep_step *s, struct mu_err *err)
 		if (code)
 			return code;
 	}
-	p->env = word_list(&s->arena, o->env, o->n_env, 3 + SHEP_PMI_ENV);
+	p->env = word_list(&s->arena, o->env, o->n_env, TASK_VARIABLES);
 	p->env_count = o->n_env;
 	if (!shep_hooks) /* Plugins may change those variables until task_init. */
 		take_limits(p);

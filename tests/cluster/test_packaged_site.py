@@ -9,6 +9,7 @@ from harness import ENDED, check, equal, test, wait_until
 from hosts import USERS, Capture, Site
 from install_page import CONTROLLERS, HOSTS, NODES
 from test_mpi import RING
+from test_pmi_libraries import FOUR, SAYS, compile_probe, lines
 
 SLURM_UID = 64030
 CONTROLLER_PORT, AGENT_PORT, PEER_PORT = 6817, 6818, 6819
@@ -90,6 +91,20 @@ def run_mpi_jobs(site):
               "a ring by " + library)
 
 
+def run_pmi_programs(site):
+    """These hosts have no Slurm. The programs name their library only by its soname."""
+    login, ours = site["login"], "/usr/libexec/muster/pmi"
+    for version, options in (1, ""), (2, "--mpi=pmi2"):
+        compile_probe(version, site.home("ann", "probe"), login.path(ours))
+        check(ours in site[NODES[0]].run("ldd probe", user="ann").ok().out, "the program does not load Muster's library")
+        ran = login.run("srun -O %s %s ./probe" % (options, " ".join(FOUR)), user="ann")
+        equal(lines(ran), SAYS[version], "a PMI-%d program" % version)
+    for named, given in (("/opt/slurm/lib/libpmi2.so.0", ours + "/libpmi2.so"), ("/usr/lib64/libpmi.so", ours + "/libpmi.so"),
+                         ("/no/other.so", "/no/other.so")):
+        ran = login.run("I_MPI_PMI_LIBRARY=%s srun printenv I_MPI_PMI_LIBRARY" % named, user="ann")
+        equal(lines(ran), [given], "the library of a task")
+
+
 def send_markers(site):
     """Sends a marker by each way that users' data takes, and checks that it arrived. Returns the markers."""
     login = site["login"]
@@ -158,6 +173,7 @@ def test_packaged_site(t):
         check_healthy(site)
         run_gpu_job(site)
         run_mpi_jobs(site)
+        run_pmi_programs(site)
         markers = send_markers(site)
         lose_leader(site)
         check_healthy(site)

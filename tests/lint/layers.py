@@ -73,6 +73,8 @@ LAYERS = {
     "log/tools/archive": TOOL,
     "log/tools": TOOL + " <sodium>",
     "exec/common": NODE,
+    "exec/pmi/slurm": "",
+    "exec/pmi": "exec/common exec/pmi/slurm",
     "exec/cgroup": NODE,
     "exec/hardware": NODE + "exec/* <hwloc>",
     "exec/oci": NODE + "exec/common <jansson.h>",
