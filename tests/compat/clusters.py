@@ -102,13 +102,17 @@ def conf_key(line):
 
 
 class Cluster:
-    """Subclasses have `kind`, `name`, `own_conf` and start_daemons()."""
+    """Subclasses have `kind`, `name`, `own_conf`, `rest_conf` and start_daemons()."""
 
     def __init__(self, directives):
         self.directives = directives
         groups = [(line.split(None, 1) + NODES.split(None, 1)[1:])[:2] for line in directives["nodes"] or [NODES]]
         self.nodes = {"n%d" % number: words for number, words in enumerate((w for count, w in groups for _ in range(int(count))), 1)}
         self.environment = {"PATH": DIR + "/bin:/usr/bin:/bin", "SLURM_CONF": DIR + "/slurm.conf", "TZ": "UTC", "LANG": "C.UTF-8"}
+        self.rest = directives["rest"] == ["yes"]
+        if self.rest:
+            self.own_conf += "\n" + self.rest_conf
+            self.environment["SLURMRESTD_URL"] = "http://127.0.0.1:%d" % REST_PORT
 
     def conf(self):
         lines = ["ClusterName=" + self.name, *self.own_conf.split("\n"), *CONF.split("\n")]
@@ -160,15 +164,12 @@ class Cluster:
 
 
 class Slurm(Cluster):
-    kind, name, own_conf = "slurm", NAME, SLURM_CONF
+    kind, name, own_conf, rest_conf = "slurm", NAME, SLURM_CONF, JWT_CONF
 
-    def __init__(self, directives, rest=False):
+    def __init__(self, directives):
         super().__init__(directives)
-        self.root, self.rest = slurm_root.find(), rest
+        self.root = slurm_root.find()
         self.visible, self.daemons = [str(self.root)], []
-        if rest:
-            self.own_conf += "\n" + JWT_CONF
-            self.environment["SLURMRESTD_URL"] = "http://127.0.0.1:%d" % REST_PORT
 
     def launch(self, program, *words, **options):
         options.setdefault("env", self.environment)
@@ -222,7 +223,7 @@ class Slurm(Cluster):
 
 
 class Muster(Cluster):
-    kind, own_conf = "muster", MUSTER_CONF
+    kind, own_conf, rest_conf = "muster", MUSTER_CONF, "AuthAltTypes=auth/jwt"
 
     def __init__(self, directives):
         super().__init__(directives)
@@ -248,6 +249,15 @@ class Muster(Cluster):
         self.wait_until("node enrollment", lambda: local.enrol(description) is None)
         for name in self.nodes:
             local.launch(description, name)
+        if self.rest:
+            self.start_web()
+
+    def start_web(self):
+        program, said = local.find_program(local.find_build(), "muster-web"), pathlib.Path(DIR, "log/web.err")
+        with open(said, "w") as log:
+            server = subprocess.Popen([program, "--rate=10000", "--user=nobody"], env=self.environment, stderr=log)
+        self.wait_until("muster-web", lambda: server.poll() is not None or ":%d." % REST_PORT in said.read_text())
+        harness.check(server.poll() is None, "%s", said.read_text())
 
     def stop(self):
         if not self.cluster:

@@ -67,3 +67,22 @@ fields() {
 
 # job_fields JOB KEY...
 job_fields() { scontrol -d show job "$1" | fields "${@:2}"; }
+
+# rest METHOD PATH EXPRESSION [BODY]: needs the directive `rest yes`. PATH is below /slurm/v0.0.41/, or with db/ below /slurmdb/v0.0.41/.
+# Prints the status and a Python expression of the reply `r`.
+rest() {
+	: "${SLURM_JWT_LINE:=$(scontrol token)}"
+	python3 -S -c '
+import json, os, socket, sys
+token, method, path, expression, body = (sys.argv + [""])[1:6]
+path = "/slurmdb/v0.0.41/" + path[3:] if path.startswith("db/") else "/slurm/v0.0.41/" + path
+server = socket.create_connection(("127.0.0.1", int(os.environ["SLURMRESTD_URL"].rpartition(":")[2])))
+headers = ["%s %s HTTP/1.1" % (method, path), "Host: localhost", "Connection: close", "X-SLURM-USER-TOKEN: " + token]
+headers += ["Content-Type: application/json", "Content-Length: %d" % len(body.encode())] if body else []
+server.sendall("\r\n".join(headers + ["", body]).encode())
+head, _, text = server.makefile("rb").read().partition(b"\r\n\r\n")
+if b"chunked" in head:
+    text = b"".join(text.split(b"\r\n")[1::2])
+print(head.split()[1].decode(), eval(expression, {"r": json.JSONDecoder().raw_decode(text.decode())[0]}) if text.startswith(b"{") else text.decode())
+' "${SLURM_JWT_LINE#*=}" "$@"
+}

@@ -2,7 +2,6 @@
 import json
 import os
 import pathlib
-import subprocess
 from multiprocessing import Pipe
 
 import casefile
@@ -19,13 +18,6 @@ CONF = ["Licenses=tool:2", "MaxNodeCount=8", "AccountingStoreFlags=job_comment,j
 
 
 def connect(cluster):
-    if cluster.kind == "muster":
-        program = harness.local.find_program(harness.local.find_build(), "muster-web")
-        with open(clusters.DIR + "/log/web.err", "w") as log:
-            server = subprocess.Popen([program, "--rate=10000", "--user=nobody"], env=cluster.environment, stderr=log)
-        said = pathlib.Path(log.name)
-        cluster.wait_until("muster-web", lambda: server.poll() is not None or ":%d." % clusters.REST_PORT in said.read_text())
-        harness.check(server.poll() is None, "%s", said.read_text())
     return rest.Client("http://127.0.0.1:%d" % clusters.REST_PORT, cluster.run("scontrol", "token").stdout.strip().partition("=")[2])
 
 
@@ -52,8 +44,8 @@ def answer(cluster, client, line, version):
 
 def collect(kind, version):
     """Returns the server's OpenAPI document, and a list of (line, reply)."""
-    directives = {word: [] for word in casefile.DIRECTIVES} | {"conf": CONF, "muster-conf": ["AuthAltTypes=auth/jwt"]}
-    cluster = clusters.Slurm(directives, rest=True) if kind == "slurm" else clusters.Muster(directives)
+    directives = {word: [] for word in casefile.DIRECTIVES} | {"conf": CONF, "rest": ["yes"]}
+    cluster = clusters.Slurm(directives) if kind == "slurm" else clusters.Muster(directives)
     lines = [line for line in (HERE / "requests.txt").read_text().replace("\n    ", " ").splitlines() if line and line[0] != "#"]
     from_child, to_parent = Pipe(duplex=False)
 
