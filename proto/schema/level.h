@@ -182,6 +182,11 @@ enum sch_level {
 	SCH_LEVEL_ARRAY_EPILOG = 5,
 	/* The refusals of scontrol top and of a malformed array are reworded. */
 	SCH_LEVEL_PLAIN_REFUSALS = 5,
+	/* --gpus takes several types. */
+	SCH_LEVEL_GPU_TYPES = 5,
+	/* A job that its active reservation or --batch keeps from ever running is refused, and more refusals have
+	 * Slurm's code. --time-min lets a time limit drop to the longest that is allowed. */
+	SCH_LEVEL_NEVER_RUNS = 5,
 	/* Accounts can have quotas, and borrowing jobs are reclaimed. */
 	SCH_LEVEL_ACCOUNT_QUOTAS = 5,
 	/* MusterNodeEnrollment=stateless acts. */

@@ -53,6 +53,8 @@ struct sch_shape {
 	uint32_t task_ask_count;
 	uint32_t job_gpus; /* of the whole job; 0 where they follow from nodes or tasks */
 	struct sch_str *gpu_name, *job_gpu_type;
+	struct sch_ask *gpu_type; /* JOB_GPUS by type, if they are of several; JOB_GPU_TYPE is NULL then */
+	uint32_t gpu_type_count;
 	uint32_t cpus_per_gpu;
 	struct sch_features feature_kind;
 	uint32_t switches; /* leaf switches at most; 0: any */

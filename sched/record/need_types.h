@@ -60,8 +60,9 @@ struct sch_pick {
 	uint32_t gpus;		/* of a job that asks for GPUs as a whole */
 	uint32_t idle;		/* CPUs free before it comes */
 	uint32_t optional_cpus; /* a start gives it at least so many; plans do not count on them */
-	uint32_t
-	    gpu_set; /* of a plan where GPUs are shared: a bit for each of its GPUs, by index modulo 32; 0: any */
+	/* Which GPUs; 0: any. For a total of several types, the count of each (sched/select/gpu_types.h). Otherwise, in
+	 * a plan where GPUs are shared, a bit for each of its GPUs, by index modulo 32. */
+	uint32_t gpu_set;
 };
 
 /* What one job takes of one node, in numbers. */
