@@ -473,7 +473,7 @@ Test(values, states)
 	    {NODE_IDLE, NODE_FLAG_DRAIN, 0, "drain", "drained", "IDLE+DRAIN"},
 	    {NODE_IDLE, NODE_FLAG_DRAIN, 1, "drng", "draining", "MIXED+DRAIN"},
 	    {NODE_IDLE, NODE_FLAG_DRAIN | NODE_FLAG_COMPLETING, 0, "drng", "draining",
-	     "IDLE+DRAIN+COMPLETING"},
+	     "IDLE+COMPLETING+DRAIN"},
 	    {NODE_IDLE, NODE_FLAG_COMPLETING, 0, "comp", "completing", "IDLE+COMPLETING"},
 	    {NODE_DOWN, NODE_FLAG_NO_RESPOND, 0, "down*", "down*", "DOWN+NOT_RESPONDING"},
 	    {NODE_DOWN, NODE_FLAG_DRAIN, 0, "drain", "drained", "DOWN+DRAIN"},
