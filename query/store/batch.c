@@ -89,12 +89,17 @@ void view__config_changed(struct view *v, struct mu_view config_row)
 	for (size_t k = 0; row && k < sizeof kinds / sizeof *kinds; k++)
 		if (mu_conf_word_given(row->config, kinds[k].word))
 			private_data |= kinds[k].bit;
+	const Mu__Config *config = row ? row->config : NULL;
+	/* With wide rights, coordinators change the WCKeys of users, for which they must see them. */
+	bool public_wckeys = mu_conf_SlurmctldParameters_compat_public_wckeys(config) ||
+			     mu_list_has(mu_conf_MusterAccountRights(config), "wide");
 	int64_t keep[MU_KEEP_TIERS];
 	for (int i = 0; i < MU_KEEP_TIERS; i++)
-		keep[i] = mu_keep_sec(row ? row->config : NULL, (enum mu_keep_tier)i);
+		keep[i] = mu_keep_sec(config, (enum mu_keep_tier)i);
 	mu_arena_free(&arena);
 	pthread_mutex_lock(&v->lock);
 	v->private_data = private_data;
+	v->public_wckeys = public_wckeys;
 	memcpy(v->keep_sec, keep, sizeof keep);
 	pthread_mutex_unlock(&v->lock);
 }

@@ -126,6 +126,7 @@ struct view {
 	struct view_tip seen;
 	struct mu_err damage; /* the first that a read or write met */
 	unsigned private_data; /* enum view_private */
+	bool public_wckeys;    /* all users may list WCKeys */
 	/* Retention: what the configuration asks for, and what was let go. */
 	int64_t keep_sec[MU_KEEP_TIERS];
 	int64_t kept_usec[MU_KEEP_TIERS]; /* what ended before is gone; 0: nothing is */

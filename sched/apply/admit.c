@@ -5,6 +5,8 @@
 #include "proto/config/conf.h"
 #include "proto/config/keys.h"
 #include "proto/schema/event_type.h"
+#include "proto/schema/field_numbers.h"
+#include "proto/schema/fields.h"
 #include "proto/value/spank_env.h"
 #include "proto/value/spec_hints.h"
 #include "sched/apply/admit.h"
@@ -243,10 +245,33 @@ static int admit_signal(const struct sch_state *st, Mu__Event *e, struct mu_err 
 	return j && j->het_offset && j->state == JOB_PENDING ? sch__refuse(err, MU_EHETPART) : admit_jobs(st, e, err);
 }
 
+/* Slurm refuses these changes to all but operators, so a site's submit filter may rely on that. */
+static bool is_update_for_operators(const struct sch_state *st, const Mu__JobUpdate *u)
+{
+	static const uint32_t fields[] = {PB_JobSpec_core_spec,	    PB_JobSpec_deadline_usec, PB_JobSpec_ntasks_per_node,
+					  PB_JobSpec_oversubscribe, PB_JobSpec_reboot,	      PB_JobSpec_thread_spec};
+
+	if (mu_conf_SlurmctldParameters_compat_job_updates(sch__conf(st)))
+		return false;
+	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+		const ProtobufCFieldDescriptor *f =
+		    protobuf_c_message_descriptor_get_field(&mu__job_spec__descriptor, fields[i]);
+
+		if (u->spec && mu_field_count(&u->spec->base, f))
+			return true;
+		for (size_t k = 0; k < u->n_clear; k++)
+			if (u->clear[k] == fields[i])
+				return true;
+	}
+	return u->spec && u->spec->contiguous;
+}
+
 /* A number of nodes, or their names, also mean a job that runs by now: it gives the others back. */
 static int admit_update(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	Mu__JobUpdate *u = e->job_update;
+	if (!e->author->operator_ && is_update_for_operators(st, u))
+		return sch__refuse(err, MU_EPERM);
 	if (u->spec && u->spec->reboot)
 		return mu_fail(err, MU_EINVAL, "A reboot can be requested only when the job is submitted");
 	if (u->spec)

@@ -19,9 +19,10 @@ def test_update(t):
     def update(*words, user=None):
         return c.run("scontrol", "update", "JobId=%d" % job, *words, user=user)
 
-    update("JobName=second", "TimeLimit=30", "TimeMin=10", "NumTasks=1", "CPUsPerTask=2", "Comment=none of it", "Requeue=0", "Contiguous=yes",
+    update("JobName=second", "TimeLimit=30", "TimeMin=10", "NumTasks=1", "CPUsPerTask=2", "Comment=none of it", "Requeue=0",
            "MinMemoryNode=10", "MailUser=someone", "MailType=END", "StdOut=/tmp/other-%j", "WorkDir=/", "ExcNodeList=n2", "ReqNodeList=n1",
-           "OverSubscribe=yes", "Extra=words", "Deadline=now+2days", "StartTime=now+1hour", user=USER).ok()
+           "Extra=words", "StartTime=now+1hour", user=USER).ok()
+    update("Contiguous=yes", "OverSubscribe=yes", "Deadline=now+2days").ok()
     row = shown(c, "job", job)
     for key, value in {"JobName": "second", "TimeLimit": "00:30:00", "TimeMin": "00:10:00", "CPUs/Task": "2", "Requeue": "0", "Contiguous": "1", "MinMemoryNode": "10M",
                        "MailUser": "someone", "StdOut": "/tmp/other-%d" % job, "Extra": "words", "WorkDir": "/", "ExcNodeList": "n2", "ReqNodeList": "n1"}.items():
