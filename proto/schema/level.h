@@ -189,6 +189,8 @@ enum sch_level {
 	SCH_LEVEL_NEVER_RUNS = 5,
 	/* Accounts can have quotas, and borrowing jobs are reclaimed. */
 	SCH_LEVEL_ACCOUNT_QUOTAS = 5,
+	/* Segments can be spread or consolidated, and have their own IMEX channels. Ranks can follow the topology. */
+	SCH_LEVEL_SEGMENTS = 5,
 	/* MusterNodeEnrollment=stateless acts. */
 	SCH_LEVEL_STATELESS_NODES = 5,
 	/* A node that registers can name its switches and blocks. */

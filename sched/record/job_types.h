@@ -66,6 +66,7 @@ struct sch_shape {
 	uint32_t socket_gpus;  /* --gpus-per-socket; ASK has the count for SOCKETS of them */
 	uint8_t socket_spread; /* enum mu_spread: the second level of --distribution */
 	uint32_t segment;      /* --segment; 0: none */
+	bool spread_segments, consolidate_segments;
 	bool own_blocks;       /* --exclusive=topo */
 	bool one_task_per_gpu,
 	    many_tasks_per_gpu; /* --gres-flags=one-task-per-sharing, multiple-tasks-per-sharing */
@@ -94,6 +95,7 @@ struct sch_alloc {
 	const char *share; /* the partition with whose jobs it shares its CPUs, of SHARE_NAME; NULL: it has
 			      them alone */
 	struct sch_str *share_name;
+	uint16_t imex_channel; /* of its segment; 0: that of the job */
 	bool released, lost;
 	bool confirmed; /* the node has reported the end of the run */
 	bool ready;	/* of a job that waits for all its nodes */
