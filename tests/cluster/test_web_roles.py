@@ -255,12 +255,32 @@ def check_accounting_changes(site):
     check(not problems, "%s", "\n".join(problems))
 
 
+# Each of these sends hundreds of requests one after another. As one test, they would outlast all others on a busy machine.
 @test(seconds=400)
-def test_web_roles(t):
+def test_web_roles_bad_tokens(t):
     site = Site(t)
     check_document(site.document)
-    counts = check_bad_tokens(site), check_reads(site)
+    t.say("%d routes: %d requests", len(site.document.operations), check_bad_tokens(site))
     check_same_as_commands(site)
+    site.scene.end()
+
+
+@test(seconds=400)
+def test_web_roles_read(t):
+    site = Site(t)
+    t.say("%d reads", check_reads(site))
+    site.scene.end()
+
+
+@test(seconds=400)
+def test_web_roles_change_accounts(t):
+    site = Site(t)
     check_accounting_changes(site)
-    t.say("%d routes: %d requests with bad tokens, %d reads, %d changes", len(site.document.operations), *counts, check_changes(site))
+    site.scene.end()
+
+
+@test(seconds=400)
+def test_web_roles_change_jobs(t):
+    site = Site(t)
+    t.say("%d changes", check_changes(site))
     site.scene.end()
