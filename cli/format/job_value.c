@@ -340,6 +340,8 @@ void job_put_flags(const Mu__JobSpec *spec, struct mu_buf *out)
 	    {"GresEnforceBind", spec->near_gpus || spec->any_cpus, spec->near_gpus},
 	    {"KillOInInvalidDependent", spec->has_kill_on_invalid_dep, spec->kill_on_invalid_dep},
 	    {"SpreadJob", spec->spread_job, true},
+	    {"SpreadSegments", spec->spread_segments, true},
+	    {"ConsolidateSegments", spec->consolidate_segments, true},
 	};
 	size_t from = out->len;
 

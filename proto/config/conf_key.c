@@ -618,6 +618,8 @@ static void fill_fields(struct conf *c)
 	SET(is_current, true);
 	if (mu_conf_SchedulerParameters_assoc_limit_stop(config) || mu_conf_SchedulerParameters_bf_min_age_reserve(config))
 		SET(plan_options, true);
+	if (mu_conf_TopologyParam_BlockAsNodeRank(config) || mu_conf_TopologyParam_SwitchAsNodeRank(config))
+		SET(ranks_by_topology, true);
 	if (mu_conf_DisableRootJobs(config))
 		SET(disable_root_jobs, true);
 	if (*mu_conf_PrologSlurmctld(config))

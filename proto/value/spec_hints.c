@@ -54,6 +54,9 @@ static void convert_hint(Mu__JobSpec *s, const char *name, char *value)
 		s->oom_kill_step = value && strcmp(value, "0") != 0;
 	} else if (strcmp(name, "exclusive") == 0) {
 		s->has_exclusive_topo = s->exclusive_topo = has_word(value, "topo");
+	} else if (strcmp(name, "network") == 0) {
+		s->has_channel_per_segment = s->channel_per_segment =
+		    has_word(value, "unique-channel-per-segment");
 	} else if (strcmp(name, "gres-flags") == 0) {
 		s->has_one_task_per_sharing = s->one_task_per_sharing =
 		    has_word(value, "one-task-per-sharing");

@@ -109,6 +109,15 @@ static int admit_spank_env(const struct sch_state *st, const Mu__JobSpec *spec, 
 	return 0;
 }
 
+static int admit_segment_options(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err)
+{
+	if (spec->spread_segments)
+		return sch__require_level(st, SCH_LEVEL_SEGMENTS, "--spread-segments", err);
+	if (spec->consolidate_segments)
+		return sch__require_level(st, SCH_LEVEL_SEGMENTS, "--consolidate-segments", err);
+	return 0;
+}
+
 static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_err *err)
 {
 	struct sch_want *want;
@@ -124,6 +133,9 @@ static int admit_submitted(const struct sch_state *st, Mu__Event *e, struct mu_e
 	for (size_t i = 0; i <= e->submitted->n_component && !sch__since(st, SCH_LEVEL_BLOCKS); i++)
 		if (mu_spec_hint(i ? e->submitted->component[i - 1] : e->submitted->spec, "segment"))
 			return sch__require_level(st, SCH_LEVEL_BLOCKS, "--segment", err);
+	for (size_t i = 0; i <= e->submitted->n_component; i++)
+		if (admit_segment_options(st, i ? e->submitted->component[i - 1] : e->submitted->spec, err))
+			return MU_EINVAL;
 	if (sch__token_find(st, e))
 		return 0; /* It creates no job, so no limit applies. */
 	fold_names(st, e->submitted->spec);

@@ -442,6 +442,8 @@ static void drop_later_fields(Mu__Config *c, uint32_t level)
 		c->n_block_size = 0;
 	if (level < SCH_LEVEL_PLANS)
 		c->has_plan_options = c->plan_options = false;
+	if (level < SCH_LEVEL_SEGMENTS)
+		c->has_ranks_by_topology = c->ranks_by_topology = false;
 	if (level < SCH_LEVEL_NEW_FIELDS)
 		c->has_disable_root_jobs = c->disable_root_jobs = false;
 	if (level < SCH_LEVEL_CURRENT_CONFIG) {

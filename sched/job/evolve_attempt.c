@@ -2,6 +2,8 @@
 #include "sched/job/errand.h"
 #include "sched/fault/resume.h"
 #include "sched/job/imex.h"
+#include "sched/job/rank_order.h"
+#include "sched/state/topology.h"
 #include "sched/job/mail.h"
 #include "sched/job/preempt.h"
 
@@ -460,9 +462,10 @@ void sch__job_start(struct sch_ev *ev, struct sch_job *j, const struct sch_part 
 		j->priority_fixed = false;
 	}
 	struct sch_run *run = fresh_run(st, j);
+	sch__order_ranks(ev, j, sch__topology(st, p), alloc, count);
 	run->alloc = alloc;
 	run->alloc_count = run->open = count;
-	sch__imex_assign(st, j);
+	sch__imex_assign(ev, j, sch__topology(st, p));
 	j->attempt = sch__next_attempt(j);
 	j->exclusive = exclusive;
 	j->cpus_total = 0;

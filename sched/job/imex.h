@@ -5,7 +5,8 @@
 #include "sched/record/state.h"
 
 /* Gives J, which starts, the lowest channel that no other job has, if it has GPUs. Components share one, and
- * channel 0 is left to the administrator. */
-void sch__imex_assign(struct sch_state *st, struct sch_job *j);
+ * channel 0 is left to the administrator. If J asks for it, each of its segments in T gets a channel instead.
+ * Call it before J's nodes are held. */
+void sch__imex_assign(struct sch_ev *ev, struct sch_job *j, const struct sch_topology *t);
 
 #endif

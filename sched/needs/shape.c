@@ -72,6 +72,8 @@ static void set_numbers(const Mu__JobSpec *given, const struct sch_want *w, stru
 	ret->socket_spread = (uint8_t)how.sockets;
 	ret->arbitrary = how.nodes == MU_SPREAD_ARBITRARY && spec->nodes_required && *spec->nodes_required;
 	ret->segment = spec->segment;
+	ret->spread_segments = spec->spread_segments;
+	ret->consolidate_segments = spec->consolidate_segments;
 	ret->own_blocks = spec->exclusive_topo;
 	ret->one_task_per_gpu = spec->one_task_per_sharing;
 	ret->many_tasks_per_gpu = spec->multiple_tasks_per_sharing;

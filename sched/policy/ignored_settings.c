@@ -162,6 +162,25 @@ static void keep_root_jobs(const Mu__Config *active, Mu__Config *config, struct 
 	SCH_SET(config, disable_root_jobs, acts);
 }
 
+static bool names_rank_order(const Mu__Config *config)
+{
+	return mu_conf_TopologyParam_BlockAsNodeRank(config) ||
+	       mu_conf_TopologyParam_SwitchAsNodeRank(config);
+}
+
+/* Version 0.3.0 ignored TopologyParam. */
+static void keep_rank_order(const Mu__Config *active, Mu__Config *config, struct mu_buf *list)
+{
+	if (!names_rank_order(config))
+		return;
+	bool was_ignored = names_rank_order(active) && !active->ranks_by_topology;
+	bool acts = !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+
+	if (!acts)
+		add_name(list, "TopologyParam");
+	SCH_SET(config, ranks_by_topology, acts);
+}
+
 const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
@@ -179,5 +198,6 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *co
 	}
 	keep_plan_options(active, config, &list);
 	keep_root_jobs(active, config, &list);
+	keep_rank_order(active, config, &list);
 	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }

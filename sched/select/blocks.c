@@ -19,7 +19,8 @@ struct rule {
 	uint32_t unit_span, group_span; /* in base blocks */
 	uint32_t unit_size;		/* 0: any number of units may be used */
 	uint32_t grain;
-	uint32_t top; /* the most nodes that need no more units */
+	bool one_grain_each; /* a unit gives no more than that */
+	uint32_t top;	     /* the most nodes that need no more units */
 };
 
 struct candidate {
@@ -67,21 +68,53 @@ static uint64_t worth(const struct sch_pick *p)
 	return (uint64_t)least(p->gpus, UINT16_MAX) << 24 | least(p->tasks, 0xffffff);
 }
 
+/* The span of the smallest block of at least NODES nodes, or else of the largest. */
+static uint32_t span_for(const struct sch_topology *t, uint64_t nodes)
+{
+	uint32_t level = 0;
+	if (!t->block_size_count)
+		return 1;
+	while (level + 1 < t->block_size_count && t->block_size[level] < nodes)
+		level++;
+	return t->block_size[level] / t->block_size[0];
+}
+
+/* The size that one block needs for NODES nodes in segments. It counts the nodes that the segments leave over
+ * in their own blocks, which have UNIT_SIZE nodes. */
+static uint64_t consolidated_size(uint32_t unit_size, uint32_t segment, bool spread, uint32_t nodes)
+{
+	uint32_t per_unit = spread || unit_size < segment ? segment : unit_size / segment * segment;
+	return (uint64_t)(round_up(nodes, per_unit) / per_unit) * unit_size;
+}
+
+static struct rule segment_rule(const struct search *s, uint32_t nodes)
+{
+	const struct sch_topology *t = s->topology;
+	const struct sch_block_request *request = s->request;
+	struct rule r = {.unit_span = span_for(t, request->segment),
+			 .group_span = UINT32_MAX,
+			 .grain = request->segment,
+			 .one_grain_each = request->spread,
+			 .top = UINT32_MAX};
+	if (request->consolidate) {
+		uint32_t unit_size = t->block_size_count ? r.unit_span * t->block_size[0] : 0;
+		r.group_span = span_for(t, consolidated_size(unit_size, r.grain, request->spread, nodes));
+	}
+	return r;
+}
+
 static struct rule rule_for(const struct search *s, uint32_t nodes)
 {
 	const uint32_t *size = s->topology->block_size;
-	uint32_t sizes = s->topology->block_size_count, segment = s->request->segment, level = 0;
+	uint32_t sizes = s->topology->block_size_count, level = 0;
 	struct rule r = {.unit_span = UINT32_MAX, .group_span = UINT32_MAX, .grain = 1, .top = UINT32_MAX};
 	if (s->outside)
 		return r;
-	assert(sizes ? size[0] > 0 : segment > 0);
-	while (level < sizes && size[level] < (segment ? segment : nodes))
+	if (s->request->segment)
+		return segment_rule(s, nodes);
+	assert(sizes && size[0] > 0);
+	while (level < sizes && size[level] < nodes)
 		level++;
-	if (segment) {
-		r.unit_span = sizes ? size[least(level, sizes - 1)] / size[0] : 1;
-		r.grain = segment;
-		return r;
-	}
 	r.group_span = level < sizes ? size[level] / size[0] : UINT32_MAX;
 	r.unit_size = size[level ? level - 1 : 0];
 	r.unit_span = r.unit_size / size[0];
@@ -161,7 +194,8 @@ struct fill {
 
 static uint32_t spare(const struct search *s, const struct unit *u)
 {
-	return u->count / s->rule.grain * s->rule.grain - u->taken;
+	uint32_t usable = s->rule.one_grain_each ? least(u->count, s->rule.grain) : u->count;
+	return usable / s->rule.grain * s->rule.grain - u->taken;
 }
 
 static void take(struct fill *f, struct unit *u, uint32_t nodes)
@@ -204,6 +238,19 @@ static void take_tightest(const struct search *s, struct fill *f)
 	}
 	if (last)
 		take(f, last, f->nodes_left);
+}
+
+/* Every unit gives the same, so the smallest are taken. */
+static void take_smallest(const struct search *s, struct fill *f)
+{
+	for (struct unit *end = f->to; end > f->from && f->nodes_left;) {
+		struct unit *first = end - 1;
+		while (first > f->from && first[-1].count == first->count)
+			first--;
+		for (struct unit *u = first; u < end && f->nodes_left; u++)
+			take(f, u, spare(s, u));
+		end = first;
+	}
 }
 
 /* What the next NODES candidates of U can give. */
@@ -270,6 +317,8 @@ static bool fill_group(struct search *s, uint32_t from, uint32_t to, uint32_t no
 		return false;
 	if (s->roomiest)
 		take_roomiest(s, &f);
+	else if (s->rule.one_grain_each)
+		take_smallest(s, &f);
 	else
 		take_tightest(s, &f);
 	s->most = nodes - f.nodes_left > s->most ? nodes - f.nodes_left : s->most;
@@ -458,5 +507,11 @@ int sch__segment_check(const struct sch_state *st, const Mu__JobSpec *spec, cons
 		return mu_fail(err, MU_ENODECONFIG,
 			       "%s: the number of nodes must be a multiple of --segment=%u", refused,
 			       segment);
+	if (spec->consolidate_segments && want->nodes_min > largest)
+		return mu_fail(
+		    err, MU_ENODECONFIG,
+		    "%s: --consolidate-segments needs one block of %u nodes, but the largest block size "
+		    "is %u; ask for fewer nodes or leave the option out",
+		    refused, want->nodes_min, largest);
 	return 0;
 }

@@ -7,7 +7,8 @@
  *   They lie in at most ceil(N / S) blocks of the largest size S below N. Nodes that are in no block are only
  *   combined with each other.
  * - With one, each segment lies in one block of the smallest size that holds it, or in one base block if there are
- *   no sizes. Segments may share a block or be anywhere. */
+ *   no sizes. Segments may share a block or be anywhere. Spread segments each have such a block to themselves.
+ *   Consolidated segments all lie in one block, of the smallest size that can hold them by these rules. */
 #ifndef SCHED_SELECT_BLOCKS_H
 #define SCHED_SELECT_BLOCKS_H
 
@@ -16,8 +17,9 @@
 struct sch_block_request {
 	uint32_t min, want, max; /* nodes: as many as possible up to WANT; more only for TASKS and GPUS */
 	uint32_t tasks, gpus;
-	uint32_t segment; /* 0: none */
-	uint32_t fixed;	  /* so many of the first candidates must be chosen */
+	uint32_t segment;	  /* 0: none */
+	bool spread, consolidate; /* of the segments */
+	uint32_t fixed;		  /* so many of the first candidates must be chosen */
 };
 
 /* Chooses among the COUNT candidates in PICK, which are in order of preference, and moves the chosen ones to the front.

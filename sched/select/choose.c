@@ -481,6 +481,8 @@ static bool in_blocks(struct search *c)
 					    .tasks = c->goal.tasks,
 					    .gpus = c->goal.gpus,
 					    .segment = c->need->segment,
+					    .spread = c->need->shape->spread_segments,
+					    .consolidate = c->need->shape->consolidate_segments,
 					    .fixed = c->fixed};
 	take_all(c);
 	if (c->need->emptiest)

@@ -302,6 +302,7 @@ void sch__hold_add(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 	if (!sch__is_left(j, a))
 		n->hold[at].alloc_index = (uint32_t)(a - j->run->alloc);
 	sch__imex_count(st, j->run->imex_channel, 1);
+	sch__imex_count(st, a->imex_channel, 1);
 	sch__room_take(&n->room, n, a, j->exclusive);
 	sch__touch(st, &n->rec);
 	sch__node_index(st, n);
@@ -316,6 +317,7 @@ void sch__hold_end(struct sch_state *st, struct sch_job *j, struct sch_alloc *a)
 	assert(i < n->hold_count);
 	st->leaving -= n->hold[i].leaving;
 	sch__imex_count(st, j->run->imex_channel, -1);
+	sch__imex_count(st, a->imex_channel, -1);
 	memmove(&n->hold[i], &n->hold[i + 1], (n->hold_count - i - 1) * sizeof(n->hold[0]));
 	n->hold_count--;
 	sch__room_give(&n->room, n, a, n->room.exclusive);
@@ -415,6 +417,7 @@ int sch__alloc_from_row(struct sch_state *st, const Mu__AllocNode *row, const ch
 	ret->lost = row->lost;
 	ret->ready = row->ready;
 	ret->confirmed = row->confirmed;
+	ret->imex_channel = (uint16_t)row->imex_channel;
 	ret->parked = (uint8_t)(row->parked > 2 ? 0 : row->parked);
 	ret->share_name = sch__str(st, row->share);
 	ret->share = sch__text(ret->share_name);

@@ -51,6 +51,35 @@ Test(ignored_settings, the_administrator_can_enable_it)
 	cr_assert(acts_after_upgrade(STOP, STOP "SlurmctldParameters=enable_ignored_settings\n"));
 }
 
+Test(ignored_settings, rank_order_acts_only_when_asked)
+{
+#define RANKS "TopologyParam=BlockAsNodeRank\n"
+	static const struct {
+		const char *active, *next;
+		bool acts;
+	} rows[] = {
+	    {RANKS, RANKS, false},
+	    {"TopologyParam=TopoOptional\n", RANKS, true},
+	    {RANKS, RANKS "SlurmctldParameters=enable_ignored_settings\n", true},
+	};
+
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		Mu__Config *before = parse(rows[i].active, &arena), *after = parse(rows[i].next, &arena);
+		struct sch_sim *sim = NULL;
+		struct mu_err err = {0};
+
+		before->has_ranks_by_topology = false; /* as 0.3.0 has stored it */
+		before->ranks_by_topology = false;
+		cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
+		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+
+		cr_expect_eq((bool)after->ranks_by_topology, rows[i].acts, "row %zu", i);
+		cr_expect_neq(warns, rows[i].acts, "row %zu", i);
+		sch_sim_free(sim);
+	}
+}
+
 Test(ignored_settings, disable_root_jobs_acts_only_when_asked)
 {
 	static const struct {

@@ -84,6 +84,8 @@ SWITCH(set_exclusive, exclusive, 1)
 SWITCH(set_contiguous, contiguous, 1)
 SWITCH(set_reboot, reboot, 1)
 SWITCH(set_spread, spread_job, 1)
+SWITCH(set_spread_segments, spread_segments, 1)
+SWITCH(set_consolidate_segments, consolidate_segments, 1)
 SWITCH(set_fewest, use_min_nodes, 1)
 SWITCH(set_user_only, exclusive_user, 1)
 SWITCH(set_near, near_gpus, 1)
@@ -257,6 +259,8 @@ static const struct word_of words[] = {
     {"--gres-flags", NULL, set_gres_flags, true},
     {"--gpu-freq", NULL, set_gpu_freq, true},
     {"--segment", NULL, set_segment, true},
+    {"--spread-segments", NULL, set_spread_segments, false},
+    {"--consolidate-segments", NULL, set_consolidate_segments, false},
     {"--exclusive-topo", NULL, set_own_blocks, false},
     {"--constraint", "-C", set_features, true},
     {"--nodelist", "-w", set_required, true},
