@@ -16,6 +16,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_spare.h"
 #include "exec/agent/launch/agent_x11.h"
+#include "exec/agent/launch/foreign_env.h"
 #include "exec/agent/launch/plugin_host.h"
 #include "exec/agent/runtime/agent_clock.h"
 #include "exec/agent/runtime/herd.h"
@@ -298,15 +299,17 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 	return o;
 }
 
-static int write_script(struct agent_attempt *t, struct mu_err *err)
+/* A file in the spool that belongs to the job's user. */
+static int write_user_file(struct agent_attempt *t, const char *name, const struct mu_buf *text, mode_t mode,
+			   struct mu_err *err)
 {
 	MU_CLEANUP(close_fd) int dir = open_dir(t, err);
 	if (dir < 0)
 		return MU_EIO;
-	int code = exe_spool_write(dir, "slurm_script", t->script.data, t->script.len, 0500, false, err);
+	int code = exe_spool_write(dir, name, text->data, text->len, mode, false, err);
 	if (code == 0 && getuid() == 0 &&
-	    fchownat(dir, "slurm_script", t->order->uid, t->order->gid, AT_SYMLINK_NOFOLLOW))
-		code = mu_fail(err, MU_EIO, "script in %s: %s", t->dir, strerror(errno));
+	    fchownat(dir, name, t->order->uid, t->order->gid, AT_SYMLINK_NOFOLLOW))
+		code = mu_fail(err, MU_EIO, "%s in %s: %s", name, t->dir, strerror(errno));
 	return code;
 }
 
@@ -377,7 +380,14 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	struct exe_env_words words;
 	agent_env_words(a, &words);
 	struct exe_cgroup_limits limits;
-	int code = write_script(t, err);
+	MU_CLEANUP(mu_buf_free) struct mu_buf foreign_env = {0}, hosts = {0};
+	struct mu_view env = {t->env.data, t->env.len};
+	int code = write_user_file(t, "slurm_script", &t->script, 0500, err);
+	if (code == 0 &&
+	    foreign_env_build(job, env, words.pack, mu_arena_printf(&arena, "%s/hosts", t->dir), &foreign_env, &hosts)) {
+		env = (struct mu_view){foreign_env.data, foreign_env.len};
+		code = write_user_file(t, "hosts", &hosts, 0400, err);
+	}
 	*ret_failure = code ? MU_FAILURE_SPOOL : MU_FAILURE_CONFINEMENT;
 	if (code == 0)
 		code = agent_limits(a, job->here, job->here->mem_mib, job->here->cpu_list, job->here->gres,
@@ -406,8 +416,7 @@ int agent_launch_batch(struct agent *a, struct agent_attempt *t, enum mu_failure
 	o->n_argv = spec->n_argv + 1;
 	login_order(a, o, spec);
 	words.ret_defaults = &o->login_defaults;
-	exe_env_build(job, &words, NULL, (struct mu_view){t->env.data, t->env.len}, &arena, &o->env,
-		      &o->n_env);
+	exe_env_build(job, &words, NULL, env, &arena, &o->env, &o->n_env);
 	batch_files(a, o, spec, &arena);
 	agent_task_programs(a, o, (ProtobufCBinaryData){0}, (ProtobufCBinaryData){0}, &arena);
 	o->task = mu_arena_alloc(&arena, sizeof *o->task);
