@@ -34,6 +34,12 @@
 #include "cli/step/sbcast.h"
 #include "cli/step/srun.h"
 #include "cli/submit/spank.h"
+#include "cli/wrappers/bjobs.h"
+#include "cli/wrappers/bkill.h"
+#include "cli/wrappers/bsub.h"
+#include "cli/wrappers/qdel.h"
+#include "cli/wrappers/qstat.h"
+#include "cli/wrappers/qsub.h"
 #include "log/auth/auth_rotation.h"
 #include "log/client/filter_program.h"
 #include "proto/schema/version.h"
@@ -41,13 +47,16 @@
 static const struct {
 	const char *name;
 	int (*run)(struct cli *c, int argc, char **argv);
+	const char *translates_to; /* of a PBS or LSF command: the one whose options it uses */
 } commands[] = {
-    {"sbatch", cli_sbatch},   {"salloc", cli_salloc},   {"srun", cli_srun},	  {"squeue", cli_squeue}, {"sinfo", cli_sinfo},
-    {"scancel", cli_scancel}, {"scontrol", cli_scontrol}, {"sacct", cli_sacct},	  {"sdiag", cli_sdiag},
-    {"sacctmgr", cli_sacctmgr}, {"sshare", cli_sshare}, {"sprio", cli_sprio},
-    {"sreport", cli_sreport}, {"seff", cli_seff},
-    {"sstat", cli_sstat}, {"sbcast", cli_sbcast}, {"sattach", cli_sattach},
-    {"scrontab", cli_scrontab}, {"strigger", cli_strigger},
+    {"sbatch", cli_sbatch, NULL},   {"salloc", cli_salloc, NULL},   {"srun", cli_srun, NULL},	  {"squeue", cli_squeue, NULL}, {"sinfo", cli_sinfo, NULL},
+    {"scancel", cli_scancel, NULL}, {"scontrol", cli_scontrol, NULL}, {"sacct", cli_sacct, NULL},	  {"sdiag", cli_sdiag, NULL},
+    {"sacctmgr", cli_sacctmgr, NULL}, {"sshare", cli_sshare, NULL}, {"sprio", cli_sprio, NULL},
+    {"sreport", cli_sreport, NULL}, {"seff", cli_seff, NULL},
+    {"sstat", cli_sstat, NULL}, {"sbcast", cli_sbcast, NULL}, {"sattach", cli_sattach, NULL},
+    {"scrontab", cli_scrontab, NULL}, {"strigger", cli_strigger, NULL},
+    {"qsub", cli_qsub, "sbatch"}, {"qstat", cli_qstat, "squeue"}, {"qdel", cli_qdel, "scancel"},
+    {"bsub", cli_bsub, "sbatch"}, {"bjobs", cli_bjobs, "squeue"}, {"bkill", cli_bkill, "scancel"},
 };
 
 static const struct cli_host host = {files_write, cli_exec_history, filter_script_check, cli_take_identity, cli_prompt};
@@ -57,7 +66,8 @@ static int run(const char *name, int argc, char **argv, bool *ret_known)
 	*ret_known = true;
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
 		if (strcmp(commands[i].name, name) == 0) {
-			struct cli c = {.name = commands[i].name, .command = mu_command_parse(name), .out = stdout, .host = &host};
+			const char *model = commands[i].translates_to ? commands[i].translates_to : name;
+			struct cli c = {.name = commands[i].name, .command = mu_command_parse(model), .out = stdout, .host = &host};
 			int rc = cli_spank_begin(&c, argc, argv) ? commands[i].run(&c, argc, argv) : 1;
 
 			cli_spank_end(&c);

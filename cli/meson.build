@@ -67,6 +67,9 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'step/srun_exclude.c', 'step/srun_io.c', 'step/srun_part.c', 'step/srun_pmi.c', 'step/srun_site.c',
     'submit/allocate.c', 'submit/foreign.c', 'submit/option_check.c', 'submit/refusal.c', 'submit/salloc.c',
     'submit/sbatch.c', 'submit/script_hints.c', 'submit/spank.c', 'submit/srun_image.c', 'submit/step_request.c', 'submit/x11.c',
+    'wrappers/bjobs.c', 'wrappers/bkill.c', 'wrappers/bsub.c', 'wrappers/jobs.c', 'wrappers/lsf_dependency.c',
+    'wrappers/lsf_resources.c', 'wrappers/options.c', 'wrappers/pbs_resources.c', 'wrappers/qdel.c', 'wrappers/qstat.c',
+    'wrappers/qstat_queues.c', 'wrappers/qsub.c', 'wrappers/submission.c',
   ),
   dependencies: cli_deps, c_args: cli_args, include_directories: spank_inc)
 cli_dep = declare_dependency(link_with: cli_local_lib, dependencies: [cli_shared_dep, spank_dep])
@@ -77,6 +80,15 @@ foreach name : ['sbatch', 'srun', 'squeue', 'sinfo', 'scancel', 'scontrol', 'sac
                 'sshare', 'sprio', 'sstat', 'sreport', 'seff', 'strigger', 'scrontab']
   install_symlink(name, install_dir: get_option('bindir'), pointing_to: 'muster')
 endforeach
+
+# PBS's and LSF's names stay off the PATH, where they could hide a site's own commands.
+wrapper_dir = get_option('libexecdir') / 'muster' / 'pbs-lsf'
+bin_from_wrappers = run_command('realpath', '--canonicalize-missing', '--no-symlinks', '--relative-to', get_option('prefix') / wrapper_dir,
+  get_option('prefix') / get_option('bindir'), check: true).stdout().strip()
+foreach name : ['qsub', 'qstat', 'qdel', 'bsub', 'bjobs', 'bkill']
+  install_symlink(name, install_dir: wrapper_dir, pointing_to: bin_from_wrappers / 'muster')
+endforeach
+install_man('man/muster-pbs.1', 'man/muster-lsf.1')
 
 # Manual pages and completions come from the registries; cli/man holds only the prose.
 if meson.can_run_host_binaries()

@@ -216,37 +216,18 @@ static void translate_memory_limit(struct translation *t, char *size)
 	add(t, "mem-per-cpu", has_unit ? size_of(size) : mu_arena_printf(t->arena, "%sK", size));
 }
 
+#define FOREIGN_BOTH(flag, values, option, in_sbatch, in_wrapper) {flag, values, option, in_sbatch},
+#define FOREIGN_SBATCH(flag, values, option) {flag, values, option, NULL},
+#define FOREIGN_WRAPPER(flag, values, option, in_wrapper)
+#define FOREIGN_REFUSED(flag, remedy)
+
 static const struct directive pbs_directives[] = {
-    {"a", true, "begin", NULL},	       {"A", true, "account", NULL},
-    {"c", true, NULL, NULL},	       {"C", true, NULL, NULL},
-    {"d", true, "chdir", NULL},	       {"e", true, "error", NULL},
-    {"h", false, "hold", NULL},	       {"I", false, NULL, NULL},
-    {"j", true, NULL, NULL},	       {"J", true, "array", NULL},
-    {"k", true, NULL, NULL},	       {"l", true, NULL, translate_resources},
-    {"m", true, NULL, translate_mail}, {"M", true, "mail-user", NULL},
-    {"N", true, "job-name", NULL},     {"o", true, "output", NULL},
-    {"p", true, "nice", NULL},	       {"q", true, "partition", NULL},
-    {"r", true, NULL, NULL},	       {"S", true, NULL, NULL},
-    {"t", true, "array", NULL},	       {"u", true, NULL, NULL},
-    {"v", true, "export", NULL},       {"V", false, NULL, NULL},
-    {"w", true, "chdir", NULL},	       {"W", true, NULL, translate_attribute},
-    {"z", false, NULL, NULL},	       {0},
+#include "cli/submit/pbs_options.def"
+    {0},
 };
 
 static const struct directive bsub_directives[] = {
-    {"cwd", true, "chdir", NULL},
-    {"c", true, "chdir", NULL},
-    {"eo", true, "error", NULL},
-    {"e", true, "error", NULL},
-    {"J", true, "job-name", NULL},
-    {"m", true, NULL, translate_hosts},
-    {"M", true, NULL, translate_memory_limit},
-    {"n", true, NULL, translate_slots},
-    {"oo", true, "output", NULL},
-    {"o", true, "output", NULL},
-    {"q", true, "partition", NULL},
-    {"W", true, "time", NULL},
-    {"x", false, "exclusive", NULL},
+#include "cli/submit/lsf_options.def"
     {0},
 };
 

@@ -38,6 +38,7 @@ struct script {
 	const char *name;    /* of the job when nobody names it */
 	const char *command; /* absolute path, "" for standard input and --wrap */
 	struct cli_foreign foreign;
+	const struct cli_wrapped_script *wrapped; /* NULL for sbatch itself */
 };
 
 static const char *absolute(struct mu_arena *arena, const char *path)
@@ -88,6 +89,15 @@ static int read_script(struct mu_arena *arena, const struct cli_args *args, stru
 	const char *wrap = cli_args_value(args, OPT_wrap), *slash, *path;
 	int rc;
 
+	if (s->wrapped) {
+		s->text = mu_arena_strdup(arena, s->wrapped->text);
+		s->len = strlen(s->text);
+		s->name = s->wrapped->name;
+		s->command = s->wrapped->path ? absolute(arena, s->wrapped->path) : "";
+		s->foreign.has_umask = s->wrapped->has_umask;
+		s->foreign.umask = s->wrapped->umask;
+		return 0;
+	}
 	if (wrap && args->word_count)
 		return mu_fail(err, MU_EINVAL, "Script arguments not permitted with --wrap option");
 	if (wrap) {
@@ -204,6 +214,16 @@ static bool has_variable(const struct mu_buf *env, const char *prefix)
 		if (strncmp((char *)env->data + at, prefix, strlen(prefix)) == 0)
 			return true;
 	return false;
+}
+
+static void add_missing_variables(struct cli *c, char **variables, struct mu_buf *env)
+{
+	for (; variables && *variables; variables++) {
+		int name_len = (int)strcspn(*variables, "=");
+
+		if (!has_variable(env, mu_arena_printf(&c->arena, "%.*s=", name_len, *variables)))
+			mu_buf_add(env, *variables, strlen(*variables) + 1);
+	}
 }
 
 static int make_environment(struct cli *c, const struct cli_args *args, const Mu__JobSpec *spec,
@@ -356,6 +376,8 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 		cli_error(c, "%s", err.text);
 		return 1;
 	}
+	if (s->wrapped)
+		add_missing_variables(c, s->wrapped->variables, &env);
 	if (spec->signal_number && spec->time_limit_sec > 0 && spec->signal_before_sec >= spec->time_limit_sec)
 		cli_warning(c, "--signal asks for %u s before the end, but the time limit is only %lld s; the signal "
 			       "will come %d s after the start",
@@ -391,7 +413,9 @@ static int submit(struct cli *c, const struct cli_args *args, struct cli_part *p
 	/* Its own name, also where "all" was asked for. */
 	const char *cluster = cli_args_has(args, OPT_clusters) ? c->conf.cluster : NULL;
 
-	if (cli_args_has(args, OPT_parsable)) {
+	if (s->wrapped) {
+		s->wrapped->accepted(s->wrapped->arg, reply->job);
+	} else if (cli_args_has(args, OPT_parsable)) {
 		printf("%u%s%s\n", reply->job, cluster ? ";" : "", cluster ? cluster : "");
 	} else if (!c->quiet) {
 		printf("Submitted batch job %u%s%s\n", reply->job, cluster ? " on cluster " : "",
@@ -475,8 +499,13 @@ static int read_parts(struct cli *c, struct script *script, bool wrapped, struct
 
 int cli_sbatch(struct cli *c, int argc, char **argv)
 {
+	return cli_sbatch_wrapped(c, argc, argv, NULL);
+}
+
+int cli_sbatch_wrapped(struct cli *c, int argc, char **argv, const struct cli_wrapped_script *wrapped)
+{
 	struct cli_args args = {0};
-	struct script script = {0};
+	struct script script = {.wrapped = wrapped};
 	struct cli_part *parts;
 	struct mu_err err = {0};
 	size_t words, count;

@@ -26,13 +26,18 @@ def test_installed(t):
         with open(os.path.join(prefix, "share/man/man1", name + ".1")) as f:
             check(f.read().lstrip().startswith((".TH", ".\\\"")), "%s.1 is no manual page", name)
     for page in ("man5/muster.conf.5", "man7/muster-ends.7", "man7/muster-containers.7", "man8/musterd.8", "man8/muster-agent.8",
-                 "man5/slurm.conf.5", "man8/slurmctld.8", "man8/slurmd.8", "man8/sackd.8", "man8/muster-web.8", "man5/job_submit.lua.5"):
+                 "man5/slurm.conf.5", "man8/slurmctld.8", "man8/slurmd.8", "man8/sackd.8", "man8/muster-web.8", "man5/job_submit.lua.5",
+                 "man1/muster-pbs.1", "man1/muster-lsf.1"):
         said = subprocess.run(["groff", "-man", "-ww", "-z", os.path.join(prefix, "share/man", page)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         check(said.returncode == 0 and not said.stdout, "%s: %s", page, said.stdout)
     for name in COMMANDS + ["sstat", "sreport", "seff", "sbcast", "sattach", "scrontab", "strigger"]:
         path = os.path.join(prefix, "share/bash-completion/completions", name)
         said = subprocess.run(["bash", "-c", ". %s && complete -p %s" % (path, name)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         check(said.returncode == 0, "no completion for %s: %s", name, said.stdout)
+    for name in ("qsub", "qstat", "qdel", "bsub", "bjobs", "bkill"):
+        check(not os.path.lexists(os.path.join(prefix, "bin", name)), "%s could hide a site's own command", name)
+        said = subprocess.run([os.path.join(prefix, "libexec/muster/pbs-lsf", name), "--help"], stdout=subprocess.PIPE, text=True)
+        check(said.stdout.startswith("Usage: " + name), "%s --help says %r", name, said.stdout)
     units = glob.glob(root + "/**/*.service", recursive=True)
     equal(sorted(os.path.basename(u) for u in units),
           ["muster-agent.service", "muster-follower.service", "muster-web.service", "musterd.service", "sackd.service",

@@ -52,6 +52,8 @@ def test_package_contents(t):
         equal(sorted(libraries), LIBRARIES[name], "the dependencies of " + name)
         for rules in glob.glob(root + "/etc/logrotate.d/*"):
             check("error" not in run("logrotate", "--debug", "--state", "/dev/null", rules), "logrotate rejects %s", rules)
+    wrappers = run("dpkg-deb", "-c", *glob.glob(os.path.dirname(packages["muster-client"]) + "/muster-pbs-lsf_*.deb"))
+    equal(sorted(re.findall(r"usr/bin/(\w+) -> muster", wrappers)), ["bjobs", "bkill", "bsub", "qdel", "qstat", "qsub"], "muster-pbs-lsf")
 
 
 @test(sizes="ci full", build="plain", seconds=600, prolog=False)

@@ -12,7 +12,8 @@ import slurm_packages
 
 VERSION = "24.11"
 SUITE = "trixie"
-PACKAGES = [*slurm_packages.CLUSTER, *slurm_packages.ACCOUNTING, "slurmrestd", "slurm-wlm-jwt-plugin", "libslurm-dev", "munge", "python3"]
+PACKAGES = [*slurm_packages.CLUSTER, *slurm_packages.ACCOUNTING, "slurmrestd", "slurm-wlm-jwt-plugin", "libslurm-dev", "munge", "python3",
+            "slurm-wlm-torque"]
 
 
 def bootstrap(root):

@@ -94,6 +94,7 @@ LAYERS = {
     "cli/recurring": COMMAND + "cli/*",
     "cli/scontrol": COMMAND + "cli/*",
     "cli/queue": COMMAND + "cli/*",
+    "cli/wrappers": COMMAND + "cli/*",
     "cli/accounting": COMMAND + "cli/*",
     "cli/sacctmgr": COMMAND + "cli/client cli/args cli/format",
     "cli/move": COMMAND + "cli/client cli/args cli/submit cli/scontrol",
