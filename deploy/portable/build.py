@@ -58,8 +58,8 @@ def add_documents() -> None:
         (STAGE / "etc/logrotate.d" / rules.stem).write_text(re.sub(r"\s*ignoreduplicates", "", rules.read_text()))
 
 
-def make_rpms(arch: str, version: str) -> None:
-    pathlib.Path("muster.spec").write_text(spec.text(version, STAGE))
+def make_rpms(arch: str, version: str, bundled: set[tuple[str, str]]) -> None:
+    pathlib.Path("muster.spec").write_text(spec.text(version, STAGE, bundled))
     run("rpmbuild", "-bb", "--quiet", "--target", arch, "--define", f"_topdir {os.getcwd()}/rpm", "muster.spec")
     for package in pathlib.Path("rpm/RPMS", arch).iterdir():
         shutil.move(package, OUT)
@@ -77,8 +77,8 @@ def main(arch: str, version: str, optimization: str) -> None:
     compile_programs(arch, optimization)
     add_documents()
     bundled = libraries.bundle(PREFIX, arch)
-    libraries.write_notices(bundled | libraries.linked_statically(OBJECTS, arch), DOCS / "bundled")
-    make_rpms(arch, version)
+    sources = libraries.write_notices(bundled | libraries.linked_statically(OBJECTS, arch), DOCS / "bundled")
+    make_rpms(arch, version, sources)
     make_tar(arch, version)
 
 

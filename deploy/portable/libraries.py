@@ -11,7 +11,7 @@ OLDEST_GLIBC = 34
 OF_THE_HOST = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|pam|munge|pmix))\.so\.\d+")
 NOTICE = """This build contains the unmodified libraries below, from Debian 12. Each has its copyright file in this folder, and the
 licenses that those refer to are in common-licenses/. `apt-get source SOURCE=VERSION` on Debian 12 fetches a library's source.
-A shared library can be replaced in lib/muster. To replace a static one, rebuild Muster from its source.
+A shared library can be replaced in lib64/muster. To replace a static one, rebuild Muster from its source.
 
 """
 
@@ -34,8 +34,8 @@ def check_glibc(path: pathlib.Path) -> None:
 
 
 def bundle(prefix: pathlib.Path, arch: str) -> set[pathlib.Path]:
-    """Copies the shared libraries into PREFIX/lib/muster, and returns the originals."""
-    folder = prefix / "lib/muster"
+    """Copies the shared libraries into PREFIX/lib64/muster, and returns the originals."""
+    folder = prefix / "lib64/muster"
     folder.mkdir()
     pending, originals = [path for path in prefix.rglob("*") if is_elf(path)], set()
     while pending:
@@ -63,7 +63,8 @@ def linked_statically(objects: pathlib.Path, arch: str) -> set[pathlib.Path]:
     return {pathlib.Path(name).resolve() for name in named + [output(f"{arch}-linux-gnu-gcc", "-print-file-name=libc.a").strip()]}
 
 
-def write_notices(files: set[pathlib.Path], folder: pathlib.Path) -> None:
+def write_notices(files: set[pathlib.Path], folder: pathlib.Path) -> set[tuple[str, str]]:
+    """Returns the name and version of each Debian source package."""
     shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")
     rows = [("FILE", "SOURCE", "VERSION")]
     for file in sorted(files, key=lambda file: file.name):
@@ -73,3 +74,4 @@ def write_notices(files: set[pathlib.Path], folder: pathlib.Path) -> None:
         shutil.copy(f"/usr/share/doc/{package.partition(':')[0]}/copyright", folder / f"{source}.copyright")
         rows.append((file.name, source, version))
     (folder / "README").write_text(NOTICE + "".join("%-28s %-22s %s\n" % row for row in rows))
+    return {(source, version) for _, source, version in rows[1:]}

@@ -6,6 +6,9 @@ from collections.abc import Iterator
 
 HERE = pathlib.Path(__file__).resolve().parent
 DEBIAN = HERE.parent / "debian"
+# Security scanners know a library by its upstream name, which a few of Debian's source packages do not have.
+UPSTREAM_NAMES = {"gcc-11": "gcc", "gcc-12": "gcc", "gnutls28": "gnutls", "libtasn1-6": "libtasn1", "libuv1": "libuv", "libzstd": "zstd",
+                  "lua5.1": "lua", "lua5.4": "lua", "xz-utils": "xz"}
 
 
 def files(package: str, stage: pathlib.Path) -> Iterator[str]:
@@ -23,8 +26,17 @@ def files(package: str, stage: pathlib.Path) -> Iterator[str]:
         yield f"%config(noreplace) /etc/logrotate.d/{package}"
 
 
-def text(version: str, stage: pathlib.Path) -> str:
-    values = {"VERSION": version, "STAGE": str(stage)}
+def provides(source: str, debian_version: str) -> str:
+    """Drops Debian's epoch, revision and suffixes such as +dfsg1."""
+    version = re.split(r"[-+~]|\.dfsg", debian_version.split(":")[-1])[0]
+    return f"Provides: bundled({UPSTREAM_NAMES.get(source, source)}) = {version}"
+
+
+def text(version: str, stage: pathlib.Path, bundled: set[tuple[str, str]]) -> str:
+    """BUNDLED has the names and versions of Debian's source packages."""
+    slurm_version = re.findall(r'MU_SLURM_VERSION "(.*?)"', (HERE.parents[1] / "proto/schema/version.h").read_text())[0]
+    values: dict[str, str] = {"VERSION": version, "STAGE": str(stage), "SLURM_VERSION": slurm_version,
+                              "BUNDLED": "\n".join(sorted({provides(*source) for source in bundled}))}
     stanzas = re.findall(r"^Package: (\S+)\n(?:.+\n)*?Description: (.*)\n((?: .*\n)+)", (DEBIAN / "control").read_text(), re.M)
     for package, summary, description in stanzas:
         description = textwrap.dedent(description).replace("\n.\n", "\n\n")

@@ -76,7 +76,7 @@ def test_rpm_packages(t):
 def check_notices(prefix):
     folder = prefix / "share/doc/muster/bundled"
     rows = [line.split() for line in (folder / "README").read_text().splitlines() if re.match(r"lib\S+\.(a|so)", line)]
-    for name in os.listdir(prefix / "lib/muster") + ["libraft.a", "librocksdb.a", "libsodium.a", "libstdc++.a", "libc.a"]:
+    for name in os.listdir(prefix / "lib64/muster") + ["libraft.a", "librocksdb.a", "libsodium.a", "libstdc++.a", "libc.a"]:
         sources = [source for file, source, _ in rows if file.split(".")[0] == name.split(".")[0]]
         check(sources and (folder / (sources[0] + ".copyright")).stat().st_size, "no version and license of %s", name)
 
@@ -89,9 +89,9 @@ def use_glibc(host, prefix, glibc):
             continue
         if program.is_file() and not subprocess.run(["patchelf", "--print-interpreter", program], capture_output=True).returncode:
             portable.run("patchelf", "--set-interpreter", "/glibc/" + loader, program)
-            portable.run("patchelf", "--force-rpath", "--set-rpath", "/glibc:%s/lib/muster" % prefix, program)
+            portable.run("patchelf", "--force-rpath", "--set-rpath", "/glibc:%s/lib64/muster" % prefix, program)
     # A library with a RUNPATH of its own would take the rest of glibc from the host.
-    portable.run("patchelf", "--remove-rpath", *host.path(prefix + "/lib/muster").iterdir())
+    portable.run("patchelf", "--remove-rpath", *host.path(prefix + "/lib64/muster").iterdir())
     check("version 2.34" in host.run("/glibc/%s --version" % loader).ok().out, "the loader is not that of glibc 2.34")
 
 
