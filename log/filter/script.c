@@ -116,11 +116,31 @@ static void search_beside_script(lua_State *L, const char *field, const char *su
 	lua_settop(L, top);
 }
 
+/* The portable build has Debian's Lua, which does not look where RHEL's packages put their modules. */
+static void search_lib64(lua_State *L)
+{
+	int top = lua_gettop(L);
+
+	lua_getglobal(L, "package");
+	lua_getfield(L, -1, "cpath");
+	const char *patterns = lua_tostring(L, -1);
+	const char *version = &LUA_VERSION[strlen("Lua ")];
+	const char *usual = lua_pushfstring(L, ";/usr/lib/lua/%s/?.so", version);
+	const char *both = lua_pushfstring(L, ";/usr/lib64/lua/%s/?.so%s", version, usual);
+
+	if (patterns) {
+		(void)luaL_gsub(L, patterns, usual, both);
+		lua_setfield(L, top + 1, "cpath");
+	}
+	lua_settop(L, top);
+}
+
 static int run_top_level(lua_State *L)
 {
 	const struct source *s = lua_touserdata(L, 1);
 
 	luaL_openlibs(L);
+	search_lib64(L);
 	search_beside_script(L, "path", "lua", s->chunk_name + 1);
 	search_beside_script(L, "cpath", "so", s->chunk_name + 1);
 	objects_open(L, s->cluster);

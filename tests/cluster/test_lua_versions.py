@@ -11,7 +11,7 @@ function slurm_job_submit(d, parts, uid) -- if not os.execute(x) in a comment
     if d.name == "execute" and not os.execute("false") then return slurm.ESLURM_ACCESS_DENIED end
     if d.name == "pipe" and not io.popen("false"):close() then return slurm.ESLURM_ACCESS_DENIED end
     if d.name == "new" then d.comment = table.unpack{require("part")} .. " " .. uid .. " " .. d.time_limit end
-    if d.name == "old" then d.comment = unpack{_VERSION} end
+    if d.name == "old" then d.comment = unpack{_VERSION} elseif d.name == "paths" then d.comment = package.cpath end
     os.execute([[true | true
         true & ]] .. "wait # // \\" goto x")
     if os.execute("true") == 0 then d.comment = d.comment end
@@ -49,6 +49,7 @@ def test_lua_versions(t):
     for name in ("execute", "pipe"):
         sbatch(c, name).refused("permission denied")
     equal(shown(c, sbatch(c, "new", "-t7").ok().out, "%k"), f"5 {pwd.getpwnam(USER).pw_uid} 7", "whole numbers as text")
+    check(";/usr/lib64/lua/5.4/?.so;" in shown(c, sbatch(c, "paths").ok().out, "%k"), "RHEL's modules are not searched")
     sbatch(c, "old").refused("unpack")
     equal(warned(), [("job_submit", "5"), ("job_submit", "8")], "warnings for 5.4")
     write_script(c, MEMORY)
