@@ -69,16 +69,20 @@ on_request(void *arg, struct MHD_Connection *connection, const char *path, const
 	   void **context)
 {
 	struct metrics_server *m = arg;
-	bool ready = strcmp(path, "/readyz") == 0;
+	enum metrics_check check = METRICS_ALIVE;
 
 	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
 		return send_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "Only GET and HEAD are allowed");
 	if (strcmp(path, "/metrics") == 0 || strcmp(path, "/") == 0)
 		return send_page(m, connection);
-	if (!ready && strcmp(path, "/livez") != 0)
+	if (strcmp(path, "/readyz") == 0)
+		check = METRICS_READY;
+	else if (strcmp(path, "/readyz/replica") == 0)
+		check = METRICS_REPLICA;
+	else if (strcmp(path, "/livez") != 0)
 		return send_text(connection, MHD_HTTP_NOT_FOUND,
-				 "Not found; the paths are /metrics, /livez and /readyz");
-	const char *trouble = m->source.trouble(m->source.arg, ready);
+				 "Not found; the paths are /metrics, /livez, /readyz and /readyz/replica");
+	const char *trouble = m->source.trouble(m->source.arg, check);
 
 	return send_text(connection, trouble ? MHD_HTTP_SERVICE_UNAVAILABLE : MHD_HTTP_OK,
 			 trouble ? trouble : "ok");

@@ -1,14 +1,13 @@
 /* log/net/metrics_server.h: serves metrics and health checks over HTTP, with libmicrohttpd on one thread of its own.
  *
  *   GET /metrics, GET /   the page
- *   GET /livez, /readyz   200 and "ok", or 503 and the reason
+ *   GET /livez, /readyz, /readyz/replica
+ *                         200 and "ok", or 503 and the reason
  *
  * There is no authentication. Connections, their memory and their idle time are bounded, and building pages takes at
  * most a tenth of the thread's time. */
 #ifndef LOG_NET_METRICS_SERVER_H
 #define LOG_NET_METRICS_SERVER_H
-
-#include <stdbool.h>
 
 #include "proto/base/buf.h"
 #include "proto/base/err.h"
@@ -20,11 +19,17 @@ enum {
 	METRICS_FRESH_MSEC = 200 /* a page is reused for at least so long */
 };
 
+enum metrics_check {
+	METRICS_ALIVE,	/* /livez */
+	METRICS_READY,	/* /readyz: there is no fault at all */
+	METRICS_REPLICA /* /readyz/replica: this replica counts towards the quorum, whatever the nodes do */
+};
+
 /* The functions run on the server's thread. */
 struct metrics_source {
 	void (*fill)(void *arg, struct mu_buf *out);
-	/* NULL if the program is alive, or with READY able to serve; else the reason, as static text. */
-	const char *(*trouble)(void *arg, bool ready);
+	/* NULL if the check passes; else the reason, as static text. */
+	const char *(*trouble)(void *arg, enum metrics_check check);
 	void *arg;
 };
 

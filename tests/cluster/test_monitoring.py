@@ -129,11 +129,13 @@ def test_prometheus(t):
                     wait_until("data for " + target["expr"], 60, lambda: query(own_port, target["expr"].replace("$job", "muster")))
             wait_until("the alert for the GPU alone", 60, lambda: firing(own_port) == {"MusterGpuFault"})
 
+            equal(get(ports[leader], "/readyz/replica"), (200, "ok\n"), "the replica's readiness")
             others = [name for name in ports if name != leader]
             for name in others:
                 c.kill(name)
             wait_until("the alert for the quorum", 60, lambda: "MusterNoQuorum" in firing(own_port))
             equal((get(ports[leader], "/livez"), get(ports[leader], "/readyz")), ((200, "ok\n"), (503, "no quorum\n")), "health")
+            equal(get(ports[leader], "/readyz/replica"), (503, "no_quorum\n"), "the replica's readiness")
             for name in others:
                 c.start(name)
             wait_until("the alert to end", 60, lambda: "MusterNoQuorum" not in firing(own_port))

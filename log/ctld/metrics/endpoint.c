@@ -75,16 +75,30 @@ static const char *list_faults(const struct ctl *c)
 	return endpoint.faults.len ? (const char *)endpoint.faults.data : NULL;
 }
 
-static const char *trouble(void *arg, bool ready)
+/* The first condition under which the cluster could not spare another controller; NULL if there is none. */
+static const char *replica_fault(void)
+{
+	static const enum ctl_health conditions[] = {MU_HEALTH_NOT_A_MEMBER,	MU_HEALTH_NO_QUORUM,
+						     MU_HEALTH_NOT_COMMITTING,	MU_HEALTH_STATES_DIFFER,
+						     MU_HEALTH_STORAGE_DAMAGED, MU_HEALTH_REBUILDING,
+						     MU_HEALTH_CANNOT_REBUILD,	MU_HEALTH_SUPERSEDED};
+
+	for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++)
+		if (ctl_health_is_raised(conditions[i]))
+			return ctl_health_name(conditions[i]);
+	return ctl_health_available() ? NULL : "unavailable; see /readyz";
+}
+
+static const char *trouble(void *arg, enum metrics_check check)
 {
 	pthread_mutex_lock(&endpoint.lock);
 	struct status status = endpoint.status;
 
 	pthread_mutex_unlock(&endpoint.lock);
-	if (!ready)
+	if (check == METRICS_ALIVE)
 		return ctl_mono_msec() - status.msec > STALLED_MSEC ? "the main thread has not run for 10 s"
 								    : NULL;
-	const char *faults = list_faults(arg);
+	const char *faults = check == METRICS_REPLICA ? replica_fault() : list_faults(arg);
 
 	return faults || status.started ? faults : "starting";
 }

@@ -164,9 +164,9 @@ static void fill(void *arg, struct mu_buf *out)
 		memset(mu_buf_grow(out, 3 << 20), '#', 3 << 20);
 }
 
-static const char *trouble(void *arg, bool ready)
+static const char *trouble(void *arg, enum metrics_check check)
 {
-	return ready ? "no quorum" : NULL;
+	return check == METRICS_READY ? "no quorum" : NULL;
 }
 
 static const struct metrics_source small = {fill, trouble, NULL}, large = {fill, trouble, dir};
@@ -223,6 +223,7 @@ static void pages(void)
 	    {"GET /metrics/../../etc/passwd HTTP/1.0\r\n\r\n", "404", NULL},
 	    {"GET /livez HTTP/1.0\r\n\r\n", "200", "ok\n"},
 	    {"GET /readyz HTTP/1.0\r\n\r\n", "503", "no quorum\n"},
+	    {"GET /readyz/replica HTTP/1.0\r\n\r\n", "200", "ok\n"},
 	};
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		fetch(url, table[i].request, strlen(table[i].request), reply, sizeof reply);
