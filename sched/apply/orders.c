@@ -350,7 +350,7 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	sch__resume_order(st, j, o);
 	SCH_SET(o, report_gpu_usage, sch__since(st, SCH_LEVEL_GPU_USAGE));
 	o->has_imex_channel = mu_imex_channel_count(sch__conf(st)) != 0;
-	o->imex_channel = j->run->imex_channel;
+	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
 	if (o->preempted && sch__lives(j)) { /* It may end by itself during its grace time. */
 		o->has_requeued = true;
