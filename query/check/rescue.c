@@ -10,8 +10,7 @@ enum { PROBE_BYTES = 48 };
 struct copy {
 	struct view *from, *to;
 	enum view_cf family;
-	const char *prefixes; /* the first bytes of the keys to copy (store.h); NULL: all */
-	struct mu_buf last;   /* the highest key read */
+	struct mu_buf last; /* the highest key read */
 };
 
 static int put_record(struct view *to, enum view_cf family, const struct view_scan *scan, struct mu_err *err)
@@ -47,11 +46,27 @@ int view_copy(struct view *v, const char *dir, struct mu_err *err)
 	return code;
 }
 
+/* Only a row of prefixes.def drops a key of the index. The named keys of meta describe the discarded history. */
+static bool is_kept(enum view_cf family, struct mu_view key)
+{
+	enum { DROP, KEEP };
+
+	/* A letter that two rows use fails the build here. */
+	switch (key.len ? family << 8 | key.data[0] : 0) {
+#define VIEW_PREFIX(name, cf, letter, base, recovery) \
+	case VIEW_##cf << 8 | (letter):               \
+		return (recovery) == KEEP;
+#include "query/store/prefixes.def"
+	default:
+		return family != VIEW_META;
+	}
+}
+
 static int copy_record(const struct copy *c, const struct view_scan *scan, struct mu_err *err)
 {
 	struct mu_view key = view__scan_key(scan), value = view__scan_value(scan);
 
-	if (c->prefixes && (!key.len || !strchr(c->prefixes, key.data[0])))
+	if (!is_kept(c->family, key))
 		return 0;
 	if (c->family == VIEW_HIST)
 		return view__hist_take(c->to, key, value, err);
@@ -140,15 +155,12 @@ static int begin_archive(struct view *to, const struct sch_state *st, struct vie
 int view_rescue(struct view *from, struct view *to, keep_sign sign, void *arg, unsigned *skipped,
 		struct mu_err *err)
 {
-	struct copy copies[] = {{from, to, VIEW_META, "K", {0}},
-				{from, to, VIEW_HIST, NULL, {0}},
-				{from, to, VIEW_INDEX, "DJNVXBbP", {0}},
-				{from, to, VIEW_BLOB, NULL, {0}}};
+	static const enum view_cf families[] = {VIEW_META, VIEW_HIST, VIEW_INDEX, VIEW_BLOB};
 	struct sch_state *st = NULL;
 	int code = view_load_state(from, &st, err);
 
-	for (size_t i = 0; !code && i < sizeof copies / sizeof *copies; i++)
-		code = copy_family(&copies[i], skipped, err);
+	for (size_t i = 0; !code && i < sizeof families / sizeof *families; i++)
+		code = copy_family(&(struct copy){from, to, families[i], {0}}, skipped, err);
 	if (!code)
 		code = begin_archive(to, st, from->now.tip, sign, arg, err);
 	sch_state_free(st);

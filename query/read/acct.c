@@ -351,14 +351,14 @@ static size_t choose_index(const struct answer *a, uint8_t *out)
 	uint8_t key[1 + 128 + 1 + 16];
 	const char *name = "";
 	char uid[16];
-	uint8_t kind = 'E';
+	uint8_t kind = VIEW_END_INDEX;
 
 	if (q->n_uid == 1 && q->n_user == 0) {
 		(void)snprintf(uid, sizeof uid, "%u", q->uid[0]);
-		kind = 'I';
+		kind = VIEW_USER_INDEX;
 		name = uid;
 	} else if (q->n_account == 1) {
-		kind = 'A';
+		kind = VIEW_ACCOUNT_INDEX;
 		name = q->account[0];
 	}
 	size_t n =

@@ -88,7 +88,7 @@ static bool keep_job(struct reader *r, uint32_t id)
 static bool first_indexed(struct reader *r, uint64_t id, uint64_t *ret_id, uint64_t *ret_pos)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[5] = {'J'}, to[1] = {'J' + 1};
+	uint8_t from[5] = {VIEW_JOB_MOMENT_INDEX}, to[1] = {VIEW_JOB_MOMENT_INDEX + 1};
 
 	if (id > UINT32_MAX)
 		return false;

@@ -94,7 +94,7 @@ static int ended(struct members *m)
 	int len = snprintf(name, sizeof name, "%u", m->array), code = 0;
 	struct mu_view array = {(const uint8_t *)name, (size_t)len};
 
-	size_t n = view__index_key(from, 'R', array, 0, m->after + 1, 0);
+	size_t n = view__index_key(from, VIEW_MEMBER_INDEX, array, 0, m->after + 1, 0);
 	memcpy(to, from, n - 16);
 	size_t to_len = view__after_prefix(to, n - 16);
 	view__scan(a->source.v, a->source.snapshot, VIEW_INDEX, (struct mu_view){from, n},

@@ -152,14 +152,14 @@ int answer_life(struct answer *a, uint32_t job, const char *node, uint64_t after
 		Mu__Moment ***ret, size_t *ret_count)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[VIEW_KEY_MAX + 16] = {'J'}, to[VIEW_KEY_MAX + 16];
+	uint8_t from[VIEW_KEY_MAX + 16] = {VIEW_JOB_MOMENT_INDEX}, to[VIEW_KEY_MAX + 16];
 	size_t len = JOB_KEY_BYTES, n = 0, cap = 16;
 	Mu__Moment **v = mu_arena_alloc(a->arena, cap * sizeof *v);
 
 	if (node && strlen(node) > SCH_KEY_MAX - 1)
 		return MU_ENOENT;
 	if (node) {
-		len = view__moment_name_key(from, 'N', node, strlen(node), after + 1);
+		len = view__moment_name_key(from, VIEW_NODE_MOMENT_INDEX, node, strlen(node), after + 1);
 	} else {
 		Mu__JobRow *row;
 		int code = answer_find_job(a, job, &row);
@@ -247,7 +247,7 @@ static int add_life(struct answer *a, uint32_t index, uint32_t job, const char *
 int answer_resv_lives(struct answer *a, size_t max, answer_resv_sink sink, void *arg)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[1] = {'V'}, to[1] = {'V' + 1};
+	uint8_t from[1] = {VIEW_RESERVATION_MOMENT_INDEX}, to[1] = {VIEW_RESERVATION_MOMENT_INDEX + 1};
 	int code = 0;
 
 	view__scan(a->source.v, a->source.snapshot, VIEW_INDEX, (struct mu_view){from, 1}, (struct mu_view){to, 1}, &scan);
@@ -266,7 +266,7 @@ int answer_resv_lives(struct answer *a, size_t max, answer_resv_sink sink, void 
 int answer_node_names(struct answer *a, source_sink sink, void *arg)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[1] = {'N'}, to[1] = {'N' + 1};
+	uint8_t from[1] = {VIEW_NODE_MOMENT_INDEX}, to[1] = {VIEW_NODE_MOMENT_INDEX + 1};
 	int code = 0;
 
 	view__scan(a->source.v, a->source.snapshot, VIEW_INDEX, (struct mu_view){from, 1},
@@ -356,7 +356,7 @@ int answer_acts(struct answer *a)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
 	const Mu__Query *q = a->query;
-	uint8_t from[ACT_KEY_BYTES] = {'X'}, to[9] = {'X'};
+	uint8_t from[ACT_KEY_BYTES] = {VIEW_ACT_INDEX}, to[9] = {VIEW_ACT_INDEX};
 	int code = 0;
 
 	if (!a->caller->operator && !q->accounting_only)

@@ -32,7 +32,7 @@ static void walk_done(struct walk *w)
 
 static void scan_ends(const struct source *s, int64_t from_usec, int64_t to_usec, struct view_scan *scan)
 {
-	uint8_t from[9] = {'E'}, to[9] = {'E'};
+	uint8_t from[9] = {VIEW_END_INDEX}, to[9] = {VIEW_END_INDEX};
 
 	mu_put_be64(from + 1, (uint64_t)from_usec);
 	mu_put_be64(to + 1, (uint64_t)to_usec);
@@ -43,7 +43,7 @@ static void scan_ends(const struct source *s, int64_t from_usec, int64_t to_usec
 /* Moves *DAY forward to the next day that has a record: 1, 0 if there is none, or an error. */
 static int seek_day(struct walk *w, uint32_t *day)
 {
-	uint8_t key[9] = {'E'};
+	uint8_t key[9] = {VIEW_END_INDEX};
 
 	mu_put_be64(key + 1, (uint64_t)*day * ROLLUP_DAY_USEC);
 	rocksdb_iter_seek(w->ends.it, (const char *)key, sizeof key);

@@ -917,7 +917,7 @@ static int send_all(struct usage *u)
 static int note_first_record(struct usage *u)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[1] = {'E'}, to[9] = {'E'};
+	uint8_t from[1] = {VIEW_END_INDEX}, to[9] = {VIEW_END_INDEX};
 
 	u->total->has_capacity_from_usec = 1;
 	u->total->capacity_from_usec = u->total->start_usec;

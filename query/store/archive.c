@@ -142,7 +142,7 @@ int view__archive(struct view_batch *b, const struct view_entry *entry, const st
 	memcpy(head + 2 * MU_HASH_BYTES + 1, entry->header.data, VIEW_HEADER);
 	mu_put_be32(head + 2 * MU_HASH_BYTES + 1 + VIEW_HEADER, (uint32_t)entry->part_count);
 
-	uint8_t pos_key[8], time_key[17] = {'T'};
+	uint8_t pos_key[8], time_key[17] = {VIEW_TIME_INDEX};
 	mu_put_be64(pos_key, entry->pos);
 	view__put(b->v, b->wb, VIEW_ENTRY, pos_key, sizeof pos_key, record.data, record.len);
 	mu_put_be64(time_key + 1, (uint64_t)entry->time_usec);
@@ -445,7 +445,7 @@ int view_blob_get(struct view *v, const uint8_t hash[MU_HASH_BYTES], struct mu_b
 int view_pos_at(struct view *v, int64_t usec, uint64_t *ret_pos, struct mu_err *err)
 {
 	rocksdb_iterator_t *it = rocksdb_create_iterator_cf(v->db, v->read, v->cf[VIEW_INDEX]);
-	uint8_t key[17] = {'T'};
+	uint8_t key[17] = {VIEW_TIME_INDEX};
 	uint64_t pos = 0;
 	char *message = NULL;
 	size_t n;
@@ -455,7 +455,7 @@ int view_pos_at(struct view *v, int64_t usec, uint64_t *ret_pos, struct mu_err *
 	rocksdb_iter_seek_for_prev(it, (const char *)key, sizeof key);
 	if (rocksdb_iter_valid(it)) {
 		const char *found = rocksdb_iter_key(it, &n);
-		if (n == sizeof key && found[0] == 'T')
+		if (n == sizeof key && found[0] == VIEW_TIME_INDEX)
 			pos = mu_get_be64((const uint8_t *)found + 9);
 	}
 	rocksdb_iter_get_error(it, &message);

@@ -25,13 +25,24 @@ static const char staged[] = VIEW_STAGED_CUT;
 /* Sections: a family's keys from the prefix on, up to and with it; empty: the whole family. */
 static const struct {
 	enum view_cf cf;
-	const char *prefix;
+	char prefix[CUT_KEY + 1];
 	bool below; /* of these only those that the cut's position is not before */
-} sections[] = {{VIEW_META, "cut", false}, {VIEW_META, "K", false}, {VIEW_META, "C", true},
-		{VIEW_CKPT, "", true},	   {VIEW_ENTRY, "", true},  {VIEW_INDEX, "T", true},
-		{VIEW_HIST, "", false},	   {VIEW_INDEX, "J", true}, {VIEW_INDEX, "N", true},
-		{VIEW_INDEX, "V", true},   {VIEW_INDEX, "X", true}, {VIEW_BLOB, "", false},
-		{VIEW_INDEX, "B", false},  {VIEW_INDEX, "P", false}, {VIEW_INDEX, "D", true}};
+} sections[] = {
+    [0] = {VIEW_META, "cut", false},
+    [3] = {VIEW_CKPT, "", true},
+    [4] = {VIEW_ENTRY, "", true},
+    [6] = {VIEW_HIST, "", false},
+    [11] = {VIEW_BLOB, "", false},
+#define ALL(number) SECTION, number, false
+#define UP_TO_CUT(number) SECTION, number, true
+#define REBUILT NO_SECTION, 0
+#define LOCAL NO_SECTION, 0
+#define SECTION(family, letter, number, below) [number] = {family, {letter}, below},
+#define NO_SECTION(...)
+#define CALL(family, letter, macro, ...) macro(family, letter, __VA_ARGS__)
+#define VIEW_PREFIX(name, family, letter, base, recovery) CALL(VIEW_##family, letter, base)
+#include "query/store/prefixes.def"
+};
 enum { SECTIONS = sizeof sections / sizeof sections[0] };
 
 /* The position that a key tells of. */
@@ -41,7 +52,7 @@ static uint64_t pos_of(unsigned section, struct mu_view key)
 	case VIEW_META: /* 'C' be64 pos, type */
 		return key.len >= 9 ? mu_get_be64(key.data + 1) : 0;
 	case VIEW_INDEX:
-		if (sections[section].prefix[0] == 'X' && key.len >= 17) /* 'X' usec, pos, part */
+		if (sections[section].prefix[0] == VIEW_ACT_INDEX && key.len >= 17) /* usec, pos, part */
 			return mu_get_be64(key.data + 9);
 		return key.len >= 9 ? mu_get_be64(key.data + key.len - 8) : 0;
 	default:
@@ -134,7 +145,7 @@ static int take_record(struct view *v, rocksdb_writebatch_t *wb, unsigned sectio
 		return view__hist_take(v, key, value, err);
 	else if (cf == VIEW_BLOB && key.len == MU_HASH_BYTES && view__blob_kept(v, key.data, &read_error))
 		return 0;
-	else if (sections[section].prefix[0] == 'B')
+	else if (sections[section].prefix[0] == VIEW_BLOB_STAMP_INDEX)
 		view__blob_stamp(v, wb, key, value, &read_error);
 	else
 		view__put(v, wb, cf, key.data, key.len, value.data, value.len);
@@ -241,7 +252,7 @@ int view_begin_at(struct view *v, const struct sch_state *st, const Mu__Cut *cut
 		  struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf statement = {0};
-	uint8_t record[VIEW_ENTRY_HEAD] = {0}, pos_key[8], time_key[17] = {'T'};
+	uint8_t record[VIEW_ENTRY_HEAD] = {0}, pos_key[8], time_key[17] = {VIEW_TIME_INDEX};
 
 	if (header.len != VIEW_HEADER || cut->pos != sch_pos(st) || cut->chain.len != MU_HASH_BYTES ||
 	    cut->digest.len != MU_HASH_BYTES)

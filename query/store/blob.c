@@ -30,7 +30,7 @@ static const struct {
 
 static size_t use_key(uint8_t out[USE_BYTES], const uint8_t *hash, uint8_t kind)
 {
-	out[0] = 'B';
+	out[0] = VIEW_BLOB_STAMP_INDEX;
 	memcpy(out + 1, hash, MU_HASH_BYTES);
 	out[1 + MU_HASH_BYTES] = kind;
 	return USE_BYTES;
@@ -38,7 +38,7 @@ static size_t use_key(uint8_t out[USE_BYTES], const uint8_t *hash, uint8_t kind)
 
 static size_t due_key(uint8_t out[DUE_BYTES], uint8_t kind, int64_t usec, const uint8_t *hash)
 {
-	out[0] = 'b';
+	out[0] = VIEW_BLOB_AGE_INDEX;
 	out[1] = kind;
 	mu_put_be64(out + 2, (uint64_t)usec);
 	if (!hash)
@@ -49,7 +49,7 @@ static size_t due_key(uint8_t out[DUE_BYTES], uint8_t kind, int64_t usec, const 
 
 static size_t piece_key(uint8_t out[PIECE_BYTES], const uint8_t *piece, const uint8_t *list)
 {
-	out[0] = 'P';
+	out[0] = VIEW_BLOB_PIECE_INDEX;
 	memcpy(out + 1, piece, MU_HASH_BYTES);
 	if (!list)
 		return 1 + MU_HASH_BYTES;

@@ -34,7 +34,7 @@ static const char *copy_key(const struct view_line *line)
 
 static size_t index_key(uint8_t out[10], uint64_t pos, uint8_t type)
 {
-	out[0] = 'C';
+	out[0] = VIEW_CHECKPOINT_META;
 	mu_put_be64(out + 1, pos);
 	out[9] = type;
 	return 10;
@@ -385,7 +385,7 @@ static bool ref_read(rocksdb_iterator_t *it, struct ckpt_ref *ret)
 		return false;
 	const uint8_t *key = (const uint8_t *)rocksdb_iter_key(it, &n);
 	const uint8_t *value = (const uint8_t *)rocksdb_iter_value(it, &m);
-	if (n != 10 || key[0] != 'C' || m != 16)
+	if (n != 10 || key[0] != VIEW_CHECKPOINT_META || m != 16)
 		return false;
 	*ret = (struct ckpt_ref){mu_get_be64(key + 1), mu_get_be64(value), mu_get_be64(value + 8), key[9]};
 	return true;

@@ -7,7 +7,7 @@
 
 #include "query/store/view.h"
 
-enum { VIEW_COMPLETION_INDEX = 'C', VIEW_COMPLETION_KEY_BYTES = 1 + 8 + 8 };
+enum { VIEW_COMPLETION_KEY_BYTES = 1 + 8 + 8 };
 
 struct view_cursor {
 	uint64_t pos, key; /* key: job << 32 | record */

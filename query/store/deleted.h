@@ -7,7 +7,7 @@
 
 #include "query/store/store.h"
 
-enum { VIEW_DELETED_INDEX = 'D', VIEW_DELETED_HEAD = 2, VIEW_DELETED_TAIL = 1 + 8 };
+enum { VIEW_DELETED_HEAD = 2, VIEW_DELETED_TAIL = 1 + 8 };
 
 bool view__keeps_deleted(uint8_t kind);
 /* Stores the rows that ENTRY deletes. The batch must still have the rows from before ENTRY. */

@@ -33,7 +33,7 @@ size_t view__index_key(uint8_t *out, uint8_t kind, struct mu_view name, int64_t 
 	size_t n = 0;
 
 	out[n++] = kind;
-	if (kind != 'E') {
+	if (kind != VIEW_END_INDEX) {
 		/* A name longer than a key's worth is indexed by its beginning; readers compare the whole. */
 		size_t len = name.len < 128 ? name.len : 128;
 		if (len)
@@ -90,7 +90,7 @@ static void index_completion(const struct index_sink *to, uint64_t pos, uint32_t
 static void index_keys(const struct index_sink *to, const struct pick_job *job, uint32_t id,
 		       uint32_t record, uint64_t pos, bool put)
 {
-	static const uint8_t kinds[4] = {'E', 'I', 'A', 'R'};
+	static const uint8_t kinds[4] = {VIEW_END_INDEX, VIEW_USER_INDEX, VIEW_ACCOUNT_INDEX, VIEW_MEMBER_INDEX};
 	char array[16], uid[16];
 	/* Readers ask for all that belongs to an array, or to a heterogeneous job, by one number. */
 	uint32_t family = job->array_job ? job->array_job : job->het_job;
@@ -107,7 +107,7 @@ static void index_keys(const struct index_sink *to, const struct pick_job *job, 
 	mu_put_be64(value + 8, pos);
 	for (int i = 0; i < (family ? 4 : 3); i++) {
 		size_t n =
-		    view__index_key(key, kinds[i], names[i], kinds[i] == 'R' ? 0 : job->end_usec, id, record);
+		    view__index_key(key, kinds[i], names[i], kinds[i] == VIEW_MEMBER_INDEX ? 0 : job->end_usec, id, record);
 		index_change(to, (struct mu_view){key, n}, (struct mu_view){value, sizeof value}, put);
 	}
 }

@@ -43,7 +43,7 @@ void view__cut_set(struct view *v, uint64_t pos, int64_t usec)
 
 static size_t kept_key(uint8_t out[2], enum mu_keep_tier tier)
 {
-	out[0] = 'K';
+	out[0] = VIEW_KEPT_META;
 	out[1] = (uint8_t)tier;
 	return 2;
 }
@@ -154,7 +154,7 @@ static int state_cut(struct keeper *k, const struct view_archived *a, keep_sign 
 void view__cut_batch(struct view *v, rocksdb_writebatch_t *wb, const struct view_archived *a, uint64_t base,
 		     struct mu_view statement)
 {
-	uint8_t zero[1] = {0}, entry[8], part[8], from[1] = {'T'}, to[17] = {'T'}, refused[1] = {'Z'}, upto[9] = {'Z'};
+	uint8_t zero[1] = {0}, entry[8], part[8], from[1] = {VIEW_TIME_INDEX}, to[17] = {VIEW_TIME_INDEX}, refused[1] = {VIEW_OUTCOME_INDEX}, upto[9] = {VIEW_OUTCOME_INDEX};
 
 	mu_put_be64(entry, a->pos);
 	mu_put_be64(part, a->pos + 1);
@@ -285,7 +285,7 @@ static int each_record(struct keeper *k, rocksdb_writebatch_t *wb, int64_t from_
 		       record_fn fn, void *arg, uint64_t *ret_count, int64_t *ret_last)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t from[9] = {'E'}, to[9] = {'E'};
+	uint8_t from[9] = {VIEW_END_INDEX}, to[9] = {VIEW_END_INDEX};
 	int64_t last = -1;
 	int code = 0;
 
@@ -342,7 +342,7 @@ static int needed_from(struct keeper *k, const uint8_t job[4], const struct mu_m
 static int drop_record(struct keeper *k, rocksdb_writebatch_t *wb, const uint8_t key[8], void *arg)
 {
 	struct mu_map *going = arg;
-	uint8_t to[1 + 4 + 8] = {'J'};
+	uint8_t to[1 + 4 + 8] = {VIEW_JOB_MOMENT_INDEX};
 	uint64_t needed = 0;
 	int code = view__hist_drop(k->v, wb, key, k->err);
 
@@ -448,7 +448,7 @@ static int lives(struct keeper *k, uint8_t kind, enum mu_keep_tier tier)
 static int acts(struct keeper *k)
 {
 	int64_t upto = horizon(k, MU_KEEP_ACTS);
-	uint8_t from[1] = {'X'}, to[9] = {'X'};
+	uint8_t from[1] = {VIEW_ACT_INDEX}, to[9] = {VIEW_ACT_INDEX};
 	int code;
 
 	if (!upto)
@@ -520,9 +520,9 @@ int view_keep(struct view *v, keep_sign sign, void *arg, struct keep_round *ret,
 	if (code == 0)
 		code = jobs(&k);
 	if (code == 0)
-		code = lives(&k, 'N', MU_KEEP_NODES);
+		code = lives(&k, VIEW_NODE_MOMENT_INDEX, MU_KEEP_NODES);
 	if (code == 0)
-		code = lives(&k, 'V', MU_KEEP_RESERVATIONS);
+		code = lives(&k, VIEW_RESERVATION_MOMENT_INDEX, MU_KEEP_RESERVATIONS);
 	if (code == 0)
 		code = acts(&k);
 	if (code == 0) {

@@ -87,7 +87,7 @@ static void put(struct view_batch *b, const uint8_t *key, size_t len, const stru
 
 void view__moment_reuse_key(uint8_t out[REUSE_KEY_BYTES], uint64_t pos, uint32_t row)
 {
-	out[0] = 'Z';
+	out[0] = VIEW_OUTCOME_INDEX;
 	mu_put_be64(out + 1, pos);
 	out[9] = 'j';
 	mu_put_be32(out + 10, row);
@@ -100,7 +100,7 @@ static int job_moment(struct view_batch *b, const struct view_entry *entry, cons
 	MU_CLEANUP(mu_buf_free) struct mu_buf was = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf is = {0};
 	struct mu_view before = {0};
-	uint8_t key[JOB_KEY_BYTES] = {'J'};
+	uint8_t key[JOB_KEY_BYTES] = {VIEW_JOB_MOMENT_INDEX};
 	bool reuses_id = pick_number(row->row, PB_JobRow_id_pos) == entry->pos;
 	/* A job that came with this entry has no row before; most rows of a busy cluster are such. */
 	int found = reuses_id || pick_number(row->row, PB_JobRow_submit_pos) == entry->pos
@@ -165,7 +165,7 @@ static int node_moment(struct view_batch *b, const struct view_entry *entry, con
 		if (found && same(&was, &is))
 			return 0;
 	}
-	put(b, key, view__moment_name_key(key, 'N', row->key.bytes, row->key.len, entry->pos), entry, &is);
+	put(b, key, view__moment_name_key(key, VIEW_NODE_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos), entry, &is);
 	return 0;
 }
 
@@ -186,7 +186,7 @@ static int node_went(struct view_batch *b, const struct view_entry *entry, const
 	node_size(before, &is);
 	pick_put_number(&is, PB_NodeRow_base_state, NODE_FUTURE);
 	pick_put_bytes(&is, PB_NodeRow_reason, (struct mu_view){(const uint8_t *)why, sizeof why - 1});
-	put(b, key, view__moment_name_key(key, 'N', row->key.bytes, row->key.len, entry->pos), entry, &is);
+	put(b, key, view__moment_name_key(key, VIEW_NODE_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos), entry, &is);
 	return 0;
 }
 
@@ -218,7 +218,7 @@ static int resv_moment(struct view_batch *b, const struct view_entry *entry, con
 		resv_face(row->row, &is);
 	if (found && same(&was, &is))
 		return 0;
-	put(b, key, view__moment_name_key(key, 'V', row->key.bytes, row->key.len, entry->pos), entry, &is);
+	put(b, key, view__moment_name_key(key, VIEW_RESERVATION_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos), entry, &is);
 	return 0;
 }
 
@@ -289,7 +289,7 @@ static void put_refusal(struct mu_buf *out, struct mu_view answer, int32_t code)
 static void act(struct view_batch *b, const struct view_entry *entry, uint32_t part)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
-	uint8_t key[ACT_KEY_BYTES] = {'X'};
+	uint8_t key[ACT_KEY_BYTES] = {VIEW_ACT_INDEX};
 	struct face e;
 
 	view__moment_event_face(entry->parts[part].bytes, &e);
@@ -314,7 +314,7 @@ static void refusal(struct view_batch *b, const struct view_entry *entry, struct
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf value = {0};
 	struct mu_view nonce = pick_bytes(answer, PB_AnswerRow_nonce);
-	uint8_t key[REFUSAL_KEY_BYTES] = {'Z'};
+	uint8_t key[REFUSAL_KEY_BYTES] = {VIEW_OUTCOME_INDEX};
 
 	put_refusal(&value, answer, (int32_t)pick_number(answer, PB_AnswerRow_code));
 	mu_put_be64(key + 1, entry->pos);
@@ -335,7 +335,7 @@ int view_refusals(struct view *v, uint64_t from, uint64_t to, view_refusal_fn fn
 		  struct mu_err *err)
 {
 	MU_CLEANUP(view__scan_done) struct view_scan scan = {0};
-	uint8_t low[9] = {'Z'}, high[9] = {'Z'};
+	uint8_t low[9] = {VIEW_OUTCOME_INDEX}, high[9] = {VIEW_OUTCOME_INDEX};
 
 	mu_put_be64(low + 1, from);
 	mu_put_be64(high + 1, to + 1);

@@ -11,13 +11,13 @@ static const char applied_key[] = "rollup_pos";
 
 static void stamp_key(uint8_t key[STAMP_KEY_BYTES], uint32_t day)
 {
-	key[0] = 's';
+	key[0] = VIEW_ROLLUP_STAMP_INDEX;
 	mu_put_be32(key + 1, day);
 }
 
 static void rollup_key(uint8_t key[KEY_BYTES], unsigned part, uint32_t day)
 {
-	key[0] = 'S';
+	key[0] = VIEW_ROLLUP_INDEX;
 	key[1] = (uint8_t)part;
 	mu_put_be32(key + 2, day);
 }
@@ -100,7 +100,7 @@ int view__rollup_open(struct view *v, struct mu_err *err)
 int rollup_store_open(struct view *v, const rocksdb_readoptions_t *read, uint64_t pos,
 		      struct rollup_store *ret, struct mu_err *err)
 {
-	uint8_t jobs_key[] = {'K', MU_KEEP_JOBS}, steps_key[] = {'K', MU_KEEP_STEPS};
+	uint8_t jobs_key[] = {VIEW_KEPT_META, MU_KEEP_JOBS}, steps_key[] = {VIEW_KEPT_META, MU_KEEP_STEPS};
 	uint64_t jobs_usec = 0, steps_usec = 0, stamped_pos = pos;
 	int code = get_number(v, read, VIEW_META, jobs_key, sizeof jobs_key, &jobs_usec, err);
 

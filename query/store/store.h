@@ -6,21 +6,21 @@
  * All numbers in keys are big-endian, so that byte order is number order; numbers in values are big-endian
  * too.
  *
- *   meta   "format" -> u32 1
- *          "tip" -> tip (below) of the present; "fill" -> tip of the history being filled in; "fill_to" ->
- * tip it must reach "life" -> i64, the longest time from submission to end of any job in history "copy" ->
- * u64, position of a full checkpoint that is not complete yet 'C' be64 pos, type -> be64 pos of the
- * checkpoint before, u64 rows: index of complete checkpoints (type: 0 full, 1 delta) rows   kind, key -> row;
- * kind | 0x80 for the rows of the history being filled in hist   be32 job, be32 record -> u64 pos, u8 flags,
- * HistRow index  'T' be64 usec, be64 pos -> "" 'E' be64 end_usec, be32 job, be32 record -> u64 submit_usec,
- * u64 pos 'I' uid in decimal NUL, then as 'E'; 'A' account NUL, then as 'E'; 'J', 'N', 'V', 'X', 'Z': moment.c
- * 'R' array NUL be64 0, be32 job, be32 record: ended jobs of an array entry  be64 pos -> chain, digest, u8 digest
- * known, 32 header bytes, u32 parts, per part: u8 kind, leaf, u32 length part   be64 pos, be32 n -> bytes of
- * an event, or the 32-byte hash of a blob; empty: forgotten blob   hash -> bytes (the family is compressed
- * with zstd by RocksDB); empty: forgotten ckpt   be64 pos, type, kind, key -> u8 gone, row
+ * prefixes.def has the keys of the index, and those of meta that begin with a capital letter.
  *
- * What retention adds: meta "cut" -> Mu__Cut, 'K' tier -> i64 usec, what tier is let go up to (keep.c); the use of blobs in
- * index: 'B' hash, kind -> i64 usec, 'b' kind, be64 usec, hash -> "", 'P' piece, list -> "" (blob.c).
+ *   meta   "format"  -> u32 VIEW_FORMAT
+ *          "tip"     -> tip (below) of the present
+ *          "fill"    -> tip of the history being filled in; "fill_to" -> tip that it must reach
+ *          "life"    -> i64, the longest time from submission to end of any job in history
+ *          "copy"    -> u64, position of a full checkpoint that is not complete yet
+ *          "cut"     -> Mu__Cut
+ *   rows   kind, key -> row; kind | 0x80 for the rows of the history being filled in
+ *   hist   u32 job, u32 record -> u64 pos, u8 flags, HistRow
+ *   entry  u64 pos -> chain, digest, u8 digest known, 32 header bytes, u32 parts,
+ *                     and for each part u8 kind, leaf, u32 length
+ *   part   u64 pos, u32 n -> bytes of an event, or the 32-byte hash of a blob; empty: forgotten
+ *   blob   hash -> bytes, which RocksDB compresses with zstd; empty: forgotten
+ *   ckpt   u64 pos, type, kind, key -> u8 gone, row
  *
  *   tip    u64 pos, i64 time_usec, chain, digest */
 #ifndef QUERY_STORE_H
@@ -33,6 +33,7 @@
 #include "proto/base/map.h"
 #include "proto/config/keep.h"
 #include "query/store/live.h"
+#include "query/store/prefixes.h"
 #include "query/store/view.h"
 
 enum view_cf {
