@@ -864,6 +864,7 @@ static int load(struct sreport *s, struct mu_err *err)
 	int rc = report_jobs_select(s->cli, &s->jobs, &s->scope, err);
 	Mu__Query *asked = mu_arena_dup(&s->cli->arena, &s->scope, sizeof s->scope);
 
+	asked->has_lists_wckeys = asked->lists_wckeys = (s->keys & BIT(BY_WCKEY)) != 0;
 	if (s->kind == K_RESERVATION) /* nodes= selects reservations, each with all of its jobs. */
 		asked->n_node = 0;
 	if (s->kind == K_SIZES && !needs_all_groups(s)) {

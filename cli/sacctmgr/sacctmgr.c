@@ -169,6 +169,7 @@ static int on_entity(struct mgr *m, enum verb v, char **words, size_t n)
 
 	if (code >= 0)
 		return code;
+	m->lists_wckeys = e == MGR_WCKEY;
 	if (mgr_load(m, &err))
 		return mgr_fail(m, &err);
 	mgr_spell_names(m, e);

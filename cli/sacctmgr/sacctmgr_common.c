@@ -259,6 +259,7 @@ static int query(struct mgr *m, Mu__What what, const ProtobufCMessageDescriptor 
 
 	ask.has_what = 1;
 	ask.what = what;
+	ask.has_lists_wckeys = ask.lists_wckeys = m->lists_wckeys && what == MU__WHAT__WHAT_CATALOG;
 	return cli_query_all(m->cli, &ask, type, &ret->row, &ret->count, err);
 }
 

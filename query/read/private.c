@@ -49,11 +49,21 @@ static int add_assoc(void *arg, struct mu_view key, struct mu_view row, struct m
 	return answer_plain(a, key, row);
 }
 
+/* The default WCKey stays, as in Slurm. */
+static int add_without_wckeys(struct answer *a, struct mu_view key, Mu__CatalogRow *row)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+
+	row->member->n_wckey = 0;
+	mu_pb_pack(&row->base, &bytes);
+	return answer_plain(a, key, (struct mu_view){mu_arena_dup(a->arena, bytes.data, bytes.len), bytes.len});
+}
+
 static int add_catalog_row(void *arg, struct mu_view key, struct mu_view row, struct mu_err *err)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	struct answer *a = arg;
-	const Mu__CatalogRow *r = (Mu__CatalogRow *)mu_pb_unpack(&mu__catalog_row__descriptor, row.data, row.len, &arena);
+	Mu__CatalogRow *r = (Mu__CatalogRow *)mu_pb_unpack(&mu__catalog_row__descriptor, row.data, row.len, &arena);
 
 	if (!r || r->job)
 		return 0;
@@ -62,6 +72,8 @@ static int add_catalog_row(void *arg, struct mu_view key, struct mu_view row, st
 		return 0;
 	if (r->member && answer_hides(a, VIEW_PRIVATE_USERS) && !query_is_caller(&a->rights, r->member->user))
 		return 0;
+	if (r->member && r->member->n_wckey && a->rights.hides_wckeys && !query_is_caller(&a->rights, r->member->user))
+		return add_without_wckeys(a, key, r);
 	return answer_plain(a, key, row);
 }
 

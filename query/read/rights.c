@@ -94,6 +94,7 @@ static int load(struct source *now, const Mu__Query *query, struct loader *l, st
 	if (pick_number((struct mu_view){row.data, row.len}, PB_UserRow_admin)) {
 		r->caller.operator= true;
 		r->hidden = 0;
+		r->hides_wckeys = false;
 	}
 	if (!r->hidden)
 		return 0;
@@ -116,6 +117,7 @@ int query_rights_load(struct view *v, const Mu__Query *query, const struct query
 		return 0;
 	pthread_mutex_lock(&v->lock);
 	ret->hidden = v->private_data;
+	ret->hides_wckeys = !v->public_wckeys;
 	pthread_mutex_unlock(&v->lock);
 	if (!caller->user)
 		return 0;

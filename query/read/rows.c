@@ -368,6 +368,8 @@ static int answer_all(struct answer *a, uint8_t kind, source_sink sink)
 
 static int answer_what(struct answer *a)
 {
+	if (a->query->lists_wckeys && a->rights.hides_wckeys)
+		return mu_fail(a->err, MU_EPERM, "%s: only operators can list WCKeys", mu_strerror(MU_EPERM));
 	switch (a->query->what) {
 	case MU__WHAT__WHAT_JOBS:
 		return answer_jobs(a);

@@ -143,8 +143,7 @@ static int check_member(struct sch_account_rights *r, const Mu__CatalogChange *c
 {
 	const Mu__MemberPut *p = c->member;
 	const Mu__MemberRecord *old = sch__catalog_member(r->st, c->cluster_name, p->user, &r->arena);
-	bool other_default = changes(p->default_wckey, old ? old->default_wckey : NULL) &&
-			     !sch__same(p->user, r->author->user);
+	bool other_default = changes(p->default_wckey, old ? old->default_wckey : NULL);
 
 	if (c->remove || p->n_wckey_add || p->n_wckey_remove || other_default)
 		return deny(r, an_operator, "change the WCKeys of user", p->user);

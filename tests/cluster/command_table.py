@@ -66,9 +66,9 @@ ROWS = [
     Row("sshare --explain {owner}", "id", LEADS),
     Row("sreport -P cluster AccountUtilizationByUser " + WINDOW, "user", OWNER),
     Row("sreport -P cluster AccountUtilizationByUser all_clusters " + WINDOW, "user", OWNER),  # by the history server
-    Row("sreport -P cluster WCKeyUtilizationByUser " + WINDOW, "user", OWNER),
+    Row("sreport -P cluster WCKeyUtilizationByUser " + WINDOW, "user", STAFF),
     Row("sreport --json user TopUsage " + WINDOW, "user", OWNER),
-    Row("sreport -P job SizesByAccountAndWCKey " + WINDOW, "account", OWNER),
+    Row("sreport -P job SizesByAccountAndWCKey " + WINDOW, "account", STAFF),
     Row("sreport -P cluster Utilization " + WINDOW),
     Row("sreport -P reservation Utilization " + WINDOW),
     Row("sacctmgr -P show user", "user", OWNER),

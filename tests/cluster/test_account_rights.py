@@ -1,4 +1,6 @@
 """What a coordinator may change on other clusters, and MusterAccountRights. tests/compat/cases/accounting-rights.txt has the rest."""
+import json
+
 from harness import USER, equal, test, wait_until
 from test_compatibility import install, released_cluster
 from test_upgrade import level_of
@@ -47,6 +49,50 @@ def test_wide_account_rights(t):
     c = start(t, MusterAccountRights="wide")
     as_coordinator(c, "modify user daemon set defaultaccount=lab").ok()
     equal(default_account(c), "lab\n", "the default account that the coordinator set")
+
+
+WCKEY_REPORTS = ("sacctmgr show wckey", "sacctmgr --json show wckey", "sreport cluster WCKeyUtilizationByUser",
+                 "sreport cluster UserUtilizationByWCKey", "sreport job SizesByWCKey", "sreport job SizesByAccountAndWCKey")
+# Slurm 24.11 denies each of these to the owner, and all but Reboot only to users who are not operators.
+OPERATOR_UPDATES = ("Contiguous=yes", "CoreSpec=1", "Deadline=now+1day", "OverSubscribe=yes", "Reboot=no", "TasksPerNode=1",
+                    "ThreadSpec=1")
+
+
+def wckeys_of_other_user(c):
+    user = json.loads(c.run("sacctmgr", "--json", "show", "user", "daemon", user=USER).ok().out)["users"][0]
+    return user["default"]["wckey"], [key["name"] for key in user["wckeys"] if key["cluster"] != "far"]
+
+
+def start_with_wckeys(t, **settings):
+    c = start(t, **settings)
+    c.run("sacctmgr", "-i", "add", "user", "daemon," + USER, "wckeys=first,second").ok()
+    return c, c.sbatch("-H", "--wrap", "true", user=USER)
+
+
+@test()
+def test_restrictions_of_slurm(t):
+    """A coordinator is denied what Slurm denies, until made an operator."""
+    c, job = start_with_wckeys(t)
+    for line in WCKEY_REPORTS:
+        c.run(*line.split(), user=USER).refused("only operators can list WCKeys")
+    equal(wckeys_of_other_user(c), ("first", []), "the WCKeys of another user")
+    as_coordinator(c, "modify user %s set defaultwckey=second" % USER).refused("only an operator can change")
+    for word in OPERATOR_UPDATES:
+        c.run("scontrol", "update", "jobid=%d" % job, word, user=USER).refused("Access/permission denied")
+    c.run("sacctmgr", "-i", "modify", "user", USER, "set", "adminlevel=operator").ok()
+    for line in WCKEY_REPORTS:
+        c.run(*line.split(), user=USER).ok()
+    equal(wckeys_of_other_user(c), ("first", ["first", "second"]), "the WCKeys that an operator sees")
+    c.run("scontrol", "update", "jobid=%d" % job, "Contiguous=yes", "Deadline=now+1day", user=USER).ok()
+
+
+@test()
+def test_released_rights_of_users(t):
+    c, job = start_with_wckeys(t, SlurmctldParameters="compat_public_wckeys,compat_job_updates")
+    for line in WCKEY_REPORTS:
+        c.run(*line.split(), user=USER).ok()
+    equal(wckeys_of_other_user(c), ("first", ["first", "second"]), "the WCKeys of another user")
+    c.run("scontrol", "update", "jobid=%d" % job, "Contiguous=yes", "Deadline=now+1day", user=USER).ok()
 
 
 @test(sizes="ci full", build="plain", seconds=900, prolog=False)
