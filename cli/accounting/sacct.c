@@ -16,6 +16,7 @@
 #include "cli/format/clusters.h"
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
+#include "cli/format/job_field.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
 #include "cli/args/option.h"
@@ -586,6 +587,7 @@ static int read_window(struct sacct *s, struct mu_err *err)
 
 static int read_format(struct sacct *s, struct mu_err *err)
 {
+	const struct cli_columns columns = cli_acct_columns_sorted(&s->cli->arena);
 	const struct cli_given *given = cli_args_last(s->args, OPT_format_acct);
 	const char *text = s->completion ? COMPLETION_DEFAULT : FORMAT_DEFAULT;
 	struct mu_buf all MU_CLEANUP(mu_buf_free) = {0};
@@ -604,8 +606,8 @@ static int read_format(struct sacct *s, struct mu_err *err)
 			text = COMPLETION_LOG_FIELDS;
 		} else if (strcasecmp(text, "all") == 0) {
 			mu_buf_reset(&all);
-			for (size_t i = 0; i < cli_acct_columns.count; i++)
-				mu_buf_printf(&all, "%s%s", i ? "," : "", cli_acct_columns.column[i].name);
+			for (size_t i = 0; i < columns.count; i++)
+				mu_buf_printf(&all, "%s%s", i ? "," : "", columns.column[i].name);
 			text = (char *)all.data;
 		}
 	} else if (cli_args_has(s->args, OPT_brief)) {
@@ -613,7 +615,7 @@ static int read_format(struct sacct *s, struct mu_err *err)
 	} else if (cli_args_has(s->args, OPT_long)) {
 		text = s->completion ? COMPLETION_LONG : FORMAT_LONG;
 	}
-	return cli_format_acct(&cli_acct_columns, text, &s->cli->arena, &s->format, err);
+	return cli_format_acct(&columns, text, &s->cli->arena, &s->format, err);
 }
 
 /* The numbers of QOSs, where a column shows them. */
@@ -757,7 +759,9 @@ int cli_sacct(struct cli *c, int argc, char **argv)
 	if (cli_begin(c, argc, argv, false, &args, &rc))
 		return rc;
 	if (cli_args_has(&args, OPT_helpformat)) {
-		cli_table_names(&cli_acct_columns, c->out);
+		const struct cli_columns columns = cli_acct_columns_sorted(&c->arena);
+
+		cli_table_names(&columns, c->out);
 		return 0;
 	}
 	return cli_each_cluster(c, &args, run);

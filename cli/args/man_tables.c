@@ -67,8 +67,11 @@ static const struct field fields[] = {
 #define OLD_COLUMN COLUMN
 #define FORECAST_COLUMN COLUMN
 #define NONE
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) column
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) column
 #include "proto/value/job_fields.def"
+#undef NONE
+#define MU_JOB_ACCT(id, text, name, width) {SET_ACCT, 0, name, name, text},
+#include "proto/value/job_outputs.def"
 #define MU_COLUMN_STEP(letter, name, heading, getter, text) {SET_STEP, letter, name, heading, text},
 #define MU_COLUMN_NODE(letter, name, heading, flags, getter, text) {SET_NODE, letter, name, heading, text},
 #define MU_COLUMN_ACCT(name, width, flags, getter, text) {SET_ACCT, 0, name, name, text},
@@ -110,7 +113,7 @@ static void put_fields(enum field_set set, FILE *out)
 	struct field sorted[sizeof fields / sizeof *fields];
 
 	memcpy(sorted, fields, sizeof fields);
-	if (set == SET_JOB)
+	if (set == SET_JOB || set == SET_ACCT)
 		qsort(sorted, sizeof sorted / sizeof *sorted, sizeof *sorted, compare_names);
 	fprintf(out, ".SH %s\n", sections[set].title);
 	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {

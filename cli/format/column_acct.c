@@ -1,11 +1,14 @@
 /* cli/format/column_acct.c: the columns of sacct. A cell is a job (step NULL) or one of its steps. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/client/people.h"
 #include "cli/format/array.h"
 #include "cli/format/column.h"
 #include "cli/format/imported.h"
+#include "cli/format/job_field.h"
 #include "cli/format/job_value.h"
 #include "proto/base/map.h"
 #include "proto/layout/layout.h"
@@ -114,49 +117,21 @@ GET(account)
 {
 	text(out, c->job->account);
 }
-GET(admin_comment)
-{
-	text(out, is_step(c) ? "" : SPEC->admin_comment);
-}
-GET(system_comment)
-{
-	text(out, is_step(c) ? "" : c->job->system_comment);
-}
 GET(container)
 {
 	text(out, is_step(c) ? c->step->container : SPEC->container);
-}
-GET(comment)
-{
-	text(out, is_step(c) ? "" : SPEC->comment);
 }
 GET(extra)
 {
 	text(out, is_step(c) ? "" : mu_spec_hint(SPEC, "extra"));
 }
-GET(mcs_label)
-{
-	text(out, is_step(c) ? "" : mu_spec_hint(SPEC, "mcs-label"));
-}
 GET(cluster)
 {
 	text(out, c->cluster);
 }
-GET(constraints)
-{
-	text(out, is_step(c) ? "" : SPEC->features);
-}
-GET(licenses)
-{
-	text(out, is_step(c) ? "" : SPEC->licenses);
-}
 GET(reservation)
 {
 	text(out, is_step(c) ? "" : c->job->reservation ? c->job->reservation : SPEC->reservation);
-}
-GET(wckey)
-{
-	text(out, is_step(c) ? "" : SPEC->wckey);
 }
 GET(partition)
 {
@@ -176,14 +151,6 @@ GET(qos_raw)
 GET(qos_asked)
 {
 	text(out, is_step(c) ? "" : SPEC->qos);
-}
-GET(user)
-{
-	text(out, is_step(c) ? "" : c->job->user);
-}
-GET(group)
-{
-	text(out, is_step(c) ? "" : c->job->group);
 }
 GET(submit_line)
 {
@@ -290,21 +257,9 @@ static void put_job_only(const struct cli_cell *c, struct mu_buf *out, uint64_t 
 		mu_buf_printf(out, "%" PRIu64, value);
 }
 
-GET(gid)
-{
-	put_job_only(c, out, c->job->gid);
-}
-GET(uid)
-{
-	put_job_only(c, out, c->job->uid);
-}
 GET(priority)
 {
 	put_job_only(c, out, c->job->priority);
-}
-GET(restarts)
-{
-	put_job_only(c, out, c->job->restarts);
 }
 
 static void put_step(const struct cli_cell *c, struct mu_buf *out)
@@ -374,12 +329,6 @@ GET(exit_code)
 	int32_t signal = is_step(c) ? c->step->exit_signal : cli_job_exit_signal(c->job);
 
 	mu_buf_printf(out, "%d:%d", code, signal);
-}
-
-GET(derived)
-{
-	if (!is_step(c))
-		mu_buf_printf(out, "%d:%d", c->job->derived_code, c->job->derived_signal);
 }
 
 GET(alloc_nodes)
@@ -739,33 +688,31 @@ GET(time_limit_raw)
 	put_time_limit(c, out, true);
 }
 
-GET(work_dir)
-{
-	if (!is_step(c))
-		cli_put_bytes(out, SPEC->work_dir, "");
-}
-
-GET(std_in)
-{
-	if (!is_step(c))
-		cli_job_path(c->job, SPEC->std_in, "/dev/null", out);
-}
-
-GET(std_out)
-{
-	if (!is_step(c))
-		cli_job_path(c->job, SPEC->std_out, cli_job_output(c->job), out);
-}
-
-GET(std_err)
-{
-	if (!is_step(c))
-		cli_job_path(c->job, SPEC->std_err.len ? SPEC->std_err : SPEC->std_out,
-			     cli_job_output(c->job), out);
-}
+#define MU_JOB_ACCT(id, ...)                                         \
+	GET(field_##id)                                              \
+	{                                                            \
+		if (!is_step(c))                                     \
+			cli_job_field_print(JOB_FIELD_##id, c, out); \
+	}
+#include "proto/value/job_outputs.def"
 
 static const struct cli_column acct_columns[] = {
+#define MU_JOB_ACCT(id, description, name, width) {0, name, name, width, 0, get_field_##id},
+#include "proto/value/job_outputs.def"
 #define MU_COLUMN_ACCT(name, width, flags, getter, ...) {0, name, name, width, flags, get_##getter},
 #include "proto/value/columns.def"
 };
 const struct cli_columns cli_acct_columns = {acct_columns, sizeof acct_columns / sizeof *acct_columns};
+
+static int by_column_name(const void *a, const void *b)
+{
+	return strcasecmp(((const struct cli_column *)a)->name, ((const struct cli_column *)b)->name);
+}
+
+struct cli_columns cli_acct_columns_sorted(struct mu_arena *arena)
+{
+	struct cli_column *sorted = mu_arena_dup(arena, acct_columns, sizeof acct_columns);
+
+	qsort(sorted, cli_acct_columns.count, sizeof *sorted, by_column_name);
+	return (struct cli_columns){sorted, cli_acct_columns.count};
+}

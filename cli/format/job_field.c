@@ -121,14 +121,14 @@ bool cli_job_field_print(enum cli_job_field field, const struct cli_cell *cell, 
 		if (!print(JOB_FIELD_##id, cell, true, out))                     \
 			mu_buf_str(out, unset);                                  \
 	}
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) EXPAND(id, reads, column)
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) EXPAND(id, reads, column)
 #include "proto/value/job_fields.def"
 #undef WITH_COLUMN
 
 static const struct cli_column columns[] = {
 #define WITH_COLUMN(id, reads, flags, letter, name, heading, ...) \
 	{letter, name, heading, 20, flags, column_##id},
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) EXPAND(id, reads, column)
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) EXPAND(id, reads, column)
 #include "proto/value/job_fields.def"
 #undef WITH_COLUMN
 };
@@ -138,7 +138,7 @@ const char *cli_job_column_reads(const struct cli_column *column)
 {
 	static const char *const reads[] = {
 #define WITH_COLUMN(id, reads, ...) reads,
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) EXPAND(id, reads, column)
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) EXPAND(id, reads, column)
 #include "proto/value/job_fields.def"
 	};
 

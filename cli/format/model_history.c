@@ -4,6 +4,7 @@
 
 #include "cli/format/array.h"
 #include "cli/format/column.h"
+#include "cli/format/job_field.h"
 #include "cli/format/job_request.h"
 #include "cli/format/job_value.h"
 #include "cli/format/model.h"
@@ -236,8 +237,6 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 {
 	const Mu__JobSpec *spec = cli_job_spec(job);
 
-	json_text(j, "account", job->account);
-	json_text(j, "cluster", c->conf.cluster);
 	json_object(j, "association");
 	json_text(j, "account", job->account);
 	json_text(j, "cluster", c->conf.cluster);
@@ -246,8 +245,6 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 	json_object_end(j);
 	json_text(j, "qos", job->qos);
 	json_text(j, "qosreq", spec->qos);
-	json_text(j, "user", job->user);
-	json_text(j, "group", job->group);
 	json_object(j, "wckey");
 	json_text(j, "wckey", spec->wckey);
 	cli_model_words(j, "flags", "");
@@ -260,19 +257,13 @@ static void put_owner(struct mu_json *j, const struct cli *c, const Mu__JobRow *
 static void put_outcome(struct mu_json *j, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
-	MU_CLEANUP(mu_buf_free) struct mu_buf node = {0};
 
 	json_object(j, "state");
 	state(j, "current", job_accounting_state(job));
 	json_text(j, "reason", mu_job_reason_word(job->reason));
 	json_object_end(j);
-	json_bool(j, "hold", job->priority == 0 && job->state == JOB_PENDING);
-	json_number(j, "restart_cnt", job->restarts);
 	exit_code(j, "exit_code", job->exit_code, cli_job_exit_signal(job));
-	exit_code(j, "derived_exit_code", job->derived_code, job->derived_signal);
 	json_text(j, "kill_request_user", job->has_canceller ? cli_user_name(&arena, job->cancelled_by) : "");
-	job_put_failed_node(job, &node);
-	with(j, "failed_node", &node);
 	if (job->imported)
 		json_bool(j, "imported", true);
 	cli_model_words(j, "flags",
@@ -311,8 +302,6 @@ static void put_resources(struct mu_json *j, struct cli *c, const Mu__JobRow *jo
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 
-	json_text(j, "constraints", cli_job_spec(job)->features);
-	json_text(j, "licenses", cli_job_spec(job)->licenses);
 	json_object(j, "reservation");
 	const char *reservation =
 	    job->reservation && *job->reservation ? job->reservation : cli_job_spec(job)->reservation;
@@ -369,10 +358,7 @@ static void put_submission(struct mu_json *j, const Mu__JobRow *job)
 	json_text(j, "administrator", spec->admin_comment);
 	json_text(j, "system", job->system_comment);
 	json_object_end(j);
-	json_text(j, "extra", mu_spec_hint(spec, "extra"));
-	json_text(j, "container", spec->container);
 	json_text(j, "submit_line", spec->submit_line);
-	json_bytes(j, "working_directory", spec->work_dir.data, spec->work_dir.len);
 	put_file(j, "stdin", "stdin_expanded", job, spec->std_in, "/dev/null");
 	put_file(j, "stdout", "stdout_expanded", job, spec->std_out, cli_job_output(job));
 	put_file(j, "stderr", "stderr_expanded", job, spec->std_err, "");
@@ -386,8 +372,7 @@ void cli_model_history(struct mu_json *j, struct cli *c, const Mu__HistRow *row)
 	if (c->result && c->result->select_job && !c->result->select_job(c->result->select_arg, job, &script))
 		return;
 	json_object(j, NULL);
-	json_number(j, "job_id", job->id);
-	json_text(j, "name", cli_job_spec(job)->name);
+	cli_model_record_fields(j, c, job);
 	put_array(j, job);
 	json_object(j, "het");
 	json_number(j, "job_id", job->het_job);

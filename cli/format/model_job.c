@@ -337,7 +337,7 @@ static const struct {
 } members[] = {
 #define JSON(name, writer) name, writer
 #define NONE NULL, NULL
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) {json},
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) {json},
 #include "proto/value/job_fields.def"
 };
 
@@ -354,25 +354,38 @@ static void put_other_members(struct mu_json *j, const Mu__JobRow *job)
 	json_object_end(j);
 }
 
-void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
+/* TEXT is a scratch buffer. */
+static void put_field(struct mu_json *j, const struct cli *c, const Mu__JobRow *job, enum cli_job_field field,
+		      const char *name, struct mu_buf *text)
 {
-	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
 	const struct cli_cell cell = {
 	    .job = job, .cluster = c->conf.cluster, .now_usec = c->now_usec, .tracked_tres = c->tracked_tres};
 
-	json_object(j, NULL);
-	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++) {
-		if (!members[field].name)
-			continue;
-		mu_buf_reset(&text);
-		int64_t number = cli_job_field_get(field, &cell, &text);
-		bool set = number != JOB_UNSET;
+	mu_buf_reset(text);
+	int64_t number = cli_job_field_get(field, &cell, text);
+	bool set = number != JOB_UNSET;
 
-		members[field].write(
-		    &(struct member){j, members[field].name, c, job, &text, set, set ? number : 0});
-	}
+	members[field].write(&(struct member){j, name, c, job, text, set, set ? number : 0});
+}
+
+void cli_model_job(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+	json_object(j, NULL);
+	for (enum cli_job_field field = 0; field < JOB_FIELD_COUNT; field++)
+		if (members[field].name)
+			put_field(j, c, job, field, members[field].name, &text);
 	put_other_members(j, job);
 	json_object_end(j);
+}
+
+void cli_model_record_fields(struct mu_json *j, const struct cli *c, const Mu__JobRow *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0};
+
+#define MU_JOB_RECORD(id, name) put_field(j, c, job, JOB_FIELD_##id, name, &text);
+#include "proto/value/job_outputs.def"
 }
 
 static int end_jobs(struct cli_model *m)

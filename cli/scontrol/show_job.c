@@ -20,7 +20,7 @@ static const struct {
 } layout[] = {
 #define SHOW(label, unset, flags) label, unset, flags
 #define NONE NULL, NULL, 0
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) {show},
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) {show},
 #include "proto/value/job_fields.def"
 };
 

@@ -38,7 +38,7 @@ static const struct job_key {
 #define UPDATE(keys, how, argument) \
 	{keys, how, _Generic(argument, int: argument, default: 0), _Generic(argument, int: NULL, default: argument)},
 #define NONE
-#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json) update
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) update
 #include "proto/value/job_fields.def"
 };
 

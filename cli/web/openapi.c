@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/args/option.h"
+#include "cli/format/job_field.h"
 #include "cli/web/change_routes.h"
 #include "cli/web/job_description.h"
 #include "proto/schema/version.h"
@@ -43,6 +44,56 @@ static json_t *shape_of_members(const struct web_member *members)
 	return shape;
 }
 
+/* What each writer of cli/format/model_job.c writes. */
+#define LIST_OF_WORDS "[string]"
+#define SHAPE_as_batch_file "string"
+#define SHAPE_as_boolean "boolean"
+#define SHAPE_as_exit "exit_code"
+#define SHAPE_as_flags LIST_OF_WORDS
+#define SHAPE_as_gres_detail LIST_OF_WORDS
+#define SHAPE_as_integer "integer"
+#define SHAPE_as_limit "optional_integer"
+#define SHAPE_as_mail_types LIST_OF_WORDS
+#define SHAPE_as_minutes "optional_integer"
+#define SHAPE_as_optional "optional_integer"
+#define SHAPE_as_profile LIST_OF_WORDS
+#define SHAPE_as_real "optional_number"
+#define SHAPE_as_reason "string"
+#define SHAPE_as_set "optional_integer"
+#define SHAPE_as_set_minutes "optional_integer"
+#define SHAPE_as_sharing LIST_OF_WORDS
+#define SHAPE_as_state LIST_OF_WORDS
+#define SHAPE_as_string "string"
+#define SHAPE_as_task_string "string"
+#define SHAPE_as_time "optional_integer"
+#define SHAPE_as_resources NULL /* in schemas.json */
+
+static void add_job_member(json_t *job, const char *name, const char *shape)
+{
+	if (!shape)
+		return;
+	json_object_set_new(job, name, strcmp(shape, LIST_OF_WORDS) == 0 ? json_pack("[s]", "string") : json_string(shape));
+}
+
+/* Adds the members that job_fields.def declares to the shapes of jobs and of their records. */
+static void add_job_fields(json_t *shapes)
+{
+	static const struct {
+		const char *name, *shape;
+	} fields[] = {
+#define JSON(name, writer) name, SHAPE_##writer
+#define NONE NULL, NULL
+#define MU_JOB_FIELD(id, type, value, reads, show, update, column, json, ...) {json},
+#include "proto/value/job_fields.def"
+	};
+	json_t *job = json_object_get(shapes, "job"), *record = json_object_get(shapes, "job_record");
+
+	for (size_t i = 0; i < JOB_FIELD_COUNT; i++)
+		add_job_member(job, fields[i].name, fields[i].shape);
+#define MU_JOB_RECORD(id, name) add_job_member(record, name, fields[JOB_FIELD_##id].shape);
+#include "proto/value/job_outputs.def"
+}
+
 static json_t *load_shapes(unsigned version)
 {
 	static const char *const forms[] = {
@@ -53,6 +104,7 @@ static json_t *load_shapes(unsigned version)
 	json_t *shapes = json_object();
 
 	assert(all);
+	add_job_fields(all);
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
 		const char *name = json_object_iter_key(at);
 		size_t len = strcspn(name, "@");

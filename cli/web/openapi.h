@@ -7,7 +7,8 @@
  *   {"NAME": SHAPE, ...}                                 an object; a member is required if NAME ends with "!",
  *                                                        and may be null if it ends with "?"
  * A shape whose name ends with "_reply" also has meta, errors and warnings.
- * "NAME@FORM" has members that replace those of NAME in the versions with that MODEL_FORM. */
+ * "NAME@FORM" has members that replace those of NAME in the versions with that MODEL_FORM.
+ * "job" and "job_record" also get the members of proto/value/job_fields.def. */
 #ifndef CLI_WEB_OPENAPI_H
 #define CLI_WEB_OPENAPI_H
 

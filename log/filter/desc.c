@@ -1,4 +1,4 @@
-/* log/filter/desc.c: see desc.h. Each field is a row of one table, with the functions that read and write it. */
+/* log/filter/desc.c: see desc.h. Each field is a row of a table, with the functions that read and write it. */
 #include "log/filter/desc.h"
 
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include "log/filter/desc_gres.h"
 #include "proto/base/text_file.h"
 #include "proto/layout/request.h"
+#include "proto/schema/field_numbers.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/pieces.h"
@@ -573,87 +574,64 @@ static struct value get_context(struct desc *d, const struct field *f)
 #define ZERO(name) {name, get_constant, .type = PLAIN}
 // clang-format on
 
+#define MU_JOB_LUA(id, name, kind, member) _Static_assert(PB_JobSpec_##member, name " is a field of JobSpec");
+#include "proto/value/job_outputs.def"
+
+static const struct field plain_fields[] = {
+#define MU_JOB_LUA(id, name, kind, member) MEMBER(name, kind, #member),
+#include "proto/value/job_outputs.def"
+};
+
+/* The other fields, sorted by name. */
 static const struct field fields[] = {
-    MEMBER("account", TEXT, "account"),
     {"acctg_freq", get_hint, set_hint, .hint = "acctg-freq"},
-    MEMBER("admin_comment", TEXT, "admin_comment"),
     {"alloc_node", get_member, .member = "submit_host"},
     CONTEXT("argc", PLAIN, ARGC),
     MEMBER("array_inx", TEXT, "array"),
     CONTEXT("assoc_qos", TEXT, ASSOC_QOS),
-    MEMBER("batch_features", TEXT, "batch_features"),
     OWN("begin_time", DATE, begin_time, "begin_usec"),
     OWN("bitflags", U64, bitflags, NULL),
     ZERO("boards_per_node"),
-    MEMBER("comment", TEXT, "comment"),
-    MEMBER("container", TEXT, "container"),
     {"contiguous", get_contiguous, set_member, .type = U16, .member = "contiguous"},
-    MEMBER("core_spec", U16, "core_spec"),
-    MEMBER("cores_per_socket", U16, "cores_per_socket"),
     UNSET("cpu_freq_gov", U32),
     UNSET("cpu_freq_max", U32),
     UNSET("cpu_freq_min", U32),
-    MEMBER("cpus_per_task", U16, "cpus_per_task"),
     GRES("cpus_per_tres", GRES_CPUS, "cpus_per_gpu"),
     CONTEXT("cron_job", PLAIN, CRON_JOB),
     CONTEXT("default_account", TEXT, DEFAULT_ACCOUNT),
     CONTEXT("default_qos", TEXT, DEFAULT_QOS),
     UNSET("delay_boot", U32),
-    MEMBER("dependency", TEXT, "dependency"),
     OWN("end_time", DATE, end_time, NULL),
-    MEMBER("exc_nodes", TEXT, "nodes_excluded"),
     {"extra", get_hint, set_hint, .hint = "extra"},
-    MEMBER("features", TEXT, "features"),
     GRES("gres", GRES_PER_NODE, "gres"),
     CONTEXT("group_id", U32, GROUP_ID),
     CONTEXT("het_job_offset", U32, HET_OFFSET),
     ZERO("immediate"),
-    MEMBER("licenses", TEXT, "licenses"),
     OWN("mail_type", U16, mail_type, "mail_type"),
-    MEMBER("mail_user", TEXT, "mail_user"),
     UNSET("max_cpus", U32),
-    MEMBER("max_nodes", U32, "nodes_max"),
     GRES("mem_per_tres", GRES_MEMORY, "mem_gpu_mib"),
     OWN("min_cpus", U32, min_cpus, NULL),
     {"min_mem_per_cpu", get_member, set_memory, .type = PLAIN, .member = "mem_cpu_mib"},
     {"min_mem_per_node", get_member, set_memory, .type = PLAIN, .member = "mem_node_mib"},
-    MEMBER("min_nodes", U32, "nodes_min"),
-    MEMBER("name", TEXT, "name"),
     {"network", get_hint, set_hint, .hint = "network"},
-    MEMBER("nice", U32, "nice"),
     ZERO("ntasks_per_board"),
-    MEMBER("ntasks_per_core", U16, "ntasks_per_core"),
     MEMBER("ntasks_per_gpu", U16, "ntasks_per_gpu"),
-    MEMBER("ntasks_per_node", U16, "ntasks_per_node"),
-    MEMBER("ntasks_per_socket", U16, "ntasks_per_socket"),
-    MEMBER("ntasks_per_tres", U16, "ntasks_per_gpu"),
     {"num_tasks", get_num_tasks, set_member, .type = U32, .member = "ntasks"},
     OWN("oversubscribe", U16, shared, NULL),
     CONTEXT("pack_job_offset", U32, HET_OFFSET),
     OWN("partition", TEXT, partition, "partition"),
     {"pn_min_cpus", get_pn_min_cpus, set_member, .type = U16, .member = "mincpus"},
     OWN("pn_min_memory", U64, pn_min_memory, "mem_node_mib"),
-    MEMBER("pn_min_tmp_disk", U32, "tmp_mib"),
     ZERO("power_flags"),
-    MEMBER("prefer", TEXT, "prefer"),
     OWN("priority", U32, priority, "priority"),
-    MEMBER("qos", TEXT, "qos"),
-    MEMBER("reboot", U16, "reboot"),
-    MEMBER("req_nodes", TEXT, "nodes_required"),
-    MEMBER("req_switch", U32, "switches"),
-    MEMBER("requeue", U16, "requeue"),
-    MEMBER("reservation", TEXT, "reservation"),
     OWN("script", TEXT, script, NULL),
     OWN("shared", U16, shared, NULL),
-    MEMBER("site_factor", U32, "site_factor"),
     ZERO("sockets_per_board"),
-    MEMBER("sockets_per_node", U16, "sockets_per_node"),
     CONTEXT("spank_job_env_size", PLAIN, SPANK_ENV_SIZE),
     {"std_err", get_path, set_member, .member = "std_err"},
     {"std_in", get_path, set_member, .member = "std_in", .detail = true},
     {"std_out", get_path, set_member, .member = "std_out"},
     {"submit_line", get_member, .member = "submit_line"},
-    MEMBER("threads_per_core", U16, "threads_per_core"),
     OWN("time_limit", U32, time_limit, "time_limit_sec"),
     OWN("time_min", U32, time_min, "time_min_sec"),
     {"tres_bind", get_gpu_hint, set_gpu_hint, .hint = "gpu-bind", .detail = true},
@@ -664,9 +642,6 @@ static const struct field fields[] = {
     GRES("tres_per_task", GRES_PER_TASK, "gres_task"),
     CONTEXT("user_id", U32, USER_ID),
     CONTEXT("user_name", TEXT, USER_NAME),
-    MEMBER("wait4switch", U32, "switches_wait_sec"),
-    MEMBER("wckey", TEXT, "wckey"),
-    MEMBER("work_dir", TEXT, "work_dir"),
 };
 
 /* ---- reading and writing ---- */
@@ -678,7 +653,12 @@ static int compare_name(const void *name, const void *field)
 
 static const struct field *find_field(const char *name)
 {
-	return bsearch(name, fields, ROWS(fields), sizeof *fields, compare_name);
+	const struct field *found = bsearch(name, fields, ROWS(fields), sizeof *fields, compare_name);
+
+	for (size_t i = 0; !found && i < ROWS(plain_fields); i++)
+		if (strcmp(name, plain_fields[i].name) == 0)
+			found = &plain_fields[i];
+	return found;
 }
 
 /* Nil if it is not set. */

@@ -122,6 +122,8 @@ def parse_columns(_, text):
 def parse_job_fields(_, text):
     for letter, name in re.findall(r'''COLUMN\((?:(0|'.'), )?"([\w-]*)"''', text):
         yield from column("squeue", letter, name)
+    for name in re.findall(r'\bACCT\("(\w+)"', text):
+        yield from column("sacct", "", name)
     for label in re.findall(r'SHOW\("(?:\\n| )*([^"=]+)=', text):
         yield "field scontrol-show-job " + label, ""
     for keys in re.findall(r'UPDATE\("([^"]*)"', text):

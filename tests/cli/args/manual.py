@@ -51,6 +51,8 @@ class Manual(unittest.TestCase):
         self.assertIn("Account", names)
         for name in names:
             self.check_described("squeue", "FIELDS", name)
+        for name in re.findall(r'\bACCT\("(\w+)"', (TOP / "proto/value/job_fields.def").read_text()):
+            self.check_described("sacct", "FIELDS", name)
 
     def test_sstat_fields_are_in_sacct(self):
         names = muster("sstat", "--helpformat").split()
