@@ -9,6 +9,7 @@
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "proto/value/array.h"
+#include "proto/value/pattern.h"
 #include "proto/value/states.h"
 
 enum { LIST_LENGTH = 64, LISTED_TASKS_MAX = 5, LISTED_SPAN_MAX = 10 };
@@ -338,7 +339,7 @@ int cli_component(struct cli *c, const struct cli_job_id *id, uint32_t *ret, str
 
 const char *cli_job_output(const Mu__JobRow *j)
 {
-	return j->array_job ? "slurm-%A_%a.out" : "slurm-%j.out";
+	return mu_pattern_default(j->array_job != 0);
 }
 
 char **cli_split_ids(struct mu_arena *arena, const char *text, size_t *ret_count)

@@ -93,12 +93,14 @@ static void put_path(const Mu__JobRow *j, ProtobufCBinaryData pattern, const cha
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf text = {0}, dir = {0};
 	const Mu__JobSpec *s = cli_job_spec(j);
-	const char *name = j->name_at_start && j->start_usec ? j->name_at_start : s->name;
+	/* A requeued job still has the host and the name of its last run. */
+	bool has_run = j->state != JOB_PENDING && j->start_usec;
+	const char *name = has_run && j->name_at_start ? j->name_at_start : s->name;
 	struct mu_pattern_words words = {.job = j->id,
 					 .step = MU_STEP_BATCH,
 					 .user = j->user ? j->user : "",
 					 .job_name = name ? name : "",
-					 .node = j->batch_host,
+					 .node = has_run ? j->batch_host : NULL,
 					 .has_array = true,
 					 .array_job = cli_job_family(j),
 					 .array_task = j->has_array_task ? j->array_task : UINT32_MAX - 1,

@@ -88,6 +88,11 @@ void mu_pattern_expand(const char *pattern, const char *work_dir, const struct m
 	}
 }
 
+const char *mu_pattern_default(bool is_array)
+{
+	return is_array ? "slurm-%A_%a.out" : "slurm-%j.out";
+}
+
 bool mu_pattern_shared(const char *pattern)
 {
 	if (strchr(pattern, '\\'))

@@ -23,6 +23,9 @@ struct mu_pattern_words {
 void mu_pattern_expand(const char *pattern, const char *work_dir, const struct mu_pattern_words *w,
 		       struct mu_buf *out);
 
+/* The pattern of a batch job without --output. */
+const char *mu_pattern_default(bool is_array);
+
 /* Is it one name for all tasks on all nodes? */
 bool mu_pattern_shared(const char *pattern);
 

@@ -62,7 +62,7 @@ static bool needs_path(const struct search *s, const Mu__JobSpec *spec, Protobuf
 		mu_buf_str(&path, "/");
 	}
 	for (size_t i = 0; i < name.len; i++) {
-		/* Other patterns differ from job to job. */
+		/* Other patterns differ from job to job. Released logs depend on this comparison. */
 		if (name.data[i] == '%' && i + 1 < name.len && name.data[i + 1] == 'u' && s->job->who->user) {
 			mu_buf_str(&path, s->job->who->user->text);
 			i++;

@@ -77,6 +77,38 @@ def test_logs_paths(t):
     c.check_history()
 
 
+def shown_paths(c, job):
+    """The output file of JOB in each command."""
+    def first_job(*words):
+        return json.loads(c.run(*words).ok().out)["jobs"][0]
+    return {"squeue": c.run("squeue", "-h", "-t", "all", "-j", job, "-O", "StdOut:300").ok().out.strip(),
+            "scontrol": shown(c, "job", job)["StdOut"],
+            "scontrol --json": first_job("scontrol", "--json", "show", "job", job)["standard_output"],
+            "sacct": c.run("sacct", "-XnP", "-j", job, "-o", "StdOut").ok().out.strip(),
+            "sacct --json": first_job("sacct", "--json", "-j", job)["stdout_expanded"]}
+
+
+@test(prolog=False)
+def test_paths_of_a_job_renamed_before_its_launch(t):
+    """The task starts while its agent is away, which so gets the new name first. Its next run may be on any node."""
+    c = t.cluster(controllers=1, nodes=1, settings=QUICK)
+    c.kill("n1")
+    job = c.sbatch("-J", "first", "-a", "7", "-o", "%x-%N-%s-%3a.out", c.script(RUNS), user=USER)
+    task = "%d_7" % job
+    c.run("muster", "wait", task, "--state", "RUNNING").ok()
+    c.run("scontrol", "update", "jobid=" + task, "name=second").ok()
+    c.start("n1")
+    written = wait_until("the output", 60, lambda: list(pathlib.Path(c.home).glob("*-007.out")))
+    equal(written[0].name, "first-n1-batch-007.out", "the file")
+    paths = shown_paths(c, task)
+    equal(paths, dict.fromkeys(paths, str(written[0])), "the paths")
+    wait_until("the line in muster logs", 60, lambda: "task 7 run 1" in c.run("muster", "logs", task, user=USER).out)
+    c.run("scontrol", "requeuehold", task).ok()
+    wait_until("the requeue", 60, lambda: shown(c, "job", task)["JobState"] == "PENDING")
+    equal(shown(c, "job", task)["StdOut"], c.home + "/second-%N-batch-007.out", "the path of the next run")
+    c.run("scancel", job).ok()
+
+
 @test(prolog=False)
 def test_reports_count_all_runs(t):
     """In the second run, a process of task 1 is killed for memory, but task 0 exits first."""

@@ -33,6 +33,7 @@
 #include "proto/config/imex.h"
 #include "proto/layout/layout.h"
 #include "proto/schema/pb.h"
+#include "proto/value/pattern.h"
 #include "proto/value/states.h"
 #include "proto/value/units.h"
 
@@ -284,6 +285,8 @@ Mu__StepOrder *agent_order_new(const struct agent *a, const struct agent_attempt
 		o->array_task = job->array_task;
 	}
 	o->job_name = job->spec ? job->spec->name : NULL;
+	if (job->name_at_start) /* Commands show the files with that name. */
+		o->job_name = job->name_at_start;
 	o->kill_wait_sec = a->kill_wait_sec;
 	o->time_limit_sec = agent_time_left_sec(t);
 	o->has_suspended_before_usec = 1;
@@ -344,7 +347,7 @@ void agent_task_programs(const struct agent *a, Mu__StepOrder *o, ProtobufCBinar
 
 static void batch_files(struct agent *a, Mu__StepOrder *o, const Mu__JobSpec *spec, struct mu_arena *arena)
 {
-	const char *name = o->has_array ? "slurm-%A_%a.out" : "slurm-%j.out";
+	const char *name = mu_pattern_default(o->has_array);
 
 	o->has_std_in = o->has_std_out = o->has_std_err = o->has_work_dir = o->has_open_append =
 	    o->has_umask = 1;
