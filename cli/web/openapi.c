@@ -72,7 +72,8 @@ static void add_job_member(json_t *job, const char *name, const char *shape)
 {
 	if (!shape)
 		return;
-	json_object_set_new(job, name, strcmp(shape, LIST_OF_WORDS) == 0 ? json_pack("[s]", "string") : json_string(shape));
+	json_object_set_new(
+	    job, name, strcmp(shape, LIST_OF_WORDS) == 0 ? json_pack("[s]", "string") : json_string(shape));
 }
 
 /* Adds the members that job_fields.def declares to the shapes of jobs and of their records. */

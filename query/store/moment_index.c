@@ -165,7 +165,9 @@ static int node_moment(struct view_batch *b, const struct view_entry *entry, con
 		if (found && same(&was, &is))
 			return 0;
 	}
-	put(b, key, view__moment_name_key(key, VIEW_NODE_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos), entry, &is);
+	put(b, key,
+	    view__moment_name_key(key, VIEW_NODE_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos),
+	    entry, &is);
 	return 0;
 }
 
@@ -186,7 +188,9 @@ static int node_went(struct view_batch *b, const struct view_entry *entry, const
 	node_size(before, &is);
 	pick_put_number(&is, PB_NodeRow_base_state, NODE_FUTURE);
 	pick_put_bytes(&is, PB_NodeRow_reason, (struct mu_view){(const uint8_t *)why, sizeof why - 1});
-	put(b, key, view__moment_name_key(key, VIEW_NODE_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos), entry, &is);
+	put(b, key,
+	    view__moment_name_key(key, VIEW_NODE_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos),
+	    entry, &is);
 	return 0;
 }
 
@@ -218,7 +222,10 @@ static int resv_moment(struct view_batch *b, const struct view_entry *entry, con
 		resv_face(row->row, &is);
 	if (found && same(&was, &is))
 		return 0;
-	put(b, key, view__moment_name_key(key, VIEW_RESERVATION_MOMENT_INDEX, row->key.bytes, row->key.len, entry->pos), entry, &is);
+	put(b, key,
+	    view__moment_name_key(key, VIEW_RESERVATION_MOMENT_INDEX, row->key.bytes, row->key.len,
+				  entry->pos),
+	    entry, &is);
 	return 0;
 }
 
