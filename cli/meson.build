@@ -23,7 +23,7 @@ cli_lib = static_library('mu_cli', files(
     'history/suspect_stats.c', 'history/suspects.c',
     'queue/scancel.c', 'queue/sdiag.c', 'queue/sdiag_rpc.c', 'queue/squeue.c', 'queue/squeue_steps.c',
     'sacctmgr/add.c', 'sacctmgr/change.c', 'sacctmgr/cluster_events.c', 'client/reservation_assocs.c', 'sacctmgr/columns.c', 'sacctmgr/delete.c', 'sacctmgr/remaining.c', 'sacctmgr/job_edit.c',
-    'sacctmgr/limits.c', 'sacctmgr/modify.c', 'sacctmgr/resource.c', 'sacctmgr/sacctmgr.c',
+    'sacctmgr/inventory.c', 'sacctmgr/limits.c', 'sacctmgr/modify.c', 'sacctmgr/quotas.c', 'sacctmgr/resource.c', 'sacctmgr/sacctmgr.c',
     'sacctmgr/sacctmgr_archive.c', 'sacctmgr/sacctmgr_common.c', 'sacctmgr/sacctmgr_dump.c',
     'sacctmgr/sacctmgr_fields.c', 'sacctmgr/sacctmgr_info.c', 'sacctmgr/sacctmgr_json.c', 'sacctmgr/sacctmgr_list.c',
     'sacctmgr/sacctmgr_past.c', 'sacctmgr/sacctmgr_tree.c', 'sacctmgr/select.c', 'sacctmgr/settings.c',

@@ -10,6 +10,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "cli/sacctmgr/quotas.h"
 #include "cli/sacctmgr/remaining.h"
 #include "proto/schema/reply.h"
 #include "proto/value/states.h"
@@ -460,6 +461,7 @@ static int send_all(struct mgr *m, struct mu_err *err)
 			return rc;
 		}
 	}
+	mgr_warn_of_quotas(m);
 	return 0;
 }
 
@@ -545,6 +547,8 @@ int mgr_commit(struct mgr *m, const char *adding)
 			  "This change needs feature version 3: finish upgrading the controllers first");
 		return 1;
 	}
+	if (mgr_check_quota_level(m, &err))
+		return mgr_fail(m, &err);
 	if (m->collect_only)
 		return 0;
 	if (immediate ? send_all(m, &err) : dry_run(m, &err))

@@ -47,7 +47,12 @@ bool mgr_limit_find(const char *key, size_t len, bool qos, enum mgr_limit *ret, 
 
 bool mgr_limit_is_inherited(enum mgr_limit limit)
 {
-	return strncmp(mu_limit_fields[limit].names, "Grp", 3) != 0;
+	return strncmp(mu_limit_fields[limit].names, "Grp", 3) != 0 && !mgr_limit_is_of_quota(limit);
+}
+
+bool mgr_limit_is_of_quota(enum mgr_limit limit)
+{
+	return limit == LIMIT_QUOTA_TRES || limit == LIMIT_BORROW_TRES || limit == LIMIT_LEND_TRES;
 }
 
 /* ---- printing ---- */

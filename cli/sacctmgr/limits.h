@@ -36,6 +36,8 @@ void mgr_limit_file_text(const Mu__Limits *l, enum mgr_limit limit, struct mu_bu
 void mgr_limit_resource(const Mu__Limits *l, enum mgr_limit limit, const char *tres, struct mu_buf *out);
 /* Whether associations below inherit the limit. */
 bool mgr_limit_is_inherited(enum mgr_limit limit);
+/* QuotaTRES, BorrowTRES and LendTRES, which Slurm does not have. */
+bool mgr_limit_is_of_quota(enum mgr_limit limit);
 /* "cpu=4,mem=10G", sorted by name. */
 void mgr_tres(Mu__TresCount *const *v, size_t n, struct mu_buf *out);
 

@@ -47,7 +47,10 @@ static void limits_out(struct mu_buf *out, const Mu__Limits *l)
 		     {LIMIT_MAX_SUBMIT_ACCOUNT, "MaxSubmitJobsPerAccount"},
 		     {LIMIT_MAX_ACCRUE_ACCOUNT, "MaxJobsAccruePerAccount"},
 		     {LIMIT_MAX_TRES_RUN_MINS_ACCOUNT, "MaxTRESRunMinsPerAccount"},
-		     {LIMIT_MIN_TRES_JOB, "MinTRESPerJob"}};
+		     {LIMIT_MIN_TRES_JOB, "MinTRESPerJob"},
+		     {LIMIT_QUOTA_TRES, "QuotaTRES"},
+		     {LIMIT_BORROW_TRES, "BorrowTRES"},
+		     {LIMIT_LEND_TRES, "LendTRES"}};
 
 	_Static_assert(sizeof order / sizeof *order == MGR_LIMITS, "a dump has every limit");
 	for (size_t i = 0; i < MGR_LIMITS; i++) {

@@ -12,6 +12,7 @@
 #include "cli/format/model_parts.h"
 #include "cli/sacctmgr/change.h"
 #include "cli/sacctmgr/columns.h"
+#include "cli/sacctmgr/limits.h"
 #include "cli/sacctmgr/select.h"
 #include "proto/schema/why.pb-c.h"
 #include "proto/value/hostlist.h"
@@ -50,6 +51,9 @@ const struct mgr_json_limit mgr_json_assoc_limits[] = {
     {"max.tres.per.node", LIMIT_MAX_TRES_NODE},
     {"max.per.account.wall_clock", LIMIT_GRP_WALL},
     {"min.priority_threshold", LIMIT_MIN_PRIORITY},
+    {"quota.tres", LIMIT_QUOTA_TRES}, /* These three are left out where they are not set. */
+    {"quota.borrow", LIMIT_BORROW_TRES},
+    {"quota.lend", LIMIT_LEND_TRES},
     {0},
 };
 
@@ -114,6 +118,8 @@ static void put_limits(struct model_path *p, struct mgr *m, const struct mgr_jso
 	const char *base = (const char *)(limits ? limits : &none);
 
 	for (; row->path; row++) {
+		if (mgr_limit_is_of_quota(row->limit) && !mgr_limit_is_set(limits, row->limit))
+			continue;
 		const char *name = cli_model_path(p, row->path);
 		const void *value = base + fields[row->limit].value;
 		const void *has = base + fields[row->limit].has;

@@ -433,6 +433,9 @@ void mgr_say_assoc_settings(struct mgr *m, const Mu__AssocPut *p)
 					      {LIMIT_MAX_TRES_MINS_JOB, "MaxTRESMins"},
 					      {LIMIT_MAX_WALL, "MaxWall"},
 					      {LIMIT_MIN_PRIORITY, "MinPrioThresh"},
+					      {LIMIT_QUOTA_TRES, "QuotaTRES"},
+					      {LIMIT_BORROW_TRES, "BorrowTRES"},
+					      {LIMIT_LEND_TRES, "LendTRES"},
 					      {0}};
 
 	if (p->has_shares && p->shares == MGR_SHARES_PARENT)

@@ -429,6 +429,8 @@ static int set_own(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpe
 		return set_gres_flags(g, arena, spec, err);
 	case OPT_gpus_per_node:
 		return set_gres("gpus-per-node", gpus_as_gres(g->value, arena), arena, spec, err);
+	case OPT_borrow:
+		return set_yes_no(g, &spec->has_borrow, &spec->borrow, err);
 	case OPT_kill_on_invalid_dep:
 		return set_yes_no(g, &spec->has_kill_on_invalid_dep, &spec->kill_on_invalid_dep, err);
 	case OPT_mail_type:

@@ -51,6 +51,8 @@ static int commit(struct web_request *r, struct mgr *m)
 		r->status = 409;
 	if (code == MU_EUSER) /* a user in the body, not the caller */
 		r->status = 422;
+	if (!code)
+		web_command_take_warnings(r);
 	return code;
 }
 

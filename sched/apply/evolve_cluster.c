@@ -14,6 +14,7 @@
 #include "sched/node/reason.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/priority.h"
+#include "sched/policy/quota_setup.h"
 #include "sched/record/state.h"
 
 #include <assert.h>
@@ -405,6 +406,8 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__rank_all(st);
 	sch__policy(st);
 	recount(st, changed, 1);
+	if (st->accounts.quotas) /* JobRequeue and AccountingStorageTRES decide how jobs count. */
+		sch__quota_setup(st);
 	if (changed.backstops)
 		sch__due_again(st);
 	if (st->cluster->next_job_id < c->first_job_id)

@@ -7,6 +7,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "proto/layout/request.h"
 #include "sched/job/resolve.h"
+#include "sched/policy/quota_setup.h"
 #include "sched/record/numbered.h"
 #include "sched/recurring/trigger_watch.h"
 #include "sched/row_hash.h"
@@ -332,6 +333,7 @@ int sch_load_done(struct sch_state *st, struct mu_err *err)
 	if (rc)
 		return rc;
 	sch__order_again(st);
+	sch__quota_setup(st);
 	rc = derive_jobs(st, err);
 	if (rc)
 		return rc;

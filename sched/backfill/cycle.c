@@ -7,6 +7,7 @@
 #include "sched/backfill/fold.h"
 #include "sched/backfill/responsive_plans.h"
 #include "sched/policy/limit.h"
+#include "sched/policy/quota_ledger.h"
 #include "sched/select/filter.h"
 #include "sched/state/array.h"
 #include "sched/state/demand.h"
@@ -61,6 +62,7 @@ void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t b
 	c->by_shape = mu_arena_alloc(arena, (st->shape_id_cap + 1) * sizeof(void *));
 	c->pick = mu_arena_reserve(arena, (st->node_count + 1) * sizeof(c->pick[0]));
 	c->choices = mu_arena_reserve(arena, (st->resvs.count + 1) * sizeof(void *));
+	c->ledger = sch__ledger_open(st, arena);
 	open_queues(c);
 }
 
@@ -79,6 +81,7 @@ void sch__cycle_close(struct sch_cycle *c)
 		mu_bits_free(bits[i]);
 	for (size_t i = 0; i < sizeof maps / sizeof(void *); i++)
 		mu_map_clear(maps[i]);
+	sch__ledger_close(c->ledger);
 	sch__overlay_free(&c->overlay);
 }
 
@@ -333,6 +336,19 @@ void sch__take_task(struct sch_cycle *c, const struct sch_job *job, Mu__Start *s
 
 /* ---- jobs ---- */
 
+static uint32_t quota_obstacle(const struct sch_cycle *c, const struct sch_job *job,
+			       const struct sch_part *part)
+{
+	struct sch_quota_load load;
+
+	if (!c->ledger || job->resv_want)
+		return REASON_None;
+	if (!c->ledger->tree->has_limits && !c->ledger->awaited && !sch__refuses_to_borrow(c->st, job))
+		return REASON_None;
+	sch__ledger_estimate(c->ledger, job, part, &load);
+	return sch__ledger_refusal(c->ledger, &(struct sch_quota_question){.job = job, .load = &load});
+}
+
 uint32_t sch__cycle_obstacle(const struct sch_cycle *c, const struct sch_job *job,
 			     const struct sch_part *part)
 {
@@ -351,10 +367,11 @@ uint32_t sch__cycle_obstacle(const struct sch_cycle *c, const struct sch_job *jo
 		return REASON_QOSUsageThreshold;
 	if (!throttle_room(c, job))
 		return REASON_JobArrayTaskLimit;
-	if (!st->accounts.policy.limits)
-		return REASON_None;
-	sch__demand_waiting(st, job, part, &demand);
-	return sch__limit_start(st, job, part, &demand, job->time_limit_sec, &c->extra);
+	if (st->accounts.policy.limits) {
+		sch__demand_waiting(st, job, part, &demand);
+		reason = sch__limit_start(st, job, part, &demand, job->time_limit_sec, &c->extra);
+	}
+	return reason ? reason : quota_obstacle(c, job, part);
 }
 
 void sch__cycle_reason(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,

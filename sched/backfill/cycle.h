@@ -124,6 +124,10 @@ struct sch_cycle {
 	struct sch_list suspended; /* by preemption, in order; see resume.h */
 	size_t suspended_next;
 
+	struct sch_ledger *ledger; /* of the accounts' quotas; NULL: there are none */
+	struct sch_reclaim_list *reclaim_lists;
+	struct sch_turns *turns;
+
 	struct sch_line *line; /* NULL until it is needed; until then, the rows have the current plans */
 	bool claims;	       /* some plan is a claim */
 	uint64_t load_version; /* grows with each start and each plan that is passed */
@@ -149,6 +153,9 @@ struct sch_scope {
 	bool same_nodes;    /* it must get all the nodes that it keeps in order to resume */
 	bool planned_nodes; /* it must get the nodes of its plan */
 	int64_t wait_usec;  /* until the jobs are gone that are preempted for it */
+	/* Of a job within its account's quota (owners.h); else NULL. It must stay within RIGHT, and preempts VICTIMS. */
+	const struct sch_entitlement *right;
+	struct sch_victim_list *victims;
 };
 
 void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t budget,

@@ -10,6 +10,7 @@
 #include "sched/backfill/capacity.h"
 #include "sched/backfill/expedite.h"
 #include "sched/backfill/expiry.h"
+#include "sched/backfill/owners.h"
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/resume.h"
@@ -232,12 +233,15 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 	sch__expedite_set_aside(c);
 	sch__quota_open(c);
 	sch__drop_closed_plans(c);
+	sch__owners_open(c);
 	sch__start_urgent_jobs(c);
 	sch__resume_open(c);
 	open_queues(c);
+	c->setup = c->steps; /* The next slice does all that again. */
+	if (sch__serve_owners(c))
+		c->setup = c->steps;
 	if (c->settled)
 		find_new_jobs(&w);
-	c->setup = c->steps; /* The next slice does all that again. */
 	if (!walk_queues(&w))
 		return;
 	sch__resume_ahead_of(c, &behind_all);

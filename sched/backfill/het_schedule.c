@@ -8,6 +8,7 @@
 #include "sched/backfill/planning.h"
 #include "sched/backfill/victims.h"
 #include "sched/backfill/waiting.h"
+#include "sched/policy/quota_ledger.h"
 #include "sched/select/choose.h"
 #include "sched/select/filter.h"
 #include "sched/state/het_lookup.h"
@@ -204,6 +205,8 @@ static void give_back_all(struct het *h)
 	for (struct component *m = h->v; m < h->v + h->count; m++) {
 		if (m->is_taken && m->licenses)
 			m->licenses->dead = true;
+		if (m->is_taken && c->ledger)
+			sch__ledger_cancel(c->ledger, m->job, SCH_CHARGE_START);
 		if (m->is_taken && c->st->accounts.policy.limits) {
 			sch__limit_note(c->st, m->job, m->placed.request->need.part, &m->placed.demand,
 					m->job->time_limit_sec, -1, &c->extra);
@@ -445,12 +448,21 @@ static void plan(struct het *h)
 
 /* ---- preemption ---- */
 
+static bool place_all_on(struct het *h, const struct mu_bits *nodes, int64_t wait_usec)
+{
+	struct sch_scope scope = *h->scope;
+
+	scope.nodes = nodes;
+	scope.wait_usec = wait_usec;
+	return place_all(h, &scope);
+}
+
 static bool fits_without_victims(void *arg, const struct mu_bits *nodes, int64_t wait_usec,
 				 struct mu_bits *ret_used)
 {
 	struct het *h = arg;
 
-	if (!place_all(h, &(struct sch_scope){.nodes = nodes, .wait_usec = wait_usec}))
+	if (!place_all_on(h, nodes, wait_usec))
 		return false;
 	for (const struct undo *u = h->undo; u; u = u->before)
 		mu_bits_set(ret_used, u->node->rank);
@@ -477,7 +489,10 @@ static bool claim(struct het *h, int64_t at_usec)
 		m->plan = sch__line_plan(h->c->line, &draft);
 	}
 	note_changed_plans(h);
-	count_plan(h);
+	if (h->scope->victims)
+		sch__recount_plans(h->c, h->leader);
+	else
+		count_plan(h);
 	h->c->claims = true;
 	return true;
 }
@@ -496,7 +511,8 @@ static enum preemption preempt(struct het *h)
 {
 	struct sch_cycle *c = h->c;
 	struct sch_preemptor *who = mu_arena_reserve(c->arena, h->count * sizeof(*who));
-	struct sch_victim_search search = {who, h->count, h->scope->nodes, 0, fits_without_victims, h};
+	struct sch_victim_search search = {who, h->count,	  h->scope->nodes, 0, fits_without_victims,
+					   h,	h->scope->victims};
 	struct sch_victims victims;
 
 	if (sch__cycle_plans(c, h->leader).claims || (!c->st->config.backfill && waits_behind(h)))
@@ -512,8 +528,7 @@ static enum preemption preempt(struct het *h)
 		return NO_PREEMPTION;
 	bool waits = victims.gone_usec != 0;
 
-	if (!(waits ? claim(h, victims.gone_usec)
-		    : place_all(h, &(struct sch_scope){.nodes = &victims.nodes}))) {
+	if (!(waits ? claim(h, victims.gone_usec) : place_all_on(h, &victims.nodes, 0))) {
 		sch__victims_spare(c, &victims);
 		return NO_PREEMPTION;
 	}
@@ -605,4 +620,13 @@ bool sch__het_start_if_fits(struct sch_cycle *c, struct sch_queue *q, const stru
 	struct obstacle obstacle;
 
 	return open_components(&h, &obstacle) && start_if_fits(&h);
+}
+
+bool sch__het_reclaim(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+		      const struct sch_job *leader)
+{
+	struct het h = {.c = c, .q = q, .scope = scope, .leader = leader};
+	struct obstacle obstacle;
+
+	return open_components(&h, &obstacle) && preempt(&h) != NO_PREEMPTION;
 }

@@ -21,8 +21,10 @@ static void add_if_preempted(struct sch_cycle *c, const struct sch_node *n, cons
 	struct sch_job *job = hold->job;
 	bool is_running = job->state == JOB_RUNNING;
 
-	if (!(is_running || job->state == JOB_COMPLETING) || !job->run->preempt_end_usec ||
-	    hold->attempt != job->attempt || hold->leaving)
+	if (!(is_running || job->state == JOB_COMPLETING) || hold->attempt != job->attempt || hold->leaving)
+		return;
+	/* A quota is free as soon as a job ends, and the account's next job must not reclaim during the epilog. */
+	if (!job->run->preempt_end_usec && !job->run->reclaim.due_usec && (is_running || !c->ledger))
 		return;
 	struct sch_held held = {job, sch__alloc_on(job, hold->attempt, n)};
 

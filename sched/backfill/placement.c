@@ -4,6 +4,7 @@
 #include "sched/backfill/capacity.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/planning.h"
+#include "sched/backfill/quota_turn.h"
 #include "sched/policy/limit.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
@@ -103,14 +104,44 @@ static Mu__AllocNode *allocate_on(const struct search *s, const struct sch_pick 
 	return row;
 }
 
-static uint32_t exceeded_limit(const struct sch_cycle *c, struct sch_placement *p)
+/* False if quotas do not apply to P. */
+static bool quota_load(const struct sch_cycle *c, const struct sch_placement *p, struct sch_quota_load *ret)
 {
+	if (!c->ledger || p->resv)
+		return false;
+	sch__ledger_load(c->ledger, p->job, &p->demand, ret);
+	return ret->leaf != NULL;
+}
+
+static uint32_t exceeded_quota(const struct search *s)
+{
+	const struct sch_entitlement *right = s->scope->right;
+	const struct sch_placement *p = s->p;
+	struct sch_quota_load load;
+	struct sch_quota_question question = {p->job, &load, p->is_additional, .is_placed = true};
+	bool applies = quota_load(s->c, p, &load);
+	uint32_t reason = applies ? sch__ledger_refusal(s->c->ledger, &question) : REASON_None;
+
+	if (reason || !right)
+		return reason;
+	if (!applies || !sch__holder_is_below(load.leaf, right->holder))
+		return p->job->het_count ? REASON_None : REASON_AccountQuota;
+	return sch__ledger_confirms(s->c->ledger, &question, right) ? REASON_None : REASON_AccountQuota;
+}
+
+static uint32_t exceeded_limit(const struct search *s)
+{
+	const struct sch_cycle *c = s->c;
+	struct sch_placement *p = s->p;
 	const struct sch_part *part = p->request->need.part;
 
-	if (!c->st->accounts.policy.limits)
+	if (!c->st->accounts.policy.limits && !c->ledger)
 		return REASON_None;
 	sch__demand_rows(c->st, p->job, part, p->start->alloc, p->count, &p->demand);
-	return sch__limit_start(c->st, p->job, part, &p->demand, p->job->time_limit_sec, &c->extra);
+	uint32_t reason =
+	    sch__limit_start(c->st, p->job, part, &p->demand, p->job->time_limit_sec, &c->extra);
+
+	return reason ? reason : exceeded_quota(s);
 }
 
 /* Fills in the placement from the first COUNT nodes of c->pick. */
@@ -139,7 +170,7 @@ static void allocate(const struct search *s, uint32_t count)
 	p->pick = pick;
 	p->count = count;
 	p->start = start;
-	p->reason = exceeded_limit(c, p);
+	p->reason = exceeded_limit(s);
 	/* CPUs that the job does not need must not take it over a limit, or be missing for its other components. */
 	if (!has_optional_cpus || !(p->reason || p->job->het_count))
 		return;
@@ -147,7 +178,7 @@ static void allocate(const struct search *s, uint32_t count)
 		pick[i].optional_cpus = 0;
 		start->alloc[i] = allocate_on(s, &pick[i]);
 	}
-	p->reason = exceeded_limit(c, p);
+	p->reason = exceeded_limit(s);
 }
 
 /* ---- nodes ---- */
@@ -448,10 +479,16 @@ static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope
 				     struct sch_placement *p)
 {
 	struct sch_limit_taker taker = limit_taker(c, p);
+	struct sch_quota_load load;
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
-	if (scope->urgent || p->job->plan_claim || !sch__limit_guard_refuses(c, &taker))
+	if (scope->urgent || p->job->plan_claim)
+		return SCH_FITS;
+	bool delays_turn =
+	    quota_load(c, p, &load) && sch__delays_turn(c, p->job, taker.part, &load, taker.end_usec);
+
+	if (!delays_turn && !sch__limit_guard_refuses(c, &taker))
 		return SCH_FITS;
 	p->reason = REASON_Priority;
 	return SCH_DEFERS;
@@ -518,6 +555,7 @@ enum sch_outcome sch__place_on_picks(struct sch_cycle *c, const struct sch_scope
 {
 	p->limit_sec = 0;
 	p->plan = NULL;
+	p->is_additional = true;
 	struct search s = search_for(c, scope, p);
 
 	allocate(&s, count);
@@ -532,7 +570,10 @@ void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 	const struct sch_need *need = &p->request->need;
 	uint32_t tasks = job->shape->grows ? UINT32_MAX : job->shape->ntasks;
 	int64_t end = expected_end(c, p);
+	struct sch_quota_load load;
 
+	if (quota_load(c, p, &load))
+		sch__ledger_charge(c->ledger, job, SCH_CHARGE_START, &load, end);
 	if (c->st->accounts.policy.limits) {
 		struct sch_limit_taker taker = limit_taker(c, p);
 

@@ -12,13 +12,14 @@ struct sch_placement {
 	const struct sch_job *job;
 	const struct sch_request *request;
 	const struct sch_resv *resv; /* may be NULL */
+	bool is_additional;	     /* it comes beside the job's claims, and takes the place of none */
 	/* The answer: */
 	int64_t limit_sec; /* shorter than the job's own; else 0 */
 	const struct sch_pick *pick;
 	uint32_t count;
 	const struct sch_plan *plan; /* of an array: the one that the task gives up; NULL: the first */
 	Mu__Start *start;
-	struct sch_demand demand; /* only where limits are enforced */
+	struct sch_demand demand; /* only where limits or quotas apply */
 	uint32_t reason;	  /* for the last three outcomes */
 };
 

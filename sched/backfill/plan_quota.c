@@ -149,6 +149,9 @@ uint32_t sch__plans_wanted(const struct sch_cycle *c, const struct sch_job *job)
 
 	if (!most) /* It may still have a claim. */
 		most = 1;
+	/* The tasks that are within their account's quota reclaim together. */
+	if (c->ledger && c->claims && sch__cycle_plans(c, job).claims > most)
+		most = sch__cycle_plans(c, job).claims;
 	return ready < most ? ready : most;
 }
 

@@ -3,6 +3,7 @@
 
 #include "sched/backfill/fold.h"
 #include "sched/backfill/plan_quota.h"
+#include "sched/backfill/quota_turn.h"
 #include "sched/backfill/victim_list.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -34,6 +35,8 @@ void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job)
 {
 	size_t bytes = BYTES_PER_PLAN;
 
+	if (c->ledger)
+		sch__charge_claims(c, job);
 	if (job->plan_start_usec)
 		c->settled = false;
 	for (const struct sch_plan *plan = sch__line_plans(c->line, job->id); plan; plan = plan->next)
@@ -86,6 +89,11 @@ void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job)
 {
 	sch__cycle_line(c);
 	count_plans(c, job, -1);
+}
+
+void sch__recount_plans(struct sch_cycle *c, const struct sch_job *job)
+{
+	count_plans(c, job, 1);
 }
 
 static void drop_all(struct sch_cycle *c, const struct sch_job *job)
@@ -381,7 +389,8 @@ static bool counts_on_preemption(const struct planning *p)
 {
 	const struct sch_state *st = p->c->st;
 
-	if (st->config.preempt_by == SCH_BY_NOTHING || !st->config.backfill || p->view.resv ||
+	/* Whom an account's quota protects from it will have changed by then. */
+	if (st->config.preempt_by == SCH_BY_NOTHING || !st->config.backfill || p->view.resv || p->c->ledger ||
 	    sch__first_part(st, p->job) != p->q->part)
 		return false;
 	const struct sch_victim_list *list = sch__victim_list(p->c, p->job, p->q->part);

@@ -30,6 +30,8 @@ void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft);
 
 /* Takes the plans of JOB out of the quota before the caller changes them on the timeline. */
 void sch__uncount_plans(struct sch_cycle *c, const struct sch_job *job);
+/* Counts them again, where the cycle is not visiting JOB. */
+void sch__recount_plans(struct sch_cycle *c, const struct sch_job *job);
 /* Notes that the plans of JOB on the timeline differ from its row. */
 void sch__plans_changed(struct sch_cycle *c, const struct sch_job *job);
 void sch__write_plans(struct sch_cycle *c, Mu__Decided *decision);

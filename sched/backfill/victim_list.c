@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "sched/job/preempt.h"
+#include "sched/policy/borrowing.h"
 #include "sched/state/account.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/plan.h"
@@ -15,10 +16,19 @@ enum { GPU_SIZE = 1024, CPU_SIZE = GPU_SIZE / 8 };
 
 /* ---- one candidate ---- */
 
+/* What a quota covers is not preempted from outside that quota. It would only reclaim its place again. */
+static bool is_guaranteed(const struct sch_cycle *c, const struct sch_job *running,
+			  const struct sch_quota_holder *home)
+{
+	const struct sch_cover *cover = home ? sch__cover_of(c->ledger, running) : NULL;
+
+	return cover && cover->by && cover->by->guarantees && !sch__holder_is_below(home, cover->by);
+}
+
 /* How X's job gives way to JOB. A heterogeneous job gives way as a whole: every component that runs has to, and in the
  * way that all of them can. Returns the number of their nodes; 0 if it may not be preempted. */
-static uint32_t find_way(const struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
-			 struct sch_victim *x)
+static uint32_t find_way(const struct sch_cycle *c, const struct sch_job *job,
+			 const struct sch_victim_list *list, struct sch_victim *x)
 {
 	const struct sch_state *st = c->st;
 	uint32_t nodes = 0, rank = 0;
@@ -30,9 +40,9 @@ static uint32_t find_way(const struct sch_cycle *c, const struct sch_job *job, c
 
 		if (!m || !sch__lives(m))
 			continue;
-		enum sch_preempt_how how = sch__preempt_way(st, m, job, part, &rank);
+		enum sch_preempt_how how = sch__preempt_way(st, m, job, list->part, &rank);
 
-		if (how == SCH_PREEMPT_OFF)
+		if (how == SCH_PREEMPT_OFF || is_guaranteed(c, m, list->home))
 			return 0;
 		int64_t grace = sch__preempt_grace_sec(st, m) * SCH_USEC, end = sch__line_end_usec(m);
 
@@ -70,10 +80,13 @@ static uint64_t size_of(const struct sch_alloc *a)
 		       : (uint64_t)a->cpus * CPU_SIZE;
 }
 
-static void find_holdings(struct sch_cycle *c, struct sch_victim *x, uint32_t nodes)
+void sch__victim_list_add(struct sch_cycle *c, struct sch_victim_list *list, struct sch_victim *x,
+			  uint32_t nodes)
 {
-	int64_t ran_usec = c->now_usec - sch__run_since(x->job);
+	int64_t ran_usec = (x->not_before_usec ? x->not_before_usec : c->now_usec) - sch__run_since(x->job);
 
+	if (x->not_before_usec && x->gone_usec < x->not_before_usec) /* It reaches its time limit first. */
+		ran_usec = 0;
 	x->held = mu_arena_reserve(c->arena, nodes * sizeof(x->held[0]));
 	for (uint32_t k = 0; k < sch__het_size(x->job); k++) {
 		struct sch_job *m = k ? sch__het_part(c->st, x->job, k) : x->job;
@@ -90,6 +103,7 @@ static void find_holdings(struct sch_cycle *c, struct sch_victim *x, uint32_t no
 	/* Among jobs that have just started, the size still decides. */
 	x->work = x->size * (uint64_t)(ran_usec > SCH_USEC ? ran_usec / SCH_USEC : 1);
 	c->steps += x->held_count;
+	list->v[list->count++] = *x;
 }
 
 void sch__victim_lift(struct sch_cycle *c, struct sch_victim *v, bool lifted)
@@ -125,7 +139,7 @@ void sch__victim_nodes(const struct sch_victim *v, struct mu_bits *nodes)
 
 /* ---- the list ---- */
 
-static void add_up_nodes(struct sch_cycle *c, struct sch_victim_list *list)
+void sch__victim_list_finish(struct sch_cycle *c, struct sch_victim_list *list)
 {
 	uint32_t words = c->st->node_count / 64 + 1;
 
@@ -161,15 +175,13 @@ static void find_candidates(struct sch_cycle *c, const struct sch_job *job, stru
 	mu_map_walk_from_u64(&walk, &c->st->running, 0);
 	for (struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end)); c->steps++) {
 		struct sch_victim x = {.job = running};
-		uint32_t nodes = running->het_offset ? 0 : find_way(c, job, list->part, &x);
+		uint32_t nodes = running->het_offset ? 0 : find_way(c, job, list, &x);
 
-		if (!nodes)
-			continue;
-		find_holdings(c, &x, nodes);
-		list->v[list->count++] = x;
+		if (nodes)
+			sch__victim_list_add(c, list, &x, nodes);
 	}
 	if (list->count)
-		add_up_nodes(c, list);
+		sch__victim_list_finish(c, list);
 }
 
 static bool has_lower_tier(const struct sch_state *st, const struct sch_part *part)
@@ -196,7 +208,10 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
 
 	if (st->config.preempt_by == SCH_BY_NOTHING)
 		return NULL;
-	while (list && !serves(list, job, part, by_qos))
+	const struct sch_quota_holder *home =
+	    c->ledger ? sch__quota_home(c->ledger->tree, sch__assoc(st, job->assoc)) : NULL;
+
+	while (list && (list->home != home || !serves(list, job, part, by_qos)))
 		list = list->next;
 	if (list)
 		return list->count ? list : NULL;
@@ -207,6 +222,7 @@ struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_j
 	list->next = c->victims;
 	list->part = part;
 	list->qos = job->qos;
+	list->home = home;
 	list->priority = job->priority;
 	list->within = sch__preempt_within(st, qos);
 	c->victims = list;

@@ -18,14 +18,16 @@ struct sch_victim {
 	uint32_t rank; /* its tier or QOS priority */
 	enum sch_preempt_how how;
 	int64_t grace_usec;
-	int64_t gone_usec;  /* when it would have left, after its grace time or at its own limit */
-	uint64_t size;	    /* in parts of a GPU */
-	uint64_t work;	    /* SIZE times the seconds that it has run */
-	uint64_t node_work; /* of all candidates on one of its nodes; the least such sum */
-	bool lifted;	    /* it is out of the rooms */
-	uint32_t wanted_in; /* the last trial that had it, by sch_victim_list.trials */
-	uint32_t useful_in; /* the same for searches */
-	Mu__Preempt *order; /* once this slice has ended it */
+	bool reclaims;		 /* see reclaim.h */
+	int64_t not_before_usec; /* of a reclaim: when its minimum run time is over; 0: it is */
+	int64_t gone_usec;	 /* when it would have left, after its grace time or at its own limit */
+	uint64_t size;		 /* in parts of a GPU */
+	uint64_t work;		 /* SIZE times the seconds that it has run */
+	uint64_t node_work;	 /* of all candidates on one of its nodes; the least such sum */
+	bool lifted;		 /* it is out of the rooms */
+	uint32_t wanted_in;	 /* the last trial that had it, by sch_victim_list.trials */
+	uint32_t useful_in;	 /* the same for searches */
+	Mu__Preempt *order;	 /* once this slice has ended it */
 };
 
 enum sch_victim_order {
@@ -48,8 +50,9 @@ struct sch_victim_list {
 	struct sch_victim_list *next;
 	const struct sch_part *part;
 	const struct sch_str *qos;
-	bool within;	   /* jobs of the same QOS may be preempted, */
-	uint32_t priority; /* below this priority */
+	const struct sch_quota_holder *home; /* of the jobs that it serves; NULL without quotas */
+	bool within;			     /* jobs of the same QOS may be preempted, */
+	uint32_t priority;		     /* below this priority */
 	struct sch_victim *v;
 	uint32_t count;
 	struct sch_preemptable *by_node; /* by rank; NULL without candidates */
@@ -69,6 +72,11 @@ void sch__victim_lift(struct sch_cycle *c, struct sch_victim *v, bool lifted);
 bool sch__victim_holds_any(const struct sch_victim *v, const struct mu_bits *nodes);
 /* Adds the nodes of V to NODES. */
 void sch__victim_nodes(const struct sch_victim *v, struct mu_bits *nodes);
+
+/* For making a list: appends X, which has at most NODES nodes, to LIST->v, which has room; and completes the list. */
+void sch__victim_list_add(struct sch_cycle *c, struct sch_victim_list *list, struct sch_victim *x,
+			  uint32_t nodes);
+void sch__victim_list_finish(struct sch_cycle *c, struct sch_victim_list *list);
 
 /* NULL if JOB may preempt nobody in PART. */
 struct sch_victim_list *sch__victim_list(struct sch_cycle *c, const struct sch_job *job,

@@ -401,7 +401,7 @@ static uint32_t mark_useful(struct search *s)
 	s->id = ++s->list->trials;
 	for (struct sch_victim *v = s->list->v; v < s->list->v + s->list->count; v++) {
 		if (!sch__victim_holds_any(v, &s->allowed) || mu_map_get_u64(&s->c->preempted, v->job->id) ||
-		    !yields_to_all(s, v))
+		    !(v->reclaims || yields_to_all(s, v)))
 			continue;
 		v->useful_in = s->id;
 		count++;
@@ -415,7 +415,7 @@ static bool search_among(struct search *s, uint32_t useful)
 	struct sch_victim ***scratch[] = {&s->lifted.v, &s->best.v, &s->order, &s->trial};
 
 	for (size_t i = 0; i < sizeof scratch / sizeof(void *); i++)
-		*scratch[i] = mu_arena_reserve(s->c->arena, useful * sizeof(void *));
+		*scratch[i] = mu_arena_reserve(s->c->arena, (useful + 1) * sizeof(void *));
 	sch__cycle_line(s->c); /* It is made from the rooms, so before anything is lifted out of them. */
 	if (!suffices(s, (struct victim_set){0}, &s->allowed)) {
 		find_best(s);
@@ -432,15 +432,16 @@ static bool search_among(struct search *s, uint32_t useful)
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret)
 {
 	const struct sch_preemptor *first = search->who;
-	struct search s = {
-	    .c = c, .question = search, .list = sch__victim_list(c, first->job, first->request->need.part)};
+	struct search s = {.c = c, .question = search, .list = search->list};
 
+	if (!s.list)
+		s.list = sch__victim_list(c, first->job, first->request->need.part);
 	if (!s.list)
 		return false;
 	sch__leaving_lift(c, true);
 	find_nodes(&s);
 	uint32_t useful = mark_useful(&s);
-	bool found = useful && search_among(&s, useful);
+	bool found = (useful || search->list) && search_among(&s, useful);
 
 	if (found) {
 		*ret = (struct sch_victims){s.best.v, s.best.count, s.nodes, s.gone_usec};
@@ -457,6 +458,27 @@ bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *sear
 
 /* ---- what comes of it ---- */
 
+void sch__victim_preempt(struct sch_cycle *c, struct sch_victim *v, const struct sch_job *by)
+{
+	Mu__Preempt *preempt = mu_arena_reserve(c->arena, sizeof(*preempt));
+
+	mu__preempt__init(preempt);
+	SCH_SET(preempt, job, v->job->id);
+	SCH_SET(preempt, attempt, v->job->attempt);
+	SCH_SET(preempt, by, by->id);
+	SCH_SET(preempt, how, v->how);
+	SCH_SET(preempt, reclaims, v->reclaims);
+	SCH_SET(preempt, not_before_usec, v->not_before_usec);
+	if (v->how != SCH_PREEMPT_SUSPEND) { /* A suspended job is out of the rooms from now on. */
+		SCH_SET(preempt, grace_sec, v->grace_usec / SCH_USEC);
+		sch__victim_lift(c, v, false);
+		sch__leaving_add(c, v, preempt);
+	}
+	sch__list_add(c, &c->preemptions, preempt);
+	sch__cycle_charge(c, v->reclaims ? 40 : 24, 1 + v->held_count);
+	mu_map_put_u64(&c->preempted, v->job->id, v->job);
+}
+
 void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, const struct sch_job *by)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits freed = {0};
@@ -465,23 +487,9 @@ void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, cons
 	size_t earlier = c->leaving->victims.count;
 
 	for (uint32_t i = 0; i < victims->count; i++) {
-		struct sch_victim *v = victims->v[i];
-		Mu__Preempt *preempt = mu_arena_reserve(c->arena, sizeof(*preempt));
-
-		mu__preempt__init(preempt);
-		SCH_SET(preempt, job, v->job->id);
-		SCH_SET(preempt, attempt, v->job->attempt);
-		SCH_SET(preempt, by, by->id);
-		SCH_SET(preempt, how, v->how);
-		if (v->how != SCH_PREEMPT_SUSPEND) { /* A suspended job is out of the rooms from now on. */
-			SCH_SET(preempt, grace_sec, v->grace_usec / SCH_USEC);
-			sch__victim_lift(c, v, false);
-			sch__leaving_add(c, v, preempt);
-			sch__victim_nodes(v, &freed);
-		}
-		sch__list_add(c, &c->preemptions, preempt);
-		sch__cycle_charge(c, 24, 1 + v->held_count);
-		mu_map_put_u64(&c->preempted, v->job->id, v->job);
+		sch__victim_preempt(c, victims->v[i], by);
+		if (victims->v[i]->how != SCH_PREEMPT_SUSPEND)
+			sch__victim_nodes(victims->v[i], &freed);
 	}
 	if (c->leaving->victims.count > earlier)
 		sch__leaving_spare_needless(c, earlier, &freed);

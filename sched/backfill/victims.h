@@ -8,7 +8,7 @@
 #ifndef SCHED_BACKFILL_VICTIMS_H
 #define SCHED_BACKFILL_VICTIMS_H
 
-#include "sched/backfill/cycle.h"
+#include "sched/backfill/victim_list.h"
 
 /* A job, or one component, for which others would be preempted. */
 struct sch_preemptor {
@@ -25,6 +25,7 @@ struct sch_victim_search {
 	 * nodes that it would get to RET_USED. */
 	bool (*fits)(void *arg, const struct mu_bits *nodes, int64_t wait_usec, struct mu_bits *ret_used);
 	void *arg;
+	struct sch_victim_list *list; /* NULL: those that PreemptType allows */
 };
 
 struct sch_victims {
@@ -43,5 +44,7 @@ bool sch__may_preempt(struct sch_cycle *c, const struct sch_job *job, const stru
 bool sch__victims_find(struct sch_cycle *c, const struct sch_victim_search *search, struct sch_victims *ret);
 void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, const struct sch_job *by);
 void sch__victims_spare(struct sch_cycle *c, struct sch_victims *victims);
+/* Adds the preemption of V to the decision. The timeline must exist. */
+void sch__victim_preempt(struct sch_cycle *c, struct sch_victim *v, const struct sch_job *by);
 
 #endif

@@ -160,11 +160,12 @@ static enum preemption preempt_once(struct visit *v, uint32_t claims)
 {
 	struct sch_cycle *c = v->c;
 	struct sch_preemptor who = {v->p.job, v->p.request};
-	struct sch_victim_search search = {&who, 1, v->scope->nodes, length_of(v), fits_without_victims, v};
+	struct sch_victim_search search = {
+	    &who, 1, v->scope->nodes, length_of(v), fits_without_victims, v, v->scope->victims};
 	struct sch_victims victims;
 
 	if (!sch__victims_find(c, &search, &victims)) {
-		if (!claims)
+		if (!claims && !v->scope->victims)
 			note_failed_preemption(v);
 		return NO_PREEMPTION;
 	}
@@ -404,9 +405,8 @@ bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *
 
 /* ---- before the queue ---- */
 
-/* Starts JOB in Q if it fits now, without planning or preempting. */
-static bool start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
-			  const struct sch_job *job)
+bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+			const struct sch_job *job)
 {
 	struct visit v = {.c = c, .q = q, .scope = scope, .p.job = job};
 
@@ -423,6 +423,19 @@ static bool start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct
 	return true;
 }
 
+bool sch__reclaim_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+			const struct sch_job *job)
+{
+	struct visit v = {.c = c, .q = q, .scope = scope, .p.job = job};
+
+	if (job->het_count)
+		return sch__het_reclaim(c, q, scope, job);
+	v.p.request = sch__cycle_request(c, job, q->part);
+	if (!has_job_id(c, job) || sch__place_in_any_resv(c, scope, &v.p) == SCH_NOT_NOW || v.p.resv)
+		return false;
+	return preempt_once(&v, sch__cycle_plans(c, job).claims) != NO_PREEMPTION;
+}
+
 static bool start_expedited(struct sch_cycle *c, const struct sch_job *job, bool same_nodes)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
@@ -432,7 +445,7 @@ static bool start_expedited(struct sch_cycle *c, const struct sch_job *job, bool
 	sch__expedite_enter(c, job, &nodes);
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count && !started; q++)
 		if (mu_map_get_u64(&q->part->queue, sch__queue_key_in(c->st, job, q->part)) == job)
-			started = start_if_fits(c, q, &scope, job);
+			started = sch__start_if_fits(c, q, &scope, job);
 	sch__expedite_leave(c, job);
 	return started;
 }
@@ -464,7 +477,7 @@ static void start_on_claims(struct sch_cycle *c, const struct sch_job *job, cons
 
 		add_claimed_nodes(c, job, waiting, &nodes);
 		mu_bits_and(&nodes, &c->available);
-		if (!start_if_fits(c, sch__queue_of(c, part), &scope, job))
+		if (!sch__start_if_fits(c, sch__queue_of(c, part), &scope, job))
 			waiting++;
 	}
 }

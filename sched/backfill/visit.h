@@ -8,6 +8,14 @@
 /* Visits the head of Q. False if the slice has ended while tasks of an array could still start. */
 bool sch__visit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job);
 
+/* Starts JOB in Q if it fits now, without planning or preempting. */
+bool sch__start_if_fits(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+			const struct sch_job *job);
+/* Preempts among the victims of SCOPE for JOB, or for one more of its tasks, which has no obstacle in Q. True if that gets a
+ * claim or starts. */
+bool sch__reclaim_nodes(struct sch_cycle *c, struct sch_queue *q, const struct sch_scope *scope,
+			const struct sch_job *job);
+
 /* Starts the jobs that go before the queue, where they fit: those that resume after a fault, and those for which
  * others were preempted. */
 void sch__start_urgent_jobs(struct sch_cycle *c);

@@ -24,6 +24,8 @@ int sch__requeue_options_check(const struct sch_state *st, const Mu__JobSpec *sp
 {
 	const char *option = spec->retries ? "--retries" : "--time-left";
 
+	if (spec->has_borrow && sch__require_level(st, SCH_LEVEL_ACCOUNT_QUOTAS, "--borrow", err))
+		return MU_EINVAL;
 	if (!spec->retries && !spec->time_left)
 		return 0;
 	if (sch__require_level(st, SCH_LEVEL_END_CAUSE, option, err))

@@ -5,7 +5,7 @@
 #include "sched/fault/requeue_plan.h"
 #include "sched/record/state.h"
 
-/* Refuses a submission whose --retries or --time-left cannot act. */
+/* Refuses a submission whose --retries, --time-left or --borrow cannot act. */
 int sch__requeue_options_check(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_err *err);
 
 /* Whether J is requeued by RequeueExit or RequeueExitHold, without a hardware fault. */

@@ -127,6 +127,7 @@ void sch__job_ending_alone(struct sch_ev *ev, struct sch_job *j, struct sch_run_
 {
 	assert(sch__lives(j));
 	sch__due_clear(ev->st, j);
+	sch__reclaim_withdraw(ev->st, j);
 	if (j->state == JOB_SUSPENDED) /* What it has left is held until its nodes have ended it. */
 		j->run->suspended_usec += ev->now - j->run->suspend_usec;
 	sch__end_store(ev->st, j, end);
@@ -402,6 +403,7 @@ static struct sch_run *fresh_run(struct sch_state *st, struct sch_job *j)
 	sch__str_drop(st, &run->failed_node);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
+	sch__str_drop(st, &run->reclaim.account);
 	forget_interrupted(st, run);
 	sch__fault_forget(&run->recovery);
 	sch__str_drop(st, &run->recovery.name_at_start);

@@ -20,6 +20,7 @@
 #include "sched/record/signals.h"
 #include "sched/recurring/crontab.h"
 #include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
@@ -70,6 +71,7 @@ void sch__job_apply(struct sch_state *st, struct sch_job *j, Mu__JobSpec *spec, 
 	j->deadline_usec = spec->deadline_usec;
 	j->time_min_sec = spec->time_min_sec;
 	j->limit_given = spec->has_time_limit_sec;
+	j->borrow_choice = sch__borrow_choice(spec);
 	j->several_qos = spec->qos && strchr(spec->qos, ',');
 	j->wait_nodes = spec->wait_all_nodes;
 	sch__str_set(st, &j->resv_want, spec->reservation);

@@ -16,6 +16,7 @@
 #include "sched/policy/limit.h"
 #include "sched/policy/priority.h"
 #include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
@@ -81,6 +82,7 @@ static const uint8_t rules[] = {
     [PB_JobSpec_any_gpu_idle] = NEVER,
     [PB_JobSpec_output_idle] = NEVER,
     [PB_JobSpec_start_timeout] = NEVER,
+    [PB_JobSpec_borrow] = PLAIN | SHARED,
 };
 
 static unsigned rule_of(uint32_t field)
@@ -417,6 +419,7 @@ void sch__job_swap_spec(struct sch_state *st, struct sch_job *j, const Mu__JobSp
 	sch__spec_drop(st, &j->spec);
 	j->spec = packed;
 	j->limit_given = merged->has_time_limit_sec;
+	j->borrow_choice = sch__borrow_choice(merged);
 	j->several_qos = merged->qos && strchr(merged->qos, ',');
 	sch__str_set(st, &j->resv_want, merged->reservation);
 	sch__str_set(st, &j->licenses, merged->licenses);
@@ -527,6 +530,15 @@ static void keep_name_at_start(struct sch_ev *ev, struct sch_job *j, const struc
 	sch__str_set(ev->st, &j->run->recovery.name_at_start, sch__spec_open(j->spec, ev->arena)->name);
 }
 
+/* A run keeps the terms on which it started. Otherwise Requeue=0 would make borrowed resources its own. */
+static void keep_borrow_choice(const struct sch_state *st, const struct sch_job *j, Mu__JobSpec *merged)
+{
+	if (!st->accounts.quotas || sch__borrow_choice(merged) == j->borrow_choice)
+		return;
+	merged->has_borrow = true;
+	merged->borrow = !sch__refuses_to_borrow(st, j);
+}
+
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	sch__touch(ev->st, &j->rec);
@@ -537,6 +549,7 @@ static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 		return;
 	}
 	keep_name_at_start(ev, j, c);
+	keep_borrow_choice(ev->st, j, c->merged);
 	sch__job_swap_spec(ev->st, j, c->merged);
 	rename_job(ev->st, j, c);
 	if (c->spec.has_time_limit_sec)

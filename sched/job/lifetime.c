@@ -2,6 +2,7 @@
 #include "sched/record/numbered.h"
 #include "sched/record/timeline_cache.h"
 #include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/state/cluster.h"
 #include "sched/record/intern.h"
@@ -97,6 +98,7 @@ struct sch_state *sch_state_free(struct sch_state *st)
 	drain(st, &st->resvs, drop_part);
 	sch__numbered_free_all(st);
 	sch__lic_free(st);
+	sch__quota_tree_free(st);
 	sch__accounts_free(st);
 	sch__free(st, st->node, st->node_count * sizeof(struct sch_node *));
 	sch__free(st, st->by_rank, st->node_count * sizeof(struct sch_node *));

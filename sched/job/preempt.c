@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "proto/base/map_walk.h"
 #include "proto/config/conf.h"
 #include "proto/value/signals.h"
 #include "sched/job/evolve_attempt.h"
@@ -33,11 +34,16 @@ bool sch__preempt_within(const struct sch_state *st, const struct sch_qos *q)
 				    : st->config.preempt_within;
 }
 
+bool sch__may_be_preempted(const struct sch_job *v)
+{
+	return v->state == JOB_RUNNING && !v->resv && !v->run->preempt_end_usec && !v->run->reclaim.due_usec;
+}
+
 enum sch_preempt_how sch__preempt_way(const struct sch_state *st, const struct sch_job *v,
 				      const struct sch_job *j, const struct sch_part *p, uint32_t *ret_rank)
 {
 	enum sch_preempt_how how = st->config.preempt_mode;
-	if (v->state != JOB_RUNNING || v->resv || v->run->preempt_end_usec ||
+	if (!sch__may_be_preempted(v) ||
 	    (st->config.min_exempt_priority && v->priority >= st->config.min_exempt_priority))
 		return SCH_PREEMPT_OFF;
 	if (st->config.preempt_by == SCH_BY_PARTITION) {
@@ -85,6 +91,20 @@ int64_t sch__preempt_grace_sec(const struct sch_state *st, const struct sch_job 
 	return p ? p->row->conf->grace_time_sec : 0;
 }
 
+struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const struct sch_job *v)
+{
+	const struct sch_part *p = sch__part(st, sch__text(v->partition));
+	const struct sch_qos *q = sch__qos(st, sch__text(v->qos));
+	int64_t grace_sec = p ? p->row->conf->grace_time_sec : 0;
+	int64_t run_sec = q && q->row->has_exempt_sec ? q->row->exempt_sec : st->config.preempt_exempt_sec;
+
+	if (q && q->row->grace_sec > grace_sec)
+		grace_sec = q->row->grace_sec;
+	return (struct sch_reclaim_terms){
+	    .grace_usec = (grace_sec < INT32_MAX ? grace_sec : INT32_MAX) * SCH_USEC,
+	    .not_before_usec = v->start_usec + (run_sec < INT32_MAX ? run_sec : INT32_MAX) * SCH_USEC};
+}
+
 /* ---- folding ---- */
 
 /* SIGCONT and SIGTERM to its tasks, or the signal that it asked for itself. */
@@ -117,17 +137,17 @@ static void give_way(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 	sch__due_clear(ev->st, j);
 	j->run->preempt_end_usec = ev->now + p->grace_sec * SCH_USEC;
 	sch__due_set(ev->st, j);
-	sch__str_set(ev->st, &j->run->end_detail, mu_arena_printf(ev->arena, "preempted by job %u", p->by));
+	const char *detail = mu_arena_printf(ev->arena, "preempted by job %u", p->by);
+	if (j->run->reclaim.account)
+		detail = mu_arena_printf(ev->arena, "%s, for the quota of account %s", detail,
+					 j->run->reclaim.account->text);
+	sch__str_set(ev->st, &j->run->end_detail, detail);
 	if (p->grace_sec)
 		warn(ev, j);
 }
 
-void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
+static void give_way_as_whole(struct sch_ev *ev, struct sch_job *j, const Mu__Preempt *p)
 {
-	struct sch_job *j = sch__job(ev->st, p->job), *by = sch__job(ev->st, p->by);
-	if (!j || !by || j->state != JOB_RUNNING || j->attempt != p->attempt || j->run->preempt_end_usec ||
-	    p->grace_sec < 0 || p->grace_sec > INT32_MAX)
-		return;
 	for (uint32_t k = 0; k < sch__het_size(j); k++) {
 		struct sch_job *m = sch__het_part(ev->st, j, k);
 		if (m && m->state == JOB_RUNNING && !m->run->preempt_end_usec)
@@ -137,9 +157,108 @@ void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
 		sch__preempt_end(ev, j);
 }
 
+/* ---- reclaims ---- */
+
+void sch__reclaim_withdraw(struct sch_state *st, struct sch_job *j)
+{
+	if (!j->run->reclaim.due_usec)
+		return;
+	sch__str_drop(st, &j->run->reclaim.account);
+	j->run->reclaim = (struct sch_reclaim){0};
+}
+
+/* Gives all components of J the same RECLAIM. */
+static void set_reclaim(struct sch_state *st, struct sch_job *j, struct sch_reclaim reclaim)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		struct sch_job *m = sch__het_part(st, j, k);
+
+		if (!m || !sch__lives(m))
+			continue;
+		struct sch_str *old = m->run->reclaim.account;
+
+		sch__due_clear(st, m);
+		m->run->reclaim = reclaim;
+		sch__str_ref(reclaim.account);
+		sch__str_drop(st, &old);
+		sch__due_set(st, m);
+		sch__touch(st, &m->rec);
+	}
+	sch__wake(st);
+}
+
+static void reclaim_now(struct sch_ev *ev, struct sch_job *j, struct sch_reclaim reclaim)
+{
+	Mu__Preempt order = {.by = reclaim.by,
+			     .how = sch__job_requeues(ev->st, j) ? SCH_PREEMPT_REQUEUE : SCH_PREEMPT_CANCEL,
+			     .grace_sec = reclaim.grace_sec};
+
+	set_reclaim(ev->st, j, (struct sch_reclaim){.account = reclaim.account});
+	give_way_as_whole(ev, j, &order);
+}
+
+static void add_claimed_nodes(struct sch_ev *ev, struct mu_bits *nodes)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &ev->st->plans, 0);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
+		for (uint32_t i = 0; job->plan_claim && i < sch__plan_count(job); i++) {
+			Mu__TaskPlan plan = sch__task_plan(job, i);
+			struct sch_pick *pick = NULL;
+			uint32_t count =
+			    plan.claim ? sch__task_plan_picks(ev->st, &plan, ev->arena, &pick) : 0;
+
+			for (uint32_t k = 0; k < count; k++)
+				mu_bits_set(nodes, pick[k].node->rank);
+		}
+}
+
+/* Other claims may count on what J frees beyond the needs of the job that chose it. */
+static bool is_still_wanted(const struct sch_state *st, const struct sch_job *j,
+			    const struct mu_bits *claimed)
+{
+	const struct sch_job *by = sch__job(st, j->run->reclaim.by);
+
+	if (by && (j->run->reclaim.for_amount ? !mu_job_state_ended(by->state) : by->plan_claim))
+		return true;
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *m = sch__het_part(st, j, k);
+
+		for (uint32_t i = 0; m && m->state == JOB_RUNNING && i < m->run->alloc_count; i++)
+			if (m->run->alloc[i].node && mu_bits_test(claimed, m->run->alloc[i].node->rank))
+				return true;
+	}
+	return false;
+}
+
+/* ---- events ---- */
+
+void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p)
+{
+	struct sch_job *j = sch__job(ev->st, p->job), *by = sch__job(ev->st, p->by);
+	if (!j || !by || j->state != JOB_RUNNING || j->attempt != p->attempt || j->run->preempt_end_usec ||
+	    j->run->reclaim.due_usec || p->grace_sec < 0 || p->grace_sec > INT32_MAX)
+		return;
+	struct sch_reclaim reclaim = {by->account, p->not_before_usec, p->by, (uint32_t)p->grace_sec,
+				      p->for_amount};
+
+	if (!p->reclaims)
+		give_way_as_whole(ev, j, p);
+	else if (reclaim.due_usec <= ev->now)
+		reclaim_now(ev, j, reclaim);
+	else if (reclaim.due_usec < INT64_MAX / 2)
+		set_reclaim(ev->st, j, reclaim);
+}
+
 void sch__preempt_exempts_end(struct sch_ev *ev)
 {
-	for (uint32_t i = 0; i < SCH_BEGIN_PER_TICK; i++) {
+	MU_CLEANUP(mu_bits_free) struct mu_bits claimed = {0};
+
+	/* A loaded state lacks the plain exemptions that are overdue, so those must not decide which reclaims a tick reaches. */
+	for (uint32_t ended = 0, reclaims = 0;
+	     (ev->st->accounts.quotas ? reclaims : ended) < SCH_BEGIN_PER_TICK; ended++) {
 		const uint8_t *key = NULL;
 		size_t len = 0;
 		struct sch_job *j = mu_map_seek(&ev->st->exempts, NULL, 0, 0, &key, &len);
@@ -147,5 +266,13 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 			return;
 		sch__exempt_out(ev->st, j);
 		sch__wake(ev->st);
+		if (!j->run->reclaim.due_usec)
+			continue;
+		if (!reclaims++)
+			add_claimed_nodes(ev, &claimed);
+		if (is_still_wanted(ev->st, j, &claimed))
+			reclaim_now(ev, j, j->run->reclaim);
+		else
+			set_reclaim(ev->st, j, (struct sch_reclaim){0});
 	}
 }

@@ -21,6 +21,8 @@
 #define SCHED_PREEMPT_H
 
 #include "sched/record/state.h"
+/* False if V does not run, runs in a reservation, or is leaving already. */
+bool sch__may_be_preempted(const struct sch_job *v);
 /* How V would give way to J in P; OFF: not at all. *ret_rank orders victims, lowest first. */
 enum sch_preempt_how sch__preempt_way(const struct sch_state *st, const struct sch_job *v,
 				      const struct sch_job *j, const struct sch_part *p, uint32_t *ret_rank);
@@ -30,6 +32,16 @@ bool sch__preempt_exempt(const struct sch_state *st,
 int64_t sch__preempt_grace_sec(const struct sch_state *st, const struct sch_job *v);
 /* For how long from its start V is exempt; 0: not. */
 int64_t sch__preempt_exempt_sec(const struct sch_state *st, const struct sch_job *v);
+
+/* A borrowing job is reclaimed whatever PreemptType says: with the longer GraceTime of its partition and QOS, and not before
+ * its PreemptExemptTime is over. Until then the reclaim only waits in its row. At that time it is signalled, unless no
+ * claim needs its nodes any more. */
+struct sch_reclaim_terms {
+	int64_t grace_usec, not_before_usec;
+};
+struct sch_reclaim_terms sch__reclaim_terms(const struct sch_state *st, const struct sch_job *v);
+/* Forgets a reclaim that still waits. J must be out of the indexes (sch__due_clear). */
+void sch__reclaim_withdraw(struct sch_state *st, struct sch_job *j);
 
 void sch__preempted(struct sch_ev *ev, const Mu__Preempt *p);
 void sch__preempt_end(struct sch_ev *ev, struct sch_job *j); /* its grace is over, or it had none */

@@ -5,7 +5,9 @@
 
 #include "sched/policy/account_rows.h"
 #include "sched/policy/catalog.h"
+#include "sched/policy/quota_setup.h"
 #include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/account_tree.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
@@ -18,6 +20,7 @@
 struct changed {
 	struct mu_map rows;
 	struct mu_map qos_lists; /* the lists below these may have to follow */
+	bool quotas;		 /* their tree has to be built anew */
 };
 
 bool sch__assoc_is_below(const struct sch_assoc *a, const struct sch_assoc *top)
@@ -136,9 +139,12 @@ static void put_assoc(struct sch_ev *ev, const Mu__AssocPut *p, struct changed *
 			sch__assoc_follow_row(st, to);
 			mu_map_put_u64(&changed->qos_lists, to->row->id, to);
 		}
-		if (a->parent && to != a->parent)
+		if (a->parent && to != a->parent) {
 			move_usage(st, a, a->parent, to);
+			changed->quotas = changed->quotas || st->accounts.quotas;
+		}
 	}
+	changed->quotas = changed->quotas || sch__limits_name_quota(p->limits);
 	if (p->reset_usage)
 		reset(&a->usage, ev->now);
 	sch__assoc_index(st, a, false);
@@ -314,6 +320,15 @@ static void rename_user(struct sch_state *st, const Mu__UserRename *r)
 	drop_user(st, r->name);
 }
 
+static bool removes_quota(const struct sch_state *st, const Mu__AccountsRemove *r)
+{
+	const struct sch_assoc *a =
+	    r->assoc ? sch__assoc_at(st, r->assoc->account, r->assoc->user, r->assoc->partition)
+		     : sch__assoc_at(st, r->account, NULL, NULL);
+
+	return a && st->accounts.quotas && mu_map_get_u64(&st->accounts.quotas->by_assoc, a->row->id);
+}
+
 static void apply(struct sch_ev *ev, const Mu__AccountsChange *c, struct changed *changed)
 {
 	switch (c->kind_case) {
@@ -338,6 +353,7 @@ static void apply(struct sch_ev *ev, const Mu__AccountsChange *c, struct changed
 		break;
 	default:
 		sch__catalog_forget(ev->st, c->remove);
+		changed->quotas = changed->quotas || removes_quota(ev->st, c->remove);
 		if (c->remove->assoc)
 			drop_assoc(ev->st,
 				   sch__assoc_at(ev->st, c->remove->assoc->account, c->remove->assoc->user,
@@ -370,6 +386,8 @@ static void follow_changes(struct sch_ev *ev, struct changed *changed)
 	sch__policy_follow_accounts(st);
 	sch__fair_soon(st);
 	sch__order_again(st);
+	if (changed->quotas)
+		sch__quota_setup(st);
 	sch__wake(st);
 }
 

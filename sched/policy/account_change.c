@@ -8,6 +8,7 @@
 #include "sched/policy/account_apply.h"
 #include "sched/policy/account_rows.h"
 #include "sched/policy/catalog.h"
+#include "sched/policy/quota_setup.h"
 #include "sched/record/handlers.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -377,6 +378,7 @@ static int check_assoc(struct outlook *o, const Mu__AssocPut *p)
 	if (p->default_qos && *p->default_qos && !has_qos(o, p->default_qos))
 		return sch__refuse(o->err, MU_EQOS);
 	int rc = check_limits(o, p->limits);
+	rc = rc ? rc : sch__quota_check(o->st, p, o->level > 0, o->err);
 	rc = rc ? rc : check_qos_delta(o, p);
 	rc = rc ? rc : check_grants(o, p);
 	rc = rc ? rc : check_bounds(o, p);
@@ -429,6 +431,9 @@ static int check_qos(struct outlook *o, const Mu__QosPut *p)
 		return o->err ? o->err->code : MU_EINVAL;
 	if (p->n_preempt > SCH_CHANGES_MAX || p->n_flag > 64)
 		return mu_fail(o->err, MU_ELIMIT, "Too many flags or QOS to preempt");
+	if (sch__limits_name_quota(p->limits))
+		return mu_fail(o->err, MU_EINVAL, "QOS %s cannot have a quota; set QuotaTRES on an account",
+			       p->name);
 	will(o, 'q', p->name, true);
 	return check_limits(o, p->limits);
 }

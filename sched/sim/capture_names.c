@@ -100,6 +100,7 @@ static const struct {
     {"JobRow", "batch_host", NODE},
     {"JobRow", "errand_node", NODE},
     {"JobRow", "part_qos", QOS},
+    {"JobRow", "reclaimed_for", ACCOUNT},
     {"InterruptedRun", "partition", PART},
     {"InterruptedRun", "reservation", RESV},
     {"JobRow", "depend_state", KEPT},

@@ -7,8 +7,11 @@
 #include <stdlib.h>
 
 #include "proto/base/map_walk.h"
+#include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/record/timeline_cache.h"
+#include "sched/state/demand.h"
 #include "sched/state/digest.h"
 #include "sched/state/errand_index.h"
 #include "sched/state/het_lookup.h"
@@ -84,6 +87,8 @@ static void into_queues(struct sch_state *st, struct sch_job *j)
 	struct sch_part *first = sch__first_part(st, j);
 	j->queue_key = sch__queue_key(st, j);
 	j->queued = true;
+	if (st->accounts.quotas)
+		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), true);
 	for (uint32_t i = 0; i < j->shape->part_count; i++) {
 		struct sch_part *p = sch__part(st, j->shape->part[i]->text);
 		if (!p)
@@ -162,6 +167,8 @@ void sch__queue_out(struct sch_state *st, struct sch_job *j)
 		uint64_t own = p->own_keys.count ? (uintptr_t)mu_map_del_u64(&p->own_keys, j->id) : 0;
 		mu_map_del_u64(&p->queue, own ? own : j->queue_key);
 	}
+	if (st->accounts.quotas)
+		sch__quota_index_queued(st, j, sch__assoc(st, j->assoc), false);
 	j->queued = false;
 	sch__wake(st); /* Others may stand first now. */
 }
@@ -213,9 +220,12 @@ int64_t sch__job_end_usec(const struct sch_job *j)
 static void exempt_in(struct sch_state *st, struct sch_job *j)
 {
 	uint8_t key[12];
-	if (j->run->preempt_eligible_usec <= st->cluster->last_tick_usec)
+	if (j->run->reclaim.due_usec)
+		j->run->exempt_key = j->run->reclaim.due_usec;
+	else if (j->run->preempt_eligible_usec > st->cluster->last_tick_usec)
+		j->run->exempt_key = j->run->preempt_eligible_usec;
+	else
 		return;
-	j->run->exempt_key = j->run->preempt_eligible_usec;
 	sch__pair_key(key, j->run->exempt_key, j->id);
 	mu_map_put(&st->exempts, key, sizeof(key), j);
 }
@@ -228,6 +238,14 @@ void sch__exempt_out(struct sch_state *st, struct sch_job *j)
 	sch__pair_key(key, j->run->exempt_key, j->id);
 	mu_map_del(&st->exempts, key, sizeof(key));
 	j->run->exempt_key = 0;
+}
+
+void sch__count_under_quota(struct sch_state *st, struct sch_job *j)
+{
+	struct sch_demand demand;
+
+	sch__demand_running(st, j, &demand);
+	sch__quota_hold(st, j, sch__assoc(st, j->assoc), &demand, sch__line_end_usec(j));
 }
 
 void sch__due_clear(struct sch_state *st, struct sch_job *j)
@@ -244,6 +262,10 @@ void sch__due_clear(struct sch_state *st, struct sch_job *j)
 	}
 	if (sch__lives(j))
 		sch__count_running(st, j, -1);
+	if (sch__lives(j) && st->accounts.quotas) {
+		sch__quota_release(st, j);
+		sch__wake(st); /* A quota is free before the nodes are. */
+	}
 	if (j->state == JOB_RUNNING) {
 		sch__exempt_out(st, j);
 		sch__pair_key(key, sch__line_end_usec(j), j->id);
@@ -262,6 +284,8 @@ void sch__due_set(struct sch_state *st, struct sch_job *j)
 	}
 	if (sch__lives(j))
 		sch__count_running(st, j, 1);
+	if (sch__lives(j) && st->accounts.quotas)
+		sch__count_under_quota(st, j);
 	if (j->state == JOB_SUSPENDED)
 		sch__count_pause(st, j, 1);
 	if (j->state == JOB_SUSPENDED && j->run->preempted_by)
@@ -460,5 +484,8 @@ int64_t sch__line_end_usec(const struct sch_job *j)
 	int64_t at = sch__run_since(j) - j->run->start_late_usec + sch__span(j->time_limit_sec);
 	if (j->run && j->run->preempt_end_usec && j->run->preempt_end_usec < at)
 		at = j->run->preempt_end_usec;
+	int64_t reclaimed = j->run->reclaim.due_usec + j->run->reclaim.grace_sec * SCH_USEC;
+	if (j->run->reclaim.due_usec && reclaimed < at)
+		at = reclaimed;
 	return j->run->resv_end_usec && j->run->resv_end_usec < at ? j->run->resv_end_usec : at;
 }

@@ -11,6 +11,8 @@ void sch__reason(struct sch_state *st, struct sch_job *j, uint32_t reason,
 		 const char *detail); /* touches nothing; keeps counters */
 bool sch__reason_settled(uint32_t reason);
 void sch__due_set(struct sch_state *st, struct sch_job *j);
+/* Adds J, which runs or is suspended, to the tree of quotas, which must exist. sch__due_set does so itself. */
+void sch__count_under_quota(struct sch_state *st, struct sch_job *j);
 void sch__due_clear(struct sch_state *st, struct sch_job *j);
 int64_t sch__job_end_usec(const struct sch_job *j); /* expected end of a running job; INT64_MAX: none */
 /* How long running J may go on behind its time limit, as its partition says, else the cluster; UINT32_MAX:

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "sched/state/account_quota.h"
 #include "sched/state/array.h"
 #include "sched/record/gpu_record.h"
 #include "sched/record/signals.h"
@@ -103,6 +104,11 @@ static void run_row(const struct sch_run *run, Mu__JobRow *row, struct mu_arena 
 	SCH_SET(row, preempt_end_usec, run->preempt_end_usec);
 	SCH_SET(row, preempted_by, run->preempted_by);
 	SCH_SET(row, preempt_how, run->preempt_how);
+	row->reclaimed_for = (char *)sch__text(run->reclaim.account);
+	SCH_SET(row, reclaim_by, run->reclaim.by);
+	SCH_SET(row, reclaim_usec, run->reclaim.due_usec);
+	SCH_SET(row, reclaim_grace_sec, run->reclaim.grace_sec);
+	SCH_SET(row, reclaim_for_amount, run->reclaim.for_amount);
 	SCH_SET(row, resizes, run->resizes);
 	SCH_SET(row, system_requeues, run->system_requeues);
 	SCH_SET(row, quick_requeues, run->quick_requeues);
@@ -287,6 +293,7 @@ static void run_free(struct sch_state *st, struct sch_run *run)
 	sch__signals_free(st, run);
 	sch__str_drop(st, &run->note);
 	sch__str_drop(st, &run->part_qos);
+	sch__str_drop(st, &run->reclaim.account);
 	sch__str_drop(st, &run->interrupted.partition);
 	sch__str_drop(st, &run->interrupted.reservation);
 	mu_pool_put(&st->run_pool, run);
@@ -363,6 +370,11 @@ static int load_run(struct sch_state *st, struct sch_job *j, const Mu__JobRow *r
 	run->preempt_end_usec = row->preempt_end_usec;
 	run->preempted_by = row->preempted_by;
 	run->preempt_how = row->preempt_how;
+	run->reclaim = (struct sch_reclaim){.account = sch__str(st, row->reclaimed_for),
+					    .due_usec = row->reclaim_usec,
+					    .by = row->reclaim_by,
+					    .grace_sec = row->reclaim_grace_sec,
+					    .for_amount = row->reclaim_for_amount};
 	run->resizes = row->resizes;
 	run->system_requeues = row->system_requeues;
 	run->quick_requeues = row->quick_requeues;
@@ -471,6 +483,7 @@ int sch__job_load(struct sch_state *st, const Mu__JobRow *row, struct mu_err *er
 	j->spec = sch__spec(st, row->spec);
 	j->deadline_usec = row->spec->deadline_usec;
 	j->limit_given = row->spec->has_time_limit_sec;
+	j->borrow_choice = sch__borrow_choice(row->spec);
 	j->several_qos = row->spec->qos && strchr(row->spec->qos, ',');
 	j->wait_nodes = row->spec->wait_all_nodes;
 	j->time_min_sec = row->spec->time_min_sec;

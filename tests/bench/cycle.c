@@ -47,13 +47,14 @@ enum trait {
 	PREEMPTING, /* half of the jobs can be preempted, and a fifth can preempt */
 	LICENSES,   /* a tenth of the jobs need a scarce license */
 	RESPONSIVE, /* MusterSchedulerPolicy=responsive */
+	QUOTAS,	    /* each account has an equal part of the GPUs as its quota */
 	TRAITS
 };
 static const char *const trait_name[TRAITS] = {
     [ALIKE] = "alike",		 [DIVERSE] = "diverse",	      [ARRAYS] = "arrays",
     [PARTITIONS] = "partitions", [RESERVED] = "reserved",     [BLOCKS] = "blocks",
     [TYPED] = "typed",		 [LIMITS] = "limits",	      [PREEMPTING] = "preempting",
-    [LICENSES] = "licenses",	 [RESPONSIVE] = "responsive",
+    [LICENSES] = "licenses",	 [RESPONSIVE] = "responsive", [QUOTAS] = "quotas",
 };
 static const char *const gpu_type[] = {"a100", "h100"};
 
@@ -144,6 +145,16 @@ static Mu__Limits *gpu_limit(struct bench *b, int64_t percent)
 	return limits;
 }
 
+static void add_quota(struct bench *b, Mu__Limits *limits)
+{
+	Mu__TresCount *gpus = NEW(b, Mu__TresCount, MU__TRES_COUNT__INIT);
+
+	gpus->name = (char *)"gres/gpu";
+	SCH_SET(gpus, count, (int64_t)b->nodes * GPUS / ACCOUNTS);
+	limits->quota_tres = list_of(b, gpus);
+	limits->n_quota_tres = 1;
+}
+
 static void add_accounts(struct bench *b)
 {
 	char *names[] = {(char *)"low", (char *)"high", (char *)"normal"};
@@ -161,6 +172,8 @@ static void add_accounts(struct bench *b)
 		put(b, MU__ACCOUNTS_CHANGE__KIND_QOS, &qos);
 	}
 	SCH_SET(of_user, max_jobs, b->nodes / 8 + 1);
+	if (b->has[QUOTAS])
+		add_quota(b, of_account);
 	for (uint32_t i = 0; i < ACCOUNTS + USERS; i++) {
 		Mu__AccountPut account = MU__ACCOUNT_PUT__INIT;
 		Mu__UserPut user = MU__USER_PUT__INIT;

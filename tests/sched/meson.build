@@ -9,7 +9,7 @@ site_checks = files(
   '../site/checks/jobs.c',
   '../site/checks/reload.c',
 )
-scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
+scenario = executable('scenario', site_checks, 'runner/main.c', 'runner/agents.c', 'runner/answer_statements.c', 'runner/answers.c', 'runner/event_words.c', 'runner/labels.c', 'runner/scenario.c', 'runner/spec_words.c', 'runner/account_words.c', 'runner/resv_words.c', 'runner/dynamic_words.c', 'runner/enroll_words.c', 'runner/failure_words.c', 'runner/faults.c', 'runner/import_words.c', 'runner/power_words.c', 'runner/quota_words.c', 'runner/node_devices.c', 'runner/recurring_words.c', 'runner/looks.c', 'runner/work_words.c', 'runner/recorded.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_scenarios = run_command('sh', '-c', 'ls ' + meson.current_source_dir() / 'scenarios' + '/*.scn', check: true).stdout().strip().split('\n')
 test('sched scenarios', scenario, args: sched_scenarios, suite: 'sched', timeout: 90)
 sched_property = executable('sched_property', 'apply/property.c', 'apply/draw_accounts.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
@@ -18,6 +18,7 @@ test('sched property power', sched_property, args: ['1000000', '45'], suite: ['s
 # Tasks that leave their array's row while it has a plan for GPUs.
 test('sched property wrapping IDs', sched_property, args: ['2000000', '45'], suite: ['sched', 'slow'], timeout: 120)
 test('sched property resume', sched_property, args: ['3000000', '30'], suite: ['sched', 'slow'], timeout: 120)
+test('sched property quotas', sched_property, args: ['9000000', '30'], suite: ['sched', 'slow'], timeout: 120)
 test('sched property 292', sched_property, args: ['292'], suite: 'sched')
 # An account that moves below one which the same request removes.
 test('sched property 91', sched_property, args: ['91'], suite: 'sched')
@@ -65,6 +66,7 @@ test('sched capacity defaults', executable('sched_capacity_scenario', 'backfill/
   args: files('scenarios/backfill_gpu_memory.scn'), suite: 'sched')
 executable('bench_evolve', '../bench/evolve.c', dependencies: sched_test_deps, include_directories: root_inc)
 executable('bench_cycle', '../bench/cycle.c', 'harness.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
+executable('bench_teams', '../bench/teams.c', dependencies: sched_test_deps + [sim_dep], include_directories: root_inc)
 sched_contract = executable('sched_contract', 'apply/contract.c', 'harness.c', dependencies: sched_test_deps, include_directories: root_inc)
 test('sched contract', sched_contract, suite: 'sched')
 # The same promises of a build that knows the next level.

@@ -133,17 +133,52 @@ static void draw_change(struct mu_seed *seed, struct mu_arena *arena, Mu__Accoun
 	}
 }
 
-void draw_accounts(struct mu_seed *seed, struct mu_arena *arena, bool first, Mu__Event *e)
+static Mu__AccountsChanged *open_changes(struct mu_arena *arena, Mu__Event *e)
 {
 	Mu__AccountsChanged *c = e->accounts_changed =
 	    MADE(arena, Mu__AccountsChanged, MU__ACCOUNTS_CHANGED__INIT);
 	e->kind_case = MU__EVENT__KIND_ACCOUNTS_CHANGED;
 	SET(e->author, operator_, 1);
 	c->change = mu_arena_alloc(arena, 12 * sizeof(c->change[0]));
+	return c;
+}
+
+void draw_accounts(struct mu_seed *seed, struct mu_arena *arena, bool first, Mu__Event *e)
+{
+	Mu__AccountsChanged *c = open_changes(arena, e);
+
 	for (size_t i = 0; first && i < 3; i++) {
 		put(arena, c, accounts[i], NULL);
 		put(arena, c, accounts[i], users[i]);
 	}
 	for (uint32_t n = first ? 0 : 1 + mu_seed_below(seed, 3); n > 0; n--)
 		draw_change(seed, arena, c);
+}
+
+static Mu__TresCount **draw_amount(struct mu_seed *seed, struct mu_arena *arena, char *name)
+{
+	Mu__TresCount *t = MADE(arena, Mu__TresCount, MU__TRES_COUNT__INIT);
+
+	t->name = name;
+	SET(t, count, (int64_t)mu_seed_below(seed, 12) - 1);
+	return mu_arena_dup(arena, &t, sizeof(void *));
+}
+
+void draw_quotas(struct mu_seed *seed, struct mu_arena *arena, Mu__Event *e)
+{
+	static const char *const kinds[] = {"cpu", "cpu", "cpu", "node", "gres/gpu", "license/cad"};
+	Mu__AccountsChanged *c = open_changes(arena, e);
+	char *kind = ONE_OF(seed, kinds);
+
+	for (size_t i = 0; i < 3; i++) {
+		Mu__Limits *l = MADE(arena, Mu__Limits, MU__LIMITS__INIT);
+
+		l->quota_tres = draw_amount(seed, arena, kind);
+		l->borrow_tres = draw_amount(seed, arena, kind);
+		l->lend_tres = draw_amount(seed, arena, kind);
+		l->n_quota_tres = 1;
+		l->n_borrow_tres = mu_seed_below(seed, 8) == 0;
+		l->n_lend_tres = mu_seed_below(seed, 8) == 0;
+		put(arena, c, accounts[i], NULL)->limits = l;
+	}
 }

@@ -12,5 +12,7 @@ char *draw_qos(struct mu_seed *seed); /* a name, which may be nobody's */
 void draw_policy(struct mu_seed *seed, struct mu_arena *arena, Mu__Config *c);
 /* Makes E, which has an author, some changes; with FIRST those that give every user an account. */
 void draw_accounts(struct mu_seed *seed, struct mu_arena *arena, bool first, Mu__Event *e);
+/* Likewise, changes to the quotas of the users' accounts. */
+void draw_quotas(struct mu_seed *seed, struct mu_arena *arena, Mu__Event *e);
 
 #endif

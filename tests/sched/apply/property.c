@@ -15,7 +15,7 @@
 #include "tests/size.h"
 
 enum { EVENTS = 160, NODES_MAX = 6, FIRST_POWER_SEED = 1000000, FIRST_WRAP_SEED = 2000000, WRAP_IDS = 8 };
-enum { FIRST_RESUME_SEED = 3000000 };
+enum { FIRST_RESUME_SEED = 3000000, FIRST_QUOTA_SEED = 9000000 };
 struct world {
 	struct harness h;
 	struct mu_seed seed;
@@ -27,6 +27,7 @@ struct world {
 	bool sharing;  /* some share CPUs */
 	bool shrinks;  /* jobs that run give nodes back */
 	bool accounts; /* they and their limits come and go; jobs outlive nodes */
+	bool quotas;   /* the accounts have some */
 	bool power;    /* nodes are powered down and rebooted */
 	bool resumes;  /* most jobs have --requeue=expedite */
 	bool wraps;    /* there are only WRAP_IDS job IDs */
@@ -761,7 +762,9 @@ static void one_event(struct world *w)
 {
 	Mu__Event *e = blank(w);
 	uint32_t dice = below(w, 100);
-	if (w->accounts && chance(w, 15))
+	if (w->quotas && chance(w, 6))
+		draw_quotas(&w->seed, &w->arena, e);
+	else if (w->accounts && chance(w, 15))
 		draw_accounts(&w->seed, &w->arena, false, e);
 	else if (w->power && chance(w, 25))
 		draw_power_event(&w->seed, &w->arena, node_name(w), e);
@@ -805,7 +808,8 @@ static void open_world(struct world *w, uint64_t seed)
 	w->personal = chance(w, 30);
 	w->sharing = seed % 3 == 0;
 	w->shrinks = seed % 2;
-	w->accounts = seed % 5 == 1;
+	w->quotas = seed >= FIRST_QUOTA_SEED;
+	w->accounts = seed % 5 == 1 || w->quotas;
 	w->resumes = seed >= FIRST_RESUME_SEED;
 	w->power = seed >= FIRST_POWER_SEED && !w->resumes;
 	w->wraps = seed >= FIRST_WRAP_SEED && !w->resumes;
@@ -816,6 +820,11 @@ static void open_world(struct world *w, uint64_t seed)
 	if (w->accounts) {
 		e = blank(w);
 		draw_accounts(&w->seed, &w->arena, true, e);
+		h_apply(&w->h, e);
+	}
+	if (w->quotas) {
+		e = blank(w);
+		draw_quotas(&w->seed, &w->arena, e);
 		h_apply(&w->h, e);
 	}
 	for (uint32_t i = 0; i < w->nodes; i++) {

@@ -8,6 +8,7 @@
 #include "proto/value/why.h"
 #include "sched/expected_start.h"
 #include "tests/sched/runner/answers.h"
+#include "tests/sched/runner/quota_words.h"
 #include "tests/sched/runner/story.h"
 
 static const char *task_list(struct story *s, const Mu__JobRow *j);
@@ -80,6 +81,8 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		return devices(s, a);
 	if (strncmp(key, "released@", 9) == 0)
 		return a->released ? "yes" : a->lost ? "lost" : "no";
+	if (strcmp(key, "borrowing") == 0)
+		return story_is_borrowing(s, j->id) ? "yes" : "no";
 	const struct {
 		const char *key, *value;
 	} v[] = {{"state", mu_job_state_long(j->state)},
@@ -101,6 +104,8 @@ static const char *job_value(struct story *s, const Mu__JobRow *j, const char *k
 		 {"plannodes", j->plan_nodes ? j->plan_nodes : "none"},
 		 {"eligible", relative(s, j->eligible_usec)},
 		 {"preempted", relative(s, j->preempt_usec)},
+		 {"reclaim", relative(s, j->reclaim_usec)},
+		 {"reclaimed_for", j->reclaimed_for},
 		 {"cpus", mu_arena_printf(&s->arena, "%u", j->cpus_total)},
 		 {"estimate", mu_arena_printf(&s->arena, "%u", j->nodes_estimate)},
 		 {"ntasks", mu_arena_printf(&s->arena, "%u", j->ntasks)},
@@ -415,6 +420,8 @@ bool act_expect(struct story *s, char **word)
 		return expect_resv(s, word + 1);
 	if (strcmp(word[0], "share") == 0)
 		return expect_share(s, word + 1);
+	if (strcmp(word[0], "quota") == 0)
+		return expect_quota(s, word + 1);
 	if (strcmp(word[0], "sprio") == 0)
 		return expect_sprio(s, word + 1);
 	if (strcmp(word[0], "why") == 0)
@@ -502,6 +509,8 @@ bool act_show(struct story *s, char **word)
 		fflush(stdout);
 		return true;
 	}
+	if (s->show && word[0] && strcmp(word[0], "quotas") == 0)
+		return show_quotas(s);
 	if (s->show && word[0] && word[1] && strcmp(word[0], "answer") == 0)
 		return show_answer(s, (uint32_t)strtoul(word[1], NULL, 10));
 	if (s->show && word[0] && word[1] && strcmp(word[0], "why") == 0) {

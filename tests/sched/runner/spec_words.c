@@ -65,6 +65,11 @@ static bool set_requeue(struct story *s, Mu__JobSpec *j, const char *v)
 	j->has_expedite = j->expedite = v && strcmp(v, "expedite") == 0;
 	return true;
 }
+static bool set_borrow(struct story *s, Mu__JobSpec *j, const char *v)
+{
+	SET(j, borrow, strcmp(v, "yes") == 0);
+	return j->borrow || strcmp(v, "no") == 0;
+}
 /* NUMBER@SECONDS */
 static bool set_signal(struct story *s, Mu__JobSpec *j, const char *v)
 {
@@ -275,6 +280,7 @@ static const struct word_of words[] = {
     {"--retries", NULL, set_retries, true},
     {"--signal", NULL, set_signal, true},
     {"--time-left", NULL, set_time_left, false},
+    {"--borrow", NULL, set_borrow, true},
     {"--no-requeue", NULL, set_no_requeue, false},
     {"--no-kill", NULL, set_no_kill, false},
     {"--ntasks-per-node", NULL, set_per_node, true},

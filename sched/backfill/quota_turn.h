@@ -1,0 +1,24 @@
+/* sched/backfill/quota_turn.h: keeps the order of the queue among the jobs of one quota.
+ *
+ * A wide job comes within its quota only when enough of its account's jobs have ended. Smaller ones behind it could keep
+ * that from ever happening. So the first job of a leaf that waits for room in the quota has a turn: the time at which the
+ * running jobs will have left it enough. A job behind it starts only if it ends by then, or leaves it that room. This is
+ * what backfill would do on a cluster of the quota's size. */
+#ifndef SCHED_BACKFILL_QUOTA_TURN_H
+#define SCHED_BACKFILL_QUOTA_TURN_H
+
+#include "sched/backfill/cycle.h"
+#include "sched/policy/quota_ledger.h"
+
+/* The least load of the pending JOB, with all its components, if the first starts in PART. */
+void sch__whole_load(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+		     struct sch_quota_load *ret);
+
+/* Whether JOB, if it held LOAD in PART until END_USEC, would delay the turn of a job ahead. */
+bool sch__delays_turn(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+		      const struct sch_quota_load *load, int64_t end_usec);
+
+/* Charges the ledger with the claims that JOB, which may be a component, now has on the timeline. */
+void sch__charge_claims(struct sch_cycle *c, const struct sch_job *job);
+
+#endif

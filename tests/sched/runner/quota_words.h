@@ -1,0 +1,16 @@
+/* What a scenario expects and shows of the accounts' quotas. */
+#ifndef TESTS_SCHED_RUNNER_QUOTA_WORDS_H
+#define TESTS_SCHED_RUNNER_QUOTA_WORDS_H
+
+#include "tests/sched/runner/story.h"
+
+bool story_is_borrowing(struct story *s, uint32_t id);
+/* expect quota ACCOUNT TRES KEY=VALUE... */
+bool expect_quota(struct story *s, char **word);
+/* Prints these lines for tests/site/properties, and then a dot:
+ *
+ *	quota ACCOUNT TRES EFFECTIVE USED BORROWED LENT
+ *	job ID yes|no ACCOUNT|- SIGNAL_TIME|- END_TIME|-	a running job: whether it borrows, and its reclaim */
+bool show_quotas(struct story *s);
+
+#endif
