@@ -1,0 +1,250 @@
+"""The rules of deploy/docs/quotas.md, checked at each step of a run. Each check yields the kind and a description of a violation."""
+import collections
+import functools
+import itertools
+
+from quota_model import ROOT
+
+ORDER_POINTS = 100  # with priority/basic, each job has a point less than the one before
+
+
+def jobs_of(runs):
+    return [run.job for run in runs]
+
+
+def reclaimed_ids(queue):
+    return {number for number, standing in queue.standings.items() if standing.reclaimed_for}
+
+
+def has_claim(waiting):
+    return bool(waiting.plan and waiting.plan.is_claim)
+
+
+class Moment:
+    def __init__(self, site, step):
+        self.site, self.step, self.tree, self.now = site, step, step.tree, step.now
+        self.before, self.after = step.before, step.after
+        self.runs = list(self.after.running.values())
+        self.claims = [waiting for waiting in self.after.waiting.values() if has_claim(waiting)]
+        self.new_claims = [each for each in self.claims
+                           if each.key not in self.before.waiting or not has_claim(self.before.waiting[each.key])]
+        self.leaving = reclaimed_ids(self.after)
+        self.staying = [run for run in self.runs if run.id not in self.leaving]
+        # Without a grace time, a victim is gone at once.
+        self.vanished = [run for key, run in self.before.running.items() if key not in self.after.running]
+        self.victims = [run for run in (*self.runs, *self.vanished)
+                        if (run.id in self.leaving or run in self.vanished) and run.id not in reclaimed_ids(self.before)]
+        self.cover = self.tree.covers(self.runs, self.leaving)
+
+    @functools.cached_property
+    def earlier_covers(self):
+        """Before this step's victims were chosen: without the jobs that it started, and with them."""
+        old = list(self.before.running.values())
+        return [self.tree.covers(runs, reclaimed_ids(self.before)) for runs in (old, [*self.runs, *self.vanished])]
+
+    def is_allowed(self, job, others):
+        """Whether the limits and the quota let JOB start beside OTHERS."""
+        tree, jobs = self.tree, [*others, job]
+        hard_limit = tree.setting(job.account, "hard_limit")
+        if hard_limit is not None and tree.use(job.account, jobs) > hard_limit:
+            return False
+        if not job.borrows and not tree.refusing_fit(job, others):
+            return False
+        within = tree.within(job, others)
+        for name in itertools.takewhile(lambda name: name != within, tree.chain(job)):
+            if tree.setting(name, "borrow") is not None and tree.use(name, jobs) > tree.quota[name] + tree.setting(name, "borrow"):
+                return False
+        return True
+
+    def may_borrow(self, job, others, gone):
+        """Whether JOB leaves idle what is not lent, once the GPUs GONE are free."""
+        jobs = [*others, job]
+        kept = self.tree.kept_below(ROOT, jobs)
+        return not kept or self.tree.use(ROOT, jobs) - gone + kept <= self.tree.capacity
+
+    def eligible(self):
+        return [waiting for waiting in self.after.waiting.values() if waiting.eligible <= self.now]
+
+    def check_display(self):
+        jobs = jobs_of(self.runs)
+        for name, use in self.after.uses.items():
+            quota, used, lend = self.tree.quota[name], self.tree.use(name, jobs), self.tree.setting(name, "lend")
+            if use[:3] != (quota, used, max(0, used - quota)):
+                yield "wrong quota or use", f"{name} has {use}, but its quota is {quota} and it uses {used}"
+            if use.lent > max(0, quota - used) or (lend is not None and use.lent > lend):
+                yield "wrong amount lent", f"{name} has {use}"
+        for run in self.runs:
+            if self.after.standings[run.id].is_borrowing != (self.cover[run.id] != self.tree.leaf(run.job)):
+                yield "wrong job borrows", f"job {run.id} is covered by {self.cover[run.id]}"
+
+    def check_starts(self):
+        """The order within a step is unknown, so each start is compared with the jobs that ran before."""
+        others = [run.job for key, run in self.before.running.items() if key in self.after.running]
+        gone = sum(run.job.size for run in self.runs if run.id in self.leaving)
+        for started in self.step.started:
+            if not self.is_allowed(started.job, others):
+                yield "start beyond a limit", f"job {started.id}"
+            if not self.tree.within(started.job, others) and not self.may_borrow(started.job, others, gone):
+                yield "start on GPUs that are not lent", f"job {started.id}"
+        for account in self.site.accounts:
+            if account.hard_limit is not None and self.tree.use(account.name, jobs_of(self.runs)) > account.hard_limit:
+                yield "beyond GrpTRES", account.name
+        for leaf in {self.tree.leaf(started.job) for started in self.step.started if not started.job.borrows}:
+            if self.tree.use(leaf, [run.job for run in self.runs if not run.job.borrows]) > self.tree.quota[leaf]:
+                yield "jobs that refuse to borrow exceed the quota", leaf
+
+    def check_victims(self):
+        for run in self.victims:
+            leaf = self.tree.leaf(run.job)
+            if not run.job.borrows or all(cover.get(run.id, leaf) == leaf for cover in self.earlier_covers):
+                yield "victim is not borrowing", f"job {run.id}"
+            standing = self.after.standings.get(run.id)
+            signal, end = standing[2:] if standing else (self.now, self.now)
+            if (signal, end) != (max(self.now, run.start + self.site.minimum_run), signal + self.site.grace):
+                yield "wrong minimum run time or grace time", f"job {run.id} from {run.start} is signalled at {signal}, and ends at {end}"
+        for run in self.vanished:
+            if run not in self.victims and self.before.standings[run.id].end != self.now:
+                yield "victim ends at the wrong time", f"job {run.id}"
+        others = [run.job for key, run in self.before.running.items() if key in self.after.running and run.id not in self.leaving]
+        for claim in self.new_claims:
+            counts_first = not claim.job.borrows and self.tree.chain(claim.job) and self.tree.refusing_fit(claim.job, others)
+            if not self.tree.within(claim.job, others) and not counts_first:
+                yield "reclaim from outside a quota", f"job {claim.id}"
+            if claim.plan.start > self.now + self.site.minimum_run + self.site.grace:
+                yield "owner waits too long", f"job {claim.id} is planned for {claim.plan.start}"
+
+    def first_of_each_leaf(self):
+        others, seen = [*jobs_of(self.runs), *jobs_of(self.claims)], set()
+        for waiting in self.eligible():
+            leaf = self.tree.leaf(waiting.job)
+            if not has_claim(waiting) and leaf not in seen and waiting.job.size <= self.tree.quota[leaf]:
+                seen.add(leaf)
+            elif has_claim(waiting) or leaf in seen:
+                continue
+            yield waiting, others
+
+    def check_guarantee(self):
+        """A job within a quota, with nobody of its account ahead, has started or claimed, unless no borrowing jobs would make room."""
+        for waiting, others in self.first_of_each_leaf():
+            within = self.tree.within(waiting.job, others)
+            if not within or not self.is_allowed(waiting.job, others):
+                continue
+            holders = [(run.job, run.nodes) for run in self.staying
+                       if self.cover[run.id] and not self.tree.is_above(self.cover[run.id], within)]
+            if self.tree.has_nodes(waiting.job, holders + [(claim.job, claim.plan.nodes) for claim in self.claims]):
+                kind = "owner" if within == self.tree.leaf(waiting.job) else "sibling"
+                yield f"{kind} does not get its GPUs", f"job {waiting.id} is within the quota of {within}"
+
+    def check_borrowing(self):
+        """The first job of the queue takes idle GPUs that no equal job is planned on.
+        No borrower passes a job of the same shape that could have started instead."""
+        jobs, waiting = jobs_of(self.runs), self.eligible()
+        if self.claims or self.leaving or not waiting:
+            return
+        first = waiting[0].job
+        holders = [(run.job, run.nodes) for run in self.runs]
+        holders += [(other.job, other.plan.nodes) for other in waiting[1:] if other.plan
+                    if other.plan.start < self.now + first.time_limit and other.priority >= waiting[0].priority - ORDER_POINTS]
+        if self.is_allowed(first, jobs) and self.may_borrow(first, jobs, 0) and self.tree.has_nodes(first, holders):
+            yield "idle GPUs are not lent", f"job {waiting[0].id} would fit"
+        old = jobs_of(self.before.running.values())
+        for started in self.step.started:
+            job = started.job
+            is_alike = job.borrows and (job.width, job.gpus) == (first.width, first.gpus) and first.time_limit <= job.time_limit
+            if (is_alike and waiting[0].priority > started.priority and not self.tree.within(job, old) and self.is_allowed(first, jobs) and
+                    self.may_borrow(first, jobs, 0)):
+                yield "borrower out of order", f"job {started.id} has passed job {waiting[0].id}"
+
+    def check_turns(self):
+        """A start does not postpone the time at which the first waiting job of its account fits the quota."""
+        for leaf in {self.tree.leaf(started.job) for started in self.step.started if self.tree.chain(started.job)}:
+            order = [each for each in self.before.waiting.values() if self.tree.leaf(each.job) == leaf and each.eligible <= self.now]
+            first, own = order[0], [run for run in self.runs if self.tree.leaf(run.job) == leaf]
+            old = [run for run in own if run.start < self.now]
+            has_limits = any(self.tree.setting(leaf, field) is not None for field in ("hard_limit", "borrow"))
+            if first.key in self.after.running or any(map(has_claim, order)) or first.job.size > self.tree.quota[leaf] or has_limits:
+                continue
+            before, after = (self.turn(first.job, runs) for runs in ([run for run in own if run in self.before.running.values()], own))
+            if old and self.now < before < after and not any(claim.id == first.id for claim in self.claims):
+                yield "turn is postponed", f"job {first.id} would have fitted its quota at {before}, and now at {after}"
+
+    def turn(self, job, runs):
+        ends = sorted({self.now, *(run.start + run.job.time_limit for run in runs)})
+        room = self.tree.quota[self.tree.leaf(job)] - job.size
+        return next(end for end in ends if sum(run.job.size for run in runs if run.start + run.job.time_limit > end) <= room)
+
+    def lost_work(self, runs):
+        return sum(run.job.size * max(self.now - run.start, self.site.minimum_run, 1) for run in runs)
+
+    def judge_choice(self):
+        """Where one job reclaims in a flat tree: returns a violation or None, and the lost work as a multiple of the least, or None."""
+        is_plain = all(account.parent == ROOT and account.lend is None for account in self.site.accounts)
+        if not is_plain or len(self.claims) != 1 or not self.new_claims or not self.victims or self.step.started or self.before.leaving:
+            return None, None
+        job, cover, gone = self.claims[0].job, self.earlier_covers[0], reclaimed_ids(self.before)
+        runs = [run for run in self.before.running.values() if run.id not in gone]
+        if not self.tree.within(job, jobs_of(self.before.running.values())):
+            return None, None
+
+        def suffice(victims):
+            return self.tree.has_nodes(job, [(run.job, run.nodes) for run in runs if run not in victims])
+
+        def keep_quotas(victims):
+            left = [run.job for run in runs if run not in victims]
+            return all(self.tree.use(name, left) >= self.tree.quota[name] for run in victims for name in self.tree.chain(run.job))
+
+        if any(suffice([run for run in self.victims if run != spared]) for spared in self.victims):
+            return ("needless victim", f"for job {self.claims[0].id}"), None
+        borrowing = [run for run in runs if not cover[run.id]][:12]
+        sets = itertools.chain.from_iterable(itertools.combinations(borrowing, size) for size in range(1, len(borrowing) + 1))
+        best = next((each for each in sorted(sets, key=self.lost_work) if keep_quotas(each) and suffice(each)), None)
+        if best and not keep_quotas(self.victims):
+            return ("account is taken below its quota", f"although {', '.join(run.id for run in best)} would do"), None
+        return None, self.lost_work(self.victims) / self.lost_work(best) if best else None
+
+
+class History:
+    """The rules that span steps."""
+
+    def __init__(self):
+        self.taken = set()  # (account that reclaimed, account that lost) since the last external event
+        self.promised = {}  # the start of a job's first claim, by key
+
+    def check(self, moment):
+        step = moment.step
+        if step.is_external:
+            self.taken.clear()
+        takers = {moment.after.standings[run.id].reclaimed_for if run.id in moment.after.standings else None for run in moment.victims}
+        if takers == {None} and len({claim.job.account for claim in moment.new_claims}) == 1:
+            takers = {moment.new_claims[0].job.account}
+        for taker, run in itertools.product(takers if len(takers) == 1 else (), moment.victims):
+            if taker != run.job.account and (run.job.account, taker) in self.taken:
+                yield "reclaim goes back and forth", f"{taker} takes job {run.id}"
+            self.taken.add((taker, run.job.account))
+        if any(step.now in span for _, *span in moment.site.drains):
+            self.promised.clear()
+        # The tasks of an array start in order, whichever claim comes first.
+        self.promised = {key: time for key, time in self.promised.items() if key in step.after.waiting}
+        for claim in moment.claims:
+            if claim.job.tasks == 1:
+                self.promised.setdefault(claim.key, claim.plan.start)
+        for key, time in self.promised.items():
+            if time <= step.now and not step.after.leaving:
+                yield "owner misses its start", f"job {step.after.waiting[key].id} was to start at {time}"
+
+
+def judge(site, steps):
+    """Returns the violations as (step, kind, description), the lost work of reclaims as multiples of the least, and counts."""
+    violations, ratios, counts, history = [], [], collections.Counter(), History()
+    for step in steps:
+        moment = Moment(site, step)
+        found = [*moment.check_display(), *moment.check_starts(), *moment.check_victims(), *moment.check_turns(), *history.check(moment)]
+        if not step.after.leaving:
+            found += [*moment.check_guarantee(), *moment.check_borrowing()]
+        violation, ratio = moment.judge_choice()
+        violations += [(step, *each) for each in (*found, violation) if each]
+        ratios += [ratio] if ratio else []
+        started = (step.after.standings[step.after.running[each.key].id] for each in step.started)
+        counts.update({"starts": len(step.started), "victims": len(moment.victims), "claims": len(moment.new_claims),
+                       "borrowing starts": sum(standing.is_borrowing for standing in started)})
+    return violations, ratios, counts
