@@ -3,16 +3,19 @@
 
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "log/os/clock.h"
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
+#include "proto/value/gpu_monitor.h"
 
 enum { WORK_USEC = 4000000, CALLS = 9, BUS_BYTES = 32, FILES = 4 };
 
@@ -93,18 +96,71 @@ bool gpu_probe_same_card(const char *file, const char *known, const char *report
 	return strcspn(reported, ".") == len && strncasecmp(known, reported, len) == 0;
 }
 
+static bool is_monitor(const char *comm_path)
+{
+	char name[sizeof MU_GPU_MONITOR_NAME + 1] = "";
+	int fd = open(comm_path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return false;
+	bool same = read(fd, name, sizeof name - 1) > 0 && strcmp(name, MU_GPU_MONITOR_NAME "\n") == 0;
+
+	close(fd);
+	return same;
+}
+
+/* Marks in HELD those of PATHS that one of the DESCRIPTORS, a pattern below /proc, has open. False if none is visible. */
+static bool mark_open_files(const char *descriptors, size_t count, char *const *paths, char *held)
+{
+	glob_t found = {0};
+	bool visible = glob(descriptors, GLOB_NOSORT, NULL, &found) == 0;
+
+	for (size_t k = 0; visible && k < found.gl_pathc; k++) {
+		struct stat open_file, device;
+
+		if (stat(found.gl_pathv[k], &open_file))
+			continue;
+		for (size_t i = 0; i < count; i++)
+			if (!stat(paths[i], &device) && device.st_dev == open_file.st_dev &&
+			    device.st_ino == open_file.st_ino)
+				held[i] = 'y';
+	}
+	globfree(&found);
+	return visible;
+}
+
+static const char *held_by_monitor(size_t count, char *const *paths, struct mu_arena *arena)
+{
+	char *held = memset(mu_arena_alloc(arena, count + 1), 'n', count);
+	glob_t found = {0};
+	bool listed = glob("/proc/[0-9]*/comm", GLOB_NOSORT, NULL, &found) == 0, seen = false;
+
+	for (size_t i = 0; listed && i < found.gl_pathc; i++) {
+		const char *path = found.gl_pathv[i];
+		int directory_len = (int)(strrchr(path, '/') - path);
+
+		if (is_monitor(path) &&
+		    mark_open_files(mu_arena_printf(arena, "%.*s/fd/*", directory_len, path), count, paths,
+				    held))
+			seen = true;
+	}
+	globfree(&found);
+	return seen && count ? held : "-";
+}
+
 int gpu_probe_run(size_t count, char **files)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
 	const char *root = getenv("MUSTER_GPU_ROOT"), *job = getenv("SLURM_JOB_ID"),
 		   *own = getenv("SLURM_STEP_GPUS");
 	char *opened = mu_arena_alloc(&arena, count + 1), bus[BUS_BYTES] = "-";
+	char **paths = (char **)mu_arena_alloc(&arena, (count + 1) * sizeof *paths);
 	struct runtime runtime;
 	int visible = -1, code = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		int fd = open(mu_arena_printf(&arena, "%s%s", root ? root : "", files[i]),
-			      O_RDWR | O_CLOEXEC | O_NOCTTY);
+		paths[i] = mu_arena_printf(&arena, "%s%s", root ? root : "", files[i]);
+		int fd = open(paths[i], O_RDWR | O_CLOEXEC | O_NOCTTY);
 
 		opened[i] = fd < 0 ? 'n' : 'y';
 		if (fd >= 0)
@@ -112,7 +168,7 @@ int gpu_probe_run(size_t count, char **files)
 	}
 	if (own && count && load(is_amd(files[0]) ? &hip : &cuda, &runtime))
 		code = work(&runtime, &visible, bus);
-	printf(GPU_PROBE_WORD " %s %s %s %d %s %d\n", job ? job : "0", own ? own : "-1", opened, visible, bus,
-	       code);
+	printf(GPU_PROBE_WORD " %s %s %s %d %s %d %s\n", job ? job : "0", own ? own : "-1", opened, visible,
+	       bus, code, held_by_monitor(count, paths, &arena));
 	return 0;
 }

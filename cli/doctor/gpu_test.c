@@ -30,6 +30,7 @@ struct gpu_test {
 struct probe {
 	long job, index, visible, error;
 	const char *opened, *bus;
+	const char *held; /* NULL: unknown */
 };
 
 static const Mu__NodeRow *find_node(struct gpu_test *t)
@@ -98,6 +99,8 @@ static bool parse_probe(const struct gpu_test *t, char *line, struct probe *ret)
 			      .visible = strtol(word[4], NULL, 10),
 			      .bus = word[5],
 			      .error = strtol(word[6], NULL, 10)};
+	if (line && strlen(line) == t->count && *line != '-') /* Older releases do not print it. */
+		ret->held = line;
 	return ret->index < (long)t->count;
 }
 
@@ -169,6 +172,27 @@ static void check_isolation(struct gpu_test *t, const struct probe *p)
 		return;
 	}
 	report_ok(t->report, CHECK_GPU_ISOLATION, "jobs cannot open GPUs that they were not given");
+}
+
+/* A GPU cannot be reset while a process has it open. P is the task of a job with one GPU. */
+static void check_monitor(struct gpu_test *t, const struct probe *p)
+{
+	if (!p->held) {
+		report_skip(t->report, CHECK_GPU_MONITOR,
+			    "needs AutoDetect, and a job of root that can see the agent's processes");
+		return;
+	}
+	for (size_t i = 0; i < t->count; i++) {
+		if (p->held[i] == 'n' || strcmp(t->file[i], t->file[p->index]) == 0)
+			continue;
+		report_warning(t->report, CHECK_GPU_MONITOR,
+			       "the GPU monitor has %s open, which job %ld was not given", t->file[i],
+			       p->job);
+		report_fix(t->report, "unless another job used that GPU, drain the node and wait for its "
+				      "jobs before you reset a GPU");
+		return;
+	}
+	report_ok(t->report, CHECK_GPU_MONITOR, "the GPU monitor leaves idle GPUs closed");
 }
 
 /* True if the task has worked on a GPU. */
@@ -290,6 +314,7 @@ void doctor_test_gpus(struct doctor *d, const char *node, size_t count, char **o
 	if (!row || !check_detection(&t, row) || !run_job(&t, 1, probe))
 		return;
 	check_isolation(&t, probe);
+	check_monitor(&t, probe);
 	bool worked = check_numbering(&t, probe);
 
 	if (run_job(&t, 0, probe))

@@ -44,6 +44,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_GPU_ISOLATION] = "isolation",
     [CHECK_GPU_NUMBERING] = "numbering",
     [CHECK_GPU_ACCOUNTING] = "accounting",
+    [CHECK_GPU_MONITOR] = "monitor",
 };
 static const char *const status_name[STATUS_COUNT] = {"ok", "skipped", "warning", "fault"};
 

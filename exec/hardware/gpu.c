@@ -8,10 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "log/net/stream.h"
 #include "proto/schema/pb.h"
+#include "proto/value/gpu_monitor.h"
 
 static const struct exe_gpu_source *const all[] = {&exe_gpu_nvml, &exe_gpu_proc, &exe_gpu_kfd};
 
@@ -98,6 +100,7 @@ static int scan(const struct exe_gpu_source *source, int fd)
 static int monitor(const struct exe_gpu_source *source, const Mu__GpuReport *cards, int fd)
 {
 	struct mu_err err = {0};
+	prctl(PR_SET_NAME, MU_GPU_MONITOR_NAME);
 	if (source->attach(exe_gpu_root(), cards, &err))
 		return 1;
 	for (bool last = false; !last;) {

@@ -41,15 +41,15 @@ def failed_checks(c, fault=""):
     cards(c, "n1", lambda text: re.sub(r"use .*\n", "", text))
     done = c.run("muster", "doctor", "--gpu-test", "n1", "--json", env={**driver_env(c), "FAKE_CUDA": fault, "SLURM_LABELIO": "1"})
     found = json.loads(done.out)["checks"]
-    failed = {row["check"]: row["message"] for row in found if row["status"] == "fault"}
-    equal(done.code, int(bool(failed)), "the exit code")
-    check(failed or [row["status"] for row in found] == ["ok"] * 4, "not all four checks passed: %s", found)
+    failed = {row["check"]: row["message"] for row in found if row["status"] in ("fault", "warning")}
+    equal(done.code, int(any(row["status"] == "fault" for row in found)), "the exit code")
+    check(failed or [row["status"] for row in found] == ["ok"] * 5, "not all five checks passed: %s", found)
     return failed
 
 
 @test()
 def test_gpu_doctor(t):
-    """A healthy node passes, under AutoDetect=full. Each of five faults fails the check that it belongs to, and no other."""
+    """A healthy node passes, under AutoDetect=full. Each of six faults fails the check that it belongs to, and no other."""
     c = cluster(t, nvml=2, nodes=1)
 
     def expect(name, words, fault=""):
@@ -63,6 +63,9 @@ def test_gpu_doctor(t):
     expect("detection", "error 802", "init")
     expect("numbering", "the first at", "order")
     expect("accounting", "were not recorded", "unseen")
+    cards(c, "n1", lambda text: text + "attach all=1\n")
+    expect("monitor", "has /dev/nvidia1 open")
+    cards(c, "n1", lambda text: text.replace("attach all=1\n", ""))
     edit(c, "cgroup.conf", "ConstrainDevices=yes", "ConstrainDevices=no")
     expect("isolation", "can open /dev/nvidia")
     cards(c, "n1", lambda text: text + "lost card=1\n")
@@ -82,7 +85,7 @@ def test_gpu_probe_finds_hip(t):
     c = t.cluster(controllers=1, nodes=1)
     env = {"LD_LIBRARY_PATH": t.dir, "SLURM_STEP_GPUS": "0", "MUSTER_GPU_ROOT": t.dir}
     words = c.run("muster", "doctor", "--gpu-probe", "/dev/dri/renderD128", env=env).ok().out.split()
-    equal(words[-3:], ["3", "-", "7"], "the library's count of GPUs and its error")
+    equal(words[4:7], ["3", "-", "7"], "the library's count of GPUs and its error")
 
 
 @test()

@@ -13,12 +13,14 @@
  *   remap card=1            a row could not be remapped
  *   reset card=1            calls on it fail with "reset required"
  *   recovery card=1 action=2   the driver's recovery action
+ *   attach all=1            the driver attaches all cards, whatever the flags of nvmlInitWithFlags
  *   hang driver=1           calls block until this line is removed
  * links: card:number of links; a card that is not there is a switch. An empty file: no driver is loaded.
  *
  * A process that got the handle of card N, or that attached all cards at its start, holds a shared flock on FILE.N
  * until it exits. An exclusive flock
- * thus stands in for nvidia-smi --gpu-reset, which fails while the card is open. */
+ * thus stands in for nvidia-smi --gpu-reset, which fails while the card is open. It also keeps a descriptor of the
+ * card's device file below MUSTER_GPU_ROOT. */
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -37,6 +39,7 @@ enum { LINES = 256, LINE_CAP = 512, PART_BASE = 1000, SLICE_MSEC = 20, SUCCESS =
 
 static char line[LINES][LINE_CAP];
 static int lines, xids_told;
+static int device_fd[LINES];
 static bool opened[LINES], registered[LINES];
 
 static void read_file(void)
@@ -130,13 +133,19 @@ static void open_card(unsigned index)
 	opened[index] = true;
 	snprintf(path, sizeof path, "%s.%u", getenv("FAKE_NVML"), index);
 	flock(open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0644), LOCK_SH);
+	if (!getenv("MUSTER_GPU_ROOT"))
+		return;
+	snprintf(path, sizeof path, "%s/dev/nvidia%ld", getenv("MUSTER_GPU_ROOT"),
+		 number(nth("card", (int)index), "minor", 0));
+	device_fd[index] = open(path, O_PATH | O_CLOEXEC);
 }
 
 int nvmlInitWithFlags(unsigned flags)
 {
 	const unsigned no_attach = 1 << 1; /* NVML_INIT_FLAG_NO_ATTACH in NVIDIA's API reference */
 	read_all();
-	for (unsigned i = 0; !(flags & no_attach) && nth("card", (int)i); i++)
+	bool attaches = !(flags & no_attach) || nth("attach", 0);
+	for (unsigned i = 0; attaches && nth("card", (int)i); i++)
 		open_card(i);
 	return lines ? SUCCESS : NVML_DRIVER_NOT_LOADED;
 }
