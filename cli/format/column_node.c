@@ -52,11 +52,19 @@ uint64_t cli_node_memory(const Mu__NodeRow *n)
 						   : 1;
 }
 
+/* The CPUs that decide between idle, mixed and allocated. A node whose only job is completing is idle. */
+static uint32_t busy_cpus(const Mu__NodeRow *n)
+{
+	if (n->flags & NODE_FLAG_COMPLETING && n->n_job == 1)
+		return 0;
+	return n->exclusive && n->alloc_cpus ? cli_node_cpus(n) : n->alloc_cpus;
+}
+
 uint32_t cli_node_shown_base(const Mu__NodeRow *n)
 {
-	if (n->base_state != NODE_IDLE || !n->alloc_cpus)
+	if (n->base_state != NODE_IDLE || !busy_cpus(n))
 		return n->base_state;
-	return n->alloc_cpus >= cli_node_cpus(n) || n->exclusive ? NODE_ALLOCATED : NODE_MIXED;
+	return busy_cpus(n) >= cli_node_cpus(n) ? NODE_ALLOCATED : NODE_MIXED;
 }
 
 uint32_t cli_node_state_rank(const Mu__NodeRow *n)
@@ -107,9 +115,7 @@ uint64_t cli_node_disk(const Mu__NodeRow *n)
 
 void cli_node_state_flags(const Mu__NodeRow *n, char out[128])
 {
-	uint32_t cpus = cli_node_cpus(n);
-
-	mu_node_state_scontrol(n->base_state, n->flags, n->exclusive && n->alloc_cpus ? cpus : n->alloc_cpus, cpus, out);
+	mu_node_state_scontrol(n->base_state, n->flags, busy_cpus(n), cli_node_cpus(n), out);
 }
 
 uint32_t cli_node_specialized_cpus(const Mu__NodeRow *n, struct mu_buf *list)
@@ -508,9 +514,7 @@ static void put_state(const struct cli_cell *c, struct mu_buf *out, bool compact
 		mu_buf_str(out, "n/a");
 		return;
 	}
-	mu_node_state_print(n->base_state, n->flags,
-			    n->exclusive && n->alloc_cpus ? cli_node_cpus(n) : n->alloc_cpus,
-			    cli_node_cpus(n), compact, text);
+	mu_node_state_print(n->base_state, n->flags, busy_cpus(n), cli_node_cpus(n), compact, text);
 	mu_buf_str(out, text);
 }
 
@@ -665,8 +669,7 @@ void cli_group_nodes(const struct cli_group *g, size_t ret[4])
 
 		if (n->base_state == NODE_IDLE && (n->alloc_cpus || (n->flags & NODE_FLAG_COMPLETING)))
 			ret[0]++;
-		else if (n->base_state == NODE_IDLE &&
-			 !(n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_NO_RESPOND | NODE_FLAG_FAIL)))
+		else if (n->base_state == NODE_IDLE && !(n->flags & NODE_FLAG_DRAIN))
 			ret[1]++;
 		else
 			ret[2]++;
@@ -679,8 +682,7 @@ void cli_group_cpus(const struct cli_group *g, size_t ret[4])
 	for (size_t i = 0; i < g->count; i++) {
 		const Mu__NodeRow *n = g->node[i];
 		uint32_t cpus = cli_node_cpus(n), used = n->alloc_cpus < cpus ? n->alloc_cpus : cpus;
-		bool other = n->base_state != NODE_IDLE ||
-			     (n->flags & (NODE_FLAG_DRAIN | NODE_FLAG_NO_RESPOND | NODE_FLAG_FAIL));
+		bool other = n->base_state != NODE_IDLE || n->flags & NODE_FLAG_DRAIN;
 
 		ret[3] += cpus;
 		ret[0] += used;

@@ -9,9 +9,11 @@
 #include "cli/format/model_parts.h"
 #include "proto/base/map.h"
 #include "proto/config/cpu_bind.h"
+#include "proto/config/keys.h"
 #include "proto/config/line_keys.h"
 #include "proto/config/node_features.h"
 #include "proto/value/hostlist.h"
+#include "proto/value/power.h"
 #include "proto/value/states.h"
 
 static void node_devices(struct mu_json *j, const Mu__NodeRow *n)
@@ -48,13 +50,36 @@ static void node_devices(struct mu_json *j, const Mu__NodeRow *n)
 
 static void put_state(struct mu_json *j, const Mu__NodeRow *n)
 {
-	char words[128] = "";
+	/* These come first, in another order than in scontrol's text. */
+	static const char order[] = "RESERVED,CLOUD,DRAIN,COMPLETING,NOT_RESPONDING,POWERED_DOWN,FAIL";
+	char words[128] = "", first[sizeof order], *flags = words;
 
 	if (n)
 		cli_node_state_flags(n, words);
 	for (char *plus; (plus = strchr(words, '+'));)
 		*plus = ',';
-	cli_model_words(j, "state", words);
+	memcpy(first, order, sizeof order);
+	json_array(j, "state");
+	if (n)
+		json_text(j, NULL, strsep(&flags, ","));
+	for (char *rest = first, *word; n && flags && (word = strsep(&rest, ","));)
+		if (mu_list_has(flags, word))
+			json_text(j, NULL, word);
+	for (const char *word; n && (word = strsep(&flags, ","));)
+		if (!mu_list_has(order, word))
+			json_text(j, NULL, word);
+	json_array_end(j);
+}
+
+static const char *next_state_words(const Mu__NodeRow *n)
+{
+	const char *next = cli_node_next_state(n);
+
+	if (!next)
+		return "INVALID";
+	if (strcmp(next, "RESUME") == 0)
+		return "UNKNOWN,RESUME";
+	return strcmp(next, "DOWN") == 0 && n->power_marks & MU_POWER_DRAINED ? "DOWN,UNDRAIN" : next;
 }
 
 static void put_specialization(struct mu_json *j, const Mu__NodeRow *n)
@@ -147,7 +172,7 @@ void cli_model_node(struct mu_json *j, const struct cli *c, const Mu__NodeRow *n
 	when(j, "slurmd_start_time", n->agent_start_usec);
 	when(j, "last_busy", n->last_busy_usec);
 	when(j, "resume_after", n->resume_usec);
-	cli_model_words(j, "next_state_after_reboot", cli_node_next_state(n) ? cli_node_next_state(n) : "INVALID");
+	cli_model_words(j, "next_state_after_reboot", next_state_words(n));
 	json_text(j, "comment", n->comment);
 	json_text(j, "extra", n->extra);
 	json_text(j, "instance_id", n->instance_id);

@@ -70,7 +70,8 @@ static bool known_state(const char *w)
 					    "powering_down", "powered_down", "powering_up",
 					    "power_up",	     "reboot",	     "reboot_requested",
 					    "reboot_issued", "resv",	     "reserved",
-					    "unk",	     "unknown",	     "blocked"};
+					    "unk",	     "unknown",	     "blocked",
+					    "reboot^"};
 
 	for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
 		if (strcasecmp(words[i], w) == 0)
@@ -88,7 +89,7 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 	if (is_word(w, "all", NULL))
 		return true;
 	if (is_word(w, "idle", NULL))
-		return base == NODE_IDLE && !(n->flags & NODE_FLAG_COMPLETING);
+		return base == NODE_IDLE;
 	if (is_word(w, "alloc", "allocated"))
 		return base == NODE_ALLOCATED || base == NODE_MIXED;
 	if (is_word(w, "mix", "mixed"))
@@ -108,7 +109,7 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 	if (is_word(w, "maint", NULL))
 		return n->flags & NODE_FLAG_MAINT;
 	if (is_word(w, "resv", "reserved"))
-		return n->flags & NODE_FLAG_RES;
+		return n->flags & (NODE_FLAG_RES | NODE_FLAG_MAINT);
 	if (is_word(w, "plnd", "planned"))
 		return n->flags & NODE_FLAG_PLANNED;
 	if (is_word(w, "no_respond", NULL))
@@ -123,6 +124,8 @@ static bool in_state(const Mu__NodeRow *n, const char *w)
 		return n->flags & NODE_FLAG_INVALID_REG;
 	if (is_word(w, "reboot", "reboot_requested"))
 		return n->flags & NODE_FLAG_REBOOT;
+	if (is_word(w, "reboot^", NULL))
+		return n->flags & NODE_FLAG_REBOOT_ISSUED;
 #define MU_NODE_FLAG(name, bit, suffix, word) \
 	if (is_word(w, word, NULL))           \
 		return n->flags & NODE_FLAG_##name;

@@ -138,22 +138,25 @@ static const char *base_word(uint32_t base, bool compact)
 static const char *node_word(uint32_t base, uint32_t flags, bool compact)
 {
 	bool busy = base == NODE_ALLOCATED || base == NODE_MIXED || flags & NODE_FLAG_COMPLETING;
-	if (flags & (NODE_FLAG_REBOOT | NODE_FLAG_REBOOT_ISSUED) && !busy && !(flags & NODE_FLAG_MAINT))
+	bool reboots = flags & NODE_FLAG_REBOOT_ISSUED || (flags & NODE_FLAG_REBOOT && !(flags & NODE_FLAG_MAINT));
+	if (reboots && !busy)
 		return compact ? "boot" : "reboot";
 	if (flags & NODE_FLAG_INVALID_REG)
 		return "inval";
 	if (base == NODE_FUTURE || (base == NODE_DOWN && !(flags & (NODE_FLAG_DRAIN | NODE_FLAG_FAIL))))
 		return base_word(base, compact);
+	if (base == NODE_IDLE && flags & NODE_FLAG_MAINT && !(flags & NODE_FLAG_DRAIN))
+		return "maint";
+	if (flags & NODE_FLAG_FAIL && base == NODE_MIXED && !(flags & NODE_FLAG_COMPLETING))
+		return "fail"; /* Slurm takes only a full node for busy here. */
 	if (flags & NODE_FLAG_FAIL)
 		return busy ? (compact ? "failg" : "failing") : "fail";
 	if (flags & NODE_FLAG_DRAIN)
 		return busy ? (compact ? "drng" : "draining") : (compact ? "drain" : "drained");
 	if (base == NODE_UNKNOWN || base == NODE_ERROR)
 		return base_word(base, compact);
-	if (base == NODE_IDLE && flags & NODE_FLAG_COMPLETING)
+	if (flags & NODE_FLAG_COMPLETING)
 		return compact ? "comp" : "completing";
-	if (base == NODE_IDLE && flags & NODE_FLAG_MAINT)
-		return "maint";
 	if (base == NODE_IDLE && flags & NODE_FLAG_RES)
 		return compact ? "resv" : "reserved";
 	if (base == NODE_IDLE && flags & NODE_FLAG_PLANNED)
@@ -183,8 +186,8 @@ void mu_node_state_print(uint32_t base, uint32_t flags, uint32_t cpus_alloc, uin
 		suffix = '!';
 	else if (flags & NODE_FLAG_NO_RESPOND)
 		suffix = '*';
-	else if (flags & NODE_FLAG_MAINT && strcmp(word, "maint"))
-		suffix = '$';
+	else if (flags & NODE_FLAG_MAINT)
+		suffix = strcmp(word, "maint") == 0 ? 0 : '$';
 	else if (flags & NODE_FLAG_REBOOT && !strstr(word, "boot"))
 		suffix = '@';
 	else if (flags & NODE_FLAG_PLANNED && strcmp(word, "plnd") && strcmp(word, "planned"))
@@ -214,6 +217,8 @@ void mu_node_state_scontrol(uint32_t base, uint32_t flags, uint32_t cpus_alloc, 
 		flags |= NODE_FLAG_NO_RESPOND;
 	if (flags & NODE_FLAG_POWERING_DOWN) /* Slurm does not show a request that has to wait. */
 		flags &= ~(uint32_t)NODE_FLAG_POWER_UP;
+	if (flags & NODE_FLAG_MAINT)
+		flags |= NODE_FLAG_RES;
 	/* Slurm lists these before the power states. */
 	const uint32_t first = NODE_FLAG_CLOUD | NODE_FLAG_DRAIN | NODE_FLAG_COMPLETING | NODE_FLAG_FAIL |
 			       NODE_FLAG_DYNAMIC_FUTURE | NODE_FLAG_DYNAMIC_NORM;

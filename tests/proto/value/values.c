@@ -479,11 +479,13 @@ Test(values, states)
 	    {NODE_DOWN, NODE_FLAG_DRAIN, 0, "drain", "drained", "DOWN+DRAIN"},
 	    {NODE_IDLE, NODE_FLAG_NO_RESPOND, 4, "alloc*", "allocated*", "ALLOCATED+NOT_RESPONDING"},
 	    {NODE_UNKNOWN, 0, 0, "unk", "unknown", "UNKNOWN"},
-	    {NODE_IDLE, NODE_FLAG_MAINT, 0, "maint", "maint", "IDLE+MAINTENANCE"},
-	    {NODE_IDLE, NODE_FLAG_MAINT, 1, "mix$", "mixed$", "MIXED+MAINTENANCE"},
+	    {NODE_IDLE, NODE_FLAG_MAINT, 0, "maint", "maint", "IDLE+MAINTENANCE+RESERVED"},
+	    {NODE_IDLE, NODE_FLAG_MAINT, 1, "mix$", "mixed$", "MIXED+MAINTENANCE+RESERVED"},
 	    {NODE_IDLE, NODE_FLAG_PLANNED, 0, "plnd", "planned", "IDLE+PLANNED"},
 	    {NODE_IDLE, NODE_FLAG_PLANNED, 1, "mix-", "mixed-", "MIXED+PLANNED"},
-	    {NODE_IDLE, NODE_FLAG_FAIL, 1, "failg", "failing", "MIXED+FAIL"},
+	    {NODE_IDLE, NODE_FLAG_FAIL, 1, "fail", "fail", "MIXED+FAIL"},
+	    {NODE_IDLE, NODE_FLAG_FAIL, 4, "failg", "failing", "ALLOCATED+FAIL"},
+	    {NODE_IDLE, NODE_FLAG_COMPLETING, 1, "comp", "completing", "MIXED+COMPLETING"},
 	    {NODE_FUTURE, 0, 0, "futr", "future", "FUTURE"},
 	};
 	for (size_t i = 0; i < ROWS(row); i++) {
