@@ -80,8 +80,10 @@ int64_t cli_job_end(const Mu__JobRow *job);
 int32_t cli_job_exit_signal(const Mu__JobRow *job);
 /* A step that a signal or its job's time limit has ended counts as cancelled. */
 uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *step);
-/* "Resources", or "ReqNodeNotAvail, UnavailableNodes:n1" when FULL. */
-void cli_job_reason(const Mu__JobRow *job, bool full, struct mu_buf *out);
+/* "Resources", or "ReqNodeNotAvail, UnavailableNodes:n1". */
+void cli_job_reason(const Mu__JobRow *job, struct mu_buf *out);
+/* The full reason if that is more than its word, or else the job's detail, if any. */
+void cli_job_state_description(const Mu__JobRow *job, struct mu_buf *out);
 uint32_t cli_job_node_count(const Mu__JobRow *job);	   /* that it has, else the least that it asks for */
 uint64_t cli_job_requested_cpus(const Mu__JobRow *job);	   /* as submitted, whatever it was allocated */
 uint64_t cli_job_memory(const Mu__JobRow *job, bool held); /* MiB on all nodes together */

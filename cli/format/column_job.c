@@ -66,19 +66,26 @@ int64_t cli_job_end_planned(const Mu__JobRow *j, int64_t now_usec)
 	return j->start_usec + j->suspended_usec + still + j->time_limit_sec * 1000000;
 }
 
-void cli_job_reason(const Mu__JobRow *j, bool full, struct mu_buf *out)
+void cli_job_reason(const Mu__JobRow *j, struct mu_buf *out)
 {
 	mu_buf_str(out, mu_job_reason_word(j->reason));
 	if (j->reason == REASON_RaisedSignal && j->exit_signal) {
 		const char *name = sigdescr_np(j->exit_signal);
 
-		mu_buf_printf(out, ":%d(", j->exit_signal);
-		for (; name && *name; name++) /* no blank: the reason is one word */
-			mu_buf_printf(out, "%c", *name == ' ' ? '_' : *name);
-		mu_buf_str(out, ")");
+		mu_buf_printf(out, ":%d(%s)", j->exit_signal, name ? name : "");
 	}
-	if (full && j->reason == REASON_ReqNodeNotAvail && j->reason_detail && *j->reason_detail)
+	if (j->reason == REASON_ReqNodeNotAvail && j->reason_detail && *j->reason_detail)
 		mu_buf_printf(out, ", %s", j->reason_detail);
+}
+
+void cli_job_state_description(const Mu__JobRow *j, struct mu_buf *out)
+{
+	bool has_detail = j->reason_detail && *j->reason_detail;
+
+	if ((j->reason == REASON_RaisedSignal && j->exit_signal) || (j->reason == REASON_ReqNodeNotAvail && has_detail))
+		cli_job_reason(j, out);
+	else if (has_detail)
+		mu_buf_str(out, j->reason_detail);
 }
 
 const char *cli_job_reservation(const Mu__JobRow *j)

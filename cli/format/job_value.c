@@ -30,7 +30,7 @@ void job_put_reason_as_word(const Mu__JobRow *job, struct mu_buf *out)
 {
 	size_t from = out->len;
 
-	cli_job_reason(job, true, out);
+	cli_job_reason(job, out);
 	for (size_t i = from; i < out->len; i++)
 		out->data[i] = out->data[i] == ' ' ? '_' : out->data[i];
 }
@@ -44,7 +44,7 @@ void job_put_nodes_or_reason(const Mu__JobRow *job, struct mu_buf *out)
 	case JOB_DEADLINE:
 	case JOB_FAILED:
 		mu_buf_str(out, "(");
-		cli_job_reason(job, true, out);
+		cli_job_reason(job, out);
 		mu_buf_str(out, ")");
 		break;
 	default:

@@ -62,7 +62,7 @@ void view_job_summary(struct mu_json *j, const Mu__JobRow *job, int64_t now_usec
 
 	view_job_label(j, job);
 	if (pending)
-		cli_job_reason(job, true, &reason);
+		cli_job_reason(job, &reason);
 	json_text(j, "reason", (const char *)reason.data);
 	json_text(j, "partition", job->partition);
 	json_number(j, "priority", job->priority);
