@@ -115,7 +115,7 @@ static const char *summary(const Mu__JobSpec *spec, int code)
 	if (code == MU_ETIMELIMIT && spec->time_min_sec > 0 && spec->deadline_usec)
 		return "Invalid time-min specification (exceeds job's time or other limits)";
 	if (code == MU_EFEATURE && !spec->features && spec->batch_features)
-		return "Job --batch option is invalid or not a subset of --constraints";
+		return "Job --batch option is invalid or not a subset of --constraint";
 	if (code == MU_EFEATURE && !spec->features && spec->prefer)
 		return "Invalid preferred feature specification";
 	return mu_strerror(code);

@@ -48,9 +48,6 @@ static int add_gpus(const struct cli_given *g, uint64_t times, struct mu_arena *
 {
 	bool has_gpus = mu_gpu_count(*list, *count) > 0;
 
-	if (g && g->option->id == OPT_gpus_per_socket && strchr(g->value, ',') && strchr(g->value, ':'))
-		return mu_fail(err, MU_EINVAL, "--%s=%s: give one type, or several with --gpus-per-node",
-			       g->option->name, g->value);
 	for (char *rest = g ? mu_arena_strdup(arena, g->value) : NULL; rest;) {
 		Mu__GresAsk *ask = NULL;
 		int rc = parse_gpus(g, strsep(&rest, ","), arena, &ask, err);
@@ -74,21 +71,6 @@ static int add_gpus(const struct cli_given *g, uint64_t times, struct mu_arena *
 		*list = longer;
 	}
 	return 0;
-}
-
-/* A total has one type, so --gpus with several becomes a request for one node that has them all. */
-static int put_types_on_one_node(const struct cli_given *g, struct mu_arena *arena, Mu__JobSpec *spec,
-				 struct mu_err *err)
-{
-	if (spec->nodes_min > 1 || mu_gpu_count(spec->gres, spec->n_gres))
-		return mu_fail(err, MU_EINVAL,
-			       "--gpus=%s: several types need one node and no other GPU count for it; use "
-			       "--gpus-per-node instead",
-			       g->value);
-	spec->has_nodes_min = spec->has_nodes_max = 1;
-	spec->nodes_min = spec->nodes_max = 1;
-	spec->n_gres_job = 0;
-	return add_gpus(g, 1, arena, &spec->gres, &spec->n_gres, err);
 }
 
 /* Of --cpus-per-gpu and --cpus-per-task, the one from the stronger source stands. */
@@ -140,8 +122,11 @@ int cli_spec_gpus(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 		rc = add_gpus(cli_args_last(args, OPT_gpus_per_socket),
 			      spec->sockets_per_node ? spec->sockets_per_node : 1, arena, &spec->gres,
 			      &spec->n_gres, err);
-	if (!rc && spec->n_gres_job > 1)
-		rc = put_types_on_one_node(cli_args_last(args, OPT_gpus), arena, spec, err);
+	const char *by_socket = cli_args_value(args, OPT_gpus_per_socket);
+
+	if (by_socket &&
+	    strchr(by_socket, ',')) /* Several types are counted for the node, on any of its sockets. */
+		spec->has_gpus_per_socket = spec->gpus_per_socket = 0;
 	return rc ? rc : set_cpus_per_gpu(args, spec, err);
 }
 

@@ -81,16 +81,56 @@ static int job_and_node(const Mu__JobSpec *s, struct mu_job_counts *w, uint64_t 
 	return 0;
 }
 
+/* The GPUs of TYPE among COUNT requests. */
+static uint64_t gpus_of_type(Mu__GresAsk *const *gres, size_t count, const char *type)
+{
+	uint64_t sum = 0;
+	for (size_t i = 0; i < count; i++)
+		if (gres[i]->type && strcmp(gres[i]->type, type) == 0)
+			sum += mu_gpu_count(&gres[i], 1);
+	return sum;
+}
+
+/* Whether the total of S has TYPE in the same proportion as COUNT requests for each node or task, if they have GPUs. */
+static bool is_proportional(const Mu__JobSpec *s, const char *type, Mu__GresAsk *const *gres, size_t count)
+{
+	return product(gpus_of_type(s->gres_job, s->n_gres_job, type), mu_gpu_count(gres, count)) ==
+	       product(gpus_of_type(gres, count, type), mu_gpu_count(s->gres_job, s->n_gres_job));
+}
+
+static int check_gpu_types(const Mu__JobSpec *s, struct mu_err *err)
+{
+	if (s->n_gres_job > MU_GPU_TYPES_MAX)
+		return mu_fail(err, MU_EGRES,
+			       "%s: --gpus takes at most %d types on several nodes; use --gpus-per-node",
+			       mu_strerror(MU_EGRES), MU_GPU_TYPES_MAX);
+	for (size_t i = 0; i < s->n_gres_job; i++) {
+		const Mu__GresAsk *ask = s->gres_job[i];
+		if (!ask->type || !*ask->type || !ask->count || !mu_gpu_count(&s->gres_job[i], 1) ||
+		    gpus_of_type(s->gres_job, s->n_gres_job, ask->type) != ask->count)
+			return mu_fail(err, MU_EGRES, "%s: each count of --gpus needs a type of its own",
+				       mu_strerror(MU_EGRES));
+		if (!is_proportional(s, ask->type, s->gres, s->n_gres) ||
+		    !is_proportional(s, ask->type, s->gres_task, s->n_gres_task))
+			return mu_fail(
+			    err, MU_EGRES,
+			    "%s: the GPUs of type %.64s for each node or task do not add up to --gpus",
+			    mu_strerror(MU_EGRES), ask->type);
+	}
+	return 0;
+}
+
 int mu_job_counts_by_gpus(const Mu__JobSpec *s, struct mu_job_counts *w, struct mu_err *err)
 {
 	uint64_t job = mu_gpu_count(s->gres_job, s->n_gres_job), node = mu_gpu_count(s->gres, s->n_gres);
 	uint64_t task = mu_gpu_count(s->gres_task, s->n_gres_task);
 	w->job_gpus = 0;
 	w->tasks_by_gpus = false;
-	if (s->n_gres_job > 1 || (s->n_gres_job && (!job || job > UINT32_MAX)) || node > UINT32_MAX ||
-	    task > UINT32_MAX)
+	if ((s->n_gres_job && (!job || job > UINT32_MAX)) || node > UINT32_MAX || task > UINT32_MAX)
 		return mu_fail(err, MU_EGRES, "%s: --gpus takes one type and a count", mu_strerror(MU_EGRES));
-	int rc = by_ntasks_per_gpu(s, w, node, task, &job, err);
+	int rc = s->n_gres_job > 1 ? check_gpu_types(s, err) : 0;
+	if (!rc)
+		rc = by_ntasks_per_gpu(s, w, node, task, &job, err);
 	if (!rc && job && task) {
 		rc = job_and_task(s, w, job, task, err);
 		job = 0;
@@ -240,8 +280,12 @@ void mu_job_gres(const Mu__JobRow *job, bool allocated, struct mu_arena *arena, 
 		if (!r.node_gpus || !mu_gpu_count(&s->gres_task[i], 1))
 			add_gres(s->gres_task[i]->name, s->gres_task[i]->type,
 				 s->gres_task[i]->count * r.tasks, arena, sum);
-	if (r.job_gpus && !r.node_gpus && !r.task_gpus)
-		add_gres("gpu", s->n_gres_job ? s->gres_job[0]->type : NULL, r.job_gpus, arena, sum);
+	if (!r.job_gpus || r.node_gpus || r.task_gpus)
+		return;
+	for (size_t i = 0; i < s->n_gres_job; i++)
+		add_gres("gpu", s->gres_job[i]->type, s->gres_job[i]->count, arena, sum);
+	if (!s->n_gres_job)
+		add_gres("gpu", NULL, r.job_gpus, arena, sum);
 }
 
 /* ---- steps ---- */

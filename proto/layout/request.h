@@ -15,6 +15,8 @@ uint64_t mu_gpu_count(Mu__GresAsk *const *gres, size_t count);
 /* --ntasks, or else the tasks that NODES nodes bring. */
 uint64_t mu_spec_tasks(const Mu__JobSpec *spec, uint32_t nodes);
 
+enum { MU_GPU_TYPES_MAX = 4 }; /* in the total of a job, --gpus */
+
 struct mu_job_counts {
 	uint32_t nodes_min, nodes_max; /* nodes_max 0: no maximum */
 	uint32_t ntasks;

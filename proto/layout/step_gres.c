@@ -104,13 +104,13 @@ uint32_t mu_step_gres_shares(Mu__GresGot *const *gres, size_t count, const char 
 	return sum;
 }
 
-/* The job's --gpus, unless a count for each node or task says where they are. */
+/* The job's --gpus, unless it has several types, or a count for each node or task says where they are. */
 static const Mu__GresAsk *total_gpus(const Mu__JobSpec *spec)
 {
 	bool placed =
 	    mu_gpu_count(spec->gres, spec->n_gres) || mu_gpu_count(spec->gres_task, spec->n_gres_task);
 
-	return spec->n_gres_job && !placed ? spec->gres_job[0] : NULL;
+	return spec->n_gres_job == 1 && !placed ? spec->gres_job[0] : NULL;
 }
 
 uint64_t mu_step_gres_divide(uint64_t count, const uint32_t *most, size_t nodes, uint32_t *share)
@@ -185,9 +185,11 @@ static void take_requested(const Mu__AttemptOrder *job, uint32_t index, uint32_t
 			take(node, spec->gres_task[i], spec->gres_task[i]->count * node->tasks, taken);
 		gpus_counted = gpus_counted || is_gpu;
 	}
+	for (size_t i = 0; spec->n_gres_job > 1 && !gpus_counted && i < spec->n_gres_job; i++)
+		take(node, spec->gres_job[i], spec->gres_job[i]->count, taken);
 	if (total_gpus(spec))
 		take(node, spec->gres_job[0], share, taken);
-	else if (!gpus_counted && spec->ntasks_per_gpu)
+	else if (!gpus_counted && !spec->n_gres_job && spec->ntasks_per_gpu)
 		take(node, &gpu, (node->tasks + spec->ntasks_per_gpu - 1) / spec->ntasks_per_gpu, taken);
 }
 

@@ -8,6 +8,7 @@
 #include "sched/policy/limit.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/veil.h"
 #include "sched/state/demand.h"
 #include "sched/state/job_ids.h"
@@ -96,7 +97,7 @@ static Mu__AllocNode *allocate_on(const struct search *s, const struct sch_pick 
 	room->load = load_planned;
 	struct sch_pick fit = sch__fit(&s->need, n, room);
 
-	if (fit.tasks < pick->tasks || fit.gpus < pick->gpus)
+	if (!sch__pick_fits(&s->need, pick, &fit))
 		room->load = load_now;
 	Mu__AllocNode *row = sch__cut_in(&s->need, &c->overlay, pick, c->arena);
 
@@ -188,7 +189,7 @@ bool sch__cpus_are_near(struct sch_cycle *c, const struct sch_need *need, uint32
 	for (const struct sch_pick *pick = c->pick; pick < c->pick + count; pick++, c->steps++) {
 		struct sch_pick fit = sch__fit_in(need, &c->overlay, pick->node);
 
-		if (fit.tasks < pick->tasks || fit.gpus < pick->gpus)
+		if (!sch__pick_fits(need, pick, &fit))
 			return false;
 	}
 	return true;

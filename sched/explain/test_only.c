@@ -151,7 +151,8 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 		if (!rc)
 			rc = sch__part_size(st, want.part[i], &imagined.shape, &want, arena, NULL);
 		if (rc) {
-			why = why ? why : rc;
+			if (!why) /* Slurm does not tell a partition's node limits from its nodes here. */
+				why = rc == MU_ENODECOUNT ? MU_ENODECONFIG : rc;
 			continue;
 		}
 		int64_t length = sch__length(sch__part_limit(want.part[i], spec));

@@ -33,6 +33,7 @@
 #include "sched/state/cluster.h"
 #include "sched/state/depend_index.h"
 #include "sched/state/digest.h"
+#include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/state/job_ids.h"
@@ -361,7 +362,7 @@ void sch__job_wait_again(struct sch_ev *ev, struct sch_job *j)
 	if (plan.limit_sec)
 		j->time_limit_sec = plan.limit_sec;
 	else if (part && (j->time_min_sec || spec->time_left)) /* The last run may have had less than it asked for. */
-		j->time_limit_sec = sch__part_limit(part, spec);
+		j->time_limit_sec = sch__allowed_limit(st, part, spec, sch__job_flag(st, j, QOS_PartitionTimeLimit));
 	if (j->run) {
 		j->run->pending_signal = j->run->signal_flags = 0;
 		j->run->start_pos = 0;
@@ -438,7 +439,8 @@ void sch__run_name_nodes(struct sch_ev *ev, struct sch_run *run)
 static int64_t limit_at_start(const struct sch_ev *ev, const struct sch_job *j, const struct sch_part *p)
 {
 	const Mu__JobSpec *spec = sch__spec_open(j->spec, ev->arena);
-	if (spec->time_left && j->limit_given) /* A requeue may have shortened it. */
+	bool may_be_lower = spec->time_min_sec > 0 && spec->has_time_limit_sec && sch__since(ev->st, SCH_LEVEL_NEVER_RUNS);
+	if ((spec->time_left || may_be_lower) && j->limit_given) /* A requeue or MaxTime may have shortened it. */
 		return j->time_limit_sec;
 	int64_t limit = sch__part_limit(p, spec);
 	int64_t wall =

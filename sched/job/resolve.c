@@ -135,6 +135,16 @@ int64_t sch__part_limit(const struct sch_part *p, const Mu__JobSpec *spec)
 	return c->has_max_time_sec ? c->max_time_sec : -1;
 }
 
+int64_t sch__allowed_limit(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+			   bool may_exceed)
+{
+	const Mu__PartitionConf *c = p->row->conf;
+	int64_t limit = sch__part_limit(p, spec), max = c->has_max_time_sec ? c->max_time_sec : -1;
+	bool may_drop = spec->time_min_sec > 0 && spec->time_min_sec <= max && spec->n_partition <= 1 &&
+			sch__since(st, SCH_LEVEL_NEVER_RUNS);
+	return may_drop && !may_exceed && (limit < 0 || limit > max) ? max : limit;
+}
+
 /* ---- memory ---- */
 
 void sch__mem_asked(const Mu__JobSpec *spec, enum sch_mem_kind *ret_kind, uint64_t *ret_mib)
@@ -177,9 +187,12 @@ static int want_mem(const struct sch_state *st, const Mu__JobSpec *spec, struct 
 
 /* ---- counts ---- */
 
-static int want_counts(const Mu__JobSpec *spec, struct sch_want *ret, struct mu_err *err)
+static int want_counts(const struct sch_state *st, const Mu__JobSpec *spec, struct sch_want *ret,
+		       struct mu_err *err)
 {
 	struct mu_job_counts counts = {0};
+	if (spec->n_gres_job > 1 && !sch__since(st, SCH_LEVEL_GPU_TYPES))
+		return mu_fail(err, MU_EGRES, "%s: --gpus takes one type and a count", mu_strerror(MU_EGRES));
 	int rc = mu_job_counts(spec, SCH_CPUS_PER_NODE, &counts, err);
 	ret->nodes_min = counts.nodes_min;
 	ret->nodes_max = counts.nodes_max;
@@ -219,21 +232,24 @@ static int want_gres(const struct sch_state *st, Mu__GresAsk *const *list, size_
 	return 0;
 }
 
-/* Some node must have each gres asked for, by name and type. */
+/* Some node must have each gres asked for, by name and type. A type that none has is a matter of nodes. */
 static int gres_known(const struct sch_state *st, Mu__GresAsk *const *list, size_t count, struct mu_err *err)
 {
 	for (size_t i = 0; i < count; i++) {
-		bool found = false;
+		bool found = false, named = false;
 		const uint8_t *key = NULL;
 		size_t len = 0;
 		for (const struct sch_class *c = mu_map_seek(&st->classes, NULL, 0, 0, &key, &len);
 		     c && !found; c = mu_map_seek(&st->classes, key, len, 1, &key, &len))
-			for (size_t g = 0; g < c->sample->row->n_gres; g++)
-				found = found || (sch__same(c->sample->row->gres[g]->name, list[i]->name) &&
-						  (!list[i]->type || !*list[i]->type ||
-						   sch__same(c->sample->row->gres[g]->type, list[i]->type)));
+			for (size_t g = 0; g < c->sample->row->n_gres; g++) {
+				const Mu__GresHave *have = c->sample->row->gres[g];
+				if (!sch__same(have->name, list[i]->name))
+					continue;
+				named = true;
+				found = found || !list[i]->type || !*list[i]->type || sch__same(have->type, list[i]->type);
+			}
 		if (!found)
-			return sch__refuse(err, MU_EGRES);
+			return sch__refuse(err, named && sch__since(st, SCH_LEVEL_NEVER_RUNS) ? MU_ENODECONFIG : MU_EGRES);
 	}
 	return 0;
 }
@@ -299,7 +315,7 @@ static int want_features(const struct sch_state *st, const Mu__JobSpec *spec, st
 	if (kind.nodes <= ret->nodes_min)
 		return 0;
 	if (ret->nodes_max && ret->nodes_max < kind.nodes)
-		return sch__refuse(err, MU_ENODECOUNT);
+		return sch__refuse(err, sch__since(st, SCH_LEVEL_NEVER_RUNS) ? MU_ENODECONFIG : MU_ENODECOUNT);
 	more_nodes(st, spec, kind.nodes, ret);
 	return 0;
 }
@@ -357,13 +373,34 @@ static int want_named_nodes(const struct sch_state *st, const Mu__JobSpec *spec,
 	return 0;
 }
 
+/* Sets *RET_REQUIRED to the number of nodes in --nodelist. */
+static int check_node_lists(const struct sch_state *st, const Mu__JobSpec *spec, struct mu_arena *arena,
+			    uint32_t *ret_required, struct mu_err *err)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits required = {0}, excluded = {0};
+	int rc = 0;
+	if (spec->nodes_required && *spec->nodes_required)
+		rc = sch__name_bits(st, spec->nodes_required, arena, &required, err);
+	if (!rc && spec->nodes_excluded && *spec->nodes_excluded)
+		rc = sch__name_bits(st, spec->nodes_excluded, arena, &excluded, err);
+	if (rc)
+		return rc;
+	uint32_t count = mu_bits_count(&required);
+	bool needs_all = !spec->nodes_max || count <= spec->nodes_max;
+	if (needs_all && mu_bits_intersects(&required, &excluded) && sch__since(st, SCH_LEVEL_NEVER_RUNS))
+		return sch__refuse(err, MU_ENODENAME);
+	*ret_required = count;
+	return 0;
+}
+
 /* ---- size against limits and nodes ---- */
 
 int sch__part_limits(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
 		     const struct sch_want *w, const Mu__Author *author)
 {
 	const Mu__PartitionConf *c = p->row->conf;
-	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__part_limit(p, spec);
+	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1;
+	int64_t limit = sch__allowed_limit(st, p, spec, false);
 	if (author->operator_ && author->uid == 0 && !sch__since(st, SCH_LEVEL_COMMANDS))
 		return 0;
 	if (max >= 0 && (limit < 0 || limit > max) && !sch__want_flag(st, w, QOS_PartitionTimeLimit))
@@ -416,7 +453,10 @@ static int refuse_nodes(const struct sch_state *st, const struct sch_shape *s, c
 			has_memory = has_memory || row->real_memory_mib >= mib || !row->real_memory_mib;
 		}
 	}
-	if (has_cpus && has_memory && !for_memory)
+	bool has_nodes = false;
+	for (uint32_t i = 0; i < w->part_count; i++)
+		has_nodes = has_nodes || mu_bits_next(&w->part[i]->nodes, 0) != UINT32_MAX;
+	if ((has_cpus && has_memory && !for_memory) || (!has_nodes && sch__since(st, SCH_LEVEL_NEVER_RUNS)))
 		return sch__refuse(err, MU_ENODECONFIG);
 	return mu_fail(err, MU_ENODECONFIG, "%s",
 		       has_cpus ? mu_strerror(MU_EMEMORY) : "CPU count per node can not be satisfied");
@@ -447,6 +487,43 @@ static bool may_wait_for_nodes(const struct sch_state *st, const struct sch_part
 		if (sch__features_name_inactive(spec->features, st->by_rank[r]))
 			return !sch__part_size(st, p, &any_features, w, arena, NULL);
 	return st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
+}
+
+/* Whether the nodes of reservation R in one of its partitions could hold the job. */
+static bool fits_reservation(const struct sch_state *st, const struct sch_resv *r, const struct sch_shape *shape,
+			     const struct sch_want *w, struct mu_arena *arena)
+{
+	for (uint32_t i = 0; i < w->part_count; i++) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0}, required = {0};
+		struct sch_need need;
+		sch__need(st, shape, w->part[i], 0, &need);
+		if (sch__filter(st, &need, w->part[i], arena, &nodes, &required, NULL))
+			continue;
+		mu_bits_and(&nodes, &r->nodes);
+		need.min_nodes = need.max_nodes = 0; /* For the partition's limits a job may wait. */
+		if (!sch__feasible(st, &need, w->part[i], &nodes, &required))
+			return true;
+	}
+	return false;
+}
+
+/* A job may wait for a reservation to grow only if it is held, or the reservation has not begun. */
+static int check_reservation_size(const struct sch_state *st, const Mu__JobSpec *spec, const struct sch_want *w,
+				  struct mu_arena *arena, struct mu_err *err)
+{
+	struct sch_shape shape;
+	if (!spec->reservation || !*spec->reservation || spec->hold || !sch__since(st, SCH_LEVEL_NEVER_RUNS))
+		return 0;
+	sch__shape_in(arena, spec, w, &shape);
+	for (const char *name = spec->reservation; *name;) {
+		size_t len = strcspn(name, ",");
+		const struct sch_resv *r = sch__resv(st, mu_arena_printf(arena, "%.*s", (int)len, name));
+		if (!sch__resv_confines(st, r) || !r->row->active || fits_reservation(st, r, &shape, w, arena))
+			return 0;
+		name += len;
+		name += strspn(name, ",");
+	}
+	return sch__refuse(err, MU_ENODECONFIG);
 }
 
 /* EnforcePartLimits: NO takes a job beyond a partition's limits and lets it wait with the reason; ANY needs
@@ -495,7 +572,7 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	if (!rc)
 		rc = want_tasks(st, spec, &w, err);
 	if (!rc)
-		rc = want_counts(spec, &w, err);
+		rc = want_counts(st, spec, &w, err);
 	if (rc == MU_ENODECOUNT && spec->ntasks_per_node && w.ntasks && sch__since(st, SCH_LEVEL_ALLOCATIONS))
 		rc = sch__refuse(err, MU_ENODECONFIG); /* The node count is valid, but too low for the tasks. */
 	if (!rc)
@@ -506,13 +583,9 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 		rc = all_gres(st, spec, err);
 	if (!rc)
 		rc = want_features(st, spec, &w, err);
-	struct mu_bits named = {0};
-	if (!rc && spec->nodes_required && *spec->nodes_required)
-		rc = sch__name_bits(st, spec->nodes_required, arena, &named, err);
-	uint32_t required = mu_bits_count(&named);
-	if (!rc && spec->nodes_excluded && *spec->nodes_excluded)
-		rc = sch__name_bits(st, spec->nodes_excluded, arena, &named, err);
-	mu_bits_free(&named);
+	uint32_t required = 0;
+	if (!rc)
+		rc = check_node_lists(st, spec, arena, &required, err);
 	if (rc)
 		return rc;
 	rc = want_named_nodes(st, spec, required, &w, err);
@@ -537,9 +610,11 @@ static int resolve(const struct sch_state *st, const Mu__JobSpec *spec, const Mu
 	}
 	if (!rc)
 		rc = judge(st, spec, author, arena, &w, err);
+	if (!rc)
+		rc = check_reservation_size(st, spec, &w, arena, err);
 	if (rc)
 		return rc;
-	w.time_limit_sec = sch__part_limit(w.part[0], spec);
+	w.time_limit_sec = sch__allowed_limit(st, w.part[0], spec, sch__want_flag(st, &w, QOS_PartitionTimeLimit));
 	struct mu_request request = mu_spec_request(spec, w.nodes_min, w.ntasks);
 	request.cpus_per_task = w.cpus_per_task;
 	request.job_gpus = w.job_gpus;

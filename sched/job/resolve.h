@@ -17,6 +17,9 @@ int sch__part_size(const struct sch_state *st, const struct sch_part *p, const s
 /* Refuses what a submission may not ask of AUTHOR's job. */
 int sch__rights(const Mu__JobSpec *spec, const Mu__Author *author, struct mu_err *err);
 int64_t sch__part_limit(const struct sch_part *p, const Mu__JobSpec *spec); /* the limit a job gets there */
+/* The same, lowered to MaxTime if --time-min allows that, the job has one partition, and not MAY_EXCEED. */
+int64_t sch__allowed_limit(const struct sch_state *st, const struct sch_part *p, const Mu__JobSpec *spec,
+			   bool may_exceed);
 void sch__mem_asked(const Mu__JobSpec *spec, enum sch_mem_kind *ret_kind, uint64_t *ret_mib);
 
 #endif

@@ -112,7 +112,12 @@ static void set_texts(struct sch_state *st, struct mu_arena *arena, const Mu__Jo
 	s->task_ask_count = (uint32_t)spec->n_gres_task;
 	s->task_ask = copy_gres(st, arena, spec->gres_task, spec->n_gres_task);
 	s->gpu_name = s->job_gpus ? copy_text(st, arena, "gpu") : NULL;
-	s->job_gpu_type = s->job_gpus && spec->n_gres_job ? copy_text(st, arena, spec->gres_job[0]->type) : NULL;
+	if (s->job_gpus && spec->n_gres_job == 1)
+		s->job_gpu_type = copy_text(st, arena, spec->gres_job[0]->type);
+	if (s->job_gpus && spec->n_gres_job > 1) {
+		s->gpu_type_count = (uint32_t)spec->n_gres_job;
+		s->gpu_type = copy_gres(st, arena, spec->gres_job, spec->n_gres_job);
+	}
 	s->features = copy_text(st, arena, spec->features);
 	s->prefer = copy_text(st, arena, spec->prefer);
 	s->batch = copy_text(st, arena, spec->batch_features);
@@ -242,6 +247,8 @@ void sch__shape_drop(struct sch_state *st, struct sch_shape **s)
 	sch__free(st, old->part, old->part_count * sizeof(old->part[0]));
 	asks_drop(st, old->ask, old->ask_count);
 	asks_drop(st, old->task_ask, old->task_ask_count);
+	if (old->gpu_type_count)
+		asks_drop(st, old->gpu_type, old->gpu_type_count);
 	sch__str_drop(st, &old->gpu_name);
 	sch__str_drop(st, &old->job_gpu_type);
 	sch__str_drop(st, &old->features);

@@ -7,6 +7,7 @@
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
 #include "sched/select/divide.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/pack.h"
 #include "sched/select/place.h"
 #include "sched/needs/features.h"
@@ -238,6 +239,15 @@ static void take_all(struct search *c)
 	     r = mu_bits_next(c->candidates, r + 1))
 		if (!taken(c, r))
 			take(c, r);
+}
+
+/* The nodes that have each type of GPU that the job counts. */
+static bool take_gpu_types(struct search *c)
+{
+	take_all(c);
+	c->count = sch__gpu_types_choose(c->need->shape, &c->goal, c->pick, c->fixed, c->count, c->steps);
+	c->fixed = c->count;
+	return keep_first(c);
 }
 
 /* Where the best by ORDER have too little together, the roomiest may still do. */
@@ -565,6 +575,8 @@ static bool fill(struct search *c, uint32_t *hint)
 	if (s->features && s->feature_kind.groups &&
 	    (!take_groups(c, s->features->text, &s->feature_kind) || c->count > c->goal.max))
 		return false;
+	if (s->gpu_type_count && !take_gpu_types(c))
+		return false;
 	if (c->need->segment || (c->need->by_blocks && c->goal.max > 1 && (s->spread || c->need->emptiest)))
 		return in_blocks(c);
 	if (s->spread)
@@ -771,8 +783,9 @@ int sch__possible(const struct sch_state *st, const struct sch_need *need, const
 	const struct sch_shape *s = need->shape;
 	bool blocks = need->segment || (need->by_blocks && goal_of(need).max > 1);
 	bool listed = sch__need_since(need, SCH_LEVEL_TASK_LAYOUT) && s->arbitrary;
-	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !listed &&
-	    !(s->features && s->feature_kind.groups))
+	bool kinds = (s->features && s->feature_kind.groups) || s->gpu_type_count ||
+		     (s->batch && sch__need_since(need, SCH_LEVEL_NEVER_RUNS));
+	if (!s->contiguous && !has_islands(st, need->topology) && !blocks && !listed && !kinds)
 		return 0;
 	struct sch_pick *pick = calloc(st->node_count + 1, sizeof(pick[0]));
 	uint64_t steps = 0;

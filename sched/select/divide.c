@@ -6,6 +6,7 @@
 #include "proto/value/hostlist.h"
 #include "sched/record/state.h"
 #include "sched/select/company.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/sockets.h"
 
 static uint32_t least(uint32_t a, uint32_t b)
@@ -17,6 +18,8 @@ static uint32_t least(uint32_t a, uint32_t b)
 static bool deal_gpus(struct sch_division *c)
 {
 	uint32_t gpus = c->goal.gpus;
+	if (c->need->shape->gpu_type_count)
+		return sch__gpu_types_divide(c->need->shape, c->pick, c->count);
 	for (uint32_t i = 0; i < c->count; i++) {
 		uint32_t later = c->count - 1 - i;
 		c->pick[i].gpus = least(c->pick[i].gpus, gpus > later ? gpus - later : 1);
@@ -201,6 +204,12 @@ static void prefer_bound(struct sch_division *c,
 		c->pick[i] = bound(c, c->pick[i]);
 }
 
+/* Leaves no GPU over, so the later bounds, which know no types, take none away. */
+static void settle_gpu_types(struct sch_division *c)
+{
+	deal_gpus(c);
+}
+
 static void match_gpus_to_cpus(struct sch_division *c)
 {
 	prefer_bound(c, bound_gpus_by_cpus);
@@ -248,6 +257,11 @@ static bool has_node_limit(const struct sch_division *c)
 	const struct sch_node_limit *limit = &c->need->node_limit;
 
 	return limit->cpus || limit->mem_mib || limit->gpus;
+}
+
+static bool has_gpu_types(const struct sch_division *c)
+{
+	return c->need->shape->gpu_type_count != 0;
 }
 
 static bool has_job_gpus_and_tasks(const struct sch_division *c)
@@ -324,6 +338,8 @@ static const struct rule {
 	uint32_t since_level;
 } rules[] = {
     {has_node_limit, keep_within_node_limit, NEXT_RULE, 0},
+    /* -N2 --gpus=a:3,b:2 */
+    {has_gpu_types, settle_gpu_types, NEXT_RULE, SCH_LEVEL_GPU_TYPES},
     /* -N2 --gpus=4 --ntasks=2 -c12 */
     {has_job_gpus_and_tasks, match_gpus_to_cpus, NEXT_RULE, SCH_LEVEL_TASK_LAYOUT},
     /* -N3 --gpus=6 --ntasks=6 -c2 */

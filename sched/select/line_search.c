@@ -3,6 +3,7 @@
 
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/license_gaps.h"
 #include "sched/select/place.h"
 
@@ -38,7 +39,7 @@ bool sch__line_holds(struct sch_line *line, const struct sch_search *search, con
 		struct sch_pick fit = sch__fit_in(search->need, &window, pick->node);
 
 		++*line->steps;
-		if (fit.tasks < pick->tasks || fit.gpus < pick->gpus)
+		if (!sch__pick_fits(search->need, pick, &fit))
 			return false;
 	}
 	return true;

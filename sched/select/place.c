@@ -6,6 +6,7 @@
 #include "sched/gres/gpu_shares.h"
 #include "sched/select/company.h"
 #include "sched/select/gpu_select.h"
+#include "sched/select/gpu_types.h"
 #include "sched/select/place.h"
 #include "sched/select/sockets.h"
 #include "sched/select/timeline.h"
@@ -578,7 +579,9 @@ static void share_gres(const struct sch_need *need, const struct sch_pick *pick,
 	for (uint32_t i = 0; i < s->task_ask_count; i++)
 		if (!is_gpu(&s->task_ask[i]) || !need->node_gpus)
 			share_one(need, &s->task_ask[i], s->task_ask[i].count * pick->tasks, n, r, taken);
-	if (s->job_gpus)
+	for (uint32_t i = 0; i < s->gpu_type_count; i++)
+		share_one(need, &s->gpu_type[i], sch__pick_type_gpus(pick, i), n, r, taken);
+	if (s->job_gpus && !s->gpu_type_count)
 		share_one(need, &whole, pick->gpus, n, r, taken);
 	for (size_t g = 0; need->exclusive && g < n->row->n_gres; g++)
 		taken[g] = need->gpu_shares.enforced && sch__is_gpu_share(n, (uint32_t)g) ? 0 : n->row->gres[g]->count;
@@ -696,7 +699,7 @@ void sch__use(const struct sch_need *need, const struct sch_pick *pick, const st
 	struct sch_gpu_view view;
 	uint32_t by_gpu[SCH_SHARED_GPUS_MAX];
 	struct sch_room planned;
-	if (pick->gpu_set && r->load) {
+	if (pick->gpu_set && r->load && !need->shape->gpu_type_count) {
 		sch__keep_to_gpu_set(pick, r, arena, &planned);
 		r = gpus_suffice(need, pick, sch__gpu_view(need, n, &planned, &view)) ? &planned : r;
 	}
@@ -834,6 +837,20 @@ static uint32_t socket_tasks(const struct sch_need *need, const struct sch_node 
 	return fit < tasks ? (uint32_t)fit : tasks;
 }
 
+/* The free GPUs that count towards the job's total. If that has several types, P gets the number of each. */
+static uint64_t job_gpus_free(const struct sch_shape *s, const struct sch_room *r, struct sch_pick *p)
+{
+	struct sch_ask any = {.name = s->gpu_name, .type = s->job_gpu_type};
+	uint64_t sum = 0;
+	if (!s->gpu_type_count)
+		return gres_free(&any, p->node, r, NULL);
+	for (uint32_t i = 0; i < s->gpu_type_count; i++) {
+		uint64_t free = gres_free(&s->gpu_type[i], p->node, r, NULL), wanted = s->gpu_type[i].count;
+		sum += sch__pick_set_type_gpus(p, i, free < wanted ? free : wanted);
+	}
+	return sum;
+}
+
 static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, const struct sch_room *r)
 {
 	const struct sch_shape *s = need->shape;
@@ -862,8 +879,7 @@ static struct sch_pick fit(const struct sch_need *need, struct sch_node *n, cons
 	if (sch__needs_shares(need, n))
 		p.tasks = sch__shares_tasks(need, n, r, p.tasks);
 	if (s->job_gpus) {
-		struct sch_ask any = {.name = s->gpu_name, .type = s->job_gpu_type};
-		uint64_t free = gres_free(&any, n, r, NULL);
+		uint64_t free = job_gpus_free(s, r, &p);
 		uint32_t most = need->cpus_per_gpu ? cpus / need->cpus_per_gpu : UINT32_MAX;
 		p.gpus = free < most ? (uint32_t)free : most;
 	}

@@ -476,7 +476,8 @@ static void add_plan_spans(struct sch_line *line, struct sch_plan *plan, const s
 			s->use = s[-1].use;
 		else
 			sch__use(need, pick, n->sharing ? &n->room : &empty, line->arena, &s->use);
-		pick->gpu_set = s->use.load ? sch__gpu_set(n, s->use.load) : 0;
+		if (!need->shape->gpu_type_count)
+			pick->gpu_set = s->use.load ? sch__gpu_set(n, s->use.load) : 0;
 		s->plan = plan;
 		s->from_usec = plan->from_usec;
 		s->until_usec = plan->until_usec;

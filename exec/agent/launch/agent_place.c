@@ -125,10 +125,21 @@ static uint32_t count_of(const Mu__GresAsk *ask)
 /* The count that is for the step as a whole; 0: there is none. */
 static uint32_t units_in_all(const struct agent_placing *p)
 {
+	uint64_t sum = 0;
 	for (size_t i = 0; i < p->ask->n_gres; i++)
 		if (per_of(p, i) == MU__GRES_PER__GRES_PER_STEP)
-			return count_of(p->ask->gres[i]);
-	return 0;
+			sum += count_of(p->ask->gres[i]);
+	return sum < UINT32_MAX ? (uint32_t)sum : UINT32_MAX;
+}
+
+/* Whether that count is the sum of several types. */
+static bool has_several_types(const struct agent_placing *p)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < p->ask->n_gres; i++)
+		if (per_of(p, i) == MU__GRES_PER__GRES_PER_STEP)
+			count++;
+	return count > 1;
 }
 
 /* Lists in INDEX the units of NODE that suit ASK, NOW only the free ones, and gives their number. */
@@ -264,7 +275,9 @@ static int place_gres(struct agent_placing *p, uint32_t node, uint32_t share, Mu
 			part->gres[part->n_gres++] = inherited[g];
 	for (size_t i = 0; i < p->ask->n_gres; i++) {
 		const Mu__GresAsk *ask = p->ask->gres[i];
-		uint64_t want = per_of(p, i) == MU__GRES_PER__GRES_PER_STEP ? share : count_of(ask);
+		uint64_t want = count_of(ask);
+		if (per_of(p, i) == MU__GRES_PER__GRES_PER_STEP)
+			want = p->type_share ? p->type_share[i][node] : share;
 		if (per_of(p, i) == MU__GRES_PER__GRES_PER_TASK)
 			want *= part->n_task;
 		if (want == 0 || is_uncounted(p, node, ask))
@@ -310,7 +323,7 @@ static uint32_t with_devices(const struct agent_placing *p, uint32_t node, bool 
 		uint32_t want = count_of(p->ask->gres[i]),
 			 have = find_units(p, node, p->ask->gres[i], now, index);
 		if (per_of(p, i) == MU__GRES_PER__GRES_PER_STEP)
-			*ret_units = have;
+			*ret_units += have;
 		else if (have < want)
 			cpus = 0;
 		else if (per_of(p, i) == MU__GRES_PER__GRES_PER_TASK && want &&
@@ -394,6 +407,24 @@ enum among {
 	AMONG_IDLE  /* nodes without another step */
 };
 
+/* How many of the step's units NODE adds. TAKEN has, for each type, those that other nodes gave. */
+static uint32_t add_units(const struct agent_placing *p, const struct room *room, uint32_t node, bool now,
+			  uint32_t *taken)
+{
+	uint32_t index[EXE_GRES_UNITS_MAX], sum = 0;
+	if (!has_several_types(p))
+		return now ? room[node].units_now : room[node].units_all;
+	for (size_t i = 0; i < p->ask->n_gres; i++) {
+		if (per_of(p, i) != MU__GRES_PER__GRES_PER_STEP)
+			continue;
+		uint32_t have = find_units(p, node, p->ask->gres[i], now, index);
+		uint32_t missing = count_of(p->ask->gres[i]) - taken[i], more = have < missing ? have : missing;
+		taken[i] += more;
+		sum += more;
+	}
+	return sum;
+}
+
 /* Marks the nodes, those required first, of the others only such as have EACH of the devices that are counted
  * for the whole step; true when they hold the step. */
 static bool choose_with(const struct agent_placing *p, struct room *room, uint32_t least, uint32_t most,
@@ -402,6 +433,7 @@ static bool choose_with(const struct agent_placing *p, struct room *room, uint32
 	bool now = among != AMONG_ALL;
 	const Mu__AttemptOrder *o = p->t->order;
 	uint32_t chosen = 0, want = units_in_all(p);
+	uint32_t *taken = mu_arena_alloc(p->arena, (p->ask->n_gres + 1) * sizeof *taken);
 	uint64_t fit = 0, units = 0;
 	for (uint32_t i = 0; i < o->n_alloc; i++) {
 		room[i].chosen = named(p->ask->nodes_required, p->ask->n_nodes_required, o->alloc[i]->node);
@@ -411,7 +443,7 @@ static bool choose_with(const struct agent_placing *p, struct room *room, uint32
 		if (n == 0)
 			return false;
 		fit += n;
-		units += now ? room[i].units_now : room[i].units_all;
+		units += add_units(p, room, i, now, taken);
 		chosen++;
 	}
 	for (uint32_t i = 0; i < o->n_alloc; i++) {
@@ -423,9 +455,12 @@ static bool choose_with(const struct agent_placing *p, struct room *room, uint32
 		if (!room[i].wanted || room[i].chosen || n == 0 || have < each ||
 		    (among == AMONG_IDLE && room[i].in_use))
 			continue;
+		uint32_t added = add_units(p, room, i, now, taken);
+		if (!added && units < want) /* It has only types of which the step has enough. */
+			continue;
 		room[i].chosen = true;
 		fit += n;
-		units += have;
+		units += added;
 		chosen++;
 	}
 	return chosen >= least && fit >= p->tasks && units >= want;
@@ -441,8 +476,27 @@ static bool choose(const struct agent_placing *p, struct room *room, uint32_t le
 	       (even > 1 && choose_with(p, room, least, most, 1, among));
 }
 
+/* Divides each type of the step's --gpus among the COUNT nodes, of which those with TASKS take part. */
+static int divide_types(struct agent_placing *p, const uint32_t *tasks, uint32_t count, struct mu_err *err)
+{
+	uint32_t index[EXE_GRES_UNITS_MAX], *most = mu_arena_alloc(p->arena, (count + 1) * sizeof *most);
+	p->type_share = (uint32_t **)mu_arena_alloc(p->arena, p->ask->n_gres * sizeof *p->type_share);
+	for (size_t g = 0; g < p->ask->n_gres; g++) {
+		if (per_of(p, g) != MU__GRES_PER__GRES_PER_STEP)
+			continue;
+		uint32_t *share = p->type_share[g] = mu_arena_alloc(p->arena, (count + 1) * sizeof *share);
+		for (uint32_t i = 0; i < count; i++) {
+			most[i] = tasks[i] ? find_units(p, i, p->ask->gres[g], true, index) : 0;
+			share[i] = 1;
+		}
+		if (mu_step_gres_divide(count_of(p->ask->gres[g]), most, count, share))
+			return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
+	}
+	return 0;
+}
+
 /* Divides the step's --gpus, or else the job's, among the nodes with tasks. */
-static int divide_gpus(const struct agent_placing *p, const struct room *room, uint32_t count,
+static int divide_gpus(struct agent_placing *p, const struct room *room, uint32_t count,
 		       const struct mu_layout *layout, uint32_t *ret_share, struct mu_err *err)
 {
 	uint32_t *tasks = mu_arena_alloc(p->arena, (count + 1) * sizeof *tasks);
@@ -452,6 +506,8 @@ static int divide_gpus(const struct agent_placing *p, const struct room *room, u
 		most[i] = tasks[i] ? room[i].units_now : 0;
 		ret_share[i] = 1;
 	}
+	if (has_several_types(p))
+		return divide_types(p, tasks, count, err);
 	if (mu_step_gres_divide(units_in_all(p), most, count, ret_share))
 		return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
 	if (inherits_gres(p)) {

@@ -16,6 +16,7 @@ struct agent_placing {
 	const char *cpu_bind_type, *cpu_bind_list; /* from agent_bind, for the environment; NULL: none */
 	uint32_t spread;			   /* enum mu_spread */
 	uint64_t job_mem_mib;			   /* the job's, on the nodes of the parts */
+	uint32_t **type_share;			   /* of several --gpus types: by request, then by node */
 	Mu__StepPart **part;			   /* in the order of the allocation */
 	size_t n_part;
 	Mu__StepWhole *whole;		 /* without a step's number */

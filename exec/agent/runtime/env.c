@@ -86,13 +86,16 @@ static const char *gpu_list(struct mu_arena *arena, Mu__GresGot *const *got, siz
 /* The GPUs that a step requests with this unit, as "[TYPE:]COUNT"; NULL without. */
 static const char *requested_gpus(const Mu__StepAsk *ask, Mu__GresPer per, struct mu_arena *arena)
 {
+	const char *list = NULL;
 	for (size_t i = 0; ask && i < ask->n_gres && i < ask->n_gres_per; i++) {
 		const Mu__GresAsk *g = ask->gres[i];
-		if (ask->gres_per[i] == per && mu_gpu_count(&ask->gres[i], 1))
-			return mu_arena_printf(arena, "%s%s%llu", g->type ? g->type : "", g->type && *g->type ? ":" : "",
-					       (unsigned long long)g->count);
+		if (ask->gres_per[i] != per || !mu_gpu_count(&ask->gres[i], 1))
+			continue;
+		const char *item = mu_arena_printf(arena, "%s%s%llu", g->type ? g->type : "",
+						   g->type && *g->type ? ":" : "", (unsigned long long)g->count);
+		list = list ? mu_arena_printf(arena, "%s,%s", list, item) : item;
 	}
-	return NULL;
+	return list;
 }
 
 static const char *port_range(const Mu__StepOrder *step, struct mu_arena *arena)

@@ -14,6 +14,8 @@
 #include "log/ctld/view/damage.h"
 #include "log/ctld/view/project.h"
 #include "log/ctld/view/workers.h"
+#include "proto/layout/request.h"
+#include "proto/schema/level.h"
 #include "proto/value/array.h"
 #include "proto/value/depend.h"
 #include "proto/schema/pb.h"
@@ -342,12 +344,33 @@ static int resolve_list(struct resolver *r, const char *text, struct mu_err *err
 }
 
 /* The components of a heterogeneous job may depend on the same jobs, and on others. */
+/* Where the scheduler cannot divide a total of several GPU types, the job asks for one node that has them all. */
+static void put_gpu_types_on_one_node(const struct ctl *c, Mu__JobSpec *spec, struct mu_arena *arena)
+{
+	size_t most_types = sch_level(c->st) < SCH_LEVEL_GPU_TYPES ? 1 : MU_GPU_TYPES_MAX;
+
+	if (spec->n_gres_job <= most_types || spec->nodes_min > 1 || mu_gpu_count(spec->gres, spec->n_gres))
+		return;
+	Mu__GresAsk **all = (Mu__GresAsk **)mu_arena_alloc(arena, (spec->n_gres + spec->n_gres_job) * sizeof *all);
+
+	for (size_t i = 0; i < spec->n_gres; i++)
+		all[i] = spec->gres[i];
+	for (size_t i = 0; i < spec->n_gres_job; i++)
+		all[spec->n_gres++] = spec->gres_job[i];
+	spec->gres = all;
+	spec->n_gres_job = 0;
+	spec->has_nodes_min = spec->has_nodes_max = true;
+	spec->nodes_min = spec->nodes_max = 1;
+}
+
 int ctl_resolve(struct ctl *c, struct ctl_req *req, Mu__Submitted *submitted, struct mu_err *err)
 {
 	struct resolver r = {.c = c, .req = req, .submitted = submitted};
 	int code = 0;
 	bool asked = false;
 
+	for (size_t i = 0; i <= submitted->n_component; i++)
+		put_gpu_types_on_one_node(c, i ? submitted->component[i - 1] : submitted->spec, &req->arena);
 	submitted->n_resolved = 0;
 	for (struct ctl_past *p = req->past; p; p = p->next)
 		mu_map_put_u64(&r.past, p->id, p);
