@@ -1,6 +1,8 @@
 # The daemons' systemd units and manual pages, and the names under which Slurm installs them.
 unit_dir = get_option('prefix') / get_option('systemd_unit_dir')
 unit_paths = {
+  'BINDIR': get_option('prefix') / get_option('bindir'),
+  'LIBEXECDIR': get_option('prefix') / get_option('libexecdir'),
   'SBINDIR': get_option('prefix') / get_option('sbindir'),
   'SYSCONFDIR': get_option('prefix') / get_option('sysconfdir'),
 }
@@ -9,7 +11,7 @@ man8_dir = get_option('mandir') / 'man8'
 units = ['sackd.service']
 slurm_names = {}
 if with_controller
-  units += ['musterd.service', 'muster-follower.service', 'muster-web.service']
+  units += ['musterd.service', 'muster-follower.service', 'muster-web.service', 'muster-backup.service', 'muster-backup.timer']
   slurm_names += {'slurmctld': 'musterd'}
 endif
 if with_node
@@ -31,7 +33,7 @@ endforeach
 
 if with_controller
   install_man('../cli/man/muster-web.8')
-  install_data('keep-auditor', install_dir: get_option('libexecdir') / 'muster', install_mode: 'rwxr-xr-x')
+  install_data('keep-auditor', 'rotate-backups', install_dir: get_option('libexecdir') / 'muster', install_mode: 'rwxr-xr-x')
   if not meson.is_cross_build()
     meson.add_install_script('keep-auditor', get_option('prefix') / get_option('libexecdir') / 'muster')
   endif

@@ -40,8 +40,8 @@ def test_installed(t):
         check(said.stdout.startswith("Usage: " + name), "%s --help says %r", name, said.stdout)
     units = glob.glob(root + "/**/*.service", recursive=True)
     equal(sorted(os.path.basename(u) for u in units),
-          ["muster-agent.service", "muster-follower.service", "muster-web.service", "musterd.service", "sackd.service",
-           "slurmctld.service", "slurmd.service"], "units")
+          ["muster-agent.service", "muster-backup.service", "muster-follower.service", "muster-web.service", "musterd.service",
+           "sackd.service", "slurmctld.service", "slurmd.service"], "units")
     for unit in units:
         with open(unit) as f:
             program = re.search(r"^ExecStart=[-@:+!]*(\S+)", f.read(), re.M).group(1)

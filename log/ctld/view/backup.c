@@ -7,6 +7,7 @@
 #include "log/ctld/runtime/ctld.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <string.h>
@@ -26,6 +27,7 @@
 #include "log/shared/address.h"
 #include "log/shared/backup_files.h"
 #include "log/shared/state_dir.h"
+#include "proto/config/conf.h"
 #include "query/check/check.h"
 #include "query/check/rescue.h"
 
@@ -144,14 +146,27 @@ static bool is_in_live_data(const struct ctl *c, const char *dir)
 	return false;
 }
 
+static int explain_mkdir(const struct ctl *c, struct backup *b, int error)
+{
+	const char *parent = dirname(mu_arena_strdup(&b->req->arena, b->dir));
+
+	if (error == ENOENT)
+		return mu_fail(&b->err, MU_EIO, "Cannot create %s: %s. On controller %s, run: install -d -o %s %s", b->dir,
+			       strerror(error), c->opt.name, mu_conf_SlurmUser(c->conf), parent);
+	if (error == EACCES)
+		return mu_fail(&b->err, MU_EIO, "Cannot create %s: %s. On controller %s, let SlurmUser %s write to %s.",
+			       b->dir, strerror(error), c->opt.name, mu_conf_SlurmUser(c->conf), parent);
+	return mu_fail(&b->err, MU_EIO, "Cannot create %s: %s. Specify %s directory on the controller's host.", b->dir,
+		       strerror(error), error == EEXIST ? "a new" : "another");
+}
+
 /* Task thread. */
 static void write_backup(struct ctl *c, void *arg)
 {
 	struct backup *b = arg;
 
 	if (mkdir(b->dir, 0700)) {
-		b->code = mu_fail(&b->err, MU_EIO, "Cannot create %s: %s. Specify a new directory on the controller's host.",
-				  b->dir, strerror(errno));
+		b->code = explain_mkdir(c, b, errno);
 	} else if (is_in_live_data(c, b->dir)) {
 		(void)rmdir(b->dir);
 		b->code = mu_fail(&b->err, MU_EINVAL, "%s is inside the controller's own data. Specify a directory outside StateSaveLocation.", b->dir);
