@@ -56,6 +56,12 @@ static int write_config(const Mu__BundleRequest *r, struct mu_err *err)
 			return mu_wrap(err, "ImageHooks in oci.conf");
 		json_object_set_new(config, "hooks", hooks);
 	}
+	if (oci_config_misses_libcuda(r, &arena))
+		dprintf(STDERR_FILENO,
+			"slurmstepd: warning: no file on %s matches the libcuda.so of ImageMounts in "
+			"oci.conf, so the "
+			"container cannot use its GPUs\n",
+			r->node);
 	const char *root = oci_config_fill(config, r, &arena);
 	if (!root)
 		return mu_fail(err, MU_EINVAL, "%s/config.json must set root.path", r->bundle);

@@ -229,6 +229,22 @@ static void add_site_mounts(json_t *mounts, const char *list, struct mu_arena *a
 	}
 }
 
+bool oci_config_misses_libcuda(const Mu__BundleRequest *r, struct mu_arena *arena)
+{
+	static const char LIBRARY[] = "libcuda.so";
+	bool has_gpu = false;
+	for (size_t i = 0; i < r->n_device; i++)
+		has_gpu = has_gpu || strstr(r->device[i], "/nvidia");
+	if (!r->image || !has_gpu || !r->image_mounts || !strstr(r->image_mounts, LIBRARY))
+		return false;
+	json_auto_t *mounts = json_array();
+	add_site_mounts(mounts, r->image_mounts, arena);
+	for (size_t i = 0; i < json_array_size(mounts); i++)
+		if (strstr(text_of(json_array_get(mounts, i), "source"), LIBRARY))
+			return false;
+	return true;
+}
+
 static json_t *image_mounts(const Mu__BundleRequest *r, struct mu_arena *arena)
 {
 	static const char *const always[] = {"/proc", "/sys", "/dev/shm"};

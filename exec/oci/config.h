@@ -17,6 +17,9 @@ json_t *oci_config_for_image(const Mu__BundleRequest *r, struct mu_arena *arena)
  * in which the user is root. Returns the absolute root directory, or NULL if CONFIG has no root.path. */
 const char *oci_config_fill(json_t *config, const Mu__BundleRequest *r, struct mu_arena *arena);
 
+/* Whether the step has an NVIDIA device, and ImageMounts names libcuda but finds none on this node. */
+bool oci_config_misses_libcuda(const Mu__BundleRequest *r, struct mu_arena *arena);
+
 /* Whether PATH in the container is at or below a mount from the node. */
 bool oci_config_is_mounted(const json_t *config, const char *path);
 

@@ -176,5 +176,7 @@ def test_gpu_image(t):
     script = "cat $LD_LIBRARY_PATH/libcuda.so.1; test -c %s/dev/nvidia-uvm" % root
     job = "srun", "--gres=gpu:1", "--container-image=root.tar", "sh", "-c", script
     equal(c.run(*job, user=USER).ok().out + c.read("hook"), "driver\nran\n", "the library and the hook")
+    os.unlink(os.path.join(root, "lib/libcuda.so.1"))
+    check("matches the libcuda.so of ImageMounts" in c.run(*job, user=USER).err, "a step without the driver gets no warning")
     put(c, "n1", "hooks", "{")
     c.run(*job, user=USER).refused("ImageHooks")
