@@ -58,6 +58,7 @@ cli_local_lib = static_library('mu_cli_local', muster_manual, files(
     'import/convert.c', 'import/export_file.c', 'import/import.c', 'import/sandbox.c', 'import/spool.c',
     'import/upload.c',
     'move/back.c', 'move/commands.c', 'move/depend.c', 'move/environment.c', 'move/forward.c', 'move/move.c',
+    'move/crontabs.c', 'move/licenses.c', 'move/paths.c',
     'move/nodes.c', 'move/options.c', 'move/queue.c', 'move/reservations.c', 'move/submission.c',
     'queue/sinfo.c', 'queue/sprio.c', 'queue/sstat.c',
     'recurring/crontab_edit.c', 'recurring/crontab_file.c', 'recurring/crontab_install.c', 'recurring/scrontab.c',

@@ -295,10 +295,12 @@ int move_back(struct move *m, struct mu_err *err)
 		return mu_wrap(err, "jobs may be held until you repeat the command");
 	for (size_t i = 0; i < count; i++) {
 		struct queue_job *j = job_of(&q, rows[i]);
+		const char *of_table = mu_map_get_u64(&m->cron_jobs, j->id);
 
-		if (j->done)
+		if (j->done || (of_table && !*of_table))
 			continue;
-		move_report("Job %u: stays in Muster: %s", j->id, queue_obstacle(&q, j));
+		move_report("Job %u: stays in Muster: %s", j->id,
+			    of_table ? of_table : queue_obstacle(&q, j));
 		j->done = true;
 		left++;
 	}

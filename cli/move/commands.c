@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/client/ask.h"
+#include "cli/sacctmgr/sacctmgr.h"
 #include "cli/scontrol/scontrol.h"
 #include "log/os/files.h"
 #include "log/os/spawn.h"
@@ -38,8 +39,9 @@ static const char *first_line(struct mu_buf *messages)
 	return messages->len ? mu_mask_string(strsep(&rest, "\n")) : "no message";
 }
 
-int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
-	      struct mu_err *err)
+/* INPUT is a descriptor as struct spawn takes it. */
+static int run_with_input(const struct move *m, const char *const *words, int input, struct mu_arena *arena,
+			  char **ret, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf output = {0};
 	MU_CLEANUP(mu_buf_free) struct mu_buf messages = {0};
@@ -53,7 +55,7 @@ int slurm_run(const struct move *m, const char *const *words, struct mu_arena *a
 	struct spawn command = {.argv = (char *const *)words,
 				.program = mu_arena_printf(arena, "%s/%s", m->slurm_bin, words[0]),
 				.env = (char *const *)env,
-				.fd = {SPAWN_NULL, SPAWN_FD(fd), SPAWN_OUTPUT},
+				.fd = {input, SPAWN_FD(fd), SPAWN_OUTPUT},
 				.limit_msec = COMMAND_MSEC};
 	int code = fd < 0 ? -errno : spawn_run(&command, &messages, &status);
 
@@ -70,6 +72,27 @@ int slurm_run(const struct move *m, const char *const *words, struct mu_arena *a
 		return mu_fail(err, MU_EIO, "Slurm's %s %s failed: %s", words[0], words[1],
 			       first_line(messages.len ? &messages : &output));
 	return 0;
+}
+
+int slurm_run(const struct move *m, const char *const *words, struct mu_arena *arena, char **ret,
+	      struct mu_err *err)
+{
+	return run_with_input(m, words, SPAWN_NULL, arena, ret, err);
+}
+
+int slurm_feed(const struct move *m, const char *const *words, const char *input, struct mu_err *err)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	int fd = memfd_create("input", MFD_CLOEXEC), code = 0;
+	char *output;
+
+	if (fd < 0 || pwrite(fd, input, strlen(input), 0) != (ssize_t)strlen(input))
+		code = mu_fail(err, MU_EIO, "cannot pass the input to %s: %s", words[0], strerror(errno));
+	else
+		code = run_with_input(m, words, SPAWN_FD(fd), &arena, &output, err);
+	if (fd >= 0)
+		close(fd);
+	return code;
 }
 
 int slurm_change(const struct move *m, const char *const *words, struct mu_err *err)
@@ -130,28 +153,48 @@ char *slurm_value(const char *text, const char *key, struct mu_arena *arena)
 	return empty_if_unset(mu_arena_printf(arena, "%.*s", (int)strcspn(value, " \n"), value));
 }
 
-int own_scontrol(const struct move *m, const char *const *words, struct mu_err *err)
+/* Runs COMMAND in the context C, which it ends. RET_OUTPUT may be NULL. */
+static int run_own(struct cli *c, int (*command)(struct cli *, int, char **), const char *const *words,
+		   struct mu_buf *ret_output, struct mu_err *err)
 {
-	struct cli c = cli_child(m->cli, "scontrol", MU_SCONTROL);
 	struct cli_result result = {0};
-	size_t count;
+	char *output = NULL;
+	size_t count, len = 0;
 	int code = 0;
 
-	if (m->plan)
-		return 0;
-	c.result = &result;
-	c.out = fopen("/dev/null", "we");
-	if (!c.out)
-		return mu_fail(err, MU_EIO, "cannot open /dev/null: %s", strerror(errno));
-	char **line = copy_words(words, &c.arena, &count);
-	if (cli_scontrol(&c, (int)count, line))
-		code =
-		    mu_fail(err, MU_EINVAL, "scontrol %s failed: %s", words[0], first_line(&result.messages));
-	(void)fclose(c.out);
-	cli_done(&c);
+	c->result = &result;
+	c->out = open_memstream(&output, &len);
+	if (!c->out)
+		abort();
+	char **line = copy_words(words, &c->arena, &count);
+	if (command(c, (int)count, line))
+		code = mu_fail(err, MU_EINVAL, "%s %s failed: %s", c->name, words[0],
+			       first_line(&result.messages));
+	(void)fclose(c->out);
+	if (ret_output)
+		mu_buf_add(ret_output, output, len);
+	free(output);
+	cli_done(c);
 	mu_buf_free(&result.json);
 	mu_buf_free(&result.messages);
 	return code;
+}
+
+int own_scontrol(const struct move *m, const char *const *words, struct mu_err *err)
+{
+	if (m->plan)
+		return 0;
+	struct cli c = cli_child(m->cli, "scontrol", MU_SCONTROL);
+
+	return run_own(&c, cli_scontrol, words, NULL, err);
+}
+
+int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *ret_output,
+		 struct mu_err *err)
+{
+	struct cli c = cli_child(m->cli, "sacctmgr", MU_SACCTMGR);
+
+	return run_own(&c, cli_sacctmgr, words, ret_output, err);
 }
 
 void move_report(const char *format, ...)

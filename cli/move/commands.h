@@ -3,6 +3,7 @@
 #define CLI_MOVE_COMMANDS_H
 
 #include "cli/client/cli.h"
+#include "proto/base/map.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define MOVE_USEC INT64_C(1000000)
@@ -14,6 +15,9 @@ struct move {
 	bool back;	       /* return jobs to Slurm */
 	bool accept_ambiguous; /* read unquoted arguments and variables in the most likely way */
 	unsigned problems;     /* reported, and left for the administrator */
+	const char *slurm_cluster;
+	struct mu_map
+	    cron_jobs; /* by ID, the jobs of scrontab tables: why each stays, or "" if it goes with its table */
 };
 
 /* The output of Slurm's command WORDS, with times in seconds since 1970. 0, or MU_EIO with Slurm's message. */
@@ -21,6 +25,8 @@ int slurm_run(const struct move *m, const char *const *words, struct mu_arena *a
 	      struct mu_err *err);
 /* The same for a command that changes something. With m->plan it does nothing. */
 int slurm_change(const struct move *m, const char *const *words, struct mu_err *err);
+/* The same with INPUT as its standard input, whatever m->plan is. */
+int slurm_feed(const struct move *m, const char *const *words, const char *input, struct mu_err *err);
 
 /* Row R has the cells from R * columns on. A value that is not set is "". */
 struct slurm_table {
@@ -35,6 +41,9 @@ char *slurm_value(const char *text, const char *key, struct mu_arena *arena);
 
 /* Runs this cluster's scontrol within the process, without output. With m->plan it does nothing. */
 int own_scontrol(const struct move *m, const char *const *words, struct mu_err *err);
+/* The same for sacctmgr, whatever m->plan is. Its output is added to RET_OUTPUT, which may be NULL. */
+int own_sacctmgr(const struct move *m, const char *const *words, struct mu_buf *ret_output,
+		 struct mu_err *err);
 
 /* Prints a line of the report, with control characters masked. */
 void move_report(const char *format, ...) __attribute__((format(printf, 1, 2)));

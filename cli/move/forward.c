@@ -94,7 +94,16 @@ static int plan_job(struct move *m, struct queue *q, struct queue_job *j, struct
 {
 	MU_CLEANUP(queue_done) struct queue now = {0};
 	struct mu_err why = {0};
+	const char *of_table = mu_map_get_u64(&m->cron_jobs, j->id);
 
+	if (of_table && !*of_table) {
+		j->done = true;
+		return 0;
+	}
+	if (of_table) {
+		queue_block(q, j, of_table);
+		return 0;
+	}
 	if (evident_obstacle(j)) {
 		queue_block(q, j, evident_obstacle(j));
 		return 0;

@@ -13,8 +13,10 @@
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/move/back.h"
+#include "cli/move/crontabs.h"
 #include "cli/move/depend.h"
 #include "cli/move/forward.h"
+#include "cli/move/licenses.h"
 #include "cli/move/nodes.h"
 #include "cli/move/reservations.h"
 #include "proto/config/sandbox.h"
@@ -40,6 +42,9 @@ static int check_ids(struct move *m, const Mu__ClusterRow *cluster, struct mu_er
 	if (slurm_run(m, WORDS("scontrol", "show", "config"), &m->cli->arena, &config, err) ||
 	    muster_held_config(m->cli, &own, err))
 		return err->code;
+	const char *name = strstr(config, "\nClusterName ");
+
+	m->slurm_cluster = slurm_value(name ? name : "", "= ", &m->cli->arena);
 	uint32_t next = setting(config, "\nNEXT_JOB_ID "), last = setting(config, "\nMaxJobId "),
 		 first = own->config->first_job_id;
 	uint32_t border = first > next ? first : (next / SUGGESTED_IDS + 2) * SUGGESTED_IDS;
@@ -95,8 +100,9 @@ int move_check(struct move *m, struct mu_err *err)
 
 static int run_locked(struct move *m, struct mu_err *err)
 {
-	if (m->back ? move_back(m, err)
-		    : move_reservations(m, err) || move_nodes(m, err) || move_forward(m, err))
+	if (m->back ? return_crontabs(m, err) || move_back(m, err)
+		    : move_licenses(m, err) || move_reservations(m, err) || move_nodes(m, err) ||
+			  move_crontabs(m, err) || move_forward(m, err))
 		return err->code;
 	if (move_depend_settle(m, err))
 		return err->code;
@@ -115,5 +121,6 @@ int move_run(struct move *m, struct mu_err *err)
 		? mu_fail(err, MU_EBUSY, "another import is running; repeat this one when it has ended")
 		: run_locked(m, err);
 	close(fd);
+	mu_map_clear(&m->cron_jobs);
 	return code;
 }

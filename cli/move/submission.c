@@ -8,6 +8,7 @@
 #include "cli/client/people.h"
 #include "cli/move/environment.h"
 #include "cli/move/options.h"
+#include "cli/move/paths.h"
 #include "cli/submit/spec.h"
 #include "proto/base/text_file.h"
 #include "proto/schema/pb.h"
@@ -24,6 +25,31 @@ static ProtobufCBinaryData bytes_of(const char *text)
 static char *utf8(const char *text, struct mu_arena *arena)
 {
 	return text && *text ? mu_text_to_utf8(text, strnlen(text, SUBMIT_LINE_MAX), arena) : NULL;
+}
+
+/* The shell and sudo note the path of sbatch itself in the environment. */
+static int check_paths(const struct move *m, const struct move_source *s, struct mu_arena *arena,
+		       struct mu_err *err)
+{
+	const char *path = move_find_slurm_path(m, s->script, arena),
+		   *variables = (char *)s->environment.data;
+
+	if (path)
+		return mu_fail(err, MU_EINVAL, "its script calls Slurm's %.200s by path", path);
+	for (size_t at = 0; at < s->environment.len; at += strlen(variables + at) + 1) {
+		const char *entry = variables + at;
+		int name_len = (int)strcspn(entry, "=");
+		const char *name = mu_arena_printf(arena, "%.*s", name_len, entry);
+
+		if (strcmp(name, "_") == 0 || strcmp(name, "SUDO_COMMAND") == 0 || !strstr(s->script, name))
+			continue;
+		path = move_find_slurm_path(m, entry, arena);
+		if (path)
+			return mu_fail(err, MU_EINVAL,
+				       "its script uses %.60s, which has the path of Slurm's %.200s", name,
+				       path);
+	}
+	return 0;
 }
 
 static int read_source(const struct move *m, const struct queue_job *j, struct mu_arena *arena,
@@ -45,7 +71,8 @@ static int read_source(const struct move *m, const struct queue_job *j, struct m
 	    move_environment_parse(m, text, &s->environment, err) ||
 	    slurm_run(m, WORDS("scontrol", "write", "batch_script", id, "-"), arena, &s->script, err))
 		return err->code;
-	return cli_script_check(s->script, strlen(s->script), err);
+	return cli_script_check(s->script, strlen(s->script), err) ? err->code
+								   : check_paths(m, s, arena, err);
 }
 
 /* Slurm shows its estimates of these counts where none was requested, so they can only be checked. */

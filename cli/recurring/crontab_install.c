@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
 #include "cli/recurring/crontab_file.h"
@@ -12,6 +13,7 @@
 #include "cli/submit/spec.h"
 #include "cli/submit/srun_image.h"
 #include "log/os/nss.h"
+#include "proto/config/conf.h"
 
 static ProtobufCBinaryData bytes_of(char *text)
 {
@@ -97,6 +99,35 @@ static int send_table(struct cli *c, uint32_t uid, Mu__CronTableAsk *ask, struct
 	request.ask_case = MU__REQUEST__ASK_CRON_TABLE;
 	request.cron_table = ask;
 	return cli_ask_done(c, &request, &reply, err);
+}
+
+int crontab_fetch(struct cli *c, uint32_t uid, char **ret_text, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows = NULL;
+	size_t count = 0;
+
+	query.has_what = 1;
+	query.what = MU__WHAT__WHAT_CRONTAB;
+	query.uid = &uid;
+	query.n_uid = 1;
+	c->exact_text = true;
+	int rc = cli_query_all(c, &query, &mu__cron_table_row__descriptor, &rows, &count, err);
+
+	c->exact_text = false;
+	*ret_text = !rc && count ? ((Mu__CronTableRow *)rows[0])->text : NULL;
+	return rc;
+}
+
+int crontab_check_enabled(struct cli *c, struct mu_err *err)
+{
+	const Mu__ConfigRow *row = NULL;
+	int rc = muster_held_config(c, &row, err);
+
+	if (rc || mu_conf_ScronParameters_enable(row->config))
+		return rc;
+	return mu_fail(err, MU_EDISABLED,
+		       "scrontab is disabled on this cluster; it needs ScronParameters=enable");
 }
 
 int crontab_install(struct cli *c, uint32_t uid, const char *name, struct mu_view text, struct mu_err *err)

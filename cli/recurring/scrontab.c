@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "cli/args/option.h"
-#include "cli/client/active_config.h"
 #include "cli/client/ask.h"
 #include "cli/client/caller.h"
 #include "cli/client/conf.h"
@@ -15,38 +14,6 @@
 #include "cli/recurring/crontab_edit.h"
 #include "cli/recurring/crontab_install.h"
 #include "cli/submit/spec.h"
-#include "proto/config/conf.h"
-
-/* *RET_TEXT is NULL if the user has no table. */
-static int fetch(struct cli *c, uint32_t uid, char **ret_text, struct mu_err *err)
-{
-	Mu__Query query = MU__QUERY__INIT;
-	void **rows = NULL;
-	size_t count = 0;
-
-	query.has_what = 1;
-	query.what = MU__WHAT__WHAT_CRONTAB;
-	query.uid = &uid;
-	query.n_uid = 1;
-	c->exact_text = true;
-	int rc = cli_query_all(c, &query, &mu__cron_table_row__descriptor, &rows, &count, err);
-
-	c->exact_text = false;
-	*ret_text = !rc && count ? ((Mu__CronTableRow *)rows[0])->text : NULL;
-	return rc;
-}
-
-/* So that nobody writes a table only to have it refused. */
-static int check_enabled(struct cli *c, struct mu_err *err)
-{
-	const Mu__ConfigRow *row = NULL;
-	int rc = muster_held_config(c, &row, err);
-
-	if (rc || mu_conf_ScronParameters_enable(row->config))
-		return rc;
-	return mu_fail(err, MU_EDISABLED,
-		       "scrontab is disabled on this cluster; it needs ScronParameters=enable");
-}
 
 static int read_stdin(struct cli *c, char **ret_text, size_t *ret_len, struct mu_err *err)
 {
@@ -99,10 +66,10 @@ static int run(struct cli *c, const struct cli_args *args, uint32_t uid, struct 
 	bool list = cli_args_has(args, OPT_cron_list), remove = cli_args_has(args, OPT_cron_remove);
 	bool edit = cli_args_has(args, OPT_cron_edit) || (!args->word_count && isatty(STDIN_FILENO));
 	char *text = NULL;
-	int rc = list || remove ? 0 : check_enabled(c, err);
+	int rc = list || remove ? 0 : crontab_check_enabled(c, err);
 
 	if (!rc && (list || remove || edit))
-		rc = fetch(c, uid, &text, err);
+		rc = crontab_fetch(c, uid, &text, err);
 	if (rc)
 		return rc;
 	if (!list && !remove)

@@ -13,7 +13,7 @@ DATA = pathlib.Path(TOP, "tests/compat/move")
 DIR = pathlib.Path("/tmp/slurm")
 WORK = pathlib.Path("/tmp/move")
 NODES = ("n1", "n2", "n3")
-COMMANDS = ("sacct", "scancel", "scontrol", "sinfo", "squeue")
+COMMANDS = ("sacct", "sacctmgr", "scancel", "scontrol", "scrontab", "sinfo", "squeue")
 CONF = """ClusterName=site
 SlurmctldHost=localhost
 SlurmUser=root
@@ -32,6 +32,7 @@ AccountingStoreFlags=job_env
 SchedulerParameters=batch_sched_delay=0,sched_min_interval=0,sched_interval=1,bf_interval=2
 ProctrackType=proctrack/linuxproc
 PropagateResourceLimits=NONE
+ScronParameters=enable
 MailProg=/bin/true
 ReturnToService=2
 NodeName=n[1-3] NodeHostname=localhost Port=7001-7003 CPUs=4 RealMemory=2048 Gres=gpu:2

@@ -199,13 +199,63 @@ def check_requeued(s):
     equal((WORK / "slurm-22.out").read_text().split()[-2:], ["22", "1"], "the second run's ID and restart count")
 
 
+TABLE = "# nightly\n#SCRON -t 5 --chdir=/tmp\n0 3 29 2 * echo hi\n5 3 29 2 * %s --version\n"
+RESOURCES = "sacctmgr -i add cluster other; " + "; ".join("sacctmgr -i add resource type=license " + words for words in (
+    "name=ansys server=flex servertype=flexlm count=10 cluster=site allowed=50 description='big|solver'",
+    "name=abs server=rlm count=20 flags=absolute cluster=site allowed=7", "name=theirs count=5 cluster=other allowed=100"))
+
+
+def check_licenses_and_paths(s):
+    s.slurm.do("scontrol update PartitionName=debug State=down; " + RESOURCES + "; scancel 24")
+    s.slurm.expect("scontrol show lic | grep -o '[a-z]*@[a-z]*'", "abs@rlm", "ansys@flex")
+    s.submit("sbatch -H -L ansys@flex:2 job; sbatch -H --wrap '/usr/bin/srun echo ok'; "
+             "RUN=/opt/slurm/bin/srun sbatch -H --wrap '$RUN true'; "
+             "printf '#!/bin/sh\\n# was: /usr/bin/srun\\nsrun true >/tmp/logs/srun\\n' >plain; sbatch -H plain", 28)
+    check("License abs@rlm: would be created" in s.move("--queue", "--plan").ok().out, "the plan lacks a license")
+    equal(s.words("sacctmgr", "-nP", "show", "resource"), [], "the resources after --plan")
+    reports(s.move().ok(), {25: "moved (", 26: "calls Slurm's /usr/bin/srun by path", 27: "uses RUN", 28: "moved ("})
+    equal(sorted(s.words("sacctmgr", "-nP", "show", "resource", "withclusters",
+                         "format=Name,Server,ServerType,Count,Flags,Allowed,Description")),
+          ["abs|rlm||20|Absolute|7|abs", "ansys|flex|flexlm|10||50|big|solver"], "the resources")
+    s.c.run("scancel", 25, 28).ok()
+    s.slurm.do("scancel 26 27")
+
+
+def check_tables(s):
+    def install(program):
+        s.slurm.do("printf '%s' | scrontab -" % (TABLE % program), USER)
+
+    install("/usr/bin/squeue")
+    out = s.move().refused("need your attention").out
+    check("Table of %s: stays in Slurm: it calls Slurm's /usr/bin/squeue" % USER in out and "License" not in out, "the report: %s", out)
+    install("squeue")
+    check("ScronParameters=enable" in s.move("--queue", "--plan").refused().out, "the plan does not name the missing setting")
+    with open(os.path.join(s.c.dir, "muster.conf"), "a") as conf:
+        conf.write("ScronParameters=enable\n")
+    s.c.run("scontrol", "reconfigure").ok()
+    plan = s.move("--queue", "--plan").ok()
+    check("Table of %s: would move" % USER in plan.out, "the plan: %s", plan.out)
+    reports(plan, {})
+    s.slurm.before("scrontab -u %s -$" % USER, "false")
+    check("repeat the import at once" in s.move().refused().out, "an interrupted move of a table is not reported")
+    reports(s.move().ok(), {})
+    equal(s.c.run("scrontab", "-l", user=USER).ok().out, TABLE % "squeue", "the table in Muster")
+    equal(sorted(s.words("squeue", "-h", "-n", "echo,squeue", "-o", "%j:%u")), ["echo:" + USER, "squeue:" + USER], "its jobs")
+    s.slurm.expect("squeue -h -n echo,squeue; scrontab -u %s -l | grep -vc '^#MOVED TO MUSTER: \\|^$' || true" % USER, "0")
+    check("Table of %s: returned" % USER in s.move("--return").ok().out, "the table did not return")
+    s.c.run("scrontab", "-l", user=USER).refused("no crontab")
+    s.slurm.expect("squeue -h -n echo,squeue -o %j", "echo", "squeue")
+    s.slurm.do("scrontab -r", USER)
+
+
 def odd_queue(t, slurm):
     s = Site(t, slurm)
-    for step in (check_rights, fill_slurm, check_first_import, check_races, check_runs, check_return, check_requeued):
+    for step in (check_rights, fill_slurm, check_first_import, check_races, check_runs, check_return, check_requeued,
+                 check_licenses_and_paths, check_tables):
         step(s)
 
 
-@test(seconds=240, prolog=False)
+@test(seconds=360, prolog=False)
 def test_move_recorded(t):
     with slurm_beside.recorded() as slurm:
         odd_queue(t, slurm)

@@ -1,0 +1,230 @@
+/* See crontabs.h. */
+#include "cli/move/crontabs.h"
+
+#include <string.h>
+
+#include "cli/client/ask.h"
+#include "cli/client/people.h"
+#include "cli/move/paths.h"
+#include "cli/move/queue.h"
+#include "cli/recurring/crontab_install.h"
+#include "proto/base/text_file.h"
+#include "proto/value/states.h"
+
+static const char MARK[] = "#MOVED TO MUSTER: ", RUNNING[] = "one of its jobs is running",
+		  STAYS[] = "it belongs to a scrontab table that stays";
+
+/* Both sides end a table with a line feed, and Muster stores UTF-8. */
+static bool is_same_table(const char *slurm_text, const char *own_text, struct mu_arena *arena)
+{
+	const char *text = mu_text_to_utf8(slurm_text, strlen(slurm_text), arena);
+	size_t common = 0;
+
+	while (text[common] && text[common] == own_text[common])
+		common++;
+	return !text[common + strspn(text + common, "\n")] &&
+	       !own_text[common + strspn(own_text + common, "\n")];
+}
+
+/* The table of USER in Slurm, or NULL. scrontab fails in the same way if there is none, and if it is disabled. */
+static char *slurm_table_of(const struct move *m, const char *user)
+{
+	struct mu_err why = {0};
+	char *text;
+
+	return slurm_run(m, WORDS("scrontab", "-u", user, "-l"), &m->cli->arena, &text, &why) ? NULL : text;
+}
+
+/* With TEXT NULL, removes the table. */
+static int set_own_table(const struct move *m, uint32_t uid, const char *text, struct mu_err *err)
+{
+	struct cli c = cli_child(m->cli, "scrontab", MU_SCRONTAB);
+	struct cli_result result = {0};
+
+	c.result = &result;
+	int code =
+	    text ? crontab_install(&c, uid, "the table", (struct mu_view){(uint8_t *)text, strlen(text)}, err)
+		 : crontab_remove(&c, uid, err);
+
+	cli_done(&c);
+	mu_buf_free(&result.messages);
+	return code;
+}
+
+static int disable_in_slurm(const struct move *m, const char *user, const char *text, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf marked = {0};
+
+	for (const char *line = text; *line;) {
+		int len = (int)strcspn(line, "\n");
+
+		mu_buf_printf(&marked, "%s%.*s\n", MARK, len, line);
+		line += line[len] ? len + 1 : len;
+	}
+	return slurm_feed(m, WORDS("scrontab", "-u", user, "-"), (char *)marked.data, err);
+}
+
+/* ---- from Slurm ---- */
+
+/* squeue shows no command for the job of a table, but neither does it for one of --wrap. */
+static bool may_be_recurring(const struct queue_job *j)
+{
+	return queue_number(j->field[FIELD_BATCH]) && !*j->field[FIELD_COMMAND] && j->stage == STAGE_NONE;
+}
+
+/* Gives the jobs of the table of the owner of FIRST the verdict STAYS. Returns whether there are any. */
+static bool find_jobs(struct move *m, const struct queue_job *first, bool *ret_running)
+{
+	bool found = false;
+
+	for (const struct queue_job *j = first; j; j = j->next) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		struct mu_err why = {0};
+		char *shown;
+
+		if (!may_be_recurring(j) || strcmp(j->field[FIELD_UID], first->field[FIELD_UID]) != 0 ||
+		    slurm_run(m, WORDS("scontrol", "show", "job", j->field[FIELD_ID]), &arena, &shown,
+			      &why) ||
+		    !strstr(shown, "\n   CronJob=Yes "))
+			continue;
+		mu_map_put_u64(&m->cron_jobs, j->id, (void *)STAYS);
+		*ret_running = *ret_running || !j->record;
+		found = true;
+	}
+	return found;
+}
+
+/* Returns why the table stays, or NULL. */
+static const char *take_table(struct move *m, uint32_t uid, const char *user, const char *text)
+{
+	struct mu_arena *arena = &m->cli->arena;
+	const char *path = move_find_slurm_path(m, text, arena);
+	struct mu_err why = {0};
+	char *own = NULL;
+
+	if (path)
+		return mu_arena_printf(arena, "it calls Slurm's %.200s by path; its owner must change that",
+				       path);
+	if (crontab_fetch(m->cli, uid, &own, &why))
+		return mu_arena_strdup(arena, why.text);
+	if (own && !is_same_table(text, own, arena))
+		return "its owner has another table in Muster, and must merge them and remove this one";
+	if (!own && (crontab_check_enabled(m->cli, &why) || (!m->plan && set_own_table(m, uid, text, &why))))
+		return mu_arena_printf(arena, "Muster refuses it: %s", why.text);
+	if (!m->plan && disable_in_slurm(m, user, text, &why))
+		return mu_arena_printf(arena, "it now runs in Muster too, so repeat the import at once: %s",
+				       why.text);
+	return NULL;
+}
+
+static void move_table(struct move *m, const struct queue_job *first)
+{
+	uint32_t uid = queue_number(first->field[FIELD_UID]);
+	const char *user = cli_user_name(&m->cli->arena, uid), *text = slurm_table_of(m, user);
+	bool is_running = false;
+
+	if (!text || !find_jobs(m, first, &is_running))
+		return;
+	const char *obstacle = is_running ? RUNNING : take_table(m, uid, user, text);
+
+	if (obstacle) {
+		move_report("Table of %s: stays in Slurm: %s", user, obstacle);
+		if (!is_running)
+			m->problems++;
+		return;
+	}
+	move_report("Table of %s: %s", user, m->plan ? "would move" : "moved");
+	for (const struct queue_job *j = first; j; j = j->next)
+		if (queue_number(j->field[FIELD_UID]) == uid && mu_map_get_u64(&m->cron_jobs, j->id))
+			mu_map_put_u64(&m->cron_jobs, j->id, "");
+}
+
+int move_crontabs(struct move *m, struct mu_err *err)
+{
+	MU_CLEANUP(queue_done) struct queue q = {0};
+	MU_CLEANUP(mu_map_clear) struct mu_map owners = {0};
+
+	if (queue_read(m, 0, &q, err))
+		return err->code;
+	for (const struct queue_job *j = q.first; j; j = j->next)
+		if (may_be_recurring(j) && !mu_map_put_str(&owners, j->field[FIELD_UID], m))
+			move_table(m, j);
+	return 0;
+}
+
+/* ---- back to Slurm ---- */
+
+static bool is_marked(const char *text)
+{
+	for (const char *line = text; *(line += strspn(line, "\n")); line += strcspn(line, "\n"))
+		if (strncmp(line, MARK, strlen(MARK)) != 0)
+			return false;
+	return true;
+}
+
+/* Returns why the table stays, or NULL. */
+static const char *give_table(struct move *m, uint32_t uid, const char *user)
+{
+	struct mu_arena *arena = &m->cli->arena;
+	const char *there = slurm_table_of(m, user);
+	struct mu_err why = {0};
+	char *own = NULL;
+
+	if (crontab_fetch(m->cli, uid, &own, &why))
+		return mu_arena_strdup(arena, why.text);
+	if (!own || !there)
+		return "Slurm has no copy of it";
+	if (!is_marked(there) && !is_same_table(there, own, arena))
+		return "its owner has another table in Slurm";
+	if (m->plan)
+		return NULL;
+	m->problems++;
+	if (slurm_feed(m, WORDS("scrontab", "-u", user, "-"), own, &why))
+		return mu_arena_strdup(arena, why.text);
+	if (set_own_table(m, uid, NULL, &why))
+		return mu_arena_printf(arena, "it now runs in Slurm too, so repeat the return at once: %s",
+				       why.text);
+	m->problems--;
+	return NULL;
+}
+
+static bool is_recurring(const Mu__JobRow *row)
+{
+	return row->spec && row->spec->cron && !mu_job_state_ended(row->state);
+}
+
+static void return_table(struct move *m, Mu__JobRow *const *rows, size_t count)
+{
+	uint32_t uid = rows[0]->uid;
+	const char *user = cli_user_name(&m->cli->arena, uid);
+	bool is_running = false;
+
+	for (size_t i = 0; i < count; i++)
+		is_running = is_running ||
+			     (is_recurring(rows[i]) && rows[i]->uid == uid && rows[i]->state != JOB_PENDING);
+	const char *obstacle = is_running ? RUNNING : give_table(m, uid, user);
+
+	if (obstacle)
+		move_report("Table of %s: stays in Muster: %s", user, obstacle);
+	else
+		move_report("Table of %s: %s", user, m->plan ? "would return" : "returned");
+	for (size_t i = 0; i < count; i++)
+		if (is_recurring(rows[i]) && rows[i]->uid == uid)
+			mu_map_put_u64(&m->cron_jobs, rows[i]->id, obstacle ? (void *)STAYS : "");
+}
+
+int return_crontabs(struct move *m, struct mu_err *err)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	Mu__JobRow **rows;
+	size_t count;
+
+	query.has_what = true;
+	query.what = MU__WHAT__WHAT_JOBS;
+	if (cli_query_all(m->cli, &query, &mu__job_row__descriptor, (void ***)&rows, &count, err))
+		return err->code;
+	for (size_t i = 0; i < count; i++)
+		if (is_recurring(rows[i]) && !mu_map_get_u64(&m->cron_jobs, rows[i]->id))
+			return_table(m, rows + i, count - i);
+	return 0;
+}

@@ -1,0 +1,73 @@
+/* See licenses.h. */
+#include "cli/move/licenses.h"
+
+#include <string.h>
+#include <strings.h>
+
+/* Slurm does not quote, so the free text comes last. */
+enum column {
+	CLUSTER,
+	NAME,
+	SERVER,
+	SERVER_TYPE,
+	COUNT,
+	LAST_CONSUMED,
+	FLAGS,
+	ALLOWED,
+	DESCRIPTION,
+	COLUMNS
+};
+static const char *const column_name[COLUMNS] = {"Cluster",	 "Name",  "Server",  "ServerType", "Count",
+						 "LastConsumed", "Flags", "Allowed", "Description"};
+
+static bool split_row(char *line, char *ret[COLUMNS])
+{
+	for (enum column i = 0; i < DESCRIPTION; i++)
+		ret[i] = strsep(&line, "|");
+	ret[DESCRIPTION] = line;
+	return line != NULL;
+}
+
+static void create(struct move *m, char *const cell[COLUMNS])
+{
+	struct mu_arena *arena = &m->cli->arena;
+	const char *word[COLUMNS + 5] = {"add", "resource", "--immediate", "Type=License"};
+	size_t count = 4;
+	struct mu_err why = {0};
+
+	for (enum column i = 0; i < COLUMNS; i++)
+		if (*cell[i])
+			word[count++] = mu_arena_printf(arena, "%s=%s", column_name[i],
+							i == CLUSTER ? m->cli->conf.cluster : cell[i]);
+	if (!m->plan && own_sacctmgr(m, word, NULL, &why)) {
+		move_report("License %s@%s: not created: %s; create it with sacctmgr add resource",
+			    cell[NAME], cell[SERVER], why.text);
+		m->problems++;
+		return;
+	}
+	move_report("License %s@%s: %s", cell[NAME], cell[SERVER], m->plan ? "would be created" : "created");
+}
+
+int move_licenses(struct move *m, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf format = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf own = {0};
+	struct mu_arena *arena = &m->cli->arena;
+	char *rest, *cell[COLUMNS];
+
+	for (enum column i = 0; i < COLUMNS; i++)
+		mu_buf_printf(&format, "%s%s", i ? "," : "format=", column_name[i]);
+	mu_buf_str(&own, "\n");
+	if (slurm_run(m, WORDS("sacctmgr", "show", "resource", "withclusters", "-nP", (char *)format.data),
+		      arena, &rest, err) ||
+	    own_sacctmgr(m, WORDS("show", "resource", "-nP", "format=Name,Server"), &own, err))
+		return err->code;
+	for (char *line; (line = strsep(&rest, "\n"));) {
+		if (!split_row(line, cell) || strcasecmp(cell[CLUSTER], m->slurm_cluster) != 0)
+			continue;
+		if (!strcasestr((char *)own.data,
+				mu_arena_printf(arena, "\n%s|%s\n", cell[NAME], cell[SERVER])))
+			create(m, cell);
+	}
+	return 0;
+}

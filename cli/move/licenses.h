@@ -1,0 +1,11 @@
+/* Copies the remote licenses of Slurm's database. */
+#ifndef CLI_MOVE_LICENSES_H
+#define CLI_MOVE_LICENSES_H
+
+#include "cli/move/commands.h"
+
+/* Creates each resource of which Slurm's cluster has a share, with that share for this cluster. One that exists stays
+ * as it is. A refusal is reported and counted in m->problems. */
+int move_licenses(struct move *m, struct mu_err *err);
+
+#endif
