@@ -51,7 +51,7 @@ static const struct what {
     {MU__WHAT__WHAT_PARTITIONS, &mu__partition_row__descriptor, "partition", NOISE("order")},
     {MU__WHAT__WHAT_RESERVATIONS, &mu__reservation_row__descriptor, "reservation", NOISE("idle")},
     {MU__WHAT__WHAT_CONFIG, &mu__config_row__descriptor, "configuration",
-     NOISE("since_", "source_hash", "config.source_hash", "author")},
+     NOISE("since_", "source_hash", "config.source_hash", "author", "origin", "former")},
     {MU__WHAT__WHAT_ACCOUNTS, &mu__account_row__descriptor, "account", NOISE("created_usec")},
     {MU__WHAT__WHAT_USERS, &mu__user_row__descriptor, "user", NOISE("created_usec")},
     {MU__WHAT__WHAT_ASSOCS, &mu__assoc_row__descriptor, "association", NOISE("used", "fair", "created_usec")},

@@ -38,6 +38,7 @@
 #include "exec/agent/launch/agent_private.h"
 #include "exec/agent/launch/agent_prog.h"
 #include "exec/agent/agent_recover.h"
+#include "exec/agent/agent_reload.h"
 #include "exec/agent/launch/agent_shm.h"
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
@@ -85,6 +86,7 @@ static void usage(FILE *to)
 		    "  -M               lock the agent's memory\n"
 		    "  -n NUMBER        nice value\n"
 		    "  -s               change to the log file's directory or SlurmdSpoolDir\n"
+		    "  --reload PID     check the files, and make the running agent read them\n"
 		    "  --systemd        as -D; readiness is reported if NOTIFY_SOCKET is set\n"
 		    "  -N NODE          this node's name (default: the host name)\n"
 		    "  -Z               add this host to the cluster as a dynamic node\n"
@@ -101,7 +103,9 @@ static void usage(FILE *to)
 		    "  -V, --version    print the version and exit\n");
 }
 
-enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE };
+enum { EMULATE = 256, WATCH_GPUS, CONF_SERVER, AUTHINFO, DYNAMIC_CONF, EXTRA, INSTANCE_ID, INSTANCE_TYPE, RELOAD };
+
+static const char *reload_pid;
 
 /* The other options of slurmd(8). */
 static void slurmd_option(struct agent *a, int option)
@@ -163,6 +167,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 					      {"extra", required_argument, NULL, EXTRA},
 					      {"instance-id", required_argument, NULL, INSTANCE_ID},
 					      {"instance-type", required_argument, NULL, INSTANCE_TYPE},
+					      {"reload", required_argument, NULL, RELOAD},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {"watch-gpus", required_argument, NULL, WATCH_GPUS},
 					      {"help", no_argument, NULL, 'h'},
@@ -190,6 +195,9 @@ static void read_options(struct agent *a, int argc, char **argv)
 			break;
 		case 'N':
 			snprintf(a->node, sizeof a->node, "%s", optarg);
+			break;
+		case RELOAD:
+			reload_pid = optarg;
 			break;
 		case EMULATE:
 			a->emulate = true;
@@ -415,10 +423,14 @@ static void take_signals(struct agent *a)
 {
 	struct signalfd_siginfo info;
 	while (read(a->signal_fd, &info, sizeof info) == (ssize_t)sizeof info) {
-		if (info.ssi_signo == SIGTERM || info.ssi_signo == SIGINT)
+		if (info.ssi_signo == SIGTERM || info.ssi_signo == SIGINT) {
 			a->stop = true;
-		if (info.ssi_signo == SIGHUP)
+			agent_reload_cancel();
+		}
+		if (info.ssi_signo == SIGHUP) {
 			agent_gpu_rescan(a);
+			agent_reload_take_signal(a, &info);
+		}
 		if ((info.ssi_signo == SIGHUP || info.ssi_signo == SIGUSR2) && diag_reopen())
 			diag_error("cannot reopen SlurmdLogFile");
 	}
@@ -633,6 +645,7 @@ static void start(struct agent *a)
 	auth_rotation_enable_saving();
 	daemon_start(!a->foreground);
 	read_conf(a);
+	agent_reload_prepare(a);
 	open_diag(a);
 	find_shepherd(a);
 	open_spool(a);
@@ -681,6 +694,8 @@ int main(int argc, char **argv)
 	diag_open("muster-agent", NULL, DIAG_INFO, 1);
 	read_options(&a, argc, argv);
 	diag_open("muster-agent", NULL, a.verbose > 1 ? DIAG_DEBUG : a.verbose ? DIAG_VERBOSE : DIAG_INFO, 1);
+	if (reload_pid)
+		return agent_reload_request(&a, reload_pid);
 	if (a.print_node) {
 		print_node();
 		return 0;
@@ -708,5 +723,6 @@ int main(int argc, char **argv)
 	agent_link_free(a.report_link);
 	agent_link_free(a.blob_link);
 	free(p.fd);
+	agent_reload_finish(argv);
 	return 0;
 }

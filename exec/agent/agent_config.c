@@ -280,6 +280,23 @@ void agent_config_load(struct agent *a)
 	(void)snprintf(a->node, sizeof a->node, "%s", a->conf->name);
 }
 
+int agent_config_check(struct agent *a, struct mu_err *err)
+{
+	const char *path = a->conf_servers ? NULL : local_path(a);
+	int rc = read_config(a, path ? path : CONF_FETCH_RUN_FILE, err);
+	char host[256];
+
+	/* The controllers may know the node, or it may be dynamic. */
+	if (rc && rc != MU_ENODENAME)
+		return rc;
+	if (a->config->local_error)
+		return mu_fail(err, MU_EINVAL, "%s", a->config->local_error);
+	agent_config_host_name(host);
+	if (!a->node[0])
+		(void)snprintf(a->node, sizeof a->node, "%s", a->conf ? a->conf->name : host);
+	return 0;
+}
+
 static struct hardware_request request_of(const Mu__Config *config, const Mu__NodeConf *node)
 {
 	return (struct hardware_request){node->cpus, node->real_memory_mib, node->tmp_disk_mib,

@@ -9,6 +9,9 @@
  * a server or for the node's NodeName line; any other failure is fatal. */
 void agent_config_load(struct agent *a);
 
+/* Sets A's conf_path, config and node from the local or cached files, without waiting. Fails on any error in them. */
+int agent_config_check(struct agent *a, struct mu_err *err);
+
 /* Applies SlurmdParameters=config_overrides to A's inventory, or else reports hardware that is missing. */
 void agent_config_check_hardware(struct agent *a);
 

@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "log/client/plugstack.h"
 #include "log/os/files.h"
+#include "proto/base/hash.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keys.h"
@@ -26,6 +28,7 @@ struct file_set {
 	Mu__ConfFile **file; /* room for FILES_MAX */
 	size_t count;
 	struct mu_arena *arena;
+	int64_t changed_usec; /* of the newest file that was read for it */
 };
 
 static struct file_set new_set(struct mu_arena *arena)
@@ -69,7 +72,7 @@ static const char *path_beside(struct mu_arena *arena, const char *path, const c
 }
 
 /* The content is followed by a NUL byte. */
-static int read_file(const char *path, struct mu_arena *arena, struct mu_view *ret_content, mode_t *ret_mode,
+static int read_file(const char *path, struct file_set *set, struct mu_view *ret_content, mode_t *ret_mode,
 		     struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf content = {0};
@@ -84,8 +87,11 @@ static int read_file(const char *path, struct mu_arena *arena, struct mu_view *r
 			       fd < 0 ? "open" : "read", path, strerror(cause));
 	if (content.len > FILE_BYTES_MAX)
 		return mu_fail(err, MU_ELIMIT, "%s is larger than %d MiB", path, FILE_BYTES_MAX >> 20);
-	*ret_content = (struct mu_view){mu_arena_dup(arena, content.data, content.len + 1), content.len};
+	*ret_content = (struct mu_view){mu_arena_dup(set->arena, content.data, content.len + 1), content.len};
 	*ret_mode = st.st_mode;
+	/* Not the time of modification, which tools that copy a file preserve. */
+	set->changed_usec =
+	    MAX(set->changed_usec, st.st_ctim.tv_sec * INT64_C(1000000) + st.st_ctim.tv_nsec / 1000);
 	return 0;
 }
 
@@ -104,7 +110,7 @@ static int read_parsed_file(struct reading *r, const char *path, const char *nam
 {
 	struct mu_view content = {0};
 	mode_t mode = 0;
-	int rc = read_file(path, r->set.arena, &content, &mode, err);
+	int rc = read_file(path, &r->set, &content, &mode, err);
 
 	if (rc)
 		return rc;
@@ -155,7 +161,7 @@ static int read_agent_files(const char *path, const Mu__Config *config, struct f
 		if (!is_plain_name(names[i]))
 			continue;
 		const char *full = path_beside(set->arena, path, names[i]);
-		int rc = read_file(full, set->arena, &content, &mode, err);
+		int rc = read_file(full, set, &content, &mode, err);
 
 		if (rc == MU_ENOENT && i < 2)
 			continue;
@@ -227,6 +233,7 @@ static int attach_files(struct reading *r, Mu__ReconfigureAsk *request, struct m
 	if (!r->must_generate && bytes + set_bytes(&r->set) <= SET_BYTES_MAX)
 		for (size_t i = 0; i < r->set.count && set.count < FILES_MAX; i++)
 			set.file[set.count++] = r->set.file[i];
+	request->changed_usec = MAX(request->changed_usec, set.changed_usec);
 	request->file = set.file;
 	request->n_file = set.count;
 	return 0;
@@ -264,6 +271,19 @@ static Mu__Config *read_without_yaml(const char *path, struct mu_arena *arena)
 	return mu_arena_dup(arena, &part, sizeof part);
 }
 
+static void set_origin(Mu__ReconfigureAsk *request, const char *path, struct mu_arena *arena)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+	struct mu_hash *hash = mu_arena_alloc(arena, sizeof *hash);
+
+	(void)gethostname(host, sizeof host - 1);
+	const char *place = mu_arena_printf(arena, "%s:%s", host, path);
+
+	mu_hash_bytes(place, strlen(place), hash);
+	request->has_origin = true;
+	request->origin = (ProtobufCBinaryData){sizeof hash->b, hash->b};
+}
+
 int conf_files_parse(const char *path, mu_conf_note note, void *arg, struct mu_arena *arena,
 		     Mu__Config **ret_config, struct mu_err *err)
 {
@@ -285,6 +305,9 @@ int conf_files_read(const char *path, mu_conf_note note, void *arg, struct mu_ar
 		return rc;
 	request.config = mu_conf_fold(config, arena);
 	request.source = mu_arena_strdup(arena, path);
+	request.has_changed_usec = true;
+	request.changed_usec = r.set.changed_usec;
+	set_origin(&request, path, arena);
 	if (config->topology_name || config->n_other_topology)
 		request.without_yaml = read_without_yaml(path, arena);
 	rc = conf_files_are_served(config) ? attach_files(&r, &request, err) : 0;
@@ -331,14 +354,14 @@ static int write_file(const char *dir, const Mu__ConfFile *file, struct mu_arena
 }
 
 /* Removes the files that only the previous index lists, and writes the new one. */
-static int update_index(const char *dir, const struct file_set *set, struct mu_err *err)
+static int update_index(const char *dir, struct file_set *set, struct mu_err *err)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf names = {0};
 	const char *path = mu_arena_printf(set->arena, "%s/%s", dir, INDEX);
 	struct mu_view old = {0};
 	mode_t mode;
 
-	(void)read_file(path, set->arena, &old, &mode, NULL);
+	(void)read_file(path, set, &old, &mode, NULL);
 	for (char *rest = (char *)old.data; rest;) {
 		const char *name = strsep(&rest, "\n");
 

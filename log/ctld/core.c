@@ -30,6 +30,7 @@
 #include "log/ctld/runtime/generation.h"
 #include "log/ctld/runtime/heap.h"
 #include "log/ctld/runtime/nodekeys.h"
+#include "log/ctld/runtime/own_config.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/quorum.h"
 #include "log/ctld/runtime/trace.h"
@@ -360,7 +361,7 @@ static void conf_compare(struct ctl *c)
 	const Mu__ClusterRow *row = sch_cluster(c->st);
 	static bool said;
 
-	if (said || !sch_founded(c->st) || !held || !c->leader || !row)
+	if (ctl_own_config_offer(c) || said || !sch_founded(c->st) || !held || !c->leader || !row)
 		return;
 	said = true;
 	if (c->conf->local_error)

@@ -27,6 +27,7 @@
 #include "log/ctld/runtime/health.h"
 #include "log/ctld/runtime/key_use.h"
 #include "log/ctld/runtime/nodekeys.h"
+#include "log/ctld/runtime/own_config.h"
 #include "log/ctld/runtime/post.h"
 #include "log/ctld/runtime/reply.h"
 #include "log/ctld/runtime/startup.h"
@@ -63,6 +64,7 @@ static const char USAGE[] =
     "  -d, -r, -R     defaults: run in the background and recover all state\n"
     "  --systemd      as -D; readiness is reported if NOTIFY_SOCKET is set\n"
     "  -t             validate the configuration and related files, then exit\n"
+    "  --reload       apply this controller's file to the running cluster, and exit\n"
     "  -v             log more detail; may be repeated\n"
     "  --new-cluster  let the next start bootstrap a cluster in an empty\n"
     "                 StateSaveLocation although the key has served one, and exit\n"
@@ -80,7 +82,7 @@ static const char USAGE[] =
     "  -h, --help     print this help and exit\n"
     "  -V, --version  print the version and exit\n";
 
-static bool only_request_cluster;
+static bool only_request_cluster, only_reload;
 
 /* -c and --new-cluster. The second only records the request, so that a service manager can start the daemon. */
 static void request_new_cluster(const struct ctl *c)
@@ -138,6 +140,7 @@ static void options(struct ctl *c, int argc, char **argv)
 					      {"chain", required_argument, NULL, 4},
 					      {"no-scheduling", no_argument, NULL, 'S'},
 					      {"new-cluster", no_argument, NULL, 5},
+					      {"reload", no_argument, NULL, 6},
 					      {"systemd", no_argument, NULL, 'D'},
 					      {NULL, 0, NULL, 0}};
 	char *end;
@@ -179,6 +182,9 @@ static void options(struct ctl *c, int argc, char **argv)
 		case 5:
 			only_request_cluster = true;
 			break;
+		case 6:
+			only_reload = true;
+			break;
 		case 'S':
 			c->opt.no_scheduling = true;
 			break;
@@ -196,8 +202,9 @@ static void options(struct ctl *c, int argc, char **argv)
 		fprintf(stderr, "musterd: error: --void POS and --chain HASH must be used together\n");
 		exit(1);
 	}
-	if (only_request_cluster && c->opt.follower) {
-		fprintf(stderr, "musterd: error: --new-cluster does not apply to a history server\n");
+	if ((only_request_cluster || only_reload) && c->opt.follower) {
+		fprintf(stderr, "musterd: error: --%s does not apply to a history server\n",
+			only_reload ? "reload" : "new-cluster");
 		exit(1);
 	}
 	if (optind < argc) {
@@ -328,7 +335,7 @@ static void on_tick(uv_timer_t *t)
 		bootstrapped = true;
 		ctl_first_start_finish(c);
 	}
-	if (daemon_is_starting() && !c->closing)
+	if (daemon_is_starting() && !c->closing && !ctl_own_config_is_pending())
 		check_ready(c);
 }
 
@@ -545,6 +552,8 @@ int main(int argc, char **argv)
 	options(c, argc, argv);
 	if (c->opt.check)
 		return ctl_check_config(ctl_conf_path(c->opt.conf_path));
+	if (only_reload)
+		return ctl_own_config_reload(c);
 	if (c->opt.follower ? ctl_follow_setup(c, &err) : ctl_setup(c, &err)) {
 		fprintf(stderr, "musterd: fatal: %s\n", err.text);
 		return 1;
@@ -561,8 +570,10 @@ int main(int argc, char **argv)
 	if (!c->opt.follower && ctl_key_use_check(c, &err))
 		diag_fatal("%s", err.text);
 	write_pid(c);
-	if (!c->opt.follower)
+	if (!c->opt.follower) {
 		ctl_tokens_load(c);
+		ctl_own_config_read(c);
+	}
 	drop_privilege(c);
 	diag_start_queues();
 	if (c->opt.follower)

@@ -29,6 +29,7 @@
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
 #include "sched/job/depend.h"
+#include "sched/policy/config_history.h"
 #include "sched/policy/enroll.h"
 #include "sched/record/handlers.h"
 #include "sched/apply/evolve_node.h"
@@ -346,7 +347,6 @@ static void keep_files_but_main(const struct sch_ev *ev, Mu__ConfigRow *row)
 static void keep_files(const struct sch_ev *ev, Mu__ConfigRow *row, struct mu_hash *hash)
 {
 	bool founding = ev->event->kind_case == MU__EVENT__KIND_FOUNDED;
-	struct mu_buf packed = {0};
 	if (!sch__since(ev->st, SCH_LEVEL_CONF_FILES))
 		return;
 	row->file = founding ? ev->event->founded->file : ev->event->config_set->file;
@@ -355,11 +355,7 @@ static void keep_files(const struct sch_ev *ev, Mu__ConfigRow *row, struct mu_ha
 		keep_files_but_main(ev, row);
 	if (!row->n_file)
 		return;
-	mu_buf_add(&packed, row->config->source_hash.data, row->config->source_hash.len);
-	for (size_t i = 0; i < row->n_file; i++)
-		mu_pb_pack(&row->file[i]->base, &packed);
-	mu_hash_bytes(packed.data, packed.len, hash);
-	mu_buf_free(&packed);
+	sch__config_hash_files(row->config, row->file, row->n_file, hash);
 	row->has_file_hash = true;
 	row->file_hash = (ProtobufCBinaryData){sizeof(hash->b), hash->b};
 }
@@ -381,6 +377,7 @@ static void apply_config(struct sch_ev *ev, Mu__Config *kept_config, Mu__Config 
 	sch__power_keep_exclusions(st, kept_config);
 	row.config = kept_config;
 	keep_files(ev, &row, &file_hash);
+	sch__config_history_extend(ev, &row);
 	SCH_SET(&row, since_pos, ev->at->pos);
 	SCH_SET(&row, since_usec, ev->now);
 	row.author = ev->author->user;
@@ -512,6 +509,7 @@ static void add_controllers(struct sch_ev *ev, const Mu__Config *from)
 	row.removed = old->removed;
 	row.n_removed = old->n_removed;
 	keep_files(ev, &row, &file_hash);
+	sch__config_history_extend(ev, &row);
 	SCH_SET(&row, since_pos, ev->at->pos);
 	SCH_SET(&row, since_usec, ev->now);
 	row.author = ev->author->user;

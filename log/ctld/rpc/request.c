@@ -39,6 +39,7 @@
 #include "proto/schema/pieces.h"
 #include "proto/schema/reply.h"
 #include "sched/job_refusals.h"
+#include "sched/config_source.h"
 #include "sched/ignored_settings.h"
 
 static void wait_for_leader(struct ctl *c, struct ctl_req *req)
@@ -738,6 +739,24 @@ static void keep_ignored_settings(const struct ctl *c, struct ctl_req *req, Mu__
 	req->user_message_count = 1;
 }
 
+/* Answers REQ if SET is not to be applied on this occasion. */
+static bool skip_reconfigure(struct ctl *c, struct ctl_req *req, const Mu__ConfigSet *set)
+{
+	switch (sch_config_judge(c->st, req->request->reconfigure, set)) {
+	case SCH_CONFIG_UNCHANGED:
+		ctl_req_fail(c, req, 0, "It is the active configuration already.");
+		return true;
+	case SCH_CONFIG_OUT_OF_DATE:
+		ctl_req_fail(c, req, MU_EINVAL,
+			     "It is out of date. Compare it with `muster config diff`; then update it, or apply it "
+			     "with `scontrol reconfigure`.");
+		return true;
+	case SCH_CONFIG_APPLY:
+		break;
+	}
+	return false;
+}
+
 static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *event)
 {
 	Mu__ReconfigureAsk *ask = req->request->reconfigure;
@@ -754,8 +773,14 @@ static void lead_reconfigure(struct ctl *c, struct ctl_req *req, Mu__Event *even
 		set.file = ask->file;
 		set.n_file = ask->n_file;
 	}
-	keep_ignored_settings(c, req, set.config);
+	if (sch_level(c->st) >= SCH_LEVEL_CONFIG_ORIGIN) {
+		set.has_origin = ask->has_origin;
+		set.origin = ask->origin;
+	}
 	ctl_join_keep_members(c, &set, &req->arena);
+	if (skip_reconfigure(c, req, &set))
+		return;
+	keep_ignored_settings(c, req, set.config);
 	event->kind_case = MU__EVENT__KIND_CONFIG_SET;
 	event->config_set = &set;
 	code = sch_admit(c->st, event, &err);

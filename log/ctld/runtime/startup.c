@@ -103,7 +103,7 @@ static int find_self(struct ctl *c, struct mu_err *err)
 	return MU_EINVAL;
 }
 
-int ctl_setup(struct ctl *c, struct mu_err *err)
+int ctl_setup_paths(struct ctl *c, struct mu_err *err)
 {
 	int code;
 
@@ -127,6 +127,15 @@ int ctl_setup(struct ctl *c, struct mu_err *err)
 		return mu_fail(err, MU_ELIMIT,
 			       "The socket path %s exceeds the limit of 100 bytes; shorten MusterRunDir.",
 			       c->socket_path);
+	return 0;
+}
+
+int ctl_setup(struct ctl *c, struct mu_err *err)
+{
+	int code = ctl_setup_paths(c, err);
+
+	if (code)
+		return code;
 	(void)files_make_dirs(c->run_dir, 0755);
 	code = ctl_own_dir(c, c->state_dir, err);
 	if (!code)

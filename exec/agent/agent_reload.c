@@ -1,0 +1,100 @@
+/* exec/agent/agent_reload.c: see agent_reload.h. */
+#include "exec/agent/agent_reload.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <unistd.h>
+
+#include "exec/agent/agent_config.h"
+#include "exec/agent/launch/agent_private.h"
+#include "log/os/diag.h"
+#include "log/os/files.h"
+#include "proto/base/hash.h"
+#include "proto/value/units.h"
+
+enum { FILE_BYTES_MAX = 1 << 20 };
+
+static const char RELOADED_VARIABLE[] = "MUSTER_AGENT_RELOADED";
+
+static int digest_at_start;
+static char work_dir[PATH_MAX];
+static bool starts_again;
+
+/* Of the files that an agent reads only when it starts. The parser's hash covers all but one. */
+static int digest_of_files(const struct agent *a)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+	int dir_len = (int)(strrchr(a->conf_path, '/') - a->conf_path);
+	struct mu_hash hash;
+
+	(void)files_read(AT_FDCWD, mu_arena_printf(&arena, "%.*s/job_container.conf", dir_len, a->conf_path),
+			 0, FILE_BYTES_MAX, &bytes);
+	mu_buf_add(&bytes, a->config->source_hash.data, a->config->source_hash.len);
+	mu_hash_bytes(bytes.data, bytes.len, &hash);
+	return (int)(mu_get_be32(hash.b) & INT_MAX);
+}
+
+int agent_reload_request(struct agent *a, const char *pid_text)
+{
+	struct mu_err err = {0};
+	int64_t pid = 0;
+
+	if (mu_number_parse("--reload", pid_text, 1, INT_MAX, &pid, &err))
+		diag_fatal("--reload needs the process ID of the running agent, not \"%.40s\"", pid_text);
+	if (agent_config_check(a, &err) || agent_private_read(a, &err)) {
+		(void)kill((pid_t)pid, SIGHUP); /* The log file is reopened in any case. */
+		diag_error("the configuration is not applied: %s", err.text);
+		return 1;
+	}
+	if (sigqueue((pid_t)pid, SIGHUP, (union sigval){.sival_int = digest_of_files(a)}))
+		diag_fatal("cannot signal process %d: %s", (int)pid, strerror(errno));
+	return 0;
+}
+
+void agent_reload_prepare(struct agent *a)
+{
+	if (getenv(RELOADED_VARIABLE))
+		a->clean = a->reports_boot = false;
+	(void)unsetenv(RELOADED_VARIABLE);
+	digest_at_start = digest_of_files(a);
+	if (!getcwd(work_dir, sizeof work_dir))
+		(void)snprintf(work_dir, sizeof work_dir, "/");
+}
+
+void agent_reload_take_signal(struct agent *a, const struct signalfd_siginfo *info)
+{
+	if (info->ssi_code != SI_QUEUE || info->ssi_int == digest_at_start || a->stop)
+		return;
+	diag_info("the configuration files have changed; starting again");
+	a->stop = starts_again = true;
+}
+
+void agent_reload_cancel(void)
+{
+	starts_again = false;
+}
+
+void agent_reload_finish(char **argv)
+{
+	/* NOLINTNEXTLINE(performance-no-int-to-ptr) */
+	const char *program = (const char *)getauxval(AT_EXECFN);
+	sigset_t stop_signals;
+
+	if (!starts_again)
+		return;
+	/* The others stay blocked until the new program takes them, since SIGHUP would end it. */
+	(void)sigemptyset(&stop_signals);
+	(void)sigaddset(&stop_signals, SIGTERM);
+	(void)sigaddset(&stop_signals, SIGINT);
+	(void)sigprocmask(SIG_UNBLOCK, &stop_signals, NULL);
+	if (chdir(work_dir) == 0 && setenv(RELOADED_VARIABLE, "1", 1) == 0)
+		execv(program, argv);
+	diag_fatal("cannot start %s again in %s: %s", program, work_dir, strerror(errno));
+}
