@@ -18,6 +18,13 @@ enum sch_boot_status sch_boot_status(const struct sch_state *st, const char *nod
 /* Whether the registered agent of NODE, which must exist, has been heard within the last few heartbeats. */
 bool sch_node_is_heard(const struct sch_state *st, const char *node, int64_t now_usec);
 
+/* Whether MusterNodeEnrollment=stateless is in force. */
+bool sch_nodes_are_stateless(const struct sch_state *st);
+
+/* Whether that setting lets an agent at address FROM, which may be NULL, replace the key of the node NAME. */
+bool sch_node_may_be_replaced(const struct sch_state *st, const char *name, const char *from,
+			      int64_t now_usec);
+
 /* Names the registered host of ROW and the OTHER one. */
 char *sch_boot_conflict_text(const Mu__NodeRow *row, const Mu__NodeBoot *other, struct mu_arena *arena);
 

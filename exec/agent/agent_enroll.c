@@ -12,6 +12,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "exec/agent/agent_attempt.h"
 #include "exec/agent/runtime/agent_wait.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -247,6 +248,18 @@ static void start_check(struct agent *a)
 	checking = true;
 }
 
+/* The controllers have requeued them, or will when this agent gets the node. */
+static void end_jobs(struct agent *a)
+{
+	for (struct agent_attempt *t = a->attempt, *next; t; t = next) {
+		next = t->next;
+		if (t->phase == EXE_ENDING || t->phase == EXE_ENDED)
+			continue;
+		diag_error("job %u: ending it, because node %s has another key now", t->order->job, a->node);
+		agent_attempt_end(a, t, END_NO_SUCH_ATTEMPT, 0, true);
+	}
+}
+
 static void finish_check(struct agent *a)
 {
 	struct mu_err *result = &check.result;
@@ -257,6 +270,8 @@ static void finish_check(struct agent *a)
 		diag_info("enrolled the key of node %s", a->node);
 		a->poll_again_usec = 0;
 	}
+	if (result->cause == MU_CAUSE_KEY_TAKEN)
+		end_jobs(a);
 	if (result->code == MU_ENODENAME && a->dynamic)
 		(void)mu_wrap(result,
 			      "the cluster has no node %s; if it was deleted, restart slurmd to add it again",

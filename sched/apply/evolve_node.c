@@ -176,13 +176,14 @@ static void copy_words(struct sch_node *n, const Mu__NodeRow *said)
 	set_bytes(&n->row->boot_id, &n->row->has_boot_id, &said->boot_id);
 }
 
-/* ReturnToService: 0 never by itself, 1 only a node that was down for its silence, 2 always. */
+/* ReturnToService: 0 never by itself, 1 only a node that was down for its silence, 2 always. A stateless node that
+ * has a new key follows at least rule 1. */
 static bool comes_back(const struct sch_ev *ev, const struct sch_node *n)
 {
 	uint32_t rule = sch__conf(ev->st)->return_to_service;
 	if (n->row->flags & NODE_FLAG_REBOOT_ISSUED || n->row->stays_down)
 		return false;
-	return rule >= 2 || (rule == 1 && sch__reason_is_silence(n->row));
+	return rule >= 2 || ((rule == 1 || n->row->replaced) && sch__reason_is_silence(n->row));
 }
 
 /* Shown as the user behind a fault that the node reported itself. */
@@ -301,6 +302,8 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	const ProtobufCBinaryData *boot = &n->row->boot_id;
 	bool rebooted = boot->len && (boot->len != said->boot_id.len ||
 				      memcmp(boot->data, said->boot_id.data, boot->len) != 0);
+	if (n->row->replaced)
+		rebooted = true;
 	bool restarted = rebooted || !boot->len || said->agent_start_usec != n->row->agent_start_usec;
 	bool expected = sch__power_expects_boot(n);
 	if (rebooted && !(expected && ev->st->imagined)) /* There, jobs have not waited for the boot. */
@@ -321,7 +324,8 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	sch__policy_node(ev->st, n, 1);
 	sch__node_class(ev->st, n);
 	part_cpus(ev->st, n, cpus);
-	registered_state(ev, n, rebooted && !expected, invalid_reason(ev, n, r));
+	registered_state(ev, n, rebooted && !expected && !n->row->replaced, invalid_reason(ev, n, r));
+	SCH_SET(n->row, replaced, false);
 	sch__power_registered(ev, n, restarted, rebooted || (restarted && r->booted));
 	if (n->row->flags & NODE_FLAG_INVALID_REG && r->fault && *r->fault && sch__since(ev->st, SCH_LEVEL_NETWORK) &&
 	    (sch__since(ev->st, SCH_LEVEL_REASON_KINDS) ? sch__reason_is_invalid(n->row)
@@ -838,6 +842,24 @@ void sch__node_key_set(struct sch_ev *ev, char *node, ProtobufCBinaryData key)
 	sch__touch(st, &k->rec);
 }
 
+/* A container has the boot ID of its host, so the new key is the only sign that the node has lost its jobs. They are
+ * released before the new agent can see them in its orders. */
+static void await_new_agent(struct sch_ev *ev, struct sch_node *n)
+{
+	Mu__NodeRow *row = n->row;
+	if (!row->boot_id.len)
+		return;
+	SCH_SET(row, replaced, true);
+	if (!(row->flags & MU_NODE_OFF) && row->base_state != NODE_FUTURE) {
+		row->flags |= NODE_FLAG_NO_RESPOND;
+		if (!row->heard_usec)
+			row->heard_usec = ev->now;
+	}
+	sch__node_changed(ev->st, n);
+	sch__node_release_all(ev, n);
+	sch__errands_move(ev, row->name);
+}
+
 int sch__evolve_node_enrolled(struct sch_ev *ev)
 {
 	const Mu__NodeEnrolled *e = ev->event->node_enrolled;
@@ -849,8 +871,13 @@ int sch__evolve_node_enrolled(struct sch_ev *ev)
 	    (!e->remove && e->public_key.len != 32))
 		return sch__refuse(&ev->err, e->node && !e->remove && *e->node ? MU_EINVAL : MU_ENODENAME);
 	int rc = sch__since(st, SCH_LEVEL_ENROLL) ? sch__enroll_check(st, ev->event, &ev->err) : 0;
+	bool replaces_agent = sch__enroll_replaces_agent(st, e);
+	if (!rc && replaces_agent)
+		rc = sch__enroll_check_replacement(st, ev->event, ev->now, &ev->err);
 	if (rc)
 		return rc;
+	if (replaces_agent)
+		await_new_agent(ev, sch__node(st, e->node));
 	sch__refusal_clear(st, sch__node(st, e->node));
 	if (e->remove)
 		sch__node_key_drop(st, e->node);

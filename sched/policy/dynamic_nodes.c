@@ -10,6 +10,7 @@
 #include "proto/config/partition_nodes.h"
 #include "proto/schema/pb.h"
 #include "proto/value/hostlist.h"
+#include "sched/boot_status.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/needs/features.h"
@@ -78,8 +79,11 @@ static int check_agent(const struct sch_state *st, const Mu__Event *event, const
 	if (added->n_node != 1 || key->len != KEY_BYTES ||
 	    (event->author->node && !sch__same(event->author->node, name)))
 		return sch__refuse(err, MU_EPERM);
-	if (enrolled && (enrolled->public_key.len != KEY_BYTES ||
-			 memcmp(enrolled->public_key.data, key->data, KEY_BYTES) != 0))
+	bool has_other_key = enrolled && (enrolled->public_key.len != KEY_BYTES ||
+					  memcmp(enrolled->public_key.data, key->data, KEY_BYTES) != 0);
+
+	/* A stateless node replaces that key with its next request. */
+	if (has_other_key && !sch_nodes_are_stateless(st))
 		return mu_fail(
 		    err, MU_EPERM,
 		    "Wrong node key: another is enrolled; run on a controller: muster node remove %s", name);

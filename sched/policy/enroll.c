@@ -5,6 +5,8 @@
 
 #include "proto/config/conf.h"
 #include "proto/config/conf_fields.h"
+#include "proto/value/power.h"
+#include "sched/boot_status.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 
@@ -16,9 +18,35 @@ static bool is_manual(const Mu__Config *config)
 	return config && mu_list_has(mu_conf_MusterNodeEnrollment(config), "manual");
 }
 
+static bool is_stateless(const Mu__Config *config)
+{
+	return config && mu_list_has(mu_conf_MusterNodeEnrollment(config), "stateless");
+}
+
+bool sch_nodes_are_stateless(const struct sch_state *st)
+{
+	return sch__since(st, SCH_LEVEL_STATELESS_NODES) && is_stateless(sch__conf(st));
+}
+
+/* Silence from before the present leader does not count. */
+static int64_t silence_usec(const struct sch_state *st, const Mu__NodeRow *row, int64_t now_usec)
+{
+	int64_t heard_usec = row->heard_usec ? row->heard_usec : st->cluster->heard_usec;
+
+	if (heard_usec < st->cluster->leader_since_usec)
+		heard_usec = st->cluster->leader_since_usec;
+	return now_usec - heard_usec;
+}
+
 static bool is_on_controller(const Mu__Author *author)
 {
 	return author && (sch__same(author->verifier, "socket") || sch__same(author->verifier, "controller"));
+}
+
+static bool is_same_key(const Mu__NodeKeyRow *old, const Mu__NodeEnrolled *e)
+{
+	return old->public_key.len == e->public_key.len &&
+	       memcmp(old->public_key.data, e->public_key.data, e->public_key.len) == 0;
 }
 
 bool sch_node_may_change_key(const struct sch_state *st, const char *name)
@@ -30,6 +58,47 @@ bool sch_node_may_change_key(const struct sch_state *st, const char *name)
 		replaceable |= NODE_FLAG_DYNAMIC_NORM;
 	return n && n->row->flags & replaceable &&
 	       n->row->flags & (NODE_FLAG_POWERING_UP | NODE_FLAG_REBOOT_ISSUED) && !is_manual(sch__conf(st));
+}
+
+bool sch_node_may_be_replaced(const struct sch_state *st, const char *name, const char *from,
+			      int64_t now_usec)
+{
+	const struct sch_node *n = sch__node(st, name);
+
+	if (!n || !sch_nodes_are_stateless(st))
+		return false;
+	const Mu__NodeRow *row = n->row;
+
+	/* Heartbeats are not recorded in these states. */
+	if (row->flags & MU_NODE_OFF || row->base_state == NODE_UNKNOWN || row->base_state == NODE_FUTURE)
+		return true;
+	if (sch__node_in_service(st, row, now_usec))
+		return false;
+	bool keeps_address = !(row->flags & (NODE_FLAG_DYNAMIC_NORM | NODE_FLAG_DYNAMIC_FUTURE));
+	bool is_other_host = keeps_address && !sch__same(from, row->boot_host);
+	bool has_jobs = n->hold_count && row->base_state != NODE_DOWN;
+
+	/* The registered host may only be cut off, so its jobs get the time that they get without a rival. */
+	return !is_other_host || !has_jobs ||
+	       silence_usec(st, row, now_usec) >= SCH_USEC * mu_conf_SlurmdTimeout(sch__conf(st));
+}
+
+bool sch__enroll_replaces_agent(const struct sch_state *st, const Mu__NodeEnrolled *e)
+{
+	const Mu__NodeKeyRow *old = sch_node_key(st, e->node);
+
+	return e->automatic && !e->remove && old && sch_nodes_are_stateless(st) && !is_same_key(old, e);
+}
+
+int sch__enroll_check_replacement(const struct sch_state *st, const Mu__Event *event, int64_t now_usec,
+				  struct mu_err *err)
+{
+	const char *name = event->node_enrolled->node;
+
+	if (sch_node_may_change_key(st, name) ||
+	    sch_node_may_be_replaced(st, name, event->author->host, now_usec))
+		return 0;
+	return mu_fail(err, MU_EEXIST, "Node %s has an agent with another key", name);
 }
 
 int sch__enroll_check(const struct sch_state *st, const Mu__Event *event, struct mu_err *err)
@@ -46,8 +115,9 @@ int sch__enroll_check(const struct sch_state *st, const Mu__Event *event, struct
 		    e->node);
 	if (e->automatic && sch_node_may_change_key(st, e->node))
 		return 0;
-	if (old && (old->public_key.len != e->public_key.len ||
-		    memcmp(old->public_key.data, e->public_key.data, e->public_key.len) != 0))
+	if (sch__enroll_replaces_agent(st, e))
+		return 0;
+	if (old && !is_same_key(old, e))
 		return mu_fail(
 		    err, MU_EEXIST,
 		    "Node %s has another key enrolled, which can be replaced only on a controller's host: "
@@ -66,7 +136,14 @@ int sch__enroll_check_config(const struct sch_state *st, const Mu__Event *event,
 {
 	const Mu__Config *config = event->config_set->config;
 
-	if (!config || !is_manual(sch__conf(st)) || is_manual(config) || is_on_controller(event->author))
+	if (!config || is_on_controller(event->author))
+		return 0;
+	if (is_stateless(config) && !is_stateless(sch__conf(st)) && sch__since(st, SCH_LEVEL_STATELESS_NODES))
+		return mu_fail(
+		    err, MU_EPERM,
+		    "MusterNodeEnrollment=stateless can be turned on only on a controller's host: run "
+		    "the command there");
+	if (!is_manual(sch__conf(st)) || is_manual(config))
 		return 0;
 	return mu_fail(err, MU_EPERM,
 		       "MusterNodeEnrollment=manual can be turned off only on a controller's host: run the "
@@ -76,13 +153,10 @@ int sch__enroll_check_config(const struct sch_state *st, const Mu__Event *event,
 bool sch__node_in_service(const struct sch_state *st, const Mu__NodeRow *row, int64_t now_usec)
 {
 	uint32_t heartbeat_sec = mu_config_heartbeat_sec(sch__conf(st));
-	int64_t heard_usec = row->heard_usec ? row->heard_usec : st->cluster->heard_usec;
 
 	if (!row->boot_id.len || row->flags & NODE_FLAG_NO_RESPOND)
 		return false;
-	if (heard_usec < st->cluster->leader_since_usec)
-		heard_usec = st->cluster->leader_since_usec;
-	return now_usec - heard_usec < SCH_USEC * SILENT_HEARTBEATS * heartbeat_sec;
+	return silence_usec(st, row, now_usec) < SCH_USEC * SILENT_HEARTBEATS * heartbeat_sec;
 }
 
 bool sch_refusal_applies(const struct sch_state *st, const Mu__NodeRefused *refusal, int64_t now_usec)

@@ -23,7 +23,7 @@ void agent_wait_report(const struct mu_err *cause)
 	if (daemon_is_starting())
 		diag_error("the node is not in service yet; the agent (process %d) keeps running and trying",
 			   getpid());
-	daemon_ready(unreachable ? 0 : 1);
+	daemon_ready(unreachable || cause->cause == MU_CAUSE_KEY_TAKEN ? 0 : 1);
 }
 
 void agent_wait_end(void)

@@ -13,6 +13,7 @@
 #include "proto/schema/reply.h"
 #include "proto/schema/version.h"
 #include "proto/value/states.h"
+#include "sched/boot_status.h"
 
 enum { LIMIT_SLOTS = 4096, LOG_EVERY_MSEC = 60000, RECORD_EVERY_MSEC = 4000, VERSION_BYTES_MAX = 32 };
 
@@ -134,6 +135,32 @@ static void refuse_node(struct ctl *c, struct ctl_req *req, Mu__NodeProblem prob
 	ctl_req_fail(c, req, MU_EPERM, refusal.reason);
 }
 
+/* Nothing is recorded, because the registered agent may well be working. */
+static void refuse_taken_name(struct ctl *c, struct ctl_req *req)
+{
+	const char *node = req->request->enroll->node;
+	const char *line =
+	    mu_arena_printf(&req->arena, "An agent at %s waits for node %s, whose agent has another key.",
+			    req->author->host ? req->author->host : "an unknown address", node);
+	Mu__Reply reply = MU__REPLY__INIT;
+
+	if (rate_limit_allows(&refusal_lines, line, LOG_EVERY_MSEC))
+		diag_info("%s", line);
+	mu_reply_set_error(
+	    &reply, MU_EPERM, MU_CAUSE_KEY_TAKEN,
+	    "an agent with another key was heard a short while ago; this one takes over when that "
+	    "one stays silent");
+	ctl_req_answer(c, req, &reply);
+}
+
+static bool may_replace_key(const struct ctl *c, const struct ctl_req *req)
+{
+	const char *node = req->request->enroll->node;
+
+	return sch_node_may_change_key(c->st, node) ||
+	       sch_node_may_be_replaced(c->st, node, req->author->host, ctl_now_usec(c));
+}
+
 static Mu__NodeEnrolled *new_enrollment(struct ctl_req *req)
 {
 	Mu__NodeEnrolled *enrollment = mu_arena_alloc(&req->arena, sizeof *enrollment);
@@ -175,7 +202,9 @@ static Mu__NodeEnrolled *enrollment_of(struct ctl *c, struct ctl_req *req)
 		refuse_node(c, req, ask->problem);
 	else if (enrolled && memcmp(enrolled->public_key.data, ask->public_key.data, 32) == 0)
 		ctl_req_answer(c, req, &done);
-	else if (enrolled && !sch_node_may_change_key(c->st, ask->node))
+	else if (enrolled && !may_replace_key(c, req) && sch_nodes_are_stateless(c->st))
+		refuse_taken_name(c, req);
+	else if (enrolled && !may_replace_key(c, req))
 		refuse_node(c, req, MU__NODE_PROBLEM__PROBLEM_NODE_KEY);
 	/* Below this feature version, two racing requests could replace each other's key. */
 	else if (req->author->node || sch_level(c->st) < SCH_LEVEL_ENROLL ||
