@@ -22,7 +22,7 @@ proto_lib = static_library('mu_proto', schema_src, files(
     'config/conf_net.c', 'config/conf_shares.c', 'config/keep.c', 'config/rate_limit.c', 'config/partition_nodes.c', 'config/preempt.c',
     'config/adopt_options.c', 'config/job_defaults.c', 'config/keys.c',
     'config/conf_fields.c', 'config/cpu_bind.c', 'config/imex.c', 'config/jobcomp.c', 'config/line_keys.c',
-    'config/submit_plugins.c', 'config/conf_yaml.c', 'config/topology.c',
+    'config/submit_plugins.c', 'config/conf_yaml.c', 'config/topology.c', 'config/node_topology.c',
     'layout/bind.c', 'layout/distribution_name.c', 'layout/layout.c', 'layout/near.c',
     'layout/job_env.c', 'layout/request.c', 'layout/step_cpus.c', 'layout/step_gres.c',
   ),

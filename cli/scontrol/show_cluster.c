@@ -16,6 +16,8 @@
 #include "cli/scontrol/show.h"
 #include "proto/base/map.h"
 #include "proto/config/conf.h"
+#include "proto/base/map.h"
+#include "proto/config/node_topology.h"
 #include "proto/config/topology.h"
 #include "proto/value/hostlist.h"
 #include "proto/value/states.h"
@@ -93,6 +95,51 @@ static bool among(struct mu_arena *a, const char *list, const char *name)
 	return false;
 }
 
+/* The configured nodes of UNIT that are not in MOVED, and the COUNT nodes of ROWS that MOVED puts there. */
+static char *nodes_of(struct mu_arena *a, const Mu__SwitchConf *unit, const struct mu_map *moved,
+		      Mu__NodeRow *const *rows, size_t count)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	char **configured = NULL;
+	size_t listed = 0, kept = 0;
+
+	if (unit->nodes && mu_hostlist_expand(unit->nodes, 65536, a, &configured, &listed, NULL))
+		return unit->nodes;
+	const char **names = (const char **)mu_arena_alloc(a, (listed + moved->count) * sizeof *names);
+
+	for (size_t i = 0; i < listed; i++)
+		if (!mu_map_get_str(moved, configured[i]))
+			names[kept++] = configured[i];
+	for (size_t i = 0; i < count; i++)
+		if (mu_map_get_str(moved, rows[i]->name) == unit)
+			names[kept++] = rows[i]->name;
+	mu_hostlist_fold_sorted(names, kept, &list);
+	return list.len ? mu_arena_strdup(a, (char *)list.data) : NULL;
+}
+
+/* Moves the nodes that have named their own switch or block in the topology of CONFIG with this index. */
+static int add_named_nodes(struct scontrol *s, const Mu__Config *config, size_t index, struct mu_err *err)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map moved = {0};
+	struct mu_arena *a = &s->cli->arena;
+	const Mu__TopologyConf topology = mu_topology_at(config, index);
+	void **rows = NULL;
+	size_t count = 0;
+	int rc = topology.n_unit ? load(s, MU__WHAT__WHAT_NODES, &mu__node_row__descriptor, &rows, &count, err) : 0;
+
+	for (size_t i = 0; i < count && !rc; i++) {
+		const Mu__NodeRow *row = rows[i];
+		const char *name = mu_node_topology_unit(config, row->topology, index, a);
+		const Mu__SwitchConf *unit = name ? switch_named(&topology, name) : NULL;
+
+		if (unit && mu_topology_is_leaf(unit))
+			mu_map_put_str(&moved, row->name, (void *)unit);
+	}
+	for (size_t i = 0; i < topology.n_unit && moved.count; i++)
+		topology.unit[i]->nodes = nodes_of(a, topology.unit[i], &moved, (Mu__NodeRow **)rows, count);
+	return rc;
+}
+
 int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 {
 	struct mu_arena *a = &s->cli->arena;
@@ -105,6 +152,8 @@ int scontrol_show_topology(struct scontrol *s, char **words, size_t count)
 	/* [TOPOLOGY] [[switch=|block=|unit=|node=]NAME] */
 	int at = count ? mu_topology_find(config, words[0]) : -1;
 	const char *only = count > (at >= 0) ? words[at >= 0] : NULL;
+	if (add_named_nodes(s, config, at < 0 ? 0 : (size_t)at, &err))
+		return show_load_error(s, "topo", &err);
 	const Mu__TopologyConf topology = mu_topology_at(config, at < 0 ? 0 : (size_t)at), *c = &topology;
 	if (only && strchr(only, '='))
 		only = strchr(only, '=') + 1;

@@ -139,6 +139,7 @@ static void node_notes(struct record *r, const Mu__NodeRow *n)
 					     : NULL},
 		     {"InstanceId", n->instance_id},
 		     {"InstanceType", n->instance_type},
+		     {"Topology", n->topology},
 		     {"ReservationName", n->reservation}};
 
 	for (size_t i = 0; i < sizeof notes / sizeof *notes; i++) {

@@ -28,6 +28,7 @@
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_enroll.h"
 #include "exec/agent/agent_extern.h"
+#include "exec/agent/agent_dynamic.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_reboot.h"
@@ -90,7 +91,8 @@ static void usage(FILE *to)
 		    "  --systemd        as -D; readiness is reported if NOTIFY_SOCKET is set\n"
 		    "  -N NODE          this node's name (default: the host name)\n"
 		    "  -Z               add this host to the cluster as a dynamic node\n"
-		    "  --conf TEXT      with -Z, its parameters, as in \"Gres=gpu:4 Feature=fast\"\n"
+		    "  --conf TEXT      with -Z, its parameters, as in \"Gres=gpu:4 Feature=fast\";\n"
+		    "                   for any node, \"Topology=TOPOLOGY:UNIT\"\n"
 		    "  -F[FEATURE]      take a FUTURE node that matches this host\n"
 		    "  --extra TEXT, --instance-id ID, --instance-type TYPE\n"
 		    "                   set these fields of the node at start-up\n"
@@ -216,8 +218,7 @@ static void read_options(struct agent *a, int argc, char **argv)
 		default:
 			slurmd_option(a, c);
 		}
-	if (a->dynamic_conf && a->dynamic != AGENT_DYNAMIC_NORMAL)
-		diag_fatal("--conf needs -Z");
+	agent_dynamic_read_topology(a);
 	if (optind < argc) {
 		fprintf(stderr, "muster-agent: error: unexpected argument %s\n", argv[optind]);
 		exit(1);

@@ -131,6 +131,7 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	row.agent_start_usec = a->start_usec;
 	row.addr = a->conf->addr && a->conf->addr[0] ? a->conf->addr : a->node;
 	row.port = a->conf->port;
+	row.topology = a->topology;
 	if (!a->registered) { /* scontrol may change them later. */
 		row.extra = a->extra;
 		row.instance_id = a->instance_id;

@@ -343,6 +343,8 @@ void agent_config_changed(struct agent *a, const Mu__ConfigRow *row)
 	if (a->configless && conf_files_are_served(row->config) &&
 	    conf_files_write(row, dirname(mu_arena_strdup(&arena, a->conf_path)), true, &err))
 		diag_error("the cached configuration is out of date: %s", err.text);
+	if (a->topology) /* The switch or block may have been added or removed. */
+		a->gpu.changed = true;
 	if (!node || a->emulate)
 		return;
 	struct hardware_request now = request_of(row->config, node);

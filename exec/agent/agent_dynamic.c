@@ -11,6 +11,7 @@
 #include "log/client/node_line.h"
 #include "log/os/diag.h"
 #include "proto/config/conf_gres.h"
+#include "proto/config/node_topology.h"
 #include "proto/schema/pb.h"
 #include "proto/value/states.h"
 
@@ -123,6 +124,44 @@ static int define_normal(struct agent *a, const char *name, const char *host, st
 	return 0;
 }
 
+static void check_topology(const char *text)
+{
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	struct mu_node_place *places = NULL;
+	size_t count = mu_node_places(text, &arena, &places);
+
+	if (strlen(text) > MU_NODE_TOPOLOGY_BYTES_MAX)
+		diag_fatal("--conf: Topology is longer than %d bytes", MU_NODE_TOPOLOGY_BYTES_MAX);
+	for (size_t i = 0; i < count; i++)
+		if (!*places[i].topology || !*places[i].unit)
+			diag_fatal(
+			    "--conf: Topology is \"%s\", but must be TOPOLOGY:UNIT, as in default:block1",
+			    text);
+}
+
+void agent_dynamic_read_topology(struct agent *a)
+{
+	static const char KEY[] = "Topology=";
+	static struct mu_arena arena;
+	bool is_dynamic = a->dynamic == AGENT_DYNAMIC_NORMAL;
+
+	for (char *rest = a->dynamic_conf ? mu_arena_strdup(&arena, a->dynamic_conf) : NULL; rest;) {
+		char *word = strsep(&rest, " \t");
+
+		if (strncasecmp(word, KEY, strlen(KEY)) == 0) {
+			char *value = word + strlen(KEY) + strspn(word + strlen(KEY), "\"");
+
+			value[strcspn(value, "\"")] = '\0';
+			a->topology = *value ? value : NULL;
+		} else if (*word && !is_dynamic) {
+			diag_fatal("--conf needs -Z, except for Topology=");
+		}
+	}
+	/* With -Z, version 0.3.0 accepted any text. There the controllers judge it, if the key acts at all. */
+	if (a->topology && !is_dynamic)
+		check_topology(a->topology);
+}
+
 /* ---- nodes that the controllers define ---- */
 
 static int ask(struct agent *a, struct client *client, const Mu__Request *request, Mu__Reply **ret,
@@ -208,7 +247,8 @@ int agent_dynamic_define(struct agent *a, const char *host, struct client *clien
 	Mu__NodeRow *row = NULL;
 
 	if (a->dynamic == AGENT_DYNAMIC_NORMAL && a->conf && a->dynamic_conf)
-		diag_info("%s defines node %s, so --conf is ignored", a->conf_path, name);
+		diag_info("%s defines node %s, so --conf is ignored, except for Topology=", a->conf_path,
+			  name);
 	if (a->dynamic == AGENT_DYNAMIC_NORMAL)
 		return a->conf ? 0 : define_normal(a, name, host, err);
 	int rc = a->dynamic == AGENT_DYNAMIC_FUTURE ? ask_future(a, client, name, &name, err) : 0;

@@ -14,4 +14,7 @@
  * Returns MU_EINVAL for a bad --conf. Other errors may pass. */
 int agent_dynamic_define(struct agent *a, const char *host, struct client *client, struct mu_err *err);
 
+/* Sets A's topology from the option --conf. Other keys without -Z are fatal. */
+void agent_dynamic_read_topology(struct agent *a);
+
 #endif

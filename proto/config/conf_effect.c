@@ -65,7 +65,7 @@ static const struct {
     {"SlurmctldParameters", "user_resv_delete", "only operators can delete reservations"},
     {"SlurmdParameters", "l3cache_as_socket,numa_node_as_socket", "nodes report their physical sockets"},
     {"SuspendTime", NULL, "for a node, that of its partitions or of the cluster applies"},
-    {"Topology", NULL, "a node is only in the switches and blocks that name it in topology.yaml"},
+    {"Topology", NULL, "name the node in topology.yaml, or give this key to slurmd --conf"},
     {"VSizeFactor", NULL, "virtual memory is not limited"},
 };
 

@@ -620,6 +620,8 @@ static void fill_fields(struct conf *c)
 		SET(plan_options, true);
 	if (mu_conf_TopologyParam_BlockAsNodeRank(config) || mu_conf_TopologyParam_SwitchAsNodeRank(config))
 		SET(ranks_by_topology, true);
+	if (mu_conf_MaxNodeCount(config))
+		SET(node_topology, true);
 	if (mu_conf_DisableRootJobs(config))
 		SET(disable_root_jobs, true);
 	if (*mu_conf_PrologSlurmctld(config))

@@ -24,11 +24,13 @@
 #include "sched/node/power_settings.h"
 #include "sched/node/timeouts.h"
 #include "sched/policy/dynamic_nodes.h"
+#include "proto/config/node_topology.h"
 #include "sched/state/cluster.h"
 #include "sched/state/digest.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/inventory.h"
 #include "sched/state/room.h"
+#include "sched/state/topology.h"
 #include "sched/state/work.h"
 
 #include <stdlib.h>
@@ -241,6 +243,9 @@ static const char *invalid_reason(struct sch_ev *ev, const struct sch_node *n, c
 		drained = false; /* Otherwise resuming the node would put jobs beside Slurm's. */
 	if (r->fault && *r->fault && !drained && sch__since(ev->st, SCH_LEVEL_NETWORK))
 		return mu_arena_printf(ev->arena, "%.200s", r->fault);
+	struct mu_err unknown = {0};
+	if (!drained && mu_node_topology_check(sch__conf(ev->st), n->row->topology, ev->arena, &unknown))
+		return mu_arena_strdup(ev->arena, unknown.text);
 	return sch__inventory_short(ev->st, n, r->inventory, ev->arena);
 }
 
@@ -314,6 +319,8 @@ int sch__evolve_node_registered(struct sch_ev *ev)
 	if (sch__since(ev->st, SCH_LEVEL_FIRST_HEALTH_CHECK))
 		n->row->has_health_checking = n->row->health_checking = r->health_checking;
 	sch__node_address_registered(ev, n);
+	if (sch__topology_set_node(ev->st, n, said->topology))
+		sch__pass_restart(ev->st);
 	n->row->has_registered_pos = 1;
 	n->row->registered_pos = ev->at->pos;
 	uint32_t cpus = n->row->cpus;

@@ -6,6 +6,7 @@
 #include "proto/config/cpu_bind.h"
 #include "proto/config/imex.h"
 #include "proto/config/keys.h"
+#include "proto/config/line_keys.h"
 #include "proto/schema/pb.h"
 #include "sched/record/state.h"
 #include "sched/state/account.h"
@@ -181,6 +182,30 @@ static void keep_rank_order(const Mu__Config *active, Mu__Config *config, struct
 	SCH_SET(config, ranks_by_topology, acts);
 }
 
+static bool has_dynamic_node_with_topology(const struct sch_state *st)
+{
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const Mu__NodeRow *row = st->node[i]->row;
+
+		if (row->flags & NODE_FLAG_DYNAMIC_NORM && mu_node_extra(row->conf, MU_NODE_EXTRA_Topology))
+			return true;
+	}
+	return false;
+}
+
+/* Version 0.3.0 ignored Topology= in slurmd -Z --conf. */
+static void keep_node_topology(const struct sch_state *st, Mu__Config *config, struct mu_buf *list)
+{
+	if (!mu_conf_MaxNodeCount(config))
+		return;
+	bool was_ignored = !sch_config(st)->node_topology && has_dynamic_node_with_topology(st);
+	bool acts = !was_ignored || mu_conf_SlurmctldParameters_enable_ignored_settings(config);
+
+	if (!acts)
+		add_name(list, "Topology of dynamic nodes");
+	SCH_SET(config, node_topology, acts);
+}
+
 const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
@@ -199,5 +224,6 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *co
 	keep_plan_options(active, config, &list);
 	keep_root_jobs(active, config, &list);
 	keep_rank_order(active, config, &list);
+	keep_node_topology(st, config, &list);
 	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }

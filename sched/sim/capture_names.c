@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "proto/base/map.h"
+#include "proto/config/node_topology.h"
 #include "proto/schema/fields.h"
 #include "proto/schema/released_text.h"
 #include "proto/value/hostlist.h"
@@ -25,6 +26,7 @@ enum what {
 	RESV,
 	JOB,
 	SWITCH,
+	PLACES, /* topologies and their switches, as a node names them */
 	WORD,	/* features, licenses, kinds and types of devices, and expressions of them */
 	PATH,	/* only that it is there matters */
 	DETAIL, /* "UnavailableNodes:" and a host list, or a sentence */
@@ -76,6 +78,7 @@ static const struct {
     {"GresUnit", "fault", PATH},
     {"NodeRow", "name", NODE},
     {"NodeRow", "alloc_cpu_list", KEPT},
+    {"NodeRow", "topology", PLACES},
     {"NodeRow", "reason_uid", NUMBER},
     {"NodeRow", "auto_drain_uid", NUMBER},
     {"NodeRow", "failure_uid", NUMBER},
@@ -405,6 +408,20 @@ static char *qos_list(struct sch_names *n, enum sch_names_how how, const char *t
 	return mu_arena_strdup(arena, (const char *)out.data);
 }
 
+static char *place_list(struct sch_names *n, enum sch_names_how how, const char *text, struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf out = {0};
+	struct mu_node_place *places = NULL;
+	size_t count = mu_node_places(text, &n->arena, &places);
+	for (size_t i = 0; i < count; i++) {
+		char *topology = places[i].topology;
+		if (strcmp(topology, MU_DEFAULT_TOPOLOGY) != 0)
+			topology = expression(n, how, topology, arena);
+		mu_buf_printf(&out, "%s%s:%s", i ? "," : "", topology, one(n, how, SWITCH, places[i].unit));
+	}
+	return mu_arena_strdup(arena, (const char *)out.data);
+}
+
 static char *text_of(struct sch_names *n, enum sch_names_how how, enum what kind, char *text,
 		     struct mu_arena *arena)
 {
@@ -418,6 +435,8 @@ static char *text_of(struct sch_names *n, enum sch_names_how how, enum what kind
 		return expression(n, how, text, arena);
 	if (kind == QOS && strchr(text, ','))
 		return qos_list(n, how, text, arena);
+	if (kind == PLACES)
+		return place_list(n, how, text, arena);
 	if (kind == DETAIL)
 		return detail(n, how, text, arena);
 	if (kind == PATH)

@@ -2,6 +2,7 @@
 #include "proto/config/line_keys.h"
 #include "sched/record/state.h"
 
+#include "proto/config/node_topology.h"
 #include "proto/config/topology.h"
 #include "proto/value/hostlist.h"
 #include "sched/state/het_lookup.h"
@@ -45,6 +46,24 @@ static void place_nodes(const struct sch_state *st, struct sch_topology *t, cons
 		struct sch_node *n = sch__node(st, names[i]);
 		if (n)
 			t->leaf[n->rank] = leaf;
+	}
+}
+
+/* What a node has named for itself overrides the configuration. */
+static void place_named_nodes(const struct sch_state *st, const Mu__TopologyConf *c, struct sch_topology *t,
+			      struct mu_arena *arena)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map leaves = {0};
+	size_t index = (size_t)(t - st->topology);
+	for (uint32_t i = 0; i < t->switch_count; i++)
+		if (mu_topology_is_leaf(c->unit[i]))
+			mu_map_put_str(&leaves, c->unit[i]->name, &t->switches[i]);
+	for (uint32_t i = 0; i < st->node_count; i++) {
+		const struct sch_node *n = st->node[i];
+		const char *unit = mu_node_topology_unit(sch__conf(st), n->row->topology, index, arena);
+		const struct sch_switch *leaf = unit ? mu_map_get_str(&leaves, unit) : NULL;
+		if (leaf)
+			t->leaf[n->rank] = (uint32_t)(leaf - t->switches) + 1;
 	}
 }
 
@@ -129,6 +148,7 @@ static void draw(struct sch_state *st, const Mu__TopologyConf *c, struct sch_top
 		mu_bits_set(&t->switches[i].leaves, i + 1);
 		place_nodes(st, t, c->unit[i]->nodes, i + 1, &arena);
 	}
+	place_named_nodes(st, c, t, &arena);
 	/* A level at a time: as many rounds as there are levels. */
 	bool more = true;
 	for (uint32_t round = 0; more && round < SCH_SWITCH_LEVELS; round++) {
@@ -157,6 +177,18 @@ void sch__topology_derive(struct sch_state *st)
 	}
 	if (wait_before != (st->has_switches ? st->config.switch_wait_sec : -1))
 		wait_again(st);
+}
+
+bool sch__topology_set_node(struct sch_state *st, struct sch_node *n, const char *text)
+{
+	bool is_ignored = n->row->flags & NODE_FLAG_DYNAMIC_NORM && !sch__conf(st)->node_topology;
+	if (!sch__since(st, SCH_LEVEL_NODE_TOPOLOGY) || is_ignored || (text && strlen(text) > MU_NODE_TOPOLOGY_BYTES_MAX))
+		text = NULL;
+	if (sch__same(n->row->topology, text))
+		return false;
+	sch__replace(&n->row->topology, text);
+	sch__topology_derive(st);
+	return true;
 }
 
 int64_t sch__switch_moment(const struct sch_state *st, const struct sch_job *j)

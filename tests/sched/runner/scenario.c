@@ -282,6 +282,7 @@ static bool registers(struct story *s, const char *name, const char *boot, char 
 	mu__node_row__init(n);
 	r->inventory = n;
 	story_node_health(s, word, r);
+	n->topology = mu_arena_strdup(&s->arena, story_value(word, "topology"));
 	n->name = mu_arena_strdup(&s->arena, name);
 	SET(n, cpus, (uint32_t)number(word, "cpus", row->cpus));
 	SET(n, sockets, row->sockets);
