@@ -8,7 +8,7 @@ exec_pb_dep = declare_dependency(link_with: exec_pb_lib, sources: [exec_pb[1], g
 
 exec_lib = static_library('mu_exec', files(
     'common/pattern.c', 'common/spool.c',
-    'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c',
+    'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c', 'cgroup/marked.c',
     'cgroup/cgroup_scope.c', 'agent/runtime/job_scope.c',
     'hardware/gpu.c', 'hardware/gpu_common.c', 'hardware/gpu_nvml.c', 'hardware/gpu_sysfs.c', 'hardware/inventory.c',
     'hardware/gpu_numa.c', 'hardware/nvidia_files.c',
@@ -40,7 +40,7 @@ shepherd_exe = executable('muster-shepherd', 'stepd/shepherd_main.c', stepd_src,
     '../log/os/clock.c', '../log/os/fds.c', '../log/os/files.c', '../log/os/rmtree.c', '../log/os/safe_open.c',
     '../log/net/cipher.c', '../log/net/secure.c', '../log/net/stream.c',
     'common/pattern.c', 'common/spool.c',
-    'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c',
+    'cgroup/cgroup.c', 'cgroup/cgroup_common.c', 'cgroup/cgroup_v1.c', 'cgroup/cgroup_v2.c', 'cgroup/marked.c',
     'oci/bundle.c',
     'cgroup/cgroup_scope.c',
     '../log/client/output_path.c',

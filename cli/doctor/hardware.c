@@ -1,6 +1,7 @@
 /* cli/doctor/hardware.c: see hardware.h. */
 #include "cli/doctor/hardware.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <libgen.h>
 #include <linux/magic.h>
@@ -14,10 +15,12 @@
 #include "cli/client/conf.h"
 #include "cli/doctor/child.h"
 #include "proto/config/conf.h"
+#include "proto/config/conf_cgroup.h"
 #include "proto/schema/version.h"
 
 #define CGROUP_ROOT "/sys/fs/cgroup"
-enum { AGENT_MSEC = 20000 };
+#define OR_DISABLE ", or set CgroupPlugin=disabled in cgroup.conf"
+enum { AGENT_MSEC = 20000, EXIT_NOT_LOADED = 127 };
 
 /* ---- cgroups ---- */
 
@@ -75,9 +78,15 @@ static void check_cgroups(struct doctor *d)
 	struct statvfs flags;
 	bool v2 = statfs(CGROUP_ROOT, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
 
-	if (!v2 && !find_v1_mount(d, "freezer")) {
+	if (freezer && statvfs(freezer, &flags) == 0 && flags.f_flag & ST_RDONLY)
+		are_usable = false;
+	if (mu_cgroup_conf_is_disabled(d->config, are_usable)) {
+		report_ok(&d->report, CHECK_CGROUPS, "with CgroupPlugin=disabled, jobs are not confined");
+		return;
+	}
+	if (!freezer) {
 		report_fault(&d->report, CHECK_CGROUPS, "neither cgroup v2 nor the v1 freezer is mounted");
-		report_fix(&d->report, "mount -t cgroup2 none " CGROUP_ROOT);
+		report_fix(&d->report, "mount -t cgroup2 none " CGROUP_ROOT OR_DISABLE);
 		return;
 	}
 	for (size_t i = 0; i < sizeof controllers / sizeof *controllers; i++) {
@@ -98,7 +107,7 @@ static void check_cgroups(struct doctor *d)
 			    strcmp(c->name, "pids") == 0 ? "0" : "no in cgroup.conf");
 		} else if (statvfs(mount, &flags) == 0 && (flags.f_flag & ST_RDONLY)) {
 			report_fault(&d->report, CHECK_CGROUPS, "%s is mounted read-only", mount);
-			report_fix(&d->report, "mount -o remount,rw %s", mount);
+			report_fix(&d->report, "mount -o remount,rw %s" OR_DISABLE, mount);
 		}
 	}
 	report_ok(&d->report, CHECK_CGROUPS, "cgroup v%d has the controllers that jobs need", v2 ? 2 : 1);

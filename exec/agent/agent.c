@@ -59,6 +59,7 @@
 #include "log/os/pidfile.h"
 #include "log/os/safe_open.h"
 #include "proto/config/conf.h"
+#include "proto/config/conf_cgroup.h"
 #include "proto/schema/pb.h"
 #include "proto/schema/version.h"
 
@@ -638,11 +639,58 @@ static void raise_limit(__rlimit_resource_t resource, rlim_t wanted)
 		(void)setrlimit(resource, &(struct rlimit){now.rlim_max, now.rlim_max});
 }
 
+/* A node that needs cgroups and cannot write them registers with that fault, so that sinfo -R shows it. */
+static void open_groups(struct agent *a)
+{
+	struct mu_err err = {0};
+	bool are_mounted = exe_cgroup_probe(&a->host, &err) == 0;
+	bool are_usable = are_mounted && exe_cgroup_check_writable(&a->host, &err) == 0;
+	if (mu_cgroup_conf_is_disabled(a->config, are_usable)) {
+		job_scope_open_marked(&a->scope, a->cluster, a->node);
+		return;
+	}
+	if (!are_mounted)
+		diag_fatal("%s; or set CgroupPlugin=disabled in cgroup.conf", err.text);
+	if (!are_usable) {
+		a->cgroup_fault = mu_arena_printf(
+		    &a->conf_arena, "No cgroups: %s; correct that or set CgroupPlugin=disabled, and restart slurmd",
+		    err.text);
+		diag_error("%s", a->cgroup_fault);
+	}
+	kernel_check(&a->host);
+	if (job_scope_open(&a->scope, a->config, a->cluster, a->node, &err))
+		diag_fatal("%s", err.text);
+}
+
+static const char *describe_groups(const struct agent *a)
+{
+	if (exe_group_is_marked(a->scope.node_path))
+		return "no cgroups";
+	return a->host.kind == EXE_CGROUP_V1 ? "cgroup v1" : "cgroup v2";
+}
+
+static void exit_at_once(int signal_number)
+{
+	(void)signal_number;
+	_exit(0);
+}
+
+/* The first process of a container gets only the signals that it handles, and a start may wait for long. */
+static void stay_stoppable(void)
+{
+	struct sigaction stop = {.sa_handler = exit_at_once};
+	if (getpid() != 1)
+		return;
+	sigaction(SIGTERM, &stop, NULL);
+	sigaction(SIGINT, &stop, NULL);
+}
+
 static void start(struct agent *a)
 {
 	struct mu_err err = {0};
 	raise_limit(RLIMIT_MEMLOCK, RLIM_INFINITY); /* for RDMA in jobs */
 	raise_limit(RLIMIT_NOFILE, 131072); /* a step needs several for each task */
+	stay_stoppable();
 	auth_rotation_enable_saving();
 	daemon_start(!a->foreground);
 	read_conf(a);
@@ -656,20 +704,18 @@ static void start(struct agent *a)
 	if (a->lock_memory && mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT))
 		diag_error("cannot lock the agent's memory (-M): %s", strerror(errno));
 	agent_enroll_load_keys(a);
-	if (exe_cgroup_probe(&a->host, &err))
-		diag_fatal("%s", err.text);
-	kernel_check(&a->host);
+	open_groups(a);
 	take_stock(a);
 	agent_config_check_hardware(a);
-	if (job_scope_open(&a->scope, a->config, a->cluster, a->node, &err) || agent_private_share(a, &err))
+	if (agent_private_share(a, &err))
 		diag_fatal("%s", err.text);
 	own_signals(a);
 	a->start_usec = exe_wall_usec();
 	a->register_wanted = true;
 	a->first_check = *mu_conf_HealthCheckProgram(a->config) ? FIRST_CHECK_PENDING : FIRST_CHECK_OVER;
-	diag_info("muster-agent %s started on node %s in cluster %s: %u CPUs%s, cgroup v%d, spool %s",
+	diag_info("muster-agent %s started on node %s in cluster %s: %u CPUs%s, %s, spool %s",
 		  MU_VERSION, a->node, a->cluster, a->inventory.cpus, a->emulate ? " (emulated)" : "",
-		  a->host.kind, a->spool);
+		  describe_groups(a), a->spool);
 	agent_fence_node(a);
 	plugin_host_restart(a);
 	agent_recover(a);

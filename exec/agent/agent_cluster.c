@@ -146,6 +146,8 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	a->listen_fault_sent = a->listen_fault[0];
 	node.fault = a->listen_fault_sent ? a->listen_fault : (char *)agent_clock_fault();
 	clock_fault_sent = agent_clock_fault() != NULL;
+	if (a->cgroup_fault)
+		node.fault = a->cgroup_fault;
 	node.has_slurm_job = node.slurm_job = slurm_job_sent = slurm_jobs_present(a->node);
 	if (!node.fault && node.slurm_job)
 		node.fault = "A Slurm job runs here; the node takes jobs when it has ended";

@@ -16,6 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "exec/cgroup/marked.h"
+
 enum { WALK_DEPTH = 6, FREEZE_POLLS = 50, PROCS_CHUNK = 4096 };
 
 /* ---- small files ---- */
@@ -79,6 +81,25 @@ int exe_cgroup_probe(struct exe_cgroup_host *ret, struct mu_err *err)
 	return probe_v1(ret, err);
 }
 
+int exe_cgroup_probe_for(const char *path, struct exe_cgroup_host *ret, struct mu_err *err)
+{
+	if (!exe_group_is_marked(path))
+		return exe_cgroup_probe(ret, err);
+	*ret = (struct exe_cgroup_host){.kind = EXE_CGROUP_NONE};
+	return 0;
+}
+
+int exe_cgroup_check_writable(const struct exe_cgroup_host *host, struct mu_err *err)
+{
+	static const enum exe_controller always_used[] = {EXE_FREEZER, EXE_MEMORY, EXE_CPUACCT};
+	for (size_t i = 0; i < sizeof always_used / sizeof *always_used; i++) {
+		const char *mount = host->mount[always_used[i]];
+		if (mount[0] && access(mount, W_OK))
+			return mu_fail(err, MU_EIO, "%s: %s", mount, strerror(errno));
+	}
+	return 0;
+}
+
 /* ---- making ---- */
 
 static int make_v2(const struct exe_cgroup_host *host, const char *path, struct mu_err *err)
@@ -106,6 +127,8 @@ int exe_cgroup_make(const struct exe_cgroup_host *host, const char *path,
 	if (strlen(path) >= EXE_CGROUP_PATH)
 		return mu_fail(err, MU_ELIMIT, "cgroup path %s is longer than %d bytes", path,
 			       EXE_CGROUP_PATH);
+	if (exe_group_is_marked(path))
+		return 0;
 	if (v1 && own.sparse)
 		exe__v1_thin(host, path, &own);
 	int code = v1 ? exe__v1_make(host, path, &own, err) : make_v2(host, path, err);
@@ -118,6 +141,8 @@ int exe_cgroup_add_cpus(const struct exe_cgroup_host *host, const char *path, co
 			struct mu_err *err)
 {
 	char now[4096], both[2 * sizeof now];
+	if (exe_group_is_marked(path))
+		return 0;
 	int code = exe__cgroup_read(host->mount[EXE_CPUSET], path, "cpuset.cpus", now, sizeof now);
 	now[strcspn(now, "\n")] = 0;
 	if (code == 0 && now[0]) { /* v2: an empty list is no limit */
@@ -143,6 +168,14 @@ int exe_cgroup_open(const struct exe_cgroup_host *host, const char *path, struct
 	ret->kind = host->kind;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
 		ret->fd[c] = -1;
+	if (exe_group_is_marked(path)) {
+		ret->kind = EXE_CGROUP_NONE;
+		ret->mark = exe__mark_of(path);
+		int error = exe__marked_own(ret->mark);
+		return error ? mu_fail(err, MU_EIO, "without cgroups, RLIMIT_LOCKS must be unlimited for slurmd: %s",
+				       strerror(error))
+			     : 0;
+	}
 	for (int c = 0; c < EXE_CONTROLLERS; c++) {
 		bool v2 = host->kind == EXE_CGROUP_V2;
 		if (v2 ? c > 0 : !host->mount[c][0])
@@ -203,6 +236,8 @@ pid_t exe_cgroup_fork(const struct exe_cgroup_door *door, int *ret_errno)
 	pid_t pid = fork();
 	if (pid)
 		return pid;
+	if (door->kind == EXE_CGROUP_NONE)
+		*ret_errno = exe__marked_enter(door->mark);
 	/* It has one thread, so its `tasks` entry is the whole of it; `cgroup.procs` would stop every fork of
 	 * the host for some ten milliseconds. */
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
@@ -275,6 +310,8 @@ unsigned exe_cgroup_each(const struct exe_cgroup_host *host, const char *path, e
 			 void *arg)
 {
 	struct each e = {visit, arg, 0};
+	if (exe_group_is_marked(path))
+		return exe__marked_each(path, visit, arg);
 	walk(host->mount[EXE_FREEZER], path, 0, each_dir, &e);
 	return e.count;
 }
@@ -293,6 +330,8 @@ void exe_cgroup_children(const struct exe_cgroup_host *host, const char *path, e
 			 void *arg)
 {
 	char name[EXE_CGROUP_FILE];
+	if (exe_group_is_marked(path))
+		return;
 	for (int c = 0; c < EXE_CONTROLLERS; c++) {
 		if (!host->mount[c][0] || (host->kind == EXE_CGROUP_V2 && c != EXE_FREEZER))
 			continue;
@@ -323,6 +362,10 @@ static void sleep_usec(unsigned usec)
 
 int exe_cgroup_freeze(const struct exe_cgroup_host *host, const char *path, bool frozen, struct mu_err *err)
 {
+	if (exe_group_is_marked(path)) {
+		exe__marked_freeze(path, frozen);
+		return 0;
+	}
 	int code = host->kind == EXE_CGROUP_V1 ? exe__v1_freeze(host, path, frozen)
 					       : exe__v2_freeze(host, path, frozen);
 	if (code < 0 && code != -ENOENT)
@@ -333,6 +376,8 @@ int exe_cgroup_freeze(const struct exe_cgroup_host *host, const char *path, bool
 
 unsigned exe_cgroup_kill_once(const struct exe_cgroup_host *host, const char *path)
 {
+	if (exe_group_is_marked(path))
+		return exe__marked_kill_once(path);
 	if (exe_cgroup_each(host, path, NULL, NULL) == 0)
 		return 0;
 	if (host->kind == EXE_CGROUP_V2 &&
@@ -393,6 +438,8 @@ bool exe_cgroup_vanish(const struct exe_cgroup_host *host, const char *path)
 	/* The freezer's goes last: while a process is left, it is what ends it. */
 	static const enum exe_controller order[] = {EXE_CPUSET, EXE_MEMORY,  EXE_DEVICES,
 						    EXE_PIDS,	EXE_CPUACCT, EXE_FREEZER};
+	if (exe_group_is_marked(path))
+		return exe__marked_each(path, NULL, NULL) == 0;
 	for (size_t i = 0; i < sizeof order / sizeof *order; i++) {
 		if (!host->mount[order[i]][0] || (host->kind == EXE_CGROUP_V2 && order[i] != EXE_FREEZER))
 			continue;
@@ -406,7 +453,7 @@ bool exe_cgroup_vanish(const struct exe_cgroup_host *host, const char *path)
 int exe_cgroup_remove(const struct exe_cgroup_host *host, const char *path, struct mu_err *err)
 {
 	struct removing r = {0};
-	if (exe_cgroup_vanish(host, path))
+	if (exe_group_is_marked(path) || exe_cgroup_vanish(host, path))
 		return 0;
 	for (int c = 0; c < EXE_CONTROLLERS; c++)
 		if (host->mount[c][0] && (host->kind == EXE_CGROUP_V1 || c == EXE_FREEZER))
@@ -430,7 +477,8 @@ void exe_cgroup_narrow(const struct exe_cgroup_host *host, const char *path, str
 bool exe_cgroup_renew(const struct exe_cgroup_host *host, const char *path, uint64_t max_bytes,
 		      uint32_t *ret_oom_kills)
 {
-	return host->kind == EXE_CGROUP_V1 && exe__v1_renew(host, path, max_bytes, ret_oom_kills);
+	return host->kind == EXE_CGROUP_V1 && !exe_group_is_marked(path) &&
+	       exe__v1_renew(host, path, max_bytes, ret_oom_kills);
 }
 
 /* Controllers may share a mount. */
@@ -502,6 +550,8 @@ void exe_cgroup_usage(const struct exe_cgroup_host *host, const char *path, bool
 		      struct exe_cgroup_usage *ret)
 {
 	memset(ret, 0, sizeof *ret);
+	if (exe_group_is_marked(path))
+		return;
 	if (host->kind == EXE_CGROUP_V1)
 		exe__v1_usage(host, path, brief, ret);
 	else

@@ -7,7 +7,10 @@
  * eBPF program, which needs no controller, so that fence and freezer also work on the unified half of a
  * hybrid host. A limit that was asked for and cannot be set is an error with a sentence: the caller does not
  * start the job. Blocking only on the kernel; no allocation in what a forked child calls; not thread-safe on
- * one path. */
+ * one path.
+ *
+ * A path that begins with a slash is no cgroup, but a group of marked.h. The functions then ignore HOST, limit and
+ * count nothing, and stop processes with SIGSTOP. */
 #ifndef EXEC_CGROUP_H
 #define EXEC_CGROUP_H
 
@@ -26,7 +29,7 @@ enum {
 	EXE_DEVICES_MAX = 1024	/* denied in one group: 256 GRES units of four files */
 };
 
-enum exe_cgroup_kind { EXE_CGROUP_V1 = 1, EXE_CGROUP_V2 = 2 };
+enum exe_cgroup_kind { EXE_CGROUP_V1 = 1, EXE_CGROUP_V2 = 2, EXE_CGROUP_NONE = 3 };
 enum exe_controller {
 	EXE_CPUSET,
 	EXE_MEMORY,
@@ -37,6 +40,11 @@ enum exe_controller {
 	EXE_CONTROLLERS
 };
 
+static inline bool exe_group_is_marked(const char *path)
+{
+	return path[0] == '/';
+}
+
 /* What this host offers; plain data. mount[c] is "" where controller c cannot be had. */
 struct exe_cgroup_host {
 	enum exe_cgroup_kind kind;
@@ -46,6 +54,10 @@ struct exe_cgroup_host {
 /* Finds the hierarchies in /proc/self/mounts: v2 where /sys/fs/cgroup is the unified hierarchy, else v1. 0 or
  * MU_ENOENT. */
 int exe_cgroup_probe(struct exe_cgroup_host *ret, struct mu_err *err);
+/* The same, but a group PATH that is no cgroup needs no hierarchy. */
+int exe_cgroup_probe_for(const char *path, struct exe_cgroup_host *ret, struct mu_err *err);
+/* Whether the caller can create cgroups on HOST. 0, or MU_EIO with the mount point and the cause. */
+int exe_cgroup_check_writable(const struct exe_cgroup_host *host, struct mu_err *err);
 /* The v2 back-end on the cgroup2 hierarchy mounted at MOUNT, whatever else the host has. 0 or MU_ENOENT. */
 int exe_cgroup_probe_v2(const char *mount, struct exe_cgroup_host *ret, struct mu_err *err);
 
@@ -96,6 +108,7 @@ int exe_cgroup_add_cpus(const struct exe_cgroup_host *host, const char *path, co
 struct exe_cgroup_door {
 	int fd[EXE_CONTROLLERS]; /* v1: cgroup.procs of each controller; v2: [0] the directory */
 	enum exe_cgroup_kind kind;
+	uint64_t mark; /* with EXE_CGROUP_NONE */
 };
 /* Where a v1 controller has no group of PATH's own, the door leads into its parent's. */
 int exe_cgroup_open(const struct exe_cgroup_host *host, const char *path, struct exe_cgroup_door *ret,

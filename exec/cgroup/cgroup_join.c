@@ -6,11 +6,14 @@
 #include <unistd.h>
 
 #include "exec/cgroup/affinity.h"
+#include "exec/cgroup/marked.h"
 
 bool exe_cgroup_exists(const struct exe_cgroup_host *host, const char *path)
 {
 	struct exe_cgroup_host present;
 
+	if (exe_group_is_marked(path))
+		return true;
 	exe_cgroup_narrow(host, path, &present);
 	return present.mount[EXE_FREEZER][0];
 }
@@ -19,6 +22,13 @@ int exe_cgroup_join(const struct exe_cgroup_host *host, const char *path, struct
 {
 	struct exe_cgroup_door door;
 
+	if (exe_group_is_marked(path)) {
+		int refusal = exe__marked_enter(exe__mark_of(path));
+
+		return refusal
+			   ? mu_fail(err, MU_EIO, "cannot join the job: RLIMIT_LOCKS: %s", strerror(refusal))
+			   : 0;
+	}
 	if (exe_cgroup_open(host, path, &door, err))
 		return MU_EIO;
 	/* The freezer comes first. It lists the processes to kill, and one that it lacked would keep the job's other

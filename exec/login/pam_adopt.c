@@ -146,8 +146,8 @@ static int decide(struct login *l)
 	if (entry->pw_uid == 0)
 		return PAM_SUCCESS;
 	l->uid = entry->pw_uid;
+	(void)exe_cgroup_probe(&l->host, NULL); /* Without a hierarchy, only jobs that need none are found. */
 	if (node_spool_find(l->options.run_dir, l->options.node, &l->arena, &spool, &err) ||
-	    exe_cgroup_probe(&l->host, &err) ||
 	    node_jobs_list(spool, &l->host, l->uid, &l->arena, &jobs, &err)) {
 		log_message(l, LOG_ERR, "cannot list this node's jobs: %s", err.text);
 		return apply_action(l, l->options.generic_failure, "this node's jobs cannot be listed");

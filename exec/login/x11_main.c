@@ -56,7 +56,7 @@ static int join_job(const Mu__StepOrder *step, struct mu_err *err)
 {
 	struct exe_cgroup_host host;
 
-	if (exe_cgroup_probe(&host, err) || exe_cgroup_join(&host, step->cgroup, err) ||
+	if (exe_cgroup_probe_for(step->cgroup, &host, err) || exe_cgroup_join(&host, step->cgroup, err) ||
 	    exe_private_mounts_enter(step, err))
 		return err->code;
 	exe_oom_score_reset();

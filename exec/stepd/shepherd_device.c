@@ -40,7 +40,7 @@ bool shep_device_allowed(const struct shep_step *s, int fd, int flags)
 		return false;
 	if (!is_filtered(&st))
 		return true;
-	if ((!host.kind && exe_cgroup_probe(&host, &err)) ||
+	if ((!host.kind && exe_cgroup_probe_for(s->order->cgroup, &host, &err)) ||
 	    exe_cgroup_open(&host, s->order->cgroup, &cgroup, &err))
 		return false;
 	pid_t pid = exe_cgroup_fork(&cgroup, &enter_errno);

@@ -63,7 +63,7 @@ int shep_group_make(struct shep_step *s, struct mu_err *err)
 					   .sparse = true,
 					   .denied = denied,
 					   .denied_count = o->n_denied_device};
-	int code = s->host.kind ? 0 : exe_cgroup_probe(&s->host, err);
+	int code = s->host.kind ? 0 : exe_cgroup_probe_for(o->cgroup, &s->host, err);
 	if (code == 0)
 		code = exe_cgroup_make(&s->host, o->cgroup, &limits, err);
 	return code ? code : exe_cgroup_open(&s->host, o->cgroup, &s->door, err);

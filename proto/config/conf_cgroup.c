@@ -78,6 +78,12 @@ const char *mu_cgroup_conf_disabled_by(const Mu__Config *config, enum mu_conf_ke
 	return NULL;
 }
 
+bool mu_cgroup_conf_is_disabled(const Mu__Config *config, bool are_usable)
+{
+	return strcmp(mu_conf_text(config, MU_KEY_CgroupPlugin), "disabled") == 0 &&
+	       (!are_usable || mu_conf_SlurmctldParameters_enable_ignored_settings(config));
+}
+
 static uint64_t percent_bytes(uint64_t mib, uint64_t percent_milli)
 {
 	__extension__ unsigned __int128 bytes = (unsigned __int128)mib * percent_milli << 20;

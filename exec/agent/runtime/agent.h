@@ -188,6 +188,8 @@ struct agent {
 	bool configless, change_dir, lock_memory;
 	enum { AGENT_STATIC, AGENT_DYNAMIC_NORMAL, AGENT_DYNAMIC_FUTURE } dynamic; /* -Z, -F */
 	const char *dynamic_conf, *future_feature;
+	char *topology; /* from --conf, or NULL */
+	char *cgroup_fault; /* why no job can start here, or NULL */
 	struct mu_arena conf_arena;
 	Mu__Config *config;
 	const Mu__NodeConf *conf;

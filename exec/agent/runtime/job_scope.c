@@ -142,6 +142,13 @@ int job_scope_open(struct job_scope *scope, const Mu__Config *config, const char
 	return 0;
 }
 
+void job_scope_open_marked(struct job_scope *scope, const char *cluster, const char *node)
+{
+	snprintf(scope->root_path, sizeof scope->root_path, "muster_%s/%s", cluster, node);
+	snprintf(scope->node_path, sizeof scope->node_path, "/muster_%s/%s", cluster, node);
+	scope->daemon_path[0] = 0;
+}
+
 bool job_scope_is_stopped(const struct job_scope *scope)
 {
 	return scope->daemon_path[0] && !exe_scope_has_process(scope->daemon_path);

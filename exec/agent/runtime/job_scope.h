@@ -28,6 +28,9 @@ struct job_scope {
 int job_scope_open(struct job_scope *scope, const Mu__Config *config, const char *cluster, const char *node,
 		   struct mu_err *err);
 
+/* The same for a node without cgroups, whose jobs get groups of exec/cgroup/marked.h. */
+void job_scope_open_marked(struct job_scope *scope, const char *cluster, const char *node);
+
 /* True if the scope was stopped after job_scope_open, which must then be called again. */
 bool job_scope_is_stopped(const struct job_scope *scope);
 
