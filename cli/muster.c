@@ -451,7 +451,7 @@ static const struct command {
      "list administrative actions, or verify recorded scheduling decisions", HISTORY, .run = muster_audit},
     {"undo", "@POS[.N]|--last --plan | --apply [--force] [--to @POS] [--running] [--json]",
      "revert an administrative action or a cancellation", HISTORY, .run = muster_undo},
-    {"doctor", "[--name NAME] [--json] [--install] [--gpu-test NODE]",
+    {"doctor", "[--name NAME] [--json] [--nodes[=LIST]] [--install] [--gpu-test NODE]",
      "check this host and its cluster, and print the fix for each fault", HEALTH, .run = muster_doctor},
     {"suspects", "[--from TIME] [--to TIME] [--alpha P] [--burst SPAN] [--json]",
      "list nodes and GPUs on which jobs fail more often than chance", HEALTH, .run = muster_suspects},

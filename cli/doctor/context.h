@@ -41,6 +41,8 @@ struct doctor {
 	struct mu_arena *arena;
 	struct doctor_report report;
 	const char *host; /* short host name, or the value of --name */
+	char *
+	    agent_node; /* the node whose agent runs the command, or NULL; then other nodes are not checked */
 
 	const char *conf_path;	  /* NULL if there is no file */
 	const Mu__Config *config; /* of the file, or fetched; NULL if there is no valid one */

@@ -18,27 +18,44 @@
 #include "cli/doctor/logins.h"
 #include "cli/doctor/network.h"
 #include "cli/doctor/query.h"
+#include "cli/doctor/remote.h"
 #include "cli/doctor/slurmdbd.h"
 #include "cli/doctor/submit_filter.h"
 
 enum { EXIT_USAGE = 2 };
 
-static bool parse_options(struct doctor *d, size_t count, char **words, bool *ret_json, bool *ret_install)
+struct options {
+	bool json, install, nodes;
+	const char *node_list;
+};
+
+/* The value of WORD if that is PREFIX and more, else NULL. */
+static char *value_after(char *word, const char *prefix)
+{
+	return strncmp(word, prefix, strlen(prefix)) == 0 && word[strlen(prefix)] ? word + strlen(prefix)
+										  : NULL;
+}
+
+static bool parse_options(struct doctor *d, size_t count, char **words, struct options *ret)
 {
 	for (size_t i = 0; i < count; i++) {
 		if (strcmp(words[i], "--json") == 0) {
-			*ret_json = true;
+			ret->json = true;
 		} else if (strcmp(words[i], "--install") == 0) {
-			*ret_install = true;
+			ret->install = true;
+		} else if (strcmp(words[i], "--nodes") == 0 || value_after(words[i], "--nodes=")) {
+			ret->nodes = true;
+			ret->node_list = value_after(words[i], "--nodes=");
+		} else if (value_after(words[i], "--for-agent=")) {
+			d->agent_node = value_after(words[i], "--for-agent=");
 		} else if (strcmp(words[i], "--name") == 0 && i + 1 < count && *words[i + 1]) {
 			d->host = words[++i];
-		} else if (strncmp(words[i], "--name=", strlen("--name=")) == 0 &&
-			   words[i][strlen("--name=")]) {
-			d->host = words[i] + strlen("--name=");
+		} else if (value_after(words[i], "--name=")) {
+			d->host = value_after(words[i], "--name=");
 		} else {
 			cli_error(d->cli,
 				  "invalid argument \"%s\"; usage: muster doctor [--name NAME] [--json] "
-				  "[--install] [--gpu-test NODE [SRUN_OPTION...]]",
+				  "[--nodes[=LIST]] [--install] [--gpu-test NODE [SRUN_OPTION...]]",
 				  words[i]);
 			return false;
 		}
@@ -86,7 +103,7 @@ static void run_checks(struct doctor *d)
 	doctor_check_cluster(d);
 	doctor_check_health(d);
 	check_local_host(d);
-	if (d->config)
+	if (d->config && !d->agent_node)
 		doctor_check_node_addresses(d);
 	if (d->config && d->active && d->conf_path)
 		doctor_check_active_config(d);
@@ -129,7 +146,7 @@ int muster_doctor(struct cli *c, size_t count, char **words)
 {
 	char host[HOST_NAME_MAX + 1] = "";
 	struct doctor d = {.cli = c, .arena = &c->arena, .report = {.arena = &c->arena}, .host = host};
-	bool json = false, install = false;
+	struct options options = {0};
 
 	(void)gethostname(host, sizeof host - 1);
 	host[strcspn(host, ".")] = 0;
@@ -139,14 +156,18 @@ int muster_doctor(struct cli *c, size_t count, char **words)
 
 	while (own < count && strcmp(words[own], "--gpu-test") != 0)
 		own++;
-	if (!parse_options(&d, own, words, &json, &install))
+	if (!parse_options(&d, own, words, &options))
 		return EXIT_USAGE;
 	if (own < count)
-		return test_gpus(&d, count - own - 1, words + own + 1, json);
-	if (install)
-		return check_installation(&d, json);
+		return test_gpus(&d, count - own - 1, words + own + 1, options.json);
+	if (options.install)
+		return check_installation(&d, options.json);
 	/* A token would replace MUNGE and the Unix sockets, which are being checked. */
 	(void)unsetenv("SLURM_JWT");
 	run_checks(&d);
-	return report_print(&d.report, c, json);
+	if (d.agent_node)
+		return report_write_for_agent(&d.report, d.agent_node);
+	if (options.nodes)
+		doctor_check_remote_nodes(&d, options.node_list);
+	return report_print(&d.report, c, options.json);
 }

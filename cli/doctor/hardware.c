@@ -14,6 +14,7 @@
 
 #include "cli/client/conf.h"
 #include "cli/doctor/child.h"
+#include "log/os/spawn.h"
 #include "proto/config/conf.h"
 #include "proto/config/conf_cgroup.h"
 #include "proto/schema/version.h"
@@ -77,6 +78,8 @@ static void check_cgroups(struct doctor *d)
 	struct statfs fs;
 	struct statvfs flags;
 	bool v2 = statfs(CGROUP_ROOT, &fs) == 0 && fs.f_type == CGROUP2_SUPER_MAGIC;
+	const char *freezer = v2 ? CGROUP_ROOT : find_v1_mount(d, "freezer");
+	bool are_usable = freezer && (access(freezer, W_OK) == 0 || (geteuid() && errno == EACCES));
 
 	if (freezer && statvfs(freezer, &flags) == 0 && flags.f_flag & ST_RDONLY)
 		are_usable = false;
@@ -278,6 +281,18 @@ static void check_locked_memory(struct doctor *d)
 	report_fix(&d->report, "set PropagateResourceLimitsExcept=MEMLOCK");
 }
 
+/* The packages only recommend the library. Without arguments, the program does nothing. */
+static void check_pmix(struct doctor *d)
+{
+	char *argv[] = {spawn_find("muster-pmix", ":../libexec/muster/:../exec/", d->arena), NULL}, *output;
+
+	if (!argv[0] || child_run_program(argv, AGENT_MSEC, d->arena, &output) != EXIT_NOT_LOADED)
+		return;
+	report_warning(&d->report, CHECK_PROGRAMS, "srun --mpi=pmix cannot work here: %.*s",
+		       (int)strcspn(output, "\n"), output);
+	report_fix(&d->report, "install libpmix.so.2: the package libpmix2 on Debian, or pmix on RHEL");
+}
+
 /* An agent that was started with --emulate reports its configuration instead of the hardware. */
 static bool is_emulated(const struct doctor *d, const struct doctor_role *role)
 {
@@ -296,6 +311,7 @@ void doctor_check_node_hardware(struct doctor *d)
 			continue;
 		check_cgroups(d);
 		check_locked_memory(d);
+		check_pmix(d);
 		char *agent = find_agent(d);
 		if (!agent) {
 			report_fault(&d->report, CHECK_HARDWARE,

@@ -208,13 +208,16 @@ static void fetch_rows(struct doctor *d, size_t index)
 	nodes.has_what = keys.has_what = 1;
 	nodes.what = MU__WHAT__WHAT_NODES;
 	keys.what = MU__WHAT__WHAT_KEYS;
+	nodes.node = &d->agent_node;
+	nodes.n_node = d->agent_node ? 1 : 0;
 	if (muster_held_config(&one, &row, &err) == 0) {
 		if (mu_conf_expand(row->config, DOCTOR_NODES_MAX, &one.arena, &active, &err) == 0)
 			d->active = active;
 		d->has_nodes = cli_query_all(&one, &nodes, &mu__node_row__descriptor, (void ***)&d->node,
 					     &d->nodes, &err) == 0;
-		fetch_completion_error(d, &one);
-		d->has_node_keys = d->roles && getuid() == 0 &&
+		if (!d->agent_node)
+			fetch_completion_error(d, &one);
+		d->has_node_keys = d->roles && getuid() == 0 && !d->agent_node &&
 				   cli_query_all(&one, &keys, &mu__node_key_row__descriptor,
 						 (void ***)&d->node_key, &d->node_keys, &err) == 0;
 	}

@@ -7,9 +7,10 @@
 
 #include "cli/format/model.h"
 #include "proto/base/utf8.h"
+#include "proto/schema/pb.h"
 
 enum status { STATUS_OK, STATUS_SKIPPED, STATUS_WARNING, STATUS_FAULT, STATUS_COUNT };
-enum { TEXT_BYTES = 1024 };
+enum { TEXT_BYTES = 1024, NODE_LIST_BYTES = 300, AGENT_BYTES_MAX = 24 * 1024 };
 
 struct doctor_finding {
 	struct doctor_finding *next;
@@ -38,6 +39,7 @@ static const char *const check_name[CHECK_COUNT] = {
     [CHECK_VERSIONS] = "versions",
     [CHECK_ACTIVE_CONFIG] = "active-config",
     [CHECK_NODES] = "nodes",
+    [CHECK_NODE_HOSTS] = "node-hosts",
     [CHECK_HEALTH] = "health",
     [CHECK_GPU_DETECTION] = "detection",
     [CHECK_GPU_JOBS] = "test-jobs",
@@ -141,6 +143,47 @@ static bool is_shown(const struct doctor_report *r, const struct doctor_finding 
 			return false;
 	}
 	return true;
+}
+
+void report_from_nodes(struct doctor_report *r, const char *nodes, const Mu__NodeFinding *finding)
+{
+	enum doctor_check check = CHECK_NODES;
+	bool is_fault = strcmp(finding->status, status_name[STATUS_WARNING]) != 0;
+
+	for (unsigned i = 0; i < CHECK_COUNT; i++)
+		if (strcmp(check_name[i], finding->check) == 0)
+			check = i;
+	(is_fault ? report_fault : report_warning)(r, check, "on %.*s%s: %s", NODE_LIST_BYTES, nodes,
+						   strlen(nodes) > NODE_LIST_BYTES ? "..." : "",
+						   finding->text);
+	report_fix(r, "%s", finding->fix);
+}
+
+int report_write_for_agent(const struct doctor_report *r, const char *node)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf bytes = {0};
+	Mu__NodeCheck check = MU__NODE_CHECK__INIT;
+
+	/* Encoded messages can be concatenated. */
+	check.node = (char *)node;
+	mu_pb_pack(&check.base, &bytes);
+	for (const struct doctor_finding *f = r->first; f && bytes.len < AGENT_BYTES_MAX; f = f->next) {
+		bool is_of_cluster =
+		    f->check == CHECK_QUORUM || f->check == CHECK_HEALTH || f->check == CHECK_NODES;
+		Mu__NodeFinding finding = MU__NODE_FINDING__INIT, *list[] = {&finding};
+
+		if (is_of_cluster || f->status < STATUS_WARNING || !is_shown(r, f))
+			continue;
+		finding.check = (char *)check_name[f->check];
+		finding.status = (char *)status_name[f->status];
+		finding.text = (char *)f->message;
+		finding.fix = (char *)f->fix;
+		check.finding = list;
+		check.n_finding = 1;
+		mu_pb_pack(&check.base, &bytes);
+		check.n_finding = 0;
+	}
+	return fwrite(bytes.data, 1, bytes.len, stdout) != bytes.len || fflush(stdout);
 }
 
 static void print_finding(const struct doctor_finding *f, struct mu_json *j)

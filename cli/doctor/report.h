@@ -26,6 +26,7 @@ enum doctor_check {
 	CHECK_VERSIONS,
 	CHECK_ACTIVE_CONFIG,
 	CHECK_NODES,
+	CHECK_NODE_HOSTS,
 	CHECK_GPU_DETECTION,
 	CHECK_GPU_JOBS,
 	CHECK_GPU_ISOLATION,
@@ -56,6 +57,12 @@ void report_warning(struct doctor_report *r, enum doctor_check check, const char
 void report_fault(struct doctor_report *r, enum doctor_check check, const char *format, ...) REPORT_FORMAT(3);
 /* Sets the remedy of the last finding. */
 void report_fix(struct doctor_report *r, const char *format, ...) REPORT_FORMAT(2);
+
+/* Adds FINDING, a warning or fault that the nodes of the host list NODES have sent. Its texts must not be NULL. */
+void report_from_nodes(struct doctor_report *r, const char *nodes, const Mu__NodeFinding *finding);
+
+/* Writes the warnings and faults that concern only this host to standard output, as a NodeCheck of NODE. */
+int report_write_for_agent(const struct doctor_report *r, const char *node);
 
 /* Prints the findings to standard output. Returns the exit code: 1 if there is a fault, else 0. */
 int report_print(const struct doctor_report *r, struct cli *c, bool json);

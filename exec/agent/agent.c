@@ -44,6 +44,7 @@
 #include "exec/agent/agent_step.h"
 #include "exec/agent/runtime/attempt_record.h"
 #include "exec/agent/runtime/herd.h"
+#include "exec/agent/host_check.h"
 #include "exec/agent/prog_end.h"
 #include "exec/agent/runtime/kernel_check.h"
 #include "exec/agent/runtime/listener.h"
@@ -410,7 +411,8 @@ static void reap(struct agent *a)
 	int status;
 	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
 		struct agent_attempt *t;
-		if (agent_gpu_reaped(a, pid) || agent_reboot_reaped(pid, status) || agent_prog_reaped(a, pid, status))
+		if (agent_gpu_reaped(a, pid) || agent_reboot_reaped(pid, status) || host_check_reaped(pid) ||
+		    agent_prog_reaped(a, pid, status))
 			continue;
 		struct agent_step *s = step_of_pid(a, pid, &t);
 		if (!s)

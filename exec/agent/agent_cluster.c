@@ -12,6 +12,7 @@
 #include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -25,6 +26,7 @@
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_enroll.h"
 #include "exec/agent/agent_gpu.h"
+#include "exec/agent/host_check.h"
 #include "exec/agent/launch/agent_errand.h"
 #include "exec/agent/launch/agent_launch.h"
 #include "exec/agent/launch/agent_prog.h"
@@ -55,7 +57,7 @@
 #include "proto/value/states.h"
 #include "proto/schema/version.h"
 
-enum { BLOB_PATIENCE_USEC = 60000000, LOOK_AGAIN_USEC = 200000, EARLY_WAIT_MSEC = 500 };
+enum { BLOB_PATIENCE_USEC = 60000000, LOOK_AGAIN_USEC = 200000, EARLY_WAIT_MSEC = 500, CHECK_WAIT_MSEC = 1000 };
 
 enum { SMALL_CLUSTER_NODES = 1000, QUICK_POLL_MSEC = 4000, QUICK_ANSWER_MSEC = 2500 };
 
@@ -199,6 +201,9 @@ static void ask_poll(struct agent *a)
 	p.steady_usec = agent_clock_usec();
 	p.steady_checked = agent_clock_is_checked();
 	p.wait_msec = a->registered ? poll_wait_msec : a->looked ? EARLY_WAIT_MSEC : 0;
+	p.check = host_check_result();
+	if (host_check_is_running())
+		p.wait_msec = MIN(p.wait_msec, (uint32_t)CHECK_WAIT_MSEC);
 	r.ask_case = MU__REQUEST__ASK_POLL;
 	r.poll = &p;
 	a->asked = AGENT_ASKED_POLL;
@@ -347,6 +352,8 @@ static void take_poll_answer(struct agent *a)
 	a->answered_boot_usec = exe_boot_usec();
 	if (asked == AGENT_ASKED_POLL)
 		a->clear_text = reply->refuses_clear_text ? AGENT_CLEAR_TEXT_REFUSED : AGENT_CLEAR_TEXT_ALLOWED;
+	if (asked == AGENT_ASKED_POLL)
+		host_check_follow(a, reply->check_id);
 	if (asked == AGENT_ASKED_REGISTER)
 		take_registered(a, reply);
 	else if (asked == AGENT_ASKED_CONFIG)

@@ -19,7 +19,7 @@ musterd_exe = executable('musterd', files(
     'rpc/request.c', 'rpc/resolve.c',
     'rpc/join.c', 'rpc/voters.c', 'runtime/quorum.c', 'runtime/tie_breaker.c',
     'runtime/key_use.c', 'rpc/node_identity.c', 'watch/links.c',
-    'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'runtime/own_config.c', 'rpc/read_config.c',
+    'runtime/first_start.c', 'runtime/generation.c', 'rpc/enroll.c', 'rpc/node_checks.c', 'runtime/own_config.c', 'rpc/read_config.c',
     'runtime/groups.c', 'runtime/tokens.c', 'rpc/token.c',
     'rpc/analysis.c', 'rpc/restore.c',
     'rpc/crontab.c', 'rpc/job_owner.c', 'site/reservations.c', 'site/time_zone.c', 'site/triggers.c',

@@ -9,6 +9,7 @@
 #include "log/ctld/rpc/asked.h"
 #include "log/ctld/rpc/gauges.h"
 #include "log/ctld/rpc/member.h"
+#include "log/ctld/rpc/node_checks.h"
 #include "log/ctld/rpc/token.h"
 #include "log/ctld/rpc/voters.h"
 #include "log/ctld/runtime/clock.h"
@@ -279,6 +280,10 @@ void ctl_control(struct ctl *c, struct ctl_req *req)
 
 	if (ctl_token_is_request(req)) {
 		ctl_token_answer(c, req, ctl_asked);
+		return;
+	}
+	if (req->author->operator_ && !strcmp(verb, "check-nodes")) { /* It changes nothing, and is repeated. */
+		ctl_node_checks_ask(c, req);
 		return;
 	}
 	ctl_asked(c, req, !req->author->operator_);

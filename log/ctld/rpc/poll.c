@@ -8,6 +8,7 @@
 
 #include "log/ctld/commit/propose.h"
 #include "log/ctld/metrics/samples.h"
+#include "log/ctld/rpc/node_checks.h"
 #include "log/ctld/rpc/node_identity.h"
 #include "log/ctld/rpc/poll.h"
 #include "log/ctld/runtime/clear_text.h"
@@ -213,6 +214,7 @@ static void poll_answer(struct ctl *c, struct ctl_poll *p, const Mu__OrderSet *s
 		reply.orders = (Mu__OrderSet *)set;
 		tell_time(c, &reply);
 		tell_encryption(c, &reply);
+		ctl_node_checks_tell(p->node, &reply);
 	}
 	mu_pb_pack(&reply.base, &body);
 	ctl_reply(c, p->call, &p->who, (struct mu_view){body.data, body.len});
@@ -276,7 +278,7 @@ static bool poll_try(struct ctl *c, struct ctl_poll *p, bool must)
 		poll_answer(c, p, NULL, MU_ENODENAME);
 	} else if (!must_ask_again(c, p) && prepare_set(c, p, set, &arena)) {
 		poll_answer(c, p, set, 0);
-	} else if (must || must_ask_again(c, p)) {
+	} else if (must || must_ask_again(c, p) || ctl_node_checks_is_new(p->node)) {
 		none.has_unchanged = none.unchanged = 1;
 		none.has_pos = 1;
 		none.pos = sch_pos(c->st);
@@ -358,6 +360,7 @@ void ctl_poll_add(struct ctl *c, struct ctl_req *req)
 		return;
 	}
 	heard(c, ask->node, ask->beat);
+	ctl_node_checks_take(ask->node, ask->check);
 	p = calloc(1, sizeof *p);
 	if (!p)
 		abort();
@@ -561,6 +564,7 @@ void ctl_poll_housekeeping(struct ctl *c)
 	if (c->polls.count && !c->all_nodes_dirty && ctl_sends_agents_away())
 		all_dirty(c);
 	wake_group_waits(c, now);
+	ctl_node_checks_housekeeping();
 	static bool was_put_off;
 
 	if (ctl_should_put_off(c, &was_put_off))

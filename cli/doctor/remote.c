@@ -1,0 +1,226 @@
+/* cli/doctor/remote.c: see remote.h. */
+#include "cli/doctor/remote.h"
+
+#include <string.h>
+
+#include "cli/client/ask.h"
+#include "cli/doctor/cluster.h"
+#include "log/os/clock.h"
+#include "proto/base/hash.h"
+#include "proto/base/map.h"
+#include "proto/schema/pb.h"
+#include "proto/value/hostlist.h"
+#include "proto/value/power.h"
+#include "proto/value/states.h"
+
+enum { LIMIT_USEC = 60000000, PAUSE_MSEC = 500, REQUEST_MSEC = 5000, GROUPS_SHOWN = 200 };
+
+struct member {
+	const char *node;
+	struct member *next;
+};
+
+/* The nodes that have the same finding. */
+struct group {
+	Mu__NodeFinding finding;
+	struct member *members;
+	size_t count;
+	struct group *next;
+};
+
+struct survey {
+	struct doctor *d;
+	uint64_t id;
+	const char **waiting;
+	size_t waiting_count, answered_count;
+	struct mu_map answered, group_by_text;
+	struct group *first, *last;
+	bool has_refused[CLI_CONTROLLERS_MAX];
+};
+
+static char *copy_text(struct survey *s, const char *text)
+{
+	return mu_arena_strdup(s->d->arena, text ? text : "");
+}
+
+static void add_finding(struct survey *s, const char *node, const Mu__NodeFinding *finding)
+{
+	struct mu_arena *arena = s->d->arena;
+	const char *text = finding->text ? finding->text : "";
+	struct mu_hash key;
+
+	mu_hash_bytes(text, strlen(text), &key);
+	struct group *group = mu_map_get(&s->group_by_text, key.b, sizeof key.b);
+
+	if (!group) {
+		group = mu_arena_alloc(arena, sizeof *group);
+		group->finding.check = copy_text(s, finding->check);
+		group->finding.status = copy_text(s, finding->status);
+		group->finding.text = copy_text(s, text);
+		group->finding.fix = copy_text(s, finding->fix);
+		mu_map_put(&s->group_by_text, key.b, sizeof key.b, group);
+		*(s->last ? &s->last->next : &s->first) = group;
+		s->last = group;
+	}
+	group->members = mu_arena_dup(arena, &(struct member){node, group->members}, sizeof(struct member));
+	group->count++;
+}
+
+static void take_checks(struct survey *s, const Mu__Reply *reply)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < reply->n_node_check; i++) {
+		const Mu__NodeCheck *check = reply->node_check[i];
+		const char *node = copy_text(s, check->node);
+
+		if (mu_map_put_str(&s->answered, node, s))
+			continue;
+		s->answered_count++;
+		for (size_t k = 0; k < check->n_finding; k++)
+			add_finding(s, node, check->finding[k]);
+	}
+	for (size_t i = 0; i < s->waiting_count; i++)
+		if (!mu_map_get_str(&s->answered, s->waiting[i]))
+			s->waiting[kept++] = s->waiting[i];
+	s->waiting_count = kept;
+}
+
+/* Returns whether the controller is still worth asking. */
+static bool ask_controller(struct survey *s, unsigned index)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+	Mu__Request request = MU__REQUEST__INIT;
+	Mu__ControlAsk ask = MU__CONTROL_ASK__INIT;
+	Mu__Reply *reply = NULL;
+	struct mu_err err = {0};
+	struct cli one;
+
+	if (s->has_refused[index] || !s->d->controller[index].ping ||
+	    cli_open_one(s->d->cli, index, &one, &err))
+		return false;
+	mu_hostlist_fold(s->waiting, s->waiting_count, &list);
+	ask.verb = "check-nodes";
+	ask.arg = (char *)list.data;
+	ask.has_check_id = true;
+	ask.check_id = s->id;
+	request.ask_case = MU__REQUEST__ASK_CONTROL;
+	request.control = &ask;
+	bool is_answered = cli_ask_within(&one, &request, REQUEST_MSEC, &reply, &err) == 0;
+
+	if (is_answered && reply->code && !reply->retry_msec) {
+		s->has_refused[index] = true;
+		report_fault(&s->d->report, CHECK_NODES, "controller %s does not check its nodes: %s",
+			     s->d->controller[index].name,
+			     reply->text ? reply->text : mu_strerror(reply->code));
+		report_fix(&s->d->report,
+			   "run this as root or SlurmUser, with controllers of version 0.4.0 or later");
+	} else if (is_answered) {
+		take_checks(s, reply);
+	}
+	cli_done(&one);
+	return !s->has_refused[index];
+}
+
+/* Returns false if no controller takes the request. */
+static bool collect(struct survey *s)
+{
+	int64_t deadline_usec = clock_mono_usec() + LIMIT_USEC;
+
+	while (s->waiting_count && clock_mono_usec() < deadline_usec) {
+		bool is_asked = false;
+
+		for (unsigned i = 0; i < s->d->controllers && s->waiting_count; i++)
+			is_asked |= ask_controller(s, i);
+		if (!is_asked)
+			return false;
+		if (s->waiting_count)
+			clock_sleep_msec(PAUSE_MSEC);
+	}
+	return true;
+}
+
+static bool has_agent(const Mu__NodeRow *node)
+{
+	return node->boot_id.len && !node->refusal && node->base_state != NODE_FUTURE &&
+	       node->base_state != NODE_UNKNOWN && !(node->flags & (NODE_FLAG_NO_RESPOND | MU_NODE_OFF));
+}
+
+/* Returns false if LIST is invalid. */
+static bool choose_nodes(struct survey *s, const char *list)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map wanted = {0};
+	struct doctor *d = s->d;
+	const char **absent = (const char **)mu_arena_alloc(d->arena, (d->nodes + 1) * sizeof *absent);
+	size_t count = 0, absent_count = 0;
+	char **names = NULL;
+	bool is_valid =
+	    !list || mu_hostlist_expand(list, DOCTOR_NODES_MAX, d->arena, &names, &count, NULL) == 0;
+
+	for (size_t i = 0; is_valid && i < count; i++)
+		mu_map_put_str(&wanted, names[i], s);
+	s->waiting = (const char **)mu_arena_alloc(d->arena, (d->nodes + 1) * sizeof *s->waiting);
+	for (size_t i = 0; i < d->nodes; i++) {
+		if (list && !mu_map_del_str(&wanted, d->node[i]->name))
+			continue;
+		if (has_agent(d->node[i]))
+			s->waiting[s->waiting_count++] = d->node[i]->name;
+		else
+			absent[absent_count++] = d->node[i]->name;
+	}
+	if (absent_count)
+		report_skip(&d->report, CHECK_NODES, "%s: no agent is there to check the host",
+			    doctor_fold_names(d, absent, absent_count));
+	return is_valid && !wanted.count;
+}
+
+static void report_groups(struct survey *s)
+{
+	struct doctor *d = s->d;
+	size_t shown = 0;
+
+	for (const struct group *group = s->first; group; group = group->next) {
+		if (shown++ == GROUPS_SHOWN) {
+			report_warning(&d->report, CHECK_NODES, "%zu more findings of nodes are left out",
+				       s->group_by_text.count - GROUPS_SHOWN);
+			report_fix(&d->report, "name fewer nodes with --nodes=LIST");
+			return;
+		}
+		MU_CLEANUP(mu_buf_free) struct mu_buf list = {0};
+		const char **names = (const char **)mu_arena_alloc(d->arena, group->count * sizeof *names);
+		size_t count = 0;
+
+		for (const struct member *member = group->members; member; member = member->next)
+			names[count++] = member->node;
+		mu_hostlist_fold_sorted(names, count, &list);
+		report_from_nodes(&d->report, (char *)list.data, &group->finding);
+	}
+}
+
+void doctor_check_remote_nodes(struct doctor *d, const char *list)
+{
+	struct survey s = {.d = d, .id = (uint64_t)clock_wall_usec()};
+
+	if (!d->has_nodes) {
+		report_skip(&d->report, CHECK_NODES, "the nodes' hosts: no controller listed them");
+		return;
+	}
+	if (!choose_nodes(&s, list)) {
+		report_fault(&d->report, CHECK_NODES,
+			     "--nodes=%.100s names a node that the cluster does not have", list);
+		report_fix(&d->report, "see sinfo -N");
+		return;
+	}
+	if (collect(&s) && s.waiting_count) {
+		report_fault(&d->report, CHECK_NODES, "%s: not checked: no answer within a minute",
+			     doctor_fold_names(d, s.waiting, s.waiting_count));
+		report_fix(&d->report,
+			   "run muster doctor there; an agent before version 0.4.0 cannot answer");
+	}
+	report_groups(&s);
+	if (s.answered_count)
+		report_ok(&d->report, CHECK_NODE_HOSTS, "the hosts of %zu node%s were checked",
+			  s.answered_count, s.answered_count == 1 ? "" : "s");
+	mu_map_clear(&s.answered);
+	mu_map_clear(&s.group_by_text);
+}
