@@ -182,6 +182,8 @@ enum sch_level {
 	SCH_LEVEL_ARRAY_EPILOG = 5,
 	/* The refusals of scontrol top and of a malformed array are reworded. */
 	SCH_LEVEL_PLAIN_REFUSALS = 5,
+	/* Tasks that are split off an ended record of an array count only once as ended. */
+	SCH_LEVEL_ENDED_SPLIT = 5,
 	/* --gpus takes several types. */
 	SCH_LEVEL_GPU_TYPES = 5,
 	/* A job that its active reservation or --batch keeps from ever running is refused, and more refusals have

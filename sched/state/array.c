@@ -288,6 +288,7 @@ struct sch_job *sch__array_split(struct sch_state *st, struct sch_job *j, struct
 {
 	struct sch_array *a = j->array;
 	assert(j->tasks && take->total && take->total < j->tasks->total && sch__ids_left(st));
+	sch__tomb_shrink(st, j, take->total);
 	index_record(st, j, false);
 	take_out(st, j, take);
 	index_record(st, j, true);

@@ -399,6 +399,17 @@ void sch__tomb_out(struct sch_state *st, struct sch_job *j)
 	st->tomb_tasks -= sch__job_size(j);
 }
 
+void sch__tomb_shrink(struct sch_state *st, const struct sch_job *j, uint32_t tasks)
+{
+	uint8_t key[12];
+
+	if (!mu_job_state_ended(j->state) || !sch__since(st, SCH_LEVEL_ENDED_SPLIT))
+		return;
+	sch__pair_key(key, j->end_usec, j->id);
+	if (mu_map_get(&st->tombs, key, sizeof(key)) || (holds_array_id(j) && j->outlives_tasks))
+		st->tomb_tasks -= tasks;
+}
+
 bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec)
 {
 	struct sch_job *j = mu_map_seek(&st->tombs, NULL, 0, 0, NULL, NULL);

@@ -24,6 +24,8 @@ void sch__due_again(struct sch_state *st);
 void sch__due_follow_level(struct sch_state *st);
 void sch__tomb_in(struct sch_state *st, struct sch_job *j);
 void sch__tomb_out(struct sch_state *st, struct sch_job *j);
+/* Call before TASKS tasks leave the array record J for another. */
+void sch__tomb_shrink(struct sch_state *st, const struct sch_job *j, uint32_t tasks);
 /* Forgets the job that ended longest ago, when that is not after ENDED_UNTIL_USEC and nothing refers to it.
  * Its steps are charged to the budget of the event, and without a budget nothing is forgotten. */
 bool sch__purge_oldest(struct sch_state *st, int64_t ended_until_usec);
