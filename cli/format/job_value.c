@@ -224,8 +224,9 @@ uint64_t job_min_cpus(const Mu__JobRow *job)
 	const Mu__JobSpec *spec = cli_job_spec(job);
 	uint64_t for_tasks = (uint64_t)(job->cpus_per_task ? job->cpus_per_task : 1) *
 			     (spec->ntasks_per_node ? spec->ntasks_per_node : 1);
+	uint32_t given = spec->total_cpus ? spec->mincpus_given : spec->mincpus;
 
-	return spec->mincpus > for_tasks ? spec->mincpus : for_tasks;
+	return given > for_tasks ? given : for_tasks;
 }
 
 void job_put_layout(const Mu__JobSpec *spec, struct mu_buf *out)

@@ -2,6 +2,7 @@
 #include "cli/web/submit.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -70,6 +71,23 @@ static int set_operator_fields(struct web_request *r, const json_t *job, Mu__Job
 	return 0;
 }
 
+/* SPEC has each node's share of minimum_cpus in mincpus. The total is what the job counts as its request. */
+static int set_total_cpus(struct web_request *r, const json_t *job, Mu__JobSpec *spec)
+{
+	const char *total = NULL;
+	const char *each = NULL;
+
+	if (web_body_text(r, job, "minimum_cpus", WEB_INTEGER, &total) ||
+	    web_body_text(r, job, "minimum_cpus_per_node", WEB_INTEGER, &each))
+		return r->err.code;
+	if (!total || !spec->mincpus)
+		return 0;
+	spec->has_total_cpus = spec->has_mincpus_given = true;
+	spec->total_cpus = (uint32_t)strtoul(total, NULL, 10);
+	spec->mincpus_given = each ? (uint32_t)strtoul(each, NULL, 10) : 0;
+	return 0;
+}
+
 /* Slurm's clients write these variables with or without the prefix that prologs see. */
 static int read_spank_environment(struct web_request *r, const json_t *job, struct cli_args *args)
 {
@@ -130,8 +148,12 @@ static int read_components(struct submission *s, json_t *body)
 	for (size_t i = 0; !code && i < json_array_size(jobs); i++)
 		code = add_component(s, json_array_get(jobs, i));
 	code = code ? code : cli_parts_specs(&r->cli, s->part, s->part_count, &r->err);
-	for (size_t i = 0; !code && i < s->part_count; i++)
-		code = set_operator_fields(r, i ? json_array_get(jobs, i) : s->first, &s->part[i].spec);
+	for (size_t i = 0; !code && i < s->part_count; i++) {
+		const json_t *component = i ? json_array_get(jobs, i) : s->first;
+
+		code = set_operator_fields(r, component, &s->part[i].spec);
+		code = code ? code : set_total_cpus(r, component, &s->part[i].spec);
+	}
 	return code;
 }
 

@@ -191,7 +191,7 @@ uint64_t mu_request_cpus(const struct mu_request *r)
 {
 	uint64_t by_tasks = product(r->overcommit ? r->nodes : MAX(r->tasks, r->nodes), r->cpus_per_task);
 	uint64_t by_gpus = product(mu_request_gpus(r), r->cpus_per_gpu);
-	return MAX(by_tasks, by_gpus);
+	return MAX(MAX(by_tasks, by_gpus), r->total_cpus);
 }
 
 uint64_t mu_request_mem_mib(const struct mu_request *r, uint64_t cpus)
@@ -212,6 +212,7 @@ struct mu_request mu_spec_request(const Mu__JobSpec *spec, uint32_t nodes, uint3
 			       .job_gpus = mu_gpu_count(spec->gres_job, spec->n_gres_job),
 			       .cpus_per_task = MAX(spec->cpus_per_task, 1),
 			       .cpus_per_gpu = spec->cpus_per_gpu,
+			       .total_cpus = spec->total_cpus,
 			       .mem_cpu_mib = spec->mem_cpu_mib,
 			       .mem_node_mib = spec->mem_node_mib,
 			       .mem_gpu_mib = spec->mem_gpu_mib,

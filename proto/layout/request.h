@@ -34,7 +34,7 @@ int mu_job_counts_by_gpus(const Mu__JobSpec *s, struct mu_job_counts *w, struct 
 struct mu_request {
 	uint64_t nodes, tasks;
 	uint64_t node_gpus, task_gpus, job_gpus;
-	uint64_t cpus_per_task, cpus_per_gpu;
+	uint64_t cpus_per_task, cpus_per_gpu, total_cpus;
 	uint64_t mem_cpu_mib, mem_node_mib, mem_gpu_mib;
 	bool overcommit;
 };

@@ -54,9 +54,9 @@ SAME = [
      "--mail-type END,TIME_LIMIT_90 --mail-user ann --kill-on-invalid-dep=yes --spread-job"),
     ({"shared": ["topo"]}, "--exclusive=topo"),
     ({"oom_kill_step": 1, "cores_per_socket": 1}, "--oom-kill-step=1 --cores-per-socket 1"),
-    ({"minimum_cpus": 2, "tres_per_job": "gres/gpu:4"}, "--mincpus 2 -G4"),
-    ({"minimum_cpus": 6, "delay_boot": 120, "profile": ["TASK"]}, "-N2 --mincpus 3 --delay-boot 2 --profile TASK"),
-    ({"minimum_cpus": 3, "required_switches": 1, "wait_for_switch": 90, "user_id": USER}, "--mincpus 3 --switches 1@1:30"),
+    ({"minimum_cpus_per_node": 2, "tres_per_job": "gres/gpu:4"}, "--mincpus 2 -G4"),
+    ({"delay_boot": 120, "profile": ["TASK"]}, "--delay-boot 2 --profile TASK"),
+    ({"required_switches": 1, "wait_for_switch": 90, "user_id": USER}, "--switches 1@1:30"),
     ({"account": "", "qos": None, "x11": [], "reboot": False, "priority": {"set": False, "number": 0}, "deadline": 0}, ""),
 ]
 REFUSED = [
