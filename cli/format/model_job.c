@@ -397,16 +397,19 @@ static int end_jobs(struct cli_model *m)
 	return cli_model_end(m);
 }
 
-static void put_job_state(void *json, const Mu__JobRow *job)
+static void put_job_state(void *model, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
+	struct cli_model *m = model;
 
 	cli_job_name(job, &id);
-	json_object(json, NULL);
-	with(json, "job_id", &id);
-	as_state(&(struct member){.json = json, .name = "state", .job = job});
-	as_state(&(struct member){.json = json, .name = "job_state", .job = job});
-	json_object_end(json);
+	json_object(&m->json, NULL);
+	with(&m->json, "job_id", &id);
+	as_state(&(struct member){.json = &m->json, .name = "state", .job = job});
+	/* Scripts read this member of squeue's output. REST clients may refuse one that Slurm's schema lacks. */
+	if (!m->cli->result)
+		as_state(&(struct member){.json = &m->json, .name = "job_state", .job = job});
+	json_object_end(&m->json);
 }
 
 int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count)
@@ -416,7 +419,7 @@ int cli_model_job_states(struct cli *c, Mu__JobRow **jobs, size_t count)
 	cli_model_begin(c, &m);
 	json_array(&m.json, "jobs");
 	for (size_t i = 0; i < count; i++)
-		cli_job_each(jobs[i], put_job_state, &m.json);
+		cli_job_each(jobs[i], put_job_state, &m);
 	return end_jobs(&m);
 }
 
