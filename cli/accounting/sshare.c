@@ -301,6 +301,8 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 		cli_error(c, "Unrecognized option: %s", args.words[0]);
 		return 1;
 	}
+	for (size_t i = 0; i < args.count; i++)
+		args.given[i].value = cli_unquote(&c->arena, args.given[i].value);
 	if (cli_args_has(&args, OPT_share_help_format)) {
 		for (size_t i = 0; i < set.count; i++)
 			fprintf(c->out, "%s%s", columns[i].name, i % 4 == 3 || i + 1 == set.count ? "\n" : " ");

@@ -113,6 +113,7 @@ int cli_filter_query(struct cli *c, const struct cli_args *args, Mu__Query *quer
 {
 	for (size_t i = 0; i < args->count; i++) {
 		const struct cli_given *g = &args->given[i];
+		const char *value = c->command == MU_SACCT ? cli_unquote(&c->arena, g->value) : g->value;
 		int rc = 0;
 
 		/* A variable is only the default of its option. */
@@ -120,9 +121,9 @@ int cli_filter_query(struct cli *c, const struct cli_args *args, Mu__Query *quer
 		    cli_args_last(args, g->option->id)->level > CLI_ENVIRONMENT)
 			continue;
 		if (g->option->kind == MU_KIND_WORDS || (g->option->kind == MU_KIND_ON && *g->option->field))
-			rc = cli_field_set(&query->base, g->option, g->value, &c->arena, err);
+			rc = cli_field_set(&query->base, g->option, value, &c->arena, err);
 		else if (g->option->id == OPT_list_user || g->option->id == OPT_list_uid)
-			rc = add_users(c, g->value, query, err);
+			rc = add_users(c, value, query, err);
 		else if (g->option->id == OPT_me)
 			add_u32(c, &query->uid, &query->n_uid, cli_uid());
 		else if (g->option->id == OPT_at)

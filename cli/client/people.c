@@ -243,6 +243,19 @@ const char *cli_signal_name(int number)
 	return text;
 }
 
+const char *cli_unquote(struct mu_arena *arena, const char *text)
+{
+	if (!text || (*text != '"' && *text != '\''))
+		return text;
+	const char *end = strrchr(text + 1, *text);
+
+	if (!end)
+		return text + 1;
+	if (end[1] || strstr(text, (char[]){*text, ',', *text, 0}))
+		return text;
+	return mu_arena_printf(arena, "%.*s", (int)(end - text - 1), text + 1);
+}
+
 char **cli_split(struct mu_arena *arena, const char *text, size_t *ret_count)
 {
 	size_t cap = 1, count = 0;

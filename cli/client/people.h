@@ -22,6 +22,8 @@ enum { CLI_DATE_MAX = 256 };
  * which is "standard", "relative" (to today) or a format of strftime(3). "Unknown" for 0, "#" for what does
  * not fit. Sentences keep mu_date_print. */
 void cli_date_print(int64_t usec, char out[CLI_DATE_MAX]);
+/* TEXT without the quotes around it, which accounting commands accept. "a","b" is a list, and stays as it is. */
+const char *cli_unquote(struct mu_arena *arena, const char *text);
 char **cli_split(struct mu_arena *arena, const char *text, size_t *ret_count);
 /* One job of a command line: "42", "42_3", "42_[1-3]", "42.0", "42.batch", "42+1". */
 struct cli_job_id {

@@ -206,15 +206,6 @@ const char *mgr_admin_name(uint32_t level)
 	return admin_names[level < 3 ? level : 0];
 }
 
-static const char *unquote(struct mgr *m, const char *value)
-{
-	size_t len = strlen(value);
-
-	if (len >= 2 && (value[0] == '"' || value[0] == '\'') && value[len - 1] == value[0])
-		return mu_arena_printf(&m->cli->arena, "%.*s", (int)(len - 2), value + 1);
-	return value;
-}
-
 /* A word without "=": a switch, or the name of what is meant. */
 static struct mgr_word bare(struct mgr *m, const char *word, enum mgr_entity e, field_set allowed)
 {
@@ -224,8 +215,9 @@ static struct mgr_word bare(struct mgr *m, const char *word, enum mgr_entity e, 
 		if ((allowed & SWITCHES) >> keywords[i].field & 1 && len >= keywords[i].least &&
 		    mgr_match(keywords[i].names, word, len) < 2)
 			return (struct mgr_word){.field = keywords[i].field, .sign = '=', .value = ""};
-	return (struct mgr_word){
-	    .field = allowed & BIT(NAME) ? takes[e].own : F_UNKNOWN, .sign = '=', .value = unquote(m, word)};
+	return (struct mgr_word){.field = allowed & BIT(NAME) ? takes[e].own : F_UNKNOWN,
+				 .sign = '=',
+				 .value = cli_unquote(&m->cli->arena, word)};
 }
 
 static int unknown_word(const char *word, enum mgr_entity e, enum verb v, bool set, struct mu_err *err)
@@ -270,7 +262,8 @@ int mgr_parse(struct mgr *m, char **words, size_t n, enum mgr_entity e, enum ver
 			      strcasecmp(word, "set") == 0; /* "add ... set": only a manner of speaking */
 			continue;
 		}
-		*w = word[len] ? word_among(word, len, unquote(m, word + len + 1), e, taken(e, v, set))
+		*w = word[len] ? word_among(word, len, cli_unquote(&m->cli->arena, word + len + 1), e,
+					    taken(e, v, set))
 			       : bare(m, word, e, taken(e, v, set));
 		w->set = set;
 		/* Released versions took a bare account name in show associations. */
@@ -376,7 +369,7 @@ void mgr_spell_names(struct mgr *m, enum mgr_entity e)
 			int sign = kind == MGR_QOS && (name[i][0] == '+' || name[i][0] == '-');
 
 			mu_buf_printf(&text, "%s%.*s%s", i ? "," : "", sign, name[i],
-				      mgr_spelling(m, kind, unquote(m, name[i] + sign)));
+				      mgr_spelling(m, kind, cli_unquote(&m->cli->arena, name[i] + sign)));
 		}
 		if (text.len)
 			w->value = mu_arena_strdup(&m->cli->arena, (char *)text.data);

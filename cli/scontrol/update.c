@@ -79,7 +79,7 @@ static int all_nodes(struct scontrol *s, char ***ret_names, size_t *ret_count, s
 /* What can be said of a node. */
 static const struct node_key {
 	const char *key;
-	enum { NODE_TEXT, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_BIND } kind;
+	enum { NODE_TEXT, NODE_REASON, NODE_STATE, NODE_FEATURES, NODE_ACTIVE, NODE_GRES, NODE_WEIGHT, NODE_AFTER, NODE_UID, NODE_ADDR, NODE_HOST, NODE_BIND } kind;
 	size_t at;	  /* NODE_TEXT */
 } node_keys[] = {
     {"ActiveFeatures", NODE_ACTIVE, 0},
@@ -93,12 +93,23 @@ static const struct node_key {
     {"InstanceType", NODE_TEXT, offsetof(Mu__NodeUpdate, instance_type)},
     {"NodeAddr", NODE_ADDR, 0},
     {"NodeHostName", NODE_HOST, 0},
-    {"Reason", NODE_TEXT, offsetof(Mu__NodeUpdate, reason)},
+    {"Reason", NODE_REASON, 0},
     {"ReasonUid", NODE_UID, 0},
     {"ResumeAfter", NODE_AFTER, 0},
     {"State", NODE_STATE, 0},
     {"Weight", NODE_WEIGHT, 0},
 };
+
+/* Scripts write Reason=\"TEXT\" for a remote shell. Slurm drops each of the two quotes, also if the other is missing. */
+static char *without_double_quotes(struct mu_arena *arena, const char *text)
+{
+	char *copy = mu_arena_strdup(arena, *text == '"' ? text + 1 : text);
+	size_t len = strlen(copy);
+
+	if (len && copy[len - 1] == '"')
+		copy[len - 1] = 0;
+	return copy;
+}
 
 static int set_node_state(struct scontrol *s, const struct scontrol_pair *p, Mu__NodeUpdate *u,
 			  struct mu_err *err)
@@ -145,6 +156,9 @@ static int set_node_key(struct scontrol *s, const struct scontrol_pair *p, Mu__N
 	switch (node_keys[i].kind) {
 	case NODE_TEXT:
 		*(char **)((char *)u + node_keys[i].at) = (char *)p->value;
+		return 0;
+	case NODE_REASON:
+		u->reason = without_double_quotes(a, p->value);
 		return 0;
 	case NODE_STATE:
 		return set_node_state(s, p, u, err);

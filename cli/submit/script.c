@@ -35,8 +35,9 @@ int cli_script_check(const char *text, size_t len, struct mu_err *err)
 	return 0;
 }
 
-int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char ***ret, size_t *ret_count,
-		     struct mu_err *err)
+/* In a directive a backslash also escapes between single quotes, unlike in a shell. */
+static int split_words(const char *text, size_t len, bool is_directive, struct mu_arena *arena, char ***ret,
+		       size_t *ret_count, struct mu_err *err)
 {
 	char **words = mu_arena_alloc(arena, (len / 2 + 2) * sizeof *words);
 	size_t count = 0, i = 0, end = len;
@@ -63,7 +64,7 @@ int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char 
 				break;
 			}
 			some = true;
-			if (c == '\\' && quote != '\'' && i + 1 < len)
+			if (c == '\\' && (is_directive || quote != '\'') && i + 1 < len)
 				mu_buf_add(&word, &text[++i], 1);
 			else if (!quote && (c == '"' || c == '\''))
 				quote = c;
@@ -84,16 +85,24 @@ int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char 
 	return 0;
 }
 
+int cli_script_words(const char *text, size_t len, struct mu_arena *arena, char ***ret, size_t *ret_count,
+		     struct mu_err *err)
+{
+	return split_words(text, len, false, arena, ret, ret_count, err);
+}
+
 /* *RET_NEXT: the directives of the next component follow. */
 static int one_directive(const char *text, size_t len, size_t line, struct cli_args *args, bool *ret_next,
 			 struct mu_arena *arena, struct mu_err *err)
 {
 	char **words;
 	size_t count, before = args->word_count;
-	int rc = cli_script_words(text, len, arena, &words, &count, err);
+	int rc = split_words(text, len, true, arena, &words, &count, err);
 
-	if (rc)
+	if (rc) {
+		err->code = MU_ESCRIPT;
 		return mu_wrap(err, "script line %zu", line);
+	}
 	*ret_next = count == 1 && (strcmp(words[0], "hetjob") == 0 || strcmp(words[0], "packjob") == 0);
 	if (*ret_next)
 		return 0;
