@@ -9,7 +9,7 @@
 
 enum { WORDS_MAX = 256 };
 
-/* Words of one typed line; quotes keep blanks together. */
+/* Words of one typed line. A pair of quotes keeps blanks together, and a single quote is text. */
 static size_t split_line(char *text, char **words)
 {
 	size_t count = 0;
@@ -22,7 +22,7 @@ static size_t split_line(char *text, char **words)
 			break;
 		words[count++] = out = p;
 		for (; *p && (quote || !strchr(" \t\n", *p)); p++) {
-			if (!quote && (*p == '"' || *p == '\''))
+			if (!quote && (*p == '"' || *p == '\'') && strchr(p + 1, *p))
 				quote = *p;
 			else if (*p == quote)
 				quote = 0;
@@ -75,8 +75,14 @@ static char *read_line(struct cli *c, const struct editor *editor)
 		printf("%s: ", c->name);
 		fflush(stdout);
 		if (getline(&text, &cap, stdin) >= 0)
-			line = mu_arena_strdup(&c->arena, text);
+			line = mu_arena_printf(&c->arena, "%.*s\n", (int)strcspn(text, "\n"), text);
+		/* As readline does, so that each answer starts a line. */
+		if (line && !isatty(STDIN_FILENO))
+			fputs(line, stdout);
+		fflush(stdout);
 	}
+	if (!line)
+		putchar('\n');
 	free(text);
 	return line;
 }
@@ -96,8 +102,6 @@ int cli_prompt(struct cli *c, cli_prompt_fn line, void *arg)
 		if (!text)
 			break;
 		copy = mu_arena_strdup(&c->arena, strncmp(text, "!!", 2) == 0 && last ? last : text);
-		if (strncmp(text, "!!", 2) == 0)
-			printf("%s", copy);
 		last = mu_arena_strdup(&c->arena, copy);
 		count = split_line(copy, words);
 		if (!count)
@@ -105,7 +109,7 @@ int cli_prompt(struct cli *c, cli_prompt_fn line, void *arg)
 		ended = line(arg, words, count);
 		if (ended == CLI_PROMPT_END)
 			break;
-		rc = ended;
+		rc = ended ? ended : rc;
 	}
 	return rc;
 }
