@@ -113,6 +113,15 @@ int cli_job_fetch(struct cli *c, struct cli_job *j, struct mu_err *err)
 	return rc;
 }
 
+int cli_job_check_started(const Mu__JobRow *row, struct mu_err *err)
+{
+	if (row->state == JOB_RUNNING || row->state == JOB_SUSPENDED)
+		return 0;
+	int code = row->state == JOB_PENDING ? MU_EPENDING : MU_EALREADYDONE;
+
+	return mu_fail(err, code, "%s", mu_strerror(code));
+}
+
 static int find_address(struct cli *c, struct cli_door *door, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;

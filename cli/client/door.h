@@ -53,4 +53,7 @@ bool cli_door_answers(struct cli *c, const struct cli_door *door);
 int cli_door_look(struct cli *c, const struct cli_job *j, const struct cli_door *door, struct mu_view body,
 		  Mu__UsageReply **ret, struct mu_err *err);
 
+/* 0 if the job of ROW is running or suspended. Otherwise MU_EPENDING or MU_EALREADYDONE, with Slurm's text. */
+int cli_job_check_started(const Mu__JobRow *row, struct mu_err *err);
+
 #endif

@@ -4,6 +4,7 @@
 #include "cli/client/cli.h"
 #include "cli/client/message.h"
 #include "proto/base/printable.h"
+#include "proto/value/options.h"
 
 enum { KEPT_BYTES_MAX = 64 << 10 };
 
@@ -45,6 +46,8 @@ void cli_say(const struct cli *c, const char *format, ...)
 {
 	va_list args;
 
+	if (c->quiet && c->command & (MU_SUBMITTERS | MU_SATTACH))
+		return;
 	va_start(args, format);
 	say(c, "", format, args);
 	va_end(args);

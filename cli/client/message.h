@@ -9,6 +9,7 @@ void cli_message(const struct cli *c, const char *format, ...) __attribute__((fo
 void cli_vmessage(const struct cli *c, const char *format, va_list args)
     __attribute__((format(printf, 2, 0)));
 
+/* --quiet hides these in sbatch, salloc, srun and sattach. */
 void cli_say(const struct cli *c, const char *format, ...)
     __attribute__((format(printf, 2, 3))); /* "NAME: ..." */
 void cli_warning(const struct cli *c, const char *format, ...)

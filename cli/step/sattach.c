@@ -113,7 +113,7 @@ static int check(const struct srun *s, struct cli_job_id *ret_id, struct mu_err 
 				       mu_options[filters[i]].name);
 	}
 	if (args->word_count != 1 || cli_job_id_parse(&s->cli->arena, args->words[0], ret_id, err) ||
-	    !ret_id->has_step || ret_id->has_task)
+	    !ret_id->has_step || (ret_id->has_task && strpbrk(ret_id->tasks, ",-")))
 		return mu_fail(err, MU_EINVAL,
 			       "Failed to parse stepid from command line options: give one step, as JOB.STEP");
 	return 0;
@@ -135,12 +135,16 @@ int cli_sattach(struct cli *c, int argc, char **argv)
 	if (!rc)
 		rc = cli_conf_read(&c->arena, &c->conf, &err);
 	if (!rc)
+		rc = cli_job_fetch(c, &s.job, &err);
+	if (!rc)
+		rc = cli_job_check_started(s.job.row, &err);
+	if (!rc)
 		rc = cli_job_door(c, &s.job, &err);
 	(void)srun_raise_file_limit();
 	if (!rc)
 		rc = join(&s, id.step, &err);
 	if (rc) {
-		if (rc == MU_EJOBID)
+		if (rc == MU_EJOBID || rc == MU_EPENDING || rc == MU_EALREADYDONE)
 			cli_error(c, "Could not get job step info: %s", mu_strerror(rc));
 		else
 			cli_error(c, "Could not attach to job step %s: %s", args.words[0], err.text);

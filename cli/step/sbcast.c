@@ -75,10 +75,11 @@ static int find_job(struct cli *c, const struct cli_args *args, struct cli_job *
 					       "the --jobid option.");
 	if (cli_job_id_parse(&c->arena, word, &id, err))
 		return MU_EINVAL;
-	if (cli_one_job(c, &id, &ret->job, err) || cli_job_ask(c, ret, 2, 0, err))
+	if (cli_one_job(c, &id, &ret->job, err) || cli_job_ask(c, ret, 2, 0, err) ||
+	    cli_job_check_started(ret->row, err))
 		return mu_wrap(err, "Slurm job %s lookup error", word);
-	if (ret->row->state != JOB_RUNNING)
-		return mu_fail(err, MU_EJOBID, "job %u is not running", ret->job);
+	if (ret->row->state == JOB_SUSPENDED)
+		return mu_fail(err, MU_EJOBID, "job %u is suspended; copy the file when it is resumed", ret->job);
 	return 0;
 }
 
@@ -199,7 +200,9 @@ int cli_sbcast(struct cli *c, int argc, char **argv)
 	}
 	if (cli_conf_read(&c->arena, &c->conf, &err) || find_job(c, &args, &job, &err)) {
 		cli_error(c, "%s", err.text);
-		return err.code == MU_EJOBID || err.code == MU_EPERM ? EXIT_LOOKUP : 1;
+		bool is_about_job = err.code == MU_EJOBID || err.code == MU_EPERM || job.row;
+
+		return is_about_job ? EXIT_LOOKUP : 1;
 	}
 	if (c->verbose)
 		say_settings(c, &args, &job);

@@ -569,8 +569,8 @@ static int find_job(struct srun *s, struct mu_err *err)
 		job = inside;
 	if (!job || !*job)
 		return 0;
-	if (strchr(job, '_'))
-		return cli_array_task_job(s->cli, job, &s->job.job, err);
+	if (strpbrk(job, "_+"))
+		return cli_named_job(s->cli, job, &s->job.job, err);
 	if (mu_number_parse("--jobid", job, 1, UINT32_MAX, &n, NULL))
 		return mu_fail(err, MU_EINVAL, "Invalid job id: %s", job);
 	s->job.job = (uint32_t)n;
@@ -640,11 +640,33 @@ struct rlimit srun_raise_file_limit(void)
 	return before;
 }
 
+/* A step would start frozen in a suspended job, where no signal reaches it. */
+static int await_resume(struct srun *s, struct mu_err *err)
+{
+	const char *seconds = cli_args_value(s->args, OPT_immediate);
+	unsigned long patience_sec = seconds ? strtoul(seconds, NULL, 10) : 0;
+	int rc = 0;
+
+	for (unsigned long waited_sec = 0; !rc && s->job.row && s->job.row->state == JOB_SUSPENDED; waited_sec++) {
+		if (cli_args_has(s->args, OPT_immediate) && waited_sec >= patience_sec)
+			return mu_fail(err, MU_EDISABLED, "%s", mu_strerror(MU_EDISABLED));
+		if (!waited_sec && patience_sec != 1)
+			cli_say(s->cli, "Job %u step creation temporarily disabled, retrying (%s)", s->job.job,
+				mu_strerror(MU_EDISABLED));
+		sleep(1);
+		rc = cli_job_fetch(s->cli, &s->job, err);
+	}
+	return rc;
+}
+
 /* Finds the job's first node. Returns false after reporting why the job cannot take a step. */
 static bool confirm_job(struct srun *s)
 {
 	struct mu_err err = {0};
 	int rc = cli_job_door(s->cli, &s->job, &err);
+
+	if (!rc && !s->own_job)
+		rc = await_resume(s, &err);
 	const Mu__JobRow *row = s->job.row;
 	bool inactive = row && row->state != JOB_RUNNING && row->state != JOB_SUSPENDED;
 

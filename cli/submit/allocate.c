@@ -6,11 +6,13 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/args/filter.h"
 #include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
@@ -54,16 +56,24 @@ static void refuse(const struct cli *c, const char *text)
 
 /* ---- signals while waiting ---- */
 
-static int open_signals(void)
+/* Reads these signals from FD, or from a new descriptor if FD is -1. While the job is PENDING, the two signals for
+ * users end the wait as well; otherwise they would kill the command and leave the job in the queue. */
+static int watch_signals(int fd, bool pending)
 {
 	static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 	sigset_t set;
 
 	sigemptyset(&set);
+	sigaddset(&set, SIGUSR1);
+	sigaddset(&set, SIGUSR2);
+	if (!pending) {
+		sigprocmask(SIG_UNBLOCK, &set, NULL);
+		sigemptyset(&set);
+	}
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
 		sigaddset(&set, numbers[i]);
 	sigprocmask(SIG_BLOCK, &set, NULL);
-	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+	return signalfd(fd, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
 static bool interrupted(const struct cli_allocation *a)
@@ -171,8 +181,6 @@ static void say_revoked(const struct cli *c, uint32_t job)
 
 static void say_queued(const struct cli *c, uint32_t job)
 {
-	if (c->quiet)
-		return;
 	if (is_salloc(c))
 		cli_say(c, "Pending job allocation %u", job);
 	cli_say(c, "job %u queued and waiting for resources", job);
@@ -198,8 +206,9 @@ static int say_ended(const struct cli *c, const Mu__JobRow *job, bool booting)
 		cli_error(c, "Something is wrong with the boot of the nodes.");
 		return 1;
 	}
-	say_revoked(c, job->id);
 	cli_say(c, "Job has been cancelled");
+	if (is_salloc(c))
+		say_revoked(c, job->id);
 	refuse(c, mu_strerror(MU_EALREADYDONE));
 	return 1;
 }
@@ -213,10 +222,53 @@ static bool waits_for_boot(const struct cli *c, const Mu__JobRow *job, bool told
 	return waits;
 }
 
+/* Prints the messages of scontrol notify that are newer than the first *SEEN. */
+static void say_notices(const struct cli *c, const Mu__JobRow *job, uint32_t *seen)
+{
+	const Mu__JobSpec *spec = job->spec;
+
+	if (!spec || spec->notice_count <= *seen)
+		return;
+	for (size_t left = MIN(spec->notice_count - *seen, spec->n_notice); left; left--)
+		cli_say(c, "%s", spec->notice[spec->n_notice - left]);
+	*seen = spec->notice_count;
+}
+
+/* Why a job with --immediate did not start at once. NULL if its nodes are busy. */
+static const char *why_not_at_once(const Mu__JobRow *job)
+{
+	if (job->het_job)
+		return "Job can not start immediately";
+	switch (job->reason) {
+	case REASON_JobHeldUser:
+	case REASON_JobHeldAdmin:
+	case REASON_BeginTime:
+	case REASON_Dependency:
+	case REASON_DependencyNeverSatisfied:
+		return mu_strerror(MU_EDEPENDENCY);
+	default:
+		return cli_wait_reason_text(job->reason);
+	}
+}
+
+static void say_gave_up(const struct cli *c, const Mu__JobRow *job, bool waited)
+{
+	const char *why = waited ? NULL : why_not_at_once(job);
+
+	if (why)
+		refuse(c, why);
+	else
+		cli_error(c, "Unable to allocate resources: %s",
+			  is_salloc(c) && waited ? strerror(ETIMEDOUT) : mu_strerror(MU_ENODEBUSY));
+	if (is_salloc(c))
+		say_revoked(c, job->id);
+}
+
 /* 0 when it runs, GAVE_UP for --immediate, or else 1. Failures are printed. */
 static int wait_start(struct cli *c, const struct cli_args *args, struct cli_allocation *a, bool told)
 {
 	int64_t began = cli_mono_msec(), give_up = patience(args);
+	uint32_t notices = 0;
 	bool booting = false;
 
 	for (;;) {
@@ -226,6 +278,8 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 		if (interrupted(a)) {
 			cancel(c, a->job.job);
 			say_revoked(c, a->job.job);
+			if (is_salloc(c))
+				cli_say(c, "Job aborted due to signal");
 			return 1;
 		}
 		if (cli_controllers_are_away(rc) && (give_up < 0 || cli_mono_msec() - began < give_up + LOST_MSEC)) {
@@ -236,6 +290,7 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 			refuse(c, err.text);
 			return 1;
 		}
+		say_notices(c, a->job.row, &notices);
 		if (mu_job_state_ended(a->job.row->state) || a->job.row->state == JOB_COMPLETING)
 			return say_ended(c, a->job.row, booting);
 		booting = waits_for_boot(c, a->job.row, booting);
@@ -245,12 +300,11 @@ static int wait_start(struct cli *c, const struct cli_args *args, struct cli_all
 			break;
 		if (give_up >= 0 && cli_mono_msec() - began >= give_up) {
 			cancel(c, a->job.job);
-			cli_error(c, "Unable to allocate resources: %s",
-				  is_salloc(c) && told ? strerror(ETIMEDOUT) : mu_strerror(MU_ENODEBUSY));
+			say_gave_up(c, a->job.row, told);
 			return GAVE_UP;
 		}
-		if (!told && !c->quiet)
-			cli_report_wait_reason(c, a->job.row->reason);
+		if (!told && cli_wait_reason_text(a->job.row->reason))
+			cli_say(c, "%s", cli_wait_reason_text(a->job.row->reason));
 		if (!told)
 			say_queued(c, a->job.job);
 		told = true;
@@ -451,20 +505,24 @@ int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 
 	*a = (struct cli_allocation){.fd = -1, .signals = -1};
 	*ret_exit = cli_error_exit_code();
-	a->signals = open_signals();
+	a->signals = watch_signals(-1, true);
 	c->stop = a->signals >= 0 ? &a->signals : NULL;
 	add_command(c, args, spec);
 	if (submit(c, spec, others, count, &a->job.job))
 		return 1;
 	/* Slurm never starts a heterogeneous job at once, and tools expect its messages. */
-	if (count)
+	bool queued = count && patience(args) != AT_ONCE_MSEC;
+
+	if (queued)
 		say_queued(c, a->job.job);
-	rc = wait_start(c, args, a, count > 0);
+	rc = wait_start(c, args, a, queued);
 	if (rc == GAVE_UP)
 		*ret_exit = cli_immediate_exit_code();
 	if (rc)
 		return 1;
-	if (is_salloc(c) && !c->quiet)
+	if (a->signals >= 0)
+		(void)watch_signals(a->signals, false);
+	if (is_salloc(c))
 		cli_say(c, "Granted job allocation %u", a->job.job);
 	rc = cli_job_door(c, &a->job, &err);
 	if (!rc)
@@ -484,7 +542,7 @@ int cli_allocate(struct cli *c, const struct cli_args *args, Mu__JobSpec *spec, 
 	return 0;
 }
 
-int cli_array_task_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_err *err)
+int cli_named_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;
 	struct cli_job_id id = {0};
@@ -497,8 +555,7 @@ int cli_array_task_job(struct cli *c, const char *name, uint32_t *ret_job, struc
 		return rc;
 	query.has_what = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_JOBS;
-	query.job = &id.job;
-	query.n_job = 1;
+	cli_filter_id(c, &query, &id);
 	rc = cli_query_all(c, &query, &mu__job_row__descriptor, &rows, &count, err);
 	for (size_t i = 0; !rc && i < count; i++) {
 		if (!cli_id_names(&id, rows[i]))
@@ -510,7 +567,8 @@ int cli_array_task_job(struct cli *c, const char *name, uint32_t *ret_job, struc
 	if (rc || !found)
 		return rc ? rc : mu_fail(err, MU_EJOBID, "Invalid job id: %s", name);
 	if (found->state == JOB_PENDING)
-		return mu_fail(err, MU_EPENDING, "%s: %s", name, mu_strerror(MU_EPENDING));
+		return mu_fail(err, MU_EPENDING, "Unable to confirm allocation for job %u: %s", id.job,
+			       mu_strerror(MU_EPENDING));
 	*ret_job = found->id;
 	return 0;
 }

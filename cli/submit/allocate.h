@@ -41,9 +41,9 @@ int cli_allocation_again(struct cli *c, struct cli_allocation *a);
 void cli_allocation_release(struct cli *c, struct cli_allocation *a, int code);
 void cli_allocation_done(struct cli *c, struct cli_allocation *a);
 
-/* The job ID of the task that NAME, such as "12_3", stands for. Asks a controller. 0; MU_EPENDING if the task has not
- * started; MU_EJOBID. */
-int cli_array_task_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_err *err);
+/* The job ID of the task or component that NAME, such as "12_3" or "12+1", stands for. Asks a controller. 0;
+ * MU_EPENDING if it has not started; MU_EJOBID. */
+int cli_named_job(struct cli *c, const char *name, uint32_t *ret_job, struct mu_err *err);
 
 /* Sets the variables that describe an allocation in this process's environment. */
 void cli_allocation_export(struct cli *c, const Mu__JobSpec *spec, const Mu__JobRow *row);

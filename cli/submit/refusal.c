@@ -6,6 +6,7 @@
 
 #include "cli/client/ask.h"
 #include "cli/client/message.h"
+#include "proto/base/printable.h"
 #include "proto/value/states.h"
 
 static int exit_code_from(const char *variable)
@@ -35,7 +36,7 @@ int cli_report_bad_options(const struct cli *c, const struct mu_err *err)
 		return 1;
 	}
 	if (err->cause == MU_CAUSE_UNKNOWN_OPTION) {
-		cli_say(c, "%s", err->text);
+		cli_message(c, "%s: %s\n", c->name, mu_mask_string(memcpy(text, err->text, sizeof text)));
 		(void)fprintf(stderr, "Try \"%s --help\" for more information\n", c->name);
 		return CLI_EXIT_USAGE_SUBMIT;
 	}
@@ -152,14 +153,22 @@ int cli_report_refusal(struct cli *c, const Mu__JobSpec *spec, int code, const c
 	return cli_error_exit_code();
 }
 
-void cli_report_wait_reason(const struct cli *c, uint32_t reason)
+const char *cli_wait_reason_text(uint32_t reason)
 {
-	if (reason == REASON_JobHeldUser || reason == REASON_JobHeldAdmin)
-		cli_say(c, "Job is in held state, pending scheduler release");
-	else if (reason == REASON_PartitionDown)
-		cli_say(c, "Partition in DOWN state");
-	else if (reason == REASON_PartitionTimeLimit || reason == REASON_PartitionNodeLimit)
-		cli_say(c, "Requested partition configuration not available now");
-	else if (reason == REASON_ReqNodeNotAvail)
-		cli_say(c, "%s", mu_strerror(MU_ENODEUNAVAIL));
+	switch (reason) {
+	case REASON_JobHeldUser:
+	case REASON_JobHeldAdmin:
+		return "Job is in held state, pending scheduler release";
+	case REASON_PartitionDown:
+		return "Partition in DOWN state";
+	case REASON_PartitionTimeLimit:
+	case REASON_PartitionNodeLimit:
+		return "Requested partition configuration not available now";
+	case REASON_ReqNodeNotAvail:
+		return mu_strerror(MU_ENODEUNAVAIL);
+	case REASON_Licenses:
+		return "Licenses currently unavailable";
+	default:
+		return NULL;
+	}
 }

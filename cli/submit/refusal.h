@@ -13,7 +13,7 @@ int cli_immediate_exit_code(void);
 int cli_report_bad_options(const struct cli *c, const struct mu_err *err);
 /* Prints why the job SPEC was refused with CODE. TEXT, which may be NULL, has the details. Returns the exit code. */
 int cli_report_refusal(struct cli *c, const Mu__JobSpec *spec, int code, const char *text, bool test_only);
-/* Prints what a job that must wait for REASON is told before "queued and waiting", if anything. */
-void cli_report_wait_reason(const struct cli *c, uint32_t reason);
+/* What a job that must wait for REASON is told before "queued and waiting". NULL for nothing. */
+const char *cli_wait_reason_text(uint32_t reason);
 
 #endif

@@ -83,6 +83,8 @@ static const uint8_t rules[] = {
     [PB_JobSpec_output_idle] = NEVER,
     [PB_JobSpec_start_timeout] = NEVER,
     [PB_JobSpec_borrow] = PLAIN | SHARED,
+    [PB_JobSpec_notice] = RUNS | PLAIN,
+    [PB_JobSpec_notice_count] = RUNS | PLAIN,
 };
 
 static unsigned rule_of(uint32_t field)
