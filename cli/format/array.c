@@ -103,6 +103,20 @@ void cli_job_name(const Mu__JobRow *j, struct mu_buf *out)
 		mu_buf_str(out, "]");
 }
 
+const char *cli_job_id_text(struct mu_arena *arena, const struct cli_job_id *id)
+{
+	if (id->has_component)
+		return mu_arena_printf(arena, "%u+%u", id->job, id->component);
+	if (!id->has_task)
+		return mu_arena_printf(arena, "%u", id->job);
+	return mu_arena_printf(arena, strpbrk(id->tasks, ",-") ? "%u_[%s]" : "%u_%s", id->job, id->tasks);
+}
+
+bool cli_job_is_finished(const Mu__JobRow *j)
+{
+	return mu_job_state_ended(j->state) || (j->state == JOB_COMPLETING && !j->requeue_after);
+}
+
 uint32_t cli_job_first_task(const Mu__JobRow *j)
 {
 	struct mu_tasks tasks = {0};

@@ -238,9 +238,9 @@ int scontrol_show_reservations(struct scontrol *s, char **words, size_t count)
 		cli_model_last_update(&m);
 		return cli_model_end(&m);
 	}
-	if (!shown && count)
+	if (!shown && count && !s->cli->quiet)
 		fprintf(s->cli->out, "Reservation %s not found\n", words[0]);
-	else if (!shown)
+	else if (!shown && !s->cli->quiet)
 		fprintf(s->cli->out, "No reservations in the system\n");
 	return count && !shown;
 }

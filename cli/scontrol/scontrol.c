@@ -493,7 +493,10 @@ static int run(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	if (count - 1 < v->from || count - 1 > v->to) {
-		cli_message(s->cli, "too %s arguments for keyword:%s\n", count - 1 < v->from ? "few" : "many", v->name);
+		if (count - 1 < v->from)
+			scontrol_complain(s, "too few arguments for keyword:%s\n", v->name);
+		else
+			cli_message(s->cli, "too many arguments for keyword:%s\n", v->name);
 		return 1;
 	}
 	/* Commands that were meant for another cluster must not reach this one. */

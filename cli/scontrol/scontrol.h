@@ -62,11 +62,8 @@ int scontrol_pidinfo(struct scontrol *s, char **words, size_t count);
 int scontrol_notify(struct scontrol *s, char **words, size_t count);
 /* The text of ERR, but Slurm's "Invalid user id" for a caller who may not do this at all. */
 const char *scontrol_refusal(const struct mu_err *err);
-/* The same for a request about JOB, where that is said to users who do not own it. */
-const char *scontrol_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text);
-/* Prints REFUSAL, a result of scontrol_job_refusal for TEXT. Slurm's messages, which include those of a submit filter,
- * keep their suffix " for job N". */
-void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text, const char *refusal);
+/* As cli_message, but silent with --quiet. That hides failures which the exit code tells. */
+void scontrol_complain(const struct scontrol *s, const char *format, ...) __attribute__((format(printf, 2, 3)));
 int scontrol_reconfigure(struct scontrol *s);
 
 /* Ids of "1,2_3 4" in words; 0 or a sentence. */

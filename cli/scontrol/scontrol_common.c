@@ -1,12 +1,12 @@
 /* cli/scontrol/scontrol_common.c: helpers for all scontrol commands. */
 #include "cli/scontrol/scontrol.h"
 
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/args/filter.h"
 #include "cli/client/ask.h"
-#include "cli/client/caller.h"
 #include "cli/client/message.h"
 #include "cli/format/array.h"
 
@@ -34,34 +34,15 @@ const char *scontrol_refusal(const struct mu_err *err)
 	return err->code == MU_EPERM ? mu_strerror(MU_EUSER) : err->text;
 }
 
-const char *scontrol_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text)
+void scontrol_complain(const struct scontrol *s, const char *format, ...)
 {
-	struct mu_err err = {0};
-	Mu__JobRow **rows;
-	size_t count;
+	va_list args;
 
-	if (code == MU_EALREADYDONE)
-		return "Job has already finished";
-	if (code == MU_EPERM &&
-	    !scontrol_load_jobs(s, &(struct cli_job_id){.job = job}, 1, &rows, &count, &err) &&
-	    rows[0]->uid != cli_uid())
-		return mu_strerror(MU_EUSER);
-	return code == MU_EJOBID || !text || !*text ? mu_strerror(code) : text;
-}
-
-void scontrol_print_job_refusal(struct scontrol *s, uint32_t job, int code, const char *text,
-				const char *refusal)
-{
-	const char *standard = mu_strerror(code);
-	size_t len = strlen(standard);
-	bool extends_standard = strncmp(refusal, standard, len) == 0;
-
-	if (code == MU_EFILTER || refusal != text || (extends_standard && !refusal[len]))
-		cli_message(s->cli, "%s for job %u\n", refusal, job);
-	else if (extends_standard && strchr(":;", refusal[len]))
-		cli_message(s->cli, "%s for job %u%s\n", standard, job, refusal + len);
-	else
-		cli_message(s->cli, "Job %u: %s\n", job, refusal);
+	if (s->cli->quiet)
+		return;
+	va_start(args, format);
+	cli_vmessage(s->cli, format, args);
+	va_end(args);
 }
 
 static int compare_jobs(const void *a, const void *b)

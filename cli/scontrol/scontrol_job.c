@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cli/client/active_config.h"
@@ -16,6 +17,7 @@
 #include "cli/format/column.h"
 #include "cli/args/filter.h"
 #include "cli/client/safe_text.h"
+#include "cli/scontrol/job_outcome.h"
 #include "cli/scontrol/scontrol.h"
 #include "proto/schema/pb.h"
 #include "proto/value/errand.h"
@@ -76,19 +78,15 @@ static int send_event(struct scontrol *s, Mu__Event *event, Mu__Reply **ret, str
 	return cli_ask(s->cli, &request, ret, err);
 }
 
-static bool is_failure(const char *verb, int code)
+static enum job_action action_of(const char *verb)
 {
-	return code && !(code == MU_ESUSPENDED && strcmp(verb, "suspend") == 0);
-}
-
-static void job_failed(struct scontrol *s, const char *verb, uint32_t job, int code, const char *text)
-{
-	bool hold = strcmp(verb, "hold") == 0 || strcmp(verb, "uhold") == 0 || strcmp(verb, "release") == 0;
-	const char *said = code == MU_EPERM && !hold ? mu_strerror(code) : scontrol_job_refusal(s, job, code, text);
-
-	scontrol_print_job_refusal(s, job, code, text, said);
-	if (hold)
-		cli_message(s->cli, "slurm_suspend error: %s\n", said);
+	if (strcmp(verb, "top") == 0)
+		return JOB_ACTION_TOP;
+	if (strcmp(verb, "suspend") == 0)
+		return JOB_ACTION_SUSPEND;
+	if (strcmp(verb, "resume") == 0)
+		return JOB_ACTION_RESUME;
+	return strncmp(verb, "requeue", strlen("requeue")) == 0 ? JOB_ACTION_REQUEUE : JOB_ACTION_HOLD;
 }
 
 static void fill_event(struct scontrol *s, const char *verb, uint32_t *jobs, size_t count,
@@ -218,7 +216,9 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		return 1;
 	}
 	if (named_ids(s, words, count, &id, &ids, &err)) {
-		cli_message(s->cli, "%s\n", err.text);
+		scontrol_complain(s, "%s\n", err.text);
+		if (err.code == MU_EJOBID && action_of(verb) == JOB_ACTION_HOLD && !strchr(words[0], '='))
+			scontrol_complain(s, "slurm_suspend error: %s\n", mu_strerror(err.code));
 		return 1;
 	}
 	if (!ids) {
@@ -227,17 +227,19 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 	}
 	jobs = mu_arena_alloc(&s->cli->arena, (ids + 1) * sizeof *jobs);
 	some = mu_arena_alloc(&s->cli->arena, (ids + 1) * sizeof *some);
+	size_t *of_job = mu_arena_alloc(&s->cli->arena, ids * sizeof *of_job);
+	size_t *of_some = mu_arena_alloc(&s->cli->arena, ids * sizeof *of_some);
+	struct job_outcome outcome = job_outcome_prepare(s, action_of(verb), id, ids);
+
 	for (size_t i = 0; i < ids; i++) {
-		if (cli_component(s->cli, &id[i], &jobs[kept], &err)) {
-			job_failed(s, verb, id[i].job, err.code, NULL);
-			rc = 1;
-		} else if (id[i].has_task && strcmp(verb, "top") == 0) {
-			cli_error(s->cli, "top does not support array tasks: %u", id[i].job);
-			return 1;
-		} else if (id[i].has_task) {
+		/* The tasks that wait in one record have one priority, so top moves them together. */
+		if (id[i].has_task && outcome.action != JOB_ACTION_TOP) {
+			of_some[n_some] = i;
 			some[n_some++] = cli_array_some(&s->cli->arena, &id[i]);
+		} else if (cli_one_job(s->cli, &id[i], &jobs[kept], &err)) {
+			rc |= job_outcome_report(&outcome, &id[i], err.code, NULL);
 		} else {
-			kept++;
+			of_job[kept++] = i;
 		}
 	}
 	if (kept + n_some > IDS_MAX) {
@@ -255,20 +257,10 @@ int scontrol_jobs(struct scontrol *s, char **words, size_t count)
 		cli_message(s->cli, "slurm_%s error: %s\n", verb, err.text);
 		return 1;
 	}
-	if (is_failure(verb, reply->code) && !reply->n_verdict) {
-		for (size_t i = 0; i < kept; i++)
-			job_failed(s, verb, jobs[i], reply->code, reply->text);
-		for (size_t i = 0; i < n_some; i++)
-			job_failed(s, verb, some[i]->job, reply->code, reply->text);
-		rc = 1;
-	}
-	for (size_t i = 0; i < reply->n_verdict; i++) {
-		if (is_failure(verb, reply->verdict[i]->code)) {
-			job_failed(s, verb, reply->verdict[i]->job, reply->verdict[i]->code,
-				   reply->verdict[i]->text);
-			rc = 1;
-		}
-	}
+	for (size_t i = 0; i < kept; i++)
+		rc |= job_outcome_report_next(&outcome, &id[of_job[i]], jobs[i], reply);
+	for (size_t i = 0; i < n_some; i++)
+		rc |= job_outcome_report_next(&outcome, &id[of_some[i]], some[i]->job, reply);
 	return rc;
 }
 
@@ -301,14 +293,29 @@ static int fetch_blob(struct scontrol *s, const Mu__JobRow *job, struct mu_buf *
 	return 0;
 }
 
+/* The script of a heterogeneous job is with its first component. */
+static int load_script_owner(struct scontrol *s, const struct cli_job_id *id, const Mu__JobRow **ret,
+			     struct mu_err *err)
+{
+	Mu__JobRow **rows;
+	size_t count;
+	int rc = scontrol_load_jobs(s, id, 1, &rows, &count, err);
+
+	if (!rc && rows[0]->het_offset)
+		rc = scontrol_load_jobs(s, &(struct cli_job_id){.job = rows[0]->het_job}, 1, &rows, &count, err);
+	if (!rc)
+		*ret = rows[0];
+	return rc;
+}
+
 int scontrol_write(struct scontrol *s, char **words, size_t count)
 {
 	struct mu_buf script MU_CLEANUP(mu_buf_free) = {0};
 	struct cli_job_id *id;
 	struct mu_err err = {0};
-	Mu__JobRow **rows;
+	const Mu__JobRow *job = NULL;
 	const char *file;
-	size_t ids, n;
+	size_t ids;
 
 	if (count < 3 && strcasecmp(words[0], "config") == 0)
 		return muster_config_write(s->cli, count > 1 ? words[1] : NULL);
@@ -318,18 +325,17 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 		    "invalid write command: use write batch_script JOB [FILE|-] or write config [FILE]");
 		return 1;
 	}
-	if (scontrol_ids(s, words + 1, 1, &id, &ids, &err) ||
-	    scontrol_load_jobs(s, id, ids, &rows, &n, &err) || ids != 1) {
+	if (scontrol_ids(s, words + 1, 1, &id, &ids, &err) || ids != 1 || load_script_owner(s, id, &job, &err)) {
 		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code && err.code != MU_EJOBID ? err.text : mu_strerror(MU_EJOBID));
 		return err.code && err.code != MU_EJOBID;
 	}
-	if (!cli_job_spec(rows[0])->batch || fetch_blob(s, rows[0], &script, &err)) {
+	if (!cli_job_spec(job)->batch || fetch_blob(s, job, &script, &err)) {
 		cli_message(s->cli, "job script retrieval failed: %s\n",
 			err.code ? scontrol_refusal(&err) : "The job has no batch script");
 		return err.code && err.code != MU_EPERM; /* as Slurm: prologs call this for every job */
 	}
-	file = count > 2 ? words[2] : mu_arena_printf(&s->cli->arena, "slurm-%u.sh", rows[0]->id);
+	file = count > 2 ? words[2] : mu_arena_printf(&s->cli->arena, "slurm-%u.sh", id->job);
 	if (strcmp(file, "-") == 0) {
 		cli_print_verbatim(s->cli, script.data, script.len);
 		return 0;
@@ -339,11 +345,50 @@ int scontrol_write(struct scontrol *s, char **words, size_t count)
 		cli_message(s->cli, "failed to open file `%s`: %s\n", file, strerror(-rc));
 		return 1;
 	}
-	fprintf(s->cli->out, "batch script for job %u written to %s\n", rows[0]->id, file);
+	if (!s->cli->quiet)
+		fprintf(s->cli->out, "batch script for job %u written to %s\n", id->job, file);
 	return 0;
 }
 
 /* ---- notify ---- */
+
+/* An srun or salloc that waits reads its job's row every second, so the text is stored there. */
+static int notify_waiting(struct scontrol *s, struct cli_job *job, const char *text, struct mu_err *err)
+{
+	enum { NOTICES_KEPT = 8, NOTICE_BYTES_MAX = 900 };
+	const Mu__JobSpec *old = cli_job_spec(job->row);
+	size_t kept = MIN(old->n_notice, NOTICES_KEPT - 1);
+	Mu__JobSpec spec = MU__JOB_SPEC__INIT;
+	Mu__JobUpdate update = MU__JOB_UPDATE__INIT;
+	Mu__Event event = MU__EVENT__INIT;
+	char *notices[NOTICES_KEPT];
+	Mu__Reply *reply;
+
+	if (old->batch || job->row->het_offset)
+		return mu_fail(err, MU_EDISABLED, "%s", mu_strerror(MU_EDISABLED));
+	if (strlen(text) > NOTICE_BYTES_MAX)
+		return mu_fail(err, MU_ELIMIT, "A message to a pending job has at most %d bytes", NOTICE_BYTES_MAX);
+	for (size_t i = 0; i < kept; i++)
+		notices[i] = old->notice[old->n_notice - kept + i];
+	notices[kept] = (char *)text;
+	spec.notice = notices;
+	spec.n_notice = kept + 1;
+	spec.has_notice_count = true;
+	spec.notice_count = old->notice_count + 1;
+	update.has_job = true;
+	update.job = job->job;
+	update.spec = &spec;
+	event.kind_case = MU__EVENT__KIND_JOB_UPDATE;
+	event.job_update = &update;
+	if (send_event(s, &event, &reply, err))
+		return err->code;
+	if (reply->code)
+		return mu_fail(err, reply->code, "%s", reply->text ? reply->text : mu_strerror(reply->code));
+	/* Below feature version 5 the controllers drop the text. */
+	if (!cli_job_fetch(s->cli, job, err) && cli_job_spec(job->row)->notice_count < spec.notice_count)
+		return mu_fail(err, MU_EDISABLED, "%s", mu_strerror(MU_EDISABLED));
+	return 0;
+}
 
 static int notify(struct scontrol *s, const struct cli_job_id *id, char *text, struct mu_err *err)
 {
@@ -358,7 +403,9 @@ static int notify(struct scontrol *s, const struct cli_job_id *id, char *text, s
 	if (!rc)
 		rc = cli_job_ask(s->cli, &job, UNTIL_STARTED, 0, err);
 	if (job.row && job.row->state == JOB_PENDING)
-		return mu_fail(err, MU_EDISABLED, "%s", mu_strerror(MU_EDISABLED));
+		return notify_waiting(s, &job, text, err);
+	if (job.row && cli_job_check_started(job.row, err))
+		return err->code;
 	if (!rc && job.row && job.row->errands & 1u << MU__ERRAND__ERRAND_BOOT)
 		return 0; /* It has no output yet. */
 	if (rc || (rc = cli_job_door(s->cli, &job, err)))
@@ -418,8 +465,10 @@ int scontrol_wait_job(struct scontrol *s, char **words, size_t count)
 		}
 		if (reply->answer_case == MU__REPLY__ANSWER_JOB_ROW && reply->job_row->state != JOB_PENDING &&
 		    !mu_job_configures(reply->job_row->state, reply->job_row->errands)) {
-			if (mu_job_state_ended(reply->job_row->state))
-				break;
+			if (cli_job_check_started(reply->job_row, &err)) {
+				cli_say(s->cli, "Job %u no longer running", id.job);
+				return 1;
+			}
 			cli_say(s->cli, "Nodes are ready for job %u", id.job);
 			return 0;
 		}

@@ -157,6 +157,6 @@ int scontrol_show(struct scontrol *s, char **words, size_t count)
 		return entities[i].show(s, words + 1, count - 1);
 	}
 	if (!scontrol_is_absent(s, "show ", absent, sizeof absent / sizeof *absent, what))
-		cli_message(s->cli, "invalid entity:%s for keyword:show \n", what);
+		scontrol_complain(s, "invalid entity:%s for keyword:show \n", what);
 	return 1;
 }

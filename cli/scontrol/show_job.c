@@ -139,9 +139,9 @@ static int show_history(struct scontrol *s, const struct cli_job_id *id, size_t 
 	return cli_model_list_end(s->cli, rc);
 }
 
-static int unknown_job(const struct cli *c)
+static int unknown_job(const struct scontrol *s)
 {
-	cli_message(c, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
+	scontrol_complain(s, "slurm_load_jobs error: %s\n", mu_strerror(MU_EJOBID));
 	return 1;
 }
 
@@ -153,7 +153,7 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	size_t ids, n;
 
 	if (scontrol_ids(s, words, count, &id, &ids, &err)) {
-		cli_message(s->cli, "scontrol_print_job error: %s\n", mu_strerror(MU_EJOBID));
+		scontrol_complain(s, "scontrol_print_job error: %s\n", mu_strerror(MU_EJOBID));
 		return 1;
 	}
 	if (s->history || s->trail)
@@ -161,6 +161,8 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	if (scontrol_load_jobs(s, id, ids, &rows, &n, &err)) {
 		if (err.code == MU_EJOBID && s->json)
 			return cli_model_jobs(s->cli, NULL, 0);
+		if (err.code == MU_EJOBID && s->cli->quiet)
+			return 1;
 		if (err.code != MU_EJOBID || ids != 1 || !id->has_task ||
 		    scontrol_load_jobs(s, &(struct cli_job_id){.job = id->job}, 1, &rows, &n, &err))
 			return show_load_error(s, "jobs", &err);
@@ -185,5 +187,5 @@ int scontrol_show_jobs(struct scontrol *s, char **words, size_t count)
 	}
 	if (!n && !ids && !s->cli->quiet)
 		fprintf(s->cli->out, "No jobs in the system\n");
-	return all_found(id, ids, rows, n) ? 0 : unknown_job(s->cli);
+	return all_found(id, ids, rows, n) ? 0 : unknown_job(s);
 }

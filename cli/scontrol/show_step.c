@@ -98,6 +98,8 @@ static bool is_named(const struct cli_step *entry, const struct cli_job_id *id, 
 
 static int load_error(const struct cli *c, const char *word, const struct mu_err *err)
 {
+	if (c->quiet && err->code == MU_EJOBID)
+		return 1;
 	cli_message(c, "scontrol: error: scontrol_print_step: slurm_get_job_steps(%s) failed: %s\n", word,
 		    err->code == MU_EJOBID ? mu_strerror(err->code) : err->text);
 	return 1;
@@ -128,7 +130,7 @@ int scontrol_show_steps(struct scontrol *s, char **words, size_t count)
 	if (s->json)
 		cli_model_running_steps(s->cli, steps, shown);
 	else if (!shown && ids && !s->cli->quiet)
-		fprintf(s->cli->out, "Job step %s not found\n", words[0]);
+		fprintf(s->cli->out, "Job step %s%s not found\n", words[0], id->has_step ? "" : ".");
 	else if (!shown && !s->cli->quiet)
 		fprintf(s->cli->out, "No job steps in the system\n");
 	return ids && !shown;

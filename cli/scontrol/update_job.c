@@ -9,6 +9,7 @@
 #include "cli/client/message.h"
 #include "cli/client/people.h"
 #include "cli/format/array.h"
+#include "cli/scontrol/job_outcome.h"
 #include "cli/scontrol/scontrol.h"
 #include "cli/submit/spec.h"
 #include "proto/schema/fields.h"
@@ -49,7 +50,7 @@ struct asked {
 	struct cli_args args;
 	Mu__JobSpec spec;
 	Mu__JobUpdate update;
-	uint32_t clear[SCONTROL_KEYS_MAX];
+	uint32_t clear[SCONTROL_KEYS_MAX + 1];
 	const char *name; /* whose jobs, where no id is given */
 	const char *user;
 };
@@ -248,8 +249,9 @@ static int set_key(struct asked *a, const struct scontrol_pair *p, struct mu_err
 	return invalid(p, k->note, err);
 }
 
-static int update_one(struct scontrol *s, Mu__JobUpdate *u, const struct cli_job_id *id)
+static int update_one(const struct job_outcome *outcome, Mu__JobUpdate *u, const struct cli_job_id *id)
 {
+	struct scontrol *s = outcome->scontrol;
 	Mu__Event e = MU__EVENT__INIT;
 	Mu__Request request = MU__REQUEST__INIT;
 	Mu__EventAsk ask = MU__EVENT_ASK__INIT;
@@ -264,13 +266,12 @@ static int update_one(struct scontrol *s, Mu__JobUpdate *u, const struct cli_job
 	ask.event = &e;
 	request.ask_case = MU__REQUEST__ASK_EVENT;
 	request.event = &ask;
-	if (!cli_component(s->cli, id, &u->job, &err) && !cli_ask_done(s->cli, &request, NULL, &err))
-		return u->spec->has_nodes_min || u->spec->nodes_required ? scontrol_resized(s, id) : 0;
-	if (id->has_task && err.code == MU_EJOBID)
-		cli_message(s->cli, "%u_%s: %s\n", id->job, id->tasks, mu_strerror(err.code));
-	else
-		scontrol_print_job_refusal(s, id->job, err.code, err.text, scontrol_job_refusal(s, id->job, err.code, err.text));
-	return 1;
+	if (cli_component(s->cli, id, &u->job, &err) || cli_ask_done(s->cli, &request, NULL, &err))
+		return job_outcome_report(outcome, id, err.code, err.text);
+	int rc = u->spec->has_nodes_min || u->spec->nodes_required ? scontrol_resized(s, id) : 0;
+
+	/* The throttle belongs to the array, whatever the states of its tasks. */
+	return u->has_array_throttle ? rc : rc | job_outcome_report(outcome, id, 0, NULL);
 }
 
 /* The jobs of a name, of one user or of all. */
@@ -371,8 +372,12 @@ int scontrol_update_jobs(struct scontrol *s, const struct scontrol_pair *pairs, 
 		cli_message(s->cli, "No changes specified\n");
 		return 1;
 	}
+	if (a.spec.has_mincpus) /* It replaces the nodes' share of a total from the REST API. */
+		(void)clear_field(&a, pairs, "total_cpus", &err);
+	struct job_outcome outcome = job_outcome_prepare(s, JOB_ACTION_UPDATE, id, ids);
+
 	rc = 0;
 	for (size_t i = 0; i < ids; i++)
-		rc |= update_one(s, &a.update, &id[i]);
+		rc |= update_one(&outcome, &a.update, &id[i]);
 	return rc;
 }

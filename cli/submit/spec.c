@@ -1,5 +1,6 @@
 /* cli/submit/spec.c: see spec.h. Options with a plain field are set by their row; those with a meaning of their own
  * are here, one case each. */
+#include "cli/submit/dependency.h"
 #include "cli/submit/host_file.h"
 #include "cli/submit/spec.h"
 
@@ -687,7 +688,7 @@ int cli_spec_make(const struct cli_args *args, struct mu_arena *arena, Mu__JobSp
 	spec->spank_env = args->plugins.env;
 	for (spec->n_spank_env = 0; spec->spank_env && spec->spank_env[spec->n_spank_env];)
 		spec->n_spank_env++;
-	return together(args, arena, spec, err);
+	return cli_dependency_rewrite(spec, arena, err) ? err->code : together(args, arena, spec, err);
 }
 
 static bool is_arbitrary(const struct cli_args *args)
@@ -769,7 +770,8 @@ void cli_spec_fit_nodes(const struct cli *c, Mu__JobSpec *spec)
 {
 	if (!spec->has_ntasks || !spec->has_nodes_min || !spec->ntasks || spec->ntasks >= spec->nodes_min)
 		return;
-	cli_warning(c, "can't run %u processes on %u nodes, setting nnodes to %u", spec->ntasks,
+	if (!c->quiet || c->command != MU_SBATCH)
+		cli_warning(c, "can't run %u processes on %u nodes, setting nnodes to %u", spec->ntasks,
 		spec->nodes_min, spec->ntasks);
 	spec->nodes_min = spec->nodes_max = spec->ntasks;
 }

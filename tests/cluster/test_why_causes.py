@@ -54,7 +54,7 @@ def test_undo_whole_command(t):
     said = c.run("muster", "undo", "--last", "--apply").ok().out
     has(said, "GrpTRES: cpu=4 -> cpu=8")
     has(c.run("muster", "audit", "acts").ok().out.splitlines()[-1], "(undo of %s)" % said.split(".")[0])
-    has(c.run("scontrol", "top", job).err, " for job %d: " % job, "the job is held; run scontrol release first")
+    has(c.run("scontrol", "top", job).err, "Job is in held state, pending scheduler release for job %d" % job)
     c.run("scancel", job).ok()
     c.run("scancel", "-u", USER).ok()
 
