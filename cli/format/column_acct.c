@@ -298,6 +298,8 @@ uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *ste
 {
 	bool signalled = step->state == JOB_FAILED && step->exit_signal && !job->imported;
 
+	if (step->state == JOB_RUNNING && job->state == JOB_SUSPENDED)
+		return JOB_SUSPENDED;
 	return signalled || (step->state == JOB_TIMEOUT && !step->has_time_limit_sec) ? JOB_CANCELLED : step->state;
 }
 

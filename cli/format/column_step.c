@@ -98,7 +98,10 @@ GET_REQUEST(tres_per_task)
 
 GET(id)
 {
-	cli_job_name(c->job, out);
+	if (c->job->het_job)
+		cli_put_number(out, c->job->id);
+	else
+		cli_job_name(c->job, out);
 	cli_put_step_suffix(c->step->step, out);
 }
 

@@ -33,6 +33,7 @@ struct scancel {
 	struct cli_job_id *id;
 	size_t ids;
 	int exit_code;
+	uint32_t het_job; /* its first component was just chosen or declined, which decides for the others */
 	uint32_t *retry; /* pending jobs to signal again; NULL: they are reported instead */
 	size_t retries;
 };
@@ -46,14 +47,12 @@ static const char *id_text(const struct scancel *s, uint32_t job, bool has_step,
 		return mu_arena_printf(a, "%u.batch", job);
 	if (has_step)
 		return mu_arena_printf(a, "%u.%u", job, step);
-	if (s->ids == 1 && s->id[0].has_component)
-		return mu_arena_printf(a, "%u+%u", s->id[0].job, s->id[0].component);
-	if (s->ids == 1 && s->id[0].job == job && s->id[0].has_task)
-		return mu_arena_printf(a, strpbrk(s->id[0].tasks, ",-") ? "%u_[%s]" : "%u_%s", job, s->id[0].tasks);
+	if (s->ids == 1 && (s->id[0].has_component || s->id[0].job == job))
+		return cli_job_id_text(a, s->id);
 	return mu_arena_printf(a, "%u", job);
 }
 
-static void announce(const struct scancel *s, uint32_t job, bool has_step, uint32_t step)
+static void announce(const struct scancel *s, const char *name, bool has_step)
 {
 	const char *kind = has_step		    ? "step"
 			   : s->flags == BATCH_ONLY ? "batch job"
@@ -63,9 +62,9 @@ static void announce(const struct scancel *s, uint32_t job, bool has_step, uint3
 	if (!s->cli->verbose || s->cli->quiet)
 		return;
 	if (s->signal_given)
-		cli_say(s->cli, "Signal %u to %s %s", s->signal_given, kind, id_text(s, job, has_step, step));
+		cli_say(s->cli, "Signal %u to %s %s", s->signal_given, kind, name);
 	else
-		cli_say(s->cli, "Terminating %s %s", has_step ? "step" : "job", id_text(s, job, has_step, step));
+		cli_say(s->cli, "Terminating %s %s", has_step ? "step" : "job", name);
 }
 
 /* A held job will not start soon, and the running tasks of an array must not be signalled twice. */
@@ -88,16 +87,23 @@ static bool is_worth_retrying(struct scancel *s, uint32_t job)
 static void complain(struct scancel *s, uint32_t job, bool has_step, uint32_t step, int code,
 		     const char *text)
 {
-	/* A job that is over already is no failure, and is told only to those who watch. */
-	bool over = (code == MU_EALREADYDONE || (code == MU_EJOBID && !has_step)) && !s->ask;
+	bool gone = code == MU_EALREADYDONE || code == MU_EJOBID;
+	/* Slurm looks such jobs up first, and an ID that names no active one is an error. */
+	bool looked_up = s->ask || ((s->filtered || s->signal_given) && !cli_caller());
+	/* Otherwise a job that is over already is no failure, and is told only to those who watch. */
+	bool over = gone && !looked_up && (code == MU_EALREADYDONE || !has_step);
 
+	if (gone && looked_up) {
+		code = MU_EJOBID;
+		text = NULL;
+	}
 	if (code == MU_EPENDING && s->retry && s->retries < s->ids && is_worth_retrying(s, job)) {
 		s->retry[s->retries++] = job;
 		return;
 	}
 	if (!over)
 		s->exit_code = code == MU_EPERM ? EXIT_ACCESS_DENIED : code == MU_EHETPART ? EXIT_HET_COMPONENT : 1;
-	if (over && (s->cli->quiet || !s->cli->verbose))
+	if ((gone && s->cli->quiet) || (over && !s->cli->verbose))
 		return;
 	cli_error(s->cli, "Kill job error on job %sid %s: %s", has_step ? "step " : "",
 		  id_text(s, job, has_step, step), text && *text ? text : mu_strerror(code));
@@ -213,6 +219,8 @@ static const char *name_of(const struct scancel *s, const Mu__JobRow *j)
 {
 	struct mu_buf name MU_CLEANUP(mu_buf_free) = {0};
 
+	if (j->het_job == j->id)
+		return mu_arena_printf(&s->cli->arena, "%u", j->id);
 	cli_job_name(j, &name);
 	return mu_arena_strdup(&s->cli->arena, (char *)name.data);
 }
@@ -302,14 +310,17 @@ static void look_at(struct scancel *s, struct victims *v, Mu__JobRow *j)
 		if (!s->id[k].has_step) {
 			whole[n++] = s->id[k];
 		} else if (cli_id_names(&s->id[k], j) && confirm(s, j, true, s->id[k].step)) {
-			announce(s, j->id, true, s->id[k].step);
+			announce(s, id_text(s, j->id, true, s->id[k].step), true);
 			send_step(s, j->id, s->id[k].step);
 		}
 	}
 	if (s->ids)
 		j = n ? cli_job_named(&s->cli->arena, j, whole, n) : NULL;
-	if (j && confirm(s, j, false, 0)) {
-		announce(s, j->id, false, 0);
+	if (!j || (j->het_offset && j->het_job == s->het_job))
+		return;
+	s->het_job = j->het_offset ? 0 : j->het_job;
+	if (confirm(s, j, false, 0)) {
+		announce(s, name_of(s, j), false);
 		add_row(s, v, j);
 	}
 }
@@ -327,8 +338,26 @@ static void say_over(struct scancel *s, Mu__JobRow *const *rows, size_t count)
 			alive = named && !mu_job_state_ended(rows[i]->state);
 		}
 		if (!alive)
-			complain(s, s->id[k].job, false, 0, found && !s->ask ? MU_EALREADYDONE : MU_EJOBID, NULL);
+			complain(s, s->id[k].job, false, 0, found ? MU_EALREADYDONE : MU_EJOBID, NULL);
 	}
+}
+
+/* An active job that the filters leave out is no error, so the IDs are looked up without them. */
+static void say_over_unfiltered(struct scancel *s)
+{
+	Mu__Query query = MU__QUERY__INIT;
+	void **rows = NULL;
+	size_t count = 0;
+
+	query.has_what = query.has_slim = query.slim = 1;
+	query.what = MU__WHAT__WHAT_JOBS;
+	query.job = s->query.job;
+	query.n_job = s->query.n_job;
+	cli_job_fields_add(&query, "", &s->cli->arena);
+	int rc = cli_query_all(s->cli, &query, &mu__job_row__descriptor, &rows, &count, &(struct mu_err){0});
+
+	if (!rc || rc == MU_EJOBID)
+		say_over(s, (Mu__JobRow *const *)rows, rc ? 0 : count);
 }
 
 /* Jobs are looked at first: filters or questions. */
@@ -346,6 +375,8 @@ static void by_query(struct scancel *s)
 		}
 		count = 0;
 	}
+	if (s->filtered && s->ids && !cli_caller())
+		say_over_unfiltered(s);
 	struct victims v = room_for(s, count);
 	for (size_t i = 0; i < count; i++)
 		if (row_wanted(s, rows[i]))
@@ -388,7 +419,8 @@ static void by_ids(struct scancel *s)
 			complain(s, id->job, false, 0, err.code, err.text);
 			continue;
 		}
-		announce(s, job, id->has_step, id->step);
+		announce(s, id->has_step ? id_text(s, job, true, id->step) : cli_job_id_text(&s->cli->arena, id),
+			 id->has_step);
 		if (id->has_step)
 			send_step(s, job, id->step);
 		else if (id->has_task)

@@ -451,7 +451,9 @@ static void print_list(const struct cli *c, const struct squeue_list *l)
 /* An unknown id alone is an error; among several, also where one is written twice, it is none. */
 static bool nobody_knows(const struct squeue *q, int rc)
 {
-	return rc == MU_EJOBID && q->ids > 1;
+	bool lenient = q->ids > 1 || cli_args_has(q->args, OPT_only_job_state) || (q->ids && q->id->has_step);
+
+	return rc == MU_EJOBID && lenient;
 }
 
 static bool shows_forecast(const struct squeue *q)

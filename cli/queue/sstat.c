@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/client/ask.h"
 #include "cli/client/conf.h"
 #include "cli/client/message.h"
 #include "cli/client/people.h"
@@ -102,6 +103,13 @@ static void get_pids(const struct cli_cell *c, struct mu_buf *out)
 	mu_buf_str(out, c->pids ? c->pids : "");
 }
 
+/* Unlike sacct, sstat names a task or a component by its own number. */
+static void get_step_id(const struct cli_cell *c, struct mu_buf *out)
+{
+	cli_put_number(out, c->job->id);
+	cli_put_step_suffix(c->step->step, out);
+}
+
 static int by_column_name(const void *a, const void *b)
 {
 	return strcasecmp(((const struct cli_column *)a)->name, ((const struct cli_column *)b)->name);
@@ -116,6 +124,9 @@ static void make_columns(struct sstat *s)
 	for (size_t i = 0; i < s->set.count; i++)
 		if (strcmp(s->column[i].name, "NodeList") == 0)
 			s->column[i] = (struct cli_column){0, "Nodelist", "Nodelist", 20, 0, s->column[i].get};
+	for (size_t i = 0; i < s->set.count; i++)
+		if (strcmp(s->column[i].name, "JobID") == 0)
+			s->column[i].get = get_step_id;
 	for (size_t i = 0; i < s->set.count; i++)
 		if (strncmp(s->column[i].name, "AveDisk", strlen("AveDisk")) == 0)
 			s->column[i].width = 12; /* narrower than in sacct */
@@ -213,7 +224,7 @@ static int collect(struct sstat *s, struct cli_job *j, struct mu_err *err)
 			cli_error(c, "%s: %s", door.node, err->text);
 		}
 	}
-	if (j->row->state != JOB_RUNNING || !answered)
+	if (cli_job_check_started(j->row, err) || !answered)
 		return mu_fail(err, MU_EJOBID, "No steps running for job %u", j->job);
 	return 0;
 }
@@ -271,18 +282,13 @@ static void print_gpus(struct sstat *s, const Mu__JobRow *job)
 }
 
 /* Of one job: the step that was named, all with -a, else the lowest number, or the batch script. */
-static int show(struct sstat *s, const char *word)
+static int show_job(struct sstat *s, const struct cli_job_id *id, uint32_t number)
 {
-	struct cli_job_id id;
 	struct mu_err err = {0};
 	bool all = cli_args_has(s->args, OPT_allsteps), found = false;
-	int rc = cli_job_id_parse(&s->cli->arena, word, &id, &err);
-	struct cli_job job = {0};
+	struct cli_job job = {.job = number};
+	int rc = collect(s, &job, &err);
 
-	if (!rc)
-		rc = cli_one_job(s->cli, &id, &job.job, &err);
-	if (!rc)
-		rc = collect(s, &job, &err);
 	if (!rc && cli_args_has(s->args, OPT_gpus_stat)) {
 		print_gpus(s, job.row);
 		found = true;
@@ -291,7 +297,7 @@ static int show(struct sstat *s, const char *word)
 	if (!rc && s->count)
 		qsort(s->seen, s->count, sizeof *s->seen, compare);
 	for (size_t i = 0; !rc && i < s->count; i++) {
-		bool wanted = id.has_step ? s->seen[i].row.step == id.step
+		bool wanted = id->has_step ? s->seen[i].row.step == id->step
 					  : all || rank(&s->seen[i]) == 2 || i + 1 == s->count;
 
 		if (!wanted || (found && !all))
@@ -299,14 +305,57 @@ static int show(struct sstat *s, const char *word)
 		print(s, job.row, &s->seen[i]);
 		found = true;
 	}
-	if (!rc && !found && id.has_step)
-		rc = mu_fail(&err, MU_EJOBID, "StepId=%s not found running.", word);
+	if ((!rc || rc == MU_EJOBID) && job.row && !found && id->has_step) {
+		MU_CLEANUP(mu_buf_free) struct mu_buf step = {0};
+
+		cli_put_step_suffix(id->step, &step);
+		rc = mu_fail(&err, MU_EJOBID, "StepId=%u%s not found running.", number, (char *)step.data);
+	}
 	for (size_t i = 0; i < s->count; i++)
 		mu_buf_free(&s->seen[i].pids);
 	s->count = 0;
 	if (rc)
 		cli_error(s->cli, "%s", err.text);
 	return rc && (rc != MU_EJOBID || !job.row); /* A job without the step is no failure. */
+}
+
+/* The jobs that have started, of the array with this ID. None if it is no array's. */
+static size_t started_tasks(struct cli *c, uint32_t array, void ***ret)
+{
+	uint32_t states[] = {JOB_RUNNING, JOB_SUSPENDED};
+	Mu__Query query = MU__QUERY__INIT;
+	size_t count = 0;
+
+	query.has_what = query.has_slim = query.slim = 1;
+	query.what = MU__WHAT__WHAT_JOBS;
+	query.job = &array;
+	query.n_job = 1;
+	query.state = states;
+	query.n_state = sizeof states / sizeof *states;
+	if (cli_query_all(c, &query, &mu__job_row__descriptor, ret, &count, &(struct mu_err){0}))
+		return 0;
+	return count && ((Mu__JobRow *)**ret)->array_job == array ? count : 0;
+}
+
+/* With --allsteps, the ID of an array stands for all of its tasks. */
+static int show(struct sstat *s, const char *word)
+{
+	struct cli_job_id id;
+	struct mu_err err = {0};
+	void **tasks = NULL;
+	uint32_t number = 0;
+	int rc = 0;
+
+	if (cli_job_id_parse(&s->cli->arena, word, &id, &err) || cli_one_job(s->cli, &id, &number, &err)) {
+		cli_error(s->cli, "%s", err.text);
+		return 1;
+	}
+	bool whole = cli_args_has(s->args, OPT_allsteps) && !id.has_task && !id.has_step;
+	size_t count = whole ? started_tasks(s->cli, number, &tasks) : 0;
+
+	for (size_t i = 0; i < count; i++)
+		rc |= show_job(s, &id, ((Mu__JobRow *)tasks[i])->id);
+	return count ? rc : show_job(s, &id, number);
 }
 
 int cli_sstat(struct cli *c, int argc, char **argv)

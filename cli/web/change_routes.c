@@ -199,12 +199,13 @@ static int cancel_words(struct web_request *r, json_t *filter, struct web_words 
 	return 0;
 }
 
-/* FAILURES has one member for each job. */
-static void set_failure(json_t *failures, uint32_t job, int code)
+/* FAILURES has one member for each job. ID is its name, or NULL for its number. */
+static void set_failure(json_t *failures, uint32_t job, const char *id, int code)
 {
-	char id[16];
+	char number[16];
 
-	snprintf(id, sizeof id, "%u", job);
+	snprintf(number, sizeof number, "%u", job);
+	id = id ? id : number;
 	json_object_set_new(failures, id,
 			    json_pack("{s{sb sb sI} ss s{ss si ss} s{ss}}", "job_id", "set", 1, "infinite", 0,
 				      "number", (json_int_t)job, "step_id", id, "error", "string",
@@ -212,8 +213,17 @@ static void set_failure(json_t *failures, uint32_t job, int code)
 				      mu_strerror(code), "federation", "sibling", ""));
 }
 
-/* The controllers do not report an unknown ID among others, so those that are not in the queue are looked up first. */
-static int find_unknown_jobs(struct web_request *r, const json_t *filter, json_t *failures)
+static void set_finished(json_t *failures, const Mu__JobRow *job)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf name = {0};
+
+	if (job->has_array_task || job->het_offset)
+		cli_job_name(job, &name);
+	set_failure(failures, job->id, (char *)name.data, MU_EALREADYDONE);
+}
+
+/* The controllers report neither an unknown ID among others nor single tasks, so the jobs are looked up first. */
+static int find_inactive_jobs(struct web_request *r, const json_t *filter, json_t *failures)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map known = {0};
 	Mu__Query query = MU__QUERY__INIT;
@@ -225,27 +235,30 @@ static int find_unknown_jobs(struct web_request *r, const json_t *filter, json_t
 	if (web_body_text(r, filter, "jobs", WEB_LIST, &jobs) || !jobs)
 		return r->err.code;
 	char **words = cli_split_ids(&r->arena, jobs, &query.n_job);
+	struct cli_job_id *ids = mu_arena_alloc(&r->arena, (query.n_job + 1) * sizeof *ids);
 
 	query.has_what = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_JOBS;
 	query.job = mu_arena_alloc(&r->arena, (query.n_job + 1) * sizeof *query.job);
 	for (size_t i = 0; i < query.n_job; i++) {
-		struct cli_job_id id;
-
-		if (parse_job_id(r, words[i], &id))
+		if (parse_job_id(r, words[i], &ids[i]))
 			return r->err.code;
-		query.job[i] = id.job;
+		query.job[i] = ids[i].job;
 	}
 	if (cli_query_all(&r->cli, &query, &mu__job_row__descriptor, &rows, &count, &err) &&
 	    err.code != MU_EJOBID)
 		return (r->err = err).code;
 	for (size_t i = 0; !err.code && i < count; i++) {
-		mu_map_put_u64(&known, ((Mu__JobRow *)rows[i])->id, rows[i]);
-		mu_map_put_u64(&known, cli_job_family(rows[i]), rows[i]);
+		Mu__JobRow *job = rows[i];
+
+		mu_map_put_u64(&known, job->id, job);
+		mu_map_put_u64(&known, cli_job_family(job), job);
+		if (cli_job_is_finished(job) && cli_job_named(&r->arena, job, ids, query.n_job))
+			set_finished(failures, job);
 	}
 	for (size_t i = 0; i < query.n_job; i++)
 		if (!mu_map_get_u64(&known, query.job[i]))
-			set_failure(failures, query.job[i], MU_EJOBID);
+			set_failure(failures, query.job[i], cli_job_id_text(&r->arena, &ids[i]), MU_EJOBID);
 	return 0;
 }
 
@@ -257,15 +270,18 @@ static int cancel_jobs(struct web_request *r)
 	const struct web_verdict *verdict = NULL;
 
 	if (web_body_parse(r, &filter) || cancel_words(r, filter, &words) ||
-	    find_unknown_jobs(r, filter, failures))
+	    find_inactive_jobs(r, filter, failures))
 		return r->err.code;
 	int code = web_command_run(r, &words, MU_EINVAL);
 	if (code && (!verdict_at(r, 0) || (r->upstream_err.code && !web_is_about_job(code))))
 		return code;
 	json_t *status = json_array();
 
+	bool has_finished = json_object_size(failures) > 0;
+
 	for (size_t i = 0; (verdict = verdict_at(r, i)); i++)
-		set_failure(failures, verdict->job, verdict->code);
+		if (verdict->code != MU_EALREADYDONE || !has_finished)
+			set_failure(failures, verdict->job, NULL, verdict->code);
 	for (void *at = json_object_iter(failures); at; at = json_object_iter_next(failures, at))
 		json_array_append(status, json_object_iter_value(at));
 	web_reply_members(r, json_pack("{so}", "status", status));
