@@ -25,7 +25,7 @@ struct job_outcome job_outcome_prepare(struct scontrol *s, enum job_action actio
 		return outcome;
 	query.has_what = query.has_slim = query.slim = 1;
 	query.what = MU__WHAT__WHAT_JOBS;
-	cli_job_fields_add(&query, "priority requeue_after spec.batch", &s->cli->arena);
+	cli_job_fields_add(&query, "priority requeue_after start_usec spec.batch", &s->cli->arena);
 	for (size_t i = 0; i < count; i++)
 		cli_filter_id(s->cli, &query, &ids[i]);
 	outcome.has_rows = !cli_query_all(s->cli, &query, &mu__job_row__descriptor, &outcome.rows,
@@ -132,6 +132,9 @@ static size_t group_tasks(const struct job_outcome *outcome, const struct cli_jo
 		    cli_job_named(&outcome->scontrol->cli->arena, outcome->rows[i], id, 1);
 
 		if (!job || job->array_job != id->job || (!job->has_array_task && !job->n_array_run))
+			continue;
+		/* In Slurm, a task that was cancelled while its array went on waiting has no record to refuse. */
+		if (job->state == JOB_CANCELLED && !job->start_usec && job->id != job->array_job)
 			continue;
 		int by_state = refusal_by_state(outcome->action, job);
 		int own = by_state ? by_state : code;
