@@ -38,7 +38,7 @@ static int kill_named(struct cli *c, const struct wrapper_args *args, const stru
 			problem = "Job has not started yet";
 		if (problem)
 			cli_message(c, "Job <%s>: %s\n", args->operands[i], problem);
-		if (problem || wrapper_cancel(c, wrapper_id_text(&c->arena, &filter->id[i]), signal))
+		if (problem || wrapper_cancel(c, cli_job_id_text(&c->arena, &filter->id[i]), signal))
 			exit_code = LSF_EXIT_FAILURE;
 		else
 			confirm(c, args->operands[i], signal);

@@ -53,13 +53,6 @@ int wrapper_ids_parse(struct mu_arena *arena, const struct wrapper_args *args, s
 	return 0;
 }
 
-const char *wrapper_id_text(struct mu_arena *arena, const struct cli_job_id *id)
-{
-	if (!id->has_task)
-		return mu_arena_printf(arena, "%u", id->job);
-	return mu_arena_printf(arena, strpbrk(id->tasks, ",-") ? "%u_[%s]" : "%u_%s", id->job, id->tasks);
-}
-
 void wrapper_lsf_filter(const struct wrapper_args *args, struct wrapper_filter *filter)
 {
 	const char *user = wrapper_value(args, "uall") ? "all" : wrapper_value(args, "u");

@@ -32,8 +32,6 @@ int wrapper_id_parse(struct mu_arena *arena, const char *text, struct cli_job_id
 /* The same for all operands of a command. */
 int wrapper_ids_parse(struct mu_arena *arena, const struct wrapper_args *args, struct wrapper_filter *filter,
 		      struct mu_err *err);
-/* As Slurm's commands take it. */
-const char *wrapper_id_text(struct mu_arena *arena, const struct cli_job_id *id);
 /* Adds LSF's -u, -q and -J to FILTER. Without IDs and -u, it selects the caller's jobs. */
 void wrapper_lsf_filter(const struct wrapper_args *args, struct wrapper_filter *filter);
 

@@ -89,7 +89,7 @@ static int put_condition(struct cli *c, char *text, bool is_alternative, struct 
 	mu_buf_str(out, pairs ? "aftercorr" : type);
 	if (!isdigit((unsigned char)*job) || wrapper_id_parse(&c->arena, job, &id, err))
 		return put_named(c, job, is_alternative, out, err);
-	mu_buf_printf(out, ":%s", wrapper_id_text(&c->arena, &id));
+	mu_buf_printf(out, ":%s", cli_job_id_text(&c->arena, &id));
 	return 0;
 }
 

@@ -2,6 +2,7 @@
 #include "cli/wrappers/qdel.h"
 
 #include "cli/client/message.h"
+#include "cli/format/array.h"
 #include "cli/wrappers/jobs.h"
 
 enum { EXIT_USAGE = 2 };
@@ -36,7 +37,7 @@ int cli_qdel(struct cli *c, int argc, char **argv)
 		if (presence == WRAPPER_FINISHED)
 			cli_say(c, "Job has finished %s", args.operands[i]);
 		if (presence <= WRAPPER_FINISHED ||
-		    wrapper_cancel(c, wrapper_id_text(&c->arena, &filter.id[i]), NULL))
+		    wrapper_cancel(c, cli_job_id_text(&c->arena, &filter.id[i]), NULL))
 			rc = 1;
 	}
 	return rc;

@@ -9,6 +9,7 @@
 
 #include "cli/client/message.h"
 #include "cli/submit/salloc.h"
+#include "cli/format/array.h"
 #include "cli/wrappers/jobs.h"
 #include "cli/wrappers/pbs_resources.h"
 #include "proto/value/foreign_variables.h"
@@ -208,7 +209,7 @@ static int read_dependency(struct mu_arena *arena, char *text, const char **list
 
 		if (wrapper_id_parse(arena, word, &id, err))
 			return err->code;
-		result = wrapper_join(arena, result, ":", wrapper_id_text(arena, &id));
+		result = wrapper_join(arena, result, ":", cli_job_id_text(arena, &id));
 	}
 	*list = wrapper_join(arena, *list, ",", result);
 	return 0;
