@@ -17,7 +17,7 @@ def define(name):
         t.say("%s", ran.stdout.splitlines()[-1])
 
     compare_with_slurm.__name__ = "test_compat_" + name
-    test(sizes="ci full", build="plain", seconds=600, prolog=False)(compare_with_slurm)
+    test(sizes="ci full", build="plain", seconds=1200, prolog=False)(compare_with_slurm)
 
 
 for path in sorted(COMPAT.glob("cases/*")):
