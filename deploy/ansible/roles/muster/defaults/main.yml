@@ -1,0 +1,39 @@
+---
+# The hosts are in the groups muster_controllers, muster_nodes, muster_login and muster_web. A host may be in several.
+
+# The address of the directory that `deploy/build-packages --sign-key` made, and the path of its muster.asc on this machine.
+muster_repository_url: ""
+muster_repository_key: ""
+# The version of the packages, as in their file names. Raising it upgrades the cluster.
+# If it is empty, hosts get the controllers' version, and a new cluster gets the newest.
+muster_version: ""
+# Further packages of Muster for a host.
+muster_extra_packages: []
+muster_package_manager: "{{ ansible_facts.pkg_mgr }}"
+
+muster_cluster_name: cluster
+# Lines of slurm.conf. The role writes ClusterName, SlurmctldHost, SlurmUser, SlurmctldParameters, MusterKeyDir and the nodes.
+muster_config: ""
+# Options of SlurmctldParameters besides enable_configless.
+muster_slurmctld_parameters: []
+muster_partitions:
+  - PartitionName=debug Nodes=ALL Default=YES
+# Other files beside slurm.conf, from name to text, such as gres.conf.
+muster_config_files: {}
+muster_key_dir: /etc/muster/keys
+
+# For each node or group of nodes: its line without NodeName. `slurmd -C` prints one.
+muster_node: ""
+# For each controller: its address in SlurmctldHost, if other hosts cannot reach it by its short name.
+muster_address: ""
+
+# Where muster-web listens. With a certificate and its key, which are files on this machine, it serves HTTPS.
+muster_web_listen: 127.0.0.1:6820
+muster_web_tls_certificate: ""
+muster_web_tls_key: ""
+muster_web_options: ""
+
+# Receives a backup on one controller before each upgrade.
+muster_backup_dir: /var/backups/muster
+# How long to wait for a controller to catch up, or for a node to register.
+muster_wait_seconds: 300

@@ -1,0 +1,88 @@
+---
+- name: Start the first controller of a new cluster, and those whose packages had been removed
+  ansible.builtin.systemd:
+    name: musterd
+    state: started
+    enabled: true
+  when: inventory_hostname not in muster__installed_controllers and inventory_hostname in muster__starting_controllers
+
+- name: List the members
+  ansible.builtin.command: muster controller list --json
+  register: muster__list
+  until: muster__list.rc == 0
+  retries: "{{ muster__retries }}"
+  delay: 2
+  changed_when: false
+  check_mode: false
+  delegate_to: "{{ muster__source }}"
+  run_once: true
+
+- name: Join the other controllers
+  when: muster__name not in (muster__list.stdout | from_json).controllers | map(attribute='name')
+  block:
+    - name: Get a join token
+      ansible.builtin.command: muster controller token
+      register: muster__token
+      changed_when: false
+      delegate_to: "{{ muster__source }}"
+      no_log: true
+
+    - name: Join the cluster
+      ansible.builtin.command:
+        cmd: muster controller join -
+        stdin: "{{ muster__token.stdout }}"
+      changed_when: true
+      throttle: 1
+
+- name: Wait for the feature version that all members offer
+  ansible.builtin.command: muster digest --json
+  register: muster__digests
+  until: >-
+    muster__digests.stdout != '' and (muster__digests.stdout | from_json).digests | map(attribute='level', default=0) | max
+    >= (muster__list.stdout | from_json).controllers | map(attribute='level', default=0) | min
+  retries: "{{ muster__retries }}"
+  delay: 2
+  changed_when: false
+  failed_when: false
+  check_mode: false
+  run_once: true
+
+# A configuration must also be activated again after the feature version has risen.
+- name: Activate the configuration
+  ansible.builtin.shell: |
+    set -e
+    if [ "$(cat {{ muster__state_dir }}/activated)" != {{ stamp }} ] || ! muster config diff >/dev/null; then
+      scontrol reconfigure
+      echo {{ stamp }} | tee {{ muster__state_dir }}/activated
+    fi
+  vars:
+    level: "{{ (muster__digests.stdout | from_json).digests | map(attribute='level', default=0) | max }}"
+    stamp: "{{ muster__files | to_json(sort_keys=true) | hash('sha256') }}-{{ level }}"
+  register: muster__activation
+  changed_when: muster__activation.stdout != ''
+  run_once: true
+
+- name: Find the controllers that were started with other settings
+  ansible.builtin.copy:
+    content: "{{ muster__start_settings }}"
+    dest: "{{ muster__state_dir }}/musterd"
+    mode: "0644"
+  check_mode: true
+  register: muster__restart_plan
+
+- name: Restart them one at a time
+  ansible.builtin.include_tasks: in_turn.yml
+  vars:
+    muster__action: restart
+    muster__due: "{{ muster__restart_plan is changed and inventory_hostname in muster__installed_controllers }}"
+  when:
+    - not ansible_check_mode
+    - muster__installed_controllers | intersect(ansible_play_hosts) | map('extract', hostvars, 'muster__restart_plan')
+      | selectattr('changed') | list | length > 0
+
+- name: Record the controllers' settings
+  ansible.builtin.copy:
+    content: "{{ muster__start_settings }}"
+    dest: "{{ muster__state_dir }}/musterd"
+    mode: "0644"
+  when: muster__restart_plan is changed

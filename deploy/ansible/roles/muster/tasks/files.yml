@@ -1,0 +1,57 @@
+---
+- name: Compose the files
+  ansible.builtin.set_fact:
+    muster__files: "{{ muster_config_files | combine({'slurm.conf': lookup('ansible.builtin.template', 'slurm.conf.j2')}) }}"
+  run_once: true
+
+- name: Compare them with the installed ones
+  ansible.builtin.copy:
+    content: "{{ muster__files[item] }}"
+    dest: /etc/slurm/{{ item }}
+    mode: "{{ '0755' if muster__files[item].startswith('#!') else '0644' }}"
+  loop: "{{ muster__files | list }}"
+  check_mode: true
+  register: muster__file_plan
+
+- name: Find the files of the last run
+  ansible.builtin.find:
+    paths: "{{ muster__state_dir }}"
+    recurse: true
+  register: muster__found
+
+# A file that musterd refuses never reaches /etc/slurm, where it would keep a controller from starting.
+- name: Replace the files
+  when: not ansible_check_mode and (muster__file_plan is changed or former | sort != muster__files | sort)
+  vars:
+    former: "{{ muster__found.files | map(attribute='path') | select('search', '/installed/') | map('basename') | list }}"
+  block:
+    - name: Empty the directory for the check
+      ansible.builtin.shell: rm -rf new && mkdir -m 755 new
+      args:
+        chdir: "{{ muster__state_dir }}"
+      changed_when: false
+
+    - name: Write the files there
+      ansible.builtin.copy:
+        content: "{{ muster__files[item] }}"
+        dest: "{{ muster__state_dir }}/new/{{ item }}"
+        mode: "{{ '0755' if muster__files[item].startswith('#!') else '0644' }}"
+      loop: "{{ muster__files | list }}"
+      changed_when: false
+
+    - name: Check the files
+      ansible.builtin.command: musterd -t -f {{ muster__state_dir }}/new/slurm.conf
+      changed_when: false
+
+    - name: Install the files, and remove those that the inventory no longer has
+      ansible.builtin.shell: |
+        set -e
+        {% for name in former | difference(muster__files | list) %}
+        rm -f /etc/slurm/{{ name | quote }}
+        {% endfor %}
+        cp -p new/* /etc/slurm
+        rm -rf installed
+        mv new installed
+      args:
+        chdir: "{{ muster__state_dir }}"
+      changed_when: true

@@ -1,0 +1,62 @@
+---
+# The order is that of deploy/docs/upgrading.md. New settings come after the packages, because an old version may refuse them.
+- name: Check the inventory and find the cluster
+  ansible.builtin.import_tasks: survey.yml
+
+- name: Add the repository
+  ansible.builtin.import_tasks: repository.yml
+
+- name: Upgrade the controllers
+  ansible.builtin.import_tasks: upgrade.yml
+  when: inventory_hostname in muster__installed_controllers
+  any_errors_fatal: true
+
+- name: Install the packages
+  ansible.builtin.package:
+    name: "{{ muster__packages }}"
+    use: "{{ muster_package_manager }}"
+  when: inventory_hostname not in muster__installed_controllers
+
+- name: Set up MUNGE
+  ansible.builtin.import_tasks: munge.yml
+
+- name: Set up the controllers
+  when: muster__is_controller
+  any_errors_fatal: true
+  block:
+    - name: Write the configuration
+      ansible.builtin.import_tasks: files.yml
+    - name: Start the controllers and activate the configuration
+      ansible.builtin.import_tasks: controllers.yml
+
+- name: Run the agent
+  ansible.builtin.include_tasks: daemon.yml
+  when: muster__is_node
+  vars:
+    muster__unit: muster-agent
+    muster__options_file: slurmd
+    muster__options: SLURMD_OPTIONS="{{ '' if muster__is_controller else '--conf-server ' ~ muster__conf_servers }}"
+    muster__stamp: "{{ muster__start_settings }} {{ muster_node }}"
+
+- name: Fetch the configuration on other hosts
+  ansible.builtin.include_tasks: daemon.yml
+  when: not muster__is_controller and not muster__is_node
+  vars:
+    muster__unit: sackd
+    muster__options_file: sackd
+    muster__options: SACKD_OPTIONS="--conf-server {{ muster__conf_servers }}"
+    muster__stamp: "{{ muster__conf_servers }}"
+
+# A drained node passes. One that has never registered is unknown, and a silent one has an asterisk.
+- name: Wait until the host reaches the cluster, and its node has registered
+  ansible.builtin.command: sinfo --noheader --all --format=%T {{ '--nodes=' ~ muster__name if muster__is_node else '' }}
+  register: muster__sinfo
+  until: muster__sinfo.rc == 0 and not (muster__is_node and muster__sinfo.stdout is search('unknown|inval|[*]'))
+  retries: "{{ muster__retries }}"
+  delay: 2
+  changed_when: false
+  when: muster__is_node or not muster__is_controller
+
+- name: Serve the web page
+  ansible.builtin.import_tasks: web.yml
+  when: muster__is_web

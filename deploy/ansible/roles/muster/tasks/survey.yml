@@ -1,0 +1,80 @@
+---
+- name: Check the variables
+  ansible.builtin.assert:
+    that: item.holds
+    fail_msg: "{{ item.remedy }}"
+    quiet: true
+  loop:
+    - holds: "{{ groups.muster_controllers | default([]) | length > 0 }}"
+      remedy: The group muster_controllers is empty; put one, three or five hosts into it.
+    - holds: "{{ muster_repository_url | length > 0 and muster_repository_key | length > 0 }}"
+      remedy: Set muster_repository_url and muster_repository_key.
+    - holds: "{{ muster_config is not search('(?im)^ *(ClusterName|SlurmctldHost|SlurmUser|SlurmctldParameters|MusterKeyDir) *=') }}"
+      remedy: muster_config has a key that the role writes; use the variable for it in defaults/main.yml.
+    - holds: "{{ groups.muster_nodes | default([]) | map('extract', hostvars) | map(attribute='muster_node', default='') is all }}"
+      remedy: Set muster_node in the inventory for every host of muster_nodes, for example to CPUs=32 RealMemory=250000.
+    - holds: "{{ (muster_web_tls_certificate | length > 0) == (muster_web_tls_key | length > 0) }}"
+      remedy: Set both muster_web_tls_certificate and muster_web_tls_key, or neither.
+  loop_control:
+    label: variables
+  run_once: true
+
+- name: Find the host's name and package manager
+  ansible.builtin.setup:
+    gather_subset: ["!all", "!min", platform, pkg_mgr]
+  when: ansible_facts.hostname is not defined or ansible_facts.pkg_mgr is not defined
+
+- name: Check the host's name
+  ansible.builtin.assert:
+    that: ansible_facts.hostname == muster__name
+    fail_msg: The host calls itself {{ ansible_facts.hostname }}; name it so in the inventory, and give its address in ansible_host.
+    quiet: true
+  when: muster__is_controller or muster__is_node
+
+# This asks all controllers, also those that --limit leaves out. With run_once, one that is down would end the run.
+- name: Find the controllers that have the cluster's key, and their versions
+  ansible.builtin.shell: |
+    [ -e {{ muster_key_dir | quote }}/cluster.secret ] || exit 10
+    if rpm --quiet -q muster-controller 2>/dev/null; then
+      rpm -q --queryformat '%{VERSION}' muster-controller
+    elif [ -e /usr/sbin/musterd ]; then
+      dpkg-query -W -f '${Version}' muster-controller
+    fi
+  delegate_to: "{{ item }}"
+  loop: "{{ groups.muster_controllers }}"
+  register: muster__survey
+  failed_when: muster__survey.rc not in [0, 10]
+  changed_when: false
+  check_mode: false
+  ignore_unreachable: true
+  when: inventory_hostname == ansible_play_hosts[0]
+
+# The source is the controller from which the others get the keys. A reinstalled first controller must not be it.
+- name: Choose the source of the keys, and the version
+  ansible.builtin.set_fact:
+    muster__is_new: "{{ with_key | length == 0 }}"
+    muster__source: "{{ (installed + with_key) | map(attribute='item') | first | default(groups.muster_controllers[0]) }}"
+    muster__installed_controllers: "{{ installed | map(attribute='item') | list }}"
+    muster__starting_controllers: "{{ with_key | map(attribute='item') | list or groups.muster_controllers[:1] }}"
+    muster__version: "{{ muster_version or installed | map(attribute='stdout') | first | default('') }}"
+    muster__conf_servers: "{{ lookup('ansible.builtin.template', 'conf-servers.j2').split() | join(',') }}"
+  vars:
+    with_key: "{{ muster__survey.results | selectattr('rc', 'defined') | selectattr('rc', 'eq', 0) | list }}"
+    installed: "{{ with_key | selectattr('stdout') | list }}"
+  run_once: true
+
+- name: Refuse to start a second cluster beside one that cannot be reached
+  ansible.builtin.assert:
+    that: groups.muster_controllers | difference(ansible_play_hosts) | length == 0
+    fail_msg: >-
+      No reachable controller has a cluster key. A new cluster needs all controllers, but this run lacks
+      {{ groups.muster_controllers | difference(ansible_play_hosts) | join(', ') }}.
+    quiet: true
+  when: muster__is_new
+  run_once: true
+
+- name: Make the role's directory
+  ansible.builtin.file:
+    path: "{{ muster__state_dir }}"
+    state: directory
+    mode: "0755"

@@ -1,0 +1,23 @@
+---
+muster__name: "{{ inventory_hostname_short }}"
+muster__is_controller: "{{ 'muster_controllers' in group_names }}"
+muster__is_node: "{{ 'muster_nodes' in group_names }}"
+muster__is_web: "{{ 'muster_web' in group_names }}"
+muster__uses_apt: "{{ muster_package_manager == 'apt' }}"
+muster__options_dir: "{{ '/etc/default' if muster__uses_apt else '/etc/sysconfig' }}"
+muster__retries: "{{ muster_wait_seconds | int // 2 }}"
+muster__ports: "{{ muster_config | regex_findall('(?im)^ *SlurmctldPort *= *([0-9]+)') }}"
+
+# It holds the files to check, and a stamp for each daemon with the settings that it was started with. Unlike a handler,
+# a stamp outlasts an interrupted run.
+muster__state_dir: /var/lib/muster-ansible
+# Whatever a daemon may read only at its start. Lines of partitions and of other nodes are not among it.
+muster__start_settings: >-
+  {{ [muster_cluster_name, muster_config, muster_slurmctld_parameters, muster_config_files, muster_key_dir,
+      muster__conf_servers, groups.muster_web | default([]) | length > 0] | to_json(sort_keys=true) | hash('sha256') }}
+
+muster__package_names: >-
+  {{ ['muster-client'] + (['muster-controller'] if muster__is_controller else []) + (['muster-node'] if muster__is_node else [])
+     + (['muster-web'] if muster__is_web else []) + muster_extra_packages }}
+muster__version_suffix: "{{ (('=' if muster__uses_apt else '-') ~ muster__version) if muster__version else '' }}"
+muster__packages: "{{ muster__package_names | product([muster__version_suffix]) | map('join') | list }}"
