@@ -16,9 +16,9 @@ import tempfile
 from lint import plant, read, sources
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-SETTINGS = (".clang-format", ".clang-tidy", ".flake8")
+SETTINGS = (".clang-format", ".clang-tidy", ".flake8", ".yamllint")
 CLEAN = {"c": "int main(void)\n{\n\treturn 0;\n}\n", "sh": '#!/bin/sh\necho "$1"\n', "py": "def f(a: int) -> int:\n    return a\n",
-         "js": "export const half = (/** @type {number} */ a) => a / 2;\n"}
+         "js": "export const half = (/** @type {number} */ a) => a / 2;\n", "yml": "a: 1\n"}
 
 
 def language(top, path):
@@ -85,6 +85,7 @@ LINTERS = {
     "werror": (werror, "c", False, "int main(void)\n{\n\tint unused;\n\treturn 0;\n}\n"),
     "shellcheck": (plain("shellcheck"), "sh", True, "#!/bin/sh\necho $1\n"),
     "flake8": (plain("/usr/bin/flake8"), "py", True, "import os\n"),
+    "yamllint": (plain("/usr/bin/yamllint", "--strict"), "yml yaml", False, "a: 1\na: 2\n"),
     "tsc": (tsc, "js", True, "export const half = (/** @type {string} */ a) => a / 2;\n"),
     "eslint": (eslint, "js", True, "document.body.innerHTML = location.hash;\n"),
     "mypy": (mypy, "py", False, "def f(a):\n    return a\n"),

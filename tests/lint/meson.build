@@ -12,7 +12,7 @@ endforeach
 foreach check : [['includes'], ['calls', build_root], ['self-test']]
   test('lint layers ' + check[0], python, args: ['-B', files('layers.py'), check], kwargs: lint_options)
 endforeach
-foreach linter : ['clang-format', 'clang-tidy', 'shellcheck', 'flake8', 'mypy', 'tsc', 'eslint']
+foreach linter : ['clang-format', 'clang-tidy', 'shellcheck', 'flake8', 'yamllint', 'mypy', 'tsc', 'eslint']
   test('lint ' + linter, python, args: ['-B', files('linters.py'), build_root, linter], kwargs: lint_options)
 endforeach
 # tests/run also fails on the warnings of its own build, but sees them only when a file is compiled.
