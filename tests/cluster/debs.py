@@ -5,9 +5,11 @@ import fcntl
 import glob
 import hashlib
 import os
+import pathlib
 import shutil
 import subprocess
 
+import release_build
 from release_build import GIT, TOP, cache_directory, reuse_objects
 
 NAMES = ("muster-client", "muster-controller", "muster-node", "muster-web")
@@ -33,12 +35,23 @@ def build():
     """Returns a dictionary from each of NAMES to the path of its .deb file."""
     reuse = reuse_objects(r"MU_\w*DIR") if os.environ.get("MUSTER_TEST_SIZE") == "ci" else {}
     cache = cache_directory() / ("debs-" + hashlib.sha256(bytes(TOP)).hexdigest()[:8] + ("-ci" if reuse else ""))
-    stamp = cache / source_digest(repr(reuse))
-    with open(cache.with_suffix(".lock"), "a") as lock:
+    return build_tree(TOP, cache, source_digest(repr(reuse)), reuse)
+
+
+def build_release(version):
+    """The same for a release, by its own deploy/build-packages."""
+    objects = pathlib.Path(release_build.build(version))
+    reuse = dict(reuse_objects(r"MU_\w*DIR"), REUSE_BUILD=str(objects))
+    return build_tree(objects.parent, cache_directory() / ("debs-" + version), "complete", reuse)
+
+
+def build_tree(top, cache, key, reuse):
+    stamp = cache / key
+    with open("%s.lock" % cache, "a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not stamp.exists():
             shutil.rmtree(cache, ignore_errors=True)
-            ran = subprocess.run([TOP / "deploy/build-packages", cache], env={**os.environ, **QUICK, **reuse}, stdin=subprocess.DEVNULL,
+            ran = subprocess.run([top / "deploy/build-packages", cache], env={**os.environ, **QUICK, **reuse}, stdin=subprocess.DEVNULL,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             if ran.returncode:
                 raise RuntimeError("deploy/build-packages failed:\n" + ran.stdout[-4000:])

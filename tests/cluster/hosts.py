@@ -20,8 +20,9 @@ from harness import CRASH_IN_LOG, CRASH_REPORT, SLOW, TOP, Result, Skip, check, 
 
 USERS = {"ann": 42001, "bob": 42002}
 NETWORK = "192.0.2."
+NAMESPACES = ["--mount", "--pid", "--ipc", "--uts", "--net"]
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
-# Runs in a host's new namespaces, with its root directory as $1. PID 1 reaps orphans until it is killed.
+# Runs in a host's new namespaces, with its root directory as $1. The two %s are Host.cgroup_mounts and Host.first_process.
 BOOT = """set -e
 cd "$1"
 mount --bind . . && cd "$1"
@@ -29,7 +30,7 @@ hostname "$2"
 ip link set lo up
 mount -t proc proc proc
 mount -t sysfs sysfs sys
-mount --rbind /sys/fs/cgroup sys/fs/cgroup
+%s
 mount -t tmpfs -o mode=755 tmpfs dev
 cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
 mkdir dev/pts
@@ -47,7 +48,7 @@ pivot_root . mnt
 umount -l /mnt
 echo up
 exec >/dev/null 2>&1
-while :; do sleep infinity & wait; done
+%s
 """
 # Runs once, in the layer that all hosts share.
 PREPARE = """set -e
@@ -78,6 +79,9 @@ def processes():
 
 
 class Host:
+    first_process = "while :; do sleep infinity & wait; done"  # Reaps orphans until it is killed.
+    cgroup_mounts = "mount --rbind /sys/fs/cgroup sys/fs/cgroup"
+
     def __init__(self, site, name, lower, address=None):
         self.site, self.name, self.address = site, name, address
         self.upper, work, self.root = (site.dir / name / part for part in ("upper", "work", "root"))
@@ -87,9 +91,20 @@ class Host:
         self.env = {"PATH": PATH, "LANG": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
         self.unshare = self.init = None
 
+    def launcher(self):
+        """The words before the command that boots the host, in its new namespaces."""
+        return []
+
+    def entry(self):
+        """The words before a command that is to run in the host."""
+        return ["nsenter", "--target", str(self.init), *NAMESPACES]
+
+    def start_services(self):
+        self.start_munge()
+
     def boot(self):
-        self.unshare = subprocess.Popen(["unshare", "--mount", "--pid", "--ipc", "--uts", "--net", "--kill-child", "bash", "-c", BOOT,
-                                         "init",
+        script = BOOT % (self.cgroup_mounts, self.first_process)
+        self.unshare = subprocess.Popen(["unshare", *NAMESPACES, "--kill-child", *self.launcher(), "bash", "-c", script, "init",
                                          self.root, self.name, self.site.dir, TOP], env={"PATH": PATH}, stdin=subprocess.DEVNULL,
                                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         with self.unshare.stdout as output:
@@ -102,7 +117,7 @@ class Host:
             # A fixed hardware address keeps the other hosts' ARP caches valid over a reboot.
             self.run("ip link set eth0 address 02:00:00:00:00:%02x addrgenmode none up && ip address add %s/24 dev eth0"
                      % (int(self.address.split(".")[-1]), self.address)).ok()
-            self.start_munge()
+            self.start_services()
 
     def power_off(self):
         """The cable goes first, so that no other host hears of it."""
@@ -118,8 +133,7 @@ class Host:
         """Runs a shell command as root in the directory of the packages, or as USER in that user's home."""
         home = "/home/" + user if user else "/root"
         become = ["setpriv", "--reuid", user, "--regid", user, "--init-groups"] if user else []
-        words = ["nsenter", "--target", str(self.init), "--mount", "--pid", "--ipc", "--uts", "--net", *become,
-                 "bash", "-c", "cd %s || exit\n%s" % (home if user else "/srv", command)]
+        words = [*self.entry(), *become, "bash", "-c", "cd %s || exit\n%s" % (home if user else "/srv", command)]
         began = time.monotonic()
         try:
             done = subprocess.run(words, env=dict(self.env, HOME=home), stdin=subprocess.DEVNULL, capture_output=True, text=True,
@@ -171,6 +185,8 @@ class Host:
 
 class Site:
     """Boots the hosts NAMES, each with MUNGE running, the packages in /srv and the accounts of USERS."""
+    host_class = Host
+    prepare = PREPARE
 
     def __init__(self, t, names, with_packages=True, root="/"):
         if not any(line.split()[-1] == "overlay" for line in pathlib.Path("/proc/filesystems").read_text().splitlines()):
@@ -192,7 +208,7 @@ class Site:
         base = self.prepare_base(root)
         addresses = {name: NETWORK + str(11 + i) for i, name in enumerate(names)}
         for name in names:
-            host = self.hosts[name] = Host(self, name, "%s:%s" % (base, root), addresses[name])
+            host = self.hosts[name] = self.host_class(self, name, "%s:%s" % (base, root), addresses[name])
             host.path("/etc/hostname").write_text(name + "\n")
             host.path("/etc/hosts").write_text("127.0.0.1 localhost\n127.0.1.1 %s\n" % name
                                                + "".join("%s %s\n" % (addresses[other], other) for other in names if other != name))
@@ -204,7 +220,7 @@ class Site:
     def prepare_base(self, root):
         host = self.hosts["base"] = Host(self, "base", root)
         host.boot()
-        host.run(PREPARE, timeout=120).ok()
+        host.run(self.prepare, timeout=120).ok()
         for name, uid in USERS.items():
             host.run("groupadd --gid {1} {0} && useradd --uid {1} --gid {1} --no-log-init --create-home {0}".format(name, uid)).ok()
         host.power_off()

@@ -88,10 +88,15 @@ def old_glibc(arch):
     return next(prefix.glob("*/sysroot/lib64"))
 
 
+def leave_network():
+    """For a test that needed this machine's network only for its downloads."""
+    equal(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0, "the result of unshare")
+
+
 def make_site(t, names):
     """Bare hosts with the packages in /srv. The test leaves this machine's network."""
     work, root = build(os.uname().machine), bare_root()
-    equal(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0, "the result of unshare")
+    leave_network()
     site = Site(t, names, with_packages=False, root=root)
     shutil.copytree(work / "files", pathlib.Path(site.dir, "packages"), dirs_exist_ok=True)
     return site

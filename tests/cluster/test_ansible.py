@@ -1,0 +1,118 @@
+"""The Ansible role, over SSH on hosts with systemd, from a signed repository."""
+import json
+import re
+import ssl
+import urllib.request
+
+import debs
+import release_build
+import repositories
+import systemd_hosts
+from harness import Skip, check, equal, test, wait_until
+from install_page import CONTROLLERS, wait_idle
+from playbook import Playbook, daemons
+from portable import run
+from test_packaged_site import roles, submit, wait_completed
+
+# Each task notes its start, and so shows if it is started twice.
+LONG_JOB = """-N2 -o long.out --wrap 'srun sh -c "hostname >>starts; until [ -e gate ]; do sleep 1; done"; srun echo after'"""
+
+
+def version_of(packages):
+    return run("dpkg-deb", "-f", packages["muster-client"], "Version").strip()
+
+
+def check_web_page(site, certificate):
+    context = ssl.create_default_context(cafile=certificate)
+    token = site["login"].run("scontrol token", user="ann").ok().out.strip().split("=", 1)[1]
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
+    opener.addheaders = [("X-SLURM-USER-TOKEN", token)]
+    url = "https://%s:6820/" % site["login"].address
+    check(b"<title>" in opener.open(url).read(), "there is no web page")
+    return [node["name"] for node in json.load(opener.open(url + "slurm/v0.0.41/nodes"))["nodes"]]
+
+
+def install(site, play, packages):
+    repositories.publish(play.key, play.repository, packages.values())
+    certificate, key = str(site.dir / "web.pem"), str(site.dir / "web.key")
+    run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=login", "-out", certificate, "-keyout", key,
+        "-addext", "subjectAltName=IP:" + site["login"].address)
+    play.variables.update(muster_web_listen=":6820", muster_web_tls_certificate=certificate, muster_web_tls_key=key)
+    play.run().ok()
+    equal(sorted(roles(site["login"]).values()), ["follower", "follower", "leader"], "the controllers' roles")
+    equal(sorted(site["login"].run("srun -N2 hostname", user="ann").ok().out.split()), ["n1", "n2"], "the hosts of a user's job")
+    equal(check_web_page(site, certificate), ["n1", "n2"], "the nodes that the web server lists")
+
+
+def upgrade(site, play, packages):
+    repositories.publish(play.key, play.repository, packages.values())
+    play.check_unchanged()  # A newer version in the repository is no request to upgrade.
+    version = play.variables["muster_version"] = version_of(packages)
+    before = daemons(site)
+
+    leader = next(name for name, role in roles(site["login"]).items() if role == "leader")
+    output = play.run().ok().out
+    order = re.findall(r"TASK \[muster : Upgrade (head\d)\]", output)
+    equal((sorted(order), order[-1]), (CONTROLLERS, leader), "the upgraded controllers, and the last of them")
+    after = daemons(site)
+    equal([name for name in before if name not in after or after[name] == before[name]], [], "daemons that were not restarted")
+    for name in {name for name, _ in before}:
+        equal(site[name].run("dpkg-query -W -f '${Version}' muster-client").ok().out, version, "the version on " + name)
+    check(site["head1"].path("/var/backups/muster/before-%s/BACKUP" % version).exists(), "there is no backup")
+
+
+def reconfigure(site, play):
+    """A node and a partition are added, which restarts nothing. Then come settings that daemons read only at their start."""
+    login, before = site["login"], daemons(site)
+    play.groups["muster_nodes"].append("n3")
+    play.variables["muster_partitions"] = ["PartitionName=debug Nodes=ALL Default=YES", "PartitionName=short Nodes=n3 MaxTime=10"]
+    play.run("--limit", "muster_controllers,n3").ok()
+    equal(login.run("srun -p short hostname && sinfo -h -p short -o %l", user="ann").ok().out, "n3\n10:00\n", "the new node and partition")
+    equal({name: pids for name, pids in daemons(site).items() if name[0] != "n3"}, before, "the other daemons")
+
+    installed = site["head1"].path("/etc/slurm/slurm.conf").read_text()
+    play.variables["muster_config"] = "DefMemPerCPU=100\nNoSuchKey=1\n"
+    play.run("--limit", "muster_controllers").refused("NoSuchKey")
+    equal(site["head1"].path("/etc/slurm/slurm.conf").read_text(), installed, "the file after a refused change")
+
+    play.variables.update(muster_config="DefMemPerCPU=100\nMusterMetrics=:9341\n",
+                          muster_config_files={"cgroup.conf": "ConstrainCores=no\n"})
+    play.run().ok()
+    for name in CONTROLLERS:
+        check(site[name].run("ss -Hltn sport 9341").ok().out, "%s has no metrics", name)
+    check("ConstrainCores=no" in site["n1"].run("cat /run/slurm/conf/cgroup.conf").ok().out, "the node lacks the new file")
+
+
+def keep_quorum(site, play):
+    """With one controller down, no other is restarted."""
+    before = [site[name].pids("musterd") for name in CONTROLLERS[:2]]
+    site["head3"].power_off()
+    play.variables.update(muster_config="DefMemPerCPU=200\n", muster_wait_seconds=4)
+    play.run("--limit", "head1,head2").refused("no voter is down")
+    equal([site[name].pids("musterd") for name in CONTROLLERS[:2]], before, "the remaining controllers")
+
+
+@test(sizes="full", build="plain", seconds=900, host="network", prolog=False)
+def test_ansible_role(t):
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    old, new = debs.build_release(release_build.PREVIOUS), debs.build()
+    site = systemd_hosts.Site(t, CONTROLLERS + ["n1", "n2", "n3", "login"])
+    login = site["login"]
+    play = Playbook(t, site, {"muster_controllers": CONTROLLERS, "muster_nodes": ["n1", "n2"], "muster_login": ["login"],
+                              "muster_web": ["login"]})
+    with site.logs_on_failure():
+        install(site, play, old)
+        job = submit(login, LONG_JOB)
+        wait_until("the job's tasks", 60, lambda: len(site.home("ann", "starts").read_text().split()) == 2)
+        t.say("installed")
+        upgrade(site, play, new)
+        t.say("upgraded")
+        reconfigure(site, play)
+        play.check_unchanged()
+        site.home("ann", "gate").touch()
+        wait_completed(login, job)
+        equal(sorted(site.home("ann", "starts").read_text().split()), ["n1", "n2"], "the tasks of the job that ran all the while")
+        equal(site.home("ann", "long.out").read_text(), "after\nafter\n", "its output")
+        wait_idle(login, ["n1", "n2", "n3", "n3"])
+        keep_quorum(site, play)

@@ -1,0 +1,147 @@
+"""The signed apt and dnf repositories, as Debian's apt and dnf see them."""
+import os
+import re
+import shutil
+import subprocess
+
+import debs
+import install_page
+import portable
+import repositories
+import systemd_hosts
+from harness import TOP, check, equal, test, wait_until
+from portable import run
+from playbook import Playbook
+
+FULL = {"sizes": "full", "build": "plain", "seconds": 900, "host": "network", "prolog": False}
+# Stands for Slurm's packages: their names, a configuration file, a unit that they disable on removal, and a site's package that needs them.
+SLURM_SPEC = """Name: slurm
+Version: 22.05.9
+Release: 1
+Summary: -
+License: none
+%description
+%install
+mkdir -p %{buildroot}/etc/slurm %{buildroot}/usr/bin %{buildroot}/usr/lib/systemd/system
+cd %{buildroot}
+echo theirs | tee etc/slurm/slurm.conf etc/slurm/cgroup.conf usr/bin/sbatch
+printf '[Service]\\nExecStart=/bin/true\\n[Install]\\nWantedBy=multi-user.target\\n' >usr/lib/systemd/system/slurmd.service
+%files
+%config(noreplace) /etc/slurm/*
+/usr/bin/sbatch
+%package slurmd
+Summary: -
+Requires: slurm%{?_isa} = 22.05.9-1
+%description slurmd
+%files slurmd
+/usr/lib/systemd/system/slurmd.service
+%preun slurmd
+systemctl --no-reload disable --now slurmd.service
+%package -n site-tools
+Summary: -
+Requires: slurm
+%description -n site-tools
+%files -n site-tools
+"""
+DNF_REPOSITORY = "[muster]\nbaseurl={0}\ngpgcheck=1\nrepo_gpgcheck=1\ngpgkey={1}\nmetadata_expire=0\nskip_if_unavailable=0\n"
+
+
+def check_refusals(t, key):
+    def refusal(*words):
+        done = subprocess.run([TOP + "/deploy/" + words[0], *words[1:]], capture_output=True, text=True)
+        equal(done.returncode, 1, "the exit code of " + " ".join(words))
+        return done.stderr
+
+    check("no secret key absent" in refusal("build-packages", "--sign-key", "absent", t.dir + "/out"), "a missing key is not named")
+    check(not os.path.exists(t.dir + "/out"), "the build began without a key")
+    check("several keys" in refusal("build-repository", "cluster.invalid", t.dir), "an ambiguous key is not refused")
+    check("no .deb or .rpm" in refusal("build-repository", key, t.dir), "an empty directory is not refused")
+
+
+@test(**FULL)
+def test_apt_repository(t):
+    packages = debs.build()
+    site = systemd_hosts.Site(t, ["login"])
+    host, directory = site["login"], site.dir / "packages"
+    key, other = repositories.make_key(t, "site"), repositories.make_key(t, "other")
+    check_refusals(t, key)
+    repositories.publish(other, directory, packages.values())
+    host.path("/etc/apt/keyrings/muster.asc").write_text(run("gpg", "--armor", "--export", key))
+    host.path("/etc/apt/sources.list.d/muster.list").write_text("deb [signed-by=/etc/apt/keyrings/muster.asc] %s ./\n"
+                                                                % site.serve(t, directory))
+    host.run("apt-get update").refused("not signed")
+
+    repositories.publish(key, directory, [])
+    host.run("apt-get update").ok()
+    with open(next(directory.glob("muster-web_*")), "r+b") as package:
+        package.write(b"changed")
+    host.run("apt-get install -y muster-web", timeout=300).refused("Hash Sum mismatch")
+    host.run("apt-get install -y muster-client && sinfo -V", timeout=300).ok()
+
+
+@test(**FULL)
+def test_install_page_under_systemd(t):
+    """The page's commands as they stand. CI runs them without systemd."""
+    packages = debs.build()
+    site = systemd_hosts.Site(t, install_page.CONTROLLERS + ["n1", "login"])
+    for package in packages.values():
+        shutil.copy(package, site.dir / "packages")
+    site["n1"].add_gpus(install_page.GPUS)
+    for host in site.hosts.values():
+        host.run("dpkg -i /mirror/*.deb").ok()
+    key = site["head1"].path("/etc/munge/munge.key").read_bytes()
+    for host in site.hosts.values():
+        host.path("/etc/munge/munge.key").write_bytes(key)
+        host.run("systemctl restart munge && systemctl set-environment FAKE_NVML=/etc/fake-gpus").ok()
+    with site.logs_on_failure():
+        install_page.follow(site, systemd=True)
+        wait_until("a job", 60, lambda: site["login"].run("srun --gpus=1 hostname", user="ann").out == "n1\n")
+
+
+def make_rpm_site(t, names):
+    """Hosts with MUNGE, and with dnf as their package manager. /srv has the packages of the portable build, and those of SLURM_SPEC."""
+    files = portable.build(os.uname().machine) / "files"
+    site = systemd_hosts.Site(t, names)
+    (site.dir / "slurm.spec").write_text(SLURM_SPEC)
+    run("rpmbuild", "-bb", "-D", "_topdir %s/rpm" % site.dir, "-D", "_rpmdir %s/packages/slurm" % site.dir, site.dir / "slurm.spec")
+    run("cp", "-r", files / "host", site.dir / "packages")
+    for host in site.hosts.values():
+        host.run("""dpkg -i /mirror/*.deb && rpm -i host/*/*.rpm && mkdir -p /etc/yum.repos.d /etc/dnf/vars /etc/sysconfig &&
+            echo 9 >/etc/dnf/vars/releasever""", timeout=300).ok()
+    return site, files
+
+
+@test(**FULL)
+def test_dnf_repository(t):
+    site, files = make_rpm_site(t, ["n1"])
+    host, directory = site["n1"], site.dir / "repository"
+    key, other = repositories.make_key(t, "site"), repositories.make_key(t, "other")
+    host.path("/etc/muster.asc").write_text(run("gpg", "--armor", "--export", key))
+    repositories.publish(other, directory, files.glob("*.rpm"))
+    host.path("/etc/yum.repos.d/muster.repo").write_text(DNF_REPOSITORY.format(site.serve(t, directory), "file:///etc/muster.asc"))
+    host.run("rpm -i slurm/*/*.rpm && systemctl enable slurmd && echo edited >/etc/slurm/slurm.conf").ok()
+    host.run("dnf install -y muster-node", timeout=300).refused("GPG signature")
+
+    repositories.publish(key, directory, [])
+    host.run("dnf install -y muster-node", timeout=300).ok()
+    equal(sorted(host.run("rpm -qa --qf '%{NAME}\\n'").ok().out.split()),
+          ["gpg-pubkey", "host", "muster-client", "muster-node", "site-tools"], "the packages after Slurm's were replaced")
+    equal(host.run("cd /etc/slurm && grep '' *; systemctl is-enabled muster-agent").out, "edited\nenabled\n", "Slurm's file, and the unit")
+    check("Nothing to do" in host.run("dnf install -y slurm slurm-slurmd", timeout=300).ok().out, "Slurm's names are not provided")
+    host.run("sinfo -V && slurmd -C && test -d /usr/lib64/muster").ok()
+    bundled = re.findall(r"^bundled\((\S+)\) = \d[\w.]*$", host.run("rpm -q --provides muster-client").ok().out, re.M)
+    equal({"openssl", "gnutls", "mbedtls", "rocksdb", "raft", "glibc"} - set(bundled), set(), "bundled libraries that are not declared")
+
+
+@test(**FULL)
+def test_ansible_role_with_dnf(t):
+    """One host is in all groups."""
+    site, files = make_rpm_site(t, ["solo"])
+    play = Playbook(t, site, {group: ["solo"] for group in ("muster_controllers", "muster_nodes", "muster_web")})
+    repositories.publish(play.key, play.repository, files.glob("*.rpm"))
+    play.variables["muster_package_manager"] = "dnf"
+    with site.logs_on_failure():
+        play.run().ok()
+        equal(site["solo"].run("srun hostname", user="ann").ok().out, "solo\n", "a user's job")
+        site["solo"].run("rpm -q muster-web && systemctl is-active muster-web").ok()
+        play.check_unchanged()
