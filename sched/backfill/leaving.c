@@ -6,6 +6,8 @@
 #include "sched/state/rows_job.h"
 
 enum { ITEMS_PER_STEP = 16, SPARE_TRIES = 8 /* after each preemption */ };
+/* For one victim: the claims that may move together, and the node selections that this may take. */
+enum { MOVES_MAX = 32, SELECTIONS_MAX = 128, SELECTION_STEPS_MAX = 8192 };
 
 static void add(struct sch_cycle *c, struct sch_victim *v)
 {
@@ -122,80 +124,194 @@ static bool has_any_node(const struct sch_plan *plan, const struct mu_bits *node
 	return false;
 }
 
-/* Whether CLAIM has room at its time where it is, or else on available and FREED nodes, to which it then moves. */
-static bool keeps_room(struct sch_cycle *c, struct sch_plan *claim, const struct sch_request *request,
-		       const struct mu_bits *freed)
+/* The claims on the nodes of a victim, while it is tried whether that can stay. */
+struct moves {
+	struct sch_cycle *c;
+	struct mu_bits nodes; /* that may have room for them */
+	struct sch_plan *claim[MOVES_MAX];
+	uint32_t count;
+	uint32_t selections_left;
+	uint64_t until_steps;
+};
+
+static struct sch_view view_of(const struct sch_cycle *c, const struct sch_plan *claim)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	struct sch_view view = sch__view(c->st, claim->job, claim->part, NULL);
-	struct sch_search search = {&request->need, &request->least, &nodes, &request->required, &view};
 
 	view.own = SCH_OWN_CLAIMS;
 	view.except = claim;
-	mu_bits_copy(&nodes, freed);
-	mu_bits_or(&nodes, &c->available);
-	for (uint32_t i = 0; i < claim->count; i++)
-		mu_bits_set(&nodes, claim->pick[i].node->rank);
-	mu_bits_and(&nodes, &request->nodes);
-	mu_bits_and(&nodes, &c->st->usable);
-	if (sch__line_holds(c->line, &search, claim, claim->from_usec, claim->until_usec))
-		return true;
-	if (!claim->is_new || claim->job->het_count)
-		return false;
-	struct sch_plan_draft moved = {claim->job,	  &request->need,
-				       claim->start_usec, claim->until_usec - claim->start_usec,
-				       c->pick,		  .claim = true};
-
-	moved.count = sch__line_choose(c->line, &search, claim->from_usec, claim->until_usec, c->pick);
-	if (!moved.count)
-		return false;
-	sch__line_unplan(c->line, claim);
-	sch__line_plan(c->line, &moved);
-	return true;
+	return view;
 }
 
-/* Whether the claims of JOB on NODES keep their room. The timeline cannot tell that for exclusive blocks, or for CPUs that
- * must be near devices. */
-static bool claims_keep_room(struct sch_cycle *c, const struct sch_job *job, const struct mu_bits *nodes,
-			     const struct mu_bits *freed)
+static bool has_room(struct sch_cycle *c, const struct sch_plan *claim)
 {
-	for (struct sch_plan *plan = sch__line_plans(c->line, job->id), *next; plan && plan->claim;
-	     plan = next) {
-		const struct sch_request *request = sch__cycle_request(c, job, plan->part);
+	const struct sch_request *request = sch__cycle_request(c, claim->job, claim->part);
+	struct sch_view view = view_of(c, claim);
+	struct sch_search search = {&request->need, &request->least, &request->nodes, &request->required,
+				    &view};
 
-		next = plan->next;
-		if (request->need.blocks_guarded)
-			return false;
-		if (has_any_node(plan, nodes) && (request->need.near || !keeps_room(c, plan, request, freed)))
-			return false;
+	return sch__line_holds(c->line, &search, claim, claim->from_usec, claim->until_usec);
+}
+
+/* Lists the claims on NODES, the widest first. False if there are too many, or if the timeline cannot tell whether they
+ * have room, as with exclusive blocks and with CPUs that must be near devices. */
+static bool list_claims(struct moves *m, const struct mu_bits *nodes)
+{
+	struct sch_cycle *c = m->c;
+
+	c->steps += c->replanned.count / ITEMS_PER_STEP;
+	for (size_t i = 0; i < c->replanned.count; i++) {
+		const struct sch_job *job = c->replanned.v[i];
+
+		for (struct sch_plan *plan = sch__line_plans(c->line, job->id); plan && plan->claim;
+		     plan = plan->next) {
+			const struct sch_need *need = &sch__cycle_request(c, job, plan->part)->need;
+			uint32_t at = m->count;
+
+			if (need->blocks_guarded)
+				return false;
+			if (!has_any_node(plan, nodes))
+				continue;
+			if (need->near || m->count == MOVES_MAX)
+				return false;
+			for (; at > 0 && m->claim[at - 1]->count < plan->count; at--)
+				m->claim[at] = m->claim[at - 1];
+			m->claim[at] = plan;
+			m->count++;
+		}
 	}
 	return true;
 }
 
-/* How many jobs have a claim on NODES that finds no room. */
-static uint32_t count_displaced(struct sch_cycle *c, const struct mu_bits *nodes, const struct mu_bits *freed)
+static bool may_move(const struct sch_plan *claim)
 {
-	uint32_t displaced = 0;
-
-	for (size_t i = 0; i < c->replanned.count; i++)
-		if (!claims_keep_room(c, c->replanned.v[i], nodes, freed))
-			displaced++;
-	c->steps += c->replanned.count / ITEMS_PER_STEP;
-	return displaced;
+	return claim->is_new && !claim->job->het_count;
 }
 
-static bool may_stay(struct sch_cycle *c, const struct sch_victim *v, const struct mu_bits *freed)
+/* Finds nodes among ALLOWED for CLAIM, with all of REQUIRED. The emptiest nodes leave the most ways open for the claims
+ * that follow. Returns the new plan, or NULL. */
+static struct sch_plan *place_again(struct moves *m, const struct sch_plan *claim,
+				    const struct mu_bits *allowed, const struct mu_bits *required)
+{
+	struct sch_cycle *c = m->c;
+	const struct sch_request *request = sch__cycle_request(c, claim->job, claim->part);
+	struct sch_need need = request->need;
+	struct sch_view view = view_of(c, claim);
+	struct sch_search search = {&need, &request->least, allowed, required, &view};
+	struct sch_plan_draft moved = {
+	    claim->job, &request->need, claim->start_usec,	  claim->until_usec - claim->start_usec,
+	    c->pick,	.claim = true,	.is_kept = claim->is_kept};
+
+	if (!m->selections_left || c->steps >= m->until_steps)
+		return NULL;
+	m->selections_left--;
+	need.emptiest = need.emptiest || (m->count > 1 && !need.by_blocks);
+	moved.count = sch__line_choose(c->line, &search, claim->from_usec, claim->until_usec, c->pick);
+	return moved.count ? sch__line_plan(c->line, &moved) : NULL;
+}
+
+static bool move_from(struct moves *m, uint32_t index);
+
+/* Tries each set of nodes among ALLOWED that includes REQUIRED for the claim at INDEX, until the later claims fit, too.
+ * The sets other than the first are divided by which of its nodes is the first that they lack. */
+// NOLINTNEXTLINE(misc-no-recursion): each call uses up one of SELECTIONS_MAX
+static bool try_sets(struct moves *m, uint32_t index, const struct mu_bits *allowed,
+		     const struct mu_bits *required)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits others = {0};
+	MU_CLEANUP(mu_bits_free) struct mu_bits kept = {0};
+	struct sch_plan *moved = place_again(m, m->claim[index], allowed, required);
+
+	if (!moved)
+		return false;
+	if (move_from(m, index + 1))
+		return true;
+	sch__line_unplan(m->c->line, moved);
+	mu_bits_copy(&others, allowed);
+	mu_bits_copy(&kept, required);
+	for (uint32_t i = 0; i < moved->count; i++) {
+		uint32_t rank = moved->pick[i].node->rank;
+
+		if (mu_bits_test(&kept, rank))
+			continue;
+		mu_bits_clear(&others, rank);
+		if (try_sets(m, index, &others, &kept))
+			return true;
+		mu_bits_set(&others, rank);
+		mu_bits_set(&kept, rank);
+	}
+	return false;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): see try_sets
+static bool move_from(struct moves *m, uint32_t index)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits allowed = {0};
+
+	while (index < m->count && !may_move(m->claim[index]))
+		index++;
+	if (index == m->count)
+		return true;
+	const struct sch_request *request =
+	    sch__cycle_request(m->c, m->claim[index]->job, m->claim[index]->part);
+
+	mu_bits_copy(&allowed, &m->nodes);
+	mu_bits_and(&allowed, &request->nodes);
+	return try_sets(m, index, &allowed, &request->required);
+}
+
+/* Hides the claims that may move from all views, or shows them again. */
+static void hide_claims(struct moves *m, bool hidden)
+{
+	for (uint32_t i = 0; i < m->count; i++)
+		m->claim[i]->dropped = hidden && may_move(m->claim[i]);
+}
+
+/* Whether the claims that are not hidden have room where they are. */
+static bool all_have_room(struct moves *m)
+{
+	for (uint32_t i = 0; i < m->count; i++)
+		if (!m->claim[i]->dropped && !has_room(m->c, m->claim[i]))
+			return false;
+	return true;
+}
+
+/* Whether the claims have room at their times where they are, or else on other nodes, to which they then move. */
+static bool find_room(struct moves *m)
+{
+	struct sch_cycle *c = m->c;
+
+	if (all_have_room(m))
+		return true;
+	mu_bits_copy(&m->nodes, &c->available);
+	sch__leaving_nodes(c, &m->nodes);
+	mu_bits_and(&m->nodes, &c->st->usable);
+	hide_claims(m, true);
+	bool moved = all_have_room(m) && move_from(m, 0);
+
+	hide_claims(m, false);
+	for (uint32_t i = 0; moved && i < m->count; i++)
+		if (may_move(m->claim[i]))
+			sch__line_unplan(c->line, m->claim[i]);
+	return moved;
+}
+
+static bool may_stay(struct sch_cycle *c, const struct sch_victim *v)
 {
 	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct moves m = {
+	    .c = c, .selections_left = SELECTIONS_MAX, .until_steps = c->steps + SELECTION_STEPS_MAX};
 
 	sch__victim_nodes(v, &nodes);
+	if (!list_claims(&m, &nodes))
+		return false;
 	set_end(c, v, true);
-	/* A claim that cannot move may have room once the others have moved. */
-	for (int round = 0; round < 2; round++)
-		if (!count_displaced(c, &nodes, freed))
-			return true;
-	set_end(c, v, false);
-	return false;
+	bool stays = find_room(&m);
+
+	if (!stays)
+		set_end(c, v, false);
+	mu_bits_free(&m.nodes);
+	return stays;
 }
 
 static void remove_item(struct sch_list *list, const void *item)
@@ -209,7 +325,7 @@ static void remove_item(struct sch_list *list, const void *item)
 }
 
 /* Tries the last few of the first COUNT victims. True if one of them stays. */
-static bool spare_among(struct sch_cycle *c, size_t count, const struct mu_bits *freed)
+static bool spare_among(struct sch_cycle *c, size_t count)
 {
 	struct sch_list *victims = victims_of(c);
 	size_t before = victims->count;
@@ -217,7 +333,7 @@ static bool spare_among(struct sch_cycle *c, size_t count, const struct mu_bits 
 	for (size_t i = count; i-- > 0 && count - i <= SPARE_TRIES;) {
 		const struct sch_victim *v = victims->v[i];
 
-		if (!v->order || !may_stay(c, v, freed))
+		if (!v->order || !may_stay(c, v))
 			continue;
 		mu_map_del_u64(&c->preempted, v->job->id);
 		remove_item(&c->preemptions, v->order);
@@ -226,9 +342,9 @@ static bool spare_among(struct sch_cycle *c, size_t count, const struct mu_bits 
 	return victims->count < before;
 }
 
-void sch__leaving_spare_needless(struct sch_cycle *c, size_t count, const struct mu_bits *freed)
+void sch__leaving_spare_needless(struct sch_cycle *c, size_t count)
 {
 	/* A claim that has moved leaves room behind, which can make one of the newest victims needless, too. */
-	if (spare_among(c, count, freed))
-		spare_among(c, victims_of(c)->count, freed);
+	if (spare_among(c, count))
+		spare_among(c, victims_of(c)->count);
 }

@@ -21,8 +21,8 @@ int64_t sch__leaving_gone(struct sch_cycle *c, const struct mu_bits *nodes, int6
 
 /* The decision ends V, which is not lifted, with ORDER. */
 void sch__leaving_add(struct sch_cycle *c, struct sch_victim *v, Mu__Preempt *order);
-/* The victims after the first COUNT leave the nodes FREED. Takes back this slice's last few preemptions, if
- * the claims no longer need them. Overwrites c->pick. */
-void sch__leaving_spare_needless(struct sch_cycle *c, size_t count, const struct mu_bits *freed);
+/* Takes back the last few preemptions of this slice among the first COUNT victims, if the claims can do without them.
+ * For that, the new claims on a victim's nodes may all move. Overwrites c->pick. */
+void sch__leaving_spare_needless(struct sch_cycle *c, size_t count);
 
 #endif

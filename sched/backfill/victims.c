@@ -481,18 +481,13 @@ void sch__victim_preempt(struct sch_cycle *c, struct sch_victim *v, const struct
 
 void sch__victims_preempt(struct sch_cycle *c, struct sch_victims *victims, const struct sch_job *by)
 {
-	MU_CLEANUP(mu_bits_free) struct mu_bits freed = {0};
-
 	sch__leaving_lift(c, false);
 	size_t earlier = c->leaving->victims.count;
 
-	for (uint32_t i = 0; i < victims->count; i++) {
+	for (uint32_t i = 0; i < victims->count; i++)
 		sch__victim_preempt(c, victims->v[i], by);
-		if (victims->v[i]->how != SCH_PREEMPT_SUSPEND)
-			sch__victim_nodes(victims->v[i], &freed);
-	}
 	if (c->leaving->victims.count > earlier)
-		sch__leaving_spare_needless(c, earlier, &freed);
+		sch__leaving_spare_needless(c, earlier);
 	sch__line_forget(c->line);
 	c->settled = false;
 	mu_bits_free(&victims->nodes);
