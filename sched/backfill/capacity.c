@@ -1,6 +1,7 @@
 /* sched/backfill/capacity.c: see capacity.h. */
 #include "sched/backfill/capacity.h"
 
+#include "sched/backfill/gap_fill.h"
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/victims.h"
 #include "sched/needs/gpus.h"
@@ -215,5 +216,6 @@ bool sch__capacity_rules_out(struct sch_cycle *c, struct sch_queue *q, const str
 	struct sch_minimum least = rough_minimum(c->st, q, job->shape);
 
 	return !sch__may_fit_now(c, q, job, &least, length_usec) &&
+	       !sch__may_fill_gap(c, q, job, &least, sch__length(sch__job_limit_in(job, q->part))) &&
 	       !sch__may_preempt(c, job, q->part, &least);
 }

@@ -54,7 +54,8 @@ void sch__cycle_open(struct sch_cycle *c, const struct sch_state *st, uint32_t b
 				.personal = sch__personal(st),
 				.budget = budget ? budget : 1,
 				.at.tier = UINT32_MAX,
-				.extra.arena = arena};
+				.extra.arena = arena,
+				.limits = {st, arena, &c->steps}};
 	if (config->plan_options)
 		c->min_age_usec = mu_conf_SchedulerParameters_bf_min_age_reserve(config) * SCH_USEC;
 	sch__overlay_init(&c->overlay, st, arena);
@@ -70,18 +71,20 @@ void sch__cycle_close(struct sch_cycle *c)
 {
 	struct mu_bits *bits[] = {&c->available, &c->set_aside,	  &c->awaited,
 				  &c->named,	 &c->planned_for, &c->array_nodes};
-	struct mu_map *maps[] = {&c->is_replanned, &c->started,	   &c->arrays,	   &c->extra.tally,
-				 &c->preempted,	   &c->user_plans, &c->resv_masks, &c->limit_waiters};
+	struct mu_map *maps[] = {&c->is_replanned, &c->started,	    &c->arrays,
+				 &c->extra.tally,  &c->preempted,   &c->user_plans,
+				 &c->resv_masks,   &c->limit_stops, &c->waiter_sizes};
 
 	for (size_t i = 0; i < c->requests.count; i++)
 		sch__request_done(c->requests.v[i]);
 	for (uint32_t i = 0; i < c->queue_count; i++)
-		mu_map_clear(&c->queue[i].new_jobs);
+		mu_map_clear(&c->queue[i].stops);
 	for (size_t i = 0; i < sizeof bits / sizeof(void *); i++)
 		mu_bits_free(bits[i]);
 	for (size_t i = 0; i < sizeof maps / sizeof(void *); i++)
 		mu_map_clear(maps[i]);
 	sch__ledger_close(c->ledger);
+	sch__limit_line_done(&c->limits);
 	sch__overlay_free(&c->overlay);
 }
 
@@ -434,7 +437,7 @@ struct sch_view sch__cycle_view(const struct sch_cycle *c, const struct sch_scop
 	struct sch_view view = sch__view(c->st, job, part, resv);
 
 	/* A job that no cycle has seen takes its place in the queue, also before jobs of equal priority. */
-	if (scope->urgent)
+	if (scope->urgent || scope->fills_gap)
 		view.plans = SCH_SEE_CLAIMS;
 	else if (job->reason == REASON_None && !job->plan_start_usec)
 		view.plans = SCH_SEE_AHEAD;

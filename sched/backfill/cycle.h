@@ -4,7 +4,7 @@
 #define SCHED_BACKFILL_CYCLE_H
 
 #include "proto/base/map_walk.h"
-#include "sched/backfill/request.h"
+#include "sched/backfill/limit_line.h"
 #include "sched/select/place.h"
 
 struct sch_list {
@@ -60,19 +60,22 @@ struct sch_queue {
 	struct sch_pool *pool;
 	uint32_t plans, plans_ahead;
 	uint32_t unreserved_plans_ahead; /* of jobs that name no reservation */
-	struct mu_map new_jobs;		 /* in a settled cycle: by key */
+	bool has_plan_for_nodes;	 /* a planned job ahead waits for nodes alone */
+	bool all_contested;		 /* planned jobs ahead could use each of its nodes */
+	uint64_t unexamined_key;	 /* from here on, the limit guard has not looked at its jobs */
+	struct mu_map stops;		 /* in a settled cycle: the new and the planned jobs, by key */
 	struct sch_capacity *capacity;
+	struct sch_gap_summary *gaps;
 	struct sch_job *batch[SCH_QUEUE_BATCH]; /* from BATCH_NEXT on, the jobs right behind HEAD */
 	uint64_t batch_key[SCH_QUEUE_BATCH];
 	uint32_t batch_next, batch_count;
 	struct mu_map_walk rest; /* the jobs behind those */
 };
 
-/* A job that the cycle has passed, and that later jobs must not delay. */
+/* A planned job that the cycle has passed. */
 struct sch_passed_job {
 	const struct sch_job *job;
 	const struct sch_part *part;
-	uint32_t reason; /* the limit that it waits for; REASON_None: it has a plan */
 };
 
 /* One node of a start of this slice. */
@@ -132,12 +135,16 @@ struct sch_cycle {
 	bool claims;	       /* some plan is a claim */
 	uint64_t load_version; /* grows with each start and each plan that is passed */
 	struct sch_list passed_jobs;
-	struct mu_map limit_waiters; /* see limit_guard.h */
-	struct sch_list limit_takers;
+	struct sch_limit_line limits; /* with the plans of the first PASSED_IN_LIMITS passed jobs */
+	size_t passed_in_limits;
+	struct sch_list limit_takers, limit_waiters; /* see limit_guard.c */
+	struct mu_map waiter_sizes, limit_stops;
+	const struct sch_job *last_passer; /* see sch__was_clearly_passed */
 	struct mu_bits planned_for; /* the nodes that the first PLANNED_FOR_COUNT passed jobs could use */
 	size_t planned_for_count;
-	struct mu_bits array_nodes; /* for which more tasks of an array wait than may have a plan */
-	struct mu_map user_plans;   /* uint32_t by UID; only with bf_max_job_user */
+	const struct sch_job *last_kept; /* whose plan was last kept or made */
+	struct mu_bits array_nodes;	 /* for which more tasks of an array wait than may have a plan */
+	struct mu_map user_plans;	 /* uint32_t by UID; only with bf_max_job_user */
 
 	struct sch_request_notes **by_shape;
 	struct sch_list requests;
@@ -150,6 +157,7 @@ struct sch_cycle {
 struct sch_scope {
 	const struct mu_bits *nodes;
 	bool urgent;	    /* it goes before the queue, and respects only claims */
+	bool fills_gap;	    /* the plans on NODES yield to it, so it respects only claims; see gap_fill.h */
 	bool same_nodes;    /* it must get all the nodes that it keeps in order to resume */
 	bool planned_nodes; /* it must get the nodes of its plan */
 	int64_t wait_usec;  /* until the jobs are gone that are preempted for it */

@@ -10,6 +10,7 @@
 #include "sched/backfill/capacity.h"
 #include "sched/backfill/expedite.h"
 #include "sched/backfill/expiry.h"
+#include "sched/backfill/leaving.h"
 #include "sched/backfill/owners.h"
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/planning.h"
@@ -17,6 +18,7 @@
 #include "sched/backfill/unvisited.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
+#include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/recovery.h"
@@ -57,8 +59,24 @@ static void add_new_job(struct walk *w, struct sch_job *job)
 		struct sch_queue *q = part ? sch__queue_of(w->c, part) : NULL;
 
 		if (q && sch__queue_is_open(q) &&
-		    !mu_map_put_u64(&q->new_jobs, sch__queue_key_in(w->c->st, job, part), job))
+		    !mu_map_put_u64(&q->stops, sch__queue_key_in(w->c->st, job, part), job))
 			w->new_jobs++;
+	}
+}
+
+/* Deep in a queue, the walk goes straight from one new or planned job to the next. */
+static void add_planned_jobs(struct sch_cycle *c)
+{
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+
+	mu_map_walk_from_u64(&walk, &c->st->plans, 0);
+	for (struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_part *part = job->queued ? sch__plan_part(c->st, job) : NULL;
+
+		if (part && part->queue.count > SCH_FULL_VISITS)
+			mu_map_put_u64(&sch__queue_of(c, part)->stops, sch__queue_key_in(c->st, job, part),
+				       job);
 	}
 }
 
@@ -79,9 +97,10 @@ static void find_new_jobs(struct walk *w)
 			if (job->reason == REASON_None)
 				add_new_job(w, job);
 	}
+	add_planned_jobs(w->c);
 }
 
-static bool lacks_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+static bool lacks_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
 {
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 
@@ -107,9 +126,9 @@ static void advance(struct sch_cycle *c, struct sch_queue *q)
 
 	if (!q->head) /* The visit has ended this queue. */
 		return;
-	if (c->settled && q->plans == q->plans_ahead && sch__queue_is_deep(c, q)) {
+	if (c->settled && sch__queue_is_deep(c, q)) {
 		q->head = NULL;
-		if (mu_map_next_u64(&q->new_jobs, q->head_key + 1, &key))
+		if (mu_map_next_u64(&q->stops, q->head_key + 1, &key))
 			sch__queue_seek(q, key);
 	} else if (is_hopeless(c, q)) {
 		q->head = NULL;
@@ -242,7 +261,12 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 		c->setup = c->steps;
 	if (c->settled)
 		find_new_jobs(&w);
-	if (!walk_queues(&w))
+	bool is_at_end = walk_queues(&w);
+
+	/* The plans that the claims had to avoid may be gone. Quotas also have victims without a claim. */
+	if (c->preemptions.count && !c->ledger)
+		sch__leaving_spare_needless(c, c->leaving->victims.count);
+	if (!is_at_end)
 		return;
 	sch__resume_ahead_of(c, &behind_all);
 	if (!sch__explain_unvisited(c))

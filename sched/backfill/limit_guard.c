@@ -2,356 +2,283 @@
 #include "sched/backfill/limit_guard.h"
 
 #include "proto/config/keys.h"
-#include "sched/policy/limit.h"
-#include "sched/state/demand.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/tally.h"
 
-enum { LIMITS_MAX = 32 };
+enum { JOBS_PER_STEP = 4, STEPS_PER_KIND = 4 };
 
-/* The limits of one pending job. */
-struct limits {
-	struct sch_headroom v[LIMITS_MAX];
-	size_t count;
-	struct sch_demand demand;
-};
+/* ---- jobs that wait for a limit ---- */
 
-static void read_limits(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part,
-			const struct sch_extra *extra, struct limits *ret)
+static bool has_limit_stop(const struct sch_state *st)
 {
-	ret->count = sch__limit_headroom(st, job, part, extra, ret->v, LIMITS_MAX);
-	if (ret->count)
-		sch__demand_waiting(st, job, part, &ret->demand);
+	const Mu__Config *config = sch__conf(st);
+
+	return config->plan_options && mu_conf_SchedulerParameters_assoc_limit_stop(config);
 }
 
-static int64_t amount_of(const struct sch_headroom *limit, const struct sch_demand *demand)
+static bool has_waited_for_window(const struct sch_state *st, const struct sch_job *job)
 {
-	return limit->tres == SCH_TRES_MAX ? 1 : demand->v[limit->tres];
+	return st->cluster->now_usec - job->eligible_usec >= st->config.bf_window_usec;
 }
 
-static bool counts_under(const struct sch_headroom *limit, const struct sch_spot *spots, uint32_t count)
+static bool can_be_met(const struct sch_limit_needs *needs)
 {
-	for (const struct sch_spot *s = spots; s < spots + count; s++)
-		if (s->tally == limit->tally)
-			return true;
-	return false;
-}
-
-static uint32_t spots_of(const struct sch_state *st, const struct sch_limit_taker *taker,
-			 struct sch_spot *ret)
-{
-	const struct sch_job *job = taker->job;
-
-	return sch__spots(st, job->assoc, sch__text(job->qos), taker->part->row->conf->qos,
-			  sch__text(job->who->user), sch__text(job->account), ret);
-}
-
-/* The jobs that hold parts of limits: those in the state, and those that the slice has started. */
-struct holders {
-	const struct sch_state *st;
-	const struct sch_list *started; /* may be NULL */
-	uint64_t *steps;
-	/* The results of release_time so far, in ARENA. NULL: it remembers none. */
-	struct mu_map *known;
-	struct mu_arena *arena;
-};
-
-static int64_t held_by_running(const struct sch_state *st, const struct sch_headroom *limit,
-			       const struct sch_job *job)
-{
-	struct sch_spot spots[SCH_SPOTS];
-	struct sch_demand held;
-
-	if (!counts_under(limit, spots, sch__run_spots(st, job, spots)))
-		return 0;
-	sch__demand_running(st, job, &held);
-	return amount_of(limit, &held);
-}
-
-static int64_t held_by_taker(const struct sch_state *st, const struct sch_headroom *limit,
-			     const struct sch_limit_taker *taker)
-{
-	struct sch_spot spots[SCH_SPOTS];
-
-	return counts_under(limit, spots, spots_of(st, taker, spots)) ? amount_of(limit, taker->demand) : 0;
-}
-
-/* The end of the holder with which AMOUNT of LIMIT is released; INT64_MAX if not by UNTIL_USEC. */
-static int64_t find_release(const struct holders *h, const struct sch_headroom *limit, int64_t amount,
-			    int64_t until_usec)
-{
-	size_t next = 0, started = h->started ? h->started->count : 0;
-	struct mu_map_walk walk;
-	uint64_t running_end = 0;
-
-	mu_map_walk_from_u64(&walk, &h->st->running, 0);
-	const struct sch_job *running = mu_map_walk_next_u64(&walk, &running_end);
-
-	while (running || next < started) {
-		const struct sch_limit_taker *taker = next < started ? h->started->v[next] : NULL;
-		bool is_taker = taker && (!running || taker->end_usec < (int64_t)running_end);
-		int64_t end = is_taker ? taker->end_usec : (int64_t)running_end;
-
-		if (end > until_usec)
-			break;
-		++*h->steps;
-		if (is_taker) {
-			amount -= held_by_taker(h->st, limit, taker);
-			next++;
-		} else {
-			amount -= held_by_running(h->st, limit, running);
-			running = mu_map_walk_next_u64(&walk, &running_end);
-		}
-		if (amount <= 0)
-			return end;
-	}
-	return INT64_MAX;
-}
-
-/* When the holders will have released AMOUNT of LIMIT; INT64_MAX if not by UNTIL_USEC. Many jobs ahead ask for the same
- * amount, and each search walks the running jobs. */
-static int64_t release_time(const struct holders *h, const struct sch_headroom *limit, int64_t amount,
-			    int64_t until_usec)
-{
-	/* The map is never iterated. */
-	const uint64_t key[] = {(uintptr_t)limit->tally, limit->tres, (uint64_t)amount};
-	const int64_t *known = h->known ? mu_map_get(h->known, key, sizeof key) : NULL;
-	int64_t now = h->st->cluster->now_usec;
-	int64_t end = known ? *known : find_release(h, limit, amount, until_usec);
-
-	if (end == INT64_MAX || end > until_usec)
-		return INT64_MAX;
-	if (h->known && !known)
-		mu_map_put(h->known, key, sizeof key, mu_arena_dup(h->arena, &end, sizeof end));
-	return end > now ? end : now + 1;
-}
-
-/* When all LIMITS let their job start; INT64_MAX if not by UNTIL_USEC, or if something else is its REASON. */
-static int64_t limits_open(const struct holders *h, const struct limits *limits, uint32_t reason,
-			   int64_t until_usec)
-{
-	int64_t last = 0;
-	bool is_reason = false;
-
-	for (const struct sch_headroom *limit = limits->v; limit < limits->v + limits->count; limit++) {
-		int64_t wanted = amount_of(limit, &limits->demand);
-
-		if (!wanted || wanted <= limit->left)
-			continue;
-		int64_t at = release_time(h, limit, wanted - limit->left, until_usec);
-
-		last = at > last ? at : last;
-		is_reason = is_reason || limit->reason == reason;
-	}
-	return is_reason ? last : INT64_MAX;
-}
-
-static bool delays(const struct holders *holders, const struct sch_limit_taker *taker,
-		   const struct sch_passed_job *ahead, int64_t planned_usec)
-{
-	const struct sch_state *st = holders->st;
-	struct sch_spot spots[SCH_SPOTS];
-	struct limits limits;
-	int64_t start = planned_usec;
-
-	if (taker->end_usec <= planned_usec)
-		return false;
-	read_limits(st, ahead->job, ahead->part, taker->extra, &limits);
-	uint32_t spot_count = limits.count ? spots_of(st, taker, spots) : 0;
-
-	*taker->steps += 2;
-	for (const struct sch_headroom *limit = limits.v; limit < limits.v + limits.count; limit++) {
-		int64_t theirs = amount_of(limit, &limits.demand), own = amount_of(limit, taker->demand);
-
-		if (!theirs || !own || theirs + own <= limit->left || !counts_under(limit, spots, spot_count))
-			continue;
-		if (!start)
-			start = limits_open(holders, &limits, ahead->reason, INT64_MAX);
-		if (taker->end_usec <= start)
+	for (size_t i = 0; i < needs->count; i++)
+		if (needs->amount[i] > needs->limit[i].cap)
 			return false;
-		if (release_time(holders, limit, theirs + own - limit->left, start) == INT64_MAX)
-			return true;
-	}
-	return false;
+	return true;
 }
 
-bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_taker *taker,
-			  const struct sch_passed_job *ahead, int64_t planned_usec)
+/* Whether REASON stands for one of NEEDS, which can all be met once other jobs end. */
+static bool waits_for_release(const struct sch_limit_needs *needs, uint32_t reason)
 {
-	struct holders holders = {.st = st, .started = taker->started, .steps = taker->steps};
-
-	return delays(&holders, taker, ahead, planned_usec);
+	for (size_t i = 0; i < needs->count; i++)
+		if (needs->limit[i].reason == reason)
+			return can_be_met(needs);
+	return false;
 }
 
 bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,
 			    const struct sch_part *part, uint32_t reason, const struct sch_extra *extra)
 {
-	const Mu__Config *config = sch__conf(st);
-	struct limits limits;
-	bool is_reason = false;
+	struct sch_headroom now[SCH_JOB_LIMITS_MAX];
+	struct sch_limit_needs needs;
 
-	if (!config->plan_options || !mu_conf_SchedulerParameters_assoc_limit_stop(config))
+	if (!has_limit_stop(st))
 		return false;
-	read_limits(st, job, part, extra, &limits);
-	for (const struct sch_headroom *limit = limits.v; limit < limits.v + limits.count; limit++) {
-		int64_t wanted = amount_of(limit, &limits.demand);
+	sch__limit_needs(st, job, part, NULL, &needs);
+	size_t count = sch__limit_headroom(st, job, part, extra, now, SCH_JOB_LIMITS_MAX);
 
-		if (wanted > limit->cap)
-			return false;
-		is_reason = is_reason || (limit->of_assoc && limit->reason == reason && wanted > limit->left);
-	}
-	return is_reason;
+	for (const struct sch_headroom *limit = now; limit < now + count; limit++)
+		for (size_t i = 0; limit->of_assoc && limit->reason == reason && i < needs.count; i++)
+			if (needs.limit[i].tally == limit->tally && needs.limit[i].tres == limit->tres &&
+			    needs.amount[i] > limit->left)
+				return can_be_met(&needs);
+	return false;
 }
 
 bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
-				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra)
+				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra,
+				struct sch_limit_needs *ret)
 {
-	return st->cluster->now_usec - job->eligible_usec >= st->config.bf_window_usec ||
-	       sch__assoc_limit_stops(st, job, part, reason, extra);
-}
-
-/* ---- within a cycle ---- */
-
-enum sharing { WITH_NOBODY, WITH_OWN_JOBS, WITH_OTHER_USERS };
-
-static enum sharing shares_limits(const struct sch_state *st, const struct sch_limit_taker *taker)
-{
-	struct sch_headroom v[LIMITS_MAX];
-	size_t count = sch__limit_headroom(st, taker->job, taker->part, NULL, v, LIMITS_MAX);
-
-	for (size_t i = 0; i < count; i++)
-		if (!v[i].of_user)
-			return WITH_OTHER_USERS;
-	return count ? WITH_OWN_JOBS : WITH_NOBODY;
-}
-
-void sch__limit_guard_take(struct sch_cycle *c, const struct sch_limit_taker *taker)
-{
-	struct sch_limit_taker *copy = mu_arena_dup(c->arena, taker, sizeof(*taker));
-	struct sch_list *list = &c->limit_takers;
-	size_t i = list->count;
-
-	copy->demand = mu_arena_dup(c->arena, taker->demand, sizeof(*taker->demand));
-	sch__list_add(c, list, copy);
-	for (; i > 0 && ((const struct sch_limit_taker *)list->v[i - 1])->end_usec > copy->end_usec; i--)
-		list->v[i] = list->v[i - 1];
-	list->v[i] = copy;
-}
-
-void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job)
-{
-	struct sch_list *list = &c->limit_takers;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < list->count; i++)
-		if (((const struct sch_limit_taker *)list->v[i])->job != job)
-			list->v[kept++] = list->v[i];
-	list->count = kept;
-}
-
-bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker *taker)
-{
-	if (!c->st->accounts.policy.limits || !c->st->config.backfill || !c->passed_jobs.count)
+	if (!has_waited_for_window(st, job) && !sch__assoc_limit_stops(st, job, part, reason, extra))
 		return false;
-	MU_CLEANUP(mu_map_clear) struct mu_map known = {0};
-	struct holders holders = {c->st, taker->started, taker->steps, &known, c->arena};
-	enum sharing sharing = shares_limits(c->st, taker);
+	sch__limit_needs(st, job, part, NULL, ret);
+	return waits_for_release(ret, reason);
+}
 
-	for (size_t i = 0; sharing != WITH_NOBODY && i < c->passed_jobs.count; i++) {
-		const struct sch_passed_job *ahead = c->passed_jobs.v[i];
+/* Sets RET to what A and B need together of the limits that they share. */
+static void shared_needs(const struct sch_limit_needs *a, const struct sch_limit_needs *b,
+			 struct sch_limit_needs *ret)
+{
+	ret->job = a->job;
+	ret->count = 0;
+	for (size_t i = 0; i < a->count; i++)
+		for (size_t k = 0; k < b->count; k++) {
+			if (a->limit[i].tally != b->limit[k].tally || a->limit[i].tres != b->limit[k].tres)
+				continue;
+			ret->limit[ret->count] = a->limit[i];
+			ret->amount[ret->count++] = a->amount[i] + b->amount[k];
+			break;
+		}
+}
 
-		if (sharing == WITH_OWN_JOBS && ahead->job->who->uid != taker->job->who->uid)
+bool sch__delays_at_limit(struct sch_limit_line *limits, const struct sch_limit_needs *taker,
+			  int64_t end_usec, const struct sch_limit_needs *waiter)
+{
+	int64_t now = limits->st->cluster->now_usec;
+	struct sch_limit_needs both;
+
+	shared_needs(waiter, taker, &both);
+	if (!both.count)
+		return false;
+	int64_t open = sch__limits_first(limits, waiter, SCH_LIMITS_WITHOUT_PLANS, now, 1);
+
+	return now < open && open < end_usec &&
+	       sch__limits_first(limits, &both, SCH_LIMITS_WITHOUT_PLANS, open, 1) > open;
+}
+
+/* ---- finding them in the queues ---- */
+
+/* Jobs that need the same amounts of the same limits are delayed by the same starts, so the first stands for all. */
+static bool is_first_of_its_size(struct sch_cycle *c, const struct sch_limit_needs *needs)
+{
+	uint64_t key[3 * SCH_JOB_LIMITS_MAX];
+	size_t count = 0;
+
+	for (size_t i = 0; i < needs->count; i++) {
+		key[count++] = (uintptr_t)needs->limit[i].tally; /* The map is never iterated. */
+		key[count++] = needs->limit[i].tres;
+		key[count++] = (uint64_t)needs->amount[i];
+	}
+	return !mu_map_put(&c->waiter_sizes, key, count * sizeof(key[0]), c);
+}
+
+/* Adds JOB to the protected jobs if it is one, or a task of it. False if another job of its association, QOS and shape may be one, too. */
+static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	struct sch_limit_needs needs;
+
+	if (job->het_count || sch__cycle_plans(c, job).count >= sch__tasks_ready(c, job))
+		return false;
+	uint32_t reason = sch__cycle_obstacle(c, job, q->part);
+
+	c->steps += STEPS_PER_KIND;
+	if (!reason)
+		return true;
+	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs) ||
+	    sch__cycle_request(c, job, q->part)->notes->reason)
+		return false;
+	if (!is_first_of_its_size(c, &needs))
+		return true;
+	sch__list_add(c, &c->limit_waiters, mu_arena_dup(c->arena, &needs, sizeof needs));
+	/* The cycle may have skipped it, and muster why goes by its reason. */
+	if (q->passed >= SCH_FULL_VISITS && job->reason == REASON_Priority)
+		sch__cycle_reason(c, q, job, reason, NULL);
+	return true;
+}
+
+/* Examines the jobs of Q that are ahead of the one being visited, and that this slice has not examined yet. */
+static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
+{
+	MU_CLEANUP(mu_map_clear) struct mu_map known = {0}; /* never iterated */
+	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key, key = 0, jobs = 0;
+	bool at_once = has_limit_stop(c->st);
+	struct mu_map_walk walk;
+
+	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
+		return;
+	mu_map_walk_from_u64(&walk, &q->part->queue, q->unexamined_key);
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key; jobs++) {
+		if (!at_once && !has_waited_for_window(c->st, job))
 			continue;
-		int64_t planned = sch__cycle_plans(c, ahead->job).start_usec;
-		bool still_waits = planned || (ahead->reason && !sch__all_started(c, ahead->job));
+		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id};
 
-		if (still_waits && !sch__het_same(ahead->job, taker->job) &&
-		    delays(&holders, taker, ahead, planned))
+		if (!mu_map_get(&known, kind, sizeof kind) && examine(c, q, job))
+			mu_map_put(&known, kind, sizeof kind, c);
+	}
+	q->unexamined_key = end_key;
+	c->steps += jobs / JOBS_PER_STEP;
+}
+
+static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec)
+{
+	uint64_t budgeted = c->steps - c->setup;
+
+	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
+		find_waiters(c, q);
+	c->setup = c->steps - budgeted; /* The next slice finds them again. */
+	c->steps += c->limit_waiters.count / JOBS_PER_STEP;
+	for (size_t i = 0; i < c->limit_waiters.count; i++) {
+		const struct sch_limit_needs *waiter = c->limit_waiters.v[i];
+
+		if (!sch__het_same(waiter->job, needs->job) && !sch__all_started(c, waiter->job) &&
+		    sch__delays_at_limit(&c->limits, needs, end_usec, waiter))
 			return true;
 	}
 	return false;
 }
 
-/* Of the jobs of one association that wait for the same kind of limit, only the first can have a plan. */
-static uint64_t waiter_key(const struct sch_job *job, uint32_t reason)
+/* ---- starts and plans ---- */
+
+struct taker {
+	const struct sch_job *job;
+	bool given_back;
+};
+
+void sch__limit_guard_keep(struct sch_cycle *c, const struct sch_plan *plan)
+{
+	/* A claim that moves to other nodes is dropped, but still needs its limits. */
+	sch__limit_line_add(&c->limits,
+			    &(struct sch_limit_hold){.job = plan->job,
+						     .part = plan->part,
+						     .from_usec = plan->from_usec,
+						     .until_usec = plan->until_usec,
+						     .is_plan = true,
+						     .dropped = plan->claim ? NULL : &plan->dropped});
+}
+
+struct sch_limit_line *sch__cycle_limits(struct sch_cycle *c)
+{
+	for (; c->passed_in_limits < c->passed_jobs.count; c->passed_in_limits++) {
+		const struct sch_passed_job *ahead = c->passed_jobs.v[c->passed_in_limits];
+
+		for (const struct sch_plan *plan = sch__line_plans(sch__cycle_line(c), ahead->job->id); plan;
+		     plan = plan->next)
+			if (!plan->is_kept && plan->part == ahead->part)
+				sch__limit_guard_keep(c, plan);
+	}
+	return &c->limits;
+}
+
+void sch__limit_guard_take(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   const struct sch_demand *demand, int64_t end_usec)
+{
+	struct taker *taker = mu_arena_alloc(c->arena, sizeof(*taker));
+
+	taker->job = job;
+	sch__list_add(c, &c->limit_takers, taker);
+	sch__limit_line_add(&c->limits, &(struct sch_limit_hold){job, part, demand, c->now_usec, end_usec,
+								 .dropped = &taker->given_back});
+}
+
+void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job)
+{
+	for (size_t i = 0; i < c->limit_takers.count; i++) {
+		struct taker *taker = c->limit_takers.v[i];
+
+		if (taker->job == job)
+			taker->given_back = true;
+	}
+}
+
+int64_t sch__limit_guard_allows(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec)
+{
+	if (!needs->count || !c->st->config.backfill)
+		return c->now_usec;
+	if (delays_waiter(c, needs, end_usec))
+		return INT64_MAX;
+	if (!c->passed_jobs.count)
+		return c->now_usec;
+	/* The limits allow it now. They count a node only once, so the timeline may know of less room than there is. */
+	struct sch_limit_line *limits = sch__cycle_limits(c);
+	int64_t open = sch__limits_first(limits, needs, SCH_LIMITS_WITHOUT_PLANS, c->now_usec, 1);
+
+	if (open >= end_usec)
+		return c->now_usec;
+	int64_t first = sch__limits_first(limits, needs, SCH_LIMITS_WITHOUT_OWN_PLANS, open, end_usec - open);
+
+	return first == open ? c->now_usec : first;
+}
+
+static uint64_t stop_key(const struct sch_job *job, uint32_t reason)
 {
 	return (uint64_t)job->assoc << 32 | reason;
 }
 
-/* Whether the head of Q is planned although it waits for a limit. A job that has a plan stays ahead of those behind it. */
-static bool is_planned_at_limit(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-				uint32_t reason)
+static bool is_first_to_stop(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			     uint32_t reason)
 {
-	bool is_first =
-	    q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->limit_waiters, waiter_key(job, reason));
-
-	return sch__cycle_plans(c, job).part == q->part ||
-	       (is_first && sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra));
+	return q->passed < SCH_FULL_VISITS && !mu_map_get_u64(&c->limit_stops, stop_key(job, reason)) &&
+	       sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra);
 }
 
-int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-				  uint32_t reason)
+bool sch__is_planned_at_limit(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			      uint32_t reason)
 {
-	const uint64_t planned_bit = UINT64_C(1) << 31;
-	struct limits limits;
+	struct sch_limit_needs needs;
 
-	if (!c->st->config.backfill || !c->st->accounts.policy.limits ||
-	    !is_planned_at_limit(c, q, job, reason))
-		return 0;
-	/* The association's further jobs would find the limit used by this one. */
-	if (mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason) | planned_bit, c))
-		return 0;
-	read_limits(c->st, job, q->part, &c->extra, &limits);
-	struct holders holders = {.st = c->st, .started = &c->limit_takers, .steps = &c->steps};
-	int64_t open = limits_open(&holders, &limits, reason, INT64_MAX);
-
-	return open < INT64_MAX ? open : 0;
+	if (!c->st->config.backfill || !c->st->accounts.policy.limits)
+		return false;
+	if (sch__cycle_plans(c, job).part != q->part)
+		return is_first_to_stop(c, q, job, reason);
+	sch__limit_needs(c->st, job, q->part, NULL, &needs);
+	return waits_for_release(&needs, reason);
 }
 
-int64_t sch__limits_open(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)
-{
-	uint64_t steps = 0;
-	struct holders holders = {.st = st, .steps = &steps};
-	struct limits limits;
-
-	if (!st->accounts.policy.limits)
-		return 0;
-	read_limits(st, job, part, NULL, &limits);
-	if (!limits.count)
-		return 0;
-	uint32_t reason = sch__limit_start(st, job, part, &limits.demand, job->time_limit_sec, NULL);
-	int64_t open = reason ? limits_open(&holders, &limits, reason, INT64_MAX) : 0;
-
-	return open < INT64_MAX ? open : 0;
-}
-
-/* Jobs that need the same amounts of the same limits are delayed by the same starts, so the first stands for all. */
-static bool is_first_of_its_size(struct sch_cycle *c, const struct limits *limits, uint64_t kind)
-{
-	uint64_t key[1 + 2 * LIMITS_MAX] = {kind};
-	size_t count = 1;
-
-	for (const struct sch_headroom *limit = limits->v; limit < limits->v + limits->count; limit++) {
-		key[count++] = (uintptr_t)limit->tally; /* The map is never iterated. */
-		key[count++] = (uint64_t)amount_of(limit, &limits->demand);
-	}
-	return !mu_map_put(&c->limit_waiters, key, count * sizeof(key[0]), c);
-}
-
-void sch__limit_guard_note(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+void sch__limit_guard_pass(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			   uint32_t reason)
 {
-	struct sch_passed_job passed = {job, q->part, reason};
-	struct limits limits;
-
-	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra) ||
-	    sch__cycle_request(c, job, q->part)->notes->reason)
-		return;
-	read_limits(c->st, job, q->part, &c->extra, &limits);
-	for (size_t i = 0; i < limits.count; i++)
-		if (amount_of(&limits.v[i], &limits.demand) > limits.v[i].cap)
-			return;
-	mu_map_put_u64(&c->limit_waiters, waiter_key(job, reason), c);
-	if (limits.count && is_first_of_its_size(c, &limits, waiter_key(job, reason)))
-		sch__list_add(c, &c->passed_jobs, mu_arena_dup(c->arena, &passed, sizeof passed));
+	if (is_first_to_stop(c, q, job, reason) && !sch__cycle_request(c, job, q->part)->notes->reason)
+		mu_map_put_u64(&c->limit_stops, stop_key(job, reason), c);
 }

@@ -1,55 +1,50 @@
 /* sched/backfill/limit_guard.h: backfill for the limits of accounts and QOS.
  *
- * Jobs that count under one limit compete for it as they do for nodes. A job may not start if it would still hold a
- * part of a limit that a job ahead of it needs: at that job's planned start, or, if that job has waited for the limit
- * for longer than the backfill window, at the time when running jobs will have released enough. Each job ahead is
- * considered by itself. Only limits on running jobs and on the resources that they hold take part, because only those
- * come back when a job ends.
+ * Jobs that count under one limit compete for it as they do for nodes, but strictly in the order of the queue. A start or
+ * a plan must fit under its limits beside all plans ahead of it (limit_line.h). So a start changes no plan ahead, and a
+ * job keeps its plans when it comes to wait for a limit.
  *
- * With assoc_limit_stop, a job that waits for a limit of an association is protected at once, and also gets a plan. */
+ * A job that waits for a limit gets no new plan, but is *protected* once it has waited for the backfill window: no job
+ * behind it may start that would hold a part which it needs when the running jobs have released enough. Such jobs are
+ * found from the rows, at any depth, when a job behind them is about to start.
+ *
+ * With assoc_limit_stop, a job that waits for a limit of an association is protected at once, and the first of each
+ * association also gets a plan. */
 #ifndef SCHED_BACKFILL_LIMIT_GUARD_H
 #define SCHED_BACKFILL_LIMIT_GUARD_H
 
 #include "sched/backfill/cycle.h"
 
-/* A job that is about to start, or that this slice has started. */
-struct sch_limit_taker {
-	const struct sch_job *job;
-	const struct sch_part *part;
-	const struct sch_demand *demand;
-	int64_t end_usec;
-	const struct sch_extra *extra; /* may be NULL */
-	uint64_t *steps;
-	const struct sch_list
-	    *started; /* the takers that EXTRA counts, in order of their ends; may be NULL */
-};
-
-/* Whether TAKER would delay AHEAD. PLANNED_USEC is the planned start of AHEAD; 0: it waits for a limit. */
-bool sch__delays_by_limit(const struct sch_state *st, const struct sch_limit_taker *taker,
-			  const struct sch_passed_job *ahead, int64_t planned_usec);
+/* Whether TAKER, which would run from now until END_USEC, delays WAITER, which has no plan. */
+bool sch__delays_at_limit(struct sch_limit_line *limits, const struct sch_limit_needs *taker,
+			  int64_t end_usec, const struct sch_limit_needs *waiter);
 /* Whether assoc_limit_stop is set, and JOB, which is pending for REASON, waits for a limit of an association that it can
- * meet once other jobs end. */
+ * meet once other jobs end. EXTRA may be NULL. */
 bool sch__assoc_limit_stops(const struct sch_state *st, const struct sch_job *job,
 			    const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
-/* Whether JOB, which waits for the limit REASON, is protected even without a plan. */
+/* Whether JOB, which is pending for REASON, is protected. If so, RET has its needs. EXTRA may be NULL. */
 bool sch__is_protected_at_limit(const struct sch_state *st, const struct sch_job *job,
-				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra);
-/* When running jobs will have released enough of the limits that now keep JOB from starting. 0 if there is no such
- * limit, or if the end of running jobs does not help. JOB need not be queued. */
-int64_t sch__limits_open(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part);
+				const struct sch_part *part, uint32_t reason, const struct sch_extra *extra,
+				struct sch_limit_needs *ret);
 
-/* TAKER starts. It is copied, with its demand. */
-void sch__limit_guard_take(struct sch_cycle *c, const struct sch_limit_taker *taker);
+/* The limits with this slice's starts, and the plans of the jobs that the cycle has passed. */
+struct sch_limit_line *sch__cycle_limits(struct sch_cycle *c);
+/* PLAN is ahead of all that is placed from now on. */
+void sch__limit_guard_keep(struct sch_cycle *c, const struct sch_plan *plan);
+/* JOB starts, and holds DEMAND until END_USEC. */
+void sch__limit_guard_take(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part,
+			   const struct sch_demand *demand, int64_t end_usec);
 /* Undoes that for JOB, which was only placed for a trial. */
 void sch__limit_guard_give_back(struct sch_cycle *c, const struct sch_job *job);
-/* Whether TAKER would delay any job that the cycle has passed. */
-bool sch__limit_guard_refuses(struct sch_cycle *c, const struct sch_limit_taker *taker);
-/* The head of Q is pending for REASON. Returns the time from which its limits allow it, if it is to have a plan; else 0.
- * That is so under assoc_limit_stop, and if it has a plan already. */
-int64_t sch__limits_open_for_plan(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-				  uint32_t reason);
-/* The head of Q is pending for REASON, which is not about nodes. Protects it if the rules above say so. */
-void sch__limit_guard_note(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+/* When a job with NEEDS, which would now run until END_USEC, delays no job ahead: now, a later time if only plans are in
+ * its way, or else INT64_MAX. */
+int64_t sch__limit_guard_allows(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec);
+
+/* Whether the head of Q is planned although it is pending for REASON, which is not about nodes. */
+bool sch__is_planned_at_limit(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+			      uint32_t reason);
+/* The cycle passes such a job. */
+void sch__limit_guard_pass(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
 			   uint32_t reason);
 
 #endif

@@ -2,9 +2,11 @@
 #include "sched/backfill/placement.h"
 
 #include "sched/backfill/capacity.h"
+#include "sched/backfill/gap_fill.h"
 #include "sched/backfill/limit_guard.h"
 #include "sched/backfill/planning.h"
 #include "sched/backfill/quota_turn.h"
+#include "sched/fault/end_record.h"
 #include "sched/policy/limit.h"
 #include "sched/select/choose.h"
 #include "sched/select/company.h"
@@ -242,7 +244,7 @@ static uint32_t select_for_task(const struct search *s, const struct sch_search 
 	struct sch_view view = s->view;
 	struct sch_search beside_tasks = *among;
 
-	if (!count || !first || !first->next || !binds_other_tasks(s, first))
+	if (!count || !first || !first->next || s->scope->fills_gap || !binds_other_tasks(s, first))
 		return count;
 	view.own = s->scope->urgent ? SCH_OWN_CLAIMS : SCH_OWN_ALL;
 	beside_tasks.view = &view;
@@ -464,32 +466,43 @@ static bool fits_within_limits(struct sch_cycle *c, const struct sch_scope *scop
 	return fits_longest(c, scope, p, best);
 }
 
-static struct sch_limit_taker limit_taker(struct sch_cycle *c, const struct sch_placement *p)
+/* The same on nodes that are planned for jobs which will preempt it. */
+static bool fits_in_gap(struct sch_cycle *c, const struct sch_scope *scope, struct sch_placement *p)
 {
-	return (struct sch_limit_taker){.job = p->job,
-					.part = p->request->need.part,
-					.demand = &p->demand,
-					.end_usec = expected_end(c, p),
-					.extra = &c->extra,
-					.steps = &c->steps,
-					.started = &c->limit_takers};
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	const struct sch_request *request = p->request;
+	const struct sch_part *part = request->need.part;
+	int64_t length = sch__length(sch__job_limit_in(p->job, part));
+	struct sch_scope gap = {.nodes = &nodes, .fills_gap = true};
+
+	if (scope->nodes != &c->available || scope->urgent || p->resv || request->notes->no_room ||
+	    request->need.blocks_guarded ||
+	    !sch__may_fill_gap(c, sch__queue_of(c, part), p->job, &request->least, length))
+		return false;
+	mu_bits_copy(&nodes, &request->nodes);
+	mu_bits_and(&nodes, &c->available);
+	return sch__gap_nodes(sch__cycle_line(c), p->job, part, length, &nodes) &&
+	       sch__job_requeues(c->st, p->job) && fits_within_limits(c, &gap, p);
 }
 
 /* For a job that has its nodes. */
 static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope *scope,
 				     struct sch_placement *p)
 {
-	struct sch_limit_taker taker = limit_taker(c, p);
+	struct sch_limit_needs needs;
 	struct sch_quota_load load;
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
 	if (scope->urgent || p->job->plan_claim)
 		return SCH_FITS;
-	bool delays_turn =
-	    quota_load(c, p, &load) && sch__delays_turn(c, p->job, taker.part, &load, taker.end_usec);
+	const struct sch_part *part = p->request->need.part;
+	int64_t end = expected_end(c, p);
+	bool delays_turn = quota_load(c, p, &load) && sch__delays_turn(c, p->job, part, &load, end);
 
-	if (!delays_turn && !sch__limit_guard_refuses(c, &taker))
+	sch__limit_needs(c->st, p->job, part, &p->demand, &needs);
+	p->allowed_usec = delays_turn ? INT64_MAX : sch__limit_guard_allows(c, &needs, end);
+	if (p->allowed_usec == c->now_usec)
 		return SCH_FITS;
 	p->reason = REASON_Priority;
 	return SCH_DEFERS;
@@ -520,7 +533,7 @@ enum sch_outcome sch__place(struct sch_cycle *c, const struct sch_scope *scope, 
 		p->reason = REASON_Licenses;
 	if (p->reason)
 		return SCH_NOT_NOW;
-	if (fits_within_limits(c, scope, p))
+	if (fits_within_limits(c, scope, p) || fits_in_gap(c, scope, p))
 		return judge_limits(c, scope, p);
 	/* Plans and preemption know only the job's whole limit. */
 	p->reason = rest ? REASON_Reservation : REASON_None;
@@ -576,10 +589,8 @@ void sch__take(struct sch_cycle *c, const struct sch_placement *p)
 	if (quota_load(c, p, &load))
 		sch__ledger_charge(c->ledger, job, SCH_CHARGE_START, &load, end);
 	if (c->st->accounts.policy.limits) {
-		struct sch_limit_taker taker = limit_taker(c, p);
-
 		sch__limit_note(c->st, job, need->part, &p->demand, job->time_limit_sec, 1, &c->extra);
-		sch__limit_guard_take(c, &taker);
+		sch__limit_guard_take(c, job, need->part, &p->demand, end);
 	}
 	for (uint32_t i = 0; i < p->count; i++) {
 		const struct sch_node *n = p->pick[i].node;

@@ -21,6 +21,7 @@ struct sch_placement {
 	Mu__Start *start;
 	struct sch_demand demand; /* only where limits or quotas apply */
 	uint32_t reason;	  /* for the last three outcomes */
+	int64_t allowed_usec;	  /* for SCH_DEFERS: see sch__limit_guard_allows */
 };
 
 enum sch_outcome {

@@ -127,13 +127,21 @@ static uint32_t most_plans_of_array(const struct sch_state *st)
 	return sch__since(st, SCH_LEVEL_PLANS) && st->config.backfill ? st->config.bf_max_array : 1;
 }
 
-void sch__quota_passed(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-		       uint32_t plans)
+/* As far as its row knows. */
+static bool waits_only_for_nodes(const struct sch_job *job)
+{
+	return job->reason == REASON_None || job->reason == REASON_Resources ||
+	       job->reason == REASON_Priority;
+}
+
+void sch__quota_passed(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, uint32_t plans)
 {
 	struct sch_passed_job passed = {.job = job, .part = q->part};
 
 	sch__list_add(c, &c->passed_jobs, mu_arena_dup(c->arena, &passed, sizeof passed));
 	c->load_version++;
+	if (waits_only_for_nodes(job))
+		q->has_plan_for_nodes = true;
 	/* Nobody is newly promised what the further tasks of the array will want first. */
 	if (job->tasks && plans >= most_plans_of_array(c->st) && sch__tasks_ready(c, job) > plans)
 		mu_bits_or(&c->array_nodes, &sch__cycle_request(c, job, q->part)->nodes);
@@ -187,19 +195,88 @@ static bool is_within_responsive_depth(const struct sch_cycle *c, const struct s
 	return job->resv_want || q->unreserved_plans_ahead < sch__responsive_depth(c->st);
 }
 
-bool sch__may_keep_plan(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-			bool firm)
+static const struct mu_bits *nodes_wanted(const struct sch_request *request)
 {
-	const struct sch_state *st = c->st;
+	bool by_name = mu_bits_count(&request->required) >= request->least.nodes;
 
-	if (!is_below_limit(c, q->plans_ahead, q->pool->extra_ahead) ||
-	    (job->tasks && !st->config.bf_max_array))
+	return by_name ? &request->required : &request->nodes;
+}
+
+/* How many of NODES are not among OTHERS, counted until there are ENOUGH. */
+static uint32_t count_outside(const struct mu_bits *nodes, const struct mu_bits *others, uint32_t enough)
+{
+	uint32_t count = 0;
+
+	for (uint32_t w = 0; w < nodes->words && count < enough; w++)
+		count += (uint32_t)__builtin_popcountll(nodes->word[w] &
+							~(w < others->words ? others->word[w] : 0));
+	return count;
+}
+
+/* Whether a planned job ahead could use each node of Q. Until that is so, it keeps c->planned_for current. */
+static bool is_all_contested(struct sch_cycle *c, struct sch_queue *q)
+{
+	while (!q->all_contested) {
+		q->all_contested = !count_outside(&q->part->nodes, &c->planned_for, 1);
+		if (q->all_contested || c->planned_for_count == c->passed_jobs.count)
+			break;
+		const struct sch_passed_job *ahead = c->passed_jobs.v[c->planned_for_count++];
+
+		if (!ahead->job->resv_want)
+			mu_bits_or(&c->planned_for,
+				   nodes_wanted(sch__cycle_request(c, ahead->job, ahead->part)));
+	}
+	return q->all_contested;
+}
+
+/* REQUEST may be NULL. The plan of an uncontested job makes further nodes contested, so there are few such plans. */
+static bool is_uncontested(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			   const struct sch_request *request)
+{
+	if (is_all_contested(c, q))
 		return false;
-	if (st->accounts.policy.responsive && !firm && !is_within_responsive_depth(c, q, job) &&
-	    !sch__clearly_outranks_some(st, job, q->part))
+	if (!request)
+		request = sch__cycle_request(c, job, q->part);
+	uint32_t nodes = request->least.nodes;
+
+	return !mu_bits_intersects(&request->required, &c->planned_for) &&
+	       count_outside(nodes_wanted(request), &c->planned_for, nodes) >= nodes;
+}
+
+static bool is_exempt_from_bounds(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job)
+{
+	const struct sch_config_rec *config = &c->st->config;
+
+	/* The next task of an array is contested by the one before. */
+	if (!config->backfill || !config->bf_max_job || job->resv_want || c->last_kept == job)
+		return false;
+	bool is_first_for_nodes = !q->has_plan_for_nodes && waits_only_for_nodes(job) &&
+				  !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead);
+
+	return is_first_for_nodes || is_uncontested(c, q, job, NULL);
+}
+
+static bool may_reserve(const struct sch_state *st, const struct sch_queue *q, const struct sch_job *job)
+{
+	if (job->tasks && !st->config.bf_max_array)
 		return false;
 	return !st->config.backfill ||
 	       !(sch__job_flag(st, job, QOS_NoReserve) || sch__below_reserve_priority(st, job, q->part));
+}
+
+static bool policy_plans(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
+{
+	return !c->st->accounts.policy.responsive || is_within_responsive_depth(c, q, job) ||
+	       sch__clearly_outranks_some(c->st, job, q->part);
+}
+
+bool sch__may_keep_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, bool firm)
+{
+	bool is_within_bounds = is_below_limit(c, q->plans_ahead, q->pool->extra_ahead) &&
+				(firm || policy_plans(c, q, job) ||
+				 sch__was_clearly_passed(c->st, job, q->part, &c->last_passer));
+
+	return (is_within_bounds || is_exempt_from_bounds(c, q, job)) && may_reserve(c->st, q, job);
 }
 
 /* Only a new job, or one of higher priority, may push a plan behind it over the limit. */
@@ -210,16 +287,25 @@ static bool may_push_out(const struct sch_cycle *c, const struct sch_queue *q, c
 	return job->reason == REASON_None || sch__outranks(&rank, &q->pool->last);
 }
 
-bool sch__may_add_plan(const struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
-		       const struct mu_bits *nodes)
+static bool bounds_allow_another(const struct sch_cycle *c, const struct sch_queue *q,
+				 const struct sch_job *job, const struct mu_bits *nodes)
 {
-	const struct sch_config_rec *config = &c->st->config;
 	/* With bf_max_job_user the site wants plans to reach past one user's many jobs. */
-	bool too_deep = q->plans_ahead && q->waiting >= sch__plan_depth(c->st) && !config->bf_max_user;
+	bool too_deep = q->plans_ahead && q->waiting >= sch__plan_depth(c->st) && !c->st->config.bf_max_user;
 
 	if (too_deep || !is_below_limit(c, q->plans_ahead, q->pool->extra_ahead))
 		return false;
 	if (!is_below_limit(c, q->plans, q->pool->extra) && !may_push_out(c, q, job))
+		return false;
+	return !(nodes && mu_bits_intersects(nodes, &c->array_nodes)) && policy_plans(c, q, job);
+}
+
+bool sch__may_add_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+		       const struct mu_bits *nodes)
+{
+	const struct sch_config_rec *config = &c->st->config;
+
+	if (!bounds_allow_another(c, q, job, nodes) && !is_exempt_from_bounds(c, q, job))
 		return false;
 	if (config->bf_max_part && q->plans >= config->bf_max_part && !c->st->accounts.policy.responsive)
 		return false;
@@ -227,9 +313,7 @@ bool sch__may_add_plan(const struct sch_cycle *c, const struct sch_queue *q, con
 		return false;
 	if (c->min_age_usec && c->now_usec - job->eligible_usec < c->min_age_usec)
 		return false;
-	if (nodes && mu_bits_intersects(nodes, &c->array_nodes))
-		return false;
-	return sch__may_keep_plan(c, q, job, false);
+	return may_reserve(c->st, q, job);
 }
 
 bool sch__quota_is_spent(const struct sch_cycle *c, const struct sch_queue *q)
@@ -242,28 +326,10 @@ bool sch__quota_is_exceeded(const struct sch_cycle *c, const struct sch_queue *q
 	return c->st->accounts.policy.responsive || q->pool->extra >= c->st->config.bf_max_job;
 }
 
-static const struct mu_bits *nodes_wanted(const struct sch_request *request)
-{
-	bool by_name = mu_bits_count(&request->required) >= request->least.nodes;
-
-	return by_name ? &request->required : &request->nodes;
-}
-
-bool sch__plans_beyond_window(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job,
+bool sch__plans_beyond_window(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			      const struct sch_request *request)
 {
-	const struct mu_bits *nodes = nodes_wanted(request);
-
 	if (!q->plans_ahead || (c->st->accounts.policy.responsive && is_within_responsive_depth(c, q, job)))
 		return true;
-	while (!mu_bits_intersects(nodes, &c->planned_for)) {
-		if (c->planned_for_count == c->passed_jobs.count)
-			return true;
-		const struct sch_passed_job *ahead = c->passed_jobs.v[c->planned_for_count++];
-
-		if (!ahead->reason && !ahead->job->resv_want)
-			mu_bits_or(&c->planned_for,
-				   nodes_wanted(sch__cycle_request(c, ahead->job, ahead->part)));
-	}
-	return false;
+	return is_uncontested(c, q, job, request);
 }

@@ -2,6 +2,7 @@
 #include "sched/backfill/planning.h"
 
 #include "sched/backfill/fold.h"
+#include "sched/backfill/limit_guard.h"
 #include "sched/backfill/plan_quota.h"
 #include "sched/backfill/quota_turn.h"
 #include "sched/backfill/victim_list.h"
@@ -27,6 +28,10 @@ struct planning {
 	int64_t from_usec;	   /* the earliest start that it may be given */
 	uint32_t kept, kept_nodes; /* the plans that are counted as ahead so far */
 	bool changed;
+	bool
+	    preempts_in_place; /* it searches without preemption, but its plans may stand on preemptible jobs */
+	bool was_limited;      /* see sch_start_search */
+	struct sch_limit_needs *needs;
 };
 
 /* ---- bookkeeping ---- */
@@ -125,9 +130,9 @@ void sch__pass_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 
 /* ---- one plan ---- */
 
-static bool stands(struct sch_cycle *c, const struct sch_request *request, const struct sch_view *job_view,
-		   const struct sch_plan *plan)
+static bool stands(const struct planning *p, const struct sch_view *job_view, const struct sch_plan *plan)
 {
+	const struct sch_request *request = p->request;
 	struct sch_view view = *job_view;
 	struct sch_search search = {.need = &request->need, .nodes = &request->nodes, .view = &view};
 
@@ -137,12 +142,24 @@ static bool stands(struct sch_cycle *c, const struct sch_request *request, const
 		view.plans = SCH_SEE_CLAIMS;
 		view.own = SCH_OWN_CLAIMS;
 	}
-	return sch__line_holds(c->line, &search, plan, plan->from_usec, plan->until_usec);
+	/* A claim was checked from the time of the preemption on, but begins a microsecond later. */
+	int64_t until = plan->until_usec;
+
+	if (plan->claim && until > plan->from_usec + 1)
+		until--;
+	if (sch__line_holds(p->c->line, &search, plan, plan->from_usec, until))
+		return true;
+	return p->preempts_in_place && sch__holds_after_preemption(p->c->line, &search, plan);
 }
 
 static bool may_stay(const struct planning *p, const struct sch_view *view, const struct sch_plan *plan)
 {
-	return plan->from_usec >= p->from_usec && stands(p->c, p->request, view, plan);
+	if (plan->from_usec < p->from_usec || !stands(p, view, plan))
+		return false;
+	/* The victims of a claim may still hold its limits, for as long as they are slow to leave. */
+	return plan->claim ||
+	       sch__limits_first(&p->c->limits, p->needs, SCH_LIMITS_WITH_ALL_PLANS, plan->from_usec,
+				 plan->until_usec - plan->from_usec) == plan->from_usec;
 }
 
 /* Returns the start, with the nodes in c->pick; 0 if there is none. */
@@ -151,9 +168,16 @@ static int64_t find_start(struct planning *p, const struct sch_view *view, int64
 {
 	struct sch_start_range range = {from_usec > p->from_usec ? from_usec : p->from_usec, before_usec,
 					p->length_usec};
+	struct sch_start_search search = {.line = p->c->line,
+					  .request = p->request,
+					  .view = view,
+					  .switches_until_usec = sch__switch_moment(p->c->st, p->job),
+					  .limits = &p->c->limits,
+					  .needs = p->needs};
+	int64_t start = sch__earliest_start(&search, &range, p->c->pick, ret_count);
 
-	return sch__request_earliest(p->c->line, p->request, view, &range,
-				     sch__switch_moment(p->c->st, p->job), p->c->pick, ret_count);
+	p->was_limited = search.was_limited;
+	return start;
 }
 
 /* Whether every later job with this request will respect at least the plans that this one does. */
@@ -174,7 +198,7 @@ static int64_t find_start_in_window(struct planning *p, const struct sch_view *v
 		return 0;
 	int64_t start = find_start(p, view, c->now_usec + 1, c->window_end_usec + 1, ret_count);
 
-	if (is_final && !start) {
+	if (is_final && !start && !p->was_limited) {
 		notes->unplannable_usec = p->length_usec;
 		notes->unplannable_epoch = c->line->epoch;
 	}
@@ -199,8 +223,10 @@ static int64_t find_new_start(struct planning *p, const struct sch_view *view, i
 static void keep(struct planning *p, struct sch_plan *plan)
 {
 	plan->is_kept = true;
+	sch__limit_guard_keep(p->c, plan);
 	sch__quota_count(p->c, p->q, p->job, 1);
 	sch__quota_count_ahead(p->q, p->job, 1);
+	p->c->last_kept = p->job;
 	p->kept++;
 	p->kept_nodes += plan->count;
 }
@@ -211,7 +237,7 @@ static void drop(struct planning *p, struct sch_plan *plan)
 	p->changed = true;
 }
 
-/* Whether PLAN, which is new, has taken something from the jobs behind it. */
+/* Whether PLAN, which is new, may have taken something from the jobs behind it. */
 static bool disturbs(struct planning *p, const struct sch_plan *plan)
 {
 	struct sch_view everything = {
@@ -219,7 +245,7 @@ static bool disturbs(struct planning *p, const struct sch_plan *plan)
 
 	if (p->q->pool->plans == p->q->pool->plans_ahead)
 		return false;
-	return sch__quota_is_exceeded(p->c, p->q) || !stands(p->c, p->request, &everything, plan);
+	return p->needs->count || sch__quota_is_exceeded(p->c, p->q) || !stands(p, &everything, plan);
 }
 
 /* Plans a task on the first COUNT nodes of c->pick. */
@@ -369,30 +395,40 @@ static void extend(struct planning *p, uint32_t wanted)
 }
 
 static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
-				   const struct sch_request *request, const struct sch_resv *resv)
+				   const struct sch_request *request, const struct sch_resv *resv,
+				   struct sch_limit_needs *needs)
 {
 	static const struct sch_scope in_order;
 	struct planning p = {.c = c,
 			     .q = q,
 			     .job = job,
 			     .request = request,
+			     .needs = needs,
 			     .view = sch__cycle_view(c, &in_order, job, q->part, resv),
 			     .length_usec = sch__length(sch__job_limit_in(job, q->part))};
 
 	p.view.own = SCH_OWN_ALL;
 	sch__cycle_line(c);
+	sch__limit_needs(c->st, job, q->part, NULL, needs);
+	if (needs->count)
+		sch__cycle_limits(c);
 	return p;
 }
 
-/* Whether the job will preempt when its planned start has come, and is near enough to the head of the queue to count on it. */
-static bool counts_on_preemption(const struct planning *p)
+/* Whether the job will preempt when its planned start has come. */
+static bool will_preempt(const struct planning *p)
 {
 	const struct sch_state *st = p->c->st;
 
 	/* Whom an account's quota protects from it will have changed by then. */
-	if (st->config.preempt_by == SCH_BY_NOTHING || !st->config.backfill || p->view.resv || p->c->ledger ||
-	    sch__first_part(st, p->job) != p->q->part)
-		return false;
+	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !p->view.resv &&
+	       !p->c->ledger && sch__first_part(st, p->job) == p->q->part;
+}
+
+/* Whether it is near enough to the head of the queue for its search to count on that. */
+static bool counts_on_preemption(const struct planning *p)
+{
+	const struct sch_state *st = p->c->st;
 	const struct sch_victim_list *list = sch__victim_list(p->c, p->job, p->q->part);
 	uint64_t victims = st->exempts.count + (list ? list->count : 0);
 
@@ -407,10 +443,13 @@ static void finish(const struct planning *p)
 		sch__quota_passed(p->c, p->q, p->job, p->kept);
 }
 
+enum occasion { WAITS_FOR_NODES, MAY_NOT_PREEMPT, WAITS_FOR_LIMIT };
+
 static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		     const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec,
-		     bool may_preempt)
+		     enum occasion occasion)
 {
+	struct sch_limit_needs needs;
 	struct sch_plan_summary plans = sch__cycle_plans(c, job);
 	bool is_here = plans.part == q->part;
 
@@ -421,11 +460,17 @@ static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 	}
 	if (!is_here && (plans.claims || !sch__may_add_plan(c, q, job, &request->nodes)))
 		return;
-	struct planning p = planning_of(c, q, job, request, resv);
-	uint32_t wanted = from_usec ? 1 : sch__plans_wanted(c, job);
-	struct sch_moved_end *moved =
-	    may_preempt && counts_on_preemption(&p) ? sch__assume_preemption(c->line, job, request) : NULL;
+	struct planning p = planning_of(c, q, job, request, resv, &needs);
+	uint32_t wanted = sch__plans_wanted(c, job);
+	bool preempts = occasion != MAY_NOT_PREEMPT && will_preempt(&p);
+	struct sch_moved_end *moved = NULL;
 
+	if (preempts && counts_on_preemption(&p))
+		moved = sch__assume_preemption(c->line, job, request);
+	else
+		p.preempts_in_place = preempts && (c->st->exempts.count || sch__victim_list(c, job, q->part));
+	if (occasion == WAITS_FOR_LIMIT && wanted > plans.count)
+		wanted = plans.count ? plans.count : 1;
 	p.from_usec = from_usec;
 	if (is_here)
 		revise(&p, plans.count, wanted);
@@ -440,13 +485,19 @@ static void plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec)
 {
-	plan_job(c, q, job, request, resv, from_usec, true);
+	plan_job(c, q, job, request, resv, from_usec, WAITS_FOR_NODES);
+}
+
+void sch__plan_at_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			const struct sch_request *request)
+{
+	plan_job(c, q, job, request, NULL, 0, WAITS_FOR_LIMIT);
 }
 
 void sch__plan_without_preemption(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 				  const struct sch_request *request)
 {
-	plan_job(c, q, job, request, NULL, 0, false);
+	plan_job(c, q, job, request, NULL, 0, MAY_NOT_PREEMPT);
 }
 
 void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
@@ -456,7 +507,8 @@ void sch__keep_future_plans(struct sch_cycle *c, struct sch_queue *q, const stru
 
 	if (plans.part != q->part)
 		return;
-	struct planning p = planning_of(c, q, job, request, resv);
+	struct sch_limit_needs needs;
+	struct planning p = planning_of(c, q, job, request, resv, &needs);
 	uint32_t wanted = sch__plans_wanted(c, job);
 
 	sch__quota_count(c, q, job, -(int)plans.count);

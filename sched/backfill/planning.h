@@ -1,17 +1,20 @@
 /* sched/backfill/planning.h: the plans of jobs that cannot start now.
  *
- * A plan stands for as long as its nodes have room for it in its job's view. It moves only to an earlier time, unless a
- * job that need not respect it has taken its place. The timeline has the current plans; those of the jobs that changed
- * are written into the decision at the end of the slice. */
+ * A plan stands for as long as its nodes have room for it in its job's view, and its limits beside the plans ahead. It
+ * moves only to an earlier time, unless a job that need not respect it has taken its place. The timeline has the current
+ * plans; those of the jobs that changed are written into the decision at the end of the slice. */
 #ifndef SCHED_BACKFILL_PLANNING_H
 #define SCHED_BACKFILL_PLANNING_H
 
 #include "sched/backfill/cycle.h"
 
-/* Keeps, improves or makes the plans of JOB, the head of Q, and counts them as ahead. If FROM_USEC is not 0, a
- * limit lets one task start from then on, and none before. */
+/* Keeps, improves or makes the plans of JOB, the head of Q, and counts them as ahead. None begins before
+ * FROM_USEC, which may be 0. */
 void sch__plan_job(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		   const struct sch_request *request, const struct sch_resv *resv, int64_t from_usec);
+/* The same for a job that waits for a limit. An array gets no further plans. */
+void sch__plan_at_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
+			const struct sch_request *request);
 /* The same for a job that has victims now, but that a limit keeps from preempting them. */
 void sch__plan_without_preemption(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 				  const struct sch_request *request);

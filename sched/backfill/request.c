@@ -97,6 +97,8 @@ int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *r
 
 /* ---- jobs that will be preempted ---- */
 
+enum { ENDS_PER_STEP = 4 };
+
 struct sch_moved_end {
 	struct sch_moved_end *next;
 	const struct sch_node *node;
@@ -118,26 +120,37 @@ static bool ends_sooner_for(const struct sch_state *st, const struct sch_line_en
 	       e->job->run->preempt_eligible_usec < e->at_usec;
 }
 
+/* Adds the ends that it moves on N to the list FIRST, and returns that. */
+static struct sch_moved_end *move_ends(struct sch_line *line, const struct sch_job *job,
+				       const struct sch_part *part, const struct sch_node *n,
+				       struct sch_moved_end *first, uint64_t *ends)
+{
+	for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ++*ends) {
+		struct sch_moved_end moved = {first, n, e, e->at_usec};
+
+		if (!ends_sooner_for(line->st, e, job, part))
+			continue;
+		first = mu_arena_dup(line->arena, &moved, sizeof moved);
+		sch__line_move_end(line, n, e, e->job->run->preempt_eligible_usec);
+	}
+	return first;
+}
+
+static void move_back(struct sch_line *line, const struct sch_moved_end *moved)
+{
+	for (; moved; moved = moved->next)
+		sch__line_move_end(line, moved->node, moved->end, moved->at_usec);
+}
+
 struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct sch_job *job,
 					     const struct sch_request *request)
 {
-	enum { ENDS_PER_STEP = 4 };
 	const struct mu_bits *nodes = &request->nodes;
 	struct sch_moved_end *first = NULL;
 	uint64_t ends = 0;
 
-	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1)) {
-		const struct sch_node *n = line->st->by_rank[r];
-
-		for (struct sch_line_end *e = sch__line_own_ends(line, n); e; e = e->next, ends++) {
-			struct sch_moved_end moved = {first, n, e, e->at_usec};
-
-			if (!ends_sooner_for(line->st, e, job, request->need.part))
-				continue;
-			first = mu_arena_dup(line->arena, &moved, sizeof moved);
-			sch__line_move_end(line, n, e, e->job->run->preempt_eligible_usec);
-		}
-	}
+	for (uint32_t r = mu_bits_next(nodes, 0); r != UINT32_MAX; r = mu_bits_next(nodes, r + 1))
+		first = move_ends(line, job, request->need.part, line->st->by_rank[r], first, &ends);
 	*line->steps += ends / ENDS_PER_STEP;
 	if (first)
 		sch__line_forget(line);
@@ -148,6 +161,21 @@ void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved)
 {
 	if (moved)
 		sch__line_forget(line);
-	for (; moved; moved = moved->next)
-		sch__line_move_end(line, moved->node, moved->end, moved->at_usec);
+	move_back(line, moved);
+}
+
+/* No search runs while the ends are moved, so what searches remember stays valid. */
+bool sch__holds_after_preemption(struct sch_line *line, const struct sch_search *search,
+				 const struct sch_plan *plan)
+{
+	struct sch_moved_end *moved = NULL;
+	uint64_t ends = 0;
+
+	for (uint32_t i = 0; i < plan->count; i++)
+		moved = move_ends(line, plan->job, plan->part, plan->pick[i].node, moved, &ends);
+	*line->steps += ends / ENDS_PER_STEP;
+	bool holds = moved && sch__line_holds(line, search, plan, plan->from_usec, plan->until_usec);
+
+	move_back(line, moved);
+	return holds;
 }

@@ -40,5 +40,8 @@ int64_t sch__request_earliest(struct sch_line *line, const struct sch_request *r
 struct sch_moved_end *sch__assume_preemption(struct sch_line *line, const struct sch_job *job,
 					     const struct sch_request *request);
 void sch__restore_ends(struct sch_line *line, const struct sch_moved_end *moved);
+/* As sch__line_holds for the time of PLAN, with that assumption for its nodes. */
+bool sch__holds_after_preemption(struct sch_line *line, const struct sch_search *search,
+				 const struct sch_plan *plan);
 
 #endif

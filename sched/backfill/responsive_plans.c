@@ -20,11 +20,19 @@ static uint64_t first_key(const struct sch_state *st, const struct sch_job *job,
 	return sch__queue_key(st, &other);
 }
 
+/* From this key on, the jobs of its tier are clearly behind JOB. */
+static uint64_t first_key_behind(const struct sch_state *st, const struct sch_job *job,
+				 const struct sch_part *part)
+{
+	uint32_t weight = sch__responsive_weight(st), priority = sch__priority_in(st, job, part);
+
+	return first_key(st, job, priority > weight ? priority - weight : 0);
+}
+
 bool sch__clearly_outranks_some(const struct sch_state *st, const struct sch_job *job,
 				const struct sch_part *part)
 {
-	uint32_t weight = sch__responsive_weight(st), priority = sch__priority_in(st, job, part);
-	uint64_t key = first_key(st, job, priority > weight ? priority - weight : 0);
+	uint64_t key = first_key_behind(st, job, part);
 
 	for (uint32_t i = 0; i < st->part_count; i++) {
 		const struct sch_part *other = st->part[i];
@@ -38,6 +46,35 @@ bool sch__clearly_outranks_some(const struct sch_state *st, const struct sch_job
 		if (below && !only_itself && mu_bits_intersects(&other->nodes, &part->nodes))
 			return true;
 	}
+	return false;
+}
+
+static bool has_clearly_passed(const struct sch_state *st, const struct sch_job *running,
+			       const struct sch_job *job, const struct sch_part *part, uint64_t key)
+{
+	const struct sch_part *other =
+	    running->start_usec >= job->eligible_usec ? sch__part(st, sch__text(running->partition)) : NULL;
+
+	if (!other || sch__tier(other) > sch__tier(part))
+		return false;
+	return (sch__tier(other) < sch__tier(part) || sch__queue_key(st, running) >= key) &&
+	       mu_bits_intersects(&other->nodes, &part->nodes);
+}
+
+bool sch__was_clearly_passed(const struct sch_state *st, const struct sch_job *job,
+			     const struct sch_part *part, const struct sch_job **passer)
+{
+	uint64_t key = first_key_behind(st, job, part), end = 0;
+	struct mu_map_walk walk;
+
+	if (*passer && has_clearly_passed(st, *passer, job, part, key))
+		return true;
+	mu_map_walk_from_u64(&walk, &st->running, 0);
+	for (const struct sch_job *running; (running = mu_map_walk_next_u64(&walk, &end));)
+		if (has_clearly_passed(st, running, job, part, key)) {
+			*passer = running;
+			return true;
+		}
 	return false;
 }
 

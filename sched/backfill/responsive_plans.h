@@ -16,6 +16,11 @@ uint32_t sch__responsive_depth(const struct sch_state *st);
 bool sch__clearly_outranks_some(const struct sch_state *st, const struct sch_job *job,
 				const struct sch_part *part);
 
+/* Whether such a job has started while JOB waited, and still runs. The plans that it was fitted around then stay.
+ * *PASSER is tried first, and is set to the job that was found; it may be NULL at first. */
+bool sch__was_clearly_passed(const struct sch_state *st, const struct sch_job *job,
+			     const struct sch_part *part, const struct sch_job **passer);
+
 /* Makes PLAN firm against jobs of similar priority: against those of a user who alone still runs on its nodes, with a
  * job that has passed the planned one, or against everyone's once the nodes are idle. */
 void sch__mark_if_firm(const struct sch_state *st, struct sch_plan *plan);

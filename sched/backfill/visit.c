@@ -216,7 +216,9 @@ static void wait_for_nodes(struct visit *v)
 	bool behind = sch__waits_behind(c, v->p.request);
 
 	sch__cycle_reason(c, v->q, job, behind ? REASON_Priority : REASON_Resources, NULL);
-	if (v->is_refused && c->st->config.backfill)
+	if (v->is_refused && v->p.allowed_usec == INT64_MAX)
+		sch__keep_future_plans(c, v->q, job, v->p.request, NULL);
+	else if (v->is_refused && c->st->config.backfill)
 		sch__plan_without_preemption(c, v->q, job, v->p.request);
 	else if (!behind || c->st->config.backfill || sch__cycle_plans(c, job).claims)
 		sch__plan_job(c, v->q, job, v->p.request, v->p.resv, 0);
@@ -314,13 +316,13 @@ static bool meet_obstacle(struct visit *v, uint32_t obstacle)
 		start(v);
 		return true;
 	}
-	int64_t open_usec =
-	    v->p.job->resv_want ? 0 : sch__limits_open_for_plan(v->c, v->q, v->p.job, obstacle);
-	const struct sch_request *request = open_usec ? sch__cycle_request(v->c, v->p.job, v->q->part) : NULL;
+	bool is_planned = !v->p.job->resv_want && sch__is_planned_at_limit(v->c, v->q, v->p.job, obstacle);
+	const struct sch_request *request =
+	    is_planned ? sch__cycle_request(v->c, v->p.job, v->q->part) : NULL;
 
 	sch__cycle_reason(v->c, v->q, v->p.job, outcome == SCH_OVER_LIMIT ? v->p.reason : obstacle, NULL);
 	if (request && !request->notes->reason)
-		sch__plan_job(v->c, v->q, v->p.job, request, NULL, open_usec);
+		sch__plan_at_limit(v->c, v->q, v->p.job, request);
 	else
 		sch__drop_plans(v->c, v->q, v->p.job);
 	sch__wait_for_limit(v->c, v->q, v->p.job, obstacle);
@@ -371,7 +373,10 @@ static bool try_task(struct sch_cycle *c, struct sch_queue *q, const struct sch_
 		return false;
 	}
 	sch__cycle_reason(c, q, job, v->p.reason, NULL);
-	sch__keep_future_plans(c, q, job, v->p.request, v->p.resv);
+	if (v->p.allowed_usec < INT64_MAX)
+		sch__plan_job(c, q, job, v->p.request, v->p.resv, v->p.allowed_usec);
+	else
+		sch__keep_future_plans(c, q, job, v->p.request, v->p.resv);
 	sch__wait_for_nodes(c, job, v->p.request, v->p.resv);
 	q->waiting++;
 	return false;

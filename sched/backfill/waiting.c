@@ -63,11 +63,11 @@ void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const s
 
 void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, uint32_t reason)
 {
-	if (!c->st->accounts.policy.limits || q->passed >= SCH_FULL_VISITS || job->het_count)
+	if (!c->st->accounts.policy.limits || job->het_count)
 		return;
 	if (c->st->config.backfill)
-		sch__limit_guard_note(c, q, job, reason);
-	else if (sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra) &&
+		sch__limit_guard_pass(c, q, job, reason);
+	else if (!q->blocked && sch__assoc_limit_stops(c->st, job, q->part, reason, &c->extra) &&
 		 !sch__cycle_request(c, job, q->part)->notes->reason)
 		block(c, q, job);
 }

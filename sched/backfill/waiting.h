@@ -12,7 +12,7 @@ bool sch__waits_behind(const struct sch_cycle *c, const struct sch_request *requ
 /* JOB, the one being visited, or one of its components, waits for the nodes of REQUEST in RESV. */
 void sch__wait_for_nodes(struct sch_cycle *c, const struct sch_job *job, const struct sch_request *request,
 			 const struct sch_resv *resv);
-/* The head of Q is pending for REASON, which is not about nodes. With backfill it may be protected (limit_guard.h).
+/* The head of Q is pending for REASON, which is not about nodes. For backfill, see limit_guard.h.
  * Without, assoc_limit_stop makes it block Q. */
 void sch__wait_for_limit(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			 uint32_t reason);

@@ -15,6 +15,7 @@
 #include "sched/select/line_search.h"
 #include "sched/select/timeline.h"
 #include "sched/select/veil.h"
+#include "sched/state/array.h"
 #include "sched/state/demand.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/het_lookup.h"
@@ -354,25 +355,64 @@ static bool competes(const struct search *s, const struct sch_job *j)
 					       j->reason == REASON_Licenses || shares_obstacle(s, j->reason));
 }
 
-/* Whether the job has to leave a limit to AHEAD; see sched/backfill/limit_guard.h. DEMAND may be NULL. */
-static bool defers_to(struct search *s, const struct sch_job *ahead, const struct sch_demand *demand)
+/* Whether the job has to leave a limit to AHEAD, which has no plan; see sched/backfill/limit_guard.h. */
+static bool defers_to(const struct search *s, struct sch_limit_line *limits,
+		      const struct sch_limit_needs *needs, const struct sch_job *ahead)
 {
 	const struct sch_state *st = s->t.st;
-	struct sch_limit_taker taker = {s->t.job, s->o->part,  demand, s->t.until_usec,
-					NULL,	  &s->t.steps, NULL};
-	struct sch_passed_job passed = {
-	    .job = ahead, .part = sch__plan_part(st, ahead), .reason = ahead->reason};
+	const struct sch_part *part = sch__plan_part(st, ahead);
+	struct sch_limit_needs waiter;
 
-	if (!st->accounts.policy.limits || sch__het_same(ahead, s->t.job) || !passed.part)
+	if (sch__het_same(ahead, s->t.job) || !part || sch__waits_for_nodes(ahead))
 		return false;
 	if (!st->config.backfill)
-		return passed.part == s->o->part &&
-		       sch__assoc_limit_stops(st, ahead, passed.part, ahead->reason, NULL);
-	bool is_protected = ahead->plan_start_usec ||
-			    (!sch__waits_for_nodes(ahead) &&
-			     sch__is_protected_at_limit(st, ahead, passed.part, ahead->reason, NULL));
+		return part == s->o->part && sch__assoc_limit_stops(st, ahead, part, ahead->reason, NULL);
+	return needs->count && sch__plan_count(ahead) < sch__job_size(ahead) &&
+	       sch__is_protected_at_limit(st, ahead, part, ahead->reason, NULL, &waiter) &&
+	       sch__delays_at_limit(limits, needs, s->t.until_usec, &waiter);
+}
 
-	return demand && is_protected && sch__delays_by_limit(st, &taker, &passed, ahead->plan_start_usec);
+/* The planned job ahead with which the limits no longer have room for the job; NULL if there is none. */
+static const struct sch_job *planned_at_limit(const struct search *s, struct sch_limit_line *limits,
+					      const struct sch_limit_needs *needs)
+{
+	const struct sch_state *st = s->t.st;
+	struct sch_rank rank = sch__rank(st, s->t.job, s->o->part);
+	int64_t open = sch__limits_first(limits, needs, SCH_LIMITS_WITHOUT_PLANS, st->cluster->now_usec, 1);
+	uint64_t id = 0;
+
+	if (!st->config.backfill || !needs->count || open >= s->t.until_usec)
+		return NULL;
+	for (const struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id); j;
+	     j = mu_map_next_u64(&st->plans, id + 1, &id))
+		if (sch__limit_line_add_if_ahead(limits, j, &rank) &&
+		    sch__limits_first(limits, needs, SCH_LIMITS_WITHOUT_OWN_PLANS, open,
+				      s->t.until_usec - open) > open)
+			return j;
+	return NULL;
+}
+
+/* The job ahead to which the job has to leave a limit, or NULL. QUEUE has the COUNT jobs ahead. DEMAND may be NULL. */
+static const struct sch_job *ahead_at_limit(struct search *s, const struct sch_job *const *queue,
+					    size_t count, const struct sch_demand *demand)
+{
+	MU_CLEANUP(sch__limit_line_done)
+	struct sch_limit_line limits = {.st = s->t.st, .arena = s->o->arena, .steps = &s->t.steps};
+	struct sch_limit_needs needs = {.job = s->t.job};
+
+	if (!s->t.st->accounts.policy.limits)
+		return NULL;
+	if (demand)
+		sch__limit_needs(s->t.st, s->t.job, s->o->part, demand, &needs);
+	for (size_t i = 0; i < count; i++) {
+		const struct sch_job *j = queue[i], *before = i >= SCH_FULL_VISITS ? queue[i - 1] : NULL;
+		bool is_repeat = before && before->assoc == j->assoc && before->shape == j->shape &&
+				 before->reason == j->reason && before->eligible_usec <= j->eligible_usec;
+
+		if (!is_repeat && defers_to(s, &limits, &needs, j))
+			return j;
+	}
+	return planned_at_limit(s, &limits, &needs);
 }
 
 static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
@@ -399,9 +439,10 @@ static void test_pending_jobs(struct search *s, const struct sch_demand *demand)
 			jobs[count++] = j;
 	struct sch_job_list list = sch__pending_blockers(&s->t, jobs, count, ahead);
 
-	for (size_t i = 0; i < queued && i < SCH_FULL_VISITS && !list.count; i++)
-		if (defers_to(s, queue[i], demand))
-			sch__job_list_append(&list, queue[i], s->o->arena);
+	const struct sch_job *at_limit = list.count ? NULL : ahead_at_limit(s, queue, queued, demand);
+
+	if (at_limit)
+		sch__job_list_append(&list, at_limit, s->o->arena);
 	if (list.count)
 		sch__obstacle_set_jobs(
 		    sch__obstacle_add(s->o, MU__OBSTACLE_KIND__OBSTACLE_PRIORITY, REASON_Priority, false),

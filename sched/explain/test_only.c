@@ -3,9 +3,11 @@
 #include "sched/select/timeline.h"
 
 #include "proto/value/hostlist.h"
-#include "sched/backfill/limit_guard.h"
+#include "sched/backfill/gap_fill.h"
+#include "sched/backfill/limit_line.h"
 #include "sched/backfill/request.h"
 #include "sched/backfill/responsive_plans.h"
+#include "sched/fault/end_record.h"
 #include "sched/job/depend.h"
 #include "sched/job/resolve.h"
 #include "sched/policy/limit.h"
@@ -89,11 +91,43 @@ static void imagine(const struct sch_state *st, const Mu__Event *event, const st
 	ret->job.priority = sch__priority(st, &ret->job, spec, event->author->operator_);
 }
 
-static void ask_part(struct sch_line *line, const struct sch_job *job, const struct sch_part *p,
+/* The limits beside the plans that would be ahead of JOB in P. */
+static void load_limits(const struct sch_job *job, const struct sch_part *p, struct sch_limit_line *limits)
+{
+	const struct sch_state *st = limits->st;
+	struct sch_rank rank = sch__rank(st, job, p);
+	uint64_t id = 0;
+	for (const struct sch_job *j = mu_map_next_u64(&st->plans, 0, &id); j; j = mu_map_next_u64(&st->plans, id + 1, &id))
+		sch__limit_line_add_if_ahead(limits, j, &rank);
+}
+
+/* Whether the job would start now on nodes that are planned for jobs which will preempt it. */
+static bool fills_gap(const struct sch_start_search *usual, const struct sch_start_range *range, struct sch_pick *pick,
+		      struct answer *ret)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_start_range now = {range->from_usec, usual->line->now_usec + 1, range->length_usec};
+	struct sch_request request = *usual->request;
+	struct sch_start_search search = *usual;
+	struct sch_view view = *usual->view;
+	mu_bits_copy(&nodes, &request.nodes);
+	if (view.resv || request.need.blocks_guarded ||
+	    !sch__gap_nodes(usual->line, usual->needs->job, request.need.part, range->length_usec, &nodes))
+		return false;
+	request.nodes = nodes;
+	view.plans = SCH_SEE_CLAIMS;
+	search.request = &request;
+	search.view = &view;
+	ret->start_usec = sch__earliest_start(&search, &now, pick, &ret->count);
+	return ret->start_usec != 0;
+}
+
+static void ask_part(struct sch_line *line, bool requeues, struct sch_limit_line *limits, const struct sch_limit_needs *needs, const struct sch_part *p,
 		     const struct sch_resv *in, const struct sch_start_range *range, struct sch_pick *pick,
 		     struct answer *ret)
 {
 	const struct sch_state *st = line->st;
+	const struct sch_job *job = needs->job;
 	struct mu_arena *arena = line->arena;
 	struct sch_request_terms terms = sch__request_terms(st, job, p);
 	struct sch_view view = sch__view(st, job, p, in);
@@ -105,9 +139,16 @@ static void ask_part(struct sch_line *line, const struct sch_job *job, const str
 	ret->part = p;
 	if (p->state == SCH_PART_UP && !request.code) {
 		bool preempts = st->config.preempt_by != SCH_BY_NOTHING && !in;
+		struct sch_start_search search = {line, &request, &view, sch__switch_moment(st, job), limits, needs, false};
 		const struct sch_moved_end *moved = preempts ? sch__assume_preemption(line, job, &request) : NULL;
-		ret->start_usec = sch__request_earliest(line, &request, &view, range, sch__switch_moment(st, job), pick, &ret->count);
+		ret->start_usec = sch__earliest_start(&search, range, pick, &ret->count);
 		sch__restore_ends(line, moved);
+		struct sch_pick *other = mu_arena_alloc(arena, (st->node_count + 1) * sizeof(*other));
+		struct answer in_gap = *ret;
+		if (ret->start_usec > line->now_usec + 1 && requeues && fills_gap(&search, range, other, &in_gap)) {
+			*ret = in_gap;
+			memcpy(pick, other, ret->count * sizeof(*pick));
+		}
 	}
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	for (uint32_t i = 0; i < ret->count; i++) {
@@ -156,12 +197,21 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 			continue;
 		}
 		int64_t length = sch__length(sch__part_limit(want.part[i], spec));
-		int64_t limits_open = sch__limits_open(st, &imagined.job, want.part[i]);
+		MU_CLEANUP(sch__limit_line_done) struct sch_limit_line limits = {.st = st, .arena = arena, .steps = &steps};
+		struct sch_limit_needs needs;
+		sch__limit_needs(st, &imagined.job, want.part[i], NULL, &needs);
+		if (needs.count && st->config.backfill)
+			load_limits(&imagined.job, want.part[i], &limits);
+		int64_t limits_open = sch__limits_first(&limits, &needs, SCH_LIMITS_WITH_ALL_PLANS, from, length);
+		if (limits_open == INT64_MAX) { /* The end of running jobs does not help, so it says when nodes are free. */
+			needs.count = 0;
+			limits_open = from;
+		}
 		int64_t first = limits_open > from ? opens(st, in, limits_open, least_usec) : from;
 		if (!first)
 			continue;
 		struct sch_start_range range = {first, INT64_MAX, sch__resv_length(st, in, first, length)};
-		ask_part(&line, &imagined.job, want.part[i], in, &range, pick, &a);
+		ask_part(&line, sch__spec_requeues(st, spec, false), &limits, &needs, want.part[i], in, &range, pick, &a);
 		if (!a.count || (best.count && a.start_usec >= best.start_usec))
 			continue;
 		best = a;

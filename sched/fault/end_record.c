@@ -23,6 +23,14 @@ static bool has_retries(const struct sch_state *st, const struct sch_job *first,
 	return true;
 }
 
+bool sch__spec_requeues(const struct sch_state *st, const Mu__JobSpec *spec, bool resumes)
+{
+	const Mu__Config *c = sch__conf(st);
+	bool by_default = !c->has_job_requeue || c->job_requeue || resumes || spec->retries;
+
+	return spec->batch && (spec->has_requeue ? spec->requeue : by_default);
+}
+
 struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch_job *j)
 {
 	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
@@ -31,12 +39,11 @@ struct sch_end_facts sch__end_facts(const struct sch_state *st, const struct sch
 	const Mu__JobSpec *spec = sch__spec_open(first->spec, &arena);
 	const Mu__Config *c = sch__conf(st);
 	bool resumes = sch__resume_wanted(st, j);
-	bool by_default = !c->has_job_requeue || c->job_requeue || resumes || spec->retries;
 	bool preempted = j->run && j->run->preempt_end_usec;
 
 	return (struct sch_end_facts){
 	    .batch = spec->batch,
-	    .allowed = spec->batch && (spec->has_requeue ? spec->requeue : by_default),
+	    .allowed = sch__spec_requeues(st, spec, resumes),
 	    .forbidden = spec->has_requeue && !spec->requeue,
 	    .has_partition = sch__first_part(st, j) != NULL,
 	    .has_retries = has_retries(st, first, spec->retries),

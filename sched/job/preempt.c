@@ -69,6 +69,27 @@ enum sch_preempt_how sch__preempt_way(const struct sch_state *st, const struct s
 	return how;
 }
 
+bool sch__gives_way_at_once(const struct sch_state *st, const struct sch_job *v, const struct sch_part *part)
+{
+	const struct sch_qos *q = st->config.preempt_by == SCH_BY_QOS ? sch__qos(st, sch__text(v->qos)) : NULL;
+	enum sch_preempt_how by_default = st->config.preempt_mode;
+	if (st->config.min_exempt_priority && v->priority >= st->config.min_exempt_priority)
+		return false;
+	if (st->config.preempt_by == SCH_BY_PARTITION)
+		return !part->row->conf->grace_time_sec &&
+		       sch__preempt_mode(part->row->conf->preempt_mode, by_default) == SCH_PREEMPT_REQUEUE;
+	return q && !q->row->grace_sec && sch__preempt_mode(q->row->preempt_mode, by_default) == SCH_PREEMPT_REQUEUE;
+}
+
+bool sch__always_preempts(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			  const struct sch_job *v, const struct sch_part *part)
+{
+	if (st->config.preempt_by == SCH_BY_PARTITION)
+		return sch__tier(p) > sch__tier(part);
+	const struct sch_qos *q = st->config.preempt_by == SCH_BY_QOS ? sch__qos(st, sch__text(j->qos)) : NULL;
+	return q && v->qos && named(q, v->qos->text);
+}
+
 bool sch__preempt_exempt(const struct sch_state *st, const struct sch_job *v)
 {
 	return v->run->preempt_eligible_usec > st->cluster->last_tick_usec;

@@ -26,6 +26,12 @@ bool sch__may_be_preempted(const struct sch_job *v);
 /* How V would give way to J in P; OFF: not at all. *ret_rank orders victims, lowest first. */
 enum sch_preempt_how sch__preempt_way(const struct sch_state *st, const struct sch_job *v,
 				      const struct sch_job *j, const struct sch_part *p, uint32_t *ret_rank);
+/* Whether the pending V, if it ran in PART, would be requeued without a grace time when it is preempted. Its own
+ * --no-requeue is not looked at. */
+bool sch__gives_way_at_once(const struct sch_state *st, const struct sch_job *v, const struct sch_part *part);
+/* Whether the tier of P or the QOS of J lets J preempt the pending V in PART, whatever their priorities become. */
+bool sch__always_preempts(const struct sch_state *st, const struct sch_job *j, const struct sch_part *p,
+			  const struct sch_job *v, const struct sch_part *part);
 bool sch__preempt_within(const struct sch_state *st, const struct sch_qos *q); /* NULL: no */
 bool sch__preempt_exempt(const struct sch_state *st,
 			 const struct sch_job *v); /* still, as of the last tick */

@@ -1,5 +1,6 @@
 """Properties 1, 3 and 4, which one run shows. Each rule here is a sentence of deploy/docs/scheduling.md."""
-from timeline import Timeline, limits_open, run_hold, within_limits
+from sites import MINUTE
+from timeline import Timeline, level, limits_open, run_hold, within_limits
 
 
 def label(waiting):
@@ -50,6 +51,11 @@ def jobs_ahead(waiting, queue, now):
     return [queue.waiting[key] for key in keys[:keys.index(waiting.key)] if queue.waiting[key].eligible <= now]
 
 
+def timeline_of(site, step, waiting, runs):
+    """What WAITING finds after STEP beside RUNS. Limits go strictly in the order of the queue."""
+    return Timeline(site, runs, respected(site, waiting, step.after), jobs_ahead(waiting, step.after, step.now))
+
+
 def has_waited_for_limit(site, waiting, now):
     return site.limit_stop or now - waiting.eligible >= site.window
 
@@ -96,13 +102,12 @@ def count_passers(site, step):
 
 
 def takes_needed_limit(site, step, waiting, runs, start):
-    """Whether WAITING, started at START beside RUNS, would hold a part of a limit that a job ahead needs."""
+    """Whether WAITING, started at START beside RUNS, would hold a part of a limit for which a job ahead waits without a plan."""
     for other in jobs_ahead(waiting, step.after, step.now):
-        is_protected = other.plan or has_waited_for_limit(site, other, step.now)
-        if not is_protected or not share_limit(site, other.job, waiting.job):
+        if other.plan or not has_waited_for_limit(site, other, step.now) or not share_limit(site, other.job, waiting.job):
             continue
-        needed_at = other.plan.start if other.plan else limits_open(site, other.job, runs, step.now)
-        if not other.plan and needed_at == step.now:
+        needed_at = limits_open(site, other.job, runs, step.now)
+        if needed_at == step.now:
             continue
         lasting = [run.job for run in runs if run_hold(run).end > needed_at]
         is_exceeded = any(sum(map(limit.share, [other.job, waiting.job, *lasting])) > limit.amount
@@ -113,9 +118,10 @@ def takes_needed_limit(site, step, waiting, runs, start):
 
 
 def yields_limit(site, step, waiting, runs, start):
-    """Whether WAITING has to leave a limit to a job ahead: at START, or now if it has nodes now. Such a job gets no new plan."""
+    """Whether WAITING has to leave a limit to such a job: at START, or now if it has nodes or victims now.
+    It then gets no new plan."""
     planned = [other for other in respected(site, waiting, step.after) if other.id != waiting.id]
-    times = [start, step.now] if Timeline(site, runs, planned).fits(waiting.job, step.now) else [start]
+    times = [start, step.now] if Timeline(site, runs, planned).earliest(waiting.job, step.now) == step.now else [start]
     return any(takes_needed_limit(site, step, waiting, runs, time) for time in times)
 
 
@@ -124,25 +130,21 @@ def was_pushed_back(step, old):
     return old.plan and new and (not new.plan or new.plan.start > old.plan.start)
 
 
-def planned_at_limit(site, step, waiting):
-    """If WAITING waits for a limit: the planned jobs of its user ahead of it that do, too. Only the first of them all keeps a plan."""
-    def is_at_limit(job):
-        return not within_limits(site, job, step.after.running.values(), step.now)
-
-    ahead = [other.job for other in jobs_ahead(waiting, step.after, step.now) if other.plan and other.job.user == waiting.job.user]
-    return list(filter(is_at_limit, ahead)) if is_at_limit(waiting.job) else []
-
-
 def start_beside_old_plans(site, step, waiting, passers):
     """The earliest start of WAITING without the PASSERS, and without the places that may have become free only after they had started:
-    those of a job behind WAITING, and those of a job that was pushed back."""
+    those of a job behind WAITING, and those of a job that was pushed back. It has to fit beside the new plans as well."""
     planned = {other.key: other for other in respected(site, waiting, step.after)}
     runs = {key: run for key, run in step.after.running.items() if key not in {passer.key for passer in passers}}
+    new = timeline_of(site, step, waiting, runs.values())
     for old in respected(site, waiting, step.before):
         if was_pushed_back(step, old) or is_behind(step, old, waiting):
             planned[old.key] = old
             runs.pop(old.key, None)
-    return Timeline(site, runs.values(), planned.values()).earliest(waiting.job, step.now)
+    old = Timeline(site, runs.values(), planned.values())
+    start = step.now
+    while (later := new.earliest(waiting.job, old.earliest(waiting.job, start))) > start:
+        start = later
+    return start
 
 
 def delay(site, step, waiting, passers):
@@ -153,16 +155,12 @@ def delay(site, step, waiting, passers):
     had_plan = step.before.waiting[waiting.key].plan is not None
     if not has_plan and not had_plan and not within_limits(site, waiting.job, others, step.now):
         without, with_them = (limits_open(site, waiting.job, each, step.now) for each in (others, runs.values()))
-        # The plan of a job ahead also stands for those that need as much. With assoc_limit_stop, it may have replaced their own.
-        is_stood_for = any(site.limit_stop or job.width * job.gpus == waiting.job.width * waiting.job.gpus
-                           for job in planned_at_limit(site, step, waiting))
-        is_protected = has_waited_for_limit(site, waiting, step.now) and not is_stood_for
+        is_protected = has_waited_for_limit(site, waiting, step.now)
     else:
-        planned = respected(site, waiting, step.after)
-        without, with_them = (Timeline(site, each, planned).earliest(waiting.job, step.now) for each in (others, runs.values()))
+        without, with_them = (timeline_of(site, step, waiting, each).earliest(waiting.job, step.now) for each in (others, runs.values()))
         if with_them > without:
             without = max(without, start_beside_old_plans(site, step, waiting, passers))
-        is_protected = has_plan or (is_owed_plan(site, step, waiting, without, passers) and not planned_at_limit(site, step, waiting))
+        is_protected = has_plan or is_owed_plan(site, step, waiting, without, passers)
     if not is_protected or with_them <= without or yields_limit(site, step, waiting, others, without):
         return None
     return without, with_them
@@ -188,9 +186,18 @@ def late_plans(site, step):
         is_first = not any(competes(site, waiting.job, other.job) for other in jobs_ahead(waiting, step.after, step.now))
         if not waiting.plan or not is_first:
             continue
-        start = Timeline(site, step.after.running.values(), respected(site, waiting, step.after)).earliest(waiting.job, step.now)
+        start = timeline_of(site, step, waiting, step.after.running.values()).earliest(waiting.job, step.now)
         if waiting.plan.start > start:
             yield "late plan", f"{label(waiting)} is planned for {waiting.plan.start}, but could start at {start}"
+
+
+def plans_over_limits(site, step):
+    """Property 1 is also worth little if a plan cannot be kept: the limits allow it beside the plans ahead."""
+    for waiting in step.after.waiting.values():
+        if not waiting.plan or not share_limit(site, waiting.job, waiting.job):
+            continue
+        if not timeline_of(site, step, waiting, step.after.running.values()).has_limits(waiting.job, waiting.plan.start):
+            yield "plan over a limit", f"{label(waiting)} is planned for {waiting.plan.start}"
 
 
 def reorderings(site, step):
@@ -206,7 +213,8 @@ def passes_firm_plan(site, step, waiting, started):
     others = [run for key, run in step.after.running.items() if key != started.key]
     is_always_firm = all(is_firm(site, waiting, started, runs) for runs in (step.before.running.values(), others))
     goes_first_at_limit = share_limit(site, started.job, waiting.job) and outranks(site, started, waiting)
-    if not is_always_firm or started.id == waiting.id or goes_first_at_limit:
+    gives_way = site.requeue and level(site, started.job) < level(site, waiting.job)
+    if not is_always_firm or started.id == waiting.id or goes_first_at_limit or gives_way:
         return False
     return share_nodes(step.after.running[started.key], waiting.plan)
 
@@ -222,9 +230,24 @@ def repeated_passes(site, step):
         above = [other for other in step.after.waiting.values() if other.plan and outranks(site, other, waiting) and
                  not is_firm(site, waiting, other, step.before.running.values())]
         start = max(waiting.plan.start, step.now)
-        could_start = Timeline(site, others, above).fits(waiting.job, start) and not takes_needed_limit(site, step, waiting, others, start)
+        timeline = Timeline(site, others, above, jobs_ahead(waiting, step.after, step.now))
+        could_start = timeline.fits(waiting.job, start) and not takes_needed_limit(site, step, waiting, others, start)
         if could_start and not Timeline(site, runs.values()).has_nodes(waiting.job, start):
             yield "passed again", f"{', '.join(map(label, passers))} started, so {label(waiting)} cannot start at {start}"
+
+
+def fills_gap(site, step, waiting):
+    """Whether WAITING fits on nodes on which only jobs that would requeue it are planned ahead, for more than a minute from now."""
+    job, runs, ahead = waiting.job, step.after.running.values(), jobs_ahead(waiting, step.after, step.now)
+    plans = [other for other in respected(site, waiting, step.after) if other.plan.start < step.now + job.time_limit and
+             (other in ahead or other.plan.is_claim or is_firm(site, other, waiting, runs))]
+    yielding = [other for other in plans
+                if level(site, other.job) > level(site, job) and not other.plan.is_claim and other.plan.start > step.now + MINUTE]
+    closed = {node for other in plans if other not in yielding for node in other.plan.nodes}
+    gaps = {node for other in yielding for node in other.plan.nodes} - closed
+    timeline = Timeline(site, runs, ahead=ahead)
+    has_nodes = any(closed.isdisjoint(nodes) and not gaps.isdisjoint(nodes) for nodes in timeline.placements(job, step.now))
+    return site.requeue and has_nodes and timeline.has_limits(job, step.now)
 
 
 def idle_resources(site, step):
@@ -234,7 +257,7 @@ def idle_resources(site, step):
     for waiting in step.after.waiting.values():
         if waiting.eligible > step.now or not unplanned.fits(waiting.job, step.now):
             continue
-        fits = Timeline(site, runs, respected(site, waiting, step.after)).fits(waiting.job, step.now)
+        fits = timeline_of(site, step, waiting, runs).fits(waiting.job, step.now) or fills_gap(site, step, waiting)
         if fits and not takes_needed_limit(site, step, waiting, runs, step.now):
             yield "idle", f"{label(waiting)} could start"
 
@@ -276,7 +299,9 @@ def violations(site, steps):
     """Yields the step, the kind and a description of each violation."""
     for step in steps:
         # While victims leave, nobody can see when their nodes will be free. The next step is judged again.
-        rules = [reorderings] if step.after.leaving else [reorderings, delays, late_plans, repeated_passes, idle_resources]
+        rules = [reorderings]
+        if not step.after.leaving:
+            rules += [delays, late_plans, plans_over_limits, repeated_passes, idle_resources]
         for rule in rules:
             for kind, text in rule(site, step):
                 yield step, kind, text

@@ -34,10 +34,10 @@ def has_room(job, holds, start):
     return True
 
 
-def within_limits(site, job, runs, time):
-    """Whether the limits allow JOB at TIME, beside those RUNS that may last until then."""
+def within_limits(site, job, runs, time, others=()):
+    """Whether the limits allow JOB at TIME, beside the OTHERS and those RUNS that may last until then."""
     lasting = [run.job for run in runs if run.start + run.job.time_limit > time]
-    return all(sum(map(limit.share, [job, *lasting])) <= limit.amount for limit in site.limits if limit.share(job))
+    return all(sum(map(limit.share, [job, *others, *lasting])) <= limit.amount for limit in site.limits if limit.share(job))
 
 
 def limits_open(site, job, runs, now):
@@ -46,10 +46,12 @@ def limits_open(site, job, runs, now):
 
 
 class Timeline:
-    """The nodes of SITE with its reservations, these RUNS, and the plans of the Waiting jobs in PLANNED."""
+    """The nodes of SITE with its reservations, these RUNS, and the plans of the Waiting jobs in PLANNED.
+    Its limits are used by the RUNS and by the plans of the jobs in AHEAD."""
 
-    def __init__(self, site, runs, planned=()):
+    def __init__(self, site, runs, planned=(), ahead=()):
         self.site, self.runs, self.planned = site, list(runs), planned
+        self.limit_plans = [(other.job, plan_hold(other)) for other in ahead if other.plan]
         self.holds = [*map(run_hold, self.runs), *map(plan_hold, planned),
                       *(Hold(held.nodes, held.start, held.end, GPUS, CPUS) for held in site.reservations)]
 
@@ -67,11 +69,19 @@ class Timeline:
     def has_nodes(self, job, start):
         return any(self.placements(job, start))
 
+    def has_limits(self, job, start):
+        for time in {start, *(hold.start for _, hold in self.limit_plans if start < hold.start < start + job.time_limit)}:
+            planned = [other for other, hold in self.limit_plans if hold.start <= time < hold.end]
+            if not within_limits(self.site, job, self.runs, time, planned):
+                return False
+        return True
+
     def fits(self, job, start):
-        return within_limits(self.site, job, self.runs, start) and self.has_nodes(job, start)
+        return self.has_limits(job, start) and self.has_nodes(job, start)
 
     def earliest(self, job, now):
         """When JOB can start, if it then preempts whom it may. Its victims hold their part of a limit until then."""
         staying = Timeline(self.site, [run for run in self.runs if level(self.site, run.job) >= level(self.site, job)], self.planned)
-        times = sorted({now, *(hold.end for hold in self.holds if hold.end > now)})
-        return next(time for time in times if within_limits(self.site, job, self.runs, time) and staying.has_nodes(job, time))
+        holds = [*self.holds, *(hold for _, hold in self.limit_plans)]
+        times = sorted({now, *(hold.end for hold in holds if hold.end > now)})
+        return next(time for time in times if self.has_limits(job, time) and staying.has_nodes(job, time))
