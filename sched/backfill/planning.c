@@ -552,9 +552,13 @@ void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft)
 	const struct sch_job *job = draft->job;
 
 	sch__uncount_plans(c, job);
-	for (struct sch_plan **next = list_plans(c, job, sch__cycle_plans(c, job).count); *next; next++)
-		if (!(*next)->claim)
-			sch__line_unplan(c->line, *next);
+	for (struct sch_plan **next = list_plans(c, job, sch__cycle_plans(c, job).count); *next; next++) {
+		if ((*next)->claim)
+			continue;
+		sch__line_unplan(c->line, *next);
+		if ((*next)->part == draft->need->part)
+			break;
+	}
 	sch__line_plan(c->line, draft);
 	count_plans(c, job, 1);
 	sch__plans_changed(c, job);

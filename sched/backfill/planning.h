@@ -28,7 +28,7 @@ void sch__drop_plans(struct sch_cycle *c, const struct sch_queue *q, const struc
 /* JOB, or one of its tasks, has started in place of the plan USED, or with NULL of its first one. Drops that plan and
  * those that are no longer needed. */
 void sch__plans_after_start(struct sch_cycle *c, const struct sch_job *job, const struct sch_plan *used);
-/* Adds DRAFT, a claim, and drops the job's plans that are no claims. */
+/* Adds DRAFT, a claim, in place of the job's first plan that is none. Plans in another partition are all dropped. */
 void sch__plan_claim(struct sch_cycle *c, const struct sch_plan_draft *draft);
 
 /* Takes the plans of JOB out of the quota before the caller changes them on the timeline. */
