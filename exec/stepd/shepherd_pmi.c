@@ -54,6 +54,7 @@ struct shep_pmi_step {
 	char job_id[32], mapping[1024];
 	int listener;	       /* for libpmi.so; -1 if the tasks have PMI_FD */
 	char *socket_variable; /* names the listener */
+	bool had_connection;   /* on the listener */
 };
 
 struct field {
@@ -617,6 +618,18 @@ void shep_pmi_serve(struct shep_step *s, struct shep_task *t)
 	}
 }
 
+/* Tells srun which tasks are here, and that this node can receive large fences. */
+static void send_hello(struct shep_step *s)
+{
+	Mu__PmiMessage m = MU__PMI_MESSAGE__INIT;
+	if (!s->order->pmi_routing || s->srun.fd < 0)
+		return;
+	m.kind = MU__PMI_MESSAGE__KIND__HELLO;
+	m.rank = s->order->task;
+	m.n_rank = s->order->n_task;
+	send_message(s, &m);
+}
+
 int shep_pmi_listener(const struct shep_step *s)
 {
 	return s->pmi ? s->pmi->listener : -1;
@@ -636,6 +649,9 @@ void shep_pmi_accept(struct shep_step *s)
 	mu_buf_free(&p->in);
 	mu_buf_free(&p->out);
 	*p = (struct shep_pmi){.fd = fd, .task_fd = -1};
+	if (!s->order->pmix && !s->pmi->had_connection)
+		send_hello(s);
+	s->pmi->had_connection = true;
 }
 
 bool shep_pmi_is_used(const struct shep_step *s)
@@ -660,16 +676,6 @@ int shep_pmi_fd(const struct shep_task *t)
 bool shep_pmi_has_output(const struct shep_task *t)
 {
 	return t->pmi && t->pmi->out.len > 0;
-}
-
-/* Tells srun which tasks are here. */
-static void send_hello(struct shep_step *s)
-{
-	Mu__PmiMessage m = MU__PMI_MESSAGE__INIT;
-	m.kind = MU__PMI_MESSAGE__KIND__HELLO;
-	m.rank = s->order->task;
-	m.n_rank = s->order->n_task;
-	send_message(s, &m);
 }
 
 static void store_local_ranks(struct shep_step *s)
@@ -702,7 +708,7 @@ int shep_pmi_open(struct shep_step *s, struct mu_err *err)
 	const Mu__StepOrder *o = s->order;
 	uint32_t size = o->step_ntasks ? o->step_ntasks : (uint32_t)o->n_task;
 	bool serves_libpmi = o->streamed && size > 1;
-	if ((o->pmi || o->pmix) && o->pmi_routing && s->srun.fd >= 0)
+	if (o->pmi || o->pmix)
 		send_hello(s);
 	if (!o->pmi && !serves_libpmi)
 		return 0;

@@ -25,6 +25,15 @@ lib.PMI_Barrier()
 print(rank.value, lib.PMI_Lookup_name(b"service", port), port.value, lib.PMI_Lookup_name(b"other", port), flush=True)
 lib.PMI_Barrier()
 """
+# Four tasks put 9 MB together, which is more than other messages from srun may have.
+LARGE_FENCE = """#!/usr/bin/python3
+import ctypes as C, os
+lib, store, value = C.CDLL(os.environ["I_MPI_PMI_LIBRARY"]), C.create_string_buffer(256), C.create_string_buffer(16000)
+rank = int(os.environ["SLURM_PROCID"])
+assert lib.PMI_Init(C.byref(C.c_int())) == 0 and lib.PMI_KVS_Get_my_name(store, 256) == 0
+assert not any(lib.PMI_KVS_Put(store, b"%d.%d" % (rank, i), b"x" * 15000) for i in range(150))
+print(lib.PMI_Barrier(), lib.PMI_KVS_Get(store, b"%d.149" % (3 - rank), value, 16000), len(value.value))
+"""
 
 
 def compile_probe(version, path, libraries, *more):
@@ -62,6 +71,8 @@ def test_pmi_libraries(t):
     equal(lines(inherited), [ALONE[1]], "a step of one task that was started from another step")
     names = c.run("env", "I_MPI_PMI_LIBRARY=%s/libpmi.so" % libraries, "srun", *FOUR, c.script(NAMES, "names"), user=USER)
     equal(lines(names), ["%d 0 b'two\\nlines' -1" % r for r in range(4)], "the name service")
+    large = c.run("env", "I_MPI_PMI_LIBRARY=%s/libpmi.so" % libraries, "srun", *FOUR, c.script(LARGE_FENCE, "large"), user=USER)
+    equal(lines(large), ["0 0 15000"] * 4, "a large fence without --mpi")
 
 
 @test()
