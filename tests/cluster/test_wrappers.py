@@ -205,6 +205,10 @@ def test_pbs_jobs(t):
     wait_until("the node file's removal", 60, lambda: not pathlib.Path(variables(output)["PBS_NODEFILE"]).exists())
     check("\texit_status = 0\n" in c.run("qstat", "-f", "%d.server" % plain).ok().out, "qstat -f has no exit status")
 
+    crowded = qsub(c, "-l", "procs=100000,mem=50mb", "-j", "oe", "-o", "crowded", stdin="#SBATCH -O -N1\nwc -l <$PBS_NODEFILE\n")
+    c.wait_ended(crowded)
+    equal(c.read("crowded"), "512\n", "the slots of a node with far more tasks than CPUs")
+
     native = c.sbatch("--mem=50", "-o", "native", "--wrap", "env")
     c.wait_ended(native)
     check_variables(c.read("native"), SLURM_JOB_ID=str(native), PBS_JOBID=None, LSB_JOBID=None)

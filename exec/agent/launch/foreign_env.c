@@ -11,6 +11,8 @@
 
 /* LSF leaves out a longer LSB_HOSTS. Linux starts no program with a variable of 128 KiB. */
 enum { LSB_HOSTS_MAX = 4096, VARIABLE_MAX = 100000, NODES_MAX = 1 << 20 };
+/* With --overcommit, a job may ask for any number of tasks on a node. This is the default of MaxTasksPerNode. */
+enum { OVERCOMMITTED_SLOTS_MAX = 512 };
 
 struct variable {
 	const char *name, *value; /* without a value, an inherited variable is removed */
@@ -56,6 +58,8 @@ static void list_slots(const Mu__AttemptOrder *job, bool pack, struct mu_arena *
 		}
 		if (repeats)
 			repeats--;
+		if (spec->overcommit && count > OVERCOMMITTED_SLOTS_MAX)
+			count = OVERCOMMITTED_SLOTS_MAX;
 		add_host(slots, hosts[i], count);
 	}
 }
