@@ -84,6 +84,21 @@ static void add_to_cover(struct cover *c, const struct sch_pick *pick)
 	c->tasks += pick->tasks;
 }
 
+static bool is_useful(const struct cover *c, const struct sch_pick *pick)
+{
+	return c->missing_gpus ? supply(c, pick) > 0 : spare_type(c, pick) < c->types;
+}
+
+/* The first useful pick from FROM on that has GPUS of the missing ones, and TASKS. COUNT if there is none. */
+static uint32_t next_as_good(const struct cover *c, const struct sch_pick *pick, uint32_t from,
+			     uint32_t count, uint64_t gpus, uint64_t tasks)
+{
+	while (from < count &&
+	       !(is_useful(c, &pick[from]) && supply(c, &pick[from]) >= gpus && pick[from].tasks >= tasks))
+		from++;
+	return from;
+}
+
 /* Of the picks from FROM on, the first with most of the missing GPUs, and then with most tasks up to TASKS. COUNT if
  * none is of use. */
 static uint32_t best_pick(const struct cover *c, const struct sch_pick *pick, uint32_t from, uint32_t count,
@@ -94,9 +109,8 @@ static uint32_t best_pick(const struct cover *c, const struct sch_pick *pick, ui
 
 	for (uint32_t i = from; i < count; i++) {
 		uint64_t gpus = supply(c, &pick[i]);
-		bool useful = c->missing_gpus ? gpus > 0 : spare_type(c, &pick[i]) < c->types;
 
-		if (!useful)
+		if (!is_useful(c, &pick[i]))
 			continue;
 		bool more_tasks = best < count && pick[best].tasks < smaller(pick[i].tasks, tasks);
 
@@ -108,12 +122,14 @@ static uint32_t best_pick(const struct cover *c, const struct sch_pick *pick, ui
 	return best;
 }
 
-/* A greedy cover, at the cost of the candidates times the chosen nodes. */
+/* A greedy cover. What a pick supplies never grows, so all picks are compared again only when none is left that is as
+ * good as the last one: a few passes for each size of pick, however many nodes are chosen. */
 uint32_t sch__gpu_types_choose(const struct sch_shape *shape, const struct sch_goal *goal,
 			       struct sch_pick *pick, uint32_t fixed, uint32_t count, uint64_t *steps)
 {
 	struct cover c = {.types = shape->gpu_type_count, .missing_gpus = shape->job_gpus};
-	uint32_t chosen = 0;
+	uint32_t chosen = 0, resume = count;
+	uint64_t last_gpus = 0, last_tasks = 0;
 
 	for (uint32_t type = 0; type < c.types; type++)
 		c.missing[type] = c.spare[type] = shape->gpu_type[type].count;
@@ -121,14 +137,26 @@ uint32_t sch__gpu_types_choose(const struct sch_shape *shape, const struct sch_g
 		add_to_cover(&c, &pick[chosen]);
 	while (chosen < goal->max && (c.missing_gpus || c.tasks < goal->tasks || chosen < goal->want)) {
 		uint64_t tasks = goal->tasks - smaller(c.tasks, goal->tasks), nodes = goal->max - chosen;
-		uint32_t best = best_pick(&c, pick, chosen, count, (tasks + nodes - 1) / nodes);
+		uint64_t each = (tasks + nodes - 1) / nodes;
+		uint32_t best = next_as_good(&c, pick, resume, count, last_gpus, smaller(each, last_tasks));
+		bool compares_all = best == count;
 
-		*steps += 1 + (count - chosen) / SCH_PASSED_PER_STEP;
+		*steps += 1;
+		if (compares_all) {
+			best = best_pick(&c, pick, chosen, count, each);
+			*steps += (count - chosen) / SCH_PASSED_PER_STEP;
+		}
 		if (best == count)
 			break;
 		struct sch_pick next = pick[best];
 
-		memmove(pick + chosen + 1, pick + chosen, (best - chosen) * sizeof *pick);
+		last_gpus = supply(&c, &next);
+		last_tasks = next.tasks;
+		resume = best + 1;
+		if (compares_all) /* This keeps the order of the nodes, but is too slow for every round. */
+			memmove(pick + chosen + 1, pick + chosen, (best - chosen) * sizeof *pick);
+		else
+			pick[best] = pick[chosen];
 		pick[chosen++] = next;
 		add_to_cover(&c, &next);
 	}

@@ -480,6 +480,10 @@ static bool choose(const struct agent_placing *p, struct room *room, uint32_t le
 static int divide_types(struct agent_placing *p, const uint32_t *tasks, uint32_t count, struct mu_err *err)
 {
 	uint32_t index[EXE_GRES_UNITS_MAX], *most = mu_arena_alloc(p->arena, (count + 1) * sizeof *most);
+	uint32_t *given = mu_arena_alloc(p->arena, (count + 1) * sizeof *given), nodes = 0;
+	for (uint32_t i = 0; i < count; i++)
+		if (tasks[i])
+			nodes++;
 	p->type_share = (uint32_t **)mu_arena_alloc(p->arena, p->ask->n_gres * sizeof *p->type_share);
 	for (size_t g = 0; g < p->ask->n_gres; g++) {
 		if (per_of(p, g) != MU__GRES_PER__GRES_PER_STEP)
@@ -487,10 +491,13 @@ static int divide_types(struct agent_placing *p, const uint32_t *tasks, uint32_t
 		uint32_t *share = p->type_share[g] = mu_arena_alloc(p->arena, (count + 1) * sizeof *share);
 		for (uint32_t i = 0; i < count; i++) {
 			most[i] = tasks[i] ? find_units(p, i, p->ask->gres[g], true, index) : 0;
-			share[i] = 1;
+			/* A type that does not reach every node goes to those without a GPU first. */
+			share[i] = !given[i] || count_of(p->ask->gres[g]) >= nodes ? 1 : 0;
 		}
 		if (mu_step_gres_divide(count_of(p->ask->gres[g]), most, count, share))
 			return mu_fail(err, MU_EGRES, "%s", mu_strerror(MU_EGRES));
+		for (uint32_t i = 0; i < count; i++)
+			given[i] += share[i];
 	}
 	return 0;
 }

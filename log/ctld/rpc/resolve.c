@@ -343,7 +343,6 @@ static int resolve_list(struct resolver *r, const char *text, struct mu_err *err
 	return code;
 }
 
-/* The components of a heterogeneous job may depend on the same jobs, and on others. */
 /* Where the scheduler cannot divide a total of several GPU types, the job asks for one node that has them all. */
 static void put_gpu_types_on_one_node(const struct ctl *c, Mu__JobSpec *spec, struct mu_arena *arena)
 {
@@ -363,6 +362,7 @@ static void put_gpu_types_on_one_node(const struct ctl *c, Mu__JobSpec *spec, st
 	spec->nodes_min = spec->nodes_max = 1;
 }
 
+/* The components of a heterogeneous job may depend on the same jobs, and on others. */
 int ctl_resolve(struct ctl *c, struct ctl_req *req, Mu__Submitted *submitted, struct mu_err *err)
 {
 	struct resolver r = {.c = c, .req = req, .submitted = submitted};
