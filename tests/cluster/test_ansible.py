@@ -75,11 +75,11 @@ def reconfigure(site, play):
     play.run("--limit", "muster_controllers").refused("NoSuchKey")
     equal(site["head1"].path("/etc/slurm/slurm.conf").read_text(), installed, "the file after a refused change")
 
-    play.variables.update(muster_config="DefMemPerCPU=100\nMusterMetrics=:9341\n",
+    play.variables.update(muster_config="DefMemPerCPU=100\nMusterMetrics=:9341\n", muster_backup_timer=True,
                           muster_config_files={"cgroup.conf": "ConstrainCores=no\n"})
     play.run().ok()
     for name in CONTROLLERS:
-        check(site[name].run("ss -Hltn sport 9341").ok().out, "%s has no metrics", name)
+        check(site[name].run("ss -Hltn sport 9341 && systemctl -q is-active muster-backup.timer").ok().out, "%s has no metrics", name)
     check("ConstrainCores=no" in site["n1"].run("cat /run/slurm/conf/cgroup.conf").ok().out, "the node lacks the new file")
 
 

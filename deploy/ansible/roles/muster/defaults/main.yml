@@ -33,6 +33,8 @@ muster_web_tls_certificate: ""
 muster_web_tls_key: ""
 muster_web_options: ""
 
+# Enables muster-backup.timer on the controllers.
+muster_backup_timer: false
 # Receives a backup on one controller before each upgrade.
 muster_backup_dir: /var/backups/muster
 # How long to wait for a controller to catch up, or for a node to register.

@@ -86,3 +86,10 @@
     dest: "{{ muster__state_dir }}/musterd"
     mode: "0644"
   when: muster__restart_plan is changed
+
+- name: Enable the backup timer
+  ansible.builtin.systemd:
+    name: muster-backup.timer
+    state: started
+    enabled: true
+  when: muster_backup_timer | bool
