@@ -59,7 +59,7 @@ def parse_options(_, text):
 
 
 def parse_commands(_, text):
-    for name in re.findall(r'\{"(\w+)", cli_\w+\}', text):
+    for name in re.findall(r'\{"(\w+)", cli_\w+[,}]', text):
         yield "command " + name, ""
 
 
