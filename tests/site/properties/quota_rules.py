@@ -137,7 +137,7 @@ class Moment:
 
     def check_borrowing(self):
         """The first job of the queue takes idle GPUs that no equal job is planned on.
-        No borrower passes a job of the same shape that could have started instead."""
+        No borrower passes a job of the same shape that could have started instead, unless it is equal and was planned."""
         jobs, waiting = jobs_of(self.runs), self.eligible()
         if self.claims or self.leaving or not waiting:
             return
@@ -151,7 +151,8 @@ class Moment:
         for started in self.step.started:
             job = started.job
             is_alike = job.borrows and (job.width, job.gpus) == (first.width, first.gpus) and first.time_limit <= job.time_limit
-            if (is_alike and waiting[0].priority > started.priority and not self.tree.within(job, old) and self.is_allowed(first, jobs) and
+            is_behind = waiting[0].priority > started.priority + (ORDER_POINTS if started.plan else 0)
+            if (is_alike and is_behind and not self.tree.within(job, old) and self.is_allowed(first, jobs) and
                     self.may_borrow(first, jobs, 0)):
                 yield "borrower out of order", f"job {started.id} has passed job {waiting[0].id}"
 
@@ -163,6 +164,8 @@ class Moment:
             old = [run for run in own if run.start < self.now]
             has_limits = any(self.tree.setting(leaf, field) is not None for field in ("hard_limit", "borrow"))
             if first.key in self.after.running or any(map(has_claim, order)) or first.job.size > self.tree.quota[leaf] or has_limits:
+                continue
+            if not self.tree.has_nodes(first.job, []):
                 continue
             before, after = (self.turn(first.job, runs) for runs in ([run for run in own if run in self.before.running.values()], own))
             if old and self.now < before < after and not any(claim.id == first.id for claim in self.claims):
