@@ -241,7 +241,7 @@ bool mgr_coordinates(const struct mgr *m, const char *user, const char *account,
 /* Fails if a changed association, or one below it, is left without access to its default QOS. */
 int mgr_check_qos(struct mgr *m, struct mu_err *err);
 
-/* ---- sacctmgr_list.c ---- */
+/* ---- inventory.c ---- */
 struct mgr_inventory {
 	Mu__TresCount **tres; /* in the order of their IDs */
 	char **node;
@@ -249,6 +249,8 @@ struct mgr_inventory {
 };
 /* Adds the local cluster's TRES and nodes to V, which starts as zeros. */
 int mgr_inventory(struct mgr *m, struct mgr_inventory *v, struct mu_err *err);
+
+/* ---- sacctmgr_list.c ---- */
 int mgr_list(struct mgr *m, enum mgr_entity e);
 /* The same with --json or --yaml (sacctmgr_json.c). */
 int mgr_list_json(struct mgr *m, enum mgr_entity e);
