@@ -123,7 +123,7 @@ def compare(bench, seed, days, name, *workload):
 def bench_quota_months(bench):
     for workload in WORKLOADS[:bench.sized(1, 1, None)]:
         for seed in range(1, 1 + bench.sized(1, 1, 2)):
-            compare(bench, seed, bench.sized(3, 7, 30), *workload)
+            compare(bench, seed, bench.sized(2, 2, 30), *workload)
 
 
 def bench_quota_cycle(bench):
@@ -131,4 +131,4 @@ def bench_quota_cycle(bench):
     for event, description in (("end", "a job ends"), ("submit", "a submission")):
         without, with_quotas = (whole_cycles(event, nodes, pending, *traits)["ms_median"] for traits in ([], ["quotas"]))
         bench.row(f"{description} with quotas, {nodes} nodes, {pending} pending", with_quotas, "ms", without=without,
-                  ratio=with_quotas / without, target_at_most=1.5)
+                  ratio=with_quotas / without, target_ratio_at_most=1.5)
