@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "cli/args/option.h"
+#include "cli/client/caller.h"
+#include "cli/client/conf.h"
 #include "cli/format/array.h"
 #include "cli/format/derived.h"
 #include "cli/format/job_field.h"
@@ -397,6 +399,13 @@ static int end_jobs(struct cli_model *m)
 	return cli_model_end(m);
 }
 
+/* Scripts read job_state in squeue's output. REST clients may refuse a member that Slurm's schema lacks. */
+static bool repeats_state(void)
+{
+	return !cli_caller() ||
+	       cli_conf_has_option(cli_caller()->conf, MU_WORD_SlurmctldParameters_compat_job_state);
+}
+
 static void put_job_state(void *model, const Mu__JobRow *job)
 {
 	MU_CLEANUP(mu_buf_free) struct mu_buf id = {0};
@@ -406,8 +415,7 @@ static void put_job_state(void *model, const Mu__JobRow *job)
 	json_object(&m->json, NULL);
 	with(&m->json, "job_id", &id);
 	as_state(&(struct member){.json = &m->json, .name = "state", .job = job});
-	/* Scripts read this member of squeue's output. REST clients may refuse one that Slurm's schema lacks. */
-	if (!m->cli->result)
+	if (repeats_state())
 		as_state(&(struct member){.json = &m->json, .name = "job_state", .job = job});
 	json_object_end(&m->json);
 }

@@ -195,12 +195,17 @@ def test_compat_rest(t):
     def pending(client):
         return [client.get(rest.MUSTER + "queue").ok()["pending"], client.get(rest.MUSTER + "plan").ok()["totals"]["pending"]]
 
+    def state_members(client):
+        return sorted(client.get(rest.SLURM + "jobs/state").ok()["jobs"][0])
+
     client, _ = start_server()
     equal(pending(client), [5, 5], "pending jobs by default")
+    equal(state_members(client), ["job_id", "state"], "a job of jobs/state by default")
     client.post(rest.SLURM + "job/submit", {"job": job}).refused(400, "does not read")
-    reconfigure(c, "SlurmctldParameters=compat_pending_count,compat_rest_files,compat_slow_headers,compat_stats_json").ok()
+    reconfigure(c, "SlurmctldParameters=compat_job_state,compat_pending_count,compat_rest_files,compat_slow_headers,compat_stats_json").ok()
     client, slow = start_server()
     equal(pending(client), [1, 1], "pending jobs")
+    equal(state_members(client), ["job_id", "job_state", "state"], "a job of jobs/state")
     submitted = client.post(rest.SLURM + "job/submit", {"job": job}).ok()["job_id"]
     equal(c.run("squeue", "-h", "-j", submitted, "-o", "%n").ok().out, "n1\n", "the nodes from the file")
     check("metrics" in rest.Client(client.url, rest.token_of(c)).get(rest.SLURMDB + "diag").ok()["statistics"], "Slurm's route has changed")
