@@ -494,13 +494,18 @@ static enum sch_outcome judge_limits(struct sch_cycle *c, const struct sch_scope
 
 	if (p->reason)
 		return SCH_OVER_LIMIT;
-	if (scope->urgent || p->job->plan_claim)
+	/* The limits have no record of the job's own claims, so a further task asks for them as well. */
+	uint32_t beside = p->is_additional && p->job->tasks ? sch__cycle_plans(c, p->job).claims : 0;
+
+	if (scope->urgent || (p->job->plan_claim && !beside))
 		return SCH_FITS;
 	const struct sch_part *part = p->request->need.part;
 	int64_t end = expected_end(c, p);
 	bool delays_turn = quota_load(c, p, &load) && sch__delays_turn(c, p->job, part, &load, end);
 
 	sch__limit_needs(c->st, p->job, part, &p->demand, &needs);
+	for (size_t i = 0; i < needs.count; i++)
+		needs.amount[i] *= 1 + (int64_t)beside;
 	p->allowed_usec = delays_turn ? INT64_MAX : sch__limit_guard_allows(c, &needs, end);
 	if (p->allowed_usec == c->now_usec)
 		return SCH_FITS;
