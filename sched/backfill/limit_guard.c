@@ -114,6 +114,14 @@ static bool is_first_of_its_size(struct sch_cycle *c, const struct sch_limit_nee
 	return !mu_map_put(&c->waiter_sizes, key, count * sizeof(key[0]), c);
 }
 
+static bool has_room_now(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+{
+	struct sch_limit_needs needs;
+
+	sch__limit_needs(c->st, job, part, NULL, &needs);
+	return sch__limits_first(&c->limits, &needs, SCH_LIMITS_WITHOUT_PLANS, c->now_usec, 1) == c->now_usec;
+}
+
 /* Adds JOB to the protected jobs if it is one, or a task of it. False if another job of its association, QOS and shape may be one, too. */
 static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
@@ -126,8 +134,9 @@ static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct
 	c->steps += STEPS_PER_KIND;
 	if (!reason)
 		return true;
-	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs) ||
-	    sch__cycle_request(c, job, q->part)->notes->reason)
+	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs))
+		return has_room_now(c, job, q->part);
+	if (sch__cycle_request(c, job, q->part)->notes->reason)
 		return false;
 	if (!is_first_of_its_size(c, &needs))
 		return true;
