@@ -272,11 +272,14 @@ static bool policy_plans(const struct sch_cycle *c, const struct sch_queue *q, c
 
 bool sch__may_keep_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job, bool firm)
 {
-	bool is_within_bounds = is_below_limit(c, q->plans_ahead, q->pool->extra_ahead) &&
-				(firm || policy_plans(c, q, job) ||
-				 sch__was_clearly_passed(c->st, job, q->part, &c->last_passer));
+	bool is_below = is_below_limit(c, q->plans_ahead, q->pool->extra_ahead);
 
-	return (is_within_bounds || is_exempt_from_bounds(c, q, job)) && may_reserve(c->st, q, job);
+	if (!may_reserve(c->st, q, job))
+		return false;
+	if ((is_below && (firm || policy_plans(c, q, job))) || is_exempt_from_bounds(c, q, job))
+		return true;
+	/* This comes last because it may walk all running jobs. */
+	return is_below && sch__was_clearly_passed(c->st, job, q->part, &c->last_passer);
 }
 
 /* Only a new job, or one of higher priority, may push a plan behind it over the limit. */
