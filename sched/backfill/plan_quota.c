@@ -229,7 +229,7 @@ static bool is_all_contested(struct sch_cycle *c, struct sch_queue *q)
 	return q->all_contested;
 }
 
-/* REQUEST may be NULL. The plan of an uncontested job makes further nodes contested, so there are few such plans. */
+/* REQUEST may be NULL. The plan of an uncontested job makes further nodes contested, so there is at most one for each node. */
 static bool is_uncontested(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 			   const struct sch_request *request)
 {

@@ -30,7 +30,7 @@ bool sch__may_keep_plan(struct sch_cycle *c, struct sch_queue *q, const struct s
 /* NODES are those that it could use; NULL: they are not known yet. */
 bool sch__may_add_plan(struct sch_cycle *c, struct sch_queue *q, const struct sch_job *job,
 		       const struct mu_bits *nodes);
-/* True if no job from the head of Q on has a plan or can get one. */
+/* True if no job from the head of Q on has a plan or can get one within the bounds. An uncontested job still can. */
 bool sch__quota_is_spent(const struct sch_cycle *c, const struct sch_queue *q);
 /* True if the totals make some job lose its plan. */
 bool sch__quota_is_exceeded(const struct sch_cycle *c, const struct sch_queue *q);
