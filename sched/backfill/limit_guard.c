@@ -122,7 +122,8 @@ static bool has_room_now(struct sch_cycle *c, const struct sch_job *job, const s
 	return sch__limits_first(&c->limits, &needs, SCH_LIMITS_WITHOUT_PLANS, c->now_usec, 1) == c->now_usec;
 }
 
-/* Adds JOB to the protected jobs if it is one, or a task of it. False if another job of its association, QOS and shape may be one, too. */
+/* Adds JOB to the protected jobs if it is one, or a task of it. False if another job with the same association, QOS,
+ * shape and licenses may be one, too. */
 static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct sch_job *job)
 {
 	struct sch_limit_needs needs;
@@ -161,7 +162,8 @@ static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key; jobs++) {
 		if (!at_once && !has_waited_for_window(c->st, job))
 			continue;
-		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id};
+		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id,
+					 (uintptr_t)job->licenses};
 
 		if (!mu_map_get(&known, kind, sizeof kind) && examine(c, q, job))
 			mu_map_put(&known, kind, sizeof kind, c);
