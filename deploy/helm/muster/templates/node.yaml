@@ -33,7 +33,11 @@ spec:
             - -D
             - -Z
             - --conf
-            - {{ printf "CPUs=%d RealMemory=%d %s" (int $node.cpus) (int $node.memoryMiB) $node.conf | trim | quote }}
+            - {{ printf "NodeAddr=$(POD_IP) CPUs=%d RealMemory=%d %s" (int $node.cpus) (int $node.memoryMiB) $node.conf | trim | quote }}
+          # The agent may start before a controller's name resolves, and could then not find its own address.
+          env:
+            - name: POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
           resources: {{ mergeOverwrite $resources $node.resources | toJson }}
           securityContext: {{ toJson $node.securityContext }}
           readinessProbe:
