@@ -76,7 +76,8 @@ def run_first_job(lab):
     lab.wait_for("sinfo -h -N -o %N:%t", [node + ":idle" for node in NODES])
     output = lab.user("sbatch -Q -W -N2 -o first.out --wrap 'srun sh -c \"echo \\$(id -un) \\$(hostname)\"' && cat first.out").ok().out
     equal(sorted(output.splitlines()), ["ann " + node for node in NODES], "the job's output")
-    lab.host.run("kubectl exec lab-node-0 -c node -- mkdir /sys/fs/cgroup/probe").refused("Read-only")
+    mounts = lab.host.run("kubectl exec lab-node-0 -c node -- findmnt -rn -t cgroup,cgroup2 -o VFS-OPTIONS").ok().out
+    equal({options.split(",")[0] for options in mounts.split()}, {"ro"}, "how the node's cgroups are mounted")
 
 
 def check_web_page(lab):
