@@ -19,6 +19,8 @@ void query_redact_job(Mu__JobRow *job)
 	if (!job)
 		return;
 	job->has_preempted_by = 0;
+	job->has_reclaim_by = 0;
+	job->reclaimed_for = NULL;
 	redact_detail(&job->end_detail, job->preempt_end_usec && !job->failed_node);
 	redact_detail(&job->reason_detail,
 		      job->preempt_end_usec && !job->failed_node && mu_job_state_ended(job->state));
