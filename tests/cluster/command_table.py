@@ -37,6 +37,9 @@ ROWS = [
     Row("squeue -u {owner} -A {account} -t all -o %j", "job", LEADS),
     Row("squeue -s -o %i,%j", "id", LEADS),
     Row("squeue --start", "id", LEADS),
+    Row("qstat", "id", LEADS),
+    Row("qstat -f {job}", "job", LEADS),
+    Row("bjobs -u all -a -w", "job", LEADS),
     Row("squeue --at {past} -o %j", "job", LEADS),
     Row("sacct -a -P -o ALL", "job", LEADS),
     Row("sacct -a -l", "id", LEADS),
@@ -164,6 +167,10 @@ ROWS = [
     change("muster fork {dir}/fork"),
     change("scancel -v {job}"),
     change("scancel -v -u {owner}"),
+    change("qdel {job}"),
+    change("bkill {job}"),
+    change("qsub -A {account} -q none /dev/null"),
+    change("bsub -P {account} -q none true"),
     change("scrontab -u {owner} -r"),
     change("strigger --set --jobid {job} --fini --program /bin/true"),
     change("scontrol hold {pending}"),
@@ -189,7 +196,7 @@ def words(row, scene):
 def missing(c):
     """The commands and muster verbs that have no row."""
     with open(os.path.join(TOP, "cli/main.c")) as f:
-        commands = set(re.findall(r'\{"(\w+)", \w+\}', f.read()))
+        commands = set(re.findall(r'\{"(\w+)", cli_\w+,', f.read()))
     verbs = {"muster " + verb for verb in re.findall(r"^  (\w+) ", c.run("muster", "--help").ok().out.split("Commands:")[1], re.M)}
     assert "squeue" in commands and "muster why" in verbs, "the lists of commands were not found"
     return sorted(name for name in commands | verbs if not any((row.line + " ").startswith(name + " ") for row in ROWS))
