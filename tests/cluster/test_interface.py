@@ -8,7 +8,7 @@ from interface_scene import Scene
 
 # The text, a pattern in it and its replacement, and the start of the report that must follow.
 PLANTED = [
-    ("main.c", r'\{"sprio", cli_sprio\},', "", "command sprio: is gone"),
+    ("main.c", r'\{"sprio", cli_sprio, NULL\},', "", "command sprio: is gone"),
     ("muster.c", r'\{"suspects",', '{"culprits",', "command muster suspects: is gone"),
     ("muster.c", r"promote NAME \| ", "", "command muster controller promote: is gone"),
     ("options", r"MU_OPTION\(array,.*", "", "flag sbatch --array: is gone"),
