@@ -58,7 +58,7 @@ def test_limits(t):
     c = t.cluster(controllers=1, nodes=2)
     c.run("scontrol", "update", "partition=debug", "MaxTime=10", "MaxNodes=1").ok()
     c.run("sbatch", "--test-only", "-t20", "--wrap", "true", user=USER).refused("allocation failure: Requested time limit is invalid")
-    c.run("sbatch", "--test-only", "-N2", "--wrap", "true", user=USER).refused("allocation failure: Node count specification invalid")
+    c.run("sbatch", "--test-only", "-N2", "--wrap", "true", user=USER).refused("Requested node configuration is not available")
     long = c.sbatch("-t20", "--wrap", "true", user=USER)
     wide = c.sbatch("-N2", "--wrap", "true", user=USER)
     wait_until("a scheduling pass", 30, lambda: "None" not in c.run("squeue", "-h", "-o", "%r").ok().out)
