@@ -77,8 +77,11 @@ void sch__cycle_close(struct sch_cycle *c)
 
 	for (size_t i = 0; i < c->requests.count; i++)
 		sch__request_done(c->requests.v[i]);
-	for (uint32_t i = 0; i < c->queue_count; i++)
+	for (uint32_t i = 0; i < c->queue_count; i++) {
 		mu_map_clear(&c->queue[i].stops);
+		mu_map_clear(&c->queue[i].limit_groups);
+		mu_map_clear(&c->queue[i].kind_heads);
+	}
 	for (size_t i = 0; i < sizeof bits / sizeof(void *); i++)
 		mu_bits_free(bits[i]);
 	for (size_t i = 0; i < sizeof maps / sizeof(void *); i++)

@@ -62,7 +62,11 @@ struct sch_queue {
 	uint32_t unreserved_plans_ahead; /* of jobs that name no reservation */
 	bool has_plan_for_nodes;	 /* a planned job ahead waits for nodes alone */
 	bool all_contested;		 /* planned jobs ahead could use each of its nodes */
-	uint64_t unexamined_key;	 /* from here on, the limit guard has not looked at its jobs */
+	uint64_t unexamined_key;	 /* from here on, the limit guard has not walked its jobs */
+	uint64_t examined;		 /* the number of jobs before that key */
+	uint64_t kind_seeks;		 /* this and the next two: see limit_kinds.c */
+	struct mu_map limit_groups;	 /* by tally; never iterated */
+	struct mu_map kind_heads;	 /* by key */
 	struct mu_map stops;		 /* in a settled cycle: the new and the planned jobs, by key */
 	struct sch_capacity *capacity;
 	struct sch_gap_summary *gaps;

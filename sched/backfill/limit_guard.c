@@ -2,10 +2,11 @@
 #include "sched/backfill/limit_guard.h"
 
 #include "proto/config/keys.h"
+#include "sched/backfill/limit_kinds.h"
 #include "sched/state/het_lookup.h"
 #include "sched/state/tally.h"
 
-enum { JOBS_PER_STEP = 4, STEPS_PER_KIND = 4 };
+enum { JOBS_PER_STEP = 4, STEPS_PER_KIND = 4, WALKED_JOBS_MAX = 250 };
 
 /* ---- jobs that wait for a limit ---- */
 
@@ -114,12 +115,14 @@ static bool is_first_of_its_size(struct sch_cycle *c, const struct sch_limit_nee
 	return !mu_map_put(&c->waiter_sizes, key, count * sizeof(key[0]), c);
 }
 
-static bool has_room_now(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
+/* Whether the end of other jobs makes no difference: the limits have room for JOB now, or never will. */
+static bool needs_no_release(struct sch_cycle *c, const struct sch_job *job, const struct sch_part *part)
 {
 	struct sch_limit_needs needs;
 
 	sch__limit_needs(c->st, job, part, NULL, &needs);
-	return sch__limits_first(&c->limits, &needs, SCH_LIMITS_WITHOUT_PLANS, c->now_usec, 1) == c->now_usec;
+	return !can_be_met(&needs) ||
+	       sch__limits_first(&c->limits, &needs, SCH_LIMITS_WITHOUT_PLANS, c->now_usec, 1) == c->now_usec;
 }
 
 /* Adds JOB to the protected jobs if it is one, or a task of it. False if another job with the same association, QOS,
@@ -136,7 +139,7 @@ static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct
 	if (!reason)
 		return true;
 	if (!sch__is_protected_at_limit(c->st, job, q->part, reason, &c->extra, &needs))
-		return has_room_now(c, job, q->part);
+		return needs_no_release(c, job, q->part);
 	if (sch__cycle_request(c, job, q->part)->notes->reason)
 		return false;
 	if (!is_first_of_its_size(c, &needs))
@@ -148,19 +151,25 @@ static bool examine(struct sch_cycle *c, const struct sch_queue *q, const struct
 	return true;
 }
 
-/* Examines the jobs of Q that are ahead of the one being visited, and that this slice has not examined yet. */
-static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
+/* Examines the next jobs of the queue that are ahead of END_KEY, until this slice has walked MAX_JOBS. False if some
+ * are left. */
+static bool walk_queue(const struct sch_kind_search *search, uint64_t end_key, uint64_t max_jobs)
 {
 	MU_CLEANUP(mu_map_clear) struct mu_map known = {0}; /* never iterated */
-	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key, key = 0, jobs = 0;
-	bool at_once = has_limit_stop(c->st);
+	struct sch_cycle *c = search->c;
+	struct sch_queue *q = search->q;
+	uint64_t key = 0, examined_before = q->examined;
 	struct mu_map_walk walk;
 
-	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
-		return;
 	mu_map_walk_from_u64(&walk, &q->part->queue, q->unexamined_key);
-	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key; jobs++) {
-		if (!at_once && !has_waited_for_window(c->st, job))
+	q->unexamined_key = end_key;
+	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &key)) && key < end_key;) {
+		if (q->examined >= max_jobs) {
+			q->unexamined_key = key;
+			break;
+		}
+		q->examined++;
+		if (job->eligible_usec > search->eligible_by_usec)
 			continue;
 		const uint64_t kind[] = {job->assoc, (uintptr_t)job->qos, job->shape->id,
 					 (uintptr_t)job->licenses};
@@ -168,8 +177,29 @@ static void find_waiters(struct sch_cycle *c, struct sch_queue *q)
 		if (!mu_map_get(&known, kind, sizeof kind) && examine(c, q, job))
 			mu_map_put(&known, kind, sizeof kind, c);
 	}
-	q->unexamined_key = end_key;
-	c->steps += jobs / JOBS_PER_STEP;
+	c->steps += (q->examined - examined_before) / JOBS_PER_STEP;
+	return q->unexamined_key == end_key;
+}
+
+/* Examines the jobs of Q that are ahead of the one being visited, may share a limit with NEEDS, and that this slice has
+ * not examined yet. Near the front of the queue, and among jobs that nearly all differ, a walk is cheapest. */
+static void find_waiters(struct sch_cycle *c, struct sch_queue *q, const struct sch_limit_needs *needs)
+{
+	struct sch_kind_search search = {c, q, c->st->cluster->now_usec - c->st->config.bf_window_usec};
+	uint64_t end_key = q->tier > c->at.tier ? UINT64_MAX : c->at.key;
+
+	if (!sch__queue_is_open(q) || q->tier < c->at.tier || q->unexamined_key >= end_key)
+		return;
+	if (has_limit_stop(c->st))
+		search.eligible_by_usec = INT64_MAX;
+	if (walk_queue(&search, end_key, WALKED_JOBS_MAX))
+		return;
+	if (!sch__kinds_open(&search, needs)) {
+		walk_queue(&search, end_key, UINT64_MAX);
+		return;
+	}
+	for (struct sch_kind_head *head; (head = sch__kinds_take(&search, end_key));)
+		sch__kinds_advance(&search, head, examine(c, q, head->job) ? end_key : head->place.key + 1);
 }
 
 static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *needs, int64_t end_usec)
@@ -177,7 +207,7 @@ static bool delays_waiter(struct sch_cycle *c, const struct sch_limit_needs *nee
 	uint64_t budgeted = c->steps - c->setup;
 
 	for (struct sch_queue *q = c->queue; q < c->queue + c->queue_count; q++)
-		find_waiters(c, q);
+		find_waiters(c, q, needs);
 	c->setup = c->steps - budgeted; /* The next slice finds them again. */
 	c->steps += c->limit_waiters.count / JOBS_PER_STEP;
 	for (size_t i = 0; i < c->limit_waiters.count; i++) {

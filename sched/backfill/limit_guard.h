@@ -6,7 +6,7 @@
  *
  * A job that waits for a limit gets no new plan, but is *protected* once it has waited for the backfill window: no job
  * behind it may start that would hold a part which it needs when the running jobs have released enough. Such jobs are
- * found from the rows, at any depth, when a job behind them is about to start.
+ * found from the rows, at any depth, when a job behind them is about to start (limit_kinds.h).
  *
  * With assoc_limit_stop, a job that waits for a limit of an association is protected at once, and the first of each
  * association also gets a plan. */

@@ -1,6 +1,8 @@
 /* tests/bench/cycle.c: the CPU time of whole scheduling cycles on a busy GPU cluster, with no I/O.
  *
  *     bench_cycle submit NODES PENDING [TRAIT...]   one more submission beside full nodes
+ *     bench_cycle stranger NODES PENDING [TRAIT...] a submission starts under a limit, behind a user's flood in another account
+ *     bench_cycle teammate NODES PENDING [TRAIT...] the same in the account of the flood; both need the trait "limits"
  *     bench_cycle end NODES PENDING [TRAIT...]      a job ends before its limit
  *     bench_cycle period NODES PENDING [TRAIT...]   five minutes pass, and all priorities are computed again
  *     bench_cycle queue NODES PENDING               prints the jobs that "end" begins with, for Slurm
@@ -32,7 +34,8 @@ enum {
 	HOUR_SEC = 3600,
 	LOAD_PERCENT = 95
 };
-static const char USAGE[] = "usage: bench_cycle submit|end|period|queue|month NODES JOBS [TRAIT...]";
+static const char USAGE[] =
+    "usage: bench_cycle submit|stranger|teammate|end|period|queue|month NODES JOBS [TRAIT...]";
 static const int64_t BEGIN_USEC = INT64_C(1790000000) * SCH_USEC;
 
 enum trait {
@@ -58,13 +61,14 @@ static const char *const trait_name[TRAITS] = {
 };
 static const char *const gpu_type[] = {"a100", "h100"};
 
-enum event { SUBMISSION, END, PERIOD };
+enum event { SUBMISSION, STRANGER, TEAMMATE, END, PERIOD };
 
 struct bench {
 	struct mu_arena arena, slice;
 	struct mu_seed seed;
 	uint32_t nodes;
 	bool has[TRAITS];
+	bool is_flood; /* all drawn jobs are those of user0 */
 	struct sch_sim *sim;
 	struct sch_state *st;
 	struct sch_changes changes;
@@ -329,7 +333,7 @@ static struct sch_sim_job draw_job(struct bench *b)
 	SCH_SET(spec, time_limit_sec,
 		(int64_t)HOUR_SEC * (b->has[ALIKE] ? 1 : hours[mu_seed_below(&b->seed, 6)]));
 	int64_t percent_used = 10 + (int64_t)mu_seed_below(&b->seed, 91);
-	uint32_t user = b->has[ALIKE] ? 0 : (uint32_t)mu_seed_below(&b->seed, USERS);
+	uint32_t user = b->has[ALIKE] || b->is_flood ? 0 : (uint32_t)mu_seed_below(&b->seed, USERS);
 
 	add_traits(b, spec, user);
 	return (struct sch_sim_job){.spec = spec,
@@ -354,15 +358,28 @@ static void apply(struct bench *b, const Mu__Event *e)
 	b->entries++;
 }
 
-static void submit(struct bench *b)
+static void submit(struct bench *b, struct sch_sim_job job)
 {
-	struct sch_sim_job job = draw_job(b);
 	Mu__Event *e = new_event(b, MU__EVENT__KIND_SUBMITTED);
 
 	e->author = job.author;
 	e->submitted = NEW(b, Mu__Submitted, MU__SUBMITTED__INIT);
 	e->submitted->spec = job.spec;
 	apply(b, e);
+}
+
+/* A job of USER for one GPU, behind all pending jobs. */
+static struct sch_sim_job last_job(struct bench *b, uint32_t user)
+{
+	struct sch_sim_job job = draw_job(b);
+
+	job.author = author(b, user);
+	job.spec->qos = (char *)"low";
+	job.spec->nodes_min = 1;
+	job.spec->nodes_max = 1;
+	job.spec->gres[0]->count = 1;
+	SCH_SET(job.spec, nice, 100000);
+	return job;
 }
 
 static void end(struct bench *b, const struct sch_job *job)
@@ -427,7 +444,7 @@ static void fill(struct bench *b, uint32_t pending)
 
 		b->now_usec += 7 * SCH_USEC;
 		for (uint32_t i = 0; i < batch; i++)
-			submit(b);
+			submit(b, draw_job(b));
 		settle(b);
 	}
 	b->longest_slice_nsec = 0;
@@ -467,9 +484,11 @@ static void print_samples(const char *name, uint64_t *v, size_t count, double un
 static void measure(struct bench *b, enum event event)
 {
 	/* Submissions lengthen the queue, and in more periods jobs would reach their limits. */
-	static const size_t samples[] = {[SUBMISSION] = 21, [END] = SAMPLES_MAX, [PERIOD] = 5};
+	static const size_t samples[] = {
+	    [SUBMISSION] = 21, [STRANGER] = 21, [TEAMMATE] = 21, [END] = SAMPLES_MAX, [PERIOD] = 5};
 	uint64_t nsec[SAMPLES_MAX], entries[SAMPLES_MAX], plans[SAMPLES_MAX];
 	size_t count = samples[event];
+	uint32_t pending = b->st->pending;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct sch_job *job = event == END ? any_running_job(b) : NULL;
@@ -482,9 +501,12 @@ static void measure(struct bench *b, enum event event)
 			end(b, job);
 		else if (event == PERIOD)
 			tick(b);
+		else if (event == SUBMISSION)
+			submit(b, draw_job(b));
 		else
-			submit(b);
+			submit(b, last_job(b, event == TEAMMATE ? ACCOUNTS : 1));
 		settle(b);
+		require(!b->is_flood || b->st->pending == pending, "the submitted job has not started");
 		nsec[i] = cpu_nsec() - from;
 		entries[i] = b->entries;
 		plans[i] = b->plans_written;
@@ -566,6 +588,10 @@ static enum event event_named(const char *name)
 		return END;
 	if (strcmp(name, "period") == 0)
 		return PERIOD;
+	if (strcmp(name, "stranger") == 0)
+		return STRANGER;
+	if (strcmp(name, "teammate") == 0)
+		return TEAMMATE;
 	require(strcmp(name, "submit") == 0, USAGE);
 	return SUBMISSION;
 }
@@ -594,6 +620,8 @@ int main(int argc, char **argv)
 	} else {
 		enum event event = event_named(argv[1]);
 
+		b.is_flood = event == STRANGER || event == TEAMMATE;
+		require(!b.is_flood || b.has[LIMITS], "stranger and teammate need the trait limits");
 		fill(&b, jobs);
 		measure(&b, event);
 	}
