@@ -2,6 +2,7 @@
 #include "cli/doctor/config.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -13,12 +14,13 @@
 #include "cli/doctor/child.h"
 #include "log/client/conf_fetch.h"
 #include "log/client/conf_files.h"
+#include "log/net/stream.h"
 #include "proto/config/conf_fold.h"
 #include "proto/config/conf_print.h"
 #include "proto/config/keys.h"
 #include "proto/schema/pb.h"
 
-enum { FILE_MAX = 64 << 20, FETCH_MSEC = 4000, DIFFERENCES_SHOWN = 5 };
+enum { FILE_MAX = 64 << 20, FETCH_MSEC = 4000, SOCKET_MSEC = 1000, DIFFERENCES_SHOWN = 5 };
 
 static void count_note(void *arg, const char *sentence)
 {
@@ -216,6 +218,77 @@ static void check_near_name(struct doctor *d, const char *key, const char *name,
 	report_fix(&d->report, "write %s=%s, as hostname -s prints it", key, d->host);
 }
 
+static bool has_listening_agent(struct doctor *d)
+{
+	glob_t sockets = {0};
+	bool found = false;
+
+	(void)glob(doctor_socket_path(d, "*", true), GLOB_NOSORT, NULL, &sockets);
+	for (size_t i = 0; i < sockets.gl_pathc && !found; i++) {
+		const char *url = mu_arena_printf(d->arena, "ipc://%s", sockets.gl_pathv[i]);
+		int fd;
+
+		found = stream_connect(url, SOCKET_MSEC, &fd, NULL) == 0;
+		if (found)
+			close(fd);
+	}
+	globfree(&sockets);
+	return found;
+}
+
+/* PROCESS is a directory of /proc. False also if the caller may not look at it. */
+static bool shares_namespace(struct doctor *d, const char *process, const char *kind)
+{
+	struct stat own, other;
+
+	return stat(mu_arena_printf(d->arena, "/proc/self/ns/%s", kind), &own) == 0 &&
+	       stat(mu_arena_printf(d->arena, "%s/ns/%s", process, kind), &other) == 0 &&
+	       own.st_ino == other.st_ino;
+}
+
+/* An agent that finds no node for this host keeps running, but has neither a socket nor a spool directory. */
+static bool has_agent_process(struct doctor *d)
+{
+	glob_t processes = {0};
+	bool found = false;
+
+	(void)glob("/proc/[0-9]*", GLOB_NOSORT, NULL, &processes);
+	for (size_t i = 0; i < processes.gl_pathc && !found; i++) {
+		const char *process = processes.gl_pathv[i];
+		char *name;
+		size_t len;
+
+		if (cli_read_file(mu_arena_printf(d->arena, "%s/comm", process), 64, d->arena, &name, &len,
+				  NULL))
+			continue;
+		bool is_agent = strcmp(name, "slurmd\n") == 0 || strcmp(name, "muster-agent\n") == 0;
+
+		found =
+		    is_agent && shares_namespace(d, process, "uts") && shares_namespace(d, process, "net");
+	}
+	globfree(&processes);
+	return found;
+}
+
+/* Why this host seems meant to be a node although no NodeName line names it, or NULL. */
+static const char *sign_of_misnamed_node(struct doctor *d)
+{
+	const char *stopped = NULL;
+
+	for (size_t i = 0; i < d->roles; i++) {
+		if (d->role[i].node && d->role[i].by_host_name)
+			return NULL;
+		if (d->role[i].node)
+			stopped = d->role[i].name;
+	}
+	if (has_listening_agent(d))
+		return NULL;
+	if (has_agent_process(d))
+		return "an agent is trying to start here";
+	return stopped ? mu_arena_printf(d->arena, "an agent of node %s has left its socket here", stopped)
+		       : NULL;
+}
+
 void doctor_check_host(struct doctor *d)
 {
 	struct mu_buf list MU_CLEANUP(mu_buf_free) = {0};
@@ -236,12 +309,21 @@ void doctor_check_host(struct doctor *d)
 		check_near_name(d, "NodeName", n->name, true);
 	}
 	add_dynamic_node(d, &list);
-	if (list.len) {
+	const char *sign = sign_of_misnamed_node(d);
+
+	if (list.len && !sign) {
 		report_ok(&d->report, CHECK_HOST, "%s is %s", d->host, (char *)list.data);
 		return;
 	}
 	const char *nearest = mu_conf_nearest_nodes(d->config, d->host, d->arena);
 
+	if (sign) {
+		report_warning(&d->report, CHECK_HOST, "no NodeName line names %s, but %s%s%s", d->host, sign,
+			       *nearest ? "; the nearest is NodeName=" : "", nearest);
+		report_fix(&d->report,
+			   "correct the host name or the NodeName line, or start slurmd with -N NAME");
+		return;
+	}
 	report_ok(&d->report, CHECK_HOST,
 		  "%s is a login host: no SlurmctldHost or NodeName line names it%s%s", d->host,
 		  *nearest ? "; the nearest is NodeName=" : "", nearest);

@@ -7,8 +7,9 @@ import socket
 import struct
 import time
 
+import release_build
 import wire
-from harness import USER, check, equal, test, wait_until
+from harness import USER, Skip, check, equal, local, test, wait_until
 from plain_hosts import Site
 from test_munge import Munge
 
@@ -244,6 +245,35 @@ def test_wrong_munge_key(t):
     head.wait_output("sinfo -h -n n3 -o %t:%E", "idle:none")
 
 
+@test(sizes="ci full", build="plain", seconds=900)
+def test_wrong_version_before_enrollment(t):
+    """The version replaces an earlier cause, and is not shown on a working node whose name the old agent claims."""
+    if not release_build.available():
+        raise Skip("the released commit is not in the git history")
+    lines = (N2, "SlurmctldParameters=require_bound_requests")
+    site, head, node = start_pair(t, *lines)
+    node.run("slurmd").ok()
+    old_agent = os.path.join(t.dir, "slurmd")
+    os.symlink(local.find_program(release_build.build("0.3.0"), "muster-agent"), old_agent)
+    host = site.host("n2")
+    host.configure(*HEAD, N1, *lines, "AuthInfo=socket=" + Munge(t, os.path.join(t.dir, "other")).socket)
+    host.run("slurmd").refused("MUNGE")
+    head.wait_output("sinfo -R -n n2", "Wrong MUNGE key")
+    host.stop("slurmd")
+
+    host.configure(*HEAD, N1.replace("7001", "7003"), N2)
+    version = head.run("slurmctld -V").ok().out.split()[-1].rstrip(")")
+    reason = "Wrong version: the node has muster 0.3.0 and the controllers have " + version
+    for name in ("n1", "n2"):
+        host.run("%s -N %s" % (old_agent, name)).refused("require_bound_requests")
+        head.wait_output("grep 'agent of node %s' /var/log/slurm/slurmctld.log" % name, reason)
+        host.stop("slurmd")
+    head.wait_output("sinfo -h -R -n n2 -o %E", reason)
+    equal(head.run("sinfo -h -n n1 -o %t:%E").ok().out, "idle:none\n", "the working node whose name was claimed")
+    host.run("slurmd").ok()
+    head.wait_output("sinfo -h -n n2 -o %t:%E", "idle:none")
+
+
 @test()
 def test_host_name_differs(t):
     site = Site(t)
@@ -251,7 +281,16 @@ def test_host_name_differs(t):
         host = site.host(name)
         host.configure(*HEAD, "NodeName=gpu[001-016]", "NodeName=db.example.org")
         host.run("slurmd").refused("has no NodeName=%s, but it has NodeName=%s;" % (name, nearest))
-    check("the nearest is NodeName=gpu[001-016]" in host.run("muster doctor").out, "muster doctor does not name the nodes")
+
+    def expect_host_line(verdict, text):
+        line = next(line for line in host.run("muster doctor").out.splitlines() if line.split()[1:2] == ["host"])
+        check(line.lower().startswith(verdict) and text + "; the nearest is NodeName=gpu[001-016]" in line, "doctor printed %s", line)
+
+    expect_host_line("warn", "names washer, but an agent is trying to start here")
+    host.stop("slurmd")
+    expect_host_line("ok", "washer is a login host: no SlurmctldHost or NodeName line names it")
+    host.run("mkdir -p /run/muster && touch /run/muster/agent.gpu003.sock").ok()
+    expect_host_line("warn", "names washer, but an agent of node gpu003 has left its socket here")
 
 
 @test()

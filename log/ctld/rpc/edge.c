@@ -147,13 +147,22 @@ static void to_core(struct ctl *c, void *arg)
 	ctl_req_dispatch(c, arg);
 }
 
-/* Lets sinfo -R show that the node behind REQ, if it has proven its key, is refused for its version. */
+/* Lets sinfo -R show that the agent behind REQ is refused for its version. It must have proven the node's key, or
+ * ask for enrollment with an administrator's credential. */
 static void report_node_version(struct ctl *c, struct ctl_req *req, struct mu_view body)
 {
-	if (!req->who.is_node)
+	bool may_enroll = is_user(req) && !req->who.token_user && !req->who.as_user && is_privileged(c, req->who.uid);
+
+	if (!req->who.is_node && !may_enroll)
 		return;
 	const Mu__Request *request = (Mu__Request *)mu_pb_unpack(&mu__request__descriptor, body.data, body.len, &req->arena);
-	struct ctl_req *report = ctl_enroll_version_report(c, req->who.node, request ? request->client : NULL);
+	const char *node = req->who.is_node ? req->who.node : NULL;
+
+	if (may_enroll && request && request->ask_case == MU__REQUEST__ASK_ENROLL)
+		node = request->enroll->node;
+	if (!node || strlen(node) > AUTH_NODE_MAX)
+		return;
+	struct ctl_req *report = ctl_enroll_version_report(c, node, request ? request->client : NULL, &req->who);
 
 	if (report)
 		ctl_post(c, to_core, report);
@@ -341,10 +350,12 @@ static void on_request(void *arg, struct wire_call *call, const struct wire_peer
 			       "This cluster refuses unencrypted requests; upgrade Muster on this host, or have the "
 			       "administrator set MusterAllowClearText=yes");
 	}
-	if (!code && atomic_load(&requires_binding) && is_unbound(req, peer))
+	if (!code && atomic_load(&requires_binding) && is_unbound(req, peer)) {
+		report_node_version(c, req, body);
 		code = mu_fail(&err, MU_EAUTH,
 			       "This cluster refuses requests that are not bound to their credential "
 			       "(SlurmctldParameters=require_bound_requests); upgrade Muster on this host to 0.4.0 or later");
+	}
 	if (code) {
 		if (!atomic_load(&c->founded)) { /* it knows no node's key yet */
 			ctl_req_fail(c, req, MU_ENOTREADY, "This controller is not a member of a cluster yet.");

@@ -50,7 +50,7 @@ void ctl_enroll_reject(struct ctl *c, struct ctl_req *req, const struct mu_err *
 	ctl_req_answer(c, req, &reply);
 }
 
-/* CLIENT is "muster-agent VERSION", or NULL if the agent's request could not be read. */
+/* CLIENT is "PROGRAM VERSION", or NULL if the agent's request could not be read. */
 static char *describe_version(const char *client, struct mu_arena *arena)
 {
 	const char *version = client ? strrchr(client, ' ') : NULL;
@@ -276,13 +276,16 @@ static struct ctl_req *new_report(struct ctl *c, const char *node, Mu__NodeProbl
 	return req;
 }
 
-struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client)
+struct ctl_req *ctl_enroll_version_report(struct ctl *c, const char *node, const char *client,
+					  const struct auth_who *sender)
 {
 	if (c->follow || !rate_limit_allows(&version_reports, node, RECORD_EVERY_MSEC))
 		return NULL;
 	struct ctl_req *req = new_report(c, node, MU__NODE_PROBLEM__PROBLEM_VERSION, client);
 
-	req->author->verifier = "node-key";
+	req->author->verifier = mu_arena_strdup(&req->arena, sender->verifier);
+	if (sender->host[0])
+		req->author->host = mu_arena_strdup(&req->arena, sender->host);
 	return req;
 }
 
