@@ -6,6 +6,7 @@
 #include "sched/select/filter.h"
 #include "sched/select/need.h"
 #include "sched/state/fairshare.h"
+#include "sched/state/part_limits.h"
 #include "sched/state/suspects.h"
 #include "sched/state/topology.h"
 
@@ -21,7 +22,8 @@ struct sch_request_terms sch__request_terms(const struct sch_state *st, const st
 		terms.switches = job->shape->switches;
 	if (conf->has_max_nodes && !sch__job_flag(st, job, QOS_PartitionMaxNodes))
 		terms.max_nodes = conf->max_nodes;
-	if (job->who->uid && conf->min_nodes > 1 && !sch__job_flag(st, job, QOS_PartitionMinNodes))
+	if (sch__part_limits_bind(st, job) && conf->min_nodes > 1 &&
+	    !sch__job_flag(st, job, QOS_PartitionMinNodes))
 		terms.min_nodes = conf->min_nodes;
 	return terms;
 }

@@ -5,6 +5,7 @@
 
 #include "sched/select/filter.h"
 #include "sched/select/place.h"
+#include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 #include "sched/state/room.h"
@@ -35,7 +36,7 @@ void sch__candidates_init(const struct sch_state *st, const struct sch_job *j, c
 	struct sch_request *r = &ret->request;
 
 	/* A node count outside the partition's bounds is an obstacle of its own. */
-	if (j->who->uid && terms.max_nodes < j->nodes_min)
+	if (sch__part_limits_bind(st, j) && terms.max_nodes < j->nodes_min)
 		terms.max_nodes = 0;
 	if (j->nodes_max && j->nodes_max < terms.min_nodes)
 		terms.min_nodes = 0;

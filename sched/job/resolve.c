@@ -489,6 +489,17 @@ static bool may_wait_for_nodes(const struct sch_state *st, const struct sch_part
 	return st->config.enforce == SCH_ENFORCE_NO && lacks_only_nodes(st, p, shape, arena);
 }
 
+/* A job above MaxNodes waits for that limit, even if the partition does not have so many nodes. */
+static bool may_wait_for_max_nodes(const struct sch_state *st, const struct sch_part *p,
+				   const struct sch_shape *shape, const struct sch_want *w, struct mu_arena *arena)
+{
+	const Mu__PartitionConf *c = p->row->conf;
+	bool exceeds = c->has_max_nodes && w->nodes_min > c->max_nodes && !sch__want_flag(st, w, QOS_PartitionMaxNodes);
+
+	return exceeds && st->config.enforce == SCH_ENFORCE_NO && sch__since(st, SCH_LEVEL_NEVER_RUNS) &&
+	       lacks_only_nodes(st, p, shape, arena);
+}
+
 /* Whether the nodes of reservation R in one of its partitions could hold the job. */
 static bool fits_reservation(const struct sch_state *st, const struct sch_resv *r, const struct sch_shape *shape,
 			     const struct sch_want *w, struct mu_arena *arena)
@@ -549,6 +560,8 @@ static int judge(const struct sch_state *st, const Mu__JobSpec *spec, const Mu__
 		if (rc == MU_ENODECOUNT && st->config.enforce == SCH_ENFORCE_NO)
 			rc = 0;
 		if (rc == MU_ENODECONFIG && may_wait_for_nodes(st, p, spec, &shape, w, arena))
+			rc = 0;
+		if (rc == MU_ENODECONFIG && may_wait_for_max_nodes(st, p, &shape, w, arena))
 			rc = 0;
 		if (rc && !first)
 			first = rc;

@@ -7,6 +7,7 @@
 #include "sched/state/het_lookup.h"
 #include "sched/record/intern.h"
 #include "sched/record/timeline_cache.h"
+#include "sched/state/part_limits.h"
 #include "sched/state/plan.h"
 #include "sched/state/queue.h"
 
@@ -339,7 +340,7 @@ uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, c
 {
 	const Mu__PartitionConf *c = part->row->conf;
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__job_limit_in(j, part);
-	if (j->who->uid == 0)
+	if (!sch__part_limits_bind(st, j))
 		return REASON_None;
 	if (max >= 0 && (limit < 0 || limit > max) && !sch__job_flag(st, j, QOS_PartitionTimeLimit))
 		return REASON_PartitionTimeLimit;
