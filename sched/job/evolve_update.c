@@ -541,9 +541,21 @@ static void keep_borrow_choice(const struct sch_state *st, const struct sch_job 
 	merged->borrow = !sch__refuses_to_borrow(st, j);
 }
 
+/* A time limit that an operator sets may exceed MaxTime. The owner cannot take it to another partition. */
+static void note_granted_limit(const struct sch_ev *ev, struct sch_job *j, const struct change *c)
+{
+	if (!sch__since(ev->st, SCH_LEVEL_NEVER_RUNS))
+		return;
+	if (ev->author->operator_ && changes_field(c, PB_JobSpec_time_limit_sec))
+		j->limit_granted = c->spec.has_time_limit_sec;
+	else if (!ev->author->operator_ && changes_field(c, PB_JobSpec_partition))
+		j->limit_granted = false;
+}
+
 static void act(struct sch_ev *ev, struct sch_job *j, struct change *c)
 {
 	sch__touch(ev->st, &j->rec);
+	note_granted_limit(ev, j, c);
 	if (j->state == JOB_PENDING) {
 		if ((c->resolved || c->spec.has_begin_usec) && !ev->author->operator_)
 			leave_head_of_queue(ev, j);

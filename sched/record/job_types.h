@@ -193,6 +193,7 @@ struct sch_job {
 	bool queued : 1;      /* in the queues of its partitions */
 	bool exclusive : 1;   /* holds its nodes whole */
 	bool limit_given : 1; /* the spec names a time limit */
+	bool limit_granted : 1; /* as in JobRow */
 	bool several_qos : 1; /* the spec has a list of QOS; see sched/policy/qos_choice.h */
 	bool wait_nodes : 1;  /* --wait-all-nodes */
 	bool depend_any : 1;  /* one dependency is enough */

@@ -342,7 +342,8 @@ uint32_t sch__part_reason(const struct sch_state *st, const struct sch_job *j, c
 	int64_t max = c->has_max_time_sec ? c->max_time_sec : -1, limit = sch__job_limit_in(j, part);
 	if (!sch__part_limits_bind(st, j))
 		return REASON_None;
-	if (max >= 0 && (limit < 0 || limit > max) && !sch__job_flag(st, j, QOS_PartitionTimeLimit))
+	bool is_too_long = max >= 0 && (limit < 0 || limit > max);
+	if (is_too_long && !j->limit_granted && !sch__job_flag(st, j, QOS_PartitionTimeLimit))
 		return REASON_PartitionTimeLimit;
 	if ((c->has_max_nodes && j->nodes_min > c->max_nodes &&
 	     !sch__job_flag(st, j, QOS_PartitionMaxNodes)) ||

@@ -208,6 +208,7 @@ static void plain_row(const struct sch_job *j, Mu__JobRow *row)
 	SCH_SET(row, assoc, j->assoc);
 	row->reservation = (char *)sch__text(j->resv);
 	SCH_SET(row, priority_fixed, j->priority_fixed);
+	SCH_SET(row, limit_granted, j->limit_granted);
 	row->has_job_key = j->job_key_len > 0;
 	row->job_key.data = (uint8_t *)j->job_key;
 	row->job_key.len = j->job_key_len;
@@ -459,6 +460,7 @@ static void load_plain(struct sch_state *st, struct sch_job *j, const Mu__JobRow
 	j->assoc = row->assoc;
 	j->resv = sch__str(st, row->reservation);
 	j->priority_fixed = row->priority_fixed;
+	j->limit_granted = row->limit_granted;
 	j->job_key_len = (uint8_t)(row->job_key.len <= sizeof(j->job_key) ? row->job_key.len : 0);
 	if (j->job_key_len)
 		memcpy(j->job_key, row->job_key.data, j->job_key_len);
