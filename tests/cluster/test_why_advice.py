@@ -15,7 +15,7 @@ def test_advice_as_printed(t):
     gpus = re.search(r"Gres=gpu\S*:(\d+)", c.run("scontrol", "show", "node", "n1").ok().out)[1]
     cases = [("-n8 --mem=10", "NumTasks=7"), ("-wn1 --mem=10 --gres=gpu:" + gpus, "Gres=gpu:"), ("-wn1 --mem=0", "MinMemoryNode="),
              ("-wn1 -c4 --mem=10", "CPUsPerTask=3"), ("-wn1 -c4 --mem=10", "ReqNodeList="), ("-xn2 -c4 --mem=10", "ExcNodeList="),
-             ("-N2 -c4 --mem=10", "NumNodes=1"), ("-N2 --ntasks-per-node=4 --mem=10", "TasksPerNode=3")]
+             ("-N2 -c4 --mem=10", "NumNodes=1")]
     for options, key in cases:
         job = c.sbatch(*options.split(), "-t10", "--wrap", "true", user=USER)
         said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
@@ -24,6 +24,12 @@ def test_advice_as_printed(t):
         c.run(*commands[0], user=USER).ok()
         c.wait_ended(job)
         c.let_complete(job)
+    # Only an operator can update this count, so the advice is a new submission.
+    job = c.sbatch("-N2", "--ntasks-per-node=4", "--mem=10", "-t10", "--wrap", "true", user=USER)
+    said = c.run("muster", "why", job, "--what-would-help", user=USER).ok().out
+    check("--ntasks-per-node=3" in said and "TasksPerNode" not in said, "the advice for tasks per node: %s", said)
+    c.run("scancel", job).ok()
+    c.wait_ended(c.sbatch("-N2", "--ntasks-per-node=3", "--mem=10", "-t10", "--wrap", "true", user=USER))
     c.run("scancel", holder).ok()
 
 
