@@ -107,6 +107,10 @@ int cli_bkill(struct cli *c, int argc, char **argv)
 	filter.finished = filter.ids > 0;
 	if (!rc && !args.operand_count && !filter.name && !filter.queue && !wrapper_value(&args, "u"))
 		rc = mu_fail(&err, MU_ESYNTAX, "no job is named; give job IDs, or 0 for all your jobs");
+	if (!rc && filter.name && strchr(filter.name, '['))
+		rc = mu_fail(&err, MU_ESYNTAX,
+			     "-J \"%.80s\" names elements of an array; give the job ID instead, as in 123[4]",
+			     filter.name);
 	if (rc || wrapper_jobs_load(c, &filter, &jobs, &err)) {
 		cli_error(c, "%s", err.text);
 		return LSF_EXIT_FAILURE;

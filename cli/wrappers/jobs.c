@@ -108,10 +108,30 @@ static const char *name_pattern(struct mu_arena *arena, const char *name)
 	return pattern;
 }
 
+/* Returns ROW if it has the NAME, or with "name[1-3]" those of its tasks; otherwise NULL. */
+static Mu__JobRow *with_name(struct mu_arena *arena, Mu__JobRow *row, const char *name)
+{
+	const char *own = cli_job_spec(row)->name, *indexes = strrchr(name, '[');
+	struct cli_job_id id;
+
+	if (!own)
+		return NULL;
+	if (fnmatch(name_pattern(arena, name), own, 0) == 0)
+		return row;
+	if (!indexes || !row->array_job)
+		return NULL;
+	const char *stem = mu_arena_printf(arena, "%.*s", (int)(indexes - name), name);
+	const char *tasks = mu_arena_printf(arena, "%u%s", row->array_job, indexes);
+
+	if (fnmatch(name_pattern(arena, stem), own, 0) != 0 ||
+	    wrapper_id_parse(arena, tasks, &id, &(struct mu_err){0}))
+		return NULL;
+	return cli_job_named(arena, row, &id, 1);
+}
+
 int wrapper_jobs_load(struct cli *c, const struct wrapper_filter *filter, struct wrapper_jobs *ret,
 		      struct mu_err *err)
 {
-	const char *pattern = filter->name ? name_pattern(&c->arena, filter->name) : NULL;
 	Mu__Query query = MU__QUERY__INIT;
 	void **rows = NULL;
 	size_t count = 0;
@@ -129,9 +149,9 @@ int wrapper_jobs_load(struct cli *c, const struct wrapper_filter *filter, struct
 
 		if (!row || (!filter->finished && mu_job_state_ended(row->state)))
 			continue;
-		const char *name = cli_job_spec(row)->name;
-
-		if (!pattern || (name && fnmatch(pattern, name, 0) == 0))
+		if (filter->name)
+			row = with_name(&c->arena, row, filter->name);
+		if (row)
 			jobs.row[jobs.count++] = row;
 	}
 	qsort(jobs.row, jobs.count, sizeof(Mu__JobRow *), compare_jobs);

@@ -162,6 +162,8 @@ def test_bjobs_and_bkill(t):
     check(re.fullmatch(pattern, lines[1]), "the running job is %r", lines[1])
     equal([line.split()[2:7:4] for line in bjobs(c, "-w", "-p")], [["PSUSP", "held[%d]" % i] for i in (1, 2, 3)], "the held array")
     equal(bjobs(c, "-u", "all", "-J", "tr*", "-o", "id:-9 user"), ["%9d %s" % (other, USER)], "another user's job")
+    equal(bjobs(c, "-J", "held[2-3]", "-o", "name"), ["held[2]", "held[3]"], "elements by their name")
+    c.run("bkill", "-J", "held[2]").refused("give the job ID instead")
     missing = c.run("bjobs", 999)
     equal((missing.code, missing.err), (255, "Job <999> is not found\n"), "an unknown job")
 
