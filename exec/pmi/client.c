@@ -154,9 +154,10 @@ static int connect_to(const char *socket_name)
 
 static bool join_group(void)
 {
-	const char *rank = getenv("PMI_RANK");
+	const char *rank = getenv("PMI_RANK"), *job_id = getenv("PMI_JOBID");
 	if (!pmi_message_greet(client.fd) ||
-	    call("fullinit", FIELDS("pmirank", rank ? rank : "0", "threaded", "FALSE")))
+	    call("fullinit", FIELDS("pmijobid", job_id ? job_id : "0", "pmirank", rank ? rank : "0",
+				    "threaded", "FALSE")))
 		return false;
 	client.group.rank = reply_number("rank");
 	client.group.size = reply_number("size");
