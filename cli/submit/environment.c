@@ -35,22 +35,24 @@ static bool is_token(const char *entry)
 	return strncmp(entry, "SLURM_JWT=", 10) == 0;
 }
 
-/* One piece of --export up to a comma outside quotes; quotes are undone into WORD. Returns what is behind the
- * comma. */
+/* Puts one piece of --export, up to a comma outside quotes, into WORD. Quotes around the whole piece are removed,
+ * and others belong to the value. Returns what is behind the comma. */
 static const char *piece(const char *p, struct mu_buf *word)
 {
+	const char *start = p;
 	char quote = 0;
 
-	mu_buf_reset(word);
-	mu_buf_add(word, "", 0);
 	for (; *p && (quote || *p != ','); p++) {
 		if (!quote && (*p == '"' || *p == '\''))
 			quote = *p;
 		else if (*p == quote)
 			quote = 0;
-		else
-			mu_buf_add(word, p, 1);
 	}
+	size_t len = (size_t)(p - start);
+	size_t margin = len >= 2 && strchr("\"'", *start) && p[-1] == *start ? 1 : 0;
+
+	mu_buf_reset(word);
+	mu_buf_add(word, start + margin, len - 2 * margin);
 	return *p ? p + 1 : p;
 }
 

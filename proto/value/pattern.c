@@ -35,7 +35,7 @@ static bool put_letter(struct mu_buf *out, char letter, int pad, const struct mu
 		if (w->step == MU_STEP_BATCH || w->step == MU_STEP_EXTERN)
 			mu_buf_str(out, w->step == MU_STEP_BATCH ? "batch" : "extern");
 		else
-			put_number(out, w->step, 0);
+			put_number(out, w->step, pad);
 		return true;
 	case 'J':
 		put_number(out, w->job, pad);
