@@ -1,6 +1,7 @@
 /* tests/sched/backfill/promise.c: over random workloads of one priority, where jobs only arrive behind, start, and end
  * at or before their limits, the planned start of a reserved job never moves later, from slice to slice and
- * from pass to pass, and a job has started by the moment first promised to it.
+ * from pass to pass, and a job has started by the moment first promised to it. A job loses its plan only when
+ * jobs ahead of it have come to hold all that bf_max_job_test allows.
  *
  * Usage: promise [FIRST_SEED [SEEDS [shares|blocks]]]; tests/sizes has the number of seeds. A failure
  * prints its seed. The last word adds shards and MPS, or a block topology. */
@@ -18,6 +19,7 @@ struct world {
 	struct mu_seed seed;
 	struct mu_arena arena;
 	uint32_t nodes, jobs;
+	uint32_t plans_max;   /* bf_max_job_test; 0: it is never reached */
 	bool personal;	      /* some jobs share nodes with their own user's only */
 	bool sharing;	      /* some share CPUs */
 	int64_t promise[IDS]; /* by id: the earliest planned start seen; 0: none yet. Of an array: its next
@@ -105,6 +107,7 @@ static Mu__Config *config(struct world *w)
 					     "CR_CPU_MEMORY", "CR_SOCKET", "CR_LLN,CR_CPU"};
 	static const char *const bounds[] = {"", "bf_max_job_test=1", "bf_max_job_test=3,bf_resolution=1",
 					     "bf_max_job_user=2", "bf_resolution=600,bf_window=600"};
+	static const uint32_t plans_max[] = {0, 1, 3, 0, 0};
 	Mu__Config *c = NEW(w, Mu__Config, mu__config__init);
 	c->cluster_name = (char *)"promise";
 	c->node = mu_arena_alloc(&w->arena, w->nodes * sizeof(c->node[0]));
@@ -149,7 +152,9 @@ static Mu__Config *config(struct world *w)
 	c->select_type_parameters = (char *)select[below(w, 6)];
 	Mu__KeyValue *k = NEW(w, Mu__KeyValue, mu__key_value__init);
 	k->key = (char *)"SchedulerParameters";
-	k->value = (char *)bounds[below(w, 5)];
+	uint32_t bound = below(w, 5);
+	k->value = (char *)bounds[bound];
+	w->plans_max = plans_max[bound];
 	c->key = mu_arena_dup(&w->arena, &k, sizeof(k));
 	c->n_key = 1;
 	if (chance(w, 30))
@@ -384,6 +389,24 @@ static bool tasks_started(struct world *w, uint32_t id, const Mu__JobRow *j)
 	return true;
 }
 
+/* Whether so many plans are ahead of job ID that bf_max_job_test leaves it none. */
+static bool is_beyond_bound(struct world *w, uint32_t id)
+{
+	const char *partition = mu_arena_strdup(&w->arena, sch_job(w->h.st, id)->partition);
+	uint32_t ahead = 0;
+	bool is_first = true;
+
+	for (uint32_t other = 1; w->plans_max && other < id; other++) {
+		const Mu__JobRow *j = sch_job(w->h.st, other);
+
+		if (j->state != JOB_PENDING || !j->plan_start_usec)
+			continue;
+		ahead += size_of(j);
+		is_first = is_first && strcmp(j->partition, partition) != 0;
+	}
+	return !is_first && ahead >= w->plans_max;
+}
+
 static bool look(struct world *w)
 {
 	for (uint32_t id = 1; id < last_id(w); id++) {
@@ -396,8 +419,12 @@ static bool look(struct world *w)
 			w->ends[id] =
 			    j->start_usec + (chance(w, 40) ? limit : 1 + below(w, (uint32_t)limit)) * SEC;
 		}
-		if (w->promise[id] && !said)
-			return h_fail(&w->h, "job %u lost its planned start", id);
+		if (w->promise[id] && !said) {
+			if (!is_beyond_bound(w, id))
+				return h_fail(&w->h, "job %u lost its planned start", id);
+			w->promise[id] = 0;
+			continue;
+		}
 		if (w->promise[id] && said > w->promise[id] + (j->state == JOB_PENDING ? 0 : SEC))
 			return h_fail(&w->h, "job %u was promised %lld and is now due %lld s later", id,
 				      (long long)w->promise[id], (long long)(said - w->promise[id]) / SEC);
