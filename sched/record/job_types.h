@@ -67,7 +67,7 @@ struct sch_shape {
 	uint8_t socket_spread; /* enum mu_spread: the second level of --distribution */
 	uint32_t segment;      /* --segment; 0: none */
 	bool spread_segments, consolidate_segments;
-	bool own_blocks;       /* --exclusive=topo */
+	bool own_blocks; /* --exclusive=topo */
 	bool one_task_per_gpu,
 	    many_tasks_per_gpu; /* --gres-flags=one-task-per-sharing, multiple-tasks-per-sharing */
 };
@@ -190,14 +190,14 @@ struct sch_job {
 	struct mu_runs *tasks;	 /* several tasks of it; NULL: one */
 	uint8_t state, reason, end_state, launch_failures, job_key_len;
 	bool held_by_admin : 1, has_canceller : 1, requeue_after : 1, hold_after : 1;
-	bool queued : 1;      /* in the queues of its partitions */
-	bool exclusive : 1;   /* holds its nodes whole */
-	bool limit_given : 1; /* the spec names a time limit */
+	bool queued : 1;	/* in the queues of its partitions */
+	bool exclusive : 1;	/* holds its nodes whole */
+	bool limit_given : 1;	/* the spec names a time limit */
 	bool limit_granted : 1; /* as in JobRow */
-	bool several_qos : 1; /* the spec has a list of QOS; see sched/policy/qos_choice.h */
-	bool wait_nodes : 1;  /* --wait-all-nodes */
-	bool depend_any : 1;  /* one dependency is enough */
-	bool plan_claim : 1;  /* jobs give way to its plan: nobody may push it */
+	bool several_qos : 1;	/* the spec has a list of QOS; see sched/policy/qos_choice.h */
+	bool wait_nodes : 1;	/* --wait-all-nodes */
+	bool depend_any : 1;	/* one dependency is enough */
+	bool plan_claim : 1;	/* jobs give way to its plan: nobody may push it */
 	bool special_exit : 1;
 	unsigned borrow_choice : 2; /* enum sch_borrow_choice */
 	bool

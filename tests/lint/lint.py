@@ -287,7 +287,8 @@ HOST_ACTIONS = re.compile(r"(v?fork|_Fork|clone|f?exec[lv].*|posix_spawn.*|syste
 STANDARD_OUTPUT = {"stdout", "printf", "__printf_chk", "vprintf", "puts", "putchar"}
 LIBRARY_SYMBOLS = ["uv_", "nng_", "crypto_", "sodium_", "randombytes_", "munge_", "protobuf_c_", "raft_", "rocksdb_", "hwloc_"]
 # All that the scheduler may ask of the C library.
-SCHED_SYMBOLS = {"memcpy", "memset", "memcmp", "memmove", "strlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strcasecmp",
+SCHED_SYMBOLS = {"__popcountdi2",  # the compiler's own, for processors without that instruction
+                 "memcpy", "memset", "memcmp", "memmove", "strlen", "strcmp", "strncmp", "strchr", "strrchr", "strstr", "strcasecmp",
                  "strncasecmp", "memchr", "malloc", "calloc", "realloc", "free", "qsort", "bsearch", "abort", "__assert_fail", "snprintf",
                  "vsnprintf", "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_", "strtol", "strtoul", "strtoll", "strtoull", "strnlen",
                  "__memcpy_chk", "__snprintf_chk", "__vsnprintf_chk", "__isoc99_sscanf", "strspn", "strcspn", "strpbrk",
