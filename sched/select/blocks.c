@@ -83,6 +83,7 @@ static uint32_t span_for(const struct sch_topology *t, uint64_t nodes)
  * in their own blocks, which have UNIT_SIZE nodes. */
 static uint64_t consolidated_size(uint32_t unit_size, uint32_t segment, bool spread, uint32_t nodes)
 {
+	assert(segment > 0);
 	uint32_t per_unit = spread || unit_size < segment ? segment : unit_size / segment * segment;
 	return (uint64_t)(round_up(nodes, per_unit) / per_unit) * unit_size;
 }
