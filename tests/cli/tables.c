@@ -379,7 +379,7 @@ Test(cli, environment)
 	    {"A", "SLURM_X=3;A=1;"},
 	    {"A=7", "SLURM_X=3;A=7;"},
 	    {"ALL,A=7", "B=2;SLURM_X=3;A=7;"},
-	    {"A='x,y',C=", "SLURM_X=3;A=x,y;C=;"},
+	    {"A='x,y',C=", "SLURM_X=3;A='x,y';C=;"},
 	    {"nosuch", "SLURM_X=3;"},
 	    {"ALL,SLURM_JWT", "A=1;B=2;SLURM_X=3;SLURM_JWT=t;"},
 	    {"1A", NULL},
