@@ -1,4 +1,5 @@
 """Running a site without an operator at hand: configuration management, stateless nodes, containers, checks and backups."""
+import contextlib
 import os
 import pathlib
 import re
@@ -266,9 +267,11 @@ def test_node_without_cgroups(t):
     wait_end(2, "CANCELLED")
     (work / "job").write_text(ESCAPES.replace("ulimit -x 5", "true").replace("not os.fork()", "not time.sleep(1)"))
     start(3)
+    first_run = set(node.pids("left|chain"))  # The job is retried at once, and its second run has processes of the same names.
     for pid in node.pids("muster-shepherd"):
-        os.kill(pid, signal.SIGKILL)
-    wait_until("the end of the processes without their step daemon", 30, lambda: not node.pids("left|chain"))
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+    wait_until("the end of the processes without their step daemon", 30, lambda: first_run.isdisjoint(node.pids("left|chain")))
     head.run("scancel 3").ok()
 
 
