@@ -33,7 +33,11 @@ struct agent_link {
 	struct mu_buf body, reply;
 	int code;
 	struct mu_err err;
+	struct agent_link *next_abandoned;
 };
+
+/* Links whose request was under way when the agent stopped. They stay allocated until the process ends. */
+static struct agent_link *volatile abandoned;
 
 /* Where the last poll was served. The other links follow, instead of each waiting for a failed controller. */
 static size_t polled_address;
@@ -119,6 +123,8 @@ struct agent_link *agent_link_free(struct agent_link *l)
 	pthread_mutex_unlock(&l->lock);
 	if (busy) {
 		pthread_detach(l->thread);
+		l->next_abandoned = abandoned;
+		abandoned = l;
 		return NULL;
 	}
 	pthread_join(l->thread, NULL);
