@@ -1,4 +1,5 @@
 /* query/store/view.c: opening, closing, and what is known about the view as a whole. */
+#include "proto/schema/pb.h"
 #include "query/store/batch.h"
 #include "query/store/ckpt.h"
 #include "query/store/hist.h"
@@ -338,6 +339,23 @@ int view_sync(struct view *v, struct mu_err *err)
 
 	rocksdb_flush_wal(v->db, 1, &message);
 	return message ? view__fail(err, message, "syncing the query database to disk") : 0;
+}
+
+int view_feature_version(struct view *v, uint32_t *ret, struct mu_err *err)
+{
+	MU_CLEANUP(mu_buf_free) struct mu_buf row = {0};
+	MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+	uint8_t key = SCH_ROW_CLUSTER;
+	int code = view__get(v, NULL, VIEW_ROWS, &key, 1, &row, err);
+
+	if (code)
+		return code;
+	const Mu__ClusterRow *cluster =
+	    (const Mu__ClusterRow *)mu_pb_unpack(&mu__cluster_row__descriptor, row.data, row.len, &arena);
+	if (!cluster)
+		return mu_fail(err, MU_ECORRUPT, "the cluster's row in the query database is damaged");
+	*ret = cluster->level;
+	return 0;
 }
 
 void view_tip(const struct view *v, struct mu_hash *ret_chain, struct mu_hash *ret_digest,
