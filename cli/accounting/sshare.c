@@ -13,6 +13,7 @@
 #include "cli/args/option.h"
 #include "cli/accounting/sshare_explain.h"
 #include "cli/format/model_parts.h"
+#include "proto/value/quota_use.h"
 
 #define GET(name) static void get_##name(const struct cli_cell *c, struct mu_buf *out)
 
@@ -103,6 +104,26 @@ GET(id)
 {
 	mu_buf_printf(out, "%u", c->share->id);
 }
+GET(quota)
+{
+	mu_quota_print(c->share->quota, c->share->n_quota, MU_QUOTA_SET, out);
+}
+GET(quota_effective)
+{
+	mu_quota_print(c->share->quota, c->share->n_quota, MU_QUOTA_EFFECTIVE, out);
+}
+GET(quota_used)
+{
+	mu_quota_print(c->share->quota, c->share->n_quota, MU_QUOTA_USED, out);
+}
+GET(quota_borrowed)
+{
+	mu_quota_print(c->share->quota, c->share->n_quota, MU_QUOTA_BORROWED, out);
+}
+GET(quota_lent)
+{
+	mu_quota_print(c->share->quota, c->share->n_quota, MU_QUOTA_LENT, out);
+}
 
 static const struct cli_column columns[] = {
 #define MU_COLUMN_SHARE(name, width, left, getter, ...) {0, name, name, width, left ? COL_LEFT : 0, get_##getter},
@@ -117,6 +138,8 @@ static bool wanted(const struct cli *c, const struct cli_args *args, const Mu__S
 		   *users = cli_args_value(args, OPT_share_users);
 
 	(void)c;
+	if (cli_args_has(args, OPT_share_quota) && !s->n_quota)
+		return false;
 	if (accounts && !cli_names_account(accounts, s->account))
 		return false;
 	if (!is_user(s))
@@ -148,6 +171,14 @@ static void narrow_query(struct cli *c, const struct cli_args *args, Mu__Query *
 		ask->n_user = 1;
 	}
 	ask->has_slim = ask->slim = cli_args_has(args, OPT_share_Users);
+}
+
+static bool shows_quotas(const struct cli_format *format)
+{
+	for (size_t i = 0; i < format->count; i++)
+		if (strncmp(format->item[i].column->name, "Quota", strlen("Quota")) == 0)
+			return true;
+	return false;
 }
 
 static void say_asked(const struct cli *c, const struct cli_args *args)
@@ -309,6 +340,8 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 		return 0;
 	}
 	const char *text = cli_args_value(&args, OPT_share_format);
+	if (!text && cli_args_has(&args, OPT_share_quota))
+		text = "Account,QuotaTRES,QuotaEffective,QuotaUsed,QuotaBorrowed,QuotaLent";
 	if (!text)
 		text = mu_arena_printf(&c->arena, "Account,User,%sRawShares,NormShares,RawUsage,%s",
 				       cli_args_has(&args, OPT_share_partition) ? "Partition," : "",
@@ -320,6 +353,8 @@ int cli_sshare(struct cli *c, int argc, char **argv)
 	if (!cli_args_has(&args, OPT_share_explain) && !cli_model_wanted(&args)) /* These use the other rows too. */
 		narrow_query(c, &args, &ask);
 	rc = cli_format_acct(&set, text, &c->arena, &format, &err);
+	ask.has_with_quotas = ask.with_quotas =
+	    !rc && (cli_args_has(&args, OPT_share_quota) || shows_quotas(&format));
 	if (!rc)
 		rc = cli_one_cluster(c, &args, &err);
 	if (!rc)

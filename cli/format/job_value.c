@@ -14,6 +14,13 @@
 
 enum { USEC_PER_SEC = 1000000 };
 
+const char *job_borrowing(const Mu__JobRow *job)
+{
+	if (!job->has_borrowing)
+		return NULL;
+	return job->borrowing ? "yes" : "no";
+}
+
 uint32_t job_priority(const struct cli_cell *cell)
 {
 	return cell->partition_priority ? cell->partition_priority : cell->job->priority;

@@ -5,6 +5,7 @@
 #define CLI_FORMAT_JOB_VALUE_H
 
 #include "cli/format/column.h"
+#include "proto/value/quota_use.h"
 #include "proto/value/spec_hints.h"
 
 #define JOB_UNSET INT64_MIN
@@ -62,6 +63,7 @@ void job_put_gres_allocated(const Mu__JobRow *job, const char *none, struct mu_b
 void job_put_per_gpu(uint64_t count, uint64_t by_default, struct mu_buf *out);
 const char *job_qos_shown(const Mu__JobRow *job); /* of a pending job, its whole list */
 const char *job_oversubscribe(const Mu__JobRow *job);
+const char *job_borrowing(const Mu__JobRow *job); /* "yes", "no", or NULL if quotas do not apply */
 
 int64_t job_cpu_freq_khz(const Mu__JobSpec *spec, bool maximum);
 void job_put_profile(const Mu__JobSpec *spec, struct mu_buf *out); /* "Energy,Task" */

@@ -15,9 +15,10 @@ FULL = """-J full -N2 -n4 -c2 -q high -A second -p other --comment=remark --wcke
 OTHERS = ("-a 0-9%3 --exclusive=user --mem=10 --gres=gpu:1", "-n2 --gpus-per-task=1 --mem-per-cpu=7 -s", "--gpus=1 --cpus-per-gpu=1 -N1-2",
           "--reservation=later -t5 --ntasks-per-node=2 --gpus-per-socket=1 --sockets-per-node=1",
           "--gres=gpu:1 --ntasks-per-gpu=2", "-n1 : -n1", "-t5 --retries=2 --time-left --borrow=no")
-# Fields that these jobs leave the same: they need other hosts or hardware, more time, a failure, preemption or a backfill plan.
+# Fields that these jobs leave the same: they need other hosts or hardware, more time, a failure, preemption, quotas or a backfill plan.
 SAME = set("""cluster submit_host submit_session tmp_disk core_spec thread_spec no_spec power pending_time run_before_suspend failed_node
-system_comment state_description state_note preempt_time preemptable_time planned_nodes scheduler start_basis""".split())
+system_comment state_description state_note preempt_time preemptable_time planned_nodes scheduler start_basis
+borrowing reclaimed_for quota_account quota quota_effective quota_used quota_borrowed quota_lent""".split())
 
 
 def table():

@@ -245,6 +245,7 @@ const struct growth_row *growth_query_rows(Mu__What what)
 		RETURN_ROWS(ROW("all", list_CATALOG, FLAT));
 	case MU__WHAT__WHAT_EVENTS:
 		RETURN_ROWS(ROW("the last two", last_events, FLAT));
+	case MU__WHAT__WHAT_QUOTAS:
 	case MU__WHAT__WHAT_FOLLOWED: /* A history server lists its clusters, and reads nothing of them. */
 	case _MU__WHAT_IS_INT_SIZE:
 		break;
