@@ -12,6 +12,7 @@
 #include "log/ctld/runtime/tokens.h"
 #include "log/ctld/runtime/trace.h"
 #include "log/ctld/site/lua_review.h"
+#include "log/ctld/upgrade_actions.h"
 #include "log/shared/setup.h"
 #include "proto/base/printable.h"
 #include "proto/config/conf_fold.h"
@@ -292,7 +293,7 @@ static void print_findings(struct check *k)
 	}
 }
 
-int ctl_check_config(const char *path)
+int ctl_check_config(const char *path, const char *name)
 {
 	struct check k = {.path = path};
 	struct mu_err err = {0};
@@ -307,6 +308,7 @@ int ctl_check_config(const char *path)
 		check_plugins(&k, config);
 		check_container_keys(&k);
 		check_unread_files(&k);
+		upgrade_actions_print(config, name, stderr);
 	}
 	print_findings(&k);
 	if (config && !k.errors)

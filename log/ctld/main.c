@@ -63,7 +63,7 @@ static const char USAGE[] =
     "  -s             change to the log file's directory or StateSaveLocation\n"
     "  -d, -r, -R     defaults: run in the background and recover all state\n"
     "  --systemd      as -D; readiness is reported if NOTIFY_SOCKET is set\n"
-    "  -t             validate the configuration and related files, then exit\n"
+    "  -t             validate the configuration, list what an upgrade needs, then exit\n"
     "  --reload       apply this controller's file to the running cluster, and exit\n"
     "  -v             log more detail; may be repeated\n"
     "  --new-cluster  let the next start bootstrap a cluster in an empty\n"
@@ -551,7 +551,7 @@ int main(int argc, char **argv)
 	ctl_damage_init(argv);
 	options(c, argc, argv);
 	if (c->opt.check)
-		return ctl_check_config(ctl_conf_path(c->opt.conf_path));
+		return ctl_check_config(ctl_conf_path(c->opt.conf_path), c->opt.name[0] ? c->opt.name : NULL);
 	if (only_reload)
 		return ctl_own_config_reload(c);
 	if (c->opt.follower ? ctl_follow_setup(c, &err) : ctl_setup(c, &err)) {

@@ -26,7 +26,7 @@ musterd_exe = executable('musterd', files(
     'site/filter.c', 'site/filter_call.c', 'site/filter_pool.c', 'site/filter_process.c', 'site/lua_review.c',
     'watch/cluster_time.c', 'watch/node_clocks.c', 'watch/node_stalls.c',
     'watch/peer_status.c', 'watch/progress.c', 'watch/silence.c', 'watch/time_rule.c',
-    'check.c', 'core.c', 'main.c',
+    'check.c', 'core.c', 'main.c', 'upgrade_actions.c',
   ),
   dependencies: musterd_deps,
   include_directories: root_inc, c_args: sysconfdir_arg,
