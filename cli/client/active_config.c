@@ -13,18 +13,17 @@
 int muster_held_config(struct cli *c, const Mu__ConfigRow **ret, struct mu_err *err)
 {
 	Mu__Query ask = MU__QUERY__INIT;
-	void **rows;
-	size_t n;
+	Mu__ConfigRow *row = NULL;
 	int rc;
 
 	ask.has_what = 1;
 	ask.what = MU__WHAT__WHAT_CONFIG;
-	rc = cli_query_all(c, &ask, &mu__config_row__descriptor, &rows, &n, err);
+	rc = cli_query_one(c, &ask, &mu__config_row__descriptor, (void **)&row, err);
 	if (rc)
 		return rc;
-	if (!n || !((Mu__ConfigRow *)rows[0])->config)
+	if (!row || !row->config)
 		return mu_fail(err, MU_ENOTREADY, "The controllers have no configuration yet");
-	*ret = rows[0];
+	*ret = row;
 	return 0;
 }
 

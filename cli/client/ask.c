@@ -844,6 +844,18 @@ int cli_query_all(struct cli *c, Mu__Query *query, const ProtobufCMessageDescrip
 	return 0;
 }
 
+int cli_query_one(struct cli *c, Mu__Query *query, const ProtobufCMessageDescriptor *type, void **ret,
+		  struct mu_err *err)
+{
+	void **rows = NULL;
+	size_t count = 0;
+	int rc = cli_query_all(c, query, type, &rows, &count, err);
+
+	if (!rc)
+		*ret = count ? rows[0] : NULL;
+	return rc;
+}
+
 int cli_set_at(struct cli *c, const char *text, struct mu_err *err)
 {
 	int64_t usec;

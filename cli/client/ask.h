@@ -20,6 +20,9 @@ int cli_query(struct cli *c, Mu__Query *query, cli_row_fn row, void *arg, struct
 /* All rows of QUERY, unpacked as TYPE into an array in C's arena. */
 int cli_query_all(struct cli *c, Mu__Query *query, const ProtobufCMessageDescriptor *type, void ***ret,
 		  size_t *ret_count, struct mu_err *err);
+/* The same for a query that selects one row. *RET is NULL if there is none. */
+int cli_query_one(struct cli *c, Mu__Query *query, const ProtobufCMessageDescriptor *type, void **ret,
+		  struct mu_err *err);
 /* Reads the configuration and names the controllers; every question does it where it was not done. Connects
  * to nobody. */
 int cli_open(struct cli *c, struct mu_err *err);

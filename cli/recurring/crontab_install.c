@@ -104,18 +104,17 @@ static int send_table(struct cli *c, uint32_t uid, Mu__CronTableAsk *ask, struct
 int crontab_fetch(struct cli *c, uint32_t uid, char **ret_text, struct mu_err *err)
 {
 	Mu__Query query = MU__QUERY__INIT;
-	void **rows = NULL;
-	size_t count = 0;
+	Mu__CronTableRow *row = NULL;
 
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_CRONTAB;
 	query.uid = &uid;
 	query.n_uid = 1;
 	c->exact_text = true;
-	int rc = cli_query_all(c, &query, &mu__cron_table_row__descriptor, &rows, &count, err);
+	int rc = cli_query_one(c, &query, &mu__cron_table_row__descriptor, (void **)&row, err);
 
 	c->exact_text = false;
-	*ret_text = !rc && count ? ((Mu__CronTableRow *)rows[0])->text : NULL;
+	*ret_text = row ? row->text : NULL;
 	return rc;
 }
 

@@ -71,16 +71,15 @@ static bool controllers_hear(struct srun *s, const char *node)
 	Mu__Query query = MU__QUERY__INIT;
 	struct mu_err err = {0};
 	char *name = (char *)node;
-	void **rows = NULL;
-	size_t count = 0;
+	Mu__NodeRow *row = NULL;
 
 	query.has_what = 1;
 	query.what = MU__WHAT__WHAT_NODES;
 	query.node = &name;
 	query.n_node = 1;
-	if (cli_query_all(s->cli, &query, &mu__node_row__descriptor, &rows, &count, &err) || count != 1)
+	if (cli_query_one(s->cli, &query, &mu__node_row__descriptor, (void **)&row, &err) || !row)
 		return false;
-	return ((const Mu__NodeRow *)rows[0])->heard_usec == 0;
+	return row->heard_usec == 0;
 }
 
 /* Tells the job's first node, so that a failure of the job is charged to NODE. */
