@@ -84,6 +84,12 @@ uint32_t cli_step_accounting_state(const Mu__JobRow *job, const Mu__StepRow *ste
 void cli_job_reason(const Mu__JobRow *job, struct mu_buf *out);
 /* The full reason if that is more than its word, or else the job's detail, if any. */
 void cli_job_state_description(const Mu__JobRow *job, struct mu_buf *out);
+/* The reason as one word, as Slurm's JSON and accounting have it. */
+const char *cli_job_reason_word(const Mu__JobRow *job);
+/* The job's detail, unless cli_job_reason includes it; otherwise NULL. */
+const char *cli_job_state_note(const Mu__JobRow *job);
+/* The features of --prefer if the job has got them, and otherwise those of --constraint. May be NULL. */
+const char *cli_job_features(const Mu__JobRow *job);
 uint32_t cli_job_node_count(const Mu__JobRow *job);	   /* that it has, else the least that it asks for */
 uint64_t cli_job_requested_cpus(const Mu__JobRow *job);	   /* as submitted, whatever it was allocated */
 uint64_t cli_job_memory(const Mu__JobRow *job, bool held); /* MiB on all nodes together */

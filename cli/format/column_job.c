@@ -66,25 +66,68 @@ int64_t cli_job_end_planned(const Mu__JobRow *j, int64_t now_usec)
 	return j->start_usec + j->suspended_usec + still + j->time_limit_sec * 1000000;
 }
 
+static bool has_detail(const Mu__JobRow *j)
+{
+	return j->reason_detail && *j->reason_detail;
+}
+
+/* The scheduler names no nodes if the whole partition has too few in service. */
+static bool lacks_partition_nodes(const Mu__JobRow *j)
+{
+	return j->reason == REASON_ReqNodeNotAvail && !has_detail(j);
+}
+
+/* The sentence that Slurm shows in place of the reason's word, or NULL. */
+static const char *reason_sentence(const Mu__JobRow *j)
+{
+	bool is_held = j->reason == REASON_JobHeldUser || j->reason == REASON_JobHeldAdmin;
+
+	if (lacks_partition_nodes(j))
+		return "Nodes required for job are DOWN, DRAINED or reserved for jobs in higher priority "
+		       "partitions";
+	return is_held && has_detail(j) ? j->reason_detail : NULL;
+}
+
+const char *cli_job_reason_word(const Mu__JobRow *j)
+{
+	return mu_job_reason_word(lacks_partition_nodes(j) ? REASON_Resources : j->reason);
+}
+
+const char *cli_job_state_note(const Mu__JobRow *j)
+{
+	return j->reason == REASON_ReqNodeNotAvail || reason_sentence(j) ? NULL : j->reason_detail;
+}
+
+const char *cli_job_features(const Mu__JobRow *j)
+{
+	const Mu__JobSpec *spec = cli_job_spec(j);
+
+	return j->preferred && j->start_usec && spec->prefer ? spec->prefer : spec->features;
+}
+
 void cli_job_reason(const Mu__JobRow *j, struct mu_buf *out)
 {
+	const char *sentence = reason_sentence(j);
+
+	if (sentence) {
+		mu_buf_str(out, sentence);
+		return;
+	}
 	mu_buf_str(out, mu_job_reason_word(j->reason));
 	if (j->reason == REASON_RaisedSignal && j->exit_signal) {
 		const char *name = sigdescr_np(j->exit_signal);
 
 		mu_buf_printf(out, ":%d(%s)", j->exit_signal, name ? name : "");
 	}
-	if (j->reason == REASON_ReqNodeNotAvail && j->reason_detail && *j->reason_detail)
+	if (j->reason == REASON_ReqNodeNotAvail)
 		mu_buf_printf(out, ", %s", j->reason_detail);
 }
 
 void cli_job_state_description(const Mu__JobRow *j, struct mu_buf *out)
 {
-	bool has_detail = j->reason_detail && *j->reason_detail;
-
-	if ((j->reason == REASON_RaisedSignal && j->exit_signal) || (j->reason == REASON_ReqNodeNotAvail && has_detail))
+	if ((j->reason == REASON_RaisedSignal && j->exit_signal) || j->reason == REASON_ReqNodeNotAvail)
 		cli_job_reason(j, out);
-	else if (has_detail)
+	else if (has_detail(j))
 		mu_buf_str(out, j->reason_detail);
 }
 

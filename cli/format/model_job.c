@@ -94,7 +94,7 @@ static void as_task_string(const struct member *m)
 
 static void as_reason(const struct member *m)
 {
-	json_text(m->json, m->name, mu_job_reason_word(m->job->reason));
+	json_text(m->json, m->name, cli_job_reason_word(m->job));
 }
 
 /* The base state comes first, then a flag such as COMPLETING. */

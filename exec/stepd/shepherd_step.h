@@ -169,6 +169,8 @@ struct shep_step {
 	int64_t deadline_boot_usec; /* 0: none */
 	int64_t kill_boot_usec;	    /* when TERM turns into KILL */
 	uint32_t clear_rounds;
+	bool aborted; /* by a task, through PMI or PMIx */
+	int32_t abort_code;
 	bool files_failed; /* the step ends with the status 0:53 */
 	uint32_t failure;  /* enum mu_failure; see shepherd_blame.h */
 	const char *failure_path;

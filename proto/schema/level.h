@@ -199,6 +199,10 @@ enum sch_level {
 	SCH_LEVEL_NODE_TOPOLOGY = 5,
 	/* The configuration records the file that it came from, and its predecessors. */
 	SCH_LEVEL_CONFIG_ORIGIN = 5,
+	/* A run records whether its nodes have the features of --prefer. */
+	SCH_LEVEL_PREFERRED = 5,
+	/* The reason of a job that is held by scontrol requeuehold says so. */
+	SCH_LEVEL_REQUEUE_HOLD_DETAIL = 5,
 };
 
 enum { SCH_SPEC_LEVEL_4_FIELD = 600, SCH_LEVEL_5_FIELD = 1000 };
