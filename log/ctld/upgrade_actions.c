@@ -41,8 +41,9 @@ static bool has_setting_ignored_by_0_3(const Mu__Config *config)
 	    OPTION(SchedulerParameters_assoc_limit_stop) || OPTION(SchedulerParameters_bf_min_age_reserve);
 	bool ranks = OPTION(TopologyParam_BlockAsNodeRank) || OPTION(TopologyParam_SwitchAsNodeRank);
 	bool no_cgroups = mu_cgroup_conf_is_disabled(config, false);
+	bool restart = OPTION(SlurmctldParameters_reconfig_on_restart);
 
-	return backfill || ranks || no_cgroups || KEY(DisableRootJobs) || KEY(MaxNodeCount);
+	return backfill || ranks || no_cgroups || restart || KEY(DisableRootJobs) || KEY(MaxNodeCount);
 }
 
 /* NULL for the current feature version. */

@@ -622,6 +622,8 @@ static void fill_fields(struct conf *c)
 		SET(ranks_by_topology, true);
 	if (mu_conf_MaxNodeCount(config))
 		SET(node_topology, true);
+	if (mu_conf_SlurmctldParameters_reconfig_on_restart(config))
+		SET(reconfig_on_restart, true);
 	if (mu_conf_DisableRootJobs(config))
 		SET(disable_root_jobs, true);
 	if (*mu_conf_PrologSlurmctld(config))

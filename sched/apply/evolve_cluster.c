@@ -448,6 +448,8 @@ static void drop_later_fields(Mu__Config *c, uint32_t level)
 		c->has_disable_root_jobs = c->disable_root_jobs = false;
 	if (level < SCH_LEVEL_NODE_TOPOLOGY)
 		c->has_node_topology = c->node_topology = false;
+	if (level < SCH_LEVEL_CONFIG_ORIGIN)
+		c->has_reconfig_on_restart = c->reconfig_on_restart = false;
 	if (level < SCH_LEVEL_CURRENT_CONFIG) {
 		c->has_is_current = c->is_current = false;
 		c->topology_name = NULL;

@@ -8,6 +8,7 @@
 #include "proto/config/keys.h"
 #include "proto/config/line_keys.h"
 #include "proto/schema/pb.h"
+#include "sched/config_source.h"
 #include "sched/record/state.h"
 #include "sched/state/account.h"
 
@@ -206,6 +207,17 @@ static void keep_node_topology(const struct sch_state *st, Mu__Config *config, s
 	SCH_SET(config, node_topology, acts);
 }
 
+static void keep_restart_option(const struct sch_state *st, Mu__Config *config, struct mu_buf *list)
+{
+	if (!mu_conf_SlurmctldParameters_reconfig_on_restart(config))
+		return;
+	bool acts = sch_config_restart_option_acts(st, config);
+
+	if (!acts)
+		add_name(list, "reconfig_on_restart");
+	SCH_SET(config, reconfig_on_restart, acts);
+}
+
 const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *config,
 				      const Mu__Config *without_yaml, struct mu_arena *arena)
 {
@@ -225,5 +237,6 @@ const char *sch_keep_ignored_settings(const struct sch_state *st, Mu__Config *co
 	keep_root_jobs(active, config, &list);
 	keep_rank_order(active, config, &list);
 	keep_node_topology(st, config, &list);
+	keep_restart_option(st, config, &list);
 	return list.len ? mu_arena_strdup(arena, (const char *)list.data) : NULL;
 }

@@ -751,6 +751,11 @@ static bool skip_reconfigure(struct ctl *c, struct ctl_req *req, const Mu__Confi
 			     "It is out of date. Compare it with `muster config diff`; then update it, or apply it "
 			     "with `scontrol reconfigure`.");
 		return true;
+	case SCH_CONFIG_NOT_ENABLED:
+		ctl_req_fail(c, req, MU_EINVAL,
+			     "An earlier version ignored reconfig_on_restart. To let it act, add "
+			     "enable_ignored_settings to SlurmctldParameters.");
+		return true;
 	case SCH_CONFIG_APPLY:
 		break;
 	}

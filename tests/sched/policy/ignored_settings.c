@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "proto/config/conf.h"
+#include "sched/config_source.h"
 #include "sched/ignored_settings.h"
 #include "sched/sim/sim.h"
 
@@ -104,6 +105,41 @@ Test(ignored_settings, disable_root_jobs_acts_only_when_asked)
 		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
 
 		cr_expect_eq((bool)after->disable_root_jobs, rows[i].acts, "row %zu", i);
+		cr_expect_neq(warns, rows[i].acts, "row %zu", i);
+		sch_sim_free(sim);
+	}
+}
+
+Test(ignored_settings, a_restart_applies_the_file_only_when_asked)
+{
+#define RESTART "SlurmctldParameters=reconfig_on_restart"
+	static const struct {
+		const char *active, *next;
+		bool is_of_0_3, acts;
+	} rows[] = {
+	    {RESTART "\n", RESTART "\nKillWait=9\n", true, false},
+	    {RESTART "\n", RESTART ",enable_ignored_settings\n", true, true},
+	    {"", RESTART "\n", true, true},
+	    {RESTART "\n", RESTART "\nKillWait=9\n", false, true},
+	};
+
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		MU_CLEANUP(mu_arena_free) struct mu_arena arena = {0};
+		Mu__Config *before = parse(rows[i].active, &arena), *after = parse(rows[i].next, &arena);
+		Mu__ReconfigureAsk ask = {.occasion = MU__CONFIG_OCCASION__OCCASION_RESTART,
+					  .changed_usec = INT64_MAX};
+		Mu__ConfigSet set = {.config = after};
+		struct sch_sim *sim = NULL;
+		struct mu_err err = {0};
+
+		if (rows[i].is_of_0_3)
+			before->has_reconfig_on_restart = before->reconfig_on_restart = false;
+		cr_assert_eq(sch_sim_new(before, INT64_C(1790000000000000), &sim, &err), 0, "%s", err.text);
+		cr_expect_eq(sch_config_judge(sch_sim_state(sim), &ask, &set),
+			     rows[i].acts ? SCH_CONFIG_APPLY : SCH_CONFIG_NOT_ENABLED, "row %zu", i);
+		bool warns = sch_keep_ignored_settings(sch_sim_state(sim), after, NULL, &arena) != NULL;
+
+		cr_expect_eq((bool)after->reconfig_on_restart, rows[i].acts, "row %zu", i);
 		cr_expect_neq(warns, rows[i].acts, "row %zu", i);
 		sch_sim_free(sim);
 	}
