@@ -25,6 +25,7 @@
 #include "exec/agent/agent_cluster.h"
 #include "exec/agent/agent_config.h"
 #include "exec/agent/agent_enroll.h"
+#include "exec/agent/munge_check.h"
 #include "exec/agent/agent_gpu.h"
 #include "exec/agent/host_check.h"
 #include "exec/agent/launch/agent_errand.h"
@@ -63,7 +64,7 @@ enum { SMALL_CLUSTER_NODES = 1000, QUICK_POLL_MSEC = 4000, QUICK_ANSWER_MSEC = 2
 
 /* The longest wait of a poll, and the time beyond it in which a controller must answer. */
 static unsigned poll_wait_msec, answer_msec;
-static bool clock_fault_sent, slurm_job_sent;
+static bool clock_fault_sent, munge_fault_sent, slurm_job_sent;
 
 static void ask(struct agent_link *l, Mu__Request *r, unsigned timeout_msec)
 {
@@ -150,6 +151,10 @@ static void ask_register(struct agent *a, struct agent_link *link)
 	clock_fault_sent = agent_clock_fault() != NULL;
 	if (a->cgroup_fault)
 		node.fault = a->cgroup_fault;
+	const char *munge_fault = munge_check_fault(a);
+	munge_fault_sent = munge_fault != NULL;
+	if (!node.fault)
+		node.fault = (char *)munge_fault;
 	node.has_slurm_job = node.slurm_job = slurm_job_sent = slurm_jobs_present(a->node);
 	if (!node.fault && node.slurm_job)
 		node.fault = "A Slurm job runs here; the node takes jobs when it has ended";
@@ -361,7 +366,7 @@ static void take_poll_answer(struct agent *a)
 	else if (reply->orders)
 		take_orders(a, reply->orders, reply->origin);
 	follow_clock_fault(a);
-	if (slurm_job_sent != slurm_jobs_present(a->node))
+	if (slurm_job_sent != slurm_jobs_present(a->node) || munge_fault_sent != (munge_check_fault(a) != NULL))
 		a->register_wanted = true;
 	/* What waits for an unordered attempt's end looks again soon; else the next long poll follows at
 	 * once. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "exec/agent/agent_attempt.h"
+#include "exec/agent/munge_check.h"
 #include "exec/agent/runtime/agent_wait.h"
 #include "exec/common/shepherd.h"
 #include "exec/common/spool.h"
@@ -322,6 +323,7 @@ void agent_enroll_turn(struct agent *a)
 {
 	int64_t starting_usec = exe_boot_usec() - started_usec;
 
+	munge_check_start(a);
 	if (checking && atomic_load(&check.done))
 		finish_check(a);
 	if (!daemon_is_starting())

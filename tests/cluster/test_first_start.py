@@ -244,6 +244,15 @@ def test_wrong_munge_key(t):
     host.run("slurmd").ok()
     head.wait_output("sinfo -h -n n3 -o %t:%E", "idle:none")
 
+    # Now that it is enrolled, the node reports the fault itself.
+    lines = (*HEAD, N1, N2, "NodeName=n3 NodeAddr=127.0.0.1 Port=7003", "AuthInfo=socket=" + other.socket)
+    for more, shown in ((), "inval:Wrong MUNGE key"), (("SlurmdParameters=compat_any_munge_key",), "idle:none"):
+        host.stop("slurmd")
+        host.configure(*lines, *more)
+        host.run("slurmd").ok()
+        head.wait_output("sinfo -h -n n3 -o %t:%E", shown)
+        equal("Wrong MUNGE key" in head.run("sinfo -R -n n3").ok().out, not more, "whether sinfo -R names the key")
+
 
 @test(sizes="ci full", build="plain", seconds=900)
 def test_wrong_version_before_enrollment(t):
