@@ -53,6 +53,8 @@ struct io {
 	bool output_lost;
 	bool debug; /* --slurmd-debug: what the nodes report of each task is printed */
 	bool abort_told;
+	bool task_aborted; /* through PMI or PMIx */
+	int abort_code;	   /* of the first such task */
 	bool killed_all; /* the tasks are reported together, when all have ended */
 	struct srun_pmi *pmi;
 	struct ended *task;
@@ -203,7 +205,7 @@ static void take_task_end(struct io *io, struct srun_conn *c, const struct strea
 /* A PMI exchange can never complete, so its tasks would wait for ever. */
 static void fail_pmi(struct io *io, const struct mu_err *err)
 {
-	if (io->abort_told || !io->open) /* the step is being ended already */
+	if (io->abort_told || io->task_aborted || !io->open) /* the step is being ended already */
 		return;
 	cli_error(io->cli, "%s", err->text);
 	send_signal(io, SIGKILL);
@@ -227,6 +229,10 @@ static void take_step_end(struct io *io, struct srun_conn *c, const struct strea
 	const Mu__StepEnded *m = (Mu__StepEnded *)mu_pb_unpack(&mu__step_ended__descriptor, f->payload.data,
 							       f->payload.len, &io->cli->arena);
 
+	if (m && m->has_abort_code && !io->task_aborted) {
+		io->task_aborted = true;
+		io->abort_code = (uint8_t)m->abort_code;
+	}
 	close_conn(io, c, false);
 	if (!m)
 		return;
@@ -315,7 +321,11 @@ static int exit_code(struct io *io)
 			io->srun->signal = e->signal;
 		highest = code > highest ? code : highest;
 	}
-	if (killed && !io->abort_told && !io->srun->joins)
+	if (io->abort_code) { /* The other tasks were killed for it. */
+		highest = io->abort_code;
+		io->srun->signal = 0;
+	}
+	if (killed && !io->abort_told && !io->task_aborted && !io->srun->joins)
 		cli_say(io->cli, "Force Terminated StepId=%u.%u", io->srun->job.job, io->srun->granted->step);
 	if (io->detail)
 		cli_error(io->cli, "%s", io->detail);

@@ -207,7 +207,9 @@ static void finish(struct shep_step *s)
 		m.first_failure = end.cause == END_OOM ? end.first_failure : NULL;
 		m.has_start_failed = m.start_failed = end.failure == MU_FAILURE_STEP_START;
 		m.has_tasks_started = m.tasks_started = s->task_started && !s->failure;
-		m.has_kill_step = m.kill_step = s->order->oom_kill_step && usage.oom_kills;
+		m.has_kill_step = m.kill_step = s->aborted || (s->order->oom_kill_step && usage.oom_kills);
+		m.has_abort_code = s->aborted;
+		m.abort_code = s->abort_code;
 		MU_CLEANUP(mu_buf_free) struct mu_buf b = {0};
 		mu_pb_pack(&m.base, &b);
 		if (s->srun.fd >= 0)

@@ -98,6 +98,15 @@ void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once
 	}
 }
 
+void shep_abort(struct shep_step *s, int32_t exit_code)
+{
+	if (s->phase == SHEP_RUNNING) {
+		s->aborted = true;
+		s->abort_code = exit_code;
+	}
+	shep_end(s, END_NONE, 0, true);
+}
+
 static bool launching(const struct shep_task *t)
 {
 	return t->pid && !t->ended && t->launch_fd >= 0;

@@ -8,6 +8,8 @@ void shep_say(struct shep_step *s, const char *format, ...) __attribute__((forma
 void shep_say_line(struct shep_step *s, const char *line); /* without a prefix */
 /* Begins the end: TERM, KillWait, KILL. The first cause stays. AT_ONCE: KILL now. */
 void shep_end(struct shep_step *s, uint32_t cause, uint32_t by_uid, bool at_once);
+/* A task has asked, through PMI or PMIx, for the end of the whole step with EXIT_CODE. */
+void shep_abort(struct shep_step *s, int32_t exit_code);
 void shep_fail(struct shep_step *s, uint32_t cause, const char *detail);
 /* A signal for every process of the step, or for its tasks alone. A task that has not come to its exec yet
  * has neither the dispositions of its program nor, with v1, its control group: it gets the signal right

@@ -430,7 +430,7 @@ static void abort_step(struct shep_step *s, const struct shep_task *t, const cha
 	char text[96];
 	snprintf(text, sizeof text, "task %u aborted the step through PMI, exit code %.16s", t->number, code);
 	shep_say(s, "%s", text);
-	shep_end(s, END_NONE, 0, true);
+	shep_abort(s, (int32_t)strtol(code, NULL, 10));
 }
 
 static void obey_v1(struct shep_step *s, struct shep_task *t, const struct words *w)

@@ -191,7 +191,7 @@ static void take_frame(struct shep_step *s, const struct stream_frame *f)
 	case EXE_PMIX_ABORT:
 		stream_get_u32(f, &code);
 		shep_say(s, "a task aborted the step through PMIx, exit code %u", code);
-		shep_end(s, END_NONE, 0, true);
+		shep_abort(s, (int32_t)code);
 		break;
 	case EXE_PMIX_FAIL:
 		shep_say(s, "muster-pmix: %.*s", (int)f->payload.len, (const char *)f->payload.data);

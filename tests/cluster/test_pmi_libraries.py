@@ -65,6 +65,9 @@ def test_pmi_libraries(t):
         equal(lines(c.run(probe[version], user=USER)), [ALONE[version]], "outside a job")
         aborted = srun("--mpi=" + mpi, probe[version], "giving up")
         check(aborted.code and "giving up" in aborted.err and "task 1 aborted the step" in aborted.err, "after an abort: %r", aborted.err)
+        equal((aborted.code, "fence" in aborted.err), ({1: 3, 2: 1}[version], False), "the abort's exit code, and a word of a fence")
+        busy = srun("--mpi=" + mpi, "sh", "-c", "[ $SLURM_PROCID = 1 ] || exec sleep 1000; exec $0 alone", probe[version])
+        equal(busy.code, aborted.code, "an abort while the other tasks compute")
     srun("sh", "-c", "[ $SLURM_PROCID = 1 ] || exec $0", probe[1]).refused("task 1 has already ended")
 
     inherited = c.run("env", "MUSTER_PMI_SOCKET=gone", "srun", probe[1], user=USER)
