@@ -168,7 +168,11 @@ int gpu_probe_run(size_t count, char **files)
 	}
 	if (own && count && load(is_amd(files[0]) ? &hip : &cuda, &runtime))
 		code = work(&runtime, &visible, bus);
-	printf(GPU_PROBE_WORD " %s %s %s %d %s %d %s\n", job ? job : "0", own ? own : "-1", opened, visible,
-	       bus, code, held_by_monitor(count, paths, &arena));
+	if (!job)
+		job = "0";
+	if (!own)
+		own = "-1";
+	printf(GPU_PROBE_WORD " %s %s %s %d %s %d %s\n", job, own, opened, visible, bus, code,
+	       held_by_monitor(count, paths, &arena));
 	return 0;
 }

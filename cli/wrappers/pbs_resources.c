@@ -90,8 +90,10 @@ static bool are_alike(const struct pbs_nodes *a, const struct pbs_nodes *b)
 {
 	bool same_counts = a->tasks == b->tasks && a->cpus == b->cpus && a->gpus == b->gpus &&
 			   a->threads == b->threads && a->mem_mib == b->mem_mib;
+	const char *a_features = a->features ? a->features : "";
+	const char *b_features = b->features ? b->features : "";
 
-	return same_counts && strcmp(a->features ? a->features : "", b->features ? b->features : "") == 0;
+	return same_counts && strcmp(a_features, b_features) == 0;
 }
 
 /* Groups are joined by plus signs. */

@@ -152,12 +152,17 @@ static int connect_to(const char *socket_name)
 	return fd;
 }
 
+static const char *variable_or_zero(const char *name)
+{
+	const char *value = getenv(name);
+	return value ? value : "0";
+}
+
 static bool join_group(void)
 {
-	const char *rank = getenv("PMI_RANK"), *job_id = getenv("PMI_JOBID");
+	const char *rank = variable_or_zero("PMI_RANK"), *job_id = variable_or_zero("PMI_JOBID");
 	if (!pmi_message_greet(client.fd) ||
-	    call("fullinit", FIELDS("pmijobid", job_id ? job_id : "0", "pmirank", rank ? rank : "0",
-				    "threaded", "FALSE")))
+	    call("fullinit", FIELDS("pmijobid", job_id, "pmirank", rank, "threaded", "FALSE")))
 		return false;
 	client.group.rank = reply_number("rank");
 	client.group.size = reply_number("size");
