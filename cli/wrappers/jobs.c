@@ -177,6 +177,15 @@ enum wrapper_presence wrapper_presence(const struct wrapper_jobs *jobs, const st
 	return most;
 }
 
+const char *wrapper_row_id(struct mu_arena *arena, const Mu__JobRow *row)
+{
+	struct cli_job_id id = {.job = cli_job_family(row), .has_task = row->array_job != 0};
+
+	if (id.has_task)
+		id.tasks = cli_array_tasks(arena, row)->tasks;
+	return cli_job_id_text(arena, &id);
+}
+
 int wrapper_cancel(struct cli *c, const char *ids, const char *signal)
 {
 	char **words = mu_arena_alloc(&c->arena, 4 * sizeof *words);

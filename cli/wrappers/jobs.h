@@ -43,6 +43,9 @@ int wrapper_jobs_load(struct cli *c, const struct wrapper_filter *filter, struct
 enum wrapper_presence { WRAPPER_UNKNOWN, WRAPPER_FINISHED, WRAPPER_PENDING, WRAPPER_STARTED };
 enum wrapper_presence wrapper_presence(const struct wrapper_jobs *jobs, const struct cli_job_id *id);
 
+/* The ID of only the job or the tasks of ROW, for scancel: 12, 12_3 or 12_[4-9]. */
+const char *wrapper_row_id(struct mu_arena *arena, const Mu__JobRow *row);
+
 /* Cancels the jobs IDS, which are separated by commas, or sends them SIGNAL if that is not NULL. Prints errors, and
  * returns scancel's exit code. */
 int wrapper_cancel(struct cli *c, const char *ids, const char *signal);

@@ -6,6 +6,7 @@
 
 #include "cli/client/caller.h"
 #include "cli/format/array.h"
+#include "cli/format/column.h"
 #include "cli/wrappers/jobs.h"
 #include "proto/value/states.h"
 
@@ -21,6 +22,11 @@ static char *trim(char *text)
 		return text;
 	text[len - 1] = 0;
 	return text + 1;
+}
+
+static void put_element(void *out, const Mu__JobRow *task)
+{
+	mu_buf_printf(out, ":%u_%u", task->array_job, task->array_task);
 }
 
 /* A name stands for the caller's unfinished jobs of that name and the newest one. A pattern stands for all matches. */
@@ -43,14 +49,19 @@ static int put_named(struct cli *c, const char *name, bool only_one, struct mu_b
 		const Mu__JobRow *row = jobs.row[i];
 		bool is_replaced =
 		    mu_job_state_ended(row->state) && row->submit_usec < newest_usec && !strchr(name, '*');
+		bool is_element =
+		    row->array_job && strchr(name, '[') && !strchr(cli_job_spec(row)->name, '[');
 
-		if (is_replaced || cli_job_family(row) == last)
+		if (is_replaced || (cli_job_family(row) == last && !is_element))
 			continue;
-		if (last && only_one)
+		if (only_one && (last || (is_element && !row->has_array_task)))
 			return mu_fail(err, MU_EINVAL,
 				       "\"%.80s\" names several jobs, so it cannot be used with ||", name);
 		last = cli_job_family(row);
-		mu_buf_printf(out, ":%u", last);
+		if (!is_element)
+			mu_buf_printf(out, ":%u", last);
+		else
+			cli_job_each(row, put_element, out);
 	}
 	return 0;
 }

@@ -67,6 +67,8 @@ def test_bsub_options(t):
          "Dependency=afterok:%d(unfulfilled),afterany:%d(unfulfilled)" % (first, array)),
         (["-w", "exit(first) || started(%d[2])" % array],
          "Dependency=afternotok:%d(unfulfilled)?after:%d_2(unfulfilled)" % (first, array)),
+        (["-w", "done(first2[2])"], "Dependency=afterok:%d_2(unfulfilled)" % array),
+        (["-w", "ended(first2[1-2])"], "Dependency=afterany:%d_1(unfulfilled),afterany:%d_2(unfulfilled)" % (array, array)),
         (["-w", "first*"],
          "Dependency=afterok:%d(unfulfilled),afterok:%d(unfulfilled)" % (first, array)),
     ):
@@ -163,7 +165,6 @@ def test_bjobs_and_bkill(t):
     equal([line.split()[2:7:4] for line in bjobs(c, "-w", "-p")], [["PSUSP", "held[%d]" % i] for i in (1, 2, 3)], "the held array")
     equal(bjobs(c, "-u", "all", "-J", "tr*", "-o", "id:-9 user"), ["%9d %s" % (other, USER)], "another user's job")
     equal(bjobs(c, "-J", "held[2-3]", "-o", "name"), ["held[2]", "held[3]"], "elements by their name")
-    c.run("bkill", "-J", "held[2]").refused("give the job ID instead")
     missing = c.run("bjobs", 999)
     equal((missing.code, missing.err), (255, "Job <999> is not found\n"), "an unknown job")
 
@@ -176,6 +177,22 @@ def test_bjobs_and_bkill(t):
     equal(c.run("bkill", 0).ok().out, "Job <%d> is being terminated\nJob <%d> is being terminated\n" % (running, array), "bkill 0")
     wait_until("only the other user's job", 60, lambda: bjobs(c, "-uall", "-o", "id") == [str(other)])
     c.run("bkill", running, 999).refused("Job <%d>: Job has already finished" % running, "Job <999>: No matching job found")
+
+    c.run("scontrol", "create", "PartitionName=second", "Nodes=n1").ok()
+    array = bsub(c, "-H", "-J", "some[1-7]", "true")
+    for task, change in (1, "Partition=second"), (2, "JobName=renamed"), (5, "JobName=last"):
+        c.run("scontrol", "update", "JobId=%d_%d" % (array, task), change).ok()
+    left = set(range(1, 8))
+    for words, named, gone in (
+        (["-q", "second", 0], "[1]", {1}),
+        (["-J", "renamed"], "[2]", {2}),
+        (["-J", "some[3-4]"], "[3-4]", {3, 4}),
+        (["-J", "last", array], "", {5}),
+        (["-J", "some"], "", {6, 7}),
+    ):
+        equal(c.run("bkill", *words).ok().out, "Job <%d%s> is being terminated\n" % (array, named), "bkill %s" % words)
+        left -= gone
+        equal({int(line) for line in bjobs(c, "-o", "jobindex")}, left, "the elements after bkill %s" % words)
 
 
 @test(prolog=False)
