@@ -179,6 +179,14 @@ static void begin_series(struct usage *u, Mu__UsageRow *r)
 	u->groups += r->n_cpu_series / SERIES_VALUES_PER_GROUP;
 }
 
+/* Only operators learn how other users' usage divides among WCKeys, whatever the query asks for. */
+static const char *visible_wckey(const struct usage *u, const Mu__JobRow *j)
+{
+	bool hidden = u->a->rights.hides_wckeys && j->uid != u->a->caller->uid;
+
+	return j->spec && !hidden ? j->spec->wckey : NULL;
+}
+
 /* The group that the job belongs to: of equal account, user, partition, QOS, wckey, reservation and number of
  * CPUs. A slim query does not tell partitions, QOS and sizes apart. */
 static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpus)
@@ -186,7 +194,8 @@ static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpu
 	bool slim = u->a->query->slim || u->a->query->n_size_border;
 	uint32_t size = size_of(u->a->query, cpus);
 	const char *partition = slim ? NULL : j->partition, *qos = slim ? NULL : j->qos;
-	const char *words[] = {j->account, j->user, partition, qos, j->spec ? j->spec->wckey : NULL, j->reservation};
+	const char *wckey = visible_wckey(u, j);
+	const char *words[] = {j->account, j->user, partition, qos, wckey, j->reservation};
 	char text[1024];
 	struct mu_hash key;
 	int n = snprintf(text, sizeof text, "%u", size);
@@ -203,7 +212,7 @@ static Mu__UsageRow *group_of(struct usage *u, const Mu__JobRow *j, uint32_t cpu
 	r->user = copy(u, j->user);
 	r->partition = copy(u, partition);
 	r->qos = copy(u, qos);
-	r->wckey = copy(u, j->spec ? j->spec->wckey : NULL);
+	r->wckey = copy(u, wckey);
 	r->reservation = copy(u, j->reservation);
 	r->has_cpus = r->has_jobs = r->has_uid = 1;
 	r->cpus = size;

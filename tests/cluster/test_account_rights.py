@@ -86,6 +86,22 @@ def test_restrictions_of_slurm(t):
     c.run("scontrol", "update", "jobid=%d" % job, "Contiguous=yes", "Deadline=now+1day", user=USER).ok()
 
 
+@test(prolog=False)
+def test_usage_by_wckey_needs_operator(t):
+    """A filter on a WCKey must not reveal what the reports by WCKey refuse."""
+    c = start(t)
+    c.run("sacctmgr", "-i", "add", "user", "daemon", "wckeys=secret").ok()
+    c.run("sbatch", "--wait", "--wckey=secret", "-D", "/", "-o", "/dev/null", "--wrap", "sleep 2", user="daemon").ok()
+
+    def users(*more, **who):
+        words = "sreport -nP -t seconds user topusage start=now-1hour end=now+1hour format=login".split()
+        return c.run(*words, *more, **who).ok().out.split()
+
+    wait_until("the usage that an administrator sees", 60, lambda: users("wckeys=secret") == ["daemon"])
+    equal(users(user=USER), ["daemon"], "the usage that another user sees")
+    equal(users("wckeys=secret", user=USER), [], "the usage of the WCKey that another user sees")
+
+
 @test()
 def test_released_rights_of_users(t):
     c, job = start_with_wckeys(t, SlurmctldParameters="compat_public_wckeys,compat_job_updates")
