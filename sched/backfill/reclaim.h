@@ -5,7 +5,8 @@
  *
  * The search is that of all preemption (victims.h), with these ranks. Jobs that no quota covers go first. While a holder
  * above H is over its quota, its own jobs go before outsiders. A job without which its account would fall below its quota
- * goes last. A victim that has not had its minimum run time yet is chosen like any other, and signalled when it has. */
+ * goes last; there is one only where no jobs fill that quota exactly.
+ * A victim that has not had its minimum run time yet is chosen like any other, and signalled when it has. */
 #ifndef SCHED_BACKFILL_RECLAIM_H
 #define SCHED_BACKFILL_RECLAIM_H
 

@@ -9,6 +9,7 @@
 #include "sched/job/evolve_attempt.h"
 #include "sched/job/evolve_job.h"
 #include "sched/job/suspend.h"
+#include "sched/policy/borrowing.h"
 #include "sched/record/signals.h"
 #include "sched/state/account.h"
 #include "sched/state/cluster.h"
@@ -218,6 +219,18 @@ static void reclaim_now(struct sch_ev *ev, struct sch_job *j, struct sch_reclaim
 	give_way_as_whole(ev, j, &order);
 }
 
+static void add_claims_of(struct sch_ev *ev, const struct sch_job *job, struct mu_bits *nodes)
+{
+	for (uint32_t i = 0; job->plan_claim && i < sch__plan_count(job); i++) {
+		Mu__TaskPlan plan = sch__task_plan(job, i);
+		struct sch_pick *pick = NULL;
+		uint32_t count = plan.claim ? sch__task_plan_picks(ev->st, &plan, ev->arena, &pick) : 0;
+
+		for (uint32_t k = 0; k < count; k++)
+			mu_bits_set(nodes, pick[k].node->rank);
+	}
+}
+
 static void add_claimed_nodes(struct sch_ev *ev, struct mu_bits *nodes)
 {
 	struct mu_map_walk walk;
@@ -225,33 +238,82 @@ static void add_claimed_nodes(struct sch_ev *ev, struct mu_bits *nodes)
 
 	mu_map_walk_from_u64(&walk, &ev->st->plans, 0);
 	for (const struct sch_job *job; (job = mu_map_walk_next_u64(&walk, &id));)
-		for (uint32_t i = 0; job->plan_claim && i < sch__plan_count(job); i++) {
-			Mu__TaskPlan plan = sch__task_plan(job, i);
-			struct sch_pick *pick = NULL;
-			uint32_t count =
-			    plan.claim ? sch__task_plan_picks(ev->st, &plan, ev->arena, &pick) : 0;
+		add_claims_of(ev, job, nodes);
+}
 
-			for (uint32_t k = 0; k < count; k++)
-				mu_bits_set(nodes, pick[k].node->rank);
+static void add_nodes_of(const struct sch_state *st, const struct sch_job *j, struct mu_bits *nodes)
+{
+	for (uint32_t k = 0; k < sch__het_size(j); k++) {
+		const struct sch_job *m = sch__het_part(st, j, k);
+
+		for (uint32_t i = 0; m && m->state == JOB_RUNNING && i < m->run->alloc_count; i++)
+			if (m->run->alloc[i].node)
+				mu_bits_set(nodes, m->run->alloc[i].node->rank);
+	}
+}
+
+static void drop_claims_on(struct sch_ev *ev, const struct mu_bits *nodes)
+{
+	uint64_t id = 0;
+
+	for (struct sch_job *job; (job = mu_map_next_u64(&ev->st->plans, id + 1, &id));) {
+		MU_CLEANUP(mu_bits_free) struct mu_bits claimed = {0};
+
+		add_claims_of(ev, job, &claimed);
+		for (uint32_t k = 0; mu_bits_intersects(&claimed, nodes) && k < sch__het_size(job); k++) {
+			struct sch_job *m = sch__het_part(ev->st, job, k);
+
+			if (!m)
+				continue;
+			sch__plan_clear(ev->st, m);
+			sch__touch(ev->st, &m->rec);
 		}
+	}
+}
+
+/* A victim can come within its quota while it waits for its signal. Then it stays, and the jobs that have claimed its nodes
+ * choose again. */
+static void spare_covered_victims(struct sch_ev *ev)
+{
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
+	struct sch_state *st = ev->st;
+	struct sch_ledger *ledger = sch__ledger_open(st, ev->arena);
+	struct mu_map_walk walk;
+	uint64_t id = 0;
+	size_t count = 0;
+
+	if (!ledger)
+		return;
+	struct sch_job **spared = mu_arena_alloc(ev->arena, (ledger->tree->leaving.count + 1) * sizeof(void *));
+
+	mu_map_walk_from_u64(&walk, &ledger->tree->leaving, 0);
+	for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &id));) {
+		const struct sch_reclaim *reclaim = &holding->job->run->reclaim;
+
+		if (reclaim->due_usec &&
+		    !sch__yields_to(ledger, holding->job, sch__assoc_at(st, sch__text(reclaim->account), NULL, NULL)))
+			spared[count++] = holding->job;
+	}
+	sch__ledger_close(ledger);
+	for (size_t i = 0; i < count; i++) {
+		add_nodes_of(st, spared[i], &nodes);
+		set_reclaim(st, spared[i], (struct sch_reclaim){0});
+	}
+	if (count)
+		drop_claims_on(ev, &nodes);
 }
 
 /* Other claims may count on what J frees beyond the needs of the job that chose it. */
 static bool is_still_wanted(const struct sch_state *st, const struct sch_job *j,
 			    const struct mu_bits *claimed)
 {
+	MU_CLEANUP(mu_bits_free) struct mu_bits nodes = {0};
 	const struct sch_job *by = sch__job(st, j->run->reclaim.by);
 
 	if (by && (j->run->reclaim.for_amount ? !mu_job_state_ended(by->state) : by->plan_claim))
 		return true;
-	for (uint32_t k = 0; k < sch__het_size(j); k++) {
-		const struct sch_job *m = sch__het_part(st, j, k);
-
-		for (uint32_t i = 0; m && m->state == JOB_RUNNING && i < m->run->alloc_count; i++)
-			if (m->run->alloc[i].node && mu_bits_test(claimed, m->run->alloc[i].node->rank))
-				return true;
-	}
-	return false;
+	add_nodes_of(st, j, &nodes);
+	return mu_bits_intersects(&nodes, claimed);
 }
 
 /* ---- events ---- */
@@ -289,9 +351,11 @@ void sch__preempt_exempts_end(struct sch_ev *ev)
 		sch__wake(ev->st);
 		if (!j->run->reclaim.due_usec)
 			continue;
-		if (!reclaims++)
+		if (!reclaims++) {
+			spare_covered_victims(ev);
 			add_claimed_nodes(ev, &claimed);
-		if (is_still_wanted(ev->st, j, &claimed))
+		}
+		if (j->run->reclaim.due_usec && is_still_wanted(ev->st, j, &claimed))
 			reclaim_now(ev, j, j->run->reclaim);
 		else
 			set_reclaim(ev->st, j, (struct sch_reclaim){0});

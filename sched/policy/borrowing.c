@@ -2,6 +2,7 @@
 #include "sched/policy/borrowing.h"
 
 #include "proto/base/map_walk.h"
+#include "sched/policy/subset_sum.h"
 #include "sched/state/het_lookup.h"
 
 struct sch_coverage {
@@ -34,6 +35,16 @@ struct filling {
 	const struct sch_ledger *ledger;
 	int64_t *left;		       /* of each quota */
 	struct sch_cover **first_miss; /* by holder */
+	struct sch_cover **order;      /* the jobs that a quota may cover, the first to be covered first */
+	uint32_t count;
+	int64_t *amount; /* scratch, like the next */
+	bool *chosen;
+};
+
+/* The jobs from a holder down that no quota further down covers, in the order of the filling. */
+struct candidates {
+	struct sch_cover **v;
+	uint32_t count;
 };
 
 /* What a holder does not lend is not left for the others under the holders above it. */
@@ -69,43 +80,139 @@ static bool has_left(const struct filling *f, const struct sch_quota_holder *hol
 	return true;
 }
 
-static void try_at_depth(struct filling *f, struct sch_cover *cover, uint32_t depth)
+static bool chosen_jobs_fit(const struct filling *f, const struct sch_quota_holder *holder,
+			    const struct candidates *jobs)
+{
+	struct sch_quota_load sum = {0};
+
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		const struct sch_quota_load *load = &jobs->v[i]->holding->load;
+
+		if (!f->chosen[i])
+			continue;
+		sum.uses |= load->uses;
+		for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
+			sum.amount[t] += load->amount[t];
+	}
+	return has_left(f, holder, &sum, false);
+}
+
+/* Covers jobs that use up exactly what HOLDER has left of one TRES, if there are any. Then no reclaim can take it below that. */
+static void fill_exactly(struct filling *f, const struct sch_quota_holder *holder, uint32_t t,
+			 const struct candidates *jobs)
+{
+	int64_t left = row_of(f->ledger, f->left, holder)[t], total = 0;
+
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		f->amount[i] = jobs->v[i]->by ? 0 : jobs->v[i]->holding->load.amount[t];
+		total += f->amount[i];
+	}
+	if (left <= 0 || total <= left ||
+	    !sch__subset_with_sum(f->amount, jobs->count, left, f->ledger->arena, f->chosen) ||
+	    !chosen_jobs_fit(f, holder, jobs))
+		return;
+	for (uint32_t i = 0; i < jobs->count; i++)
+		if (f->chosen[i])
+			cover_at(f, jobs->v[i], holder);
+}
+
+static void fill_holder(struct filling *f, const struct sch_quota_holder *holder,
+			const struct candidates *jobs)
+{
+	for (uint32_t t = 0; t < f->ledger->tree->tres_count; t++)
+		if (sch__has_tres(holder->names, t))
+			fill_exactly(f, holder, t, jobs);
+	for (uint32_t i = 0; i < jobs->count; i++) {
+		struct sch_cover *cover = jobs->v[i];
+
+		if (cover->by)
+			continue;
+		if (has_left(f, holder, &cover->holding->load, false))
+			cover_at(f, cover, holder);
+		else if (!f->first_miss[holder->index])
+			f->first_miss[holder->index] = cover;
+	}
+}
+
+/* The holder at DEPTH whose quota may cover the job; NULL if there is none, or if the job is covered. */
+static const struct sch_quota_holder *holder_at(const struct sch_cover *cover, uint32_t depth)
 {
 	const struct sch_quota_load *load = &cover->holding->load;
 	const struct sch_quota_holder *holder = load->leaf;
 
 	while (holder->depth > depth)
 		holder = holder->parent;
-	if (holder->depth != depth || !holder->guarantees || !(holder->names & load->uses))
-		return;
-	if (has_left(f, holder, load, false))
-		cover_at(f, cover, holder);
-	else if (!f->first_miss[holder->index])
-		f->first_miss[holder->index] = cover;
+	bool may_cover = holder->depth == depth && holder->guarantees && (holder->names & load->uses);
+
+	return may_cover && !cover->by ? holder : NULL;
 }
 
-static void fill(struct filling *f, struct sch_cover *cover, uint32_t count)
+static void fill_depth(struct filling *f, uint32_t depth)
 {
 	const struct sch_quota_tree *tree = f->ledger->tree;
+	struct candidates *jobs = mu_arena_alloc(f->ledger->arena, tree->holder_count * sizeof(*jobs));
+	struct sch_cover **space = mu_arena_reserve(f->ledger->arena, (f->count + 1) * sizeof(void *));
+
+	for (uint32_t i = 0; i < f->count; i++) {
+		const struct sch_quota_holder *holder = holder_at(f->order[i], depth);
+
+		if (holder)
+			jobs[holder->index].count++;
+	}
+	for (uint32_t i = 0; i < tree->holder_count; i++) {
+		jobs[i].v = space;
+		space += jobs[i].count;
+		jobs[i].count = 0;
+	}
+	for (uint32_t i = 0; i < f->count; i++) {
+		const struct sch_quota_holder *holder = holder_at(f->order[i], depth);
+
+		if (holder)
+			jobs[holder->index].v[jobs[holder->index].count++] = f->order[i];
+	}
+	for (uint32_t i = 0; i < tree->holder_count; i++)
+		if (jobs[i].count)
+			fill_holder(f, tree->holder[i], &jobs[i]);
+}
+
+/* The victims that still wait for their signal come last. Those that have had it are left out. */
+static void put_in_order(struct filling *f, struct sch_cover *cover, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (!cover[i].holding->leaving || !cover[i].holding->job->run->reclaim.account)
+			f->order[f->count++] = &cover[i];
+	for (uint32_t i = 0; i < count; i++)
+		if (cover[i].holding->leaving && cover[i].holding->job->run->reclaim.due_usec)
+			f->order[f->count++] = &cover[i];
+}
+
+static void fill(const struct sch_ledger *ledger, struct sch_cover *cover, uint32_t count)
+{
+	const struct sch_quota_tree *tree = ledger->tree;
+	struct filling f = {.ledger = ledger,
+			    .left = new_table(ledger),
+			    .first_miss = mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(void *)),
+			    .order = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(void *)),
+			    .amount = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(int64_t)),
+			    .chosen = mu_arena_reserve(ledger->arena, (count + 1) * sizeof(bool))};
 	uint32_t deepest = 0;
 
-	open_quotas(f);
+	open_quotas(&f);
+	put_in_order(&f, cover, count);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct sch_quota_load *load = &cover[i].holding->load;
 
 		if (load->pinned)
-			cover_at(f, &cover[i], load->leaf);
+			cover_at(&f, &cover[i], load->leaf);
 		if (load->leaf->depth > deepest)
 			deepest = load->leaf->depth;
 	}
 	for (uint32_t depth = deepest; depth > 0; depth--)
-		for (uint32_t i = 0; i < count; i++)
-			if (!cover[i].by && !cover[i].holding->job->run->reclaim.account)
-				try_at_depth(f, &cover[i], depth);
+		fill_depth(&f, depth);
 	for (uint32_t i = 0; i < tree->holder_count; i++) {
-		struct sch_cover *miss = f->first_miss[i];
+		struct sch_cover *miss = f.first_miss[i];
 
-		if (miss && has_left(f, tree->holder[i], &miss->holding->load, true))
+		if (miss && has_left(&f, tree->holder[i], &miss->holding->load, true))
 			miss->straddles = tree->holder[i];
 	}
 }
@@ -118,15 +225,12 @@ const struct sch_cover *sch__covers(struct sch_ledger *ledger, uint32_t *ret_cou
 	uint64_t start = 0;
 
 	if (!coverage->cover) {
-		struct filling filling = {ledger, new_table(ledger),
-					  mu_arena_alloc(ledger->arena, tree->holder_count * sizeof(void *))};
-
 		coverage->cover =
 		    mu_arena_alloc(ledger->arena, (tree->by_start.count + 1) * sizeof(*coverage->cover));
 		mu_map_walk_from_u64(&walk, &tree->by_start, 0);
 		for (const struct sch_holding *holding; (holding = mu_map_walk_next_u64(&walk, &start));)
 			coverage->cover[coverage->count++].holding = holding;
-		fill(&filling, coverage->cover, coverage->count);
+		fill(ledger, coverage->cover, coverage->count);
 	}
 	*ret_count = coverage->count;
 	return coverage->cover;
@@ -159,6 +263,20 @@ bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job)
 		const struct sch_cover *cover = component ? sch__cover_of(ledger, component) : NULL;
 
 		if (cover && cover->by != cover->holding->load.leaf)
+			return true;
+	}
+	return false;
+}
+
+bool sch__yields_to(struct sch_ledger *ledger, const struct sch_job *job, const struct sch_assoc *account)
+{
+	const struct sch_quota_holder *home = sch__quota_home(ledger->tree, account);
+
+	for (uint32_t k = 0; k < sch__het_size(job); k++) {
+		const struct sch_job *component = sch__het_part(ledger->st, job, k);
+		const struct sch_cover *cover = component ? sch__cover_of(ledger, component) : NULL;
+
+		if (cover && (!cover->by || sch__holder_is_below(home->parent, cover->by)))
 			return true;
 	}
 	return false;

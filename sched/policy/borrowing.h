@@ -1,8 +1,9 @@
 /* sched/policy/borrowing.h: which running jobs are borrowing, and what each account has borrowed and lent.
  *
  * Each quota is filled with running jobs, from the leaves up. The jobs that refuse to borrow come first, then those that a
- * quota further down covers, and then the others from the oldest on, each if it still fits. A job that its own leaf does not
- * cover is borrowing: from its siblings if a holder above covers it, and otherwise from the whole cluster.
+ * quota further down covers. If some of the others fill the rest exactly, it takes those, preferring the oldest. Otherwise it
+ * takes them from the oldest on, each if it still fits. A job that its own leaf does not cover is borrowing: from its siblings
+ * if a holder above covers it, and otherwise from the whole cluster.
  *
  * Nothing of this is stored, so it changes as soon as other jobs start or end. To show it:
  *
@@ -33,6 +34,8 @@ const struct sch_cover *sch__cover_of(struct sch_ledger *ledger, const struct sc
 
 /* A heterogeneous job is borrowing if any component is. */
 bool sch__is_borrowing(struct sch_ledger *ledger, const struct sch_job *job);
+/* Whether JOB borrows what a job of ACCOUNT, which may be NULL, could reclaim. */
+bool sch__yields_to(struct sch_ledger *ledger, const struct sch_job *job, const struct sch_assoc *account);
 
 /* One element for each TRES of which the account of ASSOC has a quota, by name, in the ledger's arena. Returns their number.
  * "borrowed" is the use above the effective quota. "lent" is the part of the unused quota that others use: siblings lend
