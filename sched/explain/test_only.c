@@ -7,6 +7,7 @@
 #include "sched/backfill/limit_line.h"
 #include "sched/backfill/request.h"
 #include "sched/backfill/responsive_plans.h"
+#include "sched/explain/quota_start.h"
 #include "sched/fault/end_record.h"
 #include "sched/job/depend.h"
 #include "sched/job/resolve.h"
@@ -15,7 +16,9 @@
 #include "sched/select/filter.h"
 #include "sched/select/line_search.h"
 #include "sched/select/place.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/job_ids.h"
+#include "sched/state/precedence.h"
 #include "sched/state/plan.h"
 #include "sched/state/resv.h"
 #include "sched/state/topology.h"
@@ -89,6 +92,8 @@ static void imagine(const struct sch_state *st, const Mu__Event *event, const st
 				    .submit_usec = now,
 				    .eligible_usec = spec->begin_usec > now ? spec->begin_usec : now};
 	ret->job.priority = sch__priority(st, &ret->job, spec, event->author->operator_);
+	ret->job.borrow_choice = sch__borrow_choice(spec);
+	ret->job.queue_key = sch__queue_key(st, &ret->job);
 }
 
 /* The limits beside the plans that would be ahead of JOB in P. */
@@ -149,6 +154,13 @@ static void ask_part(struct sch_line *line, bool requeues, struct sch_limit_line
 			*ret = in_gap;
 			memcpy(pick, other, ret->count * sizeof(*pick));
 		}
+		struct answer as_owner = {.part = p};
+		if (st->accounts.quotas && !in && view.plans == SCH_SEE_AHEAD)
+			as_owner.start_usec = sch__owner_start(&search, range, other, &as_owner.count);
+		if (as_owner.start_usec && (!ret->count || as_owner.start_usec < ret->start_usec)) {
+			*ret = as_owner;
+			memcpy(pick, other, ret->count * sizeof(*pick));
+		}
 	}
 	struct sch_gres_room none[SCH_GRES_PER_NODE] = {0};
 	for (uint32_t i = 0; i < ret->count; i++) {
@@ -185,6 +197,7 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 	if (!from)
 		return mu_fail(err, MU_ERESERVATION, "%s: the reservation ends before the job would finish",
 			       mu_strerror(MU_ERESERVATION));
+	bool exceeds_quota = false;
 	int why = 0; /* what keeps the job out of a partition for good, where it waits for nothing else */
 	for (uint32_t i = 0; i < want.part_count; i++) {
 		struct answer a = {0};
@@ -207,6 +220,12 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 			needs.count = 0;
 			limits_open = from;
 		}
+		if (st->accounts.quotas && !in)
+			limits_open = sch__quota_allows_at(st, &imagined.job, want.part[i], limits_open, arena);
+		if (limits_open == INT64_MAX) {
+			exceeds_quota = true;
+			continue;
+		}
 		int64_t first = limits_open > from ? opens(st, in, limits_open, least_usec) : from;
 		if (!first)
 			continue;
@@ -218,6 +237,9 @@ static int ask_in(const struct sch_state *st, const Mu__Event *event, const stru
 		for (uint32_t k = 0; k < a.count; k++)
 			names[k] = pick[k].node->row->name;
 	}
+	if (!best.count && exceeds_quota)
+		return mu_fail(err, MU_EPOLICY, "%s: the job needs more than account %s may use under the quotas; "
+			       "check --borrow, QuotaTRES, BorrowTRES and LendTRES", mu_strerror(MU_EPOLICY), want.account);
 	if (!best.count)
 		return sch__refuse(err, why ? why : MU_ENODEUNAVAIL);
 	struct mu_buf buf = {0};

@@ -268,6 +268,13 @@ void sch__ledger_cancel(struct sch_ledger *ledger, const struct sch_job *job, en
 		mu_map_del_u64(&ledger->by_job, job->id);
 }
 
+void sch__ledger_release(struct sch_ledger *ledger, const struct sch_holding *holding)
+{
+	add(ledger, &holding->load, -1);
+	for (uint32_t t = 0; holding->leaving && t < ledger->tree->tres_count; t++)
+		ledger->leaving[t] -= holding->load.amount[t];
+}
+
 /* ---- questions ---- */
 
 /* With SIGN 1 the ledger is as it would be after the start, and -1 undoes that. */

@@ -41,6 +41,7 @@ struct sch_ledger {
 	int64_t leaving[SCH_TRES_MAX];	/* of the root's use: what preempted jobs still hold */
 	uint32_t licenses;		/* a bit for each TRES that is one */
 	uint32_t awaited;		/* of those: the ones that a job within its quota waits for */
+	bool counts_on_leaving;		/* a decision needs the amounts of this slice's victims */
 	struct mu_map by_job;		/* the newest charge */
 	struct sch_charge **by_leaf;	/* likewise, by the holder's index */
 	uint32_t *gpu_type;		/* by the order of partitions; see sch__ledger_estimate */
@@ -73,6 +74,8 @@ void sch__ledger_charge(struct sch_ledger *ledger, const struct sch_job *job, en
 			const struct sch_quota_load *load, int64_t end_usec);
 /* Takes back the job's charges of that kind. */
 void sch__ledger_cancel(struct sch_ledger *ledger, const struct sch_job *job, enum sch_charge_kind kind);
+/* Counts as if the job of HOLDING had ended. Who is borrowing does not follow. */
+void sch__ledger_release(struct sch_ledger *ledger, const struct sch_holding *holding);
 
 /* A start that the ledger is asked about. */
 struct sch_quota_question {
