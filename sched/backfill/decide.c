@@ -18,6 +18,7 @@
 #include "sched/backfill/unvisited.h"
 #include "sched/backfill/visit.h"
 #include "sched/backfill/waiting.h"
+#include "sched/policy/quota_ledger.h"
 #include "sched/state/plan.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
@@ -263,8 +264,8 @@ static void schedule(struct sch_cycle *c, Mu__Decided *decision)
 		find_new_jobs(&w);
 	bool is_at_end = walk_queues(&w);
 
-	/* The plans that the claims had to avoid may be gone. Quotas also have victims without a claim. */
-	if (c->preemptions.count && !c->ledger)
+	/* The plans that the claims had to avoid may be gone. */
+	if (c->preemptions.count && !(c->ledger && c->ledger->counts_on_leaving))
 		sch__leaving_spare_needless(c, c->leaving->victims.count);
 	if (!is_at_end)
 		return;

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "sched/job/preempt.h"
+#include "sched/state/account.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/precedence.h"
 #include "sched/state/queue.h"
 #include "sched/state/resv_index.h"
@@ -38,11 +40,18 @@ struct sch_gap_summary {
 	    last_end_usec; /* among the nodes on which a plan yields before the gap ends */
 };
 
+/* A job under a quota can cease to borrow, and is then safe from other accounts. */
+static bool is_under_quota(const struct sch_state *st, const struct sch_job *job)
+{
+	return st->accounts.quotas &&
+	       sch__quota_home(st->accounts.quotas, sch__assoc(st, job->assoc))->guarantees;
+}
+
 static bool is_preemptible(const struct sch_state *st, const struct sch_job *job, const struct sch_part *part)
 {
-	/* Nobody preempts on nodes with reserved cores, and with quotas no plan counts on preemption. */
+	/* Nobody preempts on nodes with reserved cores. */
 	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !job->het_count &&
-	       !job->resv_want && !sch__resv_parts(st) && !st->accounts.quotas &&
+	       !job->resv_want && !sch__resv_parts(st) && !is_under_quota(st, job) &&
 	       sch__gives_way_at_once(st, job, part);
 }
 

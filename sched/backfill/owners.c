@@ -110,6 +110,7 @@ static void count_leaving(struct sch_cycle *c)
 	struct sch_list leaving = {0};
 
 	sch__leaving_holdings(c, &leaving);
+	c->ledger->counts_on_leaving = true;
 	for (uint32_t t = 0; t < c->ledger->tree->tres_count; t++) {
 		c->ledger->leaving[t] = 0;
 		for (size_t i = 0; i < leaving.count; i++)

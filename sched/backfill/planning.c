@@ -415,14 +415,21 @@ static struct planning planning_of(struct sch_cycle *c, struct sch_queue *q, con
 	return p;
 }
 
+/* Plans count on preempting only the jobs that no quota can come to protect. */
+static bool runs_jobs_outside_quotas(const struct sch_state *st)
+{
+	const struct sch_quota_tree *tree = st->accounts.quotas;
+
+	return !tree || st->running.count > tree->by_start.count || tree->holder[0]->rest->by_end.count;
+}
+
 /* Whether the job will preempt when its planned start has come. */
 static bool will_preempt(const struct planning *p)
 {
 	const struct sch_state *st = p->c->st;
 
-	/* Whom an account's quota protects from it will have changed by then. */
 	return st->config.preempt_by != SCH_BY_NOTHING && st->config.backfill && !p->view.resv &&
-	       !p->c->ledger && sch__first_part(st, p->job) == p->q->part;
+	       runs_jobs_outside_quotas(st) && sch__first_part(st, p->job) == p->q->part;
 }
 
 /* Whether it is near enough to the head of the queue for its search to count on that. */
@@ -432,6 +439,8 @@ static bool counts_on_preemption(const struct planning *p)
 	const struct sch_victim_list *list = sch__victim_list(p->c, p->job, p->q->part);
 	uint64_t victims = st->exempts.count + (list ? list->count : 0);
 
+	if (victims && p->c->ledger) /* The list has few of the jobs that the search would look at. */
+		victims = st->running.count;
 	return victims && victims * p->q->plans_ahead < PREEMPTING_PLANS_WORK;
 }
 

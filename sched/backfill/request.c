@@ -5,6 +5,7 @@
 #include "sched/policy/limit.h"
 #include "sched/select/filter.h"
 #include "sched/select/need.h"
+#include "sched/state/account_quota.h"
 #include "sched/state/fairshare.h"
 #include "sched/state/part_limits.h"
 #include "sched/state/suspects.h"
@@ -108,6 +109,15 @@ struct sch_moved_end {
 	int64_t at_usec; /* before the move */
 };
 
+/* Which jobs a quota protects will have changed by the time of a plan. */
+static bool is_under_quota(const struct sch_state *st, const struct sch_job *running)
+{
+	const struct sch_holding *holding =
+	    st->accounts.quotas ? sch__quota_holding(st->accounts.quotas, running) : NULL;
+
+	return holding && holding->load.leaf->guarantees;
+}
+
 /* A suspended job would keep its memory and GPUs, and a heterogeneous one gives way only as a whole. */
 static bool ends_sooner_for(const struct sch_state *st, const struct sch_line_end *e,
 			    const struct sch_job *job, const struct sch_part *part)
@@ -119,7 +129,7 @@ static bool ends_sooner_for(const struct sch_state *st, const struct sch_line_en
 	enum sch_preempt_how how = sch__preempt_way(st, e->job, job, part, &rank);
 
 	return how != SCH_PREEMPT_OFF && how != SCH_PREEMPT_SUSPEND &&
-	       e->job->run->preempt_eligible_usec < e->at_usec;
+	       e->job->run->preempt_eligible_usec < e->at_usec && !is_under_quota(st, e->job);
 }
 
 /* Adds the ends that it moves on N to the list FIRST, and returns that. */
