@@ -134,8 +134,12 @@ static void add_subtree(struct sch_state *st, const struct sch_assoc *assoc, str
 	int64_t below[SCH_TRES_MAX] = {0};
 
 	/* Users come first among the children. */
-	for (uint32_t i = assoc->child_count; i-- > 0 && !assoc->child[i]->row->user;)
-		add_subtree(st, assoc->child[i], holder ? holder : parent, holder ? below : handed_down);
+	for (uint32_t i = assoc->child_count; i-- > 0 && !assoc->child[i]->row->user;) {
+		if (holder)
+			add_subtree(st, assoc->child[i], holder, below);
+		else
+			add_subtree(st, assoc->child[i], parent, handed_down);
+	}
 	for (uint32_t t = 0; holder && t < st->accounts.quotas->tres_count; t++) {
 		struct sch_quota_item *item = &holder->item[t];
 
