@@ -39,6 +39,11 @@ class Cluster(cluster.Cluster):
         super().__init__(site, runner)
         self.standings = {}
 
+    def parse(self, rows):
+        if any(name == quota_sites.BYSTANDER and state != "R" and self.now for _, name, _, state, *_ in rows):
+            raise cluster.RunnerFailed("a job on GPUs of another type was reclaimed")
+        return super().parse([row for row in rows if row[1] != quota_sites.BYSTANDER])
+
     def read_all(self):
         queue, uses, self.standings = self.read_queue(), {}, {}
         for kind, name, *words in (line.split() for line in iter(self.runner.stdout.readline, ".\n")):

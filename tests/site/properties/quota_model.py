@@ -11,6 +11,24 @@ def rest_of(name):
     return name + "/rest"
 
 
+def sums_of(sizes):
+    """All that some of SIZES add up to."""
+    sums = {0}
+    for size in sizes:
+        sums |= {each + size for each in sums}
+    return sums
+
+
+def filling(runs, room):
+    """The runs that fill ROOM: exactly if they can, and the earlier ones first."""
+    sizes = [run.job.size for run in runs]
+    is_exact = room in sums_of(sizes)
+    for index, run in enumerate(runs):
+        if run.job.size <= room and (not is_exact or room - run.job.size in sums_of(sizes[index + 1:])):
+            room -= run.job.size
+            yield run
+
+
 class Tree:
     """The accounts with a quota, while the nodes UP are in service. One with children also has its rest as a child."""
 
@@ -71,19 +89,16 @@ class Tree:
         leaf = self.leaf(job)
         return self.use(leaf, [each for each in (*others, job) if not each.borrows]) <= self.quota[leaf]
 
-    def covers(self, runs, leaving):
-        """For the ID of each run, the quota that covers it, or None. LEAVING has the IDs of those that are reclaimed."""
+    def covers(self, runs, signals, now):
+        """For the ID of each run, the quota that covers it, or None. SIGNALS has the time of the signal for each that is reclaimed."""
         jobs = [run.job for run in runs]
         cover = {run.id: None if run.job.borrows else self.leaf(run.job) for run in runs}
-        order = sorted((run for run in runs if run.id not in leaving), key=lambda run: (run.start, int(run.id)))
+        order = [run for run in runs if signals.get(run.id, now + 1) > now]
+        order.sort(key=lambda run: (run.id in signals, run.start, int(run.id)))
         for level in (2, 1):
-            for run in order:
-                chain = self.chain(run.job)
-                if cover[run.id] or len(chain) < level:
-                    continue
-                name = chain[-level]
-                covered = [other.job for other in runs if cover[other.id]]
-                if self.use(name, [*covered, run.job]) + self.kept_below(name, jobs) <= self.quota[name]:
+            for name in {chain[-level] for chain in map(self.chain, jobs) if len(chain) >= level}:
+                room = self.quota[name] - self.use(name, [run.job for run in runs if cover[run.id]]) - self.kept_below(name, jobs)
+                for run in filling([run for run in order if not cover[run.id] and name in self.chain(run.job)], room):
                     cover[run.id] = name
         return cover
 

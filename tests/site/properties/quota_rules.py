@@ -3,7 +3,7 @@ import collections
 import functools
 import itertools
 
-from quota_model import ROOT
+from quota_model import ROOT, sums_of
 
 ORDER_POINTS = 100  # with priority/basic, each job has a point less than the one before
 
@@ -12,8 +12,9 @@ def jobs_of(runs):
     return [run.job for run in runs]
 
 
-def reclaimed_ids(queue):
-    return {number for number, standing in queue.standings.items() if standing.reclaimed_for}
+def signal_times(queue):
+    """By the ID of each reclaimed job."""
+    return {number: standing.signal for number, standing in queue.standings.items() if standing.reclaimed_for}
 
 
 def has_claim(waiting):
@@ -28,19 +29,20 @@ class Moment:
         self.claims = [waiting for waiting in self.after.waiting.values() if has_claim(waiting)]
         self.new_claims = [each for each in self.claims
                            if each.key not in self.before.waiting or not has_claim(self.before.waiting[each.key])]
-        self.leaving = reclaimed_ids(self.after)
+        self.leaving = signal_times(self.after)
         self.staying = [run for run in self.runs if run.id not in self.leaving]
         # Without a grace time, a victim is gone at once.
         self.vanished = [run for key, run in self.before.running.items() if key not in self.after.running]
         self.victims = [run for run in (*self.runs, *self.vanished)
-                        if (run.id in self.leaving or run in self.vanished) and run.id not in reclaimed_ids(self.before)]
-        self.cover = self.tree.covers(self.runs, self.leaving)
+                        if (run.id in self.leaving or run in self.vanished) and run.id not in signal_times(self.before)]
+        self.equal_within = 0 if site.fair_share else ORDER_POINTS
+        self.cover = self.tree.covers(self.runs, self.leaving, self.now)
 
     @functools.cached_property
     def earlier_covers(self):
         """Before this step's victims were chosen: without the jobs that it started, and with them."""
         old = list(self.before.running.values())
-        return [self.tree.covers(runs, reclaimed_ids(self.before)) for runs in (old, [*self.runs, *self.vanished])]
+        return [self.tree.covers(runs, signal_times(self.before), self.now) for runs in (old, [*self.runs, *self.vanished])]
 
     def is_allowed(self, job, others):
         """Whether the limits and the quota let JOB start beside OTHERS."""
@@ -102,6 +104,7 @@ class Moment:
             signal, end = standing[2:] if standing else (self.now, self.now)
             if (signal, end) != (max(self.now, run.start + self.site.minimum_run), signal + self.site.grace):
                 yield "wrong minimum run time or grace time", f"job {run.id} from {run.start} is signalled at {signal}, and ends at {end}"
+        yield from self.check_floor([run for run in self.victims if self.leaving.get(run.id, self.now) == self.now])
         for run in self.vanished:
             if run not in self.victims and self.before.standings[run.id].end != self.now:
                 yield "victim ends at the wrong time", f"job {run.id}"
@@ -112,6 +115,19 @@ class Moment:
                 yield "reclaim from outside a quota", f"job {claim.id}"
             if claim.plan.start > self.now + self.site.minimum_run + self.site.grace:
                 yield "owner waits too long", f"job {claim.id} is planned for {claim.plan.start}"
+
+    def check_floor(self, victims):
+        """The VICTIMS get their signal. Their accounts stay at their quota, unless no choice of whole jobs meets it exactly.
+        Even then, no victim would have fitted. This does not depend on the model of who is borrowing."""
+        signalled = {number for number, time in self.leaving.items() if time <= self.now}
+        for leaf in {self.tree.leaf(run.job) for run in victims if self.tree.chain(run.job)}:
+            lost = [run.job.size for run in victims if self.tree.leaf(run.job) == leaf]
+            kept = [run for run in self.runs if self.tree.leaf(run.job) == leaf and run not in victims and run.id not in signalled]
+            short = self.tree.quota[leaf] - sum(run.job.size for run in kept)
+            choices = [*lost, *(run.job.size for run in kept if run.job.borrows and run.start < self.now)]
+            room = self.tree.quota[leaf] - sum(run.job.size for run in kept if not run.job.borrows or run.start == self.now)
+            if short > 0 and (min(lost) <= short or room in sums_of(choices)):
+                yield "account is taken below its quota", f"{leaf} loses jobs of {lost}, and is {short} short"
 
     def first_of_each_leaf(self):
         others, seen = [*jobs_of(self.runs), *jobs_of(self.claims)], set()
@@ -144,14 +160,14 @@ class Moment:
         first = waiting[0].job
         holders = [(run.job, run.nodes) for run in self.runs]
         holders += [(other.job, other.plan.nodes) for other in waiting[1:] if other.plan
-                    if other.plan.start < self.now + first.time_limit and other.priority >= waiting[0].priority - ORDER_POINTS]
+                    if other.plan.start < self.now + first.time_limit and other.priority >= waiting[0].priority - self.equal_within]
         if self.is_allowed(first, jobs) and self.may_borrow(first, jobs, 0) and self.tree.has_nodes(first, holders):
             yield "idle GPUs are not lent", f"job {waiting[0].id} would fit"
         old = jobs_of(self.before.running.values())
         for started in self.step.started:
             job = started.job
             is_alike = job.borrows and (job.width, job.gpus) == (first.width, first.gpus) and first.time_limit <= job.time_limit
-            is_behind = waiting[0].priority > started.priority + (ORDER_POINTS if started.plan else 0)
+            is_behind = waiting[0].priority > started.priority + (self.equal_within if started.plan else 0)
             if (is_alike and is_behind and not self.tree.within(job, old) and self.is_allowed(first, jobs) and
                     self.may_borrow(first, jobs, 0)):
                 yield "borrower out of order", f"job {started.id} has passed job {waiting[0].id}"
@@ -184,7 +200,7 @@ class Moment:
         is_plain = all(account.parent == ROOT and account.lend is None for account in self.site.accounts)
         if not is_plain or len(self.claims) != 1 or not self.new_claims or not self.victims or self.step.started or self.before.leaving:
             return None, None
-        job, cover, gone = self.claims[0].job, self.earlier_covers[0], reclaimed_ids(self.before)
+        job, cover, gone = self.claims[0].job, self.earlier_covers[0], signal_times(self.before)
         runs = [run for run in self.before.running.values() if run.id not in gone]
         if not self.tree.within(job, jobs_of(self.before.running.values())):
             return None, None
@@ -212,9 +228,28 @@ class History:
     def __init__(self):
         self.taken = set()  # (account that reclaimed, account that lost) since the last external event
         self.promised = {}  # the start of a job's first claim, by key
+        self.last = None  # the moment before
+
+    def check_signals(self, moment):
+        """A victim that had to wait for its signal gets it only if it is still borrowing. Time passes before jobs come and go."""
+        last, self.last = self.last, moment
+        if not last or last.now == moment.now:
+            return
+        is_due = [run for run in last.runs if last.leaving.get(run.id) == moment.now]
+        signalled = [run for run in is_due if run.id in signal_times(moment.before) or run.id in moment.before.leaving.values()]
+        for run in signalled:
+            if last.cover[run.id] == last.tree.leaf(run.job):
+                yield "victim is not borrowing", f"job {run.id} has come within its quota before its signal"
+        yield from last.check_floor(signalled)
+        # An owner whose victim is spared chooses again.
+        spared = {node for run in last.runs if run.id in last.leaving and last.cover[run.id] for node in run.nodes}
+        for claim in last.claims:
+            if is_due and spared & set(claim.plan.nodes):
+                self.promised.pop(claim.key, None)
 
     def check(self, moment):
         step = moment.step
+        yield from self.check_signals(moment)
         if step.is_external:
             self.taken.clear()
         takers = {moment.after.standings[run.id].reclaimed_for if run.id in moment.after.standings else None for run in moment.victims}

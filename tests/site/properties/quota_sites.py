@@ -1,10 +1,15 @@
-"""Draws a small site with account quotas, and its submissions, from a seed. Times are seconds, and amounts are GPUs."""
+"""Draws a small site with account quotas, and its submissions, from a seed. Times are seconds, and amounts are GPUs.
+
+Where the quotas are of CPUs, each GPU of the model stands for one CPU."""
 import dataclasses
 import random
 
 from sites import GPUS, HOUR, MINUTE, Partition, node_list
 
 MAIN = Partition("main", range(0))
+ANY_GPU, GPU_TYPE, CPU = "gres/gpu", "gres/gpu:h100", "cpu"
+REQUESTS = {ANY_GPU: "--gres=gpu:", GPU_TYPE: "--gres=gpu:h100:", CPU: "-c"}
+BYSTANDER = "bystander"  # runs on GPUs of another type, so no quota counts it, and nobody may reclaim it
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,28 +51,36 @@ class Site:
     fair_share: bool = False
     drains: tuple = ()  # (node, from, until)
     jobs: tuple = ()
+    tres: str = ANY_GPU
 
 
 def setup_lines(site):
-    yield f"nodes {site.nodes} cpus=16 gpu={GPUS}"
+    resources = {ANY_GPU: f"cpus=16 gpu={GPUS}", GPU_TYPE: f"cpus=16 gpu=h100:{GPUS}", CPU: f"cpus={GPUS}"}
+    others = 2 if site.tres == GPU_TYPE else 0
+    yield f"nodes {site.nodes} {resources[site.tres]}"
+    if others:
+        yield f"nodes {others} cpus=16 gpu=a100:{GPUS}"
     yield f"partition main Nodes=ALL default GraceTime={site.grace}"
     yield f"config AccountingStorageEnforce=limits SlurmdTimeout=0 PreemptExemptTime=00:{site.minimum_run // MINUTE:02}:00"
     if site.fair_share:
         yield "config PriorityType=priority/multifactor PriorityWeightFairshare=10000"
     if site.block_size:
         yield f"config TopologyPlugin=topology/block BlockSizes={site.block_size}"
-        for first in range(1, site.nodes + 1, site.block_size):
+        for first in range(1, site.nodes + others + 1, site.block_size):
             yield f"switch b{first} Nodes={node_list(range(first, first + site.block_size))}"
     for number, account in enumerate(site.accounts, 1):
         settings = {"QuotaTRES": account.quota, "BorrowTRES": account.borrow, "LendTRES": account.lend, "GrpTRES": account.hard_limit}
-        words = [f"{name}=gres/gpu={amount}" for name, amount in settings.items() if amount is not None]
+        words = [f"{name}={site.tres}={amount}" for name, amount in settings.items() if amount is not None]
         yield " ".join([f"account {account.name} parent={account.parent}", *words])
         yield f"user user{number} account={account.name}"
+    if others:
+        yield f"submit user=user1 --job-name={BYSTANDER} --gres=gpu:a100:{GPUS} -t100000"
 
 
 def submit_line(site, job):
     number = [account.name for account in site.accounts].index(job.account) + 1
-    line = f"submit user=user{number} --job-name={job.name} -N{job.width} -n{job.width} --gres=gpu:{job.gpus} -t{job.time_limit // MINUTE}"
+    line = f"submit user=user{number} --job-name={job.name} -N{job.width} -n{job.width} -t{job.time_limit // MINUTE}"
+    line += f" {REQUESTS[site.tres]}{job.gpus}"
     if not job.borrows:
         line += " --borrow=no" if job.run_time % 120 else " --no-requeue"
     return line + (f" -a0-{job.tasks - 1}" if job.tasks > 1 else "")
@@ -132,7 +145,7 @@ def draw(seed):
     if rng.random() < 0.3:
         start = rng.randint(1, 180) * MINUTE + 30
         site = dataclasses.replace(site, drains=((rng.randint(1, nodes), start, start + rng.randint(1, 4) * HOUR),))
-    return dataclasses.replace(site, jobs=draw_jobs(rng, site))
+    return dataclasses.replace(site, jobs=draw_jobs(rng, site), tres=rng.choice((ANY_GPU, ANY_GPU, GPU_TYPE, CPU)))
 
 
 def draw_splits(seed):
