@@ -302,7 +302,7 @@ static const char *user_names(struct cli *c, const char *list)
 
 		if (cli_user_id(words[i], &uid, &(struct mu_err){0})) {
 			if (strcmp(words[i], "me") != 0) {
-				cli_say(c, "warning: this host knows no user %s", words[i]);
+				cli_say(c, "warning: there is no user %s on this host", words[i]);
 				continue;
 			}
 			uid = getuid();

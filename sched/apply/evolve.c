@@ -57,10 +57,10 @@ static int check_version(const Mu__Event *event, const struct event_kind *kind, 
 		return mu_fail(err, MU_EVERSION, "an event of a type that %s (level %u) does not know", MU_VERSION,
 			       MU_LEVEL);
 	if (event->kind_case == MU__EVENT__KIND_FOUNDED && event->founded->level > MU_LEVEL)
-		return mu_fail(err, MU_EVERSION, "the cluster was founded at level %u, this program knows %u",
+		return mu_fail(err, MU_EVERSION, "the cluster was created with feature version %u, but this program supports only %u",
 			       event->founded->level, MU_LEVEL);
 	if (event->kind_case == MU__EVENT__KIND_LEVEL_RAISED && event->level_raised->level > MU_LEVEL)
-		return mu_fail(err, MU_EVERSION, "the State rises to level %u, this program knows %u",
+		return mu_fail(err, MU_EVERSION, "the feature version rises to %u, but this program supports only %u",
 			       event->level_raised->level, MU_LEVEL);
 	return 0;
 }

@@ -194,7 +194,7 @@ static bool start_batch(struct ctl *c, struct batch *b)
 		return true;
 	}
 	diag_error("%s.", err.text);
-	on_exit_of_program(c, &(struct ctl_program_result){.text = "is no absolute path"}, b);
+	on_exit_of_program(c, &(struct ctl_program_result){.text = "is not an absolute path"}, b);
 	return true;
 }
 

@@ -44,7 +44,7 @@ static const char USAGE[] =
     "  --from ARCHIVE  a backup or StateSaveLocation (default: the local controller,\n"
     "                  which requires an administrator)\n"
     "  --empty FILE    copy no cluster: start an idle one, with a web page, that was\n"
-    "                  founded at TIME with this slurm.conf\n"
+    "                  created at TIME with this slurm.conf\n"
     "  -f FILE         configuration file\n";
 
 enum {
