@@ -317,7 +317,7 @@ static int check_metrics_address(struct conf *c)
 	if (!*address || *address == '/' || !strcmp(address, "(null)") ||
 	    (colon && !mu_number_parse("port", colon + 1, 1, 65535, &port, NULL)))
 		return 0;
-	return conf__fail(c, MU_EINVAL, "MusterMetrics=%.80s is no address; write HOST:PORT, :PORT or the absolute path of a socket", address);
+	return conf__fail(c, MU_EINVAL, "MusterMetrics=%.80s is not an address; write HOST:PORT, :PORT or the absolute path of a socket", address);
 }
 
 static int finish_hosts(struct conf *c)
