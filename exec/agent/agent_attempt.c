@@ -761,6 +761,18 @@ static void follow_text(struct agent_attempt *t, char **mine, const char *ordere
 		*mine = mu_arena_strdup(&t->arena, ordered);
 }
 
+static void follow_reclaim(struct agent_attempt *t, const Mu__AttemptOrder *order)
+{
+	const char *owner = order->reclaimed_for;
+
+	if (!owner || t->record->order->reclaimed_for)
+		return;
+	follow_text(t, &t->record->order->reclaimed_for, owner);
+	if (t->order->batch_host)
+		agent_tell_job(t, mu_arena_printf(&t->arena, "*** JOB %u IS BORROWING, AND IS RECLAIMED FOR %s%s ***",
+						  order->job, *owner ? "ACCOUNT " : "ANOTHER ACCOUNT", owner));
+}
+
 /* What the epilog and the mails use, and what can change while the job runs. */
 static void follow_outcome(struct agent_attempt *t, const Mu__AttemptOrder *order)
 {
@@ -823,6 +835,7 @@ void agent_apply(struct agent *a, const Mu__OrderSet *set)
 		    agent_attempt_find(a, set->attempt[i]->job, set->attempt[i]->attempt);
 		if (t && !t->discarded) {
 			follow_outcome(t, set->attempt[i]);
+			follow_reclaim(t, set->attempt[i]);
 			follow_limit(a, t, set->attempt[i]);
 			agent_suspend_follow(a, t, set->attempt[i]);
 			agent_resize_follow(a, t, set->attempt[i]);

@@ -5,6 +5,7 @@
 #include "proto/layout/layout.h"
 #include "proto/layout/near.h"
 #include "proto/value/power.h"
+#include "sched/fault/requeue.h"
 #include "sched/fault/resume.h"
 #include "sched/job/errand.h"
 #include "sched/apply/fence.h"
@@ -353,6 +354,8 @@ static Mu__AttemptOrder *order(const struct sch_state *st, const struct sch_node
 	o->has_imex_channel = mu_imex_channel_count(sch__conf(st)) != 0;
 	o->imex_channel = a->imex_channel ? a->imex_channel : j->run->imex_channel;
 	SCH_SET(o, preempted, j->run->preempt_end_usec != 0);
+	if (o->preempted)
+		o->reclaimed_for = (char *)sch__reclaimed_for(st, j);
 	if (o->preempted && sch__lives(j)) { /* It may end by itself during its grace time. */
 		o->has_requeued = true;
 		o->requeued = j->run->preempt_how == SCH_PREEMPT_REQUEUE;

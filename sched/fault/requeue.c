@@ -60,15 +60,26 @@ static int64_t back_off(struct sch_run *run, int64_t longest_usec)
 	return repeats ? longest_usec >> (BACKOFF_STEPS - repeats) : 0;
 }
 
-/* If WANTED, the next run appends to the job's output, and begins with a line about this one's end. */
+const char *sch__reclaimed_for(const struct sch_state *st, const struct sch_job *j)
+{
+	if (!j->run->reclaim.account || !j->run->preempt_end_usec)
+		return NULL;
+	return mu_conf_PrivateData_jobs(sch__conf(st)) ? "" : j->run->reclaim.account->text;
+}
+
+/* If WANTED, and after a reclaim, the next run appends to the job's output, and begins with a line about this one's end. */
 static void set_restart_cause(struct sch_ev *ev, struct sch_job *j, bool wanted)
 {
 	struct sch_run *run = j->run;
 	uint32_t state = mu_run_end_state(j->end_state, run->preempt_end_usec);
 	const char *cause =
 	    mu_run_cause_text(state, run->recovery.fault, sch__text(run->failed_node), ev->arena);
+	const char *owner = state == JOB_PREEMPTED ? sch__reclaimed_for(ev->st, j) : NULL;
 
-	sch__str_set(ev->st, &run->recovery.restart_cause, wanted ? cause : NULL);
+	if (owner)
+		cause = mu_arena_printf(ev->arena, "reclaimed for the quota of %s%s",
+					*owner ? "account " : "another account", owner);
+	sch__str_set(ev->st, &run->recovery.restart_cause, wanted || owner ? cause : NULL);
 }
 
 static bool expects_restarts(struct sch_ev *ev, const struct sch_job *j)

@@ -17,4 +17,7 @@ struct sch_requeue_plan sch__requeue_plan(struct sch_ev *ev, struct sch_job *j);
 /* Sets the priority, eligible time and reason of J, which is pending and not in the queues. */
 void sch__requeue_apply(struct sch_ev *ev, struct sch_job *j, const struct sch_requeue_plan *plan);
 
+/* For the output of J, which has a run: the account that has reclaimed that run; "" if PrivateData hides it; else NULL. */
+const char *sch__reclaimed_for(const struct sch_state *st, const struct sch_job *j);
+
 #endif
