@@ -178,6 +178,23 @@ static int fold_decided(struct sch_whatif *w, const Mu__Event *e, uint64_t pos, 
 
 /* ---- entries ---- */
 
+static int allow_quotas(struct sch_whatif *w, struct mu_err *err)
+{
+	if (sch__since(w->b, SCH_LEVEL_ACCOUNT_QUOTAS))
+		return 0;
+	Mu__Event *e = whatif__blank(&w->event, MU__EVENT__KIND_LEVEL_RAISED, "controller");
+	Mu__LevelRaised raised = MU__LEVEL_RAISED__INIT;
+	struct sch_verdict v = {0};
+
+	SCH_SET(&raised, level, SCH_LEVEL_ACCOUNT_QUOTAS);
+	e->level_raised = &raised;
+	int rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
+
+	if (!rc)
+		whatif__close_entry(w, true);
+	return rc;
+}
+
 static int set_limits(struct sch_whatif *w, struct mu_err *err)
 {
 	w->limits_due = false;
@@ -188,7 +205,10 @@ static int set_limits(struct sch_whatif *w, struct mu_err *err)
 
 		e->author->user = (char *)"root";
 		e->accounts_changed = &limit->change;
-		int rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
+		int rc = limit->is_quota ? allow_quotas(w, err) : 0;
+
+		if (!rc)
+			rc = whatif__fold(w, w->b, 0, whatif__packed(w, e), &v, err);
 		if (rc)
 			return rc;
 		if (v.code)

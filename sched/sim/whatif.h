@@ -25,6 +25,10 @@ struct sch_whatif_life {
 	uint32_t starts, state;
 	uint64_t start_pos; /* of the first start */
 	bool exists;	    /* the job was accepted in this history */
+	/* For how long it ran within the period, and how much of that in runs that were preempted or reclaimed. */
+	uint64_t ran_usec, lost_usec;
+	uint32_t preemptions;
+	uint64_t resume_wait_usec; /* from the end of each such run to the next start */
 };
 struct sch_whatif_job {
 	uint32_t id, array, task; /* as it was; ARRAY 0: no task of an array */
@@ -55,6 +59,7 @@ struct sch_whatif_figures {
 struct sch_whatif_limit {
 	const char *text;
 	Mu__AccountsChanged change;
+	bool is_quota;		/* it acts without AccountingStorageEnforce, also in a history from before quotas existed */
 	bool applied, enforced; /* results: at some time of the run */
 	struct mu_err refusal;
 };

@@ -38,7 +38,9 @@ struct whatif_tale {
 	struct whatif_now {
 		uint32_t attempt, cpus;
 		int64_t since_usec;
-		bool waits, still; /* still: suspended */
+		uint64_t ran_before_usec; /* the life's ran_usec when the attempt began */
+		bool waits, still;	  /* still: suspended */
+		bool was_preempted;	  /* its last run, and none has begun since */
 	} real, other;
 	uint32_t generation;		 /* of what is planned for the other's attempt */
 	struct whatif_tale *next_paused; /* valid while it is PAUSED */

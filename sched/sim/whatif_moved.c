@@ -2,6 +2,7 @@
  * becomes of jobs: see whatif.h. */
 #include "sched/sim/whatif_int.h"
 #include "proto/base/seed.h"
+#include "proto/value/run_cause.h"
 #include "sched/needs/shape.h"
 #include "sched/sim/whatif_lockstep.h"
 #include "sched/state/array.h"
@@ -171,11 +172,33 @@ static uint64_t within(const struct sch_whatif *w, int64_t from, int64_t until)
 	return until > from && !w->counted ? (uint64_t)(until - from) : 0;
 }
 
-static void count_run(const struct sch_whatif *w, struct whatif_now *now, struct sch_whatif_side *side)
+static void count_run(struct sch_whatif *w, struct whatif_tale *t, bool other, int64_t until_usec)
 {
-	if (now->attempt && !now->still)
-		side->busy_cpu_usec += now->cpus * within(w, now->since_usec, w->now_usec);
-	now->since_usec = w->now_usec;
+	struct whatif_now *now = other ? &t->other : &t->real;
+	uint64_t usec = now->attempt && !now->still ? within(w, now->since_usec, until_usec) : 0;
+
+	(other ? &w->f.other : &w->f.real)->busy_cpu_usec += now->cpus * usec;
+	(other ? &t->job.other : &t->job.real)->ran_usec += usec;
+	now->since_usec = until_usec;
+}
+
+/* The run of J has ended, and is counted. */
+static void count_loss(const struct sch_job *j, struct whatif_now *now, struct sch_whatif_life *life)
+{
+	uint32_t state = mu_job_state_ended(j->state) ? j->state : j->end_state;
+
+	now->was_preempted = j->run && mu_run_end_state(state, j->run->preempt_end_usec) == JOB_PREEMPTED;
+	if (!now->was_preempted)
+		return;
+	life->preemptions++;
+	life->lost_usec += life->ran_usec - now->ran_before_usec;
+}
+
+static void end_resume_wait(struct whatif_now *now, struct sch_whatif_life *life, int64_t usec)
+{
+	if (now->was_preempted && usec > life->end_usec)
+		life->resume_wait_usec += (uint64_t)(usec - life->end_usec);
+	now->was_preempted = false;
 }
 
 /* When both histories have had the entry: whatif__after_pauses. */
@@ -192,11 +215,10 @@ static void compare_later(struct sch_whatif *w, struct whatif_tale *t)
 static void pause(struct sch_whatif *w, struct whatif_tale *t, const struct sch_job *j, bool other)
 {
 	struct whatif_now *now = other ? &t->other : &t->real;
-	struct sch_whatif_side *side = other ? &w->f.other : &w->f.real;
 	struct whatif_attempt *of = whatif__attempt(t, real_attempt(t, j, j->attempt));
 	if (now->still == (j->state == JOB_SUSPENDED))
 		return;
-	count_run(w, now, side);
+	count_run(w, t, other, w->now_usec);
 	now->still = !now->still;
 	if (of && of->told != WHATIF_MOVED) {
 		compare_later(w, t);
@@ -265,10 +287,15 @@ static void note_tasks(struct sch_whatif *w, const struct sch_job *j, bool other
 
 void sch_whatif_stop(struct sch_whatif *w)
 {
+	struct mu_view key = {0};
 	uint64_t id = 0;
 
 	whatif__count_up(w);
 	w->f.horizon_usec = w->now_usec;
+	for (struct whatif_tale *t; (t = mu_map_seek(&w->tales, key.data, key.len, key.data != NULL, &key.data, &key.len));) {
+		end_resume_wait(&t->real, &t->job.real, w->now_usec);
+		end_resume_wait(&t->other, &t->job.other, w->now_usec);
+	}
 	for (int other = 0; other < 2; other++) {
 		const struct mu_map *jobs = other ? &w->b->jobs : &w->a->jobs;
 
@@ -290,8 +317,8 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 	wait_or_not(w, t, j->state == JOB_PENDING && hopes(j), other);
 	if (now->attempt && (!runs || now->attempt != j->attempt)) {
 		life->end_usec = j->end_usec ? j->end_usec : w->now_usec;
-		if (!now->still)
-			side->busy_cpu_usec += now->cpus * within(w, now->since_usec, life->end_usec);
+		count_run(w, t, other, life->end_usec);
+		count_loss(j, now, life);
 		now->attempt = 0;
 		now->still = false;
 		if (other)
@@ -300,13 +327,17 @@ static void stand(struct sch_whatif *w, struct whatif_tale *t, const struct sch_
 			compare_later(w, t);
 	}
 	if (runs && now->attempt && now->cpus != j->cpus_total) { /* It gave nodes back. */
-		count_run(w, now, side);
+		count_run(w, t, other, w->now_usec);
 		now->cpus = j->cpus_total;
 	}
 	if (runs && now->attempt)
 		pause(w, t, j, other);
+	if (mu_job_state_ended(j->state))
+		end_resume_wait(now, life, j->end_usec);
 	if (!runs || now->attempt)
 		return;
+	end_resume_wait(now, life, j->start_usec);
+	now->ran_before_usec = life->ran_usec;
 	now->attempt = j->attempt;
 	now->cpus = j->cpus_total;
 	now->since_usec = life->last_usec = j->start_usec;
@@ -421,8 +452,8 @@ void whatif__count_up(struct sch_whatif *w)
 	if (w->counted)
 		return;
 	for (struct whatif_tale *t; (t = mu_map_seek(&w->tales, key, len, key != NULL, &key, &len));) {
-		count_run(w, &t->real, &w->f.real);
-		count_run(w, &t->other, &w->f.other);
+		count_run(w, t, false, w->now_usec);
+		count_run(w, t, true, w->now_usec);
 	}
 	whatif__capacity(w);
 	w->counted = true;

@@ -54,6 +54,7 @@ int limit_change_parse(const char *word, struct mu_arena *arena, struct sch_what
 	*ret = (struct sch_whatif_limit){.text = word, .change = MU__ACCOUNTS_CHANGED__INIT};
 	ret->change.change = mu_arena_dup(arena, &change, sizeof(void *));
 	ret->change.n_change = 1;
+	ret->is_quota = limits.n_quota_tres || limits.n_borrow_tres || limits.n_lend_tres;
 	return 0;
 }
 
@@ -64,7 +65,7 @@ int limit_changes_check(const struct sch_whatif_change *change, struct mu_err *e
 
 		if (!limit->applied)
 			return mu_fail(err, MU_EINVAL, "--set %s: %s", limit->text, limit->refusal.text);
-		if (!limit->enforced)
+		if (!limit->enforced && !limit->is_quota)
 			return mu_fail(
 			    err, MU_EINVAL,
 			    "--set %s: limits were not enforced; add AccountingStorageEnforce=limits",

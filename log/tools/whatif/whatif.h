@@ -87,6 +87,10 @@ struct whatif_tally {
 	uint32_t jobs, started, waiting; /* submitted; that began; that still waited at the end */
 	double p50, p90, p99, mean,
 	    slowdown; /* of the waits in seconds; mean bounded slowdown of those that ended */
+	/* Within the period. All of a run that is preempted or reclaimed counts as lost. */
+	double useful_gpu_hours, lost_gpu_hours;
+	uint32_t preemptions;
+	double resume_wait_sec; /* the sum over those preemptions */
 };
 struct whatif_group {
 	const char *name;

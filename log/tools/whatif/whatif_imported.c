@@ -3,6 +3,7 @@
 
 #include "log/tools/whatif/imported_cluster.h"
 #include "proto/schema/pb.h"
+#include "proto/value/states.h"
 #include "query/read/rows.h"
 
 static int has_imports(struct view *v, bool *ret, struct mu_err *err)
@@ -21,27 +22,47 @@ static int has_imports(struct view *v, bool *ret, struct mu_err *err)
 	return code;
 }
 
+/* The part of a run that lies in the period. END_USEC is 0 if the run has not ended. */
+static uint64_t within_period(const struct whatif_run *r, int64_t start_usec, int64_t end_usec)
+{
+	int64_t from = start_usec > r->from_usec ? start_usec : r->from_usec;
+	int64_t to = end_usec && end_usec < r->to_usec ? end_usec : r->to_usec;
+
+	return start_usec && to > from ? (uint64_t)(to - from) : 0;
+}
+
+/* Counts the simulated runs in the what-if lives of WORKLOAD. */
 struct counter {
 	const struct whatif_run *run;
-	uint64_t ended, jobs;
+	struct imported_workload *workload;
+	uint64_t ended;
 };
 
-static int show_progress(void *arg, enum sch_sim_what what, uint32_t job, const Mu__Start *start,
-			 const uint8_t *event, size_t len)
+static int count_run(void *arg, enum sch_sim_what what, uint32_t job, const Mu__Start *start,
+		     const uint8_t *event, size_t len)
 {
 	struct counter *c = arg;
 
-	if (what == SCH_SIM_ENDED)
-		whatif_progress(c->run, ++c->ended, c->jobs);
+	if (what != SCH_SIM_ENDED)
+		return 0;
+	const struct sch_sim_job *simulated = &c->workload->job[job];
+	struct sch_whatif_life *life = &c->workload->recorded[job].other;
+	uint64_t usec = within_period(c->run, simulated->start_usec, simulated->end_usec);
+
+	if (life->preemptions)
+		life->resume_wait_usec += (uint64_t)(simulated->start_usec - life->end_usec);
+	else
+		life->start_usec = simulated->start_usec;
+	life->end_usec = simulated->end_usec;
+	life->ran_usec += usec;
+	/* In this simulation, nothing but a preemption requeues a job. */
+	if (simulated->state == JOB_PENDING || simulated->state == JOB_PREEMPTED) {
+		life->lost_usec += usec;
+		life->preemptions++;
+	}
+	if (simulated->state != JOB_PENDING)
+		whatif_progress(c->run, ++c->ended, c->workload->count);
 	return 0;
-}
-
-static uint64_t cpu_usec(const struct whatif_run *r, const struct sch_whatif_life *l, uint32_t cpus)
-{
-	int64_t from = l->last_usec > r->from_usec ? l->last_usec : r->from_usec;
-	int64_t to = l->end_usec && l->end_usec < r->to_usec ? l->end_usec : r->to_usec;
-
-	return l->starts && to > from ? (uint64_t)(to - from) * cpus : 0;
 }
 
 /* A period usually ends now, which may be long after the export. Utilization is of the time that has jobs. */
@@ -58,13 +79,12 @@ static void narrow_period(struct whatif_run *r, const struct imported_workload *
 		r->to_usec = last_usec;
 }
 
-static void report(struct whatif_run *r, struct imported_workload *w, uint64_t real_cpus, uint64_t other_cpus)
+static void report(struct whatif_run *r, struct imported_workload *w, int64_t first_submit_usec, uint64_t real_cpus,
+		   uint64_t other_cpus)
 {
 	struct sch_whatif_figures f = {0};
-	int64_t first_submit_usec = r->from_usec;
 	uint32_t count = 0;
 
-	narrow_period(r, w);
 	f.real.cpu_usec = real_cpus * (uint64_t)(r->to_usec - r->from_usec);
 	f.other.cpu_usec = other_cpus * (uint64_t)(r->to_usec - r->from_usec);
 	for (uint32_t i = 0; i < w->count; i++) {
@@ -72,18 +92,24 @@ static void report(struct whatif_run *r, struct imported_workload *w, uint64_t r
 		struct sch_whatif_job j = w->recorded[i];
 
 		j.refused = simulated->code != 0;
-		j.other = (struct sch_whatif_life){.start_usec = simulated->start_usec,
-						   .last_usec = simulated->start_usec,
-						   .end_usec = simulated->end_usec,
-						   .ready_usec = j.real.ready_usec,
-						   .starts = simulated->start_usec != 0,
-						   .state = simulated->state};
+		if (!j.other.start_usec)
+			j.other.start_usec = simulated->start_usec;
+		j.other.last_usec = simulated->start_usec;
+		j.other.end_usec = simulated->end_usec;
+		j.other.ready_usec = j.real.ready_usec;
+		j.other.starts = simulated->start_usec != 0;
+		j.other.state = simulated->state;
+		j.real.ran_usec = within_period(r, j.real.last_usec, j.real.end_usec);
+		if (j.real.state == JOB_PREEMPTED) {
+			j.real.lost_usec = j.real.ran_usec;
+			j.real.preemptions = 1;
+		}
 		j.real.exists = true;
 		j.other.exists = !j.refused;
 		f.horizon_usec = j.real.end_usec > f.horizon_usec ? j.real.end_usec : f.horizon_usec;
 		f.horizon_usec = j.other.end_usec > f.horizon_usec ? j.other.end_usec : f.horizon_usec;
-		f.real.busy_cpu_usec += cpu_usec(r, &j.real, j.cpus);
-		f.other.busy_cpu_usec += cpu_usec(r, &j.other, j.cpus);
+		f.real.busy_cpu_usec += j.real.ran_usec * j.cpus;
+		f.other.busy_cpu_usec += within_period(r, j.other.last_usec, j.other.end_usec) * j.cpus;
 		if (j.submit_usec < first_submit_usec)
 			continue;
 		f.real.starts++;
@@ -97,12 +123,14 @@ static void report(struct whatif_run *r, struct imported_workload *w, uint64_t r
 static int simulate(struct whatif_run *r, const struct sch_state *present, struct imported_workload *w,
 		    struct mu_err *err)
 {
-	struct counter counter = {.run = r, .jobs = w->count};
-	struct sch_sim_watch watch = {.arg = &counter, .tell = show_progress};
+	struct counter counter = {.run = r, .workload = w};
+	struct sch_sim_watch watch = {.arg = &counter, .tell = count_run};
 	struct sch_sim_figures figures = {0};
 	struct sch_sim *sim = NULL;
 	struct sch_counts counts;
+	int64_t first_submit_usec = r->from_usec;
 
+	narrow_period(r, w);
 	for (uint32_t i = 0; i < w->count; i++)
 		w->job[i].run_usec = sch_whatif_perturb(r->rules.seed, &w->recorded[i], w->job[i].run_usec);
 	int code = imported_cluster_new(r->view, present, &r->change, w->job[0].submit_usec, w, &sim,
@@ -115,7 +143,7 @@ static int simulate(struct whatif_run *r, const struct sch_state *present, struc
 	r->why = *err; /* the first refusal, if any */
 	*err = (struct mu_err){0};
 	sch_counts(present, &counts);
-	report(r, w, counts.cpus_total, figures.cpus);
+	report(r, w, first_submit_usec, counts.cpus_total, figures.cpus);
 	return 0;
 }
 

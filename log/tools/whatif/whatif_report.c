@@ -92,6 +92,16 @@ static void add_life(struct whatif_tally *t, struct samples *s, const struct sch
 	s->ended++;
 }
 
+static void add_work(struct whatif_tally *t, const struct sch_whatif_life *l, uint32_t gpus)
+{
+	const double hour_usec = 3600e6;
+
+	t->useful_gpu_hours += gpus * (double)(l->ran_usec - l->lost_usec) / hour_usec;
+	t->lost_gpu_hours += gpus * (double)l->lost_usec / hour_usec;
+	t->preemptions += l->preemptions;
+	t->resume_wait_sec += (double)l->resume_wait_usec / 1e6;
+}
+
 static void add(const struct whatif_run *r, struct group *g, const struct sch_whatif_job *j)
 {
 	if (!whatif_compares(j)) {
@@ -102,6 +112,8 @@ static void add(const struct whatif_run *r, struct group *g, const struct sch_wh
 	g->g.later += j->real.starts && (!j->other.starts || j->other.start_usec > j->real.start_usec);
 	add_life(&g->g.real, &g->real, &j->real, whatif_wait_sec(r, &j->real), &j->real);
 	add_life(&g->g.other, &g->other, &j->other, whatif_wait_sec(r, &j->other), &j->real);
+	add_work(&g->g.real, &j->real, j->gpus);
+	add_work(&g->g.other, &j->other, j->gpus);
 }
 
 static int by_size(const void *a, const void *b)
@@ -296,6 +308,33 @@ static void rows(FILE *out, const char *what, const struct whatif_group *g, size
 	}
 	if (count > GROUPS_TEXT)
 		fprintf(out, "(%zu more with --json)\n", count - GROUPS_TEXT);
+}
+
+static bool concerns_quotas(const struct whatif_run *r)
+{
+	for (size_t i = 0; i < r->change.limit_count; i++)
+		if (r->change.limit[i].is_quota)
+			return true;
+	return sch_whatif_real(r->w)->accounts.quotas != NULL;
+}
+
+static void work_row(FILE *out, const char *name, const char *which, const struct whatif_tally *t)
+{
+	fprintf(out, "%-20s %-8s %11.1f %11.1f %11u %14s\n", name, which, t->useful_gpu_hours, t->lost_gpu_hours,
+		t->preemptions, t->preemptions ? readable_duration(t->resume_wait_sec / t->preemptions).text : "-");
+}
+
+static void print_work(FILE *out, const struct whatif_groups *g)
+{
+	fprintf(out, "\n%-29s %11s %11s %11s %14s\n", "GPU-hours in the period", "useful", "lost", "preemptions",
+		"mean to resume");
+	work_row(out, "all", "real", &g->all.real);
+	work_row(out, "", "what-if", &g->all.other);
+	for (size_t i = 0; i < g->accounts && i < GROUPS_TEXT; i++) {
+		work_row(out, g->account[i].name, "real", &g->account[i].real);
+		work_row(out, "", "what-if", &g->account[i].other);
+	}
+	fputs("All of a run that is reclaimed or preempted counts as lost, as if it wrote no checkpoint.\n", out);
 }
 
 static int by_difference(const void *a, const void *b)
@@ -500,6 +539,8 @@ void whatif_print(const struct whatif_run *r, const struct whatif_groups *g, FIL
 	row(out, "", "what-if", &g->all.other);
 	rows(out, "account", g->account, g->accounts);
 	rows(out, "job size (max nodes, CPUs, GPUs; time limit)", g->shape, g->shapes);
+	if (concerns_quotas(r))
+		print_work(out, g);
 	if (g->all.real.waiting || g->all.other.waiting)
 		fprintf(out, "\nJobs that still wait count with their wait up to %s, on both sides.\n",
 			readable_date(f->horizon_usec).text);
@@ -519,6 +560,10 @@ static void tally(struct mu_json *j, const char *name, const struct whatif_tally
 	json_fixed(j, "wait_p99", t->p99, 6);
 	json_fixed(j, "wait_mean", t->mean, 6);
 	json_fixed(j, "slowdown", t->slowdown, 6);
+	json_fixed(j, "useful_gpu_hours", t->useful_gpu_hours, 6);
+	json_fixed(j, "lost_gpu_hours", t->lost_gpu_hours, 6);
+	json_unsigned(j, "preemptions", t->preemptions);
+	json_fixed(j, "resume_wait_total", t->resume_wait_sec, 6);
 	json_object_end(j);
 }
 
