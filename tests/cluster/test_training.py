@@ -141,6 +141,44 @@ def test_training(t):
 
 
 @test(sizes="full", build="plain", seconds=900)
+def test_training_reclaimed(t):
+    """A borrowing job saves a checkpoint, gives its GPUs back while the leader fails, and resumes when the owner is done."""
+    c = start_cluster(t)
+    expected = weights(c, submit(c, "train.py", "undisturbed"), "undisturbed")
+    for line in ("add account owner QuotaTRES=gres/gpu=3", "add account guest", "add user root account=owner",
+                 "add user %s account=guest" % USER):
+        c.run("sacctmgr", "-i", *line.split()).ok()
+    training = Training(c, "-A", "guest")
+    ranks = training.advance()
+    equal(c.run("squeue", "-h", "-j", training.job, "-O", "Borrowing:0").ok().out, "yes\n", "whether the job is borrowing")
+
+    # The ranks stand still, so that the leader fails within the grace time and before the checkpoint.
+    for _, pid in ranks:
+        os.kill(pid, signal.SIGSTOP)
+    owner = c.sbatch("-A", "owner", "-N3", "--gpus-per-node=1", "--wrap", "touch owner.runs; until [ -e done ]; do sleep 0.2; done")
+    wait_until("the warning", 60, (training.home / ("stop.%s" % training.job)).exists)
+    leader = c.leader()
+    c.kill(leader)
+    for _, pid in ranks:
+        os.kill(pid, signal.SIGCONT)
+    wait_until("the owner's start", 240, (training.home / "owner.runs").exists)
+    equal(shown(c, "job", training.job)["JobState"], "PENDING", "the borrower while the owner runs")
+    saved = c.run("/usr/bin/python3", "-c", WEIGHTS, "disturbed.pt").ok().out
+    equal(int(saved.split()[0]), STRIDE, "the step of the checkpoint")
+    c.start(leader)
+
+    local.write(str(training.home / "gate"), str(STEPS + 1))
+    (training.home / "done").touch()
+    equal(weights(c, training.job, "disturbed"), expected, "the weights")
+    equal(c.wait_ended(owner)[owner][0], "COMPLETED", "the owner's end")
+    equal([run["cause"] for run in runs(c, training.job)], ["preemption", "completed"], "the runs")
+    output = c.read("disturbed.out")
+    equal([int(line.split()[-1]) for line in output.splitlines() if "rank 0 starts" in line], [0, STRIDE], "the first step of each run")
+    equal(output.count("IS RECLAIMED FOR ACCOUNT owner"), 1, "the lines that name the owner")
+    c.check_history()
+
+
+@test(sizes="full", build="plain", seconds=900)
 def test_training_hangs(t):
     """A failed rendezvous, one stuck rank beside a spinning one, and a GPU fault just before a maintenance."""
     c = start_cluster(t)
